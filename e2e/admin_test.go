@@ -1,10 +1,9 @@
+//go:build slow
+
 package e2e
 
 import (
-	"context"
 	"crypto/rand"
-	"crypto/sha256"
-	"encoding/hex"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -13,18 +12,6 @@ import (
 	"github.com/chromedp/chromedp"
 	"github.com/stretchr/testify/require"
 )
-
-// newSignInLink makes a one-time link beside the one that the demo prints,
-// which can be used by one test only. The table holds the hash of its token.
-func (d *demo) newSignInLink(t *testing.T) string {
-	t.Helper()
-	token := rand.Text()
-	hash := sha256.Sum256([]byte(token))
-	_, err := d.db.Exec(context.Background(), `INSERT INTO sign_in_links (token_hash, user_id, expires_at)
-		SELECT $1, id, clock_timestamp() + interval '1 hour' FROM users WHERE email = 'demo@once.example'`, hex.EncodeToString(hash[:]))
-	require.NoError(t, err)
-	return "/admin/sign-in?token=" + url.QueryEscape(token)
-}
 
 // signIn makes the shopper an operator.
 func (s *shopper) signIn(d *demo) {

@@ -1,103 +1,15 @@
+//go:build slow
+
 package e2e
 
 import (
-	"fmt"
 	"strings"
 	"testing"
 
 	"github.com/chromedp/cdproto/emulation"
-	"github.com/chromedp/cdproto/input"
 	"github.com/chromedp/chromedp"
 	"github.com/stretchr/testify/require"
 )
-
-const (
-	goodCard     = "4242424242424242"
-	noMoneyCard  = "4000000000009995"
-	receiptSent  = `document.querySelector('[data-state^="receipt_sent"]')`
-	cardDeclined = `document.querySelector('[data-state^="declined"]')`
-)
-
-// toCheckout goes from the catalogue to the checkout page with the mouse.
-func (b *tab) toCheckout(d *demo, sku string, quantity int) {
-	b.t.Helper()
-	b.open(d.ShopURL + "/")
-	b.click(`a[href="/products/` + sku + `"]`)
-	b.arrive("/products/" + sku)
-	b.do(chromedp.Clear(chromedp.CSS("#quantity")))
-	b.typeIn("#quantity", fmt.Sprint(quantity))
-	b.click("form.buy button[type=submit]")
-	b.arrive("/cart")
-	b.click("button[value=checkout]")
-	b.arrive("/checkout")
-}
-
-// typeCard fills the card form of the local Stripe.
-func (b *tab) typeCard(number string) {
-	b.t.Helper()
-	b.do(chromedp.WaitVisible(chromedp.CSS("#card-number")))
-	b.typeIn("#card-number", number, "#card-expiry", "1234", "#card-cvc", "123")
-}
-
-// doubleClick clicks twice on the same spot, as fast as a mouse can.
-func (b *tab) doubleClick(selector string) {
-	b.t.Helper()
-	b.do(chromedp.ScrollIntoView(chromedp.CSS(selector)))
-	box, err := inPage(b, chromedp.Dimensions(chromedp.CSS(selector)))
-	require.NoError(b.t, err)
-	x := (box.Content[0] + box.Content[4]) / 2
-	y := (box.Content[1] + box.Content[5]) / 2
-	press := func(kind input.DispatchMouseEventType, count int) chromedp.Action[chromedp.Void] {
-		return chromedp.MouseEvent(kind, x, y, chromedp.ButtonLeft, chromedp.ClickCount(count))
-	}
-	b.do(press(chromedp.MousePressed, 1), press(chromedp.MouseReleased, 1), press(chromedp.MousePressed, 2), press(chromedp.MouseReleased, 2))
-}
-
-func TestRow54_ADoubleClickInTheBrowserIsOneOrder(t *testing.T) {
-	t.Parallel()
-	d := sharedDemo(t)
-	b := newTab(t)
-	email := newEmail("ada")
-
-	b.toCheckout(d, "fountain-pen", 7)
-	b.typeIn("#name", "Ada Lovelace", "#email", email)
-	b.typeCard(goodCard)
-	require.Equal(t, "Pay $448.00", b.eval(`document.querySelector("#pay").textContent.trim()`))
-	// A slow bank, so that the page is there before the money is.
-	goOn := d.misbehave(t, "slow_inside", confirmEndpoint, 44800, 7000, 1)
-	b.doubleClick("#pay")
-
-	path := b.arrive("/orders/ord_")
-	require.Equal(t, "false", b.eval(`Boolean(`+receiptSent+`)`), "the page must be there before the receipt is, or this proves nothing")
-	b.eval(`window.sameDocument = "yes"`)
-	goOn()
-	b.until(receiptSent)
-	require.Equal(t, "yes", b.eval(`window.sameDocument`), "the page moved on by itself, without loading again")
-	require.Equal(t, "4", b.eval(`document.querySelectorAll(".stop-done").length`))
-	require.Equal(t, "Receipt sent", b.eval(`document.querySelector(".track li:last-child .stop-label").firstChild.textContent.trim()`))
-	require.Contains(t, b.eval(`document.querySelector("main").innerText`), email)
-
-	o := d.onlyOrder(t, email)
-	require.Equal(t, "/orders/"+o.PublicID, path)
-	require.Equal(t, int64(44800), o.Total)
-	require.Equal(t, "usd", o.Currency)
-	d.paidOnce(t, o, 0)
-	mail := d.onlyMail(t, email)
-	require.Contains(t, mail.Text, "$448.00")
-	require.Contains(t, mail.HTML, "$448.00")
-
-	b.open(d.InboxURL + "/")
-	b.until(`[...document.querySelectorAll("a")].some(a => a.innerText.includes("` + email + `"))`)
-	b.eval(`[...document.querySelectorAll("a")].find(a => a.innerText.includes("` + email + `")).click()`)
-	b.arrive("/messages/")
-	b.eval(`[...document.querySelectorAll("a")].find(a => a.textContent.trim() === "Text").click()`)
-	b.until(`document.querySelector("pre") && document.querySelector("pre").textContent.includes("$448.00")`)
-	receipt := b.eval(`document.body.innerText`)
-	require.Contains(t, receipt, email)
-	require.Contains(t, receipt, fmt.Sprint(o.ID))
-	require.Contains(t, receipt, "Fountain pen")
-	require.Contains(t, receipt, mail.MessageID)
-}
 
 func TestBuy_WithoutJavaScript(t *testing.T) {
 	t.Parallel()

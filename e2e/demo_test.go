@@ -23,7 +23,7 @@ import (
 
 // patience bounds every wait. It only decides how long a broken shop takes to
 // fail; nothing here depends on being fast.
-const patience = 60 * time.Second
+const patience = 2 * time.Minute
 
 // pause is how often a wait looks.
 const pause = 25 * time.Millisecond

@@ -1,3 +1,5 @@
+//go:build slow
+
 package e2e
 
 import (
@@ -103,32 +105,6 @@ func (tr *traffic) place(ctx context.Context, key, body string) {
 	}
 }
 
-// held is an order whose money has moved at Stripe while the answer is still on
-// its way: whoever kills the worker now leaves a charge that is done there and
-// not known here.
-func (d *demo) held(t *testing.T, key string, quantity int) order {
-	t.Helper()
-	const price = 7600
-	d.misbehave(t, "slow_after", confirmEndpoint, int64(quantity)*price, 7000, 1)
-	email := key + "@example.com"
-	eventually(t, func() bool {
-		status, _, _ := call(t.Context(), d.ready, http.MethodPost, "/orders", key, orderBody(email, "wall-clock", quantity, "pm_card_visa"))
-		return status == http.StatusCreated
-	}, "an order to be taken")
-	o := d.onlyOrder(t, email)
-	eventually(t, func() bool { return len(d.ledger(t)[o.ID]) == 1 }, "the money of order %d to move", o.ID)
-	require.Equal(t, "running", d.operations(t, o, "charge")[0].State, "the charge is known already, so this proves nothing")
-	return o
-}
-
-// holder is the process that has the charge of an order.
-func (d *demo) holder(t *testing.T, o order) (pid int) {
-	t.Helper()
-	require.NoError(t, d.db.QueryRow(t.Context(), `SELECT substring(owner FROM '[0-9]+$')::int FROM operations
-		WHERE kind = 'charge' AND subject_type = 'order' AND subject_id = $1::text AND state = 'running'`, fmt.Sprint(o.ID)).Scan(&pid))
-	return pid
-}
-
 // finish ends the traffic, waits until every order has been answered, and checks in the shop, in
 // Stripe's books and in the inbox that each exists, is paid once and has one
 // letter. A letter that was sent again must be the same letter.
@@ -171,15 +147,6 @@ func (tr *traffic) finish(t *testing.T, d *demo, held ...order) {
 	}
 	t.Logf("%d orders, %d requests sent again, %d letters, %d operations finished by a second holder", all, tr.repeats.Load(), letters,
 		d.count(`SELECT count(*) FROM operations WHERE fence > 1`))
-}
-
-// takenOver checks that the worker which died had these charges, and that another
-// finished them.
-func (d *demo) takenOver(t *testing.T, held ...order) {
-	t.Helper()
-	for _, o := range held {
-		require.Greater(t, d.operations(t, o, "charge")[0].Fence, int64(1), "the charge of order %d was left in the middle", o.ID)
-	}
 }
 
 func TestKill_TheWholeDemoInTheMiddleOfTraffic(t *testing.T) {

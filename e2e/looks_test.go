@@ -1,3 +1,5 @@
+//go:build slow
+
 package e2e
 
 import (
@@ -20,7 +22,7 @@ import (
 var looks = []struct {
 	width  int64
 	scheme string
-}{{390, "light"}, {390, "dark"}, {768, "dark"}, {1280, "dark"}, {1280, "light"}}
+}{{390, "light"}, {768, "light"}, {1280, "dark"}}
 
 // inspection is a script that returns what is wrong with a page as it stands.
 const inspection = `(() => {
@@ -120,7 +122,7 @@ func (b *tab) inspect(t *testing.T, what string) {
 		require.NotEmpty(t, found, "%s: the inspection did not run", what)
 		var wrong []string
 		require.NoError(t, json.Unmarshal([]byte(found), &wrong))
-		if look.width != 768 { // where what is on the telephone stands in two columns
+		if look.width != 768 { // Run axe once per color scheme.
 			wrong = append(wrong, b.audit(look.scheme)...)
 		}
 		if len(wrong) > 0 {

@@ -5,6 +5,8 @@
 //
 // Nearly all tests share one running demo; those that kill something, or need
 // other settings, start their own.
+//
+// Only smoke_test.go runs by default. The other tests need -tags slow.
 package e2e
 
 import (
