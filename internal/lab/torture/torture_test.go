@@ -1,10 +1,11 @@
+//go:build slow
+
 package torture
 
 import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"maps"
 	"net/http"
 	"net/url"
 	"os"
@@ -20,30 +21,6 @@ import (
 	"shop/internal/fault"
 	"shop/internal/lab/world"
 )
-
-// Half a minute of everything: .ci/run has a longer one, and docs/proof.md the big one.
-func TestHalfAMinuteOfTorture(t *testing.T) {
-	t.Parallel()
-	var said bytes.Buffer
-	seed := uint64(time.Now().UnixNano() % 1_000_000)
-	// Half of the runs send letters with keys, where a second copy is a failure.
-	asked := Config{Executable: binary, Orders: 100_000, Kills: 20_000, Clients: 8, Seed: seed, Resend: seed%2 == 0,
-		Duration: 20 * time.Second, Every: 700 * time.Millisecond, Alone: 2, Drain: 5 * time.Minute, Out: &said}
-	report, err := Run(t.Context(), asked)
-	require.NoError(t, err, said.String())
-	var table bytes.Buffer
-	require.NoError(t, report.Print(&table))
-	t.Log(table.String())
-	require.True(t, report.Passed, "%s\n%s", said.String(), table.String())
-	require.Greater(t, report.Orders.Paid, 10)
-	require.Positive(t, report.Events.Taken)
-	require.Greater(t, report.Webhooks.Events, report.Orders.Placed)
-	require.Positive(t, report.Kills)
-	require.Empty(t, report.Dir, "a run that passes leaves nothing behind")
-	require.Positive(t, report.Recovery.Count)
-	require.LessOrEqual(t, report.RecoveryAlone.Max, report.Lease+1)
-	require.Subset(t, append(asked.everything(), killAlone, shopperAgain, letterAgain), slices.Collect(maps.Keys(report.Faults)), "a long run does not ask for all that happens")
-}
 
 // calm is a run in which nothing goes wrong, so that a test can do it.
 func calm(t *testing.T, orders int) *run {
