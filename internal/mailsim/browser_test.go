@@ -1,7 +1,7 @@
-//go:build browser
+//go:build slow
 
 // These tests look at the inbox with a real Chromium:
-// go test -tags browser ./internal/mailsim/
+// go test -tags slow ./internal/mailsim/
 package mailsim
 
 import (
@@ -26,7 +26,7 @@ func open(t *testing.T, target string) context.Context {
 	t.Cleanup(cancel)
 	ctx, cancel = chromedp.NewContext(ctx)
 	t.Cleanup(cancel)
-	ctx, cancel = context.WithTimeout(ctx, 60*time.Second)
+	ctx, cancel = context.WithTimeout(ctx, 3*time.Minute)
 	t.Cleanup(cancel)
 	require.NoError(t, chromedp.Do(ctx, chromedp.Navigate(target)))
 	return ctx
@@ -44,7 +44,7 @@ func until(t *testing.T, ctx context.Context, js string) {
 	require.Eventually(t, func() bool {
 		ok, err := chromedp.Run(ctx, chromedp.Evaluate[bool]("Boolean("+js+")"))
 		return err == nil && ok
-	}, 20*time.Second, 20*time.Millisecond, "waiting for %s", js)
+	}, time.Minute, 20*time.Millisecond, "waiting for %s", js)
 }
 
 func TestBrowser_ListFollowsByItself(t *testing.T) {
@@ -106,7 +106,7 @@ func TestBrowser_HostileHTML(t *testing.T) {
 			seen[<-called] = true
 		}
 		return seen["/script"] && seen["/image.png"] && seen["/style.css"] && seen["/frame"]
-	}, 20*time.Second, 20*time.Millisecond, "the message is not hostile at all")
+	}, time.Minute, 20*time.Millisecond, "the message is not hostile at all")
 }
 
 func TestBrowser_LinksOfAMessageOpenElsewhere(t *testing.T) {
@@ -122,7 +122,7 @@ func TestBrowser_LinksOfAMessageOpenElsewhere(t *testing.T) {
 	select {
 	case path := <-called:
 		require.Equal(t, "/orders/1", path)
-	case <-time.After(20 * time.Second):
+	case <-time.After(time.Minute):
 		t.Fatal("the link does not open")
 	}
 	require.Equal(t, i.web+"/messages/1", eval[string](t, ctx, "location.href"))

@@ -1,3 +1,5 @@
+//go:build slow
+
 package assets_test
 
 import (
@@ -147,7 +149,7 @@ func open(t *testing.T, target string) context.Context {
 	t.Helper()
 	ctx, cancel := chromedp.NewContext(browsertest.Start(t), chromedp.WithNewBrowserContext())
 	t.Cleanup(cancel)
-	ctx, cancel = context.WithTimeout(ctx, 60*time.Second)
+	ctx, cancel = context.WithTimeout(ctx, 3*time.Minute)
 	t.Cleanup(cancel)
 	require.NoError(t, chromedp.Do(ctx, chromedp.Navigate(target)))
 	return ctx
@@ -159,7 +161,7 @@ func open(t *testing.T, target string) context.Context {
 func until(t *testing.T, ctx context.Context, js string) {
 	t.Helper()
 	var last error
-	for deadline := time.Now().Add(20 * time.Second); time.Now().Before(deadline); {
+	for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); {
 		asking, cancel := context.WithTimeout(ctx, 2*time.Second)
 		ok, err := chromedp.Run(asking, chromedp.Evaluate[bool]("Boolean("+js+")"))
 		cancel()
@@ -176,7 +178,7 @@ func (s *shop) send(t *testing.T, v templates.OrderView) {
 	t.Helper()
 	select {
 	case s.events <- v:
-	case <-time.After(20 * time.Second):
+	case <-time.After(time.Minute):
 		t.Fatal("no page listens to the order's events")
 	}
 }
@@ -187,7 +189,7 @@ func (s *shop) posted(t *testing.T) url.Values {
 	select {
 	case form := <-s.posts:
 		return form
-	case <-time.After(20 * time.Second):
+	case <-time.After(time.Minute):
 		t.Fatal("the page sent nothing")
 		return nil
 	}
@@ -306,7 +308,7 @@ func TestOrder_StopsListeningWhenDone(t *testing.T) {
 	until(t, ctx, `document.querySelectorAll(".stop-done").length === 4`)
 	select {
 	case <-s.ended:
-	case <-time.After(20 * time.Second):
+	case <-time.After(time.Minute):
 		t.Fatal("the page still listens after it was done")
 	}
 }

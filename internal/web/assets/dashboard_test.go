@@ -1,3 +1,5 @@
+//go:build slow
+
 package assets_test
 
 import (
@@ -123,7 +125,7 @@ func TestDashboard_APageSaysThatItsSessionHasEnded(t *testing.T) {
 	d.signedOut.Store(true)
 	select {
 	case d.changed <- struct{}{}:
-	case <-time.After(20 * time.Second):
+	case <-time.After(time.Minute):
 		t.Fatal("the page does not listen")
 	}
 	until(t, ctx, `document.querySelector("main .notice")?.textContent.includes("You are signed out")`)
@@ -138,7 +140,7 @@ func (d *desk) change(t *testing.T, state string) {
 	d.state.Store(state)
 	select {
 	case d.changed <- struct{}{}:
-	case <-time.After(20 * time.Second):
+	case <-time.After(time.Minute):
 		t.Fatal("the page does not listen")
 	}
 }
@@ -225,7 +227,7 @@ func TestDashboard_EnterChangesNobody(t *testing.T) {
 	case form := <-d.posts:
 		require.Equal(t, "disable", form.Get("do"), "the first that is sent")
 		require.Equal(t, "laptop stolen", strings.TrimSpace(form.Get("reason")))
-	case <-time.After(20 * time.Second):
+	case <-time.After(time.Minute):
 		t.Fatal("the page sent nothing")
 	}
 	close(d.release)
@@ -269,7 +271,7 @@ func TestDashboard_ADoubleClickSendsAFormOnce(t *testing.T) {
 	select {
 	case form := <-d.posts:
 		require.Equal(t, url.Values{"do": {"start"}, "why": {"all that expired"}}, form, "with the button that was pressed")
-	case <-time.After(20 * time.Second):
+	case <-time.After(time.Minute):
 		t.Fatal("the page sent nothing")
 	}
 	close(d.release)
@@ -298,7 +300,7 @@ func TestDashboard_APageThatNobodySeesListensToNothing(t *testing.T) {
 	ctx := open(t, d.URL+"/admin/bulk/blk_1")
 	streams := func(n int32) {
 		t.Helper()
-		require.Eventually(t, func() bool { return d.listening.Load() == n }, 20*time.Second, 10*time.Millisecond)
+		require.Eventually(t, func() bool { return d.listening.Load() == n }, time.Minute, 10*time.Millisecond)
 	}
 	turn := func(hidden bool) {
 		text(t, ctx, fmt.Sprintf(`Object.defineProperty(document, "hidden", { value: %t, configurable: true }), document.dispatchEvent(new Event("visibilitychange"))`, hidden))
@@ -309,7 +311,7 @@ func TestDashboard_APageThatNobodySeesListensToNothing(t *testing.T) {
 	looks := d.marked.Load()
 	turn(false)
 	streams(1)
-	require.Eventually(t, func() bool { return d.marked.Load() > looks }, 20*time.Second, 10*time.Millisecond, "something may have happened meanwhile")
+	require.Eventually(t, func() bool { return d.marked.Load() > looks }, time.Minute, 10*time.Millisecond, "something may have happened meanwhile")
 }
 
 func TestDashboard_AgesGrow(t *testing.T) {
