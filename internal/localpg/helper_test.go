@@ -231,3 +231,5 @@ func requireNoProcess(t *testing.T, dir string) {
 	require.Eventually(t, func() bool { return len(processesOf(t, dir)) == 0 }, time.Minute, 20*time.Millisecond,
 		"processes left")
 }
+
+func isRoot() bool { return os.Geteuid() == 0 }

@@ -1,3 +1,5 @@
+//go:build slow
+
 package localpg
 
 import (
@@ -13,8 +15,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 )
-
-func isRoot() bool { return os.Geteuid() == 0 }
 
 // unreachableDir is a directory below one that only its owner can enter.
 func unreachableDir(t *testing.T) string {
