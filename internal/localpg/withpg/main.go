@@ -89,7 +89,7 @@ func startCluster(signals <-chan os.Signal) (*localpg.Cluster, error) {
 		case <-started:
 		}
 	}()
-	dir, err := os.MkdirTemp("", "shop-withpg-")
+	dir, err := os.MkdirTemp(dataRoot(), "shop-withpg-")
 	if err != nil {
 		return nil, fmt.Errorf("withpg: making a directory for the cluster: %w", err)
 	}
@@ -97,7 +97,7 @@ func startCluster(signals <-chan os.Signal) (*localpg.Cluster, error) {
 		DataDir: dir,
 		BinDir:  os.Getenv("SHOP_PG_BIN"),
 		Settings: map[string]string{
-			"fsync": "off", "synchronous_commit": "off", "full_page_writes": "off", "max_connections": "300",
+			"fsync": "off", "synchronous_commit": "off", "full_page_writes": "off", "max_connections": "300", "jit": "off",
 		},
 		Tether:    true,
 		Ephemeral: true,
@@ -142,4 +142,15 @@ func exitCode(err error) int {
 		return 128 + int(status.Signal())
 	}
 	return exit.ExitCode()
+}
+
+// dataRoot returns /dev/shm if it has 4 GiB free and TMPDIR is unset, because
+// cloning a database is mostly file I/O. Otherwise it returns the temporary directory.
+func dataRoot() string {
+	const shm = "/dev/shm"
+	var stat syscall.Statfs_t
+	if os.Getenv("TMPDIR") == "" && syscall.Statfs(shm, &stat) == nil && uint64(stat.Bavail)*uint64(stat.Bsize) >= 4<<30 {
+		return shm
+	}
+	return os.TempDir()
 }
