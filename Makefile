@@ -8,10 +8,10 @@ ARGS ?=
 export GOTOOLCHAIN ?= local
 
 .DEFAULT_GOAL := help
-.PHONY: help demo build test lint generate verify bench fuzz clean
+.PHONY: help demo build test test-slow test-all lint generate verify bench fuzz clean
 
 help: ## List the commands
-	@awk -F ':.*## ' '/^[a-z]+:.*## / { printf "  make %-10s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
+	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-10s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
 demo: ## Run everything on this machine with nothing configured (ARGS="--fresh" and others)
 	@sh scripts/setup.sh demo
@@ -22,15 +22,23 @@ build: ## Build bin/shop
 	@[ -x bin/shop ] || echo "Building bin/shop; the first time takes a few minutes."
 	@$(GO) build -o bin/shop ./cmd/shop
 
-test: ## Run every test, with what it needs installed first
+test: ## Run the fast tests
 	@sh scripts/setup.sh test
 	@$(MAKE) --no-print-directory build
-	GO='$(GO)' $(GO) run ./internal/localpg/withpg -- sh scripts/test.sh
-	@if [ -f internal/spectest/go.mod ]; then echo "cd internal/spectest && $(GO) test ./..."; cd internal/spectest && $(GO) test ./...; fi
+	@GO='$(GO)' $(GO) run ./internal/localpg/withpg -- sh scripts/test.sh fast
+
+test-slow: ## Run the race detector, the tests tagged slow and a short torture run
+	@sh scripts/setup.sh test-all
+	@$(MAKE) --no-print-directory build
+	@GO='$(GO)' $(GO) run ./internal/localpg/withpg -- sh scripts/test.sh slow
+	bin/shop torture --orders 100000 --kills 10000 --duration 45s --drain 5m --seed "$${TORTURE_SEED:-$$(date +%s)}"
+
+test-all: test ## Run test, then test-slow
+	@$(MAKE) --no-print-directory test-slow
 
 lint: ## Look for mistakes without running anything
-	$(GO) vet ./...
-	$(GO) tool staticcheck ./...
+	$(GO) vet -tags slow ./...
+	$(GO) tool staticcheck -tags slow ./...
 
 generate: ## Write again what is generated from other files
 	$(GO) tool templ generate -log-level error -path templates

@@ -1,9 +1,9 @@
 #!/bin/sh
 # Installs what `make demo` and `make test` need and this machine lacks.
 #
-#   setup.sh demo    Go and the PostgreSQL server programs
-#   setup.sh test    these, and Chromium, git, a C compiler (for go test -race) and,
-#                    where apt-get has it, spin (proves the model of the claims)
+#   setup.sh demo      Go and the PostgreSQL server
+#   setup.sh test      also Chromium and git
+#   setup.sh test-all  also a C compiler (race detector) and, with apt-get, spin (model check)
 #
 # Debian and Ubuntu: through apt-get, as root or where sudo asks for no password.
 # macOS: through Homebrew. Elsewhere it prints what to type and ends with 1.
@@ -235,9 +235,9 @@ names() {
 look() {
 	missing=
 	have_postgres || missing="$missing postgres"
-	[ "$mode" = demo ] || {
-		have_chromium || missing="$missing chromium"
-		have git || missing="$missing git"
+	[ "$mode" = demo ] || have_chromium || missing="$missing chromium"
+	[ "$mode" = demo ] || have git || missing="$missing git"
+	[ "$mode" != test-all ] || {
 		have_compiler || missing="$missing compiler"
 		# Other systems do not offer it, and there the model is not proved.
 		! have apt-get || have spin || missing="$missing spin"
@@ -246,8 +246,8 @@ look() {
 
 mode=${1:-}
 case $#$mode in
-1demo | 1test) ;;
-*) say "usage: setup.sh demo | test"; exit 2 ;;
+1demo | 1test | 1test-all) ;;
+*) say "usage: setup.sh demo | test | test-all"; exit 2 ;;
 esac
 system=$(uname -s)
 need_go

@@ -124,7 +124,7 @@ func TestSetup_AllThere(t *testing.T) {
 		m.program("bin/"+name, "")
 	}
 	m.postgres("usr/lib/postgresql/15/bin", "15.13")
-	for _, mode := range []string{"demo", "test"} {
+	for _, mode := range []string{"demo", "test", "test-all"} {
 		code, said := m.setup(mode)
 		require.Zero(t, code, said)
 		require.Empty(t, said)
@@ -190,7 +190,7 @@ func TestSetup_InstallsOnDebian(t *testing.T) {
 func TestSetup_InstallsForTests(t *testing.T) {
 	m := newMachine(t)
 	m.debian("postgresql-15")
-	code, said := m.setup("test")
+	code, said := m.setup("test-all")
 	require.Zero(t, code, said)
 	require.Equal(t, []string{"apt-get install -y -q -o DPkg::Lock::Timeout=300 --no-install-recommends postgresql-15 chromium git gcc libc6-dev spin"}, m.calls("apt-get install"))
 }
@@ -203,7 +203,7 @@ func TestSetup_SaysWhatToType(t *testing.T) {
 	}{
 		"no sudo": {"demo", func(m *machine) { m.debian("postgresql-15"); m.ordinaryUser("") },
 			[]string{"Missing: postgres", "sudo apt-get update && sudo apt-get install --no-install-recommends postgresql-15"}},
-		"sudo with a password": {"test", func(m *machine) { m.debian("postgresql-15"); m.ordinaryUser(sudoWithPassword) },
+		"sudo with a password": {"test-all", func(m *machine) { m.debian("postgresql-15"); m.ordinaryUser(sudoWithPassword) },
 			[]string{"Missing: postgres chromium git compiler spin", "install --no-install-recommends postgresql-15 chromium git gcc libc6-dev spin"}},
 		"no lists yet": {"demo", func(m *machine) { m.debian(); m.program("bin/apt-cache", ""); m.ordinaryUser("") },
 			[]string{"install --no-install-recommends postgresql\n"}},
@@ -215,12 +215,12 @@ func TestSetup_SaysWhatToType(t *testing.T) {
 		}, []string{"E: disk full", "sudo apt-get install"}},
 		"apt succeeds without effect": {"demo", func(m *machine) { m.debian("postgresql-15"); m.program("bin/apt-get", "") },
 			[]string{"Still missing after the installation: postgres"}},
-		"Ubuntu's Chromium without snap": {"test", func(m *machine) {
+		"Ubuntu's Chromium without snap": {"test-all", func(m *machine) {
 			m.debian("postgresql-15")
 			require.NoError(m.t, os.MkdirAll(m.path("etc"), 0o755))
 			require.NoError(m.t, os.WriteFile(m.path("etc/os-release"), []byte("NAME=Ubuntu\nID=ubuntu\n"), 0o644))
 		}, []string{"does not offer: chromium", "google-chrome-stable_current_amd64.deb"}},
-		"another system": {"test", func(*machine) {},
+		"another system": {"test-all", func(*machine) {},
 			[]string{"sudo dnf install postgresql-server chromium git gcc glibc-devel", "sudo apk add postgresql chromium git gcc musl-dev", "SHOP_PG_BIN"}},
 		"macOS without Homebrew": {"demo", func(m *machine) { m.program("bin/uname", "echo Darwin") }, []string{"https://brew.sh"}},
 		"macOS as root": {"demo", func(m *machine) { m.program("bin/uname", "echo Darwin"); m.program("bin/brew", "") },

@@ -1,21 +1,43 @@
 #!/bin/sh
-# Every test, for `make test`, which has built bin/shop and started a PostgreSQL.
-#
-# Those that start the shop as processes of its own run without the race detector:
-# it sees one process only, and what they do in theirs is to wait and to pass bytes on.
-set -u
-outside='shop/(e2e|internal/localpg|internal/lab/(gauge|torture|world))(/|$)'
+# Runs one test tier: test.sh fast | slow.
+# The Makefile builds bin/shop and starts a shared PostgreSQL first.
+# shellcheck disable=SC2046,SC2086 # package lists are split on purpose
+set -eu
 go=${GO:-go}
+race_packages='/(operations|outbox|requests|idempotency|payments|jobs|httpx)$'
+
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 trap 'exit 1' INT TERM
-cp bin/shop "$work/shop" # somebody may build another one meanwhile
+cp bin/shop "$work/shop" # A concurrent build may replace bin/shop.
 export SHOP_TEST_BINARY="$work/shop"
+gotestsum=$($go -C tools tool -n gotestsum)
 
-all=$($go list ./...) || exit 1
-failed=0
-# shellcheck disable=SC2046 # one word for each package
-$go test -race -shuffle=on -timeout 20m $(echo "$all" | grep -Ev "$outside") || failed=1
-# shellcheck disable=SC2046
-$go test -shuffle=on -timeout 20m $(echo "$all" | grep -E "$outside") || failed=1
-exit $failed
+# Tests mostly wait on PostgreSQL and timers, so run more of them than there are cores.
+run() {
+	"$gotestsum" --format pkgname --format-hide-empty-pkg --raw-command -- \
+		$go test -json -count=1 -shuffle=on -timeout 15m -p "${TEST_P:-3}" -parallel "${TEST_PARALLEL:-4}" "$@"
+}
+
+# slow_tests prints the names of the tests in files tagged slow, joined by "|".
+slow_tests() {
+	sed -n 's/^func \(Test[A-Za-z0-9_]*\)(.*/\1/p' $slow_files | paste -sd '|' -
+}
+
+case ${1:-} in
+fast)
+	run ./...
+	;;
+slow)
+	failed=0
+	slow_files=$(grep -rl --include='*_test.go' '^//go:build slow' ./*)
+	run -race $($go list ./... | grep -E "$race_packages") || failed=1
+	run -tags slow -run "^($(slow_tests))\$" $(echo "$slow_files" | sed 's|/[^/]*$||' | sort -u) || failed=1
+	(cd "$(find internal -type d -name spectest)" && run ./...) || failed=1
+	exit $failed
+	;;
+*)
+	echo "usage: test.sh fast | slow" >&2
+	exit 2
+	;;
+esac
