@@ -1,3 +1,5 @@
+//go:build slow
+
 package operations_test
 
 import (
@@ -45,7 +47,7 @@ func TestTheModelOfTheClaimProtocol(t *testing.T) {
 	spin, spinErr := exec.LookPath("spin")
 	_, ccErr := exec.LookPath("cc")
 	if spinErr != nil || ccErr != nil {
-		require.Empty(t, os.Getenv("CI"), "spin and a C compiler are needed to prove the model; install them with scripts/setup.sh test, or apt-get install spin gcc libc6-dev")
+		require.Empty(t, os.Getenv("CI"), "spin and a C compiler are needed to prove the model; install them with scripts/setup.sh test-all, or apt-get install spin gcc libc6-dev")
 		t.Log("spin or a C compiler is not here, so the model is not proved in this run")
 		return
 	}
