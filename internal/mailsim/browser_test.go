@@ -118,13 +118,12 @@ func TestBrowser_LinksOfAMessageOpenElsewhere(t *testing.T) {
 	i.mustSend("Content-Type: text/html\r\n\r\n<a style='position:fixed;inset:0 0 auto;height:100px' href='" + shop.URL + "/orders/1'>Your order</a>\r\n")
 	ctx := open(t, i.web+"/messages/1")
 	top := eval[float64](t, ctx, `document.querySelector("iframe").getBoundingClientRect().top`)
-	require.NoError(t, chromedp.Do(ctx, chromedp.MouseClickXY(400, top+50)))
-	select {
-	case path := <-called:
-		require.Equal(t, "/orders/1", path)
-	case <-time.After(time.Minute):
-		t.Fatal("the link does not open")
-	}
+	// The sandboxed frame may not accept input yet when the page has loaded, so retry the click.
+	require.Eventually(t, func() bool {
+		return len(called) > 0 || chromedp.Do(ctx, chromedp.MouseClickXY(400, top+50)) != nil
+	}, time.Minute, 500*time.Millisecond, "the link does not open")
+	require.NotEmpty(t, called, "clicking the link failed")
+	require.Equal(t, "/orders/1", <-called)
 	require.Equal(t, i.web+"/messages/1", eval[string](t, ctx, "location.href"))
 }
 
