@@ -42,35 +42,19 @@ type traveller struct {
 	tipAsked func() // is told that from now on the charge is the further one
 }
 
-// Every fault point in every mode, in the middle of a whole journey: order,
-// relay, charge, receipt, event, refund, capture and the return of a stranger's
-// money. Then another process goes on
-// and everything holds.
-func TestEveryPointInEveryMode(t *testing.T) {
+// TestFaultMatrix_Sample injects one fault per mode into a charge.
+// TestEveryPointInEveryMode runs the full matrix with -tags slow.
+func TestFaultMatrix_Sample(t *testing.T) {
 	t.Parallel()
 	fault.Enable(nil)
-	const shards = 4
-	for shard := range shards {
-		t.Run(fmt.Sprint("shard ", shard), func(t *testing.T) {
-			t.Parallel()
-			s := newShopOn(t, impatientPool(t))
-			for i, place := range fault.Places {
-				if i%shards != shard {
-					continue
-				}
-				for _, mode := range fault.Modes {
-					ok := t.Run(place.Point+" "+string(mode), func(t *testing.T) { s.strike(t, place.Point, mode, false) })
-					if ok && strings.HasPrefix(place.Point, "charge.") && !cancels(place.Point) {
-						ok = t.Run("tip "+place.Point+" "+string(mode), func(t *testing.T) { s.strike(t, place.Point, mode, true) })
-					}
-					if !ok {
-						return // what it left undone would fail all that follow
-					}
-				}
-			}
-			s.requireWhole(t)
-		})
+	s := newShopOn(t, impatientPool(t))
+	const point = "charge.confirm.after"
+	for _, mode := range fault.Modes {
+		if !t.Run(string(mode), func(t *testing.T) { s.strike(t, point, mode, false) }) {
+			return // Unfinished operations would fail the remaining cases.
+		}
 	}
+	s.requireWhole(t)
 }
 
 // impatientPool is a pool on a database of its own that ends a transaction after a

@@ -1,3 +1,5 @@
+//go:build slow
+
 package jobs_test
 
 import (

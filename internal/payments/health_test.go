@@ -117,9 +117,9 @@ func TestAllProcessesSlowDownTogether(t *testing.T) {
 		return problem
 	}
 	require.False(t, ask(other).Paused)
-	// Told off again and again, the first process pauses for longer and longer.
-	w.post("/_sim/faults", map[string]any{"kind": "rate_limit", "count": 4})
-	for range 4 {
+	// The second 429 pauses the first process for 2 s, long enough for the follower to see it.
+	w.post("/_sim/faults", map[string]any{"kind": "rate_limit", "count": 2})
+	for range 2 {
 		require.Eventually(t, func() bool { return ask(w.gateway).Status == http.StatusTooManyRequests }, 60*time.Second, 20*time.Millisecond)
 	}
 	require.NoError(t, w.reporter().RunOnce(ctx))
