@@ -6,6 +6,8 @@ ARGS ?=
 
 # A program built here never asks the network for another toolchain.
 export GOTOOLCHAIN ?= local
+# Leave out the MessagePack codec of gin, which is unused and slow to compile.
+export GOFLAGS += -tags=nomsgpack
 
 .DEFAULT_GOAL := help
 .PHONY: help demo build test test-slow test-all lint generate verify bench fuzz clean
@@ -37,8 +39,8 @@ test-all: test ## Run test, then test-slow
 	@$(MAKE) --no-print-directory test-slow
 
 lint: ## Look for mistakes without running anything
-	$(GO) vet -tags slow ./...
-	$(GO) tool staticcheck -tags slow ./...
+	$(GO) vet -tags nomsgpack,slow ./...
+	$(GO) tool staticcheck -tags nomsgpack,slow ./...
 
 generate: ## Write again what is generated from other files
 	$(GO) tool templ generate -log-level error -path templates

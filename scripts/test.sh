@@ -32,7 +32,7 @@ slow)
 	failed=0
 	slow_files=$(grep -rl --include='*_test.go' '^//go:build slow' ./*)
 	run -race $($go list ./... | grep -E "$race_packages") || failed=1
-	run -tags slow -run "^($(slow_tests))\$" $(echo "$slow_files" | sed 's|/[^/]*$||' | sort -u) || failed=1
+	run -tags nomsgpack,slow -run "^($(slow_tests))\$" $(echo "$slow_files" | sed 's|/[^/]*$||' | sort -u) || failed=1
 	(cd "$(find internal -type d -name spectest)" && run ./...) || failed=1
 	exit $failed
 	;;
