@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 	"sync"
+	"testing"
 	"time"
 	"unicode/utf8"
 
@@ -14,9 +15,18 @@ import (
 	"shop/internal/apperr"
 )
 
-// hashing is how passwords are hashed: argon2id with 19 MiB, two passes and one
+// productionParams is argon2id with 19 MiB, two passes and one
 // lane, the first choice of the OWASP Password Storage Cheat Sheet (2025).
-var hashing = &argon2id.Params{Memory: 19 * 1024, Iterations: 2, Parallelism: 1, SaltLength: 16, KeyLength: 32}
+var productionParams = &argon2id.Params{Memory: 19 * 1024, Iterations: 2, Parallelism: 1, SaltLength: 16, KeyLength: 32}
+
+// hashParams returns productionParams, except in binaries built by go test,
+// which use the minimum cost. No runtime setting can select that cost.
+func hashParams() *argon2id.Params {
+	if testing.Testing() {
+		return &argon2id.Params{Memory: 8, Iterations: 1, Parallelism: 1, SaltLength: 16, KeyLength: 32}
+	}
+	return productionParams
+}
 
 // hashers bounds how many passwords are hashed at once, so that a flood of
 // sign-ins costs time and not memory.
@@ -42,7 +52,7 @@ func (s seats) with(ctx context.Context, do func() error) error {
 
 func hashPassword(ctx context.Context, password string) (hash string, err error) {
 	err = hashers.with(ctx, func() error {
-		hash, err = argon2id.CreateHash(password, hashing)
+		hash, err = argon2id.CreateHash(password, hashParams())
 		return err
 	})
 	if err != nil {
@@ -53,7 +63,7 @@ func hashPassword(ctx context.Context, password string) (hash string, err error)
 
 // nobody is the hash of a password that nobody knows. It is compared when there
 // is no account, so that the time of the answer does not tell.
-var nobody = sync.OnceValues(func() (string, error) { return argon2id.CreateHash(rand.Text(), hashing) })
+var nobody = sync.OnceValues(func() (string, error) { return argon2id.CreateHash(rand.Text(), hashParams()) })
 
 func comparePassword(ctx context.Context, password string, hash *string) (match bool, err error) {
 	err = hashers.with(ctx, func() error {

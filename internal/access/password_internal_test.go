@@ -5,6 +5,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/alexedwards/argon2id"
 	"github.com/stretchr/testify/require"
 
 	"shop/internal/apperr"
@@ -25,4 +26,14 @@ func TestNobodyWaitsLongForASeat(t *testing.T) {
 		}))
 		require.NoError(t, one.with(t.Context(), nothing), "the seat is free again")
 	})
+}
+
+func TestPassword_ProductionParams(t *testing.T) {
+	t.Parallel()
+	require.Equal(t, &argon2id.Params{Memory: 19456, Iterations: 2, Parallelism: 1, SaltLength: 16, KeyLength: 32}, productionParams)
+	hash, err := argon2id.CreateHash("secret", productionParams)
+	require.NoError(t, err)
+	match, err := comparePassword(t.Context(), "secret", &hash)
+	require.NoError(t, err)
+	require.True(t, match)
 }

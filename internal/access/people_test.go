@@ -57,7 +57,7 @@ func TestSignIn(t *testing.T) {
 
 	var stored string
 	require.NoError(t, pool.QueryRow(ctx, `SELECT password_hash FROM users WHERE id = $1`, ada.ID).Scan(&stored))
-	require.True(t, strings.HasPrefix(stored, "$argon2id$v=19$m=19456,t=2,p=1$"), stored)
+	require.True(t, strings.HasPrefix(stored, "$argon2id$v=19$m=8,t=1,p=1$"), stored)
 	require.NotContains(t, stored, password)
 }
 
