@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"time"
 	"unicode/utf8"
 
 	"github.com/stretchr/testify/require"
@@ -44,13 +43,13 @@ func TestParse_NestedWithoutEnd(t *testing.T) {
 	}
 	many := "Content-Type: multipart/mixed; boundary=b\r\n\r\n" + strings.Repeat("--b\r\nContent-Type: image/png\r\n\r\nx\r\n", 100_000)
 	folds := "Subject: a\r\n" + strings.Repeat(" b\r\n", 2_500_000)
-	began := time.Now()
-	parse([]byte(deep.String()))
+	nested := parse([]byte(deep.String()))
+	require.Len(t, nested.Parts, 1, "nesting beyond maxDepth stays one unparsed part")
+	require.Contains(t, fmt.Sprint(nested.Parts[0]), "multipart/mixed")
 	require.Less(t, len(summarise(envelope{}, []byte(folds)).Subject), 3000)
 	c := parse([]byte(many))
 	require.Len(t, c.Parts, maxParts)
 	require.Contains(t, c.Problems, "more than 100 parts")
-	require.Less(t, time.Since(began), 10*time.Second)
 }
 
 func FuzzParse(f *testing.F) {

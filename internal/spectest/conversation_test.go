@@ -115,12 +115,16 @@ func (k *talk) locked(intent string) {
 		defer close(done)
 		k.send("sk_test_spec key=held", http.MethodPost, "/v1/payment_intents/"+intent, "description=slow")
 	}()
-	for begun := time.Now(); ; {
+	for {
 		e, refused := k.post("/v1/payment_intents/"+intent, "description=quick")["error"].(map[string]any)
 		if refused && e["code"] == "lock_timeout" {
 			break
 		}
-		require.Less(k.t, time.Since(begun), 10*time.Second, "the slow request never held the intent")
+		select {
+		case <-done:
+			k.t.Fatal("the slow request finished without causing a lock_timeout")
+		default:
+		}
 	}
 	<-done
 }

@@ -93,6 +93,8 @@ type Deps struct {
 	Wake       func()
 	Log        *slog.Logger
 	Lab        *lab.Deps // experiments and the crash lab; nil leaves them out
+	// OnWaitTimeout, if set, is called when an API long poll times out.
+	OnWaitTimeout func()
 }
 
 // bodyLimit is the largest form or JSON body that is read.
@@ -147,7 +149,8 @@ func Handler(c Config, d Deps) (http.Handler, error) {
 		return nil, err
 	}
 	api.New(api.Config{ShopURL: c.ShopURL, Limits: c.APILimits, Guard: c.Guard, Box: c.Box}, api.Deps{Pool: d.Pool, Orders: d.Orders, Ops: d.Ops, Access: d.Access,
-		Requests: requests.New(d.Ops, c.RequestTimes), Wake: d.Wake, Watch: d.Feed.Watch, WatchOperation: d.Feed.WatchOperation}).Register(r.Group(api.Base, small), k)
+		Requests: requests.New(d.Ops, c.RequestTimes), Wake: d.Wake, Watch: d.Feed.Watch, WatchOperation: d.Feed.WatchOperation,
+		OnWaitTimeout: d.OnWaitTimeout}).Register(r.Group(api.Base, small), k)
 	if d.Lab != nil {
 		lab.Register(r.Group("", small, k.SameOrigin), k, *d.Lab)
 	}

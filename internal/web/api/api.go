@@ -35,6 +35,8 @@ type Deps struct {
 	Watch func(orderID string) (<-chan struct{}, func())
 	// WatchOperation is Watch for one operation, whatever it belongs to.
 	WatchOperation func(operations.Key) (<-chan struct{}, func())
+	// OnWaitTimeout, if set, is called when a long poll times out.
+	OnWaitTimeout func()
 }
 
 // Config of the API.

@@ -56,7 +56,6 @@ func (w *world) next(path string, have reply) reply {
 func TestAnAuthenticationIsToldAndFollowed(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, options{})
-	began := time.Now()
 	placed := w.post("/orders?wait=30s", "k", strings.Replace(good, "pm_card_visa", bankCard, 1))
 	id := placed.text(t, "id")
 	require.Equal(t, "placed", placed.text(t, "state"), placed.raw)
@@ -74,7 +73,7 @@ func TestAnAuthenticationIsToldAndFollowed(t *testing.T) {
 	self := strings.TrimPrefix(charge["self"].(string), api.Base)
 	require.Equal(t, placed.action(t), w.get(self+"?wait=30s").action(t))
 	require.Equal(t, "customer action", w.get(strings.TrimPrefix(charge["operation"].(string), api.Base)+"?wait=30s").text(t, "wait_reason"))
-	require.Less(t, time.Since(began), 30*time.Second, "no wait outlasts the moment at which the shopper has to act")
+	require.Zero(t, w.waitTimeouts.Load(), "no long poll timed out")
 
 	// Who knows of the action waits for what comes after it, and not in a circle.
 	answers := make(chan reply, 1)
@@ -109,7 +108,7 @@ func TestAnAuthenticationIsToldAndFollowed(t *testing.T) {
 	require.Equal(t, "succeeded", done.text(t, "state"), done.raw)
 	require.Empty(t, done.action(t))
 	require.Empty(t, w.get("/orders/"+id).action(t))
-	require.Less(t, time.Since(began), 90*time.Second)
+	require.Zero(t, w.waitTimeouts.Load(), "no long poll timed out")
 }
 
 // The Go client follows what it has started: up to the shopper's part, past it,

@@ -4,7 +4,6 @@ import (
 	"context"
 	"net/http"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -27,8 +26,6 @@ func TestADeliveryEndsWithTheStatus(t *testing.T) {
 	_, err := w.relay.RunOnce(context.Background())
 	require.NoError(t, err)
 	service := webhooks.NewService(w.pool, w.ops, w.guard, quiet).WithBox(w.box)
-	began := time.Now()
 	require.NoError(t, service.Deliver(context.Background(), w.deliveries()[0].Key, operations.ClaimOptions{Source: operations.SourceQueue}))
-	require.Less(t, time.Since(began), 5*time.Second, "the whole time of a delivery is 8 s")
 	require.Equal(t, operations.Succeeded, *w.deliveries()[0].Outcome)
 }

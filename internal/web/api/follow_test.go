@@ -74,7 +74,6 @@ func TestAWaitEndsWithADelivery(t *testing.T) {
 	require.NoError(t, err)
 	key := w.deliveries()[0].Key
 	ear.Trips()
-	began := time.Now()
 	answers := make(chan reply, 1)
 	go func() {
 		r, err := w.ask(ctx, "shop_house", http.MethodGet, "/operations/"+string(key)+"?wait=30s", "", nil)
@@ -87,7 +86,7 @@ func TestAWaitEndsWithADelivery(t *testing.T) {
 	require.NoError(t, webhooks.NewService(w.pool, w.ops, w.guard, quiet).WithBox(w.box).Deliver(ctx, key, operations.ClaimOptions{}))
 	r := <-answers
 	require.Equal(t, "succeeded", r.text(t, "outcome"), r.raw)
-	require.Less(t, time.Since(began), 25*time.Second, "it did not last as long as it may")
+	require.Zero(t, w.waitTimeouts.Load(), "no long poll timed out")
 }
 
 // Who asks for a redelivery and waits is told how it ended.
@@ -112,4 +111,11 @@ func TestAWaitOutlastsTheWriteTimeout(t *testing.T) {
 	r := w.post("/orders?wait=900ms", "k", good)
 	require.Equal(t, http.StatusCreated, r.status, r.raw)
 	require.Equal(t, http.StatusOK, w.get("/orders/"+r.text(t, "id")+"?wait=900ms").status)
+}
+
+func TestWait_ReportsTimeout(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, options{still: true})
+	w.post("/orders?wait=1ms", "k", good)
+	require.EqualValues(t, 1, w.waitTimeouts.Load())
 }

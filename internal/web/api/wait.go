@@ -131,6 +131,9 @@ func (a *API) hold(c *gin.Context, wait time.Duration, h held) (string, error) {
 		case <-changed:
 			continue
 		case <-timer.C:
+			if a.OnWaitTimeout != nil {
+				a.OnWaitTimeout()
+			}
 		case <-httpx.Stopping(ctx):
 		case <-ctx.Done():
 			return "", ctx.Err()

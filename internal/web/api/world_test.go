@@ -11,6 +11,7 @@ import (
 	"net/netip"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -58,6 +59,8 @@ type world struct {
 
 	options options
 	gateway *payments.Gateway
+
+	waitTimeouts atomic.Int64
 }
 
 // options of a world.
@@ -117,7 +120,8 @@ func (w *world) serve() {
 	w.url = "http://" + server.Listener.Addr().String()
 	handler, err := web.Handler(web.Config{ShopURL: w.url, APILimits: o.limits, RequestTimes: o.times, Guard: w.guard, Box: w.box},
 		web.Deps{Pool: w.pool, Orders: w.orders, Ops: w.ops, Access: w.access, Feed: feed, Log: quiet,
-			Events: payments.NewEvents(w.pool, w.ops, quiet), Gateway: w.gateway, Wake: w.relay.Wake})
+			Events: payments.NewEvents(w.pool, w.ops, quiet), Gateway: w.gateway, Wake: w.relay.Wake,
+			OnWaitTimeout: func() { w.waitTimeouts.Add(1) }})
 	require.NoError(w.t, err)
 	server.Config.Handler, server.Config.WriteTimeout = apitest.Described(w.t, handler), o.write
 	server.Start()
