@@ -27,12 +27,12 @@ build: ## Build bin/shop
 test: ## Run the fast tests
 	@sh scripts/setup.sh test
 	@$(MAKE) --no-print-directory build
-	@GO='$(GO)' $(GO) run ./internal/localpg/withpg -- sh scripts/test.sh fast
+	@GO='$(GO)' $(GO) run ./internal/dev/localpg/withpg -- sh scripts/test.sh fast
 
 test-slow: ## Run the race detector, the tests tagged slow and a short torture run
 	@sh scripts/setup.sh test-all
 	@$(MAKE) --no-print-directory build
-	@GO='$(GO)' $(GO) run ./internal/localpg/withpg -- sh scripts/test.sh slow
+	@GO='$(GO)' $(GO) run ./internal/dev/localpg/withpg -- sh scripts/test.sh slow
 	bin/shop torture --orders 100000 --kills 10000 --duration 45s --drain 5m --seed "$${TORTURE_SEED:-$$(date +%s)}"
 
 test-all: test ## Run test, then test-slow
@@ -50,11 +50,11 @@ verify: ## Fail when something generated, formatted or tidied has drifted
 	@sh scripts/verify.sh
 
 bench: ## Measure
-	$(GO) run ./internal/localpg/withpg -- $(GO) test -run '^$$' -bench . -benchtime 2s ./...
+	$(GO) run ./internal/dev/localpg/withpg -- $(GO) test -run '^$$' -bench . -benchtime 2s ./...
 
 fuzz: ## Look for input that breaks a parser, half a minute each
-	$(GO) test ./internal/requests -run '^$$' -fuzz FuzzParseKey -fuzztime 30s
-	$(GO) test ./internal/requests -run '^$$' -fuzz FuzzCanonicalBody -fuzztime 30s
+	$(GO) test ./internal/idempotency -run '^$$' -fuzz FuzzParseKey -fuzztime 30s
+	$(GO) test ./internal/idempotency -run '^$$' -fuzz FuzzCanonicalBody -fuzztime 30s
 
 clean: ## Remove what was built; the demo's data stays
 	rm -rf bin

@@ -17,7 +17,7 @@ import (
 	"github.com/chromedp/chromedp"
 	"github.com/stretchr/testify/require"
 
-	"shop/internal/browsertest"
+	"shop/internal/dev/testutil/browsertest"
 )
 
 // tab is a page of the browser. Whatever its pages complain about, and

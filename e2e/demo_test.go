@@ -18,7 +18,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 
-	"shop/internal/localpg"
+	"shop/internal/dev/localpg"
 )
 
 // patience bounds every wait. It only decides how long a broken shop takes to

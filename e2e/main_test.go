@@ -17,8 +17,8 @@ import (
 	"sync"
 	"testing"
 
-	"shop/internal/binarytest"
-	"shop/internal/browsertest"
+	"shop/internal/dev/testutil/binarytest"
+	"shop/internal/dev/testutil/browsertest"
 )
 
 // binary is the program under test, built once for this run.

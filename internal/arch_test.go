@@ -102,7 +102,7 @@ func TestLibrariesStayInTheirRooms(t *testing.T) {
 // charges and not of one provider's types.
 func TestStripeStaysInItsFiles(t *testing.T) {
 	t.Parallel()
-	out, err := exec.Command("git", "-C", "..", "grep", "--untracked", "-l", "stripe-go/v76", "--", "internal/*.go", ":!*_test.go", ":!internal/spectest").Output()
+	out, err := exec.Command("git", "-C", "..", "grep", "--untracked", "-l", "stripe-go/v76", "--", "internal/*.go", ":!*_test.go", ":!internal/dev/spectest").Output()
 	require.NoError(t, err)
 	for _, file := range strings.Fields(string(out)) {
 		require.Contains(t, []string{"internal/payments/stripe.go", "internal/payments/stripe_refund.go", "internal/payments/stripe_list.go", "internal/payments/stripe_capture.go", "internal/payments/stripe_dispute.go", "internal/payments/stripe_events.go",
@@ -128,8 +128,8 @@ func TestTheClientImportsTheStandardLibraryAlone(t *testing.T) {
 }
 
 // floatless are the folders in which amounts are read, kept, sent or shown.
-var floatless = []string{"internal/money", "internal/orders", "internal/payments", "internal/receipts", "templates", "internal/actions", "internal/webhooks",
-	"internal/verify", "internal/jobs", "internal/requests", "internal/outbox", "internal/web/api", "internal/web/storefront", "internal/web/admin", "cmd/shop", "client"}
+var floatless = []string{"internal/platform/money", "internal/orders", "internal/payments", "internal/receipts", "templates", "internal/backoffice/actions", "internal/webhooks",
+	"internal/verify", "internal/jobs", "internal/idempotency", "internal/outbox", "internal/web/api", "internal/web/storefront", "internal/web/admin", "cmd/shop", "client"}
 
 // floatsOf are the files of those that may have a float, and what it measures.
 var floatsOf = map[string]string{

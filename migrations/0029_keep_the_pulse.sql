@@ -8,7 +8,7 @@
 CREATE TABLE pulse_minutes (
     series text NOT NULL,
     minute timestamptz NOT NULL,
-    bucket smallint NOT NULL, -- of how long it took; the bounds are in internal/pulse
+    bucket smallint NOT NULL, -- of how long it took; the bounds are in internal/backoffice/stats
     count  bigint NOT NULL CHECK (count >= 0),
     failed bigint NOT NULL DEFAULT 0 CHECK (failed BETWEEN 0 AND count),
     PRIMARY KEY (minute, series, bucket)

@@ -6,7 +6,7 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"shop/internal/money"
+	"shop/internal/platform/money"
 )
 
 // textWidth is how wide the text of a mail is. Mail programs wrap at 72 to 78.

@@ -1,6 +1,6 @@
 package templates
 
-import "shop/internal/money"
+import "shop/internal/platform/money"
 
 // ReceiptSubject is the subject of the receipt of a payment.
 func ReceiptSubject(v ReceiptView) string {

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"time"
 
-	"shop/internal/money"
+	"shop/internal/platform/money"
 )
 
 // storyNow is the moment at which all stories are told.

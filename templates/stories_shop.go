@@ -1,6 +1,6 @@
 package templates
 
-import "shop/internal/money"
+import "shop/internal/platform/money"
 
 func (t teller) shopStories() []Story {
 	products := storyProducts()

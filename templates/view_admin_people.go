@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"shop/internal/money"
+	"shop/internal/platform/money"
 )
 
 // AdminSignInView is the page for those who are not signed in.

@@ -4,7 +4,7 @@ import (
 	"net/url"
 	"strconv"
 
-	"shop/internal/money"
+	"shop/internal/platform/money"
 )
 
 // LineView is one line of a cart, of an order or of a receipt.

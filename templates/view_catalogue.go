@@ -3,7 +3,7 @@ package templates
 import (
 	"net/url"
 
-	"shop/internal/money"
+	"shop/internal/platform/money"
 )
 
 // MaxQuantity is the most pieces of one product that the quantity field

@@ -3,7 +3,7 @@ package templates
 import (
 	"strconv"
 
-	"shop/internal/money"
+	"shop/internal/platform/money"
 )
 
 // FieldError is one field of a form that the server refused.

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"shop/internal/money"
+	"shop/internal/platform/money"
 )
 
 // OrderStep is how far an order has come, as its page tells it.

@@ -3,7 +3,7 @@ package templates
 import (
 	"time"
 
-	"shop/internal/money"
+	"shop/internal/platform/money"
 )
 
 // MailView is what every letter to a shopper says of its order.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"shop/internal/apperr"
+	"shop/internal/platform/apperr"
 )
 
 // Exit codes.

@@ -6,8 +6,8 @@ import (
 	"text/tabwriter"
 	"time"
 
-	"shop/internal/access"
-	"shop/internal/database"
+	"shop/internal/backoffice/auth"
+	"shop/internal/platform/postgres"
 )
 
 // apikeyCmd manages the keys of programs that use the API.
@@ -26,19 +26,19 @@ type apikeyAddCmd struct {
 }
 
 // withKeys runs what with the store of keys.
-func (c databaseConfig) withKeys(ctx context.Context, what func(*access.Store) error) error {
-	pool, err := database.Open(ctx, c.DatabaseURL, database.Options{Name: "shop apikey"})
+func (c databaseConfig) withKeys(ctx context.Context, what func(*auth.Store) error) error {
+	pool, err := postgres.Open(ctx, c.DatabaseURL, postgres.Options{Name: "shop apikey"})
 	if err != nil {
 		return err
 	}
 	defer pool.Close()
-	return what(access.NewStore(pool))
+	return what(auth.NewStore(pool))
 }
 
 // Run prints the key on a line of its own, so that a script can take it; what
 // is for people goes to standard error.
 func (c *apikeyAddCmd) Run(ctx context.Context, e *env) error {
-	return c.withKeys(ctx, func(keys *access.Store) error {
+	return c.withKeys(ctx, func(keys *auth.Store) error {
 		secret, key, err := keys.GrantKey(ctx, commandLine(), c.Reason, c.Merchant, c.ReadOnly)
 		if err != nil {
 			return err
@@ -57,7 +57,7 @@ type apikeyListCmd struct {
 
 // Run prints a table.
 func (c *apikeyListCmd) Run(ctx context.Context, e *env) error {
-	return c.withKeys(ctx, func(store *access.Store) error {
+	return c.withKeys(ctx, func(store *auth.Store) error {
 		keys, err := store.Keys(ctx, c.Merchant)
 		if err != nil {
 			return err
@@ -91,7 +91,7 @@ type apikeyRevokeCmd struct {
 
 // Run revokes the key; doing it again changes nothing.
 func (c *apikeyRevokeCmd) Run(ctx context.Context, e *env) error {
-	return c.withKeys(ctx, func(store *access.Store) error {
+	return c.withKeys(ctx, func(store *auth.Store) error {
 		key, err := store.EndKey(ctx, commandLine(), c.Reason, c.ID)
 		if err != nil {
 			return err

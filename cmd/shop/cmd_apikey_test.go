@@ -7,15 +7,15 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"shop/internal/access"
-	"shop/internal/apperr"
-	"shop/internal/database/dbtest"
+	"shop/internal/backoffice/auth"
+	"shop/internal/dev/testutil/dbtest"
+	"shop/internal/platform/apperr"
 )
 
 func TestAPIKeyCommands(t *testing.T) {
 	t.Parallel()
 	pool, url := dbtest.Open(t)
-	keys := access.NewStore(pool)
+	keys := auth.NewStore(pool)
 	shop := func(args ...string) (code int, stdout, stderr string) {
 		t.Helper()
 		return runShop(t, append([]string{"apikey"}, append(args, "--database-url", url)...)...)
@@ -45,7 +45,7 @@ func TestAPIKeyCommands(t *testing.T) {
 
 	who, err := keys.CheckKey(t.Context(), secret)
 	require.NoError(t, err)
-	require.Equal(t, access.Credential{ID: id, Merchant: "acme-prints"}, who)
+	require.Equal(t, auth.Credential{ID: id, Merchant: "acme-prints"}, who)
 	require.Regexp(t, id+` +acme-prints +\S+ +read and write +\S+ +20\S+Z +no`, list(), "the list says when it was used last")
 
 	code, out, talk = shop("add", "--merchant", "acme-prints", "--read-only", "--reason", "for the accountant")

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"os"
 
-	"shop/internal/lab/gauge"
+	"shop/internal/dev/bench"
 	"shop/templates"
 )
 
@@ -39,7 +39,7 @@ func (c *benchCmd) Run(ctx context.Context, e *env) error {
 	if err != nil {
 		return fmt.Errorf("finding this program: %w", err)
 	}
-	report, err := gauge.Run(ctx, gauge.Config{Executable: executable, Dir: c.Dir, PGBin: c.PGBin, Few: fewOperations, Many: int(c.Operations), Rounds: int(c.Rounds), Only: c.Only, Out: e.stderr})
+	report, err := bench.Run(ctx, bench.Config{Executable: executable, Dir: c.Dir, PGBin: c.PGBin, Few: fewOperations, Many: int(c.Operations), Rounds: int(c.Rounds), Only: c.Only, Out: e.stderr})
 	if err != nil {
 		return err
 	}

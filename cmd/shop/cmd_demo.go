@@ -8,7 +8,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"shop/internal/demo"
+	"shop/internal/dev/demo"
 )
 
 type demoCmd struct {

@@ -6,7 +6,7 @@ import (
 	"io"
 	"os"
 
-	"shop/internal/lab/lessons"
+	"shop/internal/dev/lab"
 )
 
 type labCmd struct {
@@ -36,12 +36,12 @@ func (c *labCmd) Run(ctx context.Context, e *env) error {
 	if err != nil {
 		return fmt.Errorf("finding this program: %w", err)
 	}
-	place := lessons.Place{Executable: executable, DatabaseURL: c.DatabaseURL, PGBin: c.PGBin}
+	place := lab.Place{Executable: executable, DatabaseURL: c.DatabaseURL, PGBin: c.PGBin}
 	var result interface{ Print(io.Writer) error }
 	if c.Name == "bench" {
-		result, err = lessons.RunBench(ctx, place, int(c.Keys), int(c.Runs), int(c.DatabaseRuns))
+		result, err = lab.RunBench(ctx, place, int(c.Keys), int(c.Runs), int(c.DatabaseRuns))
 	} else {
-		result, err = lessons.Run(ctx, place, c.Name)
+		result, err = lab.Run(ctx, place, c.Name)
 	}
 	if err != nil {
 		return err
@@ -51,7 +51,7 @@ func (c *labCmd) Run(ctx context.Context, e *env) error {
 
 func listLessons(w io.Writer) error {
 	text := "Experiments, each on real parts of its own; run one with shop lab NAME:\n\n"
-	for _, l := range lessons.All {
+	for _, l := range lab.All {
 		text += fmt.Sprintf("  %-10s %s. %s\n", l.Name, l.Title, l.Question)
 	}
 	text += "  bench      The benchmark: unique keys against replays of one key.\n"

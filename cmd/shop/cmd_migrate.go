@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"time"
 
-	"shop/internal/database"
 	"shop/internal/orders"
+	"shop/internal/platform/postgres"
 	"shop/templates"
 )
 
@@ -31,27 +31,27 @@ func (c *migrateCmd) Validate() error {
 func (c *migrateCmd) Run(ctx context.Context, e *env) error {
 	reach, cancel := context.WithTimeout(ctx, time.Duration(c.Wait))
 	defer cancel()
-	pool, err := database.Open(reach, c.DatabaseURL, database.Options{Name: "shop migrate"})
+	pool, err := postgres.Open(reach, c.DatabaseURL, postgres.Options{Name: "shop migrate"})
 	for err != nil {
 		select {
 		case <-reach.Done():
 			return err
 		case <-time.After(300 * time.Millisecond):
 		}
-		next, nextErr := database.Open(reach, c.DatabaseURL, database.Options{Name: "shop migrate"})
+		next, nextErr := postgres.Open(reach, c.DatabaseURL, postgres.Options{Name: "shop migrate"})
 		if nextErr != nil && reach.Err() != nil {
 			return err // the reason, rather than that time is up
 		}
 		pool, err = next, nextErr
 	}
 	defer pool.Close()
-	applied, err := database.Migrate(ctx, pool)
+	applied, err := postgres.Migrate(ctx, pool)
 	if err != nil {
 		return err
 	}
 	fmt.Fprintf(e.stdout, "The schema is up to date; %s new.\n", templates.Counted(applied, "step was", "steps were"))
 	if c.MovableClock {
-		if err := database.MakeClockMovable(ctx, pool); err != nil {
+		if err := postgres.MakeClockMovable(ctx, pool); err != nil {
 			return err
 		}
 		fmt.Fprintln(e.stdout, "The clock of this database can be moved.")

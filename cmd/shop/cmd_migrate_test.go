@@ -7,8 +7,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"shop/internal/database"
-	"shop/internal/database/dbtest"
+	"shop/internal/dev/testutil/dbtest"
+	"shop/internal/platform/postgres"
 )
 
 // A database whose time can be moved is for tests: a worker with a live key does
@@ -26,7 +26,7 @@ func TestALiveKeyRefusesAClockThatCanBeMoved(t *testing.T) {
 		require.Equal(t, exitOK, code, text)
 		require.Contains(t, text, "can be moved")
 	}
-	pool, err := database.Open(ctx, url, database.Options{})
+	pool, err := postgres.Open(ctx, url, postgres.Options{})
 	require.NoError(t, err)
 	defer pool.Close()
 	var ahead bool

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"io"
 
-	"shop/internal/database"
 	"shop/internal/operations"
 	"shop/internal/payments"
+	"shop/internal/platform/postgres"
 	"shop/templates"
 )
 
@@ -30,7 +30,7 @@ func (c *reconcileCmd) Validate() error {
 // Run compares once; workers then look at what is behind. It fails when
 // something is left that a person has to decide.
 func (c *reconcileCmd) Run(ctx context.Context, e *env) error {
-	pool, err := database.Open(ctx, c.DatabaseURL, database.Options{Name: "shop reconcile", MaxConns: int32(c.DBConns)})
+	pool, err := postgres.Open(ctx, c.DatabaseURL, postgres.Options{Name: "shop reconcile", MaxConns: int32(c.DBConns)})
 	if err != nil {
 		return err
 	}

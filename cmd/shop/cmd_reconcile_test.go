@@ -11,9 +11,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"shop/internal/database/dbtest"
+	"shop/internal/dev/testutil/dbtest"
+	"shop/internal/dev/testutil/simtest"
 	"shop/internal/payments"
-	"shop/internal/simtest"
 )
 
 // The report can be read by programs, and money that is nobody's fails the command.

@@ -6,8 +6,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"shop/internal/database/dbtest"
-	"shop/internal/simtest"
+	"shop/internal/dev/testutil/dbtest"
+	"shop/internal/dev/testutil/simtest"
 )
 
 // Somebody who did not see the answer repeats the command, and money moves once.

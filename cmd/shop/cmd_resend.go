@@ -8,9 +8,9 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"shop/internal/database"
 	"shop/internal/operations"
 	"shop/internal/orders"
+	"shop/internal/platform/postgres"
 	"shop/internal/receipts"
 )
 
@@ -25,7 +25,7 @@ type resendCmd struct {
 
 // Run plans the letter; a worker sends it.
 func (c *resendCmd) Run(ctx context.Context, e *env) error {
-	pool, err := database.Open(ctx, c.DatabaseURL, database.Options{Name: "shop resend"})
+	pool, err := postgres.Open(ctx, c.DatabaseURL, postgres.Options{Name: "shop resend"})
 	if err != nil {
 		return err
 	}

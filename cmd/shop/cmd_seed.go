@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"time"
 
-	"shop/internal/database"
-	"shop/internal/lab/seed"
+	"shop/internal/dev/seed"
+	"shop/internal/platform/postgres"
 )
 
 type seedCmd struct {
@@ -25,7 +25,7 @@ func (c *seedCmd) Validate() error {
 
 // Run fills an empty database with a past.
 func (c *seedCmd) Run(ctx context.Context, e *env) error {
-	pool, err := database.Open(ctx, c.DatabaseURL, database.Options{MaxConns: int32(c.DBConns), Name: "shop seed"})
+	pool, err := postgres.Open(ctx, c.DatabaseURL, postgres.Options{MaxConns: int32(c.DBConns), Name: "shop seed"})
 	if err != nil {
 		return err
 	}

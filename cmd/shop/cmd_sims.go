@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"time"
 
-	"shop/internal/mailsim"
-	"shop/internal/stripesim"
+	"shop/internal/dev/mailsim"
+	"shop/internal/dev/stripesim"
 )
 
 type stripeSimCmd struct {

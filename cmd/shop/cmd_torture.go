@@ -8,7 +8,7 @@ import (
 	"os"
 	"time"
 
-	"shop/internal/lab/torture"
+	"shop/internal/dev/torture"
 )
 
 type tortureCmd struct {

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"text/tabwriter"
 
-	"shop/internal/access"
-	"shop/internal/database"
+	"shop/internal/backoffice/auth"
+	"shop/internal/platform/postgres"
 )
 
 // userCmd lets people into the dashboard and keeps them out. Each change is
@@ -35,7 +35,7 @@ func (p newPassword) read() (password string, madeUp bool, err error) {
 	var raw []byte
 	switch p.PasswordFile {
 	case "":
-		return access.NewPassword(), true, nil
+		return auth.NewPassword(), true, nil
 	case "-":
 		raw, err = io.ReadAll(io.LimitReader(os.Stdin, 4096))
 	default:
@@ -48,7 +48,7 @@ func (p newPassword) read() (password string, madeUp bool, err error) {
 	return strings.TrimSuffix(password, "\r"), false, nil
 }
 
-func (p newPassword) tell(w io.Writer, u access.User, password string, madeUp bool) {
+func (p newPassword) tell(w io.Writer, u auth.User, password string, madeUp bool) {
 	if madeUp {
 		fmt.Fprintf(w, "Password, shown this once: %s\n", password)
 	}
@@ -71,8 +71,8 @@ func (c *userAddCmd) Run(ctx context.Context, e *env) error {
 	if err != nil {
 		return err
 	}
-	return withPeople(ctx, c.databaseConfig, func(people *access.Store) error {
-		u, err := people.AddUser(ctx, commandLine(), c.Reason, access.NewUser{Email: c.Email, Name: c.Name, Role: access.Role(c.Role), Password: password})
+	return withPeople(ctx, c.databaseConfig, func(people *auth.Store) error {
+		u, err := people.AddUser(ctx, commandLine(), c.Reason, auth.NewUser{Email: c.Email, Name: c.Name, Role: auth.Role(c.Role), Password: password})
 		if err != nil {
 			return err
 		}
@@ -90,7 +90,7 @@ type userListCmd struct {
 
 // Run lists the accounts.
 func (c *userListCmd) Run(ctx context.Context, e *env) error {
-	return withPeople(ctx, c.databaseConfig, func(people *access.Store) error {
+	return withPeople(ctx, c.databaseConfig, func(people *auth.Store) error {
 		all, err := people.Users(ctx)
 		if err != nil {
 			return err
@@ -130,10 +130,10 @@ type oneUser struct {
 }
 
 // change runs one change of the account.
-func (c oneUser) change(ctx context.Context, e *env, said string, do func(people *access.Store, u access.User) error) error {
-	return withPeople(ctx, c.databaseConfig, func(people *access.Store) error {
+func (c oneUser) change(ctx context.Context, e *env, said string, do func(people *auth.Store, u auth.User) error) error {
+	return withPeople(ctx, c.databaseConfig, func(people *auth.Store) error {
 		u, err := people.UserByEmail(ctx, c.Email)
-		if errors.Is(err, access.ErrNoUser) {
+		if errors.Is(err, auth.ErrNoUser) {
 			return fmt.Errorf("%s has no account; shop user list shows who has one", c.Email)
 		}
 		if err != nil {
@@ -154,8 +154,8 @@ type userRoleCmd struct {
 
 // Run changes a role.
 func (c *userRoleCmd) Run(ctx context.Context, e *env) error {
-	return c.change(ctx, e, "%s is "+c.Role+" now; open sessions have ended.", func(people *access.Store, u access.User) error {
-		return people.SetRole(ctx, commandLine(), c.Reason, u.ID, access.Role(c.Role))
+	return c.change(ctx, e, "%s is "+c.Role+" now; open sessions have ended.", func(people *auth.Store, u auth.User) error {
+		return people.SetRole(ctx, commandLine(), c.Reason, u.ID, auth.Role(c.Role))
 	})
 }
 
@@ -163,7 +163,7 @@ type userDisableCmd struct{ oneUser }
 
 // Run keeps somebody out.
 func (c *userDisableCmd) Run(ctx context.Context, e *env) error {
-	return c.change(ctx, e, "%s is kept out; open sessions have ended.", func(people *access.Store, u access.User) error {
+	return c.change(ctx, e, "%s is kept out; open sessions have ended.", func(people *auth.Store, u auth.User) error {
 		return people.Disable(ctx, commandLine(), c.Reason, u.ID)
 	})
 }
@@ -172,7 +172,7 @@ type userEnableCmd struct{ oneUser }
 
 // Run lets somebody in again.
 func (c *userEnableCmd) Run(ctx context.Context, e *env) error {
-	return c.change(ctx, e, "%s may come in again.", func(people *access.Store, u access.User) error {
+	return c.change(ctx, e, "%s may come in again.", func(people *auth.Store, u auth.User) error {
 		return people.Enable(ctx, commandLine(), c.Reason, u.ID)
 	})
 }
@@ -190,7 +190,7 @@ func (c *userResetCmd) Run(ctx context.Context, e *env) error {
 	if err != nil {
 		return err
 	}
-	return c.change(ctx, e, "%s has a new password; open sessions have ended.", func(people *access.Store, u access.User) error {
+	return c.change(ctx, e, "%s has a new password; open sessions have ended.", func(people *auth.Store, u auth.User) error {
 		if err := people.SetPassword(ctx, commandLine(), c.Reason, u.ID, password, c.ForgetSecondFactor); err != nil {
 			return err
 		}
@@ -200,15 +200,15 @@ func (c *userResetCmd) Run(ctx context.Context, e *env) error {
 }
 
 // commandLine is whoever has the database's password: nobody asks for more.
-func commandLine() access.Actor {
-	return access.Actor{ID: access.CommandLine, Name: actorOnCommandLine(), Role: access.Admin}
+func commandLine() auth.Actor {
+	return auth.Actor{ID: auth.CommandLine, Name: actorOnCommandLine(), Role: auth.Admin}
 }
 
-func withPeople(ctx context.Context, db databaseConfig, do func(people *access.Store) error) error {
-	pool, err := database.Open(ctx, db.DatabaseURL, database.Options{Name: "shop user"})
+func withPeople(ctx context.Context, db databaseConfig, do func(people *auth.Store) error) error {
+	pool, err := postgres.Open(ctx, db.DatabaseURL, postgres.Options{Name: "shop user"})
 	if err != nil {
 		return err
 	}
 	defer pool.Close()
-	return do(access.NewStore(pool))
+	return do(auth.NewStore(pool))
 }

@@ -7,14 +7,14 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"shop/internal/access"
-	"shop/internal/database/dbtest"
+	"shop/internal/backoffice/auth"
+	"shop/internal/dev/testutil/dbtest"
 )
 
 func TestUserCommands(t *testing.T) {
 	t.Parallel()
 	pool, url := dbtest.Open(t)
-	people := access.NewStore(pool)
+	people := auth.NewStore(pool)
 	shop := func(args ...string) (code int, out string) {
 		t.Helper()
 		code, stdout, stderr := runShop(t, append([]string{"user"}, append(args, "--database-url", url)...)...)
@@ -34,7 +34,7 @@ func TestUserCommands(t *testing.T) {
 	code, out = shop("add", "bob@example.com", "--name", "Bob", "--role", "admin", "--password-file", file)
 	require.Equal(t, exitOK, code, out)
 	require.NotContains(t, out, "four words")
-	_, err := people.SignIn(t.Context(), "bob@example.com", "four words do well", access.Client{Address: "192.0.2.1"})
+	_, err := people.SignIn(t.Context(), "bob@example.com", "four words do well", auth.Client{Address: "192.0.2.1"})
 	require.NoError(t, err)
 
 	code, out = shop("role", "ada@example.com", "viewer", "--reason", "on holiday")

@@ -6,13 +6,13 @@ import (
 	"sync"
 	"time"
 
-	"shop/internal/access"
-	"shop/internal/actions"
-	"shop/internal/database"
+	"shop/internal/backoffice/actions"
+	"shop/internal/backoffice/auth"
+	"shop/internal/backoffice/stats"
 	"shop/internal/jobs"
 	"shop/internal/orders"
 	"shop/internal/payments"
-	"shop/internal/pulse"
+	"shop/internal/platform/postgres"
 	"shop/internal/receipts"
 	"shop/internal/verify"
 	"shop/internal/web"
@@ -61,7 +61,7 @@ func (c *webCmd) Validate() error {
 	if c.SignInToken != "" && !c.Demo {
 		return &configError{"SHOP_SIGN_IN_TOKEN", mask(c.SignInToken), "a link lets in whoever has it, so only a demo takes one; leave it unset and use shop user add", ""}
 	}
-	if c.APIKey != "" && !access.IsKey(c.APIKey) {
+	if c.APIKey != "" && !auth.IsKey(c.APIKey) {
 		return &configError{"SHOP_API_KEY", mask(c.APIKey), "whoever guesses it moves money, so it must be a key as shop apikey add makes them", "shop_ and 26 random letters a to z and digits 2 to 7"}
 	}
 	if !c.WithWorker {
@@ -85,17 +85,17 @@ func (c *webCmd) Run(ctx context.Context, e *env) error {
 	if err != nil {
 		return err
 	}
-	defer database.Close(core.pool)
+	defer postgres.Close(core.pool)
 	box, err := c.box()
 	if err != nil {
 		return err
 	}
-	people := access.NewStore(core.pool).WithBox(box)
+	people := auth.NewStore(core.pool).WithBox(box)
 	if err := core.reseal(ctx, people, box); err != nil {
 		return err
 	}
 	if c.SignInToken != "" {
-		operator, err := people.AddDemoUser(ctx, "demo@once.example", "Demo operator", access.Admin)
+		operator, err := people.AddDemoUser(ctx, "demo@once.example", "Demo operator", auth.Admin)
 		if err != nil {
 			return err
 		}
@@ -129,7 +129,7 @@ func (c *webCmd) Run(ctx context.Context, e *env) error {
 		return err
 	}
 	invariants := verify.NewWatch(sources, time.Duration(c.VerifyEvery), time.Duration(c.VerifyWindow), e.log)
-	adminFeed := admin.NewFeed(pulse.NewReader(core.pool), core.ops, invariants, e.log)
+	adminFeed := admin.NewFeed(stats.NewReader(core.pool), core.ops, invariants, e.log)
 	handler, err := web.Handler(web.Config{ShopURL: c.ShopURL, Demo: c.Demo, Dev: c.Dev, Capture: payments.CaptureMethod(c.Capture), StripeJS: c.StripeJSURL,
 		StripeAPI: c.StripePublicURL, StripeURL: c.StripePublicURL, StripeAccount: account, InboxURL: c.InboxURL,
 		APILimits: c.limits(), Guard: c.guard(), Box: box, RequestTimes: c.times(),
@@ -156,7 +156,7 @@ func (c *webCmd) Run(ctx context.Context, e *env) error {
 	wg.Go(func() { feed.Run(background) })
 	wg.Go(func() { adminFeed.Run(background) })
 	wg.Go(func() { invariants.Run(background) })
-	wg.Go(func() { pulse.NewKeeper(core.pool, e.log).Run(background) })
+	wg.Go(func() { stats.NewKeeper(core.pool, e.log).Run(background) })
 	defer wg.Wait()
 	defer stop()
 	return serveHTTP(ctx, c.Addr, handler, e.log)

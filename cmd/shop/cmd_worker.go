@@ -7,7 +7,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"shop/internal/database"
+	"shop/internal/platform/postgres"
 )
 
 type workerCmd struct {
@@ -47,15 +47,15 @@ func (c *workerCmd) Run(ctx context.Context, e *env) error {
 	if err != nil {
 		return err
 	}
-	defer database.Close(core.pool)
+	defer postgres.Close(core.pool)
 	var probe *pgxpool.Pool
 	if c.Addr != "" {
 		// A connection of its own: a worker whose others are all busy is not ill, and to
 		// restart it would only cost what it has in its hands.
-		if probe, err = database.Open(ctx, c.DatabaseURL, database.Options{MaxConns: 1, Name: "shop worker health"}); err != nil {
+		if probe, err = postgres.Open(ctx, c.DatabaseURL, postgres.Options{MaxConns: 1, Name: "shop worker health"}); err != nil {
 			return err
 		}
-		defer database.Close(probe)
+		defer postgres.Close(probe)
 	}
 	stop, err := core.startWorker(ctx, c.stripeConfig, c.mailConfig, c.shopConfig, c.workerConfig)
 	if err != nil {

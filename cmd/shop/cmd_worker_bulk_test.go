@@ -11,13 +11,13 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
-	"shop/internal/access"
-	"shop/internal/actions"
-	"shop/internal/database/dbtest"
+	"shop/internal/backoffice/actions"
+	"shop/internal/backoffice/auth"
+	"shop/internal/dev/testutil/dbtest"
+	"shop/internal/dev/testutil/simtest"
 	"shop/internal/operations"
 	"shop/internal/orders"
 	"shop/internal/payments"
-	"shop/internal/simtest"
 )
 
 // A worker does the items of a bulk, and holds each against the limit of one
@@ -47,7 +47,7 @@ func TestAWorkerKnowsWhenASecondPersonIsNeeded(t *testing.T) {
 
 	_, err = pool.Exec(ctx, `INSERT INTO users (id, email, name, role) VALUES ('usr_ada', 'ada@example.com', 'Ada', 'operator')`)
 	require.NoError(t, err)
-	ada := access.Actor{ID: "usr_ada", Name: "Ada", Role: access.Operator}
+	ada := auth.Actor{ID: "usr_ada", Name: "Ada", Role: auth.Operator}
 	bulks := actions.NewService(pool, ops, store, payments.NewEvents(pool, ops, quiet), actions.Config{}, nil, quiet)
 	bulk := actions.NewBulkID()
 	require.NoError(t, bulks.PlanBulk(ctx, bulk, actions.Replay, "by hand", []operations.Operation{stuck}, ada))

@@ -14,9 +14,9 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
-	"shop/internal/database/dbtest"
+	"shop/internal/dev/testutil/dbtest"
+	"shop/internal/dev/testutil/simtest"
 	"shop/internal/orders"
-	"shop/internal/simtest"
 )
 
 // lockedBuffer can be read while a program writes to it.

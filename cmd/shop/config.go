@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"shop/internal/money"
+	"shop/internal/platform/money"
 )
 
 // configError names a setting that cannot be used, what it is and an example

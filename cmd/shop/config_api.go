@@ -7,7 +7,7 @@ import (
 
 	"golang.org/x/time/rate"
 
-	"shop/internal/requests"
+	"shop/internal/idempotency"
 	"shop/internal/web/api"
 	"shop/internal/webhooks"
 )
@@ -44,8 +44,8 @@ func (c apiConfig) limits() api.Limits {
 	return api.Limits{Rate: rate.Limit(c.APIRate), Burst: int(c.APIBurst)}
 }
 
-func (c apiConfig) times() requests.Times {
-	return requests.Times{Patience: time.Duration(c.APIPatience)}
+func (c apiConfig) times() idempotency.Times {
+	return idempotency.Times{Patience: time.Duration(c.APIPatience)}
 }
 
 // guardConfig says which networks webhooks may reach.

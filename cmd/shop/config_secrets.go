@@ -5,8 +5,8 @@ import (
 	"encoding/base64"
 	"fmt"
 
-	"shop/internal/access"
-	"shop/internal/sealed"
+	"shop/internal/backoffice/auth"
+	"shop/internal/platform/secrets"
 	"shop/internal/webhooks"
 )
 
@@ -19,11 +19,11 @@ type secretsConfig struct {
 func (c secretsConfig) Validate() error {
 	for i, text := range c.SecretsKey {
 		key, err := base64.StdEncoding.DecodeString(text)
-		problem := fmt.Sprintf("key %d holds %d bytes, not %d", i+1, len(key), sealed.KeySize)
+		problem := fmt.Sprintf("key %d holds %d bytes, not %d", i+1, len(key), secrets.KeySize)
 		if err != nil {
 			problem = fmt.Sprintf("key %d is not base64", i+1)
 		}
-		if err != nil || len(key) != sealed.KeySize {
+		if err != nil || len(key) != secrets.KeySize {
 			return &configError{"SHOP_SECRETS_KEY", mask(text), problem, "what openssl rand -base64 32 prints, such as YQ8k…Jw0="}
 		}
 	}
@@ -31,17 +31,17 @@ func (c secretsConfig) Validate() error {
 }
 
 // box returns the box of the keys; nil without any.
-func (c secretsConfig) box() (*sealed.Box, error) {
+func (c secretsConfig) box() (*secrets.Box, error) {
 	keys := make([][]byte, len(c.SecretsKey))
 	for i, text := range c.SecretsKey {
 		keys[i], _ = base64.StdEncoding.DecodeString(text) // Validate has read it
 	}
-	return sealed.NewBox(keys...)
+	return secrets.NewBox(keys...)
 }
 
 // reseal seals what lies in the database plain or under an older key, and fails
 // when something there cannot be opened.
-func (c *core) reseal(ctx context.Context, people *access.Store, box *sealed.Box) error {
+func (c *core) reseal(ctx context.Context, people *auth.Store, box *secrets.Box) error {
 	apps, err := people.Reseal(ctx)
 	if err != nil {
 		return err

@@ -5,7 +5,7 @@ import (
 	"net/netip"
 	"strings"
 
-	"shop/internal/money"
+	"shop/internal/platform/money"
 )
 
 // dashboardConfig is about the people at the dashboard.

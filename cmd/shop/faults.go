@@ -1,7 +1,7 @@
 package main
 
 import (
-	"shop/internal/fault"
+	"shop/internal/platform/fault"
 )
 
 // faultConfig lets a test or the demo make a process fail on purpose.

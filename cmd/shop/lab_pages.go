@@ -6,22 +6,22 @@ import (
 	"os"
 	"time"
 
-	"shop/internal/fault"
-	"shop/internal/lab/lessons"
+	"shop/internal/dev/lab"
+	"shop/internal/platform/fault"
 	"shop/internal/verify"
 	"shop/internal/web/lab"
 	"shop/templates"
 )
 
 // experiments shows the lab's experiments to its pages.
-type experiments struct{ place lessons.Place }
+type experiments struct{ place lab.Place }
 
 // benchmark is the name of the one that shows times and no charges.
 const benchmark = "bench"
 
 // List names the experiments.
 func (experiments) List() (list []templates.LabLesson) {
-	for _, l := range lessons.All {
+	for _, l := range lab.All {
 		list = append(list, templates.LabLesson{Name: l.Name, Title: l.Title, Question: l.Question})
 	}
 	return append(list, templates.LabLesson{Name: benchmark, Title: "The textbook’s benchmark", Question: "What does a first time cost, and what a replay of it?"})
@@ -32,7 +32,7 @@ func (e experiments) Run(ctx context.Context, name string) (templates.LabResult,
 	if name == benchmark {
 		return e.bench(ctx)
 	}
-	r, err := lessons.Run(ctx, e.place, name)
+	r, err := lab.Run(ctx, e.place, name)
 	if err != nil {
 		return templates.LabResult{}, err
 	}
@@ -55,7 +55,7 @@ func (e experiments) Run(ctx context.Context, name string) (templates.LabResult,
 func (e experiments) bench(ctx context.Context) (templates.LabResult, error) {
 	const keys, memoryRuns, databaseRuns = 50_000, 5, 1
 	began := time.Now()
-	b, err := lessons.RunBench(ctx, e.place, keys, memoryRuns, databaseRuns)
+	b, err := lab.RunBench(ctx, e.place, keys, memoryRuns, databaseRuns)
 	if err != nil {
 		return templates.LabResult{}, err
 	}
@@ -83,6 +83,6 @@ func (c *webCmd) labPages(core *core, sources verify.Sources) (*lab.Deps, error)
 	if err != nil {
 		return nil, err
 	}
-	return &lab.Deps{Experiments: experiments{lessons.Place{Executable: executable, DatabaseURL: c.DatabaseURL}}, Faults: folder, Ops: core.ops,
+	return &lab.Deps{Experiments: experiments{lab.Place{Executable: executable, DatabaseURL: c.DatabaseURL}}, Faults: folder, Ops: core.ops,
 		Sources: sources, StripeURL: c.StripePublicURL, Demo: c.Demo}, nil
 }

@@ -8,10 +8,10 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"shop/internal/database"
-	"shop/internal/money"
 	"shop/internal/operations"
 	"shop/internal/orders"
+	"shop/internal/platform/money"
+	"shop/internal/platform/postgres"
 )
 
 // orderRequest asks for something about an order that moves money: it reads the
@@ -28,7 +28,7 @@ type orderRequest[T any] struct {
 }
 
 func (r orderRequest[T]) run(ctx context.Context, e *env, c databaseConfig) error {
-	pool, err := database.Open(ctx, c.DatabaseURL, database.Options{Name: "shop " + r.Name})
+	pool, err := postgres.Open(ctx, c.DatabaseURL, postgres.Options{Name: "shop " + r.Name})
 	if err != nil {
 		return err
 	}

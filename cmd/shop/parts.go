@@ -13,14 +13,14 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/riverqueue/river"
 
-	"shop/internal/access"
-	"shop/internal/actions"
-	"shop/internal/database"
+	"shop/internal/backoffice/actions"
+	"shop/internal/backoffice/auth"
 	"shop/internal/jobs"
 	"shop/internal/operations"
 	"shop/internal/orders"
 	"shop/internal/outbox"
 	"shop/internal/payments"
+	"shop/internal/platform/postgres"
 	"shop/internal/receipts"
 	"shop/internal/webhooks"
 )
@@ -44,7 +44,7 @@ func openCore(ctx context.Context, role string, db poolConfig, lease leaseConfig
 		return nil, fmt.Errorf("asking for the name of this machine: %w", err)
 	}
 	owner := fmt.Sprintf("%s/%s/%d", role, host, os.Getpid())
-	pool, err := database.Open(ctx, db.DatabaseURL, database.Options{MaxConns: int32(db.DBConns), Name: "shop " + role})
+	pool, err := postgres.Open(ctx, db.DatabaseURL, postgres.Options{MaxConns: int32(db.DBConns), Name: "shop " + role})
 	if err != nil {
 		return nil, err
 	}
@@ -128,7 +128,7 @@ const queueConns = 6
 // startWorker begins to work jobs and to sweep. The returned function stops it:
 // running jobs get a while to finish and are canceled then.
 func (c *core) startWorker(ctx context.Context, s stripeConfig, m mailConfig, shop shopConfig, w workerConfig) (stop func(), err error) {
-	if movable, err := database.ClockIsMovable(ctx, c.pool); err != nil {
+	if movable, err := postgres.ClockIsMovable(ctx, c.pool); err != nil {
 		return nil, err
 	} else if movable && s.live() {
 		return nil, errors.New("the clock of this database can be moved, which is for tests; a live key charges only by a clock that cannot: use another database")
@@ -153,13 +153,13 @@ func (c *core) startWorker(ctx context.Context, s stripeConfig, m mailConfig, sh
 	if err != nil {
 		return nil, err
 	}
-	queue, err := database.Open(ctx, c.databaseURL, database.Options{MaxConns: queueConns, Name: "shop queue"})
+	queue, err := postgres.Open(ctx, c.databaseURL, postgres.Options{MaxConns: queueConns, Name: "shop queue"})
 	if err != nil {
 		return nil, err
 	}
 	defer func() {
 		if err != nil {
-			database.Close(queue)
+			postgres.Close(queue)
 		}
 	}()
 	client, err := jobs.NewWorker(queue, jobs.Config{Workers: int(w.Workers), Timeout: time.Duration(w.JobTimeout), Rescue: rescueAfter,
@@ -173,7 +173,7 @@ func (c *core) startWorker(ctx context.Context, s stripeConfig, m mailConfig, sh
 		Receipts: receipts.NewService(c.ops, c.orders, mailer, receipts.Config{ShopURL: shop.ShopURL, From: m.MailFrom, Demo: shop.Demo,
 			Zone: calendar.Zone, Store: store.ID}, c.log),
 		Actions:  actions.NewService(c.pool, c.ops, c.orders, payments.NewEvents(c.pool, c.ops, c.log), actions.Config{SecondPersonAbove: w.SecondPersonAbove}, c.relay.Wake, c.log),
-		Tidier:   jobs.NewTidier(c.pool, c.orders, c.ops, access.NewStore(c.pool), jobs.TidyTimes{ExpireAfter: calendar.ExpireAfter, KeepAnswers: time.Duration(w.KeepAnswers)}, c.log),
+		Tidier:   jobs.NewTidier(c.pool, c.orders, c.ops, auth.NewStore(c.pool), jobs.TidyTimes{ExpireAfter: calendar.ExpireAfter, KeepAnswers: time.Duration(w.KeepAnswers)}, c.log),
 		Reminder: jobs.NewReminder(c.pool, c.orders, c.ops, c.dispatcher, calendar, c.log),
 		Webhooks: webhooks.NewService(c.pool, c.ops, shop.guard(), c.log).WithBox(box),
 		Notices:  webhooks.NewNotices(c.pool, c.ops, mailer, c.log),
@@ -204,7 +204,7 @@ func (c *core) startWorker(ctx context.Context, s stripeConfig, m mailConfig, sh
 	return func() {
 		rest()
 		stopClient(client, c.log)
-		database.Close(queue)
+		postgres.Close(queue)
 	}, nil
 }
 

@@ -7,7 +7,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"shop/internal/auditlog"
+	"shop/internal/backoffice/audit"
 )
 
 // writtenDown enters something about an order and its entry in the audit log in
@@ -18,12 +18,12 @@ func writtenDown[T any](ctx context.Context, pool *pgxpool.Pool, action, reason 
 		if thing, repeat, err = enter(tx); err != nil || repeat {
 			return err
 		}
-		after, err := auditlog.Encode(facts(thing))
+		after, err := audit.Encode(facts(thing))
 		if err != nil {
 			return fmt.Errorf("encoding what was entered: %w", err)
 		}
 		who := commandLine()
-		_, err = auditlog.Append(ctx, tx, auditlog.Entry{Action: action, ActorID: who.ID, ActorName: who.Name, ActorRole: string(who.Role), Reason: reason,
+		_, err = audit.Append(ctx, tx, audit.Entry{Action: action, ActorID: who.ID, ActorName: who.Name, ActorRole: string(who.Role), Reason: reason,
 			SubjectType: "order", SubjectID: fmt.Sprint(orderID), After: after})
 		return err
 	})

@@ -11,7 +11,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
-	"shop/internal/access"
+	"shop/internal/backoffice/auth"
 	"shop/internal/jobs"
 	"shop/internal/operations"
 	"shop/internal/orders"
@@ -149,7 +149,7 @@ func TestRow51_AConfirmationDuringTheCancelIsPaid(t *testing.T) {
 	o := s.place("ada@example.com", bankCard)
 	pi := s.atTheBank(o, 1)
 	ctx := context.Background()
-	tidier := jobs.NewTidier(s.pool, s.orders, s.ops, access.NewStore(s.pool), jobs.TidyTimes{ExpireAfter: time.Nanosecond}, quiet)
+	tidier := jobs.NewTidier(s.pool, s.orders, s.ops, auth.NewStore(s.pool), jobs.TidyTimes{ExpireAfter: time.Nanosecond}, quiet)
 	require.NoError(t, tidier.RunOnce(ctx))
 	require.Equal(t, 1, s.count(`SELECT count(*) FROM orders WHERE state = 'placed'`), "what is at the bank is not given up")
 	s.postJSON(s.stripe+"/_sim/faults", map[string]any{"kind": "slow", "delay_ms": 2000, "count": 1, "match": map[string]string{"endpoint": "POST /v1/payment_intents/{id}/cancel"}})

@@ -16,7 +16,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"riverqueue.com/riverui"
 
-	"shop/internal/apperr"
+	"shop/internal/platform/apperr"
 )
 
 // Note writes down what a change did, in its transaction: how the jobs, or the

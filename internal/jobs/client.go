@@ -11,7 +11,7 @@ import (
 	"github.com/riverqueue/river/riverdriver/riverpgxv5"
 	"github.com/riverqueue/river/rivertype"
 
-	"shop/internal/actions"
+	"shop/internal/backoffice/actions"
 	"shop/internal/payments"
 	"shop/internal/receipts"
 	"shop/internal/webhooks"

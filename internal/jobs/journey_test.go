@@ -18,15 +18,15 @@ import (
 	"github.com/riverqueue/river"
 	"github.com/stretchr/testify/require"
 
-	"shop/internal/access"
-	"shop/internal/database/dbtest"
+	"shop/internal/backoffice/auth"
+	"shop/internal/dev/testutil/dbtest"
+	"shop/internal/dev/testutil/simtest"
 	"shop/internal/jobs"
 	"shop/internal/operations"
 	"shop/internal/orders"
 	"shop/internal/outbox"
 	"shop/internal/payments"
 	"shop/internal/receipts"
-	"shop/internal/simtest"
 	"shop/internal/verify"
 	"shop/internal/webhooks"
 )
@@ -118,7 +118,7 @@ func newWorker(t *testing.T, s *shop) *river.Client[pgx.Tx] {
 			Webhooks:   webhooks.NewService(s.pool, s.ops, webhooks.NewGuard(nil), quiet), Notices: webhooks.NewNotices(s.pool, s.ops, s.mailer, quiet),
 			Receipts: receipts.NewService(s.ops, s.orders, s.mailer, receipts.Config{ShopURL: "http://shop.example", Store: s.name,
 				From: "Once <orders@once.example>", Zone: s.calendar.Zone, Now: s.calendar.Now}, quiet),
-			Tidier:   jobs.NewTidier(s.pool, s.orders, s.ops, access.NewStore(s.pool), jobs.TidyTimes{ExpireAfter: s.calendar.ExpireAfter}, quiet),
+			Tidier:   jobs.NewTidier(s.pool, s.orders, s.ops, auth.NewStore(s.pool), jobs.TidyTimes{ExpireAfter: s.calendar.ExpireAfter}, quiet),
 			Reminder: s.reminder()}, quiet)
 	require.NoError(t, err)
 	return client

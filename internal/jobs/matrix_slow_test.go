@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"shop/internal/fault"
+	"shop/internal/platform/fault"
 )
 
 // TestEveryPointInEveryMode injects each fault mode at each fault point and checks

@@ -17,15 +17,15 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 
-	"shop/internal/apperr"
-	"shop/internal/database"
-	"shop/internal/database/dbtest"
-	"shop/internal/fault"
+	"shop/internal/dev/testutil/dbtest"
+	"shop/internal/idempotency"
 	"shop/internal/operations"
 	"shop/internal/orders"
 	"shop/internal/payments"
+	"shop/internal/platform/apperr"
+	"shop/internal/platform/fault"
+	"shop/internal/platform/postgres"
 	"shop/internal/receipts"
-	"shop/internal/requests"
 )
 
 // traveller does by hand, in one goroutine, what the processes do, so that this
@@ -67,7 +67,7 @@ func impatientPool(t *testing.T) *pgxpool.Pool {
 	settings := address.Query()
 	settings.Set("idle_in_transaction_session_timeout", "1s")
 	address.RawQuery = settings.Encode()
-	pool, err := database.Open(context.Background(), address.String(), database.Options{Name: "test"})
+	pool, err := postgres.Open(context.Background(), address.String(), postgres.Options{Name: "test"})
 	require.NoError(t, err)
 	t.Cleanup(pool.Close)
 	return pool
@@ -281,14 +281,14 @@ func (j *traveller) orderInVain(ctx context.Context) (err error) {
 }
 
 func (j *traveller) order(ctx context.Context, what string, m payments.Method) (o orders.Order, err error) {
-	asked := requests.New(j.s.ops, requests.Times{Patience: time.Second})
-	outcome, err := asked.Once(ctx, requests.Request{ID: "req_" + j.name, Credential: "1", Merchant: "1", Endpoint: "POST /api/v1/orders", Key: j.name + what, Body: []byte("{}")},
-		func(ctx context.Context, tx pgx.Tx) (requests.Answer, error) {
+	asked := idempotency.New(j.s.ops, idempotency.Times{Patience: time.Second})
+	outcome, err := asked.Once(ctx, idempotency.Request{ID: "req_" + j.name, Credential: "1", Merchant: "1", Endpoint: "POST /api/v1/orders", Key: j.name + what, Body: []byte("{}")},
+		func(ctx context.Context, tx pgx.Tx) (idempotency.Answer, error) {
 			placed, err := j.s.orders.PlaceRequest(ctx, tx, orders.Request{Buyer: orders.Buyer{Email: what + "@example.com", Name: j.name},
 				Lines: []orders.RequestLine{{SKU: "enamel-mug", Quantity: 2}}, Payment: method(m)})
-			return requests.Answer{Status: http.StatusCreated, ContentType: "text/plain", Body: placed.PublicID}, err
-		}, func(refusal error) requests.Answer {
-			return requests.Answer{Status: http.StatusConflict, Body: refusal.Error()}
+			return idempotency.Answer{Status: http.StatusCreated, ContentType: "text/plain", Body: placed.PublicID}, err
+		}, func(refusal error) idempotency.Answer {
+			return idempotency.Answer{Status: http.StatusConflict, Body: refusal.Error()}
 		})
 	if err != nil {
 		return o, err

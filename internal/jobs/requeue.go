@@ -11,7 +11,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/riverqueue/river"
 
-	"shop/internal/actions"
+	"shop/internal/backoffice/actions"
 	"shop/internal/operations"
 	"shop/internal/payments"
 	"shop/internal/receipts"

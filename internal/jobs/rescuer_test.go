@@ -10,9 +10,9 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/stretchr/testify/require"
 
-	"shop/internal/database"
 	"shop/internal/jobs"
 	"shop/internal/operations"
+	"shop/internal/platform/postgres"
 )
 
 // A look at the provider has no lease. When its worker is killed, another one
@@ -160,8 +160,8 @@ func TestAClockThatIsSetBackHoldsNothingUp(t *testing.T) {
 	t.Parallel()
 	s := newShop(t)
 	ctx := context.Background()
-	require.NoError(t, database.MakeClockMovable(ctx, s.pool))
-	require.NoError(t, database.MoveClock(ctx, s.pool, time.Hour))
+	require.NoError(t, postgres.MakeClockMovable(ctx, s.pool))
+	require.NoError(t, postgres.MoveClock(ctx, s.pool, time.Hour))
 	held := s.deadCharge(10 * time.Minute)
 	s.place("bob@example.com", "pm_card_visa")
 	_, err := s.relay.RunOnce(ctx)
@@ -172,7 +172,7 @@ func TestAClockThatIsSetBackHoldsNothingUp(t *testing.T) {
 	_, err = s.pool.Exec(ctx, `INSERT INTO webhook_endpoints (id, merchant, url, secret, trying, trying_until)
 		VALUES ('we_' || repeat('a', 26), 'store', 'http://127.0.0.1:9/', decode(repeat('ab', 24), 'hex'), $1, clock_timestamp() + interval '15 seconds')`, held)
 	require.NoError(t, err)
-	require.NoError(t, database.MoveClock(ctx, s.pool, -time.Hour))
+	require.NoError(t, postgres.MoveClock(ctx, s.pool, -time.Hour))
 	_, err = s.client.Insert(ctx, jobs.SyncHoldArgs{}, nil)
 	require.NoError(t, err)
 	_, err = s.pool.Exec(ctx, `UPDATE river_job SET scheduled_at = now() + interval '1 hour'`)

@@ -5,7 +5,7 @@ import (
 
 	"github.com/riverqueue/river"
 
-	"shop/internal/actions"
+	"shop/internal/backoffice/actions"
 	"shop/internal/operations"
 )
 

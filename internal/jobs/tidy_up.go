@@ -11,7 +11,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/riverqueue/river"
 
-	"shop/internal/access"
+	"shop/internal/backoffice/auth"
 	"shop/internal/operations"
 	"shop/internal/orders"
 	"shop/internal/outbox"
@@ -87,7 +87,7 @@ type TidyTimes struct {
 }
 
 // NewTidier returns a tidier over the stores.
-func NewTidier(pool *pgxpool.Pool, os *orders.Store, ops *operations.Store, people *access.Store, times TidyTimes, log *slog.Logger) *Tidier {
+func NewTidier(pool *pgxpool.Pool, os *orders.Store, ops *operations.Store, people *auth.Store, times TidyTimes, log *slog.Logger) *Tidier {
 	keepAnswers := cmp.Or(times.KeepAnswers, 25*time.Hour)
 	return &Tidier{log: log, steps: []tidyStep{
 		{"unpaid orders", func(ctx context.Context, n int) (int, error) { return os.ExpireUnpaid(ctx, times.ExpireAfter, n) }},

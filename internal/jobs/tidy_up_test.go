@@ -10,7 +10,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
-	"shop/internal/access"
+	"shop/internal/backoffice/auth"
 	"shop/internal/jobs"
 	"shop/internal/operations"
 )
@@ -20,7 +20,7 @@ func TestTidyingUp(t *testing.T) {
 	t.Parallel()
 	s := newShop(t)
 	ctx := context.Background()
-	people := access.NewStore(s.pool)
+	people := auth.NewStore(s.pool)
 	tidier := jobs.NewTidier(s.pool, s.orders, s.ops, people, jobs.TidyTimes{ExpireAfter: 24 * time.Hour}, quiet)
 
 	for _, kind := range []string{"http-request", "stripe-event", "charge"} {
@@ -47,7 +47,7 @@ func TestTidyingUp(t *testing.T) {
 	_, err = s.pool.Exec(ctx, `INSERT INTO outbox_messages (topic, subject_type, subject_id, payload, dispatched_at)
 		VALUES ('old', '', '', '{}', now() - interval '31 days'), ('new', '', '', '{}', now()), ('pending', '', '', '{}', NULL)`)
 	require.NoError(t, err)
-	somebody, err := people.AddDemoUser(ctx, "ada@example.com", "Ada", access.Viewer)
+	somebody, err := people.AddDemoUser(ctx, "ada@example.com", "Ada", auth.Viewer)
 	require.NoError(t, err)
 	require.NoError(t, people.AddLink(ctx, "old", somebody, -48*time.Hour))
 	require.NoError(t, people.AddLink(ctx, "new", somebody, time.Hour))
@@ -95,7 +95,7 @@ func TestTidyingUpBySeveralAtOnce(t *testing.T) {
 	require.NoError(t, err)
 
 	tidier := func() *jobs.Tidier {
-		return jobs.NewTidier(s.pool, s.orders, s.ops, access.NewStore(s.pool), jobs.TidyTimes{ExpireAfter: time.Hour}, quiet)
+		return jobs.NewTidier(s.pool, s.orders, s.ops, auth.NewStore(s.pool), jobs.TidyTimes{ExpireAfter: time.Hour}, quiet)
 	}
 	stopped, stop := context.WithCancel(ctx)
 	defer stop()

@@ -8,8 +8,8 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
-	"shop/internal/database"
 	"shop/internal/operations"
+	"shop/internal/platform/postgres"
 )
 
 // The clock of the shop is the database's, and a test can move it: leases pass,
@@ -19,9 +19,9 @@ func TestTheClockCanBeMoved(t *testing.T) {
 	t.Parallel()
 	s, pool := newStore(t)
 	ctx := context.Background()
-	require.NoError(t, database.MakeClockMovable(ctx, pool))
-	require.NoError(t, database.MakeClockMovable(ctx, pool), "once is enough")
-	move := func(by time.Duration) { require.NoError(t, database.MoveClock(ctx, pool, by)) }
+	require.NoError(t, postgres.MakeClockMovable(ctx, pool))
+	require.NoError(t, postgres.MakeClockMovable(ctx, pool), "once is enough")
+	move := func(by time.Duration) { require.NoError(t, postgres.MoveClock(ctx, pool, by)) }
 	start, err := s.Now(ctx)
 	require.NoError(t, err)
 	require.WithinDuration(t, time.Now(), start, time.Minute)
@@ -64,7 +64,7 @@ func TestTheClockCanBeMoved(t *testing.T) {
 	require.NoError(t, pool.QueryRow(ctx, `INSERT INTO outbox_messages (topic, subject_type, subject_id, payload) VALUES ('x', '', '', '{}')
 		RETURNING created_at`).Scan(&written))
 	require.WithinDuration(t, start.Add(45*time.Hour+2*time.Minute), written, time.Minute)
-	other, err := database.Open(ctx, pool.Config().ConnString(), database.Options{})
+	other, err := postgres.Open(ctx, pool.Config().ConnString(), postgres.Options{})
 	require.NoError(t, err)
 	defer other.Close()
 	there, err := store(other, "worker/2", time.Minute).Now(ctx)

@@ -6,8 +6,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"shop/internal/database"
-	"shop/internal/fault"
+	"shop/internal/platform/fault"
+	"shop/internal/platform/postgres"
 )
 
 // Completion is how an operation ended.
@@ -42,7 +42,7 @@ SELECT * FROM kept`
 // A crash before the commit leaves the lease to pass; the next worker asks the
 // provider with the same key and arrives here again.
 func (s *Store) Complete(ctx context.Context, l *Lease, c Completion, effects func(ctx context.Context, tx pgx.Tx) error) error {
-	err := database.InTx(ctx, s.pool, func(tx pgx.Tx) error {
+	err := postgres.InTx(ctx, s.pool, func(tx pgx.Tx) error {
 		if _, err := s.completeOperation(ctx, tx, l, c); err != nil {
 			return err
 		}

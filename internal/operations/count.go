@@ -6,7 +6,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"shop/internal/database"
+	"shop/internal/platform/postgres"
 )
 
 // Count says how many operations a filter selects; exact is false for the
@@ -15,10 +15,10 @@ import (
 func (s *Store) Count(ctx context.Context, f Filter) (n int64, exact bool, err error) {
 	where, args := f.where()
 	if f.Error != "" {
-		n, err = database.EstimateRows(ctx, s.pool, `SELECT FROM operations WHERE `+where, args)
+		n, err = postgres.EstimateRows(ctx, s.pool, `SELECT FROM operations WHERE `+where, args)
 		return n, false, err
 	}
-	n, exact, err = database.CountUpTo(ctx, s.pool, `SELECT FROM operations WHERE `+where, args)
+	n, exact, err = postgres.CountUpTo(ctx, s.pool, `SELECT FROM operations WHERE `+where, args)
 	if err != nil {
 		return 0, false, fmt.Errorf("counting operations: %w", err)
 	}

@@ -7,8 +7,8 @@ import (
 	"runtime/debug"
 	"slices"
 
-	"shop/internal/database"
-	"shop/internal/fault"
+	"shop/internal/platform/fault"
+	"shop/internal/platform/postgres"
 )
 
 // Do is the one door to an effect beyond the database: the first delivery, a
@@ -83,7 +83,7 @@ func (s *Store) run(ctx context.Context, l *Lease, work func(ctx context.Context
 const hopeless = 50
 
 func (s *Store) despair(ctx context.Context, l *Lease, err error) error {
-	if l.Claims < hopeless || errors.Is(err, ErrLeaseLost) || ctx.Err() != nil || database.OfTheMoment(err) {
+	if l.Claims < hopeless || errors.Is(err, ErrLeaseLost) || ctx.Err() != nil || postgres.OfTheMoment(err) {
 		return err
 	}
 	n, countErr := s.inVain(ctx, l.Key)

@@ -10,8 +10,8 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
 
-	"shop/internal/database"
-	"shop/internal/fault"
+	"shop/internal/platform/fault"
+	"shop/internal/platform/postgres"
 )
 
 // A key whose life is limited names one operation after another: its first
@@ -109,7 +109,7 @@ func (s *Store) tryKeyed(ctx context.Context, k Keyed, effect func(ctx context.C
 		batch.Queue(lookUpSQL, k.First.Key, k.Life.Seconds()).QueryRow(now.scan)
 	}
 	var op Operation
-	err = database.InPipe(ctx, s.pool, enter, func(tx pgx.Tx) (func(*pgx.Batch), error) {
+	err = postgres.InPipe(ctx, s.pool, enter, func(tx pgx.Tx) (func(*pgx.Batch), error) {
 		entered = true
 		if replayed = now.done != nil; replayed {
 			return nil, nil

@@ -9,8 +9,8 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"shop/internal/database"
-	"shop/internal/fault"
+	"shop/internal/platform/fault"
+	"shop/internal/platform/postgres"
 )
 
 // Errors of PostgreSQL.
@@ -53,7 +53,7 @@ func (s *Store) tryTx(ctx context.Context, in Intent, source Source, patience ti
 		entered = false
 		queueEnter(batch, in.Key, patience, &e)
 	}
-	err = database.InPipe(ctx, s.pool, enter, func(tx pgx.Tx) (func(*pgx.Batch), error) {
+	err = postgres.InPipe(ctx, s.pool, enter, func(tx pgx.Tx) (func(*pgx.Batch), error) {
 		entered, op, replayed = true, Operation{}, false // what an earlier try has found is not true any more
 		var lease *Lease
 		if !e.isNew {

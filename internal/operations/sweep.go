@@ -8,7 +8,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"shop/internal/database"
+	"shop/internal/platform/postgres"
 )
 
 // sweepSQL sends round again whatever is past its due_at plus a grace. It
@@ -102,7 +102,7 @@ func (s *Store) Sweep(ctx context.Context, kinds Kinds, grace time.Duration, lim
 				return err
 			})
 	}
-	err := database.InPipe(ctx, s.pool, look, func(tx pgx.Tx) (func(*pgx.Batch), error) {
+	err := postgres.InPipe(ctx, s.pool, look, func(tx pgx.Tx) (func(*pgx.Batch), error) {
 		if len(overdue) == 0 {
 			return nil, nil
 		}

@@ -9,7 +9,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
-	"shop/internal/database/dbtest"
+	"shop/internal/dev/testutil/dbtest"
 )
 
 // The sweeper asks at least twice a second, in every process. What it reads must be what is

@@ -8,7 +8,7 @@ import (
 
 	"golang.org/x/net/idna"
 
-	"shop/internal/apperr"
+	"shop/internal/platform/apperr"
 )
 
 // The longest name, in characters, and the longest address (RFC 5321 section

@@ -9,8 +9,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"shop/internal/apperr"
-	"shop/internal/money"
+	"shop/internal/platform/apperr"
+	"shop/internal/platform/money"
 )
 
 // MaxQuantity is how many pieces of one product a cart or an order takes.

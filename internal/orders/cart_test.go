@@ -8,8 +8,8 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
-	"shop/internal/apperr"
 	"shop/internal/orders"
+	"shop/internal/platform/apperr"
 )
 
 // A page that showed other goods orders nothing, though they come to the same

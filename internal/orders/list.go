@@ -8,7 +8,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"shop/internal/database"
+	"shop/internal/platform/postgres"
 )
 
 // Filter selects orders for a list, newest first. Empty fields do not filter.
@@ -72,7 +72,7 @@ func (s *Store) ListAll(ctx context.Context, f Filter) ([]Order, error) {
 // planner's estimate, which is told above 10,000.
 func (s *Store) Count(ctx context.Context, f Filter) (n int64, exact bool, err error) {
 	where, args := f.where()
-	n, exact, err = database.CountUpTo(ctx, s.pool, `SELECT FROM orders WHERE `+where, args)
+	n, exact, err = postgres.CountUpTo(ctx, s.pool, `SELECT FROM orders WHERE `+where, args)
 	if err != nil {
 		return 0, false, fmt.Errorf("counting orders: %w", err)
 	}

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"shop/internal/money"
 	"shop/internal/outbox"
+	"shop/internal/platform/money"
 )
 
 // State says where an order stands.

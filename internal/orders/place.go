@@ -7,10 +7,10 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"shop/internal/apperr"
-	"shop/internal/fault"
-	"shop/internal/money"
 	"shop/internal/outbox"
+	"shop/internal/platform/apperr"
+	"shop/internal/platform/fault"
+	"shop/internal/platform/money"
 )
 
 // Checkout is what the checkout page sends.

@@ -12,9 +12,9 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 
-	"shop/internal/apperr"
-	"shop/internal/database/dbtest"
+	"shop/internal/dev/testutil/dbtest"
 	"shop/internal/orders"
+	"shop/internal/platform/apperr"
 )
 
 var payment = json.RawMessage(`{"payment_method":"pm_card_visa"}`)

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"shop/internal/money"
+	"shop/internal/platform/money"
 )
 
 // CheckPrice refuses a price that no charge could take: of some currencies

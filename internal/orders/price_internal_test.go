@@ -6,8 +6,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"shop/internal/database/dbtest"
-	"shop/internal/money"
+	"shop/internal/dev/testutil/dbtest"
+	"shop/internal/platform/money"
 )
 
 func TestAPriceThatCannotBeChargedIsRefused(t *testing.T) {

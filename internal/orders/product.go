@@ -8,7 +8,7 @@ import (
 	"encoding/json"
 	"fmt"
 
-	"shop/internal/money"
+	"shop/internal/platform/money"
 )
 
 // Product is something that the shop sells.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"shop/internal/money"
+	"shop/internal/platform/money"
 )
 
 // Ref is what others need to name an order.

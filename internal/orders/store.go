@@ -10,8 +10,8 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"shop/internal/apperr"
-	"shop/internal/database"
+	"shop/internal/platform/apperr"
+	"shop/internal/platform/postgres"
 )
 
 // Store keeps products, carts and orders in PostgreSQL.
@@ -89,7 +89,7 @@ func insertOrder(ctx context.Context, tx pgx.Tx, publicID string, d Draft) (Orde
 		o.Lines = append(o.Lines, Line{SKU: l.Product.SKU, Name: l.Product.Name, UnitPrice: l.Product.Price,
 			Quantity: l.Quantity, Total: l.Total})
 	}
-	if err := database.ExecLate(ctx, tx, `INSERT INTO order_lines (order_id, line, sku, name, unit_price, quantity)
+	if err := postgres.ExecLate(ctx, tx, `INSERT INTO order_lines (order_id, line, sku, name, unit_price, quantity)
 		SELECT $1, line, sku, name, price, quantity
 		FROM unnest($2::text[], $3::text[], $4::bigint[], $5::integer[]) WITH ORDINALITY AS l (sku, name, price, quantity, line)`,
 		o.ID, skus, names, prices, quantities); err != nil {

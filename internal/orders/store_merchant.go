@@ -6,7 +6,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"shop/internal/apperr"
+	"shop/internal/platform/apperr"
 )
 
 // MerchantOrder reads an order of a merchant by its public id. An order of

@@ -10,8 +10,8 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
-	"shop/internal/database/dbtest"
-	"shop/internal/lab/seed"
+	"shop/internal/dev/seed"
+	"shop/internal/dev/testutil/dbtest"
 )
 
 func TestListsReadNoTableWhole(t *testing.T) {

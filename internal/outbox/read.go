@@ -9,7 +9,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"shop/internal/apperr"
+	"shop/internal/platform/apperr"
 )
 
 // Reader tells what is in the outbox.

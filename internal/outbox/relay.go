@@ -11,8 +11,8 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"shop/internal/database"
-	"shop/internal/fault"
+	"shop/internal/platform/fault"
+	"shop/internal/platform/postgres"
 )
 
 // Dispatch hands messages on inside the relay's transaction. What it does must
@@ -102,7 +102,7 @@ func (r *Relay) RunOnce(ctx context.Context) (int, error) {
 func (r *Relay) moveBatch(ctx context.Context) (n int, err error) {
 	ctx, cancel := context.WithTimeout(ctx, r.limit)
 	defer cancel()
-	err = database.InTx(ctx, r.pool, func(tx pgx.Tx) error {
+	err = postgres.InTx(ctx, r.pool, func(tx pgx.Tx) error {
 		messages, err := takePending(ctx, tx, batchSize)
 		if n = len(messages); err != nil || n == 0 {
 			return err
@@ -140,7 +140,7 @@ func (r *Relay) moveSingly(ctx context.Context) (n int, err error) {
 				n = i
 				return nil
 			}
-			if err := r.moveOne(ctx, tx, m); database.OfTheMoment(err) {
+			if err := r.moveOne(ctx, tx, m); postgres.OfTheMoment(err) {
 				later = err
 			} else if err != nil {
 				return err
@@ -164,7 +164,7 @@ func (r *Relay) moveOne(ctx context.Context, tx pgx.Tx, m Message) error {
 	if cause == nil {
 		return nil
 	}
-	if ctx.Err() != nil || errors.Is(cause, context.Canceled) || database.OfTheMoment(cause) {
+	if ctx.Err() != nil || errors.Is(cause, context.Canceled) || postgres.OfTheMoment(cause) {
 		return fmt.Errorf("dispatching message %d: %w", m.ID, cause)
 	}
 	wait := min(time.Second<<min(m.Attempts, 10), maxBackoff)

@@ -7,11 +7,11 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"shop/internal/apperr"
-	"shop/internal/money"
 	"shop/internal/operations"
 	"shop/internal/orders"
 	"shop/internal/outbox"
+	"shop/internal/platform/apperr"
+	"shop/internal/platform/money"
 )
 
 // endHold enters a request to end a hold, under the lock on the payment.

@@ -10,11 +10,11 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"shop/internal/apperr"
-	"shop/internal/money"
 	"shop/internal/operations"
 	"shop/internal/orders"
 	"shop/internal/outbox"
+	"shop/internal/platform/apperr"
+	"shop/internal/platform/money"
 )
 
 // The kinds of the operations that end a hold.

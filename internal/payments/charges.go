@@ -10,9 +10,9 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"shop/internal/money"
 	"shop/internal/operations"
 	"shop/internal/orders"
+	"shop/internal/platform/money"
 )
 
 // ChargeState says where a charge of an order stands.

@@ -7,8 +7,8 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"shop/internal/fault"
 	"shop/internal/operations"
+	"shop/internal/platform/fault"
 )
 
 // claimed is an operation that we hold and that needs the provider.

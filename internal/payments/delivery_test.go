@@ -15,10 +15,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"shop/internal/database"
 	"shop/internal/operations"
 	"shop/internal/orders"
 	"shop/internal/payments"
+	"shop/internal/platform/postgres"
 )
 
 // process is one that takes events: connections, memory and address of its own.
@@ -33,7 +33,7 @@ type process struct {
 // provider as soon as register has been called.
 func (w *world) process() *process {
 	w.t.Helper()
-	pool, err := database.Open(context.Background(), w.pool.Config().ConnString(), database.Options{MaxConns: 4})
+	pool, err := postgres.Open(context.Background(), w.pool.Config().ConnString(), postgres.Options{MaxConns: 4})
 	require.NoError(w.t, err)
 	log := slog.New(slog.NewTextHandler(io.Discard, nil))
 	events := payments.NewEvents(pool, operations.NewStore(pool, operations.Options{Owner: "web/1", Log: log}), log)

@@ -8,8 +8,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"shop/internal/apperr"
 	"shop/internal/operations"
+	"shop/internal/platform/apperr"
 )
 
 // FindCharge reads a charge by its name, pay_…, on q, whether or not it has

@@ -8,8 +8,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"shop/internal/apperr"
 	"shop/internal/operations"
+	"shop/internal/platform/apperr"
 )
 
 // ReturnKind is the kind of the operation that gives money back, or lets go of a

@@ -8,8 +8,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"shop/internal/database/dbtest"
-	"shop/internal/lab/seed"
+	"shop/internal/dev/seed"
+	"shop/internal/dev/testutil/dbtest"
 )
 
 func TestListsReadNoTableWhole(t *testing.T) {

@@ -12,8 +12,8 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"shop/internal/money"
 	"shop/internal/operations"
+	"shop/internal/platform/money"
 )
 
 // Reconciler compares what the provider lists with what is here, and fetches

@@ -7,9 +7,9 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"shop/internal/money"
 	"shop/internal/operations"
 	"shop/internal/outbox"
+	"shop/internal/platform/money"
 )
 
 // RefundDifference is a refund that the provider tells otherwise than our books

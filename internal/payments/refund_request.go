@@ -11,11 +11,11 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"shop/internal/apperr"
-	"shop/internal/money"
 	"shop/internal/operations"
 	"shop/internal/orders"
 	"shop/internal/outbox"
+	"shop/internal/platform/apperr"
+	"shop/internal/platform/money"
 )
 
 // RefundKind is the kind of the operation that gives money back.

@@ -12,11 +12,11 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
-	"shop/internal/apperr"
-	"shop/internal/database/dbtest"
+	"shop/internal/dev/testutil/dbtest"
 	"shop/internal/operations"
 	"shop/internal/orders"
 	"shop/internal/payments"
+	"shop/internal/platform/apperr"
 )
 
 // paid returns an order of $36.00 that has been paid.

@@ -12,7 +12,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"shop/internal/apperr"
+	"shop/internal/platform/apperr"
 )
 
 // requestID is the form of the name of a request: its kind and what the asker

@@ -7,9 +7,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"shop/internal/apperr"
-	"shop/internal/database/dbtest"
+	"shop/internal/dev/testutil/dbtest"
 	"shop/internal/payments"
+	"shop/internal/platform/apperr"
 )
 
 // A further charge under the name of a payment that is there, or is going to be,

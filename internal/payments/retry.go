@@ -10,10 +10,10 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"shop/internal/apperr"
 	"shop/internal/operations"
 	"shop/internal/orders"
 	"shop/internal/outbox"
+	"shop/internal/platform/apperr"
 )
 
 // TopicRetry asks for another attempt at charging an order.

@@ -8,8 +8,8 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"shop/internal/money"
 	"shop/internal/operations"
+	"shop/internal/platform/money"
 )
 
 // Review is the evidence of money that did not come as agreed.

@@ -6,8 +6,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"shop/internal/money"
 	"shop/internal/operations"
+	"shop/internal/platform/money"
 )
 
 // authorized enters the hold that the bank has agreed to. Nothing is taken, and

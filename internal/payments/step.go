@@ -3,8 +3,8 @@ package payments
 import (
 	"fmt"
 
-	"shop/internal/apperr"
-	"shop/internal/money"
+	"shop/internal/platform/apperr"
+	"shop/internal/platform/money"
 )
 
 // wholeSteps refuses an amount that the provider cannot take, before anything is

@@ -7,8 +7,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"shop/internal/money"
 	"shop/internal/operations"
+	"shop/internal/platform/money"
 )
 
 const captureSQL = `SELECT c.public_id, c.order_id, p.public_id, c.op_key, c.action = 'void', c.amount, c.currency, c.state, c.reason,

@@ -9,8 +9,8 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"shop/internal/money"
 	"shop/internal/operations"
+	"shop/internal/platform/money"
 )
 
 // OrphanPayment is money that came in and that no order here asked for.

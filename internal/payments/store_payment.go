@@ -7,8 +7,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"shop/internal/apperr"
-	"shop/internal/money"
+	"shop/internal/platform/apperr"
+	"shop/internal/platform/money"
 )
 
 // payment is what refunds and captures need to know of a payment.

@@ -6,8 +6,8 @@ import (
 
 	"github.com/stripe/stripe-go/v76"
 
-	"shop/internal/money"
 	"shop/internal/operations"
+	"shop/internal/platform/money"
 )
 
 // ProviderDispute is what we need to know of Stripe's dispute.

@@ -10,10 +10,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"shop/internal/database"
 	"shop/internal/operations"
 	"shop/internal/orders"
 	"shop/internal/payments"
+	"shop/internal/platform/postgres"
 )
 
 // pass lets time pass for the whole world: for the shop, which lives by the
@@ -21,8 +21,8 @@ import (
 func (w *world) pass(by time.Duration) {
 	w.t.Helper()
 	ctx := context.Background()
-	require.NoError(w.t, database.MakeClockMovable(ctx, w.pool))
-	require.NoError(w.t, database.MoveClock(ctx, w.pool, by))
+	require.NoError(w.t, postgres.MakeClockMovable(ctx, w.pool))
+	require.NoError(w.t, postgres.MoveClock(ctx, w.pool, by))
 	w.moveSimClock(by)
 }
 

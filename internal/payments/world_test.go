@@ -15,11 +15,11 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 
-	"shop/internal/database/dbtest"
+	"shop/internal/dev/testutil/dbtest"
+	"shop/internal/dev/testutil/simtest"
 	"shop/internal/operations"
 	"shop/internal/orders"
 	"shop/internal/payments"
-	"shop/internal/simtest"
 )
 
 // world is one shop before a simulator of its own: real PostgreSQL, real HTTP.

@@ -11,9 +11,9 @@ import (
 
 	"github.com/a-h/templ"
 
-	"shop/internal/money"
 	"shop/internal/operations"
 	"shop/internal/orders"
+	"shop/internal/platform/money"
 	"shop/templates"
 )
 

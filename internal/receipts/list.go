@@ -9,8 +9,8 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"shop/internal/apperr"
 	"shop/internal/operations"
+	"shop/internal/platform/apperr"
 )
 
 // Reader tells which letters left.

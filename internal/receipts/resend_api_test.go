@@ -11,8 +11,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"shop/internal/dev/testutil/simtest"
 	"shop/internal/receipts"
-	"shop/internal/simtest"
 )
 
 // resendInbox is the local stand-in for Resend and a mailer that sends to it.

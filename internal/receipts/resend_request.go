@@ -11,10 +11,10 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"shop/internal/apperr"
 	"shop/internal/operations"
 	"shop/internal/orders"
 	"shop/internal/outbox"
+	"shop/internal/platform/apperr"
 )
 
 // TopicResend asks for a letter that has been planned by an operator to be sent.

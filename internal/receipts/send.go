@@ -10,9 +10,9 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"shop/internal/fault"
 	"shop/internal/operations"
 	"shop/internal/orders"
+	"shop/internal/platform/fault"
 )
 
 // Config of the letters.

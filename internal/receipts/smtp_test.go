@@ -12,8 +12,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"shop/internal/dev/testutil/simtest"
 	"shop/internal/receipts"
-	"shop/internal/simtest"
 )
 
 // inbox is a real SMTP server with a page to ask.

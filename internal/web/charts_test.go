@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"shop/internal/pulse"
+	"shop/internal/backoffice/stats"
 )
 
 // The times of a chart are for everybody: they say that they are UTC, and a script
@@ -25,7 +25,7 @@ func TestDashboard_ChartsNameTheirTimes(t *testing.T) {
 	}
 	resp, doc := s.operator().get("/admin?range=24h")
 	require.Equal(t, http.StatusOK, resp.StatusCode)
-	span := pulse.NewSpan(time.Now(), 24*time.Hour, 30*time.Minute)
+	span := stats.NewSpan(time.Now(), 24*time.Hour, 30*time.Minute)
 	chart := doc.Find("figure.chart").First()
 	require.Equal(t, "UTC", chart.Find(".chart-zone").Text())
 	for place, times := range map[string]int{".chart-x time": 5, "tbody th time": 48} {

@@ -14,14 +14,14 @@ import (
 	"github.com/PuerkitoBio/goquery"
 	"github.com/stretchr/testify/require"
 
-	"shop/internal/access"
+	"shop/internal/backoffice/auth"
 )
 
 // admin is somebody who sees everything, signed in by a link.
 func (s *site) admin() *visitor {
 	s.t.Helper()
 	ctx := context.Background()
-	id, err := s.access.AddDemoUser(ctx, "root@example.com", "Root", access.Admin)
+	id, err := s.access.AddDemoUser(ctx, "root@example.com", "Root", auth.Admin)
 	require.NoError(s.t, err)
 	require.NoError(s.t, s.access.AddLink(ctx, "link-of-root", id, time.Hour))
 	v := s.visitor()
@@ -152,9 +152,9 @@ func TestDashboard_SecretsAreNowhere(t *testing.T) {
 	s := newSite(t)
 	ctx := context.Background()
 	s.story()
-	root := access.Actor{ID: "command-line", Name: "command line", Role: access.Admin}
+	root := auth.Actor{ID: "command-line", Name: "command line", Role: auth.Admin}
 	const password = "correct horse battery"
-	ada, err := s.access.AddUser(ctx, root, "hired", access.NewUser{Email: "ada@shop.example", Name: "Ada", Role: access.Admin, Password: password})
+	ada, err := s.access.AddUser(ctx, root, "hired", auth.NewUser{Email: "ada@shop.example", Name: "Ada", Role: auth.Admin, Password: password})
 	require.NoError(t, err)
 	totp, err := s.access.BeginTOTP(ctx, ada)
 	require.NoError(t, err)

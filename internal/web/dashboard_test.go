@@ -17,7 +17,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
-	"shop/internal/access"
+	"shop/internal/backoffice/auth"
 	"shop/internal/operations"
 	"shop/internal/orders"
 	"shop/internal/outbox"
@@ -29,7 +29,7 @@ import (
 func (s *site) operator() *visitor {
 	s.t.Helper()
 	token := fmt.Sprintf("link-%d", time.Now().UnixNano())
-	somebody, err := s.access.AddDemoUser(context.Background(), "operator@example.com", "Olga", access.Operator)
+	somebody, err := s.access.AddDemoUser(context.Background(), "operator@example.com", "Olga", auth.Operator)
 	require.NoError(s.t, err)
 	require.NoError(s.t, s.access.AddLink(context.Background(), token, somebody, time.Hour))
 	v := s.visitor()

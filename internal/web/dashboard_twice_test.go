@@ -13,7 +13,7 @@ import (
 	"github.com/PuerkitoBio/goquery"
 	"github.com/stretchr/testify/require"
 
-	"shop/internal/actions"
+	"shop/internal/backoffice/actions"
 	"shop/internal/operations"
 	"shop/internal/payments"
 	"shop/internal/receipts"

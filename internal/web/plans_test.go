@@ -11,10 +11,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"shop/internal/database/dbtest"
-	"shop/internal/lab/gauge"
-	"shop/internal/lab/seed"
-	"shop/internal/pulse"
+	"shop/internal/backoffice/stats"
+	"shop/internal/dev/bench"
+	"shop/internal/dev/seed"
+	"shop/internal/dev/testutil/dbtest"
 )
 
 // big are the tables that grow with every order; none is read from one end to
@@ -58,7 +58,7 @@ func TestDashboard_NoPageReadsABigTableWhole(t *testing.T) {
 	v := s.operator()
 	ear.Heard()
 	explained := 0
-	for _, path := range append(gauge.Addresses(3, orders, time.Now()), "/admin/bulk/"+bulk, "/admin/bulk/"+bulk+"?after=9000", "/admin/act-on-many?filter=&"+ticked,
+	for _, path := range append(bench.Addresses(3, orders, time.Now()), "/admin/bulk/"+bulk, "/admin/bulk/"+bulk+"?after=9000", "/admin/act-on-many?filter=&"+ticked,
 		fmt.Sprintf("/admin/leases/takeovers?after=%d.7", time.Now().Add(-12*time.Hour).UnixMicro()), "/admin/payments/reviews", "/admin/payments/disputes", "/admin/payments/orphans") {
 		resp, body := v.read(path)
 		require.Equal(t, http.StatusOK, resp.StatusCode, "%s: %s", path, body)
@@ -75,7 +75,7 @@ func TestDashboard_NoPageReadsABigTableWhole(t *testing.T) {
 	require.Greater(t, explained, 150, "every page asks something of its own")
 
 	// And what the feed asks each second while a page is open.
-	_, err = pulse.NewReader(heard).Marks(context.Background())
+	_, err = stats.NewReader(heard).Marks(context.Background())
 	require.NoError(t, err)
 	for _, statement := range ear.Heard() {
 		statement.ReadsNoTableWhole(t, pool, big...)

@@ -13,17 +13,17 @@ import (
 	"github.com/gin-gonic/gin"
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"shop/internal/access"
-	"shop/internal/actions"
-	"shop/internal/apperr"
+	"shop/internal/backoffice/actions"
+	"shop/internal/backoffice/auth"
+	"shop/internal/backoffice/stats"
+	"shop/internal/idempotency"
 	"shop/internal/operations"
 	"shop/internal/orders"
 	"shop/internal/outbox"
 	"shop/internal/payments"
-	"shop/internal/pulse"
+	"shop/internal/platform/apperr"
+	"shop/internal/platform/secrets"
 	"shop/internal/receipts"
-	"shop/internal/requests"
-	"shop/internal/sealed"
 	"shop/internal/verify"
 	"shop/internal/web/admin"
 	"shop/internal/web/api"
@@ -61,9 +61,9 @@ type Config struct {
 	// Guard says which addresses can be webhook endpoints.
 	Guard webhooks.Guard
 	// Box keeps the secrets of webhook endpoints; nil keeps them as they are.
-	Box *sealed.Box
+	Box *secrets.Box
 	// RequestTimes are those by which a request with an Idempotency-Key is answered.
-	RequestTimes requests.Times
+	RequestTimes idempotency.Times
 	// WebhookSecrets sign the provider's events; two while one is being rolled,
 	// none when no endpoint is set up.
 	WebhookSecrets []string
@@ -78,7 +78,7 @@ type Deps struct {
 	Pool    *pgxpool.Pool
 	Orders  *orders.Store
 	Ops     *operations.Store
-	Access  *access.Store
+	Access  *auth.Store
 	Actions *actions.Service
 	Gateway *payments.Gateway
 	Events  *payments.Events
@@ -144,12 +144,12 @@ func Handler(c Config, d Deps) (http.Handler, error) {
 		StripeAccount: c.StripeAccount, TestMode: c.TestCards, Idle: c.SessionIdle, Absolute: c.SessionMax},
 		admin.Deps{Pool: d.Pool, Ops: d.Ops, Orders: d.Orders, Access: d.Access, Actions: d.Actions, Jobs: d.Jobs, JobBoard: d.JobBoard, Log: d.Log,
 			Outbox: outbox.NewReader(d.Pool), Payments: payments.NewReader(d.Pool), Receipts: receipts.NewReader(d.Pool), Letters: d.Letters,
-			Pulse: pulse.NewReader(d.Pool), Invariants: d.Invariants, Feed: d.AdminFeed})
+			Pulse: stats.NewReader(d.Pool), Invariants: d.Invariants, Feed: d.AdminFeed})
 	if err := api.RegisterPages(r, k, templates.Shell{Demo: c.Demo}, c.ShopURL); err != nil {
 		return nil, err
 	}
 	api.New(api.Config{ShopURL: c.ShopURL, Limits: c.APILimits, Guard: c.Guard, Box: c.Box}, api.Deps{Pool: d.Pool, Orders: d.Orders, Ops: d.Ops, Access: d.Access,
-		Requests: requests.New(d.Ops, c.RequestTimes), Wake: d.Wake, Watch: d.Feed.Watch, WatchOperation: d.Feed.WatchOperation,
+		Requests: idempotency.New(d.Ops, c.RequestTimes), Wake: d.Wake, Watch: d.Feed.Watch, WatchOperation: d.Feed.WatchOperation,
 		OnWaitTimeout: d.OnWaitTimeout}).Register(r.Group(api.Base, small), k)
 	if d.Lab != nil {
 		lab.Register(r.Group("", small, k.SameOrigin), k, *d.Lab)

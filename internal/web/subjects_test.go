@@ -9,9 +9,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"shop/internal/idempotency"
 	"shop/internal/operations"
 	"shop/internal/payments"
-	"shop/internal/requests"
 	"shop/internal/webhooks"
 )
 
@@ -21,7 +21,7 @@ func TestDashboard_EverySubjectLeadsToWhatBelongsToIt(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)
 	v := s.operator()
-	for subjectType, id := range map[string]string{requests.SubjectType: "acme prints", webhooks.EndpointSubject: "we_aaaaaaaaaaaaaaaaaaaaaaaaaa", "payment_intent": "pi_belongs"} {
+	for subjectType, id := range map[string]string{idempotency.SubjectType: "acme prints", webhooks.EndpointSubject: "we_aaaaaaaaaaaaaaaaaaaaaaaaaa", "payment_intent": "pi_belongs"} {
 		mine := s.plan(payments.EventKind, subjectType, id, id, id)
 		s.plan(payments.EventKind, subjectType, id+"x", id+"x", id)
 		_, doc := v.get("/admin/operations?q=" + string(mine.Key))

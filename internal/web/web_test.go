@@ -21,14 +21,14 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 
-	"shop/internal/access"
-	"shop/internal/actions"
-	"shop/internal/database/dbtest"
+	"shop/internal/backoffice/actions"
+	"shop/internal/backoffice/auth"
+	"shop/internal/backoffice/stats"
+	"shop/internal/dev/testutil/dbtest"
 	"shop/internal/jobs"
 	"shop/internal/operations"
 	"shop/internal/orders"
 	"shop/internal/payments"
-	"shop/internal/pulse"
 	"shop/internal/receipts"
 	"shop/internal/verify"
 	"shop/internal/web"
@@ -43,13 +43,13 @@ type site struct {
 	pool   *pgxpool.Pool
 	orders *orders.Store
 	ops    *operations.Store
-	access *access.Store
+	access *auth.Store
 	url    string
 	woken  chan struct{}
 	events *payments.Events
 
 	invariants *verify.Watch
-	keeper     *pulse.Keeper
+	keeper     *stats.Keeper
 	adminFeed  *admin.Feed
 }
 
@@ -76,7 +76,7 @@ func newSiteOn(t *testing.T, pool *pgxpool.Pool, change ...func(*web.Config)) *s
 	t.Helper()
 	s := &site{t: t, pool: pool, woken: make(chan struct{}, 1000)}
 	log := slog.New(slog.NewTextHandler(io.Discard, nil))
-	s.orders, s.access = orders.NewStore(s.pool), access.NewStore(s.pool)
+	s.orders, s.access = orders.NewStore(s.pool), auth.NewStore(s.pool)
 	s.ops = operations.NewStore(s.pool, operations.Options{Owner: "web/1", TTL: time.Minute})
 	require.NoError(t, s.orders.Seed(context.Background(), "usd"))
 	feed := storefront.NewFeed(s.ops, log)
@@ -84,7 +84,7 @@ func newSiteOn(t *testing.T, pool *pgxpool.Pool, change ...func(*web.Config)) *s
 	var wg sync.WaitGroup
 	wg.Go(func() { feed.Run(ctx) })
 	s.invariants = verify.NewWatch(verify.Sources{Pool: s.pool, Provider: noProvider{}}, time.Minute, 0, log)
-	s.keeper, s.adminFeed = pulse.NewKeeper(s.pool, log), admin.NewFeed(pulse.NewReader(s.pool), s.ops, s.invariants, log)
+	s.keeper, s.adminFeed = stats.NewKeeper(s.pool, log), admin.NewFeed(stats.NewReader(s.pool), s.ops, s.invariants, log)
 	wg.Go(func() { s.adminFeed.Run(ctx) })
 	t.Cleanup(func() { cancel(); wg.Wait() })
 	server := httptest.NewUnstartedServer(nil)
@@ -329,7 +329,7 @@ func TestTheDashboardIsClosedAndALinkOpensItOnce(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)
 	ctx := context.Background()
-	somebody, err := s.access.AddDemoUser(ctx, "ada@example.com", "Ada", access.Operator)
+	somebody, err := s.access.AddDemoUser(ctx, "ada@example.com", "Ada", auth.Operator)
 	require.NoError(t, err)
 	require.NoError(t, s.access.AddLink(ctx, "letmein", somebody, time.Hour))
 	require.NoError(t, s.access.AddLink(ctx, "late", somebody, 0))

@@ -7,8 +7,8 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"shop/internal/apperr"
 	"shop/internal/payments"
+	"shop/internal/platform/apperr"
 	"shop/internal/web/httpx"
 )
 

@@ -18,9 +18,9 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	standardwebhooks "github.com/standard-webhooks/standard-webhooks/libraries/go"
 
-	"shop/internal/apperr"
 	"shop/internal/operations"
-	"shop/internal/sealed"
+	"shop/internal/platform/apperr"
+	"shop/internal/platform/secrets"
 )
 
 // DeliveryKind is the kind of the operation that tells one endpoint one event.
@@ -55,7 +55,7 @@ type Service struct {
 	pool     *pgxpool.Pool
 	ops      *operations.Store
 	client   *http.Client
-	box      *sealed.Box // of the secrets; may be nil
+	box      *secrets.Box // of the secrets; may be nil
 	log      *slog.Logger
 	onAnswer func(endpoint string, took time.Duration) // may be nil
 }

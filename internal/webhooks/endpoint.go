@@ -11,8 +11,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"shop/internal/apperr"
-	"shop/internal/sealed"
+	"shop/internal/platform/apperr"
+	"shop/internal/platform/secrets"
 )
 
 // EndpointSubject is the subject under which deliveries are filed.
@@ -49,7 +49,7 @@ type Registration struct {
 	URL      string
 	Types    []string
 	Contact  string
-	Box      *sealed.Box // in which its secret is kept; nil keeps it as it is
+	Box      *secrets.Box // in which its secret is kept; nil keeps it as it is
 }
 
 // maxEndpoints bounds the endpoints of one merchant, because each event is sent to all of them.

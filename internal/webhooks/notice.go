@@ -14,9 +14,9 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"shop/internal/apperr"
 	"shop/internal/operations"
 	"shop/internal/outbox"
+	"shop/internal/platform/apperr"
 	"shop/internal/receipts"
 )
 

@@ -9,9 +9,9 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"shop/internal/apperr"
 	"shop/internal/operations"
 	"shop/internal/outbox"
+	"shop/internal/platform/apperr"
 )
 
 // TopicRedelivery asks for an event to be sent to an endpoint once more.

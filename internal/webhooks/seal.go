@@ -7,7 +7,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"shop/internal/sealed"
+	"shop/internal/platform/secrets"
 )
 
 // secretPlace is where the secret of an endpoint is kept.
@@ -15,7 +15,7 @@ func secretPlace(endpoint string) string { return "webhook_endpoints.secret of "
 
 // WithBox returns the service with the box in which the secrets of endpoints
 // are kept.
-func (s *Service) WithBox(b *sealed.Box) *Service {
+func (s *Service) WithBox(b *secrets.Box) *Service {
 	with := *s
 	with.box = b
 	return &with
@@ -24,7 +24,7 @@ func (s *Service) WithBox(b *sealed.Box) *Service {
 // Reseal seals the secrets of endpoints that are not sealed with the first key
 // of the box, and returns how many those were. It may run in several processes
 // at once. The error names a secret that the box cannot open.
-func Reseal(ctx context.Context, pool *pgxpool.Pool, b *sealed.Box) (n int, err error) {
+func Reseal(ctx context.Context, pool *pgxpool.Pool, b *secrets.Box) (n int, err error) {
 	rows, _ := pool.Query(ctx, `SELECT id, secret FROM webhook_endpoints`)
 	type kept struct {
 		ID     string

@@ -10,9 +10,9 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"shop/internal/apperr"
 	"shop/internal/operations"
-	"shop/internal/sealed"
+	"shop/internal/platform/apperr"
+	"shop/internal/platform/secrets"
 )
 
 const endpointColumns = `id, merchant, url, types, contact, state, disabled_reason, disabled_at, disabled_times, failing_since,
@@ -96,12 +96,12 @@ func findEndpoint(ctx context.Context, q querier, id string) (Endpoint, error) {
 
 // Secret tells the secret by which a receiver checks signatures, out of the box,
 // in the form of Standard Webhooks: whsec_ and base64.
-func Secret(ctx context.Context, pool *pgxpool.Pool, box *sealed.Box, id string) (string, error) {
+func Secret(ctx context.Context, pool *pgxpool.Pool, box *secrets.Box, id string) (string, error) {
 	secret, err := signingKey(ctx, pool, box, id)
 	return "whsec_" + base64.StdEncoding.EncodeToString(secret), err
 }
 
-func signingKey(ctx context.Context, pool *pgxpool.Pool, box *sealed.Box, id string) (secret []byte, err error) {
+func signingKey(ctx context.Context, pool *pgxpool.Pool, box *secrets.Box, id string) (secret []byte, err error) {
 	err = pool.QueryRow(ctx, `SELECT secret FROM webhook_endpoints WHERE id = $1 AND state <> 'deleted'`, id).Scan(&secret)
 	if errors.Is(err, pgx.ErrNoRows) {
 		return nil, noEndpoint()

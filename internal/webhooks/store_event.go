@@ -9,8 +9,8 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"shop/internal/apperr"
 	"shop/internal/outbox"
+	"shop/internal/platform/apperr"
 )
 
 // eventRow is an event that is about to be written.

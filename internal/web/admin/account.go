@@ -13,9 +13,9 @@ import (
 	"github.com/gin-gonic/gin"
 	"github.com/pquerna/otp"
 
-	"shop/internal/access"
-	"shop/internal/actions"
-	"shop/internal/apperr"
+	"shop/internal/backoffice/actions"
+	"shop/internal/backoffice/auth"
+	"shop/internal/platform/apperr"
 	"shop/internal/web/httpx"
 	"shop/templates"
 )
@@ -62,14 +62,14 @@ func (a *Admin) accountAPI(c *gin.Context) error {
 // sentBefore says whether a form was refused because it has made its change. Its
 // second copy is answered like the first, whose answer the browser may have dropped.
 func sentBefore(err error) bool {
-	_, ok := errors.AsType[*access.RepeatedError](err)
+	_, ok := errors.AsType[*auth.RepeatedError](err)
 	return ok
 }
 
 // renew goes on with the session in hand after a change by a form of people, which has
 // ended all and forgotten all browsers. It does not last longer for that: its end
 // counts from the sign-in. A session that somebody else's change has ended is not renewed.
-func (a *Admin) renew(c *gin.Context, people *access.Store) error {
+func (a *Admin) renew(c *gin.Context, people *auth.Store) error {
 	u, err := people.GoOn(c.Request.Context(), actorOf(c).ID)
 	if err != nil {
 		return err
@@ -113,18 +113,18 @@ func (a *Admin) refuseChange(c *gin.Context, err error, wrong, other string) err
 	if status, problem := wrongPassword(err); problem != "" {
 		return a.accountPage(c, status, templates.AdminAccountView{Errors: []templates.FieldError{{Field: wrong, Message: problem}}})
 	}
-	if apperr.KindOf(err) == apperr.Invalid || errors.Is(err, access.ErrWrongCode) {
+	if apperr.KindOf(err) == apperr.Invalid || errors.Is(err, auth.ErrWrongCode) {
 		return a.accountPage(c, http.StatusUnprocessableEntity, templates.AdminAccountView{Errors: []templates.FieldError{{Field: other, Message: err.Error()}}})
 	}
 	return err
 }
 
-func tooOften(e *access.ThrottledError) string {
+func tooOften(e *auth.ThrottledError) string {
 	return "Too many attempts. Wait " + howLong(e) + "."
 }
 
 // howLong says how long to wait, rounded up.
-func howLong(e *access.ThrottledError) string {
+func howLong(e *auth.ThrottledError) string {
 	if e.RetryAfter < 2*time.Minute {
 		return fmt.Sprintf("%d seconds", int(e.RetryAfter/time.Second)+1)
 	}
@@ -181,8 +181,8 @@ func (a *Admin) confirmApp(c *gin.Context) error {
 		return err
 	}
 	codes, err := people.ConfirmTOTP(ctx, u, form.Get("secret"), form.Get("code"))
-	throttled, tooMany := errors.AsType[*access.ThrottledError](err)
-	if tooMany || errors.Is(err, access.ErrWrongCode) {
+	throttled, tooMany := errors.AsType[*auth.ThrottledError](err)
+	if tooMany || errors.Is(err, auth.ErrWrongCode) {
 		key, err := a.Access.PendingTOTP(ctx, u, form.Get("secret"))
 		if err != nil {
 			return err
@@ -190,10 +190,10 @@ func (a *Admin) confirmApp(c *gin.Context) error {
 		if tooMany {
 			return a.appPage(c, http.StatusTooManyRequests, key, tooOften(throttled))
 		}
-		return a.appPage(c, http.StatusUnprocessableEntity, key, access.ErrWrongCode.Message)
+		return a.appPage(c, http.StatusUnprocessableEntity, key, auth.ErrWrongCode.Message)
 	}
 	v := templates.AdminAccountView{RecoveryCodes: codes, Notice: templates.Notice{Kind: templates.NoticeOK, Text: "The app is on. Every other session of yours has ended."}}
-	if again, ok := errors.AsType[*access.RepeatedError](err); ok {
+	if again, ok := errors.AsType[*auth.RepeatedError](err); ok {
 		v.Notice = sentTwice(again)
 	} else if err != nil {
 		return err

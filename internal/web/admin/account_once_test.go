@@ -10,7 +10,7 @@ import (
 	"github.com/pquerna/otp/totp"
 	"github.com/stretchr/testify/require"
 
-	"shop/internal/access"
+	"shop/internal/backoffice/auth"
 	"shop/internal/web/admin"
 )
 
@@ -20,7 +20,7 @@ import (
 func TestAFormAboutOneselfSentTwiceIsOneChange(t *testing.T) {
 	t.Parallel()
 	d := newDesk(t, admin.Config{})
-	b, ada := d.someone("ada", access.Viewer)
+	b, ada := d.someone("ada", auth.Viewer)
 	const newer = "another four words"
 	secret := ""
 	for _, one := range []struct {
@@ -85,7 +85,7 @@ func TestAFormAboutOneselfSentTwiceIsOneChange(t *testing.T) {
 
 // atOnce sends a form n times. The first copy changes the account only after all of
 // them have been let in.
-func (d *desk) atOnce(n int, u access.User, send func() (*http.Response, error)) (answers []*http.Response) {
+func (d *desk) atOnce(n int, u auth.User, send func() (*http.Response, error)) (answers []*http.Response) {
 	d.t.Helper()
 	ctx := context.Background()
 	tx, err := d.pool.Begin(ctx)

@@ -9,8 +9,8 @@ import (
 	"github.com/pquerna/otp/totp"
 	"github.com/stretchr/testify/require"
 
-	"shop/internal/access"
-	"shop/internal/actions"
+	"shop/internal/backoffice/actions"
+	"shop/internal/backoffice/auth"
 	"shop/internal/web/admin"
 )
 
@@ -19,7 +19,7 @@ import (
 func TestAnAppTakesThePassword(t *testing.T) {
 	t.Parallel()
 	d := newDesk(t, admin.Config{})
-	b, ada := d.someone("ada", access.Viewer)
+	b, ada := d.someone("ada", auth.Viewer)
 	other := d.browser()
 	other.signIn(ada.Email, password)
 	for _, wrong := range []url.Values{nil, {"app_password": {"not the password"}}} {
@@ -63,7 +63,7 @@ func TestAnAppTakesThePassword(t *testing.T) {
 func TestAChangedPasswordMakesNoSessionLonger(t *testing.T) {
 	t.Parallel()
 	d := newDesk(t, admin.Config{Absolute: 10 * time.Minute, Idle: time.Hour})
-	b, _ := d.someone("ada", access.Viewer)
+	b, _ := d.someone("ada", auth.Viewer)
 	var before, after time.Time
 	require.NoError(t, d.pool.QueryRow(t.Context(), `SELECT expiry FROM sessions`).Scan(&before))
 	resp, _ := b.post("/admin/account/password", url.Values{"action_id": {actions.NewID()}, "current": {password}, "next": {"another four words"}})

@@ -9,10 +9,10 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"shop/internal/actions"
-	"shop/internal/apperr"
-	"shop/internal/money"
+	"shop/internal/backoffice/actions"
 	"shop/internal/operations"
+	"shop/internal/platform/apperr"
+	"shop/internal/platform/money"
 	"shop/internal/web/httpx"
 	"shop/templates"
 )

@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"shop/internal/money"
+	"shop/internal/platform/money"
 )
 
 // A charge can succeed between the look at it and the refund, which took the amount

@@ -10,13 +10,13 @@ import (
 	"github.com/gin-gonic/gin"
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"shop/internal/access"
-	"shop/internal/actions"
+	"shop/internal/backoffice/actions"
+	"shop/internal/backoffice/auth"
+	"shop/internal/backoffice/stats"
 	"shop/internal/operations"
 	"shop/internal/orders"
 	"shop/internal/outbox"
 	"shop/internal/payments"
-	"shop/internal/pulse"
 	"shop/internal/receipts"
 	"shop/internal/verify"
 	"shop/internal/web/httpx"
@@ -41,7 +41,7 @@ type Deps struct {
 	Pool    *pgxpool.Pool
 	Ops     *operations.Store
 	Orders  *orders.Store
-	Access  *access.Store
+	Access  *auth.Store
 	Actions *actions.Service
 	Jobs    Jobs
 	// JobBoard is River's own page of jobs, for addresses below /admin/jobs; nil leaves it out.
@@ -53,7 +53,7 @@ type Deps struct {
 	Receipts *receipts.Reader
 	Letters  *receipts.Service // writes letters to be looked at; sends none
 
-	Pulse      *pulse.Reader
+	Pulse      *stats.Reader
 	Invariants *verify.Watch // nil where this process does not check them
 	Feed       *Feed         // nil where pages are not told of changes
 }
@@ -77,7 +77,7 @@ func Register(r gin.IRouter, k *httpx.Kit, c Config, d Deps) {
 	signedIn := r.Group("", k.Middleware(a.requireSignIn))
 	in := signedIn.Group("", k.Middleware(a.readOnlyForViewers))
 	own := signedIn.Group("")
-	admins := in.Group("", k.Middleware(a.requireRole(access.Admin)))
+	admins := in.Group("", k.Middleware(a.requireRole(auth.Admin)))
 	grants := admins.Group("", k.Middleware(a.provePassword))
 
 	a.pages(in, k)

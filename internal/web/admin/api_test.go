@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"shop/internal/access"
+	"shop/internal/backoffice/auth"
 	"shop/internal/web/admin"
 )
 
@@ -51,7 +51,7 @@ var still = map[string]string{"/admin/sign-in": "nobody is in yet", "/admin/acco
 func TestEveryPageFollowsWhatHappens(t *testing.T) {
 	t.Parallel()
 	d := newDesk(t, admin.Config{})
-	b, _ := d.someone("ada", access.Admin)
+	b, _ := d.someone("ada", auth.Admin)
 	for _, route := range d.router.Routes() {
 		if route.Method != "GET" || strings.HasPrefix(route.Path, "/admin/api/") || strings.HasSuffix(route.Path, ".csv") || strings.ContainsAny(route.Path, ":*") || still[route.Path] != "" {
 			continue
@@ -65,9 +65,9 @@ func TestEveryPageFollowsWhatHappens(t *testing.T) {
 func TestThePlanOfABulkAsData(t *testing.T) {
 	t.Parallel()
 	d := newDesk(t, admin.Config{})
-	ada, asker := d.someone("ada", access.Operator)
-	bob, _ := d.someone("bob", access.Operator)
-	vic, _ := d.someone("vic", access.Viewer)
+	ada, asker := d.someone("ada", auth.Operator)
+	bob, _ := d.someone("bob", auth.Operator)
+	vic, _ := d.someone("vic", auth.Viewer)
 	const id = "blk_aaaaaaaaaaaaaaaaaaaaaaaaaa"
 	for _, sql := range []string{
 		`INSERT INTO bulks (id, action, selection, created_by, created_name, state, reason, started_by, started_name, started_at)
@@ -107,8 +107,8 @@ func TestThePlanOfABulkAsData(t *testing.T) {
 func TestPagesOfOneselfAndOfActionsAsData(t *testing.T) {
 	t.Parallel()
 	d := newDesk(t, admin.Config{})
-	ada, self := d.someone("ada", access.Operator)
-	vic, _ := d.someone("vic", access.Viewer)
+	ada, self := d.someone("ada", auth.Operator)
+	vic, _ := d.someone("vic", auth.Viewer)
 	stuck := d.stuck(1, "the bank is closed")
 
 	waiting := ada.json("/admin/api/overview")["waiting"].([]any)
@@ -136,7 +136,7 @@ func TestPagesOfOneselfAndOfActionsAsData(t *testing.T) {
 func TestARefusedBulkNeverBegan(t *testing.T) {
 	t.Parallel()
 	d := newDesk(t, admin.Config{})
-	bob, _ := d.someone("bob", access.Operator)
+	bob, _ := d.someone("bob", auth.Operator)
 	_, err := d.pool.Exec(context.Background(), `INSERT INTO bulks (id, action, selection, created_by, created_name, state, reason, started_by, started_name, started_at)
 		VALUES ('blk_aaaaaaaaaaaaaaaaaaaaaaaaaa', 'replay', 'x', 'usr_ada', 'Ada', 'asked', 'x', 'usr_ada', 'Ada', now())`)
 	require.NoError(t, err)

@@ -13,20 +13,20 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"shop/internal/actions"
-	"shop/internal/apperr"
-	"shop/internal/auditlog"
+	"shop/internal/backoffice/actions"
+	"shop/internal/backoffice/audit"
+	"shop/internal/platform/apperr"
 	"shop/internal/web/httpx"
 	"shop/templates"
 )
 
-func (a *Admin) readEntry(c *gin.Context) (auditlog.Entry, error) {
+func (a *Admin) readEntry(c *gin.Context) (audit.Entry, error) {
 	id, err := strconv.ParseInt(c.Param("id"), 10, 64)
 	if err != nil {
-		return auditlog.Entry{}, apperr.New(apperr.NotFound, "There is no such entry.")
+		return audit.Entry{}, apperr.New(apperr.NotFound, "There is no such entry.")
 	}
-	e, err := auditlog.Get(c.Request.Context(), a.Pool, id)
-	if errors.Is(err, auditlog.ErrNotFound) {
+	e, err := audit.Get(c.Request.Context(), a.Pool, id)
+	if errors.Is(err, audit.ErrNotFound) {
 		return e, apperr.New(apperr.NotFound, "There is no such entry.")
 	}
 	return e, err
@@ -37,7 +37,7 @@ func (a *Admin) auditEntryJSON(c *gin.Context) error {
 	if err != nil {
 		return err
 	}
-	t := auditTable([]auditlog.Entry{e})
+	t := auditTable([]audit.Entry{e})
 	return writeJSON(c, rowObject(t, t.Rows[0]))
 }
 
@@ -58,7 +58,7 @@ func (a *Admin) auditEntry(c *gin.Context) error {
 }
 
 // whatNext says what happens by itself after an action.
-func whatNext(e auditlog.Entry) string {
+func whatNext(e audit.Entry) string {
 	var after struct {
 		AnsweredFrom string `json:"answered_from"`
 	}
@@ -84,13 +84,13 @@ func whatNext(e auditlog.Entry) string {
 	return ""
 }
 
-func auditRow(e auditlog.Entry) templates.AuditRow {
+func auditRow(e audit.Entry) templates.AuditRow {
 	return templates.AuditRow{ID: e.ID, At: e.At, Actor: e.ActorName, Role: e.ActorRole, Action: e.Action, Reason: e.Reason,
 		Subject: e.SubjectType + " " + e.SubjectID, SubjectURL: auditSubjectURL(e), OpKey: text(e.OpKey), BulkID: text(e.BulkID), RequestID: e.RequestID}
 }
 
 // auditSubjectURL leads to the page of what an entry is about; empty when it has none.
-func auditSubjectURL(e auditlog.Entry) string {
+func auditSubjectURL(e audit.Entry) string {
 	switch {
 	case e.SubjectType == "message":
 		return "/admin/outbox/" + e.SubjectID

@@ -7,8 +7,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"shop/internal/access"
-	"shop/internal/actions"
+	"shop/internal/backoffice/actions"
+	"shop/internal/backoffice/auth"
 	"shop/internal/web/admin"
 )
 
@@ -16,7 +16,7 @@ import (
 func TestTheAuditLogIsFilteredByEveryAction(t *testing.T) {
 	t.Parallel()
 	d := newDesk(t, admin.Config{})
-	b, _ := d.someone("ada", access.Viewer)
+	b, _ := d.someone("ada", auth.Viewer)
 	_, doc := b.get("/admin/audit")
 	for _, name := range actions.All {
 		for _, step := range []string{"", "request.", "approve.", "reject."} {
@@ -31,7 +31,7 @@ func TestTheAuditLogIsFilteredByEveryAction(t *testing.T) {
 func TestTheAuditLogIsFilteredByWhatItIsAbout(t *testing.T) {
 	t.Parallel()
 	d := newDesk(t, admin.Config{})
-	b, _ := d.someone("ada", access.Operator)
+	b, _ := d.someone("ada", auth.Operator)
 	resp, _ := b.post("/admin/operations/"+string(d.stuck(1, "x").Key)+"/actions/replay", url.Values{"action_id": {actions.NewID()}, "reason": {"x"}})
 	require.Equal(t, http.StatusSeeOther, resp.StatusCode)
 	for _, about := range []string{"payment_intent pi_1", "payment intent pi_1"} {

@@ -6,8 +6,8 @@ import (
 	"strconv"
 	"strings"
 
-	"shop/internal/actions"
-	"shop/internal/auditlog"
+	"shop/internal/backoffice/actions"
+	"shop/internal/backoffice/audit"
 	"shop/templates"
 )
 
@@ -44,24 +44,24 @@ func (a *Admin) readAudit(ctx context.Context, q query) (found, error) {
 	}
 	action, about := choice(q, "action", "Action", "Any action", options), entry(q, "about", "About", "order 1042")
 	actor, operation, bulk := folded(entry(q, "actor", "Account", "usr_…")), folded(entry(q, "operation", "Operation", "its whole key")), folded(entry(q, "bulk", "Bulk", "blk_…"))
-	f := auditlog.Filter{Action: action.Value, ActorID: strings.TrimSpace(actor.Value), OpKey: strings.TrimSpace(operation.Value),
+	f := audit.Filter{Action: action.Value, ActorID: strings.TrimSpace(actor.Value), OpKey: strings.TrimSpace(operation.Value),
 		BulkID: strings.TrimSpace(bulk.Value), Before: q.afterID(), Limit: q.limit + 1}
 	if subjectType, id, ok := readSubject(about.Value); ok {
 		f.SubjectType, f.SubjectID = subjectType, id
 	} else if about.Value != "" {
 		q.refuse(about.Name, "Write what it is and its id, like order 1042 or message 17.")
 	}
-	entries, err := auditlog.List(ctx, a.Pool, f)
+	entries, err := audit.List(ctx, a.Pool, f)
 	if err != nil {
 		return found{}, err
 	}
 	out := found{fields: []templates.FilterField{action, about, actor, operation, bulk}}
-	entries, out.next = part(entries, q.limit, func(e auditlog.Entry) int64 { return e.ID })
+	entries, out.next = part(entries, q.limit, func(e audit.Entry) int64 { return e.ID })
 	out.sections = []templates.Section{{Name: "entries", Table: auditTable(entries), Empty: "Nobody has done anything yet. The first entry is the first sign-in."}}
 	return out, nil
 }
 
-func auditTable(entries []auditlog.Entry) templates.Table {
+func auditTable(entries []audit.Entry) templates.Table {
 	t := templates.Table{Columns: []templates.Column{{Name: "action", Label: "Action"}, {Name: "id"}, {Name: "actor", Label: "Who"}, {Name: "actor_id"},
 		{Name: "role"}, {Name: "subject", Label: "About"}, {Name: "operation"}, {Name: "bulk"}, {Name: "reason", Label: "Reason"},
 		{Name: "request"}, {Name: "before"}, {Name: "after"}, {Name: "at", Label: "When", Number: true}}}

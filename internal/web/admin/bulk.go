@@ -11,10 +11,10 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"shop/internal/access"
-	"shop/internal/actions"
-	"shop/internal/apperr"
+	"shop/internal/backoffice/actions"
+	"shop/internal/backoffice/auth"
 	"shop/internal/operations"
+	"shop/internal/platform/apperr"
 	"shop/internal/web/httpx"
 	"shop/templates"
 )
@@ -78,7 +78,7 @@ func (a *Admin) bulkPage(c *gin.Context, status int, why string, problems []temp
 	t := b.tally
 	v := templates.AdminBulkView{AdminShell: a.shell(c), ID: b.ID, Action: bulkLabel(b.Action), State: b.State, Selection: b.Selection, Reason: text(b.Reason),
 		By: b.CreatedName, Approver: text(b.ApprovedName), Plan: planWords(t), Items: t.Items, Open: t.Open, Done: t.Done, Refused: t.Refused, Failed: t.Failed, Skipped: t.Not,
-		Moves: movesWords(t.Moves), Second: a.Actions.NeedsSecond(t), MayAct: actorOf(c).Role.Covers(access.Operator), WhyNot: b.whyNot, Stuck: b.stuck, Errors: problems, Why: why}
+		Moves: movesWords(t.Moves), Second: a.Actions.NeedsSecond(t), MayAct: actorOf(c).Role.Covers(auth.Operator), WhyNot: b.whyNot, Stuck: b.stuck, Errors: problems, Why: why}
 	if b.operation != "" {
 		v.Operation = operationURL(b.operation)
 	}
@@ -132,7 +132,7 @@ func (a *Admin) bulkDo(c *gin.Context) error {
 		}
 		return httpx.SeeOther(c, "/admin/bulk/"+c.Param("id"))
 	}
-	do := map[string]func(context.Context, string, access.Actor, string, string) error{
+	do := map[string]func(context.Context, string, auth.Actor, string, string) error{
 		"start": a.Actions.StartBulk, "approve": a.Actions.ApproveBulk, "reject": a.Actions.RejectBulk, "stop": a.Actions.StopBulk}[form.Get("do")]
 	if do == nil {
 		return apperr.New(apperr.Invalid, "Choose what to do.")

@@ -14,9 +14,9 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"shop/internal/actions"
-	"shop/internal/apperr"
+	"shop/internal/backoffice/actions"
 	"shop/internal/operations"
+	"shop/internal/platform/apperr"
 	"shop/internal/web/httpx"
 	"shop/templates"
 )

@@ -9,7 +9,7 @@ import (
 	"github.com/PuerkitoBio/goquery"
 	"github.com/stretchr/testify/require"
 
-	"shop/internal/access"
+	"shop/internal/backoffice/auth"
 	"shop/internal/web/admin"
 )
 
@@ -45,7 +45,7 @@ const (
 func TestTicksStayFromPageToPage(t *testing.T) {
 	t.Parallel()
 	d := newDesk(t, admin.Config{})
-	b, _ := d.someone("ada", access.Operator)
+	b, _ := d.someone("ada", auth.Operator)
 	d.manyStuck(120)
 	_, doc := b.get("/admin/act-on-many?state=stuck")
 	require.Zero(t, doc.Find(firstPage).Length())
@@ -91,7 +91,7 @@ func TestTicksStayFromPageToPage(t *testing.T) {
 func TestTooManyTicksAreSaidAndKept(t *testing.T) {
 	t.Parallel()
 	d := newDesk(t, admin.Config{})
-	b, _ := d.someone("ada", access.Operator)
+	b, _ := d.someone("ada", auth.Operator)
 	d.manyStuck(120)
 	_, doc := b.get("/admin/act-on-many?state=stuck")
 	require.Contains(t, doc.Find("form.act .hint").Text(), "100 at most")

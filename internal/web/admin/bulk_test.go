@@ -12,7 +12,7 @@ import (
 	"github.com/PuerkitoBio/goquery"
 	"github.com/stretchr/testify/require"
 
-	"shop/internal/access"
+	"shop/internal/backoffice/auth"
 	"shop/internal/operations"
 	"shop/internal/web/admin"
 )
@@ -26,8 +26,8 @@ func hidden(form *goquery.Selection) url.Values {
 func TestABulkFromTheList(t *testing.T) {
 	t.Parallel()
 	d := newDesk(t, admin.Config{})
-	b, _ := d.someone("ada", access.Operator)
-	viewer, _ := d.someone("vic", access.Viewer)
+	b, _ := d.someone("ada", auth.Operator)
+	viewer, _ := d.someone("vic", auth.Viewer)
 	for i := range 3 {
 		d.stuck(i, "the stored parameters cannot be read")
 	}
@@ -101,8 +101,8 @@ func TestABulkFromTheList(t *testing.T) {
 func TestAButtonOfABulkDoesWhatItSays(t *testing.T) {
 	t.Parallel()
 	d := newDesk(t, admin.Config{})
-	bob, _ := d.someone("bob", access.Operator)
-	eve, _ := d.someone("eve", access.Operator)
+	bob, _ := d.someone("bob", auth.Operator)
+	eve, _ := d.someone("eve", auth.Operator)
 	const page = "/admin/bulk/blk_aaaaaaaaaaaaaaaaaaaaaaaaaa"
 	_, err := d.pool.Exec(context.Background(), `INSERT INTO bulks (id, action, selection, created_by, created_name, state, reason, started_by, started_name, started_at)
 		VALUES ('blk_aaaaaaaaaaaaaaaaaaaaaaaaaa', 'replay', 'x', 'usr_ada', 'Ada', 'asked', 'x', 'usr_ada', 'Ada', now())`)
@@ -128,7 +128,7 @@ func TestAButtonOfABulkDoesWhatItSays(t *testing.T) {
 func TestABulkFormLooksAtSomeErrorsOnly(t *testing.T) {
 	t.Parallel()
 	d := newDesk(t, admin.Config{})
-	b, _ := d.someone("ada", access.Operator)
+	b, _ := d.someone("ada", auth.Operator)
 	_, err := d.pool.Exec(context.Background(), `INSERT INTO operations (op_key, kind, identity, subject_type, subject_id, params, fingerprint, state, error, start_by, created_at)
 		SELECT encode(sha256(n::text::bytea), 'hex'), 'charge', jsonb_build_object('orderId', n), 'order', n::text, '{"amount":100,"currency":"usd"}', encode(sha256('x'), 'hex'), 'stuck',
 		       CASE WHEN n = 1100 THEN 'the bank is closed' ELSE 'lost' END, now(), now() - make_interval(secs => n) FROM generate_series(1, 1100) n`)

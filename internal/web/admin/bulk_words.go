@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"strings"
 
-	"shop/internal/actions"
-	"shop/internal/money"
+	"shop/internal/backoffice/actions"
+	"shop/internal/platform/money"
 	"shop/templates"
 )
 

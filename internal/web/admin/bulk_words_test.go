@@ -5,8 +5,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"shop/internal/actions"
-	"shop/internal/money"
+	"shop/internal/backoffice/actions"
+	"shop/internal/platform/money"
 )
 
 func TestAPlanSaysWhichPartOfItMovesMoney(t *testing.T) {

@@ -6,9 +6,9 @@ import (
 	"strconv"
 	"time"
 
-	"shop/internal/money"
 	"shop/internal/operations"
 	"shop/internal/orders"
+	"shop/internal/platform/money"
 	"shop/templates"
 )
 

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"shop/internal/pulse"
+	"shop/internal/backoffice/stats"
 	"shop/templates"
 )
 
@@ -29,7 +29,7 @@ type plot struct {
 }
 
 // draw makes a chart of plots over a span. unit prints a value.
-func draw(id, title string, span pulse.Span, unit func(int64) string, plots ...plot) templates.Chart {
+func draw(id, title string, span stats.Span, unit func(int64) string, plots ...plot) templates.Chart {
 	top, fixed := int64(0), int64(0)
 	for _, p := range plots {
 		for _, v := range p.values {
@@ -114,7 +114,7 @@ func niceTop(v int64) int64 {
 	return max(v, 4)
 }
 
-func axisMoment(s pulse.Span, step int) templates.ChartMoment {
+func axisMoment(s stats.Span, step int) templates.ChartMoment {
 	at, layout := s.At(step), "15:04"
 	if time.Duration(s.Steps)*s.Step > 48*time.Hour {
 		layout = "Mon 15:04"

@@ -1,7 +1,7 @@
 package admin
 
 import (
-	"shop/internal/money"
+	"shop/internal/platform/money"
 	"shop/templates"
 )
 

@@ -9,8 +9,8 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"shop/internal/apperr"
 	"shop/internal/operations"
+	"shop/internal/platform/apperr"
 	"shop/internal/web/httpx"
 )
 

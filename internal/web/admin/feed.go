@@ -7,9 +7,9 @@ import (
 	"sync"
 	"time"
 
+	"shop/internal/backoffice/stats"
 	"shop/internal/operations"
 	"shop/internal/orders"
-	"shop/internal/pulse"
 	"shop/internal/verify"
 	"shop/internal/web/httpx"
 )
@@ -27,7 +27,7 @@ const (
 // many are open, it asks the database one small question a second, three more
 // when the answer is new, and none when no page is open.
 type Feed struct {
-	pulse      *pulse.Reader
+	pulse      *stats.Reader
 	ops        *operations.Store
 	invariants *verify.Watch
 	every      time.Duration
@@ -42,12 +42,12 @@ type Feed struct {
 
 // sight is all that a look sees of the shop.
 type sight struct {
-	pulse.Marks
+	stats.Marks
 	checked time.Time // when the invariants were checked last
 }
 
 // NewFeed returns a feed that looks every second while somebody watches.
-func NewFeed(reader *pulse.Reader, ops *operations.Store, invariants *verify.Watch, log *slog.Logger) *Feed {
+func NewFeed(reader *stats.Reader, ops *operations.Store, invariants *verify.Watch, log *slog.Logger) *Feed {
 	return &Feed{pulse: reader, ops: ops, invariants: invariants, every: time.Second, log: log, watchers: map[chan struct{}][]Subject{},
 		seen: map[Subject]any{}, opened: make(chan struct{}, 1)}
 }

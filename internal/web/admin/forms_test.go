@@ -11,8 +11,8 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
-	"shop/internal/access"
-	"shop/internal/actions"
+	"shop/internal/backoffice/actions"
+	"shop/internal/backoffice/auth"
 	"shop/internal/operations"
 	"shop/internal/outbox"
 	"shop/internal/payments"
@@ -28,7 +28,7 @@ func TestEveryChangeHasAForm(t *testing.T) {
 	t.Parallel()
 	ctx := context.Background()
 	d := newDesk(t, admin.Config{})
-	root, _ := d.someone("root", access.Admin)
+	root, _ := d.someone("root", auth.Admin)
 	intent, err := operations.NewIntent(operations.Spec{Kind: payments.EventKind, Identity: 1, SubjectType: "payment_intent", SubjectID: "pi_1", Params: 1})
 	require.NoError(t, err)
 	require.NoError(t, pgx.BeginFunc(ctx, d.pool, func(tx pgx.Tx) error {
@@ -84,7 +84,7 @@ func TestEveryChangeHasAForm(t *testing.T) {
 func TestTheOutcomeIsChosenByWhoeverGivesUp(t *testing.T) {
 	t.Parallel()
 	d := newDesk(t, admin.Config{})
-	b, _ := d.someone("ada", access.Operator)
+	b, _ := d.someone("ada", auth.Operator)
 	path := "/admin/operations/" + string(d.stuck(1, "x").Key) + "/actions/give_up"
 	_, doc := b.get(path)
 	require.Equal(t, 2, doc.Find("[name=outcome][required]").Length())
@@ -111,7 +111,7 @@ func TestAMessageIsPublishedAgainByItsForm(t *testing.T) {
 	require.NoError(t, pgx.BeginFunc(ctx, d.pool, func(tx pgx.Tx) error {
 		return outbox.Append(ctx, tx, "order.placed", "order", "1042", 1)
 	}))
-	operator, _ := d.someone("olga", access.Operator)
+	operator, _ := d.someone("olga", auth.Operator)
 	_, doc := operator.get("/admin/outbox/1")
 	require.Zero(t, doc.Find(`.action-list a`).Length(), "it is on its way already")
 	_, err := d.pool.Exec(ctx, `UPDATE outbox_messages SET dispatched_at = clock_timestamp()`)
@@ -135,7 +135,7 @@ func TestAMessageIsPublishedAgainByItsForm(t *testing.T) {
 	require.Equal(t, 1, d.count(`SELECT count(*) FROM outbox_messages WHERE dispatched_at IS NULL`))
 	require.Equal(t, 1, d.count(`SELECT count(*) FROM audit_entries WHERE action = 'publish'`))
 
-	viewer, _ := d.someone("vic", access.Viewer)
+	viewer, _ := d.someone("vic", auth.Viewer)
 	_, doc = viewer.get("/admin/outbox/1")
 	require.Zero(t, doc.Find(`.action-list a`).Length())
 	require.Contains(t, doc.Find(".actions").Text(), "takes the role operator")

@@ -7,8 +7,8 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"shop/internal/actions"
-	"shop/internal/apperr"
+	"shop/internal/backoffice/actions"
+	"shop/internal/platform/apperr"
 	"shop/internal/web/httpx"
 	"shop/templates"
 )

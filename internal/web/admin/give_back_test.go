@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"shop/internal/access"
+	"shop/internal/backoffice/auth"
 	"shop/internal/web/admin"
 )
 
@@ -16,8 +16,8 @@ import (
 func TestMoneyOfNobodyIsGivenBackFromItsList(t *testing.T) {
 	t.Parallel()
 	d := newDesk(t, admin.Config{})
-	b, _ := d.someone("ada", access.Operator)
-	viewer, _ := d.someone("vic", access.Viewer)
+	b, _ := d.someone("ada", auth.Operator)
+	viewer, _ := d.someone("vic", auth.Viewer)
 	_, err := d.pool.Exec(context.Background(), `INSERT INTO orphan_payments (provider_ref, amount, currency, created_at, note) VALUES ('pi_nobodys', 777, 'usd', now(), 'no order has it')`)
 	require.NoError(t, err)
 	_, doc := b.get("/admin/payments")

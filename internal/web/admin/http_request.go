@@ -6,9 +6,9 @@ import (
 	"net/url"
 	"slices"
 
+	"shop/internal/idempotency"
 	"shop/internal/operations"
 	"shop/internal/orders"
-	"shop/internal/requests"
 )
 
 // keysOfRequest finds the operations that have to do with an HTTP request, by
@@ -51,7 +51,7 @@ func (a *Admin) orderOfRequest(ctx context.Context, id string) (string, error) {
 // requestLines are the HTTP requests of ours in which the messages about an
 // order were written; of a request of the API, what it led to.
 func (a *Admin) requestLines(ctx context.Context, op operations.Operation) ([]entryLine, error) {
-	if op.Kind == requests.Kind && op.FinishedAt != nil {
+	if op.Kind == idempotency.Kind && op.FinishedAt != nil {
 		return a.consequences(ctx, op)
 	}
 	if op.SubjectType != orders.SubjectType {
@@ -80,7 +80,7 @@ func (a *Admin) requestLines(ctx context.Context, op operations.Operation) ([]en
 
 // consequences are what a request of the API led to.
 func (a *Admin) consequences(ctx context.Context, op operations.Operation) ([]entryLine, error) {
-	var answer requests.Answer
+	var answer idempotency.Answer
 	if json.Unmarshal(op.Result, &answer) != nil {
 		return nil, nil // an answer that was taken away leads nowhere
 	}
@@ -111,7 +111,7 @@ func (a *Admin) describeCaller(ctx context.Context, l *entryLine, id string) err
 		var what struct {
 			Endpoint string `json:"endpoint"`
 		}
-		if op.Kind == requests.Kind && json.Unmarshal(op.Identity, &what) == nil {
+		if op.Kind == idempotency.Kind && json.Unmarshal(op.Identity, &what) == nil {
 			l.URL, l.Facts = operationURL(key), append(l.Facts, what.Endpoint, "merchant "+op.SubjectID)
 			return nil
 		}

@@ -12,9 +12,9 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"shop/internal/access"
-	"shop/internal/apperr"
-	"shop/internal/auditlog"
+	"shop/internal/backoffice/audit"
+	"shop/internal/backoffice/auth"
+	"shop/internal/platform/apperr"
 	"shop/internal/web/httpx"
 	"shop/templates"
 )
@@ -72,7 +72,7 @@ func (a *Admin) jobsReason(c *gin.Context) (why string, until time.Time) {
 // jobsDoor leads viewers to the jobs, and asks others whether they come to read or
 // to change.
 func (a *Admin) jobsDoor(c *gin.Context) error {
-	if !actorOf(c).Role.Covers(access.Operator) {
+	if !actorOf(c).Role.Covers(auth.Operator) {
 		return httpx.SeeOther(c, jobsPath+"/")
 	}
 	return a.jobsDoorPage(c, http.StatusOK, "", nil)
@@ -90,7 +90,7 @@ func (a *Admin) openJobs(c *gin.Context) error {
 	if err != nil {
 		return err
 	}
-	why, err := access.Reason(form.Get("why"))
+	why, err := auth.Reason(form.Get("why"))
 	if err != nil {
 		return a.jobsDoorPage(c, http.StatusUnprocessableEntity, form.Get("why"), []templates.FieldError{{Field: "why", Message: err.Error()}})
 	}
@@ -122,7 +122,7 @@ func (a *Admin) changeJobs(c *gin.Context) error {
 	}
 	who := actorOf(c)
 	return a.JobBoard.Change(a.Pool, c.Writer, c.Request, func(ctx context.Context, tx pgx.Tx, before, after json.RawMessage) error {
-		_, err := auditlog.Append(ctx, tx, auditlog.Entry{Action: subject + "." + verb, ActorID: who.ID, ActorName: who.Name, ActorRole: string(who.Role),
+		_, err := audit.Append(ctx, tx, audit.Entry{Action: subject + "." + verb, ActorID: who.ID, ActorName: who.Name, ActorRole: string(who.Role),
 			Reason: why, SubjectType: subject, SubjectID: id, RequestID: httpx.RequestID(c), Before: before, After: after})
 		return err
 	})

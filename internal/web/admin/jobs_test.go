@@ -10,15 +10,15 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"shop/internal/access"
+	"shop/internal/backoffice/auth"
 	"shop/internal/web/admin"
 )
 
 func TestThePageOfJobs(t *testing.T) {
 	t.Parallel()
 	d := newDesk(t, admin.Config{})
-	b, _ := d.someone("ada", access.Operator)
-	viewer, _ := d.someone("vic", access.Viewer)
+	b, _ := d.someone("ada", auth.Operator)
+	viewer, _ := d.someone("vic", auth.Viewer)
 	resp, _ := viewer.get("/admin/jobs")
 	require.Equal(t, "/admin/jobs/", resp.Header.Get("Location"), resp.Status)
 	resp, doc := viewer.get("/admin/jobs/")
@@ -37,8 +37,8 @@ func TestThePageOfJobs(t *testing.T) {
 func TestJobsAreChangedWithAReason(t *testing.T) {
 	t.Parallel()
 	d := newDesk(t, admin.Config{})
-	b, _ := d.someone("ada", access.Operator)
-	viewer, _ := d.someone("vic", access.Viewer)
+	b, _ := d.someone("ada", auth.Operator)
+	viewer, _ := d.someone("vic", auth.Viewer)
 	_, err := d.pool.Exec(context.Background(), `INSERT INTO river_queue (name, updated_at) VALUES ('default', now())`)
 	require.NoError(t, err)
 	_, err = d.pool.Exec(context.Background(), `INSERT INTO river_job (id, kind, args, max_attempts, state, queue, scheduled_at)

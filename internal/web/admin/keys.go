@@ -9,9 +9,9 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"shop/internal/access"
-	"shop/internal/actions"
-	"shop/internal/apperr"
+	"shop/internal/backoffice/actions"
+	"shop/internal/backoffice/auth"
+	"shop/internal/platform/apperr"
 	"shop/internal/web/httpx"
 	"shop/templates"
 )
@@ -40,7 +40,7 @@ func (a *Admin) keysPage(c *gin.Context, status int, v templates.AdminKeysView) 
 		v.OlderURL = address(keysPath, url.Values{"after": {next}})
 	}
 	who := userOf(c)
-	v.AdminShell, v.MayChange, v.AsksPassword, v.ActionID = a.shell(c), who.Role.Covers(access.Admin), who.HasPassword, actions.NewID()
+	v.AdminShell, v.MayChange, v.AsksPassword, v.ActionID = a.shell(c), who.Role.Covers(auth.Admin), who.HasPassword, actions.NewID()
 	v.Limited = a.Actions.Limited()
 	for _, k := range all {
 		row := templates.KeyRow{ID: k.ID, Merchant: k.Merchant, Hint: k.Hint, ReadOnly: k.ReadOnly, MadeAt: k.CreatedAt, Revoked: k.RevokedAt != nil}
@@ -70,7 +70,7 @@ func (a *Admin) readKeys(ctx context.Context, q query) (found, error) {
 }
 
 // keysAfter reads a part of the keys, and the cursor of the next.
-func (a *Admin) keysAfter(ctx context.Context, q query) (keys []access.Key, next string, err error) {
+func (a *Admin) keysAfter(ctx context.Context, q query) (keys []auth.Key, next string, err error) {
 	if q.after() != "" && !strings.HasPrefix(q.after(), "key_") {
 		q.refuse("after", notACursor)
 	}
@@ -98,7 +98,7 @@ func (a *Admin) addKey(c *gin.Context) error {
 // refuseKey shows the form again as it was typed: whoever mends the name must not lose
 // the tick that keeps the key from writing.
 func (a *Admin) refuseKey(c *gin.Context, form url.Values, err error) error {
-	if again, ok := errors.AsType[*access.RepeatedError](err); ok {
+	if again, ok := errors.AsType[*auth.RepeatedError](err); ok {
 		return a.keysPage(c, http.StatusOK, templates.AdminKeysView{Notice: sentTwice(again)})
 	}
 	wrong, ok := errors.AsType[*apperr.Error](err)
@@ -115,7 +115,7 @@ func (a *Admin) revokeKey(c *gin.Context) error {
 	if err != nil {
 		return err
 	}
-	if _, err := a.Access.ByForm(access.Form{RequestID: httpx.RequestID(c)}).EndKey(c.Request.Context(), actorOf(c), form.Get("reason"), c.Param("id")); err != nil {
+	if _, err := a.Access.ByForm(auth.Form{RequestID: httpx.RequestID(c)}).EndKey(c.Request.Context(), actorOf(c), form.Get("reason"), c.Param("id")); err != nil {
 		return err
 	}
 	return httpx.SeeOther(c, keysPath)

@@ -12,13 +12,13 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"shop/internal/access"
-	"shop/internal/actions"
-	"shop/internal/database/dbtest"
+	"shop/internal/backoffice/actions"
+	"shop/internal/backoffice/auth"
+	"shop/internal/dev/testutil/dbtest"
+	"shop/internal/idempotency"
 	"shop/internal/operations"
 	"shop/internal/orders"
 	"shop/internal/payments"
-	"shop/internal/requests"
 )
 
 // kindNamed is how a package names a kind of operation of its own.
@@ -53,11 +53,11 @@ func TestWhateverIsStuckCanBeEnded(t *testing.T) {
 	pool, log := dbtest.New(t), slog.New(slog.DiscardHandler)
 	ops := operations.NewStore(pool, operations.Options{Owner: "worker/1", Log: log})
 	service := actions.NewService(pool, ops, orders.NewStore(pool), payments.NewEvents(pool, ops, log), actions.Config{}, nil, log)
-	ada := access.Actor{ID: "usr_ada", Name: "Ada", Role: access.Operator}
+	ada := auth.Actor{ID: "usr_ada", Name: "Ada", Role: auth.Operator}
 	for _, kind := range kinds {
 		outside, ends := true, actions.GiveUp
 		switch kind {
-		case requests.Kind:
+		case idempotency.Kind:
 			continue // it is done together with its answer, or not at all
 		case payments.ChargeKind, payments.RefundKind, payments.CaptureKind, payments.VoidKind, payments.ReturnKind:
 			ends = actions.LookUp

@@ -13,8 +13,8 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"shop/internal/access"
-	"shop/internal/apperr"
+	"shop/internal/backoffice/auth"
+	"shop/internal/platform/apperr"
 	"shop/internal/web/httpx"
 	"shop/templates"
 )
@@ -106,7 +106,7 @@ func (a *Admin) listPage(c *gin.Context, l listing) error {
 	v.Filtered = len(kept) > 0
 	foot := l.foot(kept, f.next)
 	foot.Total = f.total
-	if l.path == "operations" && actorOf(c).Role.Covers(access.Operator) {
+	if l.path == "operations" && actorOf(c).Role.Covers(auth.Operator) {
 		foot.BulkURL = address("/admin/act-on-many", kept)
 	}
 	if q.after() != "" {

@@ -8,10 +8,10 @@ import (
 	"strconv"
 	"strings"
 
-	"shop/internal/money"
 	"shop/internal/operations"
 	"shop/internal/orders"
 	"shop/internal/payments"
+	"shop/internal/platform/money"
 	"shop/internal/receipts"
 	"shop/templates"
 )

@@ -10,8 +10,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"shop/internal/access"
-	"shop/internal/actions"
+	"shop/internal/backoffice/actions"
+	"shop/internal/backoffice/auth"
 	"shop/internal/web/admin"
 )
 
@@ -19,7 +19,7 @@ import (
 func TestAnOpenPageDoesNotKeepASessionAlive(t *testing.T) {
 	t.Parallel()
 	d := newDesk(t, admin.Config{Idle: 5 * time.Second, Absolute: time.Hour})
-	b, _ := d.someone("ada", access.Operator)
+	b, _ := d.someone("ada", auth.Operator)
 	asked := 0
 	require.Eventually(t, func() bool {
 		live, doc := b.do(http.MethodGet, "/admin/audit", nil, "X-Background", "live")
@@ -40,8 +40,8 @@ func TestAnOpenPageDoesNotKeepASessionAlive(t *testing.T) {
 func TestNobodyIsLockedOutByTheirOwnHand(t *testing.T) {
 	t.Parallel()
 	d := newDesk(t, admin.Config{})
-	b, self := d.someone("root", access.Admin)
-	_, other := d.someone("ada", access.Operator)
+	b, self := d.someone("root", auth.Admin)
+	_, other := d.someone("ada", auth.Operator)
 	_, doc := b.get("/admin/people")
 	require.Zero(t, doc.Find("form[action='/admin/people/"+self.ID+"'] button[value=password]").Length())
 	require.Equal(t, 1, doc.Find("form[action='/admin/people/"+other.ID+"'] button[value=password]").Length())
@@ -58,8 +58,8 @@ func TestNobodyIsLockedOutByTheirOwnHand(t *testing.T) {
 func TestAFormSentTwiceIsOneChange(t *testing.T) {
 	t.Parallel()
 	d := newDesk(t, admin.Config{})
-	b, _ := d.someone("root", access.Admin)
-	_, ada := d.someone("ada", access.Operator)
+	b, _ := d.someone("root", auth.Admin)
+	_, ada := d.someone("ada", auth.Operator)
 	_, people := b.get("/admin/people")
 	_, keys := b.get("/admin/api-keys")
 	row := "form[action='/admin/people/" + ada.ID + "']"
@@ -128,7 +128,7 @@ func TestAFormSentTwiceIsOneChange(t *testing.T) {
 func TestPeopleAndKeysAsData(t *testing.T) {
 	t.Parallel()
 	d := newDesk(t, admin.Config{})
-	b, _ := d.someone("ada", access.Operator)
+	b, _ := d.someone("ada", auth.Operator)
 	for _, sql := range []string{
 		`INSERT INTO users (id, email, name, role) SELECT 'usr_' || chr(96 + n), n || '@example.com', 'P' || n, 'viewer' FROM generate_series(1, 6) n`,
 		`INSERT INTO api_keys (key_hash, merchant) SELECT encode(sha256(n::text::bytea), 'hex'), 'acme' FROM generate_series(1, 57) n`,
@@ -167,7 +167,7 @@ func TestPeopleAndKeysAsData(t *testing.T) {
 func TestApprovalsThatWaitAreSeen(t *testing.T) {
 	t.Parallel()
 	d := newDesk(t, admin.Config{})
-	b, _ := d.someone("ada", access.Operator)
+	b, _ := d.someone("ada", auth.Operator)
 	_, doc := b.get("/admin/audit")
 	require.Zero(t, doc.Find("nav.side .badge").Length(), "nothing waits")
 	op := d.stuck(1, "x")

@@ -8,19 +8,19 @@ import (
 	"strings"
 	"time"
 
-	"shop/internal/actions"
+	"shop/internal/backoffice/actions"
+	"shop/internal/idempotency"
 	"shop/internal/operations"
 	"shop/internal/orders"
 	"shop/internal/payments"
 	"shop/internal/receipts"
-	"shop/internal/requests"
 	"shop/internal/webhooks"
 	"shop/templates"
 )
 
 var (
 	states = []string{"pending", "running", "waiting", "stuck", "done"}
-	kinds  = append([]string{payments.ChargeKind, payments.RefundKind, payments.CaptureKind, payments.VoidKind, payments.ReturnKind, payments.EventKind, requests.Kind,
+	kinds  = append([]string{payments.ChargeKind, payments.RefundKind, payments.CaptureKind, payments.VoidKind, payments.ReturnKind, payments.EventKind, idempotency.Kind,
 		webhooks.DeliveryKind, webhooks.NoticeKind, actions.BulkKind}, receipts.Kinds()...)
 	outcomes = []string{"succeeded", "declined", "failed", "canceled"}
 	sorts    = []templates.FilterOption{{Value: "oldest", Label: "Oldest first"}, {Value: "due", Label: "Due first"},

@@ -11,11 +11,11 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"shop/internal/apperr"
 	"shop/internal/operations"
 	"shop/internal/orders"
 	"shop/internal/outbox"
 	"shop/internal/payments"
+	"shop/internal/platform/apperr"
 	"shop/internal/receipts"
 	"shop/internal/web/httpx"
 	"shop/templates"

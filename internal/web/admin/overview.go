@@ -9,10 +9,10 @@ import (
 
 	"github.com/gin-gonic/gin"
 
+	"shop/internal/backoffice/stats"
 	"shop/internal/operations"
 	"shop/internal/outbox"
 	"shop/internal/payments"
-	"shop/internal/pulse"
 	"shop/internal/verify"
 	"shop/internal/web/httpx"
 	"shop/templates"
@@ -31,7 +31,7 @@ type glance struct {
 	money    payments.Exceptions
 	requests int // that a second person may approve
 	lookback lookback
-	pace     pulse.Pulse
+	pace     stats.Pulse
 }
 
 // stuckShown is how many of those that wait for a person the overview lists.
@@ -105,16 +105,16 @@ func (a *Admin) overviewJSON(c *gin.Context) error {
 	return writeJSON(c, object{{"verdict", said.Title}, {"detail", said.Text}, {"open", g.open}, {"overdue", g.overdue}, {"waiting", rowObjects(operationTable(g.stuck))}, {"money_waiting", g.money}, {"requests", g.requests},
 		{"outbox", object{{"pending", g.backlog.Pending}, {"parked", g.backlog.Parked}, {"lag_ms", g.backlog.Lag.Milliseconds()}}},
 		{"invariants", g.look.Report}, {"invariants_problem", orNil(g.look.Problem)}, {"provider", g.health}, {"foreign_events", g.foreign}, {"range", g.lookback.name},
-		{"orders_placed", g.pace.Whole(pulse.Placed).Count}, {"charges_succeeded", g.pace.Whole(pulse.Paid).Count},
-		{"receipts_sent", g.pace.Whole(pulse.Receipts).Count}, {"whole_range", wholeRange(g.pace)}, {"charts", charts}, {"at", g.now}})
+		{"orders_placed", g.pace.Whole(stats.Placed).Count}, {"charges_succeeded", g.pace.Whole(stats.Paid).Count},
+		{"receipts_sent", g.pace.Whole(stats.Receipts).Count}, {"whole_range", wholeRange(g.pace)}, {"charts", charts}, {"at", g.now}})
 }
 
 // wholeRange are the figures beside the charts: each is of all the time that they show.
-func wholeRange(p pulse.Pulse) (all object) {
+func wholeRange(p stats.Pulse) (all object) {
 	for _, one := range []struct {
 		name   string
-		series pulse.Series
-	}{{"to_paid", pulse.Paid}, {"to_receipt", pulse.Receipts}, {"outbox_lag", pulse.Messages}, {"provider_time", pulse.Calls}} {
+		series stats.Series
+	}{{"to_paid", stats.Paid}, {"to_receipt", stats.Receipts}, {"outbox_lag", stats.Messages}, {"provider_time", stats.Calls}} {
 		t := p.Whole(one.series)
 		figures := object{{"count", t.Count}, {"failed", t.Failed}}
 		for _, percent := range []int64{50, 95, 99} {

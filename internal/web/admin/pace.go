@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"shop/internal/pulse"
+	"shop/internal/backoffice/stats"
 	"shop/templates"
 )
 
@@ -38,30 +38,30 @@ func chosenLookback(name string) lookback {
 // people who look at once ask the database once.
 type paceCache struct {
 	mu   sync.Mutex
-	read map[string]pulse.Pulse
+	read map[string]stats.Pulse
 	at   map[string]time.Time
 }
 
-func (a *Admin) readPace(ctx context.Context, l lookback, now time.Time) (pulse.Pulse, error) {
+func (a *Admin) readPace(ctx context.Context, l lookback, now time.Time) (stats.Pulse, error) {
 	a.pace.mu.Lock()
 	defer a.pace.mu.Unlock()
 	if p, ok := a.pace.read[l.name]; ok && time.Since(a.pace.at[l.name]) < l.fresh {
 		return p, nil
 	}
-	p, err := a.Pulse.Read(ctx, pulse.NewSpan(now, l.length, l.step))
+	p, err := a.Pulse.Read(ctx, stats.NewSpan(now, l.length, l.step))
 	if err != nil {
 		return p, err
 	}
 	if a.pace.read == nil {
-		a.pace.read, a.pace.at = map[string]pulse.Pulse{}, map[string]time.Time{}
+		a.pace.read, a.pace.at = map[string]stats.Pulse{}, map[string]time.Time{}
 	}
 	a.pace.read[l.name], a.pace.at[l.name] = p, time.Now()
 	return p, nil
 }
 
 // paceCharts are the charts of the overview.
-func paceCharts(p pulse.Pulse) []templates.Chart {
-	counts := func(series pulse.Series, name string) plot {
+func paceCharts(p stats.Pulse) []templates.Chart {
+	counts := func(series stats.Series, name string) plot {
 		out := plot{name: name, field: string(series), whole: grouped(p.Whole(series).Count)}
 		for _, t := range p.Tallies[series] {
 			out.values = append(out.values, t.Count)
@@ -70,17 +70,17 @@ func paceCharts(p pulse.Pulse) []templates.Chart {
 	}
 	each := spell(p.Step)
 	return []templates.Chart{
-		draw("throughput", "Throughput, each "+each, p.Span, grouped, counts(pulse.Placed, "placed"), counts(pulse.Paid, "paid"), counts(pulse.Receipts, "receipts")),
-		draw("to-paid", "From placed to paid", p.Span, milliseconds, percentiles(p, pulse.Paid)...),
-		draw("to-receipt", "From paid to receipt", p.Span, milliseconds, percentiles(p, pulse.Receipts)...),
-		draw("outbox-lag", "Outbox lag, from written to published", p.Span, milliseconds, percentiles(p, pulse.Messages)...),
-		draw("provider-errors", "Calls to the provider that failed", p.Span, perMille, failureRate(p, pulse.Calls, "failed", "failed_per_mille")),
-		draw("provider-time", "How long the provider takes to answer", p.Span, milliseconds, percentiles(p, pulse.Calls)...),
-		draw("breaker", "Time for which the breaker held calls back", p.Span, perMille, failureRate(p, pulse.Breaker, "held back", "held_back_per_mille")),
+		draw("throughput", "Throughput, each "+each, p.Span, grouped, counts(stats.Placed, "placed"), counts(stats.Paid, "paid"), counts(stats.Receipts, "receipts")),
+		draw("to-paid", "From placed to paid", p.Span, milliseconds, percentiles(p, stats.Paid)...),
+		draw("to-receipt", "From paid to receipt", p.Span, milliseconds, percentiles(p, stats.Receipts)...),
+		draw("outbox-lag", "Outbox lag, from written to published", p.Span, milliseconds, percentiles(p, stats.Messages)...),
+		draw("provider-errors", "Calls to the provider that failed", p.Span, perMille, failureRate(p, stats.Calls, "failed", "failed_per_mille")),
+		draw("provider-time", "How long the provider takes to answer", p.Span, milliseconds, percentiles(p, stats.Calls)...),
+		draw("breaker", "Time for which the breaker held calls back", p.Span, perMille, failureRate(p, stats.Breaker, "held back", "held_back_per_mille")),
 	}
 }
 
-func percentiles(p pulse.Pulse, series pulse.Series) (plots []plot) {
+func percentiles(p stats.Pulse, series stats.Series) (plots []plot) {
 	whole := p.Whole(series)
 	for _, percent := range []int64{50, 95, 99} {
 		one := plot{name: fmt.Sprintf("p%d", percent), field: fmt.Sprintf("p%d_ms", percent), whole: "–"}
@@ -100,8 +100,8 @@ func percentiles(p pulse.Pulse, series pulse.Series) (plots []plot) {
 }
 
 // failureRate is how much of a series failed, in tenths of a percent.
-func failureRate(p pulse.Pulse, series pulse.Series, name, field string) plot {
-	rate := func(t pulse.Tally) int64 {
+func failureRate(p stats.Pulse, series stats.Series, name, field string) plot {
+	rate := func(t stats.Tally) int64 {
 		if t.Count == 0 {
 			return none
 		}
@@ -112,7 +112,7 @@ func failureRate(p pulse.Pulse, series pulse.Series, name, field string) plot {
 	if whole.Count > 0 {
 		out.whole = perMille(rate(whole))
 	}
-	if series == pulse.Breaker {
+	if series == stats.Breaker {
 		out.top = 1000 // open all the time
 	} else if whole.Count > 0 {
 		out.whole += " of " + grouped(whole.Count)
@@ -124,8 +124,8 @@ func failureRate(p pulse.Pulse, series pulse.Series, name, field string) plot {
 }
 
 // funnel follows the orders of a span: placed, charged, receipt sent.
-func funnel(p pulse.Pulse) []templates.FunnelStep {
-	placed, paid, sent := p.Whole(pulse.Placed).Count, p.Whole(pulse.Paid).Count, p.Whole(pulse.Receipts).Count
+func funnel(p stats.Pulse) []templates.FunnelStep {
+	placed, paid, sent := p.Whole(stats.Placed).Count, p.Whole(stats.Paid).Count, p.Whole(stats.Receipts).Count
 	share := func(n int64) int {
 		if placed == 0 {
 			return 0

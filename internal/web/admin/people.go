@@ -9,9 +9,9 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"shop/internal/access"
-	"shop/internal/actions"
-	"shop/internal/apperr"
+	"shop/internal/backoffice/actions"
+	"shop/internal/backoffice/auth"
+	"shop/internal/platform/apperr"
 	"shop/internal/web/httpx"
 	"shop/templates"
 )
@@ -30,7 +30,7 @@ func (a *Admin) peoplePage(c *gin.Context, status int, v templates.AdminPeopleVi
 		return err
 	}
 	who := userOf(c)
-	v.AdminShell, v.MayChange, v.AsksPassword, v.ActionID = a.shell(c), who.Role.Covers(access.Admin), who.HasPassword, actions.NewID()
+	v.AdminShell, v.MayChange, v.AsksPassword, v.ActionID = a.shell(c), who.Role.Covers(auth.Admin), who.HasPassword, actions.NewID()
 	for _, u := range all {
 		p := templates.PersonRow{ID: u.ID, Email: u.Email, Name: u.Name, Role: string(u.Role), Active: u.Active(), SecondFactor: u.HasTOTP, Self: u.ID == who.ID,
 			ActionID: actions.NewID()}
@@ -51,7 +51,7 @@ func (a *Admin) readPeople(ctx context.Context, q query) (found, error) {
 		return found{}, err
 	}
 	if q.after() != "" {
-		at := slices.IndexFunc(all, func(u access.User) bool { return u.ID == q.after() })
+		at := slices.IndexFunc(all, func(u auth.User) bool { return u.ID == q.after() })
 		if at < 0 {
 			q.refuse("after", notACursor)
 		}
@@ -74,14 +74,14 @@ func (a *Admin) readPeople(ctx context.Context, q query) (found, error) {
 
 // byForm reads a form that changes who may come in, and returns the store for
 // its one change.
-func (a *Admin) byForm(c *gin.Context) (url.Values, *access.Store, error) {
+func (a *Admin) byForm(c *gin.Context) (url.Values, *auth.Store, error) {
 	form, err := httpx.Form(c)
 	if err != nil {
 		return nil, nil, err
 	}
 	id := form.Get("action_id")
 	ctx := c.Request.Context()
-	return form, a.Access.ByForm(access.Form{ID: id, RequestID: httpx.RequestID(c), Session: a.sessions.Token(ctx), Epoch: a.sessions.GetInt64(ctx, epochKey)}),
+	return form, a.Access.ByForm(auth.Form{ID: id, RequestID: httpx.RequestID(c), Session: a.sessions.Token(ctx), Epoch: a.sessions.GetInt64(ctx, epochKey)}),
 		actions.CheckID(id)
 }
 
@@ -92,9 +92,9 @@ func (a *Admin) addPerson(c *gin.Context) error {
 	if err != nil {
 		return err
 	}
-	password := access.NewPassword()
-	u, err := people.AddUser(c.Request.Context(), actorOf(c), form.Get("reason"), access.NewUser{Email: form.Get("email"), Name: form.Get("name"),
-		Role: access.Role(form.Get("role")), Password: password})
+	password := auth.NewPassword()
+	u, err := people.AddUser(c.Request.Context(), actorOf(c), form.Get("reason"), auth.NewUser{Email: form.Get("email"), Name: form.Get("name"),
+		Role: auth.Role(form.Get("role")), Password: password})
 	if err != nil {
 		return a.refusePerson(c, form, err)
 	}
@@ -111,7 +111,7 @@ func (a *Admin) changePerson(c *gin.Context) error {
 	v := templates.AdminPeopleView{}
 	switch form.Get("do") {
 	case "role":
-		err = people.SetRole(ctx, who, reason, id, access.Role(form.Get("role")))
+		err = people.SetRole(ctx, who, reason, id, auth.Role(form.Get("role")))
 	case "disable":
 		err = people.Disable(ctx, who, reason, id)
 	case "enable":
@@ -122,7 +122,7 @@ func (a *Admin) changePerson(c *gin.Context) error {
 			err = apperr.New(apperr.Invalid, "You choose your own password on the page of your account.")
 			break
 		}
-		v.NewPassword = access.NewPassword()
+		v.NewPassword = auth.NewPassword()
 		if u, findErr := a.Access.User(ctx, id); findErr == nil {
 			v.NewName = u.Name
 		}
@@ -144,10 +144,10 @@ func (a *Admin) changePerson(c *gin.Context) error {
 
 // refusePerson says why nothing was changed, with the form as it was typed.
 func (a *Admin) refusePerson(c *gin.Context, form url.Values, err error) error {
-	if errors.Is(err, access.ErrNoUser) {
+	if errors.Is(err, auth.ErrNoUser) {
 		return apperr.New(apperr.NotFound, "There is no such account.")
 	}
-	if again, ok := errors.AsType[*access.RepeatedError](err); ok {
+	if again, ok := errors.AsType[*auth.RepeatedError](err); ok {
 		return a.peoplePage(c, http.StatusOK, templates.AdminPeopleView{Notice: sentTwice(again)})
 	}
 	wrong, ok := errors.AsType[*apperr.Error](err)
@@ -161,7 +161,7 @@ func (a *Admin) refusePerson(c *gin.Context, form url.Values, err error) error {
 
 // sentTwice answers a form that was sent before. A secret is kept nowhere, so it
 // cannot be shown again.
-func sentTwice(again *access.RepeatedError) templates.Notice {
+func sentTwice(again *auth.RepeatedError) templates.Notice {
 	n := templates.Notice{Kind: templates.NoticeInfo, Title: "This was done before", Text: "The same form was sent more than once. It was done one time."}
 	switch again.Entry.Action {
 	case "user.add", "user.password":

@@ -20,15 +20,15 @@ import (
 	"github.com/pquerna/otp/totp"
 	"github.com/stretchr/testify/require"
 
-	"shop/internal/access"
-	"shop/internal/actions"
-	"shop/internal/database/dbtest"
+	"shop/internal/backoffice/actions"
+	"shop/internal/backoffice/auth"
+	"shop/internal/backoffice/stats"
+	"shop/internal/dev/testutil/dbtest"
 	"shop/internal/jobs"
 	"shop/internal/operations"
 	"shop/internal/orders"
 	"shop/internal/outbox"
 	"shop/internal/payments"
-	"shop/internal/pulse"
 	"shop/internal/receipts"
 	"shop/internal/web/admin"
 	"shop/internal/web/httpx"
@@ -38,14 +38,14 @@ func init() { gin.SetMode(gin.ReleaseMode) } // before any test makes a router
 
 const password = "four words do well"
 
-var root = access.Actor{ID: "command-line", Name: "command line", Role: access.Admin}
+var root = auth.Actor{ID: "command-line", Name: "command line", Role: auth.Admin}
 
 // desk is the dashboard over a database of its own.
 type desk struct {
 	t      *testing.T
 	pool   *pgxpool.Pool
 	ops    *operations.Store
-	people *access.Store
+	people *auth.Store
 	router *gin.Engine
 	url    string
 }
@@ -54,7 +54,7 @@ func newDesk(t *testing.T, c admin.Config) *desk {
 	t.Helper()
 	log := slog.New(slog.NewTextHandler(io.Discard, nil))
 	d := &desk{t: t, pool: dbtest.New(t), router: gin.New()}
-	d.people = access.NewStore(d.pool)
+	d.people = auth.NewStore(d.pool)
 	d.ops = operations.NewStore(d.pool, operations.Options{Owner: "worker/1", TTL: time.Minute})
 	os := orders.NewStore(d.pool)
 	k := httpx.NewKit(log, false)
@@ -68,7 +68,7 @@ func newDesk(t *testing.T, c admin.Config) *desk {
 	admin.Register(d.router.Group("/admin", k.LimitBody(64<<10), k.SameOrigin), k, c, admin.Deps{Pool: d.pool, Ops: d.ops, Orders: os, Access: d.people,
 		Actions: actions.NewService(d.pool, d.ops, os, payments.NewEvents(d.pool, d.ops, log), actions.Config{}, nil, log),
 		Jobs:    jobs.NewReader(d.pool), JobBoard: board, Log: log, Outbox: outbox.NewReader(d.pool), Payments: payments.NewReader(d.pool), Receipts: receipts.NewReader(d.pool),
-		Pulse: pulse.NewReader(d.pool)})
+		Pulse: stats.NewReader(d.pool)})
 	server := httptest.NewServer(d.router)
 	t.Cleanup(server.Close)
 	d.url = server.URL
@@ -114,9 +114,9 @@ func (b *browser) post(path string, form url.Values) (*http.Response, *goquery.D
 }
 
 // someone makes an account and signs in.
-func (d *desk) someone(name string, role access.Role) (*browser, access.User) {
+func (d *desk) someone(name string, role auth.Role) (*browser, auth.User) {
 	d.t.Helper()
-	u, err := d.people.AddUser(context.Background(), root, "first day", access.NewUser{Email: name + "@example.com", Name: name, Role: role, Password: password})
+	u, err := d.people.AddUser(context.Background(), root, "first day", auth.NewUser{Email: name + "@example.com", Name: name, Role: role, Password: password})
 	require.NoError(d.t, err)
 	b := d.browser()
 	b.signIn(u.Email, password)
@@ -149,9 +149,9 @@ func (d *desk) stuck(id int, problem string) operations.Operation {
 func TestEveryRouteByEveryRole(t *testing.T) {
 	t.Parallel()
 	d := newDesk(t, admin.Config{})
-	d.someone("root", access.Admin)
-	browsers := map[access.Role]*browser{"": d.browser()}
-	for _, role := range access.Roles {
+	d.someone("root", auth.Admin)
+	browsers := map[auth.Role]*browser{"": d.browser()}
+	for _, role := range auth.Roles {
 		browsers[role], _ = d.someone(string(role), role)
 	}
 	open := map[string]bool{"GET /admin/sign-in": true, "POST /admin/sign-in": true, "POST /admin/sign-in/code": true}
@@ -164,12 +164,12 @@ func TestEveryRouteByEveryRole(t *testing.T) {
 			continue
 		}
 		seen++
-		needs := access.Viewer
+		needs := auth.Viewer
 		switch {
 		case admins[name]:
-			needs = access.Admin
+			needs = auth.Admin
 		case route.Method != http.MethodGet && route.Method != http.MethodHead && !strings.HasPrefix(name, own):
-			needs = access.Operator
+			needs = auth.Operator
 		}
 		path := strings.NewReplacer(":key", strings.Repeat("0", 64), ":id", "1", ":action", "replay", "*path", "").Replace(route.Path)
 		for role, b := range browsers {
@@ -217,8 +217,8 @@ func TestASessionEndsWhenItShould(t *testing.T) {
 	address, err := url.Parse(d.url + "/admin/")
 	require.NoError(t, err)
 	planted.client.Jar.SetCookies(address, []*http.Cookie{{Name: "admin", Value: "planted", Path: "/admin"}})
-	d.someone("root", access.Admin)
-	_, ada := d.someone("ada", access.Operator)
+	d.someone("root", auth.Admin)
+	_, ada := d.someone("ada", auth.Operator)
 	planted.signIn(ada.Email, password)
 	cookie := planted.client.Jar.Cookies(address)[0]
 	require.NotEqual(t, "planted", cookie.Value, "signing in gives a new token")
@@ -227,7 +227,7 @@ func TestASessionEndsWhenItShould(t *testing.T) {
 
 	second := d.browser()
 	second.signIn(ada.Email, password)
-	require.NoError(t, d.people.SetRole(ctx, root, "x", ada.ID, access.Viewer))
+	require.NoError(t, d.people.SetRole(ctx, root, "x", ada.ID, auth.Viewer))
 	require.False(t, ok(planted), "another role ends a session")
 	require.False(t, ok(second))
 	second.signIn(ada.Email, password)
@@ -236,7 +236,7 @@ func TestASessionEndsWhenItShould(t *testing.T) {
 	resp, _ := second.post("/admin/sign-in", url.Values{"email": {ada.Email}, "password": {password}})
 	require.Equal(t, http.StatusUnauthorized, resp.StatusCode)
 
-	bob, _ := d.someone("bob", access.Operator)
+	bob, _ := d.someone("bob", auth.Operator)
 	resp, _ = bob.post("/admin/sign-out", nil)
 	require.Equal(t, http.StatusSeeOther, resp.StatusCode)
 	require.False(t, ok(bob))
@@ -246,7 +246,7 @@ func TestIdleAndAbsoluteTimeouts(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]admin.Config{"idle": {Idle: time.Second, Absolute: time.Hour}, "absolute": {Idle: 2 * time.Second, Absolute: 2 * time.Second}} {
 		d := newDesk(t, c)
-		b, _ := d.someone("ada", access.Operator)
+		b, _ := d.someone("ada", auth.Operator)
 		if name == "absolute" {
 			// Somebody who is never idle is out at the end all the same.
 			require.Eventually(t, func() bool { resp, _ := b.get("/admin/audit"); return resp.StatusCode == http.StatusUnauthorized }, time.Minute, 100*time.Millisecond)
@@ -270,7 +270,7 @@ func (d *desk) count(sql string, args ...any) (n int) {
 func TestSigningInWithAnApp(t *testing.T) {
 	t.Parallel()
 	d := newDesk(t, admin.Config{})
-	b, ada := d.someone("ada", access.Viewer)
+	b, ada := d.someone("ada", auth.Viewer)
 	resp, doc := b.post("/admin/account/app", url.Values{"app_password": {password}})
 	require.Equal(t, http.StatusOK, resp.StatusCode)
 	require.True(t, strings.HasPrefix(doc.Find("img.qr").AttrOr("src", ""), "data:image/png;base64,"))
@@ -317,7 +317,7 @@ func TestSigningInWithAnApp(t *testing.T) {
 func TestChangingOnesPassword(t *testing.T) {
 	t.Parallel()
 	d := newDesk(t, admin.Config{})
-	b, ada := d.someone("ada", access.Viewer)
+	b, ada := d.someone("ada", auth.Viewer)
 	other := d.browser()
 	other.signIn(ada.Email, password)
 	for name, form := range map[string]url.Values{"wrong": {"current": {"not the password"}, "next": {"another four words"}}, "weak": {"current": {password}, "next": {"short"}}} {
@@ -353,7 +353,7 @@ func TestTooManyAttemptsSayWhenToComeBack(t *testing.T) {
 func TestAFormFromElsewhereDoesNothing(t *testing.T) {
 	t.Parallel()
 	d := newDesk(t, admin.Config{})
-	b, _ := d.someone("ada", access.Admin)
+	b, _ := d.someone("ada", auth.Admin)
 	op := d.stuck(1, "x")
 	form := url.Values{"action_id": {actions.NewID()}, "reason": {"x"}}
 	for _, header := range [][]string{{"Sec-Fetch-Site", "cross-site"}, {"Sec-Fetch-Site", "same-site"}, {"Origin", "https://evil.example"}} {
@@ -368,8 +368,8 @@ func TestAFormFromElsewhereDoesNothing(t *testing.T) {
 func TestAnActionOnThePage(t *testing.T) {
 	t.Parallel()
 	d := newDesk(t, admin.Config{})
-	b, _ := d.someone("ada", access.Operator)
-	viewer, _ := d.someone("vic", access.Viewer)
+	b, _ := d.someone("ada", auth.Operator)
+	viewer, _ := d.someone("vic", auth.Viewer)
 	op := d.stuck(1, `<script>alert(1)</script>`)
 	path := "/admin/operations/" + string(op.Key) + "/actions/replay"
 	resp, doc := viewer.get(path)
@@ -414,7 +414,7 @@ func TestAnActionOnThePage(t *testing.T) {
 func TestTheKeyInspector(t *testing.T) {
 	t.Parallel()
 	d := newDesk(t, admin.Config{})
-	b, _ := d.someone("vic", access.Viewer)
+	b, _ := d.someone("vic", auth.Viewer)
 	op := d.stuck(7, "x")
 	resp, doc := b.get("/admin/inspector?" + url.Values{"kind": {op.Kind}, "identity": {`{ "id" : 7.0 }`}}.Encode())
 	require.Equal(t, http.StatusOK, resp.StatusCode)
@@ -441,7 +441,7 @@ func TestTheKeyInspector(t *testing.T) {
 func TestAnAdminLetsPeopleIn(t *testing.T) {
 	t.Parallel()
 	d := newDesk(t, admin.Config{})
-	b, self := d.someone("root", access.Admin)
+	b, self := d.someone("root", auth.Admin)
 	add := url.Values{"action_id": {actions.NewID()}, "email": {"new@example.com"}, "name": {"New"}, "role": {"operator"}, "reason": {"hired"}, "password": {password}}
 	resp, doc := b.post("/admin/people", add)
 	require.Equal(t, http.StatusOK, resp.StatusCode, doc.Text())
@@ -462,8 +462,8 @@ func TestAnAdminLetsPeopleIn(t *testing.T) {
 func TestKeysOfPrograms(t *testing.T) {
 	t.Parallel()
 	d := newDesk(t, admin.Config{})
-	b, _ := d.someone("root", access.Admin)
-	operator, _ := d.someone("ada", access.Operator)
+	b, _ := d.someone("root", auth.Admin)
+	operator, _ := d.someone("ada", auth.Operator)
 	form := url.Values{"action_id": {actions.NewID()}, "merchant": {"acme-prints"}, "reason": {"their shop goes live"}, "password": {password}}
 	resp, _ := operator.post("/admin/api-keys", form)
 	require.Equal(t, http.StatusForbidden, resp.StatusCode)

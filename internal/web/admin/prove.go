@@ -9,7 +9,7 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"shop/internal/access"
+	"shop/internal/backoffice/auth"
 	"shop/internal/web/httpx"
 	"shop/templates"
 )
@@ -58,7 +58,7 @@ func (a *Admin) provePassword(c *gin.Context) error {
 // grant says what a form gives, and to whom. Its error is that of a form which would be
 // refused anyway, so that nobody types their password for that.
 func (a *Admin) grant(c *gin.Context, form url.Values) (what, whom string, err error) {
-	if _, err := access.Reason(form.Get("reason")); err != nil {
+	if _, err := auth.Reason(form.Get("reason")); err != nil {
 		return "", "", err
 	}
 	id, role := c.Param("id"), form.Get("role")
@@ -67,7 +67,7 @@ func (a *Admin) grant(c *gin.Context, form url.Values) (what, whom string, err e
 		if form.Get("read_only") == "yes" {
 			what = "Make an API key that may only read, for"
 		}
-		return what, whom, access.CheckMerchant(whom)
+		return what, whom, auth.CheckMerchant(whom)
 	}
 	if id == "" {
 		return "Let in with the role " + role + ":", form.Get("email"), nil
@@ -79,7 +79,7 @@ func (a *Admin) grant(c *gin.Context, form url.Values) (what, whom string, err e
 	what, whom = "Change the account of", u.Name+", "+u.Email
 	switch form.Get("do") {
 	case "role":
-		what, err = "Give the role "+role+" to", u.MayBecome(access.Role(role))
+		what, err = "Give the role "+role+" to", u.MayBecome(auth.Role(role))
 	case "enable":
 		what = "Enable the account of"
 	case "password":
@@ -91,10 +91,10 @@ func (a *Admin) grant(c *gin.Context, form url.Values) (what, whom string, err e
 // wrongPassword is what to say to somebody whose password was asked for again and not
 // taken; nothing when the error is another one.
 func wrongPassword(err error) (status int, problem string) {
-	if throttled, ok := errors.AsType[*access.ThrottledError](err); ok {
+	if throttled, ok := errors.AsType[*auth.ThrottledError](err); ok {
 		return http.StatusTooManyRequests, tooOften(throttled)
 	}
-	if errors.Is(err, access.ErrWrongPassword) {
+	if errors.Is(err, auth.ErrWrongPassword) {
 		return http.StatusUnprocessableEntity, "This is not your password."
 	}
 	return 0, ""

@@ -10,8 +10,8 @@ import (
 	"github.com/pquerna/otp/totp"
 	"github.com/stretchr/testify/require"
 
-	"shop/internal/access"
-	"shop/internal/actions"
+	"shop/internal/backoffice/actions"
+	"shop/internal/backoffice/auth"
 	"shop/internal/web/admin"
 )
 
@@ -20,8 +20,8 @@ import (
 func TestWhatGivesRightsTakesThePassword(t *testing.T) {
 	t.Parallel()
 	d := newDesk(t, admin.Config{})
-	b, _ := d.someone("root", access.Admin)
-	_, ada := d.someone("ada", access.Viewer)
+	b, _ := d.someone("root", auth.Admin)
+	_, ada := d.someone("ada", auth.Viewer)
 	const state = `SELECT (SELECT count(*) FROM api_keys) + (SELECT count(*) FROM users) + (SELECT sum(epoch) FROM users)`
 	before := d.count(state)
 	for _, one := range []struct {
@@ -82,8 +82,8 @@ func TestWhatGivesRightsTakesThePassword(t *testing.T) {
 func TestTheRoleThatSomebodyHasIsNoChange(t *testing.T) {
 	t.Parallel()
 	d := newDesk(t, admin.Config{})
-	b, _ := d.someone("root", access.Admin)
-	_, ada := d.someone("ada", access.Viewer)
+	b, _ := d.someone("root", auth.Admin)
+	_, ada := d.someone("ada", auth.Viewer)
 	path := "/admin/people/" + ada.ID
 	_, doc := b.get("/admin/people")
 	change := doc.Find("form[action='" + path + "']")
@@ -107,7 +107,7 @@ func TestTheRoleThatSomebodyHasIsNoChange(t *testing.T) {
 func TestARefusedFormIsStillFilledIn(t *testing.T) {
 	t.Parallel()
 	d := newDesk(t, admin.Config{})
-	b, _ := d.someone("root", access.Admin)
+	b, _ := d.someone("root", auth.Admin)
 	key := url.Values{"action_id": {actions.NewID()}, "merchant": {"Acme"}, "read_only": {"yes"}, "reason": {"their shop goes live"}}
 	person := url.Values{"action_id": {actions.NewID()}, "email": {"ro@example.com"}, "name": {"Ro"}, "role": {"operator"}, "reason": {" "}}
 	for range 2 { // before the password is asked for, and with it
@@ -130,7 +130,7 @@ func TestARefusedFormIsStillFilledIn(t *testing.T) {
 	_, doc := b.get("/admin/api-keys")
 	pattern := regexp.MustCompile("^(?:" + doc.Find("#merchant").AttrOr("pattern", "") + ")$")
 	for _, name := range []string{"acme", "7", "a--1-", "Acme", "-acme", "acme prints", "é", ""} {
-		require.Equal(t, access.CheckMerchant(name) == nil, pattern.MatchString(name), name)
+		require.Equal(t, auth.CheckMerchant(name) == nil, pattern.MatchString(name), name)
 	}
 }
 
@@ -138,7 +138,7 @@ func TestARefusedFormIsStillFilledIn(t *testing.T) {
 func TestWhoHasNoPasswordIsNotAskedForOne(t *testing.T) {
 	t.Parallel()
 	d := newDesk(t, admin.Config{})
-	id, err := d.people.AddDemoUser(t.Context(), "demo@once.example", "Demo", access.Admin)
+	id, err := d.people.AddDemoUser(t.Context(), "demo@once.example", "Demo", auth.Admin)
 	require.NoError(t, err)
 	require.NoError(t, d.people.AddLink(t.Context(), "token", id, time.Hour))
 	b := d.browser()

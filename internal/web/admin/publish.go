@@ -7,20 +7,20 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"shop/internal/access"
-	"shop/internal/actions"
-	"shop/internal/apperr"
+	"shop/internal/backoffice/actions"
+	"shop/internal/backoffice/auth"
 	"shop/internal/outbox"
+	"shop/internal/platform/apperr"
 	"shop/internal/web/httpx"
 	"shop/templates"
 )
 
 // publishForm is the action on a message: the same form twice publishes once.
-func publishForm(e outbox.Entry, who access.Actor) templates.AdminActionForm {
+func publishForm(e outbox.Entry, who auth.Actor) templates.AdminActionForm {
 	f := templates.AdminActionForm{Name: string(actions.Publish), Label: "Publish again", URL: messageURL(e.ID) + "/actions/publish", ActionID: actions.NewID(),
 		Does: "The relay takes the message once more, within a second. An operation that it led to is not done again: it answers from its stored result."}
 	switch {
-	case !who.Role.Covers(access.Operator):
+	case !who.Role.Covers(auth.Operator):
 		f.Why = fmt.Sprintf("It takes the role operator, and yours is %s.", who.Role)
 	case e.DispatchedAt == nil && e.NotBefore == nil:
 		f.Why = "It is on its way already."

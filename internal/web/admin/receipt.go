@@ -6,7 +6,7 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"shop/internal/apperr"
+	"shop/internal/platform/apperr"
 	"shop/internal/receipts"
 	"shop/internal/web/httpx"
 	"shop/templates"

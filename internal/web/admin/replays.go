@@ -4,10 +4,10 @@ import (
 	"context"
 	"encoding/json"
 
-	"shop/internal/money"
+	"shop/internal/backoffice/stats"
 	"shop/internal/operations"
 	"shop/internal/payments"
-	"shop/internal/pulse"
+	"shop/internal/platform/money"
 	"shop/internal/receipts"
 	"shop/templates"
 )
@@ -98,7 +98,7 @@ func savedBy(e operations.Notable) (effect string, worth money.Money) {
 }
 
 // savedStats says for each kind what repeats did not do: "5 charges not made, ¥40,000".
-func savedStats(sums []pulse.Repeated) (stats []templates.Stat) {
+func savedStats(sums []stats.Repeated) (stats []templates.Stat) {
 	at := map[string]int{}
 	counts := map[string]int64{}
 	for _, r := range sums {

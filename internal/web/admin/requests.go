@@ -8,10 +8,10 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"shop/internal/access"
-	"shop/internal/actions"
-	"shop/internal/apperr"
-	"shop/internal/money"
+	"shop/internal/backoffice/actions"
+	"shop/internal/backoffice/auth"
+	"shop/internal/platform/apperr"
+	"shop/internal/platform/money"
 	"shop/internal/web/httpx"
 	"shop/templates"
 )
@@ -68,7 +68,7 @@ func (a *Admin) waitingTable(ctx context.Context, list []actions.Waiting) (templ
 }
 
 // whyNotApprove says why somebody may not approve what was asked for; empty when they may.
-func (a *Admin) whyNotApprove(ctx context.Context, who access.Actor, name actions.Name, askedBy string, askedAt time.Time) (string, error) {
+func (a *Admin) whyNotApprove(ctx context.Context, who auth.Actor, name actions.Name, askedBy string, askedAt time.Time) (string, error) {
 	err := a.Actions.MayApprove(ctx, who, name, askedBy, askedAt)
 	if refusal, ok := errors.AsType[*apperr.Error](err); ok {
 		return refusal.Message, nil

@@ -14,8 +14,8 @@ import (
 	"github.com/gin-gonic/gin"
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"shop/internal/access"
-	"shop/internal/apperr"
+	"shop/internal/backoffice/auth"
+	"shop/internal/platform/apperr"
 	"shop/internal/web/httpx"
 	"shop/templates"
 )
@@ -97,7 +97,7 @@ func (a *Admin) renewSession(c *gin.Context) error {
 }
 
 // open begins the session of a user.
-func (a *Admin) open(c *gin.Context, u access.User) error {
+func (a *Admin) open(c *gin.Context, u auth.User) error {
 	if err := a.become(c, u); err != nil {
 		return err
 	}
@@ -105,7 +105,7 @@ func (a *Admin) open(c *gin.Context, u access.User) error {
 }
 
 // become makes the session in hand that of a user, under a token of its own.
-func (a *Admin) become(c *gin.Context, u access.User) error {
+func (a *Admin) become(c *gin.Context, u auth.User) error {
 	if err := a.newToken(c); err != nil {
 		return err
 	}
@@ -123,13 +123,13 @@ const signedInKey = "signed in"
 
 // userOf is who is signed in, as the account was when the request was let in; the
 // zero User when nobody is.
-func userOf(c *gin.Context) access.User {
-	u, _ := c.Value(signedInKey).(access.User)
+func userOf(c *gin.Context) auth.User {
+	u, _ := c.Value(signedInKey).(auth.User)
 	return u
 }
 
 // actorOf is the same as somebody who does something.
-func actorOf(c *gin.Context) access.Actor { return userOf(c).Actor() }
+func actorOf(c *gin.Context) auth.Actor { return userOf(c).Actor() }
 
 // requireSignIn lets nobody in without an account. The account is read on each
 // request: whoever is disabled, or has another password or role, is out at once.
@@ -140,7 +140,7 @@ func (a *Admin) requireSignIn(c *gin.Context) error {
 	case err == nil && u.Active() && u.Epoch == a.sessions.GetInt64(ctx, epochKey):
 		c.Set(signedInKey, u)
 		return a.renewSession(c)
-	case err != nil && !errors.Is(err, access.ErrNoUser):
+	case err != nil && !errors.Is(err, auth.ErrNoUser):
 		return err
 	}
 	if isAPI(c) {
@@ -167,11 +167,11 @@ func (a *Admin) readOnlyForViewers(c *gin.Context) error {
 	if c.Request.Method == http.MethodGet || c.Request.Method == http.MethodHead {
 		return nil
 	}
-	return a.requireRole(access.Operator)(c)
+	return a.requireRole(auth.Operator)(c)
 }
 
 // requireRole refuses whoever has a lesser role.
-func (a *Admin) requireRole(role access.Role) httpx.Handler {
+func (a *Admin) requireRole(role auth.Role) httpx.Handler {
 	return func(c *gin.Context) error {
 		if who := actorOf(c); !who.Role.Covers(role) {
 			return apperr.New(apperr.Forbidden, "This takes the role %s, and yours is %s. Nothing was changed.", role, who.Role)

@@ -17,8 +17,8 @@ import (
 	"github.com/pquerna/otp/totp"
 	"github.com/stretchr/testify/require"
 
-	"shop/internal/access"
-	"shop/internal/actions"
+	"shop/internal/backoffice/actions"
+	"shop/internal/backoffice/auth"
 	"shop/internal/web/admin"
 )
 
@@ -27,7 +27,7 @@ import (
 func TestASessionIsRenewedNowAndThen(t *testing.T) {
 	t.Parallel()
 	d := newDesk(t, admin.Config{})
-	b, _ := d.someone("ada", access.Viewer)
+	b, _ := d.someone("ada", auth.Viewer)
 	look := func(b *browser) {
 		t.Helper()
 		resp, _ := b.get("/admin/audit")
@@ -43,7 +43,7 @@ func TestASessionIsRenewedNowAndThen(t *testing.T) {
 	// A sixtieth of the idle time later a look writes it again.
 	const expiry = `SELECT (extract(epoch FROM max(expiry)) * 1000000)::bigint FROM sessions`
 	short := newDesk(t, admin.Config{Idle: time.Minute, Absolute: time.Hour})
-	busy, _ := short.someone("bob", access.Viewer)
+	busy, _ := short.someone("bob", auth.Viewer)
 	look(busy)
 	first := short.count(expiry)
 	require.Eventually(t, func() bool {
@@ -68,7 +68,7 @@ func TestSigningOutIsNotUndoneByAPageUnderWay(t *testing.T) {
 		{"bob", http.MethodPost, "/admin/jobs", url.Values{"why": {"x"}}, http.StatusSeeOther},
 		{"eve", http.MethodPost, "/admin/account/password", url.Values{"action_id": {actions.NewID()}, "current": {password}, "next": {"another four words"}}, http.StatusSeeOther},
 	} {
-		b, _ := d.someone(c.name, access.Operator)
+		b, _ := d.someone(c.name, auth.Operator)
 		tx, err := d.pool.Begin(ctx)
 		require.NoError(t, err)
 		defer func() { _ = tx.Rollback(ctx) }()
@@ -107,18 +107,18 @@ func TestSigningOutIsNotUndoneByAPageUnderWay(t *testing.T) {
 func TestAFormIsLetInWhenItHasCome(t *testing.T) {
 	t.Parallel()
 	d := newDesk(t, admin.Config{})
-	_, _ = d.someone("root", access.Admin)
-	for name, out := range map[string]func(b *browser, u access.User){
-		"disabled": func(_ *browser, u access.User) { require.NoError(t, d.people.Disable(t.Context(), root, "x", u.ID)) },
-		"new role": func(_ *browser, u access.User) {
-			require.NoError(t, d.people.SetRole(t.Context(), root, "x", u.ID, access.Viewer))
+	_, _ = d.someone("root", auth.Admin)
+	for name, out := range map[string]func(b *browser, u auth.User){
+		"disabled": func(_ *browser, u auth.User) { require.NoError(t, d.people.Disable(t.Context(), root, "x", u.ID)) },
+		"new role": func(_ *browser, u auth.User) {
+			require.NoError(t, d.people.SetRole(t.Context(), root, "x", u.ID, auth.Viewer))
 		},
-		"signed out": func(b *browser, _ access.User) { b.post("/admin/sign-out", nil) },
-		"new password": func(_ *browser, u access.User) {
+		"signed out": func(b *browser, _ auth.User) { b.post("/admin/sign-out", nil) },
+		"new password": func(_ *browser, u auth.User) {
 			require.NoError(t, d.people.SetPassword(t.Context(), root, "x", u.ID, password, false))
 		},
 	} {
-		b, u := d.someone(strings.ReplaceAll(name, " ", "."), access.Admin)
+		b, u := d.someone(strings.ReplaceAll(name, " ", "."), auth.Admin)
 		send := b.late("/admin/people")
 		out(b, u)
 		resp := send(url.Values{"action_id": {actions.NewID()}, "email": {"eve@example.com"}, "name": {"Eve"}, "role": {"admin"}, "reason": {"x"}, "password": {password}})
@@ -140,8 +140,8 @@ func TestASessionThatHasEndedIsNotRenewed(t *testing.T) {
 		require.Equal(t, http.StatusSeeOther, resp.StatusCode)
 		return form
 	}
-	bob, _ := d.someone("bob", access.Viewer)
-	b, ada := d.someone("ada", access.Viewer)
+	bob, _ := d.someone("bob", auth.Viewer)
+	b, ada := d.someone("ada", auth.Viewer)
 	ofBob, earlier := change(bob, password, second), change(b, password, second)
 	var strangers []*browser
 	var send []func(url.Values) *http.Response
@@ -174,7 +174,7 @@ func TestASessionThatHasEndedIsNotRenewed(t *testing.T) {
 func TestAFormThatCameTooLateIsStillThereAfterSigningIn(t *testing.T) {
 	t.Parallel()
 	d := newDesk(t, admin.Config{})
-	b, ada := d.someone("ada", access.Operator)
+	b, ada := d.someone("ada", auth.Operator)
 	path := "/admin/operations/" + string(d.stuck(1, "x").Key) + "/actions/give_up"
 	for _, outcome := range []string{"canceled", strings.Repeat("é", 1000)} {
 		_, err := d.pool.Exec(t.Context(), `DELETE FROM sessions`)
@@ -252,7 +252,7 @@ func TestAChangedAccountEndsAHalfFinishedSignIn(t *testing.T) {
 	t.Parallel()
 	d := newDesk(t, admin.Config{})
 	ctx := context.Background()
-	_, ada := d.someone("ada", access.Viewer)
+	_, ada := d.someone("ada", auth.Viewer)
 	key, err := d.people.BeginTOTP(ctx, ada)
 	require.NoError(t, err)
 	code, err := totp.GenerateCode(key.Secret(), time.Now())
@@ -261,7 +261,7 @@ func TestAChangedAccountEndsAHalfFinishedSignIn(t *testing.T) {
 	require.NoError(t, err)
 	for i, change := range []func() error{
 		func() error { return nil },
-		func() error { return d.people.SetRole(ctx, root, "x", ada.ID, access.Operator) },
+		func() error { return d.people.SetRole(ctx, root, "x", ada.ID, auth.Operator) },
 		func() error {
 			return errors.Join(d.people.Disable(ctx, root, "x", ada.ID), d.people.Enable(ctx, root, "x", ada.ID))
 		},
@@ -288,7 +288,7 @@ func TestAChangedAccountEndsAHalfFinishedSignIn(t *testing.T) {
 func TestAStrangerKeepsNobodyOut(t *testing.T) {
 	t.Parallel()
 	d := newDesk(t, admin.Config{})
-	b, ada := d.someone("ada", access.Viewer)
+	b, ada := d.someone("ada", auth.Viewer)
 	resp, _ := b.post("/admin/sign-out", nil)
 	require.Equal(t, http.StatusSeeOther, resp.StatusCode)
 	stranger := d.browser()

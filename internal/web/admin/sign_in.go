@@ -9,8 +9,8 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"shop/internal/access"
-	"shop/internal/apperr"
+	"shop/internal/backoffice/auth"
+	"shop/internal/platform/apperr"
 	"shop/internal/web/httpx"
 	"shop/templates"
 )
@@ -31,9 +31,9 @@ func (a *Admin) signInPage(c *gin.Context) error {
 				return err
 			}
 			return httpx.SeeOther(c, "/admin")
-		case errors.Is(err, access.ErrLinkUsed):
+		case errors.Is(err, auth.ErrLinkUsed):
 			v.State = templates.SignInLinkUsed
-		case errors.Is(err, access.ErrLinkExpired):
+		case errors.Is(err, auth.ErrLinkExpired):
 			v.State = templates.SignInLinkExpired
 		default:
 			return err
@@ -90,7 +90,7 @@ func (a *Admin) signInCode(c *gin.Context) error {
 		return a.signInAnswer(c, http.StatusUnauthorized, v)
 	}
 	u, err := a.Access.CheckCode(ctx, pending, a.sessions.GetInt64(ctx, epochKey), form.Get("code"), clientOf(c))
-	if errors.Is(err, access.ErrStartAgain) {
+	if errors.Is(err, auth.ErrStartAgain) {
 		v.State = templates.SignInNeeded
 	}
 	if err != nil {
@@ -105,24 +105,24 @@ const knownCookie = "admin_browser"
 
 // clientOf is where an attempt comes from: the address as SHOP_TRUSTED_PROXIES
 // lets it be known, and the browser.
-func clientOf(c *gin.Context) access.Client {
+func clientOf(c *gin.Context) auth.Client {
 	browser, _ := c.Cookie(knownCookie)
-	return access.Client{Address: c.ClientIP(), Browser: browser}
+	return auth.Client{Address: c.ClientIP(), Browser: browser}
 }
 
 // know lets the browser be known when its user comes back.
-func (a *Admin) know(c *gin.Context, u access.User) error {
+func (a *Admin) know(c *gin.Context, u auth.User) error {
 	browser, err := a.Access.Know(c.Request.Context(), u, clientOf(c))
 	if err != nil {
 		return err
 	}
-	http.SetCookie(c.Writer, &http.Cookie{Name: knownCookie, Value: browser, Path: "/admin", MaxAge: int(access.KnownFor / time.Second),
+	http.SetCookie(c.Writer, &http.Cookie{Name: knownCookie, Value: browser, Path: "/admin", MaxAge: int(auth.KnownFor / time.Second),
 		HttpOnly: true, Secure: a.Secure, SameSite: http.SameSiteStrictMode})
 	return nil
 }
 
 // enter lets in who has shown all that is asked for.
-func (a *Admin) enter(c *gin.Context, u access.User, next string) error {
+func (a *Admin) enter(c *gin.Context, u auth.User, next string) error {
 	if err := a.know(c, u); err != nil {
 		return err
 	}
@@ -134,7 +134,7 @@ func (a *Admin) enter(c *gin.Context, u access.User, next string) error {
 
 // refuseSignIn shows the form again with what was wrong, or passes a fault on.
 func (a *Admin) refuseSignIn(c *gin.Context, v templates.AdminSignInView, err error) error {
-	if throttled, ok := errors.AsType[*access.ThrottledError](err); ok {
+	if throttled, ok := errors.AsType[*auth.ThrottledError](err); ok {
 		c.Header("Retry-After", strconv.Itoa(int(throttled.RetryAfter/time.Second)+1))
 		v.Notice = templates.Notice{Kind: templates.NoticeDanger, Title: "Too many attempts",
 			Text: "Wait " + howLong(throttled) + " and try again. A right password is not taken before that either."}

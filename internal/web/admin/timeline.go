@@ -8,9 +8,9 @@ import (
 	"strconv"
 	"time"
 
-	"shop/internal/apperr"
 	"shop/internal/operations"
 	"shop/internal/orders"
+	"shop/internal/platform/apperr"
 	"shop/templates"
 )
 

@@ -3,7 +3,7 @@ package api
 import (
 	"strconv"
 
-	"shop/internal/apperr"
+	"shop/internal/platform/apperr"
 )
 
 // amount is money in a request, in minor units. Zero is an amount that was left

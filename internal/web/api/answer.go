@@ -12,7 +12,7 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"shop/internal/apperr"
+	"shop/internal/platform/apperr"
 )
 
 // page is a part of a list. Next is the address of the following part; it is

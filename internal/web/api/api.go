@@ -10,11 +10,11 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"golang.org/x/time/rate"
 
-	"shop/internal/access"
+	"shop/internal/backoffice/auth"
+	"shop/internal/idempotency"
 	"shop/internal/operations"
 	"shop/internal/orders"
-	"shop/internal/requests"
-	"shop/internal/sealed"
+	"shop/internal/platform/secrets"
 	"shop/internal/web/httpx"
 	"shop/internal/webhooks"
 )
@@ -27,8 +27,8 @@ type Deps struct {
 	Pool     *pgxpool.Pool
 	Orders   *orders.Store
 	Ops      *operations.Store
-	Access   *access.Store
-	Requests *requests.Requests
+	Access   *auth.Store
+	Requests *idempotency.Requests
 	Wake     func() // tells the relay that a message has committed
 	// Watch returns a channel that gets a value after each change of an order's
 	// operations, and a function that ends the watch.
@@ -44,7 +44,7 @@ type Config struct {
 	ShopURL string // origin under which orders have their pages
 	Limits  Limits
 	Guard   webhooks.Guard // says which addresses can be webhook endpoints
-	Box     *sealed.Box    // keeps their secrets; may be nil
+	Box     *secrets.Box   // keeps their secrets; may be nil
 }
 
 // Limits of one credential.
@@ -57,21 +57,21 @@ type Limits struct {
 type API struct {
 	Config
 	Deps
-	keys     *access.KeyChecker
+	keys     *auth.KeyChecker
 	limiters limiters
 	waiting  places
 }
 
 // New returns the API.
 func New(c Config, d Deps) *API {
-	return &API{Config: c, Deps: d, keys: access.NewKeyChecker(d.Access), limiters: newLimiters(c.Limits), waiting: places{of: map[string]int{}}}
+	return &API{Config: c, Deps: d, keys: auth.NewKeyChecker(d.Access), limiters: newLimiters(c.Limits), waiting: places{of: map[string]int{}}}
 }
 
 // route is one line of the route table: method and path under Base, and what
 // answers. openapi.yaml describes each of them, and a test holds the two together.
 type route struct {
 	method, path string
-	answer       func(c *gin.Context, who access.Credential) error
+	answer       func(c *gin.Context, who auth.Credential) error
 }
 
 // routes lists all that the API answers.

@@ -6,8 +6,8 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"shop/internal/access"
-	"shop/internal/apperr"
+	"shop/internal/backoffice/auth"
+	"shop/internal/platform/apperr"
 	"shop/internal/web/httpx"
 )
 
@@ -16,7 +16,7 @@ const credentialKey = "credential"
 
 // signedIn lets in who shows a key, as often as its limit allows, and for
 // changes only a key that may make them.
-func (a *API) signedIn(method string, h func(c *gin.Context, who access.Credential) error) httpx.Handler {
+func (a *API) signedIn(method string, h func(c *gin.Context, who auth.Credential) error) httpx.Handler {
 	return func(c *gin.Context) error {
 		scheme, key, ok := strings.Cut(c.GetHeader("Authorization"), " ")
 		if !ok || !strings.EqualFold(scheme, "Bearer") {

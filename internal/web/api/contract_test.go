@@ -14,9 +14,9 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"shop/internal/database/dbtest"
+	"shop/internal/dev/testutil/dbtest"
+	"shop/internal/idempotency"
 	"shop/internal/orders"
-	"shop/internal/requests"
 	"shop/internal/web/api"
 )
 
@@ -179,7 +179,7 @@ func TestAKeyMayBeUsedForSomethingNewAfterADay(t *testing.T) {
 
 func TestAHundredRequestsWithOneKeyAreOneOrder(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, options{still: true, times: requests.Times{Patience: 15 * time.Second}})
+	w := newWorld(t, options{still: true, times: idempotency.Times{Patience: 15 * time.Second}})
 	replies := make([]reply, 100)
 	var wg sync.WaitGroup
 	for i := range replies {
@@ -207,7 +207,7 @@ func TestAHundredRequestsWithOneKeyAreOneOrder(t *testing.T) {
 
 func TestARequestInFlightIsWaitedForBrieflyAndThenAConflict(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, options{still: true, times: requests.Times{Patience: 300 * time.Millisecond}})
+	w := newWorld(t, options{still: true, times: idempotency.Times{Patience: 300 * time.Millisecond}})
 	ctx := context.Background()
 	// The catalogue is held, so the first request cannot end.
 	block, err := w.pool.Begin(ctx)
@@ -308,7 +308,7 @@ func TestRepeatsOfASlowRequestKeepNobodyElseWaiting(t *testing.T) {
 	pool, err := pgxpool.NewWithConfig(context.Background(), config)
 	require.NoError(t, err)
 	t.Cleanup(pool.Close)
-	w := newWorld(t, options{still: true, pool: pool, times: requests.Times{Patience: 5 * time.Second}})
+	w := newWorld(t, options{still: true, pool: pool, times: idempotency.Times{Patience: 5 * time.Second}})
 	ctx := context.Background()
 	block, err := base.Begin(ctx)
 	require.NoError(t, err)

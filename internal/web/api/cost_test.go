@@ -17,11 +17,11 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 
-	"shop/internal/access"
-	"shop/internal/database"
-	"shop/internal/localpg"
+	"shop/internal/backoffice/auth"
+	"shop/internal/dev/localpg"
 	"shop/internal/orders"
 	"shop/internal/payments"
+	"shop/internal/platform/postgres"
 )
 
 // BenchmarkPost measures what the contract of the Idempotency-Key costs: the
@@ -103,17 +103,17 @@ func durable(b *testing.B) *pgxpool.Pool {
 	require.NoError(b, err)
 	b.Cleanup(func() { require.NoError(b, cluster.Stop(ctx)) })
 	require.NoError(b, cluster.EnsureDatabase(ctx, "bench"))
-	pool, err := database.Open(ctx, cluster.URL("bench"), database.Options{Name: "bench"})
+	pool, err := postgres.Open(ctx, cluster.URL("bench"), postgres.Options{Name: "bench"})
 	require.NoError(b, err)
 	b.Cleanup(pool.Close)
-	_, err = database.Migrate(ctx, pool)
+	_, err = postgres.Migrate(ctx, pool)
 	require.NoError(b, err)
 	return pool
 }
 
 // bare places an order as the API does, without key, stored answer or replay.
 func (w *world) bare() http.Handler {
-	keys := access.NewKeyChecker(w.access) // as the API has one
+	keys := auth.NewKeyChecker(w.access) // as the API has one
 	return http.HandlerFunc(func(rw http.ResponseWriter, req *http.Request) {
 		if _, err := keys.CheckKey(req.Context(), strings.TrimPrefix(req.Header.Get("Authorization"), "Bearer ")); err != nil {
 			http.Error(rw, err.Error(), http.StatusUnauthorized)

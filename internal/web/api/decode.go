@@ -10,7 +10,7 @@ import (
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
 
-	"shop/internal/apperr"
+	"shop/internal/platform/apperr"
 )
 
 // decode reads a body into a request. Members are matched by their exact names:

@@ -10,10 +10,10 @@ import (
 	"github.com/gin-gonic/gin"
 	"github.com/jackc/pgx/v5"
 
-	"shop/internal/access"
-	"shop/internal/apperr"
+	"shop/internal/backoffice/auth"
+	"shop/internal/idempotency"
 	"shop/internal/operations"
-	"shop/internal/requests"
+	"shop/internal/platform/apperr"
 	"shop/internal/webhooks"
 )
 
@@ -48,20 +48,20 @@ type endpointRequest struct {
 
 // registerEndpoint adds an endpoint. The secret is not in the answer, which is
 // stored: it has an address of its own.
-func (a *API) registerEndpoint(c *gin.Context, who access.Credential) error {
+func (a *API) registerEndpoint(c *gin.Context, who auth.Credential) error {
 	var req endpointRequest
 	// The address may hold a token of the merchant's, so a conflict does not repeat it.
 	return a.once(c, who, change{into: &req, shown: []string{"types"},
-		do: func(ctx context.Context, tx pgx.Tx) (requests.Answer, error) {
+		do: func(ctx context.Context, tx pgx.Tx) (idempotency.Answer, error) {
 			e, err := webhooks.Register(ctx, tx, a.Guard, webhooks.Registration{Merchant: who.Merchant, URL: req.URL, Types: req.Types, Contact: req.Contact, Box: a.Box})
 			if err != nil {
-				return requests.Answer{}, err
+				return idempotency.Answer{}, err
 			}
 			return answer(http.StatusCreated, endpointPath(e.ID), newEndpointBody(e))
 		}})
 }
 
-func (a *API) listEndpoints(c *gin.Context, who access.Credential) error {
+func (a *API) listEndpoints(c *gin.Context, who auth.Credential) error {
 	found, err := webhooks.Endpoints(c.Request.Context(), a.Pool, who.Merchant)
 	if err != nil {
 		return err
@@ -74,7 +74,7 @@ func (a *API) listEndpoints(c *gin.Context, who access.Credential) error {
 }
 
 // ownEndpoint reads an endpoint of the caller's merchant; all others are NotFound.
-func (a *API) ownEndpoint(ctx context.Context, who access.Credential, id string) (webhooks.Endpoint, error) {
+func (a *API) ownEndpoint(ctx context.Context, who auth.Credential, id string) (webhooks.Endpoint, error) {
 	e, err := webhooks.FindEndpoint(ctx, a.Pool, id)
 	if err == nil && e.Merchant != who.Merchant {
 		err = apperr.New(apperr.NotFound, "There is no such webhook endpoint.")
@@ -82,7 +82,7 @@ func (a *API) ownEndpoint(ctx context.Context, who access.Credential, id string)
 	return e, err
 }
 
-func (a *API) endpoint(c *gin.Context, who access.Credential) error {
+func (a *API) endpoint(c *gin.Context, who auth.Credential) error {
 	e, err := a.ownEndpoint(c.Request.Context(), who, c.Param("id"))
 	if err != nil {
 		return err
@@ -91,7 +91,7 @@ func (a *API) endpoint(c *gin.Context, who access.Credential) error {
 }
 
 // endpointSecret tells the secret to whoever may also change the endpoint.
-func (a *API) endpointSecret(c *gin.Context, who access.Credential) error {
+func (a *API) endpointSecret(c *gin.Context, who auth.Credential) error {
 	if who.ReadOnly {
 		return apperr.New(apperr.Forbidden, "This API key can only read, and a secret is not for it.")
 	}
@@ -109,7 +109,7 @@ func (a *API) endpointSecret(c *gin.Context, who access.Credential) error {
 }
 
 // deleteEndpoint needs no key: to delete what is deleted changes nothing.
-func (a *API) deleteEndpoint(c *gin.Context, who access.Credential) error {
+func (a *API) deleteEndpoint(c *gin.Context, who auth.Credential) error {
 	e, err := a.ownEndpoint(c.Request.Context(), who, c.Param("id"))
 	if err != nil {
 		return err
@@ -121,16 +121,16 @@ func (a *API) deleteEndpoint(c *gin.Context, who access.Credential) error {
 	return nil
 }
 
-func (a *API) enableEndpoint(c *gin.Context, who access.Credential) error {
+func (a *API) enableEndpoint(c *gin.Context, who auth.Credential) error {
 	id := c.Param("id")
 	find := func(ctx context.Context) error {
 		_, err := a.ownEndpoint(ctx, who, id)
 		return err
 	}
-	return a.once(c, who, change{find: find, into: &struct{}{}, optional: true, do: func(ctx context.Context, tx pgx.Tx) (requests.Answer, error) {
+	return a.once(c, who, change{find: find, into: &struct{}{}, optional: true, do: func(ctx context.Context, tx pgx.Tx) (idempotency.Answer, error) {
 		e, err := webhooks.Enable(ctx, tx, id)
 		if err != nil {
-			return requests.Answer{}, err
+			return idempotency.Answer{}, err
 		}
 		return answer(http.StatusOK, endpointPath(e.ID), newEndpointBody(e))
 	}})
@@ -149,20 +149,20 @@ type redeliveryBody struct {
 }
 
 // redeliver sends an event to an endpoint once more.
-func (a *API) redeliver(c *gin.Context, who access.Credential) error {
+func (a *API) redeliver(c *gin.Context, who auth.Credential) error {
 	id := c.Param("id")
 	find := func(ctx context.Context) error {
 		_, err := a.ownEndpoint(ctx, who, id)
 		return err
 	}
 	var req redeliveryRequest
-	return a.once(c, who, change{find: find, into: &req, shown: []string{"event"}, do: func(ctx context.Context, tx pgx.Tx) (requests.Answer, error) {
+	return a.once(c, who, change{find: find, into: &req, shown: []string{"event"}, do: func(ctx context.Context, tx pgx.Tx) (idempotency.Answer, error) {
 		key, err := webhooks.EnterRedelivery(ctx, tx, a.Ops, operations.SourceHTTP, webhooks.Redelivery{ID: webhooks.NewRedeliveryID(), Endpoint: id, Event: req.Event})
 		if apperr.KindOf(err) == apperr.NotFound {
 			err = apperr.InvalidFields(apperr.Field{Name: "event", Problem: "There is no such event."})
 		}
 		if err != nil {
-			return requests.Answer{}, err
+			return idempotency.Answer{}, err
 		}
 		self := operationPath(key)
 		return answer(http.StatusAccepted, self, redeliveryBody{Event: req.Event, Endpoint: id, Delivery: key, State: operations.Pending, Operation: self})

@@ -5,8 +5,8 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"shop/internal/access"
-	"shop/internal/apperr"
+	"shop/internal/backoffice/auth"
+	"shop/internal/platform/apperr"
 	"shop/internal/webhooks"
 )
 
@@ -20,7 +20,7 @@ type eventPage struct {
 
 // events lists what happened to the orders of the caller's merchant, oldest
 // first. Whoever follows next misses nothing: see webhooks.Publish.
-func (a *API) events(c *gin.Context, who access.Credential) error {
+func (a *API) events(c *gin.Context, who auth.Credential) error {
 	limit, err := pageSize(c)
 	if err != nil {
 		return err

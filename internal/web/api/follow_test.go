@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"shop/internal/database/dbtest"
+	"shop/internal/dev/testutil/dbtest"
 	"shop/internal/operations"
 	"shop/internal/web/api"
 	"shop/internal/webhooks"

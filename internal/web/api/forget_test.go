@@ -9,8 +9,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"shop/internal/database"
 	"shop/internal/jobs"
+	"shop/internal/platform/postgres"
 )
 
 // The clock of the database crosses the day: until then a repeat gets its
@@ -20,10 +20,10 @@ func TestAStoredAnswerIsDroppedSoonAfterItsDay(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, options{still: true})
 	ctx := context.Background()
-	require.NoError(t, database.MakeClockMovable(ctx, w.pool))
+	require.NoError(t, postgres.MakeClockMovable(ctx, w.pool))
 	tidy := func(after time.Duration) {
 		t.Helper()
-		require.NoError(t, database.MoveClock(ctx, w.pool, after))
+		require.NoError(t, postgres.MoveClock(ctx, w.pool, after))
 		w.serve() // by then no process remembers
 		require.NoError(t, jobs.NewTidier(w.pool, w.orders, w.ops, w.access, jobs.TidyTimes{ExpireAfter: 72 * time.Hour}, quiet).RunOnce(ctx))
 	}

@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"shop/internal/access"
+	"shop/internal/backoffice/auth"
 	"shop/internal/orders"
 )
 
@@ -21,7 +21,7 @@ func (first eventually) Read([]byte) (int, error) {
 }
 
 // ada makes and ends keys.
-var ada = access.Actor{ID: access.CommandLine, Name: "ada", Role: access.Admin}
+var ada = auth.Actor{ID: auth.CommandLine, Name: "ada", Role: auth.Admin}
 
 // A key that was revoked opens nothing, also to a request that had begun before.
 func TestAKeyIsCheckedWhenTheBodyHasCome(t *testing.T) {

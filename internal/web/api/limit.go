@@ -10,7 +10,7 @@ import (
 	"github.com/gin-gonic/gin"
 	"golang.org/x/time/rate"
 
-	"shop/internal/apperr"
+	"shop/internal/platform/apperr"
 )
 
 // limiters hold a token bucket for each credential of this process. Only keys

@@ -9,11 +9,11 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"shop/internal/access"
-	"shop/internal/apperr"
+	"shop/internal/backoffice/auth"
 	"shop/internal/operations"
 	"shop/internal/orders"
 	"shop/internal/payments"
+	"shop/internal/platform/apperr"
 )
 
 type chargeBody struct {
@@ -93,7 +93,7 @@ func newCaptureBody(c payments.Capture, order string) movementBody {
 }
 
 // ownCharge reads a charge of the caller's merchant and its order; all others are NotFound.
-func (a *API) ownCharge(ctx context.Context, who access.Credential, id string) (payments.Charge, orders.Order, error) {
+func (a *API) ownCharge(ctx context.Context, who auth.Credential, id string) (payments.Charge, orders.Order, error) {
 	charge, err := payments.FindCharge(ctx, a.Ops, a.Pool, id)
 	if err != nil {
 		return payments.Charge{}, orders.Order{}, err
@@ -104,7 +104,7 @@ func (a *API) ownCharge(ctx context.Context, who access.Credential, id string) (
 
 // ownOrder reads an order by its number; NotFound in the given words when it is
 // another merchant's.
-func (a *API) ownOrder(ctx context.Context, who access.Credential, id int64, nobody string) (orders.Order, error) {
+func (a *API) ownOrder(ctx context.Context, who auth.Credential, id int64, nobody string) (orders.Order, error) {
 	order, err := a.Orders.OrderByID(ctx, id)
 	if err == nil && order.Merchant != who.Merchant {
 		return orders.Order{}, apperr.New(apperr.NotFound, "%s", nobody)
@@ -112,7 +112,7 @@ func (a *API) ownOrder(ctx context.Context, who access.Credential, id int64, nob
 	return order, err
 }
 
-func (a *API) charges(c *gin.Context, who access.Credential) error {
+func (a *API) charges(c *gin.Context, who auth.Credential) error {
 	order, err := a.Orders.MerchantOrder(c.Request.Context(), who.Merchant, c.Param("id"))
 	if err != nil {
 		return err
@@ -128,7 +128,7 @@ func (a *API) charges(c *gin.Context, who access.Credential) error {
 	return respond(c, map[string]any{"data": data})
 }
 
-func (a *API) charge(c *gin.Context, who access.Credential) error {
+func (a *API) charge(c *gin.Context, who auth.Credential) error {
 	charge, order, err := a.ownCharge(c.Request.Context(), who, c.Param("id"))
 	if err != nil {
 		return err
@@ -136,7 +136,7 @@ func (a *API) charge(c *gin.Context, who access.Credential) error {
 	return a.follow(c, a.chargeEnd(charge.ID, order))
 }
 
-func (a *API) refund(c *gin.Context, who access.Credential) error {
+func (a *API) refund(c *gin.Context, who auth.Credential) error {
 	refund, err := payments.FindRefund(c.Request.Context(), a.Pool, c.Param("id"))
 	if err != nil {
 		return err
@@ -148,7 +148,7 @@ func (a *API) refund(c *gin.Context, who access.Credential) error {
 	return a.follow(c, a.refundEnd(refund.PublicID, order))
 }
 
-func (a *API) capture(c *gin.Context, who access.Credential) error {
+func (a *API) capture(c *gin.Context, who auth.Credential) error {
 	capture, err := payments.FindCapture(c.Request.Context(), a.Pool, c.Param("id"))
 	if err != nil {
 		return err

@@ -10,16 +10,16 @@ import (
 	"github.com/gin-gonic/gin"
 	"github.com/jackc/pgx/v5"
 
-	"shop/internal/access"
-	"shop/internal/apperr"
+	"shop/internal/backoffice/auth"
+	"shop/internal/idempotency"
 	"shop/internal/operations"
 	"shop/internal/orders"
 	"shop/internal/payments"
-	"shop/internal/requests"
+	"shop/internal/platform/apperr"
 )
 
 // actor names a program in what is kept about money.
-func actor(who access.Credential) string { return byKey + who.ID }
+func actor(who auth.Credential) string { return byKey + who.ID }
 
 // byKey stands before the id of a key that asked for something.
 const byKey = "API key "
@@ -33,7 +33,7 @@ type chargeRequest struct {
 // chargeFurther asks for a further charge of an order; after a definite decline,
 // for its first charge to be tried again. The charge, its message and the stored
 // answer commit in one transaction, as with all that follow.
-func (a *API) chargeFurther(c *gin.Context, who access.Credential) error {
+func (a *API) chargeFurther(c *gin.Context, who auth.Credential) error {
 	var order orders.Order
 	find := func(ctx context.Context) (err error) {
 		order, err = a.Orders.MerchantOrder(ctx, who.Merchant, c.Param("id"))
@@ -42,15 +42,15 @@ func (a *API) chargeFurther(c *gin.Context, who access.Credential) error {
 	var req chargeRequest
 	return a.once(c, who, change{find: find, into: &req, shown: []string{"purpose", "amount"},
 		check: func() error { return checkMeans(req.PaymentMethod) },
-		do: func(ctx context.Context, tx pgx.Tx) (requests.Answer, error) {
+		do: func(ctx context.Context, tx pgx.Tx) (idempotency.Answer, error) {
 			id, err := payments.EnterNext(ctx, tx, a.Orders, a.Ops, payments.FurtherCharge{ID: payments.NewPaymentID(), OrderID: order.ID, Purpose: req.Purpose,
 				Amount: int64(req.Amount), Method: payments.Method{PaymentMethod: req.PaymentMethod, ShopURL: a.ShopURL}, Actor: actor(who)})
 			if err != nil {
-				return requests.Answer{}, err
+				return idempotency.Answer{}, err
 			}
 			charge, err := payments.FindCharge(ctx, a.Ops, tx, id)
 			if err != nil {
-				return requests.Answer{}, err
+				return idempotency.Answer{}, err
 			}
 			b := a.chargeBody(charge, order.PublicID)
 			return answer(http.StatusAccepted, b.Self, b)
@@ -75,7 +75,7 @@ func (r moveRequest) reason() string {
 }
 
 // move is what captures, voids and refunds of a charge have in common.
-func (a *API) move(c *gin.Context, who access.Credential, enter func(ctx context.Context, tx pgx.Tx, o orders.Order, charge string, r moveRequest) (movementBody, error),
+func (a *API) move(c *gin.Context, who auth.Credential, enter func(ctx context.Context, tx pgx.Tx, o orders.Order, charge string, r moveRequest) (movementBody, error),
 	end func(id string, o orders.Order) held) error {
 	var charge payments.Charge
 	var order orders.Order
@@ -85,10 +85,10 @@ func (a *API) move(c *gin.Context, who access.Credential, enter func(ctx context
 	}
 	var req moveRequest
 	return a.once(c, who, change{find: find, into: &req, optional: true, shown: []string{"amount"}, check: func() error { return req.check() },
-		do: func(ctx context.Context, tx pgx.Tx) (requests.Answer, error) {
+		do: func(ctx context.Context, tx pgx.Tx) (idempotency.Answer, error) {
 			b, err := enter(ctx, tx, order, charge.ID, req)
 			if err != nil {
-				return requests.Answer{}, err
+				return idempotency.Answer{}, err
 			}
 			return answer(http.StatusAccepted, b.Self, b)
 		},
@@ -110,7 +110,7 @@ func watching(find func(ctx context.Context) error, order *orders.Order, end fun
 	}
 }
 
-func (a *API) refundCharge(c *gin.Context, who access.Credential) error {
+func (a *API) refundCharge(c *gin.Context, who auth.Credential) error {
 	return a.move(c, who, func(ctx context.Context, tx pgx.Tx, o orders.Order, charge string, r moveRequest) (movementBody, error) {
 		refund, _, err := payments.EnterRefund(ctx, tx, payments.RefundRequest{ID: payments.NewRefundID(), OrderID: o.ID, Payment: charge,
 			Amount: int64(r.Amount), Reason: r.reason(), Actor: actor(who), Plan: payments.PlanAs(a.Ops, operations.SourceHTTP)})
@@ -121,7 +121,7 @@ func (a *API) refundCharge(c *gin.Context, who access.Credential) error {
 	}, a.refundEnd)
 }
 
-func (a *API) captureCharge(c *gin.Context, who access.Credential) error {
+func (a *API) captureCharge(c *gin.Context, who auth.Credential) error {
 	return a.move(c, who, func(ctx context.Context, tx pgx.Tx, o orders.Order, charge string, r moveRequest) (movementBody, error) {
 		capture, _, err := payments.EnterCapture(ctx, tx, payments.CaptureRequest{ID: payments.NewCaptureID(), OrderID: o.ID, Payment: charge,
 			Amount: int64(r.Amount), Reason: r.reason(), Actor: actor(who), Plan: payments.PlanAs(a.Ops, operations.SourceHTTP)})
@@ -132,7 +132,7 @@ func (a *API) captureCharge(c *gin.Context, who access.Credential) error {
 	}, a.captureEnd)
 }
 
-func (a *API) voidCharge(c *gin.Context, who access.Credential) error {
+func (a *API) voidCharge(c *gin.Context, who auth.Credential) error {
 	return a.move(c, who, func(ctx context.Context, tx pgx.Tx, o orders.Order, charge string, r moveRequest) (movementBody, error) {
 		if r.Amount != 0 {
 			return movementBody{}, apperr.InvalidFields(apperr.Field{Name: "amount", Problem: "A hold is given up as a whole; leave the amount out."})

@@ -7,8 +7,8 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"shop/internal/access"
-	"shop/internal/requests"
+	"shop/internal/backoffice/auth"
+	"shop/internal/idempotency"
 	"shop/internal/web/httpx"
 )
 
@@ -20,11 +20,11 @@ type change struct {
 	// matters to a request that has not been answered: a repeat gets its answer
 	// even when the thing is gone.
 	find     func(ctx context.Context) error
-	into     any             // what the body is decoded into
-	optional bool            // the body may be left out
-	shown    []string        // members whose values a conflict may repeat
-	check    func() error    // what is wrong with the body by itself; may be nil
-	do       requests.Effect // what it does, in a transaction
+	into     any                // what the body is decoded into
+	optional bool               // the body may be left out
+	shown    []string           // members whose values a conflict may repeat
+	check    func() error       // what is wrong with the body by itself; may be nil
+	do       idempotency.Effect // what it does, in a transaction
 	// watch says what a wait waits for, given the body that was stored; nil when
 	// nothing comes later.
 	watch func(ctx context.Context, body string) (held, error)
@@ -32,8 +32,8 @@ type change struct {
 
 // once does a change under its Idempotency-Key and sends the answer, or sends
 // the stored one.
-func (a *API) once(c *gin.Context, who access.Credential, ch change) error {
-	key, err := requests.ParseKey(c.Request.Header.Values(requests.Header))
+func (a *API) once(c *gin.Context, who auth.Credential, ch change) error {
+	key, err := idempotency.ParseKey(c.Request.Header.Values(idempotency.Header))
 	if err != nil {
 		return err
 	}
@@ -48,7 +48,7 @@ func (a *API) once(c *gin.Context, who access.Credential, ch change) error {
 	if len(raw) == 0 && ch.optional {
 		raw = []byte("{}")
 	}
-	body, err := requests.CanonicalBody(raw)
+	body, err := idempotency.CanonicalBody(raw)
 	if err != nil {
 		return err
 	}
@@ -64,11 +64,11 @@ func (a *API) once(c *gin.Context, who access.Credential, ch change) error {
 		}
 		return ch.check()
 	}
-	request := requests.Request{ID: httpx.RequestID(c), Credential: who.ID, Merchant: who.Merchant, Shown: ch.shown,
+	request := idempotency.Request{ID: httpx.RequestID(c), Credential: who.ID, Merchant: who.Merchant, Shown: ch.shown,
 		Endpoint: c.Request.Method + " " + c.Request.URL.Path, Key: key, Body: body, Check: check, Open: wait > 0 && ch.watch != nil}
-	outcome, err := a.Requests.Once(c.Request.Context(), request, ch.do, func(refusal error) requests.Answer {
+	outcome, err := a.Requests.Once(c.Request.Context(), request, ch.do, func(refusal error) idempotency.Answer {
 		status, body := httpx.Problem(refusal, httpx.RequestID(c))
-		return requests.Answer{Status: status, ContentType: httpx.ProblemType, Body: string(body)}
+		return idempotency.Answer{Status: status, ContentType: httpx.ProblemType, Body: string(body)}
 	})
 	if err != nil {
 		return err
@@ -87,7 +87,7 @@ func (a *API) once(c *gin.Context, who access.Credential, ch change) error {
 // settle completes an answer that was left open: after the wait when this
 // request waits too, as it is otherwise. A crash in between leaves it open for
 // the next request with the key.
-func (a *API) settle(c *gin.Context, o requests.Outcome, wait time.Duration, ch change) (requests.Outcome, error) {
+func (a *API) settle(c *gin.Context, o idempotency.Outcome, wait time.Duration, ch change) (idempotency.Outcome, error) {
 	fresh := ""
 	if wait > 0 && ch.watch != nil {
 		held, err := ch.watch(c.Request.Context(), o.Body)
@@ -102,7 +102,7 @@ func (a *API) settle(c *gin.Context, o requests.Outcome, wait time.Duration, ch 
 }
 
 // send writes a stored answer, byte for byte.
-func send(c *gin.Context, o requests.Outcome) error {
+func send(c *gin.Context, o idempotency.Outcome) error {
 	if o.Replayed {
 		c.Header("Idempotent-Replayed", "true")
 		c.Header("Original-Request", o.RequestID)

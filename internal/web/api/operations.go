@@ -11,12 +11,12 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"shop/internal/access"
-	"shop/internal/apperr"
+	"shop/internal/backoffice/auth"
+	"shop/internal/idempotency"
 	"shop/internal/operations"
 	"shop/internal/orders"
 	"shop/internal/payments"
-	"shop/internal/requests"
+	"shop/internal/platform/apperr"
 	"shop/internal/webhooks"
 )
 
@@ -51,7 +51,7 @@ var operationKey = regexp.MustCompile(`^[0-9a-f]{64}$`)
 
 // operation answers with one operation of the caller's and its timeline; with a
 // wait, when it is done, needs a person or needs the shopper.
-func (a *API) operation(c *gin.Context, who access.Credential) error {
+func (a *API) operation(c *gin.Context, who auth.Credential) error {
 	wait, err := preferredWait(c)
 	if err != nil {
 		return err
@@ -78,7 +78,7 @@ func (a *API) operation(c *gin.Context, who access.Credential) error {
 
 // ownOperation reads an operation that belongs to the caller's merchant: one of
 // its requests, or one of its orders. All others are NotFound.
-func (a *API) ownOperation(ctx context.Context, who access.Credential, key string) (op operations.Operation, order string, err error) {
+func (a *API) ownOperation(ctx context.Context, who auth.Credential, key string) (op operations.Operation, order string, err error) {
 	nobody := apperr.New(apperr.NotFound, "There is no such operation.")
 	if !operationKey.MatchString(key) {
 		return op, "", nobody
@@ -89,7 +89,7 @@ func (a *API) ownOperation(ctx context.Context, who access.Credential, key strin
 		return op, "", err
 	}
 	switch op.SubjectType {
-	case requests.SubjectType:
+	case idempotency.SubjectType:
 		if op.SubjectID == who.Merchant {
 			return op, "", nil
 		}

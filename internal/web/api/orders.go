@@ -8,9 +8,9 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"shop/internal/access"
-	"shop/internal/apperr"
+	"shop/internal/backoffice/auth"
 	"shop/internal/orders"
+	"shop/internal/platform/apperr"
 )
 
 type orderBody struct {
@@ -60,7 +60,7 @@ func inUTC(t *time.Time) *time.Time {
 }
 
 // order answers with an order; with a wait, when its payment is decided.
-func (a *API) order(c *gin.Context, who access.Credential) error {
+func (a *API) order(c *gin.Context, who auth.Credential) error {
 	if _, err := preferredWait(c); err != nil {
 		return err // whether or not there is still something to wait for
 	}
@@ -98,7 +98,7 @@ func (a *API) paymentOf(o orders.Order) held {
 var orderStates = []orders.State{orders.Placed, orders.Authorized, orders.Paid, orders.PaymentFailed, orders.Expired, orders.Canceled,
 	orders.NeedsReview}
 
-func (a *API) listOrders(c *gin.Context, who access.Credential) error {
+func (a *API) listOrders(c *gin.Context, who auth.Credential) error {
 	limit, err := pageSize(c)
 	if err != nil {
 		return err

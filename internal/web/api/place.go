@@ -10,11 +10,11 @@ import (
 	"github.com/gin-gonic/gin"
 	"github.com/jackc/pgx/v5"
 
-	"shop/internal/access"
-	"shop/internal/apperr"
+	"shop/internal/backoffice/auth"
+	"shop/internal/idempotency"
 	"shop/internal/orders"
 	"shop/internal/payments"
-	"shop/internal/requests"
+	"shop/internal/platform/apperr"
 )
 
 type orderRequest struct {
@@ -32,7 +32,7 @@ type lineRequest struct {
 
 // placeOrder places one order: order, message and the stored answer commit in
 // one transaction.
-func (a *API) placeOrder(c *gin.Context, who access.Credential) error {
+func (a *API) placeOrder(c *gin.Context, who auth.Credential) error {
 	var req orderRequest
 	return a.once(c, who, change{into: &req, shown: []string{"sku", "quantity", "capture_method"},
 		check: func() error {
@@ -41,11 +41,11 @@ func (a *API) placeOrder(c *gin.Context, who access.Credential) error {
 			}
 			return checkMeans(req.PaymentMethod)
 		},
-		do: func(ctx context.Context, tx pgx.Tx) (requests.Answer, error) {
+		do: func(ctx context.Context, tx pgx.Tx) (idempotency.Answer, error) {
 			capture, _ := payments.ReadCaptureMethod(req.CaptureMethod)
 			payment, err := json.Marshal(payments.Method{PaymentMethod: req.PaymentMethod, ShopURL: a.ShopURL, Capture: capture})
 			if err != nil {
-				return requests.Answer{}, fmt.Errorf("encoding a payment method: %w", err)
+				return idempotency.Answer{}, fmt.Errorf("encoding a payment method: %w", err)
 			}
 			request := orders.Request{Merchant: who.Merchant, Buyer: orders.Buyer{Email: req.Email, Name: req.Name}, Payment: payment}
 			for _, l := range req.Lines {
@@ -53,7 +53,7 @@ func (a *API) placeOrder(c *gin.Context, who access.Credential) error {
 			}
 			order, err := a.Orders.PlaceRequest(ctx, tx, request)
 			if err != nil {
-				return requests.Answer{}, err
+				return idempotency.Answer{}, err
 			}
 			return answer(http.StatusCreated, orderPath(order.PublicID), a.orderBody(order))
 		},
@@ -70,9 +70,9 @@ func (a *API) placed(_ context.Context, body string) (held, error) {
 }
 
 // answer is what a change is answered with.
-func answer(status int, location string, what any) (requests.Answer, error) {
+func answer(status int, location string, what any) (idempotency.Answer, error) {
 	body, err := encode(what)
-	return requests.Answer{Status: status, ContentType: contentType, Location: location, Body: body}, err
+	return idempotency.Answer{Status: status, ContentType: contentType, Location: location, Body: body}, err
 }
 
 // watchOrder watches for changes of an order's operations.

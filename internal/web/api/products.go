@@ -3,7 +3,7 @@ package api
 import (
 	"github.com/gin-gonic/gin"
 
-	"shop/internal/access"
+	"shop/internal/backoffice/auth"
 )
 
 type productBody struct {
@@ -14,7 +14,7 @@ type productBody struct {
 }
 
 // products lists what is sold; all merchants sell the same catalogue.
-func (a *API) products(c *gin.Context, _ access.Credential) error {
+func (a *API) products(c *gin.Context, _ auth.Credential) error {
 	products, err := a.Orders.Products(c.Request.Context())
 	if err != nil {
 		return err

@@ -11,9 +11,9 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
-	"shop/internal/database"
 	"shop/internal/operations"
 	"shop/internal/outbox"
+	"shop/internal/platform/postgres"
 	"shop/internal/web/api"
 	"shop/internal/webhooks"
 )
@@ -24,7 +24,7 @@ func TestTheCursorOfAQuietMerchantStaysGood(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, options{still: true})
 	ctx := context.Background()
-	require.NoError(t, database.MakeClockMovable(ctx, w.pool))
+	require.NoError(t, postgres.MakeClockMovable(ctx, w.pool))
 	order := func(key string) {
 		t.Helper()
 		w.post("/orders", key, good)
@@ -33,7 +33,7 @@ func TestTheCursorOfAQuietMerchantStaysGood(t *testing.T) {
 	}
 	forget := func() {
 		t.Helper()
-		require.NoError(t, database.MoveClock(ctx, w.pool, 31*24*time.Hour))
+		require.NoError(t, postgres.MoveClock(ctx, w.pool, 31*24*time.Hour))
 		for n := 1; n > 0; { // in more than one batch
 			var err error
 			n, err = webhooks.ForgetEvents(ctx, w.pool, 30*24*time.Hour, 1)
@@ -67,10 +67,10 @@ func TestAnEventStaysAsLongAsItsMessage(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, options{still: true})
 	ctx := context.Background()
-	require.NoError(t, database.MakeClockMovable(ctx, w.pool))
+	require.NoError(t, postgres.MakeClockMovable(ctx, w.pool))
 	later := func(days time.Duration) {
 		t.Helper()
-		require.NoError(t, database.MoveClock(ctx, w.pool, days*24*time.Hour))
+		require.NoError(t, postgres.MoveClock(ctx, w.pool, days*24*time.Hour))
 		_, err := webhooks.ForgetEvents(ctx, w.pool, 30*24*time.Hour, 100)
 		require.NoError(t, err)
 	}

@@ -11,7 +11,7 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"shop/internal/apperr"
+	"shop/internal/platform/apperr"
 	"shop/internal/web/httpx"
 	"shop/internal/webhooks"
 	"shop/templates"

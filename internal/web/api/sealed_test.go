@@ -11,8 +11,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"shop/internal/database/dbtest"
-	"shop/internal/sealed"
+	"shop/internal/dev/testutil/dbtest"
+	"shop/internal/platform/secrets"
 	"shop/internal/webhooks"
 )
 
@@ -53,17 +53,17 @@ func TestASigningSecretIsNotReadableInTheDatabase(t *testing.T) {
 	require.Equal(t, secret, tell())
 
 	// Without its key, or with another, a start says so instead of signing wrongly.
-	next := bytes.Repeat([]byte("n"), sealed.KeySize)
-	other, err := sealed.NewBox(next)
+	next := bytes.Repeat([]byte("n"), secrets.KeySize)
+	other, err := secrets.NewBox(next)
 	require.NoError(t, err)
-	for _, box := range []*sealed.Box{nil, other} {
+	for _, box := range []*secrets.Box{nil, other} {
 		_, err = webhooks.Reseal(ctx, w.pool, box)
-		require.ErrorIs(t, err, sealed.ErrKey)
+		require.ErrorIs(t, err, secrets.ErrKey)
 		require.ErrorContains(t, err, id)
 		_, err = webhooks.Secret(ctx, w.pool, box, id)
-		require.ErrorIs(t, err, sealed.ErrKey)
+		require.ErrorIs(t, err, secrets.ErrKey)
 	}
-	rolled, err := sealed.NewBox(next, bytes.Repeat([]byte("k"), sealed.KeySize))
+	rolled, err := secrets.NewBox(next, bytes.Repeat([]byte("k"), secrets.KeySize))
 	require.NoError(t, err)
 	n, err = webhooks.Reseal(ctx, w.pool, rolled)
 	require.NoError(t, err)

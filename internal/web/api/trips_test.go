@@ -11,7 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"shop/internal/database/dbtest"
+	"shop/internal/dev/testutil/dbtest"
 )
 
 // trips runs what and returns the round trips to the database that it made, by

@@ -17,11 +17,11 @@ import (
 	standardwebhooks "github.com/standard-webhooks/standard-webhooks/libraries/go"
 	"github.com/stretchr/testify/require"
 
-	"shop/internal/database"
+	"shop/internal/dev/testutil/simtest"
 	"shop/internal/operations"
 	"shop/internal/outbox"
+	"shop/internal/platform/postgres"
 	"shop/internal/receipts"
-	"shop/internal/simtest"
 	"shop/internal/web/api"
 	"shop/internal/webhooks"
 )
@@ -195,7 +195,7 @@ func TestRow67_TheCursorOfEventsMissesNothing(t *testing.T) {
 func failing(t *testing.T, contact string) (*world, *receiver, string, *webhooks.Service) {
 	w := newWorld(t, options{still: true})
 	ctx := context.Background()
-	require.NoError(t, database.MakeClockMovable(ctx, w.pool))
+	require.NoError(t, postgres.MakeClockMovable(ctx, w.pool))
 	r := newReceiver(t)
 	r.answer(http.StatusServiceUnavailable)
 	path := w.register(r, contact)
@@ -231,7 +231,7 @@ func TestADeliveryIsTriedForThreeDaysAndThenTheEndpointIsDisabled(t *testing.T) 
 		if op.RetryAt != nil {
 			now, err := w.ops.Now(ctx)
 			require.NoError(t, err)
-			require.NoError(t, database.MoveClock(ctx, w.pool, op.RetryAt.Sub(now)+time.Millisecond))
+			require.NoError(t, postgres.MoveClock(ctx, w.pool, op.RetryAt.Sub(now)+time.Millisecond))
 		}
 		require.NoError(t, service.Deliver(ctx, key, operations.ClaimOptions{Source: operations.SourceQueue}))
 		tries++
@@ -306,7 +306,7 @@ func TestANoticeOutlivesAFaultOfTheDatabase(t *testing.T) {
 	require.Error(t, notices.Send(ctx, key, operations.ClaimOptions{}))
 	_, err = w.pool.Exec(ctx, `ALTER TABLE gone RENAME TO webhook_endpoints`)
 	require.NoError(t, err)
-	require.NoError(t, database.MoveClock(ctx, w.pool, time.Minute)) // the lease passes
+	require.NoError(t, postgres.MoveClock(ctx, w.pool, time.Minute)) // the lease passes
 	require.NoError(t, notices.Send(ctx, key, operations.ClaimOptions{}))
 	op, err := w.ops.Get(ctx, key)
 	require.NoError(t, err)
@@ -323,7 +323,7 @@ func TestANoticeWhoseAnswerIsLostIsSentTwiceAtMost(t *testing.T) {
 	require.NoError(t, resp.Body.Close())
 	for range 5 {
 		require.NoError(t, notices.Send(ctx, key, operations.ClaimOptions{}))
-		require.NoError(t, database.MoveClock(ctx, w.pool, time.Hour))
+		require.NoError(t, postgres.MoveClock(ctx, w.pool, time.Hour))
 	}
 	op, err := w.ops.Get(ctx, key)
 	require.NoError(t, err)
@@ -347,7 +347,7 @@ func TestANoticeOverWhichTwoWorkersDiedIsNotSentAThirdTime(t *testing.T) {
 	for range 2 {
 		_, _, err = w.ops.Claim(ctx, op.Intent(), operations.ClaimOptions{Outside: true})
 		require.NoError(t, err)
-		require.NoError(t, database.MoveClock(ctx, w.pool, time.Minute))
+		require.NoError(t, postgres.MoveClock(ctx, w.pool, time.Minute))
 	}
 	require.NoError(t, notices.Send(ctx, key, operations.ClaimOptions{}))
 	op, err = w.ops.Get(ctx, key)

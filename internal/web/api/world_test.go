@@ -18,17 +18,17 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 
-	"shop/internal/access"
-	"shop/internal/database/dbtest"
+	"shop/internal/backoffice/auth"
+	"shop/internal/dev/testutil/dbtest"
+	"shop/internal/dev/testutil/simtest"
+	"shop/internal/idempotency"
 	"shop/internal/jobs"
 	"shop/internal/operations"
 	"shop/internal/orders"
 	"shop/internal/outbox"
 	"shop/internal/payments"
+	"shop/internal/platform/secrets"
 	"shop/internal/receipts"
-	"shop/internal/requests"
-	"shop/internal/sealed"
-	"shop/internal/simtest"
 	"shop/internal/web"
 	"shop/internal/web/api"
 	"shop/internal/web/api/apitest"
@@ -48,14 +48,14 @@ type world struct {
 	pool   *pgxpool.Pool
 	orders *orders.Store
 	ops    *operations.Store
-	access *access.Store
+	access *auth.Store
 	relay  *outbox.Relay
 	url    string
 	stripe string
 	inbox  string
 	stop   func() // ends the worker; what is asked for from then on stays asked for
 	guard  webhooks.Guard
-	box    *sealed.Box
+	box    *secrets.Box
 
 	options options
 	gateway *payments.Gateway
@@ -67,7 +67,7 @@ type world struct {
 type options struct {
 	pool   *pgxpool.Pool // a database of the caller's
 	limits api.Limits
-	times  requests.Times
+	times  idempotency.Times
 	still  bool          // no worker: what was asked for stays asked for
 	public bool          // webhooks reach nothing on this machine, as outside of tests
 	write  time.Duration // the server's write timeout; 0 is none
@@ -86,9 +86,9 @@ func newWorld(t testing.TB, o options) *world {
 		w.guard = webhooks.NewGuard(nil)
 	}
 	var err error
-	w.box, err = sealed.NewBox(bytes.Repeat([]byte("k"), sealed.KeySize))
+	w.box, err = secrets.NewBox(bytes.Repeat([]byte("k"), secrets.KeySize))
 	require.NoError(t, err)
-	w.orders, w.access = orders.NewStore(w.pool), access.NewStore(w.pool)
+	w.orders, w.access = orders.NewStore(w.pool), auth.NewStore(w.pool)
 	w.ops = operations.NewStore(w.pool, operations.Options{Owner: "web/1", TTL: 15 * time.Second})
 	require.NoError(t, w.orders.Seed(ctx, "usd"))
 	require.NoError(t, w.access.AddKey(ctx, "shop_house", orders.House))

@@ -17,8 +17,8 @@ import (
 	"github.com/chromedp/chromedp"
 	"github.com/stretchr/testify/require"
 
-	"shop/internal/browsertest"
-	"shop/internal/money"
+	"shop/internal/dev/testutil/browsertest"
+	"shop/internal/platform/money"
 	"shop/internal/web/assets"
 	"shop/templates"
 )

@@ -8,7 +8,7 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"shop/internal/apperr"
+	"shop/internal/platform/apperr"
 )
 
 // Body reads the body of a request. One that breaks off, is not framed as HTTP

@@ -14,7 +14,7 @@ import (
 	"github.com/gin-gonic/gin"
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"shop/internal/apperr"
+	"shop/internal/platform/apperr"
 	"shop/templates"
 )
 

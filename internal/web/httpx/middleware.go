@@ -15,8 +15,8 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"shop/internal/apperr"
 	"shop/internal/outbox"
+	"shop/internal/platform/apperr"
 )
 
 // requestIDKey is where a request's id lives in gin's context.

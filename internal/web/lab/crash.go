@@ -8,9 +8,9 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"shop/internal/apperr"
-	"shop/internal/fault"
 	"shop/internal/operations"
+	"shop/internal/platform/apperr"
+	"shop/internal/platform/fault"
 	"shop/internal/web/httpx"
 	"shop/templates"
 )

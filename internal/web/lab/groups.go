@@ -3,7 +3,7 @@ package lab
 import (
 	"strings"
 
-	"shop/internal/fault"
+	"shop/internal/platform/fault"
 	"shop/templates"
 )
 

@@ -10,9 +10,9 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"shop/internal/apperr"
 	"shop/internal/orders"
 	"shop/internal/payments"
+	"shop/internal/platform/apperr"
 	"shop/internal/web/httpx"
 	"shop/templates"
 )

@@ -7,8 +7,8 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"shop/internal/apperr"
 	"shop/internal/orders"
+	"shop/internal/platform/apperr"
 	"shop/templates"
 )
 

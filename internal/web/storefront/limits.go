@@ -8,8 +8,8 @@ import (
 	lru "github.com/hashicorp/golang-lru/v2"
 	"golang.org/x/time/rate"
 
-	"shop/internal/access"
-	"shop/internal/apperr"
+	"shop/internal/backoffice/auth"
+	"shop/internal/platform/apperr"
 )
 
 // limits bound what strangers make this process do.
@@ -33,7 +33,7 @@ func (s *Storefront) limitForms(c *gin.Context) error {
 	if err != nil || address.IsLoopback() || address.IsPrivate() {
 		return nil
 	}
-	network, site := access.Networks(address.String())
+	network, site := auth.Networks(address.String())
 	if s.limits.networks.take(network) && s.limits.sites.take(site) {
 		return nil
 	}
