@@ -80,6 +80,8 @@ func Open(ctx context.Context, url string, o Options) (*pgxpool.Pool, error) {
 	}
 	// Every instant leaves the database in UTC; only a page turns it into somebody's local time.
 	cfg.ConnConfig.RuntimeParams["timezone"] = "UTC"
+	// Statements outside InTx, including those of River, also rely on READ COMMITTED.
+	cfg.ConnConfig.RuntimeParams["default_transaction_isolation"] = "read committed"
 	// Statements here read tens of rows. One that the planner takes for dear would
 	// be compiled for longer than it runs.
 	cfg.ConnConfig.RuntimeParams["jit"] = "off"

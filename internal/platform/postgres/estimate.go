@@ -7,7 +7,6 @@ import (
 	"strconv"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgxpool"
 )
 
 // countLimit is how far a list is counted. Beyond it the planner's estimate is
@@ -18,12 +17,12 @@ const countLimit = 10_000
 // CountUpTo says how many rows a SELECT returns: exactly up to 10,000, and
 // above that as the planner estimates it, with exact false. It asks the planner
 // first, which reads no row, and counts only what may be few.
-func CountUpTo(ctx context.Context, pool *pgxpool.Pool, sql string, args pgx.NamedArgs) (n int64, exact bool, err error) {
-	estimate, err := EstimateRows(ctx, pool, sql, args)
+func CountUpTo(ctx context.Context, db DB, sql string, args pgx.NamedArgs) (n int64, exact bool, err error) {
+	estimate, err := EstimateRows(ctx, db, sql, args)
 	if err != nil || estimate > countLimit {
 		return estimate, false, err
 	}
-	if err := pool.QueryRow(ctx, `SELECT count(*) FROM (`+sql+` LIMIT `+strconv.Itoa(countLimit+1)+`) counted`, args).Scan(&n); err != nil {
+	if err := db.QueryRow(ctx, `SELECT count(*) FROM (`+sql+` LIMIT `+strconv.Itoa(countLimit+1)+`) counted`, args).Scan(&n); err != nil {
 		return 0, false, err
 	}
 	if n <= countLimit {
@@ -34,9 +33,9 @@ func CountUpTo(ctx context.Context, pool *pgxpool.Pool, sql string, args pgx.Nam
 
 // EstimateRows asks the planner how many rows a SELECT would return, without
 // running it. It is as good as the statistics that autovacuum keeps.
-func EstimateRows(ctx context.Context, pool *pgxpool.Pool, sql string, args pgx.NamedArgs) (int64, error) {
+func EstimateRows(ctx context.Context, db DB, sql string, args pgx.NamedArgs) (int64, error) {
 	var out []byte
-	if err := pool.QueryRow(ctx, "EXPLAIN (FORMAT JSON) "+sql, args).Scan(&out); err != nil {
+	if err := db.QueryRow(ctx, "EXPLAIN (FORMAT JSON) "+sql, args).Scan(&out); err != nil {
 		return 0, fmt.Errorf("asking the planner: %w", err)
 	}
 	var plans []struct {

@@ -3,77 +3,92 @@ package postgres
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
-	"math/rand/v2"
 	"net"
-	"slices"
+	"strconv"
 	"strings"
 	"time"
 
+	"github.com/jackc/pgerrcode"
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"shop/internal/platform/backoff"
 )
 
-// PostgreSQL's codes for a transaction that it gave up because of another one, or
-// because this process stood still in the middle of it. Nothing of it has
-// happened, and the same again may go through.
-const (
-	serializationFailure     = "40001"
-	deadlockDetected         = "40P01"
-	idleInTransactionTimeout = "25P03"
-)
-
-const (
-	// txTries is how often a transaction is begun in all.
-	txTries = 4
-	// txPause is the longest pause after the first failure; it doubles.
-	txPause = 20 * time.Millisecond
-)
-
-// InTx runs f in a transaction and commits it. When PostgreSQL gives the
-// transaction up because of another one, be it only at COMMIT, or because this
-// process stood still for too long, f runs again in a new one, so f must do nothing that a rollback does not undo. Any other error
-// comes back at once, and after the last try this one does.
-func InTx(ctx context.Context, db interface {
-	Begin(context.Context) (pgx.Tx, error)
-}, f func(tx pgx.Tx) error) error {
-	return again(ctx, func() error { return pgx.BeginFunc(ctx, db, f) })
+// DB runs statements. It is implemented by *pgxpool.Pool and pgx.Tx.
+type DB interface {
+	Exec(ctx context.Context, sql string, args ...any) (pgconn.CommandTag, error)
+	Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error)
+	QueryRow(ctx context.Context, sql string, args ...any) pgx.Row
 }
 
-// again runs a transaction, and runs it again when it had to give way.
-func again(ctx context.Context, transaction func() error) error {
-	for try := 1; ; try++ {
-		err := transaction()
-		if try == txTries || !gaveWay(err) {
+const maxTxRetries = 3
+
+var txBackoff = backoff.Policy{Base: 20 * time.Millisecond, Max: 200 * time.Millisecond}
+
+// InTx runs fn in a transaction, and commits if fn returns nil.
+//
+// The isolation level is READ COMMITTED regardless of the server's default. Callers take a lock and then read,
+// and only at this level does the read see what the previous lock holder committed.
+//
+// After a deadlock, serialization failure or idle timeout, InTx retries up to three times, so fn must have no
+// side effects outside the transaction.
+func InTx(ctx context.Context, pool *pgxpool.Pool, fn func(tx pgx.Tx) error) error {
+	for retries := 0; ; retries++ {
+		err := pgx.BeginTxFunc(ctx, pool, pgx.TxOptions{IsoLevel: pgx.ReadCommitted}, fn)
+		if retries == maxTxRetries || !isAborted(err) || backoff.Sleep(ctx, txBackoff.Delay(retries)) != nil {
 			return err
-		}
-		select {
-		case <-ctx.Done():
-			return err
-		case <-time.After(rand.N(txPause << try)):
 		}
 	}
 }
 
-// OfTheMoment says whether PostgreSQL refused because of how it was just then:
-// another transaction, a lock, no room, or its own restart; or whether the
-// connection to it failed. The same may go through later, whatever it was.
-func OfTheMoment(err error) bool {
-	pgErr, ok := errors.AsType[*pgconn.PgError](err)
-	if !ok {
-		return cutOff(err)
+// SetIdleTimeout makes the server abort tx if the client sends no statement for d.
+// This releases the row locks of a frozen or unreachable process.
+func SetIdleTimeout(ctx context.Context, tx pgx.Tx, d time.Duration) error {
+	ms := strconv.FormatInt(d.Milliseconds(), 10)
+	if _, err := tx.Exec(ctx, `SELECT set_config('idle_in_transaction_session_timeout', $1, true)`, ms); err != nil {
+		return fmt.Errorf("setting the idle timeout: %w", err)
 	}
-	const lockNotAvailable, insufficientResources, shutDown = "55P03", "53", "57P"
-	return gaveWay(err) || pgErr.Code == lockNotAvailable || strings.HasPrefix(pgErr.Code, insufficientResources) || strings.HasPrefix(pgErr.Code, shutDown)
+	return nil
 }
 
-func gaveWay(err error) bool {
-	pgErr, ok := errors.AsType[*pgconn.PgError](err)
-	return ok && slices.Contains([]string{serializationFailure, deadlockDetected, idleInTransactionTimeout}, pgErr.Code)
+// Now returns the time on the database clock.
+func Now(ctx context.Context, db DB) (now time.Time, err error) {
+	if err := db.QueryRow(ctx, `SELECT clock_timestamp()`).Scan(&now); err != nil {
+		return now, fmt.Errorf("reading the database clock: %w", err)
+	}
+	return now, nil
 }
 
-// cutOff says whether a connection broke, or never came about, without a word from PostgreSQL.
-func cutOff(err error) bool {
-	return errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, pgconn.ErrConnClosed) || pgconn.Timeout(err) ||
-		errors.As(err, new(*pgconn.ConnectError)) || errors.As(err, new(*net.OpError))
+// Code returns the SQLSTATE of err, or "" if err did not come from the server.
+func Code(err error) string {
+	if pgErr, ok := errors.AsType[*pgconn.PgError](err); ok {
+		return pgErr.Code
+	}
+	return ""
+}
+
+// IsTransient reports whether a retry may succeed: err was caused by contention, exhausted resources,
+// a server restart or a failed connection.
+func IsTransient(err error) bool {
+	code := Code(err)
+	if code == "" {
+		return errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, pgconn.ErrConnClosed) || pgconn.Timeout(err) ||
+			errors.As(err, new(*pgconn.ConnectError)) || errors.As(err, new(*net.OpError))
+	}
+	const shutdownPrefix = "57P"
+	return isAborted(err) || code == pgerrcode.LockNotAvailable || pgerrcode.IsInsufficientResources(code) ||
+		strings.HasPrefix(code, shutdownPrefix)
+}
+
+// isAborted reports whether the server rolled the transaction back for a reason unrelated to its statements.
+func isAborted(err error) bool {
+	switch Code(err) {
+	case pgerrcode.SerializationFailure, pgerrcode.DeadlockDetected, pgerrcode.IdleInTransactionSessionTimeout:
+		return true
+	}
+	return false
 }
