@@ -5,112 +5,166 @@ import (
 	"errors"
 	"fmt"
 	"runtime/debug"
-	"slices"
+	"time"
+
+	"github.com/jackc/pgx/v5"
 
 	"shop/internal/platform/fault"
-	"shop/internal/platform/postgres"
 )
 
-// Do is the one door to an effect beyond the database: the first delivery, a
-// repeat, a retry after a crash and an operator's click all come in here. It
-// claims the operation and lets work move it as far as it can go now; work ends
-// with Complete, Wait, Stick or Release.
+// MaxFailures is the number of consecutive expired leases after which an operation is marked stuck.
+const MaxFailures = 50
+
+// A Handler performs an operation's effect. It must end the lease with Complete, Wait or MarkStuck.
 //
-// An operation that is done is counted as a repeat; one that is held, not due
-// or stuck is left alone; a lease that is lost on the way is somebody else's
-// business now, and whatever was done at the provider they find under the same
-// keys. None of these is an error, except an early look at an operation that is
-// held: its holder may have asked before the answer came, so the look has to be
-// repeated, and ErrLeaseHeld says so.
-//
-// A key of an operation of another kind is an error: its parameters would be
-// read as something that they are not.
-func (s *Store) Do(ctx context.Context, kind string, key Key, o ClaimOptions, work func(ctx context.Context, l *Lease) error) error {
-	return s.DoAny(ctx, []string{kind}, key, o, work)
+// An error or panic is treated like a crash: the lease expires, the outcome becomes unknown, and the sweeper
+// redelivers the operation.
+type Handler func(ctx context.Context, lease *Lease) error
+
+// DoOptions controls how Do claims an operation.
+type DoOptions struct {
+	Source Source
+	// Early requests a status check, for example after a webhook. It also claims an operation that is not due yet
+	// or is stuck with an unknown outcome, and it never counts as a replay.
+	Early bool
+	// Force also claims any stuck operation. Use it when the provider shows that the effect has happened.
+	Force bool
 }
 
-// DoAny is Do for work that moves operations of several kinds.
-func (s *Store) DoAny(ctx context.Context, kinds []string, key Key, o ClaimOptions, work func(ctx context.Context, l *Lease) error) error {
-	op, err := s.Get(ctx, key)
+// Do claims the planned operation identified by key and calls fn while holding its lease. No transaction is open
+// while fn runs. Do returns the operation as fn left it. If the operation is already done, Do records a replay and
+// returns it with its stored result.
+//
+// Do returns ErrNotFound, ErrLeaseHeld, ErrNotDue or ErrStuck without calling fn. It returns ErrLeaseLost if the
+// lease expired while fn ran; in that case fn's result is not stored. See also [IsSkipped].
+func (s *Store) Do(ctx context.Context, key Key, opts DoOptions, fn Handler) (Operation, error) {
+	lease, err := s.claim(ctx, key, opts)
+	if errors.Is(err, ErrNotFound) {
+		return s.replayOrReject(ctx, key, opts)
+	}
 	if err != nil {
-		return err
+		return Operation{}, fmt.Errorf("claiming operation %s: %w", key, err)
 	}
-	if !slices.Contains(kinds, op.Kind) {
-		return fmt.Errorf("operation %s is a %s, and one of %v was expected", key, op.Kind, kinds)
-	}
-	lease, done, err := s.Claim(ctx, op.Intent(), o)
-	switch {
-	case done != nil:
-		return nil
-	case errors.Is(err, ErrLeaseHeld) && o.Early:
-		return err
-	case errors.Is(err, ErrLeaseHeld), errors.Is(err, ErrNotDue), errors.Is(err, ErrStuck):
-		s.log.InfoContext(ctx, "operation left alone", "kind", op.Kind, "op_key", key, "why", err)
-		return nil
-	case err != nil:
-		return err
-	}
+
 	ctx = fault.About(ctx, string(key))
-	if err = fault.At(ctx, op.Kind, "claim", "after"); err == nil {
-		err = s.run(ctx, lease, work)
+	if lease.Failures >= MaxFailures {
+		fn = stopRetrying
 	}
-	if err != nil {
-		err = s.despair(ctx, lease, err)
+	err = s.runHandler(ctx, lease, fn)
+	switch {
+	case errors.Is(err, errInvalidParams):
+		err = lease.MarkStuck(ctx, StuckParams{Reason: ReasonInvalidParams, Error: err.Error()}, nil)
+	case err != nil && lease.State == Running && !errors.Is(err, ErrLeaseLost):
+		// Show the error to operators if possible. Recovery does not depend on this write.
+		_ = lease.update(ctx, `error = @error`, pgx.NamedArgs{"error": CleanText(err.Error())}, nil)
 	}
-	if errors.Is(err, ErrLeaseLost) {
-		s.log.WarnContext(ctx, "operation taken over", "kind", op.Kind, "op_key", key, "fence", lease.Fence)
-		return nil
-	}
-	return err
+	return lease.Operation, err
 }
 
-// run makes a panic of the work an error like any other, so that it is counted as
-// one. Nobody above sees the panic any more, so its stack goes to the log here.
-func (s *Store) run(ctx context.Context, l *Lease, work func(ctx context.Context, l *Lease) error) (err error) {
+// IsSkipped reports whether an error from Do only means that another worker, the sweeper or an operator is now
+// responsible for the operation. The caller can acknowledge its message.
+func IsSkipped(err error) bool {
+	return errors.Is(err, ErrLeaseHeld) || errors.Is(err, ErrLeaseLost) ||
+		errors.Is(err, ErrNotDue) || errors.Is(err, ErrStuck)
+}
+
+// setExpired is part of every UPDATE that can end an expired lease. The lease holder may have reached the provider,
+// so the outcome becomes unknown. It changes nothing in a row that is not running.
+const setExpired = `
+	outcome_unknown = outcome_unknown OR state = 'running',
+	attempts = attempts + (state = 'running')::int,
+	expirations = expirations + (state = 'running')::int,
+	failures = failures + (state = 'running')::int,
+	first_sent_at = coalesce(first_sent_at, CASE WHEN state = 'running' THEN claimed_at END)`
+
+// claim takes the lease and the next fencing token in one conditional statement, so only one of several concurrent
+// callers succeeds. It returns ErrNotFound if no row is claimable.
+//
+// A crash after the claim leaves a lease that expires. The next delivery takes it over with this same statement.
+func (s *Store) claim(ctx context.Context, key Key, opts DoOptions) (*Lease, error) {
+	start := time.Now()
+	op, err := queryOperation(ctx, s.pool, `
+		WITH claimed AS (
+			UPDATE operations
+			SET state = 'running', owner = @owner, fence = fence + 1, claims = claims + 1,
+				(claimed_at, updated_at, due_at) = (SELECT t, t, t + @ttl::interval FROM clock_timestamp() t),
+				`+setExpired+`
+			WHERE op_key = @key AND CASE state
+				WHEN 'pending' THEN true
+				WHEN 'running' THEN due_at <= clock_timestamp()
+				WHEN 'waiting' THEN due_at <= clock_timestamp() OR @early
+				WHEN 'stuck' THEN (@early AND outcome_unknown) OR @force
+			END
+			RETURNING `+columns+`
+		), event AS (
+			INSERT INTO operation_events (op_key, type, at, fence, owner, source, detail)
+			SELECT op_key, CASE previous.state WHEN 'running' THEN 'taken_over' ELSE 'claimed' END,
+				claimed.claimed_at, claimed.fence, claimed.owner, nullif(@source, ''),
+				CASE previous.state WHEN 'running' THEN jsonb_build_object('from', previous.owner) END
+			FROM claimed
+			JOIN operations previous USING (op_key)
+		)
+		SELECT * FROM claimed`,
+		pgx.NamedArgs{
+			"key": key, "owner": s.owner, "ttl": s.ttl,
+			"source": opts.Source, "early": opts.Early, "force": opts.Force,
+		})
+	if err != nil {
+		return nil, err
+	}
+	return &Lease{Operation: op, Early: opts.Early, store: s, started: time.Now(), deadline: start.Add(s.ttl)}, nil
+}
+
+// replayOrReject handles an operation that could not be claimed.
+func (s *Store) replayOrReject(ctx context.Context, key Key, opts DoOptions) (Operation, error) {
+	op, err := s.Queries().Get(ctx, key)
+	if err != nil {
+		return op, err
+	}
+	switch op.State {
+	case Done:
+		if opts.Early {
+			return op, nil
+		}
+		return op, recordReplay(ctx, s.pool, key, opts.Source, "")
+	case Stuck:
+		err = ErrStuck
+	case Waiting:
+		err = ErrNotDue
+	default:
+		err = ErrLeaseHeld
+	}
+	if opts.Early && op.State == Waiting {
+		err = ErrLeaseHeld // the lease ended between the claim and the read
+	}
+	return op, fmt.Errorf("claiming %s %s: %w", op.Kind, key, err)
+}
+
+// runHandler calls fn and converts a panic to an error.
+func (s *Store) runHandler(ctx context.Context, lease *Lease, fn Handler) (err error) {
 	defer func() {
 		if cause := recover(); cause != nil {
-			s.log.ErrorContext(ctx, "work panicked", "kind", l.Kind, "op_key", l.Key, "panic", fmt.Sprint(cause), "stack", string(debug.Stack()))
-			err = fmt.Errorf("working on %s %s: panic: %v", l.Kind, l.Key, cause)
+			s.log.ErrorContext(ctx, "handler panicked", "op_key", lease.Key, "stack", string(debug.Stack()))
+			err = fmt.Errorf("running %s %s: panic: %v", lease.Kind, lease.Key, cause)
 		}
 	}()
-	return work(ctx, l)
-}
-
-// hopeless is after how many claims in a row that came to nothing an operation whose
-// work ends in an error goes to a person. What the provider refuses or does not answer
-// is no error, but makes the operation wait; an error is something that nobody has
-// thought of, and would come again each time that the lease has passed, with nobody told.
-const hopeless = 50
-
-func (s *Store) despair(ctx context.Context, l *Lease, err error) error {
-	if l.Claims < hopeless || errors.Is(err, ErrLeaseLost) || ctx.Err() != nil || postgres.OfTheMoment(err) {
+	if err := fault.At(ctx, lease.Kind, "claim", "after"); err != nil {
 		return err
 	}
-	n, countErr := s.inVain(ctx, l.Key)
-	if countErr != nil {
-		return errors.Join(err, countErr)
-	}
-	if n < hopeless {
+	if err := fn(ctx, lease); err != nil {
 		return err
 	}
-	return errors.Join(err, s.Stick(ctx, l, fmt.Sprintf("it was begun %d times, and went wrong here again: %v", n, err), l.SentBefore || l.Called))
-}
-
-// inVain counts the claims, the present one included, since the operation last waited
-// or was given back, as it does when all goes well, or since a person acted on it.
-func (s *Store) inVain(ctx context.Context, key Key) (n int, err error) {
-	if err := s.pool.QueryRow(ctx, `SELECT count(*) FROM operation_events WHERE op_key = $1 AND type IN ('claimed', 'taken_over')
-		AND id > coalesce((SELECT max(id) FROM operation_events WHERE op_key = $1 AND type IN ('waiting', 'released', 'operator_action')), 0)`,
-		key).Scan(&n); err != nil {
-		return 0, fmt.Errorf("counting in vain claims of %s: %w", key, err)
+	if lease.State == Running {
+		return fmt.Errorf("running %s %s: the handler did not call Complete, Wait or MarkStuck", lease.Kind, lease.Key)
 	}
-	return n, nil
+	return nil
 }
 
-// StickUnreadable gives an operation to a person whose stored parameters this
-// program cannot read. Nothing was sent under such a claim, so that however often
-// somebody tries it again, it is known still that it never was.
-func (s *Store) StickUnreadable(ctx context.Context, l *Lease, err error) error {
-	return s.write(ctx, l, "handing over", stickSQL,
-		stickArgs(fmt.Sprintf("the stored parameters cannot be read: %v", err), l.SentBefore, !l.Called))
+// stopRetrying replaces the handler of an operation that keeps failing or crashing its worker.
+func stopRetrying(ctx context.Context, lease *Lease) error {
+	message := fmt.Sprintf("%d consecutive attempts failed", lease.Failures)
+	if lease.Error != "" {
+		message += "; last error: " + lease.Error
+	}
+	return lease.MarkStuck(ctx, StuckParams{Reason: ReasonTooManyFailures, Error: message}, nil)
 }

@@ -1,83 +1,138 @@
 package operations_test
 
 import (
-	"bytes"
 	"context"
 	"errors"
-	"io"
-	"log/slog"
+	"slices"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
-	"github.com/jackc/pgx/v5"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"shop/internal/dev/testutil/dbtest"
 	"shop/internal/operations"
 )
 
-// Work goes wrong in a way that nobody has thought of, each time that it is begun.
-// After fifty times in a row a person is told, with the error. What waited as it
-// should, however often, a connection that broke, and what went wrong before a person
-// sent it round do not count.
-func TestWorkThatGoesWrongForEverComesToAPerson(t *testing.T) {
-	t.Parallel()
-	for name, broken := range map[string]func(error) error{
-		"an error": func(err error) error { return err },
-		"a panic":  func(err error) error { panic(err) },
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			pool := dbtest.New(t)
-			log := &bytes.Buffer{}
-			s := operations.NewStore(pool, operations.Options{Owner: "worker/1", TTL: time.Minute, Log: slog.New(slog.NewTextHandler(log, nil))})
-			ctx := context.Background()
-			in := intent(t, "charge", 1, 1)
-			state := func() operations.State {
-				t.Helper()
-				op, err := s.Get(ctx, in.Key)
-				require.NoError(t, err)
-				return op.State
-			}
-			do := func(work func(context.Context, *operations.Lease) error) error {
-				return s.Do(ctx, "charge", in.Key, operations.ClaimOptions{Outside: true}, work)
-			}
-			try := func(cause error) {
-				t.Helper()
-				require.ErrorContains(t, do(func(context.Context, *operations.Lease) error { return broken(cause) }), cause.Error())
-			}
-			wrong := errors.New("it cannot be entered")
-			mustClaim(t, s, in)
-			expire(t, pool, in.Key)
-			for range 60 {
-				require.NoError(t, do(func(ctx context.Context, l *operations.Lease) error {
-					return s.Wait(ctx, l, operations.Wait{Reason: "more items"})
-				}))
-			}
-			for range 49 {
-				try(wrong)
-				require.Equal(t, operations.Running, state())
-				expire(t, pool, in.Key)
-			}
-			require.ErrorIs(t, do(func(context.Context, *operations.Lease) error { return io.ErrUnexpectedEOF }), io.ErrUnexpectedEOF)
-			require.Equal(t, operations.Running, state(), "the database was away")
-			expire(t, pool, in.Key)
-			try(wrong)
-			op, err := s.Get(ctx, in.Key)
-			require.NoError(t, err)
-			require.Equal(t, operations.Stuck, op.State)
-			require.True(t, op.OutcomeUnknown, "one of them may have reached the provider")
-			require.Contains(t, *op.Error, "it cannot be entered")
-			require.Equal(t, name == "a panic", bytes.Contains(log.Bytes(), []byte("do_test.go")), "the log has the stack of a panic")
-
-			require.NoError(t, pgx.BeginFunc(ctx, pool, func(tx pgx.Tx) error {
-				if err := s.SendRound(ctx, tx, op); err != nil {
-					return err
+func TestDo_RunsOnceUnderContention(t *testing.T) {
+	f := newFixture(t)
+	for round := range 20 {
+		key := f.plan(round)
+		var runs atomic.Int32
+		var wg sync.WaitGroup
+		for range 8 {
+			wg.Go(func() {
+				op, err := f.Do(ctx, key, operations.DoOptions{}, func(ctx context.Context, l *operations.Lease) error {
+					runs.Add(1)
+					return complete(ctx, l)
+				})
+				if !errors.Is(err, operations.ErrLeaseHeld) && assert.NoError(t, err) {
+					assert.JSONEq(t, `"ok"`, string(op.Result))
 				}
-				return s.RecordAction(ctx, tx, op, operations.Action{Name: "replay", Actor: "ada", Reason: "it is mended"})
-			}))
-			try(wrong)
-			require.Equal(t, operations.Running, state(), "a person has sent it round, so the count begins again")
-		})
+			})
+		}
+		wg.Wait()
+		require.EqualValues(t, 1, runs.Load())
 	}
+}
+
+func TestDo_ClaimRules(t *testing.T) {
+	f := newFixture(t)
+	running := func(*operations.Lease) error { return nil }
+	waiting := func(l *operations.Lease) error {
+		return l.Wait(ctx, operations.WaitParams{After: time.Hour, Reason: "busy"})
+	}
+	stuck := func(l *operations.Lease) error { return l.MarkStuck(ctx, operations.StuckParams{Error: "x"}, nil) }
+	stuckUnknown := func(l *operations.Lease) error {
+		return l.MarkStuck(ctx, operations.StuckParams{Error: "x", OutcomeUnknown: true}, nil)
+	}
+	for i, tc := range []struct {
+		prepare func(*operations.Lease) error
+		opts    operations.DoOptions
+		want    error
+	}{
+		{running, operations.DoOptions{Early: true, Force: true}, operations.ErrLeaseHeld},
+		{waiting, operations.DoOptions{}, operations.ErrNotDue},
+		{waiting, operations.DoOptions{Early: true}, nil},
+		{stuck, operations.DoOptions{Early: true}, operations.ErrStuck},
+		{stuck, operations.DoOptions{Force: true}, nil},
+		{stuckUnknown, operations.DoOptions{}, operations.ErrStuck},
+		{stuckUnknown, operations.DoOptions{Early: true}, nil},
+	} {
+		key := f.plan(i)
+		require.NoError(t, tc.prepare(f.claim(key)))
+		op, err := f.Do(ctx, key, tc.opts, complete)
+		require.ErrorIs(t, err, tc.want, "case %d", i)
+		require.Equal(t, !operations.IsSkipped(err), op.Succeeded(), "case %d", i)
+	}
+	_, err := f.Do(ctx, "missing", operations.DoOptions{}, complete)
+	require.ErrorIs(t, err, operations.ErrNotFound)
+}
+
+func TestDo_CountsReplaysButNotStatusChecks(t *testing.T) {
+	f := newFixture(t)
+	key := f.plan(1)
+	for _, opts := range []operations.DoOptions{{}, {}, {Early: true}} {
+		_, err := f.Do(ctx, key, opts, complete)
+		require.NoError(t, err)
+	}
+	require.EqualValues(t, 1, f.get(key).Replays)
+}
+
+func TestDo_ExpiredLeaseMakesOutcomeUnknown(t *testing.T) {
+	f := newFixture(t)
+	for name, expire := range map[string]func(operations.Key){
+		"takeover": func(operations.Key) {},
+		"sweep":    func(operations.Key) { f.sweep() },
+		"requeue": func(key operations.Key) {
+			require.NoError(t, operations.NewCommands(f.pool).Requeue(ctx, f.get(key)))
+		},
+	} {
+		key := f.plan(name)
+		first := f.claim(key)
+		require.False(t, first.OutcomeUnknown)
+		f.makeDue(key)
+		expire(key)
+
+		next := f.claim(key)
+		require.True(t, next.OutcomeUnknown, name)
+		require.Equal(t, []int{1, 1}, []int{next.Attempts, next.Expirations}, name)
+		require.Equal(t, first.ClaimedAt, next.FirstSentAt, name)
+		require.Equal(t, name == "takeover", slices.Contains(f.eventTypes(key), "taken_over"))
+
+		require.NoError(t, next.Wait(ctx, operations.WaitParams{After: time.Hour, Reason: "busy"}))
+		require.True(t, f.get(key).OutcomeUnknown, "only a provider call can resolve it")
+	}
+}
+
+func TestDo_MarksStuckAfterConsecutiveFailures(t *testing.T) {
+	f := newFixture(t)
+	key := f.plan(1)
+	broken := func(context.Context, *operations.Lease) error { panic("nil map") }
+	for range operations.MaxFailures {
+		_, err := f.Do(ctx, key, operations.DoOptions{}, broken)
+		require.ErrorContains(t, err, "nil map")
+		f.makeDue(key)
+	}
+	op, err := f.Do(ctx, key, operations.DoOptions{}, broken)
+	require.NoError(t, err)
+	require.Equal(t, operations.ReasonTooManyFailures, op.Reason)
+	require.Contains(t, op.Error, "nil map")
+	require.True(t, op.OutcomeUnknown)
+
+	require.NoError(t, operations.NewCommands(f.pool).Requeue(ctx, op))
+	op, err = f.Do(ctx, key, operations.DoOptions{}, complete)
+	require.NoError(t, err)
+	require.True(t, op.Succeeded())
+}
+
+func TestDo_MarksStuckOnInvalidParams(t *testing.T) {
+	f := newFixture(t)
+	op, err := f.Do(ctx, f.plan(1), operations.DoOptions{}, func(_ context.Context, l *operations.Lease) error {
+		return l.DecodeParams(new(string))
+	})
+	require.NoError(t, err)
+	require.Equal(t, operations.ReasonInvalidParams, op.Reason)
+	require.Nil(t, op.FirstSentAt)
 }

@@ -1,21 +1,8 @@
 package operations
 
-import (
-	"context"
-	"errors"
-	"strings"
+import "context"
 
-	"github.com/jackc/pgx/v5"
-)
-
-// CompleteUnguarded is Complete as a broken program would have it: its statement
-// asks for neither fence nor lease.
-func (s *Store) CompleteUnguarded(ctx context.Context, l *Lease, outcome Outcome) error {
-	sql := strings.Replace(completeSQL, held, "op_key = @key", 1)
-	if sql == completeSQL {
-		return errors.New("the statement has lost its guard already")
-	}
-	_, err := queryHeld(ctx, s, s.pool, l, "completing", sql, pgx.NamedArgs{"outcome": outcome, "result": []byte("null"), "ref": "", "problem": "", "request": ""},
-		pgx.RowToStructByName[Operation])
-	return err
+// Claim lets tests hold a lease outside a handler, as a frozen or crashed worker does.
+func (s *Store) Claim(ctx context.Context, key Key) (*Lease, error) {
+	return s.claim(ctx, key, DoOptions{})
 }

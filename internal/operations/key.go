@@ -1,10 +1,3 @@
-// Package operations does one effect at most once, whichever effect it is.
-//
-// An operation has a key derived from what it is. Local effects run inside
-// RunTx: claim, change and result commit together. Outside effects are claimed
-// under a lease, done with no transaction open, and completed under the fence
-// that the claim gave out (Claim … Complete). A worker whose lease is lost
-// writes nothing, ever.
 package operations
 
 import (
@@ -22,39 +15,33 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 )
 
-// Key names an operation: 64 lower-case hexadecimal digits.
+// Key identifies an operation. It is a SHA-256 hash in 64 lowercase hex digits.
 type Key string
 
-// CallKey is the idempotency key of one call to a provider: the key of the
-// operation and the kind of the call. Stripe knows a key by account, not by
-// endpoint (docs/stripe-sim.md I9), so create and confirm need different ones. Only
-// Key.Call makes a CallKey, so a call without one does not compile.
+// CallKey is the idempotency key of one provider call. Only [Key.Call] creates one, so a client that requires a
+// CallKey cannot be given a random key.
 type CallKey struct{ value string }
 
-// Call returns the idempotency key of the named call, such as "create".
+// Call returns the idempotency key for the operation's named call, such as "create" or "confirm".
+// Each call needs its own key, because providers scope keys by account rather than by endpoint.
 func (k Key) Call(name string) CallKey { return CallKey{value: string(k) + ":" + name} }
 
-// String is the value that is sent to the provider.
+// String returns the value to send to the provider: "<operation key>:<call name>".
 func (c CallKey) String() string { return c.value }
 
-// maxSafeInteger is the largest integer up to which no two integers share a
-// JSON number (RFC 7493 section 2.2, RFC 8785 section 3.2.2.3).
+// maxSafeInteger is the largest integer that a JSON number represents exactly (RFC 7493, section 2.2).
 var maxSafeInteger = big.NewInt(1<<53 - 1)
 
-// Derive returns the key of an operation, sha256(kind + ":" + canonical JSON
-// of its identity), together with the canonical JSON (RFC 8785). The identity
-// is any value that JSON can carry, or JSON itself as []byte. It refuses
-// integers that a JSON number cannot carry exactly and text that is not valid
-// UTF-8: both would give two different things one key.
+// Derive returns sha256(kind + ":" + canonical JSON of identity), and that canonical JSON (RFC 8785).
+// The identity is any value that encodes as JSON, or encoded JSON as a []byte.
+//
+// Derive rejects invalid UTF-8 and integers beyond 2^53-1, because either could give two identities the same key.
 func Derive(kind string, identity any) (Key, []byte, error) {
 	canonical, err := Canonical(identity)
 	if err != nil {
 		return "", nil, fmt.Errorf("deriving the key of a %q operation: %w", kind, err)
 	}
-	sum := sha256.New()
-	sum.Write([]byte(kind + ":"))
-	sum.Write(canonical)
-	return Key(hex.EncodeToString(sum.Sum(nil))), canonical, nil
+	return Key(hash(append([]byte(kind+":"), canonical...))), canonical, nil
 }
 
 // Canonical returns the RFC 8785 form of a value or of JSON given as []byte.
@@ -77,7 +64,7 @@ func Canonical(value any) ([]byte, error) {
 	return canonical, nil
 }
 
-// checkNumbers refuses numbers that would change on their way through a double.
+// checkNumbers rejects numbers that lose precision as a float64.
 func checkNumbers(raw []byte) error {
 	dec := jsontext.NewDecoder(bytes.NewReader(raw))
 	for {
@@ -102,7 +89,7 @@ func checkNumber(literal string) error {
 		return fmt.Errorf("the number %s is too large for JSON; send it as a string", literal)
 	}
 	if strings.ContainsAny(literal, "eE") {
-		return nil // written as a floating-point number on purpose
+		return nil // exponent notation asks for a float
 	}
 	whole, fraction, _ := strings.Cut(literal, ".")
 	if strings.Trim(fraction, "0") != "" {
@@ -115,8 +102,7 @@ func checkNumber(literal string) error {
 	return nil
 }
 
-// hashJSON is the fingerprint of frozen parameters: the hash of their canonical form.
-func hashJSON(canonical []byte) string {
-	sum := sha256.Sum256(canonical)
+func hash(data []byte) string {
+	sum := sha256.Sum256(data)
 	return hex.EncodeToString(sum[:])
 }

@@ -2,208 +2,244 @@ package operations
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/jackc/pgx/v5"
+
+	"shop/internal/platform/fault"
+	"shop/internal/platform/postgres"
 )
 
-// held is the condition of every write under a lease. It asks for the fence,
-// so a worker that was taken over changes nothing, and for the time, so a
-// worker that slept past its lease changes nothing even before somebody else
-// comes. The clock is the database's.
-//
-// The timeline gets the fence of the writer and not that of the row: were a
-// stale write ever let through, invariant I6 would see it there.
-const held = `op_key = @key AND fence = @fence AND state = 'running' AND lease_until > clock_timestamp()`
+// Lease is a worker's exclusive, time-limited right to run an operation. Once it has expired, every write returns
+// ErrLeaseLost and changes nothing. A Lease is not safe for concurrent use.
+type Lease struct {
+	Operation      // as of the claim or the latest write
+	Early     bool // claimed with DoOptions.Early
 
-// forgetLost clears the last problem of an operation o whose holder is lost: what that one
-// has met since, nobody knows. Lease.Unsure goes by it.
-const forgetLost = `error = CASE WHEN o.state <> 'running' THEN o.error END`
-
-// execHeld runs a statement guarded by held. No row means that the lease is lost.
-func (s *Store) execHeld(ctx context.Context, q Querier, l *Lease, what, sql string, args pgx.NamedArgs) error {
-	_, err := queryHeld(ctx, s, q, l, what, sql, args, pgx.RowTo[string])
-	return err
+	store *Store
+	// deadline is the expiry on the local monotonic clock. It is measured from before the claim or renewal was
+	// sent, so it is never later than the expiry in the database.
+	deadline time.Time
+	started  time.Time  // when the claim returned, on the local clock
+	called   bool       // the provider was called under this lease
+	calls    []newEvent // timeline events to insert with the next write
 }
 
-// queryHeld is execHeld for a statement whose row is wanted.
-func queryHeld[T any](ctx context.Context, s *Store, q Querier, l *Lease, what, sql string, args pgx.NamedArgs, scan pgx.RowToFunc[T]) (row T, err error) {
-	args["key"], args["fence"], args["owner"] = l.Key, l.Fence, s.owner
-	rows, _ := q.Query(ctx, sql, args)
-	row, err = pgx.CollectExactlyOneRow(rows, scan)
-	switch err {
-	case nil:
-		return row, nil
-	case pgx.ErrNoRows:
-		return row, fmt.Errorf("%s %s %s under fence %d: %w", what, l.Kind, l.Key, l.Fence, ErrLeaseLost)
-	default:
-		return row, fmt.Errorf("%s %s %s: %w", what, l.Kind, l.Key, err)
+// TxFunc makes changes that commit together with an operation's new state. It may be called again if the
+// transaction is retried.
+type TxFunc func(ctx context.Context, tx pgx.Tx) error
+
+var errInvalidParams = errors.New("cannot decode the stored parameters")
+
+// DecodeParams decodes the operation's parameters into v. If the handler returns the error, Do marks the
+// operation stuck.
+func (l *Lease) DecodeParams(v any) error {
+	if err := json.Unmarshal(l.Params, v); err != nil {
+		return fmt.Errorf("%w: %w", errInvalidParams, err)
 	}
+	return nil
 }
 
-// noted puts a refused write on the timeline, so that it can be seen later. It
-// is called when no transaction is open: to ask the pool for a second
-// connection while holding one is how a whole process freezes.
-func (s *Store) noted(ctx context.Context, l *Lease, what string, err error) error {
-	if !errors.Is(err, ErrLeaseLost) {
+// Age returns the time from the operation's creation to the lease's latest write, on the database clock.
+//
+// If Age exceeds the time for which the provider keeps idempotency keys, look the effect up before sending it, even
+// when Attempts is 0: a database restore may have erased an earlier attempt.
+func (l *Lease) Age() time.Duration { return l.UpdatedAt.Sub(l.CreatedAt) }
+
+// Renew extends the lease by a full TTL. [Lease.Call] and [Lease.SaveCheckpoint] renew it automatically.
+func (l *Lease) Renew(ctx context.Context) error {
+	start := time.Now()
+	tag, err := l.store.pool.Exec(ctx, `UPDATE operations SET `+setRenewed+` WHERE `+leaseHeld,
+		pgx.NamedArgs{"key": l.Key, "fence": l.Fence, "ttl": l.store.ttl})
+	if err == nil && tag.RowsAffected() == 0 {
+		err = ErrLeaseLost
+	}
+	if err != nil {
+		return l.writeFailed(ctx, "renewing", err)
+	}
+	l.deadline = start.Add(l.store.ttl)
+	return nil
+}
+
+// Checkpoint is progress that survives a crash. Zero fields keep their stored values.
+type Checkpoint struct {
+	ProviderRef string // the provider's ID for the effect
+	Data        any    // stored as JSON in Operation.Checkpoint
+}
+
+// SaveCheckpoint stores progress for the next lease holder and renews the lease.
+func (l *Lease) SaveCheckpoint(ctx context.Context, c Checkpoint) error {
+	data, err := Canonical(c.Data)
+	if err != nil {
+		return fmt.Errorf("encoding the checkpoint of %s %s: %w", l.Kind, l.Key, err)
+	}
+	start := time.Now()
+	err = l.update(ctx, setRenewed+`,
+		provider_ref = coalesce(nullif(@ref, ''), provider_ref),
+		checkpoint = coalesce(nullif(@data::jsonb, 'null'), checkpoint)`,
+		pgx.NamedArgs{"ttl": l.store.ttl, "ref": c.ProviderRef, "data": data}, nil)
+	if err != nil {
+		return l.writeFailed(ctx, "checkpointing", err)
+	}
+	l.deadline = start.Add(l.store.ttl)
+	return fault.At(ctx, l.Kind, "checkpoint", "after")
+}
+
+// Completion is the final result of an operation.
+type Completion struct {
+	Outcome     Outcome
+	Result      any    // stored as JSON and returned to every replay
+	ProviderRef string // empty keeps the checkpointed value
+	Error       string // explains an outcome other than Succeeded; must not contain secrets
+}
+
+// Complete stores the result and calls fn, if not nil, in the same transaction. Use fn for the domain change and
+// its outbox message. If the lease is lost, fn is not called.
+//
+// A crash before the commit stores nothing. The next lease holder retries the provider call with the same key.
+func (l *Lease) Complete(ctx context.Context, c Completion, fn TxFunc) error {
+	result, err := Canonical(c.Result)
+	if err != nil {
+		return fmt.Errorf("encoding the result of %s %s: %w", l.Kind, l.Key, err)
+	}
+	beforeCommit := func(ctx context.Context, tx pgx.Tx) error {
+		if fn != nil {
+			if err := fn(ctx, tx); err != nil {
+				return err
+			}
+		}
+		return fault.At(ctx, l.Kind, "complete", "before")
+	}
+	err = l.update(ctx, setReleased+`,
+		state = 'done', outcome = @outcome, result = @result, finished_at = clock_timestamp(),
+		provider_ref = coalesce(nullif(@ref, ''), provider_ref),
+		due_at = NULL, reason = NULL, checkpoint = NULL, outcome_unknown = false`,
+		pgx.NamedArgs{"outcome": c.Outcome, "result": result, "ref": c.ProviderRef, "error": CleanText(c.Error)},
+		beforeCommit, newEvent{Type: EventCompleted, Detail: EventDetail{Outcome: c.Outcome}})
+	if err != nil {
+		return l.writeFailed(ctx, "completing", err)
+	}
+	return fault.At(ctx, l.Kind, "complete", "after")
+}
+
+// WaitParams are the parameters of [Lease.Wait].
+type WaitParams struct {
+	After  time.Duration // delay before the retry
+	Reason Reason        // required
+	Error  string        // optional; must not contain secrets
+	// OutcomeUnknown means that this or an earlier attempt may have taken effect. If the lease made no call, an
+	// unknown outcome stays unknown regardless of this field.
+	OutcomeUnknown bool
+}
+
+// Wait releases the lease and schedules a retry.
+func (l *Lease) Wait(ctx context.Context, p WaitParams) error {
+	detail := EventDetail{
+		Reason: p.Reason, Error: CleanText(p.Error), Unknown: l.stillUnknown(p.OutcomeUnknown),
+		AfterMS: p.After.Milliseconds(),
+	}
+	err := l.update(ctx, setReleased+`,
+		state = 'waiting', due_at = clock_timestamp() + @after::interval,
+		reason = nullif(@reason, ''), outcome_unknown = @unknown`,
+		pgx.NamedArgs{"after": p.After, "reason": p.Reason, "error": detail.Error, "unknown": detail.Unknown},
+		nil, newEvent{Type: EventWaiting, Detail: detail})
+	return l.writeFailed(ctx, "rescheduling", err)
+}
+
+// StuckParams are the parameters of [Lease.MarkStuck].
+type StuckParams struct {
+	Reason         Reason
+	Error          string // required; tells the operator what happened and what to do
+	OutcomeUnknown bool   // as in WaitParams
+}
+
+// MarkStuck releases the lease and stops automatic retries. It calls fn, if not nil, in the same transaction.
+func (l *Lease) MarkStuck(ctx context.Context, p StuckParams, fn TxFunc) error {
+	detail := EventDetail{Reason: p.Reason, Error: CleanText(p.Error), Unknown: l.stillUnknown(p.OutcomeUnknown)}
+	err := l.update(ctx, setReleased+`,
+		state = 'stuck', due_at = NULL, reason = nullif(@reason, ''), outcome_unknown = @unknown`,
+		pgx.NamedArgs{"reason": p.Reason, "error": detail.Error, "unknown": detail.Unknown},
+		fn, newEvent{Type: EventStuck, Detail: detail})
+	return l.writeFailed(ctx, "marking stuck", err)
+}
+
+// stillUnknown keeps a handler from resolving an unknown outcome without having asked the provider.
+func (l *Lease) stillUnknown(reported bool) bool {
+	return reported || l.OutcomeUnknown && !l.called
+}
+
+const (
+	// leaseHeld guards every write. The fencing token rejects a worker whose lease was taken over, and the time
+	// rejects one whose lease has expired but has not been taken over yet.
+	leaseHeld = `op_key = @key AND fence = @fence AND state = 'running' AND due_at > clock_timestamp()`
+
+	setRenewed  = `due_at = clock_timestamp() + @ttl::interval`
+	setReleased = `
+		owner = NULL, failures = 0, error = nullif(@error, ''),
+		attempts = attempts + @called::boolean::int,
+		first_sent_at = coalesce(first_sent_at, CASE WHEN @called THEN claimed_at END)`
+)
+
+// update applies the SET clause under the fencing token. The same statement adds the buffered calls and the given
+// events to the timeline. If fn is not nil, it runs afterwards in the same transaction.
+func (l *Lease) update(ctx context.Context, set string, args pgx.NamedArgs, fn TxFunc, events ...newEvent) error {
+	args["key"], args["fence"], args["owner"], args["called"] = l.Key, l.Fence, l.store.owner, l.called
+	args["events"] = slices.Concat(l.calls, events)
+
+	var updated Operation
+	write := func(db postgres.DB) (err error) {
+		// Events carry the writer's token rather than the row's, so that verification would detect a stale write.
+		updated, err = queryOperation(ctx, db, `
+			WITH updated AS (
+				UPDATE operations
+				SET updated_at = clock_timestamp(), `+set+`
+				WHERE `+leaseHeld+`
+				RETURNING `+columns+`
+			), events AS (
+				INSERT INTO operation_events (op_key, type, at, fence, owner, detail)
+				SELECT op_key, e.type, least(claimed_at + e.offset_us * interval '1 microsecond', updated_at),
+					@fence, @owner, e.detail
+				FROM updated, jsonb_to_recordset(@events) AS e (type text, offset_us bigint, detail jsonb)
+			)
+			SELECT * FROM updated`, args)
+		if errors.Is(err, ErrNotFound) {
+			return ErrLeaseLost
+		}
 		return err
 	}
-	// A failure to note it must not hide the refusal itself.
-	_, _ = s.pool.Exec(context.WithoutCancel(ctx), `INSERT INTO operation_events (op_key, type, fence, owner, detail)
-		VALUES (@key, 'fenced_off', @fence, @owner, jsonb_build_object('refused', @what::text))`,
-		pgx.NamedArgs{"key": l.Key, "fence": l.Fence, "owner": s.owner, "what": what})
-	return err
-}
 
-// write runs one guarded statement on its own.
-func (s *Store) write(ctx context.Context, l *Lease, what, sql string, args pgx.NamedArgs) error {
-	return s.noted(ctx, l, what, s.execHeld(ctx, s.pool, l, what, sql, args))
-}
-
-// Heartbeat extends the lease by a full TTL. ErrLeaseLost when it has passed.
-func (s *Store) Heartbeat(ctx context.Context, l *Lease) error {
-	start := time.Now()
-	err := s.write(ctx, l, "renewing", `
-		UPDATE operations SET lease_until = clock_timestamp() + make_interval(secs => @ttl), updated_at = clock_timestamp()
-		WHERE `+held+` RETURNING op_key`, pgx.NamedArgs{"ttl": s.ttl.Seconds()})
+	var err error
+	if fn == nil {
+		err = write(l.store.pool)
+	} else {
+		err = postgres.InTx(ctx, l.store.pool, func(tx pgx.Tx) error {
+			if err := write(tx); err != nil {
+				return err
+			}
+			return fn(ctx, tx)
+		})
+	}
 	if err == nil {
-		l.Deadline = start.Add(s.ttl)
+		l.Operation, l.calls = updated, nil
 	}
 	return err
 }
 
-// Call is one call to a provider as the timeline shows it. It holds no secret
-// and no personal data.
-type Call struct {
-	Name       string `json:"call"`                  // "create", "confirm"
-	Key        string `json:"key"`                   // the idempotency key that was sent
-	RequestID  string `json:"request_id,omitempty"`  // the provider's name for the request
-	Status     int    `json:"status,omitempty"`      // HTTP status; 0 when none came
-	Replayed   bool   `json:"replayed,omitempty"`    // answered from the provider's own record
-	Problem    string `json:"problem,omitempty"`     // redacted
-	Result     string `json:"result,omitempty"`      // the status of the object that came back
-	Lost       bool   `json:"lost,omitempty"`        // all was handed over and no answer came: it may have happened
-	DurationMS int64  `json:"duration_ms,omitempty"` // how long the answer took, in milliseconds
-	Note       string `json:"note,omitempty"`        // what a reader of the timeline has to know about it
-}
-
-// Progress records a call and, when ref is not empty, the provider's name for
-// the effect; it also renews the lease. A crash right after it loses nothing:
-// whoever comes next finds the reference and goes on from there.
-func (s *Store) Progress(ctx context.Context, l *Lease, call Call, ref string) error {
-	start := time.Now()
-	err := s.write(ctx, l, "recording progress of", `
-		WITH kept AS (
-			UPDATE operations SET lease_until = clock_timestamp() + make_interval(secs => @ttl),
-			       provider_ref = coalesce(nullif(@ref, ''), provider_ref), updated_at = clock_timestamp()
-			WHERE `+held+` RETURNING op_key
-		), event AS (
+// writeFailed wraps err, if not nil, and adds a rejected write to the timeline.
+func (l *Lease) writeFailed(ctx context.Context, action string, err error) error {
+	if err == nil {
+		return nil
+	}
+	if errors.Is(err, ErrLeaseLost) {
+		l.store.log.WarnContext(ctx, "lease lost", "kind", l.Kind, "op_key", l.Key, "fence", l.Fence)
+		// The event is informational, so a failure to insert it must not hide ErrLeaseLost.
+		_, _ = l.store.pool.Exec(ctx, `
 			INSERT INTO operation_events (op_key, type, fence, owner, detail)
-			SELECT op_key, 'provider_call', @fence, @owner, @call::jsonb FROM kept
-		)
-		SELECT op_key FROM kept`, pgx.NamedArgs{"ttl": s.ttl.Seconds(), "ref": ref, "call": call.clean()})
-	if err == nil {
-		l.Deadline, l.Called = start.Add(s.ttl), true
-		if ref != "" {
-			l.ProviderRef = &ref
-		}
+			VALUES ($1, 'fenced_off', $2, $3, $4)`, l.Key, l.Fence, l.store.owner, EventDetail{Refused: action})
 	}
-	return err
-}
-
-// Intend stores how the operation is about to end, before a last call that has
-// to come first. Whoever finds that call done then knows why it was made.
-func (s *Store) Intend(ctx context.Context, l *Lease, ending any) error {
-	encoded, err := Canonical(ending)
-	if err != nil {
-		return fmt.Errorf("encoding the ending of %s %s: %w", l.Kind, l.Key, err)
-	}
-	err = s.write(ctx, l, "preparing the end of", `UPDATE operations SET result = @ending, updated_at = clock_timestamp()
-		WHERE `+held+` RETURNING op_key`, pgx.NamedArgs{"ending": encoded})
-	if err == nil {
-		l.Result = encoded
-	}
-	return err
-}
-
-// Wait parks the operation until an automatic next action.
-type Wait struct {
-	After   time.Duration // until the next automatic action, by the database clock
-	Reason  string        // why, in the vocabulary of the domain: "provider unknown"
-	Unknown bool          // the provider's last answer did not tell whether the effect happened
-	Problem string        // redacted text of the last problem; "" keeps none
-	Idle    bool          // nothing was sent under this lease: the claim counts as none
-}
-
-// Wait gives the lease back and parks the operation. ErrLeaseLost when it has
-// passed. An idle claim takes first_sent_at back with it when no other claim
-// has sent anything, so that the time for repeats begins with the first send.
-func (s *Store) Wait(ctx context.Context, l *Lease, w Wait) error {
-	return s.write(ctx, l, "parking", `
-		WITH kept AS (
-			UPDATE operations SET state = 'waiting', owner = NULL, lease_until = NULL,
-			       retry_at = clock_timestamp() + make_interval(secs => @after), wait_reason = @reason,
-			       outcome_unknown = @unknown, error = nullif(@problem, ''), updated_at = clock_timestamp(),
-			       idle_claims = idle_claims + @idle::boolean::int,
-			       first_sent_at = CASE WHEN @idle AND claims = idle_claims + 1 THEN NULL ELSE first_sent_at END
-			WHERE `+held+` RETURNING op_key, retry_at
-		), event AS (
-			INSERT INTO operation_events (op_key, type, fence, owner, detail)
-			SELECT op_key, 'waiting', @fence, @owner, jsonb_strip_nulls(jsonb_build_object('reason', @reason::text,
-			       'until', retry_at, 'unknown', @unknown::boolean, 'problem', nullif(@problem, ''))) FROM kept
-		)
-		SELECT op_key FROM kept`,
-		pgx.NamedArgs{"after": w.After.Seconds(), "reason": w.Reason, "unknown": w.Unknown, "problem": CleanText(w.Problem), "idle": w.Idle && !l.Called})
-}
-
-// Stick gives the operation to a person, with the reason. ErrLeaseLost when the lease has passed.
-func (s *Store) Stick(ctx context.Context, l *Lease, reason string, unknown bool) error {
-	return s.write(ctx, l, "handing over", stickSQL, stickArgs(reason, unknown, false))
-}
-
-// stickArgs are the arguments of stickSQL. After an idle claim, under which
-// nothing was sent, first_sent_at is taken back as Wait does.
-func stickArgs(reason string, unknown, idle bool) pgx.NamedArgs {
-	return pgx.NamedArgs{"reason": CleanText(reason), "unknown": unknown, "idle": idle}
-}
-
-const stickSQL = `
-	WITH kept AS (
-		UPDATE operations SET state = 'stuck', owner = NULL, lease_until = NULL, error = @reason,
-		       outcome_unknown = @unknown, updated_at = clock_timestamp(),
-		       idle_claims = idle_claims + @idle::boolean::int,
-		       first_sent_at = CASE WHEN @idle AND claims = idle_claims + 1 THEN NULL ELSE first_sent_at END
-		WHERE ` + held + ` RETURNING op_key
-	), event AS (
-		INSERT INTO operation_events (op_key, type, fence, owner, detail)
-		SELECT op_key, 'stuck', @fence, @owner, jsonb_build_object('reason', @reason::text) FROM kept
-	)
-	SELECT op_key FROM kept`
-
-// StickWith is Stick together with effects, such as the evidence for the person:
-// both commit or neither.
-func (s *Store) StickWith(ctx context.Context, l *Lease, reason string, unknown bool, effects func(ctx context.Context, tx pgx.Tx) error) error {
-	err := pgx.BeginFunc(ctx, s.pool, func(tx pgx.Tx) error {
-		if err := s.execHeld(ctx, tx, l, "handing over", stickSQL, stickArgs(reason, unknown, false)); err != nil {
-			return err
-		}
-		return effects(ctx, tx)
-	})
-	return s.noted(ctx, l, "handing over", err)
-}
-
-// Release gives the lease back without a result, so that the next delivery can
-// start at once: for a worker that is told to stop before it sent anything.
-func (s *Store) Release(ctx context.Context, l *Lease) error {
-	return s.write(ctx, l, "releasing", `
-		WITH kept AS (
-			UPDATE operations SET state = 'pending', owner = NULL, lease_until = NULL, start_by = clock_timestamp(),
-			       updated_at = clock_timestamp()
-			WHERE `+held+` RETURNING op_key
-		), event AS (
-			INSERT INTO operation_events (op_key, type, fence, owner) SELECT op_key, 'released', @fence, @owner FROM kept
-		)
-		SELECT op_key FROM kept`, pgx.NamedArgs{})
+	return fmt.Errorf("%s %s %s with fencing token %d: %w", action, l.Kind, l.Key, l.Fence, err)
 }

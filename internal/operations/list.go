@@ -8,208 +8,199 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+
+	"shop/internal/platform/postgres"
 )
 
 // Sort is the order of a list of operations.
 type Sort string
 
-// The orders. Each has an index, so that a page is read and never sorted.
+// Sort orders. An unknown value means Newest.
 const (
-	Newest      Sort = ""        // made last
-	Oldest      Sort = "oldest"  // made first
-	DueFirst    Sort = "due"     // the next to happen; leaves out what is not due at any time
-	MostClaims  Sort = "claims"  // leaves out what was claimed once at most
-	MostReplays Sort = "replays" // leaves out what was never repeated
+	Newest      Sort = ""
+	Oldest      Sort = "oldest"
+	DueFirst    Sort = "due"     // omits done and stuck operations
+	MostClaims  Sort = "claims"  // omits operations claimed at most once
+	MostReplays Sort = "replays" // omits operations that were never replayed
 )
 
-// Filter selects operations for a list. Empty fields do not filter.
+// Filter selects operations. Zero fields match everything; an empty but non-nil slice matches nothing.
 type Filter struct {
 	State       State
-	Open        bool // neither done nor stuck: it goes on by itself
+	Open        bool // pending, running or waiting
+	Overdue     bool // past DueAt
 	Kind        string
+	Reason      Reason
 	Outcome     Outcome
-	InState     time.Duration // not done, and in its state for at least so long by the database clock
+	InState     time.Duration // not done, and in its current state for at least this long
 	MinClaims   int64
-	Error       string // part of the error's text, in any case of letters
-	Looks       int    // among how many errors Error is looked for at most; 0 is among all
-	Overdue     bool   // past due_at: something must have happened by now
 	SubjectType string
-	SubjectIDs  []string // of SubjectType; nil does not filter, an empty list finds nothing
-	KeyPrefix   string   // the first hex digits of the key
-	About       string   // the provider's name for the effect, or for the payment that an event is about
-	Keys        []Key    // these; nil does not filter, an empty list finds nothing
-	Sort        Sort
-	After       *Cursor // only what comes after this one in the order of Sort; nil starts at the first
-	Limit       int
+	SubjectIDs  []string
+	Keys        []Key
+	KeyPrefix   string
+	ProviderRef string
+	// RefSubjectType widens ProviderRef to also match subjects of this type that have the reference as their ID.
+	RefSubjectType string
+
+	// Error matches a case-insensitive substring of the error message. No index supports this, so ScanLimit
+	// optionally bounds how many errors are examined. See Queries.ScanEnd.
+	Error     string
+	ScanLimit int
+
+	Sort  Sort
+	After *Cursor // last operation of the previous page
+	Limit int     // 0 means no limit
 }
 
-// Cursor names a place in a list, so that paging never counts rows. At is the
-// value by which the list is sorted: microseconds since 1970, or a count.
+// Cursor is a position for keyset pagination.
 type Cursor struct {
-	At  int64
+	At  int64 // the sort value: Unix microseconds or a count
 	Key Key
 }
 
-// CursorOf is the place of op in a list sorted by s.
+// CursorOf returns the position of op in a list sorted by s.
 func CursorOf(op Operation, s Sort) Cursor {
 	c := Cursor{At: op.CreatedAt.UnixMicro(), Key: op.Key}
-	switch s {
-	case DueFirst:
-		if op.DueAt != nil {
-			c.At = op.DueAt.UnixMicro()
-		}
-	case MostClaims:
+	switch {
+	case s == DueFirst && op.DueAt != nil:
+		c.At = op.DueAt.UnixMicro()
+	case s == MostClaims:
 		c.At = op.Claims
-	case MostReplays:
+	case s == MostReplays:
 		c.At = op.Replays
 	}
 	return c
 }
 
-// sorting is how an order is asked of the database.
-type sorting struct {
-	column, direction, compare string
-	only                       string // what its index holds
-	moment                     bool   // the column is a time
-}
-
-var sortings = map[Sort]sorting{
-	Newest:      {"created_at", "DESC", "<", "true", true},
-	Oldest:      {"created_at", "ASC", ">", "true", true},
-	DueFirst:    {"due_at", "ASC", ">", "due_at IS NOT NULL", true},
-	MostClaims:  {"claims", "DESC", "<", "claims > 1", false},
-	MostReplays: {"replays", "DESC", "<", "replays > 0", false},
-}
-
-// sorting is the order of f; one that is not known is Newest.
-func (f Filter) sorting() sorting {
-	if s, ok := sortings[f.Sort]; ok {
-		return s
+// List returns the operations that match f.
+func (q Queries) List(ctx context.Context, f Filter) ([]Operation, error) {
+	from, args := f.from()
+	order := f.ordering().clause()
+	if f.scanLimited() {
+		from = " FROM (SELECT *" + from + order + " LIMIT @scan_limit) scanned WHERE error ILIKE @error"
 	}
-	return sortings[Newest]
+	if f.Limit > 0 {
+		order += " LIMIT @limit"
+	}
+	return queryAll[Operation](ctx, q.db, "listing operations", "SELECT "+columns+from+order, args)
 }
 
-// where turns a filter into a condition. A value that a partial index is about
-// stands in the text and not in a parameter: only then is the index used. The
-// clock is asked in a subquery, once: an index cannot be searched for a function
-// that may answer differently for each row.
-func (f Filter) where() (string, pgx.NamedArgs) {
-	args := pgx.NamedArgs{"state": f.State, "kind": f.Kind, "outcome": f.Outcome, "age": f.InState.Seconds(), "claims": f.MinClaims,
-		"error": "%" + likeEscaper.Replace(f.Error) + "%", "subject_type": f.SubjectType, "subjects": f.SubjectIDs,
-		"prefix": f.KeyPrefix, "end": f.KeyPrefix + "g", "about": f.About, "keys": f.Keys}
-	conditions := []string{f.sorting().only}
-	add := func(use bool, condition string) {
-		if use {
-			conditions = append(conditions, condition)
-		}
-	}
-	add(f.State != "", "state = @state")
-	add(f.State != "" && f.State != Done, "state <> 'done'")
-	add(f.Open, "state <> 'done' AND state <> 'stuck'")
-	add(f.Kind != "", "kind = @kind")
-	add(f.Outcome != "", "outcome = @outcome")
-	add(f.Outcome != "" && f.Outcome != Succeeded, "outcome <> 'succeeded'")
-	add(f.InState > 0, "state <> 'done' AND "+sinceSQL+" <= (SELECT clock_timestamp()) - make_interval(secs => @age)")
-	add(f.MinClaims > 1, "claims > 1 AND claims >= @claims")
-	add(f.MinClaims == 1, "claims >= 1")
-	add(f.Error != "", "error IS NOT NULL")
-	add(f.Error != "" && f.Looks == 0, "error ILIKE @error")
-	add(f.Overdue, "due_at IS NOT NULL AND due_at < (SELECT clock_timestamp())")
-	add(f.SubjectType != "", "subject_type = @subject_type")
-	if len(f.SubjectIDs) == 1 { // of one, the index has the order too
-		args["subject"] = f.SubjectIDs[0]
-		add(true, "subject_id = @subject")
-	} else {
-		add(f.SubjectIDs != nil, "subject_id = ANY(@subjects)")
-	}
-	// The digits of a key end at f, so the next letter bounds a prefix in every collation.
-	add(f.KeyPrefix != "", "op_key >= @prefix AND op_key < @end")
-	add(f.About != "", "(provider_ref = @about OR (subject_type = 'payment_intent' AND subject_id = @about))")
-	add(f.Keys != nil, "op_key = ANY(@keys)")
-	return strings.Join(conditions, " AND "), args
-}
-
-var likeEscaper = strings.NewReplacer(`\`, `\\`, `%`, `\%`, `_`, `\_`)
-
-// listSQL is the statement of List, for it and for the test of its plans.
-func (f Filter) listSQL() (string, pgx.NamedArgs) {
-	from, order, args := f.fromSQL()
-	args["limit"] = f.Limit
-	if f.Error == "" || f.Looks == 0 {
-		return "SELECT " + columns + from + order + " LIMIT @limit", args
-	}
-	args["looks"] = f.Looks
-	return "SELECT " + columns + " FROM (SELECT " + columns + from + order + " LIMIT @looks) looked WHERE error ILIKE @error" + order + " LIMIT @limit", args
-}
-
-// Beyond is the place up to which a search for a text in errors has looked; nil
-// when it has seen all. No index holds such a text, so a search is bounded by
-// Looks, and goes on from here.
-func (s *Store) Beyond(ctx context.Context, f Filter) (*Cursor, error) {
-	if f.Error == "" || f.Looks == 0 {
+// ScanEnd returns the position at which List stopped because of f.ScanLimit, or nil if it examined every error.
+// Pass it as Filter.After to continue the search.
+func (q Queries) ScanEnd(ctx context.Context, f Filter) (*Cursor, error) {
+	if !f.scanLimited() {
 		return nil, nil
 	}
-	from, order, args := f.fromSQL()
-	args["before"] = f.Looks - 1
-	at := f.sorting().column // with the key it stands in the index, so no row is read
-	if f.sorting().moment {
-		at = "(extract(epoch FROM " + at + ") * 1000000)::bigint"
+	from, args := f.from()
+	order := f.ordering()
+	value := order.column
+	if order.isTime {
+		value = "(extract(epoch FROM " + value + ") * 1000000)::bigint"
 	}
 	var c Cursor
-	err := s.pool.QueryRow(ctx, "SELECT "+at+", op_key"+from+order+" OFFSET @before LIMIT 1", args).Scan(&c.At, &c.Key)
+	err := q.db.QueryRow(ctx, "SELECT "+value+", op_key"+from+order.clause()+" OFFSET @scan_limit - 1 LIMIT 1", args).
+		Scan(&c.At, &c.Key)
 	if errors.Is(err, pgx.ErrNoRows) {
 		return nil, nil
 	}
 	if err != nil {
-		return nil, fmt.Errorf("looking how far a search went: %w", err)
+		return nil, fmt.Errorf("finding the end of an error search: %w", err)
 	}
 	return &c, nil
 }
 
-// fromSQL is what follows the columns: where they are from, and in which order.
-func (f Filter) fromSQL() (from, order string, args pgx.NamedArgs) {
-	where, args := f.where()
-	s := f.sorting()
+// Count returns how many operations match f, ignoring pagination. Above 10,000, and for any search by error
+// message, it returns the query planner's estimate and exact is false.
+func (q Queries) Count(ctx context.Context, f Filter) (n int64, exact bool, err error) {
+	f.After = nil
+	from, args := f.from()
+	if f.Error != "" {
+		n, err = postgres.EstimateRows(ctx, q.db, "SELECT"+from, args)
+	} else {
+		n, exact, err = postgres.CountUpTo(ctx, q.db, "SELECT"+from, args)
+	}
+	if err != nil {
+		return 0, false, fmt.Errorf("counting operations: %w", err)
+	}
+	return n, exact, nil
+}
+
+// ordering is the SQL for a Sort.
+type ordering struct {
+	column     string
+	isTime     bool
+	descending bool
+	predicate  string // of the partial index on column
+}
+
+func (f Filter) ordering() ordering {
+	switch f.Sort {
+	case Oldest:
+		return ordering{column: "created_at", isTime: true, predicate: "true"}
+	case DueFirst:
+		return ordering{column: "due_at", isTime: true, predicate: "due_at IS NOT NULL"}
+	case MostClaims:
+		return ordering{column: "claims", descending: true, predicate: "claims > 1"}
+	case MostReplays:
+		return ordering{column: "replays", descending: true, predicate: "replays > 0"}
+	}
+	return ordering{column: "created_at", isTime: true, descending: true, predicate: "true"}
+}
+
+func (o ordering) clause() string {
+	if o.descending {
+		return " ORDER BY " + o.column + " DESC, op_key DESC"
+	}
+	return " ORDER BY " + o.column + ", op_key"
+}
+
+func (f Filter) scanLimited() bool { return f.Error != "" && f.ScanLimit > 0 }
+
+var likeEscaper = strings.NewReplacer(`\`, `\\`, `%`, `\%`, `_`, `\_`)
+
+// from returns the FROM and WHERE clauses. Conditions that look redundant repeat the predicate of a partial index,
+// so that a generic plan can use it.
+func (f Filter) from() (string, pgx.NamedArgs) {
+	args := pgx.NamedArgs{
+		"state": f.State, "kind": f.Kind, "reason": f.Reason, "outcome": f.Outcome, "age": f.InState,
+		"claims": f.MinClaims, "subject_type": f.SubjectType, "subjects": f.SubjectIDs, "keys": f.Keys,
+		"prefix": f.KeyPrefix, "ref": f.ProviderRef, "ref_type": f.RefSubjectType,
+		"error": "%" + likeEscaper.Replace(f.Error) + "%", "scan_limit": f.ScanLimit, "limit": f.Limit,
+	}
+	order := f.ordering()
+	conditions := []string{order.predicate}
+	addIf := func(set bool, condition string) {
+		if set {
+			conditions = append(conditions, condition)
+		}
+	}
+	addIf(f.State != "", "state = @state")
+	addIf(f.State != "" && f.State != Done, "state <> 'done'")
+	addIf(f.Open, "state <> 'done' AND state <> 'stuck'")
+	addIf(f.Overdue, "due_at < (SELECT clock_timestamp())")
+	addIf(f.Kind != "", "kind = @kind")
+	addIf(f.Reason != "", "state <> 'done' AND reason = @reason")
+	addIf(f.Outcome != "", "outcome = @outcome")
+	addIf(f.Outcome != "" && f.Outcome != Succeeded, "outcome <> 'succeeded'")
+	addIf(f.InState > 0, `state <> 'done' AND (SELECT clock_timestamp()) - @age::interval >=
+		CASE state WHEN 'running' THEN coalesce(claimed_at, updated_at) ELSE updated_at END`)
+	addIf(f.MinClaims > 0, "claims >= @claims")
+	addIf(f.MinClaims > 1, "claims > 1")
+	addIf(f.SubjectType != "", "subject_type = @subject_type")
+	addIf(len(f.SubjectIDs) == 1, "subject_id = (@subjects::text[])[1]") // equality lets the index supply the order
+	addIf(len(f.SubjectIDs) != 1 && f.SubjectIDs != nil, "subject_id = ANY(@subjects)")
+	addIf(f.Keys != nil, "op_key = ANY(@keys)")
+	addIf(f.KeyPrefix != "", "op_key >= @prefix AND op_key < @prefix || 'g'") // 'g' sorts after every hex digit
+	addIf(f.ProviderRef != "", "(provider_ref = @ref OR subject_type = @ref_type AND subject_id = @ref)")
+	addIf(f.Error != "", "error IS NOT NULL")
+	addIf(f.Error != "" && !f.scanLimited(), "error ILIKE @error")
 	if f.After != nil {
-		args["at"], args["key"] = any(f.After.At), f.After.Key
-		if s.moment {
+		args["at"], args["key"] = f.After.At, f.After.Key
+		if order.isTime {
 			args["at"] = time.UnixMicro(f.After.At)
 		}
-		where += fmt.Sprintf(" AND (%s, op_key) %s (@at, @key)", s.column, s.compare)
+		addIf(order.descending, "("+order.column+", op_key) < (@at, @key)")
+		addIf(!order.descending, "("+order.column+", op_key) > (@at, @key)")
 	}
-	return " FROM operations WHERE " + where, fmt.Sprintf(" ORDER BY %s %s, op_key %s", s.column, s.direction, s.direction), args
+	return " FROM operations WHERE " + strings.Join(conditions, " AND "), args
 }
-
-// List returns the operations of a filter in its order.
-func (s *Store) List(ctx context.Context, f Filter) ([]Operation, error) {
-	sql, args := f.listSQL()
-	rows, _ := s.pool.Query(ctx, sql, args)
-	ops, err := pgx.CollectRows(rows, pgx.RowToStructByName[Operation])
-	if err != nil {
-		return nil, fmt.Errorf("listing operations: %w", err)
-	}
-	return ops, nil
-}
-
-// KeysOfRequest finds the operations in whose course a request was sent to the
-// provider, by the provider's name for it, and those that are a request of ours
-// or answered one, by our name for it; an empty list when none is known. It is a
-// question of its own: as a part of List it would be asked for each row.
-func (s *Store) KeysOfRequest(ctx context.Context, requestID string) ([]Key, error) {
-	rows, _ := s.pool.Query(ctx, keysOfRequestSQL, pgx.NamedArgs{"request": requestID})
-	keys, err := pgx.CollectRows(rows, pgx.RowTo[Key])
-	if err != nil {
-		return nil, fmt.Errorf("looking for request %q: %w", requestID, err)
-	}
-	if keys == nil {
-		keys = []Key{}
-	}
-	return keys, nil
-}
-
-// keysOfRequestSQL has no limit: with one, a planner that takes a request for
-// common reads the timeline in the order of its keys until it has found enough,
-// and for a name that nobody knows that is all of it, a minute with a million
-// operations. A name has a few entries at most, by the provider's word.
-const keysOfRequestSQL = `SELECT DISTINCT op_key FROM operation_events
-	WHERE (detail ->> 'request_id') IS NOT NULL AND detail ->> 'request_id' = @request`

@@ -1,127 +1,90 @@
 package operations
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"shop/internal/platform/postgres"
 )
 
-// State says where an operation stands.
+// State is an operation's position in its lifecycle.
 type State string
 
-// The states. Only Done and Stuck need nothing further from the program.
+// Operation states.
 const (
-	Pending State = "pending" // planned; nobody has it
-	Running State = "running" // somebody holds a lease
-	Waiting State = "waiting" // parked until retry_at, for a reason
-	Done    State = "done"    // has an outcome
-	Stuck   State = "stuck"   // needs a person
+	Pending State = "pending" // ready to be claimed
+	Running State = "running" // claimed under a lease that expires at DueAt
+	Waiting State = "waiting" // will be retried at DueAt
+	Done    State = "done"    // finished, with an Outcome
+	Stuck   State = "stuck"   // needs an operator
 )
 
-// Outcome says how a done operation ended.
+// Outcome is how an operation finished.
 type Outcome string
 
-// The outcomes.
+// Operation outcomes.
 const (
 	Succeeded Outcome = "succeeded" // the effect happened
-	Declined  Outcome = "declined"  // the provider refused definitely; a new attempt may start
-	Failed    Outcome = "failed"    // it cannot happen
-	Canceled  Outcome = "canceled"  // it was taken back before it happened
+	Declined  Outcome = "declined"  // the provider definitely refused it
+	Failed    Outcome = "failed"    // the effect cannot happen
+	Canceled  Outcome = "canceled"  // the effect was called off before it happened
 )
 
-// Errors on which a caller branches.
-var (
-	// ErrLeaseHeld: somebody else is doing it right now.
-	ErrLeaseHeld = errors.New("another worker holds the lease")
-	// ErrLeaseLost: our lease has passed; nothing was written, and nothing may be.
-	ErrLeaseLost = errors.New("the lease is lost")
-	// ErrNotDue: it waits until its retry_at.
-	ErrNotDue = errors.New("the operation waits for a later time")
-	// ErrStuck: a person has to decide first.
-	ErrStuck = errors.New("the operation is stuck and waits for a person")
-	// ErrFingerprint: the same key came with other parameters. That is a
-	// conflict, never a silent second effect.
-	ErrFingerprint = errors.New("the operation exists with other parameters")
-	// ErrInFlight: the same operation is running in another transaction.
-	ErrInFlight = errors.New("the same operation is in flight")
-	// ErrNotFound: there is no operation with this key.
-	ErrNotFound = errors.New("no such operation")
+// Reason is a snake_case code for why an operation is waiting or stuck. Handlers define their own.
+type Reason string
+
+// Reasons for which this package marks an operation stuck.
+const (
+	ReasonInvalidParams   Reason = "invalid_params"    // Lease.DecodeParams failed
+	ReasonTooManyFailures Reason = "too_many_failures" // MaxFailures consecutive leases expired
+	ReasonUnknownKind     Reason = "unknown_kind"      // the kind is not in SweeperConfig.Kinds
 )
 
-// Spec describes an operation in the words of its domain.
-type Spec struct {
-	Kind        string // what it does, such as "charge"
-	Identity    any    // what it is; no secrets, no personal data
-	SubjectType string // what it belongs to, such as "order"
-	SubjectID   string
-	Params      any // the parameters of the effect, frozen with the key
-}
-
-// Intent is a Spec with its key and fingerprint worked out.
-type Intent struct {
-	Key         Key
+// Operation is a snapshot of an operation's row. Unset strings are empty and unset times are nil.
+type Operation struct {
+	// These fields come from the Spec and never change.
+	Key         Key `db:"op_key"`
 	Kind        string
 	Identity    json.RawMessage
 	SubjectType string
 	SubjectID   string
 	Params      json.RawMessage
-	Fingerprint string
+	Fingerprint string // SHA-256 of the canonical Params, in hex
+
+	State          State
+	DueAt          *time.Time      // when the sweeper redelivers it; nil if done or stuck
+	Fence          int64           // fencing token of the latest claim
+	Owner          string          // lease holder, while running
+	Reason         Reason          // why it last waited or was stuck; the next lease holder still sees it
+	Error          string          // latest error message, for display only
+	OutcomeUnknown bool            // an earlier attempt may have taken effect
+	ProviderRef    string          // the provider's ID for the effect
+	Checkpoint     json.RawMessage // data from Lease.SaveCheckpoint, until done
+	Outcome        Outcome
+	Result         json.RawMessage
+
+	Claims      int64 // leases granted
+	Attempts    int   // ended leases that called the provider, or expired and so may have
+	Expirations int   // leases that expired
+	Failures    int   // leases that expired since it last waited or was stuck
+	Replays     int64 // duplicates served from Result
+
+	CreatedAt   time.Time
+	UpdatedAt   time.Time
+	ClaimedAt   *time.Time // start of the latest lease
+	FirstSentAt *time.Time // start of the first lease in Attempts; nil proves nothing after a restore
+	FinishedAt  *time.Time
+	ExpiresAt   *time.Time // end of RunOptions.TTL
 }
 
-// NewIntent derives the key and freezes the parameters of an operation.
-func NewIntent(s Spec) (Intent, error) {
-	key, identity, err := Derive(s.Kind, s.Identity)
-	if err != nil {
-		return Intent{}, err
-	}
-	params, err := Canonical(s.Params)
-	if err != nil {
-		return Intent{}, fmt.Errorf("freezing the parameters of %s %s: %w", s.Kind, key, err)
-	}
-	return Intent{Key: key, Kind: s.Kind, Identity: identity, SubjectType: s.SubjectType, SubjectID: s.SubjectID,
-		Params: params, Fingerprint: hashJSON(params)}, nil
-}
+// Succeeded reports whether the operation is done and its effect happened.
+func (o Operation) Succeeded() bool { return o.Outcome == Succeeded }
 
-// Operation is one row as it was read.
-type Operation struct {
-	Key            Key             `db:"op_key"`
-	Kind           string          `db:"kind"`
-	Identity       json.RawMessage `db:"identity"`
-	SubjectType    string          `db:"subject_type"`
-	SubjectID      string          `db:"subject_id"`
-	Params         json.RawMessage `db:"params"`
-	Fingerprint    string          `db:"fingerprint"`
-	State          State           `db:"state"`
-	Outcome        *Outcome        `db:"outcome"`
-	Fence          int64           `db:"fence"`
-	Owner          *string         `db:"owner"`
-	LeaseUntil     *time.Time      `db:"lease_until"`
-	RetryAt        *time.Time      `db:"retry_at"`
-	WaitReason     *string         `db:"wait_reason"`
-	DueAt          *time.Time      `db:"due_at"`
-	FirstSentAt    *time.Time      `db:"first_sent_at"`
-	OutcomeUnknown bool            `db:"outcome_unknown"`
-	ProviderRef    *string         `db:"provider_ref"`
-	Result         json.RawMessage `db:"result"`
-	Error          *string         `db:"error"`
-	Claims         int64           `db:"claims"`
-	IdleClaims     int64           `db:"idle_claims"` // those of Claims under which nothing was sent
-	Replays        int64           `db:"replays"`
-	CreatedAt      time.Time       `db:"created_at"`
-	ClaimedAt      *time.Time      `db:"claimed_at"` // by its last holder; nil when nobody claimed it, or all was done at once
-	UpdatedAt      time.Time       `db:"updated_at"`
-	FinishedAt     *time.Time      `db:"finished_at"`
-}
-
-// Intent returns what was planned, so that a later delivery claims the very same thing.
-func (o Operation) Intent() Intent {
-	return Intent{Key: o.Key, Kind: o.Kind, Identity: o.Identity, SubjectType: o.SubjectType, SubjectID: o.SubjectID,
-		Params: o.Params, Fingerprint: o.Fingerprint}
-}
-
-// Since is when the operation came into its state. A holder that renews its
-// lease goes on; it does not begin anew.
+// Since returns when the operation entered its current state.
 func (o Operation) Since() time.Time {
 	switch {
 	case o.State == Running && o.ClaimedAt != nil:
@@ -132,10 +95,19 @@ func (o Operation) Since() time.Time {
 	return o.UpdatedAt
 }
 
-// sinceSQL is Since of what is not done, for a condition.
-const sinceSQL = `CASE state WHEN 'running' THEN coalesce(claimed_at, updated_at) ELSE updated_at END`
+// columns selects an Operation.
+const columns = `op_key, kind, identity, subject_type, subject_id, params, fingerprint, state, due_at, fence,
+	coalesce(owner, '') AS owner, coalesce(reason, '') AS reason, coalesce(error, '') AS error, outcome_unknown,
+	coalesce(provider_ref, '') AS provider_ref, checkpoint, coalesce(outcome, '') AS outcome, result,
+	claims, attempts, expirations, failures, replays,
+	created_at, updated_at, claimed_at, first_sent_at, finished_at, expires_at`
 
-// Succeeded says whether the operation is done and its effect happened.
-func (o Operation) Succeeded() bool {
-	return o.State == Done && o.Outcome != nil && *o.Outcome == Succeeded
+// queryOperation runs a statement that returns columns. It returns ErrNotFound if there is no row.
+func queryOperation(ctx context.Context, db postgres.DB, sql string, args ...any) (Operation, error) {
+	rows, _ := db.Query(ctx, sql, args...)
+	op, err := pgx.CollectExactlyOneRow(rows, pgx.RowToStructByName[Operation])
+	if errors.Is(err, pgx.ErrNoRows) {
+		return op, ErrNotFound
+	}
+	return op, err
 }

@@ -4,80 +4,128 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 )
 
-// planSQL inserts and reports in one statement. A row that is there already is
-// left alone; its fingerprint comes back so that a conflict is seen, and whether it is done.
-const planSQL = `
-WITH planned AS (
-	INSERT INTO operations (op_key, kind, identity, subject_type, subject_id, params, fingerprint, state, start_by)
-	VALUES (@key, @kind, @identity, @subject_type, @subject_id, @params, @fingerprint, 'pending',
-	        clock_timestamp() + make_interval(secs => @start))
-	ON CONFLICT (op_key) DO NOTHING
-	RETURNING op_key
-), event AS (
-	INSERT INTO operation_events (op_key, type, fence, source) SELECT op_key, 'planned', 0, @source FROM planned
-)
-SELECT fingerprint, state = 'done' AS done FROM operations WHERE op_key = @key AND NOT EXISTS (SELECT FROM planned)`
-
-// Plan records inside the caller's transaction that operations shall happen.
-// The intent commits with the change that asks for it or not at all. Planning
-// the same operation again changes nothing; with other parameters it is
-// ErrFingerprint.
-func (s *Store) Plan(ctx context.Context, tx pgx.Tx, source Source, intents ...Intent) error {
-	_, err := s.plan(ctx, tx, source, intents)
-	return err
+// Spec describes an operation. Identity and Params are values that encode as JSON, or encoded JSON as a []byte.
+type Spec struct {
+	// Kind is the type of effect, such as "charge".
+	Kind string
+	// Identity distinguishes the operation from others of its kind, and determines its key. It must come out the
+	// same when a request is retried after a database restore, so avoid sequence numbers and new random IDs.
+	Identity any
+	// SubjectType and SubjectID optionally name the object that the operation belongs to.
+	SubjectType, SubjectID string
+	// Params are the effect's inputs. They are frozen, so that every retry sends the same request.
+	Params any
+	// CreatedAt is when the effect was first requested; the default is now. When planning from a message, pass the
+	// message's creation time, so that Lease.Age covers any attempt that a restore erased. RunTx ignores it.
+	CreatedAt time.Time
 }
 
-// Relay is Plan for what a message leads to. A message may come again, when
-// somebody publishes it once more: operations that are done then answer here,
-// from their results. Each counts as a repeat, and needs no job.
-func (s *Store) Relay(ctx context.Context, tx pgx.Tx, intents ...Intent) (answered map[Key]bool, err error) {
-	done, err := s.plan(ctx, tx, SourceRelay, intents)
+// Key returns the operation's key. See [Derive] for the errors.
+func (s Spec) Key() (Key, error) {
+	key, _, err := Derive(s.Kind, s.Identity)
+	return key, err
+}
+
+// encode returns an Operation with the immutable fields set.
+func (s Spec) encode() (Operation, error) {
+	key, identity, err := Derive(s.Kind, s.Identity)
 	if err != nil {
-		return nil, err
+		return Operation{}, err
 	}
-	answered = map[Key]bool{}
-	slices.Sort(done) // two relays lock the rows in one order
-	for _, key := range done {
-		answered[key] = true
-		if err := recordReplay(ctx, tx, key, SourceRelay); err != nil {
+	params, err := Canonical(s.Params)
+	if err != nil {
+		return Operation{}, fmt.Errorf("encoding the parameters of %s %s: %w", s.Kind, key, err)
+	}
+	return Operation{
+		Key: key, Kind: s.Kind, Identity: identity, SubjectType: s.SubjectType, SubjectID: s.SubjectID,
+		Params: params, Fingerprint: hash(params), CreatedAt: s.CreatedAt,
+	}, nil
+}
+
+// PlanResult reports what Plan did with one Spec.
+type PlanResult struct {
+	Key     Key
+	Created bool // this call created the operation
+	Done    bool // the operation had already finished, so it needs no delivery
+}
+
+// Plan records pending operations in tx, so that they commit together with the change that requires them.
+// It returns one result per spec, in order. The caller then delivers each key to [Store.Do], typically through a
+// queue. If an operation is not claimed within one lease TTL, the sweeper delivers it.
+//
+// Planning an existing operation leaves it unchanged, except that a finished one records a replay.
+// Plan returns ErrFingerprint if an existing operation has different parameters.
+func (s *Store) Plan(ctx context.Context, tx pgx.Tx, source Source, specs ...Spec) ([]PlanResult, error) {
+	if len(specs) == 0 {
+		return nil, nil
+	}
+	ops := make([]Operation, len(specs))
+	for i, spec := range specs {
+		var err error
+		if ops[i], err = spec.encode(); err != nil {
 			return nil, err
 		}
 	}
-	return answered, nil
+	created, err := s.insertPending(ctx, tx, source, ops)
+	if err != nil {
+		return nil, fmt.Errorf("planning %d operations: %w", len(ops), err)
+	}
+
+	results := make([]PlanResult, len(ops))
+	for i, op := range ops {
+		if at := slices.Index(created, op.Key); at >= 0 {
+			created[at] = "" // a second spec with this key is a duplicate
+			results[i] = PlanResult{Key: op.Key, Created: true}
+			continue
+		}
+		// This must be a separate statement. The INSERT may have waited for a concurrent transaction, whose row
+		// is not visible in the INSERT's snapshot.
+		existing, err := NewQueries(tx).Get(ctx, op.Key)
+		if err != nil {
+			return nil, err
+		}
+		if existing.Fingerprint != op.Fingerprint {
+			return nil, fmt.Errorf("planning %s %s: %w", op.Kind, op.Key, ErrFingerprint)
+		}
+		results[i] = PlanResult{Key: op.Key, Done: existing.State == Done}
+		if results[i].Done {
+			if err := recordReplay(ctx, tx, op.Key, source, ""); err != nil {
+				return nil, err
+			}
+		}
+	}
+	return results, nil
 }
 
-// plan returns the keys of those that were done before.
-func (s *Store) plan(ctx context.Context, tx pgx.Tx, source Source, intents []Intent) (done []Key, err error) {
-	if len(intents) == 0 {
-		return nil, nil
+// insertPending inserts the operations that do not exist yet and returns their keys.
+func (s *Store) insertPending(ctx context.Context, tx pgx.Tx, source Source, ops []Operation) ([]Key, error) {
+	records := make([]map[string]any, len(ops))
+	for i, op := range ops {
+		records[i] = map[string]any{
+			"op_key": op.Key, "kind": op.Kind, "identity": op.Identity, "params": op.Params,
+			"fingerprint": op.Fingerprint, "subject_type": op.SubjectType, "subject_id": op.SubjectID,
+		}
+		if !op.CreatedAt.IsZero() {
+			records[i]["created_at"] = op.CreatedAt
+		}
 	}
-	batch := &pgx.Batch{}
-	for _, in := range intents {
-		batch.Queue(planSQL, s.intentArgs(in, source)).Query(func(rows pgx.Rows) error {
-			var fingerprint string
-			var isDone bool
-			if _, err := pgx.ForEachRow(rows, []any{&fingerprint, &isDone}, func() error { return nil }); err != nil {
-				return fmt.Errorf("planning %s %s: %w", in.Kind, in.Key, err)
-			}
-			if fingerprint != "" && fingerprint != in.Fingerprint {
-				return fmt.Errorf("planning %s %s: %w", in.Kind, in.Key, ErrFingerprint)
-			}
-			if isDone {
-				done = append(done, in.Key)
-			}
-			return nil
-		})
-	}
-	err = tx.SendBatch(ctx, batch).Close()
-	return done, err
-}
-
-func (s *Store) intentArgs(in Intent, source Source) pgx.NamedArgs {
-	return pgx.NamedArgs{"key": in.Key, "kind": in.Kind, "identity": in.Identity, "subject_type": in.SubjectType,
-		"subject_id": in.SubjectID, "params": in.Params, "fingerprint": in.Fingerprint, "source": source,
-		"start": s.start.Seconds(), "owner": s.owner, "ttl": s.ttl.Seconds()}
+	rows, _ := tx.Query(ctx, `
+		WITH planned AS (
+			INSERT INTO operations (op_key, kind, identity, subject_type, subject_id, params, fingerprint,
+				state, created_at, due_at)
+			SELECT op_key, kind, identity, subject_type, subject_id, coalesce(params, 'null'), fingerprint,
+				'pending', coalesce(created_at, clock_timestamp()), clock_timestamp() + $2::interval
+			FROM jsonb_populate_recordset(NULL::operations, $1)
+			ON CONFLICT (op_key) DO NOTHING
+			RETURNING op_key
+		)
+		INSERT INTO operation_events (op_key, type, fence, source)
+		SELECT op_key, 'planned', 0, nullif($3, '') FROM planned
+		RETURNING op_key`, records, s.ttl, source)
+	return pgx.CollectRows(rows, pgx.RowTo[Key])
 }

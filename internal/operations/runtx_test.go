@@ -3,119 +3,108 @@ package operations_test
 import (
 	"context"
 	"errors"
-	"fmt"
 	"sync"
 	"testing"
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"shop/internal/operations"
 )
 
-func TestRunTxInFlight(t *testing.T) {
-	t.Parallel()
-	s, _ := newStore(t)
-	ctx := context.Background()
-	in := intent(t, "http-request", 1, 100)
-	inside, finish := make(chan struct{}), make(chan struct{})
-	var first operations.Operation
-	var firstErr error
-	var wg sync.WaitGroup
-	wg.Go(func() {
-		first, _, firstErr = s.RunTx(ctx, in, operations.SourceHTTP, time.Second, func(context.Context, pgx.Tx) (operations.Completion, error) {
-			close(inside)
-			<-finish
-			return operations.Completion{Outcome: operations.Succeeded, Result: map[string]int{"order": 7}}, nil
-		})
-	})
-	<-inside
-	mustNotRun := func(context.Context, pgx.Tx) (operations.Completion, error) {
-		t.Error("the effect ran a second time")
-		return operations.Completion{}, errors.New("second run")
-	}
-	start := time.Now()
-	_, _, err := s.RunTx(ctx, in, operations.SourceHTTP, 50*time.Millisecond, mustNotRun)
-	require.ErrorIs(t, err, operations.ErrInFlight)
-	require.GreaterOrEqual(t, time.Since(start), 50*time.Millisecond, "it waited before it gave up")
-
-	// A patient caller waits inside and gets the stored result.
-	var second operations.Operation
-	var replayed bool
-	var secondErr error
-	waiting := make(chan struct{})
-	wg.Go(func() {
-		close(waiting)
-		second, replayed, secondErr = s.RunTx(ctx, in, operations.SourceHTTP, time.Minute, mustNotRun)
-	})
-	<-waiting
-	close(finish)
-	wg.Wait()
-	require.NoError(t, firstErr)
-	require.NoError(t, secondErr)
-	require.True(t, replayed)
-	require.JSONEq(t, `{"order":7}`, string(second.Result))
-	require.Equal(t, first.Result, second.Result)
-
-	_, _, err = s.RunTx(ctx, intent(t, "http-request", 1, 101), operations.SourceHTTP, time.Second, mustNotRun)
-	require.ErrorIs(t, err, operations.ErrFingerprint)
+// insertEffect writes one row to the table that newEffectsFixture creates.
+func insertEffect(ctx context.Context, tx pgx.Tx, key operations.Key) (operations.Completion, error) {
+	_, err := tx.Exec(ctx, `INSERT INTO effects VALUES ($1)`, key)
+	return succeeded, err
 }
 
-// docs/peers.md row 36: a first handling that failed had left its mark, and the repeat did nothing.
-func TestRow36_AFailedEffectRollsItsClaimBack(t *testing.T) {
-	t.Parallel()
-	s, pool := newStore(t)
-	ctx := context.Background()
-	in := intent(t, "stripe-event", "evt_1", 1)
-	broken := errors.New("broken half-way")
-	_, _, err := s.RunTx(ctx, in, operations.SourceWebhook, time.Second, func(ctx context.Context, tx pgx.Tx) (operations.Completion, error) {
-		_, err := tx.Exec(ctx, `INSERT INTO outbox_messages (topic, subject_type, subject_id, payload) VALUES ('half','','','{}')`)
-		require.NoError(t, err)
-		return operations.Completion{}, broken
-	})
-	require.ErrorIs(t, err, broken)
-	_, err = s.Get(ctx, in.Key)
-	require.ErrorIs(t, err, operations.ErrNotFound)
-	op, replayed, err := s.RunTx(ctx, in, operations.SourceWebhook, time.Second, func(context.Context, pgx.Tx) (operations.Completion, error) {
-		return operations.Completion{Outcome: operations.Succeeded}, nil
-	})
-	require.NoError(t, err)
-	require.False(t, replayed)
-	require.EqualValues(t, 1, op.Fence)
-	var half int
-	require.NoError(t, pool.QueryRow(ctx, `SELECT count(*) FROM outbox_messages`).Scan(&half))
-	require.Zero(t, half)
+func newEffectsFixture(t *testing.T) fixture {
+	f := newFixture(t)
+	f.exec(`CREATE TABLE effects (op_key text)`)
+	return f
 }
 
-// A hundred callers with one key: one effect, one answer.
-func TestRunTxRunsTheEffectOnceForManyCallers(t *testing.T) {
-	t.Parallel()
-	s, pool := newStore(t)
-	ctx := context.Background()
-	in := intent(t, "http-request", 1, 1)
+func (f fixture) effects() (n int) {
+	require.NoError(f.t, f.pool.QueryRow(ctx, `SELECT count(*) FROM effects`).Scan(&n))
+	return n
+}
+
+func TestRunTx_RunsOnceUnderContention(t *testing.T) {
+	f := newEffectsFixture(t)
 	var wg sync.WaitGroup
-	results := make([]string, 100)
-	for i := range results {
+	for range 16 {
 		wg.Go(func() {
-			op, _, err := s.RunTx(ctx, in, operations.SourceHTTP, time.Minute, func(ctx context.Context, tx pgx.Tx) (operations.Completion, error) {
-				_, err := tx.Exec(ctx, `INSERT INTO outbox_messages (topic, subject_type, subject_id, payload) VALUES ('effect','','','{}')`)
-				return operations.Completion{Outcome: operations.Succeeded, Result: fmt.Sprint("by caller ", i)}, err
-			})
-			if err != nil {
-				t.Errorf("caller %d: %v", i, err)
-			}
-			results[i] = string(op.Result)
+			result, err := f.RunTx(ctx, spec(1, 100), operations.RunOptions{MaxWait: time.Minute}, insertEffect)
+			assert.NoError(t, err)
+			assert.JSONEq(t, `"ok"`, string(result.Result))
 		})
 	}
 	wg.Wait()
-	var effects int
-	require.NoError(t, pool.QueryRow(ctx, `SELECT count(*) FROM outbox_messages`).Scan(&effects))
-	require.Equal(t, 1, effects)
-	for _, r := range results {
-		require.Equal(t, results[0], r)
-	}
-	op, err := s.Get(ctx, in.Key)
+
+	stored, err := f.RunTx(ctx, spec(1, 200), operations.RunOptions{}, insertEffect)
+	require.ErrorIs(t, err, operations.ErrFingerprint)
+	require.EqualValues(t, 15, stored.Replays)
+	require.Equal(t, 1, f.effects())
+}
+
+func TestRunTx_FailedEffectStoresNothing(t *testing.T) {
+	f := newEffectsFixture(t)
+	opts := operations.RunOptions{MaxWait: time.Millisecond}
+	_, err := f.RunTx(ctx, spec(1, 100), opts,
+		func(ctx context.Context, tx pgx.Tx, key operations.Key) (operations.Completion, error) {
+			_, err := f.RunTx(ctx, spec(1, 100), opts, insertEffect)
+			require.ErrorIs(t, err, operations.ErrInFlight)
+			_, err = insertEffect(ctx, tx, key)
+			return succeeded, errors.Join(err, assert.AnError)
+		})
+	require.ErrorIs(t, err, assert.AnError)
+
+	retry, err := f.RunTx(ctx, spec(1, 100), opts, insertEffect)
 	require.NoError(t, err)
-	require.EqualValues(t, 99, op.Replays)
+	require.False(t, retry.Replayed)
+	require.Equal(t, 1, f.effects())
+}
+
+// Plan does not take the advisory lock, so only the primary key can stop the effect.
+func TestRunTx_RollsBackWhenPlannedConcurrently(t *testing.T) {
+	f := newEffectsFixture(t)
+	_, err := f.RunTx(ctx, spec(1, 100), operations.RunOptions{MaxWait: time.Minute},
+		func(ctx context.Context, tx pgx.Tx, key operations.Key) (operations.Completion, error) {
+			f.plan(1)
+			return insertEffect(ctx, tx, key)
+		})
+	require.ErrorIs(t, err, operations.ErrPlanned)
+	require.Zero(t, f.effects())
+}
+
+func TestRunTx_NeverReissuesAKeyAfterTheTTL(t *testing.T) {
+	f := newEffectsFixture(t)
+	commands := operations.NewCommands(f.pool)
+	opts := operations.RunOptions{TTL: time.Hour}
+	var keys []operations.Key
+	for i, purge := range []bool{true, false, true, false} {
+		first, err := f.RunTx(ctx, spec(1, i), opts, insertEffect)
+		require.NoError(t, err)
+		require.NotContains(t, keys, first.Key)
+		keys = append(keys, first.Key)
+
+		_, err = commands.PurgeResults(ctx, 0, 10)
+		require.NoError(t, err)
+		retry, err := f.RunTx(ctx, spec(1, i), opts, insertEffect)
+		require.NoError(t, err)
+		require.Equal(t, operations.RunResult{Operation: first.Operation, Replayed: true}, retry)
+
+		f.exec(`UPDATE operations SET expires_at = clock_timestamp()`)
+		_, err = commands.PurgeResults(ctx, 0, 10)
+		require.NoError(t, err)
+		require.Nil(t, f.get(first.Key).Result)
+		if purge {
+			_, err := commands.Purge(ctx, "transfer", 0, 10)
+			require.NoError(t, err)
+			require.Empty(t, f.eventTypes(first.Key))
+		}
+	}
+	require.Equal(t, 4, f.effects())
 }

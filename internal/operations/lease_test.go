@@ -1,0 +1,108 @@
+package operations_test
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"shop/internal/operations"
+	"shop/internal/platform/backoff"
+	"shop/internal/platform/postgres"
+)
+
+func TestLease_RejectsStaleWrites(t *testing.T) {
+	f := newFixture(t)
+	mustNotRun := func(context.Context, pgx.Tx) error { return errors.New("the transaction function ran") }
+	for name, write := range map[string]func(*operations.Lease) error{
+		"renew":    func(l *operations.Lease) error { return l.Renew(ctx) },
+		"complete": func(l *operations.Lease) error { return l.Complete(ctx, succeeded, mustNotRun) },
+		"wait":     func(l *operations.Lease) error { return l.Wait(ctx, operations.WaitParams{Reason: "busy"}) },
+		"checkpoint": func(l *operations.Lease) error {
+			return l.SaveCheckpoint(ctx, operations.Checkpoint{ProviderRef: "ref"})
+		},
+		"mark stuck": func(l *operations.Lease) error {
+			return l.MarkStuck(ctx, operations.StuckParams{Error: "x"}, mustNotRun)
+		},
+	} {
+		key := f.plan(name)
+		stale := f.claim(key)
+		f.makeDue(key)
+		expired := f.get(key)
+		require.ErrorIs(t, write(stale), operations.ErrLeaseLost, name)
+		require.Equal(t, expired, f.get(key), name)
+
+		successor := f.claim(key)
+		require.ErrorIs(t, write(stale), operations.ErrLeaseLost, name)
+		require.Equal(t, successor.Operation, f.get(key), name)
+		require.Equal(t, []string{"planned", "claimed", "fenced_off", "taken_over", "fenced_off"}, f.eventTypes(key))
+	}
+}
+
+func TestLease_ExpiresByTheDatabaseClock(t *testing.T) {
+	f := newFixture(t)
+	require.NoError(t, postgres.MakeClockMovable(ctx, f.pool))
+	lease := f.claim(f.plan(1))
+	require.NoError(t, postgres.MoveClock(ctx, f.pool, 2*time.Hour))
+	require.ErrorIs(t, complete(ctx, lease), operations.ErrLeaseLost)
+}
+
+func TestLease_CheckpointSurvivesTakeover(t *testing.T) {
+	f := newFixture(t)
+	lease := f.claim(f.plan(1))
+	require.NoError(t, lease.Call(ctx, send))
+	require.NoError(t, lease.SaveCheckpoint(ctx, operations.Checkpoint{Data: 7}))
+	require.NoError(t, lease.SaveCheckpoint(ctx, operations.Checkpoint{ProviderRef: "ref_1"}))
+	f.makeDue(lease.Key)
+
+	next := f.claim(lease.Key)
+	require.Equal(t, "ref_1", next.ProviderRef)
+	require.JSONEq(t, "7", string(next.Checkpoint))
+	require.Equal(t, []string{"planned", "claimed", "provider_call", "taken_over"}, f.eventTypes(lease.Key))
+}
+
+func TestLease_CompleteRollsBackWithItsTransaction(t *testing.T) {
+	f := newFixture(t)
+	lease := f.claim(f.plan(1))
+	err := lease.Complete(ctx, succeeded, func(context.Context, pgx.Tx) error { return assert.AnError })
+	require.ErrorIs(t, err, assert.AnError)
+	require.Equal(t, operations.Running, f.get(lease.Key).State)
+}
+
+func TestLease_CountsAttemptsThatCalledTheProvider(t *testing.T) {
+	f := newFixture(t)
+	key := f.plan(1)
+	require.NoError(t, f.claim(key).Wait(ctx, operations.WaitParams{Reason: "breaker_open"}))
+
+	lease := f.claim(key)
+	require.Zero(t, lease.Attempts)
+	require.EqualValues(t, "breaker_open", lease.Reason)
+	require.NoError(t, lease.Call(ctx, send))
+	require.NoError(t, lease.Wait(ctx, operations.WaitParams{Reason: "busy", Error: "bad\x00bytes\xff"}))
+	require.Equal(t, 1, lease.Attempts)
+	require.Equal(t, lease.ClaimedAt, lease.FirstSentAt)
+	require.Equal(t, "bad bytes\uFFFD", lease.Error)
+}
+
+func TestCall_RenewsTheLease(t *testing.T) {
+	f := newFixture(t).withTTL(6 * time.Second)
+	lease := f.claim(f.plan(1))
+	require.NoError(t, lease.Call(ctx, func(ctx context.Context) (operations.Call, error) {
+		renewed := func() bool { return f.get(lease.Key).DueAt.After(*lease.DueAt) }
+		require.Eventually(t, renewed, time.Minute, 50*time.Millisecond)
+		return operations.Call{Name: "send"}, ctx.Err()
+	}))
+}
+
+func TestCall_IsCanceledWhenTheLeaseCannotBeRenewed(t *testing.T) {
+	f := newFixture(t).withTTL(time.Second)
+	lease := f.claim(f.plan(1))
+	require.Error(t, lease.Call(ctx, func(ctx context.Context) (operations.Call, error) {
+		f.pool.Close()
+		return operations.Call{Name: "send"}, backoff.Sleep(ctx, time.Minute)
+	}))
+}
