@@ -3,59 +3,55 @@ package outbox
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
+	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"shop/internal/platform/backoff"
 	"shop/internal/platform/fault"
 	"shop/internal/platform/postgres"
 )
 
-// Dispatch hands messages on inside the relay's transaction. What it does must
-// commit or roll back with tx.
-type Dispatch func(ctx context.Context, tx pgx.Tx, messages []Message) error
-
-// batchSize is how many messages one transaction moves at most.
 const batchSize = 500
 
-// maxBackoff bounds how long a message that cannot be dispatched is left alone.
-const maxBackoff = 5 * time.Minute
+var parkBackoff = backoff.Policy{Base: 2 * time.Second, Max: 5 * time.Minute}
 
-// roundTime is how long one transaction may take. A connection that is dead without
-// having said so would otherwise stop the relay for minutes.
-const roundTime = 30 * time.Second
+// Dispatch delivers messages. It runs in the transaction that marks them dispatched, so its writes to tx commit
+// atomically with that mark. If it publishes to an external broker, it must wait for the broker's confirmation.
+type Dispatch func(ctx context.Context, tx pgx.Tx, messages []Message) error
 
-// silence is after how long PostgreSQL takes the messages away from a relay that is
-// frozen in the middle, or whose machine is gone: what it has locked, no other can
-// move, and events get their numbers one relay after the other.
-const silence = "1s"
+// RelayOptions configures a Relay.
+type RelayOptions struct {
+	PollInterval time.Duration // default 500 ms
+	TxTimeout    time.Duration // bounds one transaction, even on a dead connection; default 30 seconds
+	// IdleTimeout is how long the transaction may be idle before PostgreSQL aborts it, which releases the messages
+	// of a frozen relay. It must exceed any time that Dispatch spends outside the database. Default 2 seconds.
+	IdleTimeout time.Duration
+	Log         *slog.Logger // default slog.Default()
+}
 
-// Relay moves pending messages on. Any number of relays may run at once, in
-// one process or in many.
+// Relay dispatches pending messages. Any number of relays can run concurrently.
 type Relay struct {
 	pool     *pgxpool.Pool
 	dispatch Dispatch
-	log      *slog.Logger
+	opts     RelayOptions
 	wake     chan struct{}
-	poll     time.Duration
-	limit    time.Duration // of one transaction
 }
 
-// NewRelay returns a relay that looks every poll for messages that nobody woke
-// it for; 0 means 500 ms.
-func NewRelay(pool *pgxpool.Pool, dispatch Dispatch, poll time.Duration, log *slog.Logger) *Relay {
-	if poll == 0 {
-		poll = 500 * time.Millisecond
-	}
-	return &Relay{pool: pool, dispatch: dispatch, log: log, wake: make(chan struct{}, 1), poll: poll, limit: roundTime}
+// NewRelay returns a Relay that passes messages to dispatch.
+func NewRelay(pool *pgxpool.Pool, dispatch Dispatch, opts RelayOptions) *Relay {
+	opts.PollInterval = cmp.Or(opts.PollInterval, 500*time.Millisecond)
+	opts.TxTimeout = cmp.Or(opts.TxTimeout, 30*time.Second)
+	opts.IdleTimeout = cmp.Or(opts.IdleTimeout, 2*time.Second)
+	opts.Log = cmp.Or(opts.Log, slog.Default())
+	return &Relay{pool: pool, dispatch: dispatch, opts: opts, wake: make(chan struct{}, 1)}
 }
 
-// Wake tells the relay of this process that a message has just committed. It
-// never blocks; a wake-up that is lost is made good by polling.
+// Wake makes Run poll immediately. Call it after committing a message to reduce latency. It never blocks.
 func (r *Relay) Wake() {
 	select {
 	case r.wake <- struct{}{}:
@@ -63,112 +59,114 @@ func (r *Relay) Wake() {
 	}
 }
 
-// Run moves messages until ctx ends. Errors are logged and tried again: the
-// messages are still there.
+// Run dispatches messages until ctx is done. It logs errors and retries.
 func (r *Relay) Run(ctx context.Context) {
-	tick := time.NewTicker(r.poll)
-	defer tick.Stop()
 	for {
 		n, err := r.RunOnce(ctx)
 		if err != nil && ctx.Err() == nil {
-			r.log.ErrorContext(ctx, "relaying messages", "error", err)
+			r.opts.Log.ErrorContext(ctx, "outbox relay failed", "error", err)
 		}
 		if err == nil && n == batchSize {
-			continue // more may be waiting
+			continue
 		}
 		select {
 		case <-ctx.Done():
 			return
 		case <-r.wake:
-		case <-tick.C:
+		case <-time.After(r.opts.PollInterval):
 		}
 	}
 }
 
-// RunOnce moves at most 500 messages in one transaction and returns how many
-// it took. When a batch cannot be dispatched, its messages are tried one by
-// one, so that a message which never can be does not hold up the others.
+// RunOnce dispatches up to 500 messages in one transaction and returns how many it processed.
+// A crash before the commit leaves them all pending.
 //
-// A crash before the commit leaves every message pending and every job unmade.
+// If the batch fails, RunOnce retries its messages individually and parks those that fail again, with backoff,
+// so that a poison message cannot block the others.
 func (r *Relay) RunOnce(ctx context.Context) (int, error) {
-	n, err := r.moveBatch(ctx)
-	if err == nil || ctx.Err() != nil {
-		return n, err
+	batch, err := r.dispatchPending(ctx, 0)
+	if err == nil || len(batch) == 0 || ctx.Err() != nil {
+		return len(batch), err
 	}
-	r.log.WarnContext(ctx, "dispatching a batch failed, trying its messages one by one", "error", err)
-	return r.moveSingly(ctx)
+	r.opts.Log.WarnContext(ctx, "outbox batch failed; retrying messages individually", "error", err)
+	var transient error
+	for i, m := range batch {
+		locked, err := r.dispatchPending(ctx, m.ID)
+		switch {
+		case err == nil:
+		case len(locked) == 0 || ctx.Err() != nil:
+			return i, err
+		case postgres.IsTransient(err):
+			transient = err // the message is not at fault
+		default:
+			if err := r.park(ctx, m, err); err != nil {
+				return i, err
+			}
+		}
+	}
+	return len(batch), transient
 }
 
-func (r *Relay) moveBatch(ctx context.Context) (n int, err error) {
-	ctx, cancel := context.WithTimeout(ctx, r.limit)
+// dispatchPending dispatches a batch in one transaction, or only the message onlyID if that is not 0.
+// It returns the messages that it locked, even on error.
+func (r *Relay) dispatchPending(ctx context.Context, onlyID int64) (messages []Message, err error) {
+	ctx, cancel := context.WithTimeout(ctx, r.opts.TxTimeout)
 	defer cancel()
 	err = postgres.InTx(ctx, r.pool, func(tx pgx.Tx) error {
-		messages, err := takePending(ctx, tx, batchSize)
-		if n = len(messages); err != nil || n == 0 {
+		if err := postgres.SetIdleTimeout(ctx, tx, r.opts.IdleTimeout); err != nil {
+			return err
+		}
+		if messages, err = markDispatched(ctx, tx, onlyID); err != nil || len(messages) == 0 {
 			return err
 		}
 		if err := r.dispatch(ctx, tx, messages); err != nil {
-			return fmt.Errorf("dispatching %d messages: %w", n, err)
-		}
-		if err := markDispatched(ctx, tx, messages); err != nil {
 			return err
 		}
 		return fault.At(ctx, "relay", "commit", "before")
 	})
-	if err == nil && n > 0 {
+	if err == nil && len(messages) > 0 {
 		err = fault.At(ctx, "relay", "commit", "after")
 	}
-	return n, err
+	return messages, err
 }
 
-// moveSingly returns the last error of the moment, if there was one, so that the
-// relay pauses before it takes those messages again. It stops in good time and
-// commits what is done: a message that never can be dispatched is postponed then,
-// and the next round is a batch again.
-func (r *Relay) moveSingly(ctx context.Context) (n int, err error) {
-	enough := time.Now().Add(min(r.limit/2, time.Second)) // the first event locks the others' out until the commit
-	ctx, cancel := context.WithTimeout(ctx, r.limit)
-	defer cancel()
-	var later error
-	err = pgx.BeginFunc(ctx, r.pool, func(tx pgx.Tx) error {
-		messages, err := takePending(ctx, tx, batchSize)
-		if n = len(messages); err != nil {
-			return err
-		}
-		for i, m := range messages {
-			if i > 0 && time.Now().After(enough) {
-				n = i
-				return nil
-			}
-			if err := r.moveOne(ctx, tx, m); postgres.OfTheMoment(err) {
-				later = err
-			} else if err != nil {
-				return err
-			}
-		}
-		return nil
-	})
-	return n, cmp.Or(err, later)
+// markDispatched locks and returns the oldest pending messages that no other relay has locked.
+// The mark takes effect only if tx commits.
+func markDispatched(ctx context.Context, tx pgx.Tx, onlyID int64) ([]Message, error) {
+	rows, _ := tx.Query(ctx, `
+		WITH marked AS (
+			UPDATE outbox_messages
+			SET dispatched_at = clock_timestamp(), last_error = NULL
+			WHERE id = ANY (ARRAY(
+				SELECT id
+				FROM outbox_messages
+				WHERE dispatched_at IS NULL AND not_before <= clock_timestamp() AND $1::bigint IN (0, id)
+				ORDER BY id
+				LIMIT $2
+				FOR UPDATE SKIP LOCKED
+			))
+			RETURNING `+messageColumns+`
+		)
+		SELECT * FROM marked ORDER BY id`, onlyID, batchSize)
+	messages, err := pgx.CollectRows(rows, pgx.RowToStructByName[Message])
+	if err != nil {
+		return nil, fmt.Errorf("locking pending messages: %w", err)
+	}
+	return messages, nil
 }
 
-// moveOne dispatches one message under a savepoint. One that cannot be dispatched
-// is postponed; an error of the moment says nothing about the message, which stays
-// as it was.
-func (r *Relay) moveOne(ctx context.Context, tx pgx.Tx, m Message) error {
-	cause := pgx.BeginFunc(ctx, tx, func(savepoint pgx.Tx) error {
-		if err := r.dispatch(ctx, savepoint, []Message{m}); err != nil {
-			return err
-		}
-		return markDispatched(ctx, savepoint, []Message{m})
-	})
-	if cause == nil {
-		return nil
+// park records a failed dispatch and delays the message's next attempt.
+func (r *Relay) park(ctx context.Context, m Message, cause error) error {
+	delay := parkBackoff.Delay(m.Attempts)
+	r.opts.Log.ErrorContext(ctx, "outbox message parked",
+		"message", m.ID, "topic", m.Topic, "attempts", m.Attempts+1, "retry_in", delay, "error", cause)
+	text := strings.ReplaceAll(strings.ToValidUTF8(cause.Error(), "\uFFFD"), "\x00", "") // PostgreSQL rejects both
+	_, err := r.pool.Exec(ctx, `
+		UPDATE outbox_messages
+		SET attempts = attempts + 1, last_error = $2, not_before = clock_timestamp() + $3::interval
+		WHERE id = $1 AND dispatched_at IS NULL`, m.ID, text, delay)
+	if err != nil {
+		return fmt.Errorf("parking message %d: %w", m.ID, err)
 	}
-	if ctx.Err() != nil || errors.Is(cause, context.Canceled) || postgres.OfTheMoment(cause) {
-		return fmt.Errorf("dispatching message %d: %w", m.ID, cause)
-	}
-	wait := min(time.Second<<min(m.Attempts, 10), maxBackoff)
-	r.log.ErrorContext(ctx, "a message cannot be dispatched", "message", m.ID, "topic", m.Topic, "attempts", m.Attempts+1,
-		"retry_in", wait, "error", cause)
-	return postpone(ctx, tx, m, cause, wait)
+	return nil
 }

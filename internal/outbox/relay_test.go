@@ -3,7 +3,6 @@ package outbox_test
 import (
 	"context"
 	"errors"
-	"io"
 	"log/slog"
 	"sync"
 	"testing"
@@ -11,192 +10,166 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"shop/internal/dev/testutil/dbtest"
 	"shop/internal/outbox"
+	"shop/internal/platform/postgres"
 )
 
-var quiet = slog.New(slog.NewTextHandler(io.Discard, nil))
+var ctx = context.Background()
 
-func appendOne(t *testing.T, pool *pgxpool.Pool, subject string) {
-	t.Helper()
-	require.NoError(t, pgx.BeginFunc(context.Background(), pool, func(tx pgx.Tx) error {
-		return outbox.Append(context.Background(), tx, "order.placed", "order", subject, map[string]string{"n": subject})
-	}))
+// fixture has a relay that copies each message's subject into a table, in the relay's transaction.
+type fixture struct {
+	t      *testing.T
+	pool   *pgxpool.Pool
+	relay  *outbox.Relay
+	poison func(context.Context, pgx.Tx) error // runs after dispatching the subject "poison"
 }
 
-// sink counts what was dispatched, and refuses what it is told to.
-type sink struct {
-	mu     sync.Mutex
-	seen   map[string]int
-	refuse map[string]bool
-}
-
-func newSink(refuse ...string) *sink {
-	s := &sink{seen: map[string]int{}, refuse: map[string]bool{}}
-	for _, r := range refuse {
-		s.refuse[r] = true
+func newFixture(t *testing.T, subjects ...string) *fixture {
+	t.Parallel()
+	f := &fixture{t: t, pool: dbtest.New(t)}
+	f.relay = outbox.NewRelay(f.pool, f.dispatch,
+		outbox.RelayOptions{PollInterval: time.Hour, IdleTimeout: time.Minute, Log: slog.New(slog.DiscardHandler)})
+	f.exec(`CREATE TABLE delivered (subject text)`)
+	for _, subject := range subjects {
+		require.NoError(t, f.begin(subject).Commit(ctx))
 	}
-	return s
+	return f
 }
 
-// dispatch writes its effect in the relay's transaction, as the real one does.
-func (s *sink) dispatch(ctx context.Context, tx pgx.Tx, messages []outbox.Message) error {
+func (f *fixture) dispatch(ctx context.Context, tx pgx.Tx, messages []outbox.Message) error {
 	for _, m := range messages {
-		if s.refuse[m.SubjectID] {
-			return errors.New("cannot be dispatched")
+		if _, err := tx.Exec(ctx, `INSERT INTO delivered VALUES ($1)`, m.SubjectID); err != nil {
+			return err
 		}
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, m := range messages {
-		s.seen[m.SubjectID]++
+		if m.SubjectID == "poison" && f.poison != nil {
+			return f.poison(ctx, tx)
+		}
 	}
 	return nil
 }
 
-func pending(t *testing.T, pool *pgxpool.Pool) (n int) {
-	t.Helper()
-	require.NoError(t, pool.QueryRow(context.Background(), `SELECT count(*) FROM outbox_messages WHERE dispatched_at IS NULL`).Scan(&n))
-	return n
+// begin appends a message in a transaction that it leaves open.
+func (f *fixture) begin(subject string) pgx.Tx {
+	tx, err := f.pool.Begin(ctx)
+	require.NoError(f.t, err)
+	f.t.Cleanup(func() { _ = tx.Rollback(ctx) })
+	require.NoError(f.t, outbox.Append(ctx, tx, "note.created", "note", subject, nil))
+	return tx
 }
 
-// docs/peers.md row 67: a relay that remembers the highest id it has seen loses the
-// rows whose transactions commit later than those with higher ids.
-func TestRow67_MessagesThatCommitOutOfOrderAreAllRelayed(t *testing.T) {
-	t.Parallel()
-	pool := dbtest.New(t)
-	ctx := context.Background()
-	s := newSink()
-	relay := outbox.NewRelay(pool, s.dispatch, 0, quiet)
-
-	slow, err := pool.Begin(ctx)
-	require.NoError(t, err)
-	require.NoError(t, outbox.Append(ctx, slow, "order.placed", "order", "lower id, later commit", nil))
-	appendOne(t, pool, "higher id, earlier commit")
-	n, err := relay.RunOnce(ctx)
-	require.NoError(t, err)
-	require.Equal(t, 1, n)
-	require.Equal(t, map[string]int{"higher id, earlier commit": 1}, s.seen)
-	require.NoError(t, slow.Commit(ctx))
-	_, err = relay.RunOnce(ctx)
-	require.NoError(t, err)
-	require.Equal(t, map[string]int{"higher id, earlier commit": 1, "lower id, later commit": 1}, s.seen)
-	require.Zero(t, pending(t, pool))
+func (f *fixture) exec(sql string) {
+	_, err := f.pool.Exec(ctx, sql)
+	require.NoError(f.t, err)
 }
 
-func TestAMessageOfARolledBackChangeIsNeverSent(t *testing.T) {
-	t.Parallel()
-	pool := dbtest.New(t)
-	ctx := context.Background()
-	tx, err := pool.Begin(ctx)
-	require.NoError(t, err)
-	require.NoError(t, outbox.Append(ctx, tx, "order.placed", "order", "1", nil))
-	require.NoError(t, tx.Rollback(ctx))
-	s := newSink()
-	_, err = outbox.NewRelay(pool, s.dispatch, 0, quiet).RunOnce(ctx)
-	require.NoError(t, err)
-	require.Empty(t, s.seen)
+func (f *fixture) delivered() (subjects []string) {
+	err := f.pool.QueryRow(ctx, `SELECT array_agg(subject ORDER BY subject) FROM delivered`).Scan(&subjects)
+	require.NoError(f.t, err)
+	return subjects
 }
 
-// docs/peers.md row 68: every replica relayed every row.
-func TestRow68_ManyRelaysShareTheMessages(t *testing.T) {
-	t.Parallel()
-	pool := dbtest.New(t)
-	ctx := context.Background()
-	const messages = 1200
-	_, err := pool.Exec(ctx, `INSERT INTO outbox_messages (topic, subject_type, subject_id, payload)
-		SELECT 'order.placed', 'order', n::text, '{}' FROM generate_series(1, $1) n`, messages)
-	require.NoError(t, err)
-	s := newSink()
+// runOnce runs the relay and returns everything delivered so far.
+func (f *fixture) runOnce() []string {
+	_, err := f.relay.RunOnce(ctx)
+	require.NoError(f.t, err)
+	return f.delivered()
+}
+
+func TestRelay_DispatchesMessagesThatCommitOutOfOrder(t *testing.T) {
+	f := newFixture(t)
+	first, second, rolledBack := f.begin("a"), f.begin("b"), f.begin("c")
+	require.NoError(t, second.Commit(ctx))
+	require.Equal(t, []string{"b"}, f.runOnce())
+	require.NoError(t, first.Commit(ctx))
+	require.NoError(t, rolledBack.Rollback(ctx))
+	require.Equal(t, []string{"a", "b"}, f.runOnce())
+}
+
+func TestRelay_SharesMessagesWithOtherRelays(t *testing.T) {
+	f := newFixture(t)
+	f.exec(`ALTER TABLE delivered ADD UNIQUE (subject);
+		INSERT INTO outbox_messages (topic, subject_type, subject_id, payload)
+		SELECT 'note.created', 'note', n, '{}' FROM generate_series(1, 1200) n`)
 	var wg sync.WaitGroup
 	for range 6 {
 		wg.Go(func() {
-			relay := outbox.NewRelay(pool, s.dispatch, 0, quiet)
-			for {
-				n, err := relay.RunOnce(ctx)
-				if err != nil {
-					t.Errorf("relaying: %v", err)
-					return
-				}
-				if n == 0 {
-					return
-				}
-			}
+			_, err := f.relay.RunOnce(ctx)
+			assert.NoError(t, err)
 		})
 	}
 	wg.Wait()
-	require.Zero(t, pending(t, pool))
-	require.Len(t, s.seen, messages)
-	for subject, times := range s.seen {
-		require.Equal(t, 1, times, subject)
+	require.Len(t, f.delivered(), 1200)
+}
+
+func TestRelay_ParksPoisonMessage(t *testing.T) {
+	f := newFixture(t, "a", "poison", "b")
+	f.exec(`UPDATE outbox_messages SET attempts = 10`) // makes the next backoff minutes long
+	f.poison = func(context.Context, pgx.Tx) error { return errors.New("no route\x00") }
+	require.Equal(t, []string{"a", "b"}, f.runOnce())
+	parked, err := outbox.NewQueries(f.pool).List(ctx, outbox.Filter{Status: outbox.StatusParked, Limit: 10})
+	require.NoError(t, err)
+	require.Len(t, parked, 1)
+	require.Equal(t, "no route", parked[0].LastError)
+
+	f.poison = nil
+	require.Equal(t, []string{"a", "b"}, f.runOnce())
+	f.exec(`UPDATE outbox_messages SET not_before = clock_timestamp()`)
+	require.Equal(t, []string{"a", "b", "poison"}, f.runOnce())
+}
+
+func TestRelay_DoesNotParkOnTransientError(t *testing.T) {
+	f := newFixture(t, "poison", "a")
+	f.poison = func(ctx context.Context, tx pgx.Tx) error {
+		_, err := tx.Exec(ctx, `DO $$ BEGIN RAISE deadlock_detected; END $$`)
+		return err
 	}
+	_, err := f.relay.RunOnce(ctx)
+	require.True(t, postgres.IsTransient(err))
+	require.Equal(t, []string{"a"}, f.delivered())
+	backlog, err := outbox.NewQueries(f.pool).Backlog(ctx)
+	require.NoError(t, err)
+	require.Equal(t, []int64{1, 0}, []int64{backlog.Pending, backlog.Parked})
 }
 
-// A message that can never be dispatched must not hold up the others.
-func TestAPoisonMessageIsPassed(t *testing.T) {
-	t.Parallel()
-	pool := dbtest.New(t)
-	ctx := context.Background()
-	for _, subject := range []string{"1", "poison", "3"} {
-		appendOne(t, pool, subject)
-	}
-	s := newSink("poison")
-	relay := outbox.NewRelay(pool, s.dispatch, 0, quiet)
-	_, err := relay.RunOnce(ctx)
-	require.NoError(t, err)
-	require.Equal(t, map[string]int{"1": 1, "3": 1}, s.seen)
-	require.Equal(t, 1, pending(t, pool), "it is kept, not lost")
-	var attempts int
-	var cause string
-	require.NoError(t, pool.QueryRow(ctx, `SELECT attempts, last_error FROM outbox_messages WHERE dispatched_at IS NULL`).Scan(&attempts, &cause))
-	require.Equal(t, 1, attempts)
-	require.Contains(t, cause, "cannot be dispatched")
-
-	delete(s.refuse, "poison")
-	n, err := relay.RunOnce(ctx)
-	require.NoError(t, err)
-	require.Zero(t, n, "it waits a while before it is tried again")
-	_, err = pool.Exec(ctx, `UPDATE outbox_messages SET not_before = '-infinity'`)
-	require.NoError(t, err)
-	_, err = relay.RunOnce(ctx)
-	require.NoError(t, err)
-	require.Equal(t, 1, s.seen["poison"])
-	require.Zero(t, pending(t, pool))
-}
-
-func TestAFailedCommitLeavesEverythingPending(t *testing.T) {
-	t.Parallel()
-	pool := dbtest.New(t)
-	ctx, cancel := context.WithCancel(context.Background())
-	appendOne(t, pool, "1")
-	relay := outbox.NewRelay(pool, func(context.Context, pgx.Tx, []outbox.Message) error { cancel(); return nil }, 0, quiet)
-	_, err := relay.RunOnce(ctx)
-	require.Error(t, err)
-	require.Equal(t, 1, pending(t, pool))
-}
-
-func TestAWakeUpMovesAMessageAtOnce(t *testing.T) {
-	t.Parallel()
-	pool := dbtest.New(t)
-	ctx, cancel := context.WithCancel(context.Background())
-	moved := make(chan string, 1)
-	relay := outbox.NewRelay(pool, func(_ context.Context, _ pgx.Tx, m []outbox.Message) error {
-		moved <- m[0].SubjectID
+func TestRelay_FrozenRelayReleasesItsMessages(t *testing.T) {
+	f := newFixture(t, "a")
+	frozen := outbox.NewRelay(f.pool, func(context.Context, pgx.Tx, []outbox.Message) error {
+		require.Eventually(t, func() bool { return len(f.runOnce()) == 1 }, time.Minute, 50*time.Millisecond)
 		return nil
-	}, time.Hour, quiet)
-	var wg sync.WaitGroup
-	wg.Go(func() { relay.Run(ctx) })
-	appendOne(t, pool, "1")
-	relay.Wake()
-	relay.Wake() // never blocks
-	select {
-	case subject := <-moved:
-		require.Equal(t, "1", subject)
-	case <-time.After(20 * time.Second):
-		t.Error("the wake-up was not heard and polling is an hour away")
+	}, outbox.RelayOptions{})
+	_, _ = frozen.RunOnce(ctx)
+	require.Equal(t, []string{"a"}, f.delivered())
+}
+
+func TestRelay_WakeSkipsThePollInterval(t *testing.T) {
+	f := newFixture(t)
+	go f.relay.Run(t.Context())
+	for want := 1; want <= 3; want++ {
+		require.NoError(t, f.begin("a").Commit(ctx))
+		f.relay.Wake()
+		require.Eventually(t, func() bool { return len(f.delivered()) == want }, time.Minute, 5*time.Millisecond)
 	}
-	cancel()
-	wg.Wait()
+}
+
+func TestRepublish_RestartsLagAndRetention(t *testing.T) {
+	f := newFixture(t, "a", "b")
+	f.runOnce()
+	f.exec(`UPDATE outbox_messages SET created_at = '2000-01-01', dispatched_at = '2000-01-01'`)
+	require.NoError(t, postgres.InTx(ctx, f.pool, func(tx pgx.Tx) error {
+		_, err := outbox.Republish(ctx, tx, 1)
+		return err
+	}))
+	_, err := outbox.Purge(ctx, f.pool, time.Hour, 10)
+	require.NoError(t, err)
+	require.Equal(t, []string{"a", "a", "b"}, f.runOnce())
+
+	entry, err := outbox.NewQueries(f.pool).Get(ctx, 1)
+	require.NoError(t, err)
+	require.Less(t, entry.Lag(), time.Hour)
+	_, err = outbox.NewQueries(f.pool).Get(ctx, 2)
+	require.ErrorIs(t, err, outbox.ErrNotFound)
 }
