@@ -1,0 +1,75 @@
+package idempotency_test
+
+import (
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/stretchr/testify/require"
+
+	"shop/internal/dev/testutil/dbtest"
+	"shop/internal/idempotency"
+	"shop/internal/operations"
+)
+
+func post(h http.Handler, account, key, body string) *httptest.ResponseRecorder {
+	r := httptest.NewRequest(http.MethodPost, "/notes", strings.NewReader(body))
+	r.Header.Set("Account", account)
+	r.Header.Set(idempotency.Header, key)
+	w := httptest.NewRecorder()
+	h.ServeHTTP(w, r)
+	return w
+}
+
+func account(r *http.Request) string { return r.Header.Get("Account") }
+
+func TestMiddleware(t *testing.T) {
+	t.Parallel()
+	pool := dbtest.New(t)
+	_, err := pool.Exec(t.Context(), `CREATE TABLE notes (id text PRIMARY KEY)`)
+	require.NoError(t, err)
+	store := idempotency.NewStore(operations.NewStore(pool, operations.Options{}), idempotency.Options{TTL: time.Hour})
+	var status int
+	handler := store.Middleware(account, func(w http.ResponseWriter, r *http.Request, tx pgx.Tx, key operations.Key) {
+		_, err := tx.Exec(r.Context(), `INSERT INTO notes VALUES ($1)`, key)
+		require.NoError(t, err)
+		w.WriteHeader(status)
+	})
+
+	for _, step := range []struct {
+		name, account, key, body string
+		respond, want, notes     int
+	}{
+		{"first use", "a", "k1", `{"x":1,"y":2}`, 201, 201, 1},
+		{"equivalent key and body are replayed", "a", `"k1"`, `{"y":2, "x":1}`, 500, 201, 1},
+		{"different body", "a", "k1", `{"x":2}`, 201, 422, 1},
+		{"different account", "b", "k1", `{"x":2}`, 201, 201, 2},
+		{"4xx rolls back", "a", "k2", ``, 402, 402, 2},
+		{"4xx is replayed", "a", "k2", ``, 201, 402, 2},
+		{"5xx rolls back", "a", "k3", `{}`, 503, 503, 2},
+		{"5xx is retried", "a", "k3", `{}`, 201, 201, 3},
+		{"empty key", "a", "", `{}`, 201, 400, 3},
+		{"invalid body", "a", "k4", `{`, 201, 400, 3},
+	} {
+		status = step.respond
+		require.Equal(t, step.want, post(handler, step.account, step.key, step.body).Code, step.name)
+		var notes int
+		require.NoError(t, pool.QueryRow(t.Context(), `SELECT count(*) FROM notes`).Scan(&notes))
+		require.Equal(t, step.notes, notes, step.name)
+	}
+}
+
+func TestMiddleware_RejectsRetryWhileInFlight(t *testing.T) {
+	t.Parallel()
+	ops := operations.NewStore(dbtest.New(t), operations.Options{})
+	var handler http.Handler
+	var retry *httptest.ResponseRecorder
+	handler = idempotency.NewStore(ops, idempotency.Options{MaxWait: time.Millisecond}).Middleware(account,
+		func(http.ResponseWriter, *http.Request, pgx.Tx, operations.Key) { retry = post(handler, "a", "k", "") })
+	require.Equal(t, http.StatusOK, post(handler, "a", "k", "").Code)
+	require.Equal(t, http.StatusConflict, retry.Code)
+	require.Equal(t, "1", retry.Header().Get("Retry-After"))
+}

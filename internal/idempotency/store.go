@@ -1,0 +1,158 @@
+// Package idempotency runs an HTTP request once per idempotency key and replays its response to every retry.
+//
+// The handler's changes, the key and the response commit in one transaction, so a crash leaves either all three or
+// none. [Store.Middleware] implements the Idempotency-Key header for net/http
+// (https://datatracker.ietf.org/doc/draft-ietf-httpapi-idempotency-key-header/). [Store.Do] is the same mechanism
+// for callers that get the key elsewhere, such as from a hidden form field.
+//
+// Requests are stored as operations; the package has no tables of its own.
+package idempotency
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"shop/internal/operations"
+	"shop/internal/platform/apperr"
+)
+
+// Operation kinds for Options.Kind.
+const (
+	RequestKind = "http-request"    // a request with an Idempotency-Key header
+	FormKind    = "form-submission" // an HTML form with a token
+)
+
+// Options configures a Store.
+type Options struct {
+	Kind      string        // default RequestKind
+	ScopeType string        // what Request.Scope names, such as "account"; becomes the operation's subject type
+	TTL       time.Duration // how long a response is replayed before its key can be reused; 0 means forever
+	MaxWait   time.Duration // how long a retry waits for the original request to finish; default 2 seconds
+}
+
+// Store runs requests and keeps their responses.
+type Store struct {
+	ops  *operations.Store
+	opts Options
+}
+
+// NewStore returns a Store that records requests in ops.
+func NewStore(ops *operations.Store, opts Options) *Store {
+	opts.Kind = cmp.Or(opts.Kind, RequestKind)
+	return &Store{ops: ops, opts: opts}
+}
+
+// Identity is what makes two requests the same request. It is stored as the operation's identity.
+type Identity struct {
+	// Scope is the account that owns the key. Do not use a credential: a retry must still be recognized after
+	// credentials are rotated.
+	Scope    string `json:"scope"`
+	Endpoint string `json:"endpoint"` // such as "POST /orders"
+	Key      string `json:"key"`
+}
+
+// Request is a request to run once.
+type Request struct {
+	Identity
+	// Body must be the same on every retry. It is any value that encodes as JSON, or a []byte from CanonicalBody.
+	// It is stored, so leave out passwords.
+	Body any
+	// ID is the server's request ID, if any.
+	ID string
+	// PublicFields names the JSON members whose values a mismatch error may quote.
+	PublicFields []string
+}
+
+// Response is a stored response.
+type Response struct {
+	Status      int    `json:"status"`
+	ContentType string `json:"content_type,omitempty"`
+	Location    string `json:"location,omitempty"`
+	Body        string `json:"body"`                 // UTF-8 text
+	RequestID   string `json:"request_id,omitempty"` // Request.ID of the original request; set by Do
+	// Provisional marks a response that the caller will replace with Commands.SwapResult before sending it.
+	Provisional bool `json:"provisional,omitzero"`
+}
+
+// Result is a response and the operation that stores it.
+type Result struct {
+	Response
+	Operation operations.Key
+	Replayed  bool
+	ExpiresAt *time.Time // when the key can be reused; nil without a TTL
+}
+
+// A Handler performs a request in tx. It should derive the IDs of new objects from key.
+//
+// A response with status 400 or above is stored and replayed, but the handler's changes are rolled back.
+// An error stores nothing, so the client can retry with the same key.
+type Handler func(ctx context.Context, tx pgx.Tx, key operations.Key) (Response, error)
+
+var errRollback = errors.New("the handler rejected the request")
+
+// Do calls handler and stores its response, or returns the stored response if r is a retry.
+//
+// Besides handler's errors, Do returns an *apperr.Error of type TypeKeyInUse if the original request is still
+// running after MaxWait, and of type TypeKeyReused if the key was used with a different body.
+func (s *Store) Do(ctx context.Context, r Request, handler Handler) (Result, error) {
+	spec := operations.Spec{
+		Kind: s.opts.Kind, Identity: r.Identity, SubjectType: s.opts.ScopeType, SubjectID: r.Scope, Params: r.Body,
+	}
+	opts := operations.RunOptions{
+		Source: operations.SourceHTTP, RequestID: r.ID, TTL: s.opts.TTL, MaxWait: s.opts.MaxWait,
+	}
+	var rejection *Response
+	effect := func(ctx context.Context, tx pgx.Tx, key operations.Key) (operations.Completion, error) {
+		if rejection != nil {
+			message := fmt.Sprintf("rejected with status %d", rejection.Status)
+			return operations.Completion{Outcome: operations.Failed, Result: rejection, Error: message}, nil
+		}
+		response, err := handler(ctx, tx, key)
+		response.RequestID = r.ID
+		if err == nil && response.Status >= http.StatusBadRequest {
+			rejection, err = &response, errRollback
+		}
+		return operations.Completion{Outcome: operations.Succeeded, Result: response}, err
+	}
+
+	run, err := s.ops.RunTx(ctx, spec, opts, effect)
+	if errors.Is(err, errRollback) {
+		// Store the rejection in a new transaction. If a retry got in between, its response wins.
+		run, err = s.ops.RunTx(ctx, spec, opts, effect)
+	}
+	mismatch := errors.Is(err, operations.ErrFingerprint) && run.Key != "" // no key: the error is the handler's
+	switch {
+	case errors.Is(err, operations.ErrInFlight):
+		return Result{}, apperr.New(apperr.InFlight,
+			"A request with this idempotency key is still in progress. Retry shortly.").OfType(TypeKeyInUse).Because(err)
+	case err != nil && !mismatch:
+		return Result{}, err
+	}
+
+	result := Result{Operation: run.Key, Replayed: run.Replayed, ExpiresAt: run.ExpiresAt}
+	if err := json.Unmarshal(run.Result, &result.Response); err != nil {
+		return Result{}, fmt.Errorf("decoding the stored response of %s: %w", run.Key, err)
+	}
+	if mismatch {
+		return Result{}, mismatchError(r, run.Params).With("original_request", result.RequestID).Because(err)
+	}
+	return result, nil
+}
+
+func mismatchError(r Request, originalBody []byte) *apperr.Error {
+	err := apperr.New(apperr.Invalid,
+		"This idempotency key was used with a different request body. Use a new key for a new request.").
+		OfType(TypeKeyReused)
+	body, _ := operations.Canonical(r.Body) // RunTx has already encoded it without error
+	if differences := diff(originalBody, body, r.PublicFields); len(differences) > 0 {
+		err.With("differences", differences)
+	}
+	return err
+}
