@@ -1,0 +1,145 @@
+// Command minimal accepts text messages over HTTP and sends each one once through an SMS provider.
+// It uses the idempotency, outbox and operations packages, and no job queue.
+package main
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"flag"
+	"fmt"
+	"log"
+	"net"
+	"net/http"
+	"os"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"shop/internal/idempotency"
+	"shop/internal/operations"
+	"shop/internal/outbox"
+	"shop/internal/platform/backoff"
+)
+
+const kind = "send-sms"
+
+var (
+	addr     = flag.String("addr", "127.0.0.1:8090", "listen address")
+	provider = flag.String("provider", "http://127.0.0.1:8091", "URL of a provider that supports Idempotency-Key")
+	migrate  = flag.Bool("migrate", false, "create the tables first")
+
+	client  = http.Client{Timeout: time.Minute}
+	retries = backoff.Policy{Base: time.Second, Max: time.Minute}
+)
+
+func main() {
+	flag.Parse()
+	log.Fatal(run(context.Background()))
+}
+
+func run(ctx context.Context) error {
+	pool, err := pgxpool.New(ctx, os.Getenv("DATABASE_URL"))
+	if err != nil {
+		return err
+	}
+	if *migrate {
+		if _, err := pool.Exec(ctx, operations.Schema+outbox.Schema); err != nil {
+			return err
+		}
+	}
+	ops := operations.NewStore(pool, operations.Options{Owner: fmt.Sprint("sms/", os.Getpid()), LeaseTTL: 2 * time.Second})
+
+	// Step 2: the relay turns each outbox message into an operation.
+	go outbox.NewRelay(pool, func(ctx context.Context, tx pgx.Tx, messages []outbox.Message) error {
+		var specs []operations.Spec
+		for _, m := range messages {
+			specs = append(specs, operations.Spec{Kind: kind, Identity: m.SubjectID, Params: m.Payload, CreatedAt: m.CreatedAt})
+		}
+		_, err := ops.Plan(ctx, tx, operations.SourceRelay, specs...)
+		return err
+	}, outbox.RelayOptions{}).Run(ctx)
+
+	// Step 3: the sweeper delivers new operations after one lease TTL, and again after a crash or a failed attempt.
+	go operations.NewSweeper(ops, operations.SweeperConfig{
+		Kinds: []string{kind},
+		Enqueue: func(_ context.Context, _ pgx.Tx, overdue []operations.Overdue) error {
+			for _, op := range overdue {
+				go deliver(ctx, ops, op.Key)
+			}
+			return nil
+		},
+	}).Run(ctx)
+
+	keys := idempotency.NewStore(ops, idempotency.Options{TTL: 24 * time.Hour})
+	account := func(*http.Request) string { return "demo" } // a real service authenticates the caller
+	http.Handle("POST /messages", keys.Middleware(account, accept))
+	listener, err := net.Listen("tcp", *addr)
+	if err != nil {
+		return err
+	}
+	fmt.Printf("http://%s\n", listener.Addr())
+	return http.Serve(listener, nil)
+}
+
+// accept is step 1. The idempotency key, the outbox message and the response commit together.
+func accept(w http.ResponseWriter, r *http.Request, tx pgx.Tx, key operations.Key) {
+	var sms struct {
+		To   string `json:"to"`
+		Text string `json:"text"`
+	}
+	if err := json.NewDecoder(r.Body).Decode(&sms); err != nil || sms.To == "" {
+		http.Error(w, `Send JSON with "to" and "text".`, http.StatusBadRequest)
+		return
+	}
+	id := "sms_" + string(key[:32]) // derived, so a retry after a database restore gets the same ID
+	if err := outbox.Append(r.Context(), tx, "sms.accepted", "sms", id, sms); err != nil {
+		log.Print(err)
+		http.Error(w, "Retry with the same key.", http.StatusInternalServerError)
+		return
+	}
+	w.WriteHeader(http.StatusAccepted)
+	fmt.Fprintln(w, id)
+}
+
+func deliver(ctx context.Context, ops *operations.Store, key operations.Key) {
+	if _, err := ops.Do(ctx, key, operations.DoOptions{}, send); err != nil && !operations.IsSkipped(err) {
+		log.Print(err)
+	}
+}
+
+// send is step 4. If the process crashes here, the lease expires and the next worker retries with the same key.
+func send(ctx context.Context, lease *operations.Lease) error {
+	if lease.Age() > 20*time.Hour {
+		return lease.MarkStuck(ctx, operations.StuckParams{
+			Reason: "key_expired", Error: "the provider may have expired the key; check its logs", OutcomeUnknown: true,
+		}, nil)
+	}
+	call := operations.Call{Name: "send", Key: lease.Key.Call("send").String()}
+	err := lease.Call(ctx, func(ctx context.Context) (operations.Call, error) {
+		req, err := http.NewRequestWithContext(ctx, http.MethodPost, *provider, bytes.NewReader(lease.Params))
+		if err != nil {
+			return call, err
+		}
+		req.Header.Set("Idempotency-Key", call.Key)
+		resp, err := client.Do(req)
+		if err != nil {
+			return call, err
+		}
+		call.Status = resp.StatusCode
+		return call, resp.Body.Close()
+	})
+
+	switch call.Status {
+	case http.StatusOK:
+		return lease.Complete(ctx, operations.Completion{Outcome: operations.Succeeded}, nil)
+	case http.StatusUnprocessableEntity: // a definite refusal
+		return lease.Complete(ctx, operations.Completion{Outcome: operations.Declined}, nil)
+	default: // an unknown outcome is never a failure
+		return lease.Wait(ctx, operations.WaitParams{
+			After: retries.Delay(lease.Attempts), Reason: "provider_error", OutcomeUnknown: true,
+			Error: fmt.Sprintf("status %d, error %v", call.Status, err),
+		})
+	}
+}
