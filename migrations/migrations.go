@@ -1,10 +1,122 @@
-// Package migrations embeds the schema of shop: numbered, forward-only SQL
-// files, each with a comment that says why it exists.
+// Package migrations creates and upgrades the database schema.
+//
+// Versions 1 and 2 are the schemas of the operations and outbox packages, which keep their SQL beside their code
+// so that they can be copied. The shop's own tables start at version 3. River's migrations run last.
 package migrations
 
-import "embed"
+import (
+	"context"
+	"database/sql"
+	"embed"
+	"errors"
+	"fmt"
+	"time"
 
-// Files holds every NNNN_verb_noun.sql of this folder.
+	"github.com/jackc/pgerrcode"
+	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/jackc/pgx/v5/stdlib"
+	"github.com/pressly/goose/v3"
+	"github.com/riverqueue/river/riverdriver/riverpgxv5"
+	"github.com/riverqueue/river/rivermigrate"
+
+	"shop/internal/operations"
+	"shop/internal/outbox"
+	"shop/internal/platform/backoff"
+	"shop/internal/platform/postgres"
+)
+
+// Files holds the shop's SQL migrations.
 //
 //go:embed *.sql
 var Files embed.FS
+
+// ErrIncompatible means that the database has a pre-release schema with no upgrade path.
+var ErrIncompatible = errors.New("the database has the schema of an earlier development version, which cannot be " +
+	"upgraded; nothing was changed. Use an empty database (for the demo: make demo ARGS=--fresh)")
+
+// lockID is the advisory lock that serializes concurrent calls to Up.
+const lockID = 0x5409
+
+// Up applies all pending migrations and returns their number. Each runs in its own transaction, so Up can be
+// called again after a crash. It returns ErrIncompatible, and changes nothing, for a pre-release schema.
+func Up(ctx context.Context, pool *pgxpool.Pool) (applied int, err error) {
+	if err := CheckCompatible(ctx, pool); err != nil {
+		return 0, err
+	}
+	pooled, err := pool.Acquire(ctx)
+	if err != nil {
+		return 0, fmt.Errorf("connecting for migrations: %w", err)
+	}
+	conn := pooled.Hijack()
+	defer conn.Close(ctx) // releases the lock
+	if _, err := conn.Exec(ctx, `SELECT pg_advisory_lock($1)`, lockID); err != nil {
+		return 0, fmt.Errorf("taking the migration lock: %w", err)
+	}
+
+	// DDL that waits for a table lock blocks every later query on that table, so time out and retry instead.
+	config := pool.Config()
+	config.ConnConfig.RuntimeParams["lock_timeout"] = "3s"
+	ddlPool, err := pgxpool.NewWithConfig(ctx, config)
+	if err != nil {
+		return 0, fmt.Errorf("connecting for migrations: %w", err)
+	}
+	defer ddlPool.Close()
+	for {
+		n, err := apply(ctx, ddlPool)
+		applied += n
+		code := postgres.Code(err)
+		blocked := code == pgerrcode.LockNotAvailable || code == pgerrcode.DeadlockDetected
+		if !blocked || backoff.Sleep(ctx, time.Second) != nil {
+			return applied, err
+		}
+	}
+}
+
+// CheckCompatible returns ErrIncompatible if the database has a pre-release schema.
+func CheckCompatible(ctx context.Context, db postgres.DB) error {
+	var old bool
+	err := db.QueryRow(ctx, `
+		SELECT EXISTS (SELECT FROM pg_attribute WHERE attrelid = to_regclass('operations') AND attname = 'start_by')`).
+		Scan(&old)
+	if err != nil {
+		return fmt.Errorf("inspecting the schema: %w", err)
+	}
+	if old {
+		return ErrIncompatible
+	}
+	return nil
+}
+
+func apply(ctx context.Context, pool *pgxpool.Pool) (int, error) {
+	db := stdlib.OpenDBFromPool(pool)
+	defer db.Close()
+	provider, err := goose.NewProvider(goose.DialectPostgres, db, Files,
+		goose.WithGoMigrations(fromSQL(1, operations.Schema), fromSQL(2, outbox.Schema)))
+	if err != nil {
+		return 0, fmt.Errorf("loading migrations: %w", err)
+	}
+	applied, err := provider.Up(ctx)
+	if partial, ok := errors.AsType[*goose.PartialError](err); ok {
+		applied = partial.Applied
+	}
+	if err != nil {
+		return len(applied), fmt.Errorf("migrating the schema: %w", err)
+	}
+
+	migrator, err := rivermigrate.New(riverpgxv5.New(pool), nil)
+	if err != nil {
+		return len(applied), fmt.Errorf("loading River's migrations: %w", err)
+	}
+	river, err := migrator.Migrate(ctx, rivermigrate.DirectionUp, nil)
+	if err != nil {
+		return len(applied), fmt.Errorf("migrating River's schema: %w", err)
+	}
+	return len(applied) + len(river.Versions), nil
+}
+
+func fromSQL(version int64, statements string) *goose.Migration {
+	return goose.NewGoMigration(version, &goose.GoFunc{RunTx: func(ctx context.Context, tx *sql.Tx) error {
+		_, err := tx.ExecContext(ctx, statements)
+		return err
+	}}, nil)
+}

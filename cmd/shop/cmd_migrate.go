@@ -45,7 +45,7 @@ func (c *migrateCmd) Run(ctx context.Context, e *env) error {
 		pool, err = next, nextErr
 	}
 	defer pool.Close()
-	applied, err := postgres.Migrate(ctx, pool)
+	applied, err := migrations.Up(ctx, pool)
 	if err != nil {
 		return err
 	}

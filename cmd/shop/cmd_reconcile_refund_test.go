@@ -65,7 +65,7 @@ func TestReconcileTellsByItsExitCodeWhatIsLeft(t *testing.T) {
 	require.Equal(t, exitOK, code, problems)
 	require.Contains(t, out, "Compared 2 objects")
 
-	_, err := pool.Exec(ctx, `UPDATE refunds SET state = 'requested', settled_at = NULL`)
+	_, err := pool.Exec(ctx, `UPDATE refunds SET state = 'requested', finalized_at = NULL`)
 	require.NoError(t, err)
 	_, err = pool.Exec(ctx, `UPDATE operations SET state = 'waiting', outcome = NULL, finished_at = NULL, retry_at = clock_timestamp(), wait_reason = 'provider unknown' WHERE kind = 'refund'`)
 	require.NoError(t, err)

@@ -21,7 +21,7 @@ func TestACommandThatIsRepeatedMovesMoneyOnce(t *testing.T) {
 	}
 	for command, args := range map[string][]string{
 		"refunds":         {"refund", "1001", "--amount", "2.50", "--reason", "scratched"},
-		"further_charges": {"charge", "1001", "--purpose", "tip", "--amount", "5.00", "--payment-method", "pm_card_visa"},
+		"additional_charges": {"charge", "1001", "--purpose", "tip", "--amount", "5.00", "--payment-method", "pm_card_visa"},
 	} {
 		args = append(args, "--database-url", pool.Config().ConnString())
 		before := count(command)

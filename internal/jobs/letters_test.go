@@ -384,7 +384,7 @@ func TestTwoDatabasesWriteDifferentLetters(t *testing.T) {
 	b.mailer, b.inbox = a.mailer, a.inbox
 	a.name, b.name = "aaaaaaaaaaaa", "bbbbbbbbbbbb"
 	for _, s := range []*shop{a, b} {
-		_, err := s.pool.Exec(context.Background(), `UPDATE store SET id = $1`, s.name)
+		_, err := s.pool.Exec(context.Background(), `UPDATE installation SET id = $1`, s.name)
 		require.NoError(t, err)
 		s.client = newWorker(t, s)
 		s.run()

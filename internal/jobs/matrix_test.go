@@ -431,13 +431,13 @@ func (j *traveller) arrived(t *testing.T) {
 		require.Equal(t, 1, s.count(`SELECT count(*) FROM receipts WHERE order_id = $1 AND kind = 'paid'`, o.ID))
 	}
 	require.Equal(t, 1, s.count(`SELECT count(*) FROM refunds WHERE public_id = $1 AND state = 'succeeded'`, "rfd_"+j.name))
-	require.Equal(t, 1, s.count(`SELECT count(*) FROM further_charges f JOIN payments p ON p.op_key = f.op_key
+	require.Equal(t, 1, s.count(`SELECT count(*) FROM additional_charges f JOIN payments p ON p.op_key = f.op_key
 		WHERE f.public_id = $1 AND f.state = 'succeeded' AND p.purpose = 'tip' AND p.amount = 300`, j.tip()))
 	require.Equal(t, 1, s.count(`SELECT count(*) FROM payments WHERE order_id = $1 AND purpose = 'tip'`, j.placed.browser.ID))
 	require.Equal(t, 1, s.count(`SELECT count(*) FROM operations WHERE kind = 'stripe-event' AND identity ->> 'eventId' = $1 AND state = 'done'`, "evt_"+j.name))
 	require.Equal(t, 1, s.count(`SELECT count(*) FROM operations WHERE kind = 'stripe-event' AND identity ->> 'eventId' = $1 AND outcome = 'succeeded' AND result ? 'charge'`, j.early()))
 	require.Equal(t, 2, s.count(`SELECT count(*) FROM operations o JOIN orphan_payments n ON n.provider_ref = o.subject_id
-		WHERE o.kind = 'orphan-return' AND o.outcome = 'succeeded' AND n.settled_at IS NOT NULL AND n.provider_ref = ANY($1)`, j.nobody))
+		WHERE o.kind = 'orphan-return' AND o.outcome = 'succeeded' AND n.finalized_at IS NOT NULL AND n.provider_ref = ANY($1)`, j.nobody))
 	freed, err := s.orders.OrderByID(context.Background(), j.placed.freed.ID)
 	require.NoError(t, err)
 	require.Equal(t, orders.Canceled, freed.State)

@@ -71,7 +71,7 @@ func TestHeldMoneyGoesItsWholeWay(t *testing.T) {
 		require.NoError(t, err)
 	}
 	s.relay.Wake()
-	require.Eventually(t, func() bool { return s.count(`SELECT count(*) FROM further_charges WHERE state = 'succeeded'`) == 2 }, 60*time.Second, 20*time.Millisecond)
+	require.Eventually(t, func() bool { return s.count(`SELECT count(*) FROM additional_charges WHERE state = 'succeeded'`) == 2 }, 60*time.Second, 20*time.Millisecond)
 	_, _, err = dbtest.InTx(ctx, s.pool, payments.EnterRefund, payments.RefundRequest{ID: "rfd_1", OrderID: order.ID, Payment: "pay_tip", Reason: "by mistake", Actor: "ada"})
 	require.NoError(t, err)
 

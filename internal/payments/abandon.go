@@ -59,7 +59,7 @@ func Abandon(ctx context.Context, tx pgx.Tx, os *orders.Store, op operations.Ope
 }
 
 func abandonFurther(ctx context.Context, tx pgx.Tx, key operations.Key) error {
-	rows, _ := tx.Query(ctx, `SELECT `+furtherColumns+` FROM further_charges WHERE op_key = $1`, key)
+	rows, _ := tx.Query(ctx, `SELECT `+furtherColumns+` FROM additional_charges WHERE op_key = $1`, key)
 	c, err := pgx.CollectExactlyOneRow(rows, scanFurther)
 	if err != nil {
 		return fmt.Errorf("reading the charge that was given up: %w", err)

@@ -279,7 +279,7 @@ func TestRow116_AHoldThatRanOutIsNeverCaptured(t *testing.T) {
 				require.Equal(t, 1, w.count(`SELECT count(*) FROM outbox_messages WHERE topic = 'hold.seen'`))
 				require.NoError(t, w.holds().Sync(ctx, intent))
 			case "by a look":
-				_, err := w.pool.Exec(ctx, `UPDATE payments SET looked_at = clock_timestamp() - interval '7 hours'`)
+				_, err := w.pool.Exec(ctx, `UPDATE payments SET last_synced_at = clock_timestamp() - interval '7 hours'`)
 				require.NoError(t, err)
 				n, err := w.holds().LookAtHolds(ctx, 10)
 				require.NoError(t, err)

@@ -54,7 +54,7 @@ type Charge struct {
 // Charges returns the charges of an order, read on q, in the order in which they
 // were asked for.
 func Charges(ctx context.Context, ops *operations.Store, q operations.Querier, orderID int64) ([]Charge, error) {
-	rows, _ := q.Query(ctx, `SELECT `+furtherColumns+` FROM further_charges WHERE order_id = $1 ORDER BY id`, orderID)
+	rows, _ := q.Query(ctx, `SELECT `+furtherColumns+` FROM additional_charges WHERE order_id = $1 ORDER BY id`, orderID)
 	charges, err := pgx.CollectRows(rows, scanFurther)
 	if err != nil {
 		return nil, fmt.Errorf("reading the further charges of order %d: %w", orderID, err)
@@ -117,7 +117,7 @@ func addPayments(ctx context.Context, q operations.Querier, orderID int64, charg
 		c := &charges[i]
 		c.Taken.Currency, c.Refunded.Currency, c.Returning.Currency = c.Amount.Currency, c.Amount.Currency, c.Amount.Currency
 	}
-	rows, err := q.Query(ctx, `SELECT p.op_key, p.state, p.amount, p.settled_at, r.refunded, r.returning
+	rows, err := q.Query(ctx, `SELECT p.op_key, p.state, p.amount, p.finalized_at, r.refunded, r.returning
 		FROM payments p CROSS JOIN LATERAL (
 			SELECT coalesce(sum(amount), 0) AS refunded, coalesce(sum(amount) FILTER (WHERE state = 'requested'), 0) AS returning
 			FROM refunds WHERE order_id = p.order_id AND payment_id = p.id AND state <> 'failed') r

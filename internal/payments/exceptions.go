@@ -51,8 +51,8 @@ func OpenExceptions(ctx context.Context, pool *pgxpool.Pool) (Exceptions, error)
 	rows, _ := pool.Query(ctx, `SELECT
 		(SELECT count(*) FROM disputes WHERE closed_at IS NULL AND state IN ('needs_response', 'warning_needs_response')
 			AND coalesce(evidence_due_at, 'infinity') > clock_timestamp()) AS disputes,
-		(SELECT count(*) FROM payment_reviews WHERE settled_at IS NULL) AS reviews,
-		(SELECT count(*) FROM orphan_payments WHERE settled_at IS NULL) AS orphans,
+		(SELECT count(*) FROM payment_reviews WHERE finalized_at IS NULL) AS reviews,
+		(SELECT count(*) FROM orphan_payments WHERE finalized_at IS NULL) AS orphans,
 		(SELECT count(*) FROM (
 			SELECT order_id, payment_id, sum(amount) AS amount, min(reversed_at) AS since FROM refunds
 			WHERE reversed_at IS NOT NULL AND reversed_at > (SELECT clock_timestamp() - interval '7 days') GROUP BY order_id, payment_id) b

@@ -45,7 +45,7 @@ func orElse(err, other error) error {
 func orderOfCharge(ctx context.Context, q operations.Querier, id string) (int64, error) {
 	part, _ := strings.CutPrefix(id, "pay_")
 	rows, _ := q.Query(ctx, `SELECT order_id::text FROM payments WHERE public_id = @id
-		UNION SELECT order_id::text FROM further_charges WHERE public_id = @id
+		UNION SELECT order_id::text FROM additional_charges WHERE public_id = @id
 		UNION SELECT subject_id FROM operations WHERE @part ~ '^[0-9a-f]{26}$' AND kind = @kind AND op_key BETWEEN @part || repeat('0', 38) AND @part || repeat('f', 38)
 		LIMIT 1`, pgx.NamedArgs{"id": id, "part": part, "kind": ChargeKind})
 	found, err := pgx.CollectRows(rows, pgx.RowTo[string])

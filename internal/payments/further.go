@@ -27,7 +27,7 @@ type FurtherCharged struct {
 // bookFurther settles the request and adds what was taken to the order, except a
 // tip, which is beyond its total.
 func (c charge) bookFurther(ctx context.Context, tx pgx.Tx) error {
-	if err := settleRequest(ctx, tx, "further_charges", c.lease.Key, ""); err != nil {
+	if err := settleRequest(ctx, tx, "additional_charges", c.lease.Key, ""); err != nil {
 		return err
 	}
 	if c.params.Purpose != Tip {
@@ -45,7 +45,7 @@ func (c charge) bookFurther(ctx context.Context, tx pgx.Tx) error {
 // failFurther settles a request that came to nothing. The order is what it was,
 // and the amount may be asked for again, as a charge of its own.
 func failFurther(ctx context.Context, tx pgx.Tx, key operations.Key, p ChargeParams, problem string) error {
-	if err := settleRequest(ctx, tx, "further_charges", key, problem); err != nil {
+	if err := settleRequest(ctx, tx, "additional_charges", key, problem); err != nil {
 		return err
 	}
 	return tellFurther(ctx, tx, TopicChargeFailed, p, time.Time{})

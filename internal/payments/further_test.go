@@ -101,7 +101,7 @@ func TestADeclinedFurtherChargeLeavesTheOrderAlone(t *testing.T) {
 	w.charge(key)
 	require.Equal(t, operations.Declined, *w.op(key).Outcome)
 	require.Equal(t, orders.Paid, w.order(order.PublicID).State)
-	require.Equal(t, 1, w.count(`SELECT count(*) FROM further_charges WHERE state = 'failed' AND problem LIKE '%card_declined%'`))
+	require.Equal(t, 1, w.count(`SELECT count(*) FROM additional_charges WHERE state = 'failed' AND problem LIKE '%card_declined%'`))
 	require.Equal(t, 1, w.count(`SELECT count(*) FROM outbox_messages WHERE topic = 'charge.failed'`))
 	require.Zero(t, w.count(`SELECT count(*) FROM outbox_messages WHERE topic = 'order.payment_failed'`))
 	_, _, err := dbtest.InTx(context.Background(), w.pool, payments.EnterCharge, further(order, "pay_0", payments.Tip, 1))
@@ -137,7 +137,7 @@ func TestConcurrentFurtherChargesNeverExceedTheTotal(t *testing.T) {
 	wg.Wait()
 	require.EqualValues(t, 1500, granted.Load(), "five of three dollars fit into sixteen")
 	require.EqualValues(t, 5, repeats.Load())
-	require.Equal(t, 5, w.count(`SELECT max(sequence) FROM further_charges`))
+	require.Equal(t, 5, w.count(`SELECT max(sequence) FROM additional_charges`))
 }
 
 func TestWhatCannotBeChargedFurtherIsRefusedAtOnce(t *testing.T) {
@@ -167,7 +167,7 @@ func TestWhatCannotBeChargedFurtherIsRefusedAtOnce(t *testing.T) {
 		require.Error(t, err, name)
 		require.NotEqual(t, apperr.Internal, apperr.KindOf(err), "%s: %v", name, err)
 	}
-	require.Zero(t, w.count(`SELECT count(*) FROM further_charges`))
+	require.Zero(t, w.count(`SELECT count(*) FROM additional_charges`))
 	w.askMore(further(paid, "pay_1", payments.Tip, 50))
 	_, _, err := dbtest.InTx(context.Background(), w.pool, payments.EnterCharge, further(paid, "pay_1", payments.Tip, 60))
 	require.Equal(t, apperr.Conflict, apperr.KindOf(err), "the same id with another amount")
@@ -190,7 +190,7 @@ func TestEveryFaultAtAFurtherChargeEndsPaidOnce(t *testing.T) {
 				w.fault(kind, endpoint, count)
 				w.charge(key)
 				require.Equal(t, operations.Waiting, w.op(key).State)
-				require.Equal(t, 1, w.count(`SELECT count(*) FROM further_charges WHERE state = 'requested'`))
+				require.Equal(t, 1, w.count(`SELECT count(*) FROM additional_charges WHERE state = 'requested'`))
 				require.Eventually(t, func() bool { return w.chargeEarly(key).State == operations.Done }, 30*time.Second, 50*time.Millisecond)
 				require.Len(t, w.moved(), 2)
 				w.requireInvariants()

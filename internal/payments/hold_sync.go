@@ -108,9 +108,9 @@ const holdLook = 6 * time.Hour
 func (s *Holds) LookAtHolds(ctx context.Context, limit int) (int, error) {
 	n := 0
 	err := pgx.BeginFunc(ctx, s.pool, func(tx pgx.Tx) error {
-		rows, err := tx.Query(ctx, `UPDATE payments SET looked_at = clock_timestamp() WHERE id IN (SELECT id FROM payments
-			WHERE state = 'authorized' AND looked_at < (SELECT clock_timestamp() - make_interval(secs => $1))
-			ORDER BY looked_at LIMIT $2 FOR UPDATE SKIP LOCKED) RETURNING order_id, provider_ref`, holdLook.Seconds(), limit)
+		rows, err := tx.Query(ctx, `UPDATE payments SET last_synced_at = clock_timestamp() WHERE id IN (SELECT id FROM payments
+			WHERE state = 'authorized' AND last_synced_at < (SELECT clock_timestamp() - make_interval(secs => $1))
+			ORDER BY last_synced_at LIMIT $2 FOR UPDATE SKIP LOCKED) RETURNING order_id, provider_ref`, holdLook.Seconds(), limit)
 		if err != nil {
 			return fmt.Errorf("looking for holds: %w", err)
 		}

@@ -111,7 +111,7 @@ func (f ListFilter) refundsSQL() (string, pgx.NamedArgs) {
 		where += " AND r.state <> 'succeeded'" // in the text, or the index of the few is not used
 	}
 	return `SELECT r.id, r.public_id, r.order_id, r.payment_id, r.op_key, r.provider_ref, r.amount, r.currency, r.state, r.reason,
-		r.requested_by, r.created_at, r.settled_at, coalesce(r.problem, '') FROM refunds r WHERE ` + where + ` ORDER BY r.id DESC LIMIT @limit`, args
+		r.requested_by, r.created_at, r.finalized_at, coalesce(r.problem, '') FROM refunds r WHERE ` + where + ` ORDER BY r.id DESC LIMIT @limit`, args
 }
 
 // Refunds lists what was asked back.

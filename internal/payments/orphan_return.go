@@ -49,7 +49,7 @@ func EnterReturn(ctx context.Context, tx pgx.Tx, ops *operations.Store, intent, 
 		return "", err
 	}
 	var open, returning bool
-	err = tx.QueryRow(ctx, `SELECT settled_at IS NULL FROM orphan_payments WHERE provider_ref = $1 FOR UPDATE`, intent).Scan(&open)
+	err = tx.QueryRow(ctx, `SELECT finalized_at IS NULL FROM orphan_payments WHERE provider_ref = $1 FOR UPDATE`, intent).Scan(&open)
 	if err != nil && !errors.Is(err, pgx.ErrNoRows) {
 		return "", fmt.Errorf("locking the orphan %s: %w", intent, err)
 	}

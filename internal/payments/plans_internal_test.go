@@ -24,7 +24,7 @@ func TestListsReadNoTableWhole(t *testing.T) {
 		}
 	}
 	// Refunds are rare in the past; with so few a scan would be the best plan.
-	for _, sql := range []string{`INSERT INTO refunds (public_id, order_id, payment_id, provider_ref, amount, currency, state, reason, requested_by, settled_at)
+	for _, sql := range []string{`INSERT INTO refunds (public_id, order_id, payment_id, provider_ref, amount, currency, state, reason, requested_by, finalized_at)
 		SELECT 'more' || id, order_id, id, 're_more' || id, 100, currency, 'succeeded', 'many', 'Seed', created_at FROM payments`, `VACUUM ANALYZE refunds`} {
 		_, err := pool.Exec(context.Background(), sql)
 		require.NoError(t, err)

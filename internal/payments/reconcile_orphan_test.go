@@ -75,7 +75,7 @@ func TestAnOrphanThatWentBackIsSettled(t *testing.T) {
 	w.api(http.MethodPost, "/v1/payment_intents/"+held.ID+"/cancel", url.Values{}, &held)
 	require.Empty(t, open(later))
 	require.Empty(t, open(time.Time{}))
-	require.Equal(t, 2, w.count(`SELECT count(*) FROM orphan_payments WHERE settled_at IS NOT NULL`), "they stay as what has been")
+	require.Equal(t, 2, w.count(`SELECT count(*) FROM orphan_payments WHERE finalized_at IS NOT NULL`), "they stay as what has been")
 }
 
 // Whoever was charged for nothing turns to the bank, and wins: nothing is kept.
@@ -89,7 +89,7 @@ func TestAnOrphanThatTheBankTookBackIsSettled(t *testing.T) {
 	open := func() int {
 		_, err := w.reconciler().Since(ctx, time.Now().Add(time.Hour))
 		require.NoError(t, err)
-		return w.count(`SELECT count(*) FROM orphan_payments WHERE settled_at IS NULL`)
+		return w.count(`SELECT count(*) FROM orphan_payments WHERE finalized_at IS NULL`)
 	}
 	_, err := w.reconciler().Since(ctx, time.Time{})
 	require.NoError(t, err)

@@ -274,7 +274,7 @@ func TestAmountsThatTheProviderCannotTakeAreNotEntered(t *testing.T) {
 			_, _, err = dbtest.InTx(ctx, w.pool, payments.EnterCharge, payments.FurtherCharge{ID: "pay_odd", OrderID: paid.ID, Purpose: payments.Tip, Amount: odd,
 				Method: payments.Method{PaymentMethod: "pm_card_visa"}, Actor: "a"})
 			require.Equal(t, apperr.Invalid, apperr.KindOf(err), "%v", err)
-			require.Zero(t, w.count(`SELECT (SELECT count(*) FROM refunds) + (SELECT count(*) FROM captures) + (SELECT count(*) FROM further_charges)`))
+			require.Zero(t, w.count(`SELECT (SELECT count(*) FROM refunds) + (SELECT count(*) FROM captures) + (SELECT count(*) FROM additional_charges)`))
 			w.refund(w.ask(paid, "rfd_even", 1000))
 			require.Equal(t, 1000, w.count(`SELECT sum(amount) FROM refunds WHERE state = 'succeeded'`))
 			w.requireInvariants()

@@ -26,7 +26,7 @@ func TestAFurtherChargeBearsNoNameOfAnotherPayment(t *testing.T) {
 		_, _, err := dbtest.InTx(ctx, w.pool, payments.EnterCharge, further(order, id, payments.Tip, 100))
 		require.Equal(t, apperr.Conflict, apperr.KindOf(err), "%s: %v", id, err)
 	}
-	require.Zero(t, w.count(`SELECT count(*) FROM further_charges`))
+	require.Zero(t, w.count(`SELECT count(*) FROM additional_charges`))
 	require.True(t, func() bool {
 		key := w.askMore(further(order, "pay_mine", payments.Tip, 100))
 		w.charge(key)

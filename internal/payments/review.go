@@ -26,7 +26,7 @@ type Review struct {
 // Reviews returns what waits for a person and is not settled, newest first.
 func Reviews(ctx context.Context, q operations.Querier, f ExceptionFilter) ([]Review, error) {
 	rows, _ := q.Query(ctx, `SELECT provider_ref, order_id, op_key, expected, expected_currency, received, received_currency, note, found_at
-		FROM payment_reviews WHERE settled_at IS NULL AND (@order::bigint = 0 OR order_id = @order) AND (found_at, provider_ref) < (@at, @ref)
+		FROM payment_reviews WHERE finalized_at IS NULL AND (@order::bigint = 0 OR order_id = @order) AND (found_at, provider_ref) < (@at, @ref)
 		ORDER BY found_at DESC, provider_ref DESC LIMIT @limit`, f.args())
 	reviews, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (r Review, err error) {
 		err = row.Scan(&r.Intent, &r.OrderID, &r.OpKey, &r.Expected.Amount, &r.Expected.Currency, &r.Received.Amount, &r.Received.Currency,
@@ -42,7 +42,7 @@ func Reviews(ctx context.Context, q operations.Querier, f ExceptionFilter) ([]Re
 // settleReviews closes what has been put right: the money has gone back and its
 // charge is over, or the books say what the provider does.
 func settleReviews(ctx context.Context, pool *pgxpool.Pool) error {
-	if _, err := pool.Exec(ctx, `UPDATE payment_reviews r SET settled_at = clock_timestamp() WHERE settled_at IS NULL AND (
+	if _, err := pool.Exec(ctx, `UPDATE payment_reviews r SET finalized_at = clock_timestamp() WHERE finalized_at IS NULL AND (
 			EXISTS (SELECT FROM operations o WHERE o.op_key = r.op_key AND o.kind = 'charge' AND o.provider_ref = r.provider_ref AND o.state = 'done' AND o.outcome <> 'succeeded')
 			OR EXISTS (SELECT FROM payments p WHERE p.provider_ref = r.provider_ref AND p.amount = r.received AND p.currency = r.received_currency)
 			OR EXISTS (SELECT FROM refunds f WHERE f.provider_ref = r.provider_ref AND f.state = 'succeeded' AND f.amount = r.received AND f.currency = r.received_currency))`); err != nil {
@@ -53,7 +53,7 @@ func settleReviews(ctx context.Context, pool *pgxpool.Pool) error {
 
 // settleReview closes the review of a PaymentIntent, if there is one: it is right after all.
 func settleReview(ctx context.Context, tx pgx.Tx, intent string) error {
-	if _, err := tx.Exec(ctx, `UPDATE payment_reviews SET settled_at = clock_timestamp() WHERE provider_ref = $1 AND settled_at IS NULL`, intent); err != nil {
+	if _, err := tx.Exec(ctx, `UPDATE payment_reviews SET finalized_at = clock_timestamp() WHERE provider_ref = $1 AND finalized_at IS NULL`, intent); err != nil {
 		return fmt.Errorf("settling the review of %s: %w", intent, err)
 	}
 	return nil

@@ -23,7 +23,7 @@ func insertPayment(ctx context.Context, tx pgx.Tx, key operations.Key, p ChargeP
 		id = p.Metadata[paymentMetadata]
 	}
 	if _, err := tx.Exec(ctx, `INSERT INTO payments (public_id, order_id, op_key, provider_ref, purpose, sequence, state, authorized, amount,
-			currency, settled_at)
+			currency, finalized_at)
 		VALUES (@public_id, @order_id, @op_key, @ref, @purpose, @sequence, @state, @authorized, @amount, @currency,
 			CASE WHEN @state = 'captured' THEN clock_timestamp() END)`, pgx.NamedArgs{
 		"public_id": id, "order_id": p.OrderID, "op_key": key, "ref": pi.ID, "purpose": p.purpose(), "sequence": p.Sequence,
@@ -39,7 +39,7 @@ func settlePayment(ctx context.Context, tx pgx.Tx, id, amount int64) error {
 	if amount == 0 {
 		state = paymentCanceled
 	}
-	tag, err := tx.Exec(ctx, `UPDATE payments SET state = @state, amount = @amount, settled_at = clock_timestamp()
+	tag, err := tx.Exec(ctx, `UPDATE payments SET state = @state, amount = @amount, finalized_at = clock_timestamp()
 		WHERE id = @id AND state = 'authorized'`, pgx.NamedArgs{"id": id, "amount": amount, "state": state})
 	if err != nil {
 		return fmt.Errorf("settling payment %d: %w", id, err)

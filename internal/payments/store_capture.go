@@ -12,7 +12,7 @@ import (
 )
 
 const captureSQL = `SELECT c.public_id, c.order_id, p.public_id, c.op_key, c.action = 'void', c.amount, c.currency, c.state, c.reason,
-	c.requested_by, coalesce(c.problem, ''), c.created_at, c.settled_at FROM captures c JOIN payments p ON p.id = c.payment_id WHERE `
+	c.requested_by, coalesce(c.problem, ''), c.created_at, c.finalized_at FROM captures c JOIN payments p ON p.id = c.payment_id WHERE `
 
 func scanCapture(row pgx.CollectableRow) (c Capture, err error) {
 	err = row.Scan(&c.ID, &c.OrderID, &c.Payment, &c.OpKey, &c.Void, &c.Amount.Amount, &c.Amount.Currency, &c.State, &c.Reason,
@@ -70,7 +70,7 @@ func insertForeignCapture(ctx context.Context, tx pgx.Tx, p payment, amount int6
 	if amount == 0 {
 		action = VoidKind
 	}
-	if _, err := tx.Exec(ctx, `INSERT INTO captures (public_id, order_id, payment_id, action, amount, currency, state, reason, requested_by, settled_at)
+	if _, err := tx.Exec(ctx, `INSERT INTO captures (public_id, order_id, payment_id, action, amount, currency, state, reason, requested_by, finalized_at)
 		VALUES (@ref, @order_id, @payment_id, @action, @amount, @currency, 'succeeded', @reason, 'provider', clock_timestamp())`,
 		pgx.NamedArgs{"ref": p.intent, "order_id": p.orderID, "payment_id": p.id, "action": action, "amount": amount, "currency": p.currency,
 			"reason": reason}); err != nil {
@@ -79,11 +79,11 @@ func insertForeignCapture(ctx context.Context, tx pgx.Tx, p payment, amount int6
 	return nil
 }
 
-// settleRequest closes the row of a request in captures or further_charges;
+// settleRequest closes the row of a request in captures or additional_charges;
 // problem is empty when it succeeded.
 func settleRequest(ctx context.Context, tx pgx.Tx, table string, key operations.Key, problem string) error {
 	tag, err := tx.Exec(ctx, `UPDATE `+table+` SET state = CASE WHEN @problem = '' THEN 'succeeded' ELSE 'failed' END,
-		problem = nullif(@problem, ''), settled_at = clock_timestamp() WHERE op_key = @key AND state = 'requested'`,
+		problem = nullif(@problem, ''), finalized_at = clock_timestamp() WHERE op_key = @key AND state = 'requested'`,
 		pgx.NamedArgs{"key": key, "problem": problem})
 	if err != nil {
 		return fmt.Errorf("settling %s in %s: %w", key, table, err)

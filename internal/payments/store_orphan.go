@@ -26,7 +26,7 @@ type OrphanPayment struct {
 // of no order, so that of the filter counts for nothing.
 func OrphanPayments(ctx context.Context, pool *pgxpool.Pool, f ExceptionFilter) ([]OrphanPayment, error) {
 	rows, _ := pool.Query(ctx, `SELECT provider_ref, amount, currency, created_at, seen_at, note FROM orphan_payments
-		WHERE settled_at IS NULL AND (seen_at, provider_ref) < (@at, @ref) ORDER BY seen_at DESC, provider_ref DESC LIMIT @limit`, f.args())
+		WHERE finalized_at IS NULL AND (seen_at, provider_ref) < (@at, @ref) ORDER BY seen_at DESC, provider_ref DESC LIMIT @limit`, f.args())
 	orphans, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (o OrphanPayment, err error) {
 		err = row.Scan(&o.Intent, &o.Amount.Amount, &o.Amount.Currency, &o.MadeAt, &o.SeenAt, &o.Note)
 		return o, err
@@ -42,7 +42,7 @@ func OrphanPayments(ctx context.Context, pool *pgxpool.Pool, f ExceptionFilter) 
 func insertOrphan(ctx context.Context, pool *pgxpool.Pool, pi ListedIntent, note string) error {
 	if _, err := pool.Exec(ctx, `INSERT INTO orphan_payments (provider_ref, amount, currency, created_at, note)
 		VALUES ($1, $2, $3, $4, $5)
-		ON CONFLICT (provider_ref) DO UPDATE SET amount = excluded.amount, note = excluded.note, settled_at = NULL`,
+		ON CONFLICT (provider_ref) DO UPDATE SET amount = excluded.amount, note = excluded.note, finalized_at = NULL`,
 		pi.ID, pi.Received, pi.Currency, pi.Created, note); err != nil {
 		return fmt.Errorf("listing the orphan %s: %w", pi.ID, err)
 	}
@@ -52,7 +52,7 @@ func insertOrphan(ctx context.Context, pool *pgxpool.Pool, pi ListedIntent, note
 // openOrphans names some of the orphans that are open, without those of a list.
 // Whichever they are, all have their turn.
 func openOrphans(ctx context.Context, pool *pgxpool.Pool, without []string, limit int) ([]string, error) {
-	rows, _ := pool.Query(ctx, `SELECT provider_ref FROM orphan_payments WHERE settled_at IS NULL AND NOT provider_ref = ANY($1)
+	rows, _ := pool.Query(ctx, `SELECT provider_ref FROM orphan_payments WHERE finalized_at IS NULL AND NOT provider_ref = ANY($1)
 		ORDER BY random() LIMIT $2`, without, limit)
 	open, err := pgx.CollectRows(rows, pgx.RowTo[string])
 	if err != nil {
@@ -74,7 +74,7 @@ func LockOrphan(ctx context.Context, tx pgx.Tx, intent string) (money.Money, err
 }
 
 func openOrphan(ctx context.Context, q operations.Querier, intent, lock string) (money.Money, error) {
-	rows, _ := q.Query(ctx, `SELECT amount, currency FROM orphan_payments WHERE provider_ref = $1 AND settled_at IS NULL`+lock, intent)
+	rows, _ := q.Query(ctx, `SELECT amount, currency FROM orphan_payments WHERE provider_ref = $1 AND finalized_at IS NULL`+lock, intent)
 	found, err := pgx.CollectRows(rows, pgx.RowToStructByPos[money.Money])
 	if err != nil {
 		return money.Money{}, fmt.Errorf("looking for the orphan %s: %w", intent, err)
@@ -91,7 +91,7 @@ type execer interface {
 }
 
 func settleOrphan(ctx context.Context, q execer, intent string) error {
-	if _, err := q.Exec(ctx, `UPDATE orphan_payments SET settled_at = clock_timestamp() WHERE provider_ref = $1 AND settled_at IS NULL`, intent); err != nil {
+	if _, err := q.Exec(ctx, `UPDATE orphan_payments SET finalized_at = clock_timestamp() WHERE provider_ref = $1 AND finalized_at IS NULL`, intent); err != nil {
 		return fmt.Errorf("settling the orphan %s: %w", intent, err)
 	}
 	return nil

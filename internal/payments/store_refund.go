@@ -15,7 +15,7 @@ import (
 // refundFrom selects refunds out of a table of them, up to the condition.
 func refundFrom(table string) string {
 	return `SELECT r.id, r.public_id, r.order_id, r.payment_id, p.public_id, r.op_key, r.provider_ref, r.amount, r.currency, r.state,
-		r.reason, r.requested_by, r.created_at, r.settled_at, r.reversed_at, coalesce(r.problem, '') FROM ` + table + ` r JOIN payments p ON p.id = r.payment_id WHERE `
+		r.reason, r.requested_by, r.created_at, r.finalized_at, r.reversed_at, coalesce(r.problem, '') FROM ` + table + ` r JOIN payments p ON p.id = r.payment_id WHERE `
 }
 
 var refundSQL = refundFrom("refunds")
@@ -63,7 +63,7 @@ func findRefund(ctx context.Context, q operations.Querier, publicID string) (Ref
 // entered, in minor units.
 func leftBefore(ctx context.Context, tx pgx.Tx, r Refund) (left int64, err error) {
 	err = tx.QueryRow(ctx, `SELECT p.amount - (SELECT coalesce(sum(o.amount), 0) FROM refunds o WHERE o.order_id = p.order_id AND o.payment_id = p.id
-			AND o.id < $2 AND (o.state <> 'failed' OR coalesce(o.reversed_at, o.settled_at) > $3))
+			AND o.id < $2 AND (o.state <> 'failed' OR coalesce(o.reversed_at, o.finalized_at) > $3))
 		FROM payments p WHERE p.id = $1`, r.PaymentID, r.ID, r.CreatedAt).Scan(&left)
 	if err != nil {
 		return 0, fmt.Errorf("reading what was left before refund %s: %w", r.PublicID, err)
@@ -85,7 +85,7 @@ func insertRefund(ctx context.Context, tx pgx.Tx, req RefundRequest, p payment, 
 
 // insertForeignRefund enters a refund of the provider once; false when it is here already.
 func insertForeignRefund(ctx context.Context, tx pgx.Tx, p payment, r ProviderRefund, state string) (bool, error) {
-	tag, err := tx.Exec(ctx, `INSERT INTO refunds (public_id, order_id, payment_id, provider_ref, amount, currency, state, reason, requested_by, settled_at)
+	tag, err := tx.Exec(ctx, `INSERT INTO refunds (public_id, order_id, payment_id, provider_ref, amount, currency, state, reason, requested_by, finalized_at)
 		VALUES (@ref, @order_id, @payment_id, @ref, @amount, @currency, @state, 'made at the provider', 'provider', clock_timestamp())
 		ON CONFLICT DO NOTHING`, pgx.NamedArgs{"ref": r.ID, "order_id": p.orderID, "payment_id": p.id, "amount": r.Amount,
 		"currency": r.Currency, "state": state})
@@ -99,7 +99,7 @@ func insertForeignRefund(ctx context.Context, tx pgx.Tx, p payment, r ProviderRe
 func settleRefund(ctx context.Context, tx pgx.Tx, key operations.Key, ref, problem string) error {
 	tag, err := tx.Exec(ctx, `UPDATE refunds SET state = CASE WHEN @problem = '' THEN 'succeeded' ELSE 'failed' END,
 		problem = nullif(@problem, ''), provider_ref = coalesce(nullif(@ref, ''), provider_ref),
-		settled_at = clock_timestamp() WHERE op_key = @key AND state = 'requested'`, pgx.NamedArgs{"problem": problem, "ref": ref, "key": key})
+		finalized_at = clock_timestamp() WHERE op_key = @key AND state = 'requested'`, pgx.NamedArgs{"problem": problem, "ref": ref, "key": key})
 	if err != nil {
 		return fmt.Errorf("settling the refund of %s: %w", key, err)
 	}

@@ -17,7 +17,7 @@ import (
 func (w *world) named(id string) {
 	w.t.Helper()
 	ctx := context.Background()
-	_, err := w.pool.Exec(ctx, `UPDATE store SET id = $1`, id)
+	_, err := w.pool.Exec(ctx, `UPDATE installation SET id = $1`, id)
 	require.NoError(w.t, err)
 	store, err := payments.ReadStore(ctx, w.pool)
 	require.NoError(w.t, err)
@@ -34,7 +34,7 @@ func TestADatabaseHasOneName(t *testing.T) {
 	require.NoError(t, err)
 	require.Regexp(t, `^[0-9a-f]{12}$`, store.ID)
 	require.WithinDuration(t, time.Now(), store.Since, time.Hour)
-	_, err = w.pool.Exec(context.Background(), `INSERT INTO store (id) VALUES ('0123456789ab')`)
+	_, err = w.pool.Exec(context.Background(), `INSERT INTO installation (id) VALUES ('0123456789ab')`)
 	require.Error(t, err)
 }
 

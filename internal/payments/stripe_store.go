@@ -20,7 +20,7 @@ type Store struct {
 func ReadStore(ctx context.Context, pool *pgxpool.Pool) (Store, error) { return readStore(ctx, pool) }
 
 func readStore(ctx context.Context, q rowQuerier) (s Store, err error) {
-	if err := q.QueryRow(ctx, `SELECT id, created_at FROM store`).Scan(&s.ID, &s.Since); err != nil {
+	if err := q.QueryRow(ctx, `SELECT id, created_at FROM installation`).Scan(&s.ID, &s.Since); err != nil {
 		return Store{}, fmt.Errorf("reading the name of the store: %w; is the schema up to date? run shop migrate", err)
 	}
 	return s, nil

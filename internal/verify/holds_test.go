@@ -67,7 +67,7 @@ func TestI1_ACaptureOfAnotherAmount(t *testing.T) {
 // bookTipsShort enters every tip over a cent less than was taken.
 func (w *world) bookTipsShort() {
 	w.t.Helper()
-	w.exec(`UPDATE further_charges SET amount = amount - 1`)
+	w.exec(`UPDATE additional_charges SET amount = amount - 1`)
 	w.exec(`UPDATE payments SET amount = amount - 1, authorized = authorized - 1 WHERE purpose = 'tip'`)
 }
 
@@ -86,7 +86,7 @@ func TestI3_AFurtherChargeThatIsNotBooked(t *testing.T) {
 	w := newWorld(t)
 	order := w.paid()
 	w.tip(order, 300)
-	w.exec(`UPDATE further_charges SET state = 'failed', problem = 'test'`)
+	w.exec(`UPDATE additional_charges SET state = 'failed', problem = 'test'`)
 	report := w.run(w.sources())
 	for _, id := range []string{"I3", "I5"} { // and there is a receipt for it
 		require.Equal(t, name(order), result(t, report, id).Violations[0].Subject)
@@ -101,7 +101,7 @@ func TestI3_AHoldThatEndedWithoutARequest(t *testing.T) {
 	order := w.held()
 	charge := w.operation(order, payments.ChargeKind)
 	w.call("/v1/payment_intents/"+*charge.ProviderRef+"/cancel", charge.Key.Call("cancel").String(), nil)
-	w.exec(`UPDATE payments SET state = 'canceled', settled_at = now() WHERE order_id = $1`, order.ID)
+	w.exec(`UPDATE payments SET state = 'canceled', finalized_at = now() WHERE order_id = $1`, order.ID)
 	w.exec(`UPDATE orders SET state = 'canceled' WHERE id = $1`, order.ID)
 	w.requireBroken(w.sources(), "I3", name(order))
 }
@@ -133,9 +133,9 @@ func TestI2_AHoldThatWasNotReleased(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
 	order := w.held()
-	w.exec(`INSERT INTO captures (public_id, order_id, payment_id, action, amount, currency, state, reason, requested_by, settled_at)
+	w.exec(`INSERT INTO captures (public_id, order_id, payment_id, action, amount, currency, state, reason, requested_by, finalized_at)
 		SELECT 'void_1', order_id, id, 'void', 0, currency, 'succeeded', 'test', 'ada', now() FROM payments`)
-	w.exec(`UPDATE payments SET state = 'canceled', amount = 0, settled_at = now()`)
+	w.exec(`UPDATE payments SET state = 'canceled', amount = 0, finalized_at = now()`)
 	w.exec(`UPDATE orders SET state = 'canceled'`)
 	broken := w.requireBroken(w.sources(), "I2", *w.operation(order, payments.ChargeKind).ProviderRef)
 	require.Contains(t, broken.Violations[0].Detail, "still holds 3600 usd for "+name(order)+", which is canceled")
@@ -147,11 +147,11 @@ func TestAWindowHoldsWhatHasChangedInIt(t *testing.T) {
 	w := newWorld(t)
 	order := w.paid()
 	w.exec(`UPDATE orders SET placed_at = placed_at - interval '30 days', taken = taken - 1`)
-	w.exec(`UPDATE payments SET created_at = created_at - interval '30 days', settled_at = created_at - interval '30 days'`)
+	w.exec(`UPDATE payments SET created_at = created_at - interval '30 days', finalized_at = created_at - interval '30 days'`)
 	s := w.sources()
 	s.Since = time.Now().Add(-7 * 24 * time.Hour)
 	require.True(t, result(t, w.run(s), "I3").OK, "it is long over")
-	w.exec(`UPDATE payments SET settled_at = clock_timestamp()`)
+	w.exec(`UPDATE payments SET finalized_at = clock_timestamp()`)
 	w.requireBroken(s, "I3", name(order))
 
 	// A write under an old fence counts when it came, however old the operation is.

@@ -47,7 +47,7 @@ func checkKeys(ctx context.Context, l *look, r *Result) error {
 	return l.tally(ctx, r, `
 		SELECT q.id, CASE WHEN q.key = '' THEN format('%s came without an idempotency key', q.endpoint)
 		       ELSE format('%s came with the key %s, which no operation here derives', q.endpoint, q.key) END, false
-		FROM provider_requests q CROSS JOIN store s
+		FROM provider_requests q CROSS JOIN installation s
 		-- A key comes after the name of the store that sent it; before there were names it came alone.
 		CROSS JOIN LATERAL (SELECT CASE WHEN starts_with(q.key, s.id || '.') THEN substr(q.key, length(s.id) + 2) ELSE q.key END AS call) k
 		LEFT JOIN operations o ON o.op_key = split_part(k.call, ':', 1)
@@ -80,7 +80,7 @@ const wentBack = `SELECT n.id FROM provider_intents n JOIN (
 // money any more: a person has put them right. One that names an operation which
 // made another was on the list of orphans for that.
 const strangers = `SELECT x.id FROM provider_intents x WHERE (NOT EXISTS (SELECT FROM operations y WHERE y.op_key = x.operation)
-	     OR EXISTS (SELECT FROM orphan_payments n WHERE n.provider_ref = x.id AND n.settled_at IS NOT NULL))
+	     OR EXISTS (SELECT FROM orphan_payments n WHERE n.provider_ref = x.id AND n.finalized_at IS NOT NULL))
 	AND NOT EXISTS (SELECT FROM operations y WHERE y.provider_ref = x.id) AND (x.status = 'canceled' OR x.id IN (` + wentBack + `))`
 
 // ofOldStrangers are the refunds of PaymentIntents that were made before the time

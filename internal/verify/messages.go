@@ -38,7 +38,7 @@ func checkMessages(ctx context.Context, l *look, r *Result) error {
 			UNION ALL
 			SELECT action, public_id, order_id, op_key, CASE action WHEN 'void' THEN @void_requested ELSE @capture_requested END, 'id' FROM captures WHERE op_key IS NOT NULL AND created_at >= @since
 			UNION ALL
-			SELECT 'charge', public_id, order_id, op_key, @charge_requested, 'id' FROM further_charges WHERE created_at >= @since
+			SELECT 'charge', public_id, order_id, op_key, @charge_requested, 'id' FROM additional_charges WHERE created_at >= @since
 		)
 		SELECT 'order ' || a.order_id, format('%s %s was asked for, and there is neither a message about it nor operation %s', a.what, a.public_id, a.op_key), false
 		FROM asked a

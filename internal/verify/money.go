@@ -35,13 +35,13 @@ func checkPaidOrders(ctx context.Context, l *look, r *Result) error {
 			SELECT order_id, purpose, sequence, count(*) AS n, min(received) AS amount, min(currency) AS currency, string_agg(id, ', ' ORDER BY id) AS ids
 			FROM owners WHERE status = 'succeeded' AND id NOT IN (`+wentBack+`) GROUP BY order_id, purpose, sequence
 		), owed AS (
-			SELECT o.id, 'order' AS purpose, 0 AS sequence, o.currency, o.paid_at AS settled_at,
+			SELECT o.id, 'order' AS purpose, 0 AS sequence, o.currency, o.paid_at AS finalized_at,
 			       coalesce((SELECT c.amount FROM captures c JOIN payments p ON p.id = c.payment_id
 			                 WHERE p.order_id = o.id AND p.purpose = 'order' AND c.state = 'succeeded' AND c.action = 'capture'), o.total) AS amount
 			FROM orders o WHERE o.state = 'paid' AND o.placed_at >= @since
 			UNION ALL
 			-- A tip is as old as itself, and not as its order.
-			SELECT order_id, purpose, sequence, currency, settled_at, amount FROM further_charges WHERE state = 'succeeded' AND created_at >= @since
+			SELECT order_id, purpose, sequence, currency, finalized_at, amount FROM additional_charges WHERE state = 'succeeded' AND created_at >= @since
 		)
 		SELECT 'order ' || w.id, CASE WHEN w.purpose = 'order' THEN '' ELSE format('%s %s: ', w.purpose, w.sequence) END || CASE
 		       WHEN s.n IS NULL THEN 'it is paid, and the provider has no succeeded PaymentIntent for it'
@@ -49,7 +49,7 @@ func checkPaidOrders(ctx context.Context, l *look, r *Result) error {
 		       WHEN (s.amount, s.currency) <> (w.amount, w.currency)
 		       THEN format('the provider received %s %s with %s, and the order comes to %s %s', s.amount, s.currency, s.ids, w.amount, w.currency)
 		       ELSE format('the provider received %s %s with %s, and %s %s is booked', s.amount, s.currency, s.ids, p.amount, p.currency)
-		       END, s.n IS NULL AND w.settled_at >= @seen
+		       END, s.n IS NULL AND w.finalized_at >= @seen
 		FROM owed w LEFT JOIN settled s ON s.order_id = w.id::text AND s.purpose = w.purpose AND s.sequence = w.sequence
 		LEFT JOIN payments p ON p.order_id = w.id AND p.purpose = w.purpose AND p.sequence = w.sequence AND p.created_at >= @since
 		WHERE s.n IS DISTINCT FROM 1 OR (s.amount, s.currency) <> (w.amount, w.currency) OR (s.amount, s.currency) <> (p.amount, p.currency)
@@ -98,7 +98,7 @@ const underWay = `w.charge_state IN ('pending', 'running', 'waiting') AND w.crea
 const heldForNobody = `
 	WITH ` + owners + `
 	SELECT w.id, format('it still holds %s %s for order %s, which is %s', w.amount, w.currency, coalesce(w.order_id, 'unknown'), coalesce(o.state, 'not here')),
-	       coalesce(` + underWay + ` OR p.settled_at >= @seen, false)
+	       coalesce(` + underWay + ` OR p.finalized_at >= @seen, false)
 	FROM owners w LEFT JOIN orders o ON o.id::text = w.order_id LEFT JOIN payments p ON p.provider_ref = w.id
 	WHERE w.status = 'requires_capture' AND w.created >= @since AND p.state IS DISTINCT FROM 'authorized'
 	ORDER BY w.id`
@@ -133,7 +133,7 @@ func checkBooks(ctx context.Context, l *look, r *Result) error {
 const booksOfOrders = `
 	WITH recent AS (
 		SELECT * FROM orders WHERE placed_at >= @since
-		   OR id IN (SELECT order_id FROM payments WHERE created_at >= @since OR settled_at >= @since)
+		   OR id IN (SELECT order_id FROM payments WHERE created_at >= @since OR finalized_at >= @since)
 	), charges AS (
 		SELECT c.subject_id, c.op_key, c.provider_ref FROM operations c
 		WHERE c.kind = @charge AND c.state = 'done' AND c.outcome = 'succeeded' AND c.identity ->> 'purpose' IS NULL
@@ -171,13 +171,13 @@ const booksOfOrders = `
 const booksOfCharges = `
 	SELECT 'order ' || f.order_id, format('%s %s is %s, its charge is %s, and its payment is %s', f.purpose, f.sequence, f.state,
 	       coalesce(c.outcome, c.state, 'not planned'), coalesce(format('%s %s', p.amount, p.currency), 'not booked')), false
-	FROM further_charges f LEFT JOIN operations c ON c.op_key = f.op_key LEFT JOIN payments p ON p.op_key = f.op_key
-	WHERE greatest(f.created_at, f.settled_at) >= @since AND ((f.state = 'succeeded') <> coalesce(c.outcome = 'succeeded', false) OR (f.state = 'succeeded') <> (p.id IS NOT NULL)
+	FROM additional_charges f LEFT JOIN operations c ON c.op_key = f.op_key LEFT JOIN payments p ON p.op_key = f.op_key
+	WHERE greatest(f.created_at, f.finalized_at) >= @since AND ((f.state = 'succeeded') <> coalesce(c.outcome = 'succeeded', false) OR (f.state = 'succeeded') <> (p.id IS NOT NULL)
 	   OR (f.state = 'requested') <> coalesce(c.state <> 'done', true) OR p.amount <> f.amount OR p.currency <> f.currency
 	   OR p.purpose <> f.purpose OR p.sequence <> f.sequence)
 	UNION ALL
 	SELECT 'order ' || p.order_id, format('a payment is booked as %s %s with %s, and nobody asked for it', p.purpose, p.sequence, p.provider_ref), false
-	FROM payments p WHERE p.created_at >= @since AND p.purpose <> 'order' AND NOT EXISTS (SELECT FROM further_charges f WHERE f.op_key = p.op_key)
+	FROM payments p WHERE p.created_at >= @since AND p.purpose <> 'order' AND NOT EXISTS (SELECT FROM additional_charges f WHERE f.op_key = p.op_key)
 	ORDER BY 1, 2`
 
 // booksOfHolds: a hold ended when, and only when, one request or the provider
@@ -188,10 +188,10 @@ const booksOfHolds = `
 	FROM payments p CROSS JOIN LATERAL (
 		SELECT count(*) AS n, sum(c.amount) AS amount FROM captures c WHERE c.payment_id = p.id AND c.state = 'succeeded'
 	) e
-	WHERE greatest(p.created_at, p.settled_at) >= @since AND ((p.state = 'authorized' AND e.n <> 0) OR (p.state = 'canceled' AND e.n <> 1) OR (e.n > 0 AND e.amount <> p.amount)
+	WHERE greatest(p.created_at, p.finalized_at) >= @since AND ((p.state = 'authorized' AND e.n <> 0) OR (p.state = 'canceled' AND e.n <> 1) OR (e.n > 0 AND e.amount <> p.amount)
 	   OR (p.state = 'captured' AND p.amount <> p.authorized AND e.n <> 1))
 	UNION ALL
 	SELECT 'order ' || c.order_id, format('%s %s is %s, and its operation %s is %s', c.action, c.public_id, c.state, o.op_key, coalesce(o.outcome, o.state)), false
 	FROM captures c JOIN operations o ON o.op_key = c.op_key
-	WHERE greatest(c.created_at, c.settled_at) >= @since AND ((c.state = 'succeeded') <> coalesce(o.outcome = 'succeeded', false) OR (c.state = 'requested') <> (o.state <> 'done'))
+	WHERE greatest(c.created_at, c.finalized_at) >= @since AND ((c.state = 'succeeded') <> coalesce(o.outcome = 'succeeded', false) OR (c.state = 'requested') <> (o.state <> 'done'))
 	ORDER BY 1, 2`

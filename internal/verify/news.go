@@ -10,11 +10,11 @@ const surelyKept = 29 * 24 * time.Hour
 // transaction that enters it, and the shopper's letter hangs on that.
 const toldNobody = `
 	WITH ended AS (
-		SELECT 'refund' AS what, public_id, order_id, settled_at AS at, @refunded AS topic, 'refund_id' AS member FROM refunds WHERE state = 'succeeded'
+		SELECT 'refund' AS what, public_id, order_id, finalized_at AS at, @refunded AS topic, 'refund_id' AS member FROM refunds WHERE state = 'succeeded'
 		UNION ALL
 		SELECT 'refund', public_id, order_id, reversed_at, @refund_failed, 'refund_id' FROM refunds WHERE reversed_at IS NOT NULL
 		UNION ALL
-		SELECT 'charge', public_id, order_id, settled_at, @charged, 'id' FROM further_charges WHERE state = 'succeeded'
+		SELECT 'charge', public_id, order_id, finalized_at, @charged, 'id' FROM additional_charges WHERE state = 'succeeded'
 	)
 	SELECT 'order ' || e.order_id, format('%s %s has ended, and there is no message %s about it', e.what, e.public_id, e.topic), false
 	FROM ended e

@@ -46,8 +46,8 @@ func TestI4_AnEndThatWasNeverTold(t *testing.T) {
 	require.Contains(t, broken.Violations[0].Detail, "refund rfd_1 has ended")
 	w.exec(`DELETE FROM outbox_messages WHERE topic = 'charge.succeeded'`)
 	w.requireBroken(w.sources(), "I4", name(order), name(order))
-	w.exec(`UPDATE refunds SET settled_at = settled_at - interval '30 days'`)
-	w.exec(`UPDATE further_charges SET settled_at = settled_at - interval '30 days'`)
+	w.exec(`UPDATE refunds SET finalized_at = finalized_at - interval '30 days'`)
+	w.exec(`UPDATE additional_charges SET finalized_at = finalized_at - interval '30 days'`)
 	require.NoError(t, w.run(w.sources()).Err(), "old messages are deleted")
 }
 

@@ -36,7 +36,7 @@ func checkReceipts(ctx context.Context, l *look, r *Result) error {
 		UNION ALL
 		SELECT 'order ' || c.order_id, format('the ledger has receipt %s for charge %s, which took nothing', c.message_id, c.about), false
 		FROM receipts c WHERE c.sent_at >= @since AND c.kind = 'charge'
-		  AND NOT EXISTS (SELECT FROM further_charges f WHERE f.public_id = c.about AND f.order_id = c.order_id AND f.state = 'succeeded')
+		  AND NOT EXISTS (SELECT FROM additional_charges f WHERE f.public_id = c.about AND f.order_id = c.order_id AND f.state = 'succeeded')
 		ORDER BY 1`); err != nil {
 		return err
 	}

@@ -40,14 +40,14 @@ const refundsElsewhere = `
 // it is here, and is then looked for only when everything is.
 const refundsHere = `
 	SELECT 'order ' || u.order_id, format('refund %s: %s %s went back as %s by our books, and the provider says nothing of it', u.public_id, u.amount, u.currency, u.provider_ref),
-	       u.settled_at >= @seen OR EXISTS (SELECT FROM provider_refunds t WHERE t.id = u.provider_ref AND t.failed > @seen::timestamptz - interval '15 minutes')
+	       u.finalized_at >= @seen OR EXISTS (SELECT FROM provider_refunds t WHERE t.id = u.provider_ref AND t.failed > @seen::timestamptz - interval '15 minutes')
 	FROM refunds u
 	WHERE u.state = 'succeeded' AND u.created_at >= @since AND (u.op_key IS NOT NULL OR @whole) AND NOT EXISTS (
 		SELECT FROM provider_refunds t WHERE t.id = u.provider_ref AND t.status NOT IN ('failed', 'canceled'))
 	UNION ALL
 	SELECT 'order ' || u.order_id, format('refund %s is %s, and its operation %s is %s', u.public_id, u.state, c.op_key, coalesce(c.outcome, c.state)), false
 	FROM refunds u JOIN operations c ON c.op_key = u.op_key
-	WHERE greatest(u.created_at, u.settled_at, u.reversed_at) >= @since AND ((u.state = 'succeeded' OR u.reversed_at IS NOT NULL) <> (c.state = 'done' AND c.outcome = 'succeeded') OR (c.state = 'done' AND u.state = 'requested'))
+	WHERE greatest(u.created_at, u.finalized_at, u.reversed_at) >= @since AND ((u.state = 'succeeded' OR u.reversed_at IS NOT NULL) <> (c.state = 'done' AND c.outcome = 'succeeded') OR (c.state = 'done' AND u.state = 'requested'))
 	UNION ALL
 	SELECT 'operation ' || c.op_key, 'it gave money back, and no refund is entered for it', false
 	FROM operations c

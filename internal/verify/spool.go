@@ -63,7 +63,7 @@ func spool(ctx context.Context, conn *pgx.Conn, s Sources) error {
 		return err
 	}
 	var store string
-	if err := conn.QueryRow(ctx, `SELECT id FROM store`).Scan(&store); err != nil {
+	if err := conn.QueryRow(ctx, `SELECT id FROM installation`).Scan(&store); err != nil {
 		return fmt.Errorf("reading the name of the store: %w", err)
 	}
 	mails := newCopier(conn, "inbox_mails", "message_id", "recipient", "subject", "received")

@@ -197,7 +197,7 @@ func TestI3_APaymentOfAnUnpaidOrder(t *testing.T) {
 	w := newWorld(t)
 	order := w.place("pm_card_chargeDeclined")
 	w.drain()
-	w.exec(`INSERT INTO payments (public_id, order_id, op_key, provider_ref, authorized, amount, currency, settled_at)
+	w.exec(`INSERT INTO payments (public_id, order_id, op_key, provider_ref, authorized, amount, currency, finalized_at)
 		SELECT 'pay_1', subject_id::bigint, op_key, provider_ref, 1, 1, 'usd', now()
 		FROM operations WHERE kind = 'charge'`)
 	w.requireBroken(w.sources(), "I3", name(order))

@@ -23,7 +23,7 @@ func TestDashboard_TheOverviewAnswersInOneGlance(t *testing.T) {
 	_, doc = v.get("/admin")
 	require.Contains(t, doc.Find(".notice").First().Text(), "Something needs you")
 	require.Equal(t, 1, doc.Find(`.notice a[href="/admin/payments/orphans"]`).Length())
-	s.exec(`UPDATE orphan_payments SET settled_at = now()`)
+	s.exec(`UPDATE orphan_payments SET finalized_at = now()`)
 
 	order, _, stuck := s.story()
 	s.exec(`INSERT INTO disputes (provider_ref, order_id, payment_id, amount, currency, reason, state, evidence_due_at, opened_at, closed_at)
@@ -59,7 +59,7 @@ func TestDashboard_TheOverviewAnswersInOneGlance(t *testing.T) {
 	require.Contains(t, doc.Find(".funnel").Text(), "1 order placed")
 
 	// Of the refunds that came back one was made again in another way, and one is long ago.
-	s.exec(`INSERT INTO refunds (public_id, provider_ref, order_id, payment_id, amount, currency, state, reason, requested_by, created_at, settled_at, reversed_at)
+	s.exec(`INSERT INTO refunds (public_id, provider_ref, order_id, payment_id, amount, currency, state, reason, requested_by, created_at, finalized_at, reversed_at)
 		SELECT 'rfd_' || word || hours, 're_' || word || hours, order_id, id, n, 'usd', word, 'test', 'ada', now() - hours * interval '1 hour', now(),
 			CASE word WHEN 'failed' THEN now() - (hours - 4) * interval '1 hour' END
 		FROM payments, (VALUES ('failed', 5, 100), ('succeeded', 2, 40), ('failed', 7, 40), ('failed', 200, 100)) r (word, hours, n)`)

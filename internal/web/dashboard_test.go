@@ -99,7 +99,7 @@ func (s *site) story() (orders.Order, operations.Intent, operations.Intent) {
 		require.NoError(s.t, err)
 		require.NotNil(s.t, done)
 	}
-	_, err = s.pool.Exec(ctx, `INSERT INTO payments (public_id, order_id, op_key, provider_ref, authorized, amount, currency, settled_at)
+	_, err = s.pool.Exec(ctx, `INSERT INTO payments (public_id, order_id, op_key, provider_ref, authorized, amount, currency, finalized_at)
 		VALUES ('pay_known', $1, $2, 'pi_known', 3600, 3600, 'usd', clock_timestamp())`, order.ID, charge.Key)
 	require.NoError(s.t, err)
 

@@ -134,7 +134,7 @@ func TestDashboard_AnOrderLeadsToWhatItsPageLeavesOut(t *testing.T) {
 			SELECT 'pi_less' || n, order_id, op_key, 3600, 'usd', 100, 'usd', 'less' FROM payments, generate_series(1, 60) n`,
 		`INSERT INTO disputes (provider_ref, order_id, payment_id, amount, currency, reason, state, opened_at)
 			SELECT 'du_' || n, order_id, id, 100, 'usd', 'fraudulent', 'needs_response', now() FROM payments, generate_series(1, 60) n`,
-		`INSERT INTO payments (public_id, order_id, op_key, provider_ref, purpose, sequence, authorized, amount, currency, settled_at)
+		`INSERT INTO payments (public_id, order_id, op_key, provider_ref, purpose, sequence, authorized, amount, currency, finalized_at)
 			SELECT 'pay_' || n, order_id, encode(sha256(n::text::bytea), 'hex'), 'pi_tip' || n, 'tip', n, 1, 1, 'usd', now() FROM payments, generate_series(1, 59) n`} {
 		s.exec(sql)
 	}

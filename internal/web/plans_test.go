@@ -29,7 +29,7 @@ func TestDashboard_NoPageReadsABigTableWhole(t *testing.T) {
 	pool := dbtest.Untended(t)
 	require.NoError(t, seed.Run(context.Background(), pool, seed.Size{Operations: 3 * orders, Events: 4}, func(int) {}))
 	// Refunds are rare in the past; with so few a scan would be the best plan.
-	_, err := pool.Exec(context.Background(), `INSERT INTO refunds (public_id, order_id, payment_id, provider_ref, amount, currency, state, reason, requested_by, created_at, settled_at)
+	_, err := pool.Exec(context.Background(), `INSERT INTO refunds (public_id, order_id, payment_id, provider_ref, amount, currency, state, reason, requested_by, created_at, finalized_at)
 		SELECT 'more' || id, order_id, id, 're_more' || id, 100, currency, 'succeeded', 'many', 'Seed', created_at, created_at FROM payments`)
 	require.NoError(t, err)
 	_, err = pool.Exec(context.Background(), `VACUUM ANALYZE refunds`)
@@ -53,7 +53,7 @@ func TestDashboard_NoPageReadsABigTableWhole(t *testing.T) {
 	}
 	// An autovacuum that has come by while the keeper wrote knows nothing of the
 	// newest minutes, and a chart of them is planned as if there were next to none.
-	_, err = pool.Exec(context.Background(), `VACUUM ANALYZE pulse_minutes, pulse_hours`)
+	_, err = pool.Exec(context.Background(), `VACUUM ANALYZE stats_minutes, stats_hours`)
 	require.NoError(t, err)
 	v := s.operator()
 	ear.Heard()

@@ -15,7 +15,7 @@ func TestDashboard_TheListOfOrdersSaysWhatWasRefunded(t *testing.T) {
 	order, _, _ := s.story()
 	v := s.operator()
 	refund := func(name string, amount int64) {
-		_, err := s.pool.Exec(context.Background(), `INSERT INTO refunds (public_id, order_id, payment_id, provider_ref, amount, currency, state, reason, requested_by, settled_at)
+		_, err := s.pool.Exec(context.Background(), `INSERT INTO refunds (public_id, order_id, payment_id, provider_ref, amount, currency, state, reason, requested_by, finalized_at)
 			SELECT $1, order_id, id, $1, $2, currency, 'succeeded', 'test', 'test', clock_timestamp() FROM payments WHERE order_id = $3`, name, amount, order.ID)
 		require.NoError(t, err)
 	}

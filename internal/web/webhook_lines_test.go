@@ -46,7 +46,7 @@ func TestDashboard_WebhooksStandWhereTheyBelong(t *testing.T) {
 		e.PaymentIntent = "pi_known"
 		s.plan(payments.EventKind, "payment_intent", "pi_known", map[string]string{"eventId": e.ID}, e)
 	}
-	_, err := s.pool.Exec(ctx, `INSERT INTO refunds (public_id, order_id, payment_id, provider_ref, amount, currency, state, reason, requested_by, settled_at)
+	_, err := s.pool.Exec(ctx, `INSERT INTO refunds (public_id, order_id, payment_id, provider_ref, amount, currency, state, reason, requested_by, finalized_at)
 		SELECT 're_by_hand', order_id, id, 're_by_hand', 100, currency, 'succeeded', 'made at the provider', 'provider', now() FROM payments WHERE order_id = $1`, order.ID)
 	require.NoError(t, err)
 

@@ -60,7 +60,7 @@ const TypeMissed = "events-missed"
 // the merchant's that was deleted.
 const placeSQL = `SELECT e.seq, f.seq, coalesce(f.public_id = @after, false) FROM (SELECT) one
 	LEFT JOIN merchant_events e ON e.merchant = @merchant AND e.public_id = @after
-	LEFT JOIN forgotten_events f ON f.merchant = @merchant`
+	LEFT JOIN last_purged_events f ON f.merchant = @merchant`
 
 // place returns the number after which a reader goes on. Events are kept for a
 // month; who stopped at the last one that was deleted has missed none.
@@ -96,7 +96,7 @@ func Events(ctx context.Context, pool *pgxpool.Pool, merchant, after string, lim
 	}
 	// The beginning is behind what was deleted: one that was kept from before leads nowhere.
 	rows, _ := pool.Query(ctx, `SELECT `+eventColumns+` FROM merchant_events WHERE merchant = $1
-		AND seq > greatest($2::bigint, CASE WHEN $2::bigint < 0 THEN (SELECT seq FROM forgotten_events WHERE merchant = $1) END) ORDER BY seq LIMIT $3`,
+		AND seq > greatest($2::bigint, CASE WHEN $2::bigint < 0 THEN (SELECT seq FROM last_purged_events WHERE merchant = $1) END) ORDER BY seq LIMIT $3`,
 		merchant, seq, limit)
 	events, err := pgx.CollectRows(rows, scanEvent)
 	if err != nil {
@@ -136,7 +136,7 @@ WITH old AS (
 ), gone AS (
 	DELETE FROM merchant_events WHERE seq IN (SELECT seq FROM old) RETURNING merchant, seq, public_id
 ), remembered AS (
-	INSERT INTO forgotten_events AS f (merchant, seq, public_id)
+	INSERT INTO last_purged_events AS f (merchant, seq, public_id)
 	SELECT DISTINCT ON (merchant) merchant, seq, public_id FROM gone ORDER BY merchant, seq DESC
 	ON CONFLICT (merchant) DO UPDATE SET seq = excluded.seq, public_id = excluded.public_id WHERE f.seq < excluded.seq
 )

@@ -70,7 +70,7 @@ func (k *Keeper) RunOnce(ctx context.Context) (more bool, err error) {
 			return err
 		}
 		var from, now time.Time
-		err := tx.QueryRow(ctx, `SELECT minute, clock_timestamp() FROM pulse_progress`).Scan(&from, &now)
+		err := tx.QueryRow(ctx, `SELECT minute, clock_timestamp() FROM stats_progress`).Scan(&from, &now)
 		if errors.Is(err, pgx.ErrNoRows) {
 			err = tx.QueryRow(ctx, beginning, pgx.NamedArgs{"keep": keep, "lateness": lateness}).Scan(&from, &now)
 		}
@@ -92,12 +92,12 @@ func (k *Keeper) RunOnce(ctx context.Context) (more bool, err error) {
 // count writes the minutes from one moment to another anew.
 func count(ctx context.Context, tx pgx.Tx, from, to, now time.Time) error {
 	args := pgx.NamedArgs{"from": from, "to": to, "bounds": bounds}
-	if _, err := tx.Exec(ctx, `DELETE FROM pulse_minutes WHERE minute >= @from AND minute < @to AND series <> 'breaker'`, args); err != nil {
+	if _, err := tx.Exec(ctx, `DELETE FROM stats_minutes WHERE minute >= @from AND minute < @to AND series <> 'breaker'`, args); err != nil {
 		return err
 	}
 	for series, source := range sources {
 		args["series"] = string(series)
-		if _, err := tx.Exec(ctx, `INSERT INTO pulse_minutes (series, minute, bucket, count, failed)
+		if _, err := tx.Exec(ctx, `INSERT INTO stats_minutes (series, minute, bucket, count, failed)
 			SELECT @series, date_trunc('minute', at), width_bucket(ceil(greatest(ms, 0))::bigint - 1, @bounds::bigint[]), count(*), count(*) FILTER (WHERE bad)
 			FROM (`+source+`) AS events (at, ms, bad) GROUP BY 1, 2, 3`, args); err != nil {
 			return fmt.Errorf("counting %s: %w", series, err)
@@ -122,10 +122,10 @@ func count(ctx context.Context, tx pgx.Tx, from, to, now time.Time) error {
 	if next.Before(from) {
 		next = from
 	}
-	if _, err := tx.Exec(ctx, `INSERT INTO pulse_progress (minute) VALUES ($1) ON CONFLICT (only_row) DO UPDATE SET minute = excluded.minute`, next); err != nil {
+	if _, err := tx.Exec(ctx, `INSERT INTO stats_progress (minute) VALUES ($1) ON CONFLICT (only_row) DO UPDATE SET minute = excluded.minute`, next); err != nil {
 		return err
 	}
-	for _, table := range []string{"pulse_minutes", "pulse_hours", "pulse_repeats"} {
+	for _, table := range []string{"stats_minutes", "stats_hours", "stats_replays"} {
 		if _, err := tx.Exec(ctx, `DELETE FROM `+table+` WHERE minute < $1`, now.Add(-keep)); err != nil {
 			return fmt.Errorf("forgetting old minutes of %s: %w", table, err)
 		}
@@ -136,7 +136,7 @@ func count(ctx context.Context, tx pgx.Tx, from, to, now time.Time) error {
 // lookAtBreakers notes how the breakers of all living processes stand now. A
 // process tells it every five seconds.
 func lookAtBreakers(ctx context.Context, tx pgx.Tx) error {
-	if _, err := tx.Exec(ctx, `INSERT INTO pulse_minutes AS m (series, minute, bucket, count, failed)
+	if _, err := tx.Exec(ctx, `INSERT INTO stats_minutes AS m (series, minute, bucket, count, failed)
 		SELECT 'breaker', date_trunc('minute', clock_timestamp()), 0, count(*), count(*) FILTER (WHERE breaker <> 'closed')
 		FROM provider_health WHERE seen_at > clock_timestamp() - interval '15 s' HAVING count(*) > 0
 		ON CONFLICT (minute, series, bucket) DO UPDATE SET count = m.count + excluded.count, failed = m.failed + excluded.failed`); err != nil {
@@ -147,11 +147,11 @@ func lookAtBreakers(ctx context.Context, tx pgx.Tx) error {
 
 // sumHours writes the hours anew of which minutes were counted.
 func sumHours(ctx context.Context, tx pgx.Tx, args pgx.NamedArgs) error {
-	if _, err := tx.Exec(ctx, `DELETE FROM pulse_hours WHERE minute >= date_trunc('hour', @from::timestamptz, 'UTC') AND minute < @to`, args); err != nil {
+	if _, err := tx.Exec(ctx, `DELETE FROM stats_hours WHERE minute >= date_trunc('hour', @from::timestamptz, 'UTC') AND minute < @to`, args); err != nil {
 		return fmt.Errorf("summing hours again: %w", err)
 	}
-	if _, err := tx.Exec(ctx, `INSERT INTO pulse_hours (series, minute, bucket, count, failed)
-		SELECT series, date_trunc('hour', minute, 'UTC'), bucket, sum(count), sum(failed) FROM pulse_minutes
+	if _, err := tx.Exec(ctx, `INSERT INTO stats_hours (series, minute, bucket, count, failed)
+		SELECT series, date_trunc('hour', minute, 'UTC'), bucket, sum(count), sum(failed) FROM stats_minutes
 		WHERE minute >= date_trunc('hour', @from::timestamptz, 'UTC') AND minute < @to GROUP BY 1, 2, 3`, args); err != nil {
 		return fmt.Errorf("summing hours: %w", err)
 	}

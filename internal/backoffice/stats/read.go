@@ -45,9 +45,9 @@ func (r *Reader) Read(ctx context.Context, s Span) (Pulse, error) {
 	for _, series := range all {
 		p.Tallies[series] = make([]Tally, s.Steps)
 	}
-	table := "pulse_minutes"
+	table := "stats_minutes"
 	if s.Step%time.Hour == 0 {
-		table = "pulse_hours"
+		table = "stats_hours"
 	}
 	rows, _ := r.pool.Query(ctx, `SELECT series, date_bin(@step, minute, @from), bucket, sum(count)::bigint, sum(failed)::bigint
 		FROM `+table+` WHERE minute >= @from AND minute < @to GROUP BY 1, 2, 3`,

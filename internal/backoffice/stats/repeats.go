@@ -29,10 +29,10 @@ const repeatsSQL = `SELECT date_trunc('minute', e.at) AS minute, o.kind, coalesc
 
 // countRepeats writes the minutes from one moment to another anew.
 func countRepeats(ctx context.Context, tx pgx.Tx, args pgx.NamedArgs) error {
-	if _, err := tx.Exec(ctx, `DELETE FROM pulse_repeats WHERE minute >= @from AND minute < @to`, args); err != nil {
+	if _, err := tx.Exec(ctx, `DELETE FROM stats_replays WHERE minute >= @from AND minute < @to`, args); err != nil {
 		return fmt.Errorf("counting repeats again: %w", err)
 	}
-	if _, err := tx.Exec(ctx, `INSERT INTO pulse_repeats (minute, kind, source, currency, count, saved, amount) `+repeatsSQL, args); err != nil {
+	if _, err := tx.Exec(ctx, `INSERT INTO stats_replays (minute, kind, source, currency, count, saved, amount) `+repeatsSQL, args); err != nil {
 		return fmt.Errorf("counting repeats: %w", err)
 	}
 	return nil
@@ -43,7 +43,7 @@ func countRepeats(ctx context.Context, tx pgx.Tx, args pgx.NamedArgs) error {
 // counted them; the newest, and all where no Keeper runs, from the timeline.
 func (r *Reader) Repeats(ctx context.Context, since time.Time) ([]Repeated, error) {
 	var settled time.Time
-	err := r.pool.QueryRow(ctx, `SELECT minute FROM pulse_progress`).Scan(&settled)
+	err := r.pool.QueryRow(ctx, `SELECT minute FROM stats_progress`).Scan(&settled)
 	if err != nil && !errors.Is(err, pgx.ErrNoRows) {
 		return nil, fmt.Errorf("asking how far repeats are counted: %w", err)
 	}
@@ -52,7 +52,7 @@ func (r *Reader) Repeats(ctx context.Context, since time.Time) ([]Repeated, erro
 		settled = since
 	}
 	rows, _ := r.pool.Query(ctx, `SELECT kind, source, currency, sum(count)::bigint AS count, sum(saved)::bigint AS saved, sum(amount)::bigint AS amount
-		FROM (SELECT * FROM pulse_repeats WHERE minute >= @since AND minute < @from UNION ALL `+repeatsSQL+`) minutes
+		FROM (SELECT * FROM stats_replays WHERE minute >= @since AND minute < @from UNION ALL `+repeatsSQL+`) minutes
 		GROUP BY 1, 2, 3 ORDER BY 4 DESC, 1, 2, 3`, pgx.NamedArgs{"since": since, "from": settled, "to": "infinity"})
 	found, err := pgx.CollectRows(rows, pgx.RowToStructByName[Repeated])
 	if err != nil {

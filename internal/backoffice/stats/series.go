@@ -40,7 +40,7 @@ var sources = map[Series]string{
 		WHERE paid_at IS NOT NULL AND paid_at >= @from AND paid_at < @to`,
 	Receipts: `SELECT r.sent_at, extract(epoch FROM r.sent_at - o.paid_at) * 1000, false FROM receipts r JOIN orders o ON o.id = r.order_id
 		WHERE r.sent_at >= @from AND r.sent_at < @to AND r.kind = 'paid' AND o.paid_at IS NOT NULL`,
-	Messages: `SELECT dispatched_at, extract(epoch FROM dispatched_at - coalesce(again_at, created_at)) * 1000, false FROM outbox_messages
+	Messages: `SELECT dispatched_at, extract(epoch FROM dispatched_at - coalesce(republished_at, created_at)) * 1000, false FROM outbox_messages
 		WHERE dispatched_at IS NOT NULL AND dispatched_at >= @from AND dispatched_at < @to`,
 	// No status means that no answer came. 429 is an answer, and a sign of trouble too.
 	Calls: `SELECT at, coalesce((detail ->> 'duration_ms')::bigint, 0), coalesce((detail ->> 'status')::integer, 0) NOT BETWEEN 200 AND 428

@@ -98,7 +98,7 @@ func (s *shop) settle(ctx context.Context) error {
 	tick := time.NewTicker(200 * time.Millisecond)
 	defer tick.Stop()
 	for counted := false; !counted; {
-		err := conn.QueryRow(ctx, `SELECT EXISTS (SELECT FROM pulse_progress WHERE minute > clock_timestamp() - interval '5 minutes')`).Scan(&counted)
+		err := conn.QueryRow(ctx, `SELECT EXISTS (SELECT FROM stats_progress WHERE minute > clock_timestamp() - interval '5 minutes')`).Scan(&counted)
 		if err != nil {
 			return fmt.Errorf("waiting for the charts of %d operations: %w", s.size, err)
 		}

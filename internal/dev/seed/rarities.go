@@ -20,7 +20,7 @@ var rarities = []string{
 		UNION ALL SELECT letter, 'refund-receipt', jsonb_build_object('refund', public_id), 'order', number::text,
 		       jsonb_build_object('order_id', number, 'receipt', 'refund', 'refund', jsonb_build_object('refund_id', public_id, 'amount', 1200, 'currency', 'usd', 'kept', 2400, 'at', at)), letter, 'done', 'succeeded', 1,
 		       NULL, NULL, at, at, letter || '@once.example', '{}'::jsonb, NULL, 1, at, at, at FROM refunded WHERE standing = 'succeeded'`,
-	`WITH ` + refunded + ` INSERT INTO refunds (public_id, order_id, payment_id, op_key, provider_ref, amount, currency, state, reason, requested_by, created_at, settled_at)
+	`WITH ` + refunded + ` INSERT INTO refunds (public_id, order_id, payment_id, op_key, provider_ref, amount, currency, state, reason, requested_by, created_at, finalized_at)
 		SELECT f.public_id, number, p.id, refund, 're_seed' || i, 1200, 'usd', standing, 'it came broken', 'Seed', at, CASE WHEN standing <> 'requested' THEN at END
 		FROM refunded f JOIN payments p ON p.op_key = charge`,
 	`WITH ` + refunded + ` INSERT INTO receipts (order_id, kind, about, op_key, message_id, recipient, content_hash, provider_response, sent_at)

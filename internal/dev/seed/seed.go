@@ -64,7 +64,7 @@ func Run(ctx context.Context, pool *pgxpool.Pool, size Size, progress func(done 
 	// page as visible whose writer may be forgotten yet. A keeper begins with the
 	// progress as well, so the two wait for each other in one order.
 	if err := pgx.BeginFunc(ctx, pool, func(tx pgx.Tx) error {
-		_, err := tx.Exec(ctx, `SET LOCAL synchronous_commit = on; LOCK TABLE pulse_progress; TRUNCATE pulse_progress, pulse_minutes, pulse_hours, pulse_repeats`)
+		_, err := tx.Exec(ctx, `SET LOCAL synchronous_commit = on; LOCK TABLE stats_progress; TRUNCATE stats_progress, stats_minutes, stats_hours, stats_replays`)
 		return err
 	}); err != nil {
 		return fmt.Errorf("forgetting the pulse: %w", err)

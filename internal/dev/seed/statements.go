@@ -53,7 +53,7 @@ var statements = []string{
 	`WITH ` + past + ` INSERT INTO outbox_messages (topic, subject_type, subject_id, payload, created_at, attempts, not_before, last_error)
 		SELECT 'order.expired', 'order', number::text, jsonb_build_object('order_id', number), at, 3, clock_timestamp() + interval '1 day', 'the queue is full'
 		FROM past WHERE i % 1999 = 0`,
-	`WITH ` + past + ` INSERT INTO payments (public_id, order_id, op_key, provider_ref, authorized, amount, currency, created_at, settled_at)
+	`WITH ` + past + ` INSERT INTO payments (public_id, order_id, op_key, provider_ref, authorized, amount, currency, created_at, finalized_at)
 		SELECT 'pay_' || left(charge, 26), number, charge, pi, 3600, 3600, 'usd', at, at FROM past WHERE outcome = 'succeeded'`,
 	`WITH ` + past + ` INSERT INTO receipts (order_id, kind, op_key, message_id, recipient, content_hash, provider_response, sent_at)
 		SELECT number, 'paid', receipt, receipt || '@once.example', 'buyer' || i % 5000 || '@example.com', receipt, '250 ok', at + interval '2 seconds' FROM past WHERE outcome = 'succeeded'`,

@@ -60,7 +60,7 @@ func (r *run) judgeStrangers(ctx context.Context, rep *Report, theirs money) err
 		rep.problem("%d strangers paid %d, of which %d went back, and %d are still held", theirs.charges, theirs.amount, theirs.refunded, theirs.held)
 	}
 	var listed int
-	if err := r.pool.QueryRow(ctx, `SELECT count(*) FROM orphan_payments WHERE settled_at IS NULL`).Scan(&listed); err != nil {
+	if err := r.pool.QueryRow(ctx, `SELECT count(*) FROM orphan_payments WHERE finalized_at IS NULL`).Scan(&listed); err != nil {
 		return fmt.Errorf("reading the list of money that no order asked for: %w", err)
 	}
 	if listed > 0 {

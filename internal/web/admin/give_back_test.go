@@ -48,7 +48,7 @@ func TestMoneyOfNobodyIsGivenBackFromItsList(t *testing.T) {
 	require.Equal(t, http.StatusConflict, resp.StatusCode)
 	require.Contains(t, doc.Text(), "giving the money of pi_nobodys back already")
 
-	_, err = d.pool.Exec(context.Background(), `UPDATE orphan_payments SET settled_at = now()`)
+	_, err = d.pool.Exec(context.Background(), `UPDATE orphan_payments SET finalized_at = now()`)
 	require.NoError(t, err)
 	resp, doc = b.get(page)
 	require.Equal(t, http.StatusOK, resp.StatusCode)

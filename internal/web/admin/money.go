@@ -176,7 +176,7 @@ func (a *Admin) readRefunds(ctx context.Context, q query) (found, error) {
 func (a *Admin) refundTable(list []payments.RefundEntry) templates.Table {
 	t := templates.Table{Columns: []templates.Column{{Name: "id", Label: "Refund"}, {Name: "order", Label: "Order"}, {Name: "state", Label: "State"},
 		{Name: "amount", Label: "Amount", Number: true}, {Name: "currency"}, {Name: "reason", Label: "Reason"}, {Name: "requested_by"},
-		{Name: "provider_ref", Label: "At the provider"}, {Name: "op_key"}, {Name: "problem"}, {Name: "created_at", Label: "Asked", Number: true}, {Name: "settled_at", Label: "Settled", Number: true}}}
+		{Name: "provider_ref", Label: "At the provider"}, {Name: "op_key"}, {Name: "problem"}, {Name: "created_at", Label: "Asked", Number: true}, {Name: "finalized_at", Label: "Settled", Number: true}}}
 	for _, r := range list {
 		id := idCell(r.PublicID, "")
 		id.Code = shortKey(r.PublicID)

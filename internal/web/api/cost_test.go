@@ -106,7 +106,7 @@ func durable(b *testing.B) *pgxpool.Pool {
 	pool, err := postgres.Open(ctx, cluster.URL("bench"), postgres.Options{Name: "bench"})
 	require.NoError(b, err)
 	b.Cleanup(pool.Close)
-	_, err = postgres.Migrate(ctx, pool)
+	_, err = migrations.Up(ctx, pool)
 	require.NoError(b, err)
 	return pool
 }

@@ -29,7 +29,7 @@ type chargeBody struct {
 	Problem   string               `json:"problem,omitempty"`
 	Action    *actionBody          `json:"action,omitempty"` // what the shopper has to do
 	CreatedAt time.Time            `json:"created_at"`
-	SettledAt *time.Time           `json:"settled_at,omitempty"`
+	SettledAt *time.Time           `json:"finalized_at,omitempty"`
 	Operation string               `json:"operation"` // address
 	Self      string               `json:"self"`
 }
@@ -58,7 +58,7 @@ type movementBody struct {
 	Reason    string     `json:"reason"` // empty when no program gave it
 	Problem   string     `json:"problem,omitempty"`
 	CreatedAt time.Time  `json:"created_at"`
-	SettledAt *time.Time `json:"settled_at,omitempty"`
+	SettledAt *time.Time `json:"finalized_at,omitempty"`
 	Operation string     `json:"operation,omitempty"` // address; empty when it was done at the provider itself
 	Self      string     `json:"self"`
 }

@@ -23,7 +23,7 @@ func crossMerchantProbes(w *world, theirs reply) map[string]func(t *testing.T, r
 	delivery := w.call("shop_other", http.MethodPost, endpoint+"/redeliveries", "theirs", `{"event":"`+event+`"}`).text(w.t, "operation")
 	// A refund and a capture of theirs, entered by hand: no money has to move for this.
 	_, err := w.pool.Exec(context.Background(), `WITH p AS (
-			INSERT INTO payments (public_id, order_id, op_key, provider_ref, amount, authorized, currency, state, settled_at)
+			INSERT INTO payments (public_id, order_id, op_key, provider_ref, amount, authorized, currency, state, finalized_at)
 			SELECT $1, subject_id::bigint, op_key, 'pi_theirs', 100, 100, 'usd', 'captured', clock_timestamp() FROM operations
 			WHERE kind = 'charge' AND subject_id = (SELECT id::text FROM orders WHERE public_id = $2) RETURNING id, order_id
 		), r AS (

@@ -18,6 +18,8 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"shop/internal/operations"
+	"shop/internal/outbox"
 	"shop/internal/platform/postgres"
 	"shop/migrations"
 )
@@ -97,7 +99,7 @@ func migrate(ctx context.Context, address string) error {
 	if err != nil {
 		return err
 	}
-	_, err = postgres.Migrate(ctx, pool)
+	_, err = migrations.Up(ctx, pool)
 	pool.Close()
 	if err != nil {
 		return err
@@ -150,6 +152,7 @@ func Clone(t testing.TB) string {
 // schemaSum changes whenever a migration does, and with it the template.
 func schemaSum() (string, error) {
 	sum := sha256.New()
+	fmt.Fprint(sum, operations.Schema, outbox.Schema)
 	err := fs.WalkDir(migrations.Files, ".", func(path string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() {
 			return err

@@ -1,10 +1,7 @@
--- Merchants hear what happens to their orders. An event is a message of the
--- outbox in the form in which it is told, and is written when the message is
--- dispatched, once for each message. The numbers are drawn under a lock that is
--- held until the commit, so they grow in the order of commits: whoever has read
--- up to one of them has missed none.
-
 -- +goose Up
+
+-- Events published to merchants, one per outbox message. seq is assigned under a lock held until commit, so a
+-- client that pages by seq misses no event.
 CREATE TABLE merchant_events (
     seq         bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
     public_id   text NOT NULL UNIQUE CHECK (public_id ~ '^evt_[0-9a-z]{26}$'),
@@ -12,32 +9,39 @@ CREATE TABLE merchant_events (
     merchant    text NOT NULL,
     order_id    bigint NOT NULL REFERENCES orders,
     type        text NOT NULL CHECK (type <> ''),
-    -- The very bytes that are told: a repeat must be the same for a receiver that compares.
-    body        text NOT NULL,
+    body        text NOT NULL, -- text rather than jsonb, so that every delivery sends the same bytes
     occurred_at timestamptz NOT NULL,
     created_at  timestamptz NOT NULL DEFAULT clock_timestamp()
 );
 CREATE INDEX merchant_events_merchant ON merchant_events (merchant, seq);
 CREATE INDEX merchant_events_created_at ON merchant_events (created_at);
 
--- Where a merchant wants to be told. The secret signs what is sent and is needed
--- for that, so it is stored as it is; it opens nothing here.
+-- Each merchant's most recently purged event, which remains valid as a pagination cursor.
+CREATE TABLE last_purged_events (
+    merchant  text PRIMARY KEY,
+    seq       bigint NOT NULL,
+    public_id text NOT NULL
+);
+
 CREATE TABLE webhook_endpoints (
     id              text PRIMARY KEY CHECK (id ~ '^we_[0-9a-z]{26}$'),
     merchant        text NOT NULL,
     url             text NOT NULL,
-    secret          text NOT NULL,
+    secret          bytea NOT NULL CHECK (length(secret) >= 24), -- signing secret; encrypted if a key is configured
     types           text[] NOT NULL DEFAULT '{}',
     contact         text NOT NULL DEFAULT '',
     state           text NOT NULL DEFAULT 'enabled' CHECK (state IN ('enabled', 'disabled', 'deleted')),
     disabled_reason text NOT NULL DEFAULT '',
     disabled_at     timestamptz,
     disabled_times  integer NOT NULL DEFAULT 0,
-    -- Since when every delivery has failed; NULL after a success.
-    failing_since   timestamptz,
+    failing_since   timestamptz, -- NULL after a successful delivery
     last_error      text NOT NULL DEFAULT '',
     last_success_at timestamptz,
+    -- While an endpoint is failing, only one delivery at a time probes it.
+    trying          text,
+    trying_until    timestamptz,
     created_at      timestamptz NOT NULL DEFAULT clock_timestamp(),
-    CONSTRAINT disabled_has_a_time CHECK ((state = 'disabled') = (disabled_at IS NOT NULL))
+    CONSTRAINT disabled_has_time CHECK ((state = 'disabled') = (disabled_at IS NOT NULL)),
+    CONSTRAINT probe_has_expiry CHECK ((trying IS NULL) = (trying_until IS NULL))
 );
 CREATE INDEX webhook_endpoints_merchant ON webhook_endpoints (merchant);

@@ -1,0 +1,35 @@
+-- +goose Up
+
+-- Rollups for the dashboard charts. They can be rebuilt from the other tables and are kept for eight days.
+CREATE TABLE stats_minutes (
+    series text NOT NULL,
+    minute timestamptz NOT NULL,
+    bucket smallint NOT NULL, -- latency histogram bucket
+    count  bigint NOT NULL CHECK (count >= 0),
+    failed bigint NOT NULL DEFAULT 0 CHECK (failed BETWEEN 0 AND count),
+    PRIMARY KEY (minute, series, bucket)
+) WITH (fillfactor = 80);
+CREATE TABLE stats_progress (
+    only_row boolean PRIMARY KEY DEFAULT true CHECK (only_row),
+    minute   timestamptz NOT NULL
+);
+
+CREATE TABLE stats_hours (
+    series text NOT NULL,
+    minute timestamptz NOT NULL, -- start of the hour
+    bucket smallint NOT NULL,
+    count  bigint NOT NULL CHECK (count >= 0),
+    failed bigint NOT NULL DEFAULT 0 CHECK (failed BETWEEN 0 AND count),
+    PRIMARY KEY (minute, series, bucket)
+) WITH (fillfactor = 80);
+
+CREATE TABLE stats_replays (
+    minute   timestamptz NOT NULL,
+    kind     text NOT NULL,
+    source   text NOT NULL,
+    currency text NOT NULL,
+    count    bigint NOT NULL CHECK (count > 0),
+    saved    bigint NOT NULL CHECK (saved BETWEEN 0 AND count),
+    amount   bigint NOT NULL,
+    PRIMARY KEY (minute, kind, source, currency)
+) WITH (fillfactor = 80);
