@@ -1,0 +1,97 @@
+package stripe
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+// These tests run on synctest's fake clock, so time.Sleep returns immediately.
+
+var (
+	errOutage    = &Error{Message: "EOF"}
+	errRateLimit = &Error{Responded: true, Status: 429, Code: "rate_limit"}
+)
+
+// simulate passes n requests with the given result through the throttle, and returns how many were sent.
+func simulate(g *Gateway, n int, result *Error) (sent int) {
+	for range n {
+		_ = g.throttle.do(func() *Error { sent++; return result })
+	}
+	return sent
+}
+
+func TestBreaker_OpensAndRecovers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g := NewGateway(Config{})
+		require.Equal(t, breakerThreshold, simulate(g, 10, errOutage))
+		require.True(t, g.BreakerOpen())
+
+		_, call, err := g.RetrieveIntent(t.Context(), "pi_1")
+		require.Equal(t, ClassThrottled, Classify(err, 1))
+		require.Zero(t, call)
+
+		time.Sleep(breakerTimeout + 1)
+		require.Equal(t, BreakerHalfOpen, g.Breaker())
+		require.Panics(t, func() { _ = g.throttle.do(func() *Error { panic("probe") }) })
+		require.True(t, g.BreakerOpen(), "a panic counts as a failed probe")
+
+		time.Sleep(breakerTimeout + 1)
+		require.Equal(t, 10, simulate(g, 10, nil))
+		require.Equal(t, BreakerClosed, g.Breaker())
+	})
+}
+
+func TestRateLimit_PausesWithBackoff(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g := NewGateway(Config{})
+		for _, seconds := range []float64{1, 2, 4, 8, 15, 15} {
+			require.Equal(t, 1, simulate(g, 3, errRateLimit))
+			pause := g.Health().PausedFor
+			require.InDelta(t, 1.5*seconds, pause.Seconds(), seconds/2)
+			time.Sleep(pause + 1)
+		}
+		require.Equal(t, BreakerClosed, g.Breaker())
+
+		simulate(g, 1, nil)
+		simulate(g, 1, errRateLimit)
+		require.LessOrEqual(t, g.Health().PausedFor, rateLimitBackoff.Base, "a success resets the backoff")
+	})
+}
+
+func TestRetryBudget_LimitsOnlyRetries(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g := NewGateway(Config{})
+		unauthorized := &Error{Responded: true, Status: 401} // does not open the breaker
+		simulate(g, maxRetryTokens-1, unauthorized)
+		require.NoError(t, g.AllowRetry())
+
+		for name, refill := range map[string]func(){
+			"successes": func() { simulate(g, 11, nil) },
+			"time":      func() { time.Sleep(time.Second) },
+		} {
+			require.Equal(t, 5, simulate(g, 5, unauthorized), "first attempts are still sent")
+			require.Equal(t, ClassThrottled, Classify(g.AllowRetry(), 1))
+			refill()
+			require.NoError(t, g.AllowRetry(), name)
+		}
+	})
+}
+
+func TestHealth_CountsRecentFailures(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g := NewGateway(Config{})
+		for range 7 {
+			time.Sleep(time.Minute)
+			simulate(g, 1, errOutage)
+			simulate(g, 2, &Error{Responded: true, Status: 429, Code: "lock_timeout"}) // neither fails nor pauses
+		}
+		want := Health{Breaker: BreakerClosed, BreakerAge: 7 * time.Minute, Calls: 15, Failures: 5, LastError: "EOF"}
+		require.Equal(t, want, g.Health())
+
+		time.Sleep(HealthWindow)
+		require.Zero(t, g.Health().Calls)
+	})
+}
