@@ -1,0 +1,48 @@
+package simtest
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// Email is a message that the mail simulator received.
+type Email struct {
+	ID                       int64
+	MessageID                string `json:"message_id"`
+	Subject, Text, HTML, Raw string
+}
+
+// Emails returns the messages sent to an address, oldest first.
+func Emails(t testing.TB, inboxURL, to string) []Email {
+	t.Helper()
+	get := func(path string, into any) {
+		resp, err := http.Get(inboxURL + "/api/messages" + path)
+		require.NoError(t, err)
+		defer resp.Body.Close()
+		require.NoError(t, json.NewDecoder(resp.Body).Decode(into))
+	}
+	var list struct{ Messages []Email }
+	get("?to="+url.QueryEscape(to), &list)
+	for i, m := range list.Messages {
+		get(fmt.Sprintf("/%d", m.ID), &list.Messages[i])
+	}
+	slices.Reverse(list.Messages)
+	return list.Messages
+}
+
+// MailFault applies a fault, such as "tempfail", to the next count messages.
+func MailFault(t testing.TB, inboxURL, kind string, count int) {
+	t.Helper()
+	body := fmt.Sprintf(`{"kind":%q,"count":%d}`, kind, count)
+	resp, err := http.Post(inboxURL+"/api/faults", "application/json", strings.NewReader(body))
+	require.NoError(t, err)
+	require.NoError(t, resp.Body.Close())
+	require.Equal(t, http.StatusCreated, resp.StatusCode)
+}

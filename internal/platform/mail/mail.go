@@ -1,0 +1,66 @@
+// Package mail sends email over [SMTP] or through the [Resend] API.
+//
+// A [Transport] makes one attempt and classifies its failure. Retries belong to the caller, because only the caller
+// can remember across a crash that a message may already have been delivered.
+package mail
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/mail"
+	"time"
+)
+
+// timeout bounds one HTTP request or one phase of an SMTP session.
+const timeout = 8 * time.Second
+
+// Message is an email to one recipient.
+type Message struct {
+	Key        string // idempotency key, for transports that support one
+	MessageID  string // without angle brackets
+	To, ToName string
+	Subject    string
+	HTML, Text string
+}
+
+// recipient returns the To header, with the name quoted and encoded as needed.
+func (m Message) recipient() string {
+	if m.ToName == "" {
+		return m.To
+	}
+	return (&mail.Address{Name: m.ToName, Address: m.To}).String()
+}
+
+// Transport submits messages to a mail provider. Implementations are safe for concurrent use.
+type Transport interface {
+	// Send submits m and returns the provider's response. Unless the error wraps ErrOutcomeUnknown or ErrRejected,
+	// the message was not accepted and can be retried.
+	Send(ctx context.Context, m Message) (response string, err error)
+	// Name returns "smtp" or "resend".
+	Name() string
+	// KeyTTL returns how long the provider deduplicates by Message.Key, or 0 if it does not.
+	KeyTTL() time.Duration
+}
+
+var (
+	// ErrOutcomeUnknown means that the provider may have accepted the message.
+	ErrOutcomeUnknown = errors.New("delivery unconfirmed")
+	// ErrRejected means that the provider permanently refused the recipient or the content.
+	ErrRejected = errors.New("message rejected")
+)
+
+// RetryAfter returns the delay that the provider requested with err, or 0.
+func RetryAfter(err error) time.Duration {
+	if response, ok := errors.AsType[*resendError](err); ok {
+		return response.retryAfter
+	}
+	return 0
+}
+
+func validateSender(from string) error {
+	if _, err := mail.ParseAddress(from); err != nil {
+		return fmt.Errorf("invalid sender address %q: %w", from, err)
+	}
+	return nil
+}
