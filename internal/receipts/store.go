@@ -2,20 +2,104 @@ package receipts
 
 import (
 	"context"
+	"crypto/sha256"
+	"errors"
 	"fmt"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 
 	"shop/internal/operations"
+	"shop/internal/platform/apperr"
+	"shop/internal/platform/mail"
+	"shop/internal/platform/postgres"
 )
 
-func insertReceipt(ctx context.Context, tx pgx.Tx, key operations.Key, p params, m Mail, response string) error {
-	kind, about := p.entry()
-	if _, err := tx.Exec(ctx, `INSERT INTO receipts (order_id, kind, about, op_key, message_id, recipient, content_hash, provider_response)
-		VALUES (@order_id, @kind, @about, @op_key, @message_id, @recipient, @hash, @response)`, pgx.NamedArgs{
-		"order_id": p.OrderID, "kind": kind, "about": about, "op_key": key, "message_id": m.MessageID, "recipient": m.To,
-		"hash": m.hash(), "response": response}); err != nil {
-		return fmt.Errorf("entering the %s letter of order %d: %w", kind, p.OrderID, err)
+// Sent is the record of an email that the provider accepted.
+type Sent struct {
+	ID               int64
+	OrderID          int64
+	Kind             string // paid, charge, refund, refund_failed, reminder or resend
+	About            string // the charge, refund or resend ID, or the reminder's date
+	OpKey            operations.Key
+	MessageID        string // without angle brackets
+	Recipient        string
+	ContentHash      string // SHA-256 of the subject and bodies, in hex
+	ProviderResponse string
+	SentAt           time.Time
+}
+
+const selectSent = `
+	SELECT id, order_id, kind, about, op_key, message_id, recipient, content_hash, provider_response, sent_at
+	FROM receipts`
+
+func insertReceipt(ctx context.Context, tx pgx.Tx, key operations.Key, p params, m mail.Message, r Result) error {
+	if p.Resend != "" {
+		p.Type, p.About = typeResend, p.Resend
+	}
+	_, err := tx.Exec(ctx, `
+		INSERT INTO receipts (order_id, kind, about, op_key, message_id, recipient, content_hash, provider_response)
+		VALUES ($1, $2, $3, $4, $5, $6, $7, $8)`,
+		p.OrderID, p.Type, p.About, key, r.MessageID, m.To, contentHash(m), r.Response)
+	if err != nil {
+		return fmt.Errorf("recording the %s email for order %d: %w", p.Type, p.OrderID, err)
 	}
 	return nil
+}
+
+func contentHash(m mail.Message) string {
+	return fmt.Sprintf("%x", sha256.Sum256([]byte(m.Subject+"\x00"+m.Text+"\x00"+m.HTML)))
+}
+
+// Reader reads the records of sent email.
+type Reader struct{ db postgres.DB }
+
+// NewReader returns a Reader that uses db.
+func NewReader(db postgres.DB) *Reader { return &Reader{db: db} }
+
+// ListFilter selects sent email. Zero fields match everything.
+type ListFilter struct {
+	OrderID int64
+	Kind    string
+	After   int64 // ID of the last record on the previous page
+	Limit   int   // required
+}
+
+func (f ListFilter) query() (string, pgx.NamedArgs) {
+	where := " WHERE true"
+	addIf := func(set bool, condition string) {
+		if set {
+			where += " AND " + condition
+		}
+	}
+	addIf(f.OrderID > 0, "order_id = @order")
+	addIf(f.Kind != "", "kind = @kind")
+	addIf(f.Kind != "" && f.Kind != typePaid, "kind <> 'paid'") // lets a generic plan use the partial index
+	addIf(f.After > 0, "id < @after")
+	return selectSent + where + " ORDER BY id DESC LIMIT @limit",
+		pgx.NamedArgs{"order": f.OrderID, "kind": f.Kind, "after": f.After, "limit": f.Limit}
+}
+
+// List returns the records that match f, newest first.
+func (r *Reader) List(ctx context.Context, f ListFilter) ([]Sent, error) {
+	sql, args := f.query()
+	rows, _ := r.db.Query(ctx, sql, args)
+	sent, err := pgx.CollectRows(rows, pgx.RowToStructByName[Sent])
+	if err != nil {
+		return nil, fmt.Errorf("listing receipts: %w", err)
+	}
+	return sent, nil
+}
+
+// Get returns one record, or an apperr.NotFound error.
+func (r *Reader) Get(ctx context.Context, id int64) (Sent, error) {
+	rows, _ := r.db.Query(ctx, selectSent+" WHERE id = $1", id)
+	sent, err := pgx.CollectExactlyOneRow(rows, pgx.RowToStructByName[Sent])
+	if errors.Is(err, pgx.ErrNoRows) {
+		return sent, apperr.New(apperr.NotFound, "Receipt not found.")
+	}
+	if err != nil {
+		return sent, fmt.Errorf("reading receipt %d: %w", id, err)
+	}
+	return sent, nil
 }

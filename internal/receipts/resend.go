@@ -1,0 +1,98 @@
+package receipts
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"regexp"
+	"strings"
+
+	"github.com/jackc/pgx/v5"
+
+	"shop/internal/operations"
+	"shop/internal/outbox"
+	"shop/internal/platform/apperr"
+)
+
+// TopicResend is the topic of a request to resend a receipt.
+const TopicResend outbox.Topic = "receipt.resend_requested"
+
+// ResendRequest is the input of [RequestResend]. All fields are required.
+type ResendRequest struct {
+	ID      string         // derived from the request, so that a duplicate has the same ID
+	Receipt operations.Key // the original receipt
+	Actor   string
+	Reason  string
+}
+
+var resendIDPattern = regexp.MustCompile(`^[A-Za-z0-9_-]{1,64}$`)
+
+// resendMessage is the payload of TopicResend.
+type resendMessage struct {
+	ID      string         `json:"id"`
+	Receipt operations.Key `json:"receipt"`
+	Params  params         `json:"params"` // of the original
+}
+
+func (m resendMessage) spec() operations.Spec {
+	m.Params.Resend = m.ID + "/" + string(m.Receipt)
+	return m.Params.spec(ResendKind, map[string]any{"receipt": m.Receipt, "resendId": m.ID})
+}
+
+// ResendSpec returns the email for a TopicResend message.
+func ResendSpec(payload []byte) (operations.Spec, error) {
+	var m resendMessage
+	if err := json.Unmarshal(payload, &m); err != nil {
+		return operations.Spec{}, fmt.Errorf("decoding %s: %w", TopicResend, err)
+	}
+	return m.spec(), nil
+}
+
+// RequestResend plans a copy of a receipt in tx and records the request on both timelines. The copy is a new
+// operation with its own Message-ID, so mail clients do not hide it as a duplicate.
+//
+// It returns apperr.Invalid for an incomplete request, apperr.NotFound for an unknown receipt, and apperr.Conflict
+// if the original is still being sent. The caller must roll tx back on error.
+func RequestResend(
+	ctx context.Context, tx pgx.Tx, ops *operations.Store, r ResendRequest,
+) (key operations.Key, duplicate bool, err error) {
+	action := operations.Action{Name: "resend", Actor: r.Actor, Reason: strings.TrimSpace(r.Reason)}
+	if !resendIDPattern.MatchString(r.ID) || action.Reason == "" || action.Actor == "" {
+		return "", false, apperr.New(apperr.Invalid, "A resend requires an alphanumeric ID, a reason and an actor.")
+	}
+
+	commands := operations.NewCommands(tx)
+	original, err := commands.Lock(ctx, r.Receipt)
+	if errors.Is(err, operations.ErrNotFound) || err == nil && !IsReceipt(original.Kind) {
+		err = apperr.New(apperr.NotFound, "Receipt not found.")
+	}
+	if err != nil {
+		return "", false, err
+	}
+	message := resendMessage{ID: r.ID, Receipt: r.Receipt}
+	if err := json.Unmarshal(original.Params, &message.Params); err != nil {
+		return "", false, apperr.New(apperr.Conflict, "The receipt's stored parameters are invalid.").Because(err)
+	}
+
+	planned, err := ops.Plan(ctx, tx, operations.SourceOperator, message.spec())
+	if err != nil {
+		return "", false, err
+	}
+	key = planned[0].Key
+	if !planned[0].Created {
+		return key, true, nil
+	}
+	if original.State != operations.Done && original.State != operations.Stuck {
+		return "", false, apperr.New(apperr.Conflict, "The original receipt is still being sent.")
+	}
+
+	if err := commands.RecordAction(ctx, key, action); err != nil {
+		return "", false, err
+	}
+	action.Effect = key
+	if err := commands.RecordAction(ctx, original.Key, action); err != nil {
+		return "", false, err
+	}
+	return key, false, outbox.Append(ctx, tx, TopicResend, original.SubjectType, original.SubjectID, message)
+}

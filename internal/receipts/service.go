@@ -1,0 +1,159 @@
+// Package receipts sends customer email: receipts, refund failure notices and payment reminders.
+//
+// Each email is an operation. The Spec functions derive it from an outbox message, [Service] renders and records
+// it, and [Sender] handles delivery and retries. [Reader] lists what was sent.
+package receipts
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/a-h/templ"
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"shop/internal/operations"
+	"shop/internal/orders"
+	"shop/internal/platform/mail"
+	"shop/internal/platform/money"
+	"shop/internal/platform/postgres"
+	"shop/templates"
+)
+
+// Config configures a Service.
+type Config struct {
+	ShopURL string         // origin for links to orders
+	Demo    bool           // adds a note that no real money moved
+	Zone    *time.Location // the shop's time zone; default UTC
+	// Now determines whether a reminder is still current. The default is the database clock.
+	Now func(ctx context.Context) (time.Time, error)
+}
+
+// Service renders and sends customer email.
+type Service struct {
+	pool   *pgxpool.Pool
+	orders *orders.Store
+	sender *Sender
+	config Config
+}
+
+// NewService returns a Service. sender may be nil if only Preview is used.
+func NewService(pool *pgxpool.Pool, orders *orders.Store, sender *Sender, c Config) *Service {
+	c.Zone = cmp.Or(c.Zone, time.UTC)
+	if c.Now == nil {
+		c.Now = func(ctx context.Context) (time.Time, error) { return postgres.Now(ctx, pool) }
+	}
+	return &Service{pool: pool, orders: orders, sender: sender, config: c}
+}
+
+// Send is the operations.Handler for every kind in [Kinds].
+func (s *Service) Send(ctx context.Context, lease *operations.Lease) error {
+	var p params
+	if err := lease.DecodeParams(&p); err != nil {
+		return err
+	}
+	return s.sender.Send(ctx, lease, func() (email Email, err error) {
+		order, err := s.orders.OrderByID(ctx, p.OrderID)
+		if err != nil {
+			return email, err
+		}
+		if email.Message, err = s.render(ctx, p, order); err != nil {
+			return email, err
+		}
+		email.Record = func(ctx context.Context, tx pgx.Tx, r Result) error {
+			return insertReceipt(ctx, tx, lease.Key, p, email.Message, r)
+		}
+		if p.Type == typeReminder {
+			email.CancelReason, err = s.reminderCancelReason(ctx, p.About, order)
+		}
+		return email, err
+	})
+}
+
+// reminderCancelReason returns why a reminder has become obsolete since it was planned, or "".
+func (s *Service) reminderCancelReason(ctx context.Context, date string, order orders.Order) (string, error) {
+	if order.State != orders.PaymentFailed {
+		return fmt.Sprintf("the order is %s", order.State), nil
+	}
+	now, err := s.config.Now(ctx)
+	if err != nil {
+		return "", err
+	}
+	if today := now.In(s.config.Zone).Format(time.DateOnly); today != date {
+		return fmt.Sprintf("the reminder was for %s and today is %s", date, today), nil
+	}
+	return "", nil
+}
+
+// Preview renders an operation's email without sending it. The hash equals Sent.ContentHash unless the templates or
+// the configuration have changed since.
+func (s *Service) Preview(ctx context.Context, key operations.Key) (m mail.Message, hash string, err error) {
+	op, err := operations.NewQueries(s.pool).Get(ctx, key)
+	if err != nil {
+		return m, "", err
+	}
+	var p params
+	if err := json.Unmarshal(op.Params, &p); err != nil {
+		return m, "", fmt.Errorf("decoding the parameters of %s: %w", key, err)
+	}
+	order, err := s.orders.OrderByID(ctx, p.OrderID)
+	if err != nil {
+		return m, "", err
+	}
+	m, err = s.render(ctx, p, order)
+	return m, contentHash(m), err
+}
+
+// render uses only immutable data, so every attempt produces the same content.
+func (s *Service) render(ctx context.Context, p params, o orders.Order) (mail.Message, error) {
+	subject, text, body := s.template(p, o)
+	var html strings.Builder
+	if err := body.Render(ctx, &html); err != nil {
+		return mail.Message{}, fmt.Errorf("rendering the %s email for order %d: %w", p.Type, o.ID, err)
+	}
+	return mail.Message{To: o.Email, ToName: o.Name, Subject: subject, Text: text, HTML: html.String()}, nil
+}
+
+func (s *Service) template(p params, o orders.Order) (subject, text string, html templ.Component) {
+	base := templates.MailView{
+		Number: fmt.Sprint(o.ID), PublicID: o.PublicID, Name: o.Name,
+		OrderURL: s.config.ShopURL + "/orders/" + o.PublicID, Demo: s.config.Demo,
+	}
+	amount := func(n int64) money.Money { return money.Money{Amount: n, Currency: o.Total.Currency} }
+	var lines []templates.LineView
+	for _, l := range o.Lines {
+		lines = append(lines,
+			templates.LineView{SKU: l.SKU, Name: l.Name, Quantity: l.Quantity, UnitPrice: l.UnitPrice, Total: l.Total})
+	}
+
+	switch p.Type {
+	case typeCharge:
+		v := templates.ChargeView{
+			MailView: base, ChargedAt: p.At, Tip: p.Purpose == "tip", Total: o.Total, Amount: amount(p.Amount),
+		}
+		return templates.ChargeSubject(v), templates.ChargeText(v), templates.ChargeEmailHTML(v)
+	case typeRefund:
+		v := templates.RefundView{
+			MailView: base, RefundedAt: p.At,
+			Paid: amount(cmp.Or(p.Paid, o.Total.Amount)), Amount: amount(p.Amount), Kept: amount(p.Net),
+		}
+		return templates.RefundSubject(v), templates.RefundText(v), templates.RefundEmailHTML(v)
+	case typeRefundFailed:
+		v := templates.RefundFailedView{MailView: base, FailedAt: p.At, Amount: amount(p.Amount)}
+		return templates.RefundFailedSubject(v), templates.RefundFailedText(v), templates.RefundFailedEmailHTML(v)
+	case typeReminder:
+		v := templates.ReminderView{MailView: base, Lines: lines, Total: o.Total, Until: p.At.In(s.config.Zone)}
+		return templates.ReminderSubject(v), templates.ReminderText(v), templates.ReminderEmailHTML(v)
+	}
+	v := templates.ReceiptView{
+		MailView: base, Lines: lines, Total: o.Total, Taken: amount(cmp.Or(p.Amount, o.Total.Amount)),
+	}
+	if o.PaidAt != nil {
+		v.PaidAt = *o.PaidAt
+	}
+	return templates.ReceiptSubject(v), templates.ReceiptText(v), templates.ReceiptEmailHTML(v)
+}
