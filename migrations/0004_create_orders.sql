@@ -11,11 +11,11 @@ CREATE TABLE products (
     position    integer NOT NULL
 );
 
--- The checkout token is the checkout form's idempotency key.
+-- The version is random and changes with the cart's lines. It is part of the checkout form's idempotency key.
 CREATE TABLE carts (
-    id             text PRIMARY KEY,
-    checkout_token text NOT NULL UNIQUE,
-    updated_at     timestamptz NOT NULL DEFAULT clock_timestamp()
+    id         text PRIMARY KEY,
+    version    text NOT NULL,
+    updated_at timestamptz NOT NULL DEFAULT clock_timestamp()
 );
 CREATE INDEX carts_updated_at ON carts (updated_at);
 
@@ -38,7 +38,7 @@ CREATE TABLE orders (
     -- The order number. A restore can reissue it, so operation identities use public_id instead.
     id              bigint GENERATED ALWAYS AS IDENTITY (START WITH 1001) PRIMARY KEY,
     public_id       text NOT NULL UNIQUE CHECK (public_id ~ '^ord_[0-9a-z]{26}$'),
-    checkout_token  text NOT NULL UNIQUE,
+    checkout_token  text, -- of the form that placed the order; NULL for API orders
     merchant        text NOT NULL DEFAULT 'store' CHECK (merchant <> ''),
     email           text NOT NULL,
     name            text NOT NULL,
@@ -48,11 +48,13 @@ CREATE TABLE orders (
     state           text NOT NULL DEFAULT 'placed' CHECK (state IN
                         ('placed', 'authorized', 'paid', 'payment_failed', 'expired', 'canceled', 'needs_review')),
     state_reason    text,
+    transitions     integer NOT NULL DEFAULT 0, -- changes to states other than paid
     placed_at       timestamptz NOT NULL DEFAULT clock_timestamp(),
     paid_at         timestamptz,
     CONSTRAINT paid_has_paid_at CHECK ((state = 'paid') = (paid_at IS NOT NULL)),
     CONSTRAINT captured_within_total CHECK (amount_captured BETWEEN 0 AND total)
 ) WITH (fillfactor = 80);
+CREATE UNIQUE INDEX orders_checkout_token ON orders (checkout_token) WHERE checkout_token IS NOT NULL;
 CREATE INDEX orders_email ON orders (lower(email));
 CREATE INDEX orders_merchant ON orders (merchant, id);
 CREATE INDEX orders_placed_at ON orders (placed_at);

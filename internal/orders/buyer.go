@@ -11,86 +11,65 @@ import (
 	"shop/internal/platform/apperr"
 )
 
-// The longest name, in characters, and the longest address (RFC 5321 section
-// 4.5.3.1), in bytes.
 const (
-	maxName  = 200
-	maxEmail = 254
+	maxNameLength  = 200 // characters
+	maxEmailLength = 254 // bytes (RFC 5321, section 4.5.3.1)
 )
 
-// Buyer is who orders.
+// Buyer is the customer who places an order.
 type Buyer struct{ Email, Name string }
 
-// clean returns the buyer as it is stored, or an Invalid error that names each
-// field that cannot be used.
-func (b Buyer) clean() (Buyer, error) {
-	var problems []apperr.Field
-	email, problem := cleanEmail(b.Email)
+// normalize returns the buyer as it is stored, or an error that lists the invalid fields.
+func (b Buyer) normalize() (Buyer, error) {
+	var invalid []apperr.Field
+	email, problem := normalizeEmail(b.Email)
 	if problem != "" {
-		problems = append(problems, apperr.Field{Name: "email", Problem: problem})
+		invalid = append(invalid, apperr.Field{Name: "email", Problem: problem})
 	}
-	name, problem := cleanName(b.Name)
+	name, problem := normalizeName(b.Name)
 	if problem != "" {
-		problems = append(problems, apperr.Field{Name: "name", Problem: problem})
+		invalid = append(invalid, apperr.Field{Name: "name", Problem: problem})
 	}
-	if problems != nil {
-		return Buyer{}, apperr.InvalidFields(problems...)
+	if invalid != nil {
+		return Buyer{}, apperr.InvalidFields(invalid...)
 	}
 	return Buyer{Email: email, Name: name}, nil
 }
 
-// Placed says whether the order was placed with just this name and address.
-func (b Buyer) Placed(o Order) bool {
-	clean, err := b.clean()
-	return err == nil && clean == Buyer{Email: o.Email, Name: o.Name}
-}
-
-func cleanName(name string) (cleaned, problem string) {
+func normalizeName(name string) (normalized, problem string) {
 	name = strings.TrimSpace(name)
 	switch {
 	case name == "":
-		return "", "Tell us your name."
+		return "", "Enter your name."
 	case !utf8.ValidString(name) || strings.ContainsFunc(name, unicode.IsControl):
 		return "", "The name contains characters that cannot be printed."
-	case utf8.RuneCountInString(name) > maxName:
-		return "", "The name is too long; 200 characters are the most."
+	case utf8.RuneCountInString(name) > maxNameLength:
+		return "", "The name is too long. Use at most 200 characters."
 	}
 	return name, ""
 }
 
-// cleanEmail accepts what can be delivered by any SMTP server: an ASCII local
-// part and a domain with a dot, which may be international and is stored in
-// its ASCII form.
-func cleanEmail(email string) (cleaned, problem string) {
-	const example = "Write it like ada@example.com."
-	email = strings.TrimSpace(email)
-	if email == "" {
-		return "", "Tell us where to send the receipt."
-	}
-	local, domain, ok := cutLast(email, "@")
-	if !ok || local == "" || domain == "" {
-		return "", "An e-mail address has a name, an @ and a domain. " + example
+// normalizeEmail accepts only addresses that every SMTP server supports. It converts the domain to Punycode.
+func normalizeEmail(email string) (normalized, problem string) {
+	const invalid = "Enter an email address like ada@example.com."
+	local, domain, ok := strings.Cut(strings.TrimSpace(email), "@")
+	if !ok {
+		return "", invalid
 	}
 	if strings.ContainsFunc(local, func(r rune) bool { return r > unicode.MaxASCII }) {
-		return "", "The part before the @ may contain only plain letters, digits and signs. " + example
+		return "", "Use only unaccented letters, digits and punctuation before the @."
 	}
 	domain, err := idna.Lookup.ToASCII(domain)
 	if err != nil || !strings.Contains(domain, ".") {
-		return "", "The part after the @ is not a domain. " + example
+		return "", "The part after the @ is not a domain. " + invalid
 	}
-	address, err := mail.ParseAddress(local + "@" + domain)
-	if err != nil || address.Address != local+"@"+domain || address.Name != "" {
-		return "", "This is not an e-mail address. " + example
-	}
-	if len(address.Address) > maxEmail {
-		return "", "The address is too long; 254 characters are the most."
-	}
-	return address.Address, ""
-}
 
-func cutLast(s, sep string) (before, after string, found bool) {
-	if i := strings.LastIndex(s, sep); i >= 0 {
-		return s[:i], s[i+len(sep):], true
+	email = local + "@" + domain
+	if parsed, err := mail.ParseAddress(email); err != nil || parsed.Address != email {
+		return "", invalid
 	}
-	return s, "", false
+	if len(email) > maxEmailLength {
+		return "", "The email address is too long. Use at most 254 characters."
+	}
+	return email, ""
 }

@@ -1,30 +1,45 @@
 package orders
 
 import (
+	"cmp"
 	"context"
+	"crypto/rand"
 	"crypto/sha256"
-	"encoding/hex"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/money"
+	"shop/internal/platform/postgres"
 )
 
-// MaxQuantity is how many pieces of one product a cart or an order takes.
+// MaxQuantity is the largest quantity of one product in a cart or an order.
 const MaxQuantity = 20
 
-// maxLines bounds the number of different products in one order.
-const maxLines = 100
+// CheckQuantity returns an apperr.Invalid error unless n is from 1 to MaxQuantity.
+func CheckQuantity(n int) error { return checkQuantity("quantity", n) }
 
-// Cart is what somebody means to buy, at today's prices.
+func checkQuantity(field string, n int) error {
+	if n < 1 || n > MaxQuantity {
+		return invalidField(field, fmt.Sprintf("Choose a quantity from 1 to %d.", MaxQuantity))
+	}
+	return nil
+}
+
+// NewToken returns 26 random characters from [a-z2-7], for use as a cart ID or a form token.
+func NewToken() string { return strings.ToLower(rand.Text()) }
+
+// Cart is a shopping cart at current prices.
 type Cart struct {
-	ID            string
-	CheckoutToken string // names the order that this cart will become, as it is now
+	ID string
+	// CheckoutToken is the checkout form's idempotency key. It changes when the cart is edited or a price changes,
+	// and is empty for an empty cart.
+	CheckoutToken string
 	Lines         []CartLine
-	Total         money.Money // none when the prices are in more than one currency
+	Total         money.Money // zero if MixedCurrencies
 }
 
 // CartLine is one product in a cart.
@@ -34,111 +49,116 @@ type CartLine struct {
 	Total    money.Money
 }
 
-// Pieces is the number shown beside the word "Cart".
-func (c Cart) Pieces() (n int) {
-	for _, l := range c.Lines {
-		n += l.Quantity
+// ItemCount returns the sum of the quantities.
+func (c Cart) ItemCount() (n int) {
+	for _, line := range c.Lines {
+		n += line.Quantity
 	}
 	return n
 }
 
-// Mixed says whether the prices are in more than one currency. Such a cart cannot be
-// ordered before something is taken out of it.
-func (c Cart) Mixed() bool { return len(c.Lines) > 0 && c.Total.Currency == "" }
+// MixedCurrencies reports whether the prices are in more than one currency. Such a cart cannot be ordered.
+func (c Cart) MixedCurrencies() bool { return len(c.Lines) > 0 && c.Total.Currency == "" }
 
-// GetCart reads a cart. An id that is unknown or empty gives an empty cart.
+// add appends a line and updates the total.
+func (c *Cart) add(product Product, quantity int) error {
+	total, err := product.Price.Times(int64(quantity))
+	if err != nil {
+		return fmt.Errorf("pricing %s: %w", product.SKU, err)
+	}
+	switch {
+	case len(c.Lines) == 0:
+		c.Total = total
+	case total.Currency == c.Total.Currency:
+		c.Total, err = c.Total.Add(total)
+	default:
+		c.Total = money.Money{}
+	}
+	c.Lines = append(c.Lines, CartLine{Product: product, Quantity: quantity, Total: total})
+	return err
+}
+
+// GetCart returns a cart. An unknown or empty id gives an empty cart.
 func (s *Store) GetCart(ctx context.Context, id string) (Cart, error) {
 	return getCart(ctx, s.pool, id)
 }
 
-// AddToCart adds pieces of a product, making the cart when it is not there yet;
-// with an empty id it chooses one. It returns the cart's id. More than 20
-// pieces of one product are refused, and so is a price in another currency than those
-// in the cart.
+// AddToCart adds a product to a cart and returns the cart's ID. It creates the cart if necessary, with a random ID if
+// id is empty. It returns an apperr.Invalid error if the cart would exceed MaxQuantity or mix currencies.
 func (s *Store) AddToCart(ctx context.Context, id, sku string, quantity int) (string, error) {
-	return s.AddOnce(ctx, id, "", sku, quantity)
+	return s.AddToCartOnce(ctx, id, "", sku, quantity)
 }
 
-// AddOnce is AddToCart for somebody who may ask twice: what has been added to the
-// cart under a token is not added again. With an empty token each call counts.
-//
-// A crash after the commit leaves the pieces and the token, so that the repeat of
-// a form that was never answered changes nothing.
-func (s *Store) AddOnce(ctx context.Context, id, token, sku string, quantity int) (string, error) {
+// AddToCartOnce is like AddToCart, but does nothing if the cart has seen the same non-empty token before.
+// Tokens are deleted with their cart, so that browsing leaves no permanent records.
+func (s *Store) AddToCartOnce(ctx context.Context, id, token, sku string, quantity int) (string, error) {
 	if err := CheckQuantity(quantity); err != nil {
 		return id, err
 	}
-	if id == "" {
-		id = newToken()
-	}
-	err := pgx.BeginFunc(ctx, s.pool, func(tx pgx.Tx) error {
+	id = cmp.Or(id, NewToken())
+	return id, postgres.InTx(ctx, s.pool, func(tx pgx.Tx) error {
 		product, err := getProduct(ctx, tx, sku)
 		if err != nil {
 			return err
 		}
-		if err := lockCart(ctx, tx, id); err != nil {
-			return err
-		}
-		if token != "" {
-			if first, err := rememberAdd(ctx, tx, id, token); err != nil || !first {
-				return err
-			}
-		}
-		cart, err := getCart(ctx, tx, id)
+		cart, err := lockCart(ctx, tx, id)
 		if err != nil {
 			return err
 		}
-		for _, l := range cart.Lines {
-			if there, wanted := l.Product.Price.Currency, product.Price.Currency; there != wanted {
-				return apperr.New(apperr.Invalid, "This is sold in %s and what is in your cart in %s, and one order takes one currency. Order what is in your cart first, or take it out.",
-					strings.ToUpper(wanted), strings.ToUpper(there))
+
+		if token != "" {
+			tag, err := tx.Exec(ctx, `
+				INSERT INTO cart_adds (cart_id, token)
+				VALUES ($1, $2)
+				ON CONFLICT DO NOTHING`, id, token)
+			if err != nil {
+				return fmt.Errorf("recording an add-to-cart token: %w", err)
 			}
-			if l.Product.SKU == sku {
-				quantity += l.Quantity
+			if tag.RowsAffected() == 0 {
+				return nil
 			}
 		}
-		if quantity > MaxQuantity {
-			return apperr.New(apperr.Invalid, "There are at most %d of one thing to a customer.", MaxQuantity)
+
+		sum := quantity
+		for _, line := range cart.Lines {
+			if line.Product.Price.Currency != product.Price.Currency {
+				return apperr.New(apperr.Invalid, "This product is sold in %s, but your cart is in %s. "+
+					"An order can have only one currency, so check out or empty your cart first.",
+					strings.ToUpper(product.Price.Currency), strings.ToUpper(line.Product.Price.Currency))
+			}
+			if line.Product.SKU == sku {
+				sum += line.Quantity
+			}
 		}
-		return setCartLine(ctx, tx, id, sku, quantity)
+		if sum > MaxQuantity {
+			return apperr.New(apperr.Invalid, "You can order at most %d of each product.", MaxQuantity)
+		}
+		return setCartLine(ctx, tx, id, sku, sum)
 	})
-	return id, err
 }
 
-// SetCartQuantities changes the pieces of products in a cart, by SKU, all of them or
-// none; 0 takes one out. What is no longer in the cart stays out of it, and it is
-// NotFound when that is everything.
-func (s *Store) SetCartQuantities(ctx context.Context, id string, wanted map[string]int) error {
-	for _, quantity := range wanted {
-		if quantity == 0 {
-			continue
-		}
-		if err := CheckQuantity(quantity); err != nil {
+// SetCartQuantities atomically sets quantities by SKU; 0 removes a line. It ignores products that are not in the cart,
+// so a stale page cannot bring back what was just ordered. It returns an apperr.NotFound error if it ignored them all.
+func (s *Store) SetCartQuantities(ctx context.Context, id string, quantities map[string]int) error {
+	for _, quantity := range quantities {
+		if err := CheckQuantity(quantity); err != nil && quantity != 0 {
 			return err
 		}
 	}
-	return pgx.BeginFunc(ctx, s.pool, func(tx pgx.Tx) error {
-		// Whoever is ordering the cart just now empties it first: what was bought does not come back.
-		if err := lockCart(ctx, tx, id); err != nil {
-			return err
-		}
-		cart, err := getCart(ctx, tx, id)
+	return postgres.InTx(ctx, s.pool, func(tx pgx.Tx) error {
+		cart, err := lockCart(ctx, tx, id)
 		if err != nil {
 			return err
 		}
+
 		found := false
-		for _, l := range cart.Lines {
-			quantity, named := wanted[l.Product.SKU]
-			found = found || named
-			switch {
-			case !named, quantity == l.Quantity:
-			case quantity == 0:
-				err = removeCartLine(ctx, tx, id, l.Product.SKU)
-			default:
-				err = setCartLine(ctx, tx, id, l.Product.SKU, quantity)
-			}
-			if err != nil {
-				return err
+		for _, line := range cart.Lines {
+			quantity, ok := quantities[line.Product.SKU]
+			found = found || ok
+			if ok && quantity != line.Quantity {
+				if err := setCartLine(ctx, tx, id, line.Product.SKU, quantity); err != nil {
+					return err
+				}
 			}
 		}
 		if !found {
@@ -148,45 +168,80 @@ func (s *Store) SetCartQuantities(ctx context.Context, id string, wanted map[str
 	})
 }
 
-// CheckQuantity refuses a number of pieces that no cart takes.
-func CheckQuantity(n int) error {
-	if n < 1 || n > MaxQuantity {
-		return apperr.InvalidFields(apperr.Field{Name: "quantity",
-			Problem: fmt.Sprintf("Choose a quantity from 1 to %d.", MaxQuantity)})
+// DeleteIdleCarts deletes up to limit carts that have been unchanged for idle, and returns the number deleted.
+func (s *Store) DeleteIdleCarts(ctx context.Context, idle time.Duration, limit int) (int, error) {
+	tag, err := s.pool.Exec(ctx, `
+		DELETE FROM carts
+		WHERE id IN (
+			SELECT id
+			FROM carts
+			WHERE updated_at < (SELECT clock_timestamp() - $1::interval)
+			ORDER BY updated_at
+			LIMIT $2
+			FOR UPDATE SKIP LOCKED
+		)`, idle, limit)
+	if err != nil {
+		return 0, fmt.Errorf("deleting idle carts: %w", err)
 	}
-	return nil
+	return int(tag.RowsAffected()), nil
 }
 
-// tokenFor binds the token of a cart to what is in it and at which prices. A page
-// that showed something else names another order, which cannot be placed.
-func (c Cart) tokenFor(token string) string {
-	h := sha256.New()
-	for _, l := range c.Lines {
-		fmt.Fprintf(h, "%q %d %d %s\n", l.Product.SKU, l.Quantity, l.Product.Price.Amount, l.Product.Price.Currency)
+func getCart(ctx context.Context, db postgres.DB, id string) (Cart, error) {
+	rows, _ := db.Query(ctx, `
+		SELECT version, sku, name, price, currency, quantity
+		FROM carts
+		JOIN cart_lines ON cart_id = carts.id
+		JOIN products USING (sku)
+		WHERE carts.id = $1
+		ORDER BY added_at, sku`, id)
+	var (
+		cart     = Cart{ID: id}
+		contents = sha256.New()
+		version  string
+		p        Product
+		quantity int
+	)
+	fields := []any{&version, &p.SKU, &p.Name, &p.Price.Amount, &p.Price.Currency, &quantity}
+	_, err := pgx.ForEachRow(rows, fields, func() error {
+		fmt.Fprintln(contents, p.SKU, quantity, p.Price.Amount, p.Price.Currency)
+		return cart.add(p, quantity)
+	})
+	if err != nil {
+		return Cart{}, fmt.Errorf("reading a cart: %w", err)
 	}
-	return token + "-" + hex.EncodeToString(h.Sum(nil)[:16])
+	if len(cart.Lines) > 0 {
+		cart.CheckoutToken = fmt.Sprintf("%s-%x", version, contents.Sum(nil)[:16])
+	}
+	return cart, nil
 }
 
-// price works out the totals of lines and of the whole, which has none when the prices
-// are in more than one currency.
-func (c *Cart) price() error {
-	for i := range c.Lines {
-		l := &c.Lines[i]
-		var err error
-		if l.Total, err = l.Product.Price.Times(int64(l.Quantity)); err != nil {
-			return fmt.Errorf("pricing %s: %w", l.Product.SKU, err)
-		}
-		if i == 0 {
-			c.Total = l.Total
-			continue
-		}
-		if l.Total.Currency != c.Total.Currency {
-			c.Total = money.Money{} // and so it stays: no price is in no currency
-			continue
-		}
-		if c.Total, err = c.Total.Add(l.Total); err != nil {
-			return fmt.Errorf("adding up cart %s: %w", c.ID, err)
-		}
+// lockCart creates the cart if necessary, locks it until tx ends, and returns it.
+func lockCart(ctx context.Context, tx pgx.Tx, id string) (Cart, error) {
+	_, err := tx.Exec(ctx, `
+		INSERT INTO carts (id, version)
+		VALUES ($1, $2)
+		ON CONFLICT (id) DO UPDATE SET updated_at = clock_timestamp()`, id, NewToken())
+	if err != nil {
+		return Cart{}, fmt.Errorf("locking a cart: %w", err)
+	}
+	return getCart(ctx, tx, id)
+}
+
+// setCartLine sets or removes a line and gives the cart a new version. The version is random rather than a counter,
+// so that a cart edited after a restore cannot reach the checkout token, and so the payment, of a lost order.
+func setCartLine(ctx context.Context, tx pgx.Tx, id, sku string, quantity int) error {
+	var batch pgx.Batch
+	batch.Queue(`UPDATE carts SET version = $2 WHERE id = $1`, id, NewToken())
+	if quantity == 0 {
+		batch.Queue(`DELETE FROM cart_lines WHERE cart_id = $1 AND sku = $2`, id, sku)
+	} else {
+		batch.Queue(`
+			INSERT INTO cart_lines (cart_id, sku, quantity)
+			VALUES ($1, $2, $3)
+			ON CONFLICT (cart_id, sku) DO UPDATE SET quantity = $3`, id, sku, quantity)
+	}
+	if err := tx.SendBatch(ctx, &batch).Close(); err != nil {
+		return fmt.Errorf("setting the quantity of %s in a cart: %w", sku, err)
 	}
 	return nil
 }

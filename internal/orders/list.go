@@ -5,76 +5,140 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 
+	"shop/internal/platform/money"
 	"shop/internal/platform/postgres"
 )
 
-// Filter selects orders for a list, newest first. Empty fields do not filter.
+// Filter selects orders. Empty fields match every order.
 type Filter struct {
-	State State
-	// Text is an order's number or public id, or the e-mail address of its buyer.
-	Text  string
-	After int64 // only numbers below it; 0 starts at the newest
-	Limit int
+	Merchant string
+	State    State
+	Email    string // case-insensitive
+	Text     string // an order number, a public ID or an email address
+	After    int64  // number of the last order on the previous page
+	Limit    int    // required by List
 }
 
-// where turns a filter into a condition. What a partial index is about stands
-// in the text, because a parameter would keep the index from being used.
 func (f Filter) where() (string, pgx.NamedArgs) {
-	conditions := []string{"true"}
+	where := "true"
+	if f.Merchant != "" {
+		where += " AND merchant = @merchant"
+	}
 	if f.State != "" {
-		conditions = append(conditions, "state = @state")
+		where += " AND state = @state"
 		if f.State != Paid {
-			conditions = append(conditions, "state <> 'paid'")
+			where += " AND state <> 'paid'" // lets a generic plan use the partial index
 		}
 	}
-	text := strings.TrimSpace(f.Text)
-	number, err := strconv.ParseInt(strings.TrimPrefix(text, "#"), 10, 64)
-	switch {
-	case text == "":
-	case err == nil:
-		conditions = append(conditions, "id = @number")
-	case strings.HasPrefix(text, "ord_"):
-		conditions = append(conditions, "public_id = @text")
-	default:
-		conditions = append(conditions, "lower(email) = lower(@text)")
+	if f.Email != "" {
+		where += " AND lower(email) = lower(@email)"
 	}
-	return strings.Join(conditions, " AND "), pgx.NamedArgs{"state": f.State, "number": number, "text": text, "after": f.After, "limit": f.Limit}
-}
-
-// listSQL is the statement of ListAll, for it and for the test of its plans.
-func (f Filter) listSQL() (string, pgx.NamedArgs) {
-	where, args := f.where()
 	if f.After > 0 {
 		where += " AND id < @after"
 	}
-	return `SELECT id, public_id, email, name, currency, total, state, coalesce(state_reason, ''), placed_at, paid_at
-		FROM orders WHERE ` + where + ` ORDER BY id DESC LIMIT @limit`, args
+
+	text := strings.TrimSpace(f.Text)
+	number, err := strconv.ParseInt(strings.TrimPrefix(text, "#"), 10, 64)
+	switch {
+	case err == nil:
+		where += " AND id = @number"
+	case strings.Contains(text, "@"):
+		where += " AND lower(email) = lower(@text)"
+	case text != "":
+		where += " AND public_id = @text"
+	}
+	return where, pgx.NamedArgs{
+		"merchant": f.Merchant, "state": f.State, "email": f.Email, "number": number, "text": text,
+		"after": f.After, "limit": f.Limit,
+	}
 }
 
-// ListAll returns the orders of a filter, of every merchant, without their lines.
-func (s *Store) ListAll(ctx context.Context, f Filter) ([]Order, error) {
-	sql, args := f.listSQL()
+func (f Filter) query(columns string) (string, pgx.NamedArgs) {
+	where, args := f.where()
+	return `SELECT ` + columns + ` FROM orders WHERE ` + where + ` ORDER BY orders.id DESC LIMIT @limit`, args
+}
+
+// List returns the orders that match f, newest first.
+func (s *Store) List(ctx context.Context, f Filter) ([]Order, error) {
+	sql, args := f.query(orderColumns)
 	rows, _ := s.pool.Query(ctx, sql, args)
-	found, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (o Order, err error) {
-		err = row.Scan(&o.ID, &o.PublicID, &o.Email, &o.Name, &o.Total.Currency, &o.Total.Amount, &o.State, &o.Reason, &o.PlacedAt, &o.PaidAt)
-		return o, err
-	})
+	list, err := pgx.CollectRows(rows, scanOrder)
 	if err != nil {
 		return nil, fmt.Errorf("listing orders: %w", err)
 	}
-	return found, nil
+	return list, loadLines(ctx, s.pool, list)
 }
 
-// Count says how many orders a filter selects; exact is false for the
-// planner's estimate, which is told above 10,000.
+// Count returns the number of orders that match f, across all pages. Above 10,000 it is an estimate.
 func (s *Store) Count(ctx context.Context, f Filter) (n int64, exact bool, err error) {
+	f.After = 0
 	where, args := f.where()
-	n, exact, err = postgres.CountUpTo(ctx, s.pool, `SELECT FROM orders WHERE `+where, args)
-	if err != nil {
+	if n, exact, err = postgres.CountUpTo(ctx, s.pool, `SELECT FROM orders WHERE `+where, args); err != nil {
 		return 0, false, fmt.Errorf("counting orders: %w", err)
 	}
 	return n, exact, nil
+}
+
+// Numbers returns the subject IDs of up to limit orders that match Filter.Text, newest first. The slice is not nil.
+func (s *Store) Numbers(ctx context.Context, text string, limit int) ([]string, error) {
+	sql, args := Filter{Text: text, Limit: limit}.query("id::text")
+	rows, _ := s.pool.Query(ctx, sql, args)
+	ids, err := pgx.AppendRows([]string{}, rows, pgx.RowTo[string])
+	if err != nil {
+		return nil, fmt.Errorf("searching orders: %w", err)
+	}
+	return ids, nil
+}
+
+// Ref is a summary of an order.
+type Ref struct {
+	ID       int64
+	PublicID string
+	Merchant string
+	Total    money.Money
+}
+
+// Refs returns summaries by order number. Unknown numbers are omitted.
+func Refs(ctx context.Context, db postgres.DB, ids []int64) (map[int64]Ref, error) {
+	rows, _ := db.Query(ctx, `SELECT id, public_id, merchant, total, currency FROM orders WHERE id = ANY($1)`, ids)
+	var ref Ref
+	refs := map[int64]Ref{}
+	fields := []any{&ref.ID, &ref.PublicID, &ref.Merchant, &ref.Total.Amount, &ref.Total.Currency}
+	if _, err := pgx.ForEachRow(rows, fields, func() error { refs[ref.ID] = ref; return nil }); err != nil {
+		return nil, fmt.Errorf("reading order summaries: %w", err)
+	}
+	return refs, nil
+}
+
+// Unpaid is an order in the PaymentFailed state.
+type Unpaid struct {
+	ID       int64
+	PublicID string
+	PlacedAt time.Time
+}
+
+// UnpaidBefore returns up to limit unpaid orders placed before cutoff, by ascending number starting above after.
+// It returns only the latest order per email address, so that fake orders cannot flood an inbox with reminders.
+func (s *Store) UnpaidBefore(
+	ctx context.Context, db postgres.DB, cutoff time.Time, after int64, limit int,
+) ([]Unpaid, error) {
+	rows, _ := db.Query(ctx, `
+		SELECT id, public_id, placed_at
+		FROM orders o
+		WHERE state = 'payment_failed' AND placed_at < $1 AND id > $2 AND NOT EXISTS (
+			SELECT FROM orders later
+			WHERE lower(later.email) = lower(o.email) AND later.id > o.id
+				AND later.state = 'payment_failed' AND later.placed_at < $1
+		)
+		ORDER BY id
+		LIMIT $3`, cutoff, after, limit)
+	unpaid, err := pgx.CollectRows(rows, pgx.RowToStructByName[Unpaid])
+	if err != nil {
+		return nil, fmt.Errorf("listing unpaid orders: %w", err)
+	}
+	return unpaid, nil
 }

@@ -1,62 +1,49 @@
+// Package orders stores the catalog, carts and orders. It knows nothing of how an order is paid.
+//
+// [Store.Place] and the state changes, such as [Store.MarkPaid], run in the caller's transaction and append their
+// outbox message to it. An order's lines and total never change after it is placed.
 package orders
 
 import (
-	"crypto/rand"
-	"encoding/json"
-	"strings"
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
 	"time"
 
-	"shop/internal/outbox"
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"shop/internal/platform/apperr"
 	"shop/internal/platform/money"
+	"shop/internal/platform/postgres"
 )
 
-// State says where an order stands.
-type State string
-
-// The states of an order.
-const (
-	Placed        State = "placed"         // waits for its payment
-	Authorized    State = "authorized"     // the money is held and not taken
-	Paid          State = "paid"           // money was taken: all of it, or the part that Taken says
-	PaymentFailed State = "payment_failed" // the last attempt was refused definitely
-	Expired       State = "expired"        // was not paid in time
-	Canceled      State = "canceled"       // the hold was given up or ran out; nothing was taken
-	NeedsReview   State = "needs_review"   // what was paid and what was owed differ
-)
-
-// The facts about orders that others hear through the outbox.
-const (
-	TopicPlaced        outbox.Topic = "order.placed"
-	TopicPaid          outbox.Topic = "order.paid"
-	TopicPaymentFailed outbox.Topic = "order.payment_failed"
-	TopicAuthorized    outbox.Topic = "order.authorized"
-	TopicCanceled      outbox.Topic = "order.canceled"
-	TopicNeedsReview   outbox.Topic = "order.needs_review"
-)
-
-// SubjectType is the subject under which operations and messages of an order are filed.
+// SubjectType is the subject type of an order's operations and outbox messages.
 const SubjectType = "order"
 
-// House is the merchant that the store itself is: what is bought in the
-// storefront is its own.
-const House = "store"
+// DefaultMerchant owns the orders placed in the storefront.
+const DefaultMerchant = "store"
 
-// Order is a purchase with its lines and total frozen at placing.
+// Order is a purchase.
 type Order struct {
-	ID          int64
-	PublicID    string // unguessable; names the order in URLs
-	Merchant    string // whose order it is; nobody else may see it through the API
-	Email, Name string
-	Total       money.Money
-	Taken       money.Money // of the total so far; a tip is not part of it
-	State       State
-	Reason      string // why the state is what it is, in words for the shopper; may be empty
-	PlacedAt    time.Time
-	PaidAt      *time.Time
-	Lines       []Line
+	ID             int64  // the order number; a restore can reissue it
+	PublicID       string // never reissued; anyone who knows it can view the order
+	Merchant       string
+	Email, Name    string
+	Total          money.Money
+	AmountCaptured money.Money // the part of Total captured so far; excludes tips
+	State          State
+	Reason         string // optional explanation of State, shown to the shopper
+	PlacedAt       time.Time
+	PaidAt         *time.Time
+	Lines          []Line
 }
 
-// Line is one product of an order at the price of that day.
+// SubjectID returns the subject ID of the order's operations and outbox messages.
+func (o Order) SubjectID() string { return strconv.FormatInt(o.ID, 10) }
+
+// Line is one product in an order, at the price when the order was placed.
 type Line struct {
 	SKU, Name string
 	UnitPrice money.Money
@@ -64,22 +51,101 @@ type Line struct {
 	Total     money.Money
 }
 
-// Placement is the payload of order.placed: what was agreed, which never
-// changes again, and what the payment side needs, which orders does not read.
-type Placement struct {
-	OrderID  int64           `json:"order_id"`
-	PublicID string          `json:"public_id"`
-	Amount   int64           `json:"amount"`
-	Currency string          `json:"currency"`
-	Payment  json.RawMessage `json:"payment"`
+// Store reads and writes products, carts and orders. Lookups return an apperr.NotFound error if nothing matches.
+type Store struct{ pool *pgxpool.Pool }
+
+// NewStore returns a Store that uses pool.
+func NewStore(pool *pgxpool.Pool) *Store { return &Store{pool: pool} }
+
+// Order returns the order with the given public ID.
+func (s *Store) Order(ctx context.Context, publicID string) (Order, error) {
+	return getWithLines(ctx, s.pool, "public_id = $1", publicID)
 }
 
-// Settlement is the payload of what becomes of an order after it was placed.
-type Settlement struct {
-	OrderID int64 `json:"order_id"`
-	// Amount is what was taken, in minor units, when that is not the total.
-	Amount int64 `json:"amount,omitempty"`
+// MerchantOrder is like Order, but reports another merchant's order as not found.
+func (s *Store) MerchantOrder(ctx context.Context, merchant, publicID string) (Order, error) {
+	return GetForMerchant(ctx, s.pool, merchant, publicID)
 }
 
-// newToken returns 130 random bits in lower-case letters and digits.
-func newToken() string { return strings.ToLower(rand.Text()) }
+// GetForMerchant is Store.MerchantOrder for use in a transaction.
+func GetForMerchant(ctx context.Context, db postgres.DB, merchant, publicID string) (Order, error) {
+	return getWithLines(ctx, db, "public_id = $1 AND merchant = $2", publicID, merchant)
+}
+
+// OrderByCheckoutToken returns the order that a checkout form placed.
+func (s *Store) OrderByCheckoutToken(ctx context.Context, token string) (Order, error) {
+	return getWithLines(ctx, s.pool, "checkout_token = $1", token)
+}
+
+// OrderByID returns the order with the given number.
+func (s *Store) OrderByID(ctx context.Context, id int64) (Order, error) { return Get(ctx, s.pool, id) }
+
+// Get is Store.OrderByID for use in a transaction.
+func Get(ctx context.Context, db postgres.DB, id int64) (Order, error) {
+	return getWithLines(ctx, db, "id = $1", id)
+}
+
+// Lock locks an order until tx ends, and returns it without its lines.
+func Lock(ctx context.Context, tx pgx.Tx, id int64) (Order, error) {
+	return getOrder(ctx, tx, "id = $1 FOR UPDATE", id)
+}
+
+const orderColumns = `id, public_id, merchant, email, name, currency, total, amount_captured,
+	state, coalesce(state_reason, ''), placed_at, paid_at`
+
+func scanOrder(row pgx.CollectableRow) (o Order, err error) {
+	err = row.Scan(&o.ID, &o.PublicID, &o.Merchant, &o.Email, &o.Name, &o.Total.Currency, &o.Total.Amount,
+		&o.AmountCaptured.Amount, &o.State, &o.Reason, &o.PlacedAt, &o.PaidAt)
+	o.AmountCaptured.Currency = o.Total.Currency
+	return o, err
+}
+
+func getOrder(ctx context.Context, db postgres.DB, where string, args ...any) (Order, error) {
+	rows, _ := db.Query(ctx, `SELECT `+orderColumns+` FROM orders WHERE `+where, args...)
+	order, err := pgx.CollectExactlyOneRow(rows, scanOrder)
+	if errors.Is(err, pgx.ErrNoRows) {
+		return Order{}, apperr.New(apperr.NotFound, "There is no such order.")
+	}
+	if err != nil {
+		return Order{}, fmt.Errorf("reading an order: %w", err)
+	}
+	return order, nil
+}
+
+func getWithLines(ctx context.Context, db postgres.DB, where string, args ...any) (Order, error) {
+	order, err := getOrder(ctx, db, where, args...)
+	if err != nil {
+		return Order{}, err
+	}
+	list := []Order{order}
+	err = loadLines(ctx, db, list)
+	return list[0], err
+}
+
+// loadLines sets the Lines of every order in list.
+func loadLines(ctx context.Context, db postgres.DB, list []Order) error {
+	ids := make([]int64, len(list))
+	byID := map[int64]*Order{}
+	for i, order := range list {
+		ids[i], byID[order.ID] = order.ID, &list[i]
+	}
+
+	rows, _ := db.Query(ctx, `
+		SELECT order_id, sku, name, unit_price, quantity, unit_price * quantity
+		FROM order_lines
+		WHERE order_id = ANY($1)
+		ORDER BY order_id, line`, ids)
+	var id int64
+	var line Line
+	fields := []any{&id, &line.SKU, &line.Name, &line.UnitPrice.Amount, &line.Quantity, &line.Total.Amount}
+	_, err := pgx.ForEachRow(rows, fields, func() error {
+		order := byID[id]
+		line.UnitPrice.Currency, line.Total.Currency = order.Total.Currency, order.Total.Currency
+		order.Lines = append(order.Lines, line)
+		return nil
+	})
+	if err != nil {
+		return fmt.Errorf("reading order lines: %w", err)
+	}
+	return nil
+}

@@ -1,6 +1,7 @@
 package orders
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -9,161 +10,179 @@ import (
 
 	"shop/internal/outbox"
 	"shop/internal/platform/apperr"
-	"shop/internal/platform/fault"
 	"shop/internal/platform/money"
 )
 
-// Checkout is what the checkout page sends.
-type Checkout struct {
-	CartID        string
-	CheckoutToken string
-	Buyer         Buyer
-	// Shown is the total, in minor units, that the shopper saw. It never sets a
-	// price: when it differs from the total worked out here, nothing is placed.
-	Shown int64
-	// Payment is carried to the payment side unread.
-	Payment json.RawMessage
+const maxLines = 100
+
+// Placement is the payload of TopicPlaced.
+type Placement struct {
+	OrderID  int64           `json:"order_id"`
+	PublicID string          `json:"public_id"`
+	Amount   int64           `json:"amount"` // the total, in minor units
+	Currency string          `json:"currency"`
+	Payment  json.RawMessage `json:"payment"`
 }
 
-// Place turns a cart into an order: order, lines, message and emptied cart
-// commit in one transaction. The same checkout token always meets the same
-// order, so a double click, a resubmission and a second tab change nothing and
-// get what the first one got (repeat is true). The token stands for the lines
-// that the page showed, so nothing else is ever ordered.
-//
-// A crash before the commit leaves the cart as it was; after it, the order and
-// its message are both there.
-func (s *Store) Place(ctx context.Context, c Checkout) (order Order, repeat bool, err error) {
-	err = pgx.BeginFunc(ctx, s.pool, func(tx pgx.Tx) error {
-		// The lock on the cart is what the second click waits for.
-		if err := lockCart(ctx, tx, c.CartID); err != nil {
-			return err
-		}
-		order, repeat, err = findByToken(ctx, tx, c.CheckoutToken)
-		if err != nil || repeat {
-			return err
-		}
-		cart, err := getCart(ctx, tx, c.CartID)
-		if err != nil {
-			return err
-		}
-		draft, err := c.draft(cart)
-		if err != nil {
-			return err
-		}
-		if order, err = placeDraft(ctx, tx, draft); err != nil {
-			return err
-		}
-		if err := emptyCart(ctx, tx, c.CartID); err != nil {
-			return err
-		}
-		return fault.At(ctx, "order", "commit", "before")
-	})
-	if err == nil {
-		err = fault.At(ctx, "order", "commit", "after")
-	}
-	return order, repeat, err
-}
-
-// draft checks a checkout against the cart that it was made from.
-func (c Checkout) draft(cart Cart) (Draft, error) {
-	if len(cart.Lines) == 0 {
-		return Draft{}, apperr.New(apperr.Conflict, "Your cart is empty, so there is nothing to order.")
-	}
-	if cart.CheckoutToken != c.CheckoutToken {
-		return Draft{}, apperr.New(apperr.Conflict,
-			"This checkout page is out of date: your cart or a price has changed since. Look at what would be ordered now, and pay if you agree.")
-	}
-	buyer, err := c.Buyer.clean()
-	if err != nil {
-		return Draft{}, err
-	}
-	if cart.Total.Amount != c.Shown {
-		return Draft{}, apperr.New(apperr.Conflict,
-			"The total has changed: it is %s now. Nothing was ordered; look through your cart and check out again.", cart.Total)
-	}
-	return Draft{Token: c.CheckoutToken, Buyer: buyer, Lines: cart.Lines, Total: cart.Total, Payment: c.Payment}, nil
-}
-
-// Request is an order as a program asks for it.
+// Request is an order to place.
 type Request struct {
-	Merchant string // whose order it is; House when empty
+	// PublicID is "ord_" and 26 characters. Derive it from the request's idempotency key, so that a retry after a
+	// database restore finds the original payment.
+	PublicID string
+	Merchant string // default DefaultMerchant
 	Buyer    Buyer
 	Lines    []RequestLine
-	Payment  json.RawMessage
+	Payment  json.RawMessage // copied to the Placement
 }
 
-// RequestLine asks for pieces of one product.
+// RequestLine is one product in a Request.
 type RequestLine struct {
 	SKU      string
 	Quantity int
 }
 
-// PlaceRequest places an order for a program inside the caller's transaction,
-// at the prices of the database. Each call is another order: the caller makes
-// sure that a repeat does not get here.
-func (s *Store) PlaceRequest(ctx context.Context, tx pgx.Tx, r Request) (Order, error) {
-	buyer, err := r.Buyer.clean()
+// Place writes an order and its TopicPlaced message in tx, at catalog prices. It returns an apperr.Invalid error for
+// an invalid request. The caller deduplicates requests: a second order with the same PublicID is an error.
+func (s *Store) Place(ctx context.Context, tx pgx.Tx, r Request) (_ Order, err error) {
+	if r.Buyer, err = r.Buyer.normalize(); err != nil {
+		return Order{}, err
+	}
+	cart, err := priceLines(ctx, tx, r.Lines)
 	if err != nil {
 		return Order{}, err
 	}
-	cart := Cart{}
-	if len(r.Lines) == 0 || len(r.Lines) > maxLines {
-		return Order{}, apperr.InvalidFields(apperr.Field{Name: "lines", Problem: fmt.Sprintf("Give 1 to %d lines.", maxLines)})
+	return place(ctx, tx, r, cart)
+}
+
+// Checkout is a submitted checkout form.
+type Checkout struct {
+	PublicID      string // see Request.PublicID
+	CartID        string
+	CheckoutToken string
+	Buyer         Buyer
+	ExpectedTotal int64 // the total shown to the shopper, in minor units; only compared, never charged
+	Payment       json.RawMessage
+}
+
+// PlaceCart is like Place, but orders the contents of a cart and empties it. It returns an apperr.Conflict error if
+// the cart is empty or differs from what the form showed.
+func (s *Store) PlaceCart(ctx context.Context, tx pgx.Tx, c Checkout) (Order, error) {
+	cart, err := lockCart(ctx, tx, c.CartID)
+	switch {
+	case err != nil:
+		return Order{}, err
+	case len(cart.Lines) == 0:
+		return Order{}, apperr.New(apperr.Conflict, "Your cart is empty, so there is nothing to order.")
+	case cart.CheckoutToken != c.CheckoutToken:
+		return Order{}, apperr.New(apperr.Conflict,
+			"This checkout page is out of date because your cart or a price changed. Review your order and try again.")
+	case cart.Total.Amount != c.ExpectedTotal:
+		return Order{}, apperr.New(apperr.Conflict,
+			"The total has changed to %s. Review your order and try again.", cart.Total)
+	}
+	buyer, err := c.Buyer.normalize()
+	if err != nil {
+		return Order{}, err
+	}
+
+	if _, err := tx.Exec(ctx, `DELETE FROM cart_lines WHERE cart_id = $1`, c.CartID); err != nil {
+		return Order{}, fmt.Errorf("emptying a cart: %w", err)
+	}
+	return place(ctx, tx, Request{PublicID: c.PublicID, Buyer: buyer, Payment: c.Payment}, cart)
+}
+
+// priceLines validates lines and returns them as an unsaved cart.
+func priceLines(ctx context.Context, tx pgx.Tx, lines []RequestLine) (cart Cart, err error) {
+	if len(lines) == 0 || len(lines) > maxLines {
+		return cart, invalidField("lines", fmt.Sprintf("Provide 1 to %d lines.", maxLines))
 	}
 	seen := map[string]bool{}
-	for i, l := range r.Lines {
+	for i, line := range lines {
 		field := fmt.Sprintf("lines[%d]", i)
-		if CheckQuantity(l.Quantity) != nil {
-			return Order{}, apperr.InvalidFields(apperr.Field{Name: field + ".quantity", Problem: fmt.Sprintf("Give a whole number from 1 to %d.", MaxQuantity)})
+		if err := checkQuantity(field+".quantity", line.Quantity); err != nil {
+			return cart, err
 		}
-		if seen[l.SKU] {
-			return Order{}, apperr.InvalidFields(apperr.Field{Name: field + ".sku", Problem: "This product has a line already."})
+		if seen[line.SKU] {
+			return cart, invalidField(field+".sku", "This product is already in another line.")
 		}
-		seen[l.SKU] = true
-		product, err := getProduct(ctx, tx, l.SKU)
+		seen[line.SKU] = true
+
+		product, err := getProduct(ctx, tx, line.SKU)
 		if apperr.KindOf(err) == apperr.NotFound {
-			return Order{}, apperr.InvalidFields(apperr.Field{Name: field + ".sku", Problem: "There is no such product."})
+			return cart, invalidField(field+".sku", "There is no such product.")
 		}
 		if err != nil {
-			return Order{}, err
+			return cart, err
 		}
-		cart.Lines = append(cart.Lines, CartLine{Product: product, Quantity: l.Quantity})
+		if err := cart.add(product, line.Quantity); err != nil {
+			return cart, err
+		}
 	}
-	if err := cart.price(); err != nil {
+	return cart, nil
+}
+
+// place writes the order, with the lines of cart, and its outbox message.
+func place(ctx context.Context, tx pgx.Tx, r Request, cart Cart) (Order, error) {
+	if err := checkTotal(cart); err != nil {
 		return Order{}, err
 	}
-	return placeDraft(ctx, tx, Draft{Token: newToken(), Merchant: r.Merchant, Buyer: buyer, Lines: cart.Lines, Total: cart.Total, Payment: r.Payment})
-}
-
-// Draft is an order that has been checked and not yet written.
-type Draft struct {
-	Token    string
-	Merchant string // House when empty
-	Buyer    Buyer
-	Lines    []CartLine
-	Total    money.Money
-	Payment  json.RawMessage
-}
-
-// placeDraft writes the order and the message about it.
-func placeDraft(ctx context.Context, tx pgx.Tx, d Draft) (Order, error) {
-	if d.Total.Currency == "" {
-		return Order{}, apperr.New(apperr.Invalid, "One order takes one currency, and these products are sold in more than one.")
-	}
-	if d.Total.Amount > money.MaxAmount {
-		return Order{}, apperr.New(apperr.Invalid, "One order may come to at most %s.",
-			money.Money{Amount: money.MaxAmount, Currency: d.Total.Currency})
-	}
-	if least := money.Least(d.Total.Currency); d.Total.Amount < least {
-		return Order{}, apperr.New(apperr.Invalid, "One order has to come to at least %s, which is the smallest amount that a card can be charged.",
-			money.Money{Amount: least, Currency: d.Total.Currency})
-	}
-	order, err := insertOrder(ctx, tx, "ord_"+newToken(), d)
+	order, err := insertOrder(ctx, tx, r, cart)
 	if err != nil {
-		return Order{}, err
+		return Order{}, fmt.Errorf("inserting an order: %w", err)
 	}
-	placement := Placement{OrderID: order.ID, PublicID: order.PublicID, Amount: order.Total.Amount,
-		Currency: order.Total.Currency, Payment: d.Payment}
-	return order, outbox.Append(ctx, tx, TopicPlaced, SubjectType, fmt.Sprint(order.ID), placement)
+	return order, outbox.Append(ctx, tx, TopicPlaced, SubjectType, order.SubjectID(), Placement{
+		OrderID: order.ID, PublicID: order.PublicID,
+		Amount: order.Total.Amount, Currency: order.Total.Currency, Payment: r.Payment,
+	})
+}
+
+// checkTotal rejects a total that cannot be charged to a card.
+func checkTotal(cart Cart) error {
+	currency := cart.Total.Currency
+	minimum := money.Money{Amount: money.Least(currency), Currency: currency}
+	maximum := money.Money{Amount: money.MaxAmount, Currency: currency}
+	switch {
+	case cart.MixedCurrencies():
+		return apperr.New(apperr.Invalid, "All products in an order must be sold in one currency.")
+	case cart.Total.Amount < minimum.Amount:
+		return apperr.New(apperr.Invalid, "The order total must be at least %s.", minimum)
+	case cart.Total.Amount > maximum.Amount:
+		return apperr.New(apperr.Invalid, "The order total must be at most %s.", maximum)
+	}
+	return nil
+}
+
+func insertOrder(ctx context.Context, tx pgx.Tx, r Request, cart Cart) (Order, error) {
+	n := len(cart.Lines)
+	lines := make([]Line, n)
+	skus, names, prices, quantities := make([]string, n), make([]string, n), make([]int64, n), make([]int, n)
+	for i, line := range cart.Lines {
+		p := line.Product
+		lines[i] = Line{SKU: p.SKU, Name: p.Name, UnitPrice: p.Price, Quantity: line.Quantity, Total: line.Total}
+		skus[i], names[i], prices[i], quantities[i] = p.SKU, p.Name, p.Price.Amount, line.Quantity
+	}
+
+	rows, _ := tx.Query(ctx, `
+		WITH placed AS (
+			INSERT INTO orders (public_id, merchant, checkout_token, email, name, currency, total)
+			VALUES (@public_id, @merchant, nullif(@token, ''), @email, @name, @currency, @total)
+			RETURNING *
+		), lines AS (
+			INSERT INTO order_lines (order_id, sku, name, unit_price, quantity, line)
+			SELECT placed.id, l.*
+			FROM placed, unnest(@skus::text[], @names::text[], @prices::bigint[], @quantities::int[]) WITH ORDINALITY l
+		)
+		SELECT `+orderColumns+` FROM placed`,
+		pgx.NamedArgs{
+			"public_id": r.PublicID, "merchant": cmp.Or(r.Merchant, DefaultMerchant), "token": cart.CheckoutToken,
+			"email": r.Buyer.Email, "name": r.Buyer.Name, "currency": cart.Total.Currency, "total": cart.Total.Amount,
+			"skus": skus, "names": names, "prices": prices, "quantities": quantities,
+		})
+	order, err := pgx.CollectExactlyOneRow(rows, scanOrder)
+	order.Lines = lines
+	return order, err
+}
+
+func invalidField(name, problem string) error {
+	return apperr.InvalidFields(apperr.Field{Name: name, Problem: problem})
 }
