@@ -4,138 +4,158 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
-	"io"
-	"net"
 	"net/http"
+	"net/url"
 	"slices"
 	"strings"
 
+	"github.com/a-h/templ"
 	"github.com/gin-gonic/gin"
+	"github.com/jackc/pgerrcode"
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"shop/internal/platform/apperr"
+	"shop/internal/platform/postgres"
 	"shop/templates"
 )
 
-// statusOf is the one switch from kinds of error to statuses.
-func statusOf(err error) int {
-	if _, ok := errors.AsType[*http.MaxBytesError](err); ok {
-		return http.StatusRequestEntityTooLarge
-	}
-	// Canceled: this server stops, or nobody waits for the answer any more.
-	if databaseAway(err) || errors.Is(err, context.Canceled) {
-		return http.StatusServiceUnavailable
-	}
-	switch apperr.KindOf(err) {
-	case apperr.Invalid:
-		return http.StatusUnprocessableEntity
-	case apperr.Malformed:
-		return http.StatusBadRequest
-	case apperr.NotFound:
-		return http.StatusNotFound
-	case apperr.Unauthorized:
-		return http.StatusUnauthorized
-	case apperr.Forbidden:
-		return http.StatusForbidden
-	case apperr.Conflict, apperr.InFlight:
-		return http.StatusConflict
-	case apperr.TooLarge:
-		return http.StatusRequestEntityTooLarge
-	case apperr.MethodNotAllowed:
-		return http.StatusMethodNotAllowed
-	case apperr.Unavailable:
-		return http.StatusServiceUnavailable
-	case apperr.TooMany:
-		return http.StatusTooManyRequests
-	case apperr.TooSlow:
-		return http.StatusRequestTimeout
-	}
-	return http.StatusInternalServerError
+// responses gives each kind of error its status and default problem type.
+var responses = map[apperr.Kind]struct {
+	status      int
+	problemType string
+}{
+	apperr.Malformed:        {http.StatusBadRequest, "malformed-request"},
+	apperr.Unauthorized:     {http.StatusUnauthorized, "unauthorized"},
+	apperr.Forbidden:        {http.StatusForbidden, "forbidden"},
+	apperr.NotFound:         {http.StatusNotFound, "not-found"},
+	apperr.MethodNotAllowed: {http.StatusMethodNotAllowed, "method-not-allowed"},
+	apperr.TooSlow:          {http.StatusRequestTimeout, "malformed-request"},
+	apperr.Conflict:         {http.StatusConflict, "conflict"},
+	apperr.InFlight:         {http.StatusConflict, "idempotency-key-in-use"},
+	apperr.TooLarge:         {http.StatusRequestEntityTooLarge, "too-large"},
+	apperr.Invalid:          {http.StatusUnprocessableEntity, "refused"},
+	apperr.TooMany:          {http.StatusTooManyRequests, "rate-limited"},
+	apperr.Internal:         {http.StatusInternalServerError, "internal"},
+	apperr.Unavailable:      {http.StatusServiceUnavailable, "unavailable"},
 }
 
-// databaseAway says whether the database could not be reached or went away in the
-// middle of a request, for a moment as a rule: it starts, stops, fails over or has
-// no place for another connection.
-func databaseAway(err error) bool {
-	if errors.As(err, new(*pgconn.ConnectError)) {
-		return true
+// classify returns the status for err and the part of it that the client may see.
+func classify(err error) (status int, public *apperr.Error) {
+	public, ok := errors.AsType[*apperr.Error](err)
+	switch {
+	case !ok && isUnavailable(err):
+		public = &apperr.Error{Kind: apperr.Unavailable}
+	case !ok:
+		public = &apperr.Error{Kind: apperr.Internal}
+	case responses[public.Kind].status >= http.StatusInternalServerError:
+		public = &apperr.Error{Kind: public.Kind}
 	}
-	if refused, ok := errors.AsType[*pgconn.PgError](err); ok {
-		// admin_shutdown, crash_shutdown, cannot_connect_now, too_many_connections, connection exceptions
-		return slices.Contains([]string{"57P01", "57P02", "57P03", "53300"}, refused.Code) || strings.HasPrefix(refused.Code, "08")
-	}
-	if errors.As(err, new(*apperr.Error)) {
-		return false // a connection of the caller's may have been lost as well
-	}
-	return errors.Is(err, io.ErrUnexpectedEOF) || errors.As(err, new(*net.OpError)) || pgconn.SafeToRetry(err)
+	return responses[public.Kind].status, public
 }
 
-// messageOf is what a person may read of an error. Faults of ours are not
-// explained to strangers; the log has them under the request id.
-func messageOf(err error, status int) string {
-	if e, ok := errors.AsType[*http.MaxBytesError](err); ok {
-		return tooLarge(e.Limit)
-	}
-	if e, ok := errors.AsType[*apperr.Error](err); ok && status < 500 {
-		return e.Message
-	}
-	return ""
+// isUnavailable reports whether the request was canceled or the database is temporarily unavailable.
+func isUnavailable(err error) bool {
+	return errors.Is(err, context.Canceled) || postgres.IsTransient(err) || pgconn.SafeToRetry(err) ||
+		errors.As(err, new(*pgconn.ConnectError)) || pgerrcode.IsConnectionException(postgres.Code(err))
 }
 
-func tooLarge(limit int64) string {
-	return fmt.Sprintf("The request is larger than the %d KiB that are read here. Nothing was changed.", limit/1024)
-}
-
-func (k *Kit) logError(c *gin.Context, err error, status int) {
-	if status < 500 || errors.Is(err, context.Canceled) {
-		return
+// abort stops the handler chain, logs a server error and sets the headers of an error response.
+func (k *Kit) abort(c *gin.Context, err error) (status int, public *apperr.Error) {
+	status, public = classify(err)
+	if status >= http.StatusInternalServerError && !errors.Is(err, context.Canceled) {
+		k.log.ErrorContext(c.Request.Context(), "request failed",
+			"method", c.Request.Method, "path", redactedPath(c), "request_id", RequestID(c), "error", err)
 	}
-	k.log.ErrorContext(c.Request.Context(), "answering a request", "method", c.Request.Method, "path", loggedPath(c),
-		"request_id", RequestID(c), "error", err)
-}
-
-// Error answers with a page, or as programs read it where they call, for middleware
-// that serves both.
-func (k *Kit) Error(c *gin.Context, err error) {
-	if strings.HasPrefix(c.Request.URL.Path, "/admin/jobs/api/") {
-		k.TextError(c, err)
-		return
-	}
-	for _, prefix := range []string{"/api/", "/admin/api/", "/webhooks/"} {
-		if strings.HasPrefix(c.Request.URL.Path, prefix) {
-			k.ProblemError(c, err)
-			return
-		}
-	}
-	k.PageError(c, err)
-}
-
-// TextError answers with a sentence. River's page of jobs shows what it gets as it
-// is, unless that is application/json, which a problem is not.
-func (k *Kit) TextError(c *gin.Context, err error) {
-	status := statusOf(err)
-	k.logError(c, err, status)
-	c.Header("Cache-Control", "no-store")
-	c.Abort()
-	c.String(status, "%s", cmp.Or(messageOf(err, status), http.StatusText(status)))
-}
-
-// PageError answers with the page of an error.
-func (k *Kit) PageError(c *gin.Context, err error) {
-	status := statusOf(err)
-	k.logError(c, err, status)
-	if status == http.StatusServiceUnavailable {
+	if public.Kind == apperr.InFlight || public.Kind == apperr.Unavailable {
 		c.Header("Retry-After", "1")
 	}
-	view := templates.ErrorView{Shell: templates.Shell{Demo: k.demo}, Status: status, Text: messageOf(err, status),
-		RequestID: RequestID(c)}
-	if e, ok := errors.AsType[*apperr.Error](err); ok && len(e.Fields) > 0 && status < 500 {
-		view.Text = e.Fields[0].Problem
+	c.Header("Cache-Control", "no-store")
+	c.Abort()
+	return status, public
+}
+
+// Error responds with err in the format that clients of the request's path expect.
+func (k *Kit) Error(c *gin.Context, err error) {
+	switch path := c.Request.URL.Path; {
+	case hasPrefix(path, "/admin/jobs/api/"):
+		k.TextError(c, err)
+	case hasPrefix(path, "/api/", "/admin/api/", "/webhooks/"):
+		k.ProblemError(c, err)
+	default:
+		k.PageError(c, err)
 	}
-	if renderErr := Render(c, status, errorPage(c, view)); renderErr != nil {
-		k.log.ErrorContext(c.Request.Context(), "rendering an error page", "error", renderErr)
+}
+
+// NotFound responds to a request for an unknown URL.
+func (k *Kit) NotFound(c *gin.Context) {
+	k.Error(c, apperr.New(apperr.NotFound, "There is nothing at this URL."))
+}
+
+// ProblemError responds with err as problem details.
+func (k *Kit) ProblemError(c *gin.Context, err error) {
+	k.abort(c, err)
+	status, body := Problem(err, RequestID(c))
+	c.Data(status, ProblemType, body)
+}
+
+// TextError responds with err as plain text. River UI displays error bodies verbatim.
+func (k *Kit) TextError(c *gin.Context, err error) {
+	status, public := k.abort(c, err)
+	c.String(status, "%s", cmp.Or(public.Message, http.StatusText(status)))
+}
+
+// PageError responds with err as an HTML page.
+func (k *Kit) PageError(c *gin.Context, err error) {
+	status, public := k.abort(c, err)
+	view := templates.ErrorView{
+		Shell: templates.Shell{Demo: k.demo}, Status: status, Text: public.Message, RequestID: RequestID(c),
+	}
+	if len(public.Fields) > 0 {
+		view.Text = public.Fields[0].Problem
+	}
+
+	page := storefrontErrorPage
+	if hasPrefix(c.Request.URL.Path+"/", "/admin/") {
+		page = adminErrorPage
+	}
+	if err := Render(c, status, page(c, view)); err != nil {
+		k.log.ErrorContext(c.Request.Context(), "rendering an error page failed", "error", err)
 		c.String(status, "%s", http.StatusText(status))
 	}
-	c.Abort()
+}
+
+func adminErrorPage(c *gin.Context, v templates.ErrorView) templ.Component {
+	v.BackURL, v.BackLabel = "/admin", "Back to the dashboard"
+	if v.Status == http.StatusInternalServerError ||
+		v.Status == http.StatusServiceUnavailable && c.Request.Method != http.MethodGet {
+		v.Text = "Check the current state before you retry. The log has the details."
+	}
+	// The database may be down, so the cookie alone decides whether to show the navigation.
+	_, err := c.Cookie("admin")
+	shell := templates.AdminShell{Demo: v.Demo, SignedIn: err == nil, Path: c.Request.URL.Path}
+	return templates.AdminErrorPage(shell, v)
+}
+
+// storefrontErrorPage links a shopper who was paying to a page that shows whether the order went through.
+func storefrontErrorPage(c *gin.Context, v templates.ErrorView) templ.Component {
+	statusURL := c.Request.URL.Path
+	if rest, ok := strings.CutPrefix(statusURL, "/orders/"); ok {
+		id, _, _ := strings.Cut(rest, "/")
+		statusURL = "/orders/" + url.PathEscape(id)
+	} else if statusURL != "/checkout" {
+		return templates.ErrorPage(v)
+	}
+
+	serverError := v.Status >= http.StatusInternalServerError
+	if serverError {
+		v.Text = "Check again in a moment to see whether your order was placed. You will not be charged twice."
+	}
+	if serverError || v.Status == http.StatusTooManyRequests {
+		v.BackURL, v.BackLabel = statusURL, "Check again"
+	}
+	return templates.ErrorPage(v)
+}
+
+func hasPrefix(path string, prefixes ...string) bool {
+	return slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(path, prefix) })
 }

@@ -1,6 +1,7 @@
-// Package httpx is what the storefront, the dashboard and the API have in
-// common: handlers that return errors, pages that are rendered before they are
-// sent, and one place that turns errors into answers.
+// Package httpx contains the HTTP code shared by the storefront, the dashboard and the API.
+//
+// A [Handler] returns an error, and a [Kit] renders that error as a page, as problem details or as plain text.
+// The cause of a 5xx response is logged and never sent to the client.
 package httpx
 
 import (
@@ -12,49 +13,39 @@ import (
 	"github.com/gin-gonic/gin"
 )
 
-// Handler answers a request or says why it cannot. It must not have written
-// anything when it returns an error.
+// A Handler either writes a response or returns an error, never both.
 type Handler func(c *gin.Context) error
 
-// Kit turns handlers into gin's.
+// Kit adapts Handlers to gin and renders their errors.
 type Kit struct {
 	log  *slog.Logger
 	demo bool
 }
 
-// NewKit returns a kit that logs to log.
+// NewKit returns a Kit. If demo is set, error pages show the demo banner.
 func NewKit(log *slog.Logger, demo bool) *Kit { return &Kit{log: log, demo: demo} }
 
-// Page wraps a handler whose errors are shown as a page.
-func (k *Kit) Page(h Handler) gin.HandlerFunc {
+// Page adapts h, rendering its errors as HTML.
+func (k *Kit) Page(h Handler) gin.HandlerFunc { return adapt(h, k.PageError) }
+
+// JSON adapts h, rendering its errors as problem details.
+func (k *Kit) JSON(h Handler) gin.HandlerFunc { return adapt(h, k.ProblemError) }
+
+// Text adapts h, rendering its errors as plain text.
+func (k *Kit) Text(h Handler) gin.HandlerFunc { return adapt(h, k.TextError) }
+
+// Middleware adapts h, rendering its errors with Error. An error aborts the handler chain.
+func (k *Kit) Middleware(h Handler) gin.HandlerFunc { return adapt(h, k.Error) }
+
+func adapt(h Handler, onError func(*gin.Context, error)) gin.HandlerFunc {
 	return func(c *gin.Context) {
 		if err := h(c); err != nil {
-			k.PageError(c, err)
+			onError(c, err)
 		}
 	}
 }
 
-// JSON wraps a handler whose errors are shown as problem+json (RFC 9457).
-func (k *Kit) JSON(h Handler) gin.HandlerFunc {
-	return func(c *gin.Context) {
-		if err := h(c); err != nil {
-			k.ProblemError(c, err)
-		}
-	}
-}
-
-// Text wraps a handler whose errors are shown as a sentence.
-func (k *Kit) Text(h Handler) gin.HandlerFunc {
-	return func(c *gin.Context) {
-		if err := h(c); err != nil {
-			k.TextError(c, err)
-		}
-	}
-}
-
-// Render sends a component as a page. It is rendered whole before the first
-// byte leaves, so that a failure half-way becomes an error page and not half a
-// page.
+// Render sends an uncacheable HTML page. It buffers the page, so it writes nothing if rendering fails.
 func Render(c *gin.Context, status int, page templ.Component) error {
 	var buf bytes.Buffer
 	if err := page.Render(c.Request.Context(), &buf); err != nil {
@@ -65,19 +56,9 @@ func Render(c *gin.Context, status int, page templ.Component) error {
 	return nil
 }
 
-// SeeOther ends a form with a redirect, so that a reload does not send it again.
+// SeeOther sends a 303 redirect, so that reloading does not resubmit a form. It always returns nil.
 func SeeOther(c *gin.Context, url string) error {
 	c.Header("Cache-Control", "no-store")
 	c.Redirect(http.StatusSeeOther, url)
 	return nil
-}
-
-// Middleware wraps a handler that only lets a request pass: with an error, or
-// after c.Abort, nothing further runs.
-func (k *Kit) Middleware(h Handler) gin.HandlerFunc {
-	return func(c *gin.Context) {
-		if err := h(c); err != nil {
-			k.Error(c, err)
-		}
-	}
 }

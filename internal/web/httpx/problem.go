@@ -1,140 +1,101 @@
 package httpx
 
 import (
+	"cmp"
 	"encoding/json"
-	"errors"
-	"net/http"
-
-	"github.com/gin-gonic/gin"
+	"maps"
 
 	"shop/internal/platform/apperr"
 )
 
-// ProblemType is the media type of an error for programs (RFC 9457).
+// ProblemType is the media type of problem details (RFC 9457).
 const ProblemType = "application/problem+json"
 
-// problemBase is where the types of problems are explained. The types are full
-// paths, which RFC 9457 section 3.1.1 allows, so that they are the same in
-// every deployment and still lead to a page.
-const problemBase = "/api/problems/"
-
-// Problem renders an error as the status and the problem+json body that a
-// program gets.
+// Problem returns the status and problem details body for err. The type member is a relative URL, so that it is the
+// same in every deployment.
 func Problem(err error, requestID string) (status int, body []byte) {
-	status = statusOf(err)
-	kind := problemType(err, status)
-	// Members that a problem adds may not hide those that every problem has.
-	members := map[string]any{}
-	e, ok := errors.AsType[*apperr.Error](err)
-	if ok && status < 500 {
-		for name, value := range e.Members {
-			members[name] = value
-		}
-		var fields []map[string]string
-		for _, f := range e.Fields {
-			fields = append(fields, map[string]string{"field": f.Name, "detail": f.Problem})
-		}
-		if fields != nil {
-			members["errors"] = fields
-		}
+	status, public := classify(err)
+	name := responses[public.Kind].problemType
+	if public.Kind == apperr.Invalid && len(public.Fields) > 0 {
+		name = "invalid-fields"
 	}
-	members["type"], members["title"], members["status"] = problemBase+kind, titles[kind], status
-	if detail := messageOf(err, status); detail != "" {
-		members["detail"] = detail
+	name = cmp.Or(public.Type, name)
+
+	members := map[string]any{}
+	maps.Copy(members, public.Members)
+	members["type"], members["title"], members["status"] = "/api/problems/"+name, problemTitle(name), status
+	if public.Message != "" {
+		members["detail"] = public.Message
 	}
 	if requestID != "" {
 		members["request_id"] = requestID
 	}
-	body, marshalErr := json.Marshal(members)
-	if marshalErr != nil { // a member that JSON cannot carry; say at least the rest
-		body, _ = json.Marshal(map[string]any{"type": problemBase + kind, "title": titles[kind], "status": status})
+	var fields []map[string]string
+	for _, field := range public.Fields {
+		fields = append(fields, map[string]string{"field": field.Name, "detail": field.Problem})
+	}
+	if fields != nil {
+		members["errors"] = fields
+	}
+
+	if body, err = json.Marshal(members); err != nil {
+		return Problem(err, requestID) // an internal error has no custom members, so this cannot fail again
 	}
 	return status, body
 }
 
-// ProblemKind is a kind of problem that the API knows. A name that has been
-// given is never given to another kind.
-type ProblemKind struct {
-	Name  string // the last part of the type
-	Title string
-	Text  string // what it means and what to do
-}
-
-// ProblemKinds are all of them, as the page of the API and docs/api.md explain them.
-var ProblemKinds = []ProblemKind{
-	{"malformed-request", "The request cannot be read", "The body is not JSON, not UTF-8, nested too deep, or names a member twice, or it did not arrive whole or in time. Nothing was done and nothing is stored: mend it and send it with the same key."},
-	{"invalid-fields", "Some fields cannot be used", "errors names each field and what is wrong with it. Nothing was done and nothing is stored: mend it and send it with the same key."},
-	{"refused", "The request cannot be done", "It was understood and is not possible, such as a refund of more than is left. The answer is stored: a repeat with the same key gets it again."},
-	{"conflict", "The state does not allow it", "It was understood and is not possible as things stand, such as a capture of money that is not held. The answer is stored: ask again with a new key when things have changed."},
-	{"payment-undecided", "The payment of the order is not decided", "A charge of the order is under way, or its outcome is not known yet, so another one could take the money twice. Nothing was done. Wait until the order's state is decided (GET with wait) and ask again with a new key."},
-	{"idempotency-key-missing", "The Idempotency-Key is missing", "Whatever changes something needs one, so that it can be repeated. Use a new random one for each thing that you want done."},
-	{"idempotency-key-malformed", "The Idempotency-Key cannot be used", "It is empty, longer than 255 bytes, sent twice, or holds characters that are not printable ASCII."},
-	{"idempotency-key-in-use", "The same request is being worked on", "The first one with this key has not been answered yet. Send it again, with the same key, after the time in Retry-After."},
-	{"idempotency-key-reused", "The Idempotency-Key was used with another body", "differences names the fields. What the key was used for first has been done; use a new key for something else."},
-	{"events-missed", "Events were missed", "Some that came after the event in after have been deleted: they are kept for 30 days. Begin again without after, and read the orders themselves for what was before."},
-	{"not-found", "There is no such thing", "It does not exist, or it is another merchant's."},
-	{"unauthorized", "Say who you are", "Send a key that is valid as Authorization: Bearer KEY."},
-	{"forbidden", "This key may not do that", "The key can only read."},
-	{"method-not-allowed", "This address cannot be used like that", "The address is there, with another method."},
-	{"too-large", "The request is too large", "A body may have 64 KiB."},
-	{"rate-limited", "Too many requests", "Send it again, with the same key, after the time in Retry-After. RateLimit tells how many are left."},
-	{"unavailable", "A part of the shop does not answer", "Send it again, with the same key, after the time in Retry-After."},
-	{"internal", "A fault of ours", "It is in our log under request_id. Send it again with the same key: if nothing was committed it is done now, and if something was you get its answer."},
-}
-
-// titles are the titles by name.
-var titles = func() map[string]string {
-	all := map[string]string{}
-	for _, k := range ProblemKinds {
-		all[k.Name] = k.Title
-	}
-	return all
-}()
-
-func problemType(err error, status int) string {
-	e, ok := errors.AsType[*apperr.Error](err)
-	switch {
-	case ok && e.Type != "":
-		return e.Type
-	case status == http.StatusServiceUnavailable:
-		return "unavailable"
-	case status >= 500:
-		return "internal"
-	case status == http.StatusRequestEntityTooLarge:
-		return "too-large"
-	}
-	switch apperr.KindOf(err) {
-	case apperr.Invalid:
-		if ok && len(e.Fields) > 0 {
-			return "invalid-fields"
+func problemTitle(name string) string {
+	for _, kind := range ProblemKinds {
+		if kind.Name == name {
+			return kind.Title
 		}
-		return "refused"
-	case apperr.Malformed, apperr.TooSlow:
-		return "malformed-request"
-	case apperr.NotFound:
-		return "not-found"
-	case apperr.Unauthorized:
-		return "unauthorized"
-	case apperr.Forbidden:
-		return "forbidden"
-	case apperr.InFlight:
-		return "idempotency-key-in-use"
-	case apperr.MethodNotAllowed:
-		return "method-not-allowed"
-	case apperr.TooMany:
-		return "rate-limited"
 	}
-	return "conflict"
+	return ""
 }
 
-// ProblemError answers with problem+json.
-func (k *Kit) ProblemError(c *gin.Context, err error) {
-	status, body := Problem(err, RequestID(c))
-	k.logError(c, err, status)
-	if apperr.KindOf(err) == apperr.InFlight || status == http.StatusServiceUnavailable {
-		c.Header("Retry-After", "1")
-	}
-	c.Header("Cache-Control", "no-store")
-	c.Abort()
-	c.Data(status, ProblemType, body)
+// ProblemKind documents a problem type.
+type ProblemKind struct {
+	Name  string // last segment of the type URL; clients depend on it
+	Title string
+	Text  string // the cause and the remedy
+}
+
+const (
+	fixAndRetry = "Nothing was stored. Fix the request and retry with the same idempotency key."
+	retryLater  = "Wait for the time in Retry-After, then retry with the same idempotency key."
+)
+
+// ProblemKinds lists every problem type that the API returns.
+var ProblemKinds = []ProblemKind{
+	{"malformed-request", "Malformed request",
+		"The body is incomplete, not UTF-8 JSON, nested too deeply, or has a duplicate member. " + fixAndRetry},
+	{"invalid-fields", "Invalid fields", "The errors member lists each invalid field. " + fixAndRetry},
+	{"refused", "Request refused",
+		"The request is valid but not possible, such as a refund that exceeds the remaining amount. " +
+			"A retry with the same idempotency key replays this response."},
+	{"conflict", "State conflict",
+		"The current state does not allow the request, such as a capture without an authorization. " +
+			"This response is stored, so use a new idempotency key once the state has changed."},
+	{"payment-undecided", "Payment in progress",
+		"A charge for this order is in progress or has an unknown outcome, so another could charge twice. " +
+			"Wait for the order's state to change, then retry with a new idempotency key."},
+	{"idempotency-key-missing", "Idempotency-Key missing",
+		"Every request that changes something needs an Idempotency-Key header. Use a new random key per request."},
+	{"idempotency-key-malformed", "Idempotency-Key malformed",
+		"Send exactly one key of 1 to 255 printable ASCII characters."},
+	{"idempotency-key-in-use", "Request in progress", "The original request is still running. " + retryLater},
+	{"idempotency-key-reused", "Idempotency-Key reused",
+		"The key was used with a different body; the differences member lists the fields. Use a new key."},
+	{"events-missed", "Events missed",
+		"Events after your cursor have passed the 30-day retention period. " +
+			"List again without the after parameter, and retrieve the orders to catch up."},
+	{"not-found", "Not found", "The object does not exist or belongs to another merchant."},
+	{"unauthorized", "Authentication required", "Send a valid API key as Authorization: Bearer KEY."},
+	{"forbidden", "Permission denied", "The API key is read-only."},
+	{"method-not-allowed", "Method not allowed", "The URL does not support this HTTP method."},
+	{"too-large", "Request too large", "The body is limited to 64 KiB."},
+	{"rate-limited", "Too many requests", "The RateLimit header shows the remaining quota. " + retryLater},
+	{"unavailable", "Service unavailable", retryLater},
+	{"internal", "Internal error",
+		"The error is logged under request_id. It is safe to retry with the same idempotency key."},
 }

@@ -17,24 +17,24 @@ import (
 	"shop/internal/web/httpx"
 )
 
-// What is wrong with the way in which a body arrives is never a fault of ours.
-func TestABodyThatDoesNotArriveIsTheSendersFault(t *testing.T) {
+func TestLimitBody_ReportsBadBodiesAsClientErrors(t *testing.T) {
 	t.Parallel()
 	router := gin.New()
-	router.POST("/", httpx.NewKit(slog.New(slog.DiscardHandler), false).LimitBody(100), func(*gin.Context) { t.Error("it was let through") })
+	kit := httpx.NewKit(slog.New(slog.DiscardHandler), false)
+	router.POST("/", kit.LimitBody(100), func(*gin.Context) { t.Error("the handler ran") })
 	server := httptest.NewUnstartedServer(router)
 	server.Config.ReadTimeout = 2 * time.Second
 	server.Start()
 	t.Cleanup(server.Close)
 	for name, c := range map[string]struct {
-		rest   string
-		cut    bool
-		status int
+		rest       string
+		closeWrite bool
+		status     int
 	}{
-		"cut off":       {"Content-Length: 100\r\n\r\n{\"a\":", true, http.StatusBadRequest},
-		"badly chunked": {"Transfer-Encoding: chunked\r\n\r\nsoon\r\n", false, http.StatusBadRequest},
-		"too large":     {"Transfer-Encoding: chunked\r\n\r\n80\r\n" + strings.Repeat("x", 0x80), false, http.StatusRequestEntityTooLarge},
-		"too slow":      {"Content-Length: 100\r\n\r\n{\"a\":", false, http.StatusRequestTimeout},
+		"truncated":     {"Content-Length: 100\r\n\r\n{\"a\":", true, 400},
+		"badly chunked": {"Transfer-Encoding: chunked\r\n\r\nsoon\r\n", false, 400},
+		"too large":     {"Transfer-Encoding: chunked\r\n\r\n80\r\n" + strings.Repeat("x", 0x80), false, 413},
+		"too slow":      {"Content-Length: 100\r\n\r\n{\"a\":", false, 408},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -43,7 +43,7 @@ func TestABodyThatDoesNotArriveIsTheSendersFault(t *testing.T) {
 			defer conn.Close()
 			_, err = fmt.Fprint(conn, "POST / HTTP/1.1\r\nHost: shop\r\n"+c.rest)
 			require.NoError(t, err)
-			if c.cut {
+			if c.closeWrite {
 				require.NoError(t, conn.(*net.TCPConn).CloseWrite())
 			}
 			resp, err := http.ReadResponse(bufio.NewReader(conn), nil)
