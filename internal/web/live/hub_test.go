@@ -1,0 +1,62 @@
+package live_test
+
+import (
+	"context"
+	"testing"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/stretchr/testify/require"
+
+	"shop/internal/dev/testutil/dbtest"
+	"shop/internal/operations"
+	"shop/internal/web/live"
+)
+
+func TestHub_NotifiesOnlyWatchersOfChangedSubjects(t *testing.T) {
+	t.Parallel()
+	pool := dbtest.New(t)
+	ops := operations.NewStore(pool, operations.Options{})
+	custom, version := live.Subject{Type: "custom"}, 0
+	hub := live.NewHub(ops.Queries(), live.Options{Sources: map[live.Subject]live.Source{
+		custom: func(context.Context) (any, error) { return version, nil },
+	}})
+	spec := operations.Spec{Kind: "test", Identity: 1, SubjectType: "order", SubjectID: "1"}
+	key, err := spec.Key()
+	require.NoError(t, err)
+
+	watchers := map[live.Subject]<-chan struct{}{}
+	var stops []func()
+	for _, subject := range []live.Subject{live.Order(1), live.Order(2), live.Operation(key), custom} {
+		changed, stop := hub.Watch(subject)
+		watchers[subject], stops = changed, append(stops, stop)
+	}
+	poll := func() (notified []live.Subject) {
+		require.NoError(t, hub.Poll(t.Context()))
+		for subject, changed := range watchers {
+			if len(changed) > 0 {
+				<-changed
+				notified = append(notified, subject)
+			}
+		}
+		return notified
+	}
+	poll()
+	require.Empty(t, poll())
+
+	_, err = ops.RunTx(t.Context(), spec, operations.RunOptions{},
+		func(context.Context, pgx.Tx, operations.Key) (operations.Completion, error) {
+			return operations.Completion{Outcome: operations.Succeeded}, nil
+		})
+	require.NoError(t, err)
+	require.ElementsMatch(t, []live.Subject{live.Order(1), live.Operation(key)}, poll())
+	version++
+	require.Equal(t, []live.Subject{custom}, poll())
+
+	for _, stop := range stops {
+		stop()
+	}
+	queries := pool.Stat().AcquireCount()
+	version++
+	require.Empty(t, poll())
+	require.Equal(t, queries, pool.Stat().AcquireCount(), "an idle hub must not query")
+}
