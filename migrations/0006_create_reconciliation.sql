@@ -6,16 +6,20 @@ CREATE TABLE reconciliation_cursors (
     at   timestamptz NOT NULL
 );
 
--- Payments at Stripe that match no order. An operator decides what to do with them.
+-- Payments at Stripe that match no order. An operator returns them, or a charge adopts one when an order that was
+-- lost in a restore is retried.
 CREATE TABLE orphan_payments (
-    provider_ref text PRIMARY KEY,
-    amount       bigint NOT NULL,
-    currency     text NOT NULL,
-    note         text NOT NULL,
-    created_at   timestamptz NOT NULL,
-    seen_at      timestamptz NOT NULL DEFAULT clock_timestamp(),
-    finalized_at timestamptz
+    provider_ref    text PRIMARY KEY,
+    op_key          text NOT NULL DEFAULT '', -- from the metadata; the operation may not exist
+    order_public_id text NOT NULL DEFAULT '', -- likewise
+    amount          bigint NOT NULL,
+    currency        text NOT NULL,
+    note            text NOT NULL,
+    created_at      timestamptz NOT NULL,
+    seen_at         timestamptz NOT NULL DEFAULT clock_timestamp(),
+    finalized_at    timestamptz
 );
+CREATE INDEX orphan_payments_op_key ON orphan_payments (op_key);
 
 -- Payments for which Stripe reports a different amount or currency than expected.
 CREATE TABLE payment_reviews (
@@ -32,14 +36,15 @@ CREATE TABLE payment_reviews (
 );
 CREATE INDEX payment_reviews_order ON payment_reviews (order_id);
 
--- Raw Stripe webhook payloads, for the dashboard.
+-- Raw Stripe webhook payloads, for the dashboard. A row is inserted before its operation, in the same transaction.
 CREATE TABLE event_bodies (
-    op_key text PRIMARY KEY REFERENCES operations ON DELETE CASCADE,
-    body   text NOT NULL,   -- redacted and possibly truncated
-    size   integer NOT NULL -- original size in bytes
+    op_key             text PRIMARY KEY REFERENCES operations ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
+    body               text NOT NULL,    -- redacted and possibly truncated
+    size               integer NOT NULL, -- original size in bytes
+    mismatched_version text,             -- the event's API version, unless it is the expected one
+    received_at        timestamptz NOT NULL DEFAULT clock_timestamp()
 );
-CREATE INDEX operations_foreign_events ON operations (finished_at)
-    WHERE kind = 'stripe-event' AND result ->> 'foreign_api_version' <> '';
+CREATE INDEX event_bodies_mismatched ON event_bodies (received_at) WHERE mismatched_version IS NOT NULL;
 
 -- Each worker's circuit breaker state and recent Stripe call statistics.
 CREATE TABLE provider_health (

@@ -4,145 +4,144 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
-	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/jackc/pgx/v5/pgtype/zeronull"
 
 	"shop/internal/operations"
-	"shop/internal/orders"
 	"shop/internal/outbox"
+	"shop/internal/payments/stripe"
 	"shop/internal/platform/money"
+	"shop/internal/platform/postgres"
 )
 
-// Topics of disputes.
+// Dispute topics. Their payload is a DisputeChanged.
 const (
-	// TopicDisputeSeen says that something about a dispute has changed at the provider.
-	TopicDisputeSeen   outbox.Topic = "dispute.seen"
 	TopicDisputeOpened outbox.Topic = "dispute.opened"
 	TopicDisputeClosed outbox.Topic = "dispute.closed"
 )
 
-// Dispute is a payment that the shopper has called into question with the bank.
-// The provider takes the money back at once and says later who was right.
+// Dispute is a chargeback or inquiry against a payment.
 type Dispute struct {
-	ID            string // of the provider, du_…
+	ID            string // Stripe's ID
 	OrderID       int64
-	Payment       string // pay_…
+	Payment       string // public ID
 	Amount        money.Money
 	Reason        string
-	State         string // the provider's word, such as needs_response, under_review, won or lost
+	State         string // Stripe's status, such as "needs_response", "won" or "lost"
 	EvidenceDueAt *time.Time
 	OpenedAt      time.Time
 	ClosedAt      *time.Time
 }
 
-// DisputeSeen is the payload of dispute.seen.
-type DisputeSeen struct {
+// DisputeChanged is the payload of dispute.opened and dispute.closed.
+type DisputeChanged struct {
 	Dispute       string `json:"dispute"`
-	PaymentIntent string `json:"payment_intent"`
+	OrderID       int64  `json:"order_id"`
+	OrderPublicID string `json:"order_public_id"`
+	Payment       string `json:"payment"`
+	Amount        int64  `json:"amount"` // minor units
+	Currency      string `json:"currency"`
+	Reason        string `json:"reason"`
+	State         string `json:"state"`
 }
 
-// DisputeTold is the payload of dispute.opened and dispute.closed.
-type DisputeTold struct {
-	Dispute  string `json:"dispute"`
-	OrderID  int64  `json:"order_id"`
-	Payment  string `json:"payment"`
-	Amount   int64  `json:"amount"` // minor units
-	Currency string `json:"currency"`
-	Reason   string `json:"reason"`
-	State    string `json:"state"`
-}
-
-// over says whether the provider has decided.
-func (d ProviderDispute) over() bool {
-	switch d.Status {
-	case "won", "lost", "warning_closed", "charge_refunded", "prevented":
-		return true
-	}
-	return false
-}
-
-// Disputes keeps what the provider says of disputes.
-type Disputes struct {
-	pool    *pgxpool.Pool
-	ops     *operations.Store
-	gateway *Gateway
-	log     *slog.Logger
-}
-
-// NewDisputes returns a service over its stores and the provider.
-func NewDisputes(pool *pgxpool.Pool, ops *operations.Store, g *Gateway, log *slog.Logger) *Disputes {
-	return &Disputes{pool: pool, ops: ops, gateway: g, log: log}
-}
-
-// ErrNotBooked: the payment that is meant is not booked yet; ask again shortly.
-var ErrNotBooked = errors.New("the payment is not booked yet")
-
-// Sync reads a dispute at the provider and enters how it stands. Events of it
-// come in any order and more than once; what is entered is what the provider
-// says now. ErrNotBooked while the charge that it is about is under way.
-//
-// An answer may take its time. It counts for nothing when somebody has begun to read
-// the dispute after us and has entered that: what it says may be older.
-func (s *Disputes) Sync(ctx context.Context, seen DisputeSeen) error {
-	pay, err := paymentOf(ctx, s.pool, seen.PaymentIntent)
-	if errors.Is(err, pgx.ErrNoRows) {
-		return s.wait(ctx, seen)
-	}
+// SyncDispute records a dispute's current state at Stripe. It returns ErrNotRecorded while the disputed charge is
+// still in progress.
+func (s *Service) SyncDispute(ctx context.Context, r SyncRequest) error {
+	payment, found, err := PaymentByIntent(ctx, s.pool, r.PaymentIntent)
 	if err != nil {
 		return err
 	}
-	began, err := s.ops.Now(ctx)
+	if !found {
+		return s.unmatchedDispute(ctx, r)
+	}
+
+	fetchedAt, err := postgres.Now(ctx, s.pool)
 	if err != nil {
 		return err
 	}
-	found, _, err := s.gateway.RetrieveDispute(ctx, seen.Dispute)
+	dispute, _, err := s.gateway.RetrieveDispute(ctx, r.Dispute)
 	if err != nil {
 		return err
 	}
-	return pgx.BeginFunc(ctx, s.pool, func(tx pgx.Tx) error {
-		if err := lockBooks(ctx, tx, pay.orderID); err != nil {
-			return err
-		}
-		was, read, err := disputeState(ctx, tx, found.ID)
-		if err != nil || !began.After(read) {
-			return err
-		}
-		if err := upsertDispute(ctx, tx, pay, found, began); err != nil || was == found.Status {
-			return err
-		}
-		s.log.WarnContext(ctx, "a payment is disputed", "order", pay.orderID, "payment", pay.publicID, "dispute", found.ID, "state", found.Status,
-			"reason", found.Reason, "amount", found.Amount.Amount, "currency", found.Amount.Currency)
-		told := DisputeTold{Dispute: found.ID, OrderID: pay.orderID, Payment: pay.publicID, Amount: found.Amount.Amount,
-			Currency: found.Amount.Currency, Reason: found.Reason, State: found.Status}
-		if was == "" {
-			if err := outbox.Append(ctx, tx, TopicDisputeOpened, orders.SubjectType, fmt.Sprint(pay.orderID), told); err != nil {
-				return err
-			}
-		}
-		if !found.over() {
-			return nil
-		}
-		return outbox.Append(ctx, tx, TopicDisputeClosed, orders.SubjectType, fmt.Sprint(pay.orderID), told)
+	return postgres.InTx(ctx, s.pool, func(tx pgx.Tx) error {
+		return s.recordDispute(ctx, tx, payment, dispute, fetchedAt)
 	})
 }
 
-// wait decides about a dispute of a payment that is not in the books: while its
-// charge is under way it will be.
-func (s *Disputes) wait(ctx context.Context, seen DisputeSeen) error {
-	charge, err := s.ops.FindEffect(ctx, s.pool, ChargeKind, "", seen.PaymentIntent)
-	if err == nil && charge.State != operations.Done && charge.State != operations.Stuck {
-		return fmt.Errorf("entering dispute %s of %s: %w", seen.Dispute, seen.PaymentIntent, ErrNotBooked)
-	}
+func (s *Service) unmatchedDispute(ctx context.Context, r SyncRequest) error {
+	charge, err := s.ops.Queries().Find(ctx, ChargeKind, "", r.PaymentIntent)
 	if err != nil && !errors.Is(err, operations.ErrNotFound) {
 		return err
 	}
-	s.log.ErrorContext(ctx, "a payment that is not in the books is disputed", "dispute", seen.Dispute, "payment_intent", seen.PaymentIntent)
+	if charge.DueAt != nil || charge.Succeeded() { // in progress, or finished since the payment was read
+		return fmt.Errorf("syncing dispute %s: %w", r.Dispute, ErrNotRecorded)
+	}
+	s.log.ErrorContext(ctx, "dispute matches no payment", "dispute", r.Dispute, "payment_intent", r.PaymentIntent)
 	return nil
 }
 
-// isDispute says whether an event is about a dispute.
-func isDispute(e Event) bool { return strings.HasPrefix(e.Type, "charge.dispute.") }
+// recordDispute stores d unless a later fetch has been stored already, and publishes a change of status.
+func (s *Service) recordDispute(
+	ctx context.Context, tx pgx.Tx, payment Payment, d stripe.Dispute, fetchedAt time.Time,
+) error {
+	if err := lockOrderPayments(ctx, tx, payment.OrderID); err != nil {
+		return err
+	}
+	var previous string
+	err := tx.QueryRow(ctx, `
+		INSERT INTO disputes (provider_ref, order_id, payment_id, amount, currency, reason, state,
+			evidence_due_at, opened_at, seen_at, closed_at)
+		VALUES (@id, @order, @payment, @amount, @currency, @reason, @state,
+			@due, @opened, @fetched, CASE WHEN @closed THEN clock_timestamp() END)
+		ON CONFLICT (provider_ref) DO UPDATE
+		SET state = @state, reason = @reason, amount = @amount, evidence_due_at = @due, seen_at = @fetched,
+			closed_at = CASE WHEN @closed THEN coalesce(disputes.closed_at, clock_timestamp()) END
+		WHERE disputes.seen_at < @fetched
+		RETURNING coalesce((SELECT state FROM disputes WHERE provider_ref = @id), '') -- as it was before`,
+		pgx.NamedArgs{
+			"id": d.ID, "order": payment.OrderID, "payment": payment.ID, "reason": d.Reason, "state": d.Status,
+			"amount": d.Amount.Amount, "currency": d.Amount.Currency, "due": zeronull.Timestamptz(d.EvidenceDue),
+			"opened": d.Created, "fetched": fetchedAt, "closed": d.Closed(),
+		}).Scan(&previous)
+	if err != nil && !errors.Is(err, pgx.ErrNoRows) {
+		return fmt.Errorf("recording dispute %s: %w", d.ID, err)
+	}
+	if errors.Is(err, pgx.ErrNoRows) || previous == d.Status {
+		return nil
+	}
+
+	s.log.WarnContext(ctx, "payment disputed", "order", payment.OrderID, "dispute", d.ID, "state", d.Status)
+	change := DisputeChanged{
+		Dispute: d.ID, OrderID: payment.OrderID, OrderPublicID: payment.OrderPublicID, Payment: payment.PublicID,
+		Amount: d.Amount.Amount, Currency: d.Amount.Currency, Reason: d.Reason, State: d.Status,
+	}
+	if previous == "" {
+		if err := publish(ctx, tx, TopicDisputeOpened, payment.OrderID, change); err != nil {
+			return err
+		}
+	}
+	if d.Closed() {
+		return publish(ctx, tx, TopicDisputeClosed, payment.OrderID, change)
+	}
+	return nil
+}
+
+// OrderDisputes returns open and closed disputes, newest first by OpenedAt.
+func OrderDisputes(ctx context.Context, db postgres.DB, f ExceptionFilter) ([]Dispute, error) {
+	return collectRows(ctx, db, "listing disputes", pgx.RowToStructByPos[Dispute], `
+		SELECT provider_ref, order_id, (SELECT public_id FROM payments WHERE id = d.payment_id), (amount, currency),
+			reason, state, evidence_due_at, opened_at, closed_at
+		FROM disputes d
+		WHERE (@order::bigint = 0 OR order_id = @order) AND (opened_at, provider_ref) < (@at, @ref)
+		ORDER BY opened_at DESC, provider_ref DESC
+		LIMIT @limit`, f.args())
+}
+
+// SampleOpenDisputes returns the IDs of up to limit open disputes, chosen at random.
+func SampleOpenDisputes(ctx context.Context, db postgres.DB, limit int) ([]string, error) {
+	return collectRows(ctx, db, "sampling open disputes", pgx.RowTo[string],
+		`SELECT provider_ref FROM disputes WHERE closed_at IS NULL ORDER BY random() LIMIT $1`, limit)
+}

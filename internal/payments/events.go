@@ -5,7 +5,9 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"log/slog"
+	"slices"
 	"strings"
 	"time"
 
@@ -14,186 +16,239 @@ import (
 
 	"shop/internal/operations"
 	"shop/internal/outbox"
+	"shop/internal/payments/stripe"
+	"shop/internal/platform/apperr"
+	"shop/internal/platform/installation"
+	"shop/internal/platform/postgres"
 )
 
-// EventKind is the kind of the operation that handles an event of the provider.
+// EventKind is the kind of the operation that handles a Stripe event. Its parameters are a [stripe.Event].
 const EventKind = "stripe-event"
 
-// Events handles what the provider reports. An event never changes an order by
-// itself: it makes the charge that it is about be looked at, through the same
-// fenced door as everything else. So a duplicate, a late one and any order of
-// arrival end in one state.
-type Events struct {
-	pool *pgxpool.Pool
-	ops  *operations.Store
-	log  *slog.Logger
+// SubjectPaymentIntent is the subject type of operations and messages that may belong to no order.
+const SubjectPaymentIntent = "payment_intent"
 
-	bodies eventBodies
-}
-
-// NewEvents returns a handler of events.
-func NewEvents(pool *pgxpool.Pool, ops *operations.Store, log *slog.Logger) *Events {
-	return &Events{pool: pool, ops: ops, log: log}
-}
+// ReasonUnmatchedEvent means that an event is parked because it matches no charge yet.
+const ReasonUnmatchedEvent operations.Reason = "unmatched_event"
 
 const (
-	// eventPatience is how long a delivery waits for another of the same event.
-	eventPatience = 2 * time.Second
-	// parkFor is how long an event without an order of ours is kept for later.
-	parkFor = 10 * time.Minute
-	// parkPause is how long a parked event waits at least before it is tried again.
-	parkPause = 5 * time.Second
+	parkedEventTimeout = 10 * time.Minute // after which the event's payment may be an orphan
+	minParkedDelay     = 5 * time.Second
+	maxEventBody       = 64 << 10 // bytes; Stripe's events are a few KiB
 )
 
-// pauseAfter is how long an event waits that has been parked for age. Our own commit
-// comes within seconds; later ones are tried less and less often, and once at the end.
-func pauseAfter(age time.Duration) time.Duration {
-	return max(parkPause, min(age, parkFor-age))
+// Events receives Stripe events. An event never changes a payment directly: it only requests a sync with Stripe's
+// current state. Duplicate, late and reordered events therefore all lead to the same result.
+type Events struct {
+	pool         *pgxpool.Pool
+	ops          *operations.Store
+	installation string
+	log          *slog.Logger
 }
 
-// eventResult is the stored answer of an event.
-type eventResult struct {
-	Charge  operations.Key `json:"charge,omitempty"` // the charge that it made us look at
-	Ignored bool           `json:"ignored,omitzero"`
-	Orphan  bool           `json:"orphan,omitzero"` // money that no order of ours asked for
-	Store   string         `json:"store,omitempty"` // of another database on the account, to which it belongs
-	Foreign string         `json:"foreign_api_version,omitempty"`
+// NewEvents returns an Events that ignores the events of installations other than inst.
+func NewEvents(pool *pgxpool.Pool, ops *operations.Store, inst installation.Installation, log *slog.Logger) *Events {
+	return &Events{pool: pool, ops: ops, installation: inst.ID, log: log}
 }
 
-// Receive handles a delivery. nil means that the event is safe with us: it has
-// been handled, now or before, or it is parked. After an error it must come again.
-//
-// Claim, effect and mark commit together; a failure in between leaves nothing,
-// so the next delivery starts afresh.
-func (s *Events) Receive(ctx context.Context, e Event) error {
-	return s.receive(ctx, e, operations.SourceWebhook)
+// EventResult is the stored result of an event's operation.
+type EventResult struct {
+	Charge       operations.Key `json:"charge,omitempty"`       // the charge that it matched
+	Orphan       bool           `json:"orphan,omitzero"`        // it never matched a charge
+	Ignored      bool           `json:"ignored,omitzero"`       // it is not about this installation's payments
+	Installation string         `json:"installation,omitempty"` // the other installation, if any
 }
 
-func (s *Events) receive(ctx context.Context, e Event, source operations.Source) error {
-	if e.Foreign() {
-		s.log.ErrorContext(ctx, "an event came in another version of the API; set the endpoint's version to the one of stripe-go v76",
-			"event", e.ID, "type", e.Type, "api_version", e.APIVersion)
+// EventKey returns the key of the operation for a Stripe event ID.
+func EventKey(id string) (operations.Key, error) { return eventSpec(stripe.Event{ID: id}).Key() }
+
+func eventSpec(e stripe.Event) operations.Spec {
+	return operations.Spec{
+		Kind: EventKind, Identity: map[string]string{"eventId": e.ID},
+		SubjectType: SubjectPaymentIntent, SubjectID: e.PaymentIntent, Params: e,
 	}
-	in, err := eventIntent(e)
-	if err != nil {
-		return err
+}
+
+// Receive handles a webhook delivery once. If it returns nil, the event is stored and can be acknowledged.
+// An error or crash stores nothing, so Stripe's redelivery starts over.
+func (s *Events) Receive(ctx context.Context, e stripe.Event) error {
+	return s.ReceiveFrom(ctx, operations.SourceWebhook, e)
+}
+
+// ReceiveFrom is like Receive, for an event from another source such as reconciliation.
+func (s *Events) ReceiveFrom(ctx context.Context, source operations.Source, e stripe.Event) error {
+	if e.VersionMismatch() {
+		s.log.ErrorContext(ctx, "Stripe webhook endpoint uses the wrong API version",
+			"event", e.ID, "api_version", e.APIVersion, "expected", stripe.APIVersion)
 	}
-	_, _, err = s.ops.RunTx(ctx, in, source, eventPatience, func(ctx context.Context, tx pgx.Tx) (operations.Completion, error) {
-		return s.apply(ctx, tx, e)
-	})
-	switch {
-	case errors.Is(err, errUnmatched), errors.Is(err, operations.ErrLeaseHeld), errors.Is(err, operations.ErrNotDue):
-		// Nothing of ours is known under its name, yet. It may have overtaken
-		// our own commit, so it is kept and tried again.
-		return pgx.BeginFunc(ctx, s.pool, func(tx pgx.Tx) error { return s.ops.Plan(ctx, tx, source, in) })
-	case errors.Is(err, operations.ErrFingerprint):
-		// The same event in another rendering, from a second endpoint or before a release. We only look, and have looked.
-		s.log.WarnContext(ctx, "a known event came again in another form", "event", e.ID)
-		return nil
-	case errors.Is(err, operations.ErrStuck):
+
+	_, err := s.ops.RunTx(ctx, eventSpec(e), operations.RunOptions{Source: source},
+		func(ctx context.Context, tx pgx.Tx, _ operations.Key) (operations.Completion, error) {
+			result, err := s.apply(ctx, tx, e)
+			if err != nil {
+				return operations.Completion{}, err
+			}
+			return operations.Completion{Outcome: operations.Succeeded, Result: result}, insertEventBody(ctx, tx, e)
+		})
+	if errors.Is(err, operations.ErrNotFound) {
+		err = s.park(ctx, source, e)
+	}
+
+	// ErrFingerprint is a known event from an endpoint with another API version.
+	if errors.Is(err, operations.ErrPlanned) || errors.Is(err, operations.ErrFingerprint) {
 		return nil
 	}
 	return err
 }
 
-func eventIntent(e Event) (operations.Intent, error) {
-	return operations.NewIntent(operations.Spec{Kind: EventKind, Identity: map[string]string{"eventId": e.ID},
-		SubjectType: "payment_intent", SubjectID: e.PaymentIntent, Params: e})
-}
-
-// result is what is kept of an event in any case: that it came in a version of
-// the API which the endpoint should not have.
-func (e Event) result() (r eventResult) {
-	if e.Foreign() {
-		r.Foreign = cmp.Or(e.APIVersion, "none")
+// apply requests the sync that e calls for. It returns operations.ErrNotFound if e matches no charge.
+func (s *Events) apply(ctx context.Context, tx pgx.Tx, e stripe.Event) (EventResult, error) {
+	object, _, _ := strings.Cut(e.Type, ".")
+	if e.PaymentIntent == "" || !slices.Contains([]string{"payment_intent", "charge", "refund"}, object) {
+		return EventResult{Ignored: true}, nil
 	}
-	return r
-}
-
-var errUnmatched = errors.New("the event is about no charge that is known here")
-
-// aboutPayments says whether an event can be about a charge of ours.
-func aboutPayments(e Event) bool {
-	return e.PaymentIntent != "" && (strings.HasPrefix(e.Type, "payment_intent.") || strings.HasPrefix(e.Type, "charge.") || strings.HasPrefix(e.Type, "refund."))
-}
-
-// apply makes the charge of an event be looked at. errUnmatched when there is none.
-func (s *Events) apply(ctx context.Context, tx pgx.Tx, e Event) (operations.Completion, error) {
-	result := e.result()
-	if !aboutPayments(e) {
-		result.Ignored = true
-		return operations.Completion{Outcome: operations.Succeeded, Result: result}, nil
+	if e.Installation != "" && e.Installation != s.installation {
+		return EventResult{Ignored: true, Installation: e.Installation}, nil
 	}
-	if e.Store != "" {
-		store, err := readStore(ctx, tx)
-		if err != nil {
-			return operations.Completion{}, err
-		}
-		if e.Store != store.ID {
-			result.Ignored, result.Store = true, e.Store
-			return operations.Completion{Outcome: operations.Succeeded, Result: result}, nil
-		}
-	}
-	charge, err := s.findCharge(ctx, tx, e)
+
+	charge, err := operations.NewQueries(tx).Find(ctx, ChargeKind, e.Operation, e.PaymentIntent)
 	if err != nil {
-		return operations.Completion{}, err
+		return EventResult{}, err
 	}
-	result.Charge = charge.Key
-	return operations.Completion{Outcome: operations.Succeeded, Result: result}, requestLook(ctx, tx, e, charge)
+	return EventResult{Charge: charge.Key}, routeEvent(ctx, tx, e, charge)
 }
 
-// requestLook makes what the event is about be looked at: a dispute, the refunds
-// of a payment, money that is nobody's, the hold that a charge has made, or the charge.
-func requestLook(ctx context.Context, tx pgx.Tx, e Event, charge operations.Operation) error {
-	if isDispute(e) {
-		return outbox.Append(ctx, tx, TopicDisputeSeen, charge.SubjectType, charge.SubjectID, DisputeSeen{Dispute: e.Object, PaymentIntent: e.PaymentIntent})
+// routeEvent requests a sync of the part of charge that e is about.
+func routeEvent(ctx context.Context, tx pgx.Tx, e stripe.Event, charge operations.Operation) error {
+	var topic outbox.Topic
+	request := SyncRequest{PaymentIntent: e.PaymentIntent}
+	switch {
+	case strings.HasPrefix(e.Type, "charge.dispute."):
+		topic, request.Dispute = TopicSyncDispute, e.Object
+	case strings.Contains(e.Type, "refund"), hasOtherIntent(charge, e.PaymentIntent):
+		topic = TopicSyncRefunds
+	case charge.Succeeded() && CaptureMethodOf(charge) == CaptureManual:
+		topic = TopicSyncAuthorization
+	default:
+		return RequestCheck(ctx, tx, charge)
 	}
-	if anotherOf(charge, e.PaymentIntent) || e.Type == "charge.refunded" || strings.HasPrefix(e.Type, "charge.refund.") || strings.HasPrefix(e.Type, "refund.") {
-		return outbox.Append(ctx, tx, TopicRefundsSeen, charge.SubjectType, charge.SubjectID, RefundsSeen{PaymentIntent: e.PaymentIntent})
-	}
-	if isHold(charge) {
-		return outbox.Append(ctx, tx, TopicHoldSeen, charge.SubjectType, charge.SubjectID, HoldSeen{PaymentIntent: e.PaymentIntent})
-	}
-	return RequestCheck(ctx, tx, charge)
+	return outbox.Append(ctx, tx, topic, charge.SubjectType, charge.SubjectID, request)
 }
 
-// findCharge finds the charge that an event is about, by the operation that its
-// metadata names or by the PaymentIntent.
-func (s *Events) findCharge(ctx context.Context, q operations.Querier, e Event) (operations.Operation, error) {
-	charge, err := s.ops.FindEffect(ctx, q, ChargeKind, e.Operation, e.PaymentIntent)
-	if errors.Is(err, operations.ErrNotFound) {
-		return charge, errUnmatched
-	}
-	return charge, err
-}
-
-// Apply tries a parked event again. When no order has turned up in time, it is
-// not tried for ever: what it is about is looked at, and listed for a person if
-// it took or holds money.
-func (s *Events) Apply(ctx context.Context, key operations.Key) error {
-	return s.ops.Do(ctx, EventKind, key, operations.ClaimOptions{Source: operations.SourceQueue}, func(ctx context.Context, lease *operations.Lease) error {
-		var e Event
-		if err := json.Unmarshal(lease.Params, &e); err != nil {
-			return s.ops.StickUnreadable(ctx, lease, err)
-		}
-		result := e.result()
-		charge, err := s.findCharge(ctx, s.pool, e)
-		switch {
-		case err == nil:
-			result.Charge = charge.Key
-			return s.ops.Complete(ctx, lease, operations.Completion{Outcome: operations.Succeeded, Result: result},
-				func(ctx context.Context, tx pgx.Tx) error { return requestLook(ctx, tx, e, charge) })
-		case !errors.Is(err, errUnmatched):
+// park stores an event whose charge may not have committed yet. The sweeper delivers it to Handle.
+func (s *Events) park(ctx context.Context, source operations.Source, e stripe.Event) error {
+	return postgres.InTx(ctx, s.pool, func(tx pgx.Tx) error {
+		if err := insertEventBody(ctx, tx, e); err != nil {
 			return err
 		}
-		if age := lease.UpdatedAt.Sub(lease.CreatedAt); age < parkFor {
-			return s.ops.Wait(ctx, lease, operations.Wait{After: pauseAfter(age), Reason: "no order of ours yet"})
-		}
-		s.log.ErrorContext(ctx, "an event is about no order of ours", "event", e.ID, "type", e.Type, "payment_intent", e.PaymentIntent)
-		result.Orphan = true
-		return s.ops.Complete(ctx, lease, operations.Completion{Outcome: operations.Failed, Result: result,
-			Problem: "no order of ours asked for " + e.PaymentIntent}, func(ctx context.Context, tx pgx.Tx) error {
-			return outbox.Append(ctx, tx, TopicRefundsSeen, "payment_intent", e.PaymentIntent, RefundsSeen{PaymentIntent: e.PaymentIntent})
-		})
+		_, err := s.ops.Plan(ctx, tx, source, eventSpec(e))
+		return err
 	})
+}
+
+// Handle is the operations.Handler for parked events. If an event still matches no charge after ten minutes, it
+// fails and its PaymentIntent is checked for being an orphan.
+func (s *Events) Handle(ctx context.Context, lease *operations.Lease) error {
+	var e stripe.Event
+	if err := lease.DecodeParams(&e); err != nil {
+		return err
+	}
+
+	charge, err := s.ops.Queries().Find(ctx, ChargeKind, e.Operation, e.PaymentIntent)
+	if err == nil {
+		return lease.Complete(ctx,
+			operations.Completion{Outcome: operations.Succeeded, Result: EventResult{Charge: charge.Key}},
+			func(ctx context.Context, tx pgx.Tx) error { return routeEvent(ctx, tx, e, charge) })
+	}
+	if !errors.Is(err, operations.ErrNotFound) {
+		return err
+	}
+
+	if age := lease.Age(); age < parkedEventTimeout {
+		delay := max(minParkedDelay, min(age, parkedEventTimeout-age)) // doubles, with a last try at the timeout
+		return lease.Wait(ctx, operations.WaitParams{After: delay, Reason: ReasonUnmatchedEvent})
+	}
+
+	s.log.ErrorContext(ctx, "Stripe event matches no order", "event", e.ID, "payment_intent", e.PaymentIntent)
+	unmatched := operations.Completion{
+		Outcome: operations.Failed, Result: EventResult{Orphan: true}, Error: "no order matches " + e.PaymentIntent,
+	}
+	return lease.Complete(ctx, unmatched, func(ctx context.Context, tx pgx.Tx) error {
+		return RequestSync(ctx, tx, TopicSyncRefunds, SyncRequest{PaymentIntent: e.PaymentIntent})
+	})
+}
+
+// Recheck requests a stored event's sync again and returns the key of its charge.
+// It returns an apperr.Conflict if the event matches no charge.
+func (s *Events) Recheck(ctx context.Context, tx pgx.Tx, event operations.Operation) (operations.Key, error) {
+	var e stripe.Event
+	if err := json.Unmarshal(event.Params, &e); err != nil {
+		return "", fmt.Errorf("decoding event %s: %w", event.Key, err)
+	}
+	result, err := s.apply(ctx, tx, e)
+	if result.Ignored || errors.Is(err, operations.ErrNotFound) {
+		return "", apperr.New(apperr.Conflict, "Event %s does not match any charge.", e.ID)
+	}
+	return result.Charge, err
+}
+
+// EventBody is a webhook's payload with secrets redacted.
+type EventBody struct {
+	Text string // JSON, unless truncated
+	Size int    // original size in bytes
+}
+
+// Truncated reports whether the end of the payload was not stored.
+func (b EventBody) Truncated() bool { return b.Size > maxEventBody }
+
+// ReadEventBody returns the payload of an event's first delivery. It is empty if reconciliation fetched the event.
+func ReadEventBody(ctx context.Context, db postgres.DB, key operations.Key) (b EventBody, err error) {
+	err = db.QueryRow(ctx, `SELECT body, size FROM event_bodies WHERE op_key = $1`, key).Scan(&b.Text, &b.Size)
+	if err != nil && !errors.Is(err, pgx.ErrNoRows) {
+		return b, fmt.Errorf("reading the body of event %s: %w", key, err)
+	}
+	return b, nil
+}
+
+func insertEventBody(ctx context.Context, tx pgx.Tx, e stripe.Event) error {
+	if len(e.Body) == 0 && !e.VersionMismatch() {
+		return nil
+	}
+	key, err := EventKey(e.ID)
+	if err != nil {
+		return err
+	}
+
+	text := strings.ToValidUTF8(stripe.Redact(string(e.Body[:min(len(e.Body), maxEventBody)])), "\uFFFD")
+	_, err = tx.Exec(ctx, `
+		INSERT INTO event_bodies (op_key, body, size, mismatched_version)
+		VALUES ($1, $2, $3, nullif($4, $5))
+		ON CONFLICT (op_key) DO NOTHING`, key, text, len(e.Body), cmp.Or(e.APIVersion, "none"), stripe.APIVersion)
+	if err != nil {
+		return fmt.Errorf("storing the body of event %s: %w", e.ID, err)
+	}
+	return nil
+}
+
+// VersionMismatch counts the events received in one API version other than [stripe.APIVersion].
+// Such events are handled normally, but show that the webhook endpoint is misconfigured.
+type VersionMismatch struct {
+	APIVersion string    `json:"api_version"` // "none" if the event had no version
+	Count      int64     `json:"count"`
+	LastAt     time.Time `json:"last_at"`
+}
+
+// VersionMismatches summarizes the latest 2,000 mismatched events within window, most frequent version first.
+func VersionMismatches(ctx context.Context, db postgres.DB, window time.Duration) ([]VersionMismatch, error) {
+	return collectRows(ctx, db, "counting API version mismatches", pgx.RowToStructByPos[VersionMismatch], `
+		SELECT mismatched_version, count(*), max(received_at)
+		FROM (
+			SELECT mismatched_version, received_at
+			FROM event_bodies
+			WHERE mismatched_version IS NOT NULL AND received_at > (SELECT clock_timestamp() - $1::interval)
+			ORDER BY received_at DESC
+			LIMIT 2000
+		) latest
+		GROUP BY 1
+		ORDER BY 2 DESC, 1`, window)
 }

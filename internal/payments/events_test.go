@@ -1,12 +1,8 @@
 package payments_test
 
 import (
-	"bytes"
-	"context"
-	"encoding/json"
+	"errors"
 	"fmt"
-	"io"
-	"log/slog"
 	"math/rand/v2"
 	"net/http"
 	"net/url"
@@ -15,336 +11,244 @@ import (
 	"testing"
 	"time"
 
-	"github.com/jackc/pgx/v5"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
-	"github.com/stripe/stripe-go/v76/webhook"
 
 	"shop/internal/operations"
 	"shop/internal/orders"
 	"shop/internal/payments"
+	"shop/internal/payments/paymentstest"
+	"shop/internal/payments/stripe"
 )
 
-const hookSecret = "whsec_test"
-
-func sign(body []byte, secret string, at time.Time) string {
-	return webhook.GenerateTestSignedPayload(&webhook.UnsignedPayload{Payload: body, Secret: secret, Timestamp: at}).Header
-}
-
-func eventBody(id, kind, version, intent string, operation operations.Key) []byte {
-	object := map[string]any{"id": intent, "object": "payment_intent", "client_secret": intent + "_secret_x", "metadata": map[string]string{"operation": string(operation)}}
-	if strings.HasPrefix(kind, "charge.") {
-		object = map[string]any{"id": "ch_1", "object": "charge", "payment_intent": intent, "metadata": map[string]string{"operation": string(operation)}}
+func succeededEvent(charge operations.Key) stripe.Event {
+	return stripe.Event{
+		ID: "evt_1", Type: "payment_intent.succeeded", APIVersion: stripe.APIVersion,
+		PaymentIntent: "pi_1", Operation: charge, Body: []byte(`{"client_secret":"pi_1_secret_x"}`),
 	}
-	body, err := json.Marshal(map[string]any{"id": id, "object": "event", "type": kind, "api_version": version, "created": 1,
-		"data": map[string]any{"object": object}})
-	if err != nil {
-		panic(err)
-	}
-	return body
 }
 
-func (w *world) event(id, kind, intent string, operation operations.Key) payments.Event {
-	w.t.Helper()
-	body := eventBody(id, kind, "2023-10-16", intent, operation)
-	e, err := payments.ReadEvent(body, sign(body, hookSecret, time.Now()), []string{hookSecret}, time.Now())
-	require.NoError(w.t, err)
-	return e
+func runParkedEvent(f *paymentstest.Fixture, key operations.Key) operations.Operation {
+	f.T.Helper()
+	op, err := f.Ops.Do(f.T.Context(), key, operations.DoOptions{Early: true}, f.Events().Handle)
+	require.NoError(f.T, err)
+	return op
 }
 
-func (w *world) events() *payments.Events {
-	return payments.NewEvents(w.pool, w.ops, slog.New(slog.NewTextHandler(w.log, nil)))
-}
-
-func (w *world) eventOp(id string) operations.Operation {
-	w.t.Helper()
-	key, _, err := operations.Derive(payments.EventKind, map[string]string{"eventId": id})
-	require.NoError(w.t, err)
-	return w.op(key)
-}
-
-func (w *world) checks() (n int) {
-	w.t.Helper()
-	require.NoError(w.t, w.pool.QueryRow(context.Background(), `SELECT count(*) FROM outbox_messages WHERE topic = $1`, payments.TopicCheck).Scan(&n))
-	return n
-}
-
-// docs/peers.md rows 25, 27 and 28: three deliveries at once settled an order three times.
-func TestRow25_TenDeliveriesOfOneEventAreOneLook(t *testing.T) {
+// https://github.com/Pinelab-studio/pinelab-vendure-plugins/issues/620
+// https://github.com/webrenew/unicon/issues/56
+// https://github.com/webrenew/memories/issues/396
+func TestEvents_DeduplicatesConcurrentDeliveries(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t)
-	_, key := w.place("pm_card_visa")
-	e := w.event("evt_1", "payment_intent.succeeded", "pi_1", key)
+	f := paymentstest.New(t)
+	_, key := f.Place(paymentstest.Visa)
+
 	var wg sync.WaitGroup
 	for range 10 {
 		wg.Go(func() {
-			if err := w.events().Receive(context.Background(), e); err != nil {
-				t.Errorf("receiving: %v", err)
+			err := operations.ErrInFlight
+			for errors.Is(err, operations.ErrInFlight) {
+				err = f.Events().Receive(t.Context(), succeededEvent(key))
 			}
+			assert.NoError(t, err)
 		})
 	}
 	wg.Wait()
-	require.Equal(t, 1, w.checks())
-	op := w.eventOp("evt_1")
+
+	fromOtherEndpoint := succeededEvent(key)
+	fromOtherEndpoint.APIVersion = "2015-02-18"
+	op := f.Receive(fromOtherEndpoint)
 	require.True(t, op.Succeeded())
 	require.EqualValues(t, 9, op.Replays)
-	var text string
-	require.NoError(t, w.pool.QueryRow(context.Background(), `SELECT params::text FROM operations WHERE kind = 'stripe-event'`).Scan(&text))
-	require.NotContains(t, text, "_secret_")
+	require.Equal(t, 1, f.Messages(payments.TopicCheck))
 }
 
-// The worker died after the confirm; the event alone brings the order home.
-func TestAnEventFinishesAChargeWhoseWorkerDied(t *testing.T) {
+func TestEvents_StoresRedactedBody(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t)
-	order, key := w.place("pm_card_visa")
-	w.fault("drop_after", "POST /v1/payment_intents/{id}/confirm", 2)
-	w.charge(key)
-	require.Equal(t, operations.Waiting, w.op(key).State)
-	require.NoError(t, w.events().Receive(context.Background(), w.event("evt_1", "payment_intent.succeeded", *w.op(key).ProviderRef, key)))
-	require.Equal(t, 1, w.checks())
-	require.NoError(t, w.pay.Charge(context.Background(), key, operations.ClaimOptions{Source: operations.SourceWebhook, Early: true}))
-	w.requirePaidOnce(order, key)
-	require.NoError(t, w.events().Receive(context.Background(), w.event("evt_2", "charge.succeeded", *w.op(key).ProviderRef, key)))
-	require.Equal(t, 1, w.checks(), "a charge that is done needs no look")
+	f := paymentstest.New(t)
+	_, key := f.Place(paymentstest.Visa)
+	event := succeededEvent(key)
+	op := f.Receive(event)
+	require.NotContains(t, string(op.Params), "secret")
+
+	body, err := payments.ReadEventBody(t.Context(), f.Pool, op.Key)
+	require.NoError(t, err)
+	require.Equal(t, payments.EventBody{Text: `{"client_secret":"pi_1[redacted]"}`, Size: len(event.Body)}, body)
+
+	event.ID, event.Operation, event.Body = "evt_parked", "", []byte(strings.Repeat("€", 30_000))
+	body, err = payments.ReadEventBody(t.Context(), f.Pool, f.Receive(event).Key)
+	require.NoError(t, err)
+	require.True(t, body.Truncated())
+	require.InDelta(t, 64<<10, len(body.Text), 3)
 }
 
-// docs/peers.md rows 29 and 46: an event that overtakes our own commit is parked
-// and applied later.
-func TestRows29_46_AnEarlyEventIsParkedAndApplied(t *testing.T) {
+// https://github.com/HiEventsDev/Hi.Events/issues/598
+func TestEvents_FailureStoresNothing(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t)
-	ctx := context.Background()
-	key, _, err := operations.Derive("charge", map[string]int64{"orderId": 1001, "attempt": 1})
-	require.NoError(t, err)
-	e := w.event("evt_1", "payment_intent.succeeded", "pi_1", key)
-	require.NoError(t, w.events().Receive(ctx, e))
-	require.NoError(t, w.events().Receive(ctx, e), "and delivered again while it is parked")
-	parked := w.eventOp("evt_1")
-	require.Equal(t, operations.Pending, parked.State)
-	require.NoError(t, w.events().Apply(ctx, parked.Key))
-	require.Equal(t, operations.Waiting, w.eventOp("evt_1").State)
-	require.NoError(t, w.events().Receive(ctx, e), "and while it waits")
+	f := paymentstest.New(t)
+	_, key := f.Place(paymentstest.Visa)
+	f.Exec(`ALTER TABLE event_bodies ADD CONSTRAINT broken CHECK (false)`)
+	require.Error(t, f.Events().Receive(t.Context(), succeededEvent(key)))
+	require.Zero(t, f.Messages(payments.TopicCheck))
 
-	order, placed := w.place("pm_card_visa")
-	require.Equal(t, key, placed)
-	_, err = w.pool.Exec(ctx, `UPDATE operations SET retry_at = clock_timestamp() WHERE state = 'waiting'`)
-	require.NoError(t, err)
-	require.NoError(t, w.events().Apply(ctx, parked.Key))
-	require.True(t, w.eventOp("evt_1").Succeeded())
-	require.Equal(t, 1, w.checks())
-	w.chargeEarly(key) // the look that it asks for
-	w.requirePaidOnce(order, key)
+	f.Exec(`ALTER TABLE event_bodies DROP CONSTRAINT broken`)
+	require.Zero(t, f.Receive(succeededEvent(key)).Replays)
+	require.Equal(t, 1, f.Messages(payments.TopicCheck))
 }
 
-// docs/peers.md row 30: an event that can never match was retried for ever. Here
-// the money that it is about is on the list of those that a person has to see.
-func TestRow30_AnEventOfNobodyBecomesAnOrphan(t *testing.T) {
+func TestEvents_FinishesChargeAfterLostResponse(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t)
-	ctx := context.Background()
-	var foreign struct{ ID string }
-	w.api(http.MethodPost, "/v1/payment_intents", url.Values{"amount": {"777"}, "currency": {"usd"}, "payment_method_types[]": {"card"},
-		"payment_method": {"pm_card_visa"}, "confirm": {"true"}}, &foreign)
-	require.NoError(t, w.events().Receive(ctx, w.event("evt_1", "payment_intent.succeeded", foreign.ID, "")))
-	_, err := w.pool.Exec(ctx, `UPDATE operations SET created_at = clock_timestamp() - interval '11 minutes'`)
-	require.NoError(t, err)
-	require.NoError(t, w.events().Apply(ctx, w.eventOp("evt_1").Key))
-	op := w.eventOp("evt_1")
-	require.Equal(t, operations.Failed, *op.Outcome)
+	f := paymentstest.New(t)
+	order, key := f.Place(paymentstest.Visa)
+	intent := f.LoseResponse(key, paymentstest.ConfirmIntent).ProviderRef
+
+	f.Notify("payment_intent.succeeded", intent)
+	f.RequirePaidOnce(order, key)
+
+	f.Notify("charge.succeeded", intent)
+	require.Equal(t, 1, f.Messages(payments.TopicCheck), "a finished charge needs no check")
+}
+
+// https://github.com/duncanmcclean/statamic-cargo/issues/190
+// https://github.com/woocommerce/woocommerce-gateway-stripe/issues/2536
+func TestEvents_ParksEventUntilChargeExists(t *testing.T) {
+	t.Parallel()
+	f := paymentstest.New(t)
+	orderID := f.Installation.DeriveID("ord", "late")
+	event := succeededEvent(payments.InitialChargeKey(orderID, 1))
+	parked := f.Receive(event).Key
+	require.Equal(t, operations.Pending, f.Receive(event).State)
+	require.Equal(t, payments.ReasonUnmatchedEvent, runParkedEvent(f, parked).Reason)
+	require.Equal(t, operations.Waiting, f.Receive(event).State)
+
+	order, key := f.PlaceWith(orderID, payments.Method{PaymentMethod: paymentstest.Visa})
+	require.True(t, runParkedEvent(f, parked).Succeeded())
+	f.RunSyncs()
+	f.RequirePaidOnce(order, key)
+}
+
+// https://github.com/polarsource/polar/pull/10728
+func TestEvents_UnmatchedEventBecomesOrphan(t *testing.T) {
+	t.Parallel()
+	f := paymentstest.New(t)
+	parked := f.Receive(stripe.Event{Type: "payment_intent.succeeded", PaymentIntent: f.PayInStripe("")}).Key
+	f.Advance(11 * time.Minute)
+
+	op := runParkedEvent(f, parked)
+	require.Equal(t, operations.Failed, op.Outcome)
 	require.JSONEq(t, `{"orphan":true}`, string(op.Result))
-	require.Contains(t, w.log.String(), foreign.ID)
-	w.syncSeen(foreign.ID)
-	orphans, err := payments.OrphanPayments(ctx, w.pool, payments.ExceptionFilter{Limit: 10})
-	require.NoError(t, err)
-	require.Len(t, orphans, 1)
-	require.Equal(t, foreign.ID, orphans[0].Intent)
-	require.Equal(t, "$7.77", orphans[0].Amount.String())
-	require.Zero(t, w.count(`SELECT count(*) FROM payments`))
-	require.NoError(t, w.events().Receive(ctx, w.event("evt_2", "customer.created", "", "")))
-	require.JSONEq(t, `{"ignored":true}`, string(w.eventOp("evt_2").Result))
+
+	f.RunSyncs()
+	require.Equal(t, payments.Exceptions{Orphans: 1}, f.Exceptions())
+	require.Equal(t, "$7.77", f.Orphans()[0].Amount.String())
+	require.Zero(t, f.Count(`SELECT count(*) FROM payments`))
 }
 
-// docs/peers.md rows 32, 34, 35, 37, 38 and 64: events in any order, with
-// duplicates, end in one state.
-func TestRow34_AnyOrderOfEventsEndsInOneState(t *testing.T) {
+func TestEvents_IgnoresUnrelatedEvents(t *testing.T) {
 	t.Parallel()
-	for round := range 12 {
-		w := newWorld(t)
-		order, key := w.place("pm_card_threeDSecure2Required")
-		w.charge(key)
-		intent := *w.op(key).ProviderRef
-		kinds := []string{"payment_intent.created", "payment_intent.requires_action", "payment_intent.payment_failed", "charge.failed",
-			"payment_intent.succeeded", "charge.succeeded", "payment_intent.succeeded", "payment_intent.canceled"}
-		rng := rand.New(rand.NewPCG(uint64(round), 1))
-		rng.Shuffle(len(kinds), func(i, j int) { kinds[i], kinds[j] = kinds[j], kinds[i] })
-		approveAt := rng.IntN(len(kinds))
-		for i, kind := range kinds {
-			if i == approveAt {
-				w.approve(intent)
-			}
-			require.NoError(t, w.events().Receive(context.Background(), w.event(fmt.Sprint("evt_", i), kind, intent, key)))
-			require.NoError(t, w.pay.Charge(context.Background(), key, operations.ClaimOptions{Source: operations.SourceWebhook, Early: true}))
-			if i < approveAt {
-				require.Equal(t, orders.Placed, w.order(order.PublicID).State, "what an event says is not believed: %v", kinds[:i+1])
-			}
+	f := paymentstest.New(t)
+	require.JSONEq(t, `{"ignored":true}`, string(f.Receive(stripe.Event{Type: "customer.created"}).Result))
+
+	_, key := f.Place(paymentstest.Visa)
+	event := succeededEvent(key)
+	event.Installation = "other"
+	require.JSONEq(t, `{"ignored":true,"installation":"other"}`, string(f.Receive(event).Result))
+	require.Zero(t, f.Messages(payments.TopicCheck))
+}
+
+// https://github.com/openmeterio/openmeter/pull/2080
+func TestEvents_HandlesAndCountsVersionMismatches(t *testing.T) {
+	t.Parallel()
+	f := paymentstest.New(t)
+	_, key := f.Place(paymentstest.Visa)
+	for i, version := range []string{"2015-02-18", "2015-02-18", "", stripe.APIVersion} {
+		event := succeededEvent(key)
+		event.ID, event.APIVersion = fmt.Sprint("evt_", i), version
+		require.NoError(t, f.Events().Receive(t.Context(), event))
+	}
+	require.Equal(t, 4, f.Messages(payments.TopicCheck))
+	require.Regexp(t, "ERROR.*2015-02-18", f.Logs.String())
+
+	mismatches, err := payments.VersionMismatches(t.Context(), f.Pool, time.Hour)
+	require.NoError(t, err)
+	require.Len(t, mismatches, 2)
+	require.EqualValues(t, 2, mismatches[0].Count)
+	require.Equal(t, "none", mismatches[1].APIVersion)
+}
+
+var paymentEventTypes = []string{
+	"payment_intent.succeeded", "charge.succeeded", "charge.captured", "payment_intent.canceled",
+	"payment_intent.payment_failed", "charge.failed", "payment_intent.amount_capturable_updated",
+	"payment_intent.requires_action", "payment_intent.created",
+}
+
+// https://github.com/woocommerce/woocommerce-gateway-stripe/issues/902
+// https://github.com/integrallis/stripe_event/issues/75
+// https://github.com/getlago/lago-api/pull/5250
+func TestEvents_TypeAndOrderDoNotMatter(t *testing.T) {
+	t.Parallel()
+	f := paymentstest.New(t)
+	requireAfterEachEvent := func(order orders.Order, want orders.State) {
+		for _, i := range rand.Perm(len(paymentEventTypes)) {
+			f.Notify(paymentEventTypes[i], f.IntentID(order))
+			require.Equal(t, want, f.Order(order).State, "after %s", paymentEventTypes[i])
 		}
-		w.requirePaidOnce(order, key)
 	}
+
+	order, key := f.PlaceWith("", payments.Method{
+		PaymentMethod: paymentstest.ThreeDSecure, ShopURL: "http://shop.example", Capture: payments.CaptureManual,
+	})
+	f.Run(key)
+	requireAfterEachEvent(order, orders.Placed)
+
+	f.Authenticate(f.IntentID(order), "approve")
+	requireAfterEachEvent(order, orders.Authorized)
+
+	f.LoseResponse(f.RequestCapture(order, "cap_1", 0), paymentstest.CaptureIntent)
+	requireAfterEachEvent(order, orders.Paid)
+
+	f.RequirePaidOnce(order, key)
+	require.Equal(t, 1, f.Messages(orders.TopicAuthorized))
+	require.Equal(t, 1, f.Count(`SELECT count(*) FROM captures`))
+	f.RequireInvariants()
 }
 
-func TestSignatures(t *testing.T) {
+// https://github.com/opengovsg/FormSG/issues/6022
+func TestEvents_ConcurrentContradictoryEvents(t *testing.T) {
 	t.Parallel()
-	now := time.Now()
-	// docs/peers.md row 39: a body with unusual white space and escapes passes, since its bytes are checked and not its meaning.
-	body := []byte("{ \"id\":\"evt_1\",\t\"object\" : \"event\", \"type\":\"payment_intent.succeeded\", \"api_version\":\"2023-10-16\",\r\n \"data\":{\"object\":{\"id\":\"pi_1\",\"object\":\"payment_intent\",\"description\":\"caf\\u00e9 \\u2028\"}}}  \n")
-	e, err := payments.ReadEvent(body, sign(body, hookSecret, now), []string{hookSecret}, now)
-	require.NoError(t, err)
-	require.Equal(t, "pi_1", e.PaymentIntent)
-	require.False(t, e.Foreign())
-	// docs/peers.md row 26: two secrets while one is being rolled.
-	_, err = payments.ReadEvent(body, sign(body, "whsec_new", now), []string{hookSecret, "whsec_new"}, now)
-	require.NoError(t, err)
+	f := paymentstest.New(t)
+	order, key := f.Place(paymentstest.ThreeDSecure)
+	intent := f.Run(key).ProviderRef
+	f.Authenticate(intent, "approve")
 
-	compact := &bytes.Buffer{}
-	require.NoError(t, json.Compact(compact, body))
-	for name, c := range map[string]struct {
-		body   []byte
-		header string
-	}{
-		"another secret":    {body, sign(body, "whsec_other", now)},
-		"no header":         {body, ""},
-		"garbage":           {body, "t=x,v1=zz"},
-		"only an old form":  {body, strings.Replace(sign(body, hookSecret, now), "v1=", "v0=", 1)},
-		"re-serialised":     {compact.Bytes(), sign(body, hookSecret, now)},
-		"six minutes old":   {body, sign(body, hookSecret, now.Add(-6*time.Minute))},
-		"six minutes ahead": {body, sign(body, hookSecret, now.Add(6*time.Minute))},
-		"a day ahead":       {body, sign(body, hookSecret, now.Add(24*time.Hour))},
-	} {
-		_, err := payments.ReadEvent(c.body, c.header, []string{hookSecret}, now)
-		require.ErrorIs(t, err, payments.ErrSignature, name)
+	var wg sync.WaitGroup
+	for _, eventType := range paymentEventTypes {
+		wg.Go(func() { f.Notify(eventType, intent) })
 	}
-	for _, broken := range []string{"", "{", "null", "{}", `{"id":"evt_1"}`, `{"id":"evt_1","data":{"object":[]}}`} {
-		_, err := payments.ReadEvent([]byte(broken), sign([]byte(broken), hookSecret, now), []string{hookSecret}, now)
-		require.Error(t, err, broken)
+	wg.Wait()
+	f.RequirePaidOnce(order, key)
+}
+
+// https://github.com/tzConnectBerlin/kanvas/pull/197
+func TestEvents_PaymentFailedIsNotFinal(t *testing.T) {
+	t.Parallel()
+	for _, paidBy := range []string{"same PaymentIntent", "next attempt"} {
+		t.Run(paidBy, func(t *testing.T) {
+			t.Parallel()
+			f := paymentstest.New(t)
+			order, key := f.Place(paymentstest.ThreeDSecure)
+			intent := f.Run(key).ProviderRef
+			f.Authenticate(intent, "decline")
+
+			if paidBy == "next attempt" {
+				require.Equal(t, operations.Declined, f.Run(key).Outcome)
+				key = f.Succeed(f.RequestRetry(order, 1, paymentstest.Visa)).Key
+			} else {
+				form := url.Values{"payment_method": {paymentstest.Visa}}
+				f.API(http.MethodPost, "/v1/payment_intents/"+intent+"/confirm", form, nil)
+			}
+			f.Notify("payment_intent.payment_failed", intent)
+			f.RequirePaidOnce(order, key)
+		})
 	}
-}
-
-// docs/peers.md row 41: events in another version of the API were refused in
-// silence for days. Here they are applied, since nothing but names is read,
-// and said aloud.
-func TestRow41_AnotherAPIVersionIsAnAlarmAndNotSilence(t *testing.T) {
-	t.Parallel()
-	w := newWorld(t)
-	_, key := w.place("pm_card_visa")
-	for i, version := range []string{"2026-08-26.dahlia", ""} {
-		body := eventBody(fmt.Sprint("evt_", i), "payment_intent.succeeded", version, "pi_1", key)
-		e, err := payments.ReadEvent(body, sign(body, hookSecret, time.Now()), []string{hookSecret}, time.Now())
-		require.NoError(t, err)
-		require.True(t, e.Foreign())
-		require.NoError(t, w.events().Receive(context.Background(), e))
-		require.Contains(t, w.log.String(), e.ID)
-	}
-	require.Contains(t, w.log.String(), "level=ERROR")
-	require.Contains(t, string(w.eventOp("evt_0").Result), "dahlia")
-	require.Equal(t, 2, w.checks())
-	foreign, err := payments.ForeignEventsSince(context.Background(), w.pool, time.Hour)
-	require.NoError(t, err)
-	require.Len(t, foreign, 2)
-	require.Equal(t, "2026-08-26.dahlia", foreign[0].APIVersion)
-	require.Equal(t, "none", foreign[1].APIVersion)
-	require.EqualValues(t, 1, foreign[1].Count)
-}
-
-// docs/peers.md row 36: a handling that fails half-way leaves no mark, so that the
-// repeat works.
-func TestRow36_AFailedHandlingCanBeRepeated(t *testing.T) {
-	t.Parallel()
-	w := newWorld(t)
-	ctx := context.Background()
-	_, key := w.place("pm_card_visa")
-	e := w.event("evt_1", "payment_intent.succeeded", "pi_1", key)
-	_, err := w.pool.Exec(ctx, `ALTER TABLE outbox_messages ADD CONSTRAINT broken CHECK (topic <> 'payment.check_requested')`)
-	require.NoError(t, err)
-	require.Error(t, w.events().Receive(ctx, e))
-	_, err = w.ops.Get(ctx, mustDerive(t, "evt_1"))
-	require.ErrorIs(t, err, operations.ErrNotFound)
-	_, err = w.pool.Exec(ctx, `ALTER TABLE outbox_messages DROP CONSTRAINT broken`)
-	require.NoError(t, err)
-	require.NoError(t, w.events().Receive(ctx, e))
-	require.Equal(t, 1, w.checks())
-}
-
-// Two endpoints of one account may render one event differently; we only look,
-// and have looked.
-func TestAKnownEventInAnotherFormIsReceived(t *testing.T) {
-	t.Parallel()
-	w := newWorld(t)
-	_, key := w.place("pm_card_visa")
-	for _, version := range []string{"2023-10-16", "2026-08-26.dahlia"} {
-		body := eventBody("evt_1", "payment_intent.succeeded", version, "pi_1", key)
-		e, err := payments.ReadEvent(body, sign(body, hookSecret, time.Now()), []string{hookSecret}, time.Now())
-		require.NoError(t, err)
-		require.NoError(t, w.events().Receive(context.Background(), e))
-	}
-	require.Equal(t, 1, w.checks())
-	nul := bytes.Replace(eventBody("evt_2", "payment_intent.succeeded", "2023-10-16", "pi_1", key), []byte("evt_2"), []byte(`evt\u0000`), 1)
-	_, err := payments.ReadEvent(nul, sign(nul, hookSecret, time.Now()), []string{hookSecret}, time.Now())
-	require.ErrorContains(t, err, "NUL")
-}
-
-func mustDerive(t *testing.T, eventID string) operations.Key {
-	t.Helper()
-	key, _, err := operations.Derive(payments.EventKind, map[string]string{"eventId": eventID})
-	require.NoError(t, err)
-	return key
-}
-
-// An early look at a charge that somebody holds must not be lost.
-func TestAnEarlyLookAtAHeldChargeIsRepeated(t *testing.T) {
-	t.Parallel()
-	w := newWorld(t)
-	ctx := context.Background()
-	_, key := w.place("pm_card_visa")
-	op := w.op(key)
-	_, _, err := w.ops.Claim(ctx, op.Intent(), operations.ClaimOptions{Outside: true})
-	require.NoError(t, err)
-	require.ErrorIs(t, w.pay.Charge(ctx, key, operations.ClaimOptions{Early: true}), operations.ErrLeaseHeld)
-	require.NoError(t, w.pay.Charge(ctx, key, operations.ClaimOptions{}))
-}
-
-// The shopper comes back from the bank: the charge is looked at, once.
-func TestTheShoppersReturnAsksForALook(t *testing.T) {
-	t.Parallel()
-	w := newWorld(t)
-	ctx := context.Background()
-	order, key := w.place("pm_card_threeDSecure2Required")
-	note := func() {
-		require.NoError(t, pgx.BeginFunc(ctx, w.pool, func(tx pgx.Tx) error { return payments.NoteReturn(ctx, tx, w.op(key)) }))
-	}
-	note()
-	require.Zero(t, w.checks(), "nothing waits for the shopper yet")
-	w.charge(key)
-	w.approve(*w.op(key).ProviderRef)
-	note()
-	require.Equal(t, 1, w.checks())
-	require.NoError(t, w.pay.Charge(ctx, key, operations.ClaimOptions{Early: true}))
-	w.requirePaidOnce(order, key)
-}
-
-// approve confirms a payment at the bank's page, as the shopper does.
-func (w *world) approve(intent string) {
-	w.t.Helper()
-	w.answerBank(intent, "approve")
-}
-
-func (w *world) answerBank(intent, result string) {
-	w.t.Helper()
-	pi, _, err := w.gateway.RetrieveIntent(context.Background(), intent)
-	require.NoError(w.t, err)
-	require.NotEmpty(w.t, pi.ActionURL)
-	resp, err := http.PostForm(pi.ActionURL, url.Values{"result": {result}, "stay": {"1"}})
-	require.NoError(w.t, err)
-	_, err = io.Copy(io.Discard, resp.Body)
-	require.NoError(w.t, err)
-	require.NoError(w.t, resp.Body.Close())
 }

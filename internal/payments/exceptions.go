@@ -6,16 +6,71 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgxpool"
+
+	"shop/internal/operations"
+	"shop/internal/platform/money"
+	"shop/internal/platform/postgres"
 )
 
-// ExceptionFilter selects money that did not come as agreed or did not stay:
-// reviews, disputes and orphans, newest first.
+// Exceptions counts the payment problems that need an operator.
+type Exceptions struct {
+	Disputes int64 `json:"disputes"` // that need a response and can still get one
+	Reviews  int64 `json:"reviews"`
+	Orphans  int64 `json:"orphans"`
+	// ReversedRefunds counts payments with a refund that was reversed in the last week and has not been reissued.
+	ReversedRefunds int64 `json:"reversed_refunds"`
+	// ExpiringAuthorizations are over five days old and have no capture or void. Most expire after seven.
+	ExpiringAuthorizations int64 `json:"expiring_authorizations"`
+	// ExpiringCursor is the ListFilter.After at which those authorizations start, or 0 if there are none.
+	ExpiringCursor int64 `json:"-"`
+}
+
+// OpenExceptions counts the unresolved exceptions.
+func OpenExceptions(ctx context.Context, db postgres.DB) (Exceptions, error) {
+	rows, _ := db.Query(ctx, `
+		WITH actionable_disputes AS (
+			SELECT
+			FROM disputes
+			WHERE closed_at IS NULL AND state IN ('needs_response', 'warning_needs_response')
+				AND coalesce(evidence_due_at, 'infinity') > clock_timestamp()
+		), reversals AS (
+			SELECT order_id, payment_id, sum(amount) AS amount, min(reversed_at) AS since
+			FROM refunds
+			WHERE reversed_at > (SELECT clock_timestamp() - interval '7 days')
+			GROUP BY order_id, payment_id
+		), owed AS (
+			SELECT
+			FROM reversals v
+			WHERE v.amount > (
+				-- A reissue that was also reversed counts on both sides, so the amount is owed once.
+				SELECT coalesce(sum(r.amount), 0)
+				FROM refunds r
+				WHERE r.order_id = v.order_id AND r.payment_id = v.payment_id AND r.created_at > v.since
+					AND (r.state = 'succeeded' OR r.reversed_at IS NOT NULL)
+			)
+		), expiring AS (
+			SELECT id
+			FROM payments p
+			WHERE state = 'authorized' AND created_at < (SELECT clock_timestamp() - interval '5 days')
+				AND NOT EXISTS (SELECT FROM captures c WHERE c.payment_id = p.id AND c.state = 'requested')
+		)
+		SELECT (SELECT count(*) FROM actionable_disputes),
+			(SELECT count(*) FROM payment_reviews WHERE finalized_at IS NULL),
+			(SELECT count(*) FROM orphan_payments WHERE finalized_at IS NULL),
+			(SELECT count(*) FROM owed),
+			(SELECT count(*) FROM expiring),
+			(SELECT coalesce(max(id) + 1, 0) FROM expiring)`)
+	open, err := pgx.CollectExactlyOneRow(rows, pgx.RowToStructByPos[Exceptions])
+	if err != nil {
+		return open, fmt.Errorf("counting payment exceptions: %w", err)
+	}
+	return open, nil
+}
+
+// ExceptionFilter selects a page of reviews, disputes or orphans.
 type ExceptionFilter struct {
-	OrderID int64 // 0 is of all
-	// AfterAt and AfterRef are a place in the list: only what is older follows, and
-	// of the same moment what has a lower name at the provider. A zero AfterAt
-	// starts at the newest.
+	OrderID int64 // 0 matches every order
+	// AfterAt and AfterRef are the sort time and Stripe ID of the previous page's last row, if any.
 	AfterAt  time.Time
 	AfterRef string
 	Limit    int
@@ -29,42 +84,65 @@ func (f ExceptionFilter) args() pgx.NamedArgs {
 	return args
 }
 
-// Exceptions counts the money that waits for a person, however long it has.
-type Exceptions struct {
-	Disputes int64 `db:"disputes" json:"disputes"` // that are lost unless somebody answers in time
-	Reviews  int64 `db:"reviews" json:"reviews"`
-	Orphans  int64 `db:"orphans" json:"orphans"`
-	// Returned are the payments of which a refund came back in the last week, unless as much
-	// was given back since: the shopper has to be asked for another way.
-	Returned int64 `db:"returned" json:"returned"`
-	// Holds are those that run out within two days, as most do after seven, and that
-	// nobody has asked to end.
-	Holds int64 `db:"holds" json:"holds"`
-	// HoldsBefore is the number of a payment above all of those, from where a list of
-	// what is held begins with them; 0 when there is none.
-	HoldsBefore int64 `db:"holds_before" json:"-"`
+// Review records a payment or refund that Stripe reports differently than expected.
+type Review struct {
+	Intent   string // Stripe's ID of the PaymentIntent or refund
+	OrderID  int64
+	OpKey    operations.Key // of the charge or refund
+	Expected money.Money
+	Received money.Money // according to Stripe
+	Note     string
+	FoundAt  time.Time
 }
 
-// OpenExceptions counts what is open. A dispute whose time to answer is over can
-// only be waited for.
-func OpenExceptions(ctx context.Context, pool *pgxpool.Pool) (Exceptions, error) {
-	rows, _ := pool.Query(ctx, `SELECT
-		(SELECT count(*) FROM disputes WHERE closed_at IS NULL AND state IN ('needs_response', 'warning_needs_response')
-			AND coalesce(evidence_due_at, 'infinity') > clock_timestamp()) AS disputes,
-		(SELECT count(*) FROM payment_reviews WHERE finalized_at IS NULL) AS reviews,
-		(SELECT count(*) FROM orphan_payments WHERE finalized_at IS NULL) AS orphans,
-		(SELECT count(*) FROM (
-			SELECT order_id, payment_id, sum(amount) AS amount, min(reversed_at) AS since FROM refunds
-			WHERE reversed_at IS NOT NULL AND reversed_at > (SELECT clock_timestamp() - interval '7 days') GROUP BY order_id, payment_id) b
-		-- What was tried again and came back too is among what came back, and owed once.
-		WHERE b.amount > (SELECT coalesce(sum(n.amount), 0) FROM refunds n WHERE n.order_id = b.order_id AND n.payment_id = b.payment_id
-			AND n.created_at > b.since AND (n.state = 'succeeded' OR n.reversed_at IS NOT NULL))) AS returned,
-		h.n AS holds, h.last + 1 AS holds_before
-		FROM (SELECT count(*) AS n, coalesce(max(id), -1) AS last FROM payments p WHERE state = 'authorized' AND created_at < (SELECT clock_timestamp() - interval '5 days')
-			AND NOT EXISTS (SELECT FROM captures c WHERE c.payment_id = p.id AND c.state = 'requested')) h`)
-	open, err := pgx.CollectExactlyOneRow(rows, pgx.RowToStructByName[Exceptions])
+// Reviews returns the unresolved reviews, newest first by FoundAt.
+func Reviews(ctx context.Context, db postgres.DB, f ExceptionFilter) ([]Review, error) {
+	return collectRows(ctx, db, "listing reviews", pgx.RowToStructByPos[Review], `
+		SELECT provider_ref, order_id, op_key, (expected, expected_currency), (received, received_currency),
+			note, found_at
+		FROM payment_reviews
+		WHERE finalized_at IS NULL AND (@order::bigint = 0 OR order_id = @order)
+			AND (found_at, provider_ref) < (@at, @ref)
+		ORDER BY found_at DESC, provider_ref DESC
+		LIMIT @limit`, f.args())
+}
+
+// insertReview opens or reopens the review of a Stripe object.
+func insertReview(ctx context.Context, db postgres.DB, r Review) error {
+	_, err := db.Exec(ctx, `
+		INSERT INTO payment_reviews (provider_ref, order_id, op_key,
+			expected, expected_currency, received, received_currency, note)
+		VALUES ($1, $2, $3, $4, $5, $6, $7, $8)
+		ON CONFLICT (provider_ref) DO UPDATE
+		SET (expected, expected_currency, received, received_currency, note) = ($4, $5, $6, $7, $8),
+			finalized_at = NULL`,
+		r.Intent, r.OrderID, r.OpKey,
+		r.Expected.Amount, r.Expected.Currency, r.Received.Amount, r.Received.Currency, r.Note)
 	if err != nil {
-		return open, fmt.Errorf("counting the money that waits for a person: %w", err)
+		return fmt.Errorf("opening a review of %s: %w", r.Intent, err)
 	}
-	return open, nil
+	return nil
+}
+
+func resolveReview(ctx context.Context, db postgres.DB, ref string) error {
+	_, err := db.Exec(ctx, `
+		UPDATE payment_reviews
+		SET finalized_at = clock_timestamp()
+		WHERE provider_ref = $1 AND finalized_at IS NULL`, ref)
+	if err != nil {
+		return fmt.Errorf("resolving the review of %s: %w", ref, err)
+	}
+	return nil
+}
+
+// collectRows scans every row of a query. action describes the query in errors.
+func collectRows[T any](
+	ctx context.Context, db postgres.DB, action string, scan pgx.RowToFunc[T], sql string, args ...any,
+) ([]T, error) {
+	rows, _ := db.Query(ctx, sql, args...)
+	all, err := pgx.CollectRows(rows, scan)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", action, err)
+	}
+	return all, nil
 }

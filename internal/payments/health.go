@@ -2,151 +2,174 @@ package payments
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"time"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
-	"github.com/sony/gobreaker/v2"
 
 	"shop/internal/operations"
-)
-
-// The states of a breaker.
-const (
-	BreakerClosed   = "closed"    // calls are sent
-	BreakerHalfOpen = "half-open" // one probe is sent
-	BreakerOpen     = "open"      // nothing is sent
+	"shop/internal/payments/stripe"
+	"shop/internal/platform/postgres"
 )
 
 const (
-	// heartbeat is how often a process tells how its calls go.
-	heartbeat = 5 * time.Second
-	// lookEvery is how often it looks whether a probe is due, and whether another
-	// process was told to slow down.
-	lookEvery = time.Second
-	// comeBack is the time over which those that waited for the provider come back.
-	comeBack = 3 * time.Second
+	healthInterval = time.Second      // between checks for a due probe or another process's pause
+	healthRefresh  = 5 * time.Second  // between reports while the breaker is closed
+	healthTTL      = 30 * time.Second // after which a process that has not reported is ignored
+	recoverySpread = 3 * time.Second  // period over which retries resume after an outage
 )
 
-// HealthReporter tells all processes how the calls of this one go, probes a
-// provider that was down, and brings forward what waited for it. Every process
-// that charges runs one.
+// HealthReporter shares a process's view of Stripe with the dashboard and the other processes. It also probes a
+// half-open circuit breaker, and reschedules waiting operations when Stripe recovers. Every worker runs one.
+//
+// Rate limit pauses are shared, because the limit applies to the account. Breakers are not, because an outage may be
+// one host's network.
 type HealthReporter struct {
-	pool    *pgxpool.Pool
-	ops     *operations.Store
-	gateway *Gateway
-	log     *slog.Logger
-	state   string // what was told last
+	pool       *pgxpool.Pool
+	owner      string
+	gateway    *stripe.Gateway
+	log        *slog.Logger
+	breaker    string // as last reported
+	reportedAt time.Time
 }
 
-// NewHealthReporter returns a reporter on the calls of g, under the name under
-// which ops holds its leases.
-func NewHealthReporter(pool *pgxpool.Pool, ops *operations.Store, g *Gateway, log *slog.Logger) *HealthReporter {
-	return &HealthReporter{pool: pool, ops: ops, gateway: g, log: log, state: BreakerClosed}
+// NewHealthReporter returns a HealthReporter that reports under the name ops.Owner().
+func NewHealthReporter(pool *pgxpool.Pool, ops *operations.Store, g *stripe.Gateway, log *slog.Logger) *HealthReporter {
+	return &HealthReporter{pool: pool, owner: ops.Owner(), gateway: g, log: log, breaker: stripe.BreakerClosed}
 }
 
-// Run reports until ctx ends: at every move of the breaker and every five seconds.
+// Run reports until ctx is done, and then deletes the process's report. It logs errors and retries.
 func (r *HealthReporter) Run(ctx context.Context) {
-	beat, look := time.NewTicker(heartbeat), time.NewTicker(lookEvery)
-	defer beat.Stop()
-	defer look.Stop()
-	for {
-		if err := r.RunOnce(ctx); err != nil && ctx.Err() == nil {
-			r.log.ErrorContext(ctx, "reporting on the provider", "error", err)
+	for ctx.Err() == nil {
+		step := r.followPause
+		if time.Since(r.reportedAt) >= healthRefresh || r.gateway.Breaker() != stripe.BreakerClosed {
+			step = r.RunOnce
 		}
-		for waiting := true; waiting; {
-			select {
-			case <-ctx.Done():
-				r.forget(context.WithoutCancel(ctx))
-				return
-			case <-beat.C:
-				waiting = false
-			case <-r.gateway.pressure.changed:
-				waiting = false
-			case <-look.C:
-				if err := r.Follow(ctx); err != nil && ctx.Err() == nil {
-					r.log.ErrorContext(ctx, "looking at how other processes fare", "error", err)
-				}
-				waiting = r.gateway.Breaker() != BreakerHalfOpen
-			}
+		if err := step(ctx); err != nil && ctx.Err() == nil {
+			r.log.ErrorContext(ctx, "Stripe health report failed", "error", err)
+		}
+		select {
+		case <-r.gateway.HealthChanged():
+			r.reportedAt = time.Time{}
+		case <-time.After(healthInterval):
+		case <-ctx.Done():
 		}
 	}
-}
 
-// Follow makes the calls of this process pause as long as those of any other
-// that was told to slow down: the limit is the account's, not a process's.
-func (r *HealthReporter) Follow(ctx context.Context) error {
-	left, err := longestPause(ctx, r.pool, r.ops.Owner())
-	if err == nil && left > 0 {
-		r.gateway.pressure.pauseFor(left)
-	}
-	return err
-}
-
-// forget takes back what was told: a process that is gone has no health. One
-// that is killed is left out once it is silent.
-func (r *HealthReporter) forget(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
 	defer cancel()
-	if err := forgetHealth(ctx, r.pool, r.ops.Owner()); err != nil {
-		r.log.WarnContext(ctx, "taking back what was told of the provider", "error", err)
-	}
+	_, _ = r.pool.Exec(ctx, `DELETE FROM provider_health WHERE owner = $1`, r.owner) // it expires anyway
 }
 
-// RunOnce sends a probe if one is due, tells the state, and brings forward what
-// waited for the provider if it has just come back. A crash in between loses
-// nothing: what waits comes round by itself, only later.
+// RunOnce probes Stripe if a probe is due, reports, and applies other processes' pauses.
+// A crash before it reschedules operations only leaves them on their normal backoff.
 func (r *HealthReporter) RunOnce(ctx context.Context) error {
-	if r.gateway.Breaker() == BreakerHalfOpen {
+	if r.gateway.Breaker() == stripe.BreakerHalfOpen {
 		r.gateway.Probe(ctx)
 	}
-	now := r.gateway.health()
-	if now.Breaker != r.state {
-		r.log.WarnContext(ctx, "the breaker before the provider has moved", "from", r.state, "to", now.Breaker, "last_error", now.LastError)
+
+	health := r.gateway.Health()
+	if health.Breaker != r.breaker {
+		r.log.WarnContext(ctx, "Stripe circuit breaker changed state",
+			"from", r.breaker, "to", health.Breaker, "last_error", health.LastError)
 	}
-	back := now.Breaker == BreakerClosed && r.state != BreakerClosed
-	if back {
-		n, err := r.ops.Hasten(ctx, comeBack, waitUnavailable, waitUnknown, waitBusy)
+	if health.Breaker != r.breaker && health.Breaker == stripe.BreakerClosed {
+		_, err := operations.NewCommands(r.pool).Reschedule(ctx, operations.RescheduleParams{
+			Reasons: []operations.Reason{ReasonProviderUnavailable, ReasonOutcomeUnknown, ReasonProviderBusy},
+			Within:  recoverySpread,
+		})
 		if err != nil {
 			return err
 		}
-		r.log.InfoContext(ctx, "the provider is back", "brought_forward", n)
 	}
-	r.state = now.Breaker
-	return saveHealth(ctx, r.pool, r.ops.Owner(), now)
+	r.breaker, r.reportedAt = health.Breaker, time.Now()
+
+	if err := r.save(ctx, health); err != nil {
+		return err
+	}
+	return r.followPause(ctx)
 }
 
-// Breaker is the state of the breaker before the provider.
-func (g *Gateway) Breaker() string {
-	switch g.pressure.breaker.State() {
-	case gobreaker.StateOpen:
-		return BreakerOpen
-	case gobreaker.StateHalfOpen:
-		return BreakerHalfOpen
-	default:
-		return BreakerClosed
+func (r *HealthReporter) save(ctx context.Context, h stripe.Health) error {
+	_, err := r.pool.Exec(ctx, `
+		WITH purged AS (
+			DELETE FROM provider_health WHERE owner <> @owner AND seen_at < clock_timestamp() - interval '1 hour'
+		)
+		INSERT INTO provider_health (owner, breaker, since, paused_until, calls, failures,
+			last_error, last_error_at, seen_at)
+		SELECT @owner, @breaker, t - @age::interval, t + nullif(@pause::interval, '0'), @calls, @failures,
+			nullif(@error, ''), CASE WHEN @error <> '' THEN t - @error_age::interval END, t
+		FROM clock_timestamp() t
+		ON CONFLICT (owner) DO UPDATE
+		SET breaker = @breaker, since = excluded.since, paused_until = excluded.paused_until,
+			calls = @calls, failures = @failures,
+			last_error = excluded.last_error, last_error_at = excluded.last_error_at, seen_at = excluded.seen_at`,
+		pgx.NamedArgs{
+			"owner": r.owner, "breaker": h.Breaker, "age": h.BreakerAge, "pause": h.PausedFor, "calls": h.Calls,
+			"failures": h.Failures, "error": operations.CleanText(h.LastError), "error_age": h.LastErrorAge,
+		})
+	if err != nil {
+		return fmt.Errorf("saving Stripe health: %w", err)
 	}
+	return nil
 }
 
-// healthNow is how the calls of this process go, as spans of its own clock.
-type healthNow struct {
-	Breaker         string
-	Since           time.Duration // ago
-	PausedFor       time.Duration // from now; 0 is not paused
-	Calls, Failures int64
-	LastError       string
-	LastErrorAge    time.Duration
+// followPause pauses the gateway for as long as any other process is rate limited.
+func (r *HealthReporter) followPause(ctx context.Context) error {
+	var pause time.Duration
+	err := r.pool.QueryRow(ctx, `
+		SELECT greatest(max(paused_until) - clock_timestamp(), '0')
+		FROM provider_health
+		WHERE owner <> $1`, r.owner).Scan(&pause)
+	if err != nil {
+		return fmt.Errorf("reading rate limit pauses: %w", err)
+	}
+	r.gateway.Pause(pause)
+	return nil
 }
 
-func (g *Gateway) health() healthNow {
-	p, now := g.pressure, time.Now()
-	state := g.Breaker() // before the lock: asking may move it, and that takes the lock
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	h := healthNow{Breaker: state, Since: now.Sub(p.since), PausedFor: max(0, p.until.Sub(now))}
-	h.Calls, h.Failures = p.recent.sum(now)
-	if p.last != nil {
-		h.LastError, h.LastErrorAge = p.last.Error(), now.Sub(p.lastAt)
+// ProcessHealth is one process's latest [stripe.Health], on the database clock.
+type ProcessHealth struct {
+	Owner       string     `json:"owner"`
+	Breaker     string     `json:"breaker"`
+	Since       time.Time  `json:"since"` // when the breaker entered its state
+	PausedUntil *time.Time `json:"paused_until,omitempty"`
+	Calls       int64      `json:"calls"`
+	Failures    int64      `json:"failures"`
+	LastError   *string    `json:"last_error,omitempty"`
+	LastErrorAt *time.Time `json:"last_error_at,omitempty"`
+	SeenAt      time.Time  `json:"seen_at"`
+}
+
+// ProviderHealth combines the reports of all live processes.
+type ProviderHealth struct {
+	Breaker   string          `json:"breaker"` // the worst state; empty if no process is reporting
+	Since     time.Time       `json:"since"`   // when the first process entered that state
+	Calls     int64           `json:"calls"`
+	Failures  int64           `json:"failures"`
+	Processes []ProcessHealth `json:"processes"` // sorted by owner
+}
+
+// FailuresPerMille returns the failures per thousand calls.
+func (h ProviderHealth) FailuresPerMille() int64 { return h.Failures * 1000 / max(h.Calls, 1) }
+
+// Health returns Stripe's health as seen by the processes that have reported in the last 30 seconds.
+func Health(ctx context.Context, db postgres.DB) (h ProviderHealth, err error) {
+	h.Processes, err = collectRows(ctx, db, "reading Stripe health", pgx.RowToStructByName[ProcessHealth], `
+		SELECT owner, breaker, since, paused_until, calls, failures, last_error, last_error_at, seen_at
+		FROM provider_health
+		WHERE seen_at > clock_timestamp() - $1::interval
+		ORDER BY owner`, healthTTL)
+
+	severity := map[string]int{stripe.BreakerClosed: 1, stripe.BreakerHalfOpen: 2, stripe.BreakerOpen: 3}
+	for _, p := range h.Processes {
+		h.Calls += p.Calls
+		h.Failures += p.Failures
+		if severity[p.Breaker] > severity[h.Breaker] || p.Breaker == h.Breaker && p.Since.Before(h.Since) {
+			h.Breaker, h.Since = p.Breaker, p.Since
+		}
 	}
-	return h
+	return h, err
 }

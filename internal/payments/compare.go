@@ -1,0 +1,221 @@
+package payments
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"shop/internal/operations"
+	"shop/internal/payments/stripe"
+	"shop/internal/platform/money"
+	"shop/internal/platform/postgres"
+)
+
+// Finding is the result of comparing a Stripe object with our records.
+type Finding int
+
+// Findings.
+const (
+	FindingNone     Finding = iota // nothing to do
+	FindingBehind                  // our records are out of date, and a sync can fix that
+	FindingMismatch                // the records contradict each other; a Review was opened
+	FindingOrphan                  // no charge accounts for the payment; an OrphanPayment was recorded
+)
+
+// Comparer compares single Stripe objects with our records. It never changes an order, payment or refund.
+// Package reconcile applies it to the whole account.
+type Comparer struct {
+	pool    *pgxpool.Pool
+	gateway *stripe.Gateway
+	log     *slog.Logger
+}
+
+// NewComparer returns a Comparer that logs mismatches and orphans as errors.
+func NewComparer(pool *pgxpool.Pool, gateway *stripe.Gateway, log *slog.Logger) *Comparer {
+	return &Comparer{pool: pool, gateway: gateway, log: log}
+}
+
+// CompareIntent compares a PaymentIntent with its charge and payment. If they are behind, it requests a sync.
+func (c *Comparer) CompareIntent(ctx context.Context, pi stripe.PaymentIntent) (Finding, error) {
+	if !isFinal(pi) && pi.Status != stripe.StatusRequiresCapture {
+		return FindingNone, nil
+	}
+	charge, orphanNote, err := findOwner(ctx, c.pool, pi.Operation, pi.ID)
+	switch {
+	case err != nil:
+		return FindingNone, err
+	case orphanNote != "":
+		return c.recordOrphan(ctx, pi, orphanNote)
+	case charge.Succeeded():
+		return c.comparePayment(ctx, pi)
+	case charge.State == operations.Running, charge.State == operations.Stuck && !charge.OutcomeUnknown:
+		return FindingNone, nil // a status check could not claim it
+	}
+	return FindingBehind, postgres.InTx(ctx, c.pool, func(tx pgx.Tx) error { return RequestCheck(ctx, tx, charge) })
+}
+
+// findOwner returns the charge that has recorded a PaymentIntent or still may. key comes from the metadata.
+// If there is no such charge, orphanNote says why.
+func findOwner(
+	ctx context.Context, db postgres.DB, key operations.Key, intent string,
+) (charge operations.Operation, orphanNote string, err error) {
+	charge, err = operations.NewQueries(db).Find(ctx, ChargeKind, key, intent)
+	switch {
+	case errors.Is(err, operations.ErrNotFound) && key == "":
+		return charge, "created outside the shop", nil
+	case errors.Is(err, operations.ErrNotFound):
+		return charge, "its charge is missing, possibly after a database restore", nil
+	case hasOtherIntent(charge, intent):
+		return charge, "duplicate of " + charge.ProviderRef, nil
+	case charge.State == operations.Done && !charge.Succeeded():
+		return charge, fmt.Sprintf("its charge is recorded as %s", charge.Outcome), nil
+	}
+	return charge, "", err
+}
+
+func hasOtherIntent(charge operations.Operation, intent string) bool {
+	return charge.ProviderRef != "" && charge.ProviderRef != intent
+}
+
+func (c *Comparer) comparePayment(ctx context.Context, pi stripe.PaymentIntent) (Finding, error) {
+	payment, found, err := PaymentByIntent(ctx, c.pool, pi.ID)
+	received := money.Money{Amount: pi.Received, Currency: pi.Currency}
+	switch {
+	case err != nil || !found || !isFinal(pi):
+		return FindingNone, err
+	case payment.State == PaymentAuthorized:
+		return FindingBehind, postgres.InTx(ctx, c.pool, func(tx pgx.Tx) error {
+			return requestAuthorizationSync(ctx, tx, payment.OrderID, pi.ID)
+		})
+	case payment.Amount == received:
+		return FindingNone, nil
+	}
+	// The order stays paid, because it may have shipped.
+	return FindingMismatch, c.openReview(ctx, Review{
+		Intent: pi.ID, OrderID: payment.OrderID, OpKey: payment.OpKey, Expected: payment.Amount, Received: received,
+		Note: fmt.Sprintf("Stripe captured %s, but %s is recorded", received, payment.Amount),
+	})
+}
+
+// CompareRefund compares a Stripe refund with our record of it, which it also returns.
+// After FindingBehind, the caller requests TopicSyncRefunds.
+func (c *Comparer) CompareRefund(ctx context.Context, remote stripe.Refund) (Finding, Refund, error) {
+	payment, found, err := PaymentByIntent(ctx, c.pool, remote.PaymentIntent)
+	if err != nil || !found {
+		return FindingNone, Refund{}, err
+	}
+	local, found, err := matchRefund(ctx, c.pool, payment, remote)
+	switch {
+	case err != nil, remote.Unsuccessful() && local.State == StateFailed:
+		return FindingNone, local, err
+	case !found, remote.Unsuccessful():
+		return FindingBehind, local, nil
+	case local.Amount != amountOf(remote), local.State == StateFailed && remote.Status == stripe.StatusSucceeded:
+		return FindingMismatch, local, c.openReview(ctx, Review{
+			Intent: remote.ID, OrderID: local.OrderID, OpKey: cmp.Or(local.OpKey, payment.OpKey),
+			Expected: local.Amount, Received: amountOf(remote),
+			Note: fmt.Sprintf("Stripe refunded %s (%s), but refund %s is recorded as %s (%s)",
+				amountOf(remote), remote.Status, local.PublicID, local.Amount, local.State),
+		})
+	case local.State == StateRequested:
+		return FindingBehind, local, nil
+	}
+	return FindingNone, local, nil
+}
+
+// CompareDispute compares a Stripe dispute with our record of it. It ignores disputes of unrecorded payments.
+// After FindingBehind, the caller requests TopicSyncDispute.
+func (c *Comparer) CompareDispute(ctx context.Context, d stripe.Dispute) (Finding, error) {
+	var behind bool
+	err := c.pool.QueryRow(ctx, `
+		SELECT EXISTS (SELECT FROM payments WHERE provider_ref = $1)
+			AND NOT EXISTS (SELECT FROM disputes WHERE provider_ref = $2 AND state = $3)`,
+		d.PaymentIntent, d.ID, d.Status).Scan(&behind)
+	if err != nil {
+		return FindingNone, fmt.Errorf("comparing dispute %s: %w", d.ID, err)
+	}
+	if behind {
+		return FindingBehind, nil
+	}
+	return FindingNone, nil
+}
+
+func (c *Comparer) openReview(ctx context.Context, r Review) error {
+	c.log.ErrorContext(ctx, "records differ from Stripe", "order", r.OrderID, "provider_ref", r.Intent, "note", r.Note)
+	return insertReview(ctx, c.pool, r)
+}
+
+// RecheckReview resolves a review if our records now match Stripe's, or if its charge ended without a payment.
+func (c *Comparer) RecheckReview(ctx context.Context, r Review) (resolved bool, err error) {
+	op, err := operations.NewQueries(c.pool).Get(ctx, r.OpKey)
+	if err != nil {
+		return false, err
+	}
+	unpaid := op.Kind == ChargeKind && op.ProviderRef == r.Intent && op.State == operations.Done && !op.Succeeded()
+
+	var matches bool
+	err = c.pool.QueryRow(ctx, `
+		SELECT EXISTS (SELECT FROM payments WHERE (provider_ref, amount, currency) = ($1, $2, $3))
+			OR EXISTS (SELECT FROM refunds WHERE (provider_ref, amount, currency, state) = ($1, $2, $3, 'succeeded'))`,
+		r.Intent, r.Received.Amount, r.Received.Currency).Scan(&matches)
+	if err != nil {
+		return false, fmt.Errorf("rechecking the review of %s: %w", r.Intent, err)
+	}
+	if !unpaid && !matches {
+		return false, nil
+	}
+	return true, resolveReview(ctx, c.pool, r.Intent)
+}
+
+func (c *Comparer) recordOrphan(ctx context.Context, pi stripe.PaymentIntent, note string) (Finding, error) {
+	if funded, err := c.hasFunds(ctx, pi); err != nil || !funded {
+		return FindingNone, err
+	}
+	if pi.Status == stripe.StatusRequiresCapture {
+		note += " (uncaptured)"
+	}
+	c.log.ErrorContext(ctx, "orphan payment", "payment_intent", pi.ID, "note", note)
+	return FindingOrphan, upsertOrphan(ctx, c.pool, pi, note)
+}
+
+// RecheckOrphan resolves an orphan if it is now recorded as a payment, or if its funds were returned at Stripe.
+func (c *Comparer) RecheckOrphan(ctx context.Context, intent string) (resolved bool, err error) {
+	_, recorded, err := PaymentByIntent(ctx, c.pool, intent)
+	if err != nil {
+		return false, err
+	}
+	if recorded {
+		return true, resolveOrphan(ctx, c.pool, intent)
+	}
+
+	pi, _, err := c.gateway.RetrieveIntent(ctx, intent)
+	if stripe.IsNotFound(err) {
+		return false, nil // this does not show that the funds were returned
+	}
+	if err != nil {
+		return false, err
+	}
+	if funded, err := c.hasFunds(ctx, pi); err != nil || funded {
+		return false, err
+	}
+	return true, resolveOrphan(ctx, c.pool, intent)
+}
+
+// hasFunds reports whether a PaymentIntent is authorized, or has captured more than was refunded or charged back.
+func (c *Comparer) hasFunds(ctx context.Context, pi stripe.PaymentIntent) (bool, error) {
+	if pi.Status != stripe.StatusSucceeded {
+		return pi.Status == stripe.StatusRequiresCapture, nil
+	}
+	refunds, _, err := c.gateway.RefundsOf(ctx, pi.ID) // pi.Refunded would include authorization reversals
+	remaining := pi.Received - stripe.TotalRefunded(refunds)
+	if err != nil || remaining <= 0 {
+		return false, err
+	}
+	lost, err := c.gateway.AmountLost(ctx, pi.ID, pi.Received)
+	return remaining > lost, err
+}

@@ -1,0 +1,159 @@
+package payments_test
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/stretchr/testify/require"
+
+	"shop/internal/operations"
+	"shop/internal/orders"
+	"shop/internal/payments"
+	"shop/internal/payments/paymentstest"
+	"shop/internal/payments/stripe"
+	"shop/internal/platform/apperr"
+	"shop/internal/platform/postgres"
+)
+
+func requestReturn(f *paymentstest.Fixture, intent, id string) (key operations.Key, err error) {
+	err = postgres.InTx(f.T.Context(), f.Pool, func(tx pgx.Tx) (err error) {
+		key, err = payments.RequestReturn(f.T.Context(), tx, f.Ops, intent, id)
+		return err
+	})
+	return key, err
+}
+
+func requireNotReturnable(f *paymentstest.Fixture, intent string) {
+	f.T.Helper()
+	_, err := requestReturn(f, intent, "act_refused")
+	require.Equal(f.T, apperr.Conflict, apperr.KindOf(err))
+}
+
+func placeLostOrder(f *paymentstest.Fixture) (orders.Order, operations.Key) {
+	return f.PlaceWith(f.Installation.DeriveID("ord", "lost"), payments.Method{PaymentMethod: paymentstest.Visa})
+}
+
+// losePaidOrder pays an order, erases it with a restore, and lets its idempotency keys expire.
+func losePaidOrder(f *paymentstest.Fixture) (intent string) {
+	restore := f.Backup()
+	_, key := placeLostOrder(f)
+	intent = f.Succeed(key).ProviderRef
+	restore()
+	f.Advance(72 * time.Hour)
+	return intent
+}
+
+func TestOrphan_AdoptedByRetriedOrder(t *testing.T) {
+	t.Parallel()
+	f := paymentstest.New(t)
+	intent := losePaidOrder(f)
+	require.NoError(t, f.Service.SyncRefunds(t.Context(), intent))
+
+	order, key := placeLostOrder(f)
+	require.Equal(t, order.PublicID, f.Orphans()[0].OrderPublicID)
+	requireNotReturnable(f, intent)
+
+	require.Equal(t, intent, f.Succeed(key).ProviderRef)
+	f.RequirePaidOnce(order, key)
+	require.Empty(t, f.Orphans())
+	requireNotReturnable(f, intent)
+	f.RequireInvariants()
+
+	// A comparison that raced with the charge records the orphan again.
+	f.Exec(`UPDATE orphan_payments SET finalized_at = NULL`)
+	requireNotReturnable(f, intent)
+	_, err := payments.NewComparer(f.Pool, f.Gateway, f.Log).RecheckOrphan(t.Context(), intent)
+	require.NoError(t, err)
+	require.Empty(t, f.Orphans())
+}
+
+func TestOrphan_NotAdoptedOnceReturnIsRequested(t *testing.T) {
+	t.Parallel()
+	for _, state := range []operations.State{operations.Pending, operations.Done} {
+		t.Run(string(state), func(t *testing.T) {
+			t.Parallel()
+			f := paymentstest.New(t)
+			intent := losePaidOrder(f)
+			require.NoError(t, f.Service.SyncRefunds(t.Context(), intent))
+			returnKey, err := requestReturn(f, intent, "act_1")
+			require.NoError(t, err)
+			if state == operations.Done {
+				f.Succeed(returnKey)
+			}
+
+			order, key := placeLostOrder(f)
+			f.Run(key)
+			require.Equal(t, orders.PaymentFailed, f.Order(order).State)
+			require.Zero(t, f.Count(`SELECT count(*) FROM payments`))
+
+			f.Succeed(returnKey)
+			require.Equal(t, []int64{3600}, f.Charged())
+			require.Equal(t, []int64{3600}, f.Refunded())
+			f.RequireInvariants()
+		})
+	}
+}
+
+func TestReturnOrphan_ReturnsDuplicatePayment(t *testing.T) {
+	t.Parallel()
+	for capture, endpoint := range map[string]string{
+		"automatic": paymentstest.CreateRefund, "manual": paymentstest.CancelIntent,
+	} {
+		t.Run(capture, func(t *testing.T) {
+			t.Parallel()
+			f := paymentstest.New(t)
+			_, charge := f.Place(paymentstest.Visa)
+			original := f.Succeed(charge).ProviderRef
+			duplicate := f.PayInStripe(fmt.Sprintf("capture_method=%s&metadata[operation]=%s", capture, charge))
+
+			f.Receive(stripe.Event{Type: "charge.succeeded", PaymentIntent: duplicate, Operation: charge})
+			f.RunSyncs()
+			require.Contains(t, f.Orphans()[0].Note, "duplicate of "+original)
+			require.EqualValues(t, 777, f.Orphans()[0].Amount.Amount)
+			requireNotReturnable(f, original)
+
+			key, err := requestReturn(f, duplicate, "act_1")
+			require.NoError(t, err)
+			f.LoseResponse(key, endpoint)
+			requireNotReturnable(f, duplicate)
+
+			f.Succeed(key)
+			require.Empty(t, f.Orphans())
+			require.EqualValues(t, 777, f.Intent(duplicate).Refunded)
+			require.Equal(t, 1, f.Count(`SELECT count(*) FROM payments`))
+			f.RequireInvariants()
+		})
+	}
+}
+
+func TestReturnOrphan_RefundsOnceAcrossRestores(t *testing.T) {
+	t.Parallel()
+	f := paymentstest.New(t)
+	intent := f.PayInStripe("")
+	require.NoError(t, f.Service.SyncRefunds(t.Context(), intent))
+	restore := f.Backup()
+
+	for _, id := range []string{"act_1", "act_1", "act_2"} {
+		restore()
+		key, err := requestReturn(f, intent, id)
+		require.NoError(t, err)
+		f.Succeed(key)
+		require.Equal(t, []int64{777}, f.Refunded())
+		require.Empty(t, f.Orphans())
+		f.Advance(25 * time.Hour)
+	}
+}
+
+func TestReturnOrphan_RefusalKeepsOrphanOpen(t *testing.T) {
+	t.Parallel()
+	f := paymentstest.New(t)
+	intent := f.PayInStripe("payment_method=pm_card_createDispute")
+	require.NoError(t, f.Service.SyncRefunds(t.Context(), intent))
+
+	key, err := requestReturn(f, intent, "act_1")
+	require.NoError(t, err)
+	require.Equal(t, operations.Failed, f.Run(key).Outcome)
+	require.Len(t, f.Orphans(), 1)
+}

@@ -1,0 +1,134 @@
+package paymentstest
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"net/http"
+	"net/url"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/stretchr/testify/require"
+
+	"shop/internal/operations"
+	"shop/internal/outbox"
+	"shop/internal/payments"
+	"shop/internal/payments/stripe"
+)
+
+// Events returns a new event receiver, as another process would have.
+func (f *Fixture) Events() *payments.Events {
+	return payments.NewEvents(f.Pool, f.Ops, f.Installation, f.Log)
+}
+
+// Receive delivers an event and returns its operation. The ID and API version are optional.
+func (f *Fixture) Receive(e stripe.Event) operations.Operation {
+	f.T.Helper()
+	e.ID, e.APIVersion = cmp.Or(e.ID, fmt.Sprint("evt_", rand.Int64())), cmp.Or(e.APIVersion, stripe.APIVersion)
+	require.NoError(f.T, f.Events().Receive(f.T.Context(), e))
+	key, err := payments.EventKey(e.ID)
+	require.NoError(f.T, err)
+	return f.Op(key)
+}
+
+// Notify delivers an event about a PaymentIntent and runs the syncs that it requests.
+func (f *Fixture) Notify(eventType, intentID string) {
+	f.T.Helper()
+	f.Receive(stripe.Event{Type: eventType, PaymentIntent: intentID})
+	f.RunSyncs()
+}
+
+// RunSyncs runs the requested status checks and syncs until there are none left, as the workers would.
+func (f *Fixture) RunSyncs() {
+	f.T.Helper()
+	for ctx := f.T.Context(); ; {
+		var (
+			topic   outbox.Topic
+			check   payments.Check
+			request payments.SyncRequest
+		)
+		err := f.Pool.QueryRow(ctx, `
+			UPDATE outbox_messages
+			SET dispatched_at = clock_timestamp()
+			WHERE id = (SELECT min(id) FROM outbox_messages WHERE dispatched_at IS NULL AND topic ~ 'sync_|check_')
+			RETURNING topic, payload, payload`).Scan(&topic, &check, &request)
+		if errors.Is(err, pgx.ErrNoRows) {
+			return
+		}
+		switch topic {
+		case payments.TopicCheck:
+			_, err = f.Ops.Do(ctx, check.OpKey, operations.DoOptions{Early: true}, f.Handle)
+			if operations.IsSkipped(err) {
+				continue
+			}
+		case payments.TopicSyncRefunds:
+			err = f.Service.SyncRefunds(ctx, request.PaymentIntent)
+		case payments.TopicSyncAuthorization:
+			err = f.Service.SyncAuthorization(ctx, request.PaymentIntent)
+		case payments.TopicSyncDispute:
+			err = f.Service.SyncDispute(ctx, request)
+		}
+		require.NoError(f.T, err)
+	}
+}
+
+// LoseResponse runs an operation whose request to endpoint takes effect but gets no response.
+func (f *Fixture) LoseResponse(key operations.Key, endpoint string) operations.Operation {
+	f.T.Helper()
+	f.Fault("html_502_with_effect", endpoint, 1)
+	op := f.Run(key)
+	require.True(f.T, op.OutcomeUnknown)
+	return op
+}
+
+// PayInStripe creates and confirms a PaymentIntent of $7.77 without the shop, and returns its ID.
+// overrides is a query string of other parameters.
+func (f *Fixture) PayInStripe(overrides string) string {
+	f.T.Helper()
+	form := url.Values{
+		"amount": {"777"}, "currency": {"usd"}, "confirm": {"true"},
+		"payment_method": {Visa}, "payment_method_types[]": {"card"},
+	}
+	extra, err := url.ParseQuery(overrides)
+	require.NoError(f.T, err)
+	maps.Copy(form, extra)
+
+	var intent struct{ ID string }
+	f.API(http.MethodPost, "/v1/payment_intents", form, &intent)
+	return intent.ID
+}
+
+// DisputeID returns the ID of a PaymentIntent's only dispute.
+func (f *Fixture) DisputeID(intentID string) string {
+	f.T.Helper()
+	var list struct{ Data []struct{ ID string } }
+	f.API(http.MethodGet, "/v1/disputes?payment_intent="+intentID, nil, &list)
+	require.Len(f.T, list.Data, 1)
+	return list.Data[0].ID
+}
+
+// Orphans returns the unresolved orphan payments.
+func (f *Fixture) Orphans() []payments.OrphanPayment {
+	f.T.Helper()
+	orphans, err := payments.OrphanPayments(f.T.Context(), f.Pool, payments.ExceptionFilter{Limit: 100})
+	require.NoError(f.T, err)
+	return orphans
+}
+
+// Reviews returns the unresolved reviews.
+func (f *Fixture) Reviews() []payments.Review {
+	f.T.Helper()
+	reviews, err := payments.Reviews(f.T.Context(), f.Pool, payments.ExceptionFilter{Limit: 100})
+	require.NoError(f.T, err)
+	return reviews
+}
+
+// Exceptions counts the unresolved exceptions.
+func (f *Fixture) Exceptions() payments.Exceptions {
+	f.T.Helper()
+	open, err := payments.OpenExceptions(f.T.Context(), f.Pool)
+	require.NoError(f.T, err)
+	return open
+}

@@ -1,0 +1,235 @@
+// Package reconcile compares the shop's records with Stripe's, and fetches the events whose webhooks never arrived.
+//
+// A [Reconciler] does not repair records itself. It requests a sync for those that are behind, and its [Report]
+// lists what needs an operator. Runs are safe to repeat, interrupt and overlap.
+package reconcile
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"shop/internal/operations"
+	"shop/internal/payments"
+	"shop/internal/payments/stripe"
+	"shop/internal/platform/installation"
+	"shop/internal/platform/postgres"
+)
+
+// Names in reconciliation_cursors.
+const (
+	cursorCompleted = "stripe"               // start time of the last complete scan
+	cursorStarted   = "stripe-scan-started"  // start time of the unfinished scan
+	cursorPosition  = "stripe-scan-position" // creation time up to which that scan has compared objects
+	cursorEvents    = "stripe-events"        // creation time up to which events have been fetched
+)
+
+const (
+	objectOverlap  = 26 * time.Hour // a PaymentIntent can succeed long after it was created
+	eventOverlap   = time.Hour      // covers clock skew and events that are listed late
+	eventRetention = 30 * 24 * time.Hour
+
+	minWindow = time.Minute
+	maxWindow = 24 * time.Hour
+	pageSize  = 100
+)
+
+// Reconciler reconciles one installation with its Stripe account. It is safe for concurrent use.
+type Reconciler struct {
+	pool        *pgxpool.Pool
+	ops         operations.Queries
+	gateway     *stripe.Gateway
+	comparer    *payments.Comparer
+	events      *payments.Events
+	installedAt time.Time
+	log         *slog.Logger
+}
+
+// New returns a Reconciler for inst.
+func New(
+	pool *pgxpool.Pool, ops *operations.Store, g *stripe.Gateway, inst installation.Installation, log *slog.Logger,
+) *Reconciler {
+	return &Reconciler{
+		pool: pool, ops: ops.Queries(), gateway: g, installedAt: inst.CreatedAt, log: log,
+		comparer: payments.NewComparer(pool, g, log), events: payments.NewEvents(pool, ops, inst, log),
+	}
+}
+
+// Run compares the objects created since 26 hours before the last complete run, and fetches missed events.
+// It saves its progress, so the next run resumes after an error or crash. With an error, the report is partial.
+func (r *Reconciler) Run(ctx context.Context) (Report, error) {
+	var (
+		name    string
+		at      time.Time
+		cursors = map[string]time.Time{}
+	)
+	rows, _ := r.pool.Query(ctx, `SELECT name, at FROM reconciliation_cursors`)
+	if _, err := pgx.ForEachRow(rows, []any{&name, &at}, func() error { cursors[name] = at; return nil }); err != nil {
+		return Report{}, fmt.Errorf("reading reconciliation cursors: %w", err)
+	}
+	return r.runFrom(ctx, cursors)
+}
+
+// All is like Run, but starts from the creation of the installation.
+func (r *Reconciler) All(ctx context.Context) (Report, error) { return r.runFrom(ctx, nil) }
+
+// Since compares the objects created since the given time, or all if it is zero. It fetches no events and does not
+// affect later runs.
+func (r *Reconciler) Since(ctx context.Context, since time.Time) (Report, error) {
+	s := r.newScan(since)
+	_, err := s.compareRange(ctx, stripe.Range{Since: since})
+	if err == nil {
+		err = s.recheckOpen(ctx)
+	}
+	return s.report, err
+}
+
+func (r *Reconciler) runFrom(ctx context.Context, cursors map[string]time.Time) (Report, error) {
+	now, err := postgres.Now(ctx, r.pool)
+	if err != nil {
+		return Report{}, err
+	}
+	s := r.newScan(cmp.Or(cursors[cursorCompleted], r.installedAt).Add(-objectOverlap))
+	err = errors.Join(
+		s.compareObjects(ctx, cursors, now),
+		s.fetchEvents(ctx, cmp.Or(cursors[cursorEvents], r.installedAt), now),
+	)
+	return s.report, err
+}
+
+// compareObjects starts or resumes a scan. It leaves half of ctx's remaining time for fetching events.
+func (s *scan) compareObjects(ctx context.Context, cursors map[string]time.Time, now time.Time) error {
+	if deadline, ok := ctx.Deadline(); ok {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, time.Until(deadline)/2)
+		defer cancel()
+	}
+	from, started, window := s.report.Since, now, time.Hour
+	if position := cursors[cursorPosition]; !position.Before(from) {
+		// The interrupted window may have been too large for the time available.
+		from, started, window = position, cursors[cursorStarted], minWindow
+	}
+
+	err := eachWindow(from, now, window, func(created stripe.Range) (int, error) {
+		if err := s.savePosition(ctx, started, created.Since); err != nil {
+			return 0, err
+		}
+		return s.compareRange(ctx, created)
+	})
+	if err == nil {
+		err = s.recheckOpen(ctx)
+	}
+	if err != nil {
+		return fmt.Errorf("comparing with Stripe (the next run will resume): %w", cmp.Or(ctx.Err(), err))
+	}
+
+	return postgres.InTx(ctx, s.pool, func(tx pgx.Tx) error {
+		_, err := tx.Exec(ctx, `DELETE FROM reconciliation_cursors WHERE name IN ($1, $2)`,
+			cursorStarted, cursorPosition)
+		if err != nil {
+			return fmt.Errorf("clearing the scan position: %w", err)
+		}
+		return advanceCursor(ctx, tx, cursorCompleted, started)
+	})
+}
+
+// fetchEvents receives the events since from that have no operation. A webhook that arrives later is a duplicate.
+func (s *scan) fetchEvents(ctx context.Context, from, now time.Time) error {
+	if oldest := now.Add(-eventRetention); from.Before(oldest) {
+		from = oldest
+	}
+	return eachWindow(from, now, minWindow, func(created stripe.Range) (int, error) {
+		before := s.report.Events
+		batch := map[operations.Key]stripe.Event{}
+		err := s.gateway.Events(ctx, created, func(e stripe.Event) error {
+			key, err := payments.EventKey(e.ID)
+			if batch[key] = e; err != nil || len(batch) < pageSize {
+				return err
+			}
+			return s.receiveMissed(ctx, batch)
+		})
+		if err == nil {
+			err = s.receiveMissed(ctx, batch)
+		}
+		if err != nil {
+			return 0, fmt.Errorf("fetching Stripe events: %w", err)
+		}
+
+		fetched := now.Add(-max(eventOverlap, now.Sub(cmp.Or(created.Until, now))))
+		return s.report.Events - before, advanceCursor(ctx, s.pool, cursorEvents, fetched)
+	})
+}
+
+// receiveMissed receives the unknown events in batch, and empties it.
+func (s *scan) receiveMissed(ctx context.Context, batch map[operations.Key]stripe.Event) error {
+	known, err := s.ops.Existing(ctx, slices.Collect(maps.Keys(batch)))
+	if err != nil {
+		return err
+	}
+	for key, e := range batch {
+		if known[key] {
+			continue
+		}
+		if err := s.events.ReceiveFrom(ctx, operations.SourceReconcile, e); err != nil {
+			return err
+		}
+		s.report.Missed = append(s.report.Missed, e.ID)
+	}
+	if missed := len(batch) - len(known); missed > 0 {
+		s.log.WarnContext(ctx, "fetched Stripe events that no webhook delivered", "count", missed)
+	}
+	s.report.Events += len(batch)
+	clear(batch)
+	return nil
+}
+
+// eachWindow calls fn for consecutive time ranges, oldest first; the last is open-ended. Stripe lists newest first,
+// so a cursor can advance only after a whole range. fn returns the number of objects read, and the window adapts to
+// hold between one and ten pages.
+func eachWindow(from, now time.Time, window time.Duration, fn func(stripe.Range) (int, error)) error {
+	for until := from.Add(window); until.Before(now); from, until = until, until.Add(window) {
+		switch n, err := fn(stripe.Range{Since: from, Until: until}); {
+		case err != nil:
+			return err
+		case n < pageSize:
+			window = min(2*window, maxWindow)
+		case n > 10*pageSize:
+			window = max(window/2, minWindow)
+		}
+	}
+	_, err := fn(stripe.Range{Since: from})
+	return err
+}
+
+// savePosition records a scan's progress. Of concurrent scans, it keeps the earliest start and the furthest position.
+func (r *Reconciler) savePosition(ctx context.Context, started, position time.Time) error {
+	_, err := r.pool.Exec(ctx, `
+		INSERT INTO reconciliation_cursors AS c (name, at)
+		VALUES ($1, $2), ($3, $4)
+		ON CONFLICT (name) DO UPDATE
+		SET at = CASE c.name WHEN $1 THEN least(c.at, $2) ELSE greatest(c.at, $4) END`,
+		cursorStarted, started, cursorPosition, position)
+	if err != nil {
+		return fmt.Errorf("saving the scan position: %w", err)
+	}
+	return nil
+}
+
+func advanceCursor(ctx context.Context, db postgres.DB, name string, at time.Time) error {
+	_, err := db.Exec(ctx, `
+		INSERT INTO reconciliation_cursors AS c (name, at)
+		VALUES ($1, $2)
+		ON CONFLICT (name) DO UPDATE SET at = greatest(c.at, $2)`, name, at)
+	if err != nil {
+		return fmt.Errorf("advancing cursor %s: %w", name, err)
+	}
+	return nil
+}

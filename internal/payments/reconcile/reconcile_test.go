@@ -1,0 +1,101 @@
+package reconcile_test
+
+import (
+	"net/http"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"shop/internal/payments"
+	"shop/internal/payments/paymentstest"
+	"shop/internal/payments/reconcile"
+	"shop/internal/payments/stripe"
+)
+
+func newReconciler(f *paymentstest.Fixture) *reconcile.Reconciler {
+	return reconcile.New(f.Pool, f.Ops, f.Gateway, f.Installation, f.Log)
+}
+
+func run(f *paymentstest.Fixture) reconcile.Report {
+	f.T.Helper()
+	report, err := newReconciler(f).Run(f.T.Context())
+	require.NoError(f.T, err)
+	return report
+}
+
+func TestRun_FetchesMissedEvents(t *testing.T) {
+	t.Parallel()
+	f := paymentstest.New(t)
+	order, key := f.Place(paymentstest.ThreeDSecure)
+	f.Authenticate(f.Run(key).ProviderRef, "approve")
+
+	first := run(f)
+	require.Positive(t, first.Events)
+	require.Len(t, first.Missed, first.Events)
+
+	checks := f.Messages(payments.TopicCheck)
+	require.NoError(t, f.Gateway.Events(t.Context(), stripe.Range{}, func(e stripe.Event) error {
+		require.EqualValues(t, 1, f.Receive(e).Replays, "a late webhook is a duplicate")
+		return nil
+	}))
+	require.Equal(t, checks, f.Messages(payments.TopicCheck))
+	f.RunSyncs()
+	f.RequirePaidOnce(order, key)
+
+	second := run(f)
+	require.Equal(t, first.Events, second.Events, "runs overlap")
+	require.Empty(t, second.Missed)
+}
+
+func TestRun_CatchesUpAndThenReadsIncrementally(t *testing.T) {
+	t.Parallel()
+	f := paymentstest.New(t)
+	for range 3 {
+		f.Paid()
+		f.Advance(49 * time.Hour)
+	}
+	f.Fault("error_500_without_effect", "GET /v1/events", 1)
+	report, err := newReconciler(f).Run(t.Context())
+	require.Error(t, err)
+	require.Equal(t, 3, report.Compared)
+
+	report = run(f)
+	require.Zero(t, report.Compared)
+	require.Len(t, report.Missed, 6, "two events per charge")
+	require.Zero(t, run(f).Events)
+
+	report, err = newReconciler(f).All(t.Context())
+	require.NoError(t, err)
+	require.Equal(t, 3, report.Compared)
+	require.Equal(t, 6, report.Events)
+	require.Empty(t, report.Missed)
+}
+
+func TestRun_ResumesInterruptedScan(t *testing.T) {
+	t.Parallel()
+	f := paymentstest.New(t)
+	f.Paid()
+	windows := make(chan string, 100)
+	f.Intercept(func(w http.ResponseWriter, r *http.Request) bool {
+		if r.URL.Path != "/v1/refunds" {
+			return false
+		}
+		if windows <- r.URL.Query().Get("created[gte]"); len(windows) != 3 {
+			return false
+		}
+		w.WriteHeader(http.StatusBadGateway)
+		return true
+	})
+
+	report, err := newReconciler(f).Run(t.Context())
+	require.ErrorAs(t, err, new(*stripe.Error))
+	require.Zero(t, report.Compared, "the payment is in a later window")
+	require.Positive(t, report.Events, "events are fetched regardless")
+
+	require.Equal(t, 1, run(f).Compared)
+	require.Equal(t, 1, run(f).Compared, "runs overlap")
+	first, _, failed, resumed := <-windows, <-windows, <-windows, <-windows
+	require.NotEqual(t, first, failed)
+	require.Equal(t, failed, resumed)
+}

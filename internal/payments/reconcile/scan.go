@@ -1,0 +1,206 @@
+package reconcile
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"shop/internal/operations"
+	"shop/internal/outbox"
+	"shop/internal/payments"
+	"shop/internal/payments/stripe"
+	"shop/internal/platform/postgres"
+)
+
+const (
+	maxRechecks = 100  // open orphans, and open disputes, that one run retrieves from Stripe
+	maxListed   = 1000 // open orphans, and open reviews, that one run reads
+)
+
+// scan is the state of one run.
+type scan struct {
+	*Reconciler
+	report  Report
+	objects map[operations.Key]string // the first refund or orphan seen for each operation
+}
+
+func (r *Reconciler) newScan(since time.Time) *scan {
+	return &scan{Reconciler: r, report: newReport(since), objects: map[operations.Key]string{}}
+}
+
+// compareRange compares the objects created in a range and returns their number.
+func (s *scan) compareRange(ctx context.Context, created stripe.Range) (int, error) {
+	before := s.report.Compared
+	if err := s.gateway.PaymentIntents(ctx, created, counted(ctx, s, s.compareIntent)); err != nil {
+		return 0, err
+	}
+	if err := s.gateway.Refunds(ctx, created, counted(ctx, s, s.compareRefund)); err != nil {
+		return 0, err
+	}
+	err := s.gateway.Disputes(ctx, created, counted(ctx, s, s.compareDispute))
+	return s.report.Compared - before, err
+}
+
+func counted[T any](ctx context.Context, s *scan, compare func(context.Context, T) error) func(T) error {
+	return func(object T) error {
+		s.report.Compared++
+		return compare(ctx, object)
+	}
+}
+
+func (s *scan) compareIntent(ctx context.Context, pi stripe.PaymentIntent) error {
+	switch finding, err := s.comparer.CompareIntent(ctx, pi); {
+	case err != nil:
+		return err
+	case finding == payments.FindingBehind:
+		s.report.Behind = append(s.report.Behind, pi.ID)
+	case finding == payments.FindingOrphan:
+		s.report.Orphans = append(s.report.Orphans, pi.ID)
+		return s.checkDuplicate(ctx, payments.ChargeKind, pi.Operation, pi.ID)
+	}
+	return nil
+}
+
+func (s *scan) compareRefund(ctx context.Context, remote stripe.Refund) error {
+	if !remote.Unsuccessful() {
+		if err := s.checkDuplicate(ctx, payments.RefundKind, remote.Operation, remote.ID); err != nil {
+			return err
+		}
+	}
+	switch finding, local, err := s.comparer.CompareRefund(ctx, remote); {
+	case err != nil:
+		return err
+	case finding == payments.FindingMismatch:
+		s.report.RefundMismatches = append(s.report.RefundMismatches, RefundMismatch{
+			Refund: local.PublicID, OrderID: local.OrderID, PaymentIntent: remote.PaymentIntent,
+			Amount: local.Amount.Amount, Currency: local.Amount.Currency, State: local.State,
+			ProviderRefund: remote.ID, ProviderStatus: remote.Status,
+			ProviderAmount: remote.Amount, ProviderCurrency: remote.Currency,
+		})
+	case finding == payments.FindingBehind && !slices.Contains(s.report.Refunds, remote.PaymentIntent):
+		s.report.Refunds = append(s.report.Refunds, remote.PaymentIntent)
+		return s.requestSync(ctx, payments.TopicSyncRefunds, payments.SyncRequest{PaymentIntent: remote.PaymentIntent})
+	}
+	return nil
+}
+
+func (s *scan) compareDispute(ctx context.Context, d stripe.Dispute) error {
+	finding, err := s.comparer.CompareDispute(ctx, d)
+	if finding != payments.FindingBehind || slices.Contains(s.report.Disputes, d.ID) {
+		return err
+	}
+	s.report.Disputes = append(s.report.Disputes, d.ID)
+	request := payments.SyncRequest{PaymentIntent: d.PaymentIntent, Dispute: d.ID}
+	return s.requestSync(ctx, payments.TopicSyncDispute, request)
+}
+
+func (s *scan) requestSync(ctx context.Context, topic outbox.Topic, r payments.SyncRequest) error {
+	return postgres.InTx(ctx, s.pool, func(tx pgx.Tx) error { return payments.RequestSync(ctx, tx, topic, r) })
+}
+
+// checkDuplicate reports a Stripe object if the operation in its metadata has another one: either on record or,
+// because a restore may have lost that record, seen earlier in this run.
+func (s *scan) checkDuplicate(ctx context.Context, kind string, key operations.Key, id string) error {
+	if key == "" {
+		return nil
+	}
+	op, err := s.ops.Find(ctx, kind, key, "")
+	if err != nil && !errors.Is(err, operations.ErrNotFound) {
+		return err
+	}
+
+	first := cmp.Or(s.objects[key], op.ProviderRef, id)
+	s.objects[key] = first
+	if first != id {
+		duplicate := Duplicate{Operation: key, Objects: []string{first, id}}
+		s.report.Duplicates = append(s.report.Duplicates, duplicate)
+		s.log.ErrorContext(ctx, "duplicate at Stripe", "op_key", key, "objects", duplicate.Objects)
+	}
+	return nil
+}
+
+// recheckOpen rechecks and reports what is still unresolved, however old it is.
+func (s *scan) recheckOpen(ctx context.Context) error {
+	return errors.Join(s.recheckOrphans(ctx), s.recheckDisputes(ctx), s.recheckReviews(ctx), s.listStuck(ctx))
+}
+
+func (s *scan) recheckOrphans(ctx context.Context) error {
+	orphans, err := payments.OrphanPayments(ctx, s.pool, payments.ExceptionFilter{Limit: maxListed})
+	if err != nil {
+		return err
+	}
+	orphans = slices.DeleteFunc(orphans, func(o payments.OrphanPayment) bool {
+		return slices.Contains(s.report.Orphans, o.Intent) // just compared
+	})
+
+	for i, rank := range rand.Perm(len(orphans)) { // a random sample, so that each is rechecked eventually
+		var resolved bool
+		if rank < maxRechecks {
+			if resolved, err = s.comparer.RecheckOrphan(ctx, orphans[i].Intent); err != nil {
+				return err
+			}
+		}
+		if !resolved {
+			s.report.Orphans = append(s.report.Orphans, orphans[i].Intent)
+		}
+	}
+	return nil
+}
+
+func (s *scan) recheckDisputes(ctx context.Context) error {
+	open, err := payments.SampleOpenDisputes(ctx, s.pool, maxRechecks)
+	if err != nil {
+		return err
+	}
+	for _, id := range open {
+		dispute, _, err := s.gateway.RetrieveDispute(ctx, id)
+		if err == nil {
+			err = s.compareDispute(ctx, dispute)
+		}
+		if err != nil && !stripe.IsNotFound(err) {
+			return err
+		}
+	}
+	return nil
+}
+
+func (s *scan) recheckReviews(ctx context.Context) error {
+	reviews, err := payments.Reviews(ctx, s.pool, payments.ExceptionFilter{Limit: maxListed})
+	if err != nil {
+		return err
+	}
+	reported := s.report.mismatchedRefunds()
+	for _, review := range reviews {
+		resolved, err := s.comparer.RecheckReview(ctx, review)
+		if err != nil {
+			return err
+		}
+		if !resolved && !slices.Contains(reported, review.Intent) {
+			s.report.Reviews = append(s.report.Reviews, review.Intent)
+		}
+	}
+	return nil
+}
+
+// listStuck reports stuck payment operations, except those for which this run requested a status check.
+func (s *scan) listStuck(ctx context.Context) error {
+	for _, kind := range []string{
+		payments.ChargeKind, payments.CaptureKind, payments.VoidKind, payments.RefundKind, payments.ReturnKind,
+	} {
+		stuck, err := s.ops.List(ctx, operations.Filter{State: operations.Stuck, Kind: kind, Sort: operations.Oldest})
+		if err != nil {
+			return err
+		}
+		for _, op := range stuck {
+			if !slices.Contains(s.report.Behind, op.ProviderRef) {
+				s.report.Stuck = append(s.report.Stuck, cmp.Or(op.ProviderRef, string(op.Key)))
+			}
+		}
+	}
+	return nil
+}

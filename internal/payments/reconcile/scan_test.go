@@ -1,0 +1,219 @@
+package reconcile_test
+
+import (
+	"net/http"
+	"net/url"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"shop/internal/orders"
+	"shop/internal/payments"
+	"shop/internal/payments/paymentstest"
+	"shop/internal/payments/reconcile"
+)
+
+func compareSince(f *paymentstest.Fixture, since time.Time) reconcile.Report {
+	f.T.Helper()
+	report, err := newReconciler(f).Since(f.T.Context(), since)
+	require.NoError(f.T, err)
+	return report
+}
+
+func compareAll(f *paymentstest.Fixture) reconcile.Report { return compareSince(f, time.Time{}) }
+
+// recheck reconciles a period that starts after every object was created.
+func recheck(f *paymentstest.Fixture) reconcile.Report {
+	return compareSince(f, time.Now().AddDate(1, 0, 0))
+}
+
+// https://github.com/woocommerce/woocommerce-gateway-stripe/issues/5691
+func TestReconcile_FinishesChargeWithoutWebhooks(t *testing.T) {
+	t.Parallel()
+	f := paymentstest.New(t)
+	order, key := f.Place(paymentstest.Visa)
+	intent := f.LoseResponse(key, paymentstest.ConfirmIntent).ProviderRef
+
+	require.Equal(t, []string{intent}, compareAll(f).Behind)
+	f.RunSyncs()
+	f.RequirePaidOnce(order, key)
+
+	report := compareAll(f)
+	require.Empty(t, report.Behind)
+	require.NoError(t, report.Err())
+}
+
+func TestReconcile_SyncsCapture(t *testing.T) {
+	t.Parallel()
+	f := paymentstest.New(t)
+	order := f.Authorized()
+	require.Empty(t, compareAll(f).Behind)
+
+	f.CaptureInStripe(f.IntentID(order), 900)
+	require.Equal(t, []string{f.IntentID(order)}, compareAll(f).Behind)
+	f.RunSyncs()
+	require.Equal(t, 900, f.Count(`SELECT amount_captured FROM orders`))
+
+	report := compareAll(f)
+	require.Empty(t, report.Behind)
+	require.Empty(t, report.Refunds, "the released remainder is not a refund")
+}
+
+func TestReconcile_SyncsNewAndFailedRefunds(t *testing.T) {
+	t.Parallel()
+	f := paymentstest.New(t)
+	_, key := f.Place("pm_card_refundFail")
+	intent := f.Succeed(key).ProviderRef
+	f.RefundInStripe(intent, 100)
+	f.RefundInStripe(intent, 100)
+
+	for _, state := range []string{payments.StateSucceeded, payments.StateFailed} {
+		require.Equal(t, []string{intent}, compareAll(f).Refunds)
+		f.RunSyncs()
+		require.Equal(t, 200, f.Count(`SELECT sum(amount) FROM refunds WHERE state = $1`, state))
+		require.Empty(t, compareAll(f).Refunds)
+		f.Advance(time.Minute)
+	}
+}
+
+func TestReconcile_SyncsDisputes(t *testing.T) {
+	t.Parallel()
+	f := paymentstest.New(t)
+	_, key := f.Place("pm_card_createDispute")
+	dispute := f.DisputeID(f.Succeed(key).ProviderRef)
+
+	require.Equal(t, []string{dispute}, compareAll(f).Disputes)
+	f.RunSyncs()
+	require.Empty(t, compareAll(f).Disputes)
+
+	f.API(http.MethodPost, "/v1/disputes/"+dispute+"/close", nil, nil)
+	require.Equal(t, []string{dispute}, compareAll(f).Disputes)
+	require.Equal(t, []string{dispute}, recheck(f).Disputes)
+}
+
+func TestReconcile_ReportsOrphansUntilFundsAreReturned(t *testing.T) {
+	t.Parallel()
+	f := paymentstest.New(t)
+	paid := f.PayInStripe("payment_method=pm_card_refundFail")
+	authorized := f.PayInStripe("capture_method=manual")
+	disputed := f.PayInStripe("payment_method=pm_card_createDispute")
+	f.PayInStripe("confirm=false")
+	f.PayInStripe("metadata[installation]=other")
+	requireOrphans := func(want ...string) {
+		t.Helper()
+		require.ElementsMatch(t, want, recheck(f).Orphans)
+		require.ElementsMatch(t, want, compareAll(f).Orphans)
+		require.Len(t, f.Orphans(), len(want))
+	}
+
+	require.ErrorContains(t, compareAll(f).Err(), paid)
+	require.Equal(t, 3*777, f.Count(`SELECT sum(amount) FROM orphan_payments`))
+	require.Zero(t, f.Count(`SELECT count(*) FROM payments`))
+
+	f.API(http.MethodPost, "/v1/payment_intents/"+authorized+"/cancel", nil, nil)
+	requireOrphans(paid, disputed)
+	f.API(http.MethodPost, "/v1/disputes/"+f.DisputeID(disputed)+"/close", nil, nil)
+	f.RefundInStripe(paid, 700)
+	requireOrphans(paid)
+	f.RefundInStripe(paid, 77)
+	requireOrphans()
+
+	f.Advance(time.Minute) // the refunds fail
+	compareAll(f)
+	requireOrphans(paid)
+}
+
+func TestReconcile_ReportsPaymentOfAbandonedCharge(t *testing.T) {
+	t.Parallel()
+	f := paymentstest.New(t)
+	_, key := f.Place(paymentstest.Visa)
+	f.Abandon(key)
+	intent := f.PayInStripe("capture_method=manual&metadata[operation]=" + string(key))
+
+	require.Equal(t, []string{intent}, compareAll(f).Orphans)
+	require.Equal(t, "its charge is recorded as failed (uncaptured)", f.Orphans()[0].Note)
+}
+
+func TestReconcile_ReportsDuplicates(t *testing.T) {
+	t.Parallel()
+	f := paymentstest.New(t)
+	restore := f.Backup()
+	order, key := f.Place(paymentstest.Visa)
+	charge := f.Succeed(key)
+	refund := f.Succeed(f.RequestRefund(order, "rfd_1", 500))
+	require.NoError(t, compareAll(f).Err())
+	f.Advance(48 * time.Hour)
+
+	var secondRefund struct{ ID string }
+	f.API(http.MethodPost, "/v1/refunds", url.Values{
+		"payment_intent": {charge.ProviderRef}, "amount": {"500"}, "metadata[operation]": {string(refund.Key)},
+		"metadata[refund_id]": {"rfd_1"}, "metadata[order_id]": {order.PublicID},
+	}, &secondRefund)
+	require.ErrorContains(t, compareAll(f).Err(), secondRefund.ID)
+	f.RunSyncs()
+	require.Equal(t, 1000, f.Count(`SELECT sum(amount) FROM refunds WHERE state = 'succeeded'`))
+
+	secondIntent := f.PayInStripe("metadata[operation]=" + string(key))
+	require.Equal(t, []reconcile.Duplicate{
+		{Operation: charge.Key, Objects: []string{charge.ProviderRef, secondIntent}},
+		{Operation: refund.Key, Objects: []string{refund.ProviderRef, secondRefund.ID}},
+	}, compareSince(f, time.Now().Add(time.Hour)).Duplicates, "the originals are outside the period")
+
+	restore()
+	require.Len(t, compareAll(f).Duplicates, 2, "the operations are lost")
+}
+
+func TestReconcile_ReportsChargeWithWrongAmount(t *testing.T) {
+	t.Parallel()
+	f := paymentstest.New(t)
+	order, key := f.Place(paymentstest.Visa)
+	intent := f.PayInStripe("")
+	f.Exec(`UPDATE operations SET provider_ref = $2 WHERE op_key = $1`, key, intent)
+
+	require.Equal(t, []string{intent}, compareAll(f).Behind)
+	f.RunSyncs()
+	require.Equal(t, orders.NeedsReview, f.Order(order).State)
+	require.Zero(t, f.Count(`SELECT count(*) FROM payments`))
+
+	require.Empty(t, compareAll(f).Behind)
+	require.Equal(t, "stuck: "+intent+"; amount mismatches: "+intent, recheck(f).Unresolved())
+}
+
+func TestReconcile_ReportsPaymentMismatchUntilCorrected(t *testing.T) {
+	t.Parallel()
+	f := paymentstest.New(t)
+	order := f.Paid()
+	f.Exec(`UPDATE payments SET amount = 3500`)
+
+	require.Equal(t, []string{f.IntentID(order)}, compareAll(f).Reviews)
+	require.Error(t, recheck(f).Err())
+	require.Equal(t, "Stripe captured $36.00, but $35.00 is recorded", f.Reviews()[0].Note)
+	require.Equal(t, orders.Paid, f.Order(order).State)
+
+	f.Exec(`UPDATE payments SET amount = 3600`)
+	require.NoError(t, recheck(f).Err())
+}
+
+func TestReconcile_ReportsRefundMismatchWithoutRepairingIt(t *testing.T) {
+	t.Parallel()
+	f := paymentstest.New(t)
+	order := f.Paid()
+	refund := f.Succeed(f.RequestRefund(order, "rfd_1", 1000))
+
+	for state, amount := range map[string]int64{payments.StateSucceeded: 900, payments.StateFailed: 1000} {
+		f.Exec(`UPDATE refunds SET state = $1, amount = $2`, state, amount)
+		report := compareAll(f)
+		require.Equal(t, []reconcile.RefundMismatch{{
+			Refund: "rfd_1", ProviderRefund: refund.ProviderRef, PaymentIntent: f.IntentID(order), OrderID: order.ID,
+			Amount: amount, Currency: "usd", State: state,
+			ProviderAmount: 1000, ProviderCurrency: "usd", ProviderStatus: "succeeded",
+		}}, report.RefundMismatches)
+		require.Equal(t, "refund mismatches: "+refund.ProviderRef, report.Unresolved())
+		require.Empty(t, report.Refunds)
+
+		require.Len(t, f.Reviews(), 1)
+		require.Equal(t, refund.Key, f.Reviews()[0].OpKey)
+		require.EqualValues(t, amount, f.Count(`SELECT amount FROM refunds WHERE state = $1`, state))
+	}
+}

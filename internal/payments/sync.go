@@ -1,0 +1,246 @@
+package payments
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"shop/internal/operations"
+	"shop/internal/outbox"
+	"shop/internal/payments/stripe"
+	"shop/internal/platform/money"
+	"shop/internal/platform/postgres"
+)
+
+// Topics that request a sync with Stripe's current state. Their payload is a SyncRequest.
+const (
+	TopicSyncRefunds       outbox.Topic = "refund.sync_requested"        // for Service.SyncRefunds
+	TopicSyncAuthorization outbox.Topic = "authorization.sync_requested" // for Service.SyncAuthorization
+	TopicSyncDispute       outbox.Topic = "dispute.sync_requested"       // for Service.SyncDispute
+)
+
+const authorizationSyncInterval = 6 * time.Hour
+
+// ErrNotRecorded means that a sync depends on a charge or capture that is not recorded yet. Retry it later.
+var ErrNotRecorded = errors.New("payment is not recorded yet")
+
+// SyncRequest identifies the Stripe objects to sync.
+type SyncRequest struct {
+	PaymentIntent string `json:"payment_intent"`
+	Dispute       string `json:"dispute,omitempty"` // only for TopicSyncDispute
+}
+
+// RequestSync appends a message with one of the sync topics.
+func RequestSync(ctx context.Context, tx pgx.Tx, topic outbox.Topic, r SyncRequest) error {
+	return outbox.Append(ctx, tx, topic, SubjectPaymentIntent, r.PaymentIntent, r)
+}
+
+// requestRefundSync picks up refunds made before the payment was recorded, whose events found nothing to update.
+func requestRefundSync(ctx context.Context, tx pgx.Tx, orderID int64, pi stripe.PaymentIntent) error {
+	if pi.Refunded == 0 {
+		return nil
+	}
+	return publish(ctx, tx, TopicSyncRefunds, orderID, SyncRequest{PaymentIntent: pi.ID})
+}
+
+func requestAuthorizationSync(ctx context.Context, tx pgx.Tx, orderID int64, intent string) error {
+	return publish(ctx, tx, TopicSyncAuthorization, orderID, SyncRequest{PaymentIntent: intent})
+}
+
+// SyncRefunds brings a PaymentIntent's refunds up to date: it advances our unfinished refunds, imports unknown
+// ones, and reverses those that failed after succeeding. A PaymentIntent that has no payment is passed to
+// [Comparer.CompareIntent] instead.
+//
+// Retry after ErrNotRecorded or operations.ErrLeaseHeld.
+func (s *Service) SyncRefunds(ctx context.Context, intent string) error {
+	payment, found, err := PaymentByIntent(ctx, s.pool, intent)
+	if err != nil {
+		return err
+	}
+	if !found {
+		return s.compareUnrecorded(ctx, intent)
+	}
+
+	refunds, _, err := s.gateway.RefundsOf(ctx, intent)
+	if err != nil {
+		return err
+	}
+	if len(refunds) > 0 && payment.State == PaymentAuthorized {
+		return fmt.Errorf("syncing the refunds of %s: %w", intent, ErrNotRecorded)
+	}
+	for _, refund := range slices.Backward(refunds) {
+		if err := s.syncRefund(ctx, payment, refund); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (s *Service) compareUnrecorded(ctx context.Context, intent string) error {
+	pi, _, err := s.gateway.RetrieveIntent(ctx, intent)
+	if stripe.IsNotFound(err) || s.gateway.IsForeign(pi.Metadata) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	_, err = NewComparer(s.pool, s.gateway, s.log).CompareIntent(ctx, pi)
+	return err
+}
+
+func (s *Service) syncRefund(ctx context.Context, payment Payment, remote stripe.Refund) error {
+	local, found, err := matchRefund(ctx, s.pool, payment, remote)
+	switch {
+	case err != nil:
+		return err
+	case !found:
+		err = postgres.InTx(ctx, s.pool, func(tx pgx.Tx) error { return s.importRefund(ctx, tx, payment, remote) })
+	case local.State == StateRequested:
+		err = s.checkNow(ctx, local.OpKey, operations.DoOptions{Force: local.Amount == amountOf(remote)}, s.Refund)
+	}
+	if err != nil || !remote.Unsuccessful() {
+		return err
+	}
+	return postgres.InTx(ctx, s.pool, func(tx pgx.Tx) error { return s.reverseRefund(ctx, tx, payment, remote) })
+}
+
+// matchRefund returns our record of a Stripe refund. Metadata can be copied, so the operation key matches only an
+// unfinished refund of the same payment.
+func matchRefund(ctx context.Context, db postgres.DB, payment Payment, remote stripe.Refund) (Refund, bool, error) {
+	// Look up the key first. If the refund finishes between the two statements, the second finds it.
+	local, found, err := queryRefund(ctx, db, `r.op_key = $1 AND r.state = 'requested'`, remote.Operation)
+	if err != nil || found && local.PaymentID == payment.ID {
+		return local, found, err
+	}
+	return queryRefund(ctx, db, `r.provider_ref = $1`, remote.ID)
+}
+
+func amountOf(r stripe.Refund) money.Money {
+	return money.Money{Amount: r.Amount, Currency: r.Currency}
+}
+
+// checkNow runs an unfinished operation ahead of schedule. It returns ErrLeaseHeld so that the sync is retried:
+// the lease holder may have read Stripe's state before the change.
+func (s *Service) checkNow(
+	ctx context.Context, key operations.Key, opts operations.DoOptions, handler operations.Handler,
+) error {
+	opts.Source, opts.Early = operations.SourceWebhook, true
+	_, err := s.ops.Do(ctx, key, opts, handler)
+	if operations.IsSkipped(err) && !errors.Is(err, operations.ErrLeaseHeld) {
+		return nil
+	}
+	return err
+}
+
+// RefundReversed is the payload of refund.failed for a refund that had already succeeded.
+type RefundReversed struct {
+	RefundParams
+	ReversedAt time.Time `json:"reversed_at"`
+}
+
+// reverseRefund marks a succeeded refund as failed, which makes its amount refundable again. Its operation keeps
+// its outcome. See https://docs.stripe.com/refunds#failed-refunds.
+func (s *Service) reverseRefund(ctx context.Context, tx pgx.Tx, payment Payment, remote stripe.Refund) error {
+	const message = "the refund failed after it had succeeded, so the customer did not receive it"
+	if err := lockOrderPayments(ctx, tx, payment.OrderID); err != nil {
+		return err
+	}
+	refund, found, err := queryRefund(ctx, tx, `r.provider_ref = $1 AND r.state = 'succeeded'`, remote.ID)
+	if err != nil || !found {
+		return err
+	}
+
+	reversed := RefundReversed{RefundParams: refund.params()}
+	err = tx.QueryRow(ctx, `
+		UPDATE refunds
+		SET state = 'failed', failure_message = $2, reversed_at = clock_timestamp()
+		WHERE id = $1
+		RETURNING reversed_at`, refund.ID, message).Scan(&reversed.ReversedAt)
+	if err != nil {
+		return fmt.Errorf("reversing refund %s: %w", refund.PublicID, err)
+	}
+
+	s.log.ErrorContext(ctx, "refund reversed", "order", refund.OrderID, "refund", refund.PublicID)
+	if refund.OpKey != "" {
+		check := operations.Call{Name: "retrieve", Result: remote.Status, Error: message}
+		err := operations.NewCommands(tx).RecordCall(ctx, refund.OpKey, operations.SourceWebhook, check)
+		if err != nil {
+			return err
+		}
+	}
+	return publish(ctx, tx, TopicRefundFailed, refund.OrderID, reversed)
+}
+
+// SyncAuthorization records an authorization that Stripe shows as captured, voided or expired. If we have requested
+// a capture or void, that operation records it. Retry after operations.ErrLeaseHeld.
+func (s *Service) SyncAuthorization(ctx context.Context, intent string) error {
+	payment, _, err := PaymentByIntent(ctx, s.pool, intent)
+	if err != nil || payment.State != PaymentAuthorized {
+		return err
+	}
+	pi, _, err := s.gateway.RetrieveIntent(ctx, intent)
+	if err != nil || !isFinal(pi) {
+		return err
+	}
+
+	var request Capture
+	err = postgres.InTx(ctx, s.pool, func(tx pgx.Tx) error {
+		payment, err := lockPaymentByIntent(ctx, tx, intent)
+		if err != nil || payment.State != PaymentAuthorized {
+			return err
+		}
+		var requested bool
+		if request, requested, err = liveCapture(ctx, tx, payment.ID); err != nil || requested {
+			return err
+		}
+		return s.importCapture(ctx, tx, payment, pi)
+	})
+	if err != nil || request.OpKey == "" {
+		return err
+	}
+
+	handler := s.Capture
+	if request.Void {
+		handler = s.Void
+	}
+	return s.checkNow(ctx, request.OpKey, operations.DoOptions{Force: true}, handler)
+}
+
+// isFinal reports whether a PaymentIntent's status can no longer change.
+func isFinal(pi stripe.PaymentIntent) bool {
+	return pi.Status == stripe.StatusSucceeded || pi.Status == stripe.StatusCanceled
+}
+
+// ScheduleAuthorizationSyncs requests a sync of up to limit authorizations that have had none for six hours, and
+// returns their number. This detects an expiry whose webhook was lost.
+func (s *Service) ScheduleAuthorizationSyncs(ctx context.Context, limit int) (int, error) {
+	var intents []string
+	err := postgres.InTx(ctx, s.pool, func(tx pgx.Tx) (err error) {
+		intents, err = collectRows(ctx, tx, "selecting authorizations to sync", pgx.RowTo[string], `
+			UPDATE payments
+			SET last_synced_at = clock_timestamp()
+			WHERE id IN (
+				SELECT id
+				FROM payments
+				WHERE state = 'authorized' AND last_synced_at < (SELECT clock_timestamp() - $1::interval)
+				ORDER BY last_synced_at
+				LIMIT $2
+				FOR UPDATE SKIP LOCKED
+			)
+			RETURNING provider_ref`, authorizationSyncInterval, limit)
+		if err != nil {
+			return err
+		}
+		for _, intent := range intents {
+			if err := RequestSync(ctx, tx, TopicSyncAuthorization, SyncRequest{PaymentIntent: intent}); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	return len(intents), err
+}

@@ -1,0 +1,192 @@
+package payments_test
+
+import (
+	"net/http"
+	"net/http/httputil"
+	"net/url"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"shop/internal/operations"
+	"shop/internal/orders"
+	"shop/internal/payments"
+	"shop/internal/payments/paymentstest"
+	"shop/internal/payments/stripe"
+	"shop/internal/platform/apperr"
+)
+
+// afterNextResponse calls fn after Stripe has executed the service's next request with the given method, and before
+// the service receives the response.
+func afterNextResponse(f *paymentstest.Fixture, method string, fn func()) {
+	target, err := url.Parse(f.StripeURL)
+	require.NoError(f.T, err)
+	var called atomic.Bool
+	proxy := httputil.NewSingleHostReverseProxy(target)
+	proxy.ModifyResponse = func(r *http.Response) error {
+		if r.Request.Method == method && !called.Swap(true) {
+			fn()
+		}
+		return nil
+	}
+	f.Intercept(func(w http.ResponseWriter, r *http.Request) bool { proxy.ServeHTTP(w, r); return true })
+}
+
+// https://github.com/antiwork/gumroad/pull/6193
+func TestSyncRefunds_BeforeOurCommit(t *testing.T) {
+	t.Parallel()
+	f := paymentstest.New(t)
+	order := f.Paid()
+	intent := f.IntentID(order)
+	afterNextResponse(f, http.MethodPost, func() {
+		assert.ErrorIs(t, f.Service.SyncRefunds(t.Context(), intent), operations.ErrLeaseHeld)
+	})
+
+	f.Succeed(f.RequestRefund(order, "rfd_1", 500))
+	f.Notify("charge.refunded", intent)
+
+	require.Equal(t, []int64{500}, f.Refunded())
+	require.Equal(t, 1, f.Count(`SELECT count(*) FROM refunds`))
+	require.Equal(t, 1, f.Messages(payments.TopicRefunded))
+	f.RequireInvariants()
+}
+
+func TestSyncRefunds_BeforePaymentIsRecorded(t *testing.T) {
+	t.Parallel()
+	for _, capture := range []payments.CaptureMethod{payments.CaptureAutomatic, payments.CaptureManual} {
+		t.Run(string(capture), func(t *testing.T) {
+			t.Parallel()
+			f := paymentstest.New(t)
+			order, key := f.PlaceWith("", payments.Method{PaymentMethod: paymentstest.Visa, Capture: capture})
+			intent := f.LoseResponse(key, paymentstest.ConfirmIntent).ProviderRef
+			if capture == payments.CaptureManual {
+				f.CaptureInStripe(intent, 3600)
+			}
+			f.RefundInStripe(intent, 100)
+
+			f.Notify("charge.refunded", intent)
+			f.RequirePaidOnce(order, key)
+			require.Equal(t, 100, f.Count(`SELECT sum(amount) FROM refunds WHERE state = 'succeeded'`))
+			f.RequireInvariants()
+		})
+	}
+}
+
+func TestSyncRefunds_ReversesFailedRefund(t *testing.T) {
+	t.Parallel()
+	for _, origin := range []string{"shop", "Stripe"} {
+		t.Run(origin, func(t *testing.T) {
+			t.Parallel()
+			f := paymentstest.New(t)
+			order, charge := f.Place("pm_card_refundFail")
+			intent := f.Succeed(charge).ProviderRef
+			if origin == "shop" {
+				f.Succeed(f.RequestRefund(order, "rfd_1", 0))
+			} else {
+				f.RefundInStripe(intent, 3600)
+				f.Notify("charge.refunded", intent)
+			}
+			_, _, err := paymentstest.Submit(f, payments.RequestRefund,
+				payments.RefundRequest{ID: "rfd_2", OrderID: order.ID, Reason: "damaged", Actor: "ada"})
+			require.Equal(t, apperr.Invalid, apperr.KindOf(err), "already refunded in full")
+
+			f.Advance(time.Minute)
+			f.Notify("charge.refund.updated", intent)
+			f.Notify("refund.updated", intent)
+			require.Empty(t, f.Refunded())
+			require.Equal(t, 1, f.Count(`SELECT count(*) FROM refunds`))
+			require.Equal(t, 1, f.Messages(payments.TopicRefundFailed))
+			require.Equal(t, payments.Exceptions{ReversedRefunds: 1}, f.Exceptions())
+			f.RequireInvariants()
+
+			f.Succeed(f.RequestRefund(order, "rfd_3", 3600))
+			require.Zero(t, f.Exceptions())
+		})
+	}
+}
+
+// https://github.com/Automattic/woocommerce-payments/issues/739
+func TestSyncAuthorization_RecordsExpiry(t *testing.T) {
+	t.Parallel()
+	for _, trigger := range []string{"event", "schedule"} {
+		t.Run(trigger, func(t *testing.T) {
+			t.Parallel()
+			f := paymentstest.New(t)
+			order := f.Authorized()
+			f.Advance(7*24*time.Hour + time.Minute)
+
+			if trigger == "event" {
+				f.Notify("payment_intent.canceled", f.IntentID(order))
+			} else {
+				require.EqualValues(t, 1, f.Exceptions().ExpiringAuthorizations)
+				for _, want := range []int{1, 0} {
+					n, err := f.Service.ScheduleAuthorizationSyncs(t.Context(), 10)
+					require.NoError(t, err)
+					require.Equal(t, want, n)
+				}
+				f.RunSyncs()
+			}
+			require.Equal(t, orders.Canceled, f.Order(order).State)
+
+			_, _, err := paymentstest.Submit(f, payments.RequestCapture,
+				payments.CaptureRequest{ID: "cap_1", OrderID: order.ID, Reason: "shipped", Actor: "ada"})
+			require.Equal(t, apperr.Conflict, apperr.KindOf(err))
+			require.Empty(t, f.Charged())
+			f.RequireInvariants()
+		})
+	}
+}
+
+func TestSyncDispute_PublishesEachChangeOnce(t *testing.T) {
+	t.Parallel()
+	f := paymentstest.New(t)
+	order, key := f.Place("pm_card_createDispute")
+	intent := f.Succeed(key).ProviderRef
+	id := f.DisputeID(intent)
+	notify := func() payments.Dispute {
+		f.Receive(stripe.Event{Type: "charge.dispute.updated", PaymentIntent: intent, Object: id})
+		f.RunSyncs()
+		all, err := payments.OrderDisputes(t.Context(), f.Pool, payments.ExceptionFilter{OrderID: order.ID, Limit: 2})
+		require.NoError(t, err)
+		require.Len(t, all, 1)
+		return all[0]
+	}
+
+	dispute := notify()
+	require.Equal(t, "needs_response", dispute.State)
+	require.Equal(t, order.Total, dispute.Amount)
+	require.NotNil(t, dispute.EvidenceDueAt)
+	require.Equal(t, dispute, notify())
+	require.Equal(t, payments.Exceptions{Disputes: 1}, f.Exceptions())
+	require.Equal(t, orders.Paid, f.Order(order).State)
+	require.Equal(t, operations.Failed, f.Run(f.RequestRefund(order, "rfd_1", 100)).Outcome)
+
+	afterNextResponse(f, http.MethodGet, func() {
+		f.API(http.MethodPost, "/v1/disputes/"+id+"/close", nil, nil)
+		notify()
+	})
+	require.Equal(t, "lost", notify().State, "a delayed response must not overwrite a newer one")
+	require.NotNil(t, notify().ClosedAt)
+	require.Equal(t, 1, f.Messages(payments.TopicDisputeOpened))
+	require.Equal(t, 1, f.Messages(payments.TopicDisputeClosed))
+}
+
+func TestSyncDispute_WaitsOnlyForUnfinishedCharge(t *testing.T) {
+	t.Parallel()
+	f := paymentstest.New(t)
+	_, key := f.Place("pm_card_createDispute")
+	intent := f.LoseResponse(key, paymentstest.ConfirmIntent).ProviderRef
+	request := payments.SyncRequest{PaymentIntent: intent, Dispute: f.DisputeID(intent)}
+	require.ErrorIs(t, f.Service.SyncDispute(t.Context(), request), payments.ErrNotRecorded)
+
+	f.Succeed(key)
+	require.NoError(t, f.Service.SyncDispute(t.Context(), request))
+	require.Equal(t, 1, f.Messages(payments.TopicDisputeOpened))
+
+	request.PaymentIntent = "pi_unknown"
+	require.NoError(t, f.Service.SyncDispute(t.Context(), request))
+	require.Contains(t, f.Logs.String(), "pi_unknown")
+}
