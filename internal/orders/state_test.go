@@ -47,7 +47,8 @@ func TestStateChange_CarriesPublicIDAndTransition(t *testing.T) {
 	require.Equal(t, 1, expired)
 	require.NoError(t, f.inTx(func(tx pgx.Tx) error { return f.MarkPaid(ctx, tx, id, 10000) }))
 
-	require.Equal(t, "order.payment_failed 1, order.payment_failed 3, order.expired 4, order.paid", f.text(`
+	const want = "order.placed, order.payment_failed 1, order.payment_failed 3, order.expired 4, order.paid"
+	require.Equal(t, want, f.text(`
 		SELECT string_agg(concat_ws(' ', topic, payload ->> 'transition'), ', ' ORDER BY m.id)
 		FROM outbox_messages m
 		JOIN orders ON public_id = payload ->> 'public_id'`))
