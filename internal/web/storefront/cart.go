@@ -4,8 +4,7 @@ import (
 	"errors"
 	"net/http"
 	"net/url"
-	"regexp"
-	"strconv"
+	"strings"
 
 	"github.com/gin-gonic/gin"
 
@@ -15,164 +14,207 @@ import (
 	"shop/templates"
 )
 
-const (
-	cartCookie = "cart"
-	cartDays   = 30
-)
-
-// cartID is how the id of a cart and the token of a form look.
-var cartID = regexp.MustCompile(`^[a-z2-7]{26}$`)
-
-// cartOf returns the id in the visitor's cookie, "" when there is none that we
-// could have given.
-func cartOf(c *gin.Context) string {
-	id, err := c.Cookie(cartCookie)
-	if err != nil || !cartID.MatchString(id) {
-		return ""
-	}
-	return id
+func (s *storefront) cart(c *gin.Context) (orders.Cart, error) {
+	return s.Orders.GetCart(c.Request.Context(), cartCookie.get(c))
 }
 
-func (s *Storefront) readCart(c *gin.Context) (orders.Cart, error) {
-	return s.Orders.GetCart(c.Request.Context(), cartOf(c))
-}
-
-func (s *Storefront) keepCart(c *gin.Context, id string) {
-	http.SetCookie(c.Writer, &http.Cookie{Name: cartCookie, Value: id, Path: "/", MaxAge: cartDays * 24 * 3600,
-		HttpOnly: true, Secure: s.Secure, SameSite: http.SameSiteLaxMode})
-}
-
-func (s *Storefront) cart(c *gin.Context) error {
-	return s.cartPage(c, http.StatusOK, templates.Notice{}, nil)
-}
-
-// cartPage shows the cart, with what was refused by SKU.
-func (s *Storefront) cartPage(c *gin.Context, status int, notice templates.Notice, problems map[string]string) error {
-	cart, err := s.readCart(c)
+func (s *storefront) showCatalog(c *gin.Context) error {
+	products, err := s.Orders.Products(c.Request.Context())
 	if err != nil {
 		return err
 	}
-	if cart.Mixed() { // a price has changed its currency since
-		notice = templates.Notice{Kind: templates.NoticeWarn, Title: "These cannot be ordered together",
-			Text: "They are sold in more than one currency, and one order takes one. Remove those of one currency; you can order them afterwards."}
+	cart, err := s.cart(c)
+	if err != nil {
+		return err
 	}
+
+	view := templates.CatalogueView{Shell: s.shell(cart)}
+	for _, product := range products {
+		view.Products = append(view.Products, productView(product))
+	}
+	return httpx.Render(c, http.StatusOK, templates.CataloguePage(view))
+}
+
+func (s *storefront) showProduct(c *gin.Context) error {
+	return s.renderProduct(c, http.StatusOK, c.Param("sku"), templates.ProductPageView{})
+}
+
+func (s *storefront) renderProduct(c *gin.Context, status int, sku string, view templates.ProductPageView) error {
+	product, err := s.Orders.Product(c.Request.Context(), sku)
+	if err != nil {
+		return err
+	}
+	cart, err := s.cart(c)
+	if err != nil {
+		return err
+	}
+
+	if cart.ID == "" {
+		s.setCookie(c, cartCookie, orders.NewToken()) // before the first add, so that all tabs share one cart
+	}
+	view.Shell, view.Product, view.AddToken = s.shell(cart), productView(product), orders.NewToken()
+	return httpx.Render(c, status, templates.ProductPage(view))
+}
+
+func productView(p orders.Product) templates.ProductView {
+	return templates.ProductView{
+		SKU: p.SKU, Name: p.Name, Summary: p.Tagline, Description: strings.Split(p.Description, "\n\n"),
+		Image: imagePath(p.SKU), Price: p.Price,
+	}
+}
+
+func (s *storefront) showCart(c *gin.Context) error {
+	return s.renderCart(c, http.StatusOK, templates.Notice{}, nil)
+}
+
+// renderCart shows the cart. problems holds validation messages by SKU.
+func (s *storefront) renderCart(c *gin.Context, status int, notice templates.Notice, problems map[string]string) error {
+	cart, err := s.cart(c)
+	if err != nil {
+		return err
+	}
+
 	view := templates.CartView{Shell: s.shell(cart), Lines: cartLines(cart), Total: cart.Total, Notice: notice}
-	for i := range view.Lines {
-		view.Lines[i].Error = problems[view.Lines[i].SKU]
+	for i, line := range view.Lines {
+		view.Lines[i].Error = problems[line.SKU]
+	}
+	if cart.MixedCurrencies() {
+		view.Notice = warning("These products cannot be ordered together",
+			"An order can have only one currency. Remove the products in other currencies and order them separately.")
 	}
 	if len(cart.Lines) == 0 {
-		last, ok, err := s.lastOrder(c)
+		last, err := s.lastOrder(c)
 		if err != nil {
 			return err
 		}
-		if ok {
-			view.Last = lastOrderView(last)
+		if last.ID != 0 {
+			view.Last = templates.LastOrder{
+				Number: last.SubjectID(), URL: orderURL(last.PublicID), Words: stateDescriptions[last.State],
+			}
 		}
 	}
 	return httpx.Render(c, status, templates.CartPage(view))
 }
 
-func cartLines(cart orders.Cart) []templates.LineView {
-	lines := make([]templates.LineView, 0, len(cart.Lines))
-	for _, l := range cart.Lines {
-		lines = append(lines, templates.LineView{SKU: l.Product.SKU, Name: l.Product.Name, Image: image(l.Product.SKU),
-			Quantity: l.Quantity, UnitPrice: l.Product.Price, Total: l.Total})
+var stateDescriptions = map[orders.State]string{
+	orders.Placed:        "is being paid",
+	orders.Authorized:    "is confirmed",
+	orders.Paid:          "is paid",
+	orders.PaymentFailed: "is not paid yet",
+	orders.Expired:       "has expired, and nothing was charged",
+	orders.Canceled:      "was canceled, and nothing was charged",
+	orders.NeedsReview:   "is under review",
+}
+
+// lastOrder returns the latest order placed from this browser, or the zero Order.
+func (s *storefront) lastOrder(c *gin.Context) (orders.Order, error) {
+	if token := checkoutCookie.get(c); token != "" {
+		order, err := s.Orders.OrderByCheckoutToken(c.Request.Context(), token)
+		if err == nil && order.PublicID != lastOrderCookie.get(c) {
+			s.setCookie(c, lastOrderCookie, order.PublicID) // the next checkout overwrites the token
+		}
+		if apperr.KindOf(err) != apperr.NotFound {
+			return order, err
+		}
+	}
+	if id := lastOrderCookie.get(c); id != "" {
+		if order, err := s.Orders.Order(c.Request.Context(), id); apperr.KindOf(err) != apperr.NotFound {
+			return order, err
+		}
+	}
+	return orders.Order{}, nil
+}
+
+func cartLines(cart orders.Cart) (lines []templates.LineView) {
+	for _, line := range cart.Lines {
+		lines = append(lines, templates.LineView{
+			SKU: line.Product.SKU, Name: line.Product.Name, Image: imagePath(line.Product.SKU),
+			Quantity: line.Quantity, UnitPrice: line.Product.Price, Total: line.Total,
+		})
 	}
 	return lines
 }
 
-func (s *Storefront) addToCart(c *gin.Context) error {
+func (s *storefront) addToCart(c *gin.Context) error {
 	form, err := httpx.Form(c)
 	if err != nil {
 		return err
 	}
-	sku, typed := form.Get("sku"), form.Get("quantity")
-	id, err := s.Orders.AddOnce(c.Request.Context(), cartOf(c), addToken(form), sku, number(typed))
-	if e, ok := asInvalid(err); ok {
-		return s.productPage(c, http.StatusUnprocessableEntity, sku, typed, problemOf(e))
+	sku, quantity, token := form.Get("sku"), form.Get("quantity"), tokenFormat.FindString(form.Get("add_token"))
+
+	id, err := s.Orders.AddToCartOnce(c.Request.Context(), cartCookie.get(c), token, sku, parseInt(quantity))
+	if problem := validationMessage(err); problem != "" {
+		view := templates.ProductPageView{Quantity: quantity, Error: problem}
+		return s.renderProduct(c, http.StatusUnprocessableEntity, sku, view)
 	}
 	if err != nil {
 		return err
 	}
-	s.keepCart(c, id)
+	s.setCookie(c, cartCookie, id)
 	return httpx.SeeOther(c, "/cart")
 }
 
-// addToken is the token of a form that adds to the cart, "" when we did not make it.
-func addToken(form url.Values) string {
-	if token := form.Get("add_token"); cartID.MatchString(token) {
-		return token
-	}
-	return ""
-}
-
-// updateCart saves the quantities of all lines, whichever button of the cart was
-// pressed, so that none that was typed is lost. One that is refused stays as it was.
-func (s *Storefront) updateCart(c *gin.Context) error {
+// updateCart saves every valid quantity, whichever button submitted the form.
+func (s *storefront) updateCart(c *gin.Context) error {
 	form, err := httpx.Form(c)
 	if err != nil {
 		return err
 	}
-	wanted, problems := map[string]int{}, map[string]string{}
-	for i, sku := range form["sku"] {
-		typed, was := nth(form["quantity"], i), nth(form["was"], i)
-		if typed == was && was != "" {
-			continue // it may have been changed in another tab
-		}
-		quantity := number(typed)
-		// Not 0 either: taking out has a button of its own, and a slip of the finger should not empty a line.
-		if e, refused := asInvalid(orders.CheckQuantity(quantity)); refused {
-			problems[sku] = problemOf(e)
-			continue
-		}
-		wanted[sku] = quantity
+	quantities, problems := parseQuantities(form)
+	if len(quantities) > 0 {
+		err = s.Orders.SetCartQuantities(c.Request.Context(), cartCookie.get(c), quantities)
 	}
-	if sku := form.Get("remove"); sku != "" {
-		wanted[sku] = 0
-		delete(problems, sku)
-	}
-	if len(wanted) > 0 {
-		err = s.Orders.SetCartQuantities(c.Request.Context(), cartOf(c), wanted)
-	}
-	// A second click on Remove finds nothing, and the checkout knows what was ordered meanwhile.
-	gone := apperr.KindOf(err) == apperr.NotFound && (form.Has("remove") || form.Has("then"))
-	if err != nil && !gone {
+
+	// Lines are missing after a double click on Remove, or if another tab has checked out.
+	harmless := apperr.KindOf(err) == apperr.NotFound && (form.Has("remove") || form.Has("then"))
+	switch {
+	case err != nil && !harmless:
 		return err
-	}
-	if len(problems) > 0 {
-		return s.cartPage(c, http.StatusUnprocessableEntity, templates.Notice{}, problems)
-	}
-	if form.Get("then") == "checkout" {
+	case len(problems) > 0:
+		return s.renderCart(c, http.StatusUnprocessableEntity, templates.Notice{}, problems)
+	case form.Get("then") == "checkout":
 		return httpx.SeeOther(c, "/checkout")
 	}
 	return httpx.SeeOther(c, "/cart")
 }
 
-// nth is what a form has in a field that comes with each line; "" when it is missing.
-func nth(values []string, i int) string {
-	if i < len(values) {
-		return values[i]
+// parseQuantities returns the edited quantities and validation messages by SKU. It skips unedited lines, so that a
+// stale tab does not undo changes made in another.
+func parseQuantities(form url.Values) (quantities map[string]int, problems map[string]string) {
+	field := func(name string, line int) string {
+		if line < len(form[name]) {
+			return form[name][line]
+		}
+		return ""
 	}
-	return ""
+
+	quantities, problems = map[string]int{}, map[string]string{}
+	for i, sku := range form["sku"] {
+		text := field("quantity", i)
+		if text != "" && text == field("was", i) {
+			continue
+		}
+		if err := orders.CheckQuantity(parseInt(text)); err != nil {
+			problems[sku] = validationMessage(err)
+		} else {
+			quantities[sku] = parseInt(text)
+		}
+	}
+	if sku := form.Get("remove"); sku != "" {
+		quantities[sku] = 0
+		delete(problems, sku)
+	}
+	return quantities, problems
 }
 
-// number reads a whole number; anything else is -1, which no rule accepts.
-func number(text string) int {
-	n, err := strconv.Atoi(text)
-	if err != nil {
-		return -1
+// validationMessage returns the first problem in an apperr.Invalid error, or "" for any other error.
+func validationMessage(err error) string {
+	appErr, ok := errors.AsType[*apperr.Error](err)
+	switch {
+	case !ok || appErr.Kind != apperr.Invalid:
+		return ""
+	case len(appErr.Fields) > 0:
+		return appErr.Fields[0].Problem
 	}
-	return n
-}
-
-func asInvalid(err error) (*apperr.Error, bool) {
-	e, ok := errors.AsType[*apperr.Error](err)
-	return e, ok && e.Kind == apperr.Invalid
-}
-
-func problemOf(e *apperr.Error) string {
-	if len(e.Fields) > 0 {
-		return e.Fields[0].Problem
-	}
-	return e.Message
+	return appErr.Message
 }

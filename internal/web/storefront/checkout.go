@@ -1,132 +1,252 @@
 package storefront
 
 import (
+	"cmp"
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
+	"path"
 	"strconv"
+	"strings"
 
 	"github.com/gin-gonic/gin"
+	"github.com/jackc/pgx/v5"
 
+	"shop/internal/idempotency"
+	"shop/internal/operations"
 	"shop/internal/orders"
 	"shop/internal/payments"
 	"shop/internal/platform/apperr"
+	"shop/internal/platform/money"
 	"shop/internal/web/httpx"
 	"shop/templates"
 )
 
-func (s *Storefront) checkout(c *gin.Context) error {
-	return s.checkoutPage(c, http.StatusOK, orders.Buyer{}, nil, templates.Notice{})
-}
+// errStaleForm means that a form was ignored because an earlier submission superseded it.
+var errStaleForm = errors.New("the form is stale")
 
-// checkoutPage shows the form with what was typed and what is wrong with it.
-func (s *Storefront) checkoutPage(c *gin.Context, status int, buyer orders.Buyer, problems []templates.FieldError, notice templates.Notice) error {
-	cart, err := s.readCart(c)
-	if err != nil {
-		return err
-	}
-	if len(cart.Lines) == 0 {
-		if status == http.StatusOK {
-			// The way back while the order is being paid leads to where it stands.
-			last, ok, err := s.lastOrder(c)
-			if err != nil {
-				return err
-			}
-			if ok && last.State == orders.Placed {
-				return httpx.SeeOther(c, "/orders/"+last.PublicID)
-			}
-			return httpx.SeeOther(c, "/cart")
-		}
-		return s.cartPage(c, status, notice, nil)
-	}
-	if cart.Mixed() {
-		return httpx.SeeOther(c, "/cart") // which says why it cannot be ordered
-	}
-	s.remember(c, checkoutCookie, cart.CheckoutToken)
-	return httpx.Render(c, status, templates.CheckoutPage(templates.CheckoutView{Shell: s.shell(cart), Lines: cartLines(cart),
-		Total: cart.Total, CheckoutToken: cart.CheckoutToken, ExpectedTotal: cart.Total, Name: buyer.Name, Email: buyer.Email,
-		Errors: problems, Notice: notice,
-		Card: templates.CardView{StripeJS: s.StripeJS, PublishableKey: s.PublishableKey, ReturnURL: s.ShopURL + "/cart",
-			Amount: cart.Total, TestCards: s.testCards(), Held: s.Capture == payments.CaptureManual}}))
-}
-
-// place turns the cart into an order. Whatever is wrong, nothing is ordered and
-// the shopper gets the form back with what was typed. What is right is answered
-// with a redirect to the order, the first time and every time after.
-func (s *Storefront) place(c *gin.Context) error {
+// placeOrder turns the cart into an order. Every submission with the same checkout token redirects to that order.
+//
+// The order, its outbox message, the emptied cart and the stored redirect commit together. A crash before the commit
+// leaves the cart as it was. After the commit, a resubmission is a replay.
+func (s *storefront) placeOrder(c *gin.Context) error {
 	form, err := httpx.Form(c)
 	if err != nil {
 		return err
 	}
-	buyer := orders.Buyer{Name: form.Get("name"), Email: form.Get("email")}
-	method, problem := readMethod(form)
-	if problem != "" {
-		return s.checkoutPage(c, http.StatusUnprocessableEntity, buyer, []templates.FieldError{{Field: "payment", Message: problem}}, templates.Notice{})
-	}
-	method.ShopURL, method.Capture = s.ShopURL, s.Capture
-	payment, err := json.Marshal(method)
+	checkout, err := s.parseCheckout(c, form)
 	if err != nil {
-		return fmt.Errorf("encoding a payment method: %w", err)
+		return s.rejectCheckout(c, form, err)
 	}
-	shown, err := strconv.ParseInt(form.Get("expected_total"), 10, 64)
-	if err != nil {
-		shown = -1 // never a total, so nothing is placed
+
+	place := func(ctx context.Context, tx pgx.Tx, key operations.Key) (idempotency.Response, error) {
+		checkout.PublicID = s.orderID(key, checkout.Buyer)
+		order, err := s.Orders.PlaceCart(ctx, tx, checkout)
+		return redirectTo(order), err
 	}
-	order, repeat, err := s.Orders.Place(c.Request.Context(), orders.Checkout{CartID: cartOf(c), CheckoutToken: form.Get("checkout_token"),
-		Buyer: buyer, Shown: shown, Payment: payment})
-	if e, ok := errors.AsType[*apperr.Error](err); ok {
-		switch e.Kind {
-		case apperr.Invalid:
-			problems, notice := explain(e)
-			return s.checkoutPage(c, http.StatusUnprocessableEntity, buyer, problems, notice)
-		case apperr.Conflict:
-			return s.checkoutPage(c, http.StatusConflict, buyer, nil, templates.Notice{Kind: templates.NoticeWarn, Title: "Nothing was ordered", Text: e.Message})
+	location, err := s.submit(c, checkout.CheckoutToken, form, place)
+	if errors.Is(err, errStaleForm) { // a second tab, with another card or address
+		order, err := s.Orders.OrderByCheckoutToken(c.Request.Context(), checkout.CheckoutToken)
+		if err != nil {
+			return err
 		}
+		return s.redirectStaleForm(c, order)
+	}
+	if err != nil {
+		return s.rejectCheckout(c, form, err)
+	}
+
+	s.setCookie(c, lastOrderCookie, path.Base(location))
+	return httpx.SeeOther(c, location)
+}
+
+// orderID derives an order's public ID from the checkout's operation key, which covers the cart's contents.
+//
+// A restore can bring back a cart that was already paid for. If the same buyer checks it out again, the order gets its
+// original ID and so its original payment. The card is left out, because Stripe.js makes a new token on every click.
+func (s *storefront) orderID(key operations.Key, buyer orders.Buyer) string {
+	return s.Installation.DeriveID("ord", fmt.Sprint(key, ":", strings.ToLower(strings.TrimSpace(buyer.Email))))
+}
+
+// retryPayment tries another card after a failed attempt. The number of that attempt is the idempotency key.
+func (s *storefront) retryPayment(c *gin.Context, order orders.Order) error {
+	form, err := httpx.Form(c)
+	if err != nil {
+		return err
+	}
+	method, err := s.parseMethod(form)
+	if err != nil && order.State != orders.PaymentFailed {
+		return httpx.SeeOther(c, orderURL(order.PublicID))
+	}
+	if err != nil {
+		return s.renderOrder(c, http.StatusUnprocessableEntity, order, fieldErrors(err))
+	}
+
+	attempt := parseInt(form.Get("attempt"))
+	retry := func(ctx context.Context, tx pgx.Tx, _ operations.Key) (idempotency.Response, error) {
+		started, err := payments.RequestRetry(ctx, tx, s.Ops, s.Orders, order, attempt, method)
+		if err == nil && !started {
+			err = errStaleForm
+		}
+		return redirectTo(order), err
+	}
+	location, err := s.submit(c, strconv.Itoa(attempt), form, retry)
+	if errors.Is(err, errStaleForm) {
+		return s.redirectStaleForm(c, order)
 	}
 	if err != nil {
 		return err
 	}
-	if repeat { // a second click, or a second tab with another card or address
-		same, err := payments.Asked(c.Request.Context(), s.Pool, order, 0, method)
-		if err != nil {
-			return err
+	return httpx.SeeOther(c, location)
+}
+
+// submit runs handler once per key and returns the stored redirect. It returns errStaleForm if the key was used with
+// another buyer or card. A handler error stores nothing, so the shopper can correct the form and submit it again.
+func (s *storefront) submit(c *gin.Context, key string, form url.Values, handler idempotency.Handler) (string, error) {
+	// The body is stored, so it holds only the fields that identify the buyer and the card token.
+	body := map[string]string{"payment": cmp.Or(form.Get("confirmation_token"), form.Get("payment_method"))}
+	for _, name := range []string{"name", "email"} {
+		if form.Has(name) {
+			body[name] = strings.TrimSpace(form.Get(name))
 		}
-		if !same || !buyer.Placed(order) {
-			s.noteOldForm(c, order.PublicID, 60)
-		}
+	}
+
+	result, err := s.forms.Do(c.Request.Context(), idempotency.Request{
+		Identity: idempotency.Identity{Scope: orders.DefaultMerchant, Endpoint: "POST " + c.Request.URL.Path, Key: key},
+		Body:     body,
+		ID:       httpx.RequestID(c),
+	}, handler)
+	switch appErr, ok := errors.AsType[*apperr.Error](err); {
+	case ok && appErr.Type == idempotency.TypeKeyReused:
+		return "", errStaleForm
+	case ok && appErr.Type == idempotency.TypeKeyInUse:
+		return "", apperr.New(apperr.Unavailable, "The first submission is still running.").Because(err)
+	case err != nil:
+		return "", err
 	}
 	s.Wake()
-	s.keepLastOrder(c, order)
-	return httpx.SeeOther(c, "/orders/"+order.PublicID)
+	return result.Location, nil
 }
 
-// explain says what is wrong beside each field, or above the form when it is
-// about the whole.
-func explain(e *apperr.Error) (problems []templates.FieldError, notice templates.Notice) {
-	if len(e.Fields) == 0 {
-		return nil, templates.Notice{Kind: templates.NoticeWarn, Title: "Nothing was ordered", Text: e.Message}
-	}
-	for _, f := range e.Fields {
-		problems = append(problems, templates.FieldError{Field: f.Name, Message: f.Problem})
-	}
-	return problems, templates.Notice{}
+func redirectTo(order orders.Order) idempotency.Response {
+	return idempotency.Response{Status: http.StatusSeeOther, Location: orderURL(order.PublicID)}
 }
 
-// readMethod reads how the shopper pays. A card number never comes this way:
-// the script of the provider gives a token for it.
-func readMethod(form url.Values) (payments.Method, string) {
-	m := payments.Method{ConfirmationToken: form.Get("confirmation_token")}
-	if m.ConfirmationToken == "" {
-		m.PaymentMethod = form.Get("payment_method")
+func (s *storefront) redirectStaleForm(c *gin.Context, order orders.Order) error {
+	s.setCookie(c, staleFormCookie(order), "1")
+	return httpx.SeeOther(c, orderURL(order.PublicID))
+}
+
+func (s *storefront) parseCheckout(c *gin.Context, form url.Values) (orders.Checkout, error) {
+	method, err := s.parseMethod(form)
+	if err != nil {
+		return orders.Checkout{}, err
 	}
-	given := m.ConfirmationToken + m.PaymentMethod
-	switch {
-	case given == "":
-		return m, "Enter a card to pay with."
-	case !payments.IsMeans(given):
-		return m, "The card details could not be read. Enter them again."
+	method.Capture = s.Capture
+	payment, err := json.Marshal(method)
+	return orders.Checkout{
+		CartID:        cartCookie.get(c),
+		CheckoutToken: form.Get("checkout_token"),
+		Buyer:         orders.Buyer{Name: form.Get("name"), Email: form.Get("email")},
+		ExpectedTotal: int64(parseInt(form.Get("expected_total"))),
+		Payment:       payment,
+	}, err
+}
+
+// parseMethod accepts only tokens from Stripe.js, never a card number.
+func (s *storefront) parseMethod(form url.Values) (payments.Method, error) {
+	method := payments.Method{ConfirmationToken: form.Get("confirmation_token"), ShopURL: s.ShopURL}
+	if method.ConfirmationToken == "" {
+		method.PaymentMethod = form.Get("payment_method")
 	}
-	return m, ""
+	token := cmp.Or(method.ConfirmationToken, method.PaymentMethod)
+	if payments.IsPaymentMethodID(token) {
+		return method, nil
+	}
+
+	problem := "The card details could not be read. Enter them again."
+	if token == "" {
+		problem = "Enter a card to pay with."
+	}
+	return method, apperr.InvalidFields(apperr.Field{Name: "payment", Problem: problem})
+}
+
+func (s *storefront) showCheckout(c *gin.Context) error {
+	cart, err := s.cart(c)
+	if err != nil {
+		return err
+	}
+	if len(cart.Lines) > 0 {
+		return s.renderCheckout(c, http.StatusOK, cart, templates.CheckoutView{})
+	}
+
+	// Pressing Back during a payment returns to the order.
+	last, err := s.lastOrder(c)
+	if err != nil {
+		return err
+	}
+	if last.State == orders.Placed {
+		return httpx.SeeOther(c, orderURL(last.PublicID))
+	}
+	return httpx.SeeOther(c, "/cart")
+}
+
+// rejectCheckout shows the form again if the shopper can correct cause, and otherwise returns cause.
+func (s *storefront) rejectCheckout(c *gin.Context, form url.Values, cause error) error {
+	appErr, ok := errors.AsType[*apperr.Error](cause)
+	if !ok || appErr.Kind != apperr.Invalid && appErr.Kind != apperr.Conflict {
+		return cause
+	}
+	status := http.StatusUnprocessableEntity
+	if appErr.Kind == apperr.Conflict {
+		status = http.StatusConflict
+	}
+	view := templates.CheckoutView{Name: form.Get("name"), Email: form.Get("email"), Errors: fieldErrors(cause)}
+	if len(view.Errors) == 0 {
+		view.Notice = warning("Nothing was ordered", appErr.Message)
+	}
+
+	cart, err := s.cart(c)
+	if err != nil {
+		return err
+	}
+	if len(cart.Lines) == 0 {
+		return s.renderCart(c, status, view.Notice, nil)
+	}
+	return s.renderCheckout(c, status, cart, view)
+}
+
+func (s *storefront) renderCheckout(c *gin.Context, status int, cart orders.Cart, view templates.CheckoutView) error {
+	if cart.MixedCurrencies() {
+		return httpx.SeeOther(c, "/cart") // the cart page explains why
+	}
+	view.Shell, view.Lines, view.Total = s.shell(cart), cartLines(cart), cart.Total
+	view.CheckoutToken, view.ExpectedTotal = cart.CheckoutToken, cart.Total
+	view.Card = s.cardView(cart.Total, s.Capture, "/cart")
+
+	s.setCookie(c, checkoutCookie, cart.CheckoutToken)
+	return httpx.Render(c, status, templates.CheckoutPage(view))
+}
+
+func (s *storefront) cardView(total money.Money, capture payments.CaptureMethod, returnPath string) templates.CardView {
+	view := templates.CardView{
+		StripeJS: s.StripeJS, PublishableKey: s.PublishableKey, ReturnURL: s.ShopURL + returnPath,
+		Amount: total, Held: capture == payments.CaptureManual,
+	}
+	if s.TestCards {
+		view.TestCards = templates.DemoTestCards()
+	}
+	return view
+}
+
+func fieldErrors(err error) (fields []templates.FieldError) {
+	if appErr, ok := errors.AsType[*apperr.Error](err); ok {
+		for _, field := range appErr.Fields {
+			fields = append(fields, templates.FieldError{Field: field.Name, Message: field.Problem})
+		}
+	}
+	return fields
 }

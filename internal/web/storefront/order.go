@@ -3,137 +3,227 @@ package storefront
 import (
 	"context"
 	"net/http"
+	"strings"
+	"time"
 
 	"github.com/gin-gonic/gin"
-	"github.com/jackc/pgx/v5"
 
+	"shop/internal/operations"
 	"shop/internal/orders"
 	"shop/internal/payments"
-	"shop/internal/platform/apperr"
+	"shop/internal/receipts"
 	"shop/internal/web/httpx"
+	"shop/internal/web/live"
 	"shop/templates"
 )
 
-func (s *Storefront) order(c *gin.Context) error {
-	order, err := s.Orders.Order(c.Request.Context(), c.Param("id"))
-	if err != nil {
-		return err
+// withOrder loads the order named in the URL. Knowing its public ID is the only authorization required.
+func (s *storefront) withOrder(next func(*gin.Context, orders.Order) error) httpx.Handler {
+	return func(c *gin.Context) error {
+		order, err := s.Orders.Order(c.Request.Context(), c.Param("id"))
+		if err != nil {
+			return err
+		}
+		return next(c, order)
 	}
-	return s.orderPage(c, http.StatusOK, order, nil)
 }
 
-func (s *Storefront) orderPage(c *gin.Context, status int, order orders.Order, problems []templates.FieldError) error {
-	view, err := s.view(c.Request.Context(), order)
+func (s *storefront) showOrder(c *gin.Context, order orders.Order) error {
+	return s.renderOrder(c, http.StatusOK, order, nil)
+}
+
+func (s *storefront) renderOrder(c *gin.Context, status int, order orders.Order, errs []templates.FieldError) error {
+	view, err := s.orderView(c.Request.Context(), order)
 	if err != nil {
 		return err
 	}
-	cart, err := s.readCart(c)
+	cart, err := s.cart(c)
 	if err != nil {
 		return err
 	}
-	view.Shell, view.Errors = s.shell(cart), problems
-	if _, err := c.Cookie(oldFormCookie); err == nil {
-		view.Notice = templates.Notice{Kind: templates.NoticeWarn, Title: "This was sent before",
-			Text: "What you have just entered was not used, and nothing was charged for it. This is how the order stands now."}
-		s.noteOldForm(c, order.PublicID, -1)
+
+	view.Shell, view.Errors = s.shell(cart), errs
+	if stale := staleFormCookie(order); stale.get(c) != "" {
+		view.Notice = warning("This form was already submitted",
+			"What you just entered was not used, and nothing was charged for it. The order's current status is below.")
+		stale.ttl = -time.Second
+		s.setCookie(c, stale, "")
 	}
 	return httpx.Render(c, status, templates.OrderPage(view))
 }
 
-// oldFormCookie tells the next look at an order that the form before it did nothing.
-const oldFormCookie = "old_form"
+// A client beyond either limit gets the status once and reconnects after overflowRetry.
+const (
+	maxStreams         = 1000
+	maxStreamsPerOrder = 20
+	overflowRetry      = 5 * time.Second
+)
 
-// noteOldForm sets the cookie of one order for some seconds; -1 takes it back.
-func (s *Storefront) noteOldForm(c *gin.Context, order string, seconds int) {
-	http.SetCookie(c.Writer, &http.Cookie{Name: oldFormCookie, Value: "1", Path: "/orders/" + order, MaxAge: seconds,
-		HttpOnly: true, Secure: s.Secure, SameSite: http.SameSiteLaxMode})
-}
+// streamOrder sends a "status" event now and after every change, and a "done" event after the last.
+func (s *storefront) streamOrder(c *gin.Context, order orders.Order) error {
+	changed, stop := s.Feed.Watch(live.Order(order.ID))
+	defer stop()
+	overflow := s.openStreams.Add(1) > maxStreams || s.Feed.Watchers(live.Order(order.ID)) > maxStreamsPerOrder
+	defer s.openStreams.Add(-1)
 
-// payAgain tries another card on an order whose payment was refused. A second
-// click changes nothing and shows the order; so does an old form with another card,
-// and the page then says that this card was not tried.
-func (s *Storefront) payAgain(c *gin.Context) error {
+	stream, err := live.NewStream(c.Writer)
+	if err != nil {
+		return err
+	}
+	if overflow {
+		stream.SetRetry(overflowRetry)
+	}
+
 	ctx := c.Request.Context()
-	order, err := s.Orders.Order(ctx, c.Param("id"))
-	if err != nil {
-		return err
-	}
-	form, err := httpx.Form(c)
-	if err != nil {
-		return err
-	}
-	method, problem := readMethod(form)
-	if problem != "" && order.State == orders.PaymentFailed {
-		return s.orderPage(c, http.StatusUnprocessableEntity, order, []templates.FieldError{{Field: "payment", Message: problem}})
-	}
-	if problem == "" {
-		method.ShopURL = s.ShopURL
-		failed := number(form.Get("attempt"))
-		tried, err := payments.Retry(ctx, s.Pool, s.Orders, s.Ops, order, failed, method)
-		if err == nil && !tried {
-			tried, err = payments.Asked(ctx, s.Pool, order, failed, method)
-		}
+	for {
+		html, final, err := s.renderStatus(ctx, order.PublicID)
 		if err != nil {
-			return err
+			return nil // too late for an error page; the browser reconnects
 		}
-		if !tried {
-			s.noteOldForm(c, order.PublicID, 60)
+		stream.Send("status", html)
+		if final {
+			stream.Send("done", "")
 		}
-		s.Wake()
+		if final || overflow || !stream.Wait(ctx, changed) {
+			return nil
+		}
 	}
-	return httpx.SeeOther(c, "/orders/"+order.PublicID)
 }
 
-// authenticate sends the shopper to the page of the bank. Its address is asked
-// for when it is needed and kept for a moment only.
-func (s *Storefront) authenticate(c *gin.Context) error {
-	ctx := c.Request.Context()
-	order, err := s.Orders.Order(ctx, c.Param("id"))
+func (s *storefront) renderStatus(ctx context.Context, publicID string) (html string, final bool, err error) {
+	order, err := s.Orders.Order(ctx, publicID)
 	if err != nil {
-		return err
+		return "", false, err
 	}
-	open, err := payments.OpenCharges(ctx, s.Ops, s.Pool, order.ID)
+	view, err := s.orderView(ctx, order)
 	if err != nil {
-		return err
+		return "", false, err
 	}
-	// Whoever looks at the charge just now does not matter: the bank still waits.
-	if len(open) == 0 {
-		return httpx.SeeOther(c, "/orders/"+order.PublicID)
-	}
-	intent := *open[0].ProviderRef
-	address, err := s.banks.of(intent, func() (string, error) {
-		pi, _, err := s.Gateway.RetrieveIntent(context.WithoutCancel(ctx), intent) // others wait for the answer too
-		return pi.ActionURL, err
-	})
-	if err != nil {
-		return apperr.New(apperr.Unavailable, "The bank's page cannot be reached just now. Try again in a moment.").Because(err)
-	}
-	if address == "" {
-		return s.returned(c)
-	}
-	return httpx.SeeOther(c, address)
+	var buf strings.Builder
+	err = templates.OrderStatus(view).Render(ctx, &buf)
+	return buf.String(), view.Final, err
 }
 
-// returned is where the bank's page sends the shopper back to. What the query
-// says proves nothing; it only makes the charge ask sooner.
-func (s *Storefront) returned(c *gin.Context) error {
-	ctx := c.Request.Context()
-	order, err := s.Orders.Order(ctx, c.Param("id"))
+func (s *storefront) orderView(ctx context.Context, order orders.Order) (templates.OrderView, error) {
+	ops, err := s.Ops.Queries().BySubject(ctx, orders.SubjectType, order.SubjectID())
+	if err != nil {
+		return templates.OrderView{}, err
+	}
+	var charge, receipt operations.Operation // zero until planned
+	for _, op := range ops {
+		switch {
+		case payments.AttemptOf(op) > payments.AttemptOf(charge): // 0 unless it is an initial charge
+			charge = op
+		case op.Kind == receipts.Kind:
+			receipt = op
+		}
+	}
+
+	url := orderURL(order.PublicID)
+	view := templates.OrderView{
+		Shell: templates.Shell{Demo: s.Demo}, InboxURL: s.InboxURL, EventsURL: url + "/events",
+		PublicID: order.PublicID, Number: order.SubjectID(), PlacedAt: order.PlacedAt,
+		Name: order.Name, Email: order.Email, Total: order.Total, Taken: order.AmountCaptured,
+		Attempt: max(1, payments.AttemptOf(charge)),
+		Card:    s.cardView(order.Total, payments.CaptureMethodOf(charge), url+"/return"),
+	}
+	view.Card.Name, view.Card.Email = order.Name, order.Email
+	for _, line := range order.Lines {
+		view.Lines = append(view.Lines, templates.LineView{
+			SKU: line.SKU, Name: line.Name, Image: imagePath(line.SKU),
+			Quantity: line.Quantity, UnitPrice: line.UnitPrice, Total: line.Total,
+		})
+	}
+	setStep(&view, order, charge, receipt)
+
+	if order.State == orders.Paid {
+		err = s.addChargesAndRefunds(ctx, &view, order)
+	}
+	return view, err
+}
+
+// setStep sets the progress shown to the shopper. It offers the card form only after a definite failure.
+func setStep(v *templates.OrderView, order orders.Order, charge, receipt operations.Operation) {
+	v.Final = true
+	switch order.State {
+	case orders.Placed:
+		v.Step, v.Final = chargeStep(charge), false
+		if v.Step == templates.StepActionRequired {
+			v.ActionURL = orderURL(order.PublicID) + "/authenticate"
+		}
+	case orders.Paid:
+		v.Step, v.Final = templates.StepPaid, receipt.State == operations.Done
+		if receipt.Succeeded() {
+			v.Step = templates.StepReceiptSent
+		} else if v.Final {
+			v.Message = "Your payment went through, but the receipt could not be delivered to " + order.Email +
+				". Save this page as your receipt."
+		}
+	case orders.PaymentFailed:
+		v.Step, v.ReasonWords, v.RetryURL = templates.StepFailed, order.Reason, orderURL(order.PublicID)+"/pay"
+		if charge.Outcome == operations.Declined {
+			v.Step = templates.StepDeclined
+		}
+	case orders.Authorized:
+		v.Step = templates.StepAuthorized
+	case orders.Canceled:
+		v.Step, v.ReasonWords = templates.StepCanceled, order.Reason
+	case orders.Expired:
+		v.Step = templates.StepExpired
+	case orders.NeedsReview:
+		v.Step = templates.StepNeedsReview
+	}
+}
+
+func chargeStep(charge operations.Operation) templates.OrderStep {
+	switch {
+	case payments.RequiresAction(charge):
+		return templates.StepActionRequired
+	case charge.State == operations.Running, charge.State == operations.Pending && charge.Claims > 0:
+		return templates.StepCharging
+	case charge.State == operations.Waiting:
+		return templates.StepWaiting
+	case charge.State == operations.Stuck:
+		return templates.StepNeedsReview
+	}
+	return templates.StepPlaced
+}
+
+var purposeLabels = map[payments.Purpose]string{
+	payments.Balance: "Balance", payments.Partial: "Partial payment", payments.Tip: "Tip",
+}
+
+var chargeStateViews = map[payments.ChargeState]templates.MoreView{
+	payments.ChargeRequested: {State: "Processing"},
+	payments.ChargeStuck:     {State: "Under review"},
+	payments.ChargeDeclined:  {State: "Declined, nothing was charged", Void: true},
+	payments.ChargeCanceled:  {State: "Canceled, nothing was charged", Void: true},
+	payments.ChargeFailed:    {State: "Failed, nothing was charged", Void: true},
+}
+
+// addChargesAndRefunds adds a paid order's additional charges and refund totals to v.
+func (s *storefront) addChargesAndRefunds(ctx context.Context, v *templates.OrderView, order orders.Order) error {
+	charges, err := payments.Charges(ctx, s.Pool, order.ID)
 	if err != nil {
 		return err
 	}
-	open, err := payments.OpenCharges(ctx, s.Ops, s.Pool, order.ID)
-	if err != nil {
-		return err
-	}
-	for _, charge := range open {
-		if !payments.AwaitsShopper(charge) || !s.limits.returns.take(string(charge.Key)) {
-			continue // it asks by itself, or was told to a moment ago
+
+	var captured int64
+	v.Refunded.Currency, v.Returning.Currency = order.Total.Currency, order.Total.Currency
+	for _, charge := range charges {
+		captured += charge.Captured.Amount
+		v.Refunded.Amount += charge.Refunded.Amount - charge.RefundPending.Amount
+		v.Returning.Amount += charge.RefundPending.Amount
+		if charge.Purpose == "" {
+			continue // the initial charge
 		}
-		if err := pgx.BeginFunc(ctx, s.Pool, func(tx pgx.Tx) error { return payments.NoteReturn(ctx, tx, charge) }); err != nil {
-			return err
+		row := chargeStateViews[charge.State]
+		row.Label, row.Amount = purposeLabels[charge.Purpose], charge.Amount
+		if charge.RequiresAction {
+			row.State, row.ActionURL = "Authentication required", orderURL(order.PublicID)+"/authenticate"
 		}
-		s.Wake()
+		v.More = append(v.More, row)
 	}
-	return httpx.SeeOther(c, "/orders/"+order.PublicID)
+	v.AllBack = captured > 0 && v.Refunded.Amount == captured
+	return nil
 }

@@ -1,86 +1,173 @@
-// Package storefront is the shop as a shopper sees it.
+// Package storefront serves the shopper's pages: the catalog, the cart, checkout and order status.
+//
+// Every form is safe to resubmit. Those that start a payment run through package idempotency.
 package storefront
 
 import (
+	"net/http"
+	"net/netip"
 	"net/url"
+	"regexp"
 	"strconv"
 	"sync/atomic"
+	"time"
 
 	"github.com/gin-gonic/gin"
 	"github.com/jackc/pgx/v5/pgxpool"
+	"golang.org/x/time/rate"
 
+	"shop/internal/idempotency"
 	"shop/internal/operations"
 	"shop/internal/orders"
 	"shop/internal/payments"
+	"shop/internal/payments/stripe"
+	"shop/internal/platform/apperr"
+	"shop/internal/platform/installation"
+	"shop/internal/platform/ratelimit"
 	"shop/internal/web/httpx"
+	"shop/internal/web/live"
 	"shop/templates"
 )
 
-// Config of the storefront.
+// Config configures the storefront.
 type Config struct {
+	Installation   installation.Installation
 	ShopURL        string // origin, such as http://127.0.0.1:8080
-	Secure         bool   // the origin is https
-	Demo           bool
-	StripeJS       string // address of Stripe.js or of its local stand-in
+	Secure         bool   // the origin uses HTTPS
+	StripeJS       string // URL of Stripe.js or the simulator's substitute
 	PublishableKey string
-	InboxURL       string // page of the local inbox; empty outside the demo
-	TestCards      bool   // the account is a test account
-	// Capture says when the money of an order is taken; empty is at once.
-	Capture payments.CaptureMethod
-	Lab     bool // there is a lab to link to
+	Capture        payments.CaptureMethod // default automatic
+	TestCards      bool                   // list Stripe's test cards
+	Demo           bool
+	InboxURL       string // the mail simulator's inbox, if any
+	Lab            bool   // link to the lab
 }
 
-// Deps are what the storefront works with.
+// Deps holds the storefront's dependencies. All are required.
 type Deps struct {
 	Pool    *pgxpool.Pool
 	Orders  *orders.Store
 	Ops     *operations.Store
-	Gateway *payments.Gateway
-	Feed    *Feed
-	Wake    func() // tells the relay that a message has committed
+	Gateway *stripe.Gateway
+	Feed    *live.Hub
+	Wake    func() // wakes the outbox relay
 }
 
-// Storefront answers the shop's pages.
-type Storefront struct {
+type storefront struct {
 	Config
 	Deps
-	banks   bankPages
-	limits  limits
-	streams atomic.Int64 // order pages that are told of changes
+	forms        *idempotency.Store
+	networkLimit *ratelimit.Limiter // forms per IPv4 address or IPv6 /64
+	siteLimit    *ratelimit.Limiter // forms per IPv6 /48
+	checkLimit   *ratelimit.Limiter // status checks per charge
+	actionURLs   urlCache
+	openStreams  atomic.Int64
 }
 
-// Register adds the shop's routes to r.
-func Register(r gin.IRouter, k *httpx.Kit, c Config, d Deps) {
-	s := &Storefront{Config: c, Deps: d, limits: newLimits()}
+// Register adds the storefront's routes to r.
+func Register(r gin.IRouter, k *httpx.Kit, config Config, deps Deps) {
+	s := &storefront{
+		Config: config,
+		Deps:   deps,
+		forms: idempotency.NewStore(deps.Ops, idempotency.Options{
+			Kind: idempotency.FormKind, ScopeType: "merchant", MaxWait: 10 * time.Second,
+		}),
+		networkLimit: ratelimit.New(1, 60),
+		siteLimit:    ratelimit.New(2, 240),
+		checkLimit:   ratelimit.New(rate.Every(5*time.Second), 2),
+	}
+
+	r.GET("/", k.Page(s.showCatalog))
+	r.GET("/products/:sku", k.Page(s.showProduct))
+	r.GET("/cart", k.Page(s.showCart))
+	r.GET("/checkout", k.Page(s.showCheckout))
+	r.GET("/orders/:id", k.Page(s.withOrder(s.showOrder)))
+	r.GET("/orders/:id/events", k.Page(s.withOrder(s.streamOrder)))
+	r.GET("/orders/:id/authenticate", k.Page(s.withOrder(s.startAuthentication)))
+	r.GET("/orders/:id/return", k.Page(s.withOrder(s.finishAuthentication)))
+
 	forms := r.Group("", k.Middleware(s.limitForms))
-	r.GET("/", k.Page(s.catalogue))
-	r.GET("/products/:sku", k.Page(s.product))
-	r.GET("/cart", k.Page(s.cart))
 	forms.POST("/cart/items", k.Page(s.addToCart))
 	forms.POST("/cart/items/update", k.Page(s.updateCart))
-	r.GET("/checkout", k.Page(s.checkout))
-	forms.POST("/checkout", k.Page(s.place))
-	r.GET("/orders/:id", k.Page(s.order))
-	r.GET("/orders/:id/events", k.Page(s.orderEvents))
-	r.GET("/orders/:id/authenticate", k.Page(s.authenticate))
-	r.GET("/orders/:id/return", k.Page(s.returned))
-	forms.POST("/orders/:id/pay", k.Page(s.payAgain))
-	// What answered a form there is asked for again when it is loaded anew.
+	forms.POST("/checkout", k.Page(s.placeOrder))
+	forms.POST("/orders/:id/pay", k.Page(s.withOrder(s.retryPayment)))
+
+	// A validation error leaves the form's URL in the address bar.
 	toCart := k.Page(func(c *gin.Context) error { return httpx.SeeOther(c, "/cart") })
 	r.GET("/cart/items", toCart)
 	r.GET("/cart/items/update", toCart)
-	r.GET("/orders/:id/pay", k.Page(func(c *gin.Context) error { return httpx.SeeOther(c, "/orders/"+url.PathEscape(c.Param("id"))) }))
+	r.GET("/orders/:id/pay", k.Page(func(c *gin.Context) error { return httpx.SeeOther(c, orderURL(c.Param("id"))) }))
 }
 
-func image(sku string) string { return "products/" + sku + ".svg" }
-
-func (s *Storefront) shell(cart orders.Cart) templates.Shell {
-	return templates.Shell{CartCount: strconv.Itoa(cart.Pieces()), Demo: s.Demo, Lab: s.Lab}
-}
-
-func (s *Storefront) testCards() []templates.TestCard {
-	if !s.TestCards {
+// limitForms limits form submissions per client network. Private addresses are exempt, because they usually belong to
+// a proxy that all clients share.
+func (s *storefront) limitForms(c *gin.Context) error {
+	addr, err := netip.ParseAddr(c.ClientIP())
+	if err != nil || addr.IsLoopback() || addr.IsPrivate() {
 		return nil
 	}
-	return templates.DemoTestCards()
+	if network, site := ratelimit.Networks(addr.String()); s.networkLimit.Allow(network) && s.siteLimit.Allow(site) {
+		return nil
+	}
+	c.Header("Retry-After", "2")
+	return apperr.New(apperr.TooMany,
+		"Too many requests came from your network. Go back and try again in 2 seconds. You will not be charged twice.")
+}
+
+// cookie describes one of the storefront's cookies.
+type cookie struct {
+	name   string
+	path   string
+	ttl    time.Duration // negative deletes the cookie
+	format *regexp.Regexp
+}
+
+var (
+	tokenFormat = regexp.MustCompile(`^[a-z2-7]{26}$`) // see orders.NewToken
+
+	cartCookie      = cookie{"cart", "/", 30 * 24 * time.Hour, tokenFormat}
+	lastOrderCookie = cookie{"last_order", "/", 24 * time.Hour, regexp.MustCompile(`^ord_[0-9a-z]{26}$`)}
+	// checkoutCookie holds the latest checkout token, which finds the order if the form's response is lost.
+	checkoutCookie = cookie{"last_checkout", "/", 24 * time.Hour, regexp.MustCompile(`^[a-z2-7]{26}-[0-9a-f]{32}$`)}
+)
+
+// staleFormCookie makes the next view of an order say that the submitted form was ignored.
+func staleFormCookie(order orders.Order) cookie {
+	return cookie{name: "stale_form", path: orderURL(order.PublicID), ttl: time.Minute}
+}
+
+// get returns the cookie's value, or "" if it is missing or malformed.
+func (k cookie) get(c *gin.Context) string {
+	if value, _ := c.Cookie(k.name); k.format == nil || k.format.MatchString(value) {
+		return value
+	}
+	return ""
+}
+
+func (s *storefront) setCookie(c *gin.Context, k cookie, value string) {
+	http.SetCookie(c.Writer, &http.Cookie{
+		Name: k.name, Value: value, Path: k.path, MaxAge: int(k.ttl.Seconds()),
+		HttpOnly: true, Secure: s.Secure, SameSite: http.SameSiteLaxMode,
+	})
+}
+
+func (s *storefront) shell(cart orders.Cart) templates.Shell {
+	return templates.Shell{CartCount: strconv.Itoa(cart.ItemCount()), Demo: s.Demo, Lab: s.Lab}
+}
+
+func warning(title, text string) templates.Notice {
+	return templates.Notice{Kind: templates.NoticeWarn, Title: title, Text: text}
+}
+
+func orderURL(publicID string) string { return "/orders/" + url.PathEscape(publicID) }
+
+func imagePath(sku string) string { return "products/" + sku + ".svg" }
+
+// parseInt returns -1 if text is not an integer. No form field accepts -1.
+func parseInt(text string) int {
+	n, err := strconv.Atoi(text)
+	if err != nil {
+		return -1
+	}
+	return n
 }
