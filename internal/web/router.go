@@ -1,9 +1,9 @@
-// Package web puts the storefront, the dashboard and the API behind one address.
+// Package web combines the storefront, the dashboard, the API and the Stripe webhook endpoint into one HTTP handler.
 package web
 
 import (
-	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"net/http"
 	"net/url"
@@ -12,16 +12,16 @@ import (
 
 	"github.com/gin-gonic/gin"
 	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/klauspost/compress/gzhttp"
 
 	"shop/internal/backoffice/actions"
 	"shop/internal/backoffice/auth"
-	"shop/internal/backoffice/stats"
-	"shop/internal/idempotency"
 	"shop/internal/operations"
 	"shop/internal/orders"
-	"shop/internal/outbox"
 	"shop/internal/payments"
+	"shop/internal/payments/stripe"
 	"shop/internal/platform/apperr"
+	"shop/internal/platform/installation"
 	"shop/internal/platform/secrets"
 	"shop/internal/receipts"
 	"shop/internal/verify"
@@ -30,87 +30,82 @@ import (
 	"shop/internal/web/assets"
 	"shop/internal/web/httpx"
 	"shop/internal/web/lab"
+	"shop/internal/web/live"
 	"shop/internal/web/storefront"
 	"shop/internal/webhooks"
 	"shop/templates"
 )
 
-// Both are settings of whole packages, so they are made once and before any
-// server of this process runs.
+// These settings are global, so setting them in Handler would race with a running server.
 func init() {
 	gin.SetMode(gin.ReleaseMode)
 	templates.AssetURL = assets.URL
 }
 
-// Config of the web server.
+// Config configures Handler. Zero durations select the defaults.
 type Config struct {
-	ShopURL        string // origin under which the shop is reached
+	Installation   installation.Installation
+	ShopURL        string   // public origin, such as https://shop.example
+	TrustedProxies []string // IP addresses or CIDR ranges allowed to set X-Forwarded-For
 	Demo           bool
-	Dev            bool   // lists the stories at /dev/stories
-	StripeJS       string // address of Stripe.js or of its local stand-in
-	StripeAPI      string // address that the card form calls; empty is the real Stripe
-	StripeURL      string // page of the local Stripe; empty with the real one
-	StripeAccount  string // what the local Stripe's pages call the account
-	InboxURL       string // page of the local inbox; empty outside the demo
+	Dev            bool   // serve /dev/stories
+	InboxURL       string // the mail simulator's inbox, if any
+
+	StripeJS       string // URL of Stripe.js or the simulator's substitute
+	StripeAPI      string // the simulator's API origin; empty for real Stripe
+	StripeURL      string // the simulator's dashboard; empty for real Stripe
+	StripeAccount  string // account name in the simulator's dashboard
 	PublishableKey string
-	TestCards      bool // the account is a test account
-	// Capture says when the money of an order from the shop's pages is taken.
-	Capture payments.CaptureMethod
-	// APILimits bound what one API key may send.
-	APILimits api.Limits
-	// Guard says which addresses can be webhook endpoints.
-	Guard webhooks.Guard
-	// Box keeps the secrets of webhook endpoints; nil keeps them as they are.
-	Box *secrets.Box
-	// RequestTimes are those by which a request with an Idempotency-Key is answered.
-	RequestTimes idempotency.Times
-	// WebhookSecrets sign the provider's events; two while one is being rolled,
-	// none when no endpoint is set up.
-	WebhookSecrets []string
-	TrustedProxies []string // whose word on the address of a request is taken
-	// SessionIdle and SessionMax are how long somebody stays signed in to the
-	// dashboard; 0 means the dashboard's own.
-	SessionIdle, SessionMax time.Duration
+	TestCards      bool                   // Stripe is in test mode
+	Capture        payments.CaptureMethod // for storefront orders
+	WebhookSecrets []string               // Stripe signing secrets; none disables the endpoint
+
+	APILimits       api.Limits
+	IdempotencyTTL  time.Duration  // how long the API replays a response
+	IdempotencyWait time.Duration  // how long an API retry waits for the original request
+	Guard           webhooks.Guard // restricts merchants' webhook URLs
+	Box             *secrets.Box   // encrypts merchants' webhook secrets; nil stores plaintext
+
+	SessionIdle, SessionMax time.Duration // idle timeout and lifetime of dashboard sessions
 }
 
-// Deps are what the pages work with.
+// Deps holds the dependencies of Handler.
 type Deps struct {
-	Pool    *pgxpool.Pool
-	Orders  *orders.Store
-	Ops     *operations.Store
-	Access  *auth.Store
-	Actions *actions.Service
-	Gateway *payments.Gateway
-	Events  *payments.Events
-	Feed    *storefront.Feed
-	Jobs    admin.Jobs // which jobs carried an operation; nil shows none
-	// JobBoard is the page of jobs at /admin/jobs; nil leaves it out.
-	JobBoard admin.JobBoard
-	// Invariants is the background check that the dashboard shows; nil shows none.
-	Invariants *verify.Watch
-	Letters    *receipts.Service // shows letters as they were sent; sends none
-	AdminFeed  *admin.Feed       // tells the dashboard's pages of changes; nil tells none
-	Wake       func()
-	Log        *slog.Logger
-	Lab        *lab.Deps // experiments and the crash lab; nil leaves them out
-	// OnWaitTimeout, if set, is called when an API long poll times out.
-	OnWaitTimeout func()
+	Pool     *pgxpool.Pool
+	Orders   *orders.Store
+	Ops      *operations.Store
+	Auth     *auth.Store
+	Actions  *actions.Service
+	Gateway  *stripe.Gateway
+	Events   *payments.Events
+	Receipts *receipts.Service // used only for previews
+	Feed     *live.Hub         // for order pages and API long polls
+	Wake     func()            // wakes the outbox relay
+	Log      *slog.Logger
+
+	// The rest are optional; nil disables the feature.
+	AdminFeed     *live.Hub
+	Jobs          admin.Jobs
+	JobBoard      admin.JobBoard
+	Invariants    *verify.Monitor
+	Lab           *lab.Deps
+	OnWaitTimeout func() // called when an API long poll times out
 }
 
-// bodyLimit is the largest form or JSON body that is read.
-const bodyLimit = 64 << 10
+const (
+	maxBodyBytes    = 64 << 10
+	maxWebhookBytes = 512 << 10
+)
 
-// Handler returns the routes of the whole server:
+// Handler returns the handler for all routes:
 //
-//	/, /products, /cart, /checkout, /orders   shoppers' browsers
-//	/admin                                    operators' browsers
-//	/api/v1                                   programs, with a key
-//	/api, /api/openapi.json, /api/problems    engineers and programs, about the former
-//	/webhooks/stripe                          Stripe, with a signature
-//	/assets                                   browsers
-//	/healthz                                  whoever watches the process
-//	/lab                                      readers of the demo
-//	/dev/stories                              engineers, in development
+//	/, /products, /cart, /checkout, /orders   storefront
+//	/admin                                    dashboard, with a session
+//	/api/v1                                   API, with a key
+//	/api, /api/openapi.json, /api/problems    API reference
+//	/webhooks/stripe                          Stripe events, with a signature
+//	/assets, /healthz                         static files and the health check
+//	/lab, /dev/stories                        demo and development only
 func Handler(c Config, d Deps) (http.Handler, error) {
 	origin, err := url.Parse(c.ShopURL)
 	if err != nil || origin.Host == "" {
@@ -123,89 +118,98 @@ func Handler(c Config, d Deps) (http.Handler, error) {
 	r.HandleMethodNotAllowed = true
 	r.ContextWithFallback = true
 	if err := r.SetTrustedProxies(c.TrustedProxies); err != nil {
-		return nil, err
+		return nil, fmt.Errorf("setting the trusted proxies: %w", err)
 	}
-	r.Use(httpx.Identify, httpx.Log(d.Log), httpx.SecurityHeaders(policy(c), secure), k.Recover, k.CleanAddress)
-	r.NoRoute(func(c *gin.Context) { k.Error(c, apperr.New(apperr.NotFound, "There is nothing at this address.")) })
+	r.Use(httpx.AssignRequestID, httpx.Log(d.Log), httpx.SecurityHeaders(c.csp(), secure), k.Recover, k.ValidateURL)
+	r.NoRoute(k.NotFound)
 	r.NoMethod(func(c *gin.Context) {
-		k.Error(c, apperr.New(apperr.MethodNotAllowed, "This address cannot be used like that."))
+		k.Error(c, apperr.New(apperr.MethodNotAllowed, "This URL does not support that HTTP method."))
 	})
-	r.GET("/healthz", func(c *gin.Context) { health(c, d.Pool) })
-	r.GET("/assets/*name", gin.WrapH(assets.Handler()))
 
+	r.GET("/healthz", healthCheck(d.Pool))
+	r.GET("/assets/*name", gin.WrapH(assets.Handler()))
 	if len(c.WebhookSecrets) > 0 {
-		r.POST("/webhooks/stripe", k.LimitBody(webhookLimit), k.JSON(stripeWebhook(c.WebhookSecrets, d.Events, d.Wake)))
+		r.POST("/webhooks/stripe", k.LimitBody(maxWebhookBytes), k.JSON(stripeWebhook(c.WebhookSecrets, d)))
 	}
-	small := k.LimitBody(bodyLimit)
-	storefront.Register(r.Group("", small, k.SameOrigin), k, storefront.Config{ShopURL: c.ShopURL, Secure: secure, Demo: c.Demo,
-		StripeJS: c.StripeJS, PublishableKey: c.PublishableKey, InboxURL: c.InboxURL, TestCards: c.TestCards, Capture: c.Capture, Lab: d.Lab != nil},
-		storefront.Deps{Pool: d.Pool, Orders: d.Orders, Ops: d.Ops, Gateway: d.Gateway, Feed: d.Feed, Wake: d.Wake})
-	admin.Register(r.Group("/admin", small, k.SameOrigin), k, admin.Config{Secure: secure, Demo: c.Demo, StripeURL: c.StripeURL,
-		StripeAccount: c.StripeAccount, TestMode: c.TestCards, Idle: c.SessionIdle, Absolute: c.SessionMax},
-		admin.Deps{Pool: d.Pool, Ops: d.Ops, Orders: d.Orders, Access: d.Access, Actions: d.Actions, Jobs: d.Jobs, JobBoard: d.JobBoard, Log: d.Log,
-			Outbox: outbox.NewReader(d.Pool), Payments: payments.NewReader(d.Pool), Receipts: receipts.NewReader(d.Pool), Letters: d.Letters,
-			Pulse: stats.NewReader(d.Pool), Invariants: d.Invariants, Feed: d.AdminFeed})
+
+	pages := r.Group("", k.LimitBody(maxBodyBytes), k.SameOrigin)
+	storefront.Register(pages, k, storefront.Config{
+		Installation: c.Installation, ShopURL: c.ShopURL, Secure: secure,
+		StripeJS: c.StripeJS, PublishableKey: c.PublishableKey, Capture: c.Capture, TestCards: c.TestCards,
+		Demo: c.Demo, InboxURL: c.InboxURL, Lab: d.Lab != nil,
+	}, storefront.Deps{Pool: d.Pool, Orders: d.Orders, Ops: d.Ops, Gateway: d.Gateway, Feed: d.Feed, Wake: d.Wake})
+
+	admin.Register(pages.Group("/admin"), k, admin.Config{
+		Installation: c.Installation, Secure: secure, Demo: c.Demo,
+		StripeURL: c.StripeURL, StripeAccount: c.StripeAccount, TestMode: c.TestCards,
+		SessionIdleTimeout: c.SessionIdle, SessionLifetime: c.SessionMax,
+	}, admin.Deps{
+		Pool: d.Pool, Ops: d.Ops, Orders: d.Orders, Auth: d.Auth, Actions: d.Actions, Emails: d.Receipts,
+		Jobs: d.Jobs, JobBoard: d.JobBoard, Invariants: d.Invariants, Feed: d.AdminFeed, Log: d.Log,
+	})
+
+	api.New(api.Config{
+		Installation: c.Installation, ShopURL: c.ShopURL, Limits: c.APILimits, Guard: c.Guard, Box: c.Box,
+		KeyTTL: c.IdempotencyTTL, KeyWait: c.IdempotencyWait,
+	}, api.Deps{
+		Pool: d.Pool, Orders: d.Orders, Ops: d.Ops, Auth: d.Auth, Feed: d.Feed, Wake: d.Wake,
+		OnWaitTimeout: d.OnWaitTimeout,
+	}).Register(r.Group(api.Base, k.LimitBody(maxBodyBytes)), k)
 	if err := api.RegisterPages(r, k, templates.Shell{Demo: c.Demo}, c.ShopURL); err != nil {
 		return nil, err
 	}
-	api.New(api.Config{ShopURL: c.ShopURL, Limits: c.APILimits, Guard: c.Guard, Box: c.Box}, api.Deps{Pool: d.Pool, Orders: d.Orders, Ops: d.Ops, Access: d.Access,
-		Requests: idempotency.New(d.Ops, c.RequestTimes), Wake: d.Wake, Watch: d.Feed.Watch, WatchOperation: d.Feed.WatchOperation,
-		OnWaitTimeout: d.OnWaitTimeout}).Register(r.Group(api.Base, small), k)
+
 	if d.Lab != nil {
-		lab.Register(r.Group("", small, k.SameOrigin), k, *d.Lab)
+		lab.Register(pages, k, *d.Lab)
 	}
 	if c.Dev {
-		stories(r, k, c)
+		registerStories(r, k, c)
 	}
-	return compress(answerHead(r))
+	return withGzipAndHead(r)
 }
 
-// answerHead answers HEAD as GET; net/http leaves the body out. A stream has no
-// end to wait for, so it is not asked.
-func answerHead(next http.Handler) http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.Method == http.MethodHead && !isStream(r) {
-			r = r.Clone(httpx.Looking(r.Context()))
-			r.Method = http.MethodGet
+// withGzipAndHead compresses HTML and CSV, and serves HEAD requests with the GET handlers. Event streams bypass both.
+func withGzipAndHead(next http.Handler) (http.Handler, error) {
+	// The jitter mitigates BREACH on pages that show a secret, such as a new API key.
+	gzip, err := gzhttp.NewWrapper(gzhttp.ContentTypes([]string{"text/html", "text/csv"}), gzhttp.MinSize(1024),
+		gzhttp.EnableZstd(false), gzhttp.SuffixETag("-gzip"), gzhttp.RandomJitter(32, 0, false))
+	if err != nil {
+		return nil, fmt.Errorf("configuring compression: %w", err)
+	}
+	wrapped := gzip(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodHead {
+			r = r.Clone(httpx.WithHead(r.Context()))
+			r.Method = http.MethodGet // net/http still discards the body
 		}
 		next.ServeHTTP(w, r)
-	})
+	}))
+
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if strings.HasSuffix(r.URL.Path, "/events") && r.URL.Path != api.Base+"/events" {
+			next.ServeHTTP(w, r)
+		} else {
+			wrapped.ServeHTTP(w, r)
+		}
+	}), nil
 }
 
-// isStream says whether an address tells of changes for as long as somebody
-// listens. The API's list of events is a list like any other.
-func isStream(r *http.Request) bool {
-	return strings.HasSuffix(r.URL.Path, "/events") && r.URL.Path != api.Base+"/events"
-}
-
-// policy is the Content-Security-Policy: everything from here, and the card
-// form from where it has to come.
-func policy(c Config) string {
-	script, connect, frame, style := "", "", "", ""
+// csp returns the Content-Security-Policy. It allows only this origin and what the card form needs
+// (https://docs.stripe.com/security/guide).
+func (c Config) csp() string {
+	var script, connect, frame, style string
 	if u, err := url.Parse(c.StripeJS); err == nil && u.Host != "" {
 		script = " " + u.Scheme + "://" + u.Host
 	}
 	if c.StripeAPI != "" {
-		// The local stand-in: no frames, its own stylesheet, and calls to itself.
-		connect, style = " "+c.StripeAPI, script
+		connect, style = " "+c.StripeAPI, script // the simulator's form has a stylesheet instead of frames
 	} else {
-		// docs.stripe.com/security/guide: the form starts frames on several origins.
 		script += " https://*.js.stripe.com"
-		connect, frame = " https://api.stripe.com", " https://js.stripe.com https://*.js.stripe.com https://hooks.stripe.com"
+		connect = " https://api.stripe.com"
+		frame = " https://js.stripe.com https://*.js.stripe.com https://hooks.stripe.com"
 	}
 	return strings.Join([]string{
 		"default-src 'self'", "script-src 'self'" + script, "style-src 'self'" + style, "img-src 'self' data:",
 		"connect-src 'self'" + connect, "frame-src 'self'" + frame, "object-src 'none'", "base-uri 'none'",
 		"form-action 'self'", "frame-ancestors 'none'",
 	}, "; ")
-}
-
-func health(c *gin.Context, pool *pgxpool.Pool) {
-	ctx, cancel := context.WithTimeout(c.Request.Context(), healthTimeout)
-	defer cancel()
-	if err := pool.Ping(ctx); err != nil {
-		c.JSON(http.StatusServiceUnavailable, gin.H{"status": "the database does not answer"})
-		return
-	}
-	c.JSON(http.StatusOK, gin.H{"status": "ok"})
 }

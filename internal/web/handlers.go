@@ -1,0 +1,74 @@
+package web
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"time"
+
+	"github.com/gin-gonic/gin"
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"shop/internal/payments/stripe"
+	"shop/internal/platform/apperr"
+	"shop/internal/web/httpx"
+	"shop/templates"
+)
+
+// stripeWebhook verifies and stores a Stripe event. It responds with 200 only after the commit, so Stripe redelivers
+// an event that a crash interrupted.
+func stripeWebhook(secrets []string, d Deps) httpx.Handler {
+	return func(c *gin.Context) error {
+		body, err := httpx.Body(c)
+		if err != nil {
+			return err
+		}
+		event, err := stripe.ParseEvent(body, c.GetHeader("Stripe-Signature"), secrets, time.Now())
+		if errors.Is(err, stripe.ErrSignature) {
+			return apperr.New(apperr.Malformed, "The Stripe-Signature header is invalid or expired.").Because(err)
+		}
+		if err != nil {
+			return apperr.New(apperr.Malformed, "The body is not a Stripe event.").Because(err)
+		}
+
+		if err := d.Events.Receive(c.Request.Context(), event); err != nil {
+			return err
+		}
+		d.Wake()
+		c.JSON(http.StatusOK, gin.H{"received": event.ID})
+		return nil
+	}
+}
+
+func healthCheck(pool *pgxpool.Pool) gin.HandlerFunc {
+	return func(c *gin.Context) {
+		ctx, cancel := context.WithTimeout(c.Request.Context(), 2*time.Second)
+		defer cancel()
+		if err := pool.Ping(ctx); err != nil {
+			c.JSON(http.StatusServiceUnavailable, gin.H{"status": "database unavailable"})
+			return
+		}
+		c.JSON(http.StatusOK, gin.H{"status": "ok"})
+	}
+}
+
+// emailCSP allows inline styles and nothing else, as an email client does.
+const emailCSP = "default-src 'none'; style-src 'unsafe-inline'; base-uri 'none'; form-action 'none'; " +
+	"frame-ancestors 'self'"
+
+// registerStories serves every page in every state, with sample data.
+func registerStories(r gin.IRouter, k *httpx.Kit, config Config) {
+	const prefix = "/dev/stories/"
+	r.GET("/dev/stories", k.Page(func(c *gin.Context) error {
+		return httpx.Render(c, http.StatusOK, templates.StoriesPage(templates.StoryLinks(prefix)))
+	}))
+	for _, story := range templates.StoriesWith(config.StripeJS, config.PublishableKey) {
+		r.GET(prefix+story.Slug(), k.Page(func(c *gin.Context) error {
+			if story.Mail() {
+				c.Header("Content-Security-Policy", emailCSP)
+				c.Writer.Header().Del("Cross-Origin-Opener-Policy") // incompatible with a sandboxed frame
+			}
+			return httpx.Render(c, http.StatusOK, story.Component)
+		}))
+	}
+}

@@ -1,0 +1,180 @@
+package web_test
+
+import (
+	"bufio"
+	"context"
+	"net/http"
+	"net/url"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/PuerkitoBio/goquery"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"shop/internal/operations"
+	"shop/internal/payments"
+	"shop/internal/web"
+)
+
+var retryForm = url.Values{"attempt": {"1"}, "payment_method": {"pm_card_visa"}}
+
+func hasCardForm(doc *goquery.Document) bool {
+	return doc.Find("[data-card-form], #pay, input[name=payment_method]").Length() > 0
+}
+
+// https://github.com/calcom/cal.diy/issues/26768
+func TestOrderPage_OffersPaymentOnlyAfterDefiniteFailure(t *testing.T) {
+	t.Parallel()
+	v := newSite(t).visitor()
+	order := v.buy()
+	requireUnpayable := func() string {
+		t.Helper()
+		before := v.rows()
+		require.Contains(t, v.noticeAfter(order+"/pay", retryForm, order), "not used")
+		require.Equal(t, before, v.rows())
+		doc := v.open(order)
+		require.False(t, hasCardForm(doc))
+		return doc.Find("main").Text()
+	}
+
+	requireUnpayable()
+	key := v.planCharge()
+	requireUnpayable()
+	v.run(key, func(ctx context.Context, lease *operations.Lease) error {
+		require.Contains(t, requireUnpayable(), "Charging")
+		return lease.Wait(ctx, operations.WaitParams{Reason: payments.ReasonOutcomeUnknown, OutcomeUnknown: true})
+	})
+	require.Contains(t, requireUnpayable(), "not be charged twice")
+
+	v.decline("The reason.")
+	for outcome, heading := range map[string]string{
+		"declined": "The card was declined",
+		"canceled": "The payment did not go through",
+		"failed":   "The payment did not go through",
+	} {
+		v.exec(`UPDATE operations SET outcome = $1 WHERE op_key = $2`, outcome, key)
+		doc := v.open(order)
+		require.Equal(t, heading, doc.Find("#status-heading").Text())
+		require.Contains(t, doc.Find("#order-status").Text(), "The reason.")
+		require.True(t, hasCardForm(doc))
+	}
+
+	for _, state := range []string{"authorized", "canceled", "expired", "needs_review", "paid"} {
+		v.exec(`UPDATE orders SET state = $1, paid_at = CASE $1 WHEN 'paid' THEN now() END`, state)
+		requireUnpayable()
+	}
+}
+
+func TestRetryPayment_StartsOneAttemptPerForm(t *testing.T) {
+	t.Parallel()
+	v := newSite(t).visitor()
+	order := v.buy()
+	v.decline("Declined.")
+	pay := func(form url.Values) string { return v.noticeAfter(order+"/pay", form, order) }
+
+	resp, _ := v.post(order+"/pay", withField(retryForm, "payment_method", ""))
+	require.Equal(t, http.StatusUnprocessableEntity, resp.StatusCode)
+	require.Contains(t, pay(withField(retryForm, "attempt", "2")), "not used")
+	require.Empty(t, pay(retryForm))
+	require.Contains(t, pay(withField(retryForm, "payment_method", "pm_card_mastercard")), "not used")
+	require.Empty(t, pay(retryForm))
+
+	require.Equal(t, 1, v.countRows(`outbox_messages WHERE topic = $1`, payments.TopicRetry))
+	require.Equal(t, 1, v.countRows(`operations WHERE kind = 'form-submission' AND replays = 1`))
+}
+
+func TestOrderPage_ManualCapture(t *testing.T) {
+	t.Parallel()
+	v := newSite(t, func(c *web.Config) { c.Capture = payments.CaptureManual }).visitor()
+	form := v.checkoutForm()
+	require.Equal(t, "Order for $36.00", v.open("/checkout").Find("#pay").Text())
+	order := v.location(v.post("/checkout", form))
+
+	v.decline("Declined.")
+	require.Equal(t, "Order for $36.00", v.open(order).Find("#pay").Text())
+	v.location(v.post(order+"/pay", retryForm))
+	require.Equal(t, 2, v.countRows(`outbox_messages WHERE payload::jsonb @@ '$.**.capture_method == "manual"'`),
+		"both attempts use manual capture")
+
+	v.exec(`UPDATE orders SET state = 'authorized'`)
+	require.Contains(t, v.open(order).Find("#order-status").Text(), "Nothing has been taken yet")
+	v.exec(`UPDATE orders SET state = 'canceled', state_reason = 'The authorization expired.'`)
+	require.Regexp(t, "The authorization expired.*Nothing was taken", v.open(order).Find("#order-status").Text())
+}
+
+// https://github.com/twentyhq/twenty/issues/9588
+func TestAuthenticationReturn_OnlyRequestsStatusCheck(t *testing.T) {
+	t.Parallel()
+	v := newSite(t).visitor()
+	order := v.buy()
+	v.run(v.planCharge(), func(ctx context.Context, lease *operations.Lease) error {
+		require.NoError(t, lease.SaveCheckpoint(ctx, operations.Checkpoint{ProviderRef: "pi_1"}))
+		return lease.Wait(ctx, operations.WaitParams{After: time.Hour, Reason: payments.ReasonRequiresAction})
+	})
+
+	var wg sync.WaitGroup
+	for range 50 {
+		wg.Go(func() {
+			assert.Equal(t, order, v.location(v.get(order+"/return?payment_intent=pi_x&redirect_status=succeeded")))
+		})
+	}
+	wg.Wait()
+
+	checks := v.countRows(`outbox_messages WHERE topic = $1`, payments.TopicCheck)
+	require.Positive(t, checks)
+	require.Less(t, checks, 20, "checks are rate limited")
+	require.Equal(t, [3]int{1, 1 + checks, 2}, v.rows())
+	doc := v.open(order)
+	require.Equal(t, 1, doc.Find(`a[href="`+order+`/authenticate"]`).Length(), "the charge is still waiting")
+	require.Equal(t, order+"/events", doc.Find("[data-events]").AttrOr("data-events", ""))
+}
+
+// watchOrder opens an order's event stream. The returned function reads through the next line that contains text.
+func (v *visitor) watchOrder(order string) func(text string) string {
+	v.t.Helper()
+	resp, err := v.client.Get(v.url + order + "/events")
+	require.NoError(v.t, err)
+	v.t.Cleanup(func() { _ = resp.Body.Close() })
+	require.Equal(v.t, "text/event-stream", resp.Header.Get("Content-Type"))
+
+	lines := bufio.NewScanner(resp.Body)
+	return func(text string) (read string) {
+		v.t.Helper()
+		for !strings.Contains(read, text) {
+			require.True(v.t, lines.Scan(), "the stream ended before %q: %v", text, lines.Err())
+			read += lines.Text() + "\n"
+		}
+		return read
+	}
+}
+
+func TestOrderEvents_FollowsCharge(t *testing.T) {
+	t.Parallel()
+	v := newSite(t).visitor()
+	readUntil := v.watchOrder(v.buy())
+	readUntil("event: status")
+
+	v.run(v.planCharge(), func(ctx context.Context, lease *operations.Lease) error {
+		readUntil("Charging")
+		return lease.Wait(ctx, operations.WaitParams{Reason: payments.ReasonProcessing})
+	})
+	v.decline("The reason.")
+	require.Contains(t, readUntil("event: done"), "The reason.")
+}
+
+func TestOrderEvents_LimitsStreamsPerOrder(t *testing.T) {
+	t.Parallel()
+	v := newSite(t).visitor()
+	order := v.buy()
+	for range 20 {
+		require.NotContains(t, v.watchOrder(order)("event: status"), "retry:")
+	}
+
+	_, body := v.roundTrip(http.MethodGet, order+"/events", "", nil)
+	require.Contains(t, string(body), "retry: 5000\nevent: status")
+	require.NotContains(t, string(body), "event: done")
+	require.NotContains(t, v.watchOrder(v.buy())("event: status"), "retry:")
+}
