@@ -88,3 +88,23 @@ func InTx[R, T any](ctx context.Context, pool *pgxpool.Pool, enter func(context.
 	})
 	return made, repeat, err
 }
+
+// ForExample returns a pool on a new database and a function that drops it, for Example tests, which have no
+// testing.TB. It panics on error.
+func ForExample() (pool *pgxpool.Pool, drop func()) {
+	ctx := context.Background()
+	c := must(theCopier())
+	name := must(c.copy(ctx))
+	pool = must(pgxpool.New(ctx, c.url(name)))
+	return pool, func() {
+		pool.Close()
+		must(c.admin.Exec(ctx, `DROP DATABASE `+name+` WITH (FORCE)`))
+	}
+}
+
+func must[T any](value T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return value
+}
