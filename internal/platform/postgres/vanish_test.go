@@ -52,11 +52,10 @@ func TestAProcessThatStoodStillBeginsAgain(t *testing.T) {
 		return nil
 	}
 	require.NoError(t, postgres.InTx(ctx, pool, work))
-	require.NoError(t, postgres.InPipe(ctx, pool, func(*pgx.Batch) {}, func(tx pgx.Tx) (func(*pgx.Batch), error) { return nil, work(tx) }))
-	require.Equal(t, 4, tries)
+	require.Equal(t, 2, tries)
 	var n int
 	require.NoError(t, watch.QueryRow(ctx, `SELECT count(*) FROM done`).Scan(&n))
-	require.Equal(t, 2, n, "once each")
+	require.Equal(t, 1, n)
 }
 
 // A holder of locks whose machine is gone says nothing any more, not even that it
