@@ -1,188 +1,122 @@
-// Package internal holds the tests that are about the tree as a whole.
+// Package internal holds tests of the repository's structure.
 package internal
 
 import (
-	"encoding/json"
-	"errors"
-	"io"
-	"os/exec"
+	"go/parser"
+	"go/token"
+	"io/fs"
+	"os"
+	"path"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
 
-// common may be imported by every package from database up.
-var common = []string{"money", "apperr", "fault"}
-
-// mayImport is the import table: imports point down only. A package that is
-// missing here may import nothing of ours. "web" stands for web and its parts.
-var mayImport = map[string][]string{
-	"database":        {"migrations"},
-	"operations":      {"database"},
-	"outbox":          {"database"},
-	"auditlog":        {"database"},
-	"access":          {"database", "auditlog", "sealed"},
-	"actions":         {"payments", "webhooks", "receipts", "operations", "outbox", "orders", "access", "auditlog"},
-	"requests":        {"operations"},
-	"orders":          {"outbox", "database"},
-	"payments":        {"orders", "operations", "outbox"},
-	"receipts":        {"orders", "operations", "outbox", "templates"},
-	"webhooks":        {"orders", "receipts", "operations", "outbox", "sealed"},
-	"jobs":            {"actions", "payments", "webhooks", "receipts", "operations", "outbox", "orders", "access"},
-	"web":             {"orders", "payments", "requests", "webhooks", "receipts", "operations", "outbox", "auditlog", "access", "actions", "verify", "pulse", "sealed", "templates", "web"},
-	"pulse":           {"database"},
-	"verify":          {"orders", "payments", "webhooks", "receipts", "operations", "outbox"},
-	"demo":            {"localpg"},
-	"lab":             {"localpg", "lab"},
-	"templates":       {"money"},
-	"money":           {},
-	"apperr":          {},
-	"fault":           {},
-	"sealed":          {},
-	"migrations":      {},
-	"stripesim":       {"fault"},
-	"mailsim":         {"fault"},
-	"simtest":         {"stripesim", "mailsim"},
-	"localpg":         {"localpg", "fault"},
-	"database/dbtest": {"database", "localpg", "migrations"},
+// layers lists directories from the bottom up. A package may import its own layer and those before it.
+var layers = [][]string{
+	{"internal/platform"},
+	{"internal/operations", "internal/outbox", "internal/idempotency"},
+	{"migrations", "templates", "examples"},
+	{"internal/orders"},
+	{"internal/payments", "internal/receipts", "internal/webhooks"},
+	{"internal/backoffice", "internal/verify"},
+	{"internal/web", "internal/jobs"},
+	{"internal/app"},
+	{"internal/dev", "client"},
+	{"cmd"},
 }
 
-// onlyIn says which packages, or files, may name a library.
-var onlyIn = map[string][]string{
-	"github.com/stripe/stripe-go/v76": {"payments"},
-	"github.com/riverqueue/river":     {"jobs", "database", "cmd"},
-	"riverqueue.com/riverui":          {"jobs"},
-	"github.com/gin-gonic/gin":        {"web"},
+// importers restricts libraries to the directories that adapt them.
+var importers = map[string][]string{
+	"github.com/stripe/stripe-go": {"internal/payments/stripe"},
+	"github.com/riverqueue/river": {"internal/jobs", "migrations"},
+	"riverqueue.com/riverui":      {"internal/jobs"},
+	"github.com/gin-gonic/gin":    {"internal/web"},
 }
 
-type goPackage struct {
-	ImportPath string
-	Imports    []string
-}
-
-func TestImportsPointDown(t *testing.T) {
+func TestImports(t *testing.T) {
 	t.Parallel()
-	seen := 0
-	for _, p := range listPackages(t) {
-		name := room(p.ImportPath)
-		if name == "" || name == "cmd" || name == "e2e" {
-			continue
-		}
-		seen++
-		allowed := slices.Clone(mayImport[name])
-		if !slices.Contains([]string{"money", "apperr", "fault", "migrations", "templates", "stripesim", "mailsim", "localpg"}, name) {
-			allowed = append(allowed, common...)
-		}
-		for _, imported := range p.Imports {
-			if !strings.HasPrefix(imported, "shop/") {
-				continue
-			}
-			require.Contains(t, allowed, room(imported), "%s imports %s, which is not below it", p.ImportPath, imported)
-		}
+	layer := func(file string) int {
+		i := slices.IndexFunc(layers, func(dirs []string) bool { return within(file, dirs...) })
+		require.NotEqual(t, -1, i, "%s is in no layer", file)
+		return i
 	}
-	require.Greater(t, seen, 15)
-}
-
-func TestLibrariesStayInTheirRooms(t *testing.T) {
-	t.Parallel()
-	for _, p := range listPackages(t) {
-		for _, imported := range p.Imports {
-			for library, rooms := range onlyIn {
-				if imported == library || strings.HasPrefix(imported, library+"/") {
-					require.Contains(t, rooms, room(p.ImportPath), "%s names %s", p.ImportPath, imported)
-				}
-			}
-		}
-	}
-}
-
-// stripe-go is named in the files of one adapter only, so that everything else speaks of
-// charges and not of one provider's types.
-func TestStripeStaysInItsFiles(t *testing.T) {
-	t.Parallel()
-	out, err := exec.Command("git", "-C", "..", "grep", "--untracked", "-l", "stripe-go/v76", "--", "internal/*.go", ":!*_test.go", ":!internal/dev/spectest").Output()
-	require.NoError(t, err)
-	for _, file := range strings.Fields(string(out)) {
-		require.Contains(t, []string{"internal/payments/stripe.go", "internal/payments/stripe_refund.go", "internal/payments/stripe_list.go", "internal/payments/stripe_capture.go", "internal/payments/stripe_dispute.go", "internal/payments/stripe_events.go",
-			"internal/payments/webhook.go"}, file)
-	}
-}
-
-// The Go client can be copied into another module as it is.
-func TestTheClientImportsTheStandardLibraryAlone(t *testing.T) {
-	t.Parallel()
-	seen := false
-	for _, p := range listPackages(t) {
-		if p.ImportPath != "shop/client" {
-			continue
-		}
-		seen = true
-		for _, imported := range p.Imports {
-			first, _, _ := strings.Cut(imported, "/")
-			require.False(t, strings.Contains(first, ".") || first == "shop", "client imports %s", imported)
-		}
-	}
-	require.True(t, seen)
-}
-
-// floatless are the folders in which amounts are read, kept, sent or shown.
-var floatless = []string{"internal/platform/money", "internal/orders", "internal/payments", "internal/receipts", "templates", "internal/backoffice/actions", "internal/webhooks",
-	"internal/verify", "internal/jobs", "internal/idempotency", "internal/outbox", "internal/web/api", "internal/web/storefront", "internal/web/admin", "cmd/shop", "client"}
-
-// floatsOf are the files of those that may have a float, and what it measures.
-var floatsOf = map[string]string{
-	"internal/web/api/limit.go":           "tokens of a rate limit",
-	"internal/webhooks/store_endpoint.go": "seconds of an interval",
-	"cmd/shop/lab_pages.go":               "seconds that a run of the lab took",
-}
-
-// docs/peers.md rows 104 to 107: no float comes near money.
-func TestRow107_NoFloatNearMoney(t *testing.T) {
-	t.Parallel()
-	used := map[string]bool{}
-	args := append([]string{"-C", "..", "grep", "--untracked", "-nE", `\bfloat(32|64)\b|(Parse|Format)Float`, "--"}, floatless...)
-	out, err := exec.Command("git", append(args, ":!*_test.go")...).Output()
-	require.NoError(t, err)
-	for line := range strings.Lines(string(out)) {
-		file, _, _ := strings.Cut(line, ":")
-		require.Contains(t, floatsOf, file, "a float near money: %s", line)
-		used[file] = true
-	}
-	for file, why := range floatsOf {
-		require.True(t, used[file], "%s has no float any more (%s); take it off the list", file, why)
-	}
-	for _, folder := range floatless {
-		require.DirExists(t, "../"+folder)
-	}
-}
-
-// room is the name under which the table knows a package, "" for the root.
-func room(importPath string) string {
-	path := strings.TrimPrefix(strings.TrimPrefix(importPath, "shop/"), "internal/")
-	if path == "database/dbtest" {
-		return path
-	}
-	first, _, _ := strings.Cut(path, "/")
-	if path == "internal" || first == "shop" {
-		return ""
-	}
-	return first
-}
-
-func listPackages(t *testing.T) (packages []goPackage) {
-	t.Helper()
-	out, err := exec.Command("go", "list", "-json=ImportPath,Imports", "shop/...").Output()
-	require.NoError(t, err)
-	dec := json.NewDecoder(strings.NewReader(string(out)))
-	for {
-		var p goPackage
-		err := dec.Decode(&p)
-		if errors.Is(err, io.EOF) {
-			return packages
-		}
+	for file, source := range productionSources(t) {
+		parsed, err := parser.ParseFile(token.NewFileSet(), file, source, parser.ImportsOnly)
 		require.NoError(t, err)
-		packages = append(packages, p)
+		for _, spec := range parsed.Imports {
+			imported := strings.Trim(spec.Path.Value, `"`)
+			dir, ours := strings.CutPrefix(imported, "shop/")
+			assert.False(t, ours && layer(dir) > layer(file), "%s imports %s from a higher layer", file, imported)
+			assert.False(t, within(file, "client") && (ours || strings.Contains(imported, ".")),
+				"%s imports %s; the client must use only the standard library", file, imported)
+			for library, dirs := range importers {
+				assert.False(t, within(imported, library) && !within(file, dirs...),
+					"%s imports %s, which belongs in %v", file, imported, dirs)
+			}
+		}
 	}
+}
+
+func TestSourceRules(t *testing.T) {
+	t.Parallel()
+	const statement = `(FROM|JOIN|UPDATE|INTO)\s+`
+	sources := productionSources(t)
+	for _, rule := range []struct {
+		advice, pattern string
+		allowed         []string
+	}{
+		// Verification audits the core's tables, so it must not depend on the core's own queries.
+		{"use operations.Queries", statement + `operation(s|_events)\b`, []string{"operations", "verify"}},
+		{"use outbox.Queries", statement + `outbox_messages`, []string{"outbox", "verify"}},
+		{"use River's API", statement + `river_`, nil},
+		{"use postgres.InTx", `pgx\.Begin(Tx)?Func\(ctx, \S*[pP]ool`, []string{"platform/postgres", "verify"}},
+		{"amounts are integers", `\bfloat(32|64)\b`, []string{"backoffice/stats", "operations", "platform/ratelimit"}},
+	} {
+		pattern := regexp.MustCompile(rule.pattern)
+		for file, source := range sources {
+			if !within(strings.TrimPrefix(file, "internal/"), append(rule.allowed, "dev")...) {
+				assert.Empty(t, pattern.FindString(source), "%s: %s", file, rule.advice)
+			}
+		}
+	}
+}
+
+func within(file string, dirs ...string) bool {
+	return slices.ContainsFunc(dirs, func(dir string) bool { return strings.HasPrefix(file+"/", dir+"/") })
+}
+
+// productionSources returns the Go files other than tests and test support packages.
+func productionSources(t *testing.T) map[string]string {
+	sources := readFiles(t, ".go")
+	for file := range sources {
+		if strings.HasSuffix(file, "_test.go") || strings.HasSuffix(path.Dir(file), "test") {
+			delete(sources, file)
+		}
+	}
+	return sources
+}
+
+// readFiles returns the contents of the repository's files with the given suffix, by path.
+func readFiles(t *testing.T, suffix string) map[string]string {
+	root, files := os.DirFS(".."), map[string]string{}
+	require.NoError(t, fs.WalkDir(root, ".", func(file string, entry fs.DirEntry, err error) error {
+		switch {
+		case err != nil:
+			return err
+		case entry.IsDir() && file != "." && strings.HasPrefix(entry.Name(), "."):
+			return fs.SkipDir
+		case strings.HasSuffix(file, suffix):
+			content, err := fs.ReadFile(root, file)
+			files[file] = string(content)
+			return err
+		}
+		return nil
+	}))
+	require.NotEmpty(t, files)
+	return files
 }
