@@ -1,11 +1,11 @@
 -- +goose Up
 
--- Events published to merchants, one per outbox message. seq is assigned under a lock held until commit, so a
+-- Events published to merchants. seq is assigned under a lock held until commit, so a
 -- client that pages by seq misses no event.
 CREATE TABLE merchant_events (
     seq         bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
     public_id   text NOT NULL UNIQUE CHECK (public_id ~ '^evt_[0-9a-z]{26}$'),
-    message_id  bigint NOT NULL UNIQUE,
+    message_id  bigint NOT NULL, -- the outbox message that first produced the event
     merchant    text NOT NULL,
     order_id    bigint NOT NULL REFERENCES orders,
     type        text NOT NULL CHECK (type <> ''),
@@ -38,10 +38,10 @@ CREATE TABLE webhook_endpoints (
     last_error      text NOT NULL DEFAULT '',
     last_success_at timestamptz,
     -- While an endpoint is failing, only one delivery at a time probes it.
-    trying          text,
-    trying_until    timestamptz,
+    probe_key       text,
+    probe_until     timestamptz,
     created_at      timestamptz NOT NULL DEFAULT clock_timestamp(),
     CONSTRAINT disabled_has_time CHECK ((state = 'disabled') = (disabled_at IS NOT NULL)),
-    CONSTRAINT probe_has_expiry CHECK ((trying IS NULL) = (trying_until IS NULL))
+    CONSTRAINT probe_has_expiry CHECK ((probe_key IS NULL) = (probe_until IS NULL))
 );
 CREATE INDEX webhook_endpoints_merchant ON webhook_endpoints (merchant);

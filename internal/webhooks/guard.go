@@ -2,28 +2,33 @@ package webhooks
 
 import (
 	"crypto/tls"
+	"errors"
 	"net"
 	"net/http"
 	"net/netip"
 	"net/url"
 	"slices"
+	"syscall"
 	"time"
 
 	"code.dny.dev/ssrf"
 )
 
-// Guard keeps a merchant from reaching, through us, what only we can reach.
-// Addresses of private, loopback, link-local and other special networks (the
-// registries of IANA) are refused when the connection is made, after the name
-// was resolved, so that a name which changes its mind is no way around it.
+const requestTimeout = 8 * time.Second
+
+// Guard prevents server-side request forgery by blocking private, loopback and other special-purpose addresses.
+// It checks the resolved address of each connection, so DNS rebinding cannot bypass it.
 type Guard struct {
-	allowed []netip.Prefix
-	guard   *ssrf.Guardian
+	guardian    *ssrf.Guardian
+	development bool
 }
 
-// NewGuard returns a guard that lets the networks in allowed through. With any,
-// http is taken as well, and any port: they are for development.
+// NewGuard returns a Guard that exempts the allowed networks. Exemptions are meant for development, so any
+// exemption also permits plain HTTP and all ports.
 func NewGuard(allowed []netip.Prefix) Guard {
+	if len(allowed) == 0 {
+		return Guard{guardian: ssrf.New(ssrf.WithPorts(443, 8443))}
+	}
 	var v4, v6 []netip.Prefix
 	for _, p := range allowed {
 		if p.Addr().Is4() {
@@ -32,47 +37,58 @@ func NewGuard(allowed []netip.Prefix) Guard {
 			v6 = append(v6, p)
 		}
 	}
-	options := []ssrf.Option{ssrf.WithAllowedV4Prefixes(v4...), ssrf.WithAllowedV6Prefixes(v6...)}
-	if len(allowed) > 0 {
-		options = append(options, ssrf.WithAnyPort())
-	} else {
-		options = append(options, ssrf.WithPorts(443, 8443))
-	}
-	return Guard{allowed: allowed, guard: ssrf.New(options...)}
+	guardian := ssrf.New(ssrf.WithAllowedV4Prefixes(v4...), ssrf.WithAllowedV6Prefixes(v6...), ssrf.WithAnyPort())
+	return Guard{guardian: guardian, development: true}
 }
 
-// problemWith says what is wrong with the address of an endpoint; "" when it can
-// be tried. A name is not resolved here: what it means is decided at each call.
-func (g Guard) problemWith(address string) string {
-	u, err := url.Parse(address)
+// checkURL returns a validation message, or "" if the URL is acceptable. It does not resolve host names.
+func (g Guard) checkURL(raw string) string {
+	u, err := url.Parse(raw)
 	switch {
-	case err != nil || u.Host == "" || u.Hostname() == "" || len(address) > 2000:
-		return "Write the address of your server, such as https://example.com/webhooks."
+	case err != nil || u.Hostname() == "" || len(raw) > 2000:
+		return "Must be a URL, such as https://example.com/webhooks."
 	case u.User != nil || u.Fragment != "":
-		return "Leave the user name, the password and the fragment out of the address."
-	case u.Scheme != "https" && (u.Scheme != "http" || len(g.allowed) == 0):
-		return "The address must begin with https://."
-	case len(g.allowed) == 0 && !slices.Contains([]string{"", "443", "8443"}, u.Port()):
+		return "Must not contain credentials or a fragment."
+	case u.Scheme != "https" && (u.Scheme != "http" || !g.development):
+		return "Must begin with https://."
+	case !g.development && !slices.Contains([]string{"", "443", "8443"}, u.Port()):
 		return "The port must be 443 or 8443."
 	}
-	if ip, err := netip.ParseAddr(u.Hostname()); err == nil && g.guard.SafeAddr(ip.Unmap()) != nil {
-		return "This address is not one of the public internet."
+	if ip, err := netip.ParseAddr(u.Hostname()); err == nil && g.guardian.SafeAddr(ip.Unmap()) != nil {
+		return "Must be a public address."
 	}
 	return ""
 }
 
-// timeout is the longest that one delivery may take; shorter than a lease.
-const timeout = 8 * time.Second
-
-// client returns a client that only reaches what the guard lets through. It
-// follows no redirect, which would have to be checked again, and uses no proxy,
-// which would connect in our place.
+// client returns a guarded HTTP client. It follows no redirects and uses no proxy, which would bypass the guard.
 func (g Guard) client() *http.Client {
-	dialer := &net.Dialer{Timeout: 5 * time.Second, Control: g.guard.Safe}
+	dialer := &net.Dialer{Timeout: 5 * time.Second, Control: g.guardian.Safe}
 	return &http.Client{
-		Timeout:       timeout,
+		Timeout:       requestTimeout,
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
-		Transport: &http.Transport{DialContext: dialer.DialContext, TLSHandshakeTimeout: 5 * time.Second, MaxIdleConnsPerHost: 2,
-			IdleConnTimeout: 30 * time.Second, MaxResponseHeaderBytes: 16 << 10, TLSClientConfig: &tls.Config{MinVersion: tls.VersionTLS12}},
+		Transport: &http.Transport{
+			DialContext:            dialer.DialContext,
+			TLSHandshakeTimeout:    5 * time.Second,
+			IdleConnTimeout:        30 * time.Second,
+			MaxResponseHeaderBytes: 16 << 10,
+		},
 	}
+}
+
+// publicError describes a failed request to the merchant. The raw error would reveal internal addresses, and
+// distinguishing blocked from unknown hosts would let a merchant map the internal network.
+func publicError(err error) string {
+	netErr, isNetErr := errors.AsType[net.Error](err)
+	switch {
+	case errors.As(err, new(*net.DNSError)), errors.Is(err, ssrf.ErrProhibitedIP),
+		errors.Is(err, ssrf.ErrProhibitedNetwork), errors.Is(err, ssrf.ErrProhibitedPort):
+		return "the endpoint does not resolve to a public address"
+	case errors.As(err, new(*tls.CertificateVerificationError)), errors.As(err, new(tls.RecordHeaderError)):
+		return "the TLS handshake failed; check the endpoint's certificate"
+	case isNetErr && netErr.Timeout():
+		return "the endpoint timed out"
+	case errors.Is(err, syscall.ECONNREFUSED):
+		return "the endpoint refused the connection"
+	}
+	return "the connection to the endpoint failed"
 }

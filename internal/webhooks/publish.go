@@ -1,7 +1,20 @@
+// Package webhooks publishes order events to merchants, as a paginated list and as signed webhooks that follow
+// https://www.standardwebhooks.com.
+//
+// [Publish] turns outbox messages into events and plans one delivery operation per subscribed [Endpoint].
+// [Service] delivers each at least once, in no guaranteed order. An event keeps its ID across retries,
+// redeliveries and database restores, so merchants can deduplicate by it.
 package webhooks
 
 import (
+	"cmp"
 	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 
@@ -10,72 +23,135 @@ import (
 	"shop/internal/outbox"
 )
 
-// Publish writes the events that messages are, inside the relay's transaction,
-// and returns the deliveries to plan with them. A message that is dispatched
-// again is the event that it was, and leads to nothing new.
+// Types lists the outbox topics that are published to merchants.
+var Types = []string{
+	"order.placed", "order.authorized", "order.paid", "order.payment_failed", "order.canceled", "order.expired",
+	"order.needs_review", "charge.succeeded", "charge.failed", "capture.succeeded", "capture.failed",
+	"void.succeeded", "void.failed", "refund.succeeded", "refund.failed",
+}
+
+// Publish stores the events for messages in the relay's transaction and returns the deliveries to plan.
+// It ignores messages whose event already exists.
 //
-// It belongs at the end of the transaction: from here to the commit no other
-// relay publishes, which is what makes the numbers grow in the order of commits.
-func Publish(ctx context.Context, tx pgx.Tx, messages []outbox.Message) ([]operations.Intent, error) {
+// Call it last: it takes a lock that blocks other relays until tx ends, so that events are numbered in commit order.
+func Publish(ctx context.Context, tx pgx.Tx, messages []outbox.Message) ([]operations.Spec, error) {
+	drafts, err := draftEvents(ctx, tx, messages)
+	if err != nil || len(drafts) == 0 {
+		return nil, err
+	}
+	var merchants []string
+	for _, d := range drafts {
+		merchants = append(merchants, d.order.Merchant)
+	}
+	endpoints, err := listEndpoints(ctx, tx, `WHERE merchant = ANY($1) AND state = 'enabled'`, merchants)
+	if err != nil {
+		return nil, err
+	}
+	events, err := insertEvents(ctx, tx, drafts)
+	if err != nil {
+		return nil, err
+	}
+
+	var specs []operations.Spec
+	for _, event := range events {
+		for _, endpoint := range endpoints {
+			if endpoint.subscribesTo(event) {
+				specs = append(specs, delivery{Endpoint: endpoint.ID, Event: event.PublicID}.spec())
+			}
+		}
+	}
+	return specs, nil
+}
+
+// draft is an event that has not been stored yet.
+type draft struct {
+	id, body string
+	message  outbox.Message
+	order    orders.Ref
+}
+
+func draftEvents(ctx context.Context, tx pgx.Tx, messages []outbox.Message) (drafts []draft, err error) {
 	var public []outbox.Message
-	var ids []int64
+	var orderIDs []int64
 	for _, m := range messages {
-		if id, ok := orderOf(m); ok {
-			public, ids = append(public, m), append(ids, id)
+		id, err := strconv.ParseInt(m.SubjectID, 10, 64)
+		if err == nil && m.SubjectType == orders.SubjectType && slices.Contains(Types, string(m.Topic)) {
+			public, orderIDs = append(public, m), append(orderIDs, id)
 		}
 	}
 	if len(public) == 0 {
 		return nil, nil
 	}
-	refs, err := orders.Refs(ctx, tx, ids)
+	refs, err := orders.Refs(ctx, tx, orderIDs)
 	if err != nil {
 		return nil, err
 	}
-	var rows []eventRow
 	for i, m := range public {
-		ref, ok := refs[ids[i]]
-		if !ok {
-			continue // an order that was deleted has nobody to tell
-		}
-		e, err := newEvent(m, ref)
-		if err != nil {
-			return nil, err
-		}
-		rows = append(rows, eventRow{Event: e, message: m, orderID: ref.ID})
-	}
-	events, err := insertEvents(ctx, tx, rows)
-	if err != nil || len(events) == 0 {
-		return nil, err
-	}
-	return planDeliveries(ctx, tx, events)
-}
-
-// planDeliveries returns a delivery for each event and each endpoint that wants it.
-func planDeliveries(ctx context.Context, tx pgx.Tx, events []Event) ([]operations.Intent, error) {
-	merchants := map[string]bool{}
-	var names []string
-	for _, e := range events {
-		if !merchants[e.Merchant] {
-			merchants[e.Merchant] = true
-			names = append(names, e.Merchant)
-		}
-	}
-	endpoints, err := enabledEndpoints(ctx, tx, names)
-	if err != nil {
-		return nil, err
-	}
-	var intents []operations.Intent
-	for _, e := range events {
-		for _, to := range endpoints {
-			if to.Merchant != e.Merchant || !to.wants(e.Type) {
-				continue
-			}
-			intent, err := deliveryIntent(deliveryIdentity{Endpoint: to.ID, Event: e.PublicID})
+		if order, exists := refs[orderIDs[i]]; exists {
+			d, err := newDraft(m, order)
 			if err != nil {
 				return nil, err
 			}
-			intents = append(intents, intent)
+			drafts = append(drafts, d)
 		}
 	}
-	return intents, nil
+	return drafts, nil
+}
+
+// eventBody is an event's JSON. It has no personal data; merchants fetch details through the API.
+type eventBody struct {
+	ID        string    `json:"id"`
+	Type      string    `json:"type"`
+	Timestamp time.Time `json:"timestamp"`
+	Data      eventData `json:"data"`
+}
+
+type eventData struct {
+	Order    string `json:"order"`
+	Number   int64  `json:"number"`
+	Refund   string `json:"refund,omitempty"`
+	Charge   string `json:"charge,omitempty"`
+	Capture  string `json:"capture,omitempty"`
+	Purpose  string `json:"purpose,omitempty"`
+	Amount   int64  `json:"amount"` // minor units
+	Currency string `json:"currency"`
+}
+
+// payload holds the members of outbox messages that events use.
+type payload struct {
+	ID         string `json:"id"` // of a charge, capture or void
+	RefundID   string `json:"refund_id"`
+	Transition int    `json:"transition"` // see orders.StateChange
+	Purpose    string `json:"purpose"`
+	Amount     int64  `json:"amount"`
+	Currency   string `json:"currency"`
+}
+
+func newDraft(m outbox.Message, order orders.Ref) (draft, error) {
+	var p payload
+	if err := json.Unmarshal(m.Payload, &p); err != nil {
+		return draft{}, fmt.Errorf("decoding %s message %d: %w", m.Topic, m.ID, err)
+	}
+	// The ID must not depend on the message ID, the order number or a timestamp: a restore changes those.
+	topic := string(m.Topic)
+	hash, _, err := operations.Derive(topic, []any{order.PublicID, p.ID, p.RefundID, p.Transition})
+	if err != nil {
+		return draft{}, err
+	}
+	id := "evt_" + string(hash[:26])
+
+	data := eventData{
+		Order: order.PublicID, Number: order.ID, Refund: p.RefundID, Purpose: p.Purpose,
+		Amount: p.Amount, Currency: cmp.Or(p.Currency, order.Total.Currency),
+	}
+	switch object, _, _ := strings.Cut(topic, "."); object {
+	case "order":
+		data.Amount = cmp.Or(p.Amount, order.Total.Amount)
+	case "charge":
+		data.Charge = p.ID
+	case "capture", "void":
+		data.Capture = p.ID
+	}
+	body, err := json.Marshal(eventBody{ID: id, Type: topic, Timestamp: m.CreatedAt.UTC(), Data: data})
+	return draft{id: id, body: string(body), message: m, order: order}, err
 }
