@@ -27,9 +27,9 @@ type FieldError struct {
 
 // Difference names a field in which two bodies under one key differ.
 type Difference struct {
-	Field string `json:"field"`
-	First any    `json:"first"` // absent when the value is not told
-	Now   any    `json:"now"`
+	Field    string `json:"field"`
+	Original any    `json:"original"` // nil if the field is sensitive
+	Current  any    `json:"current"`
 }
 
 func (e *Error) Error() string {

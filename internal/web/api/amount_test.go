@@ -43,20 +43,20 @@ func TestABodyThatCannotBeUsedIsExplained(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, options{still: true})
 	for body, says := range map[string]string{
-		`{"email":"a@example.com","name":"Ada","lines":[{"sku":"enamel-mug","quantity":1.5}],"payment_method":"pm_card_visa"}`: `"detail":"Give a whole number.","field":"lines[0].quantity"`,
-		`{"email":5,"name":"Ada"}`:           `"detail":"Give a text.","field":"email"`,
-		`{"Email":"a@example.com"}`:          `There is no such member; it may be misspelt.","field":"Email"`,
-		`{"lines":{}}`:                       `"detail":"Give a list.","field":"lines"`,
-		`[1]`:                                "not a JSON object",
-		`"x"`:                                "not a JSON object",
+		`{"email":"a@example.com","name":"Ada","lines":[{"sku":"enamel-mug","quantity":1.5}],"payment_method":"pm_card_visa"}`: `"detail":"Must be an integer.","field":"lines[0].quantity"`,
+		`{"email":5,"name":"Ada"}`:           `"detail":"Must be a string.","field":"email"`,
+		`{"Email":"a@example.com"}`:          `Unknown field.","field":"Email"`,
+		`{"lines":{}}`:                       `"detail":"Must be an array.","field":"lines"`,
+		`[1]`:                                "must be a JSON object",
+		`"x"`:                                "must be a JSON object",
 		` `:                                  "The body is empty",
-		`{`:                                  "ends before its JSON does",
-		`{"email":"a@example.com","name":`:   "ends before its JSON does",
-		`{"email":"a@example.com","name":"A`: "ends before its JSON does",
-		`{"email":"a","email":"b"}`:          "names a member twice",
+		`{`:                                  "truncated",
+		`{"email":"a@example.com","name":`:   "truncated",
+		`{"email":"a@example.com","name":"A`: "truncated",
+		`{"email":"a","email":"b"}`:          "duplicate field",
 		`{"email":"\ud800"}`:                 "surrogate",
-		`{"email":"a"}{}`:                    "goes on after its JSON",
-		`{"email":"a"} 1`:                    "goes on after its JSON",
+		`{"email":"a"}{}`:                    "more than one JSON value",
+		`{"email":"a"} 1`:                    "more than one JSON value",
 	} {
 		r, err := w.ask(context.Background(), "shop_house", http.MethodPost, "/orders", body, http.Header{"Idempotency-Key": {"k"}})
 		require.NoError(t, err)

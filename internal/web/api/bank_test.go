@@ -72,7 +72,7 @@ func TestAnAuthenticationIsToldAndFollowed(t *testing.T) {
 	require.Equal(t, placed.action(t), charge["action"].(map[string]any)["url"])
 	self := strings.TrimPrefix(charge["self"].(string), api.Base)
 	require.Equal(t, placed.action(t), w.get(self+"?wait=30s").action(t))
-	require.Equal(t, "customer action", w.get(strings.TrimPrefix(charge["operation"].(string), api.Base)+"?wait=30s").text(t, "wait_reason"))
+	require.Equal(t, "requires_action", w.get(strings.TrimPrefix(charge["operation"].(string), api.Base)+"?wait=30s").text(t, "wait_reason"))
 	require.Zero(t, w.waitTimeouts.Load(), "no long poll timed out")
 
 	// Who knows of the action waits for what comes after it, and not in a circle.

@@ -128,7 +128,7 @@ func TestTheClientTellsErrorsApart(t *testing.T) {
 	require.Equal(t, 1, meta.Tries, "it is not sent again in vain")
 	problem, ok := errors.AsType[*client.Error](err)
 	require.True(t, ok)
-	require.Equal(t, []client.Difference{{Field: "lines[0].quantity", First: 2.0, Now: 3.0}}, problem.Differs)
+	require.Equal(t, []client.Difference{{Field: "lines[0].quantity", Original: 2.0, Current: 3.0}}, problem.Differs)
 	require.NotEmpty(t, problem.RequestID)
 	changed.Email = "nobody"
 	_, _, err = c.PlaceOrder(ctx, changed)

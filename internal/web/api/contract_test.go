@@ -2,20 +2,18 @@ package api_test
 
 import (
 	"context"
-	"fmt"
 	"net/http"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
-	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"shop/internal/backoffice/auth"
 	"shop/internal/dev/testutil/dbtest"
-	"shop/internal/idempotency"
 	"shop/internal/orders"
 	"shop/internal/web/api"
 )
@@ -115,7 +113,7 @@ func TestAnotherBodyIsAConflictThatNamesTheFields(t *testing.T) {
 	require.Equal(t, first.header.Get("Request-Id"), r.text(t, "original_request"))
 	require.Equal(t, []any{
 		map[string]any{"field": "email"},
-		map[string]any{"field": "lines[0].quantity", "first": 2.0, "now": 3.0},
+		map[string]any{"field": "lines[0].quantity", "original": 2.0, "current": 3.0},
 		map[string]any{"field": "name"},
 		map[string]any{"field": "payment_method"},
 	}, r.json(t)["differences"], "values only where they give nothing away")
@@ -124,22 +122,40 @@ func TestAnotherBodyIsAConflictThatNamesTheFields(t *testing.T) {
 	require.Equal(t, 1, w.count(`SELECT count(*) FROM orders`))
 }
 
-func TestTheScopeOfAKeyIsCredentialAndEndpoint(t *testing.T) {
+func TestIdempotency_ScopedByMerchantAndEndpoint(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, options{still: true})
 	first := w.post("/orders", "k", good)
-	others := w.call("shop_other", http.MethodPost, "/orders", "k", good)
-	require.Equal(t, http.StatusCreated, others.status)
-	require.NotEqual(t, first.text(t, "id"), others.text(t, "id"))
-	second, _, err := w.access.GrantKey(context.Background(), ada, "x", orders.House, false)
+
+	rotated, _, err := w.access.CreateKey(t.Context(), ada, "rotation", auth.KeyParams{Merchant: orders.DefaultMerchant})
 	require.NoError(t, err)
-	mine := w.call(second, http.MethodPost, "/orders", "k", good)
-	require.Equal(t, http.StatusCreated, mine.status)
-	require.NotEqual(t, first.text(t, "id"), mine.text(t, "id"), "another API key of the same merchant is another credential")
-	require.Equal(t, first.raw, w.post("/orders", "k", good).raw)
-	elsewhere := w.post("/webhook_endpoints", "k", `{"url":"http://127.0.0.1:9/hooks"}`)
-	require.Equal(t, http.StatusCreated, elsewhere.status, elsewhere.raw)
-	require.Equal(t, 4, w.count(`SELECT count(*) FROM operations WHERE kind = 'http-request'`))
+	retry := w.call(rotated, http.MethodPost, "/orders", "k", good)
+	require.Equal(t, "true", retry.header.Get("Idempotent-Replayed"))
+	require.Equal(t, first.raw, retry.raw)
+	require.Equal(t, 1, w.count(`SELECT count(*) FROM orders`))
+
+	otherMerchant := w.call("shop_other", http.MethodPost, "/orders", "k", good)
+	require.Equal(t, http.StatusCreated, otherMerchant.status)
+	require.NotEqual(t, first.text(t, "id"), otherMerchant.text(t, "id"))
+	require.Equal(t, http.StatusCreated, w.post("/webhook_endpoints", "k", `{"url":"http://127.0.0.1:9/"}`).status)
+}
+
+func TestIdempotency_IDsSurviveLostCommits(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, options{still: true})
+	placeAndLose := func() (orderID, eventID any) {
+		orderID = w.post("/orders", "k", good).text(t, "id")
+		_, err := w.relay.RunOnce(t.Context())
+		require.NoError(t, err)
+		eventID = w.get("/events").json(t)["data"].([]any)[0].(map[string]any)["id"]
+		_, err = w.pool.Exec(t.Context(), `TRUNCATE orders, operations, outbox_messages CASCADE`)
+		require.NoError(t, err)
+		return orderID, eventID
+	}
+	order, event := placeAndLose()
+	retriedOrder, retriedEvent := placeAndLose()
+	require.Equal(t, order, retriedOrder)
+	require.Equal(t, event, retriedEvent)
 }
 
 func TestAKeyMayBeUsedForSomethingNewAfterADay(t *testing.T) {
@@ -179,7 +195,7 @@ func TestAKeyMayBeUsedForSomethingNewAfterADay(t *testing.T) {
 
 func TestAHundredRequestsWithOneKeyAreOneOrder(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, options{still: true, times: idempotency.Times{Patience: 15 * time.Second}})
+	w := newWorld(t, options{still: true, keyWait: 15 * time.Second})
 	replies := make([]reply, 100)
 	var wg sync.WaitGroup
 	for i := range replies {
@@ -207,7 +223,7 @@ func TestAHundredRequestsWithOneKeyAreOneOrder(t *testing.T) {
 
 func TestARequestInFlightIsWaitedForBrieflyAndThenAConflict(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, options{still: true, times: idempotency.Times{Patience: 300 * time.Millisecond}})
+	w := newWorld(t, options{still: true, keyWait: 300 * time.Millisecond})
 	ctx := context.Background()
 	// The catalogue is held, so the first request cannot end.
 	block, err := w.pool.Begin(ctx)
@@ -308,7 +324,7 @@ func TestRepeatsOfASlowRequestKeepNobodyElseWaiting(t *testing.T) {
 	pool, err := pgxpool.NewWithConfig(context.Background(), config)
 	require.NoError(t, err)
 	t.Cleanup(pool.Close)
-	w := newWorld(t, options{still: true, pool: pool, times: idempotency.Times{Patience: 5 * time.Second}})
+	w := newWorld(t, options{still: true, pool: pool, keyWait: 5 * time.Second})
 	ctx := context.Background()
 	block, err := base.Begin(ctx)
 	require.NoError(t, err)
@@ -416,7 +432,7 @@ func TestAWaitIsBounded(t *testing.T) {
 	require.Equal(t, http.StatusCreated, r.status)
 	require.Equal(t, "placed", r.text(t, "state"))
 	require.Equal(t, r.raw, w.post("/orders", "k", good).raw)
-	require.NotContains(t, w.storedAnswer(), `"open"`)
+	require.NotContains(t, w.storedAnswer(), `"provisional"`)
 	require.Equal(t, http.StatusUnprocessableEntity, w.post("/orders?wait=soon", "k2", good).status)
 
 	// The caller goes away during the wait; whoever comes next gets the one answer.
@@ -436,17 +452,4 @@ func (w *world) storedAnswer() (result string) {
 	require.NoError(w.t, w.pool.QueryRow(context.Background(), `SELECT result FROM operations WHERE kind = 'http-request'
 		ORDER BY created_at LIMIT 1`).Scan(&result))
 	return result
-}
-
-// others places an order for another merchant.
-func (w *world) others() orders.Order {
-	w.t.Helper()
-	var order orders.Order
-	ctx := context.Background()
-	require.NoError(w.t, pgx.BeginFunc(ctx, w.pool, func(tx pgx.Tx) (err error) {
-		order, err = w.orders.PlaceRequest(ctx, tx, orders.Request{Merchant: "other", Buyer: orders.Buyer{Email: "eve@example.com", Name: "Eve"},
-			Lines: []orders.RequestLine{{SKU: "moka-pot", Quantity: 1}}, Payment: []byte(fmt.Sprintf(`{"payment_method":%q}`, "pm_card_visa"))})
-		return err
-	}))
-	return order
 }

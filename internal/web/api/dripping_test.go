@@ -8,7 +8,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"shop/internal/operations"
-	"shop/internal/webhooks"
 )
 
 // A receiver that says 200 and then lets us wait for the rest has answered.
@@ -25,7 +24,6 @@ func TestADeliveryEndsWithTheStatus(t *testing.T) {
 	w.post("/orders", "k", good)
 	_, err := w.relay.RunOnce(context.Background())
 	require.NoError(t, err)
-	service := webhooks.NewService(w.pool, w.ops, w.guard, quiet).WithBox(w.box)
-	require.NoError(t, service.Deliver(context.Background(), w.deliveries()[0].Key, operations.ClaimOptions{Source: operations.SourceQueue}))
-	require.Equal(t, operations.Succeeded, *w.deliveries()[0].Outcome)
+	require.NoError(t, w.deliver(context.Background(), w.deliveries()[0].Key, operations.DoOptions{Source: operations.SourceQueue}))
+	require.Equal(t, operations.Succeeded, w.deliveries()[0].Outcome)
 }

@@ -14,7 +14,6 @@ import (
 	"shop/internal/dev/testutil/dbtest"
 	"shop/internal/operations"
 	"shop/internal/web/api"
-	"shop/internal/webhooks"
 )
 
 // Whatever is asked for has a state and an address to follow from the first
@@ -83,7 +82,7 @@ func TestAWaitEndsWithADelivery(t *testing.T) {
 	require.Eventually(t, func() bool { // it has looked, and nothing was done yet
 		return strings.Contains(strings.Join(ear.Trips(), ";"), "FROM operation_events")
 	}, 30*time.Second, 5*time.Millisecond)
-	require.NoError(t, webhooks.NewService(w.pool, w.ops, w.guard, quiet).WithBox(w.box).Deliver(ctx, key, operations.ClaimOptions{}))
+	require.NoError(t, w.deliver(ctx, key, operations.DoOptions{}))
 	r := <-answers
 	require.Equal(t, "succeeded", r.text(t, "outcome"), r.raw)
 	require.Zero(t, w.waitTimeouts.Load(), "no long poll timed out")

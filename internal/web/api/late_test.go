@@ -27,10 +27,10 @@ var ada = auth.Actor{ID: auth.CommandLine, Name: "ada", Role: auth.Admin}
 func TestAKeyIsCheckedWhenTheBodyHasCome(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, options{still: true})
-	secret, key, err := w.access.GrantKey(t.Context(), ada, "x", orders.House, false)
+	secret, key, err := w.access.CreateKey(t.Context(), ada, "x", auth.KeyParams{Merchant: orders.DefaultMerchant})
 	require.NoError(t, err)
 	req, err := http.NewRequest(http.MethodPost, w.url+"/api/v1/orders", io.MultiReader(eventually(func() {
-		if _, err := w.access.EndKey(t.Context(), ada, "it leaked", key.ID); err != nil {
+		if _, err := w.access.RevokeKey(t.Context(), ada, "it leaked", key.ID); err != nil {
 			t.Error(err)
 		}
 	}), strings.NewReader(good)))

@@ -2,6 +2,7 @@ package api_test
 
 import (
 	"context"
+	"fmt"
 	"net/http"
 	"strings"
 	"sync"
@@ -12,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"shop/client"
+	"shop/internal/dev/testutil/simtest"
 	"shop/internal/operations"
 	"shop/internal/web/api"
 )
@@ -163,6 +165,9 @@ func TestAnotherCardAfterADecline(t *testing.T) {
 	require.Equal(t, "paid", w.get("/orders/"+order).text(t, "state"))
 	require.Equal(t, third.raw, w.get("/charges/"+third.text(t, "id")).raw)
 	require.Len(t, w.get(charges).json(t)["data"], 3)
+	require.Eventually(t, func() bool {
+		return w.count(`SELECT count(*) FROM merchant_events WHERE type = 'order.payment_failed'`) == 2
+	}, time.Minute, 20*time.Millisecond, "each decline is a separate event")
 	nothingLeft := w.post(charges, "a4", anotherCard)
 	require.Equal(t, http.StatusUnprocessableEntity, nothingLeft.status, "the order is paid: %s", nothingLeft.raw)
 	require.Equal(t, 1, w.count(`SELECT count(*) FROM payments WHERE state = 'captured'`))
@@ -213,16 +218,35 @@ func TestNoOtherCardWhileTheOutcomeIsUnknown(t *testing.T) {
 	require.NoError(t, err)
 	first := w.get(charges).json(t)["data"].([]any)[0].(map[string]any)
 	key := strings.TrimPrefix(first["operation"].(string), "/api/v1/operations/")
-	charge, err := w.ops.Get(context.Background(), operations.Key(key))
+	_, err = w.ops.Do(t.Context(), operations.Key(key), operations.DoOptions{},
+		func(ctx context.Context, lease *operations.Lease) error {
+			require.Equal(t, "payment-undecided", w.post(charges, "running", anotherCard).problem(t))
+			return lease.Wait(ctx, operations.WaitParams{After: time.Hour, Reason: "timeout", OutcomeUnknown: true})
+		})
 	require.NoError(t, err)
-	lease, _, err := w.ops.Claim(context.Background(), operations.Intent{Key: charge.Key, Kind: charge.Kind, Identity: charge.Identity, SubjectType: charge.SubjectType,
-		SubjectID: charge.SubjectID, Params: charge.Params, Fingerprint: charge.Fingerprint}, operations.ClaimOptions{Outside: true})
-	require.NoError(t, err)
-	require.Equal(t, "payment-undecided", w.post(charges, "running", anotherCard).problem(t))
-	require.NoError(t, w.ops.Wait(context.Background(), lease, operations.Wait{After: time.Hour, Reason: "provider unknown", Unknown: true}))
 	require.Equal(t, "payment-undecided", w.post(charges, "unknown", anotherCard).problem(t))
 	require.Equal(t, 1, w.count(`SELECT count(*) FROM operations WHERE kind = 'charge'`))
 	require.Equal(t, refused.raw, w.post(charges, "early", anotherCard).raw, "the refusal is stored")
 	_, _, err = w.client(&lossy{}).Charge(context.Background(), order, client.ChargeRequest{Purpose: "balance", All: true, PaymentMethod: "pm_card_visa"})
 	require.ErrorIs(t, err, client.ErrUndecided)
+}
+
+// Report: https://github.com/antiwork/gumroad/pull/6193
+func TestRefunds_ConcurrentReceiptsAddUp(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, options{})
+	_, charge := w.paid("k")
+	for i := range 6 {
+		w.post("/charges/"+charge+"/refunds", fmt.Sprint(i), `{"amount":600}`)
+	}
+	require.Eventually(t, func() bool { return w.count(`SELECT count(*) FROM receipts WHERE kind = 'refund'`) == 6 },
+		time.Minute, 20*time.Millisecond)
+
+	var remaining []string
+	for _, m := range simtest.Emails(t, w.inbox, "ada@example.com") {
+		if _, after, found := strings.Cut(m.Text, "Remains paid"); found {
+			remaining = append(remaining, strings.Fields(after)[0])
+		}
+	}
+	require.ElementsMatch(t, []string{"$30.00", "$24.00", "$18.00", "$12.00", "$6.00", "$0.00"}, remaining)
 }

@@ -2,126 +2,223 @@ package api
 
 import (
 	"context"
+	"encoding/json"
+	"net/http"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/gin-gonic/gin"
+	"github.com/jackc/pgx/v5"
 
 	"shop/internal/backoffice/auth"
+	"shop/internal/idempotency"
+	"shop/internal/operations"
 	"shop/internal/orders"
+	"shop/internal/payments"
 	"shop/internal/platform/apperr"
+	"shop/internal/web/live"
 )
+
+// The JSON types in this package are documented in openapi.json. Amounts are in minor units.
+
+type orderRequest struct {
+	Email         string        `json:"email"`
+	Name          string        `json:"name"`
+	Lines         []lineRequest `json:"lines"`
+	PaymentMethod string        `json:"payment_method"`
+	CaptureMethod string        `json:"capture_method"`
+}
+
+type lineRequest struct {
+	SKU      string `json:"sku"`
+	Quantity int    `json:"quantity"`
+}
 
 type orderBody struct {
 	ID       string       `json:"id"`
 	Number   int64        `json:"number"`
 	State    orders.State `json:"state"`
-	Reason   string       `json:"state_reason,omitempty"` // in words, when the state needs some
-	Total    int64        `json:"total"`                  // minor units
-	Taken    int64        `json:"taken"`                  // of the total so far, in minor units
+	Reason   string       `json:"state_reason,omitempty"`
+	Total    int64        `json:"total"`
+	Captured int64        `json:"taken"`
 	Currency string       `json:"currency"`
-	Action   *actionBody  `json:"action,omitempty"` // what the shopper has to do
+	Action   *actionBody  `json:"action,omitempty"`
 	Email    string       `json:"email"`
 	Name     string       `json:"name"`
 	Lines    []lineBody   `json:"lines"`
 	PlacedAt time.Time    `json:"placed_at"`
 	PaidAt   *time.Time   `json:"paid_at,omitempty"`
-	URL      string       `json:"url"`     // the order's page for the shopper
-	Charges  string       `json:"charges"` // address of its charges
-	Self     string       `json:"self"`    // the address to follow
+	URL      string       `json:"url"`
+	Charges  string       `json:"charges"`
+	Self     string       `json:"self"`
 }
 
 type lineBody struct {
 	SKU       string `json:"sku"`
 	Name      string `json:"name"`
-	UnitPrice int64  `json:"unit_price"` // minor units
+	UnitPrice int64  `json:"unit_price"`
 	Quantity  int    `json:"quantity"`
 }
 
-func (a *API) orderBody(o orders.Order) orderBody {
-	b := orderBody{ID: o.PublicID, Number: o.ID, State: o.State, Reason: o.Reason, Total: o.Total.Amount, Taken: o.Taken.Amount, Currency: o.Total.Currency,
-		Email: o.Email, Name: o.Name, PlacedAt: o.PlacedAt.UTC(), PaidAt: inUTC(o.PaidAt), URL: a.ShopURL + "/orders/" + o.PublicID,
-		Self: orderPath(o.PublicID), Charges: orderPath(o.PublicID) + "/charges", Lines: []lineBody{}}
-	for _, l := range o.Lines {
-		b.Lines = append(b.Lines, lineBody{SKU: l.SKU, Name: l.Name, UnitPrice: l.UnitPrice.Amount, Quantity: l.Quantity})
-	}
-	return b
+type actionBody struct {
+	Type string `json:"type"`
+	URL  string `json:"url"`
 }
 
 func orderPath(publicID string) string { return Base + "/orders/" + publicID }
 
-func inUTC(t *time.Time) *time.Time {
-	if t == nil {
-		return nil
-	}
-	u := t.UTC()
-	return &u
-}
-
-// order answers with an order; with a wait, when its payment is decided.
-func (a *API) order(c *gin.Context, who auth.Credential) error {
-	if _, err := preferredWait(c); err != nil {
-		return err // whether or not there is still something to wait for
-	}
-	order, err := a.Orders.MerchantOrder(c.Request.Context(), who.Merchant, c.Param("id"))
-	if err != nil {
-		return err
-	}
-	if order.State == orders.Placed {
-		return a.follow(c, a.paymentOf(order))
-	}
-	shown, err := a.shownOrders(c.Request.Context(), order)
-	if err != nil {
-		return err
-	}
-	return respond(c, shown[0])
-}
-
-// paymentOf waits until the payment of an order is decided.
-func (a *API) paymentOf(o orders.Order) held {
-	return held{watch: a.watchOrder(o), look: func(ctx context.Context) (string, progress, error) {
-		now, err := a.Orders.OrderByID(ctx, o.ID)
+func (a *API) createOrder(c *gin.Context, cred auth.Credential) error {
+	var req orderRequest
+	apply := func(ctx context.Context, tx pgx.Tx, key operations.Key) (none idempotency.Response, _ error) {
+		method, err := a.paymentMethod(req.PaymentMethod)
 		if err != nil {
-			return "", underway, err
+			return none, err
 		}
-		shown, err := a.shownOrders(ctx, now)
+		var ok bool
+		if method.Capture, ok = payments.ParseCaptureMethod(req.CaptureMethod); !ok {
+			return none, invalidField("capture_method", "Must be automatic or manual.")
+		}
+		payment, err := json.Marshal(method)
 		if err != nil {
-			return "", underway, err
+			return none, err
 		}
-		body, err := encode(shown[0])
-		return body, progressOf(now.State != orders.Placed, shown[0].Action != nil), err
-	}}
+
+		order, err := a.Orders.Place(ctx, tx, orders.Request{
+			PublicID: a.deriveID("ord", key),
+			Merchant: cred.Merchant,
+			Buyer:    orders.Buyer{Email: req.Email, Name: req.Name},
+			Lines:    mapSlice(req.Lines, func(l lineRequest) orders.RequestLine { return orders.RequestLine(l) }),
+			Payment:  payment,
+		})
+		if err != nil {
+			return none, err
+		}
+		return jsonResponse(http.StatusCreated, orderPath(order.PublicID), a.orderBody(order))
+	}
+	return a.mutate(c, cred, mutation{
+		input: &req, publicFields: []string{"sku", "quantity", "capture_method"}, apply: apply, poll: a.readOrder,
+	})
 }
 
-// orderStates are those by which a list can be filtered.
-var orderStates = []orders.State{orders.Placed, orders.Authorized, orders.Paid, orders.PaymentFailed, orders.Expired, orders.Canceled,
-	orders.NeedsReview}
+func (a *API) paymentMethod(id string) (payments.Method, error) {
+	if !strings.HasPrefix(id, "pm_") || !payments.IsPaymentMethodID(id) {
+		return payments.Method{}, invalidField("payment_method", "Must be a payment method ID, such as pm_card_visa.")
+	}
+	return payments.Method{PaymentMethod: id, ShopURL: a.ShopURL}, nil
+}
 
-func (a *API) listOrders(c *gin.Context, who auth.Credential) error {
+func (a *API) readOrder(ctx context.Context, merchant, id string) (snapshot, error) {
+	order, err := a.Orders.MerchantOrder(ctx, merchant, id)
+	if err != nil {
+		return snapshot{}, err
+	}
+	bodies, err := a.orderBodies(ctx, order)
+	return snapshot{
+		body: bodies[0], subject: live.Order(order.ID),
+		pending: order.State == orders.Placed, requiresAction: bodies[0].Action != nil,
+	}, err
+}
+
+var orderStates = []orders.State{
+	orders.Placed, orders.Authorized, orders.Paid, orders.PaymentFailed, orders.Expired, orders.Canceled,
+	orders.NeedsReview,
+}
+
+func (a *API) listOrders(c *gin.Context, cred auth.Credential) error {
+	ctx := c.Request.Context()
 	limit, err := pageSize(c)
 	if err != nil {
 		return err
 	}
-	f := orders.ListFilter{Merchant: who.Merchant, State: orders.State(c.Query("state")), Email: strings.TrimSpace(c.Query("email")),
-		After: c.Query("after"), Limit: limit + 1}
-	if f.State != "" && !slices.Contains(orderStates, f.State) {
-		return apperr.InvalidFields(apperr.Field{Name: "state", Problem: "There is no such state."})
+	filter := orders.Filter{
+		Merchant: cred.Merchant, State: orders.State(c.Query("state")), Email: strings.TrimSpace(c.Query("email")),
+		Limit: limit + 1,
 	}
-	found, err := a.Orders.List(c.Request.Context(), f)
+	if filter.State != "" && !slices.Contains(orderStates, filter.State) {
+		return invalidField("state", "Unknown state.")
+	}
+	if after := c.Query("after"); after != "" {
+		last, err := a.Orders.MerchantOrder(ctx, cred.Merchant, after)
+		if err != nil {
+			return replaceNotFound(err, invalidField("after", "Unknown order ID."))
+		}
+		filter.After = last.ID
+	}
+
+	found, err := a.Orders.List(ctx, filter)
+	if err != nil {
+		return err
+	}
+	result := page{HasMore: len(found) > limit}
+	if result.HasMore {
+		found, result.Next = found[:limit], nextPageURL(c, found[limit-1].PublicID)
+	}
+	if result.Data, err = a.orderBodies(ctx, found...); err != nil {
+		return err
+	}
+	return respond(c, result)
+}
+
+// orderBodies converts orders and adds any required customer action.
+func (a *API) orderBodies(ctx context.Context, list ...orders.Order) ([]orderBody, error) {
+	ids := mapSlice(list, func(o orders.Order) int64 { return o.ID })
+	requiresAction, err := payments.OrdersRequiringAction(ctx, a.Pool, ids...)
+	return mapSlice(list, func(o orders.Order) orderBody {
+		body := a.orderBody(o)
+		if requiresAction[o.ID] {
+			body.Action = a.authenticationAction(o.PublicID)
+		}
+		return body
+	}), err
+}
+
+func (a *API) orderBody(o orders.Order) orderBody {
+	return orderBody{
+		ID: o.PublicID, Number: o.ID, State: o.State, Reason: o.Reason,
+		Total: o.Total.Amount, Captured: o.AmountCaptured.Amount, Currency: o.Total.Currency,
+		Email: o.Email, Name: o.Name, PlacedAt: o.PlacedAt.UTC(), PaidAt: inUTC(o.PaidAt),
+		Lines: mapSlice(o.Lines, func(l orders.Line) lineBody {
+			return lineBody{SKU: l.SKU, Name: l.Name, UnitPrice: l.UnitPrice.Amount, Quantity: l.Quantity}
+		}),
+		URL:     a.ShopURL + "/orders/" + o.PublicID,
+		Charges: orderPath(o.PublicID) + "/charges",
+		Self:    orderPath(o.PublicID),
+	}
+}
+
+// authenticationAction links to the storefront's 3D Secure redirect. Stripe's own URL contains a secret.
+func (a *API) authenticationAction(orderPublicID string) *actionBody {
+	return &actionBody{Type: "redirect", URL: a.ShopURL + "/orders/" + orderPublicID + "/authenticate"}
+}
+
+// ownedOrderID returns the public ID of the order with the given number, or apperr.NotFound if the merchant does
+// not own it.
+func (a *API) ownedOrderID(ctx context.Context, merchant string, number int64) (string, error) {
+	refs, err := orders.Refs(ctx, a.Pool, []int64{number})
+	if ref, ok := refs[number]; err != nil || ok && ref.Merchant == merchant {
+		return ref.PublicID, err
+	}
+	return "", notFound("Order")
+}
+
+// notFound is the error for both missing objects and those of other merchants, which must be indistinguishable.
+func notFound(object string) error { return apperr.New(apperr.NotFound, "%s not found.", object) }
+
+func replaceNotFound(err, replacement error) error {
 	if apperr.KindOf(err) == apperr.NotFound {
-		return apperr.InvalidFields(apperr.Field{Name: "after", Problem: "It is not the id of an order."})
+		return replacement
 	}
+	return err
+}
+
+// listProducts returns the catalog, which all merchants share.
+func (a *API) listProducts(c *gin.Context, _ auth.Credential) error {
+	products, err := a.Orders.Products(c.Request.Context())
 	if err != nil {
 		return err
 	}
-	shown, err := a.shownOrders(c.Request.Context(), found[:min(limit, len(found))]...)
-	if err != nil {
-		return err
-	}
-	list := page[orderBody]{Data: shown, HasMore: len(found) > limit}
-	if list.HasMore {
-		list.Next = nextPage(c, found[limit-1].PublicID)
-	}
-	return respond(c, list)
+	return respond(c, gin.H{"data": mapSlice(products, func(p orders.Product) gin.H {
+		return gin.H{"sku": p.SKU, "name": p.Name, "price": p.Price.Amount, "currency": p.Price.Currency}
+	})})
 }

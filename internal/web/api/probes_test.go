@@ -91,7 +91,7 @@ func crossMerchantProbes(w *world, theirs reply) map[string]func(t *testing.T, r
 			mine := w.post("/webhook_endpoints", "for redeliveries", `{"url":"https://mine.example/more"}`).text(t, "id")
 			r := w.post("/webhook_endpoints/"+mine+"/redeliveries", "theirs to mine", `{"event":"`+event+`"}`)
 			require.Equal(t, http.StatusUnprocessableEntity, r.status, "%s: %s", route, r.raw)
-			require.Contains(t, r.raw, "no such event")
+			require.Contains(t, r.raw, "Unknown event")
 		},
 	}
 }

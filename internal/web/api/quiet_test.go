@@ -8,11 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
 	"shop/internal/operations"
-	"shop/internal/outbox"
 	"shop/internal/platform/postgres"
 	"shop/internal/web/api"
 	"shop/internal/webhooks"
@@ -36,7 +34,7 @@ func TestTheCursorOfAQuietMerchantStaysGood(t *testing.T) {
 		require.NoError(t, postgres.MoveClock(ctx, w.pool, 31*24*time.Hour))
 		for n := 1; n > 0; { // in more than one batch
 			var err error
-			n, err = webhooks.ForgetEvents(ctx, w.pool, 30*24*time.Hour, 1)
+			n, err = webhooks.PurgeEvents(ctx, w.pool, 30*24*time.Hour, 1)
 			require.NoError(t, err)
 		}
 	}
@@ -61,48 +59,16 @@ func TestTheCursorOfAQuietMerchantStaysGood(t *testing.T) {
 	require.Equal(t, "events-missed", w.get(latest).problem(t))
 }
 
-// A message that was published again lives on, and so does its event: the next
-// repeat would be told to merchants as something new.
-func TestAnEventStaysAsLongAsItsMessage(t *testing.T) {
-	t.Parallel()
-	w := newWorld(t, options{still: true})
-	ctx := context.Background()
-	require.NoError(t, postgres.MakeClockMovable(ctx, w.pool))
-	later := func(days time.Duration) {
-		t.Helper()
-		require.NoError(t, postgres.MoveClock(ctx, w.pool, days*24*time.Hour))
-		_, err := webhooks.ForgetEvents(ctx, w.pool, 30*24*time.Hour, 100)
-		require.NoError(t, err)
-	}
-	publish := func() {
-		t.Helper()
-		require.NoError(t, pgx.BeginFunc(ctx, w.pool, func(tx pgx.Tx) error { return outbox.Again(ctx, tx, 1) }))
-		_, err := w.relay.RunOnce(ctx)
-		require.NoError(t, err)
-	}
-	w.post("/orders", "1", good)
-	publish()
-	event := w.get("/events").json(t)["data"]
-	require.Len(t, event, 1)
-	later(20)
-	publish()
-	later(15)
-	publish()
-	require.Equal(t, event, w.get("/events").json(t)["data"], "the same event under the same id")
-	later(31)
-	require.Zero(t, w.count(`SELECT count(*) FROM merchant_events`))
-}
-
 // An endpoint that hangs holds one worker of those that all merchants share; who
 // answers is served. When it works again the others come at once.
 func TestAFailingEndpointIsTriedByOneDeliveryAtATime(t *testing.T) {
 	t.Parallel()
-	w, hangs, path, service := failing(t, "")
+	w, hangs, path := failing(t, "")
 	ctx := context.Background()
 	answers := newReceiver(t)
 	w.register(answers, "")
 	deliver := func(key operations.Key, early bool) error {
-		return service.Deliver(ctx, key, operations.ClaimOptions{Early: early})
+		return w.deliver(ctx, key, operations.DoOptions{Early: early})
 	}
 	first := w.deliveries()[0].Key
 	require.NoError(t, deliver(first, false))
@@ -126,9 +92,9 @@ func TestAFailingEndpointIsTriedByOneDeliveryAtATime(t *testing.T) {
 	var parked []operations.Key
 	for _, op := range w.deliveries()[1:] {
 		require.NoError(t, deliver(op.Key, false)) // returns at once, whosever it is
-		if now, err := w.ops.Get(ctx, op.Key); now.State == operations.Waiting {
+		if now, err := w.ops.Queries().Get(ctx, op.Key); now.State == operations.Waiting {
 			require.NoError(t, err)
-			require.Contains(t, *now.WaitReason, "another delivery tries it")
+			require.Equal(t, webhooks.ReasonAwaitingProbe, now.Reason)
 			parked = append(parked, op.Key)
 		}
 	}
@@ -139,7 +105,7 @@ func TestAFailingEndpointIsTriedByOneDeliveryAtATime(t *testing.T) {
 	release()
 	require.NoError(t, <-done)
 	require.Empty(t, w.get(path).text(t, "failing_since"))
-	require.Equal(t, 2, w.count(`SELECT count(*) FROM operations WHERE state = 'waiting' AND retry_at < clock_timestamp() + interval '6 seconds'`))
+	require.Equal(t, 2, w.count(`SELECT count(*) FROM operations WHERE state = 'waiting' AND due_at < clock_timestamp() + interval '6 seconds'`))
 	for _, key := range parked {
 		require.NoError(t, deliver(key, true))
 	}

@@ -2,6 +2,7 @@ package api
 
 import (
 	"cmp"
+	_ "embed"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -11,14 +12,18 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"shop/internal/platform/apperr"
 	"shop/internal/web/httpx"
 	"shop/internal/webhooks"
 	"shop/templates"
 )
 
-// description is what the page shows of openapi.json.
-type description struct {
+// OpenAPI is the API's OpenAPI 3.1 document. Tests validate the routes and every response against it.
+//
+//go:embed openapi.json
+var OpenAPI []byte
+
+// document is the part of openapi.json that the reference page shows.
+type document struct {
 	Tags  []struct{ Name string }
 	Paths map[string]map[string]struct {
 		OperationID, Summary, Description string
@@ -49,9 +54,9 @@ type schema struct {
 	Properties  map[string]schema
 }
 
-// Reference builds the page about the API from openapi.json and the route table.
-func Reference(shopURL string) (templates.APIView, error) {
-	var d description
+// referenceView builds the API reference page from openapi.json and the route table.
+func referenceView(shopURL string) (templates.APIView, error) {
+	var d document
 	if err := json.Unmarshal(OpenAPI, &d); err != nil {
 		return templates.APIView{}, fmt.Errorf("reading openapi.json: %w", err)
 	}
@@ -59,15 +64,20 @@ func Reference(shopURL string) (templates.APIView, error) {
 	for _, tag := range d.Tags {
 		g := templates.APIGroup{Name: tag.Name}
 		for _, r := range (&API{}).routes() {
-			path := parameter.ReplaceAllString(r.path, "{$1}")
+			path := pathParam.ReplaceAllString(r.path, "{$1}")
 			o, ok := d.Paths[path][strings.ToLower(r.method)]
 			if !ok || !slices.Contains(o.Tags, tag.Name) {
 				continue
 			}
-			e := templates.APIEndpoint{ID: o.OperationID, Method: r.method, Path: path, Summary: o.Summary, Text: o.Description}
+			e := templates.APIEndpoint{
+				ID: o.OperationID, Method: r.method, Path: path, Summary: o.Summary, Text: o.Description,
+			}
 			for _, p := range o.Parameters {
 				p = d.resolve(p)
-				e.Params = append(e.Params, templates.APIField{Name: p.Name, Type: cmp.Or(p.Schema.kind(), "string") + " in the " + p.In, Required: p.Required == true, Text: p.Description})
+				e.Params = append(e.Params, templates.APIField{
+					Name: p.Name, Type: cmp.Or(p.Schema.kind(), "string") + " in the " + p.In,
+					Required: p.Required == true, Text: p.Description,
+				})
 			}
 			e.Body = d.fields(o.RequestBody.Content["application/json"].Schema)
 			for status, response := range o.Responses {
@@ -85,10 +95,9 @@ func Reference(shopURL string) (templates.APIView, error) {
 	return v, nil
 }
 
-// parameter is a parameter in a path of the route table.
-var parameter = regexp.MustCompile(`:(\w+)`)
+var pathParam = regexp.MustCompile(`:(\w+)`)
 
-func (d description) resolve(s schema) schema {
+func (d document) resolve(s schema) schema {
 	name := s.Ref[strings.LastIndex(s.Ref, "/")+1:]
 	if p, ok := d.Components.Parameters[name]; ok {
 		return p
@@ -99,15 +108,17 @@ func (d description) resolve(s schema) schema {
 	return s
 }
 
-// fields lists the members of an object: those that are always there first.
-func (d description) fields(s schema) (fields []templates.APIField) {
+// fields lists an object's properties, required ones first.
+func (d document) fields(s schema) (fields []templates.APIField) {
 	s = d.resolve(s)
 	required, _ := s.Required.([]any)
 	for name, p := range s.Properties {
 		if p.Ref != "" {
 			p = d.resolve(p)
 		}
-		fields = append(fields, templates.APIField{Name: name, Type: p.kind(), Required: slices.Contains(required, any(name)), Text: p.Description})
+		fields = append(fields, templates.APIField{
+			Name: name, Type: p.kind(), Required: slices.Contains(required, any(name)), Text: p.Description,
+		})
 	}
 	slices.SortFunc(fields, func(a, b templates.APIField) int {
 		return cmp.Or(cmp.Compare(rank(a), rank(b)), cmp.Compare(a.Name, b.Name))
@@ -122,7 +133,7 @@ func rank(f templates.APIField) int {
 	return 1
 }
 
-// kind is the type of a member in a word or two.
+// kind returns a short label for the schema's type.
 func (s *schema) kind() string {
 	if s == nil {
 		return ""
@@ -143,22 +154,28 @@ func (s *schema) kind() string {
 	return name
 }
 
-// RegisterPages adds what people read about the API, and what every program may.
+// RegisterPages adds the public API reference and OpenAPI document to r.
 func RegisterPages(r gin.IRouter, k *httpx.Kit, shell templates.Shell, shopURL string) error {
-	view, err := Reference(shopURL)
+	view, err := referenceView(shopURL)
 	if err != nil {
 		return err
 	}
 	view.Shell = shell
-	r.GET("/api", k.Page(func(c *gin.Context) error { return httpx.Render(c, http.StatusOK, templates.APIPage(view)) }))
-	r.GET("/api/openapi.json", k.JSON(Document))
+	r.GET("/api", k.Page(func(c *gin.Context) error {
+		return httpx.Render(c, http.StatusOK, templates.APIPage(view))
+	}))
+	r.GET("/api/openapi.json", k.JSON(func(c *gin.Context) error {
+		c.Header("Access-Control-Allow-Origin", "*")
+		respondRaw(c, OpenAPI)
+		return nil
+	}))
 	r.GET("/api/problems/:name", k.Page(func(c *gin.Context) error {
 		for _, p := range view.Problems {
 			if p.Name == c.Param("name") {
 				return httpx.SeeOther(c, "/api#problem-"+p.Name)
 			}
 		}
-		return apperr.New(apperr.NotFound, "There is no such kind of problem.")
+		return notFound("Problem type")
 	}))
 	return nil
 }

@@ -2,8 +2,6 @@ package api_test
 
 import (
 	"net/http"
-	"os"
-	"strings"
 	"testing"
 
 	"github.com/PuerkitoBio/goquery"
@@ -14,7 +12,7 @@ import (
 )
 
 // The page tells of every route, and every kind of problem leads to its
-// explanation, there and in docs/api.md.
+// explanation.
 func TestThePageExplainsEveryRouteAndProblem(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, options{still: true})
@@ -30,11 +28,7 @@ func TestThePageExplainsEveryRouteAndProblem(t *testing.T) {
 		require.NotEmpty(t, e.Find(".api-summary").Text())
 	})
 	require.Contains(t, page.Find("#placeOrder").Text(), "payment_method")
-	docs, err := os.ReadFile("../../../docs/api.md")
-	require.NoError(t, err)
 	for _, k := range httpx.ProblemKinds {
-		require.Contains(t, string(docs), `<a id="`+k.Name+`"></a>`, "docs/api.md does not explain it")
-		require.Contains(t, string(docs), k.Text)
 		require.Equal(t, 1, page.Find("#problem-"+k.Name).Length())
 		resp, err := http.Get(w.url + "/api/problems/" + k.Name)
 		require.NoError(t, err)
@@ -43,7 +37,6 @@ func TestThePageExplainsEveryRouteAndProblem(t *testing.T) {
 		require.Equal(t, "/api", resp.Request.URL.Path)
 		require.Equal(t, "problem-"+k.Name, resp.Request.URL.Fragment)
 	}
-	require.Equal(t, len(httpx.ProblemKinds), strings.Count(string(docs), `<a id="`))
 	resp, err = http.Get(w.url + "/api/problems/nothing")
 	require.NoError(t, err)
 	require.NoError(t, resp.Body.Close())

@@ -12,6 +12,8 @@ import (
 	"github.com/getkin/kin-openapi/openapi3"
 	"github.com/stretchr/testify/require"
 
+	"shop/internal/backoffice/auth"
+	"shop/internal/platform/apperr"
 	"shop/internal/web/api"
 )
 
@@ -64,7 +66,7 @@ func TestMerchantsCannotSeeEachOthersThings(t *testing.T) {
 func TestAReadOnlyKeyChangesNothing(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, options{still: true})
-	secret, _, err := w.access.GrantKey(context.Background(), ada, "x", "store", true)
+	secret, _, err := w.access.CreateKey(context.Background(), ada, "x", auth.KeyParams{Merchant: "store", ReadOnly: true})
 	require.NoError(t, err)
 	for _, route := range api.Routes() {
 		method, path, _ := strings.Cut(route, " ")
@@ -84,7 +86,7 @@ func TestAKeyIsMintedListedUsedAndRevoked(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, options{still: true})
 	ctx := context.Background()
-	secret, key, err := w.access.GrantKey(ctx, ada, "x", "acme", false)
+	secret, key, err := w.access.CreateKey(ctx, ada, "x", auth.KeyParams{Merchant: "acme"})
 	require.NoError(t, err)
 	require.Nil(t, key.LastUsedAt)
 	require.Zero(t, w.count(`SELECT count(*) FROM api_keys WHERE api_keys::text LIKE '%' || $1 || '%'`, secret), "only a hash is stored")
@@ -94,7 +96,7 @@ func TestAKeyIsMintedListedUsedAndRevoked(t *testing.T) {
 	require.Len(t, keys, 1)
 	require.NotNil(t, keys[0].LastUsedAt)
 	require.True(t, strings.HasSuffix(secret, keys[0].Hint))
-	_, err = w.access.EndKey(ctx, ada, "x", key.ID)
+	_, err = w.access.RevokeKey(ctx, ada, "x", key.ID)
 	require.NoError(t, err)
 	var r reply
 	require.Eventually(t, func() bool {
@@ -102,10 +104,10 @@ func TestAKeyIsMintedListedUsedAndRevoked(t *testing.T) {
 		return r.status == http.StatusUnauthorized
 	}, 30*time.Second, 50*time.Millisecond, "a key that was valid is taken for valid for a second")
 	require.Contains(t, r.header.Get("WWW-Authenticate"), "invalid_token")
-	_, _, err = w.access.GrantKey(ctx, ada, "x", "Acme Inc.", false)
+	_, _, err = w.access.CreateKey(ctx, ada, "x", auth.KeyParams{Merchant: "Acme Inc."})
 	require.ErrorContains(t, err, "acme-prints")
-	_, err = w.access.EndKey(ctx, ada, "x", "key_nobody")
-	require.ErrorContains(t, err, "no API key")
+	_, err = w.access.RevokeKey(ctx, ada, "x", "key_nobody")
+	require.Equal(t, apperr.NotFound, apperr.KindOf(err))
 }
 
 func TestACredentialIsLimited(t *testing.T) {
@@ -132,7 +134,7 @@ func TestListsArePagedWithoutLossOrRepeat(t *testing.T) {
 	for _, k := range []string{"1", "2", "3", "4", "5"} {
 		want = append([]any{w.post("/orders", k, good).text(t, "id")}, want...)
 	}
-	w.others()
+	w.call("shop_other", http.MethodPost, "/orders", "k", good)
 	var got []any
 	path := "/orders?limit=2&state=placed&email=ADA@example.com"
 	for path != "" {

@@ -41,11 +41,11 @@ func TestASigningSecretIsNotReadableInTheDatabase(t *testing.T) {
 	require.NoError(t, err)
 	require.True(t, readable())
 	require.Equal(t, secret, tell())
-	n, err := webhooks.Reseal(ctx, w.pool, nil)
+	n, err := webhooks.ReencryptSecrets(ctx, w.pool, nil)
 	require.NoError(t, err)
 	require.Zero(t, n)
 	for want := range 2 {
-		n, err = webhooks.Reseal(ctx, w.pool, w.box)
+		n, err = webhooks.ReencryptSecrets(ctx, w.pool, w.box)
 		require.NoError(t, err)
 		require.Equal(t, 1-want, n, "what is sealed stays as it is")
 	}
@@ -57,7 +57,7 @@ func TestASigningSecretIsNotReadableInTheDatabase(t *testing.T) {
 	other, err := secrets.NewBox(next)
 	require.NoError(t, err)
 	for _, box := range []*secrets.Box{nil, other} {
-		_, err = webhooks.Reseal(ctx, w.pool, box)
+		_, err = webhooks.ReencryptSecrets(ctx, w.pool, box)
 		require.ErrorIs(t, err, secrets.ErrKey)
 		require.ErrorContains(t, err, id)
 		_, err = webhooks.Secret(ctx, w.pool, box, id)
@@ -65,7 +65,7 @@ func TestASigningSecretIsNotReadableInTheDatabase(t *testing.T) {
 	}
 	rolled, err := secrets.NewBox(next, bytes.Repeat([]byte("k"), secrets.KeySize))
 	require.NoError(t, err)
-	n, err = webhooks.Reseal(ctx, w.pool, rolled)
+	n, err = webhooks.ReencryptSecrets(ctx, w.pool, rolled)
 	require.NoError(t, err)
 	require.Equal(t, 1, n)
 	again, err := webhooks.Secret(ctx, w.pool, other, id)

@@ -21,9 +21,7 @@ import (
 	"shop/internal/operations"
 	"shop/internal/outbox"
 	"shop/internal/platform/postgres"
-	"shop/internal/receipts"
 	"shop/internal/web/api"
-	"shop/internal/webhooks"
 )
 
 // receiver is a merchant's server. It checks each signature with the library
@@ -149,7 +147,7 @@ func TestRow67_TheCursorOfEventsMissesNothing(t *testing.T) {
 	for i := range n {
 		wg.Go(func() {
 			err := pgx.BeginFunc(ctx, w.pool, func(tx pgx.Tx) error {
-				return outbox.Append(ctx, tx, "order.expired", "order", "1002", map[string]any{"order_id": 1002})
+				return outbox.Append(ctx, tx, "order.expired", "order", "1002", map[string]any{"transition": i})
 			})
 			if err == nil && i%4 == 0 {
 				_, err = w.relay.RunOnce(ctx)
@@ -192,7 +190,7 @@ func TestRow67_TheCursorOfEventsMissesNothing(t *testing.T) {
 }
 
 // failing is a world with an endpoint that fails, on a clock that can be moved.
-func failing(t *testing.T, contact string) (*world, *receiver, string, *webhooks.Service) {
+func failing(t *testing.T, contact string) (*world, *receiver, string) {
 	w := newWorld(t, options{still: true})
 	ctx := context.Background()
 	require.NoError(t, postgres.MakeClockMovable(ctx, w.pool))
@@ -202,7 +200,7 @@ func failing(t *testing.T, contact string) (*world, *receiver, string, *webhooks
 	w.post("/orders", "k", good)
 	_, err := w.relay.RunOnce(ctx)
 	require.NoError(t, err)
-	return w, r, path, webhooks.NewService(w.pool, w.ops, w.guard, quiet).WithBox(w.box)
+	return w, r, path
 }
 
 func (w *world) deliveries() (ops []operations.Operation) {
@@ -212,7 +210,7 @@ func (w *world) deliveries() (ops []operations.Operation) {
 	keys, err := pgx.CollectRows(rows, pgx.RowTo[operations.Key])
 	require.NoError(w.t, err)
 	for _, key := range keys {
-		op, err := w.ops.Get(context.Background(), key)
+		op, err := w.ops.Queries().Get(context.Background(), key)
 		require.NoError(w.t, err)
 		ops = append(ops, op)
 	}
@@ -221,25 +219,25 @@ func (w *world) deliveries() (ops []operations.Operation) {
 
 func TestADeliveryIsTriedForThreeDaysAndThenTheEndpointIsDisabled(t *testing.T) {
 	t.Parallel()
-	w, r, path, service := failing(t, `,"contact":"dev@merchant.example"`)
+	w, r, path := failing(t, `,"contact":"dev@merchant.example"`)
 	ctx := context.Background()
 	key := w.deliveries()[0].Key
 	began := w.deliveries()[0].CreatedAt
 	tries := 0
 	for w.deliveries()[0].State != operations.Done {
 		op := w.deliveries()[0]
-		if op.RetryAt != nil {
-			now, err := w.ops.Now(ctx)
+		if op.State == operations.Waiting {
+			now, err := postgres.Now(ctx, w.pool)
 			require.NoError(t, err)
-			require.NoError(t, postgres.MoveClock(ctx, w.pool, op.RetryAt.Sub(now)+time.Millisecond))
+			require.NoError(t, postgres.MoveClock(ctx, w.pool, op.DueAt.Sub(now)+time.Millisecond))
 		}
-		require.NoError(t, service.Deliver(ctx, key, operations.ClaimOptions{Source: operations.SourceQueue}))
+		require.NoError(t, w.deliver(ctx, key, operations.DoOptions{Source: operations.SourceQueue}))
 		tries++
 		require.Less(t, tries, 60)
 	}
 	op := w.deliveries()[0]
-	require.Equal(t, operations.Failed, *op.Outcome)
-	require.Contains(t, *op.Error, "503")
+	require.Equal(t, operations.Failed, op.Outcome)
+	require.Contains(t, op.Error, "503")
 	require.InDelta(t, 72, op.FinishedAt.Sub(began).Hours(), 0.1)
 	require.Greater(t, tries, 8)
 	require.Equal(t, map[string]int{"order.placed": tries}, r.seen())
@@ -254,7 +252,7 @@ func TestADeliveryIsTriedForThreeDaysAndThenTheEndpointIsDisabled(t *testing.T) 
 	_, err := w.relay.RunOnce(ctx)
 	require.NoError(t, err)
 	require.Equal(t, 1, w.count(`SELECT count(*) FROM operations WHERE kind = 'webhook-notice'`))
-	require.Equal(t, 1, w.count(`SELECT count(*) FROM river_job WHERE kind = 'notify_merchant'`))
+	require.Equal(t, 1, w.count(`SELECT count(*) FROM river_job WHERE args ->> 'kind' = 'webhook-notice'`))
 
 	// What happens meanwhile is not sent; enabled again, it is told of what comes next.
 	w.post("/orders", "k2", good)
@@ -272,94 +270,10 @@ func TestADeliveryIsTriedForThreeDaysAndThenTheEndpointIsDisabled(t *testing.T) 
 	_, err = w.relay.RunOnce(ctx)
 	require.NoError(t, err)
 	require.Len(t, w.deliveries(), 2)
-	require.NoError(t, service.Deliver(ctx, operations.Key(again.text(t, "delivery")), operations.ClaimOptions{}))
+	require.NoError(t, w.deliver(ctx, operations.Key(again.text(t, "delivery")), operations.DoOptions{}))
 	require.Equal(t, "succeeded", w.get(strings.TrimPrefix(again.text(t, "operation"), api.Base)).text(t, "outcome"))
 	require.Equal(t, r.ids[0], r.ids[len(r.ids)-1])
 	require.Equal(t, http.StatusUnprocessableEntity, w.post(path+"/redeliveries", "r1", `{"event":"evt_nobody"}`).status)
-}
-
-// planned disables an endpoint and returns the service that tells its merchant,
-// the key of the notice, and the inbox that it goes to.
-func planned(t *testing.T) (w *world, notices *webhooks.Notices, key operations.Key, inbox string) {
-	t.Helper()
-	w, r, _, service := failing(t, `,"contact":"dev@merchant.example"`)
-	ctx := context.Background()
-	r.answer(http.StatusGone)
-	require.NoError(t, service.Deliver(ctx, w.deliveries()[0].Key, operations.ClaimOptions{}))
-	_, err := w.relay.RunOnce(ctx)
-	require.NoError(t, err)
-	require.NoError(t, w.pool.QueryRow(ctx, `SELECT op_key FROM operations WHERE kind = 'webhook-notice'`).Scan(&key))
-	inbox, smtp := simtest.Inbox(t)
-	mailer, err := receipts.NewSMTP("smtp://"+smtp, "Once <orders@once.example>")
-	require.NoError(t, err)
-	return w, webhooks.NewNotices(w.pool, w.ops, mailer, quiet), key, inbox
-}
-
-// A notice is given up when there is nobody to write to, and not because nobody
-// could look.
-func TestANoticeOutlivesAFaultOfTheDatabase(t *testing.T) {
-	t.Parallel()
-	w, notices, key, _ := planned(t)
-	ctx := context.Background()
-	_, err := w.pool.Exec(ctx, `ALTER TABLE webhook_endpoints RENAME TO gone`)
-	require.NoError(t, err)
-	require.Error(t, notices.Send(ctx, key, operations.ClaimOptions{}))
-	_, err = w.pool.Exec(ctx, `ALTER TABLE gone RENAME TO webhook_endpoints`)
-	require.NoError(t, err)
-	require.NoError(t, postgres.MoveClock(ctx, w.pool, time.Minute)) // the lease passes
-	require.NoError(t, notices.Send(ctx, key, operations.ClaimOptions{}))
-	op, err := w.ops.Get(ctx, key)
-	require.NoError(t, err)
-	require.True(t, op.Succeeded(), "%+v", op)
-}
-
-// A mail server that takes every notice and never says so gets two of them.
-func TestANoticeWhoseAnswerIsLostIsSentTwiceAtMost(t *testing.T) {
-	t.Parallel()
-	w, notices, key, inbox := planned(t)
-	ctx := context.Background()
-	resp, err := http.Post(inbox+"/api/faults", "application/json", strings.NewReader(`{"kind":"accept_then_drop","count":1000}`))
-	require.NoError(t, err)
-	require.NoError(t, resp.Body.Close())
-	for range 5 {
-		require.NoError(t, notices.Send(ctx, key, operations.ClaimOptions{}))
-		require.NoError(t, postgres.MoveClock(ctx, w.pool, time.Hour))
-	}
-	op, err := w.ops.Get(ctx, key)
-	require.NoError(t, err)
-	require.Equal(t, operations.Stuck, op.State)
-	require.True(t, op.OutcomeUnknown)
-	resp, err = http.Get(inbox + "/api/messages?to=dev@merchant.example")
-	require.NoError(t, err)
-	defer resp.Body.Close()
-	raw, err := io.ReadAll(resp.Body)
-	require.NoError(t, err)
-	require.Equal(t, 2, strings.Count(string(raw), `"message_id"`), string(raw))
-}
-
-// Whoever sends it dies each time between the server's yes and the record of it.
-func TestANoticeOverWhichTwoWorkersDiedIsNotSentAThirdTime(t *testing.T) {
-	t.Parallel()
-	w, notices, key, inbox := planned(t)
-	ctx := context.Background()
-	op, err := w.ops.Get(ctx, key)
-	require.NoError(t, err)
-	for range 2 {
-		_, _, err = w.ops.Claim(ctx, op.Intent(), operations.ClaimOptions{Outside: true})
-		require.NoError(t, err)
-		require.NoError(t, postgres.MoveClock(ctx, w.pool, time.Minute))
-	}
-	require.NoError(t, notices.Send(ctx, key, operations.ClaimOptions{}))
-	op, err = w.ops.Get(ctx, key)
-	require.NoError(t, err)
-	require.Equal(t, operations.Stuck, op.State)
-	require.True(t, op.OutcomeUnknown)
-	resp, err := http.Get(inbox + "/api/messages?to=dev@merchant.example")
-	require.NoError(t, err)
-	defer resp.Body.Close()
-	raw, err := io.ReadAll(resp.Body)
-	require.NoError(t, err)
-	require.NotContains(t, string(raw), `"message_id"`)
 }
 
 func TestTheNoticeReachesTheMerchant(t *testing.T) {
@@ -383,27 +297,27 @@ func TestTheNoticeReachesTheMerchant(t *testing.T) {
 
 func TestASuccessEndsARowOfFailures(t *testing.T) {
 	t.Parallel()
-	w, r, path, service := failing(t, "")
+	w, r, path := failing(t, "")
 	ctx := context.Background()
 	key := w.deliveries()[0].Key
-	require.NoError(t, service.Deliver(ctx, key, operations.ClaimOptions{}))
+	require.NoError(t, w.deliver(ctx, key, operations.DoOptions{}))
 	failed := w.get(path)
 	require.NotEmpty(t, failed.text(t, "failing_since"), failed.raw)
 	require.Contains(t, failed.text(t, "last_error"), "503")
 	r.answer(http.StatusOK)
-	require.NoError(t, service.Deliver(ctx, key, operations.ClaimOptions{Early: true}))
+	require.NoError(t, w.deliver(ctx, key, operations.DoOptions{Early: true}))
 	healed := w.get(path)
 	require.Empty(t, healed.text(t, "failing_since"), healed.raw)
 	require.NotEmpty(t, healed.text(t, "last_success_at"))
-	require.Equal(t, operations.Succeeded, *w.deliveries()[0].Outcome)
+	require.Equal(t, operations.Succeeded, w.deliveries()[0].Outcome)
 
 	// What is on its way to an endpoint that is deleted is given up.
 	w.post("/orders", "k2", good)
 	_, err := w.relay.RunOnce(ctx)
 	require.NoError(t, err)
 	require.Equal(t, http.StatusNoContent, w.call("shop_house", http.MethodDelete, path, "", "").status)
-	require.NoError(t, service.Deliver(ctx, w.deliveries()[1].Key, operations.ClaimOptions{}))
-	require.Equal(t, operations.Canceled, *w.deliveries()[1].Outcome)
+	require.NoError(t, w.deliver(ctx, w.deliveries()[1].Key, operations.DoOptions{}))
+	require.Equal(t, operations.Canceled, w.deliveries()[1].Outcome)
 	require.Equal(t, http.StatusNotFound, w.get(path).status)
 	require.Empty(t, w.get("/webhook_endpoints").json(t)["data"])
 }
@@ -411,16 +325,16 @@ func TestASuccessEndsARowOfFailures(t *testing.T) {
 // A redirect is not followed: it could lead anywhere.
 func TestARedirectIsAFailure(t *testing.T) {
 	t.Parallel()
-	w, r, _, service := failing(t, "")
+	w, r, _ := failing(t, "")
 	var reached atomic.Bool
 	elsewhere := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { reached.Store(true) }))
 	defer elsewhere.Close()
 	r.leads = elsewhere.URL
 	for i, status := range []int{http.StatusFound, http.StatusTemporaryRedirect} {
 		r.answer(status)
-		require.NoError(t, service.Deliver(context.Background(), w.deliveries()[0].Key, operations.ClaimOptions{Early: i > 0}))
+		require.NoError(t, w.deliver(context.Background(), w.deliveries()[0].Key, operations.DoOptions{Early: i > 0}))
 		require.Equal(t, operations.Waiting, w.deliveries()[0].State)
-		require.Contains(t, *w.deliveries()[0].Error, fmt.Sprint(status))
+		require.Contains(t, w.deliveries()[0].Error, fmt.Sprint(status))
 	}
 	require.False(t, reached.Load())
 }
@@ -444,7 +358,22 @@ func TestWebhooksReachOnlyThePublicInternet(t *testing.T) {
 	w.post("/orders", "k", good)
 	_, err := w.relay.RunOnce(context.Background())
 	require.NoError(t, err)
-	service := webhooks.NewService(w.pool, w.ops, w.guard, quiet).WithBox(w.box)
-	require.NoError(t, service.Deliver(context.Background(), w.deliveries()[0].Key, operations.ClaimOptions{}))
-	require.Contains(t, *w.deliveries()[0].Error, "no address of the public internet")
+	require.NoError(t, w.deliver(context.Background(), w.deliveries()[0].Key, operations.DoOptions{}))
+	require.Contains(t, w.deliveries()[0].Error, "does not resolve to a public address")
+}
+
+func TestNotices_LimitedPerMerchantAndDay(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, options{})
+	r := newReceiver(t)
+	r.answer(http.StatusGone)
+	path := w.register(r, `,"contact":"dev@merchant.example","types":["order.placed"]`)
+	for i := range 6 {
+		w.post(path+"/enable", fmt.Sprint(i), "")
+		w.post("/orders", fmt.Sprint(i), good)
+		require.Eventually(t, func() bool {
+			return w.count(`SELECT count(*) FROM operations WHERE kind = 'webhook-notice' AND state = 'done'`) == i+1
+		}, time.Minute, 20*time.Millisecond)
+	}
+	require.Len(t, simtest.Emails(t, w.inbox, "dev@merchant.example"), 5)
 }

@@ -16,23 +16,26 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"shop/internal/backoffice/auth"
 	"shop/internal/dev/testutil/dbtest"
 	"shop/internal/dev/testutil/simtest"
-	"shop/internal/idempotency"
 	"shop/internal/jobs"
 	"shop/internal/operations"
 	"shop/internal/orders"
 	"shop/internal/outbox"
 	"shop/internal/payments"
+	"shop/internal/payments/stripe"
+	"shop/internal/platform/installation"
+	"shop/internal/platform/mail"
 	"shop/internal/platform/secrets"
 	"shop/internal/receipts"
 	"shop/internal/web"
 	"shop/internal/web/api"
 	"shop/internal/web/api/apitest"
-	"shop/internal/web/storefront"
+	"shop/internal/web/live"
 	"shop/internal/webhooks"
 )
 
@@ -58,19 +61,20 @@ type world struct {
 	box    *secrets.Box
 
 	options options
-	gateway *payments.Gateway
+	gateway *stripe.Gateway
+	inst    installation.Installation
 
 	waitTimeouts atomic.Int64
 }
 
 // options of a world.
 type options struct {
-	pool   *pgxpool.Pool // a database of the caller's
-	limits api.Limits
-	times  idempotency.Times
-	still  bool          // no worker: what was asked for stays asked for
-	public bool          // webhooks reach nothing on this machine, as outside of tests
-	write  time.Duration // the server's write timeout; 0 is none
+	pool    *pgxpool.Pool // a database of the caller's
+	limits  api.Limits
+	keyWait time.Duration
+	still   bool          // no worker: what was asked for stays asked for
+	public  bool          // webhooks reach nothing on this machine, as outside of tests
+	write   time.Duration // the server's write timeout; 0 is none
 }
 
 func newWorld(t testing.TB, o options) *world {
@@ -89,20 +93,22 @@ func newWorld(t testing.TB, o options) *world {
 	w.box, err = secrets.NewBox(bytes.Repeat([]byte("k"), secrets.KeySize))
 	require.NoError(t, err)
 	w.orders, w.access = orders.NewStore(w.pool), auth.NewStore(w.pool)
-	w.ops = operations.NewStore(w.pool, operations.Options{Owner: "web/1", TTL: 15 * time.Second})
+	w.ops = operations.NewStore(w.pool, operations.Options{Owner: "web/1", Log: quiet, LeaseTTL: 15 * time.Second})
 	require.NoError(t, w.orders.Seed(ctx, "usd"))
-	require.NoError(t, w.access.AddKey(ctx, "shop_house", orders.House))
+	require.NoError(t, w.access.AddKey(ctx, "shop_house", orders.DefaultMerchant))
 	require.NoError(t, w.access.AddKey(ctx, "shop_other", "other"))
 
 	w.stripe = simtest.Stripe(t)
-	w.gateway = payments.NewGateway(payments.GatewayConfig{SecretKey: "sk_test_api", BaseURL: w.stripe, Timeout: 5 * time.Second})
-
-	inserter, err := jobs.NewInserter(w.pool, quiet)
+	w.inst, err = installation.Load(ctx, w.pool)
 	require.NoError(t, err)
-	w.relay = outbox.NewRelay(w.pool, jobs.NewDispatcher(w.ops, inserter).Dispatch, 0, quiet)
+	w.gateway = stripe.NewGateway(stripe.Config{Installation: w.inst.ID, SecretKey: "sk_test_api", BaseURL: w.stripe, Timeout: 5 * time.Second})
+
+	queue, err := jobs.NewQueue(w.pool, w.ops, quiet)
+	require.NoError(t, err)
+	w.relay = outbox.NewRelay(w.pool, queue.Dispatch, outbox.RelayOptions{Log: quiet})
 	w.serve()
 	if !o.still {
-		w.work(w.gateway)
+		w.work(queue)
 	}
 	return w
 }
@@ -112,15 +118,15 @@ func newWorld(t testing.TB, o options) *world {
 func (w *world) serve() {
 	w.t.Helper()
 	o := w.options
-	feed := storefront.NewFeed(w.ops, quiet)
+	feed := live.NewHub(w.ops.Queries(), live.Options{Log: quiet})
 	ctx, cancel := context.WithCancel(context.Background())
 	var wg sync.WaitGroup
 	wg.Go(func() { feed.Run(ctx) })
 	server := httptest.NewUnstartedServer(nil)
 	w.url = "http://" + server.Listener.Addr().String()
-	handler, err := web.Handler(web.Config{ShopURL: w.url, APILimits: o.limits, RequestTimes: o.times, Guard: w.guard, Box: w.box},
-		web.Deps{Pool: w.pool, Orders: w.orders, Ops: w.ops, Access: w.access, Feed: feed, Log: quiet,
-			Events: payments.NewEvents(w.pool, w.ops, quiet), Gateway: w.gateway, Wake: w.relay.Wake,
+	handler, err := web.Handler(web.Config{ShopURL: w.url, APILimits: o.limits, IdempotencyWait: o.keyWait, Installation: w.inst, Guard: w.guard, Box: w.box},
+		web.Deps{Pool: w.pool, Orders: w.orders, Ops: w.ops, Auth: w.access, Feed: feed, Log: quiet,
+			Events: payments.NewEvents(w.pool, w.ops, w.inst, quiet), Gateway: w.gateway, Wake: w.relay.Wake,
 			OnWaitTimeout: func() { w.waitTimeouts.Add(1) }})
 	require.NoError(w.t, err)
 	server.Config.Handler, server.Config.WriteTimeout = apitest.Described(w.t, handler), o.write
@@ -128,38 +134,35 @@ func (w *world) serve() {
 	w.t.Cleanup(func() { server.Close(); cancel(); wg.Wait() })
 }
 
-// work starts a worker, a relay and a sweeper.
-func (w *world) work(gateway *payments.Gateway) {
-	t := w.t
-	t.Helper()
+// work starts a worker and a relay.
+func (w *world) work(queue *jobs.Queue) {
+	const from = "Once <orders@once.example>"
 	var smtpAddr string
-	w.inbox, smtpAddr = simtest.Inbox(t)
-	mailer, err := receipts.NewSMTP("smtp://"+smtpAddr, "Once <orders@once.example>")
-	require.NoError(t, err)
-	inserter, err := jobs.NewInserter(w.pool, quiet)
-	require.NoError(t, err)
-	client, err := jobs.NewWorker(w.pool, jobs.Config{Workers: 4, Timeout: time.Minute, Rescue: 5 * time.Minute, Wake: w.relay.Wake},
-		jobs.Services{Payments: payments.NewService(w.ops, w.orders, gateway, payments.Policy{}, quiet),
-			Refunds: payments.NewRefunds(w.pool, w.ops, gateway, payments.Policy{}, quiet), Events: payments.NewEvents(w.pool, w.ops, quiet),
-			Holds:      payments.NewHolds(w.pool, w.ops, w.orders, gateway, payments.Policy{}, quiet),
-			Reconciler: payments.NewReconciler(w.pool, w.ops, gateway, quiet),
-			Receipts:   receipts.NewService(w.ops, w.orders, mailer, receipts.Config{ShopURL: w.url, From: "Once <orders@once.example>"}, quiet),
-			Webhooks:   webhooks.NewService(w.pool, w.ops, w.guard, quiet).WithBox(w.box), Notices: webhooks.NewNotices(w.pool, w.ops, mailer, quiet),
-			Tidier:   jobs.NewTidier(w.pool, w.orders, w.ops, w.access, jobs.TidyTimes{ExpireAfter: 72 * time.Hour}, quiet),
-			Reminder: jobs.NewReminder(w.pool, w.orders, w.ops, jobs.NewDispatcher(w.ops, inserter), jobs.Calendar{ExpireAfter: 72 * time.Hour}, quiet)}, quiet)
-	require.NoError(t, err)
+	w.inbox, smtpAddr = simtest.Inbox(w.t)
+	transport, err := mail.NewSMTP("smtp://"+smtpAddr, from)
+	require.NoError(w.t, err)
+	sender := receipts.NewSender(transport, from, w.inst)
+	worker, err := jobs.NewWorker(queue, jobs.Services{
+		Payments: payments.NewService(
+			payments.Config{Pool: w.pool, Ops: w.ops, Orders: w.orders, Gateway: w.gateway, Log: quiet}),
+		Receipts: receipts.NewService(w.pool, w.orders, sender, receipts.Config{ShopURL: w.url}),
+		Webhooks: webhooks.NewService(w.pool, webhooks.Config{Guard: w.guard, Box: w.box, Sender: sender, Log: quiet}),
+	}, jobs.Config{Workers: 4, Wake: w.relay.Wake, DisablePeriodic: true})
+	require.NoError(w.t, err)
+
 	ctx, cancel := context.WithCancel(context.Background())
-	require.NoError(t, client.Start(ctx))
 	var wg sync.WaitGroup
 	wg.Go(func() { w.relay.Run(ctx) })
-	w.stop = sync.OnceFunc(func() {
-		stopCtx, stop := context.WithTimeout(context.Background(), 20*time.Second)
-		defer stop()
-		require.NoError(t, client.Stop(stopCtx))
-		cancel()
-		wg.Wait()
-	})
-	t.Cleanup(w.stop)
+	wg.Go(func() { assert.NoError(w.t, worker.Run(ctx)) })
+	w.stop = func() { cancel(); wg.Wait() }
+	w.t.Cleanup(w.stop)
+}
+
+// deliver runs a webhook delivery without a worker.
+func (w *world) deliver(ctx context.Context, key operations.Key, opts operations.DoOptions) error {
+	service := webhooks.NewService(w.pool, webhooks.Config{Guard: w.guard, Box: w.box, Log: quiet})
+	_, err := w.ops.Do(ctx, key, opts, service.Deliver)
+	return err
 }
 
 // reply is an answer of the API.
@@ -246,12 +249,9 @@ func (w *world) count(sql string, args ...any) (n int) {
 	return n
 }
 
-// later moves the finish of every request so far into the past, as if so much
-// time had gone by the database's clock. No process remembers it by then.
+// later ages every idempotency key by d.
 func (w *world) later(d time.Duration) {
 	w.t.Helper()
-	_, err := w.pool.Exec(context.Background(), `UPDATE operations SET finished_at = finished_at - make_interval(secs => $1)
-		WHERE kind = 'http-request'`, d.Seconds())
+	_, err := w.pool.Exec(context.Background(), `UPDATE operations SET expires_at = expires_at - $1::interval`, d)
 	require.NoError(w.t, err)
-	w.serve()
 }

@@ -1,0 +1,118 @@
+package api
+
+import (
+	"cmp"
+	"context"
+	"net/http"
+	"time"
+
+	"github.com/gin-gonic/gin"
+	"github.com/jackc/pgx/v5"
+
+	"shop/internal/backoffice/auth"
+	"shop/internal/idempotency"
+	"shop/internal/operations"
+	"shop/internal/payments"
+	"shop/internal/web/live"
+)
+
+// actorPrefix precedes the API key's ID in payment records.
+const actorPrefix = "API key "
+
+type chargeRequest struct {
+	Purpose       payments.Purpose `json:"purpose"`
+	Amount        amount           `json:"amount"`
+	PaymentMethod string           `json:"payment_method"`
+}
+
+type chargeBody struct {
+	ID             string               `json:"id"`
+	Order          string               `json:"order"`
+	Purpose        string               `json:"purpose"`
+	Attempt        int                  `json:"attempt,omitempty"`
+	State          payments.ChargeState `json:"state"`
+	Amount         int64                `json:"amount"`
+	Captured       int64                `json:"taken"`
+	Refunded       int64                `json:"refunded"`
+	Currency       string               `json:"currency"`
+	FailureMessage string               `json:"problem,omitempty"`
+	Action         *actionBody          `json:"action,omitempty"`
+	CreatedAt      time.Time            `json:"created_at"`
+	FinalizedAt    *time.Time           `json:"finalized_at,omitempty"`
+	Operation      string               `json:"operation"`
+	Self           string               `json:"self"`
+}
+
+func chargePath(id string) string { return Base + "/charges/" + id }
+
+func (a *API) chargeBody(c payments.Charge, orderID string) chargeBody {
+	body := chargeBody{
+		ID: c.ID, Order: orderPath(orderID), Purpose: cmp.Or(string(c.Purpose), "order"), Attempt: c.Attempt,
+		State: c.State, FailureMessage: c.FailureMessage,
+		Amount: c.Amount.Amount, Captured: c.Captured.Amount, Refunded: c.Refunded.Amount, Currency: c.Amount.Currency,
+		CreatedAt: c.CreatedAt.UTC(), FinalizedAt: inUTC(c.FinalizedAt),
+		Operation: operationPath(c.OpKey), Self: chargePath(c.ID),
+	}
+	if c.RequiresAction {
+		body.Action = a.authenticationAction(orderID)
+	}
+	return body
+}
+
+// createCharge requests an additional charge or, after a decline, a new attempt at the initial charge.
+func (a *API) createCharge(c *gin.Context, cred auth.Credential) error {
+	order, lookupErr := a.Orders.MerchantOrder(c.Request.Context(), cred.Merchant, c.Param("id"))
+	var req chargeRequest
+	apply := func(ctx context.Context, tx pgx.Tx, key operations.Key) (none idempotency.Response, _ error) {
+		method, err := a.paymentMethod(req.PaymentMethod)
+		if err != nil {
+			return none, err
+		}
+		id, err := payments.RequestCharge(ctx, tx, a.Ops, a.Orders, payments.ChargeRequest{
+			ID: a.deriveID("pay", key), OrderID: order.ID, Purpose: req.Purpose, Amount: int64(req.Amount),
+			Method: method, Actor: actorPrefix + cred.ID, Source: operations.SourceHTTP,
+		})
+		if err != nil {
+			return none, err
+		}
+		charge, err := payments.FindCharge(ctx, tx, id)
+		if err != nil {
+			return none, err
+		}
+		return jsonResponse(http.StatusAccepted, chargePath(id), a.chargeBody(charge, order.PublicID))
+	}
+	return a.mutate(c, cred, mutation{
+		input: &req, publicFields: []string{"purpose", "amount"},
+		lookupErr: lookupErr, apply: apply, poll: a.readCharge,
+	})
+}
+
+func (a *API) listCharges(c *gin.Context, cred auth.Credential) error {
+	order, err := a.Orders.MerchantOrder(c.Request.Context(), cred.Merchant, c.Param("id"))
+	if err != nil {
+		return err
+	}
+	charges, err := payments.Charges(c.Request.Context(), a.Pool, order.ID)
+	if err != nil {
+		return err
+	}
+	return respond(c, gin.H{"data": mapSlice(charges, func(charge payments.Charge) chargeBody {
+		return a.chargeBody(charge, order.PublicID)
+	})})
+}
+
+func (a *API) readCharge(ctx context.Context, merchant, id string) (snapshot, error) {
+	charge, orderID, err := a.ownedCharge(ctx, merchant, id)
+	return snapshot{
+		body: a.chargeBody(charge, orderID), subject: live.Order(charge.OrderID),
+		pending: charge.State == payments.ChargeRequested, requiresAction: charge.RequiresAction,
+	}, err
+}
+
+// ownedCharge returns one of a merchant's charges and its order's public ID.
+func (a *API) ownedCharge(ctx context.Context, merchant, id string) (c payments.Charge, orderID string, err error) {
+	if c, err = payments.FindCharge(ctx, a.Pool, id); err == nil {
+		orderID, err = a.ownedOrderID(ctx, merchant, c.OrderID)
+	}
+	return c, orderID, replaceNotFound(err, notFound("Charge"))
+}
