@@ -1,99 +1,150 @@
-// Package fault makes the program fail on purpose at named points of the
-// journey, so that a test, a torture run or a reader can see what recovery does.
+// Package fault injects failures at named points, for tests, torture runs and the lab.
 //
-// A point is one call of At. Unless a process was started with SHOP_FAULTS_DIR the
-// call is one comparison with nil.
+// Each call of [At] is a fault point. Until [Enable] is called, it costs one atomic load. [Points] lists the points,
+// and a [Dir] arms them across processes.
 package fault
 
 import (
 	"context"
 	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"strconv"
 	"sync/atomic"
+	"syscall"
+	"time"
 )
 
-// Mode is what happens at a point.
+// Mode is a type of failure.
 type Mode string
 
-// The modes.
+// Failure modes.
 const (
-	// Error makes the step fail. After a step it makes one fail that was done.
-	Error Mode = "error"
-	// Delay lets the step wait.
-	Delay Mode = "delay"
-	// Freeze stops the whole process and lets it go on later: SIGSTOP, SIGCONT.
-	Freeze Mode = "freeze"
-	// Exit ends the process as kill -9 does: nothing after the point runs.
-	Exit Mode = "exit"
+	Error  Mode = "error"  // At returns ErrInjected
+	Delay  Mode = "delay"  // At blocks
+	Freeze Mode = "freeze" // the process is suspended with SIGSTOP and resumed later
+	Exit   Mode = "exit"   // the process is killed with SIGKILL
 )
 
-// Modes lists the modes as a page offers them.
+// Modes lists all modes.
 var Modes = []Mode{Error, Delay, Freeze, Exit}
 
-// ErrInjected is what a step returns that was made to fail.
-var ErrInjected = errors.New("this step was made to fail")
+// ErrInjected is the error of a fault in Error mode.
+var ErrInjected = errors.New("injected fault")
 
-// Source gives out what is armed.
+// Fault is a failure that triggers once at one point.
+type Fault struct {
+	Point string        `json:"point"`
+	Mode  Mode          `json:"mode"`
+	For   time.Duration `json:"for,omitempty"` // length of a delay or freeze
+	// Do replaces the mode's behavior, so that a test can stop one goroutine instead of the process.
+	Do func() error `json:"-"`
+}
+
+// Validate checks the point, mode and duration.
+func (f Fault) Validate() error {
+	if _, ok := Find(f.Point); !ok {
+		return fmt.Errorf("%q is not a fault point", f.Point)
+	}
+	switch f.Mode {
+	case Error, Exit:
+		return nil
+	case Delay, Freeze:
+		if f.For <= 0 || f.For > 10*time.Minute {
+			return fmt.Errorf("invalid %s duration %s: must be positive and at most 10 minutes", f.Mode, f.For)
+		}
+		return nil
+	}
+	return fmt.Errorf("%q is not a mode; expected one of %v", f.Mode, Modes)
+}
+
+// Source supplies armed faults.
 type Source interface {
-	// Take uses up one fault that is armed for a point; false when there is none.
-	// The context may say what is struck.
+	// Take removes and returns a fault that is armed at point, if there is one.
 	Take(ctx context.Context, point string) (Fault, bool)
 }
 
-// active is nil in every process in which nothing can be armed.
-var active atomic.Pointer[Source]
+var enabled atomic.Pointer[Source]
 
-// Enable lets faults of a source strike in this process from now on. A source
-// in the context comes first; nil lets only those strike.
-func Enable(s Source) {
-	if s == nil {
-		s = none{}
-	}
-	active.Store(&s)
-}
+// Enable turns fault injection on for this process. If s is nil, only sources set by [With] apply.
+func Enable(s Source) { enabled.Store(&s) }
 
-type none struct{}
+type (
+	sourceKey    struct{}
+	operationKey struct{}
+)
 
-func (none) Take(context.Context, string) (Fault, bool) { return Fault{}, false }
-
-type scopeKey struct{}
-
-// With returns a context in which the faults of a source strike, so that tests
-// beside each other do not meet each other's.
+// With returns a context that uses s instead of the process's source, which isolates parallel tests.
 func With(ctx context.Context, s Source) context.Context {
-	return context.WithValue(ctx, scopeKey{}, s)
+	return context.WithValue(ctx, sourceKey{}, s)
 }
 
-type aboutKey struct{}
-
-// About returns a context that says which operation is worked on, so that whoever
-// looks at a strike finds what became of it.
+// About returns a context whose triggered faults are logged with the given operation key.
 func About(ctx context.Context, operation string) context.Context {
-	if active.Load() == nil {
+	if enabled.Load() == nil {
 		return ctx
 	}
-	return context.WithValue(ctx, aboutKey{}, operation)
+	return context.WithValue(ctx, operationKey{}, operation)
 }
 
-// At is a fault point: moment is "before" or "after" a step of a part of the
-// program. It returns ErrInjected when the step shall fail.
-func At(ctx context.Context, part, step, moment string) error {
-	if s := active.Load(); s != nil {
-		return strike(ctx, *s, Name(part, step, moment))
+// At triggers the fault armed at "<component>.<step>.<phase>", if any. The phase is "before" or "after".
+func At(ctx context.Context, component, step, phase string) error {
+	global := enabled.Load()
+	if global == nil {
+		return nil
+	}
+
+	source, ok := ctx.Value(sourceKey{}).(Source)
+	if !ok {
+		source = *global
+	}
+	if source == nil {
+		return nil
+	}
+	if f, ok := source.Take(ctx, component+"."+step+"."+phase); ok {
+		return f.trigger(ctx)
 	}
 	return nil
 }
 
-// Name is how a point is called.
-func Name(part, step, moment string) string { return part + "." + step + "." + moment }
+func (f Fault) trigger(ctx context.Context) error {
+	if f.Do != nil {
+		return f.Do()
+	}
 
-func strike(ctx context.Context, everywhere Source, point string) error {
-	source := everywhere
-	if scoped, ok := ctx.Value(scopeKey{}).(Source); ok {
-		source = scoped
+	switch f.Mode {
+	case Error:
+		return fmt.Errorf("at %s: %w", f.Point, ErrInjected)
+	case Delay:
+		select {
+		case <-time.After(f.For):
+		case <-ctx.Done():
+		}
+	case Freeze:
+		return freeze(f.For)
+	case Exit:
+		_ = syscall.Kill(os.Getpid(), syscall.SIGKILL)
+		select {}
 	}
-	f, armed := source.Take(ctx, point)
-	if !armed {
-		return nil
+	return nil
+}
+
+// freeze suspends this process for d. A child process sends the SIGCONT.
+func freeze(d time.Duration) error {
+	until := time.Now().Add(d)
+	resume := exec.Command("/bin/sh", "-c", `sleep "$1"; kill -CONT "$2"`, "resume",
+		fmt.Sprintf("%.3f", d.Seconds()), strconv.Itoa(os.Getpid()))
+	resume.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	if err := resume.Start(); err != nil {
+		return fmt.Errorf("scheduling the end of a freeze: %w", err)
 	}
-	return f.happen(ctx)
+	go func() { _ = resume.Wait() }()
+
+	if err := syscall.Kill(os.Getpid(), syscall.SIGSTOP); err != nil {
+		return fmt.Errorf("freezing the process: %w", err)
+	}
+	// SIGSTOP is asynchronous. Without the sleep, this thread could run past the fault point.
+	time.Sleep(time.Until(until))
+	return nil
 }
