@@ -1,0 +1,136 @@
+package jobs
+
+import (
+	"net/http"
+	"net/url"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/stretchr/testify/require"
+
+	"shop/internal/orders"
+	"shop/internal/payments"
+	"shop/internal/payments/stripe"
+	"shop/internal/platform/postgres"
+)
+
+// challenge runs jobs until the order's charge needs 3D Secure, and returns its PaymentIntent.
+func (f *fixture) challenge(order orders.Order) stripe.PaymentIntent {
+	f.drain()
+	charge := f.lastCharge(order)
+	require.True(f.t, payments.RequiresAction(charge))
+	return f.intent(charge.ProviderRef)
+}
+
+func (f *fixture) intent(id string) stripe.PaymentIntent {
+	pi, _, err := f.gateway.RetrieveIntent(f.ctx, id)
+	require.NoError(f.t, err)
+	return pi
+}
+
+// authenticate answers the challenge with "approve" or "fail", without returning to the shop.
+func (f *fixture) authenticate(pi stripe.PaymentIntent, result string) {
+	resp, err := http.PostForm(pi.ActionURL, url.Values{"result": {result}, "stay": {"1"}})
+	require.NoError(f.t, err)
+	require.NoError(f.t, resp.Body.Close())
+}
+
+func stripeEvent(eventType, intent string) stripe.Event {
+	return stripe.Event{
+		ID: "evt_" + orders.NewToken(), Type: eventType, APIVersion: stripe.APIVersion,
+		Object: intent, PaymentIntent: intent,
+	}
+}
+
+func (f *fixture) timeOutAuthentication() {
+	require.NoError(f.t, postgres.MakeClockMovable(f.ctx, f.pool))
+	require.NoError(f.t, postgres.MoveClock(f.ctx, f.pool, 16*time.Minute))
+	f.sweep()
+}
+
+func (f *fixture) retryWith(order orders.Order, failedAttempt int, card string) {
+	f.requireRows(1, `orders WHERE state = 'payment_failed'`)
+	f.inTx(func(tx pgx.Tx) error {
+		method := payments.Method{PaymentMethod: card, ShopURL: "http://shop.example"}
+		_, err := payments.RequestRetry(f.ctx, tx, f.ops, f.orders, order, failedAttempt, method)
+		return err
+	})
+}
+
+func (f *fixture) requirePaidOnce() {
+	f.t.Helper()
+	f.drain()
+	f.requireRows(1, `orders WHERE state = 'paid'`)
+	f.requireEffects(effects{charges: 1, emails: 1})
+}
+
+// https://github.com/Payum/PayumBundle/issues/575, https://github.com/makerspace/makeradmin/issues/666
+func TestAuthentication_CompletesWithoutRedirect(t *testing.T) {
+	t.Parallel()
+	for name, notify := range map[string]func(f *fixture, intent string){
+		"webhooks": func(f *fixture, intent string) {
+			for _, event := range slices.Repeat([]string{"payment_intent.succeeded", "charge.succeeded"}, 3) {
+				require.NoError(f.t, f.services.Events.Receive(f.ctx, stripeEvent(event, intent)))
+			}
+		},
+		"reconciliation": func(f *fixture, _ string) {
+			require.NoError(f.t, periodicTasks["reconcile"](f.ctx, f.Worker))
+		},
+		"sweeper": func(f *fixture, _ string) { f.timeOutAuthentication() },
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := newFixture(t)
+			pi := f.challenge(f.place(threeDSCard))
+			f.requireEffects(effects{})
+
+			f.authenticate(pi, "approve")
+			notify(f, pi.ID)
+			f.requirePaidOnce()
+		})
+	}
+}
+
+// https://github.com/woocommerce/woocommerce-gateway-stripe/pull/3037
+func TestAuthentication_ApprovalRacesWithCancel(t *testing.T) {
+	f := newFixture(t)
+	pi := f.challenge(f.place(threeDSCard))
+	require.NoError(t, Cleanup(f.ctx, f.pool, Config{OrderTTL: time.Nanosecond}, f.queue.log))
+	f.requireRows(1, `orders WHERE state = 'placed'`)
+
+	f.timeOutAuthentication()
+	require.NoError(t, f.runJobs(f.at("charge.retrieve.after", func() error {
+		f.authenticate(pi, "approve")
+		return nil
+	})))
+	f.requireRows(1, `operation_events WHERE detail @> '{"call":"cancel","status":400}'`)
+
+	f.exec(makeOverdue)
+	f.sweep()
+	f.requirePaidOnce()
+}
+
+// https://github.com/woocommerce/woocommerce-gateway-stripe/issues/2660,
+// https://github.com/stripe/stripe-ios/issues/1897
+func TestAuthentication_RetryAfterFailureAndTimeout(t *testing.T) {
+	f := newFixture(t)
+	order := f.place(threeDSCard)
+
+	failed := f.challenge(order)
+	f.authenticate(failed, "fail")
+	require.NoError(t, f.services.Events.Receive(f.ctx, stripeEvent("payment_intent.payment_failed", failed.ID)))
+	f.drain()
+	f.retryWith(order, 1, threeDSCard)
+
+	abandoned := f.challenge(order)
+	f.timeOutAuthentication()
+	f.drain()
+	f.authenticate(abandoned, "approve") // too late
+	f.requireEffects(effects{})
+
+	f.retryWith(order, 2, visa)
+	f.requirePaidOnce()
+	require.Equal(t, stripe.StatusCanceled, f.intent(failed.ID).Status)
+	require.Equal(t, stripe.StatusCanceled, f.intent(abandoned.ID).Status)
+}

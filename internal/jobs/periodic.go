@@ -1,0 +1,186 @@
+package jobs
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/riverqueue/river"
+
+	"shop/internal/backoffice/auth"
+	"shop/internal/idempotency"
+	"shop/internal/operations"
+	"shop/internal/orders"
+	"shop/internal/outbox"
+	"shop/internal/payments"
+	"shop/internal/platform/postgres"
+	"shop/internal/receipts"
+	"shop/internal/webhooks"
+)
+
+const (
+	periodicInterval = 10 * time.Minute
+	periodicTimeout  = 4 * time.Minute // reconciliation can read many pages from Stripe
+	batchSize        = 500             // rows per transaction, to keep locks short
+
+	// retention applies to finished requests, events, messages and idle carts.
+	// Stripe can resend an event for 30 days.
+	retention = 30 * 24 * time.Hour
+
+	// reminderHour is the local hour from which reminders are sent. Daylight saving time never skips or repeats it.
+	reminderHour = 9
+)
+
+// periodicTasks run at every periodicInterval, and when a worker becomes River's leader. Only the leader schedules
+// them, so they run once per installation. They are not retried: the next run continues the work.
+var periodicTasks = map[string]func(ctx context.Context, w *Worker) error{
+	"cleanup": func(ctx context.Context, w *Worker) error {
+		return Cleanup(ctx, w.queue.pool, w.config, w.queue.log)
+	},
+	"reconcile": func(ctx context.Context, w *Worker) error {
+		_, err := w.services.Reconciler.Run(ctx)
+		return err
+	},
+	"sync_authorizations": func(ctx context.Context, w *Worker) error {
+		_, err := w.services.Payments.ScheduleAuthorizationSyncs(ctx, batchSize)
+		return err
+	},
+	"payment_reminders": func(ctx context.Context, w *Worker) error {
+		now, err := postgres.Now(ctx, w.queue.pool)
+		if err != nil {
+			return err
+		}
+		return w.planReminders(ctx, now.In(w.config.Zone))
+	},
+}
+
+type periodicArgs struct {
+	Task string `json:"task"`
+}
+
+func (periodicArgs) Kind() string { return "periodic" }
+
+func (w *Worker) periodicJobs() (jobs []*river.PeriodicJob) {
+	if w.config.DisablePeriodic {
+		return nil
+	}
+	for task := range periodicTasks {
+		newJob := func() (river.JobArgs, *river.InsertOpts) {
+			return periodicArgs{Task: task}, &river.InsertOpts{Queue: queueMaintenance, MaxAttempts: 1}
+		}
+		opts := &river.PeriodicJobOpts{ID: task, RunOnStart: true}
+		jobs = append(jobs, river.NewPeriodicJob(river.PeriodicInterval(periodicInterval), newJob, opts))
+	}
+	return jobs
+}
+
+type periodicWorker struct {
+	river.WorkerDefaults[periodicArgs]
+	worker *Worker
+}
+
+func (*periodicWorker) Timeout(*river.Job[periodicArgs]) time.Duration { return periodicTimeout }
+
+func (p *periodicWorker) Work(ctx context.Context, job *river.Job[periodicArgs]) error {
+	task, ok := periodicTasks[job.Args.Task]
+	if !ok {
+		return fmt.Errorf("unknown periodic task %q", job.Args.Task)
+	}
+	defer p.worker.config.Wake()
+	return task(ctx, p.worker)
+}
+
+// Cleanup expires unpaid orders and deletes data that is past its retention. A step that fails does not stop the
+// others. It is safe to run concurrently, and a crash leaves the remaining batches for the next run.
+func Cleanup(ctx context.Context, pool *pgxpool.Pool, config Config, log *slog.Logger) error {
+	config = config.withDefaults()
+	store, ops := orders.NewStore(pool), operations.NewCommands(pool)
+	purge := func(kind string) func() (int, error) {
+		return func() (int, error) { return ops.Purge(ctx, kind, retention, batchSize) }
+	}
+
+	drain := func(name string, nextBatch func() (int, error)) error {
+		for {
+			n, err := nextBatch()
+			if err != nil {
+				return fmt.Errorf("cleaning up %s: %w", name, err)
+			}
+			if n > 0 {
+				log.InfoContext(ctx, "cleaned up", "step", name, "count", n)
+			}
+			if n < batchSize {
+				return nil
+			}
+		}
+	}
+
+	return errors.Join(
+		drain("unpaid orders", func() (int, error) { return store.ExpireUnpaid(ctx, config.OrderTTL, batchSize) }),
+		drain("idle carts", func() (int, error) { return store.DeleteIdleCarts(ctx, retention, batchSize) }),
+		drain("responses", func() (int, error) { return ops.PurgeResults(ctx, config.ResponseRetention, batchSize) }),
+		drain("API requests", purge(idempotency.RequestKind)),
+		drain("Stripe events", purge(payments.EventKind)),
+		drain("outbox messages", func() (int, error) { return outbox.Purge(ctx, pool, retention, batchSize) }),
+		drain("webhook events", func() (int, error) { return webhooks.PurgeEvents(ctx, pool, retention, batchSize) }),
+		drain("webhook deliveries", purge(webhooks.DeliveryKind)),
+		drain("sessions", func() (int, error) { return auth.NewStore(pool).Purge(ctx, batchSize) }),
+	)
+}
+
+// planReminders plans today's reminders for unpaid orders placed on an earlier day. now is in the store's time zone.
+// The local date is part of a reminder's identity, so any number of runs produce one email per order and day.
+func (w *Worker) planReminders(ctx context.Context, now time.Time) error {
+	if now.Hour() < reminderHour {
+		return nil
+	}
+	midnight := time.Date(now.Year(), now.Month(), now.Day(), 0, 0, 0, 0, now.Location())
+	store := orders.NewStore(w.queue.pool)
+
+	for after := int64(0); ; {
+		var unpaid []orders.Unpaid
+		err := postgres.InTx(ctx, w.queue.pool, func(tx pgx.Tx) (err error) {
+			if unpaid, err = store.UnpaidBefore(ctx, tx, midnight, after, batchSize); err != nil {
+				return err
+			}
+			return w.planReminderBatch(ctx, tx, unpaid, now)
+		})
+		if err != nil || len(unpaid) < batchSize {
+			return err
+		}
+		after = unpaid[len(unpaid)-1].ID
+	}
+}
+
+func (w *Worker) planReminderBatch(ctx context.Context, tx pgx.Tx, unpaid []orders.Unpaid, now time.Time) error {
+	var specs []operations.Spec
+	var keys []operations.Key
+	for _, order := range unpaid {
+		expiry := order.PlacedAt.Add(w.config.OrderTTL)
+		if !expiry.After(now) {
+			continue
+		}
+		spec := receipts.ReminderSpec(order.ID, order.PublicID, now.Format(time.DateOnly), expiry)
+		key, err := spec.Key()
+		if err != nil {
+			return err
+		}
+		specs, keys = append(specs, spec), append(keys, key)
+	}
+
+	// Planning a reminder again would be harmless, but would count as a replay on every run.
+	existing, err := operations.NewQueries(tx).Existing(ctx, keys)
+	if err != nil {
+		return err
+	}
+	var b batch
+	for i, key := range keys {
+		if !existing[key] {
+			b.specs = append(b.specs, specs[i])
+		}
+	}
+	return w.queue.submit(ctx, tx, operations.SourceSchedule, b)
+}

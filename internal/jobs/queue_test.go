@@ -1,0 +1,153 @@
+package jobs
+
+import (
+	"context"
+	"encoding/json"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"shop/internal/operations"
+	"shop/internal/payments"
+	"shop/internal/platform/fault"
+	"shop/internal/receipts"
+	"shop/internal/webhooks"
+)
+
+// Deduplication must outlive River's job rows, which drain deletes.
+// https://github.com/Particular/docs.particular.net/issues/1816, https://github.com/riverqueue/river/issues/677
+func TestDispatch_EachMessageHasOneEffect(t *testing.T) {
+	f := newFixture(t)
+	manual := payments.Method{PaymentMethod: visa, Capture: payments.CaptureManual}
+	order, voided := f.placeWith(manual), f.placeWith(manual)
+	f.drain()
+	f.requireRows(2, `orders WHERE state = 'authorized'`)
+	f.requireEffects(effects{})
+
+	require.NoError(t, request(f, payments.RequestCapture,
+		payments.CaptureRequest{ID: "cap_1", OrderID: order.ID, Amount: 2000, Reason: "test", Actor: "ada"}))
+	require.NoError(t, request(f, payments.RequestVoid,
+		payments.VoidRequest{ID: "void_1", OrderID: voided.ID, Reason: "test", Actor: "ada"}))
+	f.drain()
+	f.requireRows(1, `orders WHERE state = 'paid' AND amount_captured = 2000`)
+	f.requireRows(1, `orders WHERE state = 'canceled'`)
+	var receipt json.RawMessage
+	f.call("GET", f.inboxURL+"/api/messages/1", "", &receipt)
+	require.Contains(t, string(receipt), "$20.00")
+
+	for _, r := range []payments.ChargeRequest{
+		{ID: "pay_tip", Purpose: payments.Tip, Amount: 300}, {ID: "pay_balance", Purpose: payments.Balance},
+	} {
+		r.OrderID, r.Actor, r.Method = order.ID, "ada", payments.Method{PaymentMethod: visa}
+		require.NoError(t, request(f, payments.RequestAdditionalCharge, r))
+	}
+	f.drain()
+	require.NoError(t, request(f, payments.RequestRefund,
+		payments.RefundRequest{ID: "rfd_1", OrderID: order.ID, Payment: "pay_tip", Reason: "test", Actor: "ada"}))
+	f.drain()
+
+	f.exec(`UPDATE outbox_messages SET dispatched_at = NULL`)
+	f.dispatch()
+	f.requireRows(0, `river_job WHERE kind = 'operation'`)
+	f.requireRows(f.count(`operations`), `operation_events WHERE type = 'replayed' AND source = 'relay'`)
+	f.drain()
+	f.requireRows(0, unfinished)
+	f.requireRows(1, `refunds WHERE state = 'succeeded' AND amount = 300`)
+	f.requireEffects(effects{charges: 3, emails: 4})
+}
+
+func TestDispatch_DatesOperationFromMessage(t *testing.T) {
+	f := newFixture(t)
+	f.place(visa)
+	f.exec(`UPDATE outbox_messages SET created_at = '2020-01-01'`)
+	f.dispatch()
+	f.requireRows(1, `operations WHERE created_at = '2020-01-01'`)
+}
+
+func TestDispatch_FailureParksMessage(t *testing.T) {
+	f := newFixture(t)
+	f.publish("order.teleported", nil)
+	f.place(visa)
+	f.exec(`ALTER TABLE river_job ADD CONSTRAINT reject_all CHECK (false)`)
+	f.dispatch()
+	f.requireRows(0, `operations`)
+	f.requireRows(2, `outbox_messages WHERE dispatched_at IS NULL AND attempts = 1`)
+
+	f.exec(`ALTER TABLE river_job DROP CONSTRAINT reject_all; UPDATE outbox_messages SET not_before = '-infinity'`)
+	f.drain()
+	f.requireRows(1, `orders WHERE state = 'paid'`)
+	f.requireRows(1, `outbox_messages WHERE dispatched_at IS NULL AND last_error LIKE '%no route%order.teleported%'`)
+}
+
+func TestRegistry_CoversEveryEmailKind(t *testing.T) {
+	for _, kind := range receipts.Kinds() {
+		require.Equal(t, queueEmail, registry[kind].queue, kind)
+	}
+}
+
+func TestSweeper_Redelivery(t *testing.T) {
+	f := newFixture(t)
+	order := f.place(visa)
+	f.dispatch()
+	const planned = `UPDATE operations SET due_at = now(), updated_at = now() - interval '1 hour'`
+
+	// The job is still in a backlog.
+	f.exec(`UPDATE river_job SET scheduled_at = now() - interval '59 minutes'`)
+	f.exec(planned)
+	f.sweep()
+	f.requireRows(1, `river_job`)
+
+	// An operator's retry gets a job despite the backlog.
+	require.NoError(t, operations.NewCommands(f.pool).Requeue(f.ctx, f.lastCharge(order)))
+	f.sweep()
+	f.requireRows(2, `river_job WHERE priority = 2`)
+
+	// An expired lease goes ahead of the backlog.
+	_, err := f.ops.Do(f.ctx, f.lastCharge(order).Key, operations.DoOptions{},
+		func(context.Context, *operations.Lease) error { return fault.ErrInjected })
+	require.ErrorIs(t, err, fault.ErrInjected)
+	f.exec(makeOverdue)
+	f.sweep()
+	f.requireRows(1, `river_job WHERE priority = 1`)
+
+	// A worker fetched the old job and died. Only newer jobs are queued.
+	f.exec(`UPDATE river_job SET state = 'running' WHERE scheduled_at < now() - interval '30 minutes'`)
+	f.exec(planned)
+	f.sweep()
+	f.requireRows(2, `river_job WHERE priority = 1`)
+
+	f.drain()
+	f.requireEffects(effects{charges: 1, emails: 1})
+}
+
+func TestFairDelivery_LimitsOnlySlowEndpoints(t *testing.T) {
+	f := newFixture(t)
+	const endpoints = 3
+	f.exec(`
+		INSERT INTO webhook_endpoints (id, merchant, url, secret)
+		SELECT 'we_' || repeat(chr(96 + i), 26), 'store', 'http://127.0.0.1:9/', decode(repeat('ab', 24), 'hex')
+		FROM generate_series(1, $1) i`, endpoints)
+	f.place(visa)
+	f.dispatch()
+	f.requireRows(endpoints, `river_job WHERE queue = 'webhooks'`)
+	deliveries, err := f.ops.Queries().List(f.ctx, operations.Filter{Kind: webhooks.DeliveryKind})
+	require.NoError(t, err)
+
+	fair := &fairDelivery{webhooks: f.services.Webhooks}
+	deliver := func(i int) operations.Operation {
+		op, err := f.ops.Do(f.ctx, deliveries[i].Key, operations.DoOptions{Early: true}, fair.deliver)
+		require.NoError(t, err)
+		return op
+	}
+	fair.slow.Store(deliveries[0].SubjectID, nil)
+	require.True(t, fair.slotsOf("store").TryAcquire(maxSlowDeliveries))
+
+	limited := deliver(0)
+	require.Equal(t, ReasonEndpointSlow, limited.Reason)
+	require.Zero(t, limited.Attempts)
+	require.Equal(t, 1, deliver(1).Attempts)
+
+	fair.slotsOf("store").Release(1)
+	require.Equal(t, 1, deliver(0).Attempts)
+	require.True(t, fair.slotsOf("store").TryAcquire(1), "the slot was not released")
+}

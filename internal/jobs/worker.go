@@ -1,0 +1,189 @@
+package jobs
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/riverqueue/river"
+	"github.com/riverqueue/river/riverdriver/riverpgxv5"
+	"github.com/riverqueue/river/rivertype"
+
+	"shop/internal/operations"
+	"shop/internal/outbox"
+	"shop/internal/payments"
+	"shop/internal/payments/stripe"
+	"shop/internal/platform/backoff"
+)
+
+const (
+	fetchCooldown = 2 * time.Millisecond
+	// shutdownGrace is how long running jobs get to finish before they are canceled. The sweeper recovers the rest.
+	shutdownGrace = 3 * time.Second
+)
+
+// Config configures a Worker. Zero fields take their defaults.
+type Config struct {
+	Workers    int           // concurrent payment jobs; default 32
+	JobTimeout time.Duration // default 1 minute
+	Wake       func()        // called after a job, which may have appended to the outbox
+
+	Zone              *time.Location // defines the days of payment reminders; default UTC
+	OrderTTL          time.Duration  // how long an unpaid order stays open; default 72 hours
+	ResponseRetention time.Duration  // how long stored API responses are kept; default 25 hours
+	DisablePeriodic   bool           // for tests
+}
+
+func (c Config) withDefaults() Config {
+	c.Workers = cmp.Or(c.Workers, 32)
+	c.JobTimeout = cmp.Or(c.JobTimeout, time.Minute)
+	c.Zone = cmp.Or(c.Zone, time.UTC)
+	c.OrderTTL = cmp.Or(c.OrderTTL, 72*time.Hour)
+	c.ResponseRetention = cmp.Or(c.ResponseRetention, 25*time.Hour)
+	if c.Wake == nil {
+		c.Wake = func() {}
+	}
+	return c
+}
+
+// Worker runs jobs and the sweeper. Any number of workers can share a database.
+type Worker struct {
+	queue    *Queue
+	services Services
+	config   Config
+	handlers map[string]operations.Handler
+	client   *river.Client[pgx.Tx]
+}
+
+// NewWorker returns a Worker for every type of job.
+func NewWorker(q *Queue, services Services, config Config) (*Worker, error) {
+	w := &Worker{queue: q, services: services, config: config.withDefaults()}
+	w.handlers = make(map[string]operations.Handler, len(registry))
+	for name, kind := range registry {
+		w.handlers[name] = kind.handler(services)
+	}
+
+	workers := river.NewWorkers()
+	river.AddWorker(workers, river.WorkFunc(w.runOperation))
+	river.AddWorker(workers, river.WorkFunc(w.runSync))
+	river.AddWorker(workers, &periodicWorker{worker: w})
+
+	var err error
+	w.client, err = river.NewClient(riverpgxv5.New(q.pool), &river.Config{
+		Logger:  q.log,
+		Workers: workers,
+		Queues: map[string]river.QueueConfig{
+			queuePayments:    {MaxWorkers: w.config.Workers, FetchPollInterval: 500 * time.Millisecond},
+			queueEmail:       {MaxWorkers: 16},
+			queueWebhooks:    {MaxWorkers: 16},
+			queueMaintenance: {MaxWorkers: 4},
+		},
+		FetchCooldown: fetchCooldown,
+		JobTimeout:    w.config.JobTimeout,
+		// Only River's rescuer recovers a dead worker's sync jobs, so use the minimum that River allows.
+		RescueStuckJobsAfter: w.config.JobTimeout,
+		RetryPolicy:          retryPolicy{},
+		SoftStopTimeout:      shutdownGrace,
+		PeriodicJobs:         w.periodicJobs(),
+	})
+	if err != nil {
+		return nil, fmt.Errorf("creating the worker: %w", err)
+	}
+	return w, nil
+}
+
+// Run works until ctx is done, and then shuts down gracefully. It returns an error only if it cannot start.
+func (w *Worker) Run(ctx context.Context) error {
+	detached := context.WithoutCancel(ctx)
+	if err := w.client.Start(detached); err != nil {
+		return fmt.Errorf("starting the worker: %w", err)
+	}
+	w.queue.sweeper().Run(ctx)
+
+	stopCtx, cancel := context.WithTimeout(detached, shutdownGrace+2*time.Second)
+	defer cancel()
+	if err := w.client.Stop(stopCtx); err != nil {
+		w.queue.log.Warn("worker did not stop cleanly", "error", err)
+	}
+	return nil
+}
+
+// retryPolicy schedules the retries of failed jobs.
+type retryPolicy struct{}
+
+func (retryPolicy) NextRetry(job *rivertype.JobRow) time.Time {
+	policy := backoff.Policy{Base: 500 * time.Millisecond, Max: 30 * time.Minute}
+	return time.Now().Add(policy.Delay(len(job.Errors)))
+}
+
+// operationArgs wakes an operation. Everything else that its handler needs is in the operation's row.
+type operationArgs struct {
+	Key    operations.Key `json:"op_key"`
+	OpKind string         `json:"kind"`
+	Early  bool           `json:"early,omitempty"` // see operations.DoOptions
+}
+
+func (operationArgs) Kind() string { return "operation" }
+
+func (a operationArgs) InsertOpts() river.InsertOpts {
+	return river.InsertOpts{Queue: registry[a.OpKind].queue, Priority: priorityNormal, MaxAttempts: 10}
+}
+
+func (w *Worker) runOperation(ctx context.Context, job *river.Job[operationArgs]) error {
+	args := job.Args
+	handler, ok := w.handlers[args.OpKind]
+	if !ok {
+		return fmt.Errorf("no handler is registered for kind %q", args.OpKind) // a newer worker may get the retry
+	}
+	if registry[args.OpKind].queue != queueEmail { // emails append no messages
+		defer w.config.Wake()
+	}
+
+	opts := operations.DoOptions{Source: operations.SourceQueue, Early: args.Early}
+	_, err := w.queue.ops.Do(ctx, args.Key, opts, handler)
+	switch {
+	case args.Early && errors.Is(err, operations.ErrLeaseHeld):
+		// The lease holder may have read the status before it changed, so check again after it finishes.
+		return river.JobSnooze(time.Second)
+	case operations.IsSkipped(err):
+		return nil
+	}
+	return err
+}
+
+// syncArgs is an outbox message that asks for an object to be fetched from Stripe.
+type syncArgs struct {
+	Topic   outbox.Topic         `json:"topic"`
+	Request payments.SyncRequest `json:"payload"`
+}
+
+func (syncArgs) Kind() string { return "sync" }
+
+// InsertOpts allows about two weeks of retries, because the sweeper does not redeliver a sync.
+func (syncArgs) InsertOpts() river.InsertOpts {
+	return river.InsertOpts{Queue: queuePayments, Priority: priorityNormal, MaxAttempts: 1000}
+}
+
+func (w *Worker) runSync(ctx context.Context, job *river.Job[syncArgs]) error {
+	defer w.config.Wake()
+
+	var err error
+	switch request := job.Args.Request; job.Args.Topic {
+	case payments.TopicSyncRefunds:
+		err = w.services.Payments.SyncRefunds(ctx, request.PaymentIntent)
+	case payments.TopicSyncAuthorization:
+		err = w.services.Payments.SyncAuthorization(ctx, request.PaymentIntent)
+	case payments.TopicSyncDispute:
+		err = w.services.Payments.SyncDispute(ctx, request)
+	default:
+		err = fmt.Errorf("unknown sync topic %q", job.Args.Topic)
+	}
+
+	if _, ok := errors.AsType[*stripe.Error](err); ok && !stripe.IsRetryable(err) {
+		return river.JobCancel(err) // for example, an unknown object; reconciliation reports any difference
+	}
+	return err
+}

@@ -1,0 +1,142 @@
+package jobs
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"net/http/httptest"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/riverqueue/river"
+	"github.com/stretchr/testify/require"
+
+	"shop/internal/payments"
+	"shop/internal/platform/fault"
+)
+
+func TestWorker_RetriedJobsAreReplays(t *testing.T) {
+	f := newFixture(t)
+	const n = 10
+	for range n - 1 {
+		f.place(visa)
+	}
+	order := f.place(visa)
+	f.start(f.ctx)
+	f.awaitRows(n, `receipts`)
+	f.awaitRows(0, `river_job WHERE state <> 'completed'`)
+
+	var ids string
+	require.NoError(t, f.pool.QueryRow(f.ctx,
+		`SELECT json_agg(id::text)::text FROM river_job WHERE kind = 'operation'`).Scan(&ids))
+	ui, err := NewUI(f.queue, "/jobs")
+	require.NoError(t, err)
+	retry := func(auditErr error) error {
+		req := httptest.NewRequest("POST", "/jobs/api/jobs/retry", strings.NewReader(`{"ids":`+ids+`}`))
+		audit := func(_ context.Context, _ pgx.Tx, before, after json.RawMessage) error {
+			require.NotContains(t, string(before), "available", "a change without an audit entry was committed")
+			require.Contains(t, string(after), "available")
+			return auditErr
+		}
+		return ui.Change(f.pool, httptest.NewRecorder(), req, audit)
+	}
+	require.ErrorIs(t, retry(fault.ErrInjected), fault.ErrInjected)
+	require.NoError(t, retry(nil))
+
+	f.awaitRows(2*n, `operations WHERE kind IN ('charge', 'receipt-email') AND replays = 1`)
+	f.requireRows(n, `payments`)
+	f.requireEffects(effects{charges: n, emails: n})
+
+	history, err := f.queue.Jobs(f.ctx, f.lastCharge(order).Key)
+	require.NoError(t, err)
+	require.True(t, slices.ContainsFunc(history, func(j Job) bool { return j.Kind == "charge" && j.Attempt == 2 }))
+}
+
+// https://github.com/riverqueue/river/issues/658
+func TestWorker_RunsSweeperAndPeriodicTasks(t *testing.T) {
+	f := newFixture(t)
+	f.place(visa)
+	crash := f.at("charge.claim.after", func() error { return fault.ErrInjected })
+	require.ErrorIs(t, f.runJobs(crash), fault.ErrInjected)
+	f.exec(makeOverdue)
+
+	f.start(f.ctx)
+	f.awaitRows(1, `receipts`)
+	f.awaitRows(len(periodicTasks),
+		`(SELECT DISTINCT args FROM river_job WHERE kind = 'periodic' AND state = 'completed') tasks`)
+	f.requireEffects(effects{charges: 1, emails: 1})
+}
+
+// https://github.com/riverqueue/river/issues/400
+func TestWorker_ShutdownFinishesRunningJobs(t *testing.T) {
+	f := newFixture(t)
+	f.place(visa)
+
+	ctx, shutdown := context.WithCancel(f.ctx)
+	defer shutdown()
+	wait := f.start(fault.With(ctx, &onPoint{name: "charge.confirm.after", do: func() error {
+		shutdown()
+		return nil
+	}}))
+	wait()
+
+	f.requireRows(1, `orders WHERE state = 'paid'`)
+	f.requireRows(1, `operations WHERE kind = 'charge' AND claims = 1`)
+}
+
+// River can rescue a job that is still running. https://github.com/riverqueue/river/issues/1302
+func TestOperationJob_WhileLeaseIsHeld(t *testing.T) {
+	f := newFixture(t)
+	order := f.place(visa)
+
+	var duplicate, statusCheck error
+	require.NoError(t, f.runJobs(f.at("charge.create.after", func() error {
+		job := &river.Job[operationArgs]{Args: operationArgs{Key: f.lastCharge(order).Key, OpKind: "charge"}}
+		duplicate = f.runOperation(f.ctx, job)
+		job.Args.Early = true
+		statusCheck = f.runOperation(f.ctx, job)
+		return nil
+	})))
+
+	require.NoError(t, duplicate)
+	require.ErrorAs(t, statusCheck, new(*river.JobSnoozeError))
+	f.requireEffects(effects{charges: 1, emails: 1})
+}
+
+func TestSyncJob_RetriesOnlyTransientErrors(t *testing.T) {
+	f := newFixture(t)
+	order := f.placeWith(payments.Method{PaymentMethod: visa, Capture: payments.CaptureManual})
+	f.drain()
+	f.exec(`UPDATE payments SET provider_ref = 'pi_missing' WHERE order_id = $1`, order.ID)
+	isCanceled := func() bool {
+		f.publish(payments.TopicSyncAuthorization, payments.SyncRequest{PaymentIntent: "pi_missing"})
+		err := f.runJobs(f.ctx)
+		require.Error(t, err)
+		return errors.As(err, new(*river.JobCancelError))
+	}
+
+	require.True(t, isCanceled())
+	f.call("POST", f.stripeURL+"/_sim/faults", `{"kind":"html_502_with_effect","count":0}`, nil)
+	require.False(t, isCanceled())
+}
+
+func TestSyncJob_ReversedRefundSendsOneEmail(t *testing.T) {
+	f := newFixture(t)
+	order := f.place("pm_card_refundFail")
+	f.drain()
+	require.NoError(t, request(f, payments.RequestRefund,
+		payments.RefundRequest{ID: "rfd_1", OrderID: order.ID, Amount: 1000, Reason: "test", Actor: "ada"}))
+	f.drain()
+
+	f.call("POST", f.stripeURL+"/_sim/clock", `{"advance":"1m"}`, nil)
+	f.publish(payments.TopicSyncRefunds, payments.SyncRequest{PaymentIntent: f.lastCharge(order).ProviderRef})
+	f.drain()
+	f.exec(`UPDATE outbox_messages SET dispatched_at = NULL`)
+	f.drain()
+
+	f.requireRows(1, `refunds WHERE reversed_at IS NOT NULL`)
+	f.requireRows(1, `receipts WHERE kind = 'refund_failed' AND about = 'rfd_1'`)
+	f.requireEffects(effects{charges: 1, emails: 3})
+}
