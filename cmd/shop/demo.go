@@ -1,0 +1,92 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"log/slog"
+	"time"
+
+	"shop/internal/app"
+	"shop/internal/dev/demo"
+	"shop/internal/dev/mailsim"
+	"shop/internal/dev/stripesim"
+)
+
+type pgBinFlag struct {
+	PGBin string `env:"SHOP_PG_BIN" placeholder:"DIR" group:"Development" help:"Location of the PostgreSQL binaries."`
+}
+
+type demoCmd struct {
+	Data      string `default:".demo" help:"Data directory."`
+	Addr      string `default:"127.0.0.1:8080" help:"Listen address. If the port is in use, the next free one is used."`
+	Fresh     bool   `help:"Delete the data of earlier runs."`
+	ReadyFile string `type:"path" placeholder:"PATH" help:"Write the demo's URLs here, as JSON, once it is ready."`
+	Faults    bool   `env:"SHOP_FAULTS" default:"true" negatable:"" group:"Development" help:"Enable the demo's /lab."`
+	Dev       bool   `help:"Serve page previews at /dev/stories."`
+	pgBinFlag
+	app.CatalogConfig
+}
+
+func (c *demoCmd) Run(ctx context.Context, e *env) error {
+	return demo.Run(ctx, demo.Config{
+		Executable: e.executable, DataDir: c.Data, Addr: c.Addr, Currency: c.Currency, PGBin: c.PGBin,
+		ReadyFile: c.ReadyFile, Fresh: c.Fresh, Dev: c.Dev, Faults: c.Faults,
+		Out: e.stdout, Log: slog.New(slog.DiscardHandler),
+	})
+}
+
+type stripeSimCmd struct {
+	Addr          string `env:"STRIPE_SIM_ADDR" default:"127.0.0.1:8081" help:"Listen address."`
+	PublicURL     string `env:"STRIPE_SIM_URL" placeholder:"URL" help:"Origin for browsers. Defaults to the request's."`
+	Journal       string `env:"STRIPE_SIM_JOURNAL" placeholder:"FILE" help:"Persist state in this file."`
+	Webhook       string `env:"STRIPE_SIM_WEBHOOK" placeholder:"URL" help:"Endpoint that receives events."`
+	WebhookSecret string `env:"STRIPE_WEBHOOK_SECRET" placeholder:"whsec_…" help:"Signing secret for events."`
+	RateLimit     int    `env:"STRIPE_SIM_RATE_LIMIT" help:"Reads and writes per second, each. 0 means unlimited."`
+
+	SearchLag time.Duration `env:"STRIPE_SIM_SEARCH_LAG" default:"20s" help:"Delay until search finds a new object."`
+}
+
+func (c *stripeSimCmd) Validate() error {
+	return cmp.Or(
+		app.CheckMin("STRIPE_SIM_RATE_LIMIT", c.RateLimit, 0),
+		app.CheckMin("STRIPE_SIM_SEARCH_LAG", c.SearchLag, time.Nanosecond),
+	)
+}
+
+func (c *stripeSimCmd) Run(ctx context.Context, e *env) error {
+	sim, err := stripesim.New(stripesim.Config{
+		Journal: c.Journal, PublicURL: c.PublicURL, WebhookURL: c.Webhook, WebhookSecret: c.WebhookSecret,
+		SearchLag: c.SearchLag, RateLimit: c.RateLimit, Logger: e.log,
+	})
+	if err != nil {
+		return err
+	}
+	return errors.Join(app.Serve(ctx, c.Addr, sim.Handler(), e.log), sim.Close())
+}
+
+type mailSimCmd struct {
+	Addr      string `env:"MAIL_SIM_ADDR" default:"127.0.0.1:8082" help:"Listen address of the inbox page."`
+	SMTPAddr  string `env:"MAIL_SIM_SMTP_ADDR" default:"127.0.0.1:1025" help:"Listen address for SMTP."`
+	PublicURL string `env:"MAIL_SIM_URL" placeholder:"URL" help:"Origin for browsers."`
+	Journal   string `env:"MAIL_SIM_JOURNAL" placeholder:"FILE" help:"Persist messages in this file."`
+}
+
+func (c *mailSimCmd) Run(ctx context.Context, e *env) error {
+	listener, err := app.Listen(c.SMTPAddr)
+	if err != nil {
+		return err
+	}
+	defer listener.Close()
+
+	sim, err := mailsim.New(mailsim.Config{Journal: c.Journal, PublicURL: c.PublicURL, Logger: e.log})
+	if err != nil {
+		return err
+	}
+	go func() {
+		if err := sim.ServeSMTP(listener); err != nil && ctx.Err() == nil {
+			e.log.Error("SMTP server failed", "error", err)
+		}
+	}()
+	return errors.Join(app.Serve(ctx, c.Addr, sim.Handler(), e.log), sim.Close())
+}

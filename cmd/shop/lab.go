@@ -1,0 +1,119 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"time"
+
+	"shop/internal/app"
+	"shop/internal/dev/lab"
+	"shop/templates"
+)
+
+const labBenchmark = "bench"
+
+type labCmd struct {
+	Name        string `arg:"" optional:"" help:"Experiment to run. Omit to list the experiments."`
+	DatabaseURL string `env:"SHOP_LAB_DATABASE_URL" placeholder:"URL" help:"Run in a temporary schema here instead of starting PostgreSQL."`
+
+	Keys         int `default:"50000" help:"Keys per benchmark run."`
+	Runs         int `default:"30" help:"Benchmark runs in memory."`
+	DatabaseRuns int `default:"30" help:"Benchmark runs in PostgreSQL."`
+	formatFlag
+	pgBinFlag
+}
+
+func (c *labCmd) Validate() error {
+	return cmp.Or(
+		app.CheckMin("--keys", c.Keys, 1),
+		app.CheckMin("--runs", c.Runs, 1),
+		app.CheckMin("--database-runs", c.DatabaseRuns, 1),
+	)
+}
+
+func (c *labCmd) Run(ctx context.Context, e *env) (err error) {
+	place := lab.Place{Executable: e.executable, DatabaseURL: c.DatabaseURL, PGBin: c.PGBin}
+
+	var result printable
+	switch c.Name {
+	case "":
+		fmt.Fprint(e.stdout, "Run an experiment with shop lab NAME:\n\n")
+		for _, x := range (experiments{}).List() {
+			fmt.Fprintf(e.stdout, "  %-10s %s. %s\n", x.Name, x.Title, x.Question)
+		}
+		return nil
+	case labBenchmark:
+		result, err = lab.RunBench(ctx, place, c.Keys, c.Runs, c.DatabaseRuns)
+	default:
+		result, err = lab.Run(ctx, place, c.Name)
+	}
+	if err != nil {
+		return err
+	}
+	return c.print(e, result)
+}
+
+// experiments adapts dev/lab to the lab's web pages, which cannot import development packages.
+type experiments struct{ place lab.Place }
+
+func (experiments) List() (list []templates.LabLesson) {
+	for _, x := range lab.All {
+		list = append(list, templates.LabLesson{Name: x.Name, Title: x.Title, Question: x.Question})
+	}
+	return append(list, templates.LabLesson{
+		Name: labBenchmark, Title: "Benchmark", Question: "What does a replay cost compared with a first request?",
+	})
+}
+
+func (x experiments) Run(ctx context.Context, name string) (templates.LabResult, error) {
+	if name == labBenchmark {
+		return x.benchmark(ctx)
+	}
+	r, err := lab.Run(ctx, x.place, name)
+	if err != nil {
+		return templates.LabResult{}, err
+	}
+
+	result := templates.LabResult{
+		Columns: r.Columns, Seen: r.Seen, Why: r.Why,
+		At: time.Now(), Took: time.Duration(r.Seconds * float64(time.Second)),
+	}
+	for _, v := range r.Variants {
+		variant := templates.LabVariant{Name: v.Name, Good: v.Good}
+		for _, column := range r.Columns {
+			variant.Numbers = append(variant.Numbers, fmt.Sprint(v.Numbers[column]))
+		}
+		for _, s := range v.Steps {
+			at := time.Duration(s.AtMS) * time.Millisecond
+			variant.Steps = append(variant.Steps, templates.LabStep{At: at, Lane: s.Lane, Kind: s.Kind, Text: s.Text})
+		}
+		result.Variants = append(result.Variants, variant)
+	}
+	return result, nil
+}
+
+// benchmark uses few runs, because a visitor is waiting for the result.
+func (x experiments) benchmark(ctx context.Context) (templates.LabResult, error) {
+	const keys, memoryRuns, databaseRuns = 50_000, 5, 1
+	start := time.Now()
+	b, err := lab.RunBench(ctx, x.place, keys, memoryRuns, databaseRuns)
+	if err != nil {
+		return templates.LabResult{}, err
+	}
+
+	result := templates.LabResult{
+		Columns: []string{"50,000 first requests", "50,000 replays", "ratio"},
+		Seen:    b.Seen, Why: b.Why, At: time.Now(), Took: time.Since(start),
+	}
+	for i, r := range b.Rows {
+		result.Variants = append(result.Variants, templates.LabVariant{
+			Name: r.Store + ", " + templates.Counted(r.Runs, "run", "runs"),
+			Good: i == len(b.Rows)-1,
+			Numbers: []string{
+				fmt.Sprintf("%.1f ms", r.UniqueMS), fmt.Sprintf("%.1f ms", r.ReplayMS), fmt.Sprintf("%.2f×", r.Ratio),
+			},
+		})
+	}
+	return result, nil
+}

@@ -1,0 +1,180 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"io"
+	"log/slog"
+	"net/http"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"shop/internal/app"
+	"shop/internal/backoffice/actions"
+	"shop/internal/backoffice/auth"
+	"shop/internal/dev/testutil/dbtest"
+	"shop/internal/dev/testutil/simtest"
+	"shop/internal/jobs"
+	"shop/internal/operations"
+	"shop/internal/orders"
+	"shop/internal/outbox"
+	"shop/internal/payments"
+	"shop/internal/platform/postgres"
+	"shop/migrations"
+)
+
+// fixture points the environment at a new database and new simulators.
+type fixture struct {
+	t    *testing.T
+	pool *pgxpool.Pool
+}
+
+func newFixture(t *testing.T) fixture {
+	pool, databaseURL := dbtest.Open(t)
+	inboxURL, smtpAddr := simtest.Inbox(t)
+	setValidEnv(t)
+	t.Setenv("DATABASE_URL", databaseURL)
+	t.Setenv("STRIPE_API_BASE", simtest.Stripe(t))
+	t.Setenv("SMTP_URL", "smtp://"+smtpAddr)
+	t.Setenv("SHOP_INBOX_URL", inboxURL)
+	require.NoError(t, orders.NewStore(pool).Seed(t.Context(), "usd"))
+	return fixture{t, pool}
+}
+
+// start runs a long-running command until stop is called.
+func (f fixture) start(line string) (stop func()) {
+	ctx, cancel := context.WithCancel(f.t.Context())
+	var wg sync.WaitGroup
+	wg.Go(func() { assert.Equal(f.t, exitOK, run(ctx, strings.Fields(line), io.Discard, f.t.Output())) })
+	f.t.Cleanup(wg.Wait)
+	return func() { cancel(); wg.Wait() }
+}
+
+// drain runs a worker until no work is left.
+func (f fixture) drain() {
+	defer f.start("worker")()
+	f.awaitRows(0, `(
+		SELECT FROM outbox_messages WHERE dispatched_at IS NULL
+		UNION ALL
+		SELECT FROM operations WHERE state <> 'done') unfinished`)
+}
+
+// place returns the public ID of a new order.
+func (f fixture) place(capture payments.CaptureMethod) string {
+	id := "ord_" + orders.NewToken()
+	payment, _ := json.Marshal(payments.Method{PaymentMethod: "pm_card_visa", Capture: capture})
+	f.inTx(func(tx pgx.Tx) error {
+		_, err := orders.NewStore(f.pool).Place(f.t.Context(), tx, orders.Request{
+			PublicID: id, Merchant: orders.DefaultMerchant, Payment: payment,
+			Buyer: orders.Buyer{Email: "ada@example.com", Name: "Ada"},
+			Lines: []orders.RequestLine{{SKU: "enamel-mug", Quantity: 2}},
+		})
+		return err
+	})
+	return id
+}
+
+func (f fixture) inTx(fn func(pgx.Tx) error) {
+	f.t.Helper()
+	require.NoError(f.t, postgres.InTx(f.t.Context(), f.pool, fn))
+}
+
+func (f fixture) exec(sql string) {
+	f.t.Helper()
+	_, err := f.pool.Exec(f.t.Context(), sql)
+	require.NoError(f.t, err)
+}
+
+func (f fixture) count(from string) (n int) {
+	require.NoError(f.t, f.pool.QueryRow(f.t.Context(), `SELECT count(*) FROM `+from).Scan(&n))
+	return n
+}
+
+func (f fixture) awaitRows(want int, from string) {
+	f.t.Helper()
+	require.Eventually(f.t, func() bool { return f.count(from) == want }, time.Minute, 20*time.Millisecond, from)
+}
+
+func TestCommands_RejectPreReleaseSchema(t *testing.T) {
+	newFixture(t).exec(`ALTER TABLE operations ADD COLUMN start_by timestamptz; DROP TABLE installation`)
+	for _, line := range []string{
+		"migrate", "web", "worker", "verify", "reconcile", "seed", "user list", "apikey list", "void 1 --reason=r",
+	} {
+		require.Contains(t, shop(t, exitFailed, line), migrations.ErrIncompatible.Error())
+	}
+}
+
+func TestStartup_RejectsUnchargeablePrice(t *testing.T) {
+	f := newFixture(t)
+	shop(t, exitOK, "migrate --seed --currency=kwd")
+	f.exec(`UPDATE products SET price = 1005 WHERE sku = 'enamel-mug'`)
+	for _, command := range []string{"migrate", "web", "worker"} {
+		require.Contains(t, shop(t, exitFailed, command), "enamel-mug")
+	}
+}
+
+func TestWorker_RejectsMovableClockWithLiveKey(t *testing.T) {
+	newFixture(t)
+	for range 2 {
+		shop(t, exitOK, "migrate --movable-clock")
+	}
+	require.Contains(t, shop(t, exitFailed, "worker --stripe-secret-key=sk_live_x --stripe-api-base="), "live key")
+}
+
+// The bulk action starts without a threshold, so only the worker's own setting can reject its item.
+func TestWorker_AppliesDualApprovalToBulkItems(t *testing.T) {
+	f, ctx, log := newFixture(t), t.Context(), slog.New(slog.DiscardHandler)
+	f.place(payments.CaptureAutomatic)
+	ops := operations.NewStore(f.pool, operations.Options{Owner: "test"})
+	queue, err := jobs.NewQueue(f.pool, ops, log)
+	require.NoError(t, err)
+	_, err = outbox.NewRelay(f.pool, queue.Dispatch, outbox.RelayOptions{}).RunOnce(ctx)
+	require.NoError(t, err)
+	f.exec(`UPDATE operations SET state = 'stuck', due_at = NULL, error = 'test'`)
+	f.exec(`INSERT INTO users (id, email, name, role) VALUES ('usr_ada', 'ada@example.com', 'Ada', 'operator')`)
+
+	service := actions.NewService(actions.Config{Pool: f.pool, Ops: ops, Orders: orders.NewStore(f.pool), Log: log})
+	bulk := actions.BulkParams{
+		ID: actions.NewBulkID(), Action: actions.Replay, Selection: "stuck operations",
+		Filter: operations.Filter{State: operations.Stuck},
+		Actor:  auth.Actor{ID: "usr_ada", Name: "Ada", Role: auth.Operator},
+	}
+	f.inTx(func(tx pgx.Tx) error { return service.CreateBulk(ctx, tx, bulk) })
+	require.NoError(t, service.PlanBulk(ctx, bulk.ID, time.Now().Add(time.Minute)))
+	f.inTx(func(tx pgx.Tx) error { return service.StartBulk(ctx, tx, bulk.ID, bulk.Actor, "test") })
+
+	f.start("worker --dual-approval-above=usd=1.00")
+	f.awaitRows(1, `bulk_actions WHERE state = 'done'`)
+	require.Equal(t, 1, f.count(`bulk_items WHERE state = 'rejected' AND note ILIKE '%approv%'`))
+}
+
+func TestWeb_ServesLabOnlyInDemoWithFaults(t *testing.T) {
+	f := newFixture(t)
+	faults := " --faults-dir=" + t.TempDir()
+	for flags, want := range map[string]int{
+		" --demo-notice" + faults: http.StatusOK,
+		" --demo-notice":          http.StatusNotFound,
+		" --with-worker" + faults: http.StatusNotFound,
+	} {
+		unused, err := app.Listen("127.0.0.1:0")
+		require.NoError(t, err)
+		require.NoError(t, unused.Close())
+		stop := f.start("web --addr=" + unused.Addr().String() + flags)
+
+		var resp *http.Response
+		require.Eventually(t, func() bool {
+			resp, err = http.Get("http://" + unused.Addr().String() + "/lab")
+			return err == nil
+		}, time.Minute, 20*time.Millisecond)
+		require.NoError(t, resp.Body.Close())
+		require.Equal(t, want, resp.StatusCode, flags)
+		stop()
+	}
+}

@@ -1,0 +1,157 @@
+// Package app defines the shop's settings and wires its packages together.
+//
+// [RunWeb] and [RunWorker] are the long-running processes. [Open] returns the [DB] on which one-off commands run.
+// Nothing here imports development tooling.
+package app
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"os"
+	"time"
+	_ "time/tzdata" // for hosts without a time zone database
+
+	"github.com/jackc/pgx/v5/pgxpool"
+	"golang.org/x/sync/errgroup"
+
+	"shop/internal/backoffice/actions"
+	"shop/internal/jobs"
+	"shop/internal/operations"
+	"shop/internal/orders"
+	"shop/internal/outbox"
+	"shop/internal/payments"
+	"shop/internal/payments/stripe"
+	"shop/internal/platform/fault"
+	"shop/internal/platform/installation"
+	"shop/internal/platform/postgres"
+	"shop/internal/platform/secrets"
+	"shop/internal/receipts"
+	"shop/migrations"
+)
+
+// DB is an open database with a compatible schema.
+type DB struct {
+	Pool *pgxpool.Pool
+
+	installation installation.Installation
+	orders       *orders.Store
+	ops          *operations.Store
+	log          *slog.Logger
+}
+
+// Open connects to a migrated database. role names the process in pg_stat_activity and on timelines.
+// It returns migrations.ErrIncompatible for a pre-release schema.
+func Open(ctx context.Context, c DatabaseConfig, role string, log *slog.Logger) (*DB, error) {
+	return open(ctx, c, role, operations.Options{Log: log})
+}
+
+func open(ctx context.Context, c DatabaseConfig, role string, opts operations.Options) (*DB, error) {
+	host, err := os.Hostname()
+	if err != nil {
+		return nil, fmt.Errorf("reading the hostname: %w", err)
+	}
+	opts.Owner = fmt.Sprintf("%s/%s/%d", role, host, os.Getpid())
+
+	pool, err := c.connect(ctx, role)
+	if err != nil {
+		return nil, err
+	}
+	db := &DB{Pool: pool, orders: orders.NewStore(pool), ops: operations.NewStore(pool, opts), log: opts.Log}
+
+	if err = migrations.CheckCompatible(ctx, pool); err == nil {
+		db.installation, err = installation.Load(ctx, pool)
+	}
+	if err != nil {
+		db.Close()
+		return nil, err
+	}
+	return db, nil
+}
+
+func (c DatabaseConfig) connect(ctx context.Context, role string) (*pgxpool.Pool, error) {
+	return postgres.Open(ctx, c.DatabaseURL, postgres.Options{MaxConns: int32(c.DBConns), Name: "shop " + role})
+}
+
+// Close closes the connection pool.
+func (db *DB) Close() { postgres.Close(db.Pool) }
+
+func (db *DB) newGateway(c StripeConfig) *stripe.Gateway {
+	return stripe.NewGateway(stripe.Config{
+		SecretKey: c.StripeSecretKey, BaseURL: c.StripeAPIBase, Timeout: c.StripeTimeout,
+		Installation: db.installation.ID,
+	})
+}
+
+// process holds the components that web and worker processes share.
+type process struct {
+	*DB
+	config  Config
+	zone    *time.Location
+	box     *secrets.Box
+	faults  *fault.Dir // nil unless fault injection is enabled
+	queue   *jobs.Queue
+	relay   *outbox.Relay
+	events  *payments.Events
+	actions *actions.Service
+}
+
+func newProcess(ctx context.Context, c Config, role string, log *slog.Logger) (_ *process, err error) {
+	p := &process{config: c}
+	if p.zone, err = time.LoadLocation(c.TimeZone); err != nil {
+		return nil, err
+	}
+	if p.box, err = c.box(); err != nil {
+		return nil, err
+	}
+	if c.FaultsDir != "" {
+		if p.faults, err = fault.OpenDir(c.FaultsDir, role); err != nil {
+			return nil, err
+		}
+		fault.Enable(p.faults)
+	}
+
+	if p.DB, err = open(ctx, c.DatabaseConfig, role, operations.Options{LeaseTTL: c.Lease, Log: log}); err != nil {
+		return nil, err
+	}
+	if err = p.orders.CheckCatalog(ctx); err == nil {
+		p.queue, err = jobs.NewQueue(p.Pool, p.ops, log)
+	}
+	if err != nil {
+		p.Close()
+		return nil, err
+	}
+
+	p.relay = outbox.NewRelay(p.Pool, p.queue.Dispatch, outbox.RelayOptions{Log: log})
+	p.events = payments.NewEvents(p.Pool, p.ops, p.installation, log)
+	p.actions = actions.NewService(actions.Config{
+		Pool: p.Pool, Ops: p.ops, Orders: p.orders, Installation: p.installation,
+		DualApprovalAbove: c.DualApprovalAbove, Wake: p.relay.Wake, Log: log,
+	})
+	return p, nil
+}
+
+func (p *process) newReceipts(sender *receipts.Sender) *receipts.Service {
+	config := receipts.Config{ShopURL: p.config.ShopURL, Demo: p.config.Demo, Zone: p.zone}
+	return receipts.NewService(p.Pool, p.orders, sender, config)
+}
+
+// A task runs until its context is done.
+type task func(ctx context.Context) error
+
+// loop adapts a task that cannot fail.
+func loop(run func(context.Context)) task {
+	return func(ctx context.Context) error {
+		run(ctx)
+		return nil
+	}
+}
+
+// runAll runs tasks concurrently. If one fails, it stops the others and returns that error.
+func runAll(ctx context.Context, tasks ...task) error {
+	group, ctx := errgroup.WithContext(ctx)
+	for _, run := range tasks {
+		group.Go(func() error { return run(ctx) })
+	}
+	return group.Wait()
+}

@@ -1,0 +1,220 @@
+package app
+
+import (
+	"cmp"
+	"encoding/base64"
+	"fmt"
+	"net/netip"
+	"net/url"
+	"strings"
+	"time"
+	_ "time/tzdata" // for hosts without a time zone database
+
+	"shop/internal/platform/mail"
+	"shop/internal/platform/money"
+	"shop/internal/platform/secrets"
+	"shop/internal/verify"
+)
+
+// The struct tags in this file define flags and environment variables for github.com/alecthomas/kong, which also
+// calls Validate on each struct that a command embeds.
+
+// DatabaseConfig locates PostgreSQL.
+type DatabaseConfig struct {
+	DatabaseURL string `env:"DATABASE_URL" required:"" placeholder:"URL" group:"Database" help:"PostgreSQL URL."`
+	DBConns     int    `env:"SHOP_DB_CONNS" default:"12" group:"Database" help:"Size of the connection pool."`
+}
+
+// Validate checks the settings.
+func (c DatabaseConfig) Validate() error {
+	u, err := url.Parse(c.DatabaseURL)
+	return cmp.Or(
+		check(err == nil && (u.Scheme == "postgres" || u.Scheme == "postgresql"),
+			"DATABASE_URL", redactURL(c.DatabaseURL), "expected a URL such as postgres://shop:secret@localhost/shop"),
+		CheckRange("SHOP_DB_CONNS", c.DBConns, 2, 1000),
+	)
+}
+
+// StripeConfig selects the Stripe account.
+type StripeConfig struct {
+	StripeSecretKey string `env:"STRIPE_SECRET_KEY" required:"" placeholder:"sk_…" help:"Secret or restricted key."`
+	StripeAPIBase   string `env:"STRIPE_API_BASE" placeholder:"URL" help:"Origin of a simulator that replaces Stripe."`
+
+	StripeTimeout time.Duration `env:"STRIPE_TIMEOUT" default:"8s" help:"Timeout of one request to Stripe."`
+}
+
+// Validate checks the settings.
+func (c StripeConfig) Validate() error {
+	return cmp.Or(
+		checkKey("STRIPE_SECRET_KEY", c.StripeSecretKey, "sk_test_", "sk_live_", "rk_test_", "rk_live_"),
+		checkOptionalOrigin("STRIPE_API_BASE", c.StripeAPIBase),
+		check(c.StripeAPIBase == "" || !c.live(), "STRIPE_API_BASE", c.StripeAPIBase, testModeOnly),
+		CheckRange("STRIPE_TIMEOUT", c.StripeTimeout, time.Millisecond, 90*time.Second),
+	)
+}
+
+func (c StripeConfig) live() bool { return strings.Contains(c.StripeSecretKey, "_live_") }
+
+// simulator returns the simulator's address and the account that it derives from the secret key.
+// It is zero for real Stripe, where that part of the key is the secret.
+func (c StripeConfig) simulator() verify.Simulator {
+	if c.StripeAPIBase == "" {
+		return verify.Simulator{}
+	}
+	_, account, _ := strings.Cut(c.StripeSecretKey, "_test_")
+	return verify.Simulator{URL: c.StripeAPIBase, Account: account}
+}
+
+// URLConfig is the shop's public address.
+type URLConfig struct {
+	ShopURL string `env:"SHOP_URL" default:"http://127.0.0.1:8080" group:"Store" help:"Public origin of the shop."`
+}
+
+// Validate checks the settings.
+func (c URLConfig) Validate() error { return checkOrigin("SHOP_URL", c.ShopURL) }
+
+// CatalogConfig configures the sample catalog.
+type CatalogConfig struct {
+	Currency string `env:"SHOP_CURRENCY" default:"usd" group:"Store" help:"Currency of the sample catalog."`
+}
+
+// Validate checks the settings.
+func (c CatalogConfig) Validate() error {
+	_, err := money.Exponent(c.Currency)
+	return check(err == nil, "SHOP_CURRENCY", c.Currency, "expected a lowercase code that Stripe supports, such as usd")
+}
+
+// StoreConfig holds the store's business rules.
+type StoreConfig struct {
+	TimeZone string `env:"SHOP_TIME_ZONE" default:"UTC" help:"IANA time zone for emails and daily reminders."`
+
+	UnpaidOrderTTL        time.Duration `env:"SHOP_UNPAID_ORDER_TTL" default:"72h" help:"How long a declined order can still be paid."`
+	AuthenticationTimeout time.Duration `env:"SHOP_AUTHENTICATION_TIMEOUT" default:"15m" help:"3D Secure time limit."`
+}
+
+// Validate checks the settings.
+func (c StoreConfig) Validate() error {
+	// "Local" can differ between hosts, which would duplicate reminders.
+	_, err := time.LoadLocation(c.TimeZone)
+	return cmp.Or(
+		check(err == nil && c.TimeZone != "" && c.TimeZone != "Local",
+			"SHOP_TIME_ZONE", c.TimeZone, "expected an IANA time zone, such as Europe/Berlin"),
+		CheckMin("SHOP_UNPAID_ORDER_TTL", c.UnpaidOrderTTL, time.Hour),
+		CheckRange("SHOP_AUTHENTICATION_TIMEOUT", c.AuthenticationTimeout, time.Minute, 24*time.Hour),
+		checkShorter("SHOP_AUTHENTICATION_TIMEOUT", c.AuthenticationTimeout, "SHOP_UNPAID_ORDER_TTL", c.UnpaidOrderTTL),
+	)
+}
+
+// MailConfig selects the mail transport. It is validated only in processes that run jobs.
+type MailConfig struct {
+	MailProvider  string `env:"SHOP_MAIL_PROVIDER" default:"smtp" help:"smtp, or resend (which deduplicates retries)."`
+	MailFrom      string `env:"MAIL_FROM" default:"Once <orders@once.example>" help:"Sender address."`
+	SMTPURL       string `name:"smtp-url" env:"SMTP_URL" placeholder:"URL" help:"Mail server: smtp[s]://user:password@host:port."`
+	ResendAPIKey  string `env:"RESEND_API_KEY" placeholder:"re_…" help:"API key for resend.com."`
+	ResendBaseURL string `env:"RESEND_BASE_URL" default:"https://api.resend.com" help:"Origin of the Resend API."`
+}
+
+// transport returns the configured transport, or a *ConfigError that omits credentials.
+func (c MailConfig) transport() (mail.Transport, error) {
+	if _, err := mail.NewSMTP("smtp://localhost", c.MailFrom); err != nil {
+		return nil, &ConfigError{"MAIL_FROM", c.MailFrom, "expected an address such as Once <orders@once.example>"}
+	}
+
+	switch c.MailProvider {
+	case "smtp":
+		t, err := mail.NewSMTP(c.SMTPURL, c.MailFrom)
+		return t, check(err == nil, "SMTP_URL", redactURL(c.SMTPURL), "expected a URL such as smtp://localhost:1025")
+	case "resend":
+		t, err := mail.NewResend(c.ResendAPIKey, c.ResendBaseURL, c.MailFrom)
+		return t, cmp.Or(
+			checkKey("RESEND_API_KEY", c.ResendAPIKey, "re_"),
+			check(err == nil, "RESEND_BASE_URL", redactURL(c.ResendBaseURL), expectOrigin),
+		)
+	}
+	return nil, &ConfigError{"SHOP_MAIL_PROVIDER", c.MailProvider, "expected smtp or resend"}
+}
+
+// JobsConfig configures background work.
+type JobsConfig struct {
+	Workers int `env:"SHOP_WORKERS" default:"32" help:"Concurrent payment jobs. Other jobs have their own queues."`
+
+	Lease      time.Duration `env:"SHOP_LEASE" default:"15s" help:"Time until a dead worker's operation is taken over."`
+	JobTimeout time.Duration `env:"SHOP_JOB_TIMEOUT" default:"1m" help:"Timeout of one job."`
+}
+
+// Validate checks the settings.
+func (c JobsConfig) Validate() error {
+	return cmp.Or(CheckRange("SHOP_WORKERS", c.Workers, 1, 10_000), CheckMin("SHOP_LEASE", c.Lease, time.Second))
+}
+
+// SecurityConfig must be the same for web and worker processes.
+type SecurityConfig struct {
+	SecretsKey []string `env:"SHOP_SECRETS_KEY" placeholder:"KEY" help:"Keys (32 bytes, base64) for stored webhook and TOTP secrets. The first encrypts; any decrypts. Unset stores plain text."`
+
+	DualApprovalAbove Amounts `env:"SHOP_DUAL_APPROVAL_ABOVE" placeholder:"AMOUNTS" help:"Require dual approval above these amounts, such as usd=500.00,jpy=50000, and for unlisted currencies."`
+
+	WebhookAllow []netip.Prefix `env:"SHOP_WEBHOOK_ALLOW" placeholder:"CIDR" help:"Private networks that merchant webhooks may reach, on any port and over HTTP."`
+}
+
+// Validate checks the settings.
+func (c SecurityConfig) Validate() error {
+	_, err := c.box()
+	return err
+}
+
+// box returns nil if there are no keys.
+func (c SecurityConfig) box() (*secrets.Box, error) {
+	var keys [][]byte
+	for i, text := range c.SecretsKey {
+		key, err := base64.StdEncoding.DecodeString(text)
+		if err != nil || len(key) != secrets.KeySize {
+			problem := fmt.Sprintf("key %d must be 32 bytes in base64; generate one with openssl rand -base64 32", i+1)
+			return nil, &ConfigError{"SHOP_SECRETS_KEY", mask(text), problem}
+		}
+		keys = append(keys, key)
+	}
+	return secrets.NewBox(keys...)
+}
+
+// InboxConfig locates the mail simulator.
+type InboxConfig struct {
+	InboxURL string `env:"SHOP_INBOX_URL" placeholder:"URL" group:"Development" help:"Origin of the mail simulator."`
+}
+
+// Validate checks the settings.
+func (c InboxConfig) Validate() error { return checkOptionalOrigin("SHOP_INBOX_URL", c.InboxURL) }
+
+// Config holds the settings that web and worker processes share.
+type Config struct {
+	DatabaseConfig
+	StripeConfig `group:"Stripe"`
+	URLConfig
+	StoreConfig    `group:"Store"`
+	MailConfig     `group:"Email"`
+	JobsConfig     `group:"Jobs"`
+	SecurityConfig `group:"Security"`
+
+	ResponseRetention time.Duration `env:"SHOP_RESPONSE_RETENTION" default:"25h" group:"API" help:"How long stored responses are kept. They are replayed for 24h."`
+
+	InboxConfig
+	Demo      bool   `name:"demo-notice" env:"SHOP_DEMO" group:"Development" help:"Mark pages and emails as a demo."`
+	FaultsDir string `env:"SHOP_FAULTS_DIR" placeholder:"DIR" group:"Development" help:"Inject the faults armed here."`
+}
+
+// Validate checks the settings.
+func (c Config) Validate() error {
+	return cmp.Or(
+		CheckMin("SHOP_RESPONSE_RETENTION", c.ResponseRetention, 24*time.Hour),
+		check(!c.Demo || !c.live(), "SHOP_DEMO", c.Demo, testModeOnly),
+		check(c.FaultsDir == "" || !c.live(), "SHOP_FAULTS_DIR", c.FaultsDir, testModeOnly),
+	)
+}
+
+// validateWorker checks the settings that only a process that runs jobs needs.
+func (c Config) validateWorker() error {
+	_, err := c.transport()
+	return cmp.Or(err,
+		checkShorter("SHOP_LEASE", c.Lease, "SHOP_JOB_TIMEOUT", c.JobTimeout),
+		checkShorter("STRIPE_TIMEOUT", c.StripeTimeout, "SHOP_JOB_TIMEOUT", c.JobTimeout),
+	)
+}

@@ -1,0 +1,98 @@
+package app
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"time"
+
+	"shop/internal/orders"
+	"shop/internal/payments/reconcile"
+	"shop/internal/platform/backoff"
+	"shop/internal/platform/postgres"
+	"shop/internal/verify"
+	"shop/migrations"
+)
+
+// MigrateConfig configures Migrate.
+type MigrateConfig struct {
+	DatabaseConfig
+	CatalogConfig
+
+	Wait time.Duration `env:"SHOP_MIGRATE_WAIT" default:"30s" group:"Database" help:"Connect timeout of migrate."`
+
+	Seed         bool `env:"SHOP_SEED" group:"Store" help:"Load the sample catalog after migrating."`
+	MovableClock bool `help:"Install a test clock. Move it with: UPDATE movable_clock.ahead SET by = '25 hours'."`
+}
+
+// Migrate brings the schema up to date and writes its progress to out. It is idempotent.
+func Migrate(ctx context.Context, c MigrateConfig, out io.Writer) error {
+	deadline := time.Now().Add(c.Wait)
+	pool, err := c.connect(ctx, "migrate")
+	for err != nil {
+		if time.Now().After(deadline) || backoff.Sleep(ctx, 300*time.Millisecond) != nil {
+			return err
+		}
+		pool, err = c.connect(ctx, "migrate")
+	}
+	defer pool.Close()
+
+	applied, err := migrations.Up(ctx, pool)
+	if err != nil {
+		return err
+	}
+	fmt.Fprintf(out, "The schema is up to date. Migrations applied: %d.\n", applied)
+
+	if c.MovableClock {
+		if err := postgres.MakeClockMovable(ctx, pool); err != nil {
+			return err
+		}
+		fmt.Fprintln(out, "Installed the movable clock.")
+	}
+
+	store := orders.NewStore(pool)
+	if c.Seed {
+		if err := store.Seed(ctx, c.Currency); err != nil {
+			return err
+		}
+		fmt.Fprintf(out, "Loaded the sample catalog in %s.\n", c.Currency)
+	}
+	return store.CheckCatalog(ctx)
+}
+
+// VerifyConfig configures [DB.Verify].
+type VerifyConfig struct {
+	StripeConfig `group:"Stripe"`
+	InboxConfig
+
+	StripeSim string `placeholder:"URL" help:"Simulator whose request log to check. Defaults to STRIPE_API_BASE."`
+	Strict    bool   `help:"Treat a duplicate email as a violation, although SMTP cannot prevent one."`
+
+	Wait  time.Duration `placeholder:"DURATION" help:"First wait up to this long for work in progress."`
+	Since time.Time     `placeholder:"TIME" help:"Ignore objects created before a time, such as 2026-11-30T00:00:00Z."`
+}
+
+// Validate checks the settings.
+func (c VerifyConfig) Validate() error { return checkOptionalOrigin("--stripe-sim", c.StripeSim) }
+
+// Verify checks the invariants once. Violations are in the report, not the error.
+func (db *DB) Verify(ctx context.Context, c VerifyConfig) (verify.Report, error) {
+	if c.Wait > 0 {
+		if _, err := verify.WaitIdle(ctx, db.Pool, c.Wait); err != nil {
+			return verify.Report{}, err
+		}
+	}
+
+	logSource := c.StripeConfig
+	logSource.StripeAPIBase = cmp.Or(c.StripeSim, c.StripeAPIBase)
+	return verify.Run(ctx, verify.Sources{
+		Pool: db.Pool, Provider: db.newGateway(c.StripeConfig), Simulator: logSource.simulator(),
+		InboxURL: c.InboxURL, Since: c.Since, Strict: c.Strict,
+	})
+}
+
+// Reconciler returns a reconciler for the given Stripe account.
+func (db *DB) Reconciler(c StripeConfig) *reconcile.Reconciler {
+	return reconcile.New(db.Pool, db.ops, db.newGateway(c), db.installation, db.log)
+}

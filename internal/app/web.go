@@ -1,0 +1,277 @@
+package app
+
+import (
+	"cmp"
+	"context"
+	"log/slog"
+	"net"
+	"net/netip"
+	"net/url"
+	"time"
+
+	"golang.org/x/time/rate"
+
+	"shop/internal/backoffice/auth"
+	"shop/internal/backoffice/stats"
+	"shop/internal/jobs"
+	"shop/internal/orders"
+	"shop/internal/payments"
+	"shop/internal/verify"
+	"shop/internal/web"
+	"shop/internal/web/admin"
+	"shop/internal/web/api"
+	weblab "shop/internal/web/lab"
+	"shop/internal/web/live"
+	"shop/internal/webhooks"
+)
+
+// WebConfig configures a web process.
+type WebConfig struct {
+	ServerConfig `group:"Web server"`
+	Config
+	APIConfig       `group:"API"`
+	DashboardConfig `group:"Dashboard"`
+
+	StripePublishableKey string   `env:"STRIPE_PUBLISHABLE_KEY" placeholder:"pk_…" group:"Stripe" help:"Publishable key. Required by web."`
+	StripeWebhookSecret  []string `env:"STRIPE_WEBHOOK_SECRET" placeholder:"whsec_…" group:"Stripe" help:"Signing secret for /webhooks/stripe. List two during rotation."`
+	StripePublicURL      string   `env:"STRIPE_PUBLIC_URL" placeholder:"URL" group:"Stripe" help:"The simulator's origin for browsers. Defaults to STRIPE_API_BASE."`
+	StripeJSURL          string   `name:"stripe-js-url" env:"STRIPE_JS_URL" placeholder:"URL" group:"Stripe" help:"Override the URL of Stripe.js."`
+
+	Capture string `env:"SHOP_CAPTURE" default:"automatic" enum:"automatic,manual" group:"Store" help:"Capture method of storefront orders: automatic or manual."`
+
+	Dev         bool   `env:"SHOP_DEV" group:"Development" help:"Serve page previews at /dev/stories."`
+	SignInToken string `env:"SHOP_SIGN_IN_TOKEN" placeholder:"TOKEN" group:"Development" help:"Token of the demo's one-time sign-in link."`
+}
+
+// Validate checks the settings.
+func (c WebConfig) Validate() error {
+	script, err := url.Parse(c.stripeJS())
+	errs := []error{
+		checkKey("STRIPE_PUBLISHABLE_KEY", c.StripePublishableKey, "pk_test_", "pk_live_"),
+		checkOptionalOrigin("STRIPE_PUBLIC_URL", c.StripePublicURL),
+		check(c.StripeJSURL == "" || err == nil && script.Host != "" && (!c.live() || script.Host == "js.stripe.com"),
+			"STRIPE_JS_URL", c.StripeJSURL, "expected an absolute URL, which must be on js.stripe.com with a live key"),
+		check(c.SignInToken == "" || c.Demo,
+			"SHOP_SIGN_IN_TOKEN", mask(c.SignInToken), "allowed only in a demo; create a user with shop user add"),
+	}
+	for _, secret := range c.StripeWebhookSecret {
+		errs = append(errs, checkKey("STRIPE_WEBHOOK_SECRET", secret, "whsec_"))
+	}
+	if c.WithWorker {
+		errs = append(errs, c.validateWorker())
+	}
+	return cmp.Or(errs...)
+}
+
+// simulatorOrigin returns the origin at which browsers reach the Stripe simulator, or "" for real Stripe.
+func (c WebConfig) simulatorOrigin() string {
+	if c.StripeAPIBase == "" {
+		return ""
+	}
+	return cmp.Or(c.StripePublicURL, c.StripeAPIBase)
+}
+
+func (c WebConfig) stripeJS() string {
+	if origin := c.simulatorOrigin(); origin != "" {
+		return cmp.Or(c.StripeJSURL, origin+"/_sim/js/v3/")
+	}
+	return cmp.Or(c.StripeJSURL, "https://js.stripe.com/v3/")
+}
+
+// ServerConfig configures the HTTP server.
+type ServerConfig struct {
+	Addr       string `env:"SHOP_ADDR" default:"127.0.0.1:8080" help:"Listen address."`
+	WithWorker bool   `env:"SHOP_WITH_WORKER" help:"Also run jobs in this process."`
+
+	TrustedProxies []string `env:"SHOP_TRUSTED_PROXIES" placeholder:"CIDR" help:"Proxies trusted to report the client address, which rate limits use."`
+}
+
+// Validate checks the settings.
+func (c ServerConfig) Validate() error {
+	for _, proxy := range c.TrustedProxies {
+		if _, err := netip.ParsePrefix(proxy); err != nil && net.ParseIP(proxy) == nil {
+			return &ConfigError{"SHOP_TRUSTED_PROXIES", proxy, "expected an IP address or a network such as 10.0.0.0/8"}
+		}
+	}
+	return checkAddr("SHOP_ADDR", c.Addr)
+}
+
+// APIConfig configures the REST API.
+type APIConfig struct {
+	APIKey   string `env:"SHOP_API_KEY" placeholder:"KEY" help:"API key to register for the default merchant."`
+	APIRate  int    `env:"SHOP_API_RATE" default:"1000" help:"Requests per second, per API key and process."`
+	APIBurst int    `env:"SHOP_API_BURST" default:"2000" help:"Burst size of the rate limit."`
+
+	IdempotencyWait time.Duration `env:"SHOP_IDEMPOTENCY_WAIT" default:"2s" help:"How long a retry waits for the original request before it gets a 409."`
+}
+
+// Validate checks the settings.
+func (c APIConfig) Validate() error {
+	return cmp.Or(
+		check(c.APIKey == "" || auth.IsKey(c.APIKey), "SHOP_API_KEY", mask(c.APIKey),
+			"expected shop_ and 26 random characters from a-z and 2-7, as printed by shop apikey add"),
+		CheckMin("SHOP_API_RATE", c.APIRate, 1),
+		CheckMin("SHOP_API_BURST", c.APIBurst, 1),
+		CheckRange("SHOP_IDEMPOTENCY_WAIT", c.IdempotencyWait, time.Millisecond, 20*time.Second),
+	)
+}
+
+// DashboardConfig configures the dashboard.
+type DashboardConfig struct {
+	SessionIdle    time.Duration `env:"SHOP_SESSION_IDLE" default:"1h" help:"Idle timeout of a session."`
+	SessionMax     time.Duration `env:"SHOP_SESSION_MAX" default:"12h" help:"Maximum lifetime of a session."`
+	VerifyInterval time.Duration `env:"SHOP_VERIFY_INTERVAL" default:"1m" help:"Time between invariant checks."`
+	VerifyWindow   time.Duration `env:"SHOP_VERIFY_WINDOW" default:"168h" help:"Period that invariant checks cover."`
+}
+
+// Validate checks the settings.
+func (c DashboardConfig) Validate() error {
+	return cmp.Or(
+		CheckMin("SHOP_SESSION_IDLE", c.SessionIdle, time.Second),
+		check(c.SessionIdle <= c.SessionMax, "SHOP_SESSION_IDLE", c.SessionIdle, "must not exceed SHOP_SESSION_MAX"),
+		CheckMin("SHOP_VERIFY_INTERVAL", c.VerifyInterval, time.Millisecond),
+		CheckMin("SHOP_VERIFY_WINDOW", c.VerifyWindow, time.Second),
+	)
+}
+
+// RunWeb serves the storefront, dashboard and API, and runs an outbox relay, until ctx is done.
+// experiments is used only in a demo with fault injection.
+func RunWeb(ctx context.Context, c WebConfig, experiments weblab.Experiments, log *slog.Logger) error {
+	p, err := newProcess(ctx, c.Config, "web", log)
+	if err != nil {
+		return err
+	}
+	defer p.Close()
+
+	deps, err := p.webDeps(c, experiments)
+	if err != nil {
+		return err
+	}
+	if err := p.reencryptSecrets(ctx, deps.Auth); err != nil {
+		return err
+	}
+	if err := c.addCredentials(ctx, deps.Auth); err != nil {
+		return err
+	}
+	handler, err := web.Handler(p.webConfig(c), deps)
+	if err != nil {
+		return err
+	}
+
+	tasks := []task{
+		func(ctx context.Context) error { return Serve(ctx, c.Addr, handler, log) },
+		loop(p.relay.Run),
+		loop(deps.Feed.Run),
+		loop(deps.AdminFeed.Run),
+		loop(deps.Invariants.Run),
+		loop(stats.NewAggregator(p.Pool, log).Run),
+	}
+	if c.WithWorker {
+		work, err := p.newWorker(ctx)
+		if err != nil {
+			return err
+		}
+		tasks = append(tasks, work)
+	}
+	return runAll(ctx, tasks...)
+}
+
+func (p *process) webConfig(c WebConfig) web.Config {
+	return web.Config{
+		Installation:    p.installation,
+		ShopURL:         c.ShopURL,
+		Demo:            c.Demo,
+		Dev:             c.Dev,
+		InboxURL:        c.InboxURL,
+		Capture:         payments.CaptureMethod(c.Capture),
+		StripeJS:        c.stripeJS(),
+		StripeAPI:       c.simulatorOrigin(),
+		StripeURL:       c.simulatorOrigin(),
+		StripeAccount:   c.simulator().Account,
+		PublishableKey:  c.StripePublishableKey,
+		TestCards:       !c.live(),
+		WebhookSecrets:  c.StripeWebhookSecret,
+		APILimits:       api.Limits{Rate: rate.Limit(c.APIRate), Burst: c.APIBurst},
+		IdempotencyWait: c.IdempotencyWait,
+		Guard:           webhooks.NewGuard(c.WebhookAllow),
+		Box:             p.box,
+		TrustedProxies:  c.TrustedProxies,
+		SessionIdle:     c.SessionIdle,
+		SessionMax:      c.SessionMax,
+	}
+}
+
+func (p *process) webDeps(c WebConfig, experiments weblab.Experiments) (web.Deps, error) {
+	jobsUI, err := jobs.NewUI(p.queue, "/admin/jobs")
+	if err != nil {
+		return web.Deps{}, err
+	}
+	gateway := p.newGateway(c.StripeConfig)
+	sources := verify.Sources{Pool: p.Pool, Provider: gateway, InboxURL: c.InboxURL, Simulator: c.simulator()}
+	invariants := verify.NewMonitor(sources, c.VerifyInterval, c.VerifyWindow, p.log)
+
+	deps := web.Deps{
+		Pool:       p.Pool,
+		Orders:     p.orders,
+		Ops:        p.ops,
+		Auth:       auth.NewStore(p.Pool).WithBox(p.box),
+		Gateway:    gateway,
+		Events:     p.events,
+		Actions:    p.actions,
+		Receipts:   p.newReceipts(nil), // previews only
+		Jobs:       p.queue,
+		JobBoard:   jobsUI,
+		Invariants: invariants,
+		Feed:       live.NewHub(p.ops.Queries(), live.Options{Log: p.log}),
+		AdminFeed:  admin.NewFeed(p.Pool, invariants, p.log),
+		Wake:       p.relay.Wake,
+		Log:        p.log,
+	}
+
+	// The lab lets unauthenticated visitors kill processes, so fault injection alone must not enable it.
+	if c.Demo && p.faults != nil {
+		deps.Lab = &weblab.Deps{
+			Experiments: experiments, Faults: p.faults, Ops: p.ops, Sources: sources,
+			StripeURL: c.simulatorOrigin(), Demo: c.Demo,
+		}
+	}
+	return deps, nil
+}
+
+// reencryptSecrets encrypts all stored secrets with the current key. It fails if one cannot be decrypted.
+func (p *process) reencryptSecrets(ctx context.Context, users *auth.Store) error {
+	totp, err := users.ReencryptSecrets(ctx)
+	if err != nil {
+		return err
+	}
+	endpoints, err := webhooks.ReencryptSecrets(ctx, p.Pool, p.box)
+	if err != nil {
+		return err
+	}
+
+	if totp+endpoints > 0 {
+		p.log.Info("re-encrypted secrets", "totp", totp, "webhook_endpoints", endpoints)
+	}
+	if p.box == nil {
+		p.log.Warn("SHOP_SECRETS_KEY is not set: webhook and TOTP secrets are stored in plain text")
+	}
+	return nil
+}
+
+// addCredentials registers the configured API key and the demo's sign-in link.
+func (c WebConfig) addCredentials(ctx context.Context, users *auth.Store) error {
+	if c.APIKey != "" {
+		if err := users.AddKey(ctx, c.APIKey, orders.DefaultMerchant); err != nil {
+			return err
+		}
+	}
+	if c.SignInToken == "" {
+		return nil
+	}
+
+	operator, err := users.AddDemoUser(ctx, "demo@once.example", "Demo operator", auth.Admin)
+	if err != nil {
+		return err
+	}
+	return users.AddLink(ctx, c.SignInToken, operator, 12*time.Hour)
+}

@@ -1,0 +1,109 @@
+package app
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"log/slog"
+	"net/http"
+
+	"shop/internal/jobs"
+	"shop/internal/payments"
+	"shop/internal/payments/reconcile"
+	"shop/internal/platform/postgres"
+	"shop/internal/receipts"
+	"shop/internal/webhooks"
+)
+
+// WorkerConfig configures a worker process.
+type WorkerConfig struct {
+	Config
+	Addr string `env:"SHOP_WORKER_ADDR" placeholder:"ADDR" group:"Jobs" help:"Listen address for a worker's /healthz."`
+}
+
+// Validate checks the settings.
+func (c WorkerConfig) Validate() error {
+	if c.Addr == "" {
+		return c.validateWorker()
+	}
+	return cmp.Or(checkAddr("SHOP_WORKER_ADDR", c.Addr), c.validateWorker())
+}
+
+// RunWorker runs jobs, the sweeper and an outbox relay until ctx is done.
+func RunWorker(ctx context.Context, c WorkerConfig, log *slog.Logger) error {
+	p, err := newProcess(ctx, c.Config, "worker", log)
+	if err != nil {
+		return err
+	}
+	defer p.Close()
+
+	work, err := p.newWorker(ctx)
+	if err != nil {
+		return err
+	}
+	tasks := []task{work, loop(p.relay.Run)}
+	if c.Addr != "" {
+		tasks = append(tasks, func(ctx context.Context) error { return serveHealth(ctx, c, log) })
+	}
+	return runAll(ctx, tasks...)
+}
+
+func (p *process) newWorker(ctx context.Context) (task, error) {
+	c := p.config
+	movable, err := postgres.ClockIsMovable(ctx, p.Pool)
+	if err != nil {
+		return nil, err
+	}
+	if movable && c.live() {
+		return nil, errors.New("this database has a movable test clock and cannot be used with a live key")
+	}
+
+	transport, err := c.transport()
+	if err != nil {
+		return nil, err
+	}
+	sender := receipts.NewSender(transport, c.MailFrom, p.installation)
+	gateway := p.newGateway(c.StripeConfig)
+
+	services := jobs.Services{
+		Payments: payments.NewService(payments.Config{
+			Pool: p.Pool, Ops: p.ops, Orders: p.orders, Gateway: gateway, Log: p.log,
+			Policy: payments.Policy{AuthenticationTimeout: c.AuthenticationTimeout},
+		}),
+		Events:     p.events,
+		Reconciler: reconcile.New(p.Pool, p.ops, gateway, p.installation, p.log),
+		Receipts:   p.newReceipts(sender),
+		Webhooks: webhooks.NewService(p.Pool, webhooks.Config{
+			Guard: webhooks.NewGuard(c.WebhookAllow), Box: p.box, Sender: sender, Log: p.log,
+		}),
+		Actions: p.actions,
+	}
+	worker, err := jobs.NewWorker(p.queue, services, jobs.Config{
+		Workers: c.Workers, JobTimeout: c.JobTimeout, Wake: p.relay.Wake,
+		Zone: p.zone, OrderTTL: c.UnpaidOrderTTL, ResponseRetention: c.ResponseRetention,
+	})
+	if err != nil {
+		return nil, err
+	}
+
+	health := payments.NewHealthReporter(p.Pool, p.ops, gateway, p.log)
+	return func(ctx context.Context) error {
+		p.log.Info("starting worker", "lease", c.Lease, "stripe_timeout", c.StripeTimeout, "job_timeout", c.JobTimeout)
+		return runAll(ctx, worker.Run, loop(health.Run))
+	}, nil
+}
+
+// serveHealth uses its own connection, so that a worker with a busy pool is not reported as unhealthy.
+func serveHealth(ctx context.Context, c WorkerConfig, log *slog.Logger) error {
+	pool, err := DatabaseConfig{DatabaseURL: c.DatabaseURL, DBConns: 1}.connect(ctx, "worker health")
+	if err != nil {
+		return err
+	}
+	defer postgres.Close(pool)
+
+	return Serve(ctx, c.Addr, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if err := pool.Ping(r.Context()); err != nil {
+			http.Error(w, "database unavailable", http.StatusServiceUnavailable)
+		}
+	}), log)
+}
