@@ -1,164 +1,214 @@
 package payments
 
 import (
+	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
-	"log/slog"
+	"fmt"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgxpool"
 
 	"shop/internal/operations"
-	"shop/internal/orders"
+	"shop/internal/payments/stripe"
+	"shop/internal/platform/money"
 )
 
-// Holds takes held money, gives holds up, and notices how they end elsewhere.
-type Holds struct {
-	pool    *pgxpool.Pool
-	ops     *operations.Store
-	orders  *orders.Store
-	gateway *Gateway
-	policy  Policy
-	log     *slog.Logger
-}
-
-// NewHolds returns a service over its stores and the provider.
-func NewHolds(pool *pgxpool.Pool, ops *operations.Store, os *orders.Store, g *Gateway, p Policy, log *slog.Logger) *Holds {
-	return &Holds{pool: pool, ops: ops, orders: os, gateway: g, policy: p.withDefaults(), log: log}
-}
-
-// CaptureResult is the stored answer of a capture or a void.
+// CaptureResult is the stored result of a capture or void.
 type CaptureResult struct {
 	PaymentIntent string `json:"payment_intent"`
-	Amount        int64  `json:"amount"` // minor units that were taken
+	Amount        int64  `json:"amount"` // captured by this operation, in minor units
 	Currency      string `json:"currency"`
 }
 
-// holdEnd is one claimed capture or void on its way.
-type holdEnd struct {
-	claimed
-	orders *orders.Store
-	params CaptureParams
-	policy Policy
-	log    *slog.Logger
-}
-
-// Capture moves the capture with this key as far as it can go now, through the
-// one door of operations.Do.
-func (s *Holds) Capture(ctx context.Context, key operations.Key, o operations.ClaimOptions) error {
-	return s.end(ctx, CaptureKind, key, o, holdEnd.capture)
-}
-
-// Void moves the void with this key as far as it can go now, through the same door.
-func (s *Holds) Void(ctx context.Context, key operations.Key, o operations.ClaimOptions) error {
-	return s.end(ctx, VoidKind, key, o, holdEnd.void)
-}
-
-func (s *Holds) end(ctx context.Context, kind string, key operations.Key, o operations.ClaimOptions, do func(holdEnd, context.Context) error) error {
-	o.Outside = true
-	return s.ops.Do(ctx, kind, key, o, func(ctx context.Context, lease *operations.Lease) error {
-		h := holdEnd{claimed: claimed{s.ops, s.gateway, lease}, orders: s.orders, policy: s.policy, log: s.log}
-		if err := json.Unmarshal(lease.Params, &h.params); err != nil {
-			return s.ops.StickUnreadable(ctx, lease, err)
-		}
-		return do(h, ctx)
-	})
-}
-
-// capture takes the money. A PaymentIntent says itself whether its money was
-// taken and by which operation, so what happened to a call that was never
-// answered is read from it, however long ago it was.
-func (h holdEnd) capture(ctx context.Context) error {
-	if h.lease.SentBefore {
-		pi, err := h.read(ctx)
-		if err != nil {
-			return h.refused(ctx, err)
-		}
-		if pi.Status != "requires_capture" {
-			return h.settle(ctx, pi)
-		}
-		if h.tooOld(h.policy) {
-			// It is held still, so nothing was taken; and nobody expects it any more.
-			return h.failed(ctx, "the provider did not take the money in time; ask for it again")
-		}
-	}
-	var pi PaymentIntent
-	err := h.send(ctx, func(ctx context.Context) (_ string, call operations.Call, err error) {
-		pi, call, err = h.gateway.CaptureIntent(ctx, h.lease.Key, h.lease.Fence, h.params)
-		return "", call, err
-	})
-	if err != nil {
-		return h.refused(ctx, err)
-	}
-	return h.settle(ctx, pi)
-}
-
-// void gives the hold up. It takes nothing, so each holder of the lease has a
-// call key of its own, as with any other cancel.
-func (h holdEnd) void(ctx context.Context) error {
-	var pi PaymentIntent
-	err := h.send(ctx, func(ctx context.Context) (_ string, call operations.Call, err error) {
-		pi, call, err = h.gateway.CancelIntent(ctx, h.lease.Key, h.lease.Fence, h.params.PaymentIntent)
-		return "", call, err
-	})
-	if err != nil {
-		return h.refused(ctx, err)
-	}
-	return h.settle(ctx, pi)
-}
-
-func (h holdEnd) read(ctx context.Context) (pi PaymentIntent, err error) {
-	err = h.send(ctx, func(ctx context.Context) (_ string, call operations.Call, err error) {
-		pi, call, err = h.gateway.RetrieveIntent(ctx, h.params.PaymentIntent)
-		return "", call, err
-	})
-	return pi, err
-}
-
-// refused acts on an error of a call that may have changed something.
-func (h holdEnd) refused(ctx context.Context, err error) error {
-	if errors.Is(err, operations.ErrLeaseLost) {
+// Capture is the [operations.Handler] for CaptureKind.
+//
+// Stripe captures or cancels a PaymentIntent at most once, whatever the idempotency key, and the PaymentIntent shows
+// which happened. Capture and Void read it first, so they recover from a crash or a restore at any later time.
+//
+// Each lease uses its own key, so that a stored 500 does not block retries. A restore can reissue a fencing token
+// and with it a key. Stripe then replays or rejects the request, which only costs one retry.
+func (s *Service) Capture(ctx context.Context, lease *operations.Lease) error {
+	var p CaptureParams
+	if err := lease.DecodeParams(&p); err != nil {
 		return err
 	}
-	verdict, problem := judge(err, h.lease.Unsure())
-	switch {
-	case verdict == VerdictLookUp:
-		pi, err := h.read(ctx)
-		if err != nil {
-			return h.refused(ctx, err)
+	intent, err := s.retrieveIntent(ctx, lease, p.PaymentIntent)
+	if err == nil && intent.Status == stripe.StatusRequiresCapture {
+		if s.keyExpired(lease) {
+			return completeCapture(ctx, lease, p, "the capture did not succeed in time; request it again", nil)
 		}
-		if pi.Status == "requires_capture" {
-			return h.park(ctx, VerdictUnknown, problem)
-		}
-		return h.settle(ctx, pi)
-	case verdict == VerdictBug && (problem.Code == "amount_too_large" || problem.Code == "charge_expired_for_capture"):
-		// A definite no: nothing was taken.
-		return h.failed(ctx, problem.Error())
-	case verdict == VerdictBug, verdict == VerdictDeclined:
-		h.log.ErrorContext(ctx, "the provider refused our request", "op_key", h.lease.Key, "kind", h.lease.Kind, "problem", problem.Error())
-		return h.ops.Stick(ctx, h.lease, refusedAsWrong+problem.Error(), h.lease.Unsure() && !problem.Replayed)
+		intent, err = s.captureIntent(ctx, lease, p)
 	}
-	return h.park(ctx, verdict, problem)
+
+	if e, ok := errors.AsType[*stripe.Error](err); ok {
+		if e.Code == "amount_too_large" || e.Code == "charge_expired_for_capture" {
+			return completeCapture(ctx, lease, p, operations.CleanText(e.Error()), nil)
+		}
+	}
+	if err != nil {
+		return s.handleError(ctx, lease, err)
+	}
+	return s.recordCapture(ctx, lease, p, intent)
 }
 
-// failed closes a request after a definite no: the hold is what it was.
-func (h holdEnd) failed(ctx context.Context, problem string) error {
-	return h.complete(ctx, operations.Failed, 0, problem, func(ctx context.Context, tx pgx.Tx) error { return nil })
+// Void is the [operations.Handler] for VoidKind. See [Service.Capture] for how it recovers.
+func (s *Service) Void(ctx context.Context, lease *operations.Lease) error {
+	var p CaptureParams
+	if err := lease.DecodeParams(&p); err != nil {
+		return err
+	}
+	intent, err := s.retrieveIntent(ctx, lease, p.PaymentIntent)
+	if err == nil && intent.Status == stripe.StatusRequiresCapture {
+		intent, err = s.cancelIntent(ctx, lease, p.PaymentIntent)
+	}
+	if err != nil {
+		return s.handleError(ctx, lease, err)
+	}
+	return s.recordCapture(ctx, lease, p, intent)
 }
 
-// complete ends the operation: its row, what it means and the message about it
-// commit together.
-func (h holdEnd) complete(ctx context.Context, outcome operations.Outcome, taken int64, problem string, effects func(ctx context.Context, tx pgx.Tx) error) error {
-	return h.ops.Complete(ctx, h.lease, operations.Completion{Outcome: outcome, ProviderRef: h.params.PaymentIntent, Problem: problem,
-		Result: CaptureResult{PaymentIntent: h.params.PaymentIntent, Amount: taken, Currency: h.params.Currency}},
-		func(ctx context.Context, tx pgx.Tx) error {
-			if err := settleRequest(ctx, tx, "captures", h.lease.Key, problem); err != nil {
-				return err
-			}
-			if err := effects(ctx, tx); err != nil {
-				return err
-			}
-			return h.tell(ctx, tx, outcome, taken)
+// captureIntent tries to capture a PaymentIntent and returns its current state.
+func (s *Service) captureIntent(
+	ctx context.Context, lease *operations.Lease, p CaptureParams,
+) (stripe.PaymentIntent, error) {
+	intent, err := post(ctx, lease, func(ctx context.Context) (stripe.PaymentIntent, operations.Call, error) {
+		return s.gateway.CaptureIntent(ctx, lease.Key, lease.Fence, stripe.CaptureParams{
+			PaymentIntent: p.PaymentIntent, Amount: p.Amount, Metadata: map[string]string{stripe.MetadataCapture: p.ID},
 		})
+	})
+	if needsRetrieve(err) {
+		lease.OutcomeUnknown = true
+		return s.retrieveIntent(ctx, lease, p.PaymentIntent)
+	}
+	return intent, err
+}
+
+// recordCapture completes a capture or void. If the authorization ended in another way than requested, the request
+// fails and the actual outcome is recorded in the same transaction.
+func (s *Service) recordCapture(
+	ctx context.Context, lease *operations.Lease, p CaptureParams, intent stripe.PaymentIntent,
+) error {
+	var asRequested bool
+	switch intent.Status {
+	case stripe.StatusSucceeded:
+		asRequested = intent.Metadata[stripe.MetadataCapture] == p.ID
+	case stripe.StatusCanceled:
+		asRequested = lease.Kind == VoidKind
+	case stripe.StatusRequiresCapture:
+		return retryLater(ctx, lease, errNoProgress)
+	case stripe.StatusProcessing:
+		return pollLater(ctx, lease)
+	default:
+		return markUnexpectedStatus(ctx, lease, intent)
+	}
+	if !asRequested {
+		return completeCapture(ctx, lease, p, describeAuthorization(intent), func(tx pgx.Tx, pay Payment) error {
+			return s.importCapture(ctx, tx, pay, intent)
+		})
+	}
+
+	actual := money.Money{Amount: intent.Received, Currency: intent.Currency}
+	if expected := (money.Money{Amount: p.Amount, Currency: p.Currency}); actual != expected {
+		return lease.MarkStuck(ctx, mismatchParams(intent.ID, actual, expected), nil)
+	}
+	return completeCapture(ctx, lease, p, "", func(tx pgx.Tx, pay Payment) error {
+		if lease.Kind == VoidKind && pay.State == PaymentCanceled {
+			return nil // see adoptVoid
+		}
+		return s.finalizeAuthorization(ctx, tx, pay, intent, "The order was canceled.")
+	})
+}
+
+// completeCapture commits the result of a capture or void together with the changes of fn, which may be nil.
+// An empty failureMessage means success.
+func completeCapture(
+	ctx context.Context, lease *operations.Lease, p CaptureParams, failureMessage string,
+	fn func(pgx.Tx, Payment) error,
+) error {
+	outcome, captured := operations.Succeeded, p.Amount
+	if failureMessage != "" {
+		outcome, captured = operations.Failed, 0
+	}
+	completion := operations.Completion{
+		Outcome: outcome, ProviderRef: p.PaymentIntent, Error: failureMessage,
+		Result: CaptureResult{PaymentIntent: p.PaymentIntent, Amount: captured, Currency: p.Currency},
+	}
+	return lease.Complete(ctx, completion, func(ctx context.Context, tx pgx.Tx) error {
+		pay, err := lockPaymentByIntent(ctx, tx, p.PaymentIntent)
+		if err != nil {
+			return err
+		}
+		if err := finalizeCapture(ctx, tx, lease.Key, failureMessage); err != nil || fn == nil {
+			return err
+		}
+		return fn(tx, pay)
+	})
+}
+
+// finalizeAuthorization updates a payment and its order from a captured or canceled PaymentIntent.
+// The customer sees cancelMessage if nothing was captured.
+func (s *Service) finalizeAuthorization(
+	ctx context.Context, tx pgx.Tx, pay Payment, intent stripe.PaymentIntent, cancelMessage string,
+) error {
+	if err := finalizePayment(ctx, tx, pay.ID, intent.Received); err != nil {
+		return err
+	}
+	if intent.Received == 0 {
+		return s.orders.MarkCanceled(ctx, tx, pay.OrderID, cancelMessage)
+	}
+	if err := requestRefundSync(ctx, tx, pay.OrderID, intent); err != nil {
+		return err
+	}
+	return s.orders.MarkPaid(ctx, tx, pay.OrderID, intent.Received)
+}
+
+// importCapture records an authorization that was captured or canceled without an open request. The caller has
+// locked the payment. Like importRefund, it recreates a capture request that a restore erased.
+func (s *Service) importCapture(ctx context.Context, tx pgx.Tx, pay Payment, intent stripe.PaymentIntent) error {
+	if id := intent.Metadata[stripe.MetadataCapture]; intent.Received > 0 && isPublicID(id, "cap") {
+		_, found, err := queryCapture(ctx, tx, "c.public_id = $1", id)
+		if err != nil {
+			return err
+		}
+		if !found {
+			return createCapture(ctx, tx, s.ops, pay, captureAction, CaptureRequest{
+				ID: id, Amount: intent.Received,
+				Reason: reasonRecovered, Actor: actorRecovery, Source: operations.SourceReconcile,
+			})
+		}
+	}
+
+	kind, actor, message := VoidKind, actorProvider, "The hold on your card was released."
+	switch {
+	case intent.Received > 0:
+		kind = CaptureKind
+	case authorizationExpired(intent):
+		message = "The hold on your card expired. Nothing was charged."
+	case intent.CancellationReason == "abandoned": // the reason that Gateway.CancelIntent sends
+		actor = actorRecovery
+	}
+	_, err := tx.Exec(ctx, `
+		INSERT INTO captures
+			(public_id, order_id, payment_id, action, amount, currency, reason, requested_by, state, finalized_at)
+		VALUES ($1, $2, $3, $4, $5, $6, $7, $8, 'succeeded', clock_timestamp())`,
+		intent.ID, pay.OrderID, pay.ID, kind, intent.Received, intent.Currency, describeAuthorization(intent), actor)
+	if err != nil {
+		return fmt.Errorf("importing the %s of %s: %w", kind, intent.ID, err)
+	}
+	return s.finalizeAuthorization(ctx, tx, pay, intent, message)
+}
+
+func authorizationExpired(intent stripe.PaymentIntent) bool {
+	return intent.CancellationReason == "automatic" || intent.CancellationReason == "expired"
+}
+
+// describeAuthorization tells operators how an authorization ended at Stripe.
+func describeAuthorization(intent stripe.PaymentIntent) string {
+	switch {
+	case intent.Received > 0:
+		return money.Money{Amount: intent.Received, Currency: intent.Currency}.String() + " was captured in Stripe"
+	case authorizationExpired(intent):
+		return "the authorization expired"
+	}
+	return "the authorization was canceled in Stripe: " + cmp.Or(intent.CancellationReason, "no reason given")
 }

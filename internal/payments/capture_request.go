@@ -1,146 +1,280 @@
 package payments
 
 import (
+	"cmp"
 	"context"
-	"crypto/rand"
-	"encoding/json"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 
 	"shop/internal/operations"
-	"shop/internal/orders"
 	"shop/internal/outbox"
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/money"
+	"shop/internal/platform/postgres"
 )
 
-// The kinds of the operations that end a hold.
-const (
-	CaptureKind = "capture" // takes the money, or a part of it; the rest is released
-	VoidKind    = "void"    // gives the hold up
-)
-
-// Topics of holds.
+// Capture and void topics. Their payload is CaptureParams.
 const (
 	TopicCaptureRequested outbox.Topic = "capture.requested"
-	TopicVoidRequested    outbox.Topic = "void.requested"
 	TopicCaptured         outbox.Topic = "capture.succeeded"
 	TopicCaptureFailed    outbox.Topic = "capture.failed"
+	TopicVoidRequested    outbox.Topic = "void.requested"
 	TopicVoided           outbox.Topic = "void.succeeded"
 	TopicVoidFailed       outbox.Topic = "void.failed"
-	// TopicHoldSeen says that something about a hold may have changed at the provider.
-	TopicHoldSeen outbox.Topic = "hold.seen"
 )
 
-// CaptureRequest asks for the held money of an order to be taken.
+// CaptureRequest is a request to capture an authorization.
 type CaptureRequest struct {
-	// ID names the request. It is minted once, when somebody asks: a double
-	// click or a repeat sends the same one and meets the same capture.
-	ID      string
+	ID      string // cap_…; a retry must use the same ID
 	OrderID int64
-	Payment string // pay_…; may be empty when the order has one hold
-	Amount  int64  // minor units; 0 is all that is held, less releases the rest
+	Payment string // pay_…; optional
+	Amount  int64  // minor units; 0 captures everything, and a partial capture releases the rest
 	Reason  string
 	Actor   string
-	Plan    Planner // nil leaves it to the relay
+	Source  operations.Source
 }
 
-// VoidRequest asks for the hold on an order's money to be given up.
+// VoidRequest is a request to cancel an authorization.
 type VoidRequest struct {
-	ID      string // as in CaptureRequest
+	ID      string // void_…; a retry must use the same ID
 	OrderID int64
-	Payment string // pay_…; may be empty when the order has one hold
+	Payment string // pay_…; optional
 	Reason  string
 	Actor   string
-	Plan    Planner // as in CaptureRequest
+	Source  operations.Source
 }
 
-// NewCaptureID mints the id of a request to take held money.
-func NewCaptureID() string { return "cap_" + strings.ToLower(rand.Text()) }
-
-// NewVoidID mints the id of a request to give a hold up.
-func NewVoidID() string { return "void_" + strings.ToLower(rand.Text()) }
-
-// Capture is the end of a hold: the money is taken, or the hold is given up.
+// Capture is the record of a capture or void.
 type Capture struct {
-	ID          string
-	OrderID     int64
-	Payment     string          // pay_…
-	OpKey       *operations.Key // nil when it was done at the provider itself
-	Void        bool            // given up: Amount is 0
-	Amount      money.Money
-	State       string // requested, succeeded or failed
-	Reason      string
-	RequestedBy string
-	Problem     string // why it failed, redacted
-	CreatedAt   time.Time
-	SettledAt   *time.Time
+	ID             string // cap_… or void_…, or the PaymentIntent's ID if it happened in Stripe
+	OrderID        int64
+	Payment        string         // pay_…
+	OpKey          operations.Key // empty if it happened in Stripe
+	Void           bool
+	Amount         money.Money // zero for a void
+	State          string      // StateRequested, StateSucceeded or StateFailed
+	Reason         string
+	RequestedBy    string
+	FailureMessage string
+	CreatedAt      time.Time
+	FinalizedAt    *time.Time
 }
 
-// captureIdentity and voidIdentity are what the end of a hold is.
-type captureIdentity struct {
-	OrderID   int64  `json:"orderId"`
-	CaptureID string `json:"captureId"`
-}
-
-type voidIdentity struct {
-	OrderID int64  `json:"orderId"`
-	VoidID  string `json:"voidId"`
-}
-
-// CaptureParams are the frozen parameters of the end of a hold.
+// CaptureParams are the frozen parameters of a capture or void.
 type CaptureParams struct {
-	ID            string            `json:"id"`
-	OrderID       int64             `json:"order_id"`
-	PaymentIntent string            `json:"payment_intent"`
-	Amount        int64             `json:"amount"` // minor units; 0 for a void
-	Currency      string            `json:"currency"`
-	Metadata      map[string]string `json:"metadata,omitempty"`
+	ID            string `json:"id"`
+	OrderID       int64  `json:"order_id"`
+	OrderPublicID string `json:"order_public_id"`
+	PaymentIntent string `json:"payment_intent"`
+	Amount        int64  `json:"amount"` // minor units; 0 for a void
+	Currency      string `json:"currency"`
 }
 
-// CaptureIntent turns the payload of capture.requested into the capture that it asks for.
-func CaptureIntent(payload []byte) (operations.Intent, error) {
-	return holdIntent(payload, CaptureKind)
+// authorizationAction holds the names that differ between a capture and a void.
+type authorizationAction struct {
+	kind, idPrefix               string
+	requested, succeeded, failed outbox.Topic
 }
 
-// VoidIntent turns the payload of void.requested into the void that it asks for.
-func VoidIntent(payload []byte) (operations.Intent, error) { return holdIntent(payload, VoidKind) }
+var (
+	captureAction = authorizationAction{CaptureKind, "cap", TopicCaptureRequested, TopicCaptured, TopicCaptureFailed}
+	voidAction    = authorizationAction{VoidKind, "void", TopicVoidRequested, TopicVoided, TopicVoidFailed}
+)
 
-func holdIntent(payload []byte, kind string) (operations.Intent, error) {
-	var p CaptureParams
-	if err := json.Unmarshal(payload, &p); err != nil {
-		return operations.Intent{}, fmt.Errorf("reading a message that asks for a %s: %w", kind, err)
+// CaptureSpec returns the capture for a TopicCaptureRequested payload.
+func CaptureSpec(payload []byte) (operations.Spec, error) {
+	return decodeSpec(payload, captureAction.spec)
+}
+
+// VoidSpec returns the void for a TopicVoidRequested payload.
+func VoidSpec(payload []byte) (operations.Spec, error) { return decodeSpec(payload, voidAction.spec) }
+
+func (a authorizationAction) spec(p CaptureParams) operations.Spec {
+	if a == voidAction {
+		return newSpec(VoidKind, p.OrderID, identity{Order: p.OrderPublicID, Void: p.ID}, p)
 	}
-	return p.intent(kind)
+	return newSpec(CaptureKind, p.OrderID, identity{Order: p.OrderPublicID, Capture: p.ID}, p)
 }
 
-func (p CaptureParams) intent(kind string) (operations.Intent, error) {
-	return operations.NewIntent(operations.Spec{Kind: kind, Identity: holdIdentity(kind, p.OrderID, p.ID),
-		SubjectType: orders.SubjectType, SubjectID: fmt.Sprint(p.OrderID), Params: p})
+// RequestCapture requests a capture in tx. It returns a Conflict if another capture or void of the payment is in
+// progress or has succeeded.
+//
+// If r.ID exists, it returns that capture as a duplicate, or a Conflict if r names another order, payment or amount.
+func RequestCapture(
+	ctx context.Context, tx pgx.Tx, ops *operations.Store, r CaptureRequest,
+) (c Capture, duplicate bool, err error) {
+	return captureAction.request(ctx, tx, ops, r)
 }
 
-func holdIdentity(kind string, orderID int64, id string) any {
-	if kind == VoidKind {
-		return voidIdentity{OrderID: orderID, VoidID: id}
+// RequestVoid requests a void in tx, under the same rules as [RequestCapture].
+func RequestVoid(
+	ctx context.Context, tx pgx.Tx, ops *operations.Store, r VoidRequest,
+) (c Capture, duplicate bool, err error) {
+	return voidAction.request(ctx, tx, ops, CaptureRequest{
+		ID: r.ID, OrderID: r.OrderID, Payment: r.Payment, Reason: r.Reason, Actor: r.Actor, Source: r.Source,
+	})
+}
+
+func (a authorizationAction) request(
+	ctx context.Context, tx pgx.Tx, ops *operations.Store, r CaptureRequest,
+) (c Capture, duplicate bool, err error) {
+	if err := cmp.Or(validateRequest(r.ID, a.idPrefix, r.Actor, r.Amount), validateReason(r.Reason)); err != nil {
+		return c, false, err
 	}
-	return captureIdentity{OrderID: orderID, CaptureID: id}
-}
-
-// EnterCapture enters a capture and the message that leads to it, inside the
-// caller's transaction. A hold ends once: while one request to end it is on its
-// way or has succeeded, another is a Conflict. The same id with the same amount
-// is the same capture (repeat is true); with another amount it is a Conflict.
-func EnterCapture(ctx context.Context, tx pgx.Tx, r CaptureRequest) (capture Capture, repeat bool, err error) {
-	if r.Amount < 0 {
-		return Capture{}, false, apperr.InvalidFields(apperr.Field{Name: "amount", Problem: "The amount must be positive."})
+	if err := lockOrderPayments(ctx, tx, r.OrderID); err != nil {
+		return c, false, err
 	}
-	return endHold(ctx, tx, CaptureKind, r)
+
+	c, found, err := queryCapture(ctx, tx, "c.public_id = $1", r.ID)
+	if found && !r.matches(c) {
+		return Capture{}, false, idConflict(r.ID)
+	}
+	if found || err != nil {
+		return c, found, err
+	}
+
+	pay, err := lockRequestedPayment(ctx, tx, r.OrderID, r.Payment, PaymentAuthorized)
+	if err != nil {
+		return c, false, err
+	}
+	if a == captureAction {
+		r.Amount = cmp.Or(r.Amount, pay.Authorized.Amount)
+	} else if duplicate, err = adoptVoid(ctx, tx, ops, pay, r); err != nil {
+		return c, false, err
+	}
+	if !duplicate {
+		if err := checkCapturable(ctx, tx, pay, r.Amount); err != nil {
+			return c, false, err
+		}
+		if err := createCapture(ctx, tx, ops, pay, a, r); err != nil {
+			return c, false, err
+		}
+	}
+	c, err = FindCapture(ctx, tx, r.ID)
+	return c, duplicate, err
 }
 
-// EnterVoid enters the giving up of a hold, under the same rules as EnterCapture.
-func EnterVoid(ctx context.Context, tx pgx.Tx, r VoidRequest) (void Capture, repeat bool, err error) {
-	return endHold(ctx, tx, VoidKind, CaptureRequest{ID: r.ID, OrderID: r.OrderID, Payment: r.Payment, Reason: r.Reason, Actor: r.Actor, Plan: r.Plan})
+func (r CaptureRequest) matches(existing Capture) bool {
+	return r.OrderID == existing.OrderID &&
+		(r.Payment == "" || r.Payment == existing.Payment) &&
+		(r.Amount == 0 || r.Amount == existing.Amount.Amount)
+}
+
+func checkCapturable(ctx context.Context, tx pgx.Tx, pay Payment, amount int64) error {
+	other, found, err := liveCapture(ctx, tx, pay.ID)
+	switch {
+	case err != nil:
+		return err
+	case pay.State == PaymentCaptured:
+		return apperr.New(apperr.Conflict, "The payment has already been captured (%s).", pay.Amount)
+	case pay.State == PaymentCanceled:
+		return apperr.New(apperr.Conflict, "The authorization has been voided or has expired.")
+	case found:
+		return apperr.New(apperr.Conflict, "Another capture or void is already in progress: %s.", other.ID)
+	case amount > pay.Authorized.Amount:
+		return invalidField("amount", "Only %s is authorized.", pay.Authorized)
+	}
+	return validateStep(amount, pay.Amount.Currency)
+}
+
+// createCapture inserts a capture or void and submits its operation. The caller has locked the payment.
+func createCapture(
+	ctx context.Context, tx pgx.Tx, ops *operations.Store, pay Payment, a authorizationAction, r CaptureRequest,
+) error {
+	key, err := submit(ctx, tx, ops, r.Source, a.requested, a.spec(CaptureParams{
+		ID: r.ID, OrderID: pay.OrderID, OrderPublicID: pay.OrderPublicID,
+		PaymentIntent: pay.ProviderRef, Amount: r.Amount, Currency: pay.Amount.Currency,
+	}))
+	if err != nil {
+		return err
+	}
+	_, err = tx.Exec(ctx, `
+		INSERT INTO captures
+			(public_id, order_id, payment_id, op_key, action, amount, currency, reason, requested_by, state)
+		VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, 'requested')`,
+		r.ID, pay.OrderID, pay.ID, key, a.kind, r.Amount, pay.Amount.Currency, r.Reason, r.Actor)
+	return insertError(r.ID, err)
+}
+
+// adoptVoid handles the retry of a void that a restore erased and importCapture has since recorded. Stripe's cancel
+// endpoint takes no metadata, so the imported record lacks the original ID. The retried request replaces it, and its
+// operation finds the PaymentIntent already canceled.
+func adoptVoid(
+	ctx context.Context, tx pgx.Tx, ops *operations.Store, pay Payment, r CaptureRequest,
+) (adopted bool, err error) {
+	tag, err := tx.Exec(ctx, `
+		DELETE FROM captures
+		WHERE payment_id = $1 AND action = 'void' AND state <> 'failed' AND op_key IS NULL AND requested_by = $2`,
+		pay.ID, actorRecovery)
+	if err != nil {
+		return false, fmt.Errorf("adopting the void of %s: %w", pay.PublicID, err)
+	}
+	if tag.RowsAffected() == 0 {
+		return false, nil
+	}
+	return true, createCapture(ctx, tx, ops, pay, voidAction, r)
+}
+
+// finalizeCapture ends a capture or void request and publishes its result. An empty failureMessage means success.
+func finalizeCapture(ctx context.Context, tx pgx.Tx, key operations.Key, failureMessage string) error {
+	rows, _ := tx.Query(ctx, `
+		UPDATE captures c
+		SET `+setFinalized+`
+		FROM payments p, orders o
+		WHERE c.op_key = @key AND c.state = 'requested' AND p.id = c.payment_id AND o.id = c.order_id
+		RETURNING c.public_id, o.id, o.public_id, p.provider_ref, c.amount, c.currency`,
+		pgx.NamedArgs{"key": key, "failure": failureMessage})
+	p, err := pgx.CollectExactlyOneRow(rows, pgx.RowToStructByPos[CaptureParams])
+	if err != nil {
+		return fmt.Errorf("finalizing capture or void %s: %w", key, err)
+	}
+
+	action := captureAction
+	if p.Amount == 0 {
+		action = voidAction
+	}
+	if failureMessage != "" {
+		return publish(ctx, tx, action.failed, p.OrderID, p)
+	}
+	return publish(ctx, tx, action.succeeded, p.OrderID, p)
+}
+
+// Captures returns an order's captures and voids, oldest first.
+func Captures(ctx context.Context, db postgres.DB, orderID int64) ([]Capture, error) {
+	return queryCaptures(ctx, db, "c.order_id = $1 ORDER BY c.id", orderID)
+}
+
+// FindCapture returns the capture or void with a public ID, or a NotFound error.
+func FindCapture(ctx context.Context, db postgres.DB, id string) (Capture, error) {
+	c, found, err := queryCapture(ctx, db, "c.public_id = $1", id)
+	if err == nil && !found {
+		err = apperr.New(apperr.NotFound, "There is no such capture.")
+	}
+	return c, err
+}
+
+// liveCapture returns the payment's capture or void that is in progress or has succeeded.
+func liveCapture(ctx context.Context, db postgres.DB, paymentID int64) (Capture, bool, error) {
+	return queryCapture(ctx, db, "c.payment_id = $1 AND c.state <> 'failed'", paymentID)
+}
+
+func queryCapture(ctx context.Context, db postgres.DB, where string, arg any) (Capture, bool, error) {
+	return firstRow(queryCaptures(ctx, db, where, arg))
+}
+
+func queryCaptures(ctx context.Context, db postgres.DB, where string, arg any) ([]Capture, error) {
+	rows, _ := db.Query(ctx, `
+		SELECT c.public_id, c.order_id, p.public_id, coalesce(c.op_key, ''), c.action = 'void', c.amount, c.currency,
+			c.state, c.reason, c.requested_by, coalesce(c.failure_message, ''), c.created_at, c.finalized_at
+		FROM captures c
+		JOIN payments p ON p.id = c.payment_id
+		WHERE `+where, arg)
+	return scanAll(rows, func(c *Capture) []any {
+		return []any{
+			&c.ID, &c.OrderID, &c.Payment, &c.OpKey, &c.Void, &c.Amount.Amount, &c.Amount.Currency,
+			&c.State, &c.Reason, &c.RequestedBy, &c.FailureMessage, &c.CreatedAt, &c.FinalizedAt,
+		}
+	})
 }

@@ -1,9 +1,9 @@
 package payments_test
 
 import (
-	"context"
-	"encoding/json"
-	"strings"
+	"fmt"
+	"net/http"
+	"net/url"
 	"sync"
 	"testing"
 	"time"
@@ -11,224 +11,234 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"shop/internal/dev/testutil/dbtest"
 	"shop/internal/operations"
 	"shop/internal/orders"
 	"shop/internal/payments"
-	"shop/internal/platform/fault"
+	pt "shop/internal/payments/paymentstest"
+	"shop/internal/payments/stripe"
 )
 
-func TestAChargeIsCreatedThenConfirmedThenBooked(t *testing.T) {
+// https://github.com/stripe/stripe-php/issues/246: metadata must not grow with the order.
+func TestCharge_CreatesConfirmsAndRecords(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t)
-	order, key := w.place("pm_card_visa")
-	w.charge(key)
-	w.requirePaidOnce(order, key)
-	var posts []string
-	for _, r := range w.requests() {
-		posts = append(posts, r.Endpoint)
-	}
-	require.ElementsMatch(t, []string{"POST /v1/payment_intents", "POST /v1/payment_intents/{id}/confirm"}, posts)
+	f := pt.New(t)
+	order, key := f.Place(pt.Visa)
+	f.Exec(`
+		CREATE SEQUENCE writes;
+		CREATE FUNCTION count_write() RETURNS trigger LANGUAGE plpgsql AS $$
+			BEGIN PERFORM nextval('writes'); RETURN NULL; END $$;
+		CREATE TRIGGER count_write AFTER UPDATE ON operations FOR EACH ROW EXECUTE FUNCTION count_write()`)
+
+	require.Equal(t, []string{pt.CreateIntent, pt.ConfirmIntent}, writesDuring(f, func() { f.Run(key) }))
+	require.Len(t, f.Requests(), 2)
+	require.Equal(t, 3, f.Count(`SELECT last_value FROM writes`), "claim, checkpoint, complete")
+	f.RequirePaidOnce(order, key)
+	require.Equal(t, map[string]string{
+		stripe.MetadataOperation: string(key), stripe.MetadataInstallation: f.Installation.ID,
+		stripe.MetadataOrder: order.PublicID, "attempt": "1",
+	}, f.Intent(f.IntentID(order)).Metadata)
 }
 
-// Every fault at every write, "failed" and "failed but applied": the charge
-// ends paid, once.
-func TestEveryFaultAtEveryWriteEndsPaidOnce(t *testing.T) {
+// https://github.com/tempoxyz/pympp/pull/155
+func TestChargeSpec_DependsOnlyOnThePublicID(t *testing.T) {
 	t.Parallel()
-	faults := []string{"drop_before", "drop_after", "slow_after", "truncate", "broken_json", "reset", "html_502", "html_502_with_effect",
-		"error_500_with_effect", "rate_limit", "conflict", "unavailable", "unauthorized"}
-	for _, endpoint := range []string{"POST /v1/payment_intents", "POST /v1/payment_intents/{id}/confirm"} {
-		for _, kind := range faults {
-			t.Run(kind+" at "+endpoint[strings.LastIndex(endpoint, "/")+1:], func(t *testing.T) {
-				t.Parallel()
-				w := newWorld(t)
-				order, key := w.place("pm_card_visa")
-				count := 1
-				if strings.HasPrefix(kind, "drop") && strings.HasSuffix(endpoint, "confirm") {
-					// net/http itself repeats a request that has an Idempotency-Key when a kept connection breaks.
-					count = 2
-				}
-				if kind == "slow_after" {
-					w.impatient()
-				}
-				w.fault(kind, endpoint, count)
-				w.charge(key)
-				first := w.op(key)
-				require.Equal(t, operations.Waiting, first.State, "an answer that is not one is never an outcome")
-				require.Equal(t, orders.Placed, w.order(order.PublicID).State, "an unknown outcome is never a failure")
-				require.Eventually(t, func() bool { return w.chargeEarly(key).State == operations.Done }, 20*time.Second, 50*time.Millisecond)
-				w.requirePaidOnce(order, key)
-			})
-		}
+	want, _, err := operations.Derive("charge", []byte(`{"orderId": "ord_x", "attempt": 1}`))
+	require.NoError(t, err)
+	params := func(number int, card string) payments.ChargeParams {
+		spec, err := payments.ChargeSpec(fmt.Appendf(nil, `{"order_id": %d, "public_id": "ord_x", "amount": 100,
+			"currency": "usd", "payment": {"payment_method": %q}}`, number, card))
+		require.NoError(t, err)
+		key, err := spec.Key()
+		require.NoError(t, err)
+		require.Equal(t, want, key)
+		return spec.Params.(payments.ChargeParams)
 	}
+	require.Equal(t, params(1001, "pm_a"), params(1001, "pm_a"))
+	require.NotEqual(t, params(1001, "pm_a"), params(1001, "pm_b"))
+	require.Equal(t, params(1001, "pm_a").CreateParams(), params(1002, "pm_b").CreateParams())
 }
 
-// docs/peers.md row 1: a pay request that is repeated five times, at once and one
-// after the other, while the first answer is slower than our patience.
-func TestRow1_FivePaysAreOneCharge(t *testing.T) {
+// https://github.com/akash-network/console/pull/3449, https://github.com/pretix/pretix/issues/1189
+func TestCharge_ConcurrentDeliveriesChargeOnce(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t)
-	order, key := w.place("pm_card_visa")
-	w.impatient()
-	w.fault("slow_after", confirm, 1)
+	f := pt.New(t)
+	order, key := f.Place(pt.Visa)
 	var wg sync.WaitGroup
-	for range 5 {
+	for i := range 12 {
 		wg.Go(func() {
-			if err := w.pay.Charge(context.Background(), key, operations.ClaimOptions{Source: operations.SourceQueue}); err != nil {
-				t.Errorf("charging: %v", err)
-			}
+			_, err := f.Ops.Do(t.Context(), key, operations.DoOptions{Early: i%2 == 0}, f.Handle)
+			assert.True(t, err == nil || operations.IsSkipped(err), err)
 		})
 	}
 	wg.Wait()
-	require.True(t, w.op(key).OutcomeUnknown, "the answer did not come in time")
-	require.EqualValues(t, 1, w.op(key).Claims, "one sent, and four left it alone")
-	require.Eventually(t, func() bool { return w.chargeEarly(key).State == operations.Done }, 20*time.Second, 50*time.Millisecond)
-	for range 5 {
-		w.charge(key)
-	}
-	w.requirePaidOnce(order, key)
-	require.EqualValues(t, 5, w.op(key).Replays)
+	require.Len(t, f.Requests(), 2)
+	f.RequirePaidOnce(order, key)
+	require.NotContains(t, f.Logs.String(), "level=ERROR")
 }
 
-// docs/peers.md row 22: the provider did it and our commit did not happen. The
-// next worker finds the same object under the same key.
-func TestRow22_ACrashBeforeOurCommitFindsTheSameCharge(t *testing.T) {
+// https://github.com/odoo/odoo/pull/107723, https://github.com/dj-stripe/dj-stripe/issues/2124
+func TestCharge_DeclineCancelsTheIntentAndAllowsRetry(t *testing.T) {
 	t.Parallel()
-	for _, stopAfter := range []string{"create", "confirm"} {
-		w := newWorld(t)
-		order, key := w.place("pm_card_visa")
-		// A worker that dies after the call: it did everything at the provider and nothing here.
-		op := w.op(key)
-		lease, _, err := w.ops.Claim(context.Background(), op.Intent(), operations.ClaimOptions{Outside: true})
-		require.NoError(t, err)
-		var params payments.ChargeParams
-		require.NoError(t, json.Unmarshal(lease.Params, &params))
-		pi, _, err := w.gateway.CreateIntent(context.Background(), lease.Key, params)
-		require.NoError(t, err)
-		if stopAfter == "confirm" {
-			_, _, err = w.gateway.ConfirmIntent(context.Background(), lease.Key, pi.ID, params)
-			require.NoError(t, err)
-		}
-		_, err = w.pool.Exec(context.Background(), `UPDATE operations SET lease_until = clock_timestamp()`)
-		require.NoError(t, err)
-		w.charge(key)
-		w.requirePaidOnce(order, key)
-		require.Equal(t, pi.ID, *w.op(key).ProviderRef)
-		require.EqualValues(t, 2, w.op(key).Fence)
-	}
+	f := pt.New(t)
+	order, key := f.Place("pm_card_visa_chargeDeclinedInsufficientFunds")
+	op := f.Run(key)
+	require.Equal(t, operations.Declined, op.Outcome)
+	require.Equal(t, orders.PaymentFailed, f.Order(order).State)
+	require.Contains(t, f.Order(order).Reason, "insufficient funds")
+	require.Equal(t, stripe.StatusCanceled, f.Intent(op.ProviderRef).Status)
+	require.Empty(t, f.Charged())
+
+	require.Equal(t, operations.Declined, f.Run(f.RequestRetry(order, 1, pt.Declined)).Outcome)
+	key = f.RequestRetry(order, 2, pt.Visa)
+	f.Run(key)
+	f.RequirePaidOnce(order, key)
+	require.NotRegexp(t, "_secret_|sk_test_|whsec_", dbtest.Dump(t, f.Pool)+f.Logs.String())
 }
 
-// docs/peers.md rows 62 and 13: a confirm of a PaymentIntent that has succeeded is
-// not a failure.
-func TestRow62_AConfirmAfterTheProviderForgotTheKeyIsNoSecondCharge(t *testing.T) {
+func TestCharge_DeclinesAUsedPaymentMethod(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t)
-	order, key := w.place("pm_card_visa")
-	w.fault("drop_after", "POST /v1/payment_intents/{id}/confirm", 2)
-	w.charge(key)
-	require.Equal(t, operations.Waiting, w.op(key).State)
-	require.True(t, w.op(key).OutcomeUnknown)
-	w.moveSimClock(25 * time.Hour)
-	w.chargeUntilDone(key)
-	w.requirePaidOnce(order, key)
+	f := pt.New(t)
+	var paid map[string]any
+	f.API(http.MethodGet, "/v1/payment_intents/"+f.IntentID(f.Paid()), nil, &paid)
+
+	order, key := f.Place(paid["payment_method"].(string))
+	require.Equal(t, operations.Declined, f.Run(key).Outcome)
+	require.Contains(t, f.Order(order).Reason, "enter them again")
+	require.Len(t, f.Charged(), 1)
 }
 
-// atPoint looks on where faults could strike.
-type atPoint func(point string)
-
-func (look atPoint) Take(_ context.Context, point string) (fault.Fault, bool) {
-	look(point)
-	return fault.Fault{}, false
-}
-
-// docs/peers.md row 62: Stripe refuses to confirm what has succeeded, and the order is
-// paid all the same. Somebody was faster by a moment, under another key.
-func TestRow62_AConfirmOfWhatHasSucceededIsPaid(t *testing.T) {
+func TestCharge_KeepsTheDeclineReasonWhenCancelFails(t *testing.T) {
 	t.Parallel()
-	fault.Enable(nil)
-	w := newWorld(t)
-	order, key := w.place("pm_card_visa")
-	ctx := fault.With(t.Context(), atPoint(func(point string) {
-		if point != "charge.create.recorded" {
-			return
-		}
-		faster := payments.ChargeParams{Method: payments.Method{PaymentMethod: "pm_card_visa"}}
-		_, _, err := w.gateway.ConfirmIntent(t.Context(), operations.Key(strings.Repeat("f", 64)), *w.op(key).ProviderRef, faster)
-		assert.NoError(t, err)
-	}))
-	require.NoError(t, w.pay.Charge(ctx, key, operations.ClaimOptions{Source: operations.SourceQueue}))
-	var confirms []int
-	for _, r := range w.requests() {
-		if r.Endpoint == confirm {
-			confirms = append(confirms, r.Status)
+	f := pt.New(t)
+	for card, message := range map[string]string{pt.Declined: "declined", "pm_unknown": "enter them again"} {
+		for _, fault := range []string{
+			"drop_before", "drop_after", "error_500_with_effect", "error_500_without_effect", "rate_limit", "conflict",
+		} {
+			order, key := f.Place(card)
+			runWithFault(f, key, fault, pt.CancelIntent)
+			require.Equal(t, orders.Placed, f.Order(order).State, fault)
+
+			op := f.Run(key)
+			require.Equal(t, operations.Declined, op.Outcome, fault)
+			require.Contains(t, f.Order(order).Reason, message, fault)
+			require.Equal(t, stripe.StatusCanceled, f.Intent(op.ProviderRef).Status, fault)
 		}
 	}
-	require.Equal(t, []int{200, 400}, confirms)
-	require.Len(t, w.moved(), 1)
-	require.True(t, w.op(key).Succeeded(), "%+v", w.op(key))
-	require.Equal(t, orders.Paid, w.order(order.PublicID).State)
-	require.Equal(t, 1, w.count(`SELECT count(*) FROM payments`))
 }
 
-// docs/peers.md row 21: past twenty hours nothing is sent again without knowing the object.
-func TestRow21_AnOldUnknownCreateIsNotRepeated(t *testing.T) {
+// https://github.com/getlago/lago-api/pull/5250
+func TestCharge_WaitsFor3DSecure(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t)
-	_, key := w.place("pm_card_visa")
-	w.fault("drop_before", "POST /v1/payment_intents", 1)
-	w.charge(key)
-	_, err := w.pool.Exec(context.Background(), `UPDATE operations SET first_sent_at = clock_timestamp() - interval '21 hours'`)
+	f := pt.New(t)
+	approved, approvedKey := f.Place(pt.ThreeDSecure)
+	abandoned, abandonedKey := f.Place(pt.ThreeDSecure)
+	f.Advance(time.Hour) // time in the queue does not count
+	f.Run(approvedKey)
+	f.Run(abandonedKey)
+	f.Advance(10 * time.Minute)
+	require.True(t, payments.RequiresAction(f.Run(abandonedKey)))
+	waiting, err := payments.OrdersRequiringAction(t.Context(), f.Pool, approved.ID, 1)
 	require.NoError(t, err)
-	op := w.chargeUntilDone(key)
-	require.Equal(t, operations.Stuck, op.State)
-	require.False(t, op.OutcomeUnknown, "a search that saw everything found none")
-	creates := 0
-	for _, r := range w.requests() {
-		if r.Endpoint == "POST /v1/payment_intents" {
-			creates++
+	require.Equal(t, map[int64]bool{approved.ID: true}, waiting)
+	require.Equal(t, orders.Placed, f.Order(approved).State)
+	require.Empty(t, f.Charged())
+
+	f.Authenticate(f.IntentID(approved), "approve")
+	f.Advance(6 * time.Minute)
+	f.Run(approvedKey)
+	require.Equal(t, operations.Canceled, f.Run(abandonedKey).Outcome)
+	require.Equal(t, orders.PaymentFailed, f.Order(abandoned).State)
+	require.Equal(t, stripe.StatusCanceled, f.Intent(f.IntentID(abandoned)).Status)
+	f.RequirePaidOnce(approved, approvedKey)
+}
+
+func TestCharge_RefusedCancelBacksOff(t *testing.T) {
+	t.Parallel()
+	f := pt.New(t)
+	order, key := f.Place(pt.ThreeDSecure)
+	f.Authenticate(f.Run(key).ProviderRef, "approve")
+	f.Advance(time.Hour)
+	freezeReads(f, stripe.StatusRequiresAction)
+
+	for range 4 {
+		require.Equal(t, []string{pt.CancelIntent}, writesDuring(f, func() { f.Run(key) }))
+	}
+	op := f.Op(key)
+	require.True(t, op.OutcomeUnknown)
+	require.Greater(t, op.DueAt.Sub(op.UpdatedAt), 7*time.Second)
+
+	f.Configure(stripe.Config{})
+	f.Run(key)
+	f.RequirePaidOnce(order, key)
+}
+
+func TestCharge_PollsProcessingLessOftenWithAge(t *testing.T) {
+	t.Parallel()
+	f := pt.New(t)
+	_, key := f.Place(pt.ThreeDSecure)
+	f.Run(key)
+	freezeReads(f, stripe.StatusProcessing)
+	op := f.Run(key)
+	require.Equal(t, payments.ReasonProcessing, op.Reason)
+	require.Less(t, op.DueAt.Sub(op.UpdatedAt), time.Minute)
+
+	f.Advance(96 * time.Hour)
+	op = f.Run(key)
+	require.Equal(t, time.Hour, op.DueAt.Sub(op.UpdatedAt).Round(time.Minute))
+}
+
+func TestCharge_RejectedRequestIsStuckThenFails(t *testing.T) {
+	t.Parallel()
+	f := pt.New(t)
+	for _, suffix := range []string{"/payment_intents", "/confirm"} {
+		f.Configure(stripe.Config{})
+		order, key := f.Place(pt.Visa)
+		runWithFault(f, key, "rate_limit", pt.CreateIntent)
+		rejectWrites(f, suffix, "Received unknown parameter: x")
+		op := f.Run(key)
+		require.Equal(t, payments.ReasonRequestRejected, op.Reason)
+		require.False(t, op.OutcomeUnknown)
+		require.Equal(t, orders.Placed, f.Order(order).State)
+
+		f.Exec(`UPDATE operations SET error = 'for display only' WHERE op_key = $1`, key)
+		require.Equal(t, operations.Failed, f.Requeue(key).Outcome)
+		require.Equal(t, orders.PaymentFailed, f.Order(order).State)
+		if suffix == "/confirm" {
+			require.Equal(t, stripe.StatusCanceled, f.Intent(op.ProviderRef).Status)
 		}
 	}
-	require.Equal(t, 1, creates)
 }
 
-// A confirm that failed is not repeated when the provider may have forgotten its
-// key: the card must not be charged a day late.
-func TestAnOldUnconfirmedChargeIsCanceledAndNotConfirmed(t *testing.T) {
+func TestCharge_WrongAmountNeverPaysTheOrder(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t)
-	order, key := w.place("pm_card_visa")
-	w.fault("html_502", "POST /v1/payment_intents/{id}/confirm", 1)
-	w.charge(key)
-	require.Equal(t, operations.Waiting, w.op(key).State)
-	w.moveSimClock(30 * time.Hour)
-	_, err := w.pool.Exec(context.Background(), `UPDATE operations SET first_sent_at = clock_timestamp() - interval '21 hours'`)
-	require.NoError(t, err)
-	require.Eventually(t, func() bool { return w.chargeEarly(key).State == operations.Done }, 20*time.Second, 50*time.Millisecond)
-	require.Equal(t, operations.Canceled, *w.op(key).Outcome)
-	require.Empty(t, w.moved())
-	require.Equal(t, "The payment could not be made in time. Nothing was charged.", w.order(order.PublicID).Reason)
+	f := pt.New(t)
+	order, key := f.Place(pt.Visa)
+	intent := createUnderKey(f, key, 3601)
+	confirmInStripe(f, intent)
+
+	require.Equal(t, payments.ReasonAmountMismatch, f.Run(key).Reason)
+	require.Equal(t, orders.NeedsReview, f.Order(order).State)
+	require.Equal(t, 1, f.Count(`SELECT count(*) FROM payment_reviews WHERE expected = 3600 AND received = 3601`))
+
+	f.RefundInStripe(intent, 1)
+	require.Equal(t, operations.Stuck, f.Requeue(key).State)
+	f.RefundInStripe(intent, 3600)
+	require.Equal(t, operations.Canceled, f.Requeue(key).Outcome)
+	require.Equal(t, 1, f.Messages(orders.TopicNeedsReview))
+	require.Zero(t, f.Count(`SELECT count(*) FROM payments`))
+	f.Succeed(f.RequestRetry(order, 1, pt.Visa))
 }
 
-func TestAMismatchedAmountIsNeverPaid(t *testing.T) {
-	t.Parallel()
-	w := newWorld(t)
-	order, key := w.place("pm_card_visa")
-	pi, _, err := w.gateway.CreateIntent(context.Background(), operations.Key("foreign"),
-		payments.ChargeParams{Amount: order.Total.Amount + 1, Currency: "usd", MethodTypes: []string{"card"}})
-	require.NoError(t, err)
-	_, _, err = w.gateway.ConfirmIntent(context.Background(), operations.Key("foreign"), pi.ID, payments.ChargeParams{Method: payments.Method{PaymentMethod: "pm_card_visa"}})
-	require.NoError(t, err)
-	_, err = w.pool.Exec(context.Background(), `UPDATE operations SET provider_ref = $1`, pi.ID)
-	require.NoError(t, err)
-	op := w.chargeUntilDone(key)
-	require.Equal(t, operations.Stuck, op.State)
-	require.Contains(t, *op.Error, "3601")
-	require.Equal(t, orders.NeedsReview, w.order(order.PublicID).State)
-	require.Equal(t, 1, w.count(`SELECT count(*) FROM outbox_messages WHERE topic = 'order.needs_review'`))
-	reviews, err := payments.Reviews(context.Background(), w.pool, payments.ExceptionFilter{OrderID: order.ID, Limit: 10})
-	require.NoError(t, err)
-	require.Len(t, reviews, 1)
-	require.Equal(t, pi.ID, reviews[0].Intent)
-	require.Equal(t, order.Total, reviews[0].Expected)
-	require.Equal(t, order.Total.Amount+1, reviews[0].Received.Amount)
-	require.Zero(t, w.count(`SELECT count(*) FROM payments`))
+// createUnderKey creates a PaymentIntent with the charge's idempotency key but other parameters.
+func createUnderKey(f *pt.Fixture, key operations.Key, amount int64) string {
+	params := f.Params(key).CreateParams()
+	params.Amount, params.Description = amount, "another description"
+	intent, _, err := f.Gateway.CreateIntent(f.T.Context(), key, params)
+	require.NoError(f.T, err)
+	return intent.ID
+}
+
+func confirmInStripe(f *pt.Fixture, intentID string) {
+	f.API(http.MethodPost, "/v1/payment_intents/"+intentID+"/confirm", url.Values{"payment_method": {pt.Visa}}, nil)
 }

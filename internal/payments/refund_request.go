@@ -3,179 +3,306 @@ package payments
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
-	"encoding/json"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 
 	"shop/internal/operations"
-	"shop/internal/orders"
 	"shop/internal/outbox"
+	"shop/internal/payments/stripe"
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/money"
+	"shop/internal/platform/postgres"
 )
 
-// RefundKind is the kind of the operation that gives money back.
-const RefundKind = "refund"
-
-// Topics of refunds.
+// Refund topics.
 const (
 	TopicRefundRequested outbox.Topic = "refund.requested"
 	TopicRefunded        outbox.Topic = "refund.succeeded"
 	TopicRefundFailed    outbox.Topic = "refund.failed"
-	// TopicRefundsSeen says that money of a PaymentIntent may have moved otherwise than the books say: it
-	// went back, or came in for nobody here.
-	TopicRefundsSeen outbox.Topic = "refund.seen"
 )
 
-// RefundRequest asks for money of an order to be given back.
+// RefundRequest is a request to refund a payment.
 type RefundRequest struct {
-	// ID names the request. It is minted once, when somebody asks: a double
-	// click or a repeat sends the same one and meets the same refund.
-	ID      string
+	ID      string // rfd_…; a retry must use the same ID
 	OrderID int64
-	Payment string // pay_…; may be empty when the order has one payment
-	Amount  int64  // minor units; 0 is all that is left
+	Payment string // pay_…; optional if the order has one payment
+	Amount  int64  // minor units; 0 refunds the remaining amount
 	Reason  string
 	Actor   string
-	Plan    Planner // nil leaves it to the relay
+	Source  operations.Source
 }
 
-// NewRefundID mints the id of a request.
-func NewRefundID() string { return "rfd_" + strings.ToLower(rand.Text()) }
-
-// Refund is money on its way back, or back already.
+// Refund is the record of a refund.
 type Refund struct {
-	ID          int64
-	PublicID    string
-	OrderID     int64
-	PaymentID   int64
-	Payment     string          // pay_…
-	OpKey       *operations.Key // nil for a refund that was made at the provider itself
-	ProviderRef *string
-	Amount      money.Money
-	State       string
-	Reason      string
-	RequestedBy string
-	CreatedAt   time.Time
-	SettledAt   *time.Time
-	// ReversedAt is when a refund that had succeeded turned out not to have
-	// reached the shopper; its state is failed then.
-	ReversedAt *time.Time
-	Problem    string // why it failed, in words; may be empty
+	ID             int64
+	PublicID       string // rfd_…, or Stripe's ID if it was created in Stripe
+	OrderID        int64
+	OrderPublicID  string
+	PaymentID      int64
+	Payment        string // pay_…
+	PaymentIntent  string
+	OpKey          operations.Key // empty if it was created in Stripe
+	ProviderRef    string         // Stripe's ID, once finalized
+	Amount         money.Money
+	State          string // StateRequested, StateSucceeded or StateFailed
+	Reason         string
+	RequestedBy    string
+	FailureMessage string
+	CreatedAt      time.Time
+	FinalizedAt    *time.Time
+	ReversedAt     *time.Time // set if it failed after it had succeeded
 }
 
-// refundIdentity is what a refund is.
-type refundIdentity struct {
-	OrderID  int64  `json:"orderId"`
-	RefundID string `json:"refundId"`
-}
-
-// RefundParams are the frozen parameters of a refund.
+// RefundParams are the frozen parameters of a refund, and the payload of TopicRefundRequested and TopicRefundFailed.
 type RefundParams struct {
-	RefundID      string            `json:"refund_id"`
-	OrderID       int64             `json:"order_id"`
-	PaymentIntent string            `json:"payment_intent"`
-	Amount        int64             `json:"amount"` // minor units
-	Currency      string            `json:"currency"`
-	Metadata      map[string]string `json:"metadata"`
+	RefundID      string `json:"refund_id"`
+	OrderID       int64  `json:"order_id"`
+	OrderPublicID string `json:"order_public_id"`
+	PaymentIntent string `json:"payment_intent"`
+	Amount        int64  `json:"amount"` // minor units
+	Currency      string `json:"currency"`
 }
 
-// Refunded is the payload of refund.succeeded.
+// Refunded is the payload of TopicRefunded.
 type Refunded struct {
 	RefundParams
-	Paid int64     `json:"paid"` // minor units that were taken for the order
-	Kept int64     `json:"kept"` // minor units that the shop keeps of it after this refund
+	Paid int64     `json:"paid"` // total captured for the order, in minor units
+	Net  int64     `json:"net"`  // Paid minus this and all earlier refunds
 	At   time.Time `json:"refunded_at"`
 }
 
-// RefundIntent turns the payload of refund.requested into the refund that it asks for.
-func RefundIntent(payload []byte) (operations.Intent, error) {
-	var p RefundParams
-	if err := json.Unmarshal(payload, &p); err != nil {
-		return operations.Intent{}, fmt.Errorf("reading a %s message: %w", TopicRefundRequested, err)
-	}
-	return p.intent()
+// RefundSpec returns the refund for a TopicRefundRequested payload.
+func RefundSpec(payload []byte) (operations.Spec, error) {
+	return decodeSpec(payload, RefundParams.spec)
 }
 
-func (p RefundParams) intent() (operations.Intent, error) {
-	return operations.NewIntent(operations.Spec{Kind: RefundKind, Identity: refundIdentity{OrderID: p.OrderID, RefundID: p.RefundID},
-		SubjectType: orders.SubjectType, SubjectID: fmt.Sprint(p.OrderID), Params: p})
+func (p RefundParams) spec() operations.Spec {
+	return newSpec(RefundKind, p.OrderID, identity{Order: p.OrderPublicID, Refund: p.RefundID}, p)
 }
 
-// EnterRefund enters a refund and the message that leads to it, inside the
-// caller's transaction. All that is asked for, on its way or back already counts
-// under the lock on the payment, so that any number of requests at once never
-// give back more than was taken. The same id with the same amount is the same
-// refund (repeat is true); with another amount it is a Conflict.
-func EnterRefund(ctx context.Context, tx pgx.Tx, r RefundRequest) (refund Refund, repeat bool, err error) {
-	if err := cmp.Or(checkAsked(r.ID, "rfd", r.Actor), checkReason(r.Reason)); err != nil {
-		return Refund{}, false, err
+func (p Payment) refundParams(id string, amount int64) RefundParams {
+	return RefundParams{
+		RefundID: id, OrderID: p.OrderID, OrderPublicID: p.OrderPublicID,
+		PaymentIntent: p.ProviderRef, Amount: amount, Currency: p.Amount.Currency,
 	}
-	if r.Amount < 0 {
-		return Refund{}, false, apperr.New(apperr.Invalid, "The amount of a refund must be positive.")
+}
+
+func (r Refund) params() RefundParams {
+	return RefundParams{
+		RefundID: r.PublicID, OrderID: r.OrderID, OrderPublicID: r.OrderPublicID,
+		PaymentIntent: r.PaymentIntent, Amount: r.Amount.Amount, Currency: r.Amount.Currency,
 	}
-	// A repeat names what is there, whatever has been paid or given back since.
-	if known, found, err := findRefund(ctx, tx, r.ID); err != nil || found {
-		return known, found, sameRefund(ctx, tx, err, known, r)
+}
+
+// RequestRefund requests a refund in tx, which must come from postgres.InTx. It reserves the amount under a lock, so
+// concurrent requests cannot exceed the payment.
+//
+// If r.ID exists, it returns that refund as a duplicate, or a Conflict if r names another order, payment or amount.
+func RequestRefund(
+	ctx context.Context, tx pgx.Tx, ops *operations.Store, r RefundRequest,
+) (refund Refund, duplicate bool, err error) {
+	if err := cmp.Or(validateRequest(r.ID, "rfd", r.Actor, r.Amount), validateReason(r.Reason)); err != nil {
+		return refund, false, err
 	}
-	pay, err := lockTaken(ctx, tx, r.OrderID, r.Payment)
+	if err := lockOrderPayments(ctx, tx, r.OrderID); err != nil {
+		return refund, false, err
+	}
+
+	refund, found, err := queryRefund(ctx, tx, "r.public_id = $1", r.ID)
+	if found && !r.matches(refund) {
+		return Refund{}, false, idConflict(r.ID)
+	}
+	if found || err != nil {
+		return refund, found, err
+	}
+
+	pay, err := lockRequestedPayment(ctx, tx, r.OrderID, r.Payment, PaymentCaptured)
 	if err != nil {
-		return Refund{}, false, err
+		return refund, false, err
 	}
-	// Whoever waited for the lock may have waited for the very same request.
-	if known, found, err := findRefund(ctx, tx, r.ID); err != nil || found {
-		return known, found, sameRefund(ctx, tx, err, known, r)
+	if err := checkRefundable(pay, r.Amount); err != nil {
+		return refund, false, err
 	}
-	if r.Amount, err = pay.refundable(r.Amount); err != nil {
-		return Refund{}, false, err
+	r.Amount = cmp.Or(r.Amount, pay.Refundable().Amount)
+	if err := createRefund(ctx, tx, ops, pay, r); err != nil {
+		return refund, false, err
 	}
-	key, _, err := operations.Derive(RefundKind, refundIdentity{OrderID: r.OrderID, RefundID: r.ID})
-	if err != nil {
-		return Refund{}, false, err
-	}
-	params := RefundParams{RefundID: r.ID, OrderID: r.OrderID, PaymentIntent: pay.intent, Amount: r.Amount, Currency: pay.currency,
-		Metadata: map[string]string{"order_id": fmt.Sprint(r.OrderID), "refund_id": r.ID, operationMetadata: string(key)}}
-	if refund, err = insertRefund(ctx, tx, r, pay, key); err != nil {
-		return Refund{}, false, err
-	}
-	if err := r.Plan.plan(ctx, tx, params.intent); err != nil {
-		return Refund{}, false, err
-	}
-	return refund, false, outbox.Append(ctx, tx, TopicRefundRequested, orders.SubjectType, fmt.Sprint(r.OrderID), params)
+	refund, err = FindRefund(ctx, tx, r.ID)
+	return refund, false, err
 }
 
-// sameRefund refuses another request under a name that is taken. All that was left
-// is what the refunds before this one had not taken, when it was entered.
-func sameRefund(ctx context.Context, tx pgx.Tx, err error, known Refund, r RefundRequest) error {
+func (r RefundRequest) matches(existing Refund) bool {
+	return r.OrderID == existing.OrderID &&
+		(r.Payment == "" || r.Payment == existing.Payment) &&
+		(r.Amount == 0 || r.Amount == existing.Amount.Amount)
+}
+
+func checkRefundable(pay Payment, amount int64) error {
+	switch remaining := pay.Refundable(); {
+	case pay.State != PaymentCaptured:
+		return apperr.New(apperr.Conflict, "The payment has not been captured. To release an authorization, void it.")
+	case remaining.Amount == 0 || amount > remaining.Amount:
+		return apperr.New(apperr.Invalid, "Only %s is left to refund.", remaining)
+	}
+	return validateStep(amount, pay.Amount.Currency)
+}
+
+// createRefund reserves the amount and submits the operation. The caller has locked the payment.
+func createRefund(ctx context.Context, tx pgx.Tx, ops *operations.Store, pay Payment, r RefundRequest) error {
+	key, err := submit(ctx, tx, ops, r.Source, TopicRefundRequested, pay.refundParams(r.ID, r.Amount).spec())
 	if err != nil {
 		return err
 	}
-	if r.Amount == 0 {
-		if r.Amount, err = leftBefore(ctx, tx, known); err != nil {
-			return err
-		}
-	}
-	if known.OrderID != r.OrderID || known.Amount.Amount != r.Amount || (r.Payment != "" && known.Payment != r.Payment) {
-		return apperr.New(apperr.Conflict, "The refund %s exists for another order, payment or amount.", r.ID)
-	}
-	return nil
+	_, err = tx.Exec(ctx, `
+		INSERT INTO refunds (public_id, order_id, payment_id, op_key, amount, currency, reason, requested_by, state)
+		VALUES ($1, $2, $3, $4, $5, $6, $7, $8, 'requested')`,
+		r.ID, pay.OrderID, pay.ID, key, r.Amount, pay.Amount.Currency, r.Reason, r.Actor)
+	return insertError(r.ID, err)
 }
 
-// refundable is the amount to give back: what is asked for, or all that is left for 0.
-func (p payment) refundable(asked int64) (int64, error) {
-	if p.state != paymentCaptured {
-		return 0, apperr.New(apperr.Conflict, "Nothing was taken of this payment, so there is nothing to give back. A hold is given up with a void.")
+// importRefund records a refund found at Stripe, unless it is recorded already.
+//
+// If the refund is ours but a restore erased the request, importRefund recreates the request under its original ID.
+// The operation then finds the refund at Stripe, and the client's retry is an ordinary duplicate.
+func (s *Service) importRefund(ctx context.Context, tx pgx.Tx, pay Payment, r stripe.Refund) error {
+	if err := lockOrderPayments(ctx, tx, pay.OrderID); err != nil {
+		return err
 	}
-	left := p.amount - p.refunded
-	if asked > left || left == 0 {
-		return 0, apperr.New(apperr.Invalid, "Of this payment, %s is left to give back.", money.Money{Amount: left, Currency: p.currency})
+	if _, found, err := queryRefund(ctx, tx, "r.provider_ref = $1", r.ID); found || err != nil {
+		return err
 	}
-	if asked == 0 {
-		return left, nil
+
+	id := r.Metadata[stripe.MetadataRefund]
+	if key, err := pay.refundParams(id, r.Amount).spec().Key(); err == nil && key == r.Operation {
+		existing, found, err := queryRefund(ctx, tx, "r.public_id = $1", id)
+		if err != nil || existing.OpKey == key && existing.State == StateRequested {
+			return err // its operation will record it
+		}
+		if !found {
+			return createRefund(ctx, tx, s.ops, pay, RefundRequest{
+				ID: id, Amount: r.Amount,
+				Reason: reasonRecovered, Actor: actorRecovery, Source: operations.SourceReconcile,
+			})
+		}
 	}
-	return asked, wholeSteps(asked, p.currency)
+
+	var state string
+	switch r.Status {
+	case stripe.StatusSucceeded:
+		state = StateSucceeded
+	case stripe.StatusFailed, stripe.StatusCanceled:
+		state = StateFailed
+	default:
+		return nil // Stripe sends another event when it is final
+	}
+	_, err := tx.Exec(ctx, `
+		INSERT INTO refunds (public_id, provider_ref, order_id, payment_id, amount, currency, state, requested_by,
+			reason, finalized_at)
+		VALUES ($1, $1, $2, $3, $4, $5, $6, $7, 'created in Stripe', clock_timestamp())`,
+		r.ID, pay.OrderID, pay.ID, r.Amount, r.Currency, state, actorProvider)
+	if err != nil || state == StateFailed {
+		return insertError(r.ID, err)
+	}
+	return publishRefunded(ctx, tx, pay.refundParams(r.ID, r.Amount))
+}
+
+// finalizeRefund ends the request and publishes its result. An empty failureMessage means success.
+func finalizeRefund(ctx context.Context, tx pgx.Tx, op operations.Operation, stripeID, failureMessage string) error {
+	if err := lockOrderPayments(ctx, tx, orderIDOf(op)); err != nil {
+		return err
+	}
+	var id string
+	err := tx.QueryRow(ctx, `
+		UPDATE refunds
+		SET provider_ref = nullif(@ref, ''), `+setFinalized+`
+		WHERE op_key = @key AND state = 'requested'
+		RETURNING public_id`, pgx.NamedArgs{"key": op.Key, "ref": stripeID, "failure": failureMessage}).Scan(&id)
+	if err != nil {
+		return fmt.Errorf("finalizing refund %s: %w", op.Key, err)
+	}
+
+	refund, err := FindRefund(ctx, tx, id)
+	if err != nil {
+		return err
+	}
+	if refund.State == StateFailed {
+		return publish(ctx, tx, TopicRefundFailed, refund.OrderID, refund.params())
+	}
+	return publishRefunded(ctx, tx, refund.params())
+}
+
+// publishRefunded publishes a refund with the order's current totals. The caller has locked the order's payments.
+func publishRefunded(ctx context.Context, tx pgx.Tx, p RefundParams) error {
+	event := Refunded{RefundParams: p}
+	err := tx.QueryRow(ctx, `
+		SELECT sum(amount),
+			sum(amount) - (SELECT sum(amount) FROM refunds WHERE order_id = $1 AND state = 'succeeded'),
+			clock_timestamp()
+		FROM payments
+		WHERE order_id = $1`, p.OrderID).Scan(&event.Paid, &event.Net, &event.At)
+	if err != nil {
+		return fmt.Errorf("summing the payments of order %d: %w", p.OrderID, err)
+	}
+	return publish(ctx, tx, TopicRefunded, p.OrderID, event)
+}
+
+// FindRefund returns the refund with a public ID, or a NotFound error.
+func FindRefund(ctx context.Context, db postgres.DB, id string) (Refund, error) {
+	refund, found, err := queryRefund(ctx, db, "r.public_id = $1", id)
+	if err == nil && !found {
+		err = apperr.New(apperr.NotFound, "There is no such refund.")
+	}
+	return refund, err
+}
+
+// ListRefunds returns the refunds that match f, newest first.
+func ListRefunds(ctx context.Context, db postgres.DB, f ListFilter) ([]Refund, error) {
+	where, args := f.clauses("r")
+	return queryRefunds(ctx, db, where, args)
+}
+
+// RefundedOrders returns an entry for each of the orders that has a successful refund. The value is true if
+// everything captured for the order, including tips, has been refunded.
+func RefundedOrders(ctx context.Context, db postgres.DB, orderIDs []int64) (map[int64]bool, error) {
+	rows, _ := db.Query(ctx, `
+		SELECT order_id, sum(amount) >= (SELECT sum(p.amount) FROM payments p WHERE p.order_id = r.order_id)
+		FROM refunds r
+		WHERE order_id = ANY($1) AND state = 'succeeded'
+		GROUP BY order_id`, orderIDs)
+	var (
+		id       int64
+		full     bool
+		refunded = map[int64]bool{}
+	)
+	if _, err := pgx.ForEachRow(rows, []any{&id, &full}, func() error { refunded[id] = full; return nil }); err != nil {
+		return nil, fmt.Errorf("finding refunded orders: %w", err)
+	}
+	return refunded, nil
+}
+
+const selectRefunds = `
+	SELECT r.id, r.public_id, r.order_id, (SELECT public_id FROM orders WHERE id = r.order_id),
+		p.id, p.public_id, p.provider_ref, coalesce(r.op_key, ''), coalesce(r.provider_ref, ''),
+		r.amount, r.currency, r.state, r.reason, r.requested_by, coalesce(r.failure_message, ''),
+		r.created_at, r.finalized_at, r.reversed_at
+	FROM refunds r
+	JOIN payments p ON p.id = r.payment_id
+	WHERE `
+
+func queryRefunds(ctx context.Context, db postgres.DB, where string, args ...any) ([]Refund, error) {
+	rows, _ := db.Query(ctx, selectRefunds+where, args...)
+	return scanAll(rows, func(r *Refund) []any {
+		return []any{
+			&r.ID, &r.PublicID, &r.OrderID, &r.OrderPublicID,
+			&r.PaymentID, &r.Payment, &r.PaymentIntent, &r.OpKey, &r.ProviderRef,
+			&r.Amount.Amount, &r.Amount.Currency, &r.State, &r.Reason, &r.RequestedBy, &r.FailureMessage,
+			&r.CreatedAt, &r.FinalizedAt, &r.ReversedAt,
+		}
+	})
+}
+
+func queryRefund(ctx context.Context, db postgres.DB, where string, args ...any) (Refund, bool, error) {
+	return firstRow(queryRefunds(ctx, db, where, args...))
 }

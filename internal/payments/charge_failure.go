@@ -1,0 +1,213 @@
+package payments
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+
+	"github.com/jackc/pgx/v5"
+
+	"shop/internal/operations"
+	"shop/internal/payments/stripe"
+	"shop/internal/platform/money"
+)
+
+// failure is why a charge ends without a payment.
+type failure struct {
+	Outcome operations.Outcome `json:"outcome"`
+	Code    string             `json:"code"`
+	Detail  string             `json:"detail"`  // for operators
+	Message string             `json:"message"` // for the customer
+}
+
+func (f *failure) Error() string { return f.Detail }
+
+// messageNotCharged is shown to the customer when the card is not at fault.
+const messageNotCharged = "The payment could not be made. Nothing was charged."
+
+var (
+	failureCanceled = &failure{
+		Outcome: operations.Canceled, Code: "canceled",
+		Detail:  "the PaymentIntent was canceled",
+		Message: "The payment was canceled.",
+	}
+	failureAuthenticationTimeout = &failure{
+		Outcome: operations.Canceled, Code: "authentication_abandoned",
+		Detail:  "the customer did not complete 3D Secure in time",
+		Message: "The payment was not confirmed with the bank in time.",
+	}
+	failureConfirmTimeout = &failure{
+		Outcome: operations.Canceled, Code: "provider_unavailable",
+		Detail:  "the PaymentIntent could not be confirmed in time",
+		Message: "The payment could not be made in time. Nothing was charged.",
+	}
+	failureWrongAmount = &failure{
+		Outcome: operations.Failed, Code: "amount_mismatch",
+		Detail:  "the PaymentIntent was created with a different amount or currency",
+		Message: messageNotCharged,
+	}
+	failureMismatchRefunded = &failure{
+		Outcome: operations.Canceled, Code: "amount_mismatch",
+		Detail:  "the payment had a different amount or currency and was refunded in Stripe",
+		Message: "The payment did not match your order and was refunded in full.",
+	}
+	failureOrphanReturned = &failure{
+		Outcome: operations.Canceled, Code: "payment_returned",
+		Detail:  "an operator returned the payment while it had no order",
+		Message: "Your earlier payment is being refunded. Please pay again.",
+	}
+)
+
+func declineFailure(e *stripe.Error) *failure {
+	return &failure{
+		Outcome: operations.Declined, Code: cmp.Or(e.DeclineCode, e.Code),
+		Detail: operations.CleanText(e.Error()), Message: e.CustomerMessage(),
+	}
+}
+
+// failureOf returns a failure if retrying the create or confirm request that returned err cannot succeed.
+func (c *charge) failureOf(err error) *failure {
+	e, ok := errors.AsType[*stripe.Error](err)
+	if !ok {
+		return nil
+	}
+	f := &failure{Outcome: operations.Failed, Detail: operations.CleanText(e.Error()), Message: messageNotCharged}
+	switch class := stripe.Classify(e, 0); {
+	case class == stripe.ClassDeclined:
+		return declineFailure(e)
+	case isKeyConflict(e):
+		f.Code = e.Type
+	case e.Replayed && e.Status >= http.StatusInternalServerError:
+		f.Code = "provider_unavailable" // Stripe replays the error for as long as it keeps the key
+	case e.Code == "amount_too_small" || e.Code == "amount_too_large":
+		f.Code, f.Message = e.Code, "This amount cannot be charged to a card. Nothing was charged."
+	case class == stripe.ClassInvalid && c.lease.Reason == ReasonRequestRejected:
+		f.Code = string(ReasonRequestRejected) // rejected again after an operator's retry
+	default:
+		return nil
+	}
+	return f
+}
+
+// reasonToCancel returns why an unpaid PaymentIntent must be canceled, or nil if the charge can go on.
+func (c *charge) reasonToCancel(intent stripe.PaymentIntent) *failure {
+	timedOut := !c.saved.AuthenticateBy.IsZero() && !c.lease.UpdatedAt.Before(c.saved.AuthenticateBy)
+	switch {
+	case intent.Status == stripe.StatusRequiresAction && timedOut:
+		return failureAuthenticationTimeout
+	case intent.Status != stripe.StatusRequiresPaymentMethod && intent.Status != stripe.StatusRequiresConfirmation:
+		return nil
+	case c.saved.Failure != nil:
+		return c.saved.Failure
+	case intent.LastError != nil:
+		return declineFailure(intent.LastError)
+	case c.confirmSent:
+		return c.failureOf(c.confirmErr)
+	case intent.Amount != c.params.Amount || intent.Currency != c.params.Currency:
+		return failureWrongAmount
+	case c.keyExpired(c.lease):
+		return failureConfirmTimeout // the customer no longer expects the charge
+	}
+	return nil
+}
+
+// cancel cancels the PaymentIntent, which could otherwise still succeed after the customer has paid with another.
+// If it has succeeded already, Stripe refuses and the next step records the payment.
+//
+// A crash after the call leaves a canceled PaymentIntent that does not say why, so f is checkpointed first.
+func (c *charge) cancel(ctx context.Context, f *failure) (stripe.PaymentIntent, error) {
+	if c.cancelSent {
+		return stripe.PaymentIntent{}, errNoProgress
+	}
+	c.cancelSent, c.saved.Failure = true, f
+	if err := c.save(ctx); err != nil {
+		return stripe.PaymentIntent{}, err
+	}
+	return c.cancelIntent(ctx, c.lease, c.lease.ProviderRef)
+}
+
+func (c *charge) whyCanceled(intent stripe.PaymentIntent) *failure {
+	switch {
+	case c.saved.Failure != nil:
+		return c.saved.Failure
+	case intent.LastError != nil:
+		return declineFailure(intent.LastError)
+	}
+	return failureCanceled
+}
+
+// recordFailure completes a charge that can no longer succeed, which allows a new attempt with a new key.
+func (c *charge) recordFailure(ctx context.Context, f *failure) error {
+	if f.Outcome == operations.Failed {
+		c.log.ErrorContext(ctx, "charge failed", "op_key", c.lease.Key, "code", f.Code, "error", f.Detail)
+	}
+	p := c.params
+	completion := operations.Completion{Outcome: f.Outcome, Error: f.Detail, Result: ChargeResult{
+		PaymentIntent: c.lease.ProviderRef, Amount: p.Amount, Currency: p.Currency, DeclineCode: f.Code,
+	}}
+	return c.lease.Complete(ctx, completion, func(ctx context.Context, tx pgx.Tx) error {
+		if p.isAdditional() {
+			return finalizeAdditionalCharge(ctx, tx, c.lease.Key, f.Detail)
+		}
+		if err := c.orders.EndReview(ctx, tx, p.OrderID); err != nil {
+			return err
+		}
+		return c.orders.MarkPaymentFailed(ctx, tx, p.OrderID, f.Message)
+	})
+}
+
+// handleMismatch opens a review for a PaymentIntent that captured or authorized the wrong amount. It never pays the
+// order. Once all of it has been refunded in Stripe, a retry of the operation ends the attempt.
+func (c *charge) handleMismatch(ctx context.Context, intent stripe.PaymentIntent) error {
+	if intent.Status == stripe.StatusRequiresCapture && c.params.Capture != CaptureManual {
+		return markUnexpectedStatus(ctx, c.lease, intent)
+	}
+	returned, err := c.fullyReturned(ctx, intent)
+	if err != nil {
+		return err
+	}
+	if returned {
+		return c.recordFailure(ctx, failureMismatchRefunded)
+	}
+
+	expected := money.Money{Amount: c.params.Amount, Currency: c.params.Currency}
+	received := money.Money{Amount: cmp.Or(intent.Received, intent.Capturable), Currency: intent.Currency}
+	stuck := mismatchParams(intent.ID, received, expected)
+	return c.lease.MarkStuck(ctx, stuck, func(ctx context.Context, tx pgx.Tx) error {
+		err := insertReview(ctx, tx, Review{
+			Intent: intent.ID, OrderID: c.params.OrderID, OpKey: c.lease.Key,
+			Expected: expected, Received: received, Note: stuck.Error,
+		})
+		if err != nil {
+			return err
+		}
+		return c.orders.MarkNeedsReview(ctx, tx, c.params.OrderID)
+	})
+}
+
+// fullyReturned reports whether refunds and lost disputes have returned everything that intent captured.
+func (c *charge) fullyReturned(ctx context.Context, intent stripe.PaymentIntent) (bool, error) {
+	if intent.Received == 0 {
+		return false, nil
+	}
+	refunds, err := c.listRefunds(ctx, c.lease, intent.ID)
+	if err != nil {
+		return false, err
+	}
+	returned, err := c.gateway.AmountLost(ctx, intent.ID, intent.Received)
+	for _, r := range refunds {
+		if r.Status == stripe.StatusSucceeded {
+			returned += r.Amount
+		}
+	}
+	return returned >= intent.Received, err
+}
+
+func mismatchParams(stripeID string, actual, expected money.Money) operations.StuckParams {
+	return operations.StuckParams{
+		Reason: ReasonAmountMismatch,
+		Error:  fmt.Sprintf("Stripe reports %s for %s, but %s was requested", actual, stripeID, expected),
+	}
+}

@@ -1,0 +1,163 @@
+package payments
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"regexp"
+	"strconv"
+	"time"
+
+	"shop/internal/operations"
+	"shop/internal/orders"
+	"shop/internal/payments/stripe"
+)
+
+// Method is how a customer pays. Set either PaymentMethod or ConfirmationToken.
+type Method struct {
+	PaymentMethod     string        `json:"payment_method,omitempty"`     // pm_…
+	ConfirmationToken string        `json:"confirmation_token,omitempty"` // ctoken_…; single use, valid for 12 hours
+	ShopURL           string        `json:"shop_url,omitempty"`           // origin to return to after 3D Secure
+	Capture           CaptureMethod `json:"capture_method,omitempty"`     // default CaptureAutomatic
+}
+
+// CaptureMethod is when an order's initial charge is captured.
+type CaptureMethod string
+
+// Capture methods.
+const (
+	CaptureAutomatic CaptureMethod = "automatic"
+	CaptureManual    CaptureMethod = "manual" // authorize only; the authorization expires after about seven days
+)
+
+// ParseCaptureMethod parses a capture method and reports whether it is valid. Empty means CaptureAutomatic.
+func ParseCaptureMethod(text string) (CaptureMethod, bool) {
+	m := cmp.Or(CaptureMethod(text), CaptureAutomatic)
+	return m, m == CaptureAutomatic || m == CaptureManual
+}
+
+var paymentMethodPattern = regexp.MustCompile(`^(pm|ctoken)_[A-Za-z0-9_]{1,120}$`)
+
+// IsPaymentMethodID reports whether id has the form of a PaymentMethod or ConfirmationToken ID.
+func IsPaymentMethodID(id string) bool { return paymentMethodPattern.MatchString(id) }
+
+// ChargeParams are the frozen parameters of a charge, and the payload of TopicRetry and TopicChargeRequested.
+type ChargeParams struct {
+	OrderID       int64     `json:"order_id"`
+	OrderPublicID string    `json:"order_public_id"`
+	OrderPlacedAt time.Time `json:"order_placed_at,omitzero"` // zero for attempt 1, which is as old as its order
+	Attempt       int       `json:"attempt,omitzero"`         // initial charge only, from 1
+	PaymentID     string    `json:"payment_id,omitempty"`     // additional charge only
+	Purpose       Purpose   `json:"purpose,omitempty"`        // additional charge only
+	Sequence      int       `json:"sequence,omitzero"`        // additional charge only, from 1 within the purpose
+
+	// Sent on create. These must not depend on the order number, the sequence or the payment method, all of which
+	// can differ when a request is retried after a restore.
+	Amount      int64             `json:"amount"` // minor units
+	Currency    string            `json:"currency"`
+	Description string            `json:"description"`
+	Metadata    map[string]string `json:"metadata"` // IDs only
+	MethodTypes []string          `json:"payment_method_types"`
+	Capture     CaptureMethod     `json:"capture_method,omitempty"` // empty unless manual
+
+	// Sent on confirm.
+	Method    Method `json:"method"`
+	ReturnURL string `json:"return_url,omitempty"`
+}
+
+// ChargeSpec returns the initial charge for an orders.TopicPlaced payload.
+func ChargeSpec(payload []byte) (operations.Spec, error) {
+	p, err := firstAttempt(payload)
+	return p.spec(), err
+}
+
+// RetrySpec returns the charge for a TopicRetry payload.
+func RetrySpec(payload []byte) (operations.Spec, error) {
+	return decodeSpec(payload, ChargeParams.spec)
+}
+
+// AdditionalChargeSpec returns the charge for a TopicChargeRequested payload.
+func AdditionalChargeSpec(payload []byte) (operations.Spec, error) {
+	return decodeSpec(payload, ChargeParams.spec)
+}
+
+// InitialChargeKey returns the operation key of an attempt at an order's initial charge.
+func InitialChargeKey(orderPublicID string, attempt int) operations.Key {
+	key, _ := ChargeParams{OrderPublicID: orderPublicID, Attempt: attempt}.spec().Key() // a public ID always encodes
+	return key
+}
+
+// paymentIDLength is the number of characters of the operation key that PaymentID uses.
+const paymentIDLength = 26
+
+// PaymentID returns the public ID of an initial charge, and of its payment if it succeeds.
+func PaymentID(key operations.Key) string { return "pay_" + string(key)[:paymentIDLength] }
+
+func firstAttempt(payload []byte) (ChargeParams, error) {
+	var order orders.Placement
+	if err := json.Unmarshal(payload, &order); err != nil {
+		return ChargeParams{}, fmt.Errorf("decoding %s: %w", orders.TopicPlaced, err)
+	}
+	p := ChargeParams{
+		OrderID: order.OrderID, OrderPublicID: order.PublicID, Attempt: 1,
+		Amount: order.Amount, Currency: order.Currency,
+	}
+	if err := json.Unmarshal(order.Payment, &p.Method); err != nil {
+		return p, fmt.Errorf("decoding the payment method of order %d: %w", p.OrderID, err)
+	}
+	return p.freeze(), nil
+}
+
+// freeze fills in the derived request fields. They are stored so that a later release retries with the same values.
+func (p ChargeParams) freeze() ChargeParams {
+	p.Description = "Order " + p.OrderPublicID
+	p.MethodTypes = []string{"card"}
+	p.Metadata = map[string]string{stripe.MetadataOrder: p.OrderPublicID}
+	if p.isAdditional() {
+		p.Metadata[stripe.MetadataCharge], p.Metadata["purpose"] = p.PaymentID, string(p.Purpose)
+	} else {
+		p.Metadata["attempt"] = strconv.Itoa(p.Attempt)
+	}
+	if p.Method.Capture == CaptureManual {
+		p.Capture = CaptureManual
+	}
+	if p.Method.ShopURL != "" {
+		p.ReturnURL = p.Method.ShopURL + "/orders/" + p.OrderPublicID + "/return"
+	}
+	return p
+}
+
+func (p ChargeParams) spec() operations.Spec {
+	return newSpec(ChargeKind, p.OrderID, identity{Order: p.OrderPublicID, Attempt: p.Attempt, Payment: p.PaymentID}, p)
+}
+
+func (p ChargeParams) isAdditional() bool { return p.Purpose != "" }
+
+// CreateParams returns the request that creates the charge's PaymentIntent.
+func (p ChargeParams) CreateParams() stripe.CreateParams {
+	return stripe.CreateParams{
+		Amount: p.Amount, Currency: p.Currency, Description: p.Description, Metadata: p.Metadata,
+		MethodTypes: p.MethodTypes, ManualCapture: p.Capture == CaptureManual,
+	}
+}
+
+// ConfirmParams returns the request that confirms the charge's PaymentIntent.
+func (p ChargeParams) ConfirmParams(intentID string) stripe.ConfirmParams {
+	return stripe.ConfirmParams{
+		PaymentIntent: intentID, ReturnURL: p.ReturnURL,
+		PaymentMethod: p.Method.PaymentMethod, ConfirmationToken: p.Method.ConfirmationToken,
+	}
+}
+
+// paidBy reports whether intent has captured, or with manual capture has authorized, the requested amount.
+func (p ChargeParams) paidBy(intent stripe.PaymentIntent) bool {
+	switch {
+	case intent.Currency != p.Currency:
+		return false
+	case p.Capture != CaptureManual:
+		return intent.Received == p.Amount
+	case intent.Status == stripe.StatusRequiresCapture:
+		return intent.Capturable == p.Amount
+	}
+	return intent.Amount == p.Amount || intent.Received == p.Amount // already captured, possibly in part
+}

@@ -1,0 +1,232 @@
+package payments_test
+
+import (
+	"fmt"
+	"net/http"
+	"net/url"
+	"path"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"shop/internal/operations"
+	"shop/internal/orders"
+	"shop/internal/payments"
+	pt "shop/internal/payments/paymentstest"
+	"shop/internal/payments/stripe"
+)
+
+// https://github.com/theopenco/llmgateway/pull/3036, https://github.com/jackc/pgx/issues/780
+func TestCharge_RecoversFromAFailedCommit(t *testing.T) {
+	t.Parallel()
+	for write, when := range map[string]string{"checkpoint": "NEW.provider_ref <> ''", "result": "NEW.state = 'done'"} {
+		t.Run(write, func(t *testing.T) {
+			t.Parallel()
+			f := pt.New(t)
+			order, key := f.Place(pt.Visa)
+			f.Exec(`
+				CREATE FUNCTION fail() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN RAISE serialization_failure; END $$;
+				CREATE CONSTRAINT TRIGGER fail AFTER UPDATE ON operations INITIALLY DEFERRED
+					FOR EACH ROW WHEN (` + when + `) EXECUTE FUNCTION fail()`)
+			_, err := f.Ops.Do(t.Context(), key, operations.DoOptions{}, f.Handle)
+			require.ErrorContains(t, err, "40001")
+			require.Equal(t, orders.Placed, f.Order(order).State)
+
+			f.Exec(`DROP TRIGGER fail ON operations; UPDATE operations SET due_at = clock_timestamp()`)
+			require.EqualValues(t, 2, f.Run(key).Fence)
+			f.RequirePaidOnce(order, key)
+		})
+	}
+}
+
+func TestCharge_TimeoutIsAnUnknownOutcome(t *testing.T) {
+	t.Parallel()
+	f := pt.New(t)
+	order, key := f.Place(pt.Visa)
+	f.Configure(stripe.Config{Timeout: time.Second})
+	require.True(t, runWithFault(f, key, "slow_after", pt.ConfirmIntent).OutcomeUnknown)
+	require.True(t, runWithFault(f, key, "unauthorized", "").OutcomeUnknown, "a 401 says nothing about the confirm")
+	f.Run(key)
+	f.RequirePaidOnce(order, key)
+}
+
+// https://github.com/dimagi/commcare-hq/pull/33509
+func TestCharge_NeverRecordsAPaymentTwice(t *testing.T) {
+	t.Parallel()
+	f := pt.New(t)
+	_, key := f.Place(pt.Visa)
+	f.Run(key)
+	f.Exec(`
+		UPDATE operations
+		SET state = 'pending', due_at = now(), outcome = NULL, finished_at = NULL, provider_ref = NULL`)
+
+	_, err := f.Ops.Do(t.Context(), key, operations.DoOptions{}, f.Handle)
+	require.Error(t, err)
+	require.Equal(t, 1, f.Count(`SELECT count(*) FROM payments`))
+	require.Len(t, f.Charged(), 1)
+}
+
+// https://github.com/polarsource/polar/pull/4846
+func TestCharge_UnknownOutcomeAcrossTheKeyWindow(t *testing.T) {
+	t.Parallel()
+	const (
+		lost, applied, stored500 = "html_502", "html_502_with_effect", "error_500_with_effect"
+		create, confirm, cancel  = pt.CreateIntent, pt.ConfirmIntent, pt.CancelIntent
+	)
+	for _, tc := range []struct {
+		fault, endpoint string
+		hours           time.Duration
+		outcome         operations.Outcome // empty if stuck
+		writes          []string
+	}{
+		{lost, create, 19, operations.Succeeded, []string{create, confirm}},
+		{lost, create, 21, "", nil},
+		{applied, create, 19, operations.Succeeded, []string{create, confirm}},
+		{applied, create, 25, operations.Canceled, []string{cancel}},
+		{stored500, create, 19, operations.Succeeded, []string{create, confirm}},
+		{stored500, create, 25, operations.Canceled, []string{cancel}},
+		{lost, confirm, 19, operations.Succeeded, []string{confirm}},
+		{lost, confirm, 25, operations.Canceled, []string{cancel}},
+		{applied, confirm, 25, operations.Succeeded, nil},
+		{stored500, confirm, 168, operations.Succeeded, nil},
+	} {
+		t.Run(fmt.Sprintf("%s %s %dh", tc.fault, path.Base(tc.endpoint), tc.hours), func(t *testing.T) {
+			t.Parallel()
+			f := pt.New(t)
+			order, key := f.Place(pt.Visa)
+			require.True(t, runWithFault(f, key, tc.fault, tc.endpoint).OutcomeUnknown)
+			f.Advance(tc.hours * time.Hour)
+			require.Equal(t, tc.writes, writesDuring(f, func() { f.Run(key) }))
+			require.Equal(t, tc.outcome, f.Op(key).Outcome)
+
+			if tc.outcome == "" {
+				require.Equal(t, payments.ReasonKeyExpired, f.Op(key).Reason)
+				f.Abandon(key)
+			}
+			if tc.outcome != operations.Succeeded {
+				require.Empty(t, f.Charged())
+				require.Contains(t, f.Order(order).Reason, "Nothing was charged")
+				key = f.RequestRetry(order, 1, pt.Visa)
+				f.Run(key)
+			}
+			f.RequirePaidOnce(order, key)
+		})
+	}
+}
+
+func TestCharge_IsSentAfterALongOutage(t *testing.T) {
+	t.Parallel()
+	f := pt.New(t)
+	order, key := f.Place(pt.Visa)
+	f.Fault("html_502", "", 0)
+	for !f.Gateway.BreakerOpen() {
+		f.Gateway.Probe(t.Context())
+	}
+	op := f.Run(key)
+	require.Equal(t, payments.ReasonProviderUnavailable, op.Reason)
+	require.Zero(t, op.Attempts)
+
+	f.Advance(48 * time.Hour)
+	f.ClearFaults()
+	f.Configure(stripe.Config{})
+	f.Run(key)
+	f.RequirePaidOnce(order, key)
+}
+
+func TestCharge_Replayed500EndsTheAttempt(t *testing.T) {
+	t.Parallel()
+	for write, read := range map[string]string{pt.CreateIntent: pt.ListIntents, pt.ConfirmIntent: pt.RetrieveIntent} {
+		f := pt.New(t)
+		order, key := f.Place(pt.Visa)
+		runWithFault(f, key, "error_500_without_effect", write)
+		require.True(t, runWithFault(f, key, "rate_limit", read).OutcomeUnknown, "a failed read proves nothing")
+
+		op := f.Run(key)
+		require.Equal(t, operations.Failed, op.Outcome)
+		if write == pt.ConfirmIntent {
+			require.Equal(t, stripe.StatusCanceled, f.Intent(op.ProviderRef).Status)
+		}
+		key = f.RequestRetry(order, 1, pt.Visa)
+		f.Run(key)
+		f.RequirePaidOnce(order, key)
+		f.RequireInvariants()
+	}
+}
+
+// https://github.com/bigcommerce/checkout-js/pull/1488
+func TestCharge_RecordsAPaymentThatWinsARace(t *testing.T) {
+	t.Parallel()
+	for call, fault := range map[string]string{"confirm": "html_502", "cancel": "error_500_without_effect"} {
+		f := pt.New(t)
+		order, key := f.Place(pt.Visa)
+		intent := runWithFault(f, key, fault, pt.ConfirmIntent).ProviderRef
+		f.Intercept(func(_ http.ResponseWriter, r *http.Request) bool {
+			if path.Base(r.URL.Path) == call {
+				confirmInStripe(f, intent)
+			}
+			return false
+		})
+		f.Run(key)
+		f.RequirePaidOnce(order, key)
+	}
+}
+
+// https://github.com/Medical-Software-Foundation/canvas/pull/243
+func TestCharge_IdempotencyErrorIsNotADecline(t *testing.T) {
+	t.Parallel()
+	f := pt.New(t)
+	order, key := f.Place(pt.Visa)
+	requireFailed := func() {
+		op := f.Run(key)
+		require.Equal(t, operations.Failed, op.Outcome)
+		require.Equal(t, stripe.StatusCanceled, f.Intent(op.ProviderRef).Status)
+		require.Equal(t, "The payment could not be made. Nothing was charged.", f.Order(order).Reason)
+		require.Empty(t, f.Charged())
+	}
+
+	// The create key was used for another amount.
+	createUnderKey(f, key, 77)
+	require.True(t, runWithFault(f, key, "rate_limit", pt.ListIntents).OutcomeUnknown)
+	requireFailed()
+
+	// The confirm key was used for another PaymentIntent.
+	key = f.RequestRetry(order, 1, pt.Visa)
+	other, _, err := f.Gateway.CreateIntent(t.Context(), "other", f.Params(key).CreateParams())
+	require.NoError(t, err)
+	_, _, err = f.Gateway.ConfirmIntent(t.Context(), key,
+		stripe.ConfirmParams{PaymentIntent: other.ID, PaymentMethod: pt.Declined})
+	require.ErrorContains(t, err, "declined")
+	requireFailed()
+	require.Equal(t, 2, strings.Count(f.Logs.String(), "level=ERROR"))
+
+	// The create key was used for the same amount, for example by another release.
+	key = f.RequestRetry(order, 2, pt.Visa)
+	intent := createUnderKey(f, key, 3600)
+	require.Equal(t, intent, f.Run(key).ProviderRef)
+	f.RequirePaidOnce(order, key)
+}
+
+func TestCharge_SearchResumesAfterErrors(t *testing.T) {
+	t.Parallel()
+	f := pt.New(t)
+	_, key := f.Place(pt.Visa)
+	intent := createUnderKey(f, key, 3600)
+	for range 110 {
+		f.API(http.MethodPost, "/v1/payment_intents", url.Values{"amount": {"100"}, "currency": {"usd"}}, nil)
+	}
+	f.Advance(30 * time.Hour)
+
+	var pages atomic.Int64
+	f.Intercept(func(w http.ResponseWriter, r *http.Request) bool {
+		fail := r.URL.Path == "/v1/payment_intents" && pages.Add(1)%2 == 0
+		if fail {
+			w.WriteHeader(http.StatusBadGateway)
+		}
+		return fail
+	})
+	require.Equal(t, operations.Waiting, f.Run(key).State)
+	require.Equal(t, intent, f.Succeed(key).ProviderRef)
+}

@@ -1,0 +1,275 @@
+package payments
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"shop/internal/operations"
+	"shop/internal/orders"
+	"shop/internal/outbox"
+	"shop/internal/platform/apperr"
+	"shop/internal/platform/money"
+)
+
+// Charge topics. The result of an initial charge is published by the orders package.
+const (
+	TopicRetry           outbox.Topic = "payment.requested"       // a new attempt at the initial charge
+	TopicCheck           outbox.Topic = "payment.check_requested" // a status check
+	TopicChargeRequested outbox.Topic = "charge.requested"        // an additional charge
+	TopicCharged         outbox.Topic = "charge.succeeded"
+	TopicChargeFailed    outbox.Topic = "charge.failed"
+)
+
+// MaxAttempts is the number of attempts allowed at an order's initial charge. It limits card testing.
+const MaxAttempts = 20
+
+// TypeUndecided is the problem type for charging an order whose previous charge has no outcome yet.
+const TypeUndecided = "payment-undecided"
+
+// Purpose is what an additional charge is for.
+type Purpose string
+
+// Purposes of additional charges.
+const (
+	Balance Purpose = "balance" // the rest of the order's total
+	Partial Purpose = "partial" // part of the balance
+	Tip     Purpose = "tip"     // on top of the total
+)
+
+// Check is the payload of TopicCheck.
+type Check struct {
+	OpKey operations.Key `json:"op_key"`
+}
+
+// RequestCheck requests an immediate status check of a charge, unless it is done.
+func RequestCheck(ctx context.Context, tx pgx.Tx, op operations.Operation) error {
+	if op.State == operations.Done {
+		return nil
+	}
+	return outbox.Append(ctx, tx, TopicCheck, op.SubjectType, op.SubjectID, Check{OpKey: op.Key})
+}
+
+// RequestRetry starts the attempt after failedAttempt at an order's initial charge. It does nothing if the order is
+// not in the payment_failed state or that attempt already exists. It returns a Conflict after MaxAttempts.
+func RequestRetry(
+	ctx context.Context, tx pgx.Tx, ops *operations.Store, store *orders.Store,
+	order orders.Order, failedAttempt int, m Method,
+) (started bool, err error) {
+	order, err = orders.Lock(ctx, tx, order.ID)
+	if err != nil || order.State != orders.PaymentFailed {
+		return false, err
+	}
+	last, found, err := LastCharge(ctx, tx, order.ID)
+	if err != nil || !found || AttemptOf(last) != failedAttempt {
+		return false, err
+	}
+	if failedAttempt >= MaxAttempts {
+		return false, apperr.New(apperr.Conflict,
+			"Payment for this order was tried %d times. Nothing was charged. Please place a new order.", failedAttempt)
+	}
+
+	if _, err := store.Reopen(ctx, tx, order.ID); err != nil {
+		return false, err
+	}
+	m.Capture = CaptureMethodOf(last)
+	p := laterChargeParams(order, m)
+	p.Attempt = failedAttempt + 1
+	_, err = submit(ctx, tx, ops, operations.SourceHTTP, TopicRetry, p.freeze().spec())
+	return err == nil, err
+}
+
+func laterChargeParams(order orders.Order, m Method) ChargeParams {
+	return ChargeParams{
+		OrderID: order.ID, OrderPublicID: order.PublicID, OrderPlacedAt: order.PlacedAt.UTC(),
+		Amount: order.Total.Amount, Currency: order.Total.Currency, Method: m,
+	}
+}
+
+// ChargeRequest is a request to charge an existing order.
+type ChargeRequest struct {
+	ID      string // pay_…; a retry must use the same ID
+	OrderID int64
+	Purpose Purpose
+	Amount  int64 // minor units; optional for Balance
+	Method  Method
+	Actor   string
+	Source  operations.Source
+}
+
+// RequestCharge requests an order's next charge and returns its public ID. For the Balance of an order whose payment
+// failed, that is a new attempt at the initial charge, which ignores r.ID, so the caller must deduplicate requests.
+// Anything else goes to [RequestAdditionalCharge].
+func RequestCharge(
+	ctx context.Context, tx pgx.Tx, ops *operations.Store, store *orders.Store, r ChargeRequest,
+) (id string, err error) {
+	if err := r.validate(); err != nil {
+		return "", err
+	}
+	order, err := orders.Lock(ctx, tx, r.OrderID)
+	if err != nil {
+		return "", err
+	}
+	if order.State != orders.PaymentFailed || r.Purpose != Balance {
+		additional, _, err := RequestAdditionalCharge(ctx, tx, ops, r)
+		return additional.ID, err
+	}
+
+	if r.Amount != 0 && r.Amount != order.Total.Amount {
+		return "", invalidField("amount", "The order is unpaid. Omit the amount or use its total, %s.", order.Total)
+	}
+	last, found, err := LastCharge(ctx, tx, order.ID)
+	if !found {
+		return "", cmp.Or(err, fmt.Errorf("order %d failed without a charge", order.ID))
+	}
+	if _, err := RequestRetry(ctx, tx, ops, store, order, AttemptOf(last), r.Method); err != nil {
+		return "", err
+	}
+	return PaymentID(InitialChargeKey(order.PublicID, AttemptOf(last)+1)), nil
+}
+
+// RequestAdditionalCharge requests another charge for a paid order. It reserves the amount under a lock, so
+// concurrent requests, other than tips, cannot exceed the order's total.
+//
+// If r.ID exists, it returns that charge as a duplicate, or a Conflict if the request differs. While the initial
+// charge has no outcome, it returns a Conflict of TypeUndecided.
+func RequestAdditionalCharge(
+	ctx context.Context, tx pgx.Tx, ops *operations.Store, r ChargeRequest,
+) (c Charge, duplicate bool, err error) {
+	if err := r.validate(); err != nil {
+		return c, false, err
+	}
+	order, err := orders.Lock(ctx, tx, r.OrderID)
+	if err != nil {
+		return c, false, err
+	}
+
+	c, found, err := findCharge(ctx, tx, r.ID)
+	switch {
+	case found && (c.OrderID != r.OrderID || c.Purpose != r.Purpose || r.Amount != 0 && c.Amount.Amount != r.Amount):
+		return Charge{}, false, idConflict(r.ID)
+	case found || err != nil:
+		return c, found, err
+	case order.State == orders.Placed:
+		return c, false, apperr.New(apperr.Conflict, "The order's payment is in progress or its outcome is unknown. "+
+			"Wait for the result to avoid charging twice.").OfType(TypeUndecided)
+	case order.State != orders.Paid:
+		return c, false, apperr.New(apperr.Conflict,
+			"The order is %s. Only a paid order can have additional charges.", order.State)
+	}
+
+	if err := createAdditionalCharge(ctx, tx, ops, order, r); err != nil {
+		return c, false, err
+	}
+	c, err = FindCharge(ctx, tx, r.ID)
+	return c, false, err
+}
+
+// createAdditionalCharge reserves the amount and submits the operation. The caller has locked the order.
+func createAdditionalCharge(
+	ctx context.Context, tx pgx.Tx, ops *operations.Store, order orders.Order, r ChargeRequest,
+) error {
+	p := laterChargeParams(order, r.Method)
+	p.PaymentID, p.Purpose = r.ID, r.Purpose
+
+	var reserved int64
+	err := tx.QueryRow(ctx, `
+		SELECT coalesce(sum(amount) FILTER (WHERE state = 'requested' AND purpose <> 'tip'), 0),
+			coalesce(max(sequence) FILTER (WHERE purpose = $2), 0) + 1
+		FROM additional_charges
+		WHERE order_id = $1`, order.ID, r.Purpose).Scan(&reserved, &p.Sequence)
+	if err != nil {
+		return fmt.Errorf("summing the additional charges of order %d: %w", order.ID, err)
+	}
+	balance := money.Money{Amount: order.Total.Amount - order.AmountCaptured.Amount - reserved, Currency: p.Currency}
+	if err := r.validateAmount(balance); err != nil {
+		return err
+	}
+	p.Amount = cmp.Or(r.Amount, balance.Amount)
+
+	key, err := submit(ctx, tx, ops, r.Source, TopicChargeRequested, p.freeze().spec())
+	if err != nil {
+		return err
+	}
+	_, err = tx.Exec(ctx, `
+		INSERT INTO additional_charges
+			(public_id, order_id, purpose, sequence, op_key, amount, currency, requested_by, state)
+		VALUES ($1, $2, $3, $4, $5, $6, $7, $8, 'requested')`,
+		r.ID, order.ID, p.Purpose, p.Sequence, key, p.Amount, p.Currency, r.Actor)
+	return insertError(r.ID, err)
+}
+
+func (r ChargeRequest) validate() error {
+	switch {
+	case r.Purpose != Balance && r.Purpose != Partial && r.Purpose != Tip:
+		return invalidField("purpose", "Use balance, partial or tip.")
+	case r.Amount == 0 && r.Purpose != Balance:
+		return invalidField("amount", "The amount must be positive.")
+	case !IsPaymentMethodID(r.Method.PaymentMethod + r.Method.ConfirmationToken):
+		return invalidField("payment_method", "Use a payment method ID, such as pm_card_visa.")
+	case r.Method.Capture == CaptureManual:
+		return apperr.New(apperr.Invalid, "Only an order's initial charge supports manual capture.")
+	}
+	return validateRequest(r.ID, "pay", r.Actor, r.Amount)
+}
+
+func (r ChargeRequest) validateAmount(balance money.Money) error {
+	minimum := money.Money{Amount: money.Least(balance.Currency), Currency: balance.Currency}
+	maximum := money.Money{Amount: money.MaxAmount, Currency: balance.Currency}
+	switch {
+	case r.Purpose != Tip && (balance.Amount == 0 || r.Amount > balance.Amount):
+		return invalidField("amount", "Only %s is left to charge.", balance)
+	case r.Amount == 0:
+		return nil
+	case r.Purpose == Balance && r.Amount != balance.Amount:
+		return invalidField("amount", "The balance is %s. To charge less, use the purpose partial.", balance)
+	case r.Amount < minimum.Amount || r.Amount > maximum.Amount:
+		return invalidField("amount", "The amount must be at least %s and at most %s.", minimum, maximum)
+	}
+	return validateStep(r.Amount, balance.Currency)
+}
+
+// AdditionalChargeEvent is the payload of TopicCharged and TopicChargeFailed.
+type AdditionalChargeEvent struct {
+	ID            string    `json:"id"`
+	OrderID       int64     `json:"order_id"`
+	OrderPublicID string    `json:"order_public_id"`
+	Purpose       Purpose   `json:"purpose"`
+	Sequence      int       `json:"sequence"`
+	Amount        int64     `json:"amount"` // minor units
+	Currency      string    `json:"currency"`
+	ChargedAt     time.Time `json:"charged_at,omitzero"` // zero if the charge failed
+}
+
+func (s *Service) recordAdditionalCharge(ctx context.Context, tx pgx.Tx, key operations.Key, p ChargeParams) error {
+	if p.Purpose != Tip {
+		if err := s.orders.AddCaptured(ctx, tx, p.OrderID, p.Amount); err != nil {
+			return err
+		}
+	}
+	return finalizeAdditionalCharge(ctx, tx, key, "")
+}
+
+// finalizeAdditionalCharge ends the request and publishes its result. An empty failureMessage means success.
+func finalizeAdditionalCharge(ctx context.Context, tx pgx.Tx, key operations.Key, failureMessage string) error {
+	rows, _ := tx.Query(ctx, `
+		UPDATE additional_charges c
+		SET `+setFinalized+`
+		FROM orders o
+		WHERE c.op_key = @key AND c.state = 'requested' AND o.id = c.order_id
+		RETURNING c.public_id, o.id, o.public_id, c.purpose, c.sequence, c.amount, c.currency, c.finalized_at`,
+		pgx.NamedArgs{"key": key, "failure": failureMessage})
+	event, err := pgx.CollectExactlyOneRow(rows, pgx.RowToStructByPos[AdditionalChargeEvent])
+	if err != nil {
+		return fmt.Errorf("finalizing additional charge %s: %w", key, err)
+	}
+
+	topic := TopicCharged
+	if failureMessage != "" {
+		topic, event.ChargedAt = TopicChargeFailed, time.Time{}
+	}
+	return publish(ctx, tx, topic, event.OrderID, event)
+}

@@ -1,0 +1,235 @@
+package payments
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"shop/internal/operations"
+	"shop/internal/platform/apperr"
+	"shop/internal/platform/money"
+	"shop/internal/platform/postgres"
+)
+
+// Payment states. An authorized payment is captured or canceled exactly once.
+const (
+	PaymentAuthorized = "authorized"
+	PaymentCaptured   = "captured"
+	PaymentCanceled   = "canceled"
+)
+
+// Payment is the record of a successful charge.
+type Payment struct {
+	ID            int64
+	PublicID      string // pay_…
+	OrderID       int64
+	OrderPublicID string
+	OpKey         operations.Key // the charge
+	ProviderRef   string         // PaymentIntent ID
+	Purpose       string         // a Purpose, or "order" for the initial charge
+	State         string
+	Authorized    money.Money
+	Amount        money.Money // captured
+	Refunded      money.Money // includes RefundPending
+	RefundPending money.Money
+	CreatedAt     time.Time
+	FinalizedAt   *time.Time // nil while authorized
+}
+
+// Refundable returns the captured amount that is neither refunded nor reserved for a refund.
+func (p Payment) Refundable() money.Money {
+	return money.Money{Amount: max(p.Amount.Amount-p.Refunded.Amount, 0), Currency: p.Amount.Currency}
+}
+
+// Capturable returns the amount of an open authorization, and otherwise zero.
+func (p Payment) Capturable() money.Money {
+	if p.State != PaymentAuthorized {
+		return money.Money{Currency: p.Amount.Currency}
+	}
+	return p.Authorized
+}
+
+// ListFilter selects payments or refunds. Zero fields other than Limit match everything.
+type ListFilter struct {
+	OrderID int64
+	State   string
+	After   int64 // ID of the last row of the previous page
+	Limit   int
+}
+
+// clauses returns the SQL that follows WHERE, for a table alias.
+func (f ListFilter) clauses(alias string) (string, pgx.NamedArgs) {
+	sql := "true"
+	if f.OrderID > 0 {
+		sql += " AND " + alias + ".order_id = @order"
+	}
+	if f.State != "" {
+		sql += " AND " + alias + ".state = @state"
+	}
+	if f.State == StateRequested || f.State == StateFailed {
+		sql += " AND " + alias + ".state <> 'succeeded'" // lets a generic plan use the partial index
+	}
+	if f.After > 0 {
+		sql += " AND " + alias + ".id < @after"
+	}
+	sql += " ORDER BY " + alias + ".id DESC LIMIT @limit"
+	return sql, pgx.NamedArgs{"order": f.OrderID, "state": f.State, "after": f.After, "limit": f.Limit}
+}
+
+// ListPayments returns the payments that match f, newest first.
+func ListPayments(ctx context.Context, db postgres.DB, f ListFilter) ([]Payment, error) {
+	where, args := f.clauses("p")
+	return queryPayments(ctx, db, where, args)
+}
+
+// PaymentByKey returns the payment that a charge operation recorded.
+func PaymentByKey(ctx context.Context, db postgres.DB, key operations.Key) (p Payment, found bool, err error) {
+	return firstRow(queryPayments(ctx, db, "p.op_key = $1", key))
+}
+
+// PaymentByIntent returns the payment for a PaymentIntent ID.
+func PaymentByIntent(ctx context.Context, db postgres.DB, intentID string) (p Payment, found bool, err error) {
+	return firstRow(queryPayments(ctx, db, "p.provider_ref = $1", intentID))
+}
+
+const selectPayments = `
+	SELECT p.id, p.public_id, p.order_id, (SELECT public_id FROM orders WHERE id = p.order_id),
+		p.op_key, p.provider_ref, p.purpose, p.state, p.created_at, p.finalized_at,
+		p.authorized, p.currency, p.amount, p.currency, r.refunded, p.currency, r.pending, p.currency
+	FROM payments p
+	CROSS JOIN LATERAL (
+		SELECT coalesce(sum(amount), 0) AS refunded,
+			coalesce(sum(amount) FILTER (WHERE state = 'requested'), 0) AS pending
+		FROM refunds
+		WHERE order_id = p.order_id AND payment_id = p.id AND state <> 'failed'
+	) r
+	WHERE `
+
+func queryPayments(ctx context.Context, db postgres.DB, where string, args ...any) ([]Payment, error) {
+	rows, _ := db.Query(ctx, selectPayments+where, args...)
+	return scanAll(rows, func(p *Payment) []any {
+		return []any{
+			&p.ID, &p.PublicID, &p.OrderID, &p.OrderPublicID,
+			&p.OpKey, &p.ProviderRef, &p.Purpose, &p.State, &p.CreatedAt, &p.FinalizedAt,
+			&p.Authorized.Amount, &p.Authorized.Currency, &p.Amount.Amount, &p.Amount.Currency,
+			&p.Refunded.Amount, &p.Refunded.Currency, &p.RefundPending.Amount, &p.RefundPending.Currency,
+		}
+	})
+}
+
+func insertPayment(ctx context.Context, tx pgx.Tx, key operations.Key, p ChargeParams, intentID string) error {
+	state, captured := PaymentCaptured, p.Amount
+	if p.Capture == CaptureManual {
+		state, captured = PaymentAuthorized, 0
+	}
+	_, err := tx.Exec(ctx, `
+		INSERT INTO payments (public_id, order_id, op_key, provider_ref, purpose, sequence,
+			state, authorized, amount, currency, finalized_at)
+		VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, CASE WHEN $7 = 'captured' THEN clock_timestamp() END)`,
+		cmp.Or(p.PaymentID, PaymentID(key)), p.OrderID, key, intentID, cmp.Or(p.Purpose, "order"), p.Sequence,
+		state, p.Amount, captured, p.Currency)
+	if err != nil {
+		return fmt.Errorf("recording the payment of order %d: %w", p.OrderID, err)
+	}
+	return nil
+}
+
+// finalizePayment ends an authorization. A captured amount of 0 cancels it.
+func finalizePayment(ctx context.Context, tx pgx.Tx, id, captured int64) error {
+	err := tx.QueryRow(ctx, `
+		UPDATE payments
+		SET state = CASE WHEN $2::bigint > 0 THEN 'captured' ELSE 'canceled' END,
+			amount = $2, finalized_at = clock_timestamp()
+		WHERE id = $1 AND state = 'authorized'
+		RETURNING id`, id, captured).Scan(nil)
+	if err != nil {
+		return fmt.Errorf("finalizing payment %d: %w", id, err)
+	}
+	return nil
+}
+
+// lockOrderPayments serializes changes to an order's refunds, captures and voids.
+//
+// Amounts must be read in a later statement: this one's snapshot predates the wait for the lock. That requires READ
+// COMMITTED, which postgres.InTx guarantees.
+func lockOrderPayments(ctx context.Context, tx pgx.Tx, orderID int64) error {
+	_, err := tx.Exec(ctx, `SELECT FROM payments WHERE order_id = $1 ORDER BY id FOR NO KEY UPDATE`, orderID)
+	if err != nil {
+		return fmt.Errorf("locking the payments of order %d: %w", orderID, err)
+	}
+	return nil
+}
+
+// lockPaymentByIntent locks a payment and then reads it. It returns pgx.ErrNoRows if there is none.
+func lockPaymentByIntent(ctx context.Context, tx pgx.Tx, intentID string) (Payment, error) {
+	err := tx.QueryRow(ctx, `SELECT id FROM payments WHERE provider_ref = $1 FOR NO KEY UPDATE`, intentID).Scan(nil)
+	if err != nil {
+		return Payment{}, fmt.Errorf("locking payment %s: %w", intentID, err)
+	}
+	p, _, err := PaymentByIntent(ctx, tx, intentID)
+	return p, err
+}
+
+// lockRequestedPayment locks the payment that a request refers to. If publicID is empty, at most one of the order's
+// payments may be in the wanted state. The result can be in another state, which the caller must check.
+func lockRequestedPayment(ctx context.Context, tx pgx.Tx, orderID int64, publicID, wanted string) (Payment, error) {
+	all, err := queryPayments(ctx, tx, "p.order_id = $1 AND $2 IN ('', p.public_id) ORDER BY p.id", orderID, publicID)
+	if err != nil {
+		return Payment{}, err
+	}
+	if len(all) == 0 {
+		return Payment{}, noPaymentError(ctx, tx, orderID, publicID)
+	}
+
+	chosen := all[0]
+	var candidates []string
+	for _, p := range all {
+		if p.State == wanted {
+			chosen, candidates = p, append(candidates, fmt.Sprintf("%s (%s)", p.PublicID, p.Amount))
+		}
+	}
+	if len(candidates) > 1 {
+		return Payment{}, invalidField("payment",
+			"The order has several payments. Specify one of: %s.", strings.Join(candidates, ", "))
+	}
+	// The payment may have been recorded after the caller's lockOrderPayments, which then did not lock it.
+	return lockPaymentByIntent(ctx, tx, chosen.ProviderRef)
+}
+
+func noPaymentError(ctx context.Context, db postgres.DB, orderID int64, publicID string) error {
+	if publicID == "" {
+		return apperr.New(apperr.Conflict, "The order has not been paid or authorized.")
+	}
+	c, found, err := findCharge(ctx, db, publicID)
+	switch {
+	case err != nil:
+		return err
+	case found && c.OrderID == orderID:
+		return apperr.New(apperr.Conflict, "The charge %s has not succeeded.", publicID)
+	}
+	return apperr.New(apperr.NotFound, "The order has no payment %s.", publicID)
+}
+
+// scanAll scans each row into the fields of a new T.
+func scanAll[T any](rows pgx.Rows, fields func(*T) []any) ([]T, error) {
+	all, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (v T, err error) {
+		err = row.Scan(fields(&v)...)
+		return v, err
+	})
+	if err != nil {
+		return nil, fmt.Errorf("reading %T: %w", all, err)
+	}
+	return all, nil
+}
+
+// firstRow returns the first result of a query, if there is one.
+func firstRow[T any](rows []T, err error) (first T, found bool, _ error) {
+	if err != nil || len(rows) == 0 {
+		return first, false, err
+	}
+	return rows[0], true, nil
+}

@@ -1,0 +1,188 @@
+package payments
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"regexp"
+	"strconv"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/jackc/pgerrcode"
+	"github.com/jackc/pgx/v5"
+
+	"shop/internal/operations"
+	"shop/internal/orders"
+	"shop/internal/outbox"
+	"shop/internal/platform/apperr"
+	"shop/internal/platform/money"
+	"shop/internal/platform/postgres"
+)
+
+// States of a refund, capture or void.
+const (
+	StateRequested = "requested" // the amount is reserved
+	StateSucceeded = "succeeded"
+	StateFailed    = "failed"
+)
+
+// RequestedBy and Reason of records that were imported from Stripe.
+const (
+	actorProvider   = "provider" // the change was made directly in Stripe
+	actorRecovery   = "recovery" // we made the change, but a restore erased the request
+	reasonRecovered = "recovered from Stripe"
+)
+
+// identity determines the key of a payment operation. It has the order's public ID and one other field.
+type identity struct {
+	Order   string `json:"orderId"`
+	Attempt int    `json:"attempt,omitzero"`
+	Payment string `json:"paymentId,omitzero"`
+	Capture string `json:"captureId,omitzero"`
+	Void    string `json:"voidId,omitzero"`
+	Refund  string `json:"refundId,omitzero"`
+}
+
+func newSpec(kind string, orderID int64, id identity, params any) operations.Spec {
+	return operations.Spec{
+		Kind: kind, Identity: id, Params: params, SubjectType: orders.SubjectType, SubjectID: fmt.Sprint(orderID),
+	}
+}
+
+func decodeSpec[P any](payload []byte, spec func(P) operations.Spec) (operations.Spec, error) {
+	var params P
+	if err := json.Unmarshal(payload, &params); err != nil {
+		return operations.Spec{}, fmt.Errorf("decoding %T: %w", params, err)
+	}
+	return spec(params), nil
+}
+
+// submit plans an operation, so that the caller can follow it by its key, and appends the message that starts it.
+func submit(
+	ctx context.Context, tx pgx.Tx, ops *operations.Store,
+	source operations.Source, topic outbox.Topic, spec operations.Spec,
+) (operations.Key, error) {
+	planned, err := ops.Plan(ctx, tx, source, spec)
+	if err != nil {
+		return "", err
+	}
+	return planned[0].Key, outbox.Append(ctx, tx, topic, spec.SubjectType, spec.SubjectID, spec.Params)
+}
+
+// publish appends an outbox message about an order.
+func publish(ctx context.Context, tx pgx.Tx, topic outbox.Topic, orderID int64, payload any) error {
+	return outbox.Append(ctx, tx, topic, orders.SubjectType, fmt.Sprint(orderID), payload)
+}
+
+// setFinalized ends a request in additional_charges, captures or refunds. An empty @failure means success.
+const setFinalized = `
+	state = CASE WHEN @failure = '' THEN 'succeeded' ELSE 'failed' END,
+	failure_message = nullif(@failure, ''),
+	finalized_at = clock_timestamp()`
+
+// AbandonedMessage is the failure message of an abandoned request.
+const AbandonedMessage = "abandoned by an operator"
+
+// Abandon fails the request behind an operation that is being abandoned in tx, and releases its amount. It ignores
+// other kinds. It does not read the operation's parameters, which may be corrupt.
+//
+// Abandoning does not prove that nothing happened at Stripe. If something did, reconciliation lists the payment as
+// an orphan, or imports the refund or capture.
+func Abandon(ctx context.Context, tx pgx.Tx, store *orders.Store, op operations.Operation) error {
+	switch op.Kind {
+	case ChargeKind:
+		if !IsInitialCharge(op) {
+			return finalizeAdditionalCharge(ctx, tx, op.Key, AbandonedMessage)
+		}
+		return store.MarkPaymentFailed(ctx, tx, orderIDOf(op), messageNotCharged)
+	case CaptureKind, VoidKind:
+		return finalizeCapture(ctx, tx, op.Key, AbandonedMessage)
+	case RefundKind:
+		return finalizeRefund(ctx, tx, op, "", AbandonedMessage)
+	}
+	return nil
+}
+
+// OperationAmount returns the amount of a charge, capture or refund, and zero for other kinds.
+func OperationAmount(op operations.Operation) (amount money.Money, err error) {
+	if op.Kind != ChargeKind && op.Kind != RefundKind && op.Kind != CaptureKind {
+		return amount, nil
+	}
+	var p struct {
+		Amount   int64
+		Currency string
+	}
+	if err := json.Unmarshal(op.Params, &p); err != nil {
+		return amount, fmt.Errorf("decoding the amount of %s %s: %w", op.Kind, op.Key, err)
+	}
+	return money.Money(p), nil
+}
+
+// orderIDOf returns the order number of an operation created by newSpec.
+func orderIDOf(op operations.Operation) int64 {
+	id, _ := strconv.ParseInt(op.SubjectID, 10, 64)
+	return id
+}
+
+var idSuffixPattern = regexp.MustCompile(`^[A-Za-z0-9_-]{1,60}$`)
+
+func isPublicID(id, prefix string) bool {
+	suffix, ok := strings.CutPrefix(id, prefix+"_")
+	return ok && idSuffixPattern.MatchString(suffix)
+}
+
+func validateRequest(id, prefix, actor string, amount int64) error {
+	switch {
+	case !isPublicID(id, prefix):
+		return invalidField("id", "Use %s_ followed by at most 60 letters, digits, hyphens and underscores.", prefix)
+	case actor == "":
+		return apperr.New(apperr.Invalid, "An actor is required.")
+	case amount < 0:
+		return invalidField("amount", "The amount must be positive.")
+	}
+	return nil
+}
+
+func validateReason(reason string) error {
+	const maxLength = 1000
+	isControl := func(r rune) bool { return unicode.IsControl(r) && !strings.ContainsRune("\n\r\t", r) }
+	switch {
+	case strings.TrimSpace(reason) == "":
+		return invalidField("reason", "A reason is required.")
+	case utf8.RuneCountInString(reason) > maxLength:
+		return invalidField("reason", "Use at most %d characters.", maxLength)
+	case !utf8.ValidString(reason) || strings.ContainsFunc(reason, isControl):
+		return invalidField("reason", "Control characters are not allowed.")
+	}
+	return nil
+}
+
+// validateStep rejects an amount that is finer than Stripe supports for the currency.
+func validateStep(amount int64, currency string) error {
+	if step := (money.Money{Amount: money.Step(currency), Currency: currency}); amount%step.Amount != 0 {
+		return invalidField("amount", "The amount must be a multiple of %s.", step)
+	}
+	return nil
+}
+
+func invalidField(name, format string, args ...any) error {
+	return apperr.InvalidFields(apperr.Field{Name: name, Problem: fmt.Sprintf(format, args...)})
+}
+
+func idConflict(id string) error {
+	return apperr.New(apperr.Conflict, "The ID %s is already used for another order, payment or amount.", id)
+}
+
+// insertError wraps the error of inserting a request. Requests for different orders do not share a lock, so two of
+// them can race for one ID.
+func insertError(id string, err error) error {
+	switch {
+	case err == nil:
+		return nil
+	case postgres.Code(err) == pgerrcode.UniqueViolation:
+		return idConflict(id)
+	}
+	return fmt.Errorf("inserting %s: %w", id, err)
+}

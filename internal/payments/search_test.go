@@ -1,3 +1,0 @@
-package payments_test
-
-import ()
