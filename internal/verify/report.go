@@ -2,91 +2,128 @@ package verify
 
 import (
 	"fmt"
+	"io"
+	"slices"
 	"strings"
 	"time"
 )
 
-// Report is what one run found.
+const (
+	maxListed  = 50 // per list in a Result
+	maxPrinted = 5  // per list in Report.Print
+)
+
+// Report is the result of one run.
 type Report struct {
-	CheckedAt time.Time `json:"checked_at"` // by the database clock, before the provider was read
-	Drained   bool      `json:"drained"`    // nothing was on its way: no operation open, no message pending
+	CheckedAt time.Time `json:"checked_at"` // start of the run, on the database clock
+	Drained   bool      `json:"drained"`    // nothing was open except stuck operations
 	Open      Open      `json:"open"`
 	Results   []Result  `json:"results"`
 }
 
-// Open counts what was on its way when our side was read.
+// Open counts unfinished work.
 type Open struct {
-	Operations int64 `json:"operations"` // the program goes on with these by itself
-	Shoppers   int64 `json:"shoppers"`   // charges that wait for a shopper at the bank's page
-	Messages   int64 `json:"messages"`   // not dispatched yet
-	Stuck      int64 `json:"stuck"`      // wait for a person; time does not heal them
+	Operations     int64 `json:"operations"`     // will proceed automatically
+	Authenticating int64 `json:"authenticating"` // charges waiting for 3D Secure
+	Messages       int64 `json:"messages"`       // not dispatched yet
+	Stuck          int64 `json:"stuck"`          // need an operator
 }
 
-// Result is the answer of one invariant.
+// Result is the outcome for one invariant. The counts are complete; each list holds at most 50 entries.
 type Result struct {
-	ID      string `json:"id"` // "I1"
-	Title   string `json:"title"`
-	OK      bool   `json:"ok"`
-	Checked int64  `json:"checked"` // things looked at
-	Failed  int64  `json:"failed"`  // violations, of which the first are listed
-	// Pending counts what is not right yet and may still become so by itself.
-	Pending    int64       `json:"pending"`
-	Violations []Violation `json:"violations"`
-	Unsettled  []Violation `json:"unsettled"` // the first of the pending ones
-	Notes      []string    `json:"notes"`     // worth knowing and not wrong
+	Invariant
+	OK           bool        `json:"ok"`
+	Checked      int64       `json:"checked"` // records examined
+	Failed       int64       `json:"failed"`
+	Pending      int64       `json:"pending"` // differences that work in progress may still resolve
+	Violations   []Violation `json:"violations"`
+	PendingItems []Violation `json:"pending_items"`
+	Notes        []string    `json:"notes"`
 }
 
-// Violation names one thing that is not as it should be.
+// Violation describes one record that breaks an invariant.
 type Violation struct {
-	Subject string `json:"subject"` // "order 1042", "pi_…", "operation 3fa…"
-	Detail  string `json:"detail"`
+	Subject string `json:"subject"` // "order 1042", "operation <key>", "message 7" or a Stripe ID
+	Detail  string `json:"detail"`  // amounts are in minor units
 }
 
-// listed is how many violations of a kind a report names; all are counted.
-const listed = 50
-
-func (r *Result) add(v Violation, pending bool) {
-	into, count := &r.Violations, &r.Failed
-	if pending {
-		into, count = &r.Unsettled, &r.Pending
-	}
-	*count++
-	if len(*into) < listed {
-		*into = append(*into, v)
+func (r *Result) addViolation(v Violation) {
+	if r.Failed++; r.Failed <= maxListed {
+		r.Violations = append(r.Violations, v)
 	}
 }
 
-func (r *Result) note(format string, args ...any) {
-	if len(r.Notes) < listed {
-		r.Notes = append(r.Notes, fmt.Sprintf(format, args...))
+func (r *Result) addPending(v Violation) {
+	if r.Pending++; r.Pending <= maxListed {
+		r.PendingItems = append(r.PendingItems, v)
 	}
 }
 
-// Broken returns the results that do not hold.
-func (r Report) Broken() (broken []Result) {
-	for _, one := range r.Results {
-		if !one.OK {
-			broken = append(broken, one)
-		}
+func (r *Result) addNote(note string) {
+	if len(r.Notes) < maxListed {
+		r.Notes = append(r.Notes, note)
 	}
-	return broken
 }
 
-// Err is nil when every invariant holds, and otherwise names what offends.
+// Violated returns the results that have violations.
+func (r Report) Violated() []Result {
+	return slices.DeleteFunc(slices.Clone(r.Results), func(result Result) bool { return result.OK })
+}
+
+// Err returns an error with the first violation of each violated invariant, or nil if all hold.
 func (r Report) Err() error {
 	var parts []string
-	for _, one := range r.Broken() {
-		subjects := make([]string, 0, len(one.Violations))
-		for _, v := range one.Violations {
-			subjects = append(subjects, v.Subject)
+	for _, result := range r.Violated() {
+		part := result.Title
+		if len(result.Violations) > 0 {
+			part += fmt.Sprintf(" (%s: %s)", result.Violations[0].Subject, result.Violations[0].Detail)
 		}
-		if more := one.Failed - int64(len(subjects)); more > 0 {
-			subjects = append(subjects, fmt.Sprintf("and %d more", more))
+		if result.Failed > 1 {
+			part += fmt.Sprintf(" and %d more", result.Failed-1)
 		}
-		parts = append(parts, one.ID+" by "+strings.Join(subjects, ", "))
+		parts = append(parts, part)
 	}
 	if parts == nil {
 		return nil
 	}
-	return fmt.Errorf("%d of %d invariants do not hold: %s", len(parts), len(r.Results), strings.Join(parts, "; "))
+	return fmt.Errorf("%d of %d invariants violated: %s", len(parts), len(r.Results), strings.Join(parts, "; "))
+}
+
+// Print writes the report as a text table.
+func (r Report) Print(w io.Writer) error {
+	var b strings.Builder
+	list := func(label string, total int64, items []Violation) {
+		for _, v := range items[:min(len(items), maxPrinted)] {
+			fmt.Fprintf(&b, "    %s: %s: %s\n", label, v.Subject, v.Detail)
+		}
+		if total > maxPrinted {
+			fmt.Fprintf(&b, "    %s: and %d more\n", label, total-maxPrinted)
+		}
+	}
+	for _, result := range r.Results {
+		status := "ok"
+		if !result.OK {
+			status = "VIOLATED"
+		} else if result.Pending > 0 {
+			status = "pending"
+		}
+		fmt.Fprintf(&b, "%-8s  %-22s %7d checked\n", status, result.Title, result.Checked)
+		list("violation", result.Failed, result.Violations)
+		list("pending", result.Pending, result.PendingItems)
+		for _, note := range result.Notes {
+			fmt.Fprintf(&b, "    note: %s\n", note)
+		}
+	}
+
+	if r.Drained {
+		b.WriteString("No work is in progress.\n")
+	} else {
+		fmt.Fprintf(&b, "Operations in progress: %d. Waiting for 3D Secure: %d. Pending messages: %d.\n",
+			r.Open.Operations, r.Open.Authenticating, r.Open.Messages)
+	}
+	if r.Open.Stuck > 0 {
+		fmt.Fprintf(&b, "Stuck operations: %d.\n", r.Open.Stuck)
+	}
+	_, err := io.WriteString(w, b.String())
+	return err
 }

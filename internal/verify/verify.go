@@ -1,11 +1,11 @@
-// Package verify checks from outside that every effect happened once: the
-// invariants I1 to I8 of the design, over our tables and the provider's lists.
+// Package verify audits the shop from outside: it checks eight invariants against the database and Stripe's API.
 //
-// It trusts nothing that the program remembers about the provider. The provider
-// is read first, into temporary tables; then one read-only snapshot of our side
-// is compared with them. In that order whatever the provider shows was intended
-// here before, so a shop at work raises no false alarm: what has changed here
-// since the provider was read is marked as pending and judged the next time.
+// [Run] first copies Stripe's records into temporary tables, then compares them with one read-only snapshot of the
+// database. In that order, everything that Stripe shows was already requested here, so a busy shop causes no false
+// positives. A difference that work in progress may still resolve is reported as pending, not as a violation.
+//
+// A database restore erases operations whose effects remain at Stripe. Those that moved money are violations until
+// the request is retried or the money is returned. The others, such as declined payments and emails, are not.
 package verify
 
 import (
@@ -18,97 +18,91 @@ import (
 
 	"shop/internal/orders"
 	"shop/internal/payments"
+	"shop/internal/platform/backoff"
+	"shop/internal/platform/postgres"
 	"shop/internal/receipts"
 	"shop/internal/webhooks"
 )
 
-// Provider is what has to be known of the provider's side. Both methods give
-// what was made since a moment, and everything for the zero time.
-type Provider interface {
-	PaymentIntents(ctx context.Context, since time.Time, each func(payments.ListedIntent) error) error
-	Refunds(ctx context.Context, since time.Time, each func(payments.ListedRefund) error) error
-	Disputes(ctx context.Context, since time.Time, each func(payments.ProviderDispute) error) error
+// Invariant IDs.
+const (
+	NoDuplicateCharges  = "no_duplicate_charges"
+	NoUnrecordedCharges = "no_unrecorded_charges"
+	OrdersMatchPayments = "orders_match_payments"
+	NoLostMessages      = "no_lost_messages"
+	NoDuplicateEmails   = "no_duplicate_emails"
+	NoStaleWrites       = "no_stale_writes"
+	KeysMatchOperations = "keys_match_operations"
+	RefundsMatchStripe  = "refunds_match_stripe"
+)
+
+// Invariant describes a property that must always hold.
+type Invariant struct {
+	ID          string `json:"id"`
+	Title       string `json:"title"` // the name to display
+	Description string `json:"description"`
 }
 
-// Sources says where to look.
-type Sources struct {
-	Pool     *pgxpool.Pool
-	Provider Provider
-	// Since leaves out what was made before it and has not changed since, on both
-	// sides: for an account that has been used by others too, and for a look that
-	// must be quick. The zero time leaves out nothing.
-	Since time.Time
-	// Simulator is read too when its URL is set: it remembers the key of each request.
-	Simulator Simulator
-	// InboxURL is the origin of the local inbox; empty when receipts go elsewhere.
-	InboxURL string
-	// Strict takes a second copy of a receipt under the same Message-ID for a
-	// violation. SMTP cannot rule it out, so it is a note otherwise.
-	Strict bool
+// Invariants returns all invariants in report order.
+func Invariants() []Invariant {
+	all := make([]Invariant, len(checks))
+	for i, c := range checks {
+		all[i] = c.Invariant
+	}
+	return all
 }
 
-// look is one run of the checks.
-type look struct {
-	Sources
-	tx pgx.Tx
-	// args are the named arguments of every statement.
-	args pgx.NamedArgs
-}
-
-// check is one invariant.
+// A check tests one invariant. Its queries can use the arguments from queryArgs.
 type check struct {
-	id, title string
-	run       func(context.Context, *look, *Result) error
+	Invariant
+	count   string   // returns the number of records examined
+	queries []string // return one row per finding: its subject, its detail and whether it is only pending
+	// extra, if not nil, does what SQL alone cannot.
+	extra func(*snapshot, context.Context, *Result) error
 }
 
 var checks = []check{
-	{"I1", "a paid order has exactly one succeeded PaymentIntent for each payment, over its amount and currency", checkPaidOrders},
-	{"I2", "no succeeded PaymentIntent lacks a paid order; money is held for each order that is authorized, and for no other", checkTakenAndHeld},
-	{"I3", "an order is paid when, and only when, its charge succeeded and its payment is booked; so it is with each further one", checkBooks},
-	{"I4", "no outbox message is lost: each is pending, or has led to its operation and to the merchant's event", checkMessages},
-	{"I5", "at most one receipt of an order, and one of each refund, reached the inbox", checkReceipts},
-	{"I6", "no result was written under any fence but the last", checkFences},
-	{"I7", "the keys that the provider saw are the keys that our operations derive", checkKeys},
-	{"I8", "refunds at the provider are the refunds here, and never above the charge", checkRefunds},
+	duplicateChargesCheck, unrecordedChargesCheck, ordersCheck, messagesCheck,
+	emailsCheck, staleWritesCheck, keysCheck, refundsCheck,
 }
 
-// Run checks every invariant once. A violation is in the report; the error says
-// that one of the two sides could not be read.
-func Run(ctx context.Context, s Sources) (Report, error) {
-	pooled, err := s.Pool.Acquire(ctx)
+// snapshot is a consistent view of the database and the temporary tables.
+type snapshot struct {
+	Sources
+	tx   pgx.Tx
+	args pgx.NamedArgs
+}
+
+// Run checks every invariant once. Violations are in the report; an error means that a source could not be read.
+func Run(ctx context.Context, sources Sources) (Report, error) {
+	pooled, err := sources.Pool.Acquire(ctx)
 	if err != nil {
 		return Report{}, fmt.Errorf("connecting to the database: %w", err)
 	}
-	// The temporary tables end with the connection, so it does not go back.
 	conn := pooled.Hijack()
-	defer func() { _ = conn.Close(context.WithoutCancel(ctx)) }()
+	defer conn.Close(context.WithoutCancel(ctx)) // drops the temporary tables
 
-	report := Report{}
-	if err := conn.QueryRow(ctx, `SELECT clock_timestamp()`).Scan(&report.CheckedAt); err != nil {
-		return Report{}, fmt.Errorf("reading the database clock: %w", err)
-	}
-	if err := spool(ctx, conn, s); err != nil {
+	var report Report
+	if report.CheckedAt, err = postgres.Now(ctx, conn); err != nil {
 		return Report{}, err
 	}
-	err = pgx.BeginTxFunc(ctx, conn, pgx.TxOptions{IsoLevel: pgx.RepeatableRead, AccessMode: pgx.ReadOnly}, func(tx pgx.Tx) error {
-		l := &look{Sources: s, tx: tx, args: pgx.NamedArgs{"seen": report.CheckedAt, "since": s.Since, "whole": s.Since.IsZero(), "kept": report.CheckedAt.Add(-surelyKept),
-			"charge": payments.ChargeKind, "receipt": receipts.Kind, "resend": receipts.ResendKind, "letters": receipts.Kinds(), "refund": payments.RefundKind, "placed": orders.TopicPlaced, "paid": orders.TopicPaid,
-			"refund_requested": payments.TopicRefundRequested, "charge_requested": payments.TopicChargeRequested,
-			"capture_requested": payments.TopicCaptureRequested, "void_requested": payments.TopicVoidRequested,
-			"refunded": payments.TopicRefunded, "refund_failed": payments.TopicRefundFailed, "charged": payments.TopicCharged,
-			"dispute_seen": payments.TopicDisputeSeen, "public": webhooks.Types}}
-		if report.Open, err = countOpen(ctx, tx); err != nil {
-			return err
-		}
+	args := queryArgs(sources.Since, report.CheckedAt)
+	if err := sources.load(ctx, conn, args); err != nil {
+		return Report{}, err
+	}
+
+	options := pgx.TxOptions{IsoLevel: pgx.RepeatableRead, AccessMode: pgx.ReadOnly}
+	err = pgx.BeginTxFunc(ctx, conn, options, func(tx pgx.Tx) error {
+		s := &snapshot{Sources: sources, tx: tx, args: args}
 		for _, c := range checks {
-			result := Result{ID: c.id, Title: c.title, Violations: []Violation{}, Unsettled: []Violation{}, Notes: []string{}}
-			if err := c.run(ctx, l, &result); err != nil {
-				return fmt.Errorf("checking %s: %w", c.id, err)
+			result, err := s.run(ctx, c)
+			if err != nil {
+				return fmt.Errorf("checking %s: %w", c.ID, err)
 			}
-			result.OK = result.Failed == 0
 			report.Results = append(report.Results, result)
 		}
-		return nil
+		report.Open, err = countOpen(ctx, tx)
+		return err
 	})
 	if err != nil {
 		return Report{}, err
@@ -117,26 +111,94 @@ func Run(ctx context.Context, s Sources) (Report, error) {
 	return report, nil
 }
 
-// tally runs a statement that returns a row for each thing that is not as it
-// should be: its name, what is wrong, and whether time may still heal it.
-func (l *look) tally(ctx context.Context, r *Result, sql string) error {
-	rows, err := l.tx.Query(ctx, sql, l.args)
-	if err != nil {
-		return err
+func queryArgs(since, checkedAt time.Time) pgx.NamedArgs {
+	return pgx.NamedArgs{
+		"since":    since,
+		"start":    checkedAt,                    // Stripe's copy may lack anything that happened later
+		"retained": checkedAt.AddDate(0, 0, -29), // messages and merchant events are purged after 30 days
+
+		"charge":  payments.ChargeKind,
+		"refund":  payments.RefundKind,
+		"receipt": receipts.Kind,
+		"emails":  receipts.Kinds(),
+
+		"placed":          orders.TopicPlaced,
+		"paid":            orders.TopicPaid,
+		"charged":         payments.TopicCharged,
+		"refunded":        payments.TopicRefunded,
+		"refund_failed":   payments.TopicRefundFailed,
+		"disputed":        payments.TopicSyncDispute,
+		"merchant_topics": webhooks.Types,
 	}
-	var v Violation
-	var pending bool
-	_, err = pgx.ForEachRow(rows, []any{&v.Subject, &v.Detail, &pending}, func() error {
-		r.add(v, pending)
-		return nil
-	})
+}
+
+func (s *snapshot) run(ctx context.Context, c check) (Result, error) {
+	r := Result{Invariant: c.Invariant, Violations: []Violation{}, PendingItems: []Violation{}, Notes: []string{}}
+	if err := s.tx.QueryRow(ctx, c.count, s.args).Scan(&r.Checked); err != nil {
+		return r, err
+	}
+	for _, query := range c.queries {
+		var (
+			finding Violation
+			pending *bool // NULL means false
+		)
+		rows, _ := s.tx.Query(ctx, query+"\nORDER BY 1, 2", s.args)
+		_, err := pgx.ForEachRow(rows, []any{&finding.Subject, &finding.Detail, &pending}, func() error {
+			if pending != nil && *pending {
+				r.addPending(finding)
+			} else {
+				r.addViolation(finding)
+			}
+			return nil
+		})
+		if err != nil {
+			return r, err
+		}
+	}
+	if c.extra != nil {
+		if err := c.extra(s, ctx, &r); err != nil {
+			return r, err
+		}
+	}
+	r.OK = r.Failed == 0
+	return r, nil
+}
+
+// noteCount adds the note "label: n" if query returns a positive number.
+func (s *snapshot) noteCount(ctx context.Context, r *Result, label, query string) error {
+	var n int64
+	err := s.tx.QueryRow(ctx, query, s.args).Scan(&n)
+	if n > 0 {
+		r.addNote(fmt.Sprintf("%s: %d", label, n))
+	}
 	return err
 }
 
-// count adds the number that a statement returns to what was checked.
-func (l *look) count(ctx context.Context, r *Result, sql string) error {
-	var n int64
-	err := l.tx.QueryRow(ctx, sql, l.args).Scan(&n)
-	r.Checked += n
-	return err
+// WaitIdle waits until no message or operation is in progress, and returns the last counts that it read.
+// It does not wait for stuck operations or for 3D Secure. Reaching the timeout is not an error.
+func WaitIdle(ctx context.Context, pool *pgxpool.Pool, timeout time.Duration) (Open, error) {
+	for deadline := time.Now().Add(timeout); ; {
+		open, err := countOpen(ctx, pool)
+		if err != nil || open.Operations+open.Messages == 0 || time.Now().After(deadline) {
+			return open, err
+		}
+		if err := backoff.Sleep(ctx, 200*time.Millisecond); err != nil {
+			return open, err
+		}
+	}
+}
+
+func countOpen(ctx context.Context, db postgres.DB) (o Open, err error) {
+	err = db.QueryRow(ctx, `
+		SELECT count(*) FILTER (WHERE state <> 'stuck' AND NOT (state = 'waiting' AND reason = $1)),
+			count(*) FILTER (WHERE state = 'waiting' AND reason = $1),
+			count(*) FILTER (WHERE state = 'stuck'),
+			(SELECT count(*) FROM outbox_messages WHERE dispatched_at IS NULL)
+		FROM operations
+		WHERE state <> 'done'`, payments.ReasonRequiresAction).
+		Scan(&o.Operations, &o.Authenticating, &o.Stuck, &o.Messages)
+	if err != nil {
+		return o, fmt.Errorf("counting unfinished work: %w", err)
+	}
+	return o, nil
 }

@@ -1,0 +1,126 @@
+package verify
+
+import (
+	"context"
+	"crypto/sha256"
+	"fmt"
+
+	"github.com/jackc/pgx/v5"
+
+	"shop/internal/operations"
+)
+
+var staleWritesCheck = check{
+	Invariant: Invariant{NoStaleWrites, "No stale writes",
+		"No worker wrote with an outdated fencing token, and no operation completed twice."},
+	count:   `SELECT count(*) FROM operation_events WHERE at >= @since AND ` + isLeaseWrite,
+	queries: []string{writesAfterTakeover, writesWithWrongFence, repeatedCompletions},
+}
+
+var keysCheck = check{
+	Invariant: Invariant{KeysMatchOperations, "Keys match operations",
+		"Every key is derived from its operation, and every charge at Stripe has its own operation."},
+	count: `
+		SELECT (SELECT count(*) FROM operations WHERE created_at >= @since)
+			+ (SELECT count(*) FROM stripe_intents WHERE created >= @since)
+			+ (SELECT count(*) FROM stripe_requests)`,
+	queries: []string{intentsWithoutOperation, intentsMissingAtStripe, requestsWithWrongKey},
+	extra:   (*snapshot).checkDerivation,
+}
+
+// isLeaseWrite matches the events that a lease holder writes under the operation's row lock, so their IDs are in
+// commit order. It omits fenced_off, which records a rejected write under its old token.
+const isLeaseWrite = `type IN ('completed', 'waiting', 'stuck', 'provider_call') AND owner IS NOT NULL`
+
+const writesAfterTakeover = `
+	WITH events AS (
+		SELECT e.*, max(e.fence) OVER (PARTITION BY op_key ORDER BY e.id) AS issued
+		FROM operations op
+		JOIN operation_events e USING (op_key)
+		WHERE op.fence > 1 AND op_key IN (SELECT op_key FROM operation_events WHERE at >= @since)
+	)
+	SELECT 'operation ' || op_key,
+		format('event %s (%s) was written with fencing token %s after token %s was issued', id, type, fence, issued),
+		false
+	FROM events
+	WHERE fence < issued AND ` + isLeaseWrite
+
+const writesWithWrongFence = `
+	SELECT 'operation ' || op_key,
+		format('event %s (%s) has fencing token %s, but the latest is %s', e.id, e.type, e.fence, op.fence), false
+	FROM operation_events e
+	JOIN operations op USING (op_key)
+	WHERE e.at >= @since AND (e.fence > op.fence OR e.type = 'completed' AND e.fence <> op.fence)`
+
+const repeatedCompletions = `
+	SELECT 'operation ' || op_key, format('completed %s times', count(*)), false
+	FROM operation_events
+	WHERE type = 'completed'
+		AND op_key IN (SELECT op_key FROM operation_events WHERE type = 'completed' AND at >= @since)
+	GROUP BY op_key
+	HAVING count(*) > 1`
+
+// intentsWithoutOperation ignores PaymentIntents that hold no money. A restore or a delayed create request can
+// leave one behind, and nothing confirms it afterward.
+const intentsWithoutOperation = `
+	SELECT i.id,
+		CASE
+			WHEN i.op_key = '' THEN 'its metadata names no operation'
+			WHEN op.op_key IS NULL THEN format('names charge %s, which does not exist', i.op_key)
+			ELSE format('names charge %s, which has %s', i.op_key, coalesce(op.provider_ref, 'no PaymentIntent'))
+		END,
+		op.provider_ref IS NULL AND op.due_at IS NOT NULL
+	FROM stripe_intents i
+	LEFT JOIN operations op ON op.op_key = i.op_key AND op.kind = @charge
+	WHERE i.created >= @since AND i.status IN ('succeeded', 'requires_capture', 'processing')
+		AND op.provider_ref IS DISTINCT FROM i.id AND i.id NOT IN (` + returnedIntents + `)`
+
+const intentsMissingAtStripe = `
+	SELECT 'operation ' || op_key, format('%s is missing at Stripe', provider_ref), updated_at >= @start
+	FROM operations
+	WHERE kind = @charge AND provider_ref IS NOT NULL AND created_at >= @since
+		AND NOT EXISTS (SELECT FROM stripe_intents i WHERE i.id = provider_ref)`
+
+// requestsWithWrongKey examines the requests that changed the PaymentIntent or refund of an operation. Their keys
+// must be "<installation>.<operation key>:<call>". A capture or cancellation may use the key of another operation,
+// even one that a restore has erased, or any key if it was made in Stripe's dashboard.
+const requestsWithWrongKey = `
+	SELECT r.id, format('%s for %s used the idempotency key %L, which is not derived from its operation',
+		r.endpoint, r.object, r.key), false
+	FROM stripe_requests r
+	JOIN operations op ON op.provider_ref = r.object AND op.kind IN (@charge, @refund),
+	LATERAL substring(r.key FROM '^(?:[0-9a-f]{12}[.])?([0-9a-f]{64}):[a-z0-9_-]+$') AS used_key
+	WHERE used_key IS DISTINCT FROM op.op_key AND NOT (r.endpoint ~ '/(capture|cancel)$' AND (
+		used_key IS NOT NULL OR NOT EXISTS (
+			SELECT
+			FROM payments p
+			JOIN captures c ON c.payment_id = p.id
+			WHERE p.provider_ref = r.object AND c.op_key IS NOT NULL AND c.state = 'succeeded'
+		)
+	))`
+
+// checkDerivation recomputes the key and fingerprint of every operation.
+func (s *snapshot) checkDerivation(ctx context.Context, r *Result) error {
+	if s.Simulator.URL == "" {
+		r.addNote("Stripe's API does not list idempotency keys, so only metadata was compared")
+	}
+	var (
+		key, kind, fingerprint string
+		identity, params       []byte
+	)
+	rows, _ := s.tx.Query(ctx, `
+		SELECT op_key, kind, identity, params, fingerprint
+		FROM operations
+		WHERE created_at >= @since`, s.args)
+	_, err := pgx.ForEachRow(rows, []any{&key, &kind, &identity, &params, &fingerprint}, func() error {
+		if derived, _, err := operations.Derive(kind, identity); err != nil || string(derived) != key {
+			r.addViolation(Violation{"operation " + key, "the key is not derived from its kind and identity"})
+		}
+		canonical, err := operations.Canonical(params)
+		if err != nil || fmt.Sprintf("%x", sha256.Sum256(canonical)) != fingerprint {
+			r.addViolation(Violation{"operation " + key, "the parameters do not match their fingerprint"})
+		}
+		return nil
+	})
+	return err
+}

@@ -1,0 +1,213 @@
+package verify_test
+
+import (
+	"net/url"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"shop/internal/payments"
+	"shop/internal/payments/paymentstest"
+	"shop/internal/payments/stripe"
+	"shop/internal/verify"
+)
+
+// unrecorded returns the findings for a PaymentIntent that holds money and that no operation has recorded.
+func unrecorded(intentID string) findings {
+	return findings{verify.NoUnrecordedCharges: {intentID}, verify.KeysMatchOperations: {intentID}}
+}
+
+func TestCharges_DuplicateIsReportedUntilRefunded(t *testing.T) {
+	f := newFixture(t)
+	order := f.paid()
+	for _, plant := range []func() string{
+		func() string { return f.plantCharge(f.latest(payments.ChargeKind).Key) },
+		func() string { return f.plantCharge(unknownKey, "metadata["+stripe.MetadataOrder+"]", order.PublicID) },
+	} {
+		duplicate := plant()
+		f.requireViolations(findings{verify.NoDuplicateCharges: {firstOrder}, verify.KeysMatchOperations: {duplicate}})
+		require.ErrorContains(t, f.verify().Err(), "No duplicate charges (order 1001: 2 succeeded PaymentIntents")
+		f.RefundInStripe(duplicate, 3600)
+		f.requireClean()
+	}
+}
+
+func TestCharges_MissingAtStripe(t *testing.T) {
+	f := newFixture(t)
+	f.paid()
+	f.sources.Provider = stripe.NewGateway(stripe.Config{
+		SecretKey: "sk_test_other", BaseURL: f.StripeURL, Timeout: time.Minute,
+	})
+	want := findings{verify.NoDuplicateCharges: {firstOrder}, verify.KeysMatchOperations: {"operation"}}
+	for _, f.sources.Since = range []time.Time{{}, time.Now().Add(-day)} {
+		f.requireViolations(want)
+	}
+}
+
+// Stripe counts the uncaptured remainder as refunded, which must not be mistaken for returning the captured part.
+func TestCharges_PartialCaptureForUnpaidOrder(t *testing.T) {
+	f := newFixture(t)
+	f.declined()
+	key := f.latest(payments.ChargeKind).Key
+	f.plantCharge(key, "confirm", "false")
+	f.requireClean()
+
+	intent := f.plantCharge(key, "capture_method", "manual")
+	f.requireViolations(unrecorded(intent))
+	f.CaptureInStripe(intent, 1000)
+	f.requireViolations(unrecorded(intent))
+}
+
+func TestCharges_PendingUntilOperationIsStuck(t *testing.T) {
+	f := newFixture(t)
+	_, key := f.Place(paymentstest.Visa)
+	intent := f.plantCharge(key)
+	f.requirePending(unrecorded(intent))
+	f.markStuck(key)
+	f.requireViolations(unrecorded(intent))
+}
+
+func TestCharges_OrphanIsReportedUntilFullyReturned(t *testing.T) {
+	f := newFixture(t)
+	orphan := f.plantCharge("")
+	f.RefundInStripe(orphan, 3599)
+	f.requireViolations(unrecorded(orphan))
+	f.RefundInStripe(orphan, 1)
+	f.requireClean()
+
+	disputed := f.plantCharge("", "payment_method", "pm_card_createDispute")
+	f.requireViolations(unrecorded(disputed))
+	require.NoError(t, f.Gateway.Disputes(t.Context(), stripe.Range{}, func(d stripe.Dispute) error {
+		f.post("/v1/disputes/"+d.ID+"/close", "", nil)
+		return nil
+	}))
+	f.requireClean()
+}
+
+func TestCharges_IgnoresOtherInstallations(t *testing.T) {
+	f := newFixture(t)
+	f.plantCharge(unknownKey, "metadata["+stripe.MetadataInstallation+"]", "0123456789ab")
+	f.requireClean()
+}
+
+func TestAuthorizations_CanceledAtStripe(t *testing.T) {
+	f := newFixture(t)
+	f.post("/v1/payment_intents/"+f.IntentID(f.authorized())+"/cancel", "", nil)
+	want := findings{verify.NoUnrecordedCharges: {firstOrder}}
+	f.requirePending(want)
+	f.Advance(25 * time.Hour)
+	f.requireViolations(want)
+}
+
+func TestAuthorizations_CapturedButNotRecorded(t *testing.T) {
+	for name, giveUp := range map[string]func(*fixture){
+		"stuck":   func(f *fixture) { f.markStuck(f.latest(payments.CaptureKind).Key) },
+		"expired": func(f *fixture) { f.Advance(9 * day) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := newFixture(t)
+			order := f.authorized()
+			f.RequestCapture(order, "cap_1", 3600)
+			f.CaptureInStripe(f.IntentID(order), 3600)
+			want := findings{verify.NoUnrecordedCharges: {f.IntentID(order)}}
+			f.requirePending(want)
+			giveUp(f)
+			f.requireViolations(want)
+		})
+	}
+}
+
+func TestRefunds_DuplicateIsReportedEvenAfterImport(t *testing.T) {
+	for _, name := range []string{"same operation", "unknown operation"} {
+		t.Run(name, func(t *testing.T) {
+			f := newFixture(t)
+			order, key := f.refunded(), unknownKey
+			if name == "same operation" {
+				key = f.latest(payments.RefundKind).Key
+			}
+			want := findings{verify.RefundsMatchStripe: {f.plantRefund(order, key)}}
+			f.requireViolations(want)
+
+			f.syncRefunds(order)
+			require.Equal(t, 2, f.Count(`SELECT count(*) FROM refunds WHERE state = 'succeeded'`))
+			f.requireViolations(want)
+		})
+	}
+}
+
+func TestRefunds_CreatedInStripeMustBeImported(t *testing.T) {
+	f := newFixture(t)
+	order := f.paid()
+	want := findings{verify.RefundsMatchStripe: {f.RefundInStripe(f.IntentID(order), 100)}}
+	f.requirePending(want)
+	f.Advance(time.Hour)
+	f.requireViolations(want)
+	f.syncRefunds(order)
+	f.requireClean()
+}
+
+func TestRefunds_PendingUntilOperationIsStuck(t *testing.T) {
+	f := newFixture(t)
+	order := f.paid()
+	key := f.RequestRefund(order, "rfd_1", 1000)
+	f.requireClean()
+	want := findings{verify.RefundsMatchStripe: {f.plantRefund(order, key)}}
+	f.requirePending(want)
+	f.markStuck(key)
+	f.requireViolations(want)
+}
+
+func TestRefunds_FailedAfterSucceeding(t *testing.T) {
+	f := newFixture(t)
+	order := f.order("pm_card_refundFail")
+	f.RequestRefund(order, "rfd_1", 1000)
+	f.drain()
+	want := findings{verify.RefundsMatchStripe: {firstOrder}}
+	f.Advance(time.Minute)
+	f.requirePending(want)
+	f.Advance(time.Hour)
+	f.requireViolations(want)
+	f.syncRefunds(order)
+	f.requireClean()
+}
+
+func TestRefunds_ExceedAmountReceived(t *testing.T) {
+	f := newFixture(t)
+	intent := f.IntentID(f.paid())
+	f.sources.Provider = editedIntents{f.Gateway, func(pi *stripe.PaymentIntent) { pi.Refunded = pi.Received + 1 }}
+	f.requireViolations(findings{verify.RefundsMatchStripe: {intent}})
+}
+
+func TestKeys_RequestWithUnderivedKey(t *testing.T) {
+	f := newFixture(t)
+	f.declined()
+	charge := f.latest(payments.ChargeKind)
+	var want []string
+	for _, key := range []string{
+		"", "retry-2", string(charge.Key), f.Installation.ID + "." + unknownKey.Call("create").String(),
+	} {
+		f.post("/v1/payment_intents/"+charge.ProviderRef, key, url.Values{"description": {"changed"}})
+		want = append(want, "req_")
+	}
+	f.requireViolations(findings{verify.KeysMatchOperations: want})
+}
+
+func TestRun_ReadsEveryPage(t *testing.T) {
+	f := newFixture(t)
+	intent := f.IntentID(f.paid())
+	const n = 1005
+	for range n {
+		f.post("/v1/payment_intents/"+intent, "", url.Values{"description": {"changed"}})
+	}
+	for range 103 {
+		f.RefundInStripe(intent, 1)
+	}
+	f.plantEmails(n, "news@once.example", "News")
+
+	keys := f.result(verify.KeysMatchOperations)
+	require.EqualValues(t, n, keys.Failed)
+	require.Len(t, keys.Violations, 50)
+	require.EqualValues(t, 103, f.result(verify.RefundsMatchStripe).Pending)
+	require.EqualValues(t, n+2, f.result(verify.NoDuplicateEmails).Checked, "plus the receipt and its operation")
+}
