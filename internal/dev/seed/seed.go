@@ -1,80 +1,75 @@
-// Package seed fills a database with a past, so that what is fast with a
-// thousand operations can be measured with a million.
+// Package seed generates 30 days of synthetic history for benchmarks and query plan tests.
 //
-// What it writes looks like the work of a shop over thirty days and is not: no
-// provider knows of it, so the invariants do not hold on it. It is for databases
-// that are thrown away.
+// The data exists only in the database, so it does not pass verification. Use a disposable database.
 package seed
 
 import (
 	"context"
+	_ "embed"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
+
+	"shop/internal/platform/postgres"
 )
 
-// chunk is how many operations one transaction writes.
-const chunk = 30_000
+const (
+	ordersPerBatch     = 10_000
+	operationsPerOrder = 3 // a charge, a receipt and a Stripe event
+)
 
-// ErrInUse: the database holds orders already.
-var ErrInUse = errors.New("the database holds orders already; seed one that is empty, made by shop migrate")
+//go:embed batch.sql
+var batchSQL string
 
-// Size says how much is written.
+// ErrNotEmpty means that the database already contains orders.
+var ErrNotEmpty = errors.New("the database already contains orders; create an empty one with shop migrate")
+
+// Size is the amount of data to generate.
 type Size struct {
-	Operations int // rounded up to whole orders of three operations each, and one in twelve more for what is rare
-	Events     int // of the timeline, for each operation; at most 10
+	Operations int // rounded up to a multiple of three; refunds and webhook deliveries add about 5%
+	Events     int // timeline events per operation, at most 10
 }
 
-// Run writes operations and their timelines, with their orders, payments,
-// receipts and messages. It refuses a database in which there are orders.
-// progress is told how many operations there are so far.
+// Run generates orders and their related records. After each batch, it calls progress with the number of operations
+// so far. It returns ErrNotEmpty if the database contains orders.
 func Run(ctx context.Context, pool *pgxpool.Pool, size Size, progress func(done int)) error {
-	var used bool
-	if err := pool.QueryRow(ctx, `SELECT EXISTS (SELECT FROM orders)`).Scan(&used); err != nil {
-		return fmt.Errorf("looking whether the database is empty: %w", err)
+	var hasOrders bool
+	if err := pool.QueryRow(ctx, `SELECT EXISTS (SELECT FROM orders)`).Scan(&hasOrders); err != nil {
+		return fmt.Errorf("checking for existing orders: %w", err)
 	}
-	if used {
-		return ErrInUse
+	if hasOrders {
+		return ErrNotEmpty
 	}
-	orders := (size.Operations + 2) / 3
-	for from := 0; from < orders; from += chunk / 3 {
-		to := min(from+chunk/3, orders)
-		err := pgx.BeginFunc(ctx, pool, func(tx pgx.Tx) error {
-			// A seed that is interrupted is made again from the start, so nothing is lost by waiting for no disk.
-			if _, err := tx.Exec(ctx, `SET LOCAL synchronous_commit = off`); err != nil {
-				return err
-			}
-			for _, s := range slices.Concat(statements, rarities) {
-				if _, err := tx.Exec(ctx, s, pgx.NamedArgs{"from": from + 1, "to": to, "all": orders, "events": size.Events}); err != nil {
-					return err
-				}
-			}
-			return nil
+
+	total := (size.Operations + operationsPerOrder - 1) / operationsPerOrder
+	for first := 1; first <= total; first += ordersPerBatch {
+		last := min(first+ordersPerBatch-1, total)
+		err := postgres.InTx(ctx, pool, func(tx pgx.Tx) error {
+			args := pgx.NamedArgs{"first": first, "last": last, "total": total, "events": size.Events}
+			_, err := tx.Exec(ctx, batchSQL, pgx.QueryExecModeSimpleProtocol, args) // allows several statements
+			return err
 		})
 		if err != nil {
-			return fmt.Errorf("writing orders %d to %d: %w", from+1, to, err)
+			return fmt.Errorf("generating orders %d to %d: %w", first, last, err)
 		}
-		progress(3 * to)
+		progress(last * operationsPerOrder)
 	}
-	// Whoever counted the minutes while there was nothing in them counts them again.
-	// This commit waits for the disk, and with it for all before: vacuum marks no
-	// page as visible whose writer may be forgotten yet. A keeper begins with the
-	// progress as well, so the two wait for each other in one order.
-	if err := pgx.BeginFunc(ctx, pool, func(tx pgx.Tx) error {
-		_, err := tx.Exec(ctx, `SET LOCAL synchronous_commit = on; LOCK TABLE stats_progress; TRUNCATE stats_progress, stats_minutes, stats_hours, stats_replays`)
-		return err
-	}); err != nil {
-		return fmt.Errorf("forgetting the pulse: %w", err)
+
+	// Make the aggregator rebuild its rollups. It also locks stats_progress first, which avoids a deadlock.
+	// VACUUM marks pages all-visible only after their commits are flushed, so this commit must be synchronous.
+	_, err := pool.Exec(ctx, `
+		SET LOCAL synchronous_commit = on;
+		TRUNCATE stats_progress, stats_minutes, stats_hours, stats_replays`)
+	if err != nil {
+		return fmt.Errorf("resetting the statistics: %w", err)
 	}
-	// Statistics decide about plans, and vacuum lets an index answer alone.
-	for _, table := range []string{"orders", "order_lines", "operations", "operation_events", "outbox_messages", "payments", "receipts", "refunds", "disputes",
-		"audit_entries", "river_job"} {
-		if _, err := pool.Exec(ctx, `VACUUM ANALYZE `+table); err != nil {
-			return fmt.Errorf("analyzing %s: %w", table, err)
-		}
+	_, err = pool.Exec(ctx, `
+		VACUUM ANALYZE orders, order_lines, operations, operation_events, outbox_messages, payments, receipts,
+			refunds, disputes, audit_entries, river_job`)
+	if err != nil {
+		return fmt.Errorf("analyzing the tables: %w", err)
 	}
 	return nil
 }
