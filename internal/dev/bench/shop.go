@@ -19,7 +19,7 @@ import (
 // shop is a running shop with a past.
 type shop struct {
 	*visitor
-	world        *testenv.World
+	world        *testenv.Env
 	size, orders int
 	temporary    bool // its database goes with it
 }
@@ -31,7 +31,7 @@ const unused = time.Minute
 // dashboard.
 func open(ctx context.Context, c Config, dir string, size int, temporary bool) (_ *shop, err error) {
 	s := &shop{size: size, orders: (size + 2) / 3, temporary: temporary}
-	s.world, err = testenv.Start(ctx, testenv.Config{Executable: c.Executable, Dir: dir, PGBin: c.PGBin, Webs: 1, Lease: unused, StripeTimeout: unused, Direct: true})
+	s.world, err = testenv.Start(ctx, testenv.Config{Executable: c.Executable, Dir: dir, PGBin: c.PGBin, Webs: 1, Lease: unused, StripeTimeout: unused, Benchmark: true})
 	if err != nil {
 		return nil, err
 	}

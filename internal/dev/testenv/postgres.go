@@ -2,103 +2,94 @@ package testenv
 
 import (
 	"context"
+	"errors"
 	"fmt"
-	"sync"
 	"syscall"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 
 	"shop/internal/dev/localpg"
+	"shop/internal/platform/backoff"
 )
 
-// Postgres is the database server, started again when it dies.
-type Postgres struct {
-	config localpg.Config
-	url    string
+const databaseName = "shop"
 
-	mu      sync.Mutex
-	cluster *localpg.Cluster
-	kept    chan struct{} // closed when nobody watches it any more
+// Postgres is a database server that restarts on the same port whenever it exits.
+type Postgres struct {
+	url     string
+	cancel  context.CancelFunc
+	stopped chan struct{}
+	stopErr error
 }
 
-// Ways to end the server. In each case whatever was committed is there afterwards.
+// Shutdowns lists the ways to stop the server. None of them loses a commit.
 var Shutdowns = []struct {
 	Name   string
 	Signal syscall.Signal
 }{
-	{"fast", syscall.SIGINT},       // connections are cut, then a checkpoint
-	{"immediate", syscall.SIGQUIT}, // everything is dropped; the next start recovers
-	{"kill -9", syscall.SIGKILL},   // the postmaster is gone, its children notice
+	{"fast", syscall.SIGINT},       // closes connections and writes a checkpoint
+	{"immediate", syscall.SIGQUIT}, // requires crash recovery
+	{"kill -9", syscall.SIGKILL},   // kills only the postmaster; its children exit when they notice
 }
 
-func startPostgres(ctx, running context.Context, c localpg.Config) (*Postgres, error) {
-	cluster, err := localpg.Start(ctx, c)
+func startPostgres(ctx context.Context, config localpg.Config) (*Postgres, error) {
+	cluster, err := localpg.Start(ctx, config)
 	if err != nil {
 		return nil, err
 	}
-	c.Port = cluster.Port() // the address that everybody knows
-	p := &Postgres{config: c, url: cluster.URL(Database), cluster: cluster, kept: make(chan struct{})}
-	go p.keep(running)
+	config.Port = cluster.Port()
+	superviseCtx, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	p := &Postgres{url: cluster.URL(databaseName), cancel: cancel, stopped: make(chan struct{})}
+	go p.supervise(superviseCtx, cluster, config)
+
+	if err := cluster.EnsureDatabase(ctx, databaseName); err != nil {
+		return nil, errors.Join(err, p.stop())
+	}
 	return p, nil
 }
 
-// URL is the address of the shop's database, without a proxy.
-func (p *Postgres) URL() string { return p.url }
-
-func (p *Postgres) current() *localpg.Cluster {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.cluster
-}
-
-// keep starts the server again on the same data and port until ctx ends.
-func (p *Postgres) keep(ctx context.Context) {
-	defer close(p.kept)
-	for {
+func (p *Postgres) supervise(ctx context.Context, cluster *localpg.Cluster, config localpg.Config) {
+	defer close(p.stopped)
+	for ctx.Err() == nil {
 		select {
 		case <-ctx.Done():
-			return
-		case <-p.current().Done():
-		}
-		cluster, err := localpg.Start(ctx, p.config)
-		if err == nil {
-			p.mu.Lock()
-			p.cluster = cluster
-			p.mu.Unlock()
-			continue
-		}
-		select {
-		case <-ctx.Done():
-			return
-		case <-time.After(200 * time.Millisecond): // what is left of it needs a moment to go
+		case <-cluster.Done():
+			if restarted, err := localpg.Start(ctx, config); err == nil {
+				cluster = restarted
+			} else {
+				_ = backoff.Sleep(ctx, 200*time.Millisecond) // the old server's children are still exiting
+			}
 		}
 	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 20*time.Second)
+	defer cancel()
+	p.stopErr = cluster.Stop(ctx)
 }
 
-// Shutdown ends the server; it is started again at once.
-func (p *Postgres) Shutdown(ctx context.Context, how syscall.Signal) error {
+// URL returns the connection string of the shop's database, bypassing the proxy.
+func (p *Postgres) URL() string { return p.url }
+
+// Shutdown sends signal to the postmaster. It returns an error if the server is down.
+func (p *Postgres) Shutdown(ctx context.Context, signal syscall.Signal) error {
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
 	conn, err := pgx.Connect(ctx, p.url)
 	if err != nil {
-		return fmt.Errorf("asking the server who it is: %w", err)
+		return fmt.Errorf("connecting to PostgreSQL: %w", err)
 	}
 	defer conn.Close(context.WithoutCancel(ctx))
+
 	var pid int
-	if err := conn.QueryRow(ctx, `SELECT split_part(pg_read_file('postmaster.pid'), E'\n', 1)::int`).Scan(&pid); err != nil {
-		return fmt.Errorf("reading the number of the server's process: %w", err)
+	err = conn.QueryRow(ctx, `SELECT split_part(pg_read_file('postmaster.pid'), E'\n', 1)::int`).Scan(&pid)
+	if err != nil {
+		return fmt.Errorf("reading the postmaster's PID: %w", err)
 	}
-	if err := syscall.Kill(pid, how); err != nil {
-		return fmt.Errorf("ending the server: %w", err)
-	}
-	return nil
+	return syscall.Kill(pid, signal)
 }
 
-// stop ends the server after the context of startPostgres has ended.
 func (p *Postgres) stop() error {
-	<-p.kept
-	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
-	defer cancel()
-	return p.current().Stop(ctx)
+	p.cancel()
+	<-p.stopped
+	return p.stopErr
 }
