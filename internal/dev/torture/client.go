@@ -1,189 +1,208 @@
 package torture
 
 import (
+	"bytes"
 	"context"
+	"encoding/json"
 	"fmt"
 	"io"
+	"maps"
 	"math/rand/v2"
 	"net/http"
+	"net/http/cookiejar"
 	"net/url"
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/PuerkitoBio/goquery"
 )
 
-// draw returns the random numbers of one part of the run: the same seed draws the same.
-func (r *run) draw(stream uint64) *rand.Rand { return rand.New(rand.NewPCG(r.Seed, stream)) }
+const requestTimeout = 25 * time.Second
 
-// client places orders, one after the other, until enough have begun.
-func (r *run) client(ctx context.Context, n int) {
-	for ctx.Err() == nil {
-		i := r.book.number()
-		if i > r.Orders || !r.storm.admit(ctx, i) {
-			return
-		}
-		rnd := r.draw(uint64(i)) // by the order and not by the client, so that the mix does not depend on who is faster
-		p := r.purchase(i, rnd)
-		r.book.enter(p)
-		// What has begun is seen through, whatever the time: a shopper does not stop clicking.
-		seeing, cancel := context.WithTimeout(context.WithoutCancel(ctx), patience)
-		if p.Browser {
-			r.buyAsBrowser(seeing, p, rnd)
-		} else {
-			r.buyAsProgram(seeing, p, rnd)
-		}
-		cancel()
-	}
-}
-
-// patience is how long one purchase is tried before it counts as not answered.
-const patience = 3 * time.Minute
-
-// Cards, and how often each of a hundred purchases uses one.
-const (
-	goodCard     = "pm_card_visa"
-	declinedCard = "pm_card_visa_chargeDeclined"
-	noMoneyCard  = "pm_card_visa_chargeDeclinedInsufficientFunds"
+var (
+	shopTransport = &http.Transport{MaxIdleConnsPerHost: 64, IdleConnTimeout: 5 * time.Second}
+	controlClient = &http.Client{Timeout: requestTimeout, Transport: &http.Transport{DisableKeepAlives: true}}
 )
 
-func (r *run) purchase(i int, rnd *rand.Rand) *purchase {
-	p := &purchase{N: i, Browser: rnd.IntN(2) == 0, Email: fmt.Sprintf("buyer.%d@example.com", i), Name: fmt.Sprintf("Buyer %d", i),
-		SKU: r.book.skus[rnd.IntN(len(r.book.skus))], Pieces: 1 + rnd.IntN(4), Card: goodCard, Paying: true}
-	if i%50 == 7 {
-		p.Email = fmt.Sprintf("%s%d@example.com", gone, i)
-	}
-	switch chance := rnd.IntN(100); {
-	case chance >= 92 && !p.Browser:
-		p.Held = true
-	case chance < 4:
-		p.Card, p.Paying = declinedCard, false
-	case chance < 8:
-		p.Card, p.Paying = noMoneyCard, false
-	case chance < 15:
-		p.Card, p.Paying, p.AtBank = bankCard, false, choose(rnd, approves, approves, approves, refuses, leaves)
-	case chance < 16:
-		p.Card, p.Paying, p.AtBank = bankDeclinedCard, false, approves
-	}
-	return p
+// object is a JSON request body.
+type object = map[string]any
+
+// request is an HTTP request that can be sent repeatedly, to any server.
+type request struct {
+	method, path, body string
+	header             http.Header
+	onResponse         func(response) // optional; sendUntilFinal calls it with every final response
+	onConflict         func() string  // optional; returns the body to send after a 409
 }
 
-// shopper has the cookies of one browser.
-type shopper struct {
-	http *http.Client
-	webs []string
-	rnd  *rand.Rand
+func newRequest(method, path, contentType, body string) request {
+	return request{method: method, path: path, body: body, header: http.Header{"Content-Type": {contentType}}}
 }
 
-var transport = &http.Transport{MaxIdleConnsPerHost: 64, IdleConnTimeout: 5 * time.Second, ResponseHeaderTimeout: 20 * time.Second}
+func get(path string) request {
+	return request{method: http.MethodGet, path: path, header: http.Header{}}
+}
 
-func (r *run) newShopper(rnd *rand.Rand, jar http.CookieJar) *shopper {
-	s := &shopper{rnd: rnd, http: &http.Client{Transport: transport, Timeout: 25 * time.Second, Jar: jar,
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}}
-	for _, web := range r.w.Web {
-		s.webs = append(s.webs, web.URL())
+func postForm(path string, fields url.Values) request {
+	return newRequest(http.MethodPost, path, "application/x-www-form-urlencoded", fields.Encode())
+}
+
+func postJSON(path string, body object) request {
+	encoded, _ := json.Marshal(body) // contains only basic types
+	return newRequest(http.MethodPost, path, "application/json", string(encoded))
+}
+
+func (q request) withAuth(token string) request {
+	q.header.Set("Authorization", "Bearer "+token)
+	return q
+}
+
+func (q request) withKey(idempotencyKey string) request {
+	q.header.Set("Idempotency-Key", idempotencyKey)
+	return q
+}
+
+func (q request) do(ctx context.Context, client *http.Client, origin string) response {
+	req, err := http.NewRequestWithContext(ctx, q.method, origin+q.path, strings.NewReader(q.body))
+	if err != nil {
+		return response{err: err}
 	}
-	return s
+	maps.Copy(req.Header, q.header)
+	resp, err := client.Do(req)
+	if err != nil {
+		return response{err: err}
+	}
+	defer resp.Body.Close()
+	body, err := io.ReadAll(resp.Body)
+	if err != nil {
+		return response{err: err}
+	}
+	return response{status: resp.StatusCode, location: resp.Header.Get("Location"), body: body}
 }
 
-// reply is what came back; a status of 0 means nothing did.
-type reply struct {
+// call sends q once, requires a 2xx status, and decodes the JSON response into result unless it is nil.
+func call(ctx context.Context, origin string, q request, result any) error {
+	resp := q.do(ctx, controlClient, origin)
+	switch {
+	case resp.err != nil:
+		return resp.err
+	case resp.status >= http.StatusMultipleChoices:
+		return fmt.Errorf("%s %s: status %d: %.500s", q.method, q.path, resp.status, resp.body)
+	case result == nil:
+		return nil
+	}
+	return json.Unmarshal(resp.body, result)
+}
+
+// response is a complete HTTP response, or the error that prevented one.
+type response struct {
 	status   int
 	location string
 	body     []byte
+	err      error
 }
 
-// unsettled says whether the request may have been carried out and has to be sent again.
-func (a reply) unsettled() bool {
-	return a.status == 0 || a.status == http.StatusConflict || a.status == http.StatusTooEarly || a.status == http.StatusTooManyRequests || a.status >= 500
+// final reports whether the request needs no retry.
+func (r response) final() bool {
+	return r.err == nil && r.status < http.StatusInternalServerError &&
+		r.status != http.StatusConflict && r.status != http.StatusTooManyRequests
 }
 
-func (s *shopper) send(ctx context.Context, web string, q request) reply {
-	req, err := http.NewRequestWithContext(ctx, q.method, web+q.path, strings.NewReader(q.body))
+func (r response) redirected() bool { return r.status == http.StatusSeeOther }
+
+func (r response) find(selector string) *goquery.Selection {
+	doc, err := goquery.NewDocumentFromReader(bytes.NewReader(r.body))
 	if err != nil {
-		return reply{}
+		return &goquery.Selection{}
 	}
-	if q.header != nil {
-		req.Header = q.header.Clone()
-	}
-	resp, err := s.http.Do(req)
-	if err != nil {
-		return reply{}
-	}
-	defer resp.Body.Close()
-	raw, err := io.ReadAll(io.LimitReader(resp.Body, 1<<20))
-	if err != nil {
-		return reply{}
-	}
-	return reply{status: resp.StatusCode, location: resp.Header.Get("Location"), body: raw}
+	return doc.Find(selector)
 }
 
-// request is something to be sent until it is settled.
-type request struct {
-	method, path string
-	header       http.Header
-	body         string
-	each         func(reply)   // gets every answer that settles it
-	conflict     func() string // gives another body after a conflict; may be nil
+// attrs returns one attribute of every element that matches selector.
+func (r response) attrs(selector, name string) []string {
+	return r.find(selector).Map(func(_ int, s *goquery.Selection) string { return s.AttrOr(name, "") })
 }
 
-// insist sends a request until there is an answer that settles it, to one web
-// server and the other. Now and then it is impatient and sends it to both at once.
-func (r *run) insist(ctx context.Context, s *shopper, q request) reply {
-	web := s.rnd.IntN(len(s.webs))
-	for try := 0; ctx.Err() == nil; try++ {
-		if try > 0 {
-			r.book.repeats.Add(1)
-			pause(ctx, time.Duration(100+s.rnd.IntN(400))*time.Millisecond)
-		}
-		var answers []reply
-		if q.method == http.MethodPost && s.rnd.IntN(8) == 0 {
-			r.book.doubled.Add(1)
-			answers = s.both(ctx, q)
-		} else {
-			answers = []reply{s.send(ctx, s.webs[(web+try)%len(s.webs)], q)}
-		}
-		settled := reply{}
-		for _, a := range answers {
-			if !a.unsettled() {
-				settled = a
-				if q.each != nil {
-					q.each(a)
+// form returns the hidden fields of the form that posts to action.
+func (r response) form(action string) url.Values {
+	fields := url.Values{}
+	for _, input := range r.find(`form[action="` + action + `"] input[type="hidden"]`).EachIter() {
+		fields.Set(input.AttrOr("name", ""), input.AttrOr("value", ""))
+	}
+	return fields
+}
+
+// client is one browser or API client of the shop. It is not safe for concurrent use.
+type client struct {
+	*run
+	http *http.Client
+	rnd  *rand.Rand
+}
+
+func (r *run) newClient(stream int) *client {
+	jar, _ := cookiejar.New(nil) // never fails
+	return &client{run: r, rnd: r.rand(stream), http: &http.Client{
+		Transport: shopTransport, Timeout: requestTimeout, Jar: jar,
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+	}}
+}
+
+// send sends q once, to a random web server.
+func (c *client) send(ctx context.Context, q request) response {
+	return q.do(ctx, c.http, pick(c.rnd, c.env.Web...).URL())
+}
+
+// sendOrDuplicate sends q once or, for one POST in n, to every web server concurrently, like a double click.
+func (c *client) sendOrDuplicate(ctx context.Context, q request, n int) []response {
+	if q.method != http.MethodPost || c.rnd.IntN(n) > 0 {
+		return []response{c.send(ctx, q)}
+	}
+	c.history.duplicates.Add(1)
+	responses := make([]response, len(c.env.Web))
+	var wg sync.WaitGroup
+	for i, web := range c.env.Web {
+		wg.Go(func() { responses[i] = q.do(ctx, c.http, web.URL()) })
+	}
+	wg.Wait()
+	return responses
+}
+
+// sendUntilFinal retries q until it gets a final response or ctx is done.
+func (c *client) sendUntilFinal(ctx context.Context, q request) response {
+	for {
+		var final *response
+		responses := c.sendOrDuplicate(ctx, q, 8)
+		for _, resp := range responses {
+			if resp.final() {
+				final = &resp
+				if q.onResponse != nil {
+					q.onResponse(resp)
 				}
 			}
 		}
-		if settled.status != 0 {
-			return settled
+		if final != nil {
+			return *final
 		}
-		if q.conflict != nil && answers[0].status == http.StatusConflict {
-			q.body = q.conflict()
+
+		if q.onConflict != nil && responses[0].status == http.StatusConflict {
+			q.body = q.onConflict()
+		}
+		if !sleep(ctx, between(c.rnd, 100*time.Millisecond, 500*time.Millisecond)) {
+			return response{err: ctx.Err()}
+		}
+		c.history.retries.Add(1)
+	}
+}
+
+// poll repeats q for up to 30 seconds, and reports whether done accepted a response.
+func (c *client) poll(ctx context.Context, q request, done func(response) bool) bool {
+	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
+	defer cancel()
+	for !done(c.send(ctx, q)) {
+		if !sleep(ctx, 700*time.Millisecond) {
+			return false
 		}
 	}
-	return reply{}
-}
-
-func (s *shopper) both(ctx context.Context, q request) []reply {
-	answers := make([]reply, len(s.webs))
-	var wg sync.WaitGroup
-	for i, web := range s.webs {
-		wg.Go(func() { answers[i] = s.send(ctx, web, q) })
-	}
-	wg.Wait()
-	return answers
-}
-
-var formHeader = http.Header{"Content-Type": {"application/x-www-form-urlencoded"}}
-
-// form is a POST of a browser.
-func form(path string, fields url.Values, each func(reply)) request {
-	return request{method: http.MethodPost, path: path, header: formHeader, body: fields.Encode(), each: each}
-}
-
-// page is a GET of a browser.
-func page(path string) request { return request{method: http.MethodGet, path: path} }
-
-func pause(ctx context.Context, d time.Duration) {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
-	}
+	return true
 }

@@ -3,188 +3,304 @@ package torture
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"maps"
+	"regexp"
 	"slices"
-	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 
 	"shop/internal/dev/testenv"
+	"shop/internal/operations"
+	"shop/internal/payments"
+	"shop/internal/receipts"
 )
 
-// Recovery is how long work that died with its process stood still.
-type Recovery struct {
-	Count int     `json:"count"`
-	P50   float64 `json:"p50_seconds"`
-	P99   float64 `json:"p99_seconds"`
-	Max   float64 `json:"max_seconds"`
-	// Slowest is the operation that stood longest.
-	Slowest string `json:"slowest,omitempty"`
-	// Longest are the longest of all, to see whether they came together.
-	Longest []string `json:"longest,omitempty"`
+// recoverFromFaults clears all faults and waits for the shop to finish its work. Then shoppers and an operator
+// resolve the cases that by design need a person.
+func (r *run) recoverFromFaults(ctx context.Context) error {
+	r.setStatus("clearing faults")
+	if err := retry(ctx, r.clearFaults); err != nil {
+		return fmt.Errorf("clearing faults: %w", err)
+	}
+	for _, step := range []func(context.Context) error{r.retryUnconfirmed, r.retryFailedPayments, r.returnOrphans} {
+		if err := errors.Join(step(ctx), r.drain(ctx)); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
-// standstill is how long an operation stood still, and since when.
-type standstill struct {
+// retryUnconfirmed retries purchases that never got a response. An API client reuses its key. A shopper starts a new
+// checkout, but only if the order does not exist.
+func (r *run) retryUnconfirmed(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, r.DrainTimeout)
+	defer cancel()
+	placed, err := r.queryStrings(ctx, `SELECT email FROM orders`)
+	if err != nil {
+		return fmt.Errorf("reading orders: %w", err)
+	}
+	for _, p := range r.history.purchases.all() {
+		if p.orderID == "" && (!p.browser || !slices.Contains(placed, p.email)) {
+			r.buy(ctx, p)
+		}
+	}
+	return nil
+}
+
+// unfinished selects operations that are not done, except events about orphaned payments. Those wait ten minutes
+// for a matching charge.
+const unfinished = `
+	SELECT *
+	FROM operations op
+	WHERE state <> 'done' AND (kind <> 'stripe-event' OR EXISTS (
+		SELECT
+		FROM operations
+		WHERE kind = 'charge' AND (provider_ref = op.subject_id OR op_key = op.params ->> 'operation')
+	))`
+
+// drain waits until the shop has been idle for three consecutive polls.
+//
+// Operation jobs count only while they are available. Those of a killed worker stay running until River rescues
+// them, and the sweeper does not depend on that.
+func (r *run) drain(ctx context.Context) error {
+	r.setStatus("draining")
+	ctx, cancel := context.WithTimeout(ctx, r.DrainTimeout)
+	defer cancel()
+	var ops, messages, jobs int
+	for idle := 0; idle < 3; idle++ {
+		err := errors.Join(r.retryStuckEmails(ctx), r.skipLongWaits(ctx), r.pool.QueryRow(ctx, `
+			SELECT (SELECT count(*) FROM (`+unfinished+`) op WHERE state <> 'stuck'),
+				(SELECT count(*) FROM outbox_messages WHERE dispatched_at IS NULL),
+				count(*)
+			FROM river_job
+			WHERE kind = 'operation' AND state = 'available' OR kind = 'sync' AND finalized_at IS NULL`).
+			Scan(&ops, &messages, &jobs))
+		if err != nil || ops+messages+jobs > 0 {
+			idle = -1
+		}
+		if !sleep(ctx, 300*time.Millisecond) {
+			return errors.Join(fmt.Errorf("%d operations, %d messages and %d jobs were still unfinished after %s",
+				ops, messages, jobs, r.DrainTimeout), err)
+		}
+	}
+	return nil
+}
+
+// skipLongWaits advances the database clock when only abandoned 3D Secure challenges and the backoff of merchant
+// webhooks remain.
+func (r *run) skipLongWaits(ctx context.Context) error {
+	var wait time.Duration
+	err := r.pool.QueryRow(ctx, `
+		SELECT CASE WHEN bool_and(state = 'waiting' AND (reason = $1 OR kind = 'webhook-delivery'))
+			THEN min(due_at) - clock_timestamp() ELSE '0' END
+		FROM (`+unfinished+`) op
+		WHERE state <> 'stuck'`, payments.ReasonRequiresAction).Scan(&wait)
+	if err != nil || wait < time.Second {
+		return err
+	}
+	return r.advanceClock(ctx, wait)
+}
+
+// retryStuckEmails follows the runbook for emails that an SMTP server may or may not have accepted.
+func (r *run) retryStuckEmails(ctx context.Context) error {
+	if r.Resend {
+		return nil
+	}
+	filter := operations.Filter{State: operations.Stuck, Reason: receipts.ReasonPossiblyDelivered}
+	stuck, err := operations.NewQueries(r.pool).List(ctx, filter)
+	for _, op := range stuck {
+		if err := operations.NewCommands(r.pool).Requeue(ctx, op); err != nil {
+			return err
+		}
+		r.history.faults.add(manualEmail, 1)
+	}
+	return err
+}
+
+var chargeCallKey = regexp.MustCompile(`([0-9a-f]{64}):(create|confirm)$`)
+
+// retryFailedPayments pays again where a valid card failed for an accepted reason: Stripe stored a 500 under the
+// attempt's key, or an operator abandoned it. The audit counts any other such failure as a lost order.
+func (r *run) retryFailedPayments(ctx context.Context) error {
+	keys, keysErr := r.abandonedOperations(ctx)
+	requests, requestsErr := r.faultedStripeRequests(ctx)
+	for _, request := range requests {
+		match := chargeCallKey.FindStringSubmatch(request.Key)
+		if match != nil && strings.HasPrefix(request.Fault, "error_500") {
+			keys = append(keys, match[1])
+		}
+	}
+	rows, _ := r.pool.Query(ctx, selectOrders+`
+		WHERE state = 'payment_failed' AND (
+			SELECT op_key
+			FROM operations
+			WHERE kind = 'charge' AND subject_type = 'order' AND subject_id = orders.id::text
+			ORDER BY created_at DESC
+			LIMIT 1
+		) = ANY($1)`, keys)
+	failed, err := pgx.CollectRows(rows, pgx.RowToStructByPos[order])
+	if err := errors.Join(err, keysErr, requestsErr); err != nil {
+		return fmt.Errorf("finding failed payments: %w", err)
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, r.DrainTimeout)
+	defer cancel()
+	for _, o := range failed {
+		for _, p := range r.history.purchases.all() {
+			if p.email == o.Email && !slices.Contains(p.allowed, stateFailed) {
+				p.orderID = cmp.Or(p.orderID, o.PublicID)
+				r.countFault(manualPayment)
+				r.newClient(p.number).payAgain(ctx, p)
+			}
+		}
+	}
+	return nil
+}
+
+// abandonedOperations returns the keys of the operations that were abandoned at the operator's request.
+func (r *run) abandonedOperations(ctx context.Context) ([]string, error) {
+	return r.queryStrings(ctx, `
+		SELECT op_key
+		FROM operation_events
+		WHERE op_key = ANY($1) AND type = 'completed' AND source = 'operator'`,
+		slices.Collect(maps.Keys(r.history.abandons.all())))
+}
+
+// returnOrphans returns every orphaned payment through the dashboard, one page at a time.
+func (r *run) returnOrphans(ctx context.Context) error {
+	const maxPages = 20
+	_ = r.env.Command(ctx, "reconcile").Run() // exits with an error if it finds orphans
+	c := r.newClient(streamDashboard)
+	for range maxPages {
+		links := c.orphanLinks(ctx)
+		if len(links) == 0 {
+			break
+		}
+		for _, link := range links {
+			c.submitAction(ctx, link, "")
+		}
+		if err := r.drain(ctx); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// runSingleKills repeatedly kills one worker in the middle of a Stripe call, and waits for the recovery.
+func (r *run) runSingleKills(ctx context.Context) error {
+	const ordersPerKill = 6
+	r.singleKillsFrom = time.Now()
+	for i := range r.SingleKills {
+		r.setStatus("single kill %d of %d", i+1, r.SingleKills)
+		for _, worker := range r.env.Worker {
+			if err := worker.WaitReady(ctx, time.Minute); err != nil {
+				return err
+			}
+		}
+		slow := object{"kind": "slow_after", "delay_ms": 1000, "count": ordersPerKill}
+		if err := r.armStripe(ctx, confirmEndpoint, slow); err != nil {
+			return err
+		}
+
+		var buyers sync.WaitGroup
+		for range ordersPerKill {
+			buyers.Go(func() { r.buyPlain(ctx) })
+		}
+		err := retry(ctx, r.killBusyWorker)
+		buyers.Wait()
+		if err := errors.Join(err, r.resetStripe(ctx), r.drain(ctx)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (r *run) killBusyWorker(ctx context.Context) error {
+	owners, err := r.queryStrings(ctx, `
+		SELECT owner
+		FROM operations
+		WHERE state = 'running' AND kind = 'charge' AND provider_ref IS NOT NULL`)
+	for _, owner := range owners {
+		for _, worker := range r.env.Worker {
+			if hasPID(owner, worker.PID()) && worker.Kill() {
+				return nil
+			}
+		}
+	}
+	return cmp.Or(err, errors.New("no worker is running a charge"))
+}
+
+func hasPID(owner string, pid int) bool { return strings.HasSuffix(owner, fmt.Sprint("/", pid)) }
+
+// takeover is a lease that its holder never ended, and the claim that followed. Times are on the database clock.
+type takeover struct {
+	Key, Owner           string
+	ClaimedAt, NextClaim time.Time
+}
+
+// checkTakeovers detects overlapping leases, and measures the time from each kill to the next claim.
+func (a *auditor) checkTakeovers(ctx context.Context) error {
+	rows, _ := a.pool.Query(ctx, `
+		SELECT op_key, owner, at, next_claim
+		FROM (
+			SELECT *, lead(at) OVER (PARTITION BY op_key ORDER BY fence, id) AS next_claim
+			FROM operation_events
+			WHERE type IN ('claimed', 'taken_over')
+		) claim
+		WHERE next_claim IS NOT NULL AND NOT EXISTS (
+			SELECT
+			FROM operation_events
+			WHERE op_key = claim.op_key AND fence = claim.fence AND type IN ('completed', 'waiting', 'stuck')
+		)`)
+	takeovers, err := pgx.CollectRows(rows, pgx.RowToStructByPos[takeover])
+	if err != nil {
+		return fmt.Errorf("reading takeovers: %w", err)
+	}
+
+	kills := a.kills()
+	var underFaults, single []recoveryTime
+	for _, t := range takeovers {
+		if gap := t.NextClaim.Sub(t.ClaimedAt); gap < a.Lease {
+			a.fail(&a.report.OverlappingLeases, "operation %s was claimed %s into the lease of %s", t.Key, gap, t.Owner)
+		}
+		claimed, next := a.clock.local(t.ClaimedAt), a.clock.local(t.NextClaim)
+		i := slices.IndexFunc(kills, func(k testenv.Lifetime) bool { // PIDs are reused, so the times must fit too
+			return claimed.After(k.Start) && claimed.Before(k.End) && next.After(k.End) && hasPID(t.Owner, k.PID)
+		})
+		switch {
+		case i < 0: // the holder was frozen or disconnected
+		case a.isSingleKill(kills[i]):
+			single = append(single, recoveryTime{t.Key, next.Sub(kills[i].End)})
+		default:
+			underFaults = append(underFaults, recoveryTime{t.Key, next.Sub(kills[i].End)})
+		}
+	}
+	a.report.Recovery, a.report.SingleKillRecovery = summarize(underFaults), summarize(single)
+	return nil
+}
+
+func (r *run) isSingleKill(k testenv.Lifetime) bool {
+	return !r.singleKillsFrom.IsZero() && k.End.After(r.singleKillsFrom)
+}
+
+type recoveryTime struct {
 	key  string
-	from time.Time
-	time time.Duration
+	took time.Duration
 }
 
-// longestTold is how many of the longest are told.
-const longestTold = 40
-
-func recoveryOf(times []standstill) Recovery {
-	slices.SortFunc(times, func(a, b standstill) int { return cmp.Compare(a.time, b.time) })
-	if len(times) == 0 {
+func summarize(times []recoveryTime) Recovery {
+	n := len(times)
+	if n == 0 {
 		return Recovery{}
 	}
-	at := func(share float64) float64 {
-		return round(times[min(len(times)-1, int(share*float64(len(times))))].time)
+	slices.SortFunc(times, func(a, b recoveryTime) int { return cmp.Compare(a.took, b.took) })
+	return Recovery{
+		Count: n, P50: seconds(times[n/2].took), P99: seconds(times[n*99/100].took),
+		Max: seconds(times[n-1].took), Slowest: times[n-1].key,
 	}
-	last := times[len(times)-1]
-	r := Recovery{Count: len(times), P50: at(0.50), P99: at(0.99), Max: round(last.time), Slowest: last.key}
-	for _, one := range slices.Backward(times[max(0, len(times)-longestTold):]) {
-		r.Longest = append(r.Longest, fmt.Sprintf("%s %.1f s %.8s…", one.from.Format(time.TimeOnly), round(one.time), one.key))
-	}
-	return r
-}
-
-// holding is a claim as the timeline has it.
-type holding struct {
-	key   string
-	fence int64
-	owner string
-	at    time.Time // by the clock of this machine
-	ended bool      // given back, parked or completed under this fence
-	told  bool      // it is the delivery of a webhook
-	sent  time.Time // when it was sent round for somebody else; zero when it was not
-}
-
-// recoveries are the times that work stood still.
-type recoveries struct {
-	// chains are from the kill until the next claim, whatever came between.
-	chains []standstill
-	// losses are the same, but begin anew when the process that had taken the job was
-	// itself killed or frozen before it could claim; of the parts the longest counts.
-	// Time in which nobody could claim, since no worker answered, counts only as far
-	// as the lease, which had to pass anyway. The clock begins when the database has
-	// heard of the death, see lastWord.
-	losses []standstill
-	alone  []standstill // losses of the kills one at a time
-	// told are the losses of webhooks, which are in none of the others: nobody waits for
-	// one as for a payment, so they have no workers of their own after a loss.
-	told []standstill
-}
-
-// recoveries finds what was held by processes at the moment they were killed,
-// and when somebody else had it. Where the clock of the database was moved
-// meanwhile a lease was not a lease, and only what took longer than two is measured.
-func (r *run) recoveries(ctx context.Context, claims []holding) (found recoveries, err error) {
-	lost, err := r.lostJobs(ctx)
-	if err != nil {
-		return found, err
-	}
-	kills := r.deaths()
-	for i := 0; i+1 < len(claims); i++ {
-		held, next := claims[i], claims[i+1]
-		if held.ended || next.key != held.key {
-			continue
-		}
-		died, killed := diedWith(kills, held, next)
-		stood := standstill{held.key, died, next.at.Sub(died)}
-		// A move of the clock ends a lease before its time; it explains no long wait.
-		if !killed || stood.time <= 2*r.Lease && r.clocks.moved(held.at, next.at) {
-			continue
-		}
-		loss := standstill{held.key, died, r.loss(r.storm.lastWord(died), held.sent, next.at, lost[held.key])}
-		if held.told {
-			found.told = append(found.told, loss)
-			continue
-		}
-		found.chains = append(found.chains, stood)
-		if r.storm.diedAlone(died) {
-			found.alone = append(found.alone, loss)
-		}
-		found.losses = append(found.losses, loss)
-	}
-	return found, nil
-}
-
-// lastWord is when the database heard of a death. While the way to it is in trouble, the
-// dead process keeps its locks, and what it has sent may still renew its lease.
-func (s *storm) lastWord(died time.Time) time.Time {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	last := died
-	for _, trouble := range s.cutOff {
-		if !trouble.from.After(died) && trouble.to.After(last) {
-			last = trouble.to
-		}
-	}
-	return last
-}
-
-// loss is the longest time between a death and the next claim in which nobody had
-// the job. Whoever took one before the work was sent round was not sent for it.
-func (r *run) loss(died, sent, claimed time.Time, lost []lostJob) (longest time.Duration) {
-	from := died
-	until := func(to time.Time) { longest = max(longest, to.Sub(from)-r.watch.away(from.Add(r.Lease), to)) }
-	for _, job := range lost {
-		if !sent.IsZero() && job.taken.After(sent) && job.taken.After(from) && job.lost.Before(claimed) {
-			until(job.taken)
-			from = job.lost
-		}
-	}
-	until(claimed)
-	return longest
-}
-
-// diedWith finds the death of the process that held a claim. Numbers of
-// processes are given out again, so the time has to fit too.
-func diedWith(kills []testenv.Run, held, next holding) (time.Time, bool) {
-	number := held.owner[strings.LastIndex(held.owner, "/")+1:]
-	pid, err := strconv.Atoi(number)
-	if err != nil {
-		return time.Time{}, false
-	}
-	for _, k := range kills {
-		if k.PID == pid && !held.at.Before(k.Start) && held.at.Before(k.End) && next.at.After(k.End) {
-			return k.End, true
-		}
-	}
-	return time.Time{}, false
-}
-
-// claims reads every claim in the order of operation and fence.
-func (r *run) claims(ctx context.Context) ([]holding, error) {
-	rows, err := r.pool.Query(ctx, `SELECT c.op_key, c.fence, coalesce(c.owner, ''), c.at, EXISTS (
-			SELECT FROM operation_events e WHERE e.op_key = c.op_key AND e.fence = c.fence
-			AND e.type IN ('completed', 'waiting', 'stuck', 'released')),
-			(SELECT min(e.at) FROM operation_events e WHERE e.op_key = c.op_key AND e.fence = c.fence AND e.type IN ('lease_expired', 'swept')),
-			EXISTS (SELECT FROM operations o WHERE o.op_key = c.op_key AND o.kind = 'webhook-delivery')
-		FROM operation_events c WHERE c.type IN ('claimed', 'taken_over') ORDER BY c.op_key, c.fence`)
-	if err != nil {
-		return nil, fmt.Errorf("reading the claims: %w", err)
-	}
-	claims, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (h holding, err error) {
-		var sent *time.Time
-		err = row.Scan(&h.key, &h.fence, &h.owner, &h.at, &h.ended, &sent, &h.told)
-		h.at = r.clocks.real(h.at)
-		if sent != nil {
-			h.sent = r.clocks.real(*sent)
-		}
-		return h, err
-	})
-	if err != nil {
-		return nil, fmt.Errorf("reading the claims: %w", err)
-	}
-	return claims, nil
-}
-
-// round is seconds with two digits.
-func round(d time.Duration) float64 {
-	return float64(d.Round(10*time.Millisecond)) / float64(time.Second)
 }

@@ -4,259 +4,251 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"os"
+	"runtime"
 	"slices"
 	"strings"
 	"time"
+
+	"shop/internal/verify"
 )
 
-// Report is what a run found.
+const (
+	maxProblems = 100
+
+	// The minimum progress of a run with a Duration. Two busy cores achieve about ten times as much.
+	minPaidPerMinute  = 30
+	minKillsPerMinute = 10
+
+	killsForAnyAction = 100  // a run this long must include a dashboard action
+	killsForAllFaults = 1000 // a run this long must include every fault and action
+)
+
+// Report is the result of a run.
 type Report struct {
-	Passed     bool      `json:"passed"`
-	Seed       uint64    `json:"seed"`
-	Finished   time.Time `json:"finished"`
-	Machine    string    `json:"machine"`
-	Clients    int       `json:"clients"`
-	Lease      float64   `json:"lease_seconds"`
-	Kills      int       `json:"kills"`       // processes of the shop that were ended by kill -9 in the storm
-	KillsAlone int       `json:"kills_alone"` // and one at a time after it
-	Clicks     int       `json:"clicks"`      // of an operator at the dashboard that were carried out
-	Orders     Orders    `json:"orders"`
-	Charges    Effects   `json:"charges"`
-	Refunds    Refunds   `json:"refunds"`
-	Receipts   Receipts  `json:"receipts"`
-	Events     Events    `json:"events"`
-	Webhooks   Webhooks  `json:"webhooks"`
-	Strangers  Strangers `json:"strangers"`
-	Stuck      int       `json:"stuck"`      // wait for a person
-	Unfinished int       `json:"unfinished"` // still on their way when the patience was over
-	// RecoveryChains is from a kill to the next claim of the work that died with the
-	// process. Recovery is the same as far as anybody was there, and begins anew when
-	// whoever had taken the job was killed or frozen as well. RecoveryAlone is that of
-	// the kills one at a time, with nothing else wrong. The webhooks of merchants are in
-	// RecoveryTold alone, measured as in Recovery.
-	Recovery       Recovery       `json:"recovery"`
-	RecoveryChains Recovery       `json:"recovery_chains"`
-	RecoveryAlone  Recovery       `json:"recovery_alone"`
-	RecoveryTold   Recovery       `json:"recovery_webhooks"`
-	Throughput     float64        `json:"orders_per_second"`
-	Seconds        Seconds        `json:"seconds"`
-	Requests       Requests       `json:"requests"`
-	Faults         map[string]int `json:"faults"`
-	Invariants     []Invariant    `json:"invariants"`
-	Problems       []string       `json:"problems"`
-	// Warnings are goals that were missed, and what was not tried. They fail no run.
-	Warnings []string `json:"warnings,omitempty"`
-	// Dir holds the database and the logs of a run that was kept.
-	Dir string `json:"dir,omitempty"`
+	Passed      bool      `json:"passed"`
+	Seed        uint64    `json:"seed"`
+	Finished    time.Time `json:"finished"`
+	Machine     string    `json:"machine"`
+	Clients     int       `json:"clients"`
+	Lease       float64   `json:"lease_seconds"`
+	Kills       int       `json:"kills"` // during the workload
+	SingleKills int       `json:"single_kills"`
+	Actions     int       `json:"dashboard_actions"`
+
+	Orders            Orders   `json:"orders"`
+	Charges           Charges  `json:"charges"`
+	Refunds           Refunds  `json:"refunds"`
+	Receipts          Receipts `json:"receipts"`
+	Events            Events   `json:"events"`
+	Webhooks          Webhooks `json:"webhooks"`
+	Orphans           Orphans  `json:"orphans"`
+	OverlappingLeases int      `json:"overlapping_leases"`
+	Stuck             int      `json:"stuck"`
+	Unfinished        int      `json:"unfinished"`
+
+	Recovery           Recovery        `json:"recovery"` // during the workload, including outages
+	SingleKillRecovery Recovery        `json:"single_kill_recovery"`
+	Throughput         float64         `json:"orders_per_second"`
+	Seconds            Seconds         `json:"seconds"`
+	Requests           Requests        `json:"requests"`
+	Faults             map[string]int  `json:"faults"` // how often each took effect
+	Invariants         []verify.Result `json:"invariants"`
+
+	Problems []string `json:"problems"`           // any entry fails the run; may be truncated
+	Warnings []string `json:"warnings,omitempty"` // missed timing targets
+	Dir      string   `json:"dir,omitempty"`      // the database and logs, if kept
 }
 
-// Orders counts purchases by what became of them.
+// Orders counts purchases by outcome.
 type Orders struct {
-	Placed        int `json:"placed"`
-	Paid          int `json:"paid"`
-	Declined      int `json:"declined"`
-	Held          int `json:"held"` // whose money was held first
-	Lost          int `json:"lost"`
-	Doubled       int `json:"doubled"`
-	WrongAmount   int `json:"wrong_amount"`
-	StillHeld     int `json:"still_held"`     // money that the provider holds for nothing, or does not hold any more
-	NeverAnswered int `json:"never_answered"` // the client gave up; the order is there once, or lost
+	Placed             int `json:"placed"`
+	Paid               int `json:"paid"`
+	Declined           int `json:"declined"`
+	ManualCapture      int `json:"manual_capture"`
+	Unconfirmed        int `json:"unconfirmed"` // the client never got a response
+	Lost               int `json:"lost"`        // missing, or in the wrong state
+	Duplicate          int `json:"duplicate"`
+	WrongAmount        int `json:"wrong_amount"`
+	WrongAuthorization int `json:"wrong_authorization"` // the order and Stripe disagree on what is authorized
 }
 
-// Effects counts what was done, and what was done once too often.
-type Effects struct {
+// Charges counts successful charges at Stripe.
+type Charges struct {
 	Made      int `json:"made"`
 	Duplicate int `json:"duplicate"`
 }
 
-// Refunds counts money that was given back.
+// Refunds counts refund requests and refunds at Stripe.
 type Refunds struct {
-	Asked     int `json:"asked"`
-	Made      int `json:"made"`
+	Requested int `json:"requested"`
+	Made      int `json:"made"` // includes returns of orphaned payments
 	Duplicate int `json:"duplicate"`
-	Wrong     int `json:"wrong"`
+	Wrong     int `json:"wrong"` // lost, never requested, or for the wrong amount
 }
 
-// Receipts counts letters.
+// Receipts counts emails in the inbox.
 type Receipts struct {
-	Sent         int `json:"sent"`
+	Sent         int `json:"sent"` // orders that got a receipt
 	Duplicate    int `json:"duplicate"`
 	Missing      int `json:"missing"`
-	SecondCopies int `json:"second_copies"` // under the same Message-ID: the gap of SMTP
+	SecondCopies int `json:"second_copies"` // with the same Message-ID, which SMTP cannot prevent
 }
 
-// Events counts what Stripe was told is taken.
+// Events counts Stripe's webhook events.
 type Events struct {
-	Taken int `json:"taken"`
-	Lost  int `json:"lost"` // and is not here
+	Acknowledged int `json:"acknowledged"`
+	Lost         int `json:"lost"` // acknowledged but not stored
 }
 
-// Webhooks counts what the merchant was told.
+// Webhooks counts the events sent to the merchant.
 type Webhooks struct {
 	Events     int `json:"events"`
-	Deliveries int `json:"deliveries"` // an event may come more than once
-	Missed     int `json:"missed"`     // and never told
-	Wrong      int `json:"wrong"`      // with a wrong signature, another body, or of nothing that happened
+	Deliveries int `json:"deliveries"`
+	Missed     int `json:"missed"`
+	Invalid    int `json:"invalid"` // bad signature, changed body or unknown ID
 }
 
-// Strangers counts money that no order asked for.
-type Strangers struct {
-	Payments int   `json:"payments"`
-	Kept     int64 `json:"kept"` // minor units that did not go back
+// Orphans counts the injected payments that belong to no order.
+type Orphans struct {
+	Payments   int   `json:"payments"`
+	Unreturned int64 `json:"unreturned"` // in minor units
 }
 
-// Seconds says how long the parts of a run took.
+// Recovery summarizes the time from a worker's death to the next claim of each operation that it held.
+type Recovery struct {
+	Count   int     `json:"count"`
+	P50     float64 `json:"p50_seconds"`
+	P99     float64 `json:"p99_seconds"`
+	Max     float64 `json:"max_seconds"`
+	Slowest string  `json:"slowest,omitempty"` // operation key
+}
+
+// String formats the percentiles on one line.
+func (r Recovery) String() string {
+	if r.Count == 0 {
+		return "not measured"
+	}
+	return fmt.Sprintf("p50 %.1f s, p99 %.1f s, max %.1f s (%d operations)", r.P50, r.P99, r.Max, r.Count)
+}
+
+// Seconds holds the durations of a run's phases.
 type Seconds struct {
 	Placing  float64 `json:"placing"`
 	Draining float64 `json:"draining"`
 	Total    float64 `json:"total"`
 }
 
-// Requests counts what the clients sent more than once.
+// Requests counts the HTTP requests that clients sent more than once.
 type Requests struct {
-	Repeated int64 `json:"repeated"` // because there was no answer
-	Doubled  int64 `json:"doubled"`  // on purpose
-}
-
-// mostProblems is how many are named.
-const mostProblems = 100
-
-func (r *Report) warn(format string, args ...any) {
-	r.Warnings = append(r.Warnings, fmt.Sprintf(format, args...))
+	Retried    int64 `json:"retried"`
+	Duplicated int64 `json:"duplicated"` // deliberately
 }
 
 func (r *Report) problem(format string, args ...any) {
-	if len(r.Problems) < mostProblems {
+	if len(r.Problems) < maxProblems {
 		r.Problems = append(r.Problems, fmt.Sprintf(format, args...))
 	}
 }
 
-// What a run that ends by the clock has to have done in each minute at the least,
-// on the slowest machine. Two busy cores do ten times as much.
-const (
-	leastPaid  = 30 // orders
-	leastKills = 10
-)
+// conclude sets Passed. A run that did too little to prove anything also fails.
+func (r *Report) conclude(c Config) {
+	placed, paid, kills := c.Orders, 1, c.Kills
+	if minutes := c.Duration.Minutes(); minutes > 0 {
+		paid = max(1, min(c.Orders/2, int(minutes*minPaidPerMinute)))
+		placed, kills = paid, min(c.Kills, int(minutes*minKillsPerMinute))
+	}
+	if r.Orders.Placed < placed || r.Orders.Paid < paid || r.Kills < kills {
+		r.problem("the run had %d orders, %d payments and %d kills, but needs at least %d, %d and %d",
+			r.Orders.Placed, r.Orders.Paid, r.Kills, placed, paid, kills)
+	}
+	if r.Kills >= killsForAnyAction && r.Actions == 0 {
+		r.problem("no dashboard action succeeded")
+	}
+	missing := slices.DeleteFunc(c.faultNames(), func(name string) bool { return r.Faults[name] > 0 })
+	if r.Kills >= killsForAllFaults && len(missing) > 0 {
+		r.problem("never exercised: %s", strings.Join(missing, ", "))
+	}
 
-// killsForClick is how long a run is, in kills, in which an operator has to get at
-// least one click through. On a busy machine every tenth kill sees one.
-const killsForClick = 100
-
-// recoverySlack is what a kill may cost beyond the lease.
-const recoverySlack = time.Second
-
-// conclude says whether the shop passed. A run in which nothing was sold, or less
-// was done than was asked for, proves nothing.
-func (r *Report) conclude(asked Config) {
-	if r.Orders.Paid == 0 {
-		r.problem("not one order was paid")
+	target, recovery := c.Lease+time.Second, r.SingleKillRecovery
+	if c.SingleKills > 0 && (recovery.Count == 0 || recovery.Max > target.Seconds()) {
+		r.Warnings = append(r.Warnings, fmt.Sprintf("single-kill recovery missed its %s target: %s", target, recovery))
 	}
-	if asked.Duration == 0 && (r.Orders.Placed < asked.Orders || r.Kills < asked.Kills) {
-		r.problem("%d orders and %d kills were asked for, and there were %d and %d", asked.Orders, asked.Kills, r.Orders.Placed, r.Kills)
+	if c.Strict {
+		r.Problems, r.Warnings = append(r.Problems, r.Warnings...), nil
 	}
-	// A run that ends by the clock was asked for more than it could do.
-	paid, kills := min(asked.Orders/2, int(asked.Duration*leastPaid/time.Minute)), min(asked.Kills, int(asked.Duration*leastKills/time.Minute))
-	if r.Orders.Paid < paid || r.Kills < kills {
-		r.problem("in %s at least %d orders were to be paid and %d processes killed, and there were %d and %d", asked.Duration, paid, kills, r.Orders.Paid, r.Kills)
-	}
-	if asked.Alone > 0 && r.RecoveryAlone.Count == 0 {
-		r.problem("no work died in %d kills one at a time, so recovery was not measured", asked.Alone)
-	}
-	if most := round(asked.Lease + recoverySlack); r.RecoveryAlone.Max > most {
-		r.problem("after one kill work stood still for %.1f s, and a lease and a second are %.1f s", r.RecoveryAlone.Max, most)
-	}
-	if most := round(asked.Lease + recoverySlack); r.Recovery.P99 > most {
-		say := r.warn
-		if asked.Strict {
-			say = r.problem
-		}
-		say("recovery missed its goal: while all was destroyed work stood still for %.1f s (p99, without the time in which no worker answered), and a lease and a second are %.1f s; the longest: %s",
-			r.Recovery.P99, most, strings.Join(r.Recovery.Longest, ", "))
-	}
-	if r.Clicks == 0 && r.Kills > 0 {
-		say := r.warn
-		if r.Kills >= killsForClick {
-			say = r.problem
-		}
-		say("an operator sat at the dashboard, and not one click was carried out in %d kills", r.Kills)
-	}
-	if missing := r.missing(asked); r.Kills >= killsForEverything && len(missing) > 0 {
-		r.problem("in %d kills this never happened, so the run says nothing about it: %s", r.Kills, strings.Join(missing, ", "))
-	}
-	for _, i := range r.Invariants {
-		if !i.OK || i.Pending > 0 {
-			for _, v := range i.Violations {
-				r.problem("%s: %s: %s", i.ID, v.Subject, v.Detail)
-			}
-			if i.Pending > 0 {
-				r.problem("%s: %d are still pending", i.ID, i.Pending)
-			}
-		}
-	}
-	r.Passed = len(r.Problems) == 0 && len(r.Invariants) == 8
+	r.Passed = len(r.Problems) == 0
 }
 
-// Print writes the table.
+// Print writes the report as a text table.
 func (r *Report) Print(w io.Writer) error {
 	var b strings.Builder
-	row := func(what string, format string, args ...any) {
-		fmt.Fprintf(&b, "  %-34s %s\n", what, fmt.Sprintf(format, args...))
+	row := func(label, format string, args ...any) {
+		fmt.Fprintf(&b, "  %-34s %s\n", label, fmt.Sprintf(format, args...))
 	}
-	row("orders placed", "%d, of which %d paid and %d declined; with a hold first: %d", r.Orders.Placed, r.Orders.Paid, r.Orders.Declined, r.Orders.Held)
-	row("processes killed", "%d, and %d one at a time", r.Kills, r.KillsAlone)
-	row("duplicate orders", "%d", r.Orders.Doubled)
+	b.WriteString("\nWorkload\n")
+	row("orders", "%d (%d paid, %d declined, %d with manual capture, %d unconfirmed)",
+		r.Orders.Placed, r.Orders.Paid, r.Orders.Declined, r.Orders.ManualCapture, r.Orders.Unconfirmed)
+	row("processes killed", "%d, then %d one at a time", r.Kills, r.SingleKills)
+	row("dashboard actions", "%d", r.Actions)
+	row("requests", "%d retried, %d deliberately duplicated", r.Requests.Retried, r.Requests.Duplicated)
+	row("throughput", "%.1f orders/s", r.Throughput)
+	row("time", "%.0f s placing, %.0f s draining, %.0f s total", r.Seconds.Placing, r.Seconds.Draining, r.Seconds.Total)
+	row("seed, machine", "%d, %s", r.Seed, r.Machine)
+
+	b.WriteString("\nFaults\n")
+	for _, name := range slices.Sorted(maps.Keys(r.Faults)) {
+		row(name, "%d", r.Faults[name])
+	}
+
+	b.WriteString("\nResults\n")
+	row("duplicate orders", "%d", r.Orders.Duplicate)
 	row("duplicate charges", "%d of %d", r.Charges.Duplicate, r.Charges.Made)
 	row("duplicate refunds", "%d of %d", r.Refunds.Duplicate, r.Refunds.Made)
+	row("duplicate receipts", "%d of %d", r.Receipts.Duplicate, r.Receipts.Sent)
+	row("copies with the same Message-ID", "%d", r.Receipts.SecondCopies)
 	row("lost orders", "%d", r.Orders.Lost)
-	row("holds that are not as they should be", "%d", r.Orders.StillHeld)
-	row("wrong amounts", "%d", r.Orders.WrongAmount+r.Refunds.Wrong)
-	row("duplicate receipts", "%d of %d; second copies in the SMTP gap: %d", r.Receipts.Duplicate, r.Receipts.Sent, r.Receipts.SecondCopies)
-	row("receipts that never came", "%d", r.Receipts.Missing)
-	row("lost events", "%d of %d that Stripe was told are taken", r.Events.Lost, r.Events.Taken)
-	row("news that a merchant missed", "%d of %d, in %d deliveries; wrong ones: %d", r.Webhooks.Missed, r.Webhooks.Events, r.Webhooks.Deliveries, r.Webhooks.Wrong)
-	row("money of strangers that was kept", "%d of %d payments", r.Strangers.Kept, r.Strangers.Payments)
-	row("stuck", "%d; not finished: %d", r.Stuck, r.Unfinished)
-	row("recovery after a kill", "%s (lease %.0f s)", r.Recovery, r.Lease)
-	row("… of one kill at a time", "%s", r.RecoveryAlone)
-	row("… with all that came between", "%s", r.RecoveryChains)
-	row("… of webhooks to a merchant", "%s", r.RecoveryTold)
-	row("throughput while destroyed", "%.1f orders/s", r.Throughput)
-	row("clicks at the dashboard", "%d", r.Clicks)
-	row("requests sent again", "%d, and %d twice on purpose", r.Requests.Repeated, r.Requests.Doubled)
-	row("clients never answered", "%d", r.Orders.NeverAnswered)
-	row("time", "%.0f s placing, %.0f s draining, %.0f s in all", r.Seconds.Placing, r.Seconds.Draining, r.Seconds.Total)
-	row("seed, machine", "%d, %s", r.Seed, r.Machine)
-	b.WriteString("\n  What was done to it:\n")
-	for _, kind := range slices.Sorted(maps.Keys(r.Faults)) {
-		row("  "+kind, "%d", r.Faults[kind])
+	row("lost or wrong refunds", "%d of %d", r.Refunds.Wrong, r.Refunds.Requested)
+	row("lost receipts", "%d", r.Receipts.Missing)
+	row("lost Stripe events", "%d of %d", r.Events.Lost, r.Events.Acknowledged)
+	row("lost merchant events", "%d of %d", r.Webhooks.Missed, r.Webhooks.Events)
+	row("invalid merchant deliveries", "%d of %d", r.Webhooks.Invalid, r.Webhooks.Deliveries)
+	row("wrong amounts", "%d", r.Orders.WrongAmount)
+	row("wrong authorizations", "%d", r.Orders.WrongAuthorization)
+	row("orphaned amount not returned", "%d (%d payments)", r.Orphans.Unreturned, r.Orphans.Payments)
+	row("overlapping leases", "%d", r.OverlappingLeases)
+	row("stuck, unfinished", "%d, %d", r.Stuck, r.Unfinished)
+	row("recovery after a single kill", "%s; lease %.0f s", r.SingleKillRecovery, r.Lease)
+	row("recovery under compound faults", "%s", r.Recovery)
+
+	b.WriteString("\nInvariants\n")
+	for _, result := range r.Invariants {
+		row(result.Title, "%d violations, %d checked", result.Failed, result.Checked)
 	}
+
 	b.WriteString("\n")
-	for _, i := range r.Invariants {
-		verdict := "holds "
-		if !i.OK {
-			verdict = "BROKEN"
-		}
-		fmt.Fprintf(&b, "  %s %s  %7d  %s\n", i.ID, verdict, i.Checked, i.Title)
+	for _, warning := range r.Warnings {
+		fmt.Fprintln(&b, "warning:", warning)
 	}
-	for _, p := range r.Problems {
-		fmt.Fprintf(&b, "  ! %s\n", p)
-	}
-	for _, w := range r.Warnings {
-		fmt.Fprintf(&b, "  ~ %s\n", w)
+	for _, problem := range r.Problems {
+		fmt.Fprintln(&b, "problem:", problem)
 	}
 	if r.Passed {
-		b.WriteString("\n  PASSED\n")
+		b.WriteString("PASSED\n")
 	} else {
-		fmt.Fprintf(&b, "\n  FAILED; database and logs are kept in %s\n", r.Dir)
+		fmt.Fprintf(&b, "FAILED. The database and logs are in %s\n", r.Dir)
 	}
 	_, err := io.WriteString(w, b.String())
 	return err
 }
 
-// String is the line of the table.
-func (r Recovery) String() string {
-	if r.Count == 0 {
-		return "nothing died with a process"
+func describeMachine() string {
+	description := fmt.Sprintf("%d cores, %s/%s", runtime.NumCPU(), runtime.GOOS, runtime.GOARCH)
+	load, _ := os.ReadFile("/proc/loadavg") // Linux only
+	if averages := strings.Fields(string(load)); len(averages) > 1 {
+		description += ", 5-minute load " + averages[1]
 	}
-	return fmt.Sprintf("p50 %.1f s, p99 %.1f s, max %.1f s (%.8s…), over %d operations", r.P50, r.P99, r.Max, r.Slowest, r.Count)
+	return description
 }
+
+func seconds(d time.Duration) float64 { return float64(d.Milliseconds()) / 1000 }

@@ -1,239 +1,319 @@
-// Package torture buys from a shop that is being destroyed: clients place orders
-// while processes are killed and frozen, the database is restarted, connections
-// are cut, the provider and the mail server misbehave, webhooks come twice and in
-// the wrong order, jobs run again and refunds are asked for twice. Then it heals
-// everything, waits until nothing is on its way, and counts from outside whether
-// each order was paid once.
+// Package torture tests the shop's guarantees end to end, under randomized faults.
+//
+// [Run] starts an isolated shop and goes through four phases:
+//
+//  1. Clients place orders and operators act on them, while processes are killed and frozen, PostgreSQL restarts,
+//     connections break, Stripe and the mail server fail, and jobs, messages and webhooks are duplicated.
+//  2. All faults are cleared, and the shop must finish its work unaided.
+//  3. Single workers are killed, to measure recovery time.
+//  4. An audit compares what the clients were told with Stripe's ledger, the inbox and the database.
+//
+// The seed fixes the workload and the sequence of faults, but not their timing.
 package torture
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"shop/internal/dev/localpg"
 	"shop/internal/dev/testenv"
+	"shop/internal/platform/backoff"
 )
 
-// Config of a run.
+// MinLease is the shortest supported Config.Lease. Shorter leases would mostly expire under the injected latency.
+const MinLease = 5 * time.Second
+
+const (
+	stripeTimeout         = 2 * time.Second
+	authenticationTimeout = time.Minute // the shortest that the shop allows
+	stallTimeout          = 10 * time.Minute
+	auditTimeout          = 30 * time.Minute
+)
+
+// Config configures a run.
 type Config struct {
 	Executable string // the shop binary
-	Dir        string // new or empty: a run that passes removes it; "" makes a temporary folder
-	PGBin      string
-	Orders     int           // to place
-	Kills      int           // processes of the shop to end by kill -9
-	Clients    int           // that place orders at the same time
-	Seed       uint64        // of everything that is drawn
-	Duration   time.Duration // after which no more orders begin; 0 is no limit
-	Every      time.Duration // mean time between two kills
-	Alone      int           // kills one at a time after it all, with nothing else wrong, to measure recovery
-	Drain      time.Duration // how long to wait for the last order
-	Lease      time.Duration
-	Resend     bool // letters leave by an API with idempotency keys
-	Strict     bool // recovery that misses its goal in the torrent is a failure, not a warning
-	Keep       bool // keep the folder of a run that passes
-	Terminal   bool // draw a bar instead of printing lines
-	Out        io.Writer
+	Dir        string // must be empty or missing, because a passing run deletes it; default is a temporary directory
+	PGBin      string // directory of the PostgreSQL binaries; found automatically if empty
+
+	Orders        int
+	Clients       int // concurrent clients
+	Kills         int // SIGKILLs of web servers and workers during the workload
+	SingleKills   int // SIGKILLs afterward, with no other fault
+	Seed          uint64
+	Duration      time.Duration // stop placing orders after this long; 0 means no limit
+	FaultInterval time.Duration // mean time between kills; default 600 ms
+	DrainTimeout  time.Duration // how long the shop may take to finish its work; default 10 minutes
+	Lease         time.Duration // default MinLease
+
+	Resend   bool      // send email through the Resend API instead of SMTP
+	Strict   bool      // fail, rather than warn, if recovery from a single kill exceeds the lease by over a second
+	Keep     bool      // keep Dir even if the run passes
+	Terminal bool      // draw a progress bar instead of printing lines
+	Out      io.Writer // receives the progress output
 }
 
-// withDefaults fills in what a caller may leave out.
-func (c Config) withDefaults() Config {
-	c.Clients = max(c.Clients, 1)
-	if c.Every == 0 {
-		c.Every = 600 * time.Millisecond
-	}
-	if c.Drain == 0 {
-		c.Drain = 10 * time.Minute
-	}
-	if c.Lease == 0 {
-		c.Lease = 5 * time.Second
-	}
-	return c
-}
-
-// stripeTimeout leaves room for a recorded answer in the shortest lease.
-const stripeTimeout = 2 * time.Second
-
-// MinLease is the shortest lease that a run can have: one call to the provider
-// and the time to record its answer.
-const MinLease = stripeTimeout + 3*time.Second
-
-// run is one run on its way.
+// run is the state of one torture run.
 type run struct {
 	Config
-	w      *testenv.World
-	pool   *pgxpool.Pool
-	book   book
-	storm  storm
-	clocks clocks
-	watch  watch
-	acks   acks
-	began  time.Time
-
+	env      *testenv.Env
+	pool     *pgxpool.Pool // bypasses the proxy, but is still affected by restarts
+	catalog  []product
+	history  history
 	merchant merchant
+	clock    databaseClock
+	mail     mailFaults
+	status   atomic.Value // string: the current activity, for the progress output
+
+	singleKillsFrom time.Time // start of phase 3
 }
 
-// Run tortures a shop. What it found wrong with the shop is in the report; the
-// error says that the run itself could not be done whole, and where its evidence
-// is. There may be a report beside it, of what is known all the same.
-func Run(ctx context.Context, c Config) (_ *Report, err error) {
-	r := &run{Config: c.withDefaults(), began: time.Now()}
-	if r.Dir == "" {
-		if r.Dir, err = os.MkdirTemp("", "shop-torture-"); err != nil {
-			return nil, fmt.Errorf("making the folder of the run: %w", err)
-		}
-	}
-	if r.Dir, err = filepath.Abs(r.Dir); err != nil {
-		return nil, fmt.Errorf("resolving the folder of the run: %w", err)
-	}
-	if err := wantEmpty(r.Dir); err != nil {
+// Run performs a torture run. Defects in the shop are listed in the report. An error means that the run could not
+// be completed; a partial report may accompany it.
+func Run(ctx context.Context, c Config) (report *Report, err error) {
+	start := time.Now()
+	r := newRun(c)
+	if r.Dir, err = prepareDir(c.Dir); err != nil {
 		return nil, err
 	}
-	fmt.Fprintf(r.Out, "Torture: %d orders, %d kills, %d clients, seed %d, lease %s.\n", r.Orders, r.Kills, r.Clients, r.Seed, r.Lease)
-	if r.w, err = testenv.Start(ctx, r.world()); err != nil {
-		return nil, r.incomplete(err)
+	fmt.Fprintf(r.Out, "Torture: %d orders, %d kills, %d clients, seed %d, lease %s.\n",
+		r.Orders, r.Kills, r.Clients, r.Seed, r.Lease)
+
+	if err = r.start(ctx); err == nil {
+		report, err = r.runPhases(ctx)
 	}
-	report, err := r.inWorld(ctx)
-	if err = errors.Join(err, r.w.Close()); err != nil {
-		return report, r.incomplete(err)
+	if err = errors.Join(err, r.close()); err != nil {
+		return report, fmt.Errorf("the run did not complete (its database and logs are in %s): %w", r.Dir, err)
 	}
+
+	report.Seconds.Total = seconds(time.Since(start))
 	if report.Passed && !r.Keep {
-		err = errors.Join(localpg.Remove(r.w.PGData()), os.RemoveAll(r.Dir))
 		report.Dir = ""
+		err = errors.Join(localpg.Remove(r.env.PGData()), os.RemoveAll(r.Dir))
 	}
 	return report, err
 }
 
-// wantEmpty refuses a folder with something in it: it would be removed with the
-// run's own data, and the database of an earlier run would be judged with this one.
-func wantEmpty(dir string) error {
-	entries, err := os.ReadDir(dir)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
+func newRun(c Config) *run {
+	c.Clients = max(c.Clients, 1)
+	c.FaultInterval = cmp.Or(c.FaultInterval, 600*time.Millisecond)
+	c.DrainTimeout = cmp.Or(c.DrainTimeout, 10*time.Minute)
+	c.Lease = cmp.Or(c.Lease, MinLease)
+	r := &run{Config: c}
+	r.setStatus("starting")
+	return r
+}
+
+func prepareDir(dir string) (string, error) {
+	if dir == "" {
+		return os.MkdirTemp("", "shop-torture-")
 	}
-	if err != nil {
-		return fmt.Errorf("looking into the folder of the run: %w", err)
+	entries, err := os.ReadDir(dir)
+	if err != nil && !errors.Is(err, os.ErrNotExist) {
+		return "", err
 	}
 	if len(entries) > 0 {
-		return fmt.Errorf("%s is not empty, and a run that passes removes its folder with all that is in it; name a new or an empty one", dir)
+		return "", fmt.Errorf("%s is not empty, and a passing run deletes its directory; use a new or empty one", dir)
 	}
-	return nil
+	return filepath.Abs(dir)
 }
 
-func (r *run) world() testenv.Config {
-	return testenv.Config{Executable: r.Executable, Dir: r.Dir, PGBin: r.PGBin, Webs: 2, Workers: 2, Lease: r.Lease,
-		StripeTimeout: stripeTimeout, Resend: r.Resend, Action: actionTime, MovableClock: true}
-}
-
-// incomplete says where to look when a run could not be done whole.
-func (r *run) incomplete(err error) error {
-	return fmt.Errorf("the run was not completed; its database, logs and books are in %s: %w", r.Dir, err)
-}
-
-// inWorld does everything between the start and the stop of the processes.
-func (r *run) inWorld(ctx context.Context) (*Report, error) {
-	pool, err := openPool(ctx, r.w.Postgres.URL())
+func (r *run) start(ctx context.Context) (err error) {
+	r.env, err = testenv.Start(ctx, testenv.Config{
+		Executable: r.Executable, Dir: r.Dir, PGBin: r.PGBin, Webs: 2, Workers: 2, Resend: r.Resend,
+		Lease: r.Lease, StripeTimeout: stripeTimeout, AuthenticationTimeout: authenticationTimeout, MovableClock: true,
+	})
 	if err != nil {
-		return nil, err
+		return err
 	}
-	defer pool.Close()
-	r.pool = pool
-	if err := r.book.open(ctx, r.w); err != nil {
-		return nil, err
+	if r.pool, err = pgxpool.New(ctx, r.env.Postgres.URL()); err != nil {
+		return fmt.Errorf("connecting to the database: %w", err)
 	}
-	r.storm.prepare(r)
-	defer r.merchant.close()
-	if err := errors.Join(r.deliverTwice(ctx), r.storm.refuseGone(ctx), r.merchant.open(ctx, r)); err != nil {
-		return nil, err
+	return errors.Join(r.loadCatalog(ctx), r.createOperator(ctx), r.startMerchant(ctx), r.resetMail(ctx))
+}
+
+func (r *run) close() error {
+	if r.merchant.server != nil {
+		r.merchant.server.Close()
 	}
-	r.merchant.unwell.Store(true)
-	stopShowing := r.show(ctx)
-	defer stopShowing()
-	watching, stopWatching := context.WithCancel(ctx)
-	var watch sync.WaitGroup
-	watch.Go(func() { r.watch.keep(watching, r) })
-	watch.Go(func() { r.acks.keep(watching, r) })
-	defer func() { stopWatching(); watch.Wait() }()
-	began := time.Now()
-	if err := r.place(ctx); err != nil {
-		return nil, err
+	if r.pool != nil {
+		r.pool.Close()
 	}
-	placed, placedThen := time.Now(), r.book.begun()
-	if err := within(ctx, healPatience, "the healing", r.storm.heal); err != nil {
-		return nil, err
+	if r.env == nil {
+		return nil
 	}
-	var drained time.Time
-	var drainErr error
-	if err := within(ctx, 4*r.Drain+movePatience+time.Duration(r.Alone)*aloneEach, "the draining", func(ctx context.Context) {
-		r.askAgain(ctx)
-		drainErr = errors.Join(r.letTimePass(ctx), r.drain(ctx))
-		drained = time.Now()
-		if drainErr == nil {
-			drainErr = r.leaveToPeople(ctx)
-		}
-		if drainErr == nil && r.Alone > 0 {
-			r.killAlone(ctx)
-			drainErr = r.drain(ctx)
-		}
-	}); err != nil {
-		return nil, err
+	return r.env.Close()
+}
+
+func (r *run) runPhases(ctx context.Context) (*Report, error) {
+	if _, err := r.pool.Exec(ctx, duplicateJobsTrigger); err != nil {
+		return nil, fmt.Errorf("installing the job duplication trigger: %w", err)
 	}
-	stopShowing()
+	defer background(ctx, r.showProgress, r.watchAcks)()
+
+	start := time.Now()
+	r.runWorkload(ctx)
+	placing, placed := time.Since(start), r.history.purchases.len()
+
+	err := r.recoverFromFaults(ctx)
+	draining := time.Since(start) - placing
+	if err == nil {
+		err = r.runSingleKills(ctx)
+	}
 	if ctx.Err() != nil {
 		return nil, ctx.Err()
 	}
-	if drainErr != nil {
-		fmt.Fprintf(r.Out, "Not everything came to its end: %v\n", drainErr)
+	if err != nil {
+		r.problem("%v", err)
 	}
-	var report *Report
-	if late := within(ctx, judgePatience, "the judge", func(ctx context.Context) { report, err = r.judge(ctx) }); late != nil {
-		return nil, late
-	}
-	report.Seconds = Seconds{Placing: round(placed.Sub(began)), Draining: round(drained.Sub(placed)), Total: round(time.Since(r.began))}
-	report.Throughput = float64(placedThen) / placed.Sub(began).Seconds()
+
+	report, err := r.audit(ctx)
+	report.Seconds = Seconds{Placing: seconds(placing), Draining: seconds(draining)}
+	report.Throughput = float64(placed) / placing.Seconds()
 	return report, err
 }
 
-// placeAndDestroy lets clients and destruction run beside each other until all
-// orders are placed or the time is up.
-func (r *run) placeAndDestroy(ctx context.Context) {
+// runWorkload places orders under faults until the configured numbers of orders and kills are reached.
+func (r *run) runWorkload(ctx context.Context) {
+	// The end of phase stops new purchases. Those in progress continue under ctx.
+	phase, endPhase := context.WithCancel(ctx)
+	defer endPhase()
 	if r.Duration > 0 {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, r.Duration)
-		defer cancel()
+		defer time.AfterFunc(r.Duration, endPhase).Stop()
 	}
-	destroying, stop := context.WithCancel(ctx)
-	var destruction, clients sync.WaitGroup
-	r.storm.rage(destroying, &destruction)
-	for i := range r.Clients {
-		clients.Go(func() { r.client(ctx, i) })
-	}
-	clients.Wait()
-	// The last kills fall among what the last orders have set off.
-	for since := time.Now(); ctx.Err() == nil && r.storm.kills() < r.Kills && time.Since(since) < lastKills; {
-		pause(ctx, 100*time.Millisecond)
-	}
-	stop()
-	destruction.Wait()
+
+	r.merchant.flaky.Store(true)
+	defer background(phase,
+		r.killProcesses, r.refundFromCLI, r.useDashboard,
+		func(ctx context.Context) { r.injectFaults(ctx, r.rand(streamFaultsA)) },
+		func(ctx context.Context) { r.injectFaults(ctx, r.rand(streamFaultsB)) },
+		func(ctx context.Context) { r.waitForStall(ctx); endPhase() },
+	)()
+
+	r.inParallel(func() {
+		for n := r.nextNumber(); n <= r.Orders && r.waitForKills(phase, r.killsBefore(n)); n = r.nextNumber() {
+			p := r.randomPurchase(n)
+			r.history.purchases.add(p)
+			r.buy(ctx, p)
+		}
+	})
+	r.waitForKills(phase, r.Kills)
 }
 
-func openPool(ctx context.Context, address string) (*pgxpool.Pool, error) {
-	c, err := pgxpool.ParseConfig(address)
-	if err != nil {
-		return nil, fmt.Errorf("reading the address of the database: %w", err)
+// killsBefore returns how many kills must precede the nth order, so that kills are spread over the whole workload.
+func (r *run) killsBefore(n int) int { return (n - r.Clients) * r.Kills / r.Orders }
+
+func (r *run) waitForKills(ctx context.Context, n int) bool {
+	for len(r.kills()) < n && sleep(ctx, 100*time.Millisecond) {
 	}
-	c.MaxConns = 3
-	pool, err := pgxpool.NewWithConfig(ctx, c)
-	if err != nil {
-		return nil, fmt.Errorf("opening the database: %w", err)
+	return ctx.Err() == nil
+}
+
+// waitForStall returns when ctx is done or the workload has stopped making progress.
+func (r *run) waitForStall(ctx context.Context) {
+	for last := 0; sleep(ctx, stallTimeout); {
+		progress := int(r.history.confirmed.Load()) + len(r.kills())
+		if progress == last {
+			r.problem("the workload stalled: no order was confirmed and no process was killed for %s", stallTimeout)
+			return
+		}
+		last = progress
 	}
-	return pool, nil
+}
+
+func (r *run) showProgress(ctx context.Context) {
+	const (
+		barWidth  = 24
+		clearLine = "\r\x1b[K"
+		wrapOff   = "\x1b[?7l" // a wrapped line could not be redrawn
+		wrapOn    = "\x1b[?7h"
+	)
+	summary := func() string {
+		return fmt.Sprintf("%d/%d orders  %d/%d kills  %s",
+			r.history.confirmed.Load(), r.Orders, len(r.kills()), r.Kills, r.status.Load())
+	}
+	if !r.Terminal {
+		for sleep(ctx, 10*time.Second) {
+			fmt.Fprintln(r.Out, time.Now().Format(time.TimeOnly), summary())
+		}
+		return
+	}
+	for sleep(ctx, 200*time.Millisecond) {
+		bar := strings.Repeat("#", min(barWidth, int(r.history.confirmed.Load())*barWidth/max(r.Orders, 1)))
+		fmt.Fprintf(r.Out, clearLine+wrapOff+"[%-*s] %s"+wrapOn, barWidth, bar, summary())
+	}
+	fmt.Fprint(r.Out, clearLine)
+}
+
+func (r *run) setStatus(format string, args ...any) { r.status.Store(fmt.Sprintf(format, args...)) }
+
+// inParallel runs fn once per client and waits for all of them.
+func (r *run) inParallel(fn func()) {
+	var wg sync.WaitGroup
+	for range r.Clients {
+		wg.Go(fn)
+	}
+	wg.Wait()
+}
+
+// background starts the tasks and returns a function that cancels and waits for them.
+func background(ctx context.Context, tasks ...func(context.Context)) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	var wg sync.WaitGroup
+	for _, task := range tasks {
+		wg.Go(func() { task(ctx) })
+	}
+	return func() { cancel(); wg.Wait() }
+}
+
+// sleep waits for d and reports whether ctx is still active.
+func sleep(ctx context.Context, d time.Duration) bool { return backoff.Sleep(ctx, d) == nil }
+
+// retry calls fn until it succeeds, for long enough to outlast a restart of PostgreSQL or a simulator.
+func retry(ctx context.Context, fn func(context.Context) error) error {
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	for {
+		if err := fn(ctx); err == nil || !sleep(ctx, 100*time.Millisecond) {
+			return err
+		}
+	}
+}
+
+// queryStrings returns the single text column of a query.
+func (r *run) queryStrings(ctx context.Context, sql string, args ...any) ([]string, error) {
+	rows, _ := r.pool.Query(ctx, sql, args...)
+	return pgx.CollectRows(rows, pgx.RowTo[string])
+}
+
+// Each task has its own random stream, so that scheduling does not affect its choices.
+// Positive streams belong to the purchase with that number.
+const (
+	streamKills = -iota
+	streamFaultsA
+	streamFaultsB
+	streamRefunds
+	streamDashboard
+	streamMerchant
+)
+
+func (r *run) rand(stream int) *rand.Rand { return rand.New(rand.NewPCG(r.Seed, uint64(stream))) }
+
+func pick[T any](rnd *rand.Rand, values ...T) T { return values[rnd.IntN(len(values))] }
+
+func between(rnd *rand.Rand, low, high time.Duration) time.Duration {
+	return (low + time.Duration(rnd.Int64N(int64(high-low)))).Round(time.Millisecond)
 }
