@@ -24,12 +24,12 @@ CREATE TABLE stats_hours (
 ) WITH (fillfactor = 80);
 
 CREATE TABLE stats_replays (
-    minute   timestamptz NOT NULL,
-    kind     text NOT NULL,
-    source   text NOT NULL,
-    currency text NOT NULL,
-    count    bigint NOT NULL CHECK (count > 0),
-    saved    bigint NOT NULL CHECK (saved BETWEEN 0 AND count),
-    amount   bigint NOT NULL,
+    minute    timestamptz NOT NULL,
+    kind      text NOT NULL,
+    source    text NOT NULL,
+    currency  text NOT NULL,
+    count     bigint NOT NULL CHECK (count > 0),
+    prevented bigint NOT NULL CHECK (prevented BETWEEN 0 AND count), -- replays of a successful operation
+    amount    bigint NOT NULL,
     PRIMARY KEY (minute, kind, source, currency)
 ) WITH (fillfactor = 80);
