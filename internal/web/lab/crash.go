@@ -48,7 +48,7 @@ func (l *lab) live(c *gin.Context) error {
 const shownStrikes = 6
 
 func (l *lab) crashView(ctx context.Context) (templates.CrashView, error) {
-	view := templates.CrashView{Shell: l.shell(), Lease: l.Ops.TTL(), Groups: groups()}
+	view := templates.CrashView{Shell: l.shell(), Lease: l.Ops.LeaseTTL(), Groups: groups()}
 	if l.StripeURL != "" {
 		view.Stripe, view.StripeURL = stripeFaults, l.StripeURL
 	}
@@ -59,7 +59,7 @@ func (l *lab) crashView(ctx context.Context) (templates.CrashView, error) {
 	for _, f := range armed {
 		view.Armed = append(view.Armed, templates.CrashArmed{Where: where(f.Point), Mode: string(f.Mode)})
 	}
-	struck, err := l.Faults.Struck()
+	struck, err := l.Faults.Recent()
 	if err != nil {
 		return view, err
 	}
@@ -67,10 +67,10 @@ func (l *lab) crashView(ctx context.Context) (templates.CrashView, error) {
 	for i := len(struck) - 1; i >= 0 && len(view.Struck) < shownStrikes; i-- {
 		s := struck[i]
 		place, _ := fault.Find(s.Point)
-		view.Struck = append(view.Struck, templates.CrashStruck{At: s.At, Where: place.Where, Cut: place.Cut, Mode: string(s.Mode), Role: s.Role, PID: s.PID})
+		view.Struck = append(view.Struck, templates.CrashStruck{At: s.At, Where: place.When, Cut: place.Recovery, Mode: string(s.Mode), Role: s.Role, PID: s.PID})
 		keys = append(keys, operations.Key(s.Operation))
 	}
-	found, err := l.Ops.List(ctx, operations.Filter{Keys: keys, Limit: shownStrikes})
+	found, err := l.Ops.Queries().List(ctx, operations.Filter{Keys: keys, Limit: shownStrikes})
 	if err != nil {
 		return view, err
 	}
@@ -89,7 +89,7 @@ func (l *lab) crashView(ctx context.Context) (templates.CrashView, error) {
 
 func where(point string) string {
 	place, _ := fault.Find(point)
-	return place.Where
+	return place.When
 }
 
 // arm sets the fault that the form names.
@@ -103,7 +103,7 @@ func (l *lab) arm(c *gin.Context) error {
 	case fault.Delay:
 		f.For = 3 * time.Second
 	case fault.Freeze:
-		f.For = l.Ops.TTL() + 2*time.Second // past the lease, so that it wakes up with an old fence
+		f.For = l.Ops.LeaseTTL() + 2*time.Second // past the lease, so that it wakes up with an old fence
 	}
 	if err := f.Validate(); err != nil {
 		return apperr.New(apperr.Invalid, "This fault cannot be armed: %s.", err)

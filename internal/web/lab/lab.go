@@ -31,7 +31,7 @@ type Experiments interface {
 // Deps are what the lab works with.
 type Deps struct {
 	Experiments Experiments
-	Faults      *fault.Folder
+	Faults      *fault.Dir
 	Ops         *operations.Store
 	Sources     verify.Sources // what the scoreboard compares
 	StripeURL   string         // origin of the local Stripe; empty when there is none

@@ -20,7 +20,7 @@ const shownOperations, lookedAt = 4, 40
 // operations whose holder was lost or failed. Others are claimed more than once too,
 // when a shopper has to go to the bank.
 func (l *lab) recovered(ctx context.Context, struck []operations.Operation) (shown []templates.CrashOperation, err error) {
-	again, err := l.Ops.List(ctx, operations.Filter{MinClaims: 2, Limit: lookedAt})
+	again, err := l.Ops.Queries().List(ctx, operations.Filter{MinClaims: 2, Limit: lookedAt})
 	if err != nil {
 		return nil, err
 	}
@@ -30,7 +30,7 @@ func (l *lab) recovered(ctx context.Context, struck []operations.Operation) (sho
 			continue
 		}
 		seen[op.Key] = true
-		events, err := l.Ops.Timeline(ctx, op.Key)
+		events, err := l.Ops.Queries().Timeline(ctx, op.Key)
 		if err != nil {
 			return nil, err
 		}
@@ -52,13 +52,10 @@ func title(op operations.Operation) string {
 // interrupted says whether a holder was lost, or put the operation off because of a
 // problem.
 func interrupted(e operations.Event) bool {
-	return e.Type == "taken_over" || e.Type == "lease_expired" || e.Type == "fenced_off" || (e.Type == "waiting" && putOff(e).Problem != "")
+	return e.Type == "taken_over" || e.Type == "lease_expired" || e.Type == "fenced_off" || (e.Type == "waiting" && putOff(e).Error != "")
 }
 
-// waited is what the timeline keeps of a wait.
-type waited struct{ Reason, Problem string }
-
-func putOff(e operations.Event) (w waited) {
+func putOff(e operations.Event) (w operations.EventDetail) {
 	_ = json.Unmarshal(e.Detail, &w) // without them it is a wait like any other
 	return w
 }
@@ -114,7 +111,7 @@ func step(e operations.Event, newest int64, at time.Duration) templates.LabStep 
 	case "replayed":
 		s.Kind, s.Text = "good", "comes again, and gets the stored answer"
 	case "waiting":
-		s.Text = "puts it off: " + putOff(e).Reason
+		s.Text = "puts it off: " + templates.Words(string(putOff(e).Reason))
 	case "completed":
 		s.Kind, s.Text = "good", "completes it, once"
 	case "provider_call":
@@ -128,7 +125,7 @@ func step(e operations.Event, newest int64, at time.Duration) templates.LabStep 
 
 func outcome(c operations.Call) string {
 	switch {
-	case c.Problem != "":
+	case c.Error != "":
 		return "no usable answer"
 	case c.Replayed:
 		return "the stored answer again"
@@ -140,15 +137,9 @@ func outcome(c operations.Call) string {
 
 // lane is the holder without the name of the machine: "worker 4711".
 func lane(e operations.Event) string {
-	if e.Owner == nil {
-		if e.Source != nil {
-			return *e.Source
-		}
-		return ""
+	if e.Owner == "" || e.Source == operations.SourceSweeper {
+		return string(e.Source)
 	}
-	if e.Source != nil && *e.Source == string(operations.SourceSweeper) {
-		return "sweeper"
-	}
-	parts := strings.Split(*e.Owner, "/")
+	parts := strings.Split(e.Owner, "/")
 	return parts[0] + " " + parts[len(parts)-1]
 }
