@@ -97,7 +97,7 @@ func possible(all []AdminActionForm, now bool) (forms []AdminActionForm) {
 // TimelineEntry is one thing that happened to an operation or around it.
 type TimelineEntry struct {
 	At     time.Time `json:"at"`
-	Lane   string    `json:"lane"` // request, order, outbox, job, operation, provider, webhook, related, repeat or operator
+	Lane   string    `json:"lane"` // request, order, outbox, job, operation, provider, webhook, related, replay or operator
 	Type   string    `json:"type"`
 	Title  string    `json:"title"`
 	Note   string    `json:"note,omitempty"`
@@ -114,7 +114,7 @@ type TimelineEntry struct {
 // own says whether the event belongs to the operation itself.
 func (e TimelineEntry) own() bool {
 	switch e.Lane {
-	case "operation", "provider", "operator", "repeat":
+	case "operation", "provider", "operator", "replay":
 		return true
 	}
 	return false

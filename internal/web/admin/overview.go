@@ -1,9 +1,12 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
+	"net/url"
+	"slices"
 	"strings"
 	"time"
 
@@ -13,213 +16,294 @@ import (
 	"shop/internal/operations"
 	"shop/internal/outbox"
 	"shop/internal/payments"
+	"shop/internal/payments/stripe"
+	"shop/internal/platform/postgres"
 	"shop/internal/verify"
 	"shop/internal/web/httpx"
 	"shop/templates"
 )
 
-// glance is what the overview reads.
-type glance struct {
-	now      time.Time
-	open     map[operations.State]int64
-	overdue  int64
-	stuck    []operations.Operation
-	backlog  outbox.Backlog
-	health   payments.ProviderHealth
-	foreign  []payments.ForeignEvents
-	look     verify.Look
-	money    payments.Exceptions
-	requests int // that a second person may approve
-	lookback lookback
-	pace     stats.Pulse
+const (
+	maxStuckShown      = 10
+	maxViolationsShown = 8                // per invariant
+	maxVerifyOutage    = 10 * time.Minute // failing invariant checks need attention after this
+)
+
+// overviewData is everything that the overview page shows.
+type overviewData struct {
+	now        time.Time
+	unfinished map[operations.State]int64
+	overdue    int64
+	stuck      []operations.Operation
+	backlog    outbox.Backlog
+	health     payments.ProviderHealth
+	mismatches []payments.VersionMismatch
+	exceptions payments.Exceptions
+	approvals  int
+	invariants verify.Status
+	report     stats.Report
 }
 
-// stuckShown is how many of those that wait for a person the overview lists.
-const stuckShown = 10
-
-func (a *Admin) readOverview(ctx context.Context, name string) (g glance, err error) {
-	g.lookback, g.open = chosenLookback(name), map[operations.State]int64{}
-	if g.now, err = a.Ops.Now(ctx); err != nil {
-		return g, err
+func (a *Admin) readOverview(ctx context.Context, r chartRange) (o overviewData, err error) {
+	ops := a.Ops.Queries()
+	if o.now, err = postgres.Now(ctx, a.Pool); err != nil {
+		return o, err
 	}
-	counts, err := a.Ops.OpenCounts(ctx)
-	if err != nil {
-		return g, err
+	if o.unfinished, err = ops.CountUnfinished(ctx); err != nil {
+		return o, err
 	}
-	for _, c := range counts {
-		g.open[c.State] = c.Count
+	if o.overdue, _, err = ops.Count(ctx, operations.Filter{Overdue: true}); err != nil {
+		return o, err
 	}
-	if g.overdue, _, err = a.Ops.Count(ctx, operations.Filter{Overdue: true}); err != nil {
-		return g, err
+	stuck := operations.Filter{State: operations.Stuck, Sort: operations.Oldest, Limit: maxStuckShown}
+	if o.stuck, err = ops.List(ctx, stuck); err != nil {
+		return o, err
 	}
-	if g.stuck, err = a.Ops.List(ctx, operations.Filter{State: operations.Stuck, Sort: operations.Oldest, Limit: stuckShown}); err != nil {
-		return g, err
+	if o.backlog, err = outbox.NewQueries(a.Pool).Backlog(ctx); err != nil {
+		return o, err
 	}
-	if g.backlog, err = a.Outbox.Backlog(ctx); err != nil {
-		return g, err
+	if o.health, err = payments.Health(ctx, a.Pool); err != nil {
+		return o, err
 	}
-	if g.health, err = payments.Health(ctx, a.Pool); err != nil {
-		return g, err
+	if o.mismatches, err = payments.VersionMismatches(ctx, a.Pool, eventWindow); err != nil {
+		return o, err
 	}
-	if g.foreign, err = payments.ForeignEventsSince(ctx, a.Pool, 24*time.Hour); err != nil {
-		return g, err
+	if o.exceptions, err = payments.OpenExceptions(ctx, a.Pool); err != nil {
+		return o, err
 	}
-	if g.money, err = payments.OpenExceptions(ctx, a.Pool); err != nil {
-		return g, err
-	}
-	if g.requests, err = a.Actions.CountWaiting(ctx, 1000); err != nil {
-		return g, err
+	if o.approvals, err = a.Actions.CountPendingApprovals(ctx, 1000); err != nil {
+		return o, err
 	}
 	if a.Invariants != nil {
-		g.look = a.Invariants.Last()
+		o.invariants = a.Invariants.Status()
 	}
-	g.pace, err = a.readPace(ctx, g.lookback, g.now)
-	return g, err
+	o.report, err = stats.Read(ctx, a.Pool, stats.NewSpan(o.now, r.length, r.step))
+	return o, err
 }
 
 func (a *Admin) overview(c *gin.Context) error {
-	g, err := a.readOverview(c.Request.Context(), c.Query("range"))
+	i := slices.IndexFunc(chartRanges, func(r chartRange) bool { return r.name == c.Query("range") })
+	selected := chartRanges[max(i, 0)]
+	o, err := a.readOverview(c.Request.Context(), selected)
 	if err != nil {
 		return err
 	}
-	v := templates.AdminOverviewView{AdminShell: a.shell(c), Now: g.now, Verdict: verdict(g), Stats: g.stats(),
-		Waiting: templates.Section{Name: "waiting", Heading: "Waiting for a person", Table: operationTable(g.stuck)},
-		Charts:  paceCharts(g.pace), Funnel: funnel(g.pace), Processes: healthSection(g.health),
-		CheckedAt: g.look.Report.CheckedAt, CheckNote: a.checkNote(g), Invariants: a.scoreboard(g.look), JSONURL: "/admin/api/overview?range=" + g.lookback.name}
-	for _, l := range lookbacks {
-		v.Ranges = append(v.Ranges, templates.RangeLink{Label: l.label, URL: "/admin?range=" + l.name, Current: l.name == g.lookback.name})
+
+	if isAPI(c) {
+		return writeJSON(c, append(o.object(), member{"range", selected.name}))
+	}
+	v := templates.AdminOverviewView{
+		AdminShell: a.shell(c), Now: o.now, Verdict: o.banner(), Stats: o.figures(),
+		Waiting:   operationsSection("Stuck operations", o.stuck),
+		CheckedAt: o.invariants.Report.CheckedAt, CheckNote: a.invariantsNote(o.invariants),
+		Invariants: a.invariantRows(o.invariants.Report), Charts: overviewCharts(o.report), Funnel: funnel(o.report),
+		Processes: templates.Section{
+			Name: "processes", Heading: "Stripe health by worker", Table: tableOf(o.health.Processes, healthFields),
+			Empty: "No worker has reported recently.",
+		},
+		JSONURL: "/admin/api/overview?range=" + selected.name,
+	}
+	for _, r := range chartRanges {
+		link := templates.RangeLink{Label: r.label, URL: "/admin?range=" + r.name, Current: r == selected}
+		v.Ranges = append(v.Ranges, link)
 	}
 	return httpx.Render(c, http.StatusOK, templates.AdminOverviewPage(v))
 }
 
-func (a *Admin) overviewJSON(c *gin.Context) error {
-	g, err := a.readOverview(c.Request.Context(), c.Query("range"))
-	if err != nil {
-		return err
-	}
+func (o overviewData) object() object {
 	var charts object
-	for _, one := range paceCharts(g.pace) {
-		charts = append(charts, member{strings.ReplaceAll(one.ID, "-", "_"), rowObjects(one.Table)})
+	for _, c := range overviewCharts(o.report) {
+		charts = append(charts, member{strings.ReplaceAll(c.ID, "-", "_"), rowObjects(c.Table)})
 	}
-	said := verdict(g)
-	return writeJSON(c, object{{"verdict", said.Title}, {"detail", said.Text}, {"open", g.open}, {"overdue", g.overdue}, {"waiting", rowObjects(operationTable(g.stuck))}, {"money_waiting", g.money}, {"requests", g.requests},
-		{"outbox", object{{"pending", g.backlog.Pending}, {"parked", g.backlog.Parked}, {"lag_ms", g.backlog.Lag.Milliseconds()}}},
-		{"invariants", g.look.Report}, {"invariants_problem", orNil(g.look.Problem)}, {"provider", g.health}, {"foreign_events", g.foreign}, {"range", g.lookback.name},
-		{"orders_placed", g.pace.Whole(stats.Placed).Count}, {"charges_succeeded", g.pace.Whole(stats.Paid).Count},
-		{"receipts_sent", g.pace.Whole(stats.Receipts).Count}, {"whole_range", wholeRange(g.pace)}, {"charts", charts}, {"at", g.now}})
+	totals := map[stats.Series]object{}
+	for series, h := range o.report.Total {
+		total := object{{"count", h.Count}, {"failed", h.Failed}}
+		for _, percent := range percentiles {
+			total = append(total, member{fmt.Sprintf("p%d_ms", percent), h.Percentile(percent).Milliseconds()})
+		}
+		totals[series] = total
+	}
+
+	banner, b := o.banner(), o.backlog
+	return object{
+		{"status", banner.Title}, {"detail", banner.Text}, {"open", o.unfinished}, {"overdue", o.overdue},
+		{"stuck", rowObjects(tableOf(o.stuck, operationFields))}, {"exceptions", o.exceptions},
+		{"pending_approvals", o.approvals},
+		{"outbox", object{{"pending", b.Pending}, {"parked", b.Parked}, {"lag_ms", b.Lag.Milliseconds()}}},
+		{"invariants", o.invariants.Report}, {"invariants_error", orNil(o.invariants.Error)},
+		{"provider", o.health}, {"api_version_mismatches", o.mismatches},
+		{"totals", totals}, {"charts", charts}, {"at", o.now},
+	}
 }
 
-// wholeRange are the figures beside the charts: each is of all the time that they show.
-func wholeRange(p stats.Pulse) (all object) {
-	for _, one := range []struct {
-		name   string
-		series stats.Series
-	}{{"to_paid", stats.Paid}, {"to_receipt", stats.Receipts}, {"outbox_lag", stats.Messages}, {"provider_time", stats.Calls}} {
-		t := p.Whole(one.series)
-		figures := object{{"count", t.Count}, {"failed", t.Failed}}
-		for _, percent := range []int64{50, 95, 99} {
-			figures = append(figures, member{fmt.Sprintf("p%d_ms", percent), t.Percentile(percent).Milliseconds()})
-		}
-		all = append(all, member{one.name, figures})
-	}
-	return all
-}
-
-// unchecked is how long the invariants may go without a check before somebody has
-// to look why. A provider that is away for a moment comes back by itself.
-const unchecked = 10 * time.Minute
-
-// verdict answers the first question of whoever opens the dashboard.
-func verdict(g glance) templates.Notice {
-	var bad, slow []string
-	var links []templates.Link
-	for _, r := range g.look.Report.Broken() {
-		bad = append(bad, fmt.Sprintf("invariant %s does not hold", r.ID))
-	}
-	if failing := g.look.TriedAt.Sub(g.look.FailingSince); g.look.Problem != "" && failing >= unchecked {
-		bad = append(bad, "the invariants could not be checked for "+spell(failing))
-		links = append(links, templates.Link{Text: "Why they could not be checked", URL: "#invariants"})
-	}
-	waits := func(n int64, one, many, list, path string) {
-		if n > 0 {
-			bad = append(bad, counted(n, true, one, many))
-			links = append(links, templates.Link{Text: list, URL: "/admin/" + path})
-		}
-	}
-	waits(g.open[operations.Stuck], "operation waits for a person", "operations wait for a person", "Stuck operations", "operations?state=stuck")
-	waits(g.money.Disputes, "dispute is lost unless somebody answers it", "disputes are lost unless somebody answers them", "Disputes", "payments/disputes")
-	waits(g.money.Reviews, "amount is not what was owed or booked", "amounts are not what was owed or booked", "Received is not what was owed", "payments/reviews")
-	waits(g.money.Orphans, "payment came that no order asked for", "payments came that no order asked for", "Money that no order asked for", "payments/orphans")
-	waits(g.money.Holds, "hold runs out within two days", "holds run out within two days", "Money that is held",
-		fmt.Sprintf("payments?state=authorized&after=%d", g.money.HoldsBefore))
-	waits(g.money.Returned, "refund came back, and the shopper waits for another way", "refunds came back, and the shoppers wait for another way", "Refunds that failed", "refunds?state=failed")
-	waits(int64(g.requests), "request waits for a second person", "requests wait for a second person", "Approvals", "requests")
-	for _, f := range g.foreign {
-		bad = append(bad, counted(f.Count, true, "event", "events")+" of the last day came in API version "+f.APIVersion+
-			", which this program was not built for: set the webhook endpoint to "+payments.APIVersion)
-	}
-	if g.overdue > 0 {
-		slow = append(slow, counted(g.overdue, true, "operation is overdue", "operations are overdue")+": look whether a worker runs")
-	}
-	if g.health.Breaker == payments.BreakerOpen {
-		slow = append(slow, "calls to the provider are paused because it keeps failing")
-	}
-	if g.backlog.Parked > 0 {
-		slow = append(slow, counted(g.backlog.Parked, true, "message cannot be published", "messages cannot be published"))
-	}
-	if g.backlog.Lag > 30*time.Second {
-		slow = append(slow, "the oldest message has waited for "+spell(g.backlog.Lag))
-	}
-	sentence := func(parts []string) string {
-		return strings.ToUpper(parts[0][:1]) + strings.Join(parts, "; ")[1:] + "."
-	}
+// banner summarizes the state of the shop at the top of the page.
+func (o overviewData) banner() templates.Notice {
+	alerts, links := o.alerts()
+	text := strings.Join(append(alerts, o.delays()...), " ")
 	switch {
-	case len(bad) > 0:
-		return templates.Notice{Kind: templates.NoticeDanger, Title: "Something needs you", Text: sentence(append(bad, slow...)), Links: links}
-	case len(slow) > 0:
-		return templates.Notice{Kind: templates.NoticeWarn, Title: "Something is slow, and goes on by itself", Text: sentence(slow)}
+	case len(alerts) > 0:
+		return templates.Notice{Kind: templates.NoticeDanger, Title: "Needs attention", Text: text, Links: links}
+	case text != "":
+		return templates.Notice{Kind: templates.NoticeWarn, Title: "Processing is delayed", Text: text}
 	}
-	return templates.Notice{Kind: templates.NoticeOK, Title: "Nothing is stuck", Text: "Whatever is open goes on by itself."}
+	return templates.Notice{Kind: templates.NoticeOK, Title: "Nothing is stuck", Text: "No action is needed."}
 }
 
-func (g glance) stats() []templates.Stat {
-	state := func(s operations.State, note string, tone templates.NoticeKind) templates.Stat {
-		n := g.open[s]
-		if n == 0 {
-			tone = ""
-		}
-		return templates.Stat{Label: templates.Capital(string(s)), Text: grouped(n), Note: note, Tone: tone, URL: "/admin/operations?state=" + string(s)}
+// alerts describes the problems that only an operator can resolve.
+func (o overviewData) alerts() (alerts []string, links []templates.Link) {
+	for _, r := range o.invariants.Report.Violated() {
+		alerts = append(alerts, sentence("Invariant violated", r.Title))
 	}
-	breaker, tone := g.health.Breaker, templates.NoticeKind("")
-	switch breaker {
-	case "":
-		breaker = "no process tells"
-	case payments.BreakerOpen:
-		tone = templates.NoticeDanger
-	case payments.BreakerHalfOpen:
-		tone = templates.NoticeWarn
+	outage := o.invariants.AttemptedAt.Sub(o.invariants.FailingSince)
+	if o.invariants.Error != "" && outage >= maxVerifyOutage {
+		alerts = append(alerts, "Invariants could not be checked for "+formatDuration(outage)+".")
+	}
+	if len(alerts) > 0 {
+		links = append(links, templates.Link{Text: "Invariants", URL: "#invariants"})
+	}
+
+	add := func(n int64, one, many, predicate, linkText, path string) {
+		if n > 0 {
+			alerts = append(alerts, templates.Counted(n, one, many)+" "+predicate+".")
+			links = append(links, templates.Link{Text: linkText, URL: "/admin/" + path})
+		}
+	}
+	e := o.exceptions
+	add(o.unfinished[operations.Stuck], "operation is", "operations are", "stuck",
+		"Stuck operations", "operations?state=stuck")
+	add(e.Disputes, "dispute needs", "disputes need", "a response", "Disputes", "payments/disputes")
+	add(e.Reviews, "payment has", "payments have", "an unexpected amount", "Amount mismatches", "payments/reviews")
+	add(e.Orphans, "payment has", "payments have", "no order", "Orphan payments", "payments/orphans")
+	add(e.ExpiringAuthorizations, "authorization expires", "authorizations expire", "within two days",
+		"Uncaptured payments", fmt.Sprintf("payments?state=authorized&after=%d", e.ExpiringCursor))
+	add(e.ReversedRefunds, "refund", "refunds", "failed and must be repaid another way",
+		"Failed refunds", "refunds?state=failed")
+	add(int64(o.approvals), "request needs", "requests need", "approval", "Approvals", "requests")
+
+	for _, m := range o.mismatches {
+		alerts = append(alerts, fmt.Sprintf("Stripe sent %s with API version %s. Set the webhook endpoint to %s.",
+			templates.Counted(m.Count, "event", "events"), m.APIVersion, stripe.APIVersion))
+	}
+	return alerts, links
+}
+
+// delays describes the problems that are being retried automatically.
+func (o overviewData) delays() (delays []string) {
+	if o.overdue > 0 {
+		count := templates.Counted(o.overdue, "operation is", "operations are")
+		delays = append(delays, count+" overdue. Check that a worker is running.")
+	}
+	if o.health.Breaker == stripe.BreakerOpen {
+		delays = append(delays, "Requests to Stripe are paused after repeated errors.")
+	}
+	if o.backlog.Parked > 0 {
+		delays = append(delays, templates.Counted(o.backlog.Parked, "message", "messages")+" could not be published.")
+	}
+	if o.backlog.Lag > 30*time.Second {
+		delays = append(delays, "The outbox lag is "+formatDuration(o.backlog.Lag)+".")
+	}
+	return delays
+}
+
+var breakerTones = map[string]templates.NoticeKind{
+	stripe.BreakerOpen:     templates.NoticeDanger,
+	stripe.BreakerHalfOpen: templates.NoticeWarn,
+}
+
+func (o overviewData) figures() []templates.Stat {
+	inState := func(state operations.State, note string) templates.Stat {
+		s := countStat(string(state), templates.Capital(string(state)), o.unfinished[state])
+		s.Note, s.URL = note, "/admin/operations?state="+string(state)
+		if state == operations.Stuck && o.unfinished[state] > 0 {
+			s.Tone = templates.NoticeDanger
+		}
+		return s
 	}
 	return []templates.Stat{
-		state(operations.Stuck, "a person has to decide", templates.NoticeDanger),
-		{Label: "Overdue", Text: grouped(g.overdue), Note: "past their time", Tone: warnIf(g.overdue > 0), URL: "/admin/operations?due=overdue&sort=due"},
-		state(operations.Waiting, "for bank, Stripe or mail", ""),
-		state(operations.Running, "under a lease", ""),
-		state(operations.Pending, "in the queue", ""),
-		{Label: "Outbox", Text: grouped(g.backlog.Pending), Note: "the oldest waits " + spell(g.backlog.Lag), Tone: warnIf(g.backlog.Lag > 10*time.Second), URL: "/admin/outbox?status=pending"},
-		{Label: "Breaker", Text: breaker, Note: perMille(g.health.FailuresPerMille()) + " of calls fail", Tone: tone, URL: "#processes"},
+		inState(operations.Stuck, "action required"),
+		{
+			Label: "Overdue", Text: formatInt(o.overdue), Note: "past due time",
+			Tone: warnIf(o.overdue > 0), URL: "/admin/operations?due=overdue&sort=due",
+		},
+		inState(operations.Waiting, "retry scheduled"),
+		inState(operations.Running, "lease held"),
+		inState(operations.Pending, "queued"),
+		{
+			Label: "Outbox", Text: formatInt(o.backlog.Pending), Note: formatDuration(o.backlog.Lag) + " lag",
+			Tone: warnIf(o.backlog.Lag > highLag), URL: "/admin/outbox?status=pending",
+		},
+		{
+			Label: "Circuit breaker", Text: templates.Words(cmp.Or(o.health.Breaker, "unknown")),
+			Note: formatPercent(o.health.FailuresPerMille()) + " error rate",
+			Tone: breakerTones[o.health.Breaker], URL: "#processes",
+		},
 	}
 }
 
-func healthSection(h payments.ProviderHealth) templates.Section {
-	t := templates.Table{Columns: []templates.Column{{Name: "owner", Label: "Process"}, {Name: "breaker", Label: "Breaker"}, {Name: "since", Label: "Since", Number: true},
-		{Name: "calls", Label: "Calls", Number: true}, {Name: "failures", Label: "Failed", Number: true}, {Name: "last_error", Label: "Last error"}, {Name: "seen_at", Label: "Heard of", Number: true}}}
-	for _, p := range h.Processes {
-		breaker := badgeCell(p.Breaker)
-		breaker.Tone = map[string]templates.NoticeKind{payments.BreakerClosed: templates.NoticeOK, payments.BreakerOpen: templates.NoticeDanger}[p.Breaker]
-		if p.PausedUntil != nil {
-			breaker.Until, breaker.UntilLabel = *p.PausedUntil, "goes on"
-		}
-		t.Rows = append(t.Rows, []cell{textCell(p.Owner), breaker, ageCell(p.Since), numberCell(p.Calls), numberCell(p.Failures), errorCell(text(p.LastError)), ageCell(p.SeenAt)})
+func healthFields(p payments.ProcessHealth) []field {
+	breaker := withCountdown(badgeCell(p.Breaker), "resumes", p.PausedUntil)
+	breaker.Tone = cmp.Or(breakerTones[p.Breaker], templates.NoticeOK)
+	return []field{
+		col("owner", "Worker", textCell(p.Owner)),
+		col("breaker", "Circuit breaker", breaker),
+		num("since", "Since", ageCell(p.Since)),
+		num("calls", "Requests", numberCell(p.Calls)),
+		num("failures", "Errors", numberCell(p.Failures)),
+		col("last_error", "Last error", errorCell(deref(p.LastError))),
+		num("seen_at", "Last seen", ageCell(p.SeenAt)),
 	}
-	return templates.Section{Name: "processes", Heading: "The provider, as each process sees it", Table: t, Empty: "No process tells how its calls go. Workers do so every few seconds."}
+}
+
+func (a *Admin) invariantRows(report verify.Report) (rows []templates.InvariantView) {
+	if len(report.Results) == 0 {
+		for _, i := range verify.Invariants() {
+			rows = append(rows, templates.InvariantView{ID: i.ID, Title: i.Title, State: "unknown"})
+		}
+	}
+	for _, r := range report.Results {
+		v := templates.InvariantView{ID: r.ID, Title: r.Title, State: "holds"}
+		v.Checked = formatInt(r.Checked) + " checked"
+		total, items := r.Failed, r.Violations
+		if !r.OK {
+			v.State = "broken"
+		} else if r.Pending > 0 {
+			v.State, total, items = "pending", r.Pending, r.PendingItems
+		}
+
+		for _, item := range items[:min(len(items), maxViolationsShown)] {
+			v.Offenders = append(v.Offenders,
+				templates.Offender{Subject: item.Subject, Detail: item.Detail, URL: a.violationURL(item.Subject)})
+		}
+		if more := total - int64(len(v.Offenders)); more > 0 {
+			v.More = "and " + formatInt(more) + " more"
+		}
+		rows = append(rows, v)
+	}
+	return rows
+}
+
+// violationURL returns the page for a verify.Violation's subject, such as "order 1042" or a Stripe ID.
+func (a *Admin) violationURL(subject string) string {
+	lists := map[string]string{"order": "orders", "operation": "operations", "message": "outbox"}
+	if subjectType, id, _ := strings.Cut(subject, " "); lists[subjectType] != "" {
+		return "/admin/" + lists[subjectType] + "/" + url.PathEscape(id)
+	}
+	return a.stripeURL(subject)
+}
+
+func (a *Admin) invariantsNote(s verify.Status) string {
+	if a.Invariants == nil {
+		return "Background checks are disabled. Run shop verify instead."
+	}
+	note := "Records are compared with Stripe every " + formatDuration(a.Invariants.Interval()) + "."
+	if s.Duration > 0 {
+		note += " The last check took " + formatDuration(s.Duration) + "."
+	}
+	if !s.Report.Drained && len(s.Report.Results) > 0 {
+		note += " Work that was in progress will be checked next time."
+	}
+	if s.Error != "" {
+		note += " " + sentence("The latest attempt failed", s.Error)
+	}
+	return note
 }

@@ -1,211 +1,338 @@
 package admin
 
 import (
+	"cmp"
 	"context"
-	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
-	"time"
+	"strings"
 
+	"shop/internal/idempotency"
+	"shop/internal/jobs"
 	"shop/internal/operations"
 	"shop/internal/orders"
+	"shop/internal/outbox"
+	"shop/internal/payments"
+	"shop/internal/payments/stripe"
 	"shop/internal/platform/apperr"
+	"shop/internal/receipts"
 	"shop/templates"
 )
 
-// Jobs tells which jobs of the queue carried an operation.
+// Jobs lists the jobs that delivered an operation. It is implemented by *jobs.Queue.
 type Jobs interface {
-	Deliveries(ctx context.Context, key operations.Key) ([]operations.Delivery, error)
+	Jobs(ctx context.Context, key operations.Key) ([]jobs.Job, error)
 }
 
-type entryLine = templates.TimelineEntry
+type timelineEntry = templates.TimelineEntry
 
-// timeline is one story from the shopper's request to the receipt: what the
-// operation itself went through, and beside it the order, the messages, the
-// jobs, the events of the provider and the other operations of its subject.
-func (a *Admin) timeline(ctx context.Context, op operations.Operation) ([]entryLine, error) {
-	lines, err := a.ownLines(ctx, op)
-	if err != nil {
-		return nil, err
+// timeline merges the events of operations with the related requests, messages, jobs and webhooks.
+type timeline struct {
+	*Admin
+	order   *orders.Order // nil if the subject is not an order
+	entries []timelineEntry
+}
+
+func (t *timeline) add(e timelineEntry) {
+	e.Title = cmp.Or(e.Title, templates.Capital(e.Type))
+	t.entries = append(t.entries, e)
+}
+
+func (t *timeline) sorted() []timelineEntry {
+	slices.SortStableFunc(t.entries, func(a, b timelineEntry) int { return a.At.Compare(b.At) })
+	return t.entries
+}
+
+// operationTimeline returns an operation and its timeline, or a NotFound error.
+func (a *Admin) operationTimeline(ctx context.Context, key operations.Key) (operations.Operation, *timeline, error) {
+	op, err := a.Ops.Queries().Get(ctx, key)
+	if errors.Is(err, operations.ErrNotFound) {
+		err = apperr.New(apperr.NotFound, "Operation not found.")
 	}
-	for _, read := range []func(context.Context, operations.Operation) ([]entryLine, error){
-		a.orderLines, a.requestLines, a.messageLines, a.jobLines, a.webhookLines, a.siblingLines} {
-		more, err := read(ctx, op)
-		if err != nil {
+	if err != nil {
+		return op, nil, err
+	}
+	scope, err := a.webhookScope(ctx, op)
+	if err != nil {
+		return op, nil, err
+	}
+
+	t := &timeline{Admin: a}
+	return op, t, errors.Join(t.addEvents(ctx, key), t.addJobs(ctx, key), t.addWebhooks(ctx, scope),
+		t.addSubject(ctx, op), t.addRequestResult(ctx, op))
+}
+
+// orderTimeline returns the combined timeline of an order and its operations.
+func (a *Admin) orderTimeline(ctx context.Context, o orders.Order, ops []operations.Operation) (*timeline, error) {
+	t := &timeline{Admin: a}
+	seen := map[string]bool{}
+	for _, op := range ops {
+		own := &timeline{Admin: a}
+		if err := errors.Join(own.addEvents(ctx, op.Key), own.addJobs(ctx, op.Key)); err != nil {
 			return nil, err
 		}
-		lines = append(lines, more...)
+		for _, e := range own.entries {
+			e.URL, e.Title = operationURL(op.Key), kindLabel(op.Kind)+": "+strings.ToLower(e.Title)
+			t.add(e)
+		}
+
+		if intent := op.ProviderRef; strings.HasPrefix(intent, "pi_") && !seen[intent] {
+			seen[intent] = true
+			if err := t.addWebhooks(ctx, eventScope{intent: intent}); err != nil {
+				return nil, err
+			}
+		}
 	}
-	slices.SortStableFunc(lines, func(x, y entryLine) int { return x.At.Compare(y.At) })
-	return lines, nil
+	return t, t.addOrder(ctx, o)
 }
 
-// lanes say which part of the program an event is about.
-var lanes = map[string]string{"provider_call": "provider", "operator_action": "operator", "replayed": "repeat"}
-
-func (a *Admin) ownLines(ctx context.Context, op operations.Operation) ([]entryLine, error) {
-	events, err := a.Ops.Timeline(ctx, op.Key)
-	if err != nil {
-		return nil, err
+func (t *timeline) addEvents(ctx context.Context, key operations.Key) error {
+	events, err := t.Ops.Queries().Timeline(ctx, key)
+	for _, event := range events {
+		detail := decodeOrZero[operations.EventDetail](event.Detail)
+		e := timelineEntry{
+			At: event.At, Lane: "operation", Type: event.Type, Detail: indent(event.Detail), Data: event.Detail,
+			Facts: nonEmpty(string(event.Source), fmt.Sprintf("fence %d", event.Fence), event.Owner),
+		}
+		if detail.RequestID != "" {
+			e.Ref, e.RefURL = detail.RequestID, searchURL(detail.RequestID)
+		}
+		switch event.Type {
+		case operations.EventProviderCall:
+			t.describeCall(&e, decodeOrZero[operations.Call](event.Detail))
+		case operations.EventOperatorAction:
+			e.Lane = "operator"
+		case operations.EventReplayed:
+			e.Lane = "replay"
+		case operations.EventWaiting, operations.EventStuck:
+			e.Note = reasonLabel(detail.Reason)
+		case operations.EventFencedOff:
+			e.Title = "Write rejected"
+		}
+		t.add(e)
 	}
-	var lines []entryLine
-	for _, e := range events {
-		lane := lanes[e.Type]
-		if lane == "" {
-			lane = "operation"
-		}
-		l := entryLine{At: e.At, Lane: lane, Type: e.Type, Title: templates.Capital(e.Type), Detail: indent(e.Detail), Data: e.Detail}
-		if source := text(e.Source); source != "" {
-			l.Facts = append(l.Facts, "by "+source)
-		}
-		l.Facts = append(l.Facts, "fence "+strconv.FormatInt(e.Fence, 10))
-		if owner := text(e.Owner); owner != "" {
-			l.Facts = append(l.Facts, owner)
-		}
-		switch e.Type {
-		case "provider_call":
-			a.describeCall(&l, e.Detail)
-		case "completed", "replayed":
-			describeRequest(&l, e.Detail)
-		}
-		lines = append(lines, l)
-	}
-	return lines, nil
+	return err
 }
 
-// describeCall says what was asked of the provider and what it answered.
-func (a *Admin) describeCall(l *entryLine, detail json.RawMessage) {
-	var call operations.Call
-	if json.Unmarshal(detail, &call) != nil {
-		return
-	}
-	l.Note = call.Name
-	if call.Result != "" {
-		l.Note += " → " + call.Result
-	}
-	if call.Problem != "" {
-		l.Note, l.Bad = call.Name+": "+call.Problem, true
+func (t *timeline) describeCall(e *timelineEntry, call operations.Call) {
+	e.Lane, e.RefURL = "provider", t.stripeURL(call.RequestID)
+	e.Note = strings.Join(nonEmpty(call.Name, call.Result), " → ")
+	if call.Error != "" {
+		e.Note, e.Bad = call.Name+": "+call.Error, true
 	}
 	if call.Status != 0 {
-		l.Facts = append(l.Facts, fmt.Sprintf("HTTP %d", call.Status))
+		e.Facts = append(e.Facts, fmt.Sprintf("HTTP %d", call.Status))
 	}
 	if call.Replayed {
-		l.Facts = append(l.Facts, "answered from the provider's own record")
+		e.Facts = append(e.Facts, "replayed by the provider")
 	}
 	if call.DurationMS > 0 {
-		l.Facts = append(l.Facts, fmt.Sprintf("%d ms", call.DurationMS))
-	}
-	if call.RequestID != "" {
-		l.Ref, l.RefURL = call.RequestID, a.requestURL(call.RequestID)
+		e.Facts = append(e.Facts, formatLatency(call.DurationMS))
 	}
 }
 
-func (a *Admin) orderLines(ctx context.Context, op operations.Operation) ([]entryLine, error) {
-	order, err := a.subjectOrder(ctx, op)
-	if err != nil || order == nil {
-		return nil, err
-	}
-	lines := []entryLine{{At: order.PlacedAt, Lane: "request", Type: "order_placed", Title: "Order placed", URL: orderURL(order.ID),
-		Note: fmt.Sprintf("order %d over %s", order.ID, order.Total.Format())}}
-	if order.PaidAt != nil {
-		lines = append(lines, entryLine{At: *order.PaidAt, Lane: "order", Type: "order_paid", Title: "Order paid", URL: orderURL(order.ID)})
-	}
-	return lines, nil
+func nonEmpty(values ...string) []string {
+	return slices.DeleteFunc(values, func(s string) bool { return s == "" })
 }
 
-// subjectOrder is the order that an operation belongs to; nil when it belongs to something else.
-func (a *Admin) subjectOrder(ctx context.Context, op operations.Operation) (*orders.Order, error) {
-	id, err := strconv.ParseInt(op.SubjectID, 10, 64)
-	if op.SubjectType != orders.SubjectType || err != nil {
-		return nil, nil
+func (t *timeline) addJobs(ctx context.Context, key operations.Key) error {
+	if t.Jobs == nil {
+		return nil
 	}
-	order, err := a.Orders.OrderByID(ctx, id)
+	list, err := t.Jobs.Jobs(ctx, key)
+	for _, job := range list {
+		add := func(e timelineEntry, facts ...string) {
+			e.Lane, e.Facts = "job", append([]string{fmt.Sprintf("job %d", job.ID)}, facts...)
+			t.add(e)
+		}
+		attempt := func(n int) string { return fmt.Sprintf("attempt %d of %d", n, job.MaxAttempts) }
+
+		add(timelineEntry{At: job.CreatedAt, Type: "job_queued"}, job.Queue+" queue")
+		for _, e := range job.Errors {
+			add(timelineEntry{At: e.At, Type: "job_failed", Note: e.Error, Bad: true}, attempt(e.Attempt))
+		}
+		if n := len(job.AttemptedBy); job.AttemptedAt != nil && n > 0 {
+			add(timelineEntry{At: *job.AttemptedAt, Type: "job_started"}, attempt(job.Attempt), job.AttemptedBy[n-1])
+		}
+		if job.FinalizedAt != nil {
+			add(timelineEntry{At: *job.FinalizedAt, Type: "job_ended", Note: job.State, Bad: job.State == "discarded"})
+		}
+	}
+	return err
+}
+
+// addSubject adds op's order, if it has one, and one entry for each of the order's other operations.
+func (t *timeline) addSubject(ctx context.Context, op operations.Operation) error {
+	if op.SubjectType != orders.SubjectType {
+		return nil
+	}
+	order, err := t.Orders.OrderByID(ctx, parseOrderNumber(op.SubjectID))
 	if apperr.KindOf(err) == apperr.NotFound {
-		return nil, nil
+		return nil
 	}
-	return &order, err
+	if err != nil {
+		return err
+	}
+
+	related, err := t.Ops.Queries().BySubject(ctx, op.SubjectType, op.SubjectID)
+	if err != nil {
+		return err
+	}
+	for _, other := range related {
+		if other.Key != op.Key {
+			t.add(timelineEntry{
+				At: other.Since(), Lane: "related", Type: "related", Title: kindLabel(other.Kind),
+				Note: cmp.Or(string(other.Outcome), string(other.State)), URL: operationURL(other.Key),
+			})
+		}
+	}
+	return t.addOrder(ctx, order)
 }
 
-func (a *Admin) messageLines(ctx context.Context, op operations.Operation) ([]entryLine, error) {
-	if op.SubjectType != orders.SubjectType {
-		return nil, nil
+// addOrder adds an order, its outbox messages and the HTTP requests that created them.
+func (t *timeline) addOrder(ctx context.Context, o orders.Order) error {
+	t.order = &o
+	url := orderURL(o.ID)
+	t.add(timelineEntry{At: o.PlacedAt, Lane: "order", Type: "order_placed", Note: o.Total.Format(), URL: url})
+	if o.PaidAt != nil {
+		t.add(timelineEntry{At: *o.PaidAt, Lane: "order", Type: "order_paid", URL: url})
 	}
-	messages, err := a.Outbox.BySubject(ctx, op.SubjectType, op.SubjectID)
-	if err != nil {
-		return nil, err
-	}
-	var lines []entryLine
+
+	messages, err := outbox.NewQueries(t.Pool).BySubject(ctx, orders.SubjectType, o.SubjectID())
+	seen := map[string]bool{}
 	for _, m := range messages {
-		url := fmt.Sprintf("/admin/outbox/%d", m.ID)
-		lines = append(lines, entryLine{At: m.CreatedAt, Lane: "outbox", Type: "message_written", Title: "Message written", Note: string(m.Topic),
-			URL: url, Facts: []string{fmt.Sprintf("message %d", m.ID), "committed with its cause"}})
-		switch {
-		case m.DispatchedAt != nil:
-			lines = append(lines, entryLine{At: *m.DispatchedAt, Lane: "outbox", Type: "message_published", Title: "Message published", Note: string(m.Topic), URL: url,
-				Facts: []string{fmt.Sprintf("message %d", m.ID), spell(m.Lag()) + " later"}})
-		case m.LastError != nil && m.NotBefore != nil:
-			lines = append(lines, entryLine{At: *m.NotBefore, Lane: "outbox", Type: "message_parked", Title: "Message parked until here", Note: *m.LastError, URL: url, Bad: true})
+		if m.RequestID != "" && !seen[m.RequestID] {
+			seen[m.RequestID] = true
+			if err := t.addRequest(ctx, m); err != nil {
+				return err
+			}
 		}
+		t.addMessage(m)
 	}
-	return lines, nil
+	return err
 }
 
-func (a *Admin) jobLines(ctx context.Context, op operations.Operation) ([]entryLine, error) {
-	if a.Jobs == nil {
-		return nil, nil
+func (t *timeline) addMessage(m outbox.Entry) {
+	e := timelineEntry{
+		At: m.CreatedAt, Lane: "outbox", Type: "message_created", Note: string(m.Topic), URL: messageURL(m.ID),
+		Facts: []string{"message " + strconv.FormatInt(m.ID, 10)},
 	}
-	deliveries, err := a.Jobs.Deliveries(ctx, op.Key)
-	if err != nil {
-		return nil, err
+	t.add(e)
+	switch {
+	case m.DispatchedAt != nil:
+		e.At, e.Type, e.Facts = *m.DispatchedAt, "message_published", append(e.Facts, formatDuration(m.Lag())+" lag")
+		t.add(e)
+	case m.NotBefore != nil:
+		e.At, e.Type, e.Note, e.Bad = *m.NotBefore, "message_retry_due", m.LastError, true
+		t.add(e)
 	}
-	var lines []entryLine
-	for _, d := range deliveries {
-		job := fmt.Sprintf("job %d", d.ID)
-		add := func(at time.Time, kind, title, note string, bad bool, facts ...string) {
-			lines = append(lines, entryLine{At: at, Lane: "job", Type: kind, Title: title, Note: note, Bad: bad, Facts: append([]string{job}, facts...)})
-		}
-		add(d.CreatedAt, "job_queued", "Job queued", d.Kind, false)
-		for _, e := range d.Errors {
-			add(e.At, "job_failed", "Job attempt failed", e.Error, true, fmt.Sprintf("attempt %d of %d", e.Attempt, d.MaxAttempts))
-		}
-		if d.AttemptedAt != nil {
-			facts := []string{fmt.Sprintf("attempt %d of %d", d.Attempt, d.MaxAttempts)}
-			if d.Rescues > 0 {
-				facts = append(facts, fmt.Sprintf("taken from a dead process %s", times(int64(d.Rescues))))
-			}
-			if n := len(d.AttemptedBy); n > 0 {
-				facts = append(facts, d.AttemptedBy[n-1])
-			}
-			add(*d.AttemptedAt, "job_started", "Job started", d.Kind, false, facts...)
-		}
-		if d.FinalizedAt != nil {
-			add(*d.FinalizedAt, "job_ended", "Job "+d.State, d.Kind, d.State == "discarded")
-		}
-	}
-	return lines, nil
 }
 
-// siblingLines are the other operations of the same order: a receipt, a refund,
-// an earlier attempt.
-func (a *Admin) siblingLines(ctx context.Context, op operations.Operation) ([]entryLine, error) {
-	if op.SubjectType != orders.SubjectType {
-		return nil, nil
-	}
-	siblings, err := a.Ops.BySubject(ctx, op.SubjectType, op.SubjectID)
+func storesRequest(op operations.Operation) bool {
+	return op.Kind == idempotency.RequestKind || op.Kind == idempotency.FormKind
+}
+
+// addRequest adds the HTTP request that created a message, with a link to its stored response.
+func (t *timeline) addRequest(ctx context.Context, m outbox.Entry) error {
+	keys, err := t.Ops.Queries().KeysByRequestID(ctx, m.RequestID)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	var lines []entryLine
-	for _, s := range siblings {
-		if s.Key == op.Key {
-			continue
-		}
-		l := entryLine{At: s.UpdatedAt, Lane: "related", Type: "related", Title: templates.Capital(s.Kind) + " " + string(s.State), Note: text(s.Outcome), URL: operationURL(s.Key)}
-		if s.FinishedAt != nil {
-			l.At, l.Title = *s.FinishedAt, templates.Capital(s.Kind)
-		}
-		lines = append(lines, l)
+	ops, err := t.Ops.Queries().List(ctx, operations.Filter{Keys: keys})
+
+	e := timelineEntry{
+		At: m.CreatedAt, Lane: "request", Type: "http_request", Ref: m.RequestID, RefURL: searchURL(m.RequestID),
 	}
-	return lines, nil
+	if i := slices.IndexFunc(ops, storesRequest); i >= 0 {
+		op := ops[i]
+		e.At, e.Title, e.URL = op.CreatedAt, kindLabel(op.Kind), operationURL(op.Key)
+		e.Note = decodeOrZero[idempotency.Identity](op.Identity).Endpoint
+		e.Facts = []string{op.SubjectType + " " + op.SubjectID}
+	}
+	t.add(e)
+	return err
+}
+
+// addRequestResult links a stored request to the order that it created or changed.
+func (t *timeline) addRequestResult(ctx context.Context, op operations.Operation) error {
+	requestID := decodeOrZero[idempotency.Response](op.Result).RequestID // empty once the response is purged
+	if !storesRequest(op) || requestID == "" {
+		return nil
+	}
+	number, err := t.requestOrder(ctx, requestID)
+	if number != "" {
+		url := subjectURL(orders.SubjectType, number)
+		t.add(timelineEntry{At: op.Since(), Lane: "related", Type: "related", Title: "Order " + number, URL: url})
+	}
+	return err
+}
+
+// eventScope selects the Stripe events that a timeline shows.
+type eventScope struct {
+	intent string                  // PaymentIntent ID; empty selects nothing
+	match  func(stripe.Event) bool // nil selects all of the PaymentIntent's events
+}
+
+func (t *timeline) addWebhooks(ctx context.Context, scope eventScope) error {
+	if scope.intent == "" {
+		return nil
+	}
+	ops, err := t.Ops.Queries().BySubject(ctx, payments.SubjectPaymentIntent, scope.intent)
+	for _, op := range ops {
+		event := decodeOrZero[stripe.Event](op.Params)
+		if op.Kind == payments.EventKind && (scope.match == nil || scope.match(event)) {
+			t.add(timelineEntry{
+				At: op.CreatedAt, Lane: "webhook", Type: "webhook_received", Note: event.Type,
+				URL: operationURL(op.Key), Facts: []string{event.ID, stripeEventStatus(op)},
+			})
+		}
+	}
+	return err
+}
+
+// operationScope selects all events for an operation on a PaymentIntent, but only its own for a refund.
+func operationScope(op operations.Operation) eventScope {
+	if strings.HasPrefix(op.ProviderRef, "pi_") {
+		return eventScope{intent: op.ProviderRef}
+	}
+	intent := decodeOrZero[payments.RefundParams](op.Params).PaymentIntent
+	return eventScope{intent, matchRefund(op.ProviderRef, op.Key)}
+}
+
+// matchRefund recognizes a refund's events by its Stripe ID, its metadata or the request's idempotency key.
+func matchRefund(stripeID string, key operations.Key) func(stripe.Event) bool {
+	return func(e stripe.Event) bool {
+		return stripeID != "" && e.Object == stripeID ||
+			key != "" && (e.Operation == key || strings.Contains(e.RequestKey, string(key)))
+	}
+}
+
+// webhookScope is like operationScope, but for a receipt it selects the events that confirm the payment or refund.
+func (a *Admin) webhookScope(ctx context.Context, op operations.Operation) (scope eventScope, err error) {
+	chargeID, refundID, isReceipt := receipts.About(op)
+	filter := payments.ListFilter{OrderID: parseOrderNumber(op.SubjectID), Limit: maxPageSize}
+	if !isReceipt || filter.OrderID == 0 {
+		return operationScope(op), nil
+	}
+
+	var refundedPayment int64
+	scope.match = func(e stripe.Event) bool { return e.Type == "payment_intent.succeeded" }
+	if refundID != "" {
+		refunds, err := payments.ListRefunds(ctx, a.Pool, filter)
+		i := slices.IndexFunc(refunds, func(r payments.Refund) bool { return r.PublicID == refundID })
+		if i < 0 {
+			return scope, err
+		}
+		refundedPayment, scope.match = refunds[i].PaymentID, matchRefund(refunds[i].ProviderRef, refunds[i].OpKey)
+	}
+
+	list, err := payments.ListPayments(ctx, a.Pool, filter)
+	for _, p := range list { // newest first, so the initial payment is last
+		if p.ID == refundedPayment || p.PublicID == chargeID || chargeID == "" && refundID == "" {
+			scope.intent = p.ProviderRef
+		}
+	}
+	return scope, err
 }

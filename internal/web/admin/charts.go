@@ -1,0 +1,185 @@
+package admin
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"shop/internal/backoffice/stats"
+	"shop/templates"
+)
+
+const (
+	chartWidth, chartHeight = 1000, 200 // the SVG viewBox
+	noData                  = -1        // a gap in a line
+)
+
+var percentiles = []int64{50, 95, 99}
+
+// chartRange is a time range that the overview offers.
+type chartRange struct {
+	name, label  string
+	length, step time.Duration
+}
+
+var chartRanges = []chartRange{
+	{"1h", "1 hour", time.Hour, 2 * time.Minute},
+	{"24h", "24 hours", 24 * time.Hour, 30 * time.Minute},
+	{"7d", "7 days", 7 * 24 * time.Hour, 4 * time.Hour},
+}
+
+// chart defines a line chart.
+type chart struct {
+	id, title string
+	format    func(int64) string
+	lines     []chartLine
+	yMax      int64 // 0 fits the axis to the data
+}
+
+type chartLine struct {
+	name, label string // in JSON and in the legend
+	series      stats.Series
+	value       func(*stats.Histogram) int64
+}
+
+func overviewCharts(r stats.Report) (charts []templates.Chart) {
+	count := func(h *stats.Histogram) int64 { return h.Count }
+	for _, c := range []chart{
+		{id: "throughput", title: "Throughput per " + formatDuration(r.Step), format: formatInt, lines: []chartLine{
+			{"placed", "placed", stats.Placed, count},
+			{"paid", "paid", stats.Paid, count},
+			{"receipts", "receipts", stats.Receipts, count},
+		}},
+		latencyChart("to-paid", "Time to payment", stats.Paid),
+		latencyChart("to-receipt", "Time to receipt", stats.Receipts),
+		latencyChart("outbox-lag", "Outbox lag", stats.Messages),
+		{id: "stripe-errors", title: "Stripe error rate", format: formatPercent, lines: []chartLine{
+			{"failed_per_mille", "failed", stats.Calls, failedPerMille},
+		}},
+		latencyChart("stripe-latency", "Stripe latency", stats.Calls),
+		{id: "breaker", title: "Circuit breaker", format: formatPercent, yMax: 1000, lines: []chartLine{
+			{"open_per_mille", "time open", stats.Breaker, failedPerMille},
+		}},
+	} {
+		charts = append(charts, c.draw(r))
+	}
+	return charts
+}
+
+func latencyChart(id, title string, series stats.Series) chart {
+	c := chart{id: id, title: title, format: formatLatency}
+	for _, percent := range percentiles {
+		label := fmt.Sprintf("p%d", percent)
+		c.lines = append(c.lines, chartLine{label + "_ms", label, series, func(h *stats.Histogram) int64 {
+			if h.Count == 0 {
+				return noData
+			}
+			return h.Percentile(percent).Milliseconds()
+		}})
+	}
+	return c
+}
+
+func failedPerMille(h *stats.Histogram) int64 {
+	if h.Count == 0 {
+		return noData
+	}
+	return h.Failed * 1000 / h.Count
+}
+
+func (c chart) draw(r stats.Report) templates.Chart {
+	v := templates.Chart{ID: c.id, Title: c.title, Empty: true}
+	values := make([][]int64, len(c.lines))
+	var largest int64
+	for step := range r.Steps {
+		at := r.At(step)
+		tooltip := at.UTC().Format("Jan 2 15:04 UTC")
+		row := make([]cell, len(c.lines)+1)
+		row[0] = cell{Value: at, Text: tooltip, Moment: at}
+		for i, line := range c.lines {
+			value := line.value(&r.ByStep[line.series][step])
+			values[i], largest = append(values[i], value), max(largest, value)
+			if value != noData {
+				row[i+1] = cell{Value: value, Text: c.format(value)}
+				tooltip += ", " + line.label + " " + c.format(value)
+			}
+		}
+		left, right := step*chartWidth/r.Steps, (step+1)*chartWidth/r.Steps
+		v.Steps = append(v.Steps, templates.ChartStep{X: left, Width: right - left, At: at, Text: tooltip})
+		v.Table.Rows = append(v.Table.Rows, row)
+	}
+	if c.yMax == 0 {
+		c.yMax = axisMax(largest)
+	}
+
+	v.Table.Columns = []templates.Column{{Name: "from", Label: "Time"}}
+	for i, line := range c.lines {
+		drawn := drawLine(values[i], c.yMax)
+		drawn.Name, drawn.Whole = line.label, "–"
+		if total := r.Total[line.series]; total.Count > 0 {
+			drawn.Whole, v.Empty = c.format(line.value(total)), false
+		}
+		v.Lines = append(v.Lines, drawn)
+		v.Table.Columns = append(v.Table.Columns, templates.Column{Name: line.name, Label: line.label, Number: true})
+	}
+
+	layout := "15:04"
+	if r.Step > time.Hour {
+		layout = "Mon 15:04"
+	}
+	for i := range 5 {
+		at := r.At(i * r.Steps / 4)
+		v.XLabels = append(v.XLabels, templates.ChartMoment{At: at, Text: at.UTC().Format(layout)})
+		v.YLabels = append(v.YLabels, c.format(c.yMax*int64(4-i)/4))
+	}
+	return v
+}
+
+// drawLine returns an SVG path through the center of each step. A value between two gaps becomes a dot.
+func drawLine(values []int64, yMax int64) (line templates.ChartLine) {
+	var path strings.Builder
+	present := func(i int) bool { return i >= 0 && i < len(values) && values[i] != noData }
+	for i, value := range values {
+		x, y := (2*i+1)*chartWidth/(2*len(values)), chartHeight-int(value*chartHeight/yMax)
+		switch {
+		case !present(i):
+		case present(i - 1):
+			fmt.Fprintf(&path, "L%d %d", x, y)
+		case present(i + 1):
+			fmt.Fprintf(&path, "M%d %d", x, y)
+		default:
+			line.Dots = append(line.Dots, templates.ChartDot{X: x, Y: y})
+		}
+	}
+	line.Path = path.String()
+	return line
+}
+
+// axisMax rounds value up to a number whose quarters are round numbers.
+func axisMax(value int64) int64 {
+	for power := int64(1); ; power *= 10 {
+		for _, factor := range []int64{4, 8, 12, 20} {
+			if value <= factor*power {
+				return factor * power
+			}
+		}
+	}
+}
+
+// funnel shows how many orders were placed, paid and sent a receipt.
+func funnel(r stats.Report) []templates.FunnelStep {
+	placed, paid, sent := r.Total[stats.Placed].Count, r.Total[stats.Paid].Count, r.Total[stats.Receipts].Count
+	step := func(n int64, one, many string, previous int64, previousLabel string) templates.FunnelStep {
+		share := min(n*100/max(placed, 1), 100)
+		s := templates.FunnelStep{Label: templates.Noun(n, one, many), Count: n, Share: int(share)}
+		if previous > 0 {
+			s.Note = formatPercent(n*1000/previous) + " of " + previousLabel
+		}
+		return s
+	}
+	return []templates.FunnelStep{
+		step(placed, "order placed", "orders placed", 0, ""),
+		step(paid, "order paid", "orders paid", placed, "placed orders"),
+		step(sent, "receipt sent", "receipts sent", paid, "paid orders"),
+	}
+}

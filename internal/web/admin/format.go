@@ -1,0 +1,137 @@
+package admin
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"net/url"
+	"strings"
+	"time"
+
+	"shop/internal/backoffice/actions"
+	"shop/internal/operations"
+	"shop/internal/orders"
+	"shop/templates"
+)
+
+// formatInt formats n with thousands separators.
+func formatInt(n int64) string { return strings.TrimSpace(templates.Counted(n, "", "")) }
+
+// formatCount formats a row count, which may be the query planner's estimate.
+func formatCount(n int64, exact bool, one, many string) string {
+	if !exact {
+		return "about " + formatInt(n) + " " + many
+	}
+	return templates.Counted(n, one, many)
+}
+
+// formatDuration formats d in its largest whole unit.
+func formatDuration(d time.Duration) string {
+	switch {
+	case d < time.Second:
+		return fmt.Sprintf("%d ms", max(d, 0).Milliseconds())
+	case d < time.Minute:
+		return fmt.Sprintf("%d s", d/time.Second)
+	case d < time.Hour:
+		return fmt.Sprintf("%d min", d/time.Minute)
+	case d < 48*time.Hour:
+		return fmt.Sprintf("%d h", d/time.Hour)
+	}
+	return fmt.Sprintf("%d d", d/(24*time.Hour))
+}
+
+// formatLatency is like formatDuration, but shows tenths of a second below ten seconds.
+func formatLatency(ms int64) string {
+	if ms >= 1000 && ms < 10_000 {
+		return fmt.Sprintf("%d.%d s", ms/1000, ms%1000/100)
+	}
+	return formatDuration(time.Duration(ms) * time.Millisecond)
+}
+
+func formatPercent(perMille int64) string {
+	return strings.TrimSuffix(fmt.Sprintf("%d.%d", perMille/10, perMille%10), ".0") + "%"
+}
+
+func shortKey(key string) string {
+	if len(key) <= 12 {
+		return key
+	}
+	return key[:12] + "…"
+}
+
+// indent pretty-prints JSON. A large or deeply nested value is left as it is, and truncated above 64 KiB.
+func indent(raw json.RawMessage) string {
+	const maxInput, maxOutput = 16 << 10, 64 << 10
+	if len(raw) > maxOutput {
+		return truncated(strings.ToValidUTF8(string(raw[:maxInput]), ""), len(raw))
+	}
+	var buf bytes.Buffer
+	if len(raw) <= maxInput && json.Indent(&buf, raw, "", "  ") == nil && buf.Len() <= maxOutput {
+		return buf.String()
+	}
+	return string(raw)
+}
+
+func truncated(prefix string, size int) string {
+	return fmt.Sprintf("%s… (truncated from %d bytes)", prefix, size)
+}
+
+// decodeOrZero decodes stored JSON for display. It ignores errors: the operation's page shows the raw value.
+func decodeOrZero[T any](raw json.RawMessage) (value T) {
+	_ = json.Unmarshal(raw, &value)
+	return value
+}
+
+func withQuery(path string, query url.Values) string {
+	if len(query) == 0 {
+		return path
+	}
+	return path + "?" + query.Encode()
+}
+
+func orderURL(number int64) string { return fmt.Sprintf("/admin/orders/%d", number) }
+func messageURL(id int64) string   { return fmt.Sprintf("/admin/outbox/%d", id) }
+func searchURL(text string) string { return "/admin/operations?q=" + url.QueryEscape(text) }
+
+// jsonURL returns the JSON counterpart of a page's URL.
+func jsonURL(pageURL string) string { return "/admin/api" + strings.TrimPrefix(pageURL, "/admin") }
+
+func operationURL(key operations.Key) string {
+	if key == "" {
+		return ""
+	}
+	return "/admin/operations/" + string(key)
+}
+
+func subjectURL(subjectType, id string) string {
+	switch subjectType {
+	case orders.SubjectType:
+		return "/admin/orders/" + url.PathEscape(id)
+	case actions.BulkSubjectType:
+		return "/admin/bulk/" + url.PathEscape(id)
+	}
+	return withQuery("/admin/operations", url.Values{"subject": {subjectType + " " + id}})
+}
+
+// stripePages maps ID prefixes to sections of the Stripe Dashboard.
+var stripePages = map[string]string{
+	"pi": "payments", "ch": "payments", "py": "payments", "re": "refunds", "pyr": "refunds",
+	"evt": "events", "du": "disputes", "dp": "disputes", "req": "logs",
+}
+
+// stripeURL returns the page of an object or request at Stripe or the simulator, or "" if it has none.
+func (a *Admin) stripeURL(id string) string {
+	prefix, _, _ := strings.Cut(id, "_")
+	page := stripePages[prefix]
+	switch {
+	case page == "":
+		return ""
+	case a.StripeURL != "" && page == "logs":
+		return withQuery(a.StripeURL+"/_sim/requests", url.Values{"account": {a.StripeAccount}})
+	case a.StripeURL != "":
+		return a.StripeURL + "/_sim/objects/" + a.StripeAccount + "/" + id
+	case a.TestMode:
+		return "https://dashboard.stripe.com/test/" + page + "/" + id
+	}
+	return "https://dashboard.stripe.com/" + page + "/" + id
+}

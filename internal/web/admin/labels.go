@@ -1,0 +1,117 @@
+package admin
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+	"time"
+
+	"shop/internal/backoffice/actions"
+	"shop/internal/idempotency"
+	"shop/internal/jobs"
+	"shop/internal/operations"
+	"shop/internal/payments"
+	"shop/internal/receipts"
+	"shop/internal/webhooks"
+	"shop/templates"
+)
+
+// kinds lists every kind of operation.
+var kinds = append([]string{
+	payments.ChargeKind, payments.RefundKind, payments.CaptureKind, payments.VoidKind, payments.ReturnKind,
+	payments.EventKind, idempotency.RequestKind, idempotency.FormKind,
+	webhooks.DeliveryKind, webhooks.NoticeKind, actions.BulkKind,
+}, receipts.Kinds()...)
+
+// kindLabel returns a label such as "Form submission".
+func kindLabel(kind string) string { return templates.Capital(kind) }
+
+var reasonTexts = map[operations.Reason]struct{ label, explanation string }{
+	payments.ReasonRequiresAction: {"Requires authentication",
+		"The customer must complete 3D Secure authentication. The card has not been charged."},
+	payments.ReasonProcessing:   {"Processing", "Stripe has accepted the request and is still processing it."},
+	payments.ReasonProviderBusy: {"Stripe busy", "Stripe could not handle the request. It is safe to retry."},
+	payments.ReasonOutcomeUnknown: {"Outcome unknown",
+		"The last request may or may not have taken effect. Retries use the same key and parameters."},
+	payments.ReasonProviderUnavailable: {"Stripe unavailable",
+		"Requests to Stripe are paused after repeated errors or rate limiting. They resume automatically."},
+	payments.ReasonUnmatchedEvent: {"No matching payment",
+		"The event may have arrived before its payment was recorded, so it will be retried."},
+	receipts.ReasonMailUnavailable: {"Mail server unavailable", "The mail server did not confirm delivery."},
+	receipts.ReasonRenderFailed:    {"Rendering failed", "The email could not be rendered and was not sent."},
+	webhooks.ReasonEndpointFailing: {"Endpoint failing", "The endpoint is not accepting deliveries."},
+	webhooks.ReasonAwaitingProbe:   {"Endpoint paused", "Another delivery is testing whether the endpoint is back."},
+	jobs.ReasonEndpointSlow:        {"Endpoint slow", "The merchant has reached its limit of concurrent deliveries."},
+
+	// A stuck operation is explained by its error message.
+	payments.ReasonRequestRejected: {label: "Rejected by Stripe"},
+	payments.ReasonKeyExpired:      {label: "Idempotency key expired"},
+	operations.ReasonInvalidParams: {label: "Invalid parameters"},
+}
+
+// reasonLabel falls back to the humanized code, such as "Too many failures".
+func reasonLabel(reason operations.Reason) string {
+	return cmp.Or(reasonTexts[reason].label, templates.Capital(string(reason)))
+}
+
+// explainState says why an operation is in its current state.
+func explainState(op operations.Operation, now time.Time) (text string) {
+	switch op.State {
+	case operations.Pending:
+		text = "Queued for a worker."
+	case operations.Running:
+		text = fmt.Sprintf("%s holds the lease with fencing token %d.", op.Owner, op.Fence)
+	case operations.Waiting:
+		text = cmp.Or(reasonTexts[op.Reason].explanation, reasonLabel(op.Reason)+".")
+	case operations.Stuck:
+		text = sentence("Automatic retries have stopped", op.Error)
+		if op.OutcomeUnknown {
+			text += " The outcome is unknown: an earlier attempt may have taken effect."
+		}
+	default:
+		text = sentence(templates.Capital(string(op.Outcome)), op.Error)
+		if op.Replays > 0 {
+			text += " The stored result was replayed " + templates.Counted(op.Replays, "time.", "times.")
+		}
+	}
+
+	if op.DueAt != nil && now.Sub(*op.DueAt) > 2*time.Second {
+		text += " Overdue by " + formatDuration(now.Sub(*op.DueAt)) + ". Check that a worker is running."
+	}
+	return text
+}
+
+// explainNextStep says what will happen to an operation without an operator's help.
+func explainNextStep(op operations.Operation, now time.Time) string {
+	dueAt, layout := deref(op.DueAt).UTC(), "15:04:05 UTC"
+	if dueAt.YearDay() != now.UTC().YearDay() {
+		layout += " on January 2"
+	}
+	due := dueAt.Format(layout)
+
+	switch {
+	case op.State == operations.Pending:
+		return "If no worker claims it by " + due + ", the sweeper requeues it."
+	case op.State == operations.Running:
+		return "Unless the lease is renewed, it expires at " + due + " and another worker takes over."
+	case op.State == operations.Waiting && op.Reason == payments.ReasonRequiresAction:
+		return "If the customer has not authenticated by " + due + ", the payment is canceled."
+	case op.State == operations.Waiting:
+		return "It will be retried with the same key at " + due + "."
+	case op.State == operations.Stuck:
+		return "An operator must choose an action."
+	case op.ExpiresAt != nil && op.Result == nil:
+		return "The idempotency key has expired and the stored response was purged."
+	case op.ExpiresAt != nil && op.ExpiresAt.Before(now):
+		return "The idempotency key has expired. Reusing it starts a new operation."
+	}
+	return "No further steps. Duplicates receive the stored result."
+}
+
+// sentence returns "summary: detail." or, without a detail, "summary."
+func sentence(summary, detail string) string {
+	if detail == "" {
+		return summary + "."
+	}
+	return summary + ": " + strings.TrimSuffix(detail, ".") + "."
+}

@@ -1,0 +1,175 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/gin-gonic/gin"
+
+	"shop/internal/operations"
+	"shop/internal/orders"
+	"shop/internal/payments"
+	"shop/templates"
+)
+
+func (a *Admin) ordersList() listing {
+	return listing{path: "orders", title: "Orders", lead: "Orders from the storefront and the API.", read: a.readOrders}
+}
+
+func (a *Admin) readOrders(ctx context.Context, q query) (r listResult, err error) {
+	search := textField(q, "q", "Search", "Number, email, ord_… or req_…")
+	state := stateField(q, "placed", "authorized", "paid", "payment_failed", "expired", "canceled", "needs_review")
+	f := orders.Filter{State: orders.State(state.Value), Text: search.Value, After: q.afterID(), Limit: q.limit + 1}
+	if strings.HasPrefix(f.Text, "req_") {
+		number, err := a.requestOrder(ctx, f.Text)
+		if err != nil {
+			return r, err
+		}
+		f.Text = cmp.Or(number, f.Text)
+	}
+
+	list, err := a.Orders.List(ctx, f)
+	if err != nil {
+		return r, err
+	}
+	list, r.next = paginateByID(list, q.limit, func(o orders.Order) int64 { return o.ID })
+	refunded, err := a.refundedOrders(ctx, list...)
+	if err != nil {
+		return r, err
+	}
+
+	table := tableOf(list, func(o orders.Order) []field { return orderFields(o, refunded) })
+	r.fields, r.sections = filters(search, state), oneSection("orders", table, "No orders yet.")
+	err = r.setTotal(q, "order", func() (int64, bool, error) { return a.Orders.Count(ctx, f) })
+	return r, err
+}
+
+func (a *Admin) refundedOrders(ctx context.Context, list ...orders.Order) (map[int64]bool, error) {
+	numbers := make([]int64, len(list))
+	for i, o := range list {
+		numbers[i] = o.ID
+	}
+	return payments.RefundedOrders(ctx, a.Pool, numbers)
+}
+
+func orderFields(o orders.Order, refunded map[int64]bool) []field {
+	number, state := orderCell(o.ID), orderStateCell(o, refunded)
+	number.Code, number.Copy = shortKey(o.PublicID), o.PublicID
+	return []field{
+		col("number", "Order", number),
+		data("id", o.PublicID),
+		col("name", "Customer", withNote(textCell(o.Name), o.Email)),
+		data("email", o.Email),
+		col("state", "State", state),
+		data("note", state.Note),
+		num("total", "Total", moneyCell(o.Total)),
+		data("currency", o.Total.Currency),
+		num("paid_at", "Paid", optionalAgeCell(o.PaidAt)),
+		num("placed_at", "Placed", ageCell(o.PlacedAt)),
+	}
+}
+
+// orderStateCell adds a note about refunds, because a refunded order keeps the state "paid".
+func orderStateCell(o orders.Order, refunded map[int64]bool) cell {
+	note := o.Reason
+	if fully, ok := refunded[o.ID]; fully {
+		note = "refunded"
+	} else if ok {
+		note = "partially refunded"
+	}
+	return withNote(badgeCell(string(o.State)), note)
+}
+
+func (a *Admin) order(c *gin.Context) error {
+	ctx := c.Request.Context()
+	o, err := a.Orders.OrderByID(ctx, numericParam(c, "number"))
+	if err != nil {
+		return err
+	}
+	refunded, err := a.refundedOrders(ctx, o)
+	if err != nil {
+		return err
+	}
+	ops, err := a.Ops.Queries().BySubject(ctx, orders.SubjectType, o.SubjectID())
+	if err != nil {
+		return err
+	}
+	sections, err := a.orderSections(ctx, o, ops)
+	if err != nil {
+		return err
+	}
+	t, err := a.orderTimeline(ctx, o, ops)
+	if err != nil {
+		return err
+	}
+
+	if isAPI(c) {
+		body, nextPages := fieldsObject(orderFields(o, refunded)), object{}
+		for _, s := range sections {
+			body = append(body, member{s.Name, rowObjects(s.Table)})
+			if s.Foot.OlderURL != "" {
+				nextPages = append(nextPages, member{s.Name, jsonURL(s.Foot.OlderURL)})
+			}
+		}
+		return writeJSON(c, append(body, member{"more", nextPages}, member{"timeline", t.sorted()}))
+	}
+	return a.renderDetail(c, templates.AdminThingView{
+		AdminShell: a.shell(c), BackURL: "/admin/orders", Back: "Orders",
+		Title: "Order " + o.SubjectID(), Subject: o.Name, ID: o.PublicID, Badge: orderStateCell(o, refunded),
+		Sections: sections, Timeline: t.sorted(),
+		Stats: []templates.Stat{
+			{Label: "Total", Text: o.Total.Format()},
+			{Label: "Customer", Text: o.Name, Note: o.Email, URL: "/admin/orders?q=" + url.QueryEscape(o.Email)},
+			{Label: "Storefront", Text: "View order", URL: "/orders/" + o.PublicID},
+			{Label: "Placed", Text: formatDuration(time.Since(o.PlacedAt)) + " ago", Moment: o.PlacedAt},
+		},
+	})
+}
+
+// orderSections returns the tables on an order's page. Disputes and reviews come first, if there are any.
+func (a *Admin) orderSections(
+	ctx context.Context, o orders.Order, ops []operations.Operation,
+) ([]templates.Section, error) {
+	var r listResult
+	q := newQuery(url.Values{"order": {o.SubjectID()}}, pageSize)
+	if err := r.embed(ctx, q, a.disputesList(), a.reviewsList()); err != nil {
+		return nil, err
+	}
+	r.sections = slices.DeleteFunc(r.sections, func(s templates.Section) bool { return len(s.Table.Rows) == 0 })
+
+	r.sections = append(r.sections, operationsSection("Operations", ops),
+		templates.Section{Name: "lines", Heading: "Items", Table: tableOf(o.Lines, lineFields)})
+	if err := r.embed(ctx, q, a.paymentsList(), a.refundsList(), a.receiptsList(), a.outboxList()); err != nil {
+		return nil, err
+	}
+	for i := range r.sections {
+		s := &r.sections[i]
+		s.Lead = ""
+		if s.Foot.OlderURL != "" {
+			s.Foot.Total = fmt.Sprintf("Showing the latest %d.", pageSize)
+		}
+	}
+
+	captures, err := payments.Captures(ctx, a.Pool, o.ID)
+	if len(captures) > 0 {
+		r.sections = append(r.sections,
+			templates.Section{Name: "captures", Heading: "Captures and voids", Table: tableOf(captures, captureFields)})
+	}
+	return r.sections, err
+}
+
+func lineFields(l orders.Line) []field {
+	return []field{
+		col("name", "Product", cell{Value: l.Name, Text: l.Name, Code: l.SKU}),
+		data("sku", l.SKU),
+		num("quantity", "Quantity", numberCell(int64(l.Quantity))),
+		num("unit_price", "Unit price", moneyCell(l.UnitPrice)),
+		num("total", "Total", moneyCell(l.Total)),
+		data("currency", l.Total.Currency),
+	}
+}

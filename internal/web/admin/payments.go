@@ -1,0 +1,204 @@
+package admin
+
+import (
+	"context"
+
+	"shop/internal/payments"
+	"shop/templates"
+)
+
+// paymentFilter parses the filters of the payments and refunds lists.
+func paymentFilter(q query, states ...string) (payments.ListFilter, []templates.FilterField) {
+	order, number := orderField(q)
+	state := stateField(q, states...)
+	f := payments.ListFilter{OrderID: number, State: state.Value, After: q.afterID(), Limit: q.limit + 1}
+	return f, filters(order, state)
+}
+
+func (a *Admin) paymentsList() listing {
+	return listing{
+		path: "payments", title: "Payments", read: a.readPayments,
+		lead: "Authorized and captured payments, disputes and mismatches with Stripe.",
+		extend: func(ctx context.Context, q query, r *listResult) error {
+			lists := []listing{a.reviewsList(), a.disputesList()}
+			if q.Get("order") == "" {
+				lists = append(lists, a.orphansList())
+			}
+			return r.embed(ctx, q, lists...)
+		},
+	}
+}
+
+func (a *Admin) readPayments(ctx context.Context, q query) (listResult, error) {
+	f, fields := paymentFilter(q, "authorized", "captured")
+	list, err := payments.ListPayments(ctx, a.Pool, f)
+	list, next := paginateByID(list, q.limit, func(p payments.Payment) int64 { return p.ID })
+
+	table := tableOf(list, func(p payments.Payment) []field {
+		purpose, authorized, refunded := textCell(p.Purpose), moneyCell(p.Authorized), optionalMoneyCell(p.Refunded)
+		purpose.Usual, authorized.Usual = p.Purpose == "order", p.Authorized == p.Amount
+		if p.RefundPending.Amount > 0 {
+			refunded.Note = p.RefundPending.Format() + " pending"
+		}
+		return []field{
+			col("id", "Payment", shortIDCell(p.PublicID, operationURL(p.OpKey))),
+			col("order", "Order", orderCell(p.OrderID)),
+			col("provider_ref", "Stripe ID", a.stripeCell(p.ProviderRef)),
+			col("purpose", "Purpose", purpose),
+			col("state", "State", badgeCell(p.State)),
+			num("authorized", "Authorized", authorized),
+			num("amount", "Captured", optionalMoneyCell(p.Amount)),
+			num("refunded", "Refunded", refunded),
+			data("refund_pending", p.RefundPending.Amount),
+			data("currency", p.Amount.Currency),
+			data("op_key", p.OpKey),
+			num("created_at", "Created", ageCell(p.CreatedAt)),
+		}
+	})
+	return listResult{fields: fields, next: next, sections: oneSection("payments", table, "No payments yet.")}, err
+}
+
+func (a *Admin) refundsList() listing {
+	return listing{path: "refunds", title: "Refunds", lead: "Refunds issued here or in Stripe.", read: a.readRefunds}
+}
+
+func (a *Admin) readRefunds(ctx context.Context, q query) (listResult, error) {
+	f, fields := paymentFilter(q, "requested", "succeeded", "failed")
+	list, err := payments.ListRefunds(ctx, a.Pool, f)
+	list, next := paginateByID(list, q.limit, func(r payments.Refund) int64 { return r.ID })
+
+	table := tableOf(list, func(r payments.Refund) []field {
+		return []field{
+			col("id", "Refund", shortIDCell(r.PublicID, operationURL(r.OpKey))),
+			col("order", "Order", orderCell(r.OrderID)),
+			col("state", "State", withNote(badgeCell(r.State), r.FailureMessage)),
+			num("amount", "Amount", moneyCell(r.Amount)),
+			data("currency", r.Amount.Currency),
+			col("reason", "Reason", withNote(textCell(r.Reason), "by "+r.RequestedBy)),
+			data("requested_by", r.RequestedBy),
+			col("provider_ref", "Stripe ID", a.stripeCell(r.ProviderRef)),
+			data("op_key", r.OpKey),
+			data("failure_message", r.FailureMessage),
+			num("created_at", "Created", ageCell(r.CreatedAt)),
+			num("finalized_at", "Finalized", optionalAgeCell(r.FinalizedAt)),
+		}
+	})
+	return listResult{fields: fields, next: next, sections: oneSection("refunds", table, "No refunds.")}, err
+}
+
+func captureFields(c payments.Capture) []field {
+	action := "capture"
+	if c.Void {
+		action = "void"
+	}
+	return []field{
+		col("id", "ID", shortIDCell(c.ID, operationURL(c.OpKey))),
+		col("action", "Type", textCell(action)),
+		col("payment", "Payment", shortIDCell(c.Payment, "")),
+		col("state", "State", badgeCell(c.State)),
+		num("amount", "Amount", optionalMoneyCell(c.Amount)),
+		data("currency", c.Amount.Currency),
+		col("reason", "Reason", withNote(textCell(c.Reason), "by "+c.RequestedBy)),
+		data("requested_by", c.RequestedBy),
+		data("op_key", c.OpKey),
+		col("failure_message", "Error", errorCell(c.FailureMessage)),
+		num("created_at", "Created", ageCell(c.CreatedAt)),
+	}
+}
+
+// exceptionFilter parses the filters of the reviews, disputes and orphans lists.
+func exceptionFilter(q query) (payments.ExceptionFilter, []templates.FilterField) {
+	order, number := orderField(q)
+	at, ref := q.timeCursor()
+	return payments.ExceptionFilter{OrderID: number, AfterAt: at, AfterRef: ref, Limit: q.limit + 1}, filters(order)
+}
+
+func (a *Admin) reviewsList() listing {
+	return listing{
+		path: "payments/reviews", title: "Amount mismatches", read: a.readReviews,
+		lead: "Stripe reports a different amount than expected. Each stays here until it is refunded or reconciled.",
+	}
+}
+
+func (a *Admin) readReviews(ctx context.Context, q query) (listResult, error) {
+	f, fields := exceptionFilter(q)
+	list, err := payments.Reviews(ctx, a.Pool, f)
+	list, next := paginate(list, q.limit, func(r payments.Review) string {
+		return formatTimeCursor(r.FoundAt, r.Intent)
+	})
+
+	table := tableOf(list, func(r payments.Review) []field {
+		return []field{
+			col("order", "Order", orderCell(r.OrderID)),
+			col("provider_ref", "Stripe ID", a.stripeCell(r.Intent)),
+			num("expected", "Expected", moneyCell(r.Expected)),
+			data("expected_currency", r.Expected.Currency),
+			num("received", "Received", moneyCell(r.Received)),
+			data("received_currency", r.Received.Currency),
+			col("note", "Details", textCell(r.Note)),
+			col("op_key", "Operation", keyCell(r.OpKey)),
+			num("found_at", "Detected", ageCell(r.FoundAt)),
+		}
+	})
+	return listResult{fields: fields, next: next, sections: oneSection("reviews", table, "No mismatches.")}, err
+}
+
+func (a *Admin) disputesList() listing {
+	return listing{
+		path: "payments/disputes", title: "Disputes", read: a.readDisputes,
+		lead: "Payments that customers have disputed with their bank. Submit evidence in the Stripe Dashboard.",
+	}
+}
+
+func (a *Admin) readDisputes(ctx context.Context, q query) (listResult, error) {
+	f, fields := exceptionFilter(q)
+	list, err := payments.OrderDisputes(ctx, a.Pool, f)
+	list, next := paginate(list, q.limit, func(d payments.Dispute) string { return formatTimeCursor(d.OpenedAt, d.ID) })
+
+	table := tableOf(list, func(d payments.Dispute) []field {
+		due := dataCell(d.EvidenceDueAt)
+		if d.ClosedAt == nil {
+			due = countdownCell(d.EvidenceDueAt)
+		}
+		return []field{
+			col("id", "Dispute", a.stripeCell(d.ID)),
+			col("order", "Order", orderCell(d.OrderID)),
+			col("state", "State", badgeCell(d.State)),
+			num("amount", "Amount", moneyCell(d.Amount)),
+			data("currency", d.Amount.Currency),
+			col("reason", "Reason", textCell(templates.Words(d.Reason))),
+			col("evidence_due_at", "Evidence due", due),
+			num("opened_at", "Opened", ageCell(d.OpenedAt)),
+			num("closed_at", "Closed", optionalAgeCell(d.ClosedAt)),
+		}
+	})
+	return listResult{fields: fields, next: next, sections: oneSection("disputes", table, "No disputes.")}, err
+}
+
+func (a *Admin) orphansList() listing {
+	return listing{
+		path: "payments/orphans", title: "Orphan payments", read: a.readOrphans,
+		lead: "Payments in Stripe that match no order. Open a payment's details to refund it.",
+	}
+}
+
+func (a *Admin) readOrphans(ctx context.Context, q query) (listResult, error) {
+	f, _ := exceptionFilter(q)
+	list, err := payments.OrphanPayments(ctx, a.Pool, f)
+	list, next := paginate(list, q.limit, func(o payments.OrphanPayment) string {
+		return formatTimeCursor(o.SeenAt, o.Intent)
+	})
+
+	table := tableOf(list, func(o payments.OrphanPayment) []field {
+		return []field{
+			col("provider_ref", "Stripe ID", a.stripeCell(o.Intent)),
+			num("amount", "Amount", moneyCell(o.Amount)),
+			data("currency", o.Amount.Currency),
+			col("order_id", "Order ID", shortIDCell(o.OrderPublicID, "")),
+			col("note", "Details", linkCell(o.Note, returnURL(o.Intent))),
+			num("created_at", "Created", ageCell(o.CreatedAt)),
+			num("seen_at", "Detected", ageCell(o.SeenAt)),
+		}
+	})
+	return listResult{next: next, sections: oneSection("orphans", table, "No orphan payments.")}, err
+}

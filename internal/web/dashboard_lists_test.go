@@ -1,0 +1,227 @@
+package web_test
+
+import (
+	"fmt"
+	"net/url"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"shop/internal/operations"
+	"shop/internal/payments"
+	"shop/internal/payments/stripe"
+)
+
+func TestDashboardLists_ExportEveryTable(t *testing.T) {
+	t.Parallel()
+	d := newDashboard(t).withEveryTable()
+	var exported []string
+	for _, list := range dashboardLists {
+		doc := d.open("/admin/" + list)
+		require.Equal(t, "page", doc.Find(`nav.side a[href="/admin/`+list+`"]`).AttrOr("aria-current", ""), list)
+		require.Contains(t, doc.Find(`nav.side [data-live="waiting"]`).Text(), "2 waiting", list)
+
+		for _, section := range doc.Find("section.list:has(tbody tr)").EachIter() {
+			link := section.Find("a[download]")
+			file := link.AttrOr("href", "")
+			exported = append(exported, strings.TrimSuffix(strings.TrimPrefix(file, "/admin/"), ".csv"))
+			header, records := d.csv(file)
+			rows := d.json(link.Next().AttrOr("href", ""))["data"].([]any)
+			require.Len(t, records, section.Find("tbody tr").Length(), file)
+			require.Len(t, rows, len(records), file)
+
+			require.Len(t, rows[0], len(header), file)
+			for i, name := range header {
+				switch value := rows[0].(map[string]any)[name].(type) {
+				case nil:
+					require.Empty(t, records[0][i], "%s in %s", name, file)
+				case string, float64:
+					require.Equal(t, fmt.Sprint(value), records[0][i], "%s in %s", name, file)
+				}
+			}
+		}
+	}
+	require.Subset(t, exported, dashboardLists)
+	require.Subset(t, exported, []string{"leases/holders", "replays/sources", "payments/orphans", "outgoing/endpoints"})
+
+	// An embedded list inherits the filters that it supports.
+	doc := d.open("/admin/payments?state=captured&order=1001")
+	requireLink(t, doc.Find("#disputes"), "/admin/payments/disputes.csv?order=1001")
+	require.Zero(t, d.open("/admin/payments?order=99999999999").Find("tbody tr").Length())
+}
+
+func TestDashboardLists_CopyFullIDs(t *testing.T) {
+	t.Parallel()
+	d := newDashboard(t).withEveryTable()
+	key := string(d.charge)
+	for path, ids := range map[string][]string{
+		"operations":          {key},
+		"operations/" + key:   {key, "pi_known", "req_known"},
+		"replays":             {key},
+		"orders":              {d.order.PublicID},
+		"orders/1001":         {d.order.PublicID, "pi_known", "pay" + idSuffix, "rfd" + idSuffix, "cap" + idSuffix},
+		"webhooks":            {"evt_1", "pi_known"},
+		"outgoing":            {"evt" + idSuffix, "we" + idSuffix},
+		"bulk":                {"blk" + idSuffix},
+		"bulk/blk" + idSuffix: {key},
+		"api-keys":            {"key_" + strings.Repeat("a", 24)},
+		"audit/100":           {key, "req_audited"},
+	} {
+		doc := d.open("/admin/" + path)
+		for _, id := range ids {
+			require.NotZero(t, doc.Find(`[data-copy="`+id+`"]`).Length(), "%s on %s", id, path)
+		}
+	}
+}
+
+func TestDashboardLists_SearchAndFilterOperations(t *testing.T) {
+	t.Parallel()
+	d := newDashboard(t).withSampleData()
+	d.exec(`UPDATE operations SET updated_at = now() - interval '2 hours', claims = 4 WHERE state = 'stuck'`)
+	d.exec(`UPDATE operations SET due_at = now() + interval '1 hour' WHERE state = 'pending'`)
+	event, err := payments.EventKey("evt_1")
+	require.NoError(t, err)
+
+	expect := func(queries string, want ...operations.Key) {
+		t.Helper()
+		for query := range strings.FieldsSeq(queries) {
+			require.Equal(t, want, d.keys(query), query)
+		}
+	}
+	expect("q=1001 q=%231001 q=order+1001 q=ADA@example.com q=req_known q="+d.order.PublicID, d.charge)
+	expect("q="+string(d.stuck[:12])+" q="+strings.ToUpper(string(d.stuck)), d.stuck)
+	expect("q=pi_known", event, d.charge)
+	expect("q=evt_1 sort=due subject=payment+intent+pi_known", event)
+	expect("q=nobody@example.com q=req_unknown q=pi_unknown q=evt_unknown q=%25 q=" + url.QueryEscape(hostile))
+	expect("state=stuck error=ALERT(1) age=1h claims=3 sort=claims", d.stuck)
+	expect("kind=charge&outcome=succeeded sort=replays subject=order+1001&q=1001", d.charge)
+	expect("kind=charge kind=charge&limit=1", d.stuck, d.charge)
+	expect("kind=charge&sort=oldest&limit=1", d.charge, d.stuck)
+	expect("error=alert_1 age=24h due=overdue subject=order+999&q=1001 subject=merchant+store&q=1001")
+
+	key := d.plan(payments.EventKind, "merchant", "acme prints", 1, 1)
+	link := d.open("/admin/operations?q=" + string(key)).Find(`td[data-label="Subject"] a`)
+	doc := d.open(link.AttrOr("href", ""))
+	require.Equal(t, "merchant acme prints", doc.Find("#subject").AttrOr("value", ""))
+	require.Equal(t, 1, doc.Find("tbody tr").Length())
+}
+
+// addStuckOperations inserts operations for orders 1 to n that tie in every sort order.
+func (d *dashboard) addStuckOperations(n int) {
+	d.exec(`
+		INSERT INTO operations (op_key, kind, identity, subject_type, subject_id, params, fingerprint,
+			state, error, claims, replays, created_at)
+		SELECT repeat(md5(n::text), 2), 'void', '1', 'order', n, '1', '', 'stuck', 'common', 2, 1, now()
+		FROM generate_series(1, $1) n`, n)
+}
+
+func TestDashboardLists_PaginateAcrossTies(t *testing.T) {
+	t.Parallel()
+	d := newDashboard(t).withSampleData()
+	d.addStuckOperations(60)
+	d.exec(`
+		DELETE FROM operation_events;
+		DELETE FROM outbox_messages;
+		CREATE TABLE sample AS
+			SELECT o.op_key AS key, o.subject_id::int AS n, p.order_id, p.id
+			FROM operations o, payments p
+			WHERE o.kind = 'void';
+		INSERT INTO operation_events (op_key, at, type, fence)
+			SELECT key, now(), unnest(ARRAY['taken_over', 'fenced_off', 'lease_expired', 'replayed']), 1 FROM sample;
+		INSERT INTO outbox_messages (topic, subject_type, subject_id, payload)
+			SELECT 'order.paid', 'order', order_id, '{}' FROM sample;
+		INSERT INTO payment_reviews (provider_ref, order_id, op_key, expected, expected_currency,
+				received, received_currency, note, found_at)
+			SELECT n, order_id, key, 2, 'usd', 1, 'usd', '', now() FROM sample;
+		INSERT INTO disputes (provider_ref, order_id, payment_id, amount, currency, reason, state, opened_at)
+			SELECT n, order_id, id, 1, 'usd', '', 'needs_response', now() FROM sample;
+		INSERT INTO orphan_payments (provider_ref, amount, currency, note, created_at, seen_at)
+			SELECT n, 1, 'usd', '', now(), now() FROM sample;
+		INSERT INTO refunds (public_id, order_id, payment_id, amount, currency, state, reason, requested_by)
+			SELECT n, order_id, id, 1, 'usd', 'requested', '', '' FROM sample;
+		INSERT INTO receipts (order_id, kind, about, op_key, message_id, recipient, content_hash, provider_response)
+			SELECT order_id, 'resend', n, key, n, '', '', '' FROM sample;
+		INSERT INTO payments (public_id, order_id, op_key, provider_ref, purpose, sequence, authorized, amount,
+				currency, finalized_at)
+			SELECT n, order_id, key, n, 'tip', n, 1, 1, 'usd', now() FROM sample WHERE n < 60`)
+
+	lists := []string{
+		"operations?kind=void#operations", "operations?kind=void&sort=claims#operations",
+		"operations?kind=void&sort=replays#operations", "leases#takeovers", "leases#fenced_off", "leases#expired",
+		"replays#replays", "payments#reviews", "payments#disputes", "payments#orphans",
+	}
+	nextPages := d.json("/admin/api/orders/1001")["more"].(map[string]any)
+	for _, name := range []string{"payments", "refunds", "receipts", "messages", "reviews", "disputes"} {
+		require.Len(t, d.json(nextPages[name].(string))["data"], 10, name)
+		lists = append(lists, "orders/1001#"+name)
+	}
+
+	for _, list := range lists {
+		path, name, _ := strings.Cut(list, "#")
+		first := d.open("/admin/" + path).Find("section#" + name)
+		second := d.open(first.Find("a[rel=next]").AttrOr("href", "")).Find("section#" + name)
+		require.Zero(t, second.Find("a[rel=next]").Length(), list)
+
+		seen := map[string]bool{}
+		for _, row := range first.AddSelection(second).Find("tbody tr").EachIter() {
+			id := row.Find("code").First().Text()
+			require.NotContains(t, seen, id, list)
+			seen[id] = true
+		}
+		require.Len(t, seen, 60, list)
+		_, records := d.csv(first.Find("a[download]").AttrOr("href", ""))
+		require.Len(t, records, 60, list)
+	}
+}
+
+func TestDashboardLists_ContinueErrorSearchOnNextPage(t *testing.T) {
+	t.Parallel()
+	d := newDashboard(t)
+	d.addStuckOperations(1200)
+	d.exec(`UPDATE operations SET error = 'rare' WHERE subject_id LIKE '%00'`)
+
+	require.Len(t, d.keys("error=RARE"), 12)
+	_, records := d.csv("/admin/operations.csv?error=rare")
+	require.Len(t, records, 12)
+	require.Contains(t, d.open("/admin/operations?error=absent").Find(".list-foot").Text(), "The search continues")
+}
+
+func TestDashboardLists_FilterStripeEventsByStatus(t *testing.T) {
+	t.Parallel()
+	d := newDashboard(t)
+	event := func(status string) operations.Key { return d.planEvent(stripe.Event{ID: "evt_" + status}) }
+	event("parked")
+	d.markStuck(event("stuck"))
+	d.complete(event("handled"), operations.Completion{Outcome: operations.Succeeded})
+	d.complete(event("orphan"), operations.Completion{Outcome: operations.Failed})
+	d.complete(event("canceled"), operations.Completion{Outcome: operations.Canceled})
+
+	for _, status := range []string{"parked", "stuck", "handled", "orphan", "canceled"} {
+		require.Equal(t, []string{"evt_" + status}, d.column("webhooks?standing="+status, "id"))
+		require.Equal(t, []string{status}, d.column("webhooks?standing="+status, "status"))
+	}
+}
+
+func TestDashboardLists_ShowPreventedDuplicates(t *testing.T) {
+	t.Parallel()
+	d := newDashboard(t).withSampleData()
+	require.Equal(t, slices.Repeat([]string{"3600"}, 5), d.column("replays", "amount"))
+	require.Equal(t, map[string]any{"charge": 5.0}, d.json("/admin/api/replays")["summary"])
+	require.Regexp(t, `5 duplicates prevented\s*\$180\.00`, d.open("/admin/replays").Find(".stats").Text())
+}
+
+func TestDashboardLists_MarkRefundedOrders(t *testing.T) {
+	t.Parallel()
+	d := newDashboard(t).withSampleData()
+	require.NotContains(t, d.open("/admin/orders").Find("tbody").Text(), "refunded")
+
+	d.addRefund("rfd_1", "re_1", 600)
+	require.Equal(t, []string{"partially refunded"}, d.column("orders", "note"))
+
+	d.addRefund("rfd_2", "re_2", 3000)
+	require.Equal(t, []string{"refunded"}, d.column("orders", "note"))
+	require.Contains(t, d.open("/admin/orders/1001").Find(".admin-head").Text(), "refunded")
+	require.Equal(t, "You have your money back", d.open("/orders/"+d.order.PublicID).Find("#status-heading").Text())
+}
