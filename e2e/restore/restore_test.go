@@ -1,0 +1,134 @@
+package restore
+
+import (
+	"net/http"
+	"net/url"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+const pastKeyWindow = 25 * time.Hour
+
+// Every kind of request is made after the backup, lost, and then retried with its original key or form.
+func TestRestore_RetriedRequestsHaveNoSecondEffect(t *testing.T) {
+	t.Parallel()
+	for name, tc := range map[string]struct {
+		downtime       time.Duration
+		reconcileFirst bool
+	}{
+		"before reconciliation":       {},
+		"after reconciliation":        {reconcileFirst: true},
+		"after Stripe's keys expired": {downtime: pastKeyWindow},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newShop(t)
+			sendRequests := prepareRequests(s)
+			want := totals{
+				captured: 3*price + 1000 + 2000 + 300 + 400, // three orders, two captures, two tips
+				refunded: price + 500 + 200 + 100,
+				emails:   5 + 2 + 4 + 1, // orders, tips, refunds, one resend
+			}
+			s.backUp()
+			ids := sendRequests()
+			s.requireTotals(want)
+
+			s.restore(tc.downtime)
+			if tc.reconcileFirst {
+				_ = s.command("reconcile").Run() // exits 1: it finds payments whose requests are lost
+				s.start("--with-worker")
+				s.waitIdle()
+			} else {
+				s.start()
+			}
+			require.Equal(t, ids, sendRequests())
+			if !tc.reconcileFirst {
+				s.start("--with-worker")
+			}
+			s.requireTotals(want)
+			require.Equal(t, "2", s.query(`SELECT count(*) FROM orders WHERE state = 'canceled'`))
+			s.run("reconcile")
+		})
+	}
+}
+
+// prepareRequests creates orders and returns a function that acts on them through the API, the CLI, the dashboard
+// and the storefront. The function returns the IDs that the API assigned.
+func prepareRequests(s *shop) (send func() []string) {
+	paid, fullyRefunded := s.order("a", "automatic"), s.order("b", "automatic")
+	var authorized []string
+	for _, key := range []string{"c", "d", "e", "f"} {
+		authorized = append(authorized, s.order(key, "manual"))
+	}
+	charge := func(order string) string { return "/charges/" + s.payment(order, "public_id") }
+	requests := [][2]string{
+		{charge(paid) + "/refunds", `{"amount":500}`},
+		{charge(fullyRefunded) + "/refunds", `{}`},
+		{charge(authorized[0]) + "/captures", `{"amount":1000}`},
+		{charge(authorized[1]) + "/voids", `{}`},
+		{"/orders/" + paid + "/charges", `{"purpose":"tip","amount":300,"payment_method":"pm_card_visa"}`},
+	}
+
+	const email, password = "operator@example.com", "seven quiet lanterns"
+	addUser := s.command("user", "add", email, "--name", "Grace", "--role", "admin", "--password-file=-")
+	addUser.Stdin = strings.NewReader(password)
+	s.mustRun(addUser)
+	s.form("/admin/sign-in", url.Values{"email": {email}, "password": {password}})(http.StatusOK)
+	refundInDashboard := s.form("/admin/operations/"+s.payment(paid, "op_key")+"/actions/refund",
+		url.Values{"amount": {"1.00"}, "reason": {"damaged in transit"}, "sure": {"yes"}})
+
+	s.body(s.browser.PostForm(s.url+"/cart/items", url.Values{"sku": {"wall-clock"}, "quantity": {"1"}}))
+	checkOut := s.form("/checkout",
+		url.Values{"name": {"Ada"}, "email": {"g@example.com"}, "payment_method": {"pm_card_visa"}})
+
+	return func() (ids []string) {
+		for _, r := range requests {
+			ids = append(ids, s.post("r1", r[0], r[1]))
+		}
+		s.run("refund", paid, "--payment", strings.Split(requests[0][0], "/")[2], "--amount", "2.00", "--reason", "late")
+		s.run("capture", authorized[2], "--amount", "20.00", "--reason", "shipped")
+		s.run("void", authorized[3], "--reason", "out of stock")
+		s.run("charge", paid, "--purpose", "tip", "--amount", "4.00", "--payment-method", "pm_card_visa")
+		s.run("resend", paid, "--reason", "not received")
+		if s.query(`SELECT count(*) FROM refunds WHERE amount = 100`) == "0" {
+			refundInDashboard(http.StatusOK)
+		} else {
+			refundInDashboard(http.StatusConflict) // reconciliation has recovered the refund, and the page says so
+		}
+		checkOut(http.StatusOK)
+		return ids
+	}
+}
+
+func TestRestore_QueuedWorkIsFoundAtStripeAfterItsKeysExpired(t *testing.T) {
+	s := newShop(t)
+	charge := s.payment(s.order("a", "automatic"), "public_id")
+	s.start() // no worker, so the next two requests stay queued
+	s.order("b", "automatic")
+	s.post("r1", "/charges/"+charge+"/refunds", `{"amount":300}`)
+	s.backUp()
+	want := totals{captured: 2 * price, refunded: 300, emails: 3}
+	s.start("--with-worker")
+	s.requireTotals(want)
+
+	s.restore(pastKeyWindow)
+	s.start("--with-worker")
+	s.requireTotals(want)
+}
+
+func TestRestore_ReissuedOrderNumberAffectsNeitherOrder(t *testing.T) {
+	s := newShop(t)
+	s.backUp()
+	lost := s.order("lost", "automatic")
+	number, paymentIntent := s.payment(lost, "order_id"), s.payment(lost, "provider_ref")
+
+	s.restore(0)
+	s.start("--with-worker")
+	other := s.order("other", "automatic")
+	require.Equal(t, number, s.payment(other, "order_id"))
+	require.Equal(t, lost, s.order("lost", "automatic"))
+	require.Equal(t, paymentIntent, s.payment(lost, "provider_ref"))
+	s.requireTotals(totals{captured: 2 * price, emails: 2})
+}
