@@ -59,7 +59,7 @@ func (d *demo) env(part string) []string {
 		}
 	}
 	set := func(name, value string) { env = append(env, name+"="+value) }
-	set("SHOP_LIFELINE", "stdin")
+	set("SHOP_EXIT_ON_EOF", "stdin")
 	switch part {
 	case "stripe-sim":
 		set("STRIPE_SIM_ADDR", firstSocket)
