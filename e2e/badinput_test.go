@@ -61,16 +61,16 @@ func TestBadInput_OnPages(t *testing.T) {
 			require.Equal(t, 303, s.post("/cart/items/update", url.Values{"remove": {"linen-apron"}}).Status)
 			return s.post("/checkout", form)
 		}, 409, "your cart is empty"},
-		{"page of an unknown product", func(t *testing.T) answer { return full(t).get("/products/perpetual-motion") }, 404, "we do not sell that"},
+		{"page of an unknown product", func(t *testing.T) answer { return full(t).get("/products/perpetual-motion") }, 404, "no such product"},
 		{"unknown product", func(t *testing.T) answer {
 			return full(t).post("/cart/items", url.Values{"sku": {"perpetual-motion"}, "quantity": {"1"}})
-		}, 404, "we do not sell that"},
+		}, 404, "no such product"},
 		{"product that is not in the cart", func(t *testing.T) answer {
 			return full(t).post("/cart/items/update", url.Values{"sku": {"moka-pot"}, "quantity": {"1"}})
 		}, 404, "not in your cart"},
 		{"unknown order", func(t *testing.T) answer { return full(t).get("/orders/ord_aaaaaaaaaaaaaaaaaaaaaaaaaa") }, 404, "no such order"},
-		{"unknown address", func(t *testing.T) answer { return full(t).get("/wp-login.php") }, 404, "nothing at this address"},
-		{"wrong method", func(t *testing.T) answer { return full(t).post("/cart", nil) }, 405, "cannot be used like that"},
+		{"unknown address", func(t *testing.T) answer { return full(t).get("/wp-login.php") }, 404, "nothing at this URL"},
+		{"wrong method", func(t *testing.T) answer { return full(t).post("/cart", nil) }, 405, "does not support"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			d.unchanged(t, func() { refusal(t, c.ask(t), c.status, c.says) })
@@ -311,8 +311,8 @@ func TestBadInput_OnTheAPI(t *testing.T) {
 		{"long name", swap("Ada Lovelace", strings.Repeat("x", 300)), nil, 422, "200 characters"},
 		{"no way to pay", swap("pm_card_visa", ""), nil, 422, "payment_method"},
 		{"a card number to pay", swap("pm_card_visa", "4242424242424242"), nil, 422, "payment_method"},
-		{"wrong method", good, func(r *http.Request) { r.Method = http.MethodPut }, 405, "cannot be used like that"},
-		{"unknown address", good, func(r *http.Request) { r.URL.Path = "/api/v1/nothing" }, 404, "nothing at this address"},
+		{"wrong method", good, func(r *http.Request) { r.Method = http.MethodPut }, 405, "does not support"},
+		{"unknown address", good, func(r *http.Request) { r.URL.Path = "/api/v1/nothing" }, 404, "nothing at this URL"},
 		{"unknown order", "", func(r *http.Request) { r.Method, r.URL.Path = http.MethodGet, "/api/v1/orders/ord_nope" }, 404, "no such order"},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -126,7 +126,7 @@ func (d *demo) launch(flags ...string) error {
 	r.cmd = exec.Command(d.bin, args...)
 	r.cmd.Stdout, r.cmd.Stderr = out, out
 	// The demo must not outlive the tests, not even when they are killed.
-	r.cmd.Env = append(os.Environ(), "SHOP_LIFELINE=stdin")
+	r.cmd.Env = append(os.Environ(), "SHOP_EXIT_ON_EOF=stdin", "SHOP_LEASE=2s", "STRIPE_TIMEOUT=45s")
 	// Like a terminal would: a Ctrl-C of the tests is not a Ctrl-C of the demo.
 	r.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	if r.stdin, err = r.cmd.StdinPipe(); err != nil {

@@ -77,7 +77,7 @@ func TestJobsPage_ItsFaultsAreNamedInTheGuide(t *testing.T) {
 	d.completed(t, d.place(t, "jobs-looks", newEmail("jobs"), "enamel-mug", 1, "pm_card_visa"))
 	job := 0
 	eventually(t, func() bool {
-		job = d.count(`SELECT coalesce(min(id), 0) FROM river_job WHERE kind = 'charge_order' AND state = 'completed'`)
+		job = d.count(`SELECT coalesce(min(id), 0) FROM river_job WHERE args ->> 'kind' = 'charge' AND state = 'completed'`)
 		return job > 0
 	}, "a job to be acknowledged")
 	b := newTab(t)

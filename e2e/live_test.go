@@ -39,7 +39,7 @@ func TestAdmin_OpenPagesFollowAnApproval(t *testing.T) {
 	require.Empty(t, form.eval(count))
 
 	id := "act_" + strings.ToLower(rand.Text())
-	_, err := d.db.Exec(context.Background(), `INSERT INTO action_requests (action_id, action, op_key, subject_type, subject_id, amount, currency, reason, requested_by, requested_name)
+	_, err := d.db.Exec(context.Background(), `INSERT INTO approval_requests (id, action, op_key, subject_type, subject_id, amount, currency, reason, requested_by, requested_name)
 		VALUES ($1, 'refund', $2, 'order', $3, 900, 'usd', 'arrived broken', 'usr_grace', 'Grace')`, id, d.operations(t, o, "charge")[0].Key, fmt.Sprint(o.ID))
 	require.NoError(t, err)
 	form.until(count + `.startsWith("1")`)
@@ -58,8 +58,8 @@ func TestAdmin_OpenPagesFollowAnApproval(t *testing.T) {
 
 	// A bulk that one has approved offers nothing to decide to the other any more.
 	bulk := "blk_" + strings.ToLower(rand.Text())
-	_, err = d.db.Exec(context.Background(), `INSERT INTO bulks (id, action, selection, created_by, created_name, state, reason, started_by, started_name, started_at)
-		VALUES ($1, 'replay', 'by hand', 'usr_grace', 'Grace', 'asked', 'all that expired', 'usr_grace', 'Grace', now())`, bulk)
+	_, err = d.db.Exec(context.Background(), `INSERT INTO bulk_actions (id, action, selection, created_by, created_name, state, reason, started_by, started_name, started_at)
+		VALUES ($1, 'replay', 'by hand', 'usr_grace', 'Grace', 'awaiting_approval', 'all that expired', 'usr_grace', 'Grace', now())`, bulk)
 	require.NoError(t, err)
 	form.open(d.AdminURL + "/bulk/" + bulk)
 	require.Equal(t, "Reject", form.eval(`document.querySelector("main button[value=reject]").innerText`))

@@ -82,7 +82,7 @@ func (d *demo) counts(t *testing.T) map[string]int {
 	t.Helper()
 	counts := map[string]int{}
 	for _, rows := range []string{"orders", "order_lines", "outbox_messages", "payments", "receipts", "operations WHERE kind <> 'stripe-event'",
-		"river_job WHERE kind <> 'apply_event' AND NOT metadata ? 'periodic'"} {
+		"river_job WHERE args ->> 'kind' <> 'stripe-event' AND NOT metadata ? 'periodic'"} {
 		counts[rows] = d.count("SELECT count(*) FROM " + rows)
 		require.NotEqual(t, -1, counts[rows], "counting %s", rows)
 	}
@@ -119,8 +119,8 @@ func (d *demo) ledger(t *testing.T) map[int64][]ledgerCharge {
 	charges := map[int64][]ledgerCharge{}
 	for _, a := range book.Accounts {
 		for _, c := range a.Charges {
-			id, err := strconv.ParseInt(c.Metadata["order_id"], 10, 64)
-			require.NoError(t, err, "a charge of no order: %+v", c)
+			id := int64(d.count(`SELECT id FROM orders WHERE public_id = $1`, c.Metadata["order_id"]))
+			require.Positive(t, id, "charge without an order: %+v", c)
 			charges[id] = append(charges[id], c)
 		}
 	}

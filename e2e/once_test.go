@@ -102,7 +102,7 @@ func (d *demo) secondWeb(t *testing.T) string {
 	require.NoError(t, err)
 	defer log.Close()
 	cmd := exec.Command(d.bin, "web", "--addr", "127.0.0.1:0")
-	cmd.Env = append(os.Environ(), "SHOP_LIFELINE=stdin", "DATABASE_URL="+d.DatabaseURL, "SHOP_URL="+d.ShopURL, "SHOP_DEMO=true",
+	cmd.Env = append(os.Environ(), "SHOP_EXIT_ON_EOF=stdin", "DATABASE_URL="+d.DatabaseURL, "SHOP_URL="+d.ShopURL, "SHOP_DEMO=true",
 		"STRIPE_SECRET_KEY="+keys["stripe_secret_key"], "STRIPE_PUBLISHABLE_KEY="+keys["stripe_publishable_key"], "STRIPE_API_BASE="+d.StripeURL)
 	cmd.Stdout, cmd.Stderr = log, log
 	lifeline, err := cmd.StdinPipe()

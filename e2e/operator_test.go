@@ -101,9 +101,9 @@ func TestOperator_PutsChargesRight(t *testing.T) {
 		d.completed(t, o)
 	}
 	eventually(t, func() bool {
-		return d.count(`SELECT count(*) FROM bulks WHERE state = 'done' AND reason = 'the workers slept'`) == 1
+		return d.count(`SELECT count(*) FROM bulk_actions WHERE state = 'done' AND reason = 'the workers slept'`) == 1
 	}, "the bulk to end")
-	require.Equal(t, 2, d.count(`SELECT count(*) FROM bulk_items WHERE op_key = ANY($1) AND state <> 'open'`, keys))
+	require.Equal(t, 2, d.count(`SELECT count(*) FROM bulk_items WHERE op_key = ANY($1) AND state <> 'pending'`, keys))
 	require.Equal(t, 2, d.count(`SELECT count(*) FROM payments WHERE op_key = ANY($1) AND amount = 14400`, keys), "each is charged once, whoever came first")
 
 	b.open(d.AdminURL + "/operations/" + key + "/actions/refund")

@@ -34,7 +34,7 @@ func TestRow54_ADoubleClickInTheBrowserIsOneOrder(t *testing.T) {
 	b.typeCard(goodCard)
 	require.Equal(t, "Pay $448.00", b.eval(`document.querySelector("#pay").textContent.trim()`))
 	// A slow bank, so that the page is there before the money is.
-	goOn := d.misbehave(t, "slow_inside", confirmEndpoint, 44800, 7000, 1)
+	goOn := d.misbehave(t, "slow_inside", confirmEndpoint, 44800, 600_000, 1)
 	b.doubleClick("#pay")
 
 	path := b.arrive("/orders/ord_")
@@ -139,7 +139,7 @@ func (d *demo) newSignInLink(t *testing.T) string {
 func (d *demo) held(t *testing.T, key string, quantity int) order {
 	t.Helper()
 	const price = 7600
-	d.misbehave(t, "slow_after", confirmEndpoint, int64(quantity)*price, 7000, 1)
+	d.misbehave(t, "slow_after", confirmEndpoint, int64(quantity)*price, 600_000, 1)
 	email := key + "@example.com"
 	eventually(t, func() bool {
 		status, _, _ := call(t.Context(), d.ready, http.MethodPost, "/orders", key, orderBody(email, "wall-clock", quantity, "pm_card_visa"))

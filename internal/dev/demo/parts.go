@@ -83,6 +83,12 @@ func (d *demo) env(part string) []string {
 	}
 	set("SHOP_URL", "http://"+d.ports.web.addr)
 	set("SHOP_DEMO", "true")
+	// Timing settings are inherited, so that tests can speed up recovery.
+	for _, name := range []string{"SHOP_LEASE", "STRIPE_TIMEOUT"} {
+		if value := os.Getenv(name); value != "" {
+			set(name, value)
+		}
+	}
 	if d.Faults {
 		set("SHOP_FAULTS_DIR", filepath.Join(d.DataDir, "faults"))
 	}
