@@ -7,8 +7,8 @@ CREATE TABLE users (
     name              text NOT NULL CHECK (name <> ''),
     role              text NOT NULL CHECK (role IN ('viewer', 'operator', 'admin')),
     password_hash     text, -- argon2id
+    password_seen_by  text[] NOT NULL DEFAULT '{}', -- admins who were shown a password for this user
     epoch             bigint NOT NULL DEFAULT 1, -- incrementing it revokes the user's sessions
-    epoch_by          text NOT NULL DEFAULT '', -- hash of the form and session that last incremented epoch
     totp_secret       text,
     totp_confirmed_at timestamptz,
     totp_last_step    bigint NOT NULL DEFAULT 0,

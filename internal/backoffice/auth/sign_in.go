@@ -5,129 +5,158 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
+	"unicode/utf8"
 
 	"github.com/jackc/pgx/v5"
 
+	"shop/internal/backoffice/audit"
 	"shop/internal/platform/apperr"
 )
 
-// ErrWrongPassword: the address, the password or both are wrong, or the account
-// is disabled. Which of these, a stranger does not learn.
-var ErrWrongPassword = apperr.New(apperr.Unauthorized, "The e-mail address or the password is not right.")
+var (
+	// ErrWrongPassword also covers unknown and disabled users, so that it does not reveal which accounts exist.
+	ErrWrongPassword = apperr.New(apperr.Unauthorized, "Incorrect email address or password.")
+	// ErrWrongCode means that a TOTP or recovery code is incorrect or has been used.
+	ErrWrongCode = apperr.New(apperr.Unauthorized, "The code is incorrect or has already been used.")
+	// ErrLinkUsed means that a sign-in link has been used.
+	ErrLinkUsed = errors.New("the sign-in link has been used")
+	// ErrLinkExpired also covers unknown links and disabled users.
+	ErrLinkExpired = errors.New("the sign-in link has expired")
+)
 
-// ErrWrongCode: the code of the authenticator app, or the recovery code, is not
-// right or was used before.
-var ErrWrongCode = apperr.New(apperr.Unauthorized, "The code is not right, or it was used already. Wait for the next one and try again.")
-
-// ErrStartAgain: since the password was right the account has been disabled or has
-// got another password, role or second factor.
-var ErrStartAgain = apperr.New(apperr.Unauthorized, "The account was changed meanwhile. Start again with your password.")
-
-// SignIn checks an address and a password. Whoever has an authenticator app
-// (HasTOTP) is not in yet: CheckCode comes next. Other errors are
-// ErrWrongPassword and *ThrottledError.
+// SignIn checks a password. If the user has TOTP, the sign-in is incomplete until [Store.CheckCode] succeeds.
+// SignIn returns ErrWrongPassword or a *ThrottledError if it rejects the attempt.
 func (s *Store) SignIn(ctx context.Context, email, password string, from Client) (User, error) {
-	email = normalEmail(email)
-	if err := s.attemptPassword(ctx, from, email); err != nil {
+	email = normalizeEmail(email)
+	if err := s.throttlePassword(ctx, from, email); err != nil {
 		return User{}, err
 	}
 	u, err := s.checkPassword(ctx, email, password)
 	if err != nil || u.HasTOTP {
 		return u, err
 	}
-	return u, s.arrived(ctx, u, "password", from)
+	return u, s.recordSignIn(ctx, u, "password", from)
 }
 
-// checkPassword compares a password. The work is the same whether there is such
-// an account or not.
-func (s *Store) checkPassword(ctx context.Context, email, password string) (User, error) {
-	if len(password) > 4*maxPassword {
-		return User{}, ErrWrongPassword // no such password can have been set
-	}
-	u, err := findUser(ctx, s.pool, `email = $1`, email)
-	if err != nil && !errors.Is(err, ErrNoUser) {
-		return User{}, err
-	}
-	var stored *string
-	if err == nil {
-		if err := s.pool.QueryRow(ctx, `SELECT password_hash FROM users WHERE id = $1`, u.ID).Scan(&stored); err != nil {
-			return User{}, fmt.Errorf("reading the password of %s: %w", u.ID, err)
-		}
-	}
-	match, err := comparePassword(ctx, password, stored)
-	if err != nil {
-		return User{}, err
-	}
-	if !match || !u.Active() {
-		return User{}, ErrWrongPassword
-	}
-	return u, nil
-}
-
-// CheckCode checks the second factor of a user whose password was right at the
-// epoch that SignIn returned: a code of the authenticator app or a recovery code,
-// each of which works once. Errors are ErrWrongCode, ErrStartAgain and
-// *ThrottledError.
+// CheckCode completes a sign-in with a TOTP or recovery code. epoch is the User.Epoch that SignIn returned.
+// CheckCode returns ErrWrongCode, ErrSessionRevoked or a *ThrottledError if it rejects the attempt.
 func (s *Store) CheckCode(ctx context.Context, userID string, epoch int64, code string, from Client) (User, error) {
 	u, err := s.User(ctx, userID)
 	if err != nil {
 		return User{}, err
 	}
-	if err := s.attemptCode(ctx, from, u.Email); err != nil {
+	if err := s.throttleCode(ctx, from, u.Email); err != nil {
 		return User{}, err
 	}
-	// A change after this line ends the session that begins with this epoch.
 	if u.Epoch != epoch || !u.Active() || !u.HasTOTP {
-		return User{}, ErrStartAgain
+		return User{}, ErrSessionRevoked
 	}
-	what, err := s.spendCode(ctx, s.pool, u, code)
+
+	method, err := s.useCode(ctx, s.db, u.ID, code)
 	if errors.Is(err, ErrWrongCode) {
-		return User{}, cmp.Or(s.codeRefused(ctx, u), err)
+		// The password may have been stolen. The rate limit bounds the number of these entries.
+		entry := audit.Entry{Action: "sign_in.wrong_code", Reason: "correct password, incorrect code"}
+		err = cmp.Or(s.inTx(ctx, func(tx pgx.Tx) error { return auditUser(ctx, tx, u.Actor(), u.ID, entry) }), err)
 	}
 	if err != nil {
 		return User{}, err
 	}
-	return u, s.arrived(ctx, u, "password and "+what, from)
+	return u, s.recordSignIn(ctx, u, "password and "+method, from)
 }
 
-// codeRefused writes down a wrong code after the right password: somebody may have
-// stolen that. There are as many entries as the limit on codes lets through.
-func (s *Store) codeRefused(ctx context.Context, u User) error {
-	return pgx.BeginFunc(ctx, s.pool, func(tx pgx.Tx) error {
-		return s.note(ctx, tx, u.Actor(), "sign_in.code_refused", "the password was right and the code was not", u, nil, nil)
-	})
+// Reauthenticate checks a signed-in user's password, so that a stolen session is not enough for a sensitive change.
+// It returns ErrWrongPassword or a *ThrottledError if it rejects the attempt.
+func (s *Store) Reauthenticate(ctx context.Context, u User, password string) error {
+	if err := s.throttle(ctx, reauthBucket(u.ID)); err != nil {
+		return err
+	}
+	if _, err := s.checkPassword(ctx, u.Email, password); err != nil {
+		return err
+	}
+	return resetBuckets(ctx, s.db, reauthBucket(u.ID))
 }
 
-// arrived writes down that somebody came in, and how. Their earlier mistakes
-// are forgotten, those with a known browser by Know; those of strangers elsewhere
-// are not.
-func (s *Store) arrived(ctx context.Context, u User, how string, from Client) error {
-	return pgx.BeginFunc(ctx, s.pool, func(tx pgx.Tx) error {
-		if err := update(ctx, tx, u, `last_sign_in_at = clock_timestamp()`); err != nil {
-			return err
-		}
-		if err := forgetAttempts(ctx, tx, strangerBucket(from, u.Email), codeBucket(u.Email), knownCodeBucket(u.Email)); err != nil {
-			return err
-		}
-		return s.note(ctx, tx, u.Actor(), "sign_in", "signed in with "+how, u, nil, nil)
-	})
-}
-
-// proveFor is ProvePassword before a change of one's own account. A form that has
-// made its change gets a *RepeatedError: the password that it names may be the old
-// one since.
-func (s *Store) proveFor(ctx context.Context, u User, password, action string) error {
-	if err := s.ProvePassword(ctx, u, password); err != nil {
-		return cmp.Or(s.form.made(ctx, s.pool, action, u.ID), err)
+// AddLink creates a one-time sign-in link. Adding a token again has no effect, so a used link stays used.
+func (s *Store) AddLink(ctx context.Context, token, userID string, ttl time.Duration) error {
+	_, err := s.db.Exec(ctx, `
+		INSERT INTO sign_in_links (token_hash, user_id, expires_at)
+		VALUES ($1, $2, clock_timestamp() + $3::interval)
+		ON CONFLICT (token_hash) DO NOTHING`, hashToken(token), userID, ttl)
+	if err != nil {
+		return fmt.Errorf("adding a sign-in link: %w", err)
 	}
 	return nil
 }
 
-// ChangePassword lets a user change their own password. All their sessions are
-// over afterwards; the caller renews the one in hand.
-func (s *Store) ChangePassword(ctx context.Context, u User, current, next string) error {
-	if err := s.proveFor(ctx, u, current, "user.password"); err != nil {
-		return err
+// UseLink redeems a sign-in link and returns its user, or ErrLinkUsed or ErrLinkExpired.
+func (s *Store) UseLink(ctx context.Context, token string) (User, error) {
+	var userID *string
+	var used bool
+	err := s.db.QueryRow(ctx, `
+		WITH redeemed AS (
+			UPDATE sign_in_links
+			SET used_at = clock_timestamp()
+			WHERE token_hash = $1 AND used_at IS NULL AND expires_at > clock_timestamp()
+				AND user_id IN (SELECT id FROM users WHERE disabled_at IS NULL)
+			RETURNING user_id
+		)
+		SELECT (SELECT user_id FROM redeemed),
+			EXISTS (SELECT FROM sign_in_links WHERE token_hash = $1 AND used_at IS NOT NULL)`,
+		hashToken(token)).Scan(&userID, &used)
+	switch {
+	case err != nil:
+		return User{}, fmt.Errorf("redeeming a sign-in link: %w", err)
+	case used:
+		return User{}, ErrLinkUsed
+	case userID == nil:
+		return User{}, ErrLinkExpired
 	}
-	return s.SetPassword(ctx, u.Actor(), "changed by its owner", u.ID, next, false)
+
+	u, err := s.User(ctx, *userID)
+	if err != nil {
+		return User{}, err
+	}
+	return u, s.recordSignIn(ctx, u, "a one-time link", Client{})
+}
+
+func (s *Store) checkPassword(ctx context.Context, email, password string) (User, error) {
+	if len(password) > utf8.UTFMax*maxPasswordLength {
+		return User{}, ErrWrongPassword
+	}
+	type account struct {
+		User
+		Hash string
+	}
+	rows, _ := s.db.Query(ctx, `
+		SELECT `+userColumns+`, coalesce(password_hash, '') AS hash
+		FROM users
+		WHERE email = $1`, email)
+	found, err := pgx.CollectExactlyOneRow(rows, pgx.RowToStructByName[account])
+	if err != nil && !errors.Is(err, pgx.ErrNoRows) {
+		return User{}, fmt.Errorf("reading a password hash: %w", err)
+	}
+
+	match, err := comparePassword(ctx, password, found.Hash)
+	if err != nil {
+		return User{}, fmt.Errorf("checking a password: %w", err)
+	}
+	if !match || !found.Active() {
+		return User{}, ErrWrongPassword
+	}
+	return found.User, nil
+}
+
+// recordSignIn audits a sign-in and resets the user's failed attempts, except password attempts from other networks.
+func (s *Store) recordSignIn(ctx context.Context, u User, method string, from Client) error {
+	return s.inTx(ctx, func(tx pgx.Tx) error {
+		if err := updateUser(ctx, tx, u.ID, `last_sign_in_at = clock_timestamp()`); err != nil {
+			return err
+		}
+		err := resetBuckets(ctx, tx, clientBucket(from, u.Email), codeBucket(u.Email), knownCodeBucket(u.Email))
+		if err != nil {
+			return err
+		}
+		return auditUser(ctx, tx, u.Actor(), u.ID, audit.Entry{Action: "sign_in", Reason: "signed in with " + method})
+	})
 }

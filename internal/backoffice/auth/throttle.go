@@ -2,158 +2,181 @@ package auth
 
 import (
 	"context"
+	"errors"
 	"fmt"
-	"net/netip"
-	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
+
+	"shop/internal/platform/postgres"
+	"shop/internal/platform/ratelimit"
 )
 
-// limit is how often something may be tried: burst times at once and then once
-// each interval.
-type limit struct {
+// Client is the origin of a sign-in attempt.
+type Client struct {
+	Address string // IP address
+	Browser string // token from RememberBrowser, if any
+}
+
+// ThrottledError means that the client or account has made too many attempts.
+type ThrottledError struct{ RetryAfter time.Duration }
+
+func (e *ThrottledError) Error() string {
+	return fmt.Sprintf("too many attempts; retry in %s", e.RetryAfter.Round(time.Second))
+}
+
+// A bucket allows a burst of attempts, and then one per interval. Buckets are stored in PostgreSQL, because
+// a limit on guessing must hold across processes and restarts.
+type bucket struct {
+	name     string
 	burst    int
 	interval time.Duration
 }
 
-// A person who mistypes a password five times waits a minute. Behind one address
-// there may be a whole office. From all addresses together an account is guessed
-// at 8,640 times a day at most.
-var (
-	perClient   = limit{burst: 5, interval: time.Minute}
-	perAddress  = limit{burst: 30, interval: 5 * time.Second}
-	perSite     = limit{burst: 120, interval: time.Second}
-	perStranger = limit{burst: 50, interval: 10 * time.Second} // all of them, at one account
-	// Three codes of a million are right at a time, so a guess a minute finds one within a
-	// month in 12 of 100 cases. With this it is one case.
-	perCode = limit{burst: 5, interval: 15 * time.Minute} // all strangers, at one account
-)
+func userBucket(name string) bucket { return bucket{name, 5, time.Minute} }
 
-// ThrottledError says that too much was tried from here, or at this account.
-type ThrottledError struct{ RetryAfter time.Duration }
+func reauthBucket(userID string) bucket { return userBucket("reauth " + userID) }
 
-func (e *ThrottledError) Error() string {
-	return fmt.Sprintf("too many attempts to sign in; the next one in %s", e.RetryAfter.Round(time.Second))
+func knownCodeBucket(email string) bucket { return userBucket("known-code " + hashToken(email)) }
+
+// codeBucket is shared by all unknown browsers. It gives a month of guessing a 1% chance of success.
+func codeBucket(email string) bucket { return bucket{"code " + hashToken(email), 5, 15 * time.Minute} }
+
+// clientBucket hashes the email address because it may be a password typed into the wrong field.
+func clientBucket(from Client, email string) bucket {
+	network, _ := ratelimit.Networks(from.Address)
+	return userBucket("client " + hashToken(email) + " " + network)
 }
 
-// takeSQL takes one attempt from a bucket by the generic cell rate algorithm
-// (ITU-T I.371): one moment per bucket, moved on by each attempt, and no row
-// when it would move too far ahead. One statement, so that any number of
-// attempts in any number of processes never get more than the limit.
-const takeSQL = `
-INSERT INTO sign_in_throttle AS t (bucket, next_at) VALUES (@bucket, clock_timestamp() + make_interval(secs => @interval))
-ON CONFLICT (bucket) DO UPDATE SET next_at = greatest(t.next_at, clock_timestamp()) + make_interval(secs => @interval)
-WHERE greatest(t.next_at, clock_timestamp()) + make_interval(secs => @interval) <= clock_timestamp() + make_interval(secs => @ahead)
-RETURNING bucket`
-
-// attempt takes one attempt before anything is compared: guesses that run side
-// by side count too. It is a ThrottledError when none is left.
-func (s *Store) attempt(ctx context.Context, bucket string, l limit) error {
-	rows, _ := s.pool.Query(ctx, takeSQL, pgx.NamedArgs{"bucket": bucket, "interval": l.interval.Seconds(),
-		"ahead": (time.Duration(l.burst) * l.interval).Seconds()})
-	taken, err := pgx.CollectRows(rows, pgx.RowTo[string])
-	if err != nil {
-		return fmt.Errorf("counting an attempt to sign in: %w", err)
+// addressBuckets are generous, because a whole office may share one address.
+func addressBuckets(from Client) []bucket {
+	network, site := ratelimit.Networks(from.Address)
+	buckets := []bucket{{"address " + network, 30, 5 * time.Second}}
+	if site != network {
+		buckets = append(buckets, bucket{"site " + site, 120, time.Second})
 	}
-	if len(taken) == 1 {
-		return nil
-	}
-	var wait float64
-	if err := s.pool.QueryRow(ctx, `SELECT coalesce((SELECT extract(epoch FROM next_at - clock_timestamp())::float8 FROM sign_in_throttle
-		WHERE bucket = $1), 0)`, bucket).Scan(&wait); err != nil {
-		return fmt.Errorf("reading when to try again: %w", err)
-	}
-	after := time.Duration(wait*float64(time.Second)) - time.Duration(l.burst-1)*l.interval
-	return &ThrottledError{RetryAfter: max(after, time.Second)}
+	return buckets
 }
 
-// attemptPassword takes an attempt to sign in to an account. A browser that the
-// account knows has attempts of its own, which nobody else can use up.
-func (s *Store) attemptPassword(ctx context.Context, from Client, account string) error {
-	known, err := s.knownBucket(ctx, from, account)
+func (s *Store) throttlePassword(ctx context.Context, from Client, email string) error {
+	browserID, err := s.knownBrowser(ctx, from, email)
 	if err != nil {
 		return err
 	}
-	if known != "" {
-		return s.attempt(ctx, known, perClient)
+	if browserID != "" {
+		return s.throttle(ctx, userBucket("browser "+browserID))
 	}
-	if err := s.attemptFrom(ctx, from); err != nil {
-		return err
-	}
-	if err := s.attempt(ctx, strangerBucket(from, account), perClient); err != nil {
-		return err
-	}
-	// The last one, so that what was refused above does not count here.
-	return s.attempt(ctx, "strangers at "+accountBucket(account), perStranger)
+	account := bucket{"account " + hashToken(email), 50, 10 * time.Second}
+	return s.throttle(ctx, append(addressBuckets(from), clientBucket(from, email), account)...)
 }
 
-// attemptCode takes an attempt at the second factor. A code is short, so all
-// strangers together have the attempts of one, and so have all browsers that the
-// account knows; only who has the password gets here.
-func (s *Store) attemptCode(ctx context.Context, from Client, account string) error {
-	known, err := s.knownBucket(ctx, from, account)
+// throttleCode makes an account's known browsers share one bucket, because codes are short.
+func (s *Store) throttleCode(ctx context.Context, from Client, email string) error {
+	browserID, err := s.knownBrowser(ctx, from, email)
 	if err != nil {
 		return err
 	}
-	if known != "" {
-		return s.attempt(ctx, knownCodeBucket(account), perClient)
+	if browserID != "" {
+		return s.throttle(ctx, knownCodeBucket(email))
 	}
-	if err := s.attemptFrom(ctx, from); err != nil {
-		return err
-	}
-	return s.attempt(ctx, codeBucket(account), perCode)
+	return s.throttle(ctx, append(addressBuckets(from), codeBucket(email))...)
 }
 
-// attemptFrom takes an attempt of a network, and then one of the site that it is in:
-// what one network tries in vain is not counted for its neighbours.
-func (s *Store) attemptFrom(ctx context.Context, from Client) error {
-	network, site := Networks(from.Address)
-	if err := s.attempt(ctx, "address "+network, perAddress); err != nil || site == network {
-		return err
-	}
-	return s.attempt(ctx, "site "+site, perSite)
+// CountCodeAttempt rate limits a signed-in user's codes. Call it before [Store.ConfirmTOTP] or [Store.RemoveTOTP],
+// whose transaction a wrong code rolls back. It returns a *ThrottledError if no attempts are left.
+func (s *Store) CountCodeAttempt(ctx context.Context, userID string) error {
+	return s.throttle(ctx, userBucket("reauth-code "+userID))
 }
 
-// attemptInside takes an attempt at the password, or at the first code of a new app,
-// by somebody who is signed in.
-func (s *Store) attemptInside(ctx context.Context, account string) error {
-	return s.attempt(ctx, insideBucket(account), perClient)
-}
-
-// forgetAttempts gives back what was taken from buckets.
-func forgetAttempts(ctx context.Context, q Querier, buckets ...string) error {
-	if _, err := q.Exec(ctx, `DELETE FROM sign_in_throttle WHERE bucket = ANY ($1)`, buckets); err != nil {
-		return fmt.Errorf("forgetting attempts to sign in: %w", err)
+// throttle takes one attempt from each bucket, stopping at the first that is empty. It runs before the credential
+// is checked, so that concurrent guesses count too.
+func (s *Store) throttle(ctx context.Context, buckets ...bucket) error {
+	for _, b := range buckets {
+		// This is the generic cell rate algorithm, as one atomic statement.
+		var allowed bool
+		var wait time.Duration
+		err := s.pool.QueryRow(ctx, `
+			WITH taken AS (
+				INSERT INTO sign_in_throttle AS t (bucket, next_at)
+				VALUES ($1, clock_timestamp() + $2::interval)
+				ON CONFLICT (bucket) DO UPDATE
+				SET next_at = greatest(t.next_at, clock_timestamp()) + $2
+				WHERE t.next_at <= clock_timestamp() + $3::interval
+				RETURNING bucket
+			)
+			SELECT EXISTS (SELECT FROM taken),
+				greatest((SELECT next_at - clock_timestamp() - $3 FROM sign_in_throttle WHERE bucket = $1), '1s')`,
+			b.name, b.interval, time.Duration(b.burst-1)*b.interval).Scan(&allowed, &wait)
+		if err != nil {
+			return fmt.Errorf("counting a sign-in attempt: %w", err)
+		}
+		if !allowed {
+			return &ThrottledError{RetryAfter: wait}
+		}
 	}
 	return nil
 }
 
-// accountBucket counts by the hash of what was typed: it may be somebody's
-// address, or a password in the wrong field.
-func accountBucket(account string) string { return "account " + hash(strings.ToLower(account)) }
-
-func insideBucket(account string) string { return "inside " + accountBucket(account) }
-
-func codeBucket(account string) string { return "code of " + accountBucket(account) }
-
-func knownCodeBucket(account string) string { return "known " + codeBucket(account) }
-
-func strangerBucket(from Client, account string) string {
-	network, _ := Networks(from.Address)
-	return accountBucket(account) + " from " + network
+func resetBuckets(ctx context.Context, db postgres.DB, buckets ...bucket) error {
+	for _, b := range buckets {
+		if _, err := db.Exec(ctx, `DELETE FROM sign_in_throttle WHERE bucket = $1`, b.name); err != nil {
+			return fmt.Errorf("resetting sign-in attempts: %w", err)
+		}
+	}
+	return nil
 }
 
-// Networks are what is counted as one address, and the site that it is in. Whoever has
-// an IPv6 address has the 2^64 beside it, and may have a site of 65,536 such networks.
-// An IPv4 address is both.
-func Networks(address string) (network, site string) {
-	ip, err := netip.ParseAddr(address)
+// KnownBrowserTTL is how long a browser is remembered after a sign-in.
+const KnownBrowserTTL = 90 * 24 * time.Hour
+
+const maxKnownBrowsers = 10
+
+// RememberBrowser returns a token for Client.Browser. The token grants no access. It gives the browser a rate limit
+// of its own, so that an attacker cannot lock u out. Each call rotates the token, in case the old one was planted.
+//
+// RememberBrowser returns ErrSessionRevoked if the account has changed since u was read.
+func (s *Store) RememberBrowser(ctx context.Context, u User, from Client) (string, error) {
+	token := randomText()
+	err := s.inTx(ctx, func(tx pgx.Tx) error {
+		current, err := findUser(ctx, tx, `id = $1 FOR NO KEY UPDATE`, u.ID)
+		if err != nil {
+			return err
+		}
+		if current.Epoch != u.Epoch {
+			return ErrSessionRevoked
+		}
+
+		args := pgx.NamedArgs{
+			"user": u.ID, "old": hashToken(from.Browser), "new": hashToken(token),
+			"ttl": KnownBrowserTTL, "max": maxKnownBrowsers,
+		}
+		var batch pgx.Batch
+		batch.Queue(`DELETE FROM known_browsers WHERE token_hash = @old AND user_id = @user`, args)
+		batch.Queue(`UPDATE known_browsers SET token_hash = @new WHERE token_hash = @old`, args) // its other users
+		batch.Queue(`
+			INSERT INTO known_browsers (token_hash, user_id, expires_at)
+			VALUES (@new, @user, clock_timestamp() + @ttl::interval)`, args)
+		batch.Queue(`
+			DELETE FROM known_browsers
+			WHERE id IN (SELECT id FROM known_browsers WHERE user_id = @user ORDER BY id DESC OFFSET @max)`, args)
+		return tx.SendBatch(ctx, &batch).Close()
+	})
 	if err != nil {
-		return address, address
+		return "", fmt.Errorf("remembering a browser of %s: %w", u.ID, err)
 	}
-	if ip = ip.Unmap(); ip.Is4() {
-		return ip.String(), ip.String()
+	return token, nil
+}
+
+// knownBrowser returns the browser's ID, or "" if the user has not signed in with it.
+func (s *Store) knownBrowser(ctx context.Context, from Client, email string) (id string, err error) {
+	err = s.db.QueryRow(ctx, `
+		SELECT b.id::text
+		FROM known_browsers b
+		JOIN users u ON u.id = b.user_id
+		WHERE b.token_hash = $1 AND b.expires_at > clock_timestamp() AND u.email = $2`,
+		hashToken(from.Browser), email).Scan(&id)
+	if err != nil && !errors.Is(err, pgx.ErrNoRows) {
+		return "", fmt.Errorf("looking up a browser: %w", err)
 	}
-	return netip.PrefixFrom(ip, 64).Masked().String(), netip.PrefixFrom(ip, 48).Masked().String()
+	return id, nil
 }

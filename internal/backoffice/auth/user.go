@@ -1,199 +1,262 @@
 package auth
 
 import (
+	"cmp"
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"net/mail"
+	"slices"
 	"strings"
 	"time"
 	"unicode"
 	"unicode/utf8"
 
+	"github.com/jackc/pgerrcode"
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgconn"
 
 	"shop/internal/backoffice/audit"
 	"shop/internal/platform/apperr"
+	"shop/internal/platform/postgres"
 )
 
-// User is somebody who may use the dashboard. It holds no secret.
+var (
+	// ErrUserNotFound means that no user has the ID or email address.
+	ErrUserNotFound = apperr.New(apperr.NotFound, "User not found.")
+	// ErrSessionRevoked means that the account has changed since the session or sign-in began.
+	ErrSessionRevoked = apperr.New(apperr.Unauthorized, "Your account has changed. Sign in again.")
+)
+
+// User is a dashboard account, without its secrets.
 type User struct {
-	ID           string     `db:"id" json:"id"` // usr_…
-	Email        string     `db:"email" json:"email"`
-	Name         string     `db:"name" json:"name"`
-	Role         Role       `db:"role" json:"role"`
-	HasPassword  bool       `db:"has_password" json:"has_password"`
-	HasTOTP      bool       `db:"has_totp" json:"second_factor"` // a code of an authenticator app is asked for
-	Epoch        int64      `db:"epoch" json:"-"`                // sessions of earlier epochs are over
-	EpochBy      string     `db:"epoch_by" json:"-"`             // Form.mark of the change that began it
-	DisabledAt   *time.Time `db:"disabled_at" json:"disabled_at,omitempty"`
-	LastSignInAt *time.Time `db:"last_sign_in_at" json:"last_sign_in_at,omitempty"`
-	CreatedAt    time.Time  `db:"created_at" json:"created_at"`
+	ID           string     `json:"id"` // usr_…
+	Email        string     `json:"email"`
+	Name         string     `json:"name"`
+	Role         Role       `json:"role"`
+	HasPassword  bool       `json:"has_password"`
+	HasTOTP      bool       `json:"second_factor"`
+	Epoch        int64      `json:"-"` // sessions from an earlier epoch are revoked
+	DisabledAt   *time.Time `json:"disabled_at,omitempty"`
+	LastSignInAt *time.Time `json:"last_sign_in_at,omitempty"`
+	CreatedAt    time.Time  `json:"created_at"`
 }
 
-// Actor is the user as somebody who does something.
+const userColumns = `id, email, name, role, password_hash IS NOT NULL AS has_password,
+	totp_confirmed_at IS NOT NULL AS has_totp, epoch, disabled_at, last_sign_in_at, created_at`
+
+// Actor returns the user as an Actor.
 func (u User) Actor() Actor { return Actor{ID: u.ID, Name: u.Name, Role: u.Role} }
 
-// Active says whether the user may come in.
+// Active reports whether the user may sign in.
 func (u User) Active() bool { return u.DisabledAt == nil }
 
-const userColumns = `id, email, name, role, password_hash IS NOT NULL AS has_password, totp_confirmed_at IS NOT NULL AS has_totp,
-	epoch, epoch_by, disabled_at, last_sign_in_at, created_at`
-
-// ErrNoUser: there is no such user.
-var ErrNoUser = errors.New("no such user")
-
-// Querier is what a pool and a transaction have in common.
-type Querier interface {
-	Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error)
-	Exec(ctx context.Context, sql string, args ...any) (pgconn.CommandTag, error)
+func (u User) snapshot() audit.Fields {
+	return audit.Fields{
+		"email": u.Email, "name": u.Name, "role": u.Role, "active": u.Active(), "second_factor": u.HasTOTP,
+	}
 }
 
-// User reads a user by id. ErrNoUser when there is none.
+// User returns the user with the given ID, or ErrUserNotFound.
 func (s *Store) User(ctx context.Context, id string) (User, error) {
-	return findUser(ctx, s.pool, `id = $1`, id)
+	return findUser(ctx, s.db, `id = $1`, id)
 }
 
-// UserByEmail reads a user by address, however it is capitalised. ErrNoUser when there is none.
+// UserByEmail returns the user with the given address, ignoring case, or ErrUserNotFound.
 func (s *Store) UserByEmail(ctx context.Context, email string) (User, error) {
-	return findUser(ctx, s.pool, `email = $1`, normalEmail(email))
+	return findUser(ctx, s.db, `email = $1`, normalizeEmail(email))
 }
 
-// OperatorNow reads who may act as an operator at this moment, and keeps their
-// account as it is until the transaction ends. What somebody began is done later,
-// in their name: it is a Forbidden error when they are disabled by then, have lost
-// the role, or are unknown.
-func OperatorNow(ctx context.Context, tx pgx.Tx, id string) (Actor, error) {
+// Users returns all users, oldest first.
+func (s *Store) Users(ctx context.Context) ([]User, error) {
+	return queryUsers(ctx, s.db, `true ORDER BY created_at, id`)
+}
+
+// LockOperator returns the user who requested a deferred action, and blocks changes to that user until tx ends.
+// It returns a Forbidden error if they have since been disabled or lost the operator role.
+func LockOperator(ctx context.Context, tx pgx.Tx, id string) (Actor, error) {
 	u, err := findUser(ctx, tx, `id = $1 FOR SHARE`, id)
-	switch {
-	case errors.Is(err, ErrNoUser):
-		return Actor{}, apperr.New(apperr.Forbidden, "Whoever asked for this has no account. Somebody else has to ask for it.")
-	case err != nil:
+	if err != nil && !errors.Is(err, ErrUserNotFound) {
 		return Actor{}, err
-	case !u.Active():
-		return Actor{}, apperr.New(apperr.Forbidden, "The account of %s, who asked for this, is disabled. Somebody else has to ask for it.", u.Name)
-	case !u.Role.Covers(Operator):
-		return Actor{}, apperr.New(apperr.Forbidden, "%s, who asked for this, is no operator any more. Somebody else has to ask for it.", u.Name)
+	}
+	if !u.Active() || !u.Role.Covers(Operator) {
+		return Actor{}, apperr.New(apperr.Forbidden,
+			"The requester is no longer an active operator. Another operator must request this action.")
 	}
 	return u.Actor(), nil
 }
 
-func findUser(ctx context.Context, q Querier, where string, arg any) (User, error) {
-	rows, _ := q.Query(ctx, `SELECT `+userColumns+` FROM users WHERE `+where, arg)
-	u, err := pgx.CollectExactlyOneRow(rows, pgx.RowToStructByName[User])
-	if errors.Is(err, pgx.ErrNoRows) {
-		return u, fmt.Errorf("reading the user %v: %w", arg, ErrNoUser)
-	}
-	if err != nil {
-		return u, fmt.Errorf("reading the user %v: %w", arg, err)
-	}
-	return u, nil
+// SharedPassword reports whether either user was shown a password for the other, and so might control both
+// accounts. Only a password reset with the CLI clears this, because the first user could have made any other change.
+func SharedPassword(ctx context.Context, db postgres.DB, id, otherID string) (bool, error) {
+	users, err := queryUsers(ctx, db,
+		`id = $1 AND $2 = ANY(password_seen_by) OR id = $2 AND $1 = ANY(password_seen_by)`, id, otherID)
+	return len(users) > 0, err
 }
 
-// Users lists everybody, the newest last.
-func (s *Store) Users(ctx context.Context) ([]User, error) {
-	rows, _ := s.pool.Query(ctx, `SELECT `+userColumns+` FROM users ORDER BY created_at, id`)
-	users, err := pgx.CollectRows(rows, pgx.RowToStructByName[User])
-	if err != nil {
-		return nil, fmt.Errorf("listing users: %w", err)
-	}
-	return users, nil
-}
-
-// NewUser describes somebody to let in.
+// NewUser holds the parameters of [Store.AddUser].
 type NewUser struct {
 	Email, Name string
 	Role        Role
 	Password    string
 }
 
-// AddUser lets somebody in and writes down who did it. A Conflict when the
-// address has an account already.
-func (s *Store) AddUser(ctx context.Context, by Actor, reason string, n NewUser) (User, error) {
-	n.Email, n.Name = normalEmail(n.Email), strings.TrimSpace(n.Name)
-	if err := n.check(); err != nil {
-		return User{}, err
-	}
-	if err := checkPassword(n.Password, n.Email, n.Name); err != nil {
-		return User{}, err
-	}
-	passwordHash, err := hashPassword(ctx, n.Password)
-	if err != nil {
-		return User{}, err
-	}
-	var u User
-	err = pgx.BeginFunc(ctx, s.pool, func(tx pgx.Tx) error {
-		if err := s.form.begin(ctx, tx, "user.add", ""); err != nil {
-			return err
-		}
-		rows, _ := tx.Query(ctx, `INSERT INTO users (id, email, name, role, password_hash) VALUES ($1, $2, $3, $4, $5) RETURNING `+userColumns,
-			newUserID(), n.Email, n.Name, n.Role, passwordHash)
-		if u, err = pgx.CollectExactlyOneRow(rows, pgx.RowToStructByName[User]); err != nil {
-			if e, ok := errors.AsType[*pgconn.PgError](err); ok && e.Code == uniqueViolation {
-				return apperr.New(apperr.Conflict, "There is an account for %s already.", n.Email)
-			}
-			return fmt.Errorf("adding the user %s: %w", n.Email, err)
-		}
-		return s.note(ctx, tx, by, "user.add", reason, u, nil, u.facts())
-	})
-	return u, err
-}
-
-const uniqueViolation = "23505"
-
-func newUserID() string { return "usr_" + strings.ToLower(rand.Text()) }
-
-func normalEmail(email string) string { return strings.ToLower(strings.TrimSpace(email)) }
-
-func (n NewUser) check() error {
+func (n NewUser) validate() error {
 	if a, err := mail.ParseAddress(n.Email); err != nil || a.Address != n.Email || len(n.Email) > 254 {
-		return apperr.New(apperr.Invalid, "%q is not an e-mail address; write it like ada@example.com.", n.Email)
+		return apperr.New(apperr.Invalid, "%q is not a valid email address.", n.Email)
 	}
 	if n.Name == "" || utf8.RuneCountInString(n.Name) > 100 || strings.ContainsFunc(n.Name, unicode.IsControl) {
-		return apperr.New(apperr.Invalid, "A name has 1 to 100 characters that can be printed.")
+		return apperr.New(apperr.Invalid, "The name must have 1 to 100 printable characters.")
 	}
-	return checkRole(n.Role)
+	return validateRole(n.Role)
 }
 
-func checkRole(r Role) error {
-	if !r.Covers(Viewer) {
-		return apperr.New(apperr.Invalid, "%q is not a role; it is viewer, operator or admin.", r)
+func validateRole(role Role) error {
+	if !slices.Contains(Roles, role) {
+		return apperr.New(apperr.Invalid, "%q is not a role. Use viewer, operator or admin.", role)
 	}
 	return nil
 }
 
-// facts are what the audit log keeps of a user.
-func (u User) facts() map[string]any {
-	return map[string]any{"email": u.Email, "name": u.Name, "role": u.Role, "active": u.Active(), "second_factor": u.HasTOTP}
+// AddUser creates a user. It returns a Conflict error if the email address is taken.
+func (s *Store) AddUser(ctx context.Context, by Actor, reason string, n NewUser) (u User, err error) {
+	n.Email, n.Name = normalizeEmail(n.Email), strings.TrimSpace(n.Name)
+	if err := cmp.Or(n.validate(), validatePassword(n.Password, n.Email, n.Name)); err != nil {
+		return User{}, err
+	}
+	hash, err := hashPassword(ctx, n.Password)
+	if err != nil {
+		return User{}, err
+	}
+
+	err = s.inTx(ctx, func(tx pgx.Tx) error {
+		rows, _ := tx.Query(ctx, `
+			INSERT INTO users (id, email, name, role, password_hash, password_seen_by)
+			VALUES ($1, $2, $3, $4, $5, ARRAY[$6])
+			RETURNING `+userColumns, "usr_"+randomText(), n.Email, n.Name, n.Role, hash, by.ID)
+		u, err = pgx.CollectExactlyOneRow(rows, pgx.RowToStructByName[User])
+		if postgres.Code(err) == pgerrcode.UniqueViolation {
+			return apperr.New(apperr.Conflict, "A user with the email address %s already exists.", n.Email)
+		}
+		if err != nil {
+			return fmt.Errorf("adding user %s: %w", n.Email, err)
+		}
+		return auditUser(ctx, tx, by, u.ID, audit.Entry{Action: "user.add", Reason: reason, After: u.snapshot()})
+	})
+	return u, err
 }
 
-// note writes down what was done to a user, in the transaction that does it.
-func (s *Store) note(ctx context.Context, tx pgx.Tx, by Actor, action, reason string, u User, before, after map[string]any) error {
-	reason, err := Reason(reason)
+// AddDemoUser creates a user who has no password and signs in by link, and returns the ID.
+// An existing user is left unchanged.
+func (s *Store) AddDemoUser(ctx context.Context, email, name string, role Role) (string, error) {
+	_, err := s.db.Exec(ctx, `
+		INSERT INTO users (id, email, name, role)
+		VALUES ($1, $2, $3, $4)
+		ON CONFLICT (email) DO NOTHING`, "usr_"+randomText(), email, name, role)
 	if err != nil {
+		return "", fmt.Errorf("adding user %s: %w", email, err)
+	}
+	u, err := s.UserByEmail(ctx, email)
+	return u.ID, err
+}
+
+// SetRole changes a user's role. It returns a Conflict error if that would remove the last admin.
+func (s *Store) SetRole(ctx context.Context, by Actor, reason, id string, role Role) error {
+	if err := validateRole(role); err != nil {
 		return err
 	}
-	b, err := audit.Encode(before)
-	if err != nil {
-		return fmt.Errorf("encoding what %s was: %w", u.ID, err)
-	}
-	a, err := audit.Encode(after)
-	if err != nil {
-		return fmt.Errorf("encoding what %s is: %w", u.ID, err)
-	}
-	_, err = audit.Append(ctx, tx, s.form.sign(audit.Entry{Action: action, ActorID: by.ID, ActorName: by.Name, ActorRole: string(by.Role),
-		Reason: reason, SubjectType: "user", SubjectID: u.ID, Before: b, After: a}))
+	return s.changeUser(ctx, by, "user.role", reason, id, func(tx pgx.Tx) error {
+		return updateUser(ctx, tx, id, `role = $2`, role)
+	})
+}
+
+// Disable blocks a user from signing in. It returns a Conflict error for the last admin.
+func (s *Store) Disable(ctx context.Context, by Actor, reason, id string) error {
+	return s.changeUser(ctx, by, "user.disable", reason, id, func(tx pgx.Tx) error {
+		return updateUser(ctx, tx, id, `disabled_at = coalesce(disabled_at, clock_timestamp())`)
+	})
+}
+
+// Enable reverses Disable.
+func (s *Store) Enable(ctx context.Context, by Actor, reason, id string) error {
+	return s.changeUser(ctx, by, "user.enable", reason, id, func(tx pgx.Tx) error {
+		return updateUser(ctx, tx, id, `disabled_at = NULL`)
+	})
+}
+
+// RevokeSessions signs a user out everywhere.
+func (s *Store) RevokeSessions(ctx context.Context, by Actor, reason, id string) error {
+	return s.changeUser(ctx, by, "user.sign_out_everywhere", reason, id, func(pgx.Tx) error { return nil })
+}
+
+// changeUser calls change with the user locked, revokes their sessions and known browsers, and audits the change.
+func (s *Store) changeUser(ctx context.Context, by Actor, action, reason, id string, change func(pgx.Tx) error) error {
+	return s.inTx(ctx, func(tx pgx.Tx) error {
+		// Lock the admins too, so that two of them cannot demote each other concurrently.
+		locked, err := queryUsers(ctx, tx, `id = $1 OR role = 'admin' ORDER BY id FOR NO KEY UPDATE`, id)
+		if err != nil {
+			return err
+		}
+		i := slices.IndexFunc(locked, func(u User) bool { return u.ID == id })
+		if i < 0 {
+			return ErrUserNotFound
+		}
+		before := locked[i]
+		if by.ID == id && by.SessionEpoch != 0 && by.SessionEpoch != before.Epoch {
+			return ErrSessionRevoked
+		}
+
+		if err := change(tx); err != nil {
+			return err
+		}
+		if locked[i], err = findUser(ctx, tx, `id = $1`, id); err != nil {
+			return err
+		}
+		if isActiveAdmin(before) && !slices.ContainsFunc(locked, isActiveAdmin) {
+			return apperr.New(apperr.Conflict, "%s is the last admin. Add another admin first.", before.Email)
+		}
+
+		_, err = tx.Exec(ctx, `
+			WITH browsers AS (DELETE FROM known_browsers WHERE user_id = $1)
+			UPDATE users SET epoch = epoch + 1 WHERE id = $1`, id)
+		if err != nil {
+			return fmt.Errorf("revoking the sessions of %s: %w", id, err)
+		}
+		return auditUser(ctx, tx, by, id,
+			audit.Entry{Action: action, Reason: reason, Before: before.snapshot(), After: locked[i].snapshot()})
+	})
+}
+
+func isActiveAdmin(u User) bool { return u.Role == Admin && u.Active() }
+
+func normalizeEmail(email string) string { return strings.ToLower(strings.TrimSpace(email)) }
+
+func auditUser(ctx context.Context, tx pgx.Tx, by Actor, id string, e audit.Entry) error {
+	e.SubjectType, e.SubjectID = "user", id
+	_, err := by.Audit(ctx, tx, e)
 	return err
 }
 
-// Reason is what somebody typed as a reason, without the space around it; an
-// Invalid error when it is none.
-func Reason(reason string) (string, error) {
-	if reason = strings.TrimSpace(reason); reason == "" || utf8.RuneCountInString(reason) > 1000 {
-		const problem = "Say why, in 1,000 characters at most; the reason is kept in the audit log."
-		return "", &apperr.Error{Kind: apperr.Invalid, Message: problem, Fields: []apperr.Field{{Name: "reason", Problem: problem}}}
+// updateUser applies a SET clause whose parameters start at $2.
+func updateUser(ctx context.Context, tx pgx.Tx, id, set string, args ...any) error {
+	if _, err := tx.Exec(ctx, `UPDATE users SET `+set+` WHERE id = $1`, append([]any{id}, args...)...); err != nil {
+		return fmt.Errorf("updating user %s: %w", id, err)
 	}
-	return reason, nil
+	return nil
+}
+
+func findUser(ctx context.Context, db postgres.DB, where string, arg any) (User, error) {
+	users, err := queryUsers(ctx, db, where, arg)
+	if len(users) == 0 {
+		return User{}, cmp.Or[error](err, ErrUserNotFound)
+	}
+	return users[0], nil
+}
+
+func queryUsers(ctx context.Context, db postgres.DB, where string, args ...any) ([]User, error) {
+	rows, _ := db.Query(ctx, `SELECT `+userColumns+` FROM users WHERE `+where, args...)
+	users, err := pgx.CollectRows(rows, pgx.RowToStructByName[User])
+	if err != nil {
+		return nil, fmt.Errorf("reading users: %w", err)
+	}
+	return users, nil
 }

@@ -1,0 +1,145 @@
+// Package audit is the append-only log of who changed what, and why.
+// An entry commits in the same transaction as the change it describes.
+package audit
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"github.com/jackc/pgx/v5"
+
+	"shop/internal/platform/apperr"
+	"shop/internal/platform/postgres"
+)
+
+// ErrNotFound means that no entry has the ID.
+var ErrNotFound = apperr.New(apperr.NotFound, "Audit entry not found.")
+
+// Entry records one action.
+type Entry struct {
+	ID          int64
+	At          time.Time
+	Action      string // such as "refund" or "user.disable"
+	ActorID     string
+	ActorName   string
+	ActorRole   string
+	Reason      string
+	SubjectType string
+	SubjectID   string
+	OpKey       string // the operation acted on, if any
+	BulkID      string // the enclosing bulk action, if any
+	RequestID   string
+	Before      Fields
+	After       Fields
+}
+
+// Fields is a snapshot of an entry's subject. It must not contain secrets.
+type Fields map[string]any
+
+// UnmarshalJSON decodes numbers as json.Number, so that large amounts stay exact.
+func (f *Fields) UnmarshalJSON(data []byte) error {
+	decoder := json.NewDecoder(bytes.NewReader(data))
+	decoder.UseNumber()
+	return decoder.Decode((*map[string]any)(f))
+}
+
+// ParseReason trims a reason. It returns an Invalid error for the field "reason" if it is empty or too long.
+func ParseReason(reason string) (string, error) {
+	reason = strings.TrimSpace(reason)
+	if reason == "" || utf8.RuneCountInString(reason) > 1000 {
+		err := apperr.New(apperr.Invalid, "Enter a reason of up to 1,000 characters for the audit log.")
+		err.Fields = []apperr.Field{{Name: "reason", Problem: err.Message}}
+		return "", err
+	}
+	return reason, nil
+}
+
+// Append stores e in tx and returns its ID. The reason must satisfy [ParseReason].
+func Append(ctx context.Context, tx pgx.Tx, e Entry) (id int64, err error) {
+	if e.Reason, err = ParseReason(e.Reason); err != nil {
+		return 0, err
+	}
+	err = tx.QueryRow(ctx, `
+		INSERT INTO audit_entries (action, actor_id, actor_name, actor_role, reason, subject_type, subject_id,
+			op_key, bulk_id, request_id, before, after)
+		VALUES ($1, $2, $3, $4, $5, $6, $7,
+			nullif($8, ''), nullif($9, ''), $10, coalesce($11::jsonb, '{}'), coalesce($12::jsonb, '{}'))
+		RETURNING id`,
+		e.Action, e.ActorID, e.ActorName, e.ActorRole, e.Reason, e.SubjectType, e.SubjectID,
+		e.OpKey, e.BulkID, e.RequestID, e.Before, e.After).Scan(&id)
+	if err != nil {
+		return 0, fmt.Errorf("auditing %s by %s: %w", e.Action, e.ActorID, err)
+	}
+	return id, nil
+}
+
+// Get returns the entry with the given ID, or ErrNotFound.
+func Get(ctx context.Context, db postgres.DB, id int64) (Entry, error) {
+	entries, err := query(ctx, db, `id = $1`, id)
+	if len(entries) == 0 {
+		return Entry{}, cmp.Or[error](err, ErrNotFound)
+	}
+	return entries[0], nil
+}
+
+// Filter selects entries. Zero fields match everything.
+type Filter struct {
+	ActorID                string
+	Action                 string
+	OpKey                  string
+	BulkID                 string
+	SubjectType, SubjectID string
+	Before                 int64 // ID of the last entry on the previous page
+	Limit                  int   // required
+}
+
+// List returns the entries that match f, newest first.
+func List(ctx context.Context, db postgres.DB, f Filter) ([]Entry, error) {
+	where := "true"
+	addIf := func(set bool, condition string) {
+		if set {
+			where += " AND " + condition
+		}
+	}
+	addIf(f.ActorID != "", "actor_id = @actor")
+	addIf(f.Action != "", "action = @action")
+	addIf(f.OpKey != "", "op_key = @op_key")
+	addIf(f.BulkID != "", "bulk_id = @bulk")
+	addIf(f.SubjectType != "", "subject_type = @subject_type AND subject_id = @subject_id")
+	addIf(f.Before > 0, "id < @before")
+	return query(ctx, db, where+` ORDER BY id DESC LIMIT @limit`, pgx.NamedArgs{
+		"actor": f.ActorID, "action": f.Action, "op_key": f.OpKey, "bulk": f.BulkID,
+		"subject_type": f.SubjectType, "subject_id": f.SubjectID, "before": f.Before, "limit": f.Limit,
+	})
+}
+
+// Version returns an opaque value that changes when an entry is added.
+func Version(ctx context.Context, db postgres.DB) (version string, err error) {
+	// Unlike the maximum, the sum also changes when entries commit out of order.
+	err = db.QueryRow(ctx, `
+		SELECT concat(sum(id))
+		FROM (SELECT id FROM audit_entries ORDER BY id DESC LIMIT 100) latest`).Scan(&version)
+	if err != nil {
+		return "", fmt.Errorf("reading the audit log's version: %w", err)
+	}
+	return version, nil
+}
+
+func query(ctx context.Context, db postgres.DB, where string, arg any) ([]Entry, error) {
+	rows, _ := db.Query(ctx, `
+		SELECT id, at, action, actor_id, actor_name, actor_role, reason, subject_type, subject_id,
+			coalesce(op_key, '') AS op_key, coalesce(bulk_id, '') AS bulk_id, request_id, before, after
+		FROM audit_entries
+		WHERE `+where, arg)
+	entries, err := pgx.CollectRows(rows, pgx.RowToStructByName[Entry])
+	if err != nil {
+		return nil, fmt.Errorf("reading audit entries: %w", err)
+	}
+	return entries, nil
+}
