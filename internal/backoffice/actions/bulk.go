@@ -1,123 +1,222 @@
 package actions
 
 import (
-	"crypto/rand"
-	"crypto/sha256"
-	"encoding/base32"
+	"cmp"
+	"context"
 	"fmt"
-	"regexp"
-	"slices"
 	"strings"
 	"time"
 
+	"github.com/jackc/pgx/v5"
+
+	"shop/internal/backoffice/audit"
+	"shop/internal/backoffice/auth"
 	"shop/internal/operations"
-	"shop/internal/payments"
-	"shop/internal/platform/money"
+	"shop/internal/platform/apperr"
+	"shop/internal/platform/postgres"
 )
 
-// BulkKind is the kind of the operation that does an action to many operations.
-const BulkKind = "bulk-action"
-
-// BulkActions are the actions that can be done to many operations at once: those
-// that send operations through their own doors and decide nothing about them.
-var BulkActions = []Name{Replay, LookUp, Release, Recheck, ResendReceipt}
-
-// Bulk is one action on many operations.
-type Bulk struct {
-	ID           string     `db:"id"` // blk_…
-	Action       Name       `db:"action"`
-	Selection    string     `db:"selection"`
-	CreatedBy    string     `db:"created_by"`
-	CreatedName  string     `db:"created_name"`
-	CreatedAt    time.Time  `db:"created_at"`
-	State        string     `db:"state"`  // planning, planned, asked, running, stopping, done or stopped
-	Filter       []byte     `db:"filter"` // while it is planning: of what is not planned yet
-	Reason       *string    `db:"reason"`
-	StartedBy    *string    `db:"started_by"`
-	StartedName  *string    `db:"started_name"`
-	StartedAt    *time.Time `db:"started_at"`
-	ApprovedBy   *string    `db:"approved_by"`
-	ApprovedName *string    `db:"approved_name"`
-	FinishedAt   *time.Time `db:"finished_at"`
-}
-
-// Key is the key of the operation that a bulk is.
-func (b Bulk) Key() (operations.Key, error) {
-	key, _, err := operations.Derive(BulkKind, bulkIdentity{b.ID})
-	return key, err
-}
-
-type bulkIdentity struct {
-	BulkID string `json:"bulkId"`
-}
-
-// What a bulk plans to do with an item.
+// The kind and subject type of the operation that runs a bulk action.
 const (
-	PlanStored  = "stored"  // answer from the stored result
-	PlanLook    = "look"    // ask the provider first
-	PlanSend    = "send"    // send it now
-	PlanAgain   = "again"   // send it again; a first copy may have arrived
-	PlanRefused = "refused" // it is not safe, or makes no sense
+	BulkKind        = "bulk-action"
+	BulkSubjectType = "bulk"
 )
 
-// BulkItem is one operation of a bulk.
-type BulkItem struct {
-	Position   int            `db:"position"`
-	OpKey      operations.Key `db:"op_key"`
-	Subject    string         `db:"subject"`
-	Plan       string         `db:"plan"`
-	Amount     int64          `db:"amount"` // minor units; what it may move at most
-	Currency   string         `db:"currency"`
-	State      string         `db:"state"` // open, done, refused, failed or skipped
-	Note       string         `db:"note"`
-	AuditEntry *int64         `db:"audit_entry"`
-	At         *time.Time     `db:"at"`
+// Bulk action states.
+const (
+	BulkPlanning         = "planning" // PlanBulk has more operations to add
+	BulkPlanned          = "planned"
+	BulkAwaitingApproval = "awaiting_approval"
+	BulkRunning          = "running"
+	BulkDone             = "done"
+	BulkStopped          = "stopped" // stopped or rejected
+)
+
+// Bulk is one action applied to many operations. Its plan is stored, so exactly the previewed items are run.
+type Bulk struct {
+	ID          string // blk_…
+	Action      Name
+	Selection   string             // describes the filter, for display
+	Filter      *operations.Filter // selects the operations not yet planned; nil after BulkPlanning
+	State       string
+	CreatedName string
+	CreatedAt   time.Time
+
+	Reason       string
+	StartedBy    string // user ID
+	StartedName  string
+	StartedAt    *time.Time
+	Expired      bool // as in Approval
+	ApprovedName string
+	FinishedAt   *time.Time
 }
 
-// Tally counts the items of a bulk.
-type Tally struct {
-	Items                     int
-	Stored, Look, Send, Again int                      // as planned
-	PlannedNot                int                      // refused when it was planned
-	Open, Done, Refused, Not  int                      // as it stands; Not was skipped
-	Failed                    int                      // for a fault of ours
-	Moves                     []money.Money            // by currency
-	MovesBy                   map[string][]money.Money // the same for each plan that moves money
-}
+// Key returns the key of the operation that runs b. The operation exists once b has reached BulkRunning.
+func (b Bulk) Key() (operations.Key, error) { return b.spec().Key() }
 
-// NewBulkID mints the id of a bulk.
-func NewBulkID() string { return "blk_" + strings.ToLower(rand.Text()) }
+// Approval returns the argument for [CheckApprover].
+func (b Bulk) Approval() Approval { return Approval{RequestedBy: b.StartedBy, Expired: b.Expired} }
 
-var bulkID = regexp.MustCompile(`^blk_[a-z2-7]{26}$`)
-
-// itemID is the id of the action on one item. It follows from what it is, so
-// that whoever does the item a second time meets the first.
-func itemID(bulk string, key operations.Key) string {
-	sum := sha256.Sum256([]byte(bulk + " " + string(key)))
-	return "act_" + strings.ToLower(base32.StdEncoding.EncodeToString(sum[:]))[:26]
-}
-
-// planItem says what an action would do to an operation now.
-func (s *Service) planItem(op operations.Operation, name Name, now time.Time) BulkItem {
-	item := BulkItem{OpKey: op.Key, Subject: op.SubjectType + " " + op.SubjectID}
-	f := facts{now: now}
-	f.asks, _ = payments.Asks(op) // what cannot be read is stuck, and moves nothing by itself
-	a, ok := s.describe(name, op, f)
-	switch {
-	case !ok:
-		item.Plan, item.Note = PlanRefused, fmt.Sprintf("This does not apply to operations of the kind %s.", op.Kind)
-	case a.WhyNot != "":
-		item.Plan, item.Note = PlanRefused, a.WhyNot
-	case op.State == operations.Done && name == Replay, taken(op):
-		item.Plan = PlanStored
-	case !movesMoney(op.Kind) && mayHaveArrived(op):
-		item.Plan = PlanAgain
-	case name == LookUp, op.OutcomeUnknown, name == Release && op.FirstSentAt != nil:
-		item.Plan, item.Amount, item.Currency = PlanLook, a.Moves.Amount, a.Moves.Currency
-	default:
-		item.Plan, item.Amount, item.Currency = PlanSend, a.Moves.Amount, a.Moves.Currency
+func (b Bulk) spec() operations.Spec {
+	return operations.Spec{
+		Kind: BulkKind, Identity: map[string]string{"bulkId": b.ID},
+		SubjectType: BulkSubjectType, SubjectID: b.ID, Params: map[string]Name{"action": b.Action},
 	}
-	return item
 }
 
-func mayBulk(name Name) bool { return slices.Contains(BulkActions, name) }
+// Bulk returns a bulk action, or a NotFound error.
+func (s *Service) Bulk(ctx context.Context, id string) (Bulk, error) {
+	return getBulk(ctx, s.config.Pool, id, "")
+}
+
+// ListBulk returns bulk actions, newest first. after is the last ID on the previous page, if any.
+func (s *Service) ListBulk(ctx context.Context, after string, limit int) ([]Bulk, error) {
+	return queryAll[Bulk](ctx, s.config.Pool, "bulk actions", selectBulk+`
+		WHERE $1 = '' OR (created_at, id) < (SELECT created_at, id FROM bulk_actions WHERE id = $1)
+		ORDER BY created_at DESC, id DESC
+		LIMIT $2`, after, limit)
+}
+
+// StartBulk starts a planned bulk action, or submits it for dual approval.
+func (s *Service) StartBulk(ctx context.Context, tx pgx.Tx, id string, by auth.Actor, reason string) error {
+	b, err := lockBulk(ctx, tx, id, by, BulkPlanned)
+	if err != nil {
+		return err
+	}
+	summary, err := s.summarize(ctx, tx, id)
+	if err != nil {
+		return err
+	}
+	if summary.ByState[ItemPending] == 0 {
+		return conflict("The action is not available for any of these operations.")
+	}
+
+	action, state := "bulk", BulkRunning
+	if summary.RequiresApproval {
+		action, state = "request.bulk", BulkAwaitingApproval
+	} else if err := s.enqueueBulk(ctx, tx, b); err != nil {
+		return err
+	}
+	err = updateBulk(ctx, tx, id,
+		`state = $2, reason = $3, started_by = $4, started_name = $5, started_at = clock_timestamp()`,
+		state, strings.TrimSpace(reason), by.ID, by.Name)
+	if err != nil {
+		return err
+	}
+	return auditBulk(ctx, tx, b, by, action, reason, audit.Fields{
+		"state": state, "action": b.Action, "items": summary.ByState[ItemPending], "amounts": summary.Amounts,
+	})
+}
+
+// ApproveBulk starts a bulk action that is awaiting approval.
+func (s *Service) ApproveBulk(ctx context.Context, tx pgx.Tx, id string, by auth.Actor, reason string) error {
+	b, err := lockBulk(ctx, tx, id, by, BulkAwaitingApproval)
+	if err != nil {
+		return err
+	}
+	if err := CheckApprover(ctx, tx, b.Approval(), by); err != nil {
+		return err
+	}
+
+	if err := s.enqueueBulk(ctx, tx, b); err != nil {
+		return err
+	}
+	err = updateBulk(ctx, tx, id, `state = 'running', approved_by = $2, approved_name = $3`, by.ID, by.Name)
+	if err != nil {
+		return err
+	}
+	return auditBulk(ctx, tx, b, by, "approve.bulk", reason, audit.Fields{"state": BulkRunning})
+}
+
+// RejectBulk rejects a bulk action that is awaiting approval.
+func (s *Service) RejectBulk(ctx context.Context, tx pgx.Tx, id string, by auth.Actor, reason string) error {
+	b, err := lockBulk(ctx, tx, id, by, BulkAwaitingApproval)
+	if err != nil {
+		return err
+	}
+	return markStopped(ctx, tx, b, by, "reject.bulk", reason)
+}
+
+// StopBulk stops a running bulk action. The current item finishes, and the remaining ones are skipped.
+func (s *Service) StopBulk(ctx context.Context, tx pgx.Tx, id string, by auth.Actor, reason string) error {
+	b, err := lockBulk(ctx, tx, id, by, BulkRunning)
+	if err != nil {
+		return err
+	}
+
+	// A worker normally finishes the operation, but none will claim a stuck one.
+	ops, err := operations.NewQueries(tx).OfKind(ctx, BulkKind, BulkSubjectType, id)
+	if len(ops) > 0 && ops[0].State == operations.Stuck {
+		err = operations.NewCommands(tx).Abandon(ctx, ops[0], operations.AbandonParams{
+			Outcome: operations.Canceled, Error: "stopped by an operator", AllowUnknown: true,
+		})
+	}
+	if err != nil {
+		return err
+	}
+	return markStopped(ctx, tx, b, by, "bulk.stop", reason)
+}
+
+// enqueueBulk plans the bulk action's operation and makes it due, so that the sweeper delivers it immediately.
+func (s *Service) enqueueBulk(ctx context.Context, tx pgx.Tx, b Bulk) error {
+	planned, err := s.config.Ops.Plan(ctx, tx, operations.SourceOperator, b.spec())
+	if err != nil {
+		return err
+	}
+	op, err := operations.NewQueries(tx).Get(ctx, planned[0].Key)
+	if err != nil {
+		return err
+	}
+	return operations.NewCommands(tx).Requeue(ctx, op)
+}
+
+func markStopped(ctx context.Context, tx pgx.Tx, b Bulk, by auth.Actor, action, reason string) error {
+	if err := updateBulk(ctx, tx, b.ID, `state = 'stopped', finished_at = clock_timestamp()`); err != nil {
+		return err
+	}
+	return auditBulk(ctx, tx, b, by, action, reason, audit.Fields{"state": BulkStopped})
+}
+
+func auditBulk(ctx context.Context, tx pgx.Tx, b Bulk, by auth.Actor, action, reason string, after audit.Fields) error {
+	_, err := by.Audit(ctx, tx, audit.Entry{
+		Action: action, Reason: reason, SubjectType: BulkSubjectType, SubjectID: b.ID, BulkID: b.ID,
+		Before: audit.Fields{"state": b.State}, After: after,
+	})
+	return err
+}
+
+// lockBulk locks a bulk action for an operator. It returns a Conflict error unless the action is in state want.
+func lockBulk(ctx context.Context, tx pgx.Tx, id string, by auth.Actor, want string) (Bulk, error) {
+	if err := by.Require(auth.Operator); err != nil {
+		return Bulk{}, err
+	}
+	b, err := getBulk(ctx, tx, id, "FOR NO KEY UPDATE")
+	if err == nil && b.State != want {
+		err = conflict("Nothing was changed, because the bulk action is %s.", strings.ReplaceAll(b.State, "_", " "))
+	}
+	return b, err
+}
+
+const selectBulk = `
+	SELECT id, action, selection, filter, state, created_name, created_at, coalesce(reason, '') AS reason,
+		coalesce(started_by, '') AS started_by, coalesce(started_name, '') AS started_name, started_at,
+		state = 'awaiting_approval' AND started_at <= ` + approvalCutoff + ` AS expired,
+		coalesce(approved_name, '') AS approved_name, finished_at
+	FROM bulk_actions`
+
+func getBulk(ctx context.Context, db postgres.DB, id, lockClause string) (Bulk, error) {
+	found, err := queryAll[Bulk](ctx, db, "a bulk action", selectBulk+` WHERE id = $1 `+lockClause, id)
+	if len(found) == 0 {
+		return Bulk{}, cmp.Or[error](err, apperr.New(apperr.NotFound, "Bulk action not found."))
+	}
+	return found[0], nil
+}
+
+// updateBulk applies a SET clause whose parameters start at $2.
+func updateBulk(ctx context.Context, tx pgx.Tx, id, set string, args ...any) error {
+	_, err := tx.Exec(ctx, `UPDATE bulk_actions SET `+set+` WHERE id = $1`, append([]any{id}, args...)...)
+	if err != nil {
+		return fmt.Errorf("updating bulk action %s: %w", id, err)
+	}
+	return nil
+}

@@ -2,185 +2,239 @@ package actions
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
+	"slices"
 	"time"
 
+	"github.com/jackc/pgerrcode"
 	"github.com/jackc/pgx/v5"
 
 	"shop/internal/backoffice/auth"
 	"shop/internal/operations"
 	"shop/internal/platform/apperr"
+	"shop/internal/platform/money"
+	"shop/internal/platform/postgres"
 )
 
-// mayPlan refuses a bulk that cannot be.
-func mayPlan(id string, name Name, who auth.Actor) error {
-	switch {
-	case !bulkID.MatchString(id):
-		return apperr.New(apperr.Malformed, "The form has no valid id. Load the page again and use the form on it.")
-	case !who.Role.Covers(auth.Operator):
-		return apperr.New(apperr.Forbidden, "It takes the role operator, and yours is %s.", who.Role)
-	case !mayBulk(name):
-		return apperr.New(apperr.Invalid, "Choose what to do.")
-	}
-	return nil
-}
+// Plans: what a bulk action expects to do with an item.
+const (
+	PlanStored   = "stored" // return the stored result
+	PlanCheck    = "check"  // check the status at Stripe first
+	PlanSend     = "send"
+	PlanResend   = "resend"   // send a message that may already have been delivered
+	PlanRejected = "rejected" // the action is unavailable
+)
 
-// PlanBulk keeps what an action would do to each of the operations now. Nothing
-// is done yet. The same id again is the same plan; a Conflict when it asks for another.
-func (s *Service) PlanBulk(ctx context.Context, id string, name Name, selection string, ops []operations.Operation, who auth.Actor) error {
-	if err := mayPlan(id, name, who); err != nil {
-		return err
-	}
-	if len(ops) == 0 {
-		return apperr.New(apperr.Invalid, "No operation is chosen.")
-	}
-	now, err := s.ops.Now(ctx)
-	if err != nil {
-		return err
-	}
-	return pgx.BeginFunc(ctx, s.pool, func(tx pgx.Tx) error {
-		inserted, err := insertBulk(ctx, tx, Bulk{ID: id, Action: name, Selection: selection, CreatedBy: who.ID, CreatedName: who.Name, State: "planned"})
-		if err != nil {
-			return err
-		}
-		if !inserted {
-			return samePlan(ctx, tx, id, name, selection, ops)
-		}
-		return s.planItems(ctx, tx, id, name, ops, now)
-	})
-}
-
-// samePlan refuses a form whose id has made another plan: somebody went back to
-// it and chose anew, and would start what they chose first. Of a plan by hand, ops
-// are the operations that it has to be about; of a filter, the selection tells.
-func samePlan(ctx context.Context, tx pgx.Tx, id string, name Name, selection string, ops []operations.Operation) error {
-	b, err := findBulk(ctx, tx, id, "")
-	if err != nil {
-		return err
-	}
-	same := b.Action == name && b.Selection == selection
-	if same && ops != nil {
-		if err := tx.QueryRow(ctx, `SELECT count(*) = $3 AND count(*) FILTER (WHERE op_key = ANY($2)) = $3 FROM bulk_items WHERE bulk_id = $1`,
-			id, keysOf(ops), len(ops)).Scan(&same); err != nil {
-			return fmt.Errorf("comparing with the plan of bulk %s: %w", id, err)
-		}
-	}
-	if !same {
-		return otherForm()
-	}
-	return nil
-}
-
-func keysOf(ops []operations.Operation) []operations.Key {
-	keys := make([]operations.Key, 0, len(ops))
-	for _, op := range ops {
-		keys = append(keys, op.Key)
-	}
-	return keys
-}
-
-// PlanMatching begins the plan of a bulk about every operation of a filter;
-// GoOnPlanning makes it. The same id again is the same plan; a Conflict when it
-// asks for another.
-func (s *Service) PlanMatching(ctx context.Context, id string, name Name, selection string, f operations.Filter, who auth.Actor) error {
-	if err := mayPlan(id, name, who); err != nil {
-		return err
-	}
-	filter, err := json.Marshal(f)
-	if err != nil {
-		return fmt.Errorf("encoding the filter of bulk %s: %w", id, err)
-	}
-	return pgx.BeginFunc(ctx, s.pool, func(tx pgx.Tx) error {
-		inserted, err := insertBulk(ctx, tx, Bulk{ID: id, Action: name, Selection: selection, CreatedBy: who.ID, CreatedName: who.Name, State: "planning", Filter: filter})
-		if err != nil || inserted {
-			return err
-		}
-		return samePlan(ctx, tx, id, name, selection, nil)
-	})
-}
+// Bulk item states.
+const (
+	ItemPending  = "pending"
+	ItemDone     = "done"
+	ItemRejected = "rejected" // the action was unavailable
+	ItemFailed   = "failed"   // an internal error occurred
+	ItemSkipped  = "skipped"  // the bulk action was stopped first
+)
 
 const (
-	planPart  = 1000   // how many operations are planned in one transaction
-	planLooks = 10_000 // among how many errors one part looks for a text
+	planBatchSize = 1000
+	planScanLimit = 10_000 // error messages searched per batch
 )
 
-// GoOnPlanning plans what a filter selects, part by part, until everything is
-// planned or the time is over, but one part at least. It says whether the plan is
-// whole. Each part commits with the place where the next begins: after a crash
-// whoever calls it again goes on there.
-func (s *Service) GoOnPlanning(ctx context.Context, id string, until time.Time) (whole bool, err error) {
+// BulkItem is one operation of a bulk action.
+type BulkItem struct {
+	Position   int            `json:"position"` // ascending, possibly with gaps
+	OpKey      operations.Key `json:"key"`
+	Subject    string         `json:"subject"`
+	Plan       string         `json:"plan"`
+	Amount     int64          `json:"amount"` // the most that it can move, in minor units
+	Currency   string         `json:"currency"`
+	State      string         `json:"state"`
+	Note       string         `json:"note"` // why it was rejected or failed
+	AuditEntry *int64         `json:"audit_entry"`
+	At         *time.Time     `json:"at"`
+}
+
+// BulkParams are the parameters of [Service.CreateBulk].
+type BulkParams struct {
+	ID        string // from NewBulkID
+	Action    Name   // Replay, CheckStatus, ReleaseLease, Recheck or ResendReceipt
+	Selection string // describes Filter, for display
+	Filter    operations.Filter
+	Actor     auth.Actor
+}
+
+// CreateBulk creates a bulk action without items. Call [Service.PlanBulk] after the commit.
+func (s *Service) CreateBulk(ctx context.Context, tx pgx.Tx, p BulkParams) error {
+	if err := p.Actor.Require(auth.Operator); err != nil {
+		return err
+	}
+	if !bulkIDPattern.MatchString(p.ID) {
+		return errInvalidToken
+	}
+	if !slices.Contains([]Name{Replay, CheckStatus, ReleaseLease, Recheck, ResendReceipt}, p.Action) {
+		return apperr.New(apperr.Invalid, "Select an action.")
+	}
+
+	_, err := tx.Exec(ctx, `
+		INSERT INTO bulk_actions (id, action, selection, filter, created_by, created_name, state)
+		VALUES ($1, $2, $3, $4, $5, $6, 'planning')`, p.ID, p.Action, p.Selection, p.Filter, p.Actor.ID, p.Actor.Name)
+	if postgres.Code(err) == pgerrcode.UniqueViolation {
+		return ErrTokenReused
+	}
+	if err != nil {
+		return fmt.Errorf("creating bulk action %s: %w", p.ID, err)
+	}
+	return nil
+}
+
+// PlanBulk adds the matching operations in batches, at least one, until the plan is complete or the deadline has
+// passed. Each batch commits with its cursor, so the next call resumes after a timeout or a crash.
+func (s *Service) PlanBulk(ctx context.Context, id string, deadline time.Time) error {
 	for {
-		if whole, err = s.planNext(ctx, id); err != nil || whole || time.Now().After(until) {
-			return whole, err
+		var complete bool
+		err := postgres.InTx(ctx, s.config.Pool, func(tx pgx.Tx) (err error) {
+			complete, err = s.planBatch(ctx, tx, id)
+			return err
+		})
+		if err != nil || complete || time.Now().After(deadline) {
+			return err
 		}
 	}
 }
 
-func (s *Service) planNext(ctx context.Context, id string) (whole bool, err error) {
-	b, err := s.Bulk(ctx, id)
-	if err != nil || b.State != "planning" {
-		return err == nil, err
+func (s *Service) planBatch(ctx context.Context, tx pgx.Tx, id string) (complete bool, err error) {
+	b, err := getBulk(ctx, tx, id, "FOR NO KEY UPDATE")
+	if err != nil || b.State != BulkPlanning {
+		return true, err
 	}
-	var f operations.Filter
-	if err := json.Unmarshal(b.Filter, &f); err != nil {
-		return false, fmt.Errorf("reading the filter of bulk %s: %w", id, err)
-	}
-	f.Limit, f.Looks = planPart, planLooks
-	ops, err := s.ops.List(ctx, f)
+	filter, queries := *b.Filter, operations.NewQueries(tx)
+	filter.Limit, filter.ScanLimit = planBatchSize, planScanLimit
+	ops, err := queries.List(ctx, filter)
 	if err != nil {
 		return false, err
 	}
-	var last *operations.Cursor // where the next part begins; nil when there is none
-	if len(ops) == planPart {
-		c := operations.CursorOf(ops[len(ops)-1], f.Sort)
-		last = &c
-	} else if last, err = s.ops.Beyond(ctx, f); err != nil {
+	if err := s.insertItems(ctx, tx, b, ops); err != nil {
 		return false, err
 	}
-	now, err := s.ops.Now(ctx)
-	if err != nil {
+
+	if len(ops) == planBatchSize {
+		filter.After = new(operations.CursorOf(ops[len(ops)-1], filter.Sort))
+	} else if filter.After, err = queries.ScanEnd(ctx, filter); err != nil {
 		return false, err
 	}
-	whole = last == nil
-	state, next := "planned", []byte(nil)
-	if !whole {
-		f.After, state = last, "planning"
-		if next, err = json.Marshal(f); err != nil {
-			return false, fmt.Errorf("encoding the filter of bulk %s: %w", id, err)
-		}
+	if filter.After == nil {
+		return true, updateBulk(ctx, tx, id, `state = 'planned', filter = NULL`)
 	}
-	err = pgx.BeginFunc(ctx, s.pool, func(tx pgx.Tx) error {
-		tag, err := tx.Exec(ctx, `UPDATE bulks SET state = $3, filter = $4 WHERE id = $1 AND filter = $2`, id, b.Filter, state, next)
-		if err != nil {
-			return fmt.Errorf("going on with the plan of bulk %s: %w", id, err)
-		}
-		if tag.RowsAffected() == 0 {
-			whole = false // somebody else has planned this part; the next look tells
-			return nil
-		}
-		return s.planItems(ctx, tx, id, b.Action, ops, now)
-	})
-	return whole && err == nil, err
+	return false, updateBulk(ctx, tx, id, `filter = $2`, filter)
 }
 
-// planItems adds operations to a plan. One that has moved in the order of the
-// filter since an earlier part is met twice, and is one item.
-func (s *Service) planItems(ctx context.Context, tx pgx.Tx, id string, name Name, ops []operations.Operation, now time.Time) error {
-	rows, _ := tx.Query(ctx, `SELECT op_key FROM bulk_items WHERE bulk_id = $1 AND op_key = ANY($2)`, id, keysOf(ops))
-	planned, err := pgx.CollectRows(rows, pgx.RowTo[operations.Key])
+func (s *Service) insertItems(ctx context.Context, tx pgx.Tx, b Bulk, ops []operations.Operation) error {
+	now, err := postgres.Now(ctx, tx)
 	if err != nil {
-		return fmt.Errorf("reading the plan of bulk %s: %w", id, err)
+		return err
 	}
-	seen := map[operations.Key]bool{}
-	for _, key := range planned {
-		seen[key] = true
+	items := make([]BulkItem, len(ops))
+	for i, op := range ops {
+		items[i] = planItem(s.newTarget(op, now), b.Action)
+		items[i].Position = i + 1
 	}
-	items := make([]BulkItem, 0, len(ops))
-	for _, op := range ops {
-		if !seen[op.Key] {
-			items = append(items, s.planItem(op, name, now))
-		}
+
+	// An operation whose sort value changes can appear in two batches.
+	_, err = tx.Exec(ctx, `
+		INSERT INTO bulk_items (bulk_id, position, op_key, subject, plan, amount, currency, state, note)
+		SELECT $1, position + (SELECT coalesce(max(position), 0) FROM bulk_items WHERE bulk_id = $1),
+			key, subject, plan, amount, currency, state, note
+		FROM jsonb_to_recordset($2)
+			AS (position int, key text, subject text, plan text, amount bigint, currency text, state text, note text)
+		ON CONFLICT (bulk_id, op_key) DO NOTHING`, b.ID, items)
+	if err != nil {
+		return fmt.Errorf("adding items to bulk action %s: %w", b.ID, err)
 	}
-	return insertItems(ctx, tx, id, items)
+	return nil
+}
+
+func planItem(t target, name Name) BulkItem {
+	action := t.describe(name)
+	item := BulkItem{
+		OpKey: t.Key, Subject: t.SubjectType + " " + t.SubjectID, Plan: PlanSend, State: ItemPending,
+		Amount: action.Amount.Amount, Currency: action.Amount.Currency,
+	}
+	switch {
+	case action.Unavailable != "":
+		item.Plan, item.State, item.Note = PlanRejected, ItemRejected, action.Unavailable
+	case name == Replay && t.State == operations.Done:
+		item.Plan = PlanStored
+	case t.isMessage() && t.mayHaveHappened():
+		item.Plan = PlanResend
+	case name == CheckStatus, t.movesMoney() && t.mayHaveHappened():
+		item.Plan = PlanCheck
+	}
+	return item
+}
+
+// itemState derives ItemSkipped for the bulk action $1, so that stopping does not have to update every item.
+const itemState = `
+	CASE WHEN state = 'pending' AND (SELECT state FROM bulk_actions WHERE id = $1) = 'stopped'
+	THEN 'skipped' ELSE state END AS state`
+
+// BulkItems returns a bulk action's items after the given position.
+func (s *Service) BulkItems(ctx context.Context, id string, after, limit int) ([]BulkItem, error) {
+	return queryAll[BulkItem](ctx, s.config.Pool, "bulk items", `
+		SELECT position, op_key, subject, plan, amount, currency, note, audit_entry, at, `+itemState+`
+		FROM bulk_items
+		WHERE bulk_id = $1 AND position > $2::bigint
+		ORDER BY position
+		LIMIT $3`, id, after, limit)
+}
+
+// Total is a number of bulk items and the most that they can move.
+type Total struct {
+	Items   int
+	Amounts []money.Money // sorted by currency
+}
+
+// add must be called in currency order.
+func (t Total) add(items int, m money.Money) Total {
+	t.Items += items
+	if last := len(t.Amounts) - 1; last >= 0 && t.Amounts[last].Currency == m.Currency {
+		t.Amounts[last].Amount += m.Amount
+	} else if m.Amount > 0 {
+		t.Amounts = append(t.Amounts, m)
+	}
+	return t
+}
+
+// Summary totals the items of a bulk action.
+type Summary struct {
+	Total
+	ByPlan           map[string]Total
+	ByState          map[string]int
+	RequiresApproval bool
+}
+
+// BulkSummary returns the totals of a bulk action. It reads all of its items.
+func (s *Service) BulkSummary(ctx context.Context, id string) (Summary, error) {
+	return s.summarize(ctx, s.config.Pool, id)
+}
+
+func (s *Service) summarize(ctx context.Context, db postgres.DB, id string) (Summary, error) {
+	type group struct {
+		Plan, State string
+		Items       int
+		money.Money
+	}
+	groups, err := queryAll[group](ctx, db, "bulk totals", `
+		SELECT plan, currency, count(*) AS items, sum(amount) AS amount, `+itemState+`
+		FROM bulk_items
+		WHERE bulk_id = $1
+		GROUP BY plan, state, currency
+		ORDER BY currency`, id)
+
+	summary := Summary{ByPlan: map[string]Total{}, ByState: map[string]int{}}
+	for _, g := range groups {
+		summary.Total = summary.add(g.Items, g.Money)
+		summary.ByPlan[g.Plan] = summary.ByPlan[g.Plan].add(g.Items, g.Money)
+		summary.ByState[g.State] += g.Items
+	}
+	summary.RequiresApproval = slices.ContainsFunc(summary.Amounts, s.exceedsLimit)
+	return summary, err
 }

@@ -2,7 +2,6 @@ package actions
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"time"
@@ -11,170 +10,115 @@ import (
 
 	"shop/internal/backoffice/auth"
 	"shop/internal/operations"
-	"shop/internal/payments"
 	"shop/internal/platform/apperr"
+	"shop/internal/platform/postgres"
 )
 
-// bulkShare is how long one delivery of a bulk works; the rest is due at once
-// again, so that a long bulk never outlives its job.
-const bulkShare = 20 * time.Second
+// ReasonMoreItems means that a bulk action has used up its time slice and continues in a new job.
+const ReasonMoreItems operations.Reason = "more_items"
 
-// RunBulk goes on with the bulk that has this key, through the one door of
-// operations.Do. Each item commits on its own, with its mark: a crash between
-// two items loses nothing, and whoever comes next goes on with the first that is
-// open. Two that run at once never do an item twice.
-func (s *Service) RunBulk(ctx context.Context, key operations.Key, o operations.ClaimOptions) error {
-	return s.ops.Do(ctx, BulkKind, key, o, func(ctx context.Context, lease *operations.Lease) error {
-		var p struct {
-			BulkID string `json:"bulk_id"`
-		}
-		if err := json.Unmarshal(lease.Params, &p); err != nil {
-			return s.ops.StickUnreadable(ctx, lease, err)
-		}
-		return s.workBulk(ctx, lease, p.BulkID)
-	})
-}
+const bulkTimeSlice = 20 * time.Second
 
-func (s *Service) workBulk(ctx context.Context, lease *operations.Lease, id string) error {
+// RunBulk is the operations.Handler for BulkKind. Each item's action commits together with the item's new state,
+// so after a crash the next lease holder continues with the first pending item.
+func (s *Service) RunBulk(ctx context.Context, lease *operations.Lease) error {
 	start := time.Now()
-	for position := 0; ; {
-		b, err := s.Bulk(ctx, id)
+	for renewed := start; time.Since(start) < bulkTimeSlice; {
+		b, err := s.Bulk(ctx, lease.SubjectID)
 		if err != nil {
 			return err
 		}
-		if b.State == "stopping" {
-			return s.finishBulk(ctx, lease, b, operations.Canceled, "stopped")
-		}
-		items, err := s.openItems(ctx, id, position, 20)
+		next, err := queryAll[BulkItem](ctx, s.config.Pool, "the next bulk item", `
+			SELECT position, op_key
+			FROM bulk_items
+			WHERE bulk_id = $1 AND state = 'pending'
+			ORDER BY position
+			LIMIT 1`, b.ID)
 		if err != nil {
 			return err
 		}
-		if len(items) == 0 {
-			return s.finishBulk(ctx, lease, b, operations.Succeeded, "done")
+		if len(next) == 0 || b.State != BulkRunning {
+			return s.finishBulk(ctx, lease, b)
 		}
-		for _, item := range items {
-			if time.Until(lease.Deadline) < s.ops.TTL()/2 {
-				if err := s.ops.Heartbeat(ctx, lease); err != nil {
-					return err
-				}
-			}
-			if err := s.doItem(ctx, b, item); err != nil {
+
+		if err := s.runItem(ctx, b, next[0]); err != nil {
+			return err
+		}
+		if time.Since(renewed) > s.config.Ops.LeaseTTL()/3 {
+			renewed = time.Now()
+			if err := lease.Renew(ctx); err != nil {
 				return err
 			}
-			position = item.Position
-		}
-		s.wake()
-		if time.Since(start) > bulkShare {
-			return s.ops.Wait(ctx, lease, operations.Wait{Reason: "more items"})
 		}
 	}
+	return lease.Wait(ctx, operations.WaitParams{Reason: ReasonMoreItems})
 }
 
-func (s *Service) openItems(ctx context.Context, id string, after, limit int) ([]BulkItem, error) {
-	rows, _ := s.pool.Query(ctx, `SELECT `+itemColumns+` FROM bulk_items WHERE bulk_id = $1 AND state = 'open' AND position > $2
-		ORDER BY position LIMIT $3`, id, after, limit)
-	items, err := pgx.CollectRows(rows, pgx.RowToStructByName[BulkItem])
+// runItem records a permanent error on the item, so that it does not block the following ones.
+// If runItem returns an error, the item stays pending.
+func (s *Service) runItem(ctx context.Context, b Bulk, item BulkItem) error {
+	err := postgres.InTx(ctx, s.config.Pool, func(tx pgx.Tx) error { return s.performItem(ctx, tx, b, item) })
+	if err == nil || ctx.Err() != nil || postgres.IsTransient(err) {
+		return err
+	}
+
+	if rejection, ok := errors.AsType[*apperr.Error](err); ok && rejection.Kind != apperr.Internal {
+		item.State, item.Note = ItemRejected, rejection.Message
+	} else {
+		s.config.Log.ErrorContext(ctx, "bulk item failed", "bulk", b.ID, "op_key", item.OpKey, "error", err)
+		item.State, item.Note = ItemFailed, operations.CleanText(err.Error())
+	}
+	return finishItem(ctx, s.config.Pool, b.ID, item)
+}
+
+func (s *Service) performItem(ctx context.Context, tx pgx.Tx, b Bulk, item BulkItem) error {
+	actor, err := auth.LockOperator(ctx, tx, b.StartedBy)
 	if err != nil {
-		return nil, fmt.Errorf("reading the open items of bulk %s: %w", id, err)
+		return err
 	}
-	return items, nil
-}
-
-// itemTries is how often an item is tried that fails for a fault of ours, such as
-// a deadlock or a connection that was lost.
-const itemTries = 3
-
-// doItem does one item. What is not safe any more is refused with the reason,
-// what cannot be done for a fault of ours is marked with it, and the others go on:
-// no item stands in the way of those after it. An error means that nothing can be
-// marked either, so the item stays open for whoever goes on with the bulk.
-func (s *Service) doItem(ctx context.Context, b Bulk, item BulkItem) error {
-	state, note := "failed", ""
-	for range itemTries {
-		err := s.tryItem(ctx, b, item)
-		if err == nil || ctx.Err() != nil {
-			return err
-		}
-		if refused, ok := errors.AsType[*apperr.Error](err); ok && refused.Kind != apperr.Internal {
-			state, note = "refused", refused.Message
-			break
-		}
-		note = operations.CleanText(err.Error())
-		s.log.ErrorContext(ctx, "doing an item of a bulk", "bulk", b.ID, "op_key", item.OpKey, "error", err)
-	}
-	return pgx.BeginFunc(ctx, s.pool, func(tx pgx.Tx) error {
-		return markItem(ctx, tx, b.ID, item.Position, state, note, nil)
+	result, err := s.Perform(ctx, tx, Request{
+		ID:   s.config.Installation.DeriveID("act", b.ID+" "+string(item.OpKey)),
+		Name: b.Action, Key: item.OpKey, Actor: actor, Reason: b.Reason, bulkID: b.ID, approvedBy: b.ApprovedName,
 	})
-}
-
-// tryItem commits the action and its mark together.
-func (s *Service) tryItem(ctx context.Context, b Bulk, item BulkItem) error {
-	r := Request{ID: itemID(b.ID, item.OpKey), Name: b.Action, Key: item.OpKey, Reason: text(b.Reason), bulk: b.ID, approvedBy: text(b.ApprovedName)}
-	return pgx.BeginFunc(ctx, s.pool, func(tx pgx.Tx) error {
-		open, err := lockItem(ctx, tx, b.ID, item.Position)
-		if err != nil || !open {
-			return err
-		}
-		if r.Actor, err = auth.OperatorNow(ctx, tx, text(b.StartedBy)); err != nil {
-			return err
-		}
-		res, err := s.performIn(ctx, tx, r)
-		if err != nil {
-			return err
-		}
-		if res.Waiting {
-			return apperr.New(apperr.Conflict, "It moves more now than when it was planned, so it takes a second person.")
-		}
-		return markItem(ctx, tx, b.ID, item.Position, "done", "", &res.Entry.ID)
-	})
-}
-
-// lockItem says whether an item is still to be done: nobody has done it, and nobody
-// has stopped the bulk since its items were read.
-func lockItem(ctx context.Context, tx pgx.Tx, id string, position int) (open bool, err error) {
-	if err := tx.QueryRow(ctx, `SELECT i.state = 'open' AND b.state = 'running' FROM bulk_items i JOIN bulks b ON b.id = i.bulk_id
-		WHERE i.bulk_id = $1 AND i.position = $2 FOR UPDATE OF i`, id, position).Scan(&open); err != nil {
-		return false, fmt.Errorf("locking item %d of bulk %s: %w", position, id, err)
+	if err != nil {
+		return err
 	}
-	return open, nil
+	if result.AwaitingApproval {
+		return conflict("The amount now requires dual approval.")
+	}
+
+	item.State, item.AuditEntry = ItemDone, &result.AuditID
+	return finishItem(ctx, tx, b.ID, item)
 }
 
-// markItem says what became of an item that is open; one that is not stays as it is.
-func markItem(ctx context.Context, tx pgx.Tx, id string, position int, state, note string, entry *int64) error {
-	if _, err := tx.Exec(ctx, `UPDATE bulk_items SET state = $3, note = $4, audit_entry = $5, at = clock_timestamp()
-		WHERE bulk_id = $1 AND position = $2 AND state = 'open'`, id, position, state, note, entry); err != nil {
-		return fmt.Errorf("marking item %d of bulk %s: %w", position, id, err)
+// finishItem stores the result of a pending item. If two workers overlap during a takeover, the slower one gets
+// ErrLeaseLost, which rolls its action back.
+func finishItem(ctx context.Context, db postgres.DB, bulkID string, item BulkItem) error {
+	tag, err := db.Exec(ctx, `
+		UPDATE bulk_items
+		SET state = $3, note = $4, audit_entry = $5, at = clock_timestamp()
+		WHERE bulk_id = $1 AND position = $2 AND state = 'pending'`,
+		bulkID, item.Position, item.State, item.Note, item.AuditEntry)
+	if err == nil && tag.RowsAffected() == 0 {
+		err = operations.ErrLeaseLost
+	}
+	if err != nil {
+		return fmt.Errorf("finishing item %d of bulk action %s: %w", item.Position, bulkID, err)
 	}
 	return nil
 }
 
-// finishBulk ends the operation, the bulk and what is still open of it together.
-func (s *Service) finishBulk(ctx context.Context, lease *operations.Lease, b Bulk, outcome operations.Outcome, state string) error {
-	t, err := s.Tally(ctx, b.ID)
+func (s *Service) finishBulk(ctx context.Context, lease *operations.Lease, b Bulk) error {
+	s.WakeRelay()
+	summary, err := s.BulkSummary(ctx, b.ID)
 	if err != nil {
 		return err
 	}
-	return s.ops.Complete(ctx, lease, operations.Completion{Outcome: outcome, Result: map[string]int{"done": t.Done, "refused": t.Refused, "failed": t.Failed, "skipped": t.Not + t.Open}},
-		func(ctx context.Context, tx pgx.Tx) error { return closeBulk(ctx, tx, b.ID, state) })
-}
-
-func closeBulk(ctx context.Context, tx pgx.Tx, id, state string) error {
-	if _, err := tx.Exec(ctx, `UPDATE bulk_items SET state = 'skipped', at = clock_timestamp() WHERE bulk_id = $1 AND state = 'open'`, id); err != nil {
-		return fmt.Errorf("skipping the rest of bulk %s: %w", id, err)
+	if b.State == BulkStopped {
+		return lease.Complete(ctx, operations.Completion{Outcome: operations.Canceled, Result: summary.ByState}, nil)
 	}
-	return setBulk(ctx, tx, id, `state = $2, finished_at = clock_timestamp()`, state)
-}
-
-// endStuck ends a bulk with its operation when that is stuck, because no worker comes
-// to end it. false: a worker has it, or will.
-func (s *Service) endStuck(ctx context.Context, tx pgx.Tx, id string) (bool, error) {
-	// Read without a lock: who ends the bulk in the usual way locks the operation first.
-	ops, err := s.ops.OfKind(ctx, tx, BulkKind, "bulk", id)
-	if err != nil || len(ops) == 0 || ops[0].State != operations.Stuck {
-		return false, err
-	}
-	if err := moved(s.ops.GiveUpUnsure(ctx, tx, ops[0], operations.Canceled, payments.Abandoned)); err != nil {
-		return false, err
-	}
-	return true, closeBulk(ctx, tx, id, "stopped")
+	completion := operations.Completion{Outcome: operations.Succeeded, Result: summary.ByState}
+	return lease.Complete(ctx, completion, func(ctx context.Context, tx pgx.Tx) error {
+		return updateBulk(ctx, tx, b.ID, `state = 'done', finished_at = clock_timestamp()`)
+	})
 }

@@ -2,9 +2,6 @@ package actions_test
 
 import (
 	"context"
-	"encoding/json"
-	"fmt"
-	"sync"
 	"testing"
 	"time"
 
@@ -12,278 +9,234 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"shop/internal/backoffice/actions"
+	"shop/internal/backoffice/auth"
 	"shop/internal/operations"
-	"shop/internal/payments"
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/money"
+	"shop/internal/platform/postgres"
+	"shop/internal/receipts"
 )
 
-// mixed makes charges in several states: paid, unknown, held and stuck.
-func (w *world) mixed() (ops []operations.Operation) {
-	w.t.Helper()
-	for range 3 {
-		_, charge := w.paid()
-		ops = append(ops, charge)
-	}
-	w.fault("html_502_with_effect", confirm, 2)
-	for range 2 {
-		order := w.place("pm_card_visa")
-		w.work(w.operation(order, payments.ChargeKind))
-		unknown := w.operation(order, payments.ChargeKind)
-		require.True(w.t, unknown.OutcomeUnknown)
-		ops = append(ops, unknown)
-	}
-	_, stuck := w.stuck()
-	ops = append(ops, stuck)
-	order := w.place("pm_card_visa")
-	held := w.operation(order, payments.ChargeKind)
-	_, _, err := w.ops.Claim(context.Background(), held.Intent(), operations.ClaimOptions{Source: operations.SourceQueue, Outside: true})
-	require.NoError(w.t, err)
-	return append(ops, w.op(held.Key))
+type states = map[string]int
+
+func (f *fixture) createBulk(name actions.Name, filter operations.Filter) string {
+	p := actions.BulkParams{ID: actions.NewBulkID(), Action: name, Filter: filter, Actor: ada}
+	f.InTx(func(tx pgx.Tx) error { return f.actions.CreateBulk(f.T.Context(), tx, p) })
+	require.NoError(f.T, f.actions.PlanBulk(f.T.Context(), p.ID, time.Time{})) // one batch
+	return p.ID
 }
 
-func (w *world) plan(name actions.Name, ops []operations.Operation) string {
-	w.t.Helper()
-	id := actions.NewBulkID()
-	require.NoError(w.t, w.actions.PlanBulk(context.Background(), id, name, "by hand", ops, ada))
+func (f *fixture) planBulk(name actions.Name, keys ...operations.Key) string {
+	return f.createBulk(name, operations.Filter{Keys: keys, Sort: operations.Oldest})
+}
+
+func (f *fixture) startBulk(name actions.Name, keys ...operations.Key) string {
+	id := f.planBulk(name, keys...)
+	require.NoError(f.T, f.step(f.actions.StartBulk, id, ada))
 	return id
 }
 
-// begun starts a bulk that replays operations, and returns its own operation too.
-func (w *world) begun(ops []operations.Operation) (string, operations.Key) {
-	w.t.Helper()
-	id := w.plan(actions.Replay, ops)
-	require.NoError(w.t, w.actions.StartBulk(context.Background(), id, ada, "x", ""))
-	key, err := w.bulk(id).Key()
-	require.NoError(w.t, err)
-	return id, key
+func bulkKey(id string) operations.Key {
+	key, _ := actions.Bulk{ID: id}.Key()
+	return key
 }
 
-func (w *world) bulk(id string) actions.Bulk {
-	w.t.Helper()
-	b, err := w.actions.Bulk(context.Background(), id)
-	require.NoError(w.t, err)
-	return b
+func (f *fixture) runBulk(id string) error {
+	_, err := f.Ops.Do(f.T.Context(), bulkKey(id), operations.DoOptions{}, f.actions.RunBulk)
+	return err
 }
 
-func (w *world) tally(id string) actions.Tally {
-	w.t.Helper()
-	tally, err := w.actions.Tally(context.Background(), id)
-	require.NoError(w.t, err)
-	return tally
+func (f *fixture) requireRun(id string, want states) {
+	f.T.Helper()
+	require.NoError(f.T, f.runBulk(id))
+	require.Equal(f.T, want, f.summary(id).ByState)
 }
 
-func (w *world) runBulk(id string) {
-	w.t.Helper()
-	key, err := w.bulk(id).Key()
-	require.NoError(w.t, err)
-	require.NoError(w.t, w.actions.RunBulk(context.Background(), key, operations.ClaimOptions{Source: operations.SourceQueue}))
+func (f *fixture) summary(id string) actions.Summary {
+	summary, err := f.actions.BulkSummary(f.T.Context(), id)
+	require.NoError(f.T, err)
+	return summary
 }
 
-// standings are what the audit log says of a bulk: each action with the state
-// before and after it.
-func (w *world) standings(id string) (all []string) {
-	w.t.Helper()
-	for _, e := range w.entries() {
-		var was, is struct{ State string }
-		if e.SubjectID == id {
-			require.NoError(w.t, json.Unmarshal(e.Before, &was))
-			require.NoError(w.t, json.Unmarshal(e.After, &is))
-			all = append(all, e.Action+" "+was.State+" "+is.State)
-		}
-	}
-	return all
-}
-
-// queue sends what a bulk has made due through the workers.
-func (w *world) queue() {
-	w.t.Helper()
-	_, err := w.ops.Sweep(context.Background(), operations.Kinds{}, 0, 1000, func(context.Context, pgx.Tx, []operations.Overdue) error { return nil })
-	require.NoError(w.t, err)
-	w.drain()
-}
-
-func TestABulkPlansFirstAndThenDoesEachOnce(t *testing.T) {
-	t.Parallel()
-	w := newWorld(t, actions.Config{})
+// lock holds an operation's row lock until the returned function is called.
+func (f *fixture) lock(key operations.Key) (unlock func()) {
 	ctx := context.Background()
-	ops := w.mixed()
-	id := w.plan(actions.Replay, ops)
-	require.NoError(t, w.actions.PlanBulk(ctx, id, actions.Replay, "by hand", ops, ada), "the same form twice is one plan")
-	planned := w.tally(id)
-	require.Equal(t, []int{7, 3, 2, 1, 1, 6}, []int{planned.Items, planned.Stored, planned.Look, planned.Send, planned.PlannedNot, planned.Open})
-	require.Len(t, planned.Moves, 1)
-	require.Equal(t, 3*3600, int(planned.Moves[0].Amount), "the stored ones move nothing, and neither does what is held")
-	require.Equal(t, map[string][]money.Money{actions.PlanLook: {{Amount: 2 * 3600, Currency: "usd"}}, actions.PlanSend: {{Amount: 3600, Currency: "usd"}}}, planned.MovesBy)
-	require.Zero(t, w.count(`SELECT count(*) FROM audit_entries`), "a plan does nothing")
-
-	require.Equal(t, apperr.Invalid, apperr.KindOf(w.actions.StartBulk(ctx, id, ada, " ", "")))
-	require.Equal(t, apperr.Forbidden, apperr.KindOf(w.actions.StartBulk(ctx, id, vic, "x", "")))
-	require.NoError(t, w.actions.StartBulk(ctx, id, ada, "all that expired", ""))
-	require.NoError(t, w.actions.StartBulk(ctx, id, ada, "all that expired", ""), "a double click starts it once")
-	require.Equal(t, 1, w.count(`SELECT count(*) FROM operations WHERE kind = $1`, actions.BulkKind))
-	require.Equal(t, 1, w.count(`SELECT count(*) FROM audit_entries WHERE action = 'bulk'`))
-
-	// One of them is taken by a worker meanwhile: it is refused, and the others go on.
-	taken := ops[5]
-	w.exec(`UPDATE operations SET state = 'pending' WHERE op_key = $1`, taken.Key)
-	_, _, err := w.ops.Claim(ctx, taken.Intent(), operations.ClaimOptions{Source: operations.SourceQueue})
-	require.NoError(t, err)
-	w.runBulk(id)
-	w.runBulk(id) // a second delivery does nothing
-	require.Equal(t, "done", w.bulk(id).State)
-	after := w.tally(id)
-	require.Equal(t, []int{0, 5, 2}, []int{after.Open, after.Done, after.Refused})
-	require.Equal(t, 5, w.count(`SELECT count(*) FROM audit_entries WHERE bulk_id = $1 AND action = 'replay'`, id))
-	items, err := w.actions.BulkItems(ctx, id, 0, 100)
-	require.NoError(t, err)
-	require.Contains(t, items[5].Note, "holds the lease")
-	require.NotNil(t, items[0].AuditEntry)
-	w.exec(`UPDATE operations SET lease_until = clock_timestamp() WHERE state = 'running'`)
-	w.queue()
-	for _, op := range ops {
-		require.True(t, w.op(op.Key).Succeeded(), op.Key)
-	}
-	w.requireMovedOnce()
+	tx, err := f.Pool.Begin(ctx)
+	require.NoError(f.T, err)
+	unlock = func() { _ = tx.Rollback(ctx) }
+	f.T.Cleanup(unlock)
+	require.NoError(f.T, postgres.SetIdleTimeout(ctx, tx, 0))
+	_, err = operations.NewCommands(tx).Lock(ctx, key)
+	require.NoError(f.T, err)
+	return unlock
 }
 
-// The process dies between two items, and after the last: whoever comes next
-// goes on, and nothing is done twice.
-func TestABulkGoesOnAfterACrash(t *testing.T) {
-	t.Parallel()
-	w := newWorld(t, actions.Config{})
-	ctx := context.Background()
-	var ops []operations.Operation
-	for range 6 {
-		_, charge := w.paid()
-		ops = append(ops, charge)
-	}
-	id, key := w.begun(ops)
-	// The third item cannot commit: the database refuses every mark of it.
-	w.exec(`CREATE FUNCTION crash() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN IF NEW.position = 3 THEN RAISE EXCEPTION 'power cut'; END IF; RETURN NEW; END $$`)
-	w.exec(`CREATE TRIGGER crash BEFORE UPDATE ON bulk_items FOR EACH ROW EXECUTE FUNCTION crash()`)
-	require.ErrorContains(t, w.actions.RunBulk(ctx, key, operations.ClaimOptions{Source: operations.SourceQueue}), "power cut")
-	require.Equal(t, 2, w.tally(id).Done)
-	require.Equal(t, 2, w.count(`SELECT count(*) FROM audit_entries WHERE bulk_id = $1 AND action = 'replay'`, id), "an action without its mark is not there")
-	w.exec(`DROP TRIGGER crash ON bulk_items`)
-	w.runBulk(id)
-	require.Equal(t, 2, w.tally(id).Done, "the lease of the dead one has to pass first")
-	w.exec(`UPDATE operations SET lease_until = clock_timestamp() WHERE op_key = $1`, key)
-	// Several take over at once.
-	var wg sync.WaitGroup
-	errs := make([]error, 4)
-	for i := range errs {
-		wg.Go(func() { errs[i] = w.actions.RunBulk(ctx, key, operations.ClaimOptions{Source: operations.SourceQueue}) })
-	}
-	wg.Wait()
-	for _, err := range errs {
-		require.NoError(t, err)
-	}
-	require.Equal(t, "done", w.bulk(id).State)
-	require.Equal(t, 6, w.tally(id).Done)
-	for _, op := range ops {
-		require.EqualValues(t, 1, w.op(op.Key).Replays, "each was replayed once")
-	}
-	w.requireMovedOnce()
+// runUntilBlocked starts a worker and returns when it is waiting for a lock.
+func (f *fixture) runUntilBlocked(id string) <-chan error {
+	const waiters = `
+		SELECT count(*) FROM pg_stat_activity WHERE datname = current_database() AND wait_event_type = 'Lock'`
+	before, result := f.Count(waiters), make(chan error, 1)
+	go func() { result <- f.runBulk(id) }()
+	require.Eventually(f.T, func() bool { return f.Count(waiters) > before }, time.Minute, 5*time.Millisecond)
+	return result
 }
 
-func TestALargeBulkTakesTwoPeopleAndCanBeStopped(t *testing.T) {
+func usd(amount int64) []money.Money { return []money.Money{{Amount: amount, Currency: "usd"}} }
+
+func TestBulk_PreviewsThenRunsEachItemOnce(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, actions.Config{SecondPersonAbove: map[string]int64{"usd": 5000}})
-	ctx := context.Background()
-	var ops []operations.Operation
-	for range 2 { // 3600 each: one alone would be allowed
-		_, stuck := w.stuck()
-		ops = append(ops, stuck)
+	f := newFixture(t)
+	stuck, running := f.stuckCharge(), f.claim(f.pendingCharge()).Key
+	id := f.planBulk(actions.Replay, stuck, running, f.paidCharge(), f.unknownCharge(), f.unknownCharge())
+	require.Equal(t, actions.Summary{
+		Total: actions.Total{Items: 5, Amounts: usd(10800)},
+		ByPlan: map[string]actions.Total{
+			"stored": {Items: 1}, "rejected": {Items: 1},
+			"check": {Items: 2, Amounts: usd(7200)}, "send": {Items: 1, Amounts: usd(3600)},
+		},
+		ByState: states{"pending": 4, "rejected": 1},
+	}, f.summary(id))
+	require.Zero(t, f.audited("true"))
+
+	requireKind(t, apperr.Forbidden, f.step(f.actions.StartBulk, id, vic))
+	require.Len(t, race(t, 3, func(int) error { return f.step(f.actions.StartBulk, id, ada) }), 1)
+	f.claim(stuck) // no longer safe to replay
+	for range 2 {
+		f.requireRun(id, states{"done": 3, "rejected": 2})
 	}
-	id := w.plan(actions.Replay, ops)
-	require.NoError(t, w.actions.StartBulk(ctx, id, ada, "x", ""))
-	require.Equal(t, "asked", w.bulk(id).State)
-	require.Zero(t, w.count(`SELECT count(*) FROM operations WHERE kind = $1`, actions.BulkKind))
-	require.Equal(t, apperr.Forbidden, apperr.KindOf(w.actions.ApproveBulk(ctx, id, ada, "x", "")))
-	require.NoError(t, w.actions.ApproveBulk(ctx, id, bob, "fine", ""))
-	require.NoError(t, w.actions.ApproveBulk(ctx, id, bob, "fine", ""), "a double click")
-	require.Equal(t, 1, w.count(`SELECT count(*) FROM audit_entries WHERE action = 'approve.bulk'`))
-	require.NoError(t, w.actions.StopBulk(ctx, id, ada, "changed my mind", ""))
-	require.Equal(t, []string{"request.bulk planned asked", "approve.bulk asked running", "bulk.stop running stopping"}, w.standings(id))
-	w.runBulk(id)
-	require.Equal(t, "stopped", w.bulk(id).State)
-	require.Equal(t, 2, w.tally(id).Not)
-	require.Equal(t, operations.Stuck, w.op(ops[0].Key).State)
+	require.Equal(t, 3, f.audited(`bulk_id = $1 AND id IN (SELECT audit_entry FROM bulk_items)`, id))
 
-	again := w.plan(actions.Replay, ops)
-	require.NoError(t, w.actions.StartBulk(ctx, again, ada, "x", ""))
-	require.NoError(t, w.actions.ApproveBulk(ctx, again, bob, "fine", ""))
-	w.runBulk(again)
-	require.Equal(t, 2, w.tally(again).Done)
-	w.queue()
-	w.requireMovedOnce()
-
-	small := w.plan(actions.Replay, []operations.Operation{w.op(ops[0].Key)})
-	require.NoError(t, w.actions.StartBulk(ctx, small, ada, "x", ""))
-	require.Equal(t, []string{"bulk planned running"}, w.standings(small))
-
-	// A bulk that is stuck has no worker that would hear of it: it ends at once, whether
-	// it was stopped before that or not.
-	key, err := w.bulk(small).Key()
-	require.NoError(t, err)
-	require.NoError(t, w.actions.StopBulk(ctx, small, ada, "x", ""))
-	w.exec(`UPDATE operations SET state = 'stuck', error = 'unreadable' WHERE op_key = $1`, key)
-	for range 2 { // a double click
-		require.NoError(t, w.actions.StopBulk(ctx, small, bob, "x", ""))
-	}
-	require.Equal(t, []string{"bulk planned running", "bulk.stop running stopping", "bulk.stop stopping stopped"}, w.standings(small))
-	require.Equal(t, operations.Canceled, *w.op(key).Outcome)
-	require.Equal(t, 1, w.tally(small).Not)
+	f.expireLeases()
+	f.requireRun(f.startBulk(actions.ReleaseLease, stuck, running), states{"done": 2})
+	f.drain()
+	require.Len(t, f.Charged(), 5)
 }
 
-// Whoever stops a bulk is heard before the next item, not after the next twenty.
-func TestABulkStopsAfterTheItemInHand(t *testing.T) {
+func TestCreateBulk_ValidatesParams(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, actions.Config{})
-	ctx := context.Background()
-	var ops []operations.Operation
-	for range 3 {
-		_, stuck := w.stuck()
-		ops = append(ops, stuck)
+	f := newFixture(t)
+	create := func(id string, name actions.Name, by auth.Actor) error {
+		return f.actions.CreateBulk(t.Context(), nil, actions.BulkParams{ID: id, Action: name, Actor: by})
 	}
-	id, key := w.begun(ops)
-	// The first item has to wait for its operation, and is stopped meanwhile.
-	holder, err := w.pool.Begin(ctx)
-	require.NoError(t, err)
-	defer holder.Rollback(ctx)
-	_, err = w.ops.Lock(ctx, holder, ops[0].Key)
-	require.NoError(t, err)
-	ran := make(chan error, 1)
-	go func() { ran <- w.actions.RunBulk(ctx, key, operations.ClaimOptions{Source: operations.SourceQueue}) }()
-	require.Eventually(t, func() bool {
-		return w.count(`SELECT count(*) FROM pg_stat_activity WHERE datname = current_database() AND wait_event_type = 'Lock'`) == 1
-	}, time.Minute, time.Millisecond)
-	require.NoError(t, w.actions.StopBulk(ctx, id, ada, "enough", ""))
-	require.NoError(t, holder.Rollback(ctx))
-	require.NoError(t, <-ran)
-	require.Equal(t, "stopped", w.bulk(id).State)
-	after := w.tally(id)
-	require.Equal(t, []int{1, 2}, []int{after.Done, after.Not})
-	require.Equal(t, operations.Stuck, w.op(ops[1].Key).State)
+	requireKind(t, apperr.Invalid, create(actions.NewBulkID(), actions.Refund, ada))
+	requireKind(t, apperr.Invalid, create(actions.NewBulkID(), actions.Abandon, ada))
+	requireKind(t, apperr.Forbidden, create(actions.NewBulkID(), actions.Replay, vic))
+	requireKind(t, apperr.Malformed, create("blk_1", actions.Replay, ada))
+
+	// An empty selection must not turn into an absent filter when it is stored.
+	f.pendingCharge()
+	for _, filter := range []operations.Filter{{Keys: []operations.Key{}}, {SubjectIDs: []string{}}} {
+		id := f.createBulk(actions.Replay, filter)
+		require.Zero(t, f.summary(id).Items)
+		requireKind(t, apperr.Conflict, f.step(f.actions.StartBulk, id, ada))
+	}
 }
 
-func TestABulkThatCannotBe(t *testing.T) {
+func TestPlanBulk_ResumesFromItsCursor(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, actions.Config{})
-	ctx := context.Background()
-	_, charge := w.paid()
-	for name, err := range map[string]error{
-		"nothing":   w.actions.PlanBulk(ctx, actions.NewBulkID(), actions.Replay, "", nil, ada),
-		"refunds":   w.actions.PlanBulk(ctx, actions.NewBulkID(), actions.Refund, "", []operations.Operation{charge}, ada),
-		"giving up": w.actions.PlanBulk(ctx, actions.NewBulkID(), actions.GiveUp, "", []operations.Operation{charge}, ada),
-	} {
-		require.Equal(t, apperr.Invalid, apperr.KindOf(err), name)
+	f := newFixture(t)
+	// The matches fill two batches; the last 100 lie beyond the following batch's scan limit.
+	f.Exec(`
+		INSERT INTO operations (op_key, kind, identity, subject_type, subject_id, params, fingerprint, state,
+			error, created_at)
+		SELECT lpad(n::text, 64, '0'), 'charge', '{}', 'order', n, '{"amount":100,"currency":"usd"}', repeat('0', 64),
+			'stuck', CASE WHEN n <= 2000 OR n > 12000 THEN 'bank closed' ELSE 'other' END, now() - n * interval '1s'
+		FROM generate_series(1, 12100) n`)
+	id := f.createBulk(actions.Replay, operations.Filter{Error: "Bank"})
+	require.Equal(t, 1000, f.summary(id).Items)
+	requireKind(t, apperr.Conflict, f.step(f.actions.StartBulk, id, ada))
+
+	race(t, 3, func(int) error { return f.actions.PlanBulk(t.Context(), id, time.Now().Add(time.Hour)) })
+	require.Equal(t, actions.Total{Items: 2100, Amounts: usd(210000)}, f.summary(id).Total)
+	require.NoError(t, f.step(f.actions.StartBulk, id, ada))
+}
+
+func TestRunBulk_ResumesAfterACrash(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	keys := []operations.Key{f.paidCharge(), f.paidCharge(), f.paidCharge()}
+	id := f.startBulk(actions.Replay, keys...)
+	f.Exec(`ALTER TABLE bulk_items ADD CONSTRAINT crash CHECK (position <> 2 OR state = 'pending')`)
+	require.ErrorContains(t, f.runBulk(id), "crash")
+	require.Equal(t, 1, f.audited(`action = 'replay'`), "an action commits only with its item")
+	f.Exec(`ALTER TABLE bulk_items DROP CONSTRAINT crash`)
+
+	// The next worker stalls on the second item and is taken over, so two workers attempt it.
+	unlock := f.lock(keys[1])
+	f.expireLeases()
+	stalled := f.runUntilBlocked(id)
+	f.expireLeases()
+	successor := f.runUntilBlocked(id)
+	unlock()
+	require.ErrorIs(t, <-stalled, operations.ErrLeaseLost)
+	<-successor
+
+	f.expireLeases()
+	f.requireRun(id, states{"done": 3})
+	for _, key := range keys {
+		require.EqualValues(t, 1, f.Op(key).Replays)
 	}
-	require.Equal(t, apperr.Malformed, apperr.KindOf(w.actions.PlanBulk(ctx, "blk_1", actions.Replay, "", []operations.Operation{charge}, ada)))
-	require.Equal(t, apperr.Forbidden, apperr.KindOf(w.actions.PlanBulk(ctx, actions.NewBulkID(), actions.Replay, "", []operations.Operation{charge}, vic)))
-	id := w.plan(actions.Release, []operations.Operation{charge})
-	require.Equal(t, apperr.Conflict, apperr.KindOf(w.actions.StartBulk(ctx, id, ada, "x", "")), "a plan that does nothing is not started")
-	_, err := w.actions.Bulk(ctx, fmt.Sprintf("blk_%d", time.Now().UnixNano()))
-	require.Equal(t, apperr.NotFound, apperr.KindOf(err))
+	require.Equal(t, 1, f.Count(`SELECT count(*) FROM bulk_actions WHERE state = 'done'`))
+}
+
+func TestRunBulk_ContinuesPastFailedItems(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	invalid, failing := f.markStuck(f.plan(receipts.Kind, "invalid")), f.stuckReceipt()
+	f.Exec(`ALTER TABLE audit_entries ADD CONSTRAINT corrupt CHECK (op_key <> '` + string(failing) + `')`)
+	id := f.startBulk(actions.ResendReceipt, invalid, failing, f.stuckReceipt())
+	f.requireRun(id, states{"rejected": 1, "failed": 1, "done": 1})
+
+	items, err := f.actions.BulkItems(t.Context(), id, 1, 1)
+	require.NoError(t, err)
+	require.Contains(t, items[0].Note, "corrupt")
+	require.Equal(t, 1, f.Messages(receipts.TopicResend))
+}
+
+func TestRunBulk_ReusesKeysAfterARestore(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	id := f.startBulk(actions.ResendReceipt, f.stuckReceipt())
+	restore := f.Backup()
+	f.requireRun(id, states{"done": 1})
+	restore()
+	f.Exec(`UPDATE bulk_actions SET state = 'running'; UPDATE bulk_items SET state = 'pending'`)
+	f.requireRun(id, states{"done": 1})
+	require.Equal(t, 2, f.audited(`after ->> 'created_operation' IN (SELECT op_key FROM operations)`))
+}
+
+func TestStartBulk_RequiresApprovalForTheTotal(t *testing.T) {
+	t.Parallel()
+	f := newFixtureWithLimits(t, map[string]int64{"usd": 5000})
+	id := f.startBulk(actions.Replay, f.stuckCharge(), f.stuckCharge())
+	require.ErrorIs(t, f.runBulk(id), operations.ErrNotFound)
+	requireKind(t, apperr.Conflict, f.step(f.actions.StopBulk, id, bob))
+
+	require.NoError(t, f.step(f.actions.ApproveBulk, id, bob))
+	requireKind(t, apperr.Conflict, f.step(f.actions.RejectBulk, id, ada))
+	f.requireRun(id, states{"done": 2})
+	f.drain()
+	require.Len(t, f.Charged(), 2)
+	require.Equal(t, 2, f.audited(`action IN ('request.bulk', 'approve.bulk')`))
+}
+
+func TestStopBulk_SkipsTheRemainingItems(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	first, second := f.stuckCharge(), f.stuckCharge()
+	id := f.startBulk(actions.Replay, first, second)
+	unlock := f.lock(first)
+	worker := f.runUntilBlocked(id)
+	require.NoError(t, f.step(f.actions.StopBulk, id, ada))
+	unlock()
+	require.NoError(t, <-worker)
+	require.Equal(t, states{"done": 1, "skipped": 1}, f.summary(id).ByState)
+	require.Equal(t, operations.Stuck, f.Op(second).State)
+
+	stuck := f.startBulk(actions.Replay, second)
+	f.markStuck(bulkKey(stuck))
+	require.NoError(t, f.step(f.actions.StopBulk, stuck, ada))
+	for _, id := range []string{id, stuck} {
+		require.Equal(t, operations.Canceled, f.Op(bulkKey(id)).Outcome)
+	}
 }

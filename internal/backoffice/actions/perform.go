@@ -1,170 +1,259 @@
 package actions
 
 import (
+	"cmp"
 	"context"
-	"crypto/rand"
 	"errors"
-	"regexp"
-	"strings"
+	"fmt"
+	"slices"
 
 	"github.com/jackc/pgx/v5"
 
 	"shop/internal/backoffice/audit"
 	"shop/internal/backoffice/auth"
 	"shop/internal/operations"
+	"shop/internal/outbox"
+	"shop/internal/payments"
 	"shop/internal/platform/apperr"
+	"shop/internal/platform/money"
+	"shop/internal/receipts"
+	"shop/internal/webhooks"
 )
 
-// Request asks for one action.
+// Request is a request to perform one action.
 type Request struct {
-	// ID is minted when the form is drawn (NewID): the same form sent twice,
-	// or by two browsers, is one action.
-	ID         string
-	Name       Name
-	Key        operations.Key // of the operation
-	Intent     string         // for GiveBack, instead of Key: the PaymentIntent whose money it is
-	Actor      auth.Actor
-	Reason     string
-	Amount     int64              // minor units, for Refund; 0 is all that is left
-	Outcome    operations.Outcome // for GiveUp
-	Sure       bool               // for what is Final: the person knows that it cannot be undone
-	RequestID  string             // of the HTTP request, for the log
-	bulk       string
-	approvedBy string // the second person, when one was needed
+	// ID is the form token. The ID of a new refund, capture, void, return, resend or redelivery is derived from it,
+	// so a form resubmitted after a database restore reaches the same idempotency key at the provider.
+	ID            string
+	Name          Name
+	Key           operations.Key
+	PaymentIntent string // replaces Key for ReturnPayment
+	Actor         auth.Actor
+	Reason        string
+
+	Amount    int64              // minor units, for Refund and Capture; 0 means all that is available
+	Outcome   operations.Outcome // for Abandon
+	Confirmed bool               // the actor acknowledged that the action is irreversible
+
+	bulkID     string
+	approvedBy string // the approver's name
 }
 
-// Result says what came of a request.
+// Result is the result of [Service.Perform].
 type Result struct {
-	Entry  audit.Entry
-	Repeat bool // it had been done before; Entry is of then
-	// Waiting: nothing has happened yet, somebody else has to approve it.
-	Waiting bool
+	AuditID int64
+	// AwaitingApproval means that the action was not performed, but stored as an Approval with the request's ID.
+	AwaitingApproval bool
 }
 
-// NewID mints the id of an action.
-func NewID() string { return "act_" + strings.ToLower(rand.Text()) }
-
-var idForm = regexp.MustCompile(`^act_[a-z2-7]{26}$`)
-
-// CheckID refuses what cannot be the id of a form.
-func CheckID(id string) error {
-	if !idForm.MatchString(id) {
-		return apperr.New(apperr.Malformed, "The form has no valid id. Load the page again and use the form on it.")
+// Perform performs an action in tx, or submits it for dual approval.
+// It returns a Conflict error if the action is unavailable. The caller must roll tx back after an error.
+func (s *Service) Perform(ctx context.Context, tx pgx.Tx, r Request) (_ Result, err error) {
+	r.Reason, err = audit.ParseReason(r.Reason)
+	if err := cmp.Or(r.Actor.Require(auth.Operator), CheckID(r.ID), err); err != nil {
+		return Result{}, err
 	}
-	return nil
+	t, err := s.lockTarget(ctx, tx, r)
+	if err != nil {
+		return Result{}, err
+	}
+	if err := s.checkNotRefunded(ctx, tx, r); err != nil {
+		return Result{}, err
+	}
+
+	if r.approvedBy != "" {
+		t.awaitingApproval = 0 // among competing refunds, the first one approved wins
+	}
+	amount, err := t.describe(r.Name).validate(r)
+	if err != nil {
+		return Result{}, err
+	}
+	if r.approvedBy == "" && s.exceedsLimit(t.countedAmount(r.Name, amount)) {
+		return requestApproval(ctx, tx, r, t.Operation, amount)
+	}
+
+	r.Amount = amount.Amount
+	created, err := s.apply(ctx, tx, r, t)
+	if err != nil {
+		return Result{}, err
+	}
+	auditID, err := record(ctx, tx, r, t.Operation, created, amount)
+	return Result{AuditID: auditID}, err
 }
 
-// Perform does an action once: its effect, the entry in the audit log and the
-// event on the timeline commit together. Whatever was safe when the page was
-// drawn is asked again under the lock on the operation, so that two operators,
-// or an operator and a worker, never both get their way. It is a Conflict, with
-// the reason, when the action is not safe any more.
-//
-// A crash before the commit leaves nothing; the same form sent again does it.
-// A crash after it has done all there is to do here.
-func (s *Service) Perform(ctx context.Context, r Request) (res Result, err error) {
-	if r.Reason, err = auth.Reason(r.Reason); err != nil {
+// Republish makes an outbox message pending again. This is always safe, because consumers are idempotent.
+func (s *Service) Republish(ctx context.Context, tx pgx.Tx, id int64, by auth.Actor, reason string) (Result, error) {
+	if err := by.Require(auth.Operator); err != nil {
 		return Result{}, err
 	}
-	if err := CheckID(r.ID); err != nil {
+	m, err := outbox.Republish(ctx, tx, id)
+	if err != nil {
 		return Result{}, err
 	}
-	err = pgx.BeginFunc(ctx, s.pool, func(tx pgx.Tx) error {
-		res, err = s.performIn(ctx, tx, r)
-		return err
+	auditID, err := by.Audit(ctx, tx, audit.Entry{
+		Action: string(Republish), Reason: reason, SubjectType: "message", SubjectID: fmt.Sprint(id),
+		Before: audit.Fields{"topic": m.Topic, "state": m.Status(), "attempts": m.Attempts, "last_error": m.LastError},
+		After:  audit.Fields{"topic": m.Topic, "state": outbox.StatusPending, "attempts": 0},
 	})
-	if err != nil {
-		return Result{}, err
-	}
-	s.wake()
-	return res, nil
+	return Result{AuditID: auditID}, err
 }
 
-func (s *Service) performIn(ctx context.Context, tx pgx.Tx, r Request) (Result, error) {
-	if r.Name == GiveBack {
-		return s.giveBackIn(ctx, tx, r)
+// lockTarget keeps workers and other operators from changing the request's target until tx ends.
+func (s *Service) lockTarget(ctx context.Context, tx pgx.Tx, r Request) (target, error) {
+	if r.Name == ReturnPayment {
+		amount, err := payments.LockOrphan(ctx, tx, r.PaymentIntent)
+		return orphanTarget(r.PaymentIntent, amount), err
 	}
-	op, err := s.ops.Lock(ctx, tx, r.Key)
+	op, err := operations.NewCommands(tx).Lock(ctx, r.Key)
 	if errors.Is(err, operations.ErrNotFound) {
-		return Result{}, apperr.New(apperr.NotFound, "There is no operation with this key.")
+		err = apperr.New(apperr.NotFound, "Operation not found.")
 	}
 	if err != nil {
-		return Result{}, err
+		return target{}, err
 	}
-	if known, err := s.repeated(ctx, tx, r); err != nil || known.Repeat || known.Waiting {
-		return known, err
+	return s.loadTarget(ctx, tx, op)
+}
+
+func (s *Service) deriveID(prefix string, r Request) string {
+	return s.config.Installation.DeriveID(prefix, r.ID)
+}
+
+// checkNotRefunded detects a form that was lost in a restore, but whose refund has since been imported from Stripe.
+// Reporting only that the amount is now too large could lead the operator to issue another refund.
+func (s *Service) checkNotRefunded(ctx context.Context, tx pgx.Tx, r Request) error {
+	if r.Name != Refund {
+		return nil
 	}
-	f, err := s.gather(ctx, tx, op)
+	refund, err := payments.FindRefund(ctx, tx, s.deriveID("rfd", r))
+	if apperr.KindOf(err) == apperr.NotFound {
+		return nil
+	}
+	return cmp.Or(err, conflict("This request already created refund %s for %s.", refund.PublicID, refund.Amount))
+}
+
+// validate checks r against the action and returns the amount that it moves.
+func (a Action) validate(r Request) (money.Money, error) {
+	invalid := func(field, problem string) (money.Money, error) {
+		return money.Money{}, apperr.InvalidFields(apperr.Field{Name: field, Problem: problem})
+	}
+	switch {
+	case a.Unavailable != "":
+		return money.Money{}, conflict("%s", a.Unavailable)
+	case a.Irreversible && !r.Confirmed:
+		return invalid("sure", "Confirm that this cannot be undone.")
+	case len(a.Outcomes) > 0 && !slices.Contains(a.Outcomes, r.Outcome):
+		return invalid("outcome", "Select an outcome.")
+	case !a.Partial || r.Amount == 0:
+		return a.Amount, nil
+	case r.Amount < 0 || r.Amount > a.Amount.Amount:
+		return invalid("amount", fmt.Sprintf("Enter an amount of up to %s.", a.Amount))
+	}
+	return money.Money{Amount: r.Amount, Currency: a.Amount.Currency}, nil
+}
+
+// apply makes the action's change. It returns the key of the operation that it planned, if any.
+func (s *Service) apply(ctx context.Context, tx pgx.Tx, r Request, t target) (operations.Key, error) {
+	const source = operations.SourceOperator
+	ops, commands := s.config.Ops, operations.NewCommands(tx)
+
+	switch r.Name {
+	case Replay, CheckStatus, ReleaseLease:
+		if t.State == operations.Done {
+			return "", commands.RecordReplay(ctx, t.Key, source)
+		}
+		return "", commands.Requeue(ctx, t.Operation)
+
+	case Abandon:
+		err := commands.Abandon(ctx, t.Operation, operations.AbandonParams{
+			Outcome: r.Outcome, Error: payments.AbandonedMessage, AllowUnknown: !t.movesMoney(),
+		})
+		if err != nil {
+			return "", err
+		}
+		return "", payments.Abandon(ctx, tx, s.config.Orders, t.Operation)
+
+	case Refund:
+		refund, _, err := payments.RequestRefund(ctx, tx, ops, payments.RefundRequest{
+			ID: s.deriveID("rfd", r), OrderID: t.payment.OrderID, Payment: t.payment.PublicID, Amount: r.Amount,
+			Reason: r.Reason, Actor: r.Actor.Name, Source: source,
+		})
+		return refund.OpKey, err
+
+	case Capture:
+		capture, _, err := payments.RequestCapture(ctx, tx, ops, payments.CaptureRequest{
+			ID: s.deriveID("cap", r), OrderID: t.payment.OrderID, Payment: t.payment.PublicID, Amount: r.Amount,
+			Reason: r.Reason, Actor: r.Actor.Name, Source: source,
+		})
+		return capture.OpKey, err
+
+	case Void:
+		void, _, err := payments.RequestVoid(ctx, tx, ops, payments.VoidRequest{
+			ID: s.deriveID("void", r), OrderID: t.payment.OrderID, Payment: t.payment.PublicID,
+			Reason: r.Reason, Actor: r.Actor.Name, Source: source,
+		})
+		return void.OpKey, err
+
+	case ReturnPayment:
+		return payments.RequestReturn(ctx, tx, ops, r.PaymentIntent, s.deriveID("ret", r))
+
+	case ResendReceipt:
+		key, _, err := receipts.RequestResend(ctx, tx, ops, receipts.ResendRequest{
+			ID: s.deriveID("rsd", r), Receipt: t.Key, Actor: r.Actor.Name, Reason: r.Reason,
+		})
+		return key, err
+
+	case Redeliver:
+		redelivery, err := webhooks.RedeliveryOf(t.Operation, s.deriveID("rdl", r))
+		if err != nil {
+			return "", err
+		}
+		return webhooks.RequestRedelivery(ctx, tx, ops, source, redelivery)
+
+	case Recheck:
+		events := payments.NewEvents(s.config.Pool, ops, s.config.Installation, s.config.Log)
+		_, err := events.Recheck(ctx, tx, t.Operation)
+		return "", err
+	}
+	return "", fmt.Errorf("unknown action %q", r.Name)
+}
+
+// record adds an action to the operation's timeline and to the audit log, and returns the audit entry's ID.
+func record(
+	ctx context.Context, tx pgx.Tx, r Request, before operations.Operation, created operations.Key, amount money.Money,
+) (int64, error) {
+	key := cmp.Or(before.Key, created) // an orphan payment has no operation until it is returned
+	if r.Name != ResendReceipt {       // RequestResend writes to the timeline itself
+		action := operations.Action{Name: string(r.Name), Actor: r.Actor.Name, Reason: r.Reason, Effect: created}
+		if err := operations.NewCommands(tx).RecordAction(ctx, key, action); err != nil {
+			return 0, err
+		}
+	}
+
+	op, err := operations.NewQueries(tx).Get(ctx, key)
 	if err != nil {
-		return Result{}, err
+		return 0, err
+	}
+	after := snapshot(op)
+	if created != "" {
+		after["created_operation"] = created
+	}
+	if amount.Amount > 0 {
+		after["amount"], after["currency"] = amount.Amount, amount.Currency
 	}
 	if r.approvedBy != "" {
-		f.asked = 0 // of two requests that compete, the first to be approved is done
+		after["approved_by"] = r.approvedBy
 	}
-	a, ok := Find(s.decide(op, f, r.Actor), r.Name)
-	if !ok {
-		return Result{}, apperr.New(apperr.Conflict, "This cannot be done to this operation.")
-	}
-	if !a.Allowed {
-		return Result{}, refusal(a, r.Actor)
-	}
-	moves, err := a.choose(r)
-	if err != nil {
-		return Result{}, err
-	}
-	if r.approvedBy == "" && s.config.needsSecond(f.countTowards(moves, r.Name)) {
-		return Result{Waiting: true}, s.ask(ctx, tx, r, op, moves)
-	}
-	r.Amount = moves.Amount // also when all was meant that is free
-	note := map[string]any{}
-	err = s.effect(ctx, tx, r, op, f, note)
-	if err != nil {
-		return Result{}, err
-	}
-	after, err := s.ops.Lock(ctx, tx, r.Key)
-	if err != nil {
-		return Result{}, err
-	}
-	if r.approvedBy != "" {
-		note["approved_by"] = r.approvedBy
-	}
-	entry, err := s.write(ctx, tx, r, op, after, note)
-	return Result{Entry: entry}, err
+	return r.Actor.Audit(ctx, tx, audit.Entry{
+		Action: string(r.Name), Reason: r.Reason, SubjectType: before.SubjectType, SubjectID: before.SubjectID,
+		OpKey: string(key), BulkID: r.bulkID, Before: snapshot(before), After: after,
+	})
 }
 
-func refusal(a Action, who auth.Actor) error {
-	if !who.Role.Covers(needed(a.Name)) {
-		return apperr.New(apperr.Forbidden, "%s", a.WhyNot)
+// snapshot omits the parameters and the result, which can contain personal data.
+func snapshot(op operations.Operation) audit.Fields {
+	return audit.Fields{
+		"state": op.State, "outcome": op.Outcome, "outcome_unknown": op.OutcomeUnknown, "reason": op.Reason,
+		"error": op.Error, "owner": op.Owner, "provider_ref": op.ProviderRef, "due_at": op.DueAt,
+		"fence": op.Fence, "claims": op.Claims, "replays": op.Replays,
 	}
-	return apperr.New(apperr.Conflict, "%s", a.WhyNot)
-}
-
-// repeated finds what came of the same form before. It is read under the lock
-// on the operation, so whoever sent it first has committed.
-func (s *Service) repeated(ctx context.Context, tx pgx.Tx, r Request) (Result, error) {
-	entry, err := audit.ByActionID(ctx, tx, r.ID)
-	if errors.Is(err, audit.ErrNotFound) {
-		if r.approvedBy != "" {
-			return Result{}, nil
-		}
-		known, err := findRequest(ctx, tx, r.ID)
-		if errors.Is(err, errNoRequest) {
-			return Result{}, nil
-		}
-		if err == nil && (known.OpKey != r.Key || known.Action != r.Name) {
-			err = otherForm()
-		}
-		return Result{Waiting: true}, err
-	}
-	if err != nil {
-		return Result{}, err
-	}
-	if entry.Action != string(r.Name) || text(entry.OpKey) != string(r.Key) {
-		return Result{}, otherForm()
-	}
-	return Result{Entry: entry, Repeat: true}, nil
-}
-
-func otherForm() error {
-	return apperr.New(apperr.Conflict, "This form was used for something else already. Load the page again and use the form on it.")
 }

@@ -1,0 +1,144 @@
+// Package actions implements what operators can do to operations: single actions, dual approval and bulk actions.
+//
+// No action calls a provider. It requeues or abandons an operation, or plans a new one for a worker. Availability is
+// checked again under the operation's row lock, and the change commits together with its audit entry.
+//
+// Methods that take a transaction do not deduplicate requests. Run them in an idempotency.Handler.
+package actions
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"fmt"
+	"log/slog"
+	"regexp"
+	"strings"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"shop/internal/operations"
+	"shop/internal/orders"
+	"shop/internal/platform/apperr"
+	"shop/internal/platform/installation"
+	"shop/internal/platform/postgres"
+)
+
+// Name identifies an action in URLs, forms and the audit log.
+type Name string
+
+// Actions.
+const (
+	Replay        Name = "replay"        // requeue an operation, or record a replay if it is done
+	CheckStatus   Name = "check_status"  // requeue an operation to fetch its outcome from Stripe
+	ReleaseLease  Name = "release_lease" // requeue an operation whose lease has expired
+	Abandon       Name = "abandon"       // finish an operation without its effect
+	Capture       Name = "capture"
+	Void          Name = "void"
+	Refund        Name = "refund"
+	ReturnPayment Name = "return_payment" // refund or void a payment that has no order
+	ResendReceipt Name = "resend_receipt"
+	Recheck       Name = "recheck"   // match a Stripe event to its payment again
+	Redeliver     Name = "redeliver" // send a merchant webhook again
+	Republish     Name = "republish" // dispatch an outbox message again
+)
+
+// All lists the actions on operations, in display order.
+var All = []Name{
+	Replay, CheckStatus, ReleaseLease, Abandon, Capture, Void, Refund, ReturnPayment, ResendReceipt, Recheck, Redeliver,
+}
+
+// Label returns the action's button text, such as "Check status".
+func (n Name) Label() string {
+	if n == "" {
+		return ""
+	}
+	return strings.ToUpper(string(n[:1])) + strings.ReplaceAll(string(n[1:]), "_", " ")
+}
+
+// Config configures a Service.
+type Config struct {
+	Pool         *pgxpool.Pool
+	Ops          *operations.Store
+	Orders       *orders.Store
+	Installation installation.Installation
+
+	// DualApprovalAbove is the most that one operator may move without approval, in minor units by currency.
+	// An empty map turns dual approval off. Otherwise a currency that is not listed always requires approval.
+	DualApprovalAbove map[string]int64
+	KeyWindow         time.Duration // as in payments.Policy; default 20 hours
+	Wake              func()        // optional; wakes this process's outbox relay
+	Log               *slog.Logger  // default slog.Default()
+}
+
+// Service describes and performs actions.
+type Service struct{ config Config }
+
+// NewService returns a Service.
+func NewService(c Config) *Service {
+	c.KeyWindow = cmp.Or(c.KeyWindow, 20*time.Hour)
+	c.Log = cmp.Or(c.Log, slog.Default())
+	return &Service{config: c}
+}
+
+// WakeRelay starts a committed action's work without waiting for the relay's next poll.
+func (s *Service) WakeRelay() {
+	if s.config.Wake != nil {
+		s.config.Wake()
+	}
+}
+
+// NewID returns a form token, for use as Request.ID.
+func NewID() string { return "act_" + strings.ToLower(rand.Text()) }
+
+// NewBulkID returns a form token, for use as BulkParams.ID.
+func NewBulkID() string { return "blk_" + strings.ToLower(rand.Text()) }
+
+var (
+	idPattern     = regexp.MustCompile(`^act_[a-z2-7]{26}$`)
+	bulkIDPattern = regexp.MustCompile(`^blk_[a-z2-7]{26}$`)
+
+	errInvalidToken = apperr.New(apperr.Malformed, "The form token is missing or invalid. Reload the page.")
+)
+
+// ErrTokenReused means that a form token was already used for a different request.
+var ErrTokenReused = apperr.New(apperr.Conflict, "This form was already submitted with other values. Reload the page.")
+
+// CheckID returns a Malformed error unless id has the format of NewID.
+func CheckID(id string) error {
+	if !idPattern.MatchString(id) {
+		return errInvalidToken
+	}
+	return nil
+}
+
+// Versions returns opaque values that change with the pending approvals and with the latest bulk actions.
+func Versions(ctx context.Context, db postgres.DB) (approvals, bulks string, err error) {
+	err = db.QueryRow(ctx, `
+		SELECT ARRAY(SELECT id FROM `+pendingApprovals+` ORDER BY requested_at DESC LIMIT 100)::text,
+			ARRAY(
+				SELECT concat(id, state, filter,
+					(SELECT min(position) FROM bulk_items WHERE bulk_id = b.id AND state = 'pending'))
+				FROM bulk_actions b
+				ORDER BY created_at DESC, id DESC
+				LIMIT 10
+			)::text`).Scan(&approvals, &bulks)
+	if err != nil {
+		return "", "", fmt.Errorf("reading the versions of approvals and bulk actions: %w", err)
+	}
+	return approvals, bulks, nil
+}
+
+// queryAll scans every row into a T by column name. what names the rows in errors.
+func queryAll[T any](ctx context.Context, db postgres.DB, what, sql string, args ...any) ([]T, error) {
+	rows, _ := db.Query(ctx, sql, args...)
+	all, err := pgx.CollectRows(rows, pgx.RowToStructByNameLax[T])
+	if err != nil {
+		return nil, fmt.Errorf("reading %s: %w", what, err)
+	}
+	return all, nil
+}
+
+func conflict(format string, args ...any) error { return apperr.New(apperr.Conflict, format, args...) }

@@ -1,0 +1,237 @@
+package actions
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/jackc/pgerrcode"
+	"github.com/jackc/pgx/v5"
+
+	"shop/internal/backoffice/audit"
+	"shop/internal/backoffice/auth"
+	"shop/internal/operations"
+	"shop/internal/platform/apperr"
+	"shop/internal/platform/money"
+	"shop/internal/platform/postgres"
+)
+
+// Approval states.
+const (
+	ApprovalPending  = "pending"
+	ApprovalApproved = "approved"
+	ApprovalRejected = "rejected"
+)
+
+// Approval is a request for a second operator to approve an action or a bulk action.
+type Approval struct {
+	ID          string // Request.ID or Bulk.ID
+	Action      Name
+	OpKey       operations.Key // empty for ReturnPayment and bulk actions
+	SubjectType string
+	SubjectID   string
+	money.Money // zero for a bulk action; see Service.BulkSummary
+	Reason      string
+
+	RequestedBy   string // user ID
+	RequestedName string
+	RequestedAt   time.Time
+	Expired       bool // pending for over 24 hours, so it can only be rejected
+
+	State       string
+	DecidedName string
+	DecidedAt   *time.Time
+	Decision    string // the reason for approving or rejecting
+}
+
+// IsBulk reports whether the approval is for a bulk action.
+func (a Approval) IsBulk() bool { return a.SubjectType == BulkSubjectType }
+
+const (
+	approvalCutoff  = `clock_timestamp() - interval '24 hours'`
+	approvalColumns = `id, action, op_key, subject_type, subject_id, amount, currency, reason, requested_by,
+		requested_name, requested_at, state, state = 'pending' AND requested_at <= ` + approvalCutoff + ` AS expired`
+	pendingApprovals = `(
+		SELECT ` + approvalColumns + `
+		FROM approval_requests
+		WHERE state = 'pending'
+		UNION ALL
+		SELECT id, action, '', 'bulk', id, 0, '', reason, started_by,
+			started_name, started_at, 'pending', started_at <= ` + approvalCutoff + `
+		FROM bulk_actions
+		WHERE state = 'awaiting_approval'
+	) pending`
+)
+
+// DualApprovalEnabled reports whether any action can require approval.
+func (s *Service) DualApprovalEnabled() bool { return len(s.config.DualApprovalAbove) > 0 }
+
+func (s *Service) exceedsLimit(m money.Money) bool {
+	return s.DualApprovalEnabled() && m.Amount > s.config.DualApprovalAbove[m.Currency]
+}
+
+// Approve approves a pending action and performs it in the requester's name. It fails if the action is no longer
+// available or the requester is no longer an operator. The caller must then roll tx back.
+func (s *Service) Approve(ctx context.Context, tx pgx.Tx, id string, by auth.Actor, reason string) (Result, error) {
+	a, err := lockPendingApproval(ctx, tx, id)
+	if err != nil {
+		return Result{}, err
+	}
+	if err := CheckApprover(ctx, tx, a, by); err != nil {
+		return Result{}, err
+	}
+	if err := decide(ctx, tx, a, ApprovalApproved, by, reason); err != nil {
+		return Result{}, err
+	}
+
+	requester, err := auth.LockOperator(ctx, tx, a.RequestedBy)
+	if err != nil {
+		return Result{}, err
+	}
+	requester.RequestID = by.RequestID
+	return s.Perform(ctx, tx, Request{
+		ID: a.ID, Name: a.Action, Key: a.OpKey, PaymentIntent: a.SubjectID, Actor: requester, Reason: a.Reason,
+		Amount: a.Amount, Confirmed: true, approvedBy: by.Name,
+	})
+}
+
+// Reject rejects a pending action. Any operator may do so, including the requester.
+func (s *Service) Reject(ctx context.Context, tx pgx.Tx, id string, by auth.Actor, reason string) error {
+	a, err := lockPendingApproval(ctx, tx, id)
+	if err := cmp.Or(by.Require(auth.Operator), err); err != nil {
+		return err
+	}
+	return decide(ctx, tx, a, ApprovalRejected, by, reason)
+}
+
+// CheckApprover returns a Forbidden or Conflict error if the actor may not approve a.
+func CheckApprover(ctx context.Context, db postgres.DB, a Approval, by auth.Actor) error {
+	if err := by.Require(auth.Operator); err != nil {
+		return err
+	}
+	if a.Expired {
+		return conflict("This request expired after 24 hours. Reject it, and submit a new one if it is still needed.")
+	}
+	if by.ID == a.RequestedBy {
+		return apperr.New(apperr.Forbidden, "You cannot approve your own request. Reject it to withdraw it.")
+	}
+	shared, err := auth.SharedPassword(ctx, db, by.ID, a.RequestedBy)
+	if shared {
+		return apperr.New(apperr.Forbidden,
+			"Another operator must approve this, because you or the requester has seen the other's password.")
+	}
+	return err
+}
+
+// Approval returns the approval request for a single action, or a NotFound error.
+func (s *Service) Approval(ctx context.Context, id string) (Approval, error) {
+	return getApproval(ctx, s.config.Pool, id, "")
+}
+
+// ApprovalCursor is the last approval of the previous page. The zero value starts at the oldest.
+type ApprovalCursor struct {
+	RequestedAt time.Time
+	ID          string
+}
+
+// PendingApprovals lists undecided actions and bulk actions, oldest first. Expired requests stay until they are
+// rejected, so that they do not go unnoticed.
+func (s *Service) PendingApprovals(ctx context.Context, after ApprovalCursor, limit int) ([]Approval, error) {
+	return queryAll[Approval](ctx, s.config.Pool, "pending approvals", `
+		SELECT *
+		FROM `+pendingApprovals+`
+		WHERE (requested_at, id) > ($1, $2)
+		ORDER BY requested_at, id
+		LIMIT $3`, after.RequestedAt, after.ID, limit)
+}
+
+// CountPendingApprovals counts the requests that can still be approved, up to limit.
+func (s *Service) CountPendingApprovals(ctx context.Context, limit int) (n int, err error) {
+	err = s.config.Pool.QueryRow(ctx, `
+		SELECT count(*)
+		FROM (SELECT FROM `+pendingApprovals+` WHERE NOT expired LIMIT $1) counted`, limit).Scan(&n)
+	if err != nil {
+		return 0, fmt.Errorf("counting pending approvals: %w", err)
+	}
+	return n, nil
+}
+
+func requestApproval(
+	ctx context.Context, tx pgx.Tx, r Request, op operations.Operation, amount money.Money,
+) (Result, error) {
+	_, err := tx.Exec(ctx, `
+		INSERT INTO approval_requests (id, action, op_key, subject_type, subject_id, amount, currency,
+			reason, requested_by, requested_name)
+		VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10)`,
+		r.ID, r.Name, op.Key, op.SubjectType, op.SubjectID, amount.Amount, amount.Currency,
+		r.Reason, r.Actor.ID, r.Actor.Name)
+	if postgres.Code(err) == pgerrcode.UniqueViolation {
+		return Result{}, ErrTokenReused
+	}
+	if err != nil {
+		return Result{}, fmt.Errorf("requesting approval for %s: %w", r.ID, err)
+	}
+
+	auditID, err := r.Actor.Audit(ctx, tx, audit.Entry{
+		Action: "request." + string(r.Name), Reason: r.Reason,
+		SubjectType: op.SubjectType, SubjectID: op.SubjectID, OpKey: string(op.Key),
+		After: audit.Fields{"request": r.ID, "amount": amount.Amount, "currency": amount.Currency},
+	})
+	return Result{AuditID: auditID, AwaitingApproval: true}, err
+}
+
+func decide(ctx context.Context, tx pgx.Tx, a Approval, state string, by auth.Actor, reason string) error {
+	_, err := tx.Exec(ctx, `
+		UPDATE approval_requests
+		SET state = $2, decided_by = $3, decided_name = $4, decided_at = clock_timestamp(), decision = $5
+		WHERE id = $1`, a.ID, state, by.ID, by.Name, strings.TrimSpace(reason))
+	if err != nil {
+		return fmt.Errorf("deciding approval request %s: %w", a.ID, err)
+	}
+
+	verb := map[string]string{ApprovalApproved: "approve.", ApprovalRejected: "reject."}[state]
+	_, err = by.Audit(ctx, tx, audit.Entry{
+		Action: verb + string(a.Action), Reason: reason,
+		SubjectType: a.SubjectType, SubjectID: a.SubjectID, OpKey: string(a.OpKey),
+		Before: audit.Fields{"state": a.State},
+		After: audit.Fields{
+			"state": state, "request": a.ID, "requested_by": a.RequestedName,
+			"amount": a.Amount, "currency": a.Currency,
+		},
+	})
+	return err
+}
+
+func lockPendingApproval(ctx context.Context, tx pgx.Tx, id string) (Approval, error) {
+	a, err := getApproval(ctx, tx, id, "FOR UPDATE")
+	if err == nil && a.State != ApprovalPending {
+		err = conflict("%s has already %s this request.", a.DecidedName, a.State)
+	}
+	return a, err
+}
+
+func getApproval(ctx context.Context, db postgres.DB, id, lockClause string) (Approval, error) {
+	found, err := queryAll[Approval](ctx, db, "an approval request", `
+		SELECT `+approvalColumns+`,
+			coalesce(decided_name, '') AS decided_name, decided_at, coalesce(decision, '') AS decision
+		FROM approval_requests
+		WHERE id = $1 `+lockClause, id)
+	if len(found) == 0 {
+		return Approval{}, cmp.Or[error](err, apperr.New(apperr.NotFound, "Approval request not found."))
+	}
+	return found[0], nil
+}
+
+func refundsAwaitingApproval(ctx context.Context, db postgres.DB, charge operations.Key) (amount int64, err error) {
+	err = db.QueryRow(ctx, `
+		SELECT coalesce(sum(amount), 0)
+		FROM approval_requests
+		WHERE op_key = $1 AND action = $2 AND state = 'pending' AND requested_at > `+approvalCutoff,
+		charge, Refund).Scan(&amount)
+	if err != nil {
+		return 0, fmt.Errorf("summing refunds awaiting approval: %w", err)
+	}
+	return amount, nil
+}

@@ -1,0 +1,151 @@
+package actions_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"shop/internal/backoffice/actions"
+	"shop/internal/backoffice/auth"
+	"shop/internal/operations"
+	"shop/internal/platform/apperr"
+)
+
+var tenDollars = map[string]int64{"usd": 1000}
+
+func (f *fixture) requestRefundApproval(key operations.Key, amount int64) string {
+	f.T.Helper()
+	r := refund(key, amount)
+	require.True(f.T, f.perform(r).AwaitingApproval)
+	return r.ID
+}
+
+func TestDualApproval_CountsEarlierRefunds(t *testing.T) {
+	t.Parallel()
+	f := newFixtureWithLimits(t, tenDollars)
+	key := f.paidCharge()
+	threshold := func() int64 { return f.describe(actions.Refund, key).ApprovalThreshold.Amount }
+	require.EqualValues(t, 1000, threshold())
+	require.False(t, f.perform(refund(key, 600)).AwaitingApproval)
+	require.EqualValues(t, 400, threshold())
+	withdrawn := f.requestRefundApproval(key, 401)
+	require.False(t, f.perform(refund(key, 400)).AwaitingApproval)
+	require.Zero(t, threshold())
+	large := f.requestRefundApproval(key, 1500)
+	f.drain()
+	require.ElementsMatch(t, []int64{600, 400}, f.Refunded())
+
+	require.NoError(t, f.step(f.approve, large, bob))
+	require.NoError(t, f.step(f.actions.Reject, withdrawn, ada))
+	requireKind(t, apperr.Conflict, f.step(f.approve, withdrawn, bob))
+	requireKind(t, apperr.NotFound, f.step(f.approve, "act_missing", bob))
+	f.drain()
+	require.ElementsMatch(t, []int64{600, 400, 1500}, f.Refunded())
+	require.Equal(t, 1, f.audited(`action = 'refund' AND actor_name = 'Ada' AND after ->> 'approved_by' = 'Bob'`))
+}
+
+func TestDualApproval_CoversPartialCapturesAndUnlistedCurrencies(t *testing.T) {
+	t.Parallel()
+	f := newFixtureWithLimits(t, tenDollars)
+	capture := request(actions.Capture, chargeOf(f.Authorized()))
+	capture.Amount = 100
+	require.True(t, f.perform(capture).AwaitingApproval)
+
+	f = newFixtureWithLimits(t, map[string]int64{"eur": 1000})
+	f.requestRefundApproval(f.paidCharge(), 1)
+}
+
+func TestApprove_RequiresAnIndependentOperator(t *testing.T) {
+	t.Parallel()
+	f := newFixtureWithLimits(t, tenDollars)
+	password := auth.PasswordParams{Password: auth.NewPassword()}
+	require.NoError(t, auth.NewStore(f.Pool).SetPassword(t.Context(), ada, "reset", bob.ID, password))
+
+	for id, steps := range map[string]struct{ approve, reject stepFunc }{
+		f.requestRefundApproval(f.paidCharge(), 1500): {f.approve, f.actions.Reject},
+		f.startBulk(actions.Replay, f.stuckCharge()):  {f.actions.ApproveBulk, f.actions.RejectBulk},
+	} {
+		for _, approver := range []auth.Actor{ada, bob, vic} {
+			requireKind(t, apperr.Forbidden, f.step(steps.approve, id, approver))
+		}
+		requireKind(t, apperr.Forbidden, f.step(steps.reject, id, vic))
+		require.NoError(t, f.step(steps.approve, id, auth.Actor{ID: "usr_eve", Name: "Eve", Role: auth.Operator}))
+	}
+}
+
+func TestApprove_DecidesOnce(t *testing.T) {
+	t.Parallel()
+	f := newFixtureWithLimits(t, tenDollars)
+	approved := 0
+	for range 4 {
+		id := f.requestRefundApproval(f.paidCharge(), 1500)
+		steps := []stepFunc{f.actions.Reject, f.approve}
+		winners := race(t, 8, func(i int) error { return f.step(steps[i%2], id, bob) })
+		require.Len(t, winners, 1)
+		approved += winners[0] % 2
+	}
+	f.drain()
+	require.Len(t, f.Refunded(), approved)
+}
+
+func TestApprove_RechecksAvailability(t *testing.T) {
+	t.Parallel()
+	f := newFixtureWithLimits(t, tenDollars)
+	key := f.paidCharge()
+	id := f.requestRefundApproval(key, 3600)
+	require.Contains(t, f.describe(actions.Refund, key).Unavailable, "awaiting approval")
+
+	f.Exec(`UPDATE approval_requests SET requested_at = now() - interval '25 hours'`)
+	rival := f.requestRefundApproval(key, 3600)
+	f.Exec(`UPDATE approval_requests SET requested_at = now()`)
+	require.NoError(t, f.step(f.approve, rival, bob))
+	requireKind(t, apperr.Conflict, f.step(f.approve, id, bob))
+	require.NoError(t, f.step(f.actions.Reject, id, bob), "a failed approval leaves the request pending")
+	f.drain()
+	require.Equal(t, []int64{3600}, f.Refunded())
+}
+
+func TestDeferredActions_UseTheRequestersCurrentRole(t *testing.T) {
+	t.Parallel()
+	f := newFixtureWithLimits(t, tenDollars)
+	key := f.paidCharge()
+	id := f.requestRefundApproval(key, 1500)
+	for _, change := range []string{`role = 'viewer'`, `role = 'admin', disabled_at = now()`} {
+		bulkID := f.startBulk(actions.Replay, key)
+		f.Exec(`UPDATE users SET ` + change + ` WHERE id = 'usr_ada'`)
+		requireKind(t, apperr.Forbidden, f.step(f.approve, id, bob))
+		f.requireRun(bulkID, states{"rejected": 1})
+	}
+	require.Zero(t, f.Count(`SELECT count(*) FROM refunds`)+f.audited(`action = 'replay'`))
+
+	f.Exec(`UPDATE users SET disabled_at = NULL`)
+	require.NoError(t, f.step(f.approve, id, bob))
+	f.requireRun(f.startBulk(actions.Replay, key), states{"done": 1})
+	require.Equal(t, 2, f.audited(`actor_id = 'usr_ada' AND actor_role = 'admin'`))
+}
+
+func TestPendingApprovals_ExpireButStayListed(t *testing.T) {
+	t.Parallel()
+	f := newFixtureWithLimits(t, tenDollars)
+	ids := []string{f.startBulk(actions.Replay, f.stuckCharge()), f.requestRefundApproval(f.paidCharge(), 0)}
+	f.Advance(25 * time.Hour)
+	ids = append(ids, f.startBulk(actions.Replay, f.stuckCharge()))
+
+	var cursor actions.ApprovalCursor
+	for i, id := range ids {
+		page, err := f.actions.PendingApprovals(t.Context(), cursor, 1)
+		require.NoError(t, err)
+		require.Equal(t, id, page[0].ID)
+		require.Equal(t, i < 2, page[0].Expired)
+		cursor = actions.ApprovalCursor{RequestedAt: page[0].RequestedAt, ID: id}
+	}
+	count, err := f.actions.CountPendingApprovals(t.Context(), 100)
+	require.NoError(t, err)
+	require.Equal(t, 1, count)
+
+	require.ErrorContains(t, f.step(f.actions.ApproveBulk, ids[0], bob), "expired")
+	require.ErrorContains(t, f.step(f.approve, ids[1], bob), "expired")
+	require.NoError(t, f.step(f.actions.RejectBulk, ids[0], bob))
+	require.ErrorIs(t, f.runBulk(ids[0]), operations.ErrNotFound)
+}

@@ -1,0 +1,309 @@
+package actions
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"shop/internal/backoffice/auth"
+	"shop/internal/idempotency"
+	"shop/internal/operations"
+	"shop/internal/payments"
+	"shop/internal/platform/money"
+	"shop/internal/platform/postgres"
+	"shop/internal/receipts"
+	"shop/internal/webhooks"
+)
+
+// Action describes what an action would do now.
+type Action struct {
+	Name        Name
+	Description string
+	Unavailable string // why the action is not allowed; empty if it is
+
+	Amount       money.Money          // the most that it can move, now or when a worker runs it
+	Partial      bool                 // it accepts Request.Amount
+	Outcomes     []operations.Outcome // the choices for Request.Outcome, if any
+	Irreversible bool                 // it requires Request.Confirmed
+
+	RequiresApproval  bool        // the full Amount requires dual approval
+	ApprovalThreshold money.Money // the largest partial amount that does not
+}
+
+// List returns the actions that apply to op, including those that are unavailable to the actor right now.
+func (s *Service) List(ctx context.Context, op operations.Operation, by auth.Actor) ([]Action, error) {
+	t, err := s.loadTarget(ctx, s.config.Pool, op)
+	if err != nil {
+		return nil, err
+	}
+	var list []Action
+	for _, name := range All {
+		if t.supports(name) {
+			list = append(list, s.describeFor(t, name, by))
+		}
+	}
+	return list, nil
+}
+
+// Describe returns one action on op. An action that does not apply to op is unavailable.
+func (s *Service) Describe(ctx context.Context, op operations.Operation, name Name, by auth.Actor) (Action, error) {
+	t, err := s.loadTarget(ctx, s.config.Pool, op)
+	return s.describeFor(t, name, by), err
+}
+
+// DescribeReturn returns the ReturnPayment action for a PaymentIntent, which need not have an operation.
+func (s *Service) DescribeReturn(ctx context.Context, intentID string, by auth.Actor) (Action, error) {
+	amount, err := payments.OpenOrphan(ctx, s.config.Pool, intentID)
+	return s.describeFor(orphanTarget(intentID, amount), ReturnPayment, by), err
+}
+
+// describeFor adds the role check and dual approval to t.describe.
+func (s *Service) describeFor(t target, name Name, by auth.Actor) Action {
+	a := t.describe(name)
+	a.Name = name
+	if err := by.Require(auth.Operator); err != nil {
+		a.Unavailable = err.Error()
+	}
+	a.RequiresApproval = s.exceedsLimit(t.countedAmount(name, a.Amount))
+	if a.RequiresApproval && name == Refund {
+		left := s.config.DualApprovalAbove[a.Amount.Currency] - t.refunded()
+		a.ApprovalThreshold = money.Money{Amount: max(0, left), Currency: a.Amount.Currency}
+	}
+	return a
+}
+
+// target is an operation with the related state that determines which actions are available.
+type target struct {
+	operations.Operation
+	amount       money.Money // what the operation itself moves
+	leaseExpired bool
+	keyExpired   bool // Stripe may have dropped the idempotency key
+
+	payment          payments.Payment // made by a successful charge
+	awaitingApproval int64            // requested refunds of payment, in minor units
+	orphan           money.Money      // the payment that an event is about, if it has no order
+}
+
+// newTarget fills in what follows from op alone, which is all that bulk actions need.
+func (s *Service) newTarget(op operations.Operation, now time.Time) target {
+	amount, _ := payments.OperationAmount(op) // an operation with invalid parameters cannot move money
+	return target{
+		Operation:    op,
+		amount:       amount,
+		leaseExpired: op.State == operations.Running && !op.DueAt.After(now),
+		keyExpired:   op.FirstSentAt != nil && now.Sub(*op.FirstSentAt) > s.config.KeyWindow,
+	}
+}
+
+func (s *Service) loadTarget(ctx context.Context, db postgres.DB, op operations.Operation) (target, error) {
+	now, err := postgres.Now(ctx, db)
+	if err != nil {
+		return target{}, err
+	}
+	t := s.newTarget(op, now)
+	switch {
+	case op.Kind == payments.EventKind:
+		t.orphan, err = payments.OpenOrphan(ctx, db, op.SubjectID)
+	case op.Kind == payments.ChargeKind && op.Succeeded():
+		if t.payment, _, err = payments.PaymentByKey(ctx, db, op.Key); err == nil {
+			t.awaitingApproval, err = refundsAwaitingApproval(ctx, db, op.Key)
+		}
+	}
+	return t, err
+}
+
+func orphanTarget(intentID string, amount money.Money) target {
+	subject := operations.Operation{SubjectType: payments.SubjectPaymentIntent, SubjectID: intentID}
+	return target{Operation: subject, orphan: amount}
+}
+
+func (t target) movesMoney() bool {
+	switch t.Kind {
+	case payments.ChargeKind, payments.RefundKind, payments.CaptureKind, payments.VoidKind, payments.ReturnKind:
+		return true
+	}
+	return false
+}
+
+// isMessage reports whether the operation sends an email or a webhook, whose delivery cannot be looked up.
+func (t target) isMessage() bool {
+	return t.Kind == webhooks.DeliveryKind || t.Kind == webhooks.NoticeKind || slices.Contains(receipts.Kinds(), t.Kind)
+}
+
+func (t target) inProgress() bool { return t.State != operations.Done && t.State != operations.Stuck }
+
+func (t target) mayHaveHappened() bool { return t.OutcomeUnknown || t.State == operations.Running }
+
+func (t target) refunded() int64 { return t.payment.Amount.Amount - t.payment.Refundable().Amount }
+
+// countedAmount returns the amount to compare with the dual approval limit.
+func (t target) countedAmount(name Name, amount money.Money) money.Money {
+	switch {
+	case name == Capture:
+		return t.payment.Capturable() // a partial capture releases the rest
+	case name == Refund && amount.Amount > 0:
+		amount.Amount += t.refunded() // splitting a refund must not avoid approval
+	}
+	return amount
+}
+
+func (t target) supports(name Name) bool {
+	switch name {
+	case Replay:
+		return true
+	case CheckStatus:
+		return t.movesMoney()
+	case ReleaseLease:
+		return t.State == operations.Running
+	case Abandon:
+		return t.State != operations.Done && (t.movesMoney() || t.isMessage() || t.Kind == payments.EventKind)
+	case Capture, Void:
+		return t.payment.Capturable().Amount > 0
+	case Refund:
+		return t.Kind == payments.ChargeKind
+	case ReturnPayment:
+		return t.orphan.Amount > 0
+	case ResendReceipt:
+		return receipts.IsReceipt(t.Kind)
+	case Recheck:
+		return t.Kind == payments.EventKind && t.State == operations.Done
+	case Redeliver:
+		return t.Kind == webhooks.DeliveryKind
+	}
+	return false
+}
+
+func unavailable(format string, args ...any) Action {
+	return Action{Unavailable: fmt.Sprintf(format, args...)}
+}
+
+// describe is the one place that decides whether an action is safe.
+func (t target) describe(name Name) Action {
+	switch {
+	case !t.supports(name) && name == ReturnPayment:
+		return unavailable("%s has already been returned, or belongs to an order.", t.SubjectID)
+	case !t.supports(name):
+		return unavailable("This action does not apply to the operation in its current state.")
+	case t.State == operations.Running && !t.leaseExpired:
+		return unavailable("%s holds the lease until %s.", t.Owner, t.DueAt.UTC().Format("15:04:05 UTC"))
+	case t.leaseExpired && name != ReleaseLease:
+		return unavailable("The lease has expired. Release it first.")
+	case t.inProgress() && (name == ResendReceipt || name == Redeliver):
+		return unavailable("The original is still being sent. Replay it to retry now.")
+	}
+
+	switch name {
+	case Replay:
+		return t.describeReplay()
+	case CheckStatus:
+		return t.describeCheckStatus()
+	case ReleaseLease:
+		return t.describeRequeue("Ends the expired lease of " + t.Owner + " and requeues the operation.")
+	case Abandon:
+		return t.describeAbandon()
+	case Refund:
+		return t.describeRefund()
+	case Capture:
+		return Action{
+			Amount: t.payment.Capturable(), Partial: true, Irreversible: true,
+			Description: fmt.Sprintf("Captures up to %s and releases the rest.", t.payment.Capturable()),
+		}
+	case Void:
+		return Action{
+			Amount: t.payment.Capturable(), Irreversible: true,
+			Description: fmt.Sprintf("Releases the authorization of %s and cancels the order.", t.payment.Capturable()),
+		}
+	case ReturnPayment:
+		return Action{
+			Amount: t.orphan, Irreversible: true,
+			Description: fmt.Sprintf("Refunds or voids %s (%s), which has no order.", t.SubjectID, t.orphan),
+		}
+	case ResendReceipt:
+		return Action{Description: "Emails the customer another copy of the receipt."}
+	case Redeliver:
+		return Action{Description: "Sends the event to the endpoint again, with the same webhook-id."}
+	default:
+		return Action{Description: "Matches the event to its payment again and syncs that payment with Stripe."}
+	}
+}
+
+func (t target) describeReplay() Action {
+	switch {
+	case t.Kind == idempotency.RequestKind || t.Kind == idempotency.FormKind:
+		return unavailable("Only the client can replay a request, with the same Idempotency-Key or form token.")
+	case t.Kind == BulkKind && t.State != operations.Stuck:
+		return unavailable("A bulk action can be replayed only when it is stuck. See its page for progress.")
+	case t.State == operations.Done:
+		return Action{Description: "Returns the stored result and counts a replay. Nothing is sent."}
+	case t.movesMoney() && t.keyExpired && (t.OutcomeUnknown || t.inProgress()):
+		return unavailable("The idempotency key may have expired at Stripe. Check the status instead.")
+	}
+	return t.describeRequeue("Requeues the operation with the same key.")
+}
+
+func (t target) describeCheckStatus() Action {
+	switch {
+	case t.State == operations.Done:
+		return unavailable("The operation is done. See its stored result.")
+	case t.Attempts == 0 && !t.OutcomeUnknown:
+		return unavailable("No request to Stripe has been recorded. Replay the operation instead.")
+	}
+	return t.describeRequeue("Fetches the outcome from Stripe, and continues the operation if that is safe.")
+}
+
+// describeRequeue adds the consequences of running the operation again.
+func (t target) describeRequeue(description string) Action {
+	switch {
+	case t.amount.Amount > 0:
+		description += fmt.Sprintf(" It moves at most %s, including earlier attempts.", t.amount)
+	case t.Kind == webhooks.DeliveryKind && t.mayHaveHappened():
+		description += " The endpoint may receive a duplicate with the same webhook-id."
+	case t.isMessage() && t.mayHaveHappened():
+		description += " Over SMTP, the recipient may receive a duplicate with the same Message-ID."
+	}
+	return Action{Description: description, Amount: t.amount}
+}
+
+func (t target) describeAbandon() Action {
+	switch {
+	case t.movesMoney() && t.OutcomeUnknown:
+		return unavailable("The outcome is unknown. Check the status first.")
+	case t.movesMoney() && t.ProviderRef != "":
+		return unavailable("%s exists at Stripe. Check the status instead.", t.ProviderRef)
+	case t.inProgress() && t.Kind != payments.EventKind && (t.Attempts > 0 || t.Kind == webhooks.DeliveryKind):
+		return unavailable("The operation is still being retried.")
+	}
+
+	description := "Permanently ends the operation with the outcome you select."
+	switch {
+	case t.Kind == payments.ChargeKind && payments.IsInitialCharge(t.Operation):
+		description += " The order's payment fails, and the customer can try another card."
+	case t.movesMoney():
+		description += " The amount can then be requested again."
+	case t.isMessage() && t.OutcomeUnknown:
+		description += " An earlier attempt may have been delivered."
+	}
+	outcomes := []operations.Outcome{operations.Failed, operations.Canceled}
+	return Action{Description: description, Irreversible: true, Outcomes: outcomes}
+}
+
+func (t target) describeRefund() Action {
+	available := t.payment.Refundable()
+	switch {
+	case t.payment.Amount.Amount == 0:
+		return unavailable("Nothing has been captured.")
+	case available.Amount == 0:
+		return unavailable("The payment is fully refunded, including pending refunds.")
+	case available.Amount <= t.awaitingApproval:
+		return unavailable("A refund of the remaining %s is awaiting approval.", available)
+	}
+
+	available.Amount -= t.awaitingApproval
+	description := fmt.Sprintf("Refunds up to %s of the %s captured.", available, t.payment.Amount)
+	if t.awaitingApproval > 0 {
+		pending := money.Money{Amount: t.awaitingApproval, Currency: available.Currency}
+		description += fmt.Sprintf(" Another %s is awaiting approval.", pending)
+	}
+	return Action{Description: description, Amount: available, Partial: true, Irreversible: true}
+}

@@ -1,0 +1,184 @@
+package actions_test
+
+import (
+	"context"
+	"crypto/rand"
+	"sync"
+	"testing"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/stretchr/testify/require"
+
+	"shop/internal/backoffice/actions"
+	"shop/internal/backoffice/auth"
+	"shop/internal/operations"
+	"shop/internal/orders"
+	"shop/internal/payments"
+	"shop/internal/payments/paymentstest"
+	"shop/internal/platform/apperr"
+	"shop/internal/platform/postgres"
+	"shop/internal/receipts"
+)
+
+var (
+	ada = auth.Actor{ID: "usr_ada", Name: "Ada", Role: auth.Operator}
+	bob = auth.Actor{ID: "usr_bob", Name: "Bob", Role: auth.Operator}
+	vic = auth.Actor{ID: "usr_vic", Name: "Vic", Role: auth.Viewer}
+)
+
+// fixture is an installation without workers. Every order is for $36.00.
+type fixture struct {
+	*paymentstest.Fixture
+	actions *actions.Service
+}
+
+func newFixture(t *testing.T) *fixture { return newFixtureWithLimits(t, nil) }
+
+func newFixtureWithLimits(t *testing.T, dualApprovalAbove map[string]int64) *fixture {
+	f := &fixture{Fixture: paymentstest.New(t)}
+	f.actions = actions.NewService(actions.Config{
+		Pool: f.Pool, Ops: f.Ops, Orders: f.Orders, Installation: f.Installation, Log: f.Log,
+		DualApprovalAbove: dualApprovalAbove,
+	})
+	for _, a := range []auth.Actor{ada, bob, vic} {
+		f.Exec(`INSERT INTO users (id, email, name, role) VALUES ($1, $1, $2, $3)`, a.ID, a.Name, a.Role)
+	}
+	return f
+}
+
+func chargeOf(order orders.Order) operations.Key { return payments.InitialChargeKey(order.PublicID, 1) }
+
+func (f *fixture) paidCharge() operations.Key { return chargeOf(f.Paid()) }
+
+func (f *fixture) pendingCharge() operations.Key {
+	_, key := f.Place(paymentstest.Visa)
+	return key
+}
+
+// unknownCharge succeeded at Stripe, but the response was lost.
+func (f *fixture) unknownCharge() operations.Key {
+	return f.LoseResponse(f.pendingCharge(), paymentstest.ConfirmIntent).Key
+}
+
+// stuckCharge was sent and definitely rejected.
+func (f *fixture) stuckCharge() operations.Key { return f.markStuck(f.pendingCharge()) }
+
+func (f *fixture) markStuck(key operations.Key) operations.Key {
+	f.Exec(`
+		UPDATE operations
+		SET state = 'stuck', due_at = NULL, error = 'rejected', attempts = 1, first_sent_at = now()
+		WHERE op_key = $1`, key)
+	return key
+}
+
+// claim leaves an operation running, as a frozen worker would.
+func (f *fixture) claim(key operations.Key) (lease *operations.Lease) {
+	_, _ = f.Ops.Do(f.T.Context(), key, operations.DoOptions{Force: true},
+		func(_ context.Context, l *operations.Lease) error { lease = l; return nil })
+	require.NotNil(f.T, lease)
+	return lease
+}
+
+func (f *fixture) expireLeases() {
+	f.Exec(`UPDATE operations SET due_at = now() WHERE state = 'running'`)
+}
+
+func (f *fixture) plan(kind string, params any) (key operations.Key) {
+	f.InTx(func(tx pgx.Tx) error {
+		spec := operations.Spec{Kind: kind, Identity: rand.Text(), SubjectType: "order", SubjectID: "1", Params: params}
+		key, _ = spec.Key()
+		_, err := f.Ops.Plan(f.T.Context(), tx, operations.SourceRelay, spec)
+		return err
+	})
+	return key
+}
+
+func (f *fixture) stuckReceipt() operations.Key {
+	return f.markStuck(f.plan(receipts.Kind, map[string]any{"order_id": 1, "receipt": "paid"}))
+}
+
+// drain runs the pending payment operations and checks the invariants.
+func (f *fixture) drain() {
+	f.T.Helper()
+	pending, err := f.Ops.Queries().List(f.T.Context(), operations.Filter{State: operations.Pending})
+	require.NoError(f.T, err)
+	for _, op := range pending {
+		f.Succeed(op.Key)
+	}
+	f.RequireInvariants()
+}
+
+func (f *fixture) describe(name actions.Name, key operations.Key) actions.Action {
+	action, err := f.actions.Describe(f.T.Context(), f.Op(key), name, ada)
+	require.NoError(f.T, err)
+	return action
+}
+
+func request(name actions.Name, key operations.Key) actions.Request {
+	return actions.Request{
+		ID: actions.NewID(), Name: name, Key: key, Actor: ada, Reason: "ticket 4711",
+		Outcome: operations.Canceled, Confirmed: true,
+	}
+}
+
+func refund(key operations.Key, amount int64) actions.Request {
+	r := request(actions.Refund, key)
+	r.Amount = amount
+	return r
+}
+
+func (f *fixture) try(r actions.Request) error {
+	return postgres.InTx(f.T.Context(), f.Pool, func(tx pgx.Tx) error {
+		_, err := f.actions.Perform(f.T.Context(), tx, r)
+		return err
+	})
+}
+
+func (f *fixture) perform(r actions.Request) (result actions.Result) {
+	f.T.Helper()
+	f.InTx(func(tx pgx.Tx) (err error) {
+		result, err = f.actions.Perform(f.T.Context(), tx, r)
+		return err
+	})
+	return result
+}
+
+type stepFunc func(ctx context.Context, tx pgx.Tx, id string, by auth.Actor, reason string) error
+
+// step calls a method such as StartBulk in its own transaction.
+func (f *fixture) step(fn stepFunc, id string, by auth.Actor) error {
+	return postgres.InTx(f.T.Context(), f.Pool, func(tx pgx.Tx) error { return fn(f.T.Context(), tx, id, by, "ok") })
+}
+
+func (f *fixture) approve(ctx context.Context, tx pgx.Tx, id string, by auth.Actor, reason string) error {
+	_, err := f.actions.Approve(ctx, tx, id, by, reason)
+	return err
+}
+
+func (f *fixture) audited(where string, args ...any) int {
+	return f.Count(`SELECT count(*) FROM audit_entries WHERE `+where, args...)
+}
+
+func requireKind(t *testing.T, want apperr.Kind, err error) {
+	t.Helper()
+	require.Equal(t, want, apperr.KindOf(err), "error: %v", err)
+}
+
+// race calls fn n times concurrently and returns the indexes that succeeded. The others must get a Conflict error.
+func race(t *testing.T, n int, fn func(i int) error) (winners []int) {
+	t.Helper()
+	errs := make([]error, n)
+	var wg sync.WaitGroup
+	for i := range n {
+		wg.Go(func() { errs[i] = fn(i) })
+	}
+	wg.Wait()
+	for i, err := range errs {
+		if err == nil {
+			winners = append(winners, i)
+		} else {
+			requireKind(t, apperr.Conflict, err)
+		}
+	}
+	return winners
+}
