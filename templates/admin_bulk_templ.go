@@ -276,7 +276,7 @@ func bulkPick(v AdminBulkNewView) templ.Component {
 				return templ_7745c5c3_Err
 			}
 		}
-		templ_7745c5c3_Err = templruntime.WriteString(templ_7745c5c3_Buffer, 23, "<div class=\"list-foot\"><button class=\"button\" type=\"submit\" name=\"which\" value=\"ticked\">Plan for those that are ticked</button> ")
+		templ_7745c5c3_Err = templruntime.WriteString(templ_7745c5c3_Buffer, 23, "<div class=\"list-foot\"><button class=\"button\" type=\"submit\" name=\"which\" value=\"selected\">Plan for those that are ticked</button> ")
 		if templ_7745c5c3_Err != nil {
 			return templ_7745c5c3_Err
 		}
@@ -619,7 +619,7 @@ func AdminBulkPage(v AdminBulkView) templ.Component {
 					return templ_7745c5c3_Err
 				}
 			}
-			if v.State == "planning" || v.State == "planned" || v.State == "asked" {
+			if v.State == "planning" || v.State == "planned" || v.State == "awaiting_approval" {
 				templ_7745c5c3_Err = templruntime.WriteString(templ_7745c5c3_Buffer, 51, "<ul class=\"plan\">")
 				if templ_7745c5c3_Err != nil {
 					return templ_7745c5c3_Err
@@ -1192,7 +1192,7 @@ func bulkForm(v AdminBulkView) templ.Component {
 				return templ_7745c5c3_Err
 			}
 		}
-		if v.State == "asked" {
+		if v.State == "awaiting_approval" {
 			templ_7745c5c3_Err = templruntime.WriteString(templ_7745c5c3_Buffer, 104, "<form class=\"panel act narrow\" method=\"post\" action=\"")
 			if templ_7745c5c3_Err != nil {
 				return templ_7745c5c3_Err

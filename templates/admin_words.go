@@ -5,9 +5,9 @@ import "strings"
 // ActionWords turns the name of an action in the audit log into a title.
 func ActionWords(action string) string {
 	known := map[string]string{
-		"replay": "Replayed", "look_up": "Looked up at the provider", "release": "Lease released", "give_up": "Given up",
-		"refund": "Refund asked for", "give_back": "Money of nobody given back", "resend_receipt": "Receipt sent again", "recheck": "Event checked again", "redeliver": "Webhook delivered again", "publish": "Message published again",
-		"sign_in": "Signed in", "sign_in.code_refused": "Wrong code after the right password", "user.add": "Account added", "user.role": "Role changed", "user.disable": "Account disabled",
+		"replay": "Replayed", "check_status": "Status checked", "release_lease": "Lease released", "abandon": "Abandoned",
+		"refund": "Refund asked for", "return_payment": "Orphan payment returned", "resend_receipt": "Receipt sent again", "recheck": "Event checked again", "redeliver": "Webhook delivered again", "republish": "Message republished",
+		"sign_in": "Signed in", "sign_in.wrong_code": "Wrong code after the right password", "user.add": "Account added", "user.role": "Role changed", "user.disable": "Account disabled",
 		"user.enable": "Account enabled", "user.password": "Password changed", "user.second_factor": "Second factor changed",
 		"user.sign_out_everywhere": "Signed out everywhere", "bulk": "Bulk started", "request.bulk": "Second person asked for: bulk", "bulk.stop": "Bulk stopped", "job.retry": "Jobs retried", "key.add": "API key made", "capture": "Capture asked for", "void": "Void asked for", "charge": "Further charge asked for", "key.revoke": "API key revoked", "job.cancel": "Jobs canceled", "job.delete": "Jobs deleted", "queue.pause": "Queue paused",
 		"queue.resume": "Queue resumed",
@@ -62,12 +62,10 @@ func bulkTitle(v AdminBulkView) string {
 		return "The plan, which is not whole yet"
 	case "planned":
 		return "The plan"
-	case "asked":
+	case "awaiting_approval":
 		return "The plan, which waits for a second person"
 	case "running":
 		return "Under way"
-	case "stopping":
-		return "Stopping"
 	case "stopped":
 		return "Stopped"
 	}
@@ -86,7 +84,7 @@ func bulkButton(v AdminBulkView) string {
 
 // bulkProgress says in a sentence how far a bulk has come.
 func bulkProgress(v AdminBulkView) string {
-	text := itoa(v.Done) + " done, " + itoa(v.Refused) + " refused"
+	text := itoa(v.Done) + " done, " + itoa(v.Refused) + " rejected"
 	if v.Failed > 0 {
 		text += ", " + itoa(v.Failed) + " failed"
 	}

@@ -15,7 +15,7 @@ func endedBulkStories() []Story {
 		Action: "Replay", State: "done", Selection: "All that matched state=waiting.", By: "Ada Lovelace", Approver: "Grace Hopper", Reason: hostileName(),
 		Items: 37, Done: 35, Refused: 1, Failed: 1, MayAct: true, Operation: "/admin/operations/x", Rows: []BulkRow{
 			row("9f2c", "order 1042", "done", ""),
-			row("c41d", "order 1040", "refused", "worker-2@shop-7 is working on it and holds the lease until 18:53:26 UTC."),
+			row("c41d", "order 1040", "rejected", "worker-2@shop-7 is working on it and holds the lease until 18:53:26 UTC."),
 			row("03be", "order 1041", "failed", "locking operation 03be: the connection was lost")}}
 	stopped := done
 	stopped.State, stopped.Done, stopped.Skipped, stopped.Failed, stopped.Approver = "stopped", 22, 14, 0, ""

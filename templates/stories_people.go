@@ -12,8 +12,8 @@ func peopleStories() []Story {
 	in := AdminShell{Demo: true, SignedIn: true, Waiting: "2", Name: "Ada Lovelace", Role: "operator"}
 	wrong := Notice{Kind: NoticeDanger, Text: "The e-mail address or the password is not right."}
 	throttled := Notice{Kind: NoticeDanger, Title: "Too many attempts", Text: "Wait 28 seconds and try again. A right password is not taken before that either."}
-	act := AdminActionView{AdminShell: in, ListURL: "/admin/operations", List: "Operations", Operation: storyRows()[3], Action: AdminActionForm{Name: "look_up", Label: "Look up at the provider",
-		URL: "/admin/operations/x/actions/look_up", ActionID: "act_story", Does: "Asks the provider what became of it and records the answer."}}
+	act := AdminActionView{AdminShell: in, ListURL: "/admin/operations", List: "Operations", Operation: storyRows()[3], Action: AdminActionForm{Name: "check_status", Label: "Look up at the provider",
+		URL: "/admin/operations/x/actions/check_status", ActionID: "act_story", Does: "Asks the provider what became of it and records the answer."}}
 	refund := act
 	refund.Action = AdminActionForm{Name: "refund", Label: "Refund", URL: "/admin/operations/x/actions/refund", ActionID: "act_story", Final: true,
 		Amount: "40.00", Moves: money.Money{Amount: 8500, Currency: "usd"}, Does: "Gives money back to the card that was charged, as a refund operation of its own with its own key. Of $85.00, $85.00 can be given back."}
@@ -24,16 +24,16 @@ func peopleStories() []Story {
 	mistake := refund
 	mistake.Errors = []FieldError{{"amount", "Of this payment, $85.00 is left to give back."}, {"reason", "Say why; the reason is kept in the audit log."}}
 	giveUp := act
-	giveUp.Action = AdminActionForm{Name: "give_up", Label: "Give up", URL: "/admin/operations/x/actions/give_up", ActionID: "act_story", Final: true,
+	giveUp.Action = AdminActionForm{Name: "abandon", Label: "Give up", URL: "/admin/operations/x/actions/abandon", ActionID: "act_story", Final: true,
 		Outcomes: []string{"failed", "canceled"}, Does: "Ends the operation for good with the outcome that you choose. Every later delivery is answered with it."}
 	not := act
 	not.Action.Why = "Nobody knows whether it happened. Find out first: look it up at the provider."
 	entry := AdminAuditEntryView{AdminShell: in, Notice: Notice{Kind: NoticeOK, Title: "Done", Text: "A worker goes on with it within a second or two."},
-		Row: AuditRow{ID: 4711, At: storyNow, Actor: "Ada Lovelace", Role: "operator", Action: "look_up", Reason: hostileName(), Subject: "order 1038",
+		Row: AuditRow{ID: 4711, At: storyNow, Actor: "Ada Lovelace", Role: "operator", Action: "check_status", Reason: hostileName(), Subject: "order 1038",
 			OpKey: strings.Repeat("7aa0", 16), RequestID: "req_story"},
 		Changes: []AuditChange{{"state", "stuck", "pending"}, {"due at", "", "2026-11-30T12:00:00Z"}}}
 	asked := AskedRow{ID: "act_story", URL: "/admin/requests/act_story", Action: "refund", Amount: "$850.00", Subject: "order 1042", OperationURL: "/admin/operations/x",
-		Reason: "the lamp arrived broken, photos in ticket 4711", RequestedBy: "Ada Lovelace", RequestedAt: storyNow.Add(-20 * time.Minute), State: "open"}
+		Reason: "the lamp arrived broken, photos in ticket 4711", RequestedBy: "Ada Lovelace", RequestedAt: storyNow.Add(-20 * time.Minute), State: "pending"}
 	approved := asked
 	approved.State, approved.DecidedBy, approved.Decision = "approved", "Grace Hopper", "checked the photos"
 	account := AdminAccountView{AdminShell: in, Email: "ada@example.com", HasPassword: true}
@@ -64,7 +64,7 @@ func peopleStories() []Story {
 	bad.Kind, bad.Identity, bad.Problem = "charge", "{orderId: 1042}", "This is not JSON. Names and texts stand in double quotes."
 	choose := AdminBulkNewView{AdminShell: in, BulkID: "blk_story", Filter: "state=waiting", ListURL: "/admin/operations?state=waiting", Rows: storyRows(), Total: "37 operations",
 		Most: 100, Action: "replay", Actions: []BulkChoice{{"replay", "Replay", "Delivers each again under its own key. What is done answers from its stored result."},
-			{"look_up", "Look up at the provider", "Asks the provider what became of each; what has not happened goes on under its own key."}}}
+			{"check_status", "Look up at the provider", "Asks the provider what became of each; what has not happened goes on under its own key."}}}
 	further := choose
 	further.After, further.Next, further.Elsewhere = "here", "there", storyRows()[:2]
 	further.Ticked = []string{further.Elsewhere[0].Key, further.Elsewhere[1].Key, further.Rows[2].Key}
@@ -76,21 +76,19 @@ func peopleStories() []Story {
 	bulk := AdminBulkView{AdminShell: in, Now: storyNow, ID: "blk_story", Action: "Replay", State: "planned", Selection: "All that matched state=waiting.", By: "Ada Lovelace",
 		Plan:  []string{"31 answer from the stored result; nothing is sent", "4 look up first what became of them", "2 are sent now", "At most ¥6,140 moves: the part that has not happened yet."},
 		Items: 37, Open: 37, Moves: "¥6,140", MayAct: true, Rows: []BulkRow{
-			{1, strings.Repeat("9f2c", 16), "order 1042", "Answer from the stored result", "", "open", "", ""},
-			{2, strings.Repeat("03be", 16), "order 1041", "Look up first", "¥1,535", "open", "", ""},
-			{3, strings.Repeat("c41d", 16), "order 1040", "Leave alone", "", "refused", "worker-2@shop-7 is working on it and holds the lease until 12:00:26 UTC.", ""}}}
+			{1, strings.Repeat("9f2c", 16), "order 1042", "Answer from the stored result", "", "pending", "", ""},
+			{2, strings.Repeat("03be", 16), "order 1041", "Look up first", "¥1,535", "pending", "", ""},
+			{3, strings.Repeat("c41d", 16), "order 1040", "Leave alone", "", "rejected", "worker-2@shop-7 is working on it and holds the lease until 12:00:26 UTC.", ""}}}
 	running := bulk
 	running.State, running.Open, running.Done, running.Refused, running.Reason, running.Operation = "running", 14, 22, 1, "all that expired", "/admin/operations/x"
 	running.Rows = append([]BulkRow(nil), bulk.Rows...)
 	running.Rows[0].State, running.Rows[0].EntryURL = "done", "/admin/audit/4711"
-	stopping := running
-	stopping.State = "stopping"
 	planning := bulk
 	planning.State = "planning"
 	bulkSecond := bulk
 	bulkSecond.Second = true
 	bulkAsked := bulkSecond
-	bulkAsked.State, bulkAsked.Reason = "asked", "all that expired"
+	bulkAsked.State, bulkAsked.Reason = "awaiting_approval", "all that expired"
 	keys := AdminKeysView{AdminShell: in, Now: storyNow, Rows: []KeyRow{
 		{"key_7f3a", "store", "q2mz", false, storyNow.Add(-90 * time.Hour), storyNow.Add(-time.Minute), false},
 		{"key_11c0", "acme-prints", "b4c5", true, storyNow.Add(-9 * time.Hour), time.Time{}, true}}}
@@ -145,7 +143,6 @@ func peopleStories() []Story {
 		{"bulk planned, two people", "People", AdminBulkPage(bulkSecond)},
 		{"bulk waits for approval", "People", AdminBulkPage(bulkAsked)},
 		{"bulk running", "People", AdminBulkPage(running)},
-		{"bulk stopping", "People", AdminBulkPage(stopping)},
 		{"jobs, the door", "People", AdminJobsPage(AdminJobsView{AdminShell: in, Minutes: 15})},
 		{"jobs, open to changes", "People", AdminJobsPage(AdminJobsView{AdminShell: in, Minutes: 15, Reason: hostileName(), Until: storyNow})},
 		{"key inspector", "People", AdminInspectorPage(inspector)},

@@ -274,7 +274,7 @@ func (r BulkRow) tone() NoticeKind {
 	switch r.State {
 	case "done":
 		return NoticeOK
-	case "refused":
+	case "rejected":
 		return NoticeWarn
 	case "failed":
 		return NoticeDanger

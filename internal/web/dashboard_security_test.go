@@ -194,7 +194,7 @@ func TestDashboard_RejectsInvalidFilters(t *testing.T) {
 		require.Equal(t, http.StatusNotFound, resp.StatusCode, filter)
 	}
 	resp, _ = d.post("/admin/bulk", url.Values{
-		"bulk_id": {bulk}, "action": {"replay"}, "which": {"ticked"}, "key": {string(d.charge), string(d.charge)},
+		"bulk_id": {bulk}, "action": {"replay"}, "which": {"selected"}, "key": {string(d.charge), string(d.charge)},
 	})
 	require.Equal(t, http.StatusSeeOther, resp.StatusCode, "a key may be selected twice")
 }

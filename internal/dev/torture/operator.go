@@ -165,7 +165,7 @@ func (c *client) runBulkAction(ctx context.Context) {
 	page := c.adminPage(ctx, "/admin/act-on-many?state="+pick(c.rnd, "pending", "running", "waiting", "done"))
 	fields := page.form("/admin/bulk")
 	fields.Set("action", pick(c.rnd, bulkActions...))
-	fields.Set("which", "ticked")
+	fields.Set("which", "selected")
 	for _, key := range page.attrs(`input[name="key"]`, "value") {
 		if c.rnd.IntN(2) == 0 {
 			fields.Add("key", key)

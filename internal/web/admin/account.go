@@ -3,233 +3,194 @@ package admin
 import (
 	"bytes"
 	"context"
+	"crypto/sha256"
 	"encoding/base64"
-	"errors"
 	"fmt"
 	"image/png"
 	"net/http"
-	"time"
 
 	"github.com/gin-gonic/gin"
+	"github.com/jackc/pgx/v5"
 	"github.com/pquerna/otp"
 
 	"shop/internal/backoffice/actions"
 	"shop/internal/backoffice/auth"
-	"shop/internal/platform/apperr"
+	"shop/internal/idempotency"
 	"shop/internal/web/httpx"
 	"shop/templates"
 )
 
-func (a *Admin) account(c *gin.Context) error {
-	v := templates.AdminAccountView{}
+func (a *Admin) accountPage(c *gin.Context) error {
+	var v templates.AdminAccountView
 	switch c.Query("done") {
 	case "password":
-		v.Notice = templates.Notice{Kind: templates.NoticeOK, Text: "Your password is changed. Every other session of yours has ended."}
+		v.Notice = accountChanged("Password changed.")
 	case "app":
-		v.Notice = templates.Notice{Kind: templates.NoticeOK, Text: "The app is removed. Every other session of yours has ended."}
+		v.Notice = accountChanged("Authenticator app removed.")
 	}
-	return a.accountPage(c, http.StatusOK, v)
+	return a.renderAccount(c, http.StatusOK, v)
 }
 
-func (a *Admin) accountPage(c *gin.Context, status int, v templates.AdminAccountView) error {
-	ctx := c.Request.Context()
-	u, err := a.Access.User(ctx, actorOf(c).ID)
+func (a *Admin) accountJSON(c *gin.Context) error {
+	left, err := a.Auth.RecoveryCodesLeft(c.Request.Context(), userOf(c))
 	if err != nil {
 		return err
 	}
-	if v.RecoveryLeft, err = a.Access.RecoveryCodesLeft(ctx, u); err != nil {
+	return writeJSON(c, fieldsObject(append(userFields(userOf(c)), data("recovery_codes_left", left))))
+}
+
+func (a *Admin) changePassword(c *gin.Context) error {
+	form, by := formOf(c), actorOf(c)
+	authErr := a.Auth.Reauthenticate(c.Request.Context(), userOf(c), form.Get("current"))
+	_, err := a.changeAccount(c, authErr, func(ctx context.Context, store *auth.Store) error {
+		return store.SetPassword(ctx, by, "changed by the user", by.ID, auth.PasswordParams{Password: form.Get("next")})
+	})
+	switch {
+	case err == nil:
+		return httpx.SeeOther(c, accountPath+"?done=password")
+	case authErr != nil:
+		return a.rejectAccountForm(c, "current", err)
+	}
+	return a.rejectAccountForm(c, "next", err)
+}
+
+// enrollTOTP requires the password, because a stolen session could otherwise lock the user out.
+func (a *Admin) enrollTOTP(c *gin.Context) error {
+	if err := a.checkPassword(c, "app_password"); err != nil {
+		return a.rejectAccountForm(c, "app_password", err)
+	}
+	key, err := a.Auth.EnrollTOTP(c.Request.Context(), userOf(c))
+	if err != nil {
 		return err
 	}
-	v.AdminShell, v.Email, v.HasPassword, v.HasApp = a.shell(c), u.Email, u.HasPassword, u.HasTOTP
+	return a.renderEnrollment(c, key, nil)
+}
+
+func (a *Admin) confirmTOTP(c *gin.Context) error {
+	ctx, form := c.Request.Context(), formOf(c)
+	key, authErr := a.Auth.PendingTOTP(ctx, userOf(c), form.Get("secret"))
+	if authErr == nil {
+		authErr = a.Auth.CountCodeAttempt(ctx, userOf(c).ID)
+	}
+
+	v := templates.AdminAccountView{Notice: accountChanged("Authenticator app enabled.")}
+	replayed, err := a.changeAccount(c, authErr, func(ctx context.Context, store *auth.Store) (err error) {
+		v.RecoveryCodes, err = store.ConfirmTOTP(ctx, actorOf(c), form.Get("code"))
+		return err
+	})
+	switch {
+	case err != nil && key != nil:
+		return a.renderEnrollment(c, key, err)
+	case err != nil:
+		return err
+	case replayed:
+		v = templates.AdminAccountView{
+			Notice: alreadySubmitted("If you missed the recovery codes, remove the app and set it up again."),
+		}
+	}
+	return a.renderAccount(c, http.StatusOK, v) // no redirect, because the recovery codes are not stored
+}
+
+func (a *Admin) removeTOTP(c *gin.Context) error {
+	field, authErr := "remove_password", a.checkPassword(c, "remove_password")
+	if authErr == nil {
+		field, authErr = "remove_code", a.Auth.CountCodeAttempt(c.Request.Context(), userOf(c).ID)
+	}
+	_, err := a.changeAccount(c, authErr, func(ctx context.Context, store *auth.Store) error {
+		return store.RemoveTOTP(ctx, actorOf(c), formOf(c).Get("remove_code"))
+	})
+	if err != nil {
+		return a.rejectAccountForm(c, field, err)
+	}
+	return httpx.SeeOther(c, accountPath+"?done=app")
+}
+
+func (a *Admin) signOutEverywhere(c *gin.Context) error {
+	by := actorOf(c)
+	_, err := a.submit(c, func(ctx context.Context, tx pgx.Tx) (idempotency.Response, error) {
+		return redirectTo("/admin/sign-in"), a.Auth.WithTx(tx).RevokeSessions(ctx, by, "requested by the user", by.ID)
+	})
+	if err != nil {
+		return err
+	}
+	return a.signOut(c)
+}
+
+// changeAccount submits a change to the user's own account. The change revokes all of the user's sessions;
+// changeAccount then rotates the one that submitted it.
+//
+// authErr is the result of checking the form's credentials. It does not prevent a replay, because the first
+// submission may have replaced those credentials.
+func (a *Admin) changeAccount(
+	c *gin.Context, authErr error, change func(context.Context, *auth.Store) error,
+) (replayed bool, err error) {
+	// The stored response names the one session that may continue, and the one epoch that it may move to.
+	ctx, before := c.Request.Context(), userOf(c)
+	rotation := func(epoch int64) string {
+		return fmt.Sprintf("%x", sha256.Sum256(fmt.Append(nil, a.sessions.Token(ctx), " ", epoch)))
+	}
+	result, err := a.submit(c, func(ctx context.Context, tx pgx.Tx) (idempotency.Response, error) {
+		response := idempotency.Response{Status: http.StatusOK, Body: rotation(before.Epoch + 1)}
+		if authErr != nil {
+			return response, authErr
+		}
+		return response, change(ctx, a.Auth.WithTx(tx))
+	})
+	if err != nil {
+		return false, err
+	}
+
+	after, err := a.Auth.User(ctx, before.ID)
+	if err != nil || after.Epoch == before.Epoch { // a replay from a session that is already current
+		return result.Replayed, err
+	}
+	if result.Body != rotation(after.Epoch) {
+		return false, auth.ErrSessionRevoked
+	}
+	if err := a.rememberBrowser(c, after); err != nil {
+		return false, err
+	}
+	c.Set(userContextKey, after)
+	return result.Replayed, a.rotateSession(c, after.Epoch)
+}
+
+func accountChanged(text string) templates.Notice {
+	return templates.Notice{Kind: templates.NoticeOK, Text: text + " Your other sessions have been signed out."}
+}
+
+func (a *Admin) rejectAccountForm(c *gin.Context, field string, err error) error {
+	problem, err := asFormError(err)
+	if err != nil {
+		return err
+	}
+	return a.renderAccount(c, problem.status, templates.AdminAccountView{Errors: problem.forField(field)})
+}
+
+func (a *Admin) renderAccount(c *gin.Context, status int, v templates.AdminAccountView) (err error) {
+	user := userOf(c)
+	if v.RecoveryLeft, err = a.Auth.RecoveryCodesLeft(c.Request.Context(), user); err != nil {
+		return err
+	}
+	v.AdminShell, v.Email, v.HasPassword, v.HasApp = a.shell(c), user.Email, user.HasPassword, user.HasTOTP
 	v.PasswordForm, v.AppForm, v.SignOutForm = actions.NewID(), actions.NewID(), actions.NewID()
 	return httpx.Render(c, status, templates.AdminAccountPage(v))
 }
 
-// accountAPI is the same for programs.
-func (a *Admin) accountAPI(c *gin.Context) error {
-	u, err := a.Access.User(c.Request.Context(), actorOf(c).ID)
+func (a *Admin) renderEnrollment(c *gin.Context, key *otp.Key, submitErr error) error {
+	problem, err := asFormError(submitErr)
 	if err != nil {
 		return err
 	}
-	left, err := a.Access.RecoveryCodesLeft(c.Request.Context(), u)
+	var encoded bytes.Buffer
+	qr, err := key.Image(440, 440)
+	if err == nil {
+		err = png.Encode(&encoded, qr)
+	}
 	if err != nil {
-		return err
+		return fmt.Errorf("generating a QR code: %w", err)
 	}
-	return writeJSON(c, object{{"id", u.ID}, {"email", u.Email}, {"name", u.Name}, {"role", u.Role}, {"has_password", u.HasPassword}, {"second_factor", u.HasTOTP},
-		{"recovery_codes_left", left}, {"created_at", u.CreatedAt}, {"last_sign_in_at", u.LastSignInAt}})
-}
-
-// sentBefore says whether a form was refused because it has made its change. Its
-// second copy is answered like the first, whose answer the browser may have dropped.
-func sentBefore(err error) bool {
-	_, ok := errors.AsType[*auth.RepeatedError](err)
-	return ok
-}
-
-// renew goes on with the session in hand after a change by a form of people, which has
-// ended all and forgotten all browsers. It does not last longer for that: its end
-// counts from the sign-in. A session that somebody else's change has ended is not renewed.
-func (a *Admin) renew(c *gin.Context, people *auth.Store) error {
-	u, err := people.GoOn(c.Request.Context(), actorOf(c).ID)
-	if err != nil {
-		return err
-	}
-	if u.Epoch == a.sessions.GetInt64(c.Request.Context(), epochKey) {
-		return nil // the form was sent again, with the session that it had left
-	}
-	if err := a.know(c, u); err != nil {
-		return err
-	}
-	until := a.sessions.Deadline(c.Request.Context())
-	c.Request = c.Request.WithContext(context.WithValue(c.Request.Context(), replaces{}, new(string)))
-	if err := a.become(c, u); err != nil {
-		return err
-	}
-	a.sessions.SetDeadline(c.Request.Context(), until)
-	return a.saveSession(c)
-}
-
-func (a *Admin) changePassword(c *gin.Context) error {
-	form, people, err := a.byForm(c)
-	if err != nil {
-		return err
-	}
-	u, err := a.Access.User(c.Request.Context(), actorOf(c).ID)
-	if err != nil {
-		return err
-	}
-	if err := people.ChangePassword(c.Request.Context(), u, form.Get("current"), form.Get("next")); err != nil && !sentBefore(err) {
-		return a.refuseChange(c, err, "current", "next")
-	}
-	if err := a.renew(c, people); err != nil {
-		return err
-	}
-	return httpx.SeeOther(c, "/admin/account?done=password")
-}
-
-// refuseChange shows the page again with what was wrong: a password that is not
-// right at one field; a new one that is too weak, or a code, at the other.
-func (a *Admin) refuseChange(c *gin.Context, err error, wrong, other string) error {
-	if status, problem := wrongPassword(err); problem != "" {
-		return a.accountPage(c, status, templates.AdminAccountView{Errors: []templates.FieldError{{Field: wrong, Message: problem}}})
-	}
-	if apperr.KindOf(err) == apperr.Invalid || errors.Is(err, auth.ErrWrongCode) {
-		return a.accountPage(c, http.StatusUnprocessableEntity, templates.AdminAccountView{Errors: []templates.FieldError{{Field: other, Message: err.Error()}}})
-	}
-	return err
-}
-
-func tooOften(e *auth.ThrottledError) string {
-	return "Too many attempts. Wait " + howLong(e) + "."
-}
-
-// howLong says how long to wait, rounded up.
-func howLong(e *auth.ThrottledError) string {
-	if e.RetryAfter < 2*time.Minute {
-		return fmt.Sprintf("%d seconds", int(e.RetryAfter/time.Second)+1)
-	}
-	return fmt.Sprintf("%d minutes", int(e.RetryAfter/time.Minute)+1)
-}
-
-// beginApp makes a new secret and shows it. It counts once a code has come back.
-// The password is asked for: from then on nobody gets in without the app, so a
-// stolen session could lock its owner out.
-func (a *Admin) beginApp(c *gin.Context) error {
-	form, err := httpx.Form(c)
-	if err != nil {
-		return err
-	}
-	u, err := a.Access.User(c.Request.Context(), actorOf(c).ID)
-	if err != nil {
-		return err
-	}
-	if u.HasPassword {
-		if err := a.Access.ProvePassword(c.Request.Context(), u, form.Get("app_password")); err != nil {
-			return a.refuseChange(c, err, "app_password", "app_password")
-		}
-	}
-	key, err := a.Access.BeginTOTP(c.Request.Context(), u)
-	if err != nil {
-		return err
-	}
-	return a.appPage(c, http.StatusOK, key, "")
-}
-
-func (a *Admin) appPage(c *gin.Context, status int, key *otp.Key, problem string) error {
-	picture, err := key.Image(440, 440)
-	if err != nil {
-		return fmt.Errorf("drawing a QR code: %w", err)
-	}
-	var buf bytes.Buffer
-	if err := png.Encode(&buf, picture); err != nil {
-		return fmt.Errorf("drawing a QR code: %w", err)
-	}
-	return httpx.Render(c, status, templates.AdminAppPage(templates.AdminAppView{AdminShell: a.shell(c), Secret: key.Secret(), Problem: problem, ActionID: actions.NewID(),
-		Picture: "data:image/png;base64," + base64.StdEncoding.EncodeToString(buf.Bytes())}))
-}
-
-// confirmApp turns the app on. A wrong code shows the same secret again, but only to
-// whoever has it: the form of beginApp's page sends it along.
-func (a *Admin) confirmApp(c *gin.Context) error {
-	form, people, err := a.byForm(c)
-	if err != nil {
-		return err
-	}
-	ctx := c.Request.Context()
-	u, err := a.Access.User(ctx, actorOf(c).ID)
-	if err != nil {
-		return err
-	}
-	codes, err := people.ConfirmTOTP(ctx, u, form.Get("secret"), form.Get("code"))
-	throttled, tooMany := errors.AsType[*auth.ThrottledError](err)
-	if tooMany || errors.Is(err, auth.ErrWrongCode) {
-		key, err := a.Access.PendingTOTP(ctx, u, form.Get("secret"))
-		if err != nil {
-			return err
-		}
-		if tooMany {
-			return a.appPage(c, http.StatusTooManyRequests, key, tooOften(throttled))
-		}
-		return a.appPage(c, http.StatusUnprocessableEntity, key, auth.ErrWrongCode.Message)
-	}
-	v := templates.AdminAccountView{RecoveryCodes: codes, Notice: templates.Notice{Kind: templates.NoticeOK, Text: "The app is on. Every other session of yours has ended."}}
-	if again, ok := errors.AsType[*auth.RepeatedError](err); ok {
-		v.Notice = sentTwice(again)
-	} else if err != nil {
-		return err
-	}
-	if err := a.renew(c, people); err != nil {
-		return err
-	}
-	return a.accountPage(c, http.StatusOK, v) // not a redirect: the codes are shown this once and kept nowhere
-}
-
-func (a *Admin) removeApp(c *gin.Context) error {
-	form, people, err := a.byForm(c)
-	if err != nil {
-		return err
-	}
-	u, err := a.Access.User(c.Request.Context(), actorOf(c).ID)
-	if err != nil {
-		return err
-	}
-	if err := people.RemoveTOTP(c.Request.Context(), u, form.Get("remove_password"), form.Get("remove_code")); err != nil && !sentBefore(err) {
-		return a.refuseChange(c, err, "remove_password", "remove_code")
-	}
-	if err := a.renew(c, people); err != nil {
-		return err
-	}
-	return httpx.SeeOther(c, "/admin/account?done=app")
-}
-
-func (a *Admin) signOutEverywhere(c *gin.Context) error {
-	_, people, err := a.byForm(c)
-	if err != nil {
-		return err
-	}
-	who := actorOf(c)
-	if err := people.SignOutEverywhere(c.Request.Context(), who, "asked for by its owner", who.ID); err != nil && !sentBefore(err) {
-		return err
-	}
-	return a.signOut(c)
+	return httpx.Render(c, problem.status, templates.AdminAppPage(templates.AdminAppView{
+		AdminShell: a.shell(c), Secret: key.Secret(), Problem: problem.message, ActionID: actions.NewID(),
+		Picture: "data:image/png;base64," + base64.StdEncoding.EncodeToString(encoded.Bytes()),
+	}))
 }

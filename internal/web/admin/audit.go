@@ -1,12 +1,11 @@
 package admin
 
 import (
-	"bytes"
-	"encoding/json"
-	"errors"
+	"context"
 	"fmt"
 	"maps"
 	"net/http"
+	"net/url"
 	"slices"
 	"strconv"
 	"strings"
@@ -15,136 +14,154 @@ import (
 
 	"shop/internal/backoffice/actions"
 	"shop/internal/backoffice/audit"
-	"shop/internal/platform/apperr"
+	"shop/internal/operations"
+	"shop/internal/payments"
 	"shop/internal/web/httpx"
 	"shop/templates"
 )
 
-func (a *Admin) readEntry(c *gin.Context) (audit.Entry, error) {
-	id, err := strconv.ParseInt(c.Param("id"), 10, 64)
-	if err != nil {
-		return audit.Entry{}, apperr.New(apperr.NotFound, "There is no such entry.")
+func auditURL(id int64) string { return fmt.Sprintf("/admin/audit/%d", id) }
+
+// auditActionOptions lists the values of audit.Entry.Action.
+func auditActionOptions() (options []templates.FilterOption) {
+	add := func(names ...string) {
+		for _, name := range names {
+			options = append(options, templates.FilterOption{Value: name, Label: templates.ActionWords(name)})
+		}
 	}
-	e, err := audit.Get(c.Request.Context(), a.Pool, id)
-	if errors.Is(err, audit.ErrNotFound) {
-		return e, apperr.New(apperr.NotFound, "There is no such entry.")
+	for _, step := range []string{"", "request.", "approve.", "reject."} {
+		for _, name := range actions.All {
+			add(step + string(name))
+		}
+		add(step + "bulk")
 	}
-	return e, err
+	add("bulk.stop", "charge", string(actions.Republish))
+	add("job.retry", "job.cancel", "job.delete", "queue.pause", "queue.resume")
+	add("sign_in", "sign_in.wrong_code", "user.add", "user.role", "user.disable", "user.enable", "user.password")
+	add("user.second_factor", "user.sign_out_everywhere", "key.add", "key.revoke")
+	return options
 }
 
-func (a *Admin) auditEntryJSON(c *gin.Context) error {
-	e, err := a.readEntry(c)
-	if err != nil {
-		return err
+func (a *Admin) readAudit(ctx context.Context, q query) (result listResult, err error) {
+	result.fields = filters(
+		selectField(q, "action", "Action", "Any action", auditActionOptions()),
+		textField(q, "about", "Subject", "order 1042"),
+		collapsed(textField(q, "actor", "User ID", "usr_…")),
+		collapsed(textField(q, "operation", "Operation key", "")),
+		collapsed(textField(q, "bulk", "Bulk action", "blk_…")),
+	)
+	value := func(name string) string { return strings.TrimSpace(q.Get(name)) }
+	filter := audit.Filter{
+		Action: value("action"), ActorID: value("actor"), OpKey: value("operation"), BulkID: value("bulk"),
+		Before: q.afterID(), Limit: q.limit + 1,
 	}
-	t := auditTable([]audit.Entry{e})
-	return writeJSON(c, rowObject(t, t.Rows[0]))
+	if subjectType, id, ok := parseSubject(value("about")); ok {
+		filter.SubjectType, filter.SubjectID = subjectType, id
+	} else if value("about") != "" {
+		q.reject("about", "Enter a type and an ID, such as order 1042.")
+	}
+
+	entries, err := audit.List(ctx, a.Pool, filter)
+	entries, result.next = paginateByID(entries, q.limit, func(e audit.Entry) int64 { return e.ID })
+	result.sections = oneSection("entries", tableOf(entries, auditFields), "No audit entries yet.")
+	return result, err
 }
 
-// auditEntry shows one entry. After an action it says what happens next.
-func (a *Admin) auditEntry(c *gin.Context) error {
-	e, err := a.readEntry(c)
-	if err != nil {
-		return err
+func auditFields(e audit.Entry) []field {
+	actor := linkCell(e.ActorName, "/admin/audit?actor="+url.QueryEscape(e.ActorID))
+	subject := subjectCell(e.SubjectType, e.SubjectID)
+	subject.URL = auditSubjectURL(e)
+	return []field{
+		col("action", "Action", cell{Value: e.Action, Text: templates.ActionWords(e.Action), URL: auditURL(e.ID)}),
+		data("id", e.ID),
+		col("actor", "User", withNote(actor, e.ActorRole)),
+		data("actor_id", e.ActorID), data("role", e.ActorRole),
+		col("subject", "Subject", subject),
+		data("operation", e.OpKey), data("bulk", e.BulkID),
+		col("reason", "Reason", textCell(e.Reason)),
+		data("request", e.RequestID), data("before", e.Before), data("after", e.After),
+		num("at", "Age", ageCell(e.At)),
 	}
-	v := templates.AdminAuditEntryView{AdminShell: a.shell(c), Row: auditRow(e), Changes: changes(e.Before, e.After)}
-	switch c.Query("done") {
-	case "now":
-		v.Notice = templates.Notice{Kind: templates.NoticeOK, Title: "Done, and written down", Text: whatNext(e)}
-	case "before":
-		v.Notice = templates.Notice{Kind: templates.NoticeInfo, Title: "This was done before", Text: "The same form was sent more than once. It was done one time."}
-	}
-	return httpx.Render(c, http.StatusOK, templates.AdminAuditEntryPage(v))
 }
 
-// whatNext says what happens by itself after an action.
-func whatNext(e audit.Entry) string {
-	var after struct {
-		AnsweredFrom string `json:"answered_from"`
-	}
-	if json.Unmarshal(e.After, &after) == nil && after.AnsweredFrom != "" {
-		return "The operation is done, so the repeat was answered from the stored result. Nothing was sent."
-	}
-	switch actions.Name(e.Action) {
-	case actions.Replay, actions.LookUp, actions.Release:
-		return "A worker takes the operation within a second or two, under the same key. Its page shows how it goes on."
-	case actions.Refund, actions.GiveBack:
-		return "The refund is an operation of its own now; a worker sends it to the provider."
-	case actions.Capture, actions.Void:
-		return "It is an operation of its own now; a worker sends it to the provider."
-	case actions.GiveUp:
-		return "The operation is over. Every later delivery is answered with this outcome."
-	case actions.Publish:
-		return "The relay takes the message within a second. Whoever receives it answers from the stored result."
-	case actions.ResendReceipt:
-		return "The letter is an operation of its own now; a worker sends it."
-	case actions.Recheck:
-		return "A worker compares the payment with the provider within a second or two."
-	}
-	return ""
-}
-
-func auditRow(e audit.Entry) templates.AuditRow {
-	return templates.AuditRow{ID: e.ID, At: e.At, Actor: e.ActorName, Role: e.ActorRole, Action: e.Action, Reason: e.Reason,
-		Subject: e.SubjectType + " " + e.SubjectID, SubjectURL: auditSubjectURL(e), OpKey: text(e.OpKey), BulkID: text(e.BulkID), RequestID: e.RequestID}
-}
-
-// auditSubjectURL leads to the page of what an entry is about; empty when it has none.
 func auditSubjectURL(e audit.Entry) string {
 	switch {
 	case e.SubjectType == "message":
 		return "/admin/outbox/" + e.SubjectID
 	case e.SubjectType == "key":
-		return "/admin/api-keys"
-	case e.SubjectType == "bulk":
-		return "/admin/bulk/" + e.SubjectID
+		return keysPath
 	case e.SubjectType == "user":
-		return "/admin/people"
-	case e.SubjectType == "payment_intent" && e.OpKey == nil:
-		return giveBackURL(e.SubjectID) // asked for, or decided about
-	case e.OpKey != nil:
+		return usersPath
+	case e.SubjectType == actions.BulkSubjectType || e.OpKey != "":
 		return subjectURL(e.SubjectType, e.SubjectID)
+	case e.SubjectType == payments.SubjectPaymentIntent:
+		return returnURL(e.SubjectID)
 	}
 	return ""
 }
 
-// changes lists what differs between before and after, by name.
-func changes(before, after json.RawMessage) []templates.AuditChange {
-	var b, a map[string]any
-	if decodeExactly(before, &b) != nil || decodeExactly(after, &a) != nil {
-		return nil
+func (a *Admin) loadAuditEntry(c *gin.Context) (audit.Entry, error) {
+	id, err := strconv.ParseInt(c.Param("id"), 10, 64)
+	if err != nil {
+		return audit.Entry{}, audit.ErrNotFound
 	}
-	names := map[string]bool{}
-	for name := range b {
-		names[name] = true
+	return audit.Get(c.Request.Context(), a.Pool, id)
+}
+
+func (a *Admin) auditEntryJSON(c *gin.Context) error {
+	e, err := a.loadAuditEntry(c)
+	if err != nil {
+		return err
 	}
-	for name := range a {
-		names[name] = true
+	return writeJSON(c, fieldsObject(auditFields(e)))
+}
+
+func (a *Admin) auditEntryPage(c *gin.Context) error {
+	e, err := a.loadAuditEntry(c)
+	if err != nil {
+		return err
 	}
-	var list []templates.AuditChange
-	for _, name := range slices.Sorted(maps.Keys(names)) {
-		was, is := plain(b[name]), plain(a[name])
-		if was != is {
-			list = append(list, templates.AuditChange{Name: strings.ReplaceAll(name, "_", " "), Before: was, After: is})
+	v := templates.AdminAuditEntryView{
+		AdminShell: a.shell(c), Changes: changedFields(e.Before, e.After),
+		Row: templates.AuditRow{
+			ID: e.ID, At: e.At, Actor: e.ActorName, Role: e.ActorRole, Action: e.Action, Reason: e.Reason,
+			Subject: e.SubjectType + " " + e.SubjectID, SubjectURL: auditSubjectURL(e),
+			OpKey: e.OpKey, BulkID: e.BulkID, RequestID: e.RequestID,
+		},
+	}
+	switch "?" + c.Request.URL.RawQuery {
+	case doneNow:
+		v.Notice = templates.Notice{Kind: templates.NoticeOK, Title: "Action recorded", Text: nextStepText(e)}
+	case doneBefore:
+		v.Notice = alreadySubmitted("")
+	}
+	return httpx.Render(c, http.StatusOK, templates.AdminAuditEntryPage(v))
+}
+
+func nextStepText(e audit.Entry) string {
+	switch name := actions.Name(e.Action); {
+	case name == actions.Replay && e.Before["state"] == string(operations.Done):
+		return "The stored result was returned. Nothing was sent."
+	case name == actions.Abandon:
+		return "The operation has ended and will not be retried."
+	}
+	return "A worker will process it shortly."
+}
+
+// changedFields returns the fields that differ, sorted by name.
+func changedFields(before, after audit.Fields) (changes []templates.AuditChange) {
+	format := func(value any) string {
+		if value == nil {
+			return ""
+		}
+		return fmt.Sprint(value)
+	}
+	names := slices.AppendSeq(slices.Collect(maps.Keys(before)), maps.Keys(after))
+	slices.Sort(names)
+	for _, name := range slices.Compact(names) {
+		if from, to := format(before[name]), format(after[name]); from != to {
+			changes = append(changes, templates.AuditChange{Name: templates.Words(name), Before: from, After: to})
 		}
 	}
-	return list
-}
-
-func plain(v any) string {
-	switch v := v.(type) {
-	case nil:
-		return ""
-	case string:
-		return v
-	}
-	return fmt.Sprint(v)
-}
-
-// decodeExactly keeps each number as it is written: an amount of more than 2^53
-// minor units would be another one after it has been a float.
-func decodeExactly(raw json.RawMessage, into *map[string]any) error {
-	d := json.NewDecoder(bytes.NewReader(raw))
-	d.UseNumber()
-	return d.Decode(into)
+	return changes
 }

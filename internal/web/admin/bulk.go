@@ -3,146 +3,211 @@ package admin
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"net/http"
 	"strconv"
-	"time"
+	"strings"
 
 	"github.com/gin-gonic/gin"
+	"github.com/jackc/pgx/v5"
 
 	"shop/internal/backoffice/actions"
 	"shop/internal/backoffice/auth"
+	"shop/internal/idempotency"
 	"shop/internal/operations"
 	"shop/internal/platform/apperr"
+	"shop/internal/platform/money"
 	"shop/internal/web/httpx"
 	"shop/templates"
 )
 
-// wholeBulk is a bulk as its page and its JSON show it.
-type wholeBulk struct {
-	actions.Bulk
-	tally     actions.Tally
-	items     []actions.BulkItem // a part of them
-	next      int                // the position after which the next part begins; 0 on the last
-	operation operations.Key     // that it is since it has begun; empty before
-	stuck     string             // why that operation cannot go on; empty when it can
-	whyNot    string             // why the one who looks may not approve it; empty when they may, or nobody is asked to
+const bulkPageSize = 200
+
+// bulkPlans lists the plans in display order.
+var bulkPlans = []string{
+	actions.PlanStored, actions.PlanCheck, actions.PlanSend, actions.PlanResend, actions.PlanRejected,
 }
 
-func (a *Admin) readBulk(c *gin.Context, after, limit int) (b wholeBulk, err error) {
+var planLabels = map[string]string{
+	actions.PlanStored:   "Return the stored result",
+	actions.PlanCheck:    "Check the status first",
+	actions.PlanSend:     "Send now",
+	actions.PlanResend:   "Resend (possible duplicate)",
+	actions.PlanRejected: "Skip",
+}
+
+func bulkURL(id string) string { return "/admin/bulk/" + id }
+
+func (a *Admin) readBulkActions(ctx context.Context, q query) (result listResult, err error) {
+	if q.after() != "" && !strings.HasPrefix(q.after(), "blk_") {
+		q.reject("after", invalidCursor)
+	}
+	list, err := a.Actions.ListBulk(ctx, q.after(), q.limit+1)
+	list, result.next = paginate(list, q.limit, func(b actions.Bulk) string { return b.ID })
+	result.sections = oneSection("bulk_actions", tableOf(list, bulkFields), "No bulk actions yet.")
+	return result, err
+}
+
+func bulkFields(b actions.Bulk) []field {
+	return []field{
+		col("id", "ID", idCell(b.ID, bulkURL(b.ID))),
+		col("action", "Action", cell{Value: b.Action, Text: b.Action.Label()}),
+		col("state", "State", badgeCell(b.State)),
+		col("selection", "Selection", textCell(b.Selection)),
+		col("created_by", "Created by", textCell(b.CreatedName)),
+		col("reason", "Reason", textCell(b.Reason)),
+		num("created_at", "Age", ageCell(b.CreatedAt)),
+		data("started_by", b.StartedName), data("started_at", b.StartedAt),
+		data("approved_by", b.ApprovedName), data("finished_at", b.FinishedAt),
+	}
+}
+
+// updateBulk continues planning a bulk action, or starts, approves, rejects or stops it.
+func (a *Admin) updateBulk(c *gin.Context) error {
+	id, step := c.Param("id"), formOf(c).Get("do")
+	if step == "plan" {
+		return a.planBulk(c, id)
+	}
+	apply, ok := map[string]func(context.Context, pgx.Tx, string, auth.Actor, string) error{
+		"start": a.Actions.StartBulk, "stop": a.Actions.StopBulk,
+		"approve": a.Actions.ApproveBulk, "reject": a.Actions.RejectBulk,
+	}[step]
+	if !ok {
+		return apperr.New(apperr.Invalid, "Select what to do with the bulk action.")
+	}
+
+	_, err := a.submitWithKey(c, step, func(ctx context.Context, tx pgx.Tx) (idempotency.Response, error) {
+		return redirectTo(bulkURL(id)), apply(ctx, tx, id, actorOf(c), formOf(c).Get("why"))
+	})
+	if err != nil {
+		return a.renderBulk(c, err)
+	}
+	return httpx.SeeOther(c, bulkURL(id))
+}
+
+// bulkDetail is a bulk action with one page of its items.
+type bulkDetail struct {
+	actions.Bulk
+	summary   actions.Summary
+	items     []actions.BulkItem
+	next      string               // cursor of the next page
+	operation operations.Operation // zero until the bulk action runs
+	blocker   string               // see approvalBlocker
+}
+
+func (a *Admin) loadBulk(c *gin.Context, limit int) (b bulkDetail, err error) {
 	ctx := c.Request.Context()
+	after, err := strconv.ParseUint(cmp.Or(c.Query("after"), "0"), 10, 31)
+	if err != nil {
+		return b, apperr.InvalidFields(apperr.Field{Name: "after", Problem: invalidCursor})
+	}
 	if b.Bulk, err = a.Actions.Bulk(ctx, c.Param("id")); err != nil {
 		return b, err
 	}
-	if b.tally, err = a.Actions.Tally(ctx, b.ID); err != nil {
+	if b.summary, err = a.Actions.BulkSummary(ctx, b.ID); err != nil {
 		return b, err
 	}
-	if b.items, err = a.Actions.BulkItems(ctx, b.ID, after, limit+1); err != nil {
+	if b.items, err = a.Actions.BulkItems(ctx, b.ID, int(after), limit+1); err != nil {
 		return b, err
 	}
-	if len(b.items) > limit {
-		b.items = b.items[:limit]
-		b.next = b.items[limit-1].Position
-	}
-	if b.State == "asked" {
-		if b.whyNot, err = a.whyNotApprove(ctx, actorOf(c), b.Action, text(b.StartedBy), *b.StartedAt); err != nil {
-			return b, err
-		}
-	}
-	key, err := b.Key()
-	if err != nil {
+	b.items, b.next = paginateByID(b.items, limit, func(item actions.BulkItem) int64 { return int64(item.Position) })
+
+	if b.State == actions.BulkAwaitingApproval {
+		b.blocker, err = a.approvalBlocker(c, b.Approval())
 		return b, err
 	}
-	op, err := a.Ops.Get(ctx, key)
-	if errors.Is(err, operations.ErrNotFound) {
-		return b, nil // not begun, or rejected before it could
-	}
-	b.operation = op.Key
-	if op.State == operations.Stuck {
-		b.stuck = text(op.Error)
+	ops, err := a.Ops.Queries().BySubject(ctx, actions.BulkSubjectType, b.ID)
+	if len(ops) > 0 {
+		b.operation = ops[0]
 	}
 	return b, err
 }
 
-func (a *Admin) bulk(c *gin.Context) error { return a.bulkPage(c, http.StatusOK, "", nil) }
-
-const bulkPageSize = 200
-
-func (a *Admin) bulkPage(c *gin.Context, status int, why string, problems []templates.FieldError) error {
-	after, _ := strconv.ParseInt(c.Query("after"), 10, 32) // what is no place starts at the first
-	b, err := a.readBulk(c, int(max(after, 0)), bulkPageSize)
+func (a *Admin) renderBulk(c *gin.Context, submitErr error) error {
+	problem, err := asFormError(submitErr)
 	if err != nil {
 		return err
 	}
-	t := b.tally
-	v := templates.AdminBulkView{AdminShell: a.shell(c), ID: b.ID, Action: bulkLabel(b.Action), State: b.State, Selection: b.Selection, Reason: text(b.Reason),
-		By: b.CreatedName, Approver: text(b.ApprovedName), Plan: planWords(t), Items: t.Items, Open: t.Open, Done: t.Done, Refused: t.Refused, Failed: t.Failed, Skipped: t.Not,
-		Moves: movesWords(t.Moves), Second: a.Actions.NeedsSecond(t), MayAct: actorOf(c).Role.Covers(auth.Operator), WhyNot: b.whyNot, Stuck: b.stuck, Errors: problems, Why: why}
-	if b.operation != "" {
-		v.Operation = operationURL(b.operation)
+	b, err := a.loadBulk(c, bulkPageSize)
+	if err != nil {
+		return err
 	}
-	if b.next > 0 {
-		v.NextURL = fmt.Sprintf("/admin/bulk/%s?after=%d", b.ID, b.next)
+
+	counts := b.summary.ByState
+	v := templates.AdminBulkView{
+		AdminShell: a.shell(c), ID: b.ID, Action: b.Action.Label(), State: b.State, Selection: b.Selection,
+		Reason: b.Reason, By: b.CreatedName, Approver: b.ApprovedName, Operation: operationURL(b.operation.Key),
+		Items: b.summary.Items, Open: counts[actions.ItemPending], Done: counts[actions.ItemDone],
+		Refused: counts[actions.ItemRejected], Failed: counts[actions.ItemFailed], Skipped: counts[actions.ItemSkipped],
+		Plan: describePlan(b.summary), Moves: joinAmounts(b.summary.Amounts), Second: b.summary.RequiresApproval,
+		MayAct: userOf(c).Role.Covers(auth.Operator), WhyNot: b.blocker,
+		Why: formOf(c).Get("why"), Errors: problem.forField("why"),
 	}
-	if after > 0 {
-		v.FirstURL = "/admin/bulk/" + b.ID
+	if b.operation.State == operations.Stuck && b.State == actions.BulkRunning {
+		v.Stuck = b.operation.Error
+	}
+	if b.next != "" {
+		v.NextURL = bulkURL(b.ID) + "?after=" + b.next
+	}
+	if c.Query("after") != "" {
+		v.FirstURL = bulkURL(b.ID)
 	}
 	for _, item := range b.items {
 		v.Rows = append(v.Rows, bulkRow(item))
 	}
-	return httpx.Render(c, status, templates.AdminBulkPage(v))
+	return httpx.Render(c, problem.status, templates.AdminBulkPage(v))
 }
 
-// bulkAPI is one bulk as JSON. Its items go on with after, as lists do.
-func (a *Admin) bulkAPI(c *gin.Context) error {
-	after, err := strconv.ParseInt(cmp.Or(c.Query("after"), "0"), 10, 32)
-	if err != nil || after < 0 {
-		return apperr.InvalidFields(apperr.Field{Name: "after", Problem: notACursor})
-	}
-	b, err := a.readBulk(c, int(after), chunkSize)
+func (a *Admin) bulkJSON(c *gin.Context) error {
+	b, err := a.loadBulk(c, maxPageSize)
 	if err != nil {
 		return err
 	}
-	t := b.tally
-	rows := make([]object, len(b.items))
-	for n, i := range b.items {
-		rows[n] = object{{"key", i.OpKey}, {"subject", i.Subject}, {"plan", i.Plan}, {"amount", i.Amount}, {"currency", orNil(i.Currency)},
-			{"state", i.State}, {"note", orNil(i.Note)}, {"audit_entry", i.AuditEntry}, {"at", i.At}}
+	var plan object
+	for _, name := range bulkPlans {
+		total := b.summary.ByPlan[name]
+		plan = append(plan, member{name, object{{"items", total.Items}, {"amounts", amountsJSON(total.Amounts)}}})
 	}
-	body := object{{"id", b.ID}, {"action", b.Action}, {"state", b.State}, {"selection", b.Selection}, {"reason", b.Reason}, {"operation", orNil(string(b.operation))},
-		{"created_by", b.CreatedName}, {"created_at", b.CreatedAt}, {"started_by", b.StartedName}, {"started_at", b.StartedAt}, {"finished_at", b.FinishedAt},
-		{"approved_by", b.ApprovedName}, {"second_person", b.State == "asked" || a.Actions.NeedsSecond(t)}, {"why_not_approve", orNil(b.whyNot)}, {"plan", planJSON(t)}, {"moves", sumsJSON(t.Moves)},
-		{"size", t.Items}, {"open", t.Open}, {"done", t.Done}, {"refused", t.Refused}, {"failed", t.Failed}, {"skipped", t.Not}, {"items", rows}}
-	if b.next > 0 {
-		body = append(body, member{"next", strconv.Itoa(b.next)})
-	}
-	return writeJSON(c, body)
+	return writeJSON(c, fieldsObject(append(bulkFields(b.Bulk),
+		data("operation", b.operation.Key), data("plan", plan), data("amounts", amountsJSON(b.summary.Amounts)),
+		data("requires_approval", b.summary.RequiresApproval), data("approval_blocker", b.blocker),
+		data("size", b.summary.Items), data("states", b.summary.ByState), data("items", b.items), data("next", b.next),
+	)))
 }
 
-// bulkDo goes on with the plan of a bulk, or starts, approves, rejects or stops it.
-func (a *Admin) bulkDo(c *gin.Context) error {
-	form, err := httpx.Form(c)
-	if err != nil {
-		return err
-	}
-	if form.Get("do") == "plan" {
-		if _, err := a.Actions.GoOnPlanning(c.Request.Context(), c.Param("id"), time.Now().Add(planTime)); err != nil {
-			return err
+// describePlan returns lines such as "Send now: 2, moving up to $72.00".
+func describePlan(summary actions.Summary) (lines []string) {
+	for _, name := range bulkPlans {
+		total, ok := summary.ByPlan[name]
+		if !ok {
+			continue
 		}
-		return httpx.SeeOther(c, "/admin/bulk/"+c.Param("id"))
+		line := fmt.Sprintf("%s: %d", planLabels[name], total.Items)
+		if len(total.Amounts) > 0 {
+			line += ", moving up to " + joinAmounts(total.Amounts)
+		}
+		lines = append(lines, line)
 	}
-	do := map[string]func(context.Context, string, auth.Actor, string, string) error{
-		"start": a.Actions.StartBulk, "approve": a.Actions.ApproveBulk, "reject": a.Actions.RejectBulk, "stop": a.Actions.StopBulk}[form.Get("do")]
-	if do == nil {
-		return apperr.New(apperr.Invalid, "Choose what to do.")
+	return lines
+}
+
+func bulkRow(item actions.BulkItem) templates.BulkRow {
+	row := templates.BulkRow{
+		Position: item.Position, Key: string(item.OpKey), Subject: item.Subject,
+		Plan: planLabels[item.Plan], State: item.State, Note: item.Note,
 	}
-	err = do(c.Request.Context(), c.Param("id"), actorOf(c), form.Get("why"), httpx.RequestID(c))
-	if wrong, ok := errors.AsType[*apperr.Error](err); ok && (wrong.Kind == apperr.Invalid || wrong.Kind == apperr.Conflict) {
-		return a.bulkPage(c, statusFor(wrong), form.Get("why"), []templates.FieldError{{Field: "why", Message: firstProblem(wrong)}})
+	if item.Amount > 0 {
+		row.Amount = money.Money{Amount: item.Amount, Currency: item.Currency}.String()
 	}
-	if err != nil {
-		return err
+	if item.AuditEntry != nil {
+		row.EntryURL = auditURL(*item.AuditEntry)
 	}
-	return httpx.SeeOther(c, "/admin/bulk/"+c.Param("id"))
+	return row
+}
+
+func joinAmounts(amounts []money.Money) string {
+	texts := make([]string, len(amounts))
+	for i, m := range amounts {
+		texts[i] = m.String()
+	}
+	return strings.Join(texts, " and ")
 }

@@ -3,7 +3,6 @@ package admin
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -13,142 +12,153 @@ import (
 	"unicode/utf8"
 
 	"github.com/gin-gonic/gin"
+	"github.com/jackc/pgx/v5"
 
 	"shop/internal/backoffice/actions"
+	"shop/internal/idempotency"
 	"shop/internal/operations"
 	"shop/internal/platform/apperr"
 	"shop/internal/web/httpx"
 	"shop/templates"
 )
 
-// bulkChoices are the actions that can be done to many, in words.
+const (
+	maxSelected   = 100              // selected keys travel in the URL between pages, and proxies limit its length
+	planTimeLimit = 10 * time.Second // per request; the bulk action's page offers to continue
+)
+
 var bulkChoices = []templates.BulkChoice{
-	{Name: "replay", Label: "Replay", Does: "Delivers each again under its own key. What is done answers from its stored result."},
-	{Name: "look_up", Label: "Look up at the provider", Does: "Asks the provider what became of each; what has not happened goes on under its own key."},
-	{Name: "release", Label: "Release leases", Does: "Takes the lease from holders that let it pass."},
-	{Name: "recheck", Label: "Check events again", Does: "Looks once more for the payments that events are about."},
-	{Name: "resend_receipt", Label: "Send receipts again", Does: "Sends each letter once more."},
+	bulkChoice(actions.Replay, "Requeues each operation with its own key. Finished ones return their stored result."),
+	bulkChoice(actions.CheckStatus, "Fetches each outcome from Stripe, and continues the operation if that is safe."),
+	bulkChoice(actions.ReleaseLease, "Requeues operations whose lease has expired."),
+	bulkChoice(actions.Recheck, "Matches Stripe events to their payments again."),
+	bulkChoice(actions.ResendReceipt, "Emails another copy of each receipt."),
 }
 
-// mostTicked is how many operations can be chosen by hand. They stand in the
-// address of the next page, 70 bytes each, and proxies take some thousand bytes.
-const mostTicked = 100
-
-// matching reads the filter of a list from its address, whole or not at all, and
-// where in the list to begin.
-func (a *Admin) matching(ctx context.Context, filter, after string) (f operations.Filter, err error) {
-	values, err := url.ParseQuery(filter)
-	if decoded, bad := url.QueryUnescape(filter); err != nil || bad != nil || !utf8.ValidString(decoded) || strings.ContainsRune(decoded, 0) {
-		return f, apperr.New(apperr.Malformed, "The filter cannot be read. Go back to the list and begin again.")
-	}
-	values.Set("after", after)
-	q := query{Values: values, wrong: new([]apperr.Field)}
-	if values.Has("limit") {
-		q.refuse("limit", "What is acted upon has no limit; narrow the filter.")
-	}
-	f, fields, err := a.operationFilter(ctx, q)
-	if err == nil {
-		err = q.refusal(fields) // never everything in its place
-	}
-	return f, err
+func bulkChoice(name actions.Name, description string) templates.BulkChoice {
+	return templates.BulkChoice{Name: string(name), Label: name.Label(), Does: description}
 }
 
-// ticked reads the operations that a form names by hand, each once. What is not
-// there any more is left out.
-func (a *Admin) ticked(ctx context.Context, form url.Values) ([]operations.Operation, error) {
-	keys := make([]operations.Key, len(form["key"]))
-	for i, key := range form["key"] {
-		keys[i] = operations.Key(key)
-	}
-	return a.Ops.List(ctx, operations.Filter{Keys: keys, Limit: len(keys)})
-}
-
-// bulkNew chooses what a bulk is about. It is opened with the address of a list.
-// From then on its pages are turned by buttons that bring the whole form along, as
-// an address: what is ticked stays so, also on the way back and without scripts.
-func (a *Admin) bulkNew(c *gin.Context) error {
+// newBulkPage is first opened with the query string of the operations list. Its pagination buttons then submit the
+// whole form with GET, which preserves the selection without JavaScript.
+func (a *Admin) newBulkPage(c *gin.Context) error {
 	form := c.Request.URL.Query()
 	if !form.Has("filter") {
 		form = url.Values{"filter": {c.Request.URL.RawQuery}}
 	}
-	return a.bulkNewPage(c, http.StatusOK, form, templates.Notice{})
+	return a.renderNewBulk(c, form, formError{status: http.StatusOK})
 }
 
-func (a *Admin) bulkNewPage(c *gin.Context, status int, form url.Values, notice templates.Notice) error {
-	ctx, filter := c.Request.Context(), form.Get("filter")
-	f, err := a.matching(ctx, filter, form.Get("after"))
+func (a *Admin) createBulk(c *gin.Context) error {
+	form := formOf(c)
+	params, err := a.bulkSelection(c.Request.Context(), form)
+	params.ID, params.Action, params.Actor = form.Get("bulk_id"), actions.Name(form.Get("action")), actorOf(c)
+	if err == nil {
+		_, err = a.submitWithKey(c, params.ID, func(ctx context.Context, tx pgx.Tx) (idempotency.Response, error) {
+			return redirectTo(bulkURL(params.ID)), a.Actions.CreateBulk(ctx, tx, params)
+		})
+	}
+	if err == nil {
+		return a.planBulk(c, params.ID)
+	}
+
+	problem, err := asFormError(err)
 	if err != nil {
 		return err
 	}
-	total, exact, err := a.Ops.Count(ctx, f)
-	if err != nil {
-		return err
-	}
-	ops, next, err := a.operationsPart(ctx, f, pageSize)
-	if err != nil {
-		return err
-	}
-	ticked, err := a.ticked(ctx, form)
-	if err != nil {
-		return err
-	}
-	if len(ticked) > mostTicked {
-		notice = templates.Notice{Kind: templates.NoticeWarn, Title: "Too many are ticked",
-			Text: fmt.Sprintf("%d are ticked, and %d can be chosen by hand. Untick some, or narrow the filter and take all that match.", len(ticked), mostTicked)}
-	}
-	v := templates.AdminBulkNewView{AdminShell: a.shell(c), BulkID: actions.NewBulkID(), Filter: filter, ListURL: "/admin/operations?" + filter,
-		Total: counted(total, exact, "operation", "operations"), Actions: bulkChoices, Action: cmp.Or(form.Get("action"), bulkChoices[0].Name),
-		Notice: notice, After: form.Get("after"), Next: next, Most: mostTicked}
-	for _, op := range ops {
-		v.Rows = append(v.Rows, a.facts(op))
-	}
-	for _, op := range ticked {
-		v.Ticked = append(v.Ticked, string(op.Key))
-		if !slices.ContainsFunc(ops, func(shown operations.Operation) bool { return shown.Key == op.Key }) {
-			v.Elsewhere = append(v.Elsewhere, a.facts(op))
-		}
-	}
-	return httpx.Render(c, status, templates.AdminBulkNewPage(v))
+	return a.renderNewBulk(c, form, problem)
 }
 
-// planTime is how long one request makes a plan; the rest is gone on with from
-// the page of the bulk.
-const planTime = 10 * time.Second
+func (a *Admin) planBulk(c *gin.Context, id string) error {
+	if err := a.Actions.PlanBulk(c.Request.Context(), id, time.Now().Add(planTimeLimit)); err != nil {
+		return err
+	}
+	return httpx.SeeOther(c, bulkURL(id))
+}
 
-// bulkPlan makes the plan of a bulk, and shows it.
-func (a *Admin) bulkPlan(c *gin.Context) error {
-	form, err := httpx.Form(c)
+// bulkSelection returns parameters with Filter and Selection set.
+func (a *Admin) bulkSelection(ctx context.Context, form url.Values) (p actions.BulkParams, err error) {
+	if form.Get("which") == "selected" {
+		p.Selection, p.Filter = "Selected individually.", selectedFilter(form)
+		if n := len(p.Filter.Keys); n == 0 || n > maxSelected {
+			err = apperr.New(apperr.Invalid, "%s", selectionLimitText(n))
+		}
+		return p, err
+	}
+
+	p.Selection = "All operations."
+	if filter := form.Get("filter"); filter != "" {
+		p.Selection = "Operations matching " + strings.ReplaceAll(filter, "&", ", ") + "."
+	}
+	p.Filter, err = a.parseBulkFilter(ctx, form.Get("filter"), "")
+	return p, err
+}
+
+func selectedFilter(form url.Values) operations.Filter {
+	keys := []operations.Key{} // a nil slice would match everything
+	for _, key := range form["key"] {
+		keys = append(keys, operations.Key(key))
+	}
+	return operations.Filter{Keys: keys}
+}
+
+func selectionLimitText(selected int) string {
+	return fmt.Sprintf("%d operations are selected. Select 1 to %d, or use a filter.", selected, maxSelected)
+}
+
+// parseBulkFilter parses a query string of the operations list. It rejects anything it does not understand,
+// because ignoring a condition would widen the action.
+func (a *Admin) parseBulkFilter(ctx context.Context, rawQuery, after string) (operations.Filter, error) {
+	values, err := url.ParseQuery(rawQuery)
+	decoded, _ := url.QueryUnescape(rawQuery)
+	if err != nil || !utf8.ValidString(decoded) || strings.ContainsRune(decoded, 0) {
+		return operations.Filter{}, apperr.New(apperr.Malformed, "The filter is invalid. Start again from the list.")
+	}
+
+	values.Set("after", after)
+	q := newQuery(values, pageSize)
+	if values.Has("limit") {
+		q.reject("limit", "A bulk action cannot have a limit. Narrow the filter instead.")
+	}
+	filter, fields, err := a.operationFilter(ctx, q)
+	return filter, cmp.Or(err, q.validate(fields))
+}
+
+func (a *Admin) renderNewBulk(c *gin.Context, form url.Values, problem formError) error {
+	ctx, rawQuery := c.Request.Context(), form.Get("filter")
+	filter, err := a.parseBulkFilter(ctx, rawQuery, form.Get("after"))
 	if err != nil {
 		return err
 	}
-	ctx, id, name := c.Request.Context(), form.Get("bulk_id"), actions.Name(form.Get("action"))
-	if form.Get("which") == "ticked" {
-		ops, wrong := a.ticked(ctx, form)
-		if wrong != nil {
-			return wrong
-		}
-		if len(ops) > mostTicked {
-			return a.bulkNewPage(c, http.StatusUnprocessableEntity, form, templates.Notice{}) // which says so
-		}
-		err = a.Actions.PlanBulk(ctx, id, name, "Chosen by hand.", ops, actorOf(c))
-	} else {
-		f, wrong := a.matching(ctx, form.Get("filter"), "")
-		if wrong != nil {
-			return wrong
-		}
-		selection := "All operations."
-		if form.Get("filter") != "" {
-			selection = "All that matched " + strings.ReplaceAll(form.Get("filter"), "&", ", ") + "."
-		}
-		if err = a.Actions.PlanMatching(ctx, id, name, selection, f, actorOf(c)); err == nil {
-			_, err = a.Actions.GoOnPlanning(ctx, id, time.Now().Add(planTime))
-		}
-	}
-	if wrong, ok := errors.AsType[*apperr.Error](err); ok && wrong.Kind == apperr.Invalid {
-		return a.bulkNewPage(c, http.StatusUnprocessableEntity, form, templates.Notice{Kind: templates.NoticeDanger, Text: firstProblem(wrong)})
-	}
+	total, exact, err := a.Ops.Queries().Count(ctx, filter)
 	if err != nil {
 		return err
 	}
-	return httpx.SeeOther(c, "/admin/bulk/"+id)
+	page, next, err := a.listOperations(ctx, filter, pageSize)
+	if err != nil {
+		return err
+	}
+	selected, err := a.Ops.Queries().List(ctx, selectedFilter(form))
+	if err != nil {
+		return err
+	}
+
+	v := templates.AdminBulkNewView{
+		AdminShell: a.shell(c), BulkID: actions.NewBulkID(), Filter: rawQuery, ListURL: "/admin/operations?" + rawQuery,
+		Total: formatCount(total, exact, "operation", "operations"), Notice: problem.notice(),
+		Actions: bulkChoices, Action: cmp.Or(form.Get("action"), bulkChoices[0].Name),
+		After: form.Get("after"), Next: next, Ticked: form["key"], Most: maxSelected,
+	}
+	if len(selected) > maxSelected {
+		v.Notice = templates.Notice{Kind: templates.NoticeWarn, Text: selectionLimitText(len(selected))}
+	}
+	for _, op := range page {
+		v.Rows = append(v.Rows, operationSummary(op))
+	}
+	for _, op := range selected {
+		if !slices.ContainsFunc(page, func(shown operations.Operation) bool { return shown.Key == op.Key }) {
+			v.Elsewhere = append(v.Elsewhere, operationSummary(op))
+		}
+	}
+	return httpx.Render(c, problem.status, templates.AdminBulkNewPage(v))
 }

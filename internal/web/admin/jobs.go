@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"net/http"
@@ -19,111 +20,86 @@ import (
 	"shop/templates"
 )
 
-// JobBoard is River's own page of jobs. Change answers a request that changes
-// something, together with a note in the same transaction.
+// JobBoard is River's web UI.
 type JobBoard interface {
 	http.Handler
-	Change(pool *pgxpool.Pool, w http.ResponseWriter, r *http.Request, note func(ctx context.Context, tx pgx.Tx, before, after json.RawMessage) error) error
+	// Change serves a request that modifies jobs or queues, and calls audit in the same transaction.
+	Change(pool *pgxpool.Pool, w http.ResponseWriter, r *http.Request,
+		audit func(ctx context.Context, tx pgx.Tx, before, after json.RawMessage) error) error
 }
 
-// jobsPath is where River's own page of jobs is mounted.
-const jobsPath = "/admin/jobs"
+// jobsUnlockTTL is how long one reason unlocks changes. River's UI has no field for it, so it is entered first.
+const jobsUnlockTTL = 15 * time.Minute
 
-// jobsTime is for how long one reason opens the half of River's page that changes
-// something. It has no field for a reason, so the reason comes first.
-const jobsTime = 15 * time.Minute
-
-// What a session keeps of that.
-const (
-	jobsWhyKey   = "jobs_why"
-	jobsUntilKey = "jobs_until" // Unix seconds
-)
-
-// jobRoutes mounts River's page behind the same sign-in. Viewers read it.
-func (a *Admin) jobRoutes(in gin.IRouter, k *httpx.Kit) {
+func (a *Admin) jobRoutes(r gin.IRouter, k *httpx.Kit) {
 	if a.JobBoard == nil {
 		return
 	}
-	in.GET("/jobs", k.Page(a.jobsDoor))
-	in.POST("/jobs", k.Page(a.openJobs))
-	in.GET("/jobs/*path", ownStyles, gin.WrapH(a.JobBoard))
-	for _, method := range []string{http.MethodPost, http.MethodPut, http.MethodPatch} {
-		in.Handle(method, "/jobs/*path", k.Text(a.changeJobs))
-	}
+	r.GET("/jobs", k.Page(func(c *gin.Context) error { return a.renderUnlockJobs(c, nil) }))
+	r.POST("/jobs", k.Page(a.unlockJobs))
+	r.GET("/jobs/*path", allowInlineStyles, gin.WrapH(a.JobBoard))
+	r.Match([]string{http.MethodPost, http.MethodPut, http.MethodPatch}, "/jobs/*path", k.Text(a.changeJobs))
 }
 
-// ownStyles lets this page alone write styles into itself, as it does all over;
-// scripts still come from here only.
-func ownStyles(c *gin.Context) {
-	policy := c.Writer.Header().Get("Content-Security-Policy")
-	c.Header("Content-Security-Policy", strings.Replace(policy, "style-src 'self'", "style-src 'self' 'unsafe-inline'", 1))
+// allowInlineStyles relaxes the content security policy for River's UI. Scripts stay restricted.
+func allowInlineStyles(c *gin.Context) {
+	const header, directive = "Content-Security-Policy", "style-src 'self'"
+	c.Header(header, strings.Replace(c.Writer.Header().Get(header), directive, directive+" 'unsafe-inline'", 1))
 }
 
-// jobsReason is why the one who is signed in changes jobs at present, and until
-// when that holds; an empty reason when they have not said.
-func (a *Admin) jobsReason(c *gin.Context) (why string, until time.Time) {
-	ctx := c.Request.Context()
-	if until = time.Unix(a.sessions.GetInt64(ctx, jobsUntilKey), 0); time.Now().Before(until) {
-		why = a.sessions.GetString(ctx, jobsWhyKey)
-	}
-	return why, until
-}
-
-// jobsDoor leads viewers to the jobs, and asks others whether they come to read or
-// to change.
-func (a *Admin) jobsDoor(c *gin.Context) error {
-	if !actorOf(c).Role.Covers(auth.Operator) {
+func (a *Admin) renderUnlockJobs(c *gin.Context, submitErr error) error {
+	if !userOf(c).Role.Covers(auth.Operator) {
 		return httpx.SeeOther(c, jobsPath+"/")
 	}
-	return a.jobsDoorPage(c, http.StatusOK, "", nil)
-}
-
-func (a *Admin) jobsDoorPage(c *gin.Context, status int, typed string, problems []templates.FieldError) error {
-	v := templates.AdminJobsView{AdminShell: a.shell(c), Minutes: int(jobsTime / time.Minute), Why: typed, Errors: problems}
-	v.Reason, v.Until = a.jobsReason(c)
-	return httpx.Render(c, status, templates.AdminJobsPage(v))
-}
-
-// openJobs lets the one who is signed in change jobs for a while.
-func (a *Admin) openJobs(c *gin.Context) error {
-	form, err := httpx.Form(c)
+	problem, err := asFormError(submitErr)
 	if err != nil {
 		return err
 	}
-	why, err := auth.Reason(form.Get("why"))
+	v := templates.AdminJobsView{
+		AdminShell: a.shell(c), Minutes: int(jobsUnlockTTL.Minutes()),
+		Why: formOf(c).Get("why"), Errors: problem.forField("why"),
+	}
+	v.Reason, v.Until = a.jobsReason(c.Request.Context())
+	return httpx.Render(c, problem.status, templates.AdminJobsPage(v))
+}
+
+func (a *Admin) unlockJobs(c *gin.Context) error {
+	reason, err := audit.ParseReason(formOf(c).Get("why"))
 	if err != nil {
-		return a.jobsDoorPage(c, http.StatusUnprocessableEntity, form.Get("why"), []templates.FieldError{{Field: "why", Message: err.Error()}})
+		return a.renderUnlockJobs(c, err)
 	}
 	ctx := c.Request.Context()
-	a.sessions.Put(ctx, jobsWhyKey, why)
-	a.sessions.Put(ctx, jobsUntilKey, time.Now().Add(jobsTime).Unix())
-	if err := a.saveSession(c); err != nil {
+	a.sessions.Put(ctx, sessionJobsReason, reason)
+	a.sessions.Put(ctx, sessionJobsUntil, time.Now().Add(jobsUnlockTTL).Unix())
+	if err := a.saveSession(ctx, c.Writer); err != nil {
 		return err
 	}
 	return httpx.SeeOther(c, jobsPath+"/")
 }
 
-// changeJobs lets River's page change something, once there is a reason, and
-// writes it down in the same transaction.
+// jobsReason returns the session's reason for changing jobs, or "" if changes are locked.
+func (a *Admin) jobsReason(ctx context.Context) (reason string, until time.Time) {
+	if until = time.Unix(a.sessions.GetInt64(ctx, sessionJobsUntil), 0); time.Now().Before(until) {
+		reason = a.sessions.GetString(ctx, sessionJobsReason)
+	}
+	return reason, until
+}
+
 func (a *Admin) changeJobs(c *gin.Context) error {
-	why, _ := a.jobsReason(c)
-	if why == "" {
-		return apperr.New(apperr.Conflict, "Nothing was changed. Say first why you change jobs, at %s.", jobsPath)
+	reason, _ := a.jobsReason(c.Request.Context())
+	if reason == "" {
+		return apperr.New(apperr.Conflict, "Nothing was changed. Enter a reason at %s first.", jobsPath)
 	}
-	address := c.Param("path")
-	subject, id, verb := "job", "", path.Base(address)
-	if queue, ok := strings.CutPrefix(address, "/api/queues/"); ok {
-		subject, id = "queue", queue
-		if path.Dir(queue) == "." {
-			verb = "update"
-		} else {
-			id = path.Dir(queue)
-		}
+	entry := audit.Entry{Action: "job." + path.Base(c.Param("path")), SubjectType: "job", Reason: reason}
+	if rest, ok := strings.CutPrefix(c.Param("path"), "/api/queues/"); ok {
+		queue, verb, _ := strings.Cut(rest, "/")
+		entry.Action, entry.SubjectType, entry.SubjectID = "queue."+cmp.Or(verb, "update"), "queue", queue
 	}
-	who := actorOf(c)
-	return a.JobBoard.Change(a.Pool, c.Writer, c.Request, func(ctx context.Context, tx pgx.Tx, before, after json.RawMessage) error {
-		_, err := audit.Append(ctx, tx, audit.Entry{Action: subject + "." + verb, ActorID: who.ID, ActorName: who.Name, ActorRole: string(who.Role),
-			Reason: why, SubjectType: subject, SubjectID: id, RequestID: httpx.RequestID(c), Before: before, After: after})
+
+	record := func(ctx context.Context, tx pgx.Tx, before, after json.RawMessage) error {
+		entry.Before, entry.After = decodeOrZero[audit.Fields](before), decodeOrZero[audit.Fields](after)
+		_, err := actorOf(c).Audit(ctx, tx, entry)
 		return err
-	})
+	}
+	return a.JobBoard.Change(a.Pool, c.Writer, c.Request, record)
 }

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"net/http"
@@ -9,7 +10,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/alexedwards/scs/pgxstore"
 	"github.com/alexedwards/scs/v2"
 	"github.com/gin-gonic/gin"
 	"github.com/jackc/pgx/v5/pgxpool"
@@ -20,210 +20,158 @@ import (
 	"shop/templates"
 )
 
-// What a session keeps.
+// Keys of session data.
 const (
-	userKey    = "user"    // who signed in
-	epochKey   = "epoch"   // of the user when the password was right; another one ends the session, and a sign-in that waits for the code
-	pendingKey = "pending" // whose password was right and whose code is awaited
-	untilKey   = "until"   // how long it is awaited, Unix seconds
-	seenKey    = "seen"    // when the session was written last, Unix milliseconds
+	sessionUser         = "user"
+	sessionEpoch        = "epoch"         // auth.User.Epoch at sign-in
+	sessionTouchedAt    = "touched_at"    // Unix milliseconds
+	sessionPendingUser  = "pending_user"  // has entered a password but no code yet
+	sessionPendingUntil = "pending_until" // Unix seconds
+	sessionJobsReason   = "jobs_reason"
+	sessionJobsUntil    = "jobs_until" // Unix seconds
 )
 
-// newSessions keeps sessions in PostgreSQL, by the hash of their token, so that
-// any process knows them and a copy of the table opens nothing. The cookie is
-// lax and not strict: a link to an operation that a colleague sends should open
-// it, and nothing that changes anything is a GET.
+const userContextKey = "user"
+
+// newSessions returns the session manager. The cookie is SameSite=Lax, so that links from other sites work.
 func newSessions(c Config, pool *pgxpool.Pool) *scs.SessionManager {
 	s := scs.New()
-	s.Store = sessionStore{pgxstore.NewWithCleanupInterval(pool, 0), pool} // expired rows are deleted with the other old rows
+	s.Store = auth.NewSessionStore(pool)
 	s.HashTokenInStore = true
-	s.Lifetime = cmp.Or(c.Absolute, 12*time.Hour)
-	s.IdleTimeout = cmp.Or(c.Idle, time.Hour)
-	s.Cookie = scs.SessionCookie{Name: "admin", Path: "/admin", HttpOnly: true, Secure: c.Secure, SameSite: http.SameSiteLaxMode}
+	s.Lifetime = cmp.Or(c.SessionLifetime, 12*time.Hour)
+	s.IdleTimeout = cmp.Or(c.SessionIdleTimeout, time.Hour)
+	s.Cookie = scs.SessionCookie{
+		Name: "admin", Path: "/admin", HttpOnly: true, Secure: c.Secure, SameSite: http.SameSiteLaxMode,
+	}
 	return s
 }
 
-// loadSession reads the session of the cookie; a token that is unknown or has
-// expired gives an empty one.
+// userOf returns the signed-in user as of the start of the request, or the zero User.
+func userOf(c *gin.Context) auth.User {
+	user, _ := c.Value(userContextKey).(auth.User)
+	return user
+}
+
+func actorOf(c *gin.Context) auth.Actor {
+	actor := userOf(c).Actor()
+	actor.RequestID, actor.SessionEpoch = httpx.RequestID(c), userOf(c).Epoch
+	return actor
+}
+
 func (a *Admin) loadSession(c *gin.Context) error {
 	token, _ := c.Cookie(a.sessions.Cookie.Name)
 	ctx, err := a.sessions.Load(c.Request.Context(), token)
 	if err != nil {
-		return fmt.Errorf("reading the session: %w", err)
+		return fmt.Errorf("loading the session: %w", err)
 	}
 	c.Request = c.Request.WithContext(ctx)
 	return nil
 }
 
-// saveSession commits the session and sends its cookie. It is called before
-// the answer is written. A session that has ended meanwhile stays ended.
-func (a *Admin) saveSession(c *gin.Context) error {
-	ctx := c.Request.Context()
-	token, expiry, err := a.sessions.Commit(ctx)
-	if err != nil {
-		return fmt.Errorf("keeping the session: %w", err)
-	}
-	a.sessions.WriteSessionCookie(ctx, c.Writer, token, expiry)
-	return nil
-}
-
-// renewals is how often the idle timeout is renewed while it runs. To write the
-// session for each page would let every look wait for the disk; so whoever is
-// idle is signed out up to a sixtieth earlier.
-const renewals = 60
-
-// backgroundHeader marks what a page asks for by itself (live.js).
-const backgroundHeader = "X-Background"
-
-// inBackground says whether a request was made by an open page and not by a
-// person: such a page would keep a screen signed in that nobody watches. Streams
-// and River's page, which asks every few seconds, cannot mark what they send.
-func inBackground(c *gin.Context) bool {
-	path := c.Request.URL.Path
-	return c.GetHeader(backgroundHeader) != "" || path == "/admin/events" ||
-		(c.Request.Method == http.MethodGet && strings.HasPrefix(path, jobsPath+"/api/"))
-}
-
-func (a *Admin) renewSession(c *gin.Context) error {
-	if inBackground(c) {
-		return nil
-	}
-	ctx, now := c.Request.Context(), time.Now()
-	if since := now.Sub(time.UnixMilli(a.sessions.GetInt64(ctx, seenKey))); since >= 0 && since < a.sessions.IdleTimeout/renewals {
-		return nil
-	}
-	a.sessions.Put(ctx, seenKey, now.UnixMilli())
-	return a.saveSession(c)
-}
-
-// open begins the session of a user.
-func (a *Admin) open(c *gin.Context, u auth.User) error {
-	if err := a.become(c, u); err != nil {
-		return err
-	}
-	return a.saveSession(c)
-}
-
-// become makes the session in hand that of a user, under a token of its own.
-func (a *Admin) become(c *gin.Context, u auth.User) error {
-	if err := a.newToken(c); err != nil {
-		return err
-	}
-	ctx := c.Request.Context()
-	a.sessions.Remove(ctx, pendingKey)
-	a.sessions.Remove(ctx, untilKey)
-	a.sessions.Remove(ctx, jobsWhyKey) // of whoever was here before
-	a.sessions.Put(ctx, userKey, u.ID)
-	a.sessions.Put(ctx, epochKey, u.Epoch)
-	return nil
-}
-
-// signedInKey is where the one who is signed in lives in gin's context.
-const signedInKey = "signed in"
-
-// userOf is who is signed in, as the account was when the request was let in; the
-// zero User when nobody is.
-func userOf(c *gin.Context) auth.User {
-	u, _ := c.Value(signedInKey).(auth.User)
-	return u
-}
-
-// actorOf is the same as somebody who does something.
-func actorOf(c *gin.Context) auth.Actor { return userOf(c).Actor() }
-
-// requireSignIn lets nobody in without an account. The account is read on each
-// request: whoever is disabled, or has another password or role, is out at once.
+// requireSignIn reads the user on every request, so that a revocation applies immediately.
 func (a *Admin) requireSignIn(c *gin.Context) error {
-	ctx := c.Request.Context()
-	u, err := a.Access.User(ctx, a.sessions.GetString(ctx, userKey))
+	ctx, path := c.Request.Context(), c.Request.URL.Path
+	user, err := a.Auth.User(ctx, a.sessions.GetString(ctx, sessionUser))
 	switch {
-	case err == nil && u.Active() && u.Epoch == a.sessions.GetInt64(ctx, epochKey):
-		c.Set(signedInKey, u)
-		return a.renewSession(c)
-	case err != nil && !errors.Is(err, auth.ErrNoUser):
+	case err == nil && user.Active() && user.Epoch == a.sessions.GetInt64(ctx, sessionEpoch):
+		c.Set(userContextKey, user)
+		return a.touchSession(c)
+	case err != nil && !errors.Is(err, auth.ErrUserNotFound):
 		return err
-	}
-	if isAPI(c) {
+	case isAPI(c) || strings.HasPrefix(path, jobsPath+"/api/"):
 		return apperr.New(apperr.Unauthorized, "Sign in to the dashboard first.")
 	}
-	v := templates.AdminSignInView{AdminShell: a.shell(c), State: templates.SignInNeeded, Next: safeNext(nextOf(c))}
-	if c.Request.Method != http.MethodGet && c.Request.Method != http.MethodHead {
-		v.Notice = templates.Notice{Kind: templates.NoticeWarn, Title: "You were signed out", Text: "Nothing was changed just now. Sign in, and do it again."}
-	}
-	if err := httpx.Render(c, http.StatusUnauthorized, templates.AdminSignInPage(v)); err != nil {
-		return err
+
+	v := templates.AdminSignInView{State: templates.SignInNeeded, Next: resumeURL(c)}
+	if !isRead(c) {
+		v.Notice = templates.Notice{
+			Kind: templates.NoticeWarn, Title: "You were signed out", Text: "Sign in, then submit the form again.",
+		}
 	}
 	c.Abort()
+	return a.renderSignIn(c, http.StatusUnauthorized, v)
+}
+
+// touchSession restarts the idle timeout, at most 60 times per timeout to limit writes.
+// Automatic requests do not count, or an unattended screen would stay signed in.
+func (a *Admin) touchSession(c *gin.Context) error {
+	ctx, path := c.Request.Context(), c.Request.URL.Path
+	automatic := c.GetHeader("X-Background") != "" || path == "/admin/events" ||
+		isRead(c) && strings.HasPrefix(path, jobsPath+"/api/")
+	touchedAt := time.UnixMilli(a.sessions.GetInt64(ctx, sessionTouchedAt))
+	if automatic || time.Since(touchedAt).Abs() < a.sessions.IdleTimeout/60 {
+		return nil
+	}
+	a.sessions.Put(ctx, sessionTouchedAt, time.Now().UnixMilli())
+	return a.saveSession(ctx, c.Writer)
+}
+
+// startSession replaces the session with one that holds values. Its new token prevents session fixation.
+func (a *Admin) startSession(c *gin.Context, values map[string]any) error {
+	ctx := auth.WithNewSession(c.Request.Context())
+	if err := errors.Join(a.sessions.Clear(ctx), a.sessions.RenewToken(ctx)); err != nil {
+		return fmt.Errorf("starting a session: %w", err)
+	}
+	for key, value := range values {
+		a.sessions.Put(ctx, key, value)
+	}
+	return a.saveSession(ctx, c.Writer)
+}
+
+// rotateSession moves the session to a new epoch and token, without extending its lifetime.
+func (a *Admin) rotateSession(c *gin.Context, epoch int64) error {
+	ctx := auth.WithRotatedSession(c.Request.Context())
+	deadline := a.sessions.Deadline(ctx)
+	if err := a.sessions.RenewToken(ctx); err != nil {
+		return fmt.Errorf("rotating the session: %w", err)
+	}
+	a.sessions.SetDeadline(ctx, deadline)
+	a.sessions.Put(ctx, sessionEpoch, epoch)
+	return a.saveSession(ctx, c.Writer)
+}
+
+func (a *Admin) saveSession(ctx context.Context, w http.ResponseWriter) error {
+	token, expiry, err := a.sessions.Commit(ctx)
+	if err != nil {
+		return fmt.Errorf("saving the session: %w", err)
+	}
+	a.sessions.WriteSessionCookie(ctx, w, token, expiry)
 	return nil
 }
 
-func isAPI(c *gin.Context) bool {
-	return strings.HasPrefix(c.Request.URL.Path, "/admin/api/") || strings.HasPrefix(c.Request.URL.Path, jobsPath+"/api/")
-}
-
-// readOnlyForViewers is closed by default: whatever is not a plain read takes
-// an operator.
-func (a *Admin) readOnlyForViewers(c *gin.Context) error {
-	if c.Request.Method == http.MethodGet || c.Request.Method == http.MethodHead {
-		return nil
+// resumeURL returns the page to open after signing in. For a form, that is the form's page with the fields that are
+// safe in a URL. They include the token, so that an action whose response was lost is not performed twice.
+func resumeURL(c *gin.Context) string {
+	if isRead(c) {
+		return c.Request.URL.RequestURI()
 	}
-	return a.requireRole(auth.Operator)(c)
-}
-
-// requireRole refuses whoever has a lesser role.
-func (a *Admin) requireRole(role auth.Role) httpx.Handler {
-	return func(c *gin.Context) error {
-		if who := actorOf(c); !who.Role.Covers(role) {
-			return apperr.New(apperr.Forbidden, "This takes the role %s, and yours is %s. Nothing was changed.", role, who.Role)
-		}
-		return nil
-	}
-}
-
-// longestNext is how long an address to come back to may be. It is sent as a header, and
-// proxies take some thousand bytes of those.
-const longestNext = 3000
-
-// nextOf is where somebody wanted to go who has to sign in first. A form leads back to
-// where it stands, with what was typed into it as far as it can be read from an address.
-// Only what is named here is kept, since other fields can be secrets. The name of an
-// action is: if it was done before the answer was lost, it is not done again.
-func nextOf(c *gin.Context) string {
-	at := c.Request.URL
-	if c.Request.Method == http.MethodGet {
-		return at.RequestURI()
-	}
-	path, names := at.EscapedPath(), []string{}
+	var fields url.Values
+	path := c.Request.URL.EscapedPath()
 	switch {
-	case strings.Contains(at.Path, "/actions/"):
-		names = []string{"action_id", "amount", "outcome"} // a reason names people, who have no place in addresses
-	case at.Path == "/admin/bulk":
-		path, names = "/admin/act-on-many", []string{"filter", "action"}
-	case strings.HasPrefix(at.Path, "/admin/account/"):
-		path = "/admin/account"
-	case strings.HasPrefix(at.Path, keysPath):
+	case strings.Contains(path, "/actions/"):
+		fields = pickFields(formOf(c), tokenField, "amount", "outcome")
+	case path == "/admin/bulk":
+		path, fields = "/admin/act-on-many", pickFields(formOf(c), "filter", "action")
+	case strings.HasPrefix(path, accountPath):
+		path = accountPath
+	case strings.HasPrefix(path, keysPath):
 		path = keysPath
-	case at.Path == "/admin/sign-out":
+	case path == "/admin/sign-out":
 		path = "/admin"
 	}
-	form, _ := httpx.Form(c) // empty when it cannot be read
-	typed := url.Values{}
-	for _, name := range names {
-		if form.Has(name) {
-			typed.Set(name, form.Get(name))
-		}
-	}
-	if next := address(path, typed); len(next) <= longestNext {
+
+	const maxLength = 3000 // proxies limit the size of the Location header
+	if next := withQuery(path, fields); len(next) <= maxLength {
 		return next
 	}
 	return path
 }
 
-// safeNext keeps an address only when it lies under /admin: a form must not
-// send anybody elsewhere.
+// safeNext prevents an open redirect by allowing only dashboard URLs.
 func safeNext(next string) string {
-	if next == "/admin" || (strings.HasPrefix(next, "/admin/") && !strings.HasPrefix(next, "/admin/sign-in") && !strings.ContainsAny(next, "\\\r\n")) {
-		return next
+	if !strings.HasPrefix(next, "/admin/") || strings.HasPrefix(next, "/admin/sign-in") ||
+		strings.ContainsAny(next, "\\\r\n") {
+		return "/admin"
 	}
-	return "/admin"
+	return next
 }

@@ -1,0 +1,218 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/gin-gonic/gin"
+	"github.com/jackc/pgx/v5"
+
+	"shop/internal/backoffice/actions"
+	"shop/internal/backoffice/auth"
+	"shop/internal/idempotency"
+	"shop/internal/operations"
+	"shop/internal/outbox"
+	"shop/internal/platform/apperr"
+	"shop/internal/platform/money"
+	"shop/internal/web/httpx"
+	"shop/templates"
+)
+
+// actionPage is the confirmation form for an action on an operation, an outbox message or an orphan payment.
+type actionPage struct {
+	templates.AdminActionView
+	target  member // identifies the target in JSON
+	perform func(ctx context.Context, tx pgx.Tx) (actions.Result, error)
+}
+
+// actionRoutes registers an action's form, its JSON description and its submission.
+func (a *Admin) actionRoutes(r gin.IRouter, k *httpx.Kit, path string, load func(*gin.Context) (actionPage, error)) {
+	with := func(handle func(*gin.Context, actionPage) error) httpx.Handler {
+		return func(c *gin.Context) error {
+			page, err := load(c)
+			if err != nil {
+				return err
+			}
+			return handle(c, page)
+		}
+	}
+	r.GET(path, k.Page(with(func(c *gin.Context, page actionPage) error {
+		return a.renderAction(c, http.StatusOK, page.AdminActionView, c.Request.URL.Query()) // see resumeURL
+	})))
+	r.GET("/api"+path, k.JSON(with(func(c *gin.Context, page actionPage) error {
+		return writeJSON(c, append(actionJSON(page.Action), page.target, member{"state", page.Operation.State}))
+	})))
+	r.POST(path, k.Page(with(a.submitAction)))
+}
+
+func (a *Admin) submitAction(c *gin.Context, page actionPage) error {
+	result, submitErr := a.submit(c, func(ctx context.Context, tx pgx.Tx) (idempotency.Response, error) {
+		performed, err := page.perform(ctx, tx)
+		if performed.AwaitingApproval {
+			return redirectTo(approvalURL(formOf(c).Get(tokenField))), err
+		}
+		return redirectTo(auditURL(performed.AuditID) + doneNow), err
+	})
+	if submitErr == nil {
+		return a.finishAction(c, result)
+	}
+
+	problem, err := asFormError(submitErr)
+	if err != nil {
+		return err
+	}
+	if e, ok := errors.AsType[*apperr.Error](submitErr); ok && len(e.Fields) > 0 {
+		page.Errors = problem.forField(e.Fields[0].Name)
+	} else {
+		page.Action.Why = problem.message
+	}
+	return a.renderAction(c, problem.status, page.AdminActionView, formOf(c))
+}
+
+// Query strings that select the notice on an action's audit entry.
+const (
+	doneNow    = "?done=now"
+	doneBefore = "?done=before"
+)
+
+func (a *Admin) finishAction(c *gin.Context, result idempotency.Result) error {
+	if result.Replayed {
+		return httpx.SeeOther(c, strings.Replace(result.Location, doneNow, doneBefore, 1))
+	}
+	a.Actions.WakeRelay()
+	return httpx.SeeOther(c, result.Location)
+}
+
+// renderAction shows the form with the values of an earlier submission, if any.
+func (a *Admin) renderAction(c *gin.Context, status int, v templates.AdminActionView, earlier url.Values) error {
+	v.AdminShell, v.Reason = a.shell(c), formOf(c).Get("reason")
+	v.Action.ActionID, v.Action.Outcome = earlier.Get(tokenField), earlier.Get("outcome")
+	if actions.CheckID(v.Action.ActionID) != nil {
+		v.Action.ActionID = actions.NewID()
+	}
+	if v.Action.Amount != "" {
+		v.Action.Amount = cmp.Or(earlier.Get("amount"), v.Action.Amount)
+	}
+	return httpx.Render(c, status, templates.AdminActionPage(v))
+}
+
+func (a *Admin) loadOperationAction(c *gin.Context) (page actionPage, err error) {
+	ctx, name := c.Request.Context(), actions.Name(c.Param("action"))
+	op, err := a.Ops.Queries().Get(ctx, operations.Key(c.Param("key")))
+	if errors.Is(err, operations.ErrNotFound) || !slices.Contains(actions.All, name) {
+		err = apperr.New(apperr.NotFound, "Operation or action not found.")
+	}
+	if err != nil {
+		return page, err
+	}
+	action, err := a.Actions.Describe(ctx, op, name, actorOf(c))
+
+	page.List, page.ListURL, page.target = "Operations", "/admin/operations", member{"operation", op.Key}
+	page.Operation, page.Action = operationSummary(op), actionForm(operationURL(op.Key), action)
+	page.perform = func(ctx context.Context, tx pgx.Tx) (actions.Result, error) {
+		return a.performAction(ctx, tx, c, action, actions.Request{Key: op.Key, PaymentIntent: op.SubjectID})
+	}
+	return page, err
+}
+
+func (a *Admin) loadReturnAction(c *gin.Context) (page actionPage, err error) {
+	intentID := c.Param("intent")
+	action, err := a.Actions.DescribeReturn(c.Request.Context(), intentID, actorOf(c))
+	state := "orphan"
+	if action.Amount.Amount == 0 {
+		state = "resolved"
+	}
+
+	page.List, page.ListURL, page.target = "Payments", "/admin/payments", member{"payment_intent", intentID}
+	page.Operation = templates.OperationRow{Kind: "payment", Subject: intentID, URL: searchURL(intentID), State: state}
+	page.Action = actionForm("/admin/orphans/"+url.PathEscape(intentID), action)
+	page.perform = func(ctx context.Context, tx pgx.Tx) (actions.Result, error) {
+		return a.performAction(ctx, tx, c, action, actions.Request{PaymentIntent: intentID})
+	}
+	return page, err
+}
+
+func (a *Admin) loadRepublishAction(c *gin.Context) (page actionPage, err error) {
+	m, err := a.readMessage(c)
+
+	page.List, page.ListURL, page.target = "Outbox", "/admin/outbox", member{"message", m.ID}
+	page.Operation = templates.OperationRow{
+		Kind: "message", Subject: fmt.Sprint(m.ID), URL: messageURL(m.ID), State: m.Status(),
+	}
+	page.Action = publishForm(m, actorOf(c))
+	page.perform = func(ctx context.Context, tx pgx.Tx) (actions.Result, error) {
+		return a.Actions.Republish(ctx, tx, m.ID, actorOf(c), formOf(c).Get("reason"))
+	}
+	return page, err
+}
+
+// performAction completes r, which names the target, from the submitted form.
+func (a *Admin) performAction(
+	ctx context.Context, tx pgx.Tx, c *gin.Context, action actions.Action, r actions.Request,
+) (actions.Result, error) {
+	// An unavailable action has no currency to parse the amount in. If it became available just before Perform,
+	// the missing amount would mean the whole payment.
+	if action.Unavailable != "" {
+		return actions.Result{}, apperr.New(apperr.Conflict, "%s", action.Unavailable)
+	}
+
+	form := formOf(c)
+	r.ID, r.Name, r.Actor, r.Reason = form.Get(tokenField), action.Name, actorOf(c), form.Get("reason")
+	r.Outcome, r.Confirmed = operations.Outcome(form.Get("outcome")), form.Get("sure") != ""
+	if action.Partial {
+		amount, err := money.Parse(form.Get("amount"), action.Amount.Currency)
+		if err != nil || amount.Amount <= 0 {
+			problem := "Enter a positive amount, such as " + action.Amount.Decimal() + "."
+			return actions.Result{}, apperr.InvalidFields(apperr.Field{Name: "amount", Problem: problem})
+		}
+		r.Amount = amount.Amount
+	}
+	return a.Actions.Perform(ctx, tx, r)
+}
+
+// actionForms returns the actions to list on an operation's page.
+func (a *Admin) actionForms(c *gin.Context, op operations.Operation) (forms []templates.AdminActionForm, err error) {
+	list, err := a.Actions.List(c.Request.Context(), op, actorOf(c))
+	for _, action := range list {
+		forms = append(forms, actionForm(operationURL(op.Key), action))
+	}
+	return forms, err
+}
+
+func publishForm(m outbox.Entry, by auth.Actor) templates.AdminActionForm {
+	action := actions.Action{
+		Name:        actions.Republish,
+		Description: "Dispatches the message again. Finished operations return their stored result.",
+	}
+	if err := by.Require(auth.Operator); err != nil {
+		action.Unavailable = err.Error()
+	} else if m.Status() == outbox.StatusPending {
+		action.Unavailable = "The message is already pending."
+	}
+	return actionForm(messageURL(m.ID), action)
+}
+
+func actionForm(targetURL string, action actions.Action) templates.AdminActionForm {
+	form := templates.AdminActionForm{
+		Name: string(action.Name), Label: action.Name.Label(), URL: targetURL + "/actions/" + string(action.Name),
+		Does: action.Description, Why: action.Unavailable, Moves: action.Amount, Final: action.Irreversible,
+		SecondPerson: action.RequiresApproval, Alone: action.ApprovalThreshold,
+	}
+	if action.Partial {
+		form.Amount = action.Amount.Decimal()
+	}
+	for _, outcome := range action.Outcomes {
+		form.Outcomes = append(form.Outcomes, string(outcome))
+	}
+	return form
+}
+
+func returnURL(intentID string) string {
+	return "/admin/orphans/" + url.PathEscape(intentID) + "/actions/" + string(actions.ReturnPayment)
+}

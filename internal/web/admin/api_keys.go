@@ -1,0 +1,117 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/gin-gonic/gin"
+	"github.com/jackc/pgx/v5"
+
+	"shop/internal/backoffice/actions"
+	"shop/internal/backoffice/audit"
+	"shop/internal/backoffice/auth"
+	"shop/internal/idempotency"
+	"shop/internal/web/httpx"
+	"shop/templates"
+)
+
+func (a *Admin) keysPage(c *gin.Context) error {
+	return a.renderKeys(c, http.StatusOK, templates.AdminKeysView{})
+}
+
+func (a *Admin) readKeys(ctx context.Context, q query) (listResult, error) {
+	keys, next, err := a.listKeys(ctx, q)
+	table := tableOf(keys, func(k auth.Key) []field {
+		return []field{
+			data("id", k.ID), data("merchant", k.Merchant), data("ends_in", k.Hint), data("read_only", k.ReadOnly),
+			data("created_at", k.CreatedAt), data("last_used_at", k.LastUsedAt), data("revoked_at", k.RevokedAt),
+		}
+	})
+	return listResult{sections: oneSection("keys", table, ""), next: next}, err
+}
+
+func (a *Admin) listKeys(ctx context.Context, q query) (keys []auth.Key, next string, err error) {
+	if q.after() != "" && !strings.HasPrefix(q.after(), "key_") {
+		q.reject("after", invalidCursor)
+	}
+	keys, err = a.Auth.KeysAfter(ctx, "", q.after(), q.limit+1)
+	keys, next = paginate(keys, q.limit, func(k auth.Key) string { return k.ID })
+	return keys, next, err
+}
+
+// createKey shows the secret in the first response only. A replay knows just the key's ID.
+func (a *Admin) createKey(c *gin.Context) error {
+	form := formOf(c)
+	params := auth.KeyParams{Merchant: form.Get("merchant"), ReadOnly: form.Get("read_only") == "yes"}
+	reason, err := audit.ParseReason(form.Get("reason"))
+	if err := cmp.Or(err, auth.CheckMerchant(params.Merchant)); err != nil {
+		return a.rejectKeyForm(c, params, err)
+	}
+	action := "Create a read-write API key for"
+	if params.ReadOnly {
+		action = "Create a read-only API key for"
+	}
+
+	return a.reauthenticated(c, action, params.Merchant, func() error {
+		var v templates.AdminKeysView
+		result, err := a.submit(c, func(ctx context.Context, tx pgx.Tx) (idempotency.Response, error) {
+			secret, key, err := a.Auth.WithTx(tx).CreateKey(ctx, actorOf(c), reason, params)
+			v.NewSecret = secret
+			return idempotency.Response{Status: http.StatusOK, Body: key.ID}, err
+		})
+		if err != nil {
+			return a.rejectKeyForm(c, params, err)
+		}
+		if result.Replayed {
+			advice := "If you missed the secret, revoke " + result.Body + " and create another key."
+			v = templates.AdminKeysView{Notice: alreadySubmitted(advice)}
+		}
+		return a.renderKeys(c, http.StatusOK, v)
+	})
+}
+
+func (a *Admin) revokeKey(c *gin.Context) error {
+	_, err := a.submitWithKey(c, "revoke", func(ctx context.Context, tx pgx.Tx) (idempotency.Response, error) {
+		_, err := a.Auth.WithTx(tx).RevokeKey(ctx, actorOf(c), formOf(c).Get("reason"), c.Param("id"))
+		return redirectTo(keysPath), err
+	})
+	if err != nil {
+		return err
+	}
+	return httpx.SeeOther(c, keysPath)
+}
+
+func (a *Admin) rejectKeyForm(c *gin.Context, p auth.KeyParams, err error) error {
+	problem, err := asFormError(err)
+	if err != nil {
+		return err
+	}
+	return a.renderKeys(c, problem.status, templates.AdminKeysView{
+		Notice: problem.notice(), Merchant: p.Merchant, ReadOnly: p.ReadOnly, Reason: formOf(c).Get("reason"),
+	})
+}
+
+func (a *Admin) renderKeys(c *gin.Context, status int, v templates.AdminKeysView) error {
+	q := newQuery(c.Request.URL.Query(), pageSize)
+	keys, next, err := a.listKeys(c.Request.Context(), q)
+	if err := cmp.Or(err, q.validate(nil)); err != nil {
+		return err
+	}
+
+	v.AdminShell, v.Now, v.ActionID = a.shell(c), time.Now(), actions.NewID()
+	v.MayChange, v.AsksPassword = userOf(c).Role.Covers(auth.Admin), userOf(c).HasPassword
+	v.Limited = a.Actions.DualApprovalEnabled()
+	if next != "" {
+		v.OlderURL = keysPath + "?after=" + next
+	}
+	for _, k := range keys {
+		v.Rows = append(v.Rows, templates.KeyRow{
+			ID: k.ID, Merchant: k.Merchant, Hint: k.Hint, ReadOnly: k.ReadOnly,
+			MadeAt: k.CreatedAt, UsedAt: deref(k.LastUsedAt), Revoked: k.RevokedAt != nil,
+		})
+	}
+	return httpx.Render(c, status, templates.AdminKeysPage(v))
+}

@@ -1,0 +1,137 @@
+package admin
+
+import (
+	"context"
+	"errors"
+
+	"github.com/gin-gonic/gin"
+	"github.com/jackc/pgx/v5"
+
+	"shop/internal/backoffice/actions"
+	"shop/internal/idempotency"
+	"shop/internal/platform/apperr"
+	"shop/internal/platform/money"
+	"shop/internal/web/httpx"
+	"shop/templates"
+)
+
+func approvalURL(id string) string { return "/admin/requests/" + id }
+
+func (a *Admin) readApprovals(ctx context.Context, q query) (result listResult, err error) {
+	at, id := q.timeCursor()
+	pending, err := a.Actions.PendingApprovals(ctx, actions.ApprovalCursor{RequestedAt: at, ID: id}, q.limit+1)
+	if err != nil {
+		return result, err
+	}
+	pending, result.next = paginate(pending, q.limit, func(r actions.Approval) string {
+		return formatTimeCursor(r.RequestedAt, r.ID)
+	})
+
+	summaries := map[string]actions.Summary{}
+	for _, r := range pending {
+		if !r.IsBulk() {
+			continue
+		}
+		if summaries[r.ID], err = a.Actions.BulkSummary(ctx, r.ID); err != nil {
+			return result, err
+		}
+	}
+	table := tableOf(pending, func(r actions.Approval) []field { return approvalFields(r, summaries[r.ID]) })
+	result.sections = oneSection("requests", table, "No pending approvals.")
+	return result, nil
+}
+
+// approvalFields uses summary only if the request is for a bulk action.
+func approvalFields(r actions.Approval, summary actions.Summary) []field {
+	action := cell{Value: r.Action, Text: r.Action.Label(), URL: approvalURL(r.ID)}
+	if r.Expired {
+		action.Note = "expired"
+	}
+	subject, amounts, count := subjectCell(r.SubjectType, r.SubjectID), []money.Money{r.Money}, 1
+	if r.IsBulk() {
+		action.URL, amounts, count = bulkURL(r.ID), summary.Amounts, summary.ByState[actions.ItemPending]
+		subject.Note = templates.Counted(int64(count), "operation", "operations")
+	}
+	return []field{
+		col("action", "Action", action),
+		data("request", r.ID),
+		num("amounts", "Amount", cell{Value: amountsJSON(amounts), Text: joinAmounts(amounts)}),
+		data("operations", count),
+		col("subject", "Subject", subject),
+		data("operation", r.OpKey),
+		col("requested_by", "Requested by", textCell(r.RequestedName)),
+		col("reason", "Reason", textCell(r.Reason)),
+		num("requested_at", "Age", ageCell(r.RequestedAt)),
+	}
+}
+
+func (a *Admin) decideApproval(c *gin.Context) error {
+	id, decision, reason := c.Param("id"), formOf(c).Get("decision"), formOf(c).Get("why")
+	result, err := a.submitWithKey(c, decision, func(ctx context.Context, tx pgx.Tx) (idempotency.Response, error) {
+		switch decision {
+		case "approve":
+			performed, err := a.Actions.Approve(ctx, tx, id, actorOf(c), reason)
+			return redirectTo(auditURL(performed.AuditID) + doneNow), err
+		case "reject":
+			return redirectTo(approvalURL(id)), a.Actions.Reject(ctx, tx, id, actorOf(c), reason)
+		}
+		return idempotency.Response{}, apperr.New(apperr.Invalid, "Select Approve or Reject.")
+	})
+	if err != nil {
+		return a.renderApproval(c, err)
+	}
+	return a.finishAction(c, result)
+}
+
+func (a *Admin) renderApproval(c *gin.Context, submitErr error) error {
+	problem, err := asFormError(submitErr)
+	if err != nil {
+		return err
+	}
+	r, blocker, err := a.loadApproval(c)
+	if err != nil {
+		return err
+	}
+
+	v := templates.AdminRequestView{
+		AdminShell: a.shell(c), WhyNot: blocker, Why: formOf(c).Get("why"), Errors: problem.forField("why"),
+		Row: templates.AskedRow{
+			ID: r.ID, URL: approvalURL(r.ID), Action: r.Action.Label(), Amount: r.Money.String(), Reason: r.Reason,
+			Subject: r.SubjectType + " " + r.SubjectID, OperationURL: returnURL(r.SubjectID),
+			RequestedBy: r.RequestedName, RequestedAt: r.RequestedAt, State: r.State, Late: r.Expired,
+			DecidedBy: r.DecidedName, DecidedAt: deref(r.DecidedAt), Decision: r.Decision,
+		},
+	}
+	if r.OpKey != "" {
+		v.Row.OperationURL = operationURL(r.OpKey)
+		v.EventsURL += "?about=operation+" + string(r.OpKey)
+	}
+	return httpx.Render(c, problem.status, templates.AdminRequestPage(v))
+}
+
+func (a *Admin) approvalJSON(c *gin.Context) error {
+	r, blocker, err := a.loadApproval(c)
+	if err != nil {
+		return err
+	}
+	return writeJSON(c, fieldsObject(append(approvalFields(r, actions.Summary{}),
+		data("state", r.State), data("approval_blocker", blocker),
+		data("decided_by", r.DecidedName), data("decided_at", r.DecidedAt), data("decision", r.Decision),
+	)))
+}
+
+func (a *Admin) loadApproval(c *gin.Context) (r actions.Approval, blocker string, err error) {
+	if r, err = a.Actions.Approval(c.Request.Context(), c.Param("id")); err == nil {
+		blocker, err = a.approvalBlocker(c, r)
+	}
+	return r, blocker, err
+}
+
+// approvalBlocker returns why the signed-in user cannot approve r, or "" if they can.
+func (a *Admin) approvalBlocker(c *gin.Context, r actions.Approval) (string, error) {
+	err := actions.CheckApprover(c.Request.Context(), a.Pool, r, actorOf(c))
+	if e, ok := errors.AsType[*apperr.Error](err); ok {
+		return e.Message, nil
+	}
+	return "", err
+}

@@ -1,0 +1,96 @@
+package admin
+
+import (
+	"net/http"
+	"strings"
+
+	"github.com/gin-gonic/gin"
+
+	"shop/internal/backoffice/auth"
+	"shop/internal/web/httpx"
+)
+
+const (
+	accountPath = "/admin/account"
+	usersPath   = "/admin/people"
+	keysPath    = "/admin/api-keys"
+	jobsPath    = "/admin/jobs"
+)
+
+// routes registers every route, grouped by who may use it.
+func (a *Admin) routes(public gin.IRouter, k *httpx.Kit) {
+	public.Use(k.Middleware(parseForm), k.Middleware(a.loadSession))
+	public.GET("/sign-in", k.Page(a.signInPage))
+	public.POST("/sign-in", k.Page(a.signIn))
+	public.POST("/sign-in/code", k.Page(a.signInCode))
+
+	// Every user manages their own account.
+	self := public.Group("", k.Middleware(a.requireSignIn))
+	self.POST("/sign-out", k.Page(a.signOut))
+	self.GET("/account", k.Page(a.accountPage))
+	self.GET("/api/account", k.JSON(a.accountJSON))
+	self.POST("/account/password", k.Page(a.changePassword))
+	self.POST("/account/app", k.Page(a.enrollTOTP))
+	self.POST("/account/app/confirm", k.Page(a.confirmTOTP))
+	self.POST("/account/app/remove", k.Page(a.removeTOTP))
+	self.POST("/account/sign-out-everywhere", k.Page(a.signOutEverywhere))
+
+	// Viewers read and operators write.
+	r := self.Group("", k.Middleware(requireOperatorToWrite))
+	a.pageRoutes(r, k)
+	a.jobRoutes(r, k)
+	a.actionRoutes(r, k, "/operations/:key/actions/:action", a.loadOperationAction)
+	a.actionRoutes(r, k, "/outbox/:id/actions/republish", a.loadRepublishAction)
+	a.actionRoutes(r, k, "/orphans/:intent/actions/return_payment", a.loadReturnAction)
+
+	a.listRoutes(r, k, listing{
+		path: "requests", title: "Approvals", read: a.readApprovals,
+		lead: "Actions above the dual approval limit. Requests expire after 24 hours.",
+	})
+	r.GET("/requests/:id", k.Page(func(c *gin.Context) error { return a.renderApproval(c, nil) }))
+	r.GET("/api/requests/:id", k.JSON(a.approvalJSON))
+	r.POST("/requests/:id", k.Page(a.decideApproval))
+
+	a.listRoutes(r, k, listing{
+		path: "bulk", title: "Bulk actions", read: a.readBulkActions,
+		lead: "Start a bulk action from the operations list.",
+	})
+	r.GET("/act-on-many", k.Page(a.newBulkPage))
+	r.POST("/bulk", k.Page(a.createBulk))
+	r.GET("/bulk/:id", k.Page(func(c *gin.Context) error { return a.renderBulk(c, nil) }))
+	r.GET("/api/bulk/:id", k.JSON(a.bulkJSON))
+	r.POST("/bulk/:id", k.Page(a.updateBulk))
+
+	a.listRoutes(r, k, listing{
+		path: "audit", title: "Audit log", read: a.readAudit,
+		lead: "Who changed what, and why. Entries cannot be edited or deleted.",
+	})
+	r.GET("/audit/:id", k.Page(a.auditEntryPage))
+	r.GET("/api/audit/:id", k.JSON(a.auditEntryJSON))
+
+	a.exportRoutes(r, k, listing{path: "people", read: a.readUsers})
+	a.exportRoutes(r, k, listing{path: "api-keys", read: a.readKeys})
+	r.GET("/people", k.Page(a.usersPage))
+	r.GET("/people/:id", k.Page(func(c *gin.Context) error { return httpx.SeeOther(c, usersPath) }))
+	r.GET("/api-keys", k.Page(a.keysPage))
+
+	// Admins manage access. The handlers that grant it also call reauthenticated.
+	admins := r.Group("", k.Middleware(func(c *gin.Context) error { return actorOf(c).Require(auth.Admin) }))
+	admins.POST("/people", k.Page(a.addUser))
+	admins.POST("/people/:id", k.Page(a.updateUser))
+	admins.POST("/api-keys", k.Page(a.createKey))
+	admins.POST("/api-keys/:id/revoke", k.Page(a.revokeKey))
+}
+
+func requireOperatorToWrite(c *gin.Context) error {
+	if isRead(c) {
+		return nil
+	}
+	return actorOf(c).Require(auth.Operator)
+}
+
+func isRead(c *gin.Context) bool {
+	return c.Request.Method == http.MethodGet || c.Request.Method == http.MethodHead
+}
+
+func isAPI(c *gin.Context) bool { return strings.HasPrefix(c.Request.URL.Path, "/admin/api/") }

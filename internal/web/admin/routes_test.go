@@ -1,0 +1,145 @@
+package admin_test
+
+import (
+	"net/http"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/gin-gonic/gin"
+	"github.com/stretchr/testify/require"
+
+	"shop/internal/backoffice/actions"
+	"shop/internal/backoffice/auth"
+)
+
+var routeParam = regexp.MustCompile(`[:*]\w+`)
+
+func matchesRoute(route gin.RouteInfo, path string) bool {
+	return regexp.MustCompile("^" + routeParam.ReplaceAllString(route.Path, "[^/]+") + "$").MatchString(path)
+}
+
+func TestRoutes_EnforceRoles(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	var users []*browser
+	for _, role := range auth.Roles {
+		users = append(users, f.newUser(string(role), role))
+	}
+
+	for _, route := range f.router.Routes() {
+		path, required := routeParam.ReplaceAllString(route.Path, "1"), auth.Operator
+		switch {
+		case strings.HasPrefix(path, "/admin/sign-"):
+			continue
+		case route.Method == http.MethodGet || strings.HasPrefix(path, "/admin/account/"):
+			required = auth.Viewer
+		case strings.HasPrefix(path, "/admin/people") || strings.HasPrefix(path, "/admin/api-keys"):
+			required = auth.Admin
+		}
+
+		require.NotContains(t, f.browser().do(route.Method, path, nil).want(401).raw, "viewer@example.com")
+		for _, b := range users {
+			r := b.do(route.Method, path, nil)
+			if !b.user.Role.Covers(required) {
+				r.want(403)
+				continue
+			}
+			require.NotContains(t, []int{401, 403, 500}, r.StatusCode, "%s %s as %s", route.Method, path, b.user.Role)
+		}
+	}
+}
+
+func TestRoutes_RejectCrossOriginForms(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	ada, path := f.newUser("ada", auth.Admin), f.stuckEvent()+"/actions/replay"
+	for _, header := range [][]string{
+		{"Sec-Fetch-Site", "cross-site"}, {"Sec-Fetch-Site", "same-site"}, {"Origin", "https://evil.example"},
+	} {
+		ada.post(path, newForm(), header...).want(403)
+		ada.post("/admin/sign-in", newForm("email", ada.user.Email, "password", password), header...).want(403)
+	}
+	require.Zero(t, f.audited("replay"))
+}
+
+func TestRoutes_PagesHaveJSONAndLiveUpdates(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	ada, routes := f.newUser("ada", auth.Admin), f.router.Routes()
+	exempt := regexp.MustCompile(`^/admin($|/api/|/sign-in|/events|/act-on-many|/jobs|/people/|/receipts/:id/)|\.csv$`)
+	for _, route := range routes {
+		if route.Method != http.MethodGet || exempt.MatchString(route.Path) {
+			continue
+		}
+		jsonPath := strings.Replace(route.Path, "/admin", "/admin/api", 1)
+		require.True(t, slices.ContainsFunc(routes, func(r gin.RouteInfo) bool { return r.Path == jsonPath }), jsonPath)
+		if !regexp.MustCompile(`:|account|inspector`).MatchString(route.Path) {
+			require.NotZero(t, ada.get(route.Path).count("main [data-live]"), route.Path)
+		}
+	}
+}
+
+func TestRoutes_EveryFormIsReachable(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	root := f.newUser("root", auth.Admin)
+	f.addOrphan()
+	root.post(refundURL(f.Paid()), newForm("amount", "15")).want(303)
+	root.post("/admin/bulk", newForm("bulk_id", actions.NewBulkID(), "action", "replay")).want(303)
+	root.post("/admin/api-keys", newForm("merchant", "acme", "password", password)).want(200)
+	f.Exec(`UPDATE outbox_messages SET dispatched_at = now()`)
+
+	var forms []string
+	pages, notPages := []string{"/admin"}, regexp.MustCompile(`\.csv|^/admin/(api|jobs)/`)
+	for i := 0; i < len(pages); i++ {
+		page := root.get(pages[i]).want(200)
+		for _, form := range page.Find("form[method=post]").EachIter() {
+			forms = append(forms, form.AttrOr("action", ""))
+		}
+		for _, link := range page.Find("a[href^='/admin']").EachIter() {
+			href, _, _ := strings.Cut(link.AttrOr("href", ""), "#")
+			if !notPages.MatchString(href) && !slices.Contains(pages, href) {
+				pages = append(pages, href)
+			}
+		}
+	}
+
+	for _, route := range f.router.Routes() {
+		if route.Method != http.MethodPost || regexp.MustCompile(`sign-in|/app/|/jobs/`).MatchString(route.Path) {
+			continue
+		}
+		require.True(t, slices.ContainsFunc(forms, func(s string) bool { return matchesRoute(route, s) }), route.Path)
+
+		// Submitting it while signed out must lead back to a page.
+		next := f.browser().post(routeParam.ReplaceAllString(route.Path, "1"), nil).value("[name=next]")
+		require.True(t, slices.ContainsFunc(f.router.Routes(), func(r gin.RouteInfo) bool {
+			return r.Method == http.MethodGet && matchesRoute(r, next)
+		}), next)
+	}
+}
+
+func TestLists_PaginateAndExport(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	ada := f.newUser("ada", auth.Viewer)
+	f.Exec(`
+		CREATE VIEW ids AS SELECT translate(left(md5(n::text), 26), '0189', 'wxyz') AS id FROM generate_series(1, 57) n;
+		INSERT INTO users (id, email, name, role) SELECT 'usr_' || id, id, id, 'viewer' FROM ids LIMIT 56;
+		INSERT INTO api_keys (key_hash, merchant) SELECT id, 'acme' FROM ids;
+		INSERT INTO bulk_actions (id, action, selection, created_by, created_name, state, reason,
+			started_by, started_name, started_at)
+		SELECT 'blk_' || id, 'replay', '', '', '', 'awaiting_approval', 'x', '', '', now() FROM ids`)
+
+	for _, path := range []string{"/admin/people", "/admin/api-keys", "/admin/bulk", "/admin/requests"} {
+		first := ada.json(path + "?limit=50")
+		require.Len(t, ada.json(path + "?after=" + first["next"].(string))["data"], 7, path)
+		require.Equal(t, 58, strings.Count(ada.get(path+".csv").raw, "\n"), path)
+		ada.get(strings.Replace(path, "/admin", "/admin/api", 1) + "?after=invalid").want(422)
+		if path != "/admin/people" {
+			require.Equal(t, 7, ada.get(ada.get(path).href("a[rel=next]")).count("tbody tr"), path)
+		}
+	}
+	require.Contains(t, ada.get("/admin/audit").Find("nav.side a[href='/admin/requests']").Text(), "57")
+}
