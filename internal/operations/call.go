@@ -66,7 +66,10 @@ func (l *Lease) Call(ctx context.Context, fn func(ctx context.Context) (Call, er
 }
 
 // untilRenewal returns the time until half of the lease has elapsed.
-func (l *Lease) untilRenewal() time.Duration { return time.Until(l.deadline) - l.store.ttl/2 }
+// It also checks the wall clock, because the monotonic clock stops while the host is suspended.
+func (l *Lease) untilRenewal() time.Duration {
+	return min(time.Until(l.deadline), time.Until(l.deadline.Round(0))) - l.store.ttl/2
+}
 
 // keepAlive renews the lease until ctx is done, the lease is lost, or it expires because the database is unreachable.
 func (l *Lease) keepAlive(ctx context.Context) error {

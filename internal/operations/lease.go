@@ -54,7 +54,7 @@ func (l *Lease) Age() time.Duration { return l.UpdatedAt.Sub(l.CreatedAt) }
 func (l *Lease) Renew(ctx context.Context) error {
 	start := time.Now()
 	tag, err := l.store.pool.Exec(ctx, `UPDATE operations SET `+setRenewed+` WHERE `+leaseHeld,
-		pgx.NamedArgs{"key": l.Key, "fence": l.Fence, "ttl": l.store.ttl})
+		pgx.NamedArgs{"key": l.Key, "fence": l.Fence, "claimed_at": l.ClaimedAt, "ttl": l.store.ttl})
 	if err == nil && tag.RowsAffected() == 0 {
 		err = ErrLeaseLost
 	}
@@ -174,8 +174,10 @@ func (l *Lease) stillUnknown(reported bool) bool {
 
 const (
 	// leaseHeld guards every write. The fencing token rejects a worker whose lease was taken over, and the time
-	// rejects one whose lease has expired but has not been taken over yet.
-	leaseHeld = `op_key = @key AND fence = @fence AND state = 'running' AND due_at > clock_timestamp()`
+	// rejects one whose lease has expired but has not been taken over yet. The claim time tells two leases apart
+	// when a failover has lost a claim and the same token is issued again.
+	leaseHeld = `op_key = @key AND fence = @fence AND claimed_at = @claimed_at
+		AND state = 'running' AND due_at > clock_timestamp()`
 
 	setRenewed  = `due_at = clock_timestamp() + @ttl::interval`
 	setReleased = `
@@ -188,7 +190,7 @@ const (
 // events to the timeline. If fn is not nil, it runs afterwards in the same transaction.
 func (l *Lease) update(ctx context.Context, set string, args pgx.NamedArgs, fn TxFunc, events ...newEvent) error {
 	args["key"], args["fence"], args["owner"], args["called"] = l.Key, l.Fence, l.store.owner, l.called
-	args["events"] = slices.Concat(l.calls, events)
+	args["claimed_at"], args["events"] = l.ClaimedAt, slices.Concat(l.calls, events)
 
 	var updated Operation
 	write := func(db postgres.DB) (err error) {

@@ -43,6 +43,19 @@ func TestLease_RejectsStaleWrites(t *testing.T) {
 	}
 }
 
+func TestLease_RejectsAClaimLostInAFailover(t *testing.T) {
+	f := newFixture(t)
+	lost := f.claim(f.plan(1))
+	_, err := f.pool.Exec(ctx, `DELETE FROM operation_events; DELETE FROM operations`)
+	require.NoError(t, err)
+
+	current := f.claim(f.plan(1))
+	require.Equal(t, lost.Fence, current.Fence)
+	require.ErrorIs(t, lost.Renew(ctx), operations.ErrLeaseLost)
+	require.ErrorIs(t, complete(ctx, lost), operations.ErrLeaseLost)
+	require.NoError(t, complete(ctx, current))
+}
+
 func TestLease_ExpiresByTheDatabaseClock(t *testing.T) {
 	f := newFixture(t)
 	require.NoError(t, postgres.MakeClockMovable(ctx, f.pool))
