@@ -21,6 +21,13 @@ CREATE TABLE orphan_payments (
 );
 CREATE INDEX orphan_payments_op_key ON orphan_payments (op_key);
 
+-- PaymentIntents, in any status, whose charge was missing or had not checkpointed them when reconciliation saw them.
+-- A charge that is retried after a restore finds its PaymentIntent here once Stripe has dropped the idempotency key.
+CREATE TABLE unclaimed_intents (
+    op_key       text PRIMARY KEY, -- from the metadata; the operation may not exist
+    provider_ref text NOT NULL
+);
+
 -- Payments for which Stripe reports a different amount or currency than expected.
 CREATE TABLE payment_reviews (
     provider_ref      text PRIMARY KEY,

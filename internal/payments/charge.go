@@ -145,9 +145,10 @@ type ChargeResult struct {
 // charge is the state of a charge operation during one lease.
 type charge struct {
 	*Service
-	lease  *operations.Lease
-	params ChargeParams
-	saved  chargeCheckpoint
+	lease   *operations.Lease
+	params  ChargeParams
+	saved   chargeCheckpoint
+	history chargeHistory
 
 	resumed     bool // an earlier attempt has reached Stripe
 	confirmSent bool // confirm and cancel are each sent at most once per lease

@@ -53,6 +53,11 @@ var (
 		Detail:  "the payment had a different amount or currency and was refunded in Stripe",
 		Message: "The payment did not match your order and was refunded in full.",
 	}
+	failureOtherAttempt = &failure{
+		Outcome: operations.Canceled, Code: "duplicate_attempt",
+		Detail:  "Stripe has another attempt at this order's payment, possibly lost in a database restore",
+		Message: "This order may already have a payment, so we did not charge you again. Try again or contact us.",
+	}
 	failureOrphanReturned = &failure{
 		Outcome: operations.Canceled, Code: "payment_returned",
 		Detail:  "an operator returned the payment while it had no order",

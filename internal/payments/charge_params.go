@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"regexp"
 	"strconv"
-	"time"
 
 	"shop/internal/operations"
 	"shop/internal/orders"
@@ -43,13 +42,12 @@ func IsPaymentMethodID(id string) bool { return paymentMethodPattern.MatchString
 
 // ChargeParams are the frozen parameters of a charge, and the payload of TopicRetry and TopicChargeRequested.
 type ChargeParams struct {
-	OrderID       int64     `json:"order_id"`
-	OrderPublicID string    `json:"order_public_id"`
-	OrderPlacedAt time.Time `json:"order_placed_at,omitzero"` // zero for attempt 1, which is as old as its order
-	Attempt       int       `json:"attempt,omitzero"`         // initial charge only, from 1
-	PaymentID     string    `json:"payment_id,omitempty"`     // additional charge only
-	Purpose       Purpose   `json:"purpose,omitempty"`        // additional charge only
-	Sequence      int       `json:"sequence,omitzero"`        // additional charge only, from 1 within the purpose
+	OrderID       int64   `json:"order_id"`
+	OrderPublicID string  `json:"order_public_id"`
+	Attempt       int     `json:"attempt,omitzero"`     // initial charge only, from 1
+	PaymentID     string  `json:"payment_id,omitempty"` // additional charge only
+	Purpose       Purpose `json:"purpose,omitempty"`    // additional charge only
+	Sequence      int     `json:"sequence,omitzero"`    // additional charge only, from 1 within the purpose
 
 	// Sent on create. These must not depend on the order number, the sequence or the payment method, all of which
 	// can differ when a request is retried after a restore.

@@ -12,10 +12,10 @@ import (
 	"shop/internal/payments/stripe"
 )
 
-// searchMargin extends a search into the past. An order that a restore erased and the client placed again is newer
-// than its PaymentIntent. The margin covers Stripe's key retention plus clock skew; older PaymentIntents are found
-// through reconciliation's list of orphans.
-const searchMargin = 25 * time.Hour
+const (
+	keyRetention = 24 * time.Hour // at Stripe
+	searchMargin = time.Hour      // covers clock skew
+)
 
 var errKeyExpired = errors.New("the idempotency key has expired")
 
@@ -30,8 +30,16 @@ func (c *charge) findExisting(ctx context.Context) (none stripe.PaymentIntent, e
 	}
 
 	// Our records cannot prove that nothing was sent, because a restore may have erased the attempt.
-	id, err := orphanIntent(ctx, c.pool, c.lease.Key)
-	if err == nil && id == "" && c.lease.UpdatedAt.Sub(c.earliestSend()) > c.policy.KeyWindow {
+	if c.history, err = loadHistory(ctx, c.pool, c.lease.Key, c.params); err != nil {
+		return none, err
+	}
+	id := c.history.intent
+	if id == "" && c.history.otherAttempt {
+		return none, failureOtherAttempt
+	}
+
+	// Even a new charge may be the retry of a lost one, sent at any time that reconciliation has not covered.
+	if id == "" && max(c.lease.Age(), c.unreconciled()) > c.policy.KeyWindow {
 		id, err = c.search(ctx)
 	}
 	switch {
@@ -45,14 +53,9 @@ func (c *charge) findExisting(ctx context.Context) (none stripe.PaymentIntent, e
 	return none, nil
 }
 
-// earliestSend returns when the charge could first have been sent. The request for a later attempt or an additional
-// charge may be the retry of one that a restore erased, so for those only the order's age is a bound.
-func (c *charge) earliestSend() time.Time {
-	if c.params.OrderPlacedAt.IsZero() {
-		return c.lease.CreatedAt
-	}
-	return c.params.OrderPlacedAt
-}
+// unreconciled returns how far reconciliation is behind: normally minutes, but after a restore at least as far as
+// the backup is old.
+func (c *charge) unreconciled() time.Duration { return c.lease.UpdatedAt.Sub(c.history.reconciledTo) }
 
 // resume checkpoints the ID of an existing PaymentIntent and retrieves its current state.
 func (c *charge) resume(ctx context.Context, id string) (stripe.PaymentIntent, error) {
@@ -67,8 +70,12 @@ func (c *charge) resume(ctx context.Context, id string) (stripe.PaymentIntent, e
 
 // search lists PaymentIntents, newest first, and returns the ID of the one whose metadata names this operation, or
 // "" if there is none. It checkpoints after each page, so a long search finishes despite errors and restarts.
+//
+// It returns failureOtherAttempt if it finds a later attempt, which shows that this one failed before a restore.
 func (c *charge) search(ctx context.Context) (string, error) {
-	params := stripe.FindParams{Operation: c.lease.Key, Since: c.earliestSend().Add(-searchMargin)}
+	period := max(c.lease.Age()+keyRetention, c.unreconciled()) + searchMargin
+	_, later := c.params.otherAttempts()
+	params := stripe.FindParams{Operation: c.lease.Key, Successors: later, Since: c.lease.UpdatedAt.Add(-period)}
 
 	// Resuming skips PaymentIntents created since the search began. That is safe only while Stripe would replay them.
 	if c.saved.SearchCursor != "" && c.lease.UpdatedAt.Sub(c.saved.SearchStarted) < c.policy.KeyWindow {
@@ -81,6 +88,9 @@ func (c *charge) search(ctx context.Context) (string, error) {
 		page, err := call(ctx, c.lease, func(ctx context.Context) (stripe.FindResult, operations.Call, error) {
 			return c.gateway.FindIntent(ctx, params)
 		})
+		if err == nil && page.Superseded {
+			return "", failureOtherAttempt
+		}
 		if err != nil || page.ID != "" {
 			return page.ID, err
 		}

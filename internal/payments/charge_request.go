@@ -84,7 +84,7 @@ func RequestRetry(
 
 func laterChargeParams(order orders.Order, m Method) ChargeParams {
 	return ChargeParams{
-		OrderID: order.ID, OrderPublicID: order.PublicID, OrderPlacedAt: order.PlacedAt.UTC(),
+		OrderID: order.ID, OrderPublicID: order.PublicID,
 		Amount: order.Total.Amount, Currency: order.Total.Currency, Method: m,
 	}
 }

@@ -42,12 +42,12 @@ func NewComparer(pool *pgxpool.Pool, gateway *stripe.Gateway, log *slog.Logger) 
 
 // CompareIntent compares a PaymentIntent with its charge and payment. If they are behind, it requests a sync.
 func (c *Comparer) CompareIntent(ctx context.Context, pi stripe.PaymentIntent) (Finding, error) {
-	if !isFinal(pi) && pi.Status != stripe.StatusRequiresCapture {
-		return FindingNone, nil
-	}
 	charge, orphanNote, err := findOwner(ctx, c.pool, pi.Operation, pi.ID)
+	if err == nil && pi.Operation != "" && charge.ProviderRef == "" {
+		err = saveUnclaimed(ctx, c.pool, pi)
+	}
 	switch {
-	case err != nil:
+	case err != nil, !isFinal(pi) && pi.Status != stripe.StatusRequiresCapture:
 		return FindingNone, err
 	case orphanNote != "":
 		return c.recordOrphan(ctx, pi, orphanNote)

@@ -93,20 +93,6 @@ func resolveOrphan(ctx context.Context, db postgres.DB, intent string) error {
 	return nil
 }
 
-// orphanIntent returns the PaymentIntent that a charge created before a restore lost it, or "" if none is known.
-func orphanIntent(ctx context.Context, db postgres.DB, charge operations.Key) (intent string, err error) {
-	err = db.QueryRow(ctx, `
-		SELECT provider_ref
-		FROM orphan_payments
-		WHERE op_key = $1
-		ORDER BY finalized_at NULLS FIRST, created_at
-		LIMIT 1`, charge).Scan(&intent)
-	if err != nil && !errors.Is(err, pgx.ErrNoRows) {
-		return "", fmt.Errorf("finding the orphan of charge %s: %w", charge, err)
-	}
-	return intent, nil
-}
-
 // adoptOrphan resolves a PaymentIntent's orphan, if it has one, in the transaction that records its payment.
 // It returns ErrOrphanReturned if it is too late.
 func adoptOrphan(ctx context.Context, tx pgx.Tx, intent string) error {

@@ -91,6 +91,9 @@ const AbandonedMessage = "abandoned by an operator"
 // Abandoning does not prove that nothing happened at Stripe. If something did, reconciliation lists the payment as
 // an orphan, or imports the refund or capture.
 func Abandon(ctx context.Context, tx pgx.Tx, store *orders.Store, op operations.Operation) error {
+	if err := syncAbandoned(ctx, tx, op.Key); err != nil {
+		return err
+	}
 	switch op.Kind {
 	case ChargeKind:
 		if !IsInitialCharge(op) {

@@ -206,7 +206,7 @@ func TestRestore_EffectsOfAbandonedOperationsSurface(t *testing.T) {
 	}
 
 	require.Equal(t, []string{intent}, reconciledOrphans(f))
-	require.Equal(t, 1, f.Messages(payments.TopicSyncRefunds))
+	require.Equal(t, 2, f.Messages(payments.TopicSyncRefunds), "one from Abandon, one from reconciliation")
 	require.Equal(t, 1, f.Messages(payments.TopicSyncAuthorization))
 	for range 2 {
 		require.NoError(t, f.Service.SyncRefunds(t.Context(), f.IntentID(paid)))
@@ -214,4 +214,109 @@ func TestRestore_EffectsOfAbandonedOperationsSurface(t *testing.T) {
 	}
 	require.Equal(t, 500, f.Count(`SELECT sum(amount) FROM refunds WHERE state = 'succeeded'`))
 	require.EqualValues(t, 900, f.Order(authorized).AmountCaptured.Amount)
+}
+
+func runReconciliation(f *pt.Fixture) {
+	_, err := reconcile.New(f.Pool, f.Ops, f.Gateway, f.Installation, f.Log).Run(f.T.Context())
+	require.NoError(f.T, err)
+}
+
+// acrossReconciliation runs a test with each order of reconciliation and a retry. Its retry function restores an
+// empty backup, lets Stripe's keys expire and calls placeLostOrder.
+func acrossReconciliation(t *testing.T, test func(f *pt.Fixture, retry func() (orders.Order, operations.Key))) {
+	for _, when := range []string{"never", "before the retry", "while the retry is queued"} {
+		t.Run(when, func(t *testing.T) {
+			t.Parallel()
+			f := pt.New(t)
+			restore := f.Backup()
+			test(f, func() (orders.Order, operations.Key) {
+				restore()
+				f.Advance(72 * time.Hour)
+				if when == "before the retry" {
+					runReconciliation(f)
+				}
+				order, key := placeLostOrder(f)
+				if when == "while the retry is queued" {
+					runReconciliation(f)
+				}
+				return order, key
+			})
+		})
+	}
+}
+
+// A fully refunded payment is not an orphan, but its order must still find it.
+func TestRestore_LostOrderAndRefundAreNotRepeated(t *testing.T) {
+	t.Parallel()
+	acrossReconciliation(t, func(f *pt.Fixture, retry func() (orders.Order, operations.Key)) {
+		payAndRefund := func(order orders.Order, key operations.Key) {
+			f.Succeed(key)
+			f.Succeed(f.RequestRefund(order, "rfd_1", 0))
+			f.Succeed(f.RequestCharge(order, "pay_1", payments.Tip, 100))
+		}
+		payAndRefund(placeLostOrder(f))
+		payAndRefund(retry())
+		require.ElementsMatch(f.T, []int64{3600, 100}, f.Charged())
+		require.Equal(f.T, []int64{3600}, f.Refunded())
+	})
+}
+
+func TestRestore_LostAuthenticationResumes(t *testing.T) {
+	t.Parallel()
+	acrossReconciliation(t, func(f *pt.Fixture, retry func() (orders.Order, operations.Key)) {
+		_, key := f.PlaceWith(f.Installation.DeriveID("ord", "lost"),
+			payments.Method{PaymentMethod: pt.ThreeDSecure, ShopURL: "http://shop.example"})
+		intent := f.Run(key).ProviderRef
+
+		order, _ := retry()
+		require.Equal(f.T, intent, f.Run(key).ProviderRef)
+		f.Authenticate(intent, "approve")
+		f.Run(key)
+		f.RequirePaidOnce(order, key)
+	})
+}
+
+func TestRestore_FirstAttemptYieldsToALostSecondAttempt(t *testing.T) {
+	t.Parallel()
+	acrossReconciliation(t, func(f *pt.Fixture, retry func() (orders.Order, operations.Key)) {
+		order, first := placeLostOrder(f)
+		f.Abandon(first)
+		f.Succeed(f.RequestRetry(order, 1, pt.Visa))
+
+		order, _ = retry()
+		require.Equal(f.T, operations.Canceled, f.Run(first).Outcome)
+		f.RequirePaidOnce(order, f.Run(f.RequestRetry(order, 1, pt.Visa)).Key)
+		require.Empty(f.T, f.Orphans())
+	})
+}
+
+func TestRestore_AbandonAfterReconciliationLosesNothing(t *testing.T) {
+	t.Parallel()
+	f := pt.New(t)
+	refund := f.RequestRefund(f.Paid(), "rfd_1", 500)
+	order, charge := f.Place(pt.Visa)
+	restore := f.Backup()
+	f.Succeed(refund)
+	f.Succeed(charge)
+	restore()
+	runReconciliation(f)
+	f.Exec(`DELETE FROM outbox_messages`) // keeps only the syncs that Abandon requests
+
+	f.Abandon(refund)
+	f.Abandon(charge)
+	f.RunSyncs()
+	require.Equal(t, 1, f.Count(`SELECT count(*) FROM refunds WHERE state = 'succeeded'`))
+	require.Len(t, f.Orphans(), 1)
+	require.Equal(t, operations.Canceled, f.Run(f.RequestRetry(order, 1, pt.Visa)).Outcome)
+	require.Len(t, f.Charged(), 2)
+}
+
+func TestCharge_DoesNotSearchWhatIsReconciled(t *testing.T) {
+	t.Parallel()
+	f := pt.New(t)
+	order := f.Paid()
+	f.Advance(72 * time.Hour)
+	runReconciliation(f)
+	f.Fault("html_502", pt.ListIntents, 0)
+	f.Succeed(f.RequestCharge(order, "pay_1", payments.Tip, 100))
 }

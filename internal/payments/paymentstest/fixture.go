@@ -107,6 +107,7 @@ func (f *Fixture) Backup() (restore func()) {
 	for _, table := range []string{
 		"operations", "operation_events", "outbox_messages", "orders", "order_lines", "payments",
 		"additional_charges", "captures", "refunds", "disputes", "orphan_payments", "payment_reviews",
+		"unclaimed_intents", "reconciliation_cursors",
 	} {
 		save += "CREATE TABLE backup_" + table + " AS TABLE " + table + ";"
 		remove = "DELETE FROM " + table + ";" + remove

@@ -3,6 +3,7 @@ package stripe
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	sdk "github.com/stripe/stripe-go/v76"
@@ -161,14 +162,16 @@ func (g *Gateway) PaymentIntents(ctx context.Context, r Range, fn func(PaymentIn
 // FindParams are the parameters of [Gateway.FindIntent].
 type FindParams struct {
 	Operation    operations.Key
-	Since, Until time.Time // as in Range
-	Cursor       string    // the previous FindResult.Next; empty for the first page
+	Successors   []operations.Key // operations whose PaymentIntents end the search
+	Since, Until time.Time        // as in Range
+	Cursor       string           // the previous FindResult.Next; empty for the first page
 }
 
-// FindResult is the result of [Gateway.FindIntent]. If both fields are empty, there is no such PaymentIntent.
+// FindResult is the result of [Gateway.FindIntent]. If it is the zero value, there is no such PaymentIntent.
 type FindResult struct {
-	ID   string // the PaymentIntent, if it was on this page
-	Next string // otherwise the next page's cursor, which does not expire
+	ID         string // the PaymentIntent, if it was on this page
+	Next       string // otherwise the next page's cursor, which does not expire
+	Superseded bool   // a successor's PaymentIntent was found first
 }
 
 // FindIntent looks for an operation's PaymentIntent on one page of the list, newest first.
@@ -180,7 +183,12 @@ func (g *Gateway) FindIntent(ctx context.Context, p FindParams) (FindResult, ope
 		return FindResult{}, call, err
 	}
 	for _, pi := range intents {
-		if pi.Metadata[MetadataOperation] == string(p.Operation) && !g.IsForeign(pi.Metadata) {
+		switch key := operations.Key(pi.Metadata[MetadataOperation]); {
+		case g.IsForeign(pi.Metadata):
+		case slices.Contains(p.Successors, key):
+			call.Result = "superseded by " + pi.ID
+			return FindResult{Superseded: true}, call, nil
+		case key == p.Operation:
 			call.Result = pi.ID
 			return FindResult{ID: pi.ID}, call, nil
 		}
