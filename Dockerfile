@@ -1,5 +1,4 @@
-# One image holds every part; the command says which one runs:
-# docker run shop web, docker run shop worker, docker run shop migrate …
+# One image for every process. Select one with the command: web, worker or migrate.
 
 FROM golang:1.26-trixie AS build
 WORKDIR /src
@@ -9,13 +8,13 @@ COPY . .
 RUN CGO_ENABLED=0 go build -tags nomsgpack -trimpath -ldflags="-s -w" -o /out/shop ./cmd/shop && mkdir /out/data
 
 FROM debian:trixie-slim
-# The roots by which Stripe's certificate is checked.
+# CA certificates for outbound TLS.
 COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/ca-certificates.crt
 COPY --from=build /out/shop /usr/local/bin/shop
-# Where the simulators keep their journals, when they run from this image.
+# Writable directory for the simulators' journals.
 COPY --from=build --chown=65532:65532 /out/data /data
 USER 65532:65532
 WORKDIR /data
-# SIGTERM, Docker's own default, lets requests and jobs under way finish.
+# The exec form delivers SIGTERM to shop, which then shuts down gracefully.
 ENTRYPOINT ["shop"]
 CMD ["web"]

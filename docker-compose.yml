@@ -1,29 +1,27 @@
-# The whole shop in containers:
+# Runs the shop for local development:
 #
 #   docker compose up --build
 #
-# Shop http://localhost:8080, Stripe http://localhost:8081, inbox http://localhost:8082.
+# Shop http://localhost:8080, Stripe simulator http://localhost:8081, inbox http://localhost:8082.
 #
-# With a real Stripe test account instead of the simulator, in an empty database, since
-# Stripe knows nothing of what the simulator was paid:
+# To use a Stripe test account, first delete the data, because it refers to simulated payments:
 #
 #   docker compose down --volumes
 #   STRIPE_API_BASE= STRIPE_SECRET_KEY=sk_test_… STRIPE_PUBLISHABLE_KEY=pk_test_… \
 #   STRIPE_WEBHOOK_SECRET= docker compose up --build
 #
-# The key that seals secrets in this database is written below and known to everybody:
-# it is for this machine. To use one of your own, make it once, before the first start, and
-# keep it in a file .env. Later write the old one behind it, with a comma between them:
+# The default SHOP_SECRETS_KEY is public. To use your own, generate it before the first start
+# (see docs/runbook/access.md to rotate it later):
 #
 #   echo "SHOP_SECRETS_KEY=$(openssl rand -base64 32)" >> .env
 #
-# The dashboard at http://localhost:8080/admin takes an account; this prints its password:
+# Create a user for the dashboard at http://localhost:8080/admin:
 #
 #   docker compose exec web shop user add you@example.com --name You --role admin
 
 name: shop
 
-# Containers reach the simulator as stripe-sim, browsers at the published port.
+# Containers reach the simulator at stripe-sim:8081; browsers use the published port.
 x-shop: &shop
   build: .
   restart: unless-stopped
@@ -31,7 +29,7 @@ x-shop: &shop
   cap_drop: [ALL]
   security_opt: [no-new-privileges:true]
   healthcheck:
-    # The image has no HTTP client; bash can speak this much. HTTP/1.0 closes by itself.
+    # The image has no HTTP client, so use bash's /dev/tcp.
     test:
       - CMD
       - bash
@@ -62,7 +60,7 @@ services:
       POSTGRES_DB: shop
     volumes: [postgres:/var/lib/postgresql/data]
     healthcheck:
-      # Over TCP: while the image prepares a new database it listens on a socket only.
+      # Check over TCP, because the temporary server used for initialization listens only on a Unix socket.
       test: [CMD, pg_isready, -h, 127.0.0.1, -U, shop, -d, shop]
       interval: 2s
       timeout: 3s
