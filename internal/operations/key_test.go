@@ -80,7 +80,8 @@ func TestIdentitiesThatWouldShareAKeyAreRefused(t *testing.T) {
 	require.ErrorContains(t, err, "string")
 }
 
-// docs/peers.md row 15: one key was used for two endpoints.
+// One key was used for two endpoints.
+// See https://github.com/activemerchant/active_merchant/pull/3554.
 func TestRow15_EachCallHasItsOwnKey(t *testing.T) {
 	t.Parallel()
 	key, _, err := operations.Derive("charge", map[string]any{"orderId": 1, "attempt": 1})

@@ -39,7 +39,8 @@ func TestFormatShowsTheDecimalsThatTheCurrencyHas(t *testing.T) {
 	}
 }
 
-// docs/peers.md row 107: a price read through a float lost a cent in 573 of 10,000 cases.
+// A price read through a float lost a cent in 573 of 10,000 cases.
+// See https://github.com/BasedHardware/omi/pull/10158.
 func TestRow107_EveryCentFrom001To100RoundTrips(t *testing.T) {
 	t.Parallel()
 	for cents := int64(1); cents <= 10_000; cents++ {
@@ -51,7 +52,8 @@ func TestRow107_EveryCentFrom001To100RoundTrips(t *testing.T) {
 	}
 }
 
-// docs/peers.md row 104: ¥500 was charged as 50,000.
+// ¥500 was charged as 50,000.
+// See https://github.com/Paymenter/Paymenter/issues/1258.
 func TestRow104_YenHasNoMinorUnit(t *testing.T) {
 	t.Parallel()
 	m, err := money.Parse("500", "jpy")
@@ -61,9 +63,10 @@ func TestRow104_YenHasNoMinorUnit(t *testing.T) {
 	require.ErrorContains(t, err, `"500.00"`)
 }
 
-// docs/peers.md row 106: a currency that was missing from a list was charged a
+// A currency that was missing from a list was charged a
 // hundred times its price. Every currency of Stripe's has an exponent, and one
 // that is not known is refused and not guessed.
+// See https://github.com/woocommerce/woocommerce-gateway-stripe/issues/883.
 func TestRow106_EveryCurrencyHasItsExponentAndOthersAreRefused(t *testing.T) {
 	t.Parallel()
 	for exponent, list := range map[int]string{

@@ -116,8 +116,9 @@ func TestMerchantsAreToldOnce(t *testing.T) {
 	require.Equal(t, 3, w.count(`SELECT count(*) FROM merchant_events`))
 }
 
-// docs/peers.md row 67: whoever reads by a cursor misses nothing, even when
+// Whoever reads by a cursor misses nothing, even when
 // messages commit in another order than their ids.
+// See https://github.com/kamu-data/kamu-cli/issues/1398.
 func TestRow67_TheCursorOfEventsMissesNothing(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, options{still: true})
