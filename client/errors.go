@@ -70,6 +70,7 @@ const (
 	ErrUnauthorized Kind = "unauthorized"
 	ErrForbidden    Kind = "forbidden"
 	ErrRateLimited  Kind = "rate-limited"
+	ErrPending      Kind = "payment-pending"
 	ErrUndecided    Kind = "payment-undecided"
 	ErrKeyReused    Kind = "idempotency-key-reused"
 	ErrKeyInUse     Kind = "idempotency-key-in-use"

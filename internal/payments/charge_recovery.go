@@ -146,7 +146,7 @@ func (c *charge) recoverConfirm(
 }
 
 // catchUp accounts for what happened to a PaymentIntent while it had no payment record: reconciliation may have
-// flagged it, and it may have been captured or refunded.
+// flagged it, and it may have been captured, refunded or disputed.
 func (c *charge) catchUp(ctx context.Context, tx pgx.Tx, intent stripe.PaymentIntent) error {
 	if !c.resumed {
 		return nil
@@ -156,6 +156,11 @@ func (c *charge) catchUp(ctx context.Context, tx pgx.Tx, intent stripe.PaymentIn
 	}
 	if err := resolveReview(ctx, tx, intent.ID); err != nil {
 		return err
+	}
+	if intent.Disputed {
+		if err := RequestSync(ctx, tx, TopicSyncDispute, SyncRequest{PaymentIntent: intent.ID}); err != nil {
+			return err
+		}
 	}
 	if c.params.Capture == CaptureManual && intent.Status == stripe.StatusSucceeded {
 		return requestAuthorizationSync(ctx, tx, c.params.OrderID, intent.ID)

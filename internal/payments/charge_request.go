@@ -30,6 +30,15 @@ const MaxAttempts = 20
 // TypeUndecided is the problem type for charging an order whose previous charge has no outcome yet.
 const TypeUndecided = "payment-undecided"
 
+// TypePending is the problem type for a request that needs a payment that has yet to succeed or be captured. Do not
+// store this response. After a restore, the request may be the retry of one that succeeded, and a stored refusal
+// would make the client repeat it under a new key.
+const TypePending = "payment-pending"
+
+func pendingError(message string) error {
+	return apperr.New(apperr.Conflict, "%s", message).OfType(TypePending)
+}
+
 // Purpose is what an additional charge is for.
 type Purpose string
 
@@ -135,7 +144,7 @@ func RequestCharge(
 // concurrent requests, other than tips, cannot exceed the order's total.
 //
 // If r.ID exists, it returns that charge as a duplicate, or a Conflict if the request differs. While the initial
-// charge has no outcome, it returns a Conflict of TypeUndecided.
+// charge has no outcome, it returns a Conflict of TypeUndecided for a Balance, and otherwise of TypePending.
 func RequestAdditionalCharge(
 	ctx context.Context, tx pgx.Tx, ops *operations.Store, r ChargeRequest,
 ) (c Charge, duplicate bool, err error) {
@@ -153,6 +162,8 @@ func RequestAdditionalCharge(
 		return Charge{}, false, idConflict(r.ID)
 	case found || err != nil:
 		return c, found, err
+	case order.State == orders.Authorized, order.State == orders.Placed && r.Purpose != Balance:
+		return c, false, pendingError("The order has not been paid yet. Only a paid order can have additional charges.")
 	case order.State == orders.Placed:
 		return c, false, apperr.New(apperr.Conflict, "The order's payment is in progress or its outcome is unknown. "+
 			"Wait for the result to avoid charging twice.").OfType(TypeUndecided)

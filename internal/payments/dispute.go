@@ -50,6 +50,12 @@ type DisputeChanged struct {
 // SyncDispute records a dispute's current state at Stripe. It returns ErrNotRecorded while the disputed charge is
 // still in progress.
 func (s *Service) SyncDispute(ctx context.Context, r SyncRequest) error {
+	if r.Dispute == "" {
+		return s.gateway.DisputesOf(ctx, r.PaymentIntent, func(d stripe.Dispute) error {
+			return s.SyncDispute(ctx, SyncRequest{PaymentIntent: r.PaymentIntent, Dispute: d.ID})
+		})
+	}
+
 	payment, found, err := PaymentByIntent(ctx, s.pool, r.PaymentIntent)
 	if err != nil {
 		return err

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -204,10 +205,13 @@ func noPaymentError(ctx context.Context, db postgres.DB, orderID int64, publicID
 	if publicID == "" {
 		return apperr.New(apperr.Conflict, "The order has not been paid or authorized.")
 	}
+	unpaid := []ChargeState{ChargeDeclined, ChargeCanceled, ChargeFailed}
 	c, found, err := findCharge(ctx, db, publicID)
 	switch {
 	case err != nil:
 		return err
+	case found && c.OrderID == orderID && !slices.Contains(unpaid, c.State):
+		return pendingError("The charge " + publicID + " has not succeeded yet.")
 	case found && c.OrderID == orderID:
 		return apperr.New(apperr.Conflict, "The charge %s has not succeeded.", publicID)
 	}

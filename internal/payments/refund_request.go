@@ -141,8 +141,10 @@ func (r RefundRequest) matches(existing Refund) bool {
 
 func checkRefundable(pay Payment, amount int64) error {
 	switch remaining := pay.Refundable(); {
+	case pay.State == PaymentAuthorized:
+		return pendingError("The payment has not been captured. To release an authorization, void it.")
 	case pay.State != PaymentCaptured:
-		return apperr.New(apperr.Conflict, "The payment has not been captured. To release an authorization, void it.")
+		return apperr.New(apperr.Conflict, "The authorization has been voided or has expired.")
 	case remaining.Amount == 0 || amount > remaining.Amount:
 		return apperr.New(apperr.Invalid, "Only %s is left to refund.", remaining)
 	}

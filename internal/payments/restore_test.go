@@ -320,3 +320,17 @@ func TestCharge_DoesNotSearchWhatIsReconciled(t *testing.T) {
 	f.Fault("html_502", pt.ListIntents, 0)
 	f.Succeed(f.RequestCharge(order, "pay_1", payments.Tip, 100))
 }
+
+func TestRestore_LostOrderRecoversItsDispute(t *testing.T) {
+	t.Parallel()
+	f := pt.New(t)
+	restore := f.Backup()
+	lost, key := f.Place("pm_card_createDispute")
+	f.Succeed(key)
+	restore()
+
+	f.PlaceWith(lost.PublicID, payments.Method{PaymentMethod: pt.Visa})
+	f.Succeed(key)
+	f.RunSyncs()
+	require.Equal(t, 1, f.Messages(payments.TopicDisputeOpened))
+}

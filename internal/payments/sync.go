@@ -31,7 +31,7 @@ var ErrNotRecorded = errors.New("payment is not recorded yet")
 // SyncRequest identifies the Stripe objects to sync.
 type SyncRequest struct {
 	PaymentIntent string `json:"payment_intent"`
-	Dispute       string `json:"dispute,omitempty"` // only for TopicSyncDispute
+	Dispute       string `json:"dispute,omitempty"` // only for TopicSyncDispute; empty means all
 }
 
 // RequestSync appends a message with one of the sync topics.

@@ -63,9 +63,14 @@ func (g *Gateway) Disputes(ctx context.Context, r Range, fn func(Dispute) error)
 	return g.listDisputes(ctx, &sdk.DisputeListParams{CreatedRange: r.params()}, fn)
 }
 
+// DisputesOf calls fn for each of a PaymentIntent's disputes.
+func (g *Gateway) DisputesOf(ctx context.Context, intent string, fn func(Dispute) error) error {
+	return g.listDisputes(ctx, &sdk.DisputeListParams{PaymentIntent: &intent}, fn)
+}
+
 // AmountLost returns the sum of [Dispute.AmountLost] over a PaymentIntent's disputes.
 func (g *Gateway) AmountLost(ctx context.Context, intent string, received int64) (lost int64, err error) {
-	err = g.listDisputes(ctx, &sdk.DisputeListParams{PaymentIntent: &intent}, func(d Dispute) error {
+	err = g.DisputesOf(ctx, intent, func(d Dispute) error {
 		lost += d.AmountLost(received)
 		return nil
 	})

@@ -32,6 +32,7 @@ type PaymentIntent struct {
 	Received           int64
 	Capturable         int64
 	Refunded           int64 // includes authorization reversals; set only when retrieved or listed
+	Disputed           bool  // set only when retrieved or listed
 	Currency           string
 	Charge             string // ID of the latest charge, if any
 	ActionURL          string // 3D Secure redirect, if any
@@ -238,6 +239,7 @@ func convertIntent(pi *sdk.PaymentIntent) PaymentIntent {
 	}
 	if pi.LatestCharge != nil {
 		out.Charge, out.Refunded = pi.LatestCharge.ID, pi.LatestCharge.AmountRefunded
+		out.Disputed = pi.LatestCharge.Disputed
 	}
 	if pi.NextAction != nil && pi.NextAction.RedirectToURL != nil {
 		out.ActionURL = pi.NextAction.RedirectToURL.URL

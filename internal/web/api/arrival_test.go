@@ -52,7 +52,7 @@ func TestADatabaseThatGoesAwayIsUnavailable(t *testing.T) {
 
 // The charge exists, so that nothing can be done with its money is an answer by
 // the state of things: a repeat gets it too, whatever has become of the charge.
-func TestAChargeWithoutMoneyIsAStoredConflict(t *testing.T) {
+func TestAdjustments_RefuseAnUnpaidCharge(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, options{})
 	chargeOf := func(order string) string {
@@ -69,8 +69,12 @@ func TestAChargeWithoutMoneyIsAStoredConflict(t *testing.T) {
 			path := "/charges/" + charge + "/" + what
 			first := w.post(path, "m", "")
 			require.Equal(t, http.StatusConflict, first.status, "%s: %s", path, first.raw)
-			require.Equal(t, "conflict", first.problem(t))
 			again := w.post(path, "m", "")
+			if charge == requested {
+				require.Equal(t, "payment-pending", again.problem(t))
+				continue
+			}
+			require.Equal(t, "conflict", first.problem(t))
 			require.Equal(t, first.raw, again.raw)
 			require.Equal(t, "true", again.header.Get("Idempotent-Replayed"), path)
 		}

@@ -15,6 +15,7 @@ import (
 	"shop/internal/backoffice/auth"
 	"shop/internal/idempotency"
 	"shop/internal/operations"
+	"shop/internal/payments"
 	"shop/internal/platform/apperr"
 	"shop/internal/web/httpx"
 )
@@ -96,10 +97,12 @@ func (m mutation) readBody(c *gin.Context) ([]byte, error) {
 }
 
 // isRefusal reports whether a valid request was refused because of the current state. Refusals are stored and
-// replayed. Validation errors are not, so the client can correct the request and keep its key.
+// replayed. Validation errors are not, so the client can correct the request and keep its key. Neither is
+// payments.TypePending.
 func isRefusal(err error) bool {
 	e, ok := errors.AsType[*apperr.Error](err)
-	return ok && (e.Kind == apperr.Conflict || e.Kind == apperr.Invalid && len(e.Fields) == 0)
+	return ok && e.Type != payments.TypePending &&
+		(e.Kind == apperr.Conflict || e.Kind == apperr.Invalid && len(e.Fields) == 0)
 }
 
 // finalize replaces a provisional response with the result of a long poll. The first replacement wins, so all

@@ -125,7 +125,7 @@ func TestAChargeCanBeFollowedFromTheBeginning(t *testing.T) {
 	require.Equal(t, http.StatusNotFound, w.get("/captures/cap_nobody").status)
 	refused := w.post("/orders/"+id+"/charges", "t", `{"purpose":"tip","amount":100,"payment_method":"pm_card_visa"}`)
 	require.Equal(t, http.StatusConflict, refused.status, refused.raw)
-	require.Equal(t, refused.raw, w.post("/orders/"+id+"/charges", "t", `{"purpose":"tip","amount":100,"payment_method":"pm_card_visa"}`).raw)
+	require.Equal(t, "payment-pending", refused.problem(t))
 }
 
 // declined places an order whose card is refused.
@@ -249,4 +249,22 @@ func TestRefunds_ConcurrentReceiptsAddUp(t *testing.T) {
 		}
 	}
 	require.ElementsMatch(t, []string{"$30.00", "$24.00", "$18.00", "$12.00", "$6.00", "$0.00"}, remaining)
+}
+
+// After a restore, these requests may be retries that overtake their order's charge. They must keep their keys.
+func TestPendingPayment_RefusalIsNotStored(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, options{still: true})
+	charges := "/orders/" + w.post("/orders", "o", good).text(t, "id") + "/charges"
+	_, err := w.relay.RunOnce(t.Context())
+	require.NoError(t, err)
+	charge := w.get(charges).json(t)["data"].([]any)[0].(map[string]any)["id"].(string)
+
+	for path, body := range map[string]string{
+		"/charges/" + charge + "/refunds": `{"amount":500}`,
+		charges:                           `{"purpose":"tip","amount":300,"payment_method":"pm_card_visa"}`,
+	} {
+		require.Equal(t, "payment-pending", w.post(path, "k", body).problem(t))
+		require.Empty(t, w.post(path, "k", body).header.Get("Idempotent-Replayed"))
+	}
 }

@@ -79,6 +79,8 @@ var ProblemKinds = []ProblemKind{
 	{"payment-undecided", "Payment in progress",
 		"A charge for this order is in progress or has an unknown outcome, so another could charge twice. " +
 			"Wait for the order's state to change, then retry with a new idempotency key."},
+	{"payment-pending", "Payment not complete",
+		"The payment has yet to succeed or be captured. Once it has, retry with the same idempotency key."},
 	{"idempotency-key-missing", "Idempotency-Key missing",
 		"Every request that changes something needs an Idempotency-Key header. Use a new random key per request."},
 	{"idempotency-key-malformed", "Idempotency-Key malformed",
