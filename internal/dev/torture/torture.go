@@ -213,7 +213,7 @@ func (r *run) runWorkload(ctx context.Context) {
 	r.waitForKills(phase, r.Kills)
 }
 
-// killsBefore returns how many kills must precede the nth order, so that kills are spread over the whole workload.
+// killsBefore returns how many kills must precede the nth order, so that the orders cannot outrun the kills.
 func (r *run) killsBefore(n int) int { return (n - r.Clients) * r.Kills / r.Orders }
 
 func (r *run) waitForKills(ctx context.Context, n int) bool {
