@@ -1,10 +1,9 @@
-# The two commands that most people need are `make demo` and `make test`.
-# `make` alone lists the others.
+# Start with `make demo` or `make test`. `make` lists all targets.
 
 GO   ?= go
 ARGS ?=
 
-# A program built here never asks the network for another toolchain.
+# Use the installed Go toolchain instead of downloading one.
 export GOTOOLCHAIN ?= local
 # Leave out the MessagePack codec of gin, which is unused and slow to compile.
 export GOFLAGS += -tags=nomsgpack
@@ -15,7 +14,7 @@ export GOFLAGS += -tags=nomsgpack
 help: ## List the commands
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-10s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
-demo: ## Run everything on this machine with nothing configured (ARGS="--fresh" and others)
+demo: ## Run the shop locally with simulators (ARGS=--fresh resets its data)
 	@sh scripts/setup.sh demo
 	@$(MAKE) --no-print-directory build
 	@exec bin/shop demo $(ARGS)
@@ -38,23 +37,23 @@ test-slow: ## Run the race detector, the tests tagged slow and a short torture r
 test-all: test ## Run test, then test-slow
 	@$(MAKE) --no-print-directory test-slow
 
-lint: ## Look for mistakes without running anything
-	$(GO) vet -tags nomsgpack,slow ./...
-	$(GO) tool staticcheck -tags nomsgpack,slow ./...
+lint: ## Run golangci-lint
+	"$$($(GO) -C tools tool -n golangci-lint)" run
+	$(GO) -C examples vet ./...
 
-generate: ## Write again what is generated from other files
+generate: ## Regenerate templates and docs/config.md
 	$(GO) tool templ generate -log-level error -path templates
 	$(GO) run ./cmd/shop config > docs/config.md
 
-verify: ## Fail when something generated, formatted or tidied has drifted
+verify: ## Check generated files, formatting and go.mod
 	@sh scripts/verify.sh
 
-bench: ## Measure
+bench: ## Run the Go benchmarks
 	$(GO) run ./internal/dev/localpg/withpg -- $(GO) test -run '^$$' -bench . -benchtime 2s ./...
 
-fuzz: ## Look for input that breaks a parser, half a minute each
+fuzz: ## Fuzz the request parsers for 30 seconds each
 	$(GO) test ./internal/idempotency -run '^$$' -fuzz FuzzParseKey -fuzztime 30s
 	$(GO) test ./internal/idempotency -run '^$$' -fuzz FuzzCanonicalBody -fuzztime 30s
 
-clean: ## Remove what was built; the demo's data stays
+clean: ## Remove build output, keeping the demo's data
 	rm -rf bin

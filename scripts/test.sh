@@ -4,7 +4,7 @@
 # shellcheck disable=SC2046,SC2086 # package lists are split on purpose
 set -eu
 go=${GO:-go}
-race_packages='/(operations|outbox|requests|idempotency|payments|jobs|httpx)$'
+race_packages='/(operations|outbox|idempotency|payments|stripe|receipts|jobs|httpx|live|ratelimit|web)$'
 
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
@@ -33,7 +33,9 @@ slow)
 	slow_files=$(grep -rl --include='*_test.go' '^//go:build slow' ./*)
 	run -race $($go list ./... | grep -E "$race_packages") || failed=1
 	run -tags nomsgpack,slow -run "^($(slow_tests))\$" $(echo "$slow_files" | sed 's|/[^/]*$||' | sort -u) || failed=1
-	(cd "$(find internal -type d -name spectest)" && run ./...) || failed=1
+	for module in examples internal/dev/spectest; do
+		(cd $module && run ./...) || failed=1
+	done
 	exit $failed
 	;;
 *)

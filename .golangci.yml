@@ -1,0 +1,35 @@
+version: "2"
+
+run:
+  build-tags: [nomsgpack, slow]
+
+linters:
+  default: standard
+  enable: [lll, misspell, revive]
+  settings:
+    errcheck:
+      exclude-functions:
+        - (github.com/jackc/pgx/v5.Tx).Rollback
+    lll:
+      line-length: 120
+      tab-width: 4
+    misspell:
+      locale: US
+    revive:
+      rules:
+        - name: exported
+          arguments: [disable-stuttering-check]
+        - name: package-comments
+  exclusions:
+    presets: [std-error-handling]
+    rules:
+      # Struct tags and URLs cannot be wrapped.
+      - linters: [lll]
+        source: 'help:"|^\s*// https?://'
+
+formatters:
+  enable: [gofmt]
+
+issues:
+  max-issues-per-linter: 0
+  max-same-issues: 0
