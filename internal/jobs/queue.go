@@ -125,7 +125,8 @@ func (q *Queue) redeliver(ctx context.Context, tx pgx.Tx, overdue []operations.O
 		waited := op.UpdatedAt.Sub(op.WasUpdatedAt)
 
 		switch {
-		case op.Was == operations.Running:
+		// Its lease expired. Recovery jobs skip the backlog, so if it already had one, that job is lost.
+		case op.Failures > 0:
 			priority = priorityRecovery
 
 		// A requeued operation is swept at once and has no job yet. Any other pending one had a job a lease ago.

@@ -110,11 +110,17 @@ func TestSweeper_Redelivery(t *testing.T) {
 	f.sweep()
 	f.requireRows(1, `river_job WHERE priority = 1`)
 
-	// A worker fetched the old job and died. Only newer jobs are queued.
-	f.exec(`UPDATE river_job SET state = 'running' WHERE scheduled_at < now() - interval '30 minutes'`)
+	// So does the replacement for a lost recovery job.
 	f.exec(planned)
 	f.sweep()
 	f.requireRows(2, `river_job WHERE priority = 1`)
+
+	// A worker fetched the old job and died. Only newer jobs are queued.
+	f.exec(`UPDATE operations SET failures = 0`)
+	f.exec(`UPDATE river_job SET state = 'running' WHERE scheduled_at < now() - interval '30 minutes'`)
+	f.exec(planned)
+	f.sweep()
+	f.requireRows(3, `river_job WHERE priority = 1`)
 
 	f.drain()
 	f.requireEffects(effects{charges: 1, emails: 1})
