@@ -18,7 +18,7 @@ import (
 const announceSQL = `
 SELECT o.id, o.total, o.currency, o.state, coalesce(o.state_reason, '') AS reason, o.placed_at, r.sent_at, coalesce(r.recipient, '') AS recipient,
 	o.state = 'placed' AND EXISTS (SELECT FROM operations c WHERE c.subject_type = 'order' AND c.subject_id = o.id::text AND c.kind = 'charge'
-		AND c.state = 'waiting' AND c.wait_reason = 'customer action') AS at_bank
+		AND c.state = 'waiting' AND c.reason = 'requires_action') AS at_bank
 FROM orders o LEFT JOIN receipts r ON r.order_id = o.id AND r.kind = 'paid'
 WHERE o.id > $1 OR o.id = ANY($2) ORDER BY o.id LIMIT 500`
 
