@@ -3,9 +3,9 @@ package e2e
 import (
 	"context"
 	"fmt"
-	"net/url"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -15,204 +15,232 @@ import (
 	"github.com/chromedp/cdproto/network"
 	"github.com/chromedp/cdproto/runtime"
 	"github.com/chromedp/chromedp"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"shop/internal/dev/testutil/browsertest"
 )
 
-// tab is a page of the browser. Whatever its pages complain about, and
-// whomever they call outside this machine, fails the test at its end. It may stay
-// open as long as its test runs; each single step has its time.
+// Selectors for states of the order page.
+const (
+	receiptSent      = `[data-state^="receipt_sent"]`
+	paymentDeclined  = `[data-state^="declined"]`
+	authenticateLink = `a[href$="/authenticate"]`
+)
+
+var localURL = regexp.MustCompile(`^(http://127\.0\.0\.1|data|about|blob):`)
+
+// tab is a browser tab with its own cookies. Console errors, Content Security Policy violations and requests to
+// other hosts fail the test.
 type tab struct {
-	t   *testing.T
-	ctx context.Context
+	t    *testing.T
+	ctx  context.Context
+	base string
 
-	mu         sync.Mutex
-	complaints []string
-	expected   []*regexp.Regexp
+	mu      sync.Mutex
+	logged  []string
+	ignored *regexp.Regexp
 }
 
-// newTab opens a tab in a profile of its own: no cookies, no cache.
-func newTab(t *testing.T) *tab {
+func (d *demo) tab(t *testing.T) *tab {
 	t.Helper()
-	return openTab(t, chromedp.WithNewBrowserContext())
-}
-
-// another opens a second tab beside this one, with the same cookies.
-func (b *tab) another() *tab {
-	b.t.Helper()
-	return openTab(b.t, chromedp.WithExistingBrowserContext(chromedp.FromContext(b.ctx).BrowserContextID))
-}
-
-func openTab(t *testing.T, profile chromedp.ContextOption) *tab {
-	t.Helper()
-	b := &tab{t: t}
-	ctx, cancel := chromedp.NewContext(browsertest.Start(t), profile, chromedp.WithListener(b.listen))
+	b := &tab{t: t, base: d.ShopURL}
+	browser := browsertest.Start(t)
+	ctx, cancel := chromedp.NewContext(browser, chromedp.WithNewBrowserContext(), chromedp.WithListener(b.record))
+	t.Cleanup(cancel)
 	b.ctx = ctx
-	require.NoError(t, chromedp.Do(ctx), "opening a tab") // it lives as long as the context of this first call
+	require.NoError(t, chromedp.Do(ctx)) // no timeout: the tab closes with the context of its first call
+
 	t.Cleanup(func() {
-		if t.Failed() {
-			b.photograph()
+		assert.Empty(t, b.errors(), "browser errors")
+		if !t.Failed() {
+			return
 		}
-		for _, c := range b.problems() {
-			t.Errorf("the browser complained: %s", c)
+		png, _ := runAction(b, chromedp.CaptureScreenshot())
+		if file, err := os.CreateTemp(d.dir, "screenshot-*.png"); err == nil {
+			defer file.Close()
+			_, _ = file.Write(png)
+			t.Log("screenshot:", file.Name())
 		}
-		cancel()
 	})
 	return b
 }
 
-// listen notes errors, warnings, violations of the policy and calls to the outside.
-func (b *tab) listen(ev any) {
-	switch ev := ev.(type) {
+// operatorTab returns a tab that is signed in to the dashboard.
+func (d *demo) operatorTab(t *testing.T) *tab {
+	t.Helper()
+	b := d.tab(t)
+	b.open(d.signInURL(t))
+	return b
+}
+
+func (b *tab) record(event any) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	switch e := event.(type) {
 	case *cdplog.EventEntryAdded:
-		if ev.Entry.Level == cdplog.EntryLevelError || ev.Entry.Level == cdplog.EntryLevelWarning {
-			b.note(fmt.Sprintf("%s %s: %s %s", ev.Entry.Source, ev.Entry.Level, ev.Entry.Text, ev.Entry.URL))
+		if e.Entry.Level == cdplog.EntryLevelError || e.Entry.Level == cdplog.EntryLevelWarning {
+			b.logged = append(b.logged, e.Entry.Text+" "+e.Entry.URL)
 		}
 	case *runtime.EventExceptionThrown:
-		text := ev.ExceptionDetails.Text
-		if ev.ExceptionDetails.Exception != nil {
-			text += " " + ev.ExceptionDetails.Exception.Description
+		text := e.ExceptionDetails.Text
+		if e.ExceptionDetails.Exception != nil {
+			text += " " + e.ExceptionDetails.Exception.Description
 		}
-		b.note("uncaught: " + text)
+		b.logged = append(b.logged, text)
 	case *runtime.EventConsoleAPICalled:
-		if ev.Type == "error" || ev.Type == "warning" || ev.Type == "assert" {
-			var said []string
-			for _, a := range ev.Args {
-				said = append(said, string(a.Value)+a.Description)
+		if e.Type == "error" || e.Type == "warning" || e.Type == "assert" {
+			for _, arg := range e.Args {
+				b.logged = append(b.logged, "console: "+string(arg.Value)+arg.Description)
 			}
-			b.note("console " + string(ev.Type) + ": " + strings.Join(said, " "))
 		}
 	case *network.EventRequestWillBeSent:
-		if u, err := url.Parse(ev.Request.URL); err != nil || (u.Hostname() != "127.0.0.1" && u.Scheme != "data" && u.Scheme != "about" && u.Scheme != "blob") {
-			b.note("a request leaves this machine: " + ev.Request.URL)
+		if !localURL.MatchString(e.Request.URL) {
+			b.logged = append(b.logged, "external request: "+e.Request.URL)
 		}
 	}
 }
 
-func (b *tab) note(complaint string) {
+// ignoreErrors sets the pattern of expected errors. Chromium logs one for every 4xx response, for example.
+func (b *tab) ignoreErrors(pattern string) { b.ignored = regexp.MustCompile(pattern) }
+
+func (b *tab) errors() []string {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.complaints = append(b.complaints, complaint)
+	return slices.DeleteFunc(slices.Clone(b.logged), func(message string) bool {
+		return b.ignored != nil && b.ignored.MatchString(message)
+	})
 }
 
-// expect says that a complaint like this is right: the browser writes a line
-// for every answer above 399, for instance.
-func (b *tab) expect(pattern string) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.expected = append(b.expected, regexp.MustCompile(pattern))
-}
-
-// problems are the complaints that nobody expected.
-func (b *tab) problems() []string {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	var left []string
-next:
-	for _, c := range b.complaints {
-		for _, e := range b.expected {
-			if e.MatchString(c) {
-				continue next
-			}
-		}
-		left = append(left, c)
-	}
-	return left
-}
-
-// photograph keeps a picture of the page for the report of a failed test.
-func (b *tab) photograph() {
-	picture, err := inPage(b, chromedp.CaptureScreenshot())
-	if err != nil {
-		b.t.Logf("no picture of the page: %v", err)
-		return
-	}
-	file, err := os.CreateTemp("", "shop-e2e-page-*.png")
-	if err != nil {
-		b.t.Logf("no picture of the page: %v", err)
-		return
-	}
-	defer file.Close()
-	_, err = file.Write(picture)
-	b.t.Logf("the page at the end: %s (%v), at %s", file.Name(), err, b.eval("location.href"))
-}
-
-// inPage lets the page do something, and says what hangs instead of waiting for ever.
-func inPage[T any](b *tab, action chromedp.Action[T]) (T, error) {
-	ctx, cancel := context.WithTimeout(b.ctx, patience)
+func runAction[T any](b *tab, action chromedp.Action[T]) (T, error) {
+	ctx, cancel := context.WithTimeout(b.ctx, timeout)
 	defer cancel()
 	return chromedp.Run(ctx, action)
 }
 
-func (b *tab) do(steps ...chromedp.Action[chromedp.Void]) {
+// devtools sends a DevTools Protocol command to the tab.
+func devtools[P, R any](b *tab, command cdp.Command[P, R], params P) {
 	b.t.Helper()
-	_, err := inPage(b, chromedp.Steps(steps...))
-	require.NoError(b.t, err)
-}
-
-func (b *tab) open(address string) {
-	b.t.Helper()
-	b.do(chromedp.Navigate(address))
-}
-
-// click clicks with the mouse on the first element that matches. A live page
-// may put another in its place just then: the browser says so before it clicks.
-func (b *tab) click(selector string) {
-	b.t.Helper()
-	var err error
-	for range 5 {
-		_, err = inPage(b, chromedp.Steps(chromedp.ScrollIntoView(chromedp.CSS(selector)), chromedp.Click(chromedp.CSS(selector))))
-		if err == nil || !strings.Contains(err.Error(), "Could not find node") {
-			break
-		}
-	}
-	require.NoError(b.t, err, "clicking on %s", selector)
-}
-
-// typeIn types into fields, given as selector and text in turn.
-func (b *tab) typeIn(fields ...string) {
-	b.t.Helper()
-	for i := 0; i+1 < len(fields); i += 2 {
-		b.do(chromedp.SendKeys(chromedp.CSS(fields[i]), fields[i+1]))
-	}
-}
-
-// eval returns the value of a JavaScript expression as text; "" when it has none.
-func (b *tab) eval(expression string) string {
-	got, err := inPage(b, chromedp.Evaluate[string]("String("+expression+")"))
-	if err != nil {
-		return ""
-	}
-	return got
-}
-
-// until waits for a JavaScript expression to be true. It asks afresh each
-// time, since the page may be replaced meanwhile.
-func (b *tab) until(expression string) {
-	b.t.Helper()
-	eventually(b.t, func() bool { return b.eval("Boolean("+expression+")") == "true" }, "%s", expression)
-}
-
-// arrive waits until the address has a path that begins like this, and returns it.
-func (b *tab) arrive(path string) string {
-	b.t.Helper()
-	b.until(fmt.Sprintf(`location.pathname.startsWith(%q) && document.readyState === "complete"`, path))
-	return b.eval("location.pathname")
-}
-
-// setCookie gives the profile a cookie of the shop.
-func (b *tab) setCookie(base, name, value, path string) {
-	b.t.Helper()
-	callPage(b, network.SetCookie, network.SetCookieParams{Name: name, Value: value, URL: base + path, Path: path})
-}
-
-// callPage runs a command of the protocol on the page.
-func callPage[P, R any](b *tab, command cdp.Command[P, R], params P) R {
-	b.t.Helper()
-	result, err := inPage(b, func(ctx context.Context, page *chromedp.Target) (R, error) {
+	_, err := runAction(b, func(ctx context.Context, page *chromedp.Target) (R, error) {
 		return cdp.Call(ctx, page, command, params)
 	})
 	require.NoError(b.t, err)
-	return result
+}
+
+func (b *tab) do(steps ...chromedp.Action[chromedp.Void]) {
+	b.t.Helper()
+	_, err := runAction(b, chromedp.Steps(steps...))
+	require.NoError(b.t, err)
+}
+
+// open navigates to a path in the shop or an absolute URL.
+func (b *tab) open(target string) {
+	b.t.Helper()
+	if strings.HasPrefix(target, "/") {
+		target = b.base + target
+	}
+	b.do(chromedp.Navigate(target))
+}
+
+// evaluate returns the value of a JavaScript expression, awaiting it if it is a promise.
+func evaluate[T any](b *tab, expression string) T {
+	b.t.Helper()
+	value, err := runAction(b, chromedp.Evaluate[T](expression, chromedp.EvalAwaitPromise))
+	require.NoError(b.t, err, "evaluating %.200s", expression)
+	return value
+}
+
+// exec runs JavaScript statements.
+func (b *tab) exec(script string) {
+	b.t.Helper()
+	evaluate[bool](b, "{"+script+"\n}; true")
+}
+
+// element returns a JavaScript expression for the first match of selector.
+func element(selector string) string { return fmt.Sprintf("document.querySelector(%q)", selector) }
+
+func (b *tab) property(selector, name string) string {
+	b.t.Helper()
+	return evaluate[string](b, element(selector)+"."+name)
+}
+
+// waitUntil waits for an expression to be truthy. It tolerates errors, because the page may be navigating.
+func (b *tab) waitUntil(expression string) {
+	b.t.Helper()
+	waitFor(b.t, expression, func() bool {
+		ok, _ := runAction(b, chromedp.Evaluate[bool](`document.readyState === "complete" && !!(`+expression+`)`))
+		return ok
+	})
+}
+
+func (b *tab) waitForElement(selector string) {
+	b.t.Helper()
+	b.waitUntil(element(selector))
+}
+
+func (b *tab) waitForPath(prefix string) {
+	b.t.Helper()
+	b.waitUntil(fmt.Sprintf("location.pathname.startsWith(%q)", prefix))
+}
+
+func (b *tab) click(selector string) {
+	b.t.Helper()
+	b.clickTimes(selector, 1)
+}
+
+// clickTimes clicks by position, so it works even if a live update replaces the element.
+func (b *tab) clickTimes(selector string, times int) {
+	b.t.Helper()
+	b.waitUntil(element(selector) + ".checkVisibility()")
+	at := evaluate[[]float64](b, `(e => {
+		e.scrollIntoView({ block: "center", behavior: "instant" });
+		const r = e.getClientRects()[0];
+		return [r.x + r.width / 2, r.y + r.height / 2];
+	})(`+element(selector)+`)`)
+	for i := range times {
+		count := chromedp.ClickCount(i + 1)
+		b.do(chromedp.MouseEvent(chromedp.MousePressed, at[0], at[1], chromedp.ButtonLeft, count),
+			chromedp.MouseEvent(chromedp.MouseReleased, at[0], at[1], chromedp.ButtonLeft, count))
+	}
+}
+
+// fill replaces the text of a field in one edit, which is much faster than press.
+func (b *tab) fill(selector, text string) {
+	b.t.Helper()
+	b.waitUntil(element(selector) + ".checkVisibility()")
+	b.exec(fmt.Sprintf(`const e = %s; e.focus(); e.select(); document.execCommand("insertText", false, %q)`,
+		element(selector), text))
+}
+
+func (b *tab) press(keys string, options ...chromedp.KeyOption) {
+	b.t.Helper()
+	b.do(chromedp.KeyEvent(keys, options...))
+}
+
+// startCheckout adds a product to the cart and fills in the checkout form, except for the card.
+func (b *tab) startCheckout(sku string, quantity int) (email string) {
+	b.t.Helper()
+	b.open("/products/" + sku)
+	b.fill("#quantity", fmt.Sprint(quantity))
+	b.click(`form[action="/cart/items"] [type=submit]`)
+	b.click("button[value=checkout]")
+
+	email = newEmail()
+	b.fill("#name", "Ada Lovelace")
+	b.fill("#email", email)
+	return email
+}
+
+func (b *tab) fillCard(number string) {
+	b.t.Helper()
+	b.waitForCardForm()
+	b.fill("#card-number", number)
+	b.fill("#card-expiry", "1234")
+	b.fill("#card-cvc", "123")
+}
+
+// waitForCardForm waits for the card form's stylesheet, which shifts the layout when it loads.
+func (b *tab) waitForCardForm() {
+	b.t.Helper()
+	b.waitUntil(element("#card-number") + ".clientHeight >= 24")
 }

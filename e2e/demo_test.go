@@ -5,30 +5,20 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
-	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"shop/internal/dev/localpg"
 )
 
-// patience bounds every wait. It only decides how long a broken shop takes to
-// fail; nothing here depends on being fast.
-const patience = 2 * time.Minute
-
-// pause is how often a wait looks.
-const pause = 25 * time.Millisecond
-
-// ready is the file that `shop demo --ready-file` writes.
+// ready is the content of the demo's --ready-file.
 type ready struct {
 	ShopURL       string `json:"shop_url"`
 	AdminURL      string `json:"admin_url"`
@@ -40,235 +30,163 @@ type ready struct {
 	DatabaseURL   string `json:"database_url"`
 }
 
-// demo is a `shop demo` with a folder of its own.
+// demo controls a `shop demo` process. It can be restarted on the same data.
 type demo struct {
-	dir   string // holds the rest
-	bin   string // a link to the binary, so that its processes can be told from other demos'
-	data  string
-	addr  string
-	flags []string
-	runs  int
-	*running
+	dir, data, addr string
+	*run
 }
 
-// running is one run of it, from its start to its end.
-type running struct {
+// run is the state of one execution of the demo.
+type run struct {
 	ready
-	cmd     *exec.Cmd
-	began   time.Time
-	output  string // file with what it printed
-	stdin   io.Closer
-	ended   chan struct{} // closed when it has ended; err is set then
-	err     error
-	db      *pgxpool.Pool
-	started bool // its ready file was there
+	cmd        *exec.Cmd
+	outputFile string
+	done       chan struct{} // closed after exitErr is set
+	exitErr    error
+	db         *pgxpool.Pool
 }
 
-// prepareDemo makes the folder of a demo that is not running yet.
-func prepareDemo(flags ...string) (*demo, error) {
+func prepareDemo() (*demo, error) {
 	dir, err := os.MkdirTemp("", "shop-e2e-")
 	if err != nil {
-		return nil, fmt.Errorf("making a folder for a demo: %w", err)
+		return nil, err
 	}
-	// Its processes are found by this name, which must be the one that the system shows.
-	if dir, err = filepath.EvalSymlinks(dir); err != nil {
-		return nil, fmt.Errorf("resolving the folder of a demo: %w", err)
-	}
-	d := &demo{dir: dir, bin: filepath.Join(dir, "shop"), data: filepath.Join(dir, "data"), addr: "127.0.0.1:0", flags: flags}
-	if err := os.Link(binary, d.bin); err != nil {
-		return nil, fmt.Errorf("linking the binary: %w", err)
-	}
-	return d, nil
+	return &demo{dir: dir, data: filepath.Join(dir, "data"), addr: "127.0.0.1:0"}, nil
 }
 
-// newDemo makes a demo for one test. Its data goes with the test, unless the
-// test fails: then it stays, and its place is logged.
-func newDemo(t *testing.T, flags ...string) *demo {
+// newDemo returns a private demo that is not running yet. Its files are kept if the test fails.
+func newDemo(t *testing.T) *demo {
 	t.Helper()
-	d, err := prepareDemo(flags...)
+	d, err := prepareDemo()
 	require.NoError(t, err)
 	t.Cleanup(func() {
-		if err := d.stop(); err != nil {
-			t.Errorf("stopping the demo: %v", err)
-		}
+		assert.NoError(t, d.stop())
 		if t.Failed() {
-			t.Logf("data and logs stay in %s", d.dir)
+			t.Log("data and logs kept in", d.dir)
 			return
 		}
-		if err := d.remove(); err != nil {
-			t.Errorf("removing the demo's data: %v", err)
-		}
+		assert.NoError(t, d.remove())
 	})
 	return d
 }
 
 func startDemo(t *testing.T, flags ...string) *demo {
 	t.Helper()
-	d := newDemo(t, flags...)
-	require.NoError(t, d.start())
+	d := newDemo(t)
+	require.NoError(t, d.start(flags...))
 	return d
-}
-
-// launch starts the process and returns without waiting for anything.
-func (d *demo) launch(flags ...string) error {
-	d.runs++
-	// The file of an earlier run must not be taken for this one's.
-	if err := os.Remove(d.readyFile()); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("removing the ready file of an earlier run: %w", err)
-	}
-	r := &running{output: filepath.Join(d.dir, fmt.Sprintf("output-%d.txt", d.runs)), ended: make(chan struct{})}
-	out, err := os.Create(r.output)
-	if err != nil {
-		return fmt.Errorf("making a file for the output: %w", err)
-	}
-	defer out.Close()
-	args := append([]string{"demo", "--data", d.data, "--addr", d.addr, "--ready-file", d.readyFile()}, append(d.flags, flags...)...)
-	r.cmd = exec.Command(d.bin, args...)
-	r.cmd.Stdout, r.cmd.Stderr = out, out
-	// The demo must not outlive the tests, not even when they are killed.
-	r.cmd.Env = append(os.Environ(), "SHOP_EXIT_ON_EOF=stdin", "SHOP_LEASE=2s", "STRIPE_TIMEOUT=45s")
-	// Like a terminal would: a Ctrl-C of the tests is not a Ctrl-C of the demo.
-	r.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	if r.stdin, err = r.cmd.StdinPipe(); err != nil {
-		return fmt.Errorf("opening its standard input: %w", err)
-	}
-	r.began = time.Now()
-	if err := r.cmd.Start(); err != nil {
-		return fmt.Errorf("starting the demo: %w", err)
-	}
-	go func() {
-		r.err = r.cmd.Wait()
-		close(r.ended)
-	}()
-	d.running = r
-	return nil
 }
 
 func (d *demo) readyFile() string { return filepath.Join(d.dir, "ready.json") }
 
-// start runs the demo and waits until it says that it is ready.
-func (d *demo) start(flags ...string) error {
-	if err := d.launch(flags...); err != nil {
+// launch starts the process without waiting for it to be ready.
+func (d *demo) launch(flags ...string) error {
+	// A killed demo leaves its ready file behind.
+	if err := os.RemoveAll(d.readyFile()); err != nil {
 		return err
 	}
-	tick := time.NewTicker(pause)
-	defer tick.Stop()
-	limit := time.After(2 * patience)
-	for {
-		raw, err := os.ReadFile(d.readyFile())
-		if err == nil {
-			if err := json.Unmarshal(raw, &d.ready); err != nil {
-				return fmt.Errorf("reading the ready file: %w", err)
-			}
-			break
-		}
-		select {
-		case <-d.ended:
-			return fmt.Errorf("it ended before it was ready (%v):\n%s", d.err, d.printed())
-		case <-limit:
-			return fmt.Errorf("it was not ready in %s; it printed\n%s", 2*patience, d.printed())
-		case <-tick.C:
-		}
-	}
-	d.started = true
-	config, err := pgxpool.ParseConfig(d.DatabaseURL)
+	out, err := os.CreateTemp(d.dir, "output-*.txt")
 	if err != nil {
-		return fmt.Errorf("reading its database URL: %w", err)
+		return err
 	}
-	config.MaxConns = 4
-	if d.db, err = pgxpool.NewWithConfig(context.Background(), config); err != nil {
-		return fmt.Errorf("opening its database: %w", err)
+	defer out.Close()
+
+	cmd := exec.Command(binary, "demo", "--data", d.data, "--addr", d.addr, "--ready-file", d.readyFile())
+	cmd.Args = append(cmd.Args, flags...)
+	cmd.Stdout, cmd.Stderr = out, out
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	cmd.Env = append(os.Environ(),
+		"SHOP_EXIT_ON_EOF=stdin", // exit even if the test process is killed
+		"SHOP_LEASE=2s",
+		"STRIPE_TIMEOUT=55s", // tests hold requests open
+	)
+	if _, err := cmd.StdinPipe(); err != nil {
+		return err
 	}
+	if err := cmd.Start(); err != nil {
+		return err
+	}
+
+	r := &run{cmd: cmd, outputFile: out.Name(), done: make(chan struct{})}
+	go func() {
+		r.exitErr = cmd.Wait()
+		close(r.done)
+	}()
+	d.run = r
 	return nil
 }
 
-// printed is what this run has printed so far.
-func (r *running) printed() string {
-	raw, err := os.ReadFile(r.output)
+// start launches the demo and waits for its ready file.
+func (d *demo) start(flags ...string) error {
+	err := d.launch(flags...)
+	if err != nil {
+		return err
+	}
+
+	var raw []byte
+	poll(func() bool {
+		raw, err = os.ReadFile(d.readyFile())
+		return err == nil || d.exited()
+	})
+	if err != nil {
+		return fmt.Errorf("demo did not become ready:\n%s", d.output())
+	}
+	if err := json.Unmarshal(raw, &d.ready); err != nil {
+		return fmt.Errorf("parsing the ready file: %w", err)
+	}
+	d.db, err = pgxpool.New(context.Background(), d.DatabaseURL+"&pool_max_conns=4")
+	return err
+}
+
+// output returns what the demo has printed so far.
+func (r *run) output() string {
+	raw, err := os.ReadFile(r.outputFile)
 	if err != nil {
 		return err.Error()
 	}
 	return string(raw)
 }
 
-// alive reports whether the process still runs.
-func (r *running) alive() bool {
+func (r *run) exited() bool {
 	select {
-	case <-r.ended:
-		return false
-	default:
+	case <-r.done:
 		return true
+	default:
+		return false
 	}
 }
 
-// stop presses Ctrl-C and waits for the end. A demo that is not running is no error.
-func (d *demo) stop() error {
-	r := d.running
-	if r == nil {
-		return nil
-	}
+// signal sends sig to the supervisor, but not its children, and reports whether it exited.
+func (r *run) signal(sig os.Signal) bool {
 	if r.db != nil {
 		r.db.Close()
-		r.db = nil
 	}
-	if !r.alive() {
-		return nil
-	}
-	if err := r.cmd.Process.Signal(os.Interrupt); err != nil && !errors.Is(err, os.ErrProcessDone) {
-		return fmt.Errorf("interrupting it: %w", err)
-	}
-	select {
-	case <-r.ended:
-		if r.err != nil {
-			return fmt.Errorf("%w; it printed\n%s", r.err, r.printed())
-		}
-		return nil
-	case <-time.After(patience):
-		_ = r.cmd.Process.Kill()
-		<-r.ended
-		return fmt.Errorf("it did not stop within %s after Ctrl-C", patience)
-	}
+	_ = r.cmd.Process.Signal(sig) // it may have exited already
+	return poll(r.exited)
 }
 
-// kill ends the demo's own process the way a power cut would, and only that
-// one: its children are on their own.
-func (d *demo) kill() error {
-	if err := d.cmd.Process.Kill(); err != nil && !errors.Is(err, os.ErrProcessDone) {
-		return fmt.Errorf("killing the demo: %w", err)
+// stop interrupts the demo, if it is running, and returns an error unless it exits cleanly.
+func (d *demo) stop() error {
+	if d.run == nil || d.exited() {
+		return nil
 	}
-	<-d.ended
-	if d.db != nil {
-		d.db.Close()
-		d.db = nil
+	if !d.signal(os.Interrupt) {
+		d.signal(os.Kill)
+		return errors.New("demo did not exit on SIGINT")
+	}
+	if d.exitErr != nil {
+		return fmt.Errorf("stopping the demo: %w\n%s", d.exitErr, d.output())
 	}
 	return nil
 }
 
-// remove deletes all that the demo kept, the cluster's files included.
 func (d *demo) remove() error {
 	return errors.Join(localpg.Remove(filepath.Join(d.data, "postgres")), os.RemoveAll(d.dir))
 }
 
-// logs returns the log files of the demo's parts, by their names.
-func (d *demo) logs() (map[string]string, error) {
-	dir := filepath.Join(d.data, "logs")
-	entries, err := os.ReadDir(dir)
-	if err != nil {
-		return nil, fmt.Errorf("listing the logs: %w", err)
-	}
-	logs := map[string]string{}
-	for _, e := range entries {
-		raw, err := os.ReadFile(filepath.Join(dir, e.Name()))
-		if err != nil {
-			return nil, fmt.Errorf("reading a log: %w", err)
-		}
-		logs[strings.TrimSuffix(e.Name(), ".log")] = string(raw)
-	}
-	return logs, nil
-}
-
-// eventually waits for a condition and says what it waited for.
-func eventually(t *testing.T, condition func() bool, what string, args ...any) {
-	t.Helper()
-	require.Eventuallyf(t, condition, patience, pause, "waiting for "+what, args...)
+// command returns a shop command that is configured by the demo's env file.
+func (d *demo) command(t *testing.T, args ...string) *exec.Cmd {
+	cmd := exec.CommandContext(t.Context(), "sh", "-c", `. "$0" && exec "$@"`, filepath.Join(d.data, "env"), binary)
+	cmd.Args = append(cmd.Args, args...)
+	return cmd
 }

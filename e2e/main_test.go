@@ -1,106 +1,90 @@
-// Package e2e tests the shop as its people meet it: the built binary as real
-// processes on a real PostgreSQL, bought from with a real browser, and looked
-// at from outside, through HTTP, SQL, the inbox and the books of the local
-// Stripe.
+// Package e2e tests the built binary from the outside. It runs `shop demo`, drives it with Chromium and HTTP, and
+// checks the database, the inbox and the Stripe simulator's ledger.
 //
-// Nearly all tests share one running demo; those that kill something, or need
-// other settings, start their own.
-//
-// Only smoke_test.go runs by default. The other tests need -tags slow.
+// Only smoke_test.go runs by default; the other tests need -tags slow. Set SHOP_TEST_BINARY to skip the build.
+// Tests select elements by ID, name, URL or data attribute, so that rewording a page does not break them.
 package e2e
 
 import (
-	"flag"
+	"errors"
 	"fmt"
 	"os"
-	"strconv"
 	"sync"
 	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
 
 	"shop/internal/dev/testutil/binarytest"
 	"shop/internal/dev/testutil/browsertest"
 )
 
-// binary is the program under test, built once for this run.
+const (
+	timeout      = 90 * time.Second // bounds every wait; only a failing test reaches it
+	pollInterval = 50 * time.Millisecond
+)
+
+// binary is the path of the program under test.
 var binary string
 
-func TestMain(m *testing.M) {
-	flag.Parse()
-	os.Exit(run(m))
-}
-
-func run(m *testing.M) int {
-	// These tests mostly wait for other processes, so more of them fit at once
-	// than there are cores; four browsers and demos also fit into memory.
-	if p := flag.Lookup("test.parallel"); p != nil {
-		if n, err := strconv.Atoi(p.Value.String()); err == nil && n < 4 {
-			_ = p.Value.Set("4")
-		}
-	}
-	return binarytest.With(func(path string) int {
-		binary = path
-		code := m.Run()
-		browsertest.Close()
-		return max(code, closeShared(code != 0))
-	})
-}
-
-// shared is the demo that most tests use.
 var shared struct {
-	sync.Once
+	once sync.Once
 	demo *demo
 	err  error
 }
 
-// sharedDemo returns the running demo that the tests share. Each test has its
-// own shoppers and orders in it. It lists the stories too.
+func TestMain(m *testing.M) {
+	os.Exit(binarytest.With(func(path string) int {
+		binary = path
+		code := m.Run()
+		browsertest.Close()
+
+		d := shared.demo
+		if d == nil {
+			return code
+		}
+		err := shared.err
+		if err == nil {
+			err = d.scanForSecrets()
+		}
+		if err = errors.Join(err, d.stop()); err == nil && code == 0 {
+			err = d.remove()
+		} else {
+			fmt.Fprintln(os.Stderr, "shared demo: data and logs kept in", d.dir)
+		}
+		if err != nil {
+			fmt.Fprintln(os.Stderr, "shared demo:", err)
+			return 1
+		}
+		return code
+	}))
+}
+
+// sharedDemo returns the demo that most tests use. It is scanned for leaked secrets after the last test.
 func sharedDemo(t *testing.T) *demo {
 	t.Helper()
-	shared.Do(func() {
-		if shared.demo, shared.err = prepareDemo("--dev"); shared.err == nil {
-			shared.err = shared.demo.start()
+	shared.once.Do(func() {
+		if shared.demo, shared.err = prepareDemo(); shared.err == nil {
+			shared.err = shared.demo.start("--dev")
 		}
 	})
-	if shared.err != nil {
-		t.Fatalf("the shared demo did not start: %v", shared.err)
-	}
-	t.Cleanup(func() {
-		if t.Failed() {
-			t.Logf("the shared demo keeps its data and logs in %s", shared.demo.dir)
-		}
-	})
+	require.NoError(t, shared.err, "starting the shared demo")
 	return shared.demo
 }
 
-// closeShared stops the shared demo after the last test and looks through all
-// that it has stored for secrets. It returns an exit code.
-func closeShared(failed bool) int {
-	d := shared.demo
-	if d == nil {
-		return 0
-	}
-	code := 0
-	if shared.err == nil {
-		leaks, err := findSecrets(d)
-		if err != nil {
-			leaks = append(leaks, err.Error())
-		}
-		for _, leak := range leaks {
-			fmt.Fprintln(os.Stderr, "after all tests:", leak)
-			code = 1
+// poll reports whether condition became true before the timeout.
+func poll(condition func() bool) bool {
+	deadline, tick := time.Now().Add(timeout), time.Tick(pollInterval)
+	for !condition() {
+		if (<-tick).After(deadline) {
+			return false
 		}
 	}
-	if err := d.stop(); err != nil {
-		fmt.Fprintln(os.Stderr, "stopping the shared demo:", err)
-		code = 1
-	}
-	if failed || code != 0 {
-		fmt.Fprintf(os.Stderr, "the shared demo's data and logs are in %s\n", d.dir)
-		return code
-	}
-	if err := d.remove(); err != nil {
-		fmt.Fprintln(os.Stderr, "removing the shared demo's data:", err)
-		return 1
-	}
-	return 0
+	return true
+}
+
+// waitFor polls condition on the test's goroutine, so condition may use require.
+func waitFor(t *testing.T, what string, condition func() bool) {
+	t.Helper()
+	require.True(t, poll(condition), "timed out waiting for %s", what)
 }

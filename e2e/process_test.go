@@ -1,114 +1,89 @@
+//go:build slow
+
 package e2e
 
 import (
 	"bytes"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strconv"
+	"slices"
 	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
 )
 
-// process is one line of what runs on this machine.
 type process struct {
 	pid, parent int
-	command     string // with its arguments
+	command     string // includes the arguments
 }
 
-// processes lists what runs on this machine: from /proc, or by ps where there
-// is none. Processes that have ended and only wait to be reaped do not count.
-func processes() []process {
-	if entries, err := filepath.Glob("/proc/[0-9]*"); err == nil && len(entries) > 0 {
-		return processesOfProc(entries)
+// processes lists the machine's processes, except zombies. It prefers /proc, because slim containers lack ps.
+func processes(t *testing.T) (all []process) {
+	t.Helper()
+	add := func(pid, state, parent, command string) {
+		if state[0] != 'Z' && state[0] != 'X' {
+			p := process{command: command}
+			_, err := fmt.Sscan(pid+" "+parent, &p.pid, &p.parent)
+			require.NoError(t, err)
+			all = append(all, p)
+		}
 	}
-	out, err := exec.Command("ps", "-axww", "-o", "pid=,ppid=,stat=,command=").Output()
-	if err != nil {
-		return nil
+
+	dirs, _ := filepath.Glob("/proc/[0-9]*")
+	for _, dir := range dirs {
+		// Both reads fail if the process has exited. The fields follow the name in parentheses; see proc(5).
+		stat, _ := os.ReadFile(dir + "/stat")
+		command, _ := os.ReadFile(dir + "/cmdline")
+		if f := strings.Fields(string(stat[bytes.LastIndexByte(stat, ')')+1:])); len(f) > 1 {
+			add(filepath.Base(dir), f[0], f[1], strings.ReplaceAll(string(command), "\x00", " "))
+		}
 	}
-	var all []process
+	if len(all) > 0 {
+		return all
+	}
+
+	out, err := exec.Command("ps", "-axww", "-o", "pid=,stat=,ppid=,command=").Output()
+	require.NoError(t, err)
 	for line := range strings.Lines(string(out)) {
 		f := strings.Fields(line)
-		if len(f) < 4 || strings.HasPrefix(f[2], "Z") {
-			continue
-		}
-		pid, _ := strconv.Atoi(f[0])
-		parent, _ := strconv.Atoi(f[1])
-		all = append(all, process{pid, parent, strings.Join(f[3:], " ")})
+		add(f[0], f[1], f[2], strings.Join(f[3:], " "))
 	}
 	return all
 }
 
-func processesOfProc(entries []string) []process {
-	var all []process
-	for _, dir := range entries {
-		stat, err := os.ReadFile(filepath.Join(dir, "stat"))
-		if err != nil {
-			continue // it has ended meanwhile
-		}
-		// The name, in parentheses, may hold anything; what follows is plain (proc(5)).
-		end := bytes.LastIndexByte(stat, ')')
-		f := strings.Fields(string(stat[end+1:]))
-		if len(f) < 2 || f[0] == "Z" || f[0] == "X" {
-			continue
-		}
-		pid, _ := strconv.Atoi(filepath.Base(dir))
-		parent, _ := strconv.Atoi(f[1])
-		command, _ := os.ReadFile(filepath.Join(dir, "cmdline"))
-		all = append(all, process{pid, parent, strings.TrimSpace(string(bytes.ReplaceAll(command, []byte{0}, []byte{' '})))})
-	}
-	return all
-}
-
-// family returns the demo's processes: its own and everything below it.
-func (d *demo) family() []process {
-	all := processes()
-	in := map[int]bool{d.cmd.Process.Pid: true}
-	for grown := true; grown; {
-		grown = false
+// processTree returns the demo's supervisor and its descendants, parents first.
+func (d *demo) processTree(t *testing.T) []process {
+	t.Helper()
+	all, tree := processes(t), []process{{pid: d.cmd.Process.Pid}}
+	for i := 0; i < len(tree); i++ {
 		for _, p := range all {
-			if in[p.parent] && !in[p.pid] {
-				in[p.pid], grown = true, true
+			if p.parent == tree[i].pid {
+				tree = append(tree, p)
 			}
 		}
 	}
-	var family []process
-	for _, p := range all {
-		if in[p.pid] {
-			family = append(family, p)
-		}
-	}
-	return family
+	return tree
 }
 
-// children returns the processes of one part of the demo, such as "worker", of
-// which there are two.
-func (d *demo) children(part string) (found []process) {
-	for _, p := range processes() {
-		if p.parent == d.cmd.Process.Pid && p.command == d.bin+" "+part {
-			found = append(found, p)
+// children returns the IDs of the supervisor's children whose command line contains text.
+func (d *demo) children(t *testing.T, text string) (pids []int) {
+	t.Helper()
+	for _, p := range processes(t) {
+		if p.parent == d.cmd.Process.Pid && strings.Contains(p.command, text) {
+			pids = append(pids, p.pid)
 		}
 	}
-	return found
+	return pids
 }
 
-// remaining returns those of the processes that still run. A number that was
-// given to another program since does not count.
-func remaining(family []process) []process {
-	var left []process
-	now := map[int]process{}
-	for _, p := range processes() {
-		now[p.pid] = p
-	}
-	for _, p := range family {
-		// PostgreSQL's processes rewrite their command lines as they work.
-		if n, ok := now[p.pid]; ok && firstWord(n.command) == firstWord(p.command) {
-			left = append(left, n)
-		}
-	}
-	return left
-}
-
-func firstWord(s string) string {
-	word, _, _ := strings.Cut(s, " ")
-	return word
+func waitForExit(t *testing.T, tree []process) {
+	t.Helper()
+	waitFor(t, "all processes to exit", func() bool {
+		return !slices.ContainsFunc(processes(t), func(running process) bool {
+			return slices.ContainsFunc(tree, func(p process) bool { return p.pid == running.pid })
+		})
+	})
 }
