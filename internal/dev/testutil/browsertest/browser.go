@@ -1,4 +1,4 @@
-// Package browsertest starts the Chromium of a package's tests.
+// Package browsertest runs one headless Chromium per test process. The browser can reach only 127.0.0.1.
 package browsertest
 
 import (
@@ -13,7 +13,6 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// chromium is the one browser of a test process.
 var chromium struct {
 	sync.Once
 	ctx    context.Context
@@ -22,14 +21,14 @@ var chromium struct {
 	err    error
 }
 
-// Start returns the context of the one browser of this process, in which tabs are
-// opened; the first call starts it. A machine without one passes the test over,
-// loudly, except in CI, where it fails: what people see must not go untested there.
+// Start launches the browser on first use and returns the context in which to open tabs.
+// If Chromium is not installed, it skips the test, or fails it when CI is "true".
 func Start(t *testing.T) context.Context {
 	t.Helper()
 	path := find()
 	if path == "" {
-		const reason = "NO BROWSER: install chromium, or name one in SHOP_CHROME, to test what people see"
+		const reason = "Chromium not found: run `apt-get install chromium` or `brew install --cask google-chrome`, " +
+			"or set SHOP_CHROME to its path"
 		if os.Getenv("CI") == "true" {
 			t.Fatal(reason)
 		}
@@ -42,19 +41,19 @@ func Start(t *testing.T) context.Context {
 	return chromium.ctx
 }
 
-// Alone makes browsers of packages that say so run one after the other: memory is
-// scarcer than time. Called before Start, as in TestMain.
+// Alone makes Start wait until other processes that called Alone have closed their browsers, which limits memory
+// use. Call it from TestMain.
 func Alone() error {
 	file, err := os.OpenFile(filepath.Join(os.TempDir(), "shop-test-browser.lock"), os.O_RDWR|os.O_CREATE, 0o666)
 	chromium.lock = file
 	return err
 }
 
-// Close ends the browser after the last test, and lets the next package start its own.
+// Close stops the browser and releases the lock. Call it from TestMain after the last test.
 func Close() {
 	if chromium.cancel != nil {
 		ctx, done := context.WithTimeout(chromium.ctx, 10*time.Second)
-		_ = chromedp.Cancel(ctx) // closes it the way a person does; killed below if it does not
+		_ = chromedp.Cancel(ctx) // if the graceful shutdown fails, cancel kills the process
 		done()
 		chromium.cancel()
 	}
@@ -63,10 +62,13 @@ func Close() {
 	}
 }
 
-// find returns a Chromium, or "" when this machine has none.
+// find returns the path of Chromium, or "" if it is not installed.
 func find() string {
-	for _, name := range []string{os.Getenv("SHOP_CHROME"), "chromium", "chromium-browser", "google-chrome",
-		"/Applications/Google Chrome.app/Contents/MacOS/Google Chrome", "/Applications/Chromium.app/Contents/MacOS/Chromium"} {
+	for _, name := range []string{
+		os.Getenv("SHOP_CHROME"), "chromium", "chromium-browser", "google-chrome",
+		"/Applications/Google Chrome.app/Contents/MacOS/Google Chrome",
+		"/Applications/Chromium.app/Contents/MacOS/Chromium",
+	} {
 		if path, err := exec.LookPath(name); err == nil && name != "" {
 			return path
 		}
@@ -74,15 +76,18 @@ func find() string {
 	return ""
 }
 
-// start starts the Chromium. It is let nowhere but to this machine.
 func start(path string) error {
 	if chromium.lock != nil {
 		if err := lockFile(chromium.lock); err != nil {
 			return err
 		}
 	}
-	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(path), chromedp.NoSandbox, chromedp.DisableGPU,
-		chromedp.WindowSize(1280, 900), chromedp.Flag("disable-quic", true), chromedp.Flag("disable-component-update", true),
+	options := append(chromedp.DefaultExecAllocatorOptions[:],
+		chromedp.ExecPath(path), chromedp.NoSandbox, chromedp.DisableGPU, chromedp.WindowSize(1280, 900),
+		chromedp.Flag("disable-quic", true), chromedp.Flag("disable-component-update", true),
+		// Even headless, Chromium renders its own toolbar and address bar in extra processes for every window.
+		chromedp.Flag("disable-features",
+			"Translate,InitialWebUI,PreloadTopChromeWebUI,WebUIOmniboxPopup,WebUIOmniboxAimPopup"),
 		chromedp.Flag("host-resolver-rules", "MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"))
 	ctx, cancelAllocator := chromedp.NewExecAllocator(context.Background(), options...)
 	ctx, cancelBrowser := chromedp.NewContext(ctx)
