@@ -75,7 +75,9 @@ func TestSourceRules(t *testing.T) {
 		{"use outbox.Queries", statement + `outbox_messages`, []string{"outbox", "verify"}},
 		{"use River's API", statement + `river_`, nil},
 		{"use postgres.InTx", `pgx\.Begin(Tx)?Func\(ctx, \S*[pP]ool`, []string{"platform/postgres", "verify"}},
-		{"amounts are integers", `\bfloat(32|64)\b`, []string{"backoffice/stats", "operations", "platform/ratelimit"}},
+		{"amounts are integers", `\bfloat(32|64)\b`, []string{ // these have rates and durations
+			"platform/ratelimit", "payments/stripe/throttle.go", "web/api/api.go", "backoffice/stats", "cmd/shop/lab.go",
+		}},
 	} {
 		pattern := regexp.MustCompile(rule.pattern)
 		for file, source := range sources {
