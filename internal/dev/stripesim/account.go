@@ -1,10 +1,15 @@
 package stripesim
 
-import "sync"
+import (
+	crand "crypto/rand"
+	"encoding/json"
+	"fmt"
+	"math/rand/v2"
+	"sync"
+)
 
-// account is everything one pair of keys (sk_test_x, pk_test_x) can see. Its
-// mutex is held while an endpoint executes, which takes microseconds; waiting for
-// the journal, slow faults and the network happen outside.
+// account holds the objects of one key pair (sk_test_x and pk_test_x). mu is held while an endpoint executes, but
+// not during journal writes, injected delays or network I/O.
 type account struct {
 	name string // the part of the key after sk_test_
 	acct string // acct_…
@@ -13,50 +18,203 @@ type account struct {
 	intents   table[*intent]
 	charges   table[*charge]
 	methods   table[*method]
-	ctokens   table[*ctoken]
+	tokens    table[*confirmationToken]
 	customers table[*customer]
 	refunds   table[*refund]
 	disputes  table[*dispute]
 	setups    table[*setup]
 	txns      table[*balanceTxn]
 	endpoints table[*hook]
-	shelves   map[string]shelf // the tables above, by the kind of object in them
+	tables    map[string]anyTable // the tables above, by object kind
 	events    table[*event]
-	idem      map[string]*idemRecord
-	claims    int                      // keys claimed, for pruning
-	held      map[string]chan struct{} // objects locked by a slow execution
-	last      uint64                   // journal number of the newest record
+	idem      map[string]*idempotencyRecord
+	claims    int                      // number of keys reserved; triggers pruning
+	locked    map[string]chan struct{} // objects locked by a slow_inside fault
+	last      uint64                   // sequence number of the latest journal record
 	reads     rateWindow
 	writes    rateWindow
 }
 
 func newAccount(name string) *account {
-	a := &account{name: name, acct: accountID(name), idem: map[string]*idemRecord{}, held: map[string]chan struct{}{}}
-	a.shelves = map[string]shelf{
-		kindIntent: &a.intents, kindCharge: &a.charges, kindMethod: &a.methods, kindToken: &a.ctokens,
+	a := &account{
+		name:   name,
+		acct:   accountID(name),
+		idem:   map[string]*idempotencyRecord{},
+		locked: map[string]chan struct{}{},
+	}
+	a.tables = map[string]anyTable{
+		kindIntent: &a.intents, kindCharge: &a.charges, kindMethod: &a.methods, kindToken: &a.tokens,
 		kindCustomer: &a.customers, kindRefund: &a.refunds, kindDispute: &a.disputes, kindSetup: &a.setups,
 		kindTxn: &a.txns, kindEndpoint: &a.endpoints,
 	}
 	return a
 }
 
-// store puts a version into the table of its kind. The caller holds mu.
-func (a *account) store(o object) { a.shelves[o.kind()].keep(o) }
+// store makes o the current version of its object. The caller holds mu.
+func (a *account) store(o object) { a.tables[o.kind()].keep(o) }
 
 // find returns the newest version of an object, or nil.
 func (a *account) find(kind, id string) object {
-	if s := a.shelves[kind]; s != nil {
+	if s := a.tables[kind]; s != nil {
 		return s.find(id)
 	}
 	return nil
 }
 
-// lookup finds an object of any kind, or an event, by its id. The caller holds mu.
+// lookup finds an object of any kind, or an event, by its ID. The caller holds mu.
 func (a *account) lookup(id string) object {
-	for _, s := range a.shelves {
+	for _, s := range a.tables {
 		if o := s.find(id); o != nil {
 			return o
 		}
 	}
 	return a.events.find(id)
+}
+
+// Object kinds, as written to the journal.
+const (
+	kindIntent   = "payment_intent"
+	kindCharge   = "charge"
+	kindMethod   = "payment_method"
+	kindToken    = "confirmation_token"
+	kindCustomer = "customer"
+	kindRefund   = "refund"
+	kindDispute  = "dispute"
+	kindSetup    = "setup_intent"
+	kindTxn      = "balance_transaction"
+	kindEndpoint = "webhook_endpoint"
+)
+
+// object is a stored version of an API object. Versions are never modified once stored, so they can be rendered
+// without a lock.
+type object interface {
+	id() string
+	createdAt() int64 // Unix seconds
+	kind() string
+	wire() any // the API representation
+}
+
+// kinds lists the object kinds in the order that compaction writes them.
+var kinds = []string{
+	kindCustomer, kindMethod, kindToken, kindIntent, kindCharge, kindTxn, kindRefund, kindDispute, kindSetup,
+	kindEndpoint,
+}
+
+// anyTable is a table of any object type.
+type anyTable interface {
+	keep(object)
+	find(id string) object // nil if not found
+	all() []object
+	decode(data []byte) (object, error)
+}
+
+// table holds the newest version of each object of a kind in order of creation.
+type table[T object] struct {
+	rows []T
+	at   map[string]int
+}
+
+func (t *table[T]) get(id string) (none T) {
+	if i, ok := t.at[id]; ok {
+		return t.rows[i]
+	}
+	return none
+}
+
+func (t *table[T]) put(o T) {
+	if i, ok := t.at[o.id()]; ok {
+		t.rows[i] = o
+		return
+	}
+	if t.at == nil {
+		t.at = map[string]int{}
+	}
+	t.at[o.id()] = len(t.rows)
+	t.rows = append(t.rows, o)
+}
+
+func (t *table[T]) keep(o object) { t.put(o.(T)) }
+
+func (t *table[T]) find(id string) object {
+	if i, ok := t.at[id]; ok {
+		return t.rows[i]
+	}
+	return nil
+}
+
+func (t *table[T]) all() []object {
+	out := make([]object, len(t.rows))
+	for i, o := range t.rows {
+		out[i] = o
+	}
+	return out
+}
+
+// decode parses an object from the journal.
+func (t *table[T]) decode(data []byte) (object, error) {
+	var o T
+	if err := json.Unmarshal(data, &o); err != nil {
+		return nil, fmt.Errorf("decoding %T: %w", o, err)
+	}
+	return o, nil
+}
+
+// retrieve returns an endpoint that retrieves an object by ID.
+func retrieve(kind, noun string) func(*call) (any, *apiError) {
+	return func(c *call) (any, *apiError) {
+		o := c.acct.find(kind, c.id)
+		if o == nil {
+			return nil, noSuch(noun, c.id)
+		}
+		return o.wire(), nil
+	}
+}
+
+func ptr(s string) *string { return &s }
+
+// optional returns a pointer to s, or nil (JSON null) if s is empty.
+func optional(s string) *string {
+	if s == "" {
+		return nil
+	}
+	return &s
+}
+
+func deref(s *string) string {
+	if s == nil {
+		return ""
+	}
+	return *s
+}
+
+const idAlphabet = "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz"
+
+// idSource generates Stripe-style IDs and secrets.
+type idSource struct {
+	mu  sync.Mutex
+	rng *rand.ChaCha8
+}
+
+func newIDSource() *idSource {
+	var seed [32]byte
+	_, _ = crand.Read(seed[:]) // documented never to fail
+	return &idSource{rng: rand.NewChaCha8(seed)}
+}
+
+// id returns prefix followed by n random letters and digits.
+func (s *idSource) id(prefix string, n int) string {
+	buf := make([]byte, len(prefix)+n)
+	copy(buf, prefix)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for i := len(prefix); i < len(buf); {
+		for bits, left := s.rng.Uint64(), 10; left > 0 && i < len(buf); left-- {
+			if c := bits & 63; c < 62 { // rejection sampling keeps the distribution uniform
+				buf[i] = idAlphabet[c]
+				i++
+			}
+			bits >>= 6
+		}
+	}
+	return string(buf)
 }

@@ -1,6 +1,6 @@
 package stripesim
 
-// Charge is one attempt to take money, as API 2023-10-16 shows it.
+// Charge is the API representation of one payment attempt.
 type Charge struct {
 	ID                            string               `json:"id"`
 	Object                        string               `json:"object"`
@@ -89,11 +89,228 @@ type threeDSecure struct {
 // charge is a stored charge.
 type charge struct{ Charge }
 
-func (ch *charge) id() string   { return ch.ID }
-func (ch *charge) born() int64  { return ch.Created }
-func (ch *charge) kind() string { return kindCharge }
-func (ch *charge) wire() any    { return &ch.Charge }
+func (ch *charge) id() string       { return ch.ID }
+func (ch *charge) createdAt() int64 { return ch.Created }
+func (ch *charge) kind() string     { return kindCharge }
+func (ch *charge) wire() any        { return &ch.Charge }
 
-// GivenBack is what of the money that was taken has gone back. What was released
-// of a hold counts as refunded too, and never came in.
-func (ch *charge) GivenBack() int64 { return max(ch.AmountRefunded-(ch.Amount-ch.AmountCaptured), 0) }
+// CapturedAmountRefunded returns the amount returned to the customer, in minor units. Unlike AmountRefunded, it
+// excludes the uncaptured part of an authorization.
+func (ch *charge) CapturedAmountRefunded() int64 {
+	return max(ch.AmountRefunded-(ch.Amount-ch.AmountCaptured), 0)
+}
+
+// authorize builds a charge for pi and returns it with the issuer's response. The charge inherits the
+// PaymentIntent's metadata.
+func (c *call) authorize(pi *intent, m *method) (*charge, outcome) {
+	card := m.card()
+	out := card.outcome
+	ch := &charge{Charge{
+		ID:                            c.srv.ids.id("ch_3", 23),
+		Object:                        "charge",
+		Amount:                        pi.Amount,
+		Created:                       c.now,
+		BillingDetails:                m.BillingDetails,
+		CalculatedStatementDescriptor: ptr("LOCAL STRIPE"),
+		Currency:                      pi.Currency,
+		Customer:                      pi.Customer,
+		Description:                   pi.Description,
+		Metadata:                      pi.Metadata,
+		PaymentIntent:                 pi.ID,
+		PaymentMethod:                 m.ID,
+		PaymentMethodDetails: paymentMethodDetails{
+			Type: "card",
+			Card: chargeCard{
+				Brand:       m.Card.Brand,
+				Checks:      m.Card.Checks,
+				Country:     m.Card.Country,
+				ExpMonth:    m.Card.ExpMonth,
+				ExpYear:     m.Card.ExpYear,
+				Fingerprint: m.Card.Fingerprint,
+				Funding:     m.Card.Funding,
+				Last4:       m.Card.Last4,
+				Network:     m.Card.Brand,
+			},
+		},
+		ReceiptEmail:              pi.ReceiptEmail,
+		Shipping:                  pi.Shipping,
+		StatementDescriptor:       pi.StatementDescriptor,
+		StatementDescriptorSuffix: pi.StatementDescriptorSuffix,
+		Outcome: chargeOutcome{
+			NetworkStatus: "approved_by_network",
+			RiskLevel:     "normal",
+			RiskScore:     42,
+			SellerMessage: "Payment complete.",
+			Type:          "authorized",
+		},
+	}}
+	if pi.Sim.Authenticated == m.ID {
+		ch.PaymentMethodDetails.Card.ThreeDSecure = &threeDSecure{
+			AuthenticationFlow: ptr("challenge"),
+			Result:             "authenticated",
+			Version:            "2.2.0",
+		}
+	}
+
+	if out != approved {
+		ch.decline(out)
+		return ch, out
+	}
+
+	ch.Status, ch.Paid = "succeeded", true
+	ch.PaymentMethodDetails.Card.AmountAuthorized = &ch.Amount
+	ch.ReceiptURL = ptr(c.origin + "/_sim/receipts/" + ch.ID)
+	if pi.CaptureMethod == "manual" {
+		before := c.now + int64(authorizationTTL.Seconds())
+		ch.PaymentMethodDetails.Card.CaptureBefore = &before
+	}
+	return ch, approved
+}
+
+// decline marks the charge as failed.
+func (ch *charge) decline(out outcome) {
+	reason := out.decline
+	ch.Status = "failed"
+	ch.FailureCode, ch.FailureMessage = ptr(out.code), ptr(out.message)
+	ch.Outcome = chargeOutcome{
+		NetworkStatus: "declined_by_network",
+		Reason:        &reason,
+		RiskLevel:     "normal",
+		RiskScore:     42,
+		SellerMessage: "The bank did not return any further details with this decline.",
+		Type:          "issuer_declined",
+	}
+	if reason == "fraudulent" {
+		ch.Outcome.NetworkStatus, ch.Outcome.Type = "not_sent_to_network", "blocked"
+		ch.Outcome.RiskLevel, ch.Outcome.RiskScore = "highest", 92
+		ch.Outcome.Reason = ptr("highest_risk_level")
+		ch.Outcome.SellerMessage = "Stripe blocked this payment as too risky."
+	}
+}
+
+// declineError returns the 402 for a declined charge.
+func declineError(out outcome, ch *charge, pi *intent, m *method) *apiError {
+	e := lastError(out, ch, m)
+	e.PaymentIntent = &pi.PaymentIntent
+	return e
+}
+
+// lastError returns the last_payment_error for a declined charge.
+func lastError(out outcome, ch *charge, m *method) *apiError {
+	e := executionError(out.code, out.param, out.message)
+	e.status, e.Type = 402, typeCard
+	e.DeclineCode, e.AdviceCode, e.Charge = out.decline, out.advice, ch.ID
+	e.PaymentMethod = &m.PaymentMethod
+	return e
+}
+
+func (c *call) listCharges() (any, *apiError) {
+	pi, customer := c.reader.str("payment_intent"), c.reader.str("customer")
+	return listOf(c, &c.acct.charges, "charge", func(ch *charge) bool {
+		return matchesFilter(pi, ch.PaymentIntent) && matchesFilter(customer, deref(ch.Customer))
+	})
+}
+
+// evidenceTime is how long a merchant has to submit evidence, in seconds.
+const evidenceTime = 7 * 24 * 60 * 60
+
+// Dispute is the API representation of a chargeback.
+type Dispute struct {
+	ID                   string               `json:"id"`
+	Object               string               `json:"object"`
+	Amount               int64                `json:"amount"`
+	BalanceTransactions  []BalanceTransaction `json:"balance_transactions"`
+	Charge               string               `json:"charge"`
+	Created              int64                `json:"created"`
+	Currency             string               `json:"currency"`
+	Evidence             map[string]string    `json:"evidence"`
+	EvidenceDetails      evidenceDetails      `json:"evidence_details"`
+	IsChargeRefundable   bool                 `json:"is_charge_refundable"`
+	Livemode             bool                 `json:"livemode"`
+	Metadata             map[string]string    `json:"metadata"`
+	PaymentIntent        string               `json:"payment_intent"`
+	PaymentMethodDetails disputeMethod        `json:"payment_method_details"`
+	Reason               string               `json:"reason"`
+	Status               string               `json:"status"`
+}
+
+type evidenceDetails struct {
+	DueBy           int64 `json:"due_by"`
+	HasEvidence     bool  `json:"has_evidence"`
+	PastDue         bool  `json:"past_due"`
+	SubmissionCount int64 `json:"submission_count"`
+}
+
+type disputeMethod struct {
+	Card disputeCard `json:"card"`
+	Type string      `json:"type"`
+}
+
+type disputeCard struct {
+	Brand             string  `json:"brand"`
+	NetworkReasonCode *string `json:"network_reason_code"`
+}
+
+type dispute struct{ Dispute }
+
+func (d *dispute) id() string       { return d.ID }
+func (d *dispute) createdAt() int64 { return d.Created }
+func (d *dispute) kind() string     { return kindDispute }
+func (d *dispute) wire() any        { return &d.Dispute }
+
+// openDispute disputes a captured charge if its test card triggers disputes.
+func (c *call) openDispute(stored *charge, card *testCard) {
+	if card.dispute == "" {
+		return
+	}
+
+	ch := *stored
+	ch.Disputed = true
+	d := &dispute{Dispute{
+		ID:              c.srv.ids.id("du_1", 23),
+		Object:          "dispute",
+		Amount:          ch.AmountCaptured,
+		Charge:          ch.ID,
+		Created:         c.now,
+		Currency:        ch.Currency,
+		Evidence:        map[string]string{},
+		EvidenceDetails: evidenceDetails{DueBy: c.now + evidenceTime},
+		Metadata:        map[string]string{},
+		PaymentIntent:   ch.PaymentIntent,
+		Reason:          card.dispute,
+		Status:          "needs_response",
+		PaymentMethodDetails: disputeMethod{
+			Type: "card",
+			Card: disputeCard{Brand: ch.PaymentMethodDetails.Card.Brand, NetworkReasonCode: ptr("10.4")},
+		},
+	}}
+	id := c.recordTransaction(-d.Amount, d.Currency, "adjustment", d.ID, 0)
+	d.BalanceTransactions = []BalanceTransaction{c.acct.txns.get(*id).BalanceTransaction}
+	c.put(&ch)
+	c.put(d)
+	c.emit("charge.dispute.created", d)
+	c.emit("charge.dispute.funds_withdrawn", d)
+}
+
+func (c *call) listDisputes() (any, *apiError) {
+	ch, pi := c.reader.str("charge"), c.reader.str("payment_intent")
+	return listOf(c, &c.acct.disputes, "dispute", func(d *dispute) bool {
+		return matchesFilter(ch, d.Charge) && matchesFilter(pi, d.PaymentIntent)
+	})
+}
+
+// closeDispute accepts a dispute, which marks it as lost.
+func (c *call) closeDispute() (any, *apiError) {
+	stored := c.acct.disputes.get(c.id)
+	if stored == nil {
+		return nil, noSuch("dispute", c.id)
+	}
+	if stored.Status == "lost" || stored.Status == "won" {
+		return nil, executionError("", "", "This dispute is already closed.")
+	}
+	next := *stored
+	next.Status = "lost"
+	c.put(&next)
+	c.emit("charge.dispute.closed", &next)
+	return &next.Dispute, nil
+}

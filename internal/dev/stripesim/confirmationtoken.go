@@ -1,11 +1,14 @@
 package stripesim
 
-import "time"
+import (
+	"cmp"
+	"time"
+)
 
-// tokenLife is how long a ConfirmationToken can be used.
-const tokenLife = 12 * time.Hour
+// tokenTTL is how long a ConfirmationToken can be used.
+const tokenTTL = 12 * time.Hour
 
-// ConfirmationToken carries what a customer typed from the browser to the server.
+// ConfirmationToken is the API representation of payment details collected in the browser.
 type ConfirmationToken struct {
 	ID               string        `json:"id"`
 	Object           string        `json:"object"`
@@ -28,46 +31,59 @@ type methodPreview struct {
 	Type           string         `json:"type"`
 }
 
-type ctoken struct {
+type confirmationToken struct {
 	ConfirmationToken
-	Sim ctokenSim `json:"_sim"`
+	Sim tokenSim `json:"_sim"`
 }
 
-type ctokenSim struct {
-	Method *method `json:"method"` // what it will become when spent
+type tokenSim struct {
+	Method *method `json:"method"` // stored when the token is used
 }
 
-func (t *ctoken) id() string   { return t.ID }
-func (t *ctoken) born() int64  { return t.Created }
-func (t *ctoken) kind() string { return kindToken }
-func (t *ctoken) wire() any    { return &t.ConfirmationToken }
+func (t *confirmationToken) id() string       { return t.ID }
+func (t *confirmationToken) createdAt() int64 { return t.Created }
+func (t *confirmationToken) kind() string     { return kindToken }
+func (t *confirmationToken) wire() any        { return &t.ConfirmationToken }
 
-var createTokenSchema = accepts("payment_method", "payment_method_data[*]", "return_url", "setup_future_usage", "shipping[*]",
-	"use_stripe_sdk", "mandate_data[*]", "payment_method_options[*]", "client_context[*]", "key")
+var createTokenSchema = accepts(
+	"payment_method", "payment_method_data[*]", "return_url", "setup_future_usage", "shipping[*]", "use_stripe_sdk",
+	"mandate_data[*]", "payment_method_options[*]", "client_context[*]", "key",
+)
 
-// createToken serves both Stripe.js (publishable key, card data) and the test
-// helper (secret key, a payment method or pm_card_… token).
+// createToken serves both Stripe.js (publishable key, card data) and the test helper (secret key, a payment method
+// or pm_card_… token).
 func (c *call) createToken() (any, *apiError) {
 	r := &c.reader
 	conf := c.readConfirmation()
-	conf.sdk = conf.sdk || !r.p.has("use_stripe_sdk") // "Defaults to true on ConfirmationToken."
+	conf.sdk = conf.sdk || !r.p.has("use_stripe_sdk") // the documented default is true
 	usage := r.oneOf("setup_future_usage", "on_session", "off_session")
 	if r.err != nil {
 		return nil, r.err
 	}
+
 	m, err := c.tokenMethod()
 	if err != nil {
 		return nil, err
 	}
-	expires := c.now + int64(tokenLife.Seconds())
-	t := &ctoken{ConfirmationToken: ConfirmationToken{
-		ID: c.srv.ids.id("ctoken_1", 23), Object: "confirmation_token", Created: c.now, ExpiresAt: &expires,
-		Preview:   methodPreview{BillingDetails: m.BillingDetails, Card: m.Card, Type: m.Type},
-		ReturnURL: optional(conf.returnURL), SetupFutureUsage: optional(usage), UseStripeSDK: conf.sdk,
-	}, Sim: ctokenSim{Method: m}}
+
+	expires := c.now + int64(tokenTTL.Seconds())
+	t := &confirmationToken{
+		ConfirmationToken: ConfirmationToken{
+			ID:               c.srv.ids.id("ctoken_1", 23),
+			Object:           "confirmation_token",
+			Created:          c.now,
+			ExpiresAt:        &expires,
+			Preview:          methodPreview{BillingDetails: m.BillingDetails, Card: m.Card, Type: m.Type},
+			ReturnURL:        optional(conf.returnURL),
+			SetupFutureUsage: optional(usage),
+			UseStripeSDK:     conf.sdk,
+		},
+		Sim: tokenSim{Method: m},
+	}
 	if r.p.has("shipping") {
 		t.Shipping = r.readShipping()
 	}
+
 	c.put(t)
 	return &t.ConfirmationToken, nil
 }
@@ -86,21 +102,26 @@ func (c *call) tokenMethod() (*method, *apiError) {
 	return c.methodByName(name, "payment_method")
 }
 
-// spendToken uses a ConfirmationToken for an intent; it serves exactly once.
-func (c *call) spendToken(pi *intent, conf confirmation) (*method, *apiError) {
-	t := c.acct.ctokens.get(conf.token)
+// consumeToken applies a ConfirmationToken to pi and marks it as used.
+func (c *call) consumeToken(pi *intent, conf confirmation) (*method, *apiError) {
+	t := c.acct.tokens.get(conf.token)
 	switch {
 	case t == nil:
 		e := noSuchParam("confirmation_token", conf.token, "confirmation_token")
 		e.status = 404
 		return nil, e
 	case t.PaymentIntent != nil:
-		return nil, refused("payment_intent_confirmation_token_invalid", "", "The ConfirmationToken "+t.ID+" has already been used to confirm a PaymentIntent. Create a new ConfirmationToken.")
+		return nil, executionError("payment_intent_confirmation_token_invalid", "", "The ConfirmationToken "+t.ID+
+			" has already been used to confirm a PaymentIntent. Create a new ConfirmationToken.")
 	case *t.ExpiresAt <= c.now:
-		return nil, refused("payment_intent_confirmation_token_invalid", "", "The ConfirmationToken "+t.ID+" has expired. Create a new ConfirmationToken.")
+		return nil, executionError("payment_intent_confirmation_token_invalid", "",
+			"The ConfirmationToken "+t.ID+" has expired. Create a new ConfirmationToken.")
 	case deref(t.SetupFutureUsage) != deref(pi.SetupFutureUsage) && t.SetupFutureUsage != nil:
-		return nil, refused("", "setup_future_usage", "The provided setup_future_usage ("+orNone(deref(pi.SetupFutureUsage))+") does not match the setup_future_usage from the ConfirmationToken ("+*t.SetupFutureUsage+").")
+		return nil, executionError("", "setup_future_usage",
+			"The provided setup_future_usage ("+cmp.Or(deref(pi.SetupFutureUsage), "none")+
+				") does not match the setup_future_usage from the ConfirmationToken ("+*t.SetupFutureUsage+").")
 	}
+
 	m, err := c.useMethod(pi, t.Sim.Method)
 	if err != nil {
 		return nil, err
@@ -108,6 +129,7 @@ func (c *call) spendToken(pi *intent, conf confirmation) (*method, *apiError) {
 	if pi.Shipping == nil {
 		pi.Shipping = t.Shipping
 	}
+
 	spent := *t
 	spent.PaymentIntent = &pi.ID
 	c.put(&spent)
@@ -117,15 +139,8 @@ func (c *call) spendToken(pi *intent, conf confirmation) (*method, *apiError) {
 	return m, nil
 }
 
-func orNone(s string) string {
-	if s == "" {
-		return "none"
-	}
-	return s
-}
-
 func (c *call) retrieveToken() (any, *apiError) {
-	t := c.acct.ctokens.get(c.id)
+	t := c.acct.tokens.get(c.id)
 	if t == nil {
 		e := noSuch("confirmation_token", c.id)
 		e.Param = "confirmation_token"

@@ -9,13 +9,13 @@ import (
 	"io/fs"
 	"net/http"
 	"net/url"
+	"strconv"
 )
 
 //go:embed assets
 var assets embed.FS
 
-// controls adds what is not Stripe's: pages, Stripe.js, and the switches of the
-// simulator below /_sim/.
+// controls registers the routes that are not part of Stripe's API: pages, assets and the /_sim control API.
 func (s *Server) controls(mux *http.ServeMux) {
 	mux.HandleFunc("GET /{$}", s.serveOverview)
 	mux.HandleFunc("GET /_sim/objects/{account}/{id}", s.serveObject)
@@ -31,8 +31,10 @@ func (s *Server) controls(mux *http.ServeMux) {
 	mux.HandleFunc("POST /_sim/faults/clear", s.clearFaults)
 	mux.HandleFunc("DELETE /_sim/faults", s.removeFault)
 	mux.HandleFunc("DELETE /_sim/faults/{id}", s.removeFault)
-	mux.HandleFunc("GET /_sim/webhooks", func(w http.ResponseWriter, _ *http.Request) { writeJSON(w, s.hooks.currentTricks()) })
-	mux.HandleFunc("POST /_sim/webhooks", s.setWebhookTricks)
+	mux.HandleFunc("GET /_sim/webhooks", func(w http.ResponseWriter, _ *http.Request) {
+		writeJSON(w, s.hooks.currentFaults())
+	})
+	mux.HandleFunc("POST /_sim/webhooks", s.setWebhookFaults)
 	mux.HandleFunc("POST /_sim/webhooks/{account}/{id}/roll", s.rollSecret)
 	mux.HandleFunc("POST /_sim/events/{account}/{id}/resend", s.resendEvent)
 	mux.HandleFunc("GET /_sim/3ds/{account}/{id}", s.serveThreeDS)
@@ -40,11 +42,18 @@ func (s *Server) controls(mux *http.ServeMux) {
 	mux.HandleFunc("GET /_sim/receipts/{id}", s.serveReceipt)
 	files, err := fs.Sub(assets, "assets")
 	if err != nil {
-		panic(err) // the directory is compiled in
+		panic(err) // unreachable: the directory is embedded
 	}
-	mux.HandleFunc("GET /_sim/js/v3/{$}", func(w http.ResponseWriter, r *http.Request) { serveAsset(w, r, files, "stripe.js") })
-	mux.HandleFunc("GET /_sim/js/v3/card.css", func(w http.ResponseWriter, r *http.Request) { serveAsset(w, r, files, "card.css") })
-	mux.HandleFunc("GET /_sim/page.css", func(w http.ResponseWriter, r *http.Request) { serveAsset(w, r, files, "page.css") })
+
+	mux.HandleFunc("GET /_sim/js/v3/{$}", func(w http.ResponseWriter, r *http.Request) {
+		serveAsset(w, r, files, "stripe.js")
+	})
+	mux.HandleFunc("GET /_sim/js/v3/card.css", func(w http.ResponseWriter, r *http.Request) {
+		serveAsset(w, r, files, "card.css")
+	})
+	mux.HandleFunc("GET /_sim/page.css", func(w http.ResponseWriter, r *http.Request) {
+		serveAsset(w, r, files, "page.css")
+	})
 }
 
 func serveAsset(w http.ResponseWriter, r *http.Request, files fs.FS, name string) {
@@ -53,39 +62,196 @@ func serveAsset(w http.ResponseWriter, r *http.Request, files fs.FS, name string
 	http.ServeFileFS(w, r, files, name)
 }
 
-// control is the body of a POST to a switch: JSON from a program, or the form of
-// a button on the page.
+// control is the body of a control request: JSON, or a form submitted from the overview page.
 type control struct {
 	form url.Values
 	json []byte // nil when a form was sent
 }
 
-// readControl tells JSON from a form by its first character, since curl -d labels
-// everything a form.
+// readControl detects JSON by its first byte, because curl -d always sends a form content type.
 func readControl(r *http.Request) control {
 	body, err := io.ReadAll(io.LimitReader(r.Body, maxBodyBytes))
 	if trimmed := bytes.TrimSpace(body); err == nil && len(trimmed) > 0 && trimmed[0] == '{' {
 		return control{json: trimmed}
 	}
-	form, _ := url.ParseQuery(string(body)) // what cannot be read is missing, which is told
+	form, _ := url.ParseQuery(string(body)) // malformed fields are treated as missing
 	return control{form: form}
 }
 
-// into decodes JSON strictly, so that a misspelt field is told.
-func (c control) into(v any) error {
+// decode decodes the JSON body into v and rejects unknown fields.
+func (c control) decode(v any) error {
 	dec := json.NewDecoder(bytes.NewReader(c.json))
 	dec.DisallowUnknownFields()
 	if err := dec.Decode(v); err != nil {
-		return fmt.Errorf("the body must be JSON with the documented fields: %w", err)
+		return fmt.Errorf("decoding JSON body: %w", err)
 	}
 	return nil
 }
 
-// answer sends a browser's form back to the overview and a program its JSON.
-func (c control) answer(w http.ResponseWriter, r *http.Request, show http.HandlerFunc) {
+// respond redirects a form submission back to the overview page. For other requests it calls show.
+func (c control) respond(w http.ResponseWriter, r *http.Request, show http.HandlerFunc) {
 	if c.form.Get("back") != "" {
 		http.Redirect(w, r, "/", http.StatusSeeOther)
 		return
 	}
 	show(w, r)
+}
+
+// respondAfterFlush flushes the journal before responding, so a crash cannot undo state that a client has seen.
+func (s *Server) respondAfterFlush(w http.ResponseWriter, respond func()) {
+	if err := s.journal.flush(); err != nil {
+		http.Error(w, "Journal unavailable: "+err.Error(), http.StatusInternalServerError)
+		return
+	}
+	respond()
+}
+
+func writeJSON(w http.ResponseWriter, v any) {
+	w.Header().Set("Content-Type", "application/json")
+	enc := json.NewEncoder(w)
+	enc.SetIndent("", "  ")
+	_ = enc.Encode(v) // fails only if the client disconnected
+}
+
+// serveFaults lists the active rules and the available fault kinds.
+func (s *Server) serveFaults(w http.ResponseWriter, _ *http.Request) {
+	kinds := map[string]string{}
+	for _, k := range faultKinds {
+		kinds[k.Kind] = k.Description
+	}
+	writeJSON(w, map[string]any{"faults": s.faults.list(), "kinds": kinds})
+}
+
+// addFault adds a FaultRule from a JSON body or the overview page's form.
+func (s *Server) addFault(w http.ResponseWriter, r *http.Request) {
+	var rule FaultRule
+	body := readControl(r)
+	if body.form != nil {
+		rule.Kind, rule.Match.Endpoint = body.form.Get("kind"), body.form.Get("endpoint")
+		rule.Count, _ = strconv.Atoi(body.form.Get("count"))               // empty is no limit
+		rule.DelayMS, _ = strconv.ParseInt(body.form.Get("delay"), 10, 64) // empty is no delay
+	} else if err := body.decode(&rule); err != nil {
+		http.Error(w, err.Error(), http.StatusBadRequest)
+		return
+	}
+
+	added, err := s.faults.add(rule)
+	if err != nil {
+		http.Error(w, err.Error(), http.StatusBadRequest)
+		return
+	}
+
+	body.respond(w, r, func(w http.ResponseWriter, _ *http.Request) { writeJSON(w, added) })
+}
+
+// removeFault removes the rule named in the path, or all rules if there is no ID.
+func (s *Server) removeFault(w http.ResponseWriter, r *http.Request) {
+	s.faults.remove(r.PathValue("id"))
+	s.serveFaults(w, r)
+}
+
+// clearFaults handles the "Remove all faults" button.
+func (s *Server) clearFaults(w http.ResponseWriter, r *http.Request) {
+	s.faults.remove("")
+	http.Redirect(w, r, "/", http.StatusSeeOther)
+}
+
+// webhookPreset is a named set of delivery faults offered on the overview page.
+type webhookPreset struct {
+	Name, Label   string
+	WebhookFaults WebhookTricks
+}
+
+var webhookPresets = []webhookPreset{
+	{"none", "Normal", WebhookTricks{}},
+	{"duplicate", "Duplicate deliveries", WebhookTricks{Duplicate: 1}},
+	{"twin", "Duplicate events", WebhookTricks{Twin: 1}},
+	{"shuffle", "Out of order", WebhookTricks{ShuffleMS: 3000}},
+	{"late", "Delay 10 seconds", WebhookTricks{DelayMS: 10_000}},
+	{"early", "Before API response", WebhookTricks{BeforeAnswer: true}},
+	{"drop", "Drop all", WebhookTricks{Drop: 1}},
+}
+
+// setWebhookFaults replaces the delivery faults with a JSON WebhookTricks or a named preset.
+func (s *Server) setWebhookFaults(w http.ResponseWriter, r *http.Request) {
+	var t WebhookTricks
+	body := readControl(r)
+	if body.form == nil {
+		if err := body.decode(&t); err != nil {
+			http.Error(w, err.Error(), http.StatusBadRequest)
+			return
+		}
+	}
+
+	for _, b := range webhookPresets {
+		if b.Name == body.form.Get("trick") {
+			t = b.WebhookFaults
+		}
+	}
+	if t.DelayMS < 0 || t.ShuffleMS < 0 {
+		http.Error(w, "delay_ms and shuffle_ms must not be negative", http.StatusBadRequest)
+		return
+	}
+
+	s.hooks.setFaults(t)
+	body.respond(w, r, func(w http.ResponseWriter, _ *http.Request) { writeJSON(w, t) })
+}
+
+// rollSecret rotates an endpoint's signing secret. The old secret stays active for 24 hours.
+func (s *Server) rollSecret(w http.ResponseWriter, r *http.Request) {
+	a := s.existingAccount(r.PathValue("account"))
+	if a == nil {
+		http.Error(w, "no such account", http.StatusNotFound)
+		return
+	}
+
+	secret := ""
+	err := s.mutate(a, s.origin(r), func(c *call) {
+		stored := a.endpoints.get(r.PathValue("id"))
+		if stored == nil || stored.Sim.Deleted {
+			return
+		}
+		secret = s.ids.id("whsec_", 32)
+		next := *stored
+		next.Sim.Secrets = []hookSecret{{Secret: secret}}
+		for _, old := range stored.Sim.Secrets {
+			if old.Until == 0 {
+				old.Until = c.now + int64(keyTTL.Seconds())
+			}
+			next.Sim.Secrets = append(next.Sim.Secrets, old)
+		}
+		c.put(&next)
+	})
+	switch {
+	case err != nil:
+		http.Error(w, err.Error(), http.StatusInternalServerError)
+	case secret == "":
+		http.Error(w, "no such webhook endpoint", http.StatusNotFound)
+	default:
+		writeJSON(w, map[string]string{"secret": secret})
+	}
+}
+
+// resendEvent redelivers an event to its original endpoints.
+func (s *Server) resendEvent(w http.ResponseWriter, r *http.Request) {
+	a := s.existingAccount(r.PathValue("account"))
+	if a == nil {
+		http.Error(w, "no such account", http.StatusNotFound)
+		return
+	}
+
+	a.mu.Lock()
+	e := a.events.get(r.PathValue("id"))
+	a.mu.Unlock()
+	if e == nil {
+		http.Error(w, "no such event", http.StatusNotFound)
+		return
+	}
+
+	for _, id := range e.To {
+		s.hooks.push(&delivery{acct: a, event: e, endpoint: id, last: true})
+	}
+	readControl(r).respond(w, r, func(w http.ResponseWriter, _ *http.Request) {
+		writeJSON(w, map[string]int{"deliveries": len(e.To)})
+	})
 }

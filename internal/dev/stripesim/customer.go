@@ -1,8 +1,10 @@
 package stripesim
 
-import "strings"
+import (
+	"strings"
+)
 
-// Customer as API 2023-10-16 shows it.
+// Customer is the API representation of a customer.
 type Customer struct {
 	ID                  string            `json:"id"`
 	Object              string            `json:"object"`
@@ -35,7 +37,7 @@ type invoiceSettings struct {
 	RenderingOptions     *struct{} `json:"rendering_options"`
 }
 
-// deletedObject is what is left to see of a deleted object.
+// deletedObject is the stub that the API returns for a deleted object.
 type deletedObject struct {
 	ID      string `json:"id"`
 	Object  string `json:"object"`
@@ -51,9 +53,9 @@ type customerSim struct {
 	Deleted bool `json:"deleted,omitempty"`
 }
 
-func (u *customer) id() string   { return u.ID }
-func (u *customer) born() int64  { return u.Created }
-func (u *customer) kind() string { return kindCustomer }
+func (u *customer) id() string       { return u.ID }
+func (u *customer) createdAt() int64 { return u.Created }
+func (u *customer) kind() string     { return kindCustomer }
 
 func (u *customer) wire() any {
 	if u.Sim.Deleted {
@@ -62,11 +64,13 @@ func (u *customer) wire() any {
 	return &u.Customer
 }
 
-var customerSchema = accepts("address[*]", "description", "email", "metadata[*]", "name", "phone", "shipping[*]",
-	"payment_method", "invoice_settings[default_payment_method]", "preferred_locales[]", "tax_exempt")
+var customerSchema = accepts(
+	"address[*]", "description", "email", "metadata[*]", "name", "phone", "shipping[*]", "payment_method",
+	"invoice_settings[default_payment_method]", "preferred_locales[]", "tax_exempt",
+)
 
-// liveCustomer finds a customer that was not deleted.
-func (c *call) liveCustomer(id string) *customer {
+// findCustomer returns the customer, or nil if it is unknown or deleted.
+func (c *call) findCustomer(id string) *customer {
 	if u := c.acct.customers.get(id); u != nil && !u.Sim.Deleted {
 		return u
 	}
@@ -75,11 +79,19 @@ func (c *call) liveCustomer(id string) *customer {
 
 func (c *call) createCustomer() (any, *apiError) {
 	id := c.srv.ids.id("cus_", 14)
-	u := &customer{Customer: Customer{ID: id, Object: "customer", Created: c.now, InvoicePrefix: strings.ToUpper(id[4:12]),
-		NextInvoiceSequence: 1, PreferredLocales: []string{}, TaxExempt: "none"}}
+	u := &customer{Customer: Customer{
+		ID:                  id,
+		Object:              "customer",
+		Created:             c.now,
+		InvoicePrefix:       strings.ToUpper(id[4:12]),
+		NextInvoiceSequence: 1,
+		PreferredLocales:    []string{},
+		TaxExempt:           "none",
+	}}
 	if err := c.fillCustomer(u); err != nil {
 		return nil, err
 	}
+
 	if name := c.reader.str("payment_method"); name != "" {
 		m, err := c.methodByName(name, "payment_method")
 		if err == nil {
@@ -89,13 +101,14 @@ func (c *call) createCustomer() (any, *apiError) {
 			return nil, err
 		}
 	}
+
 	c.put(u)
 	c.emit("customer.created", u)
 	return &u.Customer, nil
 }
 
 func (c *call) updateCustomer() (any, *apiError) {
-	stored := c.liveCustomer(c.id)
+	stored := c.findCustomer(c.id)
 	if stored == nil {
 		return nil, noSuch("customer", c.id)
 	}
@@ -121,6 +134,7 @@ func (c *call) fillCustomer(u *customer) *apiError {
 	if r.p.has("shipping") {
 		u.Shipping = r.readShipping()
 	}
+
 	if v := r.oneOf("tax_exempt", "none", "exempt", "reverse"); v != "" {
 		u.TaxExempt = v
 	}
@@ -131,18 +145,21 @@ func (c *call) fillCustomer(u *customer) *apiError {
 		}
 		u.InvoiceSettings.DefaultPaymentMethod = &v
 	}
+
 	u.Metadata = r.metadata(u.Metadata)
 	return r.err
 }
 
 func (c *call) listCustomers() (any, *apiError) {
 	email := c.reader.str("email")
-	return listOf(c, &c.acct.customers, "customer", func(u *customer) bool { return !u.Sim.Deleted && same(email, deref(u.Email)) })
+	return listOf(c, &c.acct.customers, "customer", func(u *customer) bool {
+		return !u.Sim.Deleted && matchesFilter(email, deref(u.Email))
+	})
 }
 
-// deleteCustomer takes a customer's payment methods along.
+// deleteCustomer deletes a customer and detaches its payment methods.
 func (c *call) deleteCustomer() (any, *apiError) {
-	stored := c.liveCustomer(c.id)
+	stored := c.findCustomer(c.id)
 	if stored == nil {
 		return nil, noSuch("customer", c.id)
 	}

@@ -3,64 +3,67 @@ package stripesim
 import (
 	"fmt"
 	"math/rand/v2"
+	"net/http"
 	"slices"
 	"strconv"
 	"sync"
 	"time"
 )
 
-// faultKinds are the ways to misbehave, with what each means for the caller.
-var faultKinds = []struct{ Kind, Says string }{
-	{"drop_before", "connection closed before anything executed"},
-	{"drop_after", "executed and stored, then the connection is closed without an answer"},
-	{"slow", "answer waits delay_ms before the request reaches the layer"},
-	{"slow_inside", "waits delay_ms while executing: key and object are held (409, lock_timeout for others)"},
-	{"slow_after", "executed, then waits delay_ms before answering"},
-	{"truncate", "executed, then half of the body under a full Content-Length"},
-	{"broken_json", "executed, then a complete 200 whose JSON is broken"},
-	{"reset", "executed, then the connection is reset in mid body"},
-	{"html_502", "a gateway's HTML 502; nothing executed"},
-	{"html_502_with_effect", "executed and stored, but a gateway answers HTML 502"},
-	{"error_500_with_effect", "executed, but the answer given and stored is a 500"},
-	{"error_500_without_effect", "a 500, stored under the key; nothing executed"},
-	{"rate_limit", "429 before the layer: says nothing about the key"},
-	{"conflict", "409 idempotency_key_in_use before the layer"},
-	{"unavailable", "503 with Stripe-Should-Retry: true; nothing executed"},
-	{"unauthorized", "401 before the layer, as while a key is being rolled"},
+type faultKind struct{ Kind, Description string }
+
+var faultKinds = []faultKind{
+	{"drop_before", "closes the connection before executing"},
+	{"drop_after", "executes, then closes the connection"},
+	{"slow", "waits delay_ms before executing"},
+	{"slow_inside", "holds the idempotency key and object lock for delay_ms"},
+	{"slow_after", "executes, then waits delay_ms"},
+	{"truncate", "executes, then sends half of the body"},
+	{"broken_json", "executes, then sends malformed JSON"},
+	{"reset", "executes, then resets the connection mid-body"},
+	{"html_502", "returns an HTML 502 without executing"},
+	{"html_502_with_effect", "executes, then returns an HTML 502"},
+	{"error_500_with_effect", "executes, then stores and returns a 500"},
+	{"error_500_without_effect", "stores and returns a 500 without executing"},
+	{"rate_limit", "returns 429 without executing"},
+	{"conflict", "returns 409 idempotency_key_in_use without executing"},
+	{"unavailable", "returns 503 with Stripe-Should-Retry: true without executing"},
+	{"unauthorized", "returns 401 without executing"},
 }
 
-// FaultRule says which requests misbehave and how.
+// FaultRule injects a fault into matching requests. GET /_sim/faults lists the values of Kind.
 type FaultRule struct {
 	ID          string     `json:"id"`
 	Kind        string     `json:"kind"`
 	Probability float64    `json:"probability"` // 0 or absent means always
-	Count       int        `json:"count"`       // how many requests it may hit; 0 is no limit
+	Count       int        `json:"count"`       // maximum hits; 0 means unlimited
 	Hits        int        `json:"hits"`
 	DelayMS     int64      `json:"delay_ms,omitempty"`
-	JitterMS    int64      `json:"jitter_ms,omitempty"` // exponential on top of delay_ms
+	JitterMS    int64      `json:"jitter_ms,omitempty"` // mean of an exponentially distributed extra delay
 	Match       FaultMatch `json:"match"`
 
-	removed chan struct{} // closed when it is taken out of force
+	removed chan struct{} // closed when the rule is removed
 }
 
-// faultSet holds the rules in force. Rules do not survive a restart.
+// faultSet holds the active rules. They do not survive a restart.
 type faultSet struct {
 	mu    sync.Mutex
 	rules []*FaultRule
 	n     int
 }
 
-// add puts a rule in force and returns it with its id.
+// add validates and activates a rule, and returns it with its ID.
 func (f *faultSet) add(r FaultRule) (FaultRule, error) {
-	known := func(k struct{ Kind, Says string }) bool { return k.Kind == r.Kind }
+	known := func(k faultKind) bool { return k.Kind == r.Kind }
 	switch {
 	case !slices.ContainsFunc(faultKinds, known):
-		return r, fmt.Errorf("unknown kind of fault %q; GET /_sim/faults lists the kinds", r.Kind)
+		return r, fmt.Errorf("unknown fault kind %q; GET /_sim/faults lists the kinds", r.Kind)
 	case r.Probability < 0 || r.Probability > 1:
 		return r, fmt.Errorf("probability %v is not between 0 and 1", r.Probability)
 	case r.Count < 0 || r.DelayMS < 0 || r.JitterMS < 0:
 		return r, fmt.Errorf("count, delay_ms and jitter_ms must not be negative")
 	}
+
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.n++
@@ -70,7 +73,7 @@ func (f *faultSet) add(r FaultRule) (FaultRule, error) {
 	return r, nil
 }
 
-// remove takes a rule out of force, or all of them for id "". What it delays goes on.
+// remove deletes a rule, or all rules if id is empty. Requests delayed by a deleted rule resume.
 func (f *faultSet) remove(id string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -94,12 +97,13 @@ func (f *faultSet) list() []FaultRule {
 	return out
 }
 
-// pick returns the first rule that hits a request, counted as used; nil is none.
+// pick returns the fault of the first rule that fires for the request, or nil. It counts the hit.
 func (f *faultSet) pick(x *exchange) *faultHit {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for _, r := range f.rules {
-		if r.Count > 0 && r.Hits >= r.Count || !r.Match.covers(x) || r.Probability > 0 && rand.Float64() >= r.Probability {
+		if r.Count > 0 && r.Hits >= r.Count || !r.Match.matches(x) || r.Probability > 0 &&
+			rand.Float64() >= r.Probability {
 			continue
 		}
 		r.Hits++
@@ -110,4 +114,180 @@ func (f *faultSet) pick(x *exchange) *faultHit {
 		return &faultHit{name: r.Kind, delay: delay, removed: r.removed}
 	}
 	return nil
+}
+
+// FaultMatch narrows a rule; empty fields match everything.
+type FaultMatch struct {
+	Endpoint string `json:"endpoint,omitempty"` // a method, or a route such as "POST /v1/refunds"
+	Key      string `json:"key,omitempty"`      // idempotency key
+	Amount   int64  `json:"amount,omitempty"`   // minor units, from the request or its PaymentIntent
+	Customer string `json:"customer,omitempty"` // customer ID, from the request or its PaymentIntent
+	Object   string `json:"object,omitempty"`   // id in the path
+}
+
+func (m *FaultMatch) matches(x *exchange) bool {
+	if m.Endpoint != "" && m.Endpoint != x.ep.method && m.Endpoint != x.ep.method+" "+x.ep.path ||
+		!matchesFilter(m.Key, x.key) || !matchesFilter(m.Object, x.id) {
+		return false
+	}
+	if m.Amount == 0 && m.Customer == "" {
+		return true
+	}
+	amount, customer := x.subject()
+	return (m.Amount == 0 || m.Amount == amount) && matchesFilter(m.Customer, customer)
+}
+
+// subject returns a request's amount and customer, from its parameters or the PaymentIntent it references.
+func (x *exchange) subject() (amount int64, customer string) {
+	amount, _ = strconv.ParseInt(x.reader.str("amount"), 10, 64) // an invalid amount counts as absent
+	customer = x.reader.str("customer")
+	cred, err := authenticate(x.r, x.reader.p)
+	a := x.srv.existingAccount(cred.account)
+	if err != nil || a == nil {
+		return amount, customer
+	}
+
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for _, id := range []string{x.id, x.reader.str("payment_intent")} {
+		if pi := a.intents.get(id); pi != nil {
+			if amount == 0 {
+				amount = pi.Amount
+			}
+			customer = deref(pi.Customer)
+		}
+	}
+	return amount, customer
+}
+
+// faultHit is the fault injected into one request. A nil *faultHit injects nothing.
+type faultHit struct {
+	name    string
+	delay   time.Duration
+	removed <-chan struct{} // closed when its rule is removed
+}
+
+func (h *faultHit) kind() string {
+	if h == nil {
+		return ""
+	}
+	return h.name
+}
+
+// sent returns the status that the client receives, or 0 if the connection is dropped.
+func (h *faultHit) sent(status int) int {
+	switch h.kind() {
+	case "drop_before", "drop_after":
+		return 0
+	case "html_502", "html_502_with_effect":
+		return http.StatusBadGateway
+	}
+	return status
+}
+
+// before injects faults that precede the idempotency layer and reports whether it wrote a response.
+func (h *faultHit) before(x *exchange) bool {
+	var e *apiError
+	retry := ""
+	switch h.kind() {
+	case "slow":
+		h.wait(x)
+	case "drop_before":
+		x.logRequest(response{})
+		panic(http.ErrAbortHandler)
+	case "html_502":
+		x.logRequest(response{status: http.StatusBadGateway})
+		writeGatewayPage(x.w)
+		return true
+	case "rate_limit":
+		e = rateLimited()
+	case "conflict":
+		e = keyInUse(x.key)
+	case "unavailable":
+		e = &apiError{status: 503, Type: typeAPI, Message: "Stripe is temporarily unavailable. Please try again."}
+		retry = "true"
+	case "unauthorized":
+		e = unauthorized("Invalid API Key provided: sk_test_****. It was rolled.")
+	}
+
+	if e == nil {
+		return false
+	}
+	resp := x.errorResponse(e)
+	resp.retry = retry
+	x.logRequest(resp)
+	x.write(resp)
+	return true
+}
+
+// inside runs the endpoint and injects faults that occur during execution. The caller holds the account's mutex.
+func (h *faultHit) inside(x *exchange) (any, *apiError) {
+	switch h.kind() {
+	case "error_500_without_effect":
+		return nil, internalError()
+	case "error_500_with_effect":
+		if _, err := x.run(); err != nil && !err.executed {
+			return nil, err
+		}
+		return nil, internalError()
+	case "slow_inside":
+		id := x.lockID()
+		released := make(chan struct{})
+		x.acct.locked[id] = released
+		x.acct.mu.Unlock()
+		h.wait(x)
+		x.acct.mu.Lock()
+		delete(x.acct.locked, id)
+		close(released)
+	}
+	return x.run()
+}
+
+// after injects faults that follow execution and reports whether it wrote a response.
+func (h *faultHit) after(x *exchange, resp response) bool {
+	switch h.kind() {
+	case "slow_after":
+		h.wait(x)
+		return false
+	case "drop_after":
+		panic(http.ErrAbortHandler)
+	case "html_502_with_effect":
+		writeGatewayPage(x.w)
+		return true
+	case "broken_json":
+		cut := len(resp.body) / 2
+		resp.body = append(append([]byte(nil), resp.body[:cut]...), "}]<oops"...)
+		x.write(resp)
+		return true
+	case "truncate":
+		x.w.Header().Set("Content-Length", strconv.Itoa(len(resp.body)))
+		resp.body = resp.body[:len(resp.body)/2]
+		x.write(resp)
+		return true
+	case "reset":
+		x.w.Header().Set("Content-Length", strconv.Itoa(len(resp.body)))
+		resp.body = resp.body[:len(resp.body)/2]
+		x.write(resp)
+		_ = http.NewResponseController(x.w).Flush() // best effort
+		panic(http.ErrAbortHandler)
+	}
+	return false
+}
+
+// wait delays a request. The delay ends early when its rule is removed, or the server closes.
+func (h *faultHit) wait(x *exchange) {
+	timer := time.NewTimer(h.delay)
+	defer timer.Stop()
+	select {
+	case <-timer.C:
+	case <-h.removed:
+	case <-x.srv.closing:
+	}
+}
+
+func writeGatewayPage(w http.ResponseWriter) {
+	w.Header().Set("Content-Type", "text/html")
+	w.WriteHeader(http.StatusBadGateway)
+	_, _ = w.Write([]byte("<html>\r\n<head><title>502 Bad Gateway</title></head>\r\n" +
+		"<body>\r\n<center><h1>502 Bad Gateway</h1></center>\r\n</body>\r\n</html>\r\n"))
 }

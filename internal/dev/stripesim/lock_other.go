@@ -2,9 +2,11 @@
 
 package stripesim
 
-import "os"
+import (
+	"os"
+)
 
-// lockFile does nothing where advisory locks are not at hand.
+// lockFile is a no-op on platforms without flock.
 func lockFile(*os.File) error { return nil }
 
 func unlockFile(*os.File) {}

@@ -7,12 +7,11 @@ import (
 	"syscall"
 )
 
-// lockFile keeps a second process away from a journal; the lock ends with the
-// process, however it ends.
+// lockFile takes an exclusive lock on f without blocking. The kernel releases it if the process dies.
 func lockFile(f *os.File) error {
 	return syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
 }
 
-// unlockFile ends the lock by name: closing alone would leave it with a process that
-// is just being started and has not yet closed what it inherited.
+// unlockFile releases the lock explicitly. Closing f is not enough while a forked child still holds the
+// descriptor.
 func unlockFile(f *os.File) { _ = syscall.Flock(int(f.Fd()), syscall.LOCK_UN) }

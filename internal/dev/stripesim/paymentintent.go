@@ -1,12 +1,15 @@
 package stripesim
 
-import "time"
+import (
+	"slices"
+	"strings"
+	"time"
+)
 
-// authorizationLife is how long an uncaptured payment is held before it is
-// cancelled on its own.
-const authorizationLife = 7 * 24 * time.Hour
+// authorizationTTL is how long an authorization can be captured before it is canceled automatically.
+const authorizationTTL = 7 * 24 * time.Hour
 
-// PaymentIntent as API 2023-10-16 shows it.
+// PaymentIntent is the API representation of a payment. Amounts are in minor units and times in Unix seconds.
 type PaymentIntent struct {
 	ID                        string            `json:"id"`
 	Object                    string            `json:"object"`
@@ -78,7 +81,7 @@ type shipping struct {
 	TrackingNumber *string `json:"tracking_number"`
 }
 
-// nextAction is what the customer must do; its type decides which member is set.
+// nextAction describes a required customer action. Type determines which field is set.
 type nextAction struct {
 	RedirectToURL *redirectAction `json:"redirect_to_url,omitempty"`
 	Type          string          `json:"type"`
@@ -90,14 +93,14 @@ type redirectAction struct {
 	URL       string `json:"url"`
 }
 
-// sdkAction is content for Stripe.js only.
+// sdkAction is opaque data for Stripe.js.
 type sdkAction struct {
 	Source string `json:"source"`
 	JS     string `json:"stripe_js"`
 	Type   string `json:"type"`
 }
 
-// intent is a stored PaymentIntent: what the API shows and what Stripe knows besides.
+// intent is a stored PaymentIntent with its internal state.
 type intent struct {
 	PaymentIntent
 	Sim intentSim `json:"_sim"`
@@ -105,25 +108,23 @@ type intent struct {
 
 type intentSim struct {
 	ReturnURL     string `json:"return_url,omitempty"`
-	Authenticated string `json:"authenticated,omitempty"` // payment method that passed 3-D Secure
+	Authenticated string `json:"authenticated,omitempty"` // payment method that passed 3D Secure
 	Confirmations int    `json:"confirmations,omitempty"`
 	CaptureBefore int64  `json:"capture_before,omitempty"`
 }
 
-func (pi *intent) id() string   { return pi.ID }
-func (pi *intent) born() int64  { return pi.Created }
-func (pi *intent) kind() string { return kindIntent }
-func (pi *intent) wire() any    { return &pi.PaymentIntent }
+func (pi *intent) id() string       { return pi.ID }
+func (pi *intent) createdAt() int64 { return pi.Created }
+func (pi *intent) kind() string     { return kindIntent }
+func (pi *intent) wire() any        { return &pi.PaymentIntent }
 
-// edit returns a copy to change; stored versions are never modified, so events
-// and answers may keep pointing at them.
+// edit returns a mutable copy. Stored versions are immutable because events and responses reference them.
 func (pi *intent) edit() *intent {
 	next := *pi
 	return &next
 }
 
-// returnURLRequired tells whether redirecting payment methods are possible, in
-// which case a confirmation needs somewhere to come back to.
+// returnURLRequired reports whether redirect-based payment methods are enabled, which makes return_url mandatory.
 func (pi *intent) returnURLRequired() bool {
 	a := pi.AutomaticPaymentMethods
 	return a != nil && a.Enabled && a.AllowRedirects != "never"
@@ -158,12 +159,101 @@ type publicIntent struct {
 }
 
 func (pi *intent) public() *publicIntent {
-	return &publicIntent{ID: pi.ID, Object: pi.Object, Amount: pi.Amount, AmountDetails: pi.AmountDetails,
-		AutomaticPaymentMethods: pi.AutomaticPaymentMethods, CanceledAt: pi.CanceledAt,
-		CancellationReason: pi.CancellationReason, CaptureMethod: pi.CaptureMethod, ClientSecret: pi.ClientSecret,
-		ConfirmationMethod: pi.ConfirmationMethod, Created: pi.Created, Currency: pi.Currency,
-		Description: pi.Description, LastPaymentError: pi.LastPaymentError, Livemode: pi.Livemode,
-		NextAction: pi.NextAction, PaymentMethod: pi.PaymentMethod, PaymentMethodTypes: pi.PaymentMethodTypes,
-		Processing: pi.Processing, ReceiptEmail: pi.ReceiptEmail, SetupFutureUsage: pi.SetupFutureUsage,
-		Shipping: pi.Shipping, Source: pi.Source, Status: pi.Status}
+	return &publicIntent{
+		ID:                      pi.ID,
+		Object:                  pi.Object,
+		Amount:                  pi.Amount,
+		AmountDetails:           pi.AmountDetails,
+		AutomaticPaymentMethods: pi.AutomaticPaymentMethods,
+		CanceledAt:              pi.CanceledAt,
+		CancellationReason:      pi.CancellationReason,
+		CaptureMethod:           pi.CaptureMethod,
+		ClientSecret:            pi.ClientSecret,
+		ConfirmationMethod:      pi.ConfirmationMethod,
+		Created:                 pi.Created,
+		Currency:                pi.Currency,
+		Description:             pi.Description,
+		LastPaymentError:        pi.LastPaymentError,
+		Livemode:                pi.Livemode,
+		NextAction:              pi.NextAction,
+		PaymentMethod:           pi.PaymentMethod,
+		PaymentMethodTypes:      pi.PaymentMethodTypes,
+		Processing:              pi.Processing,
+		ReceiptEmail:            pi.ReceiptEmail,
+		SetupFutureUsage:        pi.SetupFutureUsage,
+		Shipping:                pi.Shipping,
+		Source:                  pi.Source,
+		Status:                  pi.Status,
+	}
+}
+
+// PaymentIntent statuses. There is no "failed": a decline returns to requires_payment_method.
+const (
+	needsMethod       = "requires_payment_method"
+	needsConfirmation = "requires_confirmation"
+	needsAction       = "requires_action"
+	processing        = "processing"
+	needsCapture      = "requires_capture"
+	succeeded         = "succeeded"
+	canceled          = "canceled"
+)
+
+// verb is an action on a PaymentIntent.
+type verb string
+
+const (
+	verbConfirm verb = "confirm"
+	verbCapture verb = "capture"
+	verbCancel  verb = "cancel"
+	verbUpdate  verb = "update"
+)
+
+// transition lists the statuses that allow an action, in the order of Stripe's error message. In the message, "%s"
+// stands for the current status and "%l" for the list.
+type transition struct {
+	from      []string
+	message   string
+	overrides map[string]string // messages for specific statuses
+}
+
+const alreadySucceeded = "You cannot confirm this PaymentIntent because it has already succeeded after being " +
+	"previously confirmed."
+
+// machine is the PaymentIntent state machine.
+var machine = map[verb]transition{
+	verbConfirm: {
+		from: []string{needsMethod, needsConfirmation, needsAction},
+		message: "You cannot confirm this PaymentIntent because it has a status of %s. Only a PaymentIntent with " +
+			"one of the following statuses may be confirmed: requires_confirmation, requires_action.",
+		overrides: map[string]string{succeeded: alreadySucceeded},
+	},
+	verbCapture: {
+		from: []string{needsCapture},
+		message: "This PaymentIntent could not be captured because it has a status of %s. Only a PaymentIntent " +
+			"with one of the following statuses may be captured: %l.",
+	},
+	verbCancel: {
+		from: []string{needsMethod, needsCapture, needsConfirmation, needsAction, processing},
+		message: "You cannot cancel this PaymentIntent because it has a status of %s. Only a PaymentIntent with " +
+			"one of the following statuses may be canceled: %l.",
+	},
+	verbUpdate: {
+		from: []string{needsMethod, needsConfirmation, needsAction},
+		message: "This PaymentIntent's payment details could not be updated because it has a status of %s. You may " +
+			"only update them on a PaymentIntent with one of the following statuses: %l.",
+	},
+}
+
+// may returns payment_intent_unexpected_state if the current status does not allow v. The error is stored under
+// the idempotency key.
+func (pi *intent) may(v verb) *apiError {
+	t := machine[v]
+	if slices.Contains(t.from, pi.Status) {
+		return nil
+	}
+	text, special := t.overrides[pi.Status]
+	if !special {
+		text = strings.NewReplacer("%s", pi.Status, "%l", strings.Join(t.from, ", ")).Replace(t.message)
+	}
+	return executionError("payment_intent_unexpected_state", "", text).withIntent(pi)
 }

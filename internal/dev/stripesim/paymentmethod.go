@@ -1,6 +1,11 @@
 package stripesim
 
-// PaymentMethod is the card as the API shows it (the card part of API 2023-10-16).
+import (
+	"strings"
+	"time"
+)
+
+// PaymentMethod is the API representation of a card.
 type PaymentMethod struct {
 	ID             string            `json:"id"`
 	Object         string            `json:"object"`
@@ -58,7 +63,7 @@ type cardUsage struct {
 	Supported bool `json:"supported"`
 }
 
-// method is a stored payment method: what the API shows and how the card behaves.
+// method is a stored PaymentMethod with its internal state.
 type method struct {
 	PaymentMethod
 	Sim methodSim `json:"_sim"`
@@ -68,25 +73,32 @@ type methodSim struct {
 	CardToken string `json:"card"`               // key into cardsByToken
 	SetUp     bool   `json:"set_up,omitempty"`   // saved for off-session use
 	Spent     bool   `json:"spent,omitempty"`    // used without a customer: cannot be attached or used again
-	Detached  bool   `json:"detached,omitempty"` // gone for good
+	Detached  bool   `json:"detached,omitempty"` // cannot be used again
 }
 
-func (m *method) id() string      { return m.ID }
-func (m *method) born() int64     { return m.Created }
-func (m *method) kind() string    { return kindMethod }
-func (m *method) wire() any       { return &m.PaymentMethod }
-func (m *method) card() *testCard { return cardsByToken[m.Sim.CardToken] }
+func (m *method) id() string       { return m.ID }
+func (m *method) createdAt() int64 { return m.Created }
+func (m *method) kind() string     { return kindMethod }
+func (m *method) wire() any        { return &m.PaymentMethod }
+func (m *method) card() *testCard  { return cardsByToken[m.Sim.CardToken] }
 
-// newMethod makes a payment method for a test card. Every use of a pm_card_…
-// token makes a new one.
+// newMethod builds a PaymentMethod for a test card.
 func (c *call) newMethod(card *testCard, month, year int64) *method {
 	return &method{
 		PaymentMethod: PaymentMethod{
-			ID: c.srv.ids.id("pm_1", 23), Object: "payment_method", Created: c.now, Type: "card",
+			ID:       c.srv.ids.id("pm_1", 23),
+			Object:   "payment_method",
+			Created:  c.now,
+			Type:     "card",
 			Metadata: map[string]string{},
 			Card: pmCard{
-				Brand: card.brand, Checks: cardChecks{CVCCheck: ptr("pass")}, Country: "US",
-				ExpMonth: month, ExpYear: year, Fingerprint: cardFingerprint(card.number), Funding: card.funding,
+				Brand:             card.brand,
+				Checks:            cardChecks{CVCCheck: ptr("pass")},
+				Country:           "US",
+				ExpMonth:          month,
+				ExpYear:           year,
+				Fingerprint:       cardFingerprint(card.number),
+				Funding:           card.funding,
 				Last4:             card.number[len(card.number)-4:],
 				Networks:          cardNetworks{Available: []string{card.brand}},
 				ThreeDSecureUsage: cardUsage{Supported: card.auth != authNotSupported},
@@ -96,20 +108,147 @@ func (c *call) newMethod(card *testCard, month, year int64) *method {
 	}
 }
 
-// ptr returns a pointer to s; the API shows an absent string as null.
-func ptr(s string) *string { return &s }
+var createMethodSchema = accepts(
+	"type", "card[number]", "card[exp_month]", "card[exp_year]", "card[cvc]", "card[token]", "billing_details[*]",
+	"metadata[*]", "allow_redisplay", "key", "payment_user_agent", "referrer", "time_on_page", "guid", "muid", "sid",
+)
 
-// optional is ptr for values where empty means absent.
-func optional(s string) *string {
-	if s == "" {
-		return nil
+func expiryYear(now int64) int64 { return int64(time.Unix(now, 0).UTC().Year()) + 2 }
+
+func (c *call) createMethod() (any, *apiError) {
+	m, err := c.readMethod("")
+	if err != nil {
+		return nil, err
 	}
-	return &s
+	c.put(m)
+	return &m.PaymentMethod, nil
 }
 
-func deref(s *string) string {
-	if s == nil {
-		return ""
+// methodFromData creates and stores a PaymentMethod from the parameters nested under name.
+func (c *call) methodFromData(name string) (*method, *apiError) {
+	m, err := c.readMethod(name)
+	if err == nil {
+		c.put(m)
 	}
-	return *s
+	return m, err
+}
+
+// readMethod builds a PaymentMethod from the parameters under prefix, or from the top level if prefix is empty.
+func (c *call) readMethod(prefix string) (*method, *apiError) {
+	r := &c.reader
+	at := func(name string) string {
+		if prefix == "" {
+			return name
+		}
+		return prefix + "[" + name + "]"
+	}
+	kind := r.required(at("type"))
+	if r.err == nil && kind != "card" {
+		r.fail(invalid(at("type"), "Invalid "+at("type")+": this simulator knows card."))
+	}
+
+	billing := r.readBilling(at("billing_details"))
+	if r.err != nil {
+		return nil, r.err
+	}
+
+	var m *method
+	if token := r.str(at("card") + "[token]"); token != "" {
+		card := cardsByToken["pm_card_"+strings.TrimPrefix(token, "tok_")]
+		if card == nil {
+			return nil, noSuchParam("token", token, at("card")+"[token]")
+		}
+		m = c.newMethod(card, 12, expiryYear(c.now))
+	} else {
+		var err *apiError
+		if m, err = c.readCard(r, at("card")); err != nil {
+			return nil, err
+		}
+	}
+
+	m.BillingDetails = billing
+	if prefix == "" {
+		m.Metadata = r.metadata(nil)
+	}
+	return m, r.err
+}
+
+func (c *call) attachEndpoint() (any, *apiError) {
+	name := c.reader.required("customer")
+	if c.reader.err != nil {
+		return nil, c.reader.err
+	}
+	if c.findCustomer(name) == nil {
+		return nil, noSuchParam("customer", name, "customer")
+	}
+
+	m := c.acct.methods.get(c.id)
+	if m == nil && cardsByToken[c.id] == nil {
+		return nil, noSuch("PaymentMethod", c.id)
+	}
+
+	m, err := c.methodByName(c.id, "id")
+	if err != nil {
+		return nil, err
+	}
+	if m, err = c.attach(m, name); err != nil {
+		return nil, err
+	}
+	return &m.PaymentMethod, nil
+}
+
+func (c *call) attach(m *method, customer string) (*method, *apiError) {
+	if m.Customer != nil && *m.Customer != customer {
+		return nil, executionError("", "", "The payment method you provided has already been attached to a customer.")
+	}
+	next := *m
+	next.Customer = &customer
+	c.put(&next)
+	c.emit("payment_method.attached", &next)
+	return &next, nil
+}
+
+func (c *call) detachEndpoint() (any, *apiError) {
+	m := c.acct.methods.get(c.id)
+	if m == nil {
+		return nil, noSuch("PaymentMethod", c.id)
+	}
+	if m.Customer == nil {
+		return nil, executionError("", "",
+			"The payment method you provided is not attached to a customer so detachment is impossible.")
+	}
+	return &c.detach(m).PaymentMethod, nil
+}
+
+// detach removes a PaymentMethod from its customer. It cannot be used again.
+func (c *call) detach(m *method) *method {
+	next := *m
+	next.Customer, next.Sim.Detached = nil, true
+	c.put(&next)
+	c.emit("payment_method.detached", &next)
+	return &next
+}
+
+// customerMethod handles GET /v1/customers/{id}/payment_methods/{sub}.
+func (c *call) customerMethod() (any, *apiError) {
+	m := c.acct.methods.get(c.sub)
+	if m == nil || deref(m.Customer) != c.id {
+		e := noSuch("PaymentMethod", c.sub)
+		e.Param = "customer"
+		return nil, e
+	}
+	return &m.PaymentMethod, nil
+}
+
+// listMethods serves both a customer's methods and GET /v1/payment_methods.
+func (c *call) listMethods() (any, *apiError) {
+	owner := c.id
+	if owner == "" {
+		owner = c.reader.str("customer")
+	} else if c.findCustomer(owner) == nil {
+		return nil, noSuch("customer", owner)
+	}
+	return listOf(c, &c.acct.methods, "PaymentMethod", func(m *method) bool {
+		return owner != "" && deref(m.Customer) == owner
+	})
 }

@@ -1,6 +1,6 @@
 package stripesim
 
-// Refund as API 2023-10-16 shows it; it has no livemode.
+// Refund is the API representation of a refund. Unlike most objects, it has no livemode field.
 type Refund struct {
 	ID                     string             `json:"id"`
 	Object                 string             `json:"object"`
@@ -32,27 +32,27 @@ type destinationCard struct {
 	Type            string `json:"type"`
 }
 
-// refund is a stored refund: what the API shows and how it goes on.
+// refund is a stored Refund with its internal state.
 type refund struct {
 	Refund
 	Sim refundSim `json:"_sim"`
 }
 
 type refundSim struct {
-	Then     string `json:"then,omitempty"`     // the status that it goes on to
-	At       int64  `json:"at,omitempty"`       // when, in Unix seconds
-	Released bool   `json:"released,omitempty"` // of money that was held and never taken
+	NextStatus string `json:"then,omitempty"`     // scheduled next status
+	At         int64  `json:"at,omitempty"`       // when that status applies, in Unix seconds
+	Released   bool   `json:"released,omitempty"` // releases an uncaptured amount
 }
 
-func (f *refund) id() string   { return f.ID }
-func (f *refund) born() int64  { return f.Created }
-func (f *refund) kind() string { return kindRefund }
-func (f *refund) wire() any    { return &f.Refund }
+func (f *refund) id() string       { return f.ID }
+func (f *refund) createdAt() int64 { return f.Created }
+func (f *refund) kind() string     { return kindRefund }
+func (f *refund) wire() any        { return &f.Refund }
 
 var createRefundSchema = accepts("amount", "charge", "payment_intent", "metadata[*]", "reason", "instructions_email")
 
-// createRefund gives money back. Amounts are checked against what is left of the
-// charge, in the same critical section that changes it.
+// createRefund refunds a charge. The remaining amount is checked and updated under one lock, so concurrent refunds
+// cannot exceed it.
 func (c *call) createRefund() (any, *apiError) {
 	r := &c.reader
 	amount, sent := r.int("amount")
@@ -64,28 +64,34 @@ func (c *call) createRefund() (any, *apiError) {
 	if r.err != nil {
 		return nil, r.err
 	}
+
 	stored, err := c.chargeToRefund()
 	if err != nil {
 		return nil, err
 	}
-	left := stored.Amount - stored.AmountRefunded // what was released of a hold counts as refunded
+
+	left := stored.Amount - stored.AmountRefunded // AmountRefunded includes any released authorization
 	switch {
 	case !stored.Paid || !stored.Captured && !stored.Refunded:
-		return nil, refused("", "", "This charge has not been captured, so it cannot be refunded. Cancel its PaymentIntent instead.")
+		return nil, executionError("", "", "This charge has not been captured, so it cannot be refunded. Cancel "+
+			"its PaymentIntent instead.")
 	case left <= 0:
-		return nil, refused("charge_already_refunded", "", "Charge "+stored.ID+" has already been refunded.")
+		return nil, executionError("charge_already_refunded", "", "Charge "+stored.ID+" has already been refunded.")
 	case stored.Disputed:
-		return nil, refused("charge_disputed", "", "Charge "+stored.ID+" has been charged back; cannot issue a refund.")
+		return nil, executionError("charge_disputed", "",
+			"Charge "+stored.ID+" has been charged back; cannot issue a refund.")
 	case amount > left:
-		return nil, refused("", "amount", "Refund amount ("+formatMoney(amount, stored.Currency)+") is greater than unrefunded amount on charge ("+formatMoney(left, stored.Currency)+")")
+		return nil, executionError("", "amount", "Refund amount ("+formatMoney(amount, stored.Currency)+
+			") is greater than unrefunded amount on charge ("+formatMoney(left, stored.Currency)+")")
 	case !sent:
 		amount = left
 	}
+
 	ch := *stored
 	f := c.newRefund(&ch, amount, reason)
 	f.Metadata = metadata
-	f.follow(c.acct.methods.get(ch.PaymentMethod).card().refund, c.now)
-	f.BalanceTransaction = c.book(-amount, ch.Currency, "refund", f.ID, true)
+	f.schedule(c.acct.methods.get(ch.PaymentMethod).card().refund, c.now)
+	f.BalanceTransaction = c.recordTransaction(-amount, ch.Currency, "refund", f.ID, 0)
 	c.put(f)
 	c.put(&ch)
 	c.emit("charge.refunded", &ch)
@@ -94,23 +100,40 @@ func (c *call) createRefund() (any, *apiError) {
 	return &f.Refund, nil
 }
 
-// newRefund returns a refund that has succeeded, and counts it in its charge.
+// newRefund builds a succeeded refund and adds its amount to ch.
 func (c *call) newRefund(ch *charge, amount int64, reason string) *refund {
 	ch.AmountRefunded += amount
 	ch.Refunded = ch.AmountRefunded == ch.Amount
-	return &refund{Refund: Refund{ID: c.srv.ids.id("re_3", 23), Object: "refund", Amount: amount, Charge: ch.ID, Created: c.now,
-		Currency: ch.Currency, Metadata: map[string]string{}, PaymentIntent: optional(ch.PaymentIntent), Reason: optional(reason), Status: "succeeded",
-		DestinationDetails: destinationDetails{Type: "card", Card: destinationCard{ReferenceStatus: "pending",
-			ReferenceType: "acquirer_reference_number", Type: "refund"}}}}
+	return &refund{Refund: Refund{
+		ID:            c.srv.ids.id("re_3", 23),
+		Object:        "refund",
+		Amount:        amount,
+		Charge:        ch.ID,
+		Created:       c.now,
+		Currency:      ch.Currency,
+		Metadata:      map[string]string{},
+		PaymentIntent: optional(ch.PaymentIntent),
+		Reason:        optional(reason),
+		Status:        "succeeded",
+		DestinationDetails: destinationDetails{
+			Type: "card",
+			Card: destinationCard{
+				ReferenceStatus: "pending",
+				ReferenceType:   "acquirer_reference_number",
+				Type:            "refund",
+			},
+		},
+	}}
 }
 
-// release lets go of what was held and is not taken. Before version 2025-03-31 of
-// the API Stripe makes a refund of that, although nobody gets any money back.
+// release voids an uncaptured amount. Before API version 2025-03-31, Stripe represents this as a Refund even
+// though no funds are returned.
 func (c *call) release(ch *charge, amount int64, reason string) {
 	f := c.newRefund(ch, amount, reason)
 	f.Sim.Released = true
 	if ch.Captured {
-		f.BalanceTransaction = c.book(-amount, ch.Currency, partialCaptureReversal, f.ID, c.acct.methods.get(ch.PaymentMethod).card().instant)
+		f.BalanceTransaction = c.recordTransaction(-amount, ch.Currency, partialCaptureReversal, f.ID,
+			c.acct.methods.get(ch.PaymentMethod).card().fundsDelay())
 	}
 	c.put(f)
 	c.put(ch)
@@ -118,28 +141,31 @@ func (c *call) release(ch *charge, amount int64, reason string) {
 	c.emit("charge.refund.updated", f)
 }
 
-// chargeToRefund finds the charge by its id or by its PaymentIntent.
+// chargeToRefund finds the charge by its ID or by its PaymentIntent.
 func (c *call) chargeToRefund() (*charge, *apiError) {
 	chargeID, intentID := c.reader.str("charge"), c.reader.str("payment_intent")
 	switch {
 	case chargeID == "" && intentID == "":
-		return nil, invalid("", "One of the following params should be provided for this request: payment_intent or charge.")
+		return nil, invalid("",
+			"One of the following params should be provided for this request: payment_intent or charge.")
 	case chargeID != "":
 		ch := c.acct.charges.get(chargeID)
 		if ch == nil {
 			return nil, noSuch("charge", chargeID)
 		}
 		if intentID != "" && ch.PaymentIntent != intentID {
-			return nil, refused("", "", "Charge "+chargeID+" does not belong to PaymentIntent "+intentID+".")
+			return nil, executionError("", "", "Charge "+chargeID+" does not belong to PaymentIntent "+intentID+".")
 		}
 		return ch, nil
 	}
+
 	pi := c.acct.intents.get(intentID)
 	if pi == nil {
 		return nil, noSuch("payment_intent", intentID)
 	}
 	if pi.LatestCharge == nil || pi.Status != succeeded && pi.Status != needsCapture {
-		return nil, refused("", "", "This PaymentIntent ("+intentID+") does not have a successful charge to refund.")
+		return nil, executionError("", "",
+			"This PaymentIntent ("+intentID+") does not have a successful charge to refund.")
 	}
 	return c.acct.charges.get(*pi.LatestCharge), nil
 }
@@ -161,10 +187,50 @@ func (c *call) updateRefund() (any, *apiError) {
 
 func (c *call) listRefunds() (any, *apiError) {
 	ch, pi := c.reader.str("charge"), c.reader.str("payment_intent")
-	return listOf(c, &c.acct.refunds, "refund", func(f *refund) bool { return same(ch, f.Charge) && same(pi, deref(f.PaymentIntent)) })
+	return listOf(c, &c.acct.refunds, "refund", func(f *refund) bool {
+		return matchesFilter(ch, f.Charge) && matchesFilter(pi, deref(f.PaymentIntent))
+	})
 }
 
-func (c *call) listCharges() (any, *apiError) {
-	pi, customer := c.reader.str("payment_intent"), c.reader.str("customer")
-	return listOf(c, &c.acct.charges, "charge", func(ch *charge) bool { return same(pi, ch.PaymentIntent) && same(customer, deref(ch.Customer)) })
+// refundDelay is how long an asynchronous refund takes, in seconds.
+const refundDelay = 30
+
+// schedule sets up the status change, if any, that the test card triggers.
+func (f *refund) schedule(behavior refundBehavior, now int64) {
+	switch behavior {
+	case refundSucceeds:
+		f.Status, f.Sim = "pending", refundSim{NextStatus: "succeeded", At: now + refundDelay}
+	case refundFails:
+		f.Sim = refundSim{NextStatus: "failed", At: now + refundDelay}
+	}
+}
+
+// finalizeRefunds applies the refund status changes that are due.
+func (c *call) finalizeRefunds() {
+	for i := len(c.acct.refunds.rows) - 1; i >= 0; i-- {
+		if f := c.acct.refunds.rows[i]; f.Sim.NextStatus != "" && f.Sim.At <= c.now {
+			c.finalizeRefund(f)
+		}
+	}
+}
+
+func (c *call) finalizeRefund(stored *refund) {
+	f := *stored
+	f.Status, f.Sim = stored.Sim.NextStatus, refundSim{}
+	if f.Status == "failed" {
+		// The funds return to the merchant's balance and can be refunded again.
+		ch := *c.acct.charges.get(f.Charge)
+		ch.AmountRefunded -= f.Amount
+		ch.Refunded = false
+		c.put(&ch)
+		f.FailureReason = ptr("expired_or_canceled_card")
+		f.FailureTransaction = c.recordTransaction(f.Amount, f.Currency, "refund_failure", f.ID, 0)
+	}
+
+	c.put(&f)
+	c.emit("charge.refund.updated", &f)
+	c.emit("refund.updated", &f)
+	if f.Status == "failed" {
+		c.emit("refund.failed", &f)
+	}
 }

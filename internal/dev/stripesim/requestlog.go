@@ -2,7 +2,6 @@ package stripesim
 
 import (
 	"cmp"
-	"encoding/json"
 	"net/http"
 	"slices"
 	"strconv"
@@ -11,7 +10,7 @@ import (
 	"time"
 )
 
-// requestEntry is one API request as the simulator saw it.
+// requestEntry is one logged API request.
 type requestEntry struct {
 	N         uint64            `json:"n"`
 	Time      time.Time         `json:"time"` // simulator clock
@@ -19,37 +18,36 @@ type requestEntry struct {
 	RequestID string            `json:"request_id"`
 	Method    string            `json:"method"`
 	Path      string            `json:"path"`
-	Endpoint  string            `json:"endpoint"` // route, e.g. POST /v1/payment_intents/{id}/confirm
+	Endpoint  string            `json:"endpoint"` // route, such as "GET /v1/refunds/{id}"
 	Key       string            `json:"idempotency_key,omitempty"`
 	Params    map[string]string `json:"params,omitempty"`
-	Status    int               `json:"status"`             // what the client was sent, 0 when the connection was dropped
-	Replayed  bool              `json:"replayed,omitempty"` // answered from the store
-	Executed  bool              `json:"executed"`           // business logic ran for this request
+	Status    int               `json:"status"`             // 0 if the connection was dropped
+	Replayed  bool              `json:"replayed,omitempty"` // served from the stored response
+	Executed  bool              `json:"executed"`           // the endpoint ran
 	Code      string            `json:"code,omitempty"`     // error code or type
 	Fault     string            `json:"fault,omitempty"`    // fault injected
-	Object    string            `json:"object,omitempty"`   // id of the object answered with
+	Object    string            `json:"object,omitempty"`   // ID of the returned object
 }
 
-// Bounds of what the log keeps of parameters, so that a flood of large requests
-// cannot fill the memory.
+// Limits on logged parameters, which bound memory use.
 const (
 	maxLoggedValue = 1000     // bytes of one value
 	maxLoggedForm  = 16 << 10 // bytes of one request's names and values
-	maxLoggedBytes = 64 << 20 // bytes of all, in a server
+	maxLoggedBytes = 64 << 20 // bytes in the whole log
 )
 
 // requestLog keeps the newest requests.
 type requestLog struct {
 	mu    sync.Mutex
-	keep  int // entries
-	limit int // bytes of parameters
+	keep  int // entries to retain
+	limit int // maximum size
 	n     uint64
 	size  int // bytes of parameters kept
 	ring  []requestEntry
 }
 
-// add keeps an entry and returns it numbered. Numbers follow the order of keeping,
-// so that a reader who asks for what came after N misses nothing.
+// add appends an entry and returns it with its sequence number. Numbers follow insertion order, so paging by
+// number skips nothing.
 func (l *requestLog) add(e requestEntry) requestEntry {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -67,7 +65,7 @@ func (l *requestLog) add(e requestEntry) requestEntry {
 	return e
 }
 
-// drop forgets the n oldest entries.
+// drop deletes the n oldest entries.
 func (l *requestLog) drop(n int) {
 	for i := range n {
 		l.size -= l.ring[i].size()
@@ -75,7 +73,7 @@ func (l *requestLog) drop(n int) {
 	l.ring = append([]requestEntry(nil), l.ring[n:]...)
 }
 
-// size is what the parameters of an entry take, in bytes.
+// size returns the size of the entry's parameters in bytes.
 func (e *requestEntry) size() (n int) {
 	for name, v := range e.Params {
 		n += len(name) + len(v)
@@ -83,7 +81,7 @@ func (e *requestEntry) size() (n int) {
 	return n
 }
 
-// sort puts the entries in order of their numbers after a journal was replayed.
+// sort restores sequence order after journal replay.
 func (l *requestLog) sort() {
 	slices.SortStableFunc(l.ring, func(a, b requestEntry) int { return cmp.Compare(a.N, b.N) })
 }
@@ -115,12 +113,12 @@ func (l *requestLog) newest(limit int, match func(*requestEntry) bool) []request
 	return out
 }
 
-// logged returns the parameters as they may be kept: card data is masked, what is
-// very long is cut.
-func logged(p params) map[string]string {
+// redactParams returns the parameters with card data and secrets masked and long values truncated.
+func redactParams(p params) map[string]string {
 	if len(p) == 0 {
 		return nil
 	}
+
 	m := make(map[string]string, len(p))
 	left := maxLoggedForm
 	for _, f := range p {
@@ -145,47 +143,31 @@ func logged(p params) map[string]string {
 	return m
 }
 
-// serveRequests answers GET /_sim/requests: ?key=, ?endpoint=, ?account=, ?path=
-// narrow it, ?limit= (default 10,000) bounds it. It gives the newest, oldest first;
-// with ?since=N the oldest numbered above N, which pages through all there are.
+// serveRequests handles GET /_sim/requests. It returns the last ?limit= entries (default 10,000) in chronological
+// order, or the first entries after ?since=N. It filters by ?key=, ?endpoint=, ?account= and ?path=.
 func (s *Server) serveRequests(w http.ResponseWriter, r *http.Request) {
 	q := r.URL.Query()
 	limit, err := strconv.Atoi(q.Get("limit"))
 	if err != nil || limit < 1 {
 		limit = 10_000
 	}
+
 	match := func(e *requestEntry) bool {
-		return same(q.Get("key"), e.Key) && same(q.Get("endpoint"), e.Endpoint) && same(q.Get("account"), e.Account) && same(q.Get("path"), e.Path)
+		return matchesFilter(q.Get("key"), e.Key) && matchesFilter(q.Get("endpoint"), e.Endpoint) &&
+			matchesFilter(q.Get("account"), e.Account) && matchesFilter(q.Get("path"), e.Path)
 	}
 	if !q.Has("since") {
 		newest := s.log.newest(limit, match)
-		s.answerJournaled(w, func() { writeJSON(w, map[string]any{"requests": newest}) })
+		s.respondAfterFlush(w, func() { writeJSON(w, map[string]any{"requests": newest}) })
 		return
 	}
+
 	since, err := strconv.ParseUint(q.Get("since"), 10, 64)
 	if err != nil {
-		http.Error(w, "since must be the number of a request, e.g. since=120", http.StatusBadRequest)
+		http.Error(w, "since must be a request number, such as since=120", http.StatusBadRequest)
 		return
 	}
+
 	after := s.log.after(since, limit, match)
-	s.answerJournaled(w, func() { writeJSON(w, map[string]any{"requests": after}) })
-}
-
-// answerJournaled answers once everything that was just read is in the journal:
-// what was shown must not be undone by a crash.
-func (s *Server) answerJournaled(w http.ResponseWriter, answer func()) {
-	if err := s.journal.flush(); err != nil {
-		http.Error(w, "The journal cannot be written, so nothing is certain: "+err.Error(), http.StatusInternalServerError)
-		return
-	}
-	answer()
-}
-
-func same(want, got string) bool { return want == "" || want == got }
-
-func writeJSON(w http.ResponseWriter, v any) {
-	w.Header().Set("Content-Type", "application/json")
-	enc := json.NewEncoder(w)
-	enc.SetIndent("", "  ")
-	_ = enc.Encode(v) // the client went away: nothing to tell it
+	s.respondAfterFlush(w, func() { writeJSON(w, map[string]any{"requests": after}) })
 }

@@ -1,71 +1,146 @@
 package stripesim
 
-import "net/http"
+import (
+	"net/http"
+)
 
-func fields(groups ...[]string) schema {
-	s := accepts()
-	for _, g := range groups {
-		s = s.and(g...)
-	}
-	return s
+// call is the state of one endpoint execution, during which the account's mutex is held. put and emit collect its
+// changes for the journal.
+type call struct {
+	srv         *Server
+	acct        *account
+	ep          *endpoint
+	reader      reader // the request's parameters
+	id          string // {id} of the path
+	sub         string // {sub} of the path
+	now         int64  // Unix seconds, simulator clock
+	key         string // idempotency key, empty for none
+	requestID   string
+	origin      string // the simulator's public origin
+	publishable bool
+
+	versions []object
+	events   []*event
 }
 
-// endpoints is the part of Stripe's API that the simulator speaks.
+// put stores a new version of an object. It replaces an earlier version from the same call unless an event
+// references that version.
+func (c *call) put(o object) {
+	c.acct.store(o)
+	for i := len(c.versions) - 1; i >= 0; i-- {
+		if c.versions[i].id() == o.id() && !c.hasEvent(i) {
+			c.versions[i] = o
+			return
+		}
+	}
+	c.versions = append(c.versions, o)
+}
+
+// hasEvent reports whether an event emitted by this call references version i.
+func (c *call) hasEvent(i int) bool {
+	for _, e := range c.events {
+		if e.Version == i {
+			return true
+		}
+	}
+	return false
+}
+
+// endpoint is one route of the API.
+type endpoint struct {
+	method string
+	path   string // http.ServeMux pattern
+	params schema
+	public bool // a publishable key may call it
+	run    func(*call) (any, *apiError)
+	lockOn []string // parameters naming the object to lock; default: the path's ID
+}
+
+// lockID returns the ID of the object that the call must lock.
+func (c *call) lockID() string {
+	for _, name := range c.ep.lockOn {
+		id := c.reader.str(name)
+		if ch := c.acct.charges.get(id); ch != nil {
+			return ch.PaymentIntent // a charge shares its PaymentIntent's lock
+		}
+		if id != "" {
+			return id
+		}
+	}
+	return c.id
+}
+
+// route returns an endpoint that requires a secret key.
+func route(method, path string, run func(*call) (any, *apiError), params schema) endpoint {
+	return endpoint{method: method, path: path, run: run, params: params}
+}
+
+// publicRoute returns an endpoint that also accepts a publishable key.
+func publicRoute(method, path string, run func(*call) (any, *apiError), params schema) endpoint {
+	return endpoint{method: method, path: path, run: run, params: params, public: true}
+}
+
+func (ep endpoint) locking(params ...string) endpoint {
+	ep.lockOn = params
+	return ep
+}
+
+// endpoints lists the supported Stripe API routes.
 var endpoints = []endpoint{
-	{method: "POST", path: "/v1/payment_intents", params: createIntentSchema, run: (*call).createIntent},
-	{method: "GET", path: "/v1/payment_intents", params: fields(listFields, createdFields, []string{"customer"}), run: (*call).listIntents},
-	{method: "GET", path: "/v1/payment_intents/search", params: accepts("query", "limit", "page"), run: (*call).searchIntents},
-	{method: "GET", path: "/v1/payment_intents/{id}", params: accepts("client_secret", "key"), public: true, run: (*call).retrieveIntent},
-	{method: "POST", path: "/v1/payment_intents/{id}", params: updateIntentSchema, run: (*call).updateIntent},
-	{method: "POST", path: "/v1/payment_intents/{id}/confirm", params: confirmIntentSchema, public: true, run: (*call).confirmEndpoint},
-	{method: "POST", path: "/v1/payment_intents/{id}/capture", params: captureIntentSchema, run: (*call).captureIntent},
-	{method: "POST", path: "/v1/payment_intents/{id}/cancel", params: cancelIntentSchema, run: (*call).cancelEndpoint},
+	route("POST", "/v1/payment_intents", (*call).createIntent, createIntentSchema),
+	route("GET", "/v1/payment_intents", (*call).listIntents, datedListSchema.and("customer")),
+	route("GET", "/v1/payment_intents/search", (*call).searchIntents, accepts("query", "limit", "page")),
+	publicRoute("GET", "/v1/payment_intents/{id}", (*call).retrieveIntent, accepts("client_secret", "key")),
+	route("POST", "/v1/payment_intents/{id}", (*call).updateIntent, updateIntentSchema),
+	publicRoute("POST", "/v1/payment_intents/{id}/confirm", (*call).confirmEndpoint, confirmIntentSchema),
+	route("POST", "/v1/payment_intents/{id}/capture", (*call).captureIntent, captureIntentSchema),
+	route("POST", "/v1/payment_intents/{id}/cancel", (*call).cancelEndpoint, cancelIntentSchema),
 
-	{method: "GET", path: "/v1/charges", params: fields(listFields, createdFields, []string{"customer", "payment_intent"}), run: (*call).listCharges},
-	{method: "GET", path: "/v1/charges/{id}", params: accepts(), run: retrieve(kindCharge, "charge")},
+	route("GET", "/v1/charges", (*call).listCharges, datedListSchema.and("customer", "payment_intent")),
+	route("GET", "/v1/charges/{id}", retrieve(kindCharge, "charge"), accepts()),
 
-	{method: "POST", path: "/v1/refunds", params: createRefundSchema, run: (*call).createRefund, lockOn: []string{"payment_intent", "charge"}},
-	{method: "GET", path: "/v1/refunds", params: fields(listFields, createdFields, []string{"charge", "payment_intent"}), run: (*call).listRefunds},
-	{method: "GET", path: "/v1/refunds/{id}", params: accepts(), run: retrieve(kindRefund, "refund")},
-	{method: "POST", path: "/v1/refunds/{id}", params: accepts("metadata[*]"), run: (*call).updateRefund},
+	route("POST", "/v1/refunds", (*call).createRefund, createRefundSchema).locking("payment_intent", "charge"),
+	route("GET", "/v1/refunds", (*call).listRefunds, datedListSchema.and("charge", "payment_intent")),
+	route("GET", "/v1/refunds/{id}", retrieve(kindRefund, "refund"), accepts()),
+	route("POST", "/v1/refunds/{id}", (*call).updateRefund, accepts("metadata[*]")),
 
-	{method: "POST", path: "/v1/payment_methods", params: createMethodSchema, public: true, run: (*call).createMethod},
-	{method: "GET", path: "/v1/payment_methods", params: fields(listFields, []string{"customer", "type"}), run: (*call).listMethods},
-	{method: "GET", path: "/v1/payment_methods/{id}", params: accepts(), run: retrieve(kindMethod, "PaymentMethod")},
-	{method: "POST", path: "/v1/payment_methods/{id}/attach", params: accepts("customer"), run: (*call).attachEndpoint},
-	{method: "POST", path: "/v1/payment_methods/{id}/detach", params: accepts(), run: (*call).detachEndpoint},
+	publicRoute("POST", "/v1/payment_methods", (*call).createMethod, createMethodSchema),
+	route("GET", "/v1/payment_methods", (*call).listMethods, listSchema.and("customer", "type")),
+	route("GET", "/v1/payment_methods/{id}", retrieve(kindMethod, "PaymentMethod"), accepts()),
+	route("POST", "/v1/payment_methods/{id}/attach", (*call).attachEndpoint, accepts("customer")),
+	route("POST", "/v1/payment_methods/{id}/detach", (*call).detachEndpoint, accepts()),
 
-	{method: "POST", path: "/v1/confirmation_tokens", params: createTokenSchema, public: true, run: (*call).createToken},
-	{method: "GET", path: "/v1/confirmation_tokens/{id}", params: accepts("key"), public: true, run: (*call).retrieveToken},
-	{method: "POST", path: "/v1/test_helpers/confirmation_tokens", params: createTokenSchema, run: (*call).createToken},
+	publicRoute("POST", "/v1/confirmation_tokens", (*call).createToken, createTokenSchema),
+	publicRoute("GET", "/v1/confirmation_tokens/{id}", (*call).retrieveToken, accepts("key")),
+	route("POST", "/v1/test_helpers/confirmation_tokens", (*call).createToken, createTokenSchema),
 
-	{method: "POST", path: "/v1/customers", params: customerSchema, run: (*call).createCustomer},
-	{method: "GET", path: "/v1/customers", params: fields(listFields, createdFields, []string{"email"}), run: (*call).listCustomers},
-	{method: "GET", path: "/v1/customers/{id}", params: accepts(), run: retrieve(kindCustomer, "customer")},
-	{method: "POST", path: "/v1/customers/{id}", params: customerSchema, run: (*call).updateCustomer},
-	{method: "DELETE", path: "/v1/customers/{id}", params: accepts(), run: (*call).deleteCustomer},
-	{method: "GET", path: "/v1/customers/{id}/payment_methods", params: fields(listFields, []string{"type"}), run: (*call).listMethods},
-	{method: "GET", path: "/v1/customers/{id}/payment_methods/{sub}", params: accepts(), run: (*call).customerMethod},
+	route("POST", "/v1/customers", (*call).createCustomer, customerSchema),
+	route("GET", "/v1/customers", (*call).listCustomers, datedListSchema.and("email")),
+	route("GET", "/v1/customers/{id}", retrieve(kindCustomer, "customer"), accepts()),
+	route("POST", "/v1/customers/{id}", (*call).updateCustomer, customerSchema),
+	route("DELETE", "/v1/customers/{id}", (*call).deleteCustomer, accepts()),
+	route("GET", "/v1/customers/{id}/payment_methods", (*call).listMethods, listSchema.and("type")),
+	route("GET", "/v1/customers/{id}/payment_methods/{sub}", (*call).customerMethod, accepts()),
 
-	{method: "POST", path: "/v1/setup_intents", params: setupSchema, run: (*call).createSetup},
-	{method: "GET", path: "/v1/setup_intents/{id}", params: accepts("client_secret", "key"), public: true, run: (*call).retrieveSetup},
-	{method: "POST", path: "/v1/setup_intents/{id}/confirm", params: setupSchema, public: true, run: (*call).confirmSetupEndpoint},
+	route("POST", "/v1/setup_intents", (*call).createSetup, setupSchema),
+	publicRoute("GET", "/v1/setup_intents/{id}", (*call).retrieveSetup, accepts("client_secret", "key")),
+	publicRoute("POST", "/v1/setup_intents/{id}/confirm", (*call).confirmSetupEndpoint, setupSchema),
 
-	{method: "GET", path: "/v1/disputes", params: fields(listFields, createdFields, []string{"charge", "payment_intent"}), run: (*call).listDisputes},
-	{method: "GET", path: "/v1/disputes/{id}", params: accepts(), run: retrieve(kindDispute, "dispute")},
-	{method: "POST", path: "/v1/disputes/{id}/close", params: accepts(), run: (*call).closeDispute},
+	route("GET", "/v1/disputes", (*call).listDisputes, datedListSchema.and("charge", "payment_intent")),
+	route("GET", "/v1/disputes/{id}", retrieve(kindDispute, "dispute"), accepts()),
+	route("POST", "/v1/disputes/{id}/close", (*call).closeDispute, accepts()),
 
-	{method: "GET", path: "/v1/events", params: fields(listFields, createdFields, []string{"type", "types[]"}), run: (*call).listEvents},
-	{method: "GET", path: "/v1/events/{id}", params: accepts(), run: (*call).retrieveEvent},
+	route("GET", "/v1/events", (*call).listEvents, datedListSchema.and("type", "types[]")),
+	route("GET", "/v1/events/{id}", (*call).retrieveEvent, accepts()),
 
-	{method: "POST", path: "/v1/webhook_endpoints", params: hookSchema, run: (*call).createHook},
-	{method: "GET", path: "/v1/webhook_endpoints", params: fields(listFields), run: (*call).listHooks},
-	{method: "GET", path: "/v1/webhook_endpoints/{id}", params: accepts(), run: (*call).retrieveHook},
-	{method: "POST", path: "/v1/webhook_endpoints/{id}", params: hookSchema, run: (*call).updateHook},
-	{method: "DELETE", path: "/v1/webhook_endpoints/{id}", params: accepts(), run: (*call).deleteHook},
+	route("POST", "/v1/webhook_endpoints", (*call).createHook, hookSchema),
+	route("GET", "/v1/webhook_endpoints", (*call).listHooks, listSchema),
+	route("GET", "/v1/webhook_endpoints/{id}", (*call).retrieveHook, accepts()),
+	route("POST", "/v1/webhook_endpoints/{id}", (*call).updateHook, hookSchema),
+	route("DELETE", "/v1/webhook_endpoints/{id}", (*call).deleteHook, accepts()),
 
-	{method: "GET", path: "/v1/balance", params: accepts(), run: (*call).retrieveBalance},
-	{method: "GET", path: "/v1/balance_transactions/{id}", params: accepts(), run: (*call).retrieveTxn},
+	route("GET", "/v1/balance", (*call).retrieveBalance, accepts()),
+	route("GET", "/v1/balance_transactions/{id}", (*call).retrieveTxn, accepts()),
 }
 
 // routes builds the mux: the API, Stripe.js, the pages and the controls.
@@ -75,6 +150,7 @@ func (s *Server) routes() http.Handler {
 		ep := &endpoints[i]
 		mux.HandleFunc(ep.method+" "+ep.path, func(w http.ResponseWriter, r *http.Request) { s.serve(ep, w, r) })
 	}
+
 	mux.HandleFunc("/v1/", func(w http.ResponseWriter, r *http.Request) {
 		s.serve(&endpoint{method: r.Method, path: r.URL.Path, public: true, run: (*call).unknownURL}, w, r)
 	})
@@ -89,7 +165,7 @@ func (s *Server) routes() http.Handler {
 	})
 }
 
-// preflight answers what a browser asks before a cross-origin call.
+// preflight responds to a CORS preflight request.
 func preflight(w http.ResponseWriter) {
 	h := w.Header()
 	allowOrigin(h)
@@ -101,5 +177,14 @@ func preflight(w http.ResponseWriter) {
 
 func allowOrigin(h http.Header) {
 	h.Set("Access-Control-Allow-Origin", "*")
-	h.Set("Access-Control-Expose-Headers", "Request-Id, Idempotency-Key, Idempotent-Replayed, Original-Request, Stripe-Should-Retry, Stripe-Version")
+	h.Set("Access-Control-Expose-Headers", "Request-Id, Idempotency-Key, Idempotent-Replayed, Original-Request, "+
+		"Stripe-Should-Retry, Stripe-Version")
+}
+
+// unknownURL returns Stripe's 404 for an unknown route.
+func (c *call) unknownURL() (any, *apiError) {
+	e := invalid("", "Unrecognized request URL ("+c.ep.method+": "+c.ep.path+
+		"). Please see https://stripe.com/docs or we can help at https://support.stripe.com/.")
+	e.status = 404
+	return nil, e
 }

@@ -20,8 +20,8 @@ type clause struct {
 	negated          bool
 }
 
-// searchIntents finds intents by metadata, status, amount, currency, customer or
-// created. The index lags: objects younger than Config.SearchLag are not in it yet.
+// searchIntents finds intents by metadata, status, amount, currency, customer or created. The index lags: objects
+// younger than Config.SearchLag are not in it yet.
 func (c *call) searchIntents() (any, *apiError) {
 	r := &c.reader
 	query := r.required("query")
@@ -32,6 +32,7 @@ func (c *call) searchIntents() (any, *apiError) {
 	if r.err == nil && (limit < 1 || limit > 100) {
 		r.fail(badInteger("limit", "This value must be between 1 and 100."))
 	}
+
 	page, err := strconv.Atoi("0" + r.str("page"))
 	if err != nil {
 		r.fail(invalid("page", "Invalid page token."))
@@ -39,19 +40,22 @@ func (c *call) searchIntents() (any, *apiError) {
 	if r.err != nil {
 		return nil, r.err
 	}
-	clauses, any, bad := parseQuery(query)
+
+	clauses, matchAny, bad := parseQuery(query)
 	if bad != nil {
 		return nil, bad
 	}
+
 	indexed := c.now - int64(c.srv.cfg.SearchLag.Seconds())
 	if c.srv.cfg.SearchLag < 0 {
 		indexed = c.now
 	}
-	out := searchResult{Object: "search_result", Data: []interface{}{}, URL: c.ep.path}
+
+	out := searchResult{Object: "search_result", Data: []any{}, URL: c.ep.path}
 	skip := page
 	for i := len(c.acct.intents.rows) - 1; i >= 0; i-- {
 		pi := c.acct.intents.rows[i]
-		if pi.Created > indexed || !pi.matches(clauses, any) || chance(c.srv.cfg.SearchFlap) {
+		if pi.Created > indexed || !pi.matches(clauses, matchAny) || chance(c.srv.cfg.SearchFlap) {
 			continue
 		}
 		if skip > 0 {
@@ -68,10 +72,11 @@ func (c *call) searchIntents() (any, *apiError) {
 	return &out, nil
 }
 
-// parseQuery reads "field:'value' AND metadata['k']:'v' AND amount>100"; any is
-// true when the clauses are joined by OR. Mixing both is refused, as by Stripe.
-func parseQuery(query string) (clauses []clause, any bool, bad *apiError) {
-	malformed := invalid("", "We were unable to parse your search query. Try using the following format: metadata[\"key\"]:\"value\" AND status:\"succeeded\".")
+// parseQuery parses a query such as "metadata['k']:'v' AND amount>100". matchAny is true if the clauses are joined
+// by OR. Like Stripe, it rejects a mix of AND and OR.
+func parseQuery(query string) (clauses []clause, matchAny bool, bad *apiError) {
+	malformed := invalid("", "We were unable to parse your search query. Try using the following format: "+
+		"metadata[\"key\"]:\"value\" AND status:\"succeeded\".")
 	rest := strings.TrimSpace(query)
 	for joins := 0; ; joins++ {
 		var cl clause
@@ -91,22 +96,24 @@ func parseQuery(query string) (clauses []clause, any bool, bad *apiError) {
 			return nil, false, malformed
 		}
 		if !searchable(&cl) {
-			return nil, false, invalid("", "Field `"+cl.field+"` is an unsupported search field for resource `payment_intents`. See https://stripe.com/docs/search#query-fields-for-payment-intents for a list of supported fields.")
+			return nil, false, invalid("", "Field `"+cl.field+"` is an unsupported search field for resource "+
+				"`payment_intents`. See https://stripe.com/docs/search#query-fields-for-payment-intents for a list "+
+				"of supported fields.")
 		}
 		clauses = append(clauses, cl)
 		rest = strings.TrimSpace(rest)
 		word, more, _ := strings.Cut(rest, " ")
 		switch {
 		case rest == "":
-			return clauses, any, nil
-		case word != "AND" && word != "OR", joins > 0 && any != (word == "OR"):
+			return clauses, matchAny, nil
+		case word != "AND" && word != "OR", joins > 0 && matchAny != (word == "OR"):
 			return nil, false, malformed
 		}
-		any, rest = word == "OR", strings.TrimSpace(more)
+		matchAny, rest = word == "OR", strings.TrimSpace(more)
 	}
 }
 
-// cutValue takes a quoted or bare value off the front.
+// cutValue splits a leading quoted or bare value from s.
 func cutValue(s string) (value, rest string, ok bool) {
 	if s == "" {
 		return "", "", false
@@ -126,11 +133,12 @@ func cutValue(s string) (value, rest string, ok bool) {
 		}
 		return "", "", false
 	}
+
 	value, rest, _ = strings.Cut(s, " ")
 	return value, rest, true
 }
 
-// searchable checks the field and unwraps metadata['k'] to metadata.k.
+// searchable reports whether the clause's field is supported, and normalizes metadata['k'] to metadata.k.
 func searchable(cl *clause) bool {
 	switch cl.field {
 	case "amount", "created", "currency", "customer", "status":
@@ -145,13 +153,13 @@ func searchable(cl *clause) bool {
 	return true
 }
 
-func (pi *intent) matches(clauses []clause, any bool) bool {
+func (pi *intent) matches(clauses []clause, matchAny bool) bool {
 	for i := range clauses {
-		if hit := pi.matchesOne(&clauses[i]) != clauses[i].negated; hit == any {
-			return any
+		if hit := pi.matchesOne(&clauses[i]) != clauses[i].negated; hit == matchAny {
+			return matchAny
 		}
 	}
-	return !any
+	return !matchAny
 }
 
 func (pi *intent) matchesOne(cl *clause) bool {
@@ -190,6 +198,7 @@ func (pi *intent) matchesOne(cl *clause) bool {
 	case "status":
 		return text(pi.Status)
 	}
+
 	v, has := pi.Metadata[strings.TrimPrefix(cl.field, "metadata.")]
 	return has && text(v)
 }

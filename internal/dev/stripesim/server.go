@@ -1,3 +1,11 @@
+// Package stripesim simulates the card payment endpoints of Stripe's API, version 2023-10-16. It is stateful,
+// delivers webhooks and injects faults on demand, so payment code can be tested without a Stripe account. Create a
+// [Server] with [New], and post a [FaultRule] to /_sim/faults to inject failures.
+//
+// An idempotency key is reserved before its request executes. The response is written in the same journal record
+// as the request's effects, so a crash keeps both or neither.
+//
+// docs/stripe-sim.md lists each simulated behavior and whether it is observed, documented or assumed.
 package stripesim
 
 import (
@@ -8,31 +16,31 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
-// Config says how a Server runs. The zero value keeps state in memory and
-// delivers no webhooks.
+// Config configures a Server. The zero value keeps state in memory and has no webhook endpoint.
 type Config struct {
-	Journal       string           // file that keeps the state; "" keeps it in memory only
-	Fsync         bool             // fsync every group of records: survives power loss, not only kill -9
-	PublicURL     string           // origin where browsers reach the simulator; "" takes the request's Host
-	WebhookURL    string           // endpoint that gets the events of every account; "" = none
-	WebhookSecret string           // whsec_… that signs them
-	Now           func() time.Time // nil = time.Now
-	Logger        *slog.Logger     // nil = slog.Default()
+	Journal       string           // path of the state file; empty keeps state in memory
+	Fsync         bool             // sync each write, so that state also survives a power failure
+	PublicURL     string           // origin for browser URLs; defaults to the request's Host
+	WebhookURL    string           // optional endpoint that receives every account's events
+	WebhookSecret string           // signing secret (whsec_…) for WebhookURL
+	Now           func() time.Time // defaults to time.Now
+	Logger        *slog.Logger     // defaults to slog.Default()
 
-	LockWait         time.Duration // how long a request waits for a locked object before 429 lock_timeout; default 2s
-	MaxConfirmations int           // confirmations after which a PaymentIntent is cancelled; default 50
-	SearchLag        time.Duration // age at which an object becomes searchable; 0 = default 20s, negative = none
-	SearchFlap       float64       // share of reads in which search loses an object it had found before
+	LockWait         time.Duration // wait for an object lock before 429 lock_timeout; default 2s
+	MaxConfirmations int           // confirmations after which a PaymentIntent is canceled; default 50
+	SearchLag        time.Duration // search indexing delay; default 20s, negative for none
+	SearchFlap       float64       // probability that a search omits an indexed object
 	WebhookAttempts  int           // delivery attempts before giving up; default 20
-	WebhookBackoff   time.Duration // wait after the first failed attempt, doubling; default 500ms
+	WebhookBackoff   time.Duration // first retry delay, doubled on each attempt; default 500ms
 	WebhookTimeout   time.Duration // per attempt; default 10s
 	WebhookWorkers   int           // concurrent deliveries; default 4
-	KeepRequests     int           // requests that /_sim/requests remembers; default 100,000
-	RateLimit        int           // reads, and writes, a second in one account before 429 rate_limit; 0 = no limit
-	CompactAt        int64         // bytes of journal above which it is compacted at start; default 32 MiB
+	KeepRequests     int           // request log entries to retain; default 100,000
+	RateLimit        int           // requests per second per account, for reads and writes each; 0 is unlimited
+	CompactAt        int64         // journal size in bytes that triggers compaction at startup; default 32 MiB
 }
 
 func (c *Config) fill() {
@@ -48,6 +56,7 @@ func (c *Config) fill() {
 	if c.Now == nil {
 		c.Now = time.Now
 	}
+
 	if c.Logger == nil {
 		c.Logger = slog.Default()
 	}
@@ -77,22 +86,30 @@ type Server struct {
 	mu       sync.RWMutex
 	accounts map[string]*account
 
-	replayed int64 // bytes of journal read at start
-	settled  int64 // those of them that a compacted journal begins with
+	replayed  int64 // journal bytes read at startup
+	compacted int64 // size of the journal's compacted prefix, in bytes
 
-	running context.Context // cancelled by Close
+	running context.Context // canceled by Close
 	stop    context.CancelFunc
 	closing chan struct{}
 	ticking sync.WaitGroup
 	once    sync.Once
 }
 
-// New starts a simulator from its journal. A journal that is damaged anywhere but
-// in its last line is an error that names the line.
+// New restores state from the journal and starts webhook delivery. It fails if the journal is locked by another
+// process or contains a corrupt record. The caller must call Close.
 func New(cfg Config) (*Server, error) {
 	cfg.fill()
-	s := &Server{cfg: cfg, logger: cfg.Logger, ids: newIDSource(), accounts: map[string]*account{}, closing: make(chan struct{}),
-		client: &http.Client{CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}}
+	s := &Server{
+		cfg:      cfg,
+		logger:   cfg.Logger,
+		ids:      newIDSource(),
+		accounts: map[string]*account{},
+		closing:  make(chan struct{}),
+		client: &http.Client{
+			CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+		},
+	}
 	s.clock.base, s.log.keep, s.log.limit = cfg.Now, cfg.KeepRequests, maxLoggedBytes
 	s.running, s.stop = context.WithCancel(context.Background())
 	s.hooks = newDispatcher(s)
@@ -100,10 +117,12 @@ func New(cfg Config) (*Server, error) {
 	if s.journal, err = openJournal(cfg.Journal, cfg.Fsync, s.replay); err != nil {
 		return nil, err
 	}
+
 	s.log.sort()
 	if err := s.compact(); err != nil {
-		s.logger.Warn("journal not compacted; it goes on growing", "error", err)
+		s.logger.Warn("journal compaction failed", "error", err)
 	}
+
 	s.handler = s.routes()
 	s.hooks.start()
 	s.ticking.Add(1)
@@ -114,10 +133,10 @@ func New(cfg Config) (*Server, error) {
 // Handler serves the API, Stripe.js and the simulator's own pages.
 func (s *Server) Handler() http.Handler { return s.handler }
 
-// Close stops deliveries and flushes the journal. Requests still in flight must
-// have ended, as http.Server.Shutdown sees to.
+// Close stops webhook delivery and flushes the journal. Call it after in-flight requests have finished. A second
+// call returns an error.
 func (s *Server) Close() error {
-	err := errors.New("closing the simulator: it was closed before")
+	err := errors.New("closing the simulator: already closed")
 	s.once.Do(func() {
 		close(s.closing)
 		s.stop()
@@ -128,7 +147,7 @@ func (s *Server) Close() error {
 	return err
 }
 
-// account returns the account of a key, opening it if it is new.
+// account returns the named account, creating it on first use.
 func (s *Server) account(name string) *account {
 	if a := s.existingAccount(name); a != nil {
 		return a
@@ -159,7 +178,7 @@ func (s *Server) allAccounts() []*account {
 	return out
 }
 
-// origin is where a browser reaches the simulator.
+// origin returns the simulator's public origin.
 func (s *Server) origin(r *http.Request) string {
 	if s.cfg.PublicURL != "" {
 		return s.cfg.PublicURL
@@ -167,9 +186,8 @@ func (s *Server) origin(r *http.Request) string {
 	return "http://" + r.Host
 }
 
-// internal runs a change that no API request asked for: a person at the bank's
-// page, or time passing.
-func (s *Server) internal(a *account, origin string, change func(*call)) error {
+// mutate applies and journals a change made outside the Stripe API, such as a 3D Secure result or an expiration.
+func (s *Server) mutate(a *account, origin string, change func(*call)) error {
 	c := &call{srv: s, acct: a, ep: &endpoint{}, now: s.clock.unix(), origin: origin}
 	a.mu.Lock()
 	change(c)
@@ -180,11 +198,108 @@ func (s *Server) internal(a *account, origin string, change func(*call)) error {
 	if len(c.versions) > 0 {
 		a.last = s.save(rec)
 	}
+
 	last := a.last
 	a.mu.Unlock()
 	if err := s.journal.wait(last); err != nil {
 		return err
 	}
+
 	s.hooks.enqueue(a, c.events)
+	return nil
+}
+
+// clock is simulated time: a base clock plus an offset set through POST /_sim/clock.
+type clock struct {
+	base   func() time.Time
+	offset atomic.Int64
+}
+
+func (c *clock) now() time.Time { return c.base().Add(time.Duration(c.offset.Load())) }
+
+func (c *clock) unix() int64 { return c.now().Unix() }
+
+func (s *Server) serveClock(w http.ResponseWriter, _ *http.Request) {
+	writeJSON(w, map[string]any{
+		"now":           s.clock.now(),
+		"unix":          s.clock.unix(),
+		"ahead_seconds": int64(time.Duration(s.clock.offset.Load()).Seconds()),
+	})
+}
+
+// moveClock takes {"advance":"25h"} or {"set":"2026-11-30T12:00:00Z"} or {"reset":true}.
+func (s *Server) moveClock(w http.ResponseWriter, r *http.Request) {
+	var move struct {
+		Advance string    `json:"advance"`
+		Set     time.Time `json:"set"`
+		Reset   bool      `json:"reset"`
+	}
+	body := readControl(r)
+	move.Advance = body.form.Get("advance")
+	if body.form == nil {
+		if err := body.decode(&move); err != nil {
+			http.Error(w, err.Error(), http.StatusBadRequest)
+			return
+		}
+	}
+
+	offset := time.Duration(s.clock.offset.Load())
+	switch {
+	case move.Reset:
+		offset = 0
+	case !move.Set.IsZero():
+		offset = move.Set.Sub(s.cfg.Now())
+	default:
+		by, err := time.ParseDuration(move.Advance)
+		if err != nil {
+			http.Error(w, "expected advance (a duration), set (an RFC 3339 time) or reset: "+err.Error(),
+				http.StatusBadRequest)
+			return
+		}
+		offset += by
+	}
+
+	s.clock.offset.Store(int64(offset))
+	n := int64(offset)
+	if err := s.journal.wait(s.save(outRecord{Clock: &n})); err != nil {
+		http.Error(w, err.Error(), http.StatusInternalServerError)
+		return
+	}
+	if err := s.runScheduled(); err != nil {
+		http.Error(w, err.Error(), http.StatusInternalServerError)
+		return
+	}
+
+	body.respond(w, r, s.serveClock)
+}
+
+// tick runs scheduled changes at startup and then once a minute.
+func (s *Server) tick() {
+	defer s.ticking.Done()
+	ticker := time.NewTicker(time.Minute)
+	defer ticker.Stop()
+	for {
+		if err := s.runScheduled(); err != nil {
+			s.logger.Error("running scheduled changes failed", "error", err)
+		}
+		select {
+		case <-ticker.C:
+		case <-s.closing:
+			return
+		}
+	}
+}
+
+// runScheduled expires authorizations and finalizes refunds that are due.
+func (s *Server) runScheduled() error {
+	for _, a := range s.allAccounts() {
+		err := s.mutate(a, s.cfg.PublicURL, func(c *call) {
+			c.expireAuthorizations()
+			c.finalizeRefunds()
+		})
+		if err != nil {
+			return err
+		}
+	}
 	return nil
 }

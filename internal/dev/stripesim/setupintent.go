@@ -1,6 +1,6 @@
 package stripesim
 
-// SetupIntent as API 2023-10-16 shows it: saving a card without a payment.
+// SetupIntent is the API representation of saving a card for future payments.
 type SetupIntent struct {
 	ID                      string            `json:"id"`
 	Object                  string            `json:"object"`
@@ -36,32 +36,46 @@ type setupSim struct {
 	ReturnURL string `json:"return_url,omitempty"`
 }
 
-func (s *setup) id() string   { return s.ID }
-func (s *setup) born() int64  { return s.Created }
-func (s *setup) kind() string { return kindSetup }
-func (s *setup) wire() any    { return &s.SetupIntent }
+func (s *setup) id() string       { return s.ID }
+func (s *setup) createdAt() int64 { return s.Created }
+func (s *setup) kind() string     { return kindSetup }
+func (s *setup) wire() any        { return &s.SetupIntent }
 
-var setupSchema = accepts("automatic_payment_methods[*]", "confirm", "customer", "description", "metadata[*]", "payment_method",
-	"payment_method_data[*]", "payment_method_types[]", "payment_method_options[*]", "return_url", "usage", "use_stripe_sdk", "client_secret", "mandate_data[*]", "key")
+var setupSchema = accepts(
+	"automatic_payment_methods[*]", "confirm", "customer", "description", "metadata[*]", "payment_method",
+	"payment_method_data[*]", "payment_method_types[]", "payment_method_options[*]", "return_url", "usage",
+	"use_stripe_sdk", "client_secret", "mandate_data[*]", "key",
+)
 
 func (c *call) createSetup() (any, *apiError) {
 	r := &c.reader
-	si := &setup{SetupIntent: SetupIntent{ID: c.srv.ids.id("seti_1", 23), Object: "setup_intent", Created: c.now, Status: needsMethod,
-		Metadata: r.metadata(nil), PaymentMethodTypes: []string{"card"}, Usage: "off_session", Description: optional(r.limited("description", 1000))}}
+	si := &setup{SetupIntent: SetupIntent{
+		ID:                 c.srv.ids.id("seti_1", 23),
+		Object:             "setup_intent",
+		Created:            c.now,
+		Status:             needsMethod,
+		Metadata:           r.metadata(nil),
+		PaymentMethodTypes: []string{"card"},
+		Usage:              "off_session",
+		Description:        optional(r.limited("description", 1000)),
+	}}
 	si.ClientSecret = c.srv.ids.id(si.ID+"_secret_", 25)
 	if v := r.oneOf("usage", "off_session", "on_session"); v != "" {
 		si.Usage = v
 	}
+
 	if v := r.str("customer"); v != "" {
-		if c.liveCustomer(v) == nil {
+		if c.findCustomer(v) == nil {
 			r.fail(noSuchParam("customer", v, "customer"))
 		}
 		si.Customer = &v
 	}
+
 	confirm, conf := r.bool("confirm"), c.readConfirmation()
 	if r.err != nil {
 		return nil, r.err
 	}
+
 	m, err := c.setupMethod(si)
 	if err != nil {
 		return nil, err
@@ -69,6 +83,7 @@ func (c *call) createSetup() (any, *apiError) {
 	if m != nil {
 		si.Status = needsConfirmation
 	}
+
 	c.put(si)
 	c.emit("setup_intent.created", si)
 	if confirm {
@@ -101,7 +116,8 @@ func (c *call) findSetup() (*setup, *apiError) {
 		return nil, noSuch("setupintent", c.id)
 	}
 	if secret := c.reader.str("client_secret"); (c.publishable || secret != "") && secret != si.ClientSecret {
-		return nil, invalid("client_secret", "The client_secret provided does not match the client_secret associated with the SetupIntent.")
+		return nil, invalid("client_secret",
+			"The client_secret provided does not match the client_secret associated with the SetupIntent.")
 	}
 	return si, nil
 }
@@ -119,15 +135,18 @@ func (c *call) confirmSetupEndpoint() (any, *apiError) {
 	if err != nil {
 		return nil, err
 	}
+
 	conf := c.readConfirmation()
 	if c.reader.err != nil {
 		return nil, c.reader.err
 	}
 	if stored.Status == succeeded || stored.Status == canceled {
-		e := refused("setup_intent_unexpected_state", "", "You cannot confirm this SetupIntent because it has a status of "+stored.Status+".")
+		e := executionError("setup_intent_unexpected_state", "",
+			"You cannot confirm this SetupIntent because it has a status of "+stored.Status+".")
 		e.SetupIntent = &stored.SetupIntent
 		return nil, e
 	}
+
 	si := *stored
 	m, err := c.setupMethod(&si)
 	if err != nil {
@@ -138,7 +157,8 @@ func (c *call) confirmSetupEndpoint() (any, *apiError) {
 
 func (c *call) confirmSetup(si *setup, m *method, conf confirmation) (any, *apiError) {
 	if m == nil {
-		e := refused("setup_intent_unexpected_state", "", "You cannot confirm this SetupIntent because it's missing a payment method. Update the SetupIntent with a payment method and then confirm it again.")
+		e := executionError("setup_intent_unexpected_state", "", "You cannot confirm this SetupIntent because it's "+
+			"missing a payment method. Update the SetupIntent with a payment method and then confirm it again.")
 		e.SetupIntent = &si.SetupIntent
 		return nil, e
 	}
@@ -152,10 +172,10 @@ func (c *call) confirmSetup(si *setup, m *method, conf confirmation) (any, *apiE
 	return c.finishSetup(si, m)
 }
 
-// finishSetup asks the issuer and saves the card.
+// finishSetup saves the card unless the issuer declines it.
 func (c *call) finishSetup(si *setup, m *method) (any, *apiError) {
 	if out := m.card().outcome; out != approved && m.card().token != "pm_card_chargeCustomerFail" {
-		e := refused(out.code, out.param, out.message)
+		e := executionError(out.code, out.param, out.message)
 		e.status, e.Type, e.DeclineCode, e.PaymentMethod = 402, typeCard, out.decline, &m.PaymentMethod
 		kept := *e
 		si.Status, si.PaymentMethod, si.LastSetupError = needsMethod, nil, &kept
@@ -164,6 +184,7 @@ func (c *call) finishSetup(si *setup, m *method) (any, *apiError) {
 		e.SetupIntent = &si.SetupIntent
 		return nil, e
 	}
+
 	saved := *m
 	saved.Sim.SetUp, saved.Customer = true, si.Customer
 	c.put(&saved)
@@ -173,12 +194,12 @@ func (c *call) finishSetup(si *setup, m *method) (any, *apiError) {
 	return &si.SetupIntent, nil
 }
 
-func (c *call) setupAuthenticated(stored *setup, ok bool) {
+func (c *call) finishSetupChallenge(stored *setup, ok bool) {
 	si := *stored
 	si.NextAction = nil
 	m := c.acct.methods.get(deref(si.PaymentMethod))
 	if ok {
-		_, _ = c.finishSetup(&si, m) // a decline is kept on the intent
+		_, _ = c.finishSetup(&si, m) // a decline is reported through last_setup_error
 		return
 	}
 	si.LastSetupError = invalid("", authFailureText).withCode("setup_intent_authentication_failure")

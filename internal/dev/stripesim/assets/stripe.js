@@ -1,6 +1,6 @@
-// A local stand-in for Stripe.js v3. It has the part of its surface that a card
-// checkout uses, draws the card form into the page itself (no iframe), and talks to
-// the simulator it was loaded from. Every call resolves to {x} or {error}.
+// Simulates the subset of Stripe.js v3 that a card checkout uses. It renders the card form
+// directly in the page (no iframe) and calls the simulator that served this script.
+// As in Stripe.js, async methods report failures by resolving to {error}.
 (() => {
   'use strict';
   const origin = new URL(document.currentScript.src).origin;
@@ -9,7 +9,7 @@
     ['Visa, succeeds', '4242424242424242'],
     ['Declined', '4000000000000002'],
     ['Insufficient funds', '4000000000009995'],
-    ['3-D Secure', '4000000000003220'],
+    ['3D Secure', '4000000000003220'],
   ];
 
   const el = (tag, attrs = {}, ...children) => {
@@ -26,7 +26,7 @@
     }
   };
 
-  // ---- talking to the simulator ----
+  // API requests
 
   const encode = (value, name, out) => {
     if (value === undefined || value === null) return;
@@ -36,7 +36,7 @@
     } else out.append(name, String(value));
   };
 
-  const unreachable = () => ({
+  const connectionError = () => ({
     type: 'api_connection_error',
     message: 'The payment service cannot be reached. Check your connection and try again.',
   });
@@ -55,19 +55,19 @@
       const body = await response.json();
       return body.error ? { error: body.error } : { value: body };
     } catch {
-      return { error: unreachable() };
+      return { error: connectionError() };
     }
   };
 
-  // ---- the card form ----
+  // Card form
 
   const onlyDigits = (s) => s.replace(/\D/g, '');
   const isAmex = (digits) => /^3[47]/.test(digits);
 
   const formatNumber = (digits) => {
-    const cut = isAmex(digits) ? [4, 6, 5] : [4, 4, 4, 4, 3];
+    const groupSizes = isAmex(digits) ? [4, 6, 5] : [4, 4, 4, 4, 3];
     const groups = [];
-    for (const n of cut) {
+    for (const n of groupSizes) {
       if (!digits) break;
       groups.push(digits.slice(0, n));
       digits = digits.slice(n);
@@ -91,33 +91,36 @@
     return sum % 10 === 0;
   };
 
-  const problem = (code, message) => ({ type: 'validation_error', code, message });
+  const invalid = (code, message) => ({ type: 'validation_error', code, message });
+  const invalidRequest = (message) => ({ type: 'invalid_request_error', message });
 
-  // Each field says how it is drawn, formatted and checked; check returns a problem or null.
+  // limit is the maximum number of digits. check returns a validation error or null.
   const FIELDS = {
     number: {
-      label: 'Card number', autocomplete: 'cc-number', placeholder: '1234 1234 1234 1234', limit: 19, format: formatNumber,
+      label: 'Card number', autocomplete: 'cc-number', placeholder: '1234 1234 1234 1234',
+      limit: 19, format: formatNumber,
       check: (digits) => {
-        if (digits.length < (isAmex(digits) ? 15 : 16)) return problem('incomplete_number', 'Your card number is incomplete.');
-        return passesLuhn(digits) ? null : problem('invalid_number', 'Your card number is invalid.');
+        const length = isAmex(digits) ? 15 : 16;
+        if (digits.length < length) return invalid('incomplete_number', 'Your card number is incomplete.');
+        return passesLuhn(digits) ? null : invalid('invalid_number', 'Your card number is invalid.');
       },
     },
     expiry: {
       label: 'Expiry date', autocomplete: 'cc-exp', placeholder: 'MM / YY', limit: 4, format: formatExpiry,
       check: (digits) => {
-        if (digits.length < 4) return problem('incomplete_expiry', "Your card's expiration date is incomplete.");
+        if (digits.length < 4) return invalid('incomplete_expiry', "Your card's expiration date is incomplete.");
         const month = Number(digits.slice(0, 2)), year = 2000 + Number(digits.slice(2));
-        if (month < 1 || month > 12) return problem('invalid_expiry_month', "Your card's expiration month is invalid.");
+        if (month < 1 || month > 12) return invalid('invalid_expiry_month', "Your card's expiration month is invalid.");
         const now = new Date();
         const past = year < now.getFullYear() || (year === now.getFullYear() && month < now.getMonth() + 1);
-        return past ? problem('invalid_expiry_year_past', "Your card's expiration date is in the past.") : null;
+        return past ? invalid('invalid_expiry_year_past', "Your card's expiration date is in the past.") : null;
       },
     },
     cvc: {
       label: 'Security code', autocomplete: 'cc-csc', placeholder: 'CVC', limit: 4, format: (d) => d,
       check: (digits, all) => {
         const want = isAmex(all.number) ? 4 : 3;
-        return digits.length < want ? problem('incomplete_cvc', "Your card's security code is incomplete.") : null;
+        return digits.length < want ? invalid('incomplete_cvc', "Your card's security code is incomplete.") : null;
       },
     },
   };
@@ -128,15 +131,15 @@
       this.inputs = {};
       this.touched = {};
       this.root = null;
-      this.revision = 0; // rises with every edit
+      this.revision = 0; // incremented on every edit
     }
 
-    // mount draws the form into an element or selector.
-    mount(where) {
-      const host = typeof where === 'string' ? document.querySelector(where) : where;
-      if (!host) throw new Error(`The element ${where} to mount the card form in does not exist.`);
+    // mount renders the form into an element, given directly or as a selector.
+    mount(target) {
+      const host = typeof target === 'string' ? document.querySelector(target) : target;
+      if (!host) throw new Error(`Cannot mount the card form: ${target} not found.`);
       loadStyle();
-      const parts = Object.keys(FIELDS).map((name) => this.drawField(name));
+      const parts = Object.keys(FIELDS).map((name) => this.renderField(name));
       const tests = el('div', { class: 'sim-tests', role: 'group', 'aria-label': 'Fill in a test card' },
         el('span', { class: 'sim-tests-title' }, 'Test cards'));
       for (const [label, number] of TEST_CARDS) {
@@ -150,13 +153,13 @@
       return this;
     }
 
-    drawField(name) {
+    renderField(name) {
       const spec = FIELDS[name], id = 'card-' + name;
       const input = el('input', {
         id, type: 'text', inputmode: 'numeric', autocomplete: spec.autocomplete, placeholder: spec.placeholder,
         'aria-describedby': id + '-error', 'aria-required': 'true', spellcheck: 'false', autocapitalize: 'off',
       });
-      input.addEventListener('input', () => this.typed(name));
+      input.addEventListener('input', () => this.handleInput(name));
       input.addEventListener('blur', () => {
         if (input.value) this.touched[name] = true;
         this.showError(name);
@@ -167,8 +170,8 @@
         el('span', { class: 'sim-error', id: id + '-error', 'aria-live': 'polite' }));
     }
 
-    // typed reformats a field and keeps the caret behind the same digit.
-    typed(name) {
+    // handleInput reformats a field and keeps the caret after the same digit.
+    handleInput(name) {
       const input = this.inputs[name], spec = FIELDS[name];
       const before = onlyDigits(input.value.slice(0, input.selectionStart)).length;
       const atEnd = input.selectionStart === input.value.length;
@@ -184,14 +187,20 @@
       if (full) this.touched[name] = true;
       if (this.touched[name]) this.showError(name);
       if (name === 'number' && this.touched.cvc) this.showError('cvc');
-      this.emit('change', { elementType: 'payment', complete: !this.firstProblem(), empty: this.empty(), collapsed: false, value: { type: 'card' } });
+      this.emit('change', {
+        elementType: 'payment',
+        complete: !this.firstError(),
+        empty: this.empty(),
+        collapsed: false,
+        value: { type: 'card' },
+      });
     }
 
     fill(number) {
       const values = { number: formatNumber(number), expiry: '12 / 34', cvc: '123' };
       for (const [name, value] of Object.entries(values)) {
         this.inputs[name].value = value;
-        this.typed(name);
+        this.handleInput(name);
         this.touched[name] = true;
         this.showError(name);
       }
@@ -209,7 +218,7 @@
       return FIELDS[name].check(all[name], all);
     }
 
-    firstProblem() {
+    firstError() {
       for (const name of Object.keys(FIELDS)) {
         const found = this.check(name);
         if (found) return { name, error: found };
@@ -222,17 +231,17 @@
       const found = this.touched[name] ? this.check(name) : null;
       input.setAttribute('aria-invalid', found ? 'true' : 'false');
       const text = found ? found.message : '';
-      const place = input.nextElementSibling;
-      if (place.textContent !== text) place.textContent = text;
+      const errorNode = input.nextElementSibling;
+      if (errorNode.textContent !== text) errorNode.textContent = text;
     }
 
-    // validate shows every problem and focuses the first.
+    // validate shows all errors, focuses the first invalid field and returns its error.
     validate() {
       for (const name of Object.keys(FIELDS)) {
         this.touched[name] = true;
         this.showError(name);
       }
-      const first = this.firstProblem();
+      const first = this.firstError();
       if (first) this.inputs[first.name].focus();
       return first ? first.error : null;
     }
@@ -241,7 +250,12 @@
       const d = this.digits();
       return {
         type: 'card',
-        card: { number: d.number, exp_month: Number(d.expiry.slice(0, 2)), exp_year: 2000 + Number(d.expiry.slice(2)), cvc: d.cvc },
+        card: {
+          number: d.number,
+          exp_month: Number(d.expiry.slice(0, 2)),
+          exp_year: 2000 + Number(d.expiry.slice(2)),
+          cvc: d.cvc,
+        },
         billing_details: billing,
       };
     }
@@ -252,8 +266,8 @@
     }
 
     once(event, handler) {
-      const one = (e) => { this.off(event, one); handler(e); };
-      return this.on(event, one);
+      const wrapper = (e) => { this.off(event, wrapper); handler(e); };
+      return this.on(event, wrapper);
     }
 
     off(event, handler) {
@@ -264,7 +278,13 @@
     emit(event, data) { for (const h of this.listeners[event] || []) h(data); }
     focus() { this.inputs.number?.focus(); }
     blur() { document.activeElement?.blur(); }
-    clear() { for (const name of Object.keys(this.inputs)) { this.inputs[name].value = ''; this.touched[name] = false; this.typed(name); } }
+    clear() {
+      for (const name of Object.keys(this.inputs)) {
+        this.inputs[name].value = '';
+        this.touched[name] = false;
+        this.handleInput(name);
+      }
+    }
     update() { return this; }
     collapse() {}
 
@@ -287,8 +307,8 @@
     }
 
     create(type) {
-      if (type !== 'payment' && type !== 'card') throw new Error(`This stand-in has the elements payment and card, not ${type}.`);
-      if (this.form) throw new Error('An element was created already; use getElement.');
+      if (type !== 'payment' && type !== 'card') throw new Error(`Unsupported element ${type}; use payment or card.`);
+      if (this.form) throw new Error('An element already exists; use getElement.');
       this.form = new CardForm();
       return this.form;
     }
@@ -298,32 +318,32 @@
     async fetchUpdates() { return {}; }
 
     async submit() {
-      if (!this.form) return { error: { type: 'invalid_request_error', message: 'Create and mount a Payment Element before elements.submit().' } };
+      if (!this.form) return { error: invalidRequest('Create and mount a Payment Element before elements.submit().') };
       const error = this.form.validate();
       if (error) return { error };
       this.submitted = this.form.revision;
       return { selectedPaymentMethod: 'card' };
     }
 
-    // ready says what stands in the way of using the form, if anything does.
+    // notReady returns an error unless submit() has succeeded since the last edit.
     notReady(caller) {
       if (!this.form || this.submitted !== this.form.revision) {
-        return { type: 'invalid_request_error', message: `elements.submit() must be called before ${caller}.` };
+        return invalidRequest(`elements.submit() must be called before ${caller}.`);
       }
       return null;
     }
   }
 
-  // ---- 3-D Secure in the page ----
+  // 3D Secure dialog
 
-  const askBank = (pageURL, intent) => new Promise((resolve) => {
+  const showChallenge = (pageURL, intent) => new Promise((resolve) => {
     const decide = (result) => async () => {
       for (const b of dialog.querySelectorAll('button')) b.disabled = true;
       try {
         await fetch(pageURL, { method: 'POST', body: new URLSearchParams({ result, stay: '1' }) });
         dialog.close();
       } catch {
-        message.textContent = unreachable().message;
+        message.textContent = connectionError().message;
         for (const b of dialog.querySelectorAll('button')) b.disabled = false;
       }
     };
@@ -333,8 +353,8 @@
     approve.addEventListener('click', decide('approve'));
     fail.addEventListener('click', decide('fail'));
     const dialog = el('dialog', { class: 'sim-3ds', 'aria-labelledby': 'sim-3ds-title' },
-      el('h2', { id: 'sim-3ds-title' }, 'Your bank asks: is this you?'),
-      el('p', {}, `Payment ${intent.id}. This is the simulator's bank; you decide.`),
+      el('h2', { id: 'sim-3ds-title' }, '3D Secure test page'),
+      el('p', {}, `Choose the authentication result to simulate for ${intent.id}.`),
       el('div', { class: 'sim-actions' }, approve, fail), message);
     dialog.addEventListener('cancel', (e) => e.preventDefault());
     dialog.addEventListener('close', () => { dialog.remove(); resolve(); });
@@ -348,7 +368,9 @@
 
   class StripeClient {
     constructor(key) {
-      if (!/^pk_test_\w+$/.test(key || '')) throw new Error('Stripe() needs a publishable test key (pk_test_…). This is the local simulator; live keys are never used with it.');
+      if (!/^pk_test_\w+$/.test(key || '')) {
+        throw new Error('Stripe() needs a publishable test key (pk_test_…). The simulator rejects live keys.');
+      }
       this.key = key;
     }
 
@@ -379,23 +401,25 @@
     }
 
     async retrievePaymentIntent(clientSecret) {
-      const { value, error } = await request(this.key, 'GET', '/v1/payment_intents/' + idOf(clientSecret), { client_secret: clientSecret });
+      const path = `/v1/payment_intents/${idOf(clientSecret)}`;
+      const { value, error } = await request(this.key, 'GET', path, { client_secret: clientSecret });
       return error ? { error } : { paymentIntent: value };
     }
 
     async confirm(clientSecret, params) {
-      const { value, error } = await request(this.key, 'POST', `/v1/payment_intents/${idOf(clientSecret)}/confirm`, { client_secret: clientSecret, ...params });
+      const path = `/v1/payment_intents/${idOf(clientSecret)}/confirm`;
+      const { value, error } = await request(this.key, 'POST', path, { client_secret: clientSecret, ...params });
       return error ? { error } : { paymentIntent: value };
     }
 
-    // act lets the customer do what an intent in requires_action waits for.
-    async act(intent, clientSecret) {
+    // runNextAction performs 3D Secure, by redirect or in a dialog.
+    async runNextAction(intent, clientSecret) {
       const action = intent.next_action || {};
       if (action.type === 'redirect_to_url') {
         window.location.assign(action.redirect_to_url.url);
-        return new Promise(() => {}); // the page is leaving
+        return new Promise(() => {}); // never resolves: the browser is navigating away
       }
-      await askBank(action.use_stripe_sdk.stripe_js, intent);
+      await showChallenge(action.use_stripe_sdk.stripe_js, intent);
       const after = await this.retrievePaymentIntent(clientSecret);
       if (after.paymentIntent?.status === 'requires_payment_method') {
         return { error: { ...after.paymentIntent.last_payment_error, payment_intent: after.paymentIntent } };
@@ -407,9 +431,11 @@
       const { paymentIntent, error } = await this.retrievePaymentIntent(clientSecret);
       if (error) return { error };
       if (paymentIntent.status !== 'requires_action') {
-        return { error: { type: 'invalid_request_error', message: `handleNextAction: the PaymentIntent is in the ${paymentIntent.status} state, not requires_action.`, payment_intent: paymentIntent } };
+        const message =
+          `handleNextAction: the PaymentIntent is in the ${paymentIntent.status} state, not requires_action.`;
+        return { error: { ...invalidRequest(message), payment_intent: paymentIntent } };
       }
-      return this.act(paymentIntent, clientSecret);
+      return this.runNextAction(paymentIntent, clientSecret);
     }
 
     handleCardAction(clientSecret) { return this.handleNextAction({ clientSecret }); }
@@ -423,10 +449,12 @@
         if (error) return { error };
         params.payment_method_data = method.card.methodData(method.billing_details);
       }
-      for (const name of ['return_url', 'receipt_email', 'setup_future_usage', 'shipping']) if (data[name]) params[name] = data[name];
+      for (const name of ['return_url', 'receipt_email', 'setup_future_usage', 'shipping']) {
+        if (data[name]) params[name] = data[name];
+      }
       const result = await this.confirm(clientSecret, params);
       if (result.paymentIntent?.status !== 'requires_action' || options.handleActions === false) return result;
-      return this.act(result.paymentIntent, clientSecret);
+      return this.runNextAction(result.paymentIntent, clientSecret);
     }
 
     async confirmPayment({ elements, clientSecret, confirmParams = {}, redirect = 'always' }) {
@@ -439,7 +467,9 @@
       }
       if (redirect === 'if_required') params.use_stripe_sdk = true;
       let result = await this.confirm(secret, params);
-      if (result.paymentIntent?.status === 'requires_action') result = await this.act(result.paymentIntent, secret);
+      if (result.paymentIntent?.status === 'requires_action') {
+        result = await this.runNextAction(result.paymentIntent, secret);
+      }
       if (result.error || redirect === 'if_required') return result;
       const target = new URL(confirmParams.return_url, window.location.href);
       target.searchParams.set('payment_intent', idOf(secret));

@@ -12,7 +12,7 @@ import (
 var pages = template.Must(template.New("").Funcs(template.FuncMap{
 	"money": formatMoney,
 	"clock": func(t time.Time) string { return t.UTC().Format("15:04:05.000") },
-	"since": func(unix int64) string { return time.Unix(unix, 0).UTC().Format("2 Jan 15:04:05") },
+	"date":  func(unix int64) string { return time.Unix(unix, 0).UTC().Format("2 Jan 15:04:05") },
 	"short": func(id string) string {
 		if len(id) > 16 {
 			return id[:9] + "…" + id[len(id)-5:]
@@ -23,7 +23,7 @@ var pages = template.Must(template.New("").Funcs(template.FuncMap{
 	"class": statusClass,
 }).ParseFS(assets, "assets/*.html"))
 
-// statusClass colours a status: good, bad, waiting or neutral.
+// statusClass returns the CSS class for an object status or HTTP status.
 func statusClass(status string) string {
 	switch status {
 	case succeeded, "200", "paid":
@@ -39,28 +39,29 @@ func (s *Server) render(w http.ResponseWriter, name string, data any) {
 	var buf bytes.Buffer
 	if err := pages.ExecuteTemplate(&buf, name, data); err != nil {
 		s.logger.Error("rendering a page failed", "page", name, "error", err)
-		http.Error(w, "This page could not be shown; the log says why.", http.StatusInternalServerError)
+		http.Error(w, "Could not render the page. See the log for details.", http.StatusInternalServerError)
 		return
 	}
 	w.Header().Set("Content-Type", "text/html; charset=utf-8")
-	w.Header().Set("Content-Security-Policy", "default-src 'none'; style-src 'self'; img-src 'self' data:; base-uri 'none'")
+	w.Header().Set("Content-Security-Policy",
+		"default-src 'none'; style-src 'self'; img-src 'self' data:; base-uri 'none'")
 	_, _ = w.Write(buf.Bytes())
 }
 
-// overview is the data of the simulator's front page.
+// overview is the data for overview.html.
 type overview struct {
-	Now      time.Time
-	Ahead    time.Duration
-	Accounts []accountView
-	Requests []requestEntry
-	Attempts []Attempt
-	Faults   []FaultRule
-	Kinds    []struct{ Kind, Says string }
-	Tricks   WebhookTricks
-	Buttons  []trickButton
-	Journal  string
-	Webhook  string
-	Routes   []string
+	Now           time.Time
+	Ahead         time.Duration
+	Accounts      []accountView
+	Requests      []requestEntry
+	Attempts      []Attempt
+	Faults        []FaultRule
+	Kinds         []faultKind
+	WebhookFaults WebhookTricks
+	Presets       []webhookPreset
+	Journal       string
+	Webhook       string
+	Routes        []string
 }
 
 type accountView struct {
@@ -72,29 +73,39 @@ type accountView struct {
 	Counts  map[string]int
 }
 
-const shown = 25 // rows of each list on the front page
+const pageRows = 25 // rows per table
 
 func (s *Server) serveOverview(w http.ResponseWriter, _ *http.Request) {
-	v := overview{Now: s.clock.now(), Ahead: time.Duration(s.clock.offset.Load()).Round(time.Second), Attempts: s.hooks.attempts(shown),
-		Faults: s.faults.list(), Kinds: faultKinds, Tricks: s.hooks.currentTricks(), Buttons: trickButtons, Journal: s.cfg.Journal, Webhook: s.cfg.WebhookURL}
-	v.Requests = s.log.newest(2*shown, func(*requestEntry) bool { return true })
+	v := overview{
+		Now:           s.clock.now(),
+		Ahead:         time.Duration(s.clock.offset.Load()).Round(time.Second),
+		Attempts:      s.hooks.attempts(pageRows),
+		Faults:        s.faults.list(),
+		Kinds:         faultKinds,
+		WebhookFaults: s.hooks.currentFaults(),
+		Presets:       webhookPresets,
+		Journal:       s.cfg.Journal,
+		Webhook:       s.cfg.WebhookURL,
+	}
+	v.Requests = s.log.newest(2*pageRows, func(*requestEntry) bool { return true })
 	slices.Reverse(v.Requests)
 	for i := range endpoints {
 		if endpoints[i].method == http.MethodPost {
 			v.Routes = append(v.Routes, "POST "+endpoints[i].path)
 		}
 	}
+
 	for _, a := range s.allAccounts() {
 		v.Accounts = append(v.Accounts, a.view())
 	}
-	s.answerJournaled(w, func() { s.render(w, "overview.html", v) })
+	s.respondAfterFlush(w, func() { s.render(w, "overview.html", v) })
 }
 
 func (a *account) view() accountView {
 	v := accountView{Name: a.name, ID: a.acct, Ledger: a.ledger(), Counts: map[string]int{}}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	v.Intents, v.Events = newest(a.intents.rows, shown), newest(a.events.rows, shown)
+	v.Intents, v.Events = newest(a.intents.rows, pageRows), newest(a.events.rows, pageRows)
 	for _, pi := range a.intents.rows {
 		v.Counts[pi.Status]++
 	}
@@ -108,33 +119,42 @@ func newest[T any](rows []T, n int) []T {
 	return out
 }
 
-// serveObject shows one object or event as the API would.
+// serveObject shows an object's JSON and the requests that returned it.
 func (s *Server) serveObject(w http.ResponseWriter, r *http.Request) {
 	a := s.existingAccount(r.PathValue("account"))
 	if a == nil {
-		http.Error(w, "There is no such account here.", http.StatusNotFound)
+		http.Error(w, "Account not found.", http.StatusNotFound)
 		return
 	}
+
 	id := r.PathValue("id")
 	a.mu.Lock()
 	o := a.lookup(id)
 	a.mu.Unlock()
 	if o == nil {
-		http.Error(w, "There is no such object here.", http.StatusNotFound)
+		http.Error(w, "Object not found.", http.StatusNotFound)
 		return
 	}
+
 	body, err := json.MarshalIndent(o.wire(), "", "  ")
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusInternalServerError)
 		return
 	}
-	trail := s.log.newest(shown, func(e *requestEntry) bool { return e.Object == id })
-	s.answerJournaled(w, func() {
-		s.render(w, "object.html", map[string]any{"ID": id, "Account": a.name, "Body": string(body), "Kind": o.kind(), "Trail": trail})
+
+	requests := s.log.newest(pageRows, func(e *requestEntry) bool { return e.Object == id })
+	s.respondAfterFlush(w, func() {
+		s.render(w, "object.html", map[string]any{
+			"ID":       id,
+			"Account":  a.name,
+			"Body":     string(body),
+			"Kind":     o.kind(),
+			"Requests": requests,
+		})
 	})
 }
 
-// serveReceipt is the page behind a charge's receipt_url.
+// serveReceipt serves a charge's receipt_url.
 func (s *Server) serveReceipt(w http.ResponseWriter, r *http.Request) {
 	for _, a := range s.allAccounts() {
 		a.mu.Lock()
@@ -145,5 +165,5 @@ func (s *Server) serveReceipt(w http.ResponseWriter, r *http.Request) {
 			return
 		}
 	}
-	http.Error(w, "There is no such receipt.", http.StatusNotFound)
+	http.Error(w, "Receipt not found.", http.StatusNotFound)
 }
