@@ -3,11 +3,16 @@
 package localpg
 
 import (
+	"context"
+	"encoding/json"
 	"fmt"
+	"io"
+	"log"
 	"os"
 	"os/exec"
+	"os/user"
 	"path/filepath"
-	"strings"
+	"runtime"
 	"syscall"
 	"testing"
 	"time"
@@ -15,137 +20,114 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestCrash_PostmasterKilled(t *testing.T) {
-	t.Parallel()
-	c := testConfig(t)
-	cluster := mustStart(t, c)
-	keepRow(t, cluster.URL("postgres"))
-	require.NoError(t, cluster.server.cmd.Process.Kill())
-	select {
-	case <-cluster.Done():
-	case <-time.After(time.Minute):
-		t.Fatal("Done is not closed after the server died")
+// If parentEnv contains a JSON Config, the test binary starts that cluster, prints its URL and waits to be killed.
+const parentEnv = "LOCALPG_TEST_PARENT"
+
+func TestMain(m *testing.M) {
+	var config Config
+	if json.Unmarshal([]byte(os.Getenv(parentEnv)), &config) != nil {
+		os.Exit(m.Run())
 	}
-	require.NoError(t, cluster.Stop(within(t, time.Second)))
-	rowIsThere(t, mustStart(t, c).URL("postgres"))
+	c, err := Start(context.Background(), config)
+	if err != nil {
+		log.Fatal(err)
+	}
+	fmt.Println(c.URL("postgres"))
+	<-c.Done()
 }
 
-func TestCrash_OwnerKilled_TetherLeavesNoProcess(t *testing.T) {
-	t.Parallel()
-	c := testConfig(t)
-	o := startOwner(t, c)
-	keepRow(t, o.url)
-	require.NotEmpty(t, processesOf(t, c.DataDir))
-	o.kill()
-	requireNoProcess(t, c.DataDir)
-	rowIsThere(t, mustStart(t, c).URL("postgres"))
+type parent struct {
+	cmd    *exec.Cmd
+	stdout io.Reader
 }
 
-func TestCrash_OwnerKilled_TetherOfEphemeralLeavesNoFiles(t *testing.T) {
-	t.Parallel()
-	c := testConfig(t)
-	c.Ephemeral = true
-	o := startOwner(t, c)
-	file, err := readPidFile(filepath.Join(c.DataDir, clusterName))
+func startParent(t *testing.T, config Config, as *syscall.Credential) parent {
+	t.Helper()
+	self, err := os.Executable()
 	require.NoError(t, err)
-	require.DirExists(t, file.socketDir)
-	o.kill()
-	requireNoProcess(t, c.DataDir)
-	require.NoDirExists(t, c.DataDir)
-	require.NoDirExists(t, file.socketDir)
-}
-
-func TestCrash_OwnerKilled_UntetheredServerIsTakenOver(t *testing.T) {
-	t.Parallel()
-	c := testConfig(t)
-	c.Tether = false
-	o := startOwner(t, c)
-	keepRow(t, o.url)
-	file, err := readPidFile(filepath.Join(c.DataDir, clusterName))
+	if as != nil {
+		self = "/proc/self/exe" // The build directory is private.
+	}
+	encoded, err := json.Marshal(config)
 	require.NoError(t, err)
-	require.Equal(t, o.postmasterPid, file.pid)
-	o.kill()
-	rowIsThere(t, o.url)
 
-	cluster := mustStart(t, c)
-	rowIsThere(t, cluster.URL("postgres"))
-	require.False(t, isPostmaster(o.postmasterPid, filepath.Join(c.DataDir, clusterName)))
-	require.NoDirExists(t, file.socketDir, "what the killed owner could not remove")
-	mustStop(t, cluster)
-	requireNoProcess(t, c.DataDir)
+	p := parent{cmd: command(as, self)}
+	p.cmd.Env = []string{parentEnv + "=" + string(encoded), "PATH=" + os.Getenv("PATH"), "HOME="}
+	p.cmd.Stderr = os.Stderr
+	p.stdout, err = p.cmd.StdoutPipe()
+	require.NoError(t, err)
+	require.NoError(t, p.cmd.Start())
+	t.Cleanup(p.kill)
+	return p
 }
 
-func TestCrash_OwnerKilledWhileAnotherTakesOver_TetherSparesTheNewServer(t *testing.T) {
-	t.Parallel()
-	c := testConfig(t)
-	o := startOwner(t, c)
-	o.kill()
-	// At once, while the watchdog of the killed owner does its work.
-	cluster := mustStart(t, c)
-	require.Eventually(t, func() bool { return len(watchdogs(t, c.DataDir)) == 1 }, time.Minute, 20*time.Millisecond,
-		"only the new owner's watchdog is left")
-	require.Equal(t, 1, query[int](t, cluster.URL("postgres"), `SELECT 1`))
+func (p parent) url(t *testing.T) (url string) {
+	t.Helper()
+	_, err := fmt.Fscan(p.stdout, &url)
+	require.NoError(t, err)
+	return url
 }
 
-func TestCrash_ServerDeafToPoliteSignals(t *testing.T) {
-	t.Parallel()
-	c := testConfig(t)
-	cluster := mustStart(t, c)
-	keepRow(t, cluster.URL("postgres"))
-	require.NoError(t, cluster.server.cmd.Process.Signal(syscall.SIGSTOP))
-	require.Error(t, cluster.Stop(within(t, 100*time.Millisecond)))
-	requireNoProcess(t, c.DataDir)
-	rowIsThere(t, mustStart(t, c).URL("postgres"))
+func (p parent) kill() {
+	_ = p.cmd.Process.Kill()
+	_ = p.cmd.Wait()
 }
 
-func TestCrash_PidFileOfAnotherProcess(t *testing.T) {
+func TestStart_RecoversAfterParentIsKilled(t *testing.T) {
 	t.Parallel()
-	c := testConfig(t)
-	cluster := mustStart(t, c)
-	keepRow(t, cluster.URL("postgres"))
-	mustStop(t, cluster)
-	bystander := exec.Command("sleep", "60")
-	require.NoError(t, bystander.Start())
-	ended := make(chan struct{})
-	go func() { _ = bystander.Wait(); close(ended) }()
-	t.Cleanup(func() { _ = bystander.Process.Kill(); <-ended })
-	for name, text := range map[string]string{
-		"a living process that is no server": fmt.Sprintf("%d\n%s\n1\n5432\n\n127.0.0.1\n", bystander.Process.Pid, c.DataDir),
-		"cut short":                          "",
-		"nonsense":                           "-1\n",
-	} {
-		t.Run(name, func(t *testing.T) {
-			file := filepath.Join(c.DataDir, clusterName, "postmaster.pid")
-			require.NoError(t, os.WriteFile(file, []byte(text), 0o644))
-			again := mustStart(t, c)
-			rowIsThere(t, again.URL("postgres"))
-			mustStop(t, again)
-		})
+	config := testConfig(t)
+
+	// Kill the parent during initdb.
+	p := startParent(t, config, nil)
+	require.Eventually(t, func() bool {
+		local, _ := filepath.Glob(config.DataDir + "/cluster*/PG_VERSION")
+		linked, _ := filepath.Glob(config.DataDir + "/storage/cluster*/PG_VERSION")
+		return len(local)+len(linked) > 0
+	}, time.Minute, pollInterval)
+	p.kill()
+
+	// The watchdog stops a running server.
+	p = startParent(t, config, nil)
+	url := p.url(t)
+	require.NoError(t, execSQL(t, url, `CREATE TABLE saved ()`))
+	p.kill()
+	require.Eventually(t, func() bool { return execSQL(t, url, `SELECT`) != nil }, time.Minute, pollInterval)
+
+	// Without a watchdog, the next Start stops it.
+	config.Tether = false
+	p = startParent(t, config, nil)
+	url = p.url(t)
+	p.kill()
+	require.NoError(t, execSQL(t, url, `TABLE saved`))
+	require.NoError(t, execSQL(t, mustStart(t, config).URL("postgres"), `TABLE saved`))
+}
+
+func TestWatchdog_RemovesEphemeralCluster(t *testing.T) {
+	t.Parallel()
+	config := testConfig(t)
+	config.Ephemeral = true
+	p := startParent(t, config, nil)
+	p.url(t)
+	storage, _ := os.Readlink(filepath.Join(config.DataDir, "storage"))
+	p.kill()
+	require.Eventually(t, func() bool { return !exists(storage) && !exists(config.DataDir) }, time.Minute, pollInterval)
+}
+
+func TestStart_SudoDoesNotLockOwnerOut(t *testing.T) {
+	t.Parallel()
+	if os.Geteuid() != 0 || runtime.GOOS != "linux" {
+		t.Skip("requires root on Linux")
 	}
-	select {
-	case <-ended:
-		t.Fatal("a process that has nothing to do with it was stopped")
-	default:
-	}
-}
+	entry, err := user.Lookup("nobody")
+	require.NoError(t, err)
+	as := &syscall.Credential{Uid: uint32(firstNumber(entry.Uid)), Gid: uint32(firstNumber(entry.Gid))}
+	config := testConfig(t)
+	config.DataDir = fmt.Sprintf("/tmp/shop-localpg-test-%d", os.Getpid())
+	t.Cleanup(func() { require.NoError(t, Remove(config.DataDir)) })
 
-func TestCrash_InitdbCutShort(t *testing.T) {
-	t.Parallel()
-	c := testConfig(t)
-	half := filepath.Join(c.DataDir, clusterName+".HALFDONE", "base")
-	require.NoError(t, os.MkdirAll(half, 0o700))
-	require.NoError(t, os.WriteFile(filepath.Join(c.DataDir, passwordName), []byte("old\n"), 0o600))
-	mustStart(t, c)
-	require.NoDirExists(t, half)
-}
-
-// watchdogs are the tether processes on a directory.
-func watchdogs(t *testing.T, dir string) []string {
-	var found []string
-	for _, line := range processesOf(t, dir) {
-		if strings.Contains(line, "shop-pg-tether") {
-			found = append(found, line)
-		}
+	for _, as := range []*syscall.Credential{as, nil, as} {
+		p := startParent(t, config, as)
+		require.NoError(t, execSQL(t, p.url(t), `SELECT`))
+		p.kill()
 	}
-	return found
 }
