@@ -14,21 +14,21 @@ import (
 type apiMessage struct {
 	ID         int64     `json:"id"`
 	ReceivedAt time.Time `json:"received_at"`
-	From       string    `json:"from"` // of the envelope, as are the recipients
+	From       string    `json:"from"` // From and To come from the SMTP envelope.
 	To         []string  `json:"to"`
 	Subject    string    `json:"subject"`
 	MessageID  string    `json:"message_id"`              // without angle brackets
-	EntityRef  string    `json:"entity_ref_id,omitempty"` // likewise; the sender's own name for it
+	EntityRef  string    `json:"entity_ref_id,omitempty"` // X-Entity-Ref-ID, without angle brackets
 	HeaderFrom string    `json:"header_from"`
 	HeaderTo   string    `json:"header_to"`
-	Date       string    `json:"date"` // as the sender wrote it
+	Date       string    `json:"date"` // unparsed Date header
 	Size       int64     `json:"size"`
-	Deliveries int       `json:"deliveries"` // deliveries of this letter here
+	Deliveries int       `json:"deliveries"` // greater than 1 for duplicates
 	URL        string    `json:"url"`
 }
 
-// apiFull is one message with its contents.
-type apiFull struct {
+// apiMessageDetail is one message with its contents.
+type apiMessageDetail struct {
 	apiMessage
 	Headers  []apiHeader `json:"headers"`
 	Text     string      `json:"text"`
@@ -51,47 +51,46 @@ type apiPart struct {
 }
 
 func (s *Server) apiMessage(m item) apiMessage {
-	return apiMessage{ID: m.ID, ReceivedAt: m.Time, From: m.From, To: m.To, Subject: m.Subject, MessageID: m.MessageID, EntityRef: m.EntityRef,
-		HeaderFrom: m.HeaderFrom, HeaderTo: m.HeaderTo, Date: m.Date, Size: m.Size, Deliveries: m.Deliveries,
-		URL: s.public + messagePath(m.ID)}
+	return apiMessage{
+		ID: m.ID, ReceivedAt: m.Time, From: m.From, To: m.To, Subject: m.Subject,
+		MessageID: m.MessageID, EntityRef: m.EntityRef, HeaderFrom: m.HeaderFrom, HeaderTo: m.HeaderTo,
+		Date: m.Date, Size: m.Size, Deliveries: m.Deliveries, URL: s.publicURL + messagePath(m.ID),
+	}
 }
 
 func messagePath(id int64) string { return "/messages/" + strconv.FormatInt(id, 10) }
 
 func (s *Server) apiHealth(w http.ResponseWriter, _ *http.Request) {
-	n := s.box.size()
+	n := s.store.size()
 	writeJSON(w, http.StatusOK, map[string]any{"status": "ok", "messages": n})
 }
 
-// apiList answers GET /api/messages: newest first, all that match unless
-// limited. to is a whole recipient address, q part of any address.
+// apiList handles GET /api/messages. See docs/mail-sim.md for the parameters.
 func (s *Server) apiList(w http.ResponseWriter, r *http.Request) {
 	values := r.URL.Query()
+	numbers := map[string]int{}
 	for name := range values {
 		switch name {
-		case "to", "message_id", "q", "before", "limit":
+		case "to", "message_id", "q":
+		case "before", "limit":
+			n, err := strconv.Atoi(values.Get(name))
+			if values.Get(name) != "" && (err != nil || n < 1) {
+				writeProblem(w, http.StatusBadRequest, name+" must be a positive integer")
+				return
+			}
+			numbers[name] = n
 		default:
-			problem(w, http.StatusBadRequest, fmt.Sprintf("parameter %q is not known, expected to, message_id, q, before or limit", name))
+			writeProblem(w, http.StatusBadRequest,
+				fmt.Sprintf("unknown parameter %q, expected to, message_id, q, before or limit", name))
 			return
 		}
 	}
-	q := query{to: values.Get("to"), messageID: bareID(values.Get("message_id")), text: values.Get("q")}
-	for name, field := range map[string]*int64{"before": &q.before, "limit": new(int64)} {
-		text := values.Get(name)
-		if text == "" {
-			continue
-		}
-		n, err := strconv.ParseInt(text, 10, 32)
-		if err != nil || n < 1 {
-			problem(w, http.StatusBadRequest, fmt.Sprintf("%s is %q, expected a number from 1", name, text))
-			return
-		}
-		*field = n
-		if name == "limit" {
-			q.limit = int(n)
-		}
+
+	q := query{
+		to: values.Get("to"), messageID: bareID(values.Get("message_id")), text: values.Get("q"),
+		before: int64(numbers["before"]), limit: numbers["limit"],
 	}
-	items, total := s.box.list(q)
+	items, total := s.store.list(q)
 	messages := make([]apiMessage, 0, len(items))
 	for _, m := range items {
 		messages = append(messages, s.apiMessage(m))
@@ -102,94 +101,98 @@ func (s *Server) apiList(w http.ResponseWriter, r *http.Request) {
 func (s *Server) apiGet(w http.ResponseWriter, r *http.Request) {
 	m, raw, ok := s.find(r)
 	if !ok {
-		problem(w, http.StatusNotFound, fmt.Sprintf("there is no message %q", r.PathValue("id")))
+		writeProblem(w, http.StatusNotFound, fmt.Sprintf("message %q not found", r.PathValue("id")))
 		return
 	}
 	c := parse(raw)
-	full := apiFull{apiMessage: s.apiMessage(m), Headers: []apiHeader{}, Text: c.Text, HTML: c.HTML, Parts: []apiPart{},
-		Problems: append([]string{}, c.Problems...), Raw: string(raw)}
+	full := apiMessageDetail{
+		apiMessage: s.apiMessage(m), Text: c.Text, HTML: c.HTML, Raw: string(raw),
+		Headers: []apiHeader{}, Parts: []apiPart{}, Problems: append([]string{}, c.Problems...),
+	}
 	for _, h := range c.Headers {
 		full.Headers = append(full.Headers, apiHeader(h))
 	}
 	for i, p := range c.Parts {
 		full.Parts = append(full.Parts, apiPart{Name: p.Name, Type: p.Type, Size: p.Size,
-			URL: fmt.Sprintf("%s%s/parts/%d", s.public, messagePath(m.ID), i)})
+			URL: fmt.Sprintf("%s%s/parts/%d", s.publicURL, messagePath(m.ID), i)})
 	}
 	writeJSON(w, http.StatusOK, full)
 }
 
 func (s *Server) apiClear(w http.ResponseWriter, _ *http.Request) {
-	n, err := s.box.clear()
+	n, err := s.store.clear()
 	if err != nil {
-		problem(w, http.StatusInternalServerError, err.Error())
+		writeProblem(w, http.StatusInternalServerError, err.Error())
 		return
 	}
 	writeJSON(w, http.StatusOK, map[string]any{"deleted": n})
 }
 
 func (s *Server) apiFaults(w http.ResponseWriter, _ *http.Request) {
-	armed, hanging := s.faults.state()
-	writeJSON(w, http.StatusOK, map[string]any{"faults": append([]Fault{}, armed...), "hanging": hanging})
+	active, hanging := s.faults.state()
+	writeJSON(w, http.StatusOK, map[string]any{"faults": append([]Fault{}, active...), "hanging": hanging})
 }
 
-// apiArm answers POST /api/faults; count is 1 if left out.
-func (s *Server) apiArm(w http.ResponseWriter, r *http.Request) {
+// apiAddFault handles POST /api/faults. The count defaults to 1.
+func (s *Server) apiAddFault(w http.ResponseWriter, r *http.Request) {
 	fault := Fault{Count: 1}
 	decoder := json.NewDecoder(r.Body)
 	decoder.DisallowUnknownFields()
 	err := decoder.Decode(&fault)
 	if err == nil {
 		if _, more := decoder.Token(); !errors.Is(more, io.EOF) {
-			err = errors.New("something follows the object")
+			err = errors.New("unexpected data after the object")
 		}
 	}
 	var tooLarge *http.MaxBytesError
 	switch {
 	case errors.As(err, &tooLarge):
-		problem(w, http.StatusRequestEntityTooLarge, fmt.Sprintf("body is over %d bytes", tooLarge.Limit))
+		writeProblem(w, http.StatusRequestEntityTooLarge, fmt.Sprintf("body is over %d bytes", tooLarge.Limit))
 		return
 	case err != nil:
-		problem(w, http.StatusBadRequest, fmt.Sprintf(`reading fault: %v; expected e.g. {"kind": "tempfail", "count": 2, "match": "ada@"}`, err))
+		writeProblem(w, http.StatusBadRequest,
+			fmt.Sprintf(`invalid fault: %v; expected e.g. {"kind": "tempfail", "count": 2, "match": "ada@"}`, err))
 		return
 	}
 	if err := fault.validate(); err != nil {
-		problem(w, http.StatusUnprocessableEntity, err.Error())
+		writeProblem(w, http.StatusUnprocessableEntity, err.Error())
 		return
 	}
-	s.faults.arm(fault)
+	s.faults.add(fault)
 	writeJSON(w, http.StatusCreated, fault)
 }
 
-// apiDisarm answers DELETE /api/faults: no more faults, and what hangs goes on.
-func (s *Server) apiDisarm(w http.ResponseWriter, r *http.Request) {
+func (s *Server) apiClearFaults(w http.ResponseWriter, r *http.Request) {
 	s.faults.clear()
 	s.apiFaults(w, r)
 }
 
 func (s *Server) apiNotFound(w http.ResponseWriter, r *http.Request) {
-	problem(w, http.StatusNotFound, r.Method+" "+r.URL.Path+" is nothing here; there are GET and DELETE /api/messages, "+
-		"GET /api/messages/{id}, and GET, POST and DELETE /api/faults")
+	writeProblem(w, http.StatusNotFound, "no route for "+r.Method+" "+r.URL.Path+"; see /api/messages and /api/faults")
 }
 
-// find returns the message that the path names. One whose content cannot be
-// read is logged and counts as missing.
+// find returns the message whose ID is in the request path.
 func (s *Server) find(r *http.Request) (item, []byte, bool) {
 	id, err := strconv.ParseInt(r.PathValue("id"), 10, 64)
 	if err != nil {
 		return item{}, nil, false
 	}
-	m, raw, ok, err := s.box.get(id)
-	if err != nil {
+	return s.load(id)
+}
+
+// load returns a message and its raw content. It logs read errors and reports the message as missing.
+func (s *Server) load(id int64) (item, []byte, bool) {
+	m, raw, err := s.store.get(id)
+	if err != nil && !errors.Is(err, errNotFound) {
 		s.log.Error("reading message", "id", id, "error", err)
-		return item{}, nil, false
 	}
-	return m, raw, ok
+	return m, raw, err == nil
 }
 
 func writeJSON(w http.ResponseWriter, status int, v any) {
 	body, err := json.MarshalIndent(v, "", "  ")
 	if err != nil {
-		problem(w, http.StatusInternalServerError, err.Error())
+		writeProblem(w, http.StatusInternalServerError, err.Error())
 		return
 	}
 	w.Header().Set("Content-Type", "application/json")
@@ -197,8 +200,8 @@ func writeJSON(w http.ResponseWriter, status int, v any) {
 	_, _ = w.Write(append(body, '\n'))
 }
 
-// problem answers with RFC 9457 problem details.
-func problem(w http.ResponseWriter, status int, detail string) {
+// writeProblem writes an RFC 9457 error response.
+func writeProblem(w http.ResponseWriter, status int, detail string) {
 	body, _ := json.Marshal(map[string]any{"status": status, "title": http.StatusText(status), "detail": detail})
 	w.Header().Set("Content-Type", "application/problem+json")
 	w.WriteHeader(status)

@@ -6,34 +6,26 @@ import (
 	"sync"
 )
 
-// Kinds of misbehaviour.
+// Fault kinds. See docs/mail-sim.md.
 const (
-	// faultAcceptThenDrop keeps the message and drops the connection before
-	// the answer: the sender cannot know that it was delivered.
-	faultAcceptThenDrop = "accept_then_drop"
-	// faultRejectRcpt answers 550 to recipients that match; by HTTP, 422.
-	faultRejectRcpt = "reject_rcpt"
-	// faultTempfail answers 451 to the message and does not keep it; by HTTP, 500.
-	faultTempfail = "tempfail"
-	// faultHang gives no answer to the message until released, and keeps it
-	// then; it does not if the connection ends before.
-	faultHang = "hang"
-	// faultRefuse closes a new connection at once.
-	faultRefuse = "refuse_connection"
-	// faultRateLimit answers 429 to a POST /emails. It is not about SMTP, as is
-	// the next.
-	faultRateLimit = "rate_limit"
-	// faultErrorWithEffect keeps the mail of a POST /emails and answers 500.
-	faultErrorWithEffect = "error_with_effect"
+	faultAcceptThenDrop  = "accept_then_drop"  // store the message, then disconnect without responding
+	faultRejectRcpt      = "reject_rcpt"       // SMTP 550 or HTTP 422
+	faultTempfail        = "tempfail"          // SMTP 451 or HTTP 500
+	faultHang            = "hang"              // block until faults are cleared or the client disconnects
+	faultRefuse          = "refuse_connection" // close a new SMTP connection
+	faultRateLimit       = "rate_limit"        // HTTP 429
+	faultErrorWithEffect = "error_with_effect" // store the message, then return HTTP 500
 )
 
-var faultKinds = []string{faultAcceptThenDrop, faultRejectRcpt, faultTempfail, faultHang, faultRefuse, faultRateLimit, faultErrorWithEffect}
+var faultKinds = []string{
+	faultAcceptThenDrop, faultRejectRcpt, faultTempfail, faultHang, faultRefuse, faultRateLimit, faultErrorWithEffect,
+}
 
-// Fault is one misbehaviour asked for, as the JSON interface shows it.
+// Fault is an injected failure. It is the request body of POST /api/faults.
 type Fault struct {
 	Kind  string `json:"kind"`
-	Count int    `json:"count"`           // how many times it still strikes
-	Match string `json:"match,omitempty"` // part of an address; empty matches all
+	Count int    `json:"count"`           // remaining occurrences
+	Match string `json:"match,omitempty"` // substring of an address; empty matches all
 }
 
 const maxFaultCount = 1_000_000
@@ -46,78 +38,78 @@ func (f Fault) validate() error {
 		return fmt.Errorf("count is %d, expected 1 to %d", f.Count, maxFaultCount)
 	}
 	if f.Kind == faultRefuse && f.Match != "" {
-		return fmt.Errorf("match is %q, but %s strikes before any address is known: leave match out", f.Match, faultRefuse)
+		return fmt.Errorf("%s does not support match: it occurs before any address is sent", faultRefuse)
 	}
 	return nil
 }
 
-// faults are those asked for and not used up, in order.
+// faults holds the active faults, oldest first.
 type faults struct {
 	mu       sync.Mutex
-	armed    []Fault
+	active   []Fault
 	hanging  int
-	released chan struct{} // closed to let the hanging go on
+	released chan struct{} // closed to resume hanging requests
 }
 
 func newFaults() *faults { return &faults{released: make(chan struct{})} }
 
-func (f *faults) arm(fault Fault) {
+func (f *faults) add(fault Fault) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.armed = append(f.armed, fault)
+	f.active = append(f.active, fault)
 }
 
-// strike uses up one of the first fault of a kind that matches an address.
-func (f *faults) strike(kind string, addresses ...string) bool {
+// trigger reports whether a fault of this kind applies to any of the addresses, and decrements its count.
+func (f *faults) trigger(kind string, addresses ...string) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return f.use(kind, addresses)
+	return f.triggerLocked(kind, addresses)
 }
 
-func (f *faults) use(kind string, addresses []string) bool {
-	for i := range f.armed {
-		fault := &f.armed[i]
-		if fault.Kind != kind || (fault.Match != "" && !slices.ContainsFunc(addresses, func(a string) bool { return containsFold(a, fault.Match) })) {
+func (f *faults) triggerLocked(kind string, addresses []string) bool {
+	for i := range f.active {
+		fault := &f.active[i]
+		if fault.Kind != kind || (fault.Match != "" && !anyContainsFold(addresses, fault.Match)) {
 			continue
 		}
 		if fault.Count--; fault.Count == 0 {
-			f.armed = slices.Delete(f.armed, i, i+1)
+			f.active = slices.Delete(f.active, i, i+1)
 		}
 		return true
 	}
 	return false
 }
 
-// strikeHang is strike for faultHang: the returned channel, if any, is closed
-// when the message may go on. Call unhang after it.
-func (f *faults) strikeHang(addresses ...string) <-chan struct{} {
+// startHang triggers faultHang, or returns nil if none applies.
+// The caller waits for the channel to close and then calls endHang.
+func (f *faults) startHang(addresses ...string) <-chan struct{} {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if !f.use(faultHang, addresses) {
+	if !f.triggerLocked(faultHang, addresses) {
 		return nil
 	}
 	f.hanging++
 	return f.released
 }
 
-func (f *faults) unhang() {
+func (f *faults) endHang() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.hanging--
 }
 
-// clear disarms all and releases what hangs.
+// clear removes all faults and resumes hanging requests.
 func (f *faults) clear() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.armed = nil
+	f.active = nil
 	close(f.released)
 	f.released = make(chan struct{})
 }
 
-// state is a copy of what is armed, and how many messages hang.
+// state returns the active faults and the number of hanging requests.
 func (f *faults) state() ([]Fault, int) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return slices.Clone(f.armed), f.hanging
+	return slices.Clone(f.active), f.hanging
 }

@@ -11,13 +11,12 @@ import (
 	"net/smtp"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/PuerkitoBio/goquery"
 	"github.com/stretchr/testify/require"
 )
 
-// inbox is a running server and both its doors.
+// inbox is a running server with its SMTP and HTTP addresses.
 type inbox struct {
 	*Server
 	t    *testing.T
@@ -38,21 +37,17 @@ func startInbox(t *testing.T, c Config) *inbox {
 	t.Cleanup(func() {
 		web.Close()
 		require.NoError(t, server.Close())
-		select {
-		case err := <-served:
-			require.NoError(t, err)
-		case <-time.After(10 * time.Second):
-			t.Error("ServeSMTP does not return after Close")
-		}
+		require.NoError(t, <-served)
 	})
 	return &inbox{Server: server, t: t, smtp: l.Addr().String(), web: web.URL}
 }
 
-func mail(subject, messageID string) string {
-	return "From: Shop <shop@example.com>\r\nTo: ada@example.com\r\nSubject: " + subject + "\r\nMessage-ID: <" + messageID + ">\r\n\r\nHello\r\n"
+func rawMessage(subject, messageID string) string {
+	return "From: Shop <shop@example.com>\r\nTo: ada@example.com\r\n" +
+		"Subject: " + subject + "\r\nMessage-ID: <" + messageID + ">\r\n\r\nHello\r\n"
 }
 
-// send delivers a message as it is, by a client of the standard library.
+// send delivers raw over SMTP, to ada@example.com by default.
 func (i *inbox) send(raw string, to ...string) error {
 	if len(to) == 0 {
 		to = []string{"ada@example.com"}
@@ -72,42 +67,41 @@ func (i *inbox) request(method, path, body string, header ...string) *http.Respo
 	for n := 0; n+1 < len(header); n += 2 {
 		r.Header.Set(header[n], header[n+1])
 	}
-	client := &http.Client{CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
-	answer, err := client.Do(r)
+	resp, err := http.DefaultTransport.RoundTrip(r) // Do not follow redirects.
 	require.NoError(i.t, err)
-	content, err := io.ReadAll(answer.Body)
+	content, err := io.ReadAll(resp.Body)
 	require.NoError(i.t, err)
-	require.NoError(i.t, answer.Body.Close())
-	answer.Body = io.NopCloser(bytes.NewReader(content))
-	return answer
+	require.NoError(i.t, resp.Body.Close())
+	resp.Body = io.NopCloser(bytes.NewReader(content))
+	return resp
 }
 
-func body(t *testing.T, answer *http.Response) string {
+func body(t *testing.T, resp *http.Response) string {
 	t.Helper()
-	content, err := io.ReadAll(answer.Body)
+	content, err := io.ReadAll(resp.Body)
 	require.NoError(t, err)
 	return string(content)
 }
 
-type listAnswer struct {
+type listResponse struct {
 	Total    int          `json:"total"`
 	Messages []apiMessage `json:"messages"`
 }
 
 func get[T any](i *inbox, path string) T {
 	i.t.Helper()
-	answer := i.request("GET", path, "")
-	require.Equal(i.t, http.StatusOK, answer.StatusCode, path)
-	require.Equal(i.t, "application/json", answer.Header.Get("Content-Type"))
+	resp := i.request("GET", path, "")
+	require.Equal(i.t, http.StatusOK, resp.StatusCode, path)
+	require.Equal(i.t, "application/json", resp.Header.Get("Content-Type"))
 	var v T
-	require.NoError(i.t, json.NewDecoder(answer.Body).Decode(&v))
+	require.NoError(i.t, json.NewDecoder(resp.Body).Decode(&v))
 	return v
 }
 
 func (i *inbox) subjects(path string) []string {
 	i.t.Helper()
 	found := []string{}
-	for _, m := range get[listAnswer](i, path).Messages {
+	for _, m := range get[listResponse](i, path).Messages {
 		found = append(found, m.Subject)
 	}
 	return found
@@ -115,16 +109,15 @@ func (i *inbox) subjects(path string) []string {
 
 func (i *inbox) page(path string) *goquery.Document {
 	i.t.Helper()
-	answer := i.request("GET", path, "")
-	require.Equal(i.t, http.StatusOK, answer.StatusCode, path)
-	doc, err := goquery.NewDocumentFromReader(answer.Body)
+	resp := i.request("GET", path, "")
+	require.Equal(i.t, http.StatusOK, resp.StatusCode, path)
+	doc, err := goquery.NewDocumentFromReader(resp.Body)
 	require.NoError(i.t, err)
 	return doc
 }
 
-// visible is the text of a selection, with one space for any white space and
-// between elements.
-func visible(s *goquery.Selection) string {
+// visibleText returns the words in s, separated by single spaces.
+func visibleText(s *goquery.Selection) string {
 	var found []string
 	var walk func(*goquery.Selection)
 	walk = func(s *goquery.Selection) {
@@ -139,8 +132,8 @@ func visible(s *goquery.Selection) string {
 	return strings.Join(found, " ")
 }
 
-func (i *inbox) arm(fault string) {
+func (i *inbox) addFault(fault string) {
 	i.t.Helper()
-	answer := i.request("POST", "/api/faults", fault)
-	require.Equal(i.t, http.StatusCreated, answer.StatusCode, body(i.t, answer))
+	resp := i.request("POST", "/api/faults", fault)
+	require.Equal(i.t, http.StatusCreated, resp.StatusCode, body(i.t, resp))
 }

@@ -9,30 +9,29 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 	"syscall"
 )
 
-// journal is a file of records, only ever appended to. A record is one line of
-// JSON, the message as received, and a line break, so that it can be read with
-// any pager:
+// journal is an append-only file. Each record is a line of JSON, the raw message and a newline:
 //
 //	{"id":7,"time":"…","from":"shop@example.com","to":["a@example.com"],"size":1234}
 //	<1234 bytes>
 //
-// or, after all messages were deleted, the single line {"next":8}.
+// Clearing the inbox replaces the contents with a marker such as {"next":8}.
 type journal struct {
 	file *os.File
 	end  int64
 }
 
-// next is the record that a cleared journal begins with.
-type next struct {
+// clearMarker preserves the next ID when the journal is cleared.
+type clearMarker struct {
 	Next int64 `json:"next"`
 }
 
-func openJournal(path string, log *slog.Logger, b *box) (*journal, error) {
+func openJournal(path string, log *slog.Logger, s *store) (*journal, error) {
 	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
-		return nil, fmt.Errorf("mailsim: making directory of journal: %w", err)
+		return nil, fmt.Errorf("mailsim: creating journal directory: %w", err)
 	}
 	file, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {
@@ -40,50 +39,54 @@ func openJournal(path string, log *slog.Logger, b *box) (*journal, error) {
 	}
 	if err := syscall.Flock(int(file.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
 		file.Close()
-		return nil, fmt.Errorf("mailsim: journal %s is in use by another process (%w): stop that one or give another file", path, err)
+		return nil, fmt.Errorf("mailsim: journal %s is in use by another process: %w", path, err)
 	}
 	j := &journal{file: file}
-	if err := j.replay(b); err != nil {
+	if err := j.replay(s); err != nil {
 		_ = j.close()
 		return nil, fmt.Errorf("mailsim: reading journal %s: %w", path, err)
 	}
-	// What is left is the beginning of a record whose sender got no answer.
+
+	// A crash can leave a partial record. It was never acknowledged, so it is safe to drop.
 	if info, err := file.Stat(); err == nil && info.Size() > j.end {
-		log.Warn("dropped a record that was cut short", "journal", path, "bytes", info.Size()-j.end)
+		log.Warn("dropping partial record", "journal", path, "bytes", info.Size()-j.end)
 		if err := file.Truncate(j.end); err != nil {
 			_ = j.close()
-			return nil, fmt.Errorf("mailsim: cutting journal %s to its last whole record: %w", path, err)
+			return nil, fmt.Errorf("mailsim: truncating journal %s: %w", path, err)
 		}
 	}
 	return j, nil
 }
 
-// replay reads the whole records into b and leaves end behind the last.
-func (j *journal) replay(b *box) error {
+func (j *journal) corrupt(reason string) error {
+	return fmt.Errorf("corrupt record at byte %d: %s; delete the file to start with an empty inbox", j.end, reason)
+}
+
+// replay loads all complete records into s and sets j.end to the end of the last one.
+func (j *journal) replay(s *store) error {
 	r := bufio.NewReaderSize(j.file, 1<<20)
 	for {
 		line, err := r.ReadBytes('\n')
 		if errors.Is(err, io.EOF) {
-			return nil // nothing, or a line cut short
+			return nil
 		}
 		if err != nil {
 			return err
 		}
 		var record struct {
 			envelope
-			next
+			clearMarker
 		}
 		if err := json.Unmarshal(line, &record); err != nil {
-			return fmt.Errorf("record at byte %d is damaged: %w; move the file away to start with an empty inbox", j.end, err)
+			return j.corrupt(err.Error())
 		}
 		if record.Next > 0 {
-			b.forget(record.Next)
+			s.reset(record.Next)
 			j.end += int64(len(line))
 			continue
 		}
-		if record.ID < b.nextID || record.Size < 0 || record.Size > MaxMessageBytes {
-			return fmt.Errorf("record at byte %d is damaged: id %d of %d bytes cannot be; move the file away to start with an empty inbox",
-				j.end, record.ID, record.Size)
+		if record.ID < s.nextID || record.Size < 0 || record.Size > MaxMessageBytes {
+			return j.corrupt("invalid ID or size")
 		}
 		raw := make([]byte, record.Size+1)
 		if _, err := io.ReadFull(r, raw); errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
@@ -92,25 +95,23 @@ func (j *journal) replay(b *box) error {
 			return err
 		}
 		if raw[record.Size] != '\n' {
-			return fmt.Errorf("record at byte %d is damaged: its end is not where its size says; move the file away to start with an empty inbox", j.end)
+			return j.corrupt("size does not match content")
 		}
-		b.recall(record.envelope, j.end+int64(len(line)), raw[:record.Size])
+		s.restore(record.envelope, j.end+int64(len(line)), raw[:record.Size])
 		j.end += int64(len(line)) + record.Size + 1
 	}
 }
 
-// append writes one record and returns where the message in it begins. The
-// write reaches the kernel, so a killed process loses nothing; it is not
-// synced, since a power cut is not what this server is asked to survive.
+// append writes a record and returns the offset of its raw message.
+// It does not fsync: the journal survives a process crash, but not a power failure.
 func (j *journal) append(env envelope, raw []byte) (int64, error) {
 	line, err := json.Marshal(env)
 	if err != nil {
 		return 0, err
 	}
-	record := make([]byte, 0, len(line)+len(raw)+2)
-	record = append(append(append(append(record, line...), '\n'), raw...), '\n')
+	record := slices.Concat(line, []byte("\n"), raw, []byte("\n"))
 	if _, err := j.file.WriteAt(record, j.end); err != nil {
-		_ = j.file.Truncate(j.end) // half a record must not precede the next
+		_ = j.file.Truncate(j.end) // Remove the partial record.
 		return 0, err
 	}
 	offset := j.end + int64(len(line)) + 1
@@ -126,9 +127,8 @@ func (j *journal) read(offset, size int64) ([]byte, error) {
 	return raw, nil
 }
 
-// clear empties the file but for the next id.
 func (j *journal) clear(nextID int64) error {
-	line, err := json.Marshal(next{Next: nextID})
+	line, err := json.Marshal(clearMarker{Next: nextID})
 	if err != nil {
 		return err
 	}
@@ -141,6 +141,6 @@ func (j *journal) clear(nextID int64) error {
 }
 
 func (j *journal) close() error {
-	_ = syscall.Flock(int(j.file.Fd()), syscall.LOCK_UN) // a child being forked may hold the file a little longer
+	_ = syscall.Flock(int(j.file.Fd()), syscall.LOCK_UN) // A child between fork and exec shares the descriptor.
 	return j.file.Close()
 }

@@ -2,6 +2,7 @@ package mailsim
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -12,16 +13,17 @@ import (
 	"github.com/emersion/go-message/charset"
 )
 
-// A message may be hostile: nesting and parts beyond these are not looked at.
+// Limits on parsing untrusted messages.
 const (
-	maxDepth = 8
-	maxParts = 100
+	maxHeaderBytes = 256 << 10
+	maxDepth       = 8
+	maxParts       = 100
 )
 
 // header is one header field, unfolded and decoded (RFC 2047).
 type header struct{ Name, Value string }
 
-// part is what is neither the text nor the HTML.
+// part is a MIME part other than the text and HTML bodies, such as an attachment.
 type part struct {
 	Name string
 	Type string
@@ -29,60 +31,47 @@ type part struct {
 	body []byte
 }
 
-// content is a message taken apart.
+// content is a parsed message.
 type content struct {
 	Headers  []header
 	Text     string
 	HTML     string
 	Parts    []part
-	Problems []string // what could not be read as it should, for people
+	Problems []string // parse errors
 }
 
-var words = &mime.WordDecoder{CharsetReader: charset.Reader}
+var wordDecoder = &mime.WordDecoder{CharsetReader: charset.Reader}
 
-// summarise reads what the list shows.
-func summarise(env envelope, raw []byte) summary {
+func summarize(env envelope, raw []byte) summary {
 	s := summary{envelope: env}
 	for _, h := range readHeaders(raw) {
 		switch strings.ToLower(h.Name) {
 		case "subject":
-			s.Subject = first(s.Subject, short(h.Value))
+			s.Subject = cmp.Or(s.Subject, truncate(h.Value))
 		case "message-id":
-			s.MessageID = first(s.MessageID, short(bareID(h.Value)))
+			s.MessageID = cmp.Or(s.MessageID, truncate(bareID(h.Value)))
 		case "x-entity-ref-id":
-			s.EntityRef = first(s.EntityRef, short(bareID(h.Value)))
+			s.EntityRef = cmp.Or(s.EntityRef, truncate(bareID(h.Value)))
 		case "from":
-			s.HeaderFrom = first(s.HeaderFrom, short(h.Value))
+			s.HeaderFrom = cmp.Or(s.HeaderFrom, truncate(h.Value))
 		case "to":
-			s.HeaderTo = first(s.HeaderTo, short(h.Value))
+			s.HeaderTo = cmp.Or(s.HeaderTo, truncate(h.Value))
 		case "date":
-			s.Date = first(s.Date, short(h.Value))
+			s.Date = cmp.Or(s.Date, truncate(h.Value))
 		}
 	}
 	return s
 }
 
-// short keeps a header that is far longer than any honest one out of the lists.
-func short(text string) string {
-	const most = 2000
-	if len(text) <= most {
+func truncate(text string) string {
+	const limit = 2000
+	if len(text) <= limit {
 		return text
 	}
-	return strings.ToValidUTF8(text[:most], "") + "…"
+	return strings.ToValidUTF8(text[:limit], "") + "…"
 }
 
-func first(a, b string) string {
-	if a != "" {
-		return a
-	}
-	return b
-}
-
-// maxHeaderBytes is how far headers are read; a message may be nothing else.
-const maxHeaderBytes = 256 << 10
-
-// readHeaders is lenient: a line that is no header is passed over, so that the
-// inbox shows what it can of any message. Contents are always valid UTF-8.
+// readHeaders returns a message's headers as valid UTF-8. It skips malformed lines.
 func readHeaders(raw []byte) []header {
 	raw = raw[:min(len(raw), maxHeaderBytes)]
 	var names []string
@@ -106,19 +95,19 @@ func readHeaders(raw []byte) []header {
 	headers := make([]header, len(names))
 	for i, name := range names {
 		headers[i] = header{Name: name, Value: strings.TrimSpace(strings.Join(folded[i], " "))}
-		if decoded, err := words.DecodeHeader(headers[i].Value); err == nil {
+		if decoded, err := wordDecoder.DecodeHeader(headers[i].Value); err == nil {
 			headers[i].Value = strings.ToValidUTF8(decoded, "�")
 		}
 	}
 	return headers
 }
 
-// parse takes a message apart for its page.
+// parse decodes as much of a message as it can, and records errors in Problems.
 func parse(raw []byte) content {
 	c := content{Headers: readHeaders(raw)}
 	entity, err := message.Read(bytes.NewReader(raw))
 	if entity == nil {
-		c.Problems = append(c.Problems, fmt.Sprintf("not readable as MIME: %v", err))
+		c.Problems = append(c.Problems, fmt.Sprintf("invalid MIME: %v", err))
 		_, body, _ := bytes.Cut(bytes.ReplaceAll(raw, []byte("\r\n"), []byte("\n")), []byte("\n\n"))
 		c.Text = strings.ToValidUTF8(string(body), "�")
 		return c
@@ -127,29 +116,26 @@ func parse(raw []byte) content {
 	return c
 }
 
-// walk collects the parts below entity; err is what came with it.
+// walk collects the parts of entity. err is the nonfatal error from reading it, if any.
 func (c *content) walk(entity *message.Entity, err error, depth int) {
-	if err != nil {
-		c.problem(err)
-	}
+	c.addProblem(err)
 	if reader := entity.MultipartReader(); reader != nil && depth < maxDepth {
 		for len(c.Parts) < maxParts {
 			child, err := reader.NextPart()
 			if child == nil {
 				if !errors.Is(err, io.EOF) {
-					c.problem(err)
+					c.addProblem(err)
 				}
 				return
 			}
 			c.walk(child, err, depth+1)
 		}
-		c.problem(fmt.Errorf("more than %d parts", maxParts))
+		c.addProblem(fmt.Errorf("more than %d parts", maxParts))
 		return
 	}
+
 	body, err := io.ReadAll(io.LimitReader(entity.Body, MaxMessageBytes))
-	if err != nil {
-		c.problem(err)
-	}
+	c.addProblem(err)
 	kind, params, _ := entity.Header.ContentType()
 	disposition, named, _ := entity.Header.ContentDisposition()
 	inline := disposition != "attachment"
@@ -159,12 +145,12 @@ func (c *content) walk(entity *message.Entity, err error, depth int) {
 	case inline && (kind == "text/plain" || kind == "") && c.Text == "":
 		c.Text = strings.ToValidUTF8(string(body), "�")
 	default:
-		name := first(named["filename"], params["name"])
+		name := cmp.Or(named["filename"], params["name"])
 		c.Parts = append(c.Parts, part{Name: strings.ToValidUTF8(name, "�"), Type: kind, Size: len(body), body: body})
 	}
 }
 
-func (c *content) problem(err error) {
+func (c *content) addProblem(err error) {
 	if len(c.Problems) < 5 && err != nil {
 		c.Problems = append(c.Problems, strings.ToValidUTF8(err.Error(), "�"))
 	}

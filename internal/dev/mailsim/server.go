@@ -1,10 +1,10 @@
-// Package mailsim is a local SMTP server that keeps every message and shows it
-// on a page. It takes mail by HTTP too, in the manner of Resend's API. It stands for the mail provider in the demo and in tests: whether
-// a receipt was sent once is asked here, from outside, and it misbehaves on
-// demand the way a network does (see Fault).
+// Package mailsim simulates an email provider for the demo and for tests. It accepts messages over SMTP and a
+// subset of Resend's HTTP API, shows them in a web inbox and never forwards them. Tests use its JSON API to count
+// deliveries and inject faults.
 package mailsim
 
 import (
+	"embed"
 	"fmt"
 	"log/slog"
 	"net"
@@ -16,46 +16,40 @@ import (
 	"github.com/emersion/go-smtp"
 )
 
-// MaxMessageBytes is the largest message that is accepted; a larger one is
-// answered with 552, as RFC 1870 asks.
+// MaxMessageBytes is the message size limit. Larger messages get SMTP 552 (RFC 1870) or HTTP 413.
 const MaxMessageBytes = 10 << 20
 
-// Config says where the mail is kept and how the inbox is reached.
+// Config configures a Server. All fields are optional.
 type Config struct {
-	// Journal is the file that keeps the messages over a restart. It is made
-	// if missing and belongs to one process at a time. Empty keeps the
-	// messages in memory.
+	// Journal is the file that persists messages. The server creates and locks it. Empty means memory only.
 	Journal string
 
-	// PublicURL is the origin under which browsers reach Handler, such as
-	// http://127.0.0.1:8025. It makes the links in the JSON answers absolute.
+	// PublicURL is the origin of links in JSON responses, such as http://127.0.0.1:8025.
 	PublicURL string
 
-	// Logger gets a line for each message; nil discards them.
+	// Logger logs each message. Nil disables logging.
 	Logger *slog.Logger
 
 	// Now is the clock; nil means time.Now.
 	Now func() time.Time
 }
 
-// Server takes mail by SMTP and shows it by HTTP.
+// Server is a mail simulator. It is safe for concurrent use.
 type Server struct {
-	log    *slog.Logger
-	now    func() time.Time
-	public string
-	box    *box
-	faults *faults
-	smtp   *smtp.Server
-	// inFlight are the requests of POST /emails that are under way.
-	inFlight inFlight
+	log       *slog.Logger
+	now       func() time.Time
+	publicURL string
+	store     *store
+	faults    *faults
+	smtp      *smtp.Server
+	inFlight  sync.Map // idempotency keys of requests in progress
 
 	mu        sync.Mutex
 	closed    bool
 	listeners []net.Listener
 }
 
-// New opens the journal and reads what is in it. A record that a crash cut
-// short at the end is dropped: its sender was never told that it is kept.
+// New returns a server with the messages from the journal loaded.
 func New(c Config) (*Server, error) {
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)
@@ -63,15 +57,16 @@ func New(c Config) (*Server, error) {
 	if c.Now == nil {
 		c.Now = time.Now
 	}
-	public, err := origin(c.PublicURL)
+	publicURL, err := origin(c.PublicURL)
 	if err != nil {
 		return nil, err
 	}
-	box, err := openBox(c.Journal, c.Logger)
+	store, err := openStore(c.Journal, c.Logger)
 	if err != nil {
 		return nil, err
 	}
-	s := &Server{log: c.Logger, now: c.Now, public: public, box: box, faults: newFaults(), inFlight: inFlight{keys: map[string]bool{}}}
+
+	s := &Server{log: c.Logger, now: c.Now, publicURL: publicURL, store: store, faults: newFaults()}
 	s.smtp = smtp.NewServer(smtp.BackendFunc(s.newSession))
 	s.smtp.Domain = "inbox.localhost"
 	s.smtp.MaxMessageBytes = MaxMessageBytes
@@ -95,7 +90,7 @@ func origin(text string) (string, error) {
 	return u.Scheme + "://" + u.Host, nil
 }
 
-// ServeSMTP takes mail on l until Close, after which it returns nil.
+// ServeSMTP accepts connections on l. It returns nil after Close.
 func (s *Server) ServeSMTP(l net.Listener) error {
 	s.mu.Lock()
 	if s.closed {
@@ -110,11 +105,10 @@ func (s *Server) ServeSMTP(l net.Listener) error {
 	if s.closed {
 		return nil
 	}
-	return fmt.Errorf("mailsim: taking mail on %s: %w", l.Addr(), err)
+	return fmt.Errorf("mailsim: serving SMTP on %s: %w", l.Addr(), err)
 }
 
-// Close ends all SMTP connections and closes the journal. Messages that were
-// answered with 250 are in it.
+// Close closes all SMTP connections and the journal.
 func (s *Server) Close() error {
 	s.mu.Lock()
 	if s.closed {
@@ -129,8 +123,66 @@ func (s *Server) Close() error {
 		_ = l.Close()
 	}
 	_ = s.smtp.Close()
-	return s.box.close()
+	return s.store.close()
 }
 
-// Handler serves the page and the JSON interface.
-func (s *Server) Handler() http.Handler { return s.routes() }
+//go:embed assets
+var assetFiles embed.FS
+
+// Content security policies. Messages are untrusted: they get an opaque origin, no scripts and no remote resources.
+const (
+	pagePolicy = "default-src 'none'; style-src 'self'; script-src 'self'; img-src 'self'; connect-src 'self'; " +
+		"frame-src 'self'; form-action 'self'; base-uri 'none'; frame-ancestors 'none'"
+	messagePolicy = "sandbox allow-popups allow-popups-to-escape-sandbox; default-src 'none'; " +
+		"style-src 'unsafe-inline'; img-src data:; font-src data:; form-action 'none'; base-uri 'none'; " +
+		"frame-ancestors 'self'"
+)
+
+// Handler serves the inbox pages, the JSON API and the Resend API.
+func (s *Server) Handler() http.Handler {
+	mux := http.NewServeMux()
+	mux.HandleFunc("GET /{$}", s.showList)
+	mux.HandleFunc("GET /messages/{id}", s.showMessage)
+	mux.HandleFunc("GET /messages/{id}/html", s.serveHTML)
+	mux.HandleFunc("GET /messages/{id}/raw", s.serveRaw)
+	mux.HandleFunc("GET /messages/{id}/parts/{n}", s.servePart)
+	mux.HandleFunc("POST /clear", s.postClear)
+	mux.HandleFunc("POST /faults", s.postFault)
+	mux.HandleFunc("POST /faults/clear", s.postClearFaults)
+	mux.Handle("GET /assets/", http.FileServerFS(assetFiles))
+	mux.HandleFunc("/", s.showNotFound)
+
+	mux.HandleFunc("GET /healthz", s.apiHealth)
+	mux.HandleFunc("GET /api/messages", s.apiList)
+	mux.HandleFunc("GET /api/messages/{id}", s.apiGet)
+	mux.HandleFunc("DELETE /api/messages", s.apiClear)
+	mux.HandleFunc("GET /api/faults", s.apiFaults)
+	mux.HandleFunc("POST /api/faults", s.apiAddFault)
+	mux.HandleFunc("DELETE /api/faults", s.apiClearFaults)
+	mux.HandleFunc("/api/", s.apiNotFound)
+
+	mux.HandleFunc("POST /emails", s.resendSend)
+	mux.HandleFunc("GET /emails/{id}", s.resendGet)
+
+	// Block CSRF from other sites open in the developer's browser.
+	guard := http.NewCrossOriginProtection()
+	if s.publicURL != "" {
+		if err := guard.AddTrustedOrigin(s.publicURL); err != nil {
+			s.log.Warn("public URL is not usable as an origin", "url", s.publicURL, "error", err)
+		}
+	}
+	return guard.Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		h := w.Header()
+		h.Set("Content-Security-Policy", pagePolicy)
+		h.Set("X-Content-Type-Options", "nosniff")
+		h.Set("Referrer-Policy", "no-referrer")
+		h.Set("Cross-Origin-Opener-Policy", "same-origin")
+		h.Set("Cache-Control", "no-cache")
+		limit := int64(64 << 10)
+		if r.URL.Path == "/emails" {
+			limit = MaxMessageBytes
+		}
+		r.Body = http.MaxBytesReader(w, r.Body, limit)
+		mux.ServeHTTP(w, r)
+	}))
+}

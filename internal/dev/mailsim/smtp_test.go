@@ -17,19 +17,23 @@ import (
 	gomail "github.com/wneessen/go-mail"
 )
 
-func TestReceive_KeepsMessageAsItCame(t *testing.T) {
+func TestSMTP_PreservesRawMessage(t *testing.T) {
 	t.Parallel()
 	at := time.Date(2026, 11, 30, 12, 0, 0, 123456000, time.UTC)
 	i := startInbox(t, Config{PublicURL: "http://mail.example/", Now: func() time.Time { return at }})
-	raw := "Subject: =?utf-8?q?Re=C3=A7u?= =?iso-8859-1?q?_n=B0?= 7\r\nMessage-ID: <a.b@c>\r\nFrom: =?utf-8?b?w4lsaXNl?= <e@example.com>\r\n" +
-		"To: ada@example.com,\r\n\tgrace@example.com\r\nDate: Mon, 30 Nov 2026 12:00:00 +0000\r\n\r\n.dot\r\n..two\r\n\x00\xff byte\r\n"
+	raw := "Subject: =?utf-8?q?Re=C3=A7u?= =?iso-8859-1?q?_n=B0?= 7\r\nMessage-ID: <a.b@c>\r\n" +
+		"From: =?utf-8?b?w4lsaXNl?= <e@example.com>\r\nTo: ada@example.com,\r\n\tgrace@example.com\r\n" +
+		"Date: Mon, 30 Nov 2026 12:00:00 +0000\r\n\r\n.dot\r\n..two\r\n\x00\xff byte\r\n"
 	i.mustSend(raw, "ada@example.com", "hidden@example.com")
 
-	list := get[listAnswer](i, "/api/messages")
+	list := get[listResponse](i, "/api/messages")
 	require.Equal(t, 1, list.Total)
-	require.Equal(t, apiMessage{ID: 1, ReceivedAt: at, From: "shop@example.com", To: []string{"ada@example.com", "hidden@example.com"},
-		Subject: "Reçu n° 7", MessageID: "a.b@c", HeaderFrom: "Élise <e@example.com>", HeaderTo: "ada@example.com, grace@example.com",
-		Date: "Mon, 30 Nov 2026 12:00:00 +0000", Size: int64(len(raw)), Deliveries: 1, URL: "http://mail.example/messages/1"}, list.Messages[0])
+	require.Equal(t, apiMessage{
+		ID: 1, ReceivedAt: at, From: "shop@example.com", To: []string{"ada@example.com", "hidden@example.com"},
+		Subject: "Reçu n° 7", MessageID: "a.b@c", Date: "Mon, 30 Nov 2026 12:00:00 +0000",
+		HeaderFrom: "Élise <e@example.com>", HeaderTo: "ada@example.com, grace@example.com",
+		Size: int64(len(raw)), Deliveries: 1, URL: "http://mail.example/messages/1",
+	}, list.Messages[0])
 
 	download := i.request("GET", "/messages/1/raw", "")
 	require.Equal(t, raw, body(t, download), "byte for byte")
@@ -37,7 +41,7 @@ func TestReceive_KeepsMessageAsItCame(t *testing.T) {
 	require.Equal(t, `attachment; filename=message-1.eml`, download.Header.Get("Content-Disposition"))
 }
 
-func TestReceive_TakesMailOfGoMailApart(t *testing.T) {
+func TestSMTP_ParsesMultipartMessage(t *testing.T) {
 	t.Parallel()
 	i := startInbox(t, Config{})
 	msg := gomail.NewMsg()
@@ -57,7 +61,7 @@ func TestReceive_TakesMailOfGoMailApart(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, client.DialAndSendWithContext(context.Background(), msg))
 
-	full := get[apiFull](i, "/api/messages/1")
+	full := get[apiMessageDetail](i, "/api/messages/1")
 	require.Equal(t, "Receipt – 領収書", full.Subject)
 	require.Equal(t, "receipt.1@once.example", full.MessageID)
 	require.Contains(t, full.HeaderFrom, "Once ✉")
@@ -72,60 +76,57 @@ func TestReceive_TakesMailOfGoMailApart(t *testing.T) {
 	require.Contains(t, part.Header.Get("Content-Disposition"), "attachment")
 }
 
-func TestReceive_TooLarge(t *testing.T) {
+func TestSMTP_RejectsOversizedMessage(t *testing.T) {
 	t.Parallel()
 	i := startInbox(t, Config{})
-	over := mail("large", "l@x") + strings.Repeat(strings.Repeat("x", 98)+"\r\n", MaxMessageBytes/100)
-	err := i.send(over)
-	var answer *textproto.Error
-	require.ErrorAs(t, err, &answer)
-	require.Equal(t, 552, answer.Code)
-	require.Zero(t, get[listAnswer](i, "/api/messages").Total)
+	over := rawMessage("large", "l@x") + strings.Repeat(strings.Repeat("x", 98)+"\r\n", MaxMessageBytes/100)
+	require.Equal(t, 552, smtpCode(t, i.send(over)))
+	require.Zero(t, get[listResponse](i, "/api/messages").Total)
 
-	// A sender that says the size first is told before it sends.
+	// A declared size is rejected before DATA.
 	c, err := textproto.Dial("tcp", i.smtp)
 	require.NoError(t, err)
 	defer c.Close()
 	for _, step := range []struct {
-		say  string
-		want int
+		command string
+		want    int
 	}{{"", 220}, {"EHLO x", 250}, {fmt.Sprintf("MAIL FROM:<a@b.c> SIZE=%d", MaxMessageBytes+1), 552}} {
-		if step.say != "" {
-			require.NoError(t, c.PrintfLine("%s", step.say))
+		if step.command != "" {
+			require.NoError(t, c.PrintfLine("%s", step.command))
 		}
 		_, _, err := c.ReadResponse(step.want)
 		require.NoError(t, err)
 	}
 
-	under := mail("fits", "f@x") + strings.Repeat(strings.Repeat("x", 98)+"\r\n", 10_000)
+	under := rawMessage("fits", "f@x") + strings.Repeat(strings.Repeat("x", 98)+"\r\n", 10_000)
 	i.mustSend(under)
 	require.Equal(t, []string{"fits"}, i.subjects("/api/messages"))
 }
 
-func TestReceive_OddMessagesAreKeptAndShown(t *testing.T) {
+func TestSMTP_AcceptsMalformedMessages(t *testing.T) {
 	t.Parallel()
 	i := startInbox(t, Config{})
-	odd := map[string]string{
-		"no headers":           "just text\r\nmore\r\n",
-		"empty":                "",
-		"headers only":         "Subject: x\r\n\r\n",
-		"broken header":        "Subject: x\r\nthis is no header\r\n\r\nbody\r\n",
-		"unknown charset":      "Content-Type: text/plain; charset=klingon\r\n\r\nbody\r\n",
-		"unknown encoding":     "Content-Transfer-Encoding: rot13\r\n\r\nbody\r\n",
-		"broken base64":        "Content-Type: text/plain\r\nContent-Transfer-Encoding: base64\r\n\r\n!!!!\r\n",
-		"no boundary":          "Content-Type: multipart/mixed\r\n\r\nbody\r\n",
-		"unfinished multipart": "Content-Type: multipart/mixed; boundary=b\r\n\r\n--b\r\nContent-Type: text/plain\r\n\r\nhalf",
-		"bad encoded word":     "Subject: =?utf-8?q?=ZZ?= =?x?y?z?=\r\n\r\n",
-		"invalid UTF-8":        "Subject: \xff\xfe\r\nTo: \xc3(\r\n\r\n\xff\r\n",
-		"header bomb":          strings.Repeat("X: y\r\n", 5_000) + "\r\nbody\r\n",
+	malformed := map[string]string{
+		"no headers":       "just text\r\nmore\r\n",
+		"empty":            "",
+		"headers only":     "Subject: x\r\n\r\n",
+		"broken header":    "Subject: x\r\nthis is no header\r\n\r\nbody\r\n",
+		"unknown charset":  "Content-Type: text/plain; charset=klingon\r\n\r\nbody\r\n",
+		"unknown encoding": "Content-Transfer-Encoding: rot13\r\n\r\nbody\r\n",
+		"broken base64":    "Content-Type: text/plain\r\nContent-Transfer-Encoding: base64\r\n\r\n!!!!\r\n",
+		"no boundary":      "Content-Type: multipart/mixed\r\n\r\nbody\r\n",
+		"truncated":        "Content-Type: multipart/mixed; boundary=b\r\n\r\n--b\r\nContent-Type: text/plain\r\n\r\nx",
+		"bad encoded word": "Subject: =?utf-8?q?=ZZ?= =?x?y?z?=\r\n\r\n",
+		"invalid UTF-8":    "Subject: \xff\xfe\r\nTo: \xc3(\r\n\r\n\xff\r\n",
+		"header bomb":      strings.Repeat("X: y\r\n", 5_000) + "\r\nbody\r\n",
 	}
-	for name, raw := range odd {
+	for name, raw := range malformed {
 		require.NoError(t, i.send(raw), name)
 	}
-	list := get[listAnswer](i, "/api/messages")
-	require.Equal(t, len(odd), list.Total)
+	list := get[listResponse](i, "/api/messages")
+	require.Equal(t, len(malformed), list.Total)
 	for _, m := range list.Messages {
-		get[apiFull](i, fmt.Sprintf("/api/messages/%d", m.ID))
+		get[apiMessageDetail](i, fmt.Sprintf("/api/messages/%d", m.ID))
 		for _, view := range []string{"html", "text", "headers", "raw"} {
 			i.page(fmt.Sprintf("/messages/%d?view=%s", m.ID, view))
 		}
@@ -133,25 +134,26 @@ func TestReceive_OddMessagesAreKeptAndShown(t *testing.T) {
 	i.page("/")
 }
 
-func TestReceive_ManySendersAtOnce(t *testing.T) {
+func TestSMTP_HandlesConcurrentClients(t *testing.T) {
 	t.Parallel()
 	i := startInbox(t, Config{Journal: t.TempDir() + "/mail"})
 	var senders sync.WaitGroup
 	for n := range 20 {
 		senders.Go(func() {
 			for m := range 5 {
-				if err := i.send(mail("hello", fmt.Sprintf("%d.%d@x", n, m)), fmt.Sprintf("u%d@example.com", n)); err != nil {
+				if err := i.send(rawMessage("hello", fmt.Sprintf("%d.%d@x", n, m))); err != nil {
 					t.Error(err)
 				}
 			}
 		})
 	}
 	senders.Wait()
-	list := get[listAnswer](i, "/api/messages")
+	list := get[listResponse](i, "/api/messages")
 	require.Equal(t, 100, list.Total)
 	for n, m := range list.Messages {
-		require.Equal(t, int64(100-n), m.ID, "newest first, no id twice")
-		require.Equal(t, mail("hello", m.MessageID), get[apiFull](i, fmt.Sprintf("/api/messages/%d", m.ID)).Raw)
+		require.Equal(t, int64(100-n), m.ID, "newest first, with unique IDs")
+		require.Equal(t, rawMessage("hello", m.MessageID),
+			get[apiMessageDetail](i, fmt.Sprintf("/api/messages/%d", m.ID)).Raw)
 	}
 }
 
@@ -162,7 +164,7 @@ func TestServe_AfterCloseAndUnusableListener(t *testing.T) {
 	closed, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	require.NoError(t, closed.Close())
-	require.ErrorContains(t, server.ServeSMTP(closed), "taking mail on")
+	require.ErrorContains(t, server.ServeSMTP(closed), "serving SMTP on")
 
 	require.NoError(t, server.Close())
 	require.NoError(t, server.Close())
@@ -173,7 +175,7 @@ func TestServe_AfterCloseAndUnusableListener(t *testing.T) {
 	require.Error(t, err)
 }
 
-func TestNew_RefusesPublicURL(t *testing.T) {
+func TestNew_RejectsInvalidPublicURL(t *testing.T) {
 	t.Parallel()
 	for _, text := range []string{"mail.example", "ftp://x", "http://x/path", "http://"} {
 		_, err := New(Config{PublicURL: text})
@@ -182,11 +184,11 @@ func TestNew_RefusesPublicURL(t *testing.T) {
 	}
 }
 
-func TestHealth(t *testing.T) {
+func TestHealth_ReportsMessageCount(t *testing.T) {
 	t.Parallel()
 	i := startInbox(t, Config{})
-	i.mustSend(mail("a", "a@x"))
-	answer := i.request("GET", "/healthz", "")
-	require.Equal(t, http.StatusOK, answer.StatusCode)
-	require.JSONEq(t, `{"status":"ok","messages":1}`, body(t, answer))
+	i.mustSend(rawMessage("a", "a@x"))
+	resp := i.request("GET", "/healthz", "")
+	require.Equal(t, http.StatusOK, resp.StatusCode)
+	require.JSONEq(t, `{"status":"ok","messages":1}`, body(t, resp))
 }
