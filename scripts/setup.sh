@@ -1,17 +1,15 @@
 #!/bin/sh
-# Installs what `make demo` and `make test` need and this machine lacks.
+# Installs missing prerequisites. Prints nothing if all are present.
 #
-#   setup.sh demo      Go and the PostgreSQL server
-#   setup.sh test      also Chromium and git
-#   setup.sh test-all  also a C compiler (race detector) and, with apt-get, spin (model check)
+#   setup.sh demo      checks Go and installs the PostgreSQL server
+#   setup.sh test      also Chromium
+#   setup.sh test-all  also git, a C compiler (race detector) and, with apt-get, spin (model checker)
 #
-# Debian and Ubuntu: through apt-get, as root or where sudo asks for no password.
-# macOS: through Homebrew. Elsewhere it prints what to type and ends with 1.
-# Where all is there it says nothing and ends with 0.
+# Uses apt-get (as root or with passwordless sudo) or Homebrew. Otherwise prints instructions and exits with 1.
 #
-# SHOP_PG_BIN          directory with the PostgreSQL server programs
-# SHOP_PG_DOWNLOAD=1   leave PostgreSQL to `shop demo`, which downloads its own
-# SETUP_ROOT           prefix of the places looked at (for the test of this script)
+# SHOP_PG_BIN          directory that contains the PostgreSQL server binaries
+# SHOP_PG_DOWNLOAD=1   skip PostgreSQL; `shop demo` downloads it
+# SETUP_ROOT           prefix for system paths, used by setup_test.go
 
 set -eu
 
@@ -19,38 +17,39 @@ go_minor=26        # at least Go 1.26
 pg_major=15        # at least PostgreSQL 15
 root=${SETUP_ROOT:-}
 
-say() { printf '%s\n' "$*" >&2; }
-stop() { say "$@"; exit 1; }
+warn() { printf '%s\n' "$*" >&2; }
+die() { warn "$@"; exit 1; }
 have() { command -v "$1" >/dev/null 2>&1; }
 
-# pg_dir DIR: does it hold server programs that are new enough?
-pg_dir() {
+# is_pg_dir DIR succeeds if DIR contains a supported PostgreSQL server.
+is_pg_dir() {
 	[ -x "$1/initdb" ] && [ -x "$1/postgres" ] && [ -x "$1/pg_ctl" ] || return 1
 	found=$("$1/postgres" --version 2>/dev/null | sed -n 's/^[^)]*) *\([0-9][0-9]*\).*/\1/p')
 	[ "${found:-0}" -ge "$pg_major" ]
 }
 
-# The places that the program itself looks at, in its order.
+# The directories must match internal/dev/localpg/binaries.go.
 have_postgres() {
 	[ "${SHOP_PG_DOWNLOAD:-}" != 1 ] || return 0
 	if [ -n "${SHOP_PG_BIN:-}" ]; then
-		pg_dir "$SHOP_PG_BIN" || pg_dir "$SHOP_PG_BIN/bin" ||
-			stop "SHOP_PG_BIN is $SHOP_PG_BIN, which does not hold initdb, postgres and pg_ctl of PostgreSQL $pg_major or newer." \
+		is_pg_dir "$SHOP_PG_BIN" || is_pg_dir "$SHOP_PG_BIN/bin" ||
+			die "SHOP_PG_BIN is $SHOP_PG_BIN, which does not contain PostgreSQL $pg_major or newer." \
 				"Set it to a directory like /usr/lib/postgresql/17/bin, or unset it."
 		return 0
 	fi
 	if have postgres; then
 		program=$(command -v postgres)
-		pg_dir "${program%/*}" && return 0
+		is_pg_dir "${program%/*}" && return 0
 		program=$(readlink -f "$program" 2>/dev/null || :)
-		[ -n "$program" ] && pg_dir "${program%/*}" && return 0
+		[ -n "$program" ] && is_pg_dir "${program%/*}" && return 0
 	fi
 	for dir in "$root"/usr/lib/postgresql/*/bin "$root"/usr/pgsql-*/bin "$root"/usr/lib/postgresql*/bin \
-		"$root"/usr/libexec/postgresql* "$root"/opt/homebrew/opt/postgresql@*/bin "$root"/usr/local/opt/postgresql@*/bin \
-		"$root"/home/linuxbrew/.linuxbrew/opt/postgresql@*/bin "$root"/Applications/Postgres.app/Contents/Versions/[0-9]*/bin; do
-		pg_dir "$dir" && return 0
+		"$root"/usr/libexec/postgresql* "$root"/opt/homebrew/opt/postgresql@*/bin \
+		"$root"/usr/local/opt/postgresql@*/bin "$root"/home/linuxbrew/.linuxbrew/opt/postgresql@*/bin \
+		"$root"/Applications/Postgres.app/Contents/Versions/[0-9]*/bin; do
+		is_pg_dir "$dir" && return 0
 	done
-	have pg_config && pg_dir "$(pg_config --bindir 2>/dev/null)"
+	have pg_config && is_pg_dir "$(pg_config --bindir 2>/dev/null)"
 }
 
 have_chromium() {
@@ -61,20 +60,20 @@ have_chromium() {
 		[ -x "$root/Applications/Google Chrome.app/Contents/MacOS/Google Chrome" ]
 }
 
-# A compiler without the C library's headers is of no use to cgo.
+# cgo needs the libc headers as well as the compiler.
 have_compiler() {
-	[ "$system" = Darwin ] && return 0 # the race detector needs none there
+	[ "$system" = Darwin ] && return 0 # The race detector does not need cgo on macOS.
 	have "${CC:-gcc}" || return 1
 	printf '#include <stdlib.h>\n' | "${CC:-gcc}" -E - >/dev/null 2>&1
 }
 
-need_go() {
+require_go() {
 	if ! have go; then
 		for dir in "$root/usr/local/go/bin" "${HOME:-}/go/bin" "${HOME:-}/sdk/go1.$go_minor/bin"; do
-			[ -x "$dir/go" ] && stop "Go is not on the PATH. Type:  export PATH=\"\$PATH:$dir\""
+			[ -x "$dir/go" ] && die "Go is not on the PATH. Run:  export PATH=\"\$PATH:$dir\""
 		done
-		[ "$system" = Darwin ] && stop "Go 1.$go_minor or newer is missing. Type:  brew install go"
-		stop "Go 1.$go_minor or newer is missing. Get it from https://go.dev/dl/ and follow https://go.dev/doc/install"
+		[ "$system" = Darwin ] && die "Go 1.$go_minor or newer is missing. Run:  brew install go"
+		die "Go 1.$go_minor or newer is missing. Get it from https://go.dev/dl/ and follow https://go.dev/doc/install"
 	fi
 	version=$(go env GOVERSION 2>/dev/null || :)
 	minor=$(printf '%s\n' "$version" | sed -n 's/^go1\.\([0-9][0-9]*\).*/\1/p')
@@ -82,10 +81,9 @@ need_go() {
 	go[2-9]* | devel*) return 0 ;;
 	esac
 	[ "${minor:-0}" -ge "$go_minor" ] ||
-		stop "Go is ${version:-of an unknown version}, and 1.$go_minor or newer is needed. Get it from https://go.dev/dl/"
+		die "Go 1.$go_minor or newer is required (found ${version:-an unknown version}). See https://go.dev/dl/"
 }
 
-# as_root COMMAND…: run it as root without asking.
 as_root() {
 	if [ "$(id -u)" = 0 ]; then "$@"; else sudo -n "$@"; fi
 }
@@ -94,7 +92,7 @@ can_be_root() {
 	[ "$(id -u)" = 0 ] || { have sudo && sudo -n true 2>/dev/null; }
 }
 
-# quietly COMMAND…: what it prints is shown only if it fails.
+# quietly COMMAND... prints the command's output only if it fails.
 quietly() {
 	"$@" >"$log" 2>&1 </dev/null || {
 		tail -n 15 "$log" >&2
@@ -102,14 +100,15 @@ quietly() {
 	}
 }
 
-# apt_postgres: the newest server package on offer that is new enough.
+# apt_postgres prints the newest available server package, if it is supported.
 apt_postgres() {
-	apt-cache search --names-only '^postgresql-[0-9]+$' 2>/dev/null | sed -n 's/^postgresql-\([0-9][0-9]*\) .*/\1/p' |
-		sort -n | while read -r n; do [ "$n" -lt "$pg_major" ] || printf 'postgresql-%s\n' "$n"; done | tail -n 1
+	apt-cache search --names-only '^postgresql-[0-9]+$' 2>/dev/null |
+		sed -n 's/^postgresql-\([0-9][0-9]*\) .*/\1/p' | sort -n |
+		while read -r n; do [ "$n" -lt "$pg_major" ] || printf 'postgresql-%s\n' "$n"; done | tail -n 1
 }
 
 apt_chromium() {
-	# Ubuntu's package of this name only leads to a snap, which needs snapd.
+	# Ubuntu ships Chromium only as a snap.
 	if [ -r "$root/etc/os-release" ] && grep -q '^ID=ubuntu' "$root/etc/os-release"; then
 		if have snap; then printf 'chromium-browser\n'; fi
 	else
@@ -117,56 +116,55 @@ apt_chromium() {
 	fi
 }
 
-by_hand_apt() {
-	[ -z "$packages" ] || say "  sudo apt-get update && sudo apt-get install --no-install-recommends$packages"
-	for thing in $beyond; do
-		case $thing in
+print_apt_instructions() {
+	[ -z "$packages" ] || warn "  sudo apt-get update && sudo apt-get install --no-install-recommends$packages"
+	for tool in $unavailable; do
+		case $tool in
 		postgres)
-			say "  sudo apt-get install postgresql-common && sudo /usr/share/postgresql-common/pgdg/apt.postgresql.org.sh -y &&" \
+			warn "  sudo apt-get install postgresql-common &&" \
+				"sudo /usr/share/postgresql-common/pgdg/apt.postgresql.org.sh -y &&" \
 				"sudo apt-get install --no-install-recommends postgresql-17"
-			say "  (or let the program download its own PostgreSQL: SHOP_PG_DOWNLOAD=1 make demo)"
+			warn "  (or download PostgreSQL automatically: SHOP_PG_DOWNLOAD=1 make demo)"
 			;;
 		chromium)
-			say "  curl -LO https://dl.google.com/linux/direct/google-chrome-stable_current_amd64.deb &&" \
+			warn "  curl -LO https://dl.google.com/linux/direct/google-chrome-stable_current_amd64.deb &&" \
 				"sudo apt-get install ./google-chrome-stable_current_amd64.deb"
 			;;
 		esac
 	done
 }
 
-# apt_packages: turns what is missing into packages, and into beyond what this
-# distribution does not offer.
+# apt_packages splits $missing into $packages and $unavailable.
 apt_packages() {
-	packages= beyond=
-	for thing in $missing; do
-		case $thing in
+	packages= unavailable=
+	for tool in $missing; do
+		case $tool in
 		postgres) name=$(apt_postgres) ;;
 		chromium) name=$(apt_chromium) ;;
 		compiler) name='gcc libc6-dev' ;;
-		*) name=$thing ;;
+		*) name=$tool ;;
 		esac
-		if [ -n "$name" ]; then packages="$packages $name"; else beyond="$beyond $thing"; fi
+		if [ -n "$name" ]; then packages="$packages $name"; else unavailable="$unavailable $tool"; fi
 	done
 }
 
-with_apt() {
+install_with_apt() {
 	if ! can_be_root; then
 		apt_packages
-		case " $beyond " in *" postgres "*)
-			# Perhaps only the lists are missing, and then this name will do.
+		case " $unavailable " in *" postgres "*)
+			# Without package lists the version is unknown, so suggest the metapackage.
 			[ -n "$(apt-cache search --names-only '^postgresql$' 2>/dev/null)" ] ||
-				{ packages="$packages postgresql"; beyond=$(printf '%s' "$beyond" | sed 's/ postgres//'); } ;;
+				{ packages="$packages postgresql"; unavailable=$(printf '%s' "$unavailable" | sed 's/ postgres//'); } ;;
 		esac
-		say "Missing:$missing. Installing needs root, and sudo would ask for a password. Type:"
-		by_hand_apt
+		warn "Missing:$missing. Installation requires root. Run:"
+		print_apt_instructions
 		exit 1
 	fi
-	quietly as_root apt-get update -q || say "(apt-get update did not go through; trying with what is known)"
+	quietly as_root apt-get update -q || warn "apt-get update failed; using the cached package lists"
 	apt_packages
 	if [ -n "$packages" ]; then
-		say "Installing$packages"
-		# The package would make and start a cluster of its own. This asks it not
-		# to, for the time of this installation.
+		warn "Installing$packages"
+		# Temporarily prevent the package from creating and starting a system-wide cluster.
 		dropin=$root/etc/postgresql-common/createcluster.d/zz-shop-setup.conf
 		trap 'rm -f "$log"; as_root rm -f "$dropin"; as_root rmdir "${dropin%/*}" 2>/dev/null || :' EXIT
 		trap 'exit 1' HUP INT TERM
@@ -176,70 +174,70 @@ with_apt() {
 			;;
 		esac
 		# shellcheck disable=SC2086 # a list of package names
-		quietly as_root env DEBIAN_FRONTEND=noninteractive apt-get install -y -q -o DPkg::Lock::Timeout=300 --no-install-recommends $packages || {
-			say "apt-get did not go through. Type:"
-			by_hand_apt
+		quietly as_root env DEBIAN_FRONTEND=noninteractive \
+			apt-get install -y -q -o DPkg::Lock::Timeout=300 --no-install-recommends $packages || {
+			warn "apt-get failed. Run:"
+			print_apt_instructions
 			exit 1
 		}
 	fi
-	if [ -n "$beyond" ]; then
-		say "This distribution does not offer:$beyond. Type:"
+	if [ -n "$unavailable" ]; then
+		warn "No package available for:$unavailable. Run:"
 		packages=
-		by_hand_apt
+		print_apt_instructions
 		exit 1
 	fi
 }
 
-with_brew() {
+install_with_brew() {
 	formulas=
-	for thing in $missing; do
-		case $thing in
+	for tool in $missing; do
+		case $tool in
 		postgres) formulas="$formulas postgresql@17" ;;
-		chromium) formulas="$formulas google-chrome" ;; # Homebrew has no Chromium any more
-		*) formulas="$formulas $thing" ;;
+		chromium) formulas="$formulas google-chrome" ;; # Homebrew no longer ships Chromium.
+		*) formulas="$formulas $tool" ;;
 		esac
 	done
 	if [ "$(id -u)" = 0 ]; then
-		stop "Missing:$missing. Homebrew does not run as root. As your own user, type:  brew install$formulas"
+		die "Missing:$missing. Homebrew does not run as root. As your own user, run:  brew install$formulas"
 	fi
-	say "Installing$formulas"
+	warn "Installing$formulas"
 	# shellcheck disable=SC2086 # a list of formulas
-	quietly brew install $formulas || stop "brew did not go through. Type:  brew install$formulas"
+	quietly brew install $formulas || die "brew failed. Run:  brew install$formulas"
 }
 
-by_hand() {
-	say "Missing:$missing. This script knows apt-get and Homebrew only. Type one of:"
-	say "  sudo dnf install$(names 'postgresql-server' 'chromium' 'gcc glibc-devel')"
-	say "  sudo zypper install$(names 'postgresql-server' 'chromium' 'gcc glibc-devel')"
-	say "  sudo pacman -S$(names 'postgresql' 'chromium' 'gcc')"
-	say "  sudo apk add$(names 'postgresql' 'chromium' 'gcc musl-dev')"
+print_instructions() {
+	warn "Missing:$missing. This script supports only apt-get and Homebrew. Run one of:"
+	warn "  sudo dnf install$(package_names 'postgresql-server' 'chromium' 'gcc glibc-devel')"
+	warn "  sudo zypper install$(package_names 'postgresql-server' 'chromium' 'gcc glibc-devel')"
+	warn "  sudo pacman -S$(package_names 'postgresql' 'chromium' 'gcc')"
+	warn "  sudo apk add$(package_names 'postgresql' 'chromium' 'gcc musl-dev')"
 	case " $missing " in *" postgres "*)
-		say "or set SHOP_PG_BIN to the directory that holds initdb, postgres and pg_ctl, or let the program download them: SHOP_PG_DOWNLOAD=1" ;;
+		warn "Or set SHOP_PG_BIN to an existing PostgreSQL installation, or SHOP_PG_DOWNLOAD=1 to download one." ;;
 	esac
 	exit 1
 }
 
-# names POSTGRES CHROMIUM COMPILER: what is missing, as a distribution calls it.
-names() {
-	for thing in $missing; do
-		case $thing in
+# package_names POSTGRES CHROMIUM COMPILER prints $missing using a distribution's package names.
+package_names() {
+	for tool in $missing; do
+		case $tool in
 		postgres) printf ' %s' "$1" ;;
 		chromium) printf ' %s' "$2" ;;
 		compiler) printf ' %s' "$3" ;;
-		*) printf ' %s' "$thing" ;;
+		*) printf ' %s' "$tool" ;;
 		esac
 	done
 }
 
-# look: what is missing for the mode.
-look() {
+find_missing() {
 	missing=
 	have_postgres || missing="$missing postgres"
 	[ "$mode" = demo ] || have_chromium || missing="$missing chromium"
-	[ "$mode" = demo ] || have git || missing="$missing git"
 	[ "$mode" != test-all ] || {
+		have git || missing="$missing git"
 		have_compiler || missing="$missing compiler"
-		# Other systems do not offer it, and there the model is not proved.
+		# On systems without apt-get, the model check is skipped unless spin is already installed.
 		! have apt-get || have spin || missing="$missing spin"
 	}
 }
@@ -247,23 +245,23 @@ look() {
 mode=${1:-}
 case $#$mode in
 1demo | 1test | 1test-all) ;;
-*) say "usage: setup.sh demo | test | test-all"; exit 2 ;;
+*) warn "usage: setup.sh demo | test | test-all"; exit 2 ;;
 esac
 system=$(uname -s)
-need_go
-look
+require_go
+find_missing
 [ -n "$missing" ] || exit 0
 
 log=$(mktemp)
 trap 'rm -f "$log"' EXIT
 if have apt-get; then
-	with_apt
+	install_with_apt
 elif have brew; then
-	with_brew
+	install_with_brew
 elif [ "$system" = Darwin ]; then
-	stop "Missing:$missing. Install Homebrew from https://brew.sh and run this again."
+	die "Missing:$missing. Install Homebrew from https://brew.sh and run this again."
 else
-	by_hand
+	print_instructions
 fi
-look
-[ -z "$missing" ] || stop "Still missing after the installation:$missing"
+find_missing
+[ -z "$missing" ] || die "Still missing after the installation:$missing"
