@@ -8,7 +8,8 @@ import (
 
 	"shop/internal/app"
 	"shop/internal/dev/lab"
-	"shop/templates"
+	labviews "shop/templates/lab"
+	"shop/templates/ui"
 )
 
 const labBenchmark = "bench"
@@ -57,36 +58,36 @@ func (c *labCmd) Run(ctx context.Context, e *env) (err error) {
 // experiments adapts dev/lab to the lab's web pages, which cannot import development packages.
 type experiments struct{ place lab.Place }
 
-func (experiments) List() (list []templates.LabLesson) {
+func (experiments) List() (list []labviews.Lesson) {
 	for _, x := range lab.All {
-		list = append(list, templates.LabLesson{Name: x.Name, Title: x.Title, Question: x.Question})
+		list = append(list, labviews.Lesson{Name: x.Name, Title: x.Title, Question: x.Question})
 	}
-	return append(list, templates.LabLesson{
+	return append(list, labviews.Lesson{
 		Name: labBenchmark, Title: "Benchmark", Question: "What does a replay cost compared with a first request?",
 	})
 }
 
-func (x experiments) Run(ctx context.Context, name string) (templates.LabResult, error) {
+func (x experiments) Run(ctx context.Context, name string) (labviews.Result, error) {
 	if name == labBenchmark {
 		return x.benchmark(ctx)
 	}
 	r, err := lab.Run(ctx, x.place, name)
 	if err != nil {
-		return templates.LabResult{}, err
+		return labviews.Result{}, err
 	}
 
-	result := templates.LabResult{
+	result := labviews.Result{
 		Columns: r.Columns, Seen: r.Seen, Why: r.Why,
 		At: time.Now(), Took: time.Duration(r.Seconds * float64(time.Second)),
 	}
 	for _, v := range r.Variants {
-		variant := templates.LabVariant{Name: v.Name, Good: v.Good}
+		variant := labviews.Variant{Name: v.Name, Good: v.Good}
 		for _, column := range r.Columns {
 			variant.Numbers = append(variant.Numbers, fmt.Sprint(v.Numbers[column]))
 		}
 		for _, s := range v.Steps {
 			at := time.Duration(s.AtMS) * time.Millisecond
-			variant.Steps = append(variant.Steps, templates.LabStep{At: at, Lane: s.Lane, Kind: s.Kind, Text: s.Text})
+			variant.Steps = append(variant.Steps, labviews.Step{At: at, Lane: s.Lane, Kind: s.Kind, Text: s.Text})
 		}
 		result.Variants = append(result.Variants, variant)
 	}
@@ -94,21 +95,21 @@ func (x experiments) Run(ctx context.Context, name string) (templates.LabResult,
 }
 
 // benchmark uses few runs, because a visitor is waiting for the result.
-func (x experiments) benchmark(ctx context.Context) (templates.LabResult, error) {
+func (x experiments) benchmark(ctx context.Context) (labviews.Result, error) {
 	const keys, memoryRuns, databaseRuns = 50_000, 5, 1
 	start := time.Now()
 	b, err := lab.RunBench(ctx, x.place, keys, memoryRuns, databaseRuns)
 	if err != nil {
-		return templates.LabResult{}, err
+		return labviews.Result{}, err
 	}
 
-	result := templates.LabResult{
+	result := labviews.Result{
 		Columns: []string{"50,000 first requests", "50,000 replays", "ratio"},
 		Seen:    b.Seen, Why: b.Why, At: time.Now(), Took: time.Since(start),
 	}
 	for i, r := range b.Rows {
-		result.Variants = append(result.Variants, templates.LabVariant{
-			Name: r.Store + ", " + templates.Counted(r.Runs, "run", "runs"),
+		result.Variants = append(result.Variants, labviews.Variant{
+			Name: r.Store + ", " + ui.CountOf(r.Runs, "run", "runs"),
 			Good: i == len(b.Rows)-1,
 			Numbers: []string{
 				fmt.Sprintf("%.1f ms", r.UniqueMS), fmt.Sprintf("%.1f ms", r.ReplayMS), fmt.Sprintf("%.2f×", r.Ratio),

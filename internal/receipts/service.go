@@ -21,7 +21,8 @@ import (
 	"shop/internal/platform/mail"
 	"shop/internal/platform/money"
 	"shop/internal/platform/postgres"
-	"shop/templates"
+	views "shop/templates/email"
+	"shop/templates/ui"
 )
 
 // Config configures a Service.
@@ -119,41 +120,41 @@ func (s *Service) render(ctx context.Context, p params, o orders.Order) (mail.Me
 }
 
 func (s *Service) template(p params, o orders.Order) (subject, text string, html templ.Component) {
-	base := templates.MailView{
+	base := views.Order{
 		Number: fmt.Sprint(o.ID), PublicID: o.PublicID, Name: o.Name,
 		OrderURL: s.config.ShopURL + "/orders/" + o.PublicID, Demo: s.config.Demo,
 	}
 	amount := func(n int64) money.Money { return money.Money{Amount: n, Currency: o.Total.Currency} }
-	var lines []templates.LineView
+	var lines []ui.LineItem
 	for _, l := range o.Lines {
 		lines = append(lines,
-			templates.LineView{SKU: l.SKU, Name: l.Name, Quantity: l.Quantity, UnitPrice: l.UnitPrice, Total: l.Total})
+			ui.LineItem{SKU: l.SKU, Name: l.Name, Quantity: l.Quantity, UnitPrice: l.UnitPrice, Total: l.Total})
 	}
 
 	switch p.Type {
 	case typeCharge:
-		v := templates.ChargeView{
-			MailView: base, ChargedAt: p.At, Tip: p.Purpose == "tip", Total: o.Total, Amount: amount(p.Amount),
+		v := views.ChargeView{
+			Order: base, ChargedAt: p.At, Tip: p.Purpose == "tip", Total: o.Total, Amount: amount(p.Amount),
 		}
-		return templates.ChargeSubject(v), templates.ChargeText(v), templates.ChargeEmailHTML(v)
+		return views.ChargeSubject(v), views.ChargeText(v), views.ChargeHTML(v)
 	case typeRefund:
-		v := templates.RefundView{
-			MailView: base, RefundedAt: p.At,
+		v := views.RefundView{
+			Order: base, RefundedAt: p.At,
 			Paid: amount(cmp.Or(p.Paid, o.Total.Amount)), Amount: amount(p.Amount), Kept: amount(p.Net),
 		}
-		return templates.RefundSubject(v), templates.RefundText(v), templates.RefundEmailHTML(v)
+		return views.RefundSubject(v), views.RefundText(v), views.RefundHTML(v)
 	case typeRefundFailed:
-		v := templates.RefundFailedView{MailView: base, FailedAt: p.At, Amount: amount(p.Amount)}
-		return templates.RefundFailedSubject(v), templates.RefundFailedText(v), templates.RefundFailedEmailHTML(v)
+		v := views.RefundFailedView{Order: base, FailedAt: p.At, Amount: amount(p.Amount)}
+		return views.RefundFailedSubject(v), views.RefundFailedText(v), views.RefundFailedHTML(v)
 	case typeReminder:
-		v := templates.ReminderView{MailView: base, Lines: lines, Total: o.Total, Until: p.At.In(s.config.Zone)}
-		return templates.ReminderSubject(v), templates.ReminderText(v), templates.ReminderEmailHTML(v)
+		v := views.ReminderView{Order: base, Lines: lines, Total: o.Total, Until: p.At.In(s.config.Zone)}
+		return views.ReminderSubject(v), views.ReminderText(v), views.ReminderHTML(v)
 	}
-	v := templates.ReceiptView{
-		MailView: base, Lines: lines, Total: o.Total, Taken: amount(cmp.Or(p.Amount, o.Total.Amount)),
+	v := views.ReceiptView{
+		Order: base, Lines: lines, Total: o.Total, Taken: amount(cmp.Or(p.Amount, o.Total.Amount)),
 	}
 	if o.PaidAt != nil {
 		v.PaidAt = *o.PaidAt
 	}
-	return templates.ReceiptSubject(v), templates.ReceiptText(v), templates.ReceiptEmailHTML(v)
+	return views.ReceiptSubject(v), views.ReceiptText(v), views.ReceiptHTML(v)
 }

@@ -12,7 +12,7 @@ import (
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/apperr"
 	"shop/internal/web/httpx"
-	"shop/templates"
+	"shop/templates/stories"
 )
 
 // stripeWebhook verifies and stores a Stripe event. It responds with 200 only after the commit, so Stripe redelivers
@@ -60,9 +60,9 @@ const emailCSP = "default-src 'none'; style-src 'unsafe-inline'; base-uri 'none'
 func registerStories(r gin.IRouter, k *httpx.Kit, config Config) {
 	const prefix = "/dev/stories/"
 	r.GET("/dev/stories", k.Page(func(c *gin.Context) error {
-		return httpx.Render(c, http.StatusOK, templates.StoriesPage(templates.StoryLinks(prefix)))
+		return httpx.Render(c, http.StatusOK, stories.IndexPage(stories.StoryLinks(prefix)))
 	}))
-	for _, story := range templates.StoriesWith(config.StripeJS, config.PublishableKey) {
+	for _, story := range stories.AllWith(config.StripeJS, config.PublishableKey) {
 		r.GET(prefix+story.Slug(), k.Page(func(c *gin.Context) error {
 			if story.Mail() {
 				c.Header("Content-Security-Policy", emailCSP)

@@ -33,13 +33,13 @@ import (
 	"shop/internal/web/live"
 	"shop/internal/web/storefront"
 	"shop/internal/webhooks"
-	"shop/templates"
+	"shop/templates/ui"
 )
 
 // These settings are global, so setting them in Handler would race with a running server.
 func init() {
 	gin.SetMode(gin.ReleaseMode)
-	templates.AssetURL = assets.URL
+	ui.AssetURL = assets.URL
 }
 
 // Config configures Handler. Zero durations select the defaults.
@@ -155,7 +155,7 @@ func Handler(c Config, d Deps) (http.Handler, error) {
 		Pool: d.Pool, Orders: d.Orders, Ops: d.Ops, Auth: d.Auth, Feed: d.Feed, Wake: d.Wake,
 		OnWaitTimeout: d.OnWaitTimeout,
 	}).Register(r.Group(api.Base, k.LimitBody(maxBodyBytes)), k)
-	if err := api.RegisterPages(r, k, templates.Shell{Demo: c.Demo}, c.ShopURL); err != nil {
+	if err := api.RegisterPages(r, k, ui.Shell{Demo: c.Demo}, c.ShopURL); err != nil {
 		return nil, err
 	}
 

@@ -17,11 +17,12 @@ import (
 	"shop/internal/backoffice/auth"
 	"shop/internal/idempotency"
 	"shop/internal/web/httpx"
-	"shop/templates"
+	views "shop/templates/admin"
+	"shop/templates/ui"
 )
 
 func (a *Admin) accountPage(c *gin.Context) error {
-	var v templates.AdminAccountView
+	var v views.AccountView
 	switch c.Query("done") {
 	case "password":
 		v.Notice = accountChanged("Password changed.")
@@ -73,7 +74,7 @@ func (a *Admin) confirmTOTP(c *gin.Context) error {
 		authErr = a.Auth.CountCodeAttempt(ctx, userOf(c).ID)
 	}
 
-	v := templates.AdminAccountView{Notice: accountChanged("Authenticator app enabled.")}
+	v := views.AccountView{Notice: accountChanged("Authenticator app enabled.")}
 	replayed, err := a.changeAccount(c, authErr, func(ctx context.Context, store *auth.Store) (err error) {
 		v.RecoveryCodes, err = store.ConfirmTOTP(ctx, actorOf(c), form.Get("code"))
 		return err
@@ -84,7 +85,7 @@ func (a *Admin) confirmTOTP(c *gin.Context) error {
 	case err != nil:
 		return err
 	case replayed:
-		v = templates.AdminAccountView{
+		v = views.AccountView{
 			Notice: alreadySubmitted("If you missed the recovery codes, remove the app and set it up again."),
 		}
 	}
@@ -154,8 +155,8 @@ func (a *Admin) changeAccount(
 	return result.Replayed, a.rotateSession(c, after.Epoch)
 }
 
-func accountChanged(text string) templates.Notice {
-	return templates.Notice{Kind: templates.NoticeOK, Text: text + " Your other sessions have been signed out."}
+func accountChanged(text string) ui.Notice {
+	return ui.Notice{Kind: ui.NoticeOK, Text: text + " Your other sessions have been signed out."}
 }
 
 func (a *Admin) rejectAccountForm(c *gin.Context, field string, err error) error {
@@ -163,17 +164,17 @@ func (a *Admin) rejectAccountForm(c *gin.Context, field string, err error) error
 	if err != nil {
 		return err
 	}
-	return a.renderAccount(c, problem.status, templates.AdminAccountView{Errors: problem.forField(field)})
+	return a.renderAccount(c, problem.status, views.AccountView{Errors: problem.forField(field)})
 }
 
-func (a *Admin) renderAccount(c *gin.Context, status int, v templates.AdminAccountView) (err error) {
+func (a *Admin) renderAccount(c *gin.Context, status int, v views.AccountView) (err error) {
 	user := userOf(c)
 	if v.RecoveryLeft, err = a.Auth.RecoveryCodesLeft(c.Request.Context(), user); err != nil {
 		return err
 	}
-	v.AdminShell, v.Email, v.HasPassword, v.HasApp = a.shell(c), user.Email, user.HasPassword, user.HasTOTP
+	v.Shell, v.Email, v.HasPassword, v.HasApp = a.shell(c), user.Email, user.HasPassword, user.HasTOTP
 	v.PasswordForm, v.AppForm, v.SignOutForm = actions.NewID(), actions.NewID(), actions.NewID()
-	return httpx.Render(c, status, templates.AdminAccountPage(v))
+	return httpx.Render(c, status, views.AccountPage(v))
 }
 
 func (a *Admin) renderEnrollment(c *gin.Context, key *otp.Key, submitErr error) error {
@@ -189,8 +190,8 @@ func (a *Admin) renderEnrollment(c *gin.Context, key *otp.Key, submitErr error) 
 	if err != nil {
 		return fmt.Errorf("generating a QR code: %w", err)
 	}
-	return httpx.Render(c, problem.status, templates.AdminAppPage(templates.AdminAppView{
-		AdminShell: a.shell(c), Secret: key.Secret(), Problem: problem.message, ActionID: actions.NewID(),
+	return httpx.Render(c, problem.status, views.TOTPPage(views.TOTPView{
+		Shell: a.shell(c), Secret: key.Secret(), Problem: problem.message, ActionID: actions.NewID(),
 		Picture: "data:image/png;base64," + base64.StdEncoding.EncodeToString(encoded.Bytes()),
 	}))
 }

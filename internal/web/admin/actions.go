@@ -21,12 +21,12 @@ import (
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/money"
 	"shop/internal/web/httpx"
-	"shop/templates"
+	views "shop/templates/admin"
 )
 
 // actionPage is the confirmation form for an action on an operation, an outbox message or an orphan payment.
 type actionPage struct {
-	templates.AdminActionView
+	views.ActionView
 	target  member // identifies the target in JSON
 	perform func(ctx context.Context, tx pgx.Tx) (actions.Result, error)
 }
@@ -43,7 +43,7 @@ func (a *Admin) actionRoutes(r gin.IRouter, k *httpx.Kit, path string, load func
 		}
 	}
 	r.GET(path, k.Page(with(func(c *gin.Context, page actionPage) error {
-		return a.renderAction(c, http.StatusOK, page.AdminActionView, c.Request.URL.Query()) // see resumeURL
+		return a.renderAction(c, http.StatusOK, page.ActionView, c.Request.URL.Query()) // see resumeURL
 	})))
 	r.GET("/api"+path, k.JSON(with(func(c *gin.Context, page actionPage) error {
 		return writeJSON(c, append(actionJSON(page.Action), page.target, member{"state", page.Operation.State}))
@@ -72,7 +72,7 @@ func (a *Admin) submitAction(c *gin.Context, page actionPage) error {
 	} else {
 		page.Action.Why = problem.message
 	}
-	return a.renderAction(c, problem.status, page.AdminActionView, formOf(c))
+	return a.renderAction(c, problem.status, page.ActionView, formOf(c))
 }
 
 // Query strings that select the notice on an action's audit entry.
@@ -90,8 +90,8 @@ func (a *Admin) finishAction(c *gin.Context, result idempotency.Result) error {
 }
 
 // renderAction shows the form with the values of an earlier submission, if any.
-func (a *Admin) renderAction(c *gin.Context, status int, v templates.AdminActionView, earlier url.Values) error {
-	v.AdminShell, v.Reason = a.shell(c), formOf(c).Get("reason")
+func (a *Admin) renderAction(c *gin.Context, status int, v views.ActionView, earlier url.Values) error {
+	v.Shell, v.Reason = a.shell(c), formOf(c).Get("reason")
 	v.Action.ActionID, v.Action.Outcome = earlier.Get(tokenField), earlier.Get("outcome")
 	if actions.CheckID(v.Action.ActionID) != nil {
 		v.Action.ActionID = actions.NewID()
@@ -99,7 +99,7 @@ func (a *Admin) renderAction(c *gin.Context, status int, v templates.AdminAction
 	if v.Action.Amount != "" {
 		v.Action.Amount = cmp.Or(earlier.Get("amount"), v.Action.Amount)
 	}
-	return httpx.Render(c, status, templates.AdminActionPage(v))
+	return httpx.Render(c, status, views.ActionPage(v))
 }
 
 func (a *Admin) loadOperationAction(c *gin.Context) (page actionPage, err error) {
@@ -130,7 +130,7 @@ func (a *Admin) loadReturnAction(c *gin.Context) (page actionPage, err error) {
 	}
 
 	page.List, page.ListURL, page.target = "Payments", "/admin/payments", member{"payment_intent", intentID}
-	page.Operation = templates.OperationRow{Kind: "payment", Subject: intentID, URL: searchURL(intentID), State: state}
+	page.Operation = views.OperationRow{Kind: "payment", Subject: intentID, URL: searchURL(intentID), State: state}
 	page.Action = actionForm("/admin/orphans/"+url.PathEscape(intentID), action)
 	page.perform = func(ctx context.Context, tx pgx.Tx) (actions.Result, error) {
 		return a.performAction(ctx, tx, c, action, actions.Request{PaymentIntent: intentID})
@@ -142,7 +142,7 @@ func (a *Admin) loadRepublishAction(c *gin.Context) (page actionPage, err error)
 	m, err := a.readMessage(c)
 
 	page.List, page.ListURL, page.target = "Outbox", "/admin/outbox", member{"message", m.ID}
-	page.Operation = templates.OperationRow{
+	page.Operation = views.OperationRow{
 		Kind: "message", Subject: fmt.Sprint(m.ID), URL: messageURL(m.ID), State: m.Status(),
 	}
 	page.Action = publishForm(m, actorOf(c))
@@ -177,7 +177,7 @@ func (a *Admin) performAction(
 }
 
 // actionForms returns the actions to list on an operation's page.
-func (a *Admin) actionForms(c *gin.Context, op operations.Operation) (forms []templates.AdminActionForm, err error) {
+func (a *Admin) actionForms(c *gin.Context, op operations.Operation) (forms []views.ActionForm, err error) {
 	list, err := a.Actions.List(c.Request.Context(), op, actorOf(c))
 	for _, action := range list {
 		forms = append(forms, actionForm(operationURL(op.Key), action))
@@ -185,7 +185,7 @@ func (a *Admin) actionForms(c *gin.Context, op operations.Operation) (forms []te
 	return forms, err
 }
 
-func publishForm(m outbox.Entry, by auth.Actor) templates.AdminActionForm {
+func publishForm(m outbox.Entry, by auth.Actor) views.ActionForm {
 	action := actions.Action{
 		Name:        actions.Republish,
 		Description: "Dispatches the message again. Finished operations return their stored result.",
@@ -198,8 +198,8 @@ func publishForm(m outbox.Entry, by auth.Actor) templates.AdminActionForm {
 	return actionForm(messageURL(m.ID), action)
 }
 
-func actionForm(targetURL string, action actions.Action) templates.AdminActionForm {
-	form := templates.AdminActionForm{
+func actionForm(targetURL string, action actions.Action) views.ActionForm {
+	form := views.ActionForm{
 		Name: string(action.Name), Label: action.Name.Label(), URL: targetURL + "/actions/" + string(action.Name),
 		Does: action.Description, Why: action.Unavailable, Moves: action.Amount, Final: action.Irreversible,
 		SecondPerson: action.RequiresApproval, Alone: action.ApprovalThreshold,

@@ -23,7 +23,7 @@ import (
 	"shop/internal/verify"
 	"shop/internal/web/httpx"
 	"shop/internal/web/live"
-	"shop/templates"
+	views "shop/templates/admin"
 )
 
 // Config configures the dashboard.
@@ -99,9 +99,9 @@ func (a *Admin) pageRoutes(r gin.IRouter, k *httpx.Kit) {
 }
 
 // shell returns the data for the page layout and navigation.
-func (a *Admin) shell(c *gin.Context) templates.AdminShell {
+func (a *Admin) shell(c *gin.Context) views.Shell {
 	actor := actorOf(c)
-	shell := templates.AdminShell{
+	shell := views.Shell{
 		Demo: a.Demo, SignedIn: actor.ID != "", Name: actor.Name, Role: string(actor.Role),
 		Path: c.Request.URL.Path, EventsURL: "/admin/events",
 	}

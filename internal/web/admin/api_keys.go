@@ -15,11 +15,11 @@ import (
 	"shop/internal/backoffice/auth"
 	"shop/internal/idempotency"
 	"shop/internal/web/httpx"
-	"shop/templates"
+	views "shop/templates/admin"
 )
 
 func (a *Admin) keysPage(c *gin.Context) error {
-	return a.renderKeys(c, http.StatusOK, templates.AdminKeysView{})
+	return a.renderKeys(c, http.StatusOK, views.APIKeysView{})
 }
 
 func (a *Admin) readKeys(ctx context.Context, q query) (listResult, error) {
@@ -56,7 +56,7 @@ func (a *Admin) createKey(c *gin.Context) error {
 	}
 
 	return a.reauthenticated(c, action, params.Merchant, func() error {
-		var v templates.AdminKeysView
+		var v views.APIKeysView
 		result, err := a.submit(c, func(ctx context.Context, tx pgx.Tx) (idempotency.Response, error) {
 			secret, key, err := a.Auth.WithTx(tx).CreateKey(ctx, actorOf(c), reason, params)
 			v.NewSecret = secret
@@ -67,7 +67,7 @@ func (a *Admin) createKey(c *gin.Context) error {
 		}
 		if result.Replayed {
 			advice := "If you missed the secret, revoke " + result.Body + " and create another key."
-			v = templates.AdminKeysView{Notice: alreadySubmitted(advice)}
+			v = views.APIKeysView{Notice: alreadySubmitted(advice)}
 		}
 		return a.renderKeys(c, http.StatusOK, v)
 	})
@@ -89,29 +89,29 @@ func (a *Admin) rejectKeyForm(c *gin.Context, p auth.KeyParams, err error) error
 	if err != nil {
 		return err
 	}
-	return a.renderKeys(c, problem.status, templates.AdminKeysView{
+	return a.renderKeys(c, problem.status, views.APIKeysView{
 		Notice: problem.notice(), Merchant: p.Merchant, ReadOnly: p.ReadOnly, Reason: formOf(c).Get("reason"),
 	})
 }
 
-func (a *Admin) renderKeys(c *gin.Context, status int, v templates.AdminKeysView) error {
+func (a *Admin) renderKeys(c *gin.Context, status int, v views.APIKeysView) error {
 	q := newQuery(c.Request.URL.Query(), pageSize)
 	keys, next, err := a.listKeys(c.Request.Context(), q)
 	if err := cmp.Or(err, q.validate(nil)); err != nil {
 		return err
 	}
 
-	v.AdminShell, v.Now, v.ActionID = a.shell(c), time.Now(), actions.NewID()
+	v.Shell, v.Now, v.ActionID = a.shell(c), time.Now(), actions.NewID()
 	v.MayChange, v.AsksPassword = userOf(c).Role.Covers(auth.Admin), userOf(c).HasPassword
 	v.Limited = a.Actions.DualApprovalEnabled()
 	if next != "" {
 		v.OlderURL = keysPath + "?after=" + next
 	}
 	for _, k := range keys {
-		v.Rows = append(v.Rows, templates.KeyRow{
+		v.Rows = append(v.Rows, views.APIKeyRow{
 			ID: k.ID, Merchant: k.Merchant, Hint: k.Hint, ReadOnly: k.ReadOnly,
 			MadeAt: k.CreatedAt, UsedAt: deref(k.LastUsedAt), Revoked: k.RevokedAt != nil,
 		})
 	}
-	return httpx.Render(c, status, templates.AdminKeysPage(v))
+	return httpx.Render(c, status, views.APIKeysPage(v))
 }

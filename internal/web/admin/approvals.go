@@ -12,7 +12,8 @@ import (
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/money"
 	"shop/internal/web/httpx"
-	"shop/templates"
+	views "shop/templates/admin"
+	"shop/templates/ui"
 )
 
 func approvalURL(id string) string { return "/admin/requests/" + id }
@@ -50,7 +51,7 @@ func approvalFields(r actions.Approval, summary actions.Summary) []field {
 	subject, amounts, count := subjectCell(r.SubjectType, r.SubjectID), []money.Money{r.Money}, 1
 	if r.IsBulk() {
 		action.URL, amounts, count = bulkURL(r.ID), summary.Amounts, summary.ByState[actions.ItemPending]
-		subject.Note = templates.Counted(int64(count), "operation", "operations")
+		subject.Note = ui.CountOf(int64(count), "operation", "operations")
 	}
 	return []field{
 		col("action", "Action", action),
@@ -93,9 +94,9 @@ func (a *Admin) renderApproval(c *gin.Context, submitErr error) error {
 		return err
 	}
 
-	v := templates.AdminRequestView{
-		AdminShell: a.shell(c), WhyNot: blocker, Why: formOf(c).Get("why"), Errors: problem.forField("why"),
-		Row: templates.AskedRow{
+	v := views.ApprovalView{
+		Shell: a.shell(c), WhyNot: blocker, Why: formOf(c).Get("why"), Errors: problem.forField("why"),
+		Row: views.Approval{
 			ID: r.ID, URL: approvalURL(r.ID), Action: r.Action.Label(), Amount: r.Money.String(), Reason: r.Reason,
 			Subject: r.SubjectType + " " + r.SubjectID, OperationURL: returnURL(r.SubjectID),
 			RequestedBy: r.RequestedName, RequestedAt: r.RequestedAt, State: r.State, Late: r.Expired,
@@ -106,7 +107,7 @@ func (a *Admin) renderApproval(c *gin.Context, submitErr error) error {
 		v.Row.OperationURL = operationURL(r.OpKey)
 		v.EventsURL += "?about=operation+" + string(r.OpKey)
 	}
-	return httpx.Render(c, problem.status, templates.AdminRequestPage(v))
+	return httpx.Render(c, problem.status, views.ApprovalPage(v))
 }
 
 func (a *Admin) approvalJSON(c *gin.Context) error {

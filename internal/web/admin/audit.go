@@ -17,16 +17,17 @@ import (
 	"shop/internal/operations"
 	"shop/internal/payments"
 	"shop/internal/web/httpx"
-	"shop/templates"
+	views "shop/templates/admin"
+	"shop/templates/ui"
 )
 
 func auditURL(id int64) string { return fmt.Sprintf("/admin/audit/%d", id) }
 
 // auditActionOptions lists the values of audit.Entry.Action.
-func auditActionOptions() (options []templates.FilterOption) {
+func auditActionOptions() (options []views.FilterOption) {
 	add := func(names ...string) {
 		for _, name := range names {
-			options = append(options, templates.FilterOption{Value: name, Label: templates.ActionWords(name)})
+			options = append(options, views.FilterOption{Value: name, Label: views.ActionTitle(name)})
 		}
 	}
 	for _, step := range []string{"", "request.", "approve.", "reject."} {
@@ -72,7 +73,7 @@ func auditFields(e audit.Entry) []field {
 	subject := subjectCell(e.SubjectType, e.SubjectID)
 	subject.URL = auditSubjectURL(e)
 	return []field{
-		col("action", "Action", cell{Value: e.Action, Text: templates.ActionWords(e.Action), URL: auditURL(e.ID)}),
+		col("action", "Action", cell{Value: e.Action, Text: views.ActionTitle(e.Action), URL: auditURL(e.ID)}),
 		data("id", e.ID),
 		col("actor", "User", withNote(actor, e.ActorRole)),
 		data("actor_id", e.ActorID), data("role", e.ActorRole),
@@ -121,9 +122,9 @@ func (a *Admin) auditEntryPage(c *gin.Context) error {
 	if err != nil {
 		return err
 	}
-	v := templates.AdminAuditEntryView{
-		AdminShell: a.shell(c), Changes: changedFields(e.Before, e.After),
-		Row: templates.AuditRow{
+	v := views.AuditEntryView{
+		Shell: a.shell(c), Changes: changedFields(e.Before, e.After),
+		Row: views.AuditRow{
 			ID: e.ID, At: e.At, Actor: e.ActorName, Role: e.ActorRole, Action: e.Action, Reason: e.Reason,
 			Subject: e.SubjectType + " " + e.SubjectID, SubjectURL: auditSubjectURL(e),
 			OpKey: e.OpKey, BulkID: e.BulkID, RequestID: e.RequestID,
@@ -131,11 +132,11 @@ func (a *Admin) auditEntryPage(c *gin.Context) error {
 	}
 	switch "?" + c.Request.URL.RawQuery {
 	case doneNow:
-		v.Notice = templates.Notice{Kind: templates.NoticeOK, Title: "Action recorded", Text: nextStepText(e)}
+		v.Notice = ui.Notice{Kind: ui.NoticeOK, Title: "Action recorded", Text: nextStepText(e)}
 	case doneBefore:
 		v.Notice = alreadySubmitted("")
 	}
-	return httpx.Render(c, http.StatusOK, templates.AdminAuditEntryPage(v))
+	return httpx.Render(c, http.StatusOK, views.AuditEntryPage(v))
 }
 
 func nextStepText(e audit.Entry) string {
@@ -149,7 +150,7 @@ func nextStepText(e audit.Entry) string {
 }
 
 // changedFields returns the fields that differ, sorted by name.
-func changedFields(before, after audit.Fields) (changes []templates.AuditChange) {
+func changedFields(before, after audit.Fields) (changes []views.AuditChange) {
 	format := func(value any) string {
 		if value == nil {
 			return ""
@@ -160,7 +161,7 @@ func changedFields(before, after audit.Fields) (changes []templates.AuditChange)
 	slices.Sort(names)
 	for _, name := range slices.Compact(names) {
 		if from, to := format(before[name]), format(after[name]); from != to {
-			changes = append(changes, templates.AuditChange{Name: templates.Words(name), Before: from, After: to})
+			changes = append(changes, views.AuditChange{Name: ui.Humanize(name), Before: from, After: to})
 		}
 	}
 	return changes

@@ -17,7 +17,7 @@ import (
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/money"
 	"shop/internal/web/httpx"
-	"shop/templates"
+	views "shop/templates/admin"
 )
 
 const bulkPageSize = 200
@@ -133,8 +133,8 @@ func (a *Admin) renderBulk(c *gin.Context, submitErr error) error {
 	}
 
 	counts := b.summary.ByState
-	v := templates.AdminBulkView{
-		AdminShell: a.shell(c), ID: b.ID, Action: b.Action.Label(), State: b.State, Selection: b.Selection,
+	v := views.BulkView{
+		Shell: a.shell(c), ID: b.ID, Action: b.Action.Label(), State: b.State, Selection: b.Selection,
 		Reason: b.Reason, By: b.CreatedName, Approver: b.ApprovedName, Operation: operationURL(b.operation.Key),
 		Items: b.summary.Items, Open: counts[actions.ItemPending], Done: counts[actions.ItemDone],
 		Refused: counts[actions.ItemRejected], Failed: counts[actions.ItemFailed], Skipped: counts[actions.ItemSkipped],
@@ -154,7 +154,7 @@ func (a *Admin) renderBulk(c *gin.Context, submitErr error) error {
 	for _, item := range b.items {
 		v.Rows = append(v.Rows, bulkRow(item))
 	}
-	return httpx.Render(c, problem.status, templates.AdminBulkPage(v))
+	return httpx.Render(c, problem.status, views.BulkPage(v))
 }
 
 func (a *Admin) bulkJSON(c *gin.Context) error {
@@ -190,8 +190,8 @@ func describePlan(summary actions.Summary) (lines []string) {
 	return lines
 }
 
-func bulkRow(item actions.BulkItem) templates.BulkRow {
-	row := templates.BulkRow{
+func bulkRow(item actions.BulkItem) views.BulkRow {
+	row := views.BulkRow{
 		Position: item.Position, Key: string(item.OpKey), Subject: item.Subject,
 		Plan: planLabels[item.Plan], State: item.State, Note: item.Note,
 	}

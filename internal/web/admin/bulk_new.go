@@ -19,7 +19,8 @@ import (
 	"shop/internal/operations"
 	"shop/internal/platform/apperr"
 	"shop/internal/web/httpx"
-	"shop/templates"
+	views "shop/templates/admin"
+	"shop/templates/ui"
 )
 
 const (
@@ -27,7 +28,7 @@ const (
 	planTimeLimit = 10 * time.Second // per request; the bulk action's page offers to continue
 )
 
-var bulkChoices = []templates.BulkChoice{
+var bulkChoices = []views.BulkChoice{
 	bulkChoice(actions.Replay, "Requeues each operation with its own key. Finished ones return their stored result."),
 	bulkChoice(actions.CheckStatus, "Fetches each outcome from Stripe, and continues the operation if that is safe."),
 	bulkChoice(actions.ReleaseLease, "Requeues operations whose lease has expired."),
@@ -35,8 +36,8 @@ var bulkChoices = []templates.BulkChoice{
 	bulkChoice(actions.ResendReceipt, "Emails another copy of each receipt."),
 }
 
-func bulkChoice(name actions.Name, description string) templates.BulkChoice {
-	return templates.BulkChoice{Name: string(name), Label: name.Label(), Does: description}
+func bulkChoice(name actions.Name, description string) views.BulkChoice {
+	return views.BulkChoice{Name: string(name), Label: name.Label(), Does: description}
 }
 
 // newBulkPage is first opened with the query string of the operations list. Its pagination buttons then submit the
@@ -143,14 +144,14 @@ func (a *Admin) renderNewBulk(c *gin.Context, form url.Values, problem formError
 		return err
 	}
 
-	v := templates.AdminBulkNewView{
-		AdminShell: a.shell(c), BulkID: actions.NewBulkID(), Filter: rawQuery, ListURL: "/admin/operations?" + rawQuery,
+	v := views.BulkNewView{
+		Shell: a.shell(c), BulkID: actions.NewBulkID(), Filter: rawQuery, ListURL: "/admin/operations?" + rawQuery,
 		Total: formatCount(total, exact, "operation", "operations"), Notice: problem.notice(),
 		Actions: bulkChoices, Action: cmp.Or(form.Get("action"), bulkChoices[0].Name),
 		After: form.Get("after"), Next: next, Ticked: form["key"], Most: maxSelected,
 	}
 	if len(selected) > maxSelected {
-		v.Notice = templates.Notice{Kind: templates.NoticeWarn, Text: selectionLimitText(len(selected))}
+		v.Notice = ui.Notice{Kind: ui.NoticeWarn, Text: selectionLimitText(len(selected))}
 	}
 	for _, op := range page {
 		v.Rows = append(v.Rows, operationSummary(op))
@@ -160,5 +161,5 @@ func (a *Admin) renderNewBulk(c *gin.Context, form url.Values, problem formError
 			v.Elsewhere = append(v.Elsewhere, operationSummary(op))
 		}
 	}
-	return httpx.Render(c, problem.status, templates.AdminBulkNewPage(v))
+	return httpx.Render(c, problem.status, views.BulkNewPage(v))
 }

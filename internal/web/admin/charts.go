@@ -6,7 +6,8 @@ import (
 	"time"
 
 	"shop/internal/backoffice/stats"
-	"shop/templates"
+	views "shop/templates/admin"
+	"shop/templates/ui"
 )
 
 const (
@@ -42,7 +43,7 @@ type chartLine struct {
 	value       func(*stats.Histogram) int64
 }
 
-func overviewCharts(r stats.Report) (charts []templates.Chart) {
+func overviewCharts(r stats.Report) (charts []views.Chart) {
 	count := func(h *stats.Histogram) int64 { return h.Count }
 	for _, c := range []chart{
 		{id: "throughput", title: "Throughput per " + formatDuration(r.Step), format: formatInt, lines: []chartLine{
@@ -87,8 +88,8 @@ func failedPerMille(h *stats.Histogram) int64 {
 	return h.Failed * 1000 / h.Count
 }
 
-func (c chart) draw(r stats.Report) templates.Chart {
-	v := templates.Chart{ID: c.id, Title: c.title, Empty: true}
+func (c chart) draw(r stats.Report) views.Chart {
+	v := views.Chart{ID: c.id, Title: c.title, Empty: true}
 	values := make([][]int64, len(c.lines))
 	var largest int64
 	for step := range r.Steps {
@@ -105,14 +106,14 @@ func (c chart) draw(r stats.Report) templates.Chart {
 			}
 		}
 		left, right := step*chartWidth/r.Steps, (step+1)*chartWidth/r.Steps
-		v.Steps = append(v.Steps, templates.ChartStep{X: left, Width: right - left, At: at, Text: tooltip})
+		v.Steps = append(v.Steps, views.ChartBucket{X: left, Width: right - left, At: at, Text: tooltip})
 		v.Table.Rows = append(v.Table.Rows, row)
 	}
 	if c.yMax == 0 {
 		c.yMax = axisMax(largest)
 	}
 
-	v.Table.Columns = []templates.Column{{Name: "from", Label: "Time"}}
+	v.Table.Columns = []views.Column{{Name: "from", Label: "Time"}}
 	for i, line := range c.lines {
 		drawn := drawLine(values[i], c.yMax)
 		drawn.Name, drawn.Whole = line.label, "–"
@@ -120,7 +121,7 @@ func (c chart) draw(r stats.Report) templates.Chart {
 			drawn.Whole, v.Empty = c.format(line.value(total)), false
 		}
 		v.Lines = append(v.Lines, drawn)
-		v.Table.Columns = append(v.Table.Columns, templates.Column{Name: line.name, Label: line.label, Number: true})
+		v.Table.Columns = append(v.Table.Columns, views.Column{Name: line.name, Label: line.label, Number: true})
 	}
 
 	layout := "15:04"
@@ -129,14 +130,14 @@ func (c chart) draw(r stats.Report) templates.Chart {
 	}
 	for i := range 5 {
 		at := r.At(i * r.Steps / 4)
-		v.XLabels = append(v.XLabels, templates.ChartMoment{At: at, Text: at.UTC().Format(layout)})
+		v.XLabels = append(v.XLabels, views.ChartTick{At: at, Text: at.UTC().Format(layout)})
 		v.YLabels = append(v.YLabels, c.format(c.yMax*int64(4-i)/4))
 	}
 	return v
 }
 
 // drawLine returns an SVG path through the center of each step. A value between two gaps becomes a dot.
-func drawLine(values []int64, yMax int64) (line templates.ChartLine) {
+func drawLine(values []int64, yMax int64) (line views.ChartLine) {
 	var path strings.Builder
 	present := func(i int) bool { return i >= 0 && i < len(values) && values[i] != noData }
 	for i, value := range values {
@@ -148,7 +149,7 @@ func drawLine(values []int64, yMax int64) (line templates.ChartLine) {
 		case present(i + 1):
 			fmt.Fprintf(&path, "M%d %d", x, y)
 		default:
-			line.Dots = append(line.Dots, templates.ChartDot{X: x, Y: y})
+			line.Dots = append(line.Dots, views.ChartDot{X: x, Y: y})
 		}
 	}
 	line.Path = path.String()
@@ -167,17 +168,17 @@ func axisMax(value int64) int64 {
 }
 
 // funnel shows how many orders were placed, paid and sent a receipt.
-func funnel(r stats.Report) []templates.FunnelStep {
+func funnel(r stats.Report) []views.FunnelStep {
 	placed, paid, sent := r.Total[stats.Placed].Count, r.Total[stats.Paid].Count, r.Total[stats.Receipts].Count
-	step := func(n int64, one, many string, previous int64, previousLabel string) templates.FunnelStep {
+	step := func(n int64, one, many string, previous int64, previousLabel string) views.FunnelStep {
 		share := min(n*100/max(placed, 1), 100)
-		s := templates.FunnelStep{Label: templates.Noun(n, one, many), Count: n, Share: int(share)}
+		s := views.FunnelStep{Label: ui.Plural(n, one, many), Count: n, Share: int(share)}
 		if previous > 0 {
 			s.Note = formatPercent(n*1000/previous) + " of " + previousLabel
 		}
 		return s
 	}
-	return []templates.FunnelStep{
+	return []views.FunnelStep{
 		step(placed, "order placed", "orders placed", 0, ""),
 		step(paid, "order paid", "orders paid", placed, "placed orders"),
 		step(sent, "receipt sent", "receipts sent", paid, "paid orders"),

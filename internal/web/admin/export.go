@@ -14,7 +14,7 @@ import (
 
 	"shop/internal/platform/money"
 	"shop/internal/web/httpx"
-	"shop/templates"
+	views "shop/templates/admin"
 )
 
 const csvPageTimeout = 30 * time.Second
@@ -103,7 +103,7 @@ func (a *Admin) listCSV(c *gin.Context, l listing) error {
 }
 
 // csvRecords returns a table's header and rows.
-func csvRecords(t templates.Table) [][]string {
+func csvRecords(t views.Table) [][]string {
 	records := make([][]string, len(t.Rows)+1)
 	for i, column := range t.Columns {
 		records[0] = append(records[0], column.Name)
@@ -172,7 +172,7 @@ func fieldsObject(fields []field) (o object) {
 	return o
 }
 
-func rowObjects(t templates.Table) []object {
+func rowObjects(t views.Table) []object {
 	objects := make([]object, len(t.Rows))
 	for r, row := range t.Rows {
 		for i, column := range t.Columns {
@@ -198,7 +198,7 @@ func amountsJSON(amounts []money.Money) []any {
 	return all
 }
 
-func actionsJSON(forms []templates.AdminActionForm) []object {
+func actionsJSON(forms []views.ActionForm) []object {
 	all := make([]object, len(forms))
 	for i, f := range forms {
 		all[i] = actionJSON(f)
@@ -206,7 +206,7 @@ func actionsJSON(forms []templates.AdminActionForm) []object {
 	return all
 }
 
-func actionJSON(f templates.AdminActionForm) object {
+func actionJSON(f views.ActionForm) object {
 	return object{
 		{"name", f.Name}, {"label", f.Label}, {"available", f.Why == ""}, {"description", orNil(f.Does)},
 		{"unavailable_reason", orNil(f.Why)}, {"final", f.Final}, {"requires_approval", f.SecondPerson},

@@ -19,7 +19,8 @@ import (
 	"shop/internal/operations"
 	"shop/internal/platform/apperr"
 	"shop/internal/web/httpx"
-	"shop/templates"
+	views "shop/templates/admin"
+	"shop/templates/ui"
 )
 
 // tokenField holds a form's idempotency key, which is generated when the form is rendered.
@@ -87,9 +88,9 @@ func pickFields(form url.Values, names ...string) url.Values {
 }
 
 // alreadySubmitted is the notice for a replayed form. advice is optional.
-func alreadySubmitted(advice string) templates.Notice {
+func alreadySubmitted(advice string) ui.Notice {
 	text := strings.TrimSpace("This form was submitted more than once and applied once. " + advice)
-	return templates.Notice{Kind: templates.NoticeInfo, Title: "Already submitted", Text: text}
+	return ui.Notice{Kind: ui.NoticeInfo, Title: "Already submitted", Text: text}
 }
 
 // formError is a problem that is shown on the form instead of on an error page.
@@ -119,18 +120,18 @@ func asFormError(err error) (formError, error) {
 	return formError{status: http.StatusOK}, err
 }
 
-func (e formError) forField(name string) []templates.FieldError {
+func (e formError) forField(name string) []ui.FieldError {
 	if e.message == "" {
 		return nil
 	}
-	return []templates.FieldError{{Field: name, Message: e.message}}
+	return []ui.FieldError{{Field: name, Message: e.message}}
 }
 
-func (e formError) notice() templates.Notice {
+func (e formError) notice() ui.Notice {
 	if e.message == "" {
-		return templates.Notice{}
+		return ui.Notice{}
 	}
-	return templates.Notice{Kind: templates.NoticeDanger, Title: "Nothing was changed", Text: e.message}
+	return ui.Notice{Kind: ui.NoticeDanger, Title: "Nothing was changed", Text: e.message}
 }
 
 // reauthenticated calls next if the form includes the user's password. Otherwise it prompts for the password to
@@ -149,16 +150,16 @@ func (a *Admin) reauthenticated(c *gin.Context, action, target string, next func
 		return err
 	}
 
-	v := templates.AdminProveView{
-		AdminShell: a.shell(c), URL: c.Request.URL.Path, What: action, Whom: target,
+	v := views.ReauthView{
+		Shell: a.shell(c), URL: c.Request.URL.Path, What: action, Whom: target,
 		Email: user.Email, Problem: problem.message,
 	}
 	for _, name := range slices.Sorted(maps.Keys(form)) {
 		if name != "password" {
-			v.Typed = append(v.Typed, templates.TypedField{Name: name, Value: form.Get(name)})
+			v.Typed = append(v.Typed, views.HiddenField{Name: name, Value: form.Get(name)})
 		}
 	}
-	return httpx.Render(c, problem.status, templates.AdminProvePage(v))
+	return httpx.Render(c, problem.status, views.ReauthPage(v))
 }
 
 // checkPassword checks the signed-in user's password in a form field, if the user has one.

@@ -11,18 +11,18 @@ import (
 	"shop/internal/backoffice/actions"
 	"shop/internal/operations"
 	"shop/internal/orders"
-	"shop/templates"
+	"shop/templates/ui"
 )
 
 // formatInt formats n with thousands separators.
-func formatInt(n int64) string { return strings.TrimSpace(templates.Counted(n, "", "")) }
+func formatInt(n int64) string { return strings.TrimSpace(ui.CountOf(n, "", "")) }
 
 // formatCount formats a row count, which may be the query planner's estimate.
 func formatCount(n int64, exact bool, one, many string) string {
 	if !exact {
 		return "about " + formatInt(n) + " " + many
 	}
-	return templates.Counted(n, one, many)
+	return ui.CountOf(n, one, many)
 }
 
 // formatDuration formats d in its largest whole unit.

@@ -17,7 +17,7 @@ import (
 	"shop/internal/backoffice/auth"
 	"shop/internal/platform/apperr"
 	"shop/internal/web/httpx"
-	"shop/templates"
+	views "shop/templates/admin"
 )
 
 // JobBoard is River's web UI.
@@ -55,12 +55,12 @@ func (a *Admin) renderUnlockJobs(c *gin.Context, submitErr error) error {
 	if err != nil {
 		return err
 	}
-	v := templates.AdminJobsView{
-		AdminShell: a.shell(c), Minutes: int(jobsUnlockTTL.Minutes()),
+	v := views.JobsView{
+		Shell: a.shell(c), Minutes: int(jobsUnlockTTL.Minutes()),
 		Why: formOf(c).Get("why"), Errors: problem.forField("why"),
 	}
 	v.Reason, v.Until = a.jobsReason(c.Request.Context())
-	return httpx.Render(c, problem.status, templates.AdminJobsPage(v))
+	return httpx.Render(c, problem.status, views.JobsPage(v))
 }
 
 func (a *Admin) unlockJobs(c *gin.Context) error {

@@ -13,7 +13,7 @@ import (
 	"shop/internal/payments"
 	"shop/internal/receipts"
 	"shop/internal/webhooks"
-	"shop/templates"
+	"shop/templates/ui"
 )
 
 // kinds lists every kind of operation.
@@ -24,7 +24,7 @@ var kinds = append([]string{
 }, receipts.Kinds()...)
 
 // kindLabel returns a label such as "Form submission".
-func kindLabel(kind string) string { return templates.Capital(kind) }
+func kindLabel(kind string) string { return ui.Label(kind) }
 
 var reasonTexts = map[operations.Reason]struct{ label, explanation string }{
 	payments.ReasonRequiresAction: {"Requires authentication",
@@ -51,7 +51,7 @@ var reasonTexts = map[operations.Reason]struct{ label, explanation string }{
 
 // reasonLabel falls back to the humanized code, such as "Too many failures".
 func reasonLabel(reason operations.Reason) string {
-	return cmp.Or(reasonTexts[reason].label, templates.Capital(string(reason)))
+	return cmp.Or(reasonTexts[reason].label, ui.Label(string(reason)))
 }
 
 // explainState says why an operation is in its current state.
@@ -69,9 +69,9 @@ func explainState(op operations.Operation, now time.Time) (text string) {
 			text += " The outcome is unknown: an earlier attempt may have taken effect."
 		}
 	default:
-		text = sentence(templates.Capital(string(op.Outcome)), op.Error)
+		text = sentence(ui.Label(string(op.Outcome)), op.Error)
 		if op.Replays > 0 {
-			text += " The stored result was replayed " + templates.Counted(op.Replays, "time.", "times.")
+			text += " The stored result was replayed " + ui.CountOf(op.Replays, "time.", "times.")
 		}
 	}
 

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"shop/internal/operations"
-	"shop/templates"
+	views "shop/templates/admin"
 )
 
 // eventWindow is how far back the lists of lease events and replays go.
@@ -50,8 +50,8 @@ func (a *Admin) addLeaseHistory(ctx context.Context, q query, r *listResult) err
 	return nil
 }
 
-func countStat(name, label string, n int64) templates.Stat {
-	return templates.Stat{Name: name, Label: label, Value: n, Text: formatInt(n)}
+func countStat(name, label string, n int64) views.Stat {
+	return views.Stat{Name: name, Label: label, Value: n, Text: formatInt(n)}
 }
 
 func (a *Admin) holdersList() listing {
@@ -77,7 +77,7 @@ func (a *Admin) readHolders(ctx context.Context, _ query) (listResult, error) {
 	overdue := countStat("overdue", "Overdue", expired)
 	overdue.Tone, overdue.Note = warnIf(expired > 0), "awaiting takeover"
 	return listResult{
-		stats:    []templates.Stat{countStat("active", "Active", held-expired), overdue},
+		stats:    []views.Stat{countStat("active", "Active", held-expired), overdue},
 		sections: oneSection("holders", table, "No worker holds a lease."),
 	}, err
 }

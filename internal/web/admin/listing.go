@@ -10,7 +10,8 @@ import (
 
 	"shop/internal/backoffice/auth"
 	"shop/internal/web/httpx"
-	"shop/templates"
+	views "shop/templates/admin"
+	"shop/templates/ui"
 )
 
 // listing is a paginated list that is served as HTML, JSON and CSV.
@@ -24,17 +25,17 @@ type listing struct {
 
 // listResult is one page of a listing. Pagination and CSV export apply to the first section.
 type listResult struct {
-	fields   []templates.FilterField
-	stats    []templates.Stat
-	sections []templates.Section
+	fields   []views.FilterField
+	stats    []views.Stat
+	sections []views.Section
 	total    string
 	next     string // cursor of the next page, if any
 }
 
-func filters(fields ...templates.FilterField) []templates.FilterField { return fields }
+func filters(fields ...views.FilterField) []views.FilterField { return fields }
 
-func oneSection(name string, table templates.Table, emptyText string) []templates.Section {
-	return []templates.Section{{Name: name, Table: table, Empty: emptyText}}
+func oneSection(name string, table views.Table, emptyText string) []views.Section {
+	return []views.Section{{Name: name, Table: table, Empty: emptyText}}
 }
 
 func (a *Admin) listRoutes(r gin.IRouter, k *httpx.Kit, l listing) {
@@ -51,17 +52,17 @@ func (a *Admin) listPage(c *gin.Context, l listing) error {
 	if err != nil {
 		return err
 	}
-	v := templates.AdminListView{
-		AdminShell: a.shell(c), Now: q.now, Title: l.title, Lead: l.lead, Path: "/admin/" + l.path,
+	v := views.ListView{
+		Shell: a.shell(c), Now: q.now, Title: l.title, Lead: l.lead, Path: "/admin/" + l.path,
 		Fields: result.fields,
 	}
 
 	if q.validate(result.fields) != nil {
-		v.Filtered, v.Notice = true, templates.Notice{Kind: templates.NoticeWarn, Title: "Invalid filter"}
+		v.Filtered, v.Notice = true, ui.Notice{Kind: ui.NoticeWarn, Title: "Invalid filter"}
 		for _, f := range *q.invalid {
-			v.Notice.Text += templates.Capital(f.Name) + ": " + f.Problem + " "
+			v.Notice.Text += ui.Label(f.Name) + ": " + f.Problem + " "
 		}
-		return httpx.Render(c, http.StatusUnprocessableEntity, templates.AdminListPage(v))
+		return httpx.Render(c, http.StatusUnprocessableEntity, views.ListPage(v))
 	}
 
 	active := activeFilters(result.fields)
@@ -75,7 +76,7 @@ func (a *Admin) listPage(c *gin.Context, l listing) error {
 	}
 	v.Filtered, v.Stats, v.Sections = len(active) > 0, result.stats, result.sections
 	v.Sections[0].Foot = foot
-	return httpx.Render(c, http.StatusOK, templates.AdminListPage(v))
+	return httpx.Render(c, http.StatusOK, views.ListPage(v))
 }
 
 func (l listing) readExtended(ctx context.Context, q query) (listResult, error) {
@@ -87,9 +88,9 @@ func (l listing) readExtended(ctx context.Context, q query) (listResult, error) 
 }
 
 // foot returns the export and next-page links of a table.
-func (l listing) foot(active url.Values, next string) templates.ListFoot {
+func (l listing) foot(active url.Values, next string) views.ListFooter {
 	path := "/admin/" + l.path
-	foot := templates.ListFoot{CSVURL: withQuery(path+".csv", active), JSONURL: withQuery(jsonURL(path), active)}
+	foot := views.ListFooter{CSVURL: withQuery(path+".csv", active), JSONURL: withQuery(jsonURL(path), active)}
 	if next != "" {
 		values := url.Values{"after": {next}}
 		maps.Copy(values, active)

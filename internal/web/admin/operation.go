@@ -15,7 +15,7 @@ import (
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/postgres"
 	"shop/internal/web/httpx"
-	"shop/templates"
+	views "shop/templates/admin"
 )
 
 func (a *Admin) operation(c *gin.Context) error {
@@ -48,8 +48,8 @@ func (a *Admin) operation(c *gin.Context) error {
 	}
 
 	unknownExplained := op.State == operations.Stuck || currentReason(op) == payments.ReasonOutcomeUnknown
-	v := templates.AdminOperationView{
-		AdminShell: a.shell(c), Now: now, Operation: operationSummary(op),
+	v := views.OperationView{
+		Shell: a.shell(c), Now: now, Operation: operationSummary(op),
 		Why: explainState(op, now), Next: explainNextStep(op, now),
 		OutcomeUnknown: op.OutcomeUnknown && !unknownExplained,
 		Identity:       indent(op.Identity), Params: indent(op.Params), Result: indent(op.Result), Event: eventText,
@@ -64,7 +64,7 @@ func (a *Admin) operation(c *gin.Context) error {
 	if t.order != nil {
 		v.Operation.SubjectURL, v.ShopURL = orderURL(t.order.ID), "/orders/"+t.order.PublicID
 	}
-	return httpx.Render(c, http.StatusOK, templates.AdminOperationPage(v))
+	return httpx.Render(c, http.StatusOK, views.OperationPage(v))
 }
 
 // eventPayload returns the webhook body of a Stripe event, as text for the page and as a value for JSON.
@@ -83,8 +83,8 @@ func (a *Admin) eventPayload(ctx context.Context, op operations.Operation) (text
 	return cmp.Or(body.Text, "No payload is stored for this event."), orNil(body.Text), err
 }
 
-func operationSummary(op operations.Operation) templates.OperationRow {
-	return templates.OperationRow{
+func operationSummary(op operations.Operation) views.OperationRow {
+	return views.OperationRow{
 		Key: string(op.Key), URL: operationURL(op.Key), Kind: op.Kind, Subject: op.SubjectType + " " + op.SubjectID,
 		State: string(op.State), Reason: reasonLabel(currentReason(op)), Outcome: string(op.Outcome),
 		Owner: op.Owner, LeaseUntil: deref(dueAtIf(op, operations.Running)),
@@ -94,10 +94,10 @@ func operationSummary(op operations.Operation) templates.OperationRow {
 
 // inspector derives an operation key from the kind and identity parameters, and looks the operation up.
 func (a *Admin) inspector(c *gin.Context) error {
-	v := templates.AdminInspectorView{Kinds: kinds, Kind: c.Query("kind"), Identity: c.Query("identity")}
+	v := views.InspectorView{Kinds: kinds, Kind: c.Query("kind"), Identity: c.Query("identity")}
 	render := func(status int) error {
-		v.AdminShell = a.shell(c)
-		return httpx.Render(c, status, templates.AdminInspectorPage(v))
+		v.Shell = a.shell(c)
+		return httpx.Render(c, status, views.InspectorPage(v))
 	}
 	if v.Kind == "" && v.Identity == "" && !isAPI(c) {
 		return render(http.StatusOK)
@@ -130,12 +130,12 @@ func (a *Admin) inspector(c *gin.Context) error {
 }
 
 // renderDetail renders the page of an order, message or receipt.
-func (a *Admin) renderDetail(c *gin.Context, v templates.AdminThingView) (err error) {
+func (a *Admin) renderDetail(c *gin.Context, v views.DetailView) (err error) {
 	if v.Now, err = postgres.Now(c.Request.Context(), a.Pool); err != nil {
 		return err
 	}
 	v.JSONURL = jsonURL(c.Request.URL.Path)
-	return httpx.Render(c, http.StatusOK, templates.AdminThingPage(v))
+	return httpx.Render(c, http.StatusOK, views.DetailPage(v))
 }
 
 // numericParam returns a path parameter, or 0, which matches no row, if it is not a number.

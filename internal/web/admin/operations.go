@@ -13,7 +13,8 @@ import (
 	"shop/internal/outbox"
 	"shop/internal/payments"
 	"shop/internal/webhooks"
-	"shop/templates"
+	views "shop/templates/admin"
+	"shop/templates/ui"
 )
 
 // errorScanLimit is the number of error messages that one page searches.
@@ -23,15 +24,15 @@ var (
 	operationStates = []string{"pending", "running", "waiting", "stuck", "done"}
 
 	outcomeOptions = optionsOf("succeeded", "declined", "failed", "canceled")
-	sortOptions    = []templates.FilterOption{
+	sortOptions    = []views.FilterOption{
 		{Value: "oldest", Label: "Oldest first"}, {Value: "due", Label: "Due first"},
 		{Value: "claims", Label: "Most claims"}, {Value: "replays", Label: "Most replays"},
 	}
-	ageOptions = []templates.FilterOption{
+	ageOptions = []views.FilterOption{
 		{Value: "30s", Label: "Over 30 seconds"}, {Value: "5m", Label: "Over 5 minutes"},
 		{Value: "1h", Label: "Over 1 hour"}, {Value: "24h", Label: "Over 1 day"}, {Value: "168h", Label: "Over 7 days"},
 	}
-	claimOptions = []templates.FilterOption{
+	claimOptions = []views.FilterOption{
 		{Value: "2", Label: "2 or more"}, {Value: "3", Label: "3 or more"}, {Value: "10", Label: "10 or more"},
 	}
 )
@@ -53,7 +54,7 @@ func (a *Admin) readOperations(ctx context.Context, q query) (r listResult, err 
 		return r, err
 	}
 
-	r = listResult{fields: fields, next: next, sections: []templates.Section{operationsSection("", ops)}}
+	r = listResult{fields: fields, next: next, sections: []views.Section{operationsSection("", ops)}}
 	if f.Error != "" && next != "" {
 		r.total = fmt.Sprintf("Searched up to %d errors. The search continues on the next page.", errorScanLimit)
 		return r, nil
@@ -83,7 +84,7 @@ func (a *Admin) listOperations(
 }
 
 // operationFilter parses the filters of the operations list.
-func (a *Admin) operationFilter(ctx context.Context, q query) (operations.Filter, []templates.FilterField, error) {
+func (a *Admin) operationFilter(ctx context.Context, q query) (operations.Filter, []views.FilterField, error) {
 	var (
 		search  = textField(q, "q", "Search", "Order, email, key, pi_… or req_…")
 		state   = stateField(q, operationStates...)
@@ -189,8 +190,8 @@ func restrictSubjects(f *operations.Filter, subjectType string, ids ...string) {
 	f.SubjectType, f.SubjectIDs = subjectType, both
 }
 
-func operationsSection(heading string, ops []operations.Operation) templates.Section {
-	return templates.Section{
+func operationsSection(heading string, ops []operations.Operation) views.Section {
+	return views.Section{
 		Name: "operations", Heading: heading, Table: tableOf(ops, operationFields), Empty: "No operations yet.",
 	}
 }
@@ -228,7 +229,7 @@ func stateCell(op operations.Operation) cell {
 		c.At = op.Since()
 	}
 	if op.Succeeded() {
-		c.Tone = templates.NoticeOK
+		c.Tone = ui.NoticeOK
 	}
 	return c
 }

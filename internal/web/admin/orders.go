@@ -14,7 +14,7 @@ import (
 	"shop/internal/operations"
 	"shop/internal/orders"
 	"shop/internal/payments"
-	"shop/templates"
+	views "shop/templates/admin"
 )
 
 func (a *Admin) ordersList() listing {
@@ -118,11 +118,11 @@ func (a *Admin) order(c *gin.Context) error {
 		}
 		return writeJSON(c, append(body, member{"more", nextPages}, member{"timeline", t.sorted()}))
 	}
-	return a.renderDetail(c, templates.AdminThingView{
-		AdminShell: a.shell(c), BackURL: "/admin/orders", Back: "Orders",
+	return a.renderDetail(c, views.DetailView{
+		Shell: a.shell(c), BackURL: "/admin/orders", Back: "Orders",
 		Title: "Order " + o.SubjectID(), Subject: o.Name, ID: o.PublicID, Badge: orderStateCell(o, refunded),
 		Sections: sections, Timeline: t.sorted(),
-		Stats: []templates.Stat{
+		Stats: []views.Stat{
 			{Label: "Total", Text: o.Total.Format()},
 			{Label: "Customer", Text: o.Name, Note: o.Email, URL: "/admin/orders?q=" + url.QueryEscape(o.Email)},
 			{Label: "Storefront", Text: "View order", URL: "/orders/" + o.PublicID},
@@ -134,16 +134,16 @@ func (a *Admin) order(c *gin.Context) error {
 // orderSections returns the tables on an order's page. Disputes and reviews come first, if there are any.
 func (a *Admin) orderSections(
 	ctx context.Context, o orders.Order, ops []operations.Operation,
-) ([]templates.Section, error) {
+) ([]views.Section, error) {
 	var r listResult
 	q := newQuery(url.Values{"order": {o.SubjectID()}}, pageSize)
 	if err := r.embed(ctx, q, a.disputesList(), a.reviewsList()); err != nil {
 		return nil, err
 	}
-	r.sections = slices.DeleteFunc(r.sections, func(s templates.Section) bool { return len(s.Table.Rows) == 0 })
+	r.sections = slices.DeleteFunc(r.sections, func(s views.Section) bool { return len(s.Table.Rows) == 0 })
 
 	r.sections = append(r.sections, operationsSection("Operations", ops),
-		templates.Section{Name: "lines", Heading: "Items", Table: tableOf(o.Lines, lineFields)})
+		views.Section{Name: "lines", Heading: "Items", Table: tableOf(o.Lines, lineFields)})
 	if err := r.embed(ctx, q, a.paymentsList(), a.refundsList(), a.receiptsList(), a.outboxList()); err != nil {
 		return nil, err
 	}
@@ -158,7 +158,7 @@ func (a *Admin) orderSections(
 	captures, err := payments.Captures(ctx, a.Pool, o.ID)
 	if len(captures) > 0 {
 		r.sections = append(r.sections,
-			templates.Section{Name: "captures", Heading: "Captures and voids", Table: tableOf(captures, captureFields)})
+			views.Section{Name: "captures", Heading: "Captures and voids", Table: tableOf(captures, captureFields)})
 	}
 	return r.sections, err
 }

@@ -12,7 +12,7 @@ import (
 	"shop/internal/orders"
 	"shop/internal/outbox"
 	"shop/internal/platform/apperr"
-	"shop/templates"
+	views "shop/templates/admin"
 )
 
 // highLag is the outbox lag above which its figures are highlighted.
@@ -45,11 +45,11 @@ func (a *Admin) addBacklog(ctx context.Context, _ query, r *listResult) error {
 	pending, parked := countStat("pending", "Pending", b.Pending), countStat("parked", "Parked", b.Parked)
 	pending.URL = "/admin/outbox?status=pending"
 	parked.URL, parked.Note, parked.Tone = "/admin/outbox?status=parked", "failed, awaiting retry", warnIf(b.Parked > 0)
-	lag := templates.Stat{
+	lag := views.Stat{
 		Name: "lag_ms", Label: "Lag", Value: b.Lag.Milliseconds(), Text: formatDuration(b.Lag),
 		Note: "oldest pending message", Tone: warnIf(b.Lag > highLag),
 	}
-	r.stats = []templates.Stat{pending, lag, parked}
+	r.stats = []views.Stat{pending, lag, parked}
 	return err
 }
 
@@ -95,19 +95,19 @@ func (a *Admin) message(c *gin.Context) error {
 		return err
 	}
 	related := operationsSection("Related operations", ops)
-	forms := []templates.AdminActionForm{publishForm(m, actorOf(c))}
+	forms := []views.ActionForm{publishForm(m, actorOf(c))}
 
 	if isAPI(c) {
 		return writeJSON(c, append(fieldsObject(messageFields(m)), object{
 			{"payload", m.Payload}, {"operations", rowObjects(related.Table)}, {"actions", actionsJSON(forms)},
 		}...))
 	}
-	return a.renderDetail(c, templates.AdminThingView{
-		AdminShell: a.shell(c), BackURL: "/admin/outbox", Back: "Outbox",
+	return a.renderDetail(c, views.DetailView{
+		Shell: a.shell(c), BackURL: "/admin/outbox", Back: "Outbox",
 		Title: fmt.Sprintf("Message %d", m.ID), Subject: string(m.Topic), Badge: badgeCell(m.Status()), Actions: forms,
-		Sections: []templates.Section{
+		Sections: []views.Section{
 			{Name: "message", Heading: "Delivery", Table: tableOf([]outbox.Entry{m}, messageFields)}, related,
 		},
-		Texts: []templates.TextBlock{{Name: "payload", Heading: "Payload", Text: indent(m.Payload)}},
+		Texts: []views.TextBlock{{Name: "payload", Heading: "Payload", Text: indent(m.Payload)}},
 	})
 }

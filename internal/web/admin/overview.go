@@ -20,7 +20,8 @@ import (
 	"shop/internal/platform/postgres"
 	"shop/internal/verify"
 	"shop/internal/web/httpx"
-	"shop/templates"
+	views "shop/templates/admin"
+	"shop/templates/ui"
 )
 
 const (
@@ -92,22 +93,22 @@ func (a *Admin) overview(c *gin.Context) error {
 	if isAPI(c) {
 		return writeJSON(c, append(o.object(), member{"range", selected.name}))
 	}
-	v := templates.AdminOverviewView{
-		AdminShell: a.shell(c), Now: o.now, Verdict: o.banner(), Stats: o.figures(),
+	v := views.OverviewView{
+		Shell: a.shell(c), Now: o.now, Verdict: o.banner(), Stats: o.figures(),
 		Waiting:   operationsSection("Stuck operations", o.stuck),
 		CheckedAt: o.invariants.Report.CheckedAt, CheckNote: a.invariantsNote(o.invariants),
 		Invariants: a.invariantRows(o.invariants.Report), Charts: overviewCharts(o.report), Funnel: funnel(o.report),
-		Processes: templates.Section{
+		Processes: views.Section{
 			Name: "processes", Heading: "Stripe health by worker", Table: tableOf(o.health.Processes, healthFields),
 			Empty: "No worker has reported recently.",
 		},
 		JSONURL: "/admin/api/overview?range=" + selected.name,
 	}
 	for _, r := range chartRanges {
-		link := templates.RangeLink{Label: r.label, URL: "/admin?range=" + r.name, Current: r == selected}
+		link := views.RangeLink{Label: r.label, URL: "/admin?range=" + r.name, Current: r == selected}
 		v.Ranges = append(v.Ranges, link)
 	}
-	return httpx.Render(c, http.StatusOK, templates.AdminOverviewPage(v))
+	return httpx.Render(c, http.StatusOK, views.OverviewPage(v))
 }
 
 func (o overviewData) object() object {
@@ -137,20 +138,20 @@ func (o overviewData) object() object {
 }
 
 // banner summarizes the state of the shop at the top of the page.
-func (o overviewData) banner() templates.Notice {
+func (o overviewData) banner() ui.Notice {
 	alerts, links := o.alerts()
 	text := strings.Join(append(alerts, o.delays()...), " ")
 	switch {
 	case len(alerts) > 0:
-		return templates.Notice{Kind: templates.NoticeDanger, Title: "Needs attention", Text: text, Links: links}
+		return ui.Notice{Kind: ui.NoticeDanger, Title: "Needs attention", Text: text, Links: links}
 	case text != "":
-		return templates.Notice{Kind: templates.NoticeWarn, Title: "Processing is delayed", Text: text}
+		return ui.Notice{Kind: ui.NoticeWarn, Title: "Processing is delayed", Text: text}
 	}
-	return templates.Notice{Kind: templates.NoticeOK, Title: "Nothing is stuck", Text: "No action is needed."}
+	return ui.Notice{Kind: ui.NoticeOK, Title: "Nothing is stuck", Text: "No action is needed."}
 }
 
 // alerts describes the problems that only an operator can resolve.
-func (o overviewData) alerts() (alerts []string, links []templates.Link) {
+func (o overviewData) alerts() (alerts []string, links []ui.Link) {
 	for _, r := range o.invariants.Report.Violated() {
 		alerts = append(alerts, sentence("Invariant violated", r.Title))
 	}
@@ -159,13 +160,13 @@ func (o overviewData) alerts() (alerts []string, links []templates.Link) {
 		alerts = append(alerts, "Invariants could not be checked for "+formatDuration(outage)+".")
 	}
 	if len(alerts) > 0 {
-		links = append(links, templates.Link{Text: "Invariants", URL: "#invariants"})
+		links = append(links, ui.Link{Text: "Invariants", URL: "#invariants"})
 	}
 
 	add := func(n int64, one, many, predicate, linkText, path string) {
 		if n > 0 {
-			alerts = append(alerts, templates.Counted(n, one, many)+" "+predicate+".")
-			links = append(links, templates.Link{Text: linkText, URL: "/admin/" + path})
+			alerts = append(alerts, ui.CountOf(n, one, many)+" "+predicate+".")
+			links = append(links, ui.Link{Text: linkText, URL: "/admin/" + path})
 		}
 	}
 	e := o.exceptions
@@ -182,7 +183,7 @@ func (o overviewData) alerts() (alerts []string, links []templates.Link) {
 
 	for _, m := range o.mismatches {
 		alerts = append(alerts, fmt.Sprintf("Stripe sent %s with API version %s. Set the webhook endpoint to %s.",
-			templates.Counted(m.Count, "event", "events"), m.APIVersion, stripe.APIVersion))
+			ui.CountOf(m.Count, "event", "events"), m.APIVersion, stripe.APIVersion))
 	}
 	return alerts, links
 }
@@ -190,14 +191,14 @@ func (o overviewData) alerts() (alerts []string, links []templates.Link) {
 // delays describes the problems that are being retried automatically.
 func (o overviewData) delays() (delays []string) {
 	if o.overdue > 0 {
-		count := templates.Counted(o.overdue, "operation is", "operations are")
+		count := ui.CountOf(o.overdue, "operation is", "operations are")
 		delays = append(delays, count+" overdue. Check that a worker is running.")
 	}
 	if o.health.Breaker == stripe.BreakerOpen {
 		delays = append(delays, "Requests to Stripe are paused after repeated errors.")
 	}
 	if o.backlog.Parked > 0 {
-		delays = append(delays, templates.Counted(o.backlog.Parked, "message", "messages")+" could not be published.")
+		delays = append(delays, ui.CountOf(o.backlog.Parked, "message", "messages")+" could not be published.")
 	}
 	if o.backlog.Lag > 30*time.Second {
 		delays = append(delays, "The outbox lag is "+formatDuration(o.backlog.Lag)+".")
@@ -205,21 +206,21 @@ func (o overviewData) delays() (delays []string) {
 	return delays
 }
 
-var breakerTones = map[string]templates.NoticeKind{
-	stripe.BreakerOpen:     templates.NoticeDanger,
-	stripe.BreakerHalfOpen: templates.NoticeWarn,
+var breakerTones = map[string]ui.NoticeKind{
+	stripe.BreakerOpen:     ui.NoticeDanger,
+	stripe.BreakerHalfOpen: ui.NoticeWarn,
 }
 
-func (o overviewData) figures() []templates.Stat {
-	inState := func(state operations.State, note string) templates.Stat {
-		s := countStat(string(state), templates.Capital(string(state)), o.unfinished[state])
+func (o overviewData) figures() []views.Stat {
+	inState := func(state operations.State, note string) views.Stat {
+		s := countStat(string(state), ui.Label(string(state)), o.unfinished[state])
 		s.Note, s.URL = note, "/admin/operations?state="+string(state)
 		if state == operations.Stuck && o.unfinished[state] > 0 {
-			s.Tone = templates.NoticeDanger
+			s.Tone = ui.NoticeDanger
 		}
 		return s
 	}
-	return []templates.Stat{
+	return []views.Stat{
 		inState(operations.Stuck, "action required"),
 		{
 			Label: "Overdue", Text: formatInt(o.overdue), Note: "past due time",
@@ -233,7 +234,7 @@ func (o overviewData) figures() []templates.Stat {
 			Tone: warnIf(o.backlog.Lag > highLag), URL: "/admin/outbox?status=pending",
 		},
 		{
-			Label: "Circuit breaker", Text: templates.Words(cmp.Or(o.health.Breaker, "unknown")),
+			Label: "Circuit breaker", Text: ui.Humanize(cmp.Or(o.health.Breaker, "unknown")),
 			Note: formatPercent(o.health.FailuresPerMille()) + " error rate",
 			Tone: breakerTones[o.health.Breaker], URL: "#processes",
 		},
@@ -242,7 +243,7 @@ func (o overviewData) figures() []templates.Stat {
 
 func healthFields(p payments.ProcessHealth) []field {
 	breaker := withCountdown(badgeCell(p.Breaker), "resumes", p.PausedUntil)
-	breaker.Tone = cmp.Or(breakerTones[p.Breaker], templates.NoticeOK)
+	breaker.Tone = cmp.Or(breakerTones[p.Breaker], ui.NoticeOK)
 	return []field{
 		col("owner", "Worker", textCell(p.Owner)),
 		col("breaker", "Circuit breaker", breaker),
@@ -254,14 +255,14 @@ func healthFields(p payments.ProcessHealth) []field {
 	}
 }
 
-func (a *Admin) invariantRows(report verify.Report) (rows []templates.InvariantView) {
+func (a *Admin) invariantRows(report verify.Report) (rows []views.InvariantView) {
 	if len(report.Results) == 0 {
 		for _, i := range verify.Invariants() {
-			rows = append(rows, templates.InvariantView{ID: i.ID, Title: i.Title, State: "unknown"})
+			rows = append(rows, views.InvariantView{ID: i.ID, Title: i.Title, State: "unknown"})
 		}
 	}
 	for _, r := range report.Results {
-		v := templates.InvariantView{ID: r.ID, Title: r.Title, State: "holds"}
+		v := views.InvariantView{ID: r.ID, Title: r.Title, State: "holds"}
 		v.Checked = formatInt(r.Checked) + " checked"
 		total, items := r.Failed, r.Violations
 		if !r.OK {
@@ -272,7 +273,7 @@ func (a *Admin) invariantRows(report verify.Report) (rows []templates.InvariantV
 
 		for _, item := range items[:min(len(items), maxViolationsShown)] {
 			v.Offenders = append(v.Offenders,
-				templates.Offender{Subject: item.Subject, Detail: item.Detail, URL: a.violationURL(item.Subject)})
+				views.Violation{Subject: item.Subject, Detail: item.Detail, URL: a.violationURL(item.Subject)})
 		}
 		if more := total - int64(len(v.Offenders)); more > 0 {
 			v.More = "and " + formatInt(more) + " more"

@@ -4,11 +4,12 @@ import (
 	"context"
 
 	"shop/internal/payments"
-	"shop/templates"
+	views "shop/templates/admin"
+	"shop/templates/ui"
 )
 
 // paymentFilter parses the filters of the payments and refunds lists.
-func paymentFilter(q query, states ...string) (payments.ListFilter, []templates.FilterField) {
+func paymentFilter(q query, states ...string) (payments.ListFilter, []views.FilterField) {
 	order, number := orderField(q)
 	state := stateField(q, states...)
 	f := payments.ListFilter{OrderID: number, State: state.Value, After: q.afterID(), Limit: q.limit + 1}
@@ -107,7 +108,7 @@ func captureFields(c payments.Capture) []field {
 }
 
 // exceptionFilter parses the filters of the reviews, disputes and orphans lists.
-func exceptionFilter(q query) (payments.ExceptionFilter, []templates.FilterField) {
+func exceptionFilter(q query) (payments.ExceptionFilter, []views.FilterField) {
 	order, number := orderField(q)
 	at, ref := q.timeCursor()
 	return payments.ExceptionFilter{OrderID: number, AfterAt: at, AfterRef: ref, Limit: q.limit + 1}, filters(order)
@@ -166,7 +167,7 @@ func (a *Admin) readDisputes(ctx context.Context, q query) (listResult, error) {
 			col("state", "State", badgeCell(d.State)),
 			num("amount", "Amount", moneyCell(d.Amount)),
 			data("currency", d.Amount.Currency),
-			col("reason", "Reason", textCell(templates.Words(d.Reason))),
+			col("reason", "Reason", textCell(ui.Humanize(d.Reason))),
 			col("evidence_due_at", "Evidence due", due),
 			num("opened_at", "Opened", ageCell(d.OpenedAt)),
 			num("closed_at", "Closed", optionalAgeCell(d.ClosedAt)),

@@ -13,7 +13,8 @@ import (
 	"shop/internal/operations"
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/postgres"
-	"shop/templates"
+	views "shop/templates/admin"
+	"shop/templates/ui"
 )
 
 const (
@@ -47,9 +48,9 @@ func (q query) reject(name, message string) {
 }
 
 // validate returns an error if a parameter was rejected or is not one of fields.
-func (q query) validate(fields []templates.FilterField) error {
+func (q query) validate(fields []views.FilterField) error {
 	for name := range q.Values {
-		known := slices.ContainsFunc(fields, func(f templates.FilterField) bool { return f.Name == name })
+		known := slices.ContainsFunc(fields, func(f views.FilterField) bool { return f.Name == name })
 		if !known && name != "after" && name != "limit" {
 			q.reject(name, "Unknown filter.")
 		}
@@ -62,10 +63,10 @@ func (q query) validate(fields []templates.FilterField) error {
 }
 
 // selectField returns a drop-down filter. It rejects a value that is not one of the options.
-func selectField(q query, name, label, anyLabel string, options []templates.FilterOption) templates.FilterField {
-	f := templates.FilterField{Name: name, Label: label, Any: anyLabel, Options: options}
+func selectField(q query, name, label, anyLabel string, options []views.FilterOption) views.FilterField {
+	f := views.FilterField{Name: name, Label: label, Any: anyLabel, Options: options}
 	value := q.Get(name)
-	if slices.ContainsFunc(options, func(o templates.FilterOption) bool { return o.Value == value }) {
+	if slices.ContainsFunc(options, func(o views.FilterOption) bool { return o.Value == value }) {
 		f.Value = value
 	} else if value != "" {
 		q.reject(name, fmt.Sprintf("%q is not a valid option.", value))
@@ -73,16 +74,16 @@ func selectField(q query, name, label, anyLabel string, options []templates.Filt
 	return f
 }
 
-func stateField(q query, states ...string) templates.FilterField {
+func stateField(q query, states ...string) views.FilterField {
 	return selectField(q, "state", "State", "All states", optionsOf(states...))
 }
 
-func textField(q query, name, label, placeholder string) templates.FilterField {
-	return templates.FilterField{Name: name, Label: label, Hint: placeholder, Value: q.Get(name)}
+func textField(q query, name, label, placeholder string) views.FilterField {
+	return views.FilterField{Name: name, Label: label, Hint: placeholder, Value: q.Get(name)}
 }
 
 // orderField returns the order filter and its order number, which is 0 if the filter is empty.
-func orderField(q query) (templates.FilterField, int64) {
+func orderField(q query) (views.FilterField, int64) {
 	f := textField(q, "order", "Order", "1042")
 	number := parseOrderNumber(f.Value)
 	if number == 0 && f.Value != "" {
@@ -103,20 +104,20 @@ func parseOrderNumber(text string) int64 {
 }
 
 // collapsed moves a filter under "More filters".
-func collapsed(f templates.FilterField) templates.FilterField {
+func collapsed(f views.FilterField) views.FilterField {
 	f.More = true
 	return f
 }
 
-func optionsOf(values ...string) (options []templates.FilterOption) {
+func optionsOf(values ...string) (options []views.FilterOption) {
 	for _, v := range values {
-		options = append(options, templates.FilterOption{Value: v, Label: templates.Capital(v)})
+		options = append(options, views.FilterOption{Value: v, Label: ui.Label(v)})
 	}
 	return options
 }
 
 // activeFilters returns the fields that have a value, as query parameters.
-func activeFilters(fields []templates.FilterField) url.Values {
+func activeFilters(fields []views.FilterField) url.Values {
 	active := url.Values{}
 	for _, f := range fields {
 		if f.Value != "" {

@@ -10,7 +10,8 @@ import (
 
 	"shop/internal/platform/mail"
 	"shop/internal/receipts"
-	"shop/templates"
+	views "shop/templates/admin"
+	"shop/templates/ui"
 )
 
 // previewPolicy allows an email's inline styles, and nothing that loads or runs.
@@ -35,7 +36,7 @@ func (a *Admin) readReceipts(ctx context.Context, q query) (listResult, error) {
 
 func receiptFields(s receipts.Sent) []field {
 	id := strconv.FormatInt(s.ID, 10)
-	name := cell{Value: s.Kind, Text: templates.Capital(s.Kind), Code: id, URL: "/admin/receipts/" + id}
+	name := cell{Value: s.Kind, Text: ui.Label(s.Kind), Code: id, URL: "/admin/receipts/" + id}
 	return []field{
 		col("kind", "Email", name),
 		data("id", s.ID),
@@ -82,15 +83,15 @@ func (a *Admin) receipt(c *gin.Context) error {
 			{"timeline", t.sorted()},
 		}...))
 	}
-	v := templates.AdminThingView{
-		AdminShell: a.shell(c), BackURL: "/admin/receipts", Back: "Receipts",
+	v := views.DetailView{
+		Shell: a.shell(c), BackURL: "/admin/receipts", Back: "Receipts",
 		Title: fmt.Sprintf("Email %d", r.ID), Subject: r.email.Subject,
 		Lead:  "The preview matches the email that was sent.",
 		Frame: "Preview", FrameURL: c.Request.URL.Path + "/letter", Timeline: t.sorted(),
-		Sections: []templates.Section{
+		Sections: []views.Section{
 			{Name: "delivery", Heading: "Delivery", Table: tableOf([]receipts.Sent{r.Sent}, receiptFields)},
 		},
-		Texts: []templates.TextBlock{
+		Texts: []views.TextBlock{
 			{Name: "text", Heading: "Plain text", Text: r.email.Text},
 			{Name: "ids", Heading: "Message-ID and content hash", Text: r.MessageID + "\n" + r.ContentHash},
 		},

@@ -9,7 +9,8 @@ import (
 	"shop/internal/backoffice/stats"
 	"shop/internal/operations"
 	"shop/internal/platform/money"
-	"shop/templates"
+	views "shop/templates/admin"
+	"shop/templates/ui"
 )
 
 func (a *Admin) replaysList() listing {
@@ -61,7 +62,7 @@ func (a *Admin) readReplaySources(ctx context.Context, q query) (listResult, err
 }
 
 // preventedStats returns the number and total amount of prevented duplicates for each kind that has any.
-func preventedStats(totals []stats.ReplayTotal) (all []templates.Stat) {
+func preventedStats(totals []stats.ReplayTotal) (all []views.Stat) {
 	for _, kind := range kinds {
 		var prevented int64
 		byCurrency := map[string]int64{}
@@ -81,9 +82,9 @@ func preventedStats(totals []stats.ReplayTotal) (all []templates.Stat) {
 				amounts = append(amounts, money.Money{Amount: amount, Currency: currency}.Format())
 			}
 		}
-		all = append(all, templates.Stat{
-			Name: kind, Label: kindLabel(kind), Value: prevented, Tone: templates.NoticeOK,
-			Text: templates.Counted(prevented, "duplicate", "duplicates") + " prevented",
+		all = append(all, views.Stat{
+			Name: kind, Label: kindLabel(kind), Value: prevented, Tone: ui.NoticeOK,
+			Text: ui.CountOf(prevented, "duplicate", "duplicates") + " prevented",
 			Note: strings.Join(amounts, " and "),
 		})
 	}

@@ -17,7 +17,8 @@ import (
 	"shop/internal/backoffice/auth"
 	"shop/internal/platform/apperr"
 	"shop/internal/web/httpx"
-	"shop/templates"
+	views "shop/templates/admin"
+	"shop/templates/ui"
 )
 
 // Keys of session data.
@@ -82,10 +83,10 @@ func (a *Admin) requireSignIn(c *gin.Context) error {
 		return apperr.New(apperr.Unauthorized, "Sign in to the dashboard first.")
 	}
 
-	v := templates.AdminSignInView{State: templates.SignInNeeded, Next: resumeURL(c)}
+	v := views.SignInView{State: views.SignInNeeded, Next: resumeURL(c)}
 	if !isRead(c) {
-		v.Notice = templates.Notice{
-			Kind: templates.NoticeWarn, Title: "You were signed out", Text: "Sign in, then submit the form again.",
+		v.Notice = ui.Notice{
+			Kind: ui.NoticeWarn, Title: "You were signed out", Text: "Sign in, then submit the form again.",
 		}
 	}
 	c.Abort()

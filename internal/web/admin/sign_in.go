@@ -12,7 +12,8 @@ import (
 	"shop/internal/backoffice/auth"
 	"shop/internal/platform/apperr"
 	"shop/internal/web/httpx"
-	"shop/templates"
+	views "shop/templates/admin"
+	"shop/templates/ui"
 )
 
 const (
@@ -23,7 +24,7 @@ const (
 // signInPage shows the sign-in form or redeems a one-time link. A link preview's HEAD request does not redeem it.
 func (a *Admin) signInPage(c *gin.Context) error {
 	ctx := c.Request.Context()
-	v := templates.AdminSignInView{State: templates.SignInNeeded, Next: c.Query("next")}
+	v := views.SignInView{State: views.SignInNeeded, Next: c.Query("next")}
 	if c.Query("token") == "" || httpx.IsHead(ctx) {
 		return a.renderSignIn(c, http.StatusOK, v)
 	}
@@ -33,9 +34,9 @@ func (a *Admin) signInPage(c *gin.Context) error {
 	case err == nil:
 		return a.completeSignIn(c, user)
 	case errors.Is(err, auth.ErrLinkUsed):
-		v.State = templates.SignInLinkUsed
+		v.State = views.SignInLinkUsed
 	case errors.Is(err, auth.ErrLinkExpired):
-		v.State = templates.SignInLinkExpired
+		v.State = views.SignInLinkExpired
 	default:
 		return err
 	}
@@ -47,7 +48,7 @@ func (a *Admin) signInPage(c *gin.Context) error {
 
 func (a *Admin) signIn(c *gin.Context) error {
 	form := formOf(c)
-	v := templates.AdminSignInView{State: templates.SignInNeeded, Email: form.Get("email"), Next: form.Get("next")}
+	v := views.SignInView{State: views.SignInNeeded, Email: form.Get("email"), Next: form.Get("next")}
 	user, err := a.Auth.SignIn(c.Request.Context(), v.Email, form.Get("password"), clientOf(c))
 	if err != nil {
 		return a.rejectSignIn(c, v, err)
@@ -62,13 +63,13 @@ func (a *Admin) signIn(c *gin.Context) error {
 	if err != nil {
 		return err
 	}
-	v.State = templates.SignInCode
+	v.State = views.SignInCode
 	return a.renderSignIn(c, http.StatusOK, v)
 }
 
 func (a *Admin) signInCode(c *gin.Context) error {
 	ctx, form := c.Request.Context(), formOf(c)
-	v := templates.AdminSignInView{State: templates.SignInNeeded, Next: form.Get("next")}
+	v := views.SignInView{State: views.SignInNeeded, Next: form.Get("next")}
 	if time.Now().Unix() > a.sessions.GetInt64(ctx, sessionPendingUntil) {
 		return a.rejectSignIn(c, v, apperr.New(apperr.Unauthorized, "Sign-in timed out. Enter your password again."))
 	}
@@ -79,7 +80,7 @@ func (a *Admin) signInCode(c *gin.Context) error {
 		return a.completeSignIn(c, user)
 	}
 	if !errors.Is(err, auth.ErrSessionRevoked) {
-		v.State = templates.SignInCode
+		v.State = views.SignInCode
 	}
 	return a.rejectSignIn(c, v, err)
 }
@@ -123,7 +124,7 @@ func clientOf(c *gin.Context) auth.Client {
 	return auth.Client{Address: c.ClientIP(), Browser: browser}
 }
 
-func (a *Admin) rejectSignIn(c *gin.Context, v templates.AdminSignInView, err error) error {
+func (a *Admin) rejectSignIn(c *gin.Context, v views.SignInView, err error) error {
 	problem := formError{http.StatusUnauthorized, err.Error()}
 	if throttled, ok := errors.AsType[*auth.ThrottledError](err); ok {
 		c.Header("Retry-After", strconv.Itoa(int(throttled.RetryAfter.Seconds())+1))
@@ -131,11 +132,11 @@ func (a *Admin) rejectSignIn(c *gin.Context, v templates.AdminSignInView, err er
 	} else if apperr.KindOf(err) != apperr.Unauthorized {
 		return err
 	}
-	v.Notice = templates.Notice{Kind: templates.NoticeDanger, Text: problem.message}
+	v.Notice = ui.Notice{Kind: ui.NoticeDanger, Text: problem.message}
 	return a.renderSignIn(c, problem.status, v)
 }
 
-func (a *Admin) renderSignIn(c *gin.Context, status int, v templates.AdminSignInView) error {
-	v.AdminShell, v.Next = templates.AdminShell{Demo: a.Demo}, safeNext(v.Next)
-	return httpx.Render(c, status, templates.AdminSignInPage(v))
+func (a *Admin) renderSignIn(c *gin.Context, status int, v views.SignInView) error {
+	v.Shell, v.Next = views.Shell{Demo: a.Demo}, safeNext(v.Next)
+	return httpx.Render(c, status, views.SignInPage(v))
 }

@@ -7,25 +7,26 @@ import (
 
 	"shop/internal/operations"
 	"shop/internal/platform/money"
-	"shop/templates"
+	views "shop/templates/admin"
+	"shop/templates/ui"
 )
 
-type cell = templates.Cell
+type cell = views.Cell
 
 // field is one value of a row, together with its column.
 type field struct {
-	column templates.Column
+	column views.Column
 	cell   cell
 }
 
 // col returns a field that is called name in JSON and CSV, and label on the page.
 func col(name, label string, c cell) field {
-	return field{templates.Column{Name: name, Label: label}, c}
+	return field{views.Column{Name: name, Label: label}, c}
 }
 
 // num is like col, but right-aligned.
 func num(name, label string, c cell) field {
-	return field{templates.Column{Name: name, Label: label, Number: true}, c}
+	return field{views.Column{Name: name, Label: label, Number: true}, c}
 }
 
 // data returns a field that appears only in JSON and CSV. An empty string becomes null.
@@ -37,7 +38,7 @@ func data(name string, value any) field {
 }
 
 // tableOf returns a table with one row per item. It calls row with a zero T to get the columns.
-func tableOf[T any](items []T, row func(T) []field) (t templates.Table) {
+func tableOf[T any](items []T, row func(T) []field) (t views.Table) {
 	var zero T
 	for _, f := range row(zero) {
 		t.Columns = append(t.Columns, f.column)
@@ -108,13 +109,13 @@ func subjectCell(subjectType, id string) cell {
 	}
 	c := linkCell(subjectType+" "+id, subjectURL(subjectType, id))
 	if short := shortKey(id); short != id {
-		c.Text, c.Code = templates.Words(subjectType), short
+		c.Text, c.Code = ui.Humanize(subjectType), short
 	}
 	return c
 }
 
 func badgeCell(state string) cell {
-	return cell{Value: orNil(state), Text: templates.Words(state), Badge: state != "", Tone: stateTone(state)}
+	return cell{Value: orNil(state), Text: ui.Humanize(state), Badge: state != "", Tone: stateTone(state)}
 }
 
 func withNote(c cell, note string) cell {
@@ -129,23 +130,23 @@ func withCountdown(c cell, label string, t *time.Time) cell {
 }
 
 // stateTone returns the badge color for the state of any object.
-func stateTone(state string) templates.NoticeKind {
+func stateTone(state string) ui.NoticeKind {
 	switch state {
 	case "stuck", "failed", "needs_review", "parked", "orphan", "disabled", "lost", "needs_response":
-		return templates.NoticeDanger
+		return ui.NoticeDanger
 	case "waiting", "payment_failed", "declined", "requested":
-		return templates.NoticeWarn
+		return ui.NoticeWarn
 	case "succeeded", "paid", "published", "handled", "captured", "enabled", "won":
-		return templates.NoticeOK
+		return ui.NoticeOK
 	case "running", "authorized":
-		return templates.NoticeInfo
+		return ui.NoticeInfo
 	}
 	return ""
 }
 
-func warnIf(condition bool) templates.NoticeKind {
+func warnIf(condition bool) ui.NoticeKind {
 	if condition {
-		return templates.NoticeWarn
+		return ui.NoticeWarn
 	}
 	return ""
 }

@@ -18,7 +18,8 @@ import (
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/apperr"
 	"shop/internal/receipts"
-	"shop/templates"
+	views "shop/templates/admin"
+	"shop/templates/ui"
 )
 
 // Jobs lists the jobs that delivered an operation. It is implemented by *jobs.Queue.
@@ -26,7 +27,7 @@ type Jobs interface {
 	Jobs(ctx context.Context, key operations.Key) ([]jobs.Job, error)
 }
 
-type timelineEntry = templates.TimelineEntry
+type timelineEntry = views.TimelineEntry
 
 // timeline merges the events of operations with the related requests, messages, jobs and webhooks.
 type timeline struct {
@@ -36,7 +37,7 @@ type timeline struct {
 }
 
 func (t *timeline) add(e timelineEntry) {
-	e.Title = cmp.Or(e.Title, templates.Capital(e.Type))
+	e.Title = cmp.Or(e.Title, ui.Label(e.Type))
 	t.entries = append(t.entries, e)
 }
 

@@ -16,11 +16,11 @@ import (
 	"shop/internal/idempotency"
 	"shop/internal/platform/apperr"
 	"shop/internal/web/httpx"
-	"shop/templates"
+	views "shop/templates/admin"
 )
 
 func (a *Admin) usersPage(c *gin.Context) error {
-	return a.renderUsers(c, http.StatusOK, templates.AdminPeopleView{})
+	return a.renderUsers(c, http.StatusOK, views.UsersView{})
 }
 
 func (a *Admin) readUsers(ctx context.Context, q query) (result listResult, err error) {
@@ -54,7 +54,7 @@ func (a *Admin) addUser(c *gin.Context) error {
 	}
 
 	return a.reauthenticated(c, "Add "+string(user.Role), user.Email, func() error {
-		v := templates.AdminPeopleView{NewName: user.Name, NewPassword: user.Password}
+		v := views.UsersView{NewName: user.Name, NewPassword: user.Password}
 		return a.submitUserForm(c, v, func(ctx context.Context, store *auth.Store) error {
 			_, err := store.AddUser(ctx, actorOf(c), reason, user)
 			return err
@@ -69,7 +69,7 @@ func (a *Admin) updateUser(c *gin.Context) error {
 	if err := cmp.Or(err, reasonErr); err != nil {
 		return a.rejectUserForm(c, err)
 	}
-	var v templates.AdminPeopleView
+	var v views.UsersView
 	grant := func(action string, change func(context.Context, *auth.Store) error) error {
 		target := user.Name + ", " + user.Email
 		return a.reauthenticated(c, action, target, func() error { return a.submitUserForm(c, v, change) })
@@ -105,7 +105,7 @@ func (a *Admin) updateUser(c *gin.Context) error {
 
 // submitUserForm applies change once. v.NewPassword, if any, appears in the first response only.
 func (a *Admin) submitUserForm(
-	c *gin.Context, v templates.AdminPeopleView, change func(context.Context, *auth.Store) error,
+	c *gin.Context, v views.UsersView, change func(context.Context, *auth.Store) error,
 ) error {
 	result, err := a.submit(c, func(ctx context.Context, tx pgx.Tx) (idempotency.Response, error) {
 		return redirectTo(usersPath), change(ctx, a.Auth.WithTx(tx))
@@ -116,7 +116,7 @@ func (a *Admin) submitUserForm(
 	case v.NewPassword == "":
 		return httpx.SeeOther(c, usersPath)
 	case result.Replayed:
-		v = templates.AdminPeopleView{Notice: alreadySubmitted("If you missed the password, reset it.")}
+		v = views.UsersView{Notice: alreadySubmitted("If you missed the password, reset it.")}
 	}
 	return a.renderUsers(c, http.StatusOK, v)
 }
@@ -127,26 +127,26 @@ func (a *Admin) rejectUserForm(c *gin.Context, err error) error {
 		return err
 	}
 	form := formOf(c)
-	typed := templates.PersonForm{
+	typed := views.UserForm{
 		ID: c.Param("id"), Email: form.Get("email"), Name: form.Get("name"),
 		Role: form.Get("role"), Reason: form.Get("reason"),
 	}
-	return a.renderUsers(c, problem.status, templates.AdminPeopleView{Notice: problem.notice(), Typed: typed})
+	return a.renderUsers(c, problem.status, views.UsersView{Notice: problem.notice(), Typed: typed})
 }
 
-func (a *Admin) renderUsers(c *gin.Context, status int, v templates.AdminPeopleView) error {
+func (a *Admin) renderUsers(c *gin.Context, status int, v views.UsersView) error {
 	users, err := a.Auth.Users(c.Request.Context())
 	if err != nil {
 		return err
 	}
 	self := userOf(c)
-	v.AdminShell, v.Now, v.ActionID = a.shell(c), time.Now(), actions.NewID()
+	v.Shell, v.Now, v.ActionID = a.shell(c), time.Now(), actions.NewID()
 	v.MayChange, v.AsksPassword = self.Role.Covers(auth.Admin), self.HasPassword
 	for _, u := range users {
-		v.Rows = append(v.Rows, templates.PersonRow{
+		v.Rows = append(v.Rows, views.UserRow{
 			ID: u.ID, Email: u.Email, Name: u.Name, Role: string(u.Role), Active: u.Active(), SecondFactor: u.HasTOTP,
 			Self: u.ID == self.ID, LastSignIn: deref(u.LastSignInAt), ActionID: actions.NewID(),
 		})
 	}
-	return httpx.Render(c, status, templates.AdminPeoplePage(v))
+	return httpx.Render(c, status, views.UsersPage(v))
 }

@@ -14,7 +14,8 @@ import (
 
 	"shop/internal/web/httpx"
 	"shop/internal/webhooks"
-	"shop/templates"
+	"shop/templates/storefront"
+	"shop/templates/ui"
 )
 
 // OpenAPI is the API's OpenAPI 3.1 document. Tests validate the routes and every response against it.
@@ -55,26 +56,26 @@ type schema struct {
 }
 
 // referenceView builds the API reference page from openapi.json and the route table.
-func referenceView(shopURL string) (templates.APIView, error) {
+func referenceView(shopURL string) (storefront.APIView, error) {
 	var d document
 	if err := json.Unmarshal(OpenAPI, &d); err != nil {
-		return templates.APIView{}, fmt.Errorf("reading openapi.json: %w", err)
+		return storefront.APIView{}, fmt.Errorf("reading openapi.json: %w", err)
 	}
-	v := templates.APIView{Base: shopURL + Base, Events: webhooks.Types}
+	v := storefront.APIView{Base: shopURL + Base, Events: webhooks.Types}
 	for _, tag := range d.Tags {
-		g := templates.APIGroup{Name: tag.Name}
+		g := storefront.APIGroup{Name: tag.Name}
 		for _, r := range (&API{}).routes() {
 			path := pathParam.ReplaceAllString(r.path, "{$1}")
 			o, ok := d.Paths[path][strings.ToLower(r.method)]
 			if !ok || !slices.Contains(o.Tags, tag.Name) {
 				continue
 			}
-			e := templates.APIEndpoint{
+			e := storefront.APIEndpoint{
 				ID: o.OperationID, Method: r.method, Path: path, Summary: o.Summary, Text: o.Description,
 			}
 			for _, p := range o.Parameters {
 				p = d.resolve(p)
-				e.Params = append(e.Params, templates.APIField{
+				e.Params = append(e.Params, storefront.APIField{
 					Name: p.Name, Type: cmp.Or(p.Schema.kind(), "string") + " in the " + p.In,
 					Required: p.Required == true, Text: p.Description,
 				})
@@ -90,7 +91,7 @@ func referenceView(shopURL string) (templates.APIView, error) {
 		v.Groups = append(v.Groups, g)
 	}
 	for _, k := range httpx.ProblemKinds {
-		v.Problems = append(v.Problems, templates.APIProblem{Name: k.Name, Title: k.Title, Text: k.Text})
+		v.Problems = append(v.Problems, storefront.APIProblem{Name: k.Name, Title: k.Title, Text: k.Text})
 	}
 	return v, nil
 }
@@ -109,24 +110,24 @@ func (d document) resolve(s schema) schema {
 }
 
 // fields lists an object's properties, required ones first.
-func (d document) fields(s schema) (fields []templates.APIField) {
+func (d document) fields(s schema) (fields []storefront.APIField) {
 	s = d.resolve(s)
 	required, _ := s.Required.([]any)
 	for name, p := range s.Properties {
 		if p.Ref != "" {
 			p = d.resolve(p)
 		}
-		fields = append(fields, templates.APIField{
+		fields = append(fields, storefront.APIField{
 			Name: name, Type: p.kind(), Required: slices.Contains(required, any(name)), Text: p.Description,
 		})
 	}
-	slices.SortFunc(fields, func(a, b templates.APIField) int {
+	slices.SortFunc(fields, func(a, b storefront.APIField) int {
 		return cmp.Or(cmp.Compare(rank(a), rank(b)), cmp.Compare(a.Name, b.Name))
 	})
 	return fields
 }
 
-func rank(f templates.APIField) int {
+func rank(f storefront.APIField) int {
 	if f.Required {
 		return 0
 	}
@@ -155,14 +156,14 @@ func (s *schema) kind() string {
 }
 
 // RegisterPages adds the public API reference and OpenAPI document to r.
-func RegisterPages(r gin.IRouter, k *httpx.Kit, shell templates.Shell, shopURL string) error {
+func RegisterPages(r gin.IRouter, k *httpx.Kit, shell ui.Shell, shopURL string) error {
 	view, err := referenceView(shopURL)
 	if err != nil {
 		return err
 	}
 	view.Shell = shell
 	r.GET("/api", k.Page(func(c *gin.Context) error {
-		return httpx.Render(c, http.StatusOK, templates.APIPage(view))
+		return httpx.Render(c, http.StatusOK, storefront.APIPage(view))
 	}))
 	r.GET("/api/openapi.json", k.JSON(func(c *gin.Context) error {
 		c.Header("Access-Control-Allow-Origin", "*")

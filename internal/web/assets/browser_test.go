@@ -20,7 +20,7 @@ import (
 	"shop/internal/dev/testutil/browsertest"
 	"shop/internal/platform/money"
 	"shop/internal/web/assets"
-	"shop/templates"
+	"shop/templates/storefront"
 )
 
 // stripeJS stands for the provider's script: one field that says what the
@@ -51,12 +51,13 @@ type shop struct {
 	*httptest.Server
 	posts   chan url.Values
 	release chan struct{}
-	events  chan templates.OrderView // what the order's event stream sends next
-	ended   chan struct{}            // one for each stream that the browser closed
+	events  chan storefront.OrderView // what the order's event stream sends next
+	ended   chan struct{}             // one for each stream that the browser closed
 }
 
 func startShop(t *testing.T) *shop {
-	s := &shop{posts: make(chan url.Values, 10), release: make(chan struct{}), events: make(chan templates.OrderView), ended: make(chan struct{}, 10)}
+	s := &shop{posts: make(chan url.Values, 10), release: make(chan struct{}),
+		events: make(chan storefront.OrderView), ended: make(chan struct{}, 10)}
 	mux := http.NewServeMux()
 	mux.Handle("GET /assets/", assets.Handler())
 	mux.HandleFunc("GET /stripe.js", func(w http.ResponseWriter, _ *http.Request) {
@@ -65,12 +66,13 @@ func startShop(t *testing.T) *shop {
 	})
 	mux.HandleFunc("GET /checkout", func(w http.ResponseWriter, r *http.Request) {
 		writePage(w, func(b *bytes.Buffer) error {
-			return templates.CheckoutPage(templates.CheckoutView{CheckoutToken: "cht_1", Card: card()}).Render(r.Context(), b)
+			return storefront.CheckoutPage(storefront.CheckoutView{CheckoutToken: "cht_1",
+				Card: card()}).Render(r.Context(), b)
 		})
 	})
 	mux.HandleFunc("GET /order", func(w http.ResponseWriter, r *http.Request) {
 		writePage(w, func(b *bytes.Buffer) error {
-			return templates.OrderPage(order(templates.StepPlaced)).Render(r.Context(), b)
+			return storefront.OrderPage(order(storefront.StepPlaced)).Render(r.Context(), b)
 		})
 	})
 	mux.HandleFunc("GET /events", s.stream)
@@ -99,7 +101,7 @@ func (s *shop) stream(w http.ResponseWriter, r *http.Request) {
 			return
 		case v := <-s.events:
 			var fragment bytes.Buffer
-			_ = templates.OrderStatus(v).Render(r.Context(), &fragment)
+			_ = storefront.OrderStatus(v).Render(r.Context(), &fragment)
 			fmt.Fprintf(w, "event: status\ndata: %s\n\n", strings.ReplaceAll(fragment.String(), "\n", "\ndata: "))
 			if v.Final {
 				fmt.Fprint(w, "event: done\ndata: \n\n")
@@ -121,15 +123,17 @@ func writePage(w http.ResponseWriter, draw func(*bytes.Buffer) error) {
 	_, _ = w.Write(b.Bytes())
 }
 
-func card() templates.CardView {
-	return templates.CardView{
-		StripeJS: "/stripe.js", PublishableKey: "pk_test_1", ReturnURL: "http://shop/orders", TestCards: templates.DemoTestCards(),
-		Amount: money.Money{Amount: 28500, Currency: "usd"},
+func card() storefront.CardView {
+	return storefront.CardView{
+		StripeJS: "/stripe.js", PublishableKey: "pk_test_1", ReturnURL: "http://shop/orders",
+		TestCards: storefront.DemoTestCards(),
+		Amount:    money.Money{Amount: 28500, Currency: "usd"},
 	}
 }
 
-func order(step templates.OrderStep) templates.OrderView {
-	v := templates.OrderView{Number: "1042", Step: step, Attempt: 1, EventsURL: "/events", RetryURL: "/retry", Card: card()}
+func order(step storefront.OrderStep) storefront.OrderView {
+	v := storefront.OrderView{Number: "1042", Step: step, Attempt: 1, EventsURL: "/events", RetryURL: "/retry",
+		Card: card()}
 	v.Card.Name, v.Card.Email = "Ada", "ada@example.com"
 	return v
 }
@@ -174,7 +178,7 @@ func until(t *testing.T, ctx context.Context, js string) {
 }
 
 // send gives the order's event stream its next fragment.
-func (s *shop) send(t *testing.T, v templates.OrderView) {
+func (s *shop) send(t *testing.T, v storefront.OrderView) {
 	t.Helper()
 	select {
 	case s.events <- v:
@@ -221,7 +225,8 @@ func TestCheckout_DoubleClickSendsTheTokenOnce(t *testing.T) {
 
 	got := s.posted(t)
 	// The last part counts the tokens that were asked for.
-	require.Equal(t, "ctoken|pk_test_1|28500|usd|Ada 🍳|ada@example.com|http://shop/orders|1", got.Get("confirmation_token"))
+	require.Equal(t, "ctoken|pk_test_1|28500|usd|Ada 🍳|ada@example.com|http://shop/orders|1",
+		got.Get("confirmation_token"))
 	require.Equal(t, "cht_1", got.Get("checkout_token"))
 	require.NotContains(t, got, "payment_method", "the choice for browsers without scripts stays out")
 	close(s.release)
@@ -281,14 +286,15 @@ func TestOrder_FollowsTheStreamAndKeepsWhatIsTyped(t *testing.T) {
 	t.Parallel()
 	s := startShop(t)
 	ctx := open(t, s.URL+"/order")
-	s.send(t, order(templates.StepCharging))
+	s.send(t, order(storefront.StepCharging))
 	until(t, ctx, `document.querySelector("#order-announce").textContent === "Charging your card"`)
-	s.send(t, order(templates.StepDeclined))
+	s.send(t, order(storefront.StepDeclined))
 	typeIn(t, ctx, "#card-number", "good")
-	s.send(t, order(templates.StepDeclined)) // the same again must not clear the form
-	s.send(t, order(templates.StepDeclined))
+	s.send(t, order(storefront.StepDeclined)) // the same again must not clear the form
+	s.send(t, order(storefront.StepDeclined))
 	require.Equal(t, "good", text(t, ctx, `document.querySelector("#card-number").value`))
-	require.Equal(t, "0", text(t, ctx, `document.querySelectorAll("#order-status noscript, [name=payment_method]").length`))
+	require.Equal(t, "0",
+		text(t, ctx, `document.querySelectorAll("#order-status noscript, [name=payment_method]").length`))
 
 	require.NoError(t, chromedp.Do(ctx, chromedp.Click("#pay")))
 	got := s.posted(t)
@@ -302,7 +308,7 @@ func TestOrder_StopsListeningWhenDone(t *testing.T) {
 	t.Parallel()
 	s := startShop(t)
 	ctx := open(t, s.URL+"/order")
-	v := order(templates.StepReceiptSent)
+	v := order(storefront.StepReceiptSent)
 	v.Final = true
 	s.send(t, v)
 	until(t, ctx, `document.querySelectorAll(".stop-done").length === 4`)

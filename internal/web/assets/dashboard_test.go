@@ -17,7 +17,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"shop/internal/web/assets"
-	"shop/templates"
+	"shop/templates/admin"
+	"shop/templates/ui"
 )
 
 // desk is one live page of the dashboard, with a form.
@@ -57,35 +58,39 @@ func startDesk(t *testing.T) *desk {
 			<-r.Context().Done()
 			return
 		}
-		v := templates.AdminBulkView{AdminShell: templates.AdminShell{SignedIn: true, EventsURL: "/events"},
+		v := admin.BulkView{Shell: admin.Shell{SignedIn: true, EventsURL: "/events"},
 			ID: "blk_1", State: d.state.Load().(string), Action: "Replay", Items: 1, Open: 1, MayAct: true}
 		if r.URL.Query().Has("mistake") && r.Header.Get("X-Background") == "" { // as after a form that was refused
-			v.Why, v.Errors = "x", []templates.FieldError{{Field: "why", Message: "Say more."}}
+			v.Why, v.Errors = "x", []ui.FieldError{{Field: "why", Message: "Say more."}}
 		}
-		writePage(w, func(b *bytes.Buffer) error { return templates.AdminBulkPage(v).Render(r.Context(), b) })
+		writePage(w, func(b *bytes.Buffer) error { return admin.BulkPage(v).Render(r.Context(), b) })
 	})
 	mux.HandleFunc("GET /admin/act-on-many", func(w http.ResponseWriter, r *http.Request) {
 		writePage(w, func(b *bytes.Buffer) error {
-			return templates.AdminBulkNewPage(templates.AdminBulkNewView{AdminShell: templates.AdminShell{SignedIn: true},
-				Rows: []templates.OperationRow{{Key: "a"}, {Key: "b"}}, Elsewhere: []templates.OperationRow{{Key: "c"}}, Ticked: []string{"a", "c"}}).Render(r.Context(), b)
+			return admin.BulkNewPage(admin.BulkNewView{Shell: admin.Shell{SignedIn: true},
+				Rows: []admin.OperationRow{{Key: "a"}, {Key: "b"}}, Elsewhere: []admin.OperationRow{{Key: "c"}},
+				Ticked: []string{"a", "c"}}).Render(r.Context(), b)
 		})
 	})
 	mux.HandleFunc("GET /admin/orders/1", func(w http.ResponseWriter, r *http.Request) {
 		writePage(w, func(b *bytes.Buffer) error {
-			return templates.AdminThingPage(templates.AdminThingView{AdminShell: templates.AdminShell{SignedIn: true, EventsURL: "/events"},
-				Title: "Order 1", ID: "ord_1", Badge: templates.Cell{Text: d.state.Load().(string), Badge: true}}).Render(r.Context(), b)
+			return admin.DetailPage(admin.DetailView{Shell: admin.Shell{SignedIn: true, EventsURL: "/events"},
+				Title: "Order 1", ID: "ord_1",
+				Badge: admin.Cell{Text: d.state.Load().(string), Badge: true}}).Render(r.Context(), b)
 		})
 	})
 	mux.HandleFunc("GET /admin/people", func(w http.ResponseWriter, r *http.Request) {
 		state := d.state.Load().(string)
 		writePage(w, func(b *bytes.Buffer) error {
-			return templates.AdminPeoplePage(templates.AdminPeopleView{AdminShell: templates.AdminShell{SignedIn: true, EventsURL: "/events", Waiting: state}, MayChange: true,
-				Rows: []templates.PersonRow{{ID: "usr_1", Name: "Ada when " + state, Role: "viewer", Active: true}}}).Render(r.Context(), b)
+			return admin.UsersPage(admin.UsersView{Shell: admin.Shell{SignedIn: true, EventsURL: "/events",
+				Waiting: state}, MayChange: true,
+				Rows: []admin.UserRow{{ID: "usr_1", Name: "Ada when " + state, Role: "viewer",
+					Active: true}}}).Render(r.Context(), b)
 		})
 	})
 	mux.HandleFunc("GET /admin/account", func(w http.ResponseWriter, r *http.Request) {
 		writePage(w, func(b *bytes.Buffer) error {
-			return templates.AdminAccountPage(templates.AdminAccountView{AdminShell: templates.AdminShell{SignedIn: true}}).Render(r.Context(), b)
+			return admin.AccountPage(admin.AccountView{Shell: admin.Shell{SignedIn: true}}).Render(r.Context(), b)
 		})
 	})
 	mux.HandleFunc("GET /events", func(w http.ResponseWriter, r *http.Request) {
@@ -129,7 +134,8 @@ func TestDashboard_APageSaysThatItsSessionHasEnded(t *testing.T) {
 		t.Fatal("the page does not listen")
 	}
 	until(t, ctx, `document.querySelector("main .notice")?.textContent.includes("You are signed out")`)
-	require.Equal(t, d.URL+"/admin/bulk/blk_1", text(t, ctx, `document.querySelector("main a.button-main").href`), "which asks to sign in and leads back")
+	require.Equal(t, d.URL+"/admin/bulk/blk_1", text(t, ctx, `document.querySelector("main a.button-main").href`),
+		"which asks to sign in and leads back")
 	require.Equal(t, "half a sentence", text(t, ctx, `document.querySelector("#why").value`))
 	require.EqualValues(t, 1, d.unmarked.Load(), "only the first look was a person's")
 }
@@ -153,7 +159,8 @@ func TestDashboard_TheHeadFollowsWhatHappens(t *testing.T) {
 	ctx := open(t, d.URL+"/admin/orders/1")
 	d.change(t, "paid")
 	until(t, ctx, `document.querySelector(".admin-head .badge").textContent.includes("paid")`)
-	require.Equal(t, "false", text(t, ctx, `document.querySelector(".admin-head button[data-copy]").hidden`), "its id can still be copied")
+	require.Equal(t, "false", text(t, ctx, `document.querySelector(".admin-head button[data-copy]").hidden`),
+		"its id can still be copied")
 }
 
 // A page that cannot follow what happens says since when, until it can again.
@@ -161,10 +168,13 @@ func TestDashboard_APageSaysThatItIsBehind(t *testing.T) {
 	t.Parallel()
 	d := startDesk(t)
 	ctx := open(t, d.URL+"/admin/bulk/blk_1")
-	const notice, title = `document.querySelector("main > .notice")`, `document.querySelector("#plan-heading").textContent`
+	const notice, title = `document.querySelector("main > .notice")`,
+		`document.querySelector("#plan-heading").textContent`
 	const says = notice + `?.textContent.match(/stood at \d\d:\d\d:\d\d UTC/)`
 	text(t, ctx, `document.querySelector("main").dataset.patience = 0`)
-	for _, one := range []struct{ trouble, state, title string }{{"down", "running", "Under way"}, {"selected", "done", "Done"}} {
+	for _, one := range []struct {
+		trouble, state, title string
+	}{{"down", "running", "Under way"}, {"selected", "done", "Done"}} {
 		if d.trouble.Store(one.trouble); one.trouble == "selected" {
 			text(t, ctx, `getSelection().selectAllChildren(document.querySelector("h1"))`)
 		}
@@ -185,7 +195,8 @@ func TestDashboard_APageSaysThatItIsBehind(t *testing.T) {
 // written, nor what came back to be put right.
 func TestDashboard_AFormOffersWhatCanStillBeDone(t *testing.T) {
 	t.Parallel()
-	const buttons, title = `[...document.querySelectorAll("main form button")].map((b) => b.value).join()`, `document.querySelector("#plan-heading").textContent`
+	const buttons, title = `[...document.querySelectorAll("main form button")].map((b) => b.value).join()`,
+		`document.querySelector("#plan-heading").textContent`
 	for page, then := range map[string][2]string{"": {"stop", ""}, "?mistake": {"approve,reject", "approve,reject"}} {
 		d := startDesk(t)
 		d.state.Store("asked")
@@ -204,7 +215,8 @@ func TestDashboard_ATableOfFormsFollowsWhatHappens(t *testing.T) {
 	t.Parallel()
 	d := startDesk(t)
 	ctx := open(t, d.URL+"/admin/people")
-	const name, open, role = `document.querySelector("tbody th").textContent.trim()`, `document.querySelector("details.change").open`, `document.querySelector("#role-usr_1")`
+	const name, open, role = `document.querySelector("tbody th").textContent.trim()`,
+		`document.querySelector("details.change").open`, `document.querySelector("#role-usr_1")`
 	text(t, ctx, `document.querySelector("details.change summary").click(), document.querySelector("details.change summary").focus(), ""`)
 	d.change(t, "1")
 	until(t, ctx, name+` === "Ada when 1" && `+open+` && document.activeElement.matches("summary")`)
@@ -270,7 +282,8 @@ func TestDashboard_ADoubleClickSendsAFormOnce(t *testing.T) {
 	text(t, ctx, start+".click(), "+start+".click(), "+start+".form.requestSubmit()")
 	select {
 	case form := <-d.posts:
-		require.Equal(t, url.Values{"do": {"start"}, "why": {"all that expired"}}, form, "with the button that was pressed")
+		require.Equal(t, url.Values{"do": {"start"}, "why": {"all that expired"}}, form,
+			"with the button that was pressed")
 	case <-time.After(time.Minute):
 		t.Fatal("the page sent nothing")
 	}
@@ -303,7 +316,8 @@ func TestDashboard_APageThatNobodySeesListensToNothing(t *testing.T) {
 		require.Eventually(t, func() bool { return d.listening.Load() == n }, time.Minute, 10*time.Millisecond)
 	}
 	turn := func(hidden bool) {
-		text(t, ctx, fmt.Sprintf(`Object.defineProperty(document, "hidden", { value: %t, configurable: true }), document.dispatchEvent(new Event("visibilitychange"))`, hidden))
+		text(t, ctx,
+			fmt.Sprintf(`Object.defineProperty(document, "hidden", { value: %t, configurable: true }), document.dispatchEvent(new Event("visibilitychange"))`, hidden))
 	}
 	streams(1)
 	turn(true)
@@ -311,14 +325,18 @@ func TestDashboard_APageThatNobodySeesListensToNothing(t *testing.T) {
 	looks := d.marked.Load()
 	turn(false)
 	streams(1)
-	require.Eventually(t, func() bool { return d.marked.Load() > looks }, time.Minute, 10*time.Millisecond, "something may have happened meanwhile")
+	require.Eventually(t, func() bool { return d.marked.Load() > looks }, time.Minute, 10*time.Millisecond,
+		"something may have happened meanwhile")
 }
 
 func TestDashboard_AgesGrow(t *testing.T) {
 	t.Parallel()
 	ctx := open(t, startDesk(t).URL+"/admin/bulk/blk_1")
-	for id, age := range map[string][3]string{"a": {"59", "59 s", "1 min"}, "b": {"3599", "59 min", "1 h"}, "c": {"172799", "47 h", "2 d"}} {
-		text(t, ctx, fmt.Sprintf(`document.querySelector("main").insertAdjacentHTML("beforeend", '<time id="%s" data-age="%s">%s</time>')`, id, age[0], age[1]))
+	for id, age := range map[string][3]string{
+		"a": {"59", "59 s", "1 min"}, "b": {"3599", "59 min", "1 h"}, "c": {"172799", "47 h", "2 d"},
+	} {
+		text(t, ctx,
+			fmt.Sprintf(`document.querySelector("main").insertAdjacentHTML("beforeend", '<time id="%s" data-age="%s">%s</time>')`, id, age[0], age[1]))
 		until(t, ctx, fmt.Sprintf(`document.querySelector("#%s").textContent === %q`, id, age[2]))
 	}
 }

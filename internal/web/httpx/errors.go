@@ -16,7 +16,8 @@ import (
 
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/postgres"
-	"shop/templates"
+	"shop/templates/admin"
+	"shop/templates/ui"
 )
 
 // responses gives each kind of error its status and default problem type.
@@ -107,8 +108,8 @@ func (k *Kit) TextError(c *gin.Context, err error) {
 // PageError responds with err as an HTML page.
 func (k *Kit) PageError(c *gin.Context, err error) {
 	status, public := k.abort(c, err)
-	view := templates.ErrorView{
-		Shell: templates.Shell{Demo: k.demo}, Status: status, Text: public.Message, RequestID: RequestID(c),
+	view := ui.ErrorView{
+		Shell: ui.Shell{Demo: k.demo}, Status: status, Text: public.Message, RequestID: RequestID(c),
 	}
 	if len(public.Fields) > 0 {
 		view.Text = public.Fields[0].Problem
@@ -124,7 +125,7 @@ func (k *Kit) PageError(c *gin.Context, err error) {
 	}
 }
 
-func adminErrorPage(c *gin.Context, v templates.ErrorView) templ.Component {
+func adminErrorPage(c *gin.Context, v ui.ErrorView) templ.Component {
 	v.BackURL, v.BackLabel = "/admin", "Back to the dashboard"
 	if v.Status == http.StatusInternalServerError ||
 		v.Status == http.StatusServiceUnavailable && c.Request.Method != http.MethodGet {
@@ -132,18 +133,18 @@ func adminErrorPage(c *gin.Context, v templates.ErrorView) templ.Component {
 	}
 	// The database may be down, so the cookie alone decides whether to show the navigation.
 	_, err := c.Cookie("admin")
-	shell := templates.AdminShell{Demo: v.Demo, SignedIn: err == nil, Path: c.Request.URL.Path}
-	return templates.AdminErrorPage(shell, v)
+	shell := admin.Shell{Demo: v.Demo, SignedIn: err == nil, Path: c.Request.URL.Path}
+	return admin.ErrorPage(shell, v)
 }
 
 // storefrontErrorPage links a shopper who was paying to a page that shows whether the order went through.
-func storefrontErrorPage(c *gin.Context, v templates.ErrorView) templ.Component {
+func storefrontErrorPage(c *gin.Context, v ui.ErrorView) templ.Component {
 	statusURL := c.Request.URL.Path
 	if rest, ok := strings.CutPrefix(statusURL, "/orders/"); ok {
 		id, _, _ := strings.Cut(rest, "/")
 		statusURL = "/orders/" + url.PathEscape(id)
 	} else if statusURL != "/checkout" {
-		return templates.ErrorPage(v)
+		return ui.ErrorPage(v)
 	}
 
 	serverError := v.Status >= http.StatusInternalServerError
@@ -153,7 +154,7 @@ func storefrontErrorPage(c *gin.Context, v templates.ErrorView) templ.Component 
 	if serverError || v.Status == http.StatusTooManyRequests {
 		v.BackURL, v.BackLabel = statusURL, "Check again"
 	}
-	return templates.ErrorPage(v)
+	return ui.ErrorPage(v)
 }
 
 func hasPrefix(path string, prefixes ...string) bool {

@@ -12,11 +12,12 @@ import (
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/fault"
 	"shop/internal/web/httpx"
-	"shop/templates"
+	views "shop/templates/lab"
+	"shop/templates/ui"
 )
 
 // stripeFaults are the simulator's misbehaviours that the page offers.
-var stripeFaults = []templates.CrashStripe{
+var stripeFaults = []views.CrashStripe{
 	{Kind: "html_502_with_effect", Says: "Charges, but a gateway answers 502"},
 	{Kind: "drop_after", Says: "Charges, then the line is dead"},
 	{Kind: "error_500_with_effect", Says: "Charges, but says 500"},
@@ -26,13 +27,13 @@ var stripeFaults = []templates.CrashStripe{
 	{Kind: "rate_limit", Says: "Says 429"},
 }
 
-func (l *lab) crash(c *gin.Context, status int, notice templates.Notice) error {
+func (l *lab) crash(c *gin.Context, status int, notice ui.Notice) error {
 	view, err := l.crashView(c.Request.Context())
 	if err != nil {
 		return err
 	}
 	view.Notice = notice
-	return httpx.Render(c, status, templates.CrashPage(view))
+	return httpx.Render(c, status, views.CrashPage(view))
 }
 
 // live is the moving part alone.
@@ -41,14 +42,14 @@ func (l *lab) live(c *gin.Context) error {
 	if err != nil {
 		return err
 	}
-	return httpx.Render(c, http.StatusOK, templates.CrashLive(view))
+	return httpx.Render(c, http.StatusOK, views.CrashLive(view))
 }
 
 // shownStrikes is how many of the last strikes are listed.
 const shownStrikes = 6
 
-func (l *lab) crashView(ctx context.Context) (templates.CrashView, error) {
-	view := templates.CrashView{Shell: l.shell(), Lease: l.Ops.LeaseTTL(), Groups: groups()}
+func (l *lab) crashView(ctx context.Context) (views.CrashView, error) {
+	view := views.CrashView{Shell: l.shell(), Lease: l.Ops.LeaseTTL(), Groups: groups()}
 	if l.StripeURL != "" {
 		view.Stripe, view.StripeURL = stripeFaults, l.StripeURL
 	}
@@ -57,7 +58,7 @@ func (l *lab) crashView(ctx context.Context) (templates.CrashView, error) {
 		return view, err
 	}
 	for _, f := range armed {
-		view.Armed = append(view.Armed, templates.CrashArmed{Where: where(f.Point), Mode: string(f.Mode)})
+		view.Armed = append(view.Armed, views.CrashArmed{Where: where(f.Point), Mode: string(f.Mode)})
 	}
 	struck, err := l.Faults.Recent()
 	if err != nil {
@@ -67,7 +68,8 @@ func (l *lab) crashView(ctx context.Context) (templates.CrashView, error) {
 	for i := len(struck) - 1; i >= 0 && len(view.Struck) < shownStrikes; i-- {
 		s := struck[i]
 		place, _ := fault.Find(s.Point)
-		view.Struck = append(view.Struck, templates.CrashStruck{At: s.At, Where: place.When, Cut: place.Recovery, Mode: string(s.Mode), Role: s.Role, PID: s.PID})
+		view.Struck = append(view.Struck, views.CrashStruck{At: s.At, Where: place.When, Cut: place.Recovery,
+			Mode: string(s.Mode), Role: s.Role, PID: s.PID})
 		keys = append(keys, operations.Key(s.Operation))
 	}
 	found, err := l.Ops.Queries().List(ctx, operations.Filter{Keys: keys, Limit: shownStrikes})

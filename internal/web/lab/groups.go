@@ -4,7 +4,7 @@ import (
 	"strings"
 
 	"shop/internal/platform/fault"
-	"shop/templates"
+	views "shop/templates/lab"
 )
 
 // part is a part of the journey, and how somebody who has only this demo gets
@@ -26,28 +26,36 @@ var holdMoney = strings.Replace(placeOrder, `"lines"`, `"capture_method": "manua
 // parts are the parts of the journey by the first word of their points.
 var parts = map[string]part{
 	"form-submission": {"The order", "Buy something.", ""},
-	"http-request":    {"A program’s request", "Order as a program does, and repeat the same line when no answer comes.", placeOrder},
-	"relay":           {"The relay", "Buy something.", ""},
-	"charge":          {"The charge", "Buy something. A PaymentIntent is canceled when the card is declined: pay with 4000 0000 0000 9995.", ""},
-	"receipt-email":   {"The receipt", "Buy something; the receipt follows the payment.", ""},
-	"stripe-event":    {"An event of Stripe", "Buy something; Stripe tells of each payment. An event waits for its charge when there is none, as after a payment without an order.", payWithoutOrder},
-	"refund":          {"A refund", "Buy something, and give the money back at the dashboard, on the page of the charge.", ""},
-	"capture":         {"Taking held money", "Have the money of an order held, and take it.", holdMoney + "\nshop capture ORDER --all --reason lab"},
-	"void":            {"Giving a hold up", "Have the money of an order held, and give it up.", holdMoney + "\nshop void ORDER --reason lab"},
-	"orphan-return": {"Money that no order asked for", "Pay without an order, and let the comparison with Stripe find it. On the dashboard’s list of payments, its note leads to giving it back. Until then “No unrecorded charges” and “Keys match operations” do not hold. With -d capture_method=manual it is a hold.",
+	"http-request": {"A program’s request",
+		"Order as a program does, and repeat the same line when no answer comes.", placeOrder},
+	"relay": {"The relay", "Buy something.", ""},
+	"charge": {"The charge",
+		"Buy something. A PaymentIntent is canceled when the card is declined: pay with 4000 0000 0000 9995.", ""},
+	"receipt-email": {"The receipt", "Buy something; the receipt follows the payment.", ""},
+	"stripe-event": {"An event of Stripe",
+		"Buy something; Stripe tells of each payment. An event waits for its charge when there is none, as after a payment without an order.", payWithoutOrder},
+	"refund": {"A refund",
+		"Buy something, and give the money back at the dashboard, on the page of the charge.", ""},
+	"capture": {"Taking held money", "Have the money of an order held, and take it.", holdMoney +
+		"\nshop capture ORDER --all --reason lab"},
+	"void": {"Giving a hold up", "Have the money of an order held, and give it up.", holdMoney +
+		"\nshop void ORDER --reason lab"},
+	"orphan-return": {"Money that no order asked for",
+		"Pay without an order, and let the comparison with Stripe find it. On the dashboard’s list of payments, its note leads to giving it back. Until then “No unrecorded charges” and “Keys match operations” do not hold. With -d capture_method=manual it is a hold.",
 		payWithoutOrder + "\nshop reconcile"},
 }
 
 // groups are the points by the part of the journey, in its order.
-func groups() (all []templates.CrashGroup) {
+func groups() (all []views.CrashGroup) {
 	for _, p := range fault.Points {
 		name, _, _ := strings.Cut(p.Name, ".")
 		of := parts[name]
 		if n := len(all); n == 0 || all[n-1].Title != of.title {
-			all = append(all, templates.CrashGroup{Title: of.title, How: of.how, Lines: of.lines})
+			all = append(all, views.CrashGroup{Title: of.title, How: of.how, Lines: of.lines})
 		}
 		last := &all[len(all)-1]
-		last.Points = append(last.Points, templates.CrashPoint{Point: p.Name, Where: p.When, Cut: p.Recovery, Shop: strings.Contains(p.Name, ".commit.")})
+		last.Points = append(last.Points,
+			views.CrashPoint{Point: p.Name, Where: p.When, Cut: p.Recovery, Shop: strings.Contains(p.Name, ".commit.")})
 	}
 	return all
 }

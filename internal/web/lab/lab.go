@@ -17,15 +17,16 @@ import (
 	"shop/internal/platform/fault"
 	"shop/internal/verify"
 	"shop/internal/web/httpx"
-	"shop/templates"
+	views "shop/templates/lab"
+	"shop/templates/ui"
 )
 
 // Experiments are what the lab can run.
 type Experiments interface {
 	// List names them in the order in which they are best read.
-	List() []templates.LabLesson
+	List() []views.Lesson
 	// Run does one; it takes a few seconds.
-	Run(ctx context.Context, name string) (templates.LabResult, error)
+	Run(ctx context.Context, name string) (views.Result, error)
 }
 
 // Deps are what the lab works with.
@@ -45,53 +46,53 @@ type lab struct {
 
 	running sync.Mutex // one experiment at a time
 	mu      sync.Mutex
-	results map[string]templates.LabResult // the last of each
+	results map[string]views.Result // the last of each
 }
 
 // Register adds the lab's routes to r.
 func Register(r gin.IRouter, k *httpx.Kit, d Deps) {
-	l := &lab{Deps: d, results: map[string]templates.LabResult{}}
+	l := &lab{Deps: d, results: map[string]views.Result{}}
 	r.GET("/lab", k.Page(l.list))
 	r.GET("/lab/:name", k.Page(l.page))
 	r.POST("/lab/:name", k.Page(l.run))
 	// One of the experiments is called crash, so the crash lab is not.
-	r.GET("/lab/break", k.Page(func(c *gin.Context) error { return l.crash(c, http.StatusOK, templates.Notice{}) }))
+	r.GET("/lab/break", k.Page(func(c *gin.Context) error { return l.crash(c, http.StatusOK, ui.Notice{}) }))
 	r.POST("/lab/break", k.Page(l.arm))
 	r.GET("/lab/break/live", k.Page(l.live))
 	r.POST("/lab/break/disarm", k.Page(l.disarm))
 	r.POST("/lab/break/stripe", k.Page(l.misbehave))
 }
 
-func (l *lab) shell() templates.Shell { return templates.Shell{Demo: l.Demo, Lab: true} }
+func (l *lab) shell() ui.Shell { return ui.Shell{Demo: l.Demo, Lab: true} }
 
 func (l *lab) list(c *gin.Context) error {
-	view := templates.LabView{Shell: l.shell(), Crash: true}
+	view := views.IndexView{Shell: l.shell(), Crash: true}
 	for _, lesson := range l.Experiments.List() {
 		_, lesson.Ran = l.result(lesson.Name)
 		view.Lessons = append(view.Lessons, located(lesson))
 	}
-	return httpx.Render(c, http.StatusOK, templates.LabPage(view))
+	return httpx.Render(c, http.StatusOK, views.IndexPage(view))
 }
 
-func located(lesson templates.LabLesson) templates.LabLesson {
+func located(lesson views.Lesson) views.Lesson {
 	lesson.URL = "/lab/" + lesson.Name
 	return lesson
 }
 
 func (l *lab) page(c *gin.Context) error {
-	return l.lesson(c, http.StatusOK, templates.Notice{})
+	return l.lesson(c, http.StatusOK, ui.Notice{})
 }
 
-func (l *lab) lesson(c *gin.Context, status int, notice templates.Notice) error {
+func (l *lab) lesson(c *gin.Context, status int, notice ui.Notice) error {
 	lesson, err := l.find(c.Param("name"))
 	if err != nil {
 		return err
 	}
-	view := templates.LabLessonView{Shell: l.shell(), Lesson: lesson, Notice: notice}
+	view := views.LessonView{Shell: l.shell(), Lesson: lesson, Notice: notice}
 	if r, ran := l.result(lesson.Name); ran {
 		view.Result = &r
 	}
-	return httpx.Render(c, status, templates.LabLessonPage(view))
+	return httpx.Render(c, status, views.LessonPage(view))
 }
 
 // longest is the time for one experiment, on a slow machine.
@@ -104,7 +105,7 @@ func (l *lab) run(c *gin.Context) error {
 		return err
 	}
 	if !l.running.TryLock() {
-		return l.lesson(c, http.StatusConflict, templates.Notice{Kind: templates.NoticeWarn, Title: "Another experiment is running",
+		return l.lesson(c, http.StatusConflict, ui.Notice{Kind: ui.NoticeWarn, Title: "Another experiment is running",
 			Text: "It takes a few seconds. Run this one when it is over."})
 	}
 	defer l.running.Unlock()
@@ -129,17 +130,17 @@ func (l *lab) run(c *gin.Context) error {
 	return httpx.SeeOther(c, lesson.URL)
 }
 
-func (l *lab) find(name string) (templates.LabLesson, error) {
+func (l *lab) find(name string) (views.Lesson, error) {
 	for _, lesson := range l.Experiments.List() {
 		if lesson.Name == name {
 			_, lesson.Ran = l.result(name)
 			return located(lesson), nil
 		}
 	}
-	return templates.LabLesson{}, apperr.New(apperr.NotFound, "There is no such experiment.")
+	return views.Lesson{}, apperr.New(apperr.NotFound, "There is no such experiment.")
 }
 
-func (l *lab) result(name string) (templates.LabResult, bool) {
+func (l *lab) result(name string) (views.Result, bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	r, ran := l.results[name]

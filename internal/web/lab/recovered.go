@@ -9,7 +9,8 @@ import (
 	"time"
 
 	"shop/internal/operations"
-	"shop/templates"
+	views "shop/templates/lab"
+	"shop/templates/ui"
 )
 
 // shownOperations is how many operations are shown that were struck or taken up
@@ -19,7 +20,7 @@ const shownOperations, lookedAt = 4, 40
 // recovered lists what was struck, whoever went on with it, and then the newest
 // operations whose holder was lost or failed. Others are claimed more than once too,
 // when a shopper has to go to the bank.
-func (l *lab) recovered(ctx context.Context, struck []operations.Operation) (shown []templates.CrashOperation, err error) {
+func (l *lab) recovered(ctx context.Context, struck []operations.Operation) (shown []views.CrashOperation, err error) {
 	again, err := l.Ops.Queries().List(ctx, operations.Filter{MinClaims: 2, Limit: lookedAt})
 	if err != nil {
 		return nil, err
@@ -37,7 +38,7 @@ func (l *lab) recovered(ctx context.Context, struck []operations.Operation) (sho
 		if i >= len(struck) && !slices.ContainsFunc(events, interrupted) {
 			continue
 		}
-		shown = append(shown, templates.CrashOperation{Title: title(op), State: string(op.State), Steps: steps(events)})
+		shown = append(shown, views.CrashOperation{Title: title(op), State: string(op.State), Steps: steps(events)})
 		if len(shown) == shownOperations {
 			break
 		}
@@ -46,7 +47,7 @@ func (l *lab) recovered(ctx context.Context, struck []operations.Operation) (sho
 }
 
 func title(op operations.Operation) string {
-	return fmt.Sprintf("%s of %s %s", templates.Capital(op.Kind), op.SubjectType, op.SubjectID)
+	return fmt.Sprintf("%s of %s %s", ui.Label(op.Kind), op.SubjectType, op.SubjectID)
 }
 
 // interrupted says whether a holder was lost, or put the operation off because of a
@@ -63,8 +64,8 @@ func putOff(e operations.Event) (w operations.EventDetail) {
 // A long story keeps its beginning and its end.
 const firstSteps, lastSteps = 8, 16
 
-func steps(events []operations.Event) []templates.LabStep {
-	var all []templates.LabStep
+func steps(events []operations.Event) []views.Step {
+	var all []views.Step
 	var began time.Time
 	newest, lost := int64(0), false
 	for _, e := range events {
@@ -87,13 +88,13 @@ func steps(events []operations.Event) []templates.LabStep {
 	if left <= 1 {
 		return all
 	}
-	cut := templates.LabStep{At: all[firstSteps].At, Text: fmt.Sprintf("%d steps are left out here", left)}
-	return slices.Concat(all[:firstSteps], []templates.LabStep{cut}, all[len(all)-lastSteps:])
+	cut := views.Step{At: all[firstSteps].At, Text: fmt.Sprintf("%d steps are left out here", left)}
+	return slices.Concat(all[:firstSteps], []views.Step{cut}, all[len(all)-lastSteps:])
 }
 
 // step says what an event means to somebody who watches a recovery.
-func step(e operations.Event, newest int64, at time.Duration) templates.LabStep {
-	s := templates.LabStep{At: at, Lane: lane(e), Text: strings.ReplaceAll(e.Type, "_", " ")}
+func step(e operations.Event, newest int64, at time.Duration) views.Step {
+	s := views.Step{At: at, Lane: lane(e), Text: strings.ReplaceAll(e.Type, "_", " ")}
 	switch e.Type {
 	case "claimed":
 		s.Text = fmt.Sprintf("claims it, fence %d", e.Fence)
@@ -111,7 +112,7 @@ func step(e operations.Event, newest int64, at time.Duration) templates.LabStep 
 	case "replayed":
 		s.Kind, s.Text = "good", "comes again, and gets the stored answer"
 	case "waiting":
-		s.Text = "puts it off: " + templates.Words(string(putOff(e).Reason))
+		s.Text = "puts it off: " + ui.Humanize(string(putOff(e).Reason))
 	case "completed":
 		s.Kind, s.Text = "good", "completes it, once"
 	case "provider_call":

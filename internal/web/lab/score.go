@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"shop/internal/verify"
-	"shop/templates"
+	views "shop/templates/lab"
 )
 
 // score is the scoreboard as it was a moment ago: however many look, the
@@ -14,7 +14,7 @@ import (
 type score struct {
 	mu   sync.Mutex
 	at   time.Time
-	rows []templates.CrashScore
+	rows []views.CrashScore
 	note string
 }
 
@@ -23,7 +23,7 @@ const (
 	scorePatience = 5 * time.Second
 )
 
-func (s *score) look(ctx context.Context, sources verify.Sources) ([]templates.CrashScore, string) {
+func (s *score) look(ctx context.Context, sources verify.Sources) ([]views.CrashScore, string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if time.Since(s.at) < scoreEvery {
@@ -39,7 +39,8 @@ func (s *score) look(ctx context.Context, sources verify.Sources) ([]templates.C
 	}
 	s.rows = nil
 	for _, r := range report.Results {
-		s.rows = append(s.rows, templates.CrashScore{ID: r.ID, Title: r.Title, OK: r.OK, Checked: r.Checked, Broken: r.Failed, Pending: r.Pending})
+		s.rows = append(s.rows, views.CrashScore{ID: r.ID, Title: r.Title, OK: r.OK, Checked: r.Checked,
+			Broken: r.Failed, Pending: r.Pending})
 	}
 	return s.rows, s.note
 }

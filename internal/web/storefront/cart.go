@@ -11,7 +11,8 @@ import (
 	"shop/internal/orders"
 	"shop/internal/platform/apperr"
 	"shop/internal/web/httpx"
-	"shop/templates"
+	views "shop/templates/storefront"
+	"shop/templates/ui"
 )
 
 func (s *storefront) cart(c *gin.Context) (orders.Cart, error) {
@@ -28,18 +29,18 @@ func (s *storefront) showCatalog(c *gin.Context) error {
 		return err
 	}
 
-	view := templates.CatalogueView{Shell: s.shell(cart)}
+	view := views.CatalogView{Shell: s.shell(cart)}
 	for _, product := range products {
 		view.Products = append(view.Products, productView(product))
 	}
-	return httpx.Render(c, http.StatusOK, templates.CataloguePage(view))
+	return httpx.Render(c, http.StatusOK, views.CatalogPage(view))
 }
 
 func (s *storefront) showProduct(c *gin.Context) error {
-	return s.renderProduct(c, http.StatusOK, c.Param("sku"), templates.ProductPageView{})
+	return s.renderProduct(c, http.StatusOK, c.Param("sku"), views.ProductPageView{})
 }
 
-func (s *storefront) renderProduct(c *gin.Context, status int, sku string, view templates.ProductPageView) error {
+func (s *storefront) renderProduct(c *gin.Context, status int, sku string, view views.ProductPageView) error {
 	product, err := s.Orders.Product(c.Request.Context(), sku)
 	if err != nil {
 		return err
@@ -53,28 +54,28 @@ func (s *storefront) renderProduct(c *gin.Context, status int, sku string, view 
 		s.setCookie(c, cartCookie, orders.NewToken()) // before the first add, so that all tabs share one cart
 	}
 	view.Shell, view.Product, view.AddToken = s.shell(cart), productView(product), orders.NewToken()
-	return httpx.Render(c, status, templates.ProductPage(view))
+	return httpx.Render(c, status, views.ProductPage(view))
 }
 
-func productView(p orders.Product) templates.ProductView {
-	return templates.ProductView{
+func productView(p orders.Product) views.ProductView {
+	return views.ProductView{
 		SKU: p.SKU, Name: p.Name, Summary: p.Tagline, Description: strings.Split(p.Description, "\n\n"),
 		Image: imagePath(p.SKU), Price: p.Price,
 	}
 }
 
 func (s *storefront) showCart(c *gin.Context) error {
-	return s.renderCart(c, http.StatusOK, templates.Notice{}, nil)
+	return s.renderCart(c, http.StatusOK, ui.Notice{}, nil)
 }
 
 // renderCart shows the cart. problems holds validation messages by SKU.
-func (s *storefront) renderCart(c *gin.Context, status int, notice templates.Notice, problems map[string]string) error {
+func (s *storefront) renderCart(c *gin.Context, status int, notice ui.Notice, problems map[string]string) error {
 	cart, err := s.cart(c)
 	if err != nil {
 		return err
 	}
 
-	view := templates.CartView{Shell: s.shell(cart), Lines: cartLines(cart), Total: cart.Total, Notice: notice}
+	view := views.CartView{Shell: s.shell(cart), Lines: cartLines(cart), Total: cart.Total, Notice: notice}
 	for i, line := range view.Lines {
 		view.Lines[i].Error = problems[line.SKU]
 	}
@@ -88,12 +89,12 @@ func (s *storefront) renderCart(c *gin.Context, status int, notice templates.Not
 			return err
 		}
 		if last.ID != 0 {
-			view.Last = templates.LastOrder{
+			view.Last = views.LastOrder{
 				Number: last.SubjectID(), URL: orderURL(last.PublicID), Words: stateDescriptions[last.State],
 			}
 		}
 	}
-	return httpx.Render(c, status, templates.CartPage(view))
+	return httpx.Render(c, status, views.CartPage(view))
 }
 
 var stateDescriptions = map[orders.State]string{
@@ -125,9 +126,9 @@ func (s *storefront) lastOrder(c *gin.Context) (orders.Order, error) {
 	return orders.Order{}, nil
 }
 
-func cartLines(cart orders.Cart) (lines []templates.LineView) {
+func cartLines(cart orders.Cart) (lines []ui.LineItem) {
 	for _, line := range cart.Lines {
-		lines = append(lines, templates.LineView{
+		lines = append(lines, ui.LineItem{
 			SKU: line.Product.SKU, Name: line.Product.Name, Image: imagePath(line.Product.SKU),
 			Quantity: line.Quantity, UnitPrice: line.Product.Price, Total: line.Total,
 		})
@@ -144,7 +145,7 @@ func (s *storefront) addToCart(c *gin.Context) error {
 
 	id, err := s.Orders.AddToCartOnce(c.Request.Context(), cartCookie.get(c), token, sku, parseInt(quantity))
 	if problem := validationMessage(err); problem != "" {
-		view := templates.ProductPageView{Quantity: quantity, Error: problem}
+		view := views.ProductPageView{Quantity: quantity, Error: problem}
 		return s.renderProduct(c, http.StatusUnprocessableEntity, sku, view)
 	}
 	if err != nil {
@@ -171,7 +172,7 @@ func (s *storefront) updateCart(c *gin.Context) error {
 	case err != nil && !harmless:
 		return err
 	case len(problems) > 0:
-		return s.renderCart(c, http.StatusUnprocessableEntity, templates.Notice{}, problems)
+		return s.renderCart(c, http.StatusUnprocessableEntity, ui.Notice{}, problems)
 	case form.Get("then") == "checkout":
 		return httpx.SeeOther(c, "/checkout")
 	}

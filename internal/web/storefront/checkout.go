@@ -22,7 +22,8 @@ import (
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/money"
 	"shop/internal/web/httpx"
-	"shop/templates"
+	views "shop/templates/storefront"
+	"shop/templates/ui"
 )
 
 // errStaleForm means that a form was ignored because an earlier submission superseded it.
@@ -180,7 +181,7 @@ func (s *storefront) showCheckout(c *gin.Context) error {
 		return err
 	}
 	if len(cart.Lines) > 0 {
-		return s.renderCheckout(c, http.StatusOK, cart, templates.CheckoutView{})
+		return s.renderCheckout(c, http.StatusOK, cart, views.CheckoutView{})
 	}
 
 	// Pressing Back during a payment returns to the order.
@@ -204,7 +205,7 @@ func (s *storefront) rejectCheckout(c *gin.Context, form url.Values, cause error
 	if appErr.Kind == apperr.Conflict {
 		status = http.StatusConflict
 	}
-	view := templates.CheckoutView{Name: form.Get("name"), Email: form.Get("email"), Errors: fieldErrors(cause)}
+	view := views.CheckoutView{Name: form.Get("name"), Email: form.Get("email"), Errors: fieldErrors(cause)}
 	if len(view.Errors) == 0 {
 		view.Notice = warning("Nothing was ordered", appErr.Message)
 	}
@@ -219,7 +220,7 @@ func (s *storefront) rejectCheckout(c *gin.Context, form url.Values, cause error
 	return s.renderCheckout(c, status, cart, view)
 }
 
-func (s *storefront) renderCheckout(c *gin.Context, status int, cart orders.Cart, view templates.CheckoutView) error {
+func (s *storefront) renderCheckout(c *gin.Context, status int, cart orders.Cart, view views.CheckoutView) error {
 	if cart.MixedCurrencies() {
 		return httpx.SeeOther(c, "/cart") // the cart page explains why
 	}
@@ -228,24 +229,24 @@ func (s *storefront) renderCheckout(c *gin.Context, status int, cart orders.Cart
 	view.Card = s.cardView(cart.Total, s.Capture, "/cart")
 
 	s.setCookie(c, checkoutCookie, cart.CheckoutToken)
-	return httpx.Render(c, status, templates.CheckoutPage(view))
+	return httpx.Render(c, status, views.CheckoutPage(view))
 }
 
-func (s *storefront) cardView(total money.Money, capture payments.CaptureMethod, returnPath string) templates.CardView {
-	view := templates.CardView{
+func (s *storefront) cardView(total money.Money, capture payments.CaptureMethod, returnPath string) views.CardView {
+	view := views.CardView{
 		StripeJS: s.StripeJS, PublishableKey: s.PublishableKey, ReturnURL: s.ShopURL + returnPath,
 		Amount: total, Held: capture == payments.CaptureManual,
 	}
 	if s.TestCards {
-		view.TestCards = templates.DemoTestCards()
+		view.TestCards = views.DemoTestCards()
 	}
 	return view
 }
 
-func fieldErrors(err error) (fields []templates.FieldError) {
+func fieldErrors(err error) (fields []ui.FieldError) {
 	if appErr, ok := errors.AsType[*apperr.Error](err); ok {
 		for _, field := range appErr.Fields {
-			fields = append(fields, templates.FieldError{Field: field.Name, Message: field.Problem})
+			fields = append(fields, ui.FieldError{Field: field.Name, Message: field.Problem})
 		}
 	}
 	return fields

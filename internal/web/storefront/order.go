@@ -14,7 +14,8 @@ import (
 	"shop/internal/receipts"
 	"shop/internal/web/httpx"
 	"shop/internal/web/live"
-	"shop/templates"
+	views "shop/templates/storefront"
+	"shop/templates/ui"
 )
 
 // withOrder loads the order named in the URL. Knowing its public ID is the only authorization required.
@@ -32,7 +33,7 @@ func (s *storefront) showOrder(c *gin.Context, order orders.Order) error {
 	return s.renderOrder(c, http.StatusOK, order, nil)
 }
 
-func (s *storefront) renderOrder(c *gin.Context, status int, order orders.Order, errs []templates.FieldError) error {
+func (s *storefront) renderOrder(c *gin.Context, status int, order orders.Order, errs []ui.FieldError) error {
 	view, err := s.orderView(c.Request.Context(), order)
 	if err != nil {
 		return err
@@ -49,7 +50,7 @@ func (s *storefront) renderOrder(c *gin.Context, status int, order orders.Order,
 		stale.ttl = -time.Second
 		s.setCookie(c, stale, "")
 	}
-	return httpx.Render(c, status, templates.OrderPage(view))
+	return httpx.Render(c, status, views.OrderPage(view))
 }
 
 // A client beyond either limit gets the status once and reconnects after overflowRetry.
@@ -100,14 +101,14 @@ func (s *storefront) renderStatus(ctx context.Context, publicID string) (html st
 		return "", false, err
 	}
 	var buf strings.Builder
-	err = templates.OrderStatus(view).Render(ctx, &buf)
+	err = views.OrderStatus(view).Render(ctx, &buf)
 	return buf.String(), view.Final, err
 }
 
-func (s *storefront) orderView(ctx context.Context, order orders.Order) (templates.OrderView, error) {
+func (s *storefront) orderView(ctx context.Context, order orders.Order) (views.OrderView, error) {
 	ops, err := s.Ops.Queries().BySubject(ctx, orders.SubjectType, order.SubjectID())
 	if err != nil {
-		return templates.OrderView{}, err
+		return views.OrderView{}, err
 	}
 	var charge, receipt operations.Operation // zero until planned
 	for _, op := range ops {
@@ -120,8 +121,8 @@ func (s *storefront) orderView(ctx context.Context, order orders.Order) (templat
 	}
 
 	url := orderURL(order.PublicID)
-	view := templates.OrderView{
-		Shell: templates.Shell{Demo: s.Demo}, InboxURL: s.InboxURL, EventsURL: url + "/events",
+	view := views.OrderView{
+		Shell: ui.Shell{Demo: s.Demo}, InboxURL: s.InboxURL, EventsURL: url + "/events",
 		PublicID: order.PublicID, Number: order.SubjectID(), PlacedAt: order.PlacedAt,
 		Name: order.Name, Email: order.Email, Total: order.Total, Taken: order.AmountCaptured,
 		Attempt: max(1, payments.AttemptOf(charge)),
@@ -129,7 +130,7 @@ func (s *storefront) orderView(ctx context.Context, order orders.Order) (templat
 	}
 	view.Card.Name, view.Card.Email = order.Name, order.Email
 	for _, line := range order.Lines {
-		view.Lines = append(view.Lines, templates.LineView{
+		view.Lines = append(view.Lines, ui.LineItem{
 			SKU: line.SKU, Name: line.Name, Image: imagePath(line.SKU),
 			Quantity: line.Quantity, UnitPrice: line.UnitPrice, Total: line.Total,
 		})
@@ -143,57 +144,57 @@ func (s *storefront) orderView(ctx context.Context, order orders.Order) (templat
 }
 
 // setStep sets the progress shown to the shopper. It offers the card form only after a definite failure.
-func setStep(v *templates.OrderView, order orders.Order, charge, receipt operations.Operation) {
+func setStep(v *views.OrderView, order orders.Order, charge, receipt operations.Operation) {
 	v.Final = true
 	switch order.State {
 	case orders.Placed:
 		v.Step, v.Final = chargeStep(charge), false
-		if v.Step == templates.StepActionRequired {
+		if v.Step == views.StepActionRequired {
 			v.ActionURL = orderURL(order.PublicID) + "/authenticate"
 		}
 	case orders.Paid:
-		v.Step, v.Final = templates.StepPaid, receipt.State == operations.Done
+		v.Step, v.Final = views.StepPaid, receipt.State == operations.Done
 		if receipt.Succeeded() {
-			v.Step = templates.StepReceiptSent
+			v.Step = views.StepReceiptSent
 		} else if v.Final {
 			v.Message = "Your payment went through, but the receipt could not be delivered to " + order.Email +
 				". Save this page as your receipt."
 		}
 	case orders.PaymentFailed:
-		v.Step, v.ReasonWords, v.RetryURL = templates.StepFailed, order.Reason, orderURL(order.PublicID)+"/pay"
+		v.Step, v.ReasonWords, v.RetryURL = views.StepFailed, order.Reason, orderURL(order.PublicID)+"/pay"
 		if charge.Outcome == operations.Declined {
-			v.Step = templates.StepDeclined
+			v.Step = views.StepDeclined
 		}
 	case orders.Authorized:
-		v.Step = templates.StepAuthorized
+		v.Step = views.StepAuthorized
 	case orders.Canceled:
-		v.Step, v.ReasonWords = templates.StepCanceled, order.Reason
+		v.Step, v.ReasonWords = views.StepCanceled, order.Reason
 	case orders.Expired:
-		v.Step = templates.StepExpired
+		v.Step = views.StepExpired
 	case orders.NeedsReview:
-		v.Step = templates.StepNeedsReview
+		v.Step = views.StepNeedsReview
 	}
 }
 
-func chargeStep(charge operations.Operation) templates.OrderStep {
+func chargeStep(charge operations.Operation) views.OrderStep {
 	switch {
 	case payments.RequiresAction(charge):
-		return templates.StepActionRequired
+		return views.StepActionRequired
 	case charge.State == operations.Running, charge.State == operations.Pending && charge.Claims > 0:
-		return templates.StepCharging
+		return views.StepCharging
 	case charge.State == operations.Waiting:
-		return templates.StepWaiting
+		return views.StepWaiting
 	case charge.State == operations.Stuck:
-		return templates.StepNeedsReview
+		return views.StepNeedsReview
 	}
-	return templates.StepPlaced
+	return views.StepPlaced
 }
 
 var purposeLabels = map[payments.Purpose]string{
 	payments.Balance: "Balance", payments.Partial: "Partial payment", payments.Tip: "Tip",
 }
 
-var chargeStateViews = map[payments.ChargeState]templates.MoreView{
+var chargeStateViews = map[payments.ChargeState]views.AdditionalCharge{
 	payments.ChargeRequested: {State: "Processing"},
 	payments.ChargeStuck:     {State: "Under review"},
 	payments.ChargeDeclined:  {State: "Declined, nothing was charged", Void: true},
@@ -202,7 +203,7 @@ var chargeStateViews = map[payments.ChargeState]templates.MoreView{
 }
 
 // addChargesAndRefunds adds a paid order's additional charges and refund totals to v.
-func (s *storefront) addChargesAndRefunds(ctx context.Context, v *templates.OrderView, order orders.Order) error {
+func (s *storefront) addChargesAndRefunds(ctx context.Context, v *views.OrderView, order orders.Order) error {
 	charges, err := payments.Charges(ctx, s.Pool, order.ID)
 	if err != nil {
 		return err

@@ -26,7 +26,7 @@ import (
 	"shop/internal/platform/ratelimit"
 	"shop/internal/web/httpx"
 	"shop/internal/web/live"
-	"shop/templates"
+	"shop/templates/ui"
 )
 
 // Config configures the storefront.
@@ -151,12 +151,12 @@ func (s *storefront) setCookie(c *gin.Context, k cookie, value string) {
 	})
 }
 
-func (s *storefront) shell(cart orders.Cart) templates.Shell {
-	return templates.Shell{CartCount: strconv.Itoa(cart.ItemCount()), Demo: s.Demo, Lab: s.Lab}
+func (s *storefront) shell(cart orders.Cart) ui.Shell {
+	return ui.Shell{CartCount: strconv.Itoa(cart.ItemCount()), Demo: s.Demo, Lab: s.Lab}
 }
 
-func warning(title, text string) templates.Notice {
-	return templates.Notice{Kind: templates.NoticeWarn, Title: title, Text: text}
+func warning(title, text string) ui.Notice {
+	return ui.Notice{Kind: ui.NoticeWarn, Title: title, Text: text}
 }
 
 func orderURL(publicID string) string { return "/orders/" + url.PathEscape(publicID) }
