@@ -1,86 +1,84 @@
 /*
- * The claim protocol of internal/operations, for spin: workers that claim one
- * operation under a lease, move money outside, and write under their fence;
- * leases that pass at any moment; workers that freeze for ever or die at any
- * step, of which one at least lives; a sweeper that sends round what is overdue.
+ * A Spin model of the claim protocol in internal/operations. Workers claim one operation, call the payment
+ * provider and store the result under their fencing token. Leases can expire at any time, and all workers
+ * but one can crash at any step.
  *
- * Proved by TestTheModelOfTheClaimProtocol when spin is there:
- *   one_holder    two workers never hold one fence
- *   last_fence    no write is taken under any fence but the last, or after its lease
- *   moved_once    the provider moves money once, whoever asks, since the key is one
- *   done (ltl)    if somebody lives, the operation is done in the end
+ * TestClaimProtocol_ModelCheck verifies:
+ *   one_holder    No two workers get the same fencing token.
+ *   last_fence    A write needs the latest token and an unexpired lease.
+ *   charged_once  The provider charges once, because all workers send the same idempotency key.
+ *   finished      The operation eventually completes.
  *
- * One statement of SQL is one atomic step here. What a worker believes of its
- * lease is left out on purpose: nothing may depend on it.
+ * Each SQL statement is one atomic step. Worker clocks are omitted because correctness must not depend on them.
  */
 
 #define WORKERS 3
-#define MAXFENCE 5 /* bounds the lives of a lease, and with it the state space */
+#define MAXFENCE 5 /* maximum number of claims; bounds the state space */
 
-/* Any holder may die but the one of the last life that this bounded model has. */
-#define DIES alive > 1 && mine < MAXFENCE -> alive--; goto dead
+/* The holder of the last token cannot crash, because the bound would prevent a takeover. */
+#define CRASH alive > 1 && my_fence < MAXFENCE -> alive--; goto dead
 
 mtype = { pending, running, done };
 
 mtype state = pending;
-byte fence = 0;         /* given out last */
-bool passed = false;    /* the lease of the holder has passed by the database's clock */
-bool moved = false;     /* the provider has carried the key out */
-byte effects = 0;       /* how often money moved */
-byte writes = 0;        /* completions that were taken */
+byte fence = 0;       /* latest fencing token */
+bool expired = false; /* the lease has expired on the database clock */
+bool charged = false; /* the provider has processed the idempotency key */
+byte effects = 0;     /* number of charges */
+byte writes = 0;      /* number of accepted completions */
 byte alive = WORKERS;
 
 ltl finished { <> (state == done) }
 
-/* holder[f] is the worker that was given fence f, plus one; 0 for none. */
+/* holder[f] is 1 + the ID of the worker that got token f, or 0 if f is unused. */
 byte holder[MAXFENCE + 1];
 
 active [WORKERS] proctype Worker()
 {
-	byte mine = 0;
+	byte my_fence = 0;
 
 start:
 	do
 	:: atomic { state == done -> goto finish }
 	:: atomic {
 		/* INSERT … ON CONFLICT DO UPDATE … WHERE claimable RETURNING fence */
-		(state == pending || (state == running && passed)) && fence < MAXFENCE ->
+		(state == pending || (state == running && expired)) && fence < MAXFENCE ->
 		fence++;
-		mine = fence;
-		assert(holder[mine] == 0); /* one_holder */
-		holder[mine] = _pid + 1;
+		my_fence = fence;
+		assert(holder[my_fence] == 0); /* one_holder */
+		holder[my_fence] = _pid + 1;
 		state = running;
-		passed = false;
+		expired = false;
 	   };
 	   break
 	:: atomic { alive > 1 -> alive--; goto dead }
 	od;
 
-	/* the call to the provider, with no transaction open, under the derived key */
+	/* Call the provider with the derived idempotency key, outside any transaction. */
 	if
 	:: atomic {
 		if
-		:: !moved -> moved = true; effects++
+		:: !charged -> charged = true; effects++
 		:: else   -> skip /* replayed */
 		fi;
-		assert(effects == 1); /* moved_once */
+		assert(effects == 1); /* charged_once */
 	   }
-	:: atomic { DIES } /* before the call */
+	:: atomic { CRASH } /* before the call */
 	fi;
 
-	/* Complete: UPDATE … WHERE fence = mine AND running AND lease_until > now */
+	/* Complete: UPDATE … WHERE fence = my_fence AND running AND lease_until > now */
 	if
 	:: atomic {
 		if
-		:: state == running && fence == mine && !passed ->
-			assert(fence == mine && !passed && writes == 0); /* last_fence */
-			assert(moved);
+		:: state == running && fence == my_fence && !expired ->
+			assert(fence == my_fence && !expired && writes == 0); /* last_fence */
+			assert(charged);
 			writes++;
 			state = done
-		:: else -> mine = 0 /* ErrLeaseLost: nothing is written */
+		:: else -> my_fence = 0 /* ErrLeaseLost: nothing is written */
 		fi
 	   }
-	:: atomic { DIES } /* with the money moved and nothing stored */
+	:: atomic { CRASH } /* after the charge, before storing the result */
 	fi;
 	goto start;
 
@@ -90,25 +88,24 @@ finish:
 	skip;
 }
 
-/* Time: a lease may pass at any moment while there is a fence left to give out.
- * The last one is held by whoever is quick enough, or else nobody ever would be. */
+/* Clock expires leases at arbitrary times. The last lease never expires: liveness assumes that some attempt
+ * finishes in time. */
 active proctype Clock()
 {
 end:
 	do
-	:: atomic { state == running && !passed && fence < MAXFENCE -> passed = true }
-	:: atomic { state == running && !passed && fence == MAXFENCE && holder[fence] != 0 -> break }
+	:: atomic { state == running && !expired && fence < MAXFENCE -> expired = true }
+	:: atomic { state == running && !expired && fence == MAXFENCE && holder[fence] != 0 -> break }
 	:: state == done -> break
 	od
 }
 
-/* The sweeper takes the lease away from a holder that let it pass; the fence
- * stays, and the next claim raises it. */
+/* Sweeper requeues an operation whose lease has expired. Only the next claim increments the token. */
 active proctype Sweeper()
 {
 end:
 	do
-	:: atomic { state == running && passed -> state = pending; passed = false }
+	:: atomic { state == running && expired -> state = pending; expired = false }
 	:: state == done -> break
 	od
 }

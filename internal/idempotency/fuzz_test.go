@@ -12,10 +12,12 @@ import (
 	"shop/internal/platform/apperr"
 )
 
-// Whatever the header holds, it is a key that can be stored and shown, or a
-// Malformed error that says how to send one; and a key in quotes is the key.
+// ParseKey returns either a Malformed error or a printable key that round-trips through quoting.
 func FuzzParseKey(f *testing.F) {
-	for _, seed := range []string{"", "k", `"k"`, `"a\"b"`, `"a\\b"`, `"a`, `"a";p=1`, "a b", "\x00", "κ", strings.Repeat("k", 256), ` "x" `, `"" `, `"a\b"`} {
+	for _, seed := range []string{
+		"", "k", `"k"`, `"a\"b"`, `"a\\b"`, `"a`, `"a";p=1`, "a b", "\x00", "κ", strings.Repeat("k", 256), ` "x" `,
+		`"" `, `"a\b"`,
+	} {
 		f.Add(seed)
 	}
 	f.Fuzz(func(t *testing.T, value string) {
@@ -38,11 +40,13 @@ func FuzzParseKey(f *testing.F) {
 	})
 }
 
-// Whatever the body holds, its canonical form means the same, is its own
-// canonical form, and is the same for the body with its white space changed.
+// CanonicalBody is idempotent, preserves the JSON value and ignores whitespace.
 func FuzzCanonicalBody(f *testing.F) {
-	for _, seed := range []string{`{}`, `{"b":1,"a":[1.0,2e3,"x"]}`, `{"a":1,"a":2}`, "[1,2", "\xff", `{"a":"\u0000"}`, `1e400`, `9007199254740993`, `"\ud800"`,
-		`{"a":{"b":{"c":null}}}`, strings.Repeat("[", 20), `{"n":-0}`, `{"é":"\u00e9"}`, " 1 ", "", "nul"} {
+	for _, seed := range []string{
+		`{}`, `{"b":1,"a":[1.0,2e3,"x"]}`, `{"a":1,"a":2}`, "[1,2", "\xff", `{"a":"\u0000"}`, `1e400`,
+		`9007199254740993`, `"\ud800"`, `{"a":{"b":{"c":null}}}`, strings.Repeat("[", 20), `{"n":-0}`,
+		`{"é":"\u00e9"}`, " 1 ", "", "nul",
+	} {
 		f.Add([]byte(seed))
 	}
 	f.Fuzz(func(t *testing.T, raw []byte) {
@@ -52,19 +56,21 @@ func FuzzCanonicalBody(f *testing.F) {
 			return
 		}
 		again, err := idempotency.CanonicalBody(canonical)
-		if err != nil { // 1e20 becomes an integer that is not taken when it is written out
+		if err != nil { // 1e20 expands to an integer literal above 2^53, which is rejected.
 			require.ErrorContains(t, err, "exactly")
 			require.True(t, bytes.ContainsAny(raw, "eE"))
 			return
 		}
 		require.Equal(t, string(canonical), string(again))
-		var was, is any
-		require.NoError(t, json.Unmarshal(raw, &was))
-		require.NoError(t, json.Unmarshal(canonical, &is))
-		require.Equal(t, was, is)
-		var spread bytes.Buffer
-		require.NoError(t, json.Indent(&spread, raw, "  ", "\t"))
-		same, err := idempotency.CanonicalBody(spread.Bytes())
+
+		var want, got any
+		require.NoError(t, json.Unmarshal(raw, &want))
+		require.NoError(t, json.Unmarshal(canonical, &got))
+		require.Equal(t, want, got)
+
+		var indented bytes.Buffer
+		require.NoError(t, json.Indent(&indented, raw, "  ", "\t"))
+		same, err := idempotency.CanonicalBody(indented.Bytes())
 		require.NoError(t, err)
 		require.Equal(t, string(canonical), string(same))
 	})

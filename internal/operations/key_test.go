@@ -13,8 +13,8 @@ import (
 	"shop/internal/operations"
 )
 
-// The vectors were computed with Node.js; ours must match byte for byte.
-func TestKeysMatchTheVectors(t *testing.T) {
+// The vectors were computed independently with Node.js.
+func TestDerive_MatchesVectors(t *testing.T) {
 	t.Parallel()
 	raw, err := os.ReadFile("testdata/opkey.json")
 	require.NoError(t, err)
@@ -36,7 +36,7 @@ func TestKeysMatchTheVectors(t *testing.T) {
 	}
 }
 
-func TestAStructAndItsJSONHaveOneKey(t *testing.T) {
+func TestDerive_StructMatchesMap(t *testing.T) {
 	t.Parallel()
 	type refund struct {
 		RefundID string `json:"refundId"`
@@ -50,26 +50,26 @@ func TestAStructAndItsJSONHaveOneKey(t *testing.T) {
 	require.Equal(t, fromStruct, fromMap)
 }
 
-func TestIdentitiesThatWouldShareAKeyAreRefused(t *testing.T) {
+func TestDerive_RejectsAmbiguousIdentities(t *testing.T) {
 	t.Parallel()
 	for name, identity := range map[string]any{
-		"integer beyond 2^53-1":         map[string]any{"orderId": int64(1<<53 + 1)},
-		"integer 2^53":                  []byte(`{"orderId":9007199254740992}`),
-		"negative":                      []byte(`[-9007199254740993]`),
-		"written with a zero fraction":  []byte(`{"orderId":9007199254740993.0}`),
-		"largest int64":                 map[string]any{"a": math.MaxInt64},
-		"uint64":                        map[string]any{"a": uint64(math.MaxUint64)},
-		"too large for a double":        []byte(`1e400`),
-		"invalid UTF-8 in a Go string":  map[string]any{"name": "caf\xe9"},
-		"invalid UTF-8 in JSON":         []byte("{\"name\":\"caf\xe9\"}"),
-		"lone surrogate":                []byte(`{"name":"\ud800"}`),
-		"the same member twice":         []byte(`{"a":1,"a":2}`),
-		"not JSON":                      []byte(`{orderId:1}`),
-		"two values":                    []byte(`1 2`),
-		"nothing":                       []byte(``),
-		"NaN, which JSON does not have": math.NaN(),
-		"a channel, which JSON has not": make(chan int),
-		"an integer deep in the value":  map[string]any{"a": []any{map[string]any{"b": int64(math.MinInt64)}}},
+		"integer beyond 2^53-1":        map[string]any{"orderId": int64(1<<53 + 1)},
+		"integer 2^53":                 []byte(`{"orderId":9007199254740992}`),
+		"negative":                     []byte(`[-9007199254740993]`),
+		"written with a zero fraction": []byte(`{"orderId":9007199254740993.0}`),
+		"largest int64":                map[string]any{"a": math.MaxInt64},
+		"uint64":                       map[string]any{"a": uint64(math.MaxUint64)},
+		"too large for a double":       []byte(`1e400`),
+		"invalid UTF-8 in a Go string": map[string]any{"name": "caf\xe9"},
+		"invalid UTF-8 in JSON":        []byte("{\"name\":\"caf\xe9\"}"),
+		"lone surrogate":               []byte(`{"name":"\ud800"}`),
+		"duplicate member":             []byte(`{"a":1,"a":2}`),
+		"not JSON":                     []byte(`{orderId:1}`),
+		"two values":                   []byte(`1 2`),
+		"empty":                        []byte(``),
+		"NaN":                          math.NaN(),
+		"a channel":                    make(chan int),
+		"an integer deep in the value": map[string]any{"a": []any{map[string]any{"b": int64(math.MinInt64)}}},
 	} {
 		key, _, err := operations.Derive("charge", identity)
 		require.Error(t, err, name)
@@ -80,8 +80,8 @@ func TestIdentitiesThatWouldShareAKeyAreRefused(t *testing.T) {
 	require.ErrorContains(t, err, "string")
 }
 
-// docs/peers.md row 15: one key was used for two endpoints.
-func TestRow15_EachCallHasItsOwnKey(t *testing.T) {
+// Stripe rejects a key reused across endpoints: https://github.com/activemerchant/active_merchant/pull/3554
+func TestKey_DiffersPerCall(t *testing.T) {
 	t.Parallel()
 	key, _, err := operations.Derive("charge", map[string]any{"orderId": 1, "attempt": 1})
 	require.NoError(t, err)
@@ -95,11 +95,11 @@ func TestRow15_EachCallHasItsOwnKey(t *testing.T) {
 	}
 }
 
-// The order of members and white space never matter; a different value always does.
-func TestKeyDependsOnTheValueAlone(t *testing.T) {
+func TestDerive_IgnoresFormatting(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
-		m := rapid.MapOf(rapid.StringMatching(`[a-zA-Z0-9é€😀]{0,8}`), rapid.Int64Range(-(1<<53-1), 1<<53-1)).Draw(t, "identity")
+		m := rapid.MapOf(rapid.StringMatching(`[a-zA-Z0-9é€😀]{0,8}`),
+			rapid.Int64Range(-(1<<53-1), 1<<53-1)).Draw(t, "identity")
 		compact, err := json.Marshal(m)
 		require.NoError(t, err)
 		indented, err := json.MarshalIndent(m, " ", "\t")

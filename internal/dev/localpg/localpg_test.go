@@ -21,7 +21,8 @@ func testConfig(t *testing.T) Config {
 	dir := filepath.Join(parent, "pg")
 	t.Cleanup(func() { require.NoError(t, Remove(dir)) })
 	return Config{
-		DataDir: dir, BinDir: os.Getenv("SHOP_PG_BIN"), Tether: true, Settings: map[string]string{"fsync": "off"},
+		DataDir: dir, BinDir: os.Getenv("SHOP_PG_BIN"), Tether: true,
+		Settings: map[string]string{"fsync": "off"},
 	}
 }
 

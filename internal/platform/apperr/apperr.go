@@ -1,6 +1,4 @@
-// Package apperr gives an error the one property by which the outer layers
-// decide: what kind of answer the caller gets. The message of an Error is
-// written for the person who reads it; the cause stays in the log.
+// Package apperr defines errors with a user-facing message and a Kind that determines the HTTP status.
 package apperr
 
 import (
@@ -8,38 +6,37 @@ import (
 	"fmt"
 )
 
-// Kind says what the caller may do next.
+// Kind classifies an error.
 type Kind int
 
-// The kinds, each with the HTTP status that the web layer gives it.
+// Error kinds and their HTTP statuses.
 const (
-	Internal         Kind = iota // 500: a fault of ours; try again later
-	Invalid                      // 422: the input is wrong; mend it
-	Malformed                    // 400: the request cannot be read
-	NotFound                     // 404: there is no such thing
-	Unauthorized                 // 401: say who you are first
-	Forbidden                    // 403: known, but not allowed
-	Conflict                     // 409: the thing has changed meanwhile
-	InFlight                     // 409: the same request is being worked on; ask again shortly
-	TooLarge                     // 413: send less
-	Unavailable                  // 503: a part that we need does not answer
-	MethodNotAllowed             // 405: the thing is there, but cannot be used like that
-	TooMany                      // 429: the same, but slower
-	TooSlow                      // 408: the request did not arrive in time; send it again
+	Internal         Kind = iota // 500
+	Invalid                      // 422: validation failed
+	Malformed                    // 400: the request cannot be parsed
+	NotFound                     // 404
+	Unauthorized                 // 401
+	Forbidden                    // 403
+	Conflict                     // 409: the resource's state does not allow the request
+	InFlight                     // 409: the same request is still in progress
+	TooLarge                     // 413
+	Unavailable                  // 503: a dependency is down
+	MethodNotAllowed             // 405
+	TooMany                      // 429
+	TooSlow                      // 408
 )
 
-// Field names one input and what is wrong with it.
+// Field is a validation error for one input.
 type Field struct{ Name, Problem string }
 
-// Error is an error with a kind and a message for people.
+// Error is an error whose Message is safe to show to users.
 type Error struct {
 	Kind    Kind
 	Message string
 	Fields  []Field
-	// Type names the problem for programs more closely than the kind does; it
-	// may be empty. docs/api.md lists them.
+	// Type is an optional machine-readable code. See docs/api.md.
 	Type string
-	// Members are further facts for programs, by the name of the member.
+	// Members are RFC 9457 extension members of the response.
 	Members map[string]any
 	cause   error
 }
@@ -51,27 +48,27 @@ func (e *Error) Error() string {
 	return e.Message
 }
 
-// Unwrap returns the cause, nil when there is none.
+// Unwrap returns the cause, if any.
 func (e *Error) Unwrap() error { return e.cause }
 
-// New returns an error of a kind with a message for people.
+// New returns an error with a formatted user-facing message.
 func New(kind Kind, format string, args ...any) *Error {
 	return &Error{Kind: kind, Message: fmt.Sprintf(format, args...)}
 }
 
-// Because attaches the cause, which is logged and never shown.
+// Because sets the underlying error, which is logged but not shown to users. It returns e.
 func (e *Error) Because(cause error) *Error {
 	e.cause = cause
 	return e
 }
 
-// OfType names the problem more closely than its kind does.
+// OfType sets e.Type and returns e.
 func (e *Error) OfType(problemType string) *Error {
 	e.Type = problemType
 	return e
 }
 
-// With adds a fact for programs.
+// With adds an entry to e.Members and returns e.
 func (e *Error) With(name string, value any) *Error {
 	if e.Members == nil {
 		e.Members = map[string]any{}
@@ -80,12 +77,12 @@ func (e *Error) With(name string, value any) *Error {
 	return e
 }
 
-// InvalidFields returns an Invalid error that names each wrong input.
+// InvalidFields returns an Invalid error for the given fields.
 func InvalidFields(fields ...Field) *Error {
-	return &Error{Kind: Invalid, Message: "Some of what you entered cannot be used.", Fields: fields}
+	return &Error{Kind: Invalid, Message: "Some fields are invalid.", Fields: fields}
 }
 
-// KindOf returns the kind of the first Error in the chain, Internal for others.
+// KindOf returns the kind of the first Error in err's chain, or Internal if there is none.
 func KindOf(err error) Kind {
 	if e, ok := errors.AsType[*Error](err); ok {
 		return e.Kind

@@ -1,6 +1,5 @@
-// Package money holds amounts as integers of the minor unit beside a
-// lower-case ISO 4217 code. No float comes near an amount: 8.20 has no exact
-// binary form, and the lost cent has been charged by others before us.
+// Package money represents amounts as integers in a currency's minor unit. It never uses floating point,
+// which cannot represent values such as 8.20 exactly.
 package money
 
 import (
@@ -10,40 +9,37 @@ import (
 	"strings"
 )
 
-// MaxAmount is the largest amount of a charge in minor units that Stripe
-// takes: eight digits (OpenAPI description of payment_intents.amount).
+// MaxAmount is Stripe's limit for a PaymentIntent's amount, in minor units.
 const MaxAmount = 99_999_999
 
-// Money is an amount in minor units (cents for usd, whole yen for jpy) of one
-// currency. The zero value is no money in no currency.
+// Money is an amount in minor units (cents for usd, yen for jpy) with a lowercase ISO 4217 currency code.
 type Money struct {
 	Amount   int64
 	Currency string
 }
 
-// Add returns the sum. It refuses to add two currencies and to overflow.
+// Add returns m + n, or an error if the currencies differ or the sum overflows.
 func (m Money) Add(n Money) (Money, error) {
 	if m.Currency != n.Currency {
 		return Money{}, fmt.Errorf("adding %s to %s: the currencies differ", n.Currency, m.Currency)
 	}
 	sum := m.Amount + n.Amount
 	if (sum > m.Amount) != (n.Amount > 0) && n.Amount != 0 {
-		return Money{}, errors.New("adding two amounts: the sum does not fit in 64 bits")
+		return Money{}, errors.New("adding amounts: integer overflow")
 	}
 	return Money{Amount: sum, Currency: m.Currency}, nil
 }
 
-// Times returns the amount of n equal pieces. It refuses to overflow.
+// Times returns m * n, or an error if the product overflows.
 func (m Money) Times(n int64) (Money, error) {
 	product := m.Amount * n
 	if n != 0 && (product/n != m.Amount || (n == -1 && m.Amount == product && m.Amount != 0)) {
-		return Money{}, errors.New("multiplying an amount: the product does not fit in 64 bits")
+		return Money{}, errors.New("multiplying amount: integer overflow")
 	}
 	return Money{Amount: product, Currency: m.Currency}, nil
 }
 
-// Decimal prints the amount in major units without a sign of currency:
-// 4800 usd is "48.00", 500 jpy is "500".
+// Decimal returns the amount in major units without a symbol: 4800 usd is "48.00" and 500 jpy is "500".
 func (m Money) Decimal() string {
 	exp, err := Exponent(m.Currency)
 	if err != nil {
@@ -62,7 +58,7 @@ func (m Money) Decimal() string {
 	return sign + digits[:len(digits)-exp] + "." + digits[len(digits)-exp:]
 }
 
-// Format prints the amount for a person: "$1,048.00", "¥500", "CHF 12.50".
+// Format returns the amount for display: "$1,048.00", "¥500", "CHF 12.50". The zero value is a dash.
 func (m Money) Format() string {
 	if m.Currency == "" {
 		return "–"
@@ -84,12 +80,11 @@ func (m Money) Format() string {
 	return sign + strings.ToUpper(m.Currency) + " " + whole
 }
 
-// String is Format, so that a log line or an error shows an amount as a person reads it.
+// String is equivalent to Format.
 func (m Money) String() string { return m.Format() }
 
-// Parse reads an amount typed in major units, such as "19.99" for usd or
-// "500" for jpy. It takes exactly the decimals that the currency has, or none
-// at all; anything else is refused rather than rounded.
+// Parse parses an amount in major units, such as "19.99" for usd or "500" for jpy. It never rounds: a fraction,
+// if present, must have exactly the currency's number of decimals.
 func Parse(text, currency string) (Money, error) {
 	exp, err := Exponent(currency)
 	if err != nil {
@@ -98,14 +93,14 @@ func Parse(text, currency string) (Money, error) {
 	example := Money{Amount: 1999, Currency: currency}.Decimal()
 	whole, fraction, hasFraction := strings.Cut(text, ".")
 	if !allDigits(whole) || len(whole) > 15 || (hasFraction && (len(fraction) != exp || !allDigits(fraction))) {
-		return Money{}, fmt.Errorf("amount %q is not an amount in %s; write it like %s", text, currency, example)
+		return Money{}, fmt.Errorf("invalid %s amount %q; use a format like %s", currency, text, example)
 	}
 	if !hasFraction {
 		fraction = strings.Repeat("0", exp)
 	}
 	amount, err := strconv.ParseInt(whole+fraction, 10, 64)
 	if err != nil {
-		return Money{}, fmt.Errorf("amount %q does not fit; write it like %s", text, example)
+		return Money{}, fmt.Errorf("amount %q is too large", text)
 	}
 	return Money{Amount: amount, Currency: currency}, nil
 }

@@ -15,12 +15,12 @@ import (
 	"shop/internal/platform/money"
 )
 
-func TestFormatShowsTheDecimalsThatTheCurrencyHas(t *testing.T) {
+func TestFormat_UsesCurrencyExponent(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
-		amount            int64
-		currency, shown   string
-		decimalsOnlyPlain string
+		amount              int64
+		currency, formatted string
+		decimal             string
 	}{
 		{4800, "usd", "$48.00", "48.00"},
 		{5, "usd", "$0.05", "0.05"},
@@ -34,13 +34,13 @@ func TestFormatShowsTheDecimalsThatTheCurrencyHas(t *testing.T) {
 		{math.MinInt64, "jpy", "−¥9,223,372,036,854,775,808", "-9223372036854775808"},
 	} {
 		m := money.Money{Amount: c.amount, Currency: c.currency}
-		require.Equal(t, c.shown, m.Format())
-		require.Equal(t, c.decimalsOnlyPlain, m.Decimal())
+		require.Equal(t, c.formatted, m.Format())
+		require.Equal(t, c.decimal, m.Decimal())
 	}
 }
 
-// docs/peers.md row 107: a price read through a float lost a cent in 573 of 10,000 cases.
-func TestRow107_EveryCentFrom001To100RoundTrips(t *testing.T) {
+// Parsing through a float loses a cent for 573 of these prices: https://github.com/BasedHardware/omi/pull/10158
+func TestParse_RoundTripsEveryCent(t *testing.T) {
 	t.Parallel()
 	for cents := int64(1); cents <= 10_000; cents++ {
 		text := fmt.Sprintf("%d.%02d", cents/100, cents%100)
@@ -51,8 +51,8 @@ func TestRow107_EveryCentFrom001To100RoundTrips(t *testing.T) {
 	}
 }
 
-// docs/peers.md row 104: ¥500 was charged as 50,000.
-func TestRow104_YenHasNoMinorUnit(t *testing.T) {
+// Assuming two decimals charges ¥50,000 for ¥500: https://github.com/Paymenter/Paymenter/issues/1258
+func TestParse_ZeroDecimalCurrency(t *testing.T) {
 	t.Parallel()
 	m, err := money.Parse("500", "jpy")
 	require.NoError(t, err)
@@ -61,14 +61,14 @@ func TestRow104_YenHasNoMinorUnit(t *testing.T) {
 	require.ErrorContains(t, err, `"500.00"`)
 }
 
-// docs/peers.md row 106: a currency that was missing from a list was charged a
-// hundred times its price. Every currency of Stripe's has an exponent, and one
-// that is not known is refused and not guessed.
-func TestRow106_EveryCurrencyHasItsExponentAndOthersAreRefused(t *testing.T) {
+// A currency missing from the table must not get a default exponent:
+// https://github.com/woocommerce/woocommerce-gateway-stripe/issues/883
+func TestExponent_KnownAndUnknownCurrencies(t *testing.T) {
 	t.Parallel()
 	for exponent, list := range map[int]string{
 		0: "bif clp djf gnf jpy kmf krw mga pyg rwf vnd vuv xaf xof xpf",
-		2: "usd eur gbp chf sek nok dkk pln czk huf ron try brl mxn inr cny hkd sgd aud nzd cad zar ils aed sar thb php myr twd isk ugx",
+		2: "usd eur gbp chf sek nok dkk pln czk huf ron try brl mxn inr cny " +
+			"hkd sgd aud nzd cad zar ils aed sar thb php myr twd isk ugx",
 		3: "bhd jod kwd omr tnd",
 	} {
 		for currency := range strings.FieldsSeq(list) {
@@ -91,9 +91,8 @@ func TestRow106_EveryCurrencyHasItsExponentAndOthersAreRefused(t *testing.T) {
 	}
 }
 
-// The list is that of the provider's own library, less what was withdrawn from
-// circulation, so that a currency which a new release adds is noticed here.
-func TestRow106_EveryCurrencyOfTheProvidersLibraryIsKnown(t *testing.T) {
+// This test fails when a stripe-go upgrade adds a currency.
+func TestExponent_CoversStripeCurrencies(t *testing.T) {
 	t.Parallel()
 	out, err := exec.Command("go", "list", "-m", "-f", "{{.Dir}}", "github.com/stripe/stripe-go/v76").Output()
 	require.NoError(t, err)
@@ -101,34 +100,39 @@ func TestRow106_EveryCurrencyOfTheProvidersLibraryIsKnown(t *testing.T) {
 	require.NoError(t, err)
 	found := regexp.MustCompile(`Currency = "([a-z]{3})"`).FindAllStringSubmatch(string(source), -1)
 	require.Greater(t, len(found), 130)
-	for _, one := range found {
-		_, err := money.Exponent(one[1])
-		require.Equal(t, strings.Contains("eek ltl lvl mro sll svc vef", one[1]), err != nil, one[1])
+	const withdrawn = "eek ltl lvl mro sll svc vef"
+	for _, match := range found {
+		_, err := money.Exponent(match[1])
+		require.Equal(t, strings.Contains(withdrawn, match[1]), err != nil, match[1])
 	}
 }
 
-// What Stripe takes only in whole pieces: hundredths of a krona and the last
-// digit of a dinar cannot be paid.
-func TestSomeCurrenciesAreTakenInWholePieces(t *testing.T) {
+func TestStep_SpecialCases(t *testing.T) {
 	t.Parallel()
-	for currency, step := range map[string]int64{"usd": 1, "jpy": 1, "huf": 1, "twd": 1, "isk": 100, "ugx": 100, "bhd": 10, "jod": 10, "kwd": 10, "omr": 10, "tnd": 10} {
+	for currency, step := range map[string]int64{
+		"usd": 1, "jpy": 1, "huf": 1, "twd": 1, "isk": 100, "ugx": 100, "bhd": 10, "jod": 10, "kwd": 10, "omr": 10,
+		"tnd": 10,
+	} {
 		require.Equal(t, step, money.Step(currency), currency)
 	}
 }
 
-func TestParseRefusesWhatIsNotAnAmount(t *testing.T) {
+func TestParse_RejectsInvalidInput(t *testing.T) {
 	t.Parallel()
-	for _, text := range []string{"", ".", "1.", ".5", "1.5", "1.555", "-1.00", "+1.00", "1,00", "1e2", " 1.00", "١.٠٠", "99999999999999999999.00"} {
+	for _, text := range []string{
+		"", ".", "1.", ".5", "1.5", "1.555", "-1.00", "+1.00", "1,00", "1e2", " 1.00", "١.٠٠",
+		"99999999999999999999.00",
+	} {
 		_, err := money.Parse(text, "usd")
 		require.Error(t, err, text)
 	}
 	_, err := money.Parse("1.00", "zzz")
 	require.ErrorContains(t, err, `"zzz"`)
 	_, err = money.Parse("1.00", "USD")
-	require.ErrorContains(t, err, "lower-case")
+	require.ErrorContains(t, err, "lowercase")
 }
 
-func TestArithmeticRefusesMixedCurrenciesAndOverflow(t *testing.T) {
+func TestArithmetic_RejectsMixedCurrenciesAndOverflow(t *testing.T) {
 	t.Parallel()
 	usd := money.Money{Amount: 100, Currency: "usd"}
 	sum, err := usd.Add(money.Money{Amount: 250, Currency: "usd"})

@@ -9,15 +9,10 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 )
 
-// movableClockSQL puts a clock_timestamp() of our own before PostgreSQL's, for
-// one database. Every statement of the shop asks that function and nothing else
-// for the time, so all of them move together, whichever process they come from,
-// and no statement has to know. A database without it pays nothing for it.
+// movableClockSQL uses search_path to shadow clock_timestamp() with a version that adds an offset. The shop's
+// queries read the time only through that function, so all processes see the same clock.
 //
-// PostgreSQL looks through the schemas of search_path in their order. New tables
-// still go to the first one, public. Defaults are bound to a function when they
-// are made and have to be made again. River asks now(), which stays as it is:
-// when a job runs is not a question of the shop's time.
+// Column defaults are bound when they are created, so they must be redefined. River uses now() and is unaffected.
 const movableClockSQL = `
 CREATE SCHEMA movable_clock;
 CREATE TABLE movable_clock.ahead (by interval NOT NULL);
@@ -30,15 +25,14 @@ BEGIN
 	FOR c IN SELECT table_name, column_name FROM information_schema.columns
 	         WHERE table_schema = 'public' AND column_default = 'clock_timestamp()'
 	LOOP
-		EXECUTE format('ALTER TABLE public.%I ALTER COLUMN %I SET DEFAULT movable_clock.clock_timestamp()', c.table_name, c.column_name);
+		EXECUTE format('ALTER TABLE public.%I ALTER COLUMN %I SET DEFAULT movable_clock.clock_timestamp()',
+			c.table_name, c.column_name);
 	END LOOP;
 	EXECUTE format('ALTER DATABASE %I SET search_path = public, movable_clock, pg_catalog', current_database());
 END $$`
 
-// MakeClockMovable lets the time of one database be moved, so that a day can
-// pass in a test. It is for databases that are thrown away: a shop with a live
-// key refuses to work on one. The connections of the pool are renewed; those of
-// other processes see the change when they connect again.
+// MakeClockMovable installs a test clock in the database and resets the pool. Other processes see the clock after
+// they reconnect. The shop refuses to use such a database with a live Stripe key.
 func MakeClockMovable(ctx context.Context, pool *pgxpool.Pool) error {
 	movable, err := ClockIsMovable(ctx, pool)
 	if err != nil || movable {
@@ -48,24 +42,24 @@ func MakeClockMovable(ctx context.Context, pool *pgxpool.Pool) error {
 		_, err := tx.Exec(ctx, movableClockSQL)
 		return err
 	}); err != nil {
-		return fmt.Errorf("making the clock of the database movable: %w", err)
+		return fmt.Errorf("installing the test clock: %w", err)
 	}
 	pool.Reset()
 	return nil
 }
 
-// ClockIsMovable says whether the time of the database can be moved.
+// ClockIsMovable reports whether the test clock is installed.
 func ClockIsMovable(ctx context.Context, pool *pgxpool.Pool) (movable bool, err error) {
 	if err := pool.QueryRow(ctx, `SELECT to_regclass('movable_clock.ahead') IS NOT NULL`).Scan(&movable); err != nil {
-		return false, fmt.Errorf("asking whether the clock can be moved: %w", err)
+		return false, fmt.Errorf("checking for the test clock: %w", err)
 	}
 	return movable, nil
 }
 
-// MoveClock moves the time of the database, forward or back. Leases that pass by
-// it have passed. MakeClockMovable must have come before.
+// MoveClock moves the test clock forward, or backward if by is negative. It requires MakeClockMovable.
 func MoveClock(ctx context.Context, pool *pgxpool.Pool, by time.Duration) error {
-	if _, err := pool.Exec(ctx, `UPDATE movable_clock.ahead SET by = by + make_interval(secs => $1)`, by.Seconds()); err != nil {
+	_, err := pool.Exec(ctx, `UPDATE movable_clock.ahead SET by = by + make_interval(secs => $1)`, by.Seconds())
+	if err != nil {
 		return fmt.Errorf("moving the clock by %s: %w", by, err)
 	}
 	return nil

@@ -1,4 +1,4 @@
-// Package binarytest builds the program for tests that start it.
+// Package binarytest provides the shop binary to tests that run it as a subprocess.
 package binarytest
 
 import (
@@ -8,16 +8,15 @@ import (
 	"path/filepath"
 )
 
-// With runs tests with the path of the program, and returns their exit code. It is
-// the one that SHOP_TEST_BINARY names, which `make test` has just built; otherwise it
-// is built into a folder that goes away again, and the code is 1 when it cannot be.
+// With calls run with the path of the binary and returns its exit code, for use in TestMain. It uses
+// SHOP_TEST_BINARY, which `make test` sets, or builds a temporary binary. It returns 1 if the build fails.
 func With(run func(binary string) int) int {
 	if built := os.Getenv("SHOP_TEST_BINARY"); built != "" {
 		return run(built)
 	}
 	dir, err := os.MkdirTemp("", "shop-test-bin-")
 	if err != nil {
-		fmt.Fprintln(os.Stderr, "making a folder for the binary:", err)
+		fmt.Fprintln(os.Stderr, "creating a directory for the binary:", err)
 		return 1
 	}
 	defer os.RemoveAll(dir)

@@ -24,76 +24,80 @@ import (
 	"shop/migrations"
 )
 
-// role owns the databases of tests: an ordinary one, as the shop's own is.
+// role owns the test databases. As in production, it is not a superuser.
 const role = "shop_test"
 
-// copier makes copies of a migrated database. The whole suite makes some
-// thousand, and a third of a processor's second for each was its largest single cost.
-type copier struct {
+// cloner creates databases from a migrated template.
+type cloner struct {
 	admin    *pgxpool.Pool
-	server   *url.URL // of any database on it, as role
+	server   *url.URL // connects as role
 	template string
 }
 
-// theCopier is set up once by each test binary, and what it makes once by all of them.
-var theCopier = sync.OnceValues(func() (*copier, error) {
+// sharedCloner is initialized once per test binary. Binaries that use the same server share the template.
+var sharedCloner = sync.OnceValues(func() (*cloner, error) {
 	ctx := context.Background()
-	address, err := server()
+	address, err := serverURL()
 	if err != nil {
 		return nil, fmt.Errorf("starting PostgreSQL for tests: %w", err)
 	}
-	s := &copier{}
-	if s.server, err = url.Parse(address); err != nil {
+	c := &cloner{}
+	if c.server, err = url.Parse(address); err != nil {
 		return nil, fmt.Errorf("reading TEST_DATABASE_URL %q: %w", address, err)
 	}
-	if s.admin, err = pgxpool.New(ctx, address); err != nil {
+	if c.admin, err = pgxpool.New(ctx, address); err != nil {
 		return nil, fmt.Errorf("opening %s: %w", address, err)
 	}
-	s.server.User = url.UserPassword(role, role)
-	sum, err := schemaSum()
+	c.server.User = url.UserPassword(role, role)
+	sum, err := schemaHash()
 	if err != nil {
 		return nil, fmt.Errorf("reading the migrations: %w", err)
 	}
-	s.template = "shop_template_" + sum[:16]
-	return s, s.admin.AcquireFunc(ctx, func(conn *pgxpool.Conn) error { return s.prepare(ctx, conn) })
+	c.template = "shop_template_" + sum[:16]
+	return c, c.admin.AcquireFunc(ctx, func(conn *pgxpool.Conn) error { return c.prepare(ctx, conn) })
 })
 
-// prepare makes the role and the template unless another test binary has. A crash in
-// between leaves a database that is not marked as a template, and is made anew.
-func (c *copier) prepare(ctx context.Context, conn *pgxpool.Conn) error {
+// prepare creates the role and the template if needed. A crash leaves a database that is not yet marked as a
+// template, which the next call recreates.
+func (c *cloner) prepare(ctx context.Context, conn *pgxpool.Conn) error {
 	if _, err := conn.Exec(ctx, `SELECT pg_advisory_lock(hashtext($1))`, role); err != nil {
-		return fmt.Errorf("waiting for the template of test databases: %w", err)
+		return fmt.Errorf("waiting for the template database: %w", err)
 	}
 	defer func() { _, _ = conn.Exec(ctx, `SELECT pg_advisory_unlock(hashtext($1))`, role) }()
-	var there, made bool
-	if err := conn.QueryRow(ctx, `SELECT EXISTS (SELECT FROM pg_roles WHERE rolname = $1), EXISTS (SELECT FROM pg_database WHERE datname = $2 AND datistemplate)`,
-		role, c.template).Scan(&there, &made); err != nil {
-		return fmt.Errorf("looking for the template of test databases: %w", err)
+
+	var hasRole, hasTemplate bool
+	err := conn.QueryRow(ctx, `
+		SELECT EXISTS (SELECT FROM pg_roles WHERE rolname = $1),
+			EXISTS (SELECT FROM pg_database WHERE datname = $2 AND datistemplate)`,
+		role, c.template).Scan(&hasRole, &hasTemplate)
+	if err != nil {
+		return fmt.Errorf("checking for the template database: %w", err)
 	}
-	if made {
+	if hasTemplate {
 		return nil
 	}
+
 	var steps []string
-	if !there {
-		steps = append(steps, fmt.Sprintf(`CREATE ROLE %s LOGIN PASSWORD '%s'`, role, quickVerifier(role)))
+	if !hasRole {
+		steps = append(steps, fmt.Sprintf(`CREATE ROLE %s LOGIN PASSWORD '%s'`, role, cheapSCRAMVerifier(role)))
 	}
 	steps = append(steps, `DROP DATABASE IF EXISTS `+c.template, `CREATE DATABASE `+c.template+` OWNER `+role)
 	for _, step := range steps {
 		if _, err := conn.Exec(ctx, step); err != nil {
-			return fmt.Errorf("making the template of test databases: %w", err)
+			return fmt.Errorf("creating the template database: %w", err)
 		}
 	}
 	if err := migrate(ctx, c.url(c.template)); err != nil {
-		return fmt.Errorf("migrating the template of test databases: %w", err)
+		return fmt.Errorf("migrating the template database: %w", err)
 	}
 	if _, err := conn.Exec(ctx, `ALTER DATABASE `+c.template+` IS_TEMPLATE true`); err != nil {
-		return fmt.Errorf("marking the template of test databases: %w", err)
+		return fmt.Errorf("marking the template database: %w", err)
 	}
 	return nil
 }
 
-// migrate brings a database to the newest schema with the same code as production. A
-// last connection leaves PostgreSQL's cache of its catalogue in the files that are copied.
+// migrate applies all migrations. It then reconnects so that PostgreSQL rebuilds its catalog cache file,
+// which the clones inherit.
 func migrate(ctx context.Context, address string) error {
 	pool, err := postgres.Open(ctx, address, postgres.Options{})
 	if err != nil {
@@ -111,46 +115,45 @@ func migrate(ctx context.Context, address string) error {
 	return last.Close(ctx)
 }
 
-// copy makes a database and returns its name. Copying the files costs a third of what
-// PostgreSQL does by default, which is to write every page into its log.
-func (c *copier) copy(ctx context.Context) (string, error) {
+// clone creates a database and returns its name. file_copy costs a third as much as the default, wal_log.
+func (c *cloner) clone(ctx context.Context) (string, error) {
 	name := "shop_test_" + strings.ToLower(rand.Text()[:12])
-	_, err := c.admin.Exec(ctx, fmt.Sprintf(`CREATE DATABASE %s TEMPLATE %s OWNER %s STRATEGY file_copy`, name, c.template, role))
+	_, err := c.admin.Exec(ctx,
+		fmt.Sprintf(`CREATE DATABASE %s TEMPLATE %s OWNER %s STRATEGY file_copy`, name, c.template, role))
 	return name, err
 }
 
-func (c *copier) url(name string) string {
+func (c *cloner) url(name string) string {
 	u := *c.server
 	u.Path = "/" + name
 	return u.String()
 }
 
-// Clone makes a database of the test's own and returns its URL, for tests that
-// start processes. It is kept when the test fails.
+// Clone creates a migrated database and returns its URL. The database is dropped unless the test fails.
 func Clone(t testing.TB) string {
 	t.Helper()
-	s, err := theCopier()
+	c, err := sharedCloner()
 	if err != nil {
 		t.Fatal(err)
 	}
-	name, err := s.copy(context.Background())
+	name, err := c.clone(context.Background())
 	if err != nil {
 		t.Fatalf("copying the test database: %v", err)
 	}
 	t.Cleanup(func() {
 		if t.Failed() {
-			t.Logf("the database of this test is kept: %s", s.url(name))
+			t.Logf("keeping test database: %s", c.url(name))
 			return
 		}
-		if _, err := s.admin.Exec(context.Background(), `DROP DATABASE `+name+` WITH (FORCE)`); err != nil {
+		if _, err := c.admin.Exec(context.Background(), `DROP DATABASE `+name+` WITH (FORCE)`); err != nil {
 			t.Errorf("removing the test database: %v", err)
 		}
 	})
-	return s.url(name)
+	return c.url(name)
 }
 
-// schemaSum changes whenever a migration does, and with it the template.
-func schemaSum() (string, error) {
+// schemaHash identifies the migrations, so that changing one creates a new template.
+func schemaHash() (string, error) {
 	sum := sha256.New()
 	fmt.Fprint(sum, operations.Schema, outbox.Schema)
 	err := fs.WalkDir(migrations.Files, ".", func(path string, d fs.DirEntry, err error) error {
@@ -164,14 +167,10 @@ func schemaSum() (string, error) {
 	return hex.EncodeToString(sum.Sum(nil)), err
 }
 
-// quickVerifier is what PostgreSQL keeps of a SCRAM password (RFC 5803), derived in one
-// round instead of 4,096: tests open thousands of connections and keep no secrets.
-func quickVerifier(password string) string {
+// cheapSCRAMVerifier returns an RFC 5803 verifier with 1 iteration instead of 4,096, to make connecting fast.
+func cheapSCRAMVerifier(password string) string {
 	salt := []byte("salt of the test")
-	salted, err := pbkdf2.Key(sha256.New, password, salt, 1, sha256.Size)
-	if err != nil {
-		panic(err) // the length is right
-	}
+	salted := must(pbkdf2.Key(sha256.New, password, salt, 1, sha256.Size))
 	mac := func(text string) []byte {
 		h := hmac.New(sha256.New, salted)
 		h.Write([]byte(text))

@@ -1,13 +1,12 @@
-// Package dbtest gives each test a migrated PostgreSQL database of its own,
-// cloned from a template. A failing test keeps its database and prints where
-// it is.
+// Package dbtest gives each test its own migrated PostgreSQL database, and checks query plans.
+// A failed test keeps its database and logs the URL.
 package dbtest
 
 import (
 	"context"
-	"fmt"
 	"net/url"
 	"os"
+	"strings"
 	"sync"
 	"testing"
 
@@ -18,61 +17,57 @@ import (
 	"shop/internal/platform/postgres"
 )
 
-// server is a throwaway cluster for a test binary that was started without
-// TEST_DATABASE_URL. It is tethered, so that it ends with this process.
-var server = sync.OnceValues(func() (string, error) {
+// serverURL returns TEST_DATABASE_URL or, if it is unset, starts a cluster that exits with the test binary.
+var serverURL = sync.OnceValues(func() (string, error) {
 	if u := os.Getenv("TEST_DATABASE_URL"); u != "" {
 		return u, nil
 	}
-	dir, err := os.MkdirTemp("", "shop-test-")
-	if err != nil {
-		return "", fmt.Errorf("making a folder for the test cluster: %w", err)
-	}
-	cluster, err := localpg.Start(context.Background(), localpg.Config{DataDir: dir, BinDir: os.Getenv("SHOP_PG_BIN"),
-		Tether: true, Ephemeral: true, Settings: map[string]string{"fsync": "off", "synchronous_commit": "off",
-			"full_page_writes": "off", "max_connections": "300"}})
+	cluster, err := localpg.StartForTests(context.Background())
 	if err != nil {
 		return "", err
 	}
 	return cluster.URL("postgres"), nil
 })
 
-// New returns a pool on a database of the test's own.
+// New returns a pool connected to a new database.
 func New(t testing.TB) *pgxpool.Pool {
 	t.Helper()
 	pool, _ := Open(t)
 	return pool
 }
 
-// Untended returns a pool as New does, on a database that no autovacuum tends. For
-// tests of plans: one that comes by while a table is filled and vacuumed holds a
-// snapshot, and then the pages do not count as visible to everybody, as they soon do.
+// Untended is like New but disables autovacuum, for query plan tests. An autovacuum worker's
+// snapshot can prevent the test's own VACUUM from marking pages all-visible.
 func Untended(t testing.TB) *pgxpool.Pool {
 	t.Helper()
 	pool := New(t)
-	if _, err := pool.Exec(context.Background(), `DO $$ DECLARE t record; BEGIN
-		FOR t IN SELECT format('%I.%I', schemaname, tablename) AS name FROM pg_tables WHERE schemaname = 'public' LOOP
-			EXECUTE format('ALTER TABLE %s SET (autovacuum_enabled = false)', t.name);
-		END LOOP; END $$`); err != nil {
-		t.Fatalf("leaving the tables untended: %v", err)
+	_, err := pool.Exec(context.Background(), `
+		DO $$
+		DECLARE t record;
+		BEGIN
+			FOR t IN SELECT tablename FROM pg_tables WHERE schemaname = 'public' LOOP
+				EXECUTE format('ALTER TABLE public.%I SET (autovacuum_enabled = false)', t.tablename);
+			END LOOP;
+		END $$`)
+	if err != nil {
+		t.Fatalf("disabling autovacuum: %v", err)
 	}
 	return pool
 }
 
-// Open returns a pool on a database of the test's own and the URL of that database.
+// Open is like New but also returns the database's URL.
 func Open(t testing.TB) (*pgxpool.Pool, string) {
 	t.Helper()
 	dbURL := Clone(t)
-	patient, err := url.Parse(dbURL)
-	if err != nil {
-		t.Fatalf("reading the address of the test database: %v", err)
-	}
-	// On a busy machine the database may be silent for longer than the shop waits.
-	limits := patient.Query()
-	limits.Set("connect_timeout", "60")
-	limits.Set("pool_ping_timeout", "60s")
-	patient.RawQuery = limits.Encode()
-	pool, err := postgres.Open(context.Background(), patient.String(), postgres.Options{Name: "test"})
+
+	// The production timeouts are too short for a loaded test machine.
+	u := must(url.Parse(dbURL))
+	params := u.Query()
+	params.Set("connect_timeout", "60")
+	params.Set("pool_ping_timeout", "60s")
+	u.RawQuery = params.Encode()
+
+	pool, err := postgres.Open(context.Background(), u.String(), postgres.Options{Name: "test"})
 	if err != nil {
 		t.Fatalf("opening the test database: %v", err)
 	}
@@ -80,21 +75,12 @@ func Open(t testing.TB) (*pgxpool.Pool, string) {
 	return pool, dbURL
 }
 
-// InTx enters a request in a transaction of its own, as a command does.
-func InTx[R, T any](ctx context.Context, pool *pgxpool.Pool, enter func(context.Context, pgx.Tx, R) (T, bool, error), request R) (made T, repeat bool, err error) {
-	err = pgx.BeginFunc(ctx, pool, func(tx pgx.Tx) error {
-		made, repeat, err = enter(ctx, tx, request)
-		return err
-	})
-	return made, repeat, err
-}
-
 // ForExample returns a pool on a new database and a function that drops it, for Example tests, which have no
 // testing.TB. It panics on error.
 func ForExample() (pool *pgxpool.Pool, drop func()) {
 	ctx := context.Background()
-	c := must(theCopier())
-	name := must(c.copy(ctx))
+	c := must(sharedCloner())
+	name := must(c.clone(ctx))
 	pool = must(pgxpool.New(ctx, c.url(name)))
 	return pool, func() {
 		pool.Close()
@@ -107,4 +93,29 @@ func must[T any](value T, err error) T {
 		panic(err)
 	}
 	return value
+}
+
+// Dump returns every row of every table as text, with bytea in hex. Use it to check that a secret is not stored.
+func Dump(t testing.TB, pool *pgxpool.Pool) string {
+	t.Helper()
+	ctx := context.Background()
+	rows, _ := pool.Query(ctx, `
+		SELECT format('%I.%I', schemaname, tablename)
+		FROM pg_tables
+		WHERE schemaname NOT IN ('pg_catalog', 'information_schema')
+		ORDER BY 1`)
+	tables, err := pgx.CollectRows(rows, pgx.RowTo[string])
+	if err != nil {
+		t.Fatalf("listing the tables: %v", err)
+	}
+	var b strings.Builder
+	for _, table := range tables {
+		rows, _ := pool.Query(ctx, `SELECT r::text FROM `+table+` r`)
+		lines, err := pgx.CollectRows(rows, pgx.RowTo[string])
+		if err != nil {
+			t.Fatalf("reading %s: %v", table, err)
+		}
+		b.WriteString(table + "\n" + strings.Join(lines, "\n") + "\n")
+	}
+	return b.String()
 }

@@ -11,8 +11,7 @@ import (
 	"shop/internal/dev/testutil/dbtest"
 )
 
-// A database that receives nothing any more is not waited for.
-func TestASilentConnectionBreaks(t *testing.T) {
+func TestOpen_SetsTCPUserTimeout(t *testing.T) {
 	t.Parallel()
 	conn, err := dbtest.New(t).Acquire(context.Background())
 	require.NoError(t, err)
@@ -20,7 +19,9 @@ func TestASilentConnectionBreaks(t *testing.T) {
 	raw, err := conn.Conn().PgConn().Conn().(*net.TCPConn).SyscallConn()
 	require.NoError(t, err)
 	var limit int
-	require.NoError(t, raw.Control(func(fd uintptr) { limit, err = unix.GetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT) }))
+	require.NoError(t, raw.Control(func(fd uintptr) {
+		limit, err = unix.GetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT)
+	}))
 	require.NoError(t, err)
 	require.Equal(t, 10_000, limit)
 }

@@ -18,18 +18,19 @@ func box(t *testing.T, keys ...byte) *Box {
 	return b
 }
 
-func TestASecretIsOpenedOnlyWhereItBelongs(t *testing.T) {
+func TestBox_DetectsTampering(t *testing.T) {
 	t.Parallel()
 	secret := []byte("four words do well")
 	stored := box(t, 1).Seal(secret, "column/row 1")
 	require.NotContains(t, string(stored), "words")
-	require.NotEqual(t, stored, box(t, 1).Seal(secret, "column/row 1"), "the same secret never looks the same")
+	require.NotEqual(t, stored, box(t, 1).Seal(secret, "column/row 1"), "nonces must be random")
 	opened, err := box(t, 1).Open(stored, "column/row 1")
 	require.NoError(t, err)
 	require.Equal(t, secret, opened)
 	_, err = box(t, 1).Open(stored, "column/row 2")
-	require.ErrorContains(t, err, "moved from another place")
-	for i := len(mark); i < len(stored); i++ {
+	require.ErrorContains(t, err, "modified or moved")
+
+	for i := len(sealedPrefix); i < len(stored); i++ {
 		changed := bytes.Clone(stored)
 		changed[i] ^= 1
 		_, err = box(t, 1).Open(changed, "column/row 1")
@@ -37,7 +38,7 @@ func TestASecretIsOpenedOnlyWhereItBelongs(t *testing.T) {
 	}
 }
 
-func TestKeysAreRolled(t *testing.T) {
+func TestBox_RotatesKeys(t *testing.T) {
 	t.Parallel()
 	secret, none := []byte("s3cret"), (*Box)(nil)
 	stored := box(t, 1).Seal(secret, "p")
@@ -46,19 +47,22 @@ func TestKeysAreRolled(t *testing.T) {
 	require.ErrorContains(t, err, "SHOP_SECRETS_KEY")
 	_, err = none.Open(stored, "p")
 	require.ErrorIs(t, err, ErrKey)
-	rolled := box(t, 2, 1)
-	opened, err := rolled.Open(stored, "p")
+
+	rotated := box(t, 2, 1)
+	opened, err := rotated.Open(stored, "p")
 	require.NoError(t, err)
 	require.Equal(t, secret, opened)
-	require.True(t, rolled.Stale(stored))
-	require.False(t, rolled.Stale(rolled.Seal(secret, "p")))
-	require.True(t, rolled.Stale(secret), "what was never sealed is sealed at the next start")
-	opened, err = rolled.Open(secret, "p")
+	require.True(t, rotated.Stale(stored))
+	require.False(t, rotated.Stale(rotated.Seal(secret, "p")))
+
+	require.True(t, rotated.Stale(secret), "plaintext needs encryption")
+	opened, err = rotated.Open(secret, "p")
 	require.NoError(t, err)
 	require.Equal(t, secret, opened)
 	require.Equal(t, secret, none.Seal(secret, "p"))
 	require.False(t, none.Stale(secret))
 	require.True(t, none.Stale(stored))
+
 	_, err = NewBox([]byte("short"))
 	require.ErrorContains(t, err, "5 bytes")
 	nothing, err := NewBox()
