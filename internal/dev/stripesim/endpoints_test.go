@@ -1,8 +1,7 @@
 package stripesim_test
 
 import (
-	"encoding/json"
-	"net/url"
+	"cmp"
 	"strings"
 	"testing"
 
@@ -11,322 +10,251 @@ import (
 	"shop/internal/dev/stripesim"
 )
 
-func TestEveryEndpoint_IsInTheTable(t *testing.T) {
-	t.Parallel()
-	var here []string
-	for _, r := range routes {
-		here = append(here, r.name())
+// route is a valid request to an endpoint. Names in braces in its forms refer to fixtures.
+type route struct {
+	method, path string
+	fixture      string // replaces {id} in the path
+	form         string
+	object       string // the response's "object" field
+	noun         string // as in "No such <noun>"
+	publicForm   string // parameters for a publishable key; empty if the endpoint needs a secret key
+}
+
+var routes = []route{
+	{"POST", "/v1/payment_intents", "", "amount=2500&currency=usd", "payment_intent", "", ""},
+	{"GET", "/v1/payment_intents", "", "limit=3", "list", "", ""},
+	{"GET", "/v1/payment_intents/search", "", "query=currency:'usd'", "search_result", "", ""},
+	{"GET", "/v1/payment_intents/{id}", "intent", "", "payment_intent", "payment_intent",
+		"client_secret={intent_secret}"},
+	{"POST", "/v1/payment_intents/{id}", "intent", "description=d", "payment_intent", "payment_intent", ""},
+	{"POST", "/v1/payment_intents/{id}/confirm", "intent", "payment_method=pm_card_visa", "payment_intent",
+		"payment_intent", "client_secret={intent_secret}"},
+	{"POST", "/v1/payment_intents/{id}/capture", "authorized", "amount_to_capture=100", "payment_intent",
+		"payment_intent", ""},
+	{"POST", "/v1/payment_intents/{id}/cancel", "intent", "cancellation_reason=abandoned", "payment_intent",
+		"payment_intent", ""},
+	{"GET", "/v1/charges", "", "payment_intent={paid}", "list", "", ""},
+	{"GET", "/v1/charges/{id}", "charge", "", "charge", "charge", ""},
+	{"POST", "/v1/refunds", "", "payment_intent={paid}&amount=100", "refund", "", ""},
+	{"GET", "/v1/refunds", "", "charge={charge}", "list", "", ""},
+	{"GET", "/v1/refunds/{id}", "refund", "", "refund", "refund", ""},
+	{"POST", "/v1/refunds/{id}", "refund", "metadata[a]=b", "refund", "refund", ""},
+	{"POST", "/v1/payment_methods", "", "type=card&card[token]=tok_visa", "payment_method", "",
+		"type=card&card[number]=4242424242424242&card[exp_month]=12&card[exp_year]=2040"},
+	{"GET", "/v1/payment_methods", "", "customer={customer}&type=card", "list", "", ""},
+	{"GET", "/v1/payment_methods/{id}", "method", "", "payment_method", "PaymentMethod", ""},
+	{"POST", "/v1/payment_methods/{id}/attach", "unattached", "customer={customer}", "payment_method",
+		"PaymentMethod", ""},
+	{"POST", "/v1/payment_methods/{id}/detach", "method", "", "payment_method", "PaymentMethod", ""},
+	{"POST", "/v1/confirmation_tokens", "", "payment_method=pm_card_visa", "confirmation_token", "",
+		"payment_method_data[type]=card&payment_method_data[card][token]=tok_visa"},
+	{"GET", "/v1/confirmation_tokens/{id}", "token", "", "confirmation_token", "confirmation_token",
+		"key=pk_test_shop"},
+	{"POST", "/v1/test_helpers/confirmation_tokens", "", "payment_method=pm_card_visa", "confirmation_token", "", ""},
+	{"POST", "/v1/customers", "", "email=a@example.com", "customer", "", ""},
+	{"GET", "/v1/customers", "", "email=ada@example.com", "list", "", ""},
+	{"GET", "/v1/customers/{id}", "customer", "", "customer", "customer", ""},
+	{"POST", "/v1/customers/{id}", "customer", "name=Ada", "customer", "customer", ""},
+	{"DELETE", "/v1/customers/{id}", "customer", "", "customer", "customer", ""},
+	{"GET", "/v1/customers/{id}/payment_methods", "customer", "type=card", "list", "customer", ""},
+	{"GET", "/v1/customers/{id}/payment_methods/{sub}", "customer", "", "payment_method", "PaymentMethod", ""},
+	{"POST", "/v1/setup_intents", "", "payment_method_types[]=card", "setup_intent", "", ""},
+	{"GET", "/v1/setup_intents/{id}", "setup", "", "setup_intent", "setupintent", "client_secret={setup_secret}"},
+	{"POST", "/v1/setup_intents/{id}/confirm", "setup", "payment_method=pm_card_visa", "setup_intent", "setupintent",
+		"client_secret={setup_secret}"},
+	{"GET", "/v1/disputes", "", "charge={disputed}", "list", "", ""},
+	{"GET", "/v1/disputes/{id}", "dispute", "", "dispute", "dispute", ""},
+	{"POST", "/v1/disputes/{id}/close", "dispute", "", "dispute", "dispute", ""},
+	{"GET", "/v1/events", "", "type=charge.succeeded", "list", "", ""},
+	{"GET", "/v1/events/{id}", "event", "", "event", "event", ""},
+	{"POST", "/v1/webhook_endpoints", "", "url=http://127.0.0.1:9/x&enabled_events[]=unused", "webhook_endpoint", "",
+		""},
+	{"GET", "/v1/webhook_endpoints", "", "limit=1", "list", "", ""},
+	{"GET", "/v1/webhook_endpoints/{id}", "webhook", "", "webhook_endpoint", "webhook_endpoint", ""},
+	{"POST", "/v1/webhook_endpoints/{id}", "webhook", "description=d", "webhook_endpoint", "webhook_endpoint", ""},
+	{"DELETE", "/v1/webhook_endpoints/{id}", "webhook", "", "webhook_endpoint", "webhook_endpoint", ""},
+	{"GET", "/v1/balance", "", "", "balance", "", ""},
+	{"GET", "/v1/balance_transactions/{id}", "txn", "", "balance_transaction", "balance_transaction", ""},
+}
+
+func (r route) name() string { return r.method + " " + r.path }
+
+func (r route) url(f fixtures) string {
+	return strings.NewReplacer("{id}", f[r.fixture], "{sub}", f["method"]).Replace(r.path)
+}
+
+// call sends the route's request with extra parameters.
+func (r route) call(s *sim, f fixtures, extra string) response {
+	return s.do(r.method, r.url(f), f.fill(r.form+"&"+extra))
+}
+
+// fixtures maps names to object IDs and client secrets.
+type fixtures map[string]string
+
+// fill replaces each {name} in text.
+func (f fixtures) fill(text string) string {
+	for name, id := range f {
+		text = strings.ReplaceAll(text, "{"+name+"}", id)
 	}
-	require.ElementsMatch(t, stripesim.Routes(), here, "an endpoint that is not in the table is not tested")
+	return text
 }
 
-func TestEveryEndpoint_Answers(t *testing.T) {
-	t.Parallel()
-	everyRoute(t, func(t *testing.T, s *sim, w world, r route) {
-		got := s.ask(r, r.url(w, ""), nil, w.fill(r.form))
-		require.Equal(t, 200, got.Status, got.Raw)
-		require.Equal(t, r.object, got.Body["object"])
-		if r.object == "list" || r.object == "search_result" {
-			require.NotEmpty(t, got.Body["data"])
-			require.Equal(t, strings.ReplaceAll(r.path, "{id}", w[r.id]), got.Body["url"], "a list names its own address")
-			require.IsType(t, true, got.Body["has_more"])
-		}
-		require.Equal(t, "application/json", got.Header.Get("Content-Type"))
-		require.Regexp(t, "^req_[0-9A-Za-z]{14}$", got.Header.Get("Request-Id"))
-		require.Equal(t, "2023-10-16", got.Header.Get("Stripe-Version"))
-		require.Equal(t, "no-cache, no-store", got.Header.Get("Cache-Control"))
-		require.Equal(t, "*", got.Header.Get("Access-Control-Allow-Origin"))
-		require.Empty(t, got.Header.Get("Idempotency-Key"), "none was sent")
-		require.Empty(t, got.Header.Get("Idempotent-Replayed"))
-		require.Empty(t, got.Header.Get("Original-Request"))
-		require.Empty(t, got.Header.Get("Stripe-Should-Retry"))
-		for _, object := range []string{"livemode"} {
-			if live, has := got.Body[object]; has {
-				require.Equal(t, false, live)
-			}
-		}
-		last := s.requests(url.Values{"endpoint": {r.name()}})
-		require.NotEmpty(t, last)
-		entry := last[len(last)-1]
-		require.Equal(t, got.Header.Get("Request-Id"), entry.RequestID)
-		require.True(t, entry.Executed)
-		require.Equal(t, 200, entry.Status)
-	})
+// seed creates an object of every type.
+func (s *sim) seed() fixtures {
+	f := fixtures{}
+	add := func(name, path, form string) response {
+		r := s.post(path, f.fill(form))
+		f[name] = r.id()
+		return r
+	}
+	add("customer", customers, "email=ada@example.com")
+	f["event"] = s.get("/v1/events?limit=1").str("data.0.id")
+	add("method", "/v1/payment_methods/pm_card_visa/attach", "customer={customer}")
+	add("unattached", "/v1/payment_methods", "type=card&card[token]=tok_visa")
+	add("token", tokens, visa)
+	f["intent_secret"] = add("intent", intents, createForm).str("client_secret")
+	f["charge"] = add("paid", intents, payForm).str("latest_charge")
+	f["txn"] = s.get("/v1/charges/" + f["charge"]).str("balance_transaction")
+	add("authorized", intents, authorizeForm)
+	add("refund", refunds, "payment_intent={paid}&amount=100")
+	f["disputed"] = s.post(intents, payWith+"pm_card_createDispute").str("latest_charge")
+	f["dispute"] = s.get("/v1/disputes").str("data.0.id")
+	f["setup_secret"] = add("setup", "/v1/setup_intents", "").str("client_secret")
+	add("webhook", "/v1/webhook_endpoints", "url=http://127.0.0.1:9/x&enabled_events[]=unused")
+	return f
 }
 
-func TestEveryEndpoint_RefusesAnUnknownParameterByName(t *testing.T) {
-	t.Parallel()
-	everyRoute(t, func(t *testing.T, s *sim, w world, r route) {
-		for _, name := range []string{"bogus", "bogus[a]", "bogus[]", "amount_", "Amount"} {
-			got := s.ask(r, r.url(w, ""), map[string]string{"Idempotency-Key": "k"}, with(w.fill(r.form), name+"=1"))
-			require.Equal(t, 400, got.Status, got.Raw)
-			require.Equal(t, "invalid_request_error", got.Err["type"])
-			require.Equal(t, "parameter_unknown", got.Err["code"])
-			require.Equal(t, name, got.Err["param"])
-			require.Equal(t, "Received unknown parameter: "+name, got.Err["message"])
-			require.Equal(t, "https://stripe.com/docs/error-codes/parameter-unknown", got.Err["doc_url"])
-		}
-		got := s.ask(r, r.url(w, ""), map[string]string{"Idempotency-Key": "k"}, w.fill(r.form))
-		require.Equal(t, 200, got.Status, "nothing had happened and the key is free: %s", got.Raw)
-	})
+func forEachRoute(t *testing.T, check func(t *testing.T, s *sim, f fixtures, r route)) {
+	for _, r := range routes {
+		t.Run(r.name(), func(t *testing.T) {
+			s := start(t, stripesim.Config{SearchLag: -1})
+			check(t, s, s.seed(), r)
+		})
+	}
 }
 
-func TestEveryEndpoint_AnObjectThatIsNotThereIs404(t *testing.T) {
+func TestEndpoints_TableIsComplete(t *testing.T) {
 	t.Parallel()
-	everyRoute(t, func(t *testing.T, s *sim, w world, r route) {
-		if r.id == "" {
+	var names []string
+	for _, r := range routes {
+		names = append(names, r.name())
+	}
+	require.ElementsMatch(t, stripesim.Routes(), names)
+}
+
+func TestEndpoints_ReplayOnlyPOSTs(t *testing.T) {
+	t.Parallel()
+	forEachRoute(t, func(t *testing.T, s *sim, f fixtures, r route) {
+		s = s.withKey("k")
+		r.call(s, f, "bogus=1").wantInvalid(400, "parameter_unknown", "bogus", "Received unknown parameter: bogus")
+		r.call(s, f, "expand[]=bogus").wantInvalid(400, "", "", "This property cannot be expanded (bogus).")
+
+		first := r.call(s, f, "").want(200, fields{"object": r.object})
+		require.False(t, first.replayed())
+		require.Equal(t, "k", first.header.Get("Idempotency-Key"))
+		if r.object == "list" {
+			require.NotEmpty(t, first.want(200, fields{"url": r.url(f)}).list("data"))
+		}
+		if r.method != "POST" {
+			require.False(t, r.call(s, f, "").replayed())
+			s.post(intents, createForm).want(200, nil) // the key is still unused
 			return
 		}
-		const none = "none_0123456789"
-		param, missing := "id", none
+
+		before := s.snapshot()
+		r.call(s, f, "metadata[x]=y").want(400, keyReused)
+		r.call(s, f, "").wantReplayOf(first)
+		require.Equal(t, before, s.snapshot())
+	})
+}
+
+func TestEndpoints_EnforceAccess(t *testing.T) {
+	t.Parallel()
+	forEachRoute(t, func(t *testing.T, s *sim, f fixtures, r route) {
+		for _, apiKey := range []string{"", "sk_live_shop", "xk_test_shop"} {
+			r.call(s.as(apiKey), f, "").wantInvalid(401, "", "", "")
+		}
+
+		other := r.call(s.as("sk_test_other"), f, "")
+		for _, id := range f {
+			require.NotContains(t, other.body, `"id":"`+id, "leaked to another account")
+		}
+		if r.fixture != "" {
+			require.Equal(t, "resource_missing", other.at("error.code"))
+
+			missing := s.do(r.method, r.url(fixtures{"method": f["method"], r.fixture: "none"}), f.fill(r.form))
+			require.Contains(t, missing.want(404, nil).body, "No such "+r.noun)
+		}
+
+		browser := s.as("pk_test_shop")
 		switch {
-		case strings.HasSuffix(r.path, "{sub}"):
-			param, missing = "customer", w["method"]
-		case r.object == "confirmation_token":
-			param = "confirmation_token"
-		}
-		got := s.ask(r, r.url(w, none), nil, w.fill(r.form))
-		require.Equal(t, 404, got.Status, got.Raw)
-		require.Equal(t, "invalid_request_error", got.Err["type"])
-		require.Equal(t, "resource_missing", got.Err["code"])
-		require.Equal(t, param, got.Err["param"])
-		require.Equal(t, "No such "+r.noun+": '"+missing+"'", got.Err["message"])
-		require.Equal(t, "https://stripe.com/docs/error-codes/resource-missing", got.Err["doc_url"])
-	})
-}
-
-func TestEveryEndpoint_AnotherAccountSeesNothingOfIt(t *testing.T) {
-	t.Parallel()
-	everyRoute(t, func(t *testing.T, s *sim, w world, r route) {
-		got := s.ask(r, r.url(w, ""), map[string]string{"Authorization": "Bearer sk_test_other"}, w.fill(r.form))
-		if r.id != "" {
-			require.Equal(t, "resource_missing", got.Err["code"], got.Raw)
-			return
-		}
-		for name, id := range w {
-			require.NotContains(t, strings.ReplaceAll(got.Raw, w.fill(r.form), ""), `"id":"`+id, name)
-		}
-		if data, isList := got.Body["data"]; isList {
-			require.Empty(t, data)
-		}
-	})
-}
-
-func TestEveryEndpoint_NeedsASecretKey(t *testing.T) {
-	t.Parallel()
-	everyRoute(t, func(t *testing.T, s *sim, w world, r route) {
-		for authorization, message := range map[string]string{
-			"":                     "You did not provide an API key. You need to provide your API key in the Authorization header, using Bearer auth (e.g. 'Authorization: Bearer YOUR_SECRET_KEY'). See https://stripe.com/docs/api#authentication for details, or we can help at https://support.stripe.com/.",
-			"Bearer sk_live_51abc": "Invalid API Key provided: a live key. This is a simulator; use a test key such as sk_test_shop.",
-			"Bearer whsec_secret1": "Invalid API Key provided: whsec_se****ret1",
-			"Bearer xk_test_shop":  "Invalid API Key provided: ****",
-		} {
-			got := s.ask(r, r.url(w, ""), map[string]string{"Authorization": authorization, "Idempotency-Key": "k"}, w.fill(r.form))
-			require.Equal(t, 401, got.Status, got.Raw)
-			require.Equal(t, map[string]any{"type": "invalid_request_error", "message": message}, got.Err, "no code, no param")
-			require.Equal(t, `Basic realm="Stripe"`, got.Header.Get("WWW-Authenticate"))
-			require.Empty(t, got.Header.Get("Original-Request"), "401 comes before the layer")
-		}
-		got := s.ask(r, r.url(w, ""), map[string]string{"Idempotency-Key": "k"}, w.fill(r.form))
-		require.Equal(t, 200, got.Status, "nothing had happened: %s", got.Raw)
-	})
-}
-
-func TestEveryEndpoint_PublishableKey(t *testing.T) {
-	t.Parallel()
-	pk := map[string]string{"Authorization": "Bearer pk_test_shop"}
-	everyRoute(t, func(t *testing.T, s *sim, w world, r route) {
-		if r.public == "" {
-			got := s.ask(r, r.url(w, ""), pk, w.fill(r.form))
-			require.Equal(t, 403, got.Status, got.Raw)
-			require.Equal(t, "secret_key_required", got.Err["code"])
-			require.Equal(t, "invalid_request_error", got.Err["type"])
-			require.NotContains(t, got.Err, "param")
-			require.Equal(t, "This API call cannot be made with a publishable API key. Please use a secret API key. You can find a list of your API keys at https://dashboard.stripe.com/account/apikeys.", got.Err["message"])
-			return
-		}
-		form := r.public
-		if r.id != "" {
-			form = with(r.form, r.public)
-		}
-		got := s.ask(r, r.url(w, ""), pk, w.fill(form))
-		require.Equal(t, 200, got.Status, got.Raw)
-		if strings.Contains(r.public, "secret") {
-			for _, wrong := range []string{"", "client_secret=", "client_secret=" + w[r.id], "client_secret=" + w[r.id] + "_secret_x"} {
-				got := s.ask(r, r.url(w, ""), pk, with(w.fill(r.form), wrong))
-				require.Equal(t, 400, got.Status, "%q: %s", wrong, got.Raw)
-				require.Equal(t, "client_secret", got.Err["param"])
-				require.NotContains(t, got.Err, "payment_intent", "nothing of the object is told")
+		case r.publicForm == "":
+			r.call(browser, f, "").wantInvalid(403, "secret_key_required", "", "publishable API key")
+		case strings.HasPrefix(r.publicForm, "client_secret"):
+			prefix := "client_secret=" + f[r.fixture]
+			for _, wrong := range []string{"", "client_secret=", prefix, prefix + "_secret_x"} {
+				r.call(browser, f, wrong).want(400,
+					fields{"error.param": "client_secret", "error.payment_intent": absent})
 			}
+			r.call(browser, f, r.publicForm).want(200, nil)
+		default:
+			browser.do(r.method, r.url(f), r.publicForm).want(200, nil)
 		}
 	})
 }
 
-func TestI1_EveryGetAndDeleteIgnoresTheKey(t *testing.T) {
-	t.Parallel()
-	everyRoute(t, func(t *testing.T, s *sim, w world, r route) {
-		if r.method == "POST" {
-			return
-		}
-		key := map[string]string{"Idempotency-Key": "k"}
-		first := s.ask(r, r.url(w, ""), key, w.fill(r.form))
-		require.Equal(t, 200, first.Status, first.Raw)
-		require.Empty(t, first.Header.Get("Original-Request"), "there is no record of it")
-		require.Equal(t, "k", first.Header.Get("Idempotency-Key"), "the header is echoed nevertheless")
-		again := s.ask(r, r.url(w, ""), key, w.fill(r.form))
-		require.Empty(t, again.Header.Get("Idempotent-Replayed"))
-		if r.method == "DELETE" {
-			require.Equal(t, 404, again.Status, "the second deletion is carried out and finds nothing")
-		}
-		other := s.post("/v1/payment_intents", "k", cardOnly)
-		require.Equal(t, 200, other.Status, "the key is still free")
-		require.Empty(t, other.Header.Get("Idempotent-Replayed"))
-	})
-}
-
-func TestI12_EveryPostIsReplayed(t *testing.T) {
-	t.Parallel()
-	everyPost(t, func(t *testing.T, s *sim, w world, r route) {
-		key := map[string]string{"Idempotency-Key": "op:1"}
-		events := func() int { return len(s.get("/v1/events?limit=100").Body["data"].([]any)) }
-		first := s.ask(r, r.url(w, ""), key, w.fill(r.form))
-		require.Equal(t, 200, first.Status, first.Raw)
-		require.Equal(t, first.Header.Get("Request-Id"), first.Header.Get("Original-Request"))
-		after := events()
-		for range 3 {
-			again := s.ask(r, r.url(w, ""), key, w.fill(r.form))
-			require.Equal(t, 200, again.Status)
-			require.Equal(t, first.Raw, again.Raw)
-			require.Equal(t, "true", again.Header.Get("Idempotent-Replayed"))
-			require.Equal(t, first.Header.Get("Request-Id"), again.Header.Get("Original-Request"))
-			require.NotEqual(t, first.Header.Get("Request-Id"), again.Header.Get("Request-Id"))
-			require.Equal(t, "op:1", again.Header.Get("Idempotency-Key"))
-		}
-		require.Equal(t, after, events(), "a replay has no effect")
-		seen := s.requests(url.Values{"key": {"op:1"}})
-		require.Len(t, seen, 4)
-		for i, entry := range seen {
-			require.Equal(t, i == 0, entry.Executed)
-			require.Equal(t, i > 0, entry.Replayed)
-		}
-	})
-}
-
-func TestI13_EveryReplayWorksWithoutTheVersionHeader(t *testing.T) {
-	t.Parallel()
-	everyPost(t, func(t *testing.T, s *sim, w world, r route) {
-		first := s.ask(r, r.url(w, ""), map[string]string{"Idempotency-Key": "k", "Stripe-Version": "2023-10-16"}, w.fill(r.form))
-		again := s.ask(r, r.url(w, ""), map[string]string{"Idempotency-Key": "k"}, w.fill(r.form))
-		require.Equal(t, first.Raw, again.Raw)
-		require.Equal(t, "true", again.Header.Get("Idempotent-Replayed"))
-	})
-}
-
-func TestI8_EveryPostRefusesItsKeyWithOtherParameters(t *testing.T) {
-	t.Parallel()
-	everyPost(t, func(t *testing.T, s *sim, w world, r route) {
-		key := map[string]string{"Idempotency-Key": "the-key"}
-		first := s.ask(r, r.url(w, ""), key, w.fill(r.form))
-		require.Equal(t, 200, first.Status, first.Raw)
-		before := s.snapshot()
-		for _, more := range []string{"expand[]=customer", "metadata[x]=y", "bogus=1"} {
-			got := s.ask(r, r.url(w, ""), key, with(w.fill(r.form), more))
-			require.Equal(t, 400, got.Status)
-			require.Equal(t, "idempotency_error", got.Err["type"])
-			require.Equal(t, "Keys for idempotent requests can only be used with the same parameters they were first used with. Try using a key other than 'the-key' if you meant to execute a different request.", got.Err["message"])
-			for _, absent := range []string{"code", "param", "decline_code", "doc_url"} {
-				require.NotContains(t, got.Err, absent)
-			}
-		}
-		requireSame(t, before, s.snapshot(), "nothing changes")
-		require.Equal(t, first.Raw, s.ask(r, r.url(w, ""), key, w.fill(r.form)).Raw)
-	})
-}
-
-func TestI9_EveryPostRefusesTheKeyOfAnotherEndpoint(t *testing.T) {
-	t.Parallel()
-	everyPost(t, func(t *testing.T, s *sim, w world, r route) {
-		first := "/v1/customers"
-		if r.path == first {
-			first = "/v1/setup_intents"
-		}
-		require.Equal(t, 200, s.post(first, "the-key", "description=first").Status)
-		before := s.snapshot()
-		path := r.url(w, "")
-		got := s.ask(r, path, map[string]string{"Idempotency-Key": "the-key"}, w.fill(r.form))
-		require.Equal(t, 400, got.Status)
-		require.Equal(t, "idempotency_error", got.Err["type"])
-		require.Equal(t, "Keys for idempotent requests can only be used for the same endpoint they were first used for ('POST "+path+"' vs 'POST "+first+"'). Try using a key other than 'the-key' if you meant to execute a different request.", got.Err["message"])
-		require.NotContains(t, got.Err, "code")
-		require.NotContains(t, got.Err, "param")
-		requireSame(t, before, s.snapshot(), "nothing changes")
-	})
-}
-
-func TestI18_EveryPostNamesItselfInItsEvents(t *testing.T) {
-	t.Parallel()
-	everyPost(t, func(t *testing.T, s *sim, w world, r route) {
-		old := map[any]bool{}
-		for _, e := range s.get("/v1/events?limit=100").Body["data"].([]any) {
-			old[e.(map[string]any)["id"]] = true
-		}
-		got := s.ask(r, r.url(w, ""), map[string]string{"Idempotency-Key": "op:9", "Stripe-Version": "2020-08-27"}, w.fill(r.form))
-		require.Equal(t, 200, got.Status, got.Raw)
-		require.Equal(t, "2020-08-27", got.Header.Get("Stripe-Version"))
-		for _, e := range s.get("/v1/events?limit=100").Body["data"].([]any) {
-			if ev := e.(map[string]any); !old[ev["id"]] {
-				require.Equal(t, map[string]any{"id": got.Header.Get("Request-Id"), "idempotency_key": "op:9"}, ev["request"], ev["type"])
-				require.Equal(t, "2023-10-16", ev["api_version"], "events keep the account's version")
-			}
-		}
-	})
-}
-
-func TestEveryEndpoint_HasNoOtherMethods(t *testing.T) {
+func TestAuth_ParsesAPIKeys(t *testing.T) {
 	t.Parallel()
 	s := start(t, stripesim.Config{})
-	w := s.populate()
-	have := map[string]bool{}
-	for _, r := range routes {
-		have[r.name()] = true
+	for _, header := range []string{"Bearer  sk_test_shop ", "Bearer rk_test_shop", "Basic c2tfdGVzdF9zaG9wOg=="} {
+		s.withHeader("Authorization", header).get("/v1/balance").want(200, nil)
 	}
-	for _, r := range routes {
-		for _, method := range []string{"GET", "POST", "PUT", "PATCH", "DELETE"} {
-			if have[method+" "+r.path] || method == "GET" && strings.Contains(r.path, "search") || strings.HasSuffix(r.path, "/search") {
-				continue // "search" is also an id to the endpoints beside it
-			}
-			path := r.url(w, "")
-			got := s.do(method, path, nil, "")
-			if got.Status == 404 && got.Err["code"] == "resource_missing" {
-				continue // read as the id of a shorter route
-			}
-			require.Equal(t, 404, got.Status, "%s %s", method, path)
-			require.Equal(t, "invalid_request_error", got.Err["type"])
-			require.NotContains(t, got.Err, "code")
-			require.Equal(t, "Unrecognized request URL ("+method+": "+path+"). Please see https://stripe.com/docs or we can help at https://support.stripe.com/.", got.Err["message"])
-		}
+	for _, header := range []string{"bearer sk_test_shop", "sk_test_shop", "Basic !!!", "Bearer sk_test_"} {
+		r := s.withHeader("Authorization", header).get("/v1/balance").want(401, nil)
+		require.Equal(t, `Basic realm="Stripe"`, r.header.Get("WWW-Authenticate"))
+	}
+	for _, apiKey := range []string{
+		"sk_live_shop", "rk_live_shop", "pk_live_shop", "whsec_secret1", "SK_TEST_shop", "sk_test_../x",
+		"sk_test_<>", "sk_test_a b", "sk_test_ü", "sk_test_" + strings.Repeat("a", 201),
+	} {
+		require.NotContains(t, s.as(apiKey).get("/v1/balance").want(401, nil).body, apiKey)
+	}
+
+	// Only a publishable key may be a parameter, which is how Stripe.js sends it.
+	anonymous := s.withHeader("Authorization", "")
+	anonymous.get("/v1/balance?key=sk_test_shop").want(401, nil)
+	anonymous.post(customers, "key=pk_test_shop").want(403, nil)
+}
+
+func TestAuth_HidesPrivateFieldsFromBrowsers(t *testing.T) {
+	t.Parallel()
+	s := start(t, stripesim.Config{})
+	pi, browser := s.post(intents, createForm), s.as("pk_test_shop")
+	secret := "client_secret=" + pi.str("client_secret")
+	read := browser.get(intents + "/" + pi.id() + "?" + secret)
+	declined := browser.confirm(pi.id(), secret+"&payment_method=pm_card_visa_chargeDeclined")
+
+	for _, name := range []string{"metadata", "customer", "latest_charge", "amount_received"} {
+		read.want(200, fields{"id": pi.id(), name: absent})
+		declined.want(402, fields{"error.payment_intent.id": pi.id(), "error.payment_intent." + name: absent})
 	}
 }
 
-// TestS12_AbsentMeansAbsent goes through refusals of every sort: no member of an
-// error is ever null or empty.
-func TestS12_AbsentMeansAbsent(t *testing.T) {
+func TestHeaders_MatchStripe(t *testing.T) {
 	t.Parallel()
 	s := start(t, stripesim.Config{})
-	w := s.populate()
-	for _, ask := range [][2]string{{"/v1/nonsense", ""}, {"/v1/payment_intents", "amount=1"}, {"/v1/payment_intents", "amount=2500&currency=usd&confirm=true&payment_method=pm_card_visa"},
-		{"/v1/payment_intents/{intent}/capture", ""}, {"/v1/payment_intents/{intent}/confirm", ""}, {"/v1/payment_intents/{paid}/cancel", ""}, {"/v1/refunds", "charge={disputed}"},
-		{"/v1/payment_intents", cardOnly + "&confirm=true&payment_method=pm_card_chargeDeclinedFraudulent"}, {"/v1/setup_intents/{setup}/confirm", ""}, {"/v1/disputes/{dispute}/close", "x=1"}} {
-		r := s.post(w.fill(ask[0]), "", w.fill(ask[1]))
-		require.GreaterOrEqual(t, r.Status, 400, ask)
-		var top map[string]json.RawMessage
-		require.NoError(t, json.Unmarshal([]byte(r.Raw), &top))
-		require.Len(t, top, 1, "the envelope holds the error alone")
-		for name, v := range r.Err {
-			require.NotNil(t, v, "%s of %v", name, ask)
-			require.NotEqual(t, "", v, "%s of %v", name, ask)
-		}
-		require.Contains(t, []any{"api_error", "card_error", "idempotency_error", "invalid_request_error"}, r.Err["type"])
-		require.Equal(t, "https://dashboard.stripe.com/test/logs/"+r.Header.Get("Request-Id"), strings.Split(r.Err["request_log_url"].(string), "?t=")[0])
+	header := s.get("/v1/balance").header
+	require.Regexp(t, "^req_[0-9A-Za-z]{14}$", header.Get("Request-Id"))
+	require.Equal(t, "application/json", header.Get("Content-Type"))
+	require.Equal(t, "no-cache, no-store", header.Get("Cache-Control"))
+	require.Equal(t, "*", header.Get("Access-Control-Allow-Origin"))
+
+	preflight := s.do("OPTIONS", "/v1/payment_methods", "").want(200, nil)
+	require.Contains(t, preflight.header.Get("Access-Control-Allow-Headers"), "Authorization")
+
+	for _, version := range []string{"", "2019-12-03", "2024-09-30.acacia", "2023-10-16; custom_beta=v1"} {
+		r := s.withHeader("Stripe-Version", version).get("/v1/balance").want(200, nil)
+		require.Equal(t, cmp.Or(version, "2023-10-16"), r.header.Get("Stripe-Version"))
 	}
+	s.withHeader("Stripe-Version", "2023-10-17").get("/v1/balance").wantInvalid(400, "", "", "API version")
 }

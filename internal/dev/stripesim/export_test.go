@@ -1,20 +1,26 @@
 package stripesim
 
-// Routes lists the endpoints, so that the tests from outside can show that they
-// leave none out.
+import "sync"
+
+// Routes returns the method and path of every API endpoint.
 func Routes() []string {
-	var out []string
+	var routes []string
 	for _, ep := range endpoints {
-		out = append(out, ep.method+" "+ep.path)
+		routes = append(routes, ep.method+" "+ep.path)
 	}
-	return out
+	return routes
 }
 
-// FaultKinds lists the kinds of faults.
-func FaultKinds() []string {
-	var out []string
-	for _, k := range faultKinds {
-		out = append(out, k.Kind)
-	}
-	return out
+// BreakJournal makes all further journal writes fail.
+func (s *Server) BreakJournal() error { return s.journal.file.Close() }
+
+// PauseJournal blocks journal writes until resume is called.
+func (s *Server) PauseJournal() (resume func()) {
+	s.journal.writing.Lock()
+	return sync.OnceFunc(s.journal.writing.Unlock)
+}
+
+// LoggedRequests counts up to 100 logged requests without waiting for the journal.
+func (s *Server) LoggedRequests() int {
+	return len(s.log.newest(100, func(*requestEntry) bool { return true }))
 }

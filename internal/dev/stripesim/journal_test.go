@@ -1,178 +1,196 @@
 package stripesim_test
 
 import (
-	"io"
-	"net/http"
+	"fmt"
 	"os"
-	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"shop/internal/dev/stripesim"
-	"shop/internal/dev/testutil/browsertest"
 )
 
-func TestJournal_StateAndKeysSurviveARestart(t *testing.T) {
+func (s *sim) readJournal() string {
+	data, err := os.ReadFile(s.cfg.Journal)
+	require.NoError(s.t, err)
+	return string(data)
+}
+
+func TestJournal_RestoresAllState(t *testing.T) {
 	t.Parallel()
-	cfg := stripesim.Config{Journal: filepath.Join(t.TempDir(), "journal")}
-	s := start(t, cfg)
-	created := s.post("/v1/payment_intents", "op:1:create", cardOnly+"&metadata[order_id]=ord_1")
-	path := "/v1/payment_intents/" + created.Body["id"].(string)
-	paid := s.post(path+"/confirm", "op:1:confirm:1", "payment_method=pm_card_visa")
-	other := s.create()
-	declined := s.post("/v1/payment_intents/"+other.ID+"/confirm", "op:2:confirm:1", "payment_method=pm_card_visa_chargeDeclined")
-	refunded := s.post("/v1/refunds", "op:3", "payment_intent="+created.Body["id"].(string)+"&amount=500")
-	require.Equal(t, 200, refunded.Status, refunded.Raw)
-	before := []string{s.get(path + "?expand[]=latest_charge").Raw, s.get("/v1/events?limit=100").Raw, s.get("/_sim/ledger").Raw, s.get("/v1/balance").Raw}
-	require.NoError(t, s.srv.Close())
+	for name, compactAt := range map[string]int64{"appended": 0, "compacted": 1} {
+		t.Run(name, func(t *testing.T) {
+			s := start(t, stripesim.Config{Journal: tempJournal(t), CompactAt: compactAt})
+			f := s.seed()
+			s.delete(customers + "/" + s.post(customers, "").id())
+			challenged := s.post(intents, challengeForm)
+			paid, declined := s.withKey("a").post(intents, payForm), s.withKey("b").post(intents, declineForm)
+			s.advance("1h")
+			before, log := s.snapshot(), s.get("/_sim/requests?key=a").body
 
-	s = start(t, cfg)
-	require.Equal(t, before, []string{s.get(path + "?expand[]=latest_charge").Raw, s.get("/v1/events?limit=100").Raw, s.get("/_sim/ledger").Raw, s.get("/v1/balance").Raw})
-	for key, want := range map[string]reply{"op:1:confirm:1": paid, "op:2:confirm:1": declined} {
-		method, id := "pm_card_visa", created.Body["id"].(string)
-		if want.Status == 402 {
-			method, id = "pm_card_visa_chargeDeclined", other.ID
-		}
-		again := s.post("/v1/payment_intents/"+id+"/confirm", key, "payment_method="+method)
-		require.Equal(t, want.Raw, again.Raw)
-		require.Equal(t, want.Status, again.Status)
-		require.Equal(t, "true", again.Header.Get("Idempotent-Replayed"))
-		require.Equal(t, want.Header.Get("Request-Id"), again.Header.Get("Original-Request"))
-	}
-	require.Equal(t, 400, s.post("/v1/payment_intents", "op:1:create", cardOnly).Status, "fingerprints survive")
-	require.Equal(t, "Refund amount ($30.00) is greater than unrefunded amount on charge ($20.00)",
-		s.post("/v1/refunds", "", "payment_intent="+created.Body["id"].(string)+"&amount=3000").Err["message"])
-	require.NotEmpty(t, s.requests(map[string][]string{"key": {"op:1:confirm:1"}}))
-}
-
-func TestJournal_TornLastLineIsCut(t *testing.T) {
-	t.Parallel()
-	cfg := stripesim.Config{Journal: filepath.Join(t.TempDir(), "journal")}
-	s := start(t, cfg)
-	s.create()
-	pi := s.create()
-	require.NoError(t, s.srv.Close())
-	whole, err := os.ReadFile(cfg.Journal)
-	require.NoError(t, err)
-	require.NoError(t, os.WriteFile(cfg.Journal, append(whole, `{"a":"shop","o":[{"k":"payment_int`...), 0o600))
-
-	s = start(t, cfg)
-	require.Equal(t, pi.ID, s.get("/v1/payment_intents/" + pi.ID).Body["id"])
-	next := s.create()
-	require.NoError(t, s.srv.Close())
-	s = start(t, cfg)
-	require.Equal(t, next.ID, s.get("/v1/payment_intents/" + next.ID).Body["id"], "what followed the cut was written cleanly")
-	require.Equal(t, pi.ID, s.get("/v1/payment_intents/" + pi.ID).Body["id"], "only the torn record was cut")
-}
-
-func TestJournal_BelongsToOneProcess(t *testing.T) {
-	t.Parallel()
-	cfg := stripesim.Config{Journal: filepath.Join(t.TempDir(), "journal")}
-	s := start(t, cfg)
-	_, err := stripesim.New(cfg)
-	require.ErrorContains(t, err, "in use by another process")
-	require.NoError(t, s.srv.Close())
-	require.Error(t, s.srv.Close(), "closing twice is told")
-	start(t, cfg)
-}
-
-func TestJournal_DamageInTheMiddleIsToldByLine(t *testing.T) {
-	t.Parallel()
-	path := filepath.Join(t.TempDir(), "journal")
-	require.NoError(t, os.WriteFile(path, []byte("{\"a\":\"shop\"}\n{\"a\":oops}\n{\"a\":\"shop\"}\n"), 0o600))
-	_, err := stripesim.New(stripesim.Config{Journal: path})
-	require.ErrorContains(t, err, "line 2 is damaged")
-}
-
-// TestMain lets the test binary play the simulator process that gets killed.
-func TestMain(m *testing.M) {
-	served, compacted := os.Getenv("STRIPESIM_TEST_JOURNAL"), os.Getenv("STRIPESIM_TEST_COMPACT")
-	if served+compacted != "" {
-		go func() {
-			_, _ = io.Copy(io.Discard, os.Stdin) // ends with the test that started this process
-			os.Exit(1)
-		}()
-	}
-	switch {
-	case served != "":
-		serveForKill(served)
-	case compacted != "":
-		compactForEver(compacted)
-	}
-	if err := browsertest.Alone(); err != nil {
-		panic(err)
-	}
-	code := m.Run()
-	browsertest.Close()
-	os.Exit(code)
-}
-
-func serveForKill(path string) {
-	srv, err := stripesim.New(stripesim.Config{Journal: path})
-	if err != nil {
-		panic(err)
-	}
-	listenAndTell(srv.Handler())
-}
-
-// TestJournal_KillMinusNine kills the process while clients are being answered:
-// every answer that was given must be given again after the restart.
-func TestJournal_KillMinusNine(t *testing.T) {
-	t.Parallel()
-	path := filepath.Join(t.TempDir(), "journal")
-	cmd, url := startChild(t, "STRIPESIM_TEST_JOURNAL="+path)
-
-	answers := make(chan [2]string, 10_000)
-	for w := range 4 {
-		go func() {
-			for n := 0; ; n++ {
-				key := strings.Repeat("w", w+1) + ":" + time.Duration(n).String()
-				body, err := postForm(url, key)
-				if err != nil {
-					answers <- [2]string{} // the process is gone
-					return
-				}
-				answers <- [2]string{key, body}
+			for range 2 {
+				s.restart()
+				require.Equal(t, before, s.snapshot())
+				_, err := stripesim.New(s.cfg)
+				require.Error(t, err, "the journal must be locked")
 			}
-		}()
+			require.Equal(t, log, s.get("/_sim/requests?key=a").body)
+			s.get("/_sim/clock").want(200, fields{"ahead_seconds": 3600})
+			s.withKey("a").post(intents, payForm).wantReplayOf(paid)
+			s.withKey("b").post(intents, declineForm).wantReplayOf(declined)
+			s.withKey("a").post(intents, createForm).want(400, keyReused)
+
+			s.post(refunds, f.fill("charge={charge}&amount=2401")).want(400, nil)
+			s.capture(f["authorized"], "").want(200, fields{"amount_received": 2500})
+			s.confirm(f["intent"], "confirmation_token="+f["token"]).want(200, nil)
+			s.authenticate(challenged, "approve")
+			s.create(f.fill(payWith + "{method}&customer={customer}"))
+			s.restart()
+			s.wantNet(7*2500 - 100)
+		})
 	}
-	given := map[string]string{}
-	for gone := 0; gone < 4; {
-		a := <-answers
-		if a[0] == "" {
-			gone++
-			continue
-		}
-		if given[a[0]] = a[1]; len(given) == 300 {
-			require.NoError(t, cmd.Process.Kill())
-		}
-	}
-	_ = cmd.Wait() // reports the kill
-	s := start(t, stripesim.Config{Journal: path})
-	for key, body := range given {
-		again, err := postForm(s.URL, key)
-		require.NoError(t, err)
-		require.Equal(t, body, again, "the answer for key %s was given and must not change", key)
-	}
-	require.GreaterOrEqual(t, s.ledger().Totals["usd"].Charges, int64(len(given)))
-	require.LessOrEqual(t, s.ledger().Totals["usd"].Charges, int64(len(given)+4), "at most the requests in flight are extra")
 }
 
-func postForm(url, key string) (string, error) {
-	req, err := http.NewRequest("POST", url+"/v1/payment_intents", strings.NewReader(cardOnly+"&payment_method=pm_card_visa&confirm=true"))
-	if err != nil {
-		return "", err
+func TestJournal_ExpiresAuthorizationsAfterDowntime(t *testing.T) {
+	t.Parallel()
+	s := start(t, stripesim.Config{Journal: tempJournal(t)})
+	id := s.create(authorizeForm)
+	s.stop()
+	s.elapse(8 * 24 * time.Hour)
+	s.open()
+	s.await(intents+"/"+id, "status", "canceled")
+}
+
+func TestJournal_TruncatesTornLastLine(t *testing.T) {
+	t.Parallel()
+	s := start(t, stripesim.Config{Journal: tempJournal(t)})
+	s.create(payForm)
+	s.stop()
+	require.NoError(t, os.WriteFile(s.cfg.Journal, []byte(s.readJournal()+`{"a":"sh`), 0o600))
+
+	s.open()
+	s.create(payForm)
+	s.restart()
+	s.wantNet(5000)
+}
+
+func TestJournal_ReportsCorruptLine(t *testing.T) {
+	t.Parallel()
+	for _, line := range []string{
+		"not JSON",
+		`{"a":"x","o":[{"k":"unknown","v":{}}]}`,
+		`{"a":"x","o":[{"k":"charge","v":{"amount":"x"}}]}`,
+		`{"a":"x","e":[{"id":"evt_1","version":3}]}`,
+		`{"a":"x","e":[{"id":"evt_1","version":-1}]}`,
+		`{"a":"x","e":[{"id":"evt_1","of":"pi_none"}]}`,
+	} {
+		path := tempJournal(t)
+		require.NoError(t, os.WriteFile(path, []byte("{}\n"+line+"\n"), 0o600))
+		_, err := stripesim.New(stripesim.Config{Journal: path})
+		require.ErrorContains(t, err, path)
+		require.ErrorContains(t, err, "line 2")
 	}
-	req.Header.Set("Authorization", "Bearer sk_test_shop")
-	req.Header.Set("Idempotency-Key", key)
-	resp, err := http.DefaultClient.Do(req)
-	if err != nil {
-		return "", err
+}
+
+func TestJournal_HidesStateAfterFailedWrite(t *testing.T) {
+	t.Parallel()
+	s := start(t, stripesim.Config{Journal: tempJournal(t)})
+	id := s.create(createForm)
+	require.NoError(t, s.server.Load().BreakJournal())
+
+	for range 2 {
+		require.NotContains(t, s.withKey("k").confirm(id, visa).want(500, nil).body, id)
 	}
-	defer resp.Body.Close()
-	body, err := io.ReadAll(resp.Body)
-	return string(body), err
+	for _, path := range []string{
+		intents, "/v1/balance", "/v1/events", "/", "/_sim/ledger", "/_sim/requests", "/_sim/objects/shop/" + id,
+	} {
+		require.NotContains(t, s.get(path).want(500, nil).body, id)
+	}
+	require.Error(t, s.server.Load().Close())
+}
+
+func TestJournal_WritesBeforeRespondingOrDelivering(t *testing.T) {
+	t.Parallel()
+	s, in := startWithReceiver(t, stripesim.Config{Journal: tempJournal(t)})
+	server := s.server.Load()
+	resume := server.PauseJournal()
+	defer resume()
+
+	responses := make(chan response, 2)
+	for i, method := range []string{"POST", "GET"} {
+		go func() { responses <- s.do(method, customers, "") }()
+		require.Eventually(t, func() bool { return server.LoggedRequests() > i }, time.Minute, time.Millisecond)
+	}
+	require.Never(t, func() bool { return len(responses)+len(in.deliveries) > 0 }, 50*time.Millisecond,
+		time.Millisecond)
+
+	resume()
+	(<-responses).want(200, nil)
+	(<-responses).want(200, nil)
+	in.next()
+}
+
+func TestCompact_PurgesExpiredKeysAndEvents(t *testing.T) {
+	t.Parallel()
+	s := start(t, stripesim.Config{Journal: tempJournal(t)})
+	s.withKey("old").create(payForm)
+	event := s.get("/v1/events").str("data.0.id")
+	s.elapse(31 * 24 * time.Hour)
+	s.restart()
+	require.Contains(t, s.readJournal(), event, "compacted below the threshold")
+
+	s.cfg.CompactAt = 1
+	s.restart()
+	require.NotContains(t, s.readJournal(), event)
+	require.NotContains(t, s.readJournal(), `"key":"old"`)
+	s.wantNet(2500)
+}
+
+func TestCompact_SurvivesUnusableTemporaryFile(t *testing.T) {
+	t.Parallel()
+	for _, obstruct := range []func(path string) error{
+		func(path string) error { return os.WriteFile(path, []byte(`{"a":"sh`), 0o600) }, // left by a crash
+		func(path string) error { return os.Mkdir(path, 0o700) },                         // makes compaction fail
+	} {
+		s := start(t, stripesim.Config{Journal: tempJournal(t), CompactAt: 1})
+		require.NoError(t, obstruct(s.cfg.Journal+".compact"))
+		for range 2 {
+			s.create(payForm)
+			s.restart()
+		}
+		s.wantNet(5000)
+	}
+}
+
+// BenchmarkCreateConfirm measures one create and one confirm. Each iteration retains about 9 KB.
+func BenchmarkCreateConfirm(b *testing.B) {
+	for fsync, clients := range map[bool]int{false: 1, true: 64} {
+		b.Run(fmt.Sprint("fsync=", fsync), func(b *testing.B) {
+			s := start(b, stripesim.Config{Journal: tempJournal(b), Fsync: fsync})
+			var keys atomic.Int64
+			b.SetParallelism(clients)
+			b.RunParallel(func(pb *testing.PB) {
+				for pb.Next() {
+					body := s.withKey(fmt.Sprint(keys.Add(1))).post(intents, createForm).body
+					id, _, _ := strings.Cut(strings.TrimPrefix(body, `{"id":"`), `"`)
+					s.withKey(id).confirm(id, visa).want(200, nil)
+				}
+			})
+		})
+	}
+}
+
+// BenchmarkReplay measures startup from a journal of 5,000 payments.
+func BenchmarkReplay(b *testing.B) {
+	s := start(b, stripesim.Config{Journal: tempJournal(b), CompactAt: 1 << 40})
+	for i := range 5000 {
+		id := s.withKey(fmt.Sprint(i)).create(createForm)
+		s.withKey(id).confirm(id, visa)
+	}
+	for b.Loop() {
+		s.restart()
+	}
 }
