@@ -1,13 +1,9 @@
-// Package spectest holds the simulator of Stripe against Stripe's own published
-// description of its API. It is a module of its own because the description weighs
-// more than the shop: run it with `go test ./...` in this folder.
+// Package spectest checks the Stripe simulator and the shop's gateway against Stripe's OpenAPI specification. It is a
+// separate module because the specification is a large dependency. Run "go test ./..." in this directory.
 //
-// Three checks share one recorded conversation with the simulator:
+// The tests record a scenario that covers every simulator endpoint, and check that:
 //
-//   - every answer validates against the OpenAPI schema of its operation, with the
-//     short allow-list of allowed.go, since the description is of a newer version;
-//   - every key of every answer is a field of stripe-go v76, the client library of
-//     exactly the version the simulator speaks;
-//   - every accepted request is accepted by stripe-mock too, which knows each
-//     operation's parameters by name and type.
+//   - every response matches its OpenAPI schema;
+//   - every response field exists in stripe-go v76, which has the simulator's API version;
+//   - stripe-mock accepts every successful request, and every request that the gateway sends.
 package spectest

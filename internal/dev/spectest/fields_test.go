@@ -1,15 +1,36 @@
 package spectest
 
 import (
+	"encoding/json"
 	"fmt"
 	"reflect"
+	"regexp"
+	"slices"
 	"strings"
+	"testing"
 
+	"github.com/stretchr/testify/require"
 	"github.com/stripe/stripe-go/v76"
 )
 
-// objects maps the "object" of an answer to the struct stripe-go v76 reads it into.
-var objects = map[string]reflect.Type{
+// ignoredBySDK matches fields that Stripe sends but stripe-go v76 lacks: advice_code reached the client libraries
+// later, and the contents of use_stripe_sdk are private to Stripe.js.
+var ignoredBySDK = regexp.MustCompile(`(error\.advice_code|use_stripe_sdk\.(source|stripe_js|type))$`)
+
+func TestResponses_HaveOnlyStripeGoFields(t *testing.T) {
+	t.Parallel()
+	for _, x := range recordedExchanges(t) {
+		var body any
+		require.NoError(t, json.Unmarshal(x.Body, &body))
+		require.Empty(t, slices.DeleteFunc(unknownFields(body), ignoredBySDK.MatchString), "%s", x)
+	}
+
+	invalid := map[string]any{"object": "payment_intent", "bogus": 1}
+	require.Equal(t, []string{"payment_intent.bogus"}, unknownFields(invalid))
+}
+
+// sdkTypes maps the "object" field of a response to its stripe-go type.
+var sdkTypes = map[string]reflect.Type{
 	"payment_intent":      reflect.TypeFor[stripe.PaymentIntent](),
 	"charge":              reflect.TypeFor[stripe.Charge](),
 	"refund":              reflect.TypeFor[stripe.Refund](),
@@ -24,38 +45,38 @@ var objects = map[string]reflect.Type{
 	"balance_transaction": reflect.TypeFor[stripe.BalanceTransaction](),
 }
 
-var envelope = map[string]bool{"object": true, "data": true, "has_more": true, "url": true, "next_page": true}
+var listFields = map[string]bool{"object": true, "data": true, "has_more": true, "url": true, "next_page": true}
 
-// UnknownFields lists the keys of an answer that stripe-go v76 has no field for.
-func UnknownFields(value any) []string {
+// unknownFields returns the paths of a response's fields that stripe-go does not define.
+func unknownFields(value any) []string {
 	switch v := value.(type) {
 	case map[string]any:
 		if e, isError := v["error"].(map[string]any); isError && len(v) == 1 {
-			return unknown(e, reflect.TypeFor[stripe.Error](), "error")
+			return fieldsNotIn(e, reflect.TypeFor[stripe.Error](), "error")
 		}
 		name, _ := v["object"].(string)
 		if name == "list" || name == "search_result" {
 			var out []string
 			for key := range v {
-				if !envelope[key] {
+				if !listFields[key] {
 					out = append(out, name+"."+key)
 				}
 			}
 			for _, item := range v["data"].([]any) {
-				out = append(out, UnknownFields(item)...)
+				out = append(out, unknownFields(item)...)
 			}
 			return out
 		}
-		if t := objects[name]; t != nil {
-			return unknown(v, t, name)
+		if t := sdkTypes[name]; t != nil {
+			return fieldsNotIn(v, t, name)
 		}
-		return []string{fmt.Sprintf("object %q is not one the simulator should emit", name)}
+		return []string{fmt.Sprintf("unexpected object type %q", name)}
 	}
-	return []string{"an answer is not an object"}
+	return []string{"the response is not an object"}
 }
 
-// unknown walks a value and the type it is read into side by side.
-func unknown(value any, t reflect.Type, at string) []string {
+// fieldsNotIn returns the paths, prefixed with at, of value's fields that t does not define.
+func fieldsNotIn(value any, t reflect.Type, at string) []string {
 	for t.Kind() == reflect.Pointer || t.Kind() == reflect.Slice {
 		t = t.Elem()
 	}
@@ -63,14 +84,14 @@ func unknown(value any, t reflect.Type, at string) []string {
 	switch v := value.(type) {
 	case []any:
 		for _, item := range v {
-			out = append(out, unknown(item, t, at)...)
+			out = append(out, fieldsNotIn(item, t, at)...)
 		}
 	case map[string]any:
 		if t.Kind() != reflect.Struct {
 			return nil // a map such as metadata takes any key
 		}
 		if t == reflect.TypeFor[stripe.EventData]() {
-			return UnknownFields(v["object"])
+			return unknownFields(v["object"])
 		}
 		fields := jsonFields(t)
 		for key, inner := range v {
@@ -79,13 +100,13 @@ func unknown(value any, t reflect.Type, at string) []string {
 				out = append(out, at+"."+key)
 				continue
 			}
-			out = append(out, unknown(inner, ft, at+"."+key)...)
+			out = append(out, fieldsNotIn(inner, ft, at+"."+key)...)
 		}
 	}
 	return out
 }
 
-// jsonFields maps the JSON names of a struct, embedded ones included, to types.
+// jsonFields returns a struct's field types by JSON name, including embedded fields.
 func jsonFields(t reflect.Type) map[string]reflect.Type {
 	out := map[string]reflect.Type{}
 	for i := range t.NumField() {

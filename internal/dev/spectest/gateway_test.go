@@ -1,0 +1,146 @@
+package spectest
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"maps"
+	"net/http/httptest"
+	"net/url"
+	"os"
+	"reflect"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"shop/internal/operations"
+	"shop/internal/payments/stripe"
+)
+
+// gatewayExchanges makes every kind of request that the shop's gateway can send.
+func gatewayExchanges(t *testing.T) []exchange {
+	r := newRecorder(t)
+	token := id(r.post("/v1/test_helpers/confirmation_tokens", "payment_method=pm_card_visa"))
+	r.post("/v1/payment_intents", payWith+"pm_card_createDispute")
+	dispute := id(r.get("/v1/disputes")["data"].([]any)[0].(map[string]any))
+	r.exchanges = nil
+
+	web := httptest.NewServer(r)
+	defer web.Close()
+	g := stripe.NewGateway(stripe.Config{SecretKey: "sk_test_spec", BaseURL: web.URL, Installation: "5f0c1a2b3d4e"})
+	ctx, metadata := t.Context(), map[string]string{stripe.MetadataOrder: "ord_1"}
+	check := func(_ any, _ operations.Call, err error) {
+		t.Helper()
+		require.NoError(t, err)
+	}
+	key := func(n int) operations.Key { return operations.Key(fmt.Sprintf("%064d", n)) }
+	create := func(op operations.Key, p stripe.CreateParams) string {
+		p.Amount, p.Currency, p.Description = 4250, "eur", "Order 1"
+		p.MethodTypes, p.Metadata = []string{"card"}, metadata
+		pi, _, err := g.CreateIntent(ctx, op, p)
+		require.NoError(t, err)
+		return pi.ID
+	}
+
+	paid := create(key(1), stripe.CreateParams{})
+	check(g.ConfirmIntent(ctx, key(1), stripe.ConfirmParams{PaymentIntent: paid, PaymentMethod: "pm_card_visa"}))
+	check(g.RetrieveIntent(ctx, paid))
+	check(g.CancelIntent(ctx, key(2), 1, create(key(2), stripe.CreateParams{})))
+
+	authorized := create(key(3), stripe.CreateParams{ManualCapture: true})
+	check(g.ConfirmIntent(ctx, key(3), stripe.ConfirmParams{
+		PaymentIntent: authorized, ConfirmationToken: token, ReturnURL: "https://shop.example/return",
+	}))
+	check(g.CaptureIntent(ctx, key(4), 1, stripe.CaptureParams{
+		PaymentIntent: authorized, Amount: 1000, Metadata: metadata,
+	}))
+
+	refund, _, err := g.CreateRefund(ctx, key(5), stripe.RefundParams{
+		PaymentIntent: paid, Amount: 1000, Metadata: metadata,
+	})
+	require.NoError(t, err)
+	check(g.RetrieveRefund(ctx, refund.ID))
+	check(g.RefundsOf(ctx, paid))
+	check(g.RefundRemainder(ctx, key(6), 1, paid))
+
+	check(g.RetrieveDispute(ctx, dispute))
+	_, err = g.AmountLost(ctx, paid, 4250)
+	require.NoError(t, err)
+
+	period := stripe.Range{Since: time.Now().Add(-time.Hour), Until: time.Now().Add(time.Hour)}
+	check(g.FindIntent(ctx, stripe.FindParams{
+		Operation: key(1), Since: period.Since, Until: period.Until, Cursor: authorized,
+	}))
+	require.NoError(t, g.PaymentIntents(ctx, period, discard))
+	require.NoError(t, g.Refunds(ctx, period, discard))
+	require.NoError(t, g.Disputes(ctx, period, discard))
+	require.NoError(t, g.Events(ctx, period, discard))
+	g.Probe(ctx)
+	return r.exchanges
+}
+
+func discard[T any](T) error { return nil }
+
+// Every gateway method that takes a context sends a request.
+func TestGateway_EveryRequestMethodIsExercised(t *testing.T) {
+	t.Parallel()
+	source, err := os.ReadFile("gateway_test.go")
+	require.NoError(t, err)
+
+	for method := range reflect.TypeFor[*stripe.Gateway]().Methods() {
+		if method.Type.NumIn() > 1 && method.Type.In(1) == reflect.TypeFor[context.Context]() {
+			require.True(t, bytes.Contains(source, []byte("g."+method.Name+"(")), "call %s in gatewayExchanges",
+				method.Name)
+		}
+	}
+}
+
+// The parameters are listed here so that a new one is reviewed before it reaches Stripe.
+func TestGateway_SendsExpectedParameters(t *testing.T) {
+	t.Parallel()
+	objectID := regexp.MustCompile(`/(pi|re|du)_\w+`)
+	var got []string
+	for _, x := range gatewayExchanges(t) {
+		require.Equal(t, 200, x.Status, "%s\n%s", x, x.Body)
+		form, err := url.ParseQuery(x.Form + x.Query)
+		require.NoError(t, err)
+
+		words := []string{x.Method, objectID.ReplaceAllString(x.Path, "/{id}")}
+		for _, param := range slices.Sorted(maps.Keys(form)) {
+			require.Len(t, form[param], 1, "duplicate parameter %s", param)
+			name, _, _ := strings.Cut(param, "[")
+			if name == "amount" || name == "amount_to_capture" || name == "currency" {
+				name += "=" + form.Get(param)
+			}
+			words = append(words, name)
+		}
+		got = append(got, strings.Join(slices.Compact(words), " "))
+	}
+
+	slices.Sort(got)
+	require.Equal(t, []string{
+		"GET /v1/disputes created limit",
+		"GET /v1/disputes limit payment_intent",
+		"GET /v1/disputes/{id}",
+		"GET /v1/events created limit types",
+		"GET /v1/payment_intents created expand limit",
+		"GET /v1/payment_intents created limit",
+		"GET /v1/payment_intents created limit starting_after",
+		"GET /v1/payment_intents/{id} expand",
+		"GET /v1/refunds created expand limit",
+		"GET /v1/refunds expand limit payment_intent",
+		"GET /v1/refunds/{id}",
+		"POST /v1/payment_intents amount=4250 capture_method currency=eur description metadata payment_method_types",
+		"POST /v1/payment_intents amount=4250 currency=eur description metadata payment_method_types",
+		"POST /v1/payment_intents/{id}/cancel cancellation_reason",
+		"POST /v1/payment_intents/{id}/capture amount_to_capture=1000 metadata",
+		"POST /v1/payment_intents/{id}/confirm confirmation_token return_url use_stripe_sdk",
+		"POST /v1/payment_intents/{id}/confirm payment_method",
+		"POST /v1/refunds amount=1000 metadata payment_intent",
+		"POST /v1/refunds metadata payment_intent",
+	}, slices.Compact(got))
+}
