@@ -1,9 +1,7 @@
-// Package client speaks to the shop's API. What it sends is done once: each
-// request that changes something gets an Idempotency-Key, and is sent again
-// under that key until it is answered or its context ends.
+// Package client is a Go client for the shop API. It adds an Idempotency-Key to every POST and retries transient
+// failures with the same key, so a call takes effect at most once. Amounts are in minor units, such as cents.
 //
-// It imports the standard library alone: copy the folder into your module, since
-// the shop's module has no address from which go get could fetch it.
+// The shop module is not published, so copy this directory into your module. It uses only the standard library.
 package client
 
 import (
@@ -14,6 +12,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	mathrand "math/rand/v2"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -21,103 +20,103 @@ import (
 	"time"
 )
 
-// Client sends requests with one API key. It can be used from many goroutines.
+// Client sends requests with one API key. It is safe for concurrent use.
 type Client struct {
-	base, origin, key string
-	http              *http.Client
-	tries             uint
-	first, longest    time.Duration
+	base, origin, key      string
+	http                   *http.Client
+	maxAttempts            uint
+	initialDelay, maxDelay time.Duration
 }
 
-// Option changes how a Client sends.
+// Option configures a Client.
 type Option func(*Client)
 
-// WithHTTPClient sends through c; without it a client with a timeout of a minute is used.
+// WithHTTPClient sets the HTTP client. The default has a one-minute timeout.
 func WithHTTPClient(c *http.Client) Option { return func(cl *Client) { cl.http = c } }
 
-// WithTries bounds how often a request is sent; 0 means until its context ends.
-// Without it a request is sent 8 times at most.
-func WithTries(n uint) Option { return func(cl *Client) { cl.tries = n } }
+// WithMaxAttempts limits the attempts per call. The default is 8; 0 retries until the context is done.
+func WithMaxAttempts(n uint) Option { return func(cl *Client) { cl.maxAttempts = n } }
 
-// WithPauses sets the first pause between two tries and the longest one; between
-// them it grows, with jitter. Without it they are 200 ms and 10 s.
-func WithPauses(first, longest time.Duration) Option {
-	return func(cl *Client) { cl.first, cl.longest = first, longest }
+// WithBackoff sets the range of the exponential retry delay. The default is 200 ms to 10 s.
+func WithBackoff(initialDelay, maxDelay time.Duration) Option {
+	return func(cl *Client) { cl.initialDelay, cl.maxDelay = initialDelay, maxDelay }
 }
 
 // New returns a client for the API at base, such as https://shop.example/api/v1.
 func New(base, apiKey string, options ...Option) (*Client, error) {
 	u, err := url.Parse(base)
 	if err != nil || u.Host == "" {
-		return nil, fmt.Errorf("the address of the API is %q; write it like https://shop.example/api/v1", base)
+		return nil, fmt.Errorf("invalid base URL %q: want a URL such as https://shop.example/api/v1", base)
 	}
 	if apiKey == "" {
-		return nil, errors.New("the API key is empty; get one from shop apikey add")
+		return nil, errors.New("missing API key: create one with shop apikey add")
 	}
-	c := &Client{base: strings.TrimSuffix(base, "/"), origin: u.Scheme + "://" + u.Host, key: apiKey,
-		http: &http.Client{Timeout: time.Minute}, tries: 8, first: 200 * time.Millisecond, longest: 10 * time.Second}
+	c := &Client{
+		base: strings.TrimSuffix(base, "/"), origin: u.Scheme + "://" + u.Host, key: apiKey,
+		http: &http.Client{Timeout: time.Minute}, maxAttempts: 8,
+		initialDelay: 200 * time.Millisecond, maxDelay: 10 * time.Second,
+	}
 	for _, o := range options {
 		o(c)
 	}
-	own := *c.http
-	own.CheckRedirect = keepMethod(own.CheckRedirect)
-	c.http = &own
+	httpClient := *c.http
+	httpClient.CheckRedirect = keepMethod(httpClient.CheckRedirect)
+	c.http = &httpClient
 	return c, nil
 }
 
-// CallOption changes one call.
-type CallOption func(*call)
+// CallOption configures one call.
+type CallOption func(*request)
 
-// WithKey names what is asked for. Use it when the caller itself may come again,
-// such as after a restart: with the same key it is not done twice. The shop knows a
-// key for 24 hours (Meta.Expires); whoever comes later looks first whether it was done.
-// Without it each call is something new.
-func WithKey(key string) CallOption { return func(c *call) { c.key = key } }
+// WithKey sets the idempotency key, which is random by default. Use a stable key to retry safely after your process
+// restarts. Keys expire after 24 hours (see Meta.Expires); after that, check the outcome before retrying.
+func WithKey(key string) CallOption { return func(c *request) { c.key = key } }
 
-// Wait asks for the answer to be held until the work is done, for at most d.
-func Wait(d time.Duration) CallOption { return func(c *call) { c.wait = d } }
+// Wait long-polls for up to d, until the work is done or the customer must act.
+func Wait(d time.Duration) CallOption { return func(c *request) { c.wait = d } }
 
-// call is one thing that is asked for, however often it has to be sent.
-type call struct {
+// request holds the values shared by all attempts of a call.
+type request struct {
 	method, path string
 	body         []byte
 	key          string
 	wait         time.Duration
-	tag          string // of the answer that the caller has
+	etag         string
 }
 
-// Meta says how an answer came about.
+// Meta is response metadata.
 type Meta struct {
 	RequestID string
-	Replayed  bool      // it had been done before; this is the answer of then
-	Key       string    // the Idempotency-Key that was sent
-	Expires   time.Time // from when on the key names something new; zero when nothing was asked for
-	Tries     int
+	Replayed  bool      // the server returned a stored response
+	Key       string    // the Idempotency-Key sent
+	Expires   time.Time // when the key expires
+	Attempts  int
 
-	tag       string // names the answer by what it says
-	unchanged bool   // it is still the one that the caller has
+	etag        string
+	notModified bool
 }
 
-// do sends a call until it is answered and reads the answer into out.
+// do sends a request with retries and decodes the response into out.
 func (c *Client) do(ctx context.Context, method, path string, in, out any, options []CallOption) (Meta, error) {
-	what := call{method: method, path: path}
+	r := request{method: method, path: path}
 	if method == http.MethodPost {
-		what.key = strings.ToLower(rand.Text()) // minted once: every try is the same request
+		r.key = strings.ToLower(rand.Text())
 	}
 	for _, o := range options {
-		o(&what)
+		o(&r)
 	}
 	if in != nil {
 		body, err := json.Marshal(in)
 		if err != nil {
 			return Meta{}, fmt.Errorf("encoding the body of %s %s: %w", method, path, err)
 		}
-		what.body = body
+		r.body = body
 	}
-	meta := Meta{Key: what.key}
+
+	meta := Meta{Key: r.key}
 	err := c.retry(ctx, func() error {
-		meta.Tries++
-		return c.try(ctx, what, out, &meta)
+		meta.Attempts++
+		return c.send(ctx, r, out, &meta)
 	})
 	if err != nil {
 		return meta, fmt.Errorf("%s %s: %w", method, path, err)
@@ -125,46 +124,48 @@ func (c *Client) do(ctx context.Context, method, path string, in, out any, optio
 	return meta, nil
 }
 
-// try sends a call once. Another try may mend any error but a definite Error.
-func (c *Client) try(ctx context.Context, what call, out any, meta *Meta) error {
-	address := c.base + what.path
-	if strings.HasPrefix(what.path, "/api/") {
-		address = c.origin + what.path // as answers name addresses
+// send makes one attempt.
+func (c *Client) send(ctx context.Context, r request, out any, meta *Meta) error {
+	target := c.base + r.path
+	if strings.HasPrefix(r.path, "/api/") {
+		target = c.origin + r.path // a link from an earlier response
 	}
-	req, err := http.NewRequestWithContext(ctx, what.method, address, bytes.NewReader(what.body))
+	req, err := http.NewRequestWithContext(ctx, r.method, target, bytes.NewReader(r.body))
 	if err != nil {
 		return err
 	}
 	req.Header.Set("Authorization", "Bearer "+c.key)
-	if what.body != nil {
+	if r.body != nil {
 		req.Header.Set("Content-Type", "application/json")
 	}
-	if what.key != "" {
-		req.Header.Set("Idempotency-Key", what.key)
+	if r.key != "" {
+		req.Header.Set("Idempotency-Key", r.key)
 	}
-	wait := what.wait
+	wait := r.wait
 	if c.http.Timeout > 0 {
-		wait = min(wait, c.http.Timeout/2) // or the answer is never read
+		wait = min(wait, c.http.Timeout/2) // the long poll must end before the client times out
 	}
 	if wait > 0 {
 		req.Header.Set("Prefer", "wait="+strconv.Itoa(int(wait.Round(time.Second)/time.Second)))
 	}
-	if what.tag != "" {
-		req.Header.Set("If-None-Match", what.tag)
+	if r.etag != "" {
+		req.Header.Set("If-None-Match", r.etag)
 	}
+
 	resp, err := c.http.Do(req)
 	if err != nil {
-		return err // nobody knows whether it was done; the same key makes it safe to ask again
+		return err
 	}
 	defer resp.Body.Close()
 	raw, err := io.ReadAll(io.LimitReader(resp.Body, 8<<20))
 	if err != nil {
-		return fmt.Errorf("reading the answer: %w", err)
+		return fmt.Errorf("reading the response: %w", err)
 	}
+
 	meta.RequestID, meta.Replayed = resp.Header.Get("Request-Id"), resp.Header.Get("Idempotent-Replayed") == "true"
 	meta.Expires, _ = http.ParseTime(resp.Header.Get("Idempotency-Key-Expires"))
-	meta.tag, meta.unchanged = resp.Header.Get("ETag"), resp.StatusCode == http.StatusNotModified
-	if meta.unchanged {
+	meta.etag, meta.notModified = resp.Header.Get("ETag"), resp.StatusCode == http.StatusNotModified
+	if meta.notModified {
 		return nil
 	}
 	if resp.StatusCode < 300 {
@@ -172,15 +173,15 @@ func (c *Client) try(ctx context.Context, what call, out any, meta *Meta) error 
 			return nil
 		}
 		if err := json.Unmarshal(raw, out); err != nil {
-			return fmt.Errorf("reading the answer: %w", err) // half an answer
+			return fmt.Errorf("reading the response: %w", err)
 		}
 		return nil
 	}
-	return judge(resp, raw)
+	return parseError(resp, raw)
 }
 
-// keepMethod follows a redirect only when the request stays what it is: after most of
-// them net/http would send a GET, and take a list of orders for the one that was placed.
+// keepMethod rejects redirects that change the method. Otherwise net/http would turn POST /orders into a GET, and the
+// call would appear to succeed.
 func keepMethod(next func(*http.Request, []*http.Request) error) func(*http.Request, []*http.Request) error {
 	return func(req *http.Request, via []*http.Request) error {
 		switch {
@@ -195,17 +196,51 @@ func keepMethod(next func(*http.Request, []*http.Request) error) func(*http.Requ
 	}
 }
 
-// judge turns a refusal into an error.
-func judge(resp *http.Response, raw []byte) *Error {
-	problem := &Error{Status: resp.StatusCode, RequestID: resp.Header.Get("Request-Id")}
-	if json.Unmarshal(raw, problem) != nil || problem.Title == "" {
-		problem.Title = http.StatusText(resp.StatusCode) // an answer of something in between
+func parseError(resp *http.Response, raw []byte) *Error {
+	apiErr := &Error{Status: resp.StatusCode, RequestID: resp.Header.Get("Request-Id")}
+	if json.Unmarshal(raw, apiErr) != nil || apiErr.Title == "" {
+		apiErr.Title = http.StatusText(resp.StatusCode) // probably from a proxy
 	}
-	if elsewhere := resp.Header.Get("Location"); resp.StatusCode < 400 && elsewhere != "" {
-		problem.Detail = "the request was not passed on; the API is at " + elsewhere
+	if location := resp.Header.Get("Location"); resp.StatusCode < 400 && location != "" {
+		apiErr.Detail = "redirected to " + location
 	}
 	if seconds, err := strconv.Atoi(resp.Header.Get("Retry-After")); err == nil && seconds > 0 {
-		problem.after = time.Duration(seconds) * time.Second
+		apiErr.retryAfter = time.Duration(seconds) * time.Second
 	}
-	return problem
+	return apiErr
+}
+
+// retry calls try until it succeeds, fails permanently, runs out of attempts or ctx is done. It honors Retry-After,
+// and otherwise uses exponential backoff with jitter.
+func (c *Client) retry(ctx context.Context, try func() error) error {
+	delay := max(c.initialDelay, 1)
+	for n := uint(1); ; n++ {
+		err := try()
+		if err == nil {
+			return nil
+		}
+		apiErr, ok := errors.AsType[*Error](err)
+		if ok && !apiErr.Temporary() || n == c.maxAttempts {
+			return err
+		}
+		wait := delay/2 + mathrand.N(delay)
+		if ok && apiErr.retryAfter > 0 {
+			wait = apiErr.retryAfter
+		}
+		if ctxErr := sleep(ctx, wait); ctxErr != nil {
+			return fmt.Errorf("%w; last attempt: %w", ctxErr, err)
+		}
+		delay = min(delay+delay/2, max(c.maxDelay, 1))
+	}
+}
+
+func sleep(ctx context.Context, d time.Duration) error {
+	timer := time.NewTimer(d)
+	defer timer.Stop()
+	select {
+	case <-timer.C:
+		return nil
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
 }

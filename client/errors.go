@@ -6,26 +6,26 @@ import (
 	"time"
 )
 
-// Error is a refusal of the API (RFC 9457). errors.Is tells the kinds apart.
+// Error is an API error response (RFC 9457). Use errors.Is to check its Kind.
 type Error struct {
-	Type      string       `json:"type"` // such as /api/problems/conflict
-	Title     string       `json:"title"`
-	Status    int          `json:"status"`
-	Detail    string       `json:"detail"`
-	RequestID string       `json:"request_id"`
-	Fields    []FieldError `json:"errors"`      // the fields that cannot be used
-	Differs   []Difference `json:"differences"` // from the body that the key was used with
+	Type        string       `json:"type"` // such as /api/problems/conflict
+	Title       string       `json:"title"`
+	Status      int          `json:"status"`
+	Detail      string       `json:"detail"`
+	RequestID   string       `json:"request_id"`
+	Fields      []FieldError `json:"errors"`      // set for ErrInvalid
+	Differences []Difference `json:"differences"` // set for ErrKeyReused
 
-	after time.Duration // how long the server wants to be left alone; 0 when it does not say
+	retryAfter time.Duration
 }
 
-// FieldError names a field that cannot be used.
+// FieldError describes an invalid field.
 type FieldError struct {
 	Field  string `json:"field"`
 	Detail string `json:"detail"`
 }
 
-// Difference names a field in which two bodies under one key differ.
+// Difference is a field that differs between two requests with the same idempotency key.
 type Difference struct {
 	Field    string `json:"field"`
 	Original any    `json:"original"` // nil if the field is sensitive
@@ -47,21 +47,21 @@ func (e *Error) Error() string {
 	return b.String()
 }
 
-// Temporary says whether the same request may be answered otherwise when it is
-// sent again under the same key. A refusal that is not in the shop's own words comes
-// from something in between, and says nothing about what the shop has done.
+// Temporary reports whether to retry with the same key. Errors from proxies, except permanent redirects, are
+// temporary because they do not show whether the API processed the request.
 func (e *Error) Temporary() bool {
 	moved := e.Status == http.StatusMovedPermanently || e.Status == http.StatusPermanentRedirect
-	return !moved && !strings.HasPrefix(e.Type, problems) || e.Status >= 500 || e.Status == http.StatusTooManyRequests || e.Status == http.StatusRequestTimeout || e.Is(ErrKeyInUse)
+	return !moved && !strings.HasPrefix(e.Type, problemPrefix) ||
+		e.Status >= 500 || e.Status == http.StatusTooManyRequests || e.Status == http.StatusRequestTimeout ||
+		e.Is(ErrKeyInUse)
 }
 
-// problems is where the API explains its problems. Whatever else refuses is not the shop.
-const problems = "/api/problems/"
+const problemPrefix = "/api/problems/"
 
-// Kind is a kind of problem, to be used with errors.Is.
+// Kind is an error type, for use with errors.Is.
 type Kind string
 
-// The kinds that a program acts upon; docs/api.md explains all of them.
+// Common error types. See docs/api.md for the full list.
 const (
 	ErrInvalid      Kind = "invalid-fields"
 	ErrRefused      Kind = "refused"
@@ -78,8 +78,8 @@ const (
 
 func (k Kind) Error() string { return string(k) }
 
-// Is makes errors.Is(err, ErrConflict) work.
+// Is reports whether target is e's Kind.
 func (e *Error) Is(target error) bool {
 	kind, ok := target.(Kind)
-	return ok && e.Type == problems+string(kind)
+	return ok && e.Type == problemPrefix+string(kind)
 }

@@ -10,8 +10,8 @@ import (
 	"shop/client"
 )
 
-// An order is placed once under the name of the cart, its shopper confirms with
-// the bank if the bank wants that, and part of the money goes back.
+// This example places an order with the cart ID as its idempotency key, handles 3D Secure and issues a partial
+// refund.
 func Example() {
 	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Minute)
 	defer cancel()
@@ -19,28 +19,32 @@ func Example() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	order, _, err := shop.PlaceOrder(ctx, client.OrderRequest{Email: "ada@example.com", Name: "Ada", PaymentMethod: "pm_card_visa",
-		Lines: []client.Line{{SKU: "enamel-mug", Quantity: 2}}}, client.WithKey("cart-4711"))
-	for err == nil && !order.Over() {
+
+	order, _, err := shop.PlaceOrder(ctx, client.OrderRequest{
+		Email: "ada@example.com", Name: "Ada", PaymentMethod: "pm_card_visa",
+		Lines: []client.Line{{SKU: "enamel-mug", Quantity: 2}},
+	}, client.WithKey("cart-4711"))
+	for err == nil && !order.Done() {
 		if order.Action != nil {
-			fmt.Println("send the shopper to", order.Action.URL)
+			fmt.Println("redirect the customer to", order.Action.URL)
 		}
-		order, err = client.Follow(ctx, shop, order)
+		order, err = client.Poll(ctx, shop, order)
 	}
 	if err != nil {
 		log.Fatal(err)
 	}
-	fmt.Println(order.State, order.Lines[0].Name, order.Taken)
+	fmt.Println(order.State, order.Lines[0].Name, order.AmountCaptured)
 
 	charges, err := shop.Charges(ctx, order.ID)
 	if err != nil || len(charges) == 0 {
-		log.Fatal("nothing was charged: ", err)
+		log.Fatal("no charges: ", err)
 	}
-	refund, _, err := shop.Refund(ctx, charges[0].ID, client.MoveRequest{Amount: 500, Reason: "a scratch"}, client.WithKey("cart-4711-scratch"))
+	refund, _, err := shop.Refund(ctx, charges[0].ID, client.AdjustmentRequest{Amount: 500, Reason: "a scratch"},
+		client.WithKey("cart-4711-scratch"))
 	if err != nil {
 		log.Fatal(err)
 	}
-	if refund, err = client.Follow(ctx, shop, refund); err != nil {
+	if refund, err = client.Poll(ctx, shop, refund); err != nil {
 		log.Fatal(err)
 	}
 	fmt.Println(refund.State, refund.Amount)

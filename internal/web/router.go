@@ -84,12 +84,11 @@ type Deps struct {
 	Log      *slog.Logger
 
 	// The rest are optional; nil disables the feature.
-	AdminFeed     *live.Hub
-	Jobs          admin.Jobs
-	JobBoard      admin.JobBoard
-	Invariants    *verify.Monitor
-	Lab           *lab.Deps
-	OnWaitTimeout func() // called when an API long poll times out
+	AdminFeed  *live.Hub
+	Jobs       admin.Jobs
+	JobBoard   admin.JobBoard
+	Invariants *verify.Monitor
+	Lab        *lab.Deps
 }
 
 const (
@@ -153,7 +152,6 @@ func Handler(c Config, d Deps) (http.Handler, error) {
 		KeyTTL: c.IdempotencyTTL, KeyWait: c.IdempotencyWait,
 	}, api.Deps{
 		Pool: d.Pool, Orders: d.Orders, Ops: d.Ops, Auth: d.Auth, Feed: d.Feed, Wake: d.Wake,
-		OnWaitTimeout: d.OnWaitTimeout,
 	}).Register(r.Group(api.Base, k.LimitBody(maxBodyBytes)), k)
 	if err := api.RegisterPages(r, k, ui.Shell{Demo: c.Demo}, c.ShopURL); err != nil {
 		return nil, err

@@ -116,7 +116,7 @@ func newSiteOn(t *testing.T, pool *pgxpool.Pool, options ...func(*web.Config)) *
 		Wake: func() { s.woken <- struct{}{} },
 	})
 	require.NoError(t, err)
-	server.Config.Handler = apitest.Described(t, handler)
+	server.Config.Handler = apitest.ValidateResponses(t, handler)
 	server.Start()
 	t.Cleanup(server.Close)
 	return s

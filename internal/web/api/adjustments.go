@@ -36,7 +36,7 @@ type adjustmentBody struct {
 	Amount         int64      `json:"amount"`
 	Currency       string     `json:"currency"`
 	Reason         string     `json:"reason"`
-	FailureMessage string     `json:"problem,omitempty"`
+	FailureMessage string     `json:"failure_message,omitempty"`
 	CreatedAt      time.Time  `json:"created_at"`
 	FinalizedAt    *time.Time `json:"finalized_at,omitempty"`
 	Operation      string     `json:"operation,omitempty"`

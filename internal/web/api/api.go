@@ -56,13 +56,12 @@ type Limits struct {
 
 // Deps are an API's dependencies.
 type Deps struct {
-	Pool          *pgxpool.Pool
-	Orders        *orders.Store
-	Ops           *operations.Store
-	Auth          *auth.Store
-	Feed          *live.Hub
-	Wake          func() // wakes the outbox relay
-	OnWaitTimeout func() // optional; called when a long poll times out
+	Pool   *pgxpool.Pool
+	Orders *orders.Store
+	Ops    *operations.Store
+	Auth   *auth.Store
+	Feed   *live.Hub
+	Wake   func() // wakes the outbox relay
 }
 
 // API holds the HTTP handlers.

@@ -32,10 +32,10 @@ type chargeBody struct {
 	Attempt        int                  `json:"attempt,omitempty"`
 	State          payments.ChargeState `json:"state"`
 	Amount         int64                `json:"amount"`
-	Captured       int64                `json:"taken"`
-	Refunded       int64                `json:"refunded"`
+	Captured       int64                `json:"amount_captured"`
+	Refunded       int64                `json:"amount_refunded"`
 	Currency       string               `json:"currency"`
-	FailureMessage string               `json:"problem,omitempty"`
+	FailureMessage string               `json:"failure_message,omitempty"`
 	Action         *actionBody          `json:"action,omitempty"`
 	CreatedAt      time.Time            `json:"created_at"`
 	FinalizedAt    *time.Time           `json:"finalized_at,omitempty"`

@@ -6,32 +6,35 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"shop/client"
 	"shop/internal/web/api"
 )
 
-// lossy is a bad network: it does to each request what comes next in faults.
-type lossy struct {
+// faultyTransport injects one fault per request, in order. An empty string means no fault.
+type faultyTransport struct {
 	mu     sync.Mutex
 	faults []string
-	keys   []string // that were sent
+	keys   []string // the Idempotency-Key of each request
 }
 
-func (l *lossy) RoundTrip(r *http.Request) (*http.Response, error) {
-	l.mu.Lock()
+func (f *faultyTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+	f.mu.Lock()
 	fault := ""
-	if len(l.faults) > 0 {
-		fault, l.faults = l.faults[0], l.faults[1:]
+	if len(f.faults) > 0 {
+		fault, f.faults = f.faults[0], f.faults[1:]
 	}
-	l.keys = append(l.keys, r.Header.Get("Idempotency-Key"))
-	l.mu.Unlock()
+	f.keys = append(f.keys, r.Header.Get("Idempotency-Key"))
+	f.mu.Unlock()
 	if fault == "not sent" {
 		return nil, errors.New("no route to host")
 	}
@@ -40,154 +43,163 @@ func (l *lossy) RoundTrip(r *http.Request) (*http.Response, error) {
 		return nil, err
 	}
 	switch fault {
-	case "answer lost":
+	case "response lost":
 		resp.Body.Close()
 		return nil, errors.New("connection reset by peer")
-	case "half an answer":
+	case "truncated":
 		resp.Body = io.NopCloser(io.LimitReader(resp.Body, 40))
-	case "gateway", "too slow", "no route":
+	case "302", "404", "408", "502": // from a proxy
 		resp.Body.Close()
-		resp.StatusCode, resp.Header = http.StatusBadGateway, http.Header{"Content-Type": {"text/html"}}
-		if fault == "too slow" {
-			resp.StatusCode = http.StatusRequestTimeout
-		} else if fault == "no route" { // while the shop behind a proxy is replaced
-			resp.StatusCode = http.StatusNotFound
-		}
-		resp.Body = io.NopCloser(strings.NewReader("<h1>Bad gateway</h1>"))
-	case "under maintenance":
-		resp.Body.Close()
-		resp.StatusCode, resp.Header, resp.Body = http.StatusFound, http.Header{"Location": {"/maintenance"}}, http.NoBody
+		resp.StatusCode, _ = strconv.Atoi(fault)
+		resp.Header = http.Header{"Location": {"/maintenance"}}
+		resp.Body = io.NopCloser(strings.NewReader("<h1>Proxy error</h1>"))
 	case "firewall":
 		resp.Body.Close()
-		resp.StatusCode, resp.Body = http.StatusForbidden, io.NopCloser(strings.NewReader(`{"type":"about:blank","title":"Forbidden"}`))
+		resp.StatusCode = http.StatusForbidden
+		resp.Body = io.NopCloser(strings.NewReader(`{"type":"about:blank","title":"Forbidden"}`))
 	}
 	return resp, nil
 }
 
-func (w *world) client(l *lossy, options ...client.Option) *client.Client {
-	w.t.Helper()
-	c, err := client.New(w.url+api.Base, "shop_house", append([]client.Option{client.WithHTTPClient(&http.Client{Transport: l}),
-		client.WithPauses(time.Millisecond, 20*time.Millisecond)}, options...)...)
-	require.NoError(w.t, err)
+func (e *env) client(transport *faultyTransport, options ...client.Option) *client.Client {
+	e.t.Helper()
+	options = append(options,
+		client.WithHTTPClient(&http.Client{Transport: transport}),
+		client.WithBackoff(time.Millisecond, 20*time.Millisecond))
+	c, err := client.New(e.url+api.Base, defaultKey, options...)
+	require.NoError(e.t, err)
 	return c
 }
 
-var asked = client.OrderRequest{Email: "ada@example.com", Name: "Ada", PaymentMethod: "pm_card_visa", Lines: []client.Line{{SKU: "enamel-mug", Quantity: 2}}}
+var orderRequest = client.OrderRequest{
+	Email: "ada@example.com", Name: "Ada", PaymentMethod: "pm_card_visa",
+	Lines: []client.Line{{SKU: "enamel-mug", Quantity: 2}},
+}
 
-// Whatever the network does, the client's order is placed once, under one key.
-func TestTheClientOrdersOnceOverABadNetwork(t *testing.T) {
+func TestClient_RetriesWithSameKey(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, options{still: true})
-	ctx := context.Background()
-	l := &lossy{faults: []string{"not sent", "answer lost", "gateway", "too slow", "no route", "half an answer", "under maintenance", "firewall"}}
-	order, meta, err := w.client(l, client.WithTries(9)).PlaceOrder(ctx, asked)
+	e := newEnv(t, options{noWorker: true})
+	ctx := t.Context()
+	transport := &faultyTransport{
+		faults: []string{"not sent", "response lost", "502", "408", "404", "truncated", "302", "firewall"},
+	}
+	order, meta, err := e.client(transport, client.WithMaxAttempts(9)).PlaceOrder(ctx, orderRequest)
 	require.NoError(t, err)
-	require.Equal(t, 9, meta.Tries)
+	require.Equal(t, 9, meta.Attempts)
 	require.True(t, meta.Replayed)
-	require.Len(t, l.keys, 9)
-	for _, key := range l.keys {
+	require.Len(t, transport.keys, 9)
+	for _, key := range transport.keys {
 		require.Equal(t, meta.Key, key)
 	}
-	require.Equal(t, 1, w.count(`SELECT count(*) FROM orders`))
+	require.Equal(t, 1, e.count(`SELECT count(*) FROM orders`))
 
-	// A call of its own is something new; one with the same name is not.
-	again, meta, err := w.client(&lossy{}).PlaceOrder(ctx, asked, client.WithKey(meta.Key))
+	// A new call creates a new order unless it reuses the key.
+	retry, meta, err := e.client(&faultyTransport{}).PlaceOrder(ctx, orderRequest, client.WithKey(meta.Key))
 	require.NoError(t, err)
-	require.Equal(t, order.ID, again.ID)
-	require.Equal(t, 1, meta.Tries)
-	other, _, err := w.client(&lossy{}).PlaceOrder(ctx, asked)
+	require.Equal(t, order.ID, retry.ID)
+	require.Equal(t, 1, meta.Attempts)
+	other, _, err := e.client(&faultyTransport{}).PlaceOrder(ctx, orderRequest)
 	require.NoError(t, err)
 	require.NotEqual(t, order.ID, other.ID)
 }
 
-// A proxy sends everybody from http to https. To follow it, net/http would read the
-// list of orders and take it for the one that was placed.
-func TestTheClientDoesNotTakeARedirectForAnOrder(t *testing.T) {
+func TestClient_RejectsRedirectToGet(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, options{still: true})
-	elsewhere := httptest.NewServer(http.RedirectHandler(w.url+api.Base+"/orders", http.StatusMovedPermanently))
-	t.Cleanup(elsewhere.Close)
-	c, err := client.New(elsewhere.URL+api.Base, "shop_house")
+	e := newEnv(t, options{noWorker: true})
+	proxy := httptest.NewServer(http.RedirectHandler(e.url+api.Base+"/orders", http.StatusMovedPermanently))
+	t.Cleanup(proxy.Close)
+	c, err := client.New(proxy.URL+api.Base, defaultKey)
 	require.NoError(t, err)
-	_, meta, err := c.PlaceOrder(context.Background(), asked)
-	require.ErrorContains(t, err, "the API is at "+w.url)
-	require.Equal(t, 1, meta.Tries)
+	_, meta, err := c.PlaceOrder(t.Context(), orderRequest)
+	require.ErrorContains(t, err, "redirected to "+e.url)
+	require.Equal(t, 1, meta.Attempts)
 }
 
-func TestTheClientTellsErrorsApart(t *testing.T) {
+func TestClient_ReturnsTypedErrors(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, options{still: true})
-	ctx := context.Background()
-	c := w.client(&lossy{})
-	_, meta, err := c.PlaceOrder(ctx, asked, client.WithKey("k"))
+	e := newEnv(t, options{noWorker: true})
+	ctx := t.Context()
+	c := e.client(&faultyTransport{})
+	_, _, err := c.PlaceOrder(ctx, orderRequest, client.WithKey("k"))
 	require.NoError(t, err)
-	changed := asked
+	changed := orderRequest
 	changed.Lines = []client.Line{{SKU: "enamel-mug", Quantity: 3}}
-	_, meta, err = c.PlaceOrder(ctx, changed, client.WithKey("k"))
+	_, meta, err := c.PlaceOrder(ctx, changed, client.WithKey("k"))
 	require.ErrorIs(t, err, client.ErrKeyReused)
-	require.Equal(t, 1, meta.Tries, "it is not sent again in vain")
-	problem, ok := errors.AsType[*client.Error](err)
+	require.Equal(t, 1, meta.Attempts)
+	apiErr, ok := errors.AsType[*client.Error](err)
 	require.True(t, ok)
-	require.Equal(t, []client.Difference{{Field: "lines[0].quantity", Original: 2.0, Current: 3.0}}, problem.Differs)
-	require.NotEmpty(t, problem.RequestID)
-	changed.Email = "nobody"
+	require.Equal(t, []client.Difference{{Field: "lines[0].quantity", Original: 2.0, Current: 3.0}}, apiErr.Differences)
+	require.NotEmpty(t, apiErr.RequestID)
+
+	changed.Email = "invalid"
 	_, _, err = c.PlaceOrder(ctx, changed)
 	require.ErrorIs(t, err, client.ErrInvalid)
 	require.ErrorContains(t, err, "email")
-	_, err = c.Order(ctx, "ord_nobody")
+	_, err = c.Order(ctx, "ord_unknown")
 	require.ErrorIs(t, err, client.ErrNotFound)
-	stranger, err := client.New(w.url+api.Base, "shop_nobody")
+	unauthorized, err := client.New(e.url+api.Base, "shop_unknown")
 	require.NoError(t, err)
-	_, err = stranger.Products(ctx)
+	_, err = unauthorized.Products(ctx)
 	require.ErrorIs(t, err, client.ErrUnauthorized)
 	_, err = client.New("shop.example", "k")
 	require.ErrorContains(t, err, "https://shop.example/api/v1")
 
-	// A context that ends, ends it; and so does the number of tries.
-	lost := func() *lossy { return &lossy{faults: strings.Split(strings.Repeat("not sent,", 1000), ",")} }
+	// Retries stop at the context deadline or the attempt limit.
+	offline := func() *faultyTransport {
+		return &faultyTransport{faults: slices.Repeat([]string{"not sent"}, 1000)}
+	}
 	short, cancel := context.WithTimeout(ctx, 50*time.Millisecond)
 	defer cancel()
-	_, _, err = w.client(lost(), client.WithTries(0)).PlaceOrder(short, asked)
+	_, _, err = e.client(offline(), client.WithMaxAttempts(0)).PlaceOrder(short, orderRequest)
 	require.ErrorIs(t, err, context.DeadlineExceeded)
-	l := lost()
-	_, _, err = w.client(l, client.WithTries(3)).PlaceOrder(ctx, asked)
+	transport := offline()
+	_, _, err = e.client(transport, client.WithMaxAttempts(3)).PlaceOrder(ctx, orderRequest)
 	require.ErrorContains(t, err, "no route to host")
-	require.Len(t, l.keys, 3)
+	require.Len(t, transport.keys, 3)
 }
 
-func TestTheClientMovesMoney(t *testing.T) {
+func TestClient_CapturesChargesAndRefunds(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, options{})
-	ctx := context.Background()
-	c := w.client(&lossy{faults: []string{"answer lost"}})
+	e := newEnv(t, options{})
+	ctx := t.Context()
+	c := e.client(&faultyTransport{faults: []string{"response lost"}})
 	products, err := c.Products(ctx)
 	require.NoError(t, err)
 	require.NotEmpty(t, products)
-	held := asked
-	held.CaptureMethod = "manual"
-	order, _, err := c.PlaceOrder(ctx, held, client.Wait(30*time.Second))
+
+	wait := client.Wait(30 * time.Second)
+	manual := orderRequest
+	manual.CaptureMethod = "manual"
+	order, _, err := c.PlaceOrder(ctx, manual, wait)
 	require.NoError(t, err)
 	require.Equal(t, "authorized", order.State)
 	charges, err := c.Charges(ctx, order.ID)
 	require.NoError(t, err)
-	captured, _, err := c.Capture(ctx, charges[0].ID, client.MoveRequest{Amount: 3000}, client.Wait(30*time.Second))
+	capture, _, err := c.Capture(ctx, charges[0].ID, client.AdjustmentRequest{Amount: 3000}, wait)
 	require.NoError(t, err)
-	require.Equal(t, "succeeded", captured.State)
+	require.Equal(t, "succeeded", capture.State)
+	found, err := c.FindCapture(ctx, capture.ID)
+	require.NoError(t, err)
+	require.Equal(t, capture, found)
 	_, _, err = c.Void(ctx, charges[0].ID, "too late")
 	require.Error(t, err)
-	tip, _, err := c.Charge(ctx, order.ID, client.ChargeRequest{Purpose: "tip", Amount: 100, PaymentMethod: "pm_card_visa"}, client.Wait(30*time.Second))
+
+	tip, _, err := c.Charge(ctx, order.ID,
+		client.ChargeRequest{Purpose: "tip", Amount: 100, PaymentMethod: "pm_card_visa"}, wait)
 	require.NoError(t, err)
-	require.Equal(t, "succeeded", tip.State, tip.Problem)
-	_, _, err = c.Refund(ctx, tip.ID, client.MoveRequest{})
-	require.ErrorContains(t, err, "say how much")
-	back, _, err := c.Refund(ctx, tip.ID, client.MoveRequest{All: true}, client.Wait(30*time.Second))
+	require.Equal(t, "succeeded", tip.State, tip.FailureMessage)
+	_, _, err = c.Refund(ctx, tip.ID, client.AdjustmentRequest{})
+	require.ErrorContains(t, err, "Amount or All")
+	refund, _, err := c.Refund(ctx, tip.ID, client.AdjustmentRequest{All: true}, wait)
 	require.NoError(t, err)
-	require.Equal(t, int64(100), back.Amount)
-	now, err := c.Order(ctx, order.ID, client.Wait(time.Second))
+	require.Equal(t, int64(100), refund.Amount)
+	current, err := c.Order(ctx, order.ID, client.Wait(time.Second))
 	require.NoError(t, err)
-	require.Equal(t, int64(3000), now.Taken)
+	require.Equal(t, int64(3000), current.AmountCaptured)
+
 	for range 3 {
-		_, _, err := c.PlaceOrder(ctx, asked)
+		_, _, err := c.PlaceOrder(ctx, orderRequest)
 		require.NoError(t, err)
 	}
 	n := 0
@@ -196,13 +208,69 @@ func TestTheClientMovesMoney(t *testing.T) {
 		n++
 	}
 	require.Equal(t, 4, n)
-	require.Eventually(t, func() bool {
+	e.waitFor(func() bool {
 		events, err := c.Events(ctx, "", 100)
 		require.NoError(t, err)
 		types := map[string]int{}
-		for _, e := range events {
-			types[e.Type]++
+		for _, event := range events {
+			types[event.Type]++
 		}
-		return types["order.authorized"] == 1 && types["capture.succeeded"] == 1 && types["charge.succeeded"] == 1 && types["refund.succeeded"] == 1
-	}, 60*time.Second, 50*time.Millisecond)
+		return types["order.authorized"] == 1 && types["capture.succeeded"] == 1 &&
+			types["charge.succeeded"] == 1 && types["refund.succeeded"] == 1
+	})
+}
+
+func TestClient_PollsThrough3DSecure(t *testing.T) {
+	t.Parallel()
+	e := newEnv(t, options{})
+	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+	defer cancel()
+	c := e.client(&faultyTransport{faults: []string{"", "response lost", "truncated"}})
+	request := orderRequest
+	request.PaymentMethod = threeDSCard
+	order, _, err := c.PlaceOrder(ctx, request)
+	require.NoError(t, err)
+	require.False(t, order.Done())
+	order, err = client.Poll(ctx, c, order)
+	require.NoError(t, err)
+	require.NotNil(t, order.Action)
+	require.Equal(t, []client.OrderLine{{SKU: "enamel-mug", Name: "Enamel mug", UnitPrice: 1800, Quantity: 2}},
+		order.Lines)
+
+	polled := make(chan client.Order, 1)
+	go func() {
+		done, err := client.Poll(ctx, c, order)
+		assert.NoError(t, err)
+		polled <- done
+	}()
+	e.authenticate(order.Action.URL)
+	order = <-polled
+	require.Equal(t, "paid", order.State)
+	require.Nil(t, order.Action)
+
+	charges, err := c.Charges(ctx, order.ID)
+	require.NoError(t, err)
+	charge, err := c.FindCharge(ctx, charges[0].ID)
+	require.NoError(t, err)
+	require.Equal(t, charges[0], charge)
+	charge, err = client.Poll(ctx, c, charge)
+	require.NoError(t, err)
+	require.Equal(t, "succeeded", charge.State)
+
+	refund, _, err := c.Refund(ctx, charge.ID, client.AdjustmentRequest{Amount: 500})
+	require.NoError(t, err)
+	refund, err = client.Poll(ctx, c, refund)
+	require.NoError(t, err)
+	require.Equal(t, "succeeded", refund.State)
+	found, err := c.FindRefund(ctx, refund.ID)
+	require.NoError(t, err)
+	require.Equal(t, refund, found)
+	operation, err := c.FindOperation(ctx, refund.Operation)
+	require.NoError(t, err)
+	operation, err = client.Poll(ctx, c, operation)
+	require.NoError(t, err)
+	require.Equal(t, "succeeded", operation.Outcome)
+	require.NotEmpty(t, operation.Timeline)
+	_, err = client.Poll(ctx, c, client.Order{State: "placed"})
+	require.ErrorContains(t, err, "invalid Self")
 }

@@ -82,9 +82,6 @@ func (a *API) longPoll(
 		case <-changed:
 		case <-timeout:
 			waiting = false
-			if a.OnWaitTimeout != nil {
-				a.OnWaitTimeout()
-			}
 		case <-httpx.Stopping(ctx):
 			waiting = false
 		case <-ctx.Done():

@@ -26,7 +26,7 @@ type operationBody struct {
 	Order          string             `json:"order,omitempty"`
 	WaitReason     operations.Reason  `json:"wait_reason,omitempty"`
 	NextAt         *time.Time         `json:"next_at,omitempty"`
-	Error          string             `json:"problem,omitempty"`
+	Error          string             `json:"error,omitempty"`
 	Claims         int64              `json:"claims"`
 	Replays        int64              `json:"replays"`
 	CreatedAt      time.Time          `json:"created_at"`

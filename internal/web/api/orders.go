@@ -41,7 +41,7 @@ type orderBody struct {
 	State    orders.State `json:"state"`
 	Reason   string       `json:"state_reason,omitempty"`
 	Total    int64        `json:"total"`
-	Captured int64        `json:"taken"`
+	Captured int64        `json:"amount_captured"`
 	Currency string       `json:"currency"`
 	Action   *actionBody  `json:"action,omitempty"`
 	Email    string       `json:"email"`

@@ -83,7 +83,7 @@ func referenceView(shopURL string) (storefront.APIView, error) {
 			e.Body = d.fields(o.RequestBody.Content["application/json"].Schema)
 			for status, response := range o.Responses {
 				if strings.HasPrefix(status, "2") {
-					e.Status, e.Answer = status, d.fields(response.Content["application/json"].Schema)
+					e.Status, e.Response = status, d.fields(response.Content["application/json"].Schema)
 				}
 			}
 			g.Endpoints = append(g.Endpoints, e)

@@ -1,7 +1,9 @@
 package api_test
 
 import (
-	"context"
+	"bytes"
+	"encoding/base64"
+	"encoding/hex"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -15,51 +17,51 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	standardwebhooks "github.com/standard-webhooks/standard-webhooks/libraries/go"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"shop/internal/dev/testutil/dbtest"
 	"shop/internal/dev/testutil/simtest"
 	"shop/internal/operations"
-	"shop/internal/outbox"
 	"shop/internal/platform/postgres"
-	"shop/internal/web/api"
+	"shop/internal/platform/secrets"
+	"shop/internal/webhooks"
 )
 
-// receiver is a merchant's server. It checks each signature with the library
-// that receivers use, and answers with status.
+// receiver is a merchant's webhook server. It verifies signatures with the Standard Webhooks library.
 type receiver struct {
 	*httptest.Server
-	t      *testing.T
-	mu     sync.Mutex
-	secret string
-	status int
-	leads  string        // where a redirect leads
-	held   chan struct{} // when not nil, answers wait until it is closed
-	got    []map[string]any
-	ids    []string
+	mu       sync.Mutex
+	secret   string
+	status   int
+	location string        // redirect target
+	block    chan struct{} // if set, responses wait until it is closed
+	got      []map[string]any
+	ids      []string // webhook-id headers
 }
 
 func newReceiver(t *testing.T) *receiver {
-	r := &receiver{t: t, status: http.StatusNoContent}
+	r := &receiver{status: http.StatusNoContent}
 	r.Server = httptest.NewServer(http.HandlerFunc(func(rw http.ResponseWriter, req *http.Request) {
 		body, _ := io.ReadAll(req.Body)
 		r.mu.Lock()
 		defer r.mu.Unlock()
-		checker, err := standardwebhooks.NewWebhook(r.secret)
+		verifier, err := standardwebhooks.NewWebhook(r.secret)
 		if err == nil {
-			err = checker.Verify(body, req.Header)
+			err = verifier.Verify(body, req.Header)
 		}
 		var event map[string]any
 		if err != nil || json.Unmarshal(body, &event) != nil {
-			t.Errorf("a delivery with a signature or body that is wrong: %v\n%s", err, body)
+			t.Errorf("invalid signature or body: %v\n%s", err, body)
 		}
 		r.got, r.ids = append(r.got, event), append(r.ids, req.Header.Get("webhook-id"))
-		if held := r.held; held != nil {
+		if block := r.block; block != nil {
 			r.mu.Unlock()
-			<-held
+			<-block
 			r.mu.Lock()
 		}
-		if r.leads != "" {
-			rw.Header().Set("Location", r.leads)
+		if r.location != "" {
+			rw.Header().Set("Location", r.location)
 		}
 		rw.WriteHeader(r.status)
 	}))
@@ -67,313 +69,365 @@ func newReceiver(t *testing.T) *receiver {
 	return r
 }
 
-func (r *receiver) answer(status int) { r.mu.Lock(); defer r.mu.Unlock(); r.status = status }
+func (r *receiver) setStatus(status int) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.status = status
+}
 
-// seen counts the deliveries of each type of event.
+// seen counts deliveries by event type.
 func (r *receiver) seen() map[string]int {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	n := map[string]int{}
-	for _, e := range r.got {
-		n[e["type"].(string)]++
+	for _, event := range r.got {
+		n[event["type"].(string)]++
 	}
 	return n
 }
 
-// register adds the receiver as an endpoint and returns the endpoint's path.
-func (w *world) register(r *receiver, more string) string {
-	w.t.Helper()
-	added := w.post("/webhook_endpoints", "endpoint "+r.URL, `{"url":"`+r.URL+`/hooks"`+more+`}`)
-	require.Equal(w.t, http.StatusCreated, added.status, added.raw)
-	require.NotContains(w.t, added.raw, "whsec_", "an answer that is stored holds no secret")
-	path := "/webhook_endpoints/" + added.text(w.t, "id")
+// register creates an endpoint for r and returns its path. extraFields is appended to the JSON request.
+func (e *env) register(r *receiver, extraFields string) string {
+	e.t.Helper()
+	added := e.post("/webhook_endpoints", "endpoint "+r.URL, `{"url":"`+r.URL+`/hooks"`+extraFields+`}`)
+	require.Equal(e.t, http.StatusCreated, added.status, added.body)
+	require.NotContains(e.t, added.body, "whsec_")
+	path := "/webhook_endpoints/" + added.text("id")
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.secret = w.get(path+"/secret").text(w.t, "secret")
+	r.secret = e.get(path + "/secret").text("secret")
 	return path
 }
 
-func TestMerchantsAreToldOnce(t *testing.T) {
-	t.Parallel()
-	w := newWorld(t, options{})
-	all, some := newReceiver(t), newReceiver(t)
-	w.register(all, "")
-	w.register(some, `,"types":["order.paid"]`)
-	order, charge := w.paid("k")
-	require.Eventually(t, func() bool { return all.seen()["order.paid"] == 1 && some.seen()["order.paid"] == 1 }, 60*time.Second, 20*time.Millisecond)
-	require.Equal(t, map[string]int{"order.placed": 1, "order.paid": 1}, all.seen())
-	require.Equal(t, map[string]int{"order.paid": 1}, some.seen())
-	require.Equal(t, order, all.got[0]["data"].(map[string]any)["order"])
-	require.Equal(t, all.got[0]["id"], all.ids[0])
-	w.post("/charges/"+charge+"/refunds", "r", `{"amount":100}`)
-	require.Eventually(t, func() bool { return all.seen()["refund.succeeded"] == 1 }, 60*time.Second, 20*time.Millisecond)
-	// A message that is dispatched again tells nobody anything new.
-	_, err := w.pool.Exec(context.Background(), `UPDATE outbox_messages SET dispatched_at = NULL`)
-	require.NoError(t, err)
-	w.relay.Wake()
-	require.Eventually(t, func() bool { return w.count(`SELECT count(*) FROM outbox_messages WHERE dispatched_at IS NULL`) == 0 }, 60*time.Second, 20*time.Millisecond)
-	require.Equal(t, 4, w.count(`SELECT count(*) FROM operations WHERE kind = 'webhook-delivery'`))
-	require.Equal(t, 3, w.count(`SELECT count(*) FROM merchant_events`))
-}
-
-// docs/peers.md row 67: whoever reads by a cursor misses nothing, even when
-// messages commit in another order than their ids.
-func TestRow67_TheCursorOfEventsMissesNothing(t *testing.T) {
-	t.Parallel()
-	w := newWorld(t, options{still: true})
-	ctx := context.Background()
-	slow, err := w.pool.Begin(ctx)
-	require.NoError(t, err)
-	first := w.post("/orders", "1", good)
-	require.NoError(t, outbox.Append(ctx, slow, "order.expired", "order", "1001", map[string]any{"order_id": 1001}))
-	w.post("/orders", "2", good)
-	_, err = w.relay.RunOnce(ctx)
-	require.NoError(t, err)
-	page := w.get("/events?limit=10")
-	require.Len(t, page.json(t)["data"], 2, page.raw)
-	require.Equal(t, false, page.json(t)["has_more"])
-	next := strings.TrimPrefix(page.text(t, "next"), api.Base)
-	require.Empty(t, w.get(next).json(t)["data"])
-	require.NoError(t, slow.Commit(ctx))
-	_, err = w.relay.RunOnce(ctx)
-	require.NoError(t, err)
-	late := w.get(next).json(t)["data"].([]any)
-	require.Len(t, late, 1, "the lower id that committed later")
-	require.Equal(t, first.text(t, "id"), late[0].(map[string]any)["data"].(map[string]any)["order"])
-
-	// Many relays at once, and a reader who follows next all the while.
-	const n = 120
-	var wg sync.WaitGroup
-	for i := range n {
-		wg.Go(func() {
-			err := pgx.BeginFunc(ctx, w.pool, func(tx pgx.Tx) error {
-				return outbox.Append(ctx, tx, "order.expired", "order", "1002", map[string]any{"transition": i})
-			})
-			if err == nil && i%4 == 0 {
-				_, err = w.relay.RunOnce(ctx)
-			}
-			if err != nil {
-				t.Errorf("appending: %v", err)
-			}
-		})
-	}
-	seen := map[any]bool{}
-	follow := func() {
-		for {
-			r, err := w.ask(ctx, "shop_house", http.MethodGet, next, "", nil)
-			require.NoError(t, err)
-			for _, e := range r.json(t)["data"].([]any) {
-				require.False(t, seen[e.(map[string]any)["id"]], "an event comes once")
-				seen[e.(map[string]any)["id"]] = true
-			}
-			next = strings.TrimPrefix(r.text(t, "next"), api.Base)
-			if r.json(t)["has_more"] == false {
-				return
-			}
-		}
-	}
-	done := make(chan struct{})
-	go func() { wg.Wait(); close(done) }()
-	for running := true; running; {
-		select {
-		case <-done:
-			running = false
-		default:
-			follow()
-		}
-	}
-	_, err = w.relay.RunOnce(ctx)
-	require.NoError(t, err)
-	follow()
-	require.Len(t, seen, n+1)
-	require.Equal(t, http.StatusUnprocessableEntity, w.get("/events?after=evt_nobody").status)
-}
-
-// failing is a world with an endpoint that fails, on a clock that can be moved.
-func failing(t *testing.T, contact string) (*world, *receiver, string) {
-	w := newWorld(t, options{still: true})
-	ctx := context.Background()
-	require.NoError(t, postgres.MakeClockMovable(ctx, w.pool))
+// newFailingEndpoint creates an endpoint that returns 503 and has one pending delivery.
+func newFailingEndpoint(t *testing.T, extraFields string) (*env, *receiver, string) {
+	e := newEnv(t, options{noWorker: true})
+	ctx := t.Context()
+	require.NoError(t, postgres.MakeClockMovable(ctx, e.pool))
 	r := newReceiver(t)
-	r.answer(http.StatusServiceUnavailable)
-	path := w.register(r, contact)
-	w.post("/orders", "k", good)
-	_, err := w.relay.RunOnce(ctx)
-	require.NoError(t, err)
-	return w, r, path
+	r.setStatus(http.StatusServiceUnavailable)
+	path := e.register(r, extraFields)
+	e.post("/orders", "k", orderJSON)
+	e.runRelay()
+	return e, r, path
 }
 
-func (w *world) deliveries() (ops []operations.Operation) {
-	w.t.Helper()
-	rows, err := w.pool.Query(context.Background(), `SELECT op_key FROM operations WHERE kind = 'webhook-delivery' ORDER BY created_at, op_key`)
-	require.NoError(w.t, err)
+func (e *env) deliveries() (ops []operations.Operation) {
+	e.t.Helper()
+	rows, err := e.pool.Query(e.t.Context(), `
+		SELECT op_key
+		FROM operations
+		WHERE kind = 'webhook-delivery'
+		ORDER BY created_at, op_key`)
+	require.NoError(e.t, err)
 	keys, err := pgx.CollectRows(rows, pgx.RowTo[operations.Key])
-	require.NoError(w.t, err)
+	require.NoError(e.t, err)
 	for _, key := range keys {
-		op, err := w.ops.Queries().Get(context.Background(), key)
-		require.NoError(w.t, err)
+		op, err := e.ops.Queries().Get(e.t.Context(), key)
+		require.NoError(e.t, err)
 		ops = append(ops, op)
 	}
 	return ops
 }
 
-func TestADeliveryIsTriedForThreeDaysAndThenTheEndpointIsDisabled(t *testing.T) {
+// deliver attempts a delivery now, even if it is not due.
+func (e *env) deliver(key operations.Key) {
+	e.t.Helper()
+	service := webhooks.NewService(e.pool, webhooks.Config{Guard: e.guard, Box: e.box, Log: discardLog})
+	_, err := e.ops.Do(e.t.Context(), key, operations.DoOptions{Early: true}, service.Deliver)
+	assert.NoError(e.t, err)
+}
+
+func TestWebhook_DeliversEachEventOnce(t *testing.T) {
 	t.Parallel()
-	w, r, path := failing(t, `,"contact":"dev@merchant.example"`)
-	ctx := context.Background()
-	key := w.deliveries()[0].Key
-	began := w.deliveries()[0].CreatedAt
-	tries := 0
-	for w.deliveries()[0].State != operations.Done {
-		op := w.deliveries()[0]
+	e := newEnv(t, options{})
+	all, filtered := newReceiver(t), newReceiver(t)
+	e.register(all, "")
+	e.register(filtered, `,"types":["order.paid"]`)
+	order, charge := e.paidOrder("k")
+	e.waitFor(func() bool { return all.seen()["order.paid"] == 1 && filtered.seen()["order.paid"] == 1 })
+	require.Equal(t, map[string]int{"order.placed": 1, "order.paid": 1}, all.seen())
+	require.Equal(t, map[string]int{"order.paid": 1}, filtered.seen())
+	require.Equal(t, order, all.got[0]["data"].(map[string]any)["order"])
+	require.Equal(t, all.got[0]["id"], all.ids[0])
+	e.post("/charges/"+charge+"/refunds", "r", `{"amount":100}`)
+	e.waitFor(func() bool { return all.seen()["refund.succeeded"] == 1 })
+
+	// Relaying the outbox again creates no events or deliveries.
+	e.exec(`UPDATE outbox_messages SET dispatched_at = NULL`)
+	e.relay.Wake()
+	e.waitForCount(0, `SELECT count(*) FROM outbox_messages WHERE dispatched_at IS NULL`)
+	require.Equal(t, 4, e.count(`SELECT count(*) FROM operations WHERE kind = 'webhook-delivery'`))
+	require.Equal(t, 3, e.count(`SELECT count(*) FROM merchant_events`))
+}
+
+func TestWebhook_DisablesEndpointAfterThreeDays(t *testing.T) {
+	t.Parallel()
+	e, r, path := newFailingEndpoint(t, `,"contact":"dev@merchant.example"`)
+	ctx := t.Context()
+	key := e.deliveries()[0].Key
+	began := e.deliveries()[0].CreatedAt
+	attempts := 0
+	for e.deliveries()[0].State != operations.Done {
+		op := e.deliveries()[0]
 		if op.State == operations.Waiting {
-			now, err := postgres.Now(ctx, w.pool)
+			now, err := postgres.Now(ctx, e.pool)
 			require.NoError(t, err)
-			require.NoError(t, postgres.MoveClock(ctx, w.pool, op.DueAt.Sub(now)+time.Millisecond))
+			require.NoError(t, postgres.MoveClock(ctx, e.pool, op.DueAt.Sub(now)+time.Millisecond))
 		}
-		require.NoError(t, w.deliver(ctx, key, operations.DoOptions{Source: operations.SourceQueue}))
-		tries++
-		require.Less(t, tries, 60)
+		e.deliver(key)
+		attempts++
+		require.Less(t, attempts, 60)
 	}
-	op := w.deliveries()[0]
+	op := e.deliveries()[0]
 	require.Equal(t, operations.Failed, op.Outcome)
 	require.Contains(t, op.Error, "503")
 	require.InDelta(t, 72, op.FinishedAt.Sub(began).Hours(), 0.1)
-	require.Greater(t, tries, 8)
-	require.Equal(t, map[string]int{"order.placed": tries}, r.seen())
+	require.Greater(t, attempts, 8)
+	require.Equal(t, map[string]int{"order.placed": attempts}, r.seen())
 	for _, id := range r.ids {
-		require.Equal(t, r.ids[0], id, "every try is the same message")
+		require.Equal(t, r.ids[0], id)
 	}
-	disabled := w.get(path)
-	require.Equal(t, "disabled", disabled.text(t, "state"), disabled.raw)
-	require.Contains(t, disabled.text(t, "disabled_reason"), "three days")
+	disabled := e.get(path)
+	disabled.expectState("disabled")
+	require.Contains(t, disabled.text("disabled_reason"), "three days")
 
-	// Its merchant is written to, once.
-	_, err := w.relay.RunOnce(ctx)
-	require.NoError(t, err)
-	require.Equal(t, 1, w.count(`SELECT count(*) FROM operations WHERE kind = 'webhook-notice'`))
-	require.Equal(t, 1, w.count(`SELECT count(*) FROM river_job WHERE args ->> 'kind' = 'webhook-notice'`))
+	// The merchant is notified once.
+	e.runRelay()
+	require.Equal(t, 1, e.count(`SELECT count(*) FROM operations WHERE kind = 'webhook-notice'`))
+	require.Equal(t, 1, e.count(`SELECT count(*) FROM river_job WHERE args ->> 'kind' = 'webhook-notice'`))
 
-	// What happens meanwhile is not sent; enabled again, it is told of what comes next.
-	w.post("/orders", "k2", good)
-	_, err = w.relay.RunOnce(ctx)
-	require.NoError(t, err)
-	require.Len(t, w.deliveries(), 1)
-	require.Equal(t, http.StatusConflict, w.post(path+"/redeliveries", "r0", `{"event":"`+r.ids[0]+`"}`).status)
-	enabled := w.post(path+"/enable", "e", "")
-	require.Equal(t, "enabled", enabled.text(t, "state"), enabled.raw)
-	r.answer(http.StatusOK)
-	again := w.post(path+"/redeliveries", "r", `{"event":"`+r.ids[0]+`"}`)
-	require.Equal(t, http.StatusAccepted, again.status, again.raw)
-	require.Equal(t, again.raw, w.post(path+"/redeliveries", "r", `{"event":"`+r.ids[0]+`"}`).raw)
-	require.Equal(t, "pending", w.get(strings.TrimPrefix(again.header.Get("Location"), api.Base)).text(t, "state"), "it can be followed before any relay has run")
-	_, err = w.relay.RunOnce(ctx)
-	require.NoError(t, err)
-	require.Len(t, w.deliveries(), 2)
-	require.NoError(t, w.deliver(ctx, operations.Key(again.text(t, "delivery")), operations.DoOptions{}))
-	require.Equal(t, "succeeded", w.get(strings.TrimPrefix(again.text(t, "operation"), api.Base)).text(t, "outcome"))
+	// A disabled endpoint gets no deliveries.
+	e.post("/orders", "k2", orderJSON)
+	e.runRelay()
+	require.Len(t, e.deliveries(), 1)
+	e.post(path+"/redeliveries", "r0", `{"event":"`+r.ids[0]+`"}`).expect(http.StatusConflict)
+
+	// Once it is enabled, missed events can be redelivered.
+	enabled := e.post(path+"/enable", "enable", "")
+	enabled.expectState("enabled")
+	r.setStatus(http.StatusOK)
+	redelivery := e.post(path+"/redeliveries", "r", `{"event":"`+r.ids[0]+`"}`).expect(http.StatusAccepted)
+	e.post(path+"/redeliveries", "r", `{"event":"`+r.ids[0]+`"}`).expectReplayOf(redelivery)
+	e.get(redelivery.header.Get("Location")).expectState("pending")
+	e.runRelay()
+	require.Len(t, e.deliveries(), 2)
+	e.deliver(operations.Key(redelivery.text("delivery")))
+	require.Equal(t, "succeeded", e.get(redelivery.text("operation")).text("outcome"))
 	require.Equal(t, r.ids[0], r.ids[len(r.ids)-1])
-	require.Equal(t, http.StatusUnprocessableEntity, w.post(path+"/redeliveries", "r1", `{"event":"evt_nobody"}`).status)
+	e.post(path+"/redeliveries", "r1", `{"event":"evt_unknown"}`).expect(http.StatusUnprocessableEntity)
 }
 
-func TestTheNoticeReachesTheMerchant(t *testing.T) {
+func TestWebhook_SuccessClearsFailureState(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, options{})
+	e, r, path := newFailingEndpoint(t, "")
+	key := e.deliveries()[0].Key
+	e.deliver(key)
+	failed := e.get(path)
+	require.NotEmpty(t, failed.text("failing_since"), failed.body)
+	require.Contains(t, failed.text("last_error"), "503")
+	r.setStatus(http.StatusOK)
+	e.deliver(key)
+	recovered := e.get(path)
+	require.Empty(t, recovered.text("failing_since"), recovered.body)
+	require.NotEmpty(t, recovered.text("last_success_at"))
+	require.Equal(t, operations.Succeeded, e.deliveries()[0].Outcome)
+
+	// Deleting the endpoint cancels its pending deliveries.
+	e.post("/orders", "k2", orderJSON)
+	e.runRelay()
+	e.call(defaultKey, http.MethodDelete, path, "", "").expect(http.StatusNoContent)
+	e.deliver(e.deliveries()[1].Key)
+	require.Equal(t, operations.Canceled, e.deliveries()[1].Outcome)
+	e.get(path).expect(http.StatusNotFound)
+	require.Empty(t, e.get("/webhook_endpoints").value("data"))
+}
+
+// A failing endpoint must not tie up the workers that all merchants share.
+func TestWebhook_ProbesFailingEndpointSerially(t *testing.T) {
+	t.Parallel()
+	e, failing, path := newFailingEndpoint(t, "")
+	ctx := t.Context()
+	healthy := newReceiver(t)
+	e.register(healthy, "")
+	first := e.deliveries()[0].Key
+	e.deliver(first)
+	require.NotEmpty(t, e.get(path).text("failing_since"))
+
+	e.post("/orders", "k2", orderJSON)
+	e.post("/orders", "k3", orderJSON)
+	e.runRelay()
+	block := make(chan struct{})
+	release := sync.OnceFunc(func() { close(block) })
+	t.Cleanup(release)
+	failing.mu.Lock()
+	failing.block = block
+	failing.mu.Unlock()
+	failing.setStatus(http.StatusOK)
+	done := make(chan struct{})
+	go func() { e.deliver(first); close(done) }()
+	e.waitFor(func() bool { return failing.seen()["order.placed"] == 2 })
+
+	// While the probe hangs, only that endpoint's deliveries are deferred.
+	var deferred []operations.Key
+	for _, op := range e.deliveries()[1:] {
+		e.deliver(op.Key)
+		if now, err := e.ops.Queries().Get(ctx, op.Key); now.State == operations.Waiting {
+			require.NoError(t, err)
+			require.Equal(t, webhooks.ReasonAwaitingProbe, now.Reason)
+			deferred = append(deferred, op.Key)
+		}
+	}
+	require.Len(t, deferred, 2)
+	require.Equal(t, 2, healthy.seen()["order.placed"])
+	require.Equal(t, 2, failing.seen()["order.placed"])
+
+	// A successful probe reschedules them.
+	release()
+	<-done
+	require.Empty(t, e.get(path).text("failing_since"))
+	require.Equal(t, 2, e.count(`
+		SELECT count(*)
+		FROM operations
+		WHERE state = 'waiting' AND due_at < clock_timestamp() + interval '6 seconds'`))
+	for _, key := range deferred {
+		e.deliver(key)
+	}
+	require.Equal(t, 4, failing.seen()["order.placed"])
+	require.Zero(t, e.count(`
+		SELECT count(*)
+		FROM operations
+		WHERE kind = 'webhook-delivery' AND outcome IS DISTINCT FROM 'succeeded'`))
+}
+
+func TestWebhook_DoesNotWaitForResponseBody(t *testing.T) {
+	t.Parallel()
+	e := newEnv(t, options{noWorker: true})
 	r := newReceiver(t)
-	r.answer(http.StatusGone)
-	path := w.register(r, `,"contact":"dev@merchant.example"`)
-	w.post("/orders", "k", good)
-	require.Eventually(t, func() bool { return w.get(path).text(t, "state") == "disabled" }, 60*time.Second, 50*time.Millisecond)
-	require.Contains(t, w.get(path).text(t, "disabled_reason"), "410 Gone")
-	require.Eventually(t, func() bool {
-		resp, err := http.Get(w.inbox + "/api/messages?to=dev@merchant.example")
-		require.NoError(t, err)
-		defer resp.Body.Close()
-		raw, err := io.ReadAll(resp.Body)
-		require.NoError(t, err)
-		return strings.Count(string(raw), `"message_id"`) == 1 && strings.Contains(string(raw), "webhook endpoint was disabled")
-	}, 60*time.Second, 50*time.Millisecond)
+	r.Config.Handler = http.HandlerFunc(func(rw http.ResponseWriter, req *http.Request) {
+		rw.WriteHeader(http.StatusOK)
+		_ = http.NewResponseController(rw).Flush()
+		<-req.Context().Done()
+	})
+	e.register(r, "")
+	e.post("/orders", "k", orderJSON)
+	e.runRelay()
+	e.deliver(e.deliveries()[0].Key)
+	require.Equal(t, operations.Succeeded, e.deliveries()[0].Outcome)
 }
 
-func TestASuccessEndsARowOfFailures(t *testing.T) {
+func TestWebhook_DoesNotFollowRedirects(t *testing.T) {
 	t.Parallel()
-	w, r, path := failing(t, "")
-	ctx := context.Background()
-	key := w.deliveries()[0].Key
-	require.NoError(t, w.deliver(ctx, key, operations.DoOptions{}))
-	failed := w.get(path)
-	require.NotEmpty(t, failed.text(t, "failing_since"), failed.raw)
-	require.Contains(t, failed.text(t, "last_error"), "503")
-	r.answer(http.StatusOK)
-	require.NoError(t, w.deliver(ctx, key, operations.DoOptions{Early: true}))
-	healed := w.get(path)
-	require.Empty(t, healed.text(t, "failing_since"), healed.raw)
-	require.NotEmpty(t, healed.text(t, "last_success_at"))
-	require.Equal(t, operations.Succeeded, w.deliveries()[0].Outcome)
-
-	// What is on its way to an endpoint that is deleted is given up.
-	w.post("/orders", "k2", good)
-	_, err := w.relay.RunOnce(ctx)
-	require.NoError(t, err)
-	require.Equal(t, http.StatusNoContent, w.call("shop_house", http.MethodDelete, path, "", "").status)
-	require.NoError(t, w.deliver(ctx, w.deliveries()[1].Key, operations.DoOptions{}))
-	require.Equal(t, operations.Canceled, w.deliveries()[1].Outcome)
-	require.Equal(t, http.StatusNotFound, w.get(path).status)
-	require.Empty(t, w.get("/webhook_endpoints").json(t)["data"])
-}
-
-// A redirect is not followed: it could lead anywhere.
-func TestARedirectIsAFailure(t *testing.T) {
-	t.Parallel()
-	w, r, _ := failing(t, "")
+	e, r, _ := newFailingEndpoint(t, "")
 	var reached atomic.Bool
-	elsewhere := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { reached.Store(true) }))
-	defer elsewhere.Close()
-	r.leads = elsewhere.URL
-	for i, status := range []int{http.StatusFound, http.StatusTemporaryRedirect} {
-		r.answer(status)
-		require.NoError(t, w.deliver(context.Background(), w.deliveries()[0].Key, operations.DoOptions{Early: i > 0}))
-		require.Equal(t, operations.Waiting, w.deliveries()[0].State)
-		require.Contains(t, w.deliveries()[0].Error, fmt.Sprint(status))
+	target := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { reached.Store(true) }))
+	defer target.Close()
+	r.location = target.URL
+	for _, status := range []int{http.StatusFound, http.StatusTemporaryRedirect} {
+		r.setStatus(status)
+		e.deliver(e.deliveries()[0].Key)
+		require.Equal(t, operations.Waiting, e.deliveries()[0].State)
+		require.Contains(t, e.deliveries()[0].Error, fmt.Sprint(status))
 	}
 	require.False(t, reached.Load())
 }
 
-func TestWebhooksReachOnlyThePublicInternet(t *testing.T) {
+func TestWebhook_PreventsSSRF(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, options{still: true, public: true})
-	for _, address := range []string{"http://example.com/x", "https://127.0.0.1/x", "https://10.1.2.3/", "https://192.168.1.1/", "https://169.254.169.254/latest/meta-data",
-		"https://[::1]/", "https://[fe80::1]/", "https://[::ffff:127.0.0.1]/", "https://[fd00::1]/", "https://0.0.0.0/", "https://100.64.0.1/", "https://example.com:22/",
-		"https://user:pass@example.com/", "ftp://example.com/", "example.com", ""} {
-		r := w.post("/webhook_endpoints", "k", `{"url":"`+address+`"}`)
-		require.Equal(t, http.StatusUnprocessableEntity, r.status, "%s: %s", address, r.raw)
+	e := newEnv(t, options{noWorker: true, publicOnly: true})
+	for _, address := range []string{
+		"http://example.com/x", "https://127.0.0.1/x", "https://10.1.2.3/", "https://192.168.1.1/",
+		"https://169.254.169.254/latest/meta-data", "https://[::1]/", "https://[fe80::1]/",
+		"https://[::ffff:127.0.0.1]/",
+		"https://[fd00::1]/", "https://0.0.0.0/", "https://100.64.0.1/", "https://example.com:22/",
+		"https://user:pass@example.com/", "ftp://example.com/", "example.com", "",
+	} {
+		e.post("/webhook_endpoints", "k", `{"url":"`+address+`"}`).expect(http.StatusUnprocessableEntity)
 	}
-	require.Equal(t, http.StatusUnprocessableEntity, w.post("/webhook_endpoints", "k", `{"url":"https://example.com/","types":["order.eaten"]}`).status)
-	require.Equal(t, http.StatusUnprocessableEntity, w.post("/webhook_endpoints", "k", `{"url":"https://example.com/","contact":"nobody"}`).status)
+	for _, field := range []string{`"types":["unknown"]`, `"contact":"invalid"`} {
+		r := e.post("/webhook_endpoints", "k", `{"url":"https://example.com/",`+field+`}`)
+		r.expect(http.StatusUnprocessableEntity)
+	}
 
-	// A name that leads here is found out when the connection is made: its port is
-	// a good one, and were it tried the connection would be refused.
-	added := w.post("/webhook_endpoints", "k", `{"url":"https://localhost:8443/hooks"}`)
-	require.Equal(t, http.StatusCreated, added.status, added.raw)
-	w.post("/orders", "k", good)
-	_, err := w.relay.RunOnce(context.Background())
-	require.NoError(t, err)
-	require.NoError(t, w.deliver(context.Background(), w.deliveries()[0].Key, operations.DoOptions{}))
-	require.Contains(t, w.deliveries()[0].Error, "does not resolve to a public address")
+	// Host names are checked when they are resolved for a delivery.
+	e.post("/webhook_endpoints", "k", `{"url":"https://localhost:8443/hooks"}`).expect(http.StatusCreated)
+	e.post("/orders", "k", orderJSON)
+	e.runRelay()
+	e.deliver(e.deliveries()[0].Key)
+	require.Contains(t, e.deliveries()[0].Error, "does not resolve to a public address")
 }
 
-func TestNotices_LimitedPerMerchantAndDay(t *testing.T) {
+// A 410 response disables the endpoint immediately. A merchant gets at most five notices per day.
+func TestWebhook_LimitsDisabledNotices(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, options{})
+	e := newEnv(t, options{})
 	r := newReceiver(t)
-	r.answer(http.StatusGone)
-	path := w.register(r, `,"contact":"dev@merchant.example","types":["order.placed"]`)
+	r.setStatus(http.StatusGone)
+	path := e.register(r, `,"contact":"dev@merchant.example","types":["order.placed"]`)
 	for i := range 6 {
-		w.post(path+"/enable", fmt.Sprint(i), "")
-		w.post("/orders", fmt.Sprint(i), good)
-		require.Eventually(t, func() bool {
-			return w.count(`SELECT count(*) FROM operations WHERE kind = 'webhook-notice' AND state = 'done'`) == i+1
-		}, time.Minute, 20*time.Millisecond)
+		e.post(path+"/enable", fmt.Sprint(i), "")
+		e.post("/orders", fmt.Sprint(i), orderJSON)
+		e.waitForCount(i+1, `SELECT count(*) FROM operations WHERE kind = 'webhook-notice' AND state = 'done'`)
 	}
-	require.Len(t, simtest.Emails(t, w.inbox, "dev@merchant.example"), 5)
+	require.Contains(t, e.get(path).expectState("disabled").text("disabled_reason"), "410 Gone")
+	emails := simtest.Emails(t, e.inbox, "dev@merchant.example")
+	require.Len(t, emails, 5)
+	require.Contains(t, emails[0].Subject, "webhook endpoint was disabled")
+}
+
+func TestWebhook_EncryptsSecretAtRest(t *testing.T) {
+	t.Parallel()
+	e := newEnv(t, options{noWorker: true})
+	ctx := t.Context()
+	endpoint := e.post("/webhook_endpoints", "event", `{"url":"http://127.0.0.1:9/hooks"}`).expect(http.StatusCreated)
+	id := endpoint.text("id")
+	getSecret := func() string { return e.get("/webhook_endpoints/" + id + "/secret").text("secret") }
+	secret := getSecret()
+	raw, err := base64.StdEncoding.DecodeString(strings.TrimPrefix(secret, "whsec_"))
+	require.NoError(t, err)
+	require.Len(t, raw, 32)
+	storedInPlaintext := func() bool {
+		dump := dbtest.Dump(t, e.pool)
+		require.Contains(t, dump, id)
+		return strings.Contains(dump, hex.EncodeToString(raw)) ||
+			strings.Contains(dump, strings.TrimPrefix(secret, "whsec_"))
+	}
+	require.False(t, storedInPlaintext())
+
+	// A secret stored before encryption was enabled still works, and is encrypted once.
+	e.exec(`UPDATE webhook_endpoints SET secret = $2 WHERE id = $1`, id, raw)
+	require.True(t, storedInPlaintext())
+	require.Equal(t, secret, getSecret())
+	n, err := webhooks.ReencryptSecrets(ctx, e.pool, nil)
+	require.NoError(t, err)
+	require.Zero(t, n)
+	for want := range 2 {
+		n, err = webhooks.ReencryptSecrets(ctx, e.pool, e.box)
+		require.NoError(t, err)
+		require.Equal(t, 1-want, n)
+	}
+	require.False(t, storedInPlaintext())
+	require.Equal(t, secret, getSecret())
+
+	// A missing or wrong encryption key is an error.
+	next := bytes.Repeat([]byte("n"), secrets.KeySize)
+	other, err := secrets.NewBox(next)
+	require.NoError(t, err)
+	for _, box := range []*secrets.Box{nil, other} {
+		_, err = webhooks.ReencryptSecrets(ctx, e.pool, box)
+		require.ErrorIs(t, err, secrets.ErrKey)
+		require.ErrorContains(t, err, id)
+		_, err = webhooks.Secret(ctx, e.pool, box, id)
+		require.ErrorIs(t, err, secrets.ErrKey)
+	}
+
+	// After rotation, the old key is no longer needed.
+	rotated, err := secrets.NewBox(next, bytes.Repeat([]byte("k"), secrets.KeySize))
+	require.NoError(t, err)
+	n, err = webhooks.ReencryptSecrets(ctx, e.pool, rotated)
+	require.NoError(t, err)
+	require.Equal(t, 1, n)
+	decrypted, err := webhooks.Secret(ctx, e.pool, other, id)
+	require.NoError(t, err)
+	require.Equal(t, secret, decrypted)
 }

@@ -1,5 +1,4 @@
-// Package apitest holds every answer that a test gets of the API against
-// openapi.json, whoever asks: the test itself, the Go client or a browser.
+// Package apitest validates API responses against openapi.json in tests.
 package apitest
 
 import (
@@ -20,8 +19,7 @@ import (
 	"shop/internal/web/api"
 )
 
-// description reads the document that the server itself serves.
-var description = sync.OnceValues(func() (routers.Router, error) {
+var loadSpec = sync.OnceValues(func() (routers.Router, error) {
 	doc, err := openapi3.NewLoader().LoadFromData(api.OpenAPI)
 	if err != nil {
 		return nil, err
@@ -32,76 +30,60 @@ var description = sync.OnceValues(func() (routers.Router, error) {
 	return gorillamux.NewRouter(doc)
 })
 
-// Described wraps a server's handler: an answer under api.Base that openapi.json
-// does not describe fails the test. A benchmark measures the server alone.
-func Described(t testing.TB, next http.Handler) http.Handler {
+// ValidateResponses is middleware that fails the test if an API response does not match openapi.json. It is disabled
+// in benchmarks.
+func ValidateResponses(t testing.TB, next http.Handler) http.Handler {
 	t.Helper()
-	if _, measures := t.(*testing.B); measures {
+	if _, ok := t.(*testing.B); ok {
 		return next
-	}
-	spec, err := description()
-	if err != nil {
-		t.Fatalf("reading openapi.json: %v", err)
 	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if !strings.HasPrefix(r.URL.Path, api.Base+"/") {
 			next.ServeHTTP(w, r)
 			return
 		}
-		asked := r.Clone(context.WithoutCancel(r.Context()))
-		seen := &recorder{ResponseWriter: w, status: http.StatusOK}
-		next.ServeHTTP(seen, r)
+		original := r.Clone(r.Context())
+		rec := &recorder{ResponseWriter: w, status: http.StatusOK}
+		next.ServeHTTP(rec, r)
 		if r.Context().Err() != nil {
-			return // nobody was there to be answered
+			return // the client disconnected
 		}
-		if err := check(spec, asked, seen); err != nil {
-			t.Errorf("openapi.json does not describe this answer to %s %s: %v\n%d %s", r.Method, r.URL, err, seen.status, seen.body.String())
+		if err := Check(original, rec.status, rec.Header(), rec.body.Bytes()); err != nil {
+			t.Errorf("%v\n%d %s", err, rec.status, &rec.body)
 		}
 	})
 }
 
-// Check holds the answer of another process to openapi.json and says what is not
-// described there.
-func Check(asked *http.Request, status int, header http.Header, body []byte) error {
-	spec, err := description()
+// Check validates one response against openapi.json.
+func Check(req *http.Request, status int, header http.Header, body []byte) error {
+	spec, err := loadSpec()
 	if err != nil {
 		return fmt.Errorf("reading openapi.json: %w", err)
 	}
-	seen := &recorder{ResponseWriter: headersOnly(header), status: status}
-	seen.body.Write(body)
-	asked = asked.Clone(context.WithoutCancel(asked.Context()))
-	asked.URL.Scheme, asked.URL.Host = "", "" // the description names no server
-	if err := check(spec, asked, seen); err != nil {
-		return fmt.Errorf("openapi.json does not describe this answer to %s %s: %w", asked.Method, asked.URL, err)
+	req = req.Clone(context.WithoutCancel(req.Context()))
+	req.URL.Scheme, req.URL.Host = "", "" // the document's server URL is relative
+	if req.Method == http.MethodHead {
+		req.Method = http.MethodGet
+	}
+
+	route, params, err := spec.FindRoute(req)
+	if err != nil && status >= 400 {
+		return nil // unknown routes are expected to fail
+	}
+	if err == nil {
+		input := &openapi3filter.RequestValidationInput{Request: req, PathParams: params, Route: route}
+		err = openapi3filter.ValidateResponse(req.Context(), &openapi3filter.ResponseValidationInput{
+			RequestValidationInput: input, Status: status, Header: header, Body: io.NopCloser(bytes.NewReader(body)),
+			Options: &openapi3filter.Options{IncludeResponseStatus: true},
+		})
+	}
+	if err != nil {
+		return fmt.Errorf("response to %s %s does not match openapi.json: %w", req.Method, req.URL, err)
 	}
 	return nil
 }
 
-// headersOnly is what a recorder needs of an answer that has been given.
-type headersOnly http.Header
-
-func (h headersOnly) Header() http.Header       { return http.Header(h) }
-func (headersOnly) Write(b []byte) (int, error) { return len(b), nil }
-func (headersOnly) WriteHeader(int)             {}
-
-func check(spec routers.Router, asked *http.Request, seen *recorder) error {
-	if asked.Method == http.MethodHead {
-		asked.Method = http.MethodGet
-	}
-	route, params, err := spec.FindRoute(asked)
-	if err != nil && seen.status >= 400 {
-		return nil // an address that is not there has nothing to describe
-	}
-	if err != nil {
-		return err
-	}
-	return openapi3filter.ValidateResponse(asked.Context(), &openapi3filter.ResponseValidationInput{
-		RequestValidationInput: &openapi3filter.RequestValidationInput{Request: asked, PathParams: params, Route: route},
-		Status:                 seen.status, Header: seen.Header(), Body: io.NopCloser(bytes.NewReader(seen.body.Bytes())),
-		Options: &openapi3filter.Options{IncludeResponseStatus: true}})
-}
-
-// recorder keeps what it passes on.
+// recorder copies the response as it is written.
 type recorder struct {
 	http.ResponseWriter
 	status int
@@ -118,5 +100,5 @@ func (r *recorder) Write(b []byte) (int, error) {
 	return r.ResponseWriter.Write(b)
 }
 
-// Unwrap lets a handler lengthen the deadlines of its connection.
+// Unwrap supports http.ResponseController.
 func (r *recorder) Unwrap() http.ResponseWriter { return r.ResponseWriter }
