@@ -36,7 +36,7 @@ func TestLab_AnExperimentRunsInTheDemo(t *testing.T) {
 		cells = append(cells, answer.Page.Find(".lab-table tbody tr > *").Eq(i).Text())
 	}
 	require.Equal(t, []string{"naive", "6", "6", "0", "keyed", "6", "1", "5"}, cells)
-	require.Greater(t, answer.Page.Find(".tape-step").Length(), 10)
+	require.Greater(t, answer.Page.Find(".trace-step").Length(), 10)
 	// The command tells programs the same.
 	cmd := exec.CommandContext(t.Context(), d.bin, "lab", "retries", "--json")
 	cmd.Env = append(os.Environ(), "SHOP_LAB_DATABASE_URL="+d.DatabaseURL)
@@ -91,7 +91,7 @@ func TestLab_AKillAtANamedPointIsRecovered(t *testing.T) {
 		return status == http.StatusCreated
 	}, "the repeat to be answered")
 	eventually(t, func() bool {
-		return strings.Contains(s.get("/lab/break/live").Page.Find(".tape").Text(), "comes again, and gets the stored answer")
+		return strings.Contains(s.get("/lab/break/live").Page.Find(".trace").Text(), "comes again, and gets the stored answer")
 	}, "the page to show the repeat")
 	struck := s.get("/lab/break/live").Page.Find(".crash-list")
 	require.Contains(t, struck.Text(), "The stored answer; the same key gets it.")

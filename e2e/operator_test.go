@@ -65,7 +65,7 @@ func TestOperator_PutsChargesRight(t *testing.T) {
 	b.click(`a[href$="/actions/replay"]`)
 	b.arrive("/admin/operations/" + key + "/actions/replay")
 	b.typeIn("#reason", "customer called, ticket 4711")
-	b.click(`form.act button[type=submit]`)
+	b.click(`form.action-form button[type=submit]`)
 	b.arrive("/admin/audit/")
 	require.Contains(t, b.eval(`document.querySelector("main").innerText`), "ticket 4711")
 	d.completed(t, stuck)
@@ -91,7 +91,7 @@ func TestOperator_PutsChargesRight(t *testing.T) {
 	b.click(`a[href^="/admin/act-on-many"]`)
 	b.arrive("/admin/act-on-many")
 	require.Equal(t, "2", b.eval(`document.querySelectorAll("input[name=key]").length`))
-	b.click(`form.act button[type=submit]`)
+	b.click(`form.action-form button[type=submit]`)
 	b.arrive("/admin/bulk/blk_")
 	wake() // the plan and what is done are theirs
 	b.until(`document.querySelector("#why")`)
@@ -110,7 +110,7 @@ func TestOperator_PutsChargesRight(t *testing.T) {
 	b.do(chromedp.SetValue(chromedp.CSS("#amount"), "81.00"))
 	b.typeIn("#reason", "arrived broken")
 	b.click("input[name=sure]")
-	b.doubleClick(`form.act button[type=submit]`)
+	b.doubleClick(`form.action-form button[type=submit]`)
 	b.arrive("/admin/audit/")
 	eventually(t, func() bool {
 		return d.count(`SELECT count(*) FROM refunds WHERE order_id = $1 AND state = 'succeeded' AND amount = 8100`, stuck.ID) == 1

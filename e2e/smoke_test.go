@@ -43,8 +43,8 @@ func TestRow54_ADoubleClickInTheBrowserIsOneOrder(t *testing.T) {
 	goOn()
 	b.until(receiptSent)
 	require.Equal(t, "yes", b.eval(`window.sameDocument`), "the page moved on by itself, without loading again")
-	require.Equal(t, "4", b.eval(`document.querySelectorAll(".stop-done").length`))
-	require.Equal(t, "Receipt sent", b.eval(`document.querySelector(".track li:last-child .stop-label").firstChild.textContent.trim()`))
+	require.Equal(t, "4", b.eval(`document.querySelectorAll(".stage-done").length`))
+	require.Equal(t, "Receipt sent", b.eval(`document.querySelector(".stages li:last-child .stage-label").firstChild.textContent.trim()`))
 	require.Contains(t, b.eval(`document.querySelector("main").innerText`), email)
 
 	o := d.onlyOrder(t, email)

@@ -1,5 +1,4 @@
-// Package assets holds what the pages load besides their HTML: the stylesheets,
-// the scripts, the mark and the pictures. All of it is in the binary.
+// Package assets embeds and serves the stylesheets, scripts and images.
 package assets
 
 import (
@@ -10,30 +9,29 @@ import (
 	"encoding/hex"
 	"fmt"
 	"io/fs"
-	"mime"
+	"net/http"
 	"path"
 	"strings"
+	"time"
 )
 
 //go:embed *.css *.js *.svg products/*.svg
 var files embed.FS
 
-// file is one asset, ready to be sent.
 type file struct {
-	contentType string
-	version     string // first ten hex digits of the content's SHA-256
-	plain, zip  []byte
+	contentType    string
+	version        string // prefix of the content's SHA-256
+	plain, gzipped []byte
 }
 
-// types are set here because the system's MIME table differs between machines.
-var types = map[string]string{
+// contentTypes avoids the system MIME table, which varies between machines.
+var contentTypes = map[string]string{
 	".css": "text/css; charset=utf-8",
 	".js":  "text/javascript; charset=utf-8",
 	".svg": "image/svg+xml",
 }
 
-// all is read once at start; a broken embed is a broken build, hence the panic.
-var all = func() map[string]file {
+var byName = func() map[string]file {
 	m, err := readAll(files)
 	if err != nil {
 		panic(err)
@@ -41,11 +39,10 @@ var all = func() map[string]file {
 	return m
 }()
 
-// URL is the address of an asset, with its version: "/assets/app.css?v=…". A
-// browser may keep what it finds there for ever. The name of a file that does
-// not exist gives an address that answers 404.
+// URL returns an asset's path with a cache-busting version, such as "/assets/app.css?v=…". An unknown name gets no
+// version.
 func URL(name string) string {
-	f, ok := all[name]
+	f, ok := byName[name]
 	if !ok {
 		return "/assets/" + name
 	}
@@ -73,10 +70,8 @@ func readAll(fsys fs.FS) (map[string]file, error) {
 
 func newFile(name string, content []byte) (file, error) {
 	sum := sha256.Sum256(content)
-	f := file{contentType: types[path.Ext(name)], version: hex.EncodeToString(sum[:])[:10], plain: content}
-	if f.contentType == "" {
-		f.contentType = mime.TypeByExtension(path.Ext(name))
-	}
+	f := file{contentType: contentTypes[path.Ext(name)], version: hex.EncodeToString(sum[:])[:10], plain: content}
+
 	var zipped bytes.Buffer
 	w, err := gzip.NewWriterLevel(&zipped, gzip.BestCompression)
 	if err != nil {
@@ -89,13 +84,55 @@ func newFile(name string, content []byte) (file, error) {
 		return file{}, fmt.Errorf("compressing %s: %w", name, err)
 	}
 	if zipped.Len() < len(content) {
-		f.zip = zipped.Bytes()
+		f.gzipped = zipped.Bytes()
 	}
 	return f, nil
 }
 
-// lookup finds a file by the path of a request.
-func lookup(urlPath string) (file, bool) {
-	f, ok := all[strings.TrimPrefix(urlPath, "/assets/")]
-	return f, ok
+// Handler serves /assets/. Responses are cacheable for a year if the URL has the current version, and must be
+// revalidated otherwise.
+func Handler() http.Handler { return http.HandlerFunc(serve) }
+
+func serve(w http.ResponseWriter, r *http.Request) {
+	if r.Method != http.MethodGet && r.Method != http.MethodHead {
+		w.Header().Set("Allow", "GET, HEAD")
+		http.Error(w, "method not allowed", http.StatusMethodNotAllowed)
+		return
+	}
+	f, ok := byName[strings.TrimPrefix(r.URL.Path, "/assets/")]
+	if !ok {
+		w.Header().Set("Cache-Control", "no-cache")
+		http.Error(w, "asset not found", http.StatusNotFound)
+		return
+	}
+
+	h := w.Header()
+	h.Set("Content-Type", f.contentType)
+	h.Set("X-Content-Type-Options", "nosniff")
+	h.Set("Vary", "Accept-Encoding")
+	h.Set("Cache-Control", "no-cache")
+	if r.URL.Query().Get("v") == f.version {
+		h.Set("Cache-Control", "public, max-age=31536000, immutable")
+	}
+
+	body, etag := f.plain, f.version
+	if f.gzipped != nil && acceptsGzip(r.Header.Get("Accept-Encoding")) {
+		h.Set("Content-Encoding", "gzip")
+		body, etag = f.gzipped, f.version+"-gzip" // each encoding needs its own ETag
+	}
+	h.Set("ETag", `"`+etag+`"`)
+	http.ServeContent(w, r, "", time.Time{}, bytes.NewReader(body))
+}
+
+// acceptsGzip reports whether Accept-Encoding lists gzip with a nonzero weight (RFC 9110, section 12.5.3).
+func acceptsGzip(header string) bool {
+	for part := range strings.SplitSeq(header, ",") {
+		coding, params, _ := strings.Cut(part, ";")
+		if !strings.EqualFold(strings.TrimSpace(coding), "gzip") {
+			continue
+		}
+		weight := strings.TrimSpace(params)
+		return weight != "q=0" && weight != "q=0.0" && weight != "q=0.00" && weight != "q=0.000"
+	}
+	return false
 }

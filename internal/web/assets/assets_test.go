@@ -23,7 +23,7 @@ func get(t *testing.T, target string, header ...string) *http.Response {
 	return w.Result()
 }
 
-func TestURL_CarriesTheHashOfTheContent(t *testing.T) {
+func TestURL_IncludesContentHash(t *testing.T) {
 	t.Parallel()
 	require.Regexp(t, `^/assets/app\.css\?v=[0-9a-f]{10}$`, URL("app.css"))
 	require.Regexp(t, `^/assets/products/enamel-mug\.svg\?v=[0-9a-f]{10}$`, URL("products/enamel-mug.svg"))
@@ -36,7 +36,7 @@ func TestURL_CarriesTheHashOfTheContent(t *testing.T) {
 	require.NotEqual(t, one.version, two.version)
 }
 
-func TestHandler_KeepsOnlyTheRightVersionForEver(t *testing.T) {
+func TestHandler_CachesOnlyCurrentVersion(t *testing.T) {
 	t.Parallel()
 	for target, want := range map[string]string{
 		URL("app.css"):             "public, max-age=31536000, immutable",
@@ -50,7 +50,7 @@ func TestHandler_KeepsOnlyTheRightVersionForEver(t *testing.T) {
 	}
 }
 
-func TestHandler_SetsTypes(t *testing.T) {
+func TestHandler_SetsContentType(t *testing.T) {
 	t.Parallel()
 	for name, want := range map[string]string{
 		"app.css": "text/css; charset=utf-8", "checkout.js": "text/javascript; charset=utf-8",
@@ -62,15 +62,15 @@ func TestHandler_SetsTypes(t *testing.T) {
 	}
 }
 
-func TestHandler_AnswersNotModified(t *testing.T) {
+func TestHandler_NotModified(t *testing.T) {
 	t.Parallel()
-	tag := get(t, "/assets/app.css").Header.Get("ETag")
-	require.NotEmpty(t, tag)
-	require.Equal(t, http.StatusNotModified, get(t, "/assets/app.css", "If-None-Match", tag).StatusCode)
+	etag := get(t, "/assets/app.css").Header.Get("ETag")
+	require.NotEmpty(t, etag)
+	require.Equal(t, http.StatusNotModified, get(t, "/assets/app.css", "If-None-Match", etag).StatusCode)
 	require.Equal(t, http.StatusOK, get(t, "/assets/app.css", "If-None-Match", `"old"`).StatusCode)
 }
 
-func TestHandler_CompressesWhenAsked(t *testing.T) {
+func TestHandler_NegotiatesGzip(t *testing.T) {
 	t.Parallel()
 	plain := get(t, URL("app.css"))
 	require.Empty(t, plain.Header.Get("Content-Encoding"))
@@ -79,7 +79,7 @@ func TestHandler_CompressesWhenAsked(t *testing.T) {
 
 	zipped := get(t, URL("app.css"), "Accept-Encoding", "br, gzip;q=0.8")
 	require.Equal(t, "gzip", zipped.Header.Get("Content-Encoding"))
-	require.NotEqual(t, plain.Header.Get("ETag"), zipped.Header.Get("ETag"), "two encodings, two tags")
+	require.NotEqual(t, plain.Header.Get("ETag"), zipped.Header.Get("ETag"))
 	require.Equal(t, "Accept-Encoding", zipped.Header.Get("Vary"))
 	r, err := gzip.NewReader(zipped.Body)
 	require.NoError(t, err)
@@ -90,9 +90,12 @@ func TestHandler_CompressesWhenAsked(t *testing.T) {
 	require.Empty(t, get(t, URL("app.css"), "Accept-Encoding", "gzip;q=0, br").Header.Get("Content-Encoding"))
 }
 
-func TestHandler_RefusesWhatIsNotThere(t *testing.T) {
+func TestHandler_RejectsUnknownPathsAndMethods(t *testing.T) {
 	t.Parallel()
-	for _, target := range []string{"/assets/", "/assets/none.css", "/assets/products", "/assets/../assets.go", "/assets/assets.go", "/assets/%2e%2e/go.mod"} {
+	for _, target := range []string{
+		"/assets/", "/assets/none.css", "/assets/products", "/assets/../assets.go", "/assets/assets.go",
+		"/assets/%2e%2e/go.mod",
+	} {
 		require.Equal(t, http.StatusNotFound, get(t, target).StatusCode, target)
 	}
 	w := httptest.NewRecorder()
@@ -101,7 +104,7 @@ func TestHandler_RefusesWhatIsNotThere(t *testing.T) {
 	require.Equal(t, "GET, HEAD", w.Header().Get("Allow"))
 }
 
-func TestHandler_AnswersHeadWithoutBody(t *testing.T) {
+func TestHandler_HeadHasNoBody(t *testing.T) {
 	t.Parallel()
 	w := httptest.NewRecorder()
 	Handler().ServeHTTP(w, httptest.NewRequest(http.MethodHead, URL("app.css"), nil))
@@ -109,29 +112,28 @@ func TestHandler_AnswersHeadWithoutBody(t *testing.T) {
 	require.Zero(t, w.Body.Len())
 }
 
-func TestStylesheet_StaysSmallAndLoadsNothing(t *testing.T) {
+func TestStylesheet_SmallAndSelfContained(t *testing.T) {
 	t.Parallel()
-	require.Less(t, len(all["app.css"].plain), 20_000)
-	for _, name := range []string{"app.css", "admin.css", "people.css"} {
-		css := string(all[name].plain)
+	require.Less(t, len(byName["app.css"].plain), 20_000)
+	for _, name := range []string{"app.css", "admin.css", "forms.css"} {
+		css := string(byName[name].plain)
 		require.NotContains(t, css, "url(", name)
 		require.NotContains(t, css, "@import", name)
 		require.Equal(t, strings.Count(css, "{"), strings.Count(css, "}"), name)
 	}
 }
 
-// The pictures are shown from an img element, where nothing outside of them
-// loads and no script runs; they must not need either.
-func TestPictures_AreWellFormedAndAlone(t *testing.T) {
+// An SVG in an img element cannot run scripts or load external resources.
+func TestImages_WellFormedAndSelfContained(t *testing.T) {
 	t.Parallel()
 	products := 0
-	for name, f := range all {
+	for name, f := range byName {
 		if !strings.HasSuffix(name, ".svg") {
 			continue
 		}
 		if strings.HasPrefix(name, "products/") {
 			products++
-			require.Lessf(t, len(f.plain), 16_000, "%s is large", name)
+			require.Lessf(t, len(f.plain), 16_000, "%s is too large", name)
 		}
 		dec := xml.NewDecoder(strings.NewReader(string(f.plain)))
 		for {
@@ -143,7 +145,8 @@ func TestPictures_AreWellFormedAndAlone(t *testing.T) {
 			if start, ok := token.(xml.StartElement); ok {
 				require.NotEqual(t, "script", start.Name.Local, name)
 				for _, a := range start.Attr {
-					require.Falsef(t, a.Name.Local == "href" && !strings.HasPrefix(a.Value, "#"), "%s loads %s", name, a.Value)
+					require.Falsef(t, a.Name.Local == "href" && !strings.HasPrefix(a.Value, "#"),
+						"%s loads %s", name, a.Value)
 				}
 			}
 		}

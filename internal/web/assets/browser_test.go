@@ -23,8 +23,7 @@ import (
 	"shop/templates/storefront"
 )
 
-// stripeJS stands for the provider's script: one field that says what the
-// provider will answer, so that each answer can be had.
+// stripeJS is a Stripe.js stub. The card field's value selects the result.
 const stripeJS = `
 window.Stripe = (key) => ({
   elements: (options) => ({
@@ -32,32 +31,33 @@ window.Stripe = (key) => ({
     create: () => ({ mount: (at) => {
       document.querySelector(at).innerHTML = '<label>Card <input id="card-number"></label>';
     } }),
-    submit: async () => document.querySelector("#card-number").value ? {} : { error: { message: "Your card number is incomplete." } },
+    submit: async () => document.querySelector("#card-number").value
+      ? {} : { error: { message: "Your card number is incomplete." } },
   }),
   createConfirmationToken: async ({ elements, params }) => {
-    window.asked = (window.asked || 0) + 1;
+    window.tokenCount = (window.tokenCount || 0) + 1;
     const card = document.querySelector("#card-number").value;
     if (card === "refused") return { error: { message: "The card was refused." } };
     if (card === "broken") throw new Error("no network");
     await new Promise((done) => setTimeout(done, 50));
     const details = params.payment_method_data.billing_details;
-    return { confirmationToken: { id: ["ctoken", key, elements.options.amount, elements.options.currency, details.name, details.email, params.return_url, window.asked].join("|") } };
+    return { confirmationToken: { id: ["ctoken", key, elements.options.amount, elements.options.currency,
+      details.name, details.email, params.return_url, window.tokenCount].join("|") } };
   },
 });`
 
-// shop is a shop of two pages that records what is posted to it. A post stays
-// unanswered until release, as it may with a slow server.
-type shop struct {
+// storefrontServer serves the checkout and order pages. It records POSTs and blocks them until release is closed.
+type storefrontServer struct {
 	*httptest.Server
-	posts   chan url.Values
-	release chan struct{}
-	events  chan storefront.OrderView // what the order's event stream sends next
-	ended   chan struct{}             // one for each stream that the browser closed
+	posts        chan url.Values
+	release      chan struct{}
+	events       chan storefront.OrderView
+	disconnected chan struct{}
 }
 
-func startShop(t *testing.T) *shop {
-	s := &shop{posts: make(chan url.Values, 10), release: make(chan struct{}),
-		events: make(chan storefront.OrderView), ended: make(chan struct{}, 10)}
+func startStorefront(t *testing.T) *storefrontServer {
+	s := &storefrontServer{posts: make(chan url.Values, 10), release: make(chan struct{}),
+		events: make(chan storefront.OrderView), disconnected: make(chan struct{}, 10)}
 	mux := http.NewServeMux()
 	mux.Handle("GET /assets/", assets.Handler())
 	mux.HandleFunc("GET /stripe.js", func(w http.ResponseWriter, _ *http.Request) {
@@ -91,13 +91,13 @@ func startShop(t *testing.T) *shop {
 	return s
 }
 
-func (s *shop) stream(w http.ResponseWriter, r *http.Request) {
+func (s *storefrontServer) stream(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", "text/event-stream")
 	w.(http.Flusher).Flush()
 	for {
 		select {
 		case <-r.Context().Done():
-			s.ended <- struct{}{}
+			s.disconnected <- struct{}{}
 			return
 		case v := <-s.events:
 			var fragment bytes.Buffer
@@ -111,10 +111,10 @@ func (s *shop) stream(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// writePage serves a page under the policy of the shop: nothing inline runs.
-func writePage(w http.ResponseWriter, draw func(*bytes.Buffer) error) {
+// writePage renders a page with a CSP that blocks inline scripts, as in production.
+func writePage(w http.ResponseWriter, render func(*bytes.Buffer) error) {
 	var b bytes.Buffer
-	if err := draw(&b); err != nil {
+	if err := render(&b); err != nil {
 		http.Error(w, err.Error(), http.StatusInternalServerError)
 		return
 	}
@@ -138,7 +138,6 @@ func order(step storefront.OrderStep) storefront.OrderView {
 	return v
 }
 
-// TestMain ends the browser after the last test.
 func TestMain(m *testing.M) {
 	if err := browsertest.Alone(); err != nil {
 		panic(err)
@@ -148,7 +147,7 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-// open shows a page in a tab with a profile of its own.
+// open loads a page in an isolated browser context.
 func open(t *testing.T, target string) context.Context {
 	t.Helper()
 	ctx, cancel := chromedp.NewContext(browsertest.Start(t), chromedp.WithNewBrowserContext())
@@ -159,54 +158,52 @@ func open(t *testing.T, target string) context.Context {
 	return ctx
 }
 
-// until waits for a JavaScript expression to be true. It asks afresh each time,
-// because the page may change meanwhile, and gives each question a time of its
-// own: one that meets the page on its way to the next may never be answered.
-func until(t *testing.T, ctx context.Context, js string) {
+// waitFor polls until a JavaScript expression is true. Each attempt has its own timeout, because an evaluation can
+// hang during navigation.
+func waitFor(t *testing.T, ctx context.Context, js string) {
 	t.Helper()
-	var last error
+	var lastErr error
 	for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); {
-		asking, cancel := context.WithTimeout(ctx, 2*time.Second)
-		ok, err := chromedp.Run(asking, chromedp.Evaluate[bool]("Boolean("+js+")"))
+		attempt, cancel := context.WithTimeout(ctx, 2*time.Second)
+		ok, err := chromedp.Run(attempt, chromedp.Evaluate[bool]("Boolean("+js+")"))
 		cancel()
 		if err == nil && ok {
 			return
 		}
-		last = err
+		lastErr = err
 	}
-	require.Failf(t, "the page did not come to it", "waiting for %s; the last answer: %v", js, last)
+	require.Failf(t, "timed out", "waiting for %s; last error: %v", js, lastErr)
 }
 
-// send gives the order's event stream its next fragment.
-func (s *shop) send(t *testing.T, v storefront.OrderView) {
+func (s *storefrontServer) send(t *testing.T, v storefront.OrderView) {
 	t.Helper()
 	select {
 	case s.events <- v:
 	case <-time.After(time.Minute):
-		t.Fatal("no page listens to the order's events")
+		t.Fatal("timed out waiting for an event stream")
 	}
 }
 
-// posted waits for what the page sends.
-func (s *shop) posted(t *testing.T) url.Values {
+func (s *storefrontServer) posted(t *testing.T) url.Values {
 	t.Helper()
 	select {
 	case form := <-s.posts:
 		return form
 	case <-time.After(time.Minute):
-		t.Fatal("the page sent nothing")
+		t.Fatal("timed out waiting for a form submission")
 		return nil
 	}
 }
 
-func text(t *testing.T, ctx context.Context, js string) string {
+func eval(t *testing.T, ctx context.Context, js string) string {
 	t.Helper()
 	got, err := chromedp.Run(ctx, chromedp.Evaluate[string]("String("+js+")"))
 	require.NoError(t, err)
 	return got
 }
 
-func typeIn(t *testing.T, ctx context.Context, fields ...string) {
+// fill types into fields, given as selector and text pairs.
+func fill(t *testing.T, ctx context.Context, fields ...string) {
 	t.Helper()
 	for i := 0; i+1 < len(fields); i += 2 {
 		require.NoError(t, chromedp.Do(ctx, chromedp.SendKeys(fields[i], fields[i+1])))
@@ -215,86 +212,89 @@ func typeIn(t *testing.T, ctx context.Context, fields ...string) {
 
 const pay = `document.querySelector("#pay")`
 
-func TestCheckout_DoubleClickSendsTheTokenOnce(t *testing.T) {
+func TestCheckout_DoubleClickSubmitsOnce(t *testing.T) {
 	t.Parallel()
-	s := startShop(t)
+	s := startStorefront(t)
 	ctx := open(t, s.URL+"/checkout")
-	typeIn(t, ctx, "#name", "Ada 🍳", "#email", "ada@example.com", "#card-number", "good")
-	text(t, ctx, pay+".click(), "+pay+".click(), "+pay+`.form.requestSubmit()`)
-	until(t, ctx, pay+".disabled && "+pay+`.textContent === "Paying…"`)
+	fill(t, ctx, "#name", "Ada 🍳", "#email", "ada@example.com", "#card-number", "good")
+	// Read the button in the same evaluation, before navigation starts.
+	busy := eval(t, ctx, `((b) => {
+		b.click(), b.click(), b.form.requestSubmit();
+		return b.disabled && b.textContent === b.dataset.busyLabel;
+	})(`+pay+`)`)
+	require.Equal(t, "true", busy)
 
 	got := s.posted(t)
-	// The last part counts the tokens that were asked for.
+	// The last segment is the number of tokens created.
 	require.Equal(t, "ctoken|pk_test_1|28500|usd|Ada 🍳|ada@example.com|http://shop/orders|1",
 		got.Get("confirmation_token"))
 	require.Equal(t, "cht_1", got.Get("checkout_token"))
-	require.NotContains(t, got, "payment_method", "the choice for browsers without scripts stays out")
+	require.NotContains(t, got, "payment_method", "the noscript fallback must not be submitted")
 	close(s.release)
 	require.NoError(t, chromedp.Do(ctx, chromedp.WaitVisible("#done")))
-	require.Empty(t, s.posts, "nothing was sent a second time")
+	require.Empty(t, s.posts, "duplicate submission")
 }
 
-func TestCheckout_ComesBackUsableFromThePageAfter(t *testing.T) {
+func TestCheckout_ResetsAfterBackNavigation(t *testing.T) {
 	t.Parallel()
-	s := startShop(t)
+	s := startStorefront(t)
 	close(s.release)
 	ctx := open(t, s.URL+"/checkout")
-	typeIn(t, ctx, "#name", "Ada", "#email", "ada@example.com", "#card-number", "good")
+	fill(t, ctx, "#name", "Ada", "#email", "ada@example.com", "#card-number", "good")
 	require.NoError(t, chromedp.Do(ctx, chromedp.Click("#pay"), chromedp.WaitVisible("#done")))
-	text(t, ctx, "history.back()")
-	until(t, ctx, pay+" && !"+pay+`.disabled && document.querySelector("[name=confirmation_token]").value === ""`)
-	require.Equal(t, "Pay $285.00", text(t, ctx, pay+".textContent"))
+	eval(t, ctx, "history.back()")
+	waitFor(t, ctx, pay+" && !"+pay+`.disabled && document.querySelector("[name=confirmation_token]").value === ""`)
+	require.Equal(t, "Pay $285.00", eval(t, ctx, pay+".textContent"))
 }
 
-// The line is dead, or somebody has pressed Stop: the button comes back. The second press
-// carries the token of the same checkout, which is one order.
-func TestCheckout_CanBePressedAgainWhenNoAnswerComes(t *testing.T) {
+func TestCheckout_AllowsRetryAfterTimeout(t *testing.T) {
 	t.Parallel()
-	s := startShop(t)
+	s := startStorefront(t)
 	ctx := open(t, s.URL+"/checkout")
-	typeIn(t, ctx, "#name", "Ada", "#email", "ada@example.com", "#card-number", "good")
-	text(t, ctx, `window.setTimeout = ((wait) => (then, after) => wait(then, after / 20))(setTimeout)`) // so that nobody waits for ten seconds
-	// While it waits for the answer, the page can be asked nothing from outside.
-	text(t, ctx, `new MutationObserver((_, observer) => {
-		if (`+pay+`.disabled || !document.querySelector("#payment-error").textContent.includes("you pay once")) return;
+	fill(t, ctx, "#name", "Ada", "#email", "ada@example.com", "#card-number", "good")
+	// Speed up the ten-second timer.
+	eval(t, ctx, `window.setTimeout = ((wait) => (then, after) => wait(then, after / 20))(setTimeout)`)
+	// The test cannot evaluate scripts during navigation, so the page clicks the button itself.
+	eval(t, ctx, `new MutationObserver((_, observer) => {
+		if (`+pay+`.disabled || !document.querySelector("#payment-error").textContent.includes("charged once")) return;
 		observer.disconnect();
 		`+pay+`.click();
 	}).observe(document.body, { subtree: true, childList: true, attributes: true })`)
-	text(t, ctx, pay+".click()")
+	eval(t, ctx, pay+".click()")
 	for range 2 {
 		require.Equal(t, "cht_1", s.posted(t).Get("checkout_token"))
 	}
 	close(s.release)
 }
 
-func TestCheckout_SaysWhatIsWrongAndLetsTryAgain(t *testing.T) {
+func TestCheckout_ShowsCardErrors(t *testing.T) {
 	t.Parallel()
-	s := startShop(t)
+	s := startStorefront(t)
 	ctx := open(t, s.URL+"/checkout")
-	typeIn(t, ctx, "#name", "Ada", "#email", "ada@example.com")
+	fill(t, ctx, "#name", "Ada", "#email", "ada@example.com")
 	for typed, want := range map[string]string{
 		"": "Your card number is incomplete.", "refused": "The card was refused.", "broken": "Nothing has been charged",
 	} {
-		text(t, ctx, `document.querySelector("#card-number").value = "`+typed+`", `+pay+".click()")
-		until(t, ctx, `document.querySelector("#payment-error[role=alert]").textContent.includes("`+want+`")`)
-		require.Equal(t, "Pay $285.00 false", text(t, ctx, pay+`.textContent + " " + `+pay+".disabled"))
+		eval(t, ctx, `document.querySelector("#card-number").value = "`+typed+`", `+pay+".click()")
+		waitFor(t, ctx, `document.querySelector("#payment-error[role=alert]").textContent.includes("`+want+`")`)
+		require.Equal(t, "Pay $285.00 false", eval(t, ctx, pay+`.textContent + " " + `+pay+".disabled"))
 	}
 	require.Empty(t, s.posts)
 }
 
-func TestOrder_FollowsTheStreamAndKeepsWhatIsTyped(t *testing.T) {
+func TestOrder_UpdatesPreserveInput(t *testing.T) {
 	t.Parallel()
-	s := startShop(t)
+	s := startStorefront(t)
 	ctx := open(t, s.URL+"/order")
 	s.send(t, order(storefront.StepCharging))
-	until(t, ctx, `document.querySelector("#order-announce").textContent === "Charging your card"`)
+	waitFor(t, ctx, `document.querySelector("#order-announce").textContent === "Processing payment"`)
 	s.send(t, order(storefront.StepDeclined))
-	typeIn(t, ctx, "#card-number", "good")
-	s.send(t, order(storefront.StepDeclined)) // the same again must not clear the form
+	fill(t, ctx, "#card-number", "good")
 	s.send(t, order(storefront.StepDeclined))
-	require.Equal(t, "good", text(t, ctx, `document.querySelector("#card-number").value`))
+	s.send(t, order(storefront.StepDeclined))
+	require.Equal(t, "good", eval(t, ctx, `document.querySelector("#card-number").value`))
 	require.Equal(t, "0",
-		text(t, ctx, `document.querySelectorAll("#order-status noscript, [name=payment_method]").length`))
+		eval(t, ctx, `document.querySelectorAll("#order-status noscript, [name=payment_method]").length`))
 
 	require.NoError(t, chromedp.Do(ctx, chromedp.Click("#pay")))
 	got := s.posted(t)
@@ -304,17 +304,17 @@ func TestOrder_FollowsTheStreamAndKeepsWhatIsTyped(t *testing.T) {
 	close(s.release)
 }
 
-func TestOrder_StopsListeningWhenDone(t *testing.T) {
+func TestOrder_ClosesStreamWhenDone(t *testing.T) {
 	t.Parallel()
-	s := startShop(t)
+	s := startStorefront(t)
 	ctx := open(t, s.URL+"/order")
 	v := order(storefront.StepReceiptSent)
 	v.Final = true
 	s.send(t, v)
-	until(t, ctx, `document.querySelectorAll(".stop-done").length === 4`)
+	waitFor(t, ctx, `document.querySelectorAll(".stage-done").length === 4`)
 	select {
-	case <-s.ended:
+	case <-s.disconnected:
 	case <-time.After(time.Minute):
-		t.Fatal("the page still listens after it was done")
+		t.Fatal("the event stream is still open")
 	}
 }

@@ -1,110 +1,105 @@
-// The card form. Stripe.js, or its local stand-in, mounts the fields; this
-// script turns them into a confirmation token and sends the form once.
+// Mounts Stripe's Payment Element and submits the checkout form with a ConfirmationToken.
 (() => {
   "use strict";
 
-  const token = (name) => getComputedStyle(document.documentElement).getPropertyValue(name).trim();
+  const cssVariable = (name) => getComputedStyle(document.documentElement).getPropertyValue(name).trim();
 
-  // appearance hands our tokens to the fields, which live in a frame of
-  // another origin and cannot inherit them.
+  // The Payment Element is in a cross-origin iframe, so it cannot inherit our CSS variables.
   function appearance() {
     return {
       theme: matchMedia("(prefers-color-scheme: dark)").matches ? "night" : "stripe",
       variables: {
-        colorPrimary: token("--accent"),
-        colorBackground: token("--raised"),
-        colorText: token("--ink"),
-        colorDanger: token("--danger"),
-        borderRadius: token("--radius"),
+        colorPrimary: cssVariable("--accent"),
+        colorBackground: cssVariable("--raised"),
+        colorText: cssVariable("--ink"),
+        colorDanger: cssVariable("--danger"),
+        borderRadius: cssVariable("--radius"),
         fontFamily: "Helvetica Neue, Helvetica, Arial, sans-serif",
       },
     };
   }
 
-  function start(form) {
-    if (form.dataset.ready) return;
-    form.dataset.ready = "yes";
-    const box = form.querySelector("#payment");
-    const pay = form.querySelector("[data-pay]");
-    const region = form.querySelector("[data-pay-error]");
-    const field = form.elements.namedItem("confirmation_token");
-    const label = pay.textContent;
-    let stripe = null;
-    let elements = null;
-    let sent = false;
-    let patience = 0;
+  function mount(form) {
+    if (form.dataset.mounted) return;
+    form.dataset.mounted = "yes";
+    const container = form.querySelector("#payment");
+    const payButton = form.querySelector("[data-pay]");
+    const errorRegion = form.querySelector("[data-pay-error]");
+    const tokenField = form.elements.namedItem("confirmation_token");
+    const label = payButton.textContent;
+    let submitting = false;
+    let retryTimer = 0;
 
-    const tell = (message) => {
-      region.replaceChildren();
+    const showError = (message) => {
+      errorRegion.replaceChildren();
       if (!message) return;
       const line = document.createElement("p");
       line.className = "field-error";
       line.textContent = message;
-      region.append(line);
+      errorRegion.append(line);
     };
-    const busy = (on) => {
-      pay.disabled = on;
-      pay.textContent = on ? pay.dataset.busyLabel : label;
+    const setBusy = (on) => {
+      payButton.disabled = on;
+      payButton.textContent = on ? payButton.dataset.busyLabel : label;
       form.setAttribute("aria-busy", String(on));
     };
-    const ready = () => {
-      clearTimeout(patience);
-      sent = false;
-      field.value = "";
-      busy(false);
+    const reset = () => {
+      clearTimeout(retryTimer);
+      submitting = false;
+      tokenField.value = "";
+      setBusy(false);
     };
 
     if (typeof window.Stripe !== "function") {
-      pay.disabled = true;
-      tell("The card form could not be loaded. Check the connection and load this page again; nothing has been charged.");
+      payButton.disabled = true;
+      showError("The card form failed to load. Check your connection and reload the page. Nothing has been charged.");
       return;
     }
-    stripe = window.Stripe(box.dataset.publishableKey);
-    elements = stripe.elements({
+    const stripe = window.Stripe(container.dataset.publishableKey);
+    const elements = stripe.elements({
       mode: "payment",
-      amount: Number(box.dataset.amount),
-      currency: box.dataset.currency,
+      amount: Number(container.dataset.amount),
+      currency: container.dataset.currency,
       paymentMethodTypes: ["card"],
       appearance: appearance(),
     });
     elements.create("payment", { fields: { billingDetails: { name: "never", email: "never" } } }).mount("#payment");
-    ready();
+    reset();
 
-    // A page that comes back out of the browser's memory would otherwise keep
-    // its busy button and a token that was used already.
+    // A page restored from the back/forward cache still has a disabled button and a used token.
     addEventListener("pageshow", (event) => {
-      if (event.persisted) ready();
+      if (event.persisted) reset();
     });
 
-    const value = (name) => form.elements.namedItem(name)?.value || box.dataset[name] || undefined;
+    const value = (name) => form.elements.namedItem(name)?.value || container.dataset[name] || undefined;
 
     form.addEventListener("submit", async (event) => {
       event.preventDefault();
-      if (sent) return;
-      sent = true;
-      busy(true);
-      tell("");
+      if (submitting) return;
+      submitting = true;
+      setBusy(true);
+      showError("");
       const fail = (error) => {
-        ready();
-        tell(error?.message || "The card could not be read. Nothing has been charged; please try again.");
+        reset();
+        showError(error?.message || "We could not process your card. Nothing has been charged. Please try again.");
       };
       try {
-        const checked = await elements.submit();
-        if (checked?.error) return fail(checked.error);
+        const validation = await elements.submit();
+        if (validation?.error) return fail(validation.error);
         const { error, confirmationToken } = await stripe.createConfirmationToken({
           elements,
           params: {
             payment_method_data: { billing_details: { name: value("name"), email: value("email") } },
-            return_url: box.dataset.returnUrl,
+            return_url: container.dataset.returnUrl,
           },
         });
         if (error) return fail(error);
-        field.value = confirmationToken.id;
+        tokenField.value = confirmationToken.id;
         form.submit();
-        // The line may be dead, or the browser told to stop. A repeat meets the same order.
-        patience = setTimeout(() => {
-          ready();
-          tell("No answer yet. You can press again: you pay once.");
+        // Allow a retry if navigation stalls or is canceled. The server deduplicates it.
+        retryTimer = setTimeout(() => {
+          reset();
+          showError("No response yet. You can safely try again. You will only be charged once.");
         }, 10000);
       } catch (error) {
         console.error(error);
@@ -113,9 +108,9 @@
     });
   }
 
-  const startAll = () => document.querySelectorAll("form[data-card-form]").forEach(start);
+  const mountAll = () => document.querySelectorAll("form[data-card-form]").forEach(mount);
 
   document.querySelector("[data-focus]")?.focus();
-  document.addEventListener("order:changed", startAll);
-  startAll();
+  document.addEventListener("order:changed", mountAll);
+  mountAll();
 })();

@@ -1,26 +1,25 @@
-// The crash lab's moving part asks for itself again while somebody looks. The
-// page is complete without it.
+// Polls the crash lab's status while the page is visible.
 (() => {
   "use strict";
 
-  const box = document.getElementById("crash-live");
-  if (!box) return;
+  const container = document.getElementById("crash-live");
+  if (!container) return;
 
-  async function look() {
-    if (document.hidden || box.contains(document.activeElement)) return;
+  async function refresh() {
+    if (document.hidden || container.contains(document.activeElement)) return;
     try {
-      const answer = await fetch("/lab/break/live", { headers: { Accept: "text/html" } });
-      if (!answer.ok) return;
-      const html = await answer.text();
-      if (html === box.dataset.seen) return;
-      box.dataset.seen = html;
+      const response = await fetch("/lab/break/live", { headers: { Accept: "text/html" } });
+      if (!response.ok) return;
+      const html = await response.text();
+      if (html === container.dataset.rendered) return;
+      container.dataset.rendered = html;
       const next = document.createElement("template");
       next.innerHTML = html;
-      box.replaceChildren(next.content);
+      container.replaceChildren(next.content);
     } catch {
-      // The server may have been killed just now; the next look finds it again.
+      // The server may have just been killed. The next poll retries.
     }
   }
 
-  setInterval(look, 1500);
+  setInterval(refresh, 1500);
 })();

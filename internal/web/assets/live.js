@@ -1,164 +1,163 @@
-// Pages of the dashboard that stay true: when the shop says that something has
-// changed, the page asks for itself again and takes over the parts that can
-// change. Every page is complete without it.
+// Live updates for the dashboard. On a server-sent event, refetches the page and replaces its data-live regions.
 (() => {
   "use strict";
 
   const main = document.querySelector("main[data-events]");
   if (!main || !main.dataset.events) return;
-  // Of a form only the navigation changes, which counts what waits for a second
-  // person. Nothing else is told to a page that is about nothing.
-  const still = !main.querySelector("[data-live]");
-  const events = still ? "/admin/events?about=nothing" : main.dataset.events;
+  // Pages without live content still update the pending approval count in the navigation.
+  const navOnly = !main.querySelector("[data-live]");
+  const events = navOnly ? "/admin/events?about=nothing" : main.dataset.events;
 
-  // rest is the least time between two looks, in milliseconds: longer where an
-  // answer takes long, so that a shop which is busy is asked less.
-  let rest = 2000;
-  let stream = null, asked = Date.now(), waiting = null, looking = false, again = false, over = false;
+  let minInterval = 2000; // milliseconds between refreshes; grows when the server is slow
+  let stream = null, lastAttempt = Date.now(), refreshTimer = null;
+  let inFlight = false, needsRefresh = false, stopped = false;
 
-  const path = (element) => {
-    // A way to find the same element in the new part: by id, or by its link.
+  // Returns a selector for restoring focus after the element is replaced.
+  const selectorFor = (element) => {
     if (element.id) return `#${CSS.escape(element.id)}`;
     if (element.matches("a[href]")) return `a[href="${CSS.escape(element.getAttribute("href"))}"]`;
-    if (element.matches("summary") && element.parentElement.id) return `#${CSS.escape(element.parentElement.id)} > summary`;
+    if (element.matches("summary") && element.parentElement.id) {
+      return `#${CSS.escape(element.parentElement.id)} > summary`;
+    }
     return "";
   };
 
-  // What was sent and came back with a mistake was written too.
-  const written = (part) =>
-    part.querySelector("[aria-invalid], [data-kept]") ||
-    [...part.querySelectorAll("input, textarea")].some((f) => f.value !== f.defaultValue || f.checked !== f.defaultChecked) ||
-    [...part.querySelectorAll("option")].some((o) => o.defaultSelected && !o.selected);
+  // Includes input that the server rendered back with a validation error.
+  const hasUserInput = (region) =>
+    region.querySelector("[aria-invalid], [data-dirty]") ||
+    [...region.querySelectorAll("input, textarea")]
+      .some((f) => f.value !== f.defaultValue || f.checked !== f.defaultChecked) ||
+    [...region.querySelectorAll("option")].some((o) => o.defaultSelected && !o.selected);
 
-  const take = (fresh) => {
+  const updateRegions = (fresh) => {
     for (const old of document.querySelectorAll("[data-live]")) {
-      const part = fresh.querySelector(`[data-live="${CSS.escape(old.dataset.live)}"]`);
-      if (!part || part.innerHTML === old.dataset.seen) continue;
-      // Do not take away what somebody writes into, has written, or points at.
+      const region = fresh.querySelector(`[data-live="${CSS.escape(old.dataset.live)}"]`);
+      if (!region || region.innerHTML === old.dataset.rendered) continue;
       if (old.contains(document.activeElement) && document.activeElement.matches("input, select, textarea")) continue;
-      if (written(old)) continue;
-      old.dataset.seen = part.innerHTML;
+      if (hasUserInput(old)) continue;
+      old.dataset.rendered = region.innerHTML;
+
+      // Preserve expanded sections, focus and scroll positions.
       const open = [...old.querySelectorAll("details")].map((d) => d.open);
-      const focus = old.contains(document.activeElement) ? path(document.activeElement) : "";
+      const focus = old.contains(document.activeElement) ? selectorFor(document.activeElement) : "";
       const scrolled = [...old.querySelectorAll(".table-box, pre")].map((e) => [e.scrollLeft, e.scrollTop]);
-      old.replaceChildren(...document.importNode(part, true).childNodes);
+      old.replaceChildren(...document.importNode(region, true).childNodes);
       const details = old.querySelectorAll("details");
       if (details.length === open.length) details.forEach((d, i) => (d.open = open[i]));
-      old.querySelectorAll(".table-box, pre").forEach((e, i) => scrolled[i] && ([e.scrollLeft, e.scrollTop] = scrolled[i]));
+      old.querySelectorAll(".table-box, pre").forEach((e, i) => {
+        if (scrolled[i]) [e.scrollLeft, e.scrollTop] = scrolled[i];
+      });
       if (focus) old.querySelector(focus)?.focus({ preventScroll: true });
       document.dispatchEvent(new CustomEvent("refreshed", { detail: old }));
     }
   };
 
-  // Nothing moves under a finger that is down, or under text that is being copied.
-  let down = false;
-  document.addEventListener("pointerdown", () => (down = true));
-  for (const name of ["pointerup", "pointercancel"]) document.addEventListener(name, () => (down = false));
-  const busy = () => down || !getSelection().isCollapsed;
+  // Defer updates during a click or text selection.
+  let pointerDown = false;
+  document.addEventListener("pointerdown", () => (pointerDown = true));
+  for (const name of ["pointerup", "pointercancel"]) document.addEventListener(name, () => (pointerDown = false));
+  const interacting = () => pointerDown || !getSelection().isCollapsed;
 
-  // Whoever reads a page takes it for true. When it has been behind for as long as
-  // data-patience says, in seconds, it tells since when. A page that nobody sees
-  // falls behind too.
-  let good = asked, behind = document.hidden ? asked : 0, notice = null;
-  const missed = () => {
-    again = true;
-    behind ||= asked;
-    if (notice || down || Date.now() - behind < 1000 * main.dataset.patience) return;
-    notice = document.querySelector("#behind").content.firstElementChild.cloneNode(true);
+  // Show a notice once the page has been stale for data-stale-after seconds.
+  let lastSuccess = lastAttempt, staleSince = document.hidden ? lastAttempt : 0, notice = null;
+  const markStale = () => {
+    needsRefresh = true;
+    staleSince ||= lastAttempt;
+    if (notice || pointerDown || Date.now() - staleSince < 1000 * main.dataset.staleAfter) return;
+    notice = document.querySelector("#stale-notice").content.firstElementChild.cloneNode(true);
     const since = notice.querySelector("time");
-    since.dateTime = new Date(good).toISOString();
+    since.dateTime = new Date(lastSuccess).toISOString();
     since.textContent = `${since.dateTime.slice(11, 19)} UTC`;
     main.prepend(notice);
     document.dispatchEvent(new CustomEvent("refreshed", { detail: notice }));
   };
-  const caughtUp = () => {
-    good = asked;
-    behind = 0;
+  const markFresh = () => {
+    lastSuccess = lastAttempt;
+    staleSince = 0;
     notice?.remove();
     notice = null;
   };
 
-  const look = async () => {
-    waiting = null;
-    if (document.hidden) return; // it looks when it is seen again
-    if (busy()) {
-      asked = Date.now();
-      missed();
-      soon();
+  const refresh = async () => {
+    refreshTimer = null;
+    if (document.hidden) return;
+    if (interacting()) {
+      lastAttempt = Date.now();
+      markStale();
+      scheduleRefresh();
       return;
     }
-    if (looking) {
-      again = true;
+    if (inFlight) {
+      needsRefresh = true;
       return;
     }
-    looking = true;
-    again = false;
-    asked = Date.now();
+    inFlight = true;
+    needsRefresh = false;
+    lastAttempt = Date.now();
     try {
-      const answer = await fetch(location.href, {
-        // The mark keeps a page that nobody looks at from keeping its session alive.
+      const response = await fetch(location.href, {
+        // Background requests do not extend the session.
         headers: { Accept: "text/html", "X-Background": "live" },
-        signal: AbortSignal.timeout(30000), // a network can go without a word
+        signal: AbortSignal.timeout(30000),
       });
-      if (answer.ok && busy()) missed(); // it has become so meanwhile
-      else if (answer.ok) {
-        take(new DOMParser().parseFromString(await answer.text(), "text/html"));
-        caughtUp();
-      } else if (answer.status === 401) signedOut();
-      else if (answer.status >= 500) missed();
-      else end(); // there is no such page any more; it stays as it was
+      if (response.ok && interacting()) markStale();
+      else if (response.ok) {
+        updateRegions(new DOMParser().parseFromString(await response.text(), "text/html"));
+        markFresh();
+      } else if (response.status === 401) signedOut();
+      else if (response.status >= 500) markStale();
+      else stop(); // the page no longer exists
     } catch {
-      missed(); // the shop is away for a moment
+      markStale();
     }
-    looking = false;
-    rest = Math.min(Math.max(2000, 10 * (Date.now() - asked)), 10000);
-    if (again) soon();
+    inFlight = false;
+    minInterval = Math.min(Math.max(2000, 10 * (Date.now() - lastAttempt)), 10000);
+    if (needsRefresh) scheduleRefresh();
   };
-  const soon = () => {
-    if (!over) waiting ??= setTimeout(look, Math.max(0, asked + rest - Date.now()));
+  const scheduleRefresh = () => {
+    if (!stopped) refreshTimer ??= setTimeout(refresh, Math.max(0, lastAttempt + minInterval - Date.now()));
   };
 
-  // What follows a change comes a little later and may be told to other pages only:
-  // its webhook, the letter, the minute as the charts count it. So look once more.
-  let later = null;
+  // Refresh again later to pick up side effects, such as webhooks and emails, that may not notify this page.
+  let followUpTimer = null;
   const changed = () => {
-    soon();
-    clearTimeout(later);
-    later = setTimeout(soon, 10000);
+    scheduleRefresh();
+    clearTimeout(followUpTimer);
+    followUpTimer = setTimeout(scheduleRefresh, 10000);
   };
-  const listen = () => {
+  const connect = () => {
     stream = new EventSource(events);
     stream.addEventListener("changed", changed);
-    // Something may have happened before anybody listened.
-    if (!still) stream.addEventListener("open", changed);
-    // The shop may be away. A stream that is refused is not opened again, which
-    // matters to every page. The next look tells why.
-    stream.addEventListener("error", (event) => (!still || event.target.readyState === EventSource.CLOSED) && soon());
+    // Catch up on changes made before the stream opened.
+    if (!navOnly) stream.addEventListener("open", changed);
+    // A refresh reveals whether the server is down or the session has expired.
+    stream.addEventListener("error", (event) => {
+      if (!navOnly || event.target.readyState === EventSource.CLOSED) scheduleRefresh();
+    });
   };
-  const wake = () => {
-    if (over || document.hidden) return;
-    if (!stream || stream.readyState === EventSource.CLOSED) listen();
-    soon();
+  const resume = () => {
+    if (stopped || document.hidden) return;
+    if (!stream || stream.readyState === EventSource.CLOSED) connect();
+    scheduleRefresh();
   };
-  if (!document.hidden) listen();
-  // A page that nobody sees is told nothing. Where a browser opens six connections
-  // to a shop at most, the tabs behind would keep the one in front from loading.
+  if (!document.hidden) connect();
+
+  // Disconnect hidden tabs, because browsers allow only six HTTP/1.1 connections per host.
   document.addEventListener("visibilitychange", () => {
-    if (!document.hidden) return wake();
+    if (!document.hidden) return resume();
     stream?.close();
-    behind ||= Date.now();
+    staleSince ||= Date.now();
   });
-  // What happens is told. This is for what comes with time alone, as charts move
-  // on, and for a stream that a proxy has refused for a moment.
-  const clock = still ? null : setInterval(wake, 60000);
-  const end = () => {
-    over = true;
-    clearTimeout(waiting);
+  // Advance time-based content, such as charts, and reopen a closed stream.
+  const pollTimer = navOnly ? null : setInterval(resume, 60000);
+  const stop = () => {
+    stopped = true;
+    clearTimeout(refreshTimer);
     stream?.close();
-    clearInterval(clock);
+    clearInterval(pollTimer);
   };
   const signedOut = () => {
-    end();
+    stop();
     notice?.remove();
     main.prepend(document.querySelector("#signed-out").content.cloneNode(true));
   };

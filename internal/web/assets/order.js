@@ -1,41 +1,38 @@
-// Keeps the order's page true: the server sends the status fragment again at
-// each step, and "done" after the last.
+// Updates the order page from server-sent events: "status" carries an HTML fragment, and "done" ends the stream.
 (() => {
   "use strict";
 
-  const box = document.getElementById("order-status");
-  const voice = document.getElementById("order-announce");
-  if (!box?.dataset.events || typeof EventSource !== "function") return;
+  const container = document.getElementById("order-status");
+  const liveRegion = document.getElementById("order-announce");
+  if (!container?.dataset.events || typeof EventSource !== "function") return;
   let source = null;
   let done = false;
 
-  function show(html) {
+  function render(html) {
     const next = document.createElement("template");
     next.innerHTML = html;
-    // Within a template noscript is parsed as elements; its choice of test
-    // cards would be sent along with the card that was typed.
+    // A template parses noscript content as elements, so the fallback's fields would be submitted too.
     next.content.querySelectorAll("noscript").forEach((element) => element.remove());
-    const now = box.querySelector("[data-state]")?.dataset.state;
-    const then = next.content.querySelector("[data-state]")?.dataset.state;
-    // A form in which someone may be typing stays until the step changes.
-    if (now === then && box.querySelector("form")) return;
-    const before = box.querySelector("[data-announce]")?.textContent;
-    box.replaceChildren(next.content);
-    const after = box.querySelector("[data-announce]")?.textContent;
-    if (voice && after && after !== before) voice.textContent = after;
+    const currentState = container.querySelector("[data-state]")?.dataset.state;
+    const nextState = next.content.querySelector("[data-state]")?.dataset.state;
+    // Preserve form input until the state changes.
+    if (currentState === nextState && container.querySelector("form")) return;
+    const before = container.querySelector("[data-announce]")?.textContent;
+    container.replaceChildren(next.content);
+    const after = container.querySelector("[data-announce]")?.textContent;
+    if (liveRegion && after && after !== before) liveRegion.textContent = after;
     document.dispatchEvent(new Event("order:changed"));
   }
 
   function open() {
     if (done || source) return;
-    source = new EventSource(box.dataset.events);
-    source.addEventListener("status", (event) => show(event.data));
+    source = new EventSource(container.dataset.events);
+    source.addEventListener("status", (event) => render(event.data));
     source.addEventListener("done", () => {
       done = true;
       close();
     });
-    // The browser reconnects by itself after a lost connection, but gives up
-    // after an error answer, for instance while the server restarts.
+    // EventSource reconnects after a network error, but not after an HTTP error.
     source.addEventListener("error", () => {
       if (source?.readyState !== EventSource.CLOSED) return;
       close();
@@ -48,7 +45,7 @@
     source = null;
   }
 
-  // An open stream keeps a page out of the browser's memory.
+  // An open stream makes the page ineligible for the back/forward cache.
   addEventListener("pagehide", close);
   addEventListener("pageshow", open);
   open();
