@@ -31,7 +31,7 @@ func TestAdmin_ShowsNothingToStrangers(t *testing.T) {
 	for _, path := range []string{"/admin", "/admin/operations", "/admin/operations/" + key, "/admin/operations?kind=charge"} {
 		a := s.get(path)
 		require.Equal(t, http.StatusUnauthorized, a.Status, path)
-		require.Contains(t, a.text("main"), "one-time link", path)
+		require.Contains(t, a.text("main"), "one-time dashboard link", path)
 		a.Page.Find("input[name=next]").Remove() // the address that they asked for themselves
 		rest, err := a.Page.Html()
 		require.NoError(t, err)
@@ -65,7 +65,7 @@ func TestAdmin_TheLinkSignsInOnceAndTheDashboardTellsTheStory(t *testing.T) {
 	stranger := newTab(t)
 	stranger.expect("status of 401")
 	stranger.open(d.AdminLoginURL)
-	require.Contains(t, stranger.eval(`document.querySelector("main").innerText`), "This link was used already")
+	require.Contains(t, stranger.eval(`document.querySelector("main").innerText`), "Link already used")
 	require.Equal(t, "0", stranger.eval(`document.querySelectorAll("table").length`))
 	b.open(d.AdminLoginURL)
 	b.arrive("/admin")

@@ -263,7 +263,7 @@ func TestLooks_EveryStory(t *testing.T) {
 	var links []string
 	for _, a := range list.Page.Find(`a[href^="/dev/stories/"]`).EachIter() {
 		link, _ := a.Attr("href")
-		if !strings.Contains(link, "-mail-") { // a letter, with the inline styles that mail programs need; the inbox shows it under its own policy
+		if !strings.Contains(link, "/email-") { // a letter, with the inline styles that mail programs need; the inbox shows it under its own policy
 			links = append(links, link)
 		}
 	}

@@ -12,7 +12,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/a-h/templ"
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
@@ -111,15 +110,17 @@ func (s *Service) Preview(ctx context.Context, key operations.Key) (m mail.Messa
 
 // render uses only immutable data, so every attempt produces the same content.
 func (s *Service) render(ctx context.Context, p params, o orders.Order) (mail.Message, error) {
-	subject, text, body := s.template(p, o)
+	content := s.template(p, o)
 	var html strings.Builder
-	if err := body.Render(ctx, &html); err != nil {
+	if err := content.HTML().Render(ctx, &html); err != nil {
 		return mail.Message{}, fmt.Errorf("rendering the %s email for order %d: %w", p.Type, o.ID, err)
 	}
-	return mail.Message{To: o.Email, ToName: o.Name, Subject: subject, Text: text, HTML: html.String()}, nil
+	return mail.Message{
+		To: o.Email, ToName: o.Name, Subject: content.Subject, Text: content.Text(), HTML: html.String(),
+	}, nil
 }
 
-func (s *Service) template(p params, o orders.Order) (subject, text string, html templ.Component) {
+func (s *Service) template(p params, o orders.Order) views.Message {
 	base := views.Order{
 		Number: fmt.Sprint(o.ID), PublicID: o.PublicID, Name: o.Name,
 		OrderURL: s.config.ShopURL + "/orders/" + o.PublicID, Demo: s.config.Demo,
@@ -136,25 +137,25 @@ func (s *Service) template(p params, o orders.Order) (subject, text string, html
 		v := views.ChargeView{
 			Order: base, ChargedAt: p.At, Tip: p.Purpose == "tip", Total: o.Total, Amount: amount(p.Amount),
 		}
-		return views.ChargeSubject(v), views.ChargeText(v), views.ChargeHTML(v)
+		return views.Charge(v)
 	case typeRefund:
 		v := views.RefundView{
 			Order: base, RefundedAt: p.At,
-			Paid: amount(cmp.Or(p.Paid, o.Total.Amount)), Amount: amount(p.Amount), Kept: amount(p.Net),
+			Paid: amount(cmp.Or(p.Paid, o.Total.Amount)), Amount: amount(p.Amount), Net: amount(p.Net),
 		}
-		return views.RefundSubject(v), views.RefundText(v), views.RefundHTML(v)
+		return views.Refund(v)
 	case typeRefundFailed:
 		v := views.RefundFailedView{Order: base, FailedAt: p.At, Amount: amount(p.Amount)}
-		return views.RefundFailedSubject(v), views.RefundFailedText(v), views.RefundFailedHTML(v)
+		return views.RefundFailed(v)
 	case typeReminder:
 		v := views.ReminderView{Order: base, Lines: lines, Total: o.Total, Until: p.At.In(s.config.Zone)}
-		return views.ReminderSubject(v), views.ReminderText(v), views.ReminderHTML(v)
+		return views.Reminder(v)
 	}
 	v := views.ReceiptView{
-		Order: base, Lines: lines, Total: o.Total, Taken: amount(cmp.Or(p.Amount, o.Total.Amount)),
+		Order: base, Lines: lines, Total: o.Total, Captured: amount(cmp.Or(p.Amount, o.Total.Amount)),
 	}
 	if o.PaidAt != nil {
 		v.PaidAt = *o.PaidAt
 	}
-	return views.ReceiptSubject(v), views.ReceiptText(v), views.ReceiptHTML(v)
+	return views.Receipt(v)
 }

@@ -42,7 +42,8 @@ func TestSend_RendersAndRecordsEachType(t *testing.T) {
 	f.plan(receipts.RefundSpec(payload(`"refund_id":"rfd_1","amount":500,"paid":3600,"net":1500`)))
 	refund, err := receipts.ReceiptKey(f.order.PublicID, "rfd_1")
 	require.NoError(t, err)
-	check(refund, "refund", "rfd_1", "$36.00", "Refunded before -$16.00", "This refund -$5.00", "Remains paid $15.00")
+	check(refund, "refund", "rfd_1",
+		"$36.00", "Previous refunds -$16.00", "This refund -$5.00", "Adjusted total $15.00")
 
 	reversed := payload(`"refund_id":"rfd_1","amount":500,"reversed_at":"2026-01-02T00:00:00Z"`)
 	spec, ok, err := receipts.FailureSpec(reversed)

@@ -21,7 +21,7 @@ func TestDashboardLists_ExportEveryTable(t *testing.T) {
 	for _, list := range dashboardLists {
 		doc := d.open("/admin/" + list)
 		require.Equal(t, "page", doc.Find(`nav.side a[href="/admin/`+list+`"]`).AttrOr("aria-current", ""), list)
-		require.Contains(t, doc.Find(`nav.side [data-live="waiting"]`).Text(), "2 waiting", list)
+		require.Contains(t, doc.Find(`nav.side [data-live="waiting"]`).Text(), "2 pending", list)
 
 		for _, section := range doc.Find("section.list:has(tbody tr)").EachIter() {
 			link := section.Find("a[download]")
@@ -223,5 +223,5 @@ func TestDashboardLists_MarkRefundedOrders(t *testing.T) {
 	d.addRefund("rfd_2", "re_2", 3000)
 	require.Equal(t, []string{"refunded"}, d.column("orders", "note"))
 	require.Contains(t, d.open("/admin/orders/1001").Find(".admin-head").Text(), "refunded")
-	require.Equal(t, "You have your money back", d.open("/orders/"+d.order.PublicID).Find("#status-heading").Text())
+	require.Equal(t, "Order refunded", d.open("/orders/"+d.order.PublicID).Find("#status-heading").Text())
 }

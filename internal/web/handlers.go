@@ -58,13 +58,13 @@ const emailCSP = "default-src 'none'; style-src 'unsafe-inline'; base-uri 'none'
 
 // registerStories serves every page in every state, with sample data.
 func registerStories(r gin.IRouter, k *httpx.Kit, config Config) {
-	const prefix = "/dev/stories/"
+	all := stories.All(config.StripeJS, config.PublishableKey)
 	r.GET("/dev/stories", k.Page(func(c *gin.Context) error {
-		return httpx.Render(c, http.StatusOK, stories.IndexPage(stories.StoryLinks(prefix)))
+		return httpx.Render(c, http.StatusOK, stories.IndexPage(all))
 	}))
-	for _, story := range stories.AllWith(config.StripeJS, config.PublishableKey) {
-		r.GET(prefix+story.Slug(), k.Page(func(c *gin.Context) error {
-			if story.Mail() {
+	for _, story := range all {
+		r.GET(story.Path(), k.Page(func(c *gin.Context) error {
+			if story.IsEmail() {
 				c.Header("Content-Security-Policy", emailCSP)
 				c.Writer.Header().Del("Cross-Origin-Opener-Policy") // incompatible with a sandboxed frame
 			}

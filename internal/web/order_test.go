@@ -51,9 +51,9 @@ func TestOrderPage_OffersPaymentOnlyAfterDefiniteFailure(t *testing.T) {
 
 	v.decline("The reason.")
 	for outcome, heading := range map[string]string{
-		"declined": "The card was declined",
-		"canceled": "The payment did not go through",
-		"failed":   "The payment did not go through",
+		"declined": "Card declined",
+		"canceled": "Payment failed",
+		"failed":   "Payment failed",
 	} {
 		v.exec(`UPDATE operations SET outcome = $1 WHERE op_key = $2`, outcome, key)
 		doc := v.open(order)
@@ -90,19 +90,19 @@ func TestOrderPage_ManualCapture(t *testing.T) {
 	t.Parallel()
 	v := newSite(t, func(c *web.Config) { c.Capture = payments.CaptureManual }).visitor()
 	form := v.checkoutForm()
-	require.Equal(t, "Order for $36.00", v.open("/checkout").Find("#pay").Text())
+	require.Equal(t, "Authorize $36.00", v.open("/checkout").Find("#pay").Text())
 	order := v.location(v.post("/checkout", form))
 
 	v.decline("Declined.")
-	require.Equal(t, "Order for $36.00", v.open(order).Find("#pay").Text())
+	require.Equal(t, "Authorize $36.00", v.open(order).Find("#pay").Text())
 	v.location(v.post(order+"/pay", retryForm))
 	require.Equal(t, 2, v.countRows(`outbox_messages WHERE payload::jsonb @@ '$.**.capture_method == "manual"'`),
 		"both attempts use manual capture")
 
 	v.exec(`UPDATE orders SET state = 'authorized'`)
-	require.Contains(t, v.open(order).Find("#order-status").Text(), "Nothing has been taken yet")
+	require.Contains(t, v.open(order).Find("#order-status").Text(), "will be charged when the order ships")
 	v.exec(`UPDATE orders SET state = 'canceled', state_reason = 'The authorization expired.'`)
-	require.Regexp(t, "The authorization expired.*Nothing was taken", v.open(order).Find("#order-status").Text())
+	require.Regexp(t, "The authorization expired.*Nothing was charged", v.open(order).Find("#order-status").Text())
 }
 
 // https://github.com/twentyhq/twenty/issues/9588

@@ -208,10 +208,10 @@ func TestStories_OnlyEmailsAllowInlineStyles(t *testing.T) {
 		v.open(link.AttrOr("href", ""))
 	}
 
-	resp, _ := v.get("/dev/stories/refund-mail-part-of-it")
+	resp, _ := v.get("/dev/stories/email-refund")
 	require.Contains(t, resp.Header.Get("Content-Security-Policy"), "default-src 'none'; style-src 'unsafe-inline'")
 	require.NotContains(t, resp.Header.Get("Content-Security-Policy"), "script-src")
-	resp, doc := v.get("/dev/stories/checkout-fresh")
+	resp, doc := v.get("/dev/stories/checkout-default")
 	require.NotContains(t, resp.Header.Get("Content-Security-Policy"), "unsafe-inline")
 	require.Equal(t, "pk_test_x", doc.Find("[data-publishable-key]").AttrOr("data-publishable-key", ""))
 }

@@ -2,63 +2,61 @@ package admin
 
 import "shop/templates/ui"
 
-// SignInState says why the sign-in page is shown.
+// SignInState selects a variant of the sign-in page.
 type SignInState string
 
-// The states of the sign-in page.
+// Variants of the sign-in page.
 const (
 	SignInNeeded      SignInState = "needed"
 	SignInLinkUsed    SignInState = "used"
 	SignInLinkExpired SignInState = "expired"
-	SignInCode        SignInState = "code" // the password was right, the code comes next
+	SignInCode        SignInState = "code" // the password was accepted and a second factor is required
 )
 
-// SignInView is the page for those who are not signed in.
+// SignInView is the data of SignInPage.
 type SignInView struct {
 	Shell
 	State  SignInState
-	Notice ui.Notice // what was wrong with the last try
-	Email  string    // as it was typed
-	Next   string    // where to go afterwards, an address under /admin
+	Notice ui.Notice
+	Email  string
+	Next   string // path under /admin to redirect to
 }
 
-// AccountView is the page about oneself.
+// AccountView is the data of AccountPage.
 type AccountView struct {
 	Shell
 	Email         string
 	HasPassword   bool
-	HasApp        bool
-	RecoveryLeft  int
+	HasTOTP       bool
+	RecoveryLeft  int      // unused recovery codes
+	RecoveryCodes []string // shown once, after TOTP enrollment
 	Notice        ui.Notice
 	Errors        []ui.FieldError
-	RecoveryCodes []string // shown once, right after the app was set up
 
-	// PasswordForm, AppForm and SignOutForm are the ids of the forms, minted with the page.
-	PasswordForm, AppForm, SignOutForm string
+	PasswordForm, TOTPForm, SignOutForm string // form tokens
 }
 
-func (v AccountView) errorFor(field string) string { return messageFor(v.Errors, field) }
+func (v AccountView) errorFor(field string) string { return ui.ErrorFor(v.Errors, field) }
 
-// TOTPView sets up an authenticator app.
+// TOTPView is the data of TOTPPage.
 type TOTPView struct {
 	Shell
-	Picture string // of the QR code, a data: address
-	Secret  string // to type where there is no camera
-	Problem string
-
-	ActionID string // of the form, minted with the page
+	QRCode   string // data URL
+	Secret   string
+	Error    string
+	ActionID string
 }
 
-// ReauthView asks for the password before a form is done.
+// ReauthView is the data of ReauthPage.
 type ReauthView struct {
 	Shell
-	URL     string // of the form
-	What    string // it does, "Give the role admin to"
-	Whom    string
-	Email   string // of the account, for password managers
-	Typed   []HiddenField
-	Problem string // what was wrong with the last try
+	URL       string // action of the original form
+	Action    string // describes the pending change
+	Target    string // the user or merchant that it affects
+	Email     string // of the current user, for password managers
+	Submitted []HiddenField
+	Error     string
 }
 
-// HiddenField is a field of a form as it was sent.
+// HiddenField is a value carried over from the original form.
 type HiddenField struct{ Name, Value string }

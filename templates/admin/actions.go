@@ -8,77 +8,88 @@ import (
 	"shop/templates/ui"
 )
 
-// ActionTitle turns the name of an action in the audit log into a title.
+// ActionTitle returns the display name of an audit log action.
 func ActionTitle(action string) string {
-	known := map[string]string{
-		"replay": "Replayed", "check_status": "Status checked", "release_lease": "Lease released",
-		"abandon": "Abandoned",
-		"refund":  "Refund asked for", "return_payment": "Orphan payment returned",
-		"resend_receipt": "Receipt sent again", "recheck": "Event checked again",
-		"redeliver": "Webhook delivered again", "republish": "Message republished",
-		"sign_in": "Signed in", "sign_in.wrong_code": "Wrong code after the right password",
-		"user.add": "Account added", "user.role": "Role changed", "user.disable": "Account disabled",
-		"user.enable": "Account enabled", "user.password": "Password changed",
-		"user.second_factor":       "Second factor changed",
-		"user.sign_out_everywhere": "Signed out everywhere", "bulk": "Bulk started",
-		"request.bulk": "Second person asked for: bulk", "bulk.stop": "Bulk stopped",
-		"job.retry": "Jobs retried", "key.add": "API key made", "capture": "Capture asked for",
-		"void": "Void asked for", "charge": "Further charge asked for", "key.revoke": "API key revoked",
-		"job.cancel": "Jobs canceled", "job.delete": "Jobs deleted", "queue.pause": "Queue paused",
-		"queue.resume": "Queue resumed",
+	if title, ok := actionTitles[action]; ok {
+		return title
 	}
-	if words := known[action]; words != "" {
-		return words
-	}
-	verb, what, ok := strings.Cut(action, ".")
-	if !ok {
-		return ui.Label(strings.ReplaceAll(action, "_", " "))
-	}
-	what = strings.ReplaceAll(what, "_", " ")
+	verb, object, _ := strings.Cut(action, ".")
 	switch verb {
 	case "request":
-		return "Second person asked for: " + what
+		return "Approval requested: " + ui.Humanize(object)
 	case "approve":
-		return "Approved: " + what
+		return "Approved: " + ui.Humanize(object)
 	case "reject":
-		return "Rejected: " + what
+		return "Rejected: " + ui.Humanize(object)
 	}
-	return ui.Label(verb) + " " + what
+	return ui.Label(verb + " " + object)
 }
 
-// ActionForm is one action with all that its form needs.
+var actionTitles = map[string]string{
+	"abandon":                  "Abandoned",
+	"bulk":                     "Bulk action started",
+	"bulk.stop":                "Bulk action stopped",
+	"capture":                  "Capture requested",
+	"charge":                   "Additional charge requested",
+	"check_status":             "Status checked",
+	"job.cancel":               "Jobs canceled",
+	"job.delete":               "Jobs deleted",
+	"job.retry":                "Jobs retried",
+	"key.add":                  "API key created",
+	"key.revoke":               "API key revoked",
+	"queue.pause":              "Queue paused",
+	"queue.resume":             "Queue resumed",
+	"recheck":                  "Event rechecked",
+	"redeliver":                "Webhook redelivered",
+	"refund":                   "Refund requested",
+	"release_lease":            "Lease released",
+	"replay":                   "Replayed",
+	"republish":                "Message republished",
+	"resend_receipt":           "Receipt resent",
+	"return_payment":           "Orphan payment returned",
+	"sign_in":                  "Signed in",
+	"sign_in.wrong_code":       "Two-factor authentication failed",
+	"user.add":                 "User added",
+	"user.disable":             "User disabled",
+	"user.enable":              "User enabled",
+	"user.password":            "Password changed",
+	"user.role":                "Role changed",
+	"user.second_factor":       "Two-factor settings changed",
+	"user.sign_out_everywhere": "Signed out everywhere",
+	"void":                     "Void requested",
+}
+
+// ActionForm describes an operator action.
 type ActionForm struct {
-	Name     string
-	Label    string
-	URL      string // of the form; both GET, which asks, and POST, which does
-	Does     string // what it will do
-	Why      string // why it cannot be done now; empty when it can
-	ActionID string // minted with the page: the same form twice is one action
-	// Amount is what the field holds at first, in whole units such as "12.50";
-	// empty when the action takes no amount.
-	Amount       string
-	Moves        money.Money // at most; the field takes no more
-	Outcomes     []string    // to choose from; empty when there is nothing to choose
-	Outcome      string      // the one that was chosen; none at first
-	Final        bool        // it cannot be undone
-	SecondPerson bool        // somebody else has to approve it, if all of Moves is moved
-	Alone        money.Money // up to this it is done at once all the same
+	Name              string
+	Label             string
+	URL               string // GET shows the form and POST runs the action
+	Description       string
+	Unavailable       string // reason; empty if the action is available
+	ActionID          string
+	Amount            string // decimal, such as "12.50"; empty hides the field
+	MaxAmount         money.Money
+	Outcomes          []string // options, if the action takes an outcome
+	Outcome           string   // selected option
+	Irreversible      bool
+	RequiresApproval  bool        // at MaxAmount
+	ApprovalThreshold money.Money // amounts up to this need no approval
 }
 
-// ActionView asks before an action is done.
+// ActionView is the data of ActionPage. List and ListURL are its first breadcrumb.
 type ActionView struct {
 	Shell
-	ListURL   string // where things like it are listed
-	List      string // what that list is called
+	ListURL   string
+	List      string
 	Operation OperationRow
 	Action    ActionForm
-	Reason    string // as it was typed
+	Reason    string
 	Errors    []ui.FieldError
 }
 
-func (v ActionView) errorFor(field string) string { return messageFor(v.Errors, field) }
+func (v ActionView) errorFor(field string) string { return ui.ErrorFor(v.Errors, field) }
 
-// AuditRow is one entry of the audit log.
+// AuditRow is an audit log entry.
 type AuditRow struct {
 	ID         int64
 	At         time.Time
@@ -87,13 +98,13 @@ type AuditRow struct {
 	Action     string
 	Reason     string
 	Subject    string
-	SubjectURL string // empty when the subject has no page
+	SubjectURL string
 	OpKey      string
 	BulkID     string
 	RequestID  string
 }
 
-// AuditEntryView is one entry, as the answer to a form or on its own.
+// AuditEntryView is the data of AuditEntryPage.
 type AuditEntryView struct {
 	Shell
 	Row     AuditRow
@@ -101,42 +112,42 @@ type AuditEntryView struct {
 	Notice  ui.Notice
 }
 
-// AuditChange is one thing that differs between before and after.
+// AuditChange is a field that an action changed.
 type AuditChange struct{ Name, Before, After string }
 
-// Approval is an action that waits for a second person, or did.
+// Approval is a request for a second operator to approve an action.
 type Approval struct {
 	ID           string
 	URL          string
 	Action       string
-	Amount       string // formatted
+	Amount       string
 	Subject      string
 	OperationURL string
 	Reason       string
 	RequestedBy  string
 	RequestedAt  time.Time
-	State        string // open, approved or rejected
-	Late         bool   // it is open, and nobody can approve it any more
+	State        string // pending, approved or rejected
+	Expired      bool
 	DecidedBy    string
 	DecidedAt    time.Time
 	Decision     string
 }
 
-// ApprovalView is one request, with the form that decides it.
+// ApprovalView is the data of ApprovalPage.
 type ApprovalView struct {
 	Shell
-	Row    Approval
-	WhyNot string // why the one who looks may not approve; empty when they may
-	Errors []ui.FieldError
-	Why    string // as it was typed
+	Row           Approval
+	CannotApprove string // reason; empty if the current user can approve
+	ReasonInput   string
+	Errors        []ui.FieldError
 }
 
-// JobsView stands before the page of jobs.
+// JobsView is the data of JobsPage.
 type JobsView struct {
 	Shell
-	Reason  string    // why the one who looks may change jobs now; empty when they have not said
-	Until   time.Time // when that ends
-	Minutes int       // for how long a reason holds
-	Why     string    // as it was typed
-	Errors  []ui.FieldError
+	Reason      string    // given for the current write access; empty if read-only
+	Until       time.Time // when write access expires
+	Minutes     int       // duration of write access
+	ReasonInput string
+	Errors      []ui.FieldError
 }

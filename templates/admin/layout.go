@@ -1,15 +1,14 @@
+// Package admin renders the dashboard.
+//
+// Elements with a data-live attribute are replaced by live.js when their data changes. A view's ActionID is a form
+// token, generated with the page, that deduplicates submissions.
 package admin
 
 import (
-	"time"
-
-	"shop/templates/ui"
+	"cmp"
+	"strings"
 )
 
-// timeValue lets components take a time without importing its package.
-type timeValue = time.Time
-
-// navGroup is one part of the dashboard's navigation.
 type navGroup struct {
 	Name  string
 	Links []navLink
@@ -17,15 +16,14 @@ type navGroup struct {
 
 type navLink struct{ Path, Name string }
 
-// adminNav is where one can go; a page is entered here when it is there.
-var adminNav = []navGroup{
-	{"Now", []navLink{
+var navigation = []navGroup{
+	{"Activity", []navLink{
 		{"/admin", "Overview"},
 		{"/admin/operations", "Operations"},
 		{"/admin/leases", "Leases"},
 		{"/admin/replays", "Replays"},
 	}},
-	{"Money", []navLink{
+	{"Sales", []navLink{
 		{"/admin/orders", "Orders"},
 		{"/admin/payments", "Payments"},
 		{"/admin/refunds", "Refunds"},
@@ -36,11 +34,11 @@ var adminNav = []navGroup{
 		{"/admin/webhooks", "Webhook inbox"},
 		{"/admin/outgoing", "Outgoing webhooks"},
 	}},
-	{"People", []navLink{
+	{"Team", []navLink{
 		{"/admin/requests", "Approvals"},
-		{"/admin/bulk", "Bulks"},
+		{"/admin/bulk", "Bulk actions"},
 		{"/admin/audit", "Audit log"},
-		{"/admin/people", "People"},
+		{"/admin/people", "Users"},
 		{"/admin/api-keys", "API keys"},
 		{"/admin/account", "Your account"},
 	}},
@@ -50,22 +48,20 @@ var adminNav = []navGroup{
 	}},
 }
 
-// current says whether a link leads to where one is, for aria-current: to the
-// page itself, or to the list of which it is a part.
+// current returns the link's aria-current value: "page" for the page itself and "true" for its descendants.
 func (l navLink) current(path string) string {
 	switch {
 	case l.Path == path:
 		return "page"
-	case l.Path != "/admin" && len(path) > len(l.Path) && path[:len(l.Path)+1] == l.Path+"/":
+	case l.Path != "/admin" && strings.HasPrefix(path, l.Path+"/"):
 		return "true"
 	}
 	return "false"
 }
 
-// above is the page of the navigation that a page is a part of; nothing for one
-// that the navigation names itself.
-func above(path string) navLink {
-	for _, group := range adminNav {
+// parentLink returns the navigation entry above path, or the zero value for a top-level page.
+func parentLink(path string) navLink {
+	for _, group := range navigation {
 		for _, link := range group.Links {
 			if link.current(path) == "true" {
 				return link
@@ -75,29 +71,15 @@ func above(path string) navLink {
 	return navLink{}
 }
 
-func orDash(s string) string {
-	if s == "" {
-		return "–"
-	}
-	return s
-}
+func orDash(s string) string { return cmp.Or(s, "–") }
 
-func messageFor(errs []ui.FieldError, field string) string {
-	for _, e := range errs {
-		if e.Field == field {
-			return e.Message
-		}
-	}
-	return ""
-}
-
-// Shell is what the frame around the dashboard's pages shows.
+// Shell is the header and navigation data of a dashboard page.
 type Shell struct {
-	Demo      bool
-	SignedIn  bool
-	Name      string // of who is signed in
-	Role      string // viewer, operator or admin
-	Path      string // of the page, to mark it in the navigation
-	Waiting   string // how many actions wait for a second person, "3" or "99+"; empty for none
-	EventsURL string // tells when the page has changed; empty where nothing tells it
+	Demo             bool
+	SignedIn         bool
+	Name             string // of the current user
+	Role             string // viewer, operator or admin
+	Path             string // of the current page
+	PendingApprovals string // such as "3" or "99+"; empty if there are none
+	EventsURL        string // server-sent change notifications; empty disables live updates
 }

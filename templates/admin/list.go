@@ -1,27 +1,27 @@
 package admin
 
 import (
+	"cmp"
+	"slices"
 	"time"
 
 	"shop/templates/ui"
 )
 
-// Table is a list of things as data: the page draws it, and the JSON and the
-// CSV of the same address print its values.
+// Table is tabular data that can be rendered as HTML, JSON or CSV.
 type Table struct {
 	Columns []Column
-	Rows    [][]Cell // each as long as Columns
+	Rows    [][]Cell
 }
 
-// Column says what its cells are about.
+// Column describes a table column.
 type Column struct {
-	Name   string // in JSON and CSV: "lease_until"
-	Label  string // above the column; empty for one that only programs see
-	Number bool   // figures line up at the right
+	Name   string // JSON key and CSV header
+	Label  string // empty hides the column in HTML
+	Number bool   // right-aligned
 }
 
-// shown are the columns that a page draws.
-func (t Table) shown() []Column {
+func (t Table) visibleColumns() []Column {
 	var columns []Column
 	for _, c := range t.Columns {
 		if c.Label != "" {
@@ -31,13 +31,11 @@ func (t Table) shown() []Column {
 	return columns
 }
 
-// namedCell is a cell with what its column says of it.
 type namedCell struct {
 	Cell
 	Column
 }
 
-// cells are the cells of a row that a page draws.
 func (t Table) cells(row []Cell) []namedCell {
 	var cells []namedCell
 	for i, c := range t.Columns {
@@ -48,136 +46,119 @@ func (t Table) cells(row []Cell) []namedCell {
 	return cells
 }
 
-// Cell is one value of a table, as a program reads it and as a person does.
+// Cell is a table value and its presentation.
 type Cell struct {
-	Value any // for JSON and CSV: text, whole numbers, times, or nil for nothing
+	Value any // for JSON and CSV: a string, integer, time or nil
 
-	Text  string        // the main line; empty shows a dash unless there is a moment
-	URL   string        // where the main line leads
-	Code  string        // a key or an id, in its own type, below or beside the main line
-	Note  string        // a smaller line
-	Tone  ui.NoticeKind // colours a badge
-	Badge bool          // the main line is a state
-	Extra string        // a second word in the badge
-	Error bool          // the main line says what went wrong
-	Copy  string        // an id to copy, whole where Code is not
-	Usual bool          // says what is true of nearly every row: quieter, and left out on a telephone
+	Text  string
+	URL   string
+	Code  string        // monospaced key or ID
+	Note  string        // secondary line
+	Copy  string        // value of a copy button
+	Badge bool          // render Text as a badge
+	Tone  ui.NoticeKind // badge color
+	Extra string        // badge suffix
+	Error bool          // Text is an error message
+	Muted bool          // de-emphasized, and hidden on narrow screens
 
-	Moment     time.Time // the main line is this moment
-	At         time.Time // a moment in the past, shown as its age
-	Until      time.Time // a moment that is counted down to
-	UntilLabel string    // what the countdown is about: "lease ends"
+	Time       time.Time // the time that Text represents
+	At         time.Time // shown as an age
+	Until      time.Time // shown as a countdown
+	UntilLabel string    // precedes the countdown
 }
 
 func (c Cell) empty() bool { return c.Text == "" && c.Code == "" && c.At.IsZero() && c.Until.IsZero() }
 
-// FilterField is one control of the form above a list.
+// FilterField is a control in a list's filter form.
 type FilterField struct {
 	Name, Label string
 	Value       string
-	Any         string         // what a choice of nothing is called; a field with it is a choice
-	Options     []FilterOption // of a choice
-	Hint        string         // stands in an empty text field
-	More        bool           // is folded away until it is used
+	Any         string // label of the empty option; if set, the field is a select
+	Options     []FilterOption
+	Hint        string // placeholder
+	More        bool   // collapsed under "More filters"
 }
 
-// FilterOption is one choice; the first of a filter is to choose none.
+// FilterOption is an option of a select filter.
 type FilterOption struct{ Value, Label string }
 
-// Stat is one figure above a list.
+// Stat is a summary metric.
 type Stat struct {
-	Name  string // in JSON
-	Value any    // in JSON
+	Name  string // JSON key
+	Value any    // JSON value
 	Label string
-	Text  string // the figure
+	Text  string // formatted value
 	Note  string
+	Time  time.Time // shown as a note
 	URL   string
 	Tone  ui.NoticeKind
-
-	Moment time.Time // the note is this moment
 }
 
-// Section is one table of a page with what leads to it.
+// Section is a table with a heading and a footer.
 type Section struct {
-	Name    string // in JSON, and the id on the page
-	Heading string // empty when the page's heading says it
+	Name    string // JSON key and element ID
+	Heading string
 	Lead    string
 	Table   Table
-	Empty   string // what it means that there is nothing
-	Foot    ListFooter
+	Empty   string // shown if the table has no rows
+	Footer  ListFooter
 }
 
-// ListFooter leads from a table, which shows a part when there is more, to all of it.
+// ListFooter holds a table's export and pagination links.
 type ListFooter struct {
-	Total     string // how many there are: "1,204" or "about 1,000,000"
-	BulkURL   string // acts on all that match; empty where nothing can be done
-	CSVURL    string
-	JSONURL   string
-	NewestURL string // the first part; empty when this is it
-	OlderURL  string // the next part; empty on the last
+	Total    string // formatted, possibly an estimate
+	BulkURL  string // empty if bulk actions do not apply
+	CSVURL   string
+	JSONURL  string
+	FirstURL string // empty on the first page
+	NextURL  string // empty on the last page
 }
 
-// ListView is a page of tables: operations, leases, messages, orders and
-// all else that is listed.
+// ListView is the data of ListPage.
 type ListView struct {
 	Shell
 	Now      time.Time
 	Title    string
 	Lead     string
-	Path     string // of the page; the filter asks it again
+	Path     string
 	Fields   []FilterField
-	Filtered bool      // some filter is in force
-	Notice   ui.Notice // what is wrong with the filter
+	Filtered bool
+	Notice   ui.Notice
 	Stats    []Stat
 	Sections []Section
 }
 
-// moreInUse says whether one of the folded fields is in force, or there is none.
+// moreInUse reports whether a collapsed filter has a value.
 func (v ListView) moreInUse() bool {
-	for _, f := range v.Fields {
-		if f.More && f.Value != "" {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(v.Fields, func(f FilterField) bool { return f.More && f.Value != "" })
 }
 
 func (v ListView) hasMore() bool {
-	for _, f := range v.Fields {
-		if f.More {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(v.Fields, func(f FilterField) bool { return f.More })
 }
 
-func sectionName(v ListView, s Section) string {
-	if s.Heading != "" {
-		return s.Heading
-	}
-	return v.Title
-}
+func sectionName(v ListView, s Section) string { return cmp.Or(s.Heading, v.Title) }
 
-// DetailView is the page of one thing: an order, a message, a letter.
+// DetailView is the data of DetailPage.
 type DetailView struct {
 	Shell
 	Now      time.Time
-	BackURL  string // the list that it is in
-	Back     string
+	BackURL  string
+	Back     string // breadcrumb label
 	Title    string
-	Subject  string // after the title, quieter
-	Badge    Cell   // its state
+	Subject  string // subtitle
+	Badge    Cell
 	Lead     string
 	Stats    []Stat
 	Sections []Section
-	ID       string // to copy; empty without one that people pass on
+	ID       string
 	Texts    []TextBlock
 	Actions  []ActionForm
-	FrameURL string // a document to show within the page
-	Frame    string // what it is
+	FrameURL string // document to embed in a sandboxed iframe
+	Frame    string // title of the iframe
 	Timeline []TimelineEntry
 	JSONURL  string
 }
 
-// TextBlock is JSON or other text to be read as it is.
+// TextBlock is preformatted text or JSON.
 type TextBlock struct{ Name, Heading, Text string }

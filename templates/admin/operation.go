@@ -8,23 +8,23 @@ import (
 	"shop/templates/ui"
 )
 
-// shellLine is a line for a shell that prints the digest of a text.
-func shellLine(text string) string {
+// hashCommand returns a shell command that prints the SHA-256 of text.
+func hashCommand(text string) string {
 	return "printf '%s' '" + strings.ReplaceAll(text, "'", `'\''`) + "' | sha256sum"
 }
 
-// OperationRow is one operation as the list shows it.
+// OperationRow summarizes an operation.
 type OperationRow struct {
-	Key        string // 64 hex digits
+	Key        string
 	URL        string
 	Kind       string
-	Subject    string // such as "order 1042"
-	SubjectURL string // empty when the subject has no page
+	Subject    string
+	SubjectURL string
 	State      string // pending, running, waiting, done or stuck
-	Reason     string // why it waits or is stuck
-	Outcome    string // succeeded, declined, failed or canceled; only when done
+	Reason     string
+	Outcome    string // succeeded, declined, failed or canceled; empty until done
 	Owner      string
-	LeaseUntil time.Time // zero when nobody holds it
+	LeaseUntil time.Time
 	Fence      int64
 	Claims     int64
 	Replays    int64
@@ -32,7 +32,7 @@ type OperationRow struct {
 	CreatedAt  time.Time
 }
 
-// tone colours the badge of a state.
+// Tone returns the color of the state badge.
 func (r OperationRow) Tone() ui.NoticeKind {
 	switch {
 	case r.State == "stuck":
@@ -47,58 +47,59 @@ func (r OperationRow) Tone() ui.NoticeKind {
 	return ""
 }
 
-// OperationView is one operation with its timeline, oldest event first.
+// OperationView is the data of OperationPage.
 type OperationView struct {
 	Shell
 	Now            time.Time
 	Operation      OperationRow
-	Next           string // what happens by itself, and when
+	Explanation    string // of the current state
+	Next           string // the next automatic step
 	DueAt          time.Time
-	Identity       string // JSON, as is everything below that says so
+	Identity       string // JSON
 	Params         string // JSON
-	Result         string // JSON; empty before there is one
-	Event          string // JSON, of an event of the provider as it came; empty for other operations
+	Result         string // JSON; empty until the operation is done
+	Event          string // JSON; set for Stripe webhook events
 	Fingerprint    string
 	ProviderRef    string
 	ProviderURL    string
 	FirstSentAt    time.Time
 	OutcomeUnknown bool
-	Why            string // in words, why it stands where it stands
-	ShopURL        string // what the shopper sees of the order; empty without one
+	ShopURL        string // the customer's order page, if any
 	JSONURL        string
-	Actions        []ActionForm    // what can be done, and what cannot be done now with the reason
+	Actions        []ActionForm
 	Timeline       []TimelineEntry // oldest first
 }
 
-// possible splits actions into those that can be done now and the others.
-func possible(all []ActionForm, now bool) (forms []ActionForm) {
-	for _, f := range all {
-		if (f.Why == "") == now {
-			forms = append(forms, f)
+func partitionActions(forms []ActionForm) (available, unavailable []ActionForm) {
+	for _, f := range forms {
+		if f.Unavailable == "" {
+			available = append(available, f)
+		} else {
+			unavailable = append(unavailable, f)
 		}
 	}
-	return forms
+	return available, unavailable
 }
 
-// TimelineEntry is one thing that happened to an operation or around it.
+// TimelineEntry is an event of an operation or a related object.
 type TimelineEntry struct {
 	At     time.Time `json:"at"`
-	Lane   string    `json:"lane"` // request, order, outbox, job, operation, provider, webhook, related, replay or operator
+	Lane   string    `json:"lane"` // source, such as "outbox", "job" or "provider"
 	Type   string    `json:"type"`
 	Title  string    `json:"title"`
 	Note   string    `json:"note,omitempty"`
 	Facts  []string  `json:"facts,omitempty"`
 	URL    string    `json:"url,omitempty"`
-	Ref    string    `json:"ref,omitempty"` // a request: the provider's name for one to it, ours for one to us
+	Ref    string    `json:"ref,omitempty"` // request ID
 	RefURL string    `json:"ref_url,omitempty"`
-	Bad    bool      `json:"failed,omitempty"`
-	Detail string    `json:"-"` // JSON, laid out for reading; may be empty
+	Failed bool      `json:"failed,omitempty"`
+	Detail string    `json:"-"` // Data, formatted for display
 
-	Data json.RawMessage `json:"detail,omitempty"` // the same as it is
+	Data json.RawMessage `json:"detail,omitempty"`
 }
 
-// own says whether the event belongs to the operation itself.
-func (e TimelineEntry) own() bool {
+// isPrimary reports whether the event belongs to the operation itself.
+func (e TimelineEntry) isPrimary() bool {
 	switch e.Lane {
 	case "operation", "provider", "operator", "replay":
 		return true
@@ -106,7 +107,7 @@ func (e TimelineEntry) own() bool {
 	return false
 }
 
-func (e TimelineEntry) Tone() ui.NoticeKind {
+func (e TimelineEntry) tone() ui.NoticeKind {
 	switch e.Type {
 	case "completed", "order_paid":
 		return ui.NoticeOK
@@ -115,23 +116,23 @@ func (e TimelineEntry) Tone() ui.NoticeKind {
 	case "waiting", "lease_expired", "taken_over":
 		return ui.NoticeWarn
 	}
-	if e.Bad {
+	if e.Failed {
 		return ui.NoticeDanger
 	}
-	if e.own() {
+	if e.isPrimary() {
 		return ui.NoticeInfo
 	}
 	return ""
 }
 
-// InspectorView works out a key from a kind and an identity.
+// InspectorView is the data of InspectorPage.
 type InspectorView struct {
 	Shell
 	Kinds     []string
 	Kind      string
-	Identity  string // as it was typed
-	Problem   string
+	Identity  string
+	Error     string
 	Canonical string
 	Key       string
-	Operation *OperationRow // nil when there is none
+	Operation *OperationRow // nil if no operation has the key
 }

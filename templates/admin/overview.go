@@ -6,34 +6,33 @@ import (
 	"shop/templates/ui"
 )
 
-// OverviewView is the first page of the dashboard: is anything stuck, do
-// the invariants hold, how fast is it.
+// OverviewView is the data of OverviewPage.
 type OverviewView struct {
 	Shell
 	Now        time.Time
-	Verdict    ui.Notice // the answer in one glance
+	Health     ui.Notice
 	Stats      []Stat
-	Waiting    Section // what waits for a person, oldest first
+	Waiting    Section // items that need an operator, oldest first
 	Invariants []InvariantView
-	CheckedAt  time.Time // zero before the first check ended
-	CheckNote  string    // how often it is checked, and what went wrong the last time
+	CheckedAt  time.Time // zero until the first invariant check finishes
+	CheckNote  string    // check interval and last error
 	Ranges     []RangeLink
 	Funnel     []FunnelStep
 	Charts     []Chart
-	Processes  Section // how calls to the provider go, by process
+	Processes  Section // Stripe request statistics by process
 	JSONURL    string
 }
 
-// InvariantView is one row of the scoreboard.
+// InvariantView is the result of checking an invariant.
 type InvariantView struct {
-	ID, Title string
-	State     string // holds, pending, broken or unknown
-	Checked   string // how many things were looked at
-	Offenders []Violation
-	More      string // how many are not listed
+	ID, Title  string
+	State      string // holds, pending, broken or unknown
+	Checked    string // such as "120 checked"
+	Violations []Violation
+	More       string // such as "and 3 more"
 }
 
-func (i InvariantView) Tone() ui.NoticeKind {
+func (i InvariantView) tone() ui.NoticeKind {
 	switch i.State {
 	case "holds":
 		return ui.NoticeOK
@@ -45,54 +44,54 @@ func (i InvariantView) Tone() ui.NoticeKind {
 	return ""
 }
 
-// Violation is a thing that is not as it should be.
+// Violation is an object that violates an invariant.
 type Violation struct{ Subject, URL, Detail string }
 
-// RangeLink chooses how far back the charts look.
+// RangeLink selects the charts' time range.
 type RangeLink struct {
 	Label, URL string
 	Current    bool
 }
 
-// FunnelStep is one step of an order's journey, with how many came so far.
+// FunnelStep counts the orders that reached a stage.
 type FunnelStep struct {
 	Label string
 	Count int64
-	Share int // of the first step, in percent, 100 at most
+	Share int // percentage of the first step, at most 100
 	Note  string
 }
 
-// Chart is a picture of numbers over time, with the numbers.
+// Chart is a time series chart with an equivalent table.
 type Chart struct {
 	ID, Title string
 	Lines     []ChartLine
-	Steps     []ChartBucket
-	YLabels   []string    // five, from the top
-	XLabels   []ChartTick // five, from the left
+	Buckets   []ChartBucket
+	YLabels   []string // top to bottom
+	XLabels   []ChartTick
 	Table     Table
-	Empty     bool // there is nothing to draw
+	Empty     bool
 }
 
-// ChartLine is one line. The drawing is 1000 wide and 200 high, y from the top.
+// ChartLine is a series in a 1000 by 200 view box.
 type ChartLine struct {
-	Name  string
-	Whole string // its value over the whole time: a sum, or a percentile
-	Path  string // SVG path data
-	Dots  []ChartDot
+	Name    string
+	Summary string // sum or percentile over the whole range
+	Path    string // SVG path data
+	Dots    []ChartDot
 }
 
-// ChartDot is a value without neighbours, which a line would not show.
+// ChartDot is an isolated point, which a line cannot show.
 type ChartDot struct{ X, Y int }
 
-// ChartTick is a place on the axis of time. Its text is UTC.
+// ChartTick is a label on the time axis, in UTC.
 type ChartTick struct {
 	At   time.Time
 	Text string
 }
 
-// ChartBucket is a stretch of time that says its numbers when it is pointed at.
+// ChartBucket is the hover area and tooltip of the interval that starts at At.
 type ChartBucket struct {
 	X, Width int
-	At       time.Time // where it begins
+	At       time.Time
 	Text     string
 }

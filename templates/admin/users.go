@@ -6,7 +6,9 @@ import (
 	"shop/templates/ui"
 )
 
-// UserRow is somebody who has an account.
+var roles = []string{"viewer", "operator", "admin"}
+
+// UserRow is a dashboard user.
 type UserRow struct {
 	ID           string
 	Email        string
@@ -14,64 +16,64 @@ type UserRow struct {
 	Role         string
 	Active       bool
 	SecondFactor bool
-	Self         bool // the one who looks
+	Self         bool // the current user
 	LastSignIn   time.Time
-	ActionID     string // of the form that changes it, minted with the page
+	ActionID     string
 }
 
-// UsersView lists who may come in.
+// UsersView is the data of UsersPage.
 type UsersView struct {
 	Shell
-	Now          time.Time
-	Rows         []UserRow
-	MayChange    bool
-	AsksPassword bool   // before a change is done
-	ActionID     string // of the form that lets somebody in, minted with the page
-	Notice       ui.Notice
-	Typed        UserForm
-	// NewName and NewPassword are shown once, to the admin who made the account.
-	NewName, NewPassword string
+	Now            time.Time
+	Rows           []UserRow
+	CanEdit        bool
+	RequiresReauth bool
+	ActionID       string
+	Notice         ui.Notice
+	Submitted      UserForm
+
+	NewName, NewPassword string // shown once, after creating a user or resetting a password
 }
 
-// UserForm is a form on the page of people as it was typed, after it was refused.
+// UserForm holds the values of a rejected form. ID is empty for the form that adds a user.
 type UserForm struct {
-	ID                        string // of the account that it changes; empty when it lets somebody in
+	ID                        string
 	Email, Name, Role, Reason string
 }
 
-// typed is what was typed into the form of an account, or into that of somebody new
-// when id is empty.
-func (v UsersView) typed(id string) UserForm {
-	if v.Typed.ID != id {
+// submitted returns the values to restore in the form with the given ID.
+func (v UsersView) submitted(id string) UserForm {
+	if v.Submitted.ID != id {
 		return UserForm{}
 	}
-	return v.Typed
+	return v.Submitted
 }
 
-// APIKeyRow is a key of a program.
+// APIKeyRow is an API key.
 type APIKeyRow struct {
-	ID       string
-	Merchant string
-	Hint     string // the last characters of the secret
-	ReadOnly bool
-	MadeAt   time.Time
-	UsedAt   time.Time // zero when it was never used
-	Revoked  bool
+	ID        string
+	Merchant  string
+	Hint      string // last characters of the secret
+	ReadOnly  bool
+	CreatedAt time.Time
+	UsedAt    time.Time // zero if never used
+	Revoked   bool
 }
 
-// APIKeysView lists the keys of programs.
+// APIKeysView is the data of APIKeysPage.
 type APIKeysView struct {
 	Shell
-	Now          time.Time
-	Rows         []APIKeyRow
-	MayChange    bool
-	AsksPassword bool   // before a key is made
-	ActionID     string // of the form that makes a key, minted with the page
-	Limited      bool   // large amounts take a second person at the dashboard
-	OlderURL     string // empty on the last page
-	Notice       ui.Notice
-	NewSecret    string // shown once, to the admin who made the key
-	// Merchant, ReadOnly and Reason are the form as it was typed, after it was refused.
+	Now            time.Time
+	Rows           []APIKeyRow
+	CanEdit        bool
+	RequiresReauth bool
+	ActionID       string
+	DualApproval   bool // large dashboard actions require approval
+	NextURL        string
+	Notice         ui.Notice
+	NewSecret      string // shown once, after creating a key
+
+	// Values of a rejected form.
 	Merchant string
 	ReadOnly bool
 	Reason   string

@@ -1,71 +1,58 @@
 package email
 
 import (
+	"fmt"
 	"regexp"
 	"strings"
-	"time"
 	"unicode/utf8"
 
-	"shop/internal/platform/money"
 	"shop/templates/ui"
 )
 
-// textWidth is how wide the text of a mail is. Mail programs wrap at 72 to 78.
+// textWidth is the line length of the text part. Email clients wrap at 72 to 78 columns.
 const textWidth = 64
 
 var (
-	// plainName is a name as people have it: no numbers to call, no signs.
-	plainName = regexp.MustCompile(`^[\pL\pM][\pL\pM '’.-]{0,59}$`)
-	// likeAddress is what mail programs turn into a link.
-	likeAddress = regexp.MustCompile(`\pL\.\pL{2,}`)
+	plainName  = regexp.MustCompile(`^[\pL\pM][\pL\pM '’.-]{0,59}$`)
+	domainLike = regexp.MustCompile(`\pL\.\pL{2,}`)
 )
 
-// mailGreeting addresses the buyer, or nobody when there is no name. Who typed it
-// may be a stranger who typed somebody else's address as well: our letters carry no
-// messages of theirs.
-func mailGreeting(v Order) string {
+// greeting omits a name that contains a phone number or a link. Otherwise an attacker could send spam by placing an
+// order with a victim's email address.
+func greeting(v Order) string {
 	name := oneLine(v.Name)
-	if !plainName.MatchString(name) || likeAddress.MatchString(name) {
+	if !plainName.MatchString(name) || domainLike.MatchString(name) {
 		return "Hello."
 	}
 	return "Hello " + name + "."
 }
 
-// storeTime prints a moment in the zone that it carries, to the minute.
-func storeTime(t time.Time) string { return t.Format("2 January 2006, 15:04 MST") }
+// Text returns the plain-text part. Lines end in "\n".
+func (m Message) Text() string {
+	var b strings.Builder
+	rule := strings.Repeat("-", textWidth) + "\n"
+	fmt.Fprintf(&b, "%s\n\n%s\n\n", strings.ToUpper(ui.ShopName), greeting(m.order))
+	b.WriteString(wrap(m.heading+". "+m.body) + "\n" + rule)
 
-// textMail writes the text part of a mail: a greeting, paragraphs, a table and
-// the address of the order's page. Lines end in "\n".
-type textMail struct{ strings.Builder }
-
-func (b *textMail) begin(v Order, words string) {
-	b.WriteString(strings.ToUpper(ui.ShopName) + "\n\n" + oneLine(mailGreeting(v)) + "\n\n" + wrap(words) + "\n")
-	b.rule()
-}
-
-func (b *textMail) rule() { b.WriteString(strings.Repeat("-", textWidth) + "\n") }
-
-func (b *textMail) lines(lines []ui.LineItem) {
-	for _, l := range lines {
-		b.WriteString(textRow(l.QuantityText()+" x "+oneLine(l.Name), l.Total.Format()))
+	for _, l := range m.lines {
+		b.WriteString(textRow(fmt.Sprintf("%d x %s", l.Quantity, oneLine(l.Name)), l.Total.Format()))
 		if l.Quantity > 1 {
 			b.WriteString("    " + l.UnitPrice.Format() + " each\n")
 		}
 	}
-}
+	for _, r := range m.rows {
+		b.WriteString(textRow(r.label, r.amount))
+	}
+	b.WriteString(rule + textRow(m.total.label, m.total.amount))
 
-func (b *textMail) end(v Order, label string, total money.Money) string {
-	b.rule()
-	b.WriteString(textRow(label, total.Format()) + "\n")
-	b.WriteString("Your order: " + v.OrderURL + "\n")
-	b.WriteString("Order id:   " + v.PublicID + "\n")
-	if v.Demo {
-		b.WriteString("\nDemo shop: no real money moved.\n")
+	fmt.Fprintf(&b, "\nView order: %s\nOrder ID:   %s\n", m.order.OrderURL, m.order.PublicID)
+	if m.order.Demo {
+		b.WriteString("\nDemo shop. Payments are simulated.\n")
 	}
 	return b.String()
 }
 
-// wrap breaks text at spaces so that no line is wider than the mail.
+// wrap breaks text at spaces to fit textWidth.
 func wrap(text string) string {
 	var b strings.Builder
 	width := 0
@@ -86,9 +73,7 @@ func wrap(text string) string {
 	return b.String() + "\n"
 }
 
-// textRow sets a label at the left and an amount at the right. A label that
-// leaves no room for the amount is broken over lines, at spaces where it has
-// any, and the amount stands on the last of them.
+// textRow formats a label and a right-aligned amount. A long label wraps, with the amount on its last line.
 func textRow(label, amount string) string {
 	room := textWidth - utf8.RuneCountInString(amount) - 2
 	var b strings.Builder
@@ -104,10 +89,9 @@ func textRow(label, amount string) string {
 		b.WriteString(strings.TrimRight(string(rest[:cut]), " ") + "\n")
 		rest = []rune("    " + strings.TrimLeft(string(rest[cut:]), " "))
 	}
-	b.WriteString(string(rest) + strings.Repeat(" ", textWidth-len(rest)-utf8.RuneCountInString(amount)) + amount +
-		"\n")
+	fmt.Fprintf(&b, "%-*s  %s\n", room, string(rest), amount)
 	return b.String()
 }
 
-// oneLine keeps a name from writing lines of its own into the text mail.
+// oneLine collapses whitespace so that input cannot inject lines.
 func oneLine(s string) string { return strings.Join(strings.Fields(s), " ") }

@@ -6,35 +6,35 @@ import (
 	"shop/templates/ui"
 )
 
-// APIView is the page that explains the API.
+// APIView is the data of APIPage.
 type APIView struct {
 	ui.Shell
-	Base     string // origin and path, such as https://shop.example/api/v1
+	Base     string // such as https://shop.example/api/v1
 	Groups   []APIGroup
 	Problems []APIProblem
-	Events   []string // types of events
+	Events   []string
 }
 
-// APIGroup is the endpoints that belong together.
+// APIGroup is a set of related endpoints.
 type APIGroup struct {
 	Name      string
 	Endpoints []APIEndpoint
 }
 
-// APIEndpoint is one method of one address.
+// APIEndpoint documents one method of one path.
 type APIEndpoint struct {
-	ID      string // names it in addresses
-	Method  string
-	Path    string
-	Summary string
-	Text    string
-	Params  []APIField
-	Body    []APIField
-	Status  string // of the answer when all goes well
-	Answer  []APIField
+	ID       string
+	Method   string
+	Path     string
+	Summary  string
+	Text     string
+	Params   []APIField
+	Body     []APIField
+	Status   string // HTTP status on success
+	Response []APIField
 }
 
-// APIField is a parameter, or a member of a body.
+// APIField is a parameter or a field of a request or response body.
 type APIField struct {
 	Name     string
 	Type     string
@@ -42,13 +42,11 @@ type APIField struct {
 	Text     string
 }
 
-// APIProblem is a kind of problem.
+// APIProblem is an RFC 9457 problem type.
 type APIProblem struct{ Name, Title, Text string }
 
-// apiMethod is the class by which a method has its colour.
-func apiMethod(method string) string { return "api-" + strings.ToLower(method) }
+func methodClass(method string) string { return "api-" + strings.ToLower(method) }
 
-// apiExample is the first request that somebody tries.
 func apiExample(base string) string {
 	return `curl ` + base + `/orders \
   -H "Authorization: Bearer $API_KEY" \

@@ -1,3 +1,4 @@
+// Package storefront renders the public pages: catalog, cart, checkout, order status and API reference.
 package storefront
 
 import (
@@ -7,70 +8,61 @@ import (
 	"shop/templates/ui"
 )
 
-// MaxQuantity is the most pieces of one product that the quantity field
-// offers. The server holds the rule; the field only mirrors it.
+// MaxQuantity mirrors the server's limit on the quantity of one product.
 const MaxQuantity = 20
 
-// ProductView is one product as shoppers see it.
+// ProductView is a product in the catalog.
 type ProductView struct {
 	SKU         string
 	Name        string
-	Summary     string   // one line, shown in the grid
-	Description []string // paragraphs, shown on the product's page
-	Facts       []Fact   // material, size and care, shown as a table
-	Image       string   // asset name, such as "products/enamel-mug.svg"
-	ImageAlt    string   // what the picture shows; empty means the name
+	Summary     string
+	Description []string // paragraphs
+	Facts       []Fact
+	Image       string // asset name, such as "products/enamel-mug.svg"
 	Price       money.Money
 }
 
-// Fact is one row of a product's particulars.
+// Fact is a product specification, such as its material or size.
 type Fact struct{ Label, Value string }
 
-// URL is the address of the product's page.
+// URL returns the path of the product page.
 func (p ProductView) URL() string { return "/products/" + url.PathEscape(p.SKU) }
 
-func (p ProductView) alt() string {
-	if p.ImageAlt != "" {
-		return p.ImageAlt
-	}
-	return p.Name
-}
-
-// CatalogView is the front page.
+// CatalogView is the data of CatalogPage.
 type CatalogView struct {
 	ui.Shell
-	Products []ProductView // the first is shown large where there is room
+	Products []ProductView
 }
 
-// ProductPageView is one product's page. Quantity and Error keep what was
-// typed when the server refused it.
+// ProductPageView is the data of ProductPage.
 type ProductPageView struct {
 	ui.Shell
 	Product  ProductView
-	AddToken string // names this form, so that its repeat adds nothing
-	Quantity string // what the field holds; empty means 1
-	Error    string // why the quantity was refused
+	AddToken string // deduplicates form submissions
+	Quantity string // submitted value; defaults to 1
+	Error    string // quantity validation error
 }
 
-func (v ProductPageView) quantity() string {
-	if v.Quantity == "" {
-		return "1"
-	}
-	return v.Quantity
-}
-
-// CartView is the cart; without lines it is the empty state.
+// CartView is the data of CartPage.
 type CartView struct {
 	ui.Shell
 	Lines  []ui.LineItem
 	Total  money.Money
 	Notice ui.Notice
-	Last   LastOrder // shown where the cart is empty
+	Last   LastOrder
 }
 
-// LastOrder is what the visitor ordered last; the zero value is nothing.
+// LastOrder is the customer's most recent order, which an empty cart links to. The zero value renders nothing.
 type LastOrder struct {
 	Number string
 	URL    string
-	Words  string // how it stands: "is paid"
+	Status string // completes a sentence, such as "is paid"
+}
+
+func (v CartView) itemCount() string {
+	n := 0
+	for _, l := range v.Lines {
+		n += l.Quantity
+	}
+	return ui.CountOf(n, "item", "items")
 }

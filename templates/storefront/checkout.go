@@ -1,72 +1,57 @@
 package storefront
 
 import (
-	"strconv"
-
 	"shop/internal/platform/money"
 	"shop/templates/ui"
 )
 
-// CheckoutView is the page on which a shopper pays.
+// CheckoutView is the data of CheckoutPage.
 type CheckoutView struct {
 	ui.Shell
 	Lines         []ui.LineItem
 	Total         money.Money
-	CheckoutToken string          // makes a repeated submission meet the first order
-	ExpectedTotal money.Money     // the total the shopper saw; the server compares it with its own
-	Name, Email   string          // what was typed
-	Errors        []ui.FieldError // fields "name", "email", "payment" or "cart"
+	CheckoutToken string          // deduplicates form submissions
+	ExpectedTotal money.Money     // posted back so that the server can detect a price change
+	Name, Email   string          // submitted values
+	Errors        []ui.FieldError // for "name", "email", "payment" or "cart"
 	Notice        ui.Notice
 	Card          CardView
 }
 
 func (v CheckoutView) errorFor(field string) string { return ui.ErrorFor(v.Errors, field) }
 
-// CardView is what the card form needs. StripeJS is the address of Stripe.js
-// or of its local stand-in; the page is the same with either.
+// CardView configures the card form.
 type CardView struct {
-	StripeJS       string
+	StripeJS       string // URL of Stripe.js or the simulator's equivalent
 	PublishableKey string
-	ReturnURL      string // absolute address to which a bank's page returns
+	ReturnURL      string // absolute URL to return to after 3D Secure
 	Amount         money.Money
-	Name, Email    string // billing details where the form does not ask for them
+	Name, Email    string // billing details, for forms without these inputs
 	TestCards      []TestCard
-	// Held: the money is set aside, and taken when the order is sent.
-	Held bool
+	ManualCapture  bool // authorize now and capture when the order ships
 }
 
 func (c CardView) buttonLabel() string {
-	if c.Held {
-		return "Order for " + c.Amount.Format()
+	if c.ManualCapture {
+		return "Authorize " + c.Amount.Format()
 	}
 	return "Pay " + c.Amount.Format()
 }
 
 func (c CardView) busyLabel() string {
-	if c.Held {
-		return "Ordering…"
+	if c.ManualCapture {
+		return "Authorizing…"
 	}
 	return "Paying…"
 }
 
-func (c CardView) payNote() string {
-	if c.Held {
-		return "Your bank sets the amount aside. It is taken when the order is sent, once."
-	}
-	return "You pay once, even if you press twice."
-}
-
-func (c CardView) amount() string { return strconv.FormatInt(c.Amount.Amount, 10) }
-
-// TestCard is a choice offered where scripts do not run; only a test account
-// has them.
+// TestCard is a payment method offered in test mode when JavaScript is disabled.
 type TestCard struct {
-	PaymentMethod string // such as "pm_card_visa"
+	PaymentMethod string
 	Label         string
 }
 
-// DemoTestCards are the cards to choose from without JavaScript. The names are
-// Stripe's (docs.stripe.com/testing).
+// DemoTestCards returns a selection from https://docs.stripe.com/testing.
 func DemoTestCards() []TestCard {
 	return []TestCard{
 		{"pm_card_visa", "Visa, succeeds"},

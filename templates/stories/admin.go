@@ -1,153 +1,266 @@
 package stories
 
 import (
+	"slices"
 	"strings"
 	"time"
+
+	"github.com/a-h/templ"
 
 	"shop/templates/admin"
 	"shop/templates/ui"
 )
 
-func adminStories() []Story {
-	shell := admin.Shell{Demo: true, SignedIn: true, Path: "/admin/operations/story"}
-	list := storyOperations(shell)
-	filtered := list
-	filtered.Filtered = true
-	filtered.Sections = []admin.Section{{Name: "operations",
-		Table: admin.Table{Columns: list.Sections[0].Table.Columns, Rows: list.Sections[0].Table.Rows[3:4]},
-		Foot: admin.ListFooter{CSVURL: "/admin/operations.csv?state=stuck",
-			JSONURL: "/admin/api/operations?state=stuck", NewestURL: "/admin/operations?state=stuck"}}}
-	nothing := filtered
-	nothing.Sections = []admin.Section{{Name: "operations"}}
-	first := admin.ListView{Shell: list.Shell, Now: storyNow, Title: "Operations", Path: "/admin/operations",
-		Sections: []admin.Section{{Name: "operations",
-			Empty: "No operation yet. The first appears when someone buys something."}}}
+var (
+	adminShell = admin.Shell{Demo: true, SignedIn: true, Name: "Ada Lovelace", Role: "admin", PendingApprovals: "2"}
+
+	sampleOperations = []admin.OperationRow{
+		sampleOperation(admin.OperationRow{
+			Key: "9f2c", State: "running", Owner: "worker-2", LeaseUntil: storyNow.Add(26 * time.Second),
+		}),
+		sampleOperation(admin.OperationRow{Key: "5e11", State: "pending"}),
+		sampleOperation(admin.OperationRow{Key: "03be", State: "waiting", Reason: "Outcome unknown"}),
+		sampleOperation(admin.OperationRow{Key: "7aa0", State: "stuck", LastError: hostileText}),
+		sampleOperation(admin.OperationRow{Key: "c41d", State: "done", Outcome: "succeeded"}),
+	}
+
+	sampleTimeline = []admin.TimelineEntry{
+		{At: storyNow, Lane: "request", Title: "Order placed", URL: "/admin/orders/1042", Ref: "req_1"},
+		{At: storyNow, Lane: "provider", Title: "Request", Note: hostileText, Failed: true, Detail: `{"status":502}`},
+		{At: storyNow.Add(30 * time.Second), Lane: "operation", Type: "taken_over", Title: "Taken over",
+			Facts: []string{"fence 2", "worker-2"}},
+	}
+
+	refundForm = admin.ActionForm{
+		Label: "Refund", URL: "/admin/operations", Description: "Refunds up to $237.00 to the original card.",
+		Amount: "237.00", MaxAmount: sampleTotal, Irreversible: true, RequiresApproval: true,
+	}
+	unavailableForm = admin.ActionForm{Label: "Release lease", Unavailable: "The lease has not expired."}
+)
+
+// sampleOperation expands r.Key to full length and fills in the common fields.
+func sampleOperation(r admin.OperationRow) admin.OperationRow {
+	r.Key = strings.Repeat(r.Key, 16)
+	r.URL, r.Kind, r.Subject = "/admin/operations/"+r.Key, "charge", "order 1042"
+	r.Fence, r.Claims, r.CreatedAt = 2, 2, storyNow.Add(-4*time.Minute)
+	return r
+}
+
+func operationsSection() admin.Section {
+	table := admin.Table{Columns: []admin.Column{
+		{Label: "Operation"}, {Label: "State"}, {Label: "Lease"}, {Label: "Last error"}, {Label: "Age", Number: true},
+	}}
+	for _, r := range sampleOperations {
+		table.Rows = append(table.Rows, []admin.Cell{
+			{Text: "Charge", URL: r.URL, Code: ui.ShortKey(r.Key), Copy: r.Key},
+			{Text: r.State, Badge: true, Tone: r.Tone(), Extra: r.Outcome, Note: r.Reason},
+			{Text: r.Owner, Until: r.LeaseUntil, UntilLabel: "expires"},
+			{Text: r.LastError, Error: true},
+			{At: r.CreatedAt},
+		})
+	}
+	return admin.Section{Name: "operations", Heading: "Operations", Table: table, Footer: admin.ListFooter{
+		Total: "37 operations", NextURL: "?after=1", CSVURL: "/admin/operations.csv", JSONURL: "/admin/api/operations",
+	}}
+}
+
+func overviewStories() []Story {
+	const invariant = "a paid order has exactly one succeeded PaymentIntent"
+	healthy := admin.OverviewView{
+		Shell: adminShell, Now: storyNow, CheckedAt: storyNow,
+		Health:     ui.Notice{Kind: ui.NoticeOK, Title: "Nothing is stuck"},
+		Stats:      []admin.Stat{{Label: "Running", Text: "12"}, {Label: "Outbox", Text: "2", Note: "pending"}},
+		Invariants: []admin.InvariantView{{Title: invariant, State: "holds", Checked: "480 checked"}},
+		Ranges:     []admin.RangeLink{{Label: "1 hour", Current: true}, {Label: "7 days", URL: "?range=7d"}},
+		Funnel:     []admin.FunnelStep{{Label: "orders placed", Count: 480, Share: 100}},
+		Processes:  admin.Section{Name: "processes", Heading: "Workers", Empty: "No workers."},
+		Charts: []admin.Chart{{ID: "errors", Title: "Error rate", Empty: true}, {
+			ID: "throughput", Title: "Throughput", YLabels: []string{"400", "300", "200", "100", "0"},
+			XLabels: []admin.ChartTick{{At: storyNow, Text: "18:53"}},
+			Buckets: []admin.ChartBucket{{Width: 1000, At: storyNow, Text: "480 orders"}},
+			Lines: []admin.ChartLine{{
+				Name: "Orders", Summary: "480", Path: "M50 180L350 90L650 120",
+				Dots: []admin.ChartDot{{X: 850, Y: 20}},
+			}},
+		}},
+	}
+	unhealthy := healthy
+	unhealthy.Health = ui.Notice{Kind: ui.NoticeDanger, Title: "Needs attention"}
+	unhealthy.Waiting = operationsSection()
+	unhealthy.Invariants = []admin.InvariantView{{
+		Title: invariant, State: "broken", More: "and 3 more",
+		Violations: []admin.Violation{{Subject: "order 1042", URL: "/admin/orders/1042", Detail: hostileText}},
+	}}
+
 	return []Story{
-		{"operations", "Dashboard", admin.ListPage(list)},
-		{"operations, filtered", "Dashboard", admin.ListPage(filtered)},
-		{"operations, nothing found", "Dashboard", admin.ListPage(nothing)},
-		{"operations, none yet", "Dashboard", admin.ListPage(first)},
-		{"operation just planned", "Dashboard",
-			admin.OperationPage(admin.OperationView{Shell: shell, Now: storyNow, Operation: storyRows()[4],
-				Why:  "It is planned, its job is queued, and no worker has claimed it yet.",
-				Next: "A worker picks it up within a second."})},
-		{"list of stories", "Dashboard", IndexPage([]StoryLink{{"Order", "paid", "/dev/stories/order-paid"},
-			{"Order", "placed", "/dev/stories/order-placed"}})},
+		{"healthy", "Overview", admin.OverviewPage(healthy)},
+		{"needs attention", "Overview", admin.OverviewPage(unhealthy)},
 	}
 }
 
-func storyRows() []admin.OperationRow {
-	key := func(c string) string { return strings.Repeat(c, 16) }
-	row := func(k, kind, subject, state string, ago time.Duration) admin.OperationRow {
-		return admin.OperationRow{
-			Key: key(k), URL: "/admin/operations/" + key(k), Kind: kind, Subject: subject,
-			SubjectURL: "/orders/ord_story",
-			State:      state, Fence: 1, Claims: 1, CreatedAt: storyNow.Add(-ago),
+func operationStories() []Story {
+	list := admin.ListView{Shell: adminShell, Now: storyNow, Title: "Operations", Path: "/admin/operations"}
+	list.Shell.Path, list.Sections = list.Path, []admin.Section{operationsSection()}
+	list.Fields = []admin.FilterField{
+		{Name: "state", Label: "State", Any: "Any", Options: []admin.FilterOption{{Value: "stuck", Label: "Stuck"}}},
+		{Name: "age", Label: "Age", More: true},
+	}
+	empty := list
+	empty.Sections = []admin.Section{{Name: "operations", Empty: "No operations."}}
+	filtered := empty
+	filtered.Filtered, filtered.Fields = true, slices.Clone(list.Fields)
+	filtered.Fields[0].Value, filtered.Fields[1].Value = "stuck", "30s"
+
+	order := admin.DetailView{
+		Shell: adminShell, Now: storyNow, Back: "Orders", Title: "Order 1042", Subject: hostileText, ID: "ord_1",
+		Badge:    admin.Cell{Text: "paid", Badge: true, Tone: ui.NoticeOK},
+		Stats:    []admin.Stat{{Label: "Placed", Text: "0 s ago", Time: storyNow}},
+		Sections: list.Sections, Timeline: sampleTimeline,
+	}
+	receipt := admin.DetailView{
+		Shell: adminShell, Back: "Receipts", Title: "Receipt 7", Frame: "Email", FrameURL: "email-receipt",
+		Texts: []admin.TextBlock{{Name: "text", Heading: "Plain text", Text: "Payment received."}},
+	}
+
+	const identity = `{"attempt":1,"orderId":1042}`
+	found := admin.InspectorView{Shell: adminShell, Kind: "charge", Identity: identity, Canonical: identity}
+	found.Key, found.Operation = sampleOperations[0].Key, &sampleOperations[0]
+	invalid := admin.InspectorView{Shell: adminShell, Kind: "charge", Identity: hostileText, Error: "Invalid JSON."}
+
+	stories := []Story{
+		{"default", "List", admin.ListPage(list)},
+		{"empty", "List", admin.ListPage(empty)},
+		{"no matches", "List", admin.ListPage(filtered)},
+		{"order", "Detail", admin.DetailPage(order)},
+		{"receipt", "Detail", admin.DetailPage(receipt)},
+		{"found", "Inspector", admin.InspectorPage(found)},
+		{"invalid", "Inspector", admin.InspectorPage(invalid)},
+	}
+	for _, op := range sampleOperations {
+		v := admin.OperationView{
+			Shell: adminShell, Now: storyNow, Operation: op, DueAt: op.LeaseUntil, Timeline: sampleTimeline,
+			Explanation: "The charge is " + op.State + ".", Next: "Duplicates use the same key.",
+			Identity: identity, Params: `{"amount":23700}`, Fingerprint: op.Key, ProviderRef: "pi_1",
+			OutcomeUnknown: op.State == "waiting", Actions: []admin.ActionForm{unavailableForm},
 		}
-	}
-	running := row("9f2c", "charge_order", "order 1042", "running", 4*time.Second)
-	running.Owner, running.LeaseUntil, running.Fence, running.Claims = "worker-2@shop-7",
-		storyNow.Add(26*time.Second), 2, 2
-	waiting := row("03be", "charge_order", "order 1041", "waiting", 3*time.Minute)
-	waiting.Reason, waiting.LastError, waiting.Claims,
-		waiting.Fence = "the provider has not said whether it charged",
-		"confirming pi_3Qk: connection reset after the request was sent", 3, 3
-	done := row("c41d", "send_receipt", "order 1040", "done", 40*time.Minute)
-	done.Outcome, done.Replays = "succeeded", 2
-	stuck := row("7aa0", "charge_order", "order 1038", "stuck", 27*time.Hour)
-	stuck.Reason, stuck.LastError, stuck.Fence, stuck.Claims = "sent more than 20 h ago, only looking is safe",
-		hostileName(), 12, 12
-	pending := row("5e11", "stripe-event", "evt_1QkR2eK", "pending", 0)
-	pending.SubjectURL, pending.Fence, pending.Claims = "", 0, 0
-	declined := row("b80f", "charge_order", "order 1039", "done", 26*time.Hour)
-	declined.Outcome = "declined"
-	return []admin.OperationRow{running, waiting, done, stuck, pending, declined}
-}
-
-func storyOperation(shell admin.Shell) admin.OperationView {
-	return admin.OperationView{
-		Shell: shell, Now: storyNow, Operation: storyRows()[0],
-		Next:        "worker-2@shop-7 is asking the provider. If it says nothing before the lease ends, another worker takes over with the same key.",
-		DueAt:       storyNow.Add(26 * time.Second),
-		Identity:    `{"attempt":1,"orderId":1042}`,
-		Params:      `{"amount":28500,"currency":"usd","confirmation_token":"ctoken_1QkR2eK","metadata":{"order":"ord_01jdy3m2q8"}}`,
-		Fingerprint: strings.Repeat("d3", 32), ProviderRef: "pi_3QkR2eKZvKYlo2C",
-		ProviderURL: "http://localhost:8082/#pi_3QkR2eKZvKYlo2C",
-		FirstSentAt: storyNow.Add(310 * time.Millisecond), OutcomeUnknown: true,
-		Why:     "worker-2@shop-7 holds the lease under fence 2 and has not written a result yet.",
-		ShopURL: "/orders/ord_story", JSONURL: "/admin/api/operations/story",
-		Timeline: storyTimeline(),
-	}
-}
-
-func storyTimeline() []admin.TimelineEntry {
-	at := func(ms int) time.Time { return storyNow.Add(time.Duration(ms) * time.Millisecond) }
-	event := func(ms int, lane, kind, title string, facts ...string) admin.TimelineEntry {
-		return admin.TimelineEntry{At: at(ms), Lane: lane, Type: kind, Title: title, Facts: facts}
-	}
-	placed := event(-40, "request", "order_placed", "Order placed")
-	placed.URL, placed.Note = "/admin/orders/1042", "order 1042 over $285.00"
-	message := event(-38, "outbox", "message_written", "Message written", "message 77", "committed with its cause")
-	message.Note = "order.placed"
-	job := event(90, "job", "job_started", "Job started", "job 31", "attempt 1 of 3", "worker-1@shop-7")
-	job.Note = "charge_order"
-	call := event(310, "provider", "provider_call", "Provider call", "fence 1", "HTTP 200", "212 ms")
-	call.Note, call.Ref, call.RefURL, call.Detail = "create → requires_confirmation", "req_Yp1",
-		"https://dashboard.stripe.com/test/logs/req_Yp1", `{"call":"create","status":200,"request_id":"req_Yp1"}`
-	again := event(30700, "provider", "provider_call", "Provider call", "fence 2", "HTTP 200",
-		"answered from the provider's own record", "95 ms")
-	again.Note, again.Ref = "create → requires_confirmation", "req_Yp7"
-	failed := event(31000, "provider", "provider_call", "Provider call", "fence 2")
-	failed.Note, failed.Bad = "confirm: "+hostileName(), true
-	webhook := event(31200, "webhook", "webhook", "Webhook came in", "evt_1QkR2eK", "done succeeded")
-	webhook.Note, webhook.URL = "payment_intent.succeeded", "/admin/operations/story"
-	receipt := event(32600, "related", "related", "Receipt email")
-	receipt.Note, receipt.URL = "succeeded", "/admin/operations/story"
-	return []admin.TimelineEntry{placed, message,
-		event(0, "operation", "planned", "Planned", "by relay", "fence 0"), job,
-		event(120, "operation", "claimed", "Claimed", "by queue", "fence 1", "worker-1@shop-7"), call,
-		event(30120, "operation", "lease_expired", "Lease expired", "by sweeper", "fence 1"),
-		event(30450, "operation", "taken_over", "Taken over", "by queue", "fence 2", "worker-2@shop-7"), again,
-		failed, webhook,
-		event(31900, "operation", "fenced_off", "Fenced off", "fence 1", "worker-1@shop-7"), receipt}
-}
-
-// storyOperations is the list of operations as the dashboard's handler fills it.
-func storyOperations(shell admin.Shell) admin.ListView {
-	shell.Path = "/admin/operations"
-	options := func(values ...string) (o []admin.FilterOption) {
-		for _, v := range values {
-			o = append(o, admin.FilterOption{v, ui.Label(v)})
+		if op.State == "done" {
+			v.Result, v.Actions = `{"payment_intent":"pi_1"}`, append(v.Actions, refundForm)
 		}
-		return o
+		stories = append(stories, Story{op.State, "Operation", admin.OperationPage(v)})
 	}
-	v := admin.ListView{Shell: shell, Now: storyNow, Title: "Operations",
-		Lead: "Each row is one effect that must happen once.",
-		Path: "/admin/operations", Fields: []admin.FilterField{
-			{Name: "q", Label: "Search", Hint: "Order, e-mail, pi_…, key, req_…"},
-			{Name: "state", Label: "State", Any: "Any state",
-				Options: options("pending", "running", "waiting", "stuck", "done")},
-			{Name: "kind", Label: "Kind", Any: "Any kind", Options: options("charge", "receipt-email")},
-			{Name: "age", Label: "Age", Any: "Any age", Options: options("30s"), More: true}}}
-	t := admin.Table{Columns: []admin.Column{{Name: "kind", Label: "Operation"},
-		{Name: "subject", Label: "Subject"}, {Name: "state", Label: "State"},
-		{Name: "owner", Label: "Holder"}, {Name: "fence", Label: "Fence", Number: true},
-		{Name: "claims", Label: "Claims", Number: true},
-		{Name: "replays", Label: "Replays", Number: true}, {Name: "error", Label: "Last error"},
-		{Name: "created_at", Label: "Age", Number: true}}}
-	for _, r := range storyRows() {
-		holder := admin.Cell{Text: r.Owner}
-		if !r.LeaseUntil.IsZero() {
-			holder.Until, holder.UntilLabel = r.LeaseUntil, "lease ends"
+	return stories
+}
+
+func actionStories() []Story {
+	action := func(form admin.ActionForm, errs ...ui.FieldError) templ.Component {
+		return admin.ActionPage(admin.ActionView{
+			Shell: adminShell, List: "Operations", Operation: sampleOperations[4], Action: form, Errors: errs,
+		})
+	}
+	threshold := refundForm
+	threshold.ApprovalThreshold = usd(5000)
+	abandon := admin.ActionForm{Label: "Abandon", Outcomes: []string{"failed", "canceled"}, Irreversible: true}
+	entry := admin.AuditEntryView{
+		Shell: adminShell,
+		Row: admin.AuditRow{
+			ID: 47, At: storyNow, Actor: "Ada Lovelace", Role: "admin", Action: "check_status", Reason: hostileText,
+			Subject: "order 1042", OpKey: sampleOperations[3].Key, RequestID: "req_1",
+		},
+		Changes: []admin.AuditChange{
+			{Name: "state", Before: "stuck", After: "pending"}, {Name: "due at", After: "2026-11-30T19:53:00+01:00"},
+		},
+	}
+	jobs := admin.JobsView{Shell: adminShell, Minutes: 15, Reason: hostileText, Until: storyNow}
+
+	stories := []Story{
+		{"refund", "Action", action(refundForm)},
+		{"invalid", "Action", action(threshold, fieldError("reason", "Enter a reason."))},
+		{"abandon", "Action", action(abandon)},
+		{"unavailable", "Action", action(unavailableForm)},
+		{"audit entry", "Action", admin.AuditEntryPage(entry)},
+		{"jobs", "Action", admin.JobsPage(jobs)},
+	}
+	for _, state := range []string{"pending", "approved", "rejected"} {
+		v := admin.ApprovalView{Shell: adminShell, Row: admin.Approval{
+			State: state, Action: "refund", Amount: "$237.00", Subject: "order 1042", Reason: "Arrived damaged",
+			RequestedBy: "Grace Hopper", RequestedAt: storyNow, DecidedBy: "Ada Lovelace",
+		}}
+		stories = append(stories, Story{state, "Approval", admin.ApprovalPage(v)})
+	}
+	return stories
+}
+
+func bulkStories() []Story {
+	selection := admin.BulkNewView{
+		Shell: adminShell, Total: "37 operations", MaxSelected: 100, After: "1", Next: "2",
+		Rows: sampleOperations[1:], Elsewhere: sampleOperations[:1], Selected: []string{sampleOperations[0].Key},
+		Actions: []admin.BulkChoice{{Name: "replay", Label: "Replay", Description: "Retries with the same key."}},
+	}
+	stories := []Story{
+		{"new", "Bulk action", admin.BulkNewPage(selection)},
+		{"no matches", "Bulk action", admin.BulkNewPage(admin.BulkNewView{Shell: adminShell})},
+	}
+	for _, state := range []string{"planning", "planned", "awaiting_approval", "running", "stuck", "done"} {
+		row := admin.BulkRow{Key: sampleOperations[2].Key, Subject: "order 1042", Plan: "Retry", State: "pending"}
+		v := admin.BulkView{
+			Shell: adminShell, ID: "blk_1", Action: "Replay", State: state, By: "Ada Lovelace", CanAct: true,
+			Plan: []string{"1 will be retried"}, Items: 1, Pending: 1, MaxAmount: "$237.00", RequiresApproval: true,
 		}
-		t.Rows = append(t.Rows, []admin.Cell{{Text: ui.Label(r.Kind), URL: r.URL, Code: ui.ShortKey(r.Key),
-			Copy: r.Key}, {Text: r.Subject, URL: r.SubjectURL},
-			{Text: r.State, Badge: true, Tone: r.Tone(), Extra: r.Outcome, Note: r.Reason}, holder,
-			{Text: ui.Number(r.Fence)}, {Text: ui.Number(r.Claims)},
-			{Text: ui.Number(r.Replays)}, {Text: r.LastError, Error: true}, {At: r.CreatedAt}})
+		switch state {
+		case "stuck":
+			v.State, v.Stuck = "running", "invalid parameters"
+		case "done":
+			v.Pending, v.Done, v.Reason, row.State = 0, 1, hostileText, "done"
+		}
+		v.Rows = []admin.BulkRow{row}
+		stories = append(stories, Story{ui.Humanize(state), "Bulk action", admin.BulkPage(v)})
 	}
-	v.Sections = []admin.Section{{Name: "operations", Table: t,
-		Foot: admin.ListFooter{Total: "about 48,210 operations", OlderURL: "/admin/operations?after=story",
-			CSVURL: "/admin/operations.csv", JSONURL: "/admin/api/operations"}}}
-	return v
+	return stories
+}
+
+func accessStories() []Story {
+	signIn := func(state admin.SignInState) templ.Component {
+		return admin.SignInPage(admin.SignInView{Shell: admin.Shell{Demo: true}, State: state})
+	}
+	account := admin.AccountView{Shell: adminShell, Email: "ada@example.com", HasPassword: true}
+	enrolled := account
+	enrolled.HasTOTP, enrolled.RecoveryLeft, enrolled.RecoveryCodes = true, 1, []string{"k3f7a-q2mzx-b4c5d"}
+	totp := admin.TOTPView{
+		Shell: adminShell, Secret: "JBSWY3DPEHPK3PXP", Error: "Invalid code.",
+		QRCode: "data:image/gif;base64,R0lGODlhAQABAIAAAAAAAP///yH5BAEAAAAALAAAAAABAAEAAAIBRAA7",
+	}
+	reauth := admin.ReauthView{
+		Shell: adminShell, Action: "Add user", Target: "joan@example.com", Error: "Incorrect password.",
+		Submitted: []admin.HiddenField{{Name: "name", Value: hostileText}},
+	}
+	users := admin.UsersView{
+		Shell: adminShell, Now: storyNow, CanEdit: true, RequiresReauth: true,
+		NewName: "Joan Clarke", NewPassword: "k3f7aq-2mzxb4",
+		Submitted: admin.UserForm{ID: "usr_2", Reason: hostileText},
+		Rows: []admin.UserRow{
+			{ID: "usr_1", Email: "ada@example.com", Name: "Ada Lovelace", Role: "admin", Active: true, Self: true},
+			{ID: "usr_2", Email: "eve@example.com", Name: hostileText, Role: "viewer", LastSignIn: storyNow},
+		},
+	}
+	keys := admin.APIKeysView{
+		Shell: adminShell, Now: storyNow, CanEdit: true, DualApproval: true, NewSecret: "shop_k3f7aq2mz",
+		Rows: []admin.APIKeyRow{
+			{ID: "key_1", Merchant: "store", Hint: "q2mz", CreatedAt: storyNow, UsedAt: storyNow},
+			{ID: "key_2", Merchant: "acme-prints", CreatedAt: storyNow, ReadOnly: true, Revoked: true},
+		},
+	}
+
+	return []Story{
+		{"password", "Sign in", admin.SignInPage(admin.SignInView{State: admin.SignInNeeded})},
+		{"code", "Sign in", signIn(admin.SignInCode)},
+		{"link used", "Sign in", signIn(admin.SignInLinkUsed)},
+		{"link expired", "Sign in", signIn(admin.SignInLinkExpired)},
+		{"default", "Account", admin.AccountPage(account)},
+		{"TOTP enrollment", "Account", admin.TOTPPage(totp)},
+		{"recovery codes", "Account", admin.AccountPage(enrolled)},
+		{"reauthentication", "Account", admin.ReauthPage(reauth)},
+		{"users", "Access", admin.UsersPage(users)},
+		{"API keys", "Access", admin.APIKeysPage(keys)},
+		{"no API keys", "Access", admin.APIKeysPage(admin.APIKeysView{Shell: adminShell})},
+	}
 }

@@ -1,8 +1,6 @@
 package stories
 
 import (
-	"context"
-	"slices"
 	"strings"
 	"testing"
 
@@ -10,152 +8,154 @@ import (
 	"github.com/a-h/templ"
 	"github.com/stretchr/testify/require"
 
+	"shop/internal/platform/money"
+	"shop/templates/email"
 	"shop/templates/storefront"
 	"shop/templates/ui"
 )
 
-func page(t *testing.T, c templ.Component) *goquery.Document {
-	t.Helper()
-	var b strings.Builder
-	require.NoError(t, c.Render(context.Background(), &b))
-	return parse(t, b.String())
-}
-
-func attr(t *testing.T, doc *goquery.Document, selector, name string) string {
-	t.Helper()
-	found := doc.Find(selector)
-	require.Equalf(t, 1, found.Length(), "elements that match %s", selector)
-	value, has := found.Attr(name)
-	require.Truef(t, has, "%s has no %s", selector, name)
-	return value
-}
-
-func TestCatalogue_ListsNameSummaryPriceAndLink(t *testing.T) {
+func TestPages_Content(t *testing.T) {
 	t.Parallel()
-	doc := page(t, storefront.CatalogPage(storefront.CatalogView{Shell: storyShell(), Products: storyProducts()}))
-	require.Equal(t, 12, doc.Find(".card").Length())
-	mug := doc.Find(`a[href="/products/enamel-mug"]`)
-	require.Equal(t, 1, mug.Length())
-	for _, text := range []string{"Enamel mug", "Two coats", "$24.00"} {
-		require.Contains(t, mug.Text(), text)
+	const (
+		refresh   = "noscript meta[http-equiv=refresh]"
+		timestamp = `time[datetime="2026-11-30T18:53:00Z"]:contains("2026-11-30 18:53:00.000 UTC")`
+	)
+	// Each selector in want must match one element. The selector in absent must match none.
+	for _, tt := range []struct {
+		story, absent string
+		want          []string
+	}{
+		{story: "catalog-products", want: []string{
+			`a[href="/products/enamel-mug"]:contains("$24.00") img[src="/assets/products/enamel-mug.svg"]`,
+			`a[href="/cart"]:contains("(3)")`, `footer:contains("Demo")`,
+		}},
+		{story: "catalog-empty", absent: `footer:contains("Demo")`},
+		{story: "product-default", want: []string{
+			"[name=add_token][value=token]", "[name=sku][value=enamel-mug]", `#quantity[value="1"][min="1"][max="20"]`,
+		}},
+		{story: "cart-default", want: []string{"[name=remove][value=enamel-mug]", `.sum:contains("$237.00")`}},
+		{story: "cart-empty", absent: "form", want: []string{`main a[href="/"]`}},
+		{story: "checkout-default", absent: "#error-summary, [aria-invalid]", want: []string{
+			"[name=checkout_token][value=cht_1]", `[name=expected_total][value="23700"]`,
+			`[name=confirmation_token][value=""]`, `#pay:contains("Pay $237.00")`,
+			`#payment[data-amount="23700"][data-currency=usd][data-publishable-key=pk_test_1][data-return-url$=ord_1]`,
+			`script[src="/stripe.js"] ~ script[src="/assets/checkout.js"]`, "noscript [checked][value=pm_card_visa]",
+			"#name[autocomplete=name]", "#email[autocomplete=email]",
+		}},
+		{story: "checkout-live-mode", absent: "[name=payment_method]", want: []string{
+			"#pay[disabled]", `noscript:contains("require JavaScript")`,
+		}},
+		{story: "checkout-invalid", want: []string{
+			`#error-summary[tabindex="-1"] a[href="#email"]`, `#payment-error:contains("Enter your card again")`,
+			`#email[value="ada@"][aria-invalid=true][aria-describedby=email-error]`,
+		}},
+		{story: "order-charging", want: []string{
+			refresh, `[data-events="/orders/ord_1/events"]`, `[src="/assets/order.js"]`, `[src="/stripe.js"]`,
+			`[aria-current=step]:contains("Charging")`,
+		}},
+		{story: "order-waiting", want: []string{`main:contains("You will not be charged twice")`}},
+		{story: "order-action-required", absent: refresh, want: []string{`a[href="/orders/ord_1/authenticate"]`}},
+		{story: "order-declined", absent: refresh, want: []string{
+			`[name=attempt][value="3"]`, "[data-state=declined-3]", `#payment[data-email="ada@example.com"]`,
+			`[name=confirmation_token][value=""]`, `main:contains("Your card could not be charged.")`,
+		}},
+		{story: "order-no-retry", absent: "main form"},
+		{story: "order-paid", want: []string{refresh, `[aria-current=step]:contains("Sending receipt")`}},
+		{story: "order-receipt-sent", absent: "script, [aria-current=step], " + refresh},
+		{story: "error-storefront", want: []string{`h1:contains("Page not found")`, `code:contains("req_1")`}},
+		{story: "list-default", absent: "td:not([data-label]), details[open]", want: []string{
+			`[data-countdown="2026-11-30T18:53:26Z"]:contains("18:53:26.000 UTC")`, `.badge-danger:contains("stuck")`,
+			`a[rel=next][href="?after=1"]`, `[aria-current=page]:contains("Operations")`,
+		}},
+		{story: "list-no-matches", want: []string{
+			"#state [selected][value=stuck]", "details[open] #age", `main:contains("No results match")`,
+		}},
+		{story: "operation-waiting", want: []string{
+			`[role=status]:contains("Outcome unknown")`, `pre:contains('"amount": 23700')`,
+			`li:contains("Order placed") ~ li:contains("Taken over")`,
+		}},
+		{story: "detail-order", want: []string{timestamp}},
+		{story: "action-jobs", want: []string{timestamp}},
+		{story: "action-audit-entry", want: []string{"td " + timestamp, `td:contains("stuck")`}},
+		{story: "sign-in-link-used", absent: "nav", want: []string{
+			`main:contains("already used"):contains("shop user add"):contains("restart the demo")`,
+		}},
+		{story: "sign-in-link-expired", absent: "nav", want: []string{`main:contains("Link expired")`}},
+	} {
+		t.Run(tt.story, func(t *testing.T) {
+			doc := renderStory(t, tt.story)
+			requireCount(t, doc, 1, tt.want...)
+			requireCount(t, doc, 0, tt.absent)
+		})
 	}
-	require.Equal(t, "/assets/products/enamel-mug.svg", mug.Find("img").AttrOr("src", ""))
-	require.Equal(t, "Cart (4)", strings.Join(strings.Fields(doc.Find(`a[href="/cart"]`).Text()), " "))
-	require.Contains(t, doc.Find("footer").Text(), "Demo shop: no real money moves.")
 }
 
-func TestShell_SaysDemoOnlyInTheDemo(t *testing.T) {
+// Forms must not submit prices or card details.
+func TestForms_SubmitOnlyExpectedFields(t *testing.T) {
 	t.Parallel()
-	doc := page(t, storefront.CatalogPage(storefront.CatalogView{}))
-	require.NotContains(t, doc.Find("footer").Text(), "Demo")
-}
-
-func TestProduct_SendsSKUTokenAndQuantityOnly(t *testing.T) {
-	t.Parallel()
-	doc := page(t, storefront.ProductPage(storefront.ProductPageView{Product: storyProducts()[4], AddToken: "token"}))
-	form := doc.Find(`form[method="post"][action="/cart/items"]`)
-	require.Equal(t, []string{"sku", "add_token", "quantity"}, fieldNames(form))
-	require.Equal(t, "token", form.Find(`[name="add_token"]`).AttrOr("value", ""))
-	require.Equal(t, "enamel-mug", form.Find(`[name="sku"]`).AttrOr("value", ""))
-	quantity := form.Find("#quantity")
-	require.Equal(t, "1", quantity.AttrOr("value", ""))
-	require.Equal(t, "1", quantity.AttrOr("min", ""))
-	require.Equal(t, "20", quantity.AttrOr("max", ""))
-}
-
-func TestCart_IsOneForm(t *testing.T) {
-	t.Parallel()
-	doc := page(t, storefront.CartPage(storefront.CartView{Lines: storyLines(), Total: storyTotal()}))
-	form := doc.Find(`form[method="post"][action="/cart/items/update"]`)
-	require.Equal(t, append(slices.Repeat([]string{"sku", "was", "quantity", "remove"}, 3), "then"), fieldNames(form))
-	require.Equal(t, "Update Steel scissors", form.Find("button").First().Text(),
-		"Enter in a field presses the first button")
-	require.Equal(t, "enamel-mug", form.Find(`button[name="remove"]`).Eq(1).AttrOr("value", ""))
-	require.Equal(t, "Check out", form.Find(`button[name="then"][value="checkout"]`).Text())
-	require.Contains(t, doc.Find(".sum").Text(), "$285.00")
-}
-
-func TestCart_EmptyOffersNoCheckout(t *testing.T) {
-	t.Parallel()
-	doc := page(t, storefront.CartPage(storefront.CartView{}))
-	require.Zero(t, doc.Find("form").Length())
-	require.Equal(t, 1, doc.Find(`main a[href="/"]`).Length())
-}
-
-func TestCheckout_CarriesTokenGuardAndCardData(t *testing.T) {
-	t.Parallel()
-	doc := page(t, storefront.CheckoutPage(told.storyCheckout(storyLines(), storyTotal())))
-	form := doc.Find(`form[method="post"][action="/checkout"]`)
-	require.Equal(t, []string{
-		"checkout_token", "expected_total", "name", "email", "confirmation_token",
-		"payment_method", "payment_method", "payment_method",
-	}, fieldNames(form))
-	require.Equal(t, "cht_story", attr(t, doc, `[name="checkout_token"]`, "value"))
-	require.Equal(t, "28500", attr(t, doc, `[name="expected_total"]`, "value"))
-	require.Equal(t, "", attr(t, doc, `[name="confirmation_token"]`, "value"))
-	require.Equal(t, "28500", attr(t, doc, "#payment", "data-amount"))
-	require.Equal(t, "usd", attr(t, doc, "#payment", "data-currency"))
-	require.Equal(t, "pk_test_story", attr(t, doc, "#payment", "data-publishable-key"))
-	require.Equal(t, "http://localhost/orders/ord_story", attr(t, doc, "#payment", "data-return-url"))
-	require.Equal(t, "/_sim/js/v3/", doc.Find("script").First().AttrOr("src", ""))
-	require.Equal(t, "/assets/checkout.js", doc.Find("script").Last().AttrOr("src", ""))
-	require.Equal(t, "Pay $285.00", strings.TrimSpace(doc.Find("#pay").Text()))
-	require.Equal(t, "pm_card_visa", attr(t, doc, `noscript input:checked, noscript input[checked]`, "value"))
-	require.Equal(t, "name", attr(t, doc, "#name", "autocomplete"))
-	require.Equal(t, "email", attr(t, doc, "#email", "autocomplete"))
-}
-
-func TestCheckout_WithoutTestCardsNeedsTheScript(t *testing.T) {
-	t.Parallel()
-	doc := page(t, storefront.CheckoutPage(told.liveCheckout()))
-	require.Zero(t, doc.Find(`[name="payment_method"]`).Length())
-	require.Contains(t, doc.Find("noscript").Text(), "needs JavaScript")
-	require.Equal(t, 1, doc.Find("#pay[disabled]").Length(), "no press before the script is there")
-}
-
-func TestCheckout_ExplainsRefusedFields(t *testing.T) {
-	t.Parallel()
-	doc := page(t, storefront.CheckoutPage(told.refusedCheckout()))
-	require.Equal(t, 3, doc.Find("#error-summary li a").Length())
-	require.Equal(t, "-1", attr(t, doc, "#error-summary", "tabindex"))
-	require.Equal(t, "true", attr(t, doc, "#email", "aria-invalid"))
-	require.Equal(t, "email-error", attr(t, doc, "#email", "aria-describedby"))
-	require.Contains(t, doc.Find("#email-error").Text(), "no domain")
-	require.Equal(t, "ada@", attr(t, doc, "#email", "value"))
-	require.Contains(t, doc.Find("#payment-error").Text(), "Enter the card again")
-
-	fresh := page(t, storefront.CheckoutPage(told.storyCheckout(storyLines(), storyTotal())))
-	require.Zero(t, fresh.Find("#error-summary, [aria-invalid]").Length())
-	require.Equal(t, "email-hint", attr(t, fresh, "#email", "aria-describedby"))
-}
-
-func TestYen_ShowsNoDecimalsAnywhere(t *testing.T) {
-	t.Parallel()
-	seen := 0
-	for _, s := range All() {
-		if s.Name != "in yen" {
-			continue
-		}
-		seen++
-		html, doc := render(t, s)
-		require.Contains(t, doc.Text(), "¥")
-		require.NotRegexp(t, `¥[\d,]+\.\d`, html, s.Slug())
+	for story, want := range map[string]string{
+		"product-default":    "sku add_token quantity",
+		"cart-default":       "sku was quantity remove sku was quantity remove then",
+		"checkout-live-mode": "checkout_token expected_total name email confirmation_token",
+	} {
+		fields := renderStory(t, story).Find("form[method=post] [name]")
+		names := fields.Map(func(_ int, field *goquery.Selection) string { return field.AttrOr("name", "") })
+		require.Equal(t, strings.Fields(want), names, story)
 	}
-	require.Equal(t, 4, seen)
-	doc := page(t, storefront.CheckoutPage(told.storyCheckout(yenLines(), jpy(14400))))
-	require.Equal(t, "14400", attr(t, doc, `[name="expected_total"]`, "value"))
-	require.Equal(t, "Pay ¥14,400", strings.TrimSpace(doc.Find("#pay").Text()))
 }
 
-func TestError_SaysStatusAdviceAndRequestID(t *testing.T) {
+func TestCart_DefaultButtonIsUpdate(t *testing.T) {
 	t.Parallel()
-	doc := page(t, ui.ErrorPage(ui.ErrorView{Status: 404, RequestID: "req_7Hq2mVx0aK"}))
-	require.Contains(t, doc.Find("main").Text(), "404")
-	require.Contains(t, doc.Find("h1").Text(), "nothing here")
-	require.Equal(t, "req_7Hq2mVx0aK", doc.Find("code").Text())
-	require.Equal(t, 1, doc.Find(`main a[href="/"]`).Length())
+	require.Equal(t, "Update Enamel mug", renderStory(t, "cart-default").Find("form button").First().Text())
 }
 
-func fieldNames(form *goquery.Selection) []string {
-	return form.Find("[name]").Map(func(_ int, in *goquery.Selection) string { return in.AttrOr("name", "") })
+func TestOrder_OffersPaymentOnlyAfterFailure(t *testing.T) {
+	t.Parallel()
+	for _, step := range orderSteps {
+		t.Run(string(step), func(t *testing.T) {
+			v, forms := sampleOrder(step, testCard), 0
+			v.RetryURL = "/retry"
+			if step == storefront.StepDeclined || step == storefront.StepFailed {
+				forms = 1
+			}
+			doc := render(t, storefront.OrderPage(v))
+			requireCount(t, doc, forms, "[data-pay]", `form[action="/retry"]`)
+			requireCount(t, doc, 1, "#status-heading:not(:empty)", `.sum:contains("$237.00")`)
+		})
+	}
+}
+
+func TestOrder_SanitizesActionURL(t *testing.T) {
+	t.Parallel()
+	v := storefront.OrderView{Step: storefront.StepActionRequired, ActionURL: "javascript:alert(1)"}
+	doc := render(t, storefront.OrderStatus(v))
+	requireCount(t, doc, 1, "a")
+	requireCount(t, doc, 0, "a[href*=javascript]")
+}
+
+func TestOrder_MessageOverridesDefaultText(t *testing.T) {
+	t.Parallel()
+	v := storefront.OrderView{Step: storefront.StepPaid, Message: "The receipt bounced."}
+	require.Equal(t, v.Message, render(t, storefront.OrderStatus(v)).Find("p").Text())
+}
+
+func TestPages_ZeroDecimalCurrency(t *testing.T) {
+	t.Parallel()
+	yen := money.Money{Amount: 14400, Currency: "jpy"}
+	lines := []ui.LineItem{{Quantity: 1, UnitPrice: yen, Total: yen}}
+	checkout := storefront.CheckoutPage(storefront.CheckoutView{
+		Lines: lines, Total: yen, ExpectedTotal: yen, Card: storefront.CardView{Amount: yen},
+	})
+	requireCount(t, render(t, checkout), 1, `[name=expected_total][value="14400"]`, `#pay:contains("Pay ¥14,400")`)
+
+	for _, page := range []templ.Component{
+		checkout,
+		storefront.ProductPage(storefront.ProductPageView{Product: storefront.ProductView{Price: yen}}),
+		storefront.OrderPage(storefront.OrderView{Lines: lines, Total: yen}),
+		email.Receipt(email.ReceiptView{Lines: lines, Total: yen, Captured: yen}).HTML(),
+	} {
+		text := render(t, page).Text()
+		require.Contains(t, text, "¥14,400")
+		require.NotRegexp(t, `¥[\d,]+\.\d`, text)
+	}
 }

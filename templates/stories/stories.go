@@ -1,81 +1,57 @@
+// Package stories renders each page state with sample data. The stories are served at /dev/stories in development,
+// and tests check them for accessibility and escaping.
 package stories
 
 import (
+	"slices"
 	"strings"
+	"time"
 
 	"github.com/a-h/templ"
 
+	"shop/internal/platform/money"
 	"shop/templates/ui"
 )
 
-// Story is one page in one state, drawn with canned data.
+// Story is a page in one state.
 type Story struct {
-	Name      string // lower-case words, unique within the group
+	Name      string // unique within Group
 	Group     string
 	Component templ.Component
 }
 
-// Slug is the story's name in an address: "order-card-declined".
-func (s Story) Slug() string { return ui.Slug(s.Group + " " + s.Name) }
+// Path returns the URL path at which the story is served.
+func (s Story) Path() string { return "/dev/stories/" + ui.Slug(s.Group+" "+s.Name) }
 
-// Mail says whether the story is a letter. Letters carry their styles on their
-// elements, which the policy of the shop's own pages forbids.
-func (s Story) Mail() bool { return strings.HasSuffix(s.Group, " mail") }
+// IsEmail reports whether the story is an email, which needs a Content Security Policy that allows inline styles.
+func (s Story) IsEmail() bool { return s.Group == "Email" }
 
-// StoryLink is an entry on the page that lists the stories.
-type StoryLink struct{ Group, Name, URL string }
-
-// All lists every page in every state.
-func All() []Story { return AllWith("/_sim/js/v3/", "pk_test_story") }
-
-// AllWith is Stories with the script of the card form and its key, so that
-// the pages on which somebody pays show the form that is in use.
-func AllWith(stripeJS, publishableKey string) []Story {
-	told := teller{stripeJS: stripeJS, key: publishableKey}
-	var all []Story
-	all = append(all, told.shopStories()...)
-	all = append(all, told.orderStories()...)
-	all = append(all, errorStories()...)
-	all = append(all, overviewStories()...)
-	all = append(all, labStories()...)
-	all = append(all, adminStories()...)
-	all = append(all, operationStories()...)
-	all = append(all, listStories()...)
-	all = append(all, ledgerStories()...)
-	all = append(all, logStories()...)
-	all = append(all, peopleStories()...)
-	all = append(all, endedBulkStories()...)
-	all = append(all, apiStories()...)
-	return append(all, receiptStories()...)
+// All returns every story, ordered by group. Card forms use the given Stripe.js URL and publishable key.
+func All(stripeJS, publishableKey string) []Story {
+	card := sampleCard(stripeJS, publishableKey)
+	return slices.Concat(
+		catalogStories(), checkoutStories(card), orderStories(card), emailStories(), referenceStories(),
+		overviewStories(), operationStories(), actionStories(), bulkStories(), accessStories(), labStories(),
+	)
 }
 
-// StoryLinks are the entries for StoriesPage when each story is served at
-// prefix + its slug, such as "/dev/stories/" + "order-paid".
-func StoryLinks(prefix string) []StoryLink {
-	var links []StoryLink
-	for _, s := range All() {
-		links = append(links, StoryLink{Group: s.Group, Name: s.Name, URL: prefix + s.Slug()})
-	}
-	return links
-}
-
-// teller tells the stories in which somebody pays.
-type teller struct{ stripeJS, key string }
-
-type storyGroup struct {
-	Name    string
-	Stories []StoryLink
-}
-
-// groupStories puts neighbours of one group together, in the order given.
-func groupStories(links []StoryLink) []storyGroup {
-	var groups []storyGroup
-	for _, l := range links {
-		if n := len(groups); n == 0 || groups[n-1].Name != l.Group {
-			groups = append(groups, storyGroup{Name: l.Group})
+func byGroup(stories []Story) (groups [][]Story) {
+	for i, s := range stories {
+		if i == 0 || s.Group != stories[i-1].Group {
+			groups = append(groups, nil)
 		}
-		last := &groups[len(groups)-1]
-		last.Stories = append(last.Stories, l)
+		groups[len(groups)-1] = append(groups[len(groups)-1], s)
 	}
 	return groups
+}
+
+var storyNow = time.Date(2026, time.November, 30, 18, 53, 0, 0, time.UTC)
+
+// hostileText exercises escaping and layout with markup, quotes, bidirectional text, emoji and a very long word.
+var hostileText = `<script>alert(1)</script>" onload="x" مقلاة ` + "\u202e🍳 " + strings.Repeat("W", 120)
+
+func usd(cents int64) money.Money { return money.Money{Amount: cents, Currency: "usd"} }
+
+func fieldError(field, message string) ui.FieldError {
+	return ui.FieldError{Field: field, Message: message}
 }

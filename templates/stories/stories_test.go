@@ -2,195 +2,121 @@ package stories
 
 import (
 	"bytes"
-	"context"
+	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/PuerkitoBio/goquery"
+	"github.com/a-h/templ"
 	"github.com/stretchr/testify/require"
 	"golang.org/x/net/html"
 )
 
-// render draws a story and parses it as a browser without scripts would, so
-// that what stands in noscript is part of the page.
-func render(t *testing.T, s Story) (string, *goquery.Document) {
-	t.Helper()
-	var page bytes.Buffer
-	require.NoError(t, s.Component.Render(context.Background(), &page))
-	return page.String(), parse(t, page.String())
-}
+var (
+	testCard    = sampleCard("/stripe.js", "pk_test_1")
+	testStories = All(testCard.StripeJS, testCard.PublishableKey)
+)
 
-func parse(t *testing.T, page string) *goquery.Document {
+// render parses a component with scripting disabled, so that noscript content is part of the document.
+func render(t *testing.T, c templ.Component) *goquery.Document {
 	t.Helper()
-	root, err := html.ParseWithOptions(strings.NewReader(page), html.ParseOptionEnableScripting(false))
+	var b bytes.Buffer
+	require.NoError(t, c.Render(t.Context(), &b))
+	root, err := html.ParseWithOptions(&b, html.ParseOptionEnableScripting(false))
 	require.NoError(t, err)
 	return goquery.NewDocumentFromNode(root)
 }
 
-func eachStory(t *testing.T, check func(t *testing.T, s Story, page string, doc *goquery.Document)) {
+func renderStory(t *testing.T, slug string) *goquery.Document {
 	t.Helper()
-	for _, s := range All() {
-		t.Run(s.Slug(), func(t *testing.T) {
-			t.Parallel()
-			page, doc := render(t, s)
-			check(t, s, page, doc)
-		})
+	i := slices.IndexFunc(testStories, func(s Story) bool { return s.Path() == "/dev/stories/"+slug })
+	require.NotEqual(t, -1, i, "unknown story %s", slug)
+	return render(t, testStories[i].Component)
+}
+
+func eachStory(t *testing.T, check func(*testing.T, Story, *goquery.Document)) {
+	for _, s := range testStories {
+		t.Run(s.Group+" "+s.Name, func(t *testing.T) { check(t, s, render(t, s.Component)) })
 	}
 }
 
-func isMail(s Story) bool { return s.Mail() }
-
-func TestStories_AreNamedOnce(t *testing.T) {
-	t.Parallel()
-	seen := map[string]bool{}
-	for _, s := range All() {
-		require.NotEmpty(t, s.Name)
-		require.Falsef(t, seen[s.Slug()], "two stories are called %s", s.Slug())
-		seen[s.Slug()] = true
+// requireCount asserts that each selector matches exactly n elements.
+func requireCount(t *testing.T, doc *goquery.Document, n int, selectors ...string) {
+	t.Helper()
+	for _, selector := range selectors {
+		require.Equal(t, n, doc.Find(selector).Length(), selector)
 	}
-	links := StoryLinks("/dev/stories/")
-	require.Len(t, links, len(seen))
-	require.Equal(t, "/dev/stories/catalogue-all-products", links[0].URL)
 }
 
-func TestStories_HaveOneHeadingTitleAndLandmarks(t *testing.T) {
+func TestStories_DocumentStructure(t *testing.T) {
 	t.Parallel()
-	eachStory(t, func(t *testing.T, s Story, page string, doc *goquery.Document) {
-		require.True(t, strings.HasPrefix(page, "<!doctype html>"), "begins with %.40q", page)
-		require.Equal(t, 1, doc.Find("h1").Length(), "level-one headings")
-		require.NotEmpty(t, strings.TrimSpace(doc.Find("title").Text()))
-		require.Equal(t, "en", doc.Find("html").AttrOr("lang", ""))
-		require.Equal(t, 1, doc.Find(`meta[name="viewport"]`).Length())
-		require.Equal(t, "light dark", doc.Find(`meta[name="color-scheme"]`).AttrOr("content", ""))
-		if isMail(s) {
-			return
+	eachStory(t, func(t *testing.T, s Story, doc *goquery.Document) {
+		require.Equal(t, html.DoctypeNode, doc.Nodes[0].FirstChild.Type)
+		require.NotEmpty(t, doc.Find("head title").Text())
+		requireCount(t, doc, 1, "h1", "html[lang=en]", "meta[name=viewport]", `meta[content="light dark"][name^=color]`)
+		requireCount(t, doc, 0, "img:not([alt])", "img:not([width])")
+		if !s.IsEmail() {
+			requireCount(t, doc, 1, "main#main", `body > a[href="#main"]`, "body > header", "body > footer")
 		}
-		require.Equal(t, 1, doc.Find("main#main").Length())
-		require.Equal(t, "#main", doc.Find("body > a.skip").AttrOr("href", ""))
-		require.Equal(t, 1, doc.Find("body > header").Length())
-		require.Equal(t, 1, doc.Find("body > footer").Length())
 	})
 }
 
-func TestStories_LabelEveryControl(t *testing.T) {
+func TestStories_ControlsHaveLabels(t *testing.T) {
 	t.Parallel()
-	eachStory(t, func(t *testing.T, _ Story, _ string, doc *goquery.Document) {
-		doc.Find("input, select, textarea").Each(func(_ int, in *goquery.Selection) {
-			if in.AttrOr("type", "") == "hidden" || in.Closest("label").Length() == 1 {
-				return
+	eachStory(t, func(t *testing.T, _ Story, doc *goquery.Document) {
+		for _, input := range doc.Find("input, select, textarea").Not("[type=hidden], label *").EachIter() {
+			requireCount(t, doc, 1, fmt.Sprintf("label[for=%q]", input.AttrOr("id", "")))
+		}
+		for _, control := range doc.Find("button, a").Not("[aria-label], [aria-hidden]").EachIter() {
+			require.NotEmpty(t, strings.TrimSpace(control.Text()), "unlabeled %s", goquery.NodeName(control))
+		}
+	})
+}
+
+func TestStories_IDsAreUniqueAndReferencesResolve(t *testing.T) {
+	t.Parallel()
+	eachStory(t, func(t *testing.T, _ Story, doc *goquery.Document) {
+		for _, name := range []string{"id", "aria-labelledby", "aria-describedby"} {
+			for _, e := range doc.Find("[" + name + "]").EachIter() {
+				requireCount(t, doc, 1, fmt.Sprintf("[id=%q]", e.AttrOr(name, "")))
 			}
-			id := in.AttrOr("id", "")
-			require.NotEmpty(t, id, "a field without a label around it needs an id")
-			label := doc.Find("label").FilterFunction(func(_ int,
-				l *goquery.Selection) bool {
-				return l.AttrOr("for", "") == id
-			})
-			require.Equalf(t, 1, label.Length(), "labels of %s", id)
-		})
-		doc.Find("button, a").Each(func(_ int, b *goquery.Selection) {
-			named := strings.TrimSpace(b.Text()) != "" || b.AttrOr("aria-label",
-				"") != "" || b.AttrOr("aria-hidden", "") == "true"
-			require.Truef(t, named, "a %s says nothing", goquery.NodeName(b))
-		})
-	})
-}
-
-func TestStories_PointOnlyAtIDsThatExist(t *testing.T) {
-	t.Parallel()
-	eachStory(t, func(t *testing.T, _ Story, _ string, doc *goquery.Document) {
-		ids := map[string]bool{}
-		doc.Find("[id]").Each(func(_ int, e *goquery.Selection) {
-			id := e.AttrOr("id", "")
-			require.Falsef(t, ids[id], "the id %s is used twice", id)
-			ids[id] = true
-		})
-		for _, name := range []string{"aria-labelledby", "aria-describedby"} {
-			doc.Find("[" + name + "]").Each(func(_ int, e *goquery.Selection) {
-				require.Truef(t, ids[e.AttrOr(name, "")], "%s=%q leads nowhere", name, e.AttrOr(name, ""))
-			})
 		}
-		doc.Find(`a[href^="#"]`).Each(func(_ int, e *goquery.Selection) {
-			require.Truef(t, ids[strings.TrimPrefix(e.AttrOr("href", ""), "#")], "link %s leads nowhere",
-				e.AttrOr("href", ""))
-		})
+		for _, link := range doc.Find(`a[href^="#"]`).EachIter() {
+			requireCount(t, doc, 1, link.AttrOr("href", ""))
+		}
 	})
 }
 
-// A page that follows what happens shows no state that stands still.
-func TestStories_KeepEveryStateTrue(t *testing.T) {
+func TestStories_LivePagesUpdateAllBadges(t *testing.T) {
 	t.Parallel()
-	eachStory(t, func(t *testing.T, _ Story, _ string, doc *goquery.Document) {
+	eachStory(t, func(t *testing.T, _ Story, doc *goquery.Document) {
 		if doc.Find("main [data-live]").Length() > 0 {
-			still := doc.Find("main .badge").Not("[data-live] *")
-			require.Zero(t, still.Length(), "%s stands outside of what follows", strings.TrimSpace(still.Text()))
+			require.Empty(t, doc.Find("main .badge").Not("[data-live] *").Text())
 		}
 	})
 }
 
-// The pages are served under a policy that runs no inline script or style; one
-// that slipped in would be dead in the browser.
-func TestStories_HoldNoInlineStyleOrScript(t *testing.T) {
+// The Content Security Policy blocks inline scripts and styles. This test also fails if hostileText is not escaped.
+func TestStories_NoInlineScriptsOrStyles(t *testing.T) {
 	t.Parallel()
-	eachStory(t, func(t *testing.T, s Story, _ string, doc *goquery.Document) {
-		if isMail(s) {
-			require.Zero(t, doc.Find("script, img, link").Length(), "a mail loads nothing from elsewhere")
-			return
+	hostilePages := 0
+	eachStory(t, func(t *testing.T, s Story, doc *goquery.Document) {
+		if strings.Contains(doc.Text(), "<script>alert(1)") {
+			hostilePages++
 		}
-		require.Zero(t, doc.Find("style").Length(), "style elements")
-		doc.Find("script").Each(func(_ int, script *goquery.Selection) {
-			require.NotEmpty(t, script.AttrOr("src", ""))
-			require.Empty(t, script.Text())
-		})
+		if s.IsEmail() {
+			requireCount(t, doc, 0, "script", "img", "link")
+		} else {
+			requireCount(t, doc, 0, "style", "[style]", "script:not([src])")
+			require.Empty(t, doc.Find("script").Text())
+		}
 		for _, e := range doc.Find("*").Nodes {
 			for _, a := range e.Attr {
-				require.NotEqual(t, "style", a.Key)
-				require.Falsef(t, strings.HasPrefix(a.Key, "on"), "handler %s on %s", a.Key, e.Data)
-				require.Falsef(t, strings.HasPrefix(strings.ToLower(a.Val), "javascript:"), "%s=%s", a.Key, a.Val)
+				require.False(t, strings.HasPrefix(a.Key, "on"), "event handler %s on %s", a.Key, e.Data)
+				require.NotContains(t, strings.ToLower(a.Val), "javascript:")
 			}
 		}
 	})
-}
-
-func TestStories_GiveEveryPictureAnAlternative(t *testing.T) {
-	t.Parallel()
-	eachStory(t, func(t *testing.T, _ Story, _ string, doc *goquery.Document) {
-		doc.Find("img").Each(func(_ int, img *goquery.Selection) {
-			_, has := img.Attr("alt")
-			require.True(t, has, "alt is missing")
-			require.NotEmpty(t, img.AttrOr("width", ""), "without a size the page jumps while it loads")
-		})
-	})
-}
-
-// What people type is text, wherever it stands.
-func TestStories_EscapeHostileText(t *testing.T) {
-	t.Parallel()
-	found := 0
-	for _, s := range All() {
-		page, doc := render(t, s)
-		if strings.Contains(page, "alert(1)") {
-			found++
-			require.NotContainsf(t, page, "<script>alert", "in %s", s.Slug())
-			require.Zero(t, doc.Find("[onload]").Length(), "in %s", s.Slug())
-		}
-	}
-	require.GreaterOrEqual(t, found, 8, "pages that show the hostile name")
-}
-
-// told tells the stories with the script of the local Stripe.
-var told = teller{stripeJS: "/_sim/js/v3/", key: "pk_test_story"}
-
-// A story in which somebody pays shows the card form of the shop that tells it.
-func TestStoriesShowTheCardFormThatIsInUse(t *testing.T) {
-	t.Parallel()
-	found := 0
-	for _, s := range AllWith("http://stripe.example/v3/", "pk_test_own") {
-		_, doc := render(t, s)
-		doc.Find("[data-publishable-key]").Each(func(_ int, form *goquery.Selection) {
-			found++
-			require.Equal(t, "pk_test_own", form.AttrOr("data-publishable-key", ""), s.Slug())
-			require.Equal(t, 1, doc.Find(`script[src="http://stripe.example/v3/"]`).Length(), s.Slug())
-		})
-	}
-	require.Greater(t, found, 5)
+	require.GreaterOrEqual(t, hostilePages, 8)
 }

@@ -10,25 +10,16 @@ import (
 	"unicode/utf8"
 )
 
-// DateTime prints a moment so that two people read the same one.
-func DateTime(t time.Time) string { return t.UTC().Format("2 January 2006, 15:04 UTC") }
+// DateTime formats t for customers: "November 30, 2026, 18:53 UTC".
+func DateTime(t time.Time) string { return t.UTC().Format("January 2, 2006, 15:04 UTC") }
 
-// Timestamp is exactTime for operators, to the millisecond.
+// Timestamp formats t for operators: "2026-11-30 18:53:00.000 UTC".
 func Timestamp(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05.000 UTC") }
 
-// RFC3339 is the datetime attribute.
+// RFC3339 formats t for a datetime attribute.
 func RFC3339(t time.Time) string { return t.UTC().Format(time.RFC3339Nano) }
 
-// MomentIn is the moment that a text consists of, as JSON writes it; zero when it is another text.
-func MomentIn(text string) time.Time {
-	at, err := time.Parse(time.RFC3339, text)
-	if err != nil {
-		return time.Time{}
-	}
-	return at
-}
-
-// Age prints how long ago a moment was in its largest unit.
+// Age formats the time elapsed since then, or a dash if then is zero.
 func Age(now, then time.Time) string {
 	if then.IsZero() {
 		return "–"
@@ -36,7 +27,7 @@ func Age(now, then time.Time) string {
 	return Duration(now.Sub(then))
 }
 
-// Duration prints a duration in its largest whole unit: "12 s", "5 min", "3 h", "2 d".
+// Duration formats d in its largest whole unit: "12 s", "5 min", "3 h", "2 d".
 func Duration(d time.Duration) string {
 	switch {
 	case d < 0:
@@ -51,7 +42,7 @@ func Duration(d time.Duration) string {
 	return strconv.Itoa(int(d.Hours()/24)) + " d"
 }
 
-// ShortKey is enough of an operation key to tell two apart on one page.
+// ShortKey abbreviates an operation key or ID.
 func ShortKey(key string) string {
 	if len(key) <= 12 {
 		return key
@@ -59,8 +50,7 @@ func ShortKey(key string) string {
 	return key[:12] + "…"
 }
 
-// Humanize turns a machine's name into a reader's: "charge_order" is "charge order",
-// and "http-request" is "HTTP request".
+// Humanize converts an identifier to words: "http-request" becomes "HTTP request".
 func Humanize(name string) string {
 	parts := strings.FieldsFunc(name, func(r rune) bool { return r == '_' || r == '-' || r == ' ' })
 	for i, part := range parts {
@@ -71,7 +61,7 @@ func Humanize(name string) string {
 	return strings.Join(parts, " ")
 }
 
-// Label is Words with a capital, to begin a line or a heading.
+// Label is Humanize with the first letter capitalized.
 func Label(name string) string {
 	text := Humanize(name)
 	if text == "" {
@@ -81,7 +71,7 @@ func Label(name string) string {
 	return string(unicode.ToUpper(first)) + text[size:]
 }
 
-// Thousands prints a number of things with its thousands apart: 48,210.
+// Thousands formats n with thousands separators.
 func Thousands(n int64) string {
 	text := Number(n)
 	for i := len(text) - 3; i > 0 && text[i-1] != '-'; i -= 3 {
@@ -90,7 +80,7 @@ func Thousands(n int64) string {
 	return text
 }
 
-// Plural is the word for one thing or for another number of them.
+// Plural returns one if n is 1, and many otherwise.
 func Plural[N int | int64](n N, one, many string) string {
 	if n == 1 {
 		return one
@@ -98,35 +88,21 @@ func Plural[N int | int64](n N, one, many string) string {
 	return many
 }
 
-// CountOf says how many there are: "1 order", "48,210 orders".
+// CountOf formats a count with its noun: "1 order", "48,210 orders".
 func CountOf[N int | int64](n N, one, many string) string {
 	return Thousands(int64(n)) + " " + Plural(n, one, many)
 }
 
-// Pieces counts pieces of goods.
-func Pieces(n int) string { return CountOf(n, "piece", "pieces") }
-
-func CountPieces(lines []LineItem) int {
-	n := 0
-	for _, l := range lines {
-		n += l.Quantity
-	}
-	return n
-}
-
-// TimeOfDay is the time of day of an event, to the millisecond.
+// TimeOfDay formats the UTC time of t to the millisecond.
 func TimeOfDay(t time.Time) string { return t.UTC().Format("15:04:05.000") }
 
-// Date is the date of an event, which its time of day leaves out.
-func Date(t time.Time) string { return t.UTC().Format("Monday, 2 January 2006") }
+// Date formats the UTC date of t.
+func Date(t time.Time) string { return t.UTC().Format("Monday, January 2, 2006") }
 
-func Itoa(n int) string { return strconv.Itoa(n) }
-
-// Number prints a count or an amount in minor units.
+// Number formats n without separators.
 func Number(n int64) string { return strconv.FormatInt(n, 10) }
 
-// DetailJSON keeps short JSON on one line, as most events have, and lays out
-// the rest.
+// DetailJSON is IndentJSON, except that short values stay on one line.
 func DetailJSON(text string) string {
 	if len(text) <= 120 {
 		return text
@@ -134,7 +110,7 @@ func DetailJSON(text string) string {
 	return IndentJSON(text)
 }
 
-// IndentJSON lays out JSON for reading; what is not JSON is shown as it is.
+// IndentJSON pretty-prints JSON. Other text is returned unchanged.
 func IndentJSON(text string) string {
 	var out bytes.Buffer
 	if err := json.Indent(&out, []byte(text), "", "  "); err != nil {
@@ -143,18 +119,8 @@ func IndentJSON(text string) string {
 	return out.String()
 }
 
-// Slug keeps letters and digits, lower-case, with single dashes between.
+// Slug converts s to lowercase words joined by hyphens.
 func Slug(s string) string {
-	out := make([]rune, 0, len(s))
-	for _, r := range s {
-		switch {
-		case r >= 'a' && r <= 'z', r >= '0' && r <= '9':
-			out = append(out, r)
-		case r >= 'A' && r <= 'Z':
-			out = append(out, r+'a'-'A')
-		case len(out) > 0 && out[len(out)-1] != '-':
-			out = append(out, '-')
-		}
-	}
-	return string(out)
+	isSeparator := func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) }
+	return strings.Join(strings.FieldsFunc(strings.ToLower(s), isSeparator), "-")
 }

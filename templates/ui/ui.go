@@ -1,43 +1,43 @@
+// Package ui contains the layout, components and formatting shared by the other template packages.
+//
+// Every page is a templ component that takes a view: plain data prepared by a handler. Components do no I/O and do not
+// read the clock.
 package ui
 
 import (
 	"net/url"
-	"strconv"
 
 	"shop/internal/platform/money"
 )
 
-// AssetURL turns the name of an asset ("app.css", "products/enamel-mug.svg")
-// into the URL that a page links to. The web server replaces it at start with
-// one that adds the content hash; it must not be changed once pages are served.
+// AssetURL maps an asset name such as "app.css" to its URL. The web server replaces it at startup, before any page
+// is served, with a function that adds a content hash.
 var AssetURL = func(name string) string { return "/assets/" + name }
 
-// ShopName is the name on the door, in titles and in mails.
+// ShopName appears in page titles and emails.
 const ShopName = "Once"
 
-// Shell is what the frame around every page of the shop shows. Each view model
-// of the shop embeds it.
+// Shell is the header and footer data of a public page.
 type Shell struct {
-	CartCount string // Pieces in the cart, shown in the header; empty where it is not known
-	Demo      bool   // tells in the footer that no real money moves
-	Lab       bool   // links to the lab in the footer
+	CartCount string // empty if unknown
+	Demo      bool   // show the demo disclaimer
+	Lab       bool   // link to the lab
 }
 
-// Head is what a page puts into the document's head. Components fill it from
-// their view model; handlers never see it.
+// Head describes a page's head element.
 type Head struct {
 	Title       string
 	Description string
-	StripeJS    string   // script of the card form; empty when the page takes no card
-	Scripts     []string // names of own assets, loaded with defer
-	Styles      []string // names of own stylesheets beside the shop's
-	Refresh     bool     // reload every two seconds where scripts do not run
+	StripeJS    string   // URL; empty if the page has no card form
+	Scripts     []string // asset names
+	Styles      []string // asset names, in addition to app.css
+	Refresh     bool     // reload every two seconds if JavaScript is disabled
 }
 
-// NoticeKind says how serious a Notice is.
+// NoticeKind is the severity of a notice or badge.
 type NoticeKind string
 
-// The kinds of notice, from calm to serious.
+// Severities, in increasing order.
 const (
 	NoticeInfo   NoticeKind = "info"
 	NoticeOK     NoticeKind = "ok"
@@ -45,23 +45,21 @@ const (
 	NoticeDanger NoticeKind = "danger"
 )
 
-// Notice is a message within a page: what happened and what to do. The zero
-// value shows nothing.
+// Notice is a banner. The zero value renders nothing.
 type Notice struct {
 	Kind  NoticeKind
 	Title string
 	Text  string
-	Links []Link // to where something can be done about it
+	Links []Link
 }
 
-// Link leads somewhere.
+// Link is a hyperlink.
 type Link struct{ Text, URL string }
 
-// Empty reports whether there is nothing to show.
+// Empty reports whether the notice has no content.
 func (n Notice) Empty() bool { return n.Title == "" && n.Text == "" }
 
-// role makes assistive technology speak a serious notice at once and a calm
-// one when it is idle.
+// role returns the ARIA role. An alert interrupts a screen reader.
 func (n Notice) role() string {
 	if n.Kind == NoticeDanger {
 		return "alert"
@@ -69,31 +67,30 @@ func (n Notice) role() string {
 	return "status"
 }
 
-// LineItem is one line of a cart, of an order or of a receipt.
+// LineItem is a line of a cart, order or receipt.
 type LineItem struct {
 	SKU       string
 	Name      string
-	Image     string // asset name, such as "products/enamel-mug.svg"
+	Image     string // asset name
 	Quantity  int
 	UnitPrice money.Money
 	Total     money.Money
-	Error     string // why a change of the quantity was refused; cart only
+	Error     string // quantity validation error; cart only
 }
 
-// URL is the address of the product's page.
+// URL returns the path of the product page.
 func (l LineItem) URL() string { return "/products/" + url.PathEscape(l.SKU) }
 
-func (l LineItem) QuantityText() string { return strconv.Itoa(l.Quantity) }
-
-// FieldID names the quantity field of this line, so that its label finds it.
+// FieldID returns the ID of the line's quantity input.
 func (l LineItem) FieldID() string { return "quantity-" + url.PathEscape(l.SKU) }
 
-// FieldError is one field of a form that the server refused.
+// FieldError is a validation error.
 type FieldError struct {
-	Field   string // id of the field, such as "email"
-	Message string // what was wrong and what is expected
+	Field   string // element ID, such as "email"
+	Message string
 }
 
+// ErrorFor returns the field's error message, or "" if it is valid.
 func ErrorFor(errs []FieldError, field string) string {
 	for _, e := range errs {
 		if e.Field == field {
@@ -103,8 +100,7 @@ func ErrorFor(errs []FieldError, field string) string {
 	return ""
 }
 
-// DescribedBy names the element that explains a field: its error when there is
-// one, its hint otherwise.
+// DescribedBy returns the ID of the field's error message if it has one, and of its hint otherwise.
 func DescribedBy(field, message string) string {
 	if message != "" {
 		return field + "-error"

@@ -172,8 +172,8 @@ func (a *Admin) renderAccount(c *gin.Context, status int, v views.AccountView) (
 	if v.RecoveryLeft, err = a.Auth.RecoveryCodesLeft(c.Request.Context(), user); err != nil {
 		return err
 	}
-	v.Shell, v.Email, v.HasPassword, v.HasApp = a.shell(c), user.Email, user.HasPassword, user.HasTOTP
-	v.PasswordForm, v.AppForm, v.SignOutForm = actions.NewID(), actions.NewID(), actions.NewID()
+	v.Shell, v.Email, v.HasPassword, v.HasTOTP = a.shell(c), user.Email, user.HasPassword, user.HasTOTP
+	v.PasswordForm, v.TOTPForm, v.SignOutForm = actions.NewID(), actions.NewID(), actions.NewID()
 	return httpx.Render(c, status, views.AccountPage(v))
 }
 
@@ -191,7 +191,7 @@ func (a *Admin) renderEnrollment(c *gin.Context, key *otp.Key, submitErr error) 
 		return fmt.Errorf("generating a QR code: %w", err)
 	}
 	return httpx.Render(c, problem.status, views.TOTPPage(views.TOTPView{
-		Shell: a.shell(c), Secret: key.Secret(), Problem: problem.message, ActionID: actions.NewID(),
-		Picture: "data:image/png;base64," + base64.StdEncoding.EncodeToString(encoded.Bytes()),
+		Shell: a.shell(c), Secret: key.Secret(), Error: problem.message, ActionID: actions.NewID(),
+		QRCode: "data:image/png;base64," + base64.StdEncoding.EncodeToString(encoded.Bytes()),
 	}))
 }

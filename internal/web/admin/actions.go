@@ -70,7 +70,7 @@ func (a *Admin) submitAction(c *gin.Context, page actionPage) error {
 	if e, ok := errors.AsType[*apperr.Error](submitErr); ok && len(e.Fields) > 0 {
 		page.Errors = problem.forField(e.Fields[0].Name)
 	} else {
-		page.Action.Why = problem.message
+		page.Action.Unavailable = problem.message
 	}
 	return a.renderAction(c, problem.status, page.ActionView, formOf(c))
 }
@@ -201,8 +201,9 @@ func publishForm(m outbox.Entry, by auth.Actor) views.ActionForm {
 func actionForm(targetURL string, action actions.Action) views.ActionForm {
 	form := views.ActionForm{
 		Name: string(action.Name), Label: action.Name.Label(), URL: targetURL + "/actions/" + string(action.Name),
-		Does: action.Description, Why: action.Unavailable, Moves: action.Amount, Final: action.Irreversible,
-		SecondPerson: action.RequiresApproval, Alone: action.ApprovalThreshold,
+		Description: action.Description, Unavailable: action.Unavailable,
+		MaxAmount: action.Amount, Irreversible: action.Irreversible,
+		RequiresApproval: action.RequiresApproval, ApprovalThreshold: action.ApprovalThreshold,
 	}
 	if action.Partial {
 		form.Amount = action.Amount.Decimal()

@@ -45,7 +45,7 @@ func TestActionForms_DeduplicateDoubleClicks(t *testing.T) {
 	f.Exec(`UPDATE outbox_messages SET dispatched_at = now()`)
 
 	for action, path := range paths {
-		require.Zero(t, viewer.get(path).want(200, "operator role").count("form.act"))
+		require.Zero(t, viewer.get(path).want(200, "operator role").count("form.action-form"))
 		require.Equal(t, true, ada.json(path)["available"])
 		form := ada.get(path).form(path, "amount", "1.00", "outcome", "failed", "sure", "yes")
 		require.Equal(t, form.Get("action_id"), ada.post(path, form).wantInvalid("reason").value("[name=action_id]"))
@@ -136,7 +136,7 @@ func TestApprovalForm_DecidesOnce(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
 	ada, bob, path := f.newUser("ada", auth.Operator), f.newUser("bob", auth.Operator), refundURL(f.Paid())
-	ada.get(path).want(200, "Up to $10.00")
+	ada.get(path).want(200, "Amounts over $10.00")
 	for _, decision := range []url.Values{approve, reject} {
 		form := newForm("amount", "15")
 		request := ada.post(path, form).redirect()

@@ -113,9 +113,9 @@ func (a *Admin) shell(c *gin.Context) views.Shell {
 	case err != nil: // render the page without the badge
 		a.Log.WarnContext(c.Request.Context(), "counting pending approvals failed", "error", err)
 	case n > 99:
-		shell.Waiting = "99+"
+		shell.PendingApprovals = "99+"
 	case n > 0:
-		shell.Waiting = strconv.Itoa(n)
+		shell.PendingApprovals = strconv.Itoa(n)
 	}
 	return shell
 }

@@ -102,15 +102,15 @@ func (a *Admin) renderKeys(c *gin.Context, status int, v views.APIKeysView) erro
 	}
 
 	v.Shell, v.Now, v.ActionID = a.shell(c), time.Now(), actions.NewID()
-	v.MayChange, v.AsksPassword = userOf(c).Role.Covers(auth.Admin), userOf(c).HasPassword
-	v.Limited = a.Actions.DualApprovalEnabled()
+	v.CanEdit, v.RequiresReauth = userOf(c).Role.Covers(auth.Admin), userOf(c).HasPassword
+	v.DualApproval = a.Actions.DualApprovalEnabled()
 	if next != "" {
-		v.OlderURL = keysPath + "?after=" + next
+		v.NextURL = keysPath + "?after=" + next
 	}
 	for _, k := range keys {
 		v.Rows = append(v.Rows, views.APIKeyRow{
 			ID: k.ID, Merchant: k.Merchant, Hint: k.Hint, ReadOnly: k.ReadOnly,
-			MadeAt: k.CreatedAt, UsedAt: deref(k.LastUsedAt), Revoked: k.RevokedAt != nil,
+			CreatedAt: k.CreatedAt, UsedAt: deref(k.LastUsedAt), Revoked: k.RevokedAt != nil,
 		})
 	}
 	return httpx.Render(c, status, views.APIKeysPage(v))

@@ -95,11 +95,11 @@ func (a *Admin) renderApproval(c *gin.Context, submitErr error) error {
 	}
 
 	v := views.ApprovalView{
-		Shell: a.shell(c), WhyNot: blocker, Why: formOf(c).Get("why"), Errors: problem.forField("why"),
+		Shell: a.shell(c), CannotApprove: blocker, ReasonInput: formOf(c).Get("why"), Errors: problem.forField("why"),
 		Row: views.Approval{
 			ID: r.ID, URL: approvalURL(r.ID), Action: r.Action.Label(), Amount: r.Money.String(), Reason: r.Reason,
 			Subject: r.SubjectType + " " + r.SubjectID, OperationURL: returnURL(r.SubjectID),
-			RequestedBy: r.RequestedName, RequestedAt: r.RequestedAt, State: r.State, Late: r.Expired,
+			RequestedBy: r.RequestedName, RequestedAt: r.RequestedAt, State: r.State, Expired: r.Expired,
 			DecidedBy: r.DecidedName, DecidedAt: deref(r.DecidedAt), Decision: r.Decision,
 		},
 	}

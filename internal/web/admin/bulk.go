@@ -135,12 +135,13 @@ func (a *Admin) renderBulk(c *gin.Context, submitErr error) error {
 	counts := b.summary.ByState
 	v := views.BulkView{
 		Shell: a.shell(c), ID: b.ID, Action: b.Action.Label(), State: b.State, Selection: b.Selection,
-		Reason: b.Reason, By: b.CreatedName, Approver: b.ApprovedName, Operation: operationURL(b.operation.Key),
-		Items: b.summary.Items, Open: counts[actions.ItemPending], Done: counts[actions.ItemDone],
-		Refused: counts[actions.ItemRejected], Failed: counts[actions.ItemFailed], Skipped: counts[actions.ItemSkipped],
-		Plan: describePlan(b.summary), Moves: joinAmounts(b.summary.Amounts), Second: b.summary.RequiresApproval,
-		MayAct: userOf(c).Role.Covers(auth.Operator), WhyNot: b.blocker,
-		Why: formOf(c).Get("why"), Errors: problem.forField("why"),
+		Reason: b.Reason, By: b.CreatedName, Approver: b.ApprovedName, OperationURL: operationURL(b.operation.Key),
+		Items: b.summary.Items, Pending: counts[actions.ItemPending], Done: counts[actions.ItemDone],
+		Rejected: counts[actions.ItemRejected], Failed: counts[actions.ItemFailed],
+		Skipped: counts[actions.ItemSkipped], Plan: describePlan(b.summary),
+		MaxAmount: joinAmounts(b.summary.Amounts), RequiresApproval: b.summary.RequiresApproval,
+		CanAct: userOf(c).Role.Covers(auth.Operator), CannotApprove: b.blocker,
+		ReasonInput: formOf(c).Get("why"), Errors: problem.forField("why"),
 	}
 	if b.operation.State == operations.Stuck && b.State == actions.BulkRunning {
 		v.Stuck = b.operation.Error

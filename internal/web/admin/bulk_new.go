@@ -37,7 +37,7 @@ var bulkChoices = []views.BulkChoice{
 }
 
 func bulkChoice(name actions.Name, description string) views.BulkChoice {
-	return views.BulkChoice{Name: string(name), Label: name.Label(), Does: description}
+	return views.BulkChoice{Name: string(name), Label: name.Label(), Description: description}
 }
 
 // newBulkPage is first opened with the query string of the operations list. Its pagination buttons then submit the
@@ -148,7 +148,7 @@ func (a *Admin) renderNewBulk(c *gin.Context, form url.Values, problem formError
 		Shell: a.shell(c), BulkID: actions.NewBulkID(), Filter: rawQuery, ListURL: "/admin/operations?" + rawQuery,
 		Total: formatCount(total, exact, "operation", "operations"), Notice: problem.notice(),
 		Actions: bulkChoices, Action: cmp.Or(form.Get("action"), bulkChoices[0].Name),
-		After: form.Get("after"), Next: next, Ticked: form["key"], Most: maxSelected,
+		After: form.Get("after"), Next: next, Selected: form["key"], MaxSelected: maxSelected,
 	}
 	if len(selected) > maxSelected {
 		v.Notice = ui.Notice{Kind: ui.NoticeWarn, Text: selectionLimitText(len(selected))}

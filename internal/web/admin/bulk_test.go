@@ -22,7 +22,7 @@ func (f *fixture) addStuckCharges(n int) {
 // click returns what a browser submits for a button of the bulk form, in document order.
 func (r response) click(button string) url.Values {
 	values := url.Values{}
-	for _, input := range r.Find("form.act").Find("input[type=hidden], input[checked], " + button).EachIter() {
+	for _, input := range r.Find("form.action-form").Find("input[type=hidden], input[checked], " + button).EachIter() {
 		values.Add(input.AttrOr("name", ""), input.AttrOr("value", ""))
 	}
 	return values

@@ -96,7 +96,7 @@ func (c chart) draw(r stats.Report) views.Chart {
 		at := r.At(step)
 		tooltip := at.UTC().Format("Jan 2 15:04 UTC")
 		row := make([]cell, len(c.lines)+1)
-		row[0] = cell{Value: at, Text: tooltip, Moment: at}
+		row[0] = cell{Value: at, Text: tooltip, Time: at}
 		for i, line := range c.lines {
 			value := line.value(&r.ByStep[line.series][step])
 			values[i], largest = append(values[i], value), max(largest, value)
@@ -106,7 +106,7 @@ func (c chart) draw(r stats.Report) views.Chart {
 			}
 		}
 		left, right := step*chartWidth/r.Steps, (step+1)*chartWidth/r.Steps
-		v.Steps = append(v.Steps, views.ChartBucket{X: left, Width: right - left, At: at, Text: tooltip})
+		v.Buckets = append(v.Buckets, views.ChartBucket{X: left, Width: right - left, At: at, Text: tooltip})
 		v.Table.Rows = append(v.Table.Rows, row)
 	}
 	if c.yMax == 0 {
@@ -116,9 +116,9 @@ func (c chart) draw(r stats.Report) views.Chart {
 	v.Table.Columns = []views.Column{{Name: "from", Label: "Time"}}
 	for i, line := range c.lines {
 		drawn := drawLine(values[i], c.yMax)
-		drawn.Name, drawn.Whole = line.label, "–"
+		drawn.Name, drawn.Summary = line.label, "–"
 		if total := r.Total[line.series]; total.Count > 0 {
-			drawn.Whole, v.Empty = c.format(line.value(total)), false
+			drawn.Summary, v.Empty = c.format(line.value(total)), false
 		}
 		v.Lines = append(v.Lines, drawn)
 		v.Table.Columns = append(v.Table.Columns, views.Column{Name: line.name, Label: line.label, Number: true})

@@ -208,9 +208,10 @@ func actionsJSON(forms []views.ActionForm) []object {
 
 func actionJSON(f views.ActionForm) object {
 	return object{
-		{"name", f.Name}, {"label", f.Label}, {"available", f.Why == ""}, {"description", orNil(f.Does)},
-		{"unavailable_reason", orNil(f.Why)}, {"final", f.Final}, {"requires_approval", f.SecondPerson},
-		{"approval_threshold", moneyJSON(f.Alone)}, {"amount", moneyJSON(f.Moves)}, {"outcomes", f.Outcomes},
+		{"name", f.Name}, {"label", f.Label}, {"available", f.Unavailable == ""}, {"description", orNil(f.Description)},
+		{"unavailable_reason", orNil(f.Unavailable)}, {"final", f.Irreversible},
+		{"requires_approval", f.RequiresApproval}, {"approval_threshold", moneyJSON(f.ApprovalThreshold)},
+		{"amount", moneyJSON(f.MaxAmount)}, {"outcomes", f.Outcomes},
 		{"url", f.URL},
 	}
 }

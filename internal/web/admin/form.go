@@ -151,12 +151,12 @@ func (a *Admin) reauthenticated(c *gin.Context, action, target string, next func
 	}
 
 	v := views.ReauthView{
-		Shell: a.shell(c), URL: c.Request.URL.Path, What: action, Whom: target,
-		Email: user.Email, Problem: problem.message,
+		Shell: a.shell(c), URL: c.Request.URL.Path, Action: action, Target: target,
+		Email: user.Email, Error: problem.message,
 	}
 	for _, name := range slices.Sorted(maps.Keys(form)) {
 		if name != "password" {
-			v.Typed = append(v.Typed, views.HiddenField{Name: name, Value: form.Get(name)})
+			v.Submitted = append(v.Submitted, views.HiddenField{Name: name, Value: form.Get(name)})
 		}
 	}
 	return httpx.Render(c, problem.status, views.ReauthPage(v))

@@ -57,7 +57,7 @@ func (a *Admin) renderUnlockJobs(c *gin.Context, submitErr error) error {
 	}
 	v := views.JobsView{
 		Shell: a.shell(c), Minutes: int(jobsUnlockTTL.Minutes()),
-		Why: formOf(c).Get("why"), Errors: problem.forField("why"),
+		ReasonInput: formOf(c).Get("why"), Errors: problem.forField("why"),
 	}
 	v.Reason, v.Until = a.jobsReason(c.Request.Context())
 	return httpx.Render(c, problem.status, views.JobsPage(v))

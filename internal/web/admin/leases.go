@@ -42,7 +42,7 @@ func (a *Admin) addLeaseHistory(ctx context.Context, q query, r *listResult) err
 	for _, s := range r.sections[2:] { // the event lists
 		stat := countStat(s.Name, s.Heading, int64(len(s.Table.Rows)))
 		stat.Note, stat.URL = "last 24 hours", "#"+s.Name
-		if s.Foot.OlderURL != "" {
+		if s.Footer.NextURL != "" {
 			stat.Text += "+"
 		}
 		r.stats = append(r.stats, stat)

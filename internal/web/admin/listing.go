@@ -72,10 +72,10 @@ func (a *Admin) listPage(c *gin.Context, l listing) error {
 		foot.BulkURL = withQuery("/admin/act-on-many", active)
 	}
 	if q.after() != "" {
-		foot.NewestURL = withQuery(v.Path, active)
+		foot.FirstURL = withQuery(v.Path, active)
 	}
 	v.Filtered, v.Stats, v.Sections = len(active) > 0, result.stats, result.sections
-	v.Sections[0].Foot = foot
+	v.Sections[0].Footer = foot
 	return httpx.Render(c, http.StatusOK, views.ListPage(v))
 }
 
@@ -94,7 +94,7 @@ func (l listing) foot(active url.Values, next string) views.ListFooter {
 	if next != "" {
 		values := url.Values{"after": {next}}
 		maps.Copy(values, active)
-		foot.OlderURL = withQuery(path, values)
+		foot.NextURL = withQuery(path, values)
 	}
 	return foot
 }
@@ -112,7 +112,7 @@ func (r *listResult) embed(ctx context.Context, q query, lists ...listing) error
 		section := result.sections[0]
 		section.Heading, section.Lead = l.title, l.lead
 		if len(section.Table.Rows) > 0 {
-			section.Foot = l.foot(activeFilters(result.fields), result.next)
+			section.Footer = l.foot(activeFilters(result.fields), result.next)
 		}
 		r.stats, r.sections = append(r.stats, result.stats...), append(r.sections, section)
 	}

@@ -50,7 +50,7 @@ func (a *Admin) operation(c *gin.Context) error {
 	unknownExplained := op.State == operations.Stuck || currentReason(op) == payments.ReasonOutcomeUnknown
 	v := views.OperationView{
 		Shell: a.shell(c), Now: now, Operation: operationSummary(op),
-		Why: explainState(op, now), Next: explainNextStep(op, now),
+		Explanation: explainState(op, now), Next: explainNextStep(op, now),
 		OutcomeUnknown: op.OutcomeUnknown && !unknownExplained,
 		Identity:       indent(op.Identity), Params: indent(op.Params), Result: indent(op.Result), Event: eventText,
 		Fingerprint: op.Fingerprint, ProviderRef: op.ProviderRef, ProviderURL: a.stripeURL(op.ProviderRef),
@@ -105,14 +105,14 @@ func (a *Admin) inspector(c *gin.Context) error {
 
 	key, canonical, err := operations.Derive(v.Kind, []byte(v.Identity))
 	if !json.Valid([]byte(v.Identity)) {
-		v.Problem = `Enter valid JSON, such as {"orderId":"ord_…","attempt":1}.`
+		v.Error = `Enter valid JSON, such as {"orderId":"ord_…","attempt":1}.`
 	} else if err != nil {
-		v.Problem = sentence("Cannot derive a key", err.Error())
+		v.Error = sentence("Cannot derive a key", err.Error())
 	}
 	switch {
-	case v.Problem != "" && isAPI(c):
-		return apperr.New(apperr.Invalid, "%s", v.Problem)
-	case v.Problem != "":
+	case v.Error != "" && isAPI(c):
+		return apperr.New(apperr.Invalid, "%s", v.Error)
+	case v.Error != "":
 		return render(http.StatusUnprocessableEntity)
 	}
 

@@ -112,8 +112,8 @@ func (a *Admin) order(c *gin.Context) error {
 		body, nextPages := fieldsObject(orderFields(o, refunded)), object{}
 		for _, s := range sections {
 			body = append(body, member{s.Name, rowObjects(s.Table)})
-			if s.Foot.OlderURL != "" {
-				nextPages = append(nextPages, member{s.Name, jsonURL(s.Foot.OlderURL)})
+			if s.Footer.NextURL != "" {
+				nextPages = append(nextPages, member{s.Name, jsonURL(s.Footer.NextURL)})
 			}
 		}
 		return writeJSON(c, append(body, member{"more", nextPages}, member{"timeline", t.sorted()}))
@@ -126,7 +126,7 @@ func (a *Admin) order(c *gin.Context) error {
 			{Label: "Total", Text: o.Total.Format()},
 			{Label: "Customer", Text: o.Name, Note: o.Email, URL: "/admin/orders?q=" + url.QueryEscape(o.Email)},
 			{Label: "Storefront", Text: "View order", URL: "/orders/" + o.PublicID},
-			{Label: "Placed", Text: formatDuration(time.Since(o.PlacedAt)) + " ago", Moment: o.PlacedAt},
+			{Label: "Placed", Text: formatDuration(time.Since(o.PlacedAt)) + " ago", Time: o.PlacedAt},
 		},
 	})
 }
@@ -150,8 +150,8 @@ func (a *Admin) orderSections(
 	for i := range r.sections {
 		s := &r.sections[i]
 		s.Lead = ""
-		if s.Foot.OlderURL != "" {
-			s.Foot.Total = fmt.Sprintf("Showing the latest %d.", pageSize)
+		if s.Footer.NextURL != "" {
+			s.Footer.Total = fmt.Sprintf("Showing the latest %d.", pageSize)
 		}
 	}
 

@@ -94,7 +94,7 @@ func (a *Admin) overview(c *gin.Context) error {
 		return writeJSON(c, append(o.object(), member{"range", selected.name}))
 	}
 	v := views.OverviewView{
-		Shell: a.shell(c), Now: o.now, Verdict: o.banner(), Stats: o.figures(),
+		Shell: a.shell(c), Now: o.now, Health: o.banner(), Stats: o.figures(),
 		Waiting:   operationsSection("Stuck operations", o.stuck),
 		CheckedAt: o.invariants.Report.CheckedAt, CheckNote: a.invariantsNote(o.invariants),
 		Invariants: a.invariantRows(o.invariants.Report), Charts: overviewCharts(o.report), Funnel: funnel(o.report),
@@ -272,10 +272,10 @@ func (a *Admin) invariantRows(report verify.Report) (rows []views.InvariantView)
 		}
 
 		for _, item := range items[:min(len(items), maxViolationsShown)] {
-			v.Offenders = append(v.Offenders,
+			v.Violations = append(v.Violations,
 				views.Violation{Subject: item.Subject, Detail: item.Detail, URL: a.violationURL(item.Subject)})
 		}
-		if more := total - int64(len(v.Offenders)); more > 0 {
+		if more := total - int64(len(v.Violations)); more > 0 {
 			v.More = "and " + formatInt(more) + " more"
 		}
 		rows = append(rows, v)

@@ -37,7 +37,7 @@ func (a *Admin) readPayments(ctx context.Context, q query) (listResult, error) {
 
 	table := tableOf(list, func(p payments.Payment) []field {
 		purpose, authorized, refunded := textCell(p.Purpose), moneyCell(p.Authorized), optionalMoneyCell(p.Refunded)
-		purpose.Usual, authorized.Usual = p.Purpose == "order", p.Authorized == p.Amount
+		purpose.Muted, authorized.Muted = p.Purpose == "order", p.Authorized == p.Amount
 		if p.RefundPending.Amount > 0 {
 			refunded.Note = p.RefundPending.Format() + " pending"
 		}

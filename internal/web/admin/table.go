@@ -75,7 +75,7 @@ func optionalMoneyCell(m money.Money) cell {
 // counterCell mutes a number that does not exceed its typical value.
 func counterCell(n, typical int64) cell {
 	c := numberCell(n)
-	c.Usual = n <= typical
+	c.Muted = n <= typical
 	return c
 }
 

@@ -121,7 +121,7 @@ func (t *timeline) describeCall(e *timelineEntry, call operations.Call) {
 	e.Lane, e.RefURL = "provider", t.stripeURL(call.RequestID)
 	e.Note = strings.Join(nonEmpty(call.Name, call.Result), " → ")
 	if call.Error != "" {
-		e.Note, e.Bad = call.Name+": "+call.Error, true
+		e.Note, e.Failed = call.Name+": "+call.Error, true
 	}
 	if call.Status != 0 {
 		e.Facts = append(e.Facts, fmt.Sprintf("HTTP %d", call.Status))
@@ -152,13 +152,15 @@ func (t *timeline) addJobs(ctx context.Context, key operations.Key) error {
 
 		add(timelineEntry{At: job.CreatedAt, Type: "job_queued"}, job.Queue+" queue")
 		for _, e := range job.Errors {
-			add(timelineEntry{At: e.At, Type: "job_failed", Note: e.Error, Bad: true}, attempt(e.Attempt))
+			add(timelineEntry{At: e.At, Type: "job_failed", Note: e.Error, Failed: true}, attempt(e.Attempt))
 		}
 		if n := len(job.AttemptedBy); job.AttemptedAt != nil && n > 0 {
 			add(timelineEntry{At: *job.AttemptedAt, Type: "job_started"}, attempt(job.Attempt), job.AttemptedBy[n-1])
 		}
 		if job.FinalizedAt != nil {
-			add(timelineEntry{At: *job.FinalizedAt, Type: "job_ended", Note: job.State, Bad: job.State == "discarded"})
+			add(timelineEntry{
+				At: *job.FinalizedAt, Type: "job_ended", Note: job.State, Failed: job.State == "discarded",
+			})
 		}
 	}
 	return err
@@ -226,7 +228,7 @@ func (t *timeline) addMessage(m outbox.Entry) {
 		e.At, e.Type, e.Facts = *m.DispatchedAt, "message_published", append(e.Facts, formatDuration(m.Lag())+" lag")
 		t.add(e)
 	case m.NotBefore != nil:
-		e.At, e.Type, e.Note, e.Bad = *m.NotBefore, "message_retry_due", m.LastError, true
+		e.At, e.Type, e.Note, e.Failed = *m.NotBefore, "message_retry_due", m.LastError, true
 		t.add(e)
 	}
 }

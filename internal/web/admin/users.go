@@ -131,7 +131,7 @@ func (a *Admin) rejectUserForm(c *gin.Context, err error) error {
 		ID: c.Param("id"), Email: form.Get("email"), Name: form.Get("name"),
 		Role: form.Get("role"), Reason: form.Get("reason"),
 	}
-	return a.renderUsers(c, problem.status, views.UsersView{Notice: problem.notice(), Typed: typed})
+	return a.renderUsers(c, problem.status, views.UsersView{Notice: problem.notice(), Submitted: typed})
 }
 
 func (a *Admin) renderUsers(c *gin.Context, status int, v views.UsersView) error {
@@ -141,7 +141,7 @@ func (a *Admin) renderUsers(c *gin.Context, status int, v views.UsersView) error
 	}
 	self := userOf(c)
 	v.Shell, v.Now, v.ActionID = a.shell(c), time.Now(), actions.NewID()
-	v.MayChange, v.AsksPassword = self.Role.Covers(auth.Admin), self.HasPassword
+	v.CanEdit, v.RequiresReauth = self.Role.Covers(auth.Admin), self.HasPassword
 	for _, u := range users {
 		v.Rows = append(v.Rows, views.UserRow{
 			ID: u.ID, Email: u.Email, Name: u.Name, Role: string(u.Role), Active: u.Active(), SecondFactor: u.HasTOTP,

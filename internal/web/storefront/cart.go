@@ -90,7 +90,7 @@ func (s *storefront) renderCart(c *gin.Context, status int, notice ui.Notice, pr
 		}
 		if last.ID != 0 {
 			view.Last = views.LastOrder{
-				Number: last.SubjectID(), URL: orderURL(last.PublicID), Words: stateDescriptions[last.State],
+				Number: last.SubjectID(), URL: orderURL(last.PublicID), Status: stateDescriptions[last.State],
 			}
 		}
 	}

@@ -235,7 +235,7 @@ func (s *storefront) renderCheckout(c *gin.Context, status int, cart orders.Cart
 func (s *storefront) cardView(total money.Money, capture payments.CaptureMethod, returnPath string) views.CardView {
 	view := views.CardView{
 		StripeJS: s.StripeJS, PublishableKey: s.PublishableKey, ReturnURL: s.ShopURL + returnPath,
-		Amount: total, Held: capture == payments.CaptureManual,
+		Amount: total, ManualCapture: capture == payments.CaptureManual,
 	}
 	if s.TestCards {
 		view.TestCards = views.DemoTestCards()

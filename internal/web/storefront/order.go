@@ -124,7 +124,7 @@ func (s *storefront) orderView(ctx context.Context, order orders.Order) (views.O
 	view := views.OrderView{
 		Shell: ui.Shell{Demo: s.Demo}, InboxURL: s.InboxURL, EventsURL: url + "/events",
 		PublicID: order.PublicID, Number: order.SubjectID(), PlacedAt: order.PlacedAt,
-		Name: order.Name, Email: order.Email, Total: order.Total, Taken: order.AmountCaptured,
+		Name: order.Name, Email: order.Email, Total: order.Total, Captured: order.AmountCaptured,
 		Attempt: max(1, payments.AttemptOf(charge)),
 		Card:    s.cardView(order.Total, payments.CaptureMethodOf(charge), url+"/return"),
 	}
@@ -161,14 +161,14 @@ func setStep(v *views.OrderView, order orders.Order, charge, receipt operations.
 				". Save this page as your receipt."
 		}
 	case orders.PaymentFailed:
-		v.Step, v.ReasonWords, v.RetryURL = views.StepFailed, order.Reason, orderURL(order.PublicID)+"/pay"
+		v.Step, v.FailureReason, v.RetryURL = views.StepFailed, order.Reason, orderURL(order.PublicID)+"/pay"
 		if charge.Outcome == operations.Declined {
 			v.Step = views.StepDeclined
 		}
 	case orders.Authorized:
 		v.Step = views.StepAuthorized
 	case orders.Canceled:
-		v.Step, v.ReasonWords = views.StepCanceled, order.Reason
+		v.Step, v.FailureReason = views.StepCanceled, order.Reason
 	case orders.Expired:
 		v.Step = views.StepExpired
 	case orders.NeedsReview:
@@ -197,9 +197,9 @@ var purposeLabels = map[payments.Purpose]string{
 var chargeStateViews = map[payments.ChargeState]views.AdditionalCharge{
 	payments.ChargeRequested: {State: "Processing"},
 	payments.ChargeStuck:     {State: "Under review"},
-	payments.ChargeDeclined:  {State: "Declined, nothing was charged", Void: true},
-	payments.ChargeCanceled:  {State: "Canceled, nothing was charged", Void: true},
-	payments.ChargeFailed:    {State: "Failed, nothing was charged", Void: true},
+	payments.ChargeDeclined:  {State: "Declined, nothing was charged", Failed: true},
+	payments.ChargeCanceled:  {State: "Canceled, nothing was charged", Failed: true},
+	payments.ChargeFailed:    {State: "Failed, nothing was charged", Failed: true},
 }
 
 // addChargesAndRefunds adds a paid order's additional charges and refund totals to v.
@@ -210,11 +210,11 @@ func (s *storefront) addChargesAndRefunds(ctx context.Context, v *views.OrderVie
 	}
 
 	var captured int64
-	v.Refunded.Currency, v.Returning.Currency = order.Total.Currency, order.Total.Currency
+	v.Refunded.Currency, v.RefundPending.Currency = order.Total.Currency, order.Total.Currency
 	for _, charge := range charges {
 		captured += charge.Captured.Amount
 		v.Refunded.Amount += charge.Refunded.Amount - charge.RefundPending.Amount
-		v.Returning.Amount += charge.RefundPending.Amount
+		v.RefundPending.Amount += charge.RefundPending.Amount
 		if charge.Purpose == "" {
 			continue // the initial charge
 		}
@@ -223,8 +223,8 @@ func (s *storefront) addChargesAndRefunds(ctx context.Context, v *views.OrderVie
 		if charge.RequiresAction {
 			row.State, row.ActionURL = "Authentication required", orderURL(order.PublicID)+"/authenticate"
 		}
-		v.More = append(v.More, row)
+		v.AdditionalCharges = append(v.AdditionalCharges, row)
 	}
-	v.AllBack = captured > 0 && v.Refunded.Amount == captured
+	v.FullyRefunded = captured > 0 && v.Refunded.Amount == captured
 	return nil
 }
