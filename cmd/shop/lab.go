@@ -34,7 +34,7 @@ func (c *labCmd) Validate() error {
 }
 
 func (c *labCmd) Run(ctx context.Context, e *env) (err error) {
-	place := lab.Place{Executable: e.executable, DatabaseURL: c.DatabaseURL, PGBin: c.PGBin}
+	config := lab.Config{DatabaseURL: c.DatabaseURL, PGBin: c.PGBin}
 
 	var result printable
 	switch c.Name {
@@ -45,9 +45,11 @@ func (c *labCmd) Run(ctx context.Context, e *env) (err error) {
 		}
 		return nil
 	case labBenchmark:
-		result, err = lab.RunBench(ctx, place, c.Keys, c.Runs, c.DatabaseRuns)
+		result, err = lab.RunBench(ctx, config, lab.BenchParams{
+			Keys: c.Keys, MemoryRuns: c.Runs, DatabaseRuns: c.DatabaseRuns,
+		})
 	default:
-		result, err = lab.Run(ctx, place, c.Name)
+		result, err = lab.Run(ctx, config, c.Name)
 	}
 	if err != nil {
 		return err
@@ -56,13 +58,13 @@ func (c *labCmd) Run(ctx context.Context, e *env) (err error) {
 }
 
 // experiments adapts dev/lab to the lab's web pages, which cannot import development packages.
-type experiments struct{ place lab.Place }
+type experiments struct{ config lab.Config }
 
-func (experiments) List() (list []labviews.Lesson) {
+func (experiments) List() (list []labviews.Experiment) {
 	for _, x := range lab.All {
-		list = append(list, labviews.Lesson{Name: x.Name, Title: x.Title, Question: x.Question})
+		list = append(list, labviews.Experiment{Name: x.Name, Title: x.Title, Question: x.Question})
 	}
-	return append(list, labviews.Lesson{
+	return append(list, labviews.Experiment{
 		Name: labBenchmark, Title: "Benchmark", Question: "What does a replay cost compared with a first request?",
 	})
 }
@@ -71,23 +73,24 @@ func (x experiments) Run(ctx context.Context, name string) (labviews.Result, err
 	if name == labBenchmark {
 		return x.benchmark(ctx)
 	}
-	r, err := lab.Run(ctx, x.place, name)
+	start := time.Now()
+	r, err := lab.Run(ctx, x.config, name)
 	if err != nil {
 		return labviews.Result{}, err
 	}
 
 	result := labviews.Result{
-		Columns: r.Columns, Seen: r.Seen, Why: r.Why,
-		At: time.Now(), Took: time.Duration(r.Seconds * float64(time.Second)),
+		Columns: r.Columns, Summary: r.Summary, Explanation: r.Explanation,
+		At: time.Now(), Duration: time.Since(start),
 	}
 	for _, v := range r.Variants {
-		variant := labviews.Variant{Name: v.Name, Good: v.Good}
+		variant := labviews.Variant{Name: v.Name, Recommended: v.Recommended}
 		for _, column := range r.Columns {
 			variant.Numbers = append(variant.Numbers, fmt.Sprint(v.Numbers[column]))
 		}
 		for _, s := range v.Steps {
 			at := time.Duration(s.AtMS) * time.Millisecond
-			variant.Steps = append(variant.Steps, labviews.Step{At: at, Lane: s.Lane, Kind: s.Kind, Text: s.Text})
+			variant.Steps = append(variant.Steps, labviews.Step{At: at, Actor: s.Actor, Kind: s.Kind, Text: s.Text})
 		}
 		result.Variants = append(result.Variants, variant)
 	}
@@ -96,21 +99,20 @@ func (x experiments) Run(ctx context.Context, name string) (labviews.Result, err
 
 // benchmark uses few runs, because a visitor is waiting for the result.
 func (x experiments) benchmark(ctx context.Context) (labviews.Result, error) {
-	const keys, memoryRuns, databaseRuns = 50_000, 5, 1
 	start := time.Now()
-	b, err := lab.RunBench(ctx, x.place, keys, memoryRuns, databaseRuns)
+	b, err := lab.RunBench(ctx, x.config, lab.BenchParams{Keys: 50_000, MemoryRuns: 5, DatabaseRuns: 1})
 	if err != nil {
 		return labviews.Result{}, err
 	}
 
 	result := labviews.Result{
 		Columns: []string{"50,000 first requests", "50,000 replays", "ratio"},
-		Seen:    b.Seen, Why: b.Why, At: time.Now(), Took: time.Since(start),
+		Summary: b.Summary, Explanation: b.Explanation, At: time.Now(), Duration: time.Since(start),
 	}
 	for i, r := range b.Rows {
 		result.Variants = append(result.Variants, labviews.Variant{
-			Name: r.Store + ", " + ui.CountOf(r.Runs, "run", "runs"),
-			Good: i == len(b.Rows)-1,
+			Name:        r.Store + ", " + ui.CountOf(r.Runs, "run", "runs"),
+			Recommended: i == len(b.Rows)-1,
 			Numbers: []string{
 				fmt.Sprintf("%.1f ms", r.UniqueMS), fmt.Sprintf("%.1f ms", r.ReplayMS), fmt.Sprintf("%.2f×", r.Ratio),
 			},

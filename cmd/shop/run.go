@@ -15,8 +15,7 @@ import (
 type webCmd struct{ app.WebConfig }
 
 func (c *webCmd) Run(ctx context.Context, e *env) error {
-	place := lab.Place{Executable: e.executable, DatabaseURL: c.DatabaseURL}
-	return app.RunWeb(ctx, c.WebConfig, experiments{place}, e.log)
+	return app.RunWeb(ctx, c.WebConfig, experiments{lab.Config{DatabaseURL: c.DatabaseURL}}, e.log)
 }
 
 type workerCmd struct{ app.WorkerConfig }

@@ -2,161 +2,139 @@
 package lab
 
 import (
-	"strconv"
+	"fmt"
 	"time"
 
 	"shop/templates/ui"
 )
 
-// IndexView is the list of experiments.
-type IndexView struct {
-	ui.Shell
-	Lessons []Lesson
-	Crash   bool // there are fault points to run into
-}
-
-// Lesson is an experiment in the list.
-type Lesson struct {
+// Experiment is an experiment and its latest result.
+type Experiment struct {
 	Name, Title, Question string
-	URL                   string
-	Ran                   bool // there is a result to look at
+	Result                *Result // nil until the experiment has run
 }
 
-// LessonView is one experiment, with what it showed the last time.
-type LessonView struct {
-	ui.Shell
-	Lesson Lesson
-	Notice ui.Notice
-	Result *Result // nil until it has been run
+// URL returns the path of the experiment's page.
+func (e Experiment) URL() string { return "/lab/" + e.Name }
+
+// BusyNotice explains why an experiment did not start.
+var BusyNotice = ui.Notice{
+	Kind: ui.NoticeWarn, Title: "Another experiment is running", Text: "Try again in a few seconds.",
 }
 
-// Result is what an experiment showed.
+// Result is the outcome of an experiment.
 type Result struct {
-	Columns   []string
-	Variants  []Variant
-	Seen, Why string
-	Took      time.Duration
-	At        time.Time
+	Columns              []string
+	Variants             []Variant
+	Summary, Explanation string
+	At                   time.Time
+	Duration             time.Duration
 }
 
-// Variant is what one way of doing it led to.
+// Variant is the outcome of one solution in an experiment.
 type Variant struct {
-	Name    string
-	Good    bool // the way that this program does it
-	Numbers []string
-	Steps   []Step
+	Name        string
+	Recommended bool     // the technique that the shop uses
+	Numbers     []string // one per column
+	Steps       []Step
 }
 
-// Step is a moment on the timeline of a variant.
+// Step is an entry in a timeline.
 type Step struct {
-	At   time.Duration
-	Lane string // who did it
-	Kind string // "", "effect", "bad" or "good"
-	Text string
+	At    time.Duration // since the start of the timeline
+	Actor string
+	Kind  string // "", "effect", "bad" or "good"
+	Text  string
 }
 
-// CrashView is the page on which faults are armed.
-type CrashView struct {
-	ui.Shell
-	Notice    ui.Notice
-	Groups    []CrashGroup
-	Armed     []CrashArmed
-	Struck    []CrashStruck
-	Recovered []CrashOperation
-	Score     []CrashScore
-	ScoreNote string // why there is no scoreboard, when there is none
-	Lease     time.Duration
-	Stripe    []CrashStripe
-	StripeURL string
-	Moving    bool // something is armed or has just struck, so the page is worth reading again
-}
-
-// CrashGroup is the points of one part of the journey.
-type CrashGroup struct {
-	Title  string
-	How    string // what to do so that the shop comes by these points
-	Lines  string // for a terminal; empty when a browser is enough
-	Points []CrashPoint
-}
-
-// CrashPoint is a fault point.
-type CrashPoint struct {
-	Point, Where, Cut string
-	Shop              bool // the web server comes by, which serves this page too
-}
-
-// CrashArmed is a fault that waits for somebody to come by.
-type CrashArmed struct{ Where, Mode string }
-
-// CrashStruck is a fault that has happened.
-type CrashStruck struct {
-	At                time.Time
-	Where, Mode, Role string
-	PID               int
-	Cut               string // what is left, and who goes on
-	Operation, URL    string // what was worked on; empty when it is not there
-}
-
-// CrashOperation is an operation that was struck, or that more than one process had to take up.
-type CrashOperation struct {
-	Title string // "charge of order 1042"
-	State string
-	Steps []Step // since it was claimed first
-}
-
-// CrashScore is one line of the scoreboard.
-type CrashScore struct {
-	ID, Title string
-	OK        bool
-	Checked   int64
-	Broken    int64
-	Pending   int64
-}
-
-// CrashStripe is a misbehaviour of the local Stripe.
-type CrashStripe struct{ Kind, Says string }
-
-// labModes are the modes with the words of their buttons.
-var labModes = []struct{ Mode, Label, Says string }{
-	{"exit", "Kill", "kill -9 of the process"},
-	{"freeze", "Freeze", "SIGSTOP past the lease, then SIGCONT"},
-	{"error", "Fail", "the step fails, whether or not it was done"},
-	{"delay", "Delay", "the step waits three seconds"},
-}
-
-// modeLabel calls a fault as the button does that arms it.
-func modeLabel(mode string) string {
-	for _, m := range labModes {
-		if m.Mode == mode {
-			return m.Label
-		}
-	}
-	return mode
-}
-
-// tick is the class of the moment at which a step appears, a sixtieth of the
-// whole timeline each; lab.css has a delay for every one.
-func tick(at, whole time.Duration) string {
-	if whole <= 0 {
-		return "tick-0"
-	}
-	return "tick-" + strconv.Itoa(int(min(60, 60*at/whole)))
-}
-
-// length is when the last step of a result happens, so that its timelines share a scale.
-func (r Result) length() time.Duration {
-	var last time.Duration
+// delayClass returns the class in lab.css that delays a step's animation. All variants share one time scale.
+func (r Result) delayClass(step Step) string {
+	const ticks = 60
+	end := time.Nanosecond
 	for _, v := range r.Variants {
 		for _, s := range v.Steps {
-			last = max(last, s.At)
+			end = max(end, s.At)
 		}
 	}
-	return last
+	return fmt.Sprintf("tick-%d", ticks*step.At/end)
 }
 
-func stepClass(kind string) string {
-	if kind == "" {
-		return "step-plain"
+// CrashView is the data for [CrashPage].
+type CrashView struct {
+	ui.Shell
+	Notice       ui.Notice
+	Status       Status
+	Lease        time.Duration
+	Groups       []FaultGroup
+	StripeURL    string // origin of the simulator; if empty, StripeFaults are hidden
+	StripeFaults []StripeFault
+}
+
+// FaultGroup holds the fault points of one stage of order processing.
+type FaultGroup struct {
+	Title        string
+	Instructions string // how to reach the points
+	Command      string // optional shell commands for the instructions
+	Points       []FaultPoint
+}
+
+// FaultPoint is a place in the code where a fault can be armed.
+type FaultPoint struct {
+	Name, When, Recovery string
+	InWebServer          bool
+}
+
+// StripeFault is a failure that the Stripe simulator can inject.
+type StripeFault struct{ Kind, Label string }
+
+// Status is the live part of the crash lab.
+type Status struct {
+	Armed           []Fault
+	Triggered       []TriggeredFault // newest first
+	Recoveries      []Recovery
+	Invariants      []Invariant
+	InvariantsStale bool // the latest check could not run
+	Active          bool // changes are expected, so browsers without JavaScript reload the page
+}
+
+// Fault is a fault mode at a fault point.
+type Fault struct{ Mode, When string }
+
+var faultModes = []struct{ mode, label, description string }{
+	{"exit", "Kill", "Kill the process with SIGKILL"},
+	{"freeze", "Freeze", "Suspend the process until its lease has expired"},
+	{"error", "Fail", "Return an error, even if the step succeeded"},
+	{"delay", "Delay", "Wait three seconds"},
+}
+
+// label describes the fault with the name of the button that arms it.
+func (f Fault) label() string {
+	for _, m := range faultModes {
+		if m.mode == f.Mode {
+			return m.label + " " + f.When
+		}
 	}
-	return "step-" + kind
+	return f.Mode + " " + f.When
+}
+
+// TriggeredFault is a fault that a process has reached.
+type TriggeredFault struct {
+	Fault
+	At                      time.Time
+	Process                 string // role and PID
+	Recovery                string // what happens next
+	Operation, OperationURL string // empty if no operation was stored
+}
+
+// Recovery is the timeline of an interrupted operation.
+type Recovery struct {
+	Title, State string
+	Steps        []Step
+}
+
+// Invariant is the result of checking one invariant. The counts are numbers of records.
+type Invariant struct {
+	Title                    string
+	OK                       bool
+	Checked, Failed, Pending int64
 }

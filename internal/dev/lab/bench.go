@@ -9,153 +9,148 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
 )
 
-// Bench is the textbook's benchmark: unique keys against replays of one key.
-type Bench struct {
-	Keys int          `json:"keys"`
-	Rows []BenchStore `json:"stores"`
-	Seen string       `json:"seen"`
-	Why  string       `json:"why"`
+// BenchParams sizes the benchmark. All values must be positive.
+type BenchParams struct{ Keys, MemoryRuns, DatabaseRuns int }
+
+// BenchResult compares storing unique keys with replaying one key the same number of times.
+type BenchResult struct {
+	Keys        int        `json:"keys"`
+	Rows        []BenchRow `json:"stores"`
+	Summary     string     `json:"summary"`
+	Explanation string     `json:"explanation"`
 }
 
-// BenchStore is one place to keep keys in. Times are medians in milliseconds for all keys.
-type BenchStore struct {
+// BenchRow holds one store's median times for processing all keys.
+type BenchRow struct {
 	Store    string  `json:"store"`
 	Runs     int     `json:"runs"`
 	UniqueMS float64 `json:"unique_ms"`
 	ReplayMS float64 `json:"replay_ms"`
-	Ratio    float64 `json:"ratio"` // unique by replay
+	Ratio    float64 `json:"ratio"` // UniqueMS / ReplayMS
 }
 
-// published is what the textbook reports for 50,000 keys in memory.
-var published = BenchStore{Store: "published, in memory", Runs: 30, UniqueMS: 28.4, ReplayMS: 1.7, Ratio: 16.56}
+// published is the reference result for 50,000 keys. It was measured elsewhere and is shown for comparison.
+var published = BenchRow{Store: "published, in memory", Runs: 30, UniqueMS: 28.4, ReplayMS: 1.7, Ratio: 16.56}
 
-// RunBench measures keys operations each way, so many times in memory and in
-// PostgreSQL, and lists the published numbers beside.
-func RunBench(ctx context.Context, p Place, keys, memoryRuns, databaseRuns int) (Bench, error) {
-	b := Bench{Keys: keys, Why: "A first time makes and stores an effect; a replay reads one row that is there."}
-	memory, err := measure("in memory", memoryRuns, func() (time.Duration, time.Duration, error) { return inMemory(keys) })
+// RunBench benchmarks a map and a PostgreSQL table as idempotency stores.
+func RunBench(ctx context.Context, c Config, p BenchParams) (BenchResult, error) {
+	memory, err := measure("in memory", p.MemoryRuns, func() (timing, error) { return benchMemory(p.Keys) })
 	if err != nil {
-		return b, err
+		return BenchResult{}, err
 	}
-	b.Rows = []BenchStore{published, memory}
-	err = on(ctx, p, false, func(s *stage) error {
-		row, err := measure("PostgreSQL", databaseRuns, func() (time.Duration, time.Duration, error) { return s.inPostgres(ctx, keys) })
-		b.Rows = append(b.Rows, row)
-		b.Seen = fmt.Sprintf("A first time took %.2f times as long as a replay in memory, and %.2f times as long in PostgreSQL.", memory.Ratio, row.Ratio)
+
+	var database BenchRow
+	err = withSchema(ctx, c, func(pool *pgxpool.Pool) (err error) {
+		database, err = measure("PostgreSQL", p.DatabaseRuns, func() (timing, error) {
+			return benchPostgres(ctx, pool, p.Keys)
+		})
 		return err
 	})
-	return b, err
+	return BenchResult{
+		Keys: p.Keys,
+		Rows: []BenchRow{published, memory, database},
+		Summary: fmt.Sprintf("A first request took %.2f times as long as a replay in memory, "+
+			"and %.2f times as long in PostgreSQL.", memory.Ratio, database.Ratio),
+		Explanation: "A first request runs the effect and stores its result. A replay only reads that result.",
+	}, err
 }
 
-func measure(store string, runs int, once func() (unique, replay time.Duration, err error)) (BenchStore, error) {
-	var uniques, replays []time.Duration
+type timing struct{ unique, replay time.Duration }
+
+func measure(store string, runs int, run func() (timing, error)) (BenchRow, error) {
+	var unique, replay []time.Duration
 	for range runs {
-		unique, replay, err := once()
+		t, err := run()
 		if err != nil {
-			return BenchStore{}, fmt.Errorf("measuring keys %s: %w", store, err)
+			return BenchRow{}, fmt.Errorf("benchmarking %s: %w", store, err)
 		}
-		uniques, replays = append(uniques, unique), append(replays, replay)
+		unique, replay = append(unique, t.unique), append(replay, t.replay)
 	}
-	row := BenchStore{Store: store, Runs: runs, UniqueMS: median(uniques), ReplayMS: median(replays)}
+	row := BenchRow{Store: store, Runs: runs, UniqueMS: medianMS(unique), ReplayMS: medianMS(replay)}
 	row.Ratio = row.UniqueMS / row.ReplayMS
 	return row, nil
 }
 
-// median is in milliseconds. Of an even number of times it is the mean of the two in
-// the middle.
-func median(times []time.Duration) float64 {
+func medianMS(times []time.Duration) float64 {
 	slices.Sort(times)
-	middle := times[(len(times)-1)/2] + times[len(times)/2]
-	return float64(middle.Microseconds()) / 2000
+	return float64(times[(len(times)-1)/2]+times[len(times)/2]) / 2 / float64(time.Millisecond)
 }
 
-// record is a stored answer.
-type record struct{ result string }
-
-// memory keeps keys as a program does that runs alone and is never stopped.
-type memory struct {
-	mu   sync.Mutex
-	done map[string]record
-}
-
-// do carries an operation out unless its key is known.
-func (m *memory) do(key string, effect func() string) record {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if r, known := m.done[key]; known {
-		return r
+func benchMemory(keys int) (t timing, err error) {
+	var mu sync.Mutex // uncontended, but part of a real store's cost
+	results, effects := map[string]string{}, 0
+	do := func(key string) {
+		mu.Lock()
+		defer mu.Unlock()
+		if _, done := results[key]; !done {
+			effects++
+			results[key] = fmt.Sprintf(`{"charge":"ch_%d"}`, effects)
+		}
 	}
-	r := record{result: effect()}
-	m.done[key] = r
-	return r
-}
 
-func inMemory(keys int) (unique, replay time.Duration, err error) {
-	m := &memory{done: map[string]record{}}
-	effects := 0
-	effect := func() string {
-		effects++
-		return fmt.Sprintf(`{"charge":"ch_%d"}`, effects)
-	}
 	start := time.Now()
 	for i := range keys {
-		m.do(fmt.Sprintf("charge:%d", i), effect)
+		do(fmt.Sprintf("charge:%d", i))
 	}
-	unique = time.Since(start)
+	t.unique = time.Since(start)
+
 	start = time.Now()
 	for range keys {
-		m.do("charge:0", effect)
+		do("charge:0")
 	}
-	replay = time.Since(start)
+	t.replay = time.Since(start)
+
 	if effects != keys {
-		return 0, 0, fmt.Errorf("%d keys led to %d effects", keys, effects)
+		return t, fmt.Errorf("%d keys caused %d effects", keys, effects)
 	}
-	return unique, replay, nil
+	return t, nil
 }
 
-// batch is how many statements travel to the database together, and commit together:
-// each claims a key, or reads what is stored.
-const batch = 500
-
-const keep = `INSERT INTO work (id, state, fence, result) VALUES ($1, 'done', 1, $2) ON CONFLICT (id) DO NOTHING`
-
-const stored = `SELECT result FROM work WHERE id = $1`
-
-func (s *stage) inPostgres(ctx context.Context, keys int) (unique, replay time.Duration, err error) {
-	if _, err := s.pool.Exec(ctx, `DROP TABLE IF EXISTS work; CREATE TABLE work (id text PRIMARY KEY, state text NOT NULL, fence bigint NOT NULL, result text)`); err != nil {
-		return 0, 0, fmt.Errorf("making the table of keys: %w", err)
+func benchPostgres(ctx context.Context, pool *pgxpool.Pool, keys int) (t timing, err error) {
+	if err := resetTables(ctx, pool); err != nil {
+		return t, err
 	}
-	if unique, err = s.batches(ctx, keys, func(b *pgx.Batch, i int) { b.Queue(keep, fmt.Sprintf("charge:%d", i), `{"charge":"ch"}`) }); err != nil {
-		return 0, 0, err
+	t.unique, err = timeBatches(ctx, pool, keys, func(b *pgx.Batch, i int) {
+		b.Queue(`
+			INSERT INTO work (id, state, fence, result)
+			VALUES ($1, 'done', 1, '{"charge":"ch"}')
+			ON CONFLICT (id) DO NOTHING`, fmt.Sprintf("charge:%d", i))
+	})
+	if err != nil {
+		return t, err
 	}
-	replay, err = s.batches(ctx, keys, func(b *pgx.Batch, _ int) { b.Queue(stored, "charge:0") })
-	return unique, replay, err
+	t.replay, err = timeBatches(ctx, pool, keys, func(b *pgx.Batch, _ int) {
+		b.Queue(`SELECT result FROM work WHERE id = $1`, "charge:0")
+	})
+	return t, err
 }
 
-func (s *stage) batches(ctx context.Context, keys int, queue func(*pgx.Batch, int)) (time.Duration, error) {
+// timeBatches times n statements. Each batch is one round trip and one transaction.
+func timeBatches(ctx context.Context, pool *pgxpool.Pool, n int, queue func(*pgx.Batch, int)) (time.Duration, error) {
+	const batchSize = 500
 	start := time.Now()
-	for from := 0; from < keys; from += batch {
+	for from := 0; from < n; from += batchSize {
 		b := &pgx.Batch{}
-		for i := from; i < min(from+batch, keys); i++ {
+		for i := from; i < min(from+batchSize, n); i++ {
 			queue(b, i)
 		}
-		if err := s.pool.SendBatch(ctx, b).Close(); err != nil {
-			return 0, fmt.Errorf("sending %d statements: %w", b.Len(), err)
+		if err := pool.SendBatch(ctx, b).Close(); err != nil {
+			return 0, err
 		}
 	}
 	return time.Since(start), nil
 }
 
-// Print writes the table.
-func (b Bench) Print(w io.Writer) error {
-	text := fmt.Sprintf("%d unique keys, and %d replays of one key; medians\n\n", b.Keys, b.Keys)
-	text += fmt.Sprintf("  %-22s %5s %12s %12s %8s\n", "", "runs", "unique", "replay", "ratio")
+// Print writes the result as a table, followed by the summary and explanation.
+func (b BenchResult) Print(w io.Writer) error {
+	fmt.Fprintf(w, "Median time for %d unique keys and %d replays of one key\n\n", b.Keys, b.Keys)
+	fmt.Fprintf(w, "  %-22s %5s %12s %12s %8s\n", "", "runs", "unique", "replay", "ratio")
 	for _, r := range b.Rows {
-		text += fmt.Sprintf("  %-22s %5d %9.1f ms %9.1f ms %7.2f×\n", r.Store, r.Runs, r.UniqueMS, r.ReplayMS, r.Ratio)
+		fmt.Fprintf(w, "  %-22s %5d %9.1f ms %9.1f ms %7.2f×\n", r.Store, r.Runs, r.UniqueMS, r.ReplayMS, r.Ratio)
 	}
-	text += fmt.Sprintf("\nSeen: %s\nWhy:  %s\n", b.Seen, b.Why)
-	_, err := io.WriteString(w, text)
+	_, err := fmt.Fprintf(w, conclusionFormat, b.Summary, b.Explanation)
 	return err
 }

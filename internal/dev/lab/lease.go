@@ -2,12 +2,12 @@ package lab
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"sync"
-	"time"
+	"strconv"
+	"sync/atomic"
 
 	"github.com/jackc/pgx/v5"
+	"golang.org/x/sync/errgroup"
 )
 
 const (
@@ -15,167 +15,146 @@ const (
 	contenders = 8
 )
 
-var claim = Lesson{Name: "claim", Title: "Several workers and one message",
-	Question: "Eight workers look whether the work is free, and take it. How many have it?",
+var claim = Experiment{
+	Name:     "claim",
+	Title:    "Concurrent claims",
+	Question: "Eight workers try to claim the same operation. How many succeed?",
 	Columns:  []string{"rounds", "several_holders", "charges"},
-	Why:      "Between looking and taking there is time for somebody else to look; one conditional statement looks and takes under the lock of the row.",
-	seen: func(v []Variant) string {
-		return fmt.Sprintf("In %d of %d rounds looking and then taking gave the work to several workers, and %d charges were made; the single statement gave it to one in every round.",
-			v[0].Numbers["several_holders"], v[0].Numbers["rounds"], v[0].Numbers["charges"])
+	Explanation: "Between a SELECT and an UPDATE, other workers can read the same state. " +
+		"One conditional statement checks and claims under the row lock.",
+	scenarios: []scenario{{"check, then act", race(checkThenAct)}, {"atomic claim", race(atomicClaim)}},
+	summarize: func(v []Variant) string {
+		return fmt.Sprintf("With a separate check, %d of %d rounds had several winners and there were %d charges. "+
+			"With an atomic claim, there were %d charges.",
+			v[0].Numbers["several_holders"], rounds, v[0].Numbers["charges"], v[1].Numbers["charges"])
 	},
-	variants: []variant{{"check, then act", false, race(checkThenAct)}, {"atomic claim", true, race(atomicClaim)}}}
+}
 
-// race lets contenders run for the same work, round by round; whoever gets it charges.
-func race(take func(context.Context, *stage, string) (bool, error)) func(context.Context, *stage, *tape) error {
-	return func(ctx context.Context, s *stage, t *tape) error {
+type claimFunc func(ctx context.Context, t *trial, id string) (claimed bool, err error)
+
+func checkThenAct(ctx context.Context, t *trial, id string) (bool, error) {
+	var state string
+	err := t.pool.QueryRow(ctx, `SELECT state FROM work WHERE id = $1`, id).Scan(&state)
+	if err != nil || state != "pending" {
+		return false, err
+	}
+	_, err = t.pool.Exec(ctx, `UPDATE work SET state = 'running' WHERE id = $1`, id)
+	return err == nil, err
+}
+
+func atomicClaim(ctx context.Context, t *trial, id string) (bool, error) {
+	tag, err := t.pool.Exec(ctx, `UPDATE work SET state = 'running' WHERE id = $1 AND state = 'pending'`, id)
+	return tag.RowsAffected() == 1, err
+}
+
+func race(tryClaim claimFunc) scenarioFunc {
+	return func(ctx context.Context, t *trial) error {
 		for round := range rounds {
-			id := fmt.Sprintf("work %d", round)
-			if _, err := s.pool.Exec(ctx, `INSERT INTO work (id, state) VALUES ($1, 'pending')`, id); err != nil {
-				return fmt.Errorf("planning work: %w", err)
-			}
-			var wg sync.WaitGroup
-			errs := make(chan error, contenders)
-			won := make([]bool, contenders)
-			start := make(chan struct{})
-			for i := range contenders {
-				wg.Go(func() {
-					<-start
-					got, err := take(ctx, s, id)
-					won[i] = got
-					errs <- err
-				})
-			}
-			close(start)
-			wg.Wait()
-			if err := firstOf(errs); err != nil {
-				return err
-			}
-			if err := s.settle(ctx, t, round, won); err != nil {
-				return err
+			if err := raceOnce(ctx, t, round, tryClaim); err != nil {
+				return fmt.Errorf("running round %d: %w", round+1, err)
 			}
 		}
 		return nil
 	}
 }
 
-func (s *stage) settle(ctx context.Context, t *tape, round int, won []bool) error {
+// raceOnce lets all workers claim one operation concurrently. Every winner charges the card.
+func raceOnce(ctx context.Context, t *trial, round int, tryClaim claimFunc) error {
+	id := strconv.Itoa(round)
+	if _, err := t.pool.Exec(ctx, `INSERT INTO work (id, state) VALUES ($1, 'pending')`, id); err != nil {
+		return err
+	}
 	t.add("rounds", 1)
-	holders := 0
-	for i, got := range won {
-		if !got {
-			continue
-		}
-		holders++
-		if a := s.send(ctx, "POST", "/v1/payment_intents", oneCall(price), ""); !a.ok() {
-			return fmt.Errorf("charging in round %d: HTTP %d", round, a.Status)
-		}
-		if round == 0 {
-			t.step(fmt.Sprintf("worker %d", i+1), effect, "has the work, and charges")
-		}
+
+	var workers errgroup.Group
+	var winners atomic.Int64
+	start := make(chan struct{})
+	for i := range contenders {
+		workers.Go(func() error {
+			<-start
+			if claimed, err := tryClaim(ctx, t, id); !claimed {
+				return err
+			}
+			if winners.Add(1) == 2 {
+				t.add("several_holders", 1)
+			}
+			// Earlier rounds are less representative, because the pool is still opening connections.
+			if round == rounds-1 {
+				t.step(fmt.Sprint("worker ", i+1), effect, "wins round %d and charges the card", rounds)
+			}
+			if r := t.charge(ctx, noKey, price); !r.ok() {
+				return fmt.Errorf("charging the card: HTTP %d", r.httpStatus)
+			}
+			return nil
+		})
 	}
-	if holders > 1 {
-		t.add("several_holders", 1)
-	}
-	return nil
+	close(start)
+	return workers.Wait()
 }
 
-func checkThenAct(ctx context.Context, s *stage, id string) (bool, error) {
-	var state string
-	if err := s.pool.QueryRow(ctx, `SELECT state FROM work WHERE id = $1`, id).Scan(&state); err != nil {
-		return false, fmt.Errorf("looking at the work: %w", err)
-	}
-	if state != "pending" {
-		return false, nil
-	}
-	if _, err := s.pool.Exec(ctx, `UPDATE work SET state = 'running' WHERE id = $1`, id); err != nil {
-		return false, fmt.Errorf("taking the work: %w", err)
-	}
-	return true, nil
-}
-
-func atomicClaim(ctx context.Context, s *stage, id string) (bool, error) {
-	var fence int64
-	err := s.pool.QueryRow(ctx, `INSERT INTO work AS w (id, state, fence) VALUES ($1, 'running', 1)
-		ON CONFLICT (id) DO UPDATE SET state = 'running', fence = w.fence + 1 WHERE w.state = 'pending' RETURNING fence`, id).Scan(&fence)
-	if errors.Is(err, pgx.ErrNoRows) {
-		return false, nil
-	}
-	if err != nil {
-		return false, fmt.Errorf("claiming the work: %w", err)
-	}
-	return true, nil
-}
-
-var fencing = Lesson{Name: "fencing", Title: "A worker wakes up after its lease",
-	Question: "A worker was frozen, another has finished its work. What does it write when it wakes?",
+var fencing = Experiment{
+	Name:     "fencing",
+	Title:    "Write after lease expiry",
+	Question: "A worker freezes and another completes its operation. What happens when the first resumes?",
 	Columns:  []string{"claims", "stale_writes", "refused"},
-	Why:      "A lease alone does not stop a worker that believes it still has it; a write that asks for the fence of the last claim finds no row.",
-	seen: func(v []Variant) string {
-		return fmt.Sprintf("Without a fence the sleeper overwrote the result %s; with one it was refused %s, and the result stayed.", times(v[0].Numbers["stale_writes"]), times(v[1].Numbers["refused"]))
+	Explanation: "A frozen worker does not know that its lease has expired. " +
+		"Checking the fencing token in every write lets the database reject the stale one.",
+	scenarios: []scenario{
+		{"lease alone", frozenWorker(`UPDATE work SET state = 'done', result = @worker`)},
+		{"lease and fence", frozenWorker(`UPDATE work SET state = 'done', result = @worker WHERE fence = @fence`)},
 	},
-	variants: []variant{{"lease alone", false, sleeper(false)}, {"lease and fence", true, sleeper(true)}}}
+	summarize: func(v []Variant) string {
+		return fmt.Sprintf("Without a fencing token, the stale worker overwrote the result %s. "+
+			"With one, its write was rejected %s.", v[0].times("stale_writes"), v[1].times("refused"))
+	},
+}
 
-// shortLease is over while the first worker sleeps.
-const shortLease = 80 * time.Millisecond
-
-func sleeper(fenced bool) func(context.Context, *stage, *tape) error {
-	return func(ctx context.Context, s *stage, t *tape) error {
-		first, err := s.take(ctx, t, "worker 1")
+// frozenWorker runs completeSQL for the worker that took over, and then for the worker whose lease expired.
+func frozenWorker(completeSQL string) scenarioFunc {
+	return func(ctx context.Context, t *trial) error {
+		staleFence, err := acquireLease(ctx, t, "worker 1")
 		if err != nil {
 			return err
 		}
-		t.step("worker 1", bad, "is frozen before it can write")
-		var second int64
-		for second == 0 {
-			if second, err = s.take(ctx, t, "worker 2"); err != nil {
-				return err
-			}
-		}
-		if err := s.write(ctx, t, "worker 2", second, fenced); err != nil {
+		t.step("worker 1", bad, "freezes before writing its result")
+
+		fence, err := acquireLease(ctx, t, "worker 2")
+		if err != nil {
 			return err
 		}
-		t.step("worker 1", plain, "wakes up and goes on where it stood")
-		return s.write(ctx, t, "worker 1", first, fenced)
+		if _, err := t.pool.Exec(ctx, completeSQL, pgx.NamedArgs{"worker": "worker 2", "fence": fence}); err != nil {
+			return fmt.Errorf("writing the result: %w", err)
+		}
+		t.step("worker 2", effect, "writes the result")
+
+		tag, err := t.pool.Exec(ctx, completeSQL, pgx.NamedArgs{"worker": "worker 1", "fence": staleFence})
+		switch {
+		case err != nil:
+			return fmt.Errorf("writing the stale result: %w", err)
+		case tag.RowsAffected() == 0:
+			t.add("refused", 1)
+			t.step("worker 1", good, "resumes; its write with fence %d is rejected", staleFence)
+		default:
+			t.add("stale_writes", 1)
+			t.step("worker 1", bad, "resumes and overwrites the result")
+		}
+		return nil
 	}
 }
 
-// take claims the work under a lease; 0 while somebody else has it.
-func (s *stage) take(ctx context.Context, t *tape, who string) (fence int64, err error) {
-	err = s.pool.QueryRow(ctx, `INSERT INTO work AS w (id, state, owner, fence, lease_until)
-		VALUES ('charge', 'running', $1, 1, clock_timestamp() + make_interval(secs => $2))
-		ON CONFLICT (id) DO UPDATE SET owner = $1, fence = w.fence + 1, lease_until = excluded.lease_until
-		WHERE w.state = 'running' AND w.lease_until <= clock_timestamp() RETURNING fence`, who, shortLease.Seconds()).Scan(&fence)
-	if errors.Is(err, pgx.ErrNoRows) {
-		select {
-		case <-ctx.Done():
-			return 0, ctx.Err()
-		case <-time.After(10 * time.Millisecond):
-			return 0, nil
-		}
-	}
+// acquireLease waits for any current lease to expire, claims the operation and returns the fencing token.
+func acquireLease(ctx context.Context, t *trial, worker string) (int64, error) {
+	fence, err := t.pollRow(ctx, `
+		INSERT INTO work (id, state, fence, lease_until)
+		VALUES ('charge', 'running', 1, clock_timestamp() + interval '80 ms')
+		ON CONFLICT (id) DO UPDATE
+		SET fence = work.fence + 1, lease_until = excluded.lease_until
+		WHERE work.state = 'running' AND work.lease_until <= clock_timestamp()
+		RETURNING fence`)
 	if err != nil {
-		return 0, fmt.Errorf("claiming the work: %w", err)
+		return 0, fmt.Errorf("claiming the operation: %w", err)
 	}
 	t.add("claims", 1)
-	t.step(who, plain, "claims the work, fence %d", fence)
+	t.step(worker, plain, "claims the operation with fence %d", fence)
 	return fence, nil
-}
-
-// write stores the result, asking for the fence or not.
-func (s *stage) write(ctx context.Context, t *tape, who string, fence int64, fenced bool) error {
-	tag, err := s.pool.Exec(ctx, `UPDATE work SET result = $1, state = 'done' WHERE id = 'charge' AND (NOT $2 OR (fence = $3 AND state = 'running'))`, who, fenced, fence)
-	if err != nil {
-		return fmt.Errorf("writing the result: %w", err)
-	}
-	switch {
-	case tag.RowsAffected() == 0:
-		t.add("refused", 1)
-		t.step(who, good, "is refused: its fence is %d, and that is not the last", fence)
-	case who == "worker 1":
-		t.add("stale_writes", 1)
-		t.step(who, bad, "overwrites the result of worker 2")
-	default:
-		t.step(who, effect, "writes the result")
-	}
-	return nil
 }

@@ -2,110 +2,120 @@ package lab
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/jackc/pgx/v5"
 )
 
-// placed is how many orders are placed; every fourth time the process dies
-// between the two writes.
-const placed = 40
+const (
+	orderCount = 40
+	crashEvery = 4 // orders
+)
 
-var outbox = Lesson{Name: "outbox", Title: "Two writes, or an outbox",
-	Question: "An order is stored, and a message about it is sent. What if the process dies in between?",
+var outbox = Experiment{
+	Name:     "outbox",
+	Title:    "Dual writes and the outbox",
+	Question: "The shop stores an order and publishes a message. What if it crashes in between?",
 	Columns:  []string{"orders", "messages", "lost", "ghosts"},
-	Why:      "Two systems do not commit together, so one of them is wrong after a crash; a message in the same transaction as the order is there when the order is, and a relay carries it on.",
-	seen: func(v []Variant) string {
-		return fmt.Sprintf("Storing first lost %d messages, sending first sent %d messages about orders that are not there, and the outbox lost %d and made up %d.",
+	Explanation: "A database and a broker cannot commit together. " +
+		"An outbox stores the message in the order's transaction, and a relay publishes it afterward.",
+	scenarios: []scenario{
+		{"store, then send", dualWrite(storeOrder, publishMessage)},
+		{"send, then store", dualWrite(publishMessage, storeOrder)},
+		{"outbox", useOutbox},
+	},
+	summarize: func(v []Variant) string {
+		return fmt.Sprintf("Storing first lost %d messages. Sending first published %d ghost messages, "+
+			"whose orders do not exist. The outbox had %d lost and %d ghost messages.",
 			v[0].Numbers["lost"], v[1].Numbers["ghosts"], v[2].Numbers["lost"], v[2].Numbers["ghosts"])
 	},
-	variants: []variant{
-		{"store, then send", false, dualWrite(true)},
-		{"send, then store", false, dualWrite(false)},
-		{"outbox", true, throughOutbox},
-	}}
+}
 
-func dualWrite(storeFirst bool) func(context.Context, *stage, *tape) error {
-	return func(ctx context.Context, s *stage, t *tape) error {
-		store, send := `INSERT INTO orders (id) VALUES ($1)`, `INSERT INTO broker (order_id, dispatched) VALUES ($1, true)`
-		steps, says := []string{store, send}, []string{"stores the order", "sends the message"}
-		if !storeFirst {
-			steps, says = []string{send, store}, []string{"sends the message", "stores the order"}
-		}
-		for n := range int64(placed) {
-			for i, sql := range steps {
-				if i == 1 && n%4 == 3 {
-					t.step("shop", bad, "dies between the two writes of order %d", n)
+type write struct{ description, sql string }
+
+var (
+	storeOrder     = write{"stores order", `INSERT INTO purchases (id) VALUES ($1)`}
+	publishMessage = write{"publishes message", `INSERT INTO messages (order_id, published) VALUES ($1, true)`}
+
+	errCrash = errors.New("simulated crash")
+)
+
+// dualWrite commits two writes per order separately. A crash skips the second.
+func dualWrite(first, second write) scenarioFunc {
+	return func(ctx context.Context, t *trial) error {
+		for id := 1; id <= orderCount; id++ {
+			for _, w := range []write{first, second} {
+				if _, err := t.pool.Exec(ctx, w.sql, id); err != nil {
+					return fmt.Errorf("placing order %d: %w", id, err)
+				}
+				if id%crashEvery == 0 {
+					t.step("shop", bad, "%s %d and crashes", w.description, id)
 					break
 				}
-				if _, err := s.pool.Exec(ctx, sql, n); err != nil {
-					return fmt.Errorf("placing order %d: %w", n, err)
-				}
-				if n < 4 {
-					t.step("shop", plain, "order %d: %s", n, says[i])
+				if id < crashEvery {
+					t.step("shop", plain, "%s %d", w.description, id)
 				}
 			}
 		}
-		return s.countMessages(ctx, t)
+		return countMessages(ctx, t)
 	}
 }
 
-// throughOutbox writes order and message in one transaction; dying before its
-// commit leaves neither, dying after it leaves both. Whoever lives carries the
-// message on at once, and the relay those of the dead.
-func throughOutbox(ctx context.Context, s *stage, t *tape) error {
-	for n := range int64(placed) {
-		err := pgx.BeginFunc(ctx, s.pool, func(tx pgx.Tx) error {
-			if _, err := tx.Exec(ctx, `INSERT INTO orders (id) VALUES ($1)`, n); err != nil {
-				return fmt.Errorf("storing order %d: %w", n, err)
+// useOutbox commits each order with its message. Crashes alternate between before the commit, which leaves nothing,
+// and after it, which leaves the message for the relay.
+func useOutbox(ctx context.Context, t *trial) error {
+	const relaySQL = `UPDATE messages SET published = true WHERE NOT published`
+	for id := 1; id <= orderCount; id++ {
+		err := pgx.BeginFunc(ctx, t.pool, func(tx pgx.Tx) error {
+			if _, err := tx.Exec(ctx, storeOrder.sql, id); err != nil {
+				return err
 			}
-			if n%8 == 3 {
-				return errDies
+			if id%(2*crashEvery) == crashEvery {
+				return errCrash
 			}
-			if _, err := tx.Exec(ctx, `INSERT INTO broker (order_id) VALUES ($1)`, n); err != nil {
-				return fmt.Errorf("storing the message of order %d: %w", n, err)
-			}
-			return nil
-		})
-		switch {
-		case err == errDies:
-			t.step("shop", bad, "dies before the commit of order %d: nothing is there", n)
-		case err != nil:
+			_, err := tx.Exec(ctx, `INSERT INTO messages (order_id) VALUES ($1)`, id)
 			return err
-		case n%8 == 7:
-			t.step("shop", bad, "dies after the commit of order %d: the message waits", n)
+		})
+
+		switch {
+		case errors.Is(err, errCrash):
+			t.step("shop", bad, "crashes before committing order %d; nothing is stored", id)
+		case err != nil:
+			return fmt.Errorf("placing order %d: %w", id, err)
+		case id%crashEvery == 0:
+			t.step("shop", bad, "crashes after committing order %d; its message is pending", id)
 		default:
-			if n < 4 {
-				t.step("shop", plain, "order %d and its message commit together", n)
+			if id < crashEvery {
+				t.step("shop", plain, "commits order %d with its message", id)
 			}
-			if _, err := s.pool.Exec(ctx, relaySQL+` AND order_id = $1`, n); err != nil {
-				return fmt.Errorf("relaying the message of order %d: %w", n, err)
+			if _, err := t.pool.Exec(ctx, relaySQL+` AND order_id = $1`, id); err != nil {
+				return fmt.Errorf("publishing message %d: %w", id, err)
 			}
 		}
 	}
-	tag, err := s.pool.Exec(ctx, relaySQL)
+
+	tag, err := t.pool.Exec(ctx, relaySQL)
 	if err != nil {
-		return fmt.Errorf("relaying: %w", err)
+		return fmt.Errorf("publishing pending messages: %w", err)
 	}
-	t.step("relay", good, "carries %d messages on", tag.RowsAffected())
-	return s.countMessages(ctx, t)
+	t.step("relay", good, "publishes %d pending messages", tag.RowsAffected())
+	return countMessages(ctx, t)
 }
 
-const relaySQL = `UPDATE broker SET dispatched = true WHERE NOT dispatched`
-
-var errDies = fmt.Errorf("the process dies here")
-
-func (s *stage) countMessages(ctx context.Context, t *tape) error {
-	var orders, messages, lost, ghosts int64
-	err := s.pool.QueryRow(ctx, `SELECT (SELECT count(*) FROM orders), (SELECT count(*) FROM broker WHERE dispatched),
-		(SELECT count(*) FROM orders o WHERE NOT EXISTS (SELECT FROM broker b WHERE b.order_id = o.id AND b.dispatched)),
-		(SELECT count(*) FROM broker b WHERE NOT EXISTS (SELECT FROM orders o WHERE o.id = b.order_id))`).Scan(&orders, &messages, &lost, &ghosts)
+func countMessages(ctx context.Context, t *trial) error {
+	var orders, messages, matched int64
+	err := t.pool.QueryRow(ctx, `
+		SELECT count(id), count(order_id), count(*) FILTER (WHERE id = order_id)
+		FROM purchases
+		FULL JOIN (SELECT order_id FROM messages WHERE published) m ON order_id = id`,
+	).Scan(&orders, &messages, &matched)
 	if err != nil {
 		return fmt.Errorf("counting messages: %w", err)
 	}
 	t.add("orders", orders)
 	t.add("messages", messages)
-	t.add("lost", lost)
-	t.add("ghosts", ghosts)
+	t.add("lost", orders-matched)
+	t.add("ghosts", messages-matched)
 	return nil
 }

@@ -4,161 +4,119 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/jackc/pgx/v5"
+
+	"shop/internal/platform/backoff"
 )
 
-// A consumer charges for a message; key is what it sends, "" for none.
-type consumer struct {
-	name string
-	key  string
+const (
+	enqueueSQL     = `INSERT INTO queue DEFAULT VALUES`
+	acknowledgeSQL = `UPDATE queue SET done = true`
+)
+
+var delivery = Experiment{
+	Name:        "delivery",
+	Title:       "Duplicate delivery",
+	Question:    "A worker exceeds the queue's visibility timeout. How many times is the card charged?",
+	Columns:     []string{"deliveries", "charges", "replays"},
+	Explanation: "Queues deliver at least once. A key derived from the operation turns the duplicate into a replay.",
+	scenarios:   []scenario{{"naive", slowWorker(noKey)}, {"keyed", slowWorker(operationKey)}},
+	summarize:   summarizeDeliveries,
 }
 
-var delivery = Lesson{Name: "delivery", Title: "A queue delivers one message twice",
-	Question: "The first worker is slower than the visibility timeout. Who charges?",
-	Columns:  []string{"deliveries", "charges", "replays"},
-	Why:      "Every queue delivers at least once; the second delivery is the same operation only if its key says so.",
-	seen: func(v []Variant) string {
-		return fmt.Sprintf("One message was delivered %s; without a key the card was charged %s, with the key of the operation %s.",
-			times(v[0].Numbers["deliveries"]), charged(v[0]), charged(v[1]))
-	},
-	variants: []variant{{"naive", false, slowWorker("")}, {"keyed", true, slowWorker(operationKey(0))}}}
-
-const visibility = 60 * time.Millisecond
-
-// slowWorker has two workers poll a queue whose messages become visible again.
-func slowWorker(key string) func(context.Context, *stage, *tape) error {
-	return func(ctx context.Context, s *stage, t *tape) error {
-		if _, err := s.pool.Exec(ctx, `INSERT INTO queue (id) VALUES (1042)`); err != nil {
-			return fmt.Errorf("queueing a message: %w", err)
-		}
-		ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
-		defer cancel()
-		var wg sync.WaitGroup
-		errs := make(chan error, 2)
-		again := make(chan time.Time) // closed when the message is given out a second time
-		var given atomic.Int32
-		for _, c := range []consumer{{"worker 1", key}, {"worker 2", key}} {
-			wg.Go(func() { errs <- c.poll(ctx, s, t, &given, again) })
-		}
-		wg.Wait()
-		return firstOf(errs)
-	}
+func summarizeDeliveries(v []Variant) string {
+	return fmt.Sprintf("The message was delivered %s. %s", v[0].times("deliveries"), summarizeCharges(v))
 }
 
-// poll takes the message when it is visible, charges slowly and marks it. The first
-// who has it is slower than its timeout on any machine: he waits for the second.
-func (c consumer) poll(ctx context.Context, s *stage, t *tape, given *atomic.Int32, again chan time.Time) error {
-	for {
-		tag, err := s.pool.Exec(ctx, `UPDATE queue SET visible_at = clock_timestamp() + make_interval(secs => $1)
-			WHERE id = 1042 AND NOT done AND visible_at <= clock_timestamp()`, visibility.Seconds())
-		if err != nil {
-			return fmt.Errorf("polling the queue: %w", err)
+// slowWorker stalls the first worker until the queue has redelivered its message to the second.
+func slowWorker(key string) scenarioFunc {
+	return func(ctx context.Context, t *trial) error {
+		if _, err := t.pool.Exec(ctx, enqueueSQL); err != nil {
+			return fmt.Errorf("enqueuing the message: %w", err)
 		}
-		if tag.RowsAffected() == 1 {
-			break
-		}
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-time.After(5 * time.Millisecond):
-		}
-	}
-	t.add("deliveries", 1)
-	t.step(c.name, plain, "gets the message and takes its time")
-	ready := (<-chan time.Time)(again)
-	if given.Add(1) == 2 {
-		close(again)
-		ready = time.After(2 * visibility)
-	}
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-ready:
-	}
-	t.step(c.name, plain, "charges, %s", shown(c.key))
-	s.pay(ctx, t, c.name, c.key, price)
-	if _, err := s.pool.Exec(ctx, `UPDATE queue SET done = true WHERE id = 1042`); err != nil {
-		return fmt.Errorf("acknowledging the message: %w", err)
-	}
-	t.step(c.name, plain, "acknowledges")
-	return nil
-}
 
-var crash = Lesson{Name: "crash", Title: "A crash between the effect and its acknowledgement",
-	Question: "A worker charges and dies before it can say so. What does the next one do?",
-	Columns:  []string{"deliveries", "charges", "replays"},
-	Why:      "The charge and the acknowledgement cannot be one transaction, so the message comes again; the key makes the second attempt find the first.",
-	seen: func(v []Variant) string {
-		return fmt.Sprintf("The message came twice; without a key the card was charged %s, with the key of the operation %s, and the second worker got the stored answer.", charged(v[0]), charged(v[1]))
-	},
-	variants: []variant{{"naive", false, dyingWorker("")}, {"keyed", true, dyingWorker(operationKey(0))}}}
-
-// dyingWorker has the first worker's connection cut where its acknowledgement would commit.
-func dyingWorker(key string) func(context.Context, *stage, *tape) error {
-	return func(ctx context.Context, s *stage, t *tape) error {
-		ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
-		defer cancel()
-		if _, err := s.pool.Exec(ctx, `INSERT INTO queue (id) VALUES (1042)`); err != nil {
-			return fmt.Errorf("queueing a message: %w", err)
-		}
-		for i, dies := range []bool{true, false} {
-			if err := (consumer{fmt.Sprintf("worker %d", i+1), key}).work(ctx, s, t, dies); err != nil {
-				return err
+		workers := []string{"worker 1", "worker 2"}
+		for _, worker := range workers {
+			_, err := t.pollRow(ctx, `
+				UPDATE queue
+				SET visible_at = clock_timestamp() + interval '60 ms'
+				WHERE NOT done AND visible_at <= clock_timestamp()
+				RETURNING 1`)
+			if err != nil {
+				return fmt.Errorf("receiving the message: %w", err)
 			}
+			t.add("deliveries", 1)
+			t.step(worker, plain, "receives the message, which is hidden for 60 ms")
+		}
+
+		for _, worker := range workers {
+			t.step(worker, plain, "sends the charge %s", describeKey(key))
+			t.record(t.charge(ctx, key, price))
+			if _, err := t.pool.Exec(ctx, acknowledgeSQL); err != nil {
+				return fmt.Errorf("acknowledging the message: %w", err)
+			}
+			t.step(worker, plain, "acknowledges the message")
 		}
 		return nil
 	}
 }
 
-// work takes the message under a lock, charges, and acknowledges unless it dies.
-func (c consumer) work(ctx context.Context, s *stage, t *tape, dies bool) error {
-	tx, err := s.pool.Begin(ctx)
-	if err != nil {
-		return fmt.Errorf("beginning to work: %w", err)
-	}
-	defer func() { _ = tx.Rollback(context.WithoutCancel(ctx)) }() // after a commit it does nothing
-	var id, pid int64
-	for {
-		err := tx.QueryRow(ctx, `SELECT id, pg_backend_pid() FROM queue WHERE NOT done ORDER BY id LIMIT 1 FOR UPDATE SKIP LOCKED`).Scan(&id, &pid)
-		if err == nil {
-			break
+// pollRow runs a statement until it returns a row, and returns the row's only column.
+func (t *trial) pollRow(ctx context.Context, sql string) (n int64, err error) {
+	for ; err == nil; err = backoff.Sleep(ctx, 5*time.Millisecond) {
+		if err := t.pool.QueryRow(ctx, sql).Scan(&n); !errors.Is(err, pgx.ErrNoRows) {
+			return n, err
 		}
-		if !errors.Is(err, pgx.ErrNoRows) || ctx.Err() != nil {
-			return fmt.Errorf("taking the message: %w", err)
-		}
-		wait(ctx, 5*time.Millisecond) // the one who died still holds it for a moment
 	}
-	t.add("deliveries", 1)
-	t.step(c.name, plain, "gets the message")
-	t.step(c.name, plain, "charges, %s", shown(c.key))
-	s.pay(ctx, t, c.name, c.key, price)
-	if _, err := tx.Exec(ctx, `UPDATE queue SET done = true WHERE id = $1`, id); err != nil {
-		return fmt.Errorf("acknowledging the message: %w", err)
-	}
-	if dies {
-		if _, err := s.pool.Exec(ctx, `SELECT pg_terminate_backend($1)`, pid); err != nil {
-			return fmt.Errorf("ending the worker: %w", err)
-		}
-		t.step(c.name, bad, "dies before the commit: the message is back in the queue")
-		return nil
-	}
-	t.step(c.name, plain, "acknowledges")
-	if err := tx.Commit(ctx); err != nil {
-		return fmt.Errorf("acknowledging the message: %w", err)
-	}
-	return nil
+	return 0, err
 }
 
-func firstOf(errs chan error) error {
-	close(errs)
-	for err := range errs {
+var crash = Experiment{
+	Name:     "crash",
+	Title:    "Crash before acknowledgment",
+	Question: "A worker charges the card and crashes before acknowledging the message. What does the next worker do?",
+	Columns:  []string{"deliveries", "charges", "replays"},
+	Explanation: "The charge and the acknowledgment cannot share a transaction, so the message is redelivered. " +
+		"With the same key, the second worker gets the original response.",
+	scenarios: []scenario{{"naive", crashingWorker(noKey)}, {"keyed", crashingWorker(operationKey)}},
+	summarize: summarizeDeliveries,
+}
+
+// crashingWorker closes the first worker's connection just before its acknowledgment would commit.
+func crashingWorker(key string) scenarioFunc {
+	return func(ctx context.Context, t *trial) error {
+		if _, err := t.pool.Exec(ctx, enqueueSQL); err != nil {
+			return fmt.Errorf("enqueuing the message: %w", err)
+		}
+		err := consume(ctx, t, "worker 1", key, func(tx pgx.Tx) error {
+			t.step("worker 1", bad, "crashes before the commit; the message returns to the queue")
+			return tx.Conn().Close(ctx)
+		})
 		if err != nil {
 			return err
 		}
+		return consume(ctx, t, "worker 2", key, func(tx pgx.Tx) error {
+			t.step("worker 2", plain, "acknowledges the message")
+			return tx.Commit(ctx)
+		})
 	}
-	return nil
+}
+
+// consume dequeues the message in a transaction, charges the card and calls finish to end the transaction.
+func consume(ctx context.Context, t *trial, worker, key string, finish func(pgx.Tx) error) error {
+	tx, err := t.pool.Begin(ctx)
+	if err != nil {
+		return fmt.Errorf("beginning a transaction: %w", err)
+	}
+	defer func() { _ = tx.Rollback(context.WithoutCancel(ctx)) }()
+
+	if err := tx.QueryRow(ctx, acknowledgeSQL+` WHERE NOT done RETURNING done`).Scan(nil); err != nil {
+		return fmt.Errorf("receiving the message: %w", err)
+	}
+	t.add("deliveries", 1)
+	t.step(worker, plain, "receives the message and sends the charge %s", describeKey(key))
+	t.record(t.charge(ctx, key, price))
+	return finish(tx)
 }

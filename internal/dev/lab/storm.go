@@ -5,96 +5,85 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/http"
+	"strconv"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/sony/gobreaker/v2"
+
+	"shop/internal/platform/backoff"
 )
 
 const (
-	crowd  = 24              // clients that want to pay
-	outage = 1 * time.Second // how long Stripe is away
+	stormClients = 24
+	outage       = time.Second
 )
 
-var storm = Lesson{Name: "storm", Title: "A retry storm, or backoff with a breaker",
-	Question: "Stripe is away for a second. What do twenty-four clients send meanwhile?",
+var storm = Experiment{
+	Name:     "storm",
+	Title:    "Retry storm",
+	Question: "Stripe is down for one second. How many requests do 24 clients send?",
 	Columns:  []string{"requests_while_down", "requests", "charges", "all_paid_ms"},
-	Why:      "Whoever repeats at once keeps down what is trying to get up; waiting longer each time, at random, behind a breaker that lets one probe through, costs the clients little.",
-	seen: func(v []Variant) string {
-		return fmt.Sprintf("Repeating at once sent %d requests into the outage; backoff with jitter and a breaker sent %d, and everybody had paid once after %d ms.",
+	Explanation: "Immediate retries overload a service that is trying to recover. " +
+		"Exponential backoff, jitter and a circuit breaker remove most of that load and add little delay.",
+	scenarios: []scenario{{"immediate retries", retryImmediately}, {"backoff, jitter, breaker", retryWithBackoff}},
+	summarize: func(v []Variant) string {
+		return fmt.Sprintf("Clients sent %d requests during the outage with immediate retries, and %d with backoff. "+
+			"With backoff, all payments completed within %d ms.",
 			v[0].Numbers["requests_while_down"], v[1].Numbers["requests_while_down"], v[1].Numbers["all_paid_ms"])
 	},
-	variants: []variant{{"repeat at once", false, stormy}, {"backoff, jitter, breaker", true, polite}}}
+}
 
-func stormy(ctx context.Context, s *stage, t *tape) error {
-	return s.duringOutage(ctx, t, func(ctx context.Context, try func() bool, _ int) {
-		for ctx.Err() == nil && !try() {
-			wait(ctx, time.Millisecond) // a round trip of a near data centre
+func retryImmediately(ctx context.Context, t *trial) error {
+	return chargeDuringOutage(ctx, t, func(charge func() error) {
+		for ctx.Err() == nil && charge() != nil {
+			time.Sleep(time.Millisecond) // simulated network latency
 		}
 	})
 }
 
-func polite(ctx context.Context, s *stage, t *tape) error {
-	breaker := gobreaker.NewCircuitBreaker[struct{}](gobreaker.Settings{MaxRequests: 1, Timeout: 200 * time.Millisecond,
+func retryWithBackoff(ctx context.Context, t *trial) error {
+	breaker := gobreaker.NewCircuitBreaker[any](gobreaker.Settings{
+		Timeout:       200 * time.Millisecond,
 		ReadyToTrip:   func(c gobreaker.Counts) bool { return c.ConsecutiveFailures >= 5 },
-		OnStateChange: func(_ string, from, to gobreaker.State) { t.step("breaker", plain, "%s, it was %s", to, from) }})
-	return s.duringOutage(ctx, t, func(ctx context.Context, try func() bool, attempt int) {
-		for n := 0; ctx.Err() == nil; n++ {
-			_, err := breaker.Execute(func() (struct{}, error) {
-				if try() {
-					return struct{}{}, nil
-				}
-				return struct{}{}, fmt.Errorf("no answer")
-			})
-			if err == nil {
+		OnStateChange: func(_ string, _, to gobreaker.State) { t.step("breaker", plain, "is %s", to) },
+	})
+	return chargeDuringOutage(ctx, t, func(charge func() error) {
+		for delay := 10 * time.Millisecond; ; delay = min(2*delay, 200*time.Millisecond) {
+			_, err := breaker.Execute(func() (any, error) { return nil, charge() })
+			if err == nil || backoff.Sleep(ctx, delay+rand.N(delay)) != nil {
 				return
 			}
-			ceiling := min(20*time.Millisecond<<min(n, 5), 400*time.Millisecond)
-			wait(ctx, ceiling/2+rand.N(ceiling/2))
 		}
 	})
 }
 
-// duringOutage lets a crowd pay, each with a key of its own, while Stripe is away.
-func (s *stage) duringOutage(ctx context.Context, t *tape, client func(ctx context.Context, try func() bool, n int)) error {
-	if err := s.control(ctx, http.MethodPost, "/_sim/faults", map[string]any{"kind": "unavailable"}, nil); err != nil {
+// chargeDuringOutage starts an outage and runs retryLoop once per client. Each client has its own idempotency key.
+func chargeDuringOutage(ctx context.Context, t *trial, retryLoop func(charge func() error)) error {
+	if err := t.control(ctx, http.MethodPost, "faults", `{"kind": "unavailable"}`, nil); err != nil {
 		return err
 	}
-	t.step(provider, bad, "is away")
-	ctx, cancel := context.WithTimeout(ctx, 20*time.Second)
-	defer cancel()
-	var down, sent atomic.Int64
-	var up atomic.Bool
-	began := time.Now()
-	var wg sync.WaitGroup
-	for n := range crowd {
-		key := derived("charge", fmt.Sprint("storm", n))
-		wg.Go(func() {
-			client(ctx, func() bool {
-				sent.Add(1)
-				if !up.Load() {
-					down.Add(1)
+	t.step("Stripe", bad, "goes down")
+
+	var clients sync.WaitGroup
+	for n := range stormClients {
+		clients.Go(func() {
+			retryLoop(func() error {
+				if r := t.charge(ctx, deriveKey(strconv.Itoa(n)), price); !r.ok() {
+					t.add("requests_while_down", 1)
+					return fmt.Errorf("charging the card: HTTP %d", r.httpStatus)
 				}
-				return s.send(ctx, http.MethodPost, "/v1/payment_intents", oneCall(price), key).ok()
-			}, n)
+				return nil
+			})
 		})
 	}
-	wait(ctx, outage)
-	err := s.control(ctx, http.MethodDelete, "/_sim/faults", nil, nil)
-	up.Store(true)
-	t.step(provider, good, "is back; %d requests came meanwhile", down.Load())
-	wg.Wait()
-	t.step("clients", effect, "everybody has paid, after %d requests", sent.Load())
-	t.add("requests_while_down", down.Load())
-	t.add("requests", sent.Load())
-	t.add("all_paid_ms", time.Since(began).Milliseconds())
-	return err
-}
 
-func wait(ctx context.Context, d time.Duration) {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
-	}
+	_ = backoff.Sleep(ctx, outage) // the next call reports cancellation
+	err := t.control(ctx, http.MethodDelete, "faults", "", nil)
+	t.step("Stripe", good, "recovers")
+
+	clients.Wait()
+	t.step("clients", effect, "complete all %d payments", stormClients)
+	t.add("all_paid_ms", time.Since(t.start).Milliseconds())
+	return err
 }

@@ -1,7 +1,7 @@
-// Package lab is the demo's laboratory: experiments to run, and a page on which
-// the shop itself is broken at a named point. Nobody has to sign in for it, so it
-// exists in the demo only, and only where faults can be armed, which is never with
-// a live key.
+// Package lab serves the experiments and the crash lab, which injects faults into the running shop.
+//
+// The pages are unauthenticated. Register them only in demo mode with fault injection enabled, which the
+// configuration rejects for a live Stripe key.
 package lab
 
 import (
@@ -21,128 +21,108 @@ import (
 	"shop/templates/ui"
 )
 
-// Experiments are what the lab can run.
+// experimentWriteTimeout replaces the server's write timeout, which the benchmark can exceed.
+const experimentWriteTimeout = 5 * time.Minute
+
+// Experiments lists and runs experiments.
 type Experiments interface {
-	// List names them in the order in which they are best read.
-	List() []views.Lesson
-	// Run does one; it takes a few seconds.
+	// List returns the experiments in display order.
+	List() []views.Experiment
+	// Run runs the named experiment and waits for its result.
 	Run(ctx context.Context, name string) (views.Result, error)
 }
 
-// Deps are what the lab works with.
+// Deps are the lab's dependencies.
 type Deps struct {
 	Experiments Experiments
 	Faults      *fault.Dir
 	Ops         *operations.Store
-	Sources     verify.Sources // what the scoreboard compares
-	StripeURL   string         // origin of the local Stripe; empty when there is none
+	Sources     verify.Sources // for checking invariants
+	StripeURL   string         // origin of the Stripe simulator; empty when using Stripe itself
 	Demo        bool
 }
 
-// lab answers the pages.
 type lab struct {
 	Deps
-	score score
-
-	running sync.Mutex // one experiment at a time
-	mu      sync.Mutex
-	results map[string]views.Result // the last of each
+	invariants invariantCache
+	running    sync.Mutex // held while an experiment runs
+	results    sync.Map   // latest *views.Result by experiment name
 }
 
 // Register adds the lab's routes to r.
 func Register(r gin.IRouter, k *httpx.Kit, d Deps) {
-	l := &lab{Deps: d, results: map[string]views.Result{}}
-	r.GET("/lab", k.Page(l.list))
-	r.GET("/lab/:name", k.Page(l.page))
-	r.POST("/lab/:name", k.Page(l.run))
-	// One of the experiments is called crash, so the crash lab is not.
-	r.GET("/lab/break", k.Page(func(c *gin.Context) error { return l.crash(c, http.StatusOK, ui.Notice{}) }))
+	l := &lab{Deps: d}
+	r.GET("/lab", k.Page(l.indexPage))
+	r.GET("/lab/:name", k.Page(l.experimentPage))
+	r.POST("/lab/:name", k.Page(l.runExperiment))
+
+	// The crash lab cannot use /lab/crash, which is an experiment.
+	r.GET("/lab/break", k.Page(func(c *gin.Context) error { return l.renderCrashPage(c, ui.Notice{}) }))
 	r.POST("/lab/break", k.Page(l.arm))
-	r.GET("/lab/break/live", k.Page(l.live))
+	r.GET("/lab/break/live", k.Page(l.statusFragment))
 	r.POST("/lab/break/disarm", k.Page(l.disarm))
-	r.POST("/lab/break/stripe", k.Page(l.misbehave))
+	r.POST("/lab/break/stripe", k.Page(l.armStripeFault))
 }
 
 func (l *lab) shell() ui.Shell { return ui.Shell{Demo: l.Demo, Lab: true} }
 
-func (l *lab) list(c *gin.Context) error {
-	view := views.IndexView{Shell: l.shell(), Crash: true}
-	for _, lesson := range l.Experiments.List() {
-		_, lesson.Ran = l.result(lesson.Name)
-		view.Lessons = append(view.Lessons, located(lesson))
-	}
-	return httpx.Render(c, http.StatusOK, views.IndexPage(view))
+func (l *lab) indexPage(c *gin.Context) error {
+	return httpx.Render(c, http.StatusOK, views.IndexPage(l.shell(), l.list()))
 }
 
-func located(lesson views.Lesson) views.Lesson {
-	lesson.URL = "/lab/" + lesson.Name
-	return lesson
-}
-
-func (l *lab) page(c *gin.Context) error {
-	return l.lesson(c, http.StatusOK, ui.Notice{})
-}
-
-func (l *lab) lesson(c *gin.Context, status int, notice ui.Notice) error {
-	lesson, err := l.find(c.Param("name"))
+func (l *lab) experimentPage(c *gin.Context) error {
+	e, err := l.find(c.Param("name"))
 	if err != nil {
 		return err
 	}
-	view := views.LessonView{Shell: l.shell(), Lesson: lesson, Notice: notice}
-	if r, ran := l.result(lesson.Name); ran {
-		view.Result = &r
-	}
-	return httpx.Render(c, status, views.LessonPage(view))
+	return httpx.Render(c, http.StatusOK, views.ExperimentPage(l.shell(), e, ui.Notice{}))
 }
 
-// longest is the time for one experiment, on a slow machine.
-const longest = 5 * time.Minute
-
-// run does an experiment and shows it. Somebody who comes meanwhile is asked to wait.
-func (l *lab) run(c *gin.Context) error {
-	lesson, err := l.find(c.Param("name"))
+func (l *lab) runExperiment(c *gin.Context) error {
+	e, err := l.find(c.Param("name"))
 	if err != nil {
 		return err
 	}
 	if !l.running.TryLock() {
-		return l.lesson(c, http.StatusConflict, ui.Notice{Kind: ui.NoticeWarn, Title: "Another experiment is running",
-			Text: "It takes a few seconds. Run this one when it is over."})
+		return httpx.Render(c, http.StatusConflict, views.ExperimentPage(l.shell(), e, views.BusyNotice))
 	}
 	defer l.running.Unlock()
-	// Those that measure take longer than the server waits for an answer.
-	_ = http.NewResponseController(c.Writer).SetWriteDeadline(time.Now().Add(longest))
+	_ = http.NewResponseController(c.Writer).SetWriteDeadline(time.Now().Add(experimentWriteTimeout))
+
+	// Cancel on shutdown, so that the experiment drops its schema before the process exits.
 	ctx, cancel := context.WithCancel(c.Request.Context())
 	defer cancel()
-	go func() { // it may have minutes to go, and cleans up behind itself
+	go func() {
 		select {
 		case <-httpx.Stopping(ctx):
 			cancel()
 		case <-ctx.Done():
 		}
 	}()
-	result, err := l.Experiments.Run(ctx, lesson.Name)
+
+	result, err := l.Experiments.Run(ctx, e.Name)
 	if err != nil {
 		return err
 	}
-	l.mu.Lock()
-	l.results[lesson.Name] = result
-	l.mu.Unlock()
-	return httpx.SeeOther(c, lesson.URL)
+	l.results.Store(e.Name, &result)
+	return httpx.SeeOther(c, e.URL())
 }
 
-func (l *lab) find(name string) (views.Lesson, error) {
-	for _, lesson := range l.Experiments.List() {
-		if lesson.Name == name {
-			_, lesson.Ran = l.result(name)
-			return located(lesson), nil
+// list returns the experiments with their latest results.
+func (l *lab) list() (all []views.Experiment) {
+	for _, e := range l.Experiments.List() {
+		result, _ := l.results.Load(e.Name)
+		e.Result, _ = result.(*views.Result)
+		all = append(all, e)
+	}
+	return all
+}
+
+func (l *lab) find(name string) (views.Experiment, error) {
+	for _, e := range l.list() {
+		if e.Name == name {
+			return e, nil
 		}
 	}
-	return views.Lesson{}, apperr.New(apperr.NotFound, "There is no such experiment.")
-}
-
-func (l *lab) result(name string) (views.Result, bool) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	r, ran := l.results[name]
-	return r, ran
+	return views.Experiment{}, apperr.New(apperr.NotFound, "Experiment not found.")
 }

@@ -1,0 +1,35 @@
+package lab
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"shop/internal/operations"
+)
+
+func TestFaultGroups_DescribeEveryPoint(t *testing.T) {
+	t.Parallel()
+	groups := faultGroups()
+	require.Len(t, groups, len(groupsByPrefix), "each prefix must form exactly one group")
+	for _, g := range groups {
+		require.NotEmpty(t, g.Title, g.Points[0].Name)
+		require.NotEmpty(t, g.Instructions, g.Points[0].Name)
+	}
+}
+
+func TestSteps_ShowTakeoverAndShortenLongTimelines(t *testing.T) {
+	t.Parallel()
+	events := []operations.Event{
+		{Type: operations.EventPlanned},
+		{Type: operations.EventClaimed, Fence: 1},
+		{Type: operations.EventLeaseExpired, Fence: 1},
+		{Type: operations.EventClaimed, Fence: 2, Owner: "worker/host/42"},
+	}
+	got := steps(append(events, slices.Repeat([]operations.Event{{Type: operations.EventReplayed}}, 30)...))
+
+	require.Len(t, got, headSteps+1+tailSteps)
+	require.Equal(t, "worker 42 takes over with fence 2", got[2].Actor+" "+got[2].Text)
+	require.Equal(t, "9 steps omitted", got[headSteps].Text)
+}

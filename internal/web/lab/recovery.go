@@ -1,0 +1,140 @@
+package lab
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"shop/internal/operations"
+	views "shop/templates/lab"
+	"shop/templates/ui"
+)
+
+const (
+	maxRecoveries = 4
+	maxCandidates = 40 // recently retried operations to inspect
+
+	// A long timeline is shortened to its first and last steps.
+	headSteps, tailSteps = 8, 16
+)
+
+// recoveries returns the timelines of the operations affected by a fault, then those of other interrupted operations.
+func (l *lab) recoveries(ctx context.Context, affected []operations.Operation) ([]views.Recovery, error) {
+	retried, err := l.Ops.Queries().List(ctx, operations.Filter{MinClaims: 2, Limit: maxCandidates})
+	if err != nil {
+		return nil, err
+	}
+
+	var list []views.Recovery
+	seen := map[operations.Key]bool{}
+	for i, op := range slices.Concat(affected, retried) {
+		if seen[op.Key] || len(list) == maxRecoveries {
+			continue
+		}
+		seen[op.Key] = true
+
+		events, err := l.Ops.Queries().Timeline(ctx, op.Key)
+		if err != nil {
+			return nil, err
+		}
+		if i < len(affected) || slices.ContainsFunc(events, isInterruption) {
+			list = append(list, views.Recovery{Title: title(op), State: string(op.State), Steps: steps(events)})
+		}
+	}
+	return list, nil
+}
+
+func title(op operations.Operation) string {
+	if op.SubjectID == "" {
+		return ui.Label(op.Kind)
+	}
+	return fmt.Sprintf("%s for %s %s", ui.Label(op.Kind), op.SubjectType, op.SubjectID)
+}
+
+// isInterruption distinguishes lost leases and errors from routine waits, such as for 3D Secure.
+func isInterruption(e operations.Event) bool {
+	switch e.Type {
+	case operations.EventTakenOver, operations.EventLeaseExpired, operations.EventFencedOff:
+		return true
+	}
+	return e.Type == operations.EventWaiting && detail[operations.EventDetail](e).Error != ""
+}
+
+func detail[T any](e operations.Event) (d T) {
+	_ = json.Unmarshal(e.Detail, &d) // a missing detail is the zero value
+	return d
+}
+
+// steps converts an operation's events to a timeline that starts after planning.
+func steps(events []operations.Event) []views.Step {
+	if len(events) > 0 && events[0].Type == operations.EventPlanned {
+		events = events[1:]
+	}
+
+	var all []views.Step
+	expired := false
+	for _, e := range events {
+		switch {
+		case e.Type == operations.EventLeaseExpired:
+			expired = true
+		case e.Type == operations.EventClaimed && expired: // a takeover by way of the sweeper
+			e.Type, expired = operations.EventTakenOver, false
+		}
+		kind, text := describe(e)
+		all = append(all, views.Step{At: e.At.Sub(events[0].At), Actor: actor(e), Kind: kind, Text: text})
+	}
+
+	if omitted := len(all) - headSteps - tailSteps; omitted > 1 {
+		gap := views.Step{At: all[headSteps].At, Text: fmt.Sprintf("%d steps omitted", omitted)}
+		return slices.Replace(all, headSteps, headSteps+omitted, gap)
+	}
+	return all
+}
+
+func describe(e operations.Event) (kind, text string) {
+	switch e.Type {
+	case operations.EventClaimed:
+		return "", fmt.Sprintf("claims the operation with fence %d", e.Fence)
+	case operations.EventTakenOver:
+		return "good", fmt.Sprintf("takes over with fence %d", e.Fence)
+	case operations.EventLeaseExpired:
+		return "bad", "detects the expired lease"
+	case operations.EventSwept:
+		return "", "requeues the operation"
+	case operations.EventFencedOff:
+		return "bad", fmt.Sprintf("resumes; its write with fence %d is rejected", e.Fence)
+	case operations.EventReplayed:
+		return "good", "replays the stored result"
+	case operations.EventWaiting:
+		return "", "schedules a retry: " + ui.Humanize(string(detail[operations.EventDetail](e).Reason))
+	case operations.EventCompleted:
+		return "good", "completes the operation"
+	case operations.EventProviderCall:
+		call := detail[operations.Call](e)
+		return "", "calls " + call.Name + ": " + callOutcome(call)
+	}
+	return "", strings.ReplaceAll(e.Type, "_", " ")
+}
+
+func callOutcome(c operations.Call) string {
+	switch {
+	case c.Error != "":
+		return "error"
+	case c.Replayed:
+		return "replayed response"
+	}
+	return cmp.Or(c.Result, strconv.Itoa(c.Status))
+}
+
+// actor shortens a lease owner such as "worker/host/4711" to "worker 4711".
+func actor(e operations.Event) string {
+	if e.Owner == "" || e.Source == operations.SourceSweeper {
+		return string(e.Source)
+	}
+	parts := strings.Split(e.Owner, "/")
+	return parts[0] + " " + parts[len(parts)-1]
+}
