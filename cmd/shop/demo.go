@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"log/slog"
 	"time"
 
 	"shop/internal/app"
@@ -32,7 +31,7 @@ func (c *demoCmd) Run(ctx context.Context, e *env) error {
 	return demo.Run(ctx, demo.Config{
 		Executable: e.executable, DataDir: c.Data, Addr: c.Addr, Currency: c.Currency, PGBin: c.PGBin,
 		ReadyFile: c.ReadyFile, Fresh: c.Fresh, Dev: c.Dev, Faults: c.Faults,
-		Out: e.stdout, Log: slog.New(slog.DiscardHandler),
+		Out: e.stdout,
 	})
 }
 

@@ -10,6 +10,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"net/url"
 	"os"
@@ -20,6 +21,7 @@ import (
 	"time"
 
 	"shop/internal/dev/localpg"
+	"shop/internal/dev/supervisor"
 	"shop/internal/platform/fault"
 )
 
@@ -45,14 +47,14 @@ type Config struct {
 // Env is a running test environment.
 type Env struct {
 	Config
-	Postgres           *Postgres
-	Web, Worker        []*Process
-	StripeSim, MailSim *Process
+	Postgres           *supervisor.Postgres
+	Web, Worker        []*supervisor.Process
+	StripeSim, MailSim *supervisor.Process
 	Network            *Network
 	Faults             *fault.Dir // arms fault points in all web servers and workers
 	APIKey, StripeKey  string
 
-	processes []*Process
+	processes []*supervisor.Process
 }
 
 // Start starts an environment and waits until it is healthy. On error, nothing is left running.
@@ -84,10 +86,10 @@ func (e *Env) start(ctx context.Context) (err error) {
 		return fmt.Errorf("parsing the database URL: %w", err)
 	}
 	upstreams := map[string]string{
-		ToPostgres: database.Host, ToStripe: e.StripeSim.addrs[0], ToMail: e.MailSim.addrs[1],
+		ToPostgres: database.Host, ToStripe: e.StripeSim.Addr(0), ToMail: e.MailSim.Addr(1),
 	}
 	if e.Resend {
-		upstreams[ToMail] = e.MailSim.addrs[0]
+		upstreams[ToMail] = e.MailSim.Addr(0)
 	}
 	if e.Network, err = openNetwork(upstreams); err != nil {
 		return err
@@ -116,10 +118,10 @@ func (e *Env) startDatabase(ctx context.Context) (err error) {
 	if e.Benchmark {
 		settings = map[string]string{"max_connections": "200", "shared_buffers": "1GB"}
 	}
-	e.Postgres, err = startPostgres(ctx, localpg.Config{
+	e.Postgres, err = supervisor.StartPostgres(ctx, localpg.Config{
 		DataDir: e.PGData(), RuntimeDir: filepath.Join(e.Dir, "pg"), BinDir: e.PGBin,
 		Tether: true, Logger: e.Log, Settings: settings,
-	})
+	}, io.Discard)
 	if err != nil {
 		return err
 	}
@@ -136,10 +138,17 @@ func (e *Env) startDatabase(ctx context.Context) (err error) {
 
 // createProcesses reserves every address, because the processes' settings refer to each other.
 func (e *Env) createProcesses() (err error) {
-	create := func(name string, sockets int) *Process {
-		p := &Process{Name: name, executable: e.Executable, logDir: filepath.Join(e.Dir, "logs"), log: e.Log}
+	create := func(name string, sockets int) *supervisor.Process {
+		p := &supervisor.Process{
+			Name: name, Executable: e.Executable, LogDir: filepath.Join(e.Dir, "logs"), StopTimeout: 5 * time.Second,
+			OnExit: func(err error) {
+				if err != nil && !errors.As(err, new(*exec.ExitError)) {
+					e.Log.Error("process failed to start", "process", name, "error", err)
+				}
+			},
+		}
 		for range sockets {
-			err = errors.Join(err, p.listen())
+			err = errors.Join(err, p.Listen("127.0.0.1:0"))
 		}
 		e.processes = append(e.processes, p)
 		return p
@@ -156,16 +165,16 @@ func (e *Env) createProcesses() (err error) {
 
 func (e *Env) startProcesses(databaseURL string) {
 	webhookSecret := "STRIPE_WEBHOOK_SECRET=whsec_" + randomToken()
-	e.StripeSim.start("stripe-sim", "STRIPE_SIM_ADDR=fd:3", "STRIPE_SIM_URL="+e.StripeSim.URL(),
+	e.StripeSim.Start("stripe-sim", "STRIPE_SIM_ADDR=fd:3", "STRIPE_SIM_URL="+e.StripeSim.URL(),
 		"STRIPE_SIM_JOURNAL="+filepath.Join(e.Dir, "stripe.journal"),
 		"STRIPE_SIM_WEBHOOK="+e.Web[0].URL()+"/webhooks/stripe", webhookSecret)
-	e.MailSim.start("mail-sim", "MAIL_SIM_ADDR=fd:3", "MAIL_SIM_SMTP_ADDR=fd:4", "MAIL_SIM_URL="+e.MailSim.URL(),
+	e.MailSim.Start("mail-sim", "MAIL_SIM_ADDR=fd:3", "MAIL_SIM_SMTP_ADDR=fd:4", "MAIL_SIM_URL="+e.MailSim.URL(),
 		"MAIL_SIM_JOURNAL="+filepath.Join(e.Dir, "mail.journal"))
 	for _, p := range e.Web {
-		p.start("web", append(e.shopEnv(databaseURL), "SHOP_ADDR=fd:3", "SHOP_API_KEY="+e.APIKey, webhookSecret)...)
+		p.Start("web", append(e.shopEnv(databaseURL), "SHOP_ADDR=fd:3", "SHOP_API_KEY="+e.APIKey, webhookSecret)...)
 	}
 	for _, p := range e.Worker {
-		p.start("worker", append(e.shopEnv(databaseURL), "SHOP_WORKER_ADDR=fd:3")...)
+		p.Start("worker", append(e.shopEnv(databaseURL), "SHOP_WORKER_ADDR=fd:3")...)
 	}
 }
 
@@ -203,7 +212,7 @@ func (e *Env) shopEnv(databaseURL string) []string {
 }
 
 // Shop returns the web servers and workers.
-func (e *Env) Shop() []*Process { return slices.Concat(e.Web, e.Worker) }
+func (e *Env) Shop() []*supervisor.Process { return slices.Concat(e.Web, e.Worker) }
 
 // PGData returns PostgreSQL's data directory. Delete it with localpg.Remove.
 func (e *Env) PGData() string { return filepath.Join(e.Dir, "postgres") }
@@ -211,7 +220,7 @@ func (e *Env) PGData() string { return filepath.Join(e.Dir, "postgres") }
 // Command returns a shop command that connects to the database and the Stripe simulator without a proxy.
 func (e *Env) Command(ctx context.Context, args ...string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, e.Executable, args...)
-	cmd.Env = append(cleanEnv(), "DATABASE_URL="+e.Postgres.URL())
+	cmd.Env = append(supervisor.CleanEnv(), "DATABASE_URL="+e.Postgres.URL())
 	if e.StripeSim != nil {
 		cmd.Env = append(cmd.Env, "STRIPE_SECRET_KEY="+e.StripeKey, "STRIPE_API_BASE="+e.StripeSim.URL())
 	}
@@ -220,36 +229,14 @@ func (e *Env) Command(ctx context.Context, args ...string) *exec.Cmd {
 
 // Close stops every process and leaves the files in Dir.
 func (e *Env) Close() error {
-	stopAll(e.processes...)
+	supervisor.Stop(e.processes...)
 	if e.Network != nil {
 		e.Network.close()
 	}
 	if e.Postgres == nil {
 		return nil
 	}
-	return e.Postgres.stop()
-}
-
-// StartStripe starts only a Stripe simulator, with in-memory state and its log in dir.
-func StartStripe(ctx context.Context, executable, dir string) (_ *Process, stop func(), err error) {
-	p := &Process{Name: "stripe-sim", executable: executable, logDir: dir, log: slog.New(slog.DiscardHandler)}
-	if err := p.listen(); err != nil {
-		return nil, nil, err
-	}
-	p.start("stripe-sim", "STRIPE_SIM_ADDR=fd:3", "STRIPE_SIM_URL="+p.URL())
-	if err := p.WaitReady(ctx, startTimeout); err != nil {
-		stopAll(p)
-		return nil, nil, err
-	}
-	return p, func() { stopAll(p) }, nil
-}
-
-// cleanEnv returns this process's environment without the settings of a real deployment.
-func cleanEnv() []string {
-	prefixes := []string{"SHOP_", "STRIPE_", "MAIL_", "RESEND_", "PG", "DATABASE_URL=", "SMTP_URL="}
-	return slices.DeleteFunc(os.Environ(), func(variable string) bool {
-		return slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(variable, prefix) })
-	})
+	return e.Postgres.Stop(20 * time.Second)
 }
 
 func randomToken() string { return strings.ToLower(rand.Text()) }

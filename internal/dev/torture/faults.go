@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"time"
 
+	"shop/internal/dev/supervisor"
 	"shop/internal/dev/testenv"
 	"shop/internal/platform/fault"
 )
@@ -94,7 +95,7 @@ func (r *run) killProcesses(ctx context.Context) {
 }
 
 // kills returns every execution of a web server or worker that was ended by SIGKILL.
-func (r *run) kills() (all []testenv.Lifetime) {
+func (r *run) kills() (all []supervisor.Lifetime) {
 	for _, p := range r.env.Shop() {
 		all = append(all, p.Kills()...)
 	}
@@ -150,7 +151,7 @@ func (r *run) failAtPoint(_ context.Context, rnd *rand.Rand) {
 }
 
 func (r *run) restartDatabase(ctx context.Context, rnd *rand.Rand) {
-	if mode := pick(rnd, testenv.Shutdowns...); r.env.Postgres.Shutdown(ctx, mode.Signal) == nil {
+	if mode := pick(rnd, supervisor.Shutdowns...); r.env.Postgres.Shutdown(ctx, mode.Signal) == nil {
 		r.countFault(prefixPostgres + mode.Name)
 	}
 }
@@ -315,7 +316,7 @@ func (c Config) faultNames() []string {
 	add(prefixStripe, stripeFaultKinds...)
 	add(prefixMail, append(c.mailFaultKinds(), rejectRecipient)...)
 	add(prefixOperator, allActions...)
-	for _, mode := range testenv.Shutdowns {
+	for _, mode := range supervisor.Shutdowns {
 		add(prefixPostgres, mode.Name)
 	}
 	for _, toxic := range toxics(rand.New(&rand.PCG{})) {

@@ -14,7 +14,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"shop/internal/dev/testenv"
+	"shop/internal/dev/supervisor"
 	"shop/internal/operations"
 	"shop/internal/payments"
 	"shop/internal/receipts"
@@ -269,7 +269,7 @@ func (a *auditor) checkTakeovers(ctx context.Context) error {
 			a.fail(&a.report.OverlappingLeases, "operation %s was claimed %s into the lease of %s", t.Key, gap, t.Owner)
 		}
 		claimed, next := a.clock.local(t.ClaimedAt), a.clock.local(t.NextClaim)
-		i := slices.IndexFunc(kills, func(k testenv.Lifetime) bool { // PIDs are reused, so the times must fit too
+		i := slices.IndexFunc(kills, func(k supervisor.Lifetime) bool { // PIDs are reused, so match times too
 			return claimed.After(k.Start) && claimed.Before(k.End) && next.After(k.End) && hasPID(t.Owner, k.PID)
 		})
 		switch {
@@ -284,7 +284,7 @@ func (a *auditor) checkTakeovers(ctx context.Context) error {
 	return nil
 }
 
-func (r *run) isSingleKill(k testenv.Lifetime) bool {
+func (r *run) isSingleKill(k supervisor.Lifetime) bool {
 	return !r.singleKillsFrom.IsZero() && k.End.After(r.singleKillsFrom)
 }
 

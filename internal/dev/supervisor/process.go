@@ -1,16 +1,19 @@
-package testenv
+// Package supervisor keeps shop commands and a PostgreSQL server running for the demo and the test environment.
+//
+// A [Process] or [Postgres] restarts on the same address whenever it exits. A Process also exits when its parent dies.
+package supervisor
 
 import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"net"
 	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 	"syscall"
 	"time"
@@ -20,16 +23,20 @@ import (
 
 const (
 	restartDelay = 50 * time.Millisecond
-	stopTimeout  = 5 * time.Second // between SIGTERM and SIGKILL
+	stableAfter  = 10 * time.Second // uptime that resets the restart delay
 )
 
 // Process is a supervised shop command that restarts whenever it exits.
 type Process struct {
-	Name string
+	Name        string
+	Executable  string        // the shop binary
+	LogDir      string        // output is appended to Name.log in this directory
+	StopTimeout time.Duration // between SIGTERM and SIGKILL
+	// MaxRestartDelay enables exponential backoff for a crash loop. If it is 0, the delay is always 50 ms.
+	MaxRestartDelay time.Duration
+	// OnExit is called before each restart with the result of starting and waiting for the command. It is required.
+	OnExit func(error)
 
-	executable string
-	logDir     string
-	log        *slog.Logger
 	// The command inherits its listening sockets as descriptors 3 and up, so connections queue during a restart.
 	sockets []*os.File
 	addrs   []string
@@ -48,18 +55,22 @@ type Lifetime struct {
 	Start, End time.Time
 }
 
+// Addr returns the address that the nth call to Listen reserved, counting from 0.
+func (p *Process) Addr(n int) string { return p.addrs[n] }
+
 // URL returns the process's HTTP origin.
 func (p *Process) URL() string { return "http://" + p.addrs[0] }
 
-func (p *Process) logFile() string { return filepath.Join(p.logDir, p.Name+".log") }
+func (p *Process) logFile() string { return filepath.Join(p.LogDir, p.Name+".log") }
 
-func (p *Process) listen() error {
-	listener, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
+// Listen reserves a TCP address for the process. Call it before Start, first for the HTTP address.
+func (p *Process) Listen(addr string) error {
+	listener, err := net.Listen("tcp", addr)
 	if err != nil {
 		return fmt.Errorf("reserving a port for %s: %w", p.Name, err)
 	}
 	defer listener.Close()
-	socket, err := listener.File()
+	socket, err := listener.(*net.TCPListener).File()
 	if err != nil {
 		return fmt.Errorf("duplicating the socket of %s: %w", p.Name, err)
 	}
@@ -67,13 +78,24 @@ func (p *Process) listen() error {
 	return nil
 }
 
-func (p *Process) start(command string, env ...string) {
+// Start runs a shop command in the background until [Stop]. It adds env to [CleanEnv].
+func (p *Process) Start(command string, env ...string) {
 	ctx, cancel := context.WithCancel(context.Background())
 	p.cancel = cancel
 	p.supervisor.Go(func() {
-		for ; ctx.Err() == nil; _ = backoff.Sleep(ctx, restartDelay) {
-			if err := p.runOnce(ctx, command, env); err != nil && ctx.Err() == nil {
-				p.log.Error("process failed to start", "process", p.Name, "error", err)
+		for delay := restartDelay; ; delay = max(restartDelay, min(2*delay, p.MaxRestartDelay)) {
+			started := time.Now()
+			err := p.runOnce(ctx, command, env)
+			if ctx.Err() != nil {
+				return
+			}
+			p.OnExit(err)
+
+			if time.Since(started) > stableAfter {
+				delay = restartDelay
+			}
+			if backoff.Sleep(ctx, delay) != nil {
+				return
 			}
 		}
 	})
@@ -86,15 +108,15 @@ func (p *Process) runOnce(ctx context.Context, command string, env []string) err
 	}
 	defer log.Close()
 
-	cmd := exec.CommandContext(ctx, p.executable, command)
+	cmd := exec.CommandContext(ctx, p.Executable, command)
 	cmd.Stdout, cmd.Stderr, cmd.ExtraFiles = log, log, p.sockets
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	cmd.WaitDelay = stopTimeout
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // Ctrl-C reaches only the supervisor
+	cmd.WaitDelay = p.StopTimeout
 	cmd.Cancel = func() error {
 		return errors.Join(cmd.Process.Signal(syscall.SIGCONT), cmd.Process.Signal(syscall.SIGTERM))
 	}
 	// The command exits when its stdin closes, so it does not outlive a killed supervisor.
-	cmd.Env = slices.Concat(cleanEnv(), env, []string{"SHOP_EXIT_ON_EOF=stdin"})
+	cmd.Env = slices.Concat(CleanEnv(), env, []string{"SHOP_EXIT_ON_EOF=stdin"})
 	if _, err := cmd.StdinPipe(); err != nil {
 		return err
 	}
@@ -106,7 +128,7 @@ func (p *Process) runOnce(ctx context.Context, command string, env []string) err
 	p.mu.Lock()
 	p.current = cmd.Process
 	p.mu.Unlock()
-	_ = cmd.Wait() // the exit status is read below
+	err = cmd.Wait()
 
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -114,7 +136,7 @@ func (p *Process) runOnce(ctx context.Context, command string, env []string) err
 	if status, ok := cmd.ProcessState.Sys().(syscall.WaitStatus); ok && status.Signal() == syscall.SIGKILL {
 		p.kills = append(p.kills, Lifetime{PID: cmd.Process.Pid, Start: started, End: time.Now()})
 	}
-	return nil
+	return err
 }
 
 // PID returns the current process ID, or 0 between restarts.
@@ -162,7 +184,8 @@ func (p *Process) WaitReady(ctx context.Context, timeout time.Duration) error {
 	return fmt.Errorf("waiting for %s to become healthy (see %s): %w", p.Name, p.logFile(), err)
 }
 
-func stopAll(processes ...*Process) {
+// Stop stops the processes concurrently, waits for them and releases their addresses. It is idempotent.
+func Stop(processes ...*Process) {
 	for _, p := range processes {
 		if p.cancel != nil {
 			p.cancel()
@@ -174,4 +197,12 @@ func stopAll(processes ...*Process) {
 			_ = socket.Close()
 		}
 	}
+}
+
+// CleanEnv returns this process's environment without the settings of a real deployment.
+func CleanEnv() []string {
+	prefixes := []string{"SHOP_", "STRIPE_", "MAIL_", "RESEND_", "PG", "DATABASE_URL=", "SMTP_URL="}
+	return slices.DeleteFunc(os.Environ(), func(variable string) bool {
+		return slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(variable, prefix) })
+	})
 }

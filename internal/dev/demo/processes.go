@@ -1,0 +1,139 @@
+package demo
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"strconv"
+	"syscall"
+	"time"
+
+	"shop/internal/dev/supervisor"
+)
+
+const (
+	startTimeout = 2 * time.Minute
+	maxBusyPorts = 200
+)
+
+// startProcesses migrates the database and returns when the shop can take orders.
+func (d *demo) startProcesses(ctx context.Context) error {
+	d.web, d.worker, d.worker2 = d.newProcess("web"), d.newProcess("worker"), d.newProcess("worker-2")
+	d.stripeSim, d.mailSim = d.newProcess("stripe-sim"), d.newProcess("mail-sim")
+	// The mail simulator has two ports: HTTP and SMTP.
+	if err := d.reservePorts(d.web, d.stripeSim, d.mailSim, d.mailSim, d.worker, d.worker2); err != nil {
+		return err
+	}
+
+	webhookSecret := "STRIPE_WEBHOOK_SECRET=" + d.keys.WebhookSecret
+	d.stripeSim.Start("stripe-sim", "STRIPE_SIM_ADDR=fd:3", "STRIPE_SIM_URL="+d.stripeSim.URL(),
+		"STRIPE_SIM_JOURNAL="+d.path("stripe.journal"),
+		"STRIPE_SIM_WEBHOOK="+d.web.URL()+"/webhooks/stripe", webhookSecret)
+	d.mailSim.Start("mail-sim", "MAIL_SIM_ADDR=fd:3", "MAIL_SIM_SMTP_ADDR=fd:4", "MAIL_SIM_URL="+d.mailSim.URL(),
+		"MAIL_SIM_JOURNAL="+d.path("mail.journal"))
+	if err := d.migrate(ctx); err != nil {
+		return err
+	}
+
+	d.web.Start("web", append(d.shopEnv(), "SHOP_ADDR=fd:3", "SHOP_API_KEY="+d.keys.API, webhookSecret,
+		"SHOP_SIGN_IN_TOKEN="+d.keys.SignIn, "SHOP_DEV="+strconv.FormatBool(d.Dev))...)
+	workerEnv := append(d.shopEnv(), "SHOP_WORKER_ADDR=fd:3")
+	d.worker.Start("worker", workerEnv...)
+	for _, p := range []*supervisor.Process{d.web, d.worker, d.stripeSim, d.mailSim} {
+		if err := p.WaitReady(ctx, startTimeout); err != nil {
+			return err
+		}
+	}
+
+	d.worker2.Start("worker", workerEnv...) // last, so that it does not slow down startup
+	return nil
+}
+
+func (d *demo) stopProcesses() {
+	fmt.Fprintln(d.Out, "  Stopping.")
+	supervisor.Stop(d.web) // stop taking orders first
+	supervisor.Stop(d.worker, d.worker2, d.stripeSim, d.mailSim)
+}
+
+func (d *demo) newProcess(name string) *supervisor.Process {
+	return &supervisor.Process{
+		Name: name, Executable: d.Executable, LogDir: d.path("logs"),
+		StopTimeout: 2 * time.Second, MaxRestartDelay: 5 * time.Second,
+		OnExit: func(err error) {
+			fmt.Fprintf(d.Out, "  %s exited (%v); restarting\n", name, cmp.Or(err, errors.New("exit status 0")))
+		},
+	}
+}
+
+// reservePorts gives each process the next free port, starting at Addr.
+func (d *demo) reservePorts(processes ...*supervisor.Process) error {
+	host, portText, splitErr := net.SplitHostPort(d.Addr)
+	port, parseErr := strconv.ParseUint(portText, 10, 16)
+	if splitErr != nil || parseErr != nil {
+		return fmt.Errorf("invalid --addr %q: use a host and port, such as 127.0.0.1:8080", d.Addr)
+	}
+
+	for busy := 0; len(processes) > 0; {
+		err := processes[0].Listen(net.JoinHostPort(cmp.Or(host, "127.0.0.1"), fmt.Sprint(port)))
+		switch {
+		case err == nil:
+			processes = processes[1:]
+		case errors.Is(err, syscall.EADDRINUSE) && busy < maxBusyPorts:
+			busy++
+			fmt.Fprintf(d.Out, "  Port %d is in use; trying the next one for %s.\n", port, processes[0].Name)
+		default:
+			return fmt.Errorf("%w; choose another address with --addr", err)
+		}
+		if port != 0 {
+			port++
+		}
+	}
+	return nil
+}
+
+func (d *demo) migrate(ctx context.Context) error {
+	cmd := exec.CommandContext(ctx, d.Executable, "migrate", "--seed")
+	cmd.Env = append(supervisor.CleanEnv(),
+		"DATABASE_URL="+d.databaseURL(), "SHOP_CURRENCY="+d.Currency, "SHOP_EXIT_ON_EOF=stdin")
+	// The pipe closes if the demo is killed, which stops the command.
+	if _, err := cmd.StdinPipe(); err != nil {
+		return fmt.Errorf("opening stdin of shop migrate: %w", err)
+	}
+	if out, err := cmd.CombinedOutput(); err != nil {
+		return fmt.Errorf("running shop migrate: %w\n%s", err, out)
+	}
+	return nil
+}
+
+// connectionEnv returns the settings that connect any shop command to the demo.
+func (d *demo) connectionEnv() []string {
+	return []string{
+		"DATABASE_URL=" + d.databaseURL(),
+		"STRIPE_SECRET_KEY=" + d.keys.StripeSecret,
+		"STRIPE_PUBLISHABLE_KEY=" + d.keys.StripePublishable,
+		"STRIPE_API_BASE=" + d.stripeSim.URL(),
+		"SMTP_URL=smtp://" + d.mailSim.Addr(1),
+		"SHOP_URL=" + d.web.URL(),
+		"SHOP_INBOX_URL=" + d.mailSim.URL(),
+		"SHOP_SECRETS_KEY=" + d.keys.Secrets,
+	}
+}
+
+// shopEnv returns the settings that the web server and workers share.
+func (d *demo) shopEnv() []string {
+	env := append(d.connectionEnv(), "SHOP_DEMO=true", "SHOP_WEBHOOK_ALLOW=127.0.0.0/8,::1/128")
+	if d.Faults {
+		env = append(env, "SHOP_FAULTS_DIR="+d.path("faults"))
+	}
+	// Timing settings are inherited, so that tests can speed up recovery.
+	for _, name := range []string{"SHOP_LEASE", "STRIPE_TIMEOUT"} {
+		if value := os.Getenv(name); value != "" {
+			env = append(env, name+"="+value)
+		}
+	}
+	return env
+}
