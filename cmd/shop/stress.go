@@ -126,7 +126,7 @@ func (c *benchCmd) Validate() error {
 func (c *benchCmd) Run(ctx context.Context, e *env) error {
 	report, err := bench.Run(ctx, bench.Config{
 		Executable: e.executable, Dir: c.Dir, PGBin: c.PGBin,
-		Few: baselineOperations, Many: c.Operations, Rounds: c.Rounds, Only: c.Only, Out: e.stderr,
+		Small: baselineOperations, Large: c.Operations, Rounds: c.Rounds, Only: c.Only, Out: e.stderr,
 	})
 	if err != nil {
 		return err

@@ -49,7 +49,7 @@ func TestDashboard_QueriesUseIndexes(t *testing.T) {
 		}
 	}
 	covered := regexp.MustCompile(`^[^?]*(\?((q|order|after|range)=[^&]*|state=stuck))?$`)
-	for _, path := range bench.Addresses(3, orderCount, time.Now()) {
+	for _, path := range bench.Paths(3, orderCount, time.Now()) {
 		if covered.MatchString(path) {
 			resp, body := d.read(path)
 			require.Equal(t, http.StatusOK, resp.StatusCode, "%s: %s", path, body)

@@ -2,126 +2,96 @@ package bench
 
 import (
 	"crypto/sha256"
-	"encoding/hex"
 	"fmt"
-	"net/url"
+	"slices"
+	"strconv"
 	"strings"
 	"time"
 )
 
-// page is something of the dashboard that is asked for, with other arguments
-// each time so that no answer can be kept.
-type page struct {
-	name string
-	path func(a asked) string
+// queries lists the query strings to measure for each path under /admin, separated by whitespace.
+// Each path is also measured without a query, as HTML and as JSON.
+var queries = map[string]string{
+	"operations": `
+		state=stuck state=waiting state=running state=pending state=done kind=charge kind=refund kind=capture
+		outcome=succeeded outcome=declined outcome=failed outcome=canceled age=168h claims=2 claims=10
+		error=card_declined error=no+match due=overdue&sort=due sort=oldest sort=due sort=claims sort=replays
+		kind=charge&outcome=declined kind=stripe-event&outcome=failed kind=stripe-event&sort=replays
+		kind=receipt-email&state=stuck kind=receipt-email&claims=2 kind=receipt-email&sort=claims
+		kind=receipt-email&error=card_declined
+		q={order} q={email} q={pi_} q={evt_} q={req_} q={ord_} q={key-prefix} q=evt_missing q=req_missing
+		after={time} state=done&after={time} kind=charge&after={time} outcome=declined&after={time}
+		error=card&after={time} sort=oldest&after={time}`,
+	"orders": `
+		state=paid state=payment_failed state=expired state=needs_review
+		q={order} q={email} q={ord_} q=missing@example.com after={middle} state=paid&after={middle}`,
+	"payments": "state=captured state=authorized order={order} after={middle}",
+	"refunds":  "state=requested state=failed order={order}",
+	"receipts": "kind=refund kind=reminder order={order} after={middle}",
+	"outbox":   "status=pending status=parked status=published order={order} after={middle}",
+	"webhooks": "standing=handled standing=parked standing=orphan q={evt_} q={pi_} after={time}",
+	"outgoing": "state=done state=stuck endpoint=we_00000000000000000000000001 after={time}",
+	"audit":    "action=refund action=void actor=usr_seed3 about=user+usr_seed3 about=order+{order}",
+	"leases":   "",
+	"replays":  "",
+
+	"operations/{charge-key}":  "",
+	"operations/{receipt-key}": "",
+	"operations/{event-key}":   "",
+	"orders/{order}":           "",
+	"receipts/{receipt}":       "",
+	"outbox/{message}":         "",
 }
 
-// asked is one request for a page.
-type asked struct {
-	n      int // of the request, from 0
-	orders int // in the database, the first with the number 1001
-	now    time.Time
+// pages returns the URL pattern of every measured page.
+func pages() []string {
+	all := []string{
+		"/admin?range=1h", "/admin?range=24h", "/admin?range=7d", "/admin/api/overview?range=7d",
+		"/admin/leases/takeovers", "/admin/audit/{entry}", "/admin/requests", "/admin/bulk", "/admin/people",
+		"/admin/api-keys", "/admin/act-on-many?state=stuck",
+	}
+	for path, list := range queries {
+		all = append(all, "/admin/"+path, "/admin/api/"+path)
+		for query := range strings.FieldsSeq(list) {
+			all = append(all, "/admin/"+path+"?"+query)
+		}
+	}
+	slices.Sort(all)
+	return all
 }
 
-// order picks an order, spread over all of them.
-func (a asked) order() int { return 1 + (a.n*7919)%a.orders }
-
-// key is that of an operation of an order, as package seed derives it.
-func (a asked) key(kind string) string {
-	sum := sha256.Sum256(fmt.Appendf(nil, "%s%d", kind, a.order()))
-	return hex.EncodeToString(sum[:])
-}
-
-// deep is a cursor by time, far into the thirty days of the past.
-func (a asked) deep() string {
-	return fmt.Sprintf("%d.%064x", a.now.Add(-time.Duration(1+(a.n*31)%27)*24*time.Hour).UnixMicro(), 0)
-}
-
-// half is a cursor by number, somewhere in the middle of so many for each order.
-func (a asked) half(perOrder int) string {
-	return fmt.Sprint(max(1, perOrder*(a.orders/4+a.order()/2)))
-}
-
-// fixed is a page whose address has no arguments.
-func fixed(path string) page {
-	return page{name: path, path: func(asked) string { return path }}
-}
-
-// Addresses are every page that is measured, asked for the nth time of a database
-// that package seed filled with so many orders; for tests that look at the same.
-func Addresses(n, orders int, now time.Time) (paths []string) {
-	for _, p := range pages() {
-		paths = append(paths, p.path(asked{n: n, orders: orders, now: now}))
+// Paths returns the URL paths that a round requests from a database that package seed filled with that many orders.
+func Paths(round, orders int, now time.Time) []string {
+	paths, values := pages(), placeholders(round, orders, now)
+	for i, page := range paths {
+		paths[i] = values.Replace(page)
 	}
 	return paths
 }
 
-// pages are every list with each of its filters and orders, searches, deep
-// places, details, spans of the charts and the JSON beside them.
-func pages() []page {
-	list := []page{fixed("/admin?range=1h"), fixed("/admin?range=24h"), fixed("/admin?range=7d"), fixed("/admin/api/overview?range=7d")}
-	for _, query := range []string{"operations", "operations?state=stuck", "operations?state=waiting", "operations?state=running", "operations?state=pending", "operations?state=done",
-		"operations?kind=charge", "operations?kind=refund", "operations?kind=capture", "operations?outcome=succeeded", "operations?outcome=declined", "operations?outcome=failed",
-		"operations?outcome=canceled", "operations?kind=charge&outcome=declined", "operations?kind=stripe-event&outcome=failed", "operations?age=168h", "operations?claims=2",
-		"operations?claims=10", "operations?error=card_declined", "operations?error=nothing+like+it", "operations?due=overdue&sort=due", "operations?sort=oldest", "operations?sort=due",
-		"operations?sort=claims", "operations?sort=replays", "operations?kind=receipt-email&state=stuck", "operations?kind=receipt-email&claims=2", "operations?kind=stripe-event&sort=replays",
-		"operations?kind=receipt-email&sort=claims", "operations?kind=receipt-email&error=card_declined", "operations?q=evt_nothing", "operations?q=req_nothing",
-		"leases", "leases/takeovers", "replays", "orders", "orders?state=paid", "orders?state=payment_failed", "orders?state=expired", "orders?state=needs_review", "orders?q=nobody@example.com",
-		"payments", "payments?state=captured", "payments?state=authorized", "refunds", "refunds?state=requested", "refunds?state=failed",
-		"receipts", "receipts?kind=refund", "receipts?kind=reminder", "outbox", "outbox?status=pending", "outbox?status=parked", "outbox?status=published",
-		"webhooks", "webhooks?standing=handled", "webhooks?standing=parked", "webhooks?standing=orphan", "outgoing", "outgoing?state=done", "outgoing?state=stuck",
-		"outgoing?endpoint=we_00000000000000000000000001", "audit", "audit?action=refund", "audit?action=void", "audit?actor=usr_seed3", "audit?about=user+usr_seed3", "requests", "bulk",
-		"people", "api-keys", "act-on-many?state=stuck"} {
-		list = append(list, fixed("/admin/"+query))
-	}
-	add := func(name string, path func(a asked) string) { list = append(list, page{name, path}) }
-	search := func(list string, name string, text func(a asked) string) {
-		add("/admin/"+list+"?q="+name, func(a asked) string { return "/admin/" + list + "?q=" + url.QueryEscape(text(a)) })
-	}
-	number := func(a asked) string { return fmt.Sprint(1000 + a.order()) }
-	mail := func(a asked) string { return fmt.Sprintf("buyer%d@example.com", a.order()%5000) }
-	intent := func(a asked) string { return fmt.Sprintf("pi_seed%012d", a.order()) }
-	event := func(a asked) string { return fmt.Sprintf("evt_%d", a.order()) }
-	request := func(a asked) string { return fmt.Sprintf("req_seed%dx4%s", a.order(), a.key("charge")[:4]) }
-	public := func(a asked) string { return "ord_" + a.key("charge")[:26] }
-	for name, text := range map[string]func(a asked) string{"{order}": number, "{e-mail}": mail, "{pi_}": intent, "{evt_}": event, "{req_}": request, "{ord_}": public,
-		"{key}": func(a asked) string { return a.key("charge")[:8] }} {
-		search("operations", name, text)
-	}
-	search("orders", "{order}", number)
-	search("orders", "{e-mail}", mail)
-	search("orders", "{ord_}", public)
-	search("webhooks", "{evt_}", event)
-	search("webhooks", "{pi_}", intent)
-	for _, one := range []string{"operations", "operations?state=done", "operations?kind=charge", "operations?outcome=declined", "operations?error=card", "operations?sort=oldest", "webhooks", "outgoing"} {
-		add("/admin/"+one+" deep", func(a asked) string { return "/admin/" + one + mark(one) + "after=" + a.deep() })
-	}
-	for one, perOrder := range map[string]int{"orders": 1, "orders?state=paid": 1, "payments": 1, "receipts": 1, "outbox": 2} {
-		add("/admin/"+one+" deep", func(a asked) string { return "/admin/" + one + mark(one) + "after=" + a.half(perOrder) })
-	}
-	for _, one := range []string{"payments", "refunds", "receipts", "outbox"} {
-		add("/admin/"+one+"?order={order}", func(a asked) string { return "/admin/" + one + "?order=" + number(a) })
-	}
-	add("/admin/audit?about=order {order}", func(a asked) string { return "/admin/audit?about=order+" + number(a) })
-	for _, prefix := range []string{"", "api/"} {
-		for _, kind := range []string{"charge", "receipt", "event"} {
-			add("/admin/"+prefix+"operations/{key} "+kind, func(a asked) string { return "/admin/" + prefix + "operations/" + a.key(kind) })
-		}
-		add("/admin/"+prefix+"orders/{order}", func(a asked) string { return "/admin/" + prefix + "orders/" + number(a) })
-		add("/admin/"+prefix+"receipts/{id}", func(a asked) string { return "/admin/" + prefix + "receipts/" + fmt.Sprint(1+a.order()*9/10) }) // not every order has one
-		add("/admin/"+prefix+"outbox/{id}", func(a asked) string { return "/admin/" + prefix + "outbox/" + fmt.Sprint(a.order()) })
-	}
-	add("/admin/audit/{id}", func(a asked) string { return fmt.Sprintf("/admin/audit/%d", 1+a.order()%max(1, a.orders/20)) })
-	for _, one := range []string{"operations", "leases", "replays", "orders", "payments", "refunds", "receipts", "outbox", "webhooks", "outgoing", "audit"} {
-		list = append(list, fixed("/admin/api/"+one))
-	}
-	return list
-}
+// placeholders fills in URL patterns with the IDs that package seed generates.
+// Each round uses a different order, so that caching does not hide slow queries.
+func placeholders(round, orders int, now time.Time) *strings.Replacer {
+	n := 1 + round*7919%orders // a large prime spreads the rounds over the table
+	key := func(kind string) string { return fmt.Sprintf("%x", sha256.Sum256(fmt.Append(nil, kind, n))) }
+	past := now.AddDate(0, 0, -1-round*31%27) // within the 30 days of seeded data
 
-// mark joins another argument to an address.
-func mark(address string) string {
-	if strings.Contains(address, "?") {
-		return "&"
-	}
-	return "?"
+	return strings.NewReplacer(
+		"{order}", strconv.Itoa(1000+n),
+		"{message}", strconv.Itoa(n),
+		"{receipt}", strconv.Itoa(1+n*9/10), // not every order has a receipt
+		"{entry}", strconv.Itoa(1+n%max(1, orders/20)),
+		"{email}", fmt.Sprintf("buyer%d@example.com", n%5000),
+		"{pi_}", fmt.Sprintf("pi_seed%012d", n),
+		"{evt_}", fmt.Sprintf("evt_%d", n),
+		"{req_}", fmt.Sprintf("req_seed%dx4%s", n, key("charge")[:4]),
+		"{ord_}", "ord_"+key("charge")[:26],
+		"{key-prefix}", key("charge")[:8],
+		"{charge-key}", key("charge"),
+		"{receipt-key}", key("receipt"),
+		"{event-key}", key("event"),
+		// Cursors deep into a list.
+		"{time}", fmt.Sprintf("%d.%064x", past.UnixMicro(), 0),
+		"{middle}", strconv.Itoa(max(1, orders/4+n/2)),
+	)
 }

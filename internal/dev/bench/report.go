@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"slices"
@@ -9,18 +10,25 @@ import (
 	"time"
 )
 
-// Report is what was measured.
+// Targets for each page with the large database.
+const (
+	maxP95        = 50 * time.Millisecond
+	maxGrowth     = 1.5 // p50 relative to the small database
+	maxTotalBytes = 100 << 10
+)
+
+// Report is the result of a benchmark.
 type Report struct {
-	At      time.Time `json:"at"`
-	CPUs    int       `json:"cpus"`
-	Few     int       `json:"few"`
-	Many    int       `json:"many"`
-	Rounds  int       `json:"rounds"`
-	Records Records   `json:"records"` // in the larger database
-	Rows    []Row     `json:"pages"`
+	At      time.Time    `json:"at"`
+	CPUs    int          `json:"cpus"`
+	Small   int          `json:"small"` // operations requested for each database
+	Large   int          `json:"large"`
+	Rounds  int          `json:"rounds"`
+	Records Records      `json:"records"` // in the large database
+	Pages   []PageResult `json:"pages"`
 }
 
-// Records is how much there is in a database.
+// Records holds a database's row counts and size on disk.
 type Records struct {
 	Operations int64 `json:"operations"`
 	Events     int64 `json:"events"`
@@ -28,80 +36,64 @@ type Records struct {
 	Bytes      int64 `json:"bytes"`
 }
 
-// Row is one page.
-type Row struct {
-	Page  string `json:"page"`
-	Few   Times  `json:"few"`
-	Many  Times  `json:"many"`
-	Bytes int    `json:"bytes"` // compressed, the heaviest of all rounds
-	Whole int    `json:"whole"` // with all that it loads
+// PageResult holds the measurements of one page.
+type PageResult struct {
+	Page       string `json:"page"` // URL pattern
+	Small      Stats  `json:"small"`
+	Large      Stats  `json:"large"`
+	Bytes      int    `json:"bytes"`       // largest response, gzipped
+	TotalBytes int    `json:"total_bytes"` // including styles, scripts and images
 }
 
-// Times are how long a page takes, until its last byte.
-type Times struct {
-	P50 time.Duration `json:"p50_ns"`
-	P95 time.Duration `json:"p95_ns"`
-	// Rows is how many lines the page shows, the most of all rounds.
-	Rows int `json:"rows"`
+// Stats summarizes a page's time to last byte with one database.
+type Stats struct {
+	P50  time.Duration `json:"p50_ns"`
+	P95  time.Duration `json:"p95_ns"`
+	Rows int           `json:"rows"` // approximate number of rows displayed
 }
 
-// growth is how many hundredths of the time with few operations a page takes
-// with many, in the middle: the p95 of one page on a busy machine says more
-// about the machine.
-func (r Row) growth() int64 {
-	return int64(r.Many.P50 * 100 / max(r.Few.P50, 1))
-}
+// growth compares medians, because p95 is too noisy on a busy machine.
+func (p PageResult) growth() float64 { return float64(p.Large.P50) / float64(max(p.Small.P50, 1)) }
 
-// fuller says whether there is more on the page, not only behind it: with few
-// operations there may be no fifty refunds to show.
-func (r Row) fuller() bool { return r.Many.Rows*10 > r.Few.Rows*11 }
-
-// faults are the demands that a page does not meet.
-func (r Row) faults() (list []string) {
-	if r.Many.P95 >= MostTime {
-		list = append(list, "slow")
+func (p PageResult) missedTargets() (missed []string) {
+	if p.Large.P95 >= maxP95 {
+		missed = append(missed, "latency")
 	}
-	if r.growth() > MostGrowth && !r.fuller() {
-		list = append(list, "grows")
+	// Growth is expected if the small database has too few rows to fill the page.
+	if similarRows := p.Large.Rows*10 <= p.Small.Rows*11; similarRows && p.growth() > maxGrowth {
+		missed = append(missed, "growth")
 	}
-	if r.Whole >= MostWeight {
-		list = append(list, "heavy")
+	if p.TotalBytes >= maxTotalBytes {
+		missed = append(missed, "size")
 	}
-	return list
+	return missed
 }
 
-// Failed are the pages that do not meet every demand.
-func (r *Report) Failed() (rows []Row) {
-	for _, row := range r.Rows {
-		if len(row.faults()) > 0 {
-			rows = append(rows, row)
-		}
-	}
-	return rows
+// Failed returns the pages that missed a target.
+func (r *Report) Failed() []PageResult {
+	return slices.DeleteFunc(slices.Clone(r.Pages), func(p PageResult) bool { return len(p.missedTargets()) == 0 })
 }
 
-// Print writes the report for people, the slowest page first.
+// Print writes the report as a table, slowest page first.
 func (r *Report) Print(w io.Writer) error {
-	rows := slices.Clone(r.Rows)
-	slices.SortFunc(rows, func(a, b Row) int { return int(b.Many.P95 - a.Many.P95) })
-	fmt.Fprintf(w, "%s, %d processors, each page %d times, in turn with %d operations and with %d (%d operations, %d events, %d orders, %d MB).\n\n",
-		r.At.Format("2006-01-02 15:04 UTC"), r.CPUs, r.Rounds, r.Few, r.Many, r.Records.Operations, r.Records.Events, r.Records.Orders, r.Records.Bytes>>20)
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', tabwriter.AlignRight)
-	fmt.Fprintln(t, "p50 few\tp50 many\tgrowth\tp95 few\tp95 many\trows few\trows many\tKB\twith assets\t\tpage")
-	for _, row := range rows {
-		fmt.Fprintf(t, "%s\t%s\t%d.%02d\t%s\t%s\t%d\t%d\t%d\t%d\t%s\t%s\n", ms(row.Few.P50), ms(row.Many.P50), row.growth()/100, row.growth()%100, ms(row.Few.P95), ms(row.Many.P95), row.Few.Rows, row.Many.Rows,
-			(row.Bytes+1023)>>10, (row.Whole+1023)>>10, strings.Join(row.faults(), " and "), row.Page)
+	fmt.Fprintf(t, "%s, %d CPUs, %d requests per page\n", r.At.Format("2006-01-02 15:04 UTC"), r.CPUs, r.Rounds)
+	fmt.Fprintf(t, "Small: %d operations. Large: %d operations, %d events, %d orders, %d MB.\n\n",
+		r.Small, r.Records.Operations, r.Records.Events, r.Records.Orders, r.Records.Bytes>>20)
+
+	fmt.Fprintln(t, "p50 small\tp50 large\tgrowth\tp95 small\tp95 large\t"+
+		"rows small\trows large\tKB\twith assets\tmissed\t  page")
+	slowestFirst := func(a, b PageResult) int { return cmp.Compare(b.Large.P95, a.Large.P95) }
+	for _, p := range slices.SortedFunc(slices.Values(r.Pages), slowestFirst) {
+		fmt.Fprintf(t, "%s\t%s\t%.2f\t%s\t%s\t%d\t%d\t%d\t%d\t%s\t  %s\n",
+			ms(p.Small.P50), ms(p.Large.P50), p.growth(), ms(p.Small.P95), ms(p.Large.P95), p.Small.Rows, p.Large.Rows,
+			kb(p.Bytes), kb(p.TotalBytes), strings.Join(p.missedTargets(), ", "), p.Page)
 	}
-	if err := t.Flush(); err != nil {
-		return fmt.Errorf("printing the report: %w", err)
-	}
-	_, err := fmt.Fprintf(w, "\n%d of %d pages answer within %s at p95, take at most %d%% of their time with few operations unless they show more rows, and weigh less than %d KB.\n",
-		len(r.Rows)-len(r.Failed()), len(r.Rows), MostTime, MostGrowth, MostWeight>>10)
-	return err
+
+	fmt.Fprintf(t, "\n%d of %d pages met all targets: p95 < %s, growth ≤ %.1f at equal row counts, size < %d KB.\n",
+		len(r.Pages)-len(r.Failed()), len(r.Pages), maxP95, maxGrowth, kb(maxTotalBytes))
+	return t.Flush()
 }
 
-// ms prints a time in milliseconds with one digit after the point.
-func ms(d time.Duration) string {
-	tenths := d.Round(100*time.Microsecond).Milliseconds()*10 + d.Round(100*time.Microsecond).Microseconds()%1000/100
-	return fmt.Sprintf("%d.%d ms", tenths/10, tenths%10)
-}
+func ms(d time.Duration) string { return fmt.Sprintf("%.1f ms", d.Seconds()*1000) }
+func kb(bytes int) int          { return (bytes + 1023) / 1024 }

@@ -1,175 +1,154 @@
 package bench
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"os"
+	"path/filepath"
+	"strconv"
 	"strings"
 	"time"
 
-	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
 
 	"shop/internal/dev/localpg"
 	"shop/internal/dev/testenv"
+	"shop/internal/platform/backoff"
 )
 
-// shop is a running shop with a past.
+// idleWaitTimeout allows for verifying a reused database with ten million events.
+const idleWaitTimeout = 25 * time.Minute
+
+// shop is a web server with a seeded database and no workers.
 type shop struct {
-	*visitor
-	world        *testenv.Env
-	size, orders int
-	temporary    bool // its database goes with it
+	operations int
+	tempDir    string // empty if the database is kept
+	env        *testenv.Env
+	db         *pgxpool.Pool
+	client     *client
 }
 
-// Lease and timeout of a worker, of which there is none.
-const unused = time.Minute
+// orders returns the number of seeded orders. Each has about three operations.
+func (s *shop) orders() int { return (s.operations + 2) / 3 }
 
-// open starts a shop, fills it unless that was done before, and signs in to its
-// dashboard.
-func open(ctx context.Context, c Config, dir string, size int, temporary bool) (_ *shop, err error) {
-	s := &shop{size: size, orders: (size + 2) / 3, temporary: temporary}
-	s.world, err = testenv.Start(ctx, testenv.Config{Executable: c.Executable, Dir: dir, PGBin: c.PGBin, Webs: 1, Lease: unused, StripeTimeout: unused, Benchmark: true})
-	if err != nil {
-		return nil, err
-	}
-	defer func() {
-		if err != nil {
-			err = errors.Join(err, s.close())
-		}
-	}()
-	if err := s.fill(ctx, c.Out); err != nil {
-		return nil, err
-	}
-	email, password := "bench."+rand.Text()+"@example.com", "pass-"+rand.Text()
-	add := s.world.Command(ctx, "user", "add", email, "--name", "Bench", "--role", "operator", "--password-file", "-")
-	add.Stdin = strings.NewReader(password + "\n")
-	if out, err := add.CombinedOutput(); err != nil {
-		return nil, fmt.Errorf("adding an operator: %w\n%s", err, out)
-	}
-	if err := s.settle(ctx); err != nil {
-		return nil, err
-	}
-	if s.visitor, err = signIn(ctx, s.world.Web[0].URL(), email, password); err != nil {
-		return nil, err
-	}
-	return s, s.awaitCheck(ctx)
-}
-
-// fill writes a past into a database that is empty. One that was kept from a run
-// before has its past already, which is older by now.
-func (s *shop) fill(ctx context.Context, out io.Writer) error {
-	conn, err := pgx.Connect(ctx, s.world.Postgres.URL())
-	if err != nil {
-		return fmt.Errorf("opening the database: %w", err)
-	}
-	defer conn.Close(context.WithoutCancel(ctx))
-	var orders int
-	if err := conn.QueryRow(ctx, `SELECT count(*) FROM orders`).Scan(&orders); err != nil {
-		return fmt.Errorf("looking whether the database is empty: %w", err)
-	}
-	if orders == s.orders {
-		fmt.Fprintf(out, "%d operations are there from a run before.\n", s.size)
-		return nil
-	}
-	start := time.Now()
-	if said, err := s.world.Command(ctx, "seed", "--operations", fmt.Sprint(s.size)).CombinedOutput(); err != nil {
-		return fmt.Errorf("running shop seed: %w\n%s", err, said)
-	}
-	fmt.Fprintf(out, "%d operations were seeded in %s.\n", s.size, time.Since(start).Round(100*time.Millisecond))
-	return nil
-}
-
-// settlePatience is how long the charts may take to catch up with the past.
-const settlePatience = 5 * time.Minute
-
-// settle waits until the minutes of the past are counted, as they would have
-// been long ago, and writes what the seed left in memory to the disk.
-func (s *shop) settle(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, settlePatience)
-	defer cancel()
-	conn, err := pgx.Connect(ctx, s.world.Postgres.URL())
-	if err != nil {
-		return fmt.Errorf("opening the database: %w", err)
-	}
-	defer conn.Close(context.WithoutCancel(ctx))
-	tick := time.NewTicker(200 * time.Millisecond)
-	defer tick.Stop()
-	for counted := false; !counted; {
-		err := conn.QueryRow(ctx, `SELECT EXISTS (SELECT FROM stats_progress WHERE minute > clock_timestamp() - interval '5 minutes')`).Scan(&counted)
-		if err != nil {
-			return fmt.Errorf("waiting for the charts of %d operations: %w", s.size, err)
-		}
-		select {
-		case <-ctx.Done():
-			return fmt.Errorf("waiting for the charts of %d operations: %w", s.size, ctx.Err())
-		case <-tick.C:
-		}
-	}
-	if _, err := conn.Exec(ctx, `VACUUM ANALYZE`); err != nil { // as autovacuum will have done by then
-		return fmt.Errorf("analyzing the database: %w", err)
-	}
-	if _, err := conn.Exec(ctx, `CHECKPOINT`); err != nil {
-		return fmt.Errorf("writing the seed to the disk: %w", err)
-	}
-	return nil
-}
-
-// checkPatience is how long the one check of the invariants may take. Of a
-// database that was kept it reads ten million events.
-const checkPatience = 20 * time.Minute
-
-// awaitCheck waits for that check, so that it is over while pages are measured.
-func (s *shop) awaitCheck(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, checkPatience)
-	defer cancel()
-	tick := time.NewTicker(500 * time.Millisecond)
-	defer tick.Stop()
-	for {
-		a, err := s.get(ctx, "/admin/api/overview")
-		if err != nil {
+// start starts and seeds the shop and signs in. Call close even if it fails.
+func (s *shop) start(ctx context.Context, c Config) (err error) {
+	dir := filepath.Join(c.Dir, strconv.Itoa(s.operations))
+	if c.Dir == "" {
+		if dir, err = os.MkdirTemp("", "shop-bench-"); err != nil {
 			return err
 		}
-		var overview struct {
-			Invariants struct {
-				CheckedAt time.Time `json:"checked_at"`
+		s.tempDir = dir
+	}
+	s.env, err = testenv.Start(ctx, testenv.Config{
+		Executable: c.Executable, Dir: dir, PGBin: c.PGBin,
+		Webs: 1, Lease: time.Minute, StripeTimeout: time.Minute, Benchmark: true,
+	})
+	if err != nil {
+		return err
+	}
+	if s.db, err = pgxpool.New(ctx, s.env.Postgres.URL()); err != nil {
+		return fmt.Errorf("opening the database: %w", err)
+	}
+	if err := s.seed(ctx, c.Out); err != nil {
+		return err
+	}
+
+	email, password := "bench."+rand.Text()+"@example.com", "pass-"+rand.Text()
+	add := s.env.Command(ctx, "user", "add", email, "--name", "Bench", "--role", "operator", "--password-file", "-")
+	add.Stdin = strings.NewReader(password + "\n")
+	if out, err := add.CombinedOutput(); err != nil {
+		return fmt.Errorf("running shop user add: %w\n%s", err, out)
+	}
+	if s.client, err = signIn(ctx, s.env.Web[0].URL(), email, password); err != nil {
+		return fmt.Errorf("signing in: %w", err)
+	}
+	return s.waitUntilIdle(ctx)
+}
+
+func (s *shop) seed(ctx context.Context, out io.Writer) error {
+	var orders int
+	if err := s.db.QueryRow(ctx, `SELECT count(*) FROM orders`).Scan(&orders); err != nil {
+		return fmt.Errorf("counting orders: %w", err)
+	}
+	if orders == s.orders() {
+		fmt.Fprintf(out, "Reusing the database with %d operations.\n", s.operations)
+		return nil
+	}
+
+	start := time.Now()
+	output, err := s.env.Command(ctx, "seed", "--operations", strconv.Itoa(s.operations)).CombinedOutput()
+	if err != nil {
+		return fmt.Errorf("running shop seed: %w\n%s", err, output)
+	}
+	fmt.Fprintf(out, "Seeded %d operations in %.1f s.\n", s.operations, time.Since(start).Seconds())
+	return nil
+}
+
+// waitUntilIdle finishes the background work that would otherwise distort the measurements.
+func (s *shop) waitUntilIdle(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, idleWaitTimeout)
+	defer cancel()
+	for _, isDone := range []func(context.Context) (bool, error){s.statsAggregated, s.invariantsChecked} {
+		for done, err := isDone(ctx); !done; done, err = isDone(ctx) {
+			if err = cmp.Or(err, backoff.Sleep(ctx, 200*time.Millisecond)); err != nil {
+				return fmt.Errorf("waiting for stats aggregation and verification: %w", err)
 			}
 		}
-		if err := json.Unmarshal(a.html, &overview); err != nil {
-			return fmt.Errorf("reading the overview: %w", err)
-		}
-		if !overview.Invariants.CheckedAt.IsZero() {
-			return nil
-		}
-		select {
-		case <-ctx.Done():
-			return fmt.Errorf("waiting for the invariants to be checked: %w", ctx.Err())
-		case <-tick.C:
+	}
+
+	for _, statement := range []string{"VACUUM ANALYZE", "CHECKPOINT"} {
+		if _, err := s.db.Exec(ctx, statement); err != nil {
+			return fmt.Errorf("running %s: %w", statement, err)
 		}
 	}
+	return nil
 }
 
-// records counts what is in the database.
-func (s *shop) records(ctx context.Context) (n Records, err error) {
-	conn, err := pgx.Connect(ctx, s.world.Postgres.URL())
-	if err != nil {
-		return n, fmt.Errorf("opening the database: %w", err)
-	}
-	defer conn.Close(context.WithoutCancel(ctx))
-	err = conn.QueryRow(ctx, `SELECT (SELECT count(*) FROM operations), (SELECT count(*) FROM operation_events), (SELECT count(*) FROM orders), pg_database_size(current_database())`).
-		Scan(&n.Operations, &n.Events, &n.Orders, &n.Bytes)
-	if err != nil {
-		return n, fmt.Errorf("counting records: %w", err)
-	}
-	return n, nil
+func (s *shop) statsAggregated(ctx context.Context) (bool, error) {
+	tag, err := s.db.Exec(ctx, `SELECT FROM stats_progress WHERE minute > clock_timestamp() - interval '5 minutes'`)
+	return tag.RowsAffected() > 0, err
 }
 
-// close stops the shop, and removes a database that is not to be kept.
-func (s *shop) close() error {
-	if !s.temporary {
-		return s.world.Close()
+func (s *shop) invariantsChecked(ctx context.Context) (bool, error) {
+	resp, err := s.client.get(ctx, "/admin/api/overview")
+	if err != nil {
+		return false, err
 	}
-	return errors.Join(s.world.Close(), localpg.Remove(s.world.PGData()))
+	var overview struct {
+		Invariants struct {
+			CheckedAt time.Time `json:"checked_at"`
+		}
+	}
+	err = json.Unmarshal(resp.body, &overview)
+	return !overview.Invariants.CheckedAt.IsZero(), err
+}
+
+func (s *shop) records(ctx context.Context) (r Records, err error) {
+	err = s.db.QueryRow(ctx, `
+		SELECT (SELECT count(*) FROM operations), (SELECT count(*) FROM operation_events),
+			(SELECT count(*) FROM orders), pg_database_size(current_database())`,
+	).Scan(&r.Operations, &r.Events, &r.Orders, &r.Bytes)
+	if err != nil {
+		return r, fmt.Errorf("counting records: %w", err)
+	}
+	return r, nil
+}
+
+func (s *shop) close() (err error) {
+	if s.db != nil {
+		s.db.Close()
+	}
+	if s.env != nil {
+		err = s.env.Close()
+	}
+	if s.tempDir != "" {
+		err = errors.Join(err, localpg.Remove(filepath.Join(s.tempDir, "postgres")), os.RemoveAll(s.tempDir))
+	}
+	return err
 }
