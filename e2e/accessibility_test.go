@@ -32,7 +32,7 @@ func TestAccessibility_Stories(t *testing.T) {
 	t.Parallel()
 	d := sharedDemo(t)
 	// Emails are not pages: they have no landmarks and use tables for layout.
-	const links = `a[href^="/dev/stories/"]:not([href*="-mail-"], [href*="-email-"])`
+	const links = `a[href^="/dev/stories/"]:not([href*="/email-"], [href*="-email-"])`
 	var paths []string
 	for _, link := range d.client(t).get("/dev/stories").find(links).EachIter() {
 		paths = append(paths, link.AttrOr("href", ""))

@@ -12,7 +12,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/a-h/templ"
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
@@ -21,7 +20,8 @@ import (
 	"shop/internal/platform/mail"
 	"shop/internal/platform/money"
 	"shop/internal/platform/postgres"
-	"shop/templates"
+	views "shop/templates/email"
+	"shop/templates/ui"
 )
 
 // Config configures a Service.
@@ -110,50 +110,52 @@ func (s *Service) Preview(ctx context.Context, key operations.Key) (m mail.Messa
 
 // render uses only immutable data, so every attempt produces the same content.
 func (s *Service) render(ctx context.Context, p params, o orders.Order) (mail.Message, error) {
-	subject, text, body := s.template(p, o)
+	content := s.template(p, o)
 	var html strings.Builder
-	if err := body.Render(ctx, &html); err != nil {
+	if err := content.HTML().Render(ctx, &html); err != nil {
 		return mail.Message{}, fmt.Errorf("rendering the %s email for order %d: %w", p.Type, o.ID, err)
 	}
-	return mail.Message{To: o.Email, ToName: o.Name, Subject: subject, Text: text, HTML: html.String()}, nil
+	return mail.Message{
+		To: o.Email, ToName: o.Name, Subject: content.Subject, Text: content.Text(), HTML: html.String(),
+	}, nil
 }
 
-func (s *Service) template(p params, o orders.Order) (subject, text string, html templ.Component) {
-	base := templates.MailView{
+func (s *Service) template(p params, o orders.Order) views.Message {
+	base := views.Order{
 		Number: fmt.Sprint(o.ID), PublicID: o.PublicID, Name: o.Name,
 		OrderURL: s.config.ShopURL + "/orders/" + o.PublicID, Demo: s.config.Demo,
 	}
 	amount := func(n int64) money.Money { return money.Money{Amount: n, Currency: o.Total.Currency} }
-	var lines []templates.LineView
+	var lines []ui.LineItem
 	for _, l := range o.Lines {
 		lines = append(lines,
-			templates.LineView{SKU: l.SKU, Name: l.Name, Quantity: l.Quantity, UnitPrice: l.UnitPrice, Total: l.Total})
+			ui.LineItem{SKU: l.SKU, Name: l.Name, Quantity: l.Quantity, UnitPrice: l.UnitPrice, Total: l.Total})
 	}
 
 	switch p.Type {
 	case typeCharge:
-		v := templates.ChargeView{
-			MailView: base, ChargedAt: p.At, Tip: p.Purpose == "tip", Total: o.Total, Amount: amount(p.Amount),
+		v := views.ChargeView{
+			Order: base, ChargedAt: p.At, Tip: p.Purpose == "tip", Total: o.Total, Amount: amount(p.Amount),
 		}
-		return templates.ChargeSubject(v), templates.ChargeText(v), templates.ChargeEmailHTML(v)
+		return views.Charge(v)
 	case typeRefund:
-		v := templates.RefundView{
-			MailView: base, RefundedAt: p.At,
-			Paid: amount(cmp.Or(p.Paid, o.Total.Amount)), Amount: amount(p.Amount), Kept: amount(p.Net),
+		v := views.RefundView{
+			Order: base, RefundedAt: p.At,
+			Paid: amount(cmp.Or(p.Paid, o.Total.Amount)), Amount: amount(p.Amount), Net: amount(p.Net),
 		}
-		return templates.RefundSubject(v), templates.RefundText(v), templates.RefundEmailHTML(v)
+		return views.Refund(v)
 	case typeRefundFailed:
-		v := templates.RefundFailedView{MailView: base, FailedAt: p.At, Amount: amount(p.Amount)}
-		return templates.RefundFailedSubject(v), templates.RefundFailedText(v), templates.RefundFailedEmailHTML(v)
+		v := views.RefundFailedView{Order: base, FailedAt: p.At, Amount: amount(p.Amount)}
+		return views.RefundFailed(v)
 	case typeReminder:
-		v := templates.ReminderView{MailView: base, Lines: lines, Total: o.Total, Until: p.At.In(s.config.Zone)}
-		return templates.ReminderSubject(v), templates.ReminderText(v), templates.ReminderEmailHTML(v)
+		v := views.ReminderView{Order: base, Lines: lines, Total: o.Total, Until: p.At.In(s.config.Zone)}
+		return views.Reminder(v)
 	}
-	v := templates.ReceiptView{
-		MailView: base, Lines: lines, Total: o.Total, Taken: amount(cmp.Or(p.Amount, o.Total.Amount)),
+	v := views.ReceiptView{
+		Order: base, Lines: lines, Total: o.Total, Captured: amount(cmp.Or(p.Amount, o.Total.Amount)),
 	}
 	if o.PaidAt != nil {
 		v.PaidAt = *o.PaidAt
 	}
-	return templates.ReceiptSubject(v), templates.ReceiptText(v), templates.ReceiptEmailHTML(v)
+	return views.Receipt(v)
 }

@@ -14,7 +14,7 @@ import (
 	"shop/internal/operations"
 	"shop/internal/orders"
 	"shop/internal/payments"
-	"shop/templates"
+	views "shop/templates/admin"
 )
 
 func (a *Admin) ordersList() listing {
@@ -112,21 +112,21 @@ func (a *Admin) order(c *gin.Context) error {
 		body, nextPages := fieldsObject(orderFields(o, refunded)), object{}
 		for _, s := range sections {
 			body = append(body, member{s.Name, rowObjects(s.Table)})
-			if s.Foot.OlderURL != "" {
-				nextPages = append(nextPages, member{s.Name, jsonURL(s.Foot.OlderURL)})
+			if s.Footer.NextURL != "" {
+				nextPages = append(nextPages, member{s.Name, jsonURL(s.Footer.NextURL)})
 			}
 		}
 		return writeJSON(c, append(body, member{"more", nextPages}, member{"timeline", t.sorted()}))
 	}
-	return a.renderDetail(c, templates.AdminThingView{
-		AdminShell: a.shell(c), BackURL: "/admin/orders", Back: "Orders",
+	return a.renderDetail(c, views.DetailView{
+		Shell: a.shell(c), BackURL: "/admin/orders", Back: "Orders",
 		Title: "Order " + o.SubjectID(), Subject: o.Name, ID: o.PublicID, Badge: orderStateCell(o, refunded),
 		Sections: sections, Timeline: t.sorted(),
-		Stats: []templates.Stat{
+		Stats: []views.Stat{
 			{Label: "Total", Text: o.Total.Format()},
 			{Label: "Customer", Text: o.Name, Note: o.Email, URL: "/admin/orders?q=" + url.QueryEscape(o.Email)},
 			{Label: "Storefront", Text: "View order", URL: "/orders/" + o.PublicID},
-			{Label: "Placed", Text: formatDuration(time.Since(o.PlacedAt)) + " ago", Moment: o.PlacedAt},
+			{Label: "Placed", Text: formatDuration(time.Since(o.PlacedAt)) + " ago", Time: o.PlacedAt},
 		},
 	})
 }
@@ -134,31 +134,31 @@ func (a *Admin) order(c *gin.Context) error {
 // orderSections returns the tables on an order's page. Disputes and reviews come first, if there are any.
 func (a *Admin) orderSections(
 	ctx context.Context, o orders.Order, ops []operations.Operation,
-) ([]templates.Section, error) {
+) ([]views.Section, error) {
 	var r listResult
 	q := newQuery(url.Values{"order": {o.SubjectID()}}, pageSize)
 	if err := r.embed(ctx, q, a.disputesList(), a.reviewsList()); err != nil {
 		return nil, err
 	}
-	r.sections = slices.DeleteFunc(r.sections, func(s templates.Section) bool { return len(s.Table.Rows) == 0 })
+	r.sections = slices.DeleteFunc(r.sections, func(s views.Section) bool { return len(s.Table.Rows) == 0 })
 
 	r.sections = append(r.sections, operationsSection("Operations", ops),
-		templates.Section{Name: "lines", Heading: "Items", Table: tableOf(o.Lines, lineFields)})
+		views.Section{Name: "lines", Heading: "Items", Table: tableOf(o.Lines, lineFields)})
 	if err := r.embed(ctx, q, a.paymentsList(), a.refundsList(), a.receiptsList(), a.outboxList()); err != nil {
 		return nil, err
 	}
 	for i := range r.sections {
 		s := &r.sections[i]
 		s.Lead = ""
-		if s.Foot.OlderURL != "" {
-			s.Foot.Total = fmt.Sprintf("Showing the latest %d.", pageSize)
+		if s.Footer.NextURL != "" {
+			s.Footer.Total = fmt.Sprintf("Showing the latest %d.", pageSize)
 		}
 	}
 
 	captures, err := payments.Captures(ctx, a.Pool, o.ID)
 	if len(captures) > 0 {
 		r.sections = append(r.sections,
-			templates.Section{Name: "captures", Heading: "Captures and voids", Table: tableOf(captures, captureFields)})
+			views.Section{Name: "captures", Heading: "Captures and voids", Table: tableOf(captures, captureFields)})
 	}
 	return r.sections, err
 }

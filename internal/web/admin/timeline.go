@@ -18,7 +18,8 @@ import (
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/apperr"
 	"shop/internal/receipts"
-	"shop/templates"
+	views "shop/templates/admin"
+	"shop/templates/ui"
 )
 
 // Jobs lists the jobs that delivered an operation. It is implemented by *jobs.Queue.
@@ -26,7 +27,7 @@ type Jobs interface {
 	Jobs(ctx context.Context, key operations.Key) ([]jobs.Job, error)
 }
 
-type timelineEntry = templates.TimelineEntry
+type timelineEntry = views.TimelineEntry
 
 // timeline merges the events of operations with the related requests, messages, jobs and webhooks.
 type timeline struct {
@@ -36,7 +37,7 @@ type timeline struct {
 }
 
 func (t *timeline) add(e timelineEntry) {
-	e.Title = cmp.Or(e.Title, templates.Capital(e.Type))
+	e.Title = cmp.Or(e.Title, ui.Label(e.Type))
 	t.entries = append(t.entries, e)
 }
 
@@ -120,7 +121,7 @@ func (t *timeline) describeCall(e *timelineEntry, call operations.Call) {
 	e.Lane, e.RefURL = "provider", t.stripeURL(call.RequestID)
 	e.Note = strings.Join(nonEmpty(call.Name, call.Result), " → ")
 	if call.Error != "" {
-		e.Note, e.Bad = call.Name+": "+call.Error, true
+		e.Note, e.Failed = call.Name+": "+call.Error, true
 	}
 	if call.Status != 0 {
 		e.Facts = append(e.Facts, fmt.Sprintf("HTTP %d", call.Status))
@@ -151,13 +152,15 @@ func (t *timeline) addJobs(ctx context.Context, key operations.Key) error {
 
 		add(timelineEntry{At: job.CreatedAt, Type: "job_queued"}, job.Queue+" queue")
 		for _, e := range job.Errors {
-			add(timelineEntry{At: e.At, Type: "job_failed", Note: e.Error, Bad: true}, attempt(e.Attempt))
+			add(timelineEntry{At: e.At, Type: "job_failed", Note: e.Error, Failed: true}, attempt(e.Attempt))
 		}
 		if n := len(job.AttemptedBy); job.AttemptedAt != nil && n > 0 {
 			add(timelineEntry{At: *job.AttemptedAt, Type: "job_started"}, attempt(job.Attempt), job.AttemptedBy[n-1])
 		}
 		if job.FinalizedAt != nil {
-			add(timelineEntry{At: *job.FinalizedAt, Type: "job_ended", Note: job.State, Bad: job.State == "discarded"})
+			add(timelineEntry{
+				At: *job.FinalizedAt, Type: "job_ended", Note: job.State, Failed: job.State == "discarded",
+			})
 		}
 	}
 	return err
@@ -225,7 +228,7 @@ func (t *timeline) addMessage(m outbox.Entry) {
 		e.At, e.Type, e.Facts = *m.DispatchedAt, "message_published", append(e.Facts, formatDuration(m.Lag())+" lag")
 		t.add(e)
 	case m.NotBefore != nil:
-		e.At, e.Type, e.Note, e.Bad = *m.NotBefore, "message_retry_due", m.LastError, true
+		e.At, e.Type, e.Note, e.Failed = *m.NotBefore, "message_retry_due", m.LastError, true
 		t.add(e)
 	}
 }

@@ -1,0 +1,153 @@
+package admin
+
+import (
+	"strings"
+	"time"
+
+	"shop/internal/platform/money"
+	"shop/templates/ui"
+)
+
+// ActionTitle returns the display name of an audit log action.
+func ActionTitle(action string) string {
+	if title, ok := actionTitles[action]; ok {
+		return title
+	}
+	verb, object, _ := strings.Cut(action, ".")
+	switch verb {
+	case "request":
+		return "Approval requested: " + ui.Humanize(object)
+	case "approve":
+		return "Approved: " + ui.Humanize(object)
+	case "reject":
+		return "Rejected: " + ui.Humanize(object)
+	}
+	return ui.Label(verb + " " + object)
+}
+
+var actionTitles = map[string]string{
+	"abandon":                  "Abandoned",
+	"bulk":                     "Bulk action started",
+	"bulk.stop":                "Bulk action stopped",
+	"capture":                  "Capture requested",
+	"charge":                   "Additional charge requested",
+	"check_status":             "Status checked",
+	"job.cancel":               "Jobs canceled",
+	"job.delete":               "Jobs deleted",
+	"job.retry":                "Jobs retried",
+	"key.add":                  "API key created",
+	"key.revoke":               "API key revoked",
+	"queue.pause":              "Queue paused",
+	"queue.resume":             "Queue resumed",
+	"recheck":                  "Event rechecked",
+	"redeliver":                "Webhook redelivered",
+	"refund":                   "Refund requested",
+	"release_lease":            "Lease released",
+	"replay":                   "Replayed",
+	"republish":                "Message republished",
+	"resend_receipt":           "Receipt resent",
+	"return_payment":           "Orphan payment returned",
+	"sign_in":                  "Signed in",
+	"sign_in.wrong_code":       "Two-factor authentication failed",
+	"user.add":                 "User added",
+	"user.disable":             "User disabled",
+	"user.enable":              "User enabled",
+	"user.password":            "Password changed",
+	"user.role":                "Role changed",
+	"user.second_factor":       "Two-factor settings changed",
+	"user.sign_out_everywhere": "Signed out everywhere",
+	"void":                     "Void requested",
+}
+
+// ActionForm describes an operator action.
+type ActionForm struct {
+	Name              string
+	Label             string
+	URL               string // GET shows the form and POST runs the action
+	Description       string
+	Unavailable       string // reason; empty if the action is available
+	ActionID          string
+	Amount            string // decimal, such as "12.50"; empty hides the field
+	MaxAmount         money.Money
+	Outcomes          []string // options, if the action takes an outcome
+	Outcome           string   // selected option
+	Irreversible      bool
+	RequiresApproval  bool        // at MaxAmount
+	ApprovalThreshold money.Money // amounts up to this need no approval
+}
+
+// ActionView is the data of ActionPage. List and ListURL are its first breadcrumb.
+type ActionView struct {
+	Shell
+	ListURL   string
+	List      string
+	Operation OperationRow
+	Action    ActionForm
+	Reason    string
+	Errors    []ui.FieldError
+}
+
+func (v ActionView) errorFor(field string) string { return ui.ErrorFor(v.Errors, field) }
+
+// AuditRow is an audit log entry.
+type AuditRow struct {
+	ID         int64
+	At         time.Time
+	Actor      string
+	Role       string
+	Action     string
+	Reason     string
+	Subject    string
+	SubjectURL string
+	OpKey      string
+	BulkID     string
+	RequestID  string
+}
+
+// AuditEntryView is the data of AuditEntryPage.
+type AuditEntryView struct {
+	Shell
+	Row     AuditRow
+	Changes []AuditChange
+	Notice  ui.Notice
+}
+
+// AuditChange is a field that an action changed.
+type AuditChange struct{ Name, Before, After string }
+
+// Approval is a request for a second operator to approve an action.
+type Approval struct {
+	ID           string
+	URL          string
+	Action       string
+	Amount       string
+	Subject      string
+	OperationURL string
+	Reason       string
+	RequestedBy  string
+	RequestedAt  time.Time
+	State        string // pending, approved or rejected
+	Expired      bool
+	DecidedBy    string
+	DecidedAt    time.Time
+	Decision     string
+}
+
+// ApprovalView is the data of ApprovalPage.
+type ApprovalView struct {
+	Shell
+	Row           Approval
+	CannotApprove string // reason; empty if the current user can approve
+	ReasonInput   string
+	Errors        []ui.FieldError
+}
+
+// JobsView is the data of JobsPage.
+type JobsView struct {
+	Shell
+	Reason      string    // given for the current write access; empty if read-only
+	Until       time.Time // when write access expires
+	Minutes     int       // duration of write access
+	ReasonInput string
+	Errors      []ui.FieldError
+}

@@ -1,0 +1,85 @@
+// Package admin renders the dashboard.
+//
+// Elements with a data-live attribute are replaced by live.js when their data changes. A view's ActionID is a form
+// token, generated with the page, that deduplicates submissions.
+package admin
+
+import (
+	"cmp"
+	"strings"
+)
+
+type navGroup struct {
+	Name  string
+	Links []navLink
+}
+
+type navLink struct{ Path, Name string }
+
+var navigation = []navGroup{
+	{"Activity", []navLink{
+		{"/admin", "Overview"},
+		{"/admin/operations", "Operations"},
+		{"/admin/leases", "Leases"},
+		{"/admin/replays", "Replays"},
+	}},
+	{"Sales", []navLink{
+		{"/admin/orders", "Orders"},
+		{"/admin/payments", "Payments"},
+		{"/admin/refunds", "Refunds"},
+		{"/admin/receipts", "Receipts"},
+	}},
+	{"Messages", []navLink{
+		{"/admin/outbox", "Outbox"},
+		{"/admin/webhooks", "Webhook inbox"},
+		{"/admin/outgoing", "Outgoing webhooks"},
+	}},
+	{"Team", []navLink{
+		{"/admin/requests", "Approvals"},
+		{"/admin/bulk", "Bulk actions"},
+		{"/admin/audit", "Audit log"},
+		{"/admin/people", "Users"},
+		{"/admin/api-keys", "API keys"},
+		{"/admin/account", "Your account"},
+	}},
+	{"Tools", []navLink{
+		{"/admin/inspector", "Key inspector"},
+		{"/admin/jobs", "Jobs"},
+	}},
+}
+
+// current returns the link's aria-current value: "page" for the page itself and "true" for its descendants.
+func (l navLink) current(path string) string {
+	switch {
+	case l.Path == path:
+		return "page"
+	case l.Path != "/admin" && strings.HasPrefix(path, l.Path+"/"):
+		return "true"
+	}
+	return "false"
+}
+
+// parentLink returns the navigation entry above path, or the zero value for a top-level page.
+func parentLink(path string) navLink {
+	for _, group := range navigation {
+		for _, link := range group.Links {
+			if link.current(path) == "true" {
+				return link
+			}
+		}
+	}
+	return navLink{}
+}
+
+func orDash(s string) string { return cmp.Or(s, "–") }
+
+// Shell is the header and navigation data of a dashboard page.
+type Shell struct {
+	Demo             bool
+	SignedIn         bool
+	Name             string // of the current user
+	Role             string // viewer, operator or admin
+	Path             string // of the current page
+	PendingApprovals string // such as "3" or "99+"; empty if there are none
+	EventsURL        string // server-sent change notifications; empty disables live updates
+}

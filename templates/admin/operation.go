@@ -1,0 +1,138 @@
+package admin
+
+import (
+	"encoding/json"
+	"strings"
+	"time"
+
+	"shop/templates/ui"
+)
+
+// hashCommand returns a shell command that prints the SHA-256 of text.
+func hashCommand(text string) string {
+	return "printf '%s' '" + strings.ReplaceAll(text, "'", `'\''`) + "' | sha256sum"
+}
+
+// OperationRow summarizes an operation.
+type OperationRow struct {
+	Key        string
+	URL        string
+	Kind       string
+	Subject    string
+	SubjectURL string
+	State      string // pending, running, waiting, done or stuck
+	Reason     string
+	Outcome    string // succeeded, declined, failed or canceled; empty until done
+	Owner      string
+	LeaseUntil time.Time
+	Fence      int64
+	Claims     int64
+	Replays    int64
+	LastError  string
+	CreatedAt  time.Time
+}
+
+// Tone returns the color of the state badge.
+func (r OperationRow) Tone() ui.NoticeKind {
+	switch {
+	case r.State == "stuck":
+		return ui.NoticeDanger
+	case r.State == "waiting":
+		return ui.NoticeWarn
+	case r.State == "done" && r.Outcome == "succeeded":
+		return ui.NoticeOK
+	case r.State == "running":
+		return ui.NoticeInfo
+	}
+	return ""
+}
+
+// OperationView is the data of OperationPage.
+type OperationView struct {
+	Shell
+	Now            time.Time
+	Operation      OperationRow
+	Explanation    string // of the current state
+	Next           string // the next automatic step
+	DueAt          time.Time
+	Identity       string // JSON
+	Params         string // JSON
+	Result         string // JSON; empty until the operation is done
+	Event          string // JSON; set for Stripe webhook events
+	Fingerprint    string
+	ProviderRef    string
+	ProviderURL    string
+	FirstSentAt    time.Time
+	OutcomeUnknown bool
+	ShopURL        string // the customer's order page, if any
+	JSONURL        string
+	Actions        []ActionForm
+	Timeline       []TimelineEntry // oldest first
+}
+
+func partitionActions(forms []ActionForm) (available, unavailable []ActionForm) {
+	for _, f := range forms {
+		if f.Unavailable == "" {
+			available = append(available, f)
+		} else {
+			unavailable = append(unavailable, f)
+		}
+	}
+	return available, unavailable
+}
+
+// TimelineEntry is an event of an operation or a related object.
+type TimelineEntry struct {
+	At     time.Time `json:"at"`
+	Lane   string    `json:"lane"` // source, such as "outbox", "job" or "provider"
+	Type   string    `json:"type"`
+	Title  string    `json:"title"`
+	Note   string    `json:"note,omitempty"`
+	Facts  []string  `json:"facts,omitempty"`
+	URL    string    `json:"url,omitempty"`
+	Ref    string    `json:"ref,omitempty"` // request ID
+	RefURL string    `json:"ref_url,omitempty"`
+	Failed bool      `json:"failed,omitempty"`
+	Detail string    `json:"-"` // Data, formatted for display
+
+	Data json.RawMessage `json:"detail,omitempty"`
+}
+
+// isPrimary reports whether the event belongs to the operation itself.
+func (e TimelineEntry) isPrimary() bool {
+	switch e.Lane {
+	case "operation", "provider", "operator", "replay":
+		return true
+	}
+	return false
+}
+
+func (e TimelineEntry) tone() ui.NoticeKind {
+	switch e.Type {
+	case "completed", "order_paid":
+		return ui.NoticeOK
+	case "stuck", "fenced_off":
+		return ui.NoticeDanger
+	case "waiting", "lease_expired", "taken_over":
+		return ui.NoticeWarn
+	}
+	if e.Failed {
+		return ui.NoticeDanger
+	}
+	if e.isPrimary() {
+		return ui.NoticeInfo
+	}
+	return ""
+}
+
+// InspectorView is the data of InspectorPage.
+type InspectorView struct {
+	Shell
+	Kinds     []string
+	Kind      string
+	Identity  string
+	Error     string
+	Canonical string
+	Key       string
+	Operation *OperationRow // nil if no operation has the key
+}

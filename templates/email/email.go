@@ -1,0 +1,156 @@
+// Package email renders customer emails. The text and HTML parts are built from the same Message.
+package email
+
+import (
+	"fmt"
+	"time"
+
+	"shop/internal/platform/money"
+	"shop/templates/ui"
+)
+
+// Order is the data common to all emails.
+type Order struct {
+	Number   string
+	PublicID string
+	Name     string // customer's name; untrusted
+	OrderURL string // absolute
+	Demo     bool
+}
+
+// Message is an email that can be rendered with Text and HTML.
+type Message struct {
+	Subject string
+
+	order   Order
+	heading string
+	body    string
+	lines   []ui.LineItem
+	rows    []row // between the line items and the total
+	total   row
+	button  string // defaults to "View order"
+}
+
+type row struct{ label, amount string }
+
+// ReceiptView is the data of Receipt.
+type ReceiptView struct {
+	Order
+	PaidAt   time.Time
+	Lines    []ui.LineItem
+	Total    money.Money
+	Captured money.Money // less than Total after a partial capture
+}
+
+// Receipt returns the receipt for a paid order.
+func Receipt(v ReceiptView) Message {
+	m := Message{
+		Subject: v.subject("receipt", v.Captured),
+		order:   v.Order,
+		heading: "Payment received",
+		body:    fmt.Sprintf("This is your receipt for order %s, paid on %s.", v.Number, ui.DateTime(v.PaidAt)),
+		lines:   v.Lines,
+		total:   row{"Amount paid", v.Captured.Format()},
+	}
+	if v.Captured.Amount < v.Total.Amount {
+		m.rows = []row{{"Order total", v.Total.Format()}}
+	}
+	return m
+}
+
+// ChargeView is the data of Charge.
+type ChargeView struct {
+	Order
+	ChargedAt time.Time
+	Tip       bool // charged on top of the order total, not toward it
+	Amount    money.Money
+	Total     money.Money // of the order
+}
+
+// Charge returns the receipt for an additional charge.
+func Charge(v ChargeView) Message {
+	kind := "additional payment"
+	if v.Tip {
+		kind = "tip"
+	}
+	return Message{
+		Subject: v.subject(kind, v.Amount),
+		order:   v.Order,
+		heading: "Payment received",
+		body:    fmt.Sprintf("We received your %s for order %s on %s.", kind, v.Number, ui.DateTime(v.ChargedAt)),
+		rows:    []row{{"Order total", v.Total.Format()}},
+		total:   row{ui.Label(kind), v.Amount.Format()},
+	}
+}
+
+// RefundView is the data of Refund.
+type RefundView struct {
+	Order
+	RefundedAt time.Time
+	Amount     money.Money
+	Paid       money.Money // before any refunds
+	Net        money.Money // after this and earlier refunds
+}
+
+// Refund returns the receipt for a refund.
+func Refund(v RefundView) Message {
+	m := Message{
+		Subject: v.subject("refund", v.Amount),
+		order:   v.Order,
+		heading: v.Amount.Format() + " refunded",
+		body: fmt.Sprintf("We issued a refund for order %s on %s. "+
+			"It may take 5-10 business days to appear on your statement.", v.Number, ui.DateTime(v.RefundedAt)),
+		rows:  []row{{"Amount paid", v.Paid.Format()}, {"This refund", "-" + v.Amount.Format()}},
+		total: row{"Adjusted total", v.Net.Format()},
+	}
+	previous := money.Money{Amount: v.Paid.Amount - v.Net.Amount - v.Amount.Amount, Currency: v.Amount.Currency}
+	if previous.Amount > 0 {
+		m.rows = append(m.rows, row{"Previous refunds", "-" + previous.Format()})
+	}
+	return m
+}
+
+// RefundFailedView is the data of RefundFailed.
+type RefundFailedView struct {
+	Order
+	FailedAt time.Time // when the failure was recorded
+	Amount   money.Money
+}
+
+// RefundFailed returns the notice that the customer's bank rejected a refund.
+func RefundFailed(v RefundFailedView) Message {
+	return Message{
+		Subject: v.subject("refund failed", v.Amount),
+		order:   v.Order,
+		heading: "Refund failed",
+		body: fmt.Sprintf("We were notified on %s that your bank could not process the refund for order %s. "+
+			"We will contact you to arrange another refund method.", ui.DateTime(v.FailedAt), v.Number),
+		total: row{"Refund due", v.Amount.Format()},
+	}
+}
+
+// ReminderView is the data of Reminder.
+type ReminderView struct {
+	Order
+	Lines []ui.LineItem
+	Total money.Money
+	Until time.Time // when the order expires, in the shop's time zone
+}
+
+// Reminder returns the reminder for an unpaid order.
+func Reminder(v ReminderView) Message {
+	return Message{
+		Subject: v.subject("reminder", v.Total) + " due",
+		order:   v.Order,
+		heading: "Complete your payment",
+		body: fmt.Sprintf("The payment for order %s failed and nothing was charged. You can pay with another card "+
+			"until %s, when the order expires.", v.Number, v.Until.Format("January 2, 2006, 15:04 MST")),
+		lines:  v.Lines,
+		total:  row{"Amount due", v.Total.Format()},
+		button: "Pay with another card",
+	}
+}
+
+func (o Order) subject(kind string, amount money.Money) string {
+	return fmt.Sprintf("%s: %s for order %s, %s", ui.ShopName, kind, o.Number, amount.Format())
+}

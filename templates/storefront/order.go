@@ -1,0 +1,193 @@
+package storefront
+
+import (
+	"strconv"
+	"time"
+
+	"shop/internal/platform/money"
+	"shop/templates/ui"
+)
+
+// OrderStep is an order's status as shown to the customer.
+type OrderStep string
+
+// A successful order goes through StepPlaced, StepCharging, StepPaid and StepReceiptSent.
+const (
+	StepPlaced         OrderStep = "placed"
+	StepCharging       OrderStep = "charging"
+	StepWaiting        OrderStep = "waiting" // the payment's outcome is not known yet
+	StepActionRequired OrderStep = "action_required"
+	StepDeclined       OrderStep = "declined"
+	StepFailed         OrderStep = "failed" // for a reason other than a decline
+	StepPaid           OrderStep = "paid"
+	StepReceiptSent    OrderStep = "receipt_sent"
+	StepNeedsReview    OrderStep = "needs_review"
+	StepExpired        OrderStep = "expired"
+	StepAuthorized     OrderStep = "authorized"
+	StepCanceled       OrderStep = "canceled" // the authorization was voided or expired
+)
+
+// OrderView is the data of OrderPage and OrderStatus.
+type OrderView struct {
+	ui.Shell
+	PublicID string // ord_…
+	Number   string
+	PlacedAt time.Time
+	Name     string
+	Email    string
+	Lines    []ui.LineItem
+
+	Total             money.Money
+	Captured          money.Money // shown if less than Total
+	AdditionalCharges []AdditionalCharge
+	Refunded          money.Money
+	RefundPending     money.Money
+	FullyRefunded     bool
+
+	Step          OrderStep
+	Message       string // overrides the step's default text
+	FailureReason string
+	Final         bool   // no further updates are expected
+	ActionURL     string // starts 3D Secure authentication
+	EventsURL     string // server-sent events: "status" carries OrderStatus, "done" ends the stream
+	InboxURL      string // demo only
+	Notice        ui.Notice
+
+	RetryURL string // action of the retry form; empty hides it
+	Attempt  int    // posted back to deduplicate retries
+	Card     CardView
+	Errors   []ui.FieldError
+}
+
+// AdditionalCharge is a charge made after checkout, such as a tip.
+type AdditionalCharge struct {
+	Label     string
+	Amount    money.Money
+	State     string // empty if it succeeded
+	Failed    bool
+	ActionURL string // set if 3D Secure authentication is required
+}
+
+// needsInput reports whether the page is waiting for the customer, in which case it must not reload.
+func (v OrderView) needsInput() bool {
+	return v.offersRetry() || (v.Step == StepActionRequired && v.ActionURL != "")
+}
+
+// offersRetry also checks the step, so that a paid order never shows a payment form.
+func (v OrderView) offersRetry() bool { return v.paymentFailed() && v.RetryURL != "" }
+
+func (v OrderView) paymentFailed() bool { return v.Step == StepDeclined || v.Step == StepFailed }
+
+// needsStripeJS reports whether the card form is shown or could appear after an update.
+func (v OrderView) needsStripeJS() bool {
+	return v.offersRetry() ||
+		(!v.Final && v.Step != StepPaid && v.Step != StepReceiptSent && v.Step != StepAuthorized)
+}
+
+func (v OrderView) partiallyCaptured() bool {
+	return v.Captured.Amount > 0 && v.Captured.Amount < v.Total.Amount
+}
+
+func (v OrderView) showsReason() bool {
+	return v.FailureReason != "" && (v.paymentFailed() || v.Step == StepCanceled)
+}
+
+// stateKey lets order.js skip updates that change nothing, which would clear a partly completed form.
+func (v OrderView) stateKey() string { return string(v.Step) + "-" + strconv.Itoa(v.Attempt) }
+
+func (v OrderView) head() ui.Head {
+	h := ui.Head{
+		Title:       "Order " + v.Number,
+		Description: "Track your order.",
+		Refresh:     !v.Final && !v.needsInput(),
+	}
+	if !v.Final && v.EventsURL != "" {
+		h.Scripts = append(h.Scripts, "order.js")
+	}
+	if v.needsStripeJS() {
+		h.StripeJS = v.Card.StripeJS
+		h.Scripts = append(h.Scripts, "checkout.js")
+	}
+	return h
+}
+
+var stepTexts = map[OrderStep]struct {
+	tone          ui.NoticeKind
+	heading, text string
+}{
+	StepPlaced:   {ui.NoticeInfo, "Order placed", "Your payment will be processed in a few seconds."},
+	StepCharging: {ui.NoticeInfo, "Processing payment", "You can safely close this page."},
+	StepWaiting: {ui.NoticeWarn, "Payment pending",
+		"This is taking longer than usual. You will not be charged twice. We will email your receipt."},
+	StepActionRequired: {ui.NoticeWarn, "Authentication required",
+		"Your bank needs you to confirm this payment. You have not been charged yet."},
+	StepDeclined:    {ui.NoticeDanger, "Card declined", "Nothing was charged. Your order is saved."},
+	StepFailed:      {ui.NoticeDanger, "Payment failed", "Nothing was charged. Your order is saved."},
+	StepPaid:        {ui.NoticeOK, "Payment received", "Your receipt is on its way."},
+	StepReceiptSent: {ui.NoticeOK, "Payment received", "We sent your receipt."},
+	StepNeedsReview: {ui.NoticeWarn, "Order under review",
+		"We are reviewing this payment and will email you. You will not be charged twice."},
+	StepAuthorized: {ui.NoticeOK, "Order confirmed", "Your card will be charged when the order ships."},
+	StepCanceled: {ui.NoticeInfo, "Order canceled",
+		"Nothing was charged. The hold on your card may take a few days to disappear."},
+	StepExpired: {ui.NoticeInfo, "Order expired", "Payment was not completed in time. Nothing was charged."},
+}
+
+func (v OrderView) heading() string {
+	if v.FullyRefunded {
+		return "Order refunded"
+	}
+	return stepTexts[v.Step].heading
+}
+
+func (v OrderView) text() string {
+	if v.FullyRefunded {
+		return "Your payment was refunded in full. It may take 5-10 business days to appear on your statement."
+	}
+	if v.Message != "" {
+		return v.Message
+	}
+	if v.partiallyCaptured() && (v.Step == StepPaid || v.Step == StepReceiptSent) {
+		return "We charged " + v.Captured.Format() + " of " + v.Total.Format() + " and released the rest. " +
+			stepTexts[v.Step].text
+	}
+	if v.Step == StepReceiptSent && v.Email != "" {
+		return "We sent your receipt to " + v.Email + "."
+	}
+	return stepTexts[v.Step].text
+}
+
+func (v OrderView) tone() ui.NoticeKind { return stepTexts[v.Step].tone }
+
+// milestone is a point on the progress indicator.
+type milestone struct {
+	label string
+	state string // done, current, paused, failed or ahead
+}
+
+func (v OrderView) milestones() []milestone {
+	placed, payment := milestone{"Placed", "done"}, milestone{"Charging", "current"}
+	paid, receipt := milestone{"Paid", "ahead"}, milestone{"Receipt sent", "ahead"}
+	switch v.Step {
+	case StepWaiting, StepActionRequired, StepNeedsReview:
+		payment.state = "paused"
+	case StepDeclined, StepFailed, StepExpired, StepCanceled:
+		payment = milestone{ui.Label(string(v.Step)), "failed"}
+	case StepAuthorized:
+		payment, paid = milestone{"Authorized", "done"}, milestone{"Paid on shipment", "paused"}
+	case StepPaid:
+		payment, paid.state, receipt = milestone{"Charged", "done"}, "done", milestone{"Sending receipt", "current"}
+	case StepReceiptSent:
+		payment, paid.state, receipt.state = milestone{"Charged", "done"}, "done", "done"
+	}
+	return []milestone{placed, payment, paid, receipt}
+}
+
+// milestoneStateLabels replace the icons for screen readers.
+var milestoneStateLabels = map[string]string{
+	"done": "complete", "current": "in progress", "paused": "waiting", "failed": "failed", "ahead": "not started",
+}
+
+func (s milestone) isCurrent() bool {
+	return s.state == "current" || s.state == "paused" || s.state == "failed"
+}

@@ -1,0 +1,266 @@
+package stories
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/a-h/templ"
+
+	"shop/templates/admin"
+	"shop/templates/ui"
+)
+
+var (
+	adminShell = admin.Shell{Demo: true, SignedIn: true, Name: "Ada Lovelace", Role: "admin", PendingApprovals: "2"}
+
+	sampleOperations = []admin.OperationRow{
+		sampleOperation(admin.OperationRow{
+			Key: "9f2c", State: "running", Owner: "worker-2", LeaseUntil: storyNow.Add(26 * time.Second),
+		}),
+		sampleOperation(admin.OperationRow{Key: "5e11", State: "pending"}),
+		sampleOperation(admin.OperationRow{Key: "03be", State: "waiting", Reason: "Outcome unknown"}),
+		sampleOperation(admin.OperationRow{Key: "7aa0", State: "stuck", LastError: hostileText}),
+		sampleOperation(admin.OperationRow{Key: "c41d", State: "done", Outcome: "succeeded"}),
+	}
+
+	sampleTimeline = []admin.TimelineEntry{
+		{At: storyNow, Lane: "request", Title: "Order placed", URL: "/admin/orders/1042", Ref: "req_1"},
+		{At: storyNow, Lane: "provider", Title: "Request", Note: hostileText, Failed: true, Detail: `{"status":502}`},
+		{At: storyNow.Add(30 * time.Second), Lane: "operation", Type: "taken_over", Title: "Taken over",
+			Facts: []string{"fence 2", "worker-2"}},
+	}
+
+	refundForm = admin.ActionForm{
+		Label: "Refund", URL: "/admin/operations", Description: "Refunds up to $237.00 to the original card.",
+		Amount: "237.00", MaxAmount: sampleTotal, Irreversible: true, RequiresApproval: true,
+	}
+	unavailableForm = admin.ActionForm{Label: "Release lease", Unavailable: "The lease has not expired."}
+)
+
+// sampleOperation expands r.Key to full length and fills in the common fields.
+func sampleOperation(r admin.OperationRow) admin.OperationRow {
+	r.Key = strings.Repeat(r.Key, 16)
+	r.URL, r.Kind, r.Subject = "/admin/operations/"+r.Key, "charge", "order 1042"
+	r.Fence, r.Claims, r.CreatedAt = 2, 2, storyNow.Add(-4*time.Minute)
+	return r
+}
+
+func operationsSection() admin.Section {
+	table := admin.Table{Columns: []admin.Column{
+		{Label: "Operation"}, {Label: "State"}, {Label: "Lease"}, {Label: "Last error"}, {Label: "Age", Number: true},
+	}}
+	for _, r := range sampleOperations {
+		table.Rows = append(table.Rows, []admin.Cell{
+			{Text: "Charge", URL: r.URL, Code: ui.ShortKey(r.Key), Copy: r.Key},
+			{Text: r.State, Badge: true, Tone: r.Tone(), Extra: r.Outcome, Note: r.Reason},
+			{Text: r.Owner, Until: r.LeaseUntil, UntilLabel: "expires"},
+			{Text: r.LastError, Error: true},
+			{At: r.CreatedAt},
+		})
+	}
+	return admin.Section{Name: "operations", Heading: "Operations", Table: table, Footer: admin.ListFooter{
+		Total: "37 operations", NextURL: "?after=1", CSVURL: "/admin/operations.csv", JSONURL: "/admin/api/operations",
+	}}
+}
+
+func overviewStories() []Story {
+	const invariant = "a paid order has exactly one succeeded PaymentIntent"
+	healthy := admin.OverviewView{
+		Shell: adminShell, Now: storyNow, CheckedAt: storyNow,
+		Health:     ui.Notice{Kind: ui.NoticeOK, Title: "Nothing is stuck"},
+		Stats:      []admin.Stat{{Label: "Running", Text: "12"}, {Label: "Outbox", Text: "2", Note: "pending"}},
+		Invariants: []admin.InvariantView{{Title: invariant, State: "holds", Checked: "480 checked"}},
+		Ranges:     []admin.RangeLink{{Label: "1 hour", Current: true}, {Label: "7 days", URL: "?range=7d"}},
+		Funnel:     []admin.FunnelStep{{Label: "orders placed", Count: 480, Share: 100}},
+		Processes:  admin.Section{Name: "processes", Heading: "Workers", Empty: "No workers."},
+		Charts: []admin.Chart{{ID: "errors", Title: "Error rate", Empty: true}, {
+			ID: "throughput", Title: "Throughput", YLabels: []string{"400", "300", "200", "100", "0"},
+			XLabels: []admin.ChartTick{{At: storyNow, Text: "18:53"}},
+			Buckets: []admin.ChartBucket{{Width: 1000, At: storyNow, Text: "480 orders"}},
+			Lines: []admin.ChartLine{{
+				Name: "Orders", Summary: "480", Path: "M50 180L350 90L650 120",
+				Dots: []admin.ChartDot{{X: 850, Y: 20}},
+			}},
+		}},
+	}
+	unhealthy := healthy
+	unhealthy.Health = ui.Notice{Kind: ui.NoticeDanger, Title: "Needs attention"}
+	unhealthy.Waiting = operationsSection()
+	unhealthy.Invariants = []admin.InvariantView{{
+		Title: invariant, State: "broken", More: "and 3 more",
+		Violations: []admin.Violation{{Subject: "order 1042", URL: "/admin/orders/1042", Detail: hostileText}},
+	}}
+
+	return []Story{
+		{"healthy", "Overview", admin.OverviewPage(healthy)},
+		{"needs attention", "Overview", admin.OverviewPage(unhealthy)},
+	}
+}
+
+func operationStories() []Story {
+	list := admin.ListView{Shell: adminShell, Now: storyNow, Title: "Operations", Path: "/admin/operations"}
+	list.Shell.Path, list.Sections = list.Path, []admin.Section{operationsSection()}
+	list.Fields = []admin.FilterField{
+		{Name: "state", Label: "State", Any: "Any", Options: []admin.FilterOption{{Value: "stuck", Label: "Stuck"}}},
+		{Name: "age", Label: "Age", More: true},
+	}
+	empty := list
+	empty.Sections = []admin.Section{{Name: "operations", Empty: "No operations."}}
+	filtered := empty
+	filtered.Filtered, filtered.Fields = true, slices.Clone(list.Fields)
+	filtered.Fields[0].Value, filtered.Fields[1].Value = "stuck", "30s"
+
+	order := admin.DetailView{
+		Shell: adminShell, Now: storyNow, Back: "Orders", Title: "Order 1042", Subject: hostileText, ID: "ord_1",
+		Badge:    admin.Cell{Text: "paid", Badge: true, Tone: ui.NoticeOK},
+		Stats:    []admin.Stat{{Label: "Placed", Text: "0 s ago", Time: storyNow}},
+		Sections: list.Sections, Timeline: sampleTimeline,
+	}
+	receipt := admin.DetailView{
+		Shell: adminShell, Back: "Receipts", Title: "Receipt 7", Frame: "Email", FrameURL: "email-receipt",
+		Texts: []admin.TextBlock{{Name: "text", Heading: "Plain text", Text: "Payment received."}},
+	}
+
+	const identity = `{"attempt":1,"orderId":1042}`
+	found := admin.InspectorView{Shell: adminShell, Kind: "charge", Identity: identity, Canonical: identity}
+	found.Key, found.Operation = sampleOperations[0].Key, &sampleOperations[0]
+	invalid := admin.InspectorView{Shell: adminShell, Kind: "charge", Identity: hostileText, Error: "Invalid JSON."}
+
+	stories := []Story{
+		{"default", "List", admin.ListPage(list)},
+		{"empty", "List", admin.ListPage(empty)},
+		{"no matches", "List", admin.ListPage(filtered)},
+		{"order", "Detail", admin.DetailPage(order)},
+		{"receipt", "Detail", admin.DetailPage(receipt)},
+		{"found", "Inspector", admin.InspectorPage(found)},
+		{"invalid", "Inspector", admin.InspectorPage(invalid)},
+	}
+	for _, op := range sampleOperations {
+		v := admin.OperationView{
+			Shell: adminShell, Now: storyNow, Operation: op, DueAt: op.LeaseUntil, Timeline: sampleTimeline,
+			Explanation: "The charge is " + op.State + ".", Next: "Duplicates use the same key.",
+			Identity: identity, Params: `{"amount":23700}`, Fingerprint: op.Key, ProviderRef: "pi_1",
+			OutcomeUnknown: op.State == "waiting", Actions: []admin.ActionForm{unavailableForm},
+		}
+		if op.State == "done" {
+			v.Result, v.Actions = `{"payment_intent":"pi_1"}`, append(v.Actions, refundForm)
+		}
+		stories = append(stories, Story{op.State, "Operation", admin.OperationPage(v)})
+	}
+	return stories
+}
+
+func actionStories() []Story {
+	action := func(form admin.ActionForm, errs ...ui.FieldError) templ.Component {
+		return admin.ActionPage(admin.ActionView{
+			Shell: adminShell, List: "Operations", Operation: sampleOperations[4], Action: form, Errors: errs,
+		})
+	}
+	threshold := refundForm
+	threshold.ApprovalThreshold = usd(5000)
+	abandon := admin.ActionForm{Label: "Abandon", Outcomes: []string{"failed", "canceled"}, Irreversible: true}
+	entry := admin.AuditEntryView{
+		Shell: adminShell,
+		Row: admin.AuditRow{
+			ID: 47, At: storyNow, Actor: "Ada Lovelace", Role: "admin", Action: "check_status", Reason: hostileText,
+			Subject: "order 1042", OpKey: sampleOperations[3].Key, RequestID: "req_1",
+		},
+		Changes: []admin.AuditChange{
+			{Name: "state", Before: "stuck", After: "pending"}, {Name: "due at", After: "2026-11-30T19:53:00+01:00"},
+		},
+	}
+	jobs := admin.JobsView{Shell: adminShell, Minutes: 15, Reason: hostileText, Until: storyNow}
+
+	stories := []Story{
+		{"refund", "Action", action(refundForm)},
+		{"invalid", "Action", action(threshold, fieldError("reason", "Enter a reason."))},
+		{"abandon", "Action", action(abandon)},
+		{"unavailable", "Action", action(unavailableForm)},
+		{"audit entry", "Action", admin.AuditEntryPage(entry)},
+		{"jobs", "Action", admin.JobsPage(jobs)},
+	}
+	for _, state := range []string{"pending", "approved", "rejected"} {
+		v := admin.ApprovalView{Shell: adminShell, Row: admin.Approval{
+			State: state, Action: "refund", Amount: "$237.00", Subject: "order 1042", Reason: "Arrived damaged",
+			RequestedBy: "Grace Hopper", RequestedAt: storyNow, DecidedBy: "Ada Lovelace",
+		}}
+		stories = append(stories, Story{state, "Approval", admin.ApprovalPage(v)})
+	}
+	return stories
+}
+
+func bulkStories() []Story {
+	selection := admin.BulkNewView{
+		Shell: adminShell, Total: "37 operations", MaxSelected: 100, After: "1", Next: "2",
+		Rows: sampleOperations[1:], Elsewhere: sampleOperations[:1], Selected: []string{sampleOperations[0].Key},
+		Actions: []admin.BulkChoice{{Name: "replay", Label: "Replay", Description: "Retries with the same key."}},
+	}
+	stories := []Story{
+		{"new", "Bulk action", admin.BulkNewPage(selection)},
+		{"no matches", "Bulk action", admin.BulkNewPage(admin.BulkNewView{Shell: adminShell})},
+	}
+	for _, state := range []string{"planning", "planned", "awaiting_approval", "running", "stuck", "done"} {
+		row := admin.BulkRow{Key: sampleOperations[2].Key, Subject: "order 1042", Plan: "Retry", State: "pending"}
+		v := admin.BulkView{
+			Shell: adminShell, ID: "blk_1", Action: "Replay", State: state, By: "Ada Lovelace", CanAct: true,
+			Plan: []string{"1 will be retried"}, Items: 1, Pending: 1, MaxAmount: "$237.00", RequiresApproval: true,
+		}
+		switch state {
+		case "stuck":
+			v.State, v.Stuck = "running", "invalid parameters"
+		case "done":
+			v.Pending, v.Done, v.Reason, row.State = 0, 1, hostileText, "done"
+		}
+		v.Rows = []admin.BulkRow{row}
+		stories = append(stories, Story{ui.Humanize(state), "Bulk action", admin.BulkPage(v)})
+	}
+	return stories
+}
+
+func accessStories() []Story {
+	signIn := func(state admin.SignInState) templ.Component {
+		return admin.SignInPage(admin.SignInView{Shell: admin.Shell{Demo: true}, State: state})
+	}
+	account := admin.AccountView{Shell: adminShell, Email: "ada@example.com", HasPassword: true}
+	enrolled := account
+	enrolled.HasTOTP, enrolled.RecoveryLeft, enrolled.RecoveryCodes = true, 1, []string{"k3f7a-q2mzx-b4c5d"}
+	totp := admin.TOTPView{
+		Shell: adminShell, Secret: "JBSWY3DPEHPK3PXP", Error: "Invalid code.",
+		QRCode: "data:image/gif;base64,R0lGODlhAQABAIAAAAAAAP///yH5BAEAAAAALAAAAAABAAEAAAIBRAA7",
+	}
+	reauth := admin.ReauthView{
+		Shell: adminShell, Action: "Add user", Target: "joan@example.com", Error: "Incorrect password.",
+		Submitted: []admin.HiddenField{{Name: "name", Value: hostileText}},
+	}
+	users := admin.UsersView{
+		Shell: adminShell, Now: storyNow, CanEdit: true, RequiresReauth: true,
+		NewName: "Joan Clarke", NewPassword: "k3f7aq-2mzxb4",
+		Submitted: admin.UserForm{ID: "usr_2", Reason: hostileText},
+		Rows: []admin.UserRow{
+			{ID: "usr_1", Email: "ada@example.com", Name: "Ada Lovelace", Role: "admin", Active: true, Self: true},
+			{ID: "usr_2", Email: "eve@example.com", Name: hostileText, Role: "viewer", LastSignIn: storyNow},
+		},
+	}
+	keys := admin.APIKeysView{
+		Shell: adminShell, Now: storyNow, CanEdit: true, DualApproval: true, NewSecret: "shop_k3f7aq2mz",
+		Rows: []admin.APIKeyRow{
+			{ID: "key_1", Merchant: "store", Hint: "q2mz", CreatedAt: storyNow, UsedAt: storyNow},
+			{ID: "key_2", Merchant: "acme-prints", CreatedAt: storyNow, ReadOnly: true, Revoked: true},
+		},
+	}
+
+	return []Story{
+		{"password", "Sign in", admin.SignInPage(admin.SignInView{State: admin.SignInNeeded})},
+		{"code", "Sign in", signIn(admin.SignInCode)},
+		{"link used", "Sign in", signIn(admin.SignInLinkUsed)},
+		{"link expired", "Sign in", signIn(admin.SignInLinkExpired)},
+		{"default", "Account", admin.AccountPage(account)},
+		{"TOTP enrollment", "Account", admin.TOTPPage(totp)},
+		{"recovery codes", "Account", admin.AccountPage(enrolled)},
+		{"reauthentication", "Account", admin.ReauthPage(reauth)},
+		{"users", "Access", admin.UsersPage(users)},
+		{"API keys", "Access", admin.APIKeysPage(keys)},
+		{"no API keys", "Access", admin.APIKeysPage(admin.APIKeysView{Shell: adminShell})},
+	}
+}

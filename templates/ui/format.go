@@ -1,0 +1,126 @@
+package ui
+
+import (
+	"bytes"
+	"encoding/json"
+	"strconv"
+	"strings"
+	"time"
+	"unicode"
+	"unicode/utf8"
+)
+
+// DateTime formats t for customers: "November 30, 2026, 18:53 UTC".
+func DateTime(t time.Time) string { return t.UTC().Format("January 2, 2006, 15:04 UTC") }
+
+// Timestamp formats t for operators: "2026-11-30 18:53:00.000 UTC".
+func Timestamp(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05.000 UTC") }
+
+// RFC3339 formats t for a datetime attribute.
+func RFC3339(t time.Time) string { return t.UTC().Format(time.RFC3339Nano) }
+
+// Age formats the time elapsed since then, or a dash if then is zero.
+func Age(now, then time.Time) string {
+	if then.IsZero() {
+		return "–"
+	}
+	return Duration(now.Sub(then))
+}
+
+// Duration formats d in its largest whole unit: "12 s", "5 min", "3 h", "2 d".
+func Duration(d time.Duration) string {
+	switch {
+	case d < 0:
+		return "0 s"
+	case d < time.Minute:
+		return strconv.Itoa(int(d.Seconds())) + " s"
+	case d < time.Hour:
+		return strconv.Itoa(int(d.Minutes())) + " min"
+	case d < 48*time.Hour:
+		return strconv.Itoa(int(d.Hours())) + " h"
+	}
+	return strconv.Itoa(int(d.Hours()/24)) + " d"
+}
+
+// ShortKey abbreviates an operation key or ID.
+func ShortKey(key string) string {
+	if len(key) <= 12 {
+		return key
+	}
+	return key[:12] + "…"
+}
+
+// Humanize converts an identifier to words: "http-request" becomes "HTTP request".
+func Humanize(name string) string {
+	parts := strings.FieldsFunc(name, func(r rune) bool { return r == '_' || r == '-' || r == ' ' })
+	for i, part := range parts {
+		if part == "http" || part == "api" || part == "totp" || part == "url" {
+			parts[i] = strings.ToUpper(part)
+		}
+	}
+	return strings.Join(parts, " ")
+}
+
+// Label is Humanize with the first letter capitalized.
+func Label(name string) string {
+	text := Humanize(name)
+	if text == "" {
+		return ""
+	}
+	first, size := utf8.DecodeRuneInString(text)
+	return string(unicode.ToUpper(first)) + text[size:]
+}
+
+// Thousands formats n with thousands separators.
+func Thousands(n int64) string {
+	text := Number(n)
+	for i := len(text) - 3; i > 0 && text[i-1] != '-'; i -= 3 {
+		text = text[:i] + "," + text[i:]
+	}
+	return text
+}
+
+// Plural returns one if n is 1, and many otherwise.
+func Plural[N int | int64](n N, one, many string) string {
+	if n == 1 {
+		return one
+	}
+	return many
+}
+
+// CountOf formats a count with its noun: "1 order", "48,210 orders".
+func CountOf[N int | int64](n N, one, many string) string {
+	return Thousands(int64(n)) + " " + Plural(n, one, many)
+}
+
+// TimeOfDay formats the UTC time of t to the millisecond.
+func TimeOfDay(t time.Time) string { return t.UTC().Format("15:04:05.000") }
+
+// Date formats the UTC date of t.
+func Date(t time.Time) string { return t.UTC().Format("Monday, January 2, 2006") }
+
+// Number formats n without separators.
+func Number(n int64) string { return strconv.FormatInt(n, 10) }
+
+// DetailJSON is IndentJSON, except that short values stay on one line.
+func DetailJSON(text string) string {
+	if len(text) <= 120 {
+		return text
+	}
+	return IndentJSON(text)
+}
+
+// IndentJSON pretty-prints JSON. Other text is returned unchanged.
+func IndentJSON(text string) string {
+	var out bytes.Buffer
+	if err := json.Indent(&out, []byte(text), "", "  "); err != nil {
+		return text
+	}
+	return out.String()
+}
+
+// Slug converts s to lowercase words joined by hyphens.
+func Slug(s string) string {
+	isSeparator := func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) }
+	return strings.Join(strings.FieldsFunc(strings.ToLower(s), isSeparator), "-")
+}
