@@ -1,6 +1,5 @@
 #!/bin/sh
-# Fails when something that is generated, formatted or tidied has drifted from
-# what it is made of, and says how to mend it.
+# Checks formatting, go.mod files, generated files and file length.
 set -eu
 GO=${GO:-go}
 fail() {
@@ -11,18 +10,20 @@ fail() {
 unformatted=$(git ls-files '*.go' | xargs gofmt -l)
 [ -z "$unformatted" ] || fail "not formatted; run gofmt -w on: $unformatted"
 
-$GO mod tidy -diff >/dev/null || fail "go.mod is not tidy; run go mod tidy"
+for module in . examples internal/dev/spectest; do
+	$GO -C $module mod tidy -diff >/dev/null || fail "$module/go.mod is not tidy; run go mod tidy there"
+done
 
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
-git ls-files -co --exclude-standard templates | grep -v '_templ\.go$' | tar cf - -T - | tar xf - -C "$work"
+cp -R templates "$work"
+find "$work" -name '*_templ.go' -delete
 $GO tool templ generate -log-level error -path "$work/templates"
-for file in $(git ls-files 'templates/*_templ.go'); do
-	cmp -s "$file" "$work/$file" || fail "$file is not what its template generates; run make generate"
-done
+diff -rq templates "$work/templates" || fail "generated templates are out of date; run make generate"
 
-$GO run ./cmd/shop config | cmp -s - docs/config.md || fail "docs/config.md is not what the program says; run make generate"
+$GO run ./cmd/shop config | cmp -s - docs/config.md || fail "docs/config.md is out of date; run make generate"
 
-large=$(git ls-files '*.go' | grep -v -e '_test\.go$' -e '_templ\.go$' | xargs wc -l | awk '$2 != "total" && $1 > 500 { print $2 }')
-[ -z "$large" ] || fail "longer than 500 lines: $large"
-echo "verify: nothing has drifted"
+long=$(git ls-files '*.go' | grep -v -e '_test\.go$' -e '_templ\.go$' | xargs wc -l |
+	awk '$2 != "total" && $1 > 500 { print $2 }')
+[ -z "$long" ] || fail "longer than 500 lines: $long"
+echo "verify: ok"

@@ -37,7 +37,7 @@ const (
 func ParseKey(values []string) (string, error) {
 	invalid := func(errorType, problem string) (string, error) {
 		return "", malformed("The Idempotency-Key header %s. Send one key of 1 to 255 printable ASCII characters, "+
-			"such as a UUID, and reuse it when you retry.", problem).OfType(errorType)
+			"such as a UUID, and reuse it when you retry.", problem).WithType(errorType)
 	}
 	switch {
 	case len(values) == 0:
@@ -80,11 +80,11 @@ func CanonicalBody(raw []byte) ([]byte, error) {
 	canonical, err := operations.Canonical(raw)
 	switch {
 	case errors.Is(err, jsontext.ErrDuplicateName):
-		return nil, malformed("The body contains a duplicate field.").Because(err)
+		return nil, malformed("The body contains a duplicate field.").WithCause(err)
 	case errors.As(err, new(*jsontext.SyntacticError)):
-		return nil, malformed(`The body contains invalid Unicode, such as an unpaired surrogate (\ud800).`).Because(err)
+		return nil, malformed(`The body contains invalid Unicode, such as an unpaired surrogate (\ud800).`).WithCause(err)
 	case err != nil:
-		return nil, malformed("The body contains a number that is too large to represent exactly.").Because(err)
+		return nil, malformed("The body contains a number that is too large to represent exactly.").WithCause(err)
 	}
 	return canonical, nil
 }
@@ -101,7 +101,7 @@ func checkTokens(raw []byte) error {
 		case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
 			return malformed("The body ends in the middle of a JSON value. It may have been truncated.")
 		case err != nil:
-			return malformed("The body is not valid JSON.").Because(err)
+			return malformed("The body is not valid JSON.").WithCause(err)
 		case complete:
 			return malformed("The body contains more than one JSON value.")
 		}

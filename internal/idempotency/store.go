@@ -131,7 +131,7 @@ func (s *Store) Do(ctx context.Context, r Request, handler Handler) (Result, err
 	switch {
 	case errors.Is(err, operations.ErrInFlight):
 		return Result{}, apperr.New(apperr.InFlight,
-			"A request with this idempotency key is still in progress. Retry shortly.").OfType(TypeKeyInUse).Because(err)
+			"A request with this idempotency key is still in progress. Retry shortly.").WithType(TypeKeyInUse).WithCause(err)
 	case err != nil && !mismatch:
 		return Result{}, err
 	}
@@ -141,7 +141,7 @@ func (s *Store) Do(ctx context.Context, r Request, handler Handler) (Result, err
 		return Result{}, fmt.Errorf("decoding the stored response of %s: %w", run.Key, err)
 	}
 	if mismatch {
-		return Result{}, mismatchError(r, run.Params).With("original_request", result.RequestID).Because(err)
+		return Result{}, mismatchError(r, run.Params).With("original_request", result.RequestID).WithCause(err)
 	}
 	return result, nil
 }
@@ -149,7 +149,7 @@ func (s *Store) Do(ctx context.Context, r Request, handler Handler) (Result, err
 func mismatchError(r Request, originalBody []byte) *apperr.Error {
 	err := apperr.New(apperr.Invalid,
 		"This idempotency key was used with a different request body. Use a new key for a new request.").
-		OfType(TypeKeyReused)
+		WithType(TypeKeyReused)
 	body, _ := operations.Canonical(r.Body) // RunTx has already encoded it without error
 	if differences := diff(originalBody, body, r.PublicFields); len(differences) > 0 {
 		err.With("differences", differences)

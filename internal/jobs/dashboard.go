@@ -175,14 +175,14 @@ func (ui *UI) snapshotJobs(ctx context.Context, tx pgx.Tx, body []byte) (json.Ra
 	malformed := apperr.New(apperr.Malformed, "The request must list job IDs. Nothing was changed.")
 	var request struct{ IDs []string }
 	if err := json.Unmarshal(body, &request); err != nil {
-		return nil, malformed.Because(err)
+		return nil, malformed.WithCause(err)
 	}
 
 	jobs := []map[string]any{}
 	for _, text := range request.IDs {
 		id, err := strconv.ParseInt(text, 10, 64)
 		if err != nil {
-			return nil, malformed.Because(err)
+			return nil, malformed.WithCause(err)
 		}
 		job, err := ui.queue.client.JobGetTx(ctx, tx, id)
 		if errors.Is(err, river.ErrNotFound) {

@@ -14,7 +14,7 @@ import (
 
 func TestList_UsesIndexes(t *testing.T) {
 	t.Parallel()
-	pool := dbtest.Untended(t)
+	pool := dbtest.NewWithoutAutovacuum(t)
 	require.NoError(t, seed.Run(t.Context(), pool, seed.Size{Operations: 30_000, Events: 1}, func(int) {}))
 
 	for _, f := range []Filter{
@@ -25,7 +25,7 @@ func TestList_UsesIndexes(t *testing.T) {
 		for _, f.Merchant = range []string{"", DefaultMerchant} {
 			for _, f.After = range []int64{0, 5000} {
 				sql, args := f.query(orderColumns)
-				t.Run(fmt.Sprint(f), func(t *testing.T) { dbtest.ReadsNoTableWhole(t, pool, sql, args, "orders") })
+				t.Run(fmt.Sprint(f), func(t *testing.T) { dbtest.AssertNoSeqScan(t, pool, sql, args, "orders") })
 			}
 		}
 	}

@@ -139,7 +139,7 @@ func place(ctx context.Context, tx pgx.Tx, r Request, cart Cart) (Order, error) 
 // checkTotal rejects a total that cannot be charged to a card.
 func checkTotal(cart Cart) error {
 	currency := cart.Total.Currency
-	minimum := money.Money{Amount: money.Least(currency), Currency: currency}
+	minimum := money.Money{Amount: money.MinAmount(currency), Currency: currency}
 	maximum := money.Money{Amount: money.MaxAmount, Currency: currency}
 	switch {
 	case cart.MixedCurrencies():

@@ -36,7 +36,7 @@ const TypeUndecided = "payment-undecided"
 const TypePending = "payment-pending"
 
 func pendingError(message string) error {
-	return apperr.New(apperr.Conflict, "%s", message).OfType(TypePending)
+	return apperr.New(apperr.Conflict, "%s", message).WithType(TypePending)
 }
 
 // Purpose is what an additional charge is for.
@@ -166,7 +166,7 @@ func RequestAdditionalCharge(
 		return c, false, pendingError("The order has not been paid yet. Only a paid order can have additional charges.")
 	case order.State == orders.Placed:
 		return c, false, apperr.New(apperr.Conflict, "The order's payment is in progress or its outcome is unknown. "+
-			"Wait for the result to avoid charging twice.").OfType(TypeUndecided)
+			"Wait for the result to avoid charging twice.").WithType(TypeUndecided)
 	case order.State != orders.Paid:
 		return c, false, apperr.New(apperr.Conflict,
 			"The order is %s. Only a paid order can have additional charges.", order.State)
@@ -228,7 +228,7 @@ func (r ChargeRequest) validate() error {
 }
 
 func (r ChargeRequest) validateAmount(balance money.Money) error {
-	minimum := money.Money{Amount: money.Least(balance.Currency), Currency: balance.Currency}
+	minimum := money.Money{Amount: money.MinAmount(balance.Currency), Currency: balance.Currency}
 	maximum := money.Money{Amount: money.MaxAmount, Currency: balance.Currency}
 	switch {
 	case r.Purpose != Tip && (balance.Amount == 0 || r.Amount > balance.Amount):

@@ -13,7 +13,7 @@ import (
 
 func TestLists_UseIndexes(t *testing.T) {
 	t.Parallel()
-	pool := dbtest.Untended(t)
+	pool := dbtest.NewWithoutAutovacuum(t)
 	require.NoError(t, seed.Run(t.Context(), pool, seed.Size{Operations: 30_000, Events: 1}, func(int) {}))
 
 	// The seed has so few refunds that a sequential scan would be the best plan.
@@ -30,11 +30,11 @@ func TestLists_UseIndexes(t *testing.T) {
 		for _, f := range []ListFilter{{}, {State: PaymentCaptured}, {State: PaymentAuthorized}, {OrderID: 1042}} {
 			f.After, f.Limit = after, 51
 			where, args := f.clauses("p")
-			dbtest.ReadsNoTableWhole(t, pool, selectPayments+where, args, "payments", "refunds", "orders")
+			dbtest.AssertNoSeqScan(t, pool, selectPayments+where, args, "payments", "refunds", "orders")
 		}
 		for _, state := range []string{"", StateRequested, StateSucceeded, StateFailed} {
 			where, args := ListFilter{State: state, After: after, Limit: 51}.clauses("r")
-			dbtest.ReadsNoTableWhole(t, pool, selectRefunds+where, args, "payments", "refunds", "orders")
+			dbtest.AssertNoSeqScan(t, pool, selectRefunds+where, args, "payments", "refunds", "orders")
 		}
 	}
 }

@@ -72,7 +72,7 @@ func RequestResend(
 	}
 	message := resendMessage{ID: r.ID, Receipt: r.Receipt}
 	if err := json.Unmarshal(original.Params, &message.Params); err != nil {
-		return "", false, apperr.New(apperr.Conflict, "The receipt's stored parameters are invalid.").Because(err)
+		return "", false, apperr.New(apperr.Conflict, "The receipt's stored parameters are invalid.").WithCause(err)
 	}
 
 	planned, err := ops.Plan(ctx, tx, operations.SourceOperator, message.spec())

@@ -25,10 +25,10 @@ func stripeWebhook(secrets []string, d Deps) httpx.Handler {
 		}
 		event, err := stripe.ParseEvent(body, c.GetHeader("Stripe-Signature"), secrets, time.Now())
 		if errors.Is(err, stripe.ErrSignature) {
-			return apperr.New(apperr.Malformed, "The Stripe-Signature header is invalid or expired.").Because(err)
+			return apperr.New(apperr.Malformed, "The Stripe-Signature header is invalid or expired.").WithCause(err)
 		}
 		if err != nil {
-			return apperr.New(apperr.Malformed, "The body is not a Stripe event.").Because(err)
+			return apperr.New(apperr.Malformed, "The body is not a Stripe event.").WithCause(err)
 		}
 
 		if err := d.Events.Receive(c.Request.Context(), event); err != nil {

@@ -25,9 +25,9 @@ var largeTables = []string{
 func TestDashboard_QueriesUseIndexes(t *testing.T) {
 	t.Parallel()
 	const orderCount = 12_000
-	pool := dbtest.Untended(t)
+	pool := dbtest.NewWithoutAutovacuum(t)
 	require.NoError(t, seed.Run(t.Context(), pool, seed.Size{Operations: 3 * orderCount, Events: 4}, func(int) {}))
-	traced, recorder := dbtest.Listen(t, pool)
+	traced, recorder := dbtest.Record(t, pool)
 	d := &dashboard{visitor: newSiteOn(t, traced).operator()}
 
 	// The generated data has so few refunds that a scan would be the best plan.
@@ -37,14 +37,14 @@ func TestDashboard_QueriesUseIndexes(t *testing.T) {
 		SELECT id, order_id, id, id, 100, currency, 'succeeded', '', '', created_at, created_at FROM payments`)
 	d.aggregate()
 	d.exec(`VACUUM ANALYZE refunds, stats_minutes, stats_hours`)
-	recorder.Heard()
+	recorder.Statements()
 
 	explained := 0
 	checkPlans := func(t *testing.T) {
-		for _, statement := range recorder.Heard() {
-			if statement.Reads() {
+		for _, statement := range recorder.Statements() {
+			if statement.IsReadOnly() {
 				explained++
-				statement.ReadsNoTableWhole(t, pool, largeTables...)
+				statement.AssertNoSeqScan(t, pool, largeTables...)
 			}
 		}
 	}

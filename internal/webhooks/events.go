@@ -106,7 +106,7 @@ func resolveCursor(ctx context.Context, db postgres.DB, merchant, after string) 
 		return 0, errEventNotFound
 	}
 	return 0, apperr.New(apperr.Invalid, "Events are kept for 30 days, and some after this cursor have been deleted. "+
-		"Start again without a cursor, and list orders to catch up.").OfType(TypeMissed)
+		"Start again without a cursor, and list orders to catch up.").WithType(TypeMissed)
 }
 
 // PurgeEvents deletes up to limit events that were published more than age ago, and returns the number deleted.

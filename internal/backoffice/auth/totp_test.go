@@ -100,7 +100,7 @@ func TestTOTP_EncryptsSecrets(t *testing.T) {
 		useKeys(keys...)
 		_, err := f.ReencryptSecrets(ctx)
 		require.ErrorContains(t, err, f.ada.ID)
-		require.ErrorIs(t, signIn(), secrets.ErrKey)
+		require.ErrorIs(t, signIn(), secrets.ErrUnknownKey)
 	}
 
 	useKeys(newKey, oldKey)

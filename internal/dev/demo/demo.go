@@ -49,7 +49,7 @@ func Run(ctx context.Context, c Config) (err error) {
 		return err
 	}
 
-	config := localpg.Config{DataDir: d.path("postgres"), BinDir: d.PGBin, Tether: true}
+	config := localpg.Config{DataDir: d.path("postgres"), BinDir: d.PGBin, ExitWithParent: true}
 	if d.postgres, err = supervisor.StartPostgres(ctx, config, d.Out); err != nil {
 		return unlessCanceled(ctx, err)
 	}

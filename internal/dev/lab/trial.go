@@ -69,7 +69,7 @@ func withPostgres(ctx context.Context, binDir string, fn func(url string) error)
 	defer os.RemoveAll(dir)
 
 	cluster, err := localpg.Start(ctx, localpg.Config{
-		DataDir: filepath.Join(dir, "postgres"), BinDir: binDir, Tether: true, Ephemeral: true,
+		DataDir: filepath.Join(dir, "postgres"), BinDir: binDir, ExitWithParent: true, Ephemeral: true,
 	})
 	if err != nil {
 		return err

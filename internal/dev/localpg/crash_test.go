@@ -94,7 +94,7 @@ func TestStart_RecoversAfterParentIsKilled(t *testing.T) {
 	require.Eventually(t, func() bool { return execSQL(t, url, `SELECT`) != nil }, time.Minute, pollInterval)
 
 	// Without a watchdog, the next Start stops it.
-	config.Tether = false
+	config.ExitWithParent = false
 	p = startParent(t, config, nil)
 	url = p.url(t)
 	p.kill()

@@ -35,16 +35,16 @@ type Config struct {
 	// DataDir holds the cluster and its password, and is created if necessary. It may link to files stored
 	// elsewhere, so delete it with Remove.
 	DataDir string
-	// RuntimeDir holds postgresql.log. It defaults to DataDir.
-	RuntimeDir string
+	// LogDir holds postgresql.log. It defaults to DataDir.
+	LogDir string
 	// Port is the TCP port. Zero selects a free one.
 	Port int
 	// BinDir is passed to FindBin. If it is empty and PostgreSQL is not installed, Start downloads it.
 	BinDir string
 	// Settings are server parameters, such as fsync=off. They are not persisted.
 	Settings map[string]string
-	// Tether stops the server when this process exits, even on SIGKILL.
-	Tether bool
+	// ExitWithParent stops the server when this process exits, even on SIGKILL.
+	ExitWithParent bool
 	// Ephemeral deletes DataDir when the server stops, and stores the cluster in /dev/shm if it has room.
 	Ephemeral bool
 	// Logger receives progress messages. Nil discards them.
@@ -95,7 +95,7 @@ func (c *Cluster) start(ctx context.Context) error {
 	}
 	major := firstNumber(string(version))
 
-	if c.config.Tether {
+	if c.config.ExitWithParent {
 		var remove []string
 		if c.config.Ephemeral {
 			remove = []string{c.dir.storage, c.dir.path}
@@ -167,7 +167,7 @@ func (c *Cluster) launch(ctx context.Context, bin string) (err error) {
 	if c.port, err = availablePort(c.config.Port); err != nil {
 		return err
 	}
-	log, offset, err := openLog(cmp.Or(c.config.RuntimeDir, c.dir.path))
+	log, offset, err := openLog(cmp.Or(c.config.LogDir, c.dir.path))
 	if err != nil {
 		return err
 	}
@@ -294,7 +294,7 @@ func StartForTests(ctx context.Context) (*Cluster, error) {
 		return nil, err
 	}
 	return Start(ctx, Config{
-		DataDir: dir, BinDir: os.Getenv("SHOP_PG_BIN"), Tether: true, Ephemeral: true,
+		DataDir: dir, BinDir: os.Getenv("SHOP_PG_BIN"), ExitWithParent: true, Ephemeral: true,
 		Settings: map[string]string{
 			"fsync": "off", "synchronous_commit": "off", "full_page_writes": "off",
 			"max_connections": "300", "jit": "off",

@@ -21,7 +21,7 @@ func testConfig(t *testing.T) Config {
 	dir := filepath.Join(parent, "pg")
 	t.Cleanup(func() { require.NoError(t, Remove(dir)) })
 	return Config{
-		DataDir: dir, BinDir: os.Getenv("SHOP_PG_BIN"), Tether: true,
+		DataDir: dir, BinDir: os.Getenv("SHOP_PG_BIN"), ExitWithParent: true,
 		Settings: map[string]string{"fsync": "off"},
 	}
 }

@@ -16,7 +16,7 @@ import (
 // On a busy disk, the shutdown checkpoint can outlast the timeout.
 func TestPostgres_ForcedStopIsNotAnError(t *testing.T) {
 	t.Parallel()
-	config := localpg.Config{DataDir: filepath.Join(t.TempDir(), "postgres"), Tether: true}
+	config := localpg.Config{DataDir: filepath.Join(t.TempDir(), "postgres"), ExitWithParent: true}
 	t.Cleanup(func() { require.NoError(t, localpg.Remove(config.DataDir)) })
 
 	p, err := StartPostgres(t.Context(), config, t.Output())

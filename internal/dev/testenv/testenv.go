@@ -119,8 +119,8 @@ func (e *Env) startDatabase(ctx context.Context) (err error) {
 		settings = map[string]string{"max_connections": "200", "shared_buffers": "1GB"}
 	}
 	e.Postgres, err = supervisor.StartPostgres(ctx, localpg.Config{
-		DataDir: e.PGData(), RuntimeDir: filepath.Join(e.Dir, "pg"), BinDir: e.PGBin,
-		Tether: true, Logger: e.Log, Settings: settings,
+		DataDir: e.PGData(), LogDir: filepath.Join(e.Dir, "pg"), BinDir: e.PGBin,
+		ExitWithParent: true, Logger: e.Log, Settings: settings,
 	}, io.Discard)
 	if err != nil {
 		return err

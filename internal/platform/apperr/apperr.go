@@ -22,8 +22,8 @@ const (
 	TooLarge                     // 413
 	Unavailable                  // 503: a dependency is down
 	MethodNotAllowed             // 405
-	TooMany                      // 429
-	TooSlow                      // 408
+	RateLimited                  // 429
+	RequestTimeout               // 408
 )
 
 // Field is a validation error for one input.
@@ -56,14 +56,14 @@ func New(kind Kind, format string, args ...any) *Error {
 	return &Error{Kind: kind, Message: fmt.Sprintf(format, args...)}
 }
 
-// Because sets the underlying error, which is logged but not shown to users. It returns e.
-func (e *Error) Because(cause error) *Error {
+// WithCause sets the underlying error, which is logged but not shown to users. It returns e.
+func (e *Error) WithCause(cause error) *Error {
 	e.cause = cause
 	return e
 }
 
-// OfType sets e.Type and returns e.
-func (e *Error) OfType(problemType string) *Error {
+// WithType sets e.Type and returns e.
+func (e *Error) WithType(problemType string) *Error {
 	e.Type = problemType
 	return e
 }

@@ -42,8 +42,8 @@ var minAmounts = map[string]int64{
 	"myr": 200, "nok": 300, "nzd": 50, "pln": 200, "ron": 200, "sek": 300, "sgd": 50, "thb": 1000,
 }
 
-// Least returns Stripe's minimum charge in minor units, or Step if Stripe documents no minimum.
-func Least(currency string) int64 { return max(minAmounts[currency], Step(currency)) }
+// MinAmount returns Stripe's minimum charge in minor units, or Step if Stripe documents no minimum.
+func MinAmount(currency string) int64 { return max(minAmounts[currency], Step(currency)) }
 
 func set(list string) map[string]bool {
 	m := map[string]bool{}

@@ -19,8 +19,8 @@ const KeySize = 32
 // sealedPrefix distinguishes ciphertext from plaintext. Generated secrets never start with it.
 const sealedPrefix = "sealed.v1."
 
-// ErrKey means that a value was encrypted with a key that the Box does not have.
-var ErrKey = errors.New("encrypted with a key that is not in SHOP_SECRETS_KEY; append that key to the list")
+// ErrUnknownKey means that a value was encrypted with a key that the Box does not have.
+var ErrUnknownKey = errors.New("encrypted with a key that is not in SHOP_SECRETS_KEY; append that key to the list")
 
 // Box encrypts with its first key and decrypts with any of its keys. A nil Box disables encryption.
 type Box struct{ keys []key }
@@ -65,13 +65,13 @@ func (b *Box) Seal(secret []byte, location string) []byte {
 }
 
 // Open decrypts a value sealed for location.
-// It returns plaintext values unchanged, and ErrKey if no key matches.
+// It returns plaintext values unchanged, and ErrUnknownKey if no key matches.
 func (b *Box) Open(stored []byte, location string) ([]byte, error) {
 	if !bytes.HasPrefix(stored, []byte(sealedPrefix)) {
 		return stored, nil
 	}
 	if b == nil {
-		return nil, fmt.Errorf("opening %s: %w", location, ErrKey)
+		return nil, fmt.Errorf("opening %s: %w", location, ErrUnknownKey)
 	}
 	for _, k := range b.keys {
 		rest, found := bytes.CutPrefix(stored, k.prefix)
@@ -87,7 +87,7 @@ func (b *Box) Open(stored []byte, location string) ([]byte, error) {
 		}
 		return raw, nil
 	}
-	return nil, fmt.Errorf("opening %s: %w", location, ErrKey)
+	return nil, fmt.Errorf("opening %s: %w", location, ErrUnknownKey)
 }
 
 // Stale reports whether stored needs re-encryption because it is plaintext or uses an old key.

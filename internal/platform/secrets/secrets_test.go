@@ -43,10 +43,10 @@ func TestBox_RotatesKeys(t *testing.T) {
 	secret, none := []byte("s3cret"), (*Box)(nil)
 	stored := box(t, 1).Seal(secret, "p")
 	_, err := box(t, 2).Open(stored, "p")
-	require.ErrorIs(t, err, ErrKey)
+	require.ErrorIs(t, err, ErrUnknownKey)
 	require.ErrorContains(t, err, "SHOP_SECRETS_KEY")
 	_, err = none.Open(stored, "p")
-	require.ErrorIs(t, err, ErrKey)
+	require.ErrorIs(t, err, ErrUnknownKey)
 
 	rotated := box(t, 2, 1)
 	opened, err := rotated.Open(stored, "p")

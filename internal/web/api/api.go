@@ -166,5 +166,5 @@ func (a *API) limit(c *gin.Context, cred auth.Credential) error {
 	}
 	seconds := max(1, int(math.Ceil(result.RetryAfter.Seconds())))
 	c.Header("Retry-After", fmt.Sprint(seconds))
-	return apperr.New(apperr.TooMany, "Rate limit exceeded. Retry in %d s with the same Idempotency-Key.", seconds)
+	return apperr.New(apperr.RateLimited, "Rate limit exceeded. Retry in %d s with the same Idempotency-Key.", seconds)
 }

@@ -87,17 +87,17 @@ func TestLongPoll_ExtendsWriteTimeout(t *testing.T) {
 
 func TestLongPoll_WakesWhenOperationCompletes(t *testing.T) {
 	t.Parallel()
-	pool, queries := dbtest.Listen(t, dbtest.New(t))
+	pool, queries := dbtest.Record(t, dbtest.New(t))
 	e := newEnv(t, options{noWorker: true, pool: pool})
 	e.register(newReceiver(t), "")
 	e.post("/orders", "k", orderJSON)
 	e.runRelay()
 	key := e.deliveries()[0].Key
-	queries.Trips()
+	queries.RoundTrips()
 	poll := e.background(1, func(int) response { return e.get("/operations/" + string(key) + "?wait=30s") })
 	// Deliver only after the poll has read the pending operation.
 	e.waitFor(func() bool {
-		return strings.Contains(strings.Join(queries.Trips(), ";"), "FROM operation_events")
+		return strings.Contains(strings.Join(queries.RoundTrips(), ";"), "FROM operation_events")
 	})
 	e.deliver(key)
 	r := <-poll

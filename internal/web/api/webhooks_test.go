@@ -415,10 +415,10 @@ func TestWebhook_EncryptsSecretAtRest(t *testing.T) {
 	require.NoError(t, err)
 	for _, box := range []*secrets.Box{nil, other} {
 		_, err = webhooks.ReencryptSecrets(ctx, e.pool, box)
-		require.ErrorIs(t, err, secrets.ErrKey)
+		require.ErrorIs(t, err, secrets.ErrUnknownKey)
 		require.ErrorContains(t, err, id)
 		_, err = webhooks.Secret(ctx, e.pool, box, id)
-		require.ErrorIs(t, err, secrets.ErrKey)
+		require.ErrorIs(t, err, secrets.ErrUnknownKey)
 	}
 
 	// After rotation, the old key is no longer needed.

@@ -43,9 +43,9 @@ func Body(c *gin.Context) ([]byte, error) {
 	case ok:
 		return nil, tooLarge(maxBytes.Limit)
 	case errors.Is(err, os.ErrDeadlineExceeded):
-		return nil, apperr.New(apperr.TooSlow, "The request body timed out. Retry the request.").Because(err)
+		return nil, apperr.New(apperr.RequestTimeout, "The request body timed out. Retry the request.").WithCause(err)
 	case err != nil:
-		return nil, apperr.New(apperr.Malformed, "The request body is incomplete. Nothing was changed.").Because(err)
+		return nil, apperr.New(apperr.Malformed, "The request body is incomplete. Nothing was changed.").WithCause(err)
 	}
 	return body, nil
 }
@@ -57,7 +57,7 @@ func tooLarge(limit int64) error {
 // Form parses a form body. It rejects invalid UTF-8 and NUL bytes, which PostgreSQL cannot store.
 func Form(c *gin.Context) (url.Values, error) {
 	if err := c.Request.ParseForm(); err != nil {
-		return nil, apperr.New(apperr.Malformed, "The form could not be read. Nothing was changed.").Because(err)
+		return nil, apperr.New(apperr.Malformed, "The form could not be read. Nothing was changed.").WithCause(err)
 	}
 	if !allText(c.Request.PostForm) {
 		return nil, apperr.New(apperr.Malformed, "The form contains text that is not valid UTF-8. Nothing was changed.")

@@ -88,7 +88,7 @@ func (l *lab) armStripeFault(c *gin.Context) error {
 	}
 	resp, err := simulatorClient.Do(req)
 	if err != nil {
-		return apperr.New(apperr.Unavailable, "The Stripe simulator is not responding.").Because(err)
+		return apperr.New(apperr.Unavailable, "The Stripe simulator is not responding.").WithCause(err)
 	}
 	defer resp.Body.Close()
 	if resp.StatusCode != http.StatusOK {

@@ -32,7 +32,7 @@ func (s *storefront) startAuthentication(c *gin.Context, order orders.Order) err
 		return intent.ActionURL, err
 	})
 	if err != nil {
-		return apperr.New(apperr.Unavailable, "3D Secure is unavailable.").Because(err)
+		return apperr.New(apperr.Unavailable, "3D Secure is unavailable.").WithCause(err)
 	}
 	if actionURL == "" {
 		return s.finishAuthentication(c, order)

@@ -124,7 +124,7 @@ func (s *storefront) submit(c *gin.Context, key string, form url.Values, handler
 	case ok && appErr.Type == idempotency.TypeKeyReused:
 		return "", errStaleForm
 	case ok && appErr.Type == idempotency.TypeKeyInUse:
-		return "", apperr.New(apperr.Unavailable, "The first submission is still running.").Because(err)
+		return "", apperr.New(apperr.Unavailable, "The first submission is still running.").WithCause(err)
 	case err != nil:
 		return "", err
 	}

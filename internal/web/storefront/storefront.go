@@ -110,7 +110,7 @@ func (s *storefront) limitForms(c *gin.Context) error {
 		return nil
 	}
 	c.Header("Retry-After", "2")
-	return apperr.New(apperr.TooMany,
+	return apperr.New(apperr.RateLimited,
 		"Too many requests came from your network. Go back and try again in 2 seconds. You will not be charged twice.")
 }
 

@@ -36,9 +36,9 @@ func New(t testing.TB) *pgxpool.Pool {
 	return pool
 }
 
-// Untended is like New but disables autovacuum, for query plan tests. An autovacuum worker's
+// NewWithoutAutovacuum is like New but disables autovacuum, for query plan tests. An autovacuum worker's
 // snapshot can prevent the test's own VACUUM from marking pages all-visible.
-func Untended(t testing.TB) *pgxpool.Pool {
+func NewWithoutAutovacuum(t testing.TB) *pgxpool.Pool {
 	t.Helper()
 	pool := New(t)
 	_, err := pool.Exec(context.Background(), `

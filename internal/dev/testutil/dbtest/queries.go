@@ -19,8 +19,8 @@ type Statement struct {
 	Args []any
 }
 
-// Reads reports whether the statement is a query that is safe to run with EXPLAIN ANALYZE.
-func (s Statement) Reads() bool {
+// IsReadOnly reports whether the statement is a query that is safe to run with EXPLAIN ANALYZE.
+func (s Statement) IsReadOnly() bool {
 	sql := strings.ToUpper(strings.TrimSpace(s.SQL))
 	for _, change := range []string{"INSERT ", "UPDATE ", "DELETE "} {
 		if strings.Contains(sql, change) {
@@ -30,16 +30,16 @@ func (s Statement) Reads() bool {
 	return strings.HasPrefix(sql, "SELECT") || strings.HasPrefix(sql, "WITH")
 }
 
-// Ear is a pgx tracer that records statements and round trips.
-type Ear struct {
+// Recorder is a pgx tracer that records statements and round trips.
+type Recorder struct {
 	mu         sync.Mutex
 	seen       map[string]bool
 	statements []Statement
 	trips      []string
 }
 
-// Heard returns the statements first seen since the previous call. Arguments are part of their identity.
-func (r *Ear) Heard() []Statement {
+// Statements returns the statements first seen since the previous call. Arguments are part of their identity.
+func (r *Recorder) Statements() []Statement {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	statements := r.statements
@@ -47,8 +47,8 @@ func (r *Ear) Heard() []Statement {
 	return statements
 }
 
-// Trips returns one entry per round trip since the previous call: the SQL text, "batch" or "copy".
-func (r *Ear) Trips() []string {
+// RoundTrips returns one entry per round trip since the previous call: the SQL text, "batch" or "copy".
+func (r *Recorder) RoundTrips() []string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	trips := r.trips
@@ -56,14 +56,14 @@ func (r *Ear) Trips() []string {
 	return trips
 }
 
-func (r *Ear) recordTrip(text string) {
+func (r *Recorder) recordTrip(text string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.trips = append(r.trips, text)
 }
 
 // TraceQueryStart implements pgx.QueryTracer.
-func (r *Ear) TraceQueryStart(ctx context.Context, _ *pgx.Conn, data pgx.TraceQueryStartData) context.Context {
+func (r *Recorder) TraceQueryStart(ctx context.Context, _ *pgx.Conn, data pgx.TraceQueryStartData) context.Context {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.trips = append(r.trips, data.SQL)
@@ -79,33 +79,33 @@ func (r *Ear) TraceQueryStart(ctx context.Context, _ *pgx.Conn, data pgx.TraceQu
 }
 
 // TraceQueryEnd implements pgx.QueryTracer.
-func (*Ear) TraceQueryEnd(context.Context, *pgx.Conn, pgx.TraceQueryEndData) {}
+func (*Recorder) TraceQueryEnd(context.Context, *pgx.Conn, pgx.TraceQueryEndData) {}
 
 // TraceBatchStart implements pgx.BatchTracer.
-func (r *Ear) TraceBatchStart(ctx context.Context, _ *pgx.Conn, _ pgx.TraceBatchStartData) context.Context {
+func (r *Recorder) TraceBatchStart(ctx context.Context, _ *pgx.Conn, _ pgx.TraceBatchStartData) context.Context {
 	r.recordTrip("batch")
 	return ctx
 }
 
 // TraceBatchQuery implements pgx.BatchTracer.
-func (*Ear) TraceBatchQuery(context.Context, *pgx.Conn, pgx.TraceBatchQueryData) {}
+func (*Recorder) TraceBatchQuery(context.Context, *pgx.Conn, pgx.TraceBatchQueryData) {}
 
 // TraceBatchEnd implements pgx.BatchTracer.
-func (*Ear) TraceBatchEnd(context.Context, *pgx.Conn, pgx.TraceBatchEndData) {}
+func (*Recorder) TraceBatchEnd(context.Context, *pgx.Conn, pgx.TraceBatchEndData) {}
 
 // TraceCopyFromStart implements pgx.CopyFromTracer.
-func (r *Ear) TraceCopyFromStart(ctx context.Context, _ *pgx.Conn, _ pgx.TraceCopyFromStartData) context.Context {
+func (r *Recorder) TraceCopyFromStart(ctx context.Context, _ *pgx.Conn, _ pgx.TraceCopyFromStartData) context.Context {
 	r.recordTrip("copy")
 	return ctx
 }
 
 // TraceCopyFromEnd implements pgx.CopyFromTracer.
-func (*Ear) TraceCopyFromEnd(context.Context, *pgx.Conn, pgx.TraceCopyFromEndData) {}
+func (*Recorder) TraceCopyFromEnd(context.Context, *pgx.Conn, pgx.TraceCopyFromEndData) {}
 
-// Listen opens a second pool on the same database and records its statements.
-func Listen(t testing.TB, pool *pgxpool.Pool) (*pgxpool.Pool, *Ear) {
+// Record opens a second pool on the same database and records its statements.
+func Record(t testing.TB, pool *pgxpool.Pool) (*pgxpool.Pool, *Recorder) {
 	t.Helper()
-	recorder, config := &Ear{}, pool.Config()
+	recorder, config := &Recorder{}, pool.Config()
 	config.ConnConfig.Tracer = recorder
 	traced, err := pgxpool.NewWithConfig(context.Background(), config)
 	if err != nil {
@@ -127,15 +127,15 @@ type plan struct {
 // maxPages is the budget of 8 KiB pages for a list query: 50 index lookups, plus rows that a filter skips.
 const maxPages = 700
 
-// ReadsNoTableWhole fails the test if the query scans one of the tables sequentially or exceeds the page budget.
+// AssertNoSeqScan fails the test if the query scans one of the tables sequentially or exceeds the page budget.
 // The tables must be large and analyzed, or the planner prefers a sequential scan.
-func ReadsNoTableWhole(t testing.TB, pool *pgxpool.Pool, sql string, args pgx.NamedArgs, tables ...string) {
+func AssertNoSeqScan(t testing.TB, pool *pgxpool.Pool, sql string, args pgx.NamedArgs, tables ...string) {
 	t.Helper()
-	Statement{SQL: sql, Args: []any{args}}.ReadsNoTableWhole(t, pool, tables...)
+	Statement{SQL: sql, Args: []any{args}}.AssertNoSeqScan(t, pool, tables...)
 }
 
-// ReadsNoTableWhole is like the function of the same name, for a recorded statement.
-func (s Statement) ReadsNoTableWhole(t testing.TB, pool *pgxpool.Pool, tables ...string) {
+// AssertNoSeqScan is like the function of the same name, for a recorded statement.
+func (s Statement) AssertNoSeqScan(t testing.TB, pool *pgxpool.Pool, tables ...string) {
 	t.Helper()
 	sql := s.SQL
 	var raw []byte
