@@ -130,8 +130,15 @@ func TestAdjustment_ConflictsWithUnpaidCharge(t *testing.T) {
 		for _, resource := range []string{"/refunds", "/captures", "/voids"} {
 			path := e.onlyCharge(order).text("self") + resource
 			first := e.post(path, "k", "").expect(http.StatusConflict)
+			retry := e.post(path, "k", "")
+			if order == pending {
+				// After a restore, the request may have overtaken its order's charge, so its key must stay usable.
+				require.Equal(t, "payment-pending", retry.errorType())
+				require.Empty(t, retry.header.Get("Idempotent-Replayed"))
+				continue
+			}
 			require.Equal(t, "conflict", first.errorType())
-			e.post(path, "k", "").expectReplayOf(first)
+			retry.expectReplayOf(first)
 		}
 	}
 }
@@ -150,7 +157,8 @@ func TestCharge_ReadableWhilePending(t *testing.T) {
 	e.get("/captures/cap_unknown").expect(http.StatusNotFound)
 
 	refused := e.post("/orders/"+id+"/charges", "t", tipJSON).expect(http.StatusConflict)
-	e.post("/orders/"+id+"/charges", "t", tipJSON).expectReplayOf(refused)
+	require.Equal(t, "payment-pending", refused.errorType())
+	require.Empty(t, e.post("/orders/"+id+"/charges", "t", tipJSON).header.Get("Idempotent-Replayed"))
 }
 
 func TestCharge_RetriesAfterDecline(t *testing.T) {
