@@ -56,10 +56,10 @@ func TestDashboard_ReplayAndRefund(t *testing.T) {
 
 	markStuck()
 	b.open("/admin/operations?state=stuck&q=" + o.Email)
-	b.click(`a[href^="/admin/act-on-many"]`)
+	b.click(`a[href^="/admin/bulk/new"]`)
 	b.click("[name=action][value=replay]")
 	b.click("button[name=which]")
-	b.fill("#why", "ticket 4712")
+	b.fill("#reason", "ticket 4712")
 	b.click("button[value=start]")
 	d.waitForRow(t, `bulk_items WHERE op_key = $1 AND state = 'done'`, charge.Key)
 	d.authenticate(t, o)
@@ -85,8 +85,8 @@ func TestDashboard_LiveUpdateKeepsUnsavedInput(t *testing.T) {
 	devtools(b, page.AddScriptToEvaluateOnNewDocument, page.AddScriptToEvaluateOnNewDocumentParams{
 		Source: `{ const set = setInterval; window.setInterval = (f, ms) => ms > 2000 ? 0 : set(f, ms); }`,
 	})
-	b.open("/admin/requests")
-	badge := element(`nav a[href="/admin/requests"] [data-live]`) + ".innerText.trim()"
+	b.open("/admin/approvals")
+	badge := element(`nav a[href="/admin/approvals"] [data-live]`) + ".innerText.trim()"
 
 	id := "act_" + strings.ToLower(rand.Text())
 	d.exec(t, `
@@ -95,15 +95,15 @@ func TestDashboard_LiveUpdateKeepsUnsavedInput(t *testing.T) {
 		VALUES ($1, 'refund', $2, 'order', $3, 900, 'usd', 'arrived broken', 'usr_grace', 'Grace')`,
 		id, d.charge(t, o).Key, o.Number)
 	b.waitUntil(badge + `.startsWith("1")`)
-	b.click(`tbody a[href="/admin/requests/` + id + `"]`)
-	b.fill("#why", "draft")
+	b.click(`tbody a[href="/admin/approvals/` + id + `"]`)
+	b.fill("#reason", "draft")
 	b.exec("document.activeElement.blur()")
 
 	other := d.client(t)
 	other.location(other.get(d.signInURL(t)))
-	other.location(other.post("/admin/requests/"+id, url.Values{"decision": {"reject"}, "why": {"ticket 4713"}}))
+	other.location(other.post("/admin/approvals/"+id, url.Values{"decision": {"reject"}, "reason": {"ticket 4713"}}))
 	b.waitUntil(`document.body.innerText.includes("ticket 4713") && !` + badge)
-	require.Equal(t, "draft", b.property("#why", "value"))
+	require.Equal(t, "draft", b.property("#reason", "value"))
 }
 
 func TestDashboard_KeyboardShortcuts(t *testing.T) {

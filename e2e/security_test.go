@@ -72,7 +72,7 @@ func TestSecrets_NeverLeak(t *testing.T) {
 		require.NoError(t, findSecret("receipt", fmt.Sprint(d.onlyEmail(t, o))))
 	}
 	scan("/admin/operations")
-	scan("/admin/people")
+	scan("/admin/users")
 	require.NoError(t, d.scanForSecrets())
 }
 

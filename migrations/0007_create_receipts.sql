@@ -12,8 +12,8 @@ CREATE TABLE receipts (
     content_hash      text NOT NULL,
     provider_response text NOT NULL,
     sent_at           timestamptz NOT NULL DEFAULT clock_timestamp(),
-    CONSTRAINT receipts_once UNIQUE (order_id, kind, about),
-    CONSTRAINT receipts_about_check CHECK ((kind = 'paid') = (about = ''))
+    CONSTRAINT receipts_no_duplicates UNIQUE (order_id, kind, about),
+    CONSTRAINT only_paid_has_no_reference CHECK ((kind = 'paid') = (about = ''))
 );
 CREATE INDEX receipts_sent_at ON receipts (sent_at);
-CREATE INDEX receipts_other ON receipts (kind, id) WHERE kind <> 'paid';
+CREATE INDEX receipts_kind ON receipts (kind, id) WHERE kind <> 'paid';

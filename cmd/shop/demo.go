@@ -41,7 +41,7 @@ type stripeSimCmd struct {
 	Journal       string `env:"STRIPE_SIM_JOURNAL" placeholder:"FILE" help:"Persist state in this file."`
 	Webhook       string `env:"STRIPE_SIM_WEBHOOK" placeholder:"URL" help:"Endpoint that receives events."`
 	WebhookSecret string `env:"STRIPE_WEBHOOK_SECRET" placeholder:"whsec_…" help:"Signing secret for events."`
-	RateLimit     int    `env:"STRIPE_SIM_RATE_LIMIT" help:"Reads and writes per second, each. 0 means unlimited."`
+	RateLimit     int    `env:"STRIPE_SIM_RATE_LIMIT" help:"Requests per second, counting reads and writes separately. 0 means unlimited."`
 
 	SearchLag time.Duration `env:"STRIPE_SIM_SEARCH_LAG" default:"20s" help:"Delay until search finds a new object."`
 }

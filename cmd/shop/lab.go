@@ -16,7 +16,7 @@ const labBenchmark = "bench"
 
 type labCmd struct {
 	Name        string `arg:"" optional:"" help:"Experiment to run. Omit to list the experiments."`
-	DatabaseURL string `env:"SHOP_LAB_DATABASE_URL" placeholder:"URL" help:"Run in a temporary schema here instead of starting PostgreSQL."`
+	DatabaseURL string `env:"SHOP_LAB_DATABASE_URL" placeholder:"URL" help:"Use a temporary schema in this database instead of starting PostgreSQL."`
 
 	Keys         int `default:"50000" help:"Keys per benchmark run."`
 	Runs         int `default:"30" help:"Benchmark runs in memory."`

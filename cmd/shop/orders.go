@@ -115,7 +115,7 @@ func (c *voidCmd) Run(ctx context.Context, e *env) error {
 }
 
 type chargeCmd struct {
-	Purpose payments.Purpose `required:"" enum:"balance,partial,tip" help:"balance (all unpaid), partial or tip."`
+	Purpose payments.Purpose `required:"" enum:"balance,partial,tip" help:"balance (amount due), partial or tip."`
 
 	Amount        *string `placeholder:"12.50" help:"Amount, in the order's currency. Optional for a balance."`
 	PaymentMethod string  `required:"" placeholder:"pm_…" help:"Stripe PaymentMethod to charge."`

@@ -77,7 +77,7 @@ func prepareRequests(s *shop) (send func() []string) {
 	s.mustRun(addUser)
 	s.form("/admin/sign-in", url.Values{"email": {email}, "password": {password}})(http.StatusOK)
 	refundInDashboard := s.form("/admin/operations/"+s.payment(paid, "op_key")+"/actions/refund",
-		url.Values{"amount": {"1.00"}, "reason": {"damaged in transit"}, "sure": {"yes"}})
+		url.Values{"amount": {"1.00"}, "reason": {"damaged in transit"}, "confirm": {"yes"}})
 
 	s.body(s.browser.PostForm(s.url+"/cart/items", url.Values{"sku": {"wall-clock"}, "quantity": {"1"}}))
 	checkOut := s.form("/checkout",

@@ -220,7 +220,7 @@ func (p *process) webDeps(c WebConfig, experiments weblab.Experiments) (web.Deps
 		Actions:    p.actions,
 		Receipts:   p.newReceipts(nil), // previews only
 		Jobs:       p.queue,
-		JobBoard:   jobsUI,
+		JobsUI:     jobsUI,
 		Invariants: invariants,
 		Feed:       live.NewHub(p.ops.Queries(), live.Options{Log: p.log}),
 		AdminFeed:  admin.NewFeed(p.Pool, invariants, p.log),

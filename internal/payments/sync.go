@@ -215,8 +215,8 @@ func isFinal(pi stripe.PaymentIntent) bool {
 	return pi.Status == stripe.StatusSucceeded || pi.Status == stripe.StatusCanceled
 }
 
-// ScheduleAuthorizationSyncs requests a sync of up to limit authorizations that have had none for six hours, and
-// returns their number. This detects an expiry whose webhook was lost.
+// ScheduleAuthorizationSyncs requests a sync for up to limit authorizations last synced over six hours ago, and
+// returns the count. This detects an expiry whose webhook was lost.
 func (s *Service) ScheduleAuthorizationSyncs(ctx context.Context, limit int) (int, error) {
 	var intents []string
 	err := postgres.InTx(ctx, s.pool, func(tx pgx.Tx) (err error) {

@@ -102,7 +102,7 @@ func TestRun_DetectsCorruptRecords(t *testing.T) {
 
 		{"receipt not recorded", paid, `DELETE FROM receipts`, findings{verify.NoDuplicateEmails: order}},
 		{"receipt recorded twice", paid,
-			`ALTER TABLE receipts DROP CONSTRAINT receipts_once, DROP CONSTRAINT receipts_op_key_key;
+			`ALTER TABLE receipts DROP CONSTRAINT receipts_no_duplicates, DROP CONSTRAINT receipts_op_key_key;
 			INSERT INTO receipts (order_id, kind, op_key, message_id, recipient, content_hash, provider_response)
 			SELECT order_id, kind, op_key, 'other@once.example', recipient, '', '' FROM receipts`,
 			findings{verify.NoDuplicateEmails: {firstOrder, firstOrder}}},

@@ -199,8 +199,8 @@ func TestDashboardLists_FilterStripeEventsByStatus(t *testing.T) {
 	d.complete(event("canceled"), operations.Completion{Outcome: operations.Canceled})
 
 	for _, status := range []string{"parked", "stuck", "handled", "orphan", "canceled"} {
-		require.Equal(t, []string{"evt_" + status}, d.column("webhooks?standing="+status, "id"))
-		require.Equal(t, []string{status}, d.column("webhooks?standing="+status, "status"))
+		require.Equal(t, []string{"evt_" + status}, d.column("webhooks?status="+status, "id"))
+		require.Equal(t, []string{status}, d.column("webhooks?status="+status, "status"))
 	}
 }
 

@@ -25,7 +25,7 @@ func TestDashboardOverview_ShowsWhatNeedsAttention(t *testing.T) {
 	d := newDashboard(t)
 	doc := d.open("/admin")
 	require.Contains(t, doc.Find("main .notice").Text(), "Nothing is stuck")
-	require.Equal(t, 8, doc.Find(".score-unknown").Length())
+	require.Equal(t, 8, doc.Find(".invariant-unknown").Length())
 
 	// One dispute can still be answered. Of the reversed refunds, one was reissued and one is over a week old.
 	d.withSampleData().exec(`
@@ -51,8 +51,8 @@ func TestDashboardOverview_ShowsWhatNeedsAttention(t *testing.T) {
 	require.Regexp(t, `Needs attention.*1 operation is stuck`, doc.Find("main .notice").Text())
 	requireLink(t, doc.Find(".notice"), "/admin/payments/orphans")
 	requireLink(t, doc.Find("#operations"), operationPath(d.stuck))
-	requireLink(t, doc.Find(".score-broken"), "/admin/orders/1001") // paid here, but not at Stripe
-	require.Contains(t, doc.Find(".score").Text(), "No duplicate charges")
+	requireLink(t, doc.Find(".invariant-broken"), "/admin/orders/1001") // paid here, but not at Stripe
+	require.Contains(t, doc.Find(".invariant-list").Text(), "No duplicate charges")
 	require.NotContains(t, doc.Text(), verify.NoDuplicateCharges)
 	require.Equal(t, map[string]any{
 		"disputes": 1.0, "reviews": 0.0, "orphans": 1.0, "reversed_refunds": 1.0, "expiring_authorizations": 0.0,

@@ -19,7 +19,7 @@ func TestDashboard_RequiresSignIn(t *testing.T) {
 	t.Parallel()
 	d := newDashboard(t).withSampleData()
 	d.addReceipt()
-	paths := []string{"/admin", "/admin/api/overview", "/admin/events", "/admin/receipts/1/letter", "/admin/orders.csv"}
+	paths := []string{"/admin", "/admin/api/overview", "/admin/events", "/admin/receipts/1/preview", "/admin/orders.csv"}
 	details := []string{"operations/" + string(d.charge), "orders/1001", "outbox/1", "receipts/1", "inspector"}
 	for _, page := range append(details, dashboardLists...) {
 		paths = append(paths, "/admin/"+page, "/admin/api/"+page)
@@ -62,8 +62,8 @@ func (d *dashboard) crawl(queue []string, visit func(path, body string, doc *goq
 		}
 	}
 
-	want := []string{"account", "inspector", "act-on-many", "receipts/1/letter"}
-	for _, list := range append([]string{"audit", "requests", "bulk", "people", "api-keys"}, dashboardLists...) {
+	want := []string{"account", "inspector", "bulk/new", "receipts/1/preview"}
+	for _, list := range append([]string{"audit", "approvals", "bulk", "users", "api-keys"}, dashboardLists...) {
 		want = append(want, list, list+".csv", "api/"+list)
 	}
 	for _, path := range want {
@@ -173,7 +173,7 @@ func TestDashboard_RejectsInvalidFilters(t *testing.T) {
 		resp, doc := d.get("/admin/" + list)
 		require.Equal(t, http.StatusUnprocessableEntity, resp.StatusCode, list)
 		require.Contains(t, doc.Find(".notice").Text(), "Invalid filter", list)
-		require.Zero(t, doc.Find(`tbody tr, a[href^="/admin/act-on-many"]`).Length(), list)
+		require.Zero(t, doc.Find(`tbody tr, a[href^="/admin/bulk/new"]`).Length(), list)
 		resp, _ = d.read("/admin/" + strings.Replace(list, "?", ".csv?", 1))
 		require.Equal(t, http.StatusUnprocessableEntity, resp.StatusCode, list)
 	}
@@ -184,7 +184,7 @@ func TestDashboard_RejectsInvalidFilters(t *testing.T) {
 		require.Equal(t, http.StatusBadRequest, resp.StatusCode, path)
 	}
 
-	resp, _ := d.get("/admin/act-on-many?state=bogus")
+	resp, _ := d.get("/admin/bulk/new?state=bogus")
 	require.Equal(t, http.StatusUnprocessableEntity, resp.StatusCode)
 	const bulk = "blk" + idSuffix
 	for _, filter := range []string{"state=bogus", "limit=9999999", "q=%00", "q=%ff", "%"} {
@@ -194,7 +194,7 @@ func TestDashboard_RejectsInvalidFilters(t *testing.T) {
 		require.Equal(t, http.StatusNotFound, resp.StatusCode, filter)
 	}
 	resp, _ = d.post("/admin/bulk", url.Values{
-		"bulk_id": {bulk}, "action": {"replay"}, "which": {"selected"}, "key": {string(d.charge), string(d.charge)},
+		"bulk_id": {bulk}, "action": {"replay"}, "scope": {"selected"}, "key": {string(d.charge), string(d.charge)},
 	})
 	require.Equal(t, http.StatusSeeOther, resp.StatusCode, "a key may be selected twice")
 }

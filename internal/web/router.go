@@ -86,7 +86,7 @@ type Deps struct {
 	// The rest are optional; nil disables the feature.
 	AdminFeed  *live.Hub
 	Jobs       admin.Jobs
-	JobBoard   admin.JobBoard
+	JobsUI     admin.JobsUI
 	Invariants *verify.Monitor
 	Lab        *lab.Deps
 }
@@ -144,7 +144,7 @@ func Handler(c Config, d Deps) (http.Handler, error) {
 		SessionIdleTimeout: c.SessionIdle, SessionLifetime: c.SessionMax,
 	}, admin.Deps{
 		Pool: d.Pool, Ops: d.Ops, Orders: d.Orders, Auth: d.Auth, Actions: d.Actions, Emails: d.Receipts,
-		Jobs: d.Jobs, JobBoard: d.JobBoard, Invariants: d.Invariants, Feed: d.AdminFeed, Log: d.Log,
+		Jobs: d.Jobs, JobsUI: d.JobsUI, Invariants: d.Invariants, Feed: d.AdminFeed, Log: d.Log,
 	})
 
 	api.New(api.Config{

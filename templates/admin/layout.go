@@ -35,10 +35,10 @@ var navigation = []navGroup{
 		{"/admin/outgoing", "Outgoing webhooks"},
 	}},
 	{"Team", []navLink{
-		{"/admin/requests", "Approvals"},
+		{"/admin/approvals", "Approvals"},
 		{"/admin/bulk", "Bulk actions"},
 		{"/admin/audit", "Audit log"},
-		{"/admin/people", "Users"},
+		{"/admin/users", "Users"},
 		{"/admin/api-keys", "API keys"},
 		{"/admin/account", "Your account"},
 	}},

@@ -140,7 +140,7 @@ func (a Action) validate(r Request) (money.Money, error) {
 	case a.Unavailable != "":
 		return money.Money{}, conflict("%s", a.Unavailable)
 	case a.Irreversible && !r.Confirmed:
-		return invalid("sure", "Confirm that this cannot be undone.")
+		return invalid("confirm", "Confirm that this cannot be undone.")
 	case len(a.Outcomes) > 0 && !slices.Contains(a.Outcomes, r.Outcome):
 		return invalid("outcome", "Select an outcome.")
 	case !a.Partial || r.Amount == 0:

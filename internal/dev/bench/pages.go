@@ -29,7 +29,7 @@ var queries = map[string]string{
 	"refunds":  "state=requested state=failed order={order}",
 	"receipts": "kind=refund kind=reminder order={order} after={middle}",
 	"outbox":   "status=pending status=parked status=published order={order} after={middle}",
-	"webhooks": "standing=handled standing=parked standing=orphan q={evt_} q={pi_} after={time}",
+	"webhooks": "status=handled status=parked status=orphan q={evt_} q={pi_} after={time}",
 	"outgoing": "state=done state=stuck endpoint=we_00000000000000000000000001 after={time}",
 	"audit":    "action=refund action=void actor=usr_seed3 about=user+usr_seed3 about=order+{order}",
 	"leases":   "",
@@ -47,8 +47,8 @@ var queries = map[string]string{
 func pages() []string {
 	all := []string{
 		"/admin?range=1h", "/admin?range=24h", "/admin?range=7d", "/admin/api/overview?range=7d",
-		"/admin/leases/takeovers", "/admin/audit/{entry}", "/admin/requests", "/admin/bulk", "/admin/people",
-		"/admin/api-keys", "/admin/act-on-many?state=stuck",
+		"/admin/leases/takeovers", "/admin/audit/{entry}", "/admin/approvals", "/admin/bulk", "/admin/users",
+		"/admin/api-keys", "/admin/bulk/new?state=stuck",
 	}
 	for path, list := range queries {
 		all = append(all, "/admin/"+path, "/admin/api/"+path)

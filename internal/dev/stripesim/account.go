@@ -51,7 +51,7 @@ func newAccount(name string) *account {
 }
 
 // store makes o the current version of its object. The caller holds mu.
-func (a *account) store(o object) { a.tables[o.kind()].keep(o) }
+func (a *account) store(o object) { a.tables[o.kind()].store(o) }
 
 // find returns the newest version of an object, or nil.
 func (a *account) find(kind, id string) object {
@@ -102,7 +102,7 @@ var kinds = []string{
 
 // anyTable is a table of any object type.
 type anyTable interface {
-	keep(object)
+	store(object)
 	find(id string) object // nil if not found
 	all() []object
 	decode(data []byte) (object, error)
@@ -133,7 +133,7 @@ func (t *table[T]) put(o T) {
 	t.rows = append(t.rows, o)
 }
 
-func (t *table[T]) keep(o object) { t.put(o.(T)) }
+func (t *table[T]) store(o object) { t.put(o.(T)) }
 
 func (t *table[T]) find(id string) object {
 	if i, ok := t.at[id]; ok {

@@ -111,7 +111,7 @@ func (c *call) authorize(pi *intent, m *method) (*charge, outcome) {
 		Amount:                        pi.Amount,
 		Created:                       c.now,
 		BillingDetails:                m.BillingDetails,
-		CalculatedStatementDescriptor: ptr("LOCAL STRIPE"),
+		CalculatedStatementDescriptor: ptr("STRIPE SIMULATOR"),
 		Currency:                      pi.Currency,
 		Customer:                      pi.Customer,
 		Description:                   pi.Description,

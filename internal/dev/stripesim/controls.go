@@ -159,22 +159,22 @@ func (s *Server) clearFaults(w http.ResponseWriter, r *http.Request) {
 // webhookPreset is a named set of delivery faults offered on the overview page.
 type webhookPreset struct {
 	Name, Label   string
-	WebhookFaults WebhookTricks
+	WebhookFaults WebhookFaults
 }
 
 var webhookPresets = []webhookPreset{
-	{"none", "Normal", WebhookTricks{}},
-	{"duplicate", "Duplicate deliveries", WebhookTricks{Duplicate: 1}},
-	{"twin", "Duplicate events", WebhookTricks{Twin: 1}},
-	{"shuffle", "Out of order", WebhookTricks{ShuffleMS: 3000}},
-	{"late", "Delay 10 seconds", WebhookTricks{DelayMS: 10_000}},
-	{"early", "Before API response", WebhookTricks{BeforeAnswer: true}},
-	{"drop", "Drop all", WebhookTricks{Drop: 1}},
+	{"none", "Normal", WebhookFaults{}},
+	{"duplicate", "Duplicate deliveries", WebhookFaults{Duplicate: 1}},
+	{"duplicate_event", "Duplicate events", WebhookFaults{DuplicateEvent: 1}},
+	{"shuffle", "Out of order", WebhookFaults{ShuffleMS: 3000}},
+	{"late", "Delay 10 seconds", WebhookFaults{DelayMS: 10_000}},
+	{"early", "Before API response", WebhookFaults{BeforeResponse: true}},
+	{"drop", "Drop all", WebhookFaults{Drop: 1}},
 }
 
-// setWebhookFaults replaces the delivery faults with a JSON WebhookTricks or a named preset.
+// setWebhookFaults replaces the delivery faults with a JSON WebhookFaults or a named preset.
 func (s *Server) setWebhookFaults(w http.ResponseWriter, r *http.Request) {
-	var t WebhookTricks
+	var t WebhookFaults
 	body := readControl(r)
 	if body.form == nil {
 		if err := body.decode(&t); err != nil {
@@ -184,7 +184,7 @@ func (s *Server) setWebhookFaults(w http.ResponseWriter, r *http.Request) {
 	}
 
 	for _, b := range webhookPresets {
-		if b.Name == body.form.Get("trick") {
+		if b.Name == body.form.Get("preset") {
 			t = b.WebhookFaults
 		}
 	}

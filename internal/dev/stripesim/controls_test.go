@@ -28,7 +28,7 @@ func TestControls_RejectInvalidInput(t *testing.T) {
 	for path, bodies := range map[string][]string{
 		"/_sim/clock":    {`{}`, `{"advance":"tomorrow"}`, `{"set":"yesterday"}`, `{"by":"1h"}`},
 		"/_sim/faults":   {`{"kind":"bogus"}`, `{"kind":"slow","probability":1.5}`, `{"kind":"slow","count":-1}`},
-		"/_sim/webhooks": {`{"delay_ms":-1}`, `{"twins":1}`, `{"drop":"x"}`},
+		"/_sim/webhooks": {`{"delay_ms":-1}`, `{"unknown":1}`, `{"drop":"x"}`},
 	} {
 		for _, body := range bodies {
 			s.post(path, body).want(400, nil)
@@ -147,12 +147,12 @@ func TestDashboard_FormsApplyControls(t *testing.T) {
 	s := start(t, stripesim.Config{})
 	s.post("/_sim/faults", "back=1&kind=rate_limit&endpoint=POST&count=2&delay=0").want(303, nil)
 	s.post("/_sim/clock", "back=1&advance=1h").want(303, nil)
-	s.post("/_sim/webhooks", "back=1&trick=twin").want(303, nil)
+	s.post("/_sim/webhooks", "back=1&preset=duplicate_event").want(303, nil)
 
 	s.post(customers, "").want(429, nil)
 	s.get("/_sim/clock").want(200, fields{"ahead_seconds": 3600})
 	require.Contains(t, s.get("/").body, `aria-pressed="true"`)
-	s.get("/_sim/webhooks").want(200, fields{"twin": 1})
+	s.get("/_sim/webhooks").want(200, fields{"duplicate_event": 1})
 
 	s.post("/_sim/faults/clear", "").want(303, nil)
 	s.post(customers, "").want(200, nil)

@@ -76,7 +76,7 @@ func (c *call) emit(kind string, about object) {
 	}
 
 	copies := 1
-	if chance(c.srv.hooks.currentFaults().Twin) {
+	if chance(c.srv.hooks.currentFaults().DuplicateEvent) {
 		copies = 2
 	}
 

@@ -86,18 +86,18 @@ func TestResponses_MatchGoldenFiles(t *testing.T) {
 	golden("refund")
 
 	last = s.get("/v1/charges?customer=" + customer + "&limit=1&starting_after=" + charge)
-	golden("list-of-a-failed-charge")
+	golden("charges-failed")
 
 	last = s.post(intents, "amount=2500&currency=usd&confirm=true&payment_method=pm_card_threeDSecure2Required"+
 		"&return_url=https://shop.example/r")
-	golden("payment_intent-in-action")
+	golden("payment_intent-requires-action")
 	s.authenticate(last, "fail")
 	last = s.as("pk_test_shop").get(intents + "/" + last.id() + "?client_secret=" + last.str("client_secret"))
-	golden("payment_intent-for-a-browser-authentication-failed")
+	golden("payment_intent-client-authentication-failed")
 
 	last = s.post(intents, payWith+"pm_card_threeDSecure2Required")
 	last.body = toJSON(t, last.at("next_action"))
-	golden("next_action-for-Stripejs")
+	golden("next_action-use-stripe-sdk")
 
 	last = s.post("/v1/test_helpers/confirmation_tokens", "payment_method=pm_card_amex"+
 		"&return_url=https://shop.example/r&setup_future_usage=off_session&shipping[name]=Ada"+
@@ -128,7 +128,7 @@ func TestResponses_MatchGoldenFiles(t *testing.T) {
 	last.body = strings.Replace(last.body, secret, "whsec", 1)
 	golden("webhook_endpoint-new")
 	last = s.get("/v1/webhook_endpoints/" + last.id())
-	golden("webhook_endpoint-read-again-without-its-secret")
+	golden("webhook_endpoint-retrieved")
 
 	last = s.get("/v1/balance")
 	golden("balance")

@@ -57,7 +57,7 @@ type overview struct {
 	Attempts      []Attempt
 	Faults        []FaultRule
 	Kinds         []faultKind
-	WebhookFaults WebhookTricks
+	WebhookFaults WebhookFaults
 	Presets       []webhookPreset
 	Journal       string
 	Webhook       string

@@ -154,7 +154,7 @@ func TestWebhook_DeliversOnlyToSubscribedEndpoints(t *testing.T) {
 	t.Parallel()
 	s := start(t, stripesim.Config{})
 	in := newReceiver(t)
-	s.control("/_sim/webhooks", fields{"before_answer": true})
+	s.control("/_sim/webhooks", fields{"before_response": true})
 	endpoint := s.post("/v1/webhook_endpoints", "enabled_events[]=charge.succeeded&url="+in.url)
 	path := "/v1/webhook_endpoints/" + endpoint.id()
 	wantDeliveries := func(total int) {
@@ -203,14 +203,14 @@ func TestWebhook_InjectsDeliveryFaults(t *testing.T) {
 	}
 
 	// Neither of these arrives during the test, but both are listed.
-	createWith(fields{"drop": 1, "before_answer": true})
+	createWith(fields{"drop": 1, "before_response": true})
 	createWith(fields{"delay_ms": 3_600_000})
 	s.get("/v1/events").want(200, fields{"data.#": 2})
 
 	want := fields{"data.object.id": createWith(fields{"duplicate": 1})}
 	require.Equal(t, in.next().want(200, want).id(), in.next().want(200, want).id())
 
-	want = fields{"data.object.id": createWith(fields{"twin": 1})}
+	want = fields{"data.object.id": createWith(fields{"duplicate_event": 1})}
 	require.NotEqual(t, in.next().want(200, want).id(), in.next().want(200, want).id())
 
 	var created, delivered []string

@@ -19,14 +19,14 @@ import (
 // configEndpoint is the ID of the endpoint given in Config.
 const configEndpoint = "config"
 
-// WebhookTricks configures webhook delivery faults. Duplicate, Twin and Drop are probabilities from 0 to 1.
-type WebhookTricks struct {
-	Duplicate    float64 `json:"duplicate"`     // deliver the same event twice
-	Twin         float64 `json:"twin"`          // emit two events with different IDs for one change
-	Drop         float64 `json:"drop"`          // skip delivery; GET /v1/events still lists the event
-	DelayMS      int64   `json:"delay_ms"`      // fixed delay
-	ShuffleMS    int64   `json:"shuffle_ms"`    // maximum random delay, which reorders deliveries
-	BeforeAnswer bool    `json:"before_answer"` // deliver before sending the API response
+// WebhookFaults configures webhook delivery faults. Duplicate, DuplicateEvent and Drop are probabilities from 0 to 1.
+type WebhookFaults struct {
+	Duplicate      float64 `json:"duplicate"`       // deliver the same event twice
+	DuplicateEvent float64 `json:"duplicate_event"` // emit two events with different IDs for one change
+	Drop           float64 `json:"drop"`            // skip delivery; GET /v1/events still lists the event
+	DelayMS        int64   `json:"delay_ms"`        // fixed delay
+	ShuffleMS      int64   `json:"shuffle_ms"`      // maximum random delay, which reorders deliveries
+	BeforeResponse bool    `json:"before_response"` // deliver before sending the API response
 }
 
 // deliveryResult records that a delivery succeeded or was abandoned.
@@ -54,7 +54,7 @@ type dispatcher struct {
 	ready   *sync.Cond
 	queue   []*delivery
 	closed  bool
-	faults  WebhookTricks
+	faults  WebhookFaults
 	pending map[[2]string]*delivery // unfinished deliveries by event and endpoint ID; used only at startup
 	recent  []Attempt
 	workers sync.WaitGroup
@@ -108,7 +108,7 @@ func (d *dispatcher) start() {
 	}
 }
 
-// enqueue schedules deliveries for new events and applies delivery faults. With BeforeAnswer it waits for each
+// enqueue schedules deliveries for new events and applies delivery faults. With BeforeResponse it waits for each
 // first attempt.
 func (d *dispatcher) enqueue(a *account, events []*event) {
 	if len(events) == 0 {
@@ -136,7 +136,7 @@ func (d *dispatcher) enqueue(a *account, events []*event) {
 		}
 	}
 
-	if !faults.BeforeAnswer {
+	if !faults.BeforeResponse {
 		return
 	}
 	for _, done := range first {
@@ -150,13 +150,13 @@ func (d *dispatcher) enqueue(a *account, events []*event) {
 
 func chance(probability float64) bool { return probability > 0 && rand.Float64() < probability }
 
-func (d *dispatcher) currentFaults() WebhookTricks {
+func (d *dispatcher) currentFaults() WebhookFaults {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.faults
 }
 
-func (d *dispatcher) setFaults(t WebhookTricks) {
+func (d *dispatcher) setFaults(t WebhookFaults) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.faults = t

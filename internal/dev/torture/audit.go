@@ -56,7 +56,7 @@ func (r *run) audit(ctx context.Context) (_ *Report, err error) {
 		Requests: Requests{Retried: r.history.retries.Load(), Duplicated: r.history.duplicates.Load()},
 		Kills:    len(slices.DeleteFunc(r.kills(), r.isSingleKill)), Problems: r.history.problems.all(),
 	}
-	report.SingleKills = len(r.kills()) - report.Kills
+	report.IsolatedKills = len(r.kills()) - report.Kills
 
 	a := &auditor{run: r, report: report, balances: map[string]balance{}, stripeRefunds: map[string][]int64{}}
 	for _, step := range []func(context.Context) error{

@@ -198,12 +198,12 @@ func TestRecovery_IsMeasuredPerPhase(t *testing.T) {
 	f.arm(fault.Fault{Point: "refund.refund.after", Mode: fault.Error}) // never reached
 	f.buyPlain(ctx)
 	require.NoError(t, f.drain(ctx))
-	f.SingleKills = 1
-	require.NoError(t, f.runSingleKills(ctx))
+	f.IsolatedKills = 1
+	require.NoError(t, f.runIsolatedKills(ctx))
 
 	report := f.requirePasses()
 	require.Equal(t, 1, report.Kills)
-	require.Equal(t, 1, report.SingleKills)
+	require.Equal(t, 1, report.IsolatedKills)
 	require.Positive(t, report.Recovery.Max)
 	require.Positive(t, report.SingleKillRecovery.Max)
 	require.NotContains(t, report.Faults, prefixPoint+string(fault.Error))

@@ -117,7 +117,7 @@ func (c *client) submitAction(ctx context.Context, link, key string) {
 	}
 	c.setStatus(prefixOperator+"%s", name)
 	fields.Set("reason", "torture")
-	fields.Set("sure", "yes")
+	fields.Set("confirm", "yes")
 	ctx, cancel := context.WithTimeout(ctx, 20*time.Second)
 	defer cancel()
 
@@ -162,10 +162,10 @@ func (c *client) countAction(name string) {
 
 // runBulkAction applies an action to half of the newest operations in a random state.
 func (c *client) runBulkAction(ctx context.Context) {
-	page := c.adminPage(ctx, "/admin/act-on-many?state="+pick(c.rnd, "pending", "running", "waiting", "done"))
+	page := c.adminPage(ctx, "/admin/bulk/new?state="+pick(c.rnd, "pending", "running", "waiting", "done"))
 	fields := page.form("/admin/bulk")
 	fields.Set("action", pick(c.rnd, bulkActions...))
-	fields.Set("which", "selected")
+	fields.Set("scope", "selected")
 	for _, key := range page.attrs(`input[name="key"]`, "value") {
 		if c.rnd.IntN(2) == 0 {
 			fields.Add("key", key)
@@ -177,7 +177,7 @@ func (c *client) runBulkAction(ctx context.Context) {
 
 	preview := "/admin/bulk/" + fields.Get("bulk_id")
 	startable := c.adminPage(ctx, preview).find(`button[value="start"]`).Length() > 0
-	if startable && c.click(ctx, preview, url.Values{"do": {"start"}, "why": {"torture"}}) {
+	if startable && c.click(ctx, preview, url.Values{"command": {"start"}, "reason": {"torture"}}) {
 		c.countAction("bulk")
 	}
 }

@@ -191,12 +191,12 @@ func (r *run) returnOrphans(ctx context.Context) error {
 	return nil
 }
 
-// runSingleKills repeatedly kills one worker in the middle of a Stripe call, and waits for the recovery.
-func (r *run) runSingleKills(ctx context.Context) error {
+// runIsolatedKills repeatedly kills one worker in the middle of a Stripe call, and waits for the recovery.
+func (r *run) runIsolatedKills(ctx context.Context) error {
 	const ordersPerKill = 6
 	r.singleKillsFrom = time.Now()
-	for i := range r.SingleKills {
-		r.setStatus("single kill %d of %d", i+1, r.SingleKills)
+	for i := range r.IsolatedKills {
+		r.setStatus("single kill %d of %d", i+1, r.IsolatedKills)
 		for _, worker := range r.env.Worker {
 			if err := worker.WaitReady(ctx, time.Minute); err != nil {
 				return err

@@ -26,15 +26,15 @@ const (
 
 // Report is the result of a run.
 type Report struct {
-	Passed      bool      `json:"passed"`
-	Seed        uint64    `json:"seed"`
-	Finished    time.Time `json:"finished"`
-	Machine     string    `json:"machine"`
-	Clients     int       `json:"clients"`
-	Lease       float64   `json:"lease_seconds"`
-	Kills       int       `json:"kills"` // during the workload
-	SingleKills int       `json:"single_kills"`
-	Actions     int       `json:"dashboard_actions"`
+	Passed        bool      `json:"passed"`
+	Seed          uint64    `json:"seed"`
+	Finished      time.Time `json:"finished"`
+	Machine       string    `json:"machine"`
+	Clients       int       `json:"clients"`
+	Lease         float64   `json:"lease_seconds"`
+	Kills         int       `json:"kills"` // during the workload
+	IsolatedKills int       `json:"single_kills"`
+	Actions       int       `json:"dashboard_actions"`
 
 	Orders            Orders   `json:"orders"`
 	Charges           Charges  `json:"charges"`
@@ -171,7 +171,7 @@ func (r *Report) conclude(c Config) {
 	}
 
 	target, recovery := c.Lease+time.Second, r.SingleKillRecovery
-	if c.SingleKills > 0 && (recovery.Count == 0 || recovery.Max > target.Seconds()) {
+	if c.IsolatedKills > 0 && (recovery.Count == 0 || recovery.Max > target.Seconds()) {
 		r.Warnings = append(r.Warnings, fmt.Sprintf("single-kill recovery missed its %s target: %s", target, recovery))
 	}
 	if c.Strict {
@@ -189,7 +189,7 @@ func (r *Report) Print(w io.Writer) error {
 	b.WriteString("\nWorkload\n")
 	row("orders", "%d (%d paid, %d declined, %d with manual capture, %d unconfirmed)",
 		r.Orders.Placed, r.Orders.Paid, r.Orders.Declined, r.Orders.ManualCapture, r.Orders.Unconfirmed)
-	row("processes killed", "%d, then %d one at a time", r.Kills, r.SingleKills)
+	row("processes killed", "%d, then %d one at a time", r.Kills, r.IsolatedKills)
 	row("dashboard actions", "%d", r.Actions)
 	row("requests", "%d retried, %d deliberately duplicated", r.Requests.Retried, r.Requests.Duplicated)
 	row("throughput", "%.1f orders/s", r.Throughput)

@@ -66,8 +66,8 @@ func (r *run) disruptStripe(ctx context.Context, rnd *rand.Rand) {
 // disruptWebhooks makes Stripe's events arrive twice, early, late, out of order or never.
 func (r *run) disruptWebhooks(ctx context.Context, rnd *rand.Rand) {
 	settings := pick(rnd, []object{
-		{"duplicate": 0.7}, {"twin": 0.5}, {"shuffle_ms": 2000}, {"before_answer": true}, {"drop": 0.5},
-		{"delay_ms": 1500}, {"duplicate": 0.5, "twin": 0.3, "shuffle_ms": 1500, "drop": 0.2},
+		{"duplicate": 0.7}, {"duplicate_event": 0.5}, {"shuffle_ms": 2000}, {"before_response": true}, {"drop": 0.5},
+		{"delay_ms": 1500}, {"duplicate": 0.5, "duplicate_event": 0.3, "shuffle_ms": 1500, "drop": 0.2},
 	}...)
 	if r.callStripe(ctx, postJSON("/_sim/webhooks", settings), nil) == nil {
 		r.countFault(faultWebhooks)

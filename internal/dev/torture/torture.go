@@ -52,7 +52,7 @@ type Config struct {
 	Orders        int
 	Clients       int // concurrent clients
 	Kills         int // SIGKILLs of web servers and workers during the workload
-	SingleKills   int // SIGKILLs afterward, with no other fault
+	IsolatedKills int // SIGKILLs afterward, with no other fault
 	Seed          uint64
 	Duration      time.Duration // stop placing orders after this long; 0 means no limit
 	FaultInterval time.Duration // mean time between kills; default 600 ms
@@ -171,7 +171,7 @@ func (r *run) runPhases(ctx context.Context) (*Report, error) {
 	err := r.recoverFromFaults(ctx)
 	draining := time.Since(start) - placing
 	if err == nil {
-		err = r.runSingleKills(ctx)
+		err = r.runIsolatedKills(ctx)
 	}
 	if ctx.Err() != nil {
 		return nil, ctx.Err()

@@ -31,7 +31,7 @@ func TestReport_Conclude(t *testing.T) {
 	t.Parallel()
 	one, many, slow := Orders{Placed: 1, Paid: 1}, Orders{Placed: 60, Paid: 60}, Recovery{Count: 9, P99: 60, Max: 60}
 	timed := Config{Duration: 2 * time.Minute, Orders: 100_000, Kills: 10_000}
-	strict := Config{SingleKills: 1, Lease: MinLease, Strict: true}
+	strict := Config{IsolatedKills: 1, Lease: MinLease, Strict: true}
 	allFaults := map[string]int{}
 	for _, name := range timed.faultNames() {
 		allFaults[name] = 1
@@ -54,7 +54,7 @@ func TestReport_Conclude(t *testing.T) {
 		{"no dashboard action", Config{}, Report{Orders: one, Kills: 100}, false},
 		{"long run", Config{}, Report{Orders: one, Kills: 1000, Actions: 1, Faults: allFaults}, true},
 		{"long run missing a fault", Config{}, Report{Orders: one, Kills: 1000, Actions: 1, Faults: noFreeze}, false},
-		{"slow single kill", Config{SingleKills: 1}, Report{Orders: one, SingleKillRecovery: slow}, true},
+		{"slow single kill", Config{IsolatedKills: 1}, Report{Orders: one, SingleKillRecovery: slow}, true},
 		{"strict with a slow single kill", strict, Report{Orders: one, SingleKillRecovery: slow}, false},
 		{"strict with slow compound faults", strict,
 			Report{Orders: one, Recovery: slow, SingleKillRecovery: Recovery{Count: 1, Max: 6}}, true},

@@ -56,8 +56,8 @@ type CreateParams struct {
 
 // CreateIntent creates a PaymentIntent without confirming it.
 //
-// Two steps stay safe after Stripe has expired the key: confirming a paid PaymentIntent is refused, whereas a
-// combined create-and-confirm would charge again.
+// Creating and confirming separately is safe even after the idempotency key expires. Stripe refuses to confirm a
+// paid PaymentIntent, but retrying a combined request would charge again.
 func (g *Gateway) CreateIntent(
 	ctx context.Context, op operations.Key, p CreateParams,
 ) (PaymentIntent, operations.Call, error) {

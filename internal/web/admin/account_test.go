@@ -15,9 +15,9 @@ import (
 
 const (
 	passwordPath = "/admin/account/password"
-	enrollPath   = "/admin/account/app"
-	confirmPath  = "/admin/account/app/confirm"
-	removePath   = "/admin/account/app/remove"
+	enrollPath   = "/admin/account/totp"
+	confirmPath  = "/admin/account/totp/confirm"
+	removePath   = "/admin/account/totp/remove"
 )
 
 // enroll starts TOTP enrollment and returns the completed confirmation form.
@@ -141,7 +141,7 @@ func TestTOTP_IsRequiredToSignInAndToRemoveIt(t *testing.T) {
 	b.signIn(ada.user.Email, password).want(200)
 	b.post(codePath, newForm("code", "wrong")).want(401)
 	require.False(t, b.signedIn())
-	require.Equal(t, "/admin/people", b.post(codePath, newForm("code", codes[0], "next", "/admin/people")).redirect())
+	require.Equal(t, "/admin/users", b.post(codePath, newForm("code", codes[0], "next", "/admin/users")).redirect())
 
 	b.post(removePath, newForm("remove_password", "wrong", "remove_code", codes[1])).wantInvalid("remove_password")
 	for range 4 { // enrolling used the first attempt

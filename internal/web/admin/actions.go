@@ -164,7 +164,7 @@ func (a *Admin) performAction(
 
 	form := formOf(c)
 	r.ID, r.Name, r.Actor, r.Reason = form.Get(tokenField), action.Name, actorOf(c), form.Get("reason")
-	r.Outcome, r.Confirmed = operations.Outcome(form.Get("outcome")), form.Get("sure") != ""
+	r.Outcome, r.Confirmed = operations.Outcome(form.Get("outcome")), form.Get("confirm") != ""
 	if action.Partial {
 		amount, err := money.Parse(form.Get("amount"), action.Amount.Currency)
 		if err != nil || amount.Amount <= 0 {

@@ -16,8 +16,8 @@ import (
 )
 
 var (
-	approve = url.Values{"decision": {"approve"}, "why": {"checked"}}
-	reject  = url.Values{"decision": {"reject"}, "why": {"not needed"}}
+	approve = url.Values{"decision": {"approve"}, "reason": {"checked"}}
+	reject  = url.Values{"decision": {"reject"}, "reason": {"not needed"}}
 )
 
 func (f *fixture) runRefunds() {
@@ -47,7 +47,7 @@ func TestActionForms_DeduplicateDoubleClicks(t *testing.T) {
 	for action, path := range paths {
 		require.Zero(t, viewer.get(path).want(200, "operator role").count("form.action-form"))
 		require.Equal(t, true, ada.json(path)["available"])
-		form := ada.get(path).form(path, "amount", "1.00", "outcome", "failed", "sure", "yes")
+		form := ada.get(path).form(path, "amount", "1.00", "outcome", "failed", "confirm", "yes")
 		require.Equal(t, form.Get("action_id"), ada.post(path, form).wantInvalid("reason").value("[name=action_id]"))
 
 		form.Set("reason", "ticket 4711")
@@ -119,7 +119,7 @@ func TestAbandonForm_RequiresAnOutcomeAndIsAudited(t *testing.T) {
 	require.Zero(t, ada.get(path).count("[name=outcome][checked]"))
 	ada.post(path, newForm()).want(422, "Select an outcome")
 	form := newForm("outcome", "canceled", "reason", "<img src=x onerror=alert(1)>")
-	page := ada.post(path, with(form, "sure", "")).wantInvalid("sure")
+	page := ada.post(path, with(form, "confirm", "")).wantInvalid("confirm")
 	require.Equal(t, "canceled", page.value("[name=outcome][checked]"))
 
 	entry := ada.get(ada.post(path, form).redirect()).want(200, form.Get("reason"))
@@ -143,7 +143,7 @@ func TestApprovalForm_DecidesOnce(t *testing.T) {
 		require.Contains(t, ada.json(request)["approval_blocker"], "your own request")
 		require.Zero(t, ada.get(request).count("button[value=approve]"))
 		ada.post(request, approve).want(403)
-		bob.post(request, with(decision, "why", " ")).wantInvalid("why")
+		bob.post(request, with(decision, "reason", " ")).wantInvalid("reason")
 
 		for _, r := range bob.postConcurrently(request, decision) {
 			r.want(303)
@@ -168,10 +168,10 @@ func TestJobsUI_RequiresAReasonAndAuditsChanges(t *testing.T) {
 		return ada.do(http.MethodPost, "/admin/jobs/api/jobs/"+verb, strings.NewReader(`{"ids":["`+id+`"]}`))
 	}
 	require.Equal(t, 1, viewer.get(viewer.get("/admin/jobs").redirect()).count("#root"))
-	ada.post("/admin/jobs", newForm("why", " ")).wantInvalid("why")
+	ada.post("/admin/jobs", newForm("reason", " ")).wantInvalid("reason")
 	change("cancel", "7").want(409, "Enter a reason")
 
-	ada.post("/admin/jobs", newForm("why", "outage")).want(303)
+	ada.post("/admin/jobs", newForm("reason", "outage")).want(303)
 	change("cancel", "7").want(200)
 	change("cancel", "99").want(404)
 	ada.do(http.MethodPut, "/admin/jobs/api/queues/default/pause", nil).want(200)

@@ -51,7 +51,7 @@ type Deps struct {
 
 	// The rest are optional.
 	Jobs       Jobs
-	JobBoard   JobBoard // River UI, served under /admin/jobs
+	JobsUI     JobsUI // River UI, served under /admin/jobs
 	Invariants *verify.Monitor
 	Feed       *live.Hub // from NewFeed
 }
@@ -76,7 +76,7 @@ func (a *Admin) pageRoutes(r gin.IRouter, k *httpx.Kit) {
 	r.GET("", k.Page(a.overview))
 	r.GET("/api/overview", k.JSON(a.overview))
 	r.GET("/events", k.JSON(a.events))
-	r.GET("/receipts/:id/letter", k.Page(a.emailPreview))
+	r.GET("/receipts/:id/preview", k.Page(a.emailPreview))
 
 	for path, handler := range map[string]httpx.Handler{
 		"/operations/:key": a.operation,

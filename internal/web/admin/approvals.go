@@ -16,7 +16,7 @@ import (
 	"shop/templates/ui"
 )
 
-func approvalURL(id string) string { return "/admin/requests/" + id }
+func approvalURL(id string) string { return "/admin/approvals/" + id }
 
 func (a *Admin) readApprovals(ctx context.Context, q query) (result listResult, err error) {
 	at, id := q.timeCursor()
@@ -38,7 +38,7 @@ func (a *Admin) readApprovals(ctx context.Context, q query) (result listResult, 
 		}
 	}
 	table := tableOf(pending, func(r actions.Approval) []field { return approvalFields(r, summaries[r.ID]) })
-	result.sections = oneSection("requests", table, "No pending approvals.")
+	result.sections = oneSection("approvals", table, "No pending approvals.")
 	return result, nil
 }
 
@@ -67,7 +67,7 @@ func approvalFields(r actions.Approval, summary actions.Summary) []field {
 }
 
 func (a *Admin) decideApproval(c *gin.Context) error {
-	id, decision, reason := c.Param("id"), formOf(c).Get("decision"), formOf(c).Get("why")
+	id, decision, reason := c.Param("id"), formOf(c).Get("decision"), formOf(c).Get("reason")
 	result, err := a.submitWithKey(c, decision, func(ctx context.Context, tx pgx.Tx) (idempotency.Response, error) {
 		switch decision {
 		case "approve":
@@ -95,7 +95,7 @@ func (a *Admin) renderApproval(c *gin.Context, submitErr error) error {
 	}
 
 	v := views.ApprovalView{
-		Shell: a.shell(c), CannotApprove: blocker, ReasonInput: formOf(c).Get("why"), Errors: problem.forField("why"),
+		Shell: a.shell(c), CannotApprove: blocker, ReasonInput: formOf(c).Get("reason"), Errors: problem.forField("reason"),
 		Row: views.Approval{
 			ID: r.ID, URL: approvalURL(r.ID), Action: r.Action.Label(), Amount: r.Money.String(), Reason: r.Reason,
 			Subject: r.SubjectType + " " + r.SubjectID, OperationURL: returnURL(r.SubjectID),

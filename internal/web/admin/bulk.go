@@ -63,7 +63,7 @@ func bulkFields(b actions.Bulk) []field {
 
 // updateBulk continues planning a bulk action, or starts, approves, rejects or stops it.
 func (a *Admin) updateBulk(c *gin.Context) error {
-	id, step := c.Param("id"), formOf(c).Get("do")
+	id, step := c.Param("id"), formOf(c).Get("command")
 	if step == "plan" {
 		return a.planBulk(c, id)
 	}
@@ -76,7 +76,7 @@ func (a *Admin) updateBulk(c *gin.Context) error {
 	}
 
 	_, err := a.submitWithKey(c, step, func(ctx context.Context, tx pgx.Tx) (idempotency.Response, error) {
-		return redirectTo(bulkURL(id)), apply(ctx, tx, id, actorOf(c), formOf(c).Get("why"))
+		return redirectTo(bulkURL(id)), apply(ctx, tx, id, actorOf(c), formOf(c).Get("reason"))
 	})
 	if err != nil {
 		return a.renderBulk(c, err)
@@ -141,7 +141,7 @@ func (a *Admin) renderBulk(c *gin.Context, submitErr error) error {
 		Skipped: counts[actions.ItemSkipped], Plan: describePlan(b.summary),
 		MaxAmount: joinAmounts(b.summary.Amounts), RequiresApproval: b.summary.RequiresApproval,
 		CanAct: userOf(c).Role.Covers(auth.Operator), CannotApprove: b.blocker,
-		ReasonInput: formOf(c).Get("why"), Errors: problem.forField("why"),
+		ReasonInput: formOf(c).Get("reason"), Errors: problem.forField("reason"),
 	}
 	if b.operation.State == operations.Stuck && b.State == actions.BulkRunning {
 		v.Stuck = b.operation.Error

@@ -79,7 +79,7 @@ func (a *Admin) planBulk(c *gin.Context, id string) error {
 
 // bulkSelection returns parameters with Filter and Selection set.
 func (a *Admin) bulkSelection(ctx context.Context, form url.Values) (p actions.BulkParams, err error) {
-	if form.Get("which") == "selected" {
+	if form.Get("scope") == "selected" {
 		p.Selection, p.Filter = "Selected individually.", selectedFilter(form)
 		if n := len(p.Filter.Keys); n == 0 || n > maxSelected {
 			err = apperr.New(apperr.Invalid, "%s", selectionLimitText(n))

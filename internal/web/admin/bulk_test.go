@@ -34,7 +34,7 @@ func TestBulkForms_PlanStartApproveAndStop(t *testing.T) {
 	ada, bob := f.newUser("ada", auth.Operator), f.newUser("bob", auth.Operator)
 	f.addStuckCharges(3)
 	f.stuckEvent()
-	link := ada.get("/admin/operations?kind=charge").href("a[href^='/admin/act-on-many']")
+	link := ada.get("/admin/operations?kind=charge").href("a[href^='/admin/bulk/new']")
 	form := ada.get(link).click("button[value=all]")
 	ada.post("/admin/bulk", with(form, "action", "")).want(422)
 	ada.post("/admin/bulk", with(form, "filter", "knid=charge")).want(422)
@@ -48,8 +48,8 @@ func TestBulkForms_PlanStartApproveAndStop(t *testing.T) {
 
 	step := func(b *browser, do, action, state string) map[string]any {
 		t.Helper()
-		b.post(path, url.Values{"do": {do}}).wantInvalid("why")
-		for _, r := range b.postConcurrently(path, url.Values{"do": {do}, "why": {"x"}}) {
+		b.post(path, url.Values{"command": {do}}).wantInvalid("reason")
+		for _, r := range b.postConcurrently(path, url.Values{"command": {do}, "reason": {"x"}}) {
 			r.want(303)
 		}
 		require.Equal(t, 1, f.audited(action))
@@ -61,11 +61,11 @@ func TestBulkForms_PlanStartApproveAndStop(t *testing.T) {
 	require.Contains(t, bulk["approval_blocker"], "your own request")
 	require.Nil(t, bulk["operation"])
 	require.Equal(t, "[map[amount:100 currency:jpy] map[amount:200 currency:usd]]", fmt.Sprint(bulk["amounts"]))
-	bob.get("/admin/requests").want(200, "¥100 and $2.00", "3 operations")
+	bob.get("/admin/approvals").want(200, "¥100 and $2.00", "3 operations")
 
 	key := step(bob, "approve", "approve.bulk", "running")["operation"]
 	require.Equal(t, 1, f.Count(`SELECT count(*) FROM operations WHERE op_key = $1 AND due_at < now()`, key))
-	ada.post(path, newForm("do", "reject", "why", "x")).want(409, "is running")
+	ada.post(path, newForm("command", "reject", "reason", "x")).want(409, "is running")
 	f.Exec(`UPDATE operations SET state = 'stuck', due_at = NULL, error = 'corrupt index' WHERE op_key = $1`, key)
 	ada.get(path).want(200, "corrupt index")
 	require.Equal(t, map[string]any{"skipped": 3.0}, step(ada, "stop", "bulk.stop", "stopped")["states"])
@@ -77,12 +77,12 @@ func TestBulkForm_KeepsTheSelectionAcrossPages(t *testing.T) {
 	f := newFixture(t)
 	ada := f.newUser("ada", auth.Operator)
 	f.addStuckCharges(120)
-	page := ada.get("/admin/act-on-many?filter=state%3Dstuck&action=check_status")
+	page := ada.get("/admin/bulk/new?filter=state%3Dstuck&action=check_status")
 	ada.post("/admin/bulk", page.click(selectedButton)).want(422, "0 operations are selected")
 
 	for _, button := range []string{"Next", "Next", "First"} {
 		page.Find("input[name=key]").SetAttr("checked", "")
-		page = ada.get("/admin/act-on-many?" + page.click("button:contains("+button+")").Encode()).want(200)
+		page = ada.get("/admin/bulk/new?" + page.click("button:contains("+button+")").Encode()).want(200)
 	}
 	page = ada.post("/admin/bulk", page.click(selectedButton)).want(422, "120 operations are selected")
 	require.Equal(t, 120, page.count("input[name=key][checked]"))

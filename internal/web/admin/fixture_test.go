@@ -63,7 +63,7 @@ func newFixtureWithConfig(t *testing.T, c admin.Config) *fixture {
 	f.router.Use(httpx.AssignRequestID, k.Recover)
 	require.NoError(t, f.router.SetTrustedProxies(nil))
 	admin.Register(f.router.Group("/admin", k.LimitBody(64<<10), k.SameOrigin), k, c, admin.Deps{
-		Pool: f.Pool, Ops: f.Ops, Orders: f.Orders, Auth: f.auth, Jobs: queue, JobBoard: ui, Log: f.Log,
+		Pool: f.Pool, Ops: f.Ops, Orders: f.Orders, Auth: f.auth, Jobs: queue, JobsUI: ui, Log: f.Log,
 		Actions: actions.NewService(actions.Config{
 			Pool: f.Pool, Ops: f.Ops, Orders: f.Orders, Installation: f.Installation,
 			DualApprovalAbove: map[string]int64{"usd": 1000},
@@ -229,7 +229,7 @@ func (r response) form(action string, pairs ...string) url.Values {
 
 // newForm returns a form with a new token, a reason and the given name and value pairs.
 func newForm(pairs ...string) url.Values {
-	return with(url.Values{"action_id": {actions.NewID()}, "reason": {"ticket 4711"}, "sure": {"yes"}}, pairs...)
+	return with(url.Values{"action_id": {actions.NewID()}, "reason": {"ticket 4711"}, "confirm": {"yes"}}, pairs...)
 }
 
 func with(form url.Values, pairs ...string) url.Values {

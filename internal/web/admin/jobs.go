@@ -20,8 +20,8 @@ import (
 	views "shop/templates/admin"
 )
 
-// JobBoard is River's web UI.
-type JobBoard interface {
+// JobsUI is River's web UI.
+type JobsUI interface {
 	http.Handler
 	// Change serves a request that modifies jobs or queues, and calls audit in the same transaction.
 	Change(pool *pgxpool.Pool, w http.ResponseWriter, r *http.Request,
@@ -32,12 +32,12 @@ type JobBoard interface {
 const jobsUnlockTTL = 15 * time.Minute
 
 func (a *Admin) jobRoutes(r gin.IRouter, k *httpx.Kit) {
-	if a.JobBoard == nil {
+	if a.JobsUI == nil {
 		return
 	}
 	r.GET("/jobs", k.Page(func(c *gin.Context) error { return a.renderUnlockJobs(c, nil) }))
 	r.POST("/jobs", k.Page(a.unlockJobs))
-	r.GET("/jobs/*path", allowInlineStyles, gin.WrapH(a.JobBoard))
+	r.GET("/jobs/*path", allowInlineStyles, gin.WrapH(a.JobsUI))
 	r.Match([]string{http.MethodPost, http.MethodPut, http.MethodPatch}, "/jobs/*path", k.Text(a.changeJobs))
 }
 
@@ -57,14 +57,14 @@ func (a *Admin) renderUnlockJobs(c *gin.Context, submitErr error) error {
 	}
 	v := views.JobsView{
 		Shell: a.shell(c), Minutes: int(jobsUnlockTTL.Minutes()),
-		ReasonInput: formOf(c).Get("why"), Errors: problem.forField("why"),
+		ReasonInput: formOf(c).Get("reason"), Errors: problem.forField("reason"),
 	}
 	v.Reason, v.Until = a.jobsReason(c.Request.Context())
 	return httpx.Render(c, problem.status, views.JobsPage(v))
 }
 
 func (a *Admin) unlockJobs(c *gin.Context) error {
-	reason, err := audit.ParseReason(formOf(c).Get("why"))
+	reason, err := audit.ParseReason(formOf(c).Get("reason"))
 	if err != nil {
 		return a.renderUnlockJobs(c, err)
 	}
@@ -101,5 +101,5 @@ func (a *Admin) changeJobs(c *gin.Context) error {
 		_, err := actorOf(c).Audit(ctx, tx, entry)
 		return err
 	}
-	return a.JobBoard.Change(a.Pool, c.Writer, c.Request, record)
+	return a.JobsUI.Change(a.Pool, c.Writer, c.Request, record)
 }

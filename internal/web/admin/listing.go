@@ -69,7 +69,7 @@ func (a *Admin) listPage(c *gin.Context, l listing) error {
 	foot := l.foot(active, result.next)
 	foot.Total = result.total
 	if l.path == "operations" && actorOf(c).Role.Covers(auth.Operator) {
-		foot.BulkURL = withQuery("/admin/act-on-many", active)
+		foot.BulkURL = withQuery("/admin/bulk/new", active)
 	}
 	if q.after() != "" {
 		foot.FirstURL = withQuery(v.Path, active)

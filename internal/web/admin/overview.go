@@ -179,7 +179,7 @@ func (o overviewData) alerts() (alerts []string, links []ui.Link) {
 		"Uncaptured payments", fmt.Sprintf("payments?state=authorized&after=%d", e.ExpiringCursor))
 	add(e.ReversedRefunds, "refund", "refunds", "failed and must be repaid another way",
 		"Failed refunds", "refunds?state=failed")
-	add(int64(o.approvals), "request needs", "requests need", "approval", "Approvals", "requests")
+	add(int64(o.approvals), "request needs", "requests need", "approval", "Approvals", "approvals")
 
 	for _, m := range o.mismatches {
 		alerts = append(alerts, fmt.Sprintf("Stripe sent %s with API version %s. Set the webhook endpoint to %s.",

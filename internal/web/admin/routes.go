@@ -12,7 +12,7 @@ import (
 
 const (
 	accountPath = "/admin/account"
-	usersPath   = "/admin/people"
+	usersPath   = "/admin/users"
 	keysPath    = "/admin/api-keys"
 	jobsPath    = "/admin/jobs"
 )
@@ -30,9 +30,9 @@ func (a *Admin) routes(public gin.IRouter, k *httpx.Kit) {
 	self.GET("/account", k.Page(a.accountPage))
 	self.GET("/api/account", k.JSON(a.accountJSON))
 	self.POST("/account/password", k.Page(a.changePassword))
-	self.POST("/account/app", k.Page(a.enrollTOTP))
-	self.POST("/account/app/confirm", k.Page(a.confirmTOTP))
-	self.POST("/account/app/remove", k.Page(a.removeTOTP))
+	self.POST("/account/totp", k.Page(a.enrollTOTP))
+	self.POST("/account/totp/confirm", k.Page(a.confirmTOTP))
+	self.POST("/account/totp/remove", k.Page(a.removeTOTP))
 	self.POST("/account/sign-out-everywhere", k.Page(a.signOutEverywhere))
 
 	// Viewers read and operators write.
@@ -44,18 +44,18 @@ func (a *Admin) routes(public gin.IRouter, k *httpx.Kit) {
 	a.actionRoutes(r, k, "/orphans/:intent/actions/return_payment", a.loadReturnAction)
 
 	a.listRoutes(r, k, listing{
-		path: "requests", title: "Approvals", read: a.readApprovals,
+		path: "approvals", title: "Approvals", read: a.readApprovals,
 		lead: "Actions above the dual approval limit. Requests expire after 24 hours.",
 	})
-	r.GET("/requests/:id", k.Page(func(c *gin.Context) error { return a.renderApproval(c, nil) }))
-	r.GET("/api/requests/:id", k.JSON(a.approvalJSON))
-	r.POST("/requests/:id", k.Page(a.decideApproval))
+	r.GET("/approvals/:id", k.Page(func(c *gin.Context) error { return a.renderApproval(c, nil) }))
+	r.GET("/api/approvals/:id", k.JSON(a.approvalJSON))
+	r.POST("/approvals/:id", k.Page(a.decideApproval))
 
 	a.listRoutes(r, k, listing{
 		path: "bulk", title: "Bulk actions", read: a.readBulkActions,
 		lead: "Start a bulk action from the operations list.",
 	})
-	r.GET("/act-on-many", k.Page(a.newBulkPage))
+	r.GET("/bulk/new", k.Page(a.newBulkPage))
 	r.POST("/bulk", k.Page(a.createBulk))
 	r.GET("/bulk/:id", k.Page(func(c *gin.Context) error { return a.renderBulk(c, nil) }))
 	r.GET("/api/bulk/:id", k.JSON(a.bulkJSON))
@@ -68,16 +68,16 @@ func (a *Admin) routes(public gin.IRouter, k *httpx.Kit) {
 	r.GET("/audit/:id", k.Page(a.auditEntryPage))
 	r.GET("/api/audit/:id", k.JSON(a.auditEntryJSON))
 
-	a.exportRoutes(r, k, listing{path: "people", read: a.readUsers})
+	a.exportRoutes(r, k, listing{path: "users", read: a.readUsers})
 	a.exportRoutes(r, k, listing{path: "api-keys", read: a.readKeys})
-	r.GET("/people", k.Page(a.usersPage))
-	r.GET("/people/:id", k.Page(func(c *gin.Context) error { return httpx.SeeOther(c, usersPath) }))
+	r.GET("/users", k.Page(a.usersPage))
+	r.GET("/users/:id", k.Page(func(c *gin.Context) error { return httpx.SeeOther(c, usersPath) }))
 	r.GET("/api-keys", k.Page(a.keysPage))
 
 	// Admins manage access. The handlers that grant it also call reauthenticated.
 	admins := r.Group("", k.Middleware(func(c *gin.Context) error { return actorOf(c).Require(auth.Admin) }))
-	admins.POST("/people", k.Page(a.addUser))
-	admins.POST("/people/:id", k.Page(a.updateUser))
+	admins.POST("/users", k.Page(a.addUser))
+	admins.POST("/users/:id", k.Page(a.updateUser))
 	admins.POST("/api-keys", k.Page(a.createKey))
 	admins.POST("/api-keys/:id/revoke", k.Page(a.revokeKey))
 }

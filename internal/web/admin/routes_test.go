@@ -35,7 +35,7 @@ func TestRoutes_EnforceRoles(t *testing.T) {
 			continue
 		case route.Method == http.MethodGet || strings.HasPrefix(path, "/admin/account/"):
 			required = auth.Viewer
-		case strings.HasPrefix(path, "/admin/people") || strings.HasPrefix(path, "/admin/api-keys"):
+		case strings.HasPrefix(path, "/admin/users") || strings.HasPrefix(path, "/admin/api-keys"):
 			required = auth.Admin
 		}
 
@@ -68,7 +68,7 @@ func TestRoutes_PagesHaveJSONAndLiveUpdates(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
 	ada, routes := f.newUser("ada", auth.Admin), f.router.Routes()
-	exempt := regexp.MustCompile(`^/admin($|/api/|/sign-in|/events|/act-on-many|/jobs|/people/|/receipts/:id/)|\.csv$`)
+	exempt := regexp.MustCompile(`^/admin($|/api/|/sign-in|/events|/bulk/new|/jobs|/users/|/receipts/:id/)|\.csv$`)
 	for _, route := range routes {
 		if route.Method != http.MethodGet || exempt.MatchString(route.Path) {
 			continue
@@ -132,14 +132,14 @@ func TestLists_PaginateAndExport(t *testing.T) {
 			started_by, started_name, started_at)
 		SELECT 'blk_' || id, 'replay', '', '', '', 'awaiting_approval', 'x', '', '', now() FROM ids`)
 
-	for _, path := range []string{"/admin/people", "/admin/api-keys", "/admin/bulk", "/admin/requests"} {
+	for _, path := range []string{"/admin/users", "/admin/api-keys", "/admin/bulk", "/admin/approvals"} {
 		first := ada.json(path + "?limit=50")
 		require.Len(t, ada.json(path + "?after=" + first["next"].(string))["data"], 7, path)
 		require.Equal(t, 58, strings.Count(ada.get(path+".csv").raw, "\n"), path)
 		ada.get(strings.Replace(path, "/admin", "/admin/api", 1) + "?after=invalid").want(422)
-		if path != "/admin/people" {
+		if path != "/admin/users" {
 			require.Equal(t, 7, ada.get(ada.get(path).href("a[rel=next]")).count("tbody tr"), path)
 		}
 	}
-	require.Contains(t, ada.get("/admin/audit").Find("nav.side a[href='/admin/requests']").Text(), "57")
+	require.Contains(t, ada.get("/admin/audit").Find("nav.side a[href='/admin/approvals']").Text(), "57")
 }

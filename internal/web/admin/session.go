@@ -152,7 +152,7 @@ func resumeURL(c *gin.Context) string {
 	case strings.Contains(path, "/actions/"):
 		fields = pickFields(formOf(c), tokenField, "amount", "outcome")
 	case path == "/admin/bulk":
-		path, fields = "/admin/act-on-many", pickFields(formOf(c), "filter", "action")
+		path, fields = "/admin/bulk/new", pickFields(formOf(c), "filter", "action")
 	case strings.HasPrefix(path, accountPath):
 		path = accountPath
 	case strings.HasPrefix(path, keysPath):

@@ -114,7 +114,7 @@ func TestSession_RevocationRejectsSlowRequests(t *testing.T) {
 		}}
 		form := newForm("email", "eve@example.com", "name", "Eve", "role", "admin", "password", password)
 		req, err := http.NewRequestWithContext(httptrace.WithClientTrace(ctx, trace), http.MethodPost,
-			f.url+"/admin/people", io.MultiReader(body, strings.NewReader(form.Encode())))
+			f.url+"/admin/users", io.MultiReader(body, strings.NewReader(form.Encode())))
 		require.NoError(t, err)
 		req.Header = http.Header{"Content-Type": {"application/x-www-form-urlencoded"}, "Expect": {"100-continue"}}
 
@@ -133,7 +133,7 @@ func TestSession_IsNotRecreatedByARequestInFlight(t *testing.T) {
 	var b *browser
 	for i, request := range []func() response{
 		func() response { return b.get("/admin/audit") },
-		func() response { return b.post("/admin/jobs", newForm("why", "x")) },
+		func() response { return b.post("/admin/jobs", newForm("reason", "x")) },
 		func() response { return b.post(passwordPath, newForm("current", password, "next", newPassword)) },
 	} {
 		b = f.newUser(fmt.Sprint("user", i), auth.Operator)

@@ -75,7 +75,7 @@ func (a *Admin) updateUser(c *gin.Context) error {
 		return a.reauthenticated(c, action, target, func() error { return a.submitUserForm(c, v, change) })
 	}
 
-	switch do, role := form.Get("do"), auth.Role(form.Get("role")); {
+	switch do, role := form.Get("command"), auth.Role(form.Get("role")); {
 	case do == "disable": // removing access needs no password
 		return a.submitUserForm(c, v, func(ctx context.Context, store *auth.Store) error {
 			return store.Disable(ctx, by, reason, user.ID)

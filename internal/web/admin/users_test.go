@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	usersPath = "/admin/people"
+	usersPath = "/admin/users"
 	keysPath  = "/admin/api-keys"
 )
 
@@ -27,11 +27,11 @@ func TestGrantingAccess_RequiresReauthentication(t *testing.T) {
 		form         url.Values
 	}{
 		{keysPath, "read-only API key for acme", newForm("merchant", "acme", "read_only", "yes")},
-		{keysPath, "read-write API key for acme", newForm("merchant", "acme", "do", "disable")},
+		{keysPath, "read-write API key for acme", newForm("merchant", "acme", "command", "disable")},
 		{usersPath, "Add admin n@example.com", newForm("email", "n@example.com", "name", `N "w`, "role", "admin")},
-		{adaPath, "Give the admin role to ada", newForm("do", "role", "role", "admin")},
-		{adaPath, "Enable ada", newForm("do", "enable")},
-		{adaPath, "Reset the password of ada", newForm("do", "password")},
+		{adaPath, "Give the admin role to ada", newForm("command", "role", "role", "admin")},
+		{adaPath, "Enable ada", newForm("command", "enable")},
+		{adaPath, "Reset the password of ada", newForm("command", "password")},
 	} {
 		before := state()
 		require.Equal(t, c.form, root.post(c.path, c.form).want(200, c.prompt).form(c.path))
@@ -49,7 +49,7 @@ func TestGrantingAccess_RequiresReauthentication(t *testing.T) {
 		root.post(keysPath, newForm("merchant", "acme", "password", "guess")).want(422)
 	}
 	root.post(keysPath, newForm("merchant", "acme", "password", password)).want(429)
-	root.post(adaPath, newForm("do", "disable")).want(303)
+	root.post(adaPath, newForm("command", "disable")).want(303)
 }
 
 func TestSecrets_AreShownOnceAndNeverStored(t *testing.T) {
@@ -69,7 +69,7 @@ func TestSecrets_AreShownOnceAndNeverStored(t *testing.T) {
 
 	initial := submit(usersPath, usersPath, "user.add", "email", "new@example.com", "name", "New", "role", "viewer")
 	f.browser().signIn("new@example.com", initial).want(303)
-	reset := submit(usersPath, usersPath+"/"+ada.user.ID, "user.password", "do", "password")
+	reset := submit(usersPath, usersPath+"/"+ada.user.ID, "user.password", "command", "password")
 	ada.signIn(ada.user.Email, reset).want(303)
 	credential, err := f.auth.CheckKey(t.Context(), submit(keysPath, keysPath, "key.add", "merchant", "acme"))
 	require.NoError(t, err)
@@ -82,11 +82,11 @@ func TestUserForms_RejectMistakesAndKeepInput(t *testing.T) {
 	f := newFixture(t)
 	root, ada := f.newUser("root", auth.Admin), f.newUser("ada", auth.Viewer)
 	rootPath, adaPath := usersPath+"/"+root.user.ID, usersPath+"/"+ada.user.ID
-	root.post(rootPath, newForm("do", "disable")).want(409, "last admin")
-	root.post(rootPath, newForm("do", "password", "password", password)).want(422, "account page")
-	root.post(usersPath+"/usr_missing", newForm("do", "disable")).want(404)
+	root.post(rootPath, newForm("command", "disable")).want(409, "last admin")
+	root.post(rootPath, newForm("command", "password", "password", password)).want(422, "account page")
+	root.post(usersPath+"/usr_missing", newForm("command", "disable")).want(404)
 
-	page := root.post(adaPath, newForm("do", "role", "role", "viewer")).want(409, "already has the viewer role")
+	page := root.post(adaPath, newForm("command", "role", "role", "viewer")).want(409, "already has the viewer role")
 	require.Equal(t, "ticket 4711", page.Find("details[open] textarea").Text())
 
 	duplicate := newForm("email", ada.user.Email, "name", "Ada", "role", "operator", "password", password)
@@ -95,9 +95,9 @@ func TestUserForms_RejectMistakesAndKeepInput(t *testing.T) {
 		[]string{page.value("#email"), page.value("#name"), page.value("#role option[selected]")})
 	root.post(usersPath, with(duplicate, "reason", " ")).want(422)
 
-	disable := newForm("do", "disable")
+	disable := newForm("command", "disable")
 	root.post(adaPath, disable).want(303)
-	root.post(adaPath, with(disable, "do", "enable", "password", password)).want(409, "already submitted")
+	root.post(adaPath, with(disable, "command", "enable", "password", password)).want(409, "already submitted")
 	ada.signIn(ada.user.Email, password).want(401)
 }
 

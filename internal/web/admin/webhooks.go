@@ -45,7 +45,7 @@ func stripeEventStatus(op operations.Operation) string {
 
 func (a *Admin) readStripeEvents(ctx context.Context, q query) (listResult, error) {
 	search := textField(q, "q", "Search", "evt_… or pi_…")
-	status := selectField(q, "standing", "Status", "All statuses",
+	status := selectField(q, "status", "Status", "All statuses",
 		optionsOf("handled", "parked", "stuck", "orphan", "canceled"))
 	f := stripeEventFilters[status.Value]
 	f.Kind, f.After = payments.EventKind, q.cursor()

@@ -62,11 +62,11 @@ func startDashboard(t *testing.T) *dashboardServer {
 			ID: "blk_1", State: d.state.Load().(string), Action: "Replay", Items: 1, Pending: 1, CanAct: true}
 		// Simulate a validation error.
 		if r.URL.Query().Has("invalid") && r.Header.Get("X-Background") == "" {
-			v.ReasonInput, v.Errors = "x", []ui.FieldError{{Field: "why", Message: "Too short."}}
+			v.ReasonInput, v.Errors = "x", []ui.FieldError{{Field: "reason", Message: "Too short."}}
 		}
 		writePage(w, func(b *bytes.Buffer) error { return admin.BulkPage(v).Render(r.Context(), b) })
 	})
-	mux.HandleFunc("GET /admin/act-on-many", func(w http.ResponseWriter, r *http.Request) {
+	mux.HandleFunc("GET /admin/bulk/new", func(w http.ResponseWriter, r *http.Request) {
 		writePage(w, func(b *bytes.Buffer) error {
 			return admin.BulkNewPage(admin.BulkNewView{Shell: admin.Shell{SignedIn: true},
 				Rows: []admin.OperationRow{{Key: "a"}, {Key: "b"}}, Elsewhere: []admin.OperationRow{{Key: "c"}},
@@ -80,7 +80,7 @@ func startDashboard(t *testing.T) *dashboardServer {
 				Badge: admin.Cell{Text: d.state.Load().(string), Badge: true}}).Render(r.Context(), b)
 		})
 	})
-	mux.HandleFunc("GET /admin/people", func(w http.ResponseWriter, r *http.Request) {
+	mux.HandleFunc("GET /admin/users", func(w http.ResponseWriter, r *http.Request) {
 		state := d.state.Load().(string)
 		writePage(w, func(b *bytes.Buffer) error {
 			return admin.UsersPage(admin.UsersView{Shell: admin.Shell{SignedIn: true, EventsURL: "/events",
@@ -125,12 +125,12 @@ func TestDashboard_ShowsSessionExpiry(t *testing.T) {
 	t.Parallel()
 	d := startDashboard(t)
 	ctx := open(t, d.URL+"/admin/bulk/blk_1")
-	fill(t, ctx, "#why", "half a sentence")
+	fill(t, ctx, "#reason", "half a sentence")
 	d.signedOut.Store(true)
 	d.change(t, "planned")
 	waitFor(t, ctx, `document.querySelector("main .notice")?.textContent.includes("You are signed out")`)
 	require.Equal(t, d.URL+"/admin/bulk/blk_1", eval(t, ctx, `document.querySelector("main a.button-main").href`))
-	require.Equal(t, "half a sentence", eval(t, ctx, `document.querySelector("#why").value`))
+	require.Equal(t, "half a sentence", eval(t, ctx, `document.querySelector("#reason").value`))
 	require.EqualValues(t, 1, d.userRequests.Load(), "refreshes must send X-Background")
 }
 
@@ -203,7 +203,7 @@ func TestDashboard_UpdatesFormsWithoutInput(t *testing.T) {
 func TestDashboard_UpdatesPreserveFocusAndInput(t *testing.T) {
 	t.Parallel()
 	d := startDashboard(t)
-	ctx := open(t, d.URL+"/admin/people")
+	ctx := open(t, d.URL+"/admin/users")
 	const name, open, role = `document.querySelector("tbody th").textContent.trim()`,
 		`document.querySelector("details.change").open`, `document.querySelector("#role-usr_1")`
 	eval(t, ctx, `document.querySelector("details.change summary").click()`)
@@ -220,14 +220,14 @@ func TestDashboard_UpdatesPreserveFocusAndInput(t *testing.T) {
 func TestDashboard_EnterDoesNotSubmitUserForm(t *testing.T) {
 	t.Parallel()
 	d := startDashboard(t)
-	ctx := open(t, d.URL+"/admin/people")
+	ctx := open(t, d.URL+"/admin/users")
 	eval(t, ctx, `document.querySelector("details.change").open = true`)
 	eval(t, ctx, `document.querySelector("#reason-usr_1").focus()`)
 	require.NoError(t, chromedp.Do(ctx, chromedp.KeyEvent("laptop stolen\n")))
 	eval(t, ctx, `document.querySelector("button[value=disable]").click()`)
 	select {
 	case form := <-d.posts:
-		require.Equal(t, "disable", form.Get("do"))
+		require.Equal(t, "disable", form.Get("command"))
 		require.Equal(t, "laptop stolen", strings.TrimSpace(form.Get("reason")))
 	case <-time.After(time.Minute):
 		t.Fatal("timed out waiting for a form submission")
@@ -249,7 +249,7 @@ func TestDashboard_DisablesSingleKeyShortcuts(t *testing.T) {
 	eval(t, ctx, dialog+".close()")
 	require.Equal(t, "true false", eval(t, ctx, toggle+`.checked + " " + `+toggle+`.closest("section").hidden`))
 	eval(t, ctx, toggle+".click()")
-	require.NoError(t, chromedp.Do(ctx, chromedp.Navigate(d.URL+"/admin/people")))
+	require.NoError(t, chromedp.Do(ctx, chromedp.Navigate(d.URL+"/admin/users")))
 	press("?")
 	press("k", chromedp.KeyModifiers(chromedp.ModifierCtrl))
 	waitFor(t, ctx, dialog)
@@ -264,14 +264,14 @@ func TestDashboard_DoubleClickSubmitsOnce(t *testing.T) {
 	ctx := open(t, d.URL+"/admin/bulk/blk_1")
 	const start = `document.querySelector("button[value=start]")`
 	eval(t, ctx, start+".click()") // failed validation must not lock the form
-	fill(t, ctx, "#why", "all that expired")
+	fill(t, ctx, "#reason", "all that expired")
 	// Evaluation can hang during navigation, so record the button's state for the next page.
 	eval(t, ctx, `new MutationObserver(() => sessionStorage.setItem("locked", `+start+`.disabled))
 		.observe(`+start+`, { attributes: true }), ""`)
 	eval(t, ctx, start+".click(), "+start+".click(), "+start+".form.requestSubmit()")
 	select {
 	case form := <-d.posts:
-		require.Equal(t, url.Values{"do": {"start"}, "why": {"all that expired"}}, form,
+		require.Equal(t, url.Values{"command": {"start"}, "reason": {"all that expired"}}, form,
 			"the form must include the clicked button")
 	case <-time.After(time.Minute):
 		t.Fatal("timed out waiting for a form submission")
@@ -284,7 +284,7 @@ func TestDashboard_DoubleClickSubmitsOnce(t *testing.T) {
 
 func TestDashboard_SelectAll(t *testing.T) {
 	t.Parallel()
-	ctx := open(t, startDashboard(t).URL+"/admin/act-on-many")
+	ctx := open(t, startDashboard(t).URL+"/admin/bulk/new")
 	const selected = `[...document.querySelectorAll("input[name=key]:checked")].map((box) => box.value).join()`
 	require.Equal(t, "c,a", eval(t, ctx, selected))
 	const all = `document.querySelector("fieldset > .bulk-pick input[data-select-all]")`

@@ -7,5 +7,5 @@ import (
 	"syscall"
 )
 
-// lockFile waits until no other process holds the file.
+// lockFile blocks until it acquires an exclusive lock on f.
 func lockFile(f *os.File) error { return syscall.Flock(int(f.Fd()), syscall.LOCK_EX) }
