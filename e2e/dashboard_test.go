@@ -68,7 +68,7 @@ func TestDashboard_ReplayAndRefund(t *testing.T) {
 	b.open(charge.path() + "/actions/refund")
 	b.fill("#amount", "9.00")
 	b.fill("#reason", "arrived broken")
-	b.click("[name=sure]")
+	b.click("[name=confirm]")
 	b.clickTimes(submit, 2)
 	b.waitForPath("/admin/audit/")
 	d.waitForRow(t, `refunds WHERE order_id = $1 AND state = 'succeeded' AND amount = 900`, o.Number)

@@ -137,6 +137,6 @@ func TestSyncJob_ReversedRefundSendsOneEmail(t *testing.T) {
 	f.drain()
 
 	f.requireRows(1, `refunds WHERE reversed_at IS NOT NULL`)
-	f.requireRows(1, `receipts WHERE kind = 'refund_failed' AND about = 'rfd_1'`)
+	f.requireRows(1, `receipts WHERE kind = 'refund_failed' AND reference = 'rfd_1'`)
 	f.requireEffects(effects{charges: 1, emails: 3})
 }

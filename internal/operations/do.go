@@ -46,7 +46,7 @@ func (s *Store) Do(ctx context.Context, key Key, opts DoOptions, fn Handler) (Op
 		return Operation{}, fmt.Errorf("claiming operation %s: %w", key, err)
 	}
 
-	ctx = fault.About(ctx, string(key))
+	ctx = fault.WithOperation(ctx, string(key))
 	if lease.Failures >= MaxFailures {
 		fn = stopRetrying
 	}

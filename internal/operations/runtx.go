@@ -50,7 +50,7 @@ func (s *Store) RunTx(ctx context.Context, spec Spec, opts RunOptions, fn LocalE
 	if err != nil {
 		return RunResult{}, err
 	}
-	ctx = fault.About(ctx, string(op.Key))
+	ctx = fault.WithOperation(ctx, string(op.Key))
 	deadline := time.Now().Add(cmp.Or(opts.MaxWait, 2*time.Second))
 
 	// Poll instead of blocking on the lock, so that duplicates of a slow request cannot exhaust the pool.

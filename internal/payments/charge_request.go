@@ -32,7 +32,7 @@ const TypeUndecided = "payment-undecided"
 
 // TypePending is the problem type for a request that needs a payment that has yet to succeed or be captured. Do not
 // store this response. After a restore, the request may be the retry of one that succeeded, and a stored refusal
-// would make the client repeat it under a new key.
+// would make the client retry with a new key.
 const TypePending = "payment-pending"
 
 func pendingError(message string) error {

@@ -14,7 +14,7 @@ import (
 
 // Exceptions counts the payment problems that need an operator.
 type Exceptions struct {
-	Disputes int64 `json:"disputes"` // that need a response and can still get one
+	Disputes int64 `json:"disputes"` // awaiting evidence and not past the deadline
 	Reviews  int64 `json:"reviews"`
 	Orphans  int64 `json:"orphans"`
 	// ReversedRefunds counts payments with a refund that was reversed in the last week and has not been reissued.
@@ -42,7 +42,7 @@ func OpenExceptions(ctx context.Context, db postgres.DB) (Exceptions, error) {
 			SELECT
 			FROM reversals v
 			WHERE v.amount > (
-				-- A reissue that was also reversed counts on both sides, so the amount is owed once.
+				-- Include reversed reissues: they are part of v.amount too, so they cancel out.
 				SELECT coalesce(sum(r.amount), 0)
 				FROM refunds r
 				WHERE r.order_id = v.order_id AND r.payment_id = v.payment_id AND r.created_at > v.since

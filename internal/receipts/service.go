@@ -68,7 +68,7 @@ func (s *Service) Send(ctx context.Context, lease *operations.Lease) error {
 			return insertReceipt(ctx, tx, lease.Key, p, email.Message, r)
 		}
 		if p.Type == typeReminder {
-			email.CancelReason, err = s.reminderCancelReason(ctx, p.About, order)
+			email.CancelReason, err = s.reminderCancelReason(ctx, p.Reference, order)
 		}
 		return email, err
 	})

@@ -25,7 +25,7 @@ func TestSend_RendersAndRecordsEachType(t *testing.T) {
 	payload := func(members string) []byte {
 		return fmt.Appendf(nil, `{"order_id":%d,"order_public_id":%q,%s}`, f.order.ID, f.order.PublicID, members)
 	}
-	check := func(key operations.Key, kind, about string, phrases ...string) {
+	check := func(key operations.Key, kind, reference string, phrases ...string) {
 		f.send(key)
 		emails, record := f.emails(), f.records()[0]
 		for _, phrase := range phrases {
@@ -33,7 +33,7 @@ func TestSend_RendersAndRecordsEachType(t *testing.T) {
 		}
 		_, hash, err := f.service().Preview(ctx, key)
 		require.NoError(t, err)
-		require.Equal(t, []string{kind, about, hash}, []string{record.Kind, record.About, record.ContentHash})
+		require.Equal(t, []string{kind, reference, hash}, []string{record.Kind, record.Reference, record.ContentHash})
 	}
 
 	check(f.receipt, "paid", "", "$36.00")

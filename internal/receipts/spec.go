@@ -50,15 +50,15 @@ type identity struct {
 
 // params is an email's content, apart from the order's immutable fields. Amounts are in minor units.
 type params struct {
-	OrderID int64     `json:"order_id"`
-	Type    string    `json:"receipt"`           // a resend keeps the type of its original
-	About   string    `json:"about,omitempty"`   // charge ID, refund ID or reminder date
-	Amount  int64     `json:"amount,omitzero"`   // 0 means the order's total
-	Purpose string    `json:"purpose,omitempty"` // of a charge
-	Paid    int64     `json:"paid,omitzero"`     // captured for the order; 0 means its total
-	Net     int64     `json:"net,omitzero"`      // Paid minus all refunds so far
-	At      time.Time `json:"at,omitzero"`       // time of the event; for a reminder, the order's expiry
-	Resend  string    `json:"resend,omitempty"`  // "<resend ID>/<original key>"
+	OrderID   int64     `json:"order_id"`
+	Type      string    `json:"receipt"`             // a resend keeps the type of its original
+	Reference string    `json:"reference,omitempty"` // charge ID, refund ID or reminder date
+	Amount    int64     `json:"amount,omitzero"`     // 0 means the order's total
+	Purpose   string    `json:"purpose,omitempty"`   // of a charge
+	Paid      int64     `json:"paid,omitzero"`       // captured for the order; 0 means its total
+	Net       int64     `json:"net,omitzero"`        // Paid minus all refunds so far
+	At        time.Time `json:"at,omitzero"`         // time of the event; for a reminder, the order's expiry
+	Resend    string    `json:"resend,omitempty"`    // "<resend ID>/<original key>"
 }
 
 func (p params) spec(kind string, identity any) operations.Spec {
@@ -104,7 +104,7 @@ func PaymentSpec(payload []byte) (operations.Spec, error) {
 func ChargeSpec(payload []byte) (operations.Spec, error) {
 	e, err := decodeEvent(payload)
 	p := params{
-		OrderID: e.OrderID, Type: typeCharge, About: e.ChargeID,
+		OrderID: e.OrderID, Type: typeCharge, Reference: e.ChargeID,
 		Amount: e.Amount, Purpose: e.Purpose, At: e.ChargedAt.UTC(),
 	}
 	return p.spec(ChargeKind, identity{OrderID: e.OrderPublicID, ChargeID: e.ChargeID}), err
@@ -114,7 +114,7 @@ func ChargeSpec(payload []byte) (operations.Spec, error) {
 func RefundSpec(payload []byte) (operations.Spec, error) {
 	e, err := decodeEvent(payload)
 	p := params{
-		OrderID: e.OrderID, Type: typeRefund, About: e.RefundID,
+		OrderID: e.OrderID, Type: typeRefund, Reference: e.RefundID,
 		Amount: e.Amount, Paid: e.Paid, Net: e.Net, At: e.RefundedAt.UTC(),
 	}
 	return p.spec(RefundKind, identity{OrderID: e.OrderPublicID, RefundID: e.RefundID}), err
@@ -127,14 +127,14 @@ func FailureSpec(payload []byte) (spec operations.Spec, ok bool, err error) {
 	if err != nil || e.ReversedAt.IsZero() {
 		return spec, false, err
 	}
-	p := params{OrderID: e.OrderID, Type: typeRefundFailed, About: e.RefundID, Amount: e.Amount, At: e.ReversedAt.UTC()}
+	p := params{OrderID: e.OrderID, Type: typeRefundFailed, Reference: e.RefundID, Amount: e.Amount, At: e.ReversedAt.UTC()}
 	return p.spec(FailureKind, identity{OrderID: e.OrderPublicID, RefundID: e.RefundID}), true, nil
 }
 
 // ReminderSpec returns an unpaid order's reminder for a date (YYYY-MM-DD in the shop's time zone).
 // The date is part of the identity, so restarts and daylight saving changes cannot add a second reminder.
 func ReminderSpec(orderID int64, orderPublicID, date string, expiresAt time.Time) operations.Spec {
-	p := params{OrderID: orderID, Type: typeReminder, About: date, At: expiresAt.UTC()}
+	p := params{OrderID: orderID, Type: typeReminder, Reference: date, At: expiresAt.UTC()}
 	return p.spec(ReminderKind, identity{OrderID: orderPublicID, Date: date})
 }
 
@@ -147,15 +147,15 @@ func ReceiptKey(orderPublicID, refundID string) (operations.Key, error) {
 	return operations.Spec{Kind: kind, Identity: identity{OrderID: orderPublicID, RefundID: refundID}}.Key()
 }
 
-// About returns the additional charge or the refund that an email describes. Both are empty for the order's
+// References returns the additional charge or the refund that an email describes. Both are empty for the order's
 // payment receipt. ok is false for reminders and for operations of other packages.
-func About(op operations.Operation) (chargeID, refundID string, ok bool) {
+func References(op operations.Operation) (chargeID, refundID string, ok bool) {
 	var p params
 	if !slices.Contains(Kinds(), op.Kind) || json.Unmarshal(op.Params, &p) != nil || p.Type == typeReminder {
 		return "", "", false
 	}
 	if p.Type == typeCharge {
-		return p.About, "", true
+		return p.Reference, "", true
 	}
-	return "", p.About, true
+	return "", p.Reference, true
 }

@@ -20,7 +20,7 @@ type Sent struct {
 	ID               int64
 	OrderID          int64
 	Kind             string // paid, charge, refund, refund_failed, reminder or resend
-	About            string // the charge, refund or resend ID, or the reminder's date
+	Reference        string // the charge, refund or resend ID, or the reminder's date
 	OpKey            operations.Key
 	MessageID        string // without angle brackets
 	Recipient        string
@@ -30,17 +30,17 @@ type Sent struct {
 }
 
 const selectSent = `
-	SELECT id, order_id, kind, about, op_key, message_id, recipient, content_hash, provider_response, sent_at
+	SELECT id, order_id, kind, reference, op_key, message_id, recipient, content_hash, provider_response, sent_at
 	FROM receipts`
 
 func insertReceipt(ctx context.Context, tx pgx.Tx, key operations.Key, p params, m mail.Message, r Result) error {
 	if p.Resend != "" {
-		p.Type, p.About = typeResend, p.Resend
+		p.Type, p.Reference = typeResend, p.Resend
 	}
 	_, err := tx.Exec(ctx, `
-		INSERT INTO receipts (order_id, kind, about, op_key, message_id, recipient, content_hash, provider_response)
+		INSERT INTO receipts (order_id, kind, reference, op_key, message_id, recipient, content_hash, provider_response)
 		VALUES ($1, $2, $3, $4, $5, $6, $7, $8)`,
-		p.OrderID, p.Type, p.About, key, r.MessageID, m.To, contentHash(m), r.Response)
+		p.OrderID, p.Type, p.Reference, key, r.MessageID, m.To, contentHash(m), r.Response)
 	if err != nil {
 		return fmt.Errorf("recording the %s email for order %d: %w", p.Type, p.OrderID, err)
 	}

@@ -30,8 +30,8 @@ const unfoundedEmails = `
 	FROM receipts r
 	JOIN orders o ON o.id = r.order_id
 	LEFT JOIN operations op ON op.op_key = r.op_key AND op.kind = ANY(@emails)
-	LEFT JOIN refunds f ON f.public_id = r.about AND f.order_id = o.id
-	LEFT JOIN additional_charges a ON a.public_id = r.about AND a.order_id = o.id,
+	LEFT JOIN refunds f ON f.public_id = r.reference AND f.order_id = o.id
+	LEFT JOIN additional_charges a ON a.public_id = r.reference AND a.order_id = o.id,
 	LATERAL (
 		SELECT CASE
 			WHEN op.outcome IS DISTINCT FROM 'succeeded' THEN 'its operation did not succeed'
@@ -44,10 +44,10 @@ const unfoundedEmails = `
 
 // repeatedEmails counts an order's receipts in the inbox too, because a second one could not be recorded.
 const repeatedEmails = `
-	SELECT 'order ' || order_id, format('%s %L emails are recorded', count(*), trim(kind || ' ' || about)), false
+	SELECT 'order ' || order_id, format('%s %L emails are recorded', count(*), trim(kind || ' ' || reference)), false
 	FROM receipts
 	WHERE order_id IN (SELECT order_id FROM receipts WHERE sent_at >= @since)
-	GROUP BY order_id, kind, about
+	GROUP BY order_id, kind, reference
 	HAVING count(*) > 1
 	UNION ALL
 	SELECT 'order ' || op.subject_id, 'several receipts were delivered: ' || string_agg(DISTINCT message_id, ', '),

@@ -141,7 +141,7 @@ func TestDashboardLists_PaginateAcrossTies(t *testing.T) {
 			SELECT n, 1, 'usd', '', now(), now() FROM sample;
 		INSERT INTO refunds (public_id, order_id, payment_id, amount, currency, state, reason, requested_by)
 			SELECT n, order_id, id, 1, 'usd', 'requested', '', '' FROM sample;
-		INSERT INTO receipts (order_id, kind, about, op_key, message_id, recipient, content_hash, provider_response)
+		INSERT INTO receipts (order_id, kind, reference, op_key, message_id, recipient, content_hash, provider_response)
 			SELECT order_id, 'resend', n, key, n, '', '', '' FROM sample;
 		INSERT INTO payments (public_id, order_id, op_key, provider_ref, purpose, sequence, authorized, amount,
 				currency, finalized_at)

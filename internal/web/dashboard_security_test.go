@@ -19,7 +19,9 @@ func TestDashboard_RequiresSignIn(t *testing.T) {
 	t.Parallel()
 	d := newDashboard(t).withSampleData()
 	d.addReceipt()
-	paths := []string{"/admin", "/admin/api/overview", "/admin/events", "/admin/receipts/1/preview", "/admin/orders.csv"}
+	paths := []string{
+		"/admin", "/admin/api/overview", "/admin/events", "/admin/receipts/1/preview", "/admin/orders.csv",
+	}
 	details := []string{"operations/" + string(d.charge), "orders/1001", "outbox/1", "receipts/1", "inspector"}
 	for _, page := range append(details, dashboardLists...) {
 		paths = append(paths, "/admin/"+page, "/admin/api/"+page)

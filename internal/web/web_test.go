@@ -199,7 +199,7 @@ func (s *site) visitor() *visitor {
 	return &visitor{site: s, client: &http.Client{Jar: jar, CheckRedirect: noRedirects, Timeout: 2 * time.Minute}}
 }
 
-// fork returns a visitor with a copy of v's cookies. To v, the responses that it gets are lost.
+// fork returns a visitor with a copy of v's cookies. Use it to simulate a response that v never receives.
 func (v *visitor) fork() *visitor {
 	origin, err := url.Parse(v.url)
 	require.NoError(v.t, err)

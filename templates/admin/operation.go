@@ -83,24 +83,24 @@ func partitionActions(forms []ActionForm) (available, unavailable []ActionForm) 
 
 // TimelineEntry is an event of an operation or a related object.
 type TimelineEntry struct {
-	At     time.Time `json:"at"`
-	Lane   string    `json:"lane"` // source, such as "outbox", "job" or "provider"
-	Type   string    `json:"type"`
-	Title  string    `json:"title"`
-	Note   string    `json:"note,omitempty"`
-	Facts  []string  `json:"facts,omitempty"`
-	URL    string    `json:"url,omitempty"`
-	Ref    string    `json:"ref,omitempty"` // request ID
-	RefURL string    `json:"ref_url,omitempty"`
-	Failed bool      `json:"failed,omitempty"`
-	Detail string    `json:"-"` // Data, formatted for display
+	At       time.Time `json:"at"`
+	Category string    `json:"category"` // such as "outbox", "job" or "provider"
+	Type     string    `json:"type"`
+	Title    string    `json:"title"`
+	Note     string    `json:"note,omitempty"`
+	Facts    []string  `json:"facts,omitempty"`
+	URL      string    `json:"url,omitempty"`
+	Ref      string    `json:"ref,omitempty"` // request ID
+	RefURL   string    `json:"ref_url,omitempty"`
+	Failed   bool      `json:"failed,omitempty"`
+	Detail   string    `json:"-"` // Data, formatted for display
 
 	Data json.RawMessage `json:"detail,omitempty"`
 }
 
 // isPrimary reports whether the event belongs to the operation itself.
 func (e TimelineEntry) isPrimary() bool {
-	switch e.Lane {
+	switch e.Category {
 	case "operation", "provider", "operator", "replay":
 		return true
 	}

@@ -112,7 +112,7 @@ func retryNewAmount(key func(amount int64) string) scenarioFunc {
 }
 
 var expiredKey = Experiment{
-	Name:     "forgotten",
+	Name:     "expired-key",
 	Title:    "Retry after the key expires",
 	Question: "The response is lost and the retry comes 25 hours later. Is it still safe?",
 	Columns:  []string{"requests", "charges", "replays", "refused"},

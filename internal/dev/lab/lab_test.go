@@ -18,16 +18,16 @@ func TestRun_ReportsExpectedNumbers(t *testing.T) {
 	// One row per variant, in the order of the experiment's columns.
 	const varies = -1
 	want := map[string][][]int64{
-		"retries":   {{6, 6, 0}, {6, 1, 5}},
-		"delivery":  {{2, 2, 0}, {2, 1, 1}},
-		"crash":     {{2, 2, 0}, {2, 1, 1}},
-		"claim":     {{rounds, varies, varies}, {rounds, 0, rounds}},
-		"outbox":    {{40, 30, 10, 0}, {30, 40, 0, 10}, {35, 35, 0, 0}},
-		"key":       {{4, 4, 0}, {4, 1, 3}},
-		"amount":    {{2, 2, 0, 2*price + 4800}, {2, 1, 1, price}},
-		"forgotten": {{2, 2, 0, 0}, {4, 1, 0, 1}},
-		"fencing":   {{2, 1, 0}, {2, 0, 1}},
-		"storm":     {{varies, varies, stormClients, varies}, {varies, varies, stormClients, varies}},
+		"retries":     {{6, 6, 0}, {6, 1, 5}},
+		"delivery":    {{2, 2, 0}, {2, 1, 1}},
+		"crash":       {{2, 2, 0}, {2, 1, 1}},
+		"claim":       {{rounds, varies, varies}, {rounds, 0, rounds}},
+		"outbox":      {{40, 30, 10, 0}, {30, 40, 0, 10}, {35, 35, 0, 0}},
+		"key":         {{4, 4, 0}, {4, 1, 3}},
+		"amount":      {{2, 2, 0, 2*price + 4800}, {2, 1, 1, price}},
+		"expired-key": {{2, 2, 0, 0}, {4, 1, 0, 1}},
+		"fencing":     {{2, 1, 0}, {2, 0, 1}},
+		"storm":       {{varies, varies, stormClients, varies}, {varies, varies, stormClients, varies}},
 	}
 	require.Len(t, All, len(want))
 
@@ -52,7 +52,7 @@ func TestRun_ReportsExpectedNumbers(t *testing.T) {
 				require.Greater(t, naive.Numbers["charges"], int64(rounds))
 			case "outbox":
 				require.Contains(t, fmt.Sprint(correct.Steps), "publishes 5 pending messages")
-			case "forgotten":
+			case "expired-key":
 				require.Contains(t, fmt.Sprint(correct.Steps), "HTTP 502")
 			case "storm":
 				require.Greater(t, naive.Numbers["requests_while_down"], 3*correct.Numbers["requests_while_down"])

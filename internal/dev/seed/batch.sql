@@ -136,10 +136,10 @@ FROM batch
 JOIN payments p ON p.op_key = charge
 WHERE refund_state IS NOT NULL;
 
-INSERT INTO receipts (order_id, kind, about, op_key, message_id, recipient, content_hash, provider_response, sent_at)
-SELECT number, kind, about, key, key || '@once.example', email, key, '250 ok', at + interval '2 seconds'
+INSERT INTO receipts (order_id, kind, reference, op_key, message_id, recipient, content_hash, provider_response, sent_at)
+SELECT number, kind, reference, key, key || '@once.example', email, key, '250 ok', at + interval '2 seconds'
 FROM batch, LATERAL (VALUES ('paid', '', receipt, outcome), ('refund', refund_ref, refund_receipt, refund_state))
-    r (kind, about, key, result)
+    r (kind, reference, key, result)
 WHERE result = 'succeeded';
 
 INSERT INTO disputes (provider_ref, order_id, payment_id, amount, currency, reason, state, evidence_due_at, opened_at,

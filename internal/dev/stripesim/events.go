@@ -19,7 +19,7 @@ type event struct {
 	Of      string       `json:"of,omitempty"` // after compaction: the object's ID, if the version is current
 	To      []string     `json:"to,omitempty"` // webhook endpoint IDs
 
-	about   object
+	subject object
 	pending atomic.Int32 // deliveries not yet acknowledged
 }
 
@@ -55,7 +55,7 @@ func (e *event) wire() any {
 		Object:          "event",
 		APIVersion:      apiVersion,
 		Created:         e.Created,
-		Data:            eventData{Object: e.about.wire()},
+		Data:            eventData{Object: e.subject.wire()},
 		PendingWebhooks: int(e.pending.Load()),
 		Request:         e.Request,
 		Type:            e.Type,
@@ -63,7 +63,7 @@ func (e *event) wire() any {
 }
 
 // emit creates an event for an object version, storing the version if this call has not yet done so.
-func (c *call) emit(kind string, about object) {
+func (c *call) emit(kind string, subject object) {
 	version := -1
 	for i := len(c.versions) - 1; i >= 0 && version < 0; i-- {
 		if c.versions[i] == about {
@@ -71,7 +71,7 @@ func (c *call) emit(kind string, about object) {
 		}
 	}
 	if version < 0 {
-		c.put(about)
+		c.put(subject)
 		version = len(c.versions) - 1
 	}
 
@@ -86,7 +86,7 @@ func (c *call) emit(kind string, about object) {
 			Type:    kind,
 			Created: c.now,
 			Version: version,
-			about:   about,
+			subject: subject,
 			Request: eventRequest{ID: optional(c.requestID), IdempotencyKey: optional(c.key)},
 			To:      c.srv.hooks.endpointsFor(c.acct, kind),
 		}

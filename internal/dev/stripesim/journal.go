@@ -272,11 +272,11 @@ func (r *record) apply(s *Server, a *account) error {
 
 	for _, e := range r.Events {
 		if e.Of != "" {
-			e.about = a.lookup(e.Of)
+			e.subject = a.lookup(e.Of)
 		} else if e.Version >= 0 && e.Version < len(versions) {
-			e.about = versions[e.Version]
+			e.subject = versions[e.Version]
 		}
-		if e.about == nil {
+		if e.subject == nil {
 			return fmt.Errorf("event %s references missing object %d of %d %s", e.ID, e.Version, len(versions), e.Of)
 		}
 		e.Of = ""
@@ -405,10 +405,10 @@ func (s *Server) putAccount(a *account, put func(outRecord)) {
 // putEvent writes an event. It includes the event's object only if that version is no longer current.
 func (s *Server) putEvent(a *account, e *event, put func(outRecord)) {
 	kept := &event{ID: e.ID, Type: e.Type, Created: e.Created, Request: e.Request, To: e.To}
-	if a.lookup(e.about.id()) == e.about {
-		kept.Of = e.about.id()
+	if a.lookup(e.subject.id()) == e.subject {
+		kept.Of = e.subject.id()
 		put(outRecord{Account: a.name, Events: []*event{kept}})
 		return
 	}
-	put(outRecord{Account: a.name, Past: true, Objects: []outObject{{e.about.kind(), e.about}}, Events: []*event{kept}})
+	put(outRecord{Account: a.name, Past: true, Objects: []outObject{{e.subject.kind(), e.subject}}, Events: []*event{kept}})
 }

@@ -19,7 +19,7 @@ import (
 // configEndpoint is the ID of the endpoint given in Config.
 const configEndpoint = "config"
 
-// WebhookFaults configures webhook delivery faults. Duplicate, DuplicateEvent and Drop are probabilities from 0 to 1.
+// WebhookFaults configures webhook delivery faults. Probabilities range from 0 to 1.
 type WebhookFaults struct {
 	Duplicate      float64 `json:"duplicate"`       // deliver the same event twice
 	DuplicateEvent float64 `json:"duplicate_event"` // emit two events with different IDs for one change
@@ -319,7 +319,7 @@ func (d *dispatcher) recordAttempt(job *delivery, url string, status int, err er
 		Time:     d.srv.clock.now(),
 		Event:    job.event.ID,
 		Type:     job.event.Type,
-		Object:   job.event.about.id(),
+		Object:   job.event.subject.id(),
 		Endpoint: job.endpoint,
 		URL:      url,
 		Number:   job.attempt,

@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 )
 
-// history records what clients and operators requested and were told. The audit compares the shop against it.
+// history records what clients and operators sent and received. The audit compares the shop against it.
 // A request is recorded before it is sent, because it may take effect without a response.
 type history struct {
 	purchases list[*purchase]

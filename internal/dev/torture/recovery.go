@@ -21,7 +21,7 @@ import (
 )
 
 // recoverFromFaults clears all faults and waits for the shop to finish its work. Then shoppers and an operator
-// resolve the cases that by design need a person.
+// resolve the cases that require an operator by design.
 func (r *run) recoverFromFaults(ctx context.Context) error {
 	r.setStatus("clearing faults")
 	if err := retry(ctx, r.clearFaults); err != nil {

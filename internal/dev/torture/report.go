@@ -115,7 +115,7 @@ type Orphans struct {
 	Unreturned int64 `json:"unreturned"` // in minor units
 }
 
-// Recovery summarizes the time from a worker's death to the next claim of each operation that it held.
+// Recovery summarizes the time from a worker crash to the next claim of each operation that it held.
 type Recovery struct {
 	Count   int     `json:"count"`
 	P50     float64 `json:"p50_seconds"`

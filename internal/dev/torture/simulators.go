@@ -52,7 +52,7 @@ func (r *run) disruptStripe(ctx context.Context, rnd *rand.Rand) {
 	kind := pick(rnd, stripeFaultKinds...)
 	endpoint := pick(rnd, "", "GET", "POST", createEndpoint, confirmEndpoint, "POST /v1/refunds")
 	if kind == "error_500_without_effect" {
-		// Stripe replays this error for the life of the key, so a refund's outcome would stay unknown for a day.
+		// Stripe replays this error until the key expires, so a refund's outcome would stay unknown for a day.
 		endpoint = pick(rnd, "GET", createEndpoint, confirmEndpoint, captureEndpoint)
 	}
 	rule := object{"kind": kind, "count": 1 + rnd.IntN(4)}

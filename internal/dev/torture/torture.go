@@ -4,9 +4,9 @@
 //
 //  1. Clients place orders and operators act on them, while processes are killed and frozen, PostgreSQL restarts,
 //     connections break, Stripe and the mail server fail, and jobs, messages and webhooks are duplicated.
-//  2. All faults are cleared, and the shop must finish its work unaided.
+//  2. All faults are cleared, and the shop must finish its work without intervention.
 //  3. Single workers are killed, to measure recovery time.
-//  4. An audit compares what the clients were told with Stripe's ledger, the inbox and the database.
+//  4. An audit compares the responses that clients received with Stripe's ledger, the inbox and the database.
 //
 // The seed fixes the workload and the sequence of faults, but not their timing.
 package torture

@@ -28,7 +28,7 @@ type Trigger struct {
 	At        time.Time `json:"at"`
 	Role      string    `json:"role"` // such as "web" or "worker"
 	PID       int       `json:"pid"`
-	Operation string    `json:"operation,omitempty"` // see About
+	Operation string    `json:"operation,omitempty"` // see WithOperation
 	Fault
 }
 

@@ -80,8 +80,8 @@ func With(ctx context.Context, s Source) context.Context {
 	return context.WithValue(ctx, sourceKey{}, s)
 }
 
-// About returns a context whose triggered faults are logged with the given operation key.
-func About(ctx context.Context, operation string) context.Context {
+// WithOperation returns a context whose triggered faults are logged with the given operation key.
+func WithOperation(ctx context.Context, operation string) context.Context {
 	if enabled.Load() == nil {
 		return ctx
 	}

@@ -61,7 +61,7 @@ func TestAt_TriggersOnceAtItsPoint(t *testing.T) {
 	var wg sync.WaitGroup
 	for range 16 {
 		wg.Go(func() {
-			if hit(About(With(t.Context(), d), "9f1c")) != nil {
+			if hit(WithOperation(With(t.Context(), d), "9f1c")) != nil {
 				failures.Add(1)
 			}
 		})

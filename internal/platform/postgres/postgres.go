@@ -25,7 +25,7 @@ func Close(pool *pgxpool.Pool) {
 type Options struct {
 	// MaxConns is the pool size. The default is 12. More than a few connections per core reduce throughput.
 	MaxConns int32
-	// Name is formatted in pg_stat_activity.
+	// Name is shown in pg_stat_activity.
 	Name string
 }
 

@@ -95,7 +95,8 @@ func (a *Admin) renderApproval(c *gin.Context, submitErr error) error {
 	}
 
 	v := views.ApprovalView{
-		Shell: a.shell(c), CannotApprove: blocker, ReasonInput: formOf(c).Get("reason"), Errors: problem.forField("reason"),
+		Shell: a.shell(c), CannotApprove: blocker,
+		ReasonInput: formOf(c).Get("reason"), Errors: problem.forField("reason"),
 		Row: views.Approval{
 			ID: r.ID, URL: approvalURL(r.ID), Action: r.Action.Label(), Amount: r.Money.String(), Reason: r.Reason,
 			Subject: r.SubjectType + " " + r.SubjectID, OperationURL: returnURL(r.SubjectID),

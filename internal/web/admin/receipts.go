@@ -41,7 +41,7 @@ func receiptFields(s receipts.Sent) []field {
 		col("kind", "Email", name),
 		data("id", s.ID),
 		col("order", "Order", orderCell(s.OrderID)),
-		data("about", s.About),
+		data("reference", s.Reference),
 		col("recipient", "Recipient", textCell(s.Recipient)),
 		col("response", "Server response", textCell(s.ProviderResponse)),
 		data("message_id", s.MessageID),

@@ -89,7 +89,7 @@ func TestSignIn_ResumesAnInterruptedForm(t *testing.T) {
 	page := b.get(b.post("/admin/sign-in", signIn).redirect())
 	require.Equal(t, form.Get("action_id"), page.value("[name=action_id]"))
 	require.Equal(t, "canceled", page.value("[name=outcome][checked]"))
-	require.Zero(t, page.count("[name=sure][checked]"))
+	require.Zero(t, page.count("[name=confirm][checked]"))
 }
 
 // The request is opened before the revocation, and its body arrives afterward.

@@ -94,7 +94,7 @@ func (t *timeline) addEvents(ctx context.Context, key operations.Key) error {
 	for _, event := range events {
 		detail := decodeOrZero[operations.EventDetail](event.Detail)
 		e := timelineEntry{
-			At: event.At, Lane: "operation", Type: event.Type, Detail: indent(event.Detail), Data: event.Detail,
+			At: event.At, Category: "operation", Type: event.Type, Detail: indent(event.Detail), Data: event.Detail,
 			Facts: nonEmpty(string(event.Source), fmt.Sprintf("fence %d", event.Fence), event.Owner),
 		}
 		if detail.RequestID != "" {
@@ -104,9 +104,9 @@ func (t *timeline) addEvents(ctx context.Context, key operations.Key) error {
 		case operations.EventProviderCall:
 			t.describeCall(&e, decodeOrZero[operations.Call](event.Detail))
 		case operations.EventOperatorAction:
-			e.Lane = "operator"
+			e.Category = "operator"
 		case operations.EventReplayed:
-			e.Lane = "replay"
+			e.Category = "replay"
 		case operations.EventWaiting, operations.EventStuck:
 			e.Note = reasonLabel(detail.Reason)
 		case operations.EventFencedOff:
@@ -118,7 +118,7 @@ func (t *timeline) addEvents(ctx context.Context, key operations.Key) error {
 }
 
 func (t *timeline) describeCall(e *timelineEntry, call operations.Call) {
-	e.Lane, e.RefURL = "provider", t.stripeURL(call.RequestID)
+	e.Category, e.RefURL = "provider", t.stripeURL(call.RequestID)
 	e.Note = strings.Join(nonEmpty(call.Name, call.Result), " → ")
 	if call.Error != "" {
 		e.Note, e.Failed = call.Name+": "+call.Error, true
@@ -145,7 +145,7 @@ func (t *timeline) addJobs(ctx context.Context, key operations.Key) error {
 	list, err := t.Jobs.Jobs(ctx, key)
 	for _, job := range list {
 		add := func(e timelineEntry, facts ...string) {
-			e.Lane, e.Facts = "job", append([]string{fmt.Sprintf("job %d", job.ID)}, facts...)
+			e.Category, e.Facts = "job", append([]string{fmt.Sprintf("job %d", job.ID)}, facts...)
 			t.add(e)
 		}
 		attempt := func(n int) string { return fmt.Sprintf("attempt %d of %d", n, job.MaxAttempts) }
@@ -186,7 +186,7 @@ func (t *timeline) addSubject(ctx context.Context, op operations.Operation) erro
 	for _, other := range related {
 		if other.Key != op.Key {
 			t.add(timelineEntry{
-				At: other.Since(), Lane: "related", Type: "related", Title: kindLabel(other.Kind),
+				At: other.Since(), Category: "related", Type: "related", Title: kindLabel(other.Kind),
 				Note: cmp.Or(string(other.Outcome), string(other.State)), URL: operationURL(other.Key),
 			})
 		}
@@ -198,9 +198,9 @@ func (t *timeline) addSubject(ctx context.Context, op operations.Operation) erro
 func (t *timeline) addOrder(ctx context.Context, o orders.Order) error {
 	t.order = &o
 	url := orderURL(o.ID)
-	t.add(timelineEntry{At: o.PlacedAt, Lane: "order", Type: "order_placed", Note: o.Total.Format(), URL: url})
+	t.add(timelineEntry{At: o.PlacedAt, Category: "order", Type: "order_placed", Note: o.Total.Format(), URL: url})
 	if o.PaidAt != nil {
-		t.add(timelineEntry{At: *o.PaidAt, Lane: "order", Type: "order_paid", URL: url})
+		t.add(timelineEntry{At: *o.PaidAt, Category: "order", Type: "order_paid", URL: url})
 	}
 
 	messages, err := outbox.NewQueries(t.Pool).BySubject(ctx, orders.SubjectType, o.SubjectID())
@@ -219,7 +219,7 @@ func (t *timeline) addOrder(ctx context.Context, o orders.Order) error {
 
 func (t *timeline) addMessage(m outbox.Entry) {
 	e := timelineEntry{
-		At: m.CreatedAt, Lane: "outbox", Type: "message_created", Note: string(m.Topic), URL: messageURL(m.ID),
+		At: m.CreatedAt, Category: "outbox", Type: "message_created", Note: string(m.Topic), URL: messageURL(m.ID),
 		Facts: []string{"message " + strconv.FormatInt(m.ID, 10)},
 	}
 	t.add(e)
@@ -246,7 +246,7 @@ func (t *timeline) addRequest(ctx context.Context, m outbox.Entry) error {
 	ops, err := t.Ops.Queries().List(ctx, operations.Filter{Keys: keys})
 
 	e := timelineEntry{
-		At: m.CreatedAt, Lane: "request", Type: "http_request", Ref: m.RequestID, RefURL: searchURL(m.RequestID),
+		At: m.CreatedAt, Category: "request", Type: "http_request", Ref: m.RequestID, RefURL: searchURL(m.RequestID),
 	}
 	if i := slices.IndexFunc(ops, storesRequest); i >= 0 {
 		op := ops[i]
@@ -267,7 +267,7 @@ func (t *timeline) addRequestResult(ctx context.Context, op operations.Operation
 	number, err := t.requestOrder(ctx, requestID)
 	if number != "" {
 		url := subjectURL(orders.SubjectType, number)
-		t.add(timelineEntry{At: op.Since(), Lane: "related", Type: "related", Title: "Order " + number, URL: url})
+		t.add(timelineEntry{At: op.Since(), Category: "related", Type: "related", Title: "Order " + number, URL: url})
 	}
 	return err
 }
@@ -287,7 +287,7 @@ func (t *timeline) addWebhooks(ctx context.Context, scope eventScope) error {
 		event := decodeOrZero[stripe.Event](op.Params)
 		if op.Kind == payments.EventKind && (scope.match == nil || scope.match(event)) {
 			t.add(timelineEntry{
-				At: op.CreatedAt, Lane: "webhook", Type: "webhook_received", Note: event.Type,
+				At: op.CreatedAt, Category: "webhook", Type: "webhook_received", Note: event.Type,
 				URL: operationURL(op.Key), Facts: []string{event.ID, stripeEventStatus(op)},
 			})
 		}
@@ -314,7 +314,7 @@ func matchRefund(stripeID string, key operations.Key) func(stripe.Event) bool {
 
 // webhookScope is like operationScope, but for a receipt it selects the events that confirm the payment or refund.
 func (a *Admin) webhookScope(ctx context.Context, op operations.Operation) (scope eventScope, err error) {
-	chargeID, refundID, isReceipt := receipts.About(op)
+	chargeID, refundID, isReceipt := receipts.References(op)
 	filter := payments.ListFilter{OrderID: parseOrderNumber(op.SubjectID), Limit: maxPageSize}
 	if !isReceipt || filter.OrderID == 0 {
 		return operationScope(op), nil

@@ -18,8 +18,8 @@ import (
 	"shop/internal/orders"
 )
 
-// Subject is something to watch: a key of Options.Sources, one operation, or all operations that have this subject
-// type and ID. Every poll reads all of those operations, so do not watch a subject that has many.
+// Subject identifies what to watch: a key of Options.Sources, one operation, or all operations of an object such as
+// an order. Each poll reads all matching operations, so avoid objects that have many.
 type Subject struct{ Type, ID string }
 
 // OperationType is the type of a Subject whose ID is an operation key.

@@ -38,7 +38,7 @@ type Recorder struct {
 	trips      []string
 }
 
-// Statements returns the statements first seen since the previous call. Arguments are part of their identity.
+// Statements returns the new statements since the previous call, deduplicated by SQL and arguments.
 func (r *Recorder) Statements() []Statement {
 	r.mu.Lock()
 	defer r.mu.Unlock()
