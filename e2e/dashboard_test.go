@@ -58,7 +58,7 @@ func TestDashboard_ReplayAndRefund(t *testing.T) {
 	b.open("/admin/operations?state=stuck&q=" + o.Email)
 	b.click(`a[href^="/admin/bulk/new"]`)
 	b.click("[name=action][value=replay]")
-	b.click("button[name=which]")
+	b.click("button[name=scope]")
 	b.fill("#reason", "ticket 4712")
 	b.click("button[value=start]")
 	d.waitForRow(t, `bulk_items WHERE op_key = $1 AND state = 'done'`, charge.Key)

@@ -76,7 +76,8 @@ func TestSourceRules(t *testing.T) {
 		{"use River's API", statement + `river_`, nil},
 		{"use postgres.InTx", `pgx\.Begin(Tx)?Func\(ctx, \S*[pP]ool`, []string{"platform/postgres", "verify"}},
 		{"amounts are integers", `\bfloat(32|64)\b`, []string{ // these have rates and durations
-			"platform/ratelimit", "payments/stripe/throttle.go", "web/api/api.go", "backoffice/stats", "operations/key.go",
+			"platform/ratelimit", "payments/stripe/throttle.go", "web/api/api.go", "backoffice/stats",
+			"operations/key.go",
 		}},
 	} {
 		pattern := regexp.MustCompile(rule.pattern)

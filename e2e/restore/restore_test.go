@@ -87,7 +87,8 @@ func prepareRequests(s *shop) (send func() []string) {
 		for _, r := range requests {
 			ids = append(ids, s.post("r1", r[0], r[1]))
 		}
-		s.run("refund", paid, "--payment", strings.Split(requests[0][0], "/")[2], "--amount", "2.00", "--reason", "late")
+		s.run("refund", paid, "--payment", strings.Split(requests[0][0], "/")[2],
+			"--amount", "2.00", "--reason", "late")
 		s.run("capture", authorized[2], "--amount", "20.00", "--reason", "shipped")
 		s.run("void", authorized[3], "--reason", "out of stock")
 		s.run("charge", paid, "--purpose", "tip", "--amount", "4.00", "--payment-method", "pm_card_visa")

@@ -147,7 +147,9 @@ func (s *shop) waitIdle() {
 		require.NoError(t, s.pool.QueryRow(s.t.Context(), `SELECT ARRAY(
 			SELECT concat_ws(' ', topic, last_error) FROM outbox_messages WHERE dispatched_at IS NULL
 			UNION ALL
-			SELECT concat_ws(' ', kind, state, error) FROM operations WHERE state <> 'done' AND kind <> 'stripe-event')`,
+			SELECT concat_ws(' ', kind, state, error)
+			FROM operations
+			WHERE state <> 'done' AND kind <> 'stripe-event')`,
 		).Scan(&open))
 		require.Empty(t, open)
 	}, time.Minute, 25*time.Millisecond)

@@ -80,7 +80,7 @@ func (s *Store) serve(r *http.Request, scope string, next TxHandler) (Result, er
 	}
 
 	var response Response
-	result, err := s.Do(r.Context(), request, func(ctx context.Context, tx pgx.Tx, key operations.Key) (Response, error) {
+	handle := func(ctx context.Context, tx pgx.Tx, key operations.Key) (Response, error) {
 		inner := r.Clone(ctx)
 		inner.Body = io.NopCloser(bytes.NewReader(body))
 		rec := &recorder{header: http.Header{}}
@@ -89,7 +89,8 @@ func (s *Store) serve(r *http.Request, scope string, next TxHandler) (Result, er
 			return response, errServerError
 		}
 		return response, nil
-	})
+	}
+	result, err := s.Do(r.Context(), request, handle)
 	if errors.Is(err, errServerError) {
 		return Result{Response: response}, nil
 	}

@@ -82,7 +82,8 @@ func CanonicalBody(raw []byte) ([]byte, error) {
 	case errors.Is(err, jsontext.ErrDuplicateName):
 		return nil, malformed("The body contains a duplicate field.").WithCause(err)
 	case errors.As(err, new(*jsontext.SyntacticError)):
-		return nil, malformed(`The body contains invalid Unicode, such as an unpaired surrogate (\ud800).`).WithCause(err)
+		return nil, malformed(`The body contains invalid Unicode, such as an unpaired surrogate (\ud800).`).
+			WithCause(err)
 	case err != nil:
 		return nil, malformed("The body contains a number that is too large to represent exactly.").WithCause(err)
 	}

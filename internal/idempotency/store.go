@@ -131,7 +131,8 @@ func (s *Store) Do(ctx context.Context, r Request, handler Handler) (Result, err
 	switch {
 	case errors.Is(err, operations.ErrInFlight):
 		return Result{}, apperr.New(apperr.InFlight,
-			"A request with this idempotency key is still in progress. Retry shortly.").WithType(TypeKeyInUse).WithCause(err)
+			"A request with this idempotency key is still in progress. Retry shortly.").
+			WithType(TypeKeyInUse).WithCause(err)
 	case err != nil && !mismatch:
 		return Result{}, err
 	}
@@ -152,7 +153,7 @@ func mismatchError(r Request, originalBody []byte) *apperr.Error {
 		WithType(TypeKeyReused)
 	body, _ := operations.Canonical(r.Body) // RunTx has already encoded it without error
 	if differences := diff(originalBody, body, r.PublicFields); len(differences) > 0 {
-		err.With("differences", differences)
+		err = err.With("differences", differences)
 	}
 	return err
 }

@@ -31,7 +31,7 @@ const (
 	// Stripe can resend an event for 30 days.
 	retention = 30 * 24 * time.Hour
 
-	// reminderHour is the local hour from which reminders are sent. Daylight saving time never skips or repeats it.
+	// reminderHour is the earliest local hour for reminders. Daylight saving time never skips or repeats it.
 	reminderHour = 9
 )
 

@@ -97,7 +97,7 @@ func checkNumber(literal string) error {
 	}
 	n, ok := new(big.Int).SetString(whole, 10)
 	if ok && n.CmpAbs(maxSafeInteger) > 0 {
-		return fmt.Errorf("the integer %s is beyond 2^53-1, where JSON numbers stop being exact; send it as a string", literal)
+		return fmt.Errorf("the integer %s exceeds 2^53-1 and would lose precision; send it as a string", literal)
 	}
 	return nil
 }

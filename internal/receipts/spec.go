@@ -127,7 +127,9 @@ func FailureSpec(payload []byte) (spec operations.Spec, ok bool, err error) {
 	if err != nil || e.ReversedAt.IsZero() {
 		return spec, false, err
 	}
-	p := params{OrderID: e.OrderID, Type: typeRefundFailed, Reference: e.RefundID, Amount: e.Amount, At: e.ReversedAt.UTC()}
+	p := params{
+		OrderID: e.OrderID, Type: typeRefundFailed, Reference: e.RefundID, Amount: e.Amount, At: e.ReversedAt.UTC(),
+	}
 	return p.spec(FailureKind, identity{OrderID: e.OrderPublicID, RefundID: e.RefundID}), true, nil
 }
 

@@ -26,7 +26,8 @@ var (
 
 	sampleTimeline = []admin.TimelineEntry{
 		{At: storyNow, Category: "request", Title: "Order placed", URL: "/admin/orders/1042", Ref: "req_1"},
-		{At: storyNow, Category: "provider", Title: "Request", Note: hostileText, Failed: true, Detail: `{"status":502}`},
+		{At: storyNow, Category: "provider", Title: "Request", Note: hostileText, Failed: true,
+			Detail: `{"status":502}`},
 		{At: storyNow.Add(30 * time.Second), Category: "operation", Type: "taken_over", Title: "Taken over",
 			Facts: []string{"fence 2", "worker-2"}},
 	}

@@ -31,7 +31,7 @@ var queries = map[string]string{
 	"outbox":   "status=pending status=parked status=published order={order} after={middle}",
 	"webhooks": "status=handled status=parked status=orphan q={evt_} q={pi_} after={time}",
 	"outgoing": "state=done state=stuck endpoint=we_00000000000000000000000001 after={time}",
-	"audit":    "action=refund action=void actor=usr_seed3 about=user+usr_seed3 about=order+{order}",
+	"audit":    "action=refund action=void actor=usr_seed3 subject=user+usr_seed3 subject=order+{order}",
 	"leases":   "",
 	"replays":  "",
 

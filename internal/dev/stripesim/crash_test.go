@@ -33,7 +33,7 @@ func TestMain(m *testing.M) {
 		}
 	}
 
-	if err := browsertest.Alone(); err != nil {
+	if err := browsertest.Exclusive(); err != nil {
 		panic(err)
 	}
 	defer browsertest.Close()

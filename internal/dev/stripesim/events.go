@@ -66,7 +66,7 @@ func (e *event) wire() any {
 func (c *call) emit(kind string, subject object) {
 	version := -1
 	for i := len(c.versions) - 1; i >= 0 && version < 0; i-- {
-		if c.versions[i] == about {
+		if c.versions[i] == subject {
 			version = i
 		}
 	}

@@ -410,5 +410,7 @@ func (s *Server) putEvent(a *account, e *event, put func(outRecord)) {
 		put(outRecord{Account: a.name, Events: []*event{kept}})
 		return
 	}
-	put(outRecord{Account: a.name, Past: true, Objects: []outObject{{e.subject.kind(), e.subject}}, Events: []*event{kept}})
+	put(outRecord{
+		Account: a.name, Past: true, Objects: []outObject{{e.subject.kind(), e.subject}}, Events: []*event{kept},
+	})
 }

@@ -31,7 +31,7 @@ type Error struct {
 	RequestID   string
 }
 
-// AsError returns the *Error in err's chain. Any other error becomes a request without a response, and nil stays nil.
+// AsError returns the *Error in err's chain. It converts any other error, and returns nil for nil.
 func AsError(err error) *Error {
 	if e, ok := errors.AsType[*Error](err); ok || err == nil {
 		return e

@@ -125,11 +125,11 @@ func TestAbandonForm_RequiresAnOutcomeAndIsAudited(t *testing.T) {
 	entry := ada.get(ada.post(path, form).redirect()).want(200, form.Get("reason"))
 	require.Zero(t, entry.count("main img"))
 	require.Contains(t, entry.Find(".changes").Text(), "stuck")
-	for _, filter := range []string{"action=abandon", "about=payment_intent+pi_1", "about=payment+intent+pi_1"} {
+	for _, filter := range []string{"action=abandon", "subject=payment_intent+pi_1", "subject=payment+intent+pi_1"} {
 		require.Equal(t, 1, ada.get("/admin/audit?"+filter).count("tbody tr"), filter)
 	}
 	ada.get("/admin/audit?action=approve.refund").want(200)
-	ada.get("/admin/audit?about=1042").want(422, "such as order 1042")
+	ada.get("/admin/audit?subject=1042").want(422, "such as order 1042")
 }
 
 func TestApprovalForm_DecidesOnce(t *testing.T) {

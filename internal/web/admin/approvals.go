@@ -98,7 +98,7 @@ func (a *Admin) renderApproval(c *gin.Context, submitErr error) error {
 		Shell: a.shell(c), CannotApprove: blocker,
 		ReasonInput: formOf(c).Get("reason"), Errors: problem.forField("reason"),
 		Row: views.Approval{
-			ID: r.ID, URL: approvalURL(r.ID), Action: r.Action.Label(), Amount: r.Money.String(), Reason: r.Reason,
+			ID: r.ID, URL: approvalURL(r.ID), Action: r.Action.Label(), Amount: r.String(), Reason: r.Reason,
 			Subject: r.SubjectType + " " + r.SubjectID, OperationURL: returnURL(r.SubjectID),
 			RequestedBy: r.RequestedName, RequestedAt: r.RequestedAt, State: r.State, Expired: r.Expired,
 			DecidedBy: r.DecidedName, DecidedAt: deref(r.DecidedAt), Decision: r.Decision,
@@ -106,7 +106,7 @@ func (a *Admin) renderApproval(c *gin.Context, submitErr error) error {
 	}
 	if r.OpKey != "" {
 		v.Row.OperationURL = operationURL(r.OpKey)
-		v.EventsURL += "?about=operation+" + string(r.OpKey)
+		v.EventsURL += "?subject=operation+" + string(r.OpKey)
 	}
 	return httpx.Render(c, problem.status, views.ApprovalPage(v))
 }

@@ -46,7 +46,7 @@ func auditActionOptions() (options []views.FilterOption) {
 func (a *Admin) readAudit(ctx context.Context, q query) (result listResult, err error) {
 	result.fields = filters(
 		selectField(q, "action", "Action", "Any action", auditActionOptions()),
-		textField(q, "about", "Subject", "order 1042"),
+		textField(q, "subject", "Subject", "order 1042"),
 		collapsed(textField(q, "actor", "User ID", "usr_…")),
 		collapsed(textField(q, "operation", "Operation key", "")),
 		collapsed(textField(q, "bulk", "Bulk action", "blk_…")),
@@ -56,10 +56,10 @@ func (a *Admin) readAudit(ctx context.Context, q query) (result listResult, err 
 		Action: value("action"), ActorID: value("actor"), OpKey: value("operation"), BulkID: value("bulk"),
 		Before: q.afterID(), Limit: q.limit + 1,
 	}
-	if subjectType, id, ok := parseSubject(value("about")); ok {
+	if subjectType, id, ok := parseSubject(value("subject")); ok {
 		filter.SubjectType, filter.SubjectID = subjectType, id
-	} else if value("about") != "" {
-		q.reject("about", "Enter a type and an ID, such as order 1042.")
+	} else if value("subject") != "" {
+		q.reject("subject", "Enter a type and an ID, such as order 1042.")
 	}
 
 	entries, err := audit.List(ctx, a.Pool, filter)

@@ -60,7 +60,7 @@ func dashboardVersion(ctx context.Context, db postgres.DB, invariants *verify.Mo
 
 // eventsURL returns the event stream for an operation's page, which also shows related operations and webhooks.
 func eventsURL(op operations.Operation) string {
-	return withQuery("/admin/events", url.Values{"about": {
+	return withQuery("/admin/events", url.Values{"subject": {
 		live.OperationType + " " + string(op.Key),
 		op.SubjectType + " " + op.SubjectID,
 		payments.SubjectPaymentIntent + " " + operationScope(op).intent,
@@ -68,12 +68,12 @@ func eventsURL(op operations.Operation) string {
 }
 
 // events sends a server-sent event whenever the page should be fetched again.
-// The optional about parameters, such as "order 1042", limit this to the given subjects.
+// The optional subject parameters, such as "order 1042", limit this to the given subjects.
 func (a *Admin) events(c *gin.Context) error {
 	if a.Feed == nil {
 		return apperr.New(apperr.NotFound, "Live updates are disabled. Reload the page to see changes.")
 	}
-	changed, stop := a.Feed.Watch(feedSubjects(c.QueryArray("about"))...)
+	changed, stop := a.Feed.Watch(feedSubjects(c.QueryArray("subject"))...)
 	defer stop()
 
 	stream, err := live.NewStream(c.Writer)
@@ -86,12 +86,12 @@ func (a *Admin) events(c *gin.Context) error {
 	return nil
 }
 
-func feedSubjects(about []string) []live.Subject {
-	if len(about) == 0 {
+func feedSubjects(params []string) []live.Subject {
+	if len(params) == 0 {
 		return []live.Subject{anyChange}
 	}
 	subjects := []live.Subject{approvalChange}
-	for _, text := range about {
+	for _, text := range params {
 		// Other subjects, such as a merchant, have too many operations to poll.
 		switch subjectType, id, _ := strings.Cut(text, " "); subjectType {
 		case live.OperationType, orders.SubjectType, payments.SubjectPaymentIntent:

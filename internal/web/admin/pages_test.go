@@ -81,10 +81,10 @@ func TestFeed_NotifiesAffectedPages(t *testing.T) {
 	feed := NewFeed(pool, nil, nil)
 	charge := operations.Operation{Key: "watched", SubjectType: "order", SubjectID: "1", ProviderRef: "pi_1"}
 	pages := map[string]<-chan struct{}{}
-	for name, stream := range map[string]string{"list": "", "charge": eventsURL(charge), "form": "?about=nothing"} {
+	for name, stream := range map[string]string{"list": "", "charge": eventsURL(charge), "form": "?subject=nothing"} {
 		u, err := url.Parse(stream)
 		require.NoError(t, err)
-		pages[name], _ = feed.Watch(feedSubjects(u.Query()["about"])...)
+		pages[name], _ = feed.Watch(feedSubjects(u.Query()["subject"])...)
 	}
 	expect := func(want, sql string, args ...any) {
 		t.Helper()

@@ -139,7 +139,7 @@ func order(step storefront.OrderStep) storefront.OrderView {
 }
 
 func TestMain(m *testing.M) {
-	if err := browsertest.Alone(); err != nil {
+	if err := browsertest.Exclusive(); err != nil {
 		panic(err)
 	}
 	code := m.Run()

@@ -6,7 +6,7 @@
   if (!main || !main.dataset.events) return;
   // Pages without live content still update the pending approval count in the navigation.
   const navOnly = !main.querySelector("[data-live]");
-  const events = navOnly ? "/admin/events?about=nothing" : main.dataset.events;
+  const events = navOnly ? "/admin/events?subject=nothing" : main.dataset.events;
 
   let minInterval = 2000; // milliseconds between refreshes; grows when the server is slow
   let stream = null, lastAttempt = Date.now(), refreshTimer = null;

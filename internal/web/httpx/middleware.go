@@ -63,7 +63,8 @@ func (k *Kit) Recover(c *gin.Context) {
 // SameOrigin protects against cross-site request forgery. See http.CrossOriginProtection.
 func (k *Kit) SameOrigin(c *gin.Context) {
 	if err := http.NewCrossOriginProtection().Check(c.Request); err != nil {
-		k.PageError(c, apperr.New(apperr.Forbidden, "This form came from another site and was rejected.").WithCause(err))
+		rejected := apperr.New(apperr.Forbidden, "This form came from another site and was rejected.")
+		k.PageError(c, rejected.WithCause(err))
 	}
 }
 

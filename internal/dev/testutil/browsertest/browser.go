@@ -41,9 +41,9 @@ func Start(t *testing.T) context.Context {
 	return chromium.ctx
 }
 
-// Alone makes Start wait until other processes that called Alone have closed their browsers, which limits memory
-// use. Call it from TestMain.
-func Alone() error {
+// Exclusive makes Start wait until other processes that called Exclusive have closed their browsers, which limits
+// memory use. Call it from TestMain.
+func Exclusive() error {
 	file, err := os.OpenFile(filepath.Join(os.TempDir(), "shop-test-browser.lock"), os.O_RDWR|os.O_CREATE, 0o666)
 	chromium.lock = file
 	return err
