@@ -120,7 +120,7 @@ func (s *scenario) inject(c faultCase, mode fault.Mode) {
 	s.finish()
 	if mode == fault.Freeze {
 		resume()
-		<-paused
+		<-paused //nolint:errcheck // only waits for the goroutine
 		s.finish()
 	}
 

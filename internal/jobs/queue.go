@@ -130,7 +130,7 @@ func (q *Queue) redeliver(ctx context.Context, tx pgx.Tx, overdue []operations.O
 			priority = priorityRecovery
 
 		// A requeued operation is swept at once and has no job yet. Any other pending one had a job a lease ago.
-		case op.Was == operations.Pending && waited > q.ops.LeaseTTL()*3/4:
+		case op.PreviousState == operations.Pending && waited > q.ops.LeaseTTL()*3/4:
 			queue := registry[op.Kind].queue
 			if _, ok := latency[queue]; !ok {
 				if latency[queue], err = q.latency(ctx, tx, queue); err != nil {

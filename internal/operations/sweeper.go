@@ -23,9 +23,9 @@ const (
 // Overdue is an operation that the sweeper has reset to pending.
 type Overdue struct {
 	Operation
-	// Was is the previous state: Running if its lease expired, Waiting if its retry is due, and Pending if it was
+	// PreviousState is Running if its lease expired, Waiting if its retry is due, and Pending if it was
 	// requeued or its message was lost or is still queued.
-	Was State
+	PreviousState State
 	// WasUpdatedAt is the previous UpdatedAt.
 	WasUpdatedAt time.Time
 }

@@ -30,7 +30,7 @@ func TestSweeper_RedeliversOverdueOperations(t *testing.T) {
 
 	got := map[operations.Key]operations.State{}
 	for _, op := range f.sweep() {
-		got[op.Key] = op.Was
+		got[op.Key] = op.PreviousState
 	}
 	require.Equal(t, want, got)
 	require.Empty(t, f.sweep())

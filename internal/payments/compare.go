@@ -131,15 +131,15 @@ func (c *Comparer) CompareRefund(ctx context.Context, remote stripe.Refund) (Fin
 // CompareDispute compares a Stripe dispute with our record of it. It ignores disputes of unrecorded payments.
 // After FindingBehind, the caller requests TopicSyncDispute.
 func (c *Comparer) CompareDispute(ctx context.Context, d stripe.Dispute) (Finding, error) {
-	var behind bool
+	var stale bool
 	err := c.pool.QueryRow(ctx, `
 		SELECT EXISTS (SELECT FROM payments WHERE provider_ref = $1)
 			AND NOT EXISTS (SELECT FROM disputes WHERE provider_ref = $2 AND state = $3)`,
-		d.PaymentIntent, d.ID, d.Status).Scan(&behind)
+		d.PaymentIntent, d.ID, d.Status).Scan(&stale)
 	if err != nil {
 		return FindingNone, fmt.Errorf("comparing dispute %s: %w", d.ID, err)
 	}
-	if behind {
+	if stale {
 		return FindingBehind, nil
 	}
 	return FindingNone, nil

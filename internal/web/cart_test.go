@@ -49,7 +49,8 @@ func TestCart_EveryButtonSavesQuantities(t *testing.T) {
 	require.Equal(t, []string{"7", "9"}, v.quantities())
 
 	staleTab := url.Values{
-		"sku": {"enamel-mug", "moka-pot"}, "was": {"1", "1"}, "quantity": {"1", "2"}, "then": {"checkout"},
+		"sku": {"enamel-mug", "moka-pot"}, "old_quantity": {"1", "1"}, "quantity": {"1", "2"},
+		"next": {"checkout"},
 	}
 	v.post("/cart/items/update", staleTab)
 	require.Equal(t, []string{"7", "2"}, v.quantities(), "a stale tab changes only the lines edited in it")

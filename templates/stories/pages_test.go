@@ -95,7 +95,7 @@ func TestForms_SubmitOnlyExpectedFields(t *testing.T) {
 	t.Parallel()
 	for story, want := range map[string]string{
 		"product-default":    "sku add_token quantity",
-		"cart-default":       "sku was quantity remove sku was quantity remove then",
+		"cart-default":       "sku old_quantity quantity remove sku old_quantity quantity remove next",
 		"checkout-live-mode": "checkout_token expected_total name email confirmation_token",
 	} {
 		fields := renderStory(t, story).Find("form[method=post] [name]")

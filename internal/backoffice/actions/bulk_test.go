@@ -169,7 +169,7 @@ func TestRunBulk_ResumesAfterACrash(t *testing.T) {
 	successor := f.runUntilBlocked(id)
 	unlock()
 	require.ErrorIs(t, <-stalled, operations.ErrLeaseLost)
-	<-successor
+	<-successor //nolint:errcheck // only waits for the goroutine
 
 	f.expireLeases()
 	f.requireRun(id, states{"done": 3})

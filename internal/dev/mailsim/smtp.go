@@ -138,7 +138,7 @@ func (c *watchedConn) closedBefore(done <-chan struct{}) bool {
 		return false
 	case <-done:
 		_ = c.SetReadDeadline(time.Unix(1, 0)) // Interrupt Peek.
-		<-peeked
+		<-peeked                               //nolint:errcheck // only waits for the goroutine
 		_ = c.SetReadDeadline(time.Time{})
 		return false
 	}

@@ -18,7 +18,7 @@ type Report struct {
 
 	// Workers bring these up to date.
 	Missed   []string `json:"missed"`   // events that no webhook had delivered
-	Behind   []string `json:"behind"`   // PaymentIntents whose charge or authorization is out of date
+	Charges  []string `json:"charges"`  // PaymentIntents whose charge or authorization is out of date
 	Refunds  []string `json:"refunds"`  // PaymentIntents whose refunds are out of date
 	Disputes []string `json:"disputes"` // disputes that are out of date
 
@@ -33,7 +33,7 @@ type Report struct {
 // newReport returns a Report whose lists encode as [] rather than null.
 func newReport(since time.Time) Report {
 	return Report{
-		Since: since, Missed: []string{}, Behind: []string{}, Refunds: []string{}, Disputes: []string{},
+		Since: since, Missed: []string{}, Charges: []string{}, Refunds: []string{}, Disputes: []string{},
 		Stuck: []string{}, Reviews: []string{}, Orphans: []string{},
 		RefundMismatches: []RefundMismatch{}, Duplicates: []Duplicate{},
 	}
@@ -110,7 +110,7 @@ Events read:      %d (%d missed)
 Sync requested:   charges %d, refunds %d, disputes %d
 Needs attention:  stuck %d, amount mismatches %d, orphan payments %d, refund mismatches %d, duplicates %d
 `,
-		r.Compared, r.Events, len(r.Missed), len(r.Behind), len(r.Refunds), len(r.Disputes),
+		r.Compared, r.Events, len(r.Missed), len(r.Charges), len(r.Refunds), len(r.Disputes),
 		len(r.Stuck), len(r.Reviews), len(r.Orphans), len(r.RefundMismatches), len(r.Duplicates))
 	for _, m := range r.RefundMismatches {
 		text += fmt.Sprintf("Order %d: %s.\n", m.OrderID, m)

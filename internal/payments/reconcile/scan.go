@@ -58,7 +58,7 @@ func (s *scan) compareIntent(ctx context.Context, pi stripe.PaymentIntent) error
 	case err != nil:
 		return err
 	case finding == payments.FindingBehind:
-		s.report.Behind = append(s.report.Behind, pi.ID)
+		s.report.Charges = append(s.report.Charges, pi.ID)
 	case finding == payments.FindingOrphan:
 		s.report.Orphans = append(s.report.Orphans, pi.ID)
 		return s.checkDuplicate(ctx, payments.ChargeKind, pi.Operation, pi.ID)
@@ -197,7 +197,7 @@ func (s *scan) listStuck(ctx context.Context) error {
 			return err
 		}
 		for _, op := range stuck {
-			if !slices.Contains(s.report.Behind, op.ProviderRef) {
+			if !slices.Contains(s.report.Charges, op.ProviderRef) {
 				s.report.Stuck = append(s.report.Stuck, cmp.Or(op.ProviderRef, string(op.Key)))
 			}
 		}

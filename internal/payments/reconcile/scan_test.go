@@ -35,12 +35,12 @@ func TestReconcile_FinishesChargeWithoutWebhooks(t *testing.T) {
 	order, key := f.Place(paymentstest.Visa)
 	intent := f.LoseResponse(key, paymentstest.ConfirmIntent).ProviderRef
 
-	require.Equal(t, []string{intent}, compareAll(f).Behind)
+	require.Equal(t, []string{intent}, compareAll(f).Charges)
 	f.RunSyncs()
 	f.RequirePaidOnce(order, key)
 
 	report := compareAll(f)
-	require.Empty(t, report.Behind)
+	require.Empty(t, report.Charges)
 	require.NoError(t, report.Err())
 }
 
@@ -48,15 +48,15 @@ func TestReconcile_SyncsCapture(t *testing.T) {
 	t.Parallel()
 	f := paymentstest.New(t)
 	order := f.Authorized()
-	require.Empty(t, compareAll(f).Behind)
+	require.Empty(t, compareAll(f).Charges)
 
 	f.CaptureInStripe(f.IntentID(order), 900)
-	require.Equal(t, []string{f.IntentID(order)}, compareAll(f).Behind)
+	require.Equal(t, []string{f.IntentID(order)}, compareAll(f).Charges)
 	f.RunSyncs()
 	require.Equal(t, 900, f.Count(`SELECT amount_captured FROM orders`))
 
 	report := compareAll(f)
-	require.Empty(t, report.Behind)
+	require.Empty(t, report.Charges)
 	require.Empty(t, report.Refunds, "the released remainder is not a refund")
 }
 
@@ -171,12 +171,12 @@ func TestReconcile_ReportsChargeWithWrongAmount(t *testing.T) {
 	intent := f.PayInStripe("")
 	f.Exec(`UPDATE operations SET provider_ref = $2 WHERE op_key = $1`, key, intent)
 
-	require.Equal(t, []string{intent}, compareAll(f).Behind)
+	require.Equal(t, []string{intent}, compareAll(f).Charges)
 	f.RunSyncs()
 	require.Equal(t, orders.NeedsReview, f.Order(order).State)
 	require.Zero(t, f.Count(`SELECT count(*) FROM payments`))
 
-	require.Empty(t, compareAll(f).Behind)
+	require.Empty(t, compareAll(f).Charges)
 	require.Equal(t, "stuck: "+intent+"; amount mismatches: "+intent, recheck(f).Unresolved())
 }
 

@@ -179,7 +179,7 @@ func TestJobsUI_RequiresAReasonAndAuditsChanges(t *testing.T) {
 	require.Equal(t, 1, f.Count(`
 		SELECT count(*)
 		FROM audit_entries
-		WHERE reason = 'outage' AND before::text ~ '"scheduled"' AND after::text ~ '"cancelled"'`))
+		WHERE reason = 'outage' AND before::text ~ '"scheduled"' AND after::text ~ '"cancelled"'`)) //nolint:misspell
 
 	f.Exec(`ALTER TABLE audit_entries ADD CHECK (action <> 'job.delete')`)
 	change("delete", "7").want(500)

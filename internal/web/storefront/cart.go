@@ -167,13 +167,13 @@ func (s *storefront) updateCart(c *gin.Context) error {
 	}
 
 	// Lines are missing after a double click on Remove, or if another tab has checked out.
-	harmless := apperr.KindOf(err) == apperr.NotFound && (form.Has("remove") || form.Has("then"))
+	harmless := apperr.KindOf(err) == apperr.NotFound && (form.Has("remove") || form.Has("next"))
 	switch {
 	case err != nil && !harmless:
 		return err
 	case len(problems) > 0:
 		return s.renderCart(c, http.StatusUnprocessableEntity, ui.Notice{}, problems)
-	case form.Get("then") == "checkout":
+	case form.Get("next") == "checkout":
 		return httpx.SeeOther(c, "/checkout")
 	}
 	return httpx.SeeOther(c, "/cart")
@@ -192,7 +192,7 @@ func parseQuantities(form url.Values) (quantities map[string]int, problems map[s
 	quantities, problems = map[string]int{}, map[string]string{}
 	for i, sku := range form["sku"] {
 		text := field("quantity", i)
-		if text != "" && text == field("was", i) {
+		if text != "" && text == field("old_quantity", i) {
 			continue
 		}
 		if err := orders.CheckQuantity(parseInt(text)); err != nil {

@@ -72,8 +72,8 @@ func run(args []string, url string, signals <-chan os.Signal) int {
 		return exitSetupFailed
 	}
 
-	exited := make(chan error, 1)
-	go func() { exited <- cmd.Wait() }()
+	exited := make(chan struct{})
+	go func() { _ = cmd.Wait(); close(exited) }()
 	for {
 		select {
 		case sig := <-signals:
