@@ -122,7 +122,7 @@ func (q *Queue) redeliver(ctx context.Context, tx pgx.Tx, overdue []operations.O
 
 	for _, op := range overdue {
 		priority := priorityNormal
-		waited := op.UpdatedAt.Sub(op.WasUpdatedAt)
+		waited := op.UpdatedAt.Sub(op.PreviousUpdatedAt)
 
 		switch {
 		// Its lease expired. Recovery jobs skip the backlog, so if it already had one, that job is lost.

@@ -173,7 +173,7 @@ func (l *Lease) stillUnknown(reported bool) bool {
 }
 
 const (
-	// leaseHeld guards every write. The fencing token rejects a worker whose lease was taken over, and the time
+	// leaseHeld guards every write. The fencing token rejects a worker whose lease was taken over. The expiry
 	// rejects one whose lease has expired but has not been taken over yet. The claim time tells two leases apart
 	// when a failover has lost a claim and the same token is issued again.
 	leaseHeld = `op_key = @key AND fence = @fence AND claimed_at = @claimed_at

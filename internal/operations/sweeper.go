@@ -26,8 +26,8 @@ type Overdue struct {
 	// PreviousState is Running if its lease expired, Waiting if its retry is due, and Pending if it was
 	// requeued or its message was lost or is still queued.
 	PreviousState State
-	// WasUpdatedAt is the previous UpdatedAt.
-	WasUpdatedAt time.Time
+	// PreviousUpdatedAt is UpdatedAt before the sweep.
+	PreviousUpdatedAt time.Time
 }
 
 // SweeperConfig configures a Sweeper.
@@ -123,7 +123,8 @@ func (s *Sweeper) sweepBatch(ctx context.Context) (n int, err error) {
 func resetOverdue(ctx context.Context, tx pgx.Tx, ttl time.Duration) ([]Overdue, error) {
 	rows, _ := tx.Query(ctx, `
 		WITH overdue AS (
-			SELECT op_key AS key, state AS was, updated_at AS was_updated_at, due_at AS was_due_at, owner AS was_owner
+			SELECT op_key AS key, state AS previous_state, updated_at AS previous_updated_at,
+				due_at AS previous_due_at, owner AS previous_owner
 			FROM operations
 			WHERE due_at <= (SELECT clock_timestamp()) -- a subquery is evaluated once, so the index applies
 			ORDER BY due_at
@@ -140,11 +141,11 @@ func resetOverdue(ctx context.Context, tx pgx.Tx, ttl time.Duration) ([]Overdue,
 			RETURNING *
 		), events AS (
 			INSERT INTO operation_events (op_key, type, fence, owner, source, detail)
-			SELECT op_key, CASE was WHEN 'running' THEN 'lease_expired' ELSE 'swept' END, fence, was_owner, 'sweeper',
-				CASE was WHEN 'running' THEN jsonb_build_object('lease_until', was_due_at) END
+			SELECT op_key, CASE previous_state WHEN 'running' THEN 'lease_expired' ELSE 'swept' END, fence, previous_owner, 'sweeper',
+				CASE previous_state WHEN 'running' THEN jsonb_build_object('lease_until', previous_due_at) END
 			FROM swept
 		)
-		SELECT `+columns+`, was, was_updated_at FROM swept`, ttl, sweepBatchSize)
+		SELECT `+columns+`, previous_state, previous_updated_at FROM swept`, ttl, sweepBatchSize)
 	return pgx.CollectRows(rows, pgx.RowToStructByName[Overdue])
 }
 

@@ -22,7 +22,7 @@ type Finding int
 // Findings.
 const (
 	FindingNone     Finding = iota // nothing to do
-	FindingBehind                  // our records are out of date, and a sync can fix that
+	FindingStale                   // our records are out of date, and a sync can fix that
 	FindingMismatch                // the records contradict each other; a Review was opened
 	FindingOrphan                  // no charge accounts for the payment; an OrphanPayment was recorded
 )
@@ -56,7 +56,7 @@ func (c *Comparer) CompareIntent(ctx context.Context, pi stripe.PaymentIntent) (
 	case charge.State == operations.Running, charge.State == operations.Stuck && !charge.OutcomeUnknown:
 		return FindingNone, nil // a status check could not claim it
 	}
-	return FindingBehind, postgres.InTx(ctx, c.pool, func(tx pgx.Tx) error { return RequestCheck(ctx, tx, charge) })
+	return FindingStale, postgres.InTx(ctx, c.pool, func(tx pgx.Tx) error { return RequestCheck(ctx, tx, charge) })
 }
 
 // findOwner returns the charge that has recorded a PaymentIntent or still may. key comes from the metadata.
@@ -89,7 +89,7 @@ func (c *Comparer) comparePayment(ctx context.Context, pi stripe.PaymentIntent) 
 	case err != nil || !found || !isFinal(pi):
 		return FindingNone, err
 	case payment.State == PaymentAuthorized:
-		return FindingBehind, postgres.InTx(ctx, c.pool, func(tx pgx.Tx) error {
+		return FindingStale, postgres.InTx(ctx, c.pool, func(tx pgx.Tx) error {
 			return requestAuthorizationSync(ctx, tx, payment.OrderID, pi.ID)
 		})
 	case payment.Amount == received:
@@ -103,7 +103,7 @@ func (c *Comparer) comparePayment(ctx context.Context, pi stripe.PaymentIntent) 
 }
 
 // CompareRefund compares a Stripe refund with our record of it, which it also returns.
-// After FindingBehind, the caller requests TopicSyncRefunds.
+// After FindingStale, the caller requests TopicSyncRefunds.
 func (c *Comparer) CompareRefund(ctx context.Context, remote stripe.Refund) (Finding, Refund, error) {
 	payment, found, err := PaymentByIntent(ctx, c.pool, remote.PaymentIntent)
 	if err != nil || !found {
@@ -114,7 +114,7 @@ func (c *Comparer) CompareRefund(ctx context.Context, remote stripe.Refund) (Fin
 	case err != nil, remote.Unsuccessful() && local.State == StateFailed:
 		return FindingNone, local, err
 	case !found, remote.Unsuccessful():
-		return FindingBehind, local, nil
+		return FindingStale, local, nil
 	case local.Amount != amountOf(remote), local.State == StateFailed && remote.Status == stripe.StatusSucceeded:
 		return FindingMismatch, local, c.openReview(ctx, Review{
 			Intent: remote.ID, OrderID: local.OrderID, OpKey: cmp.Or(local.OpKey, payment.OpKey),
@@ -123,13 +123,13 @@ func (c *Comparer) CompareRefund(ctx context.Context, remote stripe.Refund) (Fin
 				amountOf(remote), remote.Status, local.PublicID, local.Amount, local.State),
 		})
 	case local.State == StateRequested:
-		return FindingBehind, local, nil
+		return FindingStale, local, nil
 	}
 	return FindingNone, local, nil
 }
 
 // CompareDispute compares a Stripe dispute with our record of it. It ignores disputes of unrecorded payments.
-// After FindingBehind, the caller requests TopicSyncDispute.
+// After FindingStale, the caller requests TopicSyncDispute.
 func (c *Comparer) CompareDispute(ctx context.Context, d stripe.Dispute) (Finding, error) {
 	var stale bool
 	err := c.pool.QueryRow(ctx, `
@@ -140,7 +140,7 @@ func (c *Comparer) CompareDispute(ctx context.Context, d stripe.Dispute) (Findin
 		return FindingNone, fmt.Errorf("comparing dispute %s: %w", d.ID, err)
 	}
 	if stale {
-		return FindingBehind, nil
+		return FindingStale, nil
 	}
 	return FindingNone, nil
 }

@@ -54,7 +54,7 @@ func (r *run) audit(ctx context.Context) (_ *Report, err error) {
 		Seed: r.Seed, Clients: r.Clients, Lease: r.Lease.Seconds(), Dir: r.Dir, Machine: describeMachine(),
 		Finished: time.Now().UTC().Truncate(time.Second), Actions: int(r.history.actions.Load()),
 		Requests: Requests{Retried: r.history.retries.Load(), Duplicated: r.history.duplicates.Load()},
-		Kills:    len(slices.DeleteFunc(r.kills(), r.isSingleKill)), Problems: r.history.problems.all(),
+		Kills:    len(slices.DeleteFunc(r.kills(), r.isIsolatedKill)), Problems: r.history.problems.all(),
 	}
 	report.IsolatedKills = len(r.kills()) - report.Kills
 

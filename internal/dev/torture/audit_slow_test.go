@@ -205,7 +205,7 @@ func TestRecovery_IsMeasuredPerPhase(t *testing.T) {
 	require.Equal(t, 1, report.Kills)
 	require.Equal(t, 1, report.IsolatedKills)
 	require.Positive(t, report.Recovery.Max)
-	require.Positive(t, report.SingleKillRecovery.Max)
+	require.Positive(t, report.IsolatedKillRecovery.Max)
 	require.NotContains(t, report.Faults, prefixPoint+string(fault.Error))
 }
 

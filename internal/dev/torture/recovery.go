@@ -196,7 +196,7 @@ func (r *run) runIsolatedKills(ctx context.Context) error {
 	const ordersPerKill = 6
 	r.singleKillsFrom = time.Now()
 	for i := range r.IsolatedKills {
-		r.setStatus("single kill %d of %d", i+1, r.IsolatedKills)
+		r.setStatus("isolated kill %d of %d", i+1, r.IsolatedKills)
 		for _, worker := range r.env.Worker {
 			if err := worker.WaitReady(ctx, time.Minute); err != nil {
 				return err
@@ -274,17 +274,17 @@ func (a *auditor) checkTakeovers(ctx context.Context) error {
 		})
 		switch {
 		case i < 0: // the holder was frozen or disconnected
-		case a.isSingleKill(kills[i]):
+		case a.isIsolatedKill(kills[i]):
 			single = append(single, recoveryTime{t.Key, next.Sub(kills[i].End)})
 		default:
 			underFaults = append(underFaults, recoveryTime{t.Key, next.Sub(kills[i].End)})
 		}
 	}
-	a.report.Recovery, a.report.SingleKillRecovery = summarize(underFaults), summarize(single)
+	a.report.Recovery, a.report.IsolatedKillRecovery = summarize(underFaults), summarize(single)
 	return nil
 }
 
-func (r *run) isSingleKill(k supervisor.Lifetime) bool {
+func (r *run) isIsolatedKill(k supervisor.Lifetime) bool {
 	return !r.singleKillsFrom.IsZero() && k.End.After(r.singleKillsFrom)
 }
 

@@ -33,7 +33,7 @@ type Report struct {
 	Clients       int       `json:"clients"`
 	Lease         float64   `json:"lease_seconds"`
 	Kills         int       `json:"kills"` // during the workload
-	IsolatedKills int       `json:"single_kills"`
+	IsolatedKills int       `json:"isolated_kills"`
 	Actions       int       `json:"dashboard_actions"`
 
 	Orders            Orders   `json:"orders"`
@@ -47,13 +47,13 @@ type Report struct {
 	Stuck             int      `json:"stuck"`
 	Unfinished        int      `json:"unfinished"`
 
-	Recovery           Recovery        `json:"recovery"` // during the workload, including outages
-	SingleKillRecovery Recovery        `json:"single_kill_recovery"`
-	Throughput         float64         `json:"orders_per_second"`
-	Seconds            Seconds         `json:"seconds"`
-	Requests           Requests        `json:"requests"`
-	Faults             map[string]int  `json:"faults"` // how often each took effect
-	Invariants         []verify.Result `json:"invariants"`
+	Recovery             Recovery        `json:"recovery"` // during the workload, including outages
+	IsolatedKillRecovery Recovery        `json:"isolated_kill_recovery"`
+	Throughput           float64         `json:"orders_per_second"`
+	Seconds              Seconds         `json:"seconds"`
+	Requests             Requests        `json:"requests"`
+	Faults               map[string]int  `json:"faults"` // how often each took effect
+	Invariants           []verify.Result `json:"invariants"`
 
 	Problems []string `json:"problems"`           // any entry fails the run; may be truncated
 	Warnings []string `json:"warnings,omitempty"` // missed timing targets
@@ -170,7 +170,7 @@ func (r *Report) conclude(c Config) {
 		r.problem("never exercised: %s", strings.Join(missing, ", "))
 	}
 
-	target, recovery := c.Lease+time.Second, r.SingleKillRecovery
+	target, recovery := c.Lease+time.Second, r.IsolatedKillRecovery
 	if c.IsolatedKills > 0 && (recovery.Count == 0 || recovery.Max > target.Seconds()) {
 		r.Warnings = append(r.Warnings, fmt.Sprintf("single-kill recovery missed its %s target: %s", target, recovery))
 	}
@@ -218,7 +218,7 @@ func (r *Report) Print(w io.Writer) error {
 	row("orphaned amount not returned", "%d (%d payments)", r.Orphans.Unreturned, r.Orphans.Payments)
 	row("overlapping leases", "%d", r.OverlappingLeases)
 	row("stuck, unfinished", "%d, %d", r.Stuck, r.Unfinished)
-	row("recovery after a single kill", "%s; lease %.0f s", r.SingleKillRecovery, r.Lease)
+	row("recovery after an isolated kill", "%s; lease %.0f s", r.IsolatedKillRecovery, r.Lease)
 	row("recovery under compound faults", "%s", r.Recovery)
 
 	b.WriteString("\nInvariants\n")

@@ -60,7 +60,7 @@ type Config struct {
 	Lease         time.Duration // default MinLease
 
 	Resend   bool      // send email through the Resend API instead of SMTP
-	Strict   bool      // fail, rather than warn, if recovery from a single kill exceeds the lease by over a second
+	Strict   bool      // fail, rather than warn, if recovery from an isolated kill exceeds the lease by over a second
 	Keep     bool      // keep Dir even if the run passes
 	Terminal bool      // draw a progress bar instead of printing lines
 	Out      io.Writer // receives the progress output

@@ -54,10 +54,10 @@ func TestReport_Conclude(t *testing.T) {
 		{"no dashboard action", Config{}, Report{Orders: one, Kills: 100}, false},
 		{"long run", Config{}, Report{Orders: one, Kills: 1000, Actions: 1, Faults: allFaults}, true},
 		{"long run missing a fault", Config{}, Report{Orders: one, Kills: 1000, Actions: 1, Faults: noFreeze}, false},
-		{"slow single kill", Config{IsolatedKills: 1}, Report{Orders: one, SingleKillRecovery: slow}, true},
-		{"strict with a slow single kill", strict, Report{Orders: one, SingleKillRecovery: slow}, false},
+		{"slow isolated kill", Config{IsolatedKills: 1}, Report{Orders: one, IsolatedKillRecovery: slow}, true},
+		{"strict with a slow isolated kill", strict, Report{Orders: one, IsolatedKillRecovery: slow}, false},
 		{"strict with slow compound faults", strict,
-			Report{Orders: one, Recovery: slow, SingleKillRecovery: Recovery{Count: 1, Max: 6}}, true},
+			Report{Orders: one, Recovery: slow, IsolatedKillRecovery: Recovery{Count: 1, Max: 6}}, true},
 	} {
 		test.report.conclude(test.config)
 		require.Equal(t, test.passed, test.report.Passed, "%s: %v", test.name, test.report.Problems)

@@ -57,7 +57,7 @@ func (s *scan) compareIntent(ctx context.Context, pi stripe.PaymentIntent) error
 	switch finding, err := s.comparer.CompareIntent(ctx, pi); {
 	case err != nil:
 		return err
-	case finding == payments.FindingBehind:
+	case finding == payments.FindingStale:
 		s.report.Charges = append(s.report.Charges, pi.ID)
 	case finding == payments.FindingOrphan:
 		s.report.Orphans = append(s.report.Orphans, pi.ID)
@@ -82,7 +82,7 @@ func (s *scan) compareRefund(ctx context.Context, remote stripe.Refund) error {
 			ProviderRefund: remote.ID, ProviderStatus: remote.Status,
 			ProviderAmount: remote.Amount, ProviderCurrency: remote.Currency,
 		})
-	case finding == payments.FindingBehind && !slices.Contains(s.report.Refunds, remote.PaymentIntent):
+	case finding == payments.FindingStale && !slices.Contains(s.report.Refunds, remote.PaymentIntent):
 		s.report.Refunds = append(s.report.Refunds, remote.PaymentIntent)
 		return s.requestSync(ctx, payments.TopicSyncRefunds, payments.SyncRequest{PaymentIntent: remote.PaymentIntent})
 	}
@@ -91,7 +91,7 @@ func (s *scan) compareRefund(ctx context.Context, remote stripe.Refund) error {
 
 func (s *scan) compareDispute(ctx context.Context, d stripe.Dispute) error {
 	finding, err := s.comparer.CompareDispute(ctx, d)
-	if finding != payments.FindingBehind || slices.Contains(s.report.Disputes, d.ID) {
+	if finding != payments.FindingStale || slices.Contains(s.report.Disputes, d.ID) {
 		return err
 	}
 	s.report.Disputes = append(s.report.Disputes, d.ID)
@@ -103,8 +103,8 @@ func (s *scan) requestSync(ctx context.Context, topic outbox.Topic, r payments.S
 	return postgres.InTx(ctx, s.pool, func(tx pgx.Tx) error { return payments.RequestSync(ctx, tx, topic, r) })
 }
 
-// checkDuplicate reports a Stripe object if the operation in its metadata has another one: either on record or,
-// because a restore may have lost that record, seen earlier in this run.
+// checkDuplicate reports a second Stripe object for the same operation. It checks the stored provider reference
+// and the objects seen in this run, because a restore may have lost the reference.
 func (s *scan) checkDuplicate(ctx context.Context, kind string, key operations.Key, id string) error {
 	if key == "" {
 		return nil

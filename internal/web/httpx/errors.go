@@ -94,7 +94,7 @@ func (k *Kit) NotFound(c *gin.Context) {
 
 // ProblemError responds with err as problem details.
 func (k *Kit) ProblemError(c *gin.Context, err error) {
-	_ = k.abort(c, err)
+	_, _ = k.abort(c, err)
 	status, body := Problem(err, RequestID(c))
 	c.Data(status, ProblemType, body)
 }
