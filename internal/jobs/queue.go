@@ -125,11 +125,11 @@ func (q *Queue) redeliver(ctx context.Context, tx pgx.Tx, overdue []operations.O
 		waited := op.UpdatedAt.Sub(op.PreviousUpdatedAt)
 
 		switch {
-		// Its lease expired. Recovery jobs skip the backlog, so if it already had one, that job is lost.
+		// The lease expired. Recovery jobs skip the backlog, so any earlier recovery job must have been lost.
 		case op.Failures > 0:
 			priority = priorityRecovery
 
-		// A requeued operation is swept at once and has no job yet. Any other pending one had a job a lease ago.
+		// An operation that has been pending for about a lease TTL was already enqueued. A newly requeued one was not.
 		case op.PreviousState == operations.Pending && waited > q.ops.LeaseTTL()*3/4:
 			queue := registry[op.Kind].queue
 			if _, ok := latency[queue]; !ok {
@@ -137,8 +137,8 @@ func (q *Queue) redeliver(ctx context.Context, tx pgx.Tx, overdue []operations.O
 					return err
 				}
 			}
-			// If jobs of about that age are still queued, so is this one, and a duplicate would add to the
-			// overload. Otherwise a worker fetched it and died before the claim.
+			// If the backlog is about as old, the job is probably still queued, and a duplicate would add load.
+			// Otherwise a worker fetched the job and crashed before claiming the operation.
 			if latency[queue] > waited*3/4 {
 				continue
 			}

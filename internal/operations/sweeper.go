@@ -141,7 +141,8 @@ func resetOverdue(ctx context.Context, tx pgx.Tx, ttl time.Duration) ([]Overdue,
 			RETURNING *
 		), events AS (
 			INSERT INTO operation_events (op_key, type, fence, owner, source, detail)
-			SELECT op_key, CASE previous_state WHEN 'running' THEN 'lease_expired' ELSE 'swept' END, fence, previous_owner, 'sweeper',
+			SELECT op_key, CASE previous_state WHEN 'running' THEN 'lease_expired' ELSE 'swept' END,
+				fence, previous_owner, 'sweeper',
 				CASE previous_state WHEN 'running' THEN jsonb_build_object('lease_until', previous_due_at) END
 			FROM swept
 		)

@@ -28,7 +28,7 @@ type Action struct {
 	Irreversible bool                 // it requires Request.Confirmed
 
 	RequiresApproval  bool        // the full Amount requires dual approval
-	ApprovalThreshold money.Money // the largest partial amount that does not
+	ApprovalThreshold money.Money // the largest partial amount that needs no approval
 }
 
 // List returns the actions that apply to op, including those that are unavailable to the actor right now.
@@ -85,7 +85,7 @@ type target struct {
 	orphan           money.Money      // the payment that an event is about, if it has no order
 }
 
-// newTarget fills in what follows from op alone, which is all that bulk actions need.
+// newTarget builds a target without querying the database, which is sufficient for bulk actions.
 func (s *Service) newTarget(op operations.Operation, now time.Time) target {
 	amount, _ := payments.OperationAmount(op) // an operation with invalid parameters cannot move money
 	return target{

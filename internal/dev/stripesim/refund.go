@@ -39,9 +39,9 @@ type refund struct {
 }
 
 type refundSim struct {
-	NextStatus string `json:"then,omitempty"`     // scheduled next status
-	At         int64  `json:"at,omitempty"`       // when that status applies, in Unix seconds
-	Released   bool   `json:"released,omitempty"` // releases an uncaptured amount
+	NextStatus string `json:"next_status,omitempty"` // scheduled next status
+	At         int64  `json:"at,omitempty"`          // when that status applies, in Unix seconds
+	Released   bool   `json:"released,omitempty"`    // releases an uncaptured amount
 }
 
 func (f *refund) id() string       { return f.ID }

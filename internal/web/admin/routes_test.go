@@ -107,7 +107,7 @@ func TestRoutes_EveryFormIsReachable(t *testing.T) {
 	}
 
 	for _, route := range f.router.Routes() {
-		if route.Method != http.MethodPost || regexp.MustCompile(`sign-in|/app/|/jobs/`).MatchString(route.Path) {
+		if route.Method != http.MethodPost || regexp.MustCompile(`sign-in|/totp/|/jobs/`).MatchString(route.Path) {
 			continue
 		}
 		require.True(t, slices.ContainsFunc(forms, func(s string) bool { return matchesRoute(route, s) }), route.Path)
