@@ -138,7 +138,7 @@ func (s *Store) AddToCartOnce(ctx context.Context, id, token, sku string, quanti
 }
 
 // SetCartQuantities atomically sets quantities by SKU; 0 removes a line. It ignores products that are not in the cart,
-// so a stale page cannot bring back what was just ordered. It returns an apperr.NotFound error if it ignored them all.
+// so a stale page cannot bring back what was just ordered. It returns apperr.NotFound if no SKU is in the cart.
 func (s *Store) SetCartQuantities(ctx context.Context, id string, quantities map[string]int) error {
 	for _, quantity := range quantities {
 		if err := CheckQuantity(quantity); err != nil && quantity != 0 {

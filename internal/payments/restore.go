@@ -56,7 +56,7 @@ func (p ChargeParams) otherAttempts() (earlier, later []operations.Key) {
 	return earlier, later
 }
 
-// saveUnclaimed records a PaymentIntent for the charge in its metadata. Of several, it keeps one that was paid.
+// saveUnclaimed records a PaymentIntent for the charge in its metadata. A paid PaymentIntent takes precedence.
 func saveUnclaimed(ctx context.Context, db postgres.DB, pi stripe.PaymentIntent) error {
 	_, err := db.Exec(ctx, `
 		INSERT INTO unclaimed_intents (op_key, provider_ref)

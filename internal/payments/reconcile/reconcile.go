@@ -1,6 +1,6 @@
 // Package reconcile compares the shop's records with Stripe's, and fetches the events whose webhooks never arrived.
 //
-// A [Reconciler] does not repair records itself. It requests a sync for those that are behind, and its [Report]
+// A [Reconciler] does not repair records itself. It requests a sync for outdated records, and its [Report]
 // lists what needs an operator. Runs are safe to repeat, interrupt and overlap.
 package reconcile
 

@@ -125,7 +125,7 @@ func (a *Admin) signOutEverywhere(c *gin.Context) error {
 func (a *Admin) changeAccount(
 	c *gin.Context, authErr error, change func(context.Context, *auth.Store) error,
 ) (replayed bool, err error) {
-	// The stored response names the one session that may continue, and the one epoch that it may move to.
+	// Store a hash of the session token and new epoch, so that a replay cannot revive another session.
 	ctx, before := c.Request.Context(), userOf(c)
 	rotation := func(epoch int64) string {
 		return fmt.Sprintf("%x", sha256.Sum256(fmt.Append(nil, a.sessions.Token(ctx), " ", epoch)))

@@ -28,7 +28,7 @@ type JobsUI interface {
 		audit func(ctx context.Context, tx pgx.Tx, before, after json.RawMessage) error) error
 }
 
-// jobsUnlockTTL is how long one reason unlocks changes. River's UI has no field for it, so it is entered first.
+// jobsUnlockTTL is how long River's UI allows changes after the operator enters an audit reason.
 const jobsUnlockTTL = 15 * time.Minute
 
 func (a *Admin) jobRoutes(r gin.IRouter, k *httpx.Kit) {

@@ -141,7 +141,7 @@ func (a *Admin) applySearch(ctx context.Context, text string, f *operations.Filt
 	return err
 }
 
-// requestKeys returns the operations whose timeline has a request ID, and those of the order that it changed.
+// requestKeys returns the operations recorded under requestID, and those of any order that the request changed.
 func (a *Admin) requestKeys(ctx context.Context, requestID string) ([]operations.Key, error) {
 	keys, err := a.Ops.Queries().KeysByRequestID(ctx, requestID)
 	if err != nil {
