@@ -88,6 +88,7 @@ func (s *Store) claim(ctx context.Context, key Key, opts DoOptions) (*Lease, err
 			UPDATE operations
 			SET state = 'running', owner = @owner, fence = fence + 1, claims = claims + 1,
 				(claimed_at, updated_at, due_at) = (SELECT t, t, t + @ttl::interval FROM clock_timestamp() t),
+				deadline_at = least(`+deadlineAt+`, clock_timestamp() + `+gracePeriod+`), -- ends an expected wait
 				`+setExpired+`
 			WHERE op_key = @key AND CASE state
 				WHEN 'pending' THEN true

@@ -134,6 +134,9 @@ type WaitParams struct {
 	// OutcomeUnknown means that this or an earlier attempt may have taken effect. If the lease made no call, an
 	// unknown outcome stays unknown regardless of this field.
 	OutcomeUnknown bool
+	// ExpectedUntil marks a wait that is normal until that time, such as for a customer. The deadline moves to 30
+	// minutes after the retry or ExpectedUntil, whichever is first. Pass the same time on every wait.
+	ExpectedUntil time.Time
 }
 
 // Wait releases the lease and schedules a retry.
@@ -144,8 +147,12 @@ func (l *Lease) Wait(ctx context.Context, p WaitParams) error {
 	}
 	err := l.update(ctx, setReleased+`,
 		state = 'waiting', due_at = clock_timestamp() + @after::interval,
-		reason = nullif(@reason, ''), outcome_unknown = @unknown`,
-		pgx.NamedArgs{"after": p.After, "reason": p.Reason, "error": detail.Error, "unknown": detail.Unknown},
+		reason = nullif(@reason, ''), outcome_unknown = @unknown,
+		deadline_at = greatest(deadline_at, least(@until, clock_timestamp() + @after::interval) + `+gracePeriod+`)`,
+		pgx.NamedArgs{
+			"after": p.After, "reason": p.Reason, "error": detail.Error, "unknown": detail.Unknown,
+			"until": p.ExpectedUntil,
+		},
 		nil, newEvent{Type: EventWaiting, Detail: detail})
 	return l.writeFailed(ctx, "rescheduling", err)
 }

@@ -30,9 +30,11 @@ type Filter struct {
 	Open        bool // pending, running or waiting
 	Overdue     bool // past DueAt
 	Kind        string
+	Kinds       []string
 	Reason      Reason
 	Outcome     Outcome
 	InState     time.Duration // not done, and in its current state for at least this long
+	DoneWithin  time.Duration // finished at most this long ago
 	MinClaims   int64
 	SubjectType string
 	SubjectIDs  []string
@@ -41,6 +43,9 @@ type Filter struct {
 	ProviderRef string
 	// RefSubjectType widens ProviderRef to also match subjects of this type that have the reference as their ID.
 	RefSubjectType string
+
+	// NeedsAttention matches operations that are stuck, or unfinished past Operation.DeadlineAt.
+	NeedsAttention bool
 
 	// Error matches a case-insensitive substring of the error message. No index supports this, so ScanLimit
 	// optionally bounds how many errors are examined. See Queries.ScanEnd.
@@ -165,6 +170,7 @@ func (f Filter) from() (string, pgx.NamedArgs) {
 		"state": f.State, "kind": f.Kind, "reason": f.Reason, "outcome": f.Outcome, "age": f.InState,
 		"claims": f.MinClaims, "subject_type": f.SubjectType, "subjects": f.SubjectIDs, "keys": f.Keys,
 		"prefix": f.KeyPrefix, "ref": f.ProviderRef, "ref_type": f.RefSubjectType,
+		"kinds": f.Kinds, "done_within": f.DoneWithin,
 		"error": "%" + likeEscaper.Replace(f.Error) + "%", "scan_limit": f.ScanLimit, "limit": f.Limit,
 	}
 	order := f.ordering()
@@ -178,6 +184,9 @@ func (f Filter) from() (string, pgx.NamedArgs) {
 	addIf(f.State != "" && f.State != Done, "state <> 'done'")
 	addIf(f.Open, "state <> 'done' AND state <> 'stuck'")
 	addIf(f.Overdue, "due_at < (SELECT clock_timestamp())")
+	addIf(f.NeedsAttention, needsAttention)
+	addIf(f.DoneWithin > 0, "state = 'done' AND finished_at >= (SELECT clock_timestamp() - @done_within::interval)")
+	addIf(f.Kinds != nil, "kind = ANY(@kinds)")
 	addIf(f.Kind != "", "kind = @kind")
 	addIf(f.Reason != "", "state <> 'done' AND reason = @reason")
 	addIf(f.Outcome != "", "outcome = @outcome")

@@ -57,6 +57,7 @@ type Operation struct {
 
 	State          State
 	DueAt          *time.Time      // when the sweeper redelivers it; nil if done or stuck
+	DeadlineAt     time.Time       // when it needs attention if still unfinished; retries continue
 	Fence          int64           // fencing token of the latest claim
 	Owner          string          // lease holder, while running
 	Reason         Reason          // why it last waited or was stuck; the next lease holder still sees it
@@ -99,7 +100,7 @@ func (o Operation) Since() time.Time {
 const columns = `op_key, kind, identity, subject_type, subject_id, params, fingerprint, state, due_at, fence,
 	coalesce(owner, '') AS owner, coalesce(reason, '') AS reason, coalesce(error, '') AS error, outcome_unknown,
 	coalesce(provider_ref, '') AS provider_ref, checkpoint, coalesce(outcome, '') AS outcome, result,
-	claims, attempts, expirations, failures, replays,
+	claims, attempts, expirations, failures, replays, ` + deadlineAt + ` AS deadline_at,
 	created_at, updated_at, claimed_at, first_sent_at, finished_at, expires_at`
 
 // queryOperation runs a statement that returns columns. It returns ErrNotFound if there is no row.

@@ -12,6 +12,8 @@ CREATE TABLE operations (
     -- When the sweeper steps in: a pending operation should have been claimed, a running operation's lease
     -- expires, or a waiting operation is retried.
     due_at          timestamptz,
+    -- When an unfinished operation starts to need attention. NULL means 30 minutes after created_at.
+    deadline_at     timestamptz,
     fence           bigint NOT NULL DEFAULT 0,
     owner           text,
     reason          text,

@@ -11,6 +11,7 @@
 // Each claim increments the operation's fencing token, and each later write is conditional on that token, so a
 // worker that has lost its lease cannot change anything. A [Sweeper] redelivers operations whose worker or message
 // was lost. [Queries] reads operations, and [Commands] changes them without a lease.
+// [Queries.Attention] reports those that are stuck or taking too long.
 //
 // Lease times come from the database clock. The package needs only the tables in [Schema].
 package operations
