@@ -55,7 +55,7 @@ func NewEvents(pool *pgxpool.Pool, ops *operations.Store, inst installation.Inst
 type EventResult struct {
 	Charge       operations.Key `json:"charge,omitempty"`       // the charge that it matched
 	Orphan       bool           `json:"orphan,omitzero"`        // it never matched a charge
-	Ignored      bool           `json:"ignored,omitzero"`       // it is not about this installation's payments
+	Ignored      bool           `json:"ignored,omitzero"`       // it names no payment of this installation
 	Installation string         `json:"installation,omitempty"` // the other installation, if any
 }
 
@@ -219,11 +219,15 @@ func insertEventBody(ctx context.Context, tx pgx.Tx, e stripe.Event) error {
 		return err
 	}
 
+	var mismatched string
+	if e.VersionMismatch() {
+		mismatched = cmp.Or(e.APIVersion, "none")
+	}
 	text := strings.ToValidUTF8(stripe.Redact(string(e.Body[:min(len(e.Body), maxEventBody)])), "\uFFFD")
 	_, err = tx.Exec(ctx, `
 		INSERT INTO event_bodies (op_key, body, size, mismatched_version)
-		VALUES ($1, $2, $3, nullif($4, $5))
-		ON CONFLICT (op_key) DO NOTHING`, key, text, len(e.Body), cmp.Or(e.APIVersion, "none"), stripe.APIVersion)
+		VALUES ($1, $2, $3, nullif($4, ''))
+		ON CONFLICT (op_key) DO NOTHING`, key, text, len(e.Body), mismatched)
 	if err != nil {
 		return fmt.Errorf("storing the body of event %s: %w", e.ID, err)
 	}

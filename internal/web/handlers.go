@@ -10,10 +10,17 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"shop/internal/payments/stripe"
+	"shop/internal/platform/alerts"
 	"shop/internal/platform/apperr"
 	"shop/internal/web/httpx"
 	"shop/templates/stories"
 )
+
+// signatureAlert is not cleared by a valid event, because only one endpoint or web process may be misconfigured.
+var signatureAlert = alerts.Alert{
+	Code: "stripe_signature_invalid", MinCount: 3, TTL: 2 * time.Hour,
+	Message: "Stripe webhooks are failing signature verification. Check STRIPE_WEBHOOK_SECRET and the host's clock.",
+}
 
 // stripeWebhook verifies and stores a Stripe event. It responds with 200 only after the commit, so Stripe redelivers
 // an event that a crash interrupted.
@@ -23,12 +30,16 @@ func stripeWebhook(secrets []string, d Deps) httpx.Handler {
 		if err != nil {
 			return err
 		}
-		event, err := stripe.ParseEvent(body, c.GetHeader("Stripe-Signature"), secrets, time.Now())
-		if errors.Is(err, stripe.ErrSignature) {
+		signature := c.GetHeader("Stripe-Signature")
+		if err := stripe.VerifySignature(body, signature, secrets, time.Now()); err != nil {
+			if signature != "" { // scanners send none
+				err = errors.Join(err, alerts.Raise(c.Request.Context(), d.Pool, signatureAlert))
+			}
 			return apperr.New(apperr.Malformed, "The Stripe-Signature header is invalid or expired.").WithCause(err)
 		}
+		event, err := stripe.ParseEvent(body)
 		if err != nil {
-			return apperr.New(apperr.Malformed, "The body is not a Stripe event.").WithCause(err)
+			return apperr.New(apperr.Malformed, "The body must be a JSON object.").WithCause(err)
 		}
 
 		if err := d.Events.Receive(c.Request.Context(), event); err != nil {

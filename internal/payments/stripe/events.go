@@ -1,7 +1,9 @@
 package stripe
 
 import (
+	"cmp"
 	"context"
+	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -34,26 +36,39 @@ type Event struct {
 	Body          []byte         `json:"-"`                      // unredacted payload; set only by ParseEvent
 }
 
-// VersionMismatch reports whether the webhook endpoint uses a version other than APIVersion.
-func (e Event) VersionMismatch() bool { return e.APIVersion != APIVersion }
+// VersionMismatch reports whether the webhook endpoint uses a version other than APIVersion. Thin events have none.
+func (e Event) VersionMismatch() bool {
+	return e.APIVersion != APIVersion && (e.APIVersion != "" || e.PaymentIntent != "")
+}
 
-// ParseEvent verifies a webhook's Stripe-Signature header against its unmodified body, and decodes the event.
-// Pass several secrets while rotating them. It returns ErrSignature if verification fails.
-func ParseEvent(body []byte, signature string, secrets []string, now time.Time) (Event, error) {
+// VerifySignature checks a webhook's Stripe-Signature header against its unmodified body. Pass several secrets while
+// rotating them. It returns nil or ErrSignature.
+func VerifySignature(body []byte, signature string, secrets []string, now time.Time) error {
 	signed := slices.ContainsFunc(secrets, func(secret string) bool {
 		return webhook.ValidatePayload(body, signature, secret) == nil
 	})
 	if !signed || isPostdated(signature, now) {
-		return Event{}, ErrSignature
+		return ErrSignature
 	}
+	return nil
+}
 
-	var decoded sdk.Event
-	if err := json.Unmarshal(body, &decoded); err != nil {
-		return Event{}, fmt.Errorf("decoding an event: %w", err)
+// ParseEvent decodes a body that has passed [VerifySignature]. It accepts any JSON object, because Stripe adds new
+// shapes and disables endpoints that keep rejecting them. A field that is missing or unusable stays empty, and an
+// event without an ID gets one derived from its body.
+func ParseEvent(body []byte) (Event, error) {
+	var fields map[string]json.RawMessage
+	if err := json.Unmarshal(body, &fields); err != nil || fields == nil {
+		return Event{}, errors.New("decoding an event: not a JSON object")
 	}
-	event, err := convertEvent(&decoded)
-	event.Body = body
-	return event, err
+	created, _ := strconv.ParseUint(string(fields["created"]), 10, 32) // thin events have a string
+
+	event := eventAbout(lookup(fields["data"], "object"))
+	event.ID = cmp.Or(stringAt(fields["id"]), fmt.Sprintf("unidentified_%.12x", sha256.Sum256(body)))
+	event.Type, event.APIVersion = stringAt(fields["type"]), stringAt(fields["api_version"])
+	event.RequestKey = stringAt(fields["request"], "idempotency_key")
+	event.Created, event.Body = int64(created), body
+	return event, nil
 }
 
 // isPostdated reports whether a signature's timestamp is too far in the future. stripe-go checks only the past.
@@ -84,44 +99,53 @@ func (g *Gateway) Events(ctx context.Context, r Range, fn func(Event) error) err
 		list: func() *sdk.Iter { return g.api.Events.List(params).Iter },
 		id:   func(e *sdk.Event) string { return e.ID },
 	}.each(ctx, func(listed *sdk.Event) error {
-		event, err := convertEvent(listed)
-		if err != nil {
-			return err
+		var event Event
+		if listed.Data != nil {
+			event = eventAbout(listed.Data.Raw)
 		}
+		if listed.Request != nil {
+			event.RequestKey = listed.Request.IdempotencyKey
+		}
+		event.ID, event.Type, event.Created = listed.ID, string(listed.Type), listed.Created
 		event.APIVersion = APIVersion // lists use the account's version, which says nothing about the endpoint's
 		return fn(event)
 	})
 	return err
 }
 
-func convertEvent(e *sdk.Event) (Event, error) {
-	if e.ID == "" || e.Data == nil {
-		return Event{}, errors.New("decoding an event: missing id or data")
+// eventAbout returns the fields of an Event that come from its data.object.
+func eventAbout(object json.RawMessage) Event {
+	intent, metadata := lookup(object, "payment_intent"), lookup(object, "metadata")
+	e := Event{
+		Object:        stringAt(object, "id"),
+		PaymentIntent: cmp.Or(stringAt(intent), stringAt(intent, "id")), // an ID or an expanded object
+		Operation:     operations.Key(stringAt(metadata, MetadataOperation)),
+		Installation:  stringAt(metadata, MetadataInstallation),
 	}
-	var object struct {
-		ID            string            `json:"id"`
-		Object        string            `json:"object"`
-		PaymentIntent string            `json:"payment_intent"`
-		Metadata      map[string]string `json:"metadata"`
+	if stringAt(object, "object") == "payment_intent" {
+		e.PaymentIntent = e.Object
 	}
-	if err := json.Unmarshal(e.Data.Raw, &object); err != nil {
-		return Event{}, fmt.Errorf("decoding the object of event %q: %w", e.ID, err)
-	}
+	return e
+}
 
-	out := Event{
-		ID: e.ID, Type: string(e.Type), Created: e.Created, APIVersion: e.APIVersion,
-		Object: object.ID, PaymentIntent: object.PaymentIntent,
-		Operation:    operations.Key(object.Metadata[MetadataOperation]),
-		Installation: object.Metadata[MetadataInstallation],
+// lookup returns the value at a path of object keys, or nil.
+func lookup(value json.RawMessage, path ...string) json.RawMessage {
+	for _, key := range path {
+		var fields map[string]json.RawMessage
+		if json.Unmarshal(value, &fields) != nil {
+			return nil
+		}
+		value = fields[key]
 	}
-	if object.Object == "payment_intent" {
-		out.PaymentIntent = object.ID
+	return value
+}
+
+const maxIDLength = 255 // of Stripe's IDs and idempotency keys
+
+// stringAt returns the string at a path, or "" if there is none that PostgreSQL can store and index.
+func stringAt(value json.RawMessage, path ...string) (s string) {
+	if json.Unmarshal(lookup(value, path...), &s) != nil || len(s) > maxIDLength || strings.ContainsRune(s, 0) {
+		return ""
 	}
-	if e.Request != nil {
-		out.RequestKey = e.Request.IdempotencyKey
-	}
-	if strings.ContainsRune(fmt.Sprint(out), 0) { // PostgreSQL cannot store it
-		return Event{}, fmt.Errorf("decoding event %q: a field contains NUL", e.ID)
-	}
-	return out, nil
+	return s
 }

@@ -2,7 +2,7 @@
 //
 // A [Gateway] sends each request once, with a timeout and behind a circuit breaker. Every POST carries an
 // idempotency key derived from an operation's key. Requests fail with an [*Error], which contains no secrets, and
-// [Classify] says whether the request may have taken effect. [ParseEvent] verifies webhook signatures.
+// [Classify] says whether the request may have taken effect. [VerifySignature] authenticates webhooks.
 //
 // Methods that return an [operations.Call] describe the request for the timeline. Its Name is empty if nothing was
 // sent. All amounts are in minor units.

@@ -31,6 +31,8 @@ var stripeEventFilters = map[string]operations.Filter{
 
 func stripeEventStatus(op operations.Operation) string {
 	switch {
+	case decodeOrZero[payments.EventResult](op.Result).Ignored:
+		return "ignored"
 	case op.Succeeded():
 		return "handled"
 	case op.Outcome == operations.Canceled:
