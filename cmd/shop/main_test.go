@@ -26,6 +26,8 @@ func setValidEnv(t *testing.T) {
 	t.Setenv("STRIPE_SECRET_KEY", "sk_test_cli")
 	t.Setenv("STRIPE_PUBLISHABLE_KEY", "pk_test_cli")
 	t.Setenv("SMTP_URL", "smtp://127.0.0.1:1")
+	t.Setenv("SHOP_SECRETS_KEY", strings.Repeat("A", 43)+"=")
+	t.Setenv("SHOP_TRUSTED_PROXIES", "none")
 }
 
 func TestHelp_GroupsCommands(t *testing.T) {
@@ -45,6 +47,7 @@ func TestConfig_ListsEachSettingOnce(t *testing.T) {
 func TestOpkey(t *testing.T) {
 	require.Equal(t, "6bfe4dd594bc073702f6c049c76f9a1b3dc11070416f6abf8aaae9ad52736770\n",
 		shop(t, exitOK, `opkey charge {"orderId":1042.0}`))
+	require.Equal(t, shop(t, exitOK, "opkey charge {}"), shop(t, exitOK, "opkey charge \ufeff{}"))
 	shop(t, exitFailed, `opkey charge {"a":9007199254740993}`)
 	shop(t, exitUsage, "opkey charge \"\xff\"")
 }
@@ -90,10 +93,13 @@ func TestSettings_RejectInvalidValues(t *testing.T) {
 		"web SHOP_DUAL_APPROVAL_ABOVE=usd=-1",
 		"web SHOP_DUAL_APPROVAL_ABOVE=usd=5.001",
 		"web SHOP_IDEMPOTENCY_WAIT=21s",
+		"web SHOP_SECRETS_KEY=" + live,
 		"web SHOP_SECRETS_KEY=aHVudGVyMg==",
 		"web SHOP_SESSION_IDLE=100h",
 		"web SHOP_SIGN_IN_TOKEN=hunter2",
 		"web SHOP_TIME_ZONE=Berlin",
+		"web SHOP_TRUSTED_PROXIES=" + live,
+		"web SHOP_TRUSTED_PROXIES=none,10.0.0.1",
 		"web SHOP_TRUSTED_PROXIES=proxy",
 		"web SHOP_URL=shop.example.com",
 		"web SHOP_WEBHOOK_ALLOW=everything",
@@ -114,6 +120,7 @@ func TestSettings_RejectInvalidValues(t *testing.T) {
 		"worker SHOP_LEASE=soon",
 		"worker SHOP_MAIL_PROVIDER=pigeon",
 		"worker SHOP_RESPONSE_RETENTION=23h",
+		"worker SHOP_SECRETS_KEY=" + live,
 		"worker SHOP_SECRETS_KEY=hunter2!",
 		"worker SHOP_TIME_ZONE=Local",
 		"worker SHOP_UNPAID_ORDER_TTL=1m",
@@ -142,11 +149,16 @@ func TestSettings_RejectInvalidValues(t *testing.T) {
 // Valid settings get as far as connecting to the database.
 func TestSettings_AcceptValidValues(t *testing.T) {
 	setValidEnv(t)
+	shop(t, exitFailed, "web --stripe-secret-key=sk_live_x")
 	for _, name := range []string{"SMTP_URL", "SHOP_WEBHOOK_ALLOW", "SHOP_SECRETS_KEY", "SHOP_DUAL_APPROVAL_ABOVE"} {
 		t.Setenv(name, "")
 	}
 	shop(t, exitFailed, "worker --mail-provider=resend --resend-api-key=re_x --lease=1s --time-zone=Asia/Kathmandu")
 	shop(t, exitFailed, "web --trusted-proxies=10.0.0.0/8,::1 --webhook-allow=127.0.0.0/8,::1/128")
+
+	warnings := shop(t, exitFailed, "web --trusted-proxies=")
+	require.Contains(t, warnings, "SHOP_TRUSTED_PROXIES is not set")
+	require.Contains(t, warnings, "SHOP_SECRETS_KEY is not set")
 
 	var amounts app.Amounts
 	require.NoError(t, amounts.UnmarshalText([]byte("usd=500.00, jpy=50000")))

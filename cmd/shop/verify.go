@@ -7,6 +7,7 @@ import (
 
 	"shop/internal/app"
 	"shop/internal/operations"
+	"shop/internal/platform/jsonbody"
 )
 
 type verifyCmd struct {
@@ -35,7 +36,7 @@ type reconcileCmd struct {
 }
 
 func (*reconcileCmd) Help() string {
-	return "Schedules a sync for each outdated record. Exits with code 1 if a difference needs an operator."
+	return "Schedules a sync for each outdated record. Exits with code 1 if a payment needs attention."
 }
 
 func (c *reconcileCmd) Run(ctx context.Context, e *env) error {
@@ -61,7 +62,7 @@ type opkeyCmd struct {
 }
 
 func (c *opkeyCmd) Run(e *env) error {
-	key, canonical, err := operations.Derive(c.Kind, []byte(c.Identity))
+	key, canonical, err := operations.Derive(c.Kind, jsonbody.TrimBOM([]byte(c.Identity)))
 	if err != nil {
 		return err
 	}

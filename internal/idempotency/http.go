@@ -13,6 +13,7 @@ import (
 
 	"shop/internal/operations"
 	"shop/internal/platform/apperr"
+	"shop/internal/platform/jsonbody"
 )
 
 const maxBodyBytes = 1 << 20
@@ -71,6 +72,9 @@ func (s *Store) serve(r *http.Request, scope string, next TxHandler) (Result, er
 	body, err := io.ReadAll(r.Body)
 	if err != nil {
 		return Result{}, apperr.New(apperr.Malformed, "The request body is incomplete or larger than 1 MiB.")
+	}
+	if body, err = jsonbody.Normalize(r.Header, body); err != nil {
+		return Result{}, err
 	}
 	request := Request{Identity: Identity{Scope: scope, Endpoint: r.Method + " " + r.URL.RequestURI(), Key: key}}
 	if len(body) > 0 {

@@ -45,6 +45,7 @@ func TestMiddleware(t *testing.T) {
 	}{
 		{"first use", "a", "k1", `{"x":1,"y":2}`, 201, 201, 1},
 		{"equivalent key and body are replayed", "a", `"k1"`, `{"y":2, "x":1}`, 500, 201, 1},
+		{"byte order mark is ignored", "a", "k1", "\ufeff" + `{"x":1,"y":2}`, 500, 201, 1},
 		{"different body", "a", "k1", `{"x":2}`, 201, 422, 1},
 		{"different account", "b", "k1", `{"x":2}`, 201, 201, 2},
 		{"4xx rolls back", "a", "k2", ``, 402, 402, 2},

@@ -1,6 +1,8 @@
 package mailsim
 
 import (
+	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -8,6 +10,8 @@ import (
 	"net/http"
 	"strconv"
 	"time"
+
+	"shop/internal/platform/jsonbody"
 )
 
 // apiMessage is a message in a JSON list.
@@ -136,9 +140,13 @@ func (s *Server) apiFaults(w http.ResponseWriter, _ *http.Request) {
 // apiAddFault handles POST /api/faults. The count defaults to 1.
 func (s *Server) apiAddFault(w http.ResponseWriter, r *http.Request) {
 	fault := Fault{Count: 1}
-	decoder := json.NewDecoder(r.Body)
+	body, err := io.ReadAll(r.Body)
+	if err == nil {
+		body, err = jsonbody.Normalize(r.Header, body)
+	}
+	decoder := json.NewDecoder(bytes.NewReader(body))
 	decoder.DisallowUnknownFields()
-	err := decoder.Decode(&fault)
+	err = cmp.Or(err, decoder.Decode(&fault))
 	if err == nil {
 		if _, more := decoder.Token(); !errors.Is(more, io.EOF) {
 			err = errors.New("unexpected data after the object")

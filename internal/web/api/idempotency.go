@@ -17,6 +17,7 @@ import (
 	"shop/internal/operations"
 	"shop/internal/payments"
 	"shop/internal/platform/apperr"
+	"shop/internal/platform/jsonbody"
 	"shop/internal/web/httpx"
 )
 
@@ -88,6 +89,9 @@ func (a *API) mutate(c *gin.Context, cred auth.Credential, m mutation) error {
 func (m mutation) readBody(c *gin.Context) ([]byte, error) {
 	raw, err := httpx.Body(c)
 	if err != nil {
+		return nil, err
+	}
+	if raw, err = jsonbody.Normalize(c.Request.Header, raw); err != nil {
 		return nil, err
 	}
 	if len(raw) == 0 && m.optionalBody {

@@ -331,3 +331,13 @@ func TestIdempotency_CheckedBeforeValidation(t *testing.T) {
 	}
 	require.Equal(t, "idempotency-key-reused", e.post("/orders", "k", `[]`).errorType())
 }
+
+func TestBody_AcceptsOnlyUTF8(t *testing.T) {
+	t.Parallel()
+	e := newEnv(t, options{})
+	require.Contains(t, e.post("/orders", "k", "{\x00}\x00").expect(http.StatusBadRequest).body, "UTF-16")
+
+	original := e.post("/orders", "k", "\ufeff"+orderJSON)
+	require.NotEmpty(t, original.text("id"))
+	e.post("/orders", "k", orderJSON).expectReplayOf(original)
+}
