@@ -252,9 +252,11 @@ func TestHeaders_MatchStripe(t *testing.T) {
 	preflight := s.do("OPTIONS", "/v1/payment_methods", "").want(200, nil)
 	require.Contains(t, preflight.header.Get("Access-Control-Allow-Headers"), "Authorization")
 
-	for _, version := range []string{"", "2019-12-03", "2024-09-30.acacia", "2023-10-16; custom_beta=v1"} {
+	for _, version := range []string{"", "2019-12-03", "2031-01-29.maple", "2023-10-16; custom_beta=v1"} {
 		r := s.withHeader("Stripe-Version", version).get("/v1/balance").want(200, nil)
 		require.Equal(t, cmp.Or(version, "2023-10-16"), r.header.Get("Stripe-Version"))
 	}
-	s.withHeader("Stripe-Version", "2023-10-17").get("/v1/balance").wantInvalid(400, "", "", "API version")
+	for _, version := range []string{"latest", "2023-13-45", "2023-10-16."} {
+		s.withHeader("Stripe-Version", version).get("/v1/balance").wantInvalid(400, "", "", "API version")
+	}
 }

@@ -217,7 +217,8 @@ func (c *call) fillHook(h *hook) *apiError {
 		h.EnabledEvents = events
 	}
 
-	if v := r.oneOf("api_version", versions...); v != "" {
+	if v := r.str("api_version"); v != "" {
+		r.fail(checkVersion("api_version", v))
 		h.APIVersion = &v
 	}
 	r.set("description", 500, &h.Description)
