@@ -2,10 +2,12 @@ package app
 
 import (
 	"cmp"
+	"crypto/x509"
 	"encoding/base64"
 	"fmt"
 	"net/netip"
 	"net/url"
+	"os"
 	"strings"
 	"time"
 	_ "time/tzdata" // for hosts without a time zone database
@@ -110,20 +112,21 @@ type MailConfig struct {
 	MailProvider  string `env:"SHOP_MAIL_PROVIDER" default:"smtp" help:"smtp, or resend (which deduplicates retries)."`
 	MailFrom      string `env:"MAIL_FROM" default:"Once <orders@once.example>" help:"Sender address."`
 	SMTPURL       string `name:"smtp-url" env:"SMTP_URL" placeholder:"URL" help:"Mail server: smtp[s]://user:password@host:port."`
+	SMTPEHLOName  string `name:"smtp-ehlo-name" env:"SMTP_EHLO_NAME" placeholder:"HOST" help:"Name sent in EHLO. Defaults to the host name."`
+	SMTPCAFile    string `name:"smtp-ca-file" env:"SMTP_CA_FILE" placeholder:"FILE" help:"PEM file of the mail server's private CA. Makes TLS required."`
 	ResendAPIKey  string `env:"RESEND_API_KEY" placeholder:"re_…" help:"API key for resend.com."`
 	ResendBaseURL string `env:"RESEND_BASE_URL" default:"https://api.resend.com" help:"Origin of the Resend API."`
 }
 
 // transport returns the configured transport, or a *ConfigError that omits credentials.
 func (c MailConfig) transport() (mail.Transport, error) {
-	if _, err := mail.NewSMTP("smtp://localhost", c.MailFrom); err != nil {
+	if _, err := mail.NewSMTP(mail.SMTPConfig{URL: "smtp://localhost", From: c.MailFrom}); err != nil {
 		return nil, &ConfigError{"MAIL_FROM", c.MailFrom, "expected an address such as Once <orders@once.example>"}
 	}
 
 	switch c.MailProvider {
 	case "smtp":
-		t, err := mail.NewSMTP(c.SMTPURL, c.MailFrom)
-		return t, check(err == nil, "SMTP_URL", redactURL(c.SMTPURL), "expected a URL such as smtp://localhost:1025")
+		return c.smtpTransport()
 	case "resend":
 		t, err := mail.NewResend(c.ResendAPIKey, c.ResendBaseURL, c.MailFrom)
 		return t, cmp.Or(
@@ -134,24 +137,49 @@ func (c MailConfig) transport() (mail.Transport, error) {
 	return nil, &ConfigError{"SHOP_MAIL_PROVIDER", c.MailProvider, "expected smtp or resend"}
 }
 
+func (c MailConfig) smtpTransport() (mail.Transport, error) {
+	config := mail.SMTPConfig{URL: c.SMTPURL, From: c.MailFrom, EHLOName: c.SMTPEHLOName}
+	if c.SMTPCAFile != "" {
+		config.RootCAs = x509.NewCertPool()
+		if pem, err := os.ReadFile(c.SMTPCAFile); err != nil || !config.RootCAs.AppendCertsFromPEM(pem) {
+			return nil, &ConfigError{"SMTP_CA_FILE", c.SMTPCAFile, "expected a readable file of PEM certificates"}
+		}
+	}
+
+	t, err := mail.NewSMTP(config)
+	return t, cmp.Or(
+		check(err == nil, "SMTP_URL", redactURL(c.SMTPURL), "expected a URL such as smtp://localhost:1025"),
+		check(!strings.ContainsAny(c.SMTPEHLOName, " \t\r\n/@"), "SMTP_EHLO_NAME", c.SMTPEHLOName,
+			"expected a host name such as shop.example.com"),
+	)
+}
+
 // JobsConfig configures background work.
 type JobsConfig struct {
 	Workers int `env:"SHOP_WORKERS" default:"32" help:"Concurrent payment jobs. Other jobs have their own queues."`
 
 	Lease      time.Duration `env:"SHOP_LEASE" default:"15s" help:"Time until a dead worker's operation is taken over."`
-	JobTimeout time.Duration `env:"SHOP_JOB_TIMEOUT" default:"1m" help:"Timeout of one job."`
+	JobTimeout time.Duration `env:"SHOP_JOB_TIMEOUT" default:"1m" help:"Timeout of one job, except for email."`
+
+	VerifyInterval time.Duration `env:"SHOP_VERIFY_INTERVAL" default:"1h" help:"Time between invariant checks. Each uses two or more Stripe reads."`
+	VerifyWindow   time.Duration `env:"SHOP_VERIFY_WINDOW" default:"168h" help:"Period that full invariant checks cover."`
 }
 
 // Validate checks the settings.
 func (c JobsConfig) Validate() error {
-	return cmp.Or(CheckRange("SHOP_WORKERS", c.Workers, 1, 10_000), CheckMin("SHOP_LEASE", c.Lease, time.Second))
+	return cmp.Or(
+		CheckRange("SHOP_WORKERS", c.Workers, 1, 10_000),
+		CheckMin("SHOP_LEASE", c.Lease, time.Second),
+		CheckMin("SHOP_VERIFY_INTERVAL", c.VerifyInterval, time.Second),
+		CheckMin("SHOP_VERIFY_WINDOW", c.VerifyWindow, time.Second),
+	)
 }
 
 // SecurityConfig must be the same for web and worker processes.
 type SecurityConfig struct {
-	SecretsKey []string `env:"SHOP_SECRETS_KEY" placeholder:"KEY" help:"Keys (32 bytes, base64) for stored webhook and TOTP secrets. The first encrypts; any decrypts. Unset stores plain text."`
+	SecretsKey []string `env:"SHOP_SECRETS_KEY" placeholder:"KEY" help:"Keys (32 bytes, base64) for stored webhook and TOTP secrets. The first encrypts; any decrypts. Required with a live key."`
 
-	DualApprovalAbove Amounts `env:"SHOP_DUAL_APPROVAL_ABOVE" placeholder:"AMOUNTS" help:"Require dual approval above these amounts, such as usd=500.00,jpy=50000, and for unlisted currencies."`
+	DualApprovalAbove Amounts `env:"SHOP_DUAL_APPROVAL_ABOVE" placeholder:"AMOUNTS" help:"Require dual approval above these amounts, such as usd=500.00,jpy=50000, for unlisted currencies, and to grant write access."`
 
 	WebhookAllow []netip.Prefix `env:"SHOP_WEBHOOK_ALLOW" placeholder:"CIDR" help:"Private networks that merchant webhooks may reach, on any port and over HTTP."`
 }
@@ -197,7 +225,7 @@ type Config struct {
 	ResponseRetention time.Duration `env:"SHOP_RESPONSE_RETENTION" default:"25h" group:"API" help:"How long stored responses are kept. They are replayed for 24h."`
 
 	InboxConfig
-	Demo      bool   `name:"demo-notice" env:"SHOP_DEMO" group:"Development" help:"Mark pages and emails as a demo."`
+	Demo      bool   `name:"demo-notice" env:"SHOP_DEMO" group:"Development" help:"Mark pages and emails as a demo, and exempt private addresses from storefront limits."`
 	FaultsDir string `env:"SHOP_FAULTS_DIR" placeholder:"DIR" group:"Development" help:"Inject the faults armed here."`
 }
 
@@ -207,6 +235,8 @@ func (c Config) Validate() error {
 		CheckMin("SHOP_RESPONSE_RETENTION", c.ResponseRetention, 24*time.Hour),
 		check(!c.Demo || !c.live(), "SHOP_DEMO", c.Demo, testModeOnly),
 		check(c.FaultsDir == "" || !c.live(), "SHOP_FAULTS_DIR", c.FaultsDir, testModeOnly),
+		check(len(c.SecretsKey) > 0 || !c.live(),
+			"SHOP_SECRETS_KEY", "", liveRequires+"generate one with openssl rand -base64 32"),
 	)
 }
 

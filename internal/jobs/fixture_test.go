@@ -79,7 +79,7 @@ func newFixtureOn(t *testing.T, pool *pgxpool.Pool) *fixture {
 	const from = "Once <orders@once.example>"
 	var smtpAddr string
 	f.inboxURL, smtpAddr = simtest.Inbox(t)
-	transport, err := mail.NewSMTP("smtp://"+smtpAddr, from)
+	transport, err := mail.NewSMTP(mail.SMTPConfig{URL: "smtp://" + smtpAddr, From: from})
 	require.NoError(t, err)
 	sender := receipts.NewSender(transport, from, inst)
 
@@ -91,6 +91,7 @@ func newFixtureOn(t *testing.T, pool *pgxpool.Pool) *fixture {
 			Pool: pool, Ops: f.ops, Orders: f.orders, Gateway: f.gateway, Log: log,
 		}),
 		Events:     payments.NewEvents(pool, f.ops, inst, log),
+		Monitor:    verify.NewMonitor(verify.Sources{Pool: pool, Provider: f.gateway}, time.Hour, 7*24*time.Hour, log),
 		Reconciler: reconcile.New(pool, f.ops, f.gateway, inst, log),
 		Receipts:   receipts.NewService(pool, f.orders, sender, receipts.Config{ShopURL: "http://shop.example"}),
 		Webhooks:   webhooks.NewService(pool, webhooks.Config{Guard: webhooks.NewGuard(nil), Sender: sender, Log: log}),

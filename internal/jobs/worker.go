@@ -17,10 +17,12 @@ import (
 	"shop/internal/payments"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/backoff"
+	"shop/internal/platform/mail"
 )
 
 const (
 	fetchCooldown = 2 * time.Millisecond
+	maxRetryDelay = 30 * time.Minute
 	// shutdownGrace is how long running jobs get to finish before they are canceled. The sweeper recovers the rest.
 	shutdownGrace = 3 * time.Second
 )
@@ -28,12 +30,13 @@ const (
 // Config configures a Worker. Zero fields take their defaults.
 type Config struct {
 	Workers    int           // concurrent payment jobs; default 32
-	JobTimeout time.Duration // default 1 minute
+	JobTimeout time.Duration // does not apply to email; default 1 minute
 	Wake       func()        // called after a job, which may have appended to the outbox
 
 	Zone              *time.Location // defines the days of payment reminders; default UTC
 	OrderTTL          time.Duration  // how long an unpaid order stays open; default 72 hours
 	ResponseRetention time.Duration  // how long stored API responses are kept; default 25 hours
+	VerifyInterval    time.Duration  // between runs of Services.Monitor; default 1 hour
 	DisablePeriodic   bool           // for tests
 }
 
@@ -43,6 +46,7 @@ func (c Config) withDefaults() Config {
 	c.Zone = cmp.Or(c.Zone, time.UTC)
 	c.OrderTTL = cmp.Or(c.OrderTTL, 72*time.Hour)
 	c.ResponseRetention = cmp.Or(c.ResponseRetention, 25*time.Hour)
+	c.VerifyInterval = cmp.Or(c.VerifyInterval, time.Hour)
 	if c.Wake == nil {
 		c.Wake = func() {}
 	}
@@ -67,8 +71,8 @@ func NewWorker(q *Queue, services Services, config Config) (*Worker, error) {
 	}
 
 	workers := river.NewWorkers()
-	river.AddWorker(workers, river.WorkFunc(w.runOperation))
-	river.AddWorker(workers, river.WorkFunc(w.runSync))
+	river.AddWorker(workers, &operationWorker{worker: w})
+	river.AddWorker(workers, river.WorkFunc(w.watchSync))
 	river.AddWorker(workers, &periodicWorker{worker: w})
 
 	var err error
@@ -115,7 +119,7 @@ func (w *Worker) Run(ctx context.Context) error {
 type retryPolicy struct{}
 
 func (retryPolicy) NextRetry(job *rivertype.JobRow) time.Time {
-	policy := backoff.Policy{Base: 500 * time.Millisecond, Max: 30 * time.Minute}
+	policy := backoff.Policy{Base: 500 * time.Millisecond, Max: maxRetryDelay}
 	return time.Now().Add(policy.Delay(len(job.Errors)))
 }
 
@@ -130,6 +134,24 @@ func (operationArgs) Kind() string { return "operation" }
 
 func (a operationArgs) InsertOpts() river.InsertOpts {
 	return river.InsertOpts{Queue: registry[a.OpKind].queue, Priority: priorityNormal, MaxAttempts: 10}
+}
+
+type operationWorker struct {
+	river.WorkerDefaults[operationArgs]
+	worker *Worker
+}
+
+// Timeout lets an email wait for a slow mail server. Its lease is renewed meanwhile, so recovery from a crash takes
+// no longer. River's rescuer also honors this timeout.
+func (*operationWorker) Timeout(job *river.Job[operationArgs]) time.Duration {
+	if registry[job.Args.OpKind].queue == queueEmail {
+		return mail.MaxSendDuration
+	}
+	return 0 // Config.JobTimeout
+}
+
+func (o *operationWorker) Work(ctx context.Context, job *river.Job[operationArgs]) error {
+	return o.worker.runOperation(ctx, job)
 }
 
 func (w *Worker) runOperation(ctx context.Context, job *river.Job[operationArgs]) error {

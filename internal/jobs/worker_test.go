@@ -8,11 +8,13 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/riverqueue/river"
 	"github.com/stretchr/testify/require"
 
+	"shop/internal/dev/testutil/simtest"
 	"shop/internal/payments"
 	"shop/internal/platform/fault"
 )
@@ -64,7 +66,7 @@ func TestWorker_RunsSweeperAndPeriodicTasks(t *testing.T) {
 
 	f.start(f.ctx)
 	f.awaitRows(1, `receipts`)
-	f.awaitRows(len(periodicTasks),
+	f.awaitRows(len(f.periodicTasks()),
 		`(SELECT DISTINCT args FROM river_job WHERE kind = 'periodic' AND state = 'completed') tasks`)
 	f.requireEffects(effects{charges: 1, emails: 1})
 }
@@ -139,4 +141,21 @@ func TestSyncJob_ReversedRefundSendsOneEmail(t *testing.T) {
 	f.requireRows(1, `refunds WHERE reversed_at IS NOT NULL`)
 	f.requireRows(1, `receipts WHERE kind = 'refund_failed' AND reference = 'rfd_1'`)
 	f.requireEffects(effects{charges: 1, emails: 3})
+}
+
+// https://github.com/PHPMailer/PHPMailer/issues/104
+func TestWorker_JobTimeoutDoesNotApplyToEmail(t *testing.T) {
+	f := newFixture(t)
+	simtest.MailFault(t, f.inboxURL, "tempfail", 1)
+	f.place(visa)
+	f.drain()
+	f.requireRows(0, `receipts`)
+
+	_, err := f.pool.Exec(f.ctx, makeOverdue)
+	require.NoError(t, err)
+	f.Worker, err = NewWorker(f.queue, f.services, Config{JobTimeout: time.Nanosecond, DisablePeriodic: true})
+	require.NoError(t, err)
+	f.start(f.ctx)
+	f.awaitRows(1, `receipts`)
+	f.requireEffects(effects{charges: 1, emails: 1})
 }

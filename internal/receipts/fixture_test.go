@@ -43,7 +43,7 @@ func newFixture(t *testing.T) *fixture {
 	t.Parallel()
 	pool := dbtest.New(t)
 	inbox, addr := simtest.Inbox(t)
-	transport, err := mail.NewSMTP("smtp://"+addr, from)
+	transport, err := mail.NewSMTP(mail.SMTPConfig{URL: "smtp://" + addr, From: from})
 	require.NoError(t, err)
 	inst, err := installation.Load(ctx, pool)
 	require.NoError(t, err)

@@ -21,16 +21,17 @@ import (
 // Reasons for which an email waits or is stuck.
 const (
 	ReasonMailUnavailable      operations.Reason = "mail_unavailable"       // waiting: the send failed
+	ReasonMailConfiguration    operations.Reason = "mail_configuration"     // waiting: see mail.ErrConfiguration
 	ReasonRenderFailed         operations.Reason = "render_failed"          // waiting: nothing was sent
 	ReasonPossiblyDelivered    operations.Reason = "possibly_delivered"     // stuck: a retry could add a copy
 	ReasonMailRetriesExhausted operations.Reason = "mail_retries_exhausted" // stuck
 )
 
 const (
-	maxCopies    = 2                // unconfirmed attempts allowed on a transport without idempotency keys
-	maxClaims    = 60               // about 19 hours of retries
-	keyTTLMargin = 4 * time.Hour    // stop relying on an idempotency key this long before it expires
-	writeTimeout = 10 * time.Second // for storing an attempt's outcome
+	maxCopies    = 2                   // unconfirmed attempts allowed on a transport without idempotency keys
+	retryPeriod  = 30 * 24 * time.Hour // long enough for an operator to fix the mail server
+	keyTTLMargin = 4 * time.Hour       // stop relying on an idempotency key this long before it expires
+	writeTimeout = 10 * time.Second    // for storing an attempt's outcome
 )
 
 var retryBackoff = backoff.Policy{Base: time.Second, Max: 30 * time.Minute}
@@ -70,9 +71,10 @@ type Result struct {
 
 // checkpoint is saved only after something has gone wrong.
 type checkpoint struct {
-	LostResponses int     `json:"lost_responses,omitzero"`
-	StuckAfter    int     `json:"stuck_after,omitzero"` // unconfirmed attempts when it was last marked stuck
-	Accepted      *Result `json:"accepted,omitzero"`    // the email was sent, but completing the operation failed
+	LostResponses int        `json:"lost_responses,omitzero"`
+	FirstLostAt   *time.Time `json:"first_lost_at,omitzero"`
+	StuckAfter    int        `json:"stuck_after,omitzero"` // unconfirmed attempts when it was last marked stuck
+	Accepted      *Result    `json:"accepted,omitzero"`    // the email was sent, but completing the operation failed
 }
 
 // attempt is one lease on an email operation.
@@ -173,7 +175,9 @@ func (a *attempt) complete(ctx context.Context) error {
 
 func (a *attempt) handleFailure(ctx context.Context, cause error) error {
 	switch {
-	case errors.Is(cause, mail.ErrRejected):
+	case errors.Is(cause, mail.ErrConfiguration):
+		return a.retry(ctx, ReasonMailConfiguration, cause)
+	case errors.Is(cause, mail.ErrBadRecipient):
 		return a.lease.Complete(ctx, operations.Completion{
 			Outcome: operations.Failed,
 			Result:  Result{MessageID: a.email.MessageID, DuplicatePossible: a.unconfirmed() > 0},
@@ -181,6 +185,7 @@ func (a *attempt) handleFailure(ctx context.Context, cause error) error {
 		}, nil)
 	case errors.Is(cause, mail.ErrOutcomeUnknown):
 		a.LostResponses++
+		a.FirstLostAt = cmp.Or(a.FirstLostAt, a.lease.ClaimedAt)
 		if !a.maySend() {
 			return a.markPossiblyDelivered(ctx)
 		}
@@ -205,6 +210,9 @@ func (a *attempt) maySend() bool {
 		return n < maxCopies
 	}
 	firstSent := cmp.Or(a.lease.FirstSentAt, a.lease.ClaimedAt)
+	if a.lease.Expirations == 0 {
+		firstSent = cmp.Or(a.FirstLostAt, firstSent) // earlier attempts were refused, so they did not use the key
+	}
 	return a.lease.UpdatedAt.Sub(*firstSent) < a.transport.KeyTTL()-keyTTLMargin
 }
 
@@ -226,7 +234,7 @@ func (a *attempt) retry(ctx context.Context, reason operations.Reason, cause err
 	defer cancel()
 
 	unknown := a.unconfirmed() > 0
-	if a.lease.Claims >= maxClaims {
+	if a.lease.Age() >= retryPeriod {
 		return a.lease.MarkStuck(ctx, operations.StuckParams{
 			Reason: ReasonMailRetriesExhausted, OutcomeUnknown: unknown,
 			Error: fmt.Sprintf("sending failed after %d attempts: %v", a.lease.Claims, cause),

@@ -52,10 +52,31 @@ func TestSender_RejectedRecipientFailsImmediately(t *testing.T) {
 	})
 }
 
+// Report: https://github.com/deltachat/deltachat-core/issues/223
+func TestSender_RecoversDaysAfterConfigurationError(t *testing.T) {
+	eachTransport(t, func(t *testing.T, f *fixture) {
+		f.fail("reject_sender", 2)
+		for range 2 {
+			op, err := f.do(ctx, f.receipt, f.service().Send)
+			require.NoError(t, err)
+			require.Equal(t, operations.Waiting, op.State)
+			require.Equal(t, receipts.ReasonMailConfiguration, op.Reason)
+			f.exec(`
+				UPDATE operations
+				SET claims = 90, fence = 90,
+					created_at = now() - interval '10 days', first_sent_at = now() - interval '10 days'`)
+		}
+
+		f.fail("tempfail", 1) // at Resend, the first unconfirmed attempt
+		requireSentOnce(t, f)
+	})
+}
+
 // Report: https://github.com/adamcooke/staytus/issues/216
 func TestSender_BoundsRetries(t *testing.T) {
 	f := newFixture(t)
 	f.fail("tempfail", 1000)
+	f.exec(`UPDATE operations SET created_at = created_at - interval '31 days'`)
 	op := f.send(f.receipt)
 	require.Equal(t, receipts.ReasonMailRetriesExhausted, op.Reason)
 	require.False(t, op.OutcomeUnknown)
@@ -159,7 +180,7 @@ func TestSender_StoresResponseWithInvalidUTF8(t *testing.T) {
 			fmt.Fprint(conn, "250 accept\xe9\x00\r\n")
 		}
 	}()
-	f.transport, err = mail.NewSMTP("smtp://"+listener.Addr().String(), from)
+	f.transport, err = mail.NewSMTP(mail.SMTPConfig{URL: "smtp://" + listener.Addr().String(), From: from})
 	require.NoError(t, err)
 
 	require.True(t, f.send(f.receipt).Succeeded())
@@ -182,6 +203,17 @@ func TestSender_ResendStopsBeforeKeyExpires(t *testing.T) {
 	f.exec(`UPDATE operations SET claimed_at = claimed_at - interval '20 hours 1 minute'`)
 	requirePossiblyDelivered(t, f.send(f.receipt))
 	require.Empty(t, f.emails())
+}
+
+func TestSender_ResendKeyAgeCountsFromFirstLostResponse(t *testing.T) {
+	f := newFixture(t).useResend()
+	f.fail("error_with_effect", 1)
+	_, err := f.do(ctx, f.receipt, f.service().Send)
+	require.NoError(t, err)
+	f.exec(`
+		UPDATE operations
+		SET checkpoint = checkpoint || jsonb_build_object('first_lost_at', now() - interval '21 hours')`)
+	requirePossiblyDelivered(t, f.send(f.receipt))
 }
 
 func TestSender_IdentitySurvivesRestore(t *testing.T) {

@@ -119,6 +119,21 @@ func TestRequestResend_SendsOneCopyPerID(t *testing.T) {
 	require.Len(t, actions, 4, "each request appears on the original and on the copy")
 }
 
+func TestRequestResend_DeliversFailedReceipt(t *testing.T) {
+	f := newFixture(t)
+	f.fail("reject_rcpt", 1)
+	require.Equal(t, operations.Failed, f.send(f.receipt).Outcome)
+
+	var key operations.Key
+	require.NoError(t, postgres.InTx(ctx, f.pool, func(tx pgx.Tx) (err error) {
+		key, _, err = receipts.RequestResend(ctx, tx, f.ops,
+			receipts.ResendRequest{ID: "rsd_1", Receipt: f.receipt, Actor: "grace", Reason: "mailbox restored"})
+		return err
+	}))
+	require.True(t, f.send(key).Succeeded())
+	require.Len(t, f.emails(), 1)
+}
+
 func TestRequestResend_RejectsInvalidRequests(t *testing.T) {
 	f := newFixture(t)
 	reminder := f.plan(receipts.ReminderSpec(f.order.ID, f.order.PublicID, "2026-03-01", time.Now()), nil)

@@ -57,7 +57,7 @@ func newFixture(t *testing.T) *fixture {
 	f.relay = outbox.NewRelay(f.Pool, queue.Dispatch, outbox.RelayOptions{IdleTimeout: time.Minute})
 
 	const from = "Once <orders@once.example>"
-	transport, err := mail.NewSMTP("smtp://"+f.smtpAddr, from)
+	transport, err := mail.NewSMTP(mail.SMTPConfig{URL: "smtp://" + f.smtpAddr, From: from})
 	require.NoError(t, err)
 	sender := receipts.NewSender(transport, from, f.Installation)
 	f.emails = receipts.NewService(f.Pool, f.Orders, sender, receipts.Config{ShopURL: "http://shop.example"})

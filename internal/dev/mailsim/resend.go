@@ -65,6 +65,9 @@ func (s *Server) resendSend(w http.ResponseWriter, r *http.Request) {
 	if apiErr == nil && s.faults.trigger(faultRateLimit, addresses...) {
 		apiErr = &resendError{429, "rate_limit_exceeded", "Too many requests. (injected fault)"}
 	}
+	if apiErr == nil && s.faults.trigger(faultRejectSender, addresses...) {
+		apiErr = &resendError{403, "validation_error", "The domain is not verified. (injected fault)"}
+	}
 	if apiErr == nil && s.faults.trigger(faultRejectRcpt, m.To...) {
 		apiErr = &resendError{422, "validation_error", "Invalid `to` field. (injected fault)"}
 	}

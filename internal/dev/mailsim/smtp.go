@@ -48,6 +48,12 @@ func (s *session) Rcpt(to string, _ *smtp.RcptOptions) error {
 			Code: 550, EnhancedCode: smtp.EnhancedCode{5, 1, 1}, Message: "No such mailbox (injected fault)",
 		}
 	}
+	if s.server.faults.trigger(faultRejectSender, s.from, to) {
+		s.server.log.Info("injected fault", "kind", faultRejectSender, "to", to)
+		return &smtp.SMTPError{
+			Code: 504, EnhancedCode: smtp.EnhancedCode{5, 5, 2}, Message: "Helo command rejected (injected fault)",
+		}
+	}
 	s.to = append(s.to, to)
 	return nil
 }

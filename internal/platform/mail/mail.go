@@ -12,8 +12,8 @@ import (
 	"time"
 )
 
-// timeout bounds one HTTP request or one phase of an SMTP session.
-const timeout = 8 * time.Second
+// MaxSendDuration exceeds the sum of a transport's own timeouts. A caller's timeout should not be shorter.
+const MaxSendDuration = time.Hour
 
 // Message is an email to one recipient.
 type Message struct {
@@ -34,8 +34,8 @@ func (m Message) recipient() string {
 
 // Transport submits messages to a mail provider. Implementations are safe for concurrent use.
 type Transport interface {
-	// Send submits m and returns the provider's response. Unless the error wraps ErrOutcomeUnknown or ErrRejected,
-	// the message was not accepted and can be retried.
+	// Send submits m and returns the provider's response. Unless the error wraps ErrOutcomeUnknown or
+	// ErrBadRecipient, the message was not accepted and can be retried.
 	Send(ctx context.Context, m Message) (response string, err error)
 	// Name returns "smtp" or "resend".
 	Name() string
@@ -46,8 +46,11 @@ type Transport interface {
 var (
 	// ErrOutcomeUnknown means that the provider may have accepted the message.
 	ErrOutcomeUnknown = errors.New("delivery unconfirmed")
-	// ErrRejected means that the provider permanently refused the recipient or the content.
-	ErrRejected = errors.New("message rejected")
+	// ErrBadRecipient means that the recipient's address is invalid or does not exist. A retry cannot succeed.
+	ErrBadRecipient = errors.New("recipient rejected")
+	// ErrConfiguration means that a setting or policy, ours or the provider's, blocked the message: for example the
+	// EHLO name, TLS, credentials, the sender address or a spam filter. A retry succeeds once that is fixed.
+	ErrConfiguration = errors.New("mail configuration or policy error")
 )
 
 // RetryAfter returns the delay that the provider requested with err, or 0.

@@ -26,7 +26,7 @@ var message = mail.Message{
 
 func newSMTP(t *testing.T) (mail.Transport, string) {
 	inbox, addr := simtest.Inbox(t)
-	transport, err := mail.NewSMTP("smtp://"+addr, from)
+	transport, err := mail.NewSMTP(mail.SMTPConfig{URL: "smtp://" + addr, From: from})
 	require.NoError(t, err)
 	return transport, inbox
 }
@@ -35,6 +35,15 @@ func newResend(t *testing.T, url string) mail.Transport {
 	transport, err := mail.NewResend("re_test", url, from)
 	require.NoError(t, err)
 	return transport
+}
+
+// requireClass checks that err has the class want and no other. A nil want means a temporary failure.
+func requireClass(t *testing.T, want, err error) {
+	t.Helper()
+	require.Error(t, err)
+	for _, class := range []error{mail.ErrOutcomeUnknown, mail.ErrBadRecipient, mail.ErrConfiguration} {
+		require.Equal(t, errors.Is(want, class), errors.Is(err, class), err)
+	}
 }
 
 func TestSend_PreservesContent(t *testing.T) {
@@ -80,15 +89,15 @@ func TestSMTP_EncodesAnyRecipientName(t *testing.T) {
 func TestNewSMTP_ValidatesConfiguration(t *testing.T) {
 	t.Parallel()
 	for _, url := range []string{"smtp://localhost:1025", "smtp://localhost", "smtps://user:pass@example.com:465"} {
-		_, err := mail.NewSMTP(url, from)
+		_, err := mail.NewSMTP(mail.SMTPConfig{URL: url, From: from})
 		require.NoError(t, err, url)
 	}
 	for _, url := range []string{"", "localhost:1025", "http://user:secret@localhost", "smtp://", "smtp://host:port"} {
-		_, err := mail.NewSMTP(url, from)
+		_, err := mail.NewSMTP(mail.SMTPConfig{URL: url, From: from})
 		require.Error(t, err, url)
 		require.NotContains(t, err.Error(), "secret")
 	}
-	_, err := mail.NewSMTP("smtp://localhost", "orders")
+	_, err := mail.NewSMTP(mail.SMTPConfig{URL: "smtp://localhost", From: "orders"})
 	require.ErrorContains(t, err, "invalid sender")
 }
 
@@ -96,10 +105,7 @@ func TestResend_ClassifiesFailures(t *testing.T) {
 	t.Parallel()
 	send := func(url string, want error) error {
 		_, err := newResend(t, url).Send(t.Context(), message)
-		require.Error(t, err)
-		for _, class := range []error{mail.ErrOutcomeUnknown, mail.ErrRejected} {
-			require.Equal(t, errors.Is(want, class), errors.Is(err, class), err)
-		}
+		requireClass(t, want, err)
 		return err
 	}
 	for _, c := range []struct {
@@ -111,10 +117,12 @@ func TestResend_ClassifiesFailures(t *testing.T) {
 		{200, `{}`, mail.ErrOutcomeUnknown},
 		{200, `{"id":`, mail.ErrOutcomeUnknown},
 		{409, `{"name":"concurrent_idempotent_requests"}`, mail.ErrOutcomeUnknown},
-		{401, `{"name":"validation_error","message":"API key is invalid"}`, nil},
-		{429, `{"name":"daily_quota_exceeded"}`, nil},
-		{422, `{"name":"validation_error","message":"Invalid ` + "`from`" + ` field."}`, nil},
-		{422, `{"name":"validation_error","message":"Invalid ` + "`to`" + ` field."}`, mail.ErrRejected},
+		{401, `{"name":"validation_error","message":"API key is invalid"}`, mail.ErrConfiguration},
+		{429, `{"name":"daily_quota_exceeded"}`, mail.ErrConfiguration},
+		{429, `{"name":"rate_limit_exceeded"}`, nil},
+		{403, `{"name":"validation_error","message":"The domain is not verified."}`, mail.ErrConfiguration},
+		{422, `{"name":"validation_error","message":"Invalid ` + "`from`" + ` field."}`, mail.ErrConfiguration},
+		{422, `{"name":"validation_error","message":"Invalid ` + "`to`" + ` field."}`, mail.ErrBadRecipient},
 	} {
 		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 			w.Header().Set("Retry-After", "7")
@@ -127,4 +135,8 @@ func TestResend_ClassifiesFailures(t *testing.T) {
 		}
 	}
 	_ = send("http://127.0.0.1:1", nil) // a refused connection sent nothing
+
+	untrusted := httptest.NewTLSServer(nil)
+	defer untrusted.Close()
+	_ = send(untrusted.URL, mail.ErrConfiguration)
 }

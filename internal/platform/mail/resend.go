@@ -2,15 +2,17 @@ package mail
 
 import (
 	"context"
+	"crypto/tls"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
+	"net/http/httptrace"
 	"net/url"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/resend/resend-go/v3"
@@ -32,7 +34,7 @@ func NewResend(apiKey, baseURL, from string) (*Resend, error) {
 	if err := validateSender(from); err != nil {
 		return nil, err
 	}
-	client := resend.NewCustomClient(&http.Client{Timeout: timeout, Transport: errorTransport{}}, apiKey)
+	client := resend.NewCustomClient(&http.Client{Timeout: time.Minute, Transport: errorTransport{}}, apiKey)
 	client.BaseURL = u
 	return &Resend{client: client, from: from}, nil
 }
@@ -45,13 +47,16 @@ func (r *Resend) KeyTTL() time.Duration { return 24 * time.Hour }
 
 // Send implements [Transport]. Resend assigns its own Message-ID, so m.MessageID is sent as X-Entity-Ref-ID.
 func (r *Resend) Send(ctx context.Context, m Message) (string, error) {
+	var connected atomic.Bool
+	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
+		GotConn: func(httptrace.GotConnInfo) { connected.Store(true) },
+	})
 	sent, err := r.client.Emails.SendWithOptions(ctx, &resend.SendEmailRequest{
 		From: r.from, To: []string{m.recipient()}, Subject: m.Subject, Html: m.HTML, Text: m.Text,
 		Headers: map[string]string{"X-Entity-Ref-ID": "<" + m.MessageID + ">"},
 	}, &resend.SendEmailOptions{IdempotencyKey: m.Key})
 
 	response, responded := errors.AsType[*resendError](err)
-	netErr, _ := errors.AsType[*net.OpError](err)
 	switch {
 	case err == nil && sent.Id != "":
 		return "resend " + sent.Id, nil
@@ -63,7 +68,9 @@ func (r *Resend) Send(ctx context.Context, m Message) (string, error) {
 		return "resend already accepted this idempotency key", nil
 	case responded:
 		return "", response.classify()
-	case netErr != nil && netErr.Op == "dial":
+	case !connected.Load() && errors.As(err, new(*tls.CertificateVerificationError)):
+		return "", fmt.Errorf("%w: connecting to Resend: %w", ErrConfiguration, err)
+	case !connected.Load():
 		return "", fmt.Errorf("connecting to Resend: %w", err)
 	}
 	return "", fmt.Errorf("%w: calling Resend: %w", ErrOutcomeUnknown, err)
@@ -85,10 +92,14 @@ func (e *resendError) classify() error {
 	switch {
 	case e.status == http.StatusConflict, e.status >= http.StatusInternalServerError:
 		return fmt.Errorf("%w: %w", ErrOutcomeUnknown, e)
-	case e.Name == "validation_error" && strings.Contains(e.Message, "`to`"): // only the message names the field
-		return fmt.Errorf("%w: %w", ErrRejected, e)
+	case e.status == http.StatusRequestTimeout,
+		e.status == http.StatusTooManyRequests && !strings.HasSuffix(e.Name, "_quota_exceeded"):
+		return e
+	// Only the message names the field. A 403 is about the account, whichever field it mentions.
+	case e.Name == "validation_error" && e.status != http.StatusForbidden && strings.Contains(e.Message, "`to`"):
+		return fmt.Errorf("%w: %w", ErrBadRecipient, e)
 	}
-	return e
+	return fmt.Errorf("%w: %w", ErrConfiguration, e)
 }
 
 // errorTransport converts redirects and error responses to *resendError. The SDK's errors omit the status and name.

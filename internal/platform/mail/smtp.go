@@ -1,55 +1,65 @@
 package mail
 
 import (
+	"cmp"
 	"context"
+	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
+	"io"
 	"net"
+	"net/mail"
 	"net/url"
+	"os"
 	"slices"
-	"strconv"
+	"strings"
 	"time"
 
 	gomail "github.com/wneessen/go-mail"
+	"github.com/wneessen/go-mail/smtp"
 )
+
+// Servers delay replies on purpose to deter spammers, and scan a message before they accept it. Giving up during the
+// scan causes a duplicate. The step and message timeouts follow RFC 5321, section 4.5.3.2.
+const (
+	dialTimeout    = time.Minute
+	stepTimeout    = 5 * time.Minute
+	messageTimeout = 10 * time.Minute
+	quitTimeout    = time.Second // the outcome is known, but the caller has not stored it yet
+)
+
+// SMTPConfig configures an SMTP transport.
+type SMTPConfig struct {
+	// URL has the form smtp://localhost:1025 or smtps://user:password@example.com:465. The smtp scheme uses STARTTLS
+	// if the server offers it, and requires it if there are credentials or RootCAs.
+	URL      string
+	From     string
+	EHLOName string         // default: the host name
+	RootCAs  *x509.CertPool // default: the system's
+}
 
 // SMTP is a Transport that opens one SMTP connection per message.
 type SMTP struct {
-	host, from  string
-	options     []gomail.Option
-	implicitTLS bool
+	config SMTPConfig
+	url    *url.URL
+	tls    *tls.Config
 }
 
-// NewSMTP returns a transport for a URL such as smtp://localhost:1025 or smtps://user:password@example.com:465.
-// The smtp scheme uses STARTTLS if the server offers it, and requires it if the URL has credentials.
-func NewSMTP(serverURL, from string) (*SMTP, error) {
-	u, err := url.Parse(serverURL)
+// NewSMTP validates c and returns a transport. It does not connect.
+func NewSMTP(c SMTPConfig) (*SMTP, error) {
+	u, err := url.Parse(c.URL)
 	if err != nil || u.Hostname() == "" || (u.Scheme != "smtp" && u.Scheme != "smtps") {
 		// Do not quote the URL: it may contain a password.
 		return nil, errors.New("invalid SMTP URL; use the form smtp://localhost:1025")
 	}
-	if err := validateSender(from); err != nil {
+	if err := validateSender(c.From); err != nil {
 		return nil, err
 	}
 
-	s := &SMTP{host: u.Hostname(), from: from, implicitTLS: u.Scheme == "smtps"}
-	policy, port := gomail.TLSOpportunistic, 25
-	if s.implicitTLS {
-		s.options, port = append(s.options, gomail.WithSSL()), 465
-	}
-	if u.Port() != "" {
-		if port, err = strconv.Atoi(u.Port()); err != nil {
-			return nil, fmt.Errorf("invalid SMTP port: %w", err)
-		}
-	}
-	if u.User != nil {
-		policy = gomail.TLSMandatory
-		password, _ := u.User.Password()
-		s.options = append(s.options, gomail.WithSMTPAuth(gomail.SMTPAuthAutoDiscover),
-			gomail.WithUsername(u.User.Username()), gomail.WithPassword(password))
-	}
-	s.options = append(s.options, gomail.WithTLSPortPolicy(policy), gomail.WithPort(port), gomail.WithTimeout(timeout))
-	return s, nil
+	hostname, _ := os.Hostname()
+	c.EHLOName = cmp.Or(c.EHLOName, hostname, "localhost")
+	return &SMTP{config: c, url: u, tls: &tls.Config{ServerName: u.Hostname(), RootCAs: c.RootCAs}}, nil
 }
 
 // Name implements [Transport].
@@ -62,39 +72,66 @@ func (s *SMTP) KeyTTL() time.Duration { return 0 }
 func (s *SMTP) Send(ctx context.Context, m Message) (string, error) {
 	msg, err := s.encode(m)
 	if err != nil {
-		return "", fmt.Errorf("%w: %w", ErrRejected, err)
+		return "", fmt.Errorf("%w: %w", ErrBadRecipient, err)
 	}
 
-	// go-mail ignores ctx after connecting and leaks the connection if QUIT fails, so close it when ctx ends.
-	// With implicit TLS, go-mail must do the dialing, or it treats the connection as unsafe for a password.
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	dial := func(dialCtx context.Context, network, address string) (net.Conn, error) {
-		conn, err := new(net.Dialer).DialContext(dialCtx, network, address)
-		if err == nil {
-			context.AfterFunc(ctx, func() { _ = conn.Close() })
-		}
-		return conn, err
-	}
-	options := slices.Clone(s.options)
-	if !s.implicitTLS {
-		options = append(options, gomail.WithDialContextFunc(dial))
-	}
-	client, err := gomail.NewClient(s.host, options...)
+	conn, err := s.dial(ctx)
 	if err != nil {
-		return "", fmt.Errorf("configuring the SMTP client: %w", err)
+		return "", fmt.Errorf("connecting to the mail server: %w", err)
+	}
+	return s.submit(conn, msg)
+}
+
+func (s *SMTP) submit(conn net.Conn, msg *gomail.Msg) (string, error) {
+	session := &session{SMTP: s, conn: conn, msg: msg}
+	defer session.quit()
+	for _, step := range []struct {
+		name     string
+		timeout  time.Duration
+		run      func() error
+		classify func(error) error
+	}{
+		{"greeting", stepTimeout, session.readGreeting, classifySetup},
+		{"EHLO", stepTimeout, session.hello, classifySetup},
+		{"STARTTLS", stepTimeout, session.startTLS, classifySetup},
+		{"AUTH", stepTimeout, session.authenticate, classifySetup},
+		{"MAIL FROM", stepTimeout, session.mailFrom, classifySetup},
+		{"RCPT TO", stepTimeout, session.rcptTo, classifyRecipient},
+		{"DATA", stepTimeout, session.writeData, classifyRecipient},
+		{"end of data", messageTimeout, session.endData, classifyEndOfData},
+	} {
+		_ = conn.SetDeadline(time.Now().Add(step.timeout)) // if conn is closed, the step fails
+		if err := step.run(); err != nil {
+			return "", step.classify(fmt.Errorf("SMTP %s: %w", step.name, err))
+		}
+	}
+	return session.response, nil
+}
+
+// dial returns a connection that is closed when ctx is done.
+func (s *SMTP) dial(ctx context.Context) (net.Conn, error) {
+	implicitTLS, port := s.url.Scheme == "smtps", "25"
+	if implicitTLS {
+		port = "465"
+	}
+	dialer := net.Dialer{Timeout: dialTimeout}
+	conn, err := dialer.DialContext(ctx, "tcp", net.JoinHostPort(s.url.Hostname(), cmp.Or(s.url.Port(), port)))
+	if err != nil {
+		return nil, err
 	}
 
-	err = client.DialAndSendWithContext(ctx, msg)
-	if msg.IsDelivered() {
-		return msg.ServerResponse(), nil // errors after the 250 reply do not affect delivery
+	context.AfterFunc(ctx, func() { _ = conn.Close() })
+	if implicitTLS {
+		return tls.Client(conn, s.tls), nil
 	}
-	return "", classifySMTP(err)
+	return conn, nil
 }
 
 func (s *SMTP) encode(m Message) (*gomail.Msg, error) {
 	msg := gomail.NewMsg()
-	if err := msg.From(s.from); err != nil {
+	if err := msg.From(s.config.From); err != nil {
 		return nil, err
 	}
 	if msg.AddTo(m.recipient()) != nil { // omit a name that cannot be encoded
@@ -110,17 +147,91 @@ func (s *SMTP) encode(m Message) (*gomail.Msg, error) {
 	return msg, nil
 }
 
-// classifySMTP marks unknown outcomes and permanent rejections. A refused sender or login stays retryable,
-// because fixing the configuration resolves it.
-func classifySMTP(err error) error {
-	e, ok := errors.AsType[*gomail.SendError](err)
-	switch {
-	case !ok:
-		return err
-	case e.Reason == gomail.ErrSMTPDataClose && e.ErrorCode() < 400: // no reply to the end of the data
-		return fmt.Errorf("%w: %w", ErrOutcomeUnknown, err)
-	case (e.Reason == gomail.ErrSMTPRcptTo || e.Reason == gomail.ErrSMTPDataClose) && e.ErrorCode()/100 == 5:
-		return fmt.Errorf("%w: %w", ErrRejected, err)
+// session is the state of one connection. It uses go-mail's low-level client, because the high-level one shares a
+// deadline between steps and does not expose the server's reply as a typed error.
+type session struct {
+	*SMTP
+	conn     net.Conn
+	msg      *gomail.Msg
+	client   *smtp.Client
+	data     io.WriteCloser // not nil while the message is being written
+	response string
+}
+
+func (s *session) readGreeting() (err error) {
+	s.client, err = smtp.NewClient(s.conn, s.url.Hostname())
+	return err
+}
+
+func (s *session) hello() error { return s.client.Hello(s.config.EHLOName) }
+
+func (s *session) startTLS() error {
+	switch offered, _ := s.client.Extension("STARTTLS"); {
+	case s.url.Scheme == "smtps":
+		return nil
+	case offered:
+		return s.client.StartTLS(s.tls)
+	case s.url.User != nil || s.config.RootCAs != nil:
+		return errors.New("TLS is required, but the server does not offer it")
+	}
+	return nil
+}
+
+// authenticate prefers the simplest mechanism, because startTLS has ensured that the connection is encrypted.
+func (s *session) authenticate() error {
+	if s.url.User == nil {
+		return nil
+	}
+	const allowUnencrypted = false
+	user, host := s.url.User.Username(), s.url.Hostname()
+	password, _ := s.url.User.Password()
+
+	_, offered := s.client.Extension("AUTH")
+	for _, mechanism := range []struct {
+		name string
+		auth smtp.Auth
+	}{
+		{"PLAIN", smtp.PlainAuth("", user, password, host, allowUnencrypted)},
+		{"LOGIN", smtp.LoginAuth(user, password, host, allowUnencrypted)},
+		{"SCRAM-SHA-256", smtp.ScramSHA256Auth(user, password)},
+		{"SCRAM-SHA-1", smtp.ScramSHA1Auth(user, password)},
+		{"CRAM-MD5", smtp.CRAMMD5Auth(user, password)},
+		{"NTLM", smtp.NTLMAuth(user, password, "")},
+	} {
+		if slices.Contains(strings.Fields(offered), mechanism.name) {
+			return s.client.Auth(mechanism.auth)
+		}
+	}
+	return fmt.Errorf("no supported mechanism among %q", offered)
+}
+
+func (s *session) mailFrom() error { return s.client.Mail(envelopeAddress(s.msg.GetFrom()[0])) }
+
+func (s *session) rcptTo() error { return s.client.Rcpt(envelopeAddress(s.msg.GetTo()[0])) }
+
+// envelopeAddress returns the address in angle brackets, without its display name.
+func envelopeAddress(a *mail.Address) string { return (&mail.Address{Address: a.Address}).String() }
+
+func (s *session) writeData() (err error) {
+	if s.data, err = s.client.Data(); err == nil {
+		_, err = s.msg.WriteTo(s.data)
 	}
 	return err
+}
+
+func (s *session) endData() error {
+	err := s.data.Close()
+	if data, ok := s.data.(*smtp.DataCloser); ok {
+		s.response = data.ServerResponse()
+	}
+	s.data = nil
+	return err
+}
+
+// quit cannot change the outcome. It is skipped after an incomplete message, which any command would submit.
+func (s *session) quit() {
+	if s.client != nil && s.data == nil {
+		_ = s.conn.SetDeadline(time.Now().Add(quitTimeout))
+		_ = s.client.Quit()
+	}
 }

@@ -30,13 +30,15 @@ var reasonTexts = map[operations.Reason]struct{ label, explanation string }{
 	payments.ReasonRequiresAction: {"Requires authentication",
 		"The customer must complete 3D Secure authentication. The card has not been charged."},
 	payments.ReasonProcessing:   {"Processing", "Stripe has accepted the request and is still processing it."},
-	payments.ReasonProviderBusy: {"Stripe busy", "Stripe could not handle the request. It is safe to retry."},
+	payments.ReasonProviderBusy: {"Not accepted", "Stripe did not execute the request. It is safe to retry."},
 	payments.ReasonOutcomeUnknown: {"Outcome unknown",
 		"The last request may or may not have taken effect. Retries use the same key and parameters."},
 	payments.ReasonProviderUnavailable: {"Stripe unavailable",
 		"Requests to Stripe are paused after repeated errors or rate limiting. They resume automatically."},
 	payments.ReasonUnmatchedEvent: {"No matching payment",
 		"The event may have arrived before its payment was recorded, so it will be retried."},
+	receipts.ReasonMailConfiguration: {"Mail configuration error",
+		"A mail setting or server policy blocks this email. It is sent automatically once that is fixed."},
 	receipts.ReasonMailUnavailable: {"Mail server unavailable", "The mail server did not confirm delivery."},
 	receipts.ReasonRenderFailed:    {"Rendering failed", "The email could not be rendered and was not sent."},
 	webhooks.ReasonEndpointFailing: {"Endpoint failing", "The endpoint is not accepting deliveries."},
@@ -75,6 +77,9 @@ func explainState(op operations.Operation, now time.Time) (text string) {
 		}
 	}
 
+	if op.DueAt != nil && !now.Before(op.DeadlineAt) {
+		text += " " + sentence("It is past its deadline and needs attention", op.Error)
+	}
 	if op.DueAt != nil && now.Sub(*op.DueAt) > 2*time.Second {
 		text += " Overdue by " + formatDuration(now.Sub(*op.DueAt)) + ". Check that a worker is running."
 	}

@@ -139,7 +139,7 @@ func (e *env) startWorker(queue *jobs.Queue) {
 	const from = "Once <orders@once.example>"
 	var smtpAddr string
 	e.inbox, smtpAddr = simtest.Inbox(e.t)
-	transport, err := mail.NewSMTP("smtp://"+smtpAddr, from)
+	transport, err := mail.NewSMTP(mail.SMTPConfig{URL: "smtp://" + smtpAddr, From: from})
 	require.NoError(e.t, err)
 	sender := receipts.NewSender(transport, from, e.inst)
 	worker, err := jobs.NewWorker(queue, jobs.Services{

@@ -1,0 +1,172 @@
+package mail_test
+
+import (
+	"cmp"
+	"crypto/tls"
+	"crypto/x509"
+	"net"
+	"net/http/httptest"
+	"net/textproto"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"shop/internal/platform/mail"
+)
+
+// smtpServer is a scripted server. A step is a command's verb, "greeting", or "." for the end of the data.
+type smtpServer struct {
+	replies map[string]string        // by step; the default is success
+	delays  map[string]time.Duration // by step; for use with synctest's clock
+	tls     *tls.Config
+
+	commands []string
+}
+
+var defaultReplies = map[string]string{
+	"greeting": "220 ready", "STARTTLS": "220 ready", "AUTH": "235 ok", "DATA": "354 continue", "QUIT": "221 bye",
+}
+
+func (s *smtpServer) serve(conn net.Conn) {
+	defer conn.Close()
+	text := textproto.NewConn(conn)
+	for step := "greeting"; ; {
+		<-time.After(s.delays[step])
+		reply := cmp.Or(s.replies[step], defaultReplies[step], "250 ok")
+		_ = text.PrintfLine("%s", reply)
+
+		if reply == defaultReplies["DATA"] {
+			_, _ = text.ReadDotBytes()
+			step = "."
+			continue
+		}
+		if step == "STARTTLS" {
+			text = textproto.NewConn(tls.Server(conn, s.tls))
+		}
+		line, err := text.ReadLine()
+		if err != nil {
+			return
+		}
+		s.commands = append(s.commands, line)
+		step, _, _ = strings.Cut(line, " ")
+	}
+}
+
+// send sends a message over TCP and waits for the session to end. The server's address is appended to c.URL.
+func (s *smtpServer) send(t *testing.T, c mail.SMTPConfig) error {
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	defer listener.Close()
+	if strings.HasPrefix(c.URL, "smtps:") {
+		listener = tls.NewListener(listener, s.tls)
+	}
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		if conn, err := listener.Accept(); err == nil {
+			s.serve(conn)
+		}
+	}()
+
+	c.URL, c.From = c.URL+listener.Addr().String(), from
+	transport, err := mail.NewSMTP(c)
+	require.NoError(t, err)
+	_, err = transport.Send(t.Context(), message)
+	<-done
+	return err
+}
+
+// Report: https://github.com/deltachat/deltachat-core/issues/223
+func TestSMTP_ClassifiesReplies(t *testing.T) {
+	t.Parallel()
+	for want, cases := range map[error][]string{
+		mail.ErrBadRecipient: {
+			"RCPT 550 5.1.1 <sender@example.com>: Recipient address rejected: User unknown in relay recipient table",
+			"RCPT 501 5.1.3 Bad address syntax",
+			"RCPT 556 5.1.10 Null MX",
+			"RCPT 550 No such user here",
+			". 550 5.2.1 Mailbox disabled",
+		},
+		mail.ErrConfiguration: {
+			"greeting 554 No service",
+			"MAIL 550 5.1.1 User unknown",
+			"RCPT 504 5.5.2 <web1>: Helo command rejected: need fully-qualified hostname",
+			"RCPT 550 5.1.0 <orders@once.example>: Sender address rejected: User unknown",
+			"RCPT 550 5.1.1 Sender rejected",
+			"RCPT 554 5.7.1 <ada@example.com>: Recipient address rejected: Access denied",
+			"RCPT 530 5.7.0 Must issue a STARTTLS command first",
+			"RCPT 550 relay not permitted",
+			"RCPT 550-Unknown user\r\n550 Sender verify failed",
+			"RCPT 550 Rejected",
+			"DATA 554 Transaction failed",
+			". 550 5.7.26 DMARC check failed",
+		},
+		mail.ErrOutcomeUnknown: {". garbage"},
+		nil:                    {"greeting 421 Busy", "RCPT 450 4.1.1 User unknown", ". 451 Try again"},
+	} {
+		for _, c := range cases {
+			step, reply, _ := strings.Cut(c, " ")
+			server := smtpServer{replies: map[string]string{step: reply}}
+			requireClass(t, want, server.send(t, mail.SMTPConfig{URL: "smtp://"}))
+		}
+	}
+
+	server := smtpServer{replies: map[string]string{"QUIT": "554 Error"}}
+	require.NoError(t, server.send(t, mail.SMTPConfig{URL: "smtp://"}))
+}
+
+func TestSMTP_AuthenticatesOnlyOverTrustedTLS(t *testing.T) {
+	t.Parallel()
+	https := httptest.NewTLSServer(nil) // for its certificate
+	https.Close()
+	roots := x509.NewCertPool()
+	roots.AddCert(https.Certificate())
+
+	for _, url := range []string{"smtp://user:secret@", "smtps://user:secret@"} {
+		server := smtpServer{
+			tls: https.TLS, replies: map[string]string{"EHLO": "250-hello\r\n250-STARTTLS\r\n250 AUTH LOGIN PLAIN"},
+		}
+		config := mail.SMTPConfig{URL: url, EHLOName: "shop.once.example"}
+		requireClass(t, mail.ErrConfiguration, server.send(t, config))
+		require.NotContains(t, strings.Join(server.commands, " "), "AUTH")
+
+		config.RootCAs = roots
+		require.NoError(t, server.send(t, config))
+		require.Subset(t, server.commands, []string{"EHLO shop.once.example", "AUTH PLAIN AHVzZXIAc2VjcmV0"})
+
+		server.replies["AUTH"] = "535 5.7.8 Invalid credentials"
+		requireClass(t, mail.ErrConfiguration, server.send(t, config))
+	}
+
+	plaintext := smtpServer{replies: map[string]string{"EHLO": "250-hello\r\n250 AUTH PLAIN"}}
+	requireClass(t, mail.ErrConfiguration, plaintext.send(t, mail.SMTPConfig{URL: "smtp://user:secret@"}))
+	require.NotContains(t, strings.Join(plaintext.commands, " "), "AUTH")
+}
+
+// Report: https://github.com/PHPMailer/PHPMailer/issues/104
+func TestSMTP_WaitsForSlowServer(t *testing.T) {
+	t.Parallel()
+	transport, err := mail.NewSMTP(mail.SMTPConfig{URL: "smtp://localhost", From: from})
+	require.NoError(t, err)
+	send := func(delays map[string]time.Duration) (err error) {
+		synctest.Test(t, func(*testing.T) {
+			client, server := net.Pipe()
+			go func() {
+				defer client.Close()
+				_, err = transport.SendOn(client, message)
+			}()
+			(&smtpServer{delays: delays}).serve(server)
+		})
+		return err
+	}
+
+	const slow = 4 * time.Minute
+	require.NoError(t, send(map[string]time.Duration{
+		"greeting": slow, "EHLO": slow, "MAIL": slow, "RCPT": slow, "DATA": slow, ".": 2 * slow, "QUIT": time.Hour,
+	}))
+	requireClass(t, nil, send(map[string]time.Duration{"RCPT": time.Hour}))
+	requireClass(t, mail.ErrOutcomeUnknown, send(map[string]time.Duration{".": time.Hour}))
+}
