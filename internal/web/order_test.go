@@ -3,6 +3,7 @@ package web_test
 import (
 	"bufio"
 	"context"
+	"fmt"
 	"net/http"
 	"net/url"
 	"strings"
@@ -11,11 +12,14 @@ import (
 	"time"
 
 	"github.com/PuerkitoBio/goquery"
+	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"shop/internal/operations"
 	"shop/internal/payments"
+	"shop/internal/platform/postgres"
+	"shop/internal/receipts"
 	"shop/internal/web"
 )
 
@@ -84,6 +88,49 @@ func TestRetryPayment_StartsOneAttemptPerForm(t *testing.T) {
 
 	require.Equal(t, 1, v.countRows(`outbox_messages WHERE topic = $1`, payments.TopicRetry))
 	require.Equal(t, 1, v.countRows(`operations WHERE kind = 'form-submission' AND replays = 1`))
+}
+
+func TestOrderPage_ShowsReceiptStatus(t *testing.T) {
+	t.Parallel()
+	v := newSite(t).visitor()
+	order := v.buy()
+	v.exec(`UPDATE orders SET state = 'paid', paid_at = now()`)
+	var id int64
+	require.NoError(t, v.pool.QueryRow(t.Context(), `SELECT id FROM orders`).Scan(&id))
+
+	plan := func(spec operations.Spec, err error) operations.Key {
+		require.NoError(t, err)
+		var planned []operations.PlanResult
+		require.NoError(t, postgres.InTx(t.Context(), v.pool, func(tx pgx.Tx) error {
+			planned, err = v.ops.Plan(t.Context(), tx, operations.SourceRelay, spec)
+			return err
+		}))
+		return planned[0].Key
+	}
+	complete := func(outcome operations.Outcome) operations.Handler {
+		return func(ctx context.Context, lease *operations.Lease) error {
+			return lease.Complete(ctx, operations.Completion{Outcome: outcome}, nil)
+		}
+	}
+	requireStatus := func(milestone, text string) {
+		t.Helper()
+		doc := v.open(order)
+		require.Contains(t, doc.Find(".stage").Last().Text(), milestone)
+		require.Contains(t, doc.Find(".status-message").Text(), text)
+	}
+
+	receipt := plan(receipts.PaymentSpec(fmt.Appendf(nil, `{"order_id":%d,"public_id":"ord_1"}`, id)))
+	requireStatus("in progress", "on its way")
+	v.run(receipt, func(ctx context.Context, lease *operations.Lease) error {
+		return lease.Wait(ctx, operations.WaitParams{Reason: receipts.ReasonMailConfiguration, Error: "504"})
+	})
+	requireStatus("waiting", "delayed")
+	v.run(receipt, complete(operations.Failed))
+	requireStatus("failed", "could not be delivered")
+
+	resend := plan(receipts.ResendSpec(fmt.Appendf(nil, `{"params":{"order_id":%d,"receipt":"paid"}}`, id)))
+	v.run(resend, complete(operations.Succeeded))
+	requireStatus("complete", "We sent your receipt")
 }
 
 func TestOrderPage_ManualCapture(t *testing.T) {

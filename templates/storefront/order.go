@@ -21,6 +21,8 @@ const (
 	StepFailed         OrderStep = "failed" // for a reason other than a decline
 	StepPaid           OrderStep = "paid"
 	StepReceiptSent    OrderStep = "receipt_sent"
+	StepReceiptDelayed OrderStep = "receipt_delayed"
+	StepReceiptFailed  OrderStep = "receipt_failed"
 	StepNeedsReview    OrderStep = "needs_review"
 	StepExpired        OrderStep = "expired"
 	StepAuthorized     OrderStep = "authorized"
@@ -78,10 +80,14 @@ func (v OrderView) offersRetry() bool { return v.paymentFailed() && v.RetryURL !
 
 func (v OrderView) paymentFailed() bool { return v.Step == StepDeclined || v.Step == StepFailed }
 
+func (v OrderView) paid() bool {
+	_, ok := receiptMilestones[v.Step]
+	return ok
+}
+
 // needsStripeJS reports whether the card form is shown or could appear after an update.
 func (v OrderView) needsStripeJS() bool {
-	return v.offersRetry() ||
-		(!v.Final && v.Step != StepPaid && v.Step != StepReceiptSent && v.Step != StepAuthorized)
+	return v.offersRetry() || (!v.Final && !v.paid() && v.Step != StepAuthorized)
 }
 
 func (v OrderView) partiallyCaptured() bool {
@@ -125,6 +131,10 @@ var stepTexts = map[OrderStep]struct {
 	StepFailed:      {ui.NoticeDanger, "Payment failed", "Nothing was charged. Your order is saved."},
 	StepPaid:        {ui.NoticeOK, "Payment received", "Your receipt is on its way."},
 	StepReceiptSent: {ui.NoticeOK, "Payment received", "We sent your receipt."},
+	StepReceiptDelayed: {ui.NoticeOK, "Payment received",
+		"Your receipt email is delayed. You can save this page as your receipt."},
+	StepReceiptFailed: {ui.NoticeOK, "Payment received",
+		"Your receipt email could not be delivered. Save this page as your receipt."},
 	StepNeedsReview: {ui.NoticeWarn, "Order under review",
 		"We are reviewing this payment and will email you. You will not be charged twice."},
 	StepAuthorized: {ui.NoticeOK, "Order confirmed", "Your card will be charged when the order ships."},
@@ -147,7 +157,7 @@ func (v OrderView) text() string {
 	if v.Message != "" {
 		return v.Message
 	}
-	if v.partiallyCaptured() && (v.Step == StepPaid || v.Step == StepReceiptSent) {
+	if v.partiallyCaptured() && v.paid() {
 		return "We charged " + v.Captured.Format() + " of " + v.Total.Format() + " and released the rest. " +
 			stepTexts[v.Step].text
 	}
@@ -165,6 +175,14 @@ type milestone struct {
 	state string // done, current, paused, failed or ahead
 }
 
+// receiptMilestones has an entry for each step of a paid order.
+var receiptMilestones = map[OrderStep]milestone{
+	StepPaid:           {"Sending receipt", "current"},
+	StepReceiptSent:    {"Receipt sent", "done"},
+	StepReceiptDelayed: {"Receipt delayed", "paused"},
+	StepReceiptFailed:  {"Receipt not sent", "failed"},
+}
+
 func (v OrderView) milestones() []milestone {
 	placed, payment := milestone{"Placed", "done"}, milestone{"Charging", "current"}
 	paid, receipt := milestone{"Paid", "ahead"}, milestone{"Receipt sent", "ahead"}
@@ -175,10 +193,9 @@ func (v OrderView) milestones() []milestone {
 		payment = milestone{ui.Label(string(v.Step)), "failed"}
 	case StepAuthorized:
 		payment, paid = milestone{"Authorized", "done"}, milestone{"Paid on shipment", "paused"}
-	case StepPaid:
-		payment, paid.state, receipt = milestone{"Charged", "done"}, "done", milestone{"Sending receipt", "current"}
-	case StepReceiptSent:
-		payment, paid.state, receipt.state = milestone{"Charged", "done"}, "done", "done"
+	}
+	if v.paid() {
+		payment, paid.state, receipt = milestone{"Charged", "done"}, "done", receiptMilestones[v.Step]
 	}
 	return []milestone{placed, payment, paid, receipt}
 }

@@ -21,6 +21,7 @@ var (
 	orderSteps = []storefront.OrderStep{
 		storefront.StepPlaced, storefront.StepCharging, storefront.StepWaiting, storefront.StepActionRequired,
 		storefront.StepDeclined, storefront.StepFailed, storefront.StepPaid, storefront.StepReceiptSent,
+		storefront.StepReceiptDelayed, storefront.StepReceiptFailed,
 		storefront.StepNeedsReview, storefront.StepExpired, storefront.StepAuthorized, storefront.StepCanceled,
 	}
 )
@@ -97,7 +98,7 @@ func sampleOrder(step storefront.OrderStep, card storefront.CardView) storefront
 		v.FailureReason, v.RetryURL = "Your card could not be charged.", "/orders/ord_1/pay"
 	case storefront.StepActionRequired:
 		v.ActionURL = "/orders/ord_1/authenticate"
-	case storefront.StepReceiptSent, storefront.StepExpired, storefront.StepCanceled:
+	case storefront.StepReceiptSent, storefront.StepReceiptFailed, storefront.StepExpired, storefront.StepCanceled:
 		v.Final, v.InboxURL = true, "http://localhost:8025"
 	}
 	return v

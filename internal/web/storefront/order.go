@@ -115,7 +115,7 @@ func (s *storefront) orderView(ctx context.Context, order orders.Order) (views.O
 		switch {
 		case payments.AttemptOf(op) > payments.AttemptOf(charge): // 0 unless it is an initial charge
 			charge = op
-		case op.Kind == receipts.Kind:
+		case isPaymentReceipt(op) && !receipt.Succeeded(): // a resend supersedes an undelivered receipt
 			receipt = op
 		}
 	}
@@ -153,17 +153,15 @@ func setStep(v *views.OrderView, order orders.Order, charge, receipt operations.
 			v.ActionURL = orderURL(order.PublicID) + "/authenticate"
 		}
 	case orders.Paid:
-		v.Step, v.Final = views.StepPaid, receipt.State == operations.Done
-		if receipt.Succeeded() {
-			v.Step = views.StepReceiptSent
-		} else if v.Final {
-			v.Message = "Your payment went through, but the receipt could not be delivered to " + order.Email +
-				". Save this page as your receipt."
-		}
+		v.Step, v.Final = receiptStep(receipt), receipt.State == operations.Done
 	case orders.PaymentFailed:
 		v.Step, v.FailureReason, v.RetryURL = views.StepFailed, order.Reason, orderURL(order.PublicID)+"/pay"
 		if charge.Outcome == operations.Declined {
 			v.Step = views.StepDeclined
+		}
+		if v.Attempt >= payments.MaxAttempts {
+			v.RetryURL = ""
+			v.Message = "Nothing was charged. This order has no payment attempts left. Place a new order to try again."
 		}
 	case orders.Authorized:
 		v.Step = views.StepAuthorized
@@ -188,6 +186,24 @@ func chargeStep(charge operations.Operation) views.OrderStep {
 		return views.StepNeedsReview
 	}
 	return views.StepPlaced
+}
+
+// isPaymentReceipt reports whether op sends the receipt for the order's initial charge, or a copy of it.
+func isPaymentReceipt(op operations.Operation) bool {
+	chargeID, refundID, ok := receipts.References(op)
+	return ok && chargeID == "" && refundID == ""
+}
+
+func receiptStep(receipt operations.Operation) views.OrderStep {
+	switch {
+	case receipt.Succeeded():
+		return views.StepReceiptSent
+	case receipt.State == operations.Done:
+		return views.StepReceiptFailed
+	case receipt.Attempts > 0, receipt.Error != "":
+		return views.StepReceiptDelayed
+	}
+	return views.StepPaid
 }
 
 var purposeLabels = map[payments.Purpose]string{
