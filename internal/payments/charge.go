@@ -129,7 +129,9 @@ func (c *charge) waitForAuthentication(ctx context.Context) error {
 		}
 	}
 	remaining := c.saved.AuthenticateBy.Sub(c.lease.UpdatedAt)
-	return c.lease.Wait(ctx, operations.WaitParams{After: remaining, Reason: ReasonRequiresAction})
+	return c.lease.Wait(ctx, operations.WaitParams{
+		After: remaining, Reason: ReasonRequiresAction, ExpectedUntil: c.saved.AuthenticateBy,
+	})
 }
 
 // ChargeResult is the stored result of a charge.

@@ -183,8 +183,13 @@ func TestCharge_PollsProcessingLessOftenWithAge(t *testing.T) {
 	require.Equal(t, payments.ReasonProcessing, op.Reason)
 	require.Less(t, op.DueAt.Sub(op.UpdatedAt), time.Minute)
 
-	f.Advance(96 * time.Hour)
+	f.Advance(6 * time.Hour)
 	op = f.Run(key)
+	require.Greater(t, op.DeadlineAt, *op.DueAt, "the wait is expected")
+
+	f.Advance(90 * time.Hour)
+	op = f.Run(key)
+	require.Less(t, op.DeadlineAt, op.UpdatedAt, "it needs attention")
 	require.Equal(t, time.Hour, op.DueAt.Sub(op.UpdatedAt).Round(time.Minute))
 }
 

@@ -209,18 +209,25 @@ func retryLater(ctx context.Context, lease *operations.Lease, err error) error {
 	}
 	switch class := stripe.Classify(e, 0); {
 	case class == stripe.ClassThrottled:
-		wait.After, wait.Reason = e.RetryAfter+rand.N(2*e.RetryAfter+1), ReasonProviderUnavailable
+		// Nothing was sent, so Attempts does not grow. Back off by age instead.
+		delay := max(e.RetryAfter, min(lease.Age()/8, retryBackoff.Max/3))
+		wait.After, wait.Reason = delay+rand.N(2*delay+1), ReasonProviderUnavailable
 	case class == stripe.ClassUnknown || lease.OutcomeUnknown:
 		wait.Reason, wait.OutcomeUnknown = ReasonOutcomeUnknown, true
 	}
 	return lease.Wait(ctx, wait)
 }
 
+// expectedProcessing is how long a card payment or refund may be pending at Stripe before it needs attention.
+const expectedProcessing = 24 * time.Hour
+
 // pollLater waits for Stripe to finish processing, which can take weeks. The interval grows with the operation's
 // age; a webhook normally ends the wait sooner.
 func pollLater(ctx context.Context, lease *operations.Lease) error {
 	after := min(max(lease.Age()/4, 5*time.Second), time.Hour)
-	return lease.Wait(ctx, operations.WaitParams{After: after, Reason: ReasonProcessing})
+	return lease.Wait(ctx, operations.WaitParams{
+		After: after, Reason: ReasonProcessing, ExpectedUntil: lease.CreatedAt.Add(expectedProcessing),
+	})
 }
 
 func markUnexpectedStatus(ctx context.Context, lease *operations.Lease, intent stripe.PaymentIntent) error {

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"shop/internal/operations"
 )
 
 const (
@@ -19,6 +21,8 @@ type Report struct {
 	Drained   bool      `json:"drained"`    // nothing was open except stuck operations
 	Open      Open      `json:"open"`
 	Results   []Result  `json:"results"`
+
+	Attention []operations.AttentionGroup `json:"needs_attention"` // not violations, so Err ignores them
 }
 
 // Open counts unfinished work.
@@ -121,8 +125,8 @@ func (r Report) Print(w io.Writer) error {
 		fmt.Fprintf(&b, "Operations in progress: %d. Waiting for 3D Secure: %d. Pending messages: %d.\n",
 			r.Open.Operations, r.Open.Authenticating, r.Open.Messages)
 	}
-	if r.Open.Stuck > 0 {
-		fmt.Fprintf(&b, "Stuck operations: %d.\n", r.Open.Stuck)
+	for _, g := range r.Attention {
+		fmt.Fprintf(&b, "Needs attention: %s\n", g)
 	}
 	_, err := io.WriteString(w, b.String())
 	return err

@@ -2,6 +2,7 @@ package verify_test
 
 import (
 	"net/url"
+	"strings"
 	"testing"
 	"time"
 
@@ -66,6 +67,10 @@ func TestCharges_PendingUntilOperationIsStuck(t *testing.T) {
 	f.requirePending(unrecorded(intent))
 	f.markStuck(key)
 	f.requireViolations(unrecorded(intent))
+
+	var out strings.Builder
+	require.NoError(t, f.verify().Print(&out))
+	require.Contains(t, out.String(), "Needs attention: charge: 1 stuck")
 }
 
 func TestCharges_OrphanIsReportedUntilFullyReturned(t *testing.T) {

@@ -16,6 +16,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"shop/internal/operations"
 	"shop/internal/orders"
 	"shop/internal/payments"
 	"shop/internal/platform/backoff"
@@ -75,6 +76,11 @@ type snapshot struct {
 
 // Run checks every invariant once. Violations are in the report; an error means that a source could not be read.
 func Run(ctx context.Context, sources Sources) (Report, error) {
+	return runMetered(ctx, sources, new(int))
+}
+
+// runMetered is Run that adds what it reads from Stripe to cost. See readCost.
+func runMetered(ctx context.Context, sources Sources, cost *int) (Report, error) {
 	pooled, err := sources.Pool.Acquire(ctx)
 	if err != nil {
 		return Report{}, fmt.Errorf("connecting to the database: %w", err)
@@ -87,7 +93,7 @@ func Run(ctx context.Context, sources Sources) (Report, error) {
 		return Report{}, err
 	}
 	args := queryArgs(sources.Since, report.CheckedAt)
-	if err := sources.load(ctx, conn, args); err != nil {
+	if err := sources.load(ctx, conn, args, cost); err != nil {
 		return Report{}, err
 	}
 
@@ -100,6 +106,9 @@ func Run(ctx context.Context, sources Sources) (Report, error) {
 				return fmt.Errorf("checking %s: %w", c.ID, err)
 			}
 			report.Results = append(report.Results, result)
+		}
+		if report.Attention, err = operations.NewQueries(tx).Attention(ctx); err != nil {
+			return err
 		}
 		report.Open, err = countOpen(ctx, tx)
 		return err

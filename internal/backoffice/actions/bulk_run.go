@@ -51,7 +51,10 @@ func (s *Service) RunBulk(ctx context.Context, lease *operations.Lease) error {
 			}
 		}
 	}
-	return lease.Wait(ctx, operations.WaitParams{Reason: ReasonMoreItems})
+
+	// Each time slice makes progress, so the next one needs no backoff.
+	until := lease.CreatedAt.Add(24 * time.Hour)
+	return lease.Wait(ctx, operations.WaitParams{Reason: ReasonMoreItems, ExpectedUntil: until})
 }
 
 // runItem records a permanent error on the item, so that it does not block the following ones.

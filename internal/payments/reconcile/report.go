@@ -23,18 +23,18 @@ type Report struct {
 	Disputes []string `json:"disputes"` // disputes that are out of date
 
 	// These need an operator. The first three also include objects created before Since.
-	Stuck            []string         `json:"stuck"` // an operation without a Stripe ID appears by key
-	Reviews          []string         `json:"reviews"`
-	Orphans          []string         `json:"orphans"`
-	RefundMismatches []RefundMismatch `json:"refund_mismatches"`
-	Duplicates       []Duplicate      `json:"duplicates"`
+	Attention        []operations.AttentionGroup `json:"needs_attention"`
+	Reviews          []string                    `json:"reviews"`
+	Orphans          []string                    `json:"orphans"`
+	RefundMismatches []RefundMismatch            `json:"refund_mismatches"`
+	Duplicates       []Duplicate                 `json:"duplicates"`
 }
 
 // newReport returns a Report whose lists encode as [] rather than null.
 func newReport(since time.Time) Report {
 	return Report{
 		Since: since, Missed: []string{}, Charges: []string{}, Refunds: []string{}, Disputes: []string{},
-		Stuck: []string{}, Reviews: []string{}, Orphans: []string{},
+		Attention: []operations.AttentionGroup{}, Reviews: []string{}, Orphans: []string{},
 		RefundMismatches: []RefundMismatch{}, Duplicates: []Duplicate{},
 	}
 }
@@ -85,7 +85,9 @@ func (r Report) Unresolved() string {
 			parts = append(parts, label+": "+strings.Join(ids, ", "))
 		}
 	}
-	add("stuck", r.Stuck...)
+	for _, g := range r.Attention {
+		parts = append(parts, g.String())
+	}
 	add("amount mismatches", r.Reviews...)
 	add("orphan payments", r.Orphans...)
 	add("refund mismatches", r.mismatchedRefunds()...)
@@ -105,13 +107,17 @@ func (r Report) Err() error {
 
 // Print writes a summary for a terminal.
 func (r Report) Print(w io.Writer) error {
+	var unfinished int64
+	for _, g := range r.Attention {
+		unfinished += g.Count
+	}
 	text := fmt.Sprintf(`Objects compared: %d
 Events read:      %d (%d missed)
 Sync requested:   charges %d, refunds %d, disputes %d
-Needs attention:  stuck %d, amount mismatches %d, orphan payments %d, refund mismatches %d, duplicates %d
+Needs attention:  operations %d, amount mismatches %d, orphan payments %d, refund mismatches %d, duplicates %d
 `,
 		r.Compared, r.Events, len(r.Missed), len(r.Charges), len(r.Refunds), len(r.Disputes),
-		len(r.Stuck), len(r.Reviews), len(r.Orphans), len(r.RefundMismatches), len(r.Duplicates))
+		unfinished, len(r.Reviews), len(r.Orphans), len(r.RefundMismatches), len(r.Duplicates))
 	for _, m := range r.RefundMismatches {
 		text += fmt.Sprintf("Order %d: %s.\n", m.OrderID, m)
 	}

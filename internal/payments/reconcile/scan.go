@@ -17,10 +17,7 @@ import (
 	"shop/internal/platform/postgres"
 )
 
-const (
-	maxRechecks = 100  // open orphans, and open disputes, that one run retrieves from Stripe
-	maxListed   = 1000 // open orphans, and open reviews, that one run reads
-)
+const maxListed = 1000 // open orphans, and open reviews, that one run reads
 
 // scan is the state of one run.
 type scan struct {
@@ -126,7 +123,7 @@ func (s *scan) checkDuplicate(ctx context.Context, kind string, key operations.K
 
 // recheckOpen rechecks and reports what is still unresolved, however old it is.
 func (s *scan) recheckOpen(ctx context.Context) error {
-	return errors.Join(s.recheckOrphans(ctx), s.recheckDisputes(ctx), s.recheckReviews(ctx), s.listStuck(ctx))
+	return errors.Join(s.recheckOrphans(ctx), s.recheckDisputes(ctx), s.recheckReviews(ctx), s.listAttention(ctx))
 }
 
 func (s *scan) recheckOrphans(ctx context.Context) error {
@@ -140,7 +137,7 @@ func (s *scan) recheckOrphans(ctx context.Context) error {
 
 	for i, rank := range rand.Perm(len(orphans)) { // a random sample, so that each is rechecked eventually
 		var resolved bool
-		if rank < maxRechecks {
+		if rank < s.maxRechecks {
 			if resolved, err = s.comparer.RecheckOrphan(ctx, orphans[i].Intent); err != nil {
 				return err
 			}
@@ -153,7 +150,7 @@ func (s *scan) recheckOrphans(ctx context.Context) error {
 }
 
 func (s *scan) recheckDisputes(ctx context.Context) error {
-	open, err := payments.SampleOpenDisputes(ctx, s.pool, maxRechecks)
+	open, err := payments.SampleOpenDisputes(ctx, s.pool, s.maxRechecks)
 	if err != nil {
 		return err
 	}
@@ -187,20 +184,10 @@ func (s *scan) recheckReviews(ctx context.Context) error {
 	return nil
 }
 
-// listStuck reports stuck payment operations, except those for which this run requested a status check.
-func (s *scan) listStuck(ctx context.Context) error {
-	for _, kind := range []string{
-		payments.ChargeKind, payments.CaptureKind, payments.VoidKind, payments.RefundKind, payments.ReturnKind,
-	} {
-		stuck, err := s.ops.List(ctx, operations.Filter{State: operations.Stuck, Kind: kind, Sort: operations.Oldest})
-		if err != nil {
-			return err
-		}
-		for _, op := range stuck {
-			if !slices.Contains(s.report.Charges, op.ProviderRef) {
-				s.report.Stuck = append(s.report.Stuck, cmp.Or(op.ProviderRef, string(op.Key)))
-			}
-		}
-	}
-	return nil
+// listAttention reports the payment operations that need attention. It includes those for which this run requested a
+// status check, because that check may keep failing.
+func (s *scan) listAttention(ctx context.Context) (err error) {
+	s.report.Attention, err = s.ops.Attention(ctx, payments.ChargeKind, payments.CaptureKind, payments.VoidKind,
+		payments.RefundKind, payments.ReturnKind, payments.EventKind)
+	return err
 }

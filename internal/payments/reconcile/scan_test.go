@@ -177,7 +177,7 @@ func TestReconcile_ReportsChargeWithWrongAmount(t *testing.T) {
 	require.Zero(t, f.Count(`SELECT count(*) FROM payments`))
 
 	require.Empty(t, compareAll(f).Charges)
-	require.Equal(t, "stuck: "+intent+"; amount mismatches: "+intent, recheck(f).Unresolved())
+	require.Regexp(t, "^charge: 1 stuck .*; amount mismatches: "+intent+"$", recheck(f).Unresolved())
 }
 
 func TestReconcile_ReportsPaymentMismatchUntilCorrected(t *testing.T) {

@@ -43,7 +43,7 @@ func AsError(err error) *Error {
 			Replayed: isReplay(e.LastResponse), RequestID: e.RequestID,
 		}
 	}
-	return &Error{Message: "no valid response: " + Redact(err.Error()), NotSent: errors.Is(err, errNoKey)}
+	return &Error{Message: "no valid response from Stripe: " + Redact(err.Error()), NotSent: errors.Is(err, errNoKey)}
 }
 
 func (e *Error) Error() string {
@@ -51,7 +51,24 @@ func (e *Error) Error() string {
 		return e.Message
 	}
 	codes := strings.Fields(fmt.Sprintln(e.Status, e.Type, e.Code, e.DeclineCode, e.Param))
-	return strings.Join(codes, " ") + ": " + e.Message
+	text := strings.Join(codes, " ") + ": " + e.Message
+	if e.Unauthorized() || e.RateLimited() || e.Status >= http.StatusInternalServerError {
+		return e.cause() + ": " + text
+	}
+	return text
+}
+
+// cause names a failure in plain words, without details of the request.
+func (e *Error) cause() string {
+	switch {
+	case e.Unauthorized():
+		return "Stripe rejected the API key"
+	case e.RateLimited():
+		return "Stripe's rate limit was exceeded"
+	case e.Responded:
+		return "Stripe could not process the request"
+	}
+	return "Stripe is unreachable or sent an invalid response"
 }
 
 // RateLimited reports whether the account exceeded its rate limit. A lock_timeout is also a 429, but concerns

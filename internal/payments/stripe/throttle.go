@@ -47,6 +47,7 @@ type throttle struct {
 	buckets     [HealthWindow / time.Minute]bucket
 	lastError   string
 	lastErrorAt time.Time
+	lastCause   string
 }
 
 // bucket counts the requests of one minute.
@@ -77,14 +78,14 @@ func throttled(retryAfter time.Duration, message string) *Error {
 // do calls request and records its result, unless requests are paused or the breaker is open.
 func (t *throttle) do(request func() *Error) (failure *Error) {
 	t.mu.Lock()
-	pause := time.Until(t.pausedUntil)
+	pause, cause := time.Until(t.pausedUntil), t.lastCause
 	t.mu.Unlock()
 	if pause > 0 {
 		return throttled(pause, "requests are paused because of Stripe's rate limit")
 	}
 	done, err := t.breaker.Allow()
 	if err != nil {
-		return throttled(2*breakerTimeout, "the circuit breaker is open because requests to Stripe are failing")
+		return throttled(2*breakerTimeout, "the circuit breaker is open because "+cause)
 	}
 
 	// Report a panic too. A half-open breaker would wait for its probe forever.
@@ -121,7 +122,7 @@ func (t *throttle) record(failure *Error) {
 	}
 	if isOutage(failure) || failure.RateLimited() || failure.Unauthorized() {
 		current.failures++
-		t.lastError, t.lastErrorAt = failure.Error(), now
+		t.lastError, t.lastErrorAt, t.lastCause = failure.Error(), now, failure.cause()
 		t.addTokens(-1)
 	}
 	if failure.RateLimited() && now.After(t.pausedUntil) { // concurrent 429s start only one pause
@@ -150,7 +151,7 @@ func (g *Gateway) AllowRetry() error {
 	g.throttle.mu.Lock()
 	defer g.throttle.mu.Unlock()
 	if g.throttle.addTokens(0) < 1 {
-		return throttled(breakerTimeout, "the retry budget is exhausted")
+		return throttled(breakerTimeout, "the retry budget is exhausted because "+g.throttle.lastCause)
 	}
 	return nil
 }

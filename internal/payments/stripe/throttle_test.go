@@ -31,6 +31,7 @@ func TestBreaker_OpensAndRecovers(t *testing.T) {
 
 		_, call, err := g.RetrieveIntent(t.Context(), "pi_1")
 		require.Equal(t, ClassThrottled, Classify(err, 1))
+		require.ErrorContains(t, err, "because "+errOutage.cause())
 		require.Zero(t, call)
 
 		time.Sleep(breakerTimeout + 1)
@@ -74,6 +75,7 @@ func TestRetryBudget_LimitsOnlyRetries(t *testing.T) {
 		} {
 			require.Equal(t, 5, simulate(g, 5, unauthorized), "first attempts are still sent")
 			require.Equal(t, ClassThrottled, Classify(g.AllowRetry(), 1))
+			require.ErrorContains(t, g.AllowRetry(), "because Stripe rejected the API key")
 			refill()
 			require.NoError(t, g.AllowRetry(), name)
 		}
