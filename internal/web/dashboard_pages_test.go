@@ -16,6 +16,7 @@ import (
 	"shop/internal/orders"
 	"shop/internal/payments"
 	"shop/internal/payments/stripe"
+	"shop/internal/platform/alerts"
 	"shop/internal/receipts"
 	"shop/internal/verify"
 )
@@ -24,7 +25,7 @@ func TestDashboardOverview_ShowsWhatNeedsAttention(t *testing.T) {
 	t.Parallel()
 	d := newDashboard(t)
 	doc := d.open("/admin")
-	require.Contains(t, doc.Find("main .notice").Text(), "Nothing is stuck")
+	require.Contains(t, doc.Find("main .notice").Text(), "Nothing needs attention")
 	require.Equal(t, 8, doc.Find(".invariant-unknown").Length())
 
 	// One dispute can still be answered. Of the reversed refunds, one was reissued and one is over a week old.
@@ -48,7 +49,7 @@ func TestDashboardOverview_ShowsWhatNeedsAttention(t *testing.T) {
 	require.NoError(t, d.invariants.RunOnce(t.Context()))
 
 	doc = d.open("/admin")
-	require.Regexp(t, `Needs attention.*1 operation is stuck`, doc.Find("main .notice").Text())
+	require.Regexp(t, `(?s)Needs attention.*1 operation is stuck`, doc.Find("main .notice").Text())
 	requireLink(t, doc.Find(".notice"), "/admin/payments/orphans")
 	requireLink(t, doc.Find("#operations"), operationPath(d.stuck))
 	requireLink(t, doc.Find(".invariant-broken"), "/admin/orders/1001") // paid here, but not at Stripe
@@ -59,12 +60,33 @@ func TestDashboardOverview_ShowsWhatNeedsAttention(t *testing.T) {
 	}, d.json("/admin/api/overview")["exceptions"])
 }
 
+func TestDashboardOverview_ShowsLateOperationsAndAlerts(t *testing.T) {
+	t.Parallel()
+	d := newDashboard(t)
+	late := d.planOrderCharge(orders.Order{ID: 1, PublicID: "ord_late"})
+	d.exec(`UPDATE operations SET created_at = now() - interval '1 hour'`)
+	d.planOrderCharge(orders.Order{ID: 2, PublicID: "ord_new"})
+
+	doc := d.open("/admin")
+	require.Regexp(t, `Charge: 1 operation is past the deadline.*waiting for a worker`,
+		doc.Find("main .notice-danger").Text())
+	require.Contains(t, doc.Find("nav [data-live=attention]").Text(), "1")
+	rows := d.open(doc.Find("main .notice a").AttrOr("href", "")).Find("tbody tr")
+	require.Equal(t, 1, rows.Length())
+	requireLink(t, rows, operationPath(late))
+	require.Contains(t, d.open(operationPath(late)).Text(), "past its deadline")
+
+	d.exec(`UPDATE operations SET created_at = now()`)
+	require.NoError(t, alerts.Raise(t.Context(), d.pool, alerts.Alert{Code: "test", Message: "The disk is full"}))
+	require.Contains(t, d.open("/admin").Find("main .notice-danger").Text(), "The disk is full.")
+}
+
 // A version mismatch must not go unnoticed: https://github.com/openmeterio/openmeter/pull/2080
 func TestDashboardOverview_ReportsUnexpectedAPIVersion(t *testing.T) {
 	t.Parallel()
 	d := newDashboard(t)
 	d.receiveEvent("evt_1", "2026-08-26.dahlia", "pi_1", "")
-	require.Regexp(t, `Needs attention.*1 event with API version 2026-08-26.dahlia.*`+stripe.APIVersion,
+	require.Regexp(t, `(?s)Needs attention.*1 event with API version 2026-08-26.dahlia.*`+stripe.APIVersion,
 		d.open("/admin").Find("main .notice").Text())
 	require.Contains(t, d.open("/admin/webhooks").Find("tbody").Text(), "Unexpected API version 2026-08-26.dahlia")
 }

@@ -48,7 +48,7 @@ func TestDashboard_QueriesUseIndexes(t *testing.T) {
 			}
 		}
 	}
-	covered := regexp.MustCompile(`^[^?]*(\?((q|order|after|range)=[^&]*|state=stuck))?$`)
+	covered := regexp.MustCompile(`^[^?]*(\?((q|order|after|range)=[^&]*|state=(stuck|needs_attention)))?$`)
 	for _, path := range bench.Paths(3, orderCount, time.Now()) {
 		if covered.MatchString(path) {
 			resp, body := d.read(path)

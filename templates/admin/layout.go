@@ -81,5 +81,6 @@ type Shell struct {
 	Role             string // viewer, operator or admin
 	Path             string // of the current page
 	PendingApprovals string // such as "3" or "99+"; empty if there are none
+	NeedsAttention   string // number of operations, in the same format
 	EventsURL        string // server-sent change notifications; empty disables live updates
 }

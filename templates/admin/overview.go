@@ -12,7 +12,7 @@ type OverviewView struct {
 	Now        time.Time
 	Health     ui.Notice
 	Stats      []Stat
-	Waiting    Section // items that need an operator, oldest first
+	Attention  []Section // items that need an operator; empty sections are hidden
 	Invariants []InvariantView
 	CheckedAt  time.Time // zero until the first invariant check finishes
 	CheckNote  string    // check interval and last error

@@ -69,7 +69,7 @@ func overviewStories() []Story {
 	const invariant = "a paid order has exactly one succeeded PaymentIntent"
 	healthy := admin.OverviewView{
 		Shell: adminShell, Now: storyNow, CheckedAt: storyNow,
-		Health:     ui.Notice{Kind: ui.NoticeOK, Title: "Nothing is stuck"},
+		Health:     ui.Notice{Kind: ui.NoticeOK, Title: "Nothing needs attention"},
 		Stats:      []admin.Stat{{Label: "Running", Text: "12"}, {Label: "Outbox", Text: "2", Note: "pending"}},
 		Invariants: []admin.InvariantView{{Title: invariant, State: "holds", Checked: "480 checked"}},
 		Ranges:     []admin.RangeLink{{Label: "1 hour", Current: true}, {Label: "7 days", URL: "?range=7d"}},
@@ -87,7 +87,7 @@ func overviewStories() []Story {
 	}
 	unhealthy := healthy
 	unhealthy.Health = ui.Notice{Kind: ui.NoticeDanger, Title: "Needs attention"}
-	unhealthy.Waiting = operationsSection()
+	unhealthy.Attention, unhealthy.NeedsAttention = []admin.Section{operationsSection()}, "37"
 	unhealthy.Invariants = []admin.InvariantView{{
 		Title: invariant, State: "broken", More: "and 3 more",
 		Violations: []admin.Violation{{Subject: "order 1042", URL: "/admin/orders/1042", Detail: hostileText}},
@@ -188,7 +188,12 @@ func actionStories() []Story {
 		}}
 		stories = append(stories, Story{state, "Approval", admin.ApprovalPage(v)})
 	}
-	return stories
+	grant := admin.ApprovalView{Shell: adminShell, IsRequester: true, Row: admin.Approval{
+		State: "approved", Action: "add_user", Access: "operator role for alan@example.com", UserName: "Alan Turing",
+		Reason: "Joined support", RequestedBy: "Grace Hopper", RequestedAt: storyNow, DecidedBy: "Ada Lovelace",
+		HasSecret: true, AwaitingCompletion: true,
+	}}
+	return append(stories, Story{"grant", "Approval", admin.ApprovalPage(grant)})
 }
 
 func bulkStories() []Story {

@@ -13,6 +13,7 @@ import (
 // Each path is also measured without a query, as HTML and as JSON.
 var queries = map[string]string{
 	"operations": `
+		state=needs_attention
 		state=stuck state=waiting state=running state=pending state=done kind=charge kind=refund kind=capture
 		outcome=succeeded outcome=declined outcome=failed outcome=canceled age=168h claims=2 claims=10
 		error=card_declined error=no+match due=overdue&sort=due sort=oldest sort=due sort=claims sort=replays

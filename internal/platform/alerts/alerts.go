@@ -24,11 +24,11 @@ type Alert struct {
 
 // Record is an active alert.
 type Record struct {
-	Code        string
-	Message     string // of the latest occurrence
-	Count       int64  // a lower bound; see Raise
-	FirstSeenAt time.Time
-	LastSeenAt  time.Time
+	Code        string    `json:"code"`
+	Message     string    `json:"message"` // of the latest occurrence
+	Count       int64     `json:"count"`   // a lower bound; see Raise
+	FirstSeenAt time.Time `json:"first_seen_at"`
+	LastSeenAt  time.Time `json:"last_seen_at"`
 }
 
 // Raise records an occurrence. Once the alert is active, an occurrence that coincides with another is dropped, so

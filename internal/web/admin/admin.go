@@ -5,8 +5,8 @@
 package admin
 
 import (
+	"errors"
 	"log/slog"
-	"strconv"
 	"time"
 
 	"github.com/alexedwards/scs/v2"
@@ -20,7 +20,6 @@ import (
 	"shop/internal/orders"
 	"shop/internal/platform/installation"
 	"shop/internal/receipts"
-	"shop/internal/verify"
 	"shop/internal/web/httpx"
 	"shop/internal/web/live"
 	views "shop/templates/admin"
@@ -50,10 +49,9 @@ type Deps struct {
 	Log     *slog.Logger
 
 	// The rest are optional.
-	Jobs       Jobs
-	JobsUI     JobsUI // River UI, served under /admin/jobs
-	Invariants *verify.Monitor
-	Feed       *live.Hub // from NewFeed
+	Jobs   Jobs
+	JobsUI JobsUI    // River UI, served under /admin/jobs
+	Feed   *live.Hub // from NewFeed
 }
 
 // Admin holds the state that the dashboard's handlers share.
@@ -109,13 +107,12 @@ func (a *Admin) shell(c *gin.Context) views.Shell {
 		return shell
 	}
 
-	switch n, err := a.Actions.CountPendingApprovals(c.Request.Context(), 100); {
-	case err != nil: // render the page without the badge
-		a.Log.WarnContext(c.Request.Context(), "counting pending approvals failed", "error", err)
-	case n > 99:
-		shell.PendingApprovals = "99+"
-	case n > 0:
-		shell.PendingApprovals = strconv.Itoa(n)
+	ctx := c.Request.Context()
+	approvals, approvalsErr := a.Actions.CountPendingApprovals(ctx, 100)
+	attention, _, attentionErr := a.Ops.Queries().Count(ctx, operations.Filter{NeedsAttention: true})
+	if err := errors.Join(approvalsErr, attentionErr); err != nil { // render the page without the badge
+		a.Log.WarnContext(ctx, "counting for the navigation failed", "error", err)
 	}
+	shell.PendingApprovals, shell.NeedsAttention = badgeCount(int64(approvals)), badgeCount(attention)
 	return shell
 }

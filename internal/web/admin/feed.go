@@ -17,6 +17,7 @@ import (
 	"shop/internal/orders"
 	"shop/internal/outbox"
 	"shop/internal/payments"
+	"shop/internal/platform/alerts"
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/postgres"
 	"shop/internal/verify"
@@ -28,10 +29,10 @@ var (
 	approvalChange = live.Subject{Type: "approvals"} // every page shows the number of pending approvals
 )
 
-// NewFeed returns the hub for Deps.Feed. The caller must run it. invariants may be nil.
-func NewFeed(db postgres.DB, invariants *verify.Monitor, log *slog.Logger) *live.Hub {
+// NewFeed returns the hub for Deps.Feed. The caller must run it.
+func NewFeed(db postgres.DB, log *slog.Logger) *live.Hub {
 	sources := map[live.Subject]live.Source{
-		anyChange: func(ctx context.Context) (any, error) { return dashboardVersion(ctx, db, invariants) },
+		anyChange: func(ctx context.Context) (any, error) { return dashboardVersion(ctx, db) },
 		approvalChange: func(ctx context.Context) (any, error) {
 			approvals, _, err := actions.Versions(ctx, db)
 			return approvals, err
@@ -41,21 +42,29 @@ func NewFeed(db postgres.DB, invariants *verify.Monitor, log *slog.Logger) *live
 }
 
 // dashboardVersion returns a value that changes when anything on the dashboard does.
-func dashboardVersion(ctx context.Context, db postgres.DB, invariants *verify.Monitor) (string, error) {
+func dashboardVersion(ctx context.Context, db postgres.DB) (string, error) {
+	invariants, err := verify.LoadStatus(ctx, db)
+	if err != nil {
+		return "", err
+	}
 	events, eventsErr := operations.NewQueries(db).Version(ctx)
 	messages, messagesErr := outbox.NewQueries(db).Version(ctx)
 	entries, auditErr := audit.Version(ctx, db)
 	approvals, bulkActions, actionsErr := actions.Versions(ctx, db)
 	health, healthErr := payments.Health(ctx, db)
+	attention, _, attentionErr := operations.NewQueries(db).Count(ctx, operations.Filter{NeedsAttention: true})
+	raised, alertsErr := alerts.Active(ctx, db)
 
-	parts := []any{events, messages, entries, approvals, bulkActions}
+	parts := []any{events, messages, entries, approvals, bulkActions, attention}
+	for _, r := range raised {
+		parts = append(parts, r.Code)
+	}
 	for _, p := range health.Processes {
 		parts = append(parts, p.Owner, p.Breaker, p.PausedUntil != nil)
 	}
-	if invariants != nil {
-		parts = append(parts, invariants.Status().AttemptedAt)
-	}
-	return fmt.Sprintln(parts...), errors.Join(eventsErr, messagesErr, auditErr, actionsErr, healthErr)
+	parts = append(parts, invariants.AttemptedAt)
+	return fmt.Sprintln(parts...),
+		errors.Join(eventsErr, messagesErr, auditErr, actionsErr, healthErr, attentionErr, alertsErr)
 }
 
 // eventsURL returns the event stream for an operation's page, which also shows related operations and webhooks.

@@ -20,6 +20,9 @@ import (
 // errorScanLimit is the number of error messages that one page searches.
 const errorScanLimit = 500
 
+// stateNeedsAttention is the option of the state filter that selects operations.Filter.NeedsAttention.
+const stateNeedsAttention = "needs_attention"
+
 var (
 	operationStates = []string{"pending", "running", "waiting", "stuck", "done"}
 
@@ -87,7 +90,7 @@ func (a *Admin) listOperations(
 func (a *Admin) operationFilter(ctx context.Context, q query) (operations.Filter, []views.FilterField, error) {
 	var (
 		search  = textField(q, "q", "Search", "Order, email, key, pi_… or req_…")
-		state   = stateField(q, operationStates...)
+		state   = stateField(q, append([]string{stateNeedsAttention}, operationStates...)...)
 		kind    = selectField(q, "kind", "Kind", "All kinds", optionsOf(kinds...))
 		subject = collapsed(textField(q, "subject", "Subject", "order 1042"))
 		outcome = collapsed(selectField(q, "outcome", "Outcome", "All outcomes", outcomeOptions))
@@ -100,6 +103,9 @@ func (a *Admin) operationFilter(ctx context.Context, q query) (operations.Filter
 	f := operations.Filter{
 		State: operations.State(state.Value), Kind: kind.Value, Outcome: operations.Outcome(outcome.Value),
 		Error: message.Value, Overdue: due.Value != "", Sort: operations.Sort(sort.Value), After: q.cursor(),
+	}
+	if state.Value == stateNeedsAttention {
+		f.State, f.NeedsAttention = "", true
 	}
 	f.InState, _ = time.ParseDuration(age.Value) // selectField has validated both values
 	f.MinClaims, _ = strconv.ParseInt(claims.Value, 10, 64)

@@ -17,32 +17,39 @@ import (
 	"shop/internal/outbox"
 	"shop/internal/payments"
 	"shop/internal/payments/stripe"
+	"shop/internal/platform/alerts"
 	"shop/internal/platform/postgres"
+	"shop/internal/receipts"
 	"shop/internal/verify"
 	"shop/internal/web/httpx"
+	"shop/internal/webhooks"
 	views "shop/templates/admin"
 	"shop/templates/ui"
 )
 
 const (
-	maxStuckShown      = 10
+	maxAttentionShown  = 10
+	maxOutboxLag       = 30 * time.Minute // older messages need attention
 	maxViolationsShown = 8                // per invariant
 	maxVerifyOutage    = 10 * time.Minute // failing invariant checks need attention after this
 )
 
 // overviewData is everything that the overview page shows.
 type overviewData struct {
-	now        time.Time
-	unfinished map[operations.State]int64
-	overdue    int64
-	stuck      []operations.Operation
-	backlog    outbox.Backlog
-	health     payments.ProviderHealth
-	mismatches []payments.VersionMismatch
-	exceptions payments.Exceptions
-	approvals  int
-	invariants verify.Status
-	report     stats.Report
+	now         time.Time
+	unfinished  map[operations.State]int64
+	overdue     int64
+	attention   []operations.AttentionGroup
+	oldest      []operations.Operation // of those that need attention
+	undelivered []operations.Operation
+	raised      []alerts.Record
+	backlog     outbox.Backlog
+	health      payments.ProviderHealth
+	mismatches  []payments.VersionMismatch
+	exceptions  payments.Exceptions
+	approvals   int
+	invariants  verify.Status
+	report      stats.Report
 }
 
 func (a *Admin) readOverview(ctx context.Context, r chartRange) (o overviewData, err error) {
@@ -56,8 +63,17 @@ func (a *Admin) readOverview(ctx context.Context, r chartRange) (o overviewData,
 	if o.overdue, _, err = ops.Count(ctx, operations.Filter{Overdue: true}); err != nil {
 		return o, err
 	}
-	stuck := operations.Filter{State: operations.Stuck, Sort: operations.Oldest, Limit: maxStuckShown}
-	if o.stuck, err = ops.List(ctx, stuck); err != nil {
+	if o.attention, err = ops.Attention(ctx); err != nil {
+		return o, err
+	}
+	oldest := operations.Filter{NeedsAttention: true, Sort: operations.Oldest, Limit: maxAttentionShown}
+	if o.oldest, err = ops.List(ctx, oldest); err != nil {
+		return o, err
+	}
+	if o.undelivered, err = receipts.NewReader(a.Pool).Undelivered(ctx, webhooks.NoticeKind); err != nil {
+		return o, err
+	}
+	if o.raised, err = alerts.Active(ctx, a.Pool); err != nil {
 		return o, err
 	}
 	if o.backlog, err = outbox.NewQueries(a.Pool).Backlog(ctx); err != nil {
@@ -75,8 +91,8 @@ func (a *Admin) readOverview(ctx context.Context, r chartRange) (o overviewData,
 	if o.approvals, err = a.Actions.CountPendingApprovals(ctx, 1000); err != nil {
 		return o, err
 	}
-	if a.Invariants != nil {
-		o.invariants = a.Invariants.Status()
+	if o.invariants, err = verify.LoadStatus(ctx, a.Pool); err != nil {
+		return o, err
 	}
 	o.report, err = stats.Read(ctx, a.Pool, stats.NewSpan(o.now, r.length, r.step))
 	return o, err
@@ -95,8 +111,8 @@ func (a *Admin) overview(c *gin.Context) error {
 	}
 	v := views.OverviewView{
 		Shell: a.shell(c), Now: o.now, Health: o.banner(), Stats: o.figures(),
-		Waiting:   operationsSection("Stuck operations", o.stuck),
-		CheckedAt: o.invariants.Report.CheckedAt, CheckNote: a.invariantsNote(o.invariants),
+		Attention: []views.Section{operationsSection("Operations that need attention", o.oldest), o.emailSection()},
+		CheckedAt: o.invariants.Report.CheckedAt, CheckNote: invariantsNote(o.invariants),
 		Invariants: a.invariantRows(o.invariants.Report), Charts: overviewCharts(o.report), Funnel: funnel(o.report),
 		Processes: views.Section{
 			Name: "processes", Heading: "Stripe health by worker", Table: tableOf(o.health.Processes, healthFields),
@@ -128,8 +144,9 @@ func (o overviewData) object() object {
 	banner, b := o.banner(), o.backlog
 	return object{
 		{"status", banner.Title}, {"detail", banner.Text}, {"open", o.unfinished}, {"overdue", o.overdue},
-		{"stuck", rowObjects(tableOf(o.stuck, operationFields))}, {"exceptions", o.exceptions},
-		{"pending_approvals", o.approvals},
+		{"needs_attention", o.attention}, {"operations", rowObjects(tableOf(o.oldest, operationFields))},
+		{"undelivered_emails", rowObjects(o.emailSection().Table)}, {"alerts", o.raised},
+		{"exceptions", o.exceptions}, {"pending_approvals", o.approvals},
 		{"outbox", object{{"pending", b.Pending}, {"parked", b.Parked}, {"lag_ms", b.Lag.Milliseconds()}}},
 		{"invariants", o.invariants.Report}, {"invariants_error", orNil(o.invariants.Error)},
 		{"provider", o.health}, {"api_version_mismatches", o.mismatches},
@@ -140,17 +157,17 @@ func (o overviewData) object() object {
 // banner summarizes the state of the shop at the top of the page.
 func (o overviewData) banner() ui.Notice {
 	alerts, links := o.alerts()
-	text := strings.Join(append(alerts, o.delays()...), " ")
+	text := strings.Join(append(alerts, o.delays()...), "\n")
 	switch {
 	case len(alerts) > 0:
 		return ui.Notice{Kind: ui.NoticeDanger, Title: "Needs attention", Text: text, Links: links}
 	case text != "":
 		return ui.Notice{Kind: ui.NoticeWarn, Title: "Processing is delayed", Text: text}
 	}
-	return ui.Notice{Kind: ui.NoticeOK, Title: "Nothing is stuck", Text: "No action is needed."}
+	return ui.Notice{Kind: ui.NoticeOK, Title: "Nothing needs attention", Text: "No work is stuck or late."}
 }
 
-// alerts describes the problems that only an operator can resolve.
+// alerts describes the problems that need an operator.
 func (o overviewData) alerts() (alerts []string, links []ui.Link) {
 	for _, r := range o.invariants.Report.Violated() {
 		alerts = append(alerts, sentence("Invariant violated", r.Title))
@@ -169,9 +186,27 @@ func (o overviewData) alerts() (alerts []string, links []ui.Link) {
 			links = append(links, ui.Link{Text: linkText, URL: "/admin/" + path})
 		}
 	}
+	for _, g := range o.attention {
+		alerts = append(alerts, describeAttention(g, o.now))
+	}
+	if len(o.attention) > 0 {
+		links = append(links, ui.Link{Text: "Operations", URL: attentionURL})
+	}
+	for _, r := range o.raised {
+		alerts = append(alerts, brief(r.Message)+" Last seen "+formatDuration(o.now.Sub(r.LastSeenAt))+" ago.")
+	}
+	if n := int64(len(o.undelivered)); n > 0 {
+		alerts = append(alerts, ui.CountOf(n, "email", "emails")+" could not be delivered.")
+		links = append(links, ui.Link{Text: "Undelivered emails", URL: "#undelivered"})
+	}
+	add(o.backlog.Parked, "outbox message", "outbox messages", "could not be published",
+		"Parked messages", "outbox?status=parked")
+	if o.backlog.Lag >= maxOutboxLag {
+		add(o.backlog.Pending-o.backlog.Parked, "outbox message is", "outbox messages are", "waiting for a relay",
+			"Pending messages", "outbox?status=pending")
+	}
+
 	e := o.exceptions
-	add(o.unfinished[operations.Stuck], "operation is", "operations are", "stuck",
-		"Stuck operations", "operations?state=stuck")
 	add(e.Disputes, "dispute needs", "disputes need", "a response", "Disputes", "payments/disputes")
 	add(e.Reviews, "payment has", "payments have", "an unexpected amount", "Amount mismatches", "payments/reviews")
 	add(e.Orphans, "payment has", "payments have", "no order", "Orphan payments", "payments/orphans")
@@ -197,9 +232,6 @@ func (o overviewData) delays() (delays []string) {
 	if o.health.Breaker == stripe.BreakerOpen {
 		delays = append(delays, "Requests to Stripe are paused after repeated errors.")
 	}
-	if o.backlog.Parked > 0 {
-		delays = append(delays, ui.CountOf(o.backlog.Parked, "message", "messages")+" could not be published.")
-	}
 	if o.backlog.Lag > 30*time.Second {
 		delays = append(delays, "The outbox lag is "+formatDuration(o.backlog.Lag)+".")
 	}
@@ -215,15 +247,12 @@ func (o overviewData) figures() []views.Stat {
 	inState := func(state operations.State, note string) views.Stat {
 		s := countStat(string(state), ui.Label(string(state)), o.unfinished[state])
 		s.Note, s.URL = note, "/admin/operations?state="+string(state)
-		if state == operations.Stuck && o.unfinished[state] > 0 {
-			s.Tone = ui.NoticeDanger
-		}
 		return s
 	}
 	return []views.Stat{
-		inState(operations.Stuck, "action required"),
+		o.attentionStat(),
 		{
-			Label: "Overdue", Text: formatInt(o.overdue), Note: "past due time",
+			Label: "Overdue", Text: formatInt(o.overdue), Note: "not claimed",
 			Tone: warnIf(o.overdue > 0), URL: "/admin/operations?due=overdue&sort=due",
 		},
 		inState(operations.Waiting, "retry scheduled"),
@@ -292,16 +321,19 @@ func (a *Admin) violationURL(subject string) string {
 	return a.stripeURL(subject)
 }
 
-func (a *Admin) invariantsNote(s verify.Status) string {
-	if a.Invariants == nil {
-		return "Background checks are disabled. Run shop verify instead."
+func invariantsNote(s verify.Status) string {
+	if s.AttemptedAt.IsZero() {
+		return "No worker has checked the invariants yet."
 	}
-	note := "Records are compared with Stripe every " + formatDuration(a.Invariants.Interval()) + "."
+	note := "Records are compared with Stripe every " + formatDuration(s.Interval) + "."
 	if s.Duration > 0 {
 		note += " The last check took " + formatDuration(s.Duration) + "."
 	}
+	if age := s.Report.CheckedAt.Sub(s.FullCheckAt); age > 0 && !s.FullCheckAt.IsZero() {
+		note += " It covered new records; results for older ones are from " + formatDuration(age) + " earlier."
+	}
 	if !s.Report.Drained && len(s.Report.Results) > 0 {
-		note += " Work that was in progress will be checked next time."
+		note += " Work that was in progress will be checked later."
 	}
 	if s.Error != "" {
 		note += " " + sentence("The latest attempt failed", s.Error)

@@ -13,6 +13,7 @@ import (
 
 	"shop/internal/dev/testutil/dbtest"
 	"shop/internal/operations"
+	"shop/internal/outbox"
 	"shop/internal/payments"
 	"shop/internal/verify"
 )
@@ -58,7 +59,7 @@ func TestBanner_ReportsEachProblem(t *testing.T) {
 	failingFor := func(d time.Duration) overviewData {
 		return overviewData{invariants: verify.Status{Error: "invalid API key", AttemptedAt: time.Time{}.Add(d)}}
 	}
-	require.Equal(t, "Nothing is stuck", failingFor(time.Minute).banner().Title)
+	require.Equal(t, "Nothing needs attention", failingFor(time.Minute).banner().Title)
 	require.Equal(t, "Processing is delayed", overviewData{overdue: 1}.banner().Title)
 
 	for want, o := range map[string]overviewData{
@@ -68,6 +69,9 @@ func TestBanner_ReportsEachProblem(t *testing.T) {
 		"1 payment has no order":             {exceptions: payments.Exceptions{Orphans: 1}},
 		"2 authorizations expire":            {exceptions: payments.Exceptions{ExpiringAuthorizations: 2}},
 		"1 refund failed":                    {exceptions: payments.Exceptions{ReversedRefunds: 1}},
+		"1 email could not be delivered":     {undelivered: make([]operations.Operation, 1)},
+		"could not be published":             {backlog: outbox.Backlog{Pending: 1, Parked: 1}},
+		"waiting for a relay":                {backlog: outbox.Backlog{Pending: 1, Lag: time.Hour}},
 		"3 requests need approval":           {approvals: 3},
 	} {
 		require.Equal(t, "Needs attention", o.banner().Title, want)
@@ -78,7 +82,7 @@ func TestBanner_ReportsEachProblem(t *testing.T) {
 func TestFeed_NotifiesAffectedPages(t *testing.T) {
 	t.Parallel()
 	pool, ctx := dbtest.New(t), t.Context()
-	feed := NewFeed(pool, nil, nil)
+	feed := NewFeed(pool, nil)
 	charge := operations.Operation{Key: "watched", SubjectType: "order", SubjectID: "1", ProviderRef: "pi_1"}
 	pages := map[string]<-chan struct{}{}
 	for name, stream := range map[string]string{"list": "", "charge": eventsURL(charge), "form": "?subject=nothing"} {
@@ -104,8 +108,8 @@ func TestFeed_NotifiesAffectedPages(t *testing.T) {
 		noChange     = `SELECT`
 		addEvent     = `INSERT INTO operation_events (op_key, type, fence) VALUES ($1, 'planned', 0)`
 		addOperation = `
-			INSERT INTO operations (op_key, kind, identity, subject_type, subject_id, params, fingerprint, state, error)
-			VALUES (repeat(md5($2), 2), 'refund', '1', $1, $2, '1', '', 'stuck', '')`
+			INSERT INTO operations (op_key, kind, identity, subject_type, subject_id, params, fingerprint, state, due_at)
+			VALUES (repeat(md5($2), 2), 'refund', '1', $1, $2, '1', '', 'pending', now())`
 	)
 
 	expect("list charge form", noChange) // the first poll
