@@ -108,7 +108,8 @@ func TestFeed_NotifiesAffectedPages(t *testing.T) {
 		noChange     = `SELECT`
 		addEvent     = `INSERT INTO operation_events (op_key, type, fence) VALUES ($1, 'planned', 0)`
 		addOperation = `
-			INSERT INTO operations (op_key, kind, identity, subject_type, subject_id, params, fingerprint, state, due_at)
+			INSERT INTO operations (op_key, kind, identity, subject_type, subject_id, params, fingerprint,
+				state, due_at)
 			VALUES (repeat(md5($2), 2), 'refund', '1', $1, $2, '1', '', 'pending', now())`
 	)
 
