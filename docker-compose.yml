@@ -83,6 +83,7 @@ services:
     environment:
       <<: *settings
       SHOP_ADDR: 0.0.0.0:8080
+      SHOP_TRUSTED_PROXIES: none
       STRIPE_WEBHOOK_SECRET: ${STRIPE_WEBHOOK_SECRET-whsec_compose}
       HEALTH_PORT: "8080"
     ports: ["127.0.0.1:8080:8080"]
@@ -96,6 +97,7 @@ services:
     environment:
       <<: *settings
       SMTP_URL: smtp://mail-sim:1025
+      SHOP_INBOX_URL: http://mail-sim:8082
       SHOP_WORKER_ADDR: 127.0.0.1:8083
       HEALTH_PORT: "8083"
     depends_on:

@@ -66,3 +66,17 @@ CREATE TABLE provider_health (
     seen_at       timestamptz NOT NULL,
     CONSTRAINT error_has_time CHECK ((last_error IS NULL) = (last_error_at IS NULL))
 ) WITH (fillfactor = 50);
+
+-- When each periodic task that reads from Stripe may run again.
+CREATE TABLE periodic_tasks (
+    name        text PRIMARY KEY,
+    started_at  timestamptz NOT NULL, -- of the latest run
+    attempts    integer NOT NULL,     -- runs started since the last success
+    incarnation text NOT NULL         -- changes when the database is restarted, restored or failed over
+);
+
+-- The result of background verification: at most one row, holding a verify.Status.
+CREATE TABLE verification_status (
+    singleton boolean PRIMARY KEY DEFAULT true CHECK (singleton),
+    status    jsonb NOT NULL
+);

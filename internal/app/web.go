@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/netip"
 	"net/url"
+	"slices"
 	"time"
 
 	"golang.org/x/time/rate"
@@ -16,7 +17,6 @@ import (
 	"shop/internal/jobs"
 	"shop/internal/orders"
 	"shop/internal/payments"
-	"shop/internal/verify"
 	"shop/internal/web"
 	"shop/internal/web/admin"
 	"shop/internal/web/api"
@@ -53,6 +53,7 @@ func (c WebConfig) Validate() error {
 			"STRIPE_JS_URL", c.StripeJSURL, "expected an absolute URL, which must be on js.stripe.com with a live key"),
 		check(c.SignInToken == "" || c.Demo,
 			"SHOP_SIGN_IN_TOKEN", mask(c.SignInToken), "allowed only in a demo; create a user with shop user add"),
+		check(len(c.TrustedProxies) > 0 || !c.live(), "SHOP_TRUSTED_PROXIES", "", liveRequires+expectProxies),
 	}
 	for _, secret := range c.StripeWebhookSecret {
 		errs = append(errs, checkKey("STRIPE_WEBHOOK_SECRET", secret, "whsec_"))
@@ -83,17 +84,27 @@ type ServerConfig struct {
 	Addr       string `env:"SHOP_ADDR" default:"127.0.0.1:8080" help:"Listen address."`
 	WithWorker bool   `env:"SHOP_WITH_WORKER" help:"Also run jobs in this process."`
 
-	TrustedProxies []string `env:"SHOP_TRUSTED_PROXIES" placeholder:"CIDR" help:"Proxies trusted to report the client address, which rate limits use."`
+	TrustedProxies []string `env:"SHOP_TRUSTED_PROXIES" placeholder:"CIDR" help:"Proxies whose X-Forwarded-For header rate limits trust, or none if clients connect directly. Required with a live key."`
 }
 
 // Validate checks the settings.
 func (c ServerConfig) Validate() error {
-	for _, proxy := range c.TrustedProxies {
+	for _, proxy := range c.proxies() {
 		if _, err := netip.ParsePrefix(proxy); err != nil && net.ParseIP(proxy) == nil {
-			return &ConfigError{"SHOP_TRUSTED_PROXIES", proxy, "expected an IP address or a network such as 10.0.0.0/8"}
+			return &ConfigError{"SHOP_TRUSTED_PROXIES", proxy, expectProxies}
 		}
 	}
 	return checkAddr("SHOP_ADDR", c.Addr)
+}
+
+const expectProxies = "list your reverse proxies, such as 10.0.0.0/8, or use none if clients connect directly"
+
+// proxies returns the trusted addresses and networks.
+func (c ServerConfig) proxies() []string {
+	if slices.Equal(c.TrustedProxies, []string{"none"}) {
+		return nil
+	}
+	return c.TrustedProxies
 }
 
 // APIConfig configures the REST API.
@@ -118,10 +129,8 @@ func (c APIConfig) Validate() error {
 
 // DashboardConfig configures the dashboard.
 type DashboardConfig struct {
-	SessionIdle    time.Duration `env:"SHOP_SESSION_IDLE" default:"1h" help:"Idle timeout of a session."`
-	SessionMax     time.Duration `env:"SHOP_SESSION_MAX" default:"12h" help:"Maximum lifetime of a session."`
-	VerifyInterval time.Duration `env:"SHOP_VERIFY_INTERVAL" default:"1m" help:"Time between invariant checks."`
-	VerifyWindow   time.Duration `env:"SHOP_VERIFY_WINDOW" default:"168h" help:"Period that invariant checks cover."`
+	SessionIdle time.Duration `env:"SHOP_SESSION_IDLE" default:"1h" help:"Idle timeout of a session."`
+	SessionMax  time.Duration `env:"SHOP_SESSION_MAX" default:"12h" help:"Maximum lifetime of a session."`
 }
 
 // Validate checks the settings.
@@ -129,14 +138,15 @@ func (c DashboardConfig) Validate() error {
 	return cmp.Or(
 		CheckMin("SHOP_SESSION_IDLE", c.SessionIdle, time.Second),
 		check(c.SessionIdle <= c.SessionMax, "SHOP_SESSION_IDLE", c.SessionIdle, "must not exceed SHOP_SESSION_MAX"),
-		CheckMin("SHOP_VERIFY_INTERVAL", c.VerifyInterval, time.Millisecond),
-		CheckMin("SHOP_VERIFY_WINDOW", c.VerifyWindow, time.Second),
 	)
 }
 
 // RunWeb serves the storefront, dashboard and API, and runs an outbox relay, until ctx is done.
 // experiments is used only in a demo with fault injection.
 func RunWeb(ctx context.Context, c WebConfig, experiments weblab.Experiments, log *slog.Logger) error {
+	if len(c.TrustedProxies) == 0 {
+		log.Warn("SHOP_TRUSTED_PROXIES is not set: behind a proxy, all clients share one rate limit; " + expectProxies)
+	}
 	p, err := newProcess(ctx, c.Config, "web", log)
 	if err != nil {
 		return err
@@ -163,7 +173,6 @@ func RunWeb(ctx context.Context, c WebConfig, experiments weblab.Experiments, lo
 		loop(p.relay.Run),
 		loop(deps.Feed.Run),
 		loop(deps.AdminFeed.Run),
-		loop(deps.Invariants.Run),
 		loop(stats.NewAggregator(p.Pool, log).Run),
 	}
 	if c.WithWorker {
@@ -195,7 +204,7 @@ func (p *process) webConfig(c WebConfig) web.Config {
 		IdempotencyWait: c.IdempotencyWait,
 		Guard:           webhooks.NewGuard(c.WebhookAllow),
 		Box:             p.box,
-		TrustedProxies:  c.TrustedProxies,
+		TrustedProxies:  c.proxies(),
 		SessionIdle:     c.SessionIdle,
 		SessionMax:      c.SessionMax,
 	}
@@ -207,31 +216,28 @@ func (p *process) webDeps(c WebConfig, experiments weblab.Experiments) (web.Deps
 		return web.Deps{}, err
 	}
 	gateway := p.newGateway(c.StripeConfig)
-	sources := verify.Sources{Pool: p.Pool, Provider: gateway, InboxURL: c.InboxURL, Simulator: c.simulator()}
-	invariants := verify.NewMonitor(sources, c.VerifyInterval, c.VerifyWindow, p.log)
 
 	deps := web.Deps{
-		Pool:       p.Pool,
-		Orders:     p.orders,
-		Ops:        p.ops,
-		Auth:       auth.NewStore(p.Pool).WithBox(p.box),
-		Gateway:    gateway,
-		Events:     p.events,
-		Actions:    p.actions,
-		Receipts:   p.newReceipts(nil), // previews only
-		Jobs:       p.queue,
-		JobsUI:     jobsUI,
-		Invariants: invariants,
-		Feed:       live.NewHub(p.ops.Queries(), live.Options{Log: p.log}),
-		AdminFeed:  admin.NewFeed(p.Pool, invariants, p.log),
-		Wake:       p.relay.Wake,
-		Log:        p.log,
+		Pool:      p.Pool,
+		Orders:    p.orders,
+		Ops:       p.ops,
+		Auth:      auth.NewStore(p.Pool).WithBox(p.box),
+		Gateway:   gateway,
+		Events:    p.events,
+		Actions:   p.actions,
+		Receipts:  p.newReceipts(nil), // previews only
+		Jobs:      p.queue,
+		JobsUI:    jobsUI,
+		Feed:      live.NewHub(p.ops.Queries(), live.Options{Log: p.log}),
+		AdminFeed: admin.NewFeed(p.Pool, p.log),
+		Wake:      p.relay.Wake,
+		Log:       p.log,
 	}
 
 	// The lab lets unauthenticated visitors kill processes, so fault injection alone must not enable it.
 	if c.Demo && p.faults != nil {
 		deps.Lab = &weblab.Deps{
-			Experiments: experiments, Faults: p.faults, Ops: p.ops, Sources: sources,
+			Experiments: experiments, Faults: p.faults, Ops: p.ops, Pool: p.Pool,
 			StripeURL: c.simulatorOrigin(), Demo: c.Demo,
 		}
 	}
@@ -251,9 +257,6 @@ func (p *process) reencryptSecrets(ctx context.Context, users *auth.Store) error
 
 	if totp+endpoints > 0 {
 		p.log.Info("re-encrypted secrets", "totp", totp, "webhook_endpoints", endpoints)
-	}
-	if p.box == nil {
-		p.log.Warn("SHOP_SECRETS_KEY is not set: webhook and TOTP secrets are stored in plain text")
 	}
 	return nil
 }

@@ -12,6 +12,7 @@ import (
 	"shop/internal/payments/reconcile"
 	"shop/internal/platform/postgres"
 	"shop/internal/receipts"
+	"shop/internal/verify"
 	"shop/internal/webhooks"
 )
 
@@ -64,6 +65,7 @@ func (p *process) newWorker(ctx context.Context) (task, error) {
 	}
 	sender := receipts.NewSender(transport, c.MailFrom, p.installation)
 	gateway := p.newGateway(c.StripeConfig)
+	sources := verify.Sources{Pool: p.Pool, Provider: gateway, InboxURL: c.InboxURL, Simulator: c.simulator()}
 
 	services := jobs.Services{
 		Payments: payments.NewService(payments.Config{
@@ -72,6 +74,7 @@ func (p *process) newWorker(ctx context.Context) (task, error) {
 		}),
 		Events:     p.events,
 		Reconciler: reconcile.New(p.Pool, p.ops, gateway, p.installation, p.log),
+		Monitor:    verify.NewMonitor(sources, c.VerifyInterval, c.VerifyWindow, p.log),
 		Receipts:   p.newReceipts(sender),
 		Webhooks: webhooks.NewService(p.Pool, webhooks.Config{
 			Guard: webhooks.NewGuard(c.WebhookAllow), Box: p.box, Sender: sender, Log: p.log,
@@ -79,7 +82,7 @@ func (p *process) newWorker(ctx context.Context) (task, error) {
 		Actions: p.actions,
 	}
 	worker, err := jobs.NewWorker(p.queue, services, jobs.Config{
-		Workers: c.Workers, JobTimeout: c.JobTimeout, Wake: p.relay.Wake,
+		Workers: c.Workers, JobTimeout: c.JobTimeout, VerifyInterval: c.VerifyInterval, Wake: p.relay.Wake,
 		Zone: p.zone, OrderTTL: c.UnpaidOrderTTL, ResponseRetention: c.ResponseRetention,
 	})
 	if err != nil {

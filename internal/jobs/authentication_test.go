@@ -76,7 +76,7 @@ func TestAuthentication_CompletesWithoutRedirect(t *testing.T) {
 			}
 		},
 		"reconciliation": func(f *fixture, _ string) {
-			require.NoError(f.t, periodicTasks["reconcile"](f.ctx, f.Worker))
+			require.NoError(f.t, f.periodicTasks()["reconcile"].run(f.ctx))
 		},
 		"sweeper": func(f *fixture, _ string) { f.timeOutAuthentication() },
 	} {

@@ -9,7 +9,6 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
-	"github.com/riverqueue/river"
 
 	"shop/internal/backoffice/auth"
 	"shop/internal/idempotency"
@@ -23,9 +22,10 @@ import (
 )
 
 const (
-	periodicInterval = 10 * time.Minute
-	periodicTimeout  = 4 * time.Minute // reconciliation can read many pages from Stripe
-	batchSize        = 500             // rows per transaction, to keep locks short
+	// Events keep orphans, disputes and authorizations up to date. As a fallback, each run retrieves this many of each.
+	maxRechecks = 2
+
+	batchSize = 500 // rows per transaction, to keep locks short
 
 	// retention applies to finished requests, events, messages and idle carts.
 	// Stripe can resend an event for 30 days.
@@ -35,63 +35,31 @@ const (
 	reminderHour = 9
 )
 
-// periodicTasks run at every periodicInterval, and when a worker becomes River's leader. Only the leader schedules
-// them, so they run once per installation. They are not retried: the next run continues the work.
-var periodicTasks = map[string]func(ctx context.Context, w *Worker) error{
-	"cleanup": func(ctx context.Context, w *Worker) error {
-		return Cleanup(ctx, w.queue.pool, w.config, w.queue.log)
-	},
-	"reconcile": func(ctx context.Context, w *Worker) error {
-		_, err := w.services.Reconciler.Run(ctx)
-		return err
-	},
-	"sync_authorizations": func(ctx context.Context, w *Worker) error {
-		_, err := w.services.Payments.ScheduleAuthorizationSyncs(ctx, batchSize)
-		return err
-	},
-	"payment_reminders": func(ctx context.Context, w *Worker) error {
-		now, err := postgres.Now(ctx, w.queue.pool)
-		if err != nil {
+// periodicTasks returns the tasks by name. Those with an interval read from Stripe, and their total is budgeted in
+// docs/runbook/stripe.md.
+func (w *Worker) periodicTasks() map[string]periodicTask {
+	return map[string]periodicTask{
+		"cleanup": {run: func(ctx context.Context) error {
+			return Cleanup(ctx, w.queue.pool, w.config, w.queue.log)
+		}},
+		"payment_reminders": {run: func(ctx context.Context) error {
+			now, err := postgres.Now(ctx, w.queue.pool)
+			if err != nil {
+				return err
+			}
+			return w.planReminders(ctx, now.In(w.config.Zone))
+		}},
+		"fetch_events": {interval: 20 * time.Minute, run: w.services.Reconciler.FetchEvents},
+		"verify":       {interval: w.config.VerifyInterval, run: w.services.Monitor.RunOnce},
+		"reconcile": {interval: 6 * time.Hour, run: func(ctx context.Context) error {
+			_, err := w.services.Reconciler.WithMaxRechecks(maxRechecks).Run(ctx)
 			return err
-		}
-		return w.planReminders(ctx, now.In(w.config.Zone))
-	},
-}
-
-type periodicArgs struct {
-	Task string `json:"task"`
-}
-
-func (periodicArgs) Kind() string { return "periodic" }
-
-func (w *Worker) periodicJobs() (jobs []*river.PeriodicJob) {
-	if w.config.DisablePeriodic {
-		return nil
+		}},
+		"sync_authorizations": {interval: 6 * time.Hour, run: func(ctx context.Context) error {
+			_, err := w.services.Payments.ScheduleAuthorizationSyncs(ctx, maxRechecks)
+			return err
+		}},
 	}
-	for task := range periodicTasks {
-		newJob := func() (river.JobArgs, *river.InsertOpts) {
-			return periodicArgs{Task: task}, &river.InsertOpts{Queue: queueMaintenance, MaxAttempts: 1}
-		}
-		opts := &river.PeriodicJobOpts{ID: task, RunOnStart: true}
-		jobs = append(jobs, river.NewPeriodicJob(river.PeriodicInterval(periodicInterval), newJob, opts))
-	}
-	return jobs
-}
-
-type periodicWorker struct {
-	river.WorkerDefaults[periodicArgs]
-	worker *Worker
-}
-
-func (*periodicWorker) Timeout(*river.Job[periodicArgs]) time.Duration { return periodicTimeout }
-
-func (p *periodicWorker) Work(ctx context.Context, job *river.Job[periodicArgs]) error {
-	task, ok := periodicTasks[job.Args.Task]
-	if !ok {
-		return fmt.Errorf("unknown periodic task %q", job.Args.Task)
-	}
-	defer p.worker.config.Wake()
-	return task(ctx, p.worker)
 }
 
 // Cleanup expires unpaid orders and deletes data that is past its retention. A step that fails does not stop the
@@ -127,6 +95,7 @@ func Cleanup(ctx context.Context, pool *pgxpool.Pool, config Config, log *slog.L
 		drain("outbox messages", func() (int, error) { return outbox.Purge(ctx, pool, retention, batchSize) }),
 		drain("webhook events", func() (int, error) { return webhooks.PurgeEvents(ctx, pool, retention, batchSize) }),
 		drain("webhook deliveries", purge(webhooks.DeliveryKind)),
+		drain("card attempts", func() (int, error) { return payments.PurgeCardAttempts(ctx, pool, batchSize) }),
 		drain("sessions", func() (int, error) { return auth.NewStore(pool).Purge(ctx, batchSize) }),
 	)
 }

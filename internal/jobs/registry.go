@@ -12,6 +12,7 @@ import (
 	"shop/internal/payments"
 	"shop/internal/payments/reconcile"
 	"shop/internal/receipts"
+	"shop/internal/verify"
 	"shop/internal/webhooks"
 )
 
@@ -28,6 +29,7 @@ type Services struct {
 	Payments   *payments.Service
 	Events     *payments.Events
 	Reconciler *reconcile.Reconciler
+	Monitor    *verify.Monitor
 	Receipts   *receipts.Service
 	Webhooks   *webhooks.Service
 	Actions    *actions.Service

@@ -49,3 +49,5 @@ func TestWorker_ResumesAfterStripeOutage(t *testing.T) {
 	f.awaitRows(n, `receipts`)
 	f.requireEffects(effects{charges: n, emails: n})
 }
+
+func TestPeriodic_ReadBudgetHoldsAfterBusyDay(t *testing.T) { newFixture(t).requireReadBudget(506) }

@@ -33,6 +33,8 @@ type HealthReporter struct {
 	log        *slog.Logger
 	breaker    string // as last reported
 	reportedAt time.Time
+	probes     int // since the breaker was last closed
+	nextProbe  time.Time
 }
 
 // NewHealthReporter returns a HealthReporter that reports under the name ops.Owner().
@@ -66,9 +68,7 @@ func (r *HealthReporter) Run(ctx context.Context) {
 // RunOnce probes Stripe if a probe is due, reports, and applies other processes' pauses.
 // A crash before it reschedules operations only leaves them on their normal backoff.
 func (r *HealthReporter) RunOnce(ctx context.Context) error {
-	if r.gateway.Breaker() == stripe.BreakerHalfOpen {
-		r.gateway.Probe(ctx)
-	}
+	r.probe(ctx)
 
 	health := r.gateway.Health()
 	if health.Breaker != r.breaker {
@@ -90,6 +90,19 @@ func (r *HealthReporter) RunOnce(ctx context.Context) error {
 		return err
 	}
 	return r.followPause(ctx)
+}
+
+// probe tests a half-open breaker. The nth probe of an outage is followed by n²/10 seconds without one, so that an
+// idle worker sends about 140 in a day and 430 in a month. Any other request also tests the breaker.
+func (r *HealthReporter) probe(ctx context.Context) {
+	switch state := r.gateway.Breaker(); {
+	case state == stripe.BreakerClosed:
+		r.probes, r.nextProbe = 0, time.Time{}
+	case state == stripe.BreakerHalfOpen && time.Now().After(r.nextProbe):
+		r.gateway.Probe(ctx)
+		r.probes++
+		r.nextProbe = time.Now().Add(time.Duration(r.probes*r.probes) * time.Second / 10)
+	}
 }
 
 func (r *HealthReporter) save(ctx context.Context, h stripe.Health) error {

@@ -88,7 +88,16 @@ func (s *Service) compareUnrecorded(ctx context.Context, intent string) error {
 	if err != nil {
 		return err
 	}
-	_, err = NewComparer(s.pool, s.gateway, s.log).CompareIntent(ctx, pi)
+	comparer := NewComparer(s.pool, s.gateway, s.log)
+	if finding, err := comparer.CompareIntent(ctx, pi); err != nil || finding != FindingNone {
+		return err
+	}
+
+	// It may be an orphan whose funds were returned in Stripe's dashboard.
+	orphan, err := getOrphan(ctx, s.pool, intent, "")
+	if orphan.Intent != "" {
+		_, err = comparer.RecheckOrphan(ctx, intent)
+	}
 	return err
 }
 
@@ -216,7 +225,7 @@ func isFinal(pi stripe.PaymentIntent) bool {
 }
 
 // ScheduleAuthorizationSyncs requests a sync for up to limit authorizations last synced over six hours ago, and
-// returns the count. This detects an expiry whose webhook was lost.
+// returns the count. This detects an expiry whose event was never received.
 func (s *Service) ScheduleAuthorizationSyncs(ctx context.Context, limit int) (int, error) {
 	var intents []string
 	err := postgres.InTx(ctx, s.pool, func(tx pgx.Tx) (err error) {

@@ -190,3 +190,14 @@ func TestSyncDispute_WaitsOnlyForUnfinishedCharge(t *testing.T) {
 	require.NoError(t, f.Service.SyncDispute(t.Context(), request))
 	require.Contains(t, f.Logs.String(), "pi_unknown")
 }
+
+func TestSyncRefunds_ResolvesOrphanRefundedInStripe(t *testing.T) {
+	t.Parallel()
+	f := paymentstest.New(t)
+	intent := f.PayInStripe("")
+	for _, step := range []struct{ refund, orphans int }{{700, 1}, {76, 1}, {1, 0}} {
+		f.RefundInStripe(intent, int64(step.refund))
+		require.NoError(t, f.Service.SyncRefunds(t.Context(), intent))
+		require.Len(t, f.Orphans(), step.orphans)
+	}
+}

@@ -15,7 +15,7 @@ var refundsCheck = check{
 // unexpectedRefunds finds refunds at Stripe that duplicate an operation, lack one, or are not recorded correctly.
 // The first two depend on Stripe's metadata rather than the refunds table, so importing a refund cannot hide them.
 //
-// A refund made in Stripe's dashboard has no metadata, and is pending for the 15 minutes that its import can take.
+// A refund made in Stripe's dashboard has no metadata, and is pending for the 30 minutes that its import can take.
 // Refunds of unrecorded payments are left out: such a payment is itself a violation until it is refunded in full.
 const unexpectedRefunds = `
 	WITH findings AS (
@@ -41,17 +41,17 @@ const unexpectedRefunds = `
 		END,
 		duplicate IS NOT TRUE AND recorded IS NULL AND (
 			due_at IS NOT NULL
-			OR op_key = '' AND (status <> 'succeeded' OR created > @start::timestamptz - interval '15 minutes')
+			OR op_key = '' AND (status <> 'succeeded' OR created > @start::timestamptz - interval '30 minutes')
 		)
 	FROM findings
 	WHERE created >= @since AND (duplicate OR lacks_operation OR differs)`
 
-// refundsMissingAtStripe allows 15 minutes to record that a refund failed after it had succeeded.
+// refundsMissingAtStripe allows 30 minutes to record that a refund failed after it had succeeded.
 const refundsMissingAtStripe = `
 	SELECT 'order ' || r.order_id,
 		format('refund %s of %s %s succeeded, but %s is %s at Stripe', r.public_id, r.amount, r.currency,
 			r.provider_ref, coalesce(s.status, 'missing')),
-		r.finalized_at >= @start OR s.failed > @start::timestamptz - interval '15 minutes'
+		r.finalized_at >= @start OR s.failed > @start::timestamptz - interval '30 minutes'
 	FROM refunds r
 	LEFT JOIN stripe_refunds s ON s.id = r.provider_ref
 	WHERE r.state = 'succeeded' AND r.created_at >= @since AND (s.id IS NULL OR s.status IN ('failed', 'canceled'))`

@@ -86,13 +86,14 @@ type loader struct {
 	args    pgx.NamedArgs
 	batch   pgx.Batch
 	created stripe.Range
+	cost    *int
 }
 
-func (s Sources) load(ctx context.Context, conn *pgx.Conn, args pgx.NamedArgs) error {
+func (s Sources) load(ctx context.Context, conn *pgx.Conn, args pgx.NamedArgs, cost *int) error {
 	if _, err := conn.Exec(ctx, temporarySchema); err != nil {
 		return fmt.Errorf("creating temporary tables: %w", err)
 	}
-	l := &loader{Sources: s, conn: conn, args: args}
+	l := &loader{Sources: s, conn: conn, args: args, cost: cost}
 	if !s.Since.IsZero() {
 		l.created.Since = s.Since.Add(-maxClockSkew)
 	}
@@ -122,6 +123,7 @@ func (l *loader) flush(ctx context.Context) error {
 
 func (l *loader) intents(ctx context.Context) error {
 	insert := func(pi stripe.PaymentIntent) error {
+		*l.cost++
 		return l.insert(ctx, `INSERT INTO stripe_intents VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11)`,
 			pi.ID, pi.Status, pi.Amount, pi.Received, pi.Refunded, pi.Currency, pi.Operation,
 			pi.Metadata[stripe.MetadataOrder], pi.Metadata["purpose"], pi.Created, pi.Canceled)
@@ -139,6 +141,7 @@ func (l *loader) intents(ctx context.Context) error {
 
 func (l *loader) refunds(ctx context.Context) error {
 	insert := func(r stripe.Refund) error {
+		*l.cost++
 		return l.insert(ctx, `INSERT INTO stripe_refunds VALUES ($1, $2, $3, $4, $5, $6, $7, $8)`,
 			r.ID, r.Status, r.PaymentIntent, r.Amount, r.Currency, r.Operation, r.Created, r.Failed)
 	}
@@ -168,6 +171,7 @@ func loadOlder[T any](
 		return fmt.Errorf("finding unlisted Stripe objects: %w", err)
 	}
 	for _, id := range ids {
+		*l.cost += readCost
 		object, call, err := retrieve(ctx, id)
 		if call.Status == http.StatusNotFound {
 			return nil
@@ -182,8 +186,18 @@ func loadOlder[T any](
 	return nil
 }
 
+// disputes matter only to returnedIntents, so they are not read unless a PaymentIntent is unrecorded.
 func (l *loader) disputes(ctx context.Context) error {
+	var unrecorded bool
+	err := l.conn.QueryRow(ctx, `
+		SELECT count(*) > 0
+		FROM stripe_intents i
+		WHERE status = 'succeeded' AND NOT EXISTS (SELECT FROM payments WHERE provider_ref = i.id)`).Scan(&unrecorded)
+	if err != nil || !unrecorded {
+		return err
+	}
 	return l.Provider.Disputes(ctx, l.created, func(d stripe.Dispute) error {
+		*l.cost++
 		if d.Status != "lost" {
 			return nil
 		}

@@ -191,21 +191,6 @@ func TestEmails_MissingFromInbox(t *testing.T) {
 	f.requireViolations(findings{verify.NoDuplicateEmails: {firstOrder}})
 }
 
-func TestMonitor_KeepsReportWhileStripeFails(t *testing.T) {
-	f := newFixture(t)
-	monitor := verify.NewMonitor(f.sources, time.Minute, day, f.Log)
-	require.NoError(t, monitor.RunOnce(t.Context()))
-	report := monitor.Status().Report
-
-	f.Fault("unauthorized", "", 1)
-	require.Error(t, monitor.RunOnce(t.Context()))
-	require.Equal(t, report, monitor.Status().Report)
-	require.NotZero(t, monitor.Status().FailingSince)
-
-	require.NoError(t, monitor.RunOnce(t.Context()))
-	require.Empty(t, monitor.Status().Error)
-}
-
 func TestRun_FailsIfInboxIsUnreadable(t *testing.T) {
 	f := newFixture(t)
 	f.sources.InboxURL = f.StripeURL

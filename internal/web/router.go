@@ -24,7 +24,6 @@ import (
 	"shop/internal/platform/installation"
 	"shop/internal/platform/secrets"
 	"shop/internal/receipts"
-	"shop/internal/verify"
 	"shop/internal/web/admin"
 	"shop/internal/web/api"
 	"shop/internal/web/assets"
@@ -84,11 +83,10 @@ type Deps struct {
 	Log      *slog.Logger
 
 	// The rest are optional; nil disables the feature.
-	AdminFeed  *live.Hub
-	Jobs       admin.Jobs
-	JobsUI     admin.JobsUI
-	Invariants *verify.Monitor
-	Lab        *lab.Deps
+	AdminFeed *live.Hub
+	Jobs      admin.Jobs
+	JobsUI    admin.JobsUI
+	Lab       *lab.Deps
 }
 
 const (
@@ -144,7 +142,7 @@ func Handler(c Config, d Deps) (http.Handler, error) {
 		SessionIdleTimeout: c.SessionIdle, SessionLifetime: c.SessionMax,
 	}, admin.Deps{
 		Pool: d.Pool, Ops: d.Ops, Orders: d.Orders, Auth: d.Auth, Actions: d.Actions, Emails: d.Receipts,
-		Jobs: d.Jobs, JobsUI: d.JobsUI, Invariants: d.Invariants, Feed: d.AdminFeed, Log: d.Log,
+		Jobs: d.Jobs, JobsUI: d.JobsUI, Feed: d.AdminFeed, Log: d.Log,
 	})
 
 	api.New(api.Config{

@@ -83,7 +83,7 @@ func newSiteOn(t *testing.T, pool *pgxpool.Pool, options ...func(*web.Config)) *
 		orders:     orders.NewStore(pool),
 		auth:       auth.NewStore(pool),
 		events:     payments.NewEvents(pool, ops, inst, log),
-		invariants: verify.NewMonitor(verify.Sources{Pool: pool, Provider: gateway}, time.Minute, 0, log),
+		invariants: verify.NewMonitor(verify.Sources{Pool: pool, Provider: gateway}, time.Hour, 7*24*time.Hour, log),
 		aggregator: stats.NewAggregator(pool, log),
 		woken:      make(chan struct{}, 1000),
 	}
@@ -92,7 +92,7 @@ func newSiteOn(t *testing.T, pool *pgxpool.Pool, options ...func(*web.Config)) *
 	require.NoError(t, err)
 
 	feed := live.NewHub(ops.Queries(), live.Options{Log: log})
-	s.adminFeed = admin.NewFeed(pool, s.invariants, log)
+	s.adminFeed = admin.NewFeed(pool, log)
 	var wg sync.WaitGroup
 	wg.Go(func() { feed.Run(ctx) })
 	wg.Go(func() { s.adminFeed.Run(ctx) })
@@ -108,7 +108,7 @@ func newSiteOn(t *testing.T, pool *pgxpool.Pool, options ...func(*web.Config)) *
 	}
 	handler, err := web.Handler(config, web.Deps{
 		Pool: pool, Orders: s.orders, Ops: ops, Auth: s.auth, Gateway: gateway, Events: s.events, Jobs: queue,
-		Feed: feed, AdminFeed: s.adminFeed, Invariants: s.invariants, Log: log,
+		Feed: feed, AdminFeed: s.adminFeed, Log: log,
 		Receipts: receipts.NewService(pool, s.orders, nil, receipts.Config{ShopURL: s.url}),
 		Actions: actions.NewService(actions.Config{
 			Pool: pool, Ops: ops, Orders: s.orders, Installation: inst, Log: log,

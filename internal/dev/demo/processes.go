@@ -40,6 +40,7 @@ func (d *demo) startProcesses(ctx context.Context) error {
 	}
 
 	d.web.Start("web", append(d.shopEnv(), "SHOP_ADDR=fd:3", "SHOP_API_KEY="+d.keys.API, webhookSecret,
+		"SHOP_TRUSTED_PROXIES=127.0.0.1,::1", // so that visitors through a local tunnel are rate limited
 		"SHOP_SIGN_IN_TOKEN="+d.keys.SignIn, "SHOP_DEV="+strconv.FormatBool(d.Dev))...)
 	workerEnv := append(d.shopEnv(), "SHOP_WORKER_ADDR=fd:3")
 	d.worker.Start("worker", workerEnv...)
@@ -126,6 +127,7 @@ func (d *demo) connectionEnv() []string {
 // shopEnv returns the settings that the web server and workers share.
 func (d *demo) shopEnv() []string {
 	env := append(d.connectionEnv(), "SHOP_DEMO=true", "SHOP_WEBHOOK_ALLOW=127.0.0.0/8,::1/128")
+	env = append(env, "SHOP_VERIFY_INTERVAL=15s") // the simulator has no read allocation
 	if d.Faults {
 		env = append(env, "SHOP_FAULTS_DIR="+d.path("faults"))
 	}

@@ -185,7 +185,8 @@ func (e *Env) shopEnv(databaseURL string) []string {
 		"SHOP_DB_CONNS=6",
 		"SHOP_WORKERS=10",
 		"SHOP_URL=" + e.Web[0].URL(),
-		"SHOP_DEMO=true",
+		"SHOP_DEMO=true", // exempts local clients from storefront limits
+		"SHOP_TRUSTED_PROXIES=none",
 		"SHOP_INBOX_URL=" + e.MailSim.URL(),
 		"SHOP_WEBHOOK_ALLOW=127.0.0.0/8",
 		"SHOP_FAULTS_DIR=" + filepath.Join(e.Dir, "faults"),
@@ -198,7 +199,7 @@ func (e *Env) shopEnv(databaseURL string) []string {
 	if e.Benchmark {
 		env = append(env, "SHOP_VERIFY_INTERVAL=24h")
 	} else {
-		env = append(env, "SHOP_VERIFY_WINDOW=1m") // a web server verifies at every restart
+		env = append(env, "SHOP_VERIFY_INTERVAL=1m", "SHOP_VERIFY_WINDOW=2m")
 	}
 	if e.AuthenticationTimeout > 0 {
 		env = append(env, "SHOP_AUTHENTICATION_TIMEOUT="+e.AuthenticationTimeout.String())

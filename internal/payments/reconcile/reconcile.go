@@ -33,8 +33,8 @@ const (
 )
 
 const (
-	objectOverlap  = 26 * time.Hour // a PaymentIntent can succeed long after it was created
-	eventOverlap   = time.Hour      // covers clock skew and events that are listed late
+	objectOverlap  = 26 * time.Hour   // a PaymentIntent can succeed long after it was created
+	eventOverlap   = 10 * time.Minute // covers clock skew and events that are listed late
 	eventRetention = 30 * 24 * time.Hour
 
 	minWindow = time.Minute
@@ -50,6 +50,7 @@ type Reconciler struct {
 	comparer    *payments.Comparer
 	events      *payments.Events
 	installedAt time.Time
+	maxRechecks int // open orphans, and open disputes, that one run retrieves from Stripe
 	log         *slog.Logger
 }
 
@@ -58,14 +59,42 @@ func New(
 	pool *pgxpool.Pool, ops *operations.Store, g *stripe.Gateway, inst installation.Installation, log *slog.Logger,
 ) *Reconciler {
 	return &Reconciler{
-		pool: pool, ops: ops.Queries(), gateway: g, installedAt: inst.CreatedAt, log: log,
+		pool: pool, ops: ops.Queries(), gateway: g, installedAt: inst.CreatedAt, maxRechecks: 100, log: log,
 		comparer: payments.NewComparer(pool, g, log), events: payments.NewEvents(pool, ops, inst, log),
 	}
+}
+
+// WithMaxRechecks returns a copy of r whose runs retrieve at most n open orphans and n open disputes, instead of 100.
+func (r *Reconciler) WithMaxRechecks(n int) *Reconciler {
+	limited := *r
+	limited.maxRechecks = n
+	return &limited
 }
 
 // Run compares the objects created since 26 hours before the last complete run, and fetches missed events.
 // It saves its progress, so the next run resumes after an error or crash. With an error, the report is partial.
 func (r *Reconciler) Run(ctx context.Context) (Report, error) {
+	cursors, err := r.loadCursors(ctx)
+	if err != nil {
+		return Report{}, err
+	}
+	return r.runFrom(ctx, cursors)
+}
+
+// FetchEvents is the part of Run that fetches missed events. In an idle shop it makes one request.
+func (r *Reconciler) FetchEvents(ctx context.Context) error {
+	cursors, err := r.loadCursors(ctx)
+	if err != nil {
+		return err
+	}
+	now, err := postgres.Now(ctx, r.pool)
+	if err != nil {
+		return err
+	}
+	return r.newScan(now).fetchEvents(ctx, cmp.Or(cursors[cursorEvents], r.installedAt), now)
+}
+
+func (r *Reconciler) loadCursors(ctx context.Context) (map[string]time.Time, error) {
 	var (
 		name    string
 		at      time.Time
@@ -73,9 +102,9 @@ func (r *Reconciler) Run(ctx context.Context) (Report, error) {
 	)
 	rows, _ := r.pool.Query(ctx, `SELECT name, at FROM reconciliation_cursors`)
 	if _, err := pgx.ForEachRow(rows, []any{&name, &at}, func() error { cursors[name] = at; return nil }); err != nil {
-		return Report{}, fmt.Errorf("reading reconciliation cursors: %w", err)
+		return nil, fmt.Errorf("reading reconciliation cursors: %w", err)
 	}
-	return r.runFrom(ctx, cursors)
+	return cursors, nil
 }
 
 // All is like Run, but starts from the creation of the installation.
@@ -112,7 +141,7 @@ func (s *scan) compareObjects(ctx context.Context, cursors map[string]time.Time,
 		ctx, cancel = context.WithTimeout(ctx, time.Until(deadline)/2)
 		defer cancel()
 	}
-	from, started, window := s.report.Since, now, time.Hour
+	from, started, window := s.report.Since, now, maxWindow
 	if position := cursors[cursorPosition]; !position.Before(from) {
 		// The interrupted window may have been too large for the time available.
 		from, started, window = position, cursors[cursorStarted], minWindow
@@ -146,7 +175,11 @@ func (s *scan) fetchEvents(ctx context.Context, from, now time.Time) error {
 	if oldest := now.Add(-eventRetention); from.Before(oldest) {
 		from = oldest
 	}
-	return eachWindow(from, now, minWindow, func(created stripe.Range) (int, error) {
+	window := time.Hour
+	if now.Sub(from) > window {
+		window = minWindow // earlier runs may have timed out
+	}
+	return eachWindow(from, now, window, func(created stripe.Range) (int, error) {
 		before := s.report.Events
 		batch := map[operations.Key]stripe.Event{}
 		err := s.gateway.Events(ctx, created, func(e stripe.Event) error {

@@ -81,7 +81,7 @@ func TestRun_ResumesInterruptedScan(t *testing.T) {
 		if r.URL.Path != "/v1/refunds" {
 			return false
 		}
-		if windows <- r.URL.Query().Get("created[gte]"); len(windows) != 3 {
+		if windows <- r.URL.Query().Get("created[gte]"); len(windows) != 2 {
 			return false
 		}
 		w.WriteHeader(http.StatusBadGateway)
@@ -90,12 +90,11 @@ func TestRun_ResumesInterruptedScan(t *testing.T) {
 
 	report, err := newReconciler(f).Run(t.Context())
 	require.ErrorAs(t, err, new(*stripe.Error))
-	require.Zero(t, report.Compared, "the payment is in a later window")
 	require.Positive(t, report.Events, "events are fetched regardless")
 
 	require.Equal(t, 1, run(f).Compared)
 	require.Equal(t, 1, run(f).Compared, "runs overlap")
-	first, _, failed, resumed := <-windows, <-windows, <-windows, <-windows
+	first, failed, resumed := <-windows, <-windows, <-windows
 	require.NotEqual(t, first, failed)
 	require.Equal(t, failed, resumed)
 }

@@ -11,11 +11,11 @@ import (
 	"time"
 
 	"github.com/gin-gonic/gin"
+	"github.com/jackc/pgx/v5/pgxpool"
 
 	"shop/internal/operations"
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/fault"
-	"shop/internal/verify"
 	"shop/internal/web/httpx"
 	views "shop/templates/lab"
 	"shop/templates/ui"
@@ -37,16 +37,15 @@ type Deps struct {
 	Experiments Experiments
 	Faults      *fault.Dir
 	Ops         *operations.Store
-	Sources     verify.Sources // for checking invariants
-	StripeURL   string         // origin of the Stripe simulator; empty when using Stripe itself
+	Pool        *pgxpool.Pool
+	StripeURL   string // origin of the Stripe simulator; empty when using Stripe itself
 	Demo        bool
 }
 
 type lab struct {
 	Deps
-	invariants invariantCache
-	running    sync.Mutex // held while an experiment runs
-	results    sync.Map   // latest *views.Result by experiment name
+	running sync.Mutex // held while an experiment runs
+	results sync.Map   // latest *views.Result by experiment name
 }
 
 // Register adds the lab's routes to r.

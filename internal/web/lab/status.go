@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/gin-gonic/gin"
@@ -17,11 +16,7 @@ import (
 	views "shop/templates/lab"
 )
 
-const (
-	maxTriggeredFaults = 6
-	invariantsTTL      = 4 * time.Second
-	invariantsTimeout  = 5 * time.Second
-)
+const maxTriggeredFaults = 6
 
 // statusFragment serves the part of the crash lab that lab.js polls.
 func (l *lab) statusFragment(c *gin.Context) error {
@@ -51,8 +46,15 @@ func (l *lab) status(ctx context.Context) (s views.Status, err error) {
 	}
 
 	s.Active = len(s.Armed) > 0 || (len(s.Triggered) > 0 && time.Since(s.Triggered[0].At) < time.Minute)
-	s.Invariants, s.InvariantsStale = l.invariants.get(ctx, l.Sources)
-	return s, nil
+
+	verified, err := verify.LoadStatus(ctx, l.Pool)
+	s.InvariantsStale = verified.Error != ""
+	for _, r := range verified.Report.Results {
+		s.Invariants = append(s.Invariants, views.Invariant{
+			Title: r.Title, OK: r.OK, Checked: r.Checked, Failed: r.Failed, Pending: r.Pending,
+		})
+	}
+	return s, err
 }
 
 // triggeredFaults returns the latest faults, newest first, and the operations that they affected.
@@ -87,34 +89,4 @@ func (l *lab) triggeredFaults(ctx context.Context) ([]views.TriggeredFault, []op
 		faults = append(faults, v)
 	}
 	return faults, affected, nil
-}
-
-// invariantCache shares one verification among all viewers, because each run lists objects at Stripe.
-type invariantCache struct {
-	mu        sync.Mutex
-	checkedAt time.Time
-	results   []views.Invariant
-	stale     bool // the latest run failed, so results are from an earlier one
-}
-
-func (c *invariantCache) get(ctx context.Context, sources verify.Sources) (results []views.Invariant, stale bool) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if time.Since(c.checkedAt) < invariantsTTL {
-		return c.results, c.stale
-	}
-
-	ctx, cancel := context.WithTimeout(ctx, invariantsTimeout)
-	defer cancel()
-	report, err := verify.Run(ctx, sources)
-	c.checkedAt, c.stale = time.Now(), err != nil
-	if err == nil {
-		c.results = nil
-		for _, r := range report.Results {
-			c.results = append(c.results, views.Invariant{
-				Title: r.Title, OK: r.OK, Checked: r.Checked, Failed: r.Failed, Pending: r.Pending,
-			})
-		}
-	}
-	return c.results, c.stale
 }
