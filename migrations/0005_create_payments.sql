@@ -112,3 +112,13 @@ CREATE TABLE disputes (
     closed_at       timestamptz
 );
 CREATE INDEX disputes_order ON disputes (order_id);
+
+-- Recent storefront payment attempts by client address, to limit card testing. Purged after an hour.
+CREATE TABLE card_attempts (
+    op_key          text PRIMARY KEY, -- the charge, which may not be planned yet
+    order_public_id text NOT NULL,
+    network         text NOT NULL, -- IPv4 address or IPv6 /64
+    site            text NOT NULL, -- IPv4 address or IPv6 /48
+    created_at      timestamptz NOT NULL DEFAULT clock_timestamp()
+);
+CREATE INDEX card_attempts_site ON card_attempts (site, created_at);

@@ -214,7 +214,7 @@ func TestForms_RateLimitedByNetwork(t *testing.T) {
 		require.GreaterOrEqual(t, n, burst, addr)
 		require.Less(t, n, 2*burst, addr) // the bucket refills during the test
 	}
-	require.Equal(t, tries, accepted("10.0.0.7", "/cart/items/update", nil), "private addresses are exempt")
+	require.Equal(t, tries, accepted("10.0.0.7", "/cart/items/update", nil), "a demo exempts private addresses")
 
 	form := v.checkoutForm()
 	require.Less(t, accepted("203.0.113.7", "/checkout", form), tries)

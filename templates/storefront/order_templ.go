@@ -637,7 +637,7 @@ func OrderStatus(v OrderView) templ.Component {
 				return templ_7745c5c3_Err
 			}
 		}
-		if v.Step == StepExpired || v.Step == StepCanceled {
+		if v.Step == StepExpired || v.Step == StepCanceled || v.paymentFailed() && !v.offersRetry() {
 			templ_7745c5c3_Err = templruntime.WriteString(templ_7745c5c3_Buffer, 55, "<p><a class=\"button\" href=\"/\">Back to the shop</a></p>")
 			if templ_7745c5c3_Err != nil {
 				return templ_7745c5c3_Err

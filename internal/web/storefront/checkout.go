@@ -45,6 +45,9 @@ func (s *storefront) placeOrder(c *gin.Context) error {
 
 	place := func(ctx context.Context, tx pgx.Tx, key operations.Key) (idempotency.Response, error) {
 		checkout.PublicID = s.orderID(key, checkout.Buyer)
+		if err := s.countAttempt(ctx, c, tx, checkout.PublicID, 1); err != nil {
+			return idempotency.Response{}, err
+		}
 		order, err := s.Orders.PlaceCart(ctx, tx, checkout)
 		return redirectTo(order), err
 	}
@@ -89,10 +92,10 @@ func (s *storefront) retryPayment(c *gin.Context, order orders.Order) error {
 	attempt := parseInt(form.Get("attempt"))
 	retry := func(ctx context.Context, tx pgx.Tx, _ operations.Key) (idempotency.Response, error) {
 		started, err := payments.RequestRetry(ctx, tx, s.Ops, s.Orders, order, attempt, method)
-		if err == nil && !started {
-			err = errStaleForm
+		if !started {
+			return idempotency.Response{}, cmp.Or(err, errStaleForm)
 		}
-		return redirectTo(order), err
+		return redirectTo(order), s.countAttempt(ctx, c, tx, order.PublicID, attempt+1)
 	}
 	location, err := s.submit(c, strconv.Itoa(attempt), form, retry)
 	if errors.Is(err, errStaleForm) {
@@ -115,7 +118,7 @@ func (s *storefront) submit(c *gin.Context, key string, form url.Values, handler
 		}
 	}
 
-	result, err := s.forms.Do(c.Request.Context(), idempotency.Request{
+	result, err := s.runThrottled(c, idempotency.Request{
 		Identity: idempotency.Identity{Scope: orders.DefaultMerchant, Endpoint: "POST " + c.Request.URL.Path, Key: key},
 		Body:     body,
 		ID:       httpx.RequestID(c),

@@ -5,7 +5,6 @@ package storefront
 
 import (
 	"net/http"
-	"net/netip"
 	"net/url"
 	"regexp"
 	"strconv"
@@ -21,7 +20,6 @@ import (
 	"shop/internal/orders"
 	"shop/internal/payments"
 	"shop/internal/payments/stripe"
-	"shop/internal/platform/apperr"
 	"shop/internal/platform/installation"
 	"shop/internal/platform/ratelimit"
 	"shop/internal/web/httpx"
@@ -97,21 +95,6 @@ func Register(r gin.IRouter, k *httpx.Kit, config Config, deps Deps) {
 	r.GET("/cart/items", toCart)
 	r.GET("/cart/items/update", toCart)
 	r.GET("/orders/:id/pay", k.Page(func(c *gin.Context) error { return httpx.SeeOther(c, orderURL(c.Param("id"))) }))
-}
-
-// limitForms limits form submissions per client network. Private addresses are exempt, because they usually belong to
-// a proxy that all clients share.
-func (s *storefront) limitForms(c *gin.Context) error {
-	addr, err := netip.ParseAddr(c.ClientIP())
-	if err != nil || addr.IsLoopback() || addr.IsPrivate() {
-		return nil
-	}
-	if network, site := ratelimit.Networks(addr.String()); s.networkLimit.Allow(network) && s.siteLimit.Allow(site) {
-		return nil
-	}
-	c.Header("Retry-After", "2")
-	return apperr.New(apperr.RateLimited,
-		"Too many requests came from your network. Go back and try again in 2 seconds. You will not be charged twice.")
 }
 
 // cookie describes one of the storefront's cookies.
