@@ -104,6 +104,9 @@ func newProcess(ctx context.Context, c Config, role string, log *slog.Logger) (_
 	if p.box, err = c.box(); err != nil {
 		return nil, err
 	}
+	if p.box == nil {
+		log.Warn("SHOP_SECRETS_KEY is not set: webhook and TOTP secrets are stored in plain text")
+	}
 	if c.FaultsDir != "" {
 		if p.faults, err = fault.OpenDir(c.FaultsDir, role); err != nil {
 			return nil, err

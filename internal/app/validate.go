@@ -14,6 +14,7 @@ import (
 
 const (
 	testModeOnly = "not allowed with a live key; leave it unset"
+	liveRequires = "required with a live key; "
 	expectOrigin = "expected a scheme and host without a path, such as https://example.com"
 )
 
