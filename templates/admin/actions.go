@@ -131,6 +131,12 @@ type Approval struct {
 	DecidedBy    string
 	DecidedAt    time.Time
 	Decision     string
+
+	// A request for access has these instead of an amount and a subject.
+	Access             string
+	UserName           string // empty for an API key
+	HasSecret          bool   // the requester generates a password or key after approval
+	AwaitingCompletion bool
 }
 
 // ApprovalView is the data of ApprovalPage.
@@ -138,6 +144,7 @@ type ApprovalView struct {
 	Shell
 	Row           Approval
 	CannotApprove string // reason; empty if the current user can approve
+	IsRequester   bool
 	ReasonInput   string
 	Errors        []ui.FieldError
 }

@@ -29,6 +29,7 @@ type UsersView struct {
 	CanEdit        bool
 	RequiresReauth bool
 	ActionID       string
+	DualApproval   bool // access as an operator or admin requires approval
 	Notice         ui.Notice
 	Submitted      UserForm
 
@@ -68,7 +69,7 @@ type APIKeysView struct {
 	CanEdit        bool
 	RequiresReauth bool
 	ActionID       string
-	DualApproval   bool // large dashboard actions require approval
+	DualApproval   bool // read-write keys require approval
 	NextURL        string
 	Notice         ui.Notice
 	NewSecret      string // shown once, after creating a key

@@ -1,4 +1,4 @@
-// Package actions implements what operators can do to operations: single actions, dual approval and bulk actions.
+// Package actions implements what operators can do: single and bulk actions, access grants and dual approval.
 //
 // No action calls a provider. It requeues or abandons an operation, or plans a new one for a worker. Availability is
 // checked again under the operation's row lock, and the change commits together with its audit entry.
@@ -117,7 +117,7 @@ func CheckID(id string) error {
 // Versions returns opaque values that change with the pending approvals and with the latest bulk actions.
 func Versions(ctx context.Context, db postgres.DB) (approvals, bulks string, err error) {
 	err = db.QueryRow(ctx, `
-		SELECT ARRAY(SELECT id FROM `+pendingApprovals+` ORDER BY requested_at DESC LIMIT 100)::text,
+		SELECT ARRAY(SELECT id || state FROM `+pendingApprovals+` ORDER BY requested_at DESC LIMIT 100)::text,
 			ARRAY(
 				SELECT concat(id, state, filter,
 					(SELECT min(position) FROM bulk_items WHERE bulk_id = b.id AND state = 'pending'))

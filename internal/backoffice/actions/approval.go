@@ -25,25 +25,38 @@ const (
 	ApprovalRejected = "rejected"
 )
 
-// Approval is a request for a second operator to approve an action or a bulk action.
+// Approval is a request for a second operator to approve an action, a bulk action or a grant.
 type Approval struct {
 	ID          string // Request.ID or Bulk.ID
 	Action      Name
-	OpKey       operations.Key // empty for ReturnPayment and bulk actions
+	OpKey       operations.Key // empty for ReturnPayment, bulk actions and grants
 	SubjectType string
 	SubjectID   string
-	money.Money // zero for a bulk action; see Service.BulkSummary
+	money.Money        // zero for a bulk action; see Service.BulkSummary
+	Grant       *Grant `db:"access_grant"` // replaces Money if the request is for access
 	Reason      string
 
 	RequestedBy   string // user ID
 	RequestedName string
 	RequestedAt   time.Time
-	Expired       bool // pending for over 24 hours, so it can only be rejected
+	Expired       bool // not decided, or not completed, within 24 hours
 
 	State       string
 	DecidedName string
 	DecidedAt   *time.Time
-	Decision    string // the reason for approving or rejecting
+	Decision    string     // the reason for approving or rejecting
+	CompleteBy  *time.Time // deadline for Service.CompleteGrant; nil if there is nothing to complete
+}
+
+// AwaitingCompletion reports whether the requester can call [Service.CompleteGrant].
+func (a Approval) AwaitingCompletion() bool { return a.CompleteBy != nil && !a.Expired }
+
+// auditFields describes what was requested.
+func (a Approval) auditFields() audit.Fields {
+	if a.Grant != nil {
+		return audit.Fields{"request": a.ID, "access": a.Grant.Access()}
+	}
+	return audit.Fields{"request": a.ID, "amount": a.Amount, "currency": a.Currency}
 }
 
 // IsBulk reports whether the approval is for a bulk action.
@@ -52,14 +65,16 @@ func (a Approval) IsBulk() bool { return a.SubjectType == BulkSubjectType }
 const (
 	approvalCutoff  = `clock_timestamp() - interval '24 hours'`
 	approvalColumns = `id, action, op_key, subject_type, subject_id, amount, currency, reason, requested_by,
-		requested_name, requested_at, state, state = 'pending' AND requested_at <= ` + approvalCutoff + ` AS expired`
+		requested_name, requested_at, state, access_grant, complete_by,
+		coalesce(complete_by <= clock_timestamp(),
+			state = 'pending' AND requested_at <= ` + approvalCutoff + `) AS expired`
 	pendingApprovals = `(
 		SELECT ` + approvalColumns + `
 		FROM approval_requests
-		WHERE state = 'pending'
+		WHERE state = 'pending' OR complete_by > (SELECT clock_timestamp())
 		UNION ALL
 		SELECT id, action, '', 'bulk', id, 0, '', reason, started_by,
-			started_name, started_at, 'pending', started_at <= ` + approvalCutoff + `
+			started_name, started_at, 'pending', NULL, NULL, started_at <= ` + approvalCutoff + `
 		FROM bulk_actions
 		WHERE state = 'awaiting_approval'
 	) pending`
@@ -91,6 +106,9 @@ func (s *Service) Approve(ctx context.Context, tx pgx.Tx, id string, by auth.Act
 		return Result{}, err
 	}
 	requester.RequestID = by.RequestID
+	if a.Grant != nil {
+		return Result{}, s.approveGrant(ctx, tx, a, requester)
+	}
 	return s.Perform(ctx, tx, Request{
 		ID: a.ID, Name: a.Action, Key: a.OpKey, PaymentIntent: a.SubjectID, Actor: requester, Reason: a.Reason,
 		Amount: a.Amount, Confirmed: true, approvedBy: by.Name,
@@ -136,8 +154,8 @@ type ApprovalCursor struct {
 	ID          string
 }
 
-// PendingApprovals lists undecided actions and bulk actions, oldest first. Expired requests stay until they are
-// rejected, so that they do not go unnoticed.
+// PendingApprovals lists requests that await a decision or completion, oldest first. Undecided requests stay after
+// they expire, so that they do not go unnoticed.
 func (s *Service) PendingApprovals(ctx context.Context, after ApprovalCursor, limit int) ([]Approval, error) {
 	return queryAll[Approval](ctx, s.config.Pool, "pending approvals", `
 		SELECT *
@@ -151,33 +169,30 @@ func (s *Service) PendingApprovals(ctx context.Context, after ApprovalCursor, li
 func (s *Service) CountPendingApprovals(ctx context.Context, limit int) (n int, err error) {
 	err = s.config.Pool.QueryRow(ctx, `
 		SELECT count(*)
-		FROM (SELECT FROM `+pendingApprovals+` WHERE NOT expired LIMIT $1) counted`, limit).Scan(&n)
+		FROM (SELECT FROM `+pendingApprovals+` WHERE state = 'pending' AND NOT expired LIMIT $1) counted`,
+		limit).Scan(&n)
 	if err != nil {
 		return 0, fmt.Errorf("counting pending approvals: %w", err)
 	}
 	return n, nil
 }
 
-func requestApproval(
-	ctx context.Context, tx pgx.Tx, r Request, op operations.Operation, amount money.Money,
-) (Result, error) {
+func requestApproval(ctx context.Context, tx pgx.Tx, a Approval, by auth.Actor) (Result, error) {
 	_, err := tx.Exec(ctx, `
 		INSERT INTO approval_requests (id, action, op_key, subject_type, subject_id, amount, currency,
-			reason, requested_by, requested_name)
-		VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10)`,
-		r.ID, r.Name, op.Key, op.SubjectType, op.SubjectID, amount.Amount, amount.Currency,
-		r.Reason, r.Actor.ID, r.Actor.Name)
+			access_grant, reason, requested_by, requested_name)
+		VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11)`,
+		a.ID, a.Action, a.OpKey, a.SubjectType, a.SubjectID, a.Amount, a.Currency, a.Grant, a.Reason, by.ID, by.Name)
 	if postgres.Code(err) == pgerrcode.UniqueViolation {
 		return Result{}, ErrTokenReused
 	}
 	if err != nil {
-		return Result{}, fmt.Errorf("requesting approval for %s: %w", r.ID, err)
+		return Result{}, fmt.Errorf("requesting approval for %s: %w", a.ID, err)
 	}
 
-	auditID, err := r.Actor.Audit(ctx, tx, audit.Entry{
-		Action: "request." + string(r.Name), Reason: r.Reason,
-		SubjectType: op.SubjectType, SubjectID: op.SubjectID, OpKey: string(op.Key),
-		After: audit.Fields{"request": r.ID, "amount": amount.Amount, "currency": amount.Currency},
+	auditID, err := by.Audit(ctx, tx, audit.Entry{
+		Action: "request." + string(a.Action), Reason: a.Reason,
+		SubjectType: a.SubjectType, SubjectID: a.SubjectID, OpKey: string(a.OpKey), After: a.auditFields(),
 	})
 	return Result{AuditID: auditID, AwaitingApproval: true}, err
 }
@@ -191,15 +206,13 @@ func decide(ctx context.Context, tx pgx.Tx, a Approval, state string, by auth.Ac
 		return fmt.Errorf("deciding approval request %s: %w", a.ID, err)
 	}
 
+	after := a.auditFields()
+	after["state"], after["requested_by"] = state, a.RequestedName
 	verb := map[string]string{ApprovalApproved: "approve.", ApprovalRejected: "reject."}[state]
 	_, err = by.Audit(ctx, tx, audit.Entry{
 		Action: verb + string(a.Action), Reason: reason,
 		SubjectType: a.SubjectType, SubjectID: a.SubjectID, OpKey: string(a.OpKey),
-		Before: audit.Fields{"state": a.State},
-		After: audit.Fields{
-			"state": state, "request": a.ID, "requested_by": a.RequestedName,
-			"amount": a.Amount, "currency": a.Currency,
-		},
+		Before: audit.Fields{"state": a.State}, After: after,
 	})
 	return err
 }

@@ -41,7 +41,7 @@ type Request struct {
 
 // Result is the result of [Service.Perform].
 type Result struct {
-	AuditID int64
+	AuditID int64 // zero after approving a Grant
 	// AwaitingApproval means that the action was not performed, but stored as an Approval with the request's ID.
 	AwaitingApproval bool
 }
@@ -69,7 +69,10 @@ func (s *Service) Perform(ctx context.Context, tx pgx.Tx, r Request) (_ Result, 
 		return Result{}, err
 	}
 	if r.approvedBy == "" && s.exceedsLimit(t.countedAmount(r.Name, amount)) {
-		return requestApproval(ctx, tx, r, t.Operation, amount)
+		return requestApproval(ctx, tx, Approval{
+			ID: r.ID, Action: r.Name, OpKey: t.Key, SubjectType: t.SubjectType, SubjectID: t.SubjectID,
+			Money: amount, Reason: r.Reason,
+		}, r.Actor)
 	}
 
 	r.Amount = amount.Amount

@@ -71,6 +71,25 @@ func (s *Store) Users(ctx context.Context) ([]User, error) {
 	return queryUsers(ctx, s.db, `true ORDER BY created_at, id`)
 }
 
+// LockUser returns a user, or ErrUserNotFound, and blocks other changes to that user until tx ends.
+func LockUser(ctx context.Context, tx pgx.Tx, id string) (User, error) {
+	locked, i, err := lockWithAdmins(ctx, tx, id)
+	if err != nil {
+		return User{}, err
+	}
+	return locked[i], nil
+}
+
+// lockWithAdmins locks the admins too, so that two of them cannot demote each other concurrently.
+// The user is locked[i].
+func lockWithAdmins(ctx context.Context, tx pgx.Tx, id string) (locked []User, i int, err error) {
+	locked, err = queryUsers(ctx, tx, `id = $1 OR role = 'admin' ORDER BY id FOR NO KEY UPDATE`, id)
+	if i = slices.IndexFunc(locked, func(u User) bool { return u.ID == id }); i < 0 {
+		return nil, 0, cmp.Or[error](err, ErrUserNotFound)
+	}
+	return locked, i, nil
+}
+
 // LockOperator returns the user who requested a deferred action, and blocks changes to that user until tx ends.
 // It returns a Forbidden error if they have since been disabled or lost the operator role.
 func LockOperator(ctx context.Context, tx pgx.Tx, id string) (Actor, error) {
@@ -191,14 +210,9 @@ func (s *Store) RevokeSessions(ctx context.Context, by Actor, reason, id string)
 // changeUser calls change with the user locked, revokes their sessions and known browsers, and audits the change.
 func (s *Store) changeUser(ctx context.Context, by Actor, action, reason, id string, change func(pgx.Tx) error) error {
 	return s.inTx(ctx, func(tx pgx.Tx) error {
-		// Lock the admins too, so that two of them cannot demote each other concurrently.
-		locked, err := queryUsers(ctx, tx, `id = $1 OR role = 'admin' ORDER BY id FOR NO KEY UPDATE`, id)
+		locked, i, err := lockWithAdmins(ctx, tx, id)
 		if err != nil {
 			return err
-		}
-		i := slices.IndexFunc(locked, func(u User) bool { return u.ID == id })
-		if i < 0 {
-			return ErrUserNotFound
 		}
 		before := locked[i]
 		if by.ID == id && by.SessionEpoch != 0 && by.SessionEpoch != before.Epoch {

@@ -165,7 +165,7 @@ func TestDemoUser_IsNotAskedForAPassword(t *testing.T) {
 	b := f.browser()
 	b.get("/admin/sign-in?token=token").want(303)
 
-	require.Equal(t, 1, b.post("/admin/api-keys", newForm("merchant", "acme")).count("#new-key"))
+	require.Equal(t, 1, b.post("/admin/api-keys", newForm("merchant", "acme", "read_only", "yes")).count("#new-key"))
 	page := b.post(confirmPath, b.enroll())
 	b.post(removePath, page.form(removePath, "remove_code", page.recoveryCodes()[0])).want(303)
 }

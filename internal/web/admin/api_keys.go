@@ -42,35 +42,16 @@ func (a *Admin) listKeys(ctx context.Context, q query) (keys []auth.Key, next st
 	return keys, next, err
 }
 
-// createKey shows the secret in the first response only. A replay knows just the key's ID.
 func (a *Admin) createKey(c *gin.Context) error {
 	form := formOf(c)
-	params := auth.KeyParams{Merchant: form.Get("merchant"), ReadOnly: form.Get("read_only") == "yes"}
-	reason, err := audit.ParseReason(form.Get("reason"))
-	if err := cmp.Or(err, auth.CheckMerchant(params.Merchant)); err != nil {
-		return a.rejectKeyForm(c, params, err)
+	g := actions.Grant{
+		Action: actions.CreateKey, Merchant: form.Get("merchant"), ReadOnly: form.Get("read_only") == "yes",
 	}
-	action := "Create a read-write API key for"
-	if params.ReadOnly {
-		action = "Create a read-only API key for"
+	_, err := audit.ParseReason(form.Get("reason"))
+	if err := cmp.Or(err, auth.CheckMerchant(g.Merchant)); err != nil {
+		return a.rejectKeyForm(c, g, err)
 	}
-
-	return a.reauthenticated(c, action, params.Merchant, func() error {
-		var v views.APIKeysView
-		result, err := a.submit(c, func(ctx context.Context, tx pgx.Tx) (idempotency.Response, error) {
-			secret, key, err := a.Auth.WithTx(tx).CreateKey(ctx, actorOf(c), reason, params)
-			v.NewSecret = secret
-			return idempotency.Response{Status: http.StatusOK, Body: key.ID}, err
-		})
-		if err != nil {
-			return a.rejectKeyForm(c, params, err)
-		}
-		if result.Replayed {
-			advice := "If you missed the secret, revoke " + result.Body + " and create another key."
-			v = views.APIKeysView{Notice: alreadySubmitted(advice)}
-		}
-		return a.renderKeys(c, http.StatusOK, v)
-	})
+	return a.reauthenticated(c, "Create a", g.Access(), func() error { return a.submitGrant(c, g) })
 }
 
 func (a *Admin) revokeKey(c *gin.Context) error {
@@ -84,13 +65,13 @@ func (a *Admin) revokeKey(c *gin.Context) error {
 	return httpx.SeeOther(c, keysPath)
 }
 
-func (a *Admin) rejectKeyForm(c *gin.Context, p auth.KeyParams, err error) error {
+func (a *Admin) rejectKeyForm(c *gin.Context, g actions.Grant, err error) error {
 	problem, err := asFormError(err)
 	if err != nil {
 		return err
 	}
 	return a.renderKeys(c, problem.status, views.APIKeysView{
-		Notice: problem.notice(), Merchant: p.Merchant, ReadOnly: p.ReadOnly, Reason: formOf(c).Get("reason"),
+		Notice: problem.notice(), Merchant: g.Merchant, ReadOnly: g.ReadOnly, Reason: formOf(c).Get("reason"),
 	})
 }
 

@@ -47,11 +47,16 @@ func approvalFields(r actions.Approval, summary actions.Summary) []field {
 	action := cell{Value: r.Action, Text: r.Action.Label(), URL: approvalURL(r.ID)}
 	if r.Expired {
 		action.Note = "expired"
+	} else if r.AwaitingCompletion() {
+		action.Note = "approved, awaiting the requester"
 	}
 	subject, amounts, count := subjectCell(r.SubjectType, r.SubjectID), []money.Money{r.Money}, 1
 	if r.IsBulk() {
 		action.URL, amounts, count = bulkURL(r.ID), summary.Amounts, summary.ByState[actions.ItemPending]
 		subject.Note = ui.CountOf(int64(count), "operation", "operations")
+	}
+	if r.Grant != nil {
+		subject, amounts, count = textCell(r.Grant.Access()), nil, 0
 	}
 	return []field{
 		col("action", "Action", action),
@@ -68,10 +73,16 @@ func approvalFields(r actions.Approval, summary actions.Summary) []field {
 
 func (a *Admin) decideApproval(c *gin.Context) error {
 	id, decision, reason := c.Param("id"), formOf(c).Get("decision"), formOf(c).Get("reason")
+	if decision == "complete" {
+		return a.completeGrant(c)
+	}
 	result, err := a.submitWithKey(c, decision, func(ctx context.Context, tx pgx.Tx) (idempotency.Response, error) {
 		switch decision {
 		case "approve":
 			performed, err := a.Actions.Approve(ctx, tx, id, actorOf(c), reason)
+			if performed.AuditID == 0 {
+				return redirectTo(approvalURL(id)), err
+			}
 			return redirectTo(auditURL(performed.AuditID) + doneNow), err
 		case "reject":
 			return redirectTo(approvalURL(id)), a.Actions.Reject(ctx, tx, id, actorOf(c), reason)
@@ -98,11 +109,17 @@ func (a *Admin) renderApproval(c *gin.Context, submitErr error) error {
 		Shell: a.shell(c), CannotApprove: blocker,
 		ReasonInput: formOf(c).Get("reason"), Errors: problem.forField("reason"),
 		Row: views.Approval{
-			ID: r.ID, URL: approvalURL(r.ID), Action: r.Action.Label(), Amount: r.String(), Reason: r.Reason,
+			ID: r.ID, URL: approvalURL(r.ID), Action: r.Action.Label(), Reason: r.Reason,
 			Subject: r.SubjectType + " " + r.SubjectID, OperationURL: returnURL(r.SubjectID),
 			RequestedBy: r.RequestedName, RequestedAt: r.RequestedAt, State: r.State, Expired: r.Expired,
 			DecidedBy: r.DecidedName, DecidedAt: deref(r.DecidedAt), Decision: r.Decision,
 		},
+	}
+	if r.Grant == nil {
+		v.Row.Amount = r.String()
+	} else {
+		v.Row.Access, v.Row.UserName, v.Row.HasSecret = r.Grant.Access(), r.Grant.Name, r.Grant.HasSecret()
+		v.Row.AwaitingCompletion, v.IsRequester = r.AwaitingCompletion(), r.RequestedBy == userOf(c).ID
 	}
 	if r.OpKey != "" {
 		v.Row.OperationURL = operationURL(r.OpKey)
@@ -117,7 +134,7 @@ func (a *Admin) approvalJSON(c *gin.Context) error {
 		return err
 	}
 	return writeJSON(c, fieldsObject(append(approvalFields(r, actions.Summary{}),
-		data("state", r.State), data("approval_blocker", blocker),
+		data("state", r.State), data("approval_blocker", blocker), data("complete_by", r.CompleteBy),
 		data("decided_by", r.DecidedName), data("decided_at", r.DecidedAt), data("decision", r.Decision),
 	)))
 }

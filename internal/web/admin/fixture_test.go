@@ -52,6 +52,12 @@ type fixture struct {
 func newFixture(t *testing.T) *fixture { return newFixtureWithConfig(t, admin.Config{}) }
 
 func newFixtureWithConfig(t *testing.T, c admin.Config) *fixture {
+	return buildFixture(t, c, map[string]int64{"usd": 1000})
+}
+
+func newFixtureWithoutApproval(t *testing.T) *fixture { return buildFixture(t, admin.Config{}, nil) }
+
+func buildFixture(t *testing.T, c admin.Config, dualApprovalAbove map[string]int64) *fixture {
 	f := &fixture{Fixture: paymentstest.New(t), router: gin.New()}
 	f.auth, c.Installation = auth.NewStore(f.Pool), f.Installation
 	queue, err := jobs.NewQueue(f.Pool, f.Ops, f.Log)
@@ -66,7 +72,7 @@ func newFixtureWithConfig(t *testing.T, c admin.Config) *fixture {
 		Pool: f.Pool, Ops: f.Ops, Orders: f.Orders, Auth: f.auth, Jobs: queue, JobsUI: ui, Log: f.Log,
 		Actions: actions.NewService(actions.Config{
 			Pool: f.Pool, Ops: f.Ops, Orders: f.Orders, Installation: f.Installation,
-			DualApprovalAbove: map[string]int64{"usd": 1000},
+			DualApprovalAbove: dualApprovalAbove,
 		}),
 	})
 	server := httptest.NewServer(f.router)

@@ -45,7 +45,7 @@ func (a *Admin) routes(public gin.IRouter, k *httpx.Kit) {
 
 	a.listRoutes(r, k, listing{
 		path: "approvals", title: "Approvals", read: a.readApprovals,
-		lead: "Actions above the dual approval limit. Requests expire after 24 hours.",
+		lead: "Large amounts and access changes that need a second operator. Requests expire after 24 hours.",
 	})
 	r.GET("/approvals/:id", k.Page(func(c *gin.Context) error { return a.renderApproval(c, nil) }))
 	r.GET("/api/approvals/:id", k.JSON(a.approvalJSON))

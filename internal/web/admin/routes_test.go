@@ -88,7 +88,7 @@ func TestRoutes_EveryFormIsReachable(t *testing.T) {
 	f.addOrphan()
 	root.post(refundURL(f.Paid()), newForm("amount", "15")).want(303)
 	root.post("/admin/bulk", newForm("bulk_id", actions.NewBulkID(), "action", "replay")).want(303)
-	root.post("/admin/api-keys", newForm("merchant", "acme", "password", password)).want(200)
+	root.post("/admin/api-keys", newForm("merchant", "acme", "read_only", "yes", "password", password)).want(200)
 	f.Exec(`UPDATE outbox_messages SET dispatched_at = now()`)
 
 	var forms []string

@@ -44,81 +44,59 @@ func userFields(u auth.User) []field {
 
 func (a *Admin) addUser(c *gin.Context) error {
 	form := formOf(c)
-	reason, err := audit.ParseReason(form.Get("reason"))
-	if err != nil {
+	if _, err := audit.ParseReason(form.Get("reason")); err != nil {
 		return a.rejectUserForm(c, err)
 	}
-	user := auth.NewUser{
-		Email: form.Get("email"), Name: form.Get("name"), Role: auth.Role(form.Get("role")),
-		Password: auth.NewPassword(),
+	g := actions.Grant{
+		Action: actions.AddUser, Email: form.Get("email"), Name: form.Get("name"), Role: auth.Role(form.Get("role")),
 	}
-
-	return a.reauthenticated(c, "Add "+string(user.Role), user.Email, func() error {
-		v := views.UsersView{NewName: user.Name, NewPassword: user.Password}
-		return a.submitUserForm(c, v, func(ctx context.Context, store *auth.Store) error {
-			_, err := store.AddUser(ctx, actorOf(c), reason, user)
-			return err
-		})
-	})
+	return a.reauthenticated(c, "Add "+string(g.Role), g.Email, func() error { return a.submitGrant(c, g) })
 }
 
 func (a *Admin) updateUser(c *gin.Context) error {
-	form, by := formOf(c), actorOf(c)
+	form := formOf(c)
 	reason, reasonErr := audit.ParseReason(form.Get("reason"))
 	user, err := a.Auth.User(c.Request.Context(), c.Param("id"))
 	if err := cmp.Or(err, reasonErr); err != nil {
 		return a.rejectUserForm(c, err)
 	}
-	var v views.UsersView
-	grant := func(action string, change func(context.Context, *auth.Store) error) error {
-		target := user.Name + ", " + user.Email
-		return a.reauthenticated(c, action, target, func() error { return a.submitUserForm(c, v, change) })
+	role := auth.Role(form.Get("role"))
+	grant := func(action actions.Name, prompt string) error {
+		return a.reauthenticated(c, prompt, user.Name+", "+user.Email, func() error {
+			return a.submitGrant(c, actions.Grant{Action: action, UserID: user.ID, Name: user.Name, Role: role})
+		})
 	}
 
-	switch do, role := form.Get("command"), auth.Role(form.Get("role")); {
+	switch do := form.Get("command"); {
 	case do == "disable": // removing access needs no password
-		return a.submitUserForm(c, v, func(ctx context.Context, store *auth.Store) error {
-			return store.Disable(ctx, by, reason, user.ID)
+		return a.submitUserForm(c, func(ctx context.Context, store *auth.Store) error {
+			return store.Disable(ctx, actorOf(c), reason, user.ID)
 		})
 	case do == "enable":
-		return grant("Enable", func(ctx context.Context, store *auth.Store) error {
-			return store.Enable(ctx, by, reason, user.ID)
-		})
+		return grant(actions.EnableUser, "Enable")
 	case do == "role" && role == user.Role: // either a replay or the wrong button
-		return a.submitUserForm(c, v, func(context.Context, *auth.Store) error {
+		return a.submitUserForm(c, func(context.Context, *auth.Store) error {
 			return apperr.New(apperr.Conflict, "%s already has the %s role.", user.Name, role)
 		})
 	case do == "role":
-		return grant("Give the "+string(role)+" role to", func(ctx context.Context, store *auth.Store) error {
-			return store.SetRole(ctx, by, reason, user.ID, role)
-		})
-	case do == "password" && user.ID == by.ID:
+		return grant(actions.SetRole, "Give the "+string(role)+" role to")
+	case do == "password" && user.ID == userOf(c).ID:
 		return a.rejectUserForm(c, apperr.New(apperr.Invalid, "Change your own password on your account page."))
 	case do == "password":
-		v.NewName, v.NewPassword = user.Name, auth.NewPassword()
-		return grant("Reset the password of", func(ctx context.Context, store *auth.Store) error {
-			return store.SetPassword(ctx, by, reason, user.ID, auth.PasswordParams{Password: v.NewPassword})
-		})
+		return grant(actions.ResetPassword, "Reset the password of")
 	}
 	return a.rejectUserForm(c, apperr.New(apperr.Invalid, "Select what to change."))
 }
 
-// submitUserForm applies change once. v.NewPassword, if any, appears in the first response only.
-func (a *Admin) submitUserForm(
-	c *gin.Context, v views.UsersView, change func(context.Context, *auth.Store) error,
-) error {
+// submitUserForm applies, once, a change that grants no access.
+func (a *Admin) submitUserForm(c *gin.Context, change func(context.Context, *auth.Store) error) error {
 	result, err := a.submit(c, func(ctx context.Context, tx pgx.Tx) (idempotency.Response, error) {
 		return redirectTo(usersPath), change(ctx, a.Auth.WithTx(tx))
 	})
-	switch {
-	case err != nil:
+	if err != nil {
 		return a.rejectUserForm(c, err)
-	case v.NewPassword == "":
-		return httpx.SeeOther(c, usersPath)
-	case result.Replayed:
-		v = views.UsersView{Notice: alreadySubmitted("If you missed the password, reset it.")}
 	}
-	return a.renderUsers(c, http.StatusOK, v)
+	return httpx.SeeOther(c, result.Location)
 }
 
 func (a *Admin) rejectUserForm(c *gin.Context, err error) error {
@@ -142,6 +120,7 @@ func (a *Admin) renderUsers(c *gin.Context, status int, v views.UsersView) error
 	self := userOf(c)
 	v.Shell, v.Now, v.ActionID = a.shell(c), time.Now(), actions.NewID()
 	v.CanEdit, v.RequiresReauth = self.Role.Covers(auth.Admin), self.HasPassword
+	v.DualApproval = a.Actions.DualApprovalEnabled()
 	for _, u := range users {
 		v.Rows = append(v.Rows, views.UserRow{
 			ID: u.ID, Email: u.Email, Name: u.Name, Role: string(u.Role), Active: u.Active(), SecondFactor: u.HasTOTP,

@@ -19,9 +19,8 @@ const (
 
 func TestGrantingAccess_RequiresReauthentication(t *testing.T) {
 	t.Parallel()
-	f := newFixture(t)
+	f := newFixtureWithoutApproval(t)
 	root, adaPath := f.newUser("root", auth.Admin), usersPath+"/"+f.newUser("ada", auth.Viewer).user.ID
-	state := func() int { return f.Count(`SELECT sum(epoch) + (SELECT count(*) FROM api_keys) FROM users`) }
 	for _, c := range []struct {
 		path, prompt string
 		form         url.Values
@@ -33,15 +32,15 @@ func TestGrantingAccess_RequiresReauthentication(t *testing.T) {
 		{adaPath, "Enable ada", newForm("command", "enable")},
 		{adaPath, "Reset the password of ada", newForm("command", "password")},
 	} {
-		before := state()
+		before := f.accessVersion()
 		require.Equal(t, c.form, root.post(c.path, c.form).want(200, c.prompt).form(c.path))
 		page := root.post(c.path, with(c.form, "password", "wrong")).wantInvalid("password")
 		require.Equal(t, c.form, page.form(c.path))
-		require.Equal(t, before, state(), c.prompt)
+		require.Equal(t, before, f.accessVersion(), c.prompt)
 
 		for range 2 {
 			require.Less(t, root.post(c.path, with(c.form, "password", password)).StatusCode, 400, c.prompt)
-			require.Equal(t, before+1, state(), c.prompt)
+			require.Equal(t, before+1, f.accessVersion(), c.prompt)
 		}
 	}
 
@@ -54,7 +53,7 @@ func TestGrantingAccess_RequiresReauthentication(t *testing.T) {
 
 func TestSecrets_AreShownOnceAndNeverStored(t *testing.T) {
 	t.Parallel()
-	f := newFixture(t)
+	f := newFixtureWithoutApproval(t)
 	root, ada := f.newUser("root", auth.Admin), f.newUser("ada", auth.Viewer)
 	submit := func(page, path, action string, fields ...string) (secret string) {
 		form := with(root.get(page).form(path, fields...), "reason", "x", "password", password)
