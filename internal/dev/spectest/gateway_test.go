@@ -78,6 +78,7 @@ func gatewayExchanges(t *testing.T) []exchange {
 	require.NoError(t, g.PaymentIntents(ctx, period, discard))
 	require.NoError(t, g.Refunds(ctx, period, discard))
 	require.NoError(t, g.Disputes(ctx, period, discard))
+	require.NoError(t, g.DisputesOf(ctx, paid, discard))
 	require.NoError(t, g.Events(ctx, period, discard))
 	g.Probe(ctx)
 	return r.exchanges
