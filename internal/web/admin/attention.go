@@ -45,6 +45,15 @@ func (o overviewData) attentionStat() views.Stat {
 	return s
 }
 
+func (o overviewData) undeliveredWithin(d time.Duration) (n int64) {
+	for _, op := range o.undelivered {
+		if o.now.Sub(*op.FinishedAt) < d {
+			n++
+		}
+	}
+	return n
+}
+
 func (o overviewData) emailSection() views.Section {
 	latest := o.undelivered[:min(len(o.undelivered), maxAttentionShown)]
 	return views.Section{

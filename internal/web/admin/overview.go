@@ -32,6 +32,7 @@ const (
 	maxOutboxLag       = 30 * time.Minute // older messages need attention
 	maxViolationsShown = 8                // per invariant
 	maxVerifyOutage    = 10 * time.Minute // failing invariant checks need attention after this
+	emailFailureSpike  = 10               // this many undelivered emails in an hour need attention
 )
 
 // overviewData is everything that the overview page shows.
@@ -157,14 +158,22 @@ func (o overviewData) object() object {
 // banner summarizes the state of the shop at the top of the page.
 func (o overviewData) banner() ui.Notice {
 	alerts, links := o.alerts()
-	text := strings.Join(append(alerts, o.delays()...), "\n")
+	n := ui.Notice{Text: strings.Join(append(alerts, o.delays()...), "\n"), Links: links}
 	switch {
 	case len(alerts) > 0:
-		return ui.Notice{Kind: ui.NoticeDanger, Title: "Needs attention", Text: text, Links: links}
-	case text != "":
-		return ui.Notice{Kind: ui.NoticeWarn, Title: "Processing is delayed", Text: text}
+		n.Kind, n.Title = ui.NoticeDanger, "Needs attention"
+	case n.Text != "":
+		n.Kind, n.Title = ui.NoticeWarn, "Processing is delayed"
+	default:
+		n.Kind, n.Title, n.Text = ui.NoticeOK, "Nothing needs attention", "No work is stuck or late."
 	}
-	return ui.Notice{Kind: ui.NoticeOK, Title: "Nothing needs attention", Text: "No work is stuck or late."}
+
+	// Mistyped addresses are routine. If they changed the status, it would always be red.
+	if count := int64(len(o.undelivered)); count > 0 {
+		n.Text += "\n" + ui.CountOf(count, "email", "emails") + " could not be delivered in the last seven days."
+		n.Links = append(n.Links, ui.Link{Text: "Undelivered emails", URL: "#undelivered"})
+	}
+	return n
 }
 
 // alerts describes the problems that need an operator.
@@ -195,9 +204,8 @@ func (o overviewData) alerts() (alerts []string, links []ui.Link) {
 	for _, r := range o.raised {
 		alerts = append(alerts, brief(r.Message)+" Last seen "+formatDuration(o.now.Sub(r.LastSeenAt))+" ago.")
 	}
-	if n := int64(len(o.undelivered)); n > 0 {
-		alerts = append(alerts, ui.CountOf(n, "email", "emails")+" could not be delivered.")
-		links = append(links, ui.Link{Text: "Undelivered emails", URL: "#undelivered"})
+	if n := o.undeliveredWithin(time.Hour); n >= emailFailureSpike {
+		alerts = append(alerts, formatInt(n)+" emails failed in the last hour. Check the mail server.")
 	}
 	add(o.backlog.Parked, "outbox message", "outbox messages", "could not be published",
 		"Parked messages", "outbox?status=parked")

@@ -5,6 +5,7 @@ import (
 	"net/url"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -69,13 +70,32 @@ func TestBanner_ReportsEachProblem(t *testing.T) {
 		"1 payment has no order":             {exceptions: payments.Exceptions{Orphans: 1}},
 		"2 authorizations expire":            {exceptions: payments.Exceptions{ExpiringAuthorizations: 2}},
 		"1 refund failed":                    {exceptions: payments.Exceptions{ReversedRefunds: 1}},
-		"1 email could not be delivered":     {undelivered: make([]operations.Operation, 1)},
 		"could not be published":             {backlog: outbox.Backlog{Pending: 1, Parked: 1}},
 		"waiting for a relay":                {backlog: outbox.Backlog{Pending: 1, Lag: time.Hour}},
 		"3 requests need approval":           {approvals: 3},
 	} {
 		require.Equal(t, "Needs attention", o.banner().Title, want)
 		require.Contains(t, o.banner().Text, want)
+	}
+}
+
+func TestBanner_UndeliveredEmailsNeedAttentionOnlyInASpike(t *testing.T) {
+	t.Parallel()
+	failedAt := time.Now()
+	for _, c := range []struct {
+		count int
+		age   time.Duration
+		want  string
+	}{
+		{1, time.Minute, "Nothing needs attention"},
+		{emailFailureSpike, time.Minute, "Needs attention"},
+		{emailFailureSpike, time.Hour, "Nothing needs attention"},
+	} {
+		failed := slices.Repeat([]operations.Operation{{FinishedAt: &failedAt}}, c.count)
+		banner := overviewData{now: failedAt.Add(c.age), undelivered: failed}.banner()
+		require.Equal(t, c.want, banner.Title, c)
+		require.Contains(t, banner.Text, "could not be delivered")
+		require.Equal(t, "#undelivered", banner.Links[0].URL)
 	}
 }
 
