@@ -86,6 +86,14 @@ func TestCardTesting_DemoCountsOnlyPublicAddresses(t *testing.T) {
 	}
 }
 
+func TestCardTesting_IgnoresXRealIP(t *testing.T) {
+	t.Parallel()
+	v := newSite(t, func(c *web.Config) { c.Demo, c.TrustedProxies = false, []string{"127.0.0.1"} }).visitor()
+	header := http.Header{"X-Forwarded-For": {"unknown"}, "X-Real-Ip": {"203.0.113.7"}}
+	v.location(v.do(http.MethodPost, "/checkout", v.checkoutForm(), header))
+	require.Equal(t, 1, v.countRows(`card_attempts WHERE network = '127.0.0.1'`))
+}
+
 func TestOrder_HidesCardFormAfterLastAttempt(t *testing.T) {
 	t.Parallel()
 	v := newSite(t).visitor()

@@ -114,6 +114,7 @@ func Handler(c Config, d Deps) (http.Handler, error) {
 	r := gin.New()
 	r.HandleMethodNotAllowed = true
 	r.ContextWithFallback = true
+	r.RemoteIPHeaders = []string{"X-Forwarded-For"} // gin also trusts X-Real-IP, which many proxies pass through
 	if err := r.SetTrustedProxies(c.TrustedProxies); err != nil {
 		return nil, fmt.Errorf("setting the trusted proxies: %w", err)
 	}
