@@ -33,7 +33,7 @@ func (c Config) mailFaultKinds() []string {
 	if c.Resend {
 		return []string{"accept_then_drop", "tempfail", "hang", "rate_limit", "error_with_effect"}
 	}
-	return []string{"accept_then_drop", "tempfail", "hang", "refuse_connection"}
+	return []string{"accept_then_drop", "tempfail", "hang", "refuse_connection", "reject_sender"}
 }
 
 func (r *run) callStripe(ctx context.Context, q request, result any) error {
