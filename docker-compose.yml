@@ -1,8 +1,12 @@
-# Runs the shop for local development:
+# Runs the shop for local development. For production, see docs/deployment.md.
 #
 #   docker compose up --build
 #
 # Shop http://localhost:8080, Stripe simulator http://localhost:8081, inbox http://localhost:8082.
+#
+# To add Grafana (http://localhost:3000), Prometheus (:9090) and Jaeger (:16686):
+#
+#   docker compose --env-file deploy/observability/compose.env up --build
 #
 # To use a Stripe test account, first delete the data, because it refers to simulated payments:
 #
@@ -28,16 +32,7 @@ x-shop: &shop
   read_only: true
   cap_drop: [ALL]
   security_opt: [no-new-privileges:true]
-  healthcheck:
-    # The image has no HTTP client, so use bash's /dev/tcp.
-    test:
-      - CMD
-      - bash
-      - -c
-      - exec 3<>/dev/tcp/127.0.0.1/$$HEALTH_PORT && printf 'GET /healthz HTTP/1.0\r\n\r\n' >&3 && head -n 1 <&3 | grep -q ' 200 '
-    interval: 3s
-    timeout: 3s
-    retries: 10
+  stop_grace_period: 30s
 
 x-settings: &settings
   DATABASE_URL: postgres://shop:shop@postgres:5432/shop?sslmode=disable
@@ -45,10 +40,14 @@ x-settings: &settings
   STRIPE_PUBLISHABLE_KEY: ${STRIPE_PUBLISHABLE_KEY:-pk_test_compose}
   STRIPE_API_BASE: ${STRIPE_API_BASE-http://stripe-sim:8081}
   STRIPE_PUBLIC_URL: http://localhost:8081
+  SMTP_URL: smtp://mail-sim:1025
   SHOP_URL: http://localhost:8080
   SHOP_INBOX_URL: http://localhost:8082
   SHOP_DEMO: "true"
   SHOP_SECRETS_KEY: ${SHOP_SECRETS_KEY:-Y29tcG9zZS1kZXZlbG9wbWVudC1rZXktbm90LTR1c2U=}
+  # Passed through if set, as in deploy/observability/compose.env.
+  OTEL_EXPORTER_OTLP_ENDPOINT:
+  SHOP_TRACE_URL:
 
 services:
   postgres:
@@ -83,9 +82,9 @@ services:
     environment:
       <<: *settings
       SHOP_ADDR: 0.0.0.0:8080
+      SHOP_INTERNAL_ADDR: 0.0.0.0:8083
       SHOP_TRUSTED_PROXIES: none
       STRIPE_WEBHOOK_SECRET: ${STRIPE_WEBHOOK_SECRET-whsec_compose}
-      HEALTH_PORT: "8080"
     ports: ["127.0.0.1:8080:8080"]
     depends_on:
       migrate: {condition: service_completed_successfully}
@@ -96,10 +95,8 @@ services:
     command: [worker]
     environment:
       <<: *settings
-      SMTP_URL: smtp://mail-sim:1025
       SHOP_INBOX_URL: http://mail-sim:8082
-      SHOP_WORKER_ADDR: 127.0.0.1:8083
-      HEALTH_PORT: "8083"
+      SHOP_WORKER_ADDR: 0.0.0.0:8083
     depends_on:
       migrate: {condition: service_completed_successfully}
       stripe-sim: {condition: service_healthy}
@@ -114,7 +111,8 @@ services:
       STRIPE_SIM_JOURNAL: /data/stripe.journal
       STRIPE_SIM_WEBHOOK: http://web:8080/webhooks/stripe
       STRIPE_WEBHOOK_SECRET: whsec_compose
-      HEALTH_PORT: "8081"
+    healthcheck:
+      test: [CMD, shop, health, "http://127.0.0.1:8081/healthz"]
     volumes: [stripe:/data]
     ports: ["127.0.0.1:8081:8081"]
 
@@ -126,9 +124,35 @@ services:
       MAIL_SIM_SMTP_ADDR: 0.0.0.0:1025
       MAIL_SIM_URL: http://localhost:8082
       MAIL_SIM_JOURNAL: /data/mail.journal
-      HEALTH_PORT: "8082"
+    healthcheck:
+      test: [CMD, shop, health, "http://127.0.0.1:8082/healthz"]
     volumes: [mail:/data]
     ports: ["127.0.0.1:8082:8082"]
+
+  prometheus:
+    profiles: [observability]
+    image: prom/prometheus:v3.5.0
+    volumes:
+      - ./deploy/observability/prometheus.yml:/etc/prometheus/prometheus.yml:ro
+      - ./deploy/observability/alerts.yml:/etc/prometheus/alerts.yml:ro
+    ports: ["127.0.0.1:9090:9090"]
+
+  grafana:
+    profiles: [observability]
+    image: grafana/grafana:12.1.0
+    environment:
+      GF_AUTH_ANONYMOUS_ENABLED: "true"
+      GF_DASHBOARDS_DEFAULT_HOME_DASHBOARD_PATH: /etc/grafana/dashboards/shop.json
+    volumes:
+      - ./deploy/observability/grafana/datasources.yml:/etc/grafana/provisioning/datasources/shop.yml:ro
+      - ./deploy/observability/grafana/dashboards.yml:/etc/grafana/provisioning/dashboards/shop.yml:ro
+      - ./deploy/observability/dashboard.json:/etc/grafana/dashboards/shop.json:ro
+    ports: ["127.0.0.1:3000:3000"]
+
+  jaeger:
+    profiles: [observability]
+    image: jaegertracing/jaeger:2.10.0
+    ports: ["127.0.0.1:16686:16686"]
 
 volumes:
   postgres:
