@@ -33,6 +33,8 @@ type cli struct {
 	Web     webCmd     `cmd:"" group:"Run" help:"Serve the storefront, dashboard and API."`
 	Worker  workerCmd  `cmd:"" group:"Run" help:"Process payments, emails and webhooks."`
 	Migrate migrateCmd `cmd:"" group:"Run" help:"Apply database migrations."`
+	Health  healthCmd  `cmd:"" group:"Run" help:"Check that a running process is ready."`
+	Doctor  doctorCmd  `cmd:"" group:"Run" help:"Check the configuration, database, Stripe and email."`
 	Config  configCmd  `cmd:"" group:"Run" help:"Print the configuration reference."`
 	Version versionCmd `cmd:"" group:"Run" help:"Print the version."`
 
@@ -101,6 +103,7 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 		kong.Name("shop"),
 		kong.Description("A reference application for exactly-once payments with PostgreSQL and Stripe."),
 		kong.ConfigureHelp(kong.HelpOptions{Compact: true, NoExpandSubcommands: true}),
+		kong.Resolvers(kong.ResolverFunc(resolveFile)),
 		kong.Writers(stdout, stderr),
 		kong.Exit(func(int) { printedHelp = true }),
 		kong.BindTo(ctx, (*context.Context)(nil)),

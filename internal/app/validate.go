@@ -32,7 +32,7 @@ func (e *ConfigError) Error() string {
 	return fmt.Sprintf("%s is %q: %s", e.Name, e.Value, e.Problem)
 }
 
-// check returns a *ConfigError unless valid is true. Combine checks with cmp.Or, which returns the first error.
+// check returns a *ConfigError unless valid is true. Combine checks with errors.Join.
 func check(valid bool, name string, value any, problem string) error {
 	if valid {
 		return nil

@@ -41,6 +41,15 @@ func (e Event) VersionMismatch() bool {
 	return e.APIVersion != APIVersion && (e.APIVersion != "" || e.PaymentIntent != "")
 }
 
+// setRequestKey also attributes the events of [Smoke] that have no metadata: those of the refund with which Stripe
+// releases the rest of a partial capture.
+func (e *Event) setRequestKey(key string) {
+	e.RequestKey = key
+	if e.Installation == "" && strings.HasPrefix(key, smokeInstallation+".") {
+		e.Installation = smokeInstallation
+	}
+}
+
 // VerifySignature checks a webhook's Stripe-Signature header against its unmodified body. Pass several secrets while
 // rotating them. It returns nil or ErrSignature.
 func VerifySignature(body []byte, signature string, secrets []string, now time.Time) error {
@@ -66,7 +75,7 @@ func ParseEvent(body []byte) (Event, error) {
 	event := eventAbout(lookup(fields["data"], "object"))
 	event.ID = cmp.Or(stringAt(fields["id"]), fmt.Sprintf("unidentified_%.12x", sha256.Sum256(body)))
 	event.Type, event.APIVersion = stringAt(fields["type"]), stringAt(fields["api_version"])
-	event.RequestKey = stringAt(fields["request"], "idempotency_key")
+	event.setRequestKey(stringAt(fields["request"], "idempotency_key"))
 	event.Created, event.Body = int64(created), body
 	return event, nil
 }
@@ -104,7 +113,7 @@ func (g *Gateway) Events(ctx context.Context, r Range, fn func(Event) error) err
 			event = eventAbout(listed.Data.Raw)
 		}
 		if listed.Request != nil {
-			event.RequestKey = listed.Request.IdempotencyKey
+			event.setRequestKey(listed.Request.IdempotencyKey)
 		}
 		event.ID, event.Type, event.Created = listed.ID, string(listed.Type), listed.Created
 		event.APIVersion = APIVersion // lists use the account's version, which says nothing about the endpoint's

@@ -37,6 +37,8 @@ type Transport interface {
 	// Send submits m and returns the provider's response. Unless the error wraps ErrOutcomeUnknown or
 	// ErrBadRecipient, the message was not accepted and can be retried.
 	Send(ctx context.Context, m Message) (response string, err error)
+	// Check tests the connection and credentials without sending a message.
+	Check(ctx context.Context) error
 	// Name returns "smtp" or "resend".
 	Name() string
 	// KeyTTL returns how long the provider deduplicates by Message.Key, or 0 if it does not.

@@ -76,6 +76,16 @@ func (r *Resend) Send(ctx context.Context, m Message) (string, error) {
 	return "", fmt.Errorf("%w: calling Resend: %w", ErrOutcomeUnknown, err)
 }
 
+// Check implements [Transport]. It submits an email without fields, which Resend rejects with 422 once it has accepted
+// the key. Unlike a read, that works with a sending-only key. It does not show that the sender's domain is verified.
+func (r *Resend) Check(ctx context.Context) error {
+	_, err := r.client.Emails.SendWithContext(ctx, &resend.SendEmailRequest{})
+	if response, ok := errors.AsType[*resendError](err); ok && response.status == http.StatusUnprocessableEntity {
+		return nil
+	}
+	return err
+}
+
 // resendError is an error response. See https://resend.com/docs/api-reference/errors.
 type resendError struct {
 	Name, Message string

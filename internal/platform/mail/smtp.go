@@ -87,27 +87,37 @@ func (s *SMTP) Send(ctx context.Context, m Message) (string, error) {
 func (s *SMTP) submit(conn net.Conn, msg *gomail.Msg) (string, error) {
 	session := &session{SMTP: s, conn: conn, msg: msg}
 	defer session.quit()
-	for _, step := range []struct {
-		name     string
-		timeout  time.Duration
-		run      func() error
-		classify func(error) error
-	}{
-		{"greeting", stepTimeout, session.readGreeting, classifySetup},
-		{"EHLO", stepTimeout, session.hello, classifySetup},
-		{"STARTTLS", stepTimeout, session.startTLS, classifySetup},
-		{"AUTH", stepTimeout, session.authenticate, classifySetup},
-		{"MAIL FROM", stepTimeout, session.mailFrom, classifySetup},
-		{"RCPT TO", stepTimeout, session.rcptTo, classifyRecipient},
-		{"DATA", stepTimeout, session.writeData, classifyRecipient},
-		{"end of data", messageTimeout, session.endData, classifyEndOfData},
-	} {
-		_ = conn.SetDeadline(time.Now().Add(step.timeout)) // if conn is closed, the step fails
-		if err := step.run(); err != nil {
-			return "", step.classify(fmt.Errorf("SMTP %s: %w", step.name, err))
-		}
+	err := session.run(append(session.setupSteps(),
+		step{"RCPT TO", stepTimeout, session.rcptTo, classifyRecipient},
+		step{"DATA", stepTimeout, session.writeData, classifyRecipient},
+		step{"end of data", messageTimeout, session.endData, classifyEndOfData},
+	))
+	if err != nil {
+		return "", err
 	}
 	return session.response, nil
+}
+
+// Check implements [Transport]. It quits after MAIL FROM, so it misses a rejection that the server delays to RCPT TO.
+func (s *SMTP) Check(ctx context.Context) error {
+	msg := gomail.NewMsg()
+	if err := msg.From(s.config.From); err != nil {
+		return err
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
+	defer cancel()
+	conn, err := s.dial(ctx)
+	if err != nil {
+		return fmt.Errorf("connecting to the mail server: %w", err)
+	}
+
+	session := &session{SMTP: s, conn: conn, msg: msg}
+	defer session.quit()
+	if err := session.run(session.setupSteps()); err != nil {
+		return fmt.Errorf("checking the mail server: %w", cmp.Or(ctx.Err(), err))
+	}
+	return nil
 }
 
 // dial returns a connection that is closed when ctx is done.
@@ -156,6 +166,35 @@ type session struct {
 	client   *smtp.Client
 	data     io.WriteCloser // not nil while the message is being written
 	response string
+}
+
+// step is one exchange with the server.
+type step struct {
+	name     string
+	timeout  time.Duration
+	run      func() error
+	classify func(error) error
+}
+
+// setupSteps returns the steps that do not depend on the recipient.
+func (s *session) setupSteps() []step {
+	return []step{
+		{"greeting", stepTimeout, s.readGreeting, classifySetup},
+		{"EHLO", stepTimeout, s.hello, classifySetup},
+		{"STARTTLS", stepTimeout, s.startTLS, classifySetup},
+		{"AUTH", stepTimeout, s.authenticate, classifySetup},
+		{"MAIL FROM", stepTimeout, s.mailFrom, classifySetup},
+	}
+}
+
+func (s *session) run(steps []step) error {
+	for _, step := range steps {
+		_ = s.conn.SetDeadline(time.Now().Add(step.timeout)) // if conn is closed, the step fails
+		if err := step.run(); err != nil {
+			return step.classify(fmt.Errorf("SMTP %s: %w", step.name, err))
+		}
+	}
+	return nil
 }
 
 func (s *session) readGreeting() (err error) {

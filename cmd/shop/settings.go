@@ -1,0 +1,78 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"reflect"
+	"strings"
+
+	"github.com/alecthomas/kong"
+
+	"shop/internal/app"
+)
+
+// resolveFile is a kong.ResolverFunc that reads the variable NAME from the file at NAME_FILE, which is how Docker and
+// Kubernetes mount secrets. It returns nil if there is no such variable. An empty variable counts as unset.
+func resolveFile(_ *kong.Context, _ *kong.Path, flag *kong.Flag) (any, error) {
+	for _, name := range flag.Envs {
+		path := os.Getenv(name + "_FILE")
+		if path == "" {
+			continue
+		}
+		if os.Getenv(name) != "" {
+			return nil, fmt.Errorf("both %s and %[1]s_FILE are set; unset one", name)
+		}
+
+		content, err := os.ReadFile(path)
+		if err != nil {
+			// Omit the path: it may be the secret itself, assigned to the wrong variable.
+			return nil, fmt.Errorf("%s_FILE must name a readable file: %w", name, errors.Unwrap(err))
+		}
+		return strings.TrimSpace(string(content)), nil
+	}
+	return nil, nil
+}
+
+// loadSettings fills the struct that config points to from the environment. Unlike the parser, it continues after an
+// invalid setting, and joins the errors.
+func loadSettings(config any) error {
+	var errs []error
+	for _, flag := range kong.Must(config).Model.Flags {
+		if err := loadSetting(flag); err != nil {
+			errs = append(errs, err)
+			_ = setFlag(flag, flag.Default) // so that validation does not also report the zero value
+		}
+	}
+
+	type validator interface{ Validate() error }
+	root := reflect.ValueOf(config).Elem()
+	for _, field := range reflect.VisibleFields(root.Type()) {
+		if field.Anonymous && field.IsExported() {
+			if embedded, ok := root.FieldByIndex(field.Index).Interface().(validator); ok {
+				errs = append(errs, embedded.Validate())
+			}
+		}
+	}
+	return errors.Join(append(errs, config.(validator).Validate())...)
+}
+
+func loadSetting(flag *kong.Flag) error {
+	value, err := resolveFile(nil, nil, flag)
+	switch {
+	case value != nil:
+		err = setFlag(flag, value)
+	case err == nil:
+		err = flag.Reset() // reads the variable or the default
+	}
+
+	if text := fmt.Sprint(flag.Target); err == nil && flag.Enum != "" && !flag.EnumMap()[text] {
+		problem := "expected " + strings.Join(flag.EnumSlice(), " or ")
+		return &app.ConfigError{Name: flag.Envs[0], Value: text, Problem: problem}
+	}
+	return err
+}
+
+func setFlag(flag *kong.Flag, value any) error {
+	return flag.Parse(kong.Scan().PushTyped(value, kong.FlagValueToken), flag.Target)
+}

@@ -1,0 +1,166 @@
+package app
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"shop/internal/orders"
+	"shop/internal/payments/stripe"
+	"shop/internal/platform/postgres"
+	"shop/migrations"
+)
+
+// DoctorParams are the parameters of [Doctor].
+type DoctorParams struct {
+	Config    WebConfig     // may be invalid
+	ConfigErr error         // the joined errors from loading and validating Config
+	Timeout   time.Duration // for each of the database, Stripe and the mail provider
+	Smoke     bool          // also make test payments
+}
+
+// Doctor checks a deployment, writes each result to out, and returns an error if any check failed. It skips a service
+// whose settings are invalid. It does not write to the database or send email.
+func Doctor(ctx context.Context, p DoctorParams, out io.Writer) error {
+	d := &doctor{config: p.Config, out: out}
+	withTimeout := func(run func(context.Context)) {
+		ctx, cancel := context.WithTimeout(ctx, p.Timeout)
+		defer cancel()
+		run(ctx)
+	}
+
+	d.checkSettings(p.ConfigErr)
+	withTimeout(d.checkDatabase)
+	withTimeout(d.checkStripe)
+	withTimeout(d.checkMail)
+	if p.Smoke {
+		d.smoke(ctx)
+	}
+
+	if d.failed > 0 {
+		return fmt.Errorf("failed checks: %d", d.failed)
+	}
+	return nil
+}
+
+type doctor struct {
+	config   WebConfig
+	out      io.Writer
+	failed   int
+	stripeOK bool
+}
+
+func (d *doctor) checkSettings(err error) {
+	c := d.config
+	if c.StripeSecretKey != "" && strings.HasPrefix(c.StripePublishableKey, "pk_") {
+		err = errors.Join(err, check(strings.HasPrefix(c.StripePublishableKey, "pk_live_") == c.live(),
+			"STRIPE_PUBLISHABLE_KEY", mask(c.StripePublishableKey),
+			"must be in the same mode (test or live) as STRIPE_SECRET_KEY"))
+	}
+	d.report("Configuration", err, "Correct these variables. `shop config` describes each one.")
+}
+
+func (d *doctor) checkDatabase(ctx context.Context) {
+	c := d.config.DatabaseConfig
+	if c.Validate() != nil {
+		d.skip("Database", "its settings are invalid")
+		return
+	}
+	c.runsJobs = true // a worker has the higher minimum for SHOP_DB_CONNS
+	pool, err := c.connect(ctx, "doctor")
+	fix := "Check that PostgreSQL is running, and the host, port, credentials and database name in DATABASE_URL."
+	if setting, ok := errors.AsType[*ConfigError](err); ok {
+		fix = "Correct " + setting.Name + "."
+	}
+	if !d.report("Database connection", err, fix) {
+		return
+	}
+	defer postgres.Close(pool)
+
+	d.report("Database writes", postgres.CheckWritable(ctx, pool),
+		"Point DATABASE_URL at the primary. If it lists several hosts, add target_session_attrs=read-write.")
+	d.report("Database pooling and limits", c.CheckConnections(ctx),
+		"Change the settings named above. docs/deployment.md explains the connection budget.")
+
+	if err = migrations.CheckCompatible(ctx, pool); err == nil {
+		err = migrations.CheckApplied(ctx, pool)
+	}
+	if d.report("Database schema", err, "Run `shop migrate` with this version of the shop.") {
+		d.report("Catalog", orders.NewStore(pool).CheckCatalog(ctx), "Correct the price in the products table.")
+	}
+}
+
+func (d *doctor) checkStripe(ctx context.Context) {
+	if d.config.StripeConfig.Validate() != nil { // for example, a live key that would be sent to a simulator
+		d.skip("Stripe", "its settings are invalid")
+		return
+	}
+
+	err := stripe.NewGateway(d.gatewayConfig()).CheckAccess(ctx)
+	fix := "Check that this host can reach Stripe. Leave STRIPE_API_BASE unset unless you run the simulator."
+	if err != nil && stripe.AsError(err).Unauthorized() {
+		fix = "Set STRIPE_SECRET_KEY to a key from https://dashboard.stripe.com/apikeys. " +
+			"If it is restricted, grant the permission that the error names."
+	}
+	d.stripeOK = d.report("Stripe", err, fix)
+}
+
+func (d *doctor) gatewayConfig() stripe.Config {
+	c := d.config
+	return stripe.Config{SecretKey: c.StripeSecretKey, BaseURL: c.StripeAPIBase, Timeout: c.StripeTimeout}
+}
+
+func (d *doctor) checkMail(ctx context.Context) {
+	transport, err := d.config.transport()
+	if err != nil {
+		d.skip("Email", "its settings are invalid")
+		return
+	}
+
+	fix := "Check the host, port and credentials in SMTP_URL, and that the server accepts MAIL_FROM. " +
+		"For a private CA, set SMTP_CA_FILE."
+	if d.config.MailProvider == "resend" {
+		fix = "Check RESEND_API_KEY at https://resend.com/api-keys, and that this host can reach RESEND_BASE_URL."
+	}
+	d.report("Email", transport.Check(ctx), fix)
+}
+
+func (d *doctor) smoke(ctx context.Context) {
+	results, err := stripe.Smoke(ctx, d.gatewayConfig())
+	switch {
+	case err != nil:
+		d.report("Smoke test", err, "Set STRIPE_SECRET_KEY to an sk_test_ or rk_test_ key, or omit --smoke.")
+	case !d.stripeOK:
+		d.skip("Smoke test", "the Stripe check did not pass")
+	default:
+		for name, err := range results {
+			d.report("Smoke test: "+name, err, "Check that the key has write access, and see "+
+				"https://dashboard.stripe.com/test/logs. If the failure persists, report it with this output.")
+		}
+	}
+}
+
+// report prints the result of a check and reports whether it passed.
+func (d *doctor) report(name string, err error, fix string) bool {
+	if err == nil {
+		fmt.Fprintf(d.out, "ok    %s\n", name)
+		return true
+	}
+
+	d.failed++
+	fmt.Fprintf(d.out, "FAIL  %s\n", name)
+	lines := strings.Split(err.Error(), "\n")
+	for i, line := range lines {
+		if !slices.Contains(lines[:i], line) { // web and worker share most settings
+			fmt.Fprintf(d.out, "      %s\n", strings.TrimSpace(line))
+		}
+	}
+	fmt.Fprintf(d.out, "      Fix: %s\n", fix)
+	return false
+}
+
+func (d *doctor) skip(name, reason string) { fmt.Fprintf(d.out, "skip  %s: %s\n", name, reason) }
