@@ -3,7 +3,8 @@
 #
 #   setup.sh demo      checks Go and installs the PostgreSQL server
 #   setup.sh test      also Chromium
-#   setup.sh test-all  also git, a C compiler (race detector) and, with apt-get, spin (model checker)
+#   setup.sh test-all  also git, a C compiler (race detector) and, with apt-get, spin (model checker),
+#                      PgBouncer, nginx and Prometheus
 #
 # Uses apt-get (as root or with passwordless sudo) or Homebrew. Otherwise prints instructions and exits with 1.
 #
@@ -180,6 +181,12 @@ install_with_apt() {
 			print_apt_instructions
 			exit 1
 		}
+		# The tests start their own servers, so turn off the services that were just installed.
+		for name in $packages; do
+			case $name in pgbouncer | nginx | prometheus)
+				as_root systemctl disable --now "$name" >/dev/null 2>&1 || : ;;
+			esac
+		done
 	fi
 	if [ -n "$unavailable" ]; then
 		warn "No package available for:$unavailable. Run:"
@@ -237,8 +244,11 @@ find_missing() {
 	[ "$mode" != test-all ] || {
 		have git || missing="$missing git"
 		have_compiler || missing="$missing compiler"
-		# On systems without apt-get, the model check is skipped unless spin is already installed.
-		! have apt-get || have spin || missing="$missing spin"
+		# On systems without apt-get, the tests that need these are skipped unless they are already installed.
+		have apt-get || return 0
+		for tool in spin pgbouncer nginx prometheus; do
+			have "$tool" || [ -x "$root/usr/sbin/$tool" ] || missing="$missing $tool"
+		done
 	}
 }
 

@@ -76,7 +76,8 @@ for name in "$@"; do
 			printf '#!/bin/sh\necho "postgres (PostgreSQL) %s.1"\n' "${name#postgresql-}" >"$dir/$tool"
 			chmod 755 "$dir/$tool"
 		done ;;
-	chromium | git | gcc | spin) printf '#!/bin/sh\n' >`+m.root+`/bin/$name; chmod 755 `+m.root+`/bin/$name ;;
+	chromium | git | gcc | spin | pgbouncer | nginx | prometheus)
+		printf '#!/bin/sh\n' >`+m.root+`/bin/$name; chmod 755 `+m.root+`/bin/$name ;;
 	esac
 done`)
 }
@@ -122,7 +123,7 @@ func (m *machine) calls(prefix string) []string {
 func TestSetup_DoesNothingWhenInstalled(t *testing.T) {
 	m := newMachine(t)
 	m.debian()
-	for _, name := range []string{"git", "gcc", "google-chrome", "spin"} {
+	for _, name := range []string{"git", "gcc", "google-chrome", "spin", "pgbouncer", "nginx", "prometheus"} {
 		m.stub("bin/"+name, "")
 	}
 	m.postgres("usr/lib/postgresql/15/bin", "15.13")
@@ -200,7 +201,9 @@ func TestSetup_InstallsForTests(t *testing.T) {
 		code, output := m.setup(mode)
 		require.Zero(t, code, output)
 	}
-	want := []string{aptInstall + "postgresql-15 chromium", aptInstall + "git gcc libc6-dev spin"}
+	want := []string{
+		aptInstall + "postgresql-15 chromium", aptInstall + "git gcc libc6-dev spin pgbouncer nginx prometheus",
+	}
 	require.Equal(t, want, m.calls("apt-get install"))
 }
 
