@@ -34,6 +34,8 @@ import (
 type DB struct {
 	Pool *pgxpool.Pool
 
+	connector    connector
+	direct       *pgxpool.Pool // see sessionPool
 	installation installation.Installation
 	orders       *orders.Store
 	ops          *operations.Store
@@ -53,11 +55,18 @@ func open(ctx context.Context, c DatabaseConfig, role string, opts operations.Op
 	}
 	opts.Owner = fmt.Sprintf("%s/%s/%d", role, host, os.Getpid())
 
-	pool, err := c.connect(ctx, role)
+	connector, err := c.newConnector(ctx, role)
 	if err != nil {
 		return nil, err
 	}
-	db := &DB{Pool: pool, orders: orders.NewStore(pool), ops: operations.NewStore(pool, opts), log: opts.Log}
+	pool, err := connector.openMain(ctx)
+	if err != nil {
+		return nil, err
+	}
+	db := &DB{
+		Pool: pool, connector: connector, log: opts.Log,
+		orders: orders.NewStore(pool), ops: operations.NewStore(pool, opts),
+	}
 
 	if err = migrations.CheckCompatible(ctx, pool); err == nil {
 		db.installation, err = installation.Load(ctx, pool)
@@ -69,12 +78,13 @@ func open(ctx context.Context, c DatabaseConfig, role string, opts operations.Op
 	return db, nil
 }
 
-func (c DatabaseConfig) connect(ctx context.Context, role string) (*pgxpool.Pool, error) {
-	return postgres.Open(ctx, c.DatabaseURL, postgres.Options{MaxConns: int32(c.DBConns), Name: "shop " + role})
+// Close closes the connection pools.
+func (db *DB) Close() {
+	postgres.Close(db.Pool)
+	if db.direct != nil {
+		postgres.Close(db.direct)
+	}
 }
-
-// Close closes the connection pool.
-func (db *DB) Close() { postgres.Close(db.Pool) }
 
 func (db *DB) newGateway(c StripeConfig) *stripe.Gateway {
 	return stripe.NewGateway(stripe.Config{
@@ -114,9 +124,13 @@ func newProcess(ctx context.Context, c Config, role string, log *slog.Logger) (_
 		fault.Enable(p.faults)
 	}
 
+	if err = c.waitForDatabase(ctx, role, log); err != nil {
+		return nil, err
+	}
 	if p.DB, err = open(ctx, c.DatabaseConfig, role, operations.Options{LeaseTTL: c.Lease, Log: log}); err != nil {
 		return nil, err
 	}
+	p.connector.logProblem(ctx, log)
 	if err = p.orders.CheckCatalog(ctx); err == nil {
 		p.queue, err = jobs.NewQueue(p.Pool, p.ops, log)
 	}

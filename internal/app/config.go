@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"crypto/x509"
 	"encoding/base64"
+	"errors"
 	"fmt"
 	"net/netip"
 	"net/url"
@@ -24,17 +25,26 @@ import (
 // DatabaseConfig locates PostgreSQL.
 type DatabaseConfig struct {
 	DatabaseURL string `env:"DATABASE_URL" required:"" placeholder:"URL" group:"Database" help:"PostgreSQL URL."`
-	DBConns     int    `env:"SHOP_DB_CONNS" default:"12" group:"Database" help:"Size of the connection pool."`
+	DBConns     int    `env:"SHOP_DB_CONNS" default:"12" group:"Database" help:"Maximum connections per process."`
+
+	DatabaseDirectURL string `env:"DATABASE_DIRECT_URL" placeholder:"URL" group:"Database" help:"URL of PostgreSQL itself if DATABASE_URL is a pooler. Used by migrate, verify and workers."`
+
+	runsJobs bool // part of DBConns is reserved for River
 }
 
 // Validate checks the settings.
 func (c DatabaseConfig) Validate() error {
-	u, err := url.Parse(c.DatabaseURL)
-	return cmp.Or(
-		check(err == nil && (u.Scheme == "postgres" || u.Scheme == "postgresql"),
-			"DATABASE_URL", redactURL(c.DatabaseURL), "expected a URL such as postgres://shop:secret@localhost/shop"),
-		CheckRange("SHOP_DB_CONNS", c.DBConns, 2, 1000),
+	return errors.Join(
+		checkDatabaseURL("DATABASE_URL", c.DatabaseURL),
+		checkDatabaseURL("DATABASE_DIRECT_URL", cmp.Or(c.DatabaseDirectURL, "postgres://")), // optional
+		CheckRange("SHOP_DB_CONNS", c.DBConns, minPoolConns, 1000),
 	)
+}
+
+func checkDatabaseURL(name, value string) error {
+	u, err := url.Parse(value)
+	return check(err == nil && (u.Scheme == "postgres" || u.Scheme == "postgresql"),
+		name, redactURL(value), "expected a URL such as postgres://shop:secret@localhost/shop")
 }
 
 // StripeConfig selects the Stripe account.
@@ -47,7 +57,7 @@ type StripeConfig struct {
 
 // Validate checks the settings.
 func (c StripeConfig) Validate() error {
-	return cmp.Or(
+	return errors.Join(
 		checkKey("STRIPE_SECRET_KEY", c.StripeSecretKey, "sk_test_", "sk_live_", "rk_test_", "rk_live_"),
 		checkOptionalOrigin("STRIPE_API_BASE", c.StripeAPIBase),
 		check(c.StripeAPIBase == "" || !c.live(), "STRIPE_API_BASE", c.StripeAPIBase, testModeOnly),
@@ -98,7 +108,7 @@ type StoreConfig struct {
 func (c StoreConfig) Validate() error {
 	// "Local" can differ between hosts, which would duplicate reminders.
 	_, err := time.LoadLocation(c.TimeZone)
-	return cmp.Or(
+	return errors.Join(
 		check(err == nil && c.TimeZone != "" && c.TimeZone != "Local",
 			"SHOP_TIME_ZONE", c.TimeZone, "expected an IANA time zone, such as Europe/Berlin"),
 		CheckMin("SHOP_UNPAID_ORDER_TTL", c.UnpaidOrderTTL, time.Hour),
@@ -121,7 +131,10 @@ type MailConfig struct {
 // transport returns the configured transport, or a *ConfigError that omits credentials.
 func (c MailConfig) transport() (mail.Transport, error) {
 	if _, err := mail.NewSMTP(mail.SMTPConfig{URL: "smtp://localhost", From: c.MailFrom}); err != nil {
-		return nil, &ConfigError{"MAIL_FROM", c.MailFrom, "expected an address such as Once <orders@once.example>"}
+		invalid := &ConfigError{"MAIL_FROM", c.MailFrom, "expected an address such as Once <orders@once.example>"}
+		c.MailFrom = "orders@once.example" // to check the remaining settings
+		_, err = c.transport()
+		return nil, errors.Join(invalid, err)
 	}
 
 	switch c.MailProvider {
@@ -129,7 +142,7 @@ func (c MailConfig) transport() (mail.Transport, error) {
 		return c.smtpTransport()
 	case "resend":
 		t, err := mail.NewResend(c.ResendAPIKey, c.ResendBaseURL, c.MailFrom)
-		return t, cmp.Or(
+		return t, errors.Join(
 			checkKey("RESEND_API_KEY", c.ResendAPIKey, "re_"),
 			check(err == nil, "RESEND_BASE_URL", redactURL(c.ResendBaseURL), expectOrigin),
 		)
@@ -147,7 +160,7 @@ func (c MailConfig) smtpTransport() (mail.Transport, error) {
 	}
 
 	t, err := mail.NewSMTP(config)
-	return t, cmp.Or(
+	return t, errors.Join(
 		check(err == nil, "SMTP_URL", redactURL(c.SMTPURL), "expected a URL such as smtp://localhost:1025"),
 		check(!strings.ContainsAny(c.SMTPEHLOName, " \t\r\n/@"), "SMTP_EHLO_NAME", c.SMTPEHLOName,
 			"expected a host name such as shop.example.com"),
@@ -167,7 +180,7 @@ type JobsConfig struct {
 
 // Validate checks the settings.
 func (c JobsConfig) Validate() error {
-	return cmp.Or(
+	return errors.Join(
 		CheckRange("SHOP_WORKERS", c.Workers, 1, 10_000),
 		CheckMin("SHOP_LEASE", c.Lease, time.Second),
 		CheckMin("SHOP_VERIFY_INTERVAL", c.VerifyInterval, time.Second),
@@ -221,6 +234,9 @@ type Config struct {
 	MailConfig     `group:"Email"`
 	JobsConfig     `group:"Jobs"`
 	SecurityConfig `group:"Security"`
+	LogConfig      `group:"Telemetry"`
+
+	DBWait time.Duration `env:"SHOP_DB_WAIT" default:"5m" group:"Database" help:"How long web and worker wait at startup for a writable, migrated database."`
 
 	ResponseRetention time.Duration `env:"SHOP_RESPONSE_RETENTION" default:"25h" group:"API" help:"How long stored responses are kept. They are replayed for 24h."`
 
@@ -231,7 +247,7 @@ type Config struct {
 
 // Validate checks the settings.
 func (c Config) Validate() error {
-	return cmp.Or(
+	return errors.Join(
 		CheckMin("SHOP_RESPONSE_RETENTION", c.ResponseRetention, 24*time.Hour),
 		check(!c.Demo || !c.live(), "SHOP_DEMO", c.Demo, testModeOnly),
 		check(c.FaultsDir == "" || !c.live(), "SHOP_FAULTS_DIR", c.FaultsDir, testModeOnly),
@@ -243,7 +259,7 @@ func (c Config) Validate() error {
 // validateWorker checks the settings that only a process that runs jobs needs.
 func (c Config) validateWorker() error {
 	_, err := c.transport()
-	return cmp.Or(err,
+	return errors.Join(err,
 		checkShorter("SHOP_LEASE", c.Lease, "SHOP_JOB_TIMEOUT", c.JobTimeout),
 		checkShorter("STRIPE_TIMEOUT", c.StripeTimeout, "SHOP_JOB_TIMEOUT", c.JobTimeout),
 	)

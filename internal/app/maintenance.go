@@ -29,12 +29,16 @@ type MigrateConfig struct {
 // Migrate brings the schema up to date and writes its progress to out. It is idempotent.
 func Migrate(ctx context.Context, c MigrateConfig, out io.Writer) error {
 	deadline := time.Now().Add(c.Wait)
-	pool, err := c.connect(ctx, "migrate")
+	connector, err := c.newConnector(ctx, "migrate")
 	for err != nil {
 		if time.Now().After(deadline) || backoff.Sleep(ctx, 300*time.Millisecond) != nil {
 			return err
 		}
-		pool, err = c.connect(ctx, "migrate")
+		connector, err = c.newConnector(ctx, "migrate")
+	}
+	pool, err := connector.openDirect(ctx)
+	if err != nil {
+		return err
 	}
 	defer pool.Close()
 
@@ -78,6 +82,10 @@ func (c VerifyConfig) Validate() error { return checkOptionalOrigin("--stripe-si
 
 // Verify checks the invariants once. Violations are in the report, not the error.
 func (db *DB) Verify(ctx context.Context, c VerifyConfig) (verify.Report, error) {
+	sessions, err := db.sessionPool(ctx)
+	if err != nil {
+		return verify.Report{}, err
+	}
 	if c.Wait > 0 {
 		if _, err := verify.WaitIdle(ctx, db.Pool, c.Wait); err != nil {
 			return verify.Report{}, err
@@ -87,7 +95,7 @@ func (db *DB) Verify(ctx context.Context, c VerifyConfig) (verify.Report, error)
 	logSource := c.StripeConfig
 	logSource.StripeAPIBase = cmp.Or(c.StripeSim, c.StripeAPIBase)
 	return verify.Run(ctx, verify.Sources{
-		Pool: db.Pool, Provider: db.newGateway(c.StripeConfig), Simulator: logSource.simulator(),
+		Pool: sessions, Provider: db.newGateway(c.StripeConfig), Simulator: logSource.simulator(),
 		InboxURL: c.InboxURL, Since: c.Since, Strict: c.Strict,
 	})
 }

@@ -3,8 +3,10 @@ package app
 import (
 	"cmp"
 	"context"
+	"errors"
 	"log/slog"
 	"net"
+	"net/http"
 	"net/netip"
 	"net/url"
 	"slices"
@@ -17,6 +19,7 @@ import (
 	"shop/internal/jobs"
 	"shop/internal/orders"
 	"shop/internal/payments"
+	"shop/internal/platform/telemetry/export"
 	"shop/internal/web"
 	"shop/internal/web/admin"
 	"shop/internal/web/api"
@@ -31,6 +34,7 @@ type WebConfig struct {
 	Config
 	APIConfig       `group:"API"`
 	DashboardConfig `group:"Dashboard"`
+	TelemetryConfig `group:"Telemetry"`
 
 	StripePublishableKey string   `env:"STRIPE_PUBLISHABLE_KEY" placeholder:"pk_…" group:"Stripe" help:"Publishable key. Required by web."`
 	StripeWebhookSecret  []string `env:"STRIPE_WEBHOOK_SECRET" placeholder:"whsec_…" group:"Stripe" help:"Signing secret for /webhooks/stripe. List two during rotation."`
@@ -61,7 +65,7 @@ func (c WebConfig) Validate() error {
 	if c.WithWorker {
 		errs = append(errs, c.validateWorker())
 	}
-	return cmp.Or(errs...)
+	return errors.Join(errs...)
 }
 
 // simulatorOrigin returns the origin at which browsers reach the Stripe simulator, or "" for real Stripe.
@@ -84,17 +88,20 @@ type ServerConfig struct {
 	Addr       string `env:"SHOP_ADDR" default:"127.0.0.1:8080" help:"Listen address."`
 	WithWorker bool   `env:"SHOP_WITH_WORKER" help:"Also run jobs in this process."`
 
+	ShutdownDelay time.Duration `env:"SHOP_SHUTDOWN_DELAY" default:"0s" help:"How long to keep serving after SIGTERM while /readyz fails, so that load balancers notice."`
+
 	TrustedProxies []string `env:"SHOP_TRUSTED_PROXIES" placeholder:"CIDR" help:"Proxies whose X-Forwarded-For header rate limits trust, or none if clients connect directly. Required with a live key."`
 }
 
 // Validate checks the settings.
 func (c ServerConfig) Validate() error {
+	errs := []error{checkAddr("SHOP_ADDR", c.Addr)}
 	for _, proxy := range c.proxies() {
-		if _, err := netip.ParsePrefix(proxy); err != nil && net.ParseIP(proxy) == nil {
-			return &ConfigError{"SHOP_TRUSTED_PROXIES", proxy, expectProxies}
-		}
+		_, err := netip.ParsePrefix(proxy)
+		valid := err == nil || net.ParseIP(proxy) != nil
+		errs = append(errs, check(valid, "SHOP_TRUSTED_PROXIES", proxy, expectProxies))
 	}
-	return checkAddr("SHOP_ADDR", c.Addr)
+	return errors.Join(errs...)
 }
 
 const expectProxies = "list your reverse proxies, such as 10.0.0.0/8, or use none if clients connect directly"
@@ -118,7 +125,7 @@ type APIConfig struct {
 
 // Validate checks the settings.
 func (c APIConfig) Validate() error {
-	return cmp.Or(
+	return errors.Join(
 		check(c.APIKey == "" || auth.IsKey(c.APIKey), "SHOP_API_KEY", mask(c.APIKey),
 			"expected shop_ and 26 random characters from a-z and 2-7, as printed by shop apikey add"),
 		CheckMin("SHOP_API_RATE", c.APIRate, 1),
@@ -135,7 +142,7 @@ type DashboardConfig struct {
 
 // Validate checks the settings.
 func (c DashboardConfig) Validate() error {
-	return cmp.Or(
+	return errors.Join(
 		CheckMin("SHOP_SESSION_IDLE", c.SessionIdle, time.Second),
 		check(c.SessionIdle <= c.SessionMax, "SHOP_SESSION_IDLE", c.SessionIdle, "must not exceed SHOP_SESSION_MAX"),
 	)
@@ -147,6 +154,13 @@ func RunWeb(ctx context.Context, c WebConfig, experiments weblab.Experiments, lo
 	if len(c.TrustedProxies) == 0 {
 		log.Warn("SHOP_TRUSTED_PROXIES is not set: behind a proxy, all clients share one rate limit; " + expectProxies)
 	}
+	flush, err := export.Start(ctx, "shop-web", log)
+	if err != nil {
+		return err
+	}
+	defer flush()
+
+	c.runsJobs = c.WithWorker
 	p, err := newProcess(ctx, c.Config, "web", log)
 	if err != nil {
 		return err
@@ -167,6 +181,7 @@ func RunWeb(ctx context.Context, c WebConfig, experiments weblab.Experiments, lo
 	if err != nil {
 		return err
 	}
+	handler = p.withHealth(ctx, handler)
 
 	tasks := []task{
 		func(ctx context.Context) error { return Serve(ctx, c.Addr, handler, log) },
@@ -174,6 +189,13 @@ func RunWeb(ctx context.Context, c WebConfig, experiments weblab.Experiments, lo
 		loop(deps.Feed.Run),
 		loop(deps.AdminFeed.Run),
 		loop(stats.NewAggregator(p.Pool, log).Run),
+		p.poolMetrics(),
+		p.stateMetrics(),
+	}
+	if c.InternalAddr != "" {
+		mux := http.NewServeMux()
+		export.Register(mux)
+		tasks = append(tasks, func(ctx context.Context) error { return Serve(ctx, c.InternalAddr, mux, log) })
 	}
 	if c.WithWorker {
 		work, err := p.newWorker(ctx)
@@ -182,7 +204,10 @@ func RunWeb(ctx context.Context, c WebConfig, experiments weblab.Experiments, lo
 		}
 		tasks = append(tasks, work)
 	}
-	return runAll(ctx, tasks...)
+
+	serving, stop := delayCancel(ctx, c.ShutdownDelay)
+	defer stop()
+	return runAll(serving, tasks...)
 }
 
 func (p *process) webConfig(c WebConfig) web.Config {
@@ -192,6 +217,7 @@ func (p *process) webConfig(c WebConfig) web.Config {
 		Demo:            c.Demo,
 		Dev:             c.Dev,
 		InboxURL:        c.InboxURL,
+		TraceURL:        c.TraceURL,
 		Capture:         payments.CaptureMethod(c.Capture),
 		StripeJS:        c.stripeJS(),
 		StripeAPI:       c.simulatorOrigin(),

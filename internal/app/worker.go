@@ -1,16 +1,15 @@
 package app
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"log/slog"
-	"net/http"
 
 	"shop/internal/jobs"
 	"shop/internal/payments"
 	"shop/internal/payments/reconcile"
 	"shop/internal/platform/postgres"
+	"shop/internal/platform/telemetry/export"
 	"shop/internal/receipts"
 	"shop/internal/verify"
 	"shop/internal/webhooks"
@@ -19,7 +18,7 @@ import (
 // WorkerConfig configures a worker process.
 type WorkerConfig struct {
 	Config
-	Addr string `env:"SHOP_WORKER_ADDR" placeholder:"ADDR" group:"Jobs" help:"Listen address for a worker's /healthz."`
+	Addr string `env:"SHOP_WORKER_ADDR" placeholder:"ADDR" group:"Jobs" help:"Listen address for a worker's /healthz, /readyz, /metrics and /debug/pprof."`
 }
 
 // Validate checks the settings.
@@ -27,11 +26,18 @@ func (c WorkerConfig) Validate() error {
 	if c.Addr == "" {
 		return c.validateWorker()
 	}
-	return cmp.Or(checkAddr("SHOP_WORKER_ADDR", c.Addr), c.validateWorker())
+	return errors.Join(checkAddr("SHOP_WORKER_ADDR", c.Addr), c.validateWorker())
 }
 
 // RunWorker runs jobs, the sweeper and an outbox relay until ctx is done.
 func RunWorker(ctx context.Context, c WorkerConfig, log *slog.Logger) error {
+	flush, err := export.Start(ctx, "shop-worker", log)
+	if err != nil {
+		return err
+	}
+	defer flush()
+
+	c.runsJobs = true
 	p, err := newProcess(ctx, c.Config, "worker", log)
 	if err != nil {
 		return err
@@ -42,9 +48,18 @@ func RunWorker(ctx context.Context, c WorkerConfig, log *slog.Logger) error {
 	if err != nil {
 		return err
 	}
-	tasks := []task{work, loop(p.relay.Run)}
+
+	// The listener outlives the jobs, so that a draining worker is live but not ready.
+	serving, stopServing := context.WithCancel(context.WithoutCancel(ctx))
+	defer stopServing()
+	tasks := []task{loop(p.relay.Run), p.poolMetrics(), p.stateMetrics(), func(ctx context.Context) error {
+		defer stopServing()
+		return work(ctx)
+	}}
 	if c.Addr != "" {
-		tasks = append(tasks, func(ctx context.Context) error { return serveHealth(ctx, c, log) })
+		mux := p.healthMux(ctx)
+		export.Register(mux)
+		tasks = append(tasks, func(context.Context) error { return Serve(serving, c.Addr, mux, log) })
 	}
 	return runAll(ctx, tasks...)
 }
@@ -59,13 +74,17 @@ func (p *process) newWorker(ctx context.Context) (task, error) {
 		return nil, errors.New("this database has a movable test clock and cannot be used with a live key")
 	}
 
+	sessions, err := p.sessionPool(ctx)
+	if err != nil {
+		return nil, err
+	}
 	transport, err := c.transport()
 	if err != nil {
 		return nil, err
 	}
 	sender := receipts.NewSender(transport, c.MailFrom, p.installation)
 	gateway := p.newGateway(c.StripeConfig)
-	sources := verify.Sources{Pool: p.Pool, Provider: gateway, InboxURL: c.InboxURL, Simulator: c.simulator()}
+	sources := verify.Sources{Pool: sessions, Provider: gateway, InboxURL: c.InboxURL, Simulator: c.simulator()}
 
 	services := jobs.Services{
 		Payments: payments.NewService(payments.Config{
@@ -83,7 +102,7 @@ func (p *process) newWorker(ctx context.Context) (task, error) {
 	}
 	worker, err := jobs.NewWorker(p.queue, services, jobs.Config{
 		Workers: c.Workers, JobTimeout: c.JobTimeout, VerifyInterval: c.VerifyInterval, Wake: p.relay.Wake,
-		Zone: p.zone, OrderTTL: c.UnpaidOrderTTL, ResponseRetention: c.ResponseRetention,
+		Zone: p.zone, OrderTTL: c.UnpaidOrderTTL, ResponseRetention: c.ResponseRetention, SessionPool: sessions,
 	})
 	if err != nil {
 		return nil, err
@@ -92,21 +111,6 @@ func (p *process) newWorker(ctx context.Context) (task, error) {
 	health := payments.NewHealthReporter(p.Pool, p.ops, gateway, p.log)
 	return func(ctx context.Context) error {
 		p.log.Info("starting worker", "lease", c.Lease, "stripe_timeout", c.StripeTimeout, "job_timeout", c.JobTimeout)
-		return runAll(ctx, worker.Run, loop(health.Run))
+		return runAll(ctx, worker.Run, loop(health.Run), breakerMetrics(gateway))
 	}, nil
-}
-
-// serveHealth uses its own connection, so that a worker with a busy pool is not reported as unhealthy.
-func serveHealth(ctx context.Context, c WorkerConfig, log *slog.Logger) error {
-	pool, err := DatabaseConfig{DatabaseURL: c.DatabaseURL, DBConns: 1}.connect(ctx, "worker health")
-	if err != nil {
-		return err
-	}
-	defer postgres.Close(pool)
-
-	return Serve(ctx, c.Addr, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if err := pool.Ping(r.Context()); err != nil {
-			http.Error(w, "database unavailable", http.StatusServiceUnavailable)
-		}
-	}), log)
 }

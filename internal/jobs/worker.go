@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/riverqueue/river"
 	"github.com/riverqueue/river/riverdriver/riverpgxv5"
 	"github.com/riverqueue/river/rivertype"
@@ -32,6 +33,10 @@ type Config struct {
 	Workers    int           // concurrent payment jobs; default 32
 	JobTimeout time.Duration // does not apply to email; default 1 minute
 	Wake       func()        // called after a job, which may have appended to the outbox
+
+	// SessionPool is where River listens for, fetches and completes jobs. It must not lead to a transaction pooler.
+	// River opens one connection beyond the pool's size. The default is the queue's pool.
+	SessionPool *pgxpool.Pool
 
 	Zone              *time.Location // defines the days of payment reminders; default UTC
 	OrderTTL          time.Duration  // how long an unpaid order stays open; default 72 hours
@@ -76,7 +81,7 @@ func NewWorker(q *Queue, services Services, config Config) (*Worker, error) {
 	river.AddWorker(workers, &periodicWorker{worker: w})
 
 	var err error
-	w.client, err = river.NewClient(riverpgxv5.New(q.pool), &river.Config{
+	w.client, err = river.NewClient(riverpgxv5.New(cmp.Or(config.SessionPool, q.pool)), &river.Config{
 		Logger:  q.log,
 		Workers: workers,
 		Queues: map[string]river.QueueConfig{
@@ -92,6 +97,7 @@ func NewWorker(q *Queue, services Services, config Config) (*Worker, error) {
 		RetryPolicy:          retryPolicy{},
 		SoftStopTimeout:      shutdownGrace,
 		PeriodicJobs:         w.periodicJobs(),
+		Middleware:           []rivertype.Middleware{observeJobs(q.log)},
 	})
 	if err != nil {
 		return nil, fmt.Errorf("creating the worker: %w", err)
@@ -125,9 +131,10 @@ func (retryPolicy) NextRetry(job *rivertype.JobRow) time.Time {
 
 // operationArgs wakes an operation. Everything else that its handler needs is in the operation's row.
 type operationArgs struct {
-	Key    operations.Key `json:"op_key"`
-	OpKind string         `json:"kind"`
-	Early  bool           `json:"early,omitempty"` // see operations.DoOptions
+	Key         operations.Key `json:"op_key"`
+	OpKind      string         `json:"kind"`
+	Early       bool           `json:"early,omitempty"` // see operations.DoOptions
+	Traceparent string         `json:"traceparent,omitempty"`
 }
 
 func (operationArgs) Kind() string { return "operation" }
@@ -178,8 +185,9 @@ func (w *Worker) runOperation(ctx context.Context, job *river.Job[operationArgs]
 
 // syncArgs is an outbox message that asks for an object to be fetched from Stripe.
 type syncArgs struct {
-	Topic   outbox.Topic         `json:"topic"`
-	Request payments.SyncRequest `json:"payload"`
+	Topic       outbox.Topic         `json:"topic"`
+	Request     payments.SyncRequest `json:"payload"`
+	Traceparent string               `json:"traceparent,omitempty"`
 }
 
 func (syncArgs) Kind() string { return "sync" }

@@ -33,7 +33,7 @@ type Provider interface {
 
 // Sources are the systems to compare.
 type Sources struct {
-	Pool      *pgxpool.Pool
+	Pool      *pgxpool.Pool // must not lead to a transaction pooler, because Run uses temporary tables
 	Provider  Provider
 	Simulator Simulator // optional
 	InboxURL  string    // origin of the mail simulator; optional

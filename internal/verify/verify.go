@@ -85,7 +85,8 @@ func runMetered(ctx context.Context, sources Sources, cost *int) (Report, error)
 	if err != nil {
 		return Report{}, fmt.Errorf("connecting to the database: %w", err)
 	}
-	conn := pooled.Hijack()
+	defer pooled.Release()
+	conn := pooled.Conn()
 	defer conn.Close(context.WithoutCancel(ctx)) // drops the temporary tables
 
 	var report Report

@@ -7,6 +7,7 @@ import (
 	"net"
 	"time"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 )
@@ -27,6 +28,10 @@ type Options struct {
 	MaxConns int32
 	// Name is shown in pg_stat_activity.
 	Name string
+	// Pooler avoids all session state, which a transaction pooler does not preserve. See Inspect.
+	Pooler bool
+	// Tracer, if not nil, observes every statement.
+	Tracer pgx.QueryTracer
 }
 
 // sessionTimeouts make the server release an unreachable client's locks after about one lease, instead of up to
@@ -55,6 +60,7 @@ func Open(ctx context.Context, url string, o Options) (*pgxpool.Pool, error) {
 		cfg.MaxConns = o.MaxConns
 	}
 	cfg.MaxConnIdleTime = 5 * time.Minute
+	cfg.ConnConfig.Tracer = o.Tracer
 
 	// Detect dead connections: idle ones with a ping on acquire, active ones with a TCP timeout.
 	if cfg.PingTimeout == 0 {
@@ -84,6 +90,13 @@ func Open(ctx context.Context, url string, o Options) (*pgxpool.Pool, error) {
 		}
 	}
 
+	if o.Pooler {
+		configureForPooler(cfg)
+	} else if c := cfg.ConnConfig; c.DefaultQueryExecMode != pgx.QueryExecModeCacheStatement {
+		disablePreparedStatements(c)
+	}
+
+	discardReadOnly(cfg)
 	pool, err := pgxpool.NewWithConfig(ctx, cfg)
 	if err != nil {
 		return nil, fmt.Errorf("opening the database pool: %w", err)

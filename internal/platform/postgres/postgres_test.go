@@ -100,3 +100,16 @@ func TestOpen_SetsSessionTimeouts(t *testing.T) {
 		require.LessOrEqual(t, limit, 40*time.Second, name)
 	}
 }
+
+func TestInspect_DirectConnectionKeepsPreparedStatements(t *testing.T) {
+	t.Parallel()
+	pool, url := dbtest.Open(t)
+	server, err := postgres.Inspect(t.Context(), url)
+	require.NoError(t, err)
+	require.False(t, server.Pooler)
+	require.Less(t, server.FreeConns, server.MaxConns)
+
+	var prepared int
+	require.NoError(t, pool.QueryRow(t.Context(), `SELECT count(*) FROM pg_prepared_statements`).Scan(&prepared))
+	require.Positive(t, prepared)
+}

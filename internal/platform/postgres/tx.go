@@ -38,7 +38,10 @@ var txBackoff = backoff.Policy{Base: 20 * time.Millisecond, Max: 200 * time.Mill
 // side effects outside the transaction.
 func InTx(ctx context.Context, pool *pgxpool.Pool, fn func(tx pgx.Tx) error) error {
 	for retries := 0; ; retries++ {
-		err := pgx.BeginTxFunc(ctx, pool, pgx.TxOptions{IsoLevel: pgx.ReadCommitted}, fn)
+		err := pool.AcquireFunc(ctx, func(conn *pgxpool.Conn) error {
+			begin, _ := conn.Conn().PgConn().CustomData()[beginQueryKey].(string)
+			return pgx.BeginTxFunc(ctx, conn, pgx.TxOptions{IsoLevel: pgx.ReadCommitted, BeginQuery: begin}, fn)
+		})
 		if retries == maxTxRetries || !isAborted(err) || backoff.Sleep(ctx, txBackoff.Delay(retries)) != nil {
 			return err
 		}
@@ -72,16 +75,18 @@ func Code(err error) string {
 }
 
 // IsTransient reports whether a retry may succeed: err was caused by contention, exhausted resources,
-// a server restart or a failed connection.
+// a server restart, a switchover or a failed connection.
 func IsTransient(err error) bool {
 	code := Code(err)
 	if code == "" {
 		return errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, pgconn.ErrConnClosed) || pgconn.Timeout(err) ||
-			errors.As(err, new(*pgconn.ConnectError)) || errors.As(err, new(*net.OpError))
+			errors.As(err, new(*pgconn.ConnectError)) || errors.As(err, new(*net.OpError)) ||
+			errors.Is(err, net.ErrClosed) || errors.Is(err, ErrReadOnly)
 	}
 	const shutdownPrefix = "57P"
 	return isAborted(err) || code == pgerrcode.LockNotAvailable || pgerrcode.IsInsufficientResources(code) ||
-		strings.HasPrefix(code, shutdownPrefix)
+		code == pgerrcode.ReadOnlySQLTransaction || strings.HasPrefix(code, shutdownPrefix) ||
+		pgerrcode.IsConnectionException(code) // how PgBouncer reports a full queue or a lost server
 }
 
 // isAborted reports whether the server rolled the transaction back for a reason unrelated to its statements.

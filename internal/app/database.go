@@ -1,0 +1,141 @@
+package app
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"shop/internal/platform/postgres"
+	"shop/internal/platform/telemetry/export"
+)
+
+const (
+	minPoolConns  = 2
+	listenerConns = 1 // River takes this connection out of its pool for LISTEN
+	directConns   = 2 // the size of the pool that bypasses a pooler
+	spareConns    = 2 // left on the server for commands such as migrate
+)
+
+var errNoDirectURL = errors.New("DATABASE_URL leads to a connection pooler, but migrate, verify and workers need " +
+	"a session; set DATABASE_DIRECT_URL to the PostgreSQL server itself")
+
+// connector opens the pools of one process. Together they stay within SHOP_DB_CONNS.
+type connector struct {
+	DatabaseConfig
+	role   string
+	server postgres.Server
+}
+
+func (c DatabaseConfig) newConnector(ctx context.Context, role string) (connector, error) {
+	server, err := postgres.Inspect(ctx, c.DatabaseURL)
+	return connector{DatabaseConfig: c, role: role, server: server}, err
+}
+
+// connect opens the main pool without checking the schema.
+func (c DatabaseConfig) connect(ctx context.Context, role string) (*pgxpool.Pool, error) {
+	connector, err := c.newConnector(ctx, role)
+	if err != nil {
+		return nil, err
+	}
+	return connector.openMain(ctx)
+}
+
+// CheckConnections checks DATABASE_DIRECT_URL and SHOP_DB_CONNS against the server. The error says what to change.
+func (c DatabaseConfig) CheckConnections(ctx context.Context) error {
+	connector, err := c.newConnector(ctx, "doctor")
+	if err != nil {
+		return err
+	}
+	pool, err := connector.openDirect(ctx)
+	if err != nil {
+		return err
+	}
+	postgres.Close(pool)
+	return connector.diagnose()
+}
+
+// limit returns SHOP_DB_CONNS, lowered if necessary so that a web process and a worker both fit on the server.
+// A request waits for a busy pool, but fails if the server refuses a connection. A pooler does its own queueing.
+func (c connector) limit() int {
+	if c.server.Pooler {
+		return c.DBConns
+	}
+	return min(c.DBConns, max((c.server.MaxConns-spareConns)/2, minPoolConns+listenerConns))
+}
+
+// diagnose returns a problem that does not prevent startup but would show under load.
+func (c connector) diagnose() error {
+	const fix = "lower SHOP_DB_CONNS, raise max_connections or the CONNECTION LIMIT, or use a pooler"
+	switch s := c.server; {
+	case s.Pooler && s.Isolation != pgx.ReadCommitted:
+		return fmt.Errorf("the default isolation level is %s, which causes retries behind a pooler; run "+
+			"ALTER ROLE CURRENT_USER SET default_transaction_isolation = 'read committed'", s.Isolation)
+	case !s.Pooler && s.FreeConns < c.limit():
+		return fmt.Errorf("SHOP_DB_CONNS is %d, but only %d of the server's %d connections are free; %s",
+			c.DBConns, max(s.FreeConns, 0), s.MaxConns, fix)
+	case c.limit() < c.DBConns:
+		return fmt.Errorf("SHOP_DB_CONNS is %d, but the server grants %d connections in total, so each process "+
+			"uses at most %d; %s", c.DBConns, s.MaxConns, c.limit(), fix)
+	}
+	return nil
+}
+
+func (c connector) logProblem(ctx context.Context, log *slog.Logger) {
+	if err := c.diagnose(); err != nil {
+		log.WarnContext(ctx, "database settings need attention", "error", err)
+	}
+}
+
+// openMain opens the pool on DATABASE_URL, leaving room for a worker's other connections.
+func (c connector) openMain(ctx context.Context) (*pgxpool.Pool, error) {
+	reserved := 0
+	if c.runsJobs {
+		reserved = listenerConns
+		if c.server.Pooler {
+			reserved += directConns
+		}
+	}
+	if err := CheckMin("SHOP_DB_CONNS", c.DBConns, minPoolConns+reserved); err != nil {
+		return nil, err
+	}
+	options := postgres.Options{MaxConns: int32(c.limit() - reserved), Pooler: c.server.Pooler}
+	return c.openPool(ctx, c.DatabaseURL, options)
+}
+
+// openDirect opens a small pool that supports LISTEN, session locks and temporary tables.
+func (c connector) openDirect(ctx context.Context) (*pgxpool.Pool, error) {
+	options := postgres.Options{MaxConns: directConns}
+	if !c.server.Pooler {
+		return c.openPool(ctx, c.DatabaseURL, options)
+	}
+	if c.DatabaseDirectURL == "" {
+		return nil, errNoDirectURL
+	}
+	pool, err := c.openPool(ctx, c.DatabaseDirectURL, options)
+	if err != nil {
+		return nil, fmt.Errorf("DATABASE_DIRECT_URL must lead to the PostgreSQL server itself: %w", err)
+	}
+	return pool, nil
+}
+
+func (c connector) openPool(ctx context.Context, url string, options postgres.Options) (*pgxpool.Pool, error) {
+	options.Name = "shop " + c.role
+	options.Tracer = export.QueryTracer()
+	return postgres.Open(ctx, url, options)
+}
+
+// sessionPool returns the main pool, or a direct one if the main pool leads to a pooler.
+// It is not safe for concurrent use.
+func (db *DB) sessionPool(ctx context.Context) (_ *pgxpool.Pool, err error) {
+	if !db.connector.server.Pooler {
+		return db.Pool, nil
+	}
+	if db.direct == nil {
+		db.direct, err = db.connector.openDirect(ctx)
+	}
+	return db.direct, err
+}

@@ -1,0 +1,93 @@
+package postgres
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"sync"
+
+	"github.com/jackc/pgerrcode"
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgxpool"
+)
+
+// ErrReadOnly means that the server is a standby or a demoted primary.
+var ErrReadOnly = errors.New("the database is read-only")
+
+// CheckWritable returns ErrReadOnly if the server rejects writes.
+func CheckWritable(ctx context.Context, db DB) error {
+	var readOnly bool
+	if err := db.QueryRow(ctx, `SELECT current_setting('transaction_read_only')::bool`).Scan(&readOnly); err != nil {
+		return fmt.Errorf("checking that the database is writable: %w", err)
+	}
+	if readOnly {
+		return ErrReadOnly
+	}
+	return nil
+}
+
+// discardReadOnly makes a pool leave a demoted primary. A switchover can leave connections open, and only a new
+// connection resolves the host name and evaluates target_session_attrs.
+func discardReadOnly(cfg *pgxpool.Config) {
+	primary := &primaryConns{sockets: map[*pgconn.PgConn]net.Conn{}}
+	cfg.PrepareConn = func(_ context.Context, conn *pgx.Conn) (bool, error) { return primary.keep(conn.PgConn()), nil }
+
+	keepOpen := cfg.ConnConfig.OnPgError
+	cfg.ConnConfig.OnPgError = func(conn *pgconn.PgConn, err *pgconn.PgError) bool {
+		if err.Code != pgerrcode.ReadOnlySQLTransaction {
+			return keepOpen(conn, err)
+		}
+		primary.demoted(conn)
+		return false
+	}
+}
+
+// primaryConns tracks the connections that were writable when first acquired. Unlike Pool.Reset, it also reaches
+// those hijacked from the pool, such as River's listener, which never writes and would not notice a switchover.
+type primaryConns struct {
+	mu      sync.Mutex
+	sockets map[*pgconn.PgConn]net.Conn
+}
+
+// keep reports whether an acquired connection is usable. One that was never writable is, so that commands can read
+// from a standby.
+func (p *primaryConns) keep(conn *pgconn.PgConn) bool {
+	readOnly := conn.ParameterStatus("default_transaction_read_only") == "on" ||
+		conn.ParameterStatus("in_hot_standby") == "on"
+	if readOnly {
+		p.demoted(conn)
+	}
+
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	const wasWritable = "was_writable"
+	if conn.CustomData()[wasWritable] != nil {
+		return p.sockets[conn] != nil
+	}
+	if !readOnly {
+		for other := range p.sockets {
+			select {
+			case <-other.CleanupDone():
+				delete(p.sockets, other)
+			default:
+			}
+		}
+		conn.CustomData()[wasWritable], p.sockets[conn] = true, conn.Conn()
+	}
+	return true
+}
+
+// demoted closes every tracked connection if conn is one of them. Their users see the same errors as after a crash.
+func (p *primaryConns) demoted(conn *pgconn.PgConn) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.sockets[conn] == nil {
+		return
+	}
+	for _, socket := range p.sockets {
+		go socket.Close() // closing a TLS connection can block
+	}
+	clear(p.sockets)
+}
