@@ -32,10 +32,11 @@ var layers = [][]string{
 
 // importers restricts libraries to the directories that adapt them.
 var importers = map[string][]string{
-	"github.com/stripe/stripe-go": {"internal/payments/stripe"},
-	"github.com/riverqueue/river": {"internal/jobs", "migrations"},
-	"riverqueue.com/riverui":      {"internal/jobs"},
-	"github.com/gin-gonic/gin":    {"internal/web"},
+	"github.com/stripe/stripe-go":  {"internal/payments/stripe"},
+	"github.com/riverqueue/river":  {"internal/jobs", "migrations"},
+	"riverqueue.com/riverui":       {"internal/jobs"},
+	"github.com/gin-gonic/gin":     {"internal/web"},
+	"go.opentelemetry.io/otel/sdk": {"internal/platform/telemetry/export"},
 }
 
 func TestImports(t *testing.T) {

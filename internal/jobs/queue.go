@@ -93,7 +93,8 @@ func (q *Queue) submit(ctx context.Context, tx pgx.Tx, source operations.Source,
 	}
 	for i, op := range planned {
 		if !op.Done {
-			b.jobs = append(b.jobs, river.InsertManyParams{Args: operationArgs{Key: op.Key, OpKind: b.specs[i].Kind}})
+			args := operationArgs{Key: op.Key, OpKind: b.specs[i].Kind, Traceparent: b.specs[i].Traceparent}
+			b.jobs = append(b.jobs, river.InsertManyParams{Args: args})
 		}
 	}
 	return q.insert(ctx, tx, b.jobs)
@@ -146,7 +147,7 @@ func (q *Queue) redeliver(ctx context.Context, tx pgx.Tx, overdue []operations.O
 		}
 
 		jobs = append(jobs, river.InsertManyParams{
-			Args:       operationArgs{Key: op.Key, OpKind: op.Kind},
+			Args:       operationArgs{Key: op.Key, OpKind: op.Kind, Traceparent: op.Traceparent},
 			InsertOpts: &river.InsertOpts{Priority: priority},
 		})
 	}

@@ -120,6 +120,7 @@ func planIf(specOf func(payload []byte) (operations.Spec, bool, error)) route {
 			return err
 		}
 		spec.CreatedAt = m.CreatedAt // a restore may have erased an earlier dispatch of this message
+		spec.Traceparent = m.Traceparent
 		b.specs = append(b.specs, spec)
 		return nil
 	}
@@ -131,13 +132,13 @@ func checkCharge(b *batch, m outbox.Message) error {
 	if err := json.Unmarshal(m.Payload, &check); err != nil {
 		return err
 	}
-	args := operationArgs{Key: check.OpKey, OpKind: payments.ChargeKind, Early: true}
+	args := operationArgs{Key: check.OpKey, OpKind: payments.ChargeKind, Early: true, Traceparent: m.Traceparent}
 	b.jobs = append(b.jobs, river.InsertManyParams{Args: args})
 	return nil
 }
 
 func syncFromStripe(b *batch, m outbox.Message) error {
-	args := syncArgs{Topic: m.Topic}
+	args := syncArgs{Topic: m.Topic, Traceparent: m.Traceparent}
 	if err := json.Unmarshal(m.Payload, &args.Request); err != nil {
 		return err
 	}

@@ -48,7 +48,9 @@ func (l *Lease) Call(ctx context.Context, fn func(ctx context.Context) (Call, er
 	stop := func() { cancel(nil); renewal.Wait() }
 	defer stop() // in case fn panics
 
+	start := time.Now()
 	call, err := fn(callCtx)
+	l.observeCall(ctx, call, start)
 	stop()
 	if cause := context.Cause(callCtx); errors.Is(cause, ErrLeaseLost) {
 		return cause

@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"shop/internal/platform/fault"
+	"shop/internal/platform/telemetry"
 )
 
 // MaxFailures is the number of consecutive expired leases after which an operation is marked stuck.
@@ -47,6 +48,7 @@ func (s *Store) Do(ctx context.Context, key Key, opts DoOptions, fn Handler) (Op
 	}
 
 	ctx = fault.WithOperation(ctx, string(key))
+	ctx, end := lease.observe(ctx)
 	if lease.Failures >= MaxFailures {
 		fn = stopRetrying
 	}
@@ -58,6 +60,7 @@ func (s *Store) Do(ctx context.Context, key Key, opts DoOptions, fn Handler) (Op
 		// Show the error to operators if possible. Recovery does not depend on this write.
 		_ = lease.update(ctx, `error = @error`, pgx.NamedArgs{"error": CleanText(err.Error())}, nil)
 	}
+	end(err)
 	return lease.Operation, err
 }
 
@@ -89,6 +92,7 @@ func (s *Store) claim(ctx context.Context, key Key, opts DoOptions) (*Lease, err
 			SET state = 'running', owner = @owner, fence = fence + 1, claims = claims + 1,
 				(claimed_at, updated_at, due_at) = (SELECT t, t, t + @ttl::interval FROM clock_timestamp() t),
 				deadline_at = least(`+deadlineAt+`, clock_timestamp() + `+gracePeriod+`), -- ends an expected wait
+				traceparent = coalesce(traceparent, nullif(@traceparent, '')),
 				`+setExpired+`
 			WHERE op_key = @key AND CASE state
 				WHEN 'pending' THEN true
@@ -107,7 +111,7 @@ func (s *Store) claim(ctx context.Context, key Key, opts DoOptions) (*Lease, err
 		)
 		SELECT * FROM claimed`,
 		pgx.NamedArgs{
-			"key": key, "owner": s.owner, "ttl": s.ttl,
+			"key": key, "owner": s.owner, "ttl": s.ttl, "traceparent": telemetry.Traceparent(ctx),
 			"source": opts.Source, "early": opts.Early, "force": opts.Force,
 		})
 	if err != nil {

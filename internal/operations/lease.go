@@ -244,6 +244,7 @@ func (l *Lease) writeFailed(ctx context.Context, action string, err error) error
 		return nil
 	}
 	if errors.Is(err, ErrLeaseLost) {
+		fencedWrites.Add(ctx, 1)
 		l.store.log.WarnContext(ctx, "lease lost", "kind", l.Kind, "op_key", l.Key, "fence", l.Fence)
 		// The event is informational, so a failure to insert it must not hide ErrLeaseLost.
 		_, _ = l.store.pool.Exec(ctx, `

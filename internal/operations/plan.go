@@ -1,12 +1,15 @@
 package operations
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
 	"time"
 
 	"github.com/jackc/pgx/v5"
+
+	"shop/internal/platform/telemetry"
 )
 
 // Spec describes an operation. Identity and Params are values that encode as JSON, or encoded JSON as a []byte.
@@ -23,6 +26,8 @@ type Spec struct {
 	// CreatedAt is when the effect was first requested; the default is now. When planning from a message, pass the
 	// message's creation time, so that Lease.Age covers any attempt that a restore erased. RunTx ignores it.
 	CreatedAt time.Time
+	// Traceparent is the W3C trace context that every attempt joins; the default is the caller's. RunTx ignores it.
+	Traceparent string
 }
 
 // Key returns the operation's key. See [Derive] for the errors.
@@ -43,7 +48,7 @@ func (s Spec) encode() (Operation, error) {
 	}
 	return Operation{
 		Key: key, Kind: s.Kind, Identity: identity, SubjectType: s.SubjectType, SubjectID: s.SubjectID,
-		Params: params, Fingerprint: hash(params), CreatedAt: s.CreatedAt,
+		Params: params, Fingerprint: hash(params), CreatedAt: s.CreatedAt, Traceparent: s.Traceparent,
 	}, nil
 }
 
@@ -109,6 +114,7 @@ func (s *Store) insertPending(ctx context.Context, tx pgx.Tx, source Source, ops
 		records[i] = map[string]any{
 			"op_key": op.Key, "kind": op.Kind, "identity": op.Identity, "params": op.Params,
 			"fingerprint": op.Fingerprint, "subject_type": op.SubjectType, "subject_id": op.SubjectID,
+			"traceparent": cmp.Or(op.Traceparent, telemetry.Traceparent(ctx)),
 		}
 		if !op.CreatedAt.IsZero() {
 			records[i]["created_at"] = op.CreatedAt
@@ -117,9 +123,10 @@ func (s *Store) insertPending(ctx context.Context, tx pgx.Tx, source Source, ops
 	rows, _ := tx.Query(ctx, `
 		WITH planned AS (
 			INSERT INTO operations (op_key, kind, identity, subject_type, subject_id, params, fingerprint,
-				state, created_at, due_at)
+				state, created_at, due_at, traceparent)
 			SELECT op_key, kind, identity, subject_type, subject_id, coalesce(params, 'null'), fingerprint,
-				'pending', coalesce(created_at, clock_timestamp()), clock_timestamp() + $2::interval
+				'pending', coalesce(created_at, clock_timestamp()), clock_timestamp() + $2::interval,
+				nullif(traceparent, '')
 			FROM jsonb_populate_recordset(NULL::operations, $1)
 			ON CONFLICT (op_key) DO NOTHING
 			RETURNING op_key

@@ -81,6 +81,19 @@ func (q Queries) CountUnfinished(ctx context.Context) (map[State]int64, error) {
 		`SELECT state, count(*) FROM operations WHERE state <> 'done' GROUP BY state`)
 }
 
+// KindCount is the number of operations of one kind in one state.
+type KindCount struct {
+	Kind  string
+	State State
+	Count int64
+}
+
+// CountUnfinishedByKind is [Queries.CountUnfinished] for each kind.
+func (q Queries) CountUnfinishedByKind(ctx context.Context) ([]KindCount, error) {
+	return queryAll[KindCount](ctx, q.db, "counting unfinished operations",
+		`SELECT kind, state, count(*) FROM operations WHERE state <> 'done' GROUP BY kind, state`)
+}
+
 // Holder summarizes the leases of one process.
 type Holder struct {
 	Owner      string

@@ -13,6 +13,7 @@ import (
 	"shop/internal/platform/backoff"
 	"shop/internal/platform/fault"
 	"shop/internal/platform/postgres"
+	"shop/internal/platform/telemetry"
 )
 
 // RunOptions configures RunTx.
@@ -61,6 +62,9 @@ func (s *Store) RunTx(ctx context.Context, spec Spec, opts RunOptions, fn LocalE
 			return err
 		})
 		if err == nil {
+			if !result.Replayed {
+				countRun(ctx, result.Operation)
+			}
 			return result, fault.At(ctx, op.Kind, "commit", "after")
 		}
 		if !errors.Is(err, ErrInFlight) || time.Now().After(deadline) {
@@ -172,10 +176,10 @@ func (s *Store) insertDone(
 	done, err := queryOperation(ctx, tx, `
 		WITH done AS (
 			INSERT INTO operations (op_key, kind, identity, subject_type, subject_id, params, fingerprint,
-				state, fence, claims, outcome, result, provider_ref, error,
+				state, fence, claims, outcome, result, provider_ref, error, traceparent,
 				created_at, finished_at, expires_at)
 			VALUES (@key, @kind, @identity, @subject_type, @subject_id, @params, @fingerprint,
-				'done', 1, 1, @outcome, @result, nullif(@ref, ''), nullif(@error, ''),
+				'done', 1, 1, @outcome, @result, nullif(@ref, ''), nullif(@error, ''), nullif(@traceparent, ''),
 				@created_at, clock_timestamp(), clock_timestamp() + nullif(@ttl::interval, '0'))
 			ON CONFLICT (op_key) DO NOTHING
 			RETURNING `+columns+`
@@ -191,7 +195,8 @@ func (s *Store) insertDone(
 			"subject_type": op.SubjectType, "subject_id": op.SubjectID, "fingerprint": op.Fingerprint,
 			"outcome": c.Outcome, "result": result, "ref": c.ProviderRef, "error": CleanText(c.Error),
 			"created_at": op.CreatedAt, "ttl": opts.TTL, "owner": s.owner, "source": opts.Source,
-			"detail": EventDetail{Outcome: c.Outcome, RequestID: opts.RequestID},
+			"detail":      EventDetail{Outcome: c.Outcome, RequestID: opts.RequestID},
+			"traceparent": telemetry.Traceparent(ctx),
 		})
 	if errors.Is(err, ErrNotFound) {
 		return done, ErrInFlight

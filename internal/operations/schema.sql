@@ -7,6 +7,7 @@ CREATE TABLE operations (
     subject_id      text NOT NULL,
     params          jsonb NOT NULL,
     fingerprint     text NOT NULL,
+    traceparent     text,
 
     state           text NOT NULL CHECK (state IN ('pending', 'running', 'waiting', 'done', 'stuck')),
     -- When the sweeper steps in: a pending operation should have been claimed, a running operation's lease

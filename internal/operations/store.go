@@ -69,6 +69,7 @@ type Store struct {
 
 // NewStore returns a Store that uses pool.
 func NewStore(pool *pgxpool.Pool, o Options) *Store {
+	initCounters()
 	return &Store{
 		pool:  pool,
 		owner: o.Owner,

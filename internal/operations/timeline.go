@@ -11,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"shop/internal/platform/postgres"
+	"shop/internal/platform/telemetry"
 )
 
 // Source labels where a delivery came from. It appears on the timeline and has no other effect.
@@ -106,6 +107,7 @@ func recordReplay(ctx context.Context, db postgres.DB, key Key, source Source, r
 	if err != nil {
 		return fmt.Errorf("recording a replay of operation %s: %w", key, err)
 	}
+	replayCount.Add(ctx, 1, telemetry.Labels("source", string(source)))
 	return nil
 }
 

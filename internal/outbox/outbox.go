@@ -17,6 +17,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"shop/internal/platform/postgres"
+	"shop/internal/platform/telemetry"
 )
 
 // Schema is the SQL migration that creates this package's table.
@@ -35,10 +36,12 @@ type Message struct {
 	SubjectID   string
 	Payload     json.RawMessage
 	CreatedAt   time.Time
-	Attempts    int // failed dispatches
+	Attempts    int    // failed dispatches
+	Traceparent string // W3C trace context for consumers to continue; empty if Append was not traced
 }
 
-const messageColumns = `id, topic, subject_type, subject_id, payload, created_at, attempts`
+const messageColumns = `id, topic, subject_type, subject_id, payload, created_at, attempts,
+	coalesce(traceparent, '') AS traceparent`
 
 type requestIDKey struct{}
 
@@ -55,8 +58,9 @@ func Append(ctx context.Context, tx pgx.Tx, topic Topic, subjectType, subjectID 
 	}
 	requestID, _ := ctx.Value(requestIDKey{}).(string)
 	_, err = tx.Exec(ctx, `
-		INSERT INTO outbox_messages (topic, subject_type, subject_id, payload, request_id)
-		VALUES ($1, $2, $3, $4, nullif($5, ''))`, topic, subjectType, subjectID, encoded, requestID)
+		INSERT INTO outbox_messages (topic, subject_type, subject_id, payload, request_id, traceparent)
+		VALUES ($1, $2, $3, $4, nullif($5, ''), nullif($6, ''))`,
+		topic, subjectType, subjectID, encoded, requestID, telemetry.Traceparent(ctx))
 	if err != nil {
 		return fmt.Errorf("appending %s for %s %s: %w", topic, subjectType, subjectID, err)
 	}

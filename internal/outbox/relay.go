@@ -14,6 +14,7 @@ import (
 	"shop/internal/platform/backoff"
 	"shop/internal/platform/fault"
 	"shop/internal/platform/postgres"
+	"shop/internal/platform/telemetry"
 )
 
 const batchSize = 500
@@ -119,7 +120,7 @@ func (r *Relay) dispatchPending(ctx context.Context, onlyID int64) (messages []M
 		if messages, err = markDispatched(ctx, tx, onlyID); err != nil || len(messages) == 0 {
 			return err
 		}
-		if err := r.dispatch(ctx, tx, messages); err != nil {
+		if err := r.dispatchTraced(ctx, tx, messages); err != nil {
 			return err
 		}
 		return fault.At(ctx, "relay", "commit", "before")
@@ -128,6 +129,18 @@ func (r *Relay) dispatchPending(ctx context.Context, onlyID int64) (messages []M
 		err = fault.At(ctx, "relay", "commit", "after")
 	}
 	return messages, err
+}
+
+// dispatchTraced calls dispatch with a span in each message's trace, because a batch belongs to no single trace.
+func (r *Relay) dispatchTraced(ctx context.Context, tx pgx.Tx, messages []Message) (err error) {
+	for i, m := range messages {
+		if m.Traceparent != "" {
+			spanCtx, span := telemetry.Tracer.Start(telemetry.Resume(ctx, m.Traceparent), "outbox "+string(m.Topic))
+			defer func() { telemetry.End(span, err) }()
+			messages[i].Traceparent = telemetry.Traceparent(spanCtx)
+		}
+	}
+	return r.dispatch(ctx, tx, messages)
 }
 
 // markDispatched locks and returns the oldest pending messages that no other relay has locked.

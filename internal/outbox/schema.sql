@@ -7,6 +7,7 @@ CREATE TABLE outbox_messages (
     subject_id     text NOT NULL,
     payload        jsonb NOT NULL,
     request_id     text,
+    traceparent    text,
     attempts       integer NOT NULL DEFAULT 0,
     last_error     text,
     not_before     timestamptz NOT NULL DEFAULT '-infinity',

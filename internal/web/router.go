@@ -49,6 +49,7 @@ type Config struct {
 	Demo           bool
 	Dev            bool   // serve /dev/stories
 	InboxURL       string // the mail simulator's inbox, if any
+	TraceURL       string // link to a trace, with the placeholder {trace_id}; optional
 
 	StripeJS       string // URL of Stripe.js or the simulator's substitute
 	StripeAPI      string // the simulator's API origin; empty for real Stripe
@@ -101,7 +102,7 @@ const (
 //	/api/v1                                   API, with a key
 //	/api, /api/openapi.json, /api/problems    API reference
 //	/webhooks/stripe                          Stripe events, with a signature
-//	/assets, /healthz                         static files and the health check
+//	/assets                                   static files
 //	/lab, /dev/stories                        demo and development only
 func Handler(c Config, d Deps) (http.Handler, error) {
 	origin, err := url.Parse(c.ShopURL)
@@ -117,19 +118,24 @@ func Handler(c Config, d Deps) (http.Handler, error) {
 	if err := r.SetTrustedProxies(c.TrustedProxies); err != nil {
 		return nil, fmt.Errorf("setting the trusted proxies: %w", err)
 	}
-	r.Use(httpx.AssignRequestID, httpx.Log(d.Log), httpx.SecurityHeaders(c.csp(), secure), k.Recover, k.ValidateURL)
+	r.Use(httpx.AssignRequestID, httpx.Observe(d.Log))
+	r.Use(httpx.SecurityHeaders(c.csp(), secure), k.Recover, k.ValidateURL)
 	r.NoRoute(k.NotFound)
 	r.NoMethod(func(c *gin.Context) {
 		k.Error(c, apperr.New(apperr.MethodNotAllowed, "This URL does not support that HTTP method."))
 	})
 
-	r.GET("/healthz", healthCheck(d.Pool))
 	r.GET("/assets/*name", gin.WrapH(assets.Handler()))
 	if len(c.WebhookSecrets) > 0 {
 		r.POST("/webhooks/stripe", k.LimitBody(maxWebhookBytes), k.JSON(stripeWebhook(c.WebhookSecrets, d)))
 	}
 
-	pages := r.Group("", k.LimitBody(maxBodyBytes), k.SameOrigin)
+	// A proxy may rewrite the Host header, so the public origin must be trusted explicitly.
+	csrf := http.NewCrossOriginProtection()
+	if err := csrf.AddTrustedOrigin(origin.Scheme + "://" + origin.Host); err != nil {
+		return nil, fmt.Errorf("trusting the shop's origin: %w", err)
+	}
+	pages := r.Group("", k.LimitBody(maxBodyBytes), k.SameOrigin(csrf))
 	storefront.Register(pages, k, storefront.Config{
 		Installation: c.Installation, ShopURL: c.ShopURL, Secure: secure,
 		StripeJS: c.StripeJS, PublishableKey: c.PublishableKey, Capture: c.Capture, TestCards: c.TestCards,
@@ -137,7 +143,7 @@ func Handler(c Config, d Deps) (http.Handler, error) {
 	}, storefront.Deps{Pool: d.Pool, Orders: d.Orders, Ops: d.Ops, Gateway: d.Gateway, Feed: d.Feed, Wake: d.Wake})
 
 	admin.Register(pages.Group("/admin"), k, admin.Config{
-		Installation: c.Installation, Secure: secure, Demo: c.Demo,
+		Installation: c.Installation, Secure: secure, Demo: c.Demo, TraceURL: c.TraceURL,
 		StripeURL: c.StripeURL, StripeAccount: c.StripeAccount, TestMode: c.TestCards,
 		SessionIdleTimeout: c.SessionIdle, SessionLifetime: c.SessionMax,
 	}, admin.Deps{

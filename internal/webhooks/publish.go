@@ -40,8 +40,10 @@ func Publish(ctx context.Context, tx pgx.Tx, messages []outbox.Message) ([]opera
 		return nil, err
 	}
 	var merchants []string
+	traceparents := map[string]string{} // by event ID
 	for _, d := range drafts {
 		merchants = append(merchants, d.order.Merchant)
+		traceparents[d.id] = d.message.Traceparent
 	}
 	endpoints, err := listEndpoints(ctx, tx, `WHERE merchant = ANY($1) AND state = 'enabled'`, merchants)
 	if err != nil {
@@ -56,7 +58,9 @@ func Publish(ctx context.Context, tx pgx.Tx, messages []outbox.Message) ([]opera
 	for _, event := range events {
 		for _, endpoint := range endpoints {
 			if endpoint.subscribesTo(event) {
-				specs = append(specs, delivery{Endpoint: endpoint.ID, Event: event.PublicID}.spec())
+				spec := delivery{Endpoint: endpoint.ID, Event: event.PublicID}.spec()
+				spec.Traceparent = traceparents[event.PublicID]
+				specs = append(specs, spec)
 			}
 		}
 	}

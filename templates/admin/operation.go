@@ -60,6 +60,8 @@ type OperationView struct {
 	Result         string // JSON; empty until the operation is done
 	Event          string // JSON; set for Stripe webhook events
 	Fingerprint    string
+	TraceID        string // empty unless the operation was traced
+	TraceURL       string
 	ProviderRef    string
 	ProviderURL    string
 	FirstSentAt    time.Time

@@ -14,12 +14,14 @@ import (
 	"errors"
 	"maps"
 	"net/http"
+	"strconv"
 	"time"
 
 	sdk "github.com/stripe/stripe-go/v76"
 	"github.com/stripe/stripe-go/v76/client"
 
 	"shop/internal/operations"
+	"shop/internal/platform/telemetry"
 )
 
 // APIVersion is the Stripe API version of all requests. Webhook endpoints should use it too.
@@ -104,6 +106,8 @@ func (g *Gateway) keyed(key operations.CallKey) sdk.Params {
 	return sdk.Params{IdempotencyKey: sdk.String(g.installation + "." + key.String())}
 }
 
+var requestTimer = telemetry.NewTimer("stripe_request_duration", "Requests to Stripe. Status 0 means no response.")
+
 // send sets params.Context and calls request, unless requests are throttled.
 func (g *Gateway) send(
 	ctx context.Context, name string, params *sdk.Params, request func() (*sdk.APIResponse, error),
@@ -126,12 +130,14 @@ func (g *Gateway) send(
 
 	switch {
 	case failure == nil:
+		requestTimer.Since(ctx, start, "call", name, "status", strconv.Itoa(call.Status))
 		return call, nil
 	case failure.NotSent:
 		return operations.Call{}, failure
 	}
 	call.RequestID, call.Status, call.Replayed = failure.RequestID, failure.Status, failure.Replayed
 	call.Error = failure.Error()
+	requestTimer.Since(ctx, start, "call", name, "status", strconv.Itoa(call.Status))
 	return call, failure
 }
 

@@ -33,6 +33,7 @@ type Config struct {
 	StripeURL     string // base URL of the Stripe simulator; empty for real Stripe
 	StripeAccount string // account name in links to the simulator
 	TestMode      bool   // link to the test mode of the Stripe Dashboard
+	TraceURL      string // link to a trace, with the placeholder {trace_id}; optional
 
 	SessionIdleTimeout time.Duration // default 1 hour
 	SessionLifetime    time.Duration // default 12 hours

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"net/http"
 	"strconv"
+	"strings"
 
 	"github.com/gin-gonic/gin"
 
@@ -14,6 +15,7 @@ import (
 	"shop/internal/payments"
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/postgres"
+	"shop/internal/platform/telemetry"
 	"shop/internal/web/httpx"
 	views "shop/templates/admin"
 )
@@ -58,6 +60,10 @@ func (a *Admin) operation(c *gin.Context) error {
 		Timeline: t.sorted(), Actions: forms, JSONURL: jsonURL(operationURL(op.Key)),
 	}
 	v.EventsURL = eventsURL(op)
+	if span := telemetry.Parse(op.Traceparent); span.IsSampled() {
+		v.TraceID = span.TraceID().String()
+		v.TraceURL = strings.ReplaceAll(a.TraceURL, "{trace_id}", v.TraceID)
+	}
 	if op.State == operations.Done && op.Result == nil {
 		v.Result = "Purged after the retention period."
 	}

@@ -64,8 +64,7 @@ func isUnavailable(err error) bool {
 func (k *Kit) abort(c *gin.Context, err error) (status int, public *apperr.Error) {
 	status, public = classify(err)
 	if status >= http.StatusInternalServerError && !errors.Is(err, context.Canceled) {
-		k.log.ErrorContext(c.Request.Context(), "request failed",
-			"method", c.Request.Method, "path", redactedPath(c), "request_id", RequestID(c), "error", err)
+		k.log.ErrorContext(c.Request.Context(), "request failed", "route", c.FullPath(), "error", err)
 	}
 	if public.Kind == apperr.InFlight || public.Kind == apperr.Unavailable {
 		c.Header("Retry-After", "1")

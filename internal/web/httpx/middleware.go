@@ -3,16 +3,14 @@ package httpx
 import (
 	"crypto/rand"
 	"fmt"
-	"log/slog"
 	"net/http"
-	"regexp"
 	"strings"
-	"time"
 
 	"github.com/gin-gonic/gin"
 
 	"shop/internal/outbox"
 	"shop/internal/platform/apperr"
+	"shop/internal/platform/telemetry"
 )
 
 const requestIDKey = "request_id"
@@ -25,27 +23,8 @@ func AssignRequestID(c *gin.Context) {
 	id := "req_" + strings.ToLower(rand.Text())
 	c.Set(requestIDKey, id)
 	c.Header("Request-Id", id)
-	c.Request = c.Request.WithContext(outbox.WithRequestID(c.Request.Context(), id))
-}
-
-// Log logs every request except those for assets and health checks.
-func Log(log *slog.Logger) gin.HandlerFunc {
-	return func(c *gin.Context) {
-		start := time.Now()
-		c.Next()
-		if path := c.Request.URL.Path; strings.HasPrefix(path, "/assets/") || path == "/healthz" {
-			return
-		}
-		log.InfoContext(c.Request.Context(), "request", "method", c.Request.Method, "path", redactedPath(c),
-			"status", c.Writer.Status(), "duration_ms", time.Since(start).Milliseconds(), "request_id", RequestID(c))
-	}
-}
-
-var orderID = regexp.MustCompile(`(ord_[0-9a-z]{8})[0-9a-z]{18}`)
-
-// redactedPath truncates order IDs, because a full ID grants access to the order.
-func redactedPath(c *gin.Context) string {
-	return orderID.ReplaceAllString(c.Request.URL.Path, "$1…")
+	ctx := telemetry.WithLogAttr(c.Request.Context(), requestIDKey, id)
+	c.Request = c.Request.WithContext(outbox.WithRequestID(ctx, id))
 }
 
 // Recover turns a panic into a 500 response.
@@ -61,10 +40,12 @@ func (k *Kit) Recover(c *gin.Context) {
 }
 
 // SameOrigin protects against cross-site request forgery. See http.CrossOriginProtection.
-func (k *Kit) SameOrigin(c *gin.Context) {
-	if err := http.NewCrossOriginProtection().Check(c.Request); err != nil {
-		rejected := apperr.New(apperr.Forbidden, "This form came from another site and was rejected.")
-		k.PageError(c, rejected.WithCause(err))
+func (k *Kit) SameOrigin(csrf *http.CrossOriginProtection) gin.HandlerFunc {
+	return func(c *gin.Context) {
+		if err := csrf.Check(c.Request); err != nil {
+			rejected := apperr.New(apperr.Forbidden, "This form came from another site and was rejected.")
+			k.PageError(c, rejected.WithCause(err))
+		}
 	}
 }
 
