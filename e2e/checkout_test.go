@@ -301,7 +301,7 @@ func (d *demo) startWebServer(t *testing.T) string {
 	t.Cleanup(func() { _ = cmd.Wait() }) // killed when the test's context ends
 
 	origin := "http://" + listener.Addr().String()
-	require.Equal(t, http.StatusOK, d.client(t).get(origin+"/healthz").status)
+	require.Equal(t, http.StatusOK, d.client(t).get(origin+"/readyz").status)
 	return origin
 }
 

@@ -23,6 +23,7 @@ func shop(t *testing.T, wantCode int, line string) string {
 
 func setValidEnv(t *testing.T) {
 	t.Setenv("DATABASE_URL", "postgres://shop:hunter2@127.0.0.1:1/shop")
+	t.Setenv("SHOP_DB_WAIT", "0s")
 	t.Setenv("STRIPE_SECRET_KEY", "sk_test_cli")
 	t.Setenv("STRIPE_PUBLISHABLE_KEY", "pk_test_cli")
 	t.Setenv("SMTP_URL", "smtp://127.0.0.1:1")

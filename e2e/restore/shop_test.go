@@ -106,7 +106,7 @@ func (s *shop) start(flags ...string) {
 	s.process = s.command(append([]string{"web"}, flags...)...)
 	s.process.ExtraFiles, s.process.Stderr = []*os.File{s.socket}, s.t.Output()
 	require.NoError(s.t, s.process.Start())
-	s.body(s.browser.Get(s.url + "/healthz"))
+	s.body(s.browser.Get(s.url + "/readyz"))
 }
 
 func (s *shop) kill() {

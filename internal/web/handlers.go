@@ -1,13 +1,11 @@
 package web
 
 import (
-	"context"
 	"errors"
 	"net/http"
 	"time"
 
 	"github.com/gin-gonic/gin"
-	"github.com/jackc/pgx/v5/pgxpool"
 
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/alerts"
@@ -48,18 +46,6 @@ func stripeWebhook(secrets []string, d Deps) httpx.Handler {
 		d.Wake()
 		c.JSON(http.StatusOK, gin.H{"received": event.ID})
 		return nil
-	}
-}
-
-func healthCheck(pool *pgxpool.Pool) gin.HandlerFunc {
-	return func(c *gin.Context) {
-		ctx, cancel := context.WithTimeout(c.Request.Context(), 2*time.Second)
-		defer cancel()
-		if err := pool.Ping(ctx); err != nil {
-			c.JSON(http.StatusServiceUnavailable, gin.H{"status": "database unavailable"})
-			return
-		}
-		c.JSON(http.StatusOK, gin.H{"status": "ok"})
 	}
 }
 

@@ -34,7 +34,7 @@ func TestHandler_ServesHeadLikeGet(t *testing.T) {
 	t.Parallel()
 	v := newSite(t).visitor()
 	for path, status := range map[string]int{
-		"/": 200, "/healthz": 200, "/assets/app.css": 200, "/unknown": 404, "/admin": 401, "/orders/ord_x/events": 405,
+		"/": 200, "/assets/app.css": 200, "/unknown": 404, "/admin": 401, "/orders/ord_x/events": 405,
 		"/cart/items": 303, "/cart/items/update": 303, "/orders/ord_x/pay": 303,
 	} {
 		resp, _ := v.roundTrip(http.MethodHead, path, "", nil)

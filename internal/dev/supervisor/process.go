@@ -41,6 +41,7 @@ type Process struct {
 	sockets []*os.File
 	addrs   []string
 
+	readyPath  string
 	cancel     context.CancelFunc
 	supervisor sync.WaitGroup
 
@@ -80,6 +81,11 @@ func (p *Process) Listen(addr string) error {
 
 // Start runs a shop command in the background until [Stop]. It adds env to [CleanEnv].
 func (p *Process) Start(command string, env ...string) {
+	p.readyPath = "/healthz" // the simulators have no dependencies
+	if command == "web" || command == "worker" {
+		p.readyPath = "/readyz"
+	}
+
 	ctx, cancel := context.WithCancel(context.Background())
 	p.cancel = cancel
 	p.supervisor.Go(func() {
@@ -166,13 +172,13 @@ func (p *Process) Kills() []Lifetime {
 	return slices.Clone(p.kills)
 }
 
-var healthClient = &http.Client{Timeout: time.Second, Transport: &http.Transport{DisableKeepAlives: true}}
+var healthClient = &http.Client{Timeout: 3 * time.Second, Transport: &http.Transport{DisableKeepAlives: true}}
 
-// WaitReady waits until the process passes its health check, and returns an error after timeout.
+// WaitReady waits until the process passes its readiness check, and returns an error after timeout.
 func (p *Process) WaitReady(ctx context.Context, timeout time.Duration) error {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, p.URL()+"/healthz", nil)
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, p.URL()+p.readyPath, nil)
 	for ; err == nil; err = backoff.Sleep(ctx, 20*time.Millisecond) {
 		if resp, err := healthClient.Do(req); err == nil {
 			resp.Body.Close()

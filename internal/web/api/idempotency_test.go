@@ -225,10 +225,10 @@ func TestIdempotency_WaitingRetriesDoNotExhaustPool(t *testing.T) {
 			r.expect(http.StatusConflict)
 			remaining--
 		default:
-			resp, err := http.Get(e.url + "/healthz")
+			ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
+			err := pool.Ping(ctx)
+			cancel()
 			require.NoError(t, err)
-			require.NoError(t, resp.Body.Close())
-			require.Equal(t, http.StatusOK, resp.StatusCode)
 		}
 	}
 	finish().expect(http.StatusCreated)
