@@ -1,7 +1,6 @@
 package localpg
 
 import (
-	"crypto/rand"
 	"crypto/sha256"
 	"errors"
 	"fmt"
@@ -140,14 +139,14 @@ func useSharedMemory() bool {
 		uint64(stat.Bavail)*uint64(stat.Bsize) >= 4<<30
 }
 
-// createPassword generates the superuser's password. Without one, any local user could connect.
-func (d *dataDir) createPassword() error {
+// writePassword stores the superuser's password. Without one, any local user could connect.
+func (d *dataDir) writePassword(password string) error {
 	_ = os.Remove(d.passwordFile())
 	file, err := os.OpenFile(d.passwordFile(), os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
 	if err != nil {
 		return err
 	}
-	_, err = fmt.Fprintln(file, rand.Text())
+	_, err = fmt.Fprintln(file, password)
 	return errors.Join(err, file.Close(), d.chown(file.Name()))
 }
 

@@ -47,6 +47,8 @@ type Config struct {
 	ExitWithParent bool
 	// Ephemeral deletes DataDir when the server stops, and stores the cluster in /dev/shm if it has room.
 	Ephemeral bool
+	// StandbyOf creates the cluster as a streaming standby of another one.
+	StandbyOf *Cluster
 	// Logger receives progress messages. Nil discards them.
 	Logger *slog.Logger
 }
@@ -110,7 +112,11 @@ func (c *Cluster) start(ctx context.Context) error {
 		return err
 	}
 	if major == 0 {
-		if err := c.initdb(ctx, bin); err != nil {
+		create := c.initdb
+		if c.config.StandbyOf != nil {
+			create = c.clonePrimary
+		}
+		if err := create(ctx, bin); err != nil {
 			return err
 		}
 	}
@@ -133,7 +139,7 @@ func (c *Cluster) initdb(ctx context.Context, bin string) error {
 	for _, dir := range leftovers {
 		_ = os.RemoveAll(dir)
 	}
-	if err := c.dir.createPassword(); err != nil {
+	if err := c.dir.writePassword(rand.Text()); err != nil {
 		return err
 	}
 
@@ -157,6 +163,18 @@ func (c *Cluster) initdb(ctx context.Context, bin string) error {
 		}
 	}
 	return fmt.Errorf("initdb failed (the file system must support Unix permissions):\n%s", &output)
+}
+
+// clonePrimary creates the cluster from a base backup of Config.StandbyOf.
+func (c *Cluster) clonePrimary(_ context.Context, bin string) error {
+	primary := c.config.StandbyOf
+	cmd := command(c.dir.user, filepath.Join(bin, "pg_basebackup"), "-D", c.dir.pgdata(), "-U", "postgres",
+		"-h", "127.0.0.1", "-p", strconv.Itoa(primary.port), "--write-recovery-conf", "--checkpoint=fast", "--no-sync")
+	cmd.Env = append(cmd.Env, "PGPASSWORD="+primary.password)
+	if output, err := cmd.CombinedOutput(); err != nil {
+		return fmt.Errorf("running pg_basebackup: %w\n%s", err, output)
+	}
+	return c.dir.writePassword(primary.password)
 }
 
 // errBusy means that a killed server's backends are still exiting, or that another process took the port first.
