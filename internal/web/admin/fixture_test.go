@@ -68,7 +68,8 @@ func buildFixture(t *testing.T, c admin.Config, dualApprovalAbove map[string]int
 	k := httpx.NewKit(slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelError})), false)
 	f.router.Use(httpx.AssignRequestID, k.Recover)
 	require.NoError(t, f.router.SetTrustedProxies(nil))
-	admin.Register(f.router.Group("/admin", k.LimitBody(64<<10), k.SameOrigin), k, c, admin.Deps{
+	sameOrigin := k.SameOrigin(http.NewCrossOriginProtection())
+	admin.Register(f.router.Group("/admin", k.LimitBody(64<<10), sameOrigin), k, c, admin.Deps{
 		Pool: f.Pool, Ops: f.Ops, Orders: f.Orders, Auth: f.auth, Jobs: queue, JobsUI: ui, Log: f.Log,
 		Actions: actions.NewService(actions.Config{
 			Pool: f.Pool, Ops: f.Ops, Orders: f.Orders, Installation: f.Installation,
