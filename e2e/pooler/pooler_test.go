@@ -73,7 +73,7 @@ func TestPgBouncer_OverridesServerDefaults(t *testing.T) {
 	s.run("migrate --seed")
 	require.Contains(t, s.startWeb()(), "the default isolation level is serializable")
 	s.start(s.command("worker"))
-	s.placeOrders(40)
+	s.placeOrders(4) // few, because a checkpoint that fails to serialize waits for its lease to expire
 	s.run("verify")
 }
 
