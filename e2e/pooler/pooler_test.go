@@ -28,7 +28,7 @@ func TestPgBouncer_RunsEveryCommand(t *testing.T) {
 	s.run("refund 1001 --all --reason damaged")
 	s.waitFor(1, `SELECT count(*) FROM refunds WHERE state = 'succeeded'`)
 	for _, line := range []string{
-		"verify --wait 2m", "verify", "reconcile", "apikey add --merchant acme", "apikey list",
+		"verify --wait 2m", "verify", "reconcile", "apikey add --merchant acme", "apikey list", "doctor",
 		"user add ada@example.com --name Ada", "user disable ada@example.com --reason left", "user list",
 	} {
 		s.run(line)
@@ -48,6 +48,10 @@ func TestPgBouncer_RunsEveryCommand(t *testing.T) {
 	}
 	s.env = append(s.env, "DATABASE_DIRECT_URL="+pooler)
 	s.requireFailure("migrate", "DATABASE_DIRECT_URL must lead to the PostgreSQL server itself")
+	s.env = append(s.env, "DATABASE_DIRECT_URL="+strings.Replace(s.directURL, "/postgres?", "/template1?", 1))
+	for _, line := range []string{"migrate", "verify", "worker", "doctor"} {
+		s.requireFailure(line, "must lead to the same database")
+	}
 }
 
 func TestPgBouncer_OverridesServerDefaults(t *testing.T) {

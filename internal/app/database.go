@@ -115,6 +115,13 @@ func (c connector) openDirect(ctx context.Context) (*pgxpool.Pool, error) {
 	if c.DatabaseDirectURL == "" {
 		return nil, errNoDirectURL
 	}
+
+	switch direct, err := postgres.Inspect(ctx, c.DatabaseDirectURL); {
+	case err != nil:
+		return nil, fmt.Errorf("checking DATABASE_DIRECT_URL: %w", err)
+	case direct.Identity != c.server.Identity:
+		return nil, errors.New("DATABASE_URL and DATABASE_DIRECT_URL must lead to the same database")
+	}
 	pool, err := c.openPool(ctx, c.DatabaseDirectURL, options)
 	if err != nil {
 		return nil, fmt.Errorf("DATABASE_DIRECT_URL must lead to the PostgreSQL server itself: %w", err)

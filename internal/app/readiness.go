@@ -26,7 +26,7 @@ func checkReady(ctx context.Context, pool *pgxpool.Pool) error {
 }
 
 // waitForDatabase waits up to DBWait for the database to be ready. It returns a permanent error, such as a wrong
-// password, immediately.
+// password, immediately. PgBouncer reports a wrong password with the same code as an outage, so that is retried.
 func (c Config) waitForDatabase(ctx context.Context, role string, log *slog.Logger) error {
 	attempt := func() error {
 		pool, err := c.connect(ctx, role)

@@ -11,6 +11,7 @@ import (
 
 // Server describes what a database URL leads to.
 type Server struct {
+	Identity  string         // identifies the database, as distinct from its copies, until the server restarts
 	Pooler    bool           // a pooler such as PgBouncer is in between
 	Isolation pgx.TxIsoLevel // the default isolation level
 	MaxConns  int            // the lowest of the server's, database's and role's limits, without reserved slots
@@ -34,7 +35,8 @@ const inspectSQL = `
 		FROM pg_roles r
 		WHERE rolname = session_user AND rolconnlimit >= 0
 	)
-	SELECT pg_backend_pid(), current_setting('default_transaction_isolation'), min(granted), min(granted - used)
+	SELECT pg_backend_pid(), current_setting('default_transaction_isolation'), min(granted), min(granted - used),
+		concat(current_database(), '@', extract(epoch FROM pg_postmaster_start_time()))
 	FROM limits`
 
 // Inspect describes the server at url, using one short-lived connection. Errors never include the password.
@@ -47,7 +49,7 @@ func Inspect(ctx context.Context, url string) (s Server, err error) {
 
 	err = pool.AcquireFunc(ctx, func(conn *pgxpool.Conn) error {
 		var pid uint32
-		err := conn.QueryRow(ctx, inspectSQL).Scan(&pid, &s.Isolation, &s.MaxConns, &s.FreeConns)
+		err := conn.QueryRow(ctx, inspectSQL).Scan(&pid, &s.Isolation, &s.MaxConns, &s.FreeConns, &s.Identity)
 		// A pooler announces a made-up process ID, because it must route cancel requests itself.
 		s.Pooler = pid != conn.Conn().PgConn().PID()
 		return err
