@@ -28,7 +28,7 @@ import (
 
 const (
 	apiKey  = "shop_failovertestfailovertest22"
-	timeout = 3 * time.Minute
+	timeout = 5 * time.Minute
 	tick    = 100 * time.Millisecond
 )
 

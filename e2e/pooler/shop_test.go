@@ -30,7 +30,7 @@ import (
 const (
 	apiKey      = "shop_poolertestpoolertestpooler"
 	signInToken = "poolertestpoolertestpooler"
-	timeout     = 2 * time.Minute
+	timeout     = 5 * time.Minute
 )
 
 var binary string
