@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -21,7 +20,7 @@ import (
 	"shop/internal/platform/backoff"
 )
 
-// idleWaitTimeout allows for verifying a reused database with ten million events.
+// idleWaitTimeout allows for aggregating the stats of ten million events.
 const idleWaitTimeout = 25 * time.Minute
 
 // shop is a web server with a seeded database and no workers.
@@ -94,11 +93,9 @@ func (s *shop) seed(ctx context.Context, out io.Writer) error {
 func (s *shop) waitUntilIdle(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, idleWaitTimeout)
 	defer cancel()
-	for _, isDone := range []func(context.Context) (bool, error){s.statsAggregated, s.invariantsChecked} {
-		for done, err := isDone(ctx); !done; done, err = isDone(ctx) {
-			if err = cmp.Or(err, backoff.Sleep(ctx, 200*time.Millisecond)); err != nil {
-				return fmt.Errorf("waiting for stats aggregation and verification: %w", err)
-			}
+	for done, err := s.statsAggregated(ctx); !done; done, err = s.statsAggregated(ctx) {
+		if err = cmp.Or(err, backoff.Sleep(ctx, 200*time.Millisecond)); err != nil {
+			return fmt.Errorf("waiting for stats aggregation: %w", err)
 		}
 	}
 
@@ -113,20 +110,6 @@ func (s *shop) waitUntilIdle(ctx context.Context) error {
 func (s *shop) statsAggregated(ctx context.Context) (bool, error) {
 	tag, err := s.db.Exec(ctx, `SELECT FROM stats_progress WHERE minute > clock_timestamp() - interval '5 minutes'`)
 	return tag.RowsAffected() > 0, err
-}
-
-func (s *shop) invariantsChecked(ctx context.Context) (bool, error) {
-	resp, err := s.client.get(ctx, "/admin/api/overview")
-	if err != nil {
-		return false, err
-	}
-	var overview struct {
-		Invariants struct {
-			CheckedAt time.Time `json:"checked_at"`
-		}
-	}
-	err = json.Unmarshal(resp.body, &overview)
-	return !overview.Invariants.CheckedAt.IsZero(), err
 }
 
 func (s *shop) records(ctx context.Context) (r Records, err error) {
