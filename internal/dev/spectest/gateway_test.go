@@ -80,6 +80,7 @@ func gatewayExchanges(t *testing.T) []exchange {
 	require.NoError(t, g.Disputes(ctx, period, discard))
 	require.NoError(t, g.DisputesOf(ctx, paid, discard))
 	require.NoError(t, g.Events(ctx, period, discard))
+	require.NoError(t, g.CheckAccess(ctx))
 	g.Probe(ctx)
 	return r.exchanges
 }
