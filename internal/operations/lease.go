@@ -75,12 +75,10 @@ type Checkpoint struct {
 func (l *Lease) SaveCheckpoint(ctx context.Context, c Checkpoint) error {
 	data, err := Canonical(c.Data)
 	if err != nil {
-		return fmt.Errorf("encoding the checkpoint of %s %s: %w", l.Kind, l.Key, err)
+		return l.writeFailed(ctx, "checkpointing", err)
 	}
 	start := time.Now()
-	err = l.update(ctx, setRenewed+`,
-		provider_ref = coalesce(nullif(@ref, ''), provider_ref),
-		checkpoint = coalesce(nullif(@data::jsonb, 'null'), checkpoint)`,
+	err = l.update(ctx, setRenewed+`, `+setCheckpoint+`, provider_ref = coalesce(nullif(@ref, ''), provider_ref)`,
 		pgx.NamedArgs{"ttl": l.store.ttl, "ref": c.ProviderRef, "data": data}, nil)
 	if err != nil {
 		return l.writeFailed(ctx, "checkpointing", err)
@@ -137,21 +135,27 @@ type WaitParams struct {
 	// ExpectedUntil marks a wait that is normal until that time, such as for a customer. The deadline moves to 30
 	// minutes after the retry or ExpectedUntil, whichever is first. Pass the same time on every wait.
 	ExpectedUntil time.Time
+	// Checkpoint, if not nil, replaces Operation.Checkpoint in the same write.
+	Checkpoint any
 }
 
 // Wait releases the lease and schedules a retry.
 func (l *Lease) Wait(ctx context.Context, p WaitParams) error {
+	data, err := Canonical(p.Checkpoint)
+	if err != nil {
+		return l.writeFailed(ctx, "rescheduling", err)
+	}
 	detail := EventDetail{
 		Reason: p.Reason, Error: CleanText(p.Error), Unknown: l.stillUnknown(p.OutcomeUnknown),
 		AfterMS: p.After.Milliseconds(),
 	}
-	err := l.update(ctx, setReleased+`,
+	err = l.update(ctx, setReleased+`, `+setCheckpoint+`,
 		state = 'waiting', due_at = clock_timestamp() + @after::interval,
 		reason = nullif(@reason, ''), outcome_unknown = @unknown,
 		deadline_at = greatest(deadline_at, least(@until, clock_timestamp() + @after::interval) + `+gracePeriod+`)`,
 		pgx.NamedArgs{
 			"after": p.After, "reason": p.Reason, "error": detail.Error, "unknown": detail.Unknown,
-			"until": p.ExpectedUntil,
+			"until": p.ExpectedUntil, "data": data,
 		},
 		nil, newEvent{Type: EventWaiting, Detail: detail})
 	return l.writeFailed(ctx, "rescheduling", err)
@@ -162,14 +166,19 @@ type StuckParams struct {
 	Reason         Reason
 	Error          string // required; tells the operator what happened and what to do
 	OutcomeUnknown bool   // as in WaitParams
+	Checkpoint     any    // as in WaitParams
 }
 
 // MarkStuck releases the lease and stops automatic retries. It calls fn, if not nil, in the same transaction.
 func (l *Lease) MarkStuck(ctx context.Context, p StuckParams, fn TxFunc) error {
+	data, err := Canonical(p.Checkpoint)
+	if err != nil {
+		return l.writeFailed(ctx, "marking stuck", err)
+	}
 	detail := EventDetail{Reason: p.Reason, Error: CleanText(p.Error), Unknown: l.stillUnknown(p.OutcomeUnknown)}
-	err := l.update(ctx, setReleased+`,
+	err = l.update(ctx, setReleased+`, `+setCheckpoint+`,
 		state = 'stuck', due_at = NULL, reason = nullif(@reason, ''), outcome_unknown = @unknown`,
-		pgx.NamedArgs{"reason": p.Reason, "error": detail.Error, "unknown": detail.Unknown},
+		pgx.NamedArgs{"reason": p.Reason, "error": detail.Error, "unknown": detail.Unknown, "data": data},
 		fn, newEvent{Type: EventStuck, Detail: detail})
 	return l.writeFailed(ctx, "marking stuck", err)
 }
@@ -186,8 +195,9 @@ const (
 	leaseHeld = `op_key = @key AND fence = @fence AND claimed_at = @claimed_at
 		AND state = 'running' AND due_at > clock_timestamp()`
 
-	setRenewed  = `due_at = clock_timestamp() + @ttl::interval`
-	setReleased = `
+	setRenewed    = `due_at = clock_timestamp() + @ttl::interval`
+	setCheckpoint = `checkpoint = coalesce(nullif(@data::jsonb, 'null'), checkpoint)`
+	setReleased   = `
 		owner = NULL, failures = 0, error = nullif(@error, ''),
 		attempts = attempts + @called::boolean::int,
 		first_sent_at = coalesce(first_sent_at, CASE WHEN @called THEN claimed_at END)`

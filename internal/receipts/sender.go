@@ -69,7 +69,8 @@ type Result struct {
 	DuplicatePossible bool   `json:"duplicate_possible,omitzero"` // an earlier attempt may have been delivered
 }
 
-// checkpoint is saved only after something has gone wrong.
+// checkpoint is saved only after something has gone wrong. A lost response is saved by the write that releases the
+// lease, so that one attempt cannot count as both a lost response and an expiration.
 type checkpoint struct {
 	LostResponses int        `json:"lost_responses,omitzero"`
 	FirstLostAt   *time.Time `json:"first_lost_at,omitzero"`
@@ -135,7 +136,7 @@ func (a *attempt) send(ctx context.Context) error {
 	}
 	if a.Accepted != nil && a.lease.State == operations.Running && !errors.Is(err, operations.ErrLeaseLost) {
 		// Let the next lease holder complete the operation without sending again.
-		return errors.Join(err, a.save(ctx))
+		return errors.Join(err, a.lease.SaveCheckpoint(ctx, operations.Checkpoint{Data: a.checkpoint}))
 	}
 	return err
 }
@@ -189,9 +190,6 @@ func (a *attempt) handleFailure(ctx context.Context, cause error) error {
 		if !a.maySend() {
 			return a.markPossiblyDelivered(ctx)
 		}
-		if err := a.save(ctx); err != nil {
-			return err
-		}
 	}
 	return a.retry(ctx, ReasonMailUnavailable, cause)
 }
@@ -216,15 +214,11 @@ func (a *attempt) maySend() bool {
 	return a.lease.UpdatedAt.Sub(*firstSent) < a.transport.KeyTTL()-keyTTLMargin
 }
 
-// markPossiblyDelivered stops automatic retries. A crash between its two writes adds an expiration, so the next
-// lease holder does not mistake the checkpoint for a requeue.
+// markPossiblyDelivered stops automatic retries.
 func (a *attempt) markPossiblyDelivered(ctx context.Context) error {
 	a.StuckAfter = a.unconfirmed()
-	if err := a.save(ctx); err != nil {
-		return err
-	}
 	return a.lease.MarkStuck(ctx, operations.StuckParams{
-		Reason: ReasonPossiblyDelivered, OutcomeUnknown: true,
+		Reason: ReasonPossiblyDelivered, OutcomeUnknown: true, Checkpoint: a.checkpoint,
 		Error: "the email may have been delivered, and a retry could duplicate it; retry only if it did not arrive",
 	}, nil)
 }
@@ -236,18 +230,14 @@ func (a *attempt) retry(ctx context.Context, reason operations.Reason, cause err
 	unknown := a.unconfirmed() > 0
 	if a.lease.Age() >= retryPeriod {
 		return a.lease.MarkStuck(ctx, operations.StuckParams{
-			Reason: ReasonMailRetriesExhausted, OutcomeUnknown: unknown,
+			Reason: ReasonMailRetriesExhausted, OutcomeUnknown: unknown, Checkpoint: a.checkpoint,
 			Error: fmt.Sprintf("sending failed after %d attempts: %v", a.lease.Claims, cause),
 		}, nil)
 	}
 	return a.lease.Wait(ctx, operations.WaitParams{
 		After:  mail.RetryAfter(cause) + retryBackoff.Delay(int(a.lease.Claims-1)),
-		Reason: reason, Error: cause.Error(), OutcomeUnknown: unknown,
+		Reason: reason, Error: cause.Error(), OutcomeUnknown: unknown, Checkpoint: a.checkpoint,
 	})
-}
-
-func (a *attempt) save(ctx context.Context) error {
-	return a.lease.SaveCheckpoint(ctx, operations.Checkpoint{Data: a.checkpoint})
 }
 
 // detach returns a context that outlives a canceled job, so that a known outcome is still stored.

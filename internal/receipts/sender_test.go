@@ -235,3 +235,16 @@ func TestSender_IdentitySurvivesRestore(t *testing.T) {
 		}
 	})
 }
+
+func TestSender_LostResponseThenCrashIsOneAttempt(t *testing.T) {
+	f := newFixture(t)
+	f.fail("accept_then_drop", 1)
+	f.exec(`ALTER TABLE operations ADD CONSTRAINT broken CHECK (state <> 'waiting')`)
+	_, err := f.do(ctx, f.receipt, f.service().Send)
+	require.ErrorContains(t, err, "broken")
+	f.exec(`ALTER TABLE operations DROP CONSTRAINT broken`)
+
+	op := f.send(f.receipt)
+	require.True(t, op.Succeeded(), op.Error)
+	require.Len(t, f.emails(), 2)
+}
