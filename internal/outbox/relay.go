@@ -17,7 +17,11 @@ import (
 	"shop/internal/platform/telemetry"
 )
 
-const batchSize = 500
+const (
+	batchSize = 500
+	// cooldown is the pause after a partial batch. Under load, it lets many messages share one transaction.
+	cooldown = 40 * time.Millisecond
+)
 
 var parkBackoff = backoff.Policy{Base: 2 * time.Second, Max: 5 * time.Minute}
 
@@ -27,7 +31,7 @@ type Dispatch func(ctx context.Context, tx pgx.Tx, messages []Message) error
 
 // RelayOptions configures a Relay.
 type RelayOptions struct {
-	PollInterval time.Duration // default 500 ms
+	PollInterval time.Duration // default 1 second
 	TxTimeout    time.Duration // bounds one transaction, even on a dead connection; default 30 seconds
 	// IdleTimeout is how long the transaction may be idle before PostgreSQL aborts it, which releases the messages
 	// of a frozen relay. It must exceed any time that Dispatch spends outside the database. Default 2 seconds.
@@ -45,14 +49,14 @@ type Relay struct {
 
 // NewRelay returns a Relay that passes messages to dispatch.
 func NewRelay(pool *pgxpool.Pool, dispatch Dispatch, opts RelayOptions) *Relay {
-	opts.PollInterval = cmp.Or(opts.PollInterval, 500*time.Millisecond)
+	opts.PollInterval = cmp.Or(opts.PollInterval, time.Second)
 	opts.TxTimeout = cmp.Or(opts.TxTimeout, 30*time.Second)
 	opts.IdleTimeout = cmp.Or(opts.IdleTimeout, 2*time.Second)
 	opts.Log = cmp.Or(opts.Log, slog.Default())
 	return &Relay{pool: pool, dispatch: dispatch, opts: opts, wake: make(chan struct{}, 1)}
 }
 
-// Wake makes Run poll immediately. Call it after committing a message to reduce latency. It never blocks.
+// Wake makes Run dispatch without waiting for the next poll. Call it after committing a message. It never blocks.
 func (r *Relay) Wake() {
 	select {
 	case r.wake <- struct{}{}:
@@ -70,13 +74,37 @@ func (r *Relay) Run(ctx context.Context) {
 		if err == nil && n == batchSize {
 			continue
 		}
-		select {
-		case <-ctx.Done():
+		if backoff.Sleep(ctx, cooldown) != nil || r.waitForMessages(ctx) != nil {
 			return
-		case <-r.wake:
-		case <-time.After(r.opts.PollInterval):
 		}
 	}
+}
+
+// waitForMessages blocks until there may be messages to dispatch. It returns an error only if ctx is done.
+func (r *Relay) waitForMessages(ctx context.Context) error {
+	for {
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-r.wake:
+			return nil
+		case <-time.After(r.opts.PollInterval):
+			if !r.isEmpty(ctx) {
+				return nil
+			}
+		}
+	}
+}
+
+// isEmpty polls without opening a transaction. On an error it returns false, and RunOnce reports the problem.
+func (r *Relay) isEmpty(ctx context.Context) (empty bool) {
+	ctx, cancel := context.WithTimeout(ctx, r.opts.TxTimeout)
+	defer cancel()
+	err := r.pool.QueryRow(ctx, `
+		SELECT min(id) IS NULL
+		FROM outbox_messages
+		WHERE dispatched_at IS NULL AND not_before <= (SELECT clock_timestamp())`).Scan(&empty)
+	return err == nil && empty
 }
 
 // RunOnce dispatches up to 500 messages in one transaction and returns how many it processed.
