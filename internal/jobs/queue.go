@@ -46,7 +46,7 @@ func NewQueue(pool *pgxpool.Pool, ops *operations.Store, log *slog.Logger) (*Que
 	client, err := river.NewClient(riverpgxv5.New(pool), &river.Config{
 		Logger: log,
 		// River sends at most one notification per queue in this period. Other inserts wait for the next poll.
-		FetchCooldown: fetchCooldown,
+		FetchCooldown: river.FetchCooldownMin,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("creating the job queue: %w", err)

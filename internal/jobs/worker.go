@@ -22,7 +22,8 @@ import (
 )
 
 const (
-	fetchCooldown = 2 * time.Millisecond
+	// fetchCooldown is the minimum time between fetches from one queue. Under load, many jobs share one fetch.
+	fetchCooldown = 40 * time.Millisecond
 	maxRetryDelay = 30 * time.Minute
 	// shutdownGrace is how long running jobs get to finish before they are canceled. The sweeper recovers the rest.
 	shutdownGrace = 3 * time.Second
@@ -85,13 +86,14 @@ func NewWorker(q *Queue, services Services, config Config) (*Worker, error) {
 		Logger:  q.log,
 		Workers: workers,
 		Queues: map[string]river.QueueConfig{
-			queuePayments:    {MaxWorkers: w.config.Workers, FetchPollInterval: 500 * time.Millisecond},
+			queuePayments:    {MaxWorkers: w.config.Workers, FetchPollInterval: time.Second},
 			queueEmail:       {MaxWorkers: 16},
 			queueWebhooks:    {MaxWorkers: 16},
 			queueMaintenance: {MaxWorkers: 4},
 		},
-		FetchCooldown: fetchCooldown,
-		JobTimeout:    w.config.JobTimeout,
+		FetchCooldown:     fetchCooldown,
+		FetchPollInterval: 2 * time.Second, // a fallback: inserts notify the workers
+		JobTimeout:        w.config.JobTimeout,
 		// Only River's rescuer recovers a dead worker's sync jobs, so use the minimum that River allows.
 		RescueStuckJobsAfter: w.config.JobTimeout,
 		RetryPolicy:          retryPolicy{},
