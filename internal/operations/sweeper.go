@@ -119,7 +119,8 @@ func (s *Sweeper) sweepBatch(ctx context.Context) (n int, err error) {
 }
 
 // resetOverdue makes a batch of overdue operations pending, and due again after ttl in case this delivery is lost.
-// An operation that was already pending is probably in a backlog, so its interval doubles, up to a minute.
+// An operation that was already pending is probably in a backlog, where sweeping it only adds load. Its interval
+// doubles, up to 10 minutes, and it gets no timeline event.
 func resetOverdue(ctx context.Context, tx pgx.Tx, ttl time.Duration) ([]Overdue, error) {
 	rows, _ := tx.Query(ctx, `
 		WITH overdue AS (
@@ -134,7 +135,7 @@ func resetOverdue(ctx context.Context, tx pgx.Tx, ttl time.Duration) ([]Overdue,
 			UPDATE operations
 			SET state = 'pending', owner = NULL, updated_at = clock_timestamp(),
 				due_at = clock_timestamp() + greatest($1::interval,
-					CASE state WHEN 'pending' THEN least(2 * (due_at - updated_at), '1 minute') END),
+					CASE state WHEN 'pending' THEN least(2 * (due_at - updated_at), '10 minutes') END),
 				`+setExpired+`
 			FROM overdue
 			WHERE op_key = overdue.key
@@ -145,6 +146,7 @@ func resetOverdue(ctx context.Context, tx pgx.Tx, ttl time.Duration) ([]Overdue,
 				fence, previous_owner, 'sweeper',
 				CASE previous_state WHEN 'running' THEN jsonb_build_object('lease_until', previous_due_at) END
 			FROM swept
+			WHERE previous_state <> 'pending'
 		)
 		SELECT `+columns+`, previous_state, previous_updated_at FROM swept`, ttl, sweepBatchSize)
 	return pgx.CollectRows(rows, pgx.RowToStructByName[Overdue])

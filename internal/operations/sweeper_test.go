@@ -38,13 +38,14 @@ func TestSweeper_RedeliversOverdueOperations(t *testing.T) {
 }
 
 func TestSweeper_BacksOffDuringABacklog(t *testing.T) {
-	f := newFixture(t).withTTL(10 * time.Second)
-	f.plan(1)
-	for _, seconds := range []float64{20, 40, 60, 60} {
+	f := newFixture(t).withTTL(100 * time.Second)
+	key := f.plan(1)
+	for _, seconds := range []float64{200, 400, 600, 600} {
 		f.exec(`UPDATE operations SET due_at = due_at - interval '1 hour', updated_at = updated_at - interval '1 hour'`)
 		op := f.sweep()[0]
-		require.InDelta(t, seconds, op.DueAt.Sub(op.UpdatedAt).Seconds(), 4)
+		require.InDelta(t, seconds, op.DueAt.Sub(op.UpdatedAt).Seconds(), 40)
 	}
+	require.NotContains(t, f.eventTypes(key), "swept")
 }
 
 func TestSweeper_MarksUnknownKindStuck(t *testing.T) {
@@ -66,7 +67,7 @@ func TestSweeper_SharesWorkWithOtherSweepers(t *testing.T) {
 	}
 	_, err := f.planAll(specs...)
 	require.NoError(t, err)
-	f.exec(`UPDATE operations SET due_at = clock_timestamp()`)
+	f.exec(`UPDATE operations SET state = 'waiting', reason = 'busy', due_at = clock_timestamp()`)
 
 	running, stop := context.WithCancel(ctx)
 	var wg sync.WaitGroup

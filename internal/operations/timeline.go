@@ -39,7 +39,7 @@ const (
 	EventWaiting        = "waiting"
 	EventStuck          = "stuck"
 	EventLeaseExpired   = "lease_expired" // the sweeper ended an expired lease
-	EventSwept          = "swept"         // the sweeper redelivered a pending or waiting operation
+	EventSwept          = "swept"         // the sweeper redelivered a waiting operation
 	EventFencedOff      = "fenced_off"    // a write under a lost lease was rejected
 	EventReplayed       = "replayed"
 	EventOperatorAction = "operator_action"
