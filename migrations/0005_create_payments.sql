@@ -3,15 +3,19 @@
 -- At most one attempt at an order's initial charge is unfinished or successful.
 CREATE UNIQUE INDEX operations_one_live_charge ON operations (subject_id)
     WHERE kind = 'charge' AND identity ? 'attempt' AND (state <> 'done' OR outcome = 'succeeded');
-CREATE UNIQUE INDEX operations_one_charge_per_intent ON operations (provider_ref)
-    WHERE kind = 'charge' AND provider_ref IS NOT NULL;
+
+-- No two charges share a PaymentIntent. For other kinds the second column is NULL, which never conflicts. They are
+-- included so that this index can replace the general one on provider_ref.
+CREATE UNIQUE INDEX operations_one_charge_per_intent ON operations (provider_ref, nullif(kind = 'charge', false))
+    WHERE provider_ref IS NOT NULL;
+DROP INDEX operations_provider_ref;
 
 -- One row per successful charge, inserted in the transaction that completes its operation.
 CREATE TABLE payments (
     id             bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
     public_id      text NOT NULL UNIQUE,
     order_id       bigint NOT NULL REFERENCES orders,
-    op_key         text NOT NULL UNIQUE REFERENCES operations,
+    op_key         text COLLATE "C" NOT NULL UNIQUE REFERENCES operations,
     provider_ref   text NOT NULL UNIQUE, -- PaymentIntent ID
     purpose        text NOT NULL DEFAULT 'order' CHECK (purpose IN ('order', 'balance', 'partial', 'tip')),
     sequence       integer NOT NULL DEFAULT 0 CHECK (sequence >= 0),
@@ -40,7 +44,7 @@ CREATE TABLE additional_charges (
     order_id        bigint NOT NULL REFERENCES orders,
     purpose         text NOT NULL CHECK (purpose IN ('balance', 'partial', 'tip')),
     sequence        integer NOT NULL CHECK (sequence > 0),
-    op_key          text NOT NULL UNIQUE,
+    op_key          text COLLATE "C" NOT NULL UNIQUE,
     amount          bigint NOT NULL CHECK (amount > 0),
     currency        text NOT NULL CHECK (currency ~ '^[a-z]{3}$'),
     state           text NOT NULL CHECK (state IN ('requested', 'succeeded', 'failed')),
@@ -58,7 +62,7 @@ CREATE TABLE captures (
     public_id       text NOT NULL UNIQUE CHECK (public_id <> ''),
     order_id        bigint NOT NULL REFERENCES orders,
     payment_id      bigint NOT NULL REFERENCES payments,
-    op_key          text UNIQUE,
+    op_key          text COLLATE "C" UNIQUE,
     action          text NOT NULL CHECK (action IN ('capture', 'void')),
     amount          bigint NOT NULL CHECK (amount >= 0),
     currency        text NOT NULL CHECK (currency ~ '^[a-z]{3}$'),
@@ -79,7 +83,7 @@ CREATE TABLE refunds (
     public_id       text NOT NULL UNIQUE CHECK (public_id <> ''),
     order_id        bigint NOT NULL REFERENCES orders,
     payment_id      bigint NOT NULL REFERENCES payments,
-    op_key          text UNIQUE,
+    op_key          text COLLATE "C" UNIQUE,
     provider_ref    text UNIQUE,
     amount          bigint NOT NULL CHECK (amount > 0),
     currency        text NOT NULL CHECK (currency ~ '^[a-z]{3}$'),
@@ -115,7 +119,7 @@ CREATE INDEX disputes_order ON disputes (order_id);
 
 -- Recent storefront payment attempts by client address, to limit card testing. Purged after an hour.
 CREATE TABLE card_attempts (
-    op_key          text PRIMARY KEY, -- the charge, which may not be planned yet
+    op_key          text COLLATE "C" PRIMARY KEY, -- the charge, which may not be planned yet
     order_public_id text NOT NULL,
     network         text NOT NULL, -- IPv4 address or IPv6 /64
     site            text NOT NULL, -- IPv4 address or IPv6 /48

@@ -10,7 +10,7 @@ CREATE TABLE reconciliation_cursors (
 -- lost in a restore is retried.
 CREATE TABLE orphan_payments (
     provider_ref    text PRIMARY KEY,
-    op_key          text NOT NULL DEFAULT '', -- from the metadata; the operation may not exist
+    op_key          text COLLATE "C" NOT NULL DEFAULT '', -- from the metadata; the operation may not exist
     order_public_id text NOT NULL DEFAULT '', -- likewise
     amount          bigint NOT NULL,
     currency        text NOT NULL,
@@ -24,7 +24,7 @@ CREATE INDEX orphan_payments_op_key ON orphan_payments (op_key);
 -- PaymentIntents, in any status, whose charge was missing or had not checkpointed them when reconciliation saw them.
 -- A charge that is retried after a restore finds its PaymentIntent here once Stripe has dropped the idempotency key.
 CREATE TABLE unclaimed_intents (
-    op_key       text PRIMARY KEY, -- from the metadata; the operation may not exist
+    op_key       text COLLATE "C" PRIMARY KEY, -- from the metadata; the operation may not exist
     provider_ref text NOT NULL
 );
 
@@ -32,7 +32,7 @@ CREATE TABLE unclaimed_intents (
 CREATE TABLE payment_reviews (
     provider_ref      text PRIMARY KEY,
     order_id          bigint NOT NULL REFERENCES orders,
-    op_key            text NOT NULL REFERENCES operations,
+    op_key            text COLLATE "C" NOT NULL REFERENCES operations,
     expected          bigint NOT NULL,
     expected_currency text NOT NULL,
     received          bigint NOT NULL,
@@ -45,7 +45,7 @@ CREATE INDEX payment_reviews_order ON payment_reviews (order_id);
 
 -- Raw Stripe webhook payloads, for the dashboard. A row is inserted before its operation, in the same transaction.
 CREATE TABLE event_bodies (
-    op_key             text PRIMARY KEY REFERENCES operations ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
+    op_key             text COLLATE "C" PRIMARY KEY REFERENCES operations ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
     body               text NOT NULL,    -- redacted and possibly truncated
     size               integer NOT NULL, -- original size in bytes
     mismatched_version text,             -- the event's API version, unless it is the expected one

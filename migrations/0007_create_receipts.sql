@@ -6,7 +6,7 @@ CREATE TABLE receipts (
     order_id          bigint NOT NULL REFERENCES orders,
     kind              text NOT NULL CHECK (kind IN ('paid', 'refund', 'reminder', 'resend', 'charge', 'refund_failed')),
     reference         text NOT NULL DEFAULT '', -- the refund, charge or resend ID, or the reminder's date
-    op_key            text NOT NULL UNIQUE REFERENCES operations,
+    op_key            text COLLATE "C" NOT NULL UNIQUE REFERENCES operations,
     message_id        text NOT NULL UNIQUE,
     recipient         text NOT NULL,
     content_hash      text NOT NULL,

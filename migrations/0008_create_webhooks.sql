@@ -38,7 +38,7 @@ CREATE TABLE webhook_endpoints (
     last_error      text NOT NULL DEFAULT '',
     last_success_at timestamptz,
     -- While an endpoint is failing, only one delivery at a time probes it.
-    probe_key       text,
+    probe_key       text COLLATE "C",
     probe_until     timestamptz,
     created_at      timestamptz NOT NULL DEFAULT clock_timestamp(),
     CONSTRAINT disabled_has_time CHECK ((state = 'disabled') = (disabled_at IS NOT NULL)),

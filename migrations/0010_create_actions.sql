@@ -11,7 +11,7 @@ CREATE TABLE audit_entries (
     reason       text NOT NULL CHECK (reason <> ''),
     subject_type text NOT NULL,
     subject_id   text NOT NULL,
-    op_key       text,
+    op_key       text COLLATE "C",
     bulk_id      text,
     request_id   text NOT NULL DEFAULT '',
     before       jsonb NOT NULL,
@@ -39,7 +39,7 @@ CREATE TRIGGER audit_entries_no_truncate BEFORE TRUNCATE ON audit_entries
 CREATE TABLE approval_requests (
     id             text PRIMARY KEY, -- token of the form that requested the action
     action         text NOT NULL CHECK (action <> ''),
-    op_key         text NOT NULL,
+    op_key         text COLLATE "C" NOT NULL,
     subject_type   text NOT NULL,
     subject_id     text NOT NULL,
     amount         bigint NOT NULL,
@@ -92,7 +92,7 @@ CREATE INDEX bulk_actions_awaiting_approval ON bulk_actions (started_at, id) WHE
 CREATE TABLE bulk_items (
     bulk_id     text NOT NULL REFERENCES bulk_actions,
     position    integer NOT NULL,
-    op_key      text NOT NULL,
+    op_key      text COLLATE "C" NOT NULL,
     subject     text NOT NULL,
     plan        text NOT NULL CHECK (plan IN ('stored', 'check', 'send', 'resend', 'rejected')),
     amount      bigint NOT NULL DEFAULT 0 CHECK (amount >= 0),

@@ -24,7 +24,10 @@ func TestCleanup_DeletesOnlyExpiredData(t *testing.T) {
 					return operations.Completion{Outcome: operations.Succeeded}, nil
 				})
 			require.NoError(t, err)
-			f.exec(`UPDATE operations SET finished_at = now() - $2::interval WHERE op_key = $1`, op.Key, age)
+			f.exec(`
+				UPDATE operations
+				SET created_at = now() - $2::interval, finished_at = now() - $2::interval
+				WHERE op_key = $1`, op.Key, age)
 		}
 	}
 	f.exec(`

@@ -176,7 +176,8 @@ func (c Commands) Purge(ctx context.Context, kind string, age time.Duration, lim
 			SELECT op_key, expires_at, identity
 			FROM operations
 			WHERE kind = $1 AND state = 'done' AND finished_at < (SELECT clock_timestamp() - $2::interval)
-			ORDER BY finished_at
+				AND created_at < (SELECT clock_timestamp() - $2::interval) -- bounds the index scan
+			ORDER BY created_at
 			LIMIT $3
 			FOR UPDATE SKIP LOCKED
 		), generations AS (

@@ -135,7 +135,7 @@ type ordering struct {
 	column     string
 	isTime     bool
 	descending bool
-	predicate  string // of the partial index on column
+	predicate  string // selects the operations that the order applies to
 }
 
 func (f Filter) ordering() ordering {
@@ -143,7 +143,7 @@ func (f Filter) ordering() ordering {
 	case Oldest:
 		return ordering{column: "created_at", isTime: true, predicate: "true"}
 	case DueFirst:
-		return ordering{column: "due_at", isTime: true, predicate: "due_at IS NOT NULL"}
+		return ordering{column: "due_at", isTime: true, predicate: "state <> 'done' AND due_at IS NOT NULL"}
 	case MostClaims:
 		return ordering{column: "claims", descending: true, predicate: "claims > 1"}
 	case MostReplays:
@@ -183,7 +183,7 @@ func (f Filter) from() (string, pgx.NamedArgs) {
 	addIf(f.State != "", "state = @state")
 	addIf(f.State != "" && f.State != Done, "state <> 'done'")
 	addIf(f.Open, "state <> 'done' AND state <> 'stuck'")
-	addIf(f.Overdue, "due_at < (SELECT clock_timestamp())")
+	addIf(f.Overdue, "state <> 'done' AND due_at < (SELECT clock_timestamp())")
 	addIf(f.NeedsAttention, needsAttention)
 	addIf(f.DoneWithin > 0, "state = 'done' AND finished_at >= (SELECT clock_timestamp() - @done_within::interval)")
 	addIf(f.Kinds != nil, "kind = ANY(@kinds)")
@@ -194,7 +194,6 @@ func (f Filter) from() (string, pgx.NamedArgs) {
 	addIf(f.InState > 0, `state <> 'done' AND (SELECT clock_timestamp()) - @age::interval >=
 		CASE state WHEN 'running' THEN coalesce(claimed_at, updated_at) ELSE updated_at END`)
 	addIf(f.MinClaims > 0, "claims >= @claims")
-	addIf(f.MinClaims > 1, "claims > 1")
 	addIf(f.SubjectType != "", "subject_type = @subject_type")
 	addIf(len(f.SubjectIDs) == 1, "subject_id = (@subjects::text[])[1]") // equality lets the index supply the order
 	addIf(len(f.SubjectIDs) != 1 && f.SubjectIDs != nil, "subject_id = ANY(@subjects)")

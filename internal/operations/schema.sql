@@ -1,10 +1,13 @@
 -- One row per operation. See the Operation type for the meaning of each column.
+--
+-- Keys use the "C" collation, which is the cheapest to compare. Declare op_key the same way in other tables, or
+-- joins cannot use their indexes.
 CREATE TABLE operations (
-    op_key          text PRIMARY KEY CHECK (length(op_key) = 64),
-    kind            text NOT NULL CHECK (kind <> ''),
+    op_key          text COLLATE "C" PRIMARY KEY CHECK (length(op_key) = 64),
+    kind            text COLLATE "C" NOT NULL CHECK (kind <> ''),
     identity        jsonb NOT NULL,
-    subject_type    text NOT NULL,
-    subject_id      text NOT NULL,
+    subject_type    text COLLATE "C" NOT NULL,
+    subject_id      text COLLATE "C" NOT NULL,
     params          jsonb NOT NULL,
     fingerprint     text NOT NULL,
     traceparent     text,
@@ -48,41 +51,32 @@ CREATE TABLE operations (
     CONSTRAINT done_is_known        CHECK (state <> 'done' OR NOT outcome_unknown)
 ) WITH (fillfactor = 70);
 
--- For the sweeper, lookups and retention.
-CREATE INDEX operations_due_at ON operations (due_at, op_key, state) WHERE due_at IS NOT NULL;
+-- Every index slows down every state change, so rare filters and sort orders have none.
+CREATE INDEX operations_unfinished ON operations (due_at) WHERE state <> 'done';
+CREATE INDEX operations_unsuccessful ON operations (outcome, kind, finished_at) WHERE outcome <> 'succeeded';
+CREATE INDEX operations_created_at ON operations (created_at);
+CREATE INDEX operations_kind ON operations (kind, created_at);
 CREATE INDEX operations_subject ON operations (subject_type, subject_id, created_at);
 CREATE INDEX operations_provider_ref ON operations (provider_ref) WHERE provider_ref IS NOT NULL;
-CREATE INDEX operations_finished ON operations (kind, finished_at) WHERE state = 'done';
 CREATE INDEX operations_expires_at ON operations (expires_at) WHERE expires_at IS NOT NULL AND result IS NOT NULL;
-
--- For the filters and sort orders of Queries.List.
-CREATE INDEX operations_created_at ON operations (created_at, op_key);
-CREATE INDEX operations_kind ON operations (kind, created_at, op_key);
-CREATE INDEX operations_open ON operations (created_at, op_key, state, kind) WHERE state <> 'done';
-CREATE INDEX operations_stuck ON operations (created_at, op_key) WHERE state = 'stuck';
-CREATE INDEX operations_unsuccessful ON operations (outcome, created_at, op_key, kind) WHERE outcome <> 'succeeded';
-CREATE INDEX operations_with_error ON operations (created_at, op_key, kind) WHERE error IS NOT NULL;
-CREATE INDEX operations_claimed_again ON operations (created_at, op_key, kind, claims) WHERE claims > 1;
-CREATE INDEX operations_claims ON operations (claims, op_key, kind) WHERE claims > 1;
-CREATE INDEX operations_replays ON operations (replays, op_key, kind) WHERE replays > 0;
 CREATE STATISTICS operations_subjects (mcv) ON subject_type, subject_id, kind FROM operations;
 
 -- The append-only timeline, for operators and verification. The protocol never reads it.
 CREATE TABLE operation_events (
-    id     bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
-    op_key text NOT NULL,
+    id     bigint GENERATED ALWAYS AS IDENTITY,
+    op_key text COLLATE "C" NOT NULL,
     at     timestamptz NOT NULL DEFAULT clock_timestamp(),
     type   text NOT NULL CHECK (type IN ('planned', 'claimed', 'taken_over', 'provider_call', 'completed', 'waiting',
                'stuck', 'lease_expired', 'swept', 'fenced_off', 'replayed', 'operator_action')),
     fence  bigint NOT NULL,
     owner  text,
     source text,
-    detail jsonb
+    detail jsonb,
+    PRIMARY KEY (op_key, id)
 );
-CREATE INDEX operation_events_op_key ON operation_events (op_key, id);
 CREATE INDEX operation_events_at ON operation_events (at);
 CREATE INDEX operation_events_type ON operation_events (type, at)
-    WHERE type IN ('provider_call', 'replayed', 'taken_over', 'lease_expired', 'fenced_off', 'operator_action');
+    WHERE type IN ('replayed', 'taken_over', 'lease_expired', 'fenced_off', 'operator_action');
 CREATE INDEX operation_events_request_id ON operation_events ((detail ->> 'request_id'))
     WHERE (detail ->> 'request_id') IS NOT NULL;
 CREATE STATISTICS operation_events_requests ON (detail ->> 'request_id') FROM operation_events;
@@ -90,7 +84,7 @@ CREATE STATISTICS operation_events_requests ON (detail ->> 'request_id') FROM op
 -- The latest generation of each identity with a TTL that has been reused or purged. Rows are never deleted:
 -- callers derive permanent IDs from operation keys, so a key must not be issued twice.
 CREATE TABLE operation_generations (
-    first_key  text PRIMARY KEY,
+    first_key  text COLLATE "C" PRIMARY KEY,
     generation bigint NOT NULL CHECK (generation > 0),
-    op_key     text NOT NULL
+    op_key     text COLLATE "C" NOT NULL
 );

@@ -67,7 +67,7 @@ func (q Queries) Version(ctx context.Context) (version string, err error) {
 	// IDs are assigned before commit, so max(id) would miss an event that commits late.
 	err = q.db.QueryRow(ctx, `
 		SELECT coalesce(sum(id), 0)::text
-		FROM (SELECT id FROM operation_events ORDER BY id DESC LIMIT 100) latest`).Scan(&version)
+		FROM (SELECT id FROM operation_events ORDER BY at DESC LIMIT 100) latest`).Scan(&version)
 	if err != nil {
 		return "", fmt.Errorf("reading the timeline version: %w", err)
 	}

@@ -85,8 +85,10 @@ func (s *Sweeper) RunOnce(ctx context.Context) (int, error) {
 func (s *Sweeper) untilDue(ctx context.Context) (wait time.Duration, err error) {
 	ctx, cancel := context.WithTimeout(ctx, sweepTimeout)
 	defer cancel()
-	err = s.store.pool.QueryRow(ctx, `SELECT least(min(due_at) - clock_timestamp(), $1) FROM operations`,
-		maxSweepInterval).Scan(&wait)
+	err = s.store.pool.QueryRow(ctx, `
+		SELECT least(min(due_at) - clock_timestamp(), $1)
+		FROM operations
+		WHERE state <> 'done'`, maxSweepInterval).Scan(&wait)
 	return wait, err
 }
 
@@ -127,7 +129,8 @@ func resetOverdue(ctx context.Context, tx pgx.Tx, ttl time.Duration) ([]Overdue,
 			SELECT op_key AS key, state AS previous_state, updated_at AS previous_updated_at,
 				due_at AS previous_due_at, owner AS previous_owner
 			FROM operations
-			WHERE due_at <= (SELECT clock_timestamp()) -- a subquery is evaluated once, so the index applies
+			WHERE state <> 'done'
+				AND due_at <= (SELECT clock_timestamp()) -- a subquery is evaluated once, so the index applies
 			ORDER BY due_at
 			LIMIT $2
 			FOR NO KEY UPDATE SKIP LOCKED

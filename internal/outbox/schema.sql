@@ -3,8 +3,8 @@
 CREATE TABLE outbox_messages (
     id             bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
     topic          text NOT NULL CHECK (topic <> ''),
-    subject_type   text NOT NULL,
-    subject_id     text NOT NULL,
+    subject_type   text COLLATE "C" NOT NULL,
+    subject_id     text COLLATE "C" NOT NULL,
     payload        jsonb NOT NULL,
     request_id     text,
     traceparent    text,
@@ -17,7 +17,6 @@ CREATE TABLE outbox_messages (
 ) WITH (fillfactor = 80);
 
 CREATE INDEX outbox_messages_pending ON outbox_messages (id) WHERE dispatched_at IS NULL;
-CREATE INDEX outbox_messages_parked ON outbox_messages (id) WHERE dispatched_at IS NULL AND attempts > 0;
 CREATE INDEX outbox_messages_dispatched_at ON outbox_messages (dispatched_at) WHERE dispatched_at IS NOT NULL;
 CREATE INDEX outbox_messages_subject ON outbox_messages (subject_type, subject_id);
 CREATE INDEX outbox_messages_request_id ON outbox_messages (request_id) WHERE request_id IS NOT NULL;
