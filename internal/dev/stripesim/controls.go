@@ -26,6 +26,7 @@ func (s *Server) controls(mux *http.ServeMux) {
 	mux.HandleFunc("GET /_sim/deliveries", func(w http.ResponseWriter, _ *http.Request) {
 		writeJSON(w, map[string]any{"deliveries": s.hooks.attempts(keepAttempts)})
 	})
+	mux.HandleFunc("GET /_sim/stats", s.serveStats)
 	mux.HandleFunc("GET /_sim/clock", s.serveClock)
 	mux.HandleFunc("POST /_sim/clock", s.moveClock)
 	mux.HandleFunc("GET /_sim/faults", s.serveFaults)
@@ -114,6 +115,28 @@ func writeJSON(w http.ResponseWriter, v any) {
 	enc := json.NewEncoder(w)
 	enc.SetIndent("", "  ")
 	_ = enc.Encode(v) // fails only if the client disconnected
+}
+
+// Stats is the response of GET /_sim/stats. It covers all accounts.
+type Stats struct {
+	Accepted    int64 `json:"accepted"`     // API requests within Config.RateLimit, since startup
+	RateLimited int64 `json:"rate_limited"` // API requests above it
+	Delivered   int   `json:"delivered"`    // webhooks acknowledged by their endpoint
+	Undelivered int   `json:"undelivered"`  // webhooks that are queued, failing or abandoned
+}
+
+func (s *Server) serveStats(w http.ResponseWriter, _ *http.Request) {
+	stats := Stats{Accepted: s.accepted.Load(), RateLimited: s.rateLimited.Load()}
+	for _, a := range s.allAccounts() {
+		a.mu.Lock()
+		for _, e := range a.events.rows {
+			pending := int(e.pending.Load())
+			stats.Delivered += len(e.To) - pending
+			stats.Undelivered += pending
+		}
+		a.mu.Unlock()
+	}
+	writeJSON(w, stats)
 }
 
 // serveFaults lists the active rules and the available fault kinds.

@@ -307,18 +307,17 @@ func (w *rateWindow) take(now int64, limit int) bool {
 // earlier request with the key executed.
 func (x *exchange) checkRate() *apiError {
 	limit := x.srv.cfg.RateLimit
-	if limit <= 0 {
-		return nil
-	}
 	window := &x.acct.writes
 	if x.ep.method == "GET" {
 		window = &x.acct.reads
 	}
 	x.acct.mu.Lock()
 	defer x.acct.mu.Unlock()
-	if window.take(x.now, limit) {
+	if limit <= 0 || window.take(x.now, limit) {
+		x.srv.accepted.Add(1)
 		return nil
 	}
+	x.srv.rateLimited.Add(1)
 	return rateLimited()
 }
 

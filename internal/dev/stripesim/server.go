@@ -86,6 +86,8 @@ type Server struct {
 	mu       sync.RWMutex
 	accounts map[string]*account
 
+	accepted, rateLimited atomic.Int64 // see Stats
+
 	replayed  int64 // journal bytes read at startup
 	compacted int64 // size of the journal's compacted prefix, in bytes
 
