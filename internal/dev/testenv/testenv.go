@@ -30,6 +30,7 @@ const startTimeout = time.Minute
 // Config configures an Env.
 type Config struct {
 	Executable    string // the shop binary
+	Simulators    string // the binary that runs the simulators; defaults to Executable
 	Dir           string // for the database, journals and logs; created if missing
 	PGBin         string // directory of the PostgreSQL binaries; found automatically if empty
 	Webs, Workers int    // process counts; Webs must be at least 1
@@ -40,7 +41,8 @@ type Config struct {
 
 	MovableClock bool         // install a database clock that can be advanced
 	Resend       bool         // send email through the Resend API instead of SMTP
-	Benchmark    bool         // enable fsync, bypass the database proxy and disable periodic verification
+	Benchmark    bool         // use fsync and default pool sizes; no proxies, faults or periodic verification
+	Settings     []string     // NAME=value overrides for every process
 	Log          *slog.Logger // nil discards
 }
 
@@ -85,20 +87,23 @@ func (e *Env) start(ctx context.Context) (err error) {
 	if err != nil {
 		return fmt.Errorf("parsing the database URL: %w", err)
 	}
-	upstreams := map[string]string{
+	addrs := map[string]string{
 		ToPostgres: database.Host, ToStripe: e.StripeSim.Addr(0), ToMail: e.MailSim.Addr(1),
 	}
 	if e.Resend {
-		upstreams[ToMail] = e.MailSim.Addr(0)
+		addrs[ToMail] = e.MailSim.Addr(0)
 	}
-	if e.Network, err = openNetwork(upstreams); err != nil {
+	if e.Network, err = openNetwork(addrs); err != nil {
 		return err
 	}
 	if !e.Benchmark {
-		database.Host = e.Network.Addr(ToPostgres)
+		for name := range addrs {
+			addrs[name] = e.Network.Addr(name)
+		}
 	}
+	database.Host = addrs[ToPostgres]
 
-	e.startProcesses(database.String())
+	e.startProcesses(e.shopEnv(database.String(), addrs))
 	for _, p := range e.processes {
 		if err := p.WaitReady(ctx, startTimeout); err != nil {
 			return err
@@ -116,7 +121,9 @@ func (e *Env) startDatabase(ctx context.Context) (err error) {
 		"autovacuum_naptime": "5s", "autovacuum_vacuum_threshold": "500", "autovacuum_vacuum_scale_factor": "0.02",
 	}
 	if e.Benchmark {
-		settings = map[string]string{"max_connections": "200", "shared_buffers": "1GB"}
+		settings = map[string]string{
+			"max_connections": "200", "shared_buffers": "1GB", "shared_preload_libraries": "pg_stat_statements",
+		}
 	}
 	e.Postgres, err = supervisor.StartPostgres(ctx, localpg.Config{
 		DataDir: e.PGData(), LogDir: filepath.Join(e.Dir, "pg"), BinDir: e.PGBin,
@@ -154,6 +161,9 @@ func (e *Env) createProcesses() (err error) {
 		return p
 	}
 	e.StripeSim, e.MailSim = create("stripe-sim", 1), create("mail-sim", 2)
+	if e.Simulators != "" {
+		e.StripeSim.Executable, e.MailSim.Executable = e.Simulators, e.Simulators
+	}
 	for i := range e.Webs {
 		e.Web = append(e.Web, create(fmt.Sprint("web-", i+1), 1))
 	}
@@ -163,49 +173,51 @@ func (e *Env) createProcesses() (err error) {
 	return err
 }
 
-func (e *Env) startProcesses(databaseURL string) {
+func (e *Env) startProcesses(shopEnv []string) {
+	start := func(p *supervisor.Process, command string, env ...string) {
+		p.Start(command, slices.Concat(env, e.Settings)...)
+	}
+
 	webhookSecret := "STRIPE_WEBHOOK_SECRET=whsec_" + randomToken()
-	e.StripeSim.Start("stripe-sim", "STRIPE_SIM_ADDR=fd:3", "STRIPE_SIM_URL="+e.StripeSim.URL(),
+	start(e.StripeSim, "stripe-sim", "STRIPE_SIM_ADDR=fd:3", "STRIPE_SIM_URL="+e.StripeSim.URL(),
 		"STRIPE_SIM_JOURNAL="+filepath.Join(e.Dir, "stripe.journal"),
 		"STRIPE_SIM_WEBHOOK="+e.Web[0].URL()+"/webhooks/stripe", webhookSecret)
-	e.MailSim.Start("mail-sim", "MAIL_SIM_ADDR=fd:3", "MAIL_SIM_SMTP_ADDR=fd:4", "MAIL_SIM_URL="+e.MailSim.URL(),
+	start(e.MailSim, "mail-sim", "MAIL_SIM_ADDR=fd:3", "MAIL_SIM_SMTP_ADDR=fd:4", "MAIL_SIM_URL="+e.MailSim.URL(),
 		"MAIL_SIM_JOURNAL="+filepath.Join(e.Dir, "mail.journal"))
 	for _, p := range e.Web {
-		p.Start("web", append(e.shopEnv(databaseURL), "SHOP_ADDR=fd:3", "SHOP_API_KEY="+e.APIKey, webhookSecret)...)
+		start(p, "web", append(shopEnv, "SHOP_ADDR=fd:3", "SHOP_API_KEY="+e.APIKey, webhookSecret)...)
 	}
 	for _, p := range e.Worker {
-		p.Start("worker", append(e.shopEnv(databaseURL), "SHOP_WORKER_ADDR=fd:3")...)
+		start(p, "worker", append(shopEnv, "SHOP_WORKER_ADDR=fd:3")...)
 	}
 }
 
-// shopEnv returns the settings that web servers and workers share.
-func (e *Env) shopEnv(databaseURL string) []string {
+// shopEnv returns the settings that web servers and workers share. addrs is keyed by proxy name.
+func (e *Env) shopEnv(databaseURL string, addrs map[string]string) []string {
 	env := []string{
 		"DATABASE_URL=" + databaseURL,
-		"SHOP_DB_CONNS=6",
-		"SHOP_WORKERS=10",
 		"SHOP_URL=" + e.Web[0].URL(),
 		"SHOP_DEMO=true", // exempts local clients from storefront limits
 		"SHOP_TRUSTED_PROXIES=none",
 		"SHOP_INBOX_URL=" + e.MailSim.URL(),
 		"SHOP_WEBHOOK_ALLOW=127.0.0.0/8",
-		"SHOP_FAULTS_DIR=" + filepath.Join(e.Dir, "faults"),
 		"SHOP_LEASE=" + e.Lease.String(),
 		"STRIPE_TIMEOUT=" + e.StripeTimeout.String(),
 		"STRIPE_SECRET_KEY=" + e.StripeKey,
 		"STRIPE_PUBLISHABLE_KEY=pk" + strings.TrimPrefix(e.StripeKey, "sk"),
-		"STRIPE_API_BASE=http://" + e.Network.Addr(ToStripe),
+		"STRIPE_API_BASE=http://" + addrs[ToStripe],
 	}
 	if e.Benchmark {
 		env = append(env, "SHOP_VERIFY_INTERVAL=24h")
 	} else {
-		env = append(env, "SHOP_VERIFY_INTERVAL=1m", "SHOP_VERIFY_WINDOW=2m")
+		env = append(env, "SHOP_VERIFY_INTERVAL=1m", "SHOP_VERIFY_WINDOW=2m",
+			"SHOP_DB_CONNS=6", "SHOP_WORKERS=10", "SHOP_FAULTS_DIR="+filepath.Join(e.Dir, "faults"))
 	}
 	if e.AuthenticationTimeout > 0 {
 		env = append(env, "SHOP_AUTHENTICATION_TIMEOUT="+e.AuthenticationTimeout.String())
 	}
 
-	mail := e.Network.Addr(ToMail)
+	mail := addrs[ToMail]
 	if e.Resend {
 		return append(env, "SHOP_MAIL_PROVIDER=resend", "RESEND_API_KEY=re_lab", "RESEND_BASE_URL=http://"+mail)
 	}
