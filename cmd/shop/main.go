@@ -55,7 +55,7 @@ type cli struct {
 	Lab       labCmd       `cmd:"" group:"Develop" help:"Compare naive and idempotent processing."`
 	Torture   tortureCmd   `cmd:"" group:"Develop" help:"Place orders under injected faults, then verify."`
 	Seed      seedCmd      `cmd:"" group:"Develop" help:"Generate benchmark data."`
-	Bench     benchCmd     `cmd:"" group:"Develop" help:"Benchmark the dashboard."`
+	Bench     benchCmd     `cmd:"" group:"Develop" help:"Benchmark checkout or the dashboard."`
 }
 
 // env is what a command needs from its process.

@@ -108,6 +108,56 @@ func (c *seedCmd) Run(ctx context.Context, e *env) error {
 }
 
 type benchCmd struct {
+	Checkout  benchCheckoutCmd  `cmd:"" help:"Measure the throughput, latency and cost of orders."`
+	Dashboard benchDashboardCmd `cmd:"" help:"Measure the dashboard's pages with a large database."`
+}
+
+type benchCheckoutCmd struct {
+	Orders   int  `default:"2000" help:"Number of orders to measure, after a warm-up of up to 100."`
+	Clients  int  `default:"32" help:"Concurrent API clients. Ignored with --rate."`
+	Rate     int  `placeholder:"N" help:"Place N orders per second. By default, as many as the API accepts."`
+	Workers  int  `placeholder:"N" help:"Run N worker processes instead of web --with-worker."`
+	History  int  `placeholder:"N" help:"First generate N old operations."`
+	Webhooks bool `help:"Send Stripe webhooks, and wait until all are processed."`
+
+	StripeLatency   time.Duration `placeholder:"DURATION" help:"Delay each Stripe request."`
+	StripeRateLimit int           `placeholder:"N" help:"Limit Stripe to N reads and N writes per second."`
+
+	Idle    time.Duration `placeholder:"DURATION" help:"Also count the statements of the idle shop for this long."`
+	Pgbench bool          `help:"Also run pgbench on the same server, and report the ratio."`
+	Profile bool          `help:"List the top statements and the growth of each table and index."`
+	Binary  string        `type:"existingfile" placeholder:"PATH" help:"Shop binary to measure. Defaults to this one."`
+	formatFlag
+	pgBinFlag
+}
+
+func (c *benchCheckoutCmd) Validate() error {
+	return cmp.Or(
+		app.CheckRange("--orders", c.Orders, 1, 100_000),
+		app.CheckRange("--clients", c.Clients, 1, 500),
+		app.CheckRange("--rate", c.Rate, 0, 1000),
+		app.CheckRange("--workers", c.Workers, 0, 8),
+		app.CheckRange("--history", c.History, 0, maxOperations),
+		app.CheckRange("--stripe-latency", c.StripeLatency, 0, 5*time.Second),
+		app.CheckMin("--stripe-rate-limit", c.StripeRateLimit, 0),
+		app.CheckMin("--idle", c.Idle, 0),
+	)
+}
+
+func (c *benchCheckoutCmd) Run(ctx context.Context, e *env) error {
+	report, err := bench.Checkout(ctx, bench.CheckoutConfig{
+		Executable: cmp.Or(c.Binary, e.executable), Simulators: e.executable, PGBin: c.PGBin,
+		Orders: c.Orders, Clients: c.Clients, Rate: c.Rate, Workers: c.Workers, History: c.History,
+		Webhooks: c.Webhooks, StripeLatency: c.StripeLatency, StripeRateLimit: c.StripeRateLimit,
+		Idle: c.Idle, Pgbench: c.Pgbench, Profile: c.Profile, Out: e.stderr,
+	})
+	if report != nil {
+		err = errors.Join(err, c.print(e, report))
+	}
+	return err
+}
+
+type benchDashboardCmd struct {
 	Operations int    `default:"1000000" help:"Operations in the large database. The baseline has 1000."`
 	Rounds     int    `default:"60" help:"Requests per page."`
 	Only       string `placeholder:"TEXT" help:"Measure only pages whose URL contains this text."`
@@ -116,14 +166,14 @@ type benchCmd struct {
 	pgBinFlag
 }
 
-func (c *benchCmd) Validate() error {
+func (c *benchDashboardCmd) Validate() error {
 	return cmp.Or(
 		app.CheckRange("--operations", c.Operations, baselineOperations, maxOperations),
 		app.CheckRange("--rounds", c.Rounds, 1, 100_000),
 	)
 }
 
-func (c *benchCmd) Run(ctx context.Context, e *env) error {
+func (c *benchDashboardCmd) Run(ctx context.Context, e *env) error {
 	report, err := bench.Run(ctx, bench.Config{
 		Executable: e.executable, Dir: c.Dir, PGBin: c.PGBin,
 		Small: baselineOperations, Large: c.Operations, Rounds: c.Rounds, Only: c.Only, Out: e.stderr,

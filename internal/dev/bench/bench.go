@@ -1,4 +1,6 @@
-// Package bench measures the latency and size of the dashboard's pages.
+// Package bench measures the cost of an order, and the latency and size of the dashboard's pages.
+//
+// [Checkout] places orders through the API and reports throughput, latency and the resources used per order.
 //
 // [Run] compares a small baseline database with a large one on the same machine. The [Report] flags pages that are
 // slow, that slow down as the data grows, or that are too large.

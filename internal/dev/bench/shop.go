@@ -23,7 +23,7 @@ import (
 // idleWaitTimeout allows for aggregating the stats of ten million events.
 const idleWaitTimeout = 25 * time.Minute
 
-// shop is a web server with a seeded database and no workers.
+// shop is a running shop with its own database.
 type shop struct {
 	operations int
 	tempDir    string // empty if the database is kept
@@ -35,8 +35,8 @@ type shop struct {
 // orders returns the number of seeded orders. Each has about three operations.
 func (s *shop) orders() int { return (s.operations + 2) / 3 }
 
-// start starts and seeds the shop and signs in. Call close even if it fails.
-func (s *shop) start(ctx context.Context, c Config) (err error) {
+// open starts the shop in a subdirectory of c.Dir, or a temporary one if that is empty. Call close even if it fails.
+func (s *shop) open(ctx context.Context, c testenv.Config) (err error) {
 	dir := filepath.Join(c.Dir, strconv.Itoa(s.operations))
 	if c.Dir == "" {
 		if dir, err = os.MkdirTemp("", "shop-bench-"); err != nil {
@@ -44,15 +44,24 @@ func (s *shop) start(ctx context.Context, c Config) (err error) {
 		}
 		s.tempDir = dir
 	}
-	s.env, err = testenv.Start(ctx, testenv.Config{
-		Executable: c.Executable, Dir: dir, PGBin: c.PGBin,
-		Webs: 1, Lease: time.Minute, StripeTimeout: time.Minute, Benchmark: true,
-	})
-	if err != nil {
+	c.Dir, c.Webs, c.Benchmark = dir, 1, true
+	c.Lease, c.StripeTimeout = 15*time.Second, 8*time.Second // the shop's defaults
+	if s.env, err = testenv.Start(ctx, c); err != nil {
 		return err
 	}
-	if s.db, err = pgxpool.New(ctx, s.env.Postgres.URL()); err != nil {
+
+	// The benchmark's own queries use one untracked connection, so that measurements can exclude them.
+	const options = "&pool_max_conns=1&pg_stat_statements.track=none&plan_cache_mode=force_custom_plan&jit=off"
+	if s.db, err = pgxpool.New(ctx, s.env.Postgres.URL()+options); err != nil {
 		return fmt.Errorf("opening the database: %w", err)
+	}
+	return nil
+}
+
+// start starts and seeds a shop without workers and signs in. Call close even if it fails.
+func (s *shop) start(ctx context.Context, c Config) (err error) {
+	if err := s.open(ctx, testenv.Config{Executable: c.Executable, Dir: c.Dir, PGBin: c.PGBin}); err != nil {
+		return err
 	}
 	if err := s.seed(ctx, c.Out); err != nil {
 		return err
