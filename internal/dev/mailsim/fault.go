@@ -13,7 +13,7 @@ const (
 	faultRejectSender    = "reject_sender"     // SMTP 504 or HTTP 403
 	faultTempfail        = "tempfail"          // SMTP 451 or HTTP 500
 	faultHang            = "hang"              // block until faults are cleared or the client disconnects
-	faultRefuse          = "refuse_connection" // close a new SMTP connection
+	faultRefuse          = "refuse_connection" // close a new or reused SMTP connection
 	faultRateLimit       = "rate_limit"        // HTTP 429
 	faultErrorWithEffect = "error_with_effect" // store the message, then return HTTP 500
 )
@@ -80,6 +80,12 @@ func (f *faults) triggerLocked(kind string, addresses []string) bool {
 		return true
 	}
 	return false
+}
+
+// isActive reports whether there is a fault of this kind, without decrementing its count.
+func (f *faults) isActive(kind string) bool {
+	active, _ := f.state()
+	return slices.ContainsFunc(active, func(fault Fault) bool { return fault.Kind == kind })
 }
 
 // startHang triggers faultHang, or returns nil if none applies.

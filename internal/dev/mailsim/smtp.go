@@ -37,6 +37,9 @@ func (s *session) Auth(string) (sasl.Server, error) {
 }
 
 func (s *session) Mail(from string, _ *smtp.MailOptions) error {
+	if s.server.faults.isActive(faultRefuse) {
+		return s.conn.Conn().Close() // a client that reuses connections must reconnect
+	}
 	s.from, s.to = from, nil
 	return nil
 }

@@ -1,12 +1,14 @@
 package mail
 
-import "net"
+import (
+	"context"
+	"net"
+)
 
-// SendOn is Send on an existing connection.
-func (s *SMTP) SendOn(conn net.Conn, m Message) (string, error) {
-	msg, err := s.encode(m)
-	if err != nil {
-		return "", err
-	}
-	return s.submit(conn, msg)
+// SetDial replaces the network.
+func (s *SMTP) SetDial(dial func() net.Conn) {
+	s.dial = func(context.Context, string, string) (net.Conn, error) { return dial(), nil }
 }
+
+// DisableReuse makes s close each connection after one message.
+func (s *SMTP) DisableReuse() { s.pool.maxAge = 0 }

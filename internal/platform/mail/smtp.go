@@ -26,7 +26,8 @@ const (
 	dialTimeout    = time.Minute
 	stepTimeout    = 5 * time.Minute
 	messageTimeout = 10 * time.Minute
-	quitTimeout    = time.Second // the outcome is known, but the caller has not stored it yet
+	quitTimeout    = time.Second     // the outcome is known, but the caller has not stored it yet
+	reuseTimeout   = 5 * time.Second // for the first reply on a reused connection
 )
 
 // SMTPConfig configures an SMTP transport.
@@ -39,11 +40,13 @@ type SMTPConfig struct {
 	RootCAs  *x509.CertPool // default: the system's
 }
 
-// SMTP is a Transport that opens one SMTP connection per message.
+// SMTP is a Transport that submits messages to an SMTP server. It reuses connections and closes idle ones.
 type SMTP struct {
 	config SMTPConfig
 	url    *url.URL
 	tls    *tls.Config
+	dial   func(ctx context.Context, network, address string) (net.Conn, error)
+	pool   *sessionPool
 }
 
 // NewSMTP validates c and returns a transport. It does not connect.
@@ -59,7 +62,11 @@ func NewSMTP(c SMTPConfig) (*SMTP, error) {
 
 	hostname, _ := os.Hostname()
 	c.EHLOName = cmp.Or(c.EHLOName, hostname, "localhost")
-	return &SMTP{config: c, url: u, tls: &tls.Config{ServerName: u.Hostname(), RootCAs: c.RootCAs}}, nil
+	return &SMTP{
+		config: c, url: u, tls: &tls.Config{ServerName: u.Hostname(), RootCAs: c.RootCAs},
+		dial: (&net.Dialer{Timeout: dialTimeout}).DialContext,
+		pool: &sessionPool{maxAge: maxSessionAge},
+	}, nil
 }
 
 // Name implements [Transport].
@@ -75,27 +82,36 @@ func (s *SMTP) Send(ctx context.Context, m Message) (string, error) {
 		return "", fmt.Errorf("%w: %w", ErrBadRecipient, err)
 	}
 
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	conn, err := s.dial(ctx)
-	if err != nil {
-		return "", fmt.Errorf("connecting to the mail server: %w", err)
-	}
-	return s.submit(conn, msg)
-}
-
-func (s *SMTP) submit(conn net.Conn, msg *gomail.Msg) (string, error) {
-	session := &session{SMTP: s, conn: conn, msg: msg}
-	defer session.quit()
-	err := session.run(append(session.setupSteps(),
-		step{"RCPT TO", stepTimeout, session.rcptTo, classifyRecipient},
-		step{"DATA", stepTimeout, session.writeData, classifyRecipient},
-		step{"end of data", messageTimeout, session.endData, classifyEndOfData},
-	))
+	session, err := s.begin(ctx, msg)
 	if err != nil {
 		return "", err
 	}
+	err = session.run(ctx,
+		step{"RCPT TO", stepTimeout, session.rcptTo, classifyRecipient},
+		step{"DATA", stepTimeout, session.writeData, classifyRecipient},
+		step{"end of data", messageTimeout, session.endData, classifyEndOfData},
+	)
+	if err != nil {
+		return "", err
+	}
+
+	defer s.pool.put(session)
 	return session.response, nil
+}
+
+// begin returns a session in which the server has accepted MAIL FROM. That command also detects a stale connection,
+// before any of the message is sent, so falling back to a new connection cannot cause a duplicate.
+func (s *SMTP) begin(ctx context.Context, msg *gomail.Msg) (*session, error) {
+	if err := ctx.Err(); err != nil {
+		return nil, err
+	}
+	if session := s.pool.get(); session != nil {
+		session.msg = msg
+		if session.run(ctx, step{"MAIL FROM", reuseTimeout, session.mailFrom, classifySetup}) == nil {
+			return session, nil
+		}
+	}
+	return s.connect(ctx, msg)
 }
 
 // Check implements [Transport]. It quits after MAIL FROM, so it misses a rejection that the server delays to RCPT TO.
@@ -107,36 +123,33 @@ func (s *SMTP) Check(ctx context.Context) error {
 
 	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
-	conn, err := s.dial(ctx)
+	session, err := s.connect(ctx, msg)
 	if err != nil {
-		return fmt.Errorf("connecting to the mail server: %w", err)
-	}
-
-	session := &session{SMTP: s, conn: conn, msg: msg}
-	defer session.quit()
-	if err := session.run(session.setupSteps()); err != nil {
 		return fmt.Errorf("checking the mail server: %w", cmp.Or(ctx.Err(), err))
 	}
+	session.close()
 	return nil
 }
 
-// dial returns a connection that is closed when ctx is done.
-func (s *SMTP) dial(ctx context.Context) (net.Conn, error) {
-	implicitTLS, port := s.url.Scheme == "smtps", "25"
-	if implicitTLS {
+// connect opens a session and runs the steps that do not depend on the recipient.
+func (s *SMTP) connect(ctx context.Context, msg *gomail.Msg) (*session, error) {
+	port := "25"
+	if s.url.Scheme == "smtps" {
 		port = "465"
 	}
-	dialer := net.Dialer{Timeout: dialTimeout}
-	conn, err := dialer.DialContext(ctx, "tcp", net.JoinHostPort(s.url.Hostname(), cmp.Or(s.url.Port(), port)))
+	conn, err := s.dial(ctx, "tcp", net.JoinHostPort(s.url.Hostname(), cmp.Or(s.url.Port(), port)))
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("connecting to the mail server: %w", err)
 	}
 
-	context.AfterFunc(ctx, func() { _ = conn.Close() })
-	if implicitTLS {
-		return tls.Client(conn, s.tls), nil
-	}
-	return conn, nil
+	session := &session{SMTP: s, conn: conn, opened: time.Now(), msg: msg}
+	return session, session.run(ctx,
+		step{"greeting", stepTimeout, session.readGreeting, classifySetup},
+		step{"EHLO", stepTimeout, session.hello, classifySetup},
+		step{"STARTTLS", stepTimeout, session.startTLS, classifySetup},
+		step{"AUTH", stepTimeout, session.authenticate, classifySetup},
+		step{"MAIL FROM", stepTimeout, session.mailFrom, classifySetup},
+	)
 }
 
 func (s *SMTP) encode(m Message) (*gomail.Msg, error) {
@@ -161,7 +174,8 @@ func (s *SMTP) encode(m Message) (*gomail.Msg, error) {
 // deadline between steps and does not expose the server's reply as a typed error.
 type session struct {
 	*SMTP
-	conn     net.Conn
+	conn     net.Conn // beneath any TLS, so that closing it never blocks
+	opened   time.Time
 	msg      *gomail.Msg
 	client   *smtp.Client
 	data     io.WriteCloser // not nil while the message is being written
@@ -176,21 +190,19 @@ type step struct {
 	classify func(error) error
 }
 
-// setupSteps returns the steps that do not depend on the recipient.
-func (s *session) setupSteps() []step {
-	return []step{
-		{"greeting", stepTimeout, s.readGreeting, classifySetup},
-		{"EHLO", stepTimeout, s.hello, classifySetup},
-		{"STARTTLS", stepTimeout, s.startTLS, classifySetup},
-		{"AUTH", stepTimeout, s.authenticate, classifySetup},
-		{"MAIL FROM", stepTimeout, s.mailFrom, classifySetup},
-	}
-}
+// run performs steps in order. It closes the session if one fails or ctx is done.
+func (s *session) run(ctx context.Context, steps ...step) error {
+	stop := context.AfterFunc(ctx, func() { _ = s.conn.Close() })
+	defer func() {
+		if !stop() {
+			_ = s.conn.Close() // now, because the callback could run late and interrupt the next message
+		}
+	}()
 
-func (s *session) run(steps []step) error {
 	for _, step := range steps {
 		_ = s.conn.SetDeadline(time.Now().Add(step.timeout)) // if conn is closed, the step fails
 		if err := step.run(); err != nil {
+			s.close()
 			return step.classify(fmt.Errorf("SMTP %s: %w", step.name, err))
 		}
 	}
@@ -198,7 +210,11 @@ func (s *session) run(steps []step) error {
 }
 
 func (s *session) readGreeting() (err error) {
-	s.client, err = smtp.NewClient(s.conn, s.url.Hostname())
+	conn := s.conn
+	if s.url.Scheme == "smtps" {
+		conn = tls.Client(conn, s.tls)
+	}
+	s.client, err = smtp.NewClient(conn, s.url.Hostname())
 	return err
 }
 
@@ -267,10 +283,11 @@ func (s *session) endData() error {
 	return err
 }
 
-// quit cannot change the outcome. It is skipped after an incomplete message, which any command would submit.
-func (s *session) quit() {
+// close cannot change the outcome. It skips QUIT after an incomplete message, which any command would submit.
+func (s *session) close() {
 	if s.client != nil && s.data == nil {
 		_ = s.conn.SetDeadline(time.Now().Add(quitTimeout))
 		_ = s.client.Quit()
 	}
+	_ = s.conn.Close()
 }

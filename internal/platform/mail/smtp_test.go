@@ -2,12 +2,14 @@ package mail_test
 
 import (
 	"cmp"
+	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"net"
 	"net/http/httptest"
 	"net/textproto"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -23,6 +25,7 @@ type smtpServer struct {
 	delays  map[string]time.Duration // by step; for use with synctest's clock
 	tls     *tls.Config
 
+	conn     net.Conn
 	commands []string
 }
 
@@ -31,6 +34,7 @@ var defaultReplies = map[string]string{
 }
 
 func (s *smtpServer) serve(conn net.Conn) {
+	s.conn = conn
 	defer conn.Close()
 	text := textproto.NewConn(conn)
 	for step := "greeting"; ; {
@@ -74,6 +78,7 @@ func (s *smtpServer) send(t *testing.T, c mail.SMTPConfig) error {
 	c.URL, c.From = c.URL+listener.Addr().String(), from
 	transport, err := mail.NewSMTP(c)
 	require.NoError(t, err)
+	transport.DisableReuse()
 	_, err = transport.Send(t.Context(), message)
 	<-done
 	return err
@@ -149,16 +154,9 @@ func TestSMTP_AuthenticatesOnlyOverTrustedTLS(t *testing.T) {
 // Report: https://github.com/PHPMailer/PHPMailer/issues/104
 func TestSMTP_WaitsForSlowServer(t *testing.T) {
 	t.Parallel()
-	transport, err := mail.NewSMTP(mail.SMTPConfig{URL: "smtp://localhost", From: from})
-	require.NoError(t, err)
 	send := func(delays map[string]time.Duration) (err error) {
-		synctest.Test(t, func(*testing.T) {
-			client, server := net.Pipe()
-			go func() {
-				defer client.Close()
-				_, err = transport.SendOn(client, message)
-			}()
-			(&smtpServer{delays: delays}).serve(server)
+		synctest.Test(t, func(t *testing.T) {
+			_, err = newPipeTransport(t, &smtpServer{delays: delays}).Send(t.Context(), message)
 		})
 		return err
 	}
@@ -169,4 +167,59 @@ func TestSMTP_WaitsForSlowServer(t *testing.T) {
 	}))
 	requireClass(t, nil, send(map[string]time.Duration{"RCPT": time.Hour}))
 	requireClass(t, mail.ErrOutcomeUnknown, send(map[string]time.Duration{".": time.Hour}))
+}
+
+// newPipeTransport returns a transport that connects to each server in turn, for use with synctest.
+// The test deadlocks if the transport leaves a connection open.
+func newPipeTransport(t *testing.T, servers ...*smtpServer) *mail.SMTP {
+	transport, err := mail.NewSMTP(mail.SMTPConfig{URL: "smtp://localhost", From: from})
+	require.NoError(t, err)
+	var sessions sync.WaitGroup
+	t.Cleanup(sessions.Wait)
+
+	transport.SetDial(func() net.Conn {
+		require.NotEmpty(t, servers, "unexpected connection")
+		server := servers[0]
+		servers = servers[1:]
+		client, conn := net.Pipe()
+		sessions.Go(func() { server.serve(conn) })
+		return client
+	})
+	return transport
+}
+
+func TestSMTP_ReusesConnectionWithoutDuplicates(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		change  func(*smtpServer) // applied after the first message
+		want    [2]int            // messages on each connection
+		wantErr error
+	}{
+		"healthy":       {func(*smtpServer) {}, [2]int{2, 0}, nil},
+		"idle":          {func(*smtpServer) { <-time.After(3 * time.Second) }, [2]int{1, 1}, nil},
+		"closed":        {func(s *smtpServer) { _ = s.conn.Close() }, [2]int{1, 1}, nil},
+		"unresponsive":  {func(s *smtpServer) { s.delays["MAIL"] = time.Minute }, [2]int{1, 1}, nil},
+		"message limit": {func(s *smtpServer) { s.replies["MAIL"] = "554 Too many messages" }, [2]int{1, 1}, nil},
+		"lost response": {func(s *smtpServer) { s.delays["."] = time.Hour }, [2]int{2, 0}, mail.ErrOutcomeUnknown},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			servers := []*smtpServer{{replies: map[string]string{}, delays: map[string]time.Duration{}}, {}}
+			transport := newPipeTransport(t, servers...)
+			ctx, cancel := context.WithCancel(t.Context())
+			_, err := transport.Send(ctx, message)
+			cancel()
+			require.NoError(t, err, name)
+
+			synctest.Wait()
+			c.change(servers[0])
+			_, err = transport.Send(t.Context(), message)
+			require.ErrorIs(t, err, c.wantErr, name)
+
+			<-time.After(2 * time.Hour) // until every session has ended
+			synctest.Wait()
+			for i, server := range servers {
+				require.Equal(t, c.want[i], strings.Count(strings.Join(server.commands, " "), " DATA"), name)
+			}
+		})
+	}
 }
