@@ -64,13 +64,13 @@ func (f Filter) query(columns string) (string, pgx.NamedArgs) {
 
 // List returns the orders that match f, newest first.
 func (s *Store) List(ctx context.Context, f Filter) ([]Order, error) {
-	sql, args := f.query(orderColumns)
+	sql, args := f.query(columnsWithLines)
 	rows, _ := s.pool.Query(ctx, sql, args)
 	list, err := pgx.CollectRows(rows, scanOrder)
 	if err != nil {
 		return nil, fmt.Errorf("listing orders: %w", err)
 	}
-	return list, loadLines(ctx, s.pool, list)
+	return list, nil
 }
 
 // Count returns the number of orders that match f, across all pages. Above 10,000 it is an estimate.

@@ -24,7 +24,7 @@ func TestList_UsesIndexes(t *testing.T) {
 		f.Limit = 51
 		for _, f.Merchant = range []string{"", DefaultMerchant} {
 			for _, f.After = range []int64{0, 5000} {
-				sql, args := f.query(orderColumns)
+				sql, args := f.query(columnsWithLines)
 				t.Run(fmt.Sprint(f), func(t *testing.T) { dbtest.AssertNoSeqScan(t, pool, sql, args, "orders") })
 			}
 		}

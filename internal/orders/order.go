@@ -87,21 +87,41 @@ func Get(ctx context.Context, db postgres.DB, id int64) (Order, error) {
 
 // Lock locks an order until tx ends, and returns it without its lines.
 func Lock(ctx context.Context, tx pgx.Tx, id int64) (Order, error) {
-	return getOrder(ctx, tx, "id = $1 FOR UPDATE", id)
+	return getOrder(ctx, tx, `SELECT `+columnsWithoutLines+` FROM orders WHERE id = $1 FOR UPDATE`, id)
 }
 
-const orderColumns = `id, public_id, merchant, email, name, currency, total, amount_captured,
-	state, coalesce(state_reason, ''), placed_at, paid_at`
+// Column lists for scanOrder.
+const (
+	baseColumns = `id, public_id, merchant, email, name, currency, total, amount_captured,
+		state, coalesce(state_reason, ''), placed_at, paid_at`
+	columnsWithoutLines = baseColumns + `, NULL::json`
+	columnsWithLines    = baseColumns + `,
+		(SELECT json_agg(l ORDER BY line) FROM order_lines l WHERE order_id = orders.id)`
+)
 
 func scanOrder(row pgx.CollectableRow) (o Order, err error) {
+	var lines []struct {
+		SKU       string `json:"sku"`
+		Name      string `json:"name"`
+		UnitPrice int64  `json:"unit_price"`
+		Quantity  int    `json:"quantity"`
+	}
 	err = row.Scan(&o.ID, &o.PublicID, &o.Merchant, &o.Email, &o.Name, &o.Total.Currency, &o.Total.Amount,
-		&o.AmountCaptured.Amount, &o.State, &o.Reason, &o.PlacedAt, &o.PaidAt)
+		&o.AmountCaptured.Amount, &o.State, &o.Reason, &o.PlacedAt, &o.PaidAt, &lines)
+
 	o.AmountCaptured.Currency = o.Total.Currency
+	for _, l := range lines {
+		o.Lines = append(o.Lines, Line{
+			SKU: l.SKU, Name: l.Name, Quantity: l.Quantity,
+			UnitPrice: money.Money{Amount: l.UnitPrice, Currency: o.Total.Currency},
+			Total:     money.Money{Amount: l.UnitPrice * int64(l.Quantity), Currency: o.Total.Currency},
+		})
+	}
 	return o, err
 }
 
-func getOrder(ctx context.Context, db postgres.DB, where string, args ...any) (Order, error) {
-	rows, _ := db.Query(ctx, `SELECT `+orderColumns+` FROM orders WHERE `+where, args...)
+func getOrder(ctx context.Context, db postgres.DB, sql string, args ...any) (Order, error) {
+	rows, _ := db.Query(ctx, sql, args...)
 	order, err := pgx.CollectExactlyOneRow(rows, scanOrder)
 	if errors.Is(err, pgx.ErrNoRows) {
 		return Order{}, apperr.New(apperr.NotFound, "There is no such order.")
@@ -113,39 +133,5 @@ func getOrder(ctx context.Context, db postgres.DB, where string, args ...any) (O
 }
 
 func getWithLines(ctx context.Context, db postgres.DB, where string, args ...any) (Order, error) {
-	order, err := getOrder(ctx, db, where, args...)
-	if err != nil {
-		return Order{}, err
-	}
-	list := []Order{order}
-	err = loadLines(ctx, db, list)
-	return list[0], err
-}
-
-// loadLines sets the Lines of every order in list.
-func loadLines(ctx context.Context, db postgres.DB, list []Order) error {
-	ids := make([]int64, len(list))
-	byID := map[int64]*Order{}
-	for i, order := range list {
-		ids[i], byID[order.ID] = order.ID, &list[i]
-	}
-
-	rows, _ := db.Query(ctx, `
-		SELECT order_id, sku, name, unit_price, quantity, unit_price * quantity
-		FROM order_lines
-		WHERE order_id = ANY($1)
-		ORDER BY order_id, line`, ids)
-	var id int64
-	var line Line
-	fields := []any{&id, &line.SKU, &line.Name, &line.UnitPrice.Amount, &line.Quantity, &line.Total.Amount}
-	_, err := pgx.ForEachRow(rows, fields, func() error {
-		order := byID[id]
-		line.UnitPrice.Currency, line.Total.Currency = order.Total.Currency, order.Total.Currency
-		order.Lines = append(order.Lines, line)
-		return nil
-	})
-	if err != nil {
-		return fmt.Errorf("reading order lines: %w", err)
-	}
-	return nil
+	return getOrder(ctx, db, `SELECT `+columnsWithLines+` FROM orders WHERE `+where, args...)
 }

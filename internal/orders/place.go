@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"slices"
 
 	"github.com/jackc/pgx/v5"
 
@@ -96,6 +97,17 @@ func priceLines(ctx context.Context, tx pgx.Tx, lines []RequestLine) (cart Cart,
 	if len(lines) == 0 || len(lines) > maxLines {
 		return cart, invalidField("lines", fmt.Sprintf("Provide 1 to %d lines.", maxLines))
 	}
+
+	skus := make([]string, len(lines))
+	for i, line := range lines {
+		skus[i] = line.SKU
+	}
+	rows, _ := tx.Query(ctx, `SELECT `+productColumns+` FROM products WHERE sku = ANY($1)`, skus)
+	products, err := pgx.CollectRows(rows, scanProduct)
+	if err != nil {
+		return cart, fmt.Errorf("reading prices: %w", err)
+	}
+
 	seen := map[string]bool{}
 	for i, line := range lines {
 		field := fmt.Sprintf("lines[%d]", i)
@@ -107,14 +119,11 @@ func priceLines(ctx context.Context, tx pgx.Tx, lines []RequestLine) (cart Cart,
 		}
 		seen[line.SKU] = true
 
-		product, err := getProduct(ctx, tx, line.SKU)
-		if apperr.KindOf(err) == apperr.NotFound {
+		at := slices.IndexFunc(products, func(p Product) bool { return p.SKU == line.SKU })
+		if at < 0 {
 			return cart, invalidField(field+".sku", "There is no such product.")
 		}
-		if err != nil {
-			return cart, err
-		}
-		if err := cart.add(product, line.Quantity); err != nil {
+		if err := cart.add(products[at], line.Quantity); err != nil {
 			return cart, err
 		}
 	}
@@ -172,7 +181,7 @@ func insertOrder(ctx context.Context, tx pgx.Tx, r Request, cart Cart) (Order, e
 			SELECT placed.id, l.*
 			FROM placed, unnest(@skus::text[], @names::text[], @prices::bigint[], @quantities::int[]) WITH ORDINALITY l
 		)
-		SELECT `+orderColumns+` FROM placed`,
+		SELECT `+columnsWithoutLines+` FROM placed`,
 		pgx.NamedArgs{
 			"public_id": r.PublicID, "merchant": cmp.Or(r.Merchant, DefaultMerchant), "token": cart.CheckoutToken,
 			"email": r.Buyer.Email, "name": r.Buyer.Name, "currency": cart.Total.Currency, "total": cart.Total.Amount,
