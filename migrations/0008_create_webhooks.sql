@@ -3,15 +3,13 @@
 -- Events published to merchants. seq is assigned under a lock held until commit, so a
 -- client that pages by seq misses no event.
 CREATE TABLE merchant_events (
-    seq         bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
-    public_id   text NOT NULL UNIQUE CHECK (public_id ~ '^evt_[0-9a-z]{26}$'),
-    message_id  bigint NOT NULL, -- the outbox message that first produced the event
-    merchant    text NOT NULL,
-    order_id    bigint NOT NULL REFERENCES orders,
-    type        text NOT NULL CHECK (type <> ''),
-    body        text NOT NULL, -- text rather than jsonb, so that every delivery sends the same bytes
-    occurred_at timestamptz NOT NULL,
-    created_at  timestamptz NOT NULL DEFAULT clock_timestamp()
+    seq        bigint GENERATED ALWAYS AS IDENTITY,
+    public_id  text PRIMARY KEY,
+    message_id bigint NOT NULL, -- the outbox message that first produced the event
+    merchant   text NOT NULL,
+    type       text NOT NULL,
+    body       text NOT NULL, -- text rather than jsonb, so that every delivery sends the same bytes
+    created_at timestamptz NOT NULL DEFAULT clock_timestamp()
 );
 CREATE INDEX merchant_events_merchant ON merchant_events (merchant, seq);
 CREATE INDEX merchant_events_created_at ON merchant_events (created_at);

@@ -29,21 +29,28 @@ var errEventNotFound error = apperr.New(apperr.NotFound, "Event not found.")
 
 // insertEvents stores drafts in order and returns the events that are new.
 func insertEvents(ctx context.Context, tx pgx.Tx, drafts []draft) (inserted []Event, err error) {
+	records := make([]map[string]any, len(drafts))
+	for i, d := range drafts {
+		records[i] = map[string]any{
+			"public_id": d.id, "message_id": d.message.ID, "merchant": d.order.Merchant,
+			"type": d.message.Topic, "body": d.body,
+		}
+	}
+
 	var batch pgx.Batch
 	// Lock in a separate statement, or a sequence number could be drawn before the lock is granted.
 	batch.Queue(`SELECT pg_advisory_xact_lock(hashtextextended('merchant_events', 0))`)
-	for _, d := range drafts {
-		batch.Queue(`
-			INSERT INTO merchant_events (public_id, message_id, merchant, order_id, type, body, occurred_at)
-			VALUES ($1, $2, $3, $4, $5, $6, $7)
-			ON CONFLICT (public_id) DO NOTHING
-			RETURNING `+eventColumns,
-			d.id, d.message.ID, d.order.Merchant, d.order.ID, d.message.Topic, d.body, d.message.CreatedAt,
-		).Query(func(rows pgx.Rows) (err error) {
-			inserted, err = pgx.AppendRows(inserted, rows, pgx.RowToStructByName[Event])
-			return err
-		})
-	}
+	batch.Queue(`
+		INSERT INTO merchant_events (public_id, message_id, merchant, type, body)
+		SELECT public_id, message_id, merchant, type, body
+		FROM json_populate_recordset(NULL::merchant_events, $1) WITH ORDINALITY
+		ORDER BY ordinality
+		ON CONFLICT (public_id) DO NOTHING
+		RETURNING `+eventColumns, records,
+	).Query(func(rows pgx.Rows) (err error) {
+		inserted, err = pgx.CollectRows(rows, pgx.RowToStructByName[Event])
+		return err
+	})
 	if err := tx.SendBatch(ctx, &batch).Close(); err != nil {
 		return nil, fmt.Errorf("publishing %d events: %w", len(drafts), err)
 	}
@@ -113,7 +120,7 @@ func resolveCursor(ctx context.Context, db postgres.DB, merchant, after string) 
 func PurgeEvents(ctx context.Context, db postgres.DB, age time.Duration, limit int) (n int, err error) {
 	err = db.QueryRow(ctx, `
 		WITH expired AS (
-			SELECT seq
+			SELECT public_id
 			FROM merchant_events
 			WHERE created_at < (SELECT clock_timestamp() - $1::interval)
 			ORDER BY created_at
@@ -121,7 +128,7 @@ func PurgeEvents(ctx context.Context, db postgres.DB, age time.Duration, limit i
 			FOR UPDATE SKIP LOCKED
 		), deleted AS (
 			DELETE FROM merchant_events
-			WHERE seq IN (SELECT seq FROM expired)
+			WHERE public_id IN (SELECT public_id FROM expired)
 			RETURNING merchant, seq, public_id
 		), cursors AS (
 			INSERT INTO last_purged_events AS p (merchant, seq, public_id)
