@@ -7,7 +7,7 @@ CREATE TABLE receipts (
     kind              text NOT NULL CHECK (kind IN ('paid', 'refund', 'reminder', 'resend', 'charge', 'refund_failed')),
     reference         text NOT NULL DEFAULT '', -- the refund, charge or resend ID, or the reminder's date
     op_key            text COLLATE "C" NOT NULL UNIQUE REFERENCES operations,
-    message_id        text NOT NULL UNIQUE,
+    message_id        text NOT NULL, -- derived from op_key
     recipient         text NOT NULL,
     content_hash      text NOT NULL,
     provider_response text NOT NULL,
