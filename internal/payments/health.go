@@ -44,12 +44,18 @@ func NewHealthReporter(pool *pgxpool.Pool, ops *operations.Store, g *stripe.Gate
 
 // Run reports until ctx is done, and then deletes the process's report. It logs errors and retries.
 func (r *HealthReporter) Run(ctx context.Context) {
+	var calls int64 // as of the previous iteration
 	for ctx.Err() == nil {
-		step := r.followPause
-		if time.Since(r.reportedAt) >= healthRefresh || r.gateway.Breaker() != stripe.BreakerClosed {
-			step = r.RunOnce
+		var err error
+		health := r.gateway.Health()
+		switch {
+		case time.Since(r.reportedAt) >= healthRefresh || health.Breaker != stripe.BreakerClosed:
+			err = r.RunOnce(ctx)
+		case health.Calls != calls || health.PausedFor > 0: // an idle worker has nothing to pause
+			err = r.followPause(ctx)
 		}
-		if err := step(ctx); err != nil && ctx.Err() == nil {
+		calls = health.Calls
+		if err != nil && ctx.Err() == nil {
 			r.log.ErrorContext(ctx, "Stripe health report failed", "error", err)
 		}
 		select {

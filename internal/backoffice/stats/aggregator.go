@@ -18,7 +18,7 @@ import (
 )
 
 const (
-	interval  = 5 * time.Second
+	interval  = 10 * time.Second
 	maxWindow = time.Hour          // per transaction, while catching up
 	retention = 8 * 24 * time.Hour // the longest chart covers a week
 	// maxCommitDelay is how long after its timestamp an event may commit. Newer minutes are recomputed on each run.
@@ -43,7 +43,7 @@ func NewAggregator(pool *pgxpool.Pool, log *slog.Logger) *Aggregator {
 	return &Aggregator{pool: pool, log: log}
 }
 
-// Run aggregates every five seconds until ctx is done. It logs errors and retries.
+// Run aggregates every ten seconds until ctx is done. It logs errors and retries.
 func (a *Aggregator) Run(ctx context.Context) {
 	for {
 		more, err := a.RunOnce(ctx)
