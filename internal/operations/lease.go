@@ -192,8 +192,10 @@ const (
 	// leaseHeld guards every write. The fencing token rejects a worker whose lease was taken over. The expiry
 	// rejects one whose lease has expired but has not been taken over yet. The claim time tells two leases apart
 	// when a failover has lost a claim and the same token is issued again.
+	// Only a running operation has an owner. Testing the state instead would let PostgreSQL scan the whole
+	// operations_unfinished index, which looks empty until a backlog builds.
 	leaseHeld = `op_key = @key AND fence = @fence AND claimed_at = @claimed_at
-		AND state = 'running' AND due_at > clock_timestamp()`
+		AND owner IS NOT NULL AND due_at > clock_timestamp()`
 
 	setRenewed    = `due_at = clock_timestamp() + @ttl::interval`
 	setCheckpoint = `checkpoint = coalesce(nullif(@data::jsonb, 'null'), checkpoint)`
