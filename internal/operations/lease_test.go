@@ -39,7 +39,7 @@ func TestLease_RejectsStaleWrites(t *testing.T) {
 		successor := f.claim(key)
 		require.ErrorIs(t, write(stale), operations.ErrLeaseLost, name)
 		require.Equal(t, successor.Operation, f.get(key), name)
-		require.Equal(t, []string{"planned", "claimed", "fenced_off", "taken_over", "fenced_off"}, f.eventTypes(key))
+		require.Equal(t, []string{"claimed", "fenced_off", "taken_over", "fenced_off"}, f.eventTypes(key))
 	}
 }
 
@@ -75,7 +75,7 @@ func TestLease_CheckpointSurvivesTakeover(t *testing.T) {
 	next := f.claim(lease.Key)
 	require.Equal(t, "ref_1", next.ProviderRef)
 	require.JSONEq(t, "7", string(next.Checkpoint))
-	require.Equal(t, []string{"planned", "claimed", "provider_call", "taken_over"}, f.eventTypes(lease.Key))
+	require.Equal(t, []string{"claimed", "provider_call", "taken_over"}, f.eventTypes(lease.Key))
 }
 
 func TestLease_CompleteRollsBackWithItsTransaction(t *testing.T) {

@@ -63,7 +63,7 @@ type PlanResult struct {
 // It returns one result per spec, in order. The caller then delivers each key to [Store.Do], typically through a
 // queue. If an operation is not claimed within one lease TTL, the sweeper delivers it.
 //
-// Planning an existing operation leaves it unchanged, except that a finished one records a replay.
+// Planning an existing operation leaves it unchanged, except that a finished one records a replay from source.
 // Plan returns ErrFingerprint if an existing operation has different parameters.
 func (s *Store) Plan(ctx context.Context, tx pgx.Tx, source Source, specs ...Spec) ([]PlanResult, error) {
 	if len(specs) == 0 {
@@ -76,7 +76,7 @@ func (s *Store) Plan(ctx context.Context, tx pgx.Tx, source Source, specs ...Spe
 			return nil, err
 		}
 	}
-	created, err := s.insertPending(ctx, tx, source, ops)
+	created, err := s.insertPending(ctx, tx, ops)
 	if err != nil {
 		return nil, fmt.Errorf("planning %d operations: %w", len(ops), err)
 	}
@@ -108,7 +108,7 @@ func (s *Store) Plan(ctx context.Context, tx pgx.Tx, source Source, specs ...Spe
 }
 
 // insertPending inserts the operations that do not exist yet and returns their keys.
-func (s *Store) insertPending(ctx context.Context, tx pgx.Tx, source Source, ops []Operation) ([]Key, error) {
+func (s *Store) insertPending(ctx context.Context, tx pgx.Tx, ops []Operation) ([]Key, error) {
 	records := make([]map[string]any, len(ops))
 	for i, op := range ops {
 		records[i] = map[string]any{
@@ -121,18 +121,13 @@ func (s *Store) insertPending(ctx context.Context, tx pgx.Tx, source Source, ops
 		}
 	}
 	rows, _ := tx.Query(ctx, `
-		WITH planned AS (
-			INSERT INTO operations (op_key, kind, identity, subject_type, subject_id, params, fingerprint,
-				state, created_at, due_at, traceparent)
-			SELECT op_key, kind, identity, subject_type, subject_id, coalesce(params, 'null'), fingerprint,
-				'pending', coalesce(created_at, clock_timestamp()), clock_timestamp() + $2::interval,
-				nullif(traceparent, '')
-			FROM jsonb_populate_recordset(NULL::operations, $1)
-			ON CONFLICT (op_key) DO NOTHING
-			RETURNING op_key
-		)
-		INSERT INTO operation_events (op_key, type, fence, source)
-		SELECT op_key, 'planned', 0, nullif($3, '') FROM planned
-		RETURNING op_key`, records, s.ttl, source)
+		INSERT INTO operations (op_key, kind, identity, subject_type, subject_id, params, fingerprint,
+			state, created_at, due_at, traceparent)
+		SELECT op_key, kind, identity, subject_type, subject_id, coalesce(params, 'null'), fingerprint,
+			'pending', coalesce(created_at, clock_timestamp()), clock_timestamp() + $2::interval,
+			nullif(traceparent, '')
+		FROM jsonb_populate_recordset(NULL::operations, $1)
+		ON CONFLICT (op_key) DO NOTHING
+		RETURNING op_key`, records, s.ttl)
 	return pgx.CollectRows(rows, pgx.RowTo[Key])
 }

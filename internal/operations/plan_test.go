@@ -20,7 +20,7 @@ func TestPlan_IsIdempotent(t *testing.T) {
 	results, err = f.planAll(spec(1, 100))
 	require.NoError(t, err)
 	require.Equal(t, []operations.PlanResult{{Key: key, Done: true}}, results)
-	require.Equal(t, []string{"planned", "claimed", "completed", "replayed"}, f.eventTypes(key))
+	require.Equal(t, []string{"claimed", "completed", "replayed"}, f.eventTypes(key))
 
 	_, err = f.planAll(spec(2, 100), spec(2, 200))
 	require.ErrorIs(t, err, operations.ErrFingerprint)

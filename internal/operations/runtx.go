@@ -183,11 +183,9 @@ func (s *Store) insertDone(
 				@created_at, clock_timestamp(), clock_timestamp() + nullif(@ttl::interval, '0'))
 			ON CONFLICT (op_key) DO NOTHING
 			RETURNING `+columns+`
-		), events AS (
+		), event AS (
 			INSERT INTO operation_events (op_key, type, at, fence, owner, source, detail)
-			SELECT op_key, 'claimed', created_at, fence, @owner, nullif(@source, ''), NULL FROM done
-			UNION ALL
-			SELECT op_key, 'completed', finished_at, fence, @owner, NULL, @detail::jsonb FROM done
+			SELECT op_key, 'completed', finished_at, fence, @owner, nullif(@source, ''), @detail::jsonb FROM done
 		)
 		SELECT * FROM done`,
 		pgx.NamedArgs{

@@ -66,15 +66,15 @@ CREATE TABLE operation_events (
     id     bigint GENERATED ALWAYS AS IDENTITY,
     op_key text COLLATE "C" NOT NULL,
     at     timestamptz NOT NULL DEFAULT clock_timestamp(),
-    type   text NOT NULL CHECK (type IN ('planned', 'claimed', 'taken_over', 'provider_call', 'completed', 'waiting',
+    type   text NOT NULL CHECK (type IN ('claimed', 'taken_over', 'provider_call', 'completed', 'waiting',
                'stuck', 'lease_expired', 'swept', 'fenced_off', 'replayed', 'operator_action')),
     fence  bigint NOT NULL,
     owner  text,
     source text,
     detail jsonb,
-    PRIMARY KEY (op_key, id)
+    PRIMARY KEY (at, id)
 );
-CREATE INDEX operation_events_at ON operation_events (at);
+CREATE INDEX operation_events_op_key ON operation_events (op_key); -- not unique, so PostgreSQL stores each key once
 CREATE INDEX operation_events_type ON operation_events (type, at)
     WHERE type IN ('replayed', 'taken_over', 'lease_expired', 'fenced_off', 'operator_action');
 CREATE INDEX operation_events_request_id ON operation_events ((detail ->> 'request_id'))

@@ -34,7 +34,7 @@ func TestSweeper_RedeliversOverdueOperations(t *testing.T) {
 	}
 	require.Equal(t, want, got)
 	require.Empty(t, f.sweep())
-	require.Equal(t, []string{"planned", "claimed", "lease_expired"}, f.eventTypes(running))
+	require.Equal(t, []string{"claimed", "lease_expired"}, f.eventTypes(running))
 }
 
 func TestSweeper_BacksOffDuringABacklog(t *testing.T) {

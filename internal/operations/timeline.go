@@ -29,9 +29,8 @@ const (
 	SourceSchedule  Source = "schedule"
 )
 
-// Timeline event types.
+// Timeline event types. Planning has no event; see Operation.CreatedAt. RunTx records only EventCompleted.
 const (
-	EventPlanned        = "planned"
 	EventClaimed        = "claimed"
 	EventTakenOver      = "taken_over" // claimed directly from an expired lease
 	EventProviderCall   = "provider_call"

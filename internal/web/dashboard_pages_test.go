@@ -123,7 +123,7 @@ func TestDashboardOperation_ExplainsStateAndTimeline(t *testing.T) {
 	t.Parallel()
 	d := newDashboard(t).withSampleData()
 	require.Equal(t, []string{
-		"Form submission", "Order placed", "Message created", "Planned", "Claimed", "Provider call", "Completed",
+		"Form submission", "Order placed", "Message created", "Claimed", "Provider call", "Completed",
 		"Order paid", "Message created", "Replayed", "Webhook received",
 	}, slices.Compact(pluck(d.json("/admin/api/operations/" + string(d.charge))["timeline"], "title")))
 	require.Equal(t, []string{string(d.charge)}, pluck(d.json("/admin/api/outbox/1")["operations"], "key"))

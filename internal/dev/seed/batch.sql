@@ -96,7 +96,6 @@ FROM batch, LATERAL (
 INSERT INTO operation_events (op_key, at, type, fence, owner, source, detail)
 SELECT key, at + interval '10 milliseconds' * n,
     CASE
-        WHEN n = 1 THEN 'planned'
         WHEN n = 2 THEN 'claimed'
         WHEN n = 3 AND i % 40 = 0 THEN 'taken_over'
         WHEN n IN (4, 6) THEN 'provider_call'

@@ -126,7 +126,7 @@ func TestFeed_NotifiesAffectedPages(t *testing.T) {
 	}
 	const (
 		noChange     = `SELECT`
-		addEvent     = `INSERT INTO operation_events (op_key, type, fence) VALUES ($1, 'planned', 0)`
+		addEvent     = `INSERT INTO operation_events (op_key, type, fence) VALUES ($1, 'swept', 0)`
 		addOperation = `
 			INSERT INTO operations (op_key, kind, identity, subject_type, subject_id, params, fingerprint,
 				state, due_at)

@@ -194,7 +194,6 @@ func TestOperation_ReadableBeforeRelayRuns(t *testing.T) {
 		operation, err := c.FindOperation(ctx, r.text("operation"))
 		require.NoError(t, err, path)
 		require.Equal(t, "pending", operation.State, path)
-		require.Equal(t, "http", operation.Timeline[0].Source, path)
 	}
 
 	// The relay finds the existing operations instead of creating duplicates.

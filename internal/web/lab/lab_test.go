@@ -22,7 +22,6 @@ func TestFaultGroups_DescribeEveryPoint(t *testing.T) {
 func TestSteps_ShowTakeoverAndShortenLongTimelines(t *testing.T) {
 	t.Parallel()
 	events := []operations.Event{
-		{Type: operations.EventPlanned},
 		{Type: operations.EventClaimed, Fence: 1},
 		{Type: operations.EventLeaseExpired, Fence: 1},
 		{Type: operations.EventClaimed, Fence: 2, Owner: "worker/host/42"},

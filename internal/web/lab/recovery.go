@@ -69,12 +69,8 @@ func detail[T any](e operations.Event) (d T) {
 	return d
 }
 
-// steps converts an operation's events to a timeline that starts after planning.
+// steps converts an operation's events to a timeline.
 func steps(events []operations.Event) []views.Step {
-	if len(events) > 0 && events[0].Type == operations.EventPlanned {
-		events = events[1:]
-	}
-
 	var all []views.Step
 	expired := false
 	for _, e := range events {
