@@ -275,7 +275,9 @@ func concurrently(t *testing.T, n int, send func(i int) (*http.Response, error))
 	responses, errs := make([]response, n), make([]error, n)
 	var wg sync.WaitGroup
 	for i := range n {
-		wg.Go(func() { responses[i], errs[i] = readResponse(send(i)) })
+		wg.Go(func() {
+			responses[i], errs[i] = withRetries(func() (response, error) { return readResponse(send(i)) })
+		})
 	}
 	wg.Wait()
 	require.NoError(t, errors.Join(errs...))

@@ -50,6 +50,16 @@ func readResponse(resp *http.Response, err error) (response, error) {
 	return response{resp.StatusCode, resp.Header, string(body)}, err
 }
 
+// withRetries repeats a request while the shop asks for a retry, as it does when the database is slow.
+func withRetries(send func() (response, error)) (r response, err error) {
+	poll(func() bool {
+		r, err = send()
+		return r.header.Get("Retry-After") == "" ||
+			r.status != http.StatusConflict && r.status != http.StatusServiceUnavailable
+	})
+	return r, err
+}
+
 // do sends a request to target, which is a path in the shop or an absolute URL.
 func (c *client) do(method, target, body string, header http.Header) response {
 	c.t.Helper()
@@ -136,7 +146,7 @@ func (r *ready) postOrder(ctx context.Context, email, sku, method string) (respo
 func (d *demo) placeOrder(t *testing.T, sku, method string) order {
 	t.Helper()
 	email := newEmail()
-	r, err := d.postOrder(t.Context(), email, sku, method)
+	r, err := withRetries(func() (response, error) { return d.postOrder(t.Context(), email, sku, method) })
 	require.NoError(t, err)
 	require.Equal(t, http.StatusCreated, r.status, r.body)
 	return d.onlyOrder(t, email)

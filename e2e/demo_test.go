@@ -97,8 +97,8 @@ func (d *demo) launch(flags ...string) error {
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	cmd.Env = append(os.Environ(),
 		"SHOP_EXIT_ON_EOF=stdin", // exit even if the test process is killed
-		"SHOP_LEASE=2s",
-		"STRIPE_TIMEOUT=55s", // tests hold requests open
+		"SHOP_LEASE=8s",          // outlasts a stall of a few seconds
+		"STRIPE_TIMEOUT=55s",     // tests hold requests open
 	)
 	if _, err := cmd.StdinPipe(); err != nil {
 		return err

@@ -20,7 +20,7 @@ import (
 )
 
 const (
-	timeout      = 90 * time.Second // bounds every wait; only a failing test reaches it
+	timeout      = 3 * time.Minute // bounds every wait; River takes up to 90 seconds to rescue a dead worker's job
 	pollInterval = 50 * time.Millisecond
 )
 

@@ -8,6 +8,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"shop/internal/dev/testutil/simtest"
+	"shop/internal/operations"
+	"shop/internal/receipts"
 )
 
 type order struct {
@@ -61,12 +63,35 @@ func (d *demo) onlyOrder(t *testing.T, email string) order {
 	return orders[0]
 }
 
-// onlyEmail requires that the order's customer has received exactly one email and returns it.
+// onlyEmail requires that the order's customer has received exactly one email and returns it. Each attempt with an
+// unknown outcome may have delivered another copy, which must have the same Message-ID.
 func (d *demo) onlyEmail(t *testing.T, o order) simtest.Email {
 	t.Helper()
 	emails := simtest.Emails(t, d.InboxURL, o.Email)
-	require.Len(t, emails, 1)
+	unknown := query[struct{ N int }](t, d, `
+		SELECT expirations + (SELECT count(*) FROM operation_events WHERE op_key = op.op_key AND detail ? 'lost')
+		FROM operations op
+		WHERE subject_id = $1 AND kind = 'receipt-email'`, o.Number)[0].N
+
+	require.NotEmpty(t, emails)
+	require.LessOrEqual(t, len(emails), 1+unknown, "emails to %s", o.Email)
+	for _, email := range emails {
+		require.Equal(t, emails[0].MessageID, email.MessageID)
+	}
 	return emails[0]
+}
+
+// retryStuckEmails acts as the operator for emails that were interrupted twice.
+func (d *demo) retryStuckEmails(t *testing.T, o order) {
+	t.Helper()
+	filter := operations.Filter{State: operations.Stuck, Reason: receipts.ReasonPossiblyDelivered}
+	stuck, err := operations.NewQueries(d.db).List(t.Context(), filter)
+	require.NoError(t, err)
+	for _, op := range stuck {
+		if op.SubjectID == o.Number {
+			require.NoError(t, operations.NewCommands(d.db).Requeue(t.Context(), op))
+		}
+	}
 }
 
 // operations returns the order's operations of one kind, newest first.
@@ -97,11 +122,15 @@ func (d *demo) requirePaidOnce(t *testing.T, o order) {
 
 func (d *demo) requirePaidAfterDeclines(t *testing.T, o order, declines int) {
 	t.Helper()
-	d.waitForRow(t, `orders o
+	const finished = `orders o
 		JOIN receipts r ON r.order_id = o.id
 		WHERE o.id::text = $1 AND o.state = 'paid'
 			AND NOT EXISTS (SELECT FROM outbox_messages WHERE subject_id = $1 AND dispatched_at IS NULL)
-			AND NOT EXISTS (SELECT FROM operations WHERE subject_id = $1 AND state <> 'done')`, o.Number)
+			AND NOT EXISTS (SELECT FROM operations WHERE subject_id = $1 AND state <> 'done')`
+	waitFor(t, "the payment and receipt of order "+o.Number, func() bool {
+		d.retryStuckEmails(t, o)
+		return d.count(t, finished, o.Number) > 0
+	})
 
 	charges := d.operations(t, o, "charge")
 	require.Len(t, charges, declines+1, "charge operations")
