@@ -91,7 +91,14 @@ func (c *client) adminPage(ctx context.Context, page string) response {
 
 // orphanLinks returns the URLs of the forms that return orphaned payments.
 func (c *client) orphanLinks(ctx context.Context) []string {
-	return slices.Compact(c.adminPage(ctx, "/admin/payments").attrs(`a[href$="/actions/return_payment"]`, "href"))
+	var page response
+	_ = retry(ctx, func(ctx context.Context) error { // an error page would look like an empty list
+		if page = c.adminPage(ctx, "/admin/payments"); page.status != http.StatusOK {
+			return fmt.Errorf("status %d", page.status)
+		}
+		return nil
+	})
+	return slices.Compact(page.attrs(`a[href$="/actions/return_payment"]`, "href"))
 }
 
 // actOnOperation performs one of the actions that the operation's page offers.

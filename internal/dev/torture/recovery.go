@@ -193,7 +193,6 @@ func (r *run) returnOrphans(ctx context.Context) error {
 
 // runIsolatedKills repeatedly kills one worker in the middle of a Stripe call, and waits for the recovery.
 func (r *run) runIsolatedKills(ctx context.Context) error {
-	const ordersPerKill = 6
 	r.singleKillsFrom = time.Now()
 	for i := range r.IsolatedKills {
 		r.setStatus("isolated kill %d of %d", i+1, r.IsolatedKills)
@@ -202,22 +201,32 @@ func (r *run) runIsolatedKills(ctx context.Context) error {
 				return err
 			}
 		}
-		slow := object{"kind": "slow_after", "delay_ms": 1000, "count": ordersPerKill}
-		if err := r.armStripe(ctx, confirmEndpoint, slow); err != nil {
-			return err
-		}
-
-		var buyers sync.WaitGroup
-		for range ordersPerKill {
-			buyers.Go(func() { r.buyPlain(ctx) })
-		}
-		err := retry(ctx, r.killBusyWorker)
-		buyers.Wait()
+		err := retry(ctx, func(context.Context) error { return r.killDuringCharge(ctx) })
 		if err := errors.Join(err, r.resetStripe(ctx), r.drain(ctx)); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// killDuringCharge places orders with slow charges, and kills a worker that runs one. It returns an error if it
+// sees none in time, which can happen on a busy machine.
+func (r *run) killDuringCharge(ctx context.Context) error {
+	const orders = 6
+	slow := object{"kind": "slow_after", "delay_ms": 1000, "count": orders}
+	if err := r.armStripe(ctx, confirmEndpoint, slow); err != nil {
+		return err
+	}
+
+	var buyers sync.WaitGroup
+	defer buyers.Wait()
+	for range orders {
+		buyers.Go(func() { r.buyPlain(ctx) })
+	}
+
+	watch, cancel := context.WithTimeout(ctx, 10*time.Second)
+	defer cancel()
+	return retry(watch, r.killBusyWorker)
 }
 
 func (r *run) killBusyWorker(ctx context.Context) error {
