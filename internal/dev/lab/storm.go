@@ -78,7 +78,11 @@ func chargeDuringOutage(ctx context.Context, t *trial, retryLoop func(charge fun
 		})
 	}
 
-	_ = backoff.Sleep(ctx, outage) // the next call reports cancellation
+	// Sleep in steps, so that a stalled process does not skip the outage.
+	const steps = 50
+	for range steps {
+		_ = backoff.Sleep(ctx, outage/steps) // the next call reports cancellation
+	}
 	err := t.control(ctx, http.MethodDelete, "faults", "", nil)
 	t.step("Stripe", good, "recovers")
 
