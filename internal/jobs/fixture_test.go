@@ -62,10 +62,7 @@ type fixture struct {
 
 func newFixture(t *testing.T) *fixture {
 	t.Parallel()
-	return newFixtureOn(t, dbtest.New(t))
-}
-
-func newFixtureOn(t *testing.T, pool *pgxpool.Pool) *fixture {
+	pool := dbtest.New(t)
 	log := slog.New(slog.DiscardHandler)
 	f := &fixture{t: t, ctx: t.Context(), pool: pool, orders: orders.NewStore(pool), stripeURL: simtest.Stripe(t)}
 	require.NoError(t, f.orders.Seed(f.ctx, "usd"))

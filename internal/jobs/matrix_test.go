@@ -11,11 +11,9 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"shop/internal/dev/testutil/dbtest"
 	"shop/internal/idempotency"
 	"shop/internal/operations"
 	"shop/internal/orders"
@@ -38,14 +36,7 @@ type faultCase struct {
 
 // testFaultPoint injects a fault in each mode, and checks that another worker then completes every effect once.
 func testFaultPoint(t *testing.T, c faultCase) {
-	t.Parallel()
-	config := dbtest.New(t).Config()
-	config.ConnConfig.RuntimeParams["idle_in_transaction_session_timeout"] = "2s" // ends a frozen transaction sooner
-	pool, err := pgxpool.NewWithConfig(t.Context(), config)
-	require.NoError(t, err)
-	t.Cleanup(pool.Close)
-
-	f := newFixtureOn(t, pool)
+	f := newFixture(t)
 	for _, mode := range fault.Modes {
 		t.Log("mode:", mode)
 		newScenario(f, string(mode)).inject(c, mode)
@@ -97,6 +88,7 @@ func (s *scenario) inject(c faultCase, mode fault.Mode) {
 	defer resume()
 	paused := make(chan error, 2)
 	source := &onPoint{name: c.point, do: func() (err error) {
+		defer s.timeOutOpenTransaction().Stop()
 		switch mode {
 		case fault.Error:
 			err = fault.ErrInjected
@@ -129,6 +121,19 @@ func (s *scenario) inject(c faultCase, mode fault.Mode) {
 		require.Greater(s.t, s.count(rejectedWrites), rejected, "a write under an expired lease was not rejected")
 	}
 	s.requireComplete()
+}
+
+// timeOutOpenTransaction ends the transaction that is open now, if any, after two seconds. A short
+// idle_in_transaction_session_timeout would also end healthy transactions on a slow machine.
+func (s *scenario) timeOutOpenTransaction() *time.Timer {
+	var now time.Time
+	assert.NoError(s.t, s.pool.QueryRow(s.ctx, `SELECT now()`).Scan(&now))
+	return time.AfterFunc(2*time.Second, func() {
+		_, _ = s.pool.Exec(s.ctx, `
+			SELECT pg_terminate_backend(pid)
+			FROM pg_stat_activity
+			WHERE datname = current_database() AND state = 'idle in transaction' AND xact_start < $1`, now)
+	})
 }
 
 // finish acts as another process: it lets leases expire and reruns the scenario until no work is left.
