@@ -255,9 +255,9 @@ func TestCheckout_AllowsRetryAfterTimeout(t *testing.T) {
 	// Speed up the ten-second timer.
 	eval(t, ctx, `window.setTimeout = ((wait) => (then, after) => wait(then, after / 20))(setTimeout)`)
 	// The test cannot evaluate scripts during navigation, so the page clicks the button itself.
-	eval(t, ctx, `new MutationObserver((_, observer) => {
+	// It keeps clicking, because a retry can cancel a submission that has not reached the server yet.
+	eval(t, ctx, `new MutationObserver(() => {
 		if (`+pay+`.disabled || !document.querySelector("#payment-error").textContent.includes("charged once")) return;
-		observer.disconnect();
 		`+pay+`.click();
 	}).observe(document.body, { subtree: true, childList: true, attributes: true })`)
 	eval(t, ctx, pay+".click()")
