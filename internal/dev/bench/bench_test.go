@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -23,6 +24,29 @@ func TestMain(m *testing.M) {
 		binary = path
 		return m.Run()
 	}))
+}
+
+func TestCheckout_MeasuresAndVerifiesOrders(t *testing.T) {
+	t.Parallel()
+	const orders = 10
+	r, err := Checkout(t.Context(), CheckoutConfig{
+		Executable: binary, Simulators: binary, Orders: orders, Clients: 4, History: 30,
+		Webhooks: true, StripeLatency: time.Millisecond, Profile: true, Out: t.Output(),
+	})
+	require.NoError(t, err)
+	require.True(t, r.Verified)
+	require.Equal(t, 3*orders, r.WebhooksDelivered, "the warm-up must not be counted")
+	require.Positive(t, r.Paid.P50)
+	require.Greater(t, r.Receipt.P50, r.Paid.P50)
+
+	cost := r.PerOrder
+	require.Positive(t, min(r.OrdersPerSecond, r.StripeRequestsPerSecond, cost.WriteTransactions, cost.WALBytes))
+	require.Greater(t, cost.Statements.Total, cost.Statements.Queries)
+	require.NotEmpty(t, cost.Statements.Top)
+	for _, s := range cost.Statements.Top {
+		require.NotContains(t, s.Query, "pg_stat_statements", "the benchmark's own queries must not be counted")
+	}
+	require.NoError(t, r.Print(t.Output()))
 }
 
 func TestRun_MeasuresEveryPageAndKeepsDatabases(t *testing.T) {

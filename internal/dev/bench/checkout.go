@@ -67,6 +67,9 @@ func Checkout(ctx context.Context, config CheckoutConfig) (r *CheckoutReport, er
 	}
 	defer func() {
 		c.http.CloseIdleConnections()
+		if c.keepLogs = err != nil && ctx.Err() == nil && c.tempDir != ""; c.keepLogs {
+			fmt.Fprintf(c.Out, "The logs are in %s.\n", c.tempDir)
+		}
 		err = errors.Join(err, c.close())
 	}()
 	if err := c.prepare(ctx); err != nil {

@@ -31,7 +31,7 @@ func (c *checkout) readCounters(ctx context.Context) (n counters, err error) {
 	err = c.db.QueryRow(ctx, `
 		SELECT pg_backend_pid(), (SELECT coalesce(max(id), 0) FROM orders),
 			pg_snapshot_xmax(pg_current_snapshot())::text::float8, pg_current_wal_insert_lsn() - '0/0',
-			jsonb_object_agg(relname, pg_table_size(oid))
+			jsonb_object_agg(relname, pg_relation_size(oid) + coalesce(pg_relation_size(reltoastrelid), 0))
 		FROM pg_class
 		WHERE relnamespace = 'public'::regnamespace AND relkind IN ('r', 'i')`,
 	).Scan(&backend, &n.lastOrder, &n.transactions, &n.walBytes, &n.relationBytes)

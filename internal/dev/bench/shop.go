@@ -27,6 +27,7 @@ const idleWaitTimeout = 25 * time.Minute
 type shop struct {
 	operations int
 	tempDir    string // empty if the database is kept
+	keepLogs   bool   // remove only the database from tempDir
 	env        *testenv.Env
 	db         *pgxpool.Pool
 	client     *client
@@ -140,7 +141,10 @@ func (s *shop) close() (err error) {
 		err = s.env.Close()
 	}
 	if s.tempDir != "" {
-		err = errors.Join(err, localpg.Remove(filepath.Join(s.tempDir, "postgres")), os.RemoveAll(s.tempDir))
+		err = errors.Join(err, localpg.Remove(filepath.Join(s.tempDir, "postgres")))
+		if !s.keepLogs {
+			err = errors.Join(err, os.RemoveAll(s.tempDir))
+		}
 	}
 	return err
 }
