@@ -232,7 +232,7 @@ func (c *checkout) runPgbench(ctx context.Context, path string) (tps float64, er
 	supervisor.Stop(c.env.Shop()...)
 
 	var out []byte
-	for _, args := range []string{"-i -s 10", "-N -M prepared -c 32 -T 10"} {
+	for _, args := range []string{"-i -s 10", "-N -M prepared -c 32 -t 1000"} {
 		cmd := exec.CommandContext(ctx, path, append(strings.Fields(args), c.env.Postgres.URL())...)
 		cmd.Env = supervisor.CleanEnv()
 		if out, err = cmd.CombinedOutput(); err != nil {
