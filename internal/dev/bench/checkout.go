@@ -123,6 +123,17 @@ func (c *checkout) prepare(ctx context.Context) error {
 		return fmt.Errorf("installing pg_stat_statements: %w", err)
 	}
 
+	// Workers run maintenance at startup. It must finish first, or it would process the history and the new orders.
+	err = c.drain(ctx, "startup jobs", func() (open int, err error) {
+		err = c.db.QueryRow(ctx, `
+			SELECT coalesce(sum((state IN ('available', 'running'))::int), 1) -- 1 until they are scheduled
+			FROM river_job`).Scan(&open)
+		return open, err
+	})
+	if err != nil {
+		return err
+	}
+
 	if c.History > 0 {
 		fmt.Fprintf(c.Out, "Generating %d old operations.\n", c.History)
 		if err := c.seed(ctx, c.Out); err != nil {
