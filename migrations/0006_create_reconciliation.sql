@@ -58,7 +58,6 @@ CREATE TABLE provider_health (
     owner         text PRIMARY KEY,
     breaker       text NOT NULL CHECK (breaker IN ('closed', 'open', 'half-open')),
     since         timestamptz NOT NULL,
-    paused_until  timestamptz,
     calls         bigint NOT NULL CHECK (calls >= 0),
     failures      bigint NOT NULL CHECK (failures BETWEEN 0 AND calls),
     last_error    text,

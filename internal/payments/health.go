@@ -15,17 +15,16 @@ import (
 )
 
 const (
-	healthInterval = time.Second      // between checks for a due probe or another process's pause
+	healthInterval = time.Second      // between checks for a due probe
 	healthRefresh  = 5 * time.Second  // between reports while the breaker is closed
 	healthTTL      = 30 * time.Second // after which a process that has not reported is ignored
 	recoverySpread = 3 * time.Second  // period over which retries resume after an outage
 )
 
-// HealthReporter shares a process's view of Stripe with the dashboard and the other processes. It also probes a
-// half-open circuit breaker, and reschedules waiting operations when Stripe recovers. Every worker runs one.
+// HealthReporter shares a process's view of Stripe with the dashboard. It also probes a half-open circuit
+// breaker, and reschedules waiting operations when Stripe recovers. Every worker runs one.
 //
-// Rate limit pauses are shared, because the limit applies to the account. Breakers are not, because an outage may be
-// one host's network.
+// Each process has its own breaker, because an outage may be one host's network.
 type HealthReporter struct {
 	pool       *pgxpool.Pool
 	owner      string
@@ -44,19 +43,11 @@ func NewHealthReporter(pool *pgxpool.Pool, ops *operations.Store, g *stripe.Gate
 
 // Run reports until ctx is done, and then deletes the process's report. It logs errors and retries.
 func (r *HealthReporter) Run(ctx context.Context) {
-	var calls int64 // as of the previous iteration
 	for ctx.Err() == nil {
-		var err error
-		health := r.gateway.Health()
-		switch {
-		case time.Since(r.reportedAt) >= healthRefresh || health.Breaker != stripe.BreakerClosed:
-			err = r.RunOnce(ctx)
-		case health.Calls != calls || health.PausedFor > 0: // an idle worker has nothing to pause
-			err = r.followPause(ctx)
-		}
-		calls = health.Calls
-		if err != nil && ctx.Err() == nil {
-			r.log.ErrorContext(ctx, "Stripe health report failed", "error", err)
+		if time.Since(r.reportedAt) >= healthRefresh || r.gateway.Breaker() != stripe.BreakerClosed {
+			if err := r.RunOnce(ctx); err != nil && ctx.Err() == nil {
+				r.log.ErrorContext(ctx, "Stripe health report failed", "error", err)
+			}
 		}
 		select {
 		case <-r.gateway.HealthChanged():
@@ -71,7 +62,7 @@ func (r *HealthReporter) Run(ctx context.Context) {
 	_, _ = r.pool.Exec(ctx, `DELETE FROM provider_health WHERE owner = $1`, r.owner) // it expires anyway
 }
 
-// RunOnce probes Stripe if a probe is due, reports, and applies other processes' pauses.
+// RunOnce probes Stripe if a probe is due, and reports.
 // A crash before it reschedules operations only leaves them on their normal backoff.
 func (r *HealthReporter) RunOnce(ctx context.Context) error {
 	r.probe(ctx)
@@ -92,10 +83,7 @@ func (r *HealthReporter) RunOnce(ctx context.Context) error {
 	}
 	r.breaker, r.reportedAt = health.Breaker, time.Now()
 
-	if err := r.save(ctx, health); err != nil {
-		return err
-	}
-	return r.followPause(ctx)
+	return r.save(ctx, health)
 }
 
 // probe tests a half-open breaker. The nth probe of an outage is followed by n²/10 seconds without one, so that an
@@ -116,17 +104,15 @@ func (r *HealthReporter) save(ctx context.Context, h stripe.Health) error {
 		WITH purged AS (
 			DELETE FROM provider_health WHERE owner <> @owner AND seen_at < clock_timestamp() - interval '1 hour'
 		)
-		INSERT INTO provider_health (owner, breaker, since, paused_until, calls, failures,
-			last_error, last_error_at, seen_at)
-		SELECT @owner, @breaker, t - @age::interval, t + nullif(@pause::interval, '0'), @calls, @failures,
+		INSERT INTO provider_health (owner, breaker, since, calls, failures, last_error, last_error_at, seen_at)
+		SELECT @owner, @breaker, t - @age::interval, @calls, @failures,
 			nullif(@error, ''), CASE WHEN @error <> '' THEN t - @error_age::interval END, t
 		FROM clock_timestamp() t
 		ON CONFLICT (owner) DO UPDATE
-		SET breaker = @breaker, since = excluded.since, paused_until = excluded.paused_until,
-			calls = @calls, failures = @failures,
+		SET breaker = @breaker, since = excluded.since, calls = @calls, failures = @failures,
 			last_error = excluded.last_error, last_error_at = excluded.last_error_at, seen_at = excluded.seen_at`,
 		pgx.NamedArgs{
-			"owner": r.owner, "breaker": h.Breaker, "age": h.BreakerAge, "pause": h.PausedFor, "calls": h.Calls,
+			"owner": r.owner, "breaker": h.Breaker, "age": h.BreakerAge, "calls": h.Calls,
 			"failures": h.Failures, "error": operations.CleanText(h.LastError), "error_age": h.LastErrorAge,
 		})
 	if err != nil {
@@ -135,26 +121,11 @@ func (r *HealthReporter) save(ctx context.Context, h stripe.Health) error {
 	return nil
 }
 
-// followPause pauses the gateway for as long as any other process is rate limited.
-func (r *HealthReporter) followPause(ctx context.Context) error {
-	var pause time.Duration
-	err := r.pool.QueryRow(ctx, `
-		SELECT greatest(max(paused_until) - clock_timestamp(), '0')
-		FROM provider_health
-		WHERE owner <> $1`, r.owner).Scan(&pause)
-	if err != nil {
-		return fmt.Errorf("reading rate limit pauses: %w", err)
-	}
-	r.gateway.Pause(pause)
-	return nil
-}
-
 // ProcessHealth is one process's latest [stripe.Health], on the database clock.
 type ProcessHealth struct {
 	Owner       string     `json:"owner"`
 	Breaker     string     `json:"breaker"`
 	Since       time.Time  `json:"since"` // when the breaker entered its state
-	PausedUntil *time.Time `json:"paused_until,omitempty"`
 	Calls       int64      `json:"calls"`
 	Failures    int64      `json:"failures"`
 	LastError   *string    `json:"last_error,omitempty"`
@@ -177,7 +148,7 @@ func (h ProviderHealth) FailuresPerMille() int64 { return h.Failures * 1000 / ma
 // Health returns Stripe's health as seen by the processes that have reported in the last 30 seconds.
 func Health(ctx context.Context, db postgres.DB) (h ProviderHealth, err error) {
 	h.Processes, err = collectRows(ctx, db, "reading Stripe health", pgx.RowToStructByName[ProcessHealth], `
-		SELECT owner, breaker, since, paused_until, calls, failures, last_error, last_error_at, seen_at
+		SELECT owner, breaker, since, calls, failures, last_error, last_error_at, seen_at
 		FROM provider_health
 		WHERE seen_at > clock_timestamp() - $1::interval
 		ORDER BY owner`, healthTTL)

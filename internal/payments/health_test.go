@@ -8,7 +8,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"shop/internal/operations"
 	"shop/internal/payments"
 	"shop/internal/payments/paymentstest"
 	"shop/internal/payments/stripe"
@@ -53,21 +52,6 @@ func TestHealthReporter_ReschedulesAfterOutage(t *testing.T) {
 	f.Succeed(sent)
 	f.Succeed(unsent)
 	require.Len(t, f.Charged(), 2)
-}
-
-func TestHealthReporter_SharesRateLimitPause(t *testing.T) {
-	t.Parallel()
-	f := paymentstest.New(t)
-	other := stripe.NewGateway(stripe.Config{})
-	otherOps := operations.NewStore(f.Pool, operations.Options{Owner: "worker/2"})
-	follower := payments.NewHealthReporter(f.Pool, otherOps, other, f.Log)
-	require.NoError(t, follower.RunOnce(t.Context()))
-	require.Zero(t, other.Health().PausedFor)
-
-	f.Gateway.Pause(time.Minute)
-	require.NoError(t, payments.NewHealthReporter(f.Pool, f.Ops, f.Gateway, f.Log).RunOnce(t.Context()))
-	require.NoError(t, follower.RunOnce(t.Context()))
-	require.Positive(t, other.Health().PausedFor)
 }
 
 func TestHealth_CombinesLiveProcesses(t *testing.T) {

@@ -56,6 +56,7 @@ type Gateway struct {
 	pageSize     int64
 	installation string
 	throttle     *throttle
+	pacer        *pacer
 }
 
 // NewGateway returns a Gateway with its own connections and circuit breaker.
@@ -75,6 +76,7 @@ func NewGateway(c Config) *Gateway {
 		pageSize:     int64(min(cmp.Or(c.PageSize, 100), 100)),
 		installation: c.Installation,
 		throttle:     newThrottle(),
+		pacer:        &pacer{turn: make(chan struct{}, 1)},
 	}
 }
 
@@ -112,6 +114,9 @@ var requestTimer = telemetry.NewTimer("stripe_request_duration", "Requests to St
 func (g *Gateway) send(
 	ctx context.Context, name string, params *sdk.Params, request func() (*sdk.APIResponse, error),
 ) (operations.Call, error) {
+	if !g.pacer.wait(ctx) {
+		return operations.Call{}, throttled(time.Second, "requests are delayed because of Stripe's rate limit")
+	}
 	ctx, cancel := context.WithTimeout(ctx, g.timeout)
 	defer cancel()
 	params.Context = ctx
@@ -120,6 +125,7 @@ func (g *Gateway) send(
 	start := time.Now()
 	failure := g.throttle.do(func() *Error {
 		response, err := request()
+		g.pacer.record(AsError(err))
 		if err != nil {
 			return AsError(err)
 		}

@@ -5,8 +5,6 @@ import (
 	"time"
 
 	"github.com/sony/gobreaker/v2"
-
-	"shop/internal/platform/backoff"
 )
 
 // Circuit breaker states.
@@ -30,18 +28,14 @@ const (
 	tokensPerSecond  = 1
 )
 
-var rateLimitBackoff = backoff.Policy{Base: 2 * time.Second, Max: 30 * time.Second}
-
-// throttle limits one process's requests while Stripe is unhealthy. It combines a circuit breaker for outages, a
-// pause after a 429, and a retry budget that gives first attempts priority.
+// throttle limits one process's requests while Stripe is unhealthy. It combines a circuit breaker for outages and
+// a retry budget that gives first attempts priority.
 type throttle struct {
 	breaker *gobreaker.TwoStepCircuitBreaker[struct{}]
 	changed chan struct{}
 
 	mu          sync.Mutex // the breaker's callback takes it, so do not call the breaker while holding it
 	stateSince  time.Time
-	pausedUntil time.Time
-	pauses      int // since the last success
 	retryTokens float64
 	refilledAt  time.Time
 	buckets     [HealthWindow / time.Minute]bucket
@@ -72,20 +66,16 @@ func newThrottle() *throttle {
 }
 
 func throttled(retryAfter time.Duration, message string) *Error {
-	return &Error{Message: message, NotSent: true, Throttled: true, RetryAfter: max(retryAfter, 100*time.Millisecond)}
+	return &Error{Message: message, NotSent: true, Throttled: true, RetryAfter: retryAfter}
 }
 
-// do calls request and records its result, unless requests are paused or the breaker is open.
+// do calls request and records its result, unless the breaker is open.
 func (t *throttle) do(request func() *Error) (failure *Error) {
-	t.mu.Lock()
-	pause, cause := time.Until(t.pausedUntil), t.lastCause
-	t.mu.Unlock()
-	if pause > 0 {
-		return throttled(pause, "requests are paused because of Stripe's rate limit")
-	}
 	done, err := t.breaker.Allow()
 	if err != nil {
-		return throttled(2*breakerTimeout, "the circuit breaker is open because "+cause)
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		return throttled(2*breakerTimeout, "the circuit breaker is open because "+t.lastCause)
 	}
 
 	// Report a panic too. A half-open breaker would wait for its probe forever.
@@ -103,7 +93,7 @@ func (t *throttle) do(request func() *Error) (failure *Error) {
 
 func isOutage(e *Error) bool { return e != nil && Classify(e, 0) == ClassUnknown }
 
-// record updates the statistics, retry budget and pause. failure is nil after a success.
+// record updates the statistics and the retry budget. failure is nil after a success.
 func (t *throttle) record(failure *Error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -116,7 +106,6 @@ func (t *throttle) record(failure *Error) {
 	current.calls++
 
 	if failure == nil {
-		t.pauses = 0
 		t.addTokens(tokensPerSuccess)
 		return
 	}
@@ -124,11 +113,6 @@ func (t *throttle) record(failure *Error) {
 		current.failures++
 		t.lastError, t.lastErrorAt, t.lastCause = failure.Error(), now, failure.cause()
 		t.addTokens(-1)
-	}
-	if failure.RateLimited() && now.After(t.pausedUntil) { // concurrent 429s start only one pause
-		t.pausedUntil = now.Add(rateLimitBackoff.Delay(t.pauses))
-		t.pauses++
-		t.notify()
 	}
 }
 
@@ -156,29 +140,19 @@ func (g *Gateway) AllowRetry() error {
 	return nil
 }
 
-// Pause blocks requests for d, up to 30 seconds. Use it when another process has hit the account's rate limit.
-func (g *Gateway) Pause(d time.Duration) {
-	g.throttle.mu.Lock()
-	defer g.throttle.mu.Unlock()
-	if until := time.Now().Add(min(d, rateLimitBackoff.Max)); until.After(g.throttle.pausedUntil) {
-		g.throttle.pausedUntil = until
-	}
-}
-
 // Breaker returns the circuit breaker's state.
 func (g *Gateway) Breaker() string { return g.throttle.breaker.State().String() }
 
 // BreakerOpen reports whether the circuit breaker is rejecting all requests.
 func (g *Gateway) BreakerOpen() bool { return g.Breaker() == BreakerOpen }
 
-// HealthChanged signals one receiver when the breaker changes state or a 429 starts a pause.
+// HealthChanged signals one receiver when the breaker changes state.
 func (g *Gateway) HealthChanged() <-chan struct{} { return g.throttle.changed }
 
 // Health describes a gateway's recent requests. Times are relative, so they do not depend on the host's clock.
 type Health struct {
 	Breaker      string
 	BreakerAge   time.Duration // time in that state
-	PausedFor    time.Duration // remaining pause, or 0
 	Calls        int64         // within HealthWindow
 	Failures     int64         // unknown outcomes, rate limits and rejected API keys among Calls
 	LastError    string
@@ -191,7 +165,7 @@ func (g *Gateway) Health() Health {
 	t := g.throttle
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	h.BreakerAge, h.PausedFor = time.Since(t.stateSince), max(0, time.Until(t.pausedUntil))
+	h.BreakerAge = time.Since(t.stateSince)
 	if t.lastError != "" {
 		h.LastError, h.LastErrorAge = t.lastError, time.Since(t.lastErrorAt)
 	}

@@ -45,23 +45,6 @@ func TestBreaker_OpensAndRecovers(t *testing.T) {
 	})
 }
 
-func TestRateLimit_PausesWithBackoff(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		g := NewGateway(Config{})
-		for _, seconds := range []float64{1, 2, 4, 8, 15, 15} {
-			require.Equal(t, 1, simulate(g, 3, errRateLimit))
-			pause := g.Health().PausedFor
-			require.InDelta(t, 1.5*seconds, pause.Seconds(), seconds/2)
-			time.Sleep(pause + 1)
-		}
-		require.Equal(t, BreakerClosed, g.Breaker())
-
-		simulate(g, 1, nil)
-		simulate(g, 1, errRateLimit)
-		require.LessOrEqual(t, g.Health().PausedFor, rateLimitBackoff.Base, "a success resets the backoff")
-	})
-}
-
 func TestRetryBudget_LimitsOnlyRetries(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := NewGateway(Config{})
@@ -88,7 +71,7 @@ func TestHealth_CountsRecentFailures(t *testing.T) {
 		for range 7 {
 			time.Sleep(time.Minute)
 			simulate(g, 1, errOutage)
-			simulate(g, 2, &Error{Responded: true, Status: 429, Code: "lock_timeout"}) // neither fails nor pauses
+			simulate(g, 2, &Error{Responded: true, Status: 429, Code: "lock_timeout"}) // not a failure
 		}
 		want := Health{Breaker: BreakerClosed, BreakerAge: 7 * time.Minute, Calls: 15, Failures: 5, LastError: "EOF"}
 		require.Equal(t, want, g.Health())

@@ -60,7 +60,7 @@ func dashboardVersion(ctx context.Context, db postgres.DB) (string, error) {
 		parts = append(parts, r.Code)
 	}
 	for _, p := range health.Processes {
-		parts = append(parts, p.Owner, p.Breaker, p.PausedUntil != nil)
+		parts = append(parts, p.Owner, p.Breaker)
 	}
 	parts = append(parts, invariants.AttemptedAt)
 	return fmt.Sprintln(parts...),

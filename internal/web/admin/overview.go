@@ -279,7 +279,7 @@ func (o overviewData) figures() []views.Stat {
 }
 
 func healthFields(p payments.ProcessHealth) []field {
-	breaker := withCountdown(badgeCell(p.Breaker), "resumes", p.PausedUntil)
+	breaker := badgeCell(p.Breaker)
 	breaker.Tone = cmp.Or(breakerTones[p.Breaker], ui.NoticeOK)
 	return []field{
 		col("owner", "Worker", textCell(p.Owner)),
