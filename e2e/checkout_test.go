@@ -259,7 +259,6 @@ func TestThreeDSecure_ConcurrentReturnsAndWebhooksSendOneReceipt(t *testing.T) {
 		require.Equal(t, []int{http.StatusSeeOther, http.StatusOK}[i%2], r.status)
 	}
 
-	d.waitForEvent(t, intent, "payment_intent.succeeded")
 	d.requirePaidOnce(t, o)
 	d.onlyEmail(t, o)
 }

@@ -24,7 +24,6 @@ func TestDashboard_ReplayAndRefund(t *testing.T) {
 	o := d.placeOrder(t, "enamel-mug", method3DS)
 	d.waitForAuthentication(t, o)
 	charge := d.charge(t, o)
-	d.waitForEvent(t, charge.ProviderRef, "payment_intent.created")
 	d.waitForEvent(t, charge.ProviderRef, "payment_intent.requires_action")
 	markStuck := func() {
 		// A pending status check would resume the operation before the operator does.

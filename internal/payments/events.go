@@ -18,6 +18,7 @@ import (
 	"shop/internal/outbox"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/apperr"
+	"shop/internal/platform/backoff"
 	"shop/internal/platform/installation"
 	"shop/internal/platform/postgres"
 )
@@ -34,6 +35,8 @@ const ReasonUnmatchedEvent operations.Reason = "unmatched_event"
 const (
 	parkedEventTimeout = 10 * time.Minute // after which the event's payment may be an orphan
 	minParkedDelay     = 5 * time.Second
+	minRunningDelay    = 100 * time.Millisecond // between reads of a running charge; 700 ms in total
+	maxRunningDelay    = 400 * time.Millisecond
 	maxEventBody       = 64 << 10 // bytes; Stripe's events are a few KiB
 )
 
@@ -69,14 +72,60 @@ func eventSpec(e stripe.Event) operations.Spec {
 	}
 }
 
-// Receive handles a webhook delivery once. If it returns nil, the event is stored and can be acknowledged.
-// An error or crash stores nothing, so Stripe's redelivery starts over.
+// Receive handles a webhook delivery once. If it returns nil, the event is stored or redundant, and can be
+// acknowledged. An error or crash stores nothing, so Stripe's redelivery starts over.
 func (s *Events) Receive(ctx context.Context, e stripe.Event) error {
-	return s.ReceiveFrom(ctx, operations.SourceWebhook, e)
+	_, err := s.ReceiveFrom(ctx, operations.SourceWebhook, e)
+	return err
 }
 
-// ReceiveFrom is like Receive, for an event from another source such as reconciliation.
-func (s *Events) ReceiveFrom(ctx context.Context, source operations.Source, e stripe.Event) error {
+// ReceiveFrom is like Receive, for any source. stored is false if the event is redundant.
+func (s *Events) ReceiveFrom(ctx context.Context, source operations.Source, e stripe.Event) (stored bool, err error) {
+	if redundant, err := s.isRedundant(ctx, e); redundant || err != nil {
+		return false, err
+	}
+	err = s.store(ctx, source, e)
+	return err == nil, err
+}
+
+// isRedundant reports whether e only says what we already know, as all three events of an ordinary payment do.
+func (s *Events) isRedundant(ctx context.Context, e stripe.Event) (bool, error) {
+	if e.Operation == "" || e.VersionMismatch() {
+		return false, nil
+	}
+	switch e.Type {
+	case "payment_intent.created":
+		return true, nil // no money has moved
+	case "payment_intent.succeeded", "charge.succeeded":
+		return s.awaitRecorded(ctx, e)
+	}
+	return false, nil
+}
+
+// awaitRecorded reports whether e's charge has recorded its PaymentIntent as captured.
+//
+// An event can overtake the response to confirm, so a running charge gets a moment to finish. A live lease alone is no
+// reason to drop the event: its holder may have read an older status and be about to wait for this very event.
+func (s *Events) awaitRecorded(ctx context.Context, e stripe.Event) (bool, error) {
+	for delay := minRunningDelay; ; delay *= 2 {
+		charge, err := s.ops.Queries().Get(ctx, e.Operation)
+		switch {
+		case errors.Is(err, operations.ErrNotFound):
+			return false, nil
+		case err != nil, charge.Kind != ChargeKind, charge.ProviderRef != e.PaymentIntent,
+			CaptureMethodOf(charge) == CaptureManual:
+			return false, err
+		case charge.State != operations.Running, delay > maxRunningDelay:
+			return charge.Succeeded(), nil
+		}
+		if err := backoff.Sleep(ctx, delay); err != nil {
+			return false, err
+		}
+	}
+}
+
+// store records e as an operation, in one transaction with the sync that it requests.
+func (s *Events) store(ctx context.Context, source operations.Source, e stripe.Event) error {
 	if e.VersionMismatch() {
 		s.log.ErrorContext(ctx, "Stripe webhook endpoint uses the wrong API version",
 			"event", e.ID, "api_version", e.APIVersion, "expected", stripe.APIVersion)

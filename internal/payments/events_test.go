@@ -63,6 +63,54 @@ func TestEvents_DeduplicatesConcurrentDeliveries(t *testing.T) {
 	require.Equal(t, 1, f.Messages(payments.TopicCheck))
 }
 
+func TestEvents_DropsOnlyRedundantEvents(t *testing.T) {
+	t.Parallel()
+	f := paymentstest.New(t)
+	_, key := f.Place(paymentstest.Visa)
+	intent := f.Succeed(key).ProviderRef
+
+	var received int
+	require.NoError(t, f.Gateway.Events(t.Context(), stripe.Range{}, func(e stripe.Event) error {
+		received++
+		return f.Events().Receive(t.Context(), e)
+	}))
+	require.Equal(t, 2, received)
+	created := succeededEvent(key)
+	created.Type = "payment_intent.created"
+	require.NoError(t, f.Events().Receive(t.Context(), created))
+	require.Zero(t, f.Count(`SELECT count(*) FROM operations WHERE kind = 'stripe-event'`))
+
+	_, manual := f.PlaceWith("", payments.Method{PaymentMethod: paymentstest.Visa, Capture: payments.CaptureManual})
+	for name, e := range map[string]stripe.Event{
+		"second PaymentIntent": {Type: "charge.succeeded", Operation: key, PaymentIntent: "pi_other"},
+		"refund":               {Type: "charge.refunded", Operation: key, PaymentIntent: intent},
+		"wrong API version":    {Type: "charge.succeeded", Operation: key, PaymentIntent: intent, APIVersion: "2015"},
+		"capture": {
+			Type: "payment_intent.succeeded", Operation: manual, PaymentIntent: f.Succeed(manual).ProviderRef,
+		},
+	} {
+		require.True(t, f.Receive(e).Succeeded(), name)
+	}
+}
+
+func TestEvents_WakesChargeThatReadOlderStatus(t *testing.T) {
+	t.Parallel()
+	f := paymentstest.New(t)
+	order, key := f.Place(paymentstest.ThreeDSecure)
+	event := succeededEvent(key)
+	event.PaymentIntent = f.Run(key).ProviderRef
+	afterNextResponse(f, http.MethodGet, func() {
+		f.Authenticate(event.PaymentIntent, "approve")
+		assert.NoError(t, f.Events().Receive(t.Context(), event))
+	})
+
+	op, err := f.Ops.Do(t.Context(), key, operations.DoOptions{Early: true}, f.Handle)
+	require.NoError(t, err)
+	require.Equal(t, payments.ReasonRequiresAction, op.Reason)
+	f.RunSyncs()
+	f.RequirePaidOnce(order, key)
+}
+
 func TestEvents_StoresRedactedBody(t *testing.T) {
 	t.Parallel()
 	f := paymentstest.New(t)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/gin-gonic/gin"
 
+	"shop/internal/operations"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/alerts"
 	"shop/internal/platform/apperr"
@@ -20,8 +21,8 @@ var signatureAlert = alerts.Alert{
 	Message: "Stripe webhooks are failing signature verification. Check STRIPE_WEBHOOK_SECRET and the host's clock.",
 }
 
-// stripeWebhook verifies and stores a Stripe event. It responds with 200 only after the commit, so Stripe redelivers
-// an event that a crash interrupted.
+// stripeWebhook verifies a Stripe event and stores it unless it is redundant. It responds with 200 only after the
+// commit, so Stripe redelivers an event that a crash interrupted.
 func stripeWebhook(secrets []string, d Deps) httpx.Handler {
 	return func(c *gin.Context) error {
 		body, err := httpx.Body(c)
@@ -40,10 +41,13 @@ func stripeWebhook(secrets []string, d Deps) httpx.Handler {
 			return apperr.New(apperr.Malformed, "The body must be a JSON object.").WithCause(err)
 		}
 
-		if err := d.Events.Receive(c.Request.Context(), event); err != nil {
+		stored, err := d.Events.ReceiveFrom(c.Request.Context(), operations.SourceWebhook, event)
+		if err != nil {
 			return err
 		}
-		d.Wake()
+		if stored {
+			d.Wake()
+		}
 		c.JSON(http.StatusOK, gin.H{"received": event.ID})
 		return nil
 	}

@@ -129,7 +129,7 @@ func TestAudit_CountsPlantedDefects(t *testing.T) {
 		UPDATE refunds SET reason = 'planted' WHERE id = (SELECT max(id) FROM refunds);
 		UPDATE merchant_events SET public_id = 'evt_' || repeat('a', 26)
 		WHERE body::json #>> '{data,number}' = '1001' AND type = 'order.paid';
-		DELETE FROM operations WHERE kind = 'stripe-event' AND subject_id = (SELECT min(provider_ref) FROM payments);
+		DELETE FROM operations WHERE kind = 'stripe-event';
 		INSERT INTO operation_events (op_key, type, fence, owner)
 		VALUES ('planted', 'claimed', 1, 'a'), ('planted', 'claimed', 2, 'b')`)
 	require.NoError(t, f.checkRecentAcks(ctx))

@@ -204,11 +204,12 @@ func (r *run) faultedStripeRequests(ctx context.Context) (faulted []stripeReques
 
 // stripeObject has the fields that the audit needs from PaymentIntents, events and ledger entries.
 type stripeObject struct {
-	ID, Status       string
+	ID, Type, Status string
 	Amount, Refunded int64
 	Capturable       int64 `json:"amount_capturable"`
 	PendingWebhooks  int   `json:"pending_webhooks"`
 	Metadata         map[string]string
+	Data             struct{ Object struct{ ID string } }
 }
 
 // listStripe reads every page of a list endpoint. It avoids the shop's gateway, so that a bug there cannot hide.

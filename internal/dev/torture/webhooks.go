@@ -144,39 +144,47 @@ func (r *run) watchAcks(ctx context.Context) {
 	}
 }
 
+// stripeDelivery is an attempt to deliver a Stripe event. Event and Object are IDs.
+type stripeDelivery struct {
+	Event, Type, Object string
+	Status              int
+}
+
 func (r *run) checkRecentAcks(ctx context.Context) error {
-	var recent struct {
-		Deliveries []struct {
-			Event  string
-			Status int
-		}
-	}
+	var recent struct{ Deliveries []stripeDelivery }
 	if err := r.callStripe(ctx, get("/_sim/deliveries"), &recent); err != nil {
 		return err
 	}
-	var acknowledged []string
+	var acknowledged []stripeDelivery
 	for _, delivery := range recent.Deliveries {
 		if delivery.Status/100 == 2 {
-			acknowledged = append(acknowledged, delivery.Event)
+			acknowledged = append(acknowledged, delivery)
 		}
 	}
 	return r.checkStored(ctx, acknowledged)
 }
 
-// checkStored records which of the acknowledged Stripe events have no operation.
-func (r *run) checkStored(ctx context.Context, eventIDs []string) error {
-	keys := make([]string, len(eventIDs))
-	for i, id := range eventIDs {
-		key, err := payments.EventKey(id)
+// checkStored records which of the acknowledged Stripe events have no operation. The shop may drop an event only if it
+// reports a new PaymentIntent, or a captured payment that its charge has recorded.
+func (r *run) checkStored(ctx context.Context, acknowledged []stripeDelivery) error {
+	events := []object{}
+	for _, d := range acknowledged {
+		key, err := payments.EventKey(d.Event)
 		if err != nil {
 			return err
 		}
-		keys[i] = string(key)
+		events = append(events, object{"id": d.Event, "key": key, "type": d.Type, "object": d.Object})
 	}
 	lost, err := r.queryStrings(ctx, `
 		SELECT id
-		FROM unnest($1::text[], $2::text[]) event (id, key)
-		WHERE NOT EXISTS (SELECT FROM operations WHERE op_key = key)`, eventIDs, keys)
+		FROM jsonb_to_recordset($1) event (id text, key text, type text, object text)
+		WHERE NOT EXISTS (SELECT FROM operations WHERE op_key = key)
+			AND type <> 'payment_intent.created'
+			AND (type IN ('payment_intent.succeeded', 'charge.succeeded') AND object IN (
+				SELECT unnest(ARRAY[provider_ref, result ->> 'charge'])
+				FROM operations
+				WHERE kind = 'charge' AND outcome = 'succeeded' AND result ->> 'status' IS NULL
+			)) IS NOT TRUE`, events)
 	for _, id := range lost {
 		r.history.lostAcks.add(id, 1)
 	}
@@ -188,10 +196,11 @@ func (a *auditor) checkStripeEvents(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	var acknowledged []string
+	var acknowledged []stripeDelivery
 	for _, event := range events {
 		if event.PendingWebhooks == 0 {
-			acknowledged = append(acknowledged, event.ID)
+			acknowledged = append(acknowledged,
+				stripeDelivery{Event: event.ID, Type: event.Type, Object: event.Data.Object.ID})
 		}
 	}
 	if err := a.checkStored(ctx, acknowledged); err != nil {

@@ -207,16 +207,20 @@ func (s *scan) receiveMissed(ctx context.Context, batch map[operations.Key]strip
 	if err != nil {
 		return err
 	}
+	before := len(s.report.Missed)
 	for key, e := range batch {
 		if known[key] {
 			continue
 		}
-		if err := s.events.ReceiveFrom(ctx, operations.SourceReconcile, e); err != nil {
+		stored, err := s.events.ReceiveFrom(ctx, operations.SourceReconcile, e)
+		if err != nil {
 			return err
 		}
-		s.report.Missed = append(s.report.Missed, e.ID)
+		if stored {
+			s.report.Missed = append(s.report.Missed, e.ID)
+		}
 	}
-	if missed := len(batch) - len(known); missed > 0 {
+	if missed := len(s.report.Missed) - before; missed > 0 {
 		s.log.WarnContext(ctx, "fetched Stripe events that no webhook delivered", "count", missed)
 	}
 	s.report.Events += len(batch)

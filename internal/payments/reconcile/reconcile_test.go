@@ -62,7 +62,8 @@ func TestRun_CatchesUpAndThenReadsIncrementally(t *testing.T) {
 
 	report = run(f)
 	require.Zero(t, report.Compared)
-	require.Len(t, report.Missed, 6, "two events per charge")
+	require.Equal(t, 6, report.Events, "two events per charge")
+	require.Empty(t, report.Missed, "the payments are already recorded")
 	require.Zero(t, run(f).Events)
 
 	report, err = newReconciler(f).All(t.Context())

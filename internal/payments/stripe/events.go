@@ -73,7 +73,9 @@ func ParseEvent(body []byte) (Event, error) {
 	created, _ := strconv.ParseUint(string(fields["created"]), 10, 32) // thin events have a string
 
 	event := eventAbout(lookup(fields["data"], "object"))
-	event.ID = cmp.Or(stringAt(fields["id"]), fmt.Sprintf("unidentified_%.12x", sha256.Sum256(body)))
+	if event.ID = stringAt(fields["id"]); event.ID == "" {
+		event.ID = fmt.Sprintf("unidentified_%.12x", sha256.Sum256(body))
+	}
 	event.Type, event.APIVersion = stringAt(fields["type"]), stringAt(fields["api_version"])
 	event.setRequestKey(stringAt(fields["request"], "idempotency_key"))
 	event.Created, event.Body = int64(created), body
@@ -123,15 +125,17 @@ func (g *Gateway) Events(ctx context.Context, r Range, fn func(Event) error) err
 }
 
 // eventAbout returns the fields of an Event that come from its data.object.
-func eventAbout(object json.RawMessage) Event {
-	intent, metadata := lookup(object, "payment_intent"), lookup(object, "metadata")
+func eventAbout(data json.RawMessage) Event {
+	var object map[string]json.RawMessage
+	_ = json.Unmarshal(data, &object) // anything but an object has no fields
+	intent, metadata := object["payment_intent"], object["metadata"]
 	e := Event{
-		Object:        stringAt(object, "id"),
+		Object:        stringAt(object["id"]),
 		PaymentIntent: cmp.Or(stringAt(intent), stringAt(intent, "id")), // an ID or an expanded object
 		Operation:     operations.Key(stringAt(metadata, MetadataOperation)),
 		Installation:  stringAt(metadata, MetadataInstallation),
 	}
-	if stringAt(object, "object") == "payment_intent" {
+	if stringAt(object["object"]) == "payment_intent" {
 		e.PaymentIntent = e.Object
 	}
 	return e

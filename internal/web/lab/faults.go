@@ -124,7 +124,7 @@ var groupsByPrefix = map[string]views.FaultGroup{
 	"receipt-email": {Title: "Receipt", Instructions: "Place an order."},
 	"stripe-event": {
 		Title: "Stripe event", Command: orphanCommand,
-		Instructions: "Place an order. For a deferred event, create a payment without an order.",
+		Instructions: "Refund an order. For a deferred event, create a payment without an order.",
 	},
 	"refund": {Title: "Refund", Instructions: "Place an order, then refund its charge in the dashboard."},
 	"capture": {
