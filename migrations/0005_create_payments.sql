@@ -33,7 +33,6 @@ CREATE TABLE payments (
 );
 CREATE UNIQUE INDEX payments_one_per_purpose ON payments (order_id, purpose, sequence);
 CREATE INDEX payments_authorized ON payments (last_synced_at) WHERE state = 'authorized';
-CREATE INDEX payments_created_at ON payments (created_at);
 
 -- Rows in additional_charges, captures and refunds are inserted under a lock before Stripe is called. This
 -- reserves the amount, so concurrent requests cannot exceed what is available. A NULL op_key means that the

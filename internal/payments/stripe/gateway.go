@@ -80,9 +80,6 @@ func NewGateway(c Config) *Gateway {
 	}
 }
 
-// Timeout returns the maximum duration of one request.
-func (g *Gateway) Timeout() time.Duration { return g.timeout }
-
 // IsForeign reports whether an object's metadata names another installation.
 func (g *Gateway) IsForeign(metadata map[string]string) bool {
 	owner := metadata[MetadataInstallation]
