@@ -259,6 +259,10 @@ func TestThreeDSecure_ConcurrentReturnsAndWebhooksSendOneReceipt(t *testing.T) {
 		require.Equal(t, []int{http.StatusSeeOther, http.StatusOK}[i%2], r.status)
 	}
 
+	waitFor(t, "the event to be acknowledged", func() bool {
+		body := d.callStripe(t, http.MethodGet, "/v1/events/"+events[index].ID, "")
+		return decode[map[string]any](t, body)["pending_webhooks"] == 0.0
+	})
 	d.requirePaidOnce(t, o)
 	d.onlyEmail(t, o)
 }
