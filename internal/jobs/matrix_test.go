@@ -158,7 +158,7 @@ func (s *scenario) run(ctx context.Context) error {
 
 func (s *scenario) payOrders(ctx context.Context) error {
 	// This event arrives before its charge exists, so it is deferred.
-	early := stripeEvent("payment_intent.created", "pi_"+s.name)
+	early := stripeEvent("payment_intent.processing", "pi_"+s.name)
 	early.ID, early.Operation = "evt_early_"+s.name, payments.InitialChargeKey(s.requests["refunded"].PublicID, 1)
 	if s.count(`operations WHERE identity ->> 'eventId' = $1`, early.ID) == 0 {
 		if err := s.services.Events.Receive(ctx, early); err != nil {
