@@ -97,7 +97,7 @@ func (c *seedCmd) Validate() error {
 func (c *seedCmd) Run(ctx context.Context, e *env) error {
 	return e.withDB(ctx, c.DatabaseConfig, func(db *app.DB) error {
 		start := time.Now()
-		err := seed.Run(ctx, db.Pool, seed.Size{Operations: c.Operations, Events: 10}, func(done int) {
+		err := seed.Run(ctx, db.Pool, seed.Size{Operations: c.Operations, Timelines: true}, func(done int) {
 			fmt.Fprintf(e.stdout, "%9d operations, %s\n", done, time.Since(start).Round(time.Second))
 		})
 		if err == nil {

@@ -15,7 +15,7 @@ import (
 func TestList_UsesIndexes(t *testing.T) {
 	t.Parallel()
 	pool := dbtest.NewWithoutAutovacuum(t)
-	require.NoError(t, seed.Run(t.Context(), pool, seed.Size{Operations: 30_000, Events: 1}, func(int) {}))
+	require.NoError(t, seed.Run(t.Context(), pool, seed.Size{Operations: 30_000}, func(int) {}))
 
 	for _, f := range []Filter{
 		{}, {State: Paid}, {State: Placed}, {State: Expired}, {Text: "1042"}, {Text: "ord_x"},

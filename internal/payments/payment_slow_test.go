@@ -14,7 +14,7 @@ import (
 func TestLists_UseIndexes(t *testing.T) {
 	t.Parallel()
 	pool := dbtest.NewWithoutAutovacuum(t)
-	require.NoError(t, seed.Run(t.Context(), pool, seed.Size{Operations: 30_000, Events: 1}, func(int) {}))
+	require.NoError(t, seed.Run(t.Context(), pool, seed.Size{Operations: 30_000}, func(int) {}))
 
 	// The seed has so few refunds that a sequential scan would be the best plan.
 	_, err := pool.Exec(t.Context(), `

@@ -14,7 +14,7 @@ import (
 func TestList_UsesIndexes(t *testing.T) {
 	t.Parallel()
 	pool := dbtest.NewWithoutAutovacuum(t)
-	require.NoError(t, seed.Run(t.Context(), pool, seed.Size{Operations: 30_000, Events: 1}, func(int) {}))
+	require.NoError(t, seed.Run(t.Context(), pool, seed.Size{Operations: 30_000}, func(int) {}))
 	for _, f := range []ListFilter{{}, {Kind: typePaid}, {Kind: typeRefund}, {Kind: typeReminder}, {OrderID: 1042}} {
 		for _, after := range []int64{0, 5000} {
 			f.After, f.Limit = after, 51

@@ -26,7 +26,8 @@ func TestDashboard_QueriesUseIndexes(t *testing.T) {
 	t.Parallel()
 	const orderCount = 12_000
 	pool := dbtest.NewWithoutAutovacuum(t)
-	require.NoError(t, seed.Run(t.Context(), pool, seed.Size{Operations: 3 * orderCount, Events: 4}, func(int) {}))
+	size := seed.Size{Operations: 3 * orderCount, Timelines: true}
+	require.NoError(t, seed.Run(t.Context(), pool, size, func(int) {}))
 	traced, recorder := dbtest.Record(t, pool)
 	d := &dashboard{visitor: newSiteOn(t, traced).operator()}
 

@@ -94,24 +94,24 @@ FROM batch, LATERAL (
 ) op (key, kind, identity, subject_type, subject_id, params, outcome, provider_ref, result);
 
 INSERT INTO operation_events (op_key, at, type, fence, owner, source, detail)
-SELECT key, at + interval '10 milliseconds' * n,
-    CASE
-        WHEN n = 2 THEN 'claimed'
-        WHEN n = 3 AND i % 40 = 0 THEN 'taken_over'
-        WHEN n IN (4, 6) THEN 'provider_call'
-        WHEN n = 5 AND i % 160 = 0 THEN 'fenced_off'
-        WHEN n = 7 AND i % 60 = 0 THEN 'lease_expired'
-        WHEN n = 8 AND i % 20 = 4 THEN 'operator_action'
-        WHEN n = 9 THEN 'completed'
-        WHEN n = 10 AND i % 10 = 0 THEN 'replayed'
-        ELSE 'swept'
-    END,
-    1, 'worker/seed/1', CASE WHEN n < 10 THEN 'queue' WHEN i % 30 = 0 THEN 'webhook' ELSE 'http' END,
-    CASE WHEN n IN (4, 6) THEN
+SELECT key, at + interval '10 milliseconds' * n, type,
+    1, 'worker/seed/1', CASE WHEN type <> 'replayed' THEN 'queue' WHEN i % 30 = 0 THEN 'webhook' ELSE 'http' END,
+    CASE type WHEN 'provider_call' THEN
         jsonb_build_object('call', 'create', 'status', CASE WHEN i % 200 = 0 THEN 500 ELSE 200 END,
             'duration_ms', 40 + i % 60, 'request_id', 'req_seed' || i || 'x' || n || left(key, 4))
     END
-FROM batch, unnest(ARRAY[charge, receipt, event]) key, generate_series(1, @events::int) n;
+FROM batch, unnest(ARRAY[charge, receipt, event]) key, LATERAL (
+    VALUES (1, 'claimed', true),
+        (2, 'lease_expired', i % 60 = 0),
+        (3, 'taken_over', i % 40 = 0),
+        (4, 'provider_call', true),
+        (5, 'fenced_off', i % 160 = 0),
+        (6, 'provider_call', key = charge),
+        (7, 'operator_action', i % 20 = 4),
+        (8, 'completed', true),
+        (9, 'replayed', i % 10 = 0)
+) e (n, type, occurred)
+WHERE occurred AND @timelines::boolean;
 
 INSERT INTO outbox_messages (topic, subject_type, subject_id, payload, created_at, dispatched_at)
 SELECT topic, 'order', number, jsonb_build_object('order_id', number), at, at + interval '20 milliseconds'

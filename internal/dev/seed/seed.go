@@ -28,8 +28,8 @@ var ErrNotEmpty = errors.New("the database already contains orders; create an em
 
 // Size is the amount of data to generate.
 type Size struct {
-	Operations int // rounded up to a multiple of three; refunds and webhook deliveries add about 5%
-	Events     int // timeline events per operation, at most 10
+	Operations int  // rounded up to a multiple of three; refunds and webhook deliveries add about 5%
+	Timelines  bool // add about ten timeline events per order
 }
 
 // Run generates orders and their related records. After each batch, it calls progress with the number of operations
@@ -47,7 +47,7 @@ func Run(ctx context.Context, pool *pgxpool.Pool, size Size, progress func(done 
 	for first := 1; first <= total; first += ordersPerBatch {
 		last := min(first+ordersPerBatch-1, total)
 		err := postgres.InTx(ctx, pool, func(tx pgx.Tx) error {
-			args := pgx.NamedArgs{"first": first, "last": last, "total": total, "events": size.Events}
+			args := pgx.NamedArgs{"first": first, "last": last, "total": total, "timelines": size.Timelines}
 			_, err := tx.Exec(ctx, batchSQL, pgx.QueryExecModeSimpleProtocol, args) // allows several statements
 			return err
 		})

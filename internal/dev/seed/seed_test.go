@@ -12,7 +12,7 @@ import (
 func TestRun_FillsOnlyAnEmptyDatabase(t *testing.T) {
 	t.Parallel()
 	pool := dbtest.New(t)
-	size := seed.Size{Operations: 3 * 2003, Events: 1} // the smallest size with a running charge
+	size := seed.Size{Operations: 3 * 2003} // the smallest size with a running charge
 	var done, states int
 	require.NoError(t, seed.Run(t.Context(), pool, size, func(n int) { done = n }))
 	require.Equal(t, size.Operations, done)
