@@ -2,7 +2,6 @@ package operations
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -25,6 +24,9 @@ const (
 )
 
 // Filter selects operations. Zero fields match everything; an empty but non-nil slice matches nothing.
+//
+// Error, MinClaims, MostClaims and MostReplays have no index. They may read every operation that the other fields
+// select.
 type Filter struct {
 	State       State
 	Open        bool // pending, running or waiting
@@ -47,10 +49,8 @@ type Filter struct {
 	// NeedsAttention matches operations that are stuck, or unfinished past Operation.DeadlineAt.
 	NeedsAttention bool
 
-	// Error matches a case-insensitive substring of the error message. No index supports this, so ScanLimit
-	// optionally bounds how many errors are examined. See Queries.ScanEnd.
-	Error     string
-	ScanLimit int
+	// Error matches a case-insensitive substring of the error message.
+	Error string
 
 	Sort  Sort
 	After *Cursor // last operation of the previous page
@@ -81,8 +81,10 @@ func CursorOf(op Operation, s Sort) Cursor {
 func (q Queries) List(ctx context.Context, f Filter) ([]Operation, error) {
 	from, args := f.from()
 	order := f.ordering().clause()
-	if f.scanLimited() {
-		from = " FROM (SELECT *" + from + order + " LIMIT @scan_limit) scanned WHERE error ILIKE @error"
+	if f.unfinished() && f.Sort != DueFirst {
+		// OFFSET 0 makes PostgreSQL filter before it sorts. Otherwise it may walk the whole history in creation
+		// order, assuming that unfinished operations are spread evenly.
+		from = " FROM (SELECT *" + from + " OFFSET 0) unfinished"
 	}
 	if f.Limit > 0 {
 		order += " LIMIT @limit"
@@ -90,40 +92,12 @@ func (q Queries) List(ctx context.Context, f Filter) ([]Operation, error) {
 	return queryAll[Operation](ctx, q.db, "listing operations", "SELECT "+columns+from+order, args)
 }
 
-// ScanEnd returns the position at which List stopped because of f.ScanLimit, or nil if it examined every error.
-// Pass it as Filter.After to continue the search.
-func (q Queries) ScanEnd(ctx context.Context, f Filter) (*Cursor, error) {
-	if !f.scanLimited() {
-		return nil, nil
-	}
-	from, args := f.from()
-	order := f.ordering()
-	value := order.column
-	if order.isTime {
-		value = "(extract(epoch FROM " + value + ") * 1000000)::bigint"
-	}
-	var c Cursor
-	err := q.db.QueryRow(ctx, "SELECT "+value+", op_key"+from+order.clause()+" OFFSET @scan_limit - 1 LIMIT 1", args).
-		Scan(&c.At, &c.Key)
-	if errors.Is(err, pgx.ErrNoRows) {
-		return nil, nil
-	}
-	if err != nil {
-		return nil, fmt.Errorf("finding the end of an error search: %w", err)
-	}
-	return &c, nil
-}
-
-// Count returns how many operations match f, ignoring pagination. Above 10,000, and for any search by error
-// message, it returns the query planner's estimate and exact is false.
+// Count returns how many operations match f, ignoring pagination. Above 10,000, it returns the query planner's
+// estimate and exact is false.
 func (q Queries) Count(ctx context.Context, f Filter) (n int64, exact bool, err error) {
 	f.After = nil
 	from, args := f.from()
-	if f.Error != "" {
-		n, err = postgres.EstimateRows(ctx, q.db, "SELECT"+from, args)
-	} else {
-		n, exact, err = postgres.CountUpTo(ctx, q.db, "SELECT"+from, args)
-	}
+	n, exact, err = postgres.CountUpTo(ctx, q.db, "SELECT"+from, args)
 	if err != nil {
 		return 0, false, fmt.Errorf("counting operations: %w", err)
 	}
@@ -143,7 +117,7 @@ func (f Filter) ordering() ordering {
 	case Oldest:
 		return ordering{column: "created_at", isTime: true, predicate: "true"}
 	case DueFirst:
-		return ordering{column: "due_at", isTime: true, predicate: "state <> 'done' AND due_at IS NOT NULL"}
+		return ordering{column: "due_at", isTime: true, predicate: "due_at IS NOT NULL"}
 	case MostClaims:
 		return ordering{column: "claims", descending: true, predicate: "claims > 1"}
 	case MostReplays:
@@ -159,7 +133,11 @@ func (o ordering) clause() string {
 	return " ORDER BY " + o.column + ", op_key"
 }
 
-func (f Filter) scanLimited() bool { return f.Error != "" && f.ScanLimit > 0 }
+// unfinished reports whether f excludes operations that are done.
+func (f Filter) unfinished() bool {
+	return f.State != "" && f.State != Done ||
+		f.Open || f.Overdue || f.NeedsAttention || f.Reason != "" || f.InState > 0 || f.Sort == DueFirst
+}
 
 var likeEscaper = strings.NewReplacer(`\`, `\\`, `%`, `\%`, `_`, `\_`)
 
@@ -171,7 +149,7 @@ func (f Filter) from() (string, pgx.NamedArgs) {
 		"claims": f.MinClaims, "subject_type": f.SubjectType, "subjects": f.SubjectIDs, "keys": f.Keys,
 		"prefix": f.KeyPrefix, "ref": f.ProviderRef, "ref_type": f.RefSubjectType,
 		"kinds": f.Kinds, "done_within": f.DoneWithin,
-		"error": "%" + likeEscaper.Replace(f.Error) + "%", "scan_limit": f.ScanLimit, "limit": f.Limit,
+		"error": "%" + likeEscaper.Replace(f.Error) + "%", "limit": f.Limit,
 	}
 	order := f.ordering()
 	conditions := []string{order.predicate}
@@ -181,17 +159,17 @@ func (f Filter) from() (string, pgx.NamedArgs) {
 		}
 	}
 	addIf(f.State != "", "state = @state")
-	addIf(f.State != "" && f.State != Done, "state <> 'done'")
-	addIf(f.Open, "state <> 'done' AND state <> 'stuck'")
-	addIf(f.Overdue, "state <> 'done' AND due_at < (SELECT clock_timestamp())")
+	addIf(f.unfinished(), "state <> 'done'")
+	addIf(f.Open, "state <> 'stuck'")
+	addIf(f.Overdue, "due_at < (SELECT clock_timestamp())")
 	addIf(f.NeedsAttention, needsAttention)
 	addIf(f.DoneWithin > 0, "state = 'done' AND finished_at >= (SELECT clock_timestamp() - @done_within::interval)")
 	addIf(f.Kinds != nil, "kind = ANY(@kinds)")
 	addIf(f.Kind != "", "kind = @kind")
-	addIf(f.Reason != "", "state <> 'done' AND reason = @reason")
+	addIf(f.Reason != "", "reason = @reason")
 	addIf(f.Outcome != "", "outcome = @outcome")
 	addIf(f.Outcome != "" && f.Outcome != Succeeded, "outcome <> 'succeeded'")
-	addIf(f.InState > 0, `state <> 'done' AND (SELECT clock_timestamp()) - @age::interval >=
+	addIf(f.InState > 0, `(SELECT clock_timestamp()) - @age::interval >=
 		CASE state WHEN 'running' THEN coalesce(claimed_at, updated_at) ELSE updated_at END`)
 	addIf(f.MinClaims > 0, "claims >= @claims")
 	addIf(f.SubjectType != "", "subject_type = @subject_type")
@@ -200,8 +178,7 @@ func (f Filter) from() (string, pgx.NamedArgs) {
 	addIf(f.Keys != nil, "op_key = ANY(@keys)")
 	addIf(f.KeyPrefix != "", "op_key >= @prefix AND op_key < @prefix || 'g'") // 'g' sorts after every hex digit
 	addIf(f.ProviderRef != "", "(provider_ref = @ref OR subject_type = @ref_type AND subject_id = @ref)")
-	addIf(f.Error != "", "error IS NOT NULL")
-	addIf(f.Error != "" && !f.scanLimited(), "error ILIKE @error")
+	addIf(f.Error != "", "error ILIKE @error")
 	if f.After != nil {
 		args["at"], args["key"] = f.After.At, f.After.Key
 		if order.isTime {

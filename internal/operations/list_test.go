@@ -15,8 +15,6 @@ func TestList_FiltersAndPaginates(t *testing.T) {
 	require.NoError(t, f.claim(done).Complete(ctx,
 		operations.Completion{Outcome: operations.Declined, ProviderRef: "ref_1", Error: "100% Declined"}, nil))
 	require.NoError(t, f.claim(waiting).Wait(ctx, operations.WaitParams{Reason: "busy", Error: "1000 declined"}))
-	scanEnd, err := f.Queries().ScanEnd(ctx, operations.Filter{Error: "100%", ScanLimit: 1})
-	require.NoError(t, err)
 
 	type keys = []operations.Key
 	for _, tc := range []struct {
@@ -33,8 +31,6 @@ func TestList_FiltersAndPaginates(t *testing.T) {
 		{operations.Filter{KeyPrefix: string(pending[:8])}, keys{pending}},
 		{operations.Filter{ProviderRef: "ref_1"}, keys{done}},
 		{operations.Filter{Error: "100% declined"}, keys{done}},
-		{operations.Filter{Error: "100%", ScanLimit: 1}, nil},
-		{operations.Filter{Error: "100%", ScanLimit: 1, After: scanEnd}, keys{done}},
 	} {
 		ops, err := f.Queries().List(ctx, tc.filter)
 		require.NoError(t, err)

@@ -176,16 +176,13 @@ func TestDashboardLists_PaginateAcrossTies(t *testing.T) {
 	}
 }
 
-func TestDashboardLists_ContinueErrorSearchOnNextPage(t *testing.T) {
+func TestDashboardLists_ExportSpansPages(t *testing.T) {
 	t.Parallel()
 	d := newDashboard(t)
-	d.addStuckOperations(1200)
-	d.exec(`UPDATE operations SET error = 'rare' WHERE subject_id LIKE '%00'`)
+	d.addStuckOperations(600)
 
-	require.Len(t, d.keys("error=RARE"), 12)
-	_, records := d.csv("/admin/operations.csv?error=rare")
-	require.Len(t, records, 12)
-	require.Contains(t, d.open("/admin/operations?error=absent").Find(".list-foot").Text(), "The search continues")
+	_, records := d.csv("/admin/operations.csv?state=stuck")
+	require.Len(t, records, 600)
 }
 
 func TestDashboardLists_FilterStripeEventsByStatus(t *testing.T) {

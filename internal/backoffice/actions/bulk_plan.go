@@ -34,10 +34,7 @@ const (
 	ItemSkipped  = "skipped"  // the bulk action was stopped first
 )
 
-const (
-	planBatchSize = 1000
-	planScanLimit = 10_000 // error messages searched per batch
-)
+const planBatchSize = 1000
 
 // BulkItem is one operation of a bulk action.
 type BulkItem struct {
@@ -106,9 +103,9 @@ func (s *Service) planBatch(ctx context.Context, tx pgx.Tx, id string) (complete
 	if err != nil || b.State != BulkPlanning {
 		return true, err
 	}
-	filter, queries := *b.Filter, operations.NewQueries(tx)
-	filter.Limit, filter.ScanLimit = planBatchSize, planScanLimit
-	ops, err := queries.List(ctx, filter)
+	filter := *b.Filter
+	filter.Limit = planBatchSize
+	ops, err := operations.NewQueries(tx).List(ctx, filter)
 	if err != nil {
 		return false, err
 	}
@@ -116,14 +113,10 @@ func (s *Service) planBatch(ctx context.Context, tx pgx.Tx, id string) (complete
 		return false, err
 	}
 
-	if len(ops) == planBatchSize {
-		filter.After = new(operations.CursorOf(ops[len(ops)-1], filter.Sort))
-	} else if filter.After, err = queries.ScanEnd(ctx, filter); err != nil {
-		return false, err
-	}
-	if filter.After == nil {
+	if len(ops) < planBatchSize {
 		return true, updateBulk(ctx, tx, id, `state = 'planned', filter = NULL`)
 	}
+	filter.After = new(operations.CursorOf(ops[len(ops)-1], filter.Sort))
 	return false, updateBulk(ctx, tx, id, `filter = $2`, filter)
 }
 

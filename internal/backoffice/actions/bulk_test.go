@@ -135,13 +135,13 @@ func TestCreateBulk_ValidatesParams(t *testing.T) {
 func TestPlanBulk_ResumesFromItsCursor(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
-	// The matches fill two batches; the last 100 lie beyond the following batch's scan limit.
+	// The matches fill two batches and part of a third.
 	f.Exec(`
 		INSERT INTO operations (op_key, kind, identity, subject_type, subject_id, params, fingerprint, state,
 			error, created_at)
 		SELECT lpad(n::text, 64, '0'), 'charge', '{}', 'order', n, '{"amount":100,"currency":"usd"}', repeat('0', 64),
-			'stuck', CASE WHEN n <= 2000 OR n > 12000 THEN 'bank closed' ELSE 'other' END, now() - n * interval '1s'
-		FROM generate_series(1, 12100) n`)
+			'stuck', CASE WHEN n <= 2000 OR n > 2100 THEN 'bank closed' ELSE 'other' END, now() - n * interval '1s'
+		FROM generate_series(1, 2200) n`)
 	id := f.createBulk(actions.Replay, operations.Filter{Error: "Bank"})
 	require.Equal(t, 1000, f.summary(id).Items)
 	requireKind(t, apperr.Conflict, f.step(f.actions.StartBulk, id, ada))

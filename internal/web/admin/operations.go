@@ -2,7 +2,6 @@ package admin
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -16,9 +15,6 @@ import (
 	views "shop/templates/admin"
 	"shop/templates/ui"
 )
-
-// errorScanLimit is the number of error messages that one page searches.
-const errorScanLimit = 500
 
 // stateNeedsAttention is the option of the state filter that selects operations.Filter.NeedsAttention.
 const stateNeedsAttention = "needs_attention"
@@ -58,10 +54,6 @@ func (a *Admin) readOperations(ctx context.Context, q query) (r listResult, err 
 	}
 
 	r = listResult{fields: fields, next: next, sections: []views.Section{operationsSection("", ops)}}
-	if f.Error != "" && next != "" {
-		r.total = fmt.Sprintf("Searched up to %d errors. The search continues on the next page.", errorScanLimit)
-		return r, nil
-	}
 	err = r.setTotal(q, "operation", func() (int64, bool, error) { return a.Ops.Queries().Count(ctx, f) })
 	return r, err
 }
@@ -70,19 +62,11 @@ func (a *Admin) readOperations(ctx context.Context, q query) (r listResult, err 
 func (a *Admin) listOperations(
 	ctx context.Context, f operations.Filter, limit int,
 ) ([]operations.Operation, string, error) {
-	f.Limit, f.ScanLimit = limit+1, errorScanLimit
+	f.Limit = limit + 1
 	ops, err := a.Ops.Queries().List(ctx, f)
 	ops, next := paginate(ops, limit, func(last operations.Operation) string {
 		return formatCursor(operations.CursorOf(last, f.Sort))
 	})
-	if err != nil || next != "" {
-		return ops, next, err
-	}
-
-	end, err := a.Ops.Queries().ScanEnd(ctx, f)
-	if end != nil {
-		next = formatCursor(*end)
-	}
 	return ops, next, err
 }
 
