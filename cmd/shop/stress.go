@@ -81,8 +81,8 @@ func isTerminal(w io.Writer) bool {
 }
 
 const (
-	baselineOperations = 1000
-	maxOperations      = 100_000_000
+	minOperations = 1000
+	maxOperations = 100_000_000
 )
 
 type seedCmd struct {
@@ -158,17 +158,17 @@ func (c *benchCheckoutCmd) Run(ctx context.Context, e *env) error {
 }
 
 type benchDashboardCmd struct {
-	Operations int    `default:"1000000" help:"Operations in the large database. The baseline has 1000."`
+	Operations int    `default:"1000000" help:"Operations in the database."`
 	Rounds     int    `default:"60" help:"Requests per page."`
 	Only       string `placeholder:"TEXT" help:"Measure only pages whose URL contains this text."`
-	Dir        string `placeholder:"DIR" help:"Keep the databases here for reuse (8 GB per million operations)."`
+	Dir        string `placeholder:"DIR" help:"Keep the database here for reuse (4 GB per million operations)."`
 	formatFlag
 	pgBinFlag
 }
 
 func (c *benchDashboardCmd) Validate() error {
 	return cmp.Or(
-		app.CheckRange("--operations", c.Operations, baselineOperations, maxOperations),
+		app.CheckRange("--operations", c.Operations, minOperations, maxOperations),
 		app.CheckRange("--rounds", c.Rounds, 1, 100_000),
 	)
 }
@@ -176,7 +176,7 @@ func (c *benchDashboardCmd) Validate() error {
 func (c *benchDashboardCmd) Run(ctx context.Context, e *env) error {
 	report, err := bench.Run(ctx, bench.Config{
 		Executable: e.executable, Dir: c.Dir, PGBin: c.PGBin,
-		Small: baselineOperations, Large: c.Operations, Rounds: c.Rounds, Only: c.Only, Out: e.stderr,
+		Operations: c.Operations, Rounds: c.Rounds, Only: c.Only, Out: e.stderr,
 	})
 	if err != nil {
 		return err

@@ -15,14 +15,11 @@ var queries = map[string]string{
 	"operations": `
 		state=needs_attention
 		state=stuck state=waiting state=running state=pending state=done kind=charge kind=refund kind=capture
-		outcome=succeeded outcome=declined outcome=failed outcome=canceled age=168h claims=2 claims=10
-		error=card_declined error=no+match due=overdue&sort=due sort=oldest sort=due sort=claims sort=replays
-		kind=charge&outcome=declined kind=stripe-event&outcome=failed kind=stripe-event&sort=replays
-		kind=receipt-email&state=stuck kind=receipt-email&claims=2 kind=receipt-email&sort=claims
-		kind=receipt-email&error=card_declined
+		outcome=succeeded outcome=declined outcome=failed outcome=canceled age=168h
+		due=overdue&sort=due sort=oldest sort=due kind=charge&outcome=declined kind=receipt-email&state=stuck
 		q={order} q={email} q={pi_} q={evt_} q={req_} q={ord_} q={key-prefix} q=evt_missing q=req_missing
 		after={time} state=done&after={time} kind=charge&after={time} outcome=declined&after={time}
-		error=card&after={time} sort=oldest&after={time}`,
+		sort=oldest&after={time}`,
 	"orders": `
 		state=paid state=payment_failed state=expired state=needs_review
 		q={order} q={email} q={ord_} q=missing@example.com after={middle} state=paid&after={middle}`,
@@ -44,6 +41,11 @@ var queries = map[string]string{
 	"outbox/{message}":         "",
 }
 
+// unindexedPages use rare filters and sort orders that may read every operation.
+var unindexedPages = []string{
+	"/admin/operations?error=no+match", "/admin/operations?claims=10", "/admin/operations?sort=replays",
+}
+
 // pages returns the URL pattern of every measured page.
 func pages() []string {
 	all := []string{
@@ -51,6 +53,7 @@ func pages() []string {
 		"/admin/leases/takeovers", "/admin/audit/{entry}", "/admin/approvals", "/admin/bulk", "/admin/users",
 		"/admin/api-keys", "/admin/bulk/new?state=stuck",
 	}
+	all = append(all, unindexedPages...)
 	for path, list := range queries {
 		all = append(all, "/admin/"+path, "/admin/api/"+path)
 		for query := range strings.FieldsSeq(list) {

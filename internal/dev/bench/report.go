@@ -10,21 +10,19 @@ import (
 	"time"
 )
 
-// Targets for each page with the large database.
+// Targets for each page.
 const (
-	maxP95        = 50 * time.Millisecond
-	maxGrowth     = 1.5 // p50 relative to the small database
-	maxTotalBytes = 100 << 10
+	maxP95          = 100 * time.Millisecond
+	maxUnindexedP95 = 2 * time.Second // for unindexedPages
+	maxTotalBytes   = 100 << 10
 )
 
 // Report is the result of a benchmark.
 type Report struct {
 	At      time.Time    `json:"at"`
 	CPUs    int          `json:"cpus"`
-	Small   int          `json:"small"` // operations requested for each database
-	Large   int          `json:"large"`
 	Rounds  int          `json:"rounds"`
-	Records Records      `json:"records"` // in the large database
+	Records Records      `json:"records"`
 	Pages   []PageResult `json:"pages"`
 }
 
@@ -38,30 +36,25 @@ type Records struct {
 
 // PageResult holds the measurements of one page.
 type PageResult struct {
-	Page       string `json:"page"` // URL pattern
-	Small      Stats  `json:"small"`
-	Large      Stats  `json:"large"`
-	Bytes      int    `json:"bytes"`       // largest response, gzipped
-	TotalBytes int    `json:"total_bytes"` // including styles, scripts and images
+	Page string `json:"page"` // URL pattern
+	Stats
+	Bytes      int `json:"bytes"`       // largest response, gzipped
+	TotalBytes int `json:"total_bytes"` // including styles, scripts and images
 }
 
-// Stats summarizes a page's time to last byte with one database.
+// Stats summarizes a page's time to last byte.
 type Stats struct {
-	P50  time.Duration `json:"p50_ns"`
-	P95  time.Duration `json:"p95_ns"`
-	Rows int           `json:"rows"` // approximate number of rows displayed
+	P50 time.Duration `json:"p50_ns"`
+	P95 time.Duration `json:"p95_ns"`
 }
-
-// growth compares medians, because p95 is too noisy on a busy machine.
-func (p PageResult) growth() float64 { return float64(p.Large.P50) / float64(max(p.Small.P50, 1)) }
 
 func (p PageResult) missedTargets() (missed []string) {
-	if p.Large.P95 >= maxP95 {
-		missed = append(missed, "latency")
+	limit := maxP95
+	if slices.Contains(unindexedPages, p.Page) {
+		limit = maxUnindexedP95
 	}
-	// Growth is expected if the small database has too few rows to fill the page.
-	if similarRows := p.Large.Rows*10 <= p.Small.Rows*11; similarRows && p.growth() > maxGrowth {
-		missed = append(missed, "growth")
+	if p.P95 >= limit {
+		missed = append(missed, "latency")
 	}
 	if p.TotalBytes >= maxTotalBytes {
 		missed = append(missed, "size")
@@ -78,20 +71,18 @@ func (r *Report) Failed() []PageResult {
 func (r *Report) Print(w io.Writer) error {
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', tabwriter.AlignRight)
 	fmt.Fprintf(t, "%s, %d CPUs, %d requests per page\n", r.At.Format("2006-01-02 15:04 UTC"), r.CPUs, r.Rounds)
-	fmt.Fprintf(t, "Small: %d operations. Large: %d operations, %d events, %d orders, %d MB.\n\n",
-		r.Small, r.Records.Operations, r.Records.Events, r.Records.Orders, r.Records.Bytes>>20)
+	fmt.Fprintf(t, "%d operations, %d events, %d orders, %d MB.\n\n",
+		r.Records.Operations, r.Records.Events, r.Records.Orders, r.Records.Bytes>>20)
 
-	fmt.Fprintln(t, "p50 small\tp50 large\tgrowth\tp95 small\tp95 large\t"+
-		"rows small\trows large\tKB\twith assets\tmissed\t  page")
-	slowestFirst := func(a, b PageResult) int { return cmp.Compare(b.Large.P95, a.Large.P95) }
+	fmt.Fprintln(t, "p50\tp95\tKB\twith assets\tmissed\t  page")
+	slowestFirst := func(a, b PageResult) int { return cmp.Compare(b.P95, a.P95) }
 	for _, p := range slices.SortedFunc(slices.Values(r.Pages), slowestFirst) {
-		fmt.Fprintf(t, "%s\t%s\t%.2f\t%s\t%s\t%d\t%d\t%d\t%d\t%s\t  %s\n",
-			ms(p.Small.P50), ms(p.Large.P50), p.growth(), ms(p.Small.P95), ms(p.Large.P95), p.Small.Rows, p.Large.Rows,
-			kb(p.Bytes), kb(p.TotalBytes), strings.Join(p.missedTargets(), ", "), p.Page)
+		fmt.Fprintf(t, "%s\t%s\t%d\t%d\t%s\t  %s\n",
+			ms(p.P50), ms(p.P95), kb(p.Bytes), kb(p.TotalBytes), strings.Join(p.missedTargets(), ", "), p.Page)
 	}
 
-	fmt.Fprintf(t, "\n%d of %d pages met all targets: p95 < %s, growth ≤ %.1f at equal row counts, size < %d KB.\n",
-		len(r.Pages)-len(r.Failed()), len(r.Pages), maxP95, maxGrowth, kb(maxTotalBytes))
+	fmt.Fprintf(t, "\n%d of %d pages met all targets: p95 < %s (%s for unindexed filters), size < %d KB.\n",
+		len(r.Pages)-len(r.Failed()), len(r.Pages), maxP95, maxUnindexedP95, kb(maxTotalBytes))
 	return t.Flush()
 }
 

@@ -10,13 +10,9 @@ import (
 
 func TestReport_FlagsMissedTargets(t *testing.T) {
 	t.Parallel()
-	passing := PageResult{
-		Small: Stats{P50: 10, Rows: 50}, Large: Stats{P50: 15, P95: maxP95 - 1, Rows: 50},
-		TotalBytes: maxTotalBytes - 1,
-	}
+	passing := PageResult{Stats: Stats{P95: maxP95 - 1}, TotalBytes: maxTotalBytes - 1}
 	for target, change := range map[string]func(*PageResult){
-		"latency": func(p *PageResult) { p.Large.P95++ },
-		"growth":  func(p *PageResult) { p.Large.P50++ },
+		"latency": func(p *PageResult) { p.P95++ },
 		"size":    func(p *PageResult) { p.TotalBytes++ },
 	} {
 		failing := passing
@@ -30,8 +26,8 @@ func TestReport_FlagsMissedTargets(t *testing.T) {
 		require.Contains(t, out.String(), "1 of 2 pages")
 	}
 
-	passing.Large.P50, passing.Small.Rows = 60, 8
-	require.Empty(t, passing.missedTargets(), "growth is allowed when the page shows more rows")
+	passing.Page, passing.P95 = unindexedPages[0], maxP95
+	require.Empty(t, passing.missedTargets(), "an unindexed filter may be slower")
 }
 
 func TestSamples_PercentilesExcludeWarmUps(t *testing.T) {

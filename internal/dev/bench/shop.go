@@ -20,7 +20,7 @@ import (
 	"shop/internal/platform/backoff"
 )
 
-// idleWaitTimeout allows for aggregating the stats of ten million events.
+// idleWaitTimeout allows for aggregating the stats of millions of events.
 const idleWaitTimeout = 25 * time.Minute
 
 // shop is a running shop with its own database.
