@@ -175,9 +175,10 @@ func (c Commands) Purge(ctx context.Context, kind string, age time.Duration, lim
 		WITH purged AS (
 			SELECT op_key, expires_at, identity
 			FROM operations
-			WHERE kind = $1 AND state = 'done' AND finished_at < (SELECT clock_timestamp() - $2::interval)
+			WHERE kind = ANY(ARRAY[$1]) -- with plain equality, the planner may scan every kind by created_at
+				AND state = 'done' AND finished_at < (SELECT clock_timestamp() - $2::interval)
 				AND created_at < (SELECT clock_timestamp() - $2::interval) -- bounds the index scan
-			ORDER BY created_at
+			ORDER BY kind, created_at
 			LIMIT $3
 			FOR UPDATE SKIP LOCKED
 		), generations AS (
