@@ -16,8 +16,6 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
-
-	"shop/internal/dev/testutil/simtest"
 )
 
 // Each part of the system is killed with SIGKILL while API clients place orders. Every order must be paid once.
@@ -26,16 +24,17 @@ func TestKill_EveryProcessUnderTraffic(t *testing.T) {
 	d := startDemo(t)
 	tr := startTraffic(t, d)
 	var interrupted []order
+	// Recovery resends the confirmation, so it must finish before the next call injects another fault.
 	inFlight := func() order {
 		tr.waitForOrders(t)
 		o := d.orderInFlight(t)
 		interrupted = append(interrupted, o)
 		return o
 	}
-	// Recovery resends the confirmation, so it must finish before the next fault is injected.
-	recovered := func(o order) {
+	restart := func() {
+		tr.target.Store(nil) // another server may take the old port
+		require.NoError(t, d.start())
 		tr.target.Store(&d.ready)
-		d.requireRecovered(t, o)
 	}
 
 	t.Log("killing a worker and the web server")
@@ -43,7 +42,7 @@ func TestKill_EveryProcessUnderTraffic(t *testing.T) {
 	worker := d.charge(t, o).OwnerPID
 	kill(t, worker)
 	kill(t, d.children(t, " web")[0])
-	recovered(o)
+	d.requireRecovered(t, o)
 	waitFor(t, "the worker to restart", func() bool {
 		workers := d.children(t, " worker")
 		return len(workers) == 2 && !slices.Contains(workers, worker)
@@ -63,8 +62,8 @@ func TestKill_EveryProcessUnderTraffic(t *testing.T) {
 	o = inFlight()
 	tree := d.processTree(t)
 	require.True(t, d.signal(os.Kill))
-	require.NoError(t, d.start())
-	recovered(o)
+	restart()
+	d.requireRecovered(t, o)
 	waitForExit(t, tree)
 
 	t.Log("killing all processes at once")
@@ -77,8 +76,8 @@ func TestKill_EveryProcessUnderTraffic(t *testing.T) {
 	require.True(t, d.signal(os.Kill))
 	waitForExit(t, tree)
 	waitFor(t, "a request to fail", func() bool { return tr.retries.Load() > retries })
-	require.NoError(t, d.start())
-	recovered(o)
+	restart()
+	d.requireRecovered(t, o)
 	tr.waitForOrders(t)
 
 	tr.stop()
@@ -90,12 +89,7 @@ func TestKill_EveryProcessUnderTraffic(t *testing.T) {
 	}
 	for _, o := range orders {
 		d.requirePaidOnce(t, o)
-		// A crash during SMTP can deliver a second copy, which must have the same Message-ID.
-		emails := simtest.Emails(t, d.InboxURL, o.Email)
-		require.NotEmpty(t, emails)
-		for _, email := range emails {
-			require.Equal(t, emails[0].MessageID, email.MessageID)
-		}
+		d.onlyEmail(t, o)
 	}
 	require.Equal(t, len(orders), d.count(t, "orders"))
 	require.Equal(t, len(orders), d.count(t, "payments"))
@@ -142,7 +136,7 @@ func TestLab_InjectedFaultsAreRecovered(t *testing.T) {
 
 func (d *demo) requireInvariants(t *testing.T) {
 	t.Helper()
-	out, err := d.command(t, "verify").CombinedOutput()
+	out, err := d.command(t, "verify", "--wait", timeout.String()).CombinedOutput()
 	require.NoError(t, err, "%s", out)
 }
 
@@ -153,7 +147,7 @@ type apiOrder struct {
 
 // traffic is a set of API clients. Each retries an order with the same key until it gets a final response.
 type traffic struct {
-	target          atomic.Pointer[ready] // the ports change on restart
+	target          atomic.Pointer[ready] // nil during a restart, which changes the ports
 	placed, retries atomic.Int64
 	responses       sync.Map // by customer email
 	stop            func()   // waits for the orders in progress
@@ -181,7 +175,11 @@ func startTraffic(t *testing.T, d *demo) *traffic {
 }
 
 func (tr *traffic) try(ctx context.Context, email string) (done bool) {
-	r, err := tr.target.Load().postOrder(ctx, email, "enamel-mug", methodVisa)
+	target := tr.target.Load()
+	if target == nil {
+		return ctx.Err() != nil
+	}
+	r, err := target.postOrder(ctx, email, "enamel-mug", methodVisa)
 	if err != nil || r.status == http.StatusConflict || r.status >= 500 {
 		tr.retries.Add(1)
 		return ctx.Err() != nil

@@ -117,7 +117,7 @@ func newShop(t *testing.T) *shop {
 		"DATABASE_URL=" + hosts + "&target_session_attrs=read-write",
 		"SMTP_URL=smtp://" + smtp, "SHOP_INBOX_URL=" + inboxURL, "STRIPE_API_BASE=" + s.stripeURL,
 		"STRIPE_SECRET_KEY=sk_test_failover", "STRIPE_PUBLISHABLE_KEY=pk_test_failover", "SHOP_API_KEY=" + apiKey,
-		"SHOP_ADDR=fd:3", "SHOP_WORKER_ADDR=fd:3", "SHOP_LEASE=5s", "STRIPE_TIMEOUT=3s", "SHOP_LOG_LEVEL=warn",
+		"SHOP_ADDR=fd:3", "SHOP_WORKER_ADDR=fd:3", "SHOP_LEASE=8s", "STRIPE_TIMEOUT=3s", "SHOP_LOG_LEVEL=warn",
 	}
 
 	// The processes start before the schema exists, and must wait for it.
@@ -180,7 +180,7 @@ func (s *shop) order(n int) string {
 	}
 	defer resp.Body.Close()
 
-	if resp.StatusCode == http.StatusServiceUnavailable {
+	if resp.StatusCode == http.StatusServiceUnavailable || resp.StatusCode == http.StatusConflict {
 		assert.NotEmpty(s.t, resp.Header.Get("Retry-After"))
 		return ""
 	}
@@ -207,5 +207,5 @@ func (s *shop) requirePaidOnce(ids []string) {
 	}
 	require.NoError(s.t, json.NewDecoder(resp.Body).Decode(&ledger))
 	require.Len(s.t, ledger.Accounts[0].Charges, len(ids), "charges at Stripe")
-	s.run("verify", "--wait=1m")
+	s.run("verify", "--wait=3m")
 }

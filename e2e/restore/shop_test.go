@@ -152,7 +152,7 @@ func (s *shop) waitIdle() {
 			WHERE state <> 'done' AND kind <> 'stripe-event')`,
 		).Scan(&open))
 		require.Empty(t, open)
-	}, time.Minute, 25*time.Millisecond)
+	}, 3*time.Minute, 25*time.Millisecond) // River takes up to 90 seconds to rescue a killed worker's job
 }
 
 func (s *shop) query(sql string, args ...any) (value string) {
