@@ -87,7 +87,7 @@ func NewWorker(q *Queue, services Services, config Config) (*Worker, error) {
 		Workers: workers,
 		Queues: map[string]river.QueueConfig{
 			queuePayments:    {MaxWorkers: w.config.Workers, FetchPollInterval: time.Second},
-			queueEmail:       {MaxWorkers: 16, FetchCooldown: fetchCooldown / 2},
+			queueEmail:       {MaxWorkers: 16, FetchCooldown: fetchCooldown / 2}, // fewer jobs per fetch
 			queueWebhooks:    {MaxWorkers: 16},
 			queueMaintenance: {MaxWorkers: 4},
 		},

@@ -192,8 +192,9 @@ const (
 	// leaseHeld guards every write. The fencing token rejects a worker whose lease was taken over. The expiry
 	// rejects one whose lease has expired but has not been taken over yet. The claim time tells two leases apart
 	// when a failover has lost a claim and the same token is issued again.
-	// Only a running operation has an owner. Testing the state instead would let PostgreSQL scan the whole
-	// operations_unfinished index, which looks empty until a backlog builds.
+	//
+	// Only a running operation has an owner. With state = 'running', a plan cached while operations_unfinished was
+	// nearly empty could scan that whole index instead of using the primary key.
 	leaseHeld = `op_key = @key AND fence = @fence AND claimed_at = @claimed_at
 		AND owner IS NOT NULL AND due_at > clock_timestamp()`
 

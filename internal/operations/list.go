@@ -25,8 +25,8 @@ const (
 
 // Filter selects operations. Zero fields match everything; an empty but non-nil slice matches nothing.
 //
-// Error, MinClaims, MostClaims and MostReplays have no index. They may read every operation that the other fields
-// select.
+// No index supports Error, MinClaims, or sorting by MostClaims or MostReplays. They may read every operation that the
+// other fields select. So may DoneWithin, unless Outcome is an unsuccessful one.
 type Filter struct {
 	State       State
 	Open        bool // pending, running or waiting

@@ -29,7 +29,7 @@ const (
 	SourceSchedule  Source = "schedule"
 )
 
-// Timeline event types. Planning has no event; see Operation.CreatedAt. RunTx records only EventCompleted.
+// Timeline event types. Planning has no event; see Operation.CreatedAt. RunTx records no EventClaimed.
 const (
 	EventClaimed        = "claimed"
 	EventTakenOver      = "taken_over" // claimed directly from an expired lease

@@ -88,7 +88,7 @@ func (s *Events) ReceiveFrom(ctx context.Context, source operations.Source, e st
 	return err == nil, err
 }
 
-// isRedundant reports whether e only says what we already know, as all three events of an ordinary payment do.
+// isRedundant reports whether e needs no sync and can be dropped, like all three events of an ordinary payment.
 func (s *Events) isRedundant(ctx context.Context, e stripe.Event) (bool, error) {
 	if e.Operation == "" || e.VersionMismatch() {
 		return false, nil
@@ -102,7 +102,8 @@ func (s *Events) isRedundant(ctx context.Context, e stripe.Event) (bool, error) 
 	return false, nil
 }
 
-// awaitRecorded reports whether e's charge has recorded its PaymentIntent as captured.
+// awaitRecorded reports whether e's charge operation has recorded its PaymentIntent as captured. With manual capture
+// it returns false, because a successful charge is then only an authorization.
 //
 // An event can overtake the response to confirm, so a running charge gets a moment to finish. A live lease alone is no
 // reason to drop the event: its holder may have read an older status and be about to wait for this very event.

@@ -16,7 +16,7 @@ import (
 	"time"
 )
 
-// Config configures a benchmark.
+// Config configures [Run], the dashboard benchmark.
 type Config struct {
 	Executable string    // the shop binary
 	Dir        string    // keeps the database for later runs; if empty, it is temporary

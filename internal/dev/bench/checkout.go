@@ -208,7 +208,7 @@ func (c *checkout) measure(ctx context.Context, n int) (*CheckoutReport, error) 
 // measureIdle returns the statements per second of a shop with no work.
 func (c *checkout) measureIdle(ctx context.Context) (Statements, error) {
 	fmt.Fprintf(c.Out, "Idling for %s.\n", c.Idle)
-	const coolDown = 2 * time.Second // lets polling slow down
+	const coolDown = 2 * time.Second // excludes work left over from the last orders
 	if err := cmp.Or(backoff.Sleep(ctx, coolDown), c.resetStatements(ctx), backoff.Sleep(ctx, c.Idle)); err != nil {
 		return Statements{}, err
 	}

@@ -17,7 +17,7 @@ const (
 	maxTotalBytes   = 100 << 10
 )
 
-// Report is the result of a benchmark.
+// Report is the result of [Run].
 type Report struct {
 	At      time.Time    `json:"at"`
 	CPUs    int          `json:"cpus"`

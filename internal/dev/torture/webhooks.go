@@ -183,7 +183,7 @@ func (r *run) checkStored(ctx context.Context, acknowledged []stripeDelivery) er
 			AND (type IN ('payment_intent.succeeded', 'charge.succeeded') AND object IN (
 				SELECT unnest(ARRAY[provider_ref, result ->> 'charge'])
 				FROM operations
-				WHERE kind = 'charge' AND outcome = 'succeeded' AND result ->> 'status' IS NULL
+				WHERE kind = 'charge' AND outcome = 'succeeded' AND result ->> 'status' IS NULL -- automatic capture
 			)) IS NOT TRUE`, events)
 	for _, id := range lost {
 		r.history.lostAcks.add(id, 1)

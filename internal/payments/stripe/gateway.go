@@ -107,7 +107,8 @@ func (g *Gateway) keyed(key operations.CallKey) sdk.Params {
 
 var requestTimer = telemetry.NewTimer("stripe_request_duration", "Requests to Stripe. Status 0 means no response.")
 
-// send sets params.Context and calls request, unless requests are throttled.
+// send sets params.Context and calls request, unless requests are throttled. After a 429, it first waits up to
+// maxPacingWait, which does not count toward the request's timeout.
 func (g *Gateway) send(
 	ctx context.Context, name string, params *sdk.Params, request func() (*sdk.APIResponse, error),
 ) (operations.Call, error) {

@@ -11,7 +11,7 @@ import (
 const (
 	minRate       = 3    // requests per second
 	rateDecrease  = 0.9  // share of the accepted rate that is kept after a 429
-	rateGrowth    = 0.25 // t seconds after a 429, the rate has grown by rateGrowth × t²
+	rateGrowth    = 0.25 // t seconds after a 429, the rate has grown by rateGrowth × t² requests per second
 	pacingPeriod  = time.Minute
 	maxPacingWait = 15 * time.Second
 )
@@ -50,10 +50,10 @@ func (p *pacer) wait(ctx context.Context) bool {
 		return false
 	}
 	p.lastSent = time.Now()
-	return p.lastSent.Before(deadline.Round(0)) // by the wall clock, as in keyedTransport
+	return p.lastSent.Before(deadline.Round(0)) // wall clock: timers stop while a machine is suspended
 }
 
-// interval returns the minimum time between requests.
+// interval returns the minimum time between requests, or 0 if there was no recent 429.
 func (p *pacer) interval() time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -95,7 +95,7 @@ func (s *SMTP) Send(ctx context.Context, m Message) (string, error) {
 		return "", err
 	}
 
-	defer s.pool.put(session)
+	defer s.pool.put(session) // after reading the response, which the next sender overwrites
 	return session.response, nil
 }
 

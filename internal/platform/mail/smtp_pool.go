@@ -33,7 +33,7 @@ func (p *sessionPool) get() *session {
 	for len(p.idle) > 0 {
 		last := p.idle[len(p.idle)-1]
 		p.idle = p.idle[:len(p.idle)-1]
-		if last.expiry.Stop() {
+		if last.expiry.Stop() { // otherwise expire is closing it
 			return last.session
 		}
 	}
