@@ -45,7 +45,8 @@ CREATE INDEX payment_reviews_order ON payment_reviews (order_id);
 
 -- Raw Stripe webhook payloads, for the dashboard. A row is inserted before its operation, in the same transaction.
 CREATE TABLE event_bodies (
-    op_key             text COLLATE "C" PRIMARY KEY REFERENCES operations ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
+    op_key             text COLLATE "C" PRIMARY KEY REFERENCES operations
+                           ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
     body               text NOT NULL,    -- redacted and possibly truncated
     size               integer NOT NULL, -- original size in bytes
     mismatched_version text,             -- the event's API version, unless it is the expected one

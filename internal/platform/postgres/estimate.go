@@ -14,7 +14,7 @@ const countLimit = 10_000
 // CountUpTo returns the number of rows in a query's result. If the planner's estimate or the actual count exceeds
 // 10,000, it returns an approximation and exact is false.
 func CountUpTo(ctx context.Context, db DB, sql string, args pgx.NamedArgs) (n int64, exact bool, err error) {
-	estimate, err := EstimateRows(ctx, db, sql, args)
+	estimate, err := estimateRows(ctx, db, sql, args)
 	if err != nil || estimate > countLimit {
 		return estimate, false, err
 	}
@@ -25,8 +25,8 @@ func CountUpTo(ctx context.Context, db DB, sql string, args pgx.NamedArgs) (n in
 	return n, n <= countLimit, nil
 }
 
-// EstimateRows returns the planner's row estimate for a query without running it.
-func EstimateRows(ctx context.Context, db DB, sql string, args pgx.NamedArgs) (int64, error) {
+// estimateRows returns the planner's row estimate for a query without running it.
+func estimateRows(ctx context.Context, db DB, sql string, args pgx.NamedArgs) (int64, error) {
 	var out []byte
 	if err := db.QueryRow(ctx, "EXPLAIN (FORMAT JSON) "+sql, args).Scan(&out); err != nil {
 		return 0, fmt.Errorf("explaining query: %w", err)

@@ -34,7 +34,7 @@ var reasonTexts = map[operations.Reason]struct{ label, explanation string }{
 	payments.ReasonOutcomeUnknown: {"Outcome unknown",
 		"The last request may or may not have taken effect. Retries use the same key and parameters."},
 	payments.ReasonProviderUnavailable: {"Stripe unavailable",
-		"Requests to Stripe are paused after repeated errors or rate limiting. They resume automatically."},
+		"Requests to Stripe are paused after repeated errors, or slowed by its rate limit. They resume automatically."},
 	payments.ReasonUnmatchedEvent: {"No matching payment",
 		"The event may have arrived before its payment was recorded, so it will be retried."},
 	receipts.ReasonMailConfiguration: {"Mail configuration error",
