@@ -120,6 +120,9 @@ func Handler(c Config, d Deps) (http.Handler, error) {
 		return nil, fmt.Errorf("setting the trusted proxies: %w", err)
 	}
 	r.Use(httpx.AssignRequestID, httpx.Observe(d.Log))
+	if c.Demo {
+		r.Use(markDemo(c, d))
+	}
 	r.Use(httpx.SecurityHeaders(c.csp(), secure), k.Recover, k.ValidateURL)
 	r.NoRoute(k.NotFound)
 	r.NoMethod(func(c *gin.Context) {
