@@ -123,6 +123,7 @@ type FaultMatch struct {
 	Amount   int64  `json:"amount,omitempty"`   // minor units, from the request or its PaymentIntent
 	Customer string `json:"customer,omitempty"` // customer ID, from the request or its PaymentIntent
 	Object   string `json:"object,omitempty"`   // id in the path
+	Order    string `json:"order,omitempty"`    // metadata[order_id], from the request or its PaymentIntent
 }
 
 func (m *FaultMatch) matches(x *exchange) bool {
@@ -130,21 +131,21 @@ func (m *FaultMatch) matches(x *exchange) bool {
 		!matchesFilter(m.Key, x.key) || !matchesFilter(m.Object, x.id) {
 		return false
 	}
-	if m.Amount == 0 && m.Customer == "" {
+	if m.Amount == 0 && m.Customer == "" && m.Order == "" {
 		return true
 	}
-	amount, customer := x.subject()
-	return (m.Amount == 0 || m.Amount == amount) && matchesFilter(m.Customer, customer)
+	amount, customer, order := x.subject()
+	return (m.Amount == 0 || m.Amount == amount) && matchesFilter(m.Customer, customer) && matchesFilter(m.Order, order)
 }
 
-// subject returns a request's amount and customer, from its parameters or the PaymentIntent it references.
-func (x *exchange) subject() (amount int64, customer string) {
+// subject returns a request's amount, customer and order, from its parameters or the PaymentIntent it references.
+func (x *exchange) subject() (amount int64, customer, order string) {
 	amount, _ = strconv.ParseInt(x.reader.str("amount"), 10, 64) // an invalid amount counts as absent
-	customer = x.reader.str("customer")
+	customer, order = x.reader.str("customer"), x.reader.str("metadata[order_id]")
 	cred, err := authenticate(x.r, x.reader.p)
 	a := x.srv.existingAccount(cred.account)
 	if err != nil || a == nil {
-		return amount, customer
+		return amount, customer, order
 	}
 
 	a.mu.Lock()
@@ -154,10 +155,10 @@ func (x *exchange) subject() (amount int64, customer string) {
 			if amount == 0 {
 				amount = pi.Amount
 			}
-			customer = deref(pi.Customer)
+			customer, order = deref(pi.Customer), pi.Metadata["order_id"]
 		}
 	}
-	return amount, customer
+	return amount, customer, order
 }
 
 // faultHit is the fault injected into one request. A nil *faultHit injects nothing.

@@ -122,9 +122,9 @@ func TestFaults_ApplyOnlyToMatchingRequests(t *testing.T) {
 	t.Parallel()
 	s := start(t, stripesim.Config{})
 	customer := s.post(customers, "").id()
-	id := s.create("amount=1414&currency=usd&customer=" + customer)
+	id := s.create("amount=1414&currency=usd&metadata[order_id]=ord_1&customer=" + customer)
 	for _, match := range []stripesim.FaultMatch{
-		{Amount: 1414}, {Customer: customer}, {Object: id}, {Key: "k"},
+		{Amount: 1414}, {Customer: customer}, {Object: id}, {Key: "k"}, {Order: "ord_1"},
 		{Endpoint: "POST /v1/payment_intents/{id}/confirm"},
 	} {
 		remove := s.inject(stripesim.FaultRule{Kind: "rate_limit", Match: match})

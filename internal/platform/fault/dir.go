@@ -25,11 +25,10 @@ type Dir struct{ path, role string }
 
 // Trigger records that a fault was triggered.
 type Trigger struct {
-	At        time.Time `json:"at"`
-	Role      string    `json:"role"` // such as "web" or "worker"
-	PID       int       `json:"pid"`
-	Operation string    `json:"operation,omitempty"` // see WithOperation
-	Fault
+	At    time.Time `json:"at"`
+	Role  string    `json:"role"` // such as "web" or "worker"
+	PID   int       `json:"pid"`
+	Fault           // with the Operation that reached the point, if any
 }
 
 // OpenDir creates the directory if needed. role identifies this process in each Trigger.
@@ -74,10 +73,12 @@ func (d *Dir) Disarm() error {
 
 // Take implements Source. It ignores I/O errors.
 func (d *Dir) Take(ctx context.Context, point string) (taken Fault, ok bool) {
+	operation, _ := ctx.Value(operationKey{}).(string)
 	_ = d.each(func(path string, f Fault) {
-		if !ok && f.Point == point && os.Remove(path) == nil {
+		if !ok && f.Point == point && (f.Operation == "" || f.Operation == operation) && os.Remove(path) == nil {
 			taken, ok = f, true
-			d.record(ctx, f) // now, because the fault may kill the process
+			f.Operation = operation
+			d.record(f) // now, because the fault may kill the process
 		}
 	})
 	return taken, ok
@@ -111,15 +112,14 @@ func (d *Dir) each(fn func(path string, f Fault)) error {
 	return nil
 }
 
-func (d *Dir) record(ctx context.Context, f Fault) {
+func (d *Dir) record(f Fault) {
 	file, err := os.OpenFile(filepath.Join(d.path, logName), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 	if err != nil {
 		return
 	}
 	defer file.Close()
 
-	operation, _ := ctx.Value(operationKey{}).(string)
-	trigger := Trigger{At: time.Now().UTC(), Role: d.role, PID: os.Getpid(), Operation: operation, Fault: f}
+	trigger := Trigger{At: time.Now().UTC(), Role: d.role, PID: os.Getpid(), Fault: f}
 	_ = json.NewEncoder(file).Encode(trigger) // a single write, so processes do not interleave
 }
 

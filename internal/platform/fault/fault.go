@@ -38,6 +38,9 @@ type Fault struct {
 	Point string        `json:"point"`
 	Mode  Mode          `json:"mode"`
 	For   time.Duration `json:"for,omitempty"` // length of a delay or freeze
+	// Operation, if set, limits the fault to the operation with this key. Freeze and Exit still affect the whole
+	// process. To freeze only the operation, use a Delay longer than the lease, which is not renewed meanwhile.
+	Operation string `json:"operation,omitempty"`
 	// Do replaces the mode's behavior, so that a test can stop one goroutine instead of the process.
 	Do func() error `json:"-"`
 }
@@ -80,7 +83,7 @@ func With(ctx context.Context, s Source) context.Context {
 	return context.WithValue(ctx, sourceKey{}, s)
 }
 
-// WithOperation returns a context whose triggered faults are logged with the given operation key.
+// WithOperation returns a context that belongs to the operation with the given key. See Fault.Operation.
 func WithOperation(ctx context.Context, operation string) context.Context {
 	if enabled.Load() == nil {
 		return ctx

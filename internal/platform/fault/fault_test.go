@@ -75,6 +75,13 @@ func TestAt_TriggersOnceAtItsPoint(t *testing.T) {
 	require.Equal(t, []Fault{other}, armed)
 }
 
+func TestAt_TriggersOnlyForItsOperation(t *testing.T) {
+	ctx := With(t.Context(), newDir(t, Fault{Point: point, Mode: Error, Operation: "9f1c"}))
+	require.NoError(t, hit(ctx))
+	require.NoError(t, hit(WithOperation(ctx, "77ab")))
+	require.ErrorIs(t, hit(WithOperation(ctx, "9f1c")), ErrInjected)
+}
+
 func TestAt_DelayEndsWithContext(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		delay := Fault{Point: point, Mode: Delay, For: time.Minute}
