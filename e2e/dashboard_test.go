@@ -199,7 +199,7 @@ func TestDashboard_ScrollsNavigationToCurrentPage(t *testing.T) {
 	b.do(chromedp.EmulateViewport(390, 844))
 	b.open("/admin/jobs")
 	b.waitUntil(`(r => r.left >= 0 && r.right <= innerWidth)(` +
-		element("nav [aria-current]") + `.getBoundingClientRect())`)
+		element(".side [aria-current]") + `.getBoundingClientRect())`)
 }
 
 // River UI must work under the shop's Content Security Policy, sessions and roles.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"html/template"
 	"time"
 
 	"shop/internal/app"
@@ -14,6 +15,10 @@ import (
 
 type pgBinFlag struct {
 	PGBin string `env:"SHOP_PG_BIN" placeholder:"DIR" group:"Development" help:"Location of the PostgreSQL binaries."`
+}
+
+type demoBarFlag struct {
+	DemoBar template.HTML `env:"SHOP_DEMO_BAR" hidden:"" help:"HTML of the demo bar. Set by shop demo."`
 }
 
 type demoCmd struct {
@@ -44,6 +49,7 @@ type stripeSimCmd struct {
 	RateLimit     int    `env:"STRIPE_SIM_RATE_LIMIT" help:"Requests per second, counting reads and writes separately. 0 means unlimited."`
 
 	SearchLag time.Duration `env:"STRIPE_SIM_SEARCH_LAG" default:"20s" help:"Delay until search finds a new object."`
+	demoBarFlag
 }
 
 func (c *stripeSimCmd) Validate() error {
@@ -56,12 +62,12 @@ func (c *stripeSimCmd) Validate() error {
 func (c *stripeSimCmd) Run(ctx context.Context, e *env) error {
 	sim, err := stripesim.New(stripesim.Config{
 		Journal: c.Journal, PublicURL: c.PublicURL, WebhookURL: c.Webhook, WebhookSecret: c.WebhookSecret,
-		SearchLag: c.SearchLag, RateLimit: c.RateLimit, Logger: e.log,
+		SearchLag: c.SearchLag, RateLimit: c.RateLimit, DemoBar: c.DemoBar, Logger: e.log,
 	})
 	if err != nil {
 		return err
 	}
-	return errors.Join(app.Serve(ctx, c.Addr, sim.Handler(), e.log), sim.Close())
+	return errors.Join(app.Serve(ctx, c.Addr, demo.WithBarStyles(sim.Handler()), e.log), sim.Close())
 }
 
 type mailSimCmd struct {
@@ -69,6 +75,7 @@ type mailSimCmd struct {
 	SMTPAddr  string `env:"MAIL_SIM_SMTP_ADDR" default:"127.0.0.1:1025" help:"Listen address for SMTP."`
 	PublicURL string `env:"MAIL_SIM_URL" placeholder:"URL" help:"Origin for browsers."`
 	Journal   string `env:"MAIL_SIM_JOURNAL" placeholder:"FILE" help:"Persist messages in this file."`
+	demoBarFlag
 }
 
 func (c *mailSimCmd) Run(ctx context.Context, e *env) error {
@@ -78,7 +85,9 @@ func (c *mailSimCmd) Run(ctx context.Context, e *env) error {
 	}
 	defer listener.Close()
 
-	sim, err := mailsim.New(mailsim.Config{Journal: c.Journal, PublicURL: c.PublicURL, Logger: e.log})
+	sim, err := mailsim.New(mailsim.Config{
+		Journal: c.Journal, PublicURL: c.PublicURL, DemoBar: c.DemoBar, Logger: e.log,
+	})
 	if err != nil {
 		return err
 	}
@@ -87,5 +96,5 @@ func (c *mailSimCmd) Run(ctx context.Context, e *env) error {
 			e.log.Error("SMTP server failed", "error", err)
 		}
 	}()
-	return errors.Join(app.Serve(ctx, c.Addr, sim.Handler(), e.log), sim.Close())
+	return errors.Join(app.Serve(ctx, c.Addr, demo.WithBarStyles(sim.Handler()), e.log), sim.Close())
 }

@@ -143,7 +143,7 @@ func Handler(c Config, d Deps) (http.Handler, error) {
 	storefront.Register(pages, k, storefront.Config{
 		Installation: c.Installation, ShopURL: c.ShopURL, Secure: secure,
 		StripeJS: c.StripeJS, PublishableKey: c.PublishableKey, Capture: c.Capture, TestCards: c.TestCards,
-		Demo: c.Demo, InboxURL: c.InboxURL, Lab: d.Lab != nil,
+		Demo: c.Demo, InboxURL: c.InboxURL,
 	}, storefront.Deps{Pool: d.Pool, Orders: d.Orders, Ops: d.Ops, Gateway: d.Gateway, Feed: d.Feed, Wake: d.Wake})
 
 	admin.Register(pages.Group("/admin"), k, admin.Config{

@@ -9,7 +9,7 @@ import (
 	"shop/templates/ui"
 )
 
-var labShell = ui.Shell{Demo: true, Lab: true}
+var labShell = ui.Shell{Demo: true, Section: ui.DemoLab}
 
 func labStories() []Story {
 	page := func(e lab.Experiment) templ.Component { return lab.ExperimentPage(labShell, e, ui.Notice{}) }

@@ -2,8 +2,23 @@ package ui
 
 import "context"
 
-// Demo holds the destinations of the demo bar that depend on the configuration. Empty ones are omitted.
-type Demo struct{ LabURL, InboxURL, StripeURL string }
+// Demo holds the destinations of the demo bar.
+type Demo struct {
+	ShopURL                     string // empty on the shop's own pages
+	LabURL, InboxURL, StripeURL string // optional
+}
+
+// DemoSection is the label of a link in the demo bar.
+type DemoSection string
+
+// Sections of the demo.
+const (
+	DemoStore     DemoSection = "Store"
+	DemoDashboard DemoSection = "Dashboard"
+	DemoLab       DemoSection = "Lab"
+	DemoInbox     DemoSection = "Inbox"
+	DemoStripe    DemoSection = "Stripe simulator"
+)
 
 type demoKey struct{}
 

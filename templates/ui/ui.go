@@ -19,9 +19,9 @@ const ShopName = "Once"
 
 // Shell is the header and footer data of a public page.
 type Shell struct {
-	CartCount string // empty if unknown
-	Demo      bool   // show the demo disclaimer
-	Lab       bool   // link to the lab
+	CartCount string      // empty if unknown
+	Demo      bool        // show the demo disclaimer
+	Section   DemoSection // highlighted in the demo bar; defaults to DemoStore
 }
 
 // Head describes a page's head element.

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"shop/internal/dev/supervisor"
+	"shop/templates/ui"
 )
 
 const (
@@ -32,9 +33,9 @@ func (d *demo) startProcesses(ctx context.Context) error {
 	webhookSecret := "STRIPE_WEBHOOK_SECRET=" + d.keys.WebhookSecret
 	d.stripeSim.Start("stripe-sim", "STRIPE_SIM_ADDR=fd:3", "STRIPE_SIM_URL="+d.stripeSim.URL(),
 		"STRIPE_SIM_JOURNAL="+d.path("stripe.journal"),
-		"STRIPE_SIM_WEBHOOK="+d.web.URL()+"/webhooks/stripe", webhookSecret)
+		"STRIPE_SIM_WEBHOOK="+d.web.URL()+"/webhooks/stripe", webhookSecret, d.barEnv(ctx, ui.DemoStripe))
 	d.mailSim.Start("mail-sim", "MAIL_SIM_ADDR=fd:3", "MAIL_SIM_SMTP_ADDR=fd:4", "MAIL_SIM_URL="+d.mailSim.URL(),
-		"MAIL_SIM_JOURNAL="+d.path("mail.journal"))
+		"MAIL_SIM_JOURNAL="+d.path("mail.journal"), d.barEnv(ctx, ui.DemoInbox))
 	if err := d.migrate(ctx); err != nil {
 		return err
 	}

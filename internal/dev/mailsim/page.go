@@ -36,7 +36,7 @@ var pages = func() map[string]*template.Template {
 // render writes a page with an ETag, because the inbox polls every second.
 func (s *Server) render(w http.ResponseWriter, r *http.Request, status int, name string, view any) {
 	var page bytes.Buffer
-	if err := pages[name].Execute(&page, view); err != nil {
+	if err := pages[name].Execute(&page, map[string]any{"DemoBar": s.demoBar, "Page": view}); err != nil {
 		s.log.Error("rendering page", "page", name, "error", err)
 		http.Error(w, "Could not render the page. See the server log.", http.StatusInternalServerError)
 		return

@@ -6,6 +6,7 @@ package mailsim
 import (
 	"embed"
 	"fmt"
+	"html/template"
 	"log/slog"
 	"net"
 	"net/http"
@@ -27,6 +28,9 @@ type Config struct {
 	// PublicURL is the origin of links in JSON responses, such as http://127.0.0.1:8025.
 	PublicURL string
 
+	// DemoBar is optional navigation above every page.
+	DemoBar template.HTML
+
 	// Logger logs each message. Nil disables logging.
 	Logger *slog.Logger
 
@@ -39,6 +43,7 @@ type Server struct {
 	log       *slog.Logger
 	now       func() time.Time
 	publicURL string
+	demoBar   template.HTML
 	store     *store
 	faults    *faults
 	smtp      *smtp.Server
@@ -66,7 +71,8 @@ func New(c Config) (*Server, error) {
 		return nil, err
 	}
 
-	s := &Server{log: c.Logger, now: c.Now, publicURL: publicURL, store: store, faults: newFaults()}
+	s := &Server{log: c.Logger, now: c.Now, demoBar: c.DemoBar,
+		publicURL: publicURL, store: store, faults: newFaults()}
 	s.smtp = smtp.NewServer(smtp.BackendFunc(s.newSession))
 	s.smtp.Domain = "inbox.localhost"
 	s.smtp.MaxMessageBytes = MaxMessageBytes

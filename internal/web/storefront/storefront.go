@@ -38,7 +38,6 @@ type Config struct {
 	TestCards      bool                   // list Stripe's test cards
 	Demo           bool
 	InboxURL       string // the mail simulator's inbox, if any
-	Lab            bool   // link to the lab
 }
 
 // Deps holds the storefront's dependencies. All are required.
@@ -135,7 +134,7 @@ func (s *storefront) setCookie(c *gin.Context, k cookie, value string) {
 }
 
 func (s *storefront) shell(cart orders.Cart) ui.Shell {
-	return ui.Shell{CartCount: strconv.Itoa(cart.ItemCount()), Demo: s.Demo, Lab: s.Lab}
+	return ui.Shell{CartCount: strconv.Itoa(cart.ItemCount()), Demo: s.Demo}
 }
 
 func warning(title, text string) ui.Notice {

@@ -1,0 +1,32 @@
+package demo
+
+import (
+	"context"
+	"net/http"
+	"strings"
+
+	"shop/internal/web/assets"
+	"shop/templates/ui"
+)
+
+// barEnv returns the setting that adds the demo bar to a simulator's pages.
+func (d *demo) barEnv(ctx context.Context, current ui.DemoSection) string {
+	links := ui.Demo{ShopURL: d.web.URL(), InboxURL: d.mailSim.URL(), StripeURL: d.stripeSim.URL()}
+	if d.Faults {
+		links.LabURL = d.web.URL() + "/lab"
+	}
+	var html strings.Builder
+	_ = ui.DemoBar(current).Render(ui.WithDemo(ctx, links), &html) // fails only if the demo is stopping
+	return "SHOP_DEMO_BAR=" + html.String()
+}
+
+// WithBarStyles adds the demo bar's stylesheet to a simulator, whose pages load styles only from their own origin.
+func WithBarStyles(simulator http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/assets/demo.css" {
+			assets.Handler().ServeHTTP(w, r)
+		} else {
+			simulator.ServeHTTP(w, r)
+		}
+	})
+}
