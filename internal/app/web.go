@@ -44,7 +44,7 @@ type WebConfig struct {
 	Capture string `env:"SHOP_CAPTURE" default:"automatic" enum:"automatic,manual" group:"Store" help:"Capture method of storefront orders: automatic or manual."`
 
 	Dev         bool   `env:"SHOP_DEV" group:"Development" help:"Serve page previews at /dev/stories."`
-	SignInToken string `env:"SHOP_SIGN_IN_TOKEN" placeholder:"TOKEN" group:"Development" help:"Token of the demo's one-time sign-in link."`
+	SignInToken string `env:"SHOP_SIGN_IN_TOKEN" placeholder:"TOKEN" group:"Development" help:"Token of the demo's one-time sign-in link. Also lets local browsers sign in without it."`
 }
 
 // Validate checks the settings.
@@ -215,6 +215,7 @@ func (p *process) webConfig(c WebConfig) web.Config {
 		Installation:    p.installation,
 		ShopURL:         c.ShopURL,
 		Demo:            c.Demo,
+		DemoUser:        c.demoUser(),
 		Dev:             c.Dev,
 		InboxURL:        c.InboxURL,
 		TraceURL:        c.TraceURL,
@@ -287,6 +288,14 @@ func (p *process) reencryptSecrets(ctx context.Context, users *auth.Store) error
 	return nil
 }
 
+// demoUser returns the email of the user that shop demo signs in, or "" in any other deployment.
+func (c WebConfig) demoUser() string {
+	if c.SignInToken == "" {
+		return ""
+	}
+	return "demo@once.example"
+}
+
 // addCredentials registers the configured API key and the demo's sign-in link.
 func (c WebConfig) addCredentials(ctx context.Context, users *auth.Store) error {
 	if c.APIKey != "" {
@@ -298,7 +307,7 @@ func (c WebConfig) addCredentials(ctx context.Context, users *auth.Store) error 
 		return nil
 	}
 
-	operator, err := users.AddDemoUser(ctx, "demo@once.example", "Demo operator", auth.Admin)
+	operator, err := users.AddDemoUser(ctx, c.demoUser(), "Demo operator", auth.Admin)
 	if err != nil {
 		return err
 	}

@@ -47,6 +47,7 @@ type Config struct {
 	ShopURL        string   // public origin, such as https://shop.example
 	TrustedProxies []string // IP addresses or CIDR ranges allowed to set X-Forwarded-For
 	Demo           bool
+	DemoUser       string // see admin.Config
 	Dev            bool   // serve /dev/stories
 	InboxURL       string // the mail simulator's inbox, if any
 	TraceURL       string // link to a trace, with the placeholder {trace_id}; optional
@@ -147,7 +148,7 @@ func Handler(c Config, d Deps) (http.Handler, error) {
 	}, storefront.Deps{Pool: d.Pool, Orders: d.Orders, Ops: d.Ops, Gateway: d.Gateway, Feed: d.Feed, Wake: d.Wake})
 
 	admin.Register(pages.Group("/admin"), k, admin.Config{
-		Installation: c.Installation, Secure: secure, Demo: c.Demo, TraceURL: c.TraceURL,
+		Installation: c.Installation, Secure: secure, Demo: c.Demo, DemoUser: c.DemoUser, TraceURL: c.TraceURL,
 		StripeURL: c.StripeURL, StripeAccount: c.StripeAccount, TestMode: c.TestCards,
 		SessionIdleTimeout: c.SessionIdle, SessionLifetime: c.SessionMax,
 	}, admin.Deps{

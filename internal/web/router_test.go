@@ -12,6 +12,7 @@ import (
 
 	"shop/internal/backoffice/auth"
 	"shop/internal/payments"
+	"shop/internal/web"
 )
 
 func TestHandler_SetsSecurityHeaders(t *testing.T) {
@@ -214,4 +215,15 @@ func TestStories_OnlyEmailsAllowInlineStyles(t *testing.T) {
 	resp, doc := v.get("/dev/stories/checkout-default")
 	require.NotContains(t, resp.Header.Get("Content-Security-Policy"), "unsafe-inline")
 	require.Equal(t, "pk_test_x", doc.Find("[data-publishable-key]").AttrOr("data-publishable-key", ""))
+}
+
+func TestDemoBar_AppearsOnlyInDemo(t *testing.T) {
+	t.Parallel()
+	for _, demo := range []bool{true, false} {
+		v := newSite(t, func(c *web.Config) { c.Demo = demo }).visitor()
+		for _, path := range []string{"/", "/admin", "/missing"} {
+			_, page := v.get(path)
+			require.Equal(t, demo, page.Find(".demo-bar").Length() == 1, path)
+		}
+	}
 }

@@ -20,6 +20,8 @@ type SignInView struct {
 	Notice ui.Notice
 	Email  string
 	Next   string // path under /admin to redirect to
+
+	DemoSignIn bool // offer to sign in as the demo user
 }
 
 // AccountView is the data of AccountPage.

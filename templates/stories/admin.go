@@ -226,7 +226,7 @@ func bulkStories() []Story {
 
 func accessStories() []Story {
 	signIn := func(state admin.SignInState) templ.Component {
-		return admin.SignInPage(admin.SignInView{Shell: admin.Shell{Demo: true}, State: state})
+		return admin.SignInPage(admin.SignInView{Shell: admin.Shell{Demo: true}, State: state, DemoSignIn: true})
 	}
 	account := admin.AccountView{Shell: adminShell, Email: "ada@example.com", HasPassword: true}
 	enrolled := account

@@ -78,7 +78,7 @@ func TestPages_Content(t *testing.T) {
 		{story: "action-jobs", want: []string{timestamp}},
 		{story: "action-audit-entry", want: []string{"td " + timestamp, `td:contains("stuck")`}},
 		{story: "sign-in-link-used", absent: "nav", want: []string{
-			`main:contains("already used"):contains("shop user add"):contains("restart the demo")`,
+			`main:contains("already used"):contains("shop user add"):has(#demo-sign-in)`,
 		}},
 		{story: "sign-in-link-expired", absent: "nav", want: []string{`main:contains("Link expired")`}},
 	} {

@@ -138,5 +138,6 @@ func (a *Admin) rejectSignIn(c *gin.Context, v views.SignInView, err error) erro
 
 func (a *Admin) renderSignIn(c *gin.Context, status int, v views.SignInView) error {
 	v.Shell, v.Next = views.Shell{Demo: a.Demo}, safeNext(v.Next)
+	v.DemoSignIn = a.hasDemoUser() && isLocal(c.Request)
 	return httpx.Render(c, status, views.SignInPage(v))
 }
