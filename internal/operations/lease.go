@@ -259,10 +259,18 @@ func (l *Lease) writeFailed(ctx context.Context, action string, err error) error
 	if errors.Is(err, ErrLeaseLost) {
 		fencedWrites.Add(ctx, 1)
 		l.store.log.WarnContext(ctx, "lease lost", "kind", l.Kind, "op_key", l.Key, "fence", l.Fence)
+
+		detail := EventDetail{Refused: action}
+		for _, e := range l.calls {
+			at := l.ClaimedAt.Add(time.Duration(e.OffsetUS) * time.Microsecond)
+			detail.Calls = append(detail.Calls, TimedCall{Call: e.Detail.(Call), At: at})
+		}
+		l.calls = nil
+
 		// The event is informational, so a failure to insert it must not hide ErrLeaseLost.
 		_, _ = l.store.pool.Exec(ctx, `
 			INSERT INTO operation_events (op_key, type, fence, owner, detail)
-			VALUES ($1, 'fenced_off', $2, $3, $4)`, l.Key, l.Fence, l.store.owner, EventDetail{Refused: action})
+			VALUES ($1, 'fenced_off', $2, $3, $4)`, l.Key, l.Fence, l.store.owner, detail)
 	}
 	return fmt.Errorf("%s %s %s with fencing token %d: %w", action, l.Kind, l.Key, l.Fence, err)
 }

@@ -119,3 +119,17 @@ func TestCall_IsCanceledWhenTheLeaseCannotBeRenewed(t *testing.T) {
 		return operations.Call{Name: "send"}, backoff.Sleep(ctx, time.Minute)
 	}))
 }
+
+func TestLease_RecordsCallsWithARejectedWrite(t *testing.T) {
+	f := newFixture(t)
+	stale, call := f.claim(f.plan(1)), operations.Call{Name: "confirm", Status: 200}
+	require.NoError(t, stale.Call(ctx, func(context.Context) (operations.Call, error) { return call, nil }))
+	f.makeDue(stale.Key)
+	require.ErrorIs(t, stale.Complete(ctx, succeeded, nil), operations.ErrLeaseLost)
+
+	var detail operations.EventDetail
+	err := f.pool.QueryRow(ctx, `SELECT detail FROM operation_events WHERE type = 'fenced_off'`).Scan(&detail)
+	require.NoError(t, err)
+	require.Len(t, detail.Calls, 1)
+	require.Equal(t, call, detail.Calls[0].Call)
+}

@@ -59,15 +59,22 @@ type Event struct {
 
 // EventDetail is the decoded Event.Detail. The comments name the event types that set each field.
 type EventDetail struct {
-	Outcome    Outcome   `json:"outcome,omitempty"`    // completed
-	RequestID  string    `json:"request_id,omitempty"` // completed, replayed
-	Reason     Reason    `json:"reason,omitempty"`     // waiting, stuck
-	Error      string    `json:"error,omitempty"`      // waiting, stuck
-	Unknown    bool      `json:"unknown,omitempty"`    // waiting, stuck: the outcome is unknown
-	AfterMS    int64     `json:"after_ms,omitempty"`   // waiting: the delay before the retry
-	From       string    `json:"from,omitempty"`       // taken_over: the previous lease holder
-	LeaseUntil time.Time `json:"lease_until,omitzero"` // lease_expired
-	Refused    string    `json:"refused,omitempty"`    // fenced_off: the rejected write, such as "completing"
+	Outcome    Outcome     `json:"outcome,omitempty"`    // completed
+	RequestID  string      `json:"request_id,omitempty"` // completed, replayed
+	Reason     Reason      `json:"reason,omitempty"`     // waiting, stuck
+	Error      string      `json:"error,omitempty"`      // waiting, stuck
+	Unknown    bool        `json:"unknown,omitempty"`    // waiting, stuck: the outcome is unknown
+	AfterMS    int64       `json:"after_ms,omitempty"`   // waiting: the delay before the retry
+	From       string      `json:"from,omitempty"`       // taken_over: the previous lease holder
+	LeaseUntil time.Time   `json:"lease_until,omitzero"` // lease_expired
+	Refused    string      `json:"refused,omitempty"`    // fenced_off: the rejected write, such as "completing"
+	Calls      []TimedCall `json:"calls,omitempty"`      // fenced_off: the calls that the write would have recorded
+}
+
+// TimedCall is a provider call and the time at which it returned.
+type TimedCall struct {
+	Call
+	At time.Time `json:"at"`
 }
 
 // newEvent is an event that a lease has yet to write.
