@@ -142,22 +142,23 @@ func sectionName(v ListView, s Section) string { return cmp.Or(s.Heading, v.Titl
 // DetailView is the data of DetailPage.
 type DetailView struct {
 	Shell
-	Now      time.Time
-	BackURL  string
-	Back     string // breadcrumb label
-	Title    string
-	Subject  string // subtitle
-	Badge    Cell
-	Lead     string
-	Stats    []Stat
-	Sections []Section
-	ID       string
-	Texts    []TextBlock
-	Actions  []ActionForm
-	FrameURL string // document to embed in a sandboxed iframe
-	Frame    string // title of the iframe
-	Timeline []TimelineEntry
-	JSONURL  string
+	Now       time.Time
+	BackURL   string
+	Back      string // breadcrumb label
+	Title     string
+	Subject   string // subtitle
+	Badge     Cell
+	Lead      string
+	Stats     []Stat
+	Sections  []Section
+	ID        string
+	Texts     []TextBlock
+	Actions   []ActionForm
+	FrameURL  string // document to embed in a sandboxed iframe
+	Frame     string // title of the iframe
+	Timeline  []TimelineEntry
+	Waterfall Waterfall
+	JSONURL   string
 }
 
 // TextBlock is preformatted text or JSON.

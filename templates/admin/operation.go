@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"encoding/json"
 	"strings"
 	"time"
 
@@ -70,6 +69,7 @@ type OperationView struct {
 	JSONURL        string
 	Actions        []ActionForm
 	Timeline       []TimelineEntry // oldest first
+	Waterfall      Waterfall
 }
 
 func partitionActions(forms []ActionForm) (available, unavailable []ActionForm) {
@@ -81,50 +81,6 @@ func partitionActions(forms []ActionForm) (available, unavailable []ActionForm) 
 		}
 	}
 	return available, unavailable
-}
-
-// TimelineEntry is an event of an operation or a related object.
-type TimelineEntry struct {
-	At       time.Time `json:"at"`
-	Category string    `json:"category"` // such as "outbox", "job" or "provider"
-	Type     string    `json:"type"`
-	Title    string    `json:"title"`
-	Note     string    `json:"note,omitempty"`
-	Facts    []string  `json:"facts,omitempty"`
-	URL      string    `json:"url,omitempty"`
-	Ref      string    `json:"ref,omitempty"` // request ID
-	RefURL   string    `json:"ref_url,omitempty"`
-	Failed   bool      `json:"failed,omitempty"`
-	Detail   string    `json:"-"` // Data, formatted for display
-
-	Data json.RawMessage `json:"detail,omitempty"`
-}
-
-// isPrimary reports whether the event belongs to the operation itself.
-func (e TimelineEntry) isPrimary() bool {
-	switch e.Category {
-	case "operation", "provider", "operator", "replay":
-		return true
-	}
-	return false
-}
-
-func (e TimelineEntry) tone() ui.NoticeKind {
-	switch e.Type {
-	case "completed", "order_paid":
-		return ui.NoticeOK
-	case "stuck", "fenced_off":
-		return ui.NoticeDanger
-	case "waiting", "lease_expired", "taken_over":
-		return ui.NoticeWarn
-	}
-	if e.Failed {
-		return ui.NoticeDanger
-	}
-	if e.isPrimary() {
-		return ui.NoticeInfo
-	}
-	return ""
 }
 
 // InspectorView is the data of InspectorPage.

@@ -27,9 +27,20 @@ var (
 	sampleTimeline = []admin.TimelineEntry{
 		{At: storyNow, Category: "request", Title: "Order placed", URL: "/admin/orders/1042", Ref: "req_1"},
 		{At: storyNow, Category: "provider", Title: "Request", Note: hostileText, Failed: true,
-			Detail: `{"status":502}`},
+			Detail: `{"status":502}`, Error: hostileText},
 		{At: storyNow.Add(30 * time.Second), Category: "operation", Type: "taken_over", Title: "Taken over",
 			Facts: []string{"fence 2", "worker-2"}},
+	}
+
+	sampleWaterfall = admin.Waterfall{
+		Summary: "worker-2 took over with fencing token 2.", Ticks: []admin.WaterfallTick{{X: 70, Label: "30 s"}},
+		Rows: []*admin.WaterfallRow{
+			{Heading: "Charge", URL: "/admin/operations", Label: "worker-1", Note: "Token 1", Marks: []admin.Mark{
+				{Shape: admin.ShapeLease, Width: 20, Labels: []string{"Token 1"}},
+				{Shape: admin.ShapeExpired, Tone: ui.NoticeWarn, X: 20, Width: 50, Labels: []string{"Expired"}},
+			}},
+			{Label: "Call", Note: hostileText, Nested: true, Marks: []admin.Mark{{Shape: admin.ShapeCall, Width: 9}}},
+		},
 	}
 
 	refundForm = admin.ActionForm{
@@ -116,7 +127,7 @@ func operationStories() []Story {
 		Shell: adminShell, Now: storyNow, Back: "Orders", Title: "Order 1042", Subject: hostileText, ID: "ord_1",
 		Badge:    admin.Cell{Text: "paid", Badge: true, Tone: ui.NoticeOK},
 		Stats:    []admin.Stat{{Label: "Placed", Text: "0 s ago", Time: storyNow}},
-		Sections: list.Sections, Timeline: sampleTimeline,
+		Sections: list.Sections, Timeline: sampleTimeline, Waterfall: sampleWaterfall,
 	}
 	receipt := admin.DetailView{
 		Shell: adminShell, Back: "Receipts", Title: "Receipt 7", Frame: "Email", FrameURL: "email-receipt",
@@ -140,6 +151,7 @@ func operationStories() []Story {
 	for _, op := range sampleOperations {
 		v := admin.OperationView{
 			Shell: adminShell, Now: storyNow, Operation: op, DueAt: op.LeaseUntil, Timeline: sampleTimeline,
+			Waterfall:   sampleWaterfall,
 			Explanation: "The charge is " + op.State + ".", Next: "Duplicates use the same key.",
 			Identity: identity, Params: `{"amount":23700}`, Fingerprint: op.Key, ProviderRef: "pi_1",
 			OutcomeUnknown: op.State == "waiting", Actions: []admin.ActionForm{unavailableForm},

@@ -57,7 +57,7 @@ func (a *Admin) operation(c *gin.Context) error {
 		Identity:       indent(op.Identity), Params: indent(op.Params), Result: indent(op.Result), Event: eventText,
 		Fingerprint: op.Fingerprint, ProviderRef: op.ProviderRef, ProviderURL: a.stripeURL(op.ProviderRef),
 		DueAt: deref(op.DueAt), FirstSentAt: deref(op.FirstSentAt),
-		Timeline: t.sorted(), Actions: forms, JSONURL: jsonURL(operationURL(op.Key)),
+		Timeline: t.sorted(), Waterfall: t.waterfall(), Actions: forms, JSONURL: jsonURL(operationURL(op.Key)),
 	}
 	v.EventsURL = eventsURL(op)
 	if span := telemetry.Parse(op.Traceparent); span.IsSampled() {

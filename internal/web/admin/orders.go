@@ -121,7 +121,7 @@ func (a *Admin) order(c *gin.Context) error {
 	return a.renderDetail(c, views.DetailView{
 		Shell: a.shell(c), BackURL: "/admin/orders", Back: "Orders",
 		Title: "Order " + o.SubjectID(), Subject: o.Name, ID: o.PublicID, Badge: orderStateCell(o, refunded),
-		Sections: sections, Timeline: t.sorted(),
+		Sections: sections, Timeline: t.sorted(), Waterfall: t.waterfall(),
 		Stats: []views.Stat{
 			{Label: "Total", Text: o.Total.Format()},
 			{Label: "Customer", Text: o.Name, Note: o.Email, URL: "/admin/orders?q=" + url.QueryEscape(o.Email)},

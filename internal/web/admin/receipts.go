@@ -87,7 +87,7 @@ func (a *Admin) receipt(c *gin.Context) error {
 		Shell: a.shell(c), BackURL: "/admin/receipts", Back: "Receipts",
 		Title: fmt.Sprintf("Email %d", r.ID), Subject: r.email.Subject,
 		Lead:  "The preview matches the email that was sent.",
-		Frame: "Preview", FrameURL: c.Request.URL.Path + "/preview", Timeline: t.sorted(),
+		Frame: "Preview", FrameURL: c.Request.URL.Path + "/preview", Timeline: t.sorted(), Waterfall: t.waterfall(),
 		Sections: []views.Section{
 			{Name: "delivery", Heading: "Delivery", Table: tableOf([]receipts.Sent{r.Sent}, receiptFields)},
 		},

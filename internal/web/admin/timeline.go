@@ -32,8 +32,9 @@ type timelineEntry = views.TimelineEntry
 // timeline merges the events of operations with the related requests, messages, jobs and webhooks.
 type timeline struct {
 	*Admin
-	order   *orders.Order // nil if the subject is not an order
-	entries []timelineEntry
+	order     *orders.Order // nil if the subject is not an order
+	entries   []timelineEntry
+	histories []history
 }
 
 func (t *timeline) add(e timelineEntry) {
@@ -61,7 +62,7 @@ func (a *Admin) operationTimeline(ctx context.Context, key operations.Key) (oper
 	}
 
 	t := &timeline{Admin: a}
-	return op, t, errors.Join(t.addEvents(ctx, key), t.addJobs(ctx, key), t.addWebhooks(ctx, scope),
+	return op, t, errors.Join(t.addEvents(ctx, op), t.addJobs(ctx, key), t.addWebhooks(ctx, scope),
 		t.addSubject(ctx, op), t.addRequestResult(ctx, op))
 }
 
@@ -71,9 +72,10 @@ func (a *Admin) orderTimeline(ctx context.Context, o orders.Order, ops []operati
 	seen := map[string]bool{}
 	for _, op := range ops {
 		own := &timeline{Admin: a}
-		if err := errors.Join(own.addEvents(ctx, op.Key), own.addJobs(ctx, op.Key)); err != nil {
+		if err := errors.Join(own.addEvents(ctx, op), own.addJobs(ctx, op.Key)); err != nil {
 			return nil, err
 		}
+		t.histories = append(t.histories, own.histories...)
 		for _, e := range own.entries {
 			e.URL, e.Title = operationURL(op.Key), kindLabel(op.Kind)+": "+strings.ToLower(e.Title)
 			t.add(e)
@@ -87,51 +89,6 @@ func (a *Admin) orderTimeline(ctx context.Context, o orders.Order, ops []operati
 		}
 	}
 	return t, t.addOrder(ctx, o)
-}
-
-func (t *timeline) addEvents(ctx context.Context, key operations.Key) error {
-	events, err := t.Ops.Queries().Timeline(ctx, key)
-	for _, event := range events {
-		detail := decodeOrZero[operations.EventDetail](event.Detail)
-		e := timelineEntry{
-			At: event.At, Category: "operation", Type: event.Type, Detail: indent(event.Detail), Data: event.Detail,
-			Facts: nonEmpty(string(event.Source), fmt.Sprintf("fence %d", event.Fence), event.Owner),
-		}
-		if detail.RequestID != "" {
-			e.Ref, e.RefURL = detail.RequestID, searchURL(detail.RequestID)
-		}
-		switch event.Type {
-		case operations.EventProviderCall:
-			t.describeCall(&e, decodeOrZero[operations.Call](event.Detail))
-		case operations.EventOperatorAction:
-			e.Category = "operator"
-		case operations.EventReplayed:
-			e.Category = "replay"
-		case operations.EventWaiting, operations.EventStuck:
-			e.Note = reasonLabel(detail.Reason)
-		case operations.EventFencedOff:
-			e.Title = "Write rejected"
-		}
-		t.add(e)
-	}
-	return err
-}
-
-func (t *timeline) describeCall(e *timelineEntry, call operations.Call) {
-	e.Category, e.RefURL = "provider", t.stripeURL(call.RequestID)
-	e.Note = strings.Join(nonEmpty(call.Name, call.Result), " → ")
-	if call.Error != "" {
-		e.Note, e.Failed = call.Name+": "+call.Error, true
-	}
-	if call.Status != 0 {
-		e.Facts = append(e.Facts, fmt.Sprintf("HTTP %d", call.Status))
-	}
-	if call.Replayed {
-		e.Facts = append(e.Facts, "replayed by the provider")
-	}
-	if call.DurationMS > 0 {
-		e.Facts = append(e.Facts, formatLatency(call.DurationMS))
-	}
 }
 
 func nonEmpty(values ...string) []string {
@@ -152,7 +109,7 @@ func (t *timeline) addJobs(ctx context.Context, key operations.Key) error {
 
 		add(timelineEntry{At: job.CreatedAt, Type: "job_queued"}, job.Queue+" queue")
 		for _, e := range job.Errors {
-			add(timelineEntry{At: e.At, Type: "job_failed", Note: e.Error, Failed: true}, attempt(e.Attempt))
+			add(timelineEntry{At: e.At, Type: "job_failed", Error: e.Error, Failed: true}, attempt(e.Attempt))
 		}
 		if n := len(job.AttemptedBy); job.AttemptedAt != nil && n > 0 {
 			add(timelineEntry{At: *job.AttemptedAt, Type: "job_started"}, attempt(job.Attempt), job.AttemptedBy[n-1])
@@ -228,7 +185,7 @@ func (t *timeline) addMessage(m outbox.Entry) {
 		e.At, e.Type, e.Facts = *m.DispatchedAt, "message_published", append(e.Facts, formatDuration(m.Lag())+" lag")
 		t.add(e)
 	case m.NotBefore != nil:
-		e.At, e.Type, e.Note, e.Failed = *m.NotBefore, "message_retry_due", m.LastError, true
+		e.At, e.Type, e.Error, e.Failed = *m.NotBefore, "message_retry_due", m.LastError, true
 		t.add(e)
 	}
 }

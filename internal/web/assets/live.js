@@ -39,11 +39,13 @@
 
       // Preserve expanded sections, focus and scroll positions.
       const open = [...old.querySelectorAll("details")].map((d) => d.open);
+      const openIDs = [...old.querySelectorAll("details[id][open]")].map((d) => d.id);
       const focus = old.contains(document.activeElement) ? selectorFor(document.activeElement) : "";
       const scrolled = [...old.querySelectorAll(".table-box, pre")].map((e) => [e.scrollLeft, e.scrollTop]);
       old.replaceChildren(...document.importNode(region, true).childNodes);
       const details = old.querySelectorAll("details");
       if (details.length === open.length) details.forEach((d, i) => (d.open = open[i]));
+      else details.forEach((d) => (d.open ||= openIDs.includes(d.id)));
       old.querySelectorAll(".table-box, pre").forEach((e, i) => {
         if (scrolled[i]) [e.scrollLeft, e.scrollTop] = scrolled[i];
       });
