@@ -174,7 +174,7 @@ func (c *benchDashboardCmd) Validate() error {
 }
 
 func (c *benchDashboardCmd) Run(ctx context.Context, e *env) error {
-	report, err := bench.Run(ctx, bench.Config{
+	report, err := bench.Dashboard(ctx, bench.DashboardConfig{
 		Executable: e.executable, Dir: c.Dir, PGBin: c.PGBin,
 		Operations: c.Operations, Rounds: c.Rounds, Only: c.Only, Out: e.stderr,
 	})

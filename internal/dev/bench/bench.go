@@ -2,7 +2,8 @@
 //
 // [Checkout] places orders through the API and reports throughput, latency and the resources used per order.
 //
-// [Run] requests the dashboard's pages from a large database. The [Report] flags those that are too slow or too large.
+// [Dashboard] requests the dashboard's pages from a large database.
+// The [DashboardReport] flags those that are too slow or too large.
 package bench
 
 import (
@@ -16,8 +17,11 @@ import (
 	"time"
 )
 
-// Config configures [Run], the dashboard benchmark.
-type Config struct {
+// unindexedRounds limits the requests to each of unindexedPages, which would otherwise take most of the time.
+const unindexedRounds = 3
+
+// DashboardConfig configures [Dashboard].
+type DashboardConfig struct {
 	Executable string    // the shop binary
 	Dir        string    // keeps the database for later runs; if empty, it is temporary
 	PGBin      string    // directory of the PostgreSQL binaries; found automatically if empty
@@ -27,14 +31,15 @@ type Config struct {
 	Out        io.Writer // receives progress messages
 }
 
-// Run starts and seeds a shop, measures every page, and stops it.
-// A page that misses a target is not an error; see [Report.Failed].
-func Run(ctx context.Context, c Config) (_ *Report, err error) {
+// Dashboard starts and seeds a shop, measures every page, and stops it.
+// A page that misses a target is not an error; see [DashboardReport.Failed].
+func Dashboard(ctx context.Context, c DashboardConfig) (_ *DashboardReport, err error) {
 	selected := slices.DeleteFunc(pages(), func(page string) bool { return !strings.Contains(page, c.Only) })
 	if len(selected) == 0 {
 		return nil, fmt.Errorf("no page matches --only %q", c.Only)
 	}
 
+	fmt.Fprintln(c.Out, "Starting the shop.")
 	s := &shop{operations: c.Operations}
 	defer func() { err = errors.Join(err, s.close()) }()
 	if err := s.start(ctx, c); err != nil {
@@ -45,18 +50,25 @@ func Run(ctx context.Context, c Config) (_ *Report, err error) {
 	warmUps := min(5, c.Rounds-1)
 	results := make([]samples, len(selected))
 	for round := range warmUps + c.Rounds {
+		fmt.Fprintf(c.Out, "Round %d of %d (%d to warm up).\n", round+1, warmUps+c.Rounds, warmUps)
 		values := placeholders(round, s.orders(), time.Now())
 		for i, page := range selected {
+			if slices.Contains(unindexedPages, page) && (round < warmUps || round >= warmUps+unindexedRounds) {
+				continue
+			}
 			if err := results[i].measure(ctx, s.client, values.Replace(page)); err != nil {
 				return nil, fmt.Errorf("measuring %s: %w", page, err)
 			}
 		}
+		if round < warmUps {
+			clear(results)
+		}
 	}
 
-	r := &Report{At: time.Now().UTC(), CPUs: runtime.NumCPU(), Rounds: c.Rounds}
+	r := &DashboardReport{At: time.Now().UTC(), CPUs: runtime.NumCPU(), Rounds: c.Rounds}
 	for i, page := range selected {
-		r.Pages = append(r.Pages, PageResult{
-			Page: page, Stats: results[i].stats(warmUps), Bytes: results[i].bytes, TotalBytes: results[i].totalBytes,
+		r.Pages = append(r.Pages, DashboardPage{
+			Page: page, PageLatency: results[i].stats(), Bytes: results[i].bytes, TotalBytes: results[i].totalBytes,
 		})
 	}
 	r.Records, err = s.records(ctx)
@@ -84,9 +96,9 @@ func (s *samples) measure(ctx context.Context, c *client, path string) error {
 	return nil
 }
 
-// stats discards the warm-up requests and returns nearest-rank percentiles.
-func (s *samples) stats(warmUps int) Stats {
-	sorted := slices.Sorted(slices.Values(s.latencies[warmUps:]))
+// stats returns nearest-rank percentiles.
+func (s *samples) stats() PageLatency {
+	sorted := slices.Sorted(slices.Values(s.latencies))
 	percentile := func(p int) time.Duration { return sorted[(len(sorted)*p+99)/100-1] }
-	return Stats{P50: percentile(50), P95: percentile(95)}
+	return PageLatency{P50: percentile(50), P95: percentile(95)}
 }

@@ -49,13 +49,13 @@ func TestCheckout_MeasuresAndVerifiesOrders(t *testing.T) {
 	require.NoError(t, r.Print(t.Output()))
 }
 
-func TestRun_MeasuresEveryPageAndKeepsDatabase(t *testing.T) {
+func TestDashboard_MeasuresEveryPageAndKeepsDatabase(t *testing.T) {
 	t.Parallel()
 	var out strings.Builder
-	c := Config{Executable: binary, Dir: t.TempDir(), Operations: 600, Rounds: 1, Out: &out}
+	c := DashboardConfig{Executable: binary, Dir: t.TempDir(), Operations: 600, Rounds: 1, Out: &out}
 	t.Cleanup(func() { require.NoError(t, localpg.Remove(filepath.Join(c.Dir, "600", "postgres"))) })
 
-	report, err := Run(t.Context(), c)
+	report, err := Dashboard(t.Context(), c)
 	require.NoError(t, err)
 	require.Len(t, report.Pages, len(pages()))
 	require.EqualValues(t, 200, report.Records.Orders)

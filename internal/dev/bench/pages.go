@@ -49,7 +49,7 @@ var unindexedPages = []string{
 // pages returns the URL pattern of every measured page.
 func pages() []string {
 	all := []string{
-		"/admin?range=1h", "/admin?range=24h", "/admin?range=7d", "/admin/api/overview?range=7d",
+		"/admin", "/admin?range=1h", "/admin?range=24h", "/admin?range=7d", "/admin/api/overview?range=7d",
 		"/admin/leases/takeovers", "/admin/audit/{entry}", "/admin/approvals", "/admin/bulk", "/admin/users",
 		"/admin/api-keys", "/admin/bulk/new?state=stuck",
 	}

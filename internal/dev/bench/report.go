@@ -17,38 +17,38 @@ const (
 	maxTotalBytes   = 100 << 10
 )
 
-// Report is the result of [Run].
-type Report struct {
-	At      time.Time    `json:"at"`
-	CPUs    int          `json:"cpus"`
-	Rounds  int          `json:"rounds"`
-	Records Records      `json:"records"`
-	Pages   []PageResult `json:"pages"`
+// DashboardReport is the result of [Dashboard].
+type DashboardReport struct {
+	At      time.Time        `json:"at"`
+	CPUs    int              `json:"cpus"`
+	Rounds  int              `json:"rounds"`
+	Records DashboardRecords `json:"records"`
+	Pages   []DashboardPage  `json:"pages"`
 }
 
-// Records holds a database's row counts and size on disk.
-type Records struct {
+// DashboardRecords holds a database's row counts and size on disk.
+type DashboardRecords struct {
 	Operations int64 `json:"operations"`
 	Events     int64 `json:"events"`
 	Orders     int64 `json:"orders"`
 	Bytes      int64 `json:"bytes"`
 }
 
-// PageResult holds the measurements of one page.
-type PageResult struct {
+// DashboardPage holds the measurements of one page.
+type DashboardPage struct {
 	Page string `json:"page"` // URL pattern
-	Stats
+	PageLatency
 	Bytes      int `json:"bytes"`       // largest response, gzipped
 	TotalBytes int `json:"total_bytes"` // including styles, scripts and images
 }
 
-// Stats summarizes a page's time to last byte.
-type Stats struct {
+// PageLatency summarizes a page's time to last byte.
+type PageLatency struct {
 	P50 time.Duration `json:"p50_ns"`
 	P95 time.Duration `json:"p95_ns"`
 }
 
-func (p PageResult) missedTargets() (missed []string) {
+func (p DashboardPage) missedTargets() (missed []string) {
 	limit := maxP95
 	if slices.Contains(unindexedPages, p.Page) {
 		limit = maxUnindexedP95
@@ -63,19 +63,21 @@ func (p PageResult) missedTargets() (missed []string) {
 }
 
 // Failed returns the pages that missed a target.
-func (r *Report) Failed() []PageResult {
-	return slices.DeleteFunc(slices.Clone(r.Pages), func(p PageResult) bool { return len(p.missedTargets()) == 0 })
+func (r *DashboardReport) Failed() []DashboardPage {
+	passed := func(p DashboardPage) bool { return len(p.missedTargets()) == 0 }
+	return slices.DeleteFunc(slices.Clone(r.Pages), passed)
 }
 
 // Print writes the report as a table, slowest page first.
-func (r *Report) Print(w io.Writer) error {
+func (r *DashboardReport) Print(w io.Writer) error {
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', tabwriter.AlignRight)
-	fmt.Fprintf(t, "%s, %d CPUs, %d requests per page\n", r.At.Format("2006-01-02 15:04 UTC"), r.CPUs, r.Rounds)
+	fmt.Fprintf(t, "%s, %d CPUs, %d requests per page (%d if unindexed)\n",
+		r.At.Format("2006-01-02 15:04 UTC"), r.CPUs, r.Rounds, min(r.Rounds, unindexedRounds))
 	fmt.Fprintf(t, "%d operations, %d events, %d orders, %d MB.\n\n",
 		r.Records.Operations, r.Records.Events, r.Records.Orders, r.Records.Bytes>>20)
 
 	fmt.Fprintln(t, "p50\tp95\tKB\twith assets\tmissed\t  page")
-	slowestFirst := func(a, b PageResult) int { return cmp.Compare(b.P95, a.P95) }
+	slowestFirst := func(a, b DashboardPage) int { return cmp.Compare(b.P95, a.P95) }
 	for _, p := range slices.SortedFunc(slices.Values(r.Pages), slowestFirst) {
 		fmt.Fprintf(t, "%s\t%s\t%d\t%d\t%s\t  %s\n",
 			ms(p.P50), ms(p.P95), kb(p.Bytes), kb(p.TotalBytes), strings.Join(p.missedTargets(), ", "), p.Page)

@@ -60,7 +60,7 @@ func (s *shop) open(ctx context.Context, c testenv.Config) (err error) {
 }
 
 // start starts and seeds a shop without workers and signs in. Call close even if it fails.
-func (s *shop) start(ctx context.Context, c Config) (err error) {
+func (s *shop) start(ctx context.Context, c DashboardConfig) (err error) {
 	if err := s.open(ctx, testenv.Config{Executable: c.Executable, Dir: c.Dir, PGBin: c.PGBin}); err != nil {
 		return err
 	}
@@ -77,6 +77,7 @@ func (s *shop) start(ctx context.Context, c Config) (err error) {
 	if s.client, err = signIn(ctx, s.env.Web[0].URL(), email, password); err != nil {
 		return fmt.Errorf("signing in: %w", err)
 	}
+	fmt.Fprintln(c.Out, "Aggregating stats and vacuuming.")
 	return s.waitUntilIdle(ctx)
 }
 
@@ -90,6 +91,7 @@ func (s *shop) seed(ctx context.Context, out io.Writer) error {
 		return nil
 	}
 
+	fmt.Fprintf(out, "Seeding %d operations.\n", s.operations)
 	start := time.Now()
 	output, err := s.env.Command(ctx, "seed", "--operations", strconv.Itoa(s.operations)).CombinedOutput()
 	if err != nil {
@@ -122,7 +124,7 @@ func (s *shop) statsAggregated(ctx context.Context) (bool, error) {
 	return tag.RowsAffected() > 0, err
 }
 
-func (s *shop) records(ctx context.Context) (r Records, err error) {
+func (s *shop) records(ctx context.Context) (r DashboardRecords, err error) {
 	err = s.db.QueryRow(ctx, `
 		SELECT (SELECT count(*) FROM operations), (SELECT count(*) FROM operation_events),
 			(SELECT count(*) FROM orders), pg_database_size(current_database())`,
