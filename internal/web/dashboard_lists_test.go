@@ -20,7 +20,7 @@ func TestDashboardLists_ExportEveryTable(t *testing.T) {
 	var exported []string
 	for _, list := range dashboardLists {
 		doc := d.open("/admin/" + list)
-		require.Equal(t, "page", doc.Find(`nav.side a[href="/admin/`+list+`"]`).AttrOr("aria-current", ""), list)
+		require.Equal(t, "page", doc.Find(`.side li a[href="/admin/`+list+`"]`).AttrOr("aria-current", ""), list)
 		require.Contains(t, doc.Find(`nav.side [data-live="waiting"]`).Text(), "2 pending", list)
 
 		for _, section := range doc.Find("section.list:has(tbody tr)").EachIter() {

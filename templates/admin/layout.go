@@ -6,9 +6,11 @@ package admin
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 )
 
+// navGroup is collapsed to its name unless it contains the current page. A group without a name is always expanded.
 type navGroup struct {
 	Name  string
 	Links []navLink
@@ -17,11 +19,12 @@ type navGroup struct {
 type navLink struct{ Path, Name string }
 
 var navigation = []navGroup{
-	{"Activity", []navLink{
+	{"", []navLink{
 		{"/admin", "Overview"},
 		{"/admin/operations", "Operations"},
 		{"/admin/leases", "Leases"},
 		{"/admin/replays", "Replays"},
+		{"/admin/approvals", "Approvals"},
 	}},
 	{"Sales", []navLink{
 		{"/admin/orders", "Orders"},
@@ -35,17 +38,20 @@ var navigation = []navGroup{
 		{"/admin/outgoing", "Outgoing webhooks"},
 	}},
 	{"Team", []navLink{
-		{"/admin/approvals", "Approvals"},
-		{"/admin/bulk", "Bulk actions"},
 		{"/admin/audit", "Audit log"},
 		{"/admin/users", "Users"},
 		{"/admin/api-keys", "API keys"},
 		{"/admin/account", "Your account"},
 	}},
 	{"Tools", []navLink{
+		{"/admin/bulk", "Bulk actions"},
 		{"/admin/inspector", "Key inspector"},
 		{"/admin/jobs", "Jobs"},
 	}},
+}
+
+func (g navGroup) expanded(path string) bool {
+	return g.Name == "" || slices.ContainsFunc(g.Links, func(l navLink) bool { return l.current(path) != "false" })
 }
 
 // current returns the link's aria-current value: "page" for the page itself and "true" for its descendants.

@@ -34,12 +34,6 @@
   tick();
   setInterval(tick, 1000);
 
-  // Center the current link in the scrolling navigation bar on narrow screens.
-  const currentLink = document.querySelector(".side [aria-current]");
-  if (currentLink) {
-    currentLink.closest(".side").scrollLeft = currentLink.offsetLeft - (innerWidth - currentLink.offsetWidth) / 2;
-  }
-
   // Pages show UTC. Tooltips add the local time.
   const localFormat = new Intl.DateTimeFormat(undefined, { dateStyle: "medium", timeStyle: "long" });
   const addLocalTimes = (root) => {

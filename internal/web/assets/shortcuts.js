@@ -39,7 +39,7 @@
   };
 
   const showPalette = () => {
-    const pages = [...document.querySelectorAll("nav.side a")]
+    const pages = [...document.querySelectorAll("nav.side li a")]
       .map((a) => ({ name: a.textContent.trim(), href: a.href }));
     const input = create("input", {
       className: "input", type: "search", id: "palette", placeholder: "Search or go to a page", autocomplete: "off",
