@@ -67,3 +67,24 @@ func (q Queries) Attention(ctx context.Context, kinds ...string) ([]AttentionGro
 		GROUP BY 1, 2, 3
 		ORDER BY oldest, 1, 2, 3`, args)
 }
+
+// AttentionSum is a subtotal of the AttentionGroup with the same Kind, Reason and Stuck.
+type AttentionSum struct {
+	Kind   string
+	Reason Reason
+	Stuck  bool
+	Unit   string
+	Sum    int64
+}
+
+// SumAttention adds up a member of Operation.Params, such as "amount", over the operations that need attention.
+// Each value of the unit member, such as "currency", has its own sum. Only nonnegative integers count.
+func (q Queries) SumAttention(ctx context.Context, member, unit string) ([]AttentionSum, error) {
+	return queryAll[AttentionSum](ctx, q.db, "totaling operations that need attention", `
+		SELECT kind, coalesce(reason, '') AS reason, state = 'stuck' AS stuck, params ->> $2::text AS unit,
+			sum((params ->> $1::text)::bigint)::bigint
+		FROM operations
+		WHERE `+needsAttention+` AND params ->> $1 ~ '^[0-9]{1,12}$' AND params ->> $2 <> ''
+		GROUP BY 1, 2, 3, 4
+		ORDER BY unit`, member, unit)
+}

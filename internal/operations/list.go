@@ -49,6 +49,9 @@ type Filter struct {
 	// NeedsAttention matches operations that are stuck, or unfinished past Operation.DeadlineAt.
 	NeedsAttention bool
 
+	// OmitSucceeded is a kind whose successful operations are left out.
+	OmitSucceeded string
+
 	// Error matches a case-insensitive substring of the error message.
 	Error string
 
@@ -148,7 +151,7 @@ func (f Filter) from() (string, pgx.NamedArgs) {
 		"state": f.State, "kind": f.Kind, "reason": f.Reason, "outcome": f.Outcome, "age": f.InState,
 		"claims": f.MinClaims, "subject_type": f.SubjectType, "subjects": f.SubjectIDs, "keys": f.Keys,
 		"prefix": f.KeyPrefix, "ref": f.ProviderRef, "ref_type": f.RefSubjectType,
-		"kinds": f.Kinds, "done_within": f.DoneWithin,
+		"kinds": f.Kinds, "done_within": f.DoneWithin, "omit": f.OmitSucceeded,
 		"error": "%" + likeEscaper.Replace(f.Error) + "%", "limit": f.Limit,
 	}
 	order := f.ordering()
@@ -166,6 +169,7 @@ func (f Filter) from() (string, pgx.NamedArgs) {
 	addIf(f.DoneWithin > 0, "state = 'done' AND finished_at >= (SELECT clock_timestamp() - @done_within::interval)")
 	addIf(f.Kinds != nil, "kind = ANY(@kinds)")
 	addIf(f.Kind != "", "kind = @kind")
+	addIf(f.OmitSucceeded != "", "(kind = @omit AND outcome = 'succeeded') IS NOT TRUE")
 	addIf(f.Reason != "", "reason = @reason")
 	addIf(f.Outcome != "", "outcome = @outcome")
 	addIf(f.Outcome != "" && f.Outcome != Succeeded, "outcome <> 'succeeded'")

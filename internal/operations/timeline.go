@@ -146,7 +146,7 @@ func (q Queries) Timeline(ctx context.Context, key Key) ([]Event, error) {
 
 // EventFilter selects events of one type across operations.
 type EventFilter struct {
-	Type  string // efficient for the types in the operation_events_type index
+	Type  string // efficient for frequent types and those in the operation_events_type index
 	Since time.Time
 	After EventCursor
 	Limit int
@@ -168,17 +168,27 @@ type ListedEvent struct {
 	Outcome     Outcome
 }
 
-// ListEvents returns the events that match f, newest first.
+// ListEvents returns the events that match f, newest first. EventTakenOver also matches the claim that follows
+// an EventLeaseExpired, because most takeovers go through the sweeper.
 func (q Queries) ListEvents(ctx context.Context, f EventFilter) ([]ListedEvent, error) {
 	args := pgx.NamedArgs{"type": f.Type, "since": f.Since, "at": "infinity", "id": f.After.ID, "limit": f.Limit}
 	if !f.After.At.IsZero() {
 		args["at"] = f.After.At
 	}
+	events := `SELECT * FROM operation_events WHERE type = @type`
+	if f.Type == EventTakenOver {
+		events += `
+			UNION ALL
+			SELECT claim.*
+			FROM operation_events expiry
+			JOIN operation_events claim ON claim.op_key = expiry.op_key AND claim.fence = expiry.fence + 1
+			WHERE expiry.type = 'lease_expired' AND expiry.at >= @since AND claim.type = 'claimed'`
+	}
 	return queryAll[ListedEvent](ctx, q.db, "listing events", `
 		SELECT `+eventColumns+`, o.kind, o.subject_type, o.subject_id, o.params, coalesce(o.outcome, '') AS outcome
-		FROM operation_events e
+		FROM (`+events+`) e
 		JOIN operations o USING (op_key)
-		WHERE e.type = @type AND e.at >= @since AND (e.at, e.id) < (@at, @id)
+		WHERE e.at >= @since AND (e.at, e.id) < (@at, @id)
 		ORDER BY e.at DESC, e.id DESC
 		LIMIT @limit`, args)
 }

@@ -108,6 +108,45 @@ func TestDashboardLists_SearchAndFilterOperations(t *testing.T) {
 	require.Equal(t, 1, doc.Find("tbody tr").Length())
 }
 
+func TestDashboardLists_TabsOmitHandledEvents(t *testing.T) {
+	t.Parallel()
+	d := newDashboard(t).withSampleData()
+	handled, failed := d.planEvent(stripe.Event{ID: "evt_handled"}), d.planEvent(stripe.Event{ID: "evt_failed"})
+	d.complete(handled, operations.Completion{Outcome: operations.Succeeded})
+	d.complete(failed, operations.Completion{Outcome: operations.Failed})
+	require.NotContains(t, d.keys("state=done"), handled)
+	require.Contains(t, d.keys("state=done"), failed)
+	for _, query := range []string{"events=shown", "q=evt_handled", "kind=" + payments.EventKind} {
+		require.Contains(t, d.keys(query), handled, query)
+	}
+
+	doc := d.open("/admin/operations")
+	require.Contains(t, doc.Find(`td[data-label="Amount"]`).Text(), "$36.00")
+	require.Equal(t, 7, doc.Find(".state-tabs a").Length())
+	for _, tab := range doc.Find(".state-tabs a").EachIter() {
+		rows := d.open(tab.AttrOr("href", "")).Find("tbody tr").Length()
+		require.Equal(t, fmt.Sprint(rows), tab.Find(".badge").Text(), tab.Text())
+	}
+	requireLink(t, d.open("/admin/operations?q=1001").Find(".state-tabs"), "/admin/operations?q=1001&state=stuck")
+}
+
+func TestDashboardLists_ShowIdleWorkersAndRecentLeases(t *testing.T) {
+	t.Parallel()
+	d := newDashboard(t).withSampleData()
+	d.exec(`
+		INSERT INTO provider_health (owner, breaker, since, calls, failures, seen_at)
+		VALUES ('worker/idle', 'closed', now(), 0, 0, now() + interval '1 hour')`)
+
+	doc := d.open("/admin/leases")
+	require.Contains(t, doc.Find("#holders").Text(), "worker/idle")
+	requireLink(t, doc.Find("#recent"), operationPath(d.charge))
+	require.Zero(t, doc.Find("#takeovers, #fenced_off, #expired").Length())
+
+	d.exec(`INSERT INTO operation_events (op_key, type, fence) VALUES ($1, 'lease_expired', 1), ($1, 'claimed', 2)`,
+		d.stuck)
+	require.Equal(t, []string{"2"}, d.column("leases/takeovers", "fence"), "a takeover through the sweeper")
+}
+
 // addStuckOperations inserts operations for orders 1 to n that tie in every sort order.
 func (d *dashboard) addStuckOperations(n int) {
 	d.exec(`

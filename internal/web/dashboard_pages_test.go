@@ -49,10 +49,10 @@ func TestDashboardOverview_ShowsWhatNeedsAttention(t *testing.T) {
 	require.NoError(t, d.invariants.RunOnce(t.Context()))
 
 	doc = d.open("/admin")
-	require.Regexp(t, `(?s)Needs attention.*1 operation is stuck`, doc.Find("main .notice").Text())
-	requireLink(t, doc.Find(".notice"), "/admin/payments/orphans")
-	requireLink(t, doc.Find("#operations"), operationPath(d.stuck))
-	requireLink(t, doc.Find(".invariant-broken"), "/admin/orders/1001") // paid here, but not at Stripe
+	require.Regexp(t, `(?s)Needs attention.*1 operation is stuck`, doc.Find("#tasks").Text())
+	requireLink(t, doc.Find("#tasks"), "/admin/payments/orphans")
+	requireLink(t, doc.Find("#tasks"), operationPath(d.stuck))
+	requireLink(t, doc.Find("#invariants > .invariant-broken"), "/admin/orders/1001") // not paid at Stripe
 	require.Contains(t, doc.Find(".invariant-list").Text(), "No duplicate charges")
 	require.NotContains(t, doc.Text(), verify.NoDuplicateCharges)
 	require.Equal(t, map[string]any{
@@ -69,16 +69,30 @@ func TestDashboardOverview_ShowsLateOperationsAndAlerts(t *testing.T) {
 
 	doc := d.open("/admin")
 	require.Regexp(t, `Charge: 1 operation is past the deadline.*waiting for a worker`,
-		doc.Find("main .notice-danger").Text())
+		doc.Find("#tasks").Text())
 	require.Contains(t, doc.Find("nav [data-live=attention]").Text(), "1")
-	rows := d.open(doc.Find("main .notice a").AttrOr("href", "")).Find("tbody tr")
-	require.Equal(t, 1, rows.Length())
-	requireLink(t, rows, operationPath(late))
+	requireLink(t, doc.Find("#tasks"), operationPath(late))
+	require.Equal(t, []operations.Key{late}, d.keys("state=needs_attention"))
 	require.Contains(t, d.open(operationPath(late)).Text(), "past its deadline")
 
 	d.exec(`UPDATE operations SET created_at = now()`)
 	require.NoError(t, alerts.Raise(t.Context(), d.pool, alerts.Alert{Code: "test", Message: "The disk is full"}))
-	require.Contains(t, d.open("/admin").Find("main .notice-danger").Text(), "The disk is full.")
+	require.Contains(t, d.open("/admin").Find("#tasks").Text(), "The disk is full.")
+}
+
+func TestDashboardOverview_TotalsEachCauseByCurrency(t *testing.T) {
+	t.Parallel()
+	d := newDashboard(t)
+	d.addStuckOperations(5)
+	d.exec(`
+		UPDATE operations
+		SET reason = CASE subject_id WHEN '5' THEN 'request_rejected' ELSE 'key_expired' END,
+			params = jsonb_build_object('amount', CASE subject_id WHEN '4' THEN 0.5 ELSE 1000 END,
+				'currency', CASE subject_id WHEN '3' THEN 'eur' ELSE 'usd' END)`)
+
+	task := d.open("/admin").Find(`#tasks li:contains("key expired")`)
+	require.Regexp(t, `4 operations are stuck.*Check status.*€10\.00\s*\$20\.00\s*\d+ \w+\s+old`, task.Text())
+	require.Equal(t, 4, d.open(task.Find("a").AttrOr("href", "")).Find("tbody tr").Length())
 }
 
 // A version mismatch must not go unnoticed: https://github.com/openmeterio/openmeter/pull/2080
@@ -87,7 +101,7 @@ func TestDashboardOverview_ReportsUnexpectedAPIVersion(t *testing.T) {
 	d := newDashboard(t)
 	d.receiveEvent("evt_1", "2026-08-26.dahlia", "pi_1", "")
 	require.Regexp(t, `(?s)Needs attention.*1 event with API version 2026-08-26.dahlia.*`+stripe.APIVersion,
-		d.open("/admin").Find("main .notice").Text())
+		d.open("/admin").Find("#tasks").Text())
 	require.Contains(t, d.open("/admin/webhooks").Find("tbody").Text(), "Unexpected API version 2026-08-26.dahlia")
 }
 
@@ -101,7 +115,7 @@ func TestDashboardOverview_DrawsCharts(t *testing.T) {
 	require.Equal(t, 7, doc.Find("figure.chart").Length())
 	throughput := doc.Find("figure.chart").First()
 	require.Equal(t, 5, throughput.Find(".chart-x time[datetime]").Length())
-	require.Equal(t, 48, throughput.Find(`tbody time[datetime]:contains("UTC")`).Length())
+	require.Equal(t, 24, throughput.Find(`tbody time[datetime]:contains("UTC")`).Length())
 
 	charts := d.json("/admin/api/overview?range=7d")["charts"].(map[string]any)
 	require.Contains(t, pluck(charts["stripe_latency"], "p50_ms"), "15", "12 ms is in the bucket that ends at 15")

@@ -77,6 +77,14 @@ type FilterField struct {
 	Options     []FilterOption
 	Hint        string // placeholder
 	More        bool   // collapsed under "More filters"
+	Hidden      bool   // submitted with the form, but not shown
+}
+
+// Tab is a link to a subset of a list.
+type Tab struct {
+	Label, URL string
+	Count      string // formatted; optional
+	Current    bool
 }
 
 // FilterOption is an option of a select filter.
@@ -96,12 +104,14 @@ type Stat struct {
 
 // Section is a table with a heading and a footer.
 type Section struct {
-	Name    string // JSON key and element ID
-	Heading string
-	Lead    string
-	Table   Table
-	Empty   string // shown if the table has no rows
-	Footer  ListFooter
+	Name     string // JSON key and element ID
+	Heading  string
+	Lead     string
+	Table    Table
+	Empty    string  // shown if the table has no rows
+	Scenario ui.Link // offered with Empty in the demo
+	Hidden   bool    // omitted from ListPage
+	Footer   ListFooter
 }
 
 // ListFooter holds a table's export and pagination links.
@@ -121,6 +131,7 @@ type ListView struct {
 	Title    string
 	Lead     string
 	Path     string
+	Tabs     []Tab
 	Fields   []FilterField
 	Filtered bool
 	Notice   ui.Notice

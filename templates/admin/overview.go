@@ -1,26 +1,56 @@
 package admin
 
 import (
+	"fmt"
 	"time"
 
+	"shop/internal/platform/money"
 	"shop/templates/ui"
 )
 
 // OverviewView is the data of OverviewPage.
 type OverviewView struct {
 	Shell
-	Now        time.Time
-	Health     ui.Notice
-	Stats      []Stat
-	Attention  []Section // items that need an operator; empty sections are hidden
-	Invariants []InvariantView
-	CheckedAt  time.Time // zero until the first invariant check finishes
-	CheckNote  string    // check interval and last error
-	Ranges     []RangeLink
-	Funnel     []FunnelStep
-	Charts     []Chart
-	Processes  Section // Stripe request statistics by process
-	JSONURL    string
+	Now         time.Time
+	Health      ui.Notice
+	Stats       []Stat
+	Tasks       []Task
+	Undelivered Section // hidden if empty
+	Invariants  []InvariantView
+	CheckedAt   time.Time // zero until the first invariant check finishes
+	CheckNote   string    // check interval and last error
+	Ranges      []RangeLink
+	Funnel      []FunnelStep
+	Charts      []Chart
+	Processes   Section // Stripe request statistics by process
+	JSONURL     string
+}
+
+// Task is a problem that needs an operator. Only Title and Advice are required.
+type Task struct {
+	Title   string        `json:"title"`
+	Reason  string        `json:"reason,omitempty"`
+	Cause   string        `json:"cause,omitempty"` // usually the latest error
+	Advice  string        `json:"advice"`          // the recommended action
+	Since   time.Time     `json:"since,omitzero"`
+	Amounts []money.Money `json:"amounts,omitempty"` // one total per currency
+	URL     string        `json:"url,omitempty"`
+}
+
+// invariantSummary describes the invariants that are not broken, which the page collapses.
+func (v OverviewView) invariantSummary() string {
+	count := map[string]int{}
+	for _, i := range v.Invariants {
+		count[i.State]++
+	}
+	summary := fmt.Sprintf("%d of %d invariants hold", count["holds"], len(v.Invariants))
+	switch {
+	case count["unknown"] > 0:
+		return "Invariants have not been checked yet"
+	case count["pending"] > 0:
+		return fmt.Sprintf("%s, %d pending", summary, count["pending"])
+	}
+	return summary
 }
 
 // InvariantView is the result of checking an invariant.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/a-h/templ"
 
+	"shop/internal/platform/money"
 	"shop/templates/admin"
 	"shop/templates/ui"
 )
@@ -98,7 +99,10 @@ func overviewStories() []Story {
 	}
 	unhealthy := healthy
 	unhealthy.Health = ui.Notice{Kind: ui.NoticeDanger, Title: "Needs attention"}
-	unhealthy.Attention, unhealthy.NeedsAttention = []admin.Section{operationsSection()}, "37"
+	unhealthy.NeedsAttention, unhealthy.Tasks = "37", []admin.Task{{
+		Title: "Charge: 37 operations are stuck", Reason: "Idempotency key expired", Cause: hostileText,
+		Advice: "Check the status.", Since: storyNow, Amounts: []money.Money{usd(23700)}, URL: "/admin/operations",
+	}}
 	unhealthy.Invariants = []admin.InvariantView{{
 		Title: invariant, State: "broken", More: "and 3 more",
 		Violations: []admin.Violation{{Subject: "order 1042", URL: "/admin/orders/1042", Detail: hostileText}},
@@ -117,6 +121,7 @@ func operationStories() []Story {
 		{Name: "state", Label: "State", Any: "Any", Options: []admin.FilterOption{{Value: "stuck", Label: "Stuck"}}},
 		{Name: "age", Label: "Age", More: true},
 	}
+	list.Tabs = []admin.Tab{{Label: "All", Count: "37", Current: true}, {Label: "Stuck", URL: "?state=stuck"}}
 	empty := list
 	empty.Sections = []admin.Section{{Name: "operations", Empty: "No operations."}}
 	filtered := empty

@@ -2,25 +2,123 @@ package admin
 
 import (
 	"fmt"
+	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"shop/internal/operations"
+	"shop/internal/payments"
+	"shop/internal/payments/stripe"
+	"shop/internal/platform/money"
+	"shop/internal/receipts"
 	views "shop/templates/admin"
 	"shop/templates/ui"
 )
 
-const attentionURL = "/admin/operations?state=" + stateNeedsAttention + "&sort=oldest"
-
-// describeAttention returns a group's line in the overview's banner.
-func describeAttention(g operations.AttentionGroup, now time.Time) string {
-	count, status := ui.CountOf(g.Count, "operation is", "operations are"), "past the deadline"
-	if g.Stuck {
-		status = "stuck"
+// tasks returns the problems that need an operator, one per cause.
+func (o overviewData) tasks() (tasks []views.Task) {
+	for _, r := range o.invariants.Report.Violated() {
+		tasks = append(tasks, views.Task{
+			Title: "Invariant violated: " + r.Title, Advice: "Compare the affected records with Stripe.",
+			URL: "#invariants",
+		})
 	}
-	return fmt.Sprintf("%s: %s %s (oldest %s). Cause: %s",
-		kindLabel(g.Kind), count, status, formatDuration(now.Sub(g.Oldest)), brief(g.Cause()))
+	outage := o.invariants.AttemptedAt.Sub(o.invariants.FailingSince)
+	if o.invariants.Error != "" && outage >= maxVerifyOutage {
+		tasks = append(tasks, views.Task{
+			Title: "Invariants could not be checked for " + formatDuration(outage), Cause: brief(o.invariants.Error),
+			Advice: adviceRetrying, Since: o.invariants.FailingSince, URL: "#invariants",
+		})
+	}
+	for _, g := range o.attention {
+		tasks = append(tasks, o.operationTask(g))
+	}
+	for _, r := range o.raised {
+		tasks = append(tasks, views.Task{
+			Title: ui.Label(r.Code), Since: r.FirstSeenAt,
+			Advice: brief(r.Message) + " Last seen " + formatDuration(o.now.Sub(r.LastSeenAt)) + " ago.",
+		})
+	}
+	return append(tasks, o.countedTasks()...)
+}
+
+// countedTasks returns the problems of which only the number is known.
+func (o overviewData) countedTasks() (tasks []views.Task) {
+	add := func(n int64, one, many, predicate, advice, link string) {
+		if n > 0 {
+			title := ui.CountOf(n, one, many) + " " + predicate
+			tasks = append(tasks, views.Task{Title: title, Advice: advice, URL: link})
+		}
+	}
+
+	e := o.exceptions
+	add(e.Disputes, "dispute needs", "disputes need", "a response",
+		"Submit evidence in Stripe before the deadline.", "/admin/payments/disputes")
+	add(e.Reviews, "payment has", "payments have", "an unexpected amount",
+		"Compare the payment in Stripe with its order.", "/admin/payments/reviews")
+	add(e.Orphans, "payment has", "payments have", "no order",
+		"Find out who paid, then return the payment.", "/admin/payments/orphans")
+	add(e.ExpiringAuthorizations, "authorization expires", "authorizations expire", "within two days",
+		"Capture or void the payment.", fmt.Sprintf("/admin/payments?state=authorized&after=%d", e.ExpiringCursor))
+	add(e.ReversedRefunds, "refund", "refunds", "failed",
+		"Repay the customer another way.", "/admin/refunds?state=failed")
+	add(int64(o.approvals), "request needs", "requests need", "approval",
+		"Approve or reject it before it expires.", "/admin/approvals")
+
+	if n := o.undeliveredWithin(time.Hour); n >= emailFailureSpike {
+		add(n, "email", "emails", "failed in the last hour", "Check the mail server, then resend.", "#undelivered")
+	}
+	add(o.backlog.Parked, "outbox message", "outbox messages", "could not be published",
+		"Fix the error shown on the message.", "/admin/outbox?status=parked")
+	if o.backlog.Lag >= maxOutboxLag {
+		add(o.backlog.Pending-o.backlog.Parked, "outbox message is", "outbox messages are", "waiting for a relay",
+			"Check that a worker is running.", "/admin/outbox?status=pending")
+	}
+	for _, m := range o.mismatches {
+		add(m.Count, "event", "events", "with API version "+m.APIVersion,
+			"Set the Stripe webhook endpoint to "+stripe.APIVersion+".", "/admin/webhooks")
+	}
+	return tasks
+}
+
+const adviceRetrying = "Fix the cause. Retries continue automatically."
+
+// stuckAdvice returns the recommended action for an operation that is stuck for the given reason.
+func stuckAdvice(reason operations.Reason) string {
+	switch reason {
+	case payments.ReasonKeyExpired, payments.ReasonUnexpectedStatus:
+		return "Use Check status to fetch the outcome from Stripe."
+	case payments.ReasonAmountMismatch:
+		return "Compare the payment in Stripe with its order."
+	case receipts.ReasonPossiblyDelivered:
+		return "Check the mail server's log before sending another copy."
+	}
+	return "Fix the cause, then replay the operation."
+}
+
+// operationTask links to the group's only operation, or to a list from which to start a bulk action.
+func (o overviewData) operationTask(g operations.AttentionGroup) views.Task {
+	state, status, advice := stateNeedsAttention, "past the deadline", adviceRetrying
+	if g.Stuck {
+		state, status, advice = string(operations.Stuck), "stuck", stuckAdvice(g.Reason)
+	}
+	t := views.Task{
+		Title:  kindLabel(g.Kind) + ": " + ui.CountOf(g.Count, "operation is ", "operations are ") + status,
+		Reason: reasonLabel(g.Reason), Cause: brief(g.Cause()), Advice: advice, Since: g.Oldest,
+		URL: operationURL(g.OldestKey),
+	}
+	if g.Count > 1 && slices.Contains(kinds, g.Kind) { // the list rejects unknown kinds
+		t.URL = withQuery("/admin/operations",
+			url.Values{"state": {state}, "kind": {g.Kind}, "reason": {string(g.Reason)}, "sort": {"oldest"}})
+	}
+	for _, s := range o.amounts {
+		if s.Kind == g.Kind && s.Reason == g.Reason && s.Stuck == g.Stuck {
+			t.Amounts = append(t.Amounts, money.Money{Amount: s.Sum, Currency: s.Unit})
+		}
+	}
+	return t
 }
 
 // brief shortens a message to one line that ends a sentence.
@@ -30,19 +128,6 @@ func brief(message string) string {
 		return short + "…"
 	}
 	return strings.TrimSuffix(line, ".") + "."
-}
-
-func (o overviewData) attentionStat() views.Stat {
-	var total int64
-	for _, g := range o.attention {
-		total += g.Count
-	}
-	s := countStat(stateNeedsAttention, "Attention", total)
-	s.Note, s.URL = formatInt(o.unfinished[operations.Stuck])+" stuck", attentionURL
-	if total > 0 {
-		s.Tone = ui.NoticeDanger
-	}
-	return s
 }
 
 func (o overviewData) undeliveredWithin(d time.Duration) (n int64) {
@@ -55,7 +140,7 @@ func (o overviewData) undeliveredWithin(d time.Duration) (n int64) {
 }
 
 func (o overviewData) emailSection() views.Section {
-	latest := o.undelivered[:min(len(o.undelivered), maxAttentionShown)]
+	latest := o.undelivered[:min(len(o.undelivered), maxUndeliveredShown)]
 	return views.Section{
 		Name: "undelivered", Heading: "Undelivered emails",
 		Lead: "The latest failures of the last seven days that have not been resent.",

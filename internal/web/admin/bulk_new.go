@@ -87,7 +87,7 @@ func (a *Admin) bulkSelection(ctx context.Context, form url.Values) (p actions.B
 		return p, err
 	}
 
-	p.Selection = "All operations."
+	p.Selection = "All operations except handled Stripe events."
 	if filter := form.Get("filter"); filter != "" {
 		p.Selection = "Operations matching " + strings.ReplaceAll(filter, "&", ", ") + "."
 	}

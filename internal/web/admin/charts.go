@@ -24,8 +24,9 @@ type chartRange struct {
 }
 
 var chartRanges = []chartRange{
+	{"20m", "20 min", 20 * time.Minute, time.Minute},
 	{"1h", "1 hour", time.Hour, 2 * time.Minute},
-	{"24h", "24 hours", 24 * time.Hour, 30 * time.Minute},
+	{"24h", "24 hours", 24 * time.Hour, time.Hour}, // whole hours are read from the smaller rollup table
 	{"7d", "7 days", 7 * 24 * time.Hour, 4 * time.Hour},
 }
 

@@ -1,12 +1,16 @@
 package admin
 
 import (
+	"cmp"
 	"context"
+	"slices"
 	"strconv"
 	"time"
 
 	"shop/internal/operations"
+	"shop/internal/payments"
 	views "shop/templates/admin"
+	"shop/templates/ui"
 )
 
 // eventWindow is how far back the lists of lease events and replays go.
@@ -14,8 +18,8 @@ const eventWindow = 24 * time.Hour
 
 func (a *Admin) leasesList() listing {
 	return listing{
-		path: "leases", title: "Leases", lead: "Active leases, expirations and takeovers.",
-		read: a.readLeases, extend: a.addLeaseHistory,
+		path: "leases", title: "Leases", lead: "Workers, their leases, expirations and takeovers.",
+		read: a.readLeases, extend: a.addLeaseHistory, scenario: freezeWorker,
 	}
 }
 
@@ -39,9 +43,10 @@ func (a *Admin) addLeaseHistory(ctx context.Context, q query, r *listResult) err
 	if err := r.embed(ctx, q, append([]listing{a.holdersList()}, a.leaseEventLists()...)...); err != nil {
 		return err
 	}
-	for _, s := range r.sections[2:] { // the event lists
+	hideIfEmpty(r.sections[2:])
+	for _, s := range r.sections[2 : len(r.sections)-1] { // between the workers and the recent leases
 		stat := countStat(s.Name, s.Heading, int64(len(s.Table.Rows)))
-		stat.Note, stat.URL = "last 24 hours", "#"+s.Name
+		stat.Note, stat.URL = "last 24 hours", "/admin/leases/"+s.Name
 		if s.Footer.NextURL != "" {
 			stat.Text += "+"
 		}
@@ -55,18 +60,38 @@ func countStat(name, label string, n int64) views.Stat {
 }
 
 func (a *Admin) holdersList() listing {
-	return listing{path: "leases/holders", title: "Workers", lead: "Processes that hold leases.", read: a.readHolders}
+	return listing{path: "leases/holders", title: "Workers", read: a.readHolders}
 }
 
 func (a *Admin) readHolders(ctx context.Context, _ query) (listResult, error) {
 	holders, err := a.Ops.Queries().Holders(ctx)
+	if err != nil {
+		return listResult{}, err
+	}
+
+	// An idle worker holds no lease, but still reports its health.
+	health, err := payments.Health(ctx, a.Pool)
+	seenAt := map[string]time.Time{}
+	for _, p := range health.Processes {
+		seenAt[p.Owner] = p.SeenAt
+		if !slices.ContainsFunc(holders, func(h operations.Holder) bool { return h.Owner == p.Owner }) {
+			holders = append(holders, operations.Holder{Owner: p.Owner})
+		}
+	}
+	slices.SortFunc(holders, func(a, b operations.Holder) int { return cmp.Compare(a.Owner, b.Owner) })
+
 	table := tableOf(holders, func(h operations.Holder) []field {
+		var expiry cell
+		if h.Leases > 0 {
+			expiry = countdownCell(&h.NextExpiry)
+		}
+		lastSeen := slices.MaxFunc([]time.Time{h.LastWrite, seenAt[h.Owner]}, time.Time.Compare)
 		return []field{
 			col("owner", "Worker", textCell(h.Owner)),
 			num("leases", "Leases", numberCell(h.Leases)),
-			num("expired", "Expired", numberCell(h.Expired)),
-			col("next_expiry", "Next expiration", countdownCell(&h.NextExpiry)),
-			num("last_write", "Last write", ageCell(h.LastWrite)),
+			num("expired", "Expired", counterCell(h.Expired, 0)),
+			num("next_expiry", "Next expiration", expiry),
+			num("seen_at", "Last seen", ageCell(lastSeen)),
 		}
 	})
 
@@ -78,19 +103,23 @@ func (a *Admin) readHolders(ctx context.Context, _ query) (listResult, error) {
 	overdue.Tone, overdue.Note = warnIf(expired > 0), "awaiting takeover"
 	return listResult{
 		stats:    []views.Stat{countStat("active", "Active", held-expired), overdue},
-		sections: oneSection("holders", table, "No worker holds a lease."),
+		sections: oneSection("holders", table, "No worker has reported recently."),
 	}, err
 }
 
 func (a *Admin) leaseEventLists() []listing {
-	list := func(name, eventType, title, lead string) listing {
+	list := func(name, eventType, title, lead string, scenario ui.Link) listing {
 		read := a.eventReader(name, eventType, leaseEventFields)
-		return listing{path: "leases/" + name, title: title, lead: lead, read: read}
+		return listing{path: "leases/" + name, title: title, lead: lead, read: read, scenario: scenario}
 	}
 	return []listing{
-		list("takeovers", operations.EventTakenOver, "Takeovers", "Expired leases claimed by another worker."),
-		list("fenced_off", operations.EventFencedOff, "Rejected writes", "Writes by a worker that had lost its lease."),
-		list("expired", operations.EventLeaseExpired, "Expirations", "Expired leases requeued by the sweeper."),
+		list("takeovers", operations.EventTakenOver, "Takeovers",
+			"Expired leases claimed by another worker.", killWorker),
+		list("fenced_off", operations.EventFencedOff, "Rejected writes",
+			"Writes by a worker that had lost its lease.", freezeWorker),
+		list("expired", operations.EventLeaseExpired, "Expirations",
+			"Expired leases requeued by the sweeper.", killWorker),
+		list("recent", operations.EventClaimed, "Recent leases", "Claims in the last 24 hours.", lostResponse),
 	}
 }
 
@@ -98,7 +127,8 @@ func leaseEventFields(e operations.ListedEvent) []field {
 	return append(identifyOperation(e.Kind, e.Key, e.SubjectType, e.SubjectID),
 		col("owner", "Worker", textCell(e.Owner)),
 		num("fence", "Fence", numberCell(e.Fence)),
-		col("detail", "Details", cell{Value: e.Detail, Code: string(e.Detail)}),
+		col("outcome", "Operation outcome", badgeCell(string(e.Outcome))),
+		data("detail", e.Detail),
 		num("at", "Age", ageCell(e.At)),
 	)
 }

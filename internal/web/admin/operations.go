@@ -1,7 +1,11 @@
 package admin
 
 import (
+	"cmp"
 	"context"
+	"encoding/json"
+	"maps"
+	"net/url"
 	"slices"
 	"strconv"
 	"strings"
@@ -11,6 +15,7 @@ import (
 	"shop/internal/orders"
 	"shop/internal/outbox"
 	"shop/internal/payments"
+	"shop/internal/platform/money"
 	"shop/internal/webhooks"
 	views "shop/templates/admin"
 	"shop/templates/ui"
@@ -38,8 +43,9 @@ var (
 
 func (a *Admin) operationsList() listing {
 	return listing{
-		path: "operations", title: "Operations", read: a.readOperations,
-		lead: "Charges, refunds, emails and other effects, each with its own idempotency key.",
+		path: "operations", title: "Operations", read: a.readOperations, tabs: a.stateTabs, scenario: lostResponse,
+		lead: "Charges, refunds, emails and other effects, each with its own idempotency key. " +
+			"Handled Stripe events are hidden by default.",
 	}
 }
 
@@ -56,6 +62,61 @@ func (a *Admin) readOperations(ctx context.Context, q query) (r listResult, err 
 	r = listResult{fields: fields, next: next, sections: []views.Section{operationsSection("", ops)}}
 	err = r.setTotal(q, "operation", func() (int64, bool, error) { return a.Ops.Queries().Count(ctx, f) })
 	return r, err
+}
+
+// stateTabs returns a tab for each state, keeping the other active filters. If there are any, the tabs have no
+// counts, because each count could read every operation.
+func (a *Admin) stateTabs(ctx context.Context, active url.Values) (tabs []views.Tab, err error) {
+	others := maps.Clone(active)
+	others.Del("state")
+	var counts map[string]string
+	if len(others) == 0 {
+		if counts, err = a.stateCounts(ctx); err != nil {
+			return nil, err
+		}
+	}
+
+	for _, state := range append([]string{"", stateNeedsAttention}, operationStates...) {
+		values := maps.Clone(others)
+		if state != "" {
+			values.Set("state", state)
+		}
+		if state == string(operations.Done) {
+			values.Del("age") // does not apply
+		}
+		tabs = append(tabs, views.Tab{
+			Label: ui.Label(cmp.Or(state, "all")), Count: counts[state],
+			URL: withQuery("/admin/operations", values), Current: state == active.Get("state"),
+		})
+	}
+	return tabs, nil
+}
+
+// stateCounts returns a formatted count for each value of the state filter. Estimates start with a tilde.
+func (a *Admin) stateCounts(ctx context.Context) (map[string]string, error) {
+	unfinished, err := a.Ops.Queries().CountUnfinished(ctx)
+	if err != nil {
+		return nil, err
+	}
+	counts := map[string]string{}
+	for _, state := range operationStates {
+		counts[state] = formatInt(unfinished[operations.State(state)])
+	}
+
+	for state, f := range map[string]operations.Filter{
+		"":                  {OmitSucceeded: payments.EventKind},
+		"done":              {OmitSucceeded: payments.EventKind, State: operations.Done},
+		stateNeedsAttention: {NeedsAttention: true},
+	} {
+		n, exact, err := a.Ops.Queries().Count(ctx, f)
+		if err != nil {
+			return nil, err
+		}
+		if counts[state] = formatInt(n); !exact {
+			counts[state] = "~" + counts[state]
+		}
+	}
+	return counts, nil
 }
 
 // listOperations returns one page of operations and the cursor of the next, if there is one.
@@ -82,11 +143,18 @@ func (a *Admin) operationFilter(ctx context.Context, q query) (operations.Filter
 		claims  = collapsed(selectField(q, "claims", "Claims", "Any", claimOptions))
 		due     = collapsed(selectField(q, "due", "Due", "Any time", optionsOf("overdue")))
 		message = collapsed(textField(q, "error", "Error contains", "connection reset"))
+		reason  = collapsed(textField(q, "reason", "Reason code", "outcome_unknown"))
+		events  = collapsed(selectField(q, "events", "Handled Stripe events", "Only in searches", optionsOf("shown")))
 		sort    = collapsed(selectField(q, "sort", "Sort", "Newest first", sortOptions))
 	)
+	state.Hidden = true // set by the tabs
 	f := operations.Filter{
 		State: operations.State(state.Value), Kind: kind.Value, Outcome: operations.Outcome(outcome.Value),
 		Error: message.Value, Overdue: due.Value != "", Sort: operations.Sort(sort.Value), After: q.cursor(),
+		Reason: operations.Reason(reason.Value),
+	}
+	if cmp.Or(events.Value, search.Value, subject.Value, kind.Value) == "" {
+		f.OmitSucceeded = payments.EventKind
 	}
 	if state.Value == stateNeedsAttention {
 		f.State, f.NeedsAttention = "", true
@@ -103,7 +171,7 @@ func (a *Admin) operationFilter(ctx context.Context, q query) (operations.Filter
 		q.reject(subject.Name, "Enter a type and an ID, such as order 1042.")
 	}
 	err := a.applySearch(ctx, search.Value, &f)
-	return f, filters(search, state, kind, subject, outcome, age, claims, due, message, sort), err
+	return f, filters(search, state, kind, subject, outcome, age, claims, due, message, reason, events, sort), err
 }
 
 // applySearch narrows f by an order number or ID, email address, request ID, key prefix or provider reference.
@@ -196,20 +264,31 @@ func identifyOperation(kind string, key operations.Key, subjectType, subjectID s
 }
 
 func operationFields(op operations.Operation) []field {
+	amount := amountOf(op.Params)
 	return append(identifyOperation(op.Kind, op.Key, op.SubjectType, op.SubjectID),
+		num("amount", "Amount", optionalMoneyCell(amount)),
+		data("currency", amount.Currency),
 		col("state", "State", stateCell(op)),
 		data("since", op.Since()),
 		data("outcome", op.Outcome),
 		data("reason", currentReason(op)),
 		col("owner", "Worker", withCountdown(textCell(op.Owner), "lease expires", dueAtIf(op, operations.Running))),
 		data("due_at", op.DueAt),
-		num("fence", "Fence", counterCell(op.Fence, 1)),
+		data("fence", op.Fence),
 		num("claims", "Claims", counterCell(op.Claims, 1)),
 		num("replays", "Replays", counterCell(op.Replays, 0)),
 		col("error", "Last error", errorCell(op.Error)),
 		data("provider_ref", op.ProviderRef),
 		num("created_at", "Age", ageCell(op.CreatedAt)),
 	)
+}
+
+// amountOf returns the amount in an operation's parameters, or zero if they have none.
+func amountOf(params json.RawMessage) money.Money {
+	if m := decodeOrZero[money.Money](params); m.Currency != "" {
+		return m
+	}
+	return money.Money{}
 }
 
 func stateCell(op operations.Operation) cell {

@@ -28,11 +28,11 @@ import (
 )
 
 const (
-	maxAttentionShown  = 10
-	maxOutboxLag       = 30 * time.Minute // older messages need attention
-	maxViolationsShown = 8                // per invariant
-	maxVerifyOutage    = 10 * time.Minute // failing invariant checks need attention after this
-	emailFailureSpike  = 10               // this many undelivered emails in an hour need attention
+	maxUndeliveredShown = 10
+	maxOutboxLag        = 30 * time.Minute // older messages need attention
+	maxViolationsShown  = 8                // per invariant
+	maxVerifyOutage     = 10 * time.Minute // failing invariant checks need attention after this
+	emailFailureSpike   = 10               // this many undelivered emails in an hour need attention
 )
 
 // overviewData is everything that the overview page shows.
@@ -41,7 +41,7 @@ type overviewData struct {
 	unfinished  map[operations.State]int64
 	overdue     int64
 	attention   []operations.AttentionGroup
-	oldest      []operations.Operation // of those that need attention
+	amounts     []operations.AttentionSum
 	undelivered []operations.Operation
 	raised      []alerts.Record
 	backlog     outbox.Backlog
@@ -67,8 +67,7 @@ func (a *Admin) readOverview(ctx context.Context, r chartRange) (o overviewData,
 	if o.attention, err = ops.Attention(ctx); err != nil {
 		return o, err
 	}
-	oldest := operations.Filter{NeedsAttention: true, Sort: operations.Oldest, Limit: maxAttentionShown}
-	if o.oldest, err = ops.List(ctx, oldest); err != nil {
+	if o.amounts, err = ops.SumAttention(ctx, "amount", "currency"); err != nil {
 		return o, err
 	}
 	if o.undelivered, err = receipts.NewReader(a.Pool).Undelivered(ctx, webhooks.NoticeKind); err != nil {
@@ -112,7 +111,7 @@ func (a *Admin) overview(c *gin.Context) error {
 	}
 	v := views.OverviewView{
 		Shell: a.shell(c), Now: o.now, Health: o.banner(), Stats: o.figures(),
-		Attention: []views.Section{operationsSection("Operations that need attention", o.oldest), o.emailSection()},
+		Tasks: o.tasks(), Undelivered: o.emailSection(),
 		CheckedAt: o.invariants.Report.CheckedAt, CheckNote: invariantsNote(o.invariants),
 		Invariants: a.invariantRows(o.invariants.Report), Charts: overviewCharts(o.report), Funnel: funnel(o.report),
 		Processes: views.Section{
@@ -145,7 +144,7 @@ func (o overviewData) object() object {
 	banner, b := o.banner(), o.backlog
 	return object{
 		{"status", banner.Title}, {"detail", banner.Text}, {"open", o.unfinished}, {"overdue", o.overdue},
-		{"needs_attention", o.attention}, {"operations", rowObjects(tableOf(o.oldest, operationFields))},
+		{"needs_attention", o.attention}, {"tasks", o.tasks()},
 		{"undelivered_emails", rowObjects(o.emailSection().Table)}, {"alerts", o.raised},
 		{"exceptions", o.exceptions}, {"pending_approvals", o.approvals},
 		{"outbox", object{{"pending", b.Pending}, {"parked", b.Parked}, {"lag_ms", b.Lag.Milliseconds()}}},
@@ -157,10 +156,9 @@ func (o overviewData) object() object {
 
 // banner summarizes the state of the shop at the top of the page.
 func (o overviewData) banner() ui.Notice {
-	alerts, links := o.alerts()
-	n := ui.Notice{Text: strings.Join(append(alerts, o.delays()...), "\n"), Links: links}
+	n := ui.Notice{Text: strings.Join(o.delays(), "\n")}
 	switch {
-	case len(alerts) > 0:
+	case len(o.tasks()) > 0:
 		n.Kind, n.Title = ui.NoticeDanger, "Needs attention"
 	case n.Text != "":
 		n.Kind, n.Title = ui.NoticeWarn, "Processing is delayed"
@@ -174,61 +172,6 @@ func (o overviewData) banner() ui.Notice {
 		n.Links = append(n.Links, ui.Link{Text: "Undelivered emails", URL: "#undelivered"})
 	}
 	return n
-}
-
-// alerts describes the problems that need an operator.
-func (o overviewData) alerts() (alerts []string, links []ui.Link) {
-	for _, r := range o.invariants.Report.Violated() {
-		alerts = append(alerts, sentence("Invariant violated", r.Title))
-	}
-	outage := o.invariants.AttemptedAt.Sub(o.invariants.FailingSince)
-	if o.invariants.Error != "" && outage >= maxVerifyOutage {
-		alerts = append(alerts, "Invariants could not be checked for "+formatDuration(outage)+".")
-	}
-	if len(alerts) > 0 {
-		links = append(links, ui.Link{Text: "Invariants", URL: "#invariants"})
-	}
-
-	add := func(n int64, one, many, predicate, linkText, path string) {
-		if n > 0 {
-			alerts = append(alerts, ui.CountOf(n, one, many)+" "+predicate+".")
-			links = append(links, ui.Link{Text: linkText, URL: "/admin/" + path})
-		}
-	}
-	for _, g := range o.attention {
-		alerts = append(alerts, describeAttention(g, o.now))
-	}
-	if len(o.attention) > 0 {
-		links = append(links, ui.Link{Text: "Operations", URL: attentionURL})
-	}
-	for _, r := range o.raised {
-		alerts = append(alerts, brief(r.Message)+" Last seen "+formatDuration(o.now.Sub(r.LastSeenAt))+" ago.")
-	}
-	if n := o.undeliveredWithin(time.Hour); n >= emailFailureSpike {
-		alerts = append(alerts, formatInt(n)+" emails failed in the last hour. Check the mail server.")
-	}
-	add(o.backlog.Parked, "outbox message", "outbox messages", "could not be published",
-		"Parked messages", "outbox?status=parked")
-	if o.backlog.Lag >= maxOutboxLag {
-		add(o.backlog.Pending-o.backlog.Parked, "outbox message is", "outbox messages are", "waiting for a relay",
-			"Pending messages", "outbox?status=pending")
-	}
-
-	e := o.exceptions
-	add(e.Disputes, "dispute needs", "disputes need", "a response", "Disputes", "payments/disputes")
-	add(e.Reviews, "payment has", "payments have", "an unexpected amount", "Amount mismatches", "payments/reviews")
-	add(e.Orphans, "payment has", "payments have", "no order", "Orphan payments", "payments/orphans")
-	add(e.ExpiringAuthorizations, "authorization expires", "authorizations expire", "within two days",
-		"Uncaptured payments", fmt.Sprintf("payments?state=authorized&after=%d", e.ExpiringCursor))
-	add(e.ReversedRefunds, "refund", "refunds", "failed and must be repaid another way",
-		"Failed refunds", "refunds?state=failed")
-	add(int64(o.approvals), "request needs", "requests need", "approval", "Approvals", "approvals")
-
-	for _, m := range o.mismatches {
-		alerts = append(alerts, fmt.Sprintf("Stripe sent %s with API version %s. Set the webhook endpoint to %s.",
-			ui.CountOf(m.Count, "event", "events"), m.APIVersion, stripe.APIVersion))
-	}
-	return alerts, links
 }
 
 // delays describes the problems that are being retried automatically.
@@ -258,7 +201,6 @@ func (o overviewData) figures() []views.Stat {
 		return s
 	}
 	return []views.Stat{
-		o.attentionStat(),
 		{
 			Label: "Overdue", Text: formatInt(o.overdue), Note: "not claimed",
 			Tone: warnIf(o.overdue > 0), URL: "/admin/operations?due=overdue&sort=due",

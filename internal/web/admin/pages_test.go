@@ -75,7 +75,7 @@ func TestBanner_ReportsEachProblem(t *testing.T) {
 		"3 requests need approval":           {approvals: 3},
 	} {
 		require.Equal(t, "Needs attention", o.banner().Title, want)
-		require.Contains(t, o.banner().Text, want)
+		require.Contains(t, o.tasks()[0].Title, want)
 	}
 }
 

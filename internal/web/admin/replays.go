@@ -15,20 +15,22 @@ import (
 
 func (a *Admin) replaysList() listing {
 	return listing{
-		path: "replays", title: "Replays",
+		path: "replays", title: "Replays", scenario: duplicateSubmit,
 		lead: "Duplicate requests, form submissions and messages served from a stored result in the last 24 hours.",
 		read: a.eventReader("replays", operations.EventReplayed, replayFields),
 		extend: func(ctx context.Context, q query, r *listResult) error {
 			r.sections[0].Heading = "Recent replays"
-			return r.embed(ctx, q, a.replaySourcesList())
+			err := r.embed(ctx, q, a.replaySourcesList())
+			hideIfEmpty(r.sections[1:])
+			return err
 		},
 	}
 }
 
 func replayFields(e operations.ListedEvent) []field {
 	var amount money.Money
-	if m := decodeOrZero[money.Money](e.Params); e.Outcome == operations.Succeeded && m.Currency != "" {
-		amount = m
+	if e.Outcome == operations.Succeeded {
+		amount = amountOf(e.Params)
 	}
 	return append(identifyOperation(e.Kind, e.Key, e.SubjectType, e.SubjectID),
 		col("source", "Source", textCell(string(e.Source))),
