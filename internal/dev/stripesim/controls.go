@@ -274,9 +274,7 @@ func (s *Server) resendEvent(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 
-	for _, id := range e.To {
-		s.hooks.push(&delivery{acct: a, event: e, endpoint: id, last: true})
-	}
+	s.hooks.resend(a, e)
 	readControl(r).respond(w, r, func(w http.ResponseWriter, _ *http.Request) {
 		writeJSON(w, map[string]int{"deliveries": len(e.To)})
 	})

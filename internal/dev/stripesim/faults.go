@@ -29,6 +29,7 @@ var faultKinds = []faultKind{
 	{"conflict", "returns 409 idempotency_key_in_use without executing"},
 	{"unavailable", "returns 503 with Stripe-Should-Retry: true without executing"},
 	{"unauthorized", "returns 401 without executing"},
+	{"duplicate_webhooks", "executes, then delivers each resulting event three times"},
 }
 
 // FaultRule injects a fault into matching requests. GET /_sim/faults lists the values of Kind.
@@ -250,6 +251,10 @@ func (h *faultHit) after(x *exchange, resp response) bool {
 	case "slow_after":
 		h.wait(x)
 		return false
+	case "duplicate_webhooks":
+		for _, e := range slices.Repeat(x.events, 2) {
+			x.srv.hooks.resend(x.acct, e)
+		}
 	case "drop_after":
 		panic(http.ErrAbortHandler)
 	case "html_502_with_effect":

@@ -148,6 +148,13 @@ func (d *dispatcher) enqueue(a *account, events []*event) {
 	}
 }
 
+// resend delivers an event to its endpoints once more, without retries.
+func (d *dispatcher) resend(a *account, e *event) {
+	for _, id := range e.To {
+		d.push(&delivery{acct: a, event: e, endpoint: id, last: true})
+	}
+}
+
 func chance(probability float64) bool { return probability > 0 && rand.Float64() < probability }
 
 func (d *dispatcher) currentFaults() WebhookFaults {
