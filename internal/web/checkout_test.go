@@ -24,6 +24,17 @@ func (v *visitor) noticeAfter(path string, form url.Values, order string) string
 	return v.open(order).Find("main .notice").Text()
 }
 
+func TestCheckout_IgnoresScenarioWithoutLab(t *testing.T) {
+	t.Parallel()
+	v := newSite(t).visitor()
+	form := v.checkoutForm()
+	require.Zero(t, v.open("/checkout?scenario=kill-worker").Find("[name=scenario]").Length())
+
+	form.Set("scenario", "kill-worker")
+	require.Zero(t, v.open(v.location(v.post("/checkout", form))).Find(".scenario").Length())
+	require.Equal(t, oneCheckout, v.rows())
+}
+
 // https://github.com/magento/magento2/issues/10767
 // https://github.com/fjordllc/bootcamp/issues/3928
 func TestCheckout_ReplaysDuplicateSubmissions(t *testing.T) {

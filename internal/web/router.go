@@ -141,11 +141,19 @@ func Handler(c Config, d Deps) (http.Handler, error) {
 		return nil, fmt.Errorf("trusting the shop's origin: %w", err)
 	}
 	pages := r.Group("", k.LimitBody(maxBodyBytes), k.SameOrigin(csrf))
+
+	var scenarios *lab.Scenarios
+	if d.Lab != nil && d.Lab.StripeURL != "" && c.InboxURL != "" {
+		scenarios = &lab.Scenarios{Deps: *d.Lab, ShopURL: c.ShopURL, InboxURL: c.InboxURL}
+	}
 	storefront.Register(pages, k, storefront.Config{
 		Installation: c.Installation, ShopURL: c.ShopURL, Secure: secure,
 		StripeJS: c.StripeJS, PublishableKey: c.PublishableKey, Capture: c.Capture, TestCards: c.TestCards,
 		Demo: c.Demo, InboxURL: c.InboxURL,
-	}, storefront.Deps{Pool: d.Pool, Orders: d.Orders, Ops: d.Ops, Gateway: d.Gateway, Feed: d.Feed, Wake: d.Wake})
+	}, storefront.Deps{
+		Pool: d.Pool, Orders: d.Orders, Ops: d.Ops, Gateway: d.Gateway, Feed: d.Feed, Wake: d.Wake,
+		Scenarios: scenarios,
+	})
 
 	admin.Register(pages.Group("/admin"), k, admin.Config{
 		Installation: c.Installation, Secure: secure, Demo: c.Demo, DemoUser: c.DemoUser, TraceURL: c.TraceURL,

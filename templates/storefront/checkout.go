@@ -2,6 +2,7 @@ package storefront
 
 import (
 	"shop/internal/platform/money"
+	"shop/templates/lab"
 	"shop/templates/ui"
 )
 
@@ -16,6 +17,18 @@ type CheckoutView struct {
 	Errors        []ui.FieldError // for "name", "email", "payment" or "cart"
 	Notice        ui.Notice
 	Card          CardView
+	Scenario      *lab.Scenario // the selected scenario; nil hides the choice
+}
+
+func (v CheckoutView) head() ui.Head {
+	h := ui.Head{
+		Title: "Checkout", Description: "Complete your purchase.",
+		StripeJS: v.Card.StripeJS, Scripts: []string{"checkout.js"},
+	}
+	if v.Scenario != nil {
+		h.Styles = []string{"lab.css"}
+	}
+	return h
 }
 
 func (v CheckoutView) errorFor(field string) string { return ui.ErrorFor(v.Errors, field) }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"shop/internal/platform/money"
+	"shop/templates/lab"
 	"shop/templates/ui"
 )
 
@@ -54,6 +55,9 @@ type OrderView struct {
 	EventsURL     string // server-sent events: "status" carries OrderStatus, "done" ends the stream
 	InboxURL      string // demo only
 	Notice        ui.Notice
+
+	TimelineURL string      // the charge in the dashboard; demo only
+	Scenario    *lab.Report // nil unless one was chosen at checkout
 
 	RetryURL string // action of the retry form; empty hides it
 	Attempt  int    // posted back to deduplicate retries
@@ -105,7 +109,10 @@ func (v OrderView) head() ui.Head {
 	h := ui.Head{
 		Title:       "Order " + v.Number,
 		Description: "Track your order.",
-		Refresh:     !v.Final && !v.needsInput(),
+		Refresh:     (!v.Final || v.Scenario.Running()) && !v.needsInput(),
+	}
+	if v.Scenario != nil {
+		h.Styles, h.Scripts = []string{"lab.css"}, []string{"lab.js"}
 	}
 	if !v.Final && v.EventsURL != "" {
 		h.Scripts = append(h.Scripts, "order.js")

@@ -3,6 +3,7 @@ package stories
 import (
 	"shop/templates/admin"
 	"shop/templates/email"
+	"shop/templates/lab"
 	"shop/templates/storefront"
 	"shop/templates/ui"
 )
@@ -79,6 +80,7 @@ func checkoutStories(card storefront.CardView) []Story {
 	}
 	live.Demo, live.Card.TestCards = false, nil
 	manual.Card.ManualCapture = true
+	v.Scenario = &lab.Scenario{Name: lab.KillWorker}
 
 	return []Story{
 		{"default", "Checkout", storefront.CheckoutPage(v)},
@@ -105,6 +107,14 @@ func sampleOrder(step storefront.OrderStep, card storefront.CardView) storefront
 }
 
 func orderStories(card storefront.CardView) (stories []Story) {
+	recovered := sampleOrder(storefront.StepReceiptSent, card)
+	scenario, _ := lab.FindScenario(lab.KillWorker)
+	recovered.TimelineURL, recovered.Scenario = "/admin/operations/9030bc76", &lab.Report{
+		Scenario: scenario, Steps: recoveringStatus().Recoveries[0].Steps,
+		Counts: "1 killed worker, 1 charge, 1 receipt",
+	}
+	stories = append(stories, Story{"scenario", "Order", storefront.OrderPage(recovered)})
+
 	for _, step := range orderSteps {
 		page := storefront.OrderPage(sampleOrder(step, card))
 		stories = append(stories, Story{ui.Humanize(string(step)), "Order", page})

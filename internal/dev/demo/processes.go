@@ -132,7 +132,8 @@ func (d *demo) shopEnv() []string {
 	if d.Faults {
 		env = append(env, "SHOP_FAULTS_DIR="+d.path("faults"))
 	}
-	// Timing settings are inherited, so that tests can speed up recovery.
+	env = append(env, "SHOP_LEASE=4s") // so that a visitor can watch a takeover
+	// Inherited timing settings take precedence, for tests.
 	for _, name := range []string{"SHOP_LEASE", "STRIPE_TIMEOUT"} {
 		if value := os.Getenv(name); value != "" {
 			env = append(env, name+"="+value)

@@ -1,14 +1,14 @@
-// Polls the crash lab's status while the page is visible.
+// Polls the crash lab's status or a scenario's progress while the page is visible, until it is final.
 (() => {
   "use strict";
 
-  const container = document.getElementById("crash-live");
+  const container = document.querySelector("[data-poll]");
   if (!container) return;
 
   async function refresh() {
     if (document.hidden || container.contains(document.activeElement)) return;
     try {
-      const response = await fetch("/lab/break/live", { headers: { Accept: "text/html" } });
+      const response = await fetch(container.dataset.poll, { headers: { Accept: "text/html" } });
       if (!response.ok) return;
       const html = await response.text();
       if (html === container.dataset.rendered) return;
@@ -21,5 +21,11 @@
     }
   }
 
-  setInterval(refresh, 1500);
+  function poll() {
+    const result = container.querySelector("[data-final]");
+    if (result) document.getElementById("poll-announce").textContent = result.textContent;
+    else setTimeout(() => refresh().then(poll), Number(container.dataset.interval));
+  }
+
+  poll();
 })();

@@ -1,7 +1,6 @@
 package lab
 
 import (
-	"fmt"
 	"net/http"
 	"slices"
 	"strings"
@@ -37,7 +36,7 @@ func (l *lab) arm(c *gin.Context) error {
 	case fault.Delay:
 		f.For = 3 * time.Second
 	case fault.Freeze:
-		f.For = l.Ops.LeaseTTL() + 2*time.Second // so that the process resumes with a stale fencing token
+		f.For = l.Ops.LeaseTTL() + freezeMargin // so that the process resumes with a stale fencing token
 	}
 	if err := f.Validate(); err != nil {
 		return apperr.New(apperr.Invalid, "Invalid fault: %s.", err)
@@ -66,8 +65,6 @@ var stripeFaults = []views.StripeFault{
 	{Kind: "rate_limit", Label: "Return 429"},
 }
 
-var simulatorClient = &http.Client{Timeout: 5 * time.Second}
-
 // armStripeFault makes the simulator fail the next PaymentIntent confirmation.
 func (l *lab) armStripeFault(c *gin.Context) error {
 	form, err := httpx.Form(c)
@@ -80,21 +77,9 @@ func (l *lab) armStripeFault(c *gin.Context) error {
 		return apperr.New(apperr.Invalid, "This Stripe fault is not available.")
 	}
 
-	rule := strings.NewReader(`{"kind": "` + kind + `", "count": 1, "delay_ms": 12000,
-		"match": {"endpoint": "POST /v1/payment_intents/{id}/confirm"}}`)
-	req, err := http.NewRequestWithContext(c.Request.Context(), http.MethodPost, l.StripeURL+"/_sim/faults", rule)
-	if err != nil {
-		return fmt.Errorf("arming Stripe fault %s: %w", kind, err)
+	if err := l.failConfirm(c.Request.Context(), kind, ""); err != nil {
+		return err
 	}
-	resp, err := simulatorClient.Do(req)
-	if err != nil {
-		return apperr.New(apperr.Unavailable, "The Stripe simulator is not responding.").WithCause(err)
-	}
-	defer resp.Body.Close()
-	if resp.StatusCode != http.StatusOK {
-		return fmt.Errorf("arming Stripe fault %s: %s", kind, resp.Status)
-	}
-
 	return l.renderCrashPage(c, ui.Notice{
 		Kind: ui.NoticeInfo, Title: "Stripe fault armed", Text: "Place an order to trigger it.",
 	})

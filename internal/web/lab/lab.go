@@ -1,4 +1,5 @@
 // Package lab serves the experiments and the crash lab, which injects faults into the running shop.
+// [Scenarios] injects them into a single order at checkout.
 //
 // The pages are unauthenticated. Register them only in demo mode with fault injection enabled, which the
 // configuration rejects for a live Stripe key.

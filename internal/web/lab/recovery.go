@@ -111,7 +111,10 @@ func describe(e operations.Event) (kind, text string) {
 		return "good", "completes the operation"
 	case operations.EventProviderCall:
 		call := detail[operations.Call](e)
-		return "", "calls " + call.Name + ": " + callOutcome(call)
+		if call.Error != "" {
+			kind = "bad"
+		}
+		return kind, "calls " + call.Name + ": " + callOutcome(call)
 	}
 	return "", strings.ReplaceAll(e.Type, "_", " ")
 }

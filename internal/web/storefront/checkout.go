@@ -22,6 +22,7 @@ import (
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/money"
 	"shop/internal/web/httpx"
+	"shop/internal/web/lab"
 	views "shop/templates/storefront"
 	"shop/templates/ui"
 )
@@ -49,6 +50,10 @@ func (s *storefront) placeOrder(c *gin.Context) error {
 			return idempotency.Response{}, err
 		}
 		order, err := s.Orders.PlaceCart(ctx, tx, checkout)
+		if err == nil && s.Scenarios != nil {
+			err = s.Scenarios.Start(ctx,
+				lab.Checkout{OrderID: order.PublicID, Operation: key, Form: form, Cookie: c.GetHeader("Cookie")})
+		}
 		return redirectTo(order), err
 	}
 	location, err := s.submit(c, checkout.CheckoutToken, form, place)
@@ -184,7 +189,8 @@ func (s *storefront) showCheckout(c *gin.Context) error {
 		return err
 	}
 	if len(cart.Lines) > 0 {
-		return s.renderCheckout(c, http.StatusOK, cart, views.CheckoutView{})
+		view := views.CheckoutView{Scenario: s.scenarioChoice(c.Query("scenario"))}
+		return s.renderCheckout(c, http.StatusOK, cart, view)
 	}
 
 	// Pressing Back during a payment returns to the order.
@@ -209,6 +215,7 @@ func (s *storefront) rejectCheckout(c *gin.Context, form url.Values, cause error
 		status = http.StatusConflict
 	}
 	view := views.CheckoutView{Name: form.Get("name"), Email: form.Get("email"), Errors: fieldErrors(cause)}
+	view.Scenario = s.scenarioChoice(form.Get("scenario"))
 	if len(view.Errors) == 0 {
 		view.Notice = warning("Nothing was ordered", appErr.Message)
 	}

@@ -43,6 +43,15 @@ func (s *storefront) renderOrder(c *gin.Context, status int, order orders.Order,
 		return err
 	}
 
+	if s.Demo {
+		view.TimelineURL = "/admin/operations/" + string(payments.InitialChargeKey(order.PublicID, view.Attempt))
+	}
+	if s.Scenarios != nil {
+		if view.Scenario, err = s.Scenarios.Report(c.Request.Context(), order); err != nil {
+			return err
+		}
+	}
+
 	view.Shell, view.Errors = s.shell(cart), errs
 	if stale := staleFormCookie(order); stale.get(c) != "" {
 		view.Notice = warning("This form was already submitted",

@@ -23,6 +23,7 @@ import (
 	"shop/internal/platform/installation"
 	"shop/internal/platform/ratelimit"
 	"shop/internal/web/httpx"
+	"shop/internal/web/lab"
 	"shop/internal/web/live"
 	"shop/templates/ui"
 )
@@ -40,7 +41,7 @@ type Config struct {
 	InboxURL       string // the mail simulator's inbox, if any
 }
 
-// Deps holds the storefront's dependencies. All are required.
+// Deps holds the storefront's dependencies.
 type Deps struct {
 	Pool    *pgxpool.Pool
 	Orders  *orders.Store
@@ -48,6 +49,8 @@ type Deps struct {
 	Gateway *stripe.Gateway
 	Feed    *live.Hub
 	Wake    func() // wakes the outbox relay
+
+	Scenarios *lab.Scenarios // nil outside the demo
 }
 
 type storefront struct {
@@ -88,6 +91,11 @@ func Register(r gin.IRouter, k *httpx.Kit, config Config, deps Deps) {
 	forms.POST("/cart/items/update", k.Page(s.updateCart))
 	forms.POST("/checkout", k.Page(s.placeOrder))
 	forms.POST("/orders/:id/pay", k.Page(s.withOrder(s.retryPayment)))
+
+	if s.Scenarios != nil {
+		forms.GET("/lab/try/:name", k.Page(s.tryScenario))
+		r.GET("/lab/orders/:id", k.Page(s.withOrder(s.showScenario)))
+	}
 
 	// A validation error leaves the form's URL in the address bar.
 	toCart := k.Page(func(c *gin.Context) error { return httpx.SeeOther(c, "/cart") })

@@ -1,0 +1,97 @@
+package lab
+
+import (
+	"context"
+	"net/http"
+	"net/url"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"shop/internal/operations"
+	"shop/internal/payments"
+	"shop/internal/platform/fault"
+	views "shop/templates/lab"
+)
+
+const (
+	crashPoint        = "charge.confirm.after"
+	submissions       = 6               // of the form, in views.DuplicateSubmit
+	webhookDeliveries = 3               // of each event, with the simulator's duplicate_webhooks fault
+	freezeMargin      = 2 * time.Second // how long a freeze outlasts the lease
+)
+
+// Scenarios injects the fault that a visitor chose at checkout and reports on the recovery. A fault applies only to
+// that order's first payment attempt. Choices are kept in memory, so a restart discards the reports.
+type Scenarios struct {
+	Deps
+	ShopURL, InboxURL string // origins
+
+	runs sync.Map // *scenarioRun by public order ID
+}
+
+type scenarioRun struct {
+	views.Scenario
+	form       operations.Key // the checkout's operation
+	resent     atomic.Int32   // copies of the form whose requests have ended
+	deliveries atomic.Value   // []delivery, once complete; the simulator lists only recent ones
+}
+
+// Checkout is a checkout form that is placing an order.
+type Checkout struct {
+	OrderID   string // public ID
+	Operation operations.Key
+	Form      url.Values
+	Cookie    string // the request's Cookie header
+}
+
+// Start starts the scenario in the form's "scenario" field, if any, at most once per order. Call it before the order
+// commits, so that no worker can get ahead of the fault.
+func (s *Scenarios) Start(ctx context.Context, c Checkout) (err error) {
+	scenario, ok := views.FindScenario(c.Form.Get("scenario"))
+	if !ok {
+		return nil
+	}
+	run := &scenarioRun{Scenario: scenario, form: c.Operation}
+	if _, started := s.runs.LoadOrStore(c.OrderID, run); started {
+		return nil
+	}
+
+	crash := fault.Fault{Point: crashPoint, Operation: string(payments.InitialChargeKey(c.OrderID, 1))}
+	switch scenario.Name {
+	case views.DuplicateSubmit:
+		for range submissions - 1 {
+			go s.resubmit(context.WithoutCancel(ctx), run, c)
+		}
+	case views.LostResponse:
+		err = s.failConfirm(ctx, "html_502_with_effect", c.OrderID)
+	case views.DuplicateWebhook:
+		err = s.failConfirm(ctx, "duplicate_webhooks", c.OrderID)
+	case views.KillWorker:
+		crash.Mode = fault.Exit
+		err = s.Faults.Arm(crash)
+	case views.FreezeWorker:
+		crash.Mode, crash.For = fault.Delay, s.Ops.LeaseTTL()+freezeMargin // fault.Freeze would stop other orders too
+		err = s.Faults.Arm(crash)
+	}
+	if err != nil {
+		s.runs.Delete(c.OrderID)
+	}
+	return err
+}
+
+// resubmit sends a copy of the form, which races with the original. A failure shows as a lower count in the report.
+func (s *Scenarios) resubmit(ctx context.Context, run *scenarioRun, c Checkout) {
+	defer run.resent.Add(1)
+	body := strings.NewReader(c.Form.Encode())
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, s.ShopURL+"/checkout", body)
+	if err != nil {
+		return
+	}
+	req.Header.Set("Content-Type", "application/x-www-form-urlencoded")
+	req.Header.Set("Cookie", c.Cookie)
+	if resp, err := httpClient.Do(req); err == nil {
+		_ = resp.Body.Close()
+	}
+}
