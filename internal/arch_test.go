@@ -76,9 +76,9 @@ func TestSourceRules(t *testing.T) {
 		{"use outbox.Queries", statement + `outbox_messages`, []string{"outbox", "verify"}},
 		{"use River's API", statement + `river_`, nil},
 		{"use postgres.InTx", `pgx\.Begin(Tx)?Func\(ctx, \S*[pP]ool`, []string{"platform/postgres", "verify"}},
-		{"amounts are integers", `\bfloat(32|64)\b`, []string{ // these have rates and durations
+		{"amounts are integers", `\bfloat(32|64)\b`, []string{ // these have rates, durations and coordinates
 			"platform/ratelimit", "payments/stripe/throttle.go", "web/api/api.go", "backoffice/stats",
-			"operations/key.go",
+			"operations/key.go", "payments/stripe/pacer.go", "web/admin/waterfall.go", "templates/admin/timeline.go",
 		}},
 	} {
 		pattern := regexp.MustCompile(rule.pattern)
