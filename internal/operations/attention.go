@@ -77,8 +77,9 @@ type AttentionSum struct {
 	Sum    int64
 }
 
-// SumAttention adds up a member of Operation.Params, such as "amount", over the operations that need attention.
-// Each value of the unit member, such as "currency", has its own sum. Only nonnegative integers count.
+// SumAttention totals a JSON member of Operation.Params, such as "amount", over the operations that need attention.
+// Each value of the unit member, such as "currency", has its own sum. It skips operations without a unit,
+// and values that are not nonnegative integers of at most 12 digits.
 func (q Queries) SumAttention(ctx context.Context, member, unit string) ([]AttentionSum, error) {
 	return queryAll[AttentionSum](ctx, q.db, "totaling operations that need attention", `
 		SELECT kind, coalesce(reason, '') AS reason, state = 'stuck' AS stuck, params ->> $2::text AS unit,

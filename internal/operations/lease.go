@@ -260,6 +260,7 @@ func (l *Lease) writeFailed(ctx context.Context, action string, err error) error
 		fencedWrites.Add(ctx, 1)
 		l.store.log.WarnContext(ctx, "lease lost", "kind", l.Kind, "op_key", l.Key, "fence", l.Fence)
 
+		// The rejected write did not store the buffered provider calls, so record them in the fenced_off event.
 		detail := EventDetail{Refused: action}
 		for _, e := range l.calls {
 			at := l.ClaimedAt.Add(time.Duration(e.OffsetUS) * time.Microsecond)

@@ -54,7 +54,7 @@ func (e TimelineEntry) tone() ui.NoticeKind {
 	return ""
 }
 
-// keyEvents omits routine entries. Of an entry that recurs, as in retries, it keeps the latest and adds a count.
+// keyEvents omits routine entries. It collapses recurring entries, such as retries, into the latest with a count.
 func keyEvents(entries []TimelineEntry) (key []TimelineEntry) {
 	types := []string{
 		"order_placed", "lease_expired", "taken_over", "fenced_off", "waiting", "stuck", "completed", "replayed",

@@ -44,7 +44,7 @@ func (o overviewData) tasks() (tasks []views.Task) {
 	return append(tasks, o.countedTasks()...)
 }
 
-// countedTasks returns the problems of which only the number is known.
+// countedTasks returns the tasks that show a count, without a cause, age or amount.
 func (o overviewData) countedTasks() (tasks []views.Task) {
 	add := func(n int64, one, many, predicate, advice, link string) {
 		if n > 0 {

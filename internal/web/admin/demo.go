@@ -12,7 +12,7 @@ import (
 
 func (a *Admin) hasDemoUser() bool { return a.Demo && a.DemoUser != "" }
 
-// signInDemo signs in a browser on this machine without credentials. The Origin check keeps out other websites, and
+// signInDemo signs in a browser on this machine without credentials. The Origin check rejects other websites, and
 // browsers behind a proxy that rewrites Host.
 func (a *Admin) signInDemo(c *gin.Context) error {
 	if !isLocal(c.Request) || c.GetHeader("Origin") != "http://"+c.Request.Host {

@@ -55,6 +55,7 @@ func (h history) lease(fence int64) *leaseSpan {
 	return &leaseSpan{}
 }
 
+// newHistory reconstructs leases, for display only, from events ordered oldest first.
 func newHistory(op operations.Operation, events []operations.Event, now time.Time) history {
 	h, current := history{Operation: op}, &leaseSpan{}
 	for _, e := range events {
@@ -88,6 +89,7 @@ func newHistory(op operations.Operation, events []operations.Event, now time.Tim
 		}
 	}
 
+	// While a lease is held, DueAt is its expiration, which can pass before any event records it.
 	if due := deref(op.DueAt); due.After(current.start) && due.Before(now) {
 		current.expire(due)
 	}

@@ -18,7 +18,7 @@ import (
 type listing struct {
 	path        string // relative to /admin/
 	title, lead string
-	scenario    ui.Link // fills the list in the demo; optional
+	scenario    ui.Link // demo scenario to offer if the list is empty; optional
 	read        func(ctx context.Context, q query) (listResult, error)
 	// extend optionally adds summaries and related lists to the first page.
 	extend func(ctx context.Context, q query, r *listResult) error

@@ -49,7 +49,7 @@ func (t *timeline) waterfall() (w views.Waterfall) {
 	for _, lane := range lanes {
 		lane.Note = ui.CountOf(int64(len(lane.Marks)), "event", "events")
 	}
-	if len(t.histories) > 1 { // keep them out from under the last operation's heading
+	if len(t.histories) > 1 { // at the bottom, these lanes would appear to belong to the last operation
 		w.Rows = append(lanes, w.Rows...)
 	} else {
 		w.Rows = append(w.Rows, lanes...)
@@ -91,6 +91,7 @@ func workerRows(h history, axis timeAxis) (rows rowSet) {
 			continue
 		}
 
+		// Each row is a separate SVG, so the takeover line needs a segment in every row that it crosses.
 		from, to := laneIndex[l.replaces.owner], laneIndex[l.owner]
 		for i := min(from, to); i <= max(from, to); i++ {
 			m := views.Mark{Shape: views.ShapeHandover, Tone: ui.NoticeWarn, X: axis.x(l.start), Title: "Takeover"}
@@ -103,6 +104,7 @@ func workerRows(h history, axis timeAxis) (rows rowSet) {
 	return rows
 }
 
+// leaseLane draws one worker's leases. An expired lease is split into an active part and an idle part.
 func leaseLane(leases []*leaseSpan, axis timeAxis) *views.WaterfallRow {
 	lane := &views.WaterfallRow{Label: leases[0].owner}
 	for _, l := range leases {
@@ -162,6 +164,7 @@ func callRows(kind string, leases []*leaseSpan, axis timeAxis) (rows rowSet) {
 	return rows
 }
 
+// sentAt returns the time at which a call started, no earlier than the start of the lease.
 func (l *leaseSpan) sentAt(call operations.TimedCall) time.Time {
 	return call.At.Add(-min(time.Duration(call.DurationMS)*time.Millisecond, call.At.Sub(l.start)))
 }
@@ -192,6 +195,7 @@ func newTimeAxis(histories []history, points []timelineEntry) (a timeAxis) {
 	slices.SortFunc(a.times, time.Time.Compare)
 	a.times = slices.DeleteFunc(slices.CompactFunc(a.times, time.Time.Equal), time.Time.IsZero)
 
+	// A gap's width is the logarithm of its duration in milliseconds. Gaps over a minute count as one minute.
 	for i, next := range a.times[1:] {
 		a.widths = append(a.widths, math.Log1p(1000*min(next.Sub(a.times[i]), time.Minute).Seconds()))
 	}
@@ -230,7 +234,7 @@ func (a timeAxis) x(t time.Time) float64 {
 }
 
 func (a timeAxis) ticks() []views.WaterfallTick {
-	const minSpacing = 16
+	const minSpacing = 16 // percent of the chart's width
 	ticks := []views.WaterfallTick{{Label: "0"}}
 	for _, t := range a.times {
 		tick := views.WaterfallTick{X: a.x(t), Label: formatLatency(t.Sub(a.times[0]).Milliseconds())}

@@ -15,7 +15,7 @@ import (
 	"shop/templates/ui"
 )
 
-// faultTimeout limits how long a report waits for a fault that never shows, for example because it was disarmed.
+// faultTimeout limits how long a report waits for a fault that is never triggered, such as a disarmed one.
 const faultTimeout = time.Minute
 
 // report collects what has happened to an order.
@@ -54,6 +54,7 @@ func (s *Scenarios) Report(ctx context.Context, order orders.Order) (*views.Repo
 	}
 	slices.SortStableFunc(r.Steps, func(a, b views.Step) int { return cmp.Compare(a.At, b.At) })
 
+	// While the payment, receipt or fault is pending, leave Counts empty so that the page keeps polling.
 	if order.State == orders.Placed || order.State == orders.Paid && len(r.receipts) == 0 ||
 		faults == 0 && time.Since(order.PlacedAt) < faultTimeout {
 		return &r.Report, nil
@@ -113,8 +114,8 @@ func (s *Scenarios) addCrash(r *report) error {
 	return err
 }
 
-// observeFaults counts what the scenario's Unit names, and adds any duplicates to the timeline. It returns 0 until
-// the fault has run its course.
+// observeFaults returns the number of requests, webhooks, killed workers, lost responses or rejected writes,
+// depending on the scenario, or 0 while the fault is pending. It adds a step to r for each replay or delivery.
 func (s *Scenarios) observeFaults(ctx context.Context, run *scenarioRun, r *report) (n int64, err error) {
 	switch run.Name {
 	case views.DuplicateSubmit:
@@ -128,7 +129,7 @@ func (s *Scenarios) observeFaults(ctx context.Context, run *scenarioRun, r *repo
 				r.add(e.At, "checkout", "good", fmt.Sprintf("replays the stored response to request %d", n+1))
 			}
 		}
-		return n + 1, err
+		return n + 1, err // the replays and the original request
 	case views.DuplicateWebhook:
 		deliveries, err := s.duplicateDeliveries(ctx, run, r.charge.ProviderRef)
 		for i, d := range deliveries {

@@ -47,7 +47,7 @@ type Checkout struct {
 }
 
 // Start starts the scenario in the form's "scenario" field, if any, at most once per order. Call it before the order
-// commits, so that no worker can get ahead of the fault.
+// commits, so that no worker can charge it before the fault is armed. A rollback does not disarm the fault.
 func (s *Scenarios) Start(ctx context.Context, c Checkout) (err error) {
 	scenario, ok := views.FindScenario(c.Form.Get("scenario"))
 	if !ok {

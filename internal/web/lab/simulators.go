@@ -62,7 +62,7 @@ func (s *Scenarios) countCharges(ctx context.Context, orderID string) (n int64, 
 	return n, err
 }
 
-// countLostResponses returns the number of a PaymentIntent's confirmations that Stripe answered with a 502.
+// countLostResponses returns the number of a PaymentIntent's confirmations that returned a 502.
 func (s *Scenarios) countLostResponses(ctx context.Context, intent string) (n int64, err error) {
 	var log struct{ Requests []struct{ Status int } }
 	address := s.StripeURL + "/_sim/requests?path=/v1/payment_intents/" + intent + "/confirm"

@@ -11,7 +11,7 @@ import (
 	labviews "shop/templates/lab"
 )
 
-// tryScenario leads to checkout with a scenario selected. It adds a product if the cart is empty.
+// tryScenario redirects to checkout with a scenario selected. It adds a product if the cart is empty.
 func (s *storefront) tryScenario(c *gin.Context) error {
 	scenario, ok := labviews.FindScenario(c.Param("name"))
 	if !ok {
