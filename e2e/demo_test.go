@@ -33,6 +33,7 @@ type ready struct {
 // demo controls a `shop demo` process. It can be restarted on the same data.
 type demo struct {
 	dir, data, addr string
+	samples         bool // omit --empty
 	*run
 }
 
@@ -93,6 +94,9 @@ func (d *demo) launch(flags ...string) error {
 
 	cmd := exec.Command(binary, "demo", "--data", d.data, "--addr", d.addr, "--ready-file", d.readyFile())
 	cmd.Args = append(cmd.Args, flags...)
+	if !d.samples {
+		cmd.Args = append(cmd.Args, "--empty")
+	}
 	cmd.Stdout, cmd.Stderr = out, out
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	cmd.Env = append(os.Environ(),

@@ -25,6 +25,7 @@ type demoCmd struct {
 	Data      string `default:".demo" help:"Data directory."`
 	Addr      string `default:"127.0.0.1:8080" help:"Listen address. If the port is in use, the next free one is used."`
 	Fresh     bool   `help:"Delete the data of earlier runs."`
+	Empty     bool   `help:"Do not place sample orders."`
 	ReadyFile string `type:"path" placeholder:"PATH" help:"Write the demo's URLs here, as JSON, once it is ready."`
 	Faults    bool   `env:"SHOP_FAULTS" default:"true" negatable:"" group:"Development" help:"Enable the demo's /lab."`
 	Dev       bool   `help:"Serve page previews at /dev/stories."`
@@ -35,7 +36,7 @@ type demoCmd struct {
 func (c *demoCmd) Run(ctx context.Context, e *env) error {
 	return demo.Run(ctx, demo.Config{
 		Executable: e.executable, DataDir: c.Data, Addr: c.Addr, Currency: c.Currency, PGBin: c.PGBin,
-		ReadyFile: c.ReadyFile, Fresh: c.Fresh, Dev: c.Dev, Faults: c.Faults,
+		ReadyFile: c.ReadyFile, Fresh: c.Fresh, Empty: c.Empty, Dev: c.Dev, Faults: c.Faults,
 		Out: e.stdout,
 	})
 }

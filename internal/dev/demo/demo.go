@@ -1,7 +1,8 @@
 // Package demo runs the whole shop on one machine without configuration.
 //
 // [Run] starts a private PostgreSQL server, the Stripe and mail simulators, a web server and two workers. Each is a
-// separate process and restarts when it is killed. Data is kept between runs.
+// separate process and restarts when it is killed. Data is kept between runs. A demo without orders places
+// sample orders through the storefront.
 package demo
 
 import (
@@ -13,6 +14,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"time"
 
 	"shop/internal/dev/localpg"
@@ -28,6 +30,7 @@ type Config struct {
 	PGBin      string    // directory of the PostgreSQL binaries; found automatically if empty
 	ReadyFile  string    // optional path that receives the URLs as JSON after startup
 	Fresh      bool      // delete the data of earlier runs
+	Empty      bool      // do not place sample orders
 	Dev        bool      // serve /dev/stories
 	Faults     bool      // serve /lab and enable fault injection
 	Out        io.Writer // receives the URLs, order updates and restart notices
@@ -86,6 +89,16 @@ func (d *demo) serve(ctx context.Context) error {
 		defer os.Remove(d.ReadyFile)
 	}
 
+	var background sync.WaitGroup
+	defer background.Wait()
+	if !d.Empty && feed.lastID == 0 {
+		fmt.Fprint(d.Out, "  Placing sample orders in the background (--empty skips them).\n\n")
+		background.Go(func() {
+			if err := unlessCanceled(ctx, d.placeSamples(ctx)); err != nil {
+				fmt.Fprintf(d.Out, "  Stopped placing sample orders: %v\n", err)
+			}
+		})
+	}
 	feed.run(ctx)
 	return nil
 }
@@ -94,7 +107,6 @@ func (d *demo) printBanner() {
 	fmt.Fprintf(d.Out, `
   Shop        %s
   Dashboard   %s
-              (single-use sign-in link)
   Stripe      %s
   Inbox       %s
 `, d.web.URL(), d.signInURL(), d.stripeSim.URL(), d.mailSim.URL())

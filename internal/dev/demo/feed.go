@@ -18,6 +18,7 @@ import (
 )
 
 // orderFeed prints a line when an order is placed and whenever its status changes, until its receipt is sent.
+// It skips sample orders.
 type orderFeed struct {
 	pool    *pgxpool.Pool
 	out     io.Writer
@@ -56,9 +57,9 @@ func (f *orderFeed) poll(ctx context.Context) error {
 				WHERE subject_type = 'order' AND subject_id = o.id::text AND state = 'waiting' AND reason = $3)
 		FROM orders o
 		LEFT JOIN receipts r ON r.order_id = o.id AND r.kind = 'paid'
-		WHERE o.id > $1 OR o.id = ANY($2)
+		WHERE (o.id > $1 OR o.id = ANY($2)) AND o.email NOT LIKE '%' || $4
 		ORDER BY o.id`,
-		f.lastID, slices.Collect(maps.Keys(f.watched)), payments.ReasonRequiresAction)
+		f.lastID, slices.Collect(maps.Keys(f.watched)), payments.ReasonRequiresAction, sampleDomain)
 	found, err := pgx.CollectRows(rows, pgx.RowToStructByPos[orderRow])
 	if err != nil {
 		return fmt.Errorf("polling orders: %w", err)

@@ -30,6 +30,7 @@ var faultKinds = []faultKind{
 	{"unavailable", "returns 503 with Stripe-Should-Retry: true without executing"},
 	{"unauthorized", "returns 401 without executing"},
 	{"duplicate_webhooks", "executes, then delivers each resulting event three times"},
+	{"invalid_request", "returns 400 without executing"},
 }
 
 // FaultRule injects a fault into matching requests. GET /_sim/faults lists the values of Kind.
@@ -210,6 +211,8 @@ func (h *faultHit) before(x *exchange) bool {
 		retry = "true"
 	case "unauthorized":
 		e = unauthorized("Invalid API Key provided: sk_test_****. It was rolled.")
+	case "invalid_request":
+		e = invalid("", "The simulator rejected this request because of an injected fault.")
 	}
 
 	if e == nil {

@@ -37,6 +37,7 @@ var faults = []struct {
 	{kind: "conflict", status: 409, code: "idempotency_key_in_use"},
 	{kind: "unavailable", status: 503},
 	{kind: "unauthorized", status: 401},
+	{kind: "invalid_request", status: 400},
 	{kind: "duplicate_webhooks", status: 200, charged: 2500, replayed: true},
 }
 
@@ -82,7 +83,7 @@ func TestFaults_ChargeEachOrderOnceUnderLoad(t *testing.T) {
 	t.Parallel()
 	s := start(t, stripesim.Config{Journal: tempJournal(t), LockWait: 5 * time.Millisecond})
 	for _, fault := range faults {
-		if fault.status != 500 { // a stored 500 cannot be retried
+		if fault.status != 400 && fault.status != 500 { // clients do not retry a 400, and a 500 is stored
 			s.inject(stripesim.FaultRule{Kind: fault.kind, Probability: 0.06, DelayMS: 1, JitterMS: 2})
 		}
 	}
