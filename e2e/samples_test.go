@@ -1,0 +1,70 @@
+//go:build slow
+
+package e2e
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestDemo_StartsWithActivity(t *testing.T) {
+	t.Parallel()
+	d := newDemo(t)
+	d.samples = true
+	require.NoError(t, d.start())
+
+	// The visitor orders while the samples' faults are active.
+	own := d.paidOrder(t)
+	const orders = 31
+	waitFor(t, "the sample orders", func() bool { return d.count(t, `orders WHERE state <> 'placed'`) == orders })
+	for _, from := range []string{
+		`orders WHERE state = 'payment_failed'`,
+		`refunds WHERE state = 'succeeded'`,
+		`operations WHERE kind = 'form-submission' AND replays > 0`,
+		`operations WHERE kind = 'charge' AND expirations > 0 AND outcome = 'succeeded'`,
+		`operation_events WHERE type = 'fenced_off'`,
+	} {
+		d.waitForRow(t, from)
+	}
+	d.requireInvariants(t)
+	d.requirePaidOnce(t, own)
+	require.Contains(t, d.output(), "Placing sample orders")
+	require.NotContains(t, d.output(), "@sample.example")
+	require.NotContains(t, d.output(), "restarting")
+
+	b := d.tab(t)
+	b.ignoreErrors(`status of 401`)
+	b.open("/")
+	for _, link := range []string{"/lab", d.InboxURL, d.StripeURL, d.AdminURL} {
+		b.click(`.demo-bar a[href="` + link + `"]`)
+		b.waitUntil(element(".demo-bar [aria-current]") + `.href.includes("` + link + `")`)
+	}
+	b.click("#demo-sign-in")
+	b.waitForElement("#bar-search")
+
+	for reason, action := range map[string]string{"request_rejected": "replay", "possibly_delivered": "abandon"} {
+		const stuck = `operations WHERE state = 'stuck' AND reason = $1`
+		d.waitForRow(t, stuck, reason)
+		key := query[struct{ Key string }](t, d, `SELECT op_key FROM `+stuck, reason)[0].Key
+		b.open("/admin/operations/" + key)
+		b.click(`a[href$="/actions/` + action + `"]`)
+		b.fill("#reason", "checked")
+		if action == "abandon" {
+			b.click("[name=outcome][value=canceled]")
+			b.click("[name=confirm]")
+		}
+		b.click("form:has(#reason) [type=submit]")
+		b.waitForPath("/admin/audit/")
+		d.waitForRow(t, `operations WHERE op_key = $1 AND state = 'done'`, key)
+	}
+	d.requireInvariants(t)
+	require.Zero(t, d.count(t, `refunds WHERE state <> 'succeeded'`))
+
+	b.open("about:blank")
+	require.NoError(t, d.stop())
+	require.NoError(t, d.start())
+	d.paidOrder(t)
+	require.NotContains(t, d.output(), "sample orders")
+	require.Equal(t, orders+1, d.count(t, "orders"))
+}
