@@ -26,7 +26,7 @@ const (
 var stripeFaultKinds = []string{
 	"drop_before", "drop_after", "slow", "slow_inside", "slow_after", "truncate", "broken_json", "reset",
 	"html_502", "html_502_with_effect", "error_500_with_effect", "error_500_without_effect",
-	"rate_limit", "conflict", "unavailable", "unauthorized",
+	"rate_limit", "conflict", "unavailable", "unauthorized", "duplicate_webhooks",
 }
 
 func (c Config) mailFaultKinds() []string {
