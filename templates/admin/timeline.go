@@ -110,7 +110,7 @@ const (
 	ShapeCall     Shape = "call"
 	ShapePoint    Shape = "point"
 	ShapeRejected Shape = "rejected"
-	ShapeHandover Shape = "handover" // a vertical line from an expired lease to its successor
+	ShapeTakeover Shape = "handover" // a vertical line from an expired lease to its successor
 )
 
 // Mark is an interval or an instant in a Waterfall.

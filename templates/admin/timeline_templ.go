@@ -397,7 +397,7 @@ func waterfallMark(m Mark) templ.Component {
 					return templ_7745c5c3_Err
 				}
 			}
-		case ShapeHandover:
+		case ShapeTakeover:
 			templ_7745c5c3_Err = templruntime.WriteString(templ_7745c5c3_Buffer, 36, "<line y1=\"-50%\" y2=\"50%\"></line> ")
 			if templ_7745c5c3_Err != nil {
 				return templ_7745c5c3_Err

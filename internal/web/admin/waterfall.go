@@ -94,7 +94,7 @@ func workerRows(h history, axis timeAxis) (rows rowSet) {
 		// Each row is a separate SVG, so the takeover line needs a segment in every row that it crosses.
 		from, to := laneIndex[l.replaces.owner], laneIndex[l.owner]
 		for i := min(from, to); i <= max(from, to); i++ {
-			m := views.Mark{Shape: views.ShapeHandover, Tone: ui.NoticeWarn, X: axis.x(l.start), Title: "Takeover"}
+			m := views.Mark{Shape: views.ShapeTakeover, Tone: ui.NoticeWarn, X: axis.x(l.start), Title: "Takeover"}
 			if i == to && m.X > 20 && rows[i].Marks[0].X == m.X { // there is room to the left
 				m.Labels = []string{"Takeover →"}
 			}
