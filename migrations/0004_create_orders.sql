@@ -8,7 +8,11 @@ CREATE TABLE products (
     description text NOT NULL,
     price       bigint NOT NULL CHECK (price > 0),
     currency    text NOT NULL CHECK (currency ~ '^[a-z]{3}$'),
-    position    integer NOT NULL
+    position    integer NOT NULL,
+    image       text NOT NULL DEFAULT '',
+    active      boolean NOT NULL DEFAULT true,
+    stock       integer CHECK (stock >= 0), -- units available to sell; NULL if not tracked
+    supplied    bigint NOT NULL DEFAULT 0   -- net units added by operators: stock plus the units reserved or sold
 );
 
 -- The version is random and changes with the cart's lines. It is part of the checkout form's idempotency key.

@@ -188,7 +188,7 @@ func (s *Store) DeleteIdleCarts(ctx context.Context, idle time.Duration, limit i
 
 func getCart(ctx context.Context, db postgres.DB, id string) (Cart, error) {
 	rows, _ := db.Query(ctx, `
-		SELECT version, sku, name, price, currency, quantity
+		SELECT version, sku, name, price, currency, image, active, stock, quantity
 		FROM carts
 		JOIN cart_lines ON cart_id = carts.id
 		JOIN products USING (sku)
@@ -201,7 +201,9 @@ func getCart(ctx context.Context, db postgres.DB, id string) (Cart, error) {
 		p        Product
 		quantity int
 	)
-	fields := []any{&version, &p.SKU, &p.Name, &p.Price.Amount, &p.Price.Currency, &quantity}
+	fields := []any{
+		&version, &p.SKU, &p.Name, &p.Price.Amount, &p.Price.Currency, &p.Image, &p.Active, &p.Stock, &quantity,
+	}
 	_, err := pgx.ForEachRow(rows, fields, func() error {
 		fmt.Fprintln(contents, p.SKU, quantity, p.Price.Amount, p.Price.Currency)
 		return cart.add(p, quantity)

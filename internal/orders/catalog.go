@@ -18,12 +18,16 @@ import (
 type Product struct {
 	SKU, Name, Tagline, Description string
 	Price                           money.Money
+	Image                           string
+	Active                          bool // offered for sale
+	Stock                           *int // units available to sell; nil if not tracked
 }
 
-const productColumns = `sku, name, tagline, description, price, currency`
+const productColumns = `sku, name, tagline, description, price, currency, image, active, stock`
 
 func scanProduct(row pgx.CollectableRow) (p Product, err error) {
-	err = row.Scan(&p.SKU, &p.Name, &p.Tagline, &p.Description, &p.Price.Amount, &p.Price.Currency)
+	err = row.Scan(&p.SKU, &p.Name, &p.Tagline, &p.Description, &p.Price.Amount, &p.Price.Currency,
+		&p.Image, &p.Active, &p.Stock)
 	return p, err
 }
 
@@ -98,7 +102,7 @@ func (s *Store) Seed(ctx context.Context, currency string) error {
 	return postgres.InTx(ctx, s.pool, func(tx pgx.Tx) error {
 		for position, p := range products {
 			_, err := tx.Exec(ctx, `
-				INSERT INTO products (`+productColumns+`, position)
+				INSERT INTO products (sku, name, tagline, description, price, currency, position)
 				VALUES ($1, $2, $3, $4, $5, $6, $7)
 				ON CONFLICT (sku) DO UPDATE
 				SET (name, tagline, description, price, currency, position) = ($2, $3, $4, $5, $6, $7)
