@@ -18,6 +18,7 @@ import (
 const (
 	crashPoint        = "charge.confirm.after"
 	submissions       = 6               // of the form, in views.DuplicateSubmit
+	resubmitAttempts  = 10              // of each copy, which gets a 503 if it times out waiting for the original
 	webhookDeliveries = 3               // of each event, with the simulator's duplicate_webhooks fault
 	freezeMargin      = 2 * time.Second // how long a freeze outlasts the lease
 )
@@ -84,14 +85,22 @@ func (s *Scenarios) Start(ctx context.Context, c Checkout) (err error) {
 // resubmit sends a copy of the form, which races with the original. A failure shows as a lower count in the report.
 func (s *Scenarios) resubmit(ctx context.Context, run *scenarioRun, c Checkout) {
 	defer run.resent.Add(1)
-	body := strings.NewReader(c.Form.Encode())
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, s.ShopURL+"/checkout", body)
-	if err != nil {
-		return
-	}
-	req.Header.Set("Content-Type", "application/x-www-form-urlencoded")
-	req.Header.Set("Cookie", c.Cookie)
-	if resp, err := httpClient.Do(req); err == nil {
+	for range resubmitAttempts {
+		body := strings.NewReader(c.Form.Encode())
+		req, err := http.NewRequestWithContext(ctx, http.MethodPost, s.ShopURL+"/checkout", body)
+		if err != nil {
+			return
+		}
+		req.Header.Set("Content-Type", "application/x-www-form-urlencoded")
+		req.Header.Set("Cookie", c.Cookie)
+
+		resp, err := httpClient.Do(req)
+		if err != nil {
+			return
+		}
 		_ = resp.Body.Close()
+		if resp.StatusCode != http.StatusServiceUnavailable {
+			return
+		}
 	}
 }
