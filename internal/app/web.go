@@ -44,7 +44,8 @@ type WebConfig struct {
 	Capture string `env:"SHOP_CAPTURE" default:"automatic" enum:"automatic,manual" group:"Store" help:"Capture method of storefront orders: automatic or manual."`
 
 	Dev         bool   `env:"SHOP_DEV" group:"Development" help:"Serve page previews at /dev/stories."`
-	SignInToken string `env:"SHOP_SIGN_IN_TOKEN" placeholder:"TOKEN" group:"Development" help:"Token of the demo's one-time sign-in link. Also lets local browsers sign in without it."`
+	SignInToken string `env:"SHOP_SIGN_IN_TOKEN" placeholder:"TOKEN" group:"Development" help:"Token of the demo's one-time sign-in link."`
+	LocalDemo   bool   `env:"SHOP_LOCAL_DEMO" hidden:"" help:"Show the demo bar and let local browsers sign in. Set by shop demo."`
 }
 
 // Validate checks the settings.
@@ -288,12 +289,15 @@ func (p *process) reencryptSecrets(ctx context.Context, users *auth.Store) error
 	return nil
 }
 
-// demoUser returns the email of the user that shop demo signs in, or "" in any other deployment.
+const demoEmail = "demo@once.example"
+
+// demoUser returns the email of the user that local browsers may sign in as, or "" outside shop demo. Elsewhere, a
+// reverse proxy on the same host could make every client look local.
 func (c WebConfig) demoUser() string {
-	if c.SignInToken == "" {
+	if !c.LocalDemo {
 		return ""
 	}
-	return "demo@once.example"
+	return demoEmail
 }
 
 // addCredentials registers the configured API key and the demo's sign-in link.
@@ -307,7 +311,7 @@ func (c WebConfig) addCredentials(ctx context.Context, users *auth.Store) error 
 		return nil
 	}
 
-	operator, err := users.AddDemoUser(ctx, c.demoUser(), "Demo operator", auth.Admin)
+	operator, err := users.AddDemoUser(ctx, demoEmail, "Demo operator", auth.Admin)
 	if err != nil {
 		return err
 	}

@@ -47,7 +47,7 @@ type Config struct {
 	ShopURL        string   // public origin, such as https://shop.example
 	TrustedProxies []string // IP addresses or CIDR ranges allowed to set X-Forwarded-For
 	Demo           bool
-	DemoUser       string // see admin.Config
+	DemoUser       string // set only by shop demo; see admin.Config
 	Dev            bool   // serve /dev/stories
 	InboxURL       string // the mail simulator's inbox, if any
 	TraceURL       string // link to a trace, with the placeholder {trace_id}; optional
@@ -121,7 +121,7 @@ func Handler(c Config, d Deps) (http.Handler, error) {
 		return nil, fmt.Errorf("setting the trusted proxies: %w", err)
 	}
 	r.Use(httpx.AssignRequestID, httpx.Observe(d.Log))
-	if c.Demo {
+	if c.Demo && c.DemoUser != "" {
 		r.Use(markDemo(c, d))
 	}
 	r.Use(httpx.SecurityHeaders(c.csp(), secure), k.Recover, k.ValidateURL)

@@ -219,11 +219,17 @@ func TestStories_OnlyEmailsAllowInlineStyles(t *testing.T) {
 
 func TestDemoBar_AppearsOnlyInDemo(t *testing.T) {
 	t.Parallel()
-	for _, demo := range []bool{true, false} {
-		v := newSite(t, func(c *web.Config) { c.Demo = demo }).visitor()
+	for user, demo := range map[string]bool{"demo@example.com": true, "": false} {
+		v := newSite(t, func(c *web.Config) { c.DemoUser = user }).visitor()
 		for _, path := range []string{"/", "/admin", "/missing"} {
 			_, page := v.get(path)
 			require.Equal(t, demo, page.Find(".demo-bar").Length() == 1, path)
 		}
 	}
+}
+
+func TestDemo_OmitsScenarioLinksWithoutLab(t *testing.T) {
+	t.Parallel()
+	v := newSite(t, func(c *web.Config) { c.DemoUser = "demo@example.com" }).operator()
+	require.Zero(t, v.open("/admin/operations").Find(`a[href^="/lab"]`).Length())
 }

@@ -27,5 +27,8 @@ func WithDemo(ctx context.Context, d Demo) context.Context {
 	return context.WithValue(ctx, demoKey{}, d)
 }
 
-// IsDemo reports whether the page is part of the demo.
-func IsDemo(ctx context.Context) bool { return ctx.Value(demoKey{}) != nil }
+// HasLab reports whether the page is part of a demo that serves the lab and its scenarios.
+func HasLab(ctx context.Context) bool {
+	d, _ := ctx.Value(demoKey{}).(Demo)
+	return d.LabURL != ""
+}

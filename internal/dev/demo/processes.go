@@ -127,7 +127,8 @@ func (d *demo) connectionEnv() []string {
 
 // shopEnv returns the settings that the web server and workers share.
 func (d *demo) shopEnv() []string {
-	env := append(d.connectionEnv(), "SHOP_DEMO=true", "SHOP_WEBHOOK_ALLOW=127.0.0.0/8,::1/128")
+	env := append(d.connectionEnv(), "SHOP_DEMO=true", "SHOP_LOCAL_DEMO=true",
+		"SHOP_WEBHOOK_ALLOW=127.0.0.0/8,::1/128")
 	env = append(env, "SHOP_VERIFY_INTERVAL=15s") // the simulator has no read allocation
 	if d.Faults {
 		env = append(env, "SHOP_FAULTS_DIR="+d.path("faults"))
