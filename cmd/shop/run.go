@@ -50,7 +50,7 @@ func (configCmd) Run(e *env, parsed *kong.Context) error {
 
 	for _, command := range parsed.Model.Leaves(true) {
 		for _, flag := range command.Flags {
-			if len(flag.Envs) == 0 || seen[flag.Envs[0]] {
+			if flag.Hidden || len(flag.Envs) == 0 || seen[flag.Envs[0]] {
 				continue
 			}
 			seen[flag.Envs[0]] = true
