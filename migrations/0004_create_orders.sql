@@ -55,6 +55,9 @@ CREATE TABLE orders (
     transitions     integer NOT NULL DEFAULT 0, -- changes to states other than paid
     placed_at       timestamptz NOT NULL DEFAULT clock_timestamp(),
     paid_at         timestamptz,
+
+    shipping_address jsonb CHECK (jsonb_typeof(shipping_address) = 'object'),
+
     CONSTRAINT paid_has_paid_at CHECK ((state = 'paid') = (paid_at IS NOT NULL)),
     CONSTRAINT captured_within_total CHECK (amount_captured BETWEEN 0 AND total)
 ) WITH (fillfactor = 80);

@@ -17,7 +17,10 @@ const (
 )
 
 // Buyer is the customer who places an order.
-type Buyer struct{ Email, Name string }
+type Buyer struct {
+	Email, Name string
+	Address     *Address // optional
+}
 
 // normalize returns the buyer as it is stored, or an error that lists the invalid fields.
 func (b Buyer) normalize() (Buyer, error) {
@@ -30,10 +33,14 @@ func (b Buyer) normalize() (Buyer, error) {
 	if problem != "" {
 		invalid = append(invalid, apperr.Field{Name: "name", Problem: problem})
 	}
+	if b.Address != nil {
+		b.Address = new(*b.Address)
+		invalid = append(invalid, b.Address.normalize()...)
+	}
 	if invalid != nil {
 		return Buyer{}, apperr.InvalidFields(invalid...)
 	}
-	return Buyer{Email: email, Name: name}, nil
+	return Buyer{Email: email, Name: name, Address: b.Address}, nil
 }
 
 func normalizeName(name string) (normalized, problem string) {

@@ -31,6 +31,7 @@ type Order struct {
 	PublicID       string // never reissued; anyone who knows it can view the order
 	Merchant       string
 	Email, Name    string
+	Address        *Address // for shipping; nil if there is none
 	Total          money.Money
 	AmountCaptured money.Money // the part of Total captured so far; excludes tips
 	State          State
@@ -93,7 +94,7 @@ func Lock(ctx context.Context, tx pgx.Tx, id int64) (Order, error) {
 // Column lists for scanOrder.
 const (
 	baseColumns = `id, public_id, merchant, email, name, currency, total, amount_captured,
-		state, coalesce(state_reason, ''), placed_at, paid_at`
+		state, coalesce(state_reason, ''), placed_at, paid_at, shipping_address`
 	columnsWithoutLines = baseColumns + `, NULL::json`
 	columnsWithLines    = baseColumns + `,
 		(SELECT json_agg(l ORDER BY line) FROM order_lines l WHERE order_id = orders.id)`
@@ -107,7 +108,7 @@ func scanOrder(row pgx.CollectableRow) (o Order, err error) {
 		Quantity  int    `json:"quantity"`
 	}
 	err = row.Scan(&o.ID, &o.PublicID, &o.Merchant, &o.Email, &o.Name, &o.Total.Currency, &o.Total.Amount,
-		&o.AmountCaptured.Amount, &o.State, &o.Reason, &o.PlacedAt, &o.PaidAt, &lines)
+		&o.AmountCaptured.Amount, &o.State, &o.Reason, &o.PlacedAt, &o.PaidAt, &o.Address, &lines)
 
 	o.AmountCaptured.Currency = o.Total.Currency
 	for _, l := range lines {

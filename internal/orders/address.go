@@ -1,0 +1,91 @@
+package orders
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"unicode"
+	"unicode/utf8"
+
+	"golang.org/x/text/language"
+	"golang.org/x/text/language/display"
+
+	"shop/internal/platform/apperr"
+)
+
+// Address is a shipping address. Only Line1, City and Country are required, because many countries have no states or
+// postal codes. It is personal data: do not copy it to operation parameters, messages or events.
+type Address struct {
+	Line1      string `json:"line1"`
+	Line2      string `json:"line2,omitempty"`
+	City       string `json:"city"`
+	State      string `json:"state,omitempty"`
+	PostalCode string `json:"postal_code,omitempty"`
+	Country    string `json:"country"` // ISO 3166-1 alpha-2
+}
+
+// AddressFieldPrefix starts the name of an Address field in a validation error.
+const AddressFieldPrefix = "shipping_address."
+
+// Countries returns the English names of countries and territories by code. Callers must not modify the map.
+var Countries = sync.OnceValue(func() map[string]string {
+	names := map[string]string{}
+	for _, region := range language.Supported.Regions() {
+		name := display.English.Regions().Name(region)
+		if name != "" && region.IsCountry() && region.M49() != 0 && region == region.Canonicalize() {
+			names[region.String()] = name
+		}
+	}
+	return names
+})
+
+// Lines formats the address for display. It returns nil if a is nil.
+func (a *Address) Lines() []string {
+	if a == nil {
+		return nil
+	}
+	locality := strings.Join(strings.Fields(a.City+" "+a.State+" "+a.PostalCode), " ")
+	lines := []string{a.Line1, a.Line2, locality, Countries()[a.Country]}
+	return slices.DeleteFunc(lines, func(line string) bool { return line == "" })
+}
+
+// normalize trims the address in place and returns its invalid fields.
+func (a *Address) normalize() (invalid []apperr.Field) {
+	if a.Country = strings.ToUpper(strings.TrimSpace(a.Country)); Countries()[a.Country] == "" {
+		invalid = append(invalid, apperr.Field{Name: AddressFieldPrefix + "country", Problem: "Select a valid country."})
+	}
+	return append(invalid, normalizeText(AddressFieldPrefix,
+		textField{"line1", &a.Line1, "Enter a street address."},
+		textField{"line2", &a.Line2, ""},
+		textField{"city", &a.City, "Enter a city."},
+		textField{"state", &a.State, ""},
+		textField{"postal_code", &a.PostalCode, ""},
+	)...)
+}
+
+// textField is one line of input.
+type textField struct {
+	name    string
+	value   *string
+	ifEmpty string // the problem to report; empty if the field is optional
+}
+
+// normalizeText trims fields in place and returns the invalid ones, with prefix added to their names.
+func normalizeText(prefix string, fields ...textField) (invalid []apperr.Field) {
+	for _, f := range fields {
+		var problem string
+		switch *f.value = strings.TrimSpace(*f.value); {
+		case *f.value == "":
+			problem = f.ifEmpty
+		case !utf8.ValidString(*f.value) || strings.ContainsFunc(*f.value, unicode.IsControl):
+			problem = "Use only printable characters."
+		case utf8.RuneCountInString(*f.value) > maxNameLength:
+			problem = fmt.Sprintf("Use at most %d characters.", maxNameLength)
+		}
+		if problem != "" {
+			invalid = append(invalid, apperr.Field{Name: prefix + f.name, Problem: problem})
+		}
+	}
+	return invalid
+}
