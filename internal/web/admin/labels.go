@@ -104,7 +104,7 @@ func explainNextStep(op operations.Operation, now time.Time) string {
 	case op.State == operations.Waiting:
 		return "It will be retried with the same key at " + due + "."
 	case op.State == operations.Stuck:
-		return "An operator must choose an action."
+		return stuckAdvice(op.Reason)
 	case op.ExpiresAt != nil && op.Result == nil:
 		return "The idempotency key has expired and the stored response was purged."
 	case op.ExpiresAt != nil && op.ExpiresAt.Before(now):
