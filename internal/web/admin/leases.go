@@ -114,7 +114,7 @@ func (a *Admin) leaseEventLists() []listing {
 	}
 	return []listing{
 		list("takeovers", operations.EventTakenOver, "Takeovers",
-			"Expired leases claimed by another worker.", killWorker),
+			"Operations claimed again after a lease expired.", killWorker),
 		list("fenced_off", operations.EventFencedOff, "Rejected writes",
 			"Writes by a worker that had lost its lease.", freezeWorker),
 		list("expired", operations.EventLeaseExpired, "Expirations",
