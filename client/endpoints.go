@@ -16,7 +16,7 @@ type list[T any] struct {
 	Next    string `json:"next"`
 }
 
-// Products returns the catalog.
+// Products returns all active products.
 func (c *Client) Products(ctx context.Context) ([]Product, error) {
 	var l list[Product]
 	_, err := c.do(ctx, http.MethodGet, "/products", nil, &l, nil)

@@ -45,6 +45,7 @@ type cli struct {
 	Resend    resendCmd    `cmd:"" group:"Operate" help:"Resend a receipt."`
 	Reconcile reconcileCmd `cmd:"" group:"Operate" help:"Compare payment records with Stripe."`
 	Verify    verifyCmd    `cmd:"" group:"Operate" help:"Check that no effect was duplicated or lost."`
+	Products  productsCmd  `cmd:"" group:"Operate" help:"Import the catalog."`
 	User      userCmd      `cmd:"" group:"Operate" help:"Manage dashboard users."`
 	APIKey    apiKeyCmd    `cmd:"" group:"Operate" help:"Manage API keys." name:"apikey"`
 	Opkey     opkeyCmd     `cmd:"" group:"Operate" help:"Compute an operation's key."`

@@ -87,7 +87,7 @@ func (c URLConfig) Validate() error { return checkOrigin("SHOP_URL", c.ShopURL) 
 
 // CatalogConfig configures the sample catalog.
 type CatalogConfig struct {
-	Currency string `env:"SHOP_CURRENCY" default:"usd" group:"Store" help:"Currency of the sample catalog."`
+	Currency string `env:"SHOP_CURRENCY" default:"usd" group:"Store" help:"Currency of catalog prices."`
 }
 
 // Validate checks the settings.

@@ -3,10 +3,15 @@ package app
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
+	"path/filepath"
 	"time"
 
+	"github.com/jackc/pgx/v5"
+
+	"shop/internal/backoffice/audit"
 	"shop/internal/orders"
 	"shop/internal/payments/reconcile"
 	"shop/internal/platform/backoff"
@@ -57,12 +62,35 @@ func Migrate(ctx context.Context, c MigrateConfig, out io.Writer) error {
 
 	store := orders.NewStore(pool)
 	if c.Seed {
-		if err := store.Seed(ctx, c.Currency); err != nil {
+		switch err := store.Seed(ctx, c.Currency); {
+		case errors.Is(err, orders.ErrCustomCatalog):
+			fmt.Fprintf(out, "Skipped the sample catalog: %v.\n", err)
+		case err != nil:
 			return err
+		default:
+			fmt.Fprintf(out, "Loaded the sample catalog in %s.\n", c.Currency)
 		}
-		fmt.Fprintf(out, "Loaded the sample catalog in %s.\n", c.Currency)
 	}
 	return store.CheckCatalog(ctx)
+}
+
+// ImportProducts imports a CSV file in one transaction, with an audit entry if anything changed.
+func (db *DB) ImportProducts(ctx context.Context, file string, p orders.ImportParams) (orders.ImportResult, error) {
+	var result orders.ImportResult
+	err := postgres.InTx(ctx, db.Pool, func(tx pgx.Tx) (err error) {
+		if result, err = orders.ImportProducts(ctx, tx, p); err != nil {
+			return fmt.Errorf("nothing was imported from %s: %w", file, err)
+		}
+		if result.Created+result.Updated == 0 {
+			return nil
+		}
+		_, err = Operator().Audit(ctx, tx, audit.Entry{
+			Action: "product.import", Reason: "CSV import", SubjectType: "file", SubjectID: filepath.Base(file),
+			After: audit.Fields{"created": result.Created, "updated": result.Updated, "reset_stock": p.ResetStock},
+		})
+		return err
+	})
+	return result, err
 }
 
 // VerifyConfig configures [DB.Verify].

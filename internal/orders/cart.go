@@ -40,6 +40,7 @@ type Cart struct {
 	CheckoutToken string
 	Lines         []CartLine
 	Total         money.Money // zero if MixedCurrencies
+	Unavailable   []string    // names of inactive products, which are left out of Lines
 }
 
 // CartLine is one product in a cart.
@@ -205,6 +206,10 @@ func getCart(ctx context.Context, db postgres.DB, id string) (Cart, error) {
 		&version, &p.SKU, &p.Name, &p.Price.Amount, &p.Price.Currency, &p.Image, &p.Active, &p.Stock, &quantity,
 	}
 	_, err := pgx.ForEachRow(rows, fields, func() error {
+		if !p.Active {
+			cart.Unavailable = append(cart.Unavailable, p.Name)
+			return nil
+		}
 		fmt.Fprintln(contents, p.SKU, quantity, p.Price.Amount, p.Price.Currency)
 		return cart.add(p, quantity)
 	})

@@ -1,9 +1,8 @@
 package orders
 
 import (
+	"cmp"
 	"context"
-	_ "embed"
-	"encoding/json"
 	"errors"
 	"fmt"
 
@@ -18,44 +17,73 @@ import (
 type Product struct {
 	SKU, Name, Tagline, Description string
 	Price                           money.Money
-	Image                           string
-	Active                          bool // offered for sale
-	Stock                           *int // units available to sell; nil if not tracked
+	Image                           string // an HTTPS URL or an asset name; optional
+	Active                          bool   // offered for sale
+	Stock                           *int   // units available to sell; nil if not tracked
+
+	importedStock *int // see ImportProducts
 }
 
-const productColumns = `sku, name, tagline, description, price, currency, image, active, stock`
+const productColumns = `sku, name, tagline, description, price, currency, image, active, stock, imported_stock`
 
 func scanProduct(row pgx.CollectableRow) (p Product, err error) {
 	err = row.Scan(&p.SKU, &p.Name, &p.Tagline, &p.Description, &p.Price.Amount, &p.Price.Currency,
-		&p.Image, &p.Active, &p.Stock)
+		&p.Image, &p.Active, &p.Stock, &p.importedStock)
 	return p, err
 }
 
-// Products returns the catalog in display order.
-func (s *Store) Products(ctx context.Context) ([]Product, error) {
-	rows, _ := s.pool.Query(ctx, `SELECT `+productColumns+` FROM products ORDER BY position, sku`)
-	products, err := pgx.CollectRows(rows, scanProduct)
-	if err != nil {
-		return nil, fmt.Errorf("reading the catalog: %w", err)
-	}
-	return products, nil
+// ProductFilter selects products. Zero fields match everything.
+type ProductFilter struct {
+	Active *bool
+	Search string // part of a name or SKU, in any letter case
+	After  string // SKU of the last product on the previous page
+	Limit  int
 }
 
-// Product returns the product with the given SKU.
+// ListProducts returns the products that match f, in the order in which they were created.
+func (s *Store) ListProducts(ctx context.Context, f ProductFilter) ([]Product, error) {
+	return queryProducts(ctx, s.pool, `
+		WHERE active = coalesce($1, active)
+			AND strpos(lower(sku || ' ' || name), lower(trim($2))) > 0
+			AND position > coalesce((SELECT position FROM products WHERE sku = $3), -1)
+		ORDER BY position
+		LIMIT nullif($4, 0)`, f.Active, f.Search, f.After, f.Limit)
+}
+
+// Products returns all active products.
+func (s *Store) Products(ctx context.Context) ([]Product, error) {
+	return s.ListProducts(ctx, ProductFilter{Active: new(true)})
+}
+
+// Product returns the active product with the given SKU.
 func (s *Store) Product(ctx context.Context, sku string) (Product, error) {
 	return getProduct(ctx, s.pool, sku)
 }
 
+// AnyProduct is like Product, but also finds an inactive product.
+func (s *Store) AnyProduct(ctx context.Context, sku string) (Product, error) {
+	return queryProduct(ctx, s.pool, `WHERE sku = $1`, sku)
+}
+
 func getProduct(ctx context.Context, db postgres.DB, sku string) (Product, error) {
-	rows, _ := db.Query(ctx, `SELECT `+productColumns+` FROM products WHERE sku = $1`, sku)
-	product, err := pgx.CollectExactlyOneRow(rows, scanProduct)
-	if errors.Is(err, pgx.ErrNoRows) {
-		return Product{}, apperr.New(apperr.NotFound, "There is no such product.")
+	return queryProduct(ctx, db, `WHERE sku = $1 AND active`, sku)
+}
+
+func queryProduct(ctx context.Context, db postgres.DB, clauses, sku string) (Product, error) {
+	products, err := queryProducts(ctx, db, clauses, sku)
+	if len(products) == 0 {
+		return Product{}, cmp.Or[error](err, apperr.New(apperr.NotFound, "There is no such product."))
 	}
+	return products[0], nil
+}
+
+func queryProducts(ctx context.Context, db postgres.DB, clauses string, args ...any) ([]Product, error) {
+	rows, _ := db.Query(ctx, `SELECT `+productColumns+` FROM products `+clauses, args...)
+	products, err := pgx.CollectRows(rows, scanProduct)
 	if err != nil {
-		return Product{}, fmt.Errorf("reading product %s: %w", sku, err)
+		return nil, fmt.Errorf("reading products: %w", err)
 	}
-	return product, nil
+	return products, nil
 }
 
 // CheckCatalog returns an error that lists every product whose price Stripe cannot charge. See money.Step.
@@ -64,10 +92,7 @@ func (s *Store) CheckCatalog(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return checkPrices(products)
-}
 
-func checkPrices(products []Product) error {
 	var errs []error
 	for _, p := range products {
 		if err := checkPrice(p.Price); err != nil {
@@ -88,55 +113,4 @@ func checkPrice(price money.Money) error {
 	nearest := money.Money{Amount: max((price.Amount+step/2)/step, 1) * step, Currency: price.Currency}
 	return fmt.Errorf("the price %s must be a positive multiple of %s, such as %s (%d in minor units)",
 		price, money.Money{Amount: step, Currency: price.Currency}, nearest, nearest.Amount)
-}
-
-//go:embed catalog.json
-var sampleCatalog []byte
-
-// Seed inserts or updates the sample catalog, priced in currency. It writes nothing if a price cannot be charged.
-func (s *Store) Seed(ctx context.Context, currency string) error {
-	products, err := parseCatalog(sampleCatalog, currency)
-	if err != nil {
-		return fmt.Errorf("reading the sample catalog: %w", err)
-	}
-	return postgres.InTx(ctx, s.pool, func(tx pgx.Tx) error {
-		for position, p := range products {
-			_, err := tx.Exec(ctx, `
-				INSERT INTO products (sku, name, tagline, description, price, currency, position)
-				VALUES ($1, $2, $3, $4, $5, $6, $7)
-				ON CONFLICT (sku) DO UPDATE
-				SET (name, tagline, description, price, currency, position) = ($2, $3, $4, $5, $6, $7)
-				WHERE products IS DISTINCT FROM excluded`,
-				p.SKU, p.Name, p.Tagline, p.Description, p.Price.Amount, currency, position)
-			if err != nil {
-				return fmt.Errorf("writing product %s: %w", p.SKU, err)
-			}
-		}
-		return nil
-	})
-}
-
-// parseCatalog decodes products and checks their prices. A price of 4800 becomes $48.00, ¥4,800 or KWD 48.000.
-func parseCatalog(data []byte, currency string) ([]Product, error) {
-	decimals, err := money.Exponent(currency)
-	if err != nil {
-		return nil, err
-	}
-	var entries []struct {
-		Product
-		Price int64
-	}
-	if err := json.Unmarshal(data, &entries); err != nil {
-		return nil, err
-	}
-
-	var products []Product
-	for _, entry := range entries {
-		if decimals == 3 {
-			entry.Price *= 10
-		}
-		entry.Product.Price = money.Money{Amount: entry.Price, Currency: currency}
-		products = append(products, entry.Product)
-	}
-	return products, checkPrices(products)
 }

@@ -1,6 +1,7 @@
 package orders
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -25,13 +26,27 @@ func TestCheckPrice_SuggestsNearestValidPrice(t *testing.T) {
 	}
 }
 
-func TestParseCatalog_ListsEveryInvalidPrice(t *testing.T) {
+func TestSampleProducts_CanBeOrderedInEveryCurrency(t *testing.T) {
 	t.Parallel()
-	const catalog = `[{"SKU": "pan", "Price": 4800}, {"SKU": "pen", "Price": 6450}, {"SKU": "mug", "Price": 1801}]`
-	_, err := parseCatalog([]byte(catalog), "isk")
-	require.ErrorContains(t, err, "(pen)")
-	require.ErrorContains(t, err, "(mug)")
-	require.NotContains(t, err.Error(), "(pan)")
+	supported := 0
+	for n := range 26 * 26 * 26 {
+		currency := fmt.Sprintf("%c%c%c", 'a'+n/26/26, 'a'+n/26%26, 'a'+n%26)
+		if _, err := money.Exponent(currency); err != nil {
+			continue
+		}
+		supported++
+		products, err := sampleProducts(currency)
+		require.NoError(t, err)
+		for _, p := range products {
+			require.NoError(t, checkPrice(p.Price))
+			var cart Cart
+			for range 2 { // the demo orders one or two
+				require.NoError(t, cart.add(p, 1))
+				require.NoError(t, checkTotal(cart), p.SKU)
+			}
+		}
+	}
+	require.Greater(t, supported, 130)
 }
 
 func TestSeed_WritesOnlyChanges(t *testing.T) {

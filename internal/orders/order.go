@@ -47,6 +47,7 @@ func (o Order) SubjectID() string { return strconv.FormatInt(o.ID, 10) }
 // Line is one product in an order, at the price when the order was placed.
 type Line struct {
 	SKU, Name string
+	Image     string `json:"-"` // the product's current image
 	UnitPrice money.Money
 	Quantity  int
 	Total     money.Money
@@ -97,13 +98,18 @@ const (
 		state, coalesce(state_reason, ''), placed_at, paid_at, shipping_address`
 	columnsWithoutLines = baseColumns + `, NULL::json`
 	columnsWithLines    = baseColumns + `,
-		(SELECT json_agg(l ORDER BY line) FROM order_lines l WHERE order_id = orders.id)`
+		(SELECT json_agg(l ORDER BY line) FROM (
+			SELECT *, (SELECT image FROM products WHERE sku = order_lines.sku)
+			FROM order_lines
+			WHERE order_id = orders.id
+		) l)`
 )
 
 func scanOrder(row pgx.CollectableRow) (o Order, err error) {
 	var lines []struct {
 		SKU       string `json:"sku"`
 		Name      string `json:"name"`
+		Image     string `json:"image"`
 		UnitPrice int64  `json:"unit_price"`
 		Quantity  int    `json:"quantity"`
 	}
@@ -113,7 +119,7 @@ func scanOrder(row pgx.CollectableRow) (o Order, err error) {
 	o.AmountCaptured.Currency = o.Total.Currency
 	for _, l := range lines {
 		o.Lines = append(o.Lines, Line{
-			SKU: l.SKU, Name: l.Name, Quantity: l.Quantity,
+			SKU: l.SKU, Name: l.Name, Image: l.Image, Quantity: l.Quantity,
 			UnitPrice: money.Money{Amount: l.UnitPrice, Currency: o.Total.Currency},
 			Total:     money.Money{Amount: l.UnitPrice * int64(l.Quantity), Currency: o.Total.Currency},
 		})

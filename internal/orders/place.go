@@ -102,10 +102,9 @@ func priceLines(ctx context.Context, tx pgx.Tx, lines []RequestLine) (cart Cart,
 	for i, line := range lines {
 		skus[i] = line.SKU
 	}
-	rows, _ := tx.Query(ctx, `SELECT `+productColumns+` FROM products WHERE sku = ANY($1)`, skus)
-	products, err := pgx.CollectRows(rows, scanProduct)
+	products, err := queryProducts(ctx, tx, `WHERE sku = ANY($1) AND active`, skus)
 	if err != nil {
-		return cart, fmt.Errorf("reading prices: %w", err)
+		return cart, err
 	}
 
 	seen := map[string]bool{}
@@ -167,7 +166,9 @@ func insertOrder(ctx context.Context, tx pgx.Tx, r Request, cart Cart) (Order, e
 	skus, names, prices, quantities := make([]string, n), make([]string, n), make([]int64, n), make([]int, n)
 	for i, line := range cart.Lines {
 		p := line.Product
-		lines[i] = Line{SKU: p.SKU, Name: p.Name, UnitPrice: p.Price, Quantity: line.Quantity, Total: line.Total}
+		lines[i] = Line{
+			SKU: p.SKU, Name: p.Name, Image: p.Image, UnitPrice: p.Price, Quantity: line.Quantity, Total: line.Total,
+		}
 		skus[i], names[i], prices[i], quantities[i] = p.SKU, p.Name, p.Price.Amount, line.Quantity
 	}
 

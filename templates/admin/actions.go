@@ -37,6 +37,8 @@ var actionTitles = map[string]string{
 	"job.retry":                "Jobs retried",
 	"key.add":                  "API key created",
 	"key.revoke":               "API key revoked",
+	"product.import":           "Products imported",
+	"product.update":           "Product updated",
 	"queue.pause":              "Queue paused",
 	"queue.resume":             "Queue resumed",
 	"recheck":                  "Event rechecked",

@@ -31,6 +31,7 @@ var navigation = []navGroup{
 		{"/admin/payments", "Payments"},
 		{"/admin/refunds", "Refunds"},
 		{"/admin/receipts", "Receipts"},
+		{"/admin/products", "Products"},
 	}},
 	{"Messages", []navLink{
 		{"/admin/outbox", "Outbox"},

@@ -2,7 +2,9 @@
 package storefront
 
 import (
+	"cmp"
 	"net/url"
+	"strings"
 
 	"shop/internal/platform/money"
 	"shop/templates/ui"
@@ -18,7 +20,7 @@ type ProductView struct {
 	Summary     string
 	Description []string // paragraphs
 	Facts       []Fact
-	Image       string // asset name, such as "products/enamel-mug.svg"
+	Image       string // see imageURL
 	Price       money.Money
 }
 
@@ -31,7 +33,21 @@ func (p ProductView) URL() string { return "/products/" + url.PathEscape(p.SKU) 
 // CatalogView is the data of CatalogPage.
 type CatalogView struct {
 	ui.Shell
-	Products []ProductView
+	Products    []ProductView
+	Search      string
+	After, Next string // cursors of this page and the next; empty on the first and the last page
+}
+
+func (v CatalogView) pageURL(after string) string {
+	return "/?" + url.Values{"q": {v.Search}, "after": {after}}.Encode()
+}
+
+// imageURL resolves a product's image: an HTTPS URL, an asset name, or "" for the placeholder.
+func imageURL(image string) string {
+	if strings.HasPrefix(image, "https://") {
+		return image
+	}
+	return ui.AssetURL(cmp.Or(image, "placeholder.svg"))
 }
 
 // ProductPageView is the data of ProductPage.

@@ -283,6 +283,10 @@ func accessStories() []Story {
 		{"recovery codes", "Account", admin.AccountPage(enrolled)},
 		{"reauthentication", "Account", admin.ReauthPage(reauth)},
 		{"users", "Access", admin.UsersPage(users)},
+		{"edit product", "Catalog", admin.ProductPage(admin.ProductView{
+			Shell: adminShell, CanEdit: true, SKU: "oak-stool", Title: hostileText, Currency: "usd",
+			Values: map[string]string{"price": "98.00", "stock": "12"},
+		})},
 		{"API keys", "Access", admin.APIKeysPage(keys)},
 		{"no API keys", "Access", admin.APIKeysPage(admin.APIKeysView{Shell: adminShell})},
 	}

@@ -59,6 +59,9 @@ func catalogStories() []Story {
 
 	return []Story{
 		{"products", "Catalog", storefront.CatalogPage(storefront.CatalogView{Shell: shopShell, Products: products})},
+		{"search", "Catalog", storefront.CatalogPage(storefront.CatalogView{
+			Products: products, Search: hostileText, After: "moka-pot", Next: "oak-stool",
+		})},
 		{"empty", "Catalog", storefront.CatalogPage(storefront.CatalogView{})},
 		{"default", "Product", storefront.ProductPage(storefront.ProductPageView{Product: mug, AddToken: "token"})},
 		{"invalid", "Product", storefront.ProductPage(invalid)},

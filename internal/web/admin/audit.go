@@ -37,6 +37,7 @@ func auditActionOptions() (options []views.FilterOption) {
 		add(step + "bulk")
 	}
 	add("bulk.stop", "charge", string(actions.Republish))
+	add("product.update", "product.import")
 	add("job.retry", "job.cancel", "job.delete", "queue.pause", "queue.resume")
 	add("sign_in", "sign_in.wrong_code", "user.add", "user.role", "user.disable", "user.enable", "user.password")
 	add("user.second_factor", "user.sign_out_everywhere", "key.add", "key.revoke")
@@ -89,6 +90,8 @@ func auditSubjectURL(e audit.Entry) string {
 	switch {
 	case e.SubjectType == "message":
 		return "/admin/outbox/" + e.SubjectID
+	case e.SubjectType == "product":
+		return productURL(e.SubjectID)
 	case e.SubjectType == "key":
 		return keysPath
 	case e.SubjectType == "user":

@@ -55,6 +55,14 @@ func (a *Admin) routes(public gin.IRouter, k *httpx.Kit) {
 	r.POST("/approvals/:id", k.Page(a.decideApproval))
 
 	a.listRoutes(r, k, listing{
+		path: "products", title: "Products", read: a.readProducts,
+		lead: "Prices, stock and availability. To add products, run “shop products import”.",
+	})
+	r.GET("/products/:sku", k.Page(a.product))
+	r.GET("/api/products/:sku", k.JSON(a.product))
+	r.POST("/products/:sku", k.Page(a.updateProduct))
+
+	a.listRoutes(r, k, listing{
 		path: "bulk", title: "Bulk actions", read: a.readBulkActions,
 		lead: "Start a bulk action from the operations list.",
 	})

@@ -20,7 +20,11 @@ func (s *storefront) cart(c *gin.Context) (orders.Cart, error) {
 }
 
 func (s *storefront) showCatalog(c *gin.Context) error {
-	products, err := s.Orders.Products(c.Request.Context())
+	const pageSize = 48
+	filter := orders.ProductFilter{
+		Active: new(true), Search: c.Query("q"), After: c.Query("after"), Limit: pageSize + 1,
+	}
+	products, err := s.Orders.ListProducts(c.Request.Context(), filter)
 	if err != nil {
 		return err
 	}
@@ -29,7 +33,10 @@ func (s *storefront) showCatalog(c *gin.Context) error {
 		return err
 	}
 
-	view := views.CatalogView{Shell: s.shell(cart)}
+	view := views.CatalogView{Shell: s.shell(cart), Search: filter.Search, After: filter.After}
+	if len(products) > pageSize {
+		products, view.Next = products[:pageSize], products[pageSize-1].SKU
+	}
 	for _, product := range products {
 		view.Products = append(view.Products, productView(product))
 	}
@@ -60,7 +67,7 @@ func (s *storefront) renderProduct(c *gin.Context, status int, sku string, view 
 func productView(p orders.Product) views.ProductView {
 	return views.ProductView{
 		SKU: p.SKU, Name: p.Name, Summary: p.Tagline, Description: strings.Split(p.Description, "\n\n"),
-		Image: imagePath(p.SKU), Price: p.Price,
+		Image: p.Image, Price: p.Price,
 	}
 }
 
@@ -78,6 +85,10 @@ func (s *storefront) renderCart(c *gin.Context, status int, notice ui.Notice, pr
 	view := views.CartView{Shell: s.shell(cart), Lines: cartLines(cart), Total: cart.Total, Notice: notice}
 	for i, line := range view.Lines {
 		view.Lines[i].Error = problems[line.SKU]
+	}
+	if len(cart.Unavailable) > 0 && (notice.Title == "" || len(cart.Lines) == 0) {
+		view.Notice = warning("Some products are no longer available",
+			"Your order will not include: "+strings.Join(cart.Unavailable, ", ")+".")
 	}
 	if cart.MixedCurrencies() {
 		view.Notice = warning("These products cannot be ordered together",
@@ -129,7 +140,7 @@ func (s *storefront) lastOrder(c *gin.Context) (orders.Order, error) {
 func cartLines(cart orders.Cart) (lines []ui.LineItem) {
 	for _, line := range cart.Lines {
 		lines = append(lines, ui.LineItem{
-			SKU: line.Product.SKU, Name: line.Product.Name, Image: imagePath(line.Product.SKU),
+			SKU: line.Product.SKU, Name: line.Product.Name, Image: line.Product.Image,
 			Quantity: line.Quantity, UnitPrice: line.Product.Price, Total: line.Total,
 		})
 	}

@@ -140,7 +140,7 @@ func (s *storefront) orderView(ctx context.Context, order orders.Order) (views.O
 	view.Card.Name, view.Card.Email = order.Name, order.Email
 	for _, line := range order.Lines {
 		view.Lines = append(view.Lines, ui.LineItem{
-			SKU: line.SKU, Name: line.Name, Image: imagePath(line.SKU),
+			SKU: line.SKU, Name: line.Name, Image: line.Image,
 			Quantity: line.Quantity, UnitPrice: line.UnitPrice, Total: line.Total,
 		})
 	}

@@ -8,6 +8,7 @@ import (
 	"net/url"
 	"regexp"
 	"strconv"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -77,6 +78,7 @@ func Register(r gin.IRouter, k *httpx.Kit, config Config, deps Deps) {
 		checkLimit:   ratelimit.New(rate.Every(5*time.Second), 2),
 	}
 
+	r = r.Group("", allowProductImages)
 	r.GET("/", k.Page(s.showCatalog))
 	r.GET("/products/:sku", k.Page(s.showProduct))
 	r.GET("/cart", k.Page(s.showCart))
@@ -151,7 +153,11 @@ func warning(title, text string) ui.Notice {
 
 func orderURL(publicID string) string { return "/orders/" + url.PathEscape(publicID) }
 
-func imagePath(sku string) string { return "products/" + sku + ".svg" }
+// allowProductImages lets storefront pages load images from any HTTPS host. The dashboard keeps the stricter policy.
+func allowProductImages(c *gin.Context) {
+	const header, directive = "Content-Security-Policy", "img-src 'self' data:"
+	c.Header(header, strings.Replace(c.Writer.Header().Get(header), directive, directive+" https:", 1))
+}
 
 // parseInt returns -1 if text is not an integer. No form field accepts -1.
 func parseInt(text string) int {

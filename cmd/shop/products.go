@@ -1,0 +1,52 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"os"
+
+	"shop/internal/app"
+	"shop/internal/orders"
+)
+
+type productsCmd struct {
+	Import productsImportCmd `cmd:"" help:"Create or update products from a CSV file."`
+}
+
+type productsImportCmd struct {
+	File       string `arg:"" help:"CSV file with a header row."`
+	ResetStock bool   `help:"Apply stock values even if they were imported before."`
+	app.CatalogConfig
+	app.DatabaseConfig
+}
+
+func (*productsImportCmd) Help() string {
+	return "Required columns: sku, name, price (such as 12.50). " +
+		"Optional columns: currency, tagline, description, image (an https:// URL), stock, active."
+}
+
+func (c *productsImportCmd) Validate() error {
+	return cmp.Or(c.CatalogConfig.Validate(), c.DatabaseConfig.Validate())
+}
+
+func (c *productsImportCmd) Run(ctx context.Context, e *env) error {
+	data, err := os.ReadFile(c.File)
+	if err != nil {
+		return err
+	}
+	return e.withDB(ctx, c.DatabaseConfig, func(db *app.DB) error {
+		params := orders.ImportParams{CSV: data, Currency: c.Currency, ResetStock: c.ResetStock}
+		r, err := db.ImportProducts(ctx, c.File, params)
+		if err != nil {
+			return err
+		}
+
+		fmt.Fprintf(e.stdout, "Products: %d created, %d updated, %d unchanged.\n", r.Created, r.Updated, r.Unchanged)
+		if r.StockKept > 0 {
+			fmt.Fprintf(e.stdout, "Kept the current stock of %d of them, which was sold or edited since these values "+
+				"were imported. To overwrite it, pass --reset-stock.\n", r.StockKept)
+		}
+		return nil
+	})
+}
