@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/http/cookiejar"
@@ -80,6 +81,9 @@ func (d *demo) placeSamples(ctx context.Context) error {
 	products, err := api.Products(ctx)
 	if err != nil {
 		return fmt.Errorf("listing products: %w", err)
+	}
+	if len(products) == 0 {
+		return errors.New("no product is active")
 	}
 
 	for i, s := range samples {
