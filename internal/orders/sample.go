@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"math"
 	"strings"
 
 	"github.com/jackc/pgx/v5"
@@ -56,22 +55,22 @@ func (s *Store) Seed(ctx context.Context, currency string) error {
 	})
 }
 
-// sampleRates groups currencies by roughly how many units buy a US dollar; the default is 1. The rate of a two-decimal
-// currency is capped at 3000, so that orders stay below money.MaxAmount.
-var sampleRates = map[float64]string{
-	0.4:   "bhd kwd omr",
-	2:     "ang awg azn bam bbd bgn bzd fjd nzd top xcg",
-	4:     "aed brl byn gel ils myr pen pgk pln qar ron sar tnd wst xcd",
-	10:    "bob bwp cny dkk gtq hkd hrk mad mop nok sbd scr sek tjs ttd",
-	20:    "czk hnl lsl mdl mvr mxn nad sle szl zar zmw",
-	50:    "afn dop egp gmd mkd mur mzn nio php srd thb try twd uah uyu",
-	100:   "all bdt cve dzd etb htg inr isk jpy kes kgs npr rsd rub vuv xpf",
-	200:   "djf gyd jmd lkr lrd pkr yer",
-	400:   "amd crc huf kmf kzt sos xaf xof",
-	1000:  "aoa ars clp krw mwk ngn rwf",
-	3000:  "bif cdf cop idr khr lak lbp mga mmk mnt std tzs ugx uzs",
-	8000:  "gnf pyg",
-	25000: "vnd",
+// sampleRates groups currencies by roughly how many units buy $10; the default is 10. The rate of a two-decimal
+// currency is capped at 30000, so that orders stay below money.MaxAmount.
+var sampleRates = map[int64]string{
+	4:      "bhd kwd omr",
+	20:     "ang awg azn bam bbd bgn bzd fjd nzd top xcg",
+	40:     "aed brl byn gel ils myr pen pgk pln qar ron sar tnd wst xcd",
+	100:    "bob bwp cny dkk gtq hkd hrk mad mop nok sbd scr sek tjs ttd",
+	200:    "czk hnl lsl mdl mvr mxn nad sle szl zar zmw",
+	500:    "afn dop egp gmd mkd mur mzn nio php srd thb try twd uah uyu",
+	1000:   "all bdt cve dzd etb htg inr isk jpy kes kgs npr rsd rub vuv xpf",
+	2000:   "djf gyd jmd lkr lrd pkr yer",
+	4000:   "amd crc huf kmf kzt sos xaf xof",
+	10000:  "aoa ars clp krw mwk ngn rwf",
+	30000:  "bif cdf cop idr khr lak lbp mga mmk mnt std tzs ugx uzs",
+	80000:  "gnf pyg",
+	250000: "vnd",
 }
 
 // sampleProducts returns the sample catalog, with its prices converted from US cents to currency.
@@ -80,13 +79,15 @@ func sampleProducts(currency string) (products []Product, err error) {
 	if err != nil {
 		return nil, err
 	}
-	rate := 1.0
+	rate := int64(10)
 	for r, currencies := range sampleRates {
 		if strings.Contains(currencies, currency) {
 			rate = r
 		}
 	}
-	perDollar := int64(math.Round(rate * math.Pow10(decimals)))
+	for range decimals {
+		rate *= 10
+	}
 
 	var entries []struct {
 		Product
@@ -94,7 +95,7 @@ func sampleProducts(currency string) (products []Product, err error) {
 	}
 	err = json.Unmarshal(sampleCatalog, &entries)
 	for _, entry := range entries {
-		entry.Product.Price = money.Money{Amount: entry.Price * perDollar / 100, Currency: currency}
+		entry.Product.Price = money.Money{Amount: entry.Price * rate / 1000, Currency: currency}
 		products = append(products, entry.Product)
 	}
 	return products, err
