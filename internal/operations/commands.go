@@ -8,6 +8,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"shop/internal/platform/postgres"
+	"shop/internal/platform/redact"
 )
 
 // Commands changes operations without holding a lease, for operators and maintenance jobs.
@@ -195,4 +196,28 @@ func (c Commands) Purge(ctx context.Context, kind string, age time.Duration, lim
 		return 0, fmt.Errorf("purging %s operations: %w", kind, err)
 	}
 	return int(tag.RowsAffected()), nil
+}
+
+// Redact removes a person from the errors and timelines of the given operations, and their email address from the
+// reason of any operator action. Identities and parameters never change, so keep personal data out of them.
+func (c Commands) Redact(ctx context.Context, p redact.Person, keys []Key) error {
+	const own = `op_key = ANY($1)`
+	return p.Update(ctx, c.db, keys,
+		redact.Table{Name: "operations", Columns: []string{"error"}, Own: own},
+		redact.Table{Name: "operation_events", Columns: []string{"detail.error"}, Own: own},
+		redact.Table{ // in other events, the reason is a code
+			Name: "operation_events", Columns: []string{"detail.reason"},
+			Own: own + ` AND type = 'operator_action'`, Others: `type = 'operator_action'`,
+		})
+}
+
+// LockResults locks and returns the operations with a TTL whose stored result contains one of texts.
+// It reads every such result that has not been purged.
+func (c Commands) LockResults(ctx context.Context, texts []string) ([]Operation, error) {
+	return queryAll[Operation](ctx, c.db, "searching results", `
+		SELECT `+columns+`
+		FROM operations
+		WHERE expires_at IS NOT NULL AND result IS NOT NULL
+			AND EXISTS (SELECT FROM unnest($1::text[]) t WHERE strpos(result::text, t) > 0)
+		FOR NO KEY UPDATE`, texts)
 }
