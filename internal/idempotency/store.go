@@ -35,6 +35,8 @@ type Options struct {
 	ScopeType string        // what Request.Scope names, such as "account"; becomes the operation's subject type
 	TTL       time.Duration // how long a response is replayed before its key can be reused; 0 means forever
 	MaxWait   time.Duration // how long a retry waits for the original request to finish; default 2 seconds
+	// PrivateFields names the top-level members of request bodies that are stored only as hashes, such as "email".
+	PrivateFields []string
 }
 
 // Store runs requests and keeps their responses.
@@ -102,6 +104,11 @@ var errRollback = errors.New("the handler rejected the request")
 // Besides handler's errors, Do returns an *apperr.Error of type TypeKeyInUse if the original request is still
 // running after MaxWait, and of type TypeKeyReused if the key was used with a different body.
 func (s *Store) Do(ctx context.Context, r Request, handler Handler) (Result, error) {
+	body, err := s.storedBody(r)
+	if err != nil {
+		return Result{}, err
+	}
+	r.Body = body
 	spec := operations.Spec{
 		Kind: s.opts.Kind, Identity: r.Identity, SubjectType: s.opts.ScopeType, SubjectID: r.Scope, Params: r.Body,
 	}

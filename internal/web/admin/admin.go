@@ -66,7 +66,10 @@ type Admin struct {
 
 // Register adds the dashboard's routes to r, which must be mounted at /admin.
 func Register(r gin.IRouter, k *httpx.Kit, c Config, d Deps) {
-	forms := idempotency.Options{Kind: idempotency.FormKind, ScopeType: "user", MaxWait: 10 * time.Second}
+	forms := idempotency.Options{
+		Kind: idempotency.FormKind, ScopeType: "user", MaxWait: 10 * time.Second,
+		PrivateFields: []string{"filter"}, // may search for a customer's email
+	}
 	a := &Admin{Config: c, Deps: d, sessions: newSessions(c, d.Pool), forms: idempotency.NewStore(d.Ops, forms)}
 	a.routes(r, k)
 }

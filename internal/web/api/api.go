@@ -82,8 +82,10 @@ func New(c Config, d Deps) *API {
 		Config: c,
 		Deps:   d,
 		keys:   auth.NewKeyChecker(d.Auth),
-		requests: idempotency.NewStore(d.Ops,
-			idempotency.Options{ScopeType: ScopeType, TTL: cmp.Or(c.KeyTTL, 24*time.Hour), MaxWait: c.KeyWait}),
+		requests: idempotency.NewStore(d.Ops, idempotency.Options{
+			ScopeType: ScopeType, TTL: cmp.Or(c.KeyTTL, 24*time.Hour), MaxWait: c.KeyWait,
+			PrivateFields: []string{"email", "name", "shipping_address", "reason"},
+		}),
 		limiter: ratelimit.New(c.Limits.Rate, c.Limits.Burst),
 		polls:   pollSlots{byKey: map[string]int{}},
 	}
