@@ -242,7 +242,7 @@ func (s *Events) Recheck(ctx context.Context, tx pgx.Tx, event operations.Operat
 	return result.Charge, err
 }
 
-// EventBody is a webhook's payload with secrets redacted.
+// EventBody is a webhook's payload with secrets and personal data redacted.
 type EventBody struct {
 	Text string // JSON, unless truncated
 	Size int    // original size in bytes
@@ -273,7 +273,8 @@ func insertEventBody(ctx context.Context, tx pgx.Tx, e stripe.Event) error {
 	if e.VersionMismatch() {
 		mismatched = cmp.Or(e.APIVersion, "none")
 	}
-	text := strings.ToValidUTF8(stripe.Redact(string(e.Body[:min(len(e.Body), maxEventBody)])), "\uFFFD")
+	body := withoutPersonalData(e.Body)
+	text := strings.ToValidUTF8(stripe.Redact(string(body[:min(len(body), maxEventBody)])), "\uFFFD")
 	_, err = tx.Exec(ctx, `
 		INSERT INTO event_bodies (op_key, body, size, mismatched_version)
 		VALUES ($1, $2, $3, nullif($4, ''))

@@ -123,6 +123,12 @@ func TestEvents_StoresRedactedBody(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, payments.EventBody{Text: `{"client_secret":"pi_1[redacted]"}`, Size: len(event.Body)}, body)
 
+	event.ID = "evt_personal"
+	event.Body = []byte(`{"a": [{"billing_details": {"name": "Al"}, "b": "name"}], "email": null, "name": "A\"l"}`)
+	body, err = payments.ReadEventBody(t.Context(), f.Pool, f.Receive(event).Key)
+	require.NoError(t, err)
+	require.JSONEq(t, `{"a":[{"billing_details":"[redacted]","b":"name"}],"email":null,"name":"[redacted]"}`, body.Text)
+
 	event.ID, event.Operation, event.Body = "evt_parked", "", []byte(strings.Repeat("€", 30_000))
 	body, err = payments.ReadEventBody(t.Context(), f.Pool, f.Receive(event).Key)
 	require.NoError(t, err)

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"regexp"
 	"strings"
 	"time"
 
@@ -156,12 +157,21 @@ func (a *attempt) submit(ctx context.Context) (operations.Call, error) {
 	response, err := a.transport.Send(ctx, a.email.Message)
 	call.DurationMS = time.Since(start).Milliseconds()
 	if err != nil {
-		call.Error, call.Lost = err.Error(), errors.Is(err, mail.ErrOutcomeUnknown)
+		call.Error, call.Lost = a.mask(err.Error()), errors.Is(err, mail.ErrOutcomeUnknown)
 		return call, err
 	}
+	response = a.mask(response)
 	result.Response = operations.CleanText(response)
 	call.Result, a.Accepted = response, &result
 	return call, nil
+}
+
+// mask keeps the recipient's address, which mail servers often quote, out of stored responses and errors.
+func (a *attempt) mask(text string) string {
+	if a.email.To == "" {
+		return text
+	}
+	return regexp.MustCompile(`(?i)`+regexp.QuoteMeta(a.email.To)).ReplaceAllString(text, "[recipient]")
 }
 
 func (a *attempt) complete(ctx context.Context) error {
@@ -182,7 +192,7 @@ func (a *attempt) handleFailure(ctx context.Context, cause error) error {
 		return a.lease.Complete(ctx, operations.Completion{
 			Outcome: operations.Failed,
 			Result:  Result{MessageID: a.email.MessageID, DuplicatePossible: a.unconfirmed() > 0},
-			Error:   cause.Error(),
+			Error:   a.mask(cause.Error()),
 		}, nil)
 	case errors.Is(cause, mail.ErrOutcomeUnknown):
 		a.LostResponses++
@@ -231,12 +241,12 @@ func (a *attempt) retry(ctx context.Context, reason operations.Reason, cause err
 	if a.lease.Age() >= retryPeriod {
 		return a.lease.MarkStuck(ctx, operations.StuckParams{
 			Reason: ReasonMailRetriesExhausted, OutcomeUnknown: unknown, Checkpoint: a.checkpoint,
-			Error: fmt.Sprintf("sending failed after %d attempts: %v", a.lease.Claims, cause),
+			Error: fmt.Sprintf("sending failed after %d attempts: %v", a.lease.Claims, a.mask(cause.Error())),
 		}, nil)
 	}
 	return a.lease.Wait(ctx, operations.WaitParams{
 		After:  mail.RetryAfter(cause) + retryBackoff.Delay(int(a.lease.Claims-1)),
-		Reason: reason, Error: cause.Error(), OutcomeUnknown: unknown, Checkpoint: a.checkpoint,
+		Reason: reason, Error: a.mask(cause.Error()), OutcomeUnknown: unknown, Checkpoint: a.checkpoint,
 	})
 }
 

@@ -48,7 +48,8 @@ func (s *session) Rcpt(to string, _ *smtp.RcptOptions) error {
 	if s.server.faults.trigger(faultRejectRcpt, to) {
 		s.server.log.Info("injected fault", "kind", faultRejectRcpt, "to", to)
 		return &smtp.SMTPError{
-			Code: 550, EnhancedCode: smtp.EnhancedCode{5, 1, 1}, Message: "No such mailbox (injected fault)",
+			Code: 550, EnhancedCode: smtp.EnhancedCode{5, 1, 1},
+			Message: "<" + to + ">: No such mailbox (injected fault)",
 		}
 	}
 	if s.server.faults.trigger(faultRejectSender, s.from, to) {

@@ -1,0 +1,54 @@
+package payments
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/go-json-experiment/json/jsontext"
+	"github.com/jackc/pgx/v5"
+
+	"shop/internal/platform/redact"
+)
+
+// personalMembers are the members of Stripe's objects that describe a customer.
+var personalMembers = []string{
+	"address", "billing_details", "cardholder_name", "customer_address", "customer_details", "customer_email",
+	"customer_name", "customer_phone", "email", "evidence", "instructions_email", "name", "owner", "payer_email",
+	"payer_name", "phone", "receipt_email", "receipt_url", "shipping", "shipping_address", "verified_name",
+}
+
+// withoutPersonalData replaces the values of personalMembers at any depth of an event. They are never stored, because
+// an event can arrive after its customer was erased.
+func withoutPersonalData(body []byte) []byte {
+	var kept []byte
+	var from int64
+	for dec := jsontext.NewDecoder(bytes.NewReader(body), jsontext.AllowInvalidUTF8(true)); ; {
+		token, err := dec.ReadToken()
+		if err != nil {
+			return append(kept, body[from:]...)
+		}
+		parent, tokens := dec.StackIndex(dec.StackDepth())
+		if isName := parent == '{' && tokens%2 == 1; !isName || !slices.Contains(personalMembers, token.String()) {
+			continue
+		}
+		if value, err := dec.ReadValue(); err == nil && value.Kind() != 'n' {
+			kept = append(kept, body[from:dec.InputOffset()-int64(len(value))]...)
+			kept, from = append(kept, `"[redacted]"`...), dec.InputOffset()
+		}
+	}
+}
+
+// Erase removes the buyer of the given orders from free text, and deletes the IP addresses of their card attempts.
+func Erase(ctx context.Context, tx pgx.Tx, buyer redact.Person, orderIDs []int64) error {
+	_, err := tx.Exec(ctx, `
+		DELETE FROM card_attempts
+		WHERE order_public_id IN (SELECT public_id FROM orders WHERE id = ANY($1))`, orderIDs)
+	if err != nil {
+		return fmt.Errorf("deleting the card attempts of orders %v: %w", orderIDs, err)
+	}
+	return buyer.Update(ctx, tx, orderIDs,
+		redact.Table{Name: "refunds", Columns: []string{"reason"}, Own: `order_id = ANY($1)`, Others: "true"},
+		redact.Table{Name: "captures", Columns: []string{"reason"}, Own: `order_id = ANY($1)`, Others: "true"})
+}
