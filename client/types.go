@@ -38,7 +38,7 @@ type Order struct {
 	AmountCaptured int64       `json:"amount_captured"`
 	Currency       string      `json:"currency"`
 	Action         *Action     `json:"action"`
-	Email          string      `json:"email"`
+	Email          string      `json:"email"` // empty, like Name, if the customer was erased
 	Name           string      `json:"name"`
 	Lines          []OrderLine `json:"lines"`
 	PlacedAt       time.Time   `json:"placed_at"`

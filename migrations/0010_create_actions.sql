@@ -26,6 +26,13 @@ CREATE INDEX audit_entries_bulk ON audit_entries (bulk_id, id) WHERE bulk_id IS 
 -- +goose StatementBegin
 CREATE FUNCTION reject_audit_change() RETURNS trigger LANGUAGE plpgsql AS $$
 BEGIN
+    -- Erasing a customer may change free text, and nothing else.
+    IF TG_OP = 'UPDATE' AND current_setting('shop.redacting', true) = 'on'
+        AND to_jsonb(NEW) - 'reason' #- '{before,error}' #- '{after,error}' #- '{after,selection}'
+          = to_jsonb(OLD) - 'reason' #- '{before,error}' #- '{after,error}' #- '{after,selection}'
+    THEN
+        RETURN NEW;
+    END IF;
     RAISE EXCEPTION 'the audit log is append-only';
 END $$;
 -- +goose StatementEnd

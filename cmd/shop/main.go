@@ -46,6 +46,7 @@ type cli struct {
 	Reconcile reconcileCmd `cmd:"" group:"Operate" help:"Compare payment records with Stripe."`
 	Verify    verifyCmd    `cmd:"" group:"Operate" help:"Check that no effect was duplicated or lost."`
 	Products  productsCmd  `cmd:"" group:"Operate" help:"Import the catalog."`
+	Customer  customerCmd  `cmd:"" group:"Operate" help:"Manage customer data."`
 	User      userCmd      `cmd:"" group:"Operate" help:"Manage dashboard users."`
 	APIKey    apiKeyCmd    `cmd:"" group:"Operate" help:"Manage API keys." name:"apikey"`
 	Opkey     opkeyCmd     `cmd:"" group:"Operate" help:"Compute an operation's key."`

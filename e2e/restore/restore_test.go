@@ -71,11 +71,7 @@ func prepareRequests(s *shop) (send func() []string) {
 		{"/orders/" + paid + "/charges", `{"purpose":"tip","amount":300,"payment_method":"pm_card_visa"}`},
 	}
 
-	const email, password = "operator@example.com", "seven quiet lanterns"
-	addUser := s.command("user", "add", email, "--name", "Grace", "--role", "admin", "--password-file=-")
-	addUser.Stdin = strings.NewReader(password)
-	s.mustRun(addUser)
-	s.form("/admin/sign-in", url.Values{"email": {email}, "password": {password}})(http.StatusOK)
+	s.signIn("admin")
 	refundInDashboard := s.form("/admin/operations/"+s.payment(paid, "op_key")+"/actions/refund",
 		url.Values{"amount": {"1.00"}, "reason": {"damaged in transit"}, "confirm": {"yes"}})
 

@@ -1,5 +1,6 @@
 // Package restore tests that no effect is repeated after the database loses commits. Each test runs the shop
 // binary, restores its database with pg_dump and pg_restore, and checks the simulators, which keep their state.
+// The erasure tests use the same setup to search a backup for personal data.
 package restore
 
 import (
@@ -98,6 +99,22 @@ func (s *shop) mustRun(cmd *exec.Cmd) {
 func (s *shop) run(args ...string) {
 	s.t.Helper()
 	s.mustRun(s.command(args...))
+}
+
+// fail runs a command that must fail, and returns its output.
+func (s *shop) fail(args ...string) string {
+	s.t.Helper()
+	out, err := s.command(args...).CombinedOutput()
+	require.Error(s.t, err, "%s", out)
+	return string(out)
+}
+
+func (s *shop) signIn(role string) {
+	const email, password = "operator@example.com", "seven quiet lanterns"
+	addUser := s.command("user", "add", email, "--name", "Grace", "--role", role, "--password-file=-")
+	addUser.Stdin = strings.NewReader(password)
+	s.mustRun(addUser)
+	s.form("/admin/sign-in", url.Values{"email": {email}, "password": {password}})(http.StatusOK)
 }
 
 // start replaces the running process with a new "shop web".

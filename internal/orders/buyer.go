@@ -1,11 +1,14 @@
 package orders
 
 import (
+	"context"
+	"fmt"
 	"net/mail"
 	"strings"
 	"unicode"
 	"unicode/utf8"
 
+	"github.com/jackc/pgx/v5"
 	"golang.org/x/net/idna"
 
 	"shop/internal/platform/apperr"
@@ -79,4 +82,48 @@ func normalizeEmail(email string) (normalized, problem string) {
 		return "", "The email address is too long. Use at most 254 characters."
 	}
 	return email, ""
+}
+
+// Erased reports whether the buyer's name, email and address have been removed from the order.
+func (o Order) Erased() bool { return o.Email == "" }
+
+// LockByEmail locks a buyer's orders with all merchants until tx ends, and returns them without their lines.
+// It ignores case, and returns an apperr.Invalid error for a malformed address.
+func LockByEmail(ctx context.Context, tx pgx.Tx, email string) ([]Order, error) {
+	email, problem := normalizeEmail(email)
+	if problem != "" {
+		return nil, invalidField("email", problem)
+	}
+	rows, _ := tx.Query(ctx, `
+		SELECT `+columnsWithoutLines+`
+		FROM orders
+		WHERE lower(email) = lower($1)
+		ORDER BY id
+		FOR UPDATE`, email)
+	found, err := pgx.CollectRows(rows, scanOrder)
+	if err != nil {
+		return nil, fmt.Errorf("locking a buyer's orders: %w", err)
+	}
+	return found, nil
+}
+
+// AwaitOrder is like OrderByID, but first waits for any transaction that has locked the order, such as an erasure.
+func (s *Store) AwaitOrder(ctx context.Context, id int64) (Order, error) {
+	return getWithLines(ctx, s.pool, "id = $1 FOR SHARE", id)
+}
+
+// EraseBuyer removes the name, email and address from orders. An order whose payment failed expires, because it could
+// otherwise be paid but not delivered.
+func EraseBuyer(ctx context.Context, tx pgx.Tx, ids []int64) error {
+	expire := transition{from: []State{PaymentFailed}, to: Expired, topic: TopicExpired}
+	for _, id := range ids {
+		if _, err := expire.apply(ctx, tx, id); err != nil {
+			return err
+		}
+	}
+	_, err := tx.Exec(ctx, `UPDATE orders SET email = '', name = '', shipping_address = NULL WHERE id = ANY($1)`, ids)
+	if err != nil {
+		return fmt.Errorf("erasing the buyer of orders %v: %w", ids, err)
+	}
+	return nil
 }

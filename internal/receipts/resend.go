@@ -11,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"shop/internal/operations"
+	"shop/internal/orders"
 	"shop/internal/outbox"
 	"shop/internal/platform/apperr"
 )
@@ -53,7 +54,7 @@ func ResendSpec(payload []byte) (operations.Spec, error) {
 // operation with its own Message-ID, so mail clients do not hide it as a duplicate.
 //
 // It returns apperr.Invalid for an incomplete request, apperr.NotFound for an unknown receipt, and apperr.Conflict
-// if the original is still being sent. The caller must roll tx back on error.
+// if the original is still being sent or the customer was erased. The caller must roll tx back on error.
 func RequestResend(
 	ctx context.Context, tx pgx.Tx, ops *operations.Store, r ResendRequest,
 ) (key operations.Key, duplicate bool, err error) {
@@ -85,6 +86,14 @@ func RequestResend(
 	}
 	if original.State != operations.Done && original.State != operations.Stuck {
 		return "", false, apperr.New(apperr.Conflict, "The original receipt is still being sent.")
+	}
+
+	order, err := orders.Get(ctx, tx, message.Params.OrderID)
+	if err != nil {
+		return "", false, err
+	}
+	if order.Erased() {
+		return "", false, apperr.New(apperr.Conflict, "The customer was erased, so there is no address to send to.")
 	}
 
 	if err := commands.RecordAction(ctx, key, action); err != nil {

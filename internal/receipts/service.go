@@ -56,10 +56,17 @@ func (s *Service) Send(ctx context.Context, lease *operations.Lease) error {
 	if err := lease.DecodeParams(&p); err != nil {
 		return err
 	}
+	getOrder := s.orders.AwaitOrder
+	if lease.Kind == Kind {
+		getOrder = s.orders.OrderByID // saves a write: it was requested under the order's lock, so an erasure sees it
+	}
 	return s.sender.Send(ctx, lease, func() (email Email, err error) {
-		order, err := s.orders.OrderByID(ctx, p.OrderID)
+		order, err := getOrder(ctx, p.OrderID)
 		if err != nil {
 			return email, err
+		}
+		if order.Erased() {
+			return Email{CancelReason: "the customer was erased"}, nil
 		}
 		if email.Message, err = s.render(ctx, p, order); err != nil {
 			return email, err

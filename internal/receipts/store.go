@@ -103,3 +103,12 @@ func (r *Reader) Get(ctx context.Context, id int64) (Sent, error) {
 	}
 	return sent, nil
 }
+
+// Erase removes the recipient from the records of the orders' emails, and the content hash, which covers their name.
+func Erase(ctx context.Context, tx pgx.Tx, orderIDs []int64) error {
+	_, err := tx.Exec(ctx, `UPDATE receipts SET recipient = '', content_hash = '' WHERE order_id = ANY($1)`, orderIDs)
+	if err != nil {
+		return fmt.Errorf("erasing the recipient of orders %v: %w", orderIDs, err)
+	}
+	return nil
+}

@@ -32,6 +32,7 @@ var actionTitles = map[string]string{
 	"capture":                  "Capture requested",
 	"charge":                   "Additional charge requested",
 	"check_status":             "Status checked",
+	"erase_customer":           "Customer erased",
 	"job.cancel":               "Jobs canceled",
 	"job.delete":               "Jobs deleted",
 	"job.retry":                "Jobs retried",
@@ -67,6 +68,7 @@ type ActionForm struct {
 	Label             string
 	URL               string // GET shows the form and POST runs the action
 	Description       string
+	Warning           string
 	Unavailable       string // reason; empty if the action is available
 	ActionID          string
 	Amount            string // decimal, such as "12.50"; empty hides the field

@@ -43,6 +43,7 @@ const (
 	Recheck       Name = "recheck"   // match a Stripe event to its payment again
 	Redeliver     Name = "redeliver" // send a merchant webhook again
 	Republish     Name = "republish" // dispatch an outbox message again
+	EraseCustomer Name = "erase_customer"
 )
 
 // All lists the actions on operations, in display order.

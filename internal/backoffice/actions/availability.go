@@ -20,6 +20,7 @@ import (
 type Action struct {
 	Name        Name
 	Description string
+	Warning     string // optional; a consequence that is easy to overlook
 	Unavailable string // why the action is not allowed; empty if it is
 
 	Amount       money.Money          // the most that it can move, now or when a worker runs it

@@ -1,5 +1,5 @@
 // Package audit is the append-only log of who changed what, and why.
-// An entry commits in the same transaction as the change it describes.
+// An entry commits in the same transaction as the change it describes. Only [Redact] changes it afterward.
 package audit
 
 import (
@@ -16,6 +16,7 @@ import (
 
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/postgres"
+	"shop/internal/platform/redact"
 )
 
 // ErrNotFound means that no entry has the ID.
@@ -77,6 +78,18 @@ func Append(ctx context.Context, tx pgx.Tx, e Entry) (id int64, err error) {
 		return 0, fmt.Errorf("auditing %s by %s: %w", e.Action, e.ActorID, err)
 	}
 	return id, nil
+}
+
+// Redact removes a person from the free text of entries about the given orders and bulk actions, and their email
+// address from that of all entries. The table's trigger rejects changes to anything else.
+func Redact(ctx context.Context, tx pgx.Tx, p redact.Person, subjectIDs []string) error {
+	if _, err := tx.Exec(ctx, `SET LOCAL shop.redacting = on`); err != nil {
+		return fmt.Errorf("redacting the audit log: %w", err)
+	}
+	return p.Update(ctx, tx, subjectIDs, redact.Table{
+		Name: "audit_entries", Columns: []string{"reason", "before.error", "after.error", "after.selection"},
+		Own: `subject_type IN ('order', 'bulk') AND subject_id = ANY($1)`, Others: "true",
+	})
 }
 
 // Get returns the entry with the given ID, or ErrNotFound.

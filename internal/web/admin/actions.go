@@ -201,7 +201,7 @@ func publishForm(m outbox.Entry, by auth.Actor) views.ActionForm {
 func actionForm(targetURL string, action actions.Action) views.ActionForm {
 	form := views.ActionForm{
 		Name: string(action.Name), Label: action.Name.Label(), URL: targetURL + "/actions/" + string(action.Name),
-		Description: action.Description, Unavailable: action.Unavailable,
+		Description: action.Description, Warning: action.Warning, Unavailable: action.Unavailable,
 		MaxAmount: action.Amount, Irreversible: action.Irreversible,
 		RequiresApproval: action.RequiresApproval, ApprovalThreshold: action.ApprovalThreshold,
 	}

@@ -63,7 +63,7 @@ func orderFields(o orders.Order, refunded map[int64]bool) []field {
 	return []field{
 		col("number", "Order", number),
 		data("id", o.PublicID),
-		col("name", "Customer", withNote(textCell(o.Name), o.Email)),
+		col("name", "Customer", withNote(textCell(cmp.Or(o.Name, "Erased")), o.Email)),
 		data("email", o.Email),
 		col("state", "State", state),
 		data("note", state.Note),
@@ -122,13 +122,22 @@ func (a *Admin) order(c *gin.Context) error {
 		Shell: a.shell(c), BackURL: "/admin/orders", Back: "Orders",
 		Title: "Order " + o.SubjectID(), Subject: o.Name, ID: o.PublicID, Badge: orderStateCell(o, refunded),
 		Sections: sections, Timeline: t.sorted(), Waterfall: t.waterfall(),
+		Actions: []views.ActionForm{eraseForm(o, actorOf(c))},
 		Stats: []views.Stat{
 			{Label: "Total", Text: o.Total.Format()},
-			{Label: "Customer", Text: o.Name, Note: o.Email, URL: "/admin/orders?q=" + url.QueryEscape(o.Email)},
+			customerStat(o),
 			{Label: "Storefront", Text: "View order", URL: "/orders/" + o.PublicID},
 			{Label: "Placed", Text: formatDuration(time.Since(o.PlacedAt)) + " ago", Time: o.PlacedAt},
 		},
 	})
+}
+
+func customerStat(o orders.Order) views.Stat {
+	if o.Erased() {
+		return views.Stat{Label: "Customer", Text: "Erased"}
+	}
+	search := "/admin/orders?q=" + url.QueryEscape(o.Email)
+	return views.Stat{Label: "Customer", Text: o.Name, Note: o.Email, URL: search}
 }
 
 // orderSections returns the tables on an order's page. Disputes and reviews come first, if there are any.

@@ -45,6 +45,7 @@ func (a *Admin) routes(public gin.IRouter, k *httpx.Kit) {
 	a.actionRoutes(r, k, "/operations/:key/actions/:action", a.loadOperationAction)
 	a.actionRoutes(r, k, "/outbox/:id/actions/republish", a.loadRepublishAction)
 	a.actionRoutes(r, k, "/orphans/:intent/actions/return_payment", a.loadReturnAction)
+	a.actionRoutes(r, k, "/orders/:number/actions/erase_customer", a.loadEraseAction) // actions.Erase requires an admin
 
 	a.listRoutes(r, k, listing{
 		path: "approvals", title: "Approvals", read: a.readApprovals,
@@ -74,7 +75,7 @@ func (a *Admin) routes(public gin.IRouter, k *httpx.Kit) {
 
 	a.listRoutes(r, k, listing{
 		path: "audit", title: "Audit log", read: a.readAudit,
-		lead: "Who changed what, and why. Entries cannot be edited or deleted.",
+		lead: "Who changed what, and why. Entries are permanent, except for the details of erased customers.",
 	})
 	r.GET("/audit/:id", k.Page(a.auditEntryPage))
 	r.GET("/api/audit/:id", k.JSON(a.auditEntryJSON))

@@ -1,0 +1,214 @@
+package actions
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"shop/internal/backoffice/audit"
+	"shop/internal/backoffice/auth"
+	"shop/internal/idempotency"
+	"shop/internal/operations"
+	"shop/internal/orders"
+	"shop/internal/outbox"
+	"shop/internal/payments"
+	"shop/internal/platform/postgres"
+	"shop/internal/platform/redact"
+	"shop/internal/receipts"
+	"shop/templates/ui"
+)
+
+// Erasure is a request to remove a customer's name, email and address.
+type Erasure struct {
+	Email     string
+	Actor     auth.Actor // must be an admin
+	Reason    string
+	Confirmed bool // the actor acknowledged that erasure is irreversible
+}
+
+// ErrNoCustomer means that no order has the email address, for example because it was already erased.
+var ErrNoCustomer = conflict("No order has this email address. It may already have been erased.")
+
+// DescribeErasure returns what [Erase] would do now, or ErrNoCustomer.
+func DescribeErasure(ctx context.Context, pool *pgxpool.Pool, email string) (action Action, err error) {
+	err = postgres.InTx(ctx, pool, func(tx pgx.Tx) error {
+		c, err := lockCustomer(ctx, tx, email)
+		action = c.describe()
+		return err
+	})
+	return action, err
+}
+
+// Erase removes a customer from their orders with all merchants and from every copy. Amounts and idempotency keys
+// remain. It returns ErrNoCustomer, or another Conflict error that lists the customer's work in flight.
+func Erase(ctx context.Context, tx pgx.Tx, r Erasure) (Result, error) {
+	if err := r.Actor.Require(auth.Admin); err != nil {
+		return Result{}, err
+	}
+	c, err := lockCustomer(ctx, tx, r.Email)
+	if err != nil {
+		return Result{}, err
+	}
+	if _, err := c.describe().validate(Request{Confirmed: r.Confirmed}); err != nil {
+		return Result{}, err
+	}
+
+	// Audit first, so that this entry's reason is redacted too.
+	auditID, err := r.Actor.Audit(ctx, tx, audit.Entry{
+		Action: string(EraseCustomer), Reason: r.Reason, SubjectType: orders.SubjectType, SubjectID: c.numbers[0],
+		After: audit.Fields{"orders": strings.Join(c.numbers, ", ")},
+	})
+	if err != nil {
+		return Result{}, err
+	}
+	return Result{AuditID: auditID}, c.erase(ctx, tx)
+}
+
+// customer is everything that belongs to one email address.
+type customer struct {
+	person             redact.Person
+	ids                []int64 // of orders
+	numbers, publicIDs []string
+	unshipped          []string // order numbers
+	keys               []operations.Key
+	inFlight           []string // descriptions
+}
+
+// lockCustomer locks a customer's orders. New payment work needs that lock, and an email planned meanwhile waits for
+// it before reading its recipient, so nothing that uses the customer's data can start unnoticed.
+func lockCustomer(ctx context.Context, tx pgx.Tx, email string) (c customer, err error) {
+	found, err := orders.LockByEmail(ctx, tx, email)
+	if len(found) == 0 {
+		return c, cmp.Or(err, ErrNoCustomer)
+	}
+
+	var details []string
+	for _, o := range found {
+		c.ids, c.numbers = append(c.ids, o.ID), append(c.numbers, o.SubjectID())
+		c.publicIDs = append(c.publicIDs, o.PublicID)
+		details = append(append(details, o.Name), nameParts.FindAllString(o.Name, -1)...)
+		if a := o.Address; a != nil {
+			details = append(details, a.Line1, a.Line2, a.City, a.PostalCode)
+			if o.State == orders.Paid {
+				c.unshipped = append(c.unshipped, o.SubjectID())
+			}
+		}
+		if err := c.addWork(ctx, tx, o); err != nil {
+			return c, err
+		}
+	}
+	c.person = redact.NewPerson(found[0].Email, details...)
+	return c, nil
+}
+
+var nameParts = regexp.MustCompile(`[\pL\pM]{2,}`)
+
+// addWork reads messages before operations, because the relay turns one into the other without the order's lock.
+func (c *customer) addWork(ctx context.Context, tx pgx.Tx, o orders.Order) error {
+	if o.State == orders.Authorized || o.State == orders.NeedsReview {
+		c.inFlight = append(c.inFlight, fmt.Sprintf("order %d has the state %s", o.ID, o.State))
+	}
+	messages, err := outbox.NewQueries(tx).List(ctx, outbox.Filter{
+		Status: outbox.StatusPending, SubjectType: orders.SubjectType, SubjectID: o.SubjectID(), Limit: 1,
+	})
+	if err != nil {
+		return err
+	}
+	for _, m := range messages {
+		c.inFlight = append(c.inFlight, fmt.Sprintf("order %d has a pending %s message", o.ID, m.Topic))
+	}
+
+	ops, err := operations.NewQueries(tx).List(ctx,
+		operations.Filter{SubjectType: orders.SubjectType, SubjectIDs: []string{o.SubjectID()}})
+	for _, op := range ops {
+		c.keys = append(c.keys, op.Key)
+		if op.State != operations.Done {
+			c.inFlight = append(c.inFlight, fmt.Sprintf("order %d has a %s %s operation", o.ID, op.State, op.Kind))
+		}
+	}
+	return err
+}
+
+func (c *customer) describe() Action {
+	a := Action{Name: EraseCustomer, Irreversible: true}
+	a.Description = fmt.Sprintf("Removes the customer's name, email and address from %s (%s). "+
+		"Amounts are kept, unpaid orders expire, and no more emails are sent.",
+		ui.CountOf(len(c.ids), "order", "orders"), strings.Join(c.numbers, ", "))
+	if c.unshipped != nil {
+		a.Warning = "These orders are paid but not shipped, and will lose their address: " +
+			strings.Join(c.unshipped, ", ") + "."
+	}
+	if c.inFlight != nil {
+		a.Unavailable = "The customer has work in flight: " + strings.Join(c.inFlight, "; ") + "."
+	}
+	return a
+}
+
+func (c *customer) erase(ctx context.Context, tx pgx.Tx) error {
+	if err := receipts.Erase(ctx, tx, c.ids); err != nil {
+		return err
+	}
+	if err := payments.Erase(ctx, tx, c.person, c.ids); err != nil {
+		return err
+	}
+	if err := operations.NewCommands(tx).Redact(ctx, c.person, c.keys); err != nil {
+		return err
+	}
+	if err := c.redactActions(ctx, tx); err != nil {
+		return err
+	}
+	err := idempotency.RewriteResponses(ctx, tx, c.publicIDs,
+		func(body string) (string, error) { return c.redactResponse(ctx, tx, body) })
+	if err != nil {
+		return err
+	}
+	return orders.EraseBuyer(ctx, tx, c.ids) // last, because releasing stock locks products that others are buying
+}
+
+// redactActions covers approvals, bulk actions and the audit log.
+func (c *customer) redactActions(ctx context.Context, tx pgx.Tx) error {
+	var bulkIDs []string
+	err := tx.QueryRow(ctx, `SELECT ARRAY(SELECT DISTINCT bulk_id FROM bulk_items WHERE op_key = ANY($1))`, c.keys).
+		Scan(&bulkIDs)
+	if err != nil {
+		return fmt.Errorf("finding a customer's bulk actions: %w", err)
+	}
+
+	subjects := slices.Concat(c.numbers, bulkIDs)
+	err = c.person.Update(ctx, tx, subjects, redact.Table{
+		Name: "approval_requests", Columns: []string{"reason", "decision"}, Own: `subject_id = ANY($1)`, Others: "true",
+	}, redact.Table{
+		Name: "bulk_actions", Columns: []string{"reason", "selection", "filter.Error"},
+		Own: `id = ANY($1)`, Others: "true",
+	})
+	if err != nil {
+		return err
+	}
+	return audit.Redact(ctx, tx, c.person, subjects)
+}
+
+// redactResponse changes a stored API response about one of the orders to match the erased records.
+func (c *customer) redactResponse(ctx context.Context, tx pgx.Tx, body string) (_ string, err error) {
+	var object map[string]any // numbers in the API are below 2^53, so they stay exact
+	if err := json.Unmarshal([]byte(body), &object); err != nil {
+		return "", err
+	}
+	if _, isOrder := object["email"]; isOrder {
+		object["email"], object["name"] = "", ""
+	}
+	delete(object, "shipping_address")
+	if reason, ok := object["reason"].(string); ok {
+		if object["reason"], err = c.person.Text(ctx, tx, reason); err != nil {
+			return "", err
+		}
+	}
+	encoded, err := json.Marshal(object)
+	return string(encoded), err
+}
