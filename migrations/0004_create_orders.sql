@@ -59,7 +59,12 @@ CREATE TABLE orders (
     paid_at         timestamptz,
 
     shipping_address jsonb CHECK (jsonb_typeof(shipping_address) = 'object'),
+    shipment_state   text CHECK (shipment_state IN ('requested', 'failed', 'shipped')),
+    tracking         jsonb, -- carrier and tracking number
+    shipped_at       timestamptz,
 
+    CONSTRAINT shipped_has_shipped_at CHECK (coalesce(shipment_state = 'shipped', false) = (shipped_at IS NOT NULL)),
+    CONSTRAINT shipped_is_paid CHECK (shipped_at IS NULL OR state = 'paid'),
     CONSTRAINT paid_has_paid_at CHECK ((state = 'paid') = (paid_at IS NOT NULL)),
     CONSTRAINT captured_within_total CHECK (amount_captured BETWEEN 0 AND total)
 ) WITH (fillfactor = 80);
@@ -68,6 +73,8 @@ CREATE INDEX orders_email ON orders (lower(email));
 CREATE INDEX orders_merchant ON orders (merchant, id);
 CREATE INDEX orders_placed_at ON orders (placed_at);
 CREATE INDEX orders_paid_at ON orders (paid_at) WHERE paid_at IS NOT NULL;
+CREATE INDEX orders_shipped_at ON orders (shipped_at) WHERE shipped_at IS NOT NULL;
+CREATE INDEX orders_unshipped ON orders (id) WHERE shipped_at IS NULL AND state IN ('authorized', 'paid');
 CREATE INDEX orders_unpaid ON orders (state, id) WHERE state <> 'paid';
 
 -- Names and prices are copied from the catalog when the order is placed.

@@ -51,6 +51,7 @@ CREATE TABLE approval_requests (
     subject_id     text NOT NULL,
     amount         bigint NOT NULL,
     currency       text NOT NULL,
+    tracking       jsonb NOT NULL DEFAULT '{}', -- for shipping an order
     access_grant   jsonb, -- the requested access, instead of an amount; contains no secret
     reason         text NOT NULL CHECK (reason <> ''),
     requested_by   text NOT NULL,

@@ -40,17 +40,19 @@ var registry = map[string]struct {
 	queue   string
 	handler func(Services) operations.Handler
 }{
-	payments.ChargeKind:  {queuePayments, func(s Services) operations.Handler { return s.Payments.Charge }},
-	payments.CaptureKind: {queuePayments, func(s Services) operations.Handler { return s.Payments.Capture }},
-	payments.VoidKind:    {queuePayments, func(s Services) operations.Handler { return s.Payments.Void }},
-	payments.RefundKind:  {queuePayments, func(s Services) operations.Handler { return s.Payments.Refund }},
-	payments.ReturnKind:  {queuePayments, func(s Services) operations.Handler { return s.Payments.ReturnOrphan }},
-	payments.EventKind:   {queuePayments, func(s Services) operations.Handler { return s.Events.Handle }},
+	payments.ChargeKind:   {queuePayments, func(s Services) operations.Handler { return s.Payments.Charge }},
+	payments.CaptureKind:  {queuePayments, func(s Services) operations.Handler { return s.Payments.Capture }},
+	payments.VoidKind:     {queuePayments, func(s Services) operations.Handler { return s.Payments.Void }},
+	payments.RefundKind:   {queuePayments, func(s Services) operations.Handler { return s.Payments.Refund }},
+	payments.ReturnKind:   {queuePayments, func(s Services) operations.Handler { return s.Payments.ReturnOrphan }},
+	payments.ShipmentKind: {queuePayments, func(s Services) operations.Handler { return s.Payments.Ship }},
+	payments.EventKind:    {queuePayments, func(s Services) operations.Handler { return s.Events.Handle }},
 
 	receipts.Kind:         {queueEmail, sendEmail},
 	receipts.ChargeKind:   {queueEmail, sendEmail},
 	receipts.RefundKind:   {queueEmail, sendEmail},
 	receipts.FailureKind:  {queueEmail, sendEmail},
+	receipts.ShipmentKind: {queueEmail, sendEmail},
 	receipts.ResendKind:   {queueEmail, sendEmail},
 	receipts.ReminderKind: {queueEmail, sendEmail},
 	webhooks.NoticeKind:   {queueEmail, func(s Services) operations.Handler { return s.Webhooks.SendNotice }},
@@ -84,6 +86,9 @@ var routes = map[outbox.Topic]route{
 	receipts.TopicResend:       plan(receipts.ResendSpec),
 	webhooks.TopicRedelivery:   plan(webhooks.RedeliverySpec),
 	webhooks.TopicDisabled:     plan(webhooks.NoticeSpec),
+
+	payments.TopicShipmentRequested: plan(payments.ShipmentSpec),
+	orders.TopicShipped:             plan(receipts.ShipmentSpec),
 
 	payments.TopicCheck:             checkCharge,
 	payments.TopicSyncRefunds:       syncFromStripe,

@@ -53,7 +53,7 @@ func (a *Address) Lines() []string {
 // normalize trims the address in place and returns its invalid fields.
 func (a *Address) normalize() (invalid []apperr.Field) {
 	if a.Country = strings.ToUpper(strings.TrimSpace(a.Country)); Countries()[a.Country] == "" {
-		invalid = append(invalid, apperr.Field{Name: AddressFieldPrefix + "country", Problem: "Select a valid country."})
+		invalid = []apperr.Field{{Name: AddressFieldPrefix + "country", Problem: "Select a valid country."}}
 	}
 	return append(invalid, normalizeText(AddressFieldPrefix,
 		textField{"line1", &a.Line1, "Enter a street address."},

@@ -15,12 +15,13 @@ import (
 
 // Filter selects orders. Empty fields match every order.
 type Filter struct {
-	Merchant string
-	State    State
-	Email    string // case-insensitive
-	Text     string // an order number, a public ID or an email address
-	After    int64  // number of the last order on the previous page
-	Limit    int    // required by List
+	Merchant  string
+	State     State
+	Email     string // case-insensitive
+	Text      string // an order number, a public ID or an email address
+	Unshipped bool   // authorized or paid, and neither shipped nor fully refunded
+	After     int64  // number of the last order on the previous page
+	Limit     int    // required by List
 }
 
 func (f Filter) where() (string, pgx.NamedArgs) {
@@ -36,6 +37,15 @@ func (f Filter) where() (string, pgx.NamedArgs) {
 	}
 	if f.Email != "" {
 		where += " AND lower(email) = lower(@email)"
+	}
+	if f.Unshipped {
+		where += ` AND shipped_at IS NULL AND state IN ('authorized', 'paid') AND amount_captured > ALL (
+			SELECT sum(r.amount)
+			FROM refunds r
+			JOIN payments p ON p.id = r.payment_id
+			WHERE r.order_id = orders.id AND r.state <> 'failed' AND p.purpose <> 'tip'
+			GROUP BY r.order_id
+		)`
 	}
 	if f.After > 0 {
 		where += " AND id < @after"

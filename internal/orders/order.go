@@ -38,6 +38,7 @@ type Order struct {
 	Reason         string // optional explanation of State, shown to the shopper
 	PlacedAt       time.Time
 	PaidAt         *time.Time
+	Shipment       Shipment
 	Lines          []Line
 }
 
@@ -95,7 +96,8 @@ func Lock(ctx context.Context, tx pgx.Tx, id int64) (Order, error) {
 // Column lists for scanOrder.
 const (
 	baseColumns = `id, public_id, merchant, email, name, currency, total, amount_captured,
-		state, coalesce(state_reason, ''), placed_at, paid_at, shipping_address`
+		state, coalesce(state_reason, ''), placed_at, paid_at, shipping_address,
+		coalesce(shipment_state, ''), coalesce(tracking, '{}'), shipped_at`
 	columnsWithoutLines = baseColumns + `, NULL::json`
 	columnsWithLines    = baseColumns + `,
 		(SELECT json_agg(l ORDER BY line) FROM (
@@ -114,7 +116,8 @@ func scanOrder(row pgx.CollectableRow) (o Order, err error) {
 		Quantity  int    `json:"quantity"`
 	}
 	err = row.Scan(&o.ID, &o.PublicID, &o.Merchant, &o.Email, &o.Name, &o.Total.Currency, &o.Total.Amount,
-		&o.AmountCaptured.Amount, &o.State, &o.Reason, &o.PlacedAt, &o.PaidAt, &o.Address, &lines)
+		&o.AmountCaptured.Amount, &o.State, &o.Reason, &o.PlacedAt, &o.PaidAt, &o.Address,
+		&o.Shipment.State, &o.Shipment.Tracking, &o.Shipment.ShippedAt, &lines)
 
 	o.AmountCaptured.Currency = o.Total.Currency
 	for _, l := range lines {

@@ -230,6 +230,9 @@ func finalizeCapture(ctx context.Context, tx pgx.Tx, key operations.Key, failure
 	if err != nil {
 		return fmt.Errorf("finalizing capture or void %s: %w", key, err)
 	}
+	if err := wakeShipment(ctx, tx, p.OrderID); err != nil {
+		return err
+	}
 
 	action := captureAction
 	if p.Amount == 0 {

@@ -35,7 +35,7 @@ const (
 	reasonRecovered = "recovered from Stripe"
 )
 
-// identity determines the key of a payment operation. It has the order's public ID and one other field.
+// identity determines the key of a payment operation. It has the order's public ID and at most one other field.
 type identity struct {
 	Order   string `json:"orderId"`
 	Attempt int    `json:"attempt,omitzero"`
@@ -102,6 +102,8 @@ func Abandon(ctx context.Context, tx pgx.Tx, store *orders.Store, op operations.
 		return store.MarkPaymentFailed(ctx, tx, orderIDOf(op), messageNotCharged)
 	case CaptureKind, VoidKind:
 		return finalizeCapture(ctx, tx, op.Key, AbandonedMessage)
+	case ShipmentKind:
+		return orders.MarkShipmentFailed(ctx, tx, orderIDOf(op))
 	case RefundKind:
 		return finalizeRefund(ctx, tx, op, "", AbandonedMessage)
 	}

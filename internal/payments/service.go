@@ -3,6 +3,7 @@
 // Each of these is an operation. A Request function, such as [RequestRefund], reserves the amount and plans the
 // operation in the caller's transaction. A [Service] handler, such as [Service.Refund], later calls Stripe under a
 // lease and commits the result together with the payment records and an outbox message. Start with charge.go.
+// Shipping an order is here too, because it depends on a capture and must exclude voids and refunds.
 //
 // Three rules keep money from moving twice:
 //

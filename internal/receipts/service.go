@@ -1,4 +1,4 @@
-// Package receipts sends customer email: receipts, refund failure notices and payment reminders.
+// Package receipts sends customer email: receipts, shipment and refund failure notices and payment reminders.
 //
 // Each email is an operation. The Spec functions derive it from an outbox message, [Service] renders and records
 // it, and [Sender] handles delivery and retries. [Reader] lists what was sent.
@@ -154,6 +154,9 @@ func (s *Service) template(p params, o orders.Order) views.Message {
 	case typeRefundFailed:
 		v := views.RefundFailedView{Order: base, FailedAt: p.At, Amount: amount(p.Amount)}
 		return views.RefundFailed(v)
+	case typeShipped:
+		v := views.ShipmentView{Order: base, Lines: lines, Total: o.Total, Tracking: o.Shipment.Tracking.String()}
+		return views.Shipment(v)
 	case typeReminder:
 		v := views.ReminderView{Order: base, Lines: lines, Total: o.Total, Until: p.At.In(s.config.Zone)}
 		return views.Reminder(v)

@@ -18,13 +18,14 @@ const (
 	ChargeKind   = "charge-receipt"   // receipt for an additional charge
 	RefundKind   = "refund-receipt"   // receipt for a refund
 	FailureKind  = "refund-failure"   // notice that a refund failed after it had succeeded
+	ShipmentKind = "shipment-email"   // notice that an order has shipped
 	ResendKind   = "receipt-resend"   // copy of a receipt, requested by an operator
 	ReminderKind = "payment-reminder" // daily reminder about an unpaid order
 )
 
 // Kinds returns the operation kinds that [Service.Send] handles.
 func Kinds() []string {
-	return []string{Kind, ChargeKind, RefundKind, FailureKind, ResendKind, ReminderKind}
+	return []string{Kind, ChargeKind, RefundKind, FailureKind, ShipmentKind, ResendKind, ReminderKind}
 }
 
 // IsReceipt reports whether kind is a receipt, which an operator can resend.
@@ -37,6 +38,7 @@ const (
 	typeRefund       = "refund"
 	typeRefundFailed = "refund_failed"
 	typeReminder     = "reminder"
+	typeShipped      = "shipped"
 	typeResend       = "resend"
 )
 
@@ -92,12 +94,19 @@ func decodeEvent(payload []byte) (e event, err error) {
 }
 
 // PaymentSpec returns the receipt for an order.paid message.
-func PaymentSpec(payload []byte) (operations.Spec, error) {
+func PaymentSpec(payload []byte) (operations.Spec, error) { return orderSpec(Kind, typePaid, payload) }
+
+// ShipmentSpec returns the email for an order.shipped message.
+func ShipmentSpec(payload []byte) (operations.Spec, error) {
+	return orderSpec(ShipmentKind, typeShipped, payload)
+}
+
+func orderSpec(kind, emailType string, payload []byte) (operations.Spec, error) {
 	var c orders.StateChange
 	if err := json.Unmarshal(payload, &c); err != nil || c.PublicID == "" {
-		return operations.Spec{}, fmt.Errorf("decoding %s: %w", orders.TopicPaid, cmp.Or(err, errNoPublicID))
+		return operations.Spec{}, fmt.Errorf("decoding an order message: %w", cmp.Or(err, errNoPublicID))
 	}
-	return params{OrderID: c.OrderID, Type: typePaid, Amount: c.Amount}.spec(Kind, identity{OrderID: c.PublicID}), nil
+	return params{OrderID: c.OrderID, Type: emailType, Amount: c.Amount}.spec(kind, identity{OrderID: c.PublicID}), nil
 }
 
 // ChargeSpec returns the receipt for a charge.succeeded message.
@@ -150,10 +159,11 @@ func ReceiptKey(orderPublicID, refundID string) (operations.Key, error) {
 }
 
 // References returns the additional charge or the refund that an email describes. Both are empty for the order's
-// payment receipt. ok is false for reminders and for operations of other packages.
+// payment receipt. ok is false for reminders, shipment notices and operations of other packages.
 func References(op operations.Operation) (chargeID, refundID string, ok bool) {
 	var p params
-	if !slices.Contains(Kinds(), op.Kind) || json.Unmarshal(op.Params, &p) != nil || p.Type == typeReminder {
+	if !slices.Contains(Kinds(), op.Kind) || json.Unmarshal(op.Params, &p) != nil ||
+		p.Type == typeReminder || p.Type == typeShipped {
 		return "", "", false
 	}
 	if p.Type == typeCharge {

@@ -19,7 +19,7 @@ import (
 type Sent struct {
 	ID               int64
 	OrderID          int64
-	Kind             string // paid, charge, refund, refund_failed, reminder or resend
+	Kind             string // paid, charge, refund, refund_failed, shipped, reminder or resend
 	Reference        string // the charge, refund or resend ID, or the reminder's date
 	OpKey            operations.Key
 	MessageID        string // without angle brackets

@@ -27,7 +27,7 @@ import (
 var Types = []string{
 	"order.placed", "order.authorized", "order.paid", "order.payment_failed", "order.canceled", "order.expired",
 	"order.needs_review", "charge.succeeded", "charge.failed", "capture.succeeded", "capture.failed",
-	"void.succeeded", "void.failed", "refund.succeeded", "refund.failed",
+	"void.succeeded", "void.failed", "refund.succeeded", "refund.failed", "order.shipped",
 }
 
 // Publish stores the events for messages in the relay's transaction and returns the deliveries to plan.

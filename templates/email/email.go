@@ -129,6 +129,30 @@ func RefundFailed(v RefundFailedView) Message {
 	}
 }
 
+// ShipmentView is the data of Shipment.
+type ShipmentView struct {
+	Order
+	Lines    []ui.LineItem
+	Total    money.Money
+	Tracking string // carrier and tracking number; optional
+}
+
+// Shipment returns the notice that an order has shipped. It omits the address, which could carry spam; see greeting.
+func Shipment(v ShipmentView) Message {
+	m := Message{
+		Subject: fmt.Sprintf("%s: order %s has shipped", ui.ShopName, v.Number),
+		order:   v.Order,
+		heading: "Your order has shipped",
+		body:    fmt.Sprintf("Order %s is on its way.", v.Number),
+		lines:   v.Lines,
+		total:   row{"Order total", v.Total.Format()},
+	}
+	if v.Tracking != "" {
+		m.body += " Tracking: " + v.Tracking
+	}
+	return m
+}
+
 // ReminderView is the data of Reminder.
 type ReminderView struct {
 	Order

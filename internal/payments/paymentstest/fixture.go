@@ -198,11 +198,12 @@ func (f *Fixture) IntentID(order orders.Order) string {
 // Handle is an operations.Handler for every kind that the service runs.
 func (f *Fixture) Handle(ctx context.Context, lease *operations.Lease) error {
 	return map[string]operations.Handler{
-		payments.ChargeKind:  f.Service.Charge,
-		payments.CaptureKind: f.Service.Capture,
-		payments.VoidKind:    f.Service.Void,
-		payments.RefundKind:  f.Service.Refund,
-		payments.ReturnKind:  f.Service.ReturnOrphan,
+		payments.ChargeKind:   f.Service.Charge,
+		payments.CaptureKind:  f.Service.Capture,
+		payments.VoidKind:     f.Service.Void,
+		payments.RefundKind:   f.Service.Refund,
+		payments.ShipmentKind: f.Service.Ship,
+		payments.ReturnKind:   f.Service.ReturnOrphan,
 	}[lease.Kind](ctx, lease)
 }
 
@@ -299,4 +300,13 @@ func (f *Fixture) RequestVoid(order orders.Order, id string) operations.Key {
 		payments.VoidRequest{ID: id, OrderID: order.ID, Reason: "out of stock", Actor: "ada"})
 	require.NoError(f.T, err)
 	return void.OpKey
+}
+
+// RequestShipment requests a shipment.
+func (f *Fixture) RequestShipment(order orders.Order) operations.Key {
+	f.T.Helper()
+	_, _, err := Submit(f, payments.RequestShipment,
+		payments.ShipmentRequest{OrderID: order.ID, Actor: "ada", Source: operations.SourceHTTP})
+	require.NoError(f.T, err)
+	return payments.ShipmentKey(order.PublicID)
 }

@@ -1,0 +1,210 @@
+package payments
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"shop/internal/operations"
+	"shop/internal/orders"
+	"shop/internal/outbox"
+	"shop/internal/platform/apperr"
+)
+
+// ShipmentKind is the operation that marks an order shipped once its payment is captured. Its identity is only the
+// order's public ID, so all requests to ship an order reach the same operation, even after a database restore.
+const ShipmentKind = "shipment"
+
+// TopicShipmentRequested starts a shipment. Its payload is an orders.StateChange.
+const TopicShipmentRequested outbox.Topic = "shipment.requested"
+
+// Reasons for which a shipment waits or is stuck.
+const (
+	ReasonAwaitingCapture operations.Reason = "awaiting_capture" // waiting
+	ReasonNotPaid         operations.Reason = "not_paid"         // stuck: the capture failed, or a refund came first
+)
+
+var (
+	errCapturing   = errors.New("the capture is in progress")
+	errNotCaptured = apperr.New(apperr.Conflict, "The capture failed. Ship the order again to retry it.")
+)
+
+// ShipmentRequest is a request to ship an order. The actor must be allowed to capture its payment.
+type ShipmentRequest struct {
+	OrderID  int64
+	Tracking orders.Tracking
+	Actor    string
+	Source   operations.Source
+}
+
+// ShipmentSpec returns the shipment for a TopicShipmentRequested payload.
+func ShipmentSpec(payload []byte) (operations.Spec, error) { return decodeSpec(payload, shipmentSpec) }
+
+func shipmentSpec(c orders.StateChange) operations.Spec {
+	return newSpec(ShipmentKind, c.OrderID, identity{Order: c.PublicID}, c)
+}
+
+// ShipmentKey returns the key of an order's shipment.
+func ShipmentKey(orderPublicID string) operations.Key {
+	key, _ := shipmentSpec(orders.StateChange{PublicID: orderPublicID}).Key() // a public ID always encodes
+	return key
+}
+
+// RequestShipment requests a shipment in tx, together with the capture of an open authorization, and returns the
+// updated order. It returns a Conflict if the order is unpaid, canceled, being voided or fully refunded. The caller
+// must roll tx back on error.
+//
+// A request for an order that has shipped, or is about to, is a duplicate, or a Conflict if it has other tracking
+// details. A request for a stuck shipment retries it.
+func RequestShipment(
+	ctx context.Context, tx pgx.Tx, ops *operations.Store, r ShipmentRequest,
+) (order orders.Order, duplicate bool, err error) {
+	if err := r.Tracking.Normalize(); err != nil {
+		return order, false, err
+	}
+	op, err := lockShipment(ctx, tx, ops, r)
+	if err != nil {
+		return order, false, err
+	}
+	if order, err = orders.Get(ctx, tx, r.OrderID); err != nil {
+		return order, false, err
+	}
+
+	stored := order.Shipment.Tracking
+	tracking := orders.Tracking{
+		Carrier: cmp.Or(r.Tracking.Carrier, stored.Carrier), Number: cmp.Or(r.Tracking.Number, stored.Number),
+	}
+	switch {
+	case op.State == operations.Done && !op.Succeeded():
+		err = apperr.New(apperr.Conflict, "The order's shipment was abandoned by an operator.")
+	case op.State == operations.Stuck:
+		err = operations.NewCommands(tx).Requeue(ctx, op)
+	case order.Shipment.State == "": // the first request
+	case tracking != stored:
+		err = apperr.New(apperr.Conflict, "The order already has a shipment with other tracking details.")
+	default:
+		return order, true, nil
+	}
+	if err != nil {
+		return order, false, err
+	}
+
+	if err := captureForShipment(ctx, tx, ops, op.Key, r); err != nil {
+		return order, false, err
+	}
+	if err := orders.MarkShipmentRequested(ctx, tx, order.ID, tracking); err != nil {
+		return order, false, err
+	}
+	order.Shipment = orders.Shipment{State: orders.ShipmentRequested, Tracking: tracking}
+	return order, false, publish(ctx, tx, TopicShipmentRequested, order.ID, op.Params)
+}
+
+// lockShipment plans the operation if necessary and locks it, which serializes requests and workers.
+func lockShipment(
+	ctx context.Context, tx pgx.Tx, ops *operations.Store, r ShipmentRequest,
+) (op operations.Operation, err error) {
+	order, err := orders.Get(ctx, tx, r.OrderID)
+	if err != nil {
+		return op, err
+	}
+	spec := shipmentSpec(orders.StateChange{OrderID: order.ID, PublicID: order.PublicID})
+	planned, err := ops.Plan(ctx, tx, r.Source, spec)
+	if err != nil {
+		return op, err
+	}
+	return operations.NewCommands(tx).Lock(ctx, planned[0].Key)
+}
+
+// captureForShipment requests a full capture, unless the order is paid or a capture is in progress.
+func captureForShipment(
+	ctx context.Context, tx pgx.Tx, ops *operations.Store, key operations.Key, r ShipmentRequest,
+) error {
+	switch err := checkPaid(ctx, tx, r.OrderID); {
+	case errors.Is(err, errCapturing):
+		return nil
+	case !errors.Is(err, errNotCaptured):
+		return err
+	}
+
+	failed, err := Captures(ctx, tx, r.OrderID)
+	if err != nil {
+		return err
+	}
+	_, _, err = RequestCapture(ctx, tx, ops, CaptureRequest{
+		ID: fmt.Sprintf("cap_%.25s%d", key, len(failed)), OrderID: r.OrderID,
+		Reason: "shipping the order", Actor: r.Actor, Source: r.Source,
+	})
+	return err
+}
+
+// checkPaid locks an order's payments, which holds off voids and refunds, and returns nil if the order can ship now.
+// Otherwise it returns errCapturing, errNotCaptured or another Conflict.
+func checkPaid(ctx context.Context, tx pgx.Tx, orderID int64) error {
+	if err := lockOrderPayments(ctx, tx, orderID); err != nil {
+		return err
+	}
+	order, err := orders.Get(ctx, tx, orderID)
+	if err != nil {
+		return err
+	}
+
+	switch order.State {
+	case orders.Paid:
+		all, err := queryPayments(ctx, tx, "p.order_id = $1 AND p.purpose <> $2", orderID, Tip)
+		if err != nil || slices.ContainsFunc(all, func(p Payment) bool { return p.Refundable().Amount > 0 }) {
+			return err
+		}
+		return apperr.New(apperr.Conflict, "The order cannot ship because it is fully refunded.")
+	case orders.Authorized:
+		live, found, err := queryCapture(ctx, tx, "c.order_id = $1 AND c.state <> 'failed'", orderID)
+		if !found {
+			return cmp.Or[error](err, errNotCaptured)
+		}
+		if live.Void {
+			return apperr.New(apperr.Conflict, "The order cannot ship because its authorization is being voided.")
+		}
+		return errCapturing
+	case orders.Canceled:
+		return apperr.New(apperr.Conflict, "The order cannot ship because its authorization was voided or expired.")
+	case orders.Placed:
+		return pendingError("The order cannot ship because it has not been paid yet.")
+	}
+	return apperr.New(apperr.Conflict, "The order cannot ship because it has not been paid.")
+}
+
+// Ship is the [operations.Handler] for ShipmentKind. The payment check, the shipment and the message that causes the
+// email and the webhook commit together. Ship never requests a capture, so replaying it cannot avoid dual approval.
+func (s *Service) Ship(ctx context.Context, lease *operations.Lease) error {
+	orderID := orderIDOf(lease.Operation)
+	done := operations.Completion{Outcome: operations.Succeeded}
+	err := lease.Complete(ctx, done, func(ctx context.Context, tx pgx.Tx) error {
+		if err := checkPaid(ctx, tx, orderID); err != nil {
+			return err
+		}
+		return orders.MarkShipped(ctx, tx, orderID)
+	})
+
+	if errors.Is(err, errCapturing) {
+		after := min(max(lease.Age()/4, time.Second), 5*time.Minute) // wakeShipment normally ends the wait sooner
+		return lease.Wait(ctx, operations.WaitParams{After: after, Reason: ReasonAwaitingCapture})
+	}
+	if refusal, ok := errors.AsType[*apperr.Error](err); ok && refusal.Kind == apperr.Conflict {
+		return lease.MarkStuck(ctx, operations.StuckParams{Reason: ReasonNotPaid, Error: refusal.Message},
+			func(ctx context.Context, tx pgx.Tx) error { return orders.MarkShipmentFailed(ctx, tx, orderID) })
+	}
+	return err
+}
+
+// wakeShipment makes an order's shipment due if it is waiting for a capture.
+func wakeShipment(ctx context.Context, tx pgx.Tx, orderID int64) error {
+	_, err := operations.NewCommands(tx).Reschedule(ctx, operations.RescheduleParams{
+		Reasons:     []operations.Reason{ReasonAwaitingCapture},
+		SubjectType: orders.SubjectType, SubjectID: fmt.Sprint(orderID),
+	})
+	return err
+}

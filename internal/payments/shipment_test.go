@@ -1,0 +1,121 @@
+package payments_test
+
+import (
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"shop/internal/operations"
+	"shop/internal/orders"
+	"shop/internal/payments"
+	pt "shop/internal/payments/paymentstest"
+	"shop/internal/platform/apperr"
+)
+
+func tryShip(f *pt.Fixture, order orders.Order) error {
+	_, _, err := pt.Submit(f, payments.RequestShipment,
+		payments.ShipmentRequest{OrderID: order.ID, Actor: "ada", Source: operations.SourceHTTP})
+	return err
+}
+
+func latestCapture(f *pt.Fixture, order orders.Order) operations.Key {
+	captures, err := payments.Captures(f.T.Context(), f.Pool, order.ID)
+	require.NoError(f.T, err)
+	return captures[len(captures)-1].OpKey
+}
+
+func TestShipment_CapturesFirstAndOnceAcrossARestore(t *testing.T) {
+	t.Parallel()
+	f := pt.New(t)
+	order := f.Authorized()
+	restore := f.Backup()
+	for range 2 {
+		restore()
+		var wg sync.WaitGroup
+		for range 4 {
+			wg.Go(func() { assert.NoError(t, tryShip(f, order)) })
+		}
+		wg.Wait()
+		key := f.RequestShipment(order)
+		require.Equal(t, payments.ReasonAwaitingCapture, f.Run(key).Reason)
+		require.Zero(t, f.Messages(orders.TopicShipped))
+
+		f.Succeed(latestCapture(f, order))
+		f.Succeed(key)
+		f.Succeed(f.RequestShipment(order))
+		require.Equal(t, []int64{3600}, f.Charged())
+		require.Equal(t, 1, f.Messages(orders.TopicShipped))
+		f.RequireInvariants()
+	}
+}
+
+func TestShipment_UsesTheCaptureInProgress(t *testing.T) {
+	t.Parallel()
+	f := pt.New(t)
+	order := f.Authorized()
+	capture, key := f.RequestCapture(order, "cap_1", 2000), f.RequestShipment(order)
+	f.Succeed(capture)
+	f.Succeed(key)
+	require.Equal(t, []int64{2000}, f.Charged())
+}
+
+func TestShipment_IsStuckWithoutItsPayment(t *testing.T) {
+	t.Parallel()
+	f := pt.New(t)
+	failed, expired, refunded := f.Authorized(), f.Authorized(), f.Paid()
+	requireStuck := func(order orders.Order, cause func()) {
+		key := f.RequestShipment(order)
+		cause()
+		require.Equal(t, payments.ReasonNotPaid, f.Run(key).Reason)
+		require.Equal(t, operations.Stuck, f.Requeue(key).State)
+		require.Equal(t, orders.ShipmentFailed, f.Order(order).Shipment.State)
+	}
+	requireStuck(refunded, func() { f.Succeed(f.RequestRefund(refunded, "rfd_1", 0)) })
+	requireStuck(failed, func() { f.Abandon(latestCapture(f, failed)) })
+
+	retry := f.RequestShipment(failed)
+	f.Succeed(latestCapture(f, failed))
+	f.Succeed(retry)
+
+	requireStuck(expired, func() { f.Advance(8 * 24 * time.Hour); f.Run(latestCapture(f, expired)) })
+	require.ErrorContains(t, tryShip(f, expired), "expired")
+	f.Abandon(payments.ShipmentKey(expired.PublicID))
+	require.ErrorContains(t, tryShip(f, expired), "abandoned")
+	require.Equal(t, 1, f.Messages(orders.TopicShipped))
+	f.RequireInvariants()
+}
+
+func TestShipment_RefusesUnpaidOrders(t *testing.T) {
+	t.Parallel()
+	f := pt.New(t)
+	placed, _ := f.Place(pt.Visa)
+	declined, charge := f.Place(pt.Declined)
+	voiding, canceled, refunded := f.Authorized(), f.Authorized(), f.Paid()
+	f.Run(charge)
+	f.RequestVoid(voiding, "void_1")
+	f.Succeed(f.RequestVoid(canceled, "void_2"))
+	f.RequestRefund(refunded, "rfd_1", 0)
+	for _, order := range []orders.Order{placed, declined, voiding, canceled, refunded} {
+		require.Equal(t, apperr.Conflict, apperr.KindOf(tryShip(f, order)))
+	}
+
+	f.Succeed(f.RequestShipment(f.Paid()))
+	paid := f.Paid()
+	unshipped, err := f.Orders.List(t.Context(), orders.Filter{Unshipped: true, Limit: 10})
+	require.NoError(t, err)
+	require.Equal(t, []orders.Order{paid, voiding}, unshipped)
+}
+
+func TestShipment_ExcludesAConcurrentVoid(t *testing.T) {
+	t.Parallel()
+	f := pt.New(t)
+	for range 5 {
+		order, voided := f.Authorized(), make(chan error)
+		go func() { voided <- tryVoid(f, order, "void_"+order.SubjectID()) }()
+		shipErr, voidErr := tryShip(f, order), <-voided
+		require.NotEqual(t, shipErr == nil, voidErr == nil, "ship: %v, void: %v", shipErr, voidErr)
+	}
+}
