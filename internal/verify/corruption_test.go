@@ -28,6 +28,13 @@ func TestRun_DetectsCorruptRecords(t *testing.T) {
 			`UPDATE orders SET total = 3601, amount_captured = 3601;
 			UPDATE payments SET amount = 3601, authorized = 3601`,
 			findings{verify.NoDuplicateCharges: order}},
+		{"order shipped without an operation", paid,
+			`UPDATE orders SET shipment_state = 'shipped', shipped_at = now()`,
+			findings{verify.NoDuplicateShipments: {firstOrder, firstOrder}}},
+		{"shipment published twice", (*fixture).shipped,
+			`INSERT INTO outbox_messages (topic, subject_type, subject_id, payload)
+			SELECT topic, subject_type, subject_id, payload FROM outbox_messages WHERE topic = 'order.shipped'`,
+			findings{verify.NoDuplicateShipments: order}},
 		{"order currency differs from Stripe", paid,
 			`UPDATE orders SET currency = 'eur'; UPDATE payments SET currency = 'eur'`,
 			findings{verify.NoDuplicateCharges: order}},

@@ -207,7 +207,7 @@ func (f *fixture) verify() verify.Report {
 	f.T.Helper()
 	report, err := verify.Run(f.T.Context(), f.sources)
 	require.NoError(f.T, err)
-	require.Len(f.T, report.Results, 8)
+	require.Len(f.T, report.Results, len(verify.Invariants()))
 	return report
 }
 
@@ -238,4 +238,10 @@ func (f *fixture) requireFindings(violations, pending findings) {
 		require.True(f.T, slices.EqualFunc(r.PendingItems, pending[r.ID], matches), message)
 	}
 	require.Equal(f.T, len(violations) > 0, report.Err() != nil)
+}
+
+func (f *fixture) shipped() orders.Order {
+	order := f.paid()
+	f.Succeed(f.RequestShipment(order))
+	return order
 }

@@ -121,17 +121,19 @@ func (s *snapshot) checkDispatched(ctx context.Context, r *Result) error {
 
 // specs is deliberately separate from the dispatcher's routes, so that a missing route is detected.
 var specs = map[outbox.Topic]func(payload []byte) (operations.Spec, error){
-	orders.TopicPlaced:             payments.ChargeSpec,
-	orders.TopicPaid:               receipts.PaymentSpec,
-	payments.TopicRetry:            payments.RetrySpec,
-	payments.TopicChargeRequested:  payments.AdditionalChargeSpec,
-	payments.TopicCaptureRequested: payments.CaptureSpec,
-	payments.TopicVoidRequested:    payments.VoidSpec,
-	payments.TopicRefundRequested:  payments.RefundSpec,
-	payments.TopicCharged:          receipts.ChargeSpec,
-	payments.TopicRefunded:         receipts.RefundSpec,
-	receipts.TopicResend:           receipts.ResendSpec,
-	webhooks.TopicDisabled:         webhooks.NoticeSpec,
+	orders.TopicPlaced:              payments.ChargeSpec,
+	orders.TopicPaid:                receipts.PaymentSpec,
+	payments.TopicRetry:             payments.RetrySpec,
+	payments.TopicChargeRequested:   payments.AdditionalChargeSpec,
+	payments.TopicCaptureRequested:  payments.CaptureSpec,
+	payments.TopicVoidRequested:     payments.VoidSpec,
+	payments.TopicRefundRequested:   payments.RefundSpec,
+	payments.TopicCharged:           receipts.ChargeSpec,
+	payments.TopicRefunded:          receipts.RefundSpec,
+	payments.TopicShipmentRequested: payments.ShipmentSpec,
+	orders.TopicShipped:             receipts.ShipmentSpec,
+	receipts.TopicResend:            receipts.ResendSpec,
+	webhooks.TopicDisabled:          webhooks.NoticeSpec,
 	payments.TopicRefundFailed: func(payload []byte) (operations.Spec, error) {
 		spec, ok, err := receipts.FailureSpec(payload)
 		if !ok {

@@ -1,4 +1,4 @@
-// Package verify audits the shop from outside: it checks eight invariants against the database and Stripe's API.
+// Package verify audits the shop from outside: it checks invariants against the database and Stripe's API.
 //
 // [Run] first copies Stripe's records into temporary tables, then compares them with one read-only snapshot of the
 // database. In that order, everything that Stripe shows was already requested here, so a busy shop causes no false
@@ -27,14 +27,15 @@ import (
 
 // Invariant IDs.
 const (
-	NoDuplicateCharges  = "no_duplicate_charges"
-	NoUnrecordedCharges = "no_unrecorded_charges"
-	OrdersMatchPayments = "orders_match_payments"
-	NoLostMessages      = "no_lost_messages"
-	NoDuplicateEmails   = "no_duplicate_emails"
-	NoStaleWrites       = "no_stale_writes"
-	KeysMatchOperations = "keys_match_operations"
-	RefundsMatchStripe  = "refunds_match_stripe"
+	NoDuplicateCharges   = "no_duplicate_charges"
+	NoUnrecordedCharges  = "no_unrecorded_charges"
+	OrdersMatchPayments  = "orders_match_payments"
+	NoLostMessages       = "no_lost_messages"
+	NoDuplicateEmails    = "no_duplicate_emails"
+	NoDuplicateShipments = "no_duplicate_shipments"
+	NoStaleWrites        = "no_stale_writes"
+	KeysMatchOperations  = "keys_match_operations"
+	RefundsMatchStripe   = "refunds_match_stripe"
 )
 
 // Invariant describes a property that must always hold.
@@ -64,7 +65,7 @@ type check struct {
 
 var checks = []check{
 	duplicateChargesCheck, unrecordedChargesCheck, ordersCheck, messagesCheck,
-	emailsCheck, staleWritesCheck, keysCheck, refundsCheck,
+	emailsCheck, shipmentsCheck, staleWritesCheck, keysCheck, refundsCheck,
 }
 
 // snapshot is a consistent view of the database and the temporary tables.
@@ -131,6 +132,10 @@ func queryArgs(since, checkedAt time.Time) pgx.NamedArgs {
 		"refund":  payments.RefundKind,
 		"receipt": receipts.Kind,
 		"emails":  receipts.Kinds(),
+
+		"shipment":       payments.ShipmentKind,
+		"shipment_email": receipts.ShipmentKind,
+		"shipped":        orders.TopicShipped,
 
 		"placed":          orders.TopicPlaced,
 		"paid":            orders.TopicPaid,

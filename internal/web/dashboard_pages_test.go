@@ -26,7 +26,7 @@ func TestDashboardOverview_ShowsWhatNeedsAttention(t *testing.T) {
 	d := newDashboard(t)
 	doc := d.open("/admin")
 	require.Contains(t, doc.Find("main .notice").Text(), "Nothing needs attention")
-	require.Equal(t, 8, doc.Find(".invariant-unknown").Length())
+	require.Equal(t, len(verify.Invariants()), doc.Find(".invariant-unknown").Length())
 
 	// One dispute can still be answered. Of the reversed refunds, one was reissued and one is over a week old.
 	d.withSampleData().exec(`
