@@ -40,6 +40,12 @@ func (c *Client) Orders(ctx context.Context) iter.Seq2[Order, error] {
 	return pages[Order](ctx, c, "/orders?limit=100")
 }
 
+// Ship captures an authorized payment and marks the order shipped. Calling it again returns the same shipment.
+func (c *Client) Ship(ctx context.Context, order string, t Tracking, o ...CallOption) (s Shipment, m Meta, err error) {
+	m, err = c.do(ctx, http.MethodPost, "/orders/"+url.PathEscape(order)+"/shipments", t, &s, o)
+	return s, m, err
+}
+
 // Charges returns an order's charges, oldest first.
 func (c *Client) Charges(ctx context.Context, order string) ([]Charge, error) {
 	var l list[Charge]

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// Pollable is an object that completes asynchronously: an Order, Charge, Adjustment or Operation.
+// Pollable is an object that completes asynchronously: an Order, Charge, Adjustment, Shipment or Operation.
 type Pollable interface {
 	// Done reports whether automatic processing has ended.
 	Done() bool
@@ -29,6 +29,11 @@ func (c Charge) pollState() (string, *Action) { return c.Self, c.Action }
 func (a Adjustment) Done() bool { return a.State != "requested" }
 
 func (a Adjustment) pollState() (string, *Action) { return a.Self, nil }
+
+// Done reports whether the order shipped or failed to.
+func (s Shipment) Done() bool { return s.State != "requested" }
+
+func (s Shipment) pollState() (string, *Action) { return s.Self, nil }
 
 // Done reports whether the operation is done or stuck.
 func (o Operation) Done() bool { return o.State == "done" || o.State == "stuck" }

@@ -26,6 +26,34 @@ type OrderRequest struct {
 	Lines         []Line `json:"lines"`
 	PaymentMethod string `json:"payment_method"`           // such as pm_card_visa
 	CaptureMethod string `json:"capture_method,omitempty"` // automatic (default) or manual
+
+	ShippingAddress *Address `json:"shipping_address,omitempty"`
+}
+
+// Address is a shipping address. Line1, City and Country are required.
+type Address struct {
+	Line1      string `json:"line1"`
+	Line2      string `json:"line2,omitempty"`
+	City       string `json:"city"`
+	State      string `json:"state,omitempty"`
+	PostalCode string `json:"postal_code,omitempty"`
+	Country    string `json:"country"` // ISO 3166-1 alpha-2
+}
+
+// Tracking identifies a parcel. Both fields are optional.
+type Tracking struct {
+	Carrier string `json:"carrier,omitempty"`
+	Number  string `json:"tracking_number,omitempty"`
+}
+
+// Shipment is an order's fulfillment.
+type Shipment struct {
+	Tracking
+	Order     string     `json:"order"`
+	State     string     `json:"state"` // requested, shipped or failed
+	ShippedAt *time.Time `json:"shipped_at"`
+	Operation string     `json:"operation"`
+	Self      string     `json:"self"`
 }
 
 // Order is a customer's order.
@@ -45,6 +73,9 @@ type Order struct {
 	PaidAt         *time.Time  `json:"paid_at"`
 	URL            string      `json:"url"`
 	Self           string      `json:"self"`
+
+	ShippingAddress *Address  `json:"shipping_address"`
+	Shipment        *Shipment `json:"shipment"` // nil until requested
 }
 
 // OrderLine is a line item with its price at the time of purchase.

@@ -107,6 +107,8 @@ func (a *API) routes() []route {
 		{http.MethodGet, "/orders/:id", a.get(a.readOrder)},
 		{http.MethodPost, "/orders/:id/charges", a.createCharge},
 		{http.MethodGet, "/orders/:id/charges", a.listCharges},
+		{http.MethodPost, "/orders/:id/shipments", a.shipOrder},
+		{http.MethodGet, "/shipments/:id", a.get(a.readShipment)},
 		{http.MethodGet, "/charges/:id", a.get(a.readCharge)},
 		{http.MethodPost, "/charges/:id/captures", a.adjustCharge(a.requestCapture, a.readCapture)},
 		{http.MethodPost, "/charges/:id/voids", a.adjustCharge(a.requestVoid, a.readCapture)},

@@ -44,10 +44,12 @@ func TestAuth_IsolatesMerchants(t *testing.T) {
 		INSERT INTO captures (public_id, order_id, payment_id, action, amount, currency, state, reason, requested_by)
 		SELECT 'cap_other', order_id, id, 'capture', 1, 'usd', 'requested', 'x', 'x'
 		FROM payment`, charges.text("data.0.id"))
+	e.exec(`UPDATE orders SET shipment_state = 'requested'`)
 
 	objects := map[string][]string{
 		"/orders/":            {order.text("self")},
 		"/charges/":           {charges.text("data.0.self")},
+		"/shipments/":         {"/shipments/" + order.text("id")},
 		"/refunds/":           {"/refunds/rfd_other"},
 		"/captures/":          {"/captures/cap_other"},
 		"/webhook_endpoints/": {endpoint.text("self")},

@@ -28,6 +28,8 @@ type orderRequest struct {
 	Lines         []lineRequest `json:"lines"`
 	PaymentMethod string        `json:"payment_method"`
 	CaptureMethod string        `json:"capture_method"`
+
+	Address *orders.Address `json:"shipping_address"`
 }
 
 type lineRequest struct {
@@ -52,6 +54,9 @@ type orderBody struct {
 	URL      string       `json:"url"`
 	Charges  string       `json:"charges"`
 	Self     string       `json:"self"`
+
+	Address  *orders.Address `json:"shipping_address,omitempty"`
+	Shipment *shipmentBody   `json:"shipment,omitempty"`
 }
 
 type lineBody struct {
@@ -87,7 +92,7 @@ func (a *API) createOrder(c *gin.Context, cred auth.Credential) error {
 		order, err := a.Orders.Place(ctx, tx, orders.Request{
 			PublicID: a.deriveID("ord", key),
 			Merchant: cred.Merchant,
-			Buyer:    orders.Buyer{Email: req.Email, Name: req.Name},
+			Buyer:    orders.Buyer{Email: req.Email, Name: req.Name, Address: req.Address},
 			Lines:    mapSlice(req.Lines, func(l lineRequest) orders.RequestLine { return orders.RequestLine(l) }),
 			Payment:  payment,
 		})
@@ -178,6 +183,7 @@ func (a *API) orderBody(o orders.Order) orderBody {
 		ID: o.PublicID, Number: o.ID, State: o.State, Reason: o.Reason,
 		Total: o.Total.Amount, Captured: o.AmountCaptured.Amount, Currency: o.Total.Currency,
 		Email: o.Email, Name: o.Name, PlacedAt: o.PlacedAt.UTC(), PaidAt: inUTC(o.PaidAt),
+		Address: o.Address, Shipment: newShipmentBody(o),
 		Lines: mapSlice(o.Lines, func(l orders.Line) lineBody {
 			return lineBody{SKU: l.SKU, Name: l.Name, UnitPrice: l.UnitPrice.Amount, Quantity: l.Quantity}
 		}),

@@ -240,3 +240,27 @@ func TestCharge_NoNewAttemptWhileOutcomeUnknown(t *testing.T) {
 		client.ChargeRequest{Purpose: "balance", All: true, PaymentMethod: "pm_card_visa"})
 	require.ErrorIs(t, err, client.ErrUndecided)
 }
+
+func TestShipment_DifferentKeysShipOnce(t *testing.T) {
+	t.Parallel()
+	e := newEnv(t, options{})
+	body := orderWith(`"capture_method":"manual","shipping_address":{"line1":"1 Nathan Rd","city":"HK","country":"hk"}`)
+	e.post("/orders", "k", strings.Replace(body, "hk", "zz", 1)).expect(http.StatusUnprocessableEntity)
+	order := e.post("/orders?wait=30s", "k", body).expectState("authorized").text("id")
+	e.get("/shipments/" + order).expect(http.StatusNotFound)
+
+	path := "/orders/" + order + "/shipments?wait=30s"
+	responses := e.background(4, func(i int) response { return e.post(path, fmt.Sprint(i), `{"carrier":"UPS"}`) })
+	for range 4 {
+		(<-responses).expect(http.StatusAccepted).expectState("shipped")
+	}
+	require.Equal(t, "UPS", e.post(path, "empty", "").text("carrier"))
+	e.post(path, "other", `{"carrier":"DHL"}`).expect(http.StatusConflict)
+	require.Equal(t, "HK", e.get("/orders/"+order).expectState("paid").text("shipping_address.country"))
+
+	e.waitForCount(2, `SELECT count(*) FROM receipts`)
+	require.Equal(t, 1, e.count(`SELECT count(*) FROM merchant_events WHERE type = 'order.shipped'`))
+	emails := simtest.Emails(t, e.inbox, "ada@example.com")
+	require.Len(t, emails, 2)
+	require.Equal(t, 1, strings.Count(emails[0].Text+emails[1].Text, "UPS"))
+}
