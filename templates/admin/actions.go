@@ -50,6 +50,7 @@ var actionTitles = map[string]string{
 	"republish":                "Message republished",
 	"resend_receipt":           "Receipt resent",
 	"return_payment":           "Orphan payment returned",
+	"ship":                     "Shipment requested",
 	"sign_in":                  "Signed in",
 	"sign_in.wrong_code":       "Two-factor authentication failed",
 	"user.add":                 "User added",
@@ -75,6 +76,7 @@ type ActionForm struct {
 	MaxAmount         money.Money
 	Outcomes          []string // options, if the action takes an outcome
 	Outcome           string   // selected option
+	Tracking          bool     // asks for a carrier and a tracking number
 	Irreversible      bool
 	RequiresApproval  bool        // at MaxAmount
 	ApprovalThreshold money.Money // amounts up to this need no approval
@@ -89,6 +91,8 @@ type ActionView struct {
 	Action    ActionForm
 	Reason    string
 	Errors    []ui.FieldError
+
+	Carrier, TrackingNumber string
 }
 
 func (v ActionView) errorFor(field string) string { return ui.ErrorFor(v.Errors, field) }

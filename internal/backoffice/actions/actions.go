@@ -35,6 +35,7 @@ const (
 	CheckStatus   Name = "check_status"  // requeue an operation to fetch its outcome from Stripe
 	ReleaseLease  Name = "release_lease" // requeue an operation whose lease has expired
 	Abandon       Name = "abandon"       // finish an operation without its effect
+	Ship          Name = "ship"          // capture an order's payment if necessary, and mark it shipped
 	Capture       Name = "capture"
 	Void          Name = "void"
 	Refund        Name = "refund"
@@ -48,7 +49,8 @@ const (
 
 // All lists the actions on operations, in display order.
 var All = []Name{
-	Replay, CheckStatus, ReleaseLease, Abandon, Capture, Void, Refund, ReturnPayment, ResendReceipt, Recheck, Redeliver,
+	Replay, CheckStatus, ReleaseLease, Abandon,
+	Ship, Capture, Void, Refund, ReturnPayment, ResendReceipt, Recheck, Redeliver,
 }
 
 // Label returns the action's button text, such as "Check status".

@@ -13,6 +13,7 @@ import (
 	"shop/internal/backoffice/audit"
 	"shop/internal/backoffice/auth"
 	"shop/internal/operations"
+	"shop/internal/orders"
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/money"
 	"shop/internal/platform/postgres"
@@ -35,6 +36,7 @@ type Approval struct {
 	money.Money        // zero for a bulk action; see Service.BulkSummary
 	Grant       *Grant `db:"access_grant"` // replaces Money if the request is for access
 	Reason      string
+	Tracking    orders.Tracking // for Ship; not set in lists
 
 	RequestedBy   string // user ID
 	RequestedName string
@@ -111,7 +113,7 @@ func (s *Service) Approve(ctx context.Context, tx pgx.Tx, id string, by auth.Act
 	}
 	return s.Perform(ctx, tx, Request{
 		ID: a.ID, Name: a.Action, Key: a.OpKey, PaymentIntent: a.SubjectID, Actor: requester, Reason: a.Reason,
-		Amount: a.Amount, Confirmed: true, approvedBy: by.Name,
+		Amount: a.Amount, Tracking: a.Tracking, Confirmed: true, approvedBy: by.Name,
 	})
 }
 
@@ -180,9 +182,10 @@ func (s *Service) CountPendingApprovals(ctx context.Context, limit int) (n int, 
 func requestApproval(ctx context.Context, tx pgx.Tx, a Approval, by auth.Actor) (Result, error) {
 	_, err := tx.Exec(ctx, `
 		INSERT INTO approval_requests (id, action, op_key, subject_type, subject_id, amount, currency,
-			access_grant, reason, requested_by, requested_name)
-		VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11)`,
-		a.ID, a.Action, a.OpKey, a.SubjectType, a.SubjectID, a.Amount, a.Currency, a.Grant, a.Reason, by.ID, by.Name)
+			access_grant, reason, requested_by, requested_name, tracking)
+		VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12)`,
+		a.ID, a.Action, a.OpKey, a.SubjectType, a.SubjectID, a.Amount, a.Currency,
+		a.Grant, a.Reason, by.ID, by.Name, a.Tracking)
 	if postgres.Code(err) == pgerrcode.UniqueViolation {
 		return Result{}, ErrTokenReused
 	}
@@ -227,7 +230,7 @@ func lockPendingApproval(ctx context.Context, tx pgx.Tx, id string) (Approval, e
 
 func getApproval(ctx context.Context, db postgres.DB, id, lockClause string) (Approval, error) {
 	found, err := queryAll[Approval](ctx, db, "an approval request", `
-		SELECT `+approvalColumns+`,
+		SELECT `+approvalColumns+`, tracking,
 			coalesce(decided_name, '') AS decided_name, decided_at, coalesce(decision, '') AS decision
 		FROM approval_requests
 		WHERE id = $1 `+lockClause, id)

@@ -149,3 +149,20 @@ func TestPendingApprovals_ExpireButStayListed(t *testing.T) {
 	require.NoError(t, f.step(f.actions.RejectBulk, ids[0], bob))
 	require.ErrorIs(t, f.runBulk(ids[0]), operations.ErrNotFound)
 }
+
+func TestDualApproval_CoversTheCaptureOfAShipment(t *testing.T) {
+	t.Parallel()
+	f := newFixtureWithLimits(t, tenDollars)
+	order := f.Authorized()
+	ship := request(actions.Ship, chargeOf(order))
+	ship.Actor, ship.Tracking.Carrier = vic, "UPS"
+	requireKind(t, apperr.Forbidden, f.try(ship))
+	ship.Actor = ada
+	require.True(t, f.perform(ship).AwaitingApproval)
+	require.Zero(t, f.Count(`SELECT count(*) FROM operations WHERE kind <> 'charge'`))
+
+	require.NoError(t, f.step(f.approve, ship.ID, bob))
+	require.Equal(t, 1, f.Count(`SELECT count(*) FROM captures`))
+	require.Equal(t, ship.Tracking, f.Order(order).Shipment.Tracking)
+	require.False(t, f.perform(request(actions.Ship, f.paidCharge())).AwaitingApproval, "no money moves")
+}

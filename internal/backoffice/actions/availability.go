@@ -9,6 +9,7 @@ import (
 	"shop/internal/backoffice/auth"
 	"shop/internal/idempotency"
 	"shop/internal/operations"
+	"shop/internal/orders"
 	"shop/internal/payments"
 	"shop/internal/platform/money"
 	"shop/internal/platform/postgres"
@@ -82,6 +83,7 @@ type target struct {
 	keyExpired   bool // Stripe may have dropped the idempotency key
 
 	payment          payments.Payment // made by a successful charge
+	shipment         orders.Shipment  // of the payment's order
 	awaitingApproval int64            // requested refunds of payment, in minor units
 	orphan           money.Money      // the payment that an event is about, if it has no order
 }
@@ -109,6 +111,11 @@ func (s *Service) loadTarget(ctx context.Context, db postgres.DB, op operations.
 	case op.Kind == payments.ChargeKind && op.Succeeded():
 		if t.payment, _, err = payments.PaymentByKey(ctx, db, op.Key); err == nil {
 			t.awaitingApproval, err = refundsAwaitingApproval(ctx, db, op.Key)
+		}
+		if err == nil && t.supports(Ship) {
+			var order orders.Order
+			order, err = orders.Get(ctx, db, t.payment.OrderID)
+			t.shipment = order.Shipment
 		}
 	}
 	return t, err
@@ -158,7 +165,12 @@ func (t target) supports(name Name) bool {
 	case ReleaseLease:
 		return t.State == operations.Running
 	case Abandon:
+		if t.Kind == payments.ShipmentKind {
+			return t.State == operations.Stuck
+		}
 		return t.State != operations.Done && (t.movesMoney() || t.isMessage() || t.Kind == payments.EventKind)
+	case Ship:
+		return t.payment.ID != 0 && payments.IsInitialCharge(t.Operation)
 	case Capture, Void:
 		return t.payment.Capturable().Amount > 0
 	case Refund:
@@ -205,6 +217,8 @@ func (t target) describe(name Name) Action {
 		return t.describeAbandon()
 	case Refund:
 		return t.describeRefund()
+	case Ship:
+		return t.describeShip()
 	case Capture:
 		return Action{
 			Amount: t.payment.Capturable(), Partial: true, Irreversible: true,
@@ -280,6 +294,8 @@ func (t target) describeAbandon() Action {
 	switch {
 	case t.Kind == payments.ChargeKind && payments.IsInitialCharge(t.Operation):
 		description += " The order's payment fails, and the customer can try another card."
+	case t.Kind == payments.ShipmentKind:
+		description += " The order can then never be marked shipped."
 	case t.movesMoney():
 		description += " The amount can then be requested again."
 	case t.isMessage() && t.OutcomeUnknown:
@@ -307,4 +323,20 @@ func (t target) describeRefund() Action {
 		description += fmt.Sprintf(" Another %s is awaiting approval.", pending)
 	}
 	return Action{Description: description, Amount: available, Partial: true, Irreversible: true}
+}
+
+// describeShip leaves refunds and voids in progress to payments.RequestShipment, which checks them under a lock.
+func (t target) describeShip() Action {
+	description, capturable := "Marks the order shipped and emails the customer.", t.payment.Capturable()
+	switch {
+	case t.shipment.State == orders.Shipped:
+		return unavailable("The order has already shipped.")
+	case t.shipment.State == orders.ShipmentRequested:
+		return unavailable("The shipment has already been requested.")
+	case t.payment.State == payments.PaymentCanceled:
+		return unavailable("The authorization was voided or has expired.")
+	case capturable.Amount > 0:
+		description = fmt.Sprintf("Captures %s, then marks the order shipped and emails the customer.", capturable)
+	}
+	return Action{Description: description, Amount: capturable, Irreversible: true}
 }

@@ -96,7 +96,7 @@ func lockCustomer(ctx context.Context, tx pgx.Tx, email string) (c customer, err
 		details = append(append(details, o.Name), nameParts.FindAllString(o.Name, -1)...)
 		if a := o.Address; a != nil {
 			details = append(details, a.Line1, a.Line2, a.City, a.PostalCode)
-			if o.State == orders.Paid {
+			if o.State == orders.Paid && o.Shipment.ShippedAt == nil {
 				c.unshipped = append(c.unshipped, o.SubjectID())
 			}
 		}

@@ -12,6 +12,7 @@ import (
 	"shop/internal/backoffice/audit"
 	"shop/internal/backoffice/auth"
 	"shop/internal/operations"
+	"shop/internal/orders"
 	"shop/internal/outbox"
 	"shop/internal/payments"
 	"shop/internal/platform/apperr"
@@ -33,6 +34,7 @@ type Request struct {
 
 	Amount    int64              // minor units, for Refund and Capture; 0 means all that is available
 	Outcome   operations.Outcome // for Abandon
+	Tracking  orders.Tracking    // for Ship
 	Confirmed bool               // the actor acknowledged that the action is irreversible
 
 	bulkID     string
@@ -50,7 +52,7 @@ type Result struct {
 // It returns a Conflict error if the action is unavailable. The caller must roll tx back after an error.
 func (s *Service) Perform(ctx context.Context, tx pgx.Tx, r Request) (_ Result, err error) {
 	r.Reason, err = audit.ParseReason(r.Reason)
-	if err := cmp.Or(r.Actor.Require(auth.Operator), CheckID(r.ID), err); err != nil {
+	if err := cmp.Or(r.Actor.Require(auth.Operator), CheckID(r.ID), err, r.Tracking.Normalize()); err != nil {
 		return Result{}, err
 	}
 	t, err := s.lockTarget(ctx, tx, r)
@@ -71,7 +73,7 @@ func (s *Service) Perform(ctx context.Context, tx pgx.Tx, r Request) (_ Result, 
 	if r.approvedBy == "" && s.exceedsLimit(t.countedAmount(r.Name, amount)) {
 		return requestApproval(ctx, tx, Approval{
 			ID: r.ID, Action: r.Name, OpKey: t.Key, SubjectType: t.SubjectType, SubjectID: t.SubjectID,
-			Money: amount, Reason: r.Reason,
+			Money: amount, Reason: r.Reason, Tracking: r.Tracking,
 		}, r.Actor)
 	}
 
@@ -181,6 +183,12 @@ func (s *Service) apply(ctx context.Context, tx pgx.Tx, r Request, t target) (op
 			Reason: r.Reason, Actor: r.Actor.Name, Source: source,
 		})
 		return refund.OpKey, err
+
+	case Ship:
+		_, _, err := payments.RequestShipment(ctx, tx, ops, payments.ShipmentRequest{
+			OrderID: t.payment.OrderID, Tracking: r.Tracking, Actor: r.Actor.Name, Source: source,
+		})
+		return payments.ShipmentKey(t.payment.OrderPublicID), err
 
 	case Capture:
 		capture, _, err := payments.RequestCapture(ctx, tx, ops, payments.CaptureRequest{

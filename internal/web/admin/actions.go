@@ -93,6 +93,10 @@ func (a *Admin) finishAction(c *gin.Context, result idempotency.Result) error {
 func (a *Admin) renderAction(c *gin.Context, status int, v views.ActionView, earlier url.Values) error {
 	v.Shell, v.Reason = a.shell(c), formOf(c).Get("reason")
 	v.Action.ActionID, v.Action.Outcome = earlier.Get(tokenField), earlier.Get("outcome")
+	v.Carrier, v.TrackingNumber = earlier.Get("carrier"), earlier.Get("tracking_number")
+	if v.Action.Tracking {
+		v.Reason = cmp.Or(v.Reason, "Order fulfilled")
+	}
 	if actions.CheckID(v.Action.ActionID) != nil {
 		v.Action.ActionID = actions.NewID()
 	}
@@ -165,6 +169,7 @@ func (a *Admin) performAction(
 	form := formOf(c)
 	r.ID, r.Name, r.Actor, r.Reason = form.Get(tokenField), action.Name, actorOf(c), form.Get("reason")
 	r.Outcome, r.Confirmed = operations.Outcome(form.Get("outcome")), form.Get("confirm") != ""
+	r.Tracking.Carrier, r.Tracking.Number = form.Get("carrier"), form.Get("tracking_number")
 	if action.Partial {
 		amount, err := money.Parse(form.Get("amount"), action.Amount.Currency)
 		if err != nil || amount.Amount <= 0 {
@@ -202,7 +207,7 @@ func actionForm(targetURL string, action actions.Action) views.ActionForm {
 	form := views.ActionForm{
 		Name: string(action.Name), Label: action.Name.Label(), URL: targetURL + "/actions/" + string(action.Name),
 		Description: action.Description, Warning: action.Warning, Unavailable: action.Unavailable,
-		MaxAmount: action.Amount, Irreversible: action.Irreversible,
+		MaxAmount: action.Amount, Irreversible: action.Irreversible, Tracking: action.Name == actions.Ship,
 		RequiresApproval: action.RequiresApproval, ApprovalThreshold: action.ApprovalThreshold,
 	}
 	if action.Partial {

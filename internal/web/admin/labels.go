@@ -19,7 +19,7 @@ import (
 // kinds lists every kind of operation.
 var kinds = append([]string{
 	payments.ChargeKind, payments.RefundKind, payments.CaptureKind, payments.VoidKind, payments.ReturnKind,
-	payments.EventKind, idempotency.RequestKind, idempotency.FormKind,
+	payments.ShipmentKind, payments.EventKind, idempotency.RequestKind, idempotency.FormKind,
 	webhooks.DeliveryKind, webhooks.NoticeKind, actions.BulkKind,
 }, receipts.Kinds()...)
 
@@ -35,6 +35,7 @@ var reasonTexts = map[operations.Reason]struct{ label, explanation string }{
 		"The last request may or may not have taken effect. Retries use the same key and parameters."},
 	payments.ReasonProviderUnavailable: {"Stripe unavailable",
 		"Requests to Stripe are paused after repeated errors, or slowed by its rate limit. They resume automatically."},
+	payments.ReasonAwaitingCapture: {"Awaiting capture", "The order is marked shipped once its payment is captured."},
 	payments.ReasonUnmatchedEvent: {"No matching payment",
 		"The event may have arrived before its payment was recorded, so it will be retried."},
 	receipts.ReasonMailConfiguration: {"Mail configuration error",

@@ -11,6 +11,7 @@ import (
 
 	"github.com/gin-gonic/gin"
 
+	"shop/internal/backoffice/actions"
 	"shop/internal/operations"
 	"shop/internal/orders"
 	"shop/internal/payments"
@@ -25,6 +26,8 @@ func (a *Admin) readOrders(ctx context.Context, q query) (r listResult, err erro
 	search := textField(q, "q", "Search", "Number, email, ord_… or req_…")
 	state := stateField(q, "placed", "authorized", "paid", "payment_failed", "expired", "canceled", "needs_review")
 	f := orders.Filter{State: orders.State(state.Value), Text: search.Value, After: q.afterID(), Limit: q.limit + 1}
+	shipment := selectField(q, "shipment", "Shipment", "All orders", optionsOf("unshipped"))
+	f.Unshipped = shipment.Value != ""
 	if strings.HasPrefix(f.Text, "req_") {
 		number, err := a.requestOrder(ctx, f.Text)
 		if err != nil {
@@ -44,7 +47,7 @@ func (a *Admin) readOrders(ctx context.Context, q query) (r listResult, err erro
 	}
 
 	table := tableOf(list, func(o orders.Order) []field { return orderFields(o, refunded) })
-	r.fields, r.sections = filters(search, state), oneSection("orders", table, "No orders yet.")
+	r.fields, r.sections = filters(search, state, shipment), oneSection("orders", table, "No orders yet.")
 	err = r.setTotal(q, "order", func() (int64, bool, error) { return a.Orders.Count(ctx, f) })
 	return r, err
 }
@@ -67,6 +70,7 @@ func orderFields(o orders.Order, refunded map[int64]bool) []field {
 		data("email", o.Email),
 		col("state", "State", state),
 		data("note", state.Note),
+		col("shipment", "Shipment", shipmentCell(o.Shipment)),
 		num("total", "Total", moneyCell(o.Total)),
 		data("currency", o.Total.Currency),
 		num("paid_at", "Paid", optionalAgeCell(o.PaidAt)),
@@ -107,6 +111,10 @@ func (a *Admin) order(c *gin.Context) error {
 	if err != nil {
 		return err
 	}
+	ship, err := a.shipForms(c, o, ops)
+	if err != nil {
+		return err
+	}
 
 	if isAPI(c) {
 		body, nextPages := fieldsObject(orderFields(o, refunded)), object{}
@@ -122,7 +130,7 @@ func (a *Admin) order(c *gin.Context) error {
 		Shell: a.shell(c), BackURL: "/admin/orders", Back: "Orders",
 		Title: "Order " + o.SubjectID(), Subject: o.Name, ID: o.PublicID, Badge: orderStateCell(o, refunded),
 		Sections: sections, Timeline: t.sorted(), Waterfall: t.waterfall(),
-		Actions: []views.ActionForm{eraseForm(o, actorOf(c))},
+		Actions: append(ship, eraseForm(o, actorOf(c))),
 		Stats: []views.Stat{
 			{Label: "Total", Text: o.Total.Format()},
 			customerStat(o),
@@ -151,7 +159,9 @@ func (a *Admin) orderSections(
 	}
 	r.sections = slices.DeleteFunc(r.sections, func(s views.Section) bool { return len(s.Table.Rows) == 0 })
 
-	r.sections = append(r.sections, operationsSection("Operations", ops),
+	r.sections = append(r.sections,
+		views.Section{Name: "shipping", Heading: "Shipping", Table: tableOf([]orders.Order{o}, shippingFields)},
+		operationsSection("Operations", ops),
 		views.Section{Name: "lines", Heading: "Items", Table: tableOf(o.Lines, lineFields)})
 	if err := r.embed(ctx, q, a.paymentsList(), a.refundsList(), a.receiptsList(), a.outboxList()); err != nil {
 		return nil, err
@@ -180,5 +190,32 @@ func lineFields(l orders.Line) []field {
 		num("unit_price", "Unit price", moneyCell(l.UnitPrice)),
 		num("total", "Total", moneyCell(l.Total)),
 		data("currency", l.Total.Currency),
+	}
+}
+
+// shipForms returns the Ship action of the order's successful charge, until the order has shipped.
+func (a *Admin) shipForms(c *gin.Context, o orders.Order, ops []operations.Operation) ([]views.ActionForm, error) {
+	for _, op := range ops {
+		if payments.AttemptOf(op) > 0 && op.Succeeded() && o.Shipment.State != orders.Shipped {
+			action, err := a.Actions.Describe(c.Request.Context(), op, actions.Ship, actorOf(c))
+			return []views.ActionForm{actionForm(operationURL(op.Key), action)}, err
+		}
+	}
+	return nil, nil
+}
+
+func shipmentCell(s orders.Shipment) cell {
+	if s.State == "" {
+		return textCell("")
+	}
+	return badgeCell(s.State)
+}
+
+func shippingFields(o orders.Order) []field {
+	return []field{
+		col("address", "Address", textCell(cmp.Or(strings.Join(o.Address.Lines(), ", "), "No address"))),
+		col("state", "State", badgeCell(cmp.Or(o.Shipment.State, "unshipped"))),
+		col("tracking", "Tracking", textCell(o.Shipment.Tracking.String())),
+		num("shipped_at", "Shipped", optionalAgeCell(o.Shipment.ShippedAt)),
 	}
 }

@@ -136,7 +136,7 @@ func stateTone(state string) ui.NoticeKind {
 		return ui.NoticeDanger
 	case "waiting", "payment_failed", "declined", "requested":
 		return ui.NoticeWarn
-	case "succeeded", "paid", "published", "handled", "captured", "enabled", "won":
+	case "succeeded", "paid", "shipped", "published", "handled", "captured", "enabled", "won":
 		return ui.NoticeOK
 	case "running", "authorized":
 		return ui.NoticeInfo
