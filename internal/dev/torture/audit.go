@@ -61,7 +61,8 @@ func (r *run) audit(ctx context.Context) (_ *Report, err error) {
 	a := &auditor{run: r, report: report, balances: map[string]balance{}, stripeRefunds: map[string][]int64{}}
 	for _, step := range []func(context.Context) error{
 		a.load, a.checkOrders, a.checkRefunds, a.checkOrphans, a.checkReceipts, a.checkUnfinished,
-		a.checkMerchantEvents, a.checkStripeEvents, a.checkTakeovers, a.checkInvariants, a.countFaults,
+		a.checkMerchantEvents, a.checkStripeEvents, a.checkTakeovers, a.checkShipments,
+		a.checkInvariants, a.countFaults,
 	} {
 		if err = step(ctx); err != nil {
 			report.problem("the audit did not complete: %v", err)

@@ -94,8 +94,11 @@ func TestAudit_CountsPlantedDefects(t *testing.T) {
 	for range 2 {
 		operator.submitAction(ctx, "/admin/operations/"+charge+"/actions/refund", charge)
 	}
+	shipped := f.history.purchases.all()[7]
+	require.True(t, operator.ship(ctx, shipped, shipped.orderID))
 	report := f.requirePasses()
 	require.Equal(t, Charges{Made: 8}, report.Charges)
+	require.Equal(t, Shipments{Requests: 2, Made: 1}, report.Shipments)
 	require.Equal(t, Refunds{Requested: 2, Made: 2}, report.Refunds)
 	require.Equal(t, 7, report.Receipts.Sent, "one address is undeliverable")
 	f.signalWorkers(syscall.SIGSTOP) // they would repair some of the defects
@@ -115,7 +118,7 @@ func TestAudit_CountsPlantedDefects(t *testing.T) {
 		"metadata[operation]": {f.value(`SELECT op_key FROM refunds ORDER BY id`)},
 	}), nil))
 	for _, id := range []string{f.value(`SELECT message_id FROM receipts WHERE order_id = 1001`), "new@example.com"} {
-		message := []byte("Message-ID: <" + id + ">\r\n\r\nHello\r\n")
+		message := []byte("Subject: order has shipped\r\nMessage-ID: <" + id + ">\r\n\r\nHello\r\n")
 		require.NoError(t, smtp.SendMail(f.env.Network.Addr("mail"), nil, id, []string{purchases[0].email}, message))
 	}
 	require.Error(t, call(ctx, f.merchant.server.URL, postJSON("/events", object{"type": "unsigned"}), nil))
@@ -148,6 +151,7 @@ func TestAudit_CountsPlantedDefects(t *testing.T) {
 	require.Equal(t, 2, report.Charges.Duplicate)
 	require.Equal(t, Refunds{Requested: 2, Made: 3, Duplicate: 1, Wrong: 3}, report.Refunds)
 	require.Equal(t, Receipts{Sent: 7, Duplicate: 2, Missing: 1, SecondCopies: 1}, report.Receipts)
+	require.Equal(t, 1, report.Shipments.Duplicate)
 	require.Positive(t, report.Events.Lost)
 	require.Equal(t, 2, report.Webhooks.Missed)
 	require.Equal(t, 2, report.Webhooks.Invalid)
@@ -160,6 +164,7 @@ func TestAudit_CountsPlantedDefects(t *testing.T) {
 	f.exec(`UPDATE orders SET email = 'buyer.1@example.com' WHERE id = 1002`)
 	report = f.report()
 	require.Equal(t, 7, report.Receipts.Missing)
+	require.Equal(t, 1, report.Shipments.Lost)
 	require.Equal(t, 1, report.Orders.Duplicate)
 }
 

@@ -19,6 +19,8 @@ type history struct {
 	faults    counter // by name; countFaults adds those that other processes record
 	problems  list[string]
 
+	shipmentsSent, shipmentsAccepted counter // requests, by order public ID
+
 	lastNumber      atomic.Int64 // of a purchase
 	confirmed       atomic.Int64 // purchases that received an order ID
 	retries         atomic.Int64
@@ -36,6 +38,7 @@ type purchase struct {
 	card          string
 	browser       bool   // use the storefront rather than the API
 	manualCapture bool   // authorize first, then capture or void
+	ships         bool   // then ship this order if it is authorized, or else a recently paid one
 	challenge     string // the response to 3D Secure: "approve", "fail", or empty to abandon it
 
 	orderID string   // from the shop's response; empty until then

@@ -92,11 +92,11 @@ func (r *run) drain(ctx context.Context) error {
 }
 
 // skipLongWaits advances the database clock when only abandoned 3D Secure challenges and the backoff of merchant
-// webhooks remain.
+// webhooks and shipments remain.
 func (r *run) skipLongWaits(ctx context.Context) error {
 	var wait time.Duration
 	err := r.pool.QueryRow(ctx, `
-		SELECT CASE WHEN bool_and(state = 'waiting' AND (reason = $1 OR kind = 'webhook-delivery'))
+		SELECT CASE WHEN bool_and(state = 'waiting' AND (reason = $1 OR kind IN ('webhook-delivery', 'shipment')))
 			THEN min(due_at) - clock_timestamp() ELSE '0' END
 		FROM (`+unfinished+`) op
 		WHERE state <> 'stuck'`, payments.ReasonRequiresAction).Scan(&wait)

@@ -36,16 +36,17 @@ type Report struct {
 	IsolatedKills int       `json:"isolated_kills"`
 	Actions       int       `json:"dashboard_actions"`
 
-	Orders            Orders   `json:"orders"`
-	Charges           Charges  `json:"charges"`
-	Refunds           Refunds  `json:"refunds"`
-	Receipts          Receipts `json:"receipts"`
-	Events            Events   `json:"events"`
-	Webhooks          Webhooks `json:"webhooks"`
-	Orphans           Orphans  `json:"orphans"`
-	OverlappingLeases int      `json:"overlapping_leases"`
-	Stuck             int      `json:"stuck"`
-	Unfinished        int      `json:"unfinished"`
+	Orders            Orders    `json:"orders"`
+	Charges           Charges   `json:"charges"`
+	Refunds           Refunds   `json:"refunds"`
+	Receipts          Receipts  `json:"receipts"`
+	Shipments         Shipments `json:"shipments"`
+	Events            Events    `json:"events"`
+	Webhooks          Webhooks  `json:"webhooks"`
+	Orphans           Orphans   `json:"orphans"`
+	OverlappingLeases int       `json:"overlapping_leases"`
+	Stuck             int       `json:"stuck"`
+	Unfinished        int       `json:"unfinished"`
 
 	Recovery             Recovery        `json:"recovery"` // during the workload, including outages
 	IsolatedKillRecovery Recovery        `json:"isolated_kill_recovery"`
@@ -206,10 +207,12 @@ func (r *Report) Print(w io.Writer) error {
 	row("duplicate charges", "%d of %d", r.Charges.Duplicate, r.Charges.Made)
 	row("duplicate refunds", "%d of %d", r.Refunds.Duplicate, r.Refunds.Made)
 	row("duplicate receipts", "%d of %d", r.Receipts.Duplicate, r.Receipts.Sent)
+	row("duplicate shipments", "%d of %d (%d requests)", r.Shipments.Duplicate, r.Shipments.Made, r.Shipments.Requests)
 	row("copies with the same Message-ID", "%d", r.Receipts.SecondCopies)
 	row("lost orders", "%d", r.Orders.Lost)
 	row("lost or wrong refunds", "%d of %d", r.Refunds.Wrong, r.Refunds.Requested)
 	row("lost receipts", "%d", r.Receipts.Missing)
+	row("lost shipments", "%d", r.Shipments.Lost)
 	row("lost Stripe events", "%d of %d", r.Events.Lost, r.Events.Acknowledged)
 	row("lost merchant events", "%d of %d", r.Webhooks.Missed, r.Webhooks.Events)
 	row("invalid merchant deliveries", "%d of %d", r.Webhooks.Invalid, r.Webhooks.Deliveries)

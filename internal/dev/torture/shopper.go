@@ -71,6 +71,7 @@ func (r *run) randomPurchase(n int) *purchase {
 	case percent < 24:
 		p.manualCapture = !p.browser
 	}
+	p.ships = rnd.IntN(3) == 0
 	return p
 }
 
@@ -109,6 +110,8 @@ func (r *run) buy(ctx context.Context, p *purchase) {
 		c.authenticate(ctx, p)
 	case p.browser && (p.card == cardDeclined || p.card == cardInsufficientFunds) && c.rnd.IntN(2) == 0:
 		c.payAgain(ctx, p)
+	case p.ships:
+		c.shipRecentOrder(ctx, p)
 	}
 }
 
@@ -178,6 +181,9 @@ func (c *client) checkOut(ctx context.Context, p *purchase) {
 		fields := page.form("/checkout")
 		fields.Set("name", "Buyer")
 		fields.Set("email", p.email)
+		fields.Set("line1", "1 Main Street")
+		fields.Set("city", "Dublin")
+		fields.Set("country", "IE")
 		fields.Set("payment_method", p.card)
 		return fields
 	}
@@ -213,6 +219,14 @@ func (c *client) captureOrVoid(ctx context.Context, p *purchase) {
 			len(charges.Data) == 1 && charges.Data[0].State == stateAuthorized
 	}
 	if !c.poll(ctx, get("/api/v1/orders/"+p.orderID+"/charges").withAuth(c.env.APIKey), authorized) {
+		return
+	}
+
+	if p.ships {
+		p.allow(statePaid)
+		if c.ship(ctx, p, p.orderID) {
+			p.expect(statePaid)
+		}
 		return
 	}
 

@@ -229,6 +229,7 @@ func (r *run) listStripe(ctx context.Context, path string) (all []stripeObject, 
 type email struct {
 	ID        int
 	To        []string
+	Subject   string
 	MessageID string `json:"message_id"`
 	EntityRef string `json:"entity_ref_id"` // the shop's Message-ID, if Resend has replaced it
 }
