@@ -101,6 +101,9 @@ func (c *client) checkoutForm(sku string, quantity int) url.Values {
 	form := c.hiddenFields("/checkout")
 	form.Set("name", "Ada Lovelace")
 	form.Set("email", newEmail())
+	form.Set("line1", "1 Main Street")
+	form.Set("city", "Dublin")
+	form.Set("country", "IE")
 	form.Set("payment_method", methodVisa)
 	return form
 }

@@ -76,8 +76,10 @@ func prepareRequests(s *shop) (send func() []string) {
 		url.Values{"amount": {"1.00"}, "reason": {"damaged in transit"}, "confirm": {"yes"}})
 
 	s.body(s.browser.PostForm(s.url+"/cart/items", url.Values{"sku": {"wall-clock"}, "quantity": {"1"}}))
-	checkOut := s.form("/checkout",
-		url.Values{"name": {"Ada"}, "email": {"g@example.com"}, "payment_method": {"pm_card_visa"}})
+	checkOut := s.form("/checkout", url.Values{
+		"name": {"Ada"}, "email": {"g@example.com"}, "payment_method": {"pm_card_visa"},
+		"line1": {"1 Main Street"}, "city": {"Dublin"}, "country": {"IE"},
+	})
 
 	return func() (ids []string) {
 		for _, r := range requests {

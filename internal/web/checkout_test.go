@@ -69,7 +69,9 @@ func TestCheckout_SecondTabLandsOnFirstOrder(t *testing.T) {
 	form := v.checkoutForm()
 	order := v.location(v.post("/checkout", form))
 
-	for name, value := range map[string]string{"payment_method": "pm_card_mastercard", "email": "b@example.com"} {
+	for name, value := range map[string]string{
+		"payment_method": "pm_card_mastercard", "email": "b@example.com", "city": "Cork",
+	} {
 		require.Contains(t, v.noticeAfter("/checkout", withField(form, name, value), order), "not used")
 		require.Empty(t, v.noticeAfter("/checkout", form, order), "an exact duplicate needs no notice")
 	}
@@ -172,6 +174,8 @@ func TestForms_RejectBadInput(t *testing.T) {
 		{"/cart/items/update", "quantity", "0", 422, "1 to 20"},
 		{"/cart/items/update", "sku", "moka-pot", 404, "not in your cart"},
 		{"/checkout", "email", "ada@", 422, "domain"},
+		{"/checkout", "line1", " ", 422, "street address"},
+		{"/checkout", "country", "EU", 422, "valid country"},
 		{"/checkout", "expected_total", "1", 409, "total has changed"},
 		{"/checkout", "expected_total", "cheap", 409, "total has changed"},
 		{"/checkout", "payment_method", "", 422, "Enter a card"},

@@ -264,6 +264,7 @@ func (v *visitor) checkoutForm() url.Values {
 	v.t.Helper()
 	v.addToCart("enamel-mug", "2")
 	form := hiddenInputs(v.open("/checkout"))
+	maps.Copy(form, url.Values{"line1": {"1 Main Street"}, "city": {"Dublin"}, "country": {"IE"}})
 	maps.Copy(form, url.Values{"name": {"Ada"}, "email": {"ada@example.com"}, "payment_method": {"pm_card_visa"}})
 	return form
 }

@@ -1,6 +1,10 @@
 package storefront
 
 import (
+	"maps"
+	"slices"
+	"strings"
+
 	"shop/internal/platform/money"
 	"shop/templates/lab"
 	"shop/templates/ui"
@@ -11,13 +15,43 @@ type CheckoutView struct {
 	ui.Shell
 	Lines         []ui.LineItem
 	Total         money.Money
-	CheckoutToken string          // deduplicates form submissions
-	ExpectedTotal money.Money     // posted back so that the server can detect a price change
-	Name, Email   string          // submitted values
-	Errors        []ui.FieldError // for "name", "email", "payment" or "cart"
+	CheckoutToken string      // deduplicates form submissions
+	ExpectedTotal money.Money // posted back so that the server can detect a price change
+	Name, Email   string      // submitted values
+	Address       Address
+	Countries     map[string]string // names by code
+	Errors        []ui.FieldError   // for an input's ID, "payment" or "cart"
 	Notice        ui.Notice
 	Card          CardView
 	Scenario      *lab.Scenario // the selected scenario; nil hides the choice
+}
+
+// Address holds the values of the shipping address inputs.
+type Address struct{ Line1, Line2, City, State, PostalCode, Country string }
+
+// DemoAddress prefills the checkout form in the demo.
+var DemoAddress = Address{Line1: "27 Harbor Street", City: "Portland", State: "OR", PostalCode: "97205", Country: "US"}
+
+// input describes a text field of the checkout form.
+type input struct {
+	label, autocomplete string
+	optional            bool
+}
+
+var inputs = map[string]input{
+	"name":        {label: "Name", autocomplete: "name"},
+	"email":       {label: "Email", autocomplete: "email"},
+	"line1":       {label: "Address", autocomplete: "shipping address-line1"},
+	"line2":       {label: "Apartment or suite (optional)", autocomplete: "shipping address-line2", optional: true},
+	"city":        {label: "City", autocomplete: "shipping address-level2"},
+	"state":       {label: "State or province (if any)", autocomplete: "shipping address-level1", optional: true},
+	"postal_code": {label: "Postal code (if any)", autocomplete: "shipping postal-code", optional: true},
+}
+
+// countryCodes returns the codes, sorted by name.
+func (v CheckoutView) countryCodes() []string {
+	return slices.SortedFunc(maps.Keys(v.Countries),
+		func(a, b string) int { return strings.Compare(v.Countries[a], v.Countries[b]) })
 }
 
 func (v CheckoutView) head() ui.Head {

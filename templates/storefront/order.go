@@ -40,6 +40,10 @@ type OrderView struct {
 	Email    string
 	Lines    []ui.LineItem
 
+	Address   []string // lines; empty if there is none
+	ShippedAt *time.Time
+	Tracking  string // shown once shipped
+
 	Total             money.Money
 	Captured          money.Money // shown if less than Total
 	AdditionalCharges []AdditionalCharge
@@ -153,6 +157,9 @@ var stepTexts = map[OrderStep]struct {
 func (v OrderView) heading() string {
 	if v.FullyRefunded {
 		return "Order refunded"
+	}
+	if v.ShippedAt != nil {
+		return "Order shipped"
 	}
 	return stepTexts[v.Step].heading
 }

@@ -75,6 +75,7 @@ func checkoutStories(card storefront.CardView) []Story {
 	v := storefront.CheckoutView{
 		Shell: shopShell, Lines: sampleLines, Total: sampleTotal,
 		CheckoutToken: "cht_1", ExpectedTotal: sampleTotal, Card: card,
+		Address: storefront.DemoAddress, Countries: map[string]string{"US": "United States"},
 	}
 	invalid, live, manual := v, v, v
 	invalid.Lines, invalid.Name, invalid.Email = hostileLines, hostileText, "ada@"
@@ -122,6 +123,10 @@ func orderStories(card storefront.CardView) (stories []Story) {
 		page := storefront.OrderPage(sampleOrder(step, card))
 		stories = append(stories, Story{ui.Humanize(string(step)), "Order", page})
 	}
+
+	shipped := sampleOrder(storefront.StepReceiptSent, card)
+	shipped.Address, shipped.ShippedAt, shipped.Tracking = []string{hostileText, "Ireland"}, &storyNow, "UPS 1Z999"
+	stories = append(stories, Story{"shipped", "Order", storefront.OrderPage(shipped)})
 
 	adjusted := sampleOrder(storefront.StepReceiptSent, card)
 	adjusted.Captured, adjusted.Refunded, adjusted.RefundPending = usd(18900), usd(2000), usd(1000)

@@ -34,6 +34,7 @@ type sample struct {
 	name          string
 	card          string // defaults to pm_card_visa
 	scenario      string // the checkout form's field
+	shipped       bool
 	refundPercent int64
 	stuckRefund   bool // Stripe rejects the refund once
 	stuckReceipt  bool // the mail server accepts the receipt twice without confirming it
@@ -50,17 +51,17 @@ var samples = []sample{
 	{name: "Maya Okafor", card: "pm_card_visa_chargeDeclinedInsufficientFunds"},
 	{name: "Jonas Weber", refundPercent: 100},
 	{name: "Priya Nair", card: "pm_card_mastercard"},
-	{name: "Mateo Silva"},
+	{name: "Mateo Silva", shipped: true},
 	{name: "Hana Sato", card: "pm_card_jcb"},
 	{name: "Omar Haddad", scenario: "duplicate-submit"},
-	{name: "Ingrid Berg"},
+	{name: "Ingrid Berg", shipped: true},
 	{name: "Lucas Martin", card: "pm_card_chargeDeclinedExpiredCard"},
 	{name: "Mei Chen", card: "pm_card_amex"},
-	{name: "Noah Fischer"},
+	{name: "Noah Fischer", shipped: true},
 	{name: "Amara Diallo", refundPercent: 25},
 	{name: "Elena Rossi", card: "pm_card_mastercard"},
 	{name: "Tomas Novak", scenario: "lost-response"},
-	{name: "Sofia Reyes"},
+	{name: "Sofia Reyes", shipped: true},
 	{name: "Kofi Mensah", card: "pm_card_visa_debit"},
 	{name: "Freya Walsh"},
 	{name: "Arjun Mehta", card: "pm_card_visa_chargeDeclined"},
@@ -90,6 +91,9 @@ func (d *demo) placeSamples(ctx context.Context) error {
 		orderID, err := d.checkOut(ctx, s, products[i%len(products)].SKU, 1+i%5/3)
 		if err == nil && s.refundPercent > 0 {
 			err = d.refund(ctx, api, s, orderID)
+		}
+		if err == nil && s.shipped {
+			err = ship(ctx, api, orderID)
 		}
 		if err != nil {
 			return fmt.Errorf("ordering as %s: %w", s.name, err)
@@ -127,6 +131,7 @@ func (d *demo) checkOut(ctx context.Context, s sample, sku string, quantity int)
 
 	form := url.Values{
 		"name": {s.name}, "email": {email}, "scenario": {s.scenario},
+		"line1": {"27 Harbor Street"}, "city": {"Portland"}, "state": {"OR"}, "country": {"US"},
 		"payment_method": {cmp.Or(s.card, "pm_card_visa")},
 	}
 	for _, name := range []string{"checkout_token", "expected_total"} {
@@ -136,6 +141,15 @@ func (d *demo) checkOut(ctx context.Context, s sample, sku string, quantity int)
 		return "", err
 	}
 	return path.Base(page.Url.Path), nil
+}
+
+// ship waits for the order's payment and ships it through the API.
+func ship(ctx context.Context, api *client.Client, orderID string) error {
+	order, err := client.Poll(ctx, api, client.Order{Self: "/api/v1/orders/" + orderID})
+	if err == nil && order.PaidAt != nil {
+		_, _, err = api.Ship(ctx, orderID, client.Tracking{Carrier: "UPS", Number: fmt.Sprint("1Z999", order.Number)})
+	}
+	return err
 }
 
 // refund waits for the order's payment and requests a refund through the API.

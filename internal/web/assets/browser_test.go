@@ -67,6 +67,7 @@ func startStorefront(t *testing.T) *storefrontServer {
 	mux.HandleFunc("GET /checkout", func(w http.ResponseWriter, r *http.Request) {
 		writePage(w, func(b *bytes.Buffer) error {
 			return storefront.CheckoutPage(storefront.CheckoutView{CheckoutToken: "cht_1",
+				Address: storefront.DemoAddress, Countries: map[string]string{"US": "United States"},
 				Card: card()}).Render(r.Context(), b)
 		})
 	})

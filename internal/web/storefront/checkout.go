@@ -122,6 +122,9 @@ func (s *storefront) submit(c *gin.Context, key string, form url.Values, handler
 			body[name] = strings.TrimSpace(form.Get(name))
 		}
 	}
+	if form.Has("line1") {
+		body["address"] = fmt.Sprintf("%q", parseAddress(form))
+	}
 
 	result, err := s.runThrottled(c, idempotency.Request{
 		Identity: idempotency.Identity{Scope: orders.DefaultMerchant, Endpoint: "POST " + c.Request.URL.Path, Key: key},
@@ -155,14 +158,22 @@ func (s *storefront) parseCheckout(c *gin.Context, form url.Values) (orders.Chec
 		return orders.Checkout{}, err
 	}
 	method.Capture = s.Capture
+	address := parseAddress(form)
 	payment, err := json.Marshal(method)
 	return orders.Checkout{
 		CartID:        cartCookie.get(c),
 		CheckoutToken: form.Get("checkout_token"),
-		Buyer:         orders.Buyer{Name: form.Get("name"), Email: form.Get("email")},
+		Buyer:         orders.Buyer{Name: form.Get("name"), Email: form.Get("email"), Address: &address},
 		ExpectedTotal: int64(parseInt(form.Get("expected_total"))),
 		Payment:       payment,
 	}, err
+}
+
+func parseAddress(form url.Values) orders.Address {
+	return orders.Address{
+		Line1: form.Get("line1"), Line2: form.Get("line2"), City: form.Get("city"),
+		State: form.Get("state"), PostalCode: form.Get("postal_code"), Country: form.Get("country"),
+	}
 }
 
 // parseMethod accepts only tokens from Stripe.js, never a card number.
@@ -190,6 +201,9 @@ func (s *storefront) showCheckout(c *gin.Context) error {
 	}
 	if len(cart.Lines) > 0 {
 		view := views.CheckoutView{Scenario: s.scenarioChoice(c.Query("scenario"))}
+		if s.Demo {
+			view.Address = views.DemoAddress
+		}
 		return s.renderCheckout(c, http.StatusOK, cart, view)
 	}
 
@@ -215,6 +229,7 @@ func (s *storefront) rejectCheckout(c *gin.Context, form url.Values, cause error
 		status = http.StatusConflict
 	}
 	view := views.CheckoutView{Name: form.Get("name"), Email: form.Get("email"), Errors: fieldErrors(cause)}
+	view.Address = views.Address(parseAddress(form))
 	view.Scenario = s.scenarioChoice(form.Get("scenario"))
 	if len(view.Errors) == 0 {
 		view.Notice = warning("Nothing was ordered", appErr.Message)
@@ -236,6 +251,7 @@ func (s *storefront) renderCheckout(c *gin.Context, status int, cart orders.Cart
 	}
 	view.Shell, view.Lines, view.Total = s.shell(cart), cartLines(cart), cart.Total
 	view.CheckoutToken, view.ExpectedTotal = cart.CheckoutToken, cart.Total
+	view.Countries = orders.Countries()
 	view.Card = s.cardView(cart.Total, s.Capture, "/cart")
 
 	s.setCookie(c, checkoutCookie, cart.CheckoutToken)
@@ -256,7 +272,8 @@ func (s *storefront) cardView(total money.Money, capture payments.CaptureMethod,
 func fieldErrors(err error) (fields []ui.FieldError) {
 	if appErr, ok := errors.AsType[*apperr.Error](err); ok {
 		for _, field := range appErr.Fields {
-			fields = append(fields, ui.FieldError{Field: field.Name, Message: field.Problem})
+			id := strings.TrimPrefix(field.Name, orders.AddressFieldPrefix)
+			fields = append(fields, ui.FieldError{Field: id, Message: field.Problem})
 		}
 	}
 	return fields

@@ -137,6 +137,8 @@ func (s *storefront) orderView(ctx context.Context, order orders.Order) (views.O
 		Attempt: max(1, payments.AttemptOf(charge)),
 		Card:    s.cardView(order.Total, payments.CaptureMethodOf(charge), url+"/return"),
 	}
+	view.Address, view.ShippedAt = order.Address.Lines(), order.Shipment.ShippedAt
+	view.Tracking = order.Shipment.Tracking.String()
 	view.Card.Name, view.Card.Email = order.Name, order.Email
 	for _, line := range order.Lines {
 		view.Lines = append(view.Lines, ui.LineItem{

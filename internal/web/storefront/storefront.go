@@ -72,7 +72,7 @@ func Register(r gin.IRouter, k *httpx.Kit, config Config, deps Deps) {
 		Deps:   deps,
 		forms: idempotency.NewStore(deps.Ops, idempotency.Options{
 			Kind: idempotency.FormKind, ScopeType: "merchant", MaxWait: 10 * time.Second,
-			PrivateFields: []string{"email", "name", "payment"},
+			PrivateFields: []string{"email", "name", "address", "payment"},
 		}),
 		networkLimit: ratelimit.New(1, 60),
 		siteLimit:    ratelimit.New(2, 240),
