@@ -70,6 +70,7 @@ const (
 	ErrUnauthorized Kind = "unauthorized"
 	ErrForbidden    Kind = "forbidden"
 	ErrRateLimited  Kind = "rate-limited"
+	ErrOutOfStock   Kind = "out-of-stock"
 	ErrPending      Kind = "payment-pending"
 	ErrUndecided    Kind = "payment-undecided"
 	ErrKeyReused    Kind = "idempotency-key-reused"

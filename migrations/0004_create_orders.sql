@@ -57,6 +57,7 @@ CREATE TABLE orders (
     transitions     integer NOT NULL DEFAULT 0, -- changes to states other than paid
     placed_at       timestamptz NOT NULL DEFAULT clock_timestamp(),
     paid_at         timestamptz,
+    release_at      timestamptz CHECK (release_at IS NULL OR state = 'payment_failed'), -- end of the stock hold
 
     shipping_address jsonb CHECK (jsonb_typeof(shipping_address) = 'object'),
     shipment_state   text CHECK (shipment_state IN ('requested', 'failed', 'shipped')),
@@ -75,6 +76,7 @@ CREATE INDEX orders_placed_at ON orders (placed_at);
 CREATE INDEX orders_paid_at ON orders (paid_at) WHERE paid_at IS NOT NULL;
 CREATE INDEX orders_shipped_at ON orders (shipped_at) WHERE shipped_at IS NOT NULL;
 CREATE INDEX orders_unshipped ON orders (id) WHERE shipped_at IS NULL AND state IN ('authorized', 'paid');
+CREATE INDEX orders_release_at ON orders (release_at) WHERE release_at IS NOT NULL;
 CREATE INDEX orders_unpaid ON orders (state, id) WHERE state <> 'paid';
 
 -- Names and prices are copied from the catalog when the order is placed.
@@ -85,5 +87,8 @@ CREATE TABLE order_lines (
     name       text NOT NULL,
     unit_price bigint NOT NULL CHECK (unit_price > 0),
     quantity   integer NOT NULL CHECK (quantity BETWEEN 1 AND 20),
+    -- NULL if stock was not tracked. A sold line stays reserved. A short line was paid for after its stock was gone.
+    allocation text CHECK (allocation IN ('reserved', 'released', 'short')),
     PRIMARY KEY (order_id, line)
 );
+CREATE INDEX order_lines_reserved ON order_lines (sku, quantity) WHERE allocation = 'reserved';

@@ -35,8 +35,7 @@ const (
 	reminderHour = 9
 )
 
-// periodicTasks returns the tasks by name. Those with an interval read from Stripe, and their total is budgeted in
-// docs/runbook/stripe.md.
+// periodicTasks returns the tasks by name. Their reads from Stripe are budgeted in docs/runbook/stripe.md.
 func (w *Worker) periodicTasks() map[string]periodicTask {
 	return map[string]periodicTask{
 		"cleanup": {run: func(ctx context.Context) error {
@@ -49,8 +48,9 @@ func (w *Worker) periodicTasks() map[string]periodicTask {
 			}
 			return w.planReminders(ctx, now.In(w.config.Zone))
 		}},
-		"fetch_events": {interval: 20 * time.Minute, run: w.services.Reconciler.FetchEvents},
-		"verify":       {interval: w.config.VerifyInterval, run: w.services.Monitor.RunOnce},
+		"release_stock": {interval: time.Minute, run: w.releaseStock},
+		"fetch_events":  {interval: 20 * time.Minute, run: w.services.Reconciler.FetchEvents},
+		"verify":        {interval: w.config.VerifyInterval, run: w.services.Monitor.RunOnce},
 		"reconcile": {interval: 6 * time.Hour, run: func(ctx context.Context) error {
 			_, err := w.services.Reconciler.WithMaxRechecks(maxRechecks).Run(ctx)
 			return err
@@ -59,6 +59,15 @@ func (w *Worker) periodicTasks() map[string]periodicTask {
 			_, err := w.services.Payments.ScheduleAuthorizationSyncs(ctx, maxRechecks)
 			return err
 		}},
+	}
+}
+
+// releaseStock ends the stock holds that are due.
+func (w *Worker) releaseStock(ctx context.Context) error {
+	for {
+		if n, err := orders.NewStore(w.queue.pool).ReleaseHolds(ctx, batchSize); err != nil || n < batchSize {
+			return err
+		}
 	}
 }
 

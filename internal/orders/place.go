@@ -44,6 +44,8 @@ type RequestLine struct {
 
 // Place writes an order and its TopicPlaced message in tx, at catalog prices. It returns an apperr.Invalid error for
 // an invalid request. The caller deduplicates requests: a second order with the same PublicID is an error.
+//
+// Place reserves tracked stock, or returns an error of TypeOutOfStock. After any error, tx must be rolled back.
 func (s *Store) Place(ctx context.Context, tx pgx.Tx, r Request) (_ Order, err error) {
 	if r.Buyer, err = r.Buyer.normalize(); err != nil {
 		return Order{}, err
@@ -134,14 +136,27 @@ func place(ctx context.Context, tx pgx.Tx, r Request, cart Cart) (Order, error) 
 	if err := checkTotal(cart); err != nil {
 		return Order{}, err
 	}
+	tracked := false
+	for _, line := range cart.Lines {
+		// Once a product has sold out, its buyers are refused without waiting for its lock.
+		if err := line.Product.CheckStock(line.Quantity); err != nil {
+			return Order{}, err
+		}
+		tracked = tracked || line.Product.Stock != nil
+	}
+
 	order, err := insertOrder(ctx, tx, r, cart)
 	if err != nil {
 		return Order{}, fmt.Errorf("inserting an order: %w", err)
 	}
-	return order, outbox.Append(ctx, tx, TopicPlaced, SubjectType, order.SubjectID(), Placement{
+	err = outbox.Append(ctx, tx, TopicPlaced, SubjectType, order.SubjectID(), Placement{
 		OrderID: order.ID, PublicID: order.PublicID,
 		Amount: order.Total.Amount, Currency: order.Total.Currency, Payment: r.Payment,
 	})
+	if err != nil || !tracked {
+		return order, err
+	}
+	return order, reserve(ctx, tx, order.ID) // last, because other buyers wait from here until the commit
 }
 
 // checkTotal rejects a total that cannot be charged to a card.

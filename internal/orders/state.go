@@ -70,13 +70,19 @@ func (s *Store) AddCaptured(ctx context.Context, tx pgx.Tx, orderID, amount int6
 
 func addCaptured(ctx context.Context, tx pgx.Tx, orderID, amount int64, from ...State) (StateChange, error) {
 	change := StateChange{OrderID: orderID}
+	var previous State
+	var tracked bool
 	err := tx.QueryRow(ctx, `
 		UPDATE orders
 		SET state = 'paid', state_reason = NULL, paid_at = coalesce(paid_at, clock_timestamp()),
-			amount_captured = amount_captured + $2
-		WHERE id = $1 AND state = ANY($3)
-		RETURNING public_id, CASE WHEN total = $2 THEN 0 ELSE $2 END`,
-		orderID, amount, from).Scan(&change.PublicID, &change.Amount)
+			amount_captured = amount_captured + $2, release_at = NULL
+		FROM (SELECT state AS previous FROM orders WHERE id = $1 FOR NO KEY UPDATE) locked
+		WHERE id = $1 AND previous = ANY($3)
+		RETURNING public_id, CASE WHEN total = $2 THEN 0 ELSE $2 END, previous, `+usesStock,
+		orderID, amount, from).Scan(&change.PublicID, &change.Amount, &previous, &tracked)
+	if err == nil && tracked {
+		err = moveStock(ctx, tx, orderID, previous, Paid)
+	}
 	if errors.Is(err, pgx.ErrNoRows) {
 		err = fmt.Errorf("its state is not one of %v", from)
 	}
@@ -130,6 +136,7 @@ func (s *Store) EndReview(ctx context.Context, tx pgx.Tx, orderID int64) error {
 }
 
 // Reopen returns an order from PaymentFailed to Placed for another attempt. It reports false in any other state.
+// It reserves released stock again, or returns an error of TypeOutOfStock, after which tx must be rolled back.
 func (s *Store) Reopen(ctx context.Context, tx pgx.Tx, orderID int64) (bool, error) {
 	return transition{from: []State{PaymentFailed}, to: Placed}.apply(ctx, tx, orderID)
 }
@@ -150,11 +157,16 @@ func (t transition) apply(ctx context.Context, tx pgx.Tx, orderID int64) (change
 	}
 
 	change := StateChange{OrderID: orderID, PublicID: order.PublicID}
+	var tracked bool
 	err = tx.QueryRow(ctx, `
 		UPDATE orders
-		SET state = $2, state_reason = nullif($3, ''), transitions = transitions + 1
+		SET state = $2, state_reason = nullif($3, ''), transitions = transitions + 1,
+			release_at = CASE WHEN $2 = 'payment_failed' AND `+usesStock+` THEN clock_timestamp() + $4::interval END
 		WHERE id = $1
-		RETURNING transitions`, orderID, t.to, t.reason).Scan(&change.Transition)
+		RETURNING transitions, `+usesStock, orderID, t.to, t.reason, StockHold).Scan(&change.Transition, &tracked)
+	if err == nil && tracked {
+		err = moveStock(ctx, tx, orderID, order.State, t.to)
+	}
 	if err != nil {
 		return false, fmt.Errorf("marking order %d as %s: %w", orderID, t.to, err)
 	}
@@ -167,11 +179,15 @@ func (t transition) apply(ctx context.Context, tx pgx.Tx, orderID int64) (change
 // ExpireUnpaid expires up to limit orders that were placed more than age ago and whose payment failed. It returns the
 // number expired. Their PaymentIntents are already canceled, so no payment can arrive later.
 func (s *Store) ExpireUnpaid(ctx context.Context, age time.Duration, limit int) (int, error) {
-	var expired []StateChange
+	type expiry struct {
+		StateChange
+		Tracked bool
+	}
+	var expired []expiry
 	err := postgres.InTx(ctx, s.pool, func(tx pgx.Tx) (err error) {
 		rows, _ := tx.Query(ctx, `
 			UPDATE orders
-			SET state = 'expired', transitions = transitions + 1
+			SET state = 'expired', transitions = transitions + 1, release_at = NULL
 			WHERE id IN (
 				SELECT id
 				FROM orders
@@ -180,16 +196,21 @@ func (s *Store) ExpireUnpaid(ctx context.Context, age time.Duration, limit int) 
 				LIMIT $2
 				FOR UPDATE SKIP LOCKED
 			)
-			RETURNING id AS order_id, public_id, transitions AS transition`, age, limit)
-		if expired, err = pgx.CollectRows(rows, pgx.RowToStructByNameLax[StateChange]); err != nil {
+			RETURNING id AS order_id, public_id, transitions AS transition, `+usesStock+` AS tracked`, age, limit)
+		if expired, err = pgx.CollectRows(rows, pgx.RowToStructByNameLax[expiry]); err != nil {
 			return err
 		}
+
+		var tracked []int64
 		for _, change := range expired {
 			if err := change.publish(ctx, tx, TopicExpired); err != nil {
 				return err
 			}
+			if change.Tracked {
+				tracked = append(tracked, change.OrderID)
+			}
 		}
-		return nil
+		return release(ctx, tx, tracked...)
 	})
 	if err != nil {
 		return 0, fmt.Errorf("expiring unpaid orders: %w", err)

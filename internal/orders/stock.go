@@ -2,10 +2,22 @@ package orders
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"time"
+
+	"shop/internal/platform/alerts"
+	"shop/internal/platform/apperr"
+	"shop/internal/platform/postgres"
 
 	"github.com/jackc/pgx/v5"
 )
+
+// TypeOutOfStock is the problem type of the apperr.Conflict for ordering more than is available.
+const TypeOutOfStock = "out-of-stock"
+
+// StockHold is how long an order keeps its stock after a failed payment, so that the buyer can try another card.
+const StockHold = 10 * time.Minute
 
 // MaxStock is the largest stock that SetStock accepts.
 const MaxStock = 1_000_000_000
@@ -25,4 +37,157 @@ func SetStock(ctx context.Context, tx pgx.Tx, sku string, stock *int) error {
 		return fmt.Errorf("setting the stock of %s: %w", sku, err)
 	}
 	return nil
+}
+
+// CheckStock returns an error of TypeOutOfStock if fewer than quantity units are available. It reserves nothing.
+func (p Product) CheckStock(quantity int) error {
+	if p.Stock == nil || *p.Stock >= quantity {
+		return nil
+	}
+	err := apperr.New(apperr.Conflict, "%s is sold out.", p.Name)
+	if *p.Stock > 0 {
+		err = apperr.New(apperr.Conflict, "%s has only %d left in stock.", p.Name, *p.Stock)
+	}
+	return err.WithType(TypeOutOfStock).With("sku", p.SKU).With("available", *p.Stock)
+}
+
+// usesStock is true for a row of orders that has stock to reserve or release. State changes return it, so that other
+// orders need no further statement.
+const usesStock = `EXISTS (
+	SELECT
+	FROM order_lines l
+	JOIN products p USING (sku)
+	WHERE l.order_id = orders.id AND (l.allocation IS NOT NULL OR p.stock IS NOT NULL)
+)`
+
+// needsStock reports whether an order in this state has a payment or may be about to get one.
+func (s State) needsStock() bool { return s != PaymentFailed && s != Expired && s != Canceled }
+
+// moveStock applies a state change to the stock of an order that the caller has locked.
+func moveStock(ctx context.Context, tx pgx.Tx, orderID int64, from, to State) error {
+	switch {
+	case to == Expired || to == Canceled:
+		return release(ctx, tx, orderID)
+	case from.needsStock() || !to.needsStock():
+		return nil
+	}
+
+	err := reserve(ctx, tx, orderID)
+	if e, ok := errors.AsType[*apperr.Error](err); !ok || e.Type != TypeOutOfStock || to == Placed {
+		return err
+	}
+	// The money has already moved, so the payment must be recorded even without stock.
+	return alerts.Raise(ctx, tx, alerts.Alert{
+		Code: "paid_without_stock", TTL: 7 * 24 * time.Hour,
+		Message: fmt.Sprintf("The payment for order %d arrived after its stock was sold. "+
+			"Supply the products or return the payment. Run shop verify to list all such orders.", orderID),
+	})
+}
+
+// reserve takes stock for each line of an order that has none. If a line cannot be filled, it is marked short and
+// the error is of TypeOutOfStock. The caller then rolls back, unless it accepts the shortage.
+func reserve(ctx context.Context, tx pgx.Tx, orderID int64) error {
+	if err := lockProducts(ctx, tx, orderID); err != nil {
+		return err
+	}
+
+	var short Product
+	var quantity int
+	err := tx.QueryRow(ctx, `
+		WITH lines AS (
+			UPDATE order_lines l
+			SET allocation = CASE WHEN p.stock >= l.quantity THEN 'reserved' WHEN p.stock < l.quantity THEN 'short' END
+			FROM products p
+			WHERE l.order_id = $1 AND p.sku = l.sku AND l.allocation IS DISTINCT FROM 'reserved'
+			RETURNING l.*, p.stock
+		), taken AS (
+			UPDATE products p
+			SET stock = p.stock - l.quantity
+			FROM lines l
+			WHERE p.sku = l.sku AND l.allocation = 'reserved'
+		)
+		SELECT sku, name, stock, quantity
+		FROM lines
+		WHERE allocation = 'short'
+		ORDER BY line
+		LIMIT 1`, orderID).Scan(&short.SKU, &short.Name, &short.Stock, &quantity)
+	if errors.Is(err, pgx.ErrNoRows) {
+		return nil
+	}
+	if err != nil {
+		return fmt.Errorf("reserving stock for order %d: %w", orderID, err)
+	}
+	return short.CheckStock(quantity)
+}
+
+// release returns the reserved units of orders that the caller has locked. Releasing again changes nothing.
+// Units of a product that is no longer tracked are taken off its supply instead.
+func release(ctx context.Context, tx pgx.Tx, orderIDs ...int64) error {
+	if len(orderIDs) == 0 {
+		return nil
+	}
+	if err := lockProducts(ctx, tx, orderIDs...); err != nil {
+		return err
+	}
+
+	_, err := tx.Exec(ctx, `
+		WITH lines AS (
+			UPDATE order_lines
+			SET allocation = 'released'
+			WHERE order_id = ANY($1) AND allocation = 'reserved'
+			RETURNING sku, quantity
+		)
+		UPDATE products p
+		SET stock = stock + units, supplied = supplied - CASE WHEN stock IS NULL THEN units ELSE 0 END
+		FROM (SELECT sku, sum(quantity) AS units FROM lines GROUP BY sku) l
+		WHERE p.sku = l.sku`, orderIDs)
+	if err != nil {
+		return fmt.Errorf("releasing stock: %w", err)
+	}
+	return nil
+}
+
+// lockProducts locks all products of the given orders, including untracked ones, whose tracking could be turned on.
+//
+// To prevent deadlocks, a transaction locks its cart or orders first, and then all its products at once, by SKU.
+// FOR UPDATE would conflict with the foreign key checks of cart_lines.
+func lockProducts(ctx context.Context, tx pgx.Tx, orderIDs ...int64) error {
+	_, err := tx.Exec(ctx, `
+		SELECT
+		FROM products
+		WHERE sku IN (SELECT sku FROM order_lines WHERE order_id = ANY($1))
+		ORDER BY sku COLLATE "C"
+		FOR NO KEY UPDATE`, orderIDs)
+	if err != nil {
+		return fmt.Errorf("locking products: %w", err)
+	}
+	return nil
+}
+
+// ReleaseHolds releases the stock of up to limit orders whose StockHold has ended, and returns their number.
+// The orders can still be paid. A new attempt clears the deadline, so no charge is in flight for them.
+func (s *Store) ReleaseHolds(ctx context.Context, limit int) (int, error) {
+	var ids []int64
+	err := postgres.InTx(ctx, s.pool, func(tx pgx.Tx) (err error) {
+		rows, _ := tx.Query(ctx, `
+			UPDATE orders
+			SET release_at = NULL
+			WHERE id IN (
+				SELECT id
+				FROM orders
+				WHERE release_at < (SELECT clock_timestamp())
+				ORDER BY release_at
+				LIMIT $1
+				FOR UPDATE SKIP LOCKED
+			)
+			RETURNING id`, limit)
+		if ids, err = pgx.CollectRows(rows, pgx.RowTo[int64]); err != nil {
+			return err
+		}
+		return release(ctx, tx, ids...)
+	})
+	if err != nil {
+		return 0, fmt.Errorf("releasing stock holds: %w", err)
+	}
+	return len(ids), nil
 }

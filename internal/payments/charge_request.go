@@ -63,7 +63,8 @@ func RequestCheck(ctx context.Context, tx pgx.Tx, op operations.Operation) error
 }
 
 // RequestRetry starts the attempt after failedAttempt at an order's initial charge. It does nothing if the order is
-// not in the payment_failed state or that attempt already exists. It returns a Conflict after MaxAttempts.
+// not in the payment_failed state or that attempt already exists. It returns a Conflict after MaxAttempts, or if
+// the order is out of stock.
 func RequestRetry(
 	ctx context.Context, tx pgx.Tx, ops *operations.Store, store *orders.Store,
 	order orders.Order, failedAttempt int, m Method,

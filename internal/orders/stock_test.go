@@ -1,0 +1,148 @@
+package orders_test
+
+import (
+	"sync"
+	"testing"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"shop/internal/orders"
+	"shop/internal/platform/apperr"
+)
+
+// setStock sets the stock of both products in fixture.checkout.
+func (f *fixture) setStock(stock *int) {
+	f.t.Helper()
+	for _, sku := range []string{"enamel-mug", "fountain-pen"} {
+		require.NoError(f.t, f.inTx(func(tx pgx.Tx) error { return orders.SetStock(f.t.Context(), tx, sku, stock) }))
+	}
+}
+
+// requireStock checks the available mugs and pens, and that no unit was lost or created.
+func (f *fixture) requireStock(want string) {
+	f.t.Helper()
+	require.Equal(f.t, want, f.text(`SELECT concat(string_agg(stock::text, ' ' ORDER BY sku)) FROM products`))
+	require.Equal(f.t, "0", f.text(`
+		SELECT count(*)::text
+		FROM products p
+		WHERE supplied - coalesce(stock, 0) <>
+			(SELECT coalesce(sum(quantity), 0) FROM order_lines WHERE sku = p.sku AND allocation = 'reserved')`))
+}
+
+func (f *fixture) declined() int64 {
+	f.t.Helper()
+	id := f.place(f.checkout()).ID
+	require.NoError(f.t, f.inTx(func(tx pgx.Tx) error { return f.MarkPaymentFailed(f.t.Context(), tx, id, "") }))
+	return id
+}
+
+func (f *fixture) reopen(id int64) error {
+	return f.inTx(func(tx pgx.Tx) error { _, err := f.Reopen(f.t.Context(), tx, id); return err })
+}
+
+func (f *fixture) endHolds() {
+	f.t.Helper()
+	f.exec(`UPDATE orders SET release_at = release_at - interval '1 hour'`)
+	_, err := f.ReleaseHolds(f.t.Context(), 10)
+	require.NoError(f.t, err)
+}
+
+func TestStock_IsReleasedOnce(t *testing.T) {
+	t.Parallel()
+	f, ctx := newFixture(t), t.Context()
+	f.setStock(new(10))
+	f.declined()
+	f.endHolds()
+	f.declined()
+	f.declined()
+	voided := f.place(f.checkout()).ID
+	require.NoError(t, f.inTx(func(tx pgx.Tx) error { return f.MarkAuthorized(ctx, tx, voided) }))
+	f.requireStock("4 7")
+
+	for range 2 {
+		require.NoError(t, f.inTx(func(tx pgx.Tx) error { return f.MarkCanceled(ctx, tx, voided, "") }))
+		_, err := f.ExpireUnpaid(ctx, 0, 10)
+		require.NoError(t, err)
+		f.requireStock("10 10")
+		f.endHolds()
+	}
+}
+
+func TestStock_IsKeptWhileRetryIsInFlight(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	f.setStock(new(2))
+	require.NoError(t, f.reopen(f.declined()))
+	f.endHolds()
+	f.requireStock("0 1")
+}
+
+func TestStock_LatePaymentIsRecordedWithoutOverselling(t *testing.T) {
+	t.Parallel()
+	f, ctx := newFixture(t), t.Context()
+	f.setStock(new(3))
+	late := f.declined()
+	f.endHolds()
+	f.place(f.checkout())
+
+	require.NoError(t, f.inTx(func(tx pgx.Tx) error { return f.MarkPaid(ctx, tx, late, 10000) }))
+	f.requireStock("1 1")
+	require.Equal(t, "paid", f.text(`SELECT state FROM orders WHERE id = 1001`))
+	require.Contains(t, f.text(`SELECT message FROM alerts WHERE code = 'paid_without_stock'`), "order 1001")
+}
+
+func TestStock_TrackingChangesWhileOrdersAreOpen(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	untracked := f.declined()
+	f.setStock(new(1))
+	f.endHolds()
+	require.Equal(t, apperr.Conflict, apperr.KindOf(f.reopen(untracked)))
+	f.requireStock("1 1")
+
+	f.setStock(new(2))
+	tracked := f.declined()
+	f.setStock(nil)
+	f.endHolds()
+	require.NoError(t, f.reopen(tracked))
+	f.requireStock("")
+
+	f.setStock(new(5))
+	require.NoError(t, f.reopen(untracked))
+	f.requireStock("3 4")
+}
+
+func TestStock_OppositeCartsAndExpiryDoNotDeadlock(t *testing.T) {
+	t.Parallel()
+	f, ctx := newFixture(t), t.Context()
+	f.setStock(new(100))
+	var checkouts []orders.Checkout
+	for range 10 {
+		f.declined()
+		opposite, cart := f.checkout(), f.cart(f.add(f.add("", "fountain-pen", 1), "enamel-mug", 2))
+		opposite.CartID, opposite.CheckoutToken = cart.ID, cart.CheckoutToken
+		checkouts = append(checkouts, f.checkout(), opposite)
+	}
+
+	// The foreign key locks of an uncommitted cart edit must not block anyone.
+	edit, err := f.pool.Begin(ctx)
+	require.NoError(t, err)
+	defer edit.Rollback(ctx)
+	_, err = edit.Exec(ctx, `SELECT FROM products FOR KEY SHARE`)
+	require.NoError(t, err)
+
+	var wg sync.WaitGroup
+	for _, c := range checkouts {
+		wg.Go(func() {
+			// Not inTx, which would retry after a deadlock.
+			place := func(tx pgx.Tx) error { _, err := f.PlaceCart(ctx, tx, c); return err }
+			assert.NoError(t, pgx.BeginTxFunc(ctx, f.pool, pgx.TxOptions{IsoLevel: pgx.ReadCommitted}, place))
+			_, err := f.ExpireUnpaid(ctx, 0, 2)
+			assert.NoError(t, err)
+		})
+	}
+	wg.Wait()
+	f.requireStock("60 80")
+}
