@@ -89,3 +89,29 @@ func TestCart_ExplainsMixedCurrencies(t *testing.T) {
 	v.submitCart("Remove Fountain pen", "1", "1")
 	v.open("/checkout")
 }
+
+func TestOutOfStock_KeepsCartAndForms(t *testing.T) {
+	t.Parallel()
+	v := newSite(t).visitor()
+	submit := func(path string, form url.Values) string {
+		v.exec(`UPDATE products SET stock = 1 WHERE sku = 'enamel-mug'`)
+		require.Equal(t, "Only 1 left", v.open("/").Find(".stock").Text())
+		before := v.rows()
+		resp, page := v.post(path, form)
+		require.Equal(t, http.StatusConflict, resp.StatusCode)
+		require.Contains(t, page.Find("main").Text(), "has only 1 left")
+		require.Equal(t, before, v.rows())
+
+		v.exec(`UPDATE products SET stock = 2 WHERE sku = 'enamel-mug'`)
+		order := v.location(v.post(path, form))
+		require.Equal(t, "Sold out", v.open("/products/enamel-mug").Find(".stock, form.buy").Text())
+		return order
+	}
+	order := submit("/checkout", v.checkoutForm())
+
+	v.decline("Your card was declined.")
+	v.exec(`UPDATE orders SET release_at = placed_at`)
+	_, err := v.orders.ReleaseHolds(t.Context(), 1)
+	require.NoError(t, err)
+	submit(order+"/pay", url.Values{"attempt": {"1"}, "payment_method": {"pm_card_visa"}})
+}

@@ -22,7 +22,13 @@ type ProductView struct {
 	Facts       []Fact
 	Image       string // see imageURL
 	Price       money.Money
+	Stock       *int // units available; nil if not tracked
 }
+
+// lowStock is the largest stock that shoppers are shown.
+const lowStock = 5
+
+func (p ProductView) soldOut() bool { return p.Stock != nil && *p.Stock == 0 }
 
 // Fact is a product specification, such as its material or size.
 type Fact struct{ Label, Value string }

@@ -54,6 +54,7 @@ func catalogStories() []Story {
 	mug, hostile := sampleProduct("enamel-mug", 2400), sampleProduct("oak-stool", 12800)
 	hostile.Name, hostile.Summary = hostileText, hostileText
 	products := []storefront.ProductView{sampleProduct("brass-lamp", 18900), mug, hostile}
+	products[0].Stock, products[1].Stock = new(0), new(3)
 	invalid := storefront.ProductPageView{Product: hostile, Quantity: "99", Error: "Enter a quantity from 1 to 20."}
 	last := storefront.LastOrder{Number: "1042", URL: "/orders/ord_1", Status: "is paid"}
 
@@ -64,6 +65,7 @@ func catalogStories() []Story {
 		})},
 		{"empty", "Catalog", storefront.CatalogPage(storefront.CatalogView{})},
 		{"default", "Product", storefront.ProductPage(storefront.ProductPageView{Product: mug, AddToken: "token"})},
+		{"sold out", "Product", storefront.ProductPage(storefront.ProductPageView{Product: products[0]})},
 		{"invalid", "Product", storefront.ProductPage(invalid)},
 		{"default", "Cart", storefront.CartPage(storefront.CartView{Lines: sampleLines, Total: sampleTotal})},
 		{"invalid", "Cart", storefront.CartPage(storefront.CartView{Lines: hostileLines, Total: sampleTotal})},

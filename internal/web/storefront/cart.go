@@ -1,6 +1,7 @@
 package storefront
 
 import (
+	"cmp"
 	"errors"
 	"net/http"
 	"net/url"
@@ -67,7 +68,7 @@ func (s *storefront) renderProduct(c *gin.Context, status int, sku string, view 
 func productView(p orders.Product) views.ProductView {
 	return views.ProductView{
 		SKU: p.SKU, Name: p.Name, Summary: p.Tagline, Description: strings.Split(p.Description, "\n\n"),
-		Image: p.Image, Price: p.Price,
+		Image: p.Image, Price: p.Price, Stock: p.Stock,
 	}
 }
 
@@ -85,6 +86,9 @@ func (s *storefront) renderCart(c *gin.Context, status int, notice ui.Notice, pr
 	view := views.CartView{Shell: s.shell(cart), Lines: cartLines(cart), Total: cart.Total, Notice: notice}
 	for i, line := range view.Lines {
 		view.Lines[i].Error = problems[line.SKU]
+		if err := cart.Lines[i].Product.CheckStock(line.Quantity); err != nil {
+			view.Lines[i].Error = cmp.Or(problems[line.SKU], err.Error())
+		}
 	}
 	if len(cart.Unavailable) > 0 && (notice.Title == "" || len(cart.Lines) == 0) {
 		view.Notice = warning("Some products are no longer available",

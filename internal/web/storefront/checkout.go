@@ -91,20 +91,25 @@ func (s *storefront) retryPayment(c *gin.Context, order orders.Order) error {
 		return httpx.SeeOther(c, orderURL(order.PublicID))
 	}
 	if err != nil {
-		return s.renderOrder(c, http.StatusUnprocessableEntity, order, fieldErrors(err))
+		return s.renderOrder(c, http.StatusUnprocessableEntity, order, err)
 	}
 
 	attempt := parseInt(form.Get("attempt"))
 	retry := func(ctx context.Context, tx pgx.Tx, _ operations.Key) (idempotency.Response, error) {
+		// Lock the attempt counter before the products, as placeOrder does, or the two could deadlock.
+		limitErr := s.countAttempt(ctx, c, tx, order.PublicID, attempt+1)
 		started, err := payments.RequestRetry(ctx, tx, s.Ops, s.Orders, order, attempt, method)
 		if !started {
 			return idempotency.Response{}, cmp.Or(err, errStaleForm)
 		}
-		return redirectTo(order), s.countAttempt(ctx, c, tx, order.PublicID, attempt+1)
+		return redirectTo(order), limitErr
 	}
 	location, err := s.submit(c, strconv.Itoa(attempt), form, retry)
 	if errors.Is(err, errStaleForm) {
 		return s.redirectStaleForm(c, order)
+	}
+	if e, ok := errors.AsType[*apperr.Error](err); ok && e.Type == orders.TypeOutOfStock {
+		return s.renderOrder(c, http.StatusConflict, order, e)
 	}
 	if err != nil {
 		return err
@@ -233,6 +238,10 @@ func (s *storefront) rejectCheckout(c *gin.Context, form url.Values, cause error
 	view.Scenario = s.scenarioChoice(form.Get("scenario"))
 	if len(view.Errors) == 0 {
 		view.Notice = warning("Nothing was ordered", appErr.Message)
+	}
+	if appErr.Type == orders.TypeOutOfStock {
+		notice := warning("Nothing was ordered or charged", appErr.Message+" Update your cart to continue.")
+		return s.renderCart(c, status, notice, nil)
 	}
 
 	cart, err := s.cart(c)

@@ -2,6 +2,7 @@ package storefront
 
 import (
 	"context"
+	"errors"
 	"net/http"
 	"strings"
 	"time"
@@ -11,6 +12,7 @@ import (
 	"shop/internal/operations"
 	"shop/internal/orders"
 	"shop/internal/payments"
+	"shop/internal/platform/apperr"
 	"shop/internal/receipts"
 	"shop/internal/web/httpx"
 	"shop/internal/web/live"
@@ -33,7 +35,8 @@ func (s *storefront) showOrder(c *gin.Context, order orders.Order) error {
 	return s.renderOrder(c, http.StatusOK, order, nil)
 }
 
-func (s *storefront) renderOrder(c *gin.Context, status int, order orders.Order, errs []ui.FieldError) error {
+// renderOrder shows the order. rejection, if not nil, is why its payment form was not accepted.
+func (s *storefront) renderOrder(c *gin.Context, status int, order orders.Order, rejection error) error {
 	view, err := s.orderView(c.Request.Context(), order)
 	if err != nil {
 		return err
@@ -52,7 +55,10 @@ func (s *storefront) renderOrder(c *gin.Context, status int, order orders.Order,
 		}
 	}
 
-	view.Shell, view.Errors = s.shell(cart), errs
+	view.Shell, view.Errors = s.shell(cart), fieldErrors(rejection)
+	if e, ok := errors.AsType[*apperr.Error](rejection); ok && e.Type == orders.TypeOutOfStock {
+		view.Notice = warning("Out of stock", e.Message+" Your card was not charged.")
+	}
 	if stale := staleFormCookie(order); stale.get(c) != "" {
 		view.Notice = warning("This form was already submitted",
 			"What you just entered was not used, and nothing was charged for it. The order's current status is below.")
