@@ -114,6 +114,18 @@ func TestRun_DetectsCorruptRecords(t *testing.T) {
 			SELECT order_id, kind, op_key, 'other@once.example', recipient, '', '' FROM receipts`,
 			findings{verify.NoDuplicateEmails: {firstOrder, firstOrder}}},
 
+		{"stock intact", (*fixture).stocked, `SELECT`, nil},
+		{"sold units back in stock", (*fixture).stocked,
+			`UPDATE products SET stock = 10`,
+			findings{verify.StockIsConserved: {"product "}}},
+		{"paid order released its stock", (*fixture).stocked,
+			`UPDATE products SET stock = 10; UPDATE order_lines SET allocation = 'released'`,
+			findings{verify.StockIsConserved: order}},
+		{"stock held without a deadline", declined,
+			`UPDATE order_lines SET allocation = 'reserved';
+			UPDATE products p SET supplied = quantity FROM order_lines l WHERE l.sku = p.sku`,
+			findings{verify.StockIsConserved: order}},
+
 		{"completed twice", declined,
 			`INSERT INTO operation_events (op_key, type, fence) SELECT op_key, 'completed', fence FROM operations`,
 			findings{verify.NoStaleWrites: operation}},

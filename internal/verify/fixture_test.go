@@ -98,6 +98,11 @@ func (f *fixture) order(card string) orders.Order {
 func (f *fixture) paid() orders.Order     { return f.order(paymentstest.Visa) }
 func (f *fixture) declined() orders.Order { return f.order(paymentstest.Declined) }
 
+func (f *fixture) stocked() orders.Order {
+	f.Exec(`UPDATE products SET stock = 10, supplied = 10`)
+	return f.paid()
+}
+
 func (f *fixture) authorized() orders.Order {
 	defer f.drain()
 	return f.Authorized()

@@ -36,6 +36,7 @@ const (
 	NoStaleWrites        = "no_stale_writes"
 	KeysMatchOperations  = "keys_match_operations"
 	RefundsMatchStripe   = "refunds_match_stripe"
+	StockIsConserved     = "stock_is_conserved"
 )
 
 // Invariant describes a property that must always hold.
@@ -65,7 +66,7 @@ type check struct {
 
 var checks = []check{
 	duplicateChargesCheck, unrecordedChargesCheck, ordersCheck, messagesCheck,
-	emailsCheck, shipmentsCheck, staleWritesCheck, keysCheck, refundsCheck,
+	emailsCheck, shipmentsCheck, staleWritesCheck, keysCheck, refundsCheck, stockCheck,
 }
 
 // snapshot is a consistent view of the database and the temporary tables.
