@@ -61,7 +61,7 @@ func (r *run) audit(ctx context.Context) (_ *Report, err error) {
 	a := &auditor{run: r, report: report, balances: map[string]balance{}, stripeRefunds: map[string][]int64{}}
 	for _, step := range []func(context.Context) error{
 		a.load, a.checkOrders, a.checkRefunds, a.checkOrphans, a.checkReceipts, a.checkUnfinished,
-		a.checkMerchantEvents, a.checkStripeEvents, a.checkTakeovers, a.checkShipments,
+		a.checkMerchantEvents, a.checkStripeEvents, a.checkTakeovers, a.checkShipments, a.checkStock,
 		a.checkInvariants, a.countFaults,
 	} {
 		if err = step(ctx); err != nil {
@@ -134,6 +134,13 @@ func (a *auditor) checkOrders(context.Context) error {
 	challenges := 0
 	for _, p := range a.history.purchases.all() {
 		counts.Placed++
+		if p.soldOut && p.orderID == "" && len(byEmail[p.email]) == 0 {
+			counts.OutOfStock++
+			continue
+		}
+		if p.soldOut {
+			a.report.problem("purchase %d was refused as out of stock, but has an order", p.number)
+		}
 		if p.orderID == "" {
 			counts.Unconfirmed++
 		} else if p.challenge != "" {

@@ -106,7 +106,7 @@ type response struct {
 // final reports whether the request needs no retry.
 func (r response) final() bool {
 	return r.err == nil && r.status < http.StatusInternalServerError &&
-		r.status != http.StatusConflict && r.status != http.StatusTooManyRequests
+		(r.status != http.StatusConflict || r.outOfStock()) && r.status != http.StatusTooManyRequests
 }
 
 func (r response) redirected() bool { return r.status == http.StatusSeeOther }

@@ -22,7 +22,7 @@ type history struct {
 	shipmentsSent, shipmentsAccepted counter // requests, by order public ID
 
 	lastNumber      atomic.Int64 // of a purchase
-	confirmed       atomic.Int64 // purchases that received an order ID
+	confirmed       atomic.Int64 // purchases that received an order ID or were out of stock
 	retries         atomic.Int64
 	duplicates      atomic.Int64 // requests deliberately sent twice
 	authentications atomic.Int64 // completed 3D Secure challenges
@@ -42,6 +42,7 @@ type purchase struct {
 	challenge     string // the response to 3D Secure: "approve", "fail", or empty to abandon it
 
 	orderID string   // from the shop's response; empty until then
+	soldOut bool     // the shop refused the order for lack of stock
 	allowed []string // acceptable final states of the order
 }
 

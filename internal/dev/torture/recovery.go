@@ -45,7 +45,7 @@ func (r *run) retryUnconfirmed(ctx context.Context) error {
 		return fmt.Errorf("reading orders: %w", err)
 	}
 	for _, p := range r.history.purchases.all() {
-		if p.orderID == "" && (!p.browser || !slices.Contains(placed, p.email)) {
+		if p.orderID == "" && !p.soldOut && (!p.browser || !slices.Contains(placed, p.email)) {
 			r.buy(ctx, p)
 		}
 	}
@@ -154,6 +154,10 @@ func (r *run) retryFailedPayments(ctx context.Context) error {
 		for _, p := range r.history.purchases.all() {
 			if p.email == o.Email && !slices.Contains(p.allowed, stateFailed) {
 				p.orderID = cmp.Or(p.orderID, o.PublicID)
+				if p.product.SKU == scarceSKU { // its hold may have ended
+					p.allow(stateFailed)
+					continue
+				}
 				r.countFault(manualPayment)
 				r.newClient(p.number).payAgain(ctx, p)
 			}

@@ -45,6 +45,7 @@ type Report struct {
 	Webhooks          Webhooks  `json:"webhooks"`
 	Orphans           Orphans   `json:"orphans"`
 	OverlappingLeases int       `json:"overlapping_leases"`
+	WrongStock        int       `json:"wrong_stock"` // products that were oversold or lost units
 	Stuck             int       `json:"stuck"`
 	Unfinished        int       `json:"unfinished"`
 
@@ -66,6 +67,7 @@ type Orders struct {
 	Placed             int `json:"placed"`
 	Paid               int `json:"paid"`
 	Declined           int `json:"declined"`
+	OutOfStock         int `json:"out_of_stock"`
 	ManualCapture      int `json:"manual_capture"`
 	Unconfirmed        int `json:"unconfirmed"` // the client never got a response
 	Lost               int `json:"lost"`        // missing, or in the wrong state
@@ -217,6 +219,7 @@ func (r *Report) Print(w io.Writer) error {
 	row("lost merchant events", "%d of %d", r.Webhooks.Missed, r.Webhooks.Events)
 	row("invalid merchant deliveries", "%d of %d", r.Webhooks.Invalid, r.Webhooks.Deliveries)
 	row("wrong amounts", "%d", r.Orders.WrongAmount)
+	row("wrong stock levels", "%d (%d orders refused as out of stock)", r.WrongStock, r.Orders.OutOfStock)
 	row("wrong authorizations", "%d", r.Orders.WrongAuthorization)
 	row("orphaned amount not returned", "%d (%d payments)", r.Orphans.Unreturned, r.Orphans.Payments)
 	row("overlapping leases", "%d", r.OverlappingLeases)

@@ -61,6 +61,7 @@ func (r *run) plainPurchase(n int) *purchase {
 func (r *run) randomPurchase(n int) *purchase {
 	p, rnd := r.plainPurchase(n), r.rand(n)
 	p.product, p.quantity, p.browser = pick(rnd, r.catalog...), 1+rnd.IntN(4), rnd.IntN(2) == 0
+	p.browser = p.browser && p.product.SKU != scarceSKU
 	switch percent := rnd.IntN(100); {
 	case percent < 8:
 		p.card = pick(rnd, cardDeclined, cardInsufficientFunds)
@@ -148,6 +149,13 @@ func (c *client) orderThroughAPI(ctx context.Context, p *purchase) {
 	}
 	q := c.apiPost(p, "/orders", body)
 	q.onResponse = func(resp response) {
+		if resp.outOfStock() && p.product.SKU == scarceSKU {
+			if !p.soldOut {
+				c.history.confirmed.Add(1)
+			}
+			p.soldOut = true
+			return
+		}
 		if c.expectStatus(p, "creating the order", resp, http.StatusCreated) {
 			var order struct {
 				ID    string
