@@ -15,6 +15,8 @@ type Error struct {
 	RequestID   string       `json:"request_id"`
 	Fields      []FieldError `json:"errors"`      // set for ErrInvalid
 	Differences []Difference `json:"differences"` // set for ErrKeyReused
+	SKU         string       `json:"sku"`         // set for ErrOutOfStock
+	Available   int          `json:"available"`   // units left of SKU
 
 	retryAfter time.Duration
 }

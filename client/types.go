@@ -11,6 +11,7 @@ type Product struct {
 	Name     string `json:"name"`
 	Price    int64  `json:"price"`
 	Currency string `json:"currency"`
+	Stock    *int   `json:"stock"` // units available; nil if not tracked
 }
 
 // Line is a line item in an OrderRequest.

@@ -225,6 +225,10 @@ func (a *API) listProducts(c *gin.Context, _ auth.Credential) error {
 		return err
 	}
 	return respond(c, gin.H{"data": mapSlice(products, func(p orders.Product) gin.H {
-		return gin.H{"sku": p.SKU, "name": p.Name, "price": p.Price.Amount, "currency": p.Price.Currency}
+		product := gin.H{"sku": p.SKU, "name": p.Name, "price": p.Price.Amount, "currency": p.Price.Currency}
+		if p.Stock != nil {
+			product["stock"] = *p.Stock
+		}
+		return product
 	})})
 }

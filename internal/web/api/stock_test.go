@@ -37,6 +37,7 @@ func TestStock_RetryReservesBeforeCharging(t *testing.T) {
 	path := "/orders/" + e.declinedOrder("order") + "/charges"
 	const balance = `{"purpose":"balance","payment_method":"pm_card_visa"}`
 	e.exec(`UPDATE products SET stock = 1, supplied = 1`)
+	require.EqualValues(t, 1, e.get("/products").value("data.0.stock"))
 
 	refused := e.post(path, "k1", balance).expect(http.StatusConflict)
 	require.Equal(t, "out-of-stock", refused.errorType())
