@@ -142,7 +142,8 @@ func (r *run) start(ctx context.Context) (err error) {
 	if r.pool, err = pgxpool.New(ctx, r.env.Postgres.URL()); err != nil {
 		return fmt.Errorf("connecting to the database: %w", err)
 	}
-	return errors.Join(r.setStock(ctx), r.loadCatalog(ctx), r.createOperator(ctx), r.startMerchant(ctx), r.resetMail(ctx))
+	return errors.Join(r.setStock(ctx), r.loadCatalog(ctx),
+		r.createOperator(ctx), r.startMerchant(ctx), r.resetMail(ctx))
 }
 
 func (r *run) close() error {
