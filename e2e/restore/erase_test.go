@@ -24,7 +24,7 @@ func TestErase_RemovesTheCustomerFromBackups(t *testing.T) {
 	s := newShop(t)
 	const (
 		email, name = "Zoe.Quill+shop@example.com", `Zoë "paid" O'Marchbanks <\>`
-		reason      = "Ms. O'MARCHBANKS (zoe.quill+shop@example.com) called"
+		reason      = "Ms. O'MARCHBANKS (zoe.quill+shop@example.com) of 9 Larkspur Lane called"
 	)
 	dumped := func() []string {
 		s.runPostgresTool("pg_dump", "--file", s.dumpFile, s.databaseURL)
@@ -35,6 +35,7 @@ func TestErase_RemovesTheCustomerFromBackups(t *testing.T) {
 	}
 	order := func(key, card string) string {
 		return s.post(key, "/orders", fmt.Sprintf(`{"email":%q,"name":%q,"payment_method":%q,
+			"shipping_address":{"line1":"9 Larkspur Lane","city":"Dublin","country":"IE"},
 			"lines":[{"sku":"wall-clock","quantity":1}]}`, email, name, card))
 	}
 
@@ -57,6 +58,7 @@ func TestErase_RemovesTheCustomerFromBackups(t *testing.T) {
 		}
 	}
 	ids := sendRequests()
+	s.post("s", "/orders/"+paid+"/shipments", `{}`)
 	s.waitIdle()
 
 	s.signIn("admin")
@@ -73,6 +75,7 @@ func TestErase_RemovesTheCustomerFromBackups(t *testing.T) {
 	require.NoError(t, err)
 	s.waitIdle()
 
+	require.Contains(t, s.fail("customer", "erase", email), "will lose their address: 1002.")
 	const path = "/admin/orders/1001/actions/erase_customer"
 	s.form(path, url.Values{"reason": {reason}})(http.StatusUnprocessableEntity)
 	erase := s.form(path, url.Values{"reason": {reason}, "confirm": {"yes"}})
@@ -84,6 +87,7 @@ func TestErase_RemovesTheCustomerFromBackups(t *testing.T) {
 	erase(http.StatusOK)
 	s.run("customer", "erase", email, "--yes")
 	require.Equal(t, ids, sendRequests())
+	s.post("s", "/orders/"+s.query(`SELECT public_id FROM orders WHERE id = 1002`)+"/shipments", `{}`)
 	s.run("refund", paid, "--amount", "1.00", "--reason", "late")
 	require.Contains(t, s.fail("resend", paid, "--reason", "again"), "erased")
 	_, err = s.pool.Exec(t.Context(), `UPDATE outbox_messages SET dispatched_at = NULL, republished_at = now()`)
@@ -91,9 +95,9 @@ func TestErase_RemovesTheCustomerFromBackups(t *testing.T) {
 	for _, page := range []string{"/orders/" + paid, "/admin/orders", "/admin/orders/1001", "/admin/receipts/1", path} {
 		s.body(s.browser.Get(s.url + page))
 	}
-	s.requireTotals(totals{captured: 2 * price, refunded: 600, emails: 3})
+	s.requireTotals(totals{captured: 2 * price, refunded: 600, emails: 4})
 	require.Equal(t, "{paid,paid,expired}", s.query(`SELECT array_agg(state ORDER BY id) FROM orders`))
-	require.Equal(t, "Ms. O'[erased] ([erased]) called",
+	require.Equal(t, "Ms. O'[erased] ([erased]) of [erased] called",
 		s.query(`SELECT reason FROM audit_entries WHERE action = 'erase_customer'`))
 	require.Empty(t, dumped())
 }
