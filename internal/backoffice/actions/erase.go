@@ -110,19 +110,26 @@ func lockCustomer(ctx context.Context, tx pgx.Tx, email string) (c customer, err
 
 var nameParts = regexp.MustCompile(`[\pL\pM]{2,}`)
 
+// syncTopics do not hold up an erasure. Stripe's events cause them at any time, and they use no personal data.
+var syncTopics = []outbox.Topic{
+	payments.TopicCheck, payments.TopicSyncRefunds, payments.TopicSyncAuthorization, payments.TopicSyncDispute,
+}
+
 // addWork reads messages before operations, because the relay turns one into the other without the order's lock.
 func (c *customer) addWork(ctx context.Context, tx pgx.Tx, o orders.Order) error {
 	if o.State == orders.Authorized || o.State == orders.NeedsReview {
 		c.inFlight = append(c.inFlight, fmt.Sprintf("order %d has the state %s", o.ID, o.State))
 	}
 	messages, err := outbox.NewQueries(tx).List(ctx, outbox.Filter{
-		Status: outbox.StatusPending, SubjectType: orders.SubjectType, SubjectID: o.SubjectID(), Limit: 1,
+		Status: outbox.StatusPending, SubjectType: orders.SubjectType, SubjectID: o.SubjectID(), Limit: 1000,
 	})
 	if err != nil {
 		return err
 	}
 	for _, m := range messages {
-		c.inFlight = append(c.inFlight, fmt.Sprintf("order %d has a pending %s message", o.ID, m.Topic))
+		if !slices.Contains(syncTopics, m.Topic) {
+			c.inFlight = append(c.inFlight, fmt.Sprintf("order %d has a pending %s message", o.ID, m.Topic))
+		}
 	}
 
 	ops, err := operations.NewQueries(tx).List(ctx,
