@@ -338,5 +338,5 @@ func (t target) describeShip() Action {
 	case capturable.Amount > 0:
 		description = fmt.Sprintf("Captures %s, then marks the order shipped and emails the customer.", capturable)
 	}
-	return Action{Description: description, Amount: capturable, Irreversible: true}
+	return Action{Description: description, Amount: capturable, Irreversible: capturable.Amount > 0}
 }
