@@ -94,7 +94,7 @@ func (f *fixture) plan(kind string, params any) (key operations.Key) {
 }
 
 func (f *fixture) stuckReceipt() operations.Key {
-	return f.markStuck(f.plan(receipts.Kind, map[string]any{"order_id": 1, "receipt": "paid"}))
+	return f.markStuck(f.plan(receipts.Kind, map[string]any{"order_id": f.Paid().ID, "receipt": "paid"}))
 }
 
 // drain runs the pending payment operations and checks the invariants.
