@@ -45,7 +45,7 @@ func TestPerform_ValidatesTheRequest(t *testing.T) {
 
 	list, err := f.actions.List(t.Context(), f.Op(paid), vic)
 	require.NoError(t, err)
-	require.Len(t, list, 3)
+	require.Len(t, list, 4)
 	for _, action := range list {
 		require.Contains(t, action.Unavailable, "operator role")
 	}
