@@ -94,9 +94,10 @@ func TestPages_Content(t *testing.T) {
 func TestForms_SubmitOnlyExpectedFields(t *testing.T) {
 	t.Parallel()
 	for story, want := range map[string]string{
-		"product-default":    "sku add_token quantity",
-		"cart-default":       "sku old_quantity quantity remove sku old_quantity quantity remove next",
-		"checkout-live-mode": "checkout_token expected_total name email confirmation_token",
+		"product-default": "sku add_token quantity",
+		"cart-default":    "sku old_quantity quantity remove sku old_quantity quantity remove next",
+		"checkout-live-mode": "checkout_token expected_total name email " +
+			"country line1 line2 city state postal_code confirmation_token",
 	} {
 		fields := renderStory(t, story).Find("form[method=post] [name]")
 		names := fields.Map(func(_ int, field *goquery.Selection) string { return field.AttrOr("name", "") })
