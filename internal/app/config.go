@@ -85,7 +85,7 @@ type URLConfig struct {
 // Validate checks the settings.
 func (c URLConfig) Validate() error { return checkOrigin("SHOP_URL", c.ShopURL) }
 
-// CatalogConfig configures the sample catalog.
+// CatalogConfig configures the sample catalog and product imports.
 type CatalogConfig struct {
 	Currency string `env:"SHOP_CURRENCY" default:"usd" group:"Store" help:"Currency of catalog prices."`
 }

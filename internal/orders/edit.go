@@ -79,7 +79,8 @@ func saveProduct(ctx context.Context, tx pgx.Tx, old, p Product) error {
 
 func equalStock(a, b *int) bool { return a == b || a != nil && b != nil && *a == *b }
 
-// apply sets fields on p. It returns an apperr.Invalid error for the first invalid one.
+// apply sets fields on p, except the SKU and currency, which the caller sets first. It returns an apperr.Invalid error
+// for the first invalid field, and p must then be discarded.
 func (p *Product) apply(fields Fields) error {
 	for _, name := range slices.Sorted(maps.Keys(fields)) {
 		if problem := p.set(name, fields[name]); problem != "" {

@@ -30,7 +30,7 @@ type Order struct {
 	ID             int64  // the order number; a restore can reissue it
 	PublicID       string // never reissued; anyone who knows it can view the order
 	Merchant       string
-	Email, Name    string
+	Email, Name    string   // empty if the customer was erased
 	Address        *Address // for shipping; nil if there is none
 	Total          money.Money
 	AmountCaptured money.Money // the part of Total captured so far; excludes tips

@@ -47,7 +47,8 @@ func (t *Tracking) Normalize() error {
 	return nil
 }
 
-// MarkShipmentRequested records a request to ship an order. It fails if the order has shipped.
+// MarkShipmentRequested records a request to ship an order. Use payments.RequestShipment, which also checks the
+// payment. It fails if the order has shipped.
 func MarkShipmentRequested(ctx context.Context, tx pgx.Tx, orderID int64, t Tracking) error {
 	_, err := setShipment(ctx, tx, orderID, ShipmentRequested, &t)
 	return err

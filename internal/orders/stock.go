@@ -51,8 +51,8 @@ func (p Product) CheckStock(quantity int) error {
 	return err.WithType(TypeOutOfStock).With("sku", p.SKU).With("available", *p.Stock)
 }
 
-// usesStock is true for a row of orders that has stock to reserve or release. State changes return it, so that other
-// orders need no further statement.
+// usesStock is true for a row of orders that has stock to reserve or release. State changes select it with
+// RETURNING, so an order without tracked products needs no extra query.
 const usesStock = `EXISTS (
 	SELECT
 	FROM order_lines l
@@ -121,7 +121,7 @@ func reserve(ctx context.Context, tx pgx.Tx, orderID int64) error {
 }
 
 // release returns the reserved units of orders that the caller has locked. Releasing again changes nothing.
-// Units of a product that is no longer tracked are taken off its supply instead.
+// Units of a product that is no longer tracked are subtracted from products.supplied instead.
 func release(ctx context.Context, tx pgx.Tx, orderIDs ...int64) error {
 	if len(orderIDs) == 0 {
 		return nil

@@ -131,6 +131,7 @@ func captureForShipment(
 		return err
 	}
 
+	// Every earlier capture or void has failed. Their count gives each retry a new, deterministic ID.
 	failed, err := Captures(ctx, tx, r.OrderID)
 	if err != nil {
 		return err

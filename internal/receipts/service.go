@@ -56,9 +56,11 @@ func (s *Service) Send(ctx context.Context, lease *operations.Lease) error {
 	if err := lease.DecodeParams(&p); err != nil {
 		return err
 	}
-	getOrder := s.orders.AwaitOrder
+	getOrder := s.orders.AwaitOrder // waits for an erasure in progress
 	if lease.Kind == Kind {
-		getOrder = s.orders.OrderByID // saves a write: it was requested under the order's lock, so an erasure sees it
+		// A payment receipt is requested under the order's lock, so an erasure is refused until it is done.
+		// Skip the row lock, which costs a write.
+		getOrder = s.orders.OrderByID
 	}
 	return s.sender.Send(ctx, lease, func() (email Email, err error) {
 		order, err := getOrder(ctx, p.OrderID)

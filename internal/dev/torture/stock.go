@@ -13,8 +13,8 @@ import (
 	"shop/internal/platform/postgres"
 )
 
-// scarceSKU sells out early in a run. It is ordered only through the API, which stores a refusal. The storefront does
-// not, so a delayed duplicate of a refused checkout could still succeed.
+// scarceSKU sells out early in a run. It is ordered only through the API, which replays an out-of-stock response.
+// The storefront does not, so a delayed duplicate of a refused checkout could still succeed.
 const scarceSKU = "wall-clock"
 
 // initialStock lists the tracked products. They are few, because a frozen process can hold a product's lock.
