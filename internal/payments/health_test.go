@@ -40,7 +40,7 @@ func TestHealthReporter_ReschedulesAfterOutage(t *testing.T) {
 	health := readHealth(f)
 	require.Equal(t, stripe.BreakerOpen, health.Breaker)
 	require.EqualValues(t, 1000, health.FailuresPerMille())
-	require.NotNil(t, health.Processes[0].LastError)
+	require.Equal(t, new("no valid response from Stripe: HTTP 502 with an HTML body"), health.Processes[0].LastError)
 
 	f.Exec(`UPDATE operations SET due_at = now() + interval '1 hour'`)
 	f.ClearFaults()

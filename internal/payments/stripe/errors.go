@@ -43,8 +43,12 @@ func AsError(err error) *Error {
 			Replayed: isReplay(e.LastResponse), RequestID: e.RequestID,
 		}
 	}
-	return &Error{Message: "no valid response from Stripe: " + Redact(err.Error()), NotSent: errors.Is(err, errNoKey)}
+	text := htmlResponse.ReplaceAllString(Redact(err.Error()), "HTTP $1 with an HTML body")
+	return &Error{Message: "no valid response from Stripe: " + text, NotSent: errors.Is(err, errNoKey)}
 }
+
+// htmlResponse matches stripe-go's untyped error for a proxy's error page, which quotes the markup.
+var htmlResponse = regexp.MustCompile(`(?s)Couldn't deserialize JSON \(response status: (\d+), body sample: '<.*`)
 
 func (e *Error) Error() string {
 	if !e.Responded {
