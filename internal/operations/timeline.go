@@ -165,6 +165,7 @@ type ListedEvent struct {
 	SubjectType string
 	SubjectID   string
 	Params      json.RawMessage
+	Result      json.RawMessage
 	Outcome     Outcome
 }
 
@@ -185,7 +186,8 @@ func (q Queries) ListEvents(ctx context.Context, f EventFilter) ([]ListedEvent, 
 			WHERE expiry.type = 'lease_expired' AND expiry.at >= @since AND claim.type = 'claimed'`
 	}
 	return queryAll[ListedEvent](ctx, q.db, "listing events", `
-		SELECT `+eventColumns+`, o.kind, o.subject_type, o.subject_id, o.params, coalesce(o.outcome, '') AS outcome
+		SELECT `+eventColumns+`, o.kind, o.subject_type, o.subject_id, o.params, o.result,
+			coalesce(o.outcome, '') AS outcome
 		FROM (`+events+`) e
 		JOIN operations o USING (op_key)
 		WHERE e.at >= @since AND (e.at, e.id) < (@at, @id)

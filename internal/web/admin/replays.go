@@ -7,7 +7,9 @@ import (
 	"strings"
 
 	"shop/internal/backoffice/stats"
+	"shop/internal/idempotency"
 	"shop/internal/operations"
+	"shop/internal/orders"
 	"shop/internal/platform/money"
 	views "shop/templates/admin"
 	"shop/templates/ui"
@@ -32,13 +34,23 @@ func replayFields(e operations.ListedEvent) []field {
 	if e.Outcome == operations.Succeeded {
 		amount = amountOf(e.Params)
 	}
-	return append(identifyOperation(e.Kind, e.Key, e.SubjectType, e.SubjectID),
+
+	// A checkout form's subject is the merchant, but its stored redirect names the order.
+	subject := subjectCell(e.SubjectType, e.SubjectID)
+	if id, ok := strings.CutPrefix(decodeOrZero[idempotency.Response](e.Result).Location, "/orders/"); ok {
+		subject = subjectCell(orders.SubjectType, id)
+		subject.URL = "/admin/orders?q=" + id
+	}
+	return []field{
+		col("kind", "Operation", operationCell(e.Kind, e.Key)),
+		data("key", e.Key),
+		col("subject", "Subject", subject),
 		col("source", "Source", textCell(string(e.Source))),
 		col("outcome", "Stored outcome", badgeCell(string(e.Outcome))),
 		num("amount", "Amount", optionalMoneyCell(amount)),
 		data("currency", amount.Currency),
 		num("at", "Age", ageCell(e.At)),
-	)
+	}
 }
 
 func (a *Admin) replaySourcesList() listing {
