@@ -15,6 +15,7 @@ import (
 	"shop/internal/backoffice/actions"
 	"shop/internal/backoffice/audit"
 	"shop/internal/operations"
+	"shop/internal/orders"
 	"shop/internal/payments"
 	"shop/internal/web/httpx"
 	views "shop/templates/admin"
@@ -36,7 +37,7 @@ func auditActionOptions() (options []views.FilterOption) {
 		}
 		add(step + "bulk")
 	}
-	add("bulk.stop", "charge", string(actions.Republish))
+	add("bulk.stop", "charge", string(actions.Republish), string(actions.EraseCustomer))
 	add("product.update", "product.import")
 	add("job.retry", "job.cancel", "job.delete", "queue.pause", "queue.resume")
 	add("sign_in", "sign_in.wrong_code", "user.add", "user.role", "user.disable", "user.enable", "user.password")
@@ -96,7 +97,7 @@ func auditSubjectURL(e audit.Entry) string {
 		return keysPath
 	case e.SubjectType == "user":
 		return usersPath
-	case e.SubjectType == actions.BulkSubjectType || e.OpKey != "":
+	case e.SubjectType == actions.BulkSubjectType || e.SubjectType == orders.SubjectType || e.OpKey != "":
 		return subjectURL(e.SubjectType, e.SubjectID)
 	case e.SubjectType == payments.SubjectPaymentIntent:
 		return returnURL(e.SubjectID)
@@ -146,6 +147,8 @@ func nextStepText(e audit.Entry) string {
 	switch name := actions.Name(e.Action); {
 	case name == actions.Replay && e.Before["state"] == string(operations.Done):
 		return "The stored result was returned. Nothing was sent."
+	case name == actions.EraseCustomer:
+		return "The customer's name, email and address were removed."
 	case name == actions.Abandon:
 		return "The operation has ended and will not be retried."
 	}
