@@ -188,19 +188,23 @@ func postJSON(ctx context.Context, url string, v any) error {
 
 // send returns the page that a request leads to after redirects. A 4xx or 5xx status is an error.
 func send(ctx context.Context, c *http.Client, method, url, mediaType string, body []byte) (*goquery.Document, error) {
-	req, err := http.NewRequestWithContext(ctx, method, url, bytes.NewReader(body))
-	if err != nil {
-		return nil, err
-	}
-	req.Header.Set("Content-Type", mediaType)
-	resp, err := c.Do(req)
-	if err != nil {
-		return nil, err
+	var resp *http.Response
+	for {
+		req, err := http.NewRequestWithContext(ctx, method, url, bytes.NewReader(body))
+		if err != nil {
+			return nil, err
+		}
+		req.Header.Set("Content-Type", mediaType)
+		if resp, err = c.Do(req); err != nil {
+			return nil, err
+		}
+		// A 503 means that the database is slow or restarting. Retry until ctx ends.
+		if resp.StatusCode != http.StatusServiceUnavailable || backoff.Sleep(ctx, time.Second) != nil {
+			break
+		}
+		_ = resp.Body.Close()
 	}
 	defer resp.Body.Close()
-	if resp.StatusCode == http.StatusServiceUnavailable && backoff.Sleep(ctx, time.Second) == nil {
-		return send(ctx, c, method, url, mediaType, body) // the database is slow or restarting
-	}
 	if resp.StatusCode >= http.StatusBadRequest {
 		return nil, fmt.Errorf("%s %s: %s", method, url, resp.Status)
 	}
