@@ -23,13 +23,22 @@ CREATE INDEX audit_entries_actor ON audit_entries (actor_id, id);
 CREATE INDEX audit_entries_action ON audit_entries (action, id);
 CREATE INDEX audit_entries_bulk ON audit_entries (bulk_id, id) WHERE bulk_id IS NOT NULL;
 
+-- Reports whether redacted is original with zero or more passages replaced by "[erased]".
+CREATE FUNCTION is_redaction(original text, redacted text) RETURNS boolean LANGUAGE sql IMMUTABLE
+RETURN original IS NOT DISTINCT FROM redacted
+    OR original LIKE replace(regexp_replace(redacted, '[%_\\]', '\\\&', 'g'), '[erased]', '_%');
+
 -- +goose StatementBegin
 CREATE FUNCTION reject_audit_change() RETURNS trigger LANGUAGE plpgsql AS $$
 BEGIN
-    -- Erasing a customer may change free text, and nothing else.
+    -- Erasing a customer may remove passages from free text, and change nothing else.
     IF TG_OP = 'UPDATE' AND current_setting('shop.redacting', true) = 'on'
         AND to_jsonb(NEW) - 'reason' #- '{before,error}' #- '{after,error}' #- '{after,selection}'
           = to_jsonb(OLD) - 'reason' #- '{before,error}' #- '{after,error}' #- '{after,selection}'
+        AND is_redaction(OLD.reason, NEW.reason)
+        AND is_redaction(OLD.before ->> 'error', NEW.before ->> 'error')
+        AND is_redaction(OLD.after ->> 'error', NEW.after ->> 'error')
+        AND is_redaction(OLD.after ->> 'selection', NEW.after ->> 'selection')
     THEN
         RETURN NEW;
     END IF;

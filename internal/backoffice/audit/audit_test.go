@@ -28,6 +28,9 @@ func TestAppend_StoresAnExactAndImmutableEntry(t *testing.T) {
 		`UPDATE audit_entries SET reason = 'x'`, `DELETE FROM audit_entries`, `TRUNCATE audit_entries`,
 		`SET LOCAL shop.redacting = on; UPDATE audit_entries SET actor_id = 'x'`,
 		`SET LOCAL shop.redacting = on; UPDATE audit_entries SET after = '{"amount": 1}'`,
+		`SET LOCAL shop.redacting = on; UPDATE audit_entries SET reason = 'not [erased]'`,
+		`SET LOCAL shop.redacting = on; UPDATE audit_entries SET reason = '%'`,
+		`SET LOCAL shop.redacting = on; UPDATE audit_entries SET after = after || '{"error": "x"}'`,
 		`SET LOCAL shop.redacting = on; DELETE FROM audit_entries`,
 	} {
 		_, err := pool.Exec(ctx, sql)
