@@ -75,7 +75,7 @@ func TestErase_RemovesTheCustomerFromBackups(t *testing.T) {
 	require.NoError(t, err)
 	s.waitIdle()
 
-	require.Contains(t, s.fail("customer", "erase", email), "will lose their address: 1002.")
+	require.Contains(t, s.fail("customer", "erase", email), "can no longer ship afterward: 1002.")
 	const path = "/admin/orders/1001/actions/erase_customer"
 	s.form(path, url.Values{"reason": {reason}})(http.StatusUnprocessableEntity)
 	erase := s.form(path, url.Values{"reason": {reason}, "confirm": {"yes"}})
@@ -87,7 +87,6 @@ func TestErase_RemovesTheCustomerFromBackups(t *testing.T) {
 	erase(http.StatusOK)
 	s.run("customer", "erase", email, "--yes")
 	require.Equal(t, ids, sendRequests())
-	s.post("s", "/orders/"+s.query(`SELECT public_id FROM orders WHERE id = 1002`)+"/shipments", `{}`)
 	s.run("refund", paid, "--amount", "1.00", "--reason", "late")
 	require.Contains(t, s.fail("resend", paid, "--reason", "again"), "erased")
 	_, err = s.pool.Exec(t.Context(), `UPDATE outbox_messages SET dispatched_at = NULL, republished_at = now()`)

@@ -47,11 +47,31 @@ func (t *Tracking) Normalize() error {
 	return nil
 }
 
-// MarkShipmentRequested records a request to ship an order. Use payments.RequestShipment, which also checks the
-// payment. It fails if the order has shipped.
+// MarkShipmentRequested records a request to ship an order, and takes the stock that a late payment did not find.
+// It fails if the order has shipped, and returns an apperr.Conflict error if its buyer was erased or that stock is
+// still missing. After any error, tx must be rolled back.
+//
+// Use payments.RequestShipment, which also checks the payment.
 func MarkShipmentRequested(ctx context.Context, tx pgx.Tx, orderID int64, t Tracking) error {
-	_, err := setShipment(ctx, tx, orderID, ShipmentRequested, &t)
-	return err
+	// The update comes first, because it waits for an erasure in progress.
+	if _, err := setShipment(ctx, tx, orderID, ShipmentRequested, &t); err != nil {
+		return err
+	}
+
+	var erased, short bool
+	err := tx.QueryRow(ctx, `
+		SELECT email = '', EXISTS (SELECT FROM order_lines WHERE order_id = $1 AND allocation = 'short')
+		FROM orders
+		WHERE id = $1`, orderID).Scan(&erased, &short)
+	switch {
+	case err != nil:
+		return fmt.Errorf("checking that order %d can ship: %w", orderID, err)
+	case erased:
+		return apperr.New(apperr.Conflict, "The order cannot ship because the customer's name and address were erased.")
+	case short:
+		return reserve(ctx, tx, orderID)
+	}
+	return nil
 }
 
 // MarkShipmentFailed records that an order could not ship. It fails if the order has shipped.

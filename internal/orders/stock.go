@@ -80,7 +80,7 @@ func moveStock(ctx context.Context, tx pgx.Tx, orderID int64, from, to State) er
 	return alerts.Raise(ctx, tx, alerts.Alert{
 		Code: "paid_without_stock", TTL: 7 * 24 * time.Hour,
 		Message: fmt.Sprintf("The payment for order %d arrived after its stock was sold. "+
-			"Supply the products or return the payment. Run shop verify to list all such orders.", orderID),
+			"Restock before shipping it, or return the payment. Run shop verify to list all such orders.", orderID),
 	})
 }
 

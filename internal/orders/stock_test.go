@@ -3,6 +3,7 @@ package orders_test
 import (
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/assert"
@@ -91,6 +92,15 @@ func TestStock_LatePaymentIsRecordedWithoutOverselling(t *testing.T) {
 	f.requireStock("1 1")
 	require.Equal(t, "paid", f.text(`SELECT state FROM orders WHERE id = 1001`))
 	require.Contains(t, f.text(`SELECT message FROM alerts WHERE code = 'paid_without_stock'`), "order 1001")
+
+	// Shipping must not use units that were sold to someone else, or that are still on sale.
+	ship := func(tx pgx.Tx) error { return orders.MarkShipmentRequested(ctx, tx, late, orders.Tracking{}) }
+	require.Equal(t, apperr.Conflict, apperr.KindOf(f.inTx(ship)))
+	f.setStock(new(5))
+	for range 2 {
+		require.NoError(t, f.inTx(ship))
+		f.requireStock("3 5")
+	}
 }
 
 func TestStock_TrackingChangesWhileOrdersAreOpen(t *testing.T) {
@@ -145,4 +155,29 @@ func TestStock_OppositeCartsAndExpiryDoNotDeadlock(t *testing.T) {
 	}
 	wg.Wait()
 	f.requireStock("60 80")
+}
+
+func TestStock_ErasureLocksProductsInOrder(t *testing.T) {
+	t.Parallel()
+	f, ctx := newFixture(t), t.Context()
+	f.setStock(new(10))
+	ids := []int64{f.declined(), f.declined()}
+	f.exec(`DELETE FROM order_lines WHERE order_id = 1001 AND sku = 'enamel-mug'`)
+
+	checkout, err := f.pool.Begin(ctx)
+	require.NoError(t, err)
+	defer checkout.Rollback(ctx)
+	const lock = `SELECT FROM products WHERE sku = $1 FOR NO KEY UPDATE NOWAIT`
+	require.NoError(t, checkout.QueryRow(ctx, lock, "enamel-mug").Scan())
+
+	erased := make(chan error, 1)
+	go func() { erased <- f.inTx(func(tx pgx.Tx) error { return orders.EraseBuyer(ctx, tx, ids) }) }()
+	require.EventuallyWithT(t, func(t *assert.CollectT) {
+		assert.NoError(t, f.pool.QueryRow(ctx, `SELECT FROM pg_stat_activity WHERE $1 = ANY(pg_blocking_pids(pid))`,
+			checkout.Conn().PgConn().PID()).Scan())
+	}, time.Minute, 25*time.Millisecond)
+
+	require.NoError(t, checkout.QueryRow(ctx, lock, "fountain-pen").Scan())
+	require.NoError(t, checkout.Commit(ctx))
+	require.NoError(t, <-erased)
 }

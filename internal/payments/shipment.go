@@ -56,8 +56,8 @@ func ShipmentKey(orderPublicID string) operations.Key {
 }
 
 // RequestShipment requests a shipment in tx, together with the capture of an open authorization, and returns the
-// updated order. It returns a Conflict if the order is unpaid, canceled, being voided or fully refunded. The caller
-// must roll tx back on error.
+// updated order. It returns a Conflict if the order is unpaid, canceled, being voided, fully refunded, erased or
+// out of stock. The caller must roll tx back on error.
 //
 // A request for an order that has shipped, or is about to, is a duplicate, or a Conflict if it has other tracking
 // details. A request for a stuck shipment retries it.

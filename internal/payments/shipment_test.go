@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
@@ -118,4 +119,15 @@ func TestShipment_ExcludesAConcurrentVoid(t *testing.T) {
 		shipErr, voidErr := tryShip(f, order), <-voided
 		require.NotEqual(t, shipErr == nil, voidErr == nil, "ship: %v, void: %v", shipErr, voidErr)
 	}
+}
+
+func TestShipment_RefusesAnErasedOrder(t *testing.T) {
+	t.Parallel()
+	f := pt.New(t)
+	shipped, unshipped := f.Paid(), f.Paid()
+	f.Succeed(f.RequestShipment(shipped))
+	f.InTx(func(tx pgx.Tx) error { return orders.EraseBuyer(t.Context(), tx, []int64{shipped.ID, unshipped.ID}) })
+
+	require.NoError(t, tryShip(f, shipped), "a duplicate is still recognized")
+	require.ErrorContains(t, tryShip(f, unshipped), "erased")
 }

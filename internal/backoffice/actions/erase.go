@@ -96,9 +96,9 @@ func lockCustomer(ctx context.Context, tx pgx.Tx, email string) (c customer, err
 		details = append(append(details, o.Name), nameParts.FindAllString(o.Name, -1)...)
 		if a := o.Address; a != nil {
 			details = append(details, a.Line1, a.Line2, a.City, a.PostalCode)
-			if o.State == orders.Paid && o.Shipment.ShippedAt == nil {
-				c.unshipped = append(c.unshipped, o.SubjectID())
-			}
+		}
+		if o.State == orders.Paid && o.Shipment.ShippedAt == nil {
+			c.unshipped = append(c.unshipped, o.SubjectID())
 		}
 		if err := c.addWork(ctx, tx, o); err != nil {
 			return c, err
@@ -149,7 +149,7 @@ func (c *customer) describe() Action {
 		"Amounts are kept, unpaid orders expire, and no more emails are sent.",
 		ui.CountOf(len(c.ids), "order", "orders"), strings.Join(c.numbers, ", "))
 	if c.unshipped != nil {
-		a.Warning = "These orders are paid but not shipped, and will lose their address: " +
+		a.Warning = "These orders are paid but not shipped, and can no longer ship afterward: " +
 			strings.Join(c.unshipped, ", ") + "."
 	}
 	if c.inFlight != nil {
