@@ -30,7 +30,7 @@ func TestErase_RemovesTheCustomerFromBackups(t *testing.T) {
 		s.runPostgresTool("pg_dump", "--file", s.dumpFile, s.databaseURL)
 		dump, err := os.ReadFile(s.dumpFile)
 		require.NoError(t, err)
-		return regexp.MustCompile(`(?i).*(zoe\.quill|zoë|marchbanks|larkspur|203\.0\.113).*`).
+		return regexp.MustCompile(`(?i).*(zoe\.quill|zoë|marchbanks|larkspur|203\.0\.113|"email": ?"sha256).*`).
 			FindAllString(string(dump), -1)
 	}
 	order := func(key, card string) string {

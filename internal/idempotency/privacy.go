@@ -5,11 +5,17 @@ import (
 	"crypto/sha256"
 	"encoding/json"
 	"fmt"
+	"regexp"
 
 	"github.com/jackc/pgx/v5"
 
 	"shop/internal/operations"
 )
+
+// erasedValue replaces the hash of a private field, against which guesses could be tested. It matches any value.
+const erasedValue = `"[erased]"`
+
+var hashedValue = regexp.MustCompile(`(":\s*)"sha256:[0-9a-f]{64}"`)
 
 // storedBody returns r.Body with its private fields hashed. The key is the salt, so equal values in two requests
 // cannot be linked.
@@ -34,15 +40,33 @@ func (s *Store) storedBody(r Request) ([]byte, error) {
 	return json.Marshal(members)
 }
 
-// RewriteResponses replaces the body of each response that has a TTL and mentions one of ids, for example to remove
-// personal data. A retry is still recognized, and receives the new body.
-func RewriteResponses(ctx context.Context, tx pgx.Tx, ids []string, rewrite func(body string) (string, error)) error {
+// eraseLike erases the private fields of body that are erased in original, and reports whether there were any.
+func (s *Store) eraseLike(original, body []byte) (members map[string]json.RawMessage, erased bool) {
+	var stored map[string]json.RawMessage
+	if json.Unmarshal(original, &stored) != nil || json.Unmarshal(body, &members) != nil {
+		return nil, false // only objects have private fields
+	}
+	for _, name := range s.opts.PrivateFields {
+		if string(stored[name]) == erasedValue && members[name] != nil {
+			members[name], erased = stored[name], true
+		}
+	}
+	return members, erased
+}
+
+// Erase removes the hashes of private fields from each request whose response mentions one of ids, and rewrites the
+// response body of those of RequestKind. A retry is still recognized, and receives the new body.
+func Erase(ctx context.Context, tx pgx.Tx, ids []string, rewrite func(body string) (string, error)) error {
 	commands := operations.NewCommands(tx)
-	ops, err := commands.LockResults(ctx, ids)
+	ops, err := commands.LockResults(ctx, []string{RequestKind, FormKind}, ids)
 	if err != nil {
 		return err
 	}
 	for _, op := range ops {
+		params := hashedValue.ReplaceAll(op.Params, []byte("${1}"+erasedValue))
+		if err := commands.ReplaceParams(ctx, op.Key, params); err != nil {
+			return err
+		}
 		if op.Kind != RequestKind {
 			continue
 		}

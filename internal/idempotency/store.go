@@ -130,6 +130,12 @@ func (s *Store) Do(ctx context.Context, r Request, handler Handler) (Result, err
 	}
 
 	run, err := s.ops.RunTx(ctx, spec, opts, effect)
+	if errors.Is(err, operations.ErrFingerprint) {
+		if masked, erased := s.eraseLike(run.Params, body); erased {
+			r.Body, spec.Params = masked, masked
+			run, err = s.ops.RunTx(ctx, spec, opts, effect)
+		}
+	}
 	if errors.Is(err, errRollback) {
 		// Store the rejection in a new transaction. If a retry got in between, its response wins.
 		run, err = s.ops.RunTx(ctx, spec, opts, effect)

@@ -199,7 +199,7 @@ func (c Commands) Purge(ctx context.Context, kind string, age time.Duration, lim
 }
 
 // Redact removes a person from the errors and timelines of the given operations, and their email address from the
-// reason of any operator action. Identities and parameters never change, so keep personal data out of them.
+// reason of any operator action. It leaves identities and parameters, so keep personal data out of them.
 func (c Commands) Redact(ctx context.Context, p redact.Person, keys []Key) error {
 	const own = `op_key = ANY($1)`
 	return p.Update(ctx, c.db, keys,
@@ -211,13 +211,30 @@ func (c Commands) Redact(ctx context.Context, p redact.Person, keys []Key) error
 		})
 }
 
-// LockResults locks and returns the operations with a TTL whose stored result contains one of texts.
+// LockResults locks and returns the operations of the given kinds whose stored result contains one of texts.
 // It reads every such result that has not been purged.
-func (c Commands) LockResults(ctx context.Context, texts []string) ([]Operation, error) {
+func (c Commands) LockResults(ctx context.Context, kinds, texts []string) ([]Operation, error) {
 	return queryAll[Operation](ctx, c.db, "searching results", `
 		SELECT `+columns+`
 		FROM operations
-		WHERE expires_at IS NOT NULL AND result IS NOT NULL
-			AND EXISTS (SELECT FROM unnest($1::text[]) t WHERE strpos(result::text, t) > 0)
-		FOR NO KEY UPDATE`, texts)
+		WHERE kind = ANY($1) AND result IS NOT NULL
+			AND EXISTS (SELECT FROM unnest($2::text[]) t WHERE strpos(result::text, t) > 0)
+		FOR NO KEY UPDATE`, kinds, texts)
+}
+
+// ReplaceParams overwrites the parameters and fingerprint of an operation, if it is done. A duplicate with the original
+// parameters then fails with ErrFingerprint.
+func (c Commands) ReplaceParams(ctx context.Context, key Key, params any) error {
+	canonical, err := Canonical(params)
+	if err != nil {
+		return err
+	}
+	_, err = c.db.Exec(ctx, `
+		UPDATE operations
+		SET params = $2, fingerprint = $3
+		WHERE op_key = $1 AND state = 'done'`, key, canonical, hash(canonical))
+	if err != nil {
+		return fmt.Errorf("replacing the parameters of %s: %w", key, err)
+	}
+	return nil
 }

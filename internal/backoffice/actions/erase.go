@@ -171,7 +171,7 @@ func (c *customer) erase(ctx context.Context, tx pgx.Tx) error {
 	if err := c.redactActions(ctx, tx); err != nil {
 		return err
 	}
-	err := idempotency.RewriteResponses(ctx, tx, c.publicIDs,
+	err := idempotency.Erase(ctx, tx, c.publicIDs,
 		func(body string) (string, error) { return c.redactResponse(ctx, tx, body) })
 	if err != nil {
 		return err
