@@ -83,7 +83,7 @@ type target struct {
 	keyExpired   bool // Stripe may have dropped the idempotency key
 
 	payment          payments.Payment // made by a successful charge
-	shipment         orders.Shipment  // of the payment's order
+	order            orders.Order     // of the payment
 	awaitingApproval int64            // requested refunds of payment, in minor units
 	orphan           money.Money      // the payment that an event is about, if it has no order
 }
@@ -113,9 +113,7 @@ func (s *Service) loadTarget(ctx context.Context, db postgres.DB, op operations.
 			t.awaitingApproval, err = refundsAwaitingApproval(ctx, db, op.Key)
 		}
 		if err == nil && t.supports(Ship) {
-			var order orders.Order
-			order, err = orders.Get(ctx, db, t.payment.OrderID)
-			t.shipment = order.Shipment
+			t.order, err = orders.Get(ctx, db, t.payment.OrderID)
 		}
 	}
 	return t, err
@@ -325,14 +323,16 @@ func (t target) describeRefund() Action {
 	return Action{Description: description, Amount: available, Partial: true, Irreversible: true}
 }
 
-// describeShip leaves refunds and voids in progress to payments.RequestShipment, which checks them under a lock.
+// describeShip leaves stock, refunds and voids to payments.RequestShipment, which checks them under a lock.
 func (t target) describeShip() Action {
 	description, capturable := "Marks the order shipped and emails the customer.", t.payment.Capturable()
 	switch {
-	case t.shipment.State == orders.Shipped:
+	case t.order.Shipment.State == orders.Shipped:
 		return unavailable("The order has already shipped.")
-	case t.shipment.State == orders.ShipmentRequested:
+	case t.order.Shipment.State == orders.ShipmentRequested:
 		return unavailable("The shipment has already been requested.")
+	case t.order.Erased():
+		return unavailable("The customer's name and address were erased.")
 	case t.payment.State == payments.PaymentCanceled:
 		return unavailable("The authorization was voided or has expired.")
 	case capturable.Amount > 0:
