@@ -93,10 +93,10 @@ func (s *Store) Count(ctx context.Context, f Filter) (n int64, exact bool, err e
 	return n, exact, nil
 }
 
-// Numbers returns the subject IDs of up to limit orders that match Filter.Text, newest first. The slice is not nil.
-func (s *Store) Numbers(ctx context.Context, text string, limit int) ([]string, error) {
-	sql, args := Filter{Text: text, Limit: limit}.query("id::text")
-	rows, _ := s.pool.Query(ctx, sql, args)
+// Numbers returns the subject IDs of the orders that match f, newest first. The slice is not nil.
+func Numbers(ctx context.Context, db postgres.DB, f Filter) ([]string, error) {
+	sql, args := f.query("id::text")
+	rows, _ := db.Query(ctx, sql, args)
 	ids, err := pgx.AppendRows([]string{}, rows, pgx.RowTo[string])
 	if err != nil {
 		return nil, fmt.Errorf("searching orders: %w", err)

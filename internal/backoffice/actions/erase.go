@@ -97,15 +97,15 @@ func lockCustomer(ctx context.Context, tx pgx.Tx, email string) (c customer, err
 		if a := o.Address; a != nil {
 			details = append(details, a.Line1, a.Line2, a.City, a.PostalCode)
 		}
-		if o.State == orders.Paid && o.Shipment.ShippedAt == nil {
-			c.unshipped = append(c.unshipped, o.SubjectID())
-		}
 		if err := c.addWork(ctx, tx, o); err != nil {
 			return c, err
 		}
 	}
 	c.person = redact.NewPerson(found[0].Email, details...)
-	return c, nil
+	c.unshipped, err = orders.Numbers(ctx, tx, orders.Filter{
+		Email: found[0].Email, State: orders.Paid, Unshipped: true, Limit: len(found),
+	})
+	return c, err
 }
 
 var nameParts = regexp.MustCompile(`[\pL\pM]{2,}`)

@@ -183,7 +183,7 @@ func (a *Admin) applySearch(ctx context.Context, text string, f *operations.Filt
 		restrictSubjects(f, orders.SubjectType, strconv.FormatInt(number, 10))
 	case strings.HasPrefix(text, "ord_"), strings.Contains(text, "@"):
 		var numbers []string
-		numbers, err = a.Orders.Numbers(ctx, text, 1000)
+		numbers, err = orders.Numbers(ctx, a.Pool, orders.Filter{Text: text, Limit: 1000})
 		restrictSubjects(f, orders.SubjectType, numbers...)
 	case strings.HasPrefix(text, "req_"):
 		f.Keys, err = a.requestKeys(ctx, text)
