@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/jackc/pgx/v5"
+
 	"shop/internal/platform/alerts"
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/postgres"
-
-	"github.com/jackc/pgx/v5"
 )
 
 // TypeOutOfStock is the problem type of the apperr.Conflict for ordering more than is available.

@@ -140,7 +140,7 @@ func TestStock_OppositeCartsAndExpiryDoNotDeadlock(t *testing.T) {
 	edit, err := f.pool.Begin(ctx)
 	require.NoError(t, err)
 	defer edit.Rollback(ctx)
-	_, err = edit.Exec(ctx, `SELECT FROM products FOR KEY SHARE`)
+	_, err = edit.Exec(ctx, `SET LOCAL idle_in_transaction_session_timeout = 60000; SELECT FROM products FOR KEY SHARE`)
 	require.NoError(t, err)
 
 	var wg sync.WaitGroup
@@ -154,6 +154,7 @@ func TestStock_OppositeCartsAndExpiryDoNotDeadlock(t *testing.T) {
 		})
 	}
 	wg.Wait()
+	require.NoError(t, edit.Commit(ctx), "the edit must have held its locks throughout")
 	f.requireStock("60 80")
 }
 
