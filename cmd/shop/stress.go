@@ -119,6 +119,7 @@ type benchCheckoutCmd struct {
 	Workers  int  `placeholder:"N" help:"Run N worker processes instead of web --with-worker."`
 	History  int  `placeholder:"N" help:"First generate N old operations."`
 	Webhooks bool `help:"Send Stripe webhooks, and wait until all are processed."`
+	Stock    bool `help:"Track stock, so that all orders compete for one product's row."`
 
 	StripeLatency   time.Duration `placeholder:"DURATION" help:"Delay each Stripe request."`
 	StripeRateLimit int           `placeholder:"N" help:"Limit Stripe to N reads and N writes per second."`
@@ -148,7 +149,7 @@ func (c *benchCheckoutCmd) Run(ctx context.Context, e *env) error {
 	report, err := bench.Checkout(ctx, bench.CheckoutConfig{
 		Executable: cmp.Or(c.Binary, e.executable), Simulators: e.executable, PGBin: c.PGBin,
 		Orders: c.Orders, Clients: c.Clients, Rate: c.Rate, Workers: c.Workers, History: c.History,
-		Webhooks: c.Webhooks, StripeLatency: c.StripeLatency, StripeRateLimit: c.StripeRateLimit,
+		Webhooks: c.Webhooks, Stock: c.Stock, StripeLatency: c.StripeLatency, StripeRateLimit: c.StripeRateLimit,
 		Idle: c.Idle, Pgbench: c.Pgbench, Profile: c.Profile, Out: e.stderr,
 	})
 	if report != nil {

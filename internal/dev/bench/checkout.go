@@ -13,10 +13,14 @@ import (
 	"strings"
 	"time"
 
+	"github.com/jackc/pgx/v5"
+
 	"shop/internal/dev/localpg"
 	"shop/internal/dev/supervisor"
 	"shop/internal/dev/testenv"
+	"shop/internal/orders"
 	"shop/internal/platform/backoff"
+	"shop/internal/platform/postgres"
 )
 
 const warmUpOrders = 100
@@ -33,6 +37,7 @@ type CheckoutConfig struct {
 	Workers  int  `json:"workers"` // processes; 0 runs jobs in the web server
 	History  int  `json:"history"` // old operations to generate
 	Webhooks bool `json:"webhooks"`
+	Stock    bool `json:"stock"` // track the stock of the one product that every order buys
 
 	StripeLatency   time.Duration `json:"stripe_latency_ns"`
 	StripeRateLimit int           `json:"stripe_rate_limit"` // requests per second; 0 is unlimited
@@ -121,6 +126,15 @@ func (c *checkout) prepare(ctx context.Context) error {
 	}
 	if _, err := c.db.Exec(ctx, `CREATE EXTENSION pg_stat_statements`); err != nil {
 		return fmt.Errorf("installing pg_stat_statements: %w", err)
+	}
+
+	if c.Stock {
+		err := postgres.InTx(ctx, c.db, func(tx pgx.Tx) error {
+			return orders.SetStock(ctx, tx, orderSKU, new(orders.MaxStock))
+		})
+		if err != nil {
+			return err
+		}
 	}
 
 	// Workers run maintenance at startup. It must finish first, or it would process the history and the new orders.

@@ -20,8 +20,9 @@ const (
 	stallTimeout     = 3 * time.Minute
 	progressInterval = 2 * time.Second
 
+	orderSKU  = "enamel-mug"
 	orderBody = `{"email": "customer%d@example.com", "name": "Ada", "payment_method": "pm_card_visa",
-		"lines": [{"sku": "enamel-mug", "quantity": 2}]}`
+		"lines": [{"sku": "` + orderSKU + `", "quantity": 2}]}`
 )
 
 // process places n orders, whose IDs follow lastOrder. It returns the time until every receipt is sent and every
