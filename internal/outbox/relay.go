@@ -3,6 +3,7 @@ package outbox
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"strings"
@@ -28,6 +29,10 @@ var parkBackoff = backoff.Policy{Base: 2 * time.Second, Max: 5 * time.Minute}
 // Dispatch delivers messages. It runs in the transaction that marks them dispatched, so its writes to tx commit
 // atomically with that mark. If it publishes to an external broker, it must wait for the broker's confirmation.
 type Dispatch func(ctx context.Context, tx pgx.Tx, messages []Message) error
+
+// ErrUnavailable is wrapped by a Dispatch error that is no message's fault, such as a broker outage.
+// The batch stays pending until the next poll, and nothing is parked.
+var ErrUnavailable = errors.New("destination unavailable")
 
 // RelayOptions configures a Relay.
 type RelayOptions struct {
@@ -114,7 +119,7 @@ func (r *Relay) isEmpty(ctx context.Context) (empty bool) {
 // so that a poison message cannot block the others.
 func (r *Relay) RunOnce(ctx context.Context) (int, error) {
 	batch, err := r.dispatchPending(ctx, 0)
-	if err == nil || len(batch) == 0 || ctx.Err() != nil {
+	if err == nil || len(batch) == 0 || ctx.Err() != nil || errors.Is(err, ErrUnavailable) {
 		return len(batch), err
 	}
 	r.opts.Log.WarnContext(ctx, "outbox batch failed; retrying messages individually", "error", err)
@@ -123,7 +128,7 @@ func (r *Relay) RunOnce(ctx context.Context) (int, error) {
 		locked, err := r.dispatchPending(ctx, m.ID)
 		switch {
 		case err == nil:
-		case len(locked) == 0 || ctx.Err() != nil:
+		case len(locked) == 0 || ctx.Err() != nil || errors.Is(err, ErrUnavailable):
 			return i, err
 		case postgres.IsTransient(err):
 			transient = err // the message is not at fault

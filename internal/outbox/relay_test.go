@@ -135,6 +135,23 @@ func TestRelay_DoesNotParkOnTransientError(t *testing.T) {
 	require.Equal(t, []int64{1, 0}, []int64{backlog.Pending, backlog.Parked})
 }
 
+func TestRelay_KeepsTheBatchPendingDuringAnOutage(t *testing.T) {
+	f := newFixture(t, "poison", "a")
+	// The outage begins before a batch, and then during a failed batch's individual retries.
+	for _, failures := range [][]error{{outbox.ErrUnavailable}, {errors.New("no route"), outbox.ErrUnavailable}} {
+		f.poison = func(context.Context, pgx.Tx) (err error) {
+			require.NotEmpty(t, failures, "dispatched again during the outage")
+			err, failures = failures[0], failures[1:]
+			return err
+		}
+		_, err := f.relay.RunOnce(ctx)
+		require.ErrorIs(t, err, outbox.ErrUnavailable)
+		require.Empty(t, f.delivered())
+	}
+	f.poison = nil
+	require.Equal(t, []string{"a", "poison"}, f.runOnce())
+}
+
 func TestRelay_FrozenRelayReleasesItsMessages(t *testing.T) {
 	f := newFixture(t, "a")
 	frozen := outbox.NewRelay(f.pool, func(context.Context, pgx.Tx, []outbox.Message) error {
