@@ -74,7 +74,7 @@ func run(ctx context.Context) error {
 
 	keys := idempotency.NewStore(ops, idempotency.Options{TTL: 24 * time.Hour})
 	account := func(*http.Request) string { return "demo" } // a real service authenticates the caller
-	http.Handle("POST /messages", keys.Middleware(account, accept))
+	http.Handle("POST /messages", idempotency.Middleware(keys, account, accept))
 	listener, err := net.Listen("tcp", *addr)
 	if err != nil {
 		return err

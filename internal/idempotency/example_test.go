@@ -14,17 +14,18 @@ import (
 	"shop/internal/operations"
 )
 
-func ExampleStore_Middleware() {
+func ExampleMiddleware() {
 	pool, drop := dbtest.ForExample()
 	defer drop()
 	ops := operations.NewStore(pool, operations.Options{})
 	store := idempotency.NewStore(ops, idempotency.Options{TTL: 24 * time.Hour})
 
 	account := func(*http.Request) string { return "acct_1" }
-	handler := store.Middleware(account, func(w http.ResponseWriter, _ *http.Request, _ pgx.Tx, _ operations.Key) {
+	create := func(w http.ResponseWriter, _ *http.Request, _ pgx.Tx, _ operations.Key) {
 		fmt.Println("creating the transfer") // make the change in the transaction
 		w.WriteHeader(http.StatusCreated)
-	})
+	}
+	handler := idempotency.Middleware(store, account, create)
 
 	for _, body := range []string{`{"amount":500}`, `{"amount":500}`, `{"amount":900}`} {
 		r := httptest.NewRequest(http.MethodPost, "/transfers", strings.NewReader(body))

@@ -42,6 +42,11 @@ func (r Result) Write(w http.ResponseWriter) {
 // A TxHandler is an HTTP handler that makes its changes in tx. It should derive the IDs of new objects from key.
 type TxHandler func(w http.ResponseWriter, r *http.Request, tx pgx.Tx, key operations.Key)
 
+// A KeyStore runs a request once. It has the contract of [Store.Do].
+type KeyStore interface {
+	Do(ctx context.Context, r Request, handler Handler) (Result, error)
+}
+
 // Middleware returns a handler that calls next once per Idempotency-Key. The request body must be JSON or empty,
 // and at most 1 MiB. scope returns the authenticated account that owns the request's key.
 //
@@ -49,11 +54,11 @@ type TxHandler func(w http.ResponseWriter, r *http.Request, tx pgx.Tx, key opera
 // rolls tx back and is replayed. A 5xx response rolls tx back and is not stored, so a retry runs again.
 //
 // The middleware itself responds with 400 to an invalid key or body, 409 while the original request is still
-// running, and 422 if the key was used with a different body.
-func (s *Store) Middleware(scope func(*http.Request) string, next TxHandler) http.Handler {
+// running, 422 if the key was used with a different body, and 503 if the store returns an apperr.Unavailable error.
+func Middleware(s KeyStore, scope func(*http.Request) string, next TxHandler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		r.Body = http.MaxBytesReader(w, r.Body, maxBodyBytes)
-		result, err := s.serve(r, scope(r), next)
+		result, err := serve(s, r, scope(r), next)
 		if err != nil {
 			writeError(w, r, err)
 			return
@@ -64,7 +69,7 @@ func (s *Store) Middleware(scope func(*http.Request) string, next TxHandler) htt
 
 var errServerError = errors.New("the handler responded with a server error")
 
-func (s *Store) serve(r *http.Request, scope string, next TxHandler) (Result, error) {
+func serve(s KeyStore, r *http.Request, scope string, next TxHandler) (Result, error) {
 	key, err := ParseKey(r.Header.Values(Header))
 	if err != nil {
 		return Result{}, err
@@ -110,6 +115,10 @@ func writeError(w http.ResponseWriter, r *http.Request, err error) {
 	case appErr.Type == TypeKeyInUse:
 		w.Header().Set("Retry-After", "1")
 		http.Error(w, appErr.Message, http.StatusConflict)
+	case appErr.Kind == apperr.Unavailable:
+		slog.ErrorContext(r.Context(), "key store unavailable", "error", err)
+		w.Header().Set("Retry-After", "1")
+		http.Error(w, appErr.Message, http.StatusServiceUnavailable)
 	case appErr.Type == TypeKeyReused:
 		http.Error(w, appErr.Message, http.StatusUnprocessableEntity)
 	default:

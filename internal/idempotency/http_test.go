@@ -33,11 +33,12 @@ func TestMiddleware(t *testing.T) {
 	require.NoError(t, err)
 	store := idempotency.NewStore(operations.NewStore(pool, operations.Options{}), idempotency.Options{TTL: time.Hour})
 	var status int
-	handler := store.Middleware(account, func(w http.ResponseWriter, r *http.Request, tx pgx.Tx, key operations.Key) {
+	create := func(w http.ResponseWriter, r *http.Request, tx pgx.Tx, key operations.Key) {
 		_, err := tx.Exec(r.Context(), `INSERT INTO notes VALUES ($1)`, key)
 		require.NoError(t, err)
 		w.WriteHeader(status)
-	})
+	}
+	handler := idempotency.Middleware(store, account, create)
 
 	for _, step := range []struct {
 		name, account, key, body string
@@ -68,7 +69,7 @@ func TestMiddleware_RejectsRetryWhileInFlight(t *testing.T) {
 	ops := operations.NewStore(dbtest.New(t), operations.Options{})
 	var handler http.Handler
 	var retry *httptest.ResponseRecorder
-	handler = idempotency.NewStore(ops, idempotency.Options{MaxWait: time.Millisecond}).Middleware(account,
+	handler = idempotency.Middleware(idempotency.NewStore(ops, idempotency.Options{MaxWait: time.Millisecond}), account,
 		func(http.ResponseWriter, *http.Request, pgx.Tx, operations.Key) { retry = post(handler, "a", "k", "") })
 	require.Equal(t, http.StatusOK, post(handler, "a", "k", "").Code)
 	require.Equal(t, http.StatusConflict, retry.Code)

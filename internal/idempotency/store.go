@@ -1,7 +1,7 @@
 // Package idempotency runs an HTTP request once per idempotency key and replays its response to every retry.
 //
 // The handler's changes, the key and the response commit in one transaction, so a crash leaves either all three or
-// none. [Store.Middleware] implements the Idempotency-Key header for net/http
+// none. [Middleware] implements the Idempotency-Key header for net/http
 // (https://datatracker.ietf.org/doc/draft-ietf-httpapi-idempotency-key-header/). [Store.Do] is the same mechanism
 // for callers that get the key elsewhere, such as from a hidden form field.
 //
