@@ -65,7 +65,7 @@ func (s *Store) Do(ctx context.Context, key Key, opts DoOptions, fn Handler) (Op
 }
 
 // IsSkipped reports whether an error from Do only means that another worker, the sweeper or an operator is now
-// responsible for the operation. The caller can acknowledge its message.
+// responsible for the operation. The caller can acknowledge its message, provided that a [Sweeper] is running.
 func IsSkipped(err error) bool {
 	return errors.Is(err, ErrLeaseHeld) || errors.Is(err, ErrLeaseLost) ||
 		errors.Is(err, ErrNotDue) || errors.Is(err, ErrStuck)

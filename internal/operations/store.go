@@ -6,6 +6,7 @@
 //   - [Store.Plan] records an operation in the caller's transaction.
 //   - [Store.Do] performs an external effect under a [Lease]. The effect runs at least once, always with the same
 //     key, so a provider that supports idempotency keys applies it once. The result is stored exactly once.
+//     [Store.ClaimBatch] is its variant for a provider that takes several operations in one request.
 //   - [Store.RunTx] performs a local effect exactly once: the change and its result commit together.
 //
 // Each claim increments the operation's fencing token, and each later write is conditional on that token, so a
