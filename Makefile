@@ -9,10 +9,10 @@ export GOTOOLCHAIN ?= local
 export GOFLAGS += -tags=nomsgpack
 
 .DEFAULT_GOAL := help
-.PHONY: help demo build test test-slow test-all lint generate verify bench fuzz clean
+.PHONY: help demo build test test-slow test-all test-examples lint generate verify bench fuzz clean
 
 help: ## List the commands
-	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-10s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
+	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-14s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
 demo: ## Run the shop locally with simulators (ARGS=--fresh resets its data)
 	@sh scripts/setup.sh demo
@@ -37,9 +37,14 @@ test-slow: ## Run the race detector, the tests tagged slow and a short torture r
 test-all: test ## Run test, then test-slow
 	@$(MAKE) --no-print-directory test-slow
 
+test-examples: ## Test the examples with their brokers (ARGS=./brokers runs one and shows its steps)
+	@sh scripts/setup.sh examples
+	@$(MAKE) --no-print-directory build
+	@GO='$(GO)' $(GO) run ./internal/dev/localpg/withpg -- sh scripts/test.sh examples $(ARGS)
+
 lint: ## Run golangci-lint
 	"$$($(GO) -C tools tool -n golangci-lint)" run
-	$(GO) -C examples vet ./...
+	cd examples && "$$($(GO) -C ../tools tool -n golangci-lint)" run
 
 generate: ## Regenerate templates and docs/config.md
 	$(GO) tool templ generate -log-level error -path templates

@@ -5,6 +5,7 @@
 #   setup.sh test      also Chromium
 #   setup.sh test-all  also git, a C compiler (race detector) and, with apt-get, spin (model checker),
 #                      PgBouncer, nginx and Prometheus
+#   setup.sh examples  PostgreSQL, RabbitMQ, Redis and Node.js
 #
 # Uses apt-get (as root or with passwordless sudo) or Homebrew. Otherwise prints instructions and exits with 1.
 #
@@ -183,7 +184,7 @@ install_with_apt() {
 		}
 		# The tests start their own servers, so turn off the services that were just installed.
 		for name in $packages; do
-			case $name in pgbouncer | nginx | prometheus)
+			case $name in pgbouncer | nginx | prometheus | rabbitmq-server | redis-server)
 				as_root systemctl disable --now "$name" >/dev/null 2>&1 || : ;;
 			esac
 		done
@@ -202,7 +203,8 @@ install_with_brew() {
 		case $tool in
 		postgres) formulas="$formulas postgresql@17" ;;
 		chromium) formulas="$formulas google-chrome" ;; # Homebrew no longer ships Chromium.
-		*) formulas="$formulas $tool" ;;
+		npm) formulas="$formulas node" ;;
+		*) formulas="$formulas ${tool%-server}" ;;
 		esac
 	done
 	if [ "$(id -u)" = 0 ]; then
@@ -240,6 +242,12 @@ package_names() {
 find_missing() {
 	missing=
 	have_postgres || missing="$missing postgres"
+	if [ "$mode" = examples ]; then
+		have rabbitmq-server || [ -x "$root/usr/sbin/rabbitmq-server" ] || missing="$missing rabbitmq-server"
+		have redis-server || missing="$missing redis-server"
+		have npm || missing="$missing npm"
+		return 0
+	fi
 	[ "$mode" = demo ] || have_chromium || missing="$missing chromium"
 	[ "$mode" != test-all ] || {
 		have git || missing="$missing git"
@@ -254,8 +262,8 @@ find_missing() {
 
 mode=${1:-}
 case $#$mode in
-1demo | 1test | 1test-all) ;;
-*) warn "usage: setup.sh demo | test | test-all"; exit 2 ;;
+1demo | 1test | 1test-all | 1examples) ;;
+*) warn "usage: setup.sh demo | test | test-all | examples"; exit 2 ;;
 esac
 system=$(uname -s)
 require_go

@@ -76,7 +76,7 @@ for name in "$@"; do
 			printf '#!/bin/sh\necho "postgres (PostgreSQL) %s.1"\n' "${name#postgresql-}" >"$dir/$tool"
 			chmod 755 "$dir/$tool"
 		done ;;
-	chromium | git | gcc | spin | pgbouncer | nginx | prometheus)
+	chromium | git | gcc | spin | pgbouncer | nginx | prometheus | *-server | npm)
 		printf '#!/bin/sh\n' >`+m.root+`/bin/$name; chmod 755 `+m.root+`/bin/$name ;;
 	esac
 done`)
@@ -197,12 +197,13 @@ func TestSetup_InstallsOnDebian(t *testing.T) {
 func TestSetup_InstallsForTests(t *testing.T) {
 	m := newMachine(t)
 	m.debian("postgresql-15")
-	for _, mode := range []string{"test", "test-all"} {
+	for _, mode := range []string{"test", "test-all", "examples"} {
 		code, output := m.setup(mode)
 		require.Zero(t, code, output)
 	}
 	want := []string{
 		aptInstall + "postgresql-15 chromium", aptInstall + "git gcc libc6-dev spin pgbouncer nginx prometheus",
+		aptInstall + "rabbitmq-server redis-server npm",
 	}
 	require.Equal(t, want, m.calls("apt-get install"))
 }

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Runs one test tier: test.sh fast | slow.
+# Runs one test tier: test.sh fast | slow | examples [go test arguments].
 # The Makefile builds bin/shop and starts a shared PostgreSQL first.
 # shellcheck disable=SC2046,SC2086 # package lists are split on purpose
 set -eu
@@ -33,13 +33,16 @@ slow)
 	slow_files=$(grep -rl --include='*_test.go' '^//go:build slow' ./*)
 	run -race $($go list ./... | grep -E "$race_packages") || failed=1
 	run -tags nomsgpack,slow -run "^($(slow_tests))\$" $(echo "$slow_files" | sed 's|/[^/]*$||' | sort -u) || failed=1
-	for module in examples internal/dev/spectest; do
-		(cd $module && run ./...) || failed=1
-	done
+	(cd internal/dev/spectest && run ./...) || failed=1
 	exit $failed
 	;;
+examples)
+	shift
+	cd examples
+	if [ $# = 0 ]; then run ./...; else $go test -v -count=1 -timeout 15m -parallel 4 "$@"; fi
+	;;
 *)
-	echo "usage: test.sh fast | slow" >&2
+	echo "usage: test.sh fast | slow | examples" >&2
 	exit 2
 	;;
 esac
