@@ -1,0 +1,117 @@
+package main
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/redis/go-redis/v9"
+
+	"shop/internal/idempotency"
+	"shop/internal/operations"
+	"shop/internal/platform/apperr"
+	"shop/internal/platform/postgres"
+)
+
+// Store is an idempotency.KeyStore on Redis 7 or later. All fields are required.
+//
+// Unlike with idempotency.Store, the key does not commit with the effect. If the response is not stored, or Redis
+// loses it, a retry repeats the effect.
+type Store struct {
+	Redis    *redis.Client
+	Pool     *pgxpool.Pool
+	ClaimTTL time.Duration // bounds a request, and how long a crashed one blocks its retries
+	TTL      time.Duration // how long a response is replayed
+}
+
+// record is the value in Redis.
+type record struct {
+	Owner       string                `json:"owner"`
+	Fingerprint operations.Key        `json:"fingerprint"`
+	Response    *idempotency.Response `json:"response,omitempty"` // nil while in flight
+}
+
+// MarshalBinary encodes a record for go-redis.
+func (r record) MarshalBinary() ([]byte, error) { return json.Marshal(r) }
+
+// Both scripts change the key only if it still holds the caller's claim, ARGV[1].
+var (
+	complete = redis.NewScript(`
+		return redis.call('GET', KEYS[1]) == ARGV[1] and redis.call('SET', KEYS[1], ARGV[2], 'PX', ARGV[3])`)
+	release = redis.NewScript(`return redis.call('GET', KEYS[1]) == ARGV[1] and redis.call('DEL', KEYS[1])`)
+)
+
+var errRollback = errors.New("the handler rejected the request")
+
+// Do has the contract of idempotency.Store.Do, but does not wait for a request that is in flight.
+// If Redis is down, it returns an apperr.Unavailable error without calling handler.
+func (s *Store) Do(
+	ctx context.Context, r idempotency.Request, handler idempotency.Handler,
+) (result idempotency.Result, err error) {
+	if result.Operation, _, err = operations.Derive(idempotency.RequestKind, r.Identity); err != nil {
+		return result, err
+	}
+	key, claim := "idempotency:"+string(result.Operation), record{Owner: rand.Text()}
+	if claim.Fingerprint, _, err = operations.Derive("body", r.Body); err != nil {
+		return result, err
+	}
+
+	// A client that disconnects must not interrupt the request between its two commits.
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), s.ClaimTTL)
+	defer cancel()
+
+	// One atomic command either claims the key or returns its current value.
+	stored, err := s.Redis.SetArgs(ctx, key, claim, redis.SetArgs{Mode: "NX", Get: true, TTL: s.ClaimTTL}).Bytes()
+	if err == nil {
+		return replay(result.Operation, stored, claim.Fingerprint)
+	}
+	if !errors.Is(err, redis.Nil) {
+		return result, apperr.New(apperr.Unavailable, "Retry shortly with the same idempotency key.").WithCause(err)
+	}
+
+	var handlerErr error
+	err = postgres.InTx(ctx, s.Pool, func(tx pgx.Tx) error {
+		result.Response, handlerErr = handler(ctx, tx, result.Operation)
+		if handlerErr == nil && result.Status >= http.StatusBadRequest {
+			return errRollback
+		}
+		return handlerErr
+	})
+	if handlerErr != nil { // rolled back; after a failed commit the outcome is unknown, so the claim stays
+		release.Run(ctx, s.Redis, []string{key}, claim)
+	}
+	if err != nil && !errors.Is(err, errRollback) {
+		return result, err
+	}
+
+	// A crash here leaves the effect committed and the claim to expire. A retry then repeats the effect.
+	result.RequestID = r.ID
+	done := record{Fingerprint: claim.Fingerprint, Response: &result.Response}
+	if err := complete.Run(ctx, s.Redis, []string{key}, claim, done, s.TTL.Milliseconds()).Err(); err != nil {
+		// Respond anyway: an error would cause that retry.
+		slog.ErrorContext(ctx, "response not stored: the claim was lost or Redis is down", "key", key, "error", err)
+	}
+	return result, nil
+}
+
+func replay(key operations.Key, stored []byte, fingerprint operations.Key) (none idempotency.Result, err error) {
+	var original record
+	switch err := json.Unmarshal(stored, &original); {
+	case err != nil:
+		return none, fmt.Errorf("decoding the record of %s: %w", key, err)
+	case original.Response == nil:
+		return none, apperr.New(apperr.InFlight, "This request is still in progress. Retry shortly.").
+			WithType(idempotency.TypeKeyInUse)
+	case original.Fingerprint != fingerprint:
+		return none, apperr.New(apperr.Invalid, "This idempotency key was used with another body. Use a new key.").
+			WithType(idempotency.TypeKeyReused)
+	}
+	return idempotency.Result{Response: *original.Response, Operation: key, Replayed: true}, nil
+}
