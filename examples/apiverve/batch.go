@@ -1,0 +1,29 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"net/http"
+	"slices"
+)
+
+// sendBatch is send for several items. Results are known to come back in request order, each with a code.
+// The rest of this wire format is ASSUMED; check it against APIVerve's documentation before using it:
+//
+//	POST /{endpoint}/batch {"items":[{…}]}
+//	{"status":"ok","data":{"results":[{"code":200,"data":{…}},{"code":429,"error":"…"}]}}
+func (c client) sendBatch(ctx context.Context, items []item) ([]result, error) {
+	r := c.post(ctx, "/batch", map[string][]item{"items": items})
+	if r.Code != http.StatusOK {
+		return nil, &requestError{r.Code, r.Error}
+	}
+
+	// Results are matched by position, so a missing one would shift the rest to the wrong items. Resending would
+	// only pay for the same response again.
+	var data struct{ Results []result }
+	if json.Unmarshal(r.Data, &data) != nil || len(data.Results) != len(items) ||
+		slices.ContainsFunc(data.Results, func(r result) bool { return r.Code == noResponse }) {
+		return nil, &requestError{r.Code, "expected one result with a code per item; use -batch 1 or correct batch.go"}
+	}
+	return data.Results, nil
+}

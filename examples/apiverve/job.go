@@ -1,0 +1,200 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"log"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"shop/internal/operations"
+	"shop/internal/platform/backoff"
+	"shop/internal/platform/postgres"
+)
+
+// maxAttempts bounds consecutive attempts that finish no item. Together they outlast a killed run's leases.
+const maxAttempts = 12
+
+var (
+	retries = backoff.Policy{Base: 250 * time.Millisecond, Max: 10 * time.Second}
+
+	errOutOfCredits = errors.New("out of credits")
+)
+
+// job stores each item's first result under its operation key. Rerunning it replaces the sweeper.
+type job struct {
+	pool *pgxpool.Pool
+	ops  *operations.Store
+	api  client
+
+	spent  int // successful responses in this run
+	saved  int // successful results that needed no request
+	failed int // items that the API rejected, in this run or an earlier one
+}
+
+// run writes one line of JSON per item to out, in input order.
+func (j *job) run(ctx context.Context, items []item, batchSize int, out io.Writer) error {
+	done, tick := 0, time.Tick(time.Second)
+	report := func() {
+		log.Printf("%d/%d items, %d failed; credits: %d spent, %d saved", done, len(items), j.failed, j.spent, j.saved)
+	}
+	defer report()
+
+	for batch := range slices.Chunk(items, batchSize) {
+		ops, err := j.enrich(ctx, batch)
+		if err != nil {
+			return fmt.Errorf("stopped at line %d; rerun to resume: %w", done+1, err)
+		}
+		for _, op := range ops {
+			var line string
+			if err := json.Unmarshal(op.Result, &line); err != nil {
+				return fmt.Errorf("decoding the result of %s: %w", op.Key, err)
+			}
+			if _, err := fmt.Fprintln(out, line); err != nil {
+				return err
+			}
+			if !op.Succeeded() {
+				j.failed++
+			}
+		}
+
+		done += len(batch)
+		j.saved = max(0, done-j.failed-j.spent)
+		select {
+		case <-tick:
+			report()
+		default:
+		}
+	}
+	return nil
+}
+
+// enrich returns the finished operation of each item.
+func (j *job) enrich(ctx context.Context, items []item) ([]operations.Operation, error) {
+	keys, err := j.plan(ctx, items)
+	if err != nil {
+		return nil, err
+	}
+
+	finished := 0
+	for failures := 0; failures < maxAttempts; failures++ {
+		// An interrupt waits for the request, because its results are being paid for.
+		if err := j.attempt(context.WithoutCancel(ctx), keys, items); err != nil {
+			return nil, err
+		}
+		ops, err := j.finished(ctx, keys)
+		if err != nil || len(ops) == len(keys) {
+			return ops, err
+		}
+		if len(ops) > finished {
+			finished, failures = len(ops), 0
+		}
+		log.Printf("waiting to retry %d items: rate limit, no response, or another run's lease", len(keys)-finished)
+		if err := backoff.Sleep(ctx, retries.Delay(failures)); err != nil {
+			return nil, err
+		}
+	}
+	return nil, fmt.Errorf("no progress in %d attempts", maxAttempts)
+}
+
+// plan records an operation for each new item, and returns every item's key.
+func (j *job) plan(ctx context.Context, items []item) (keys []operations.Key, err error) {
+	var specs []operations.Spec
+	for _, it := range items {
+		// Identities are stored and an item may contain a secret, so use its hash.
+		digest, _, err := operations.Derive(j.api.endpoint, it)
+		if err != nil {
+			return nil, err
+		}
+		specs = append(specs, operations.Spec{Kind: "enrich", Identity: digest})
+	}
+
+	var planned []operations.PlanResult
+	err = postgres.InTx(ctx, j.pool, func(tx pgx.Tx) (err error) {
+		planned, err = j.ops.Plan(ctx, tx, operations.SourceSchedule, specs...)
+		return err
+	})
+	for _, p := range planned {
+		keys = append(keys, p.Key)
+	}
+	return keys, err
+}
+
+// attempt sends the items that it can lease in one request. It returns an error if the job must stop.
+func (j *job) attempt(ctx context.Context, keys []operations.Key, items []item) error {
+	batch, err := j.ops.ClaimBatch(ctx, operations.SourceSchedule, keys...)
+	if len(batch) == 0 {
+		return err
+	}
+	var claimed []item
+	for _, lease := range batch {
+		claimed = append(claimed, items[slices.Index(keys, lease.Key)])
+	}
+
+	// A crash from here until an item completes costs that item's credit again.
+	var results []result
+	err = batch.Call(ctx, func(ctx context.Context) (_ operations.Call, err error) {
+		results, err = j.api.send(ctx, claimed)
+		return operations.Call{Name: j.api.endpoint}, err
+	})
+	if results == nil {
+		code := noResponse
+		if failure, ok := errors.AsType[*requestError](err); ok && shouldResend(failure.code) {
+			log.Print(failure)
+			code, err = failure.code, nil
+		}
+		results = slices.Repeat([]result{{Code: code}}, len(batch))
+	}
+
+	// Continue after an error, so that no result that was paid for is dropped.
+	for i, lease := range batch {
+		err = cmp.Or(err, j.store(ctx, lease, results[i]))
+		if results[i].Code == http.StatusPaymentRequired {
+			err = cmp.Or(err, errOutOfCredits)
+		}
+	}
+	return err
+}
+
+func shouldResend(code int) bool {
+	return code == noResponse || code == http.StatusTooManyRequests || code == http.StatusPaymentRequired
+}
+
+// store ends an item's lease.
+func (j *job) store(ctx context.Context, lease *operations.Lease, r result) error {
+	if shouldResend(r.Code) {
+		return lease.Wait(ctx, operations.WaitParams{Reason: "resend", OutcomeUnknown: r.Code == noResponse})
+	}
+
+	outcome := operations.Failed
+	if r.Code == http.StatusOK {
+		outcome = operations.Succeeded
+		j.spent++
+	}
+	line, err := json.Marshal(r) // stored as a string, so that large numbers are kept exactly
+	if err != nil {
+		return err
+	}
+	return lease.Complete(ctx, operations.Completion{Outcome: outcome, Result: string(line)}, nil)
+}
+
+// finished returns the operations that are done, in the order of keys.
+func (j *job) finished(ctx context.Context, keys []operations.Key) (done []operations.Operation, err error) {
+	ops, err := j.ops.Queries().List(ctx, operations.Filter{Keys: keys})
+	for _, key := range keys {
+		for _, op := range ops {
+			if op.Key == key && op.State == operations.Done {
+				done = append(done, op)
+			}
+		}
+	}
+	return done, err
+}
