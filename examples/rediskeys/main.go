@@ -22,7 +22,7 @@ import (
 const schema = `CREATE TABLE IF NOT EXISTS tickets (id bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY)`
 
 func main() {
-	addr := flag.String("addr", "127.0.0.1:8091", "address to listen on")
+	addr := flag.String("addr", "127.0.0.1:8092", "address to listen on")
 	flag.Parse()
 	options, err := redis.ParseURL(cmp.Or(os.Getenv("REDIS_URL"), "redis://127.0.0.1:6379"))
 	if err != nil {

@@ -5,7 +5,6 @@ import (
 	"crypto/rand"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"log/slog"
 	"net/http"
 	"time"
@@ -50,7 +49,7 @@ var (
 
 var errRollback = errors.New("the handler rejected the request")
 
-// Do has the contract of idempotency.Store.Do, but does not wait for a request that is in flight.
+// Do has the contract of idempotency.Store.Do, but does not wait for a request in flight or set ExpiresAt.
 // If Redis is down, it returns an apperr.Unavailable error without calling handler.
 func (s *Store) Do(
 	ctx context.Context, r idempotency.Request, handler idempotency.Handler,
@@ -68,23 +67,28 @@ func (s *Store) Do(
 	defer cancel()
 
 	// One atomic command either claims the key or returns its current value.
+	var original record
 	stored, err := s.Redis.SetArgs(ctx, key, claim, redis.SetArgs{Mode: "NX", Get: true, TTL: s.ClaimTTL}).Bytes()
 	if err == nil {
-		return replay(result.Operation, stored, claim.Fingerprint)
+		err = json.Unmarshal(stored, &original)
 	}
-	if !errors.Is(err, redis.Nil) {
+	switch {
+	case errors.Is(err, redis.Nil):
+	case err != nil:
 		return result, apperr.New(apperr.Unavailable, "Retry shortly with the same idempotency key.").WithCause(err)
+	case original.Owner != claim.Owner: // they are equal if go-redis resent the command after a lost reply
+		return original.replay(result.Operation, claim.Fingerprint)
 	}
 
-	var handlerErr error
-	err = postgres.InTx(ctx, s.Pool, func(tx pgx.Tx) error {
-		result.Response, handlerErr = handler(ctx, tx, result.Operation)
-		if handlerErr == nil && result.Status >= http.StatusBadRequest {
+	handled := false
+	err = postgres.InTx(ctx, s.Pool, func(tx pgx.Tx) (err error) {
+		result.Response, err = handler(ctx, tx, result.Operation)
+		if handled = err == nil; handled && result.Status >= http.StatusBadRequest {
 			return errRollback
 		}
-		return handlerErr
+		return err
 	})
-	if handlerErr != nil { // rolled back; after a failed commit the outcome is unknown, so the claim stays
+	if !handled { // nothing committed; after a failed commit the outcome is unknown, so the claim stays
 		release.Run(ctx, s.Redis, []string{key}, claim)
 	}
 	if err != nil && !errors.Is(err, errRollback) {
@@ -101,17 +105,14 @@ func (s *Store) Do(
 	return result, nil
 }
 
-func replay(key operations.Key, stored []byte, fingerprint operations.Key) (none idempotency.Result, err error) {
-	var original record
-	switch err := json.Unmarshal(stored, &original); {
-	case err != nil:
-		return none, fmt.Errorf("decoding the record of %s: %w", key, err)
-	case original.Response == nil:
+func (r record) replay(key, fingerprint operations.Key) (none idempotency.Result, err error) {
+	switch {
+	case r.Response == nil:
 		return none, apperr.New(apperr.InFlight, "This request is still in progress. Retry shortly.").
 			WithType(idempotency.TypeKeyInUse)
-	case original.Fingerprint != fingerprint:
+	case r.Fingerprint != fingerprint:
 		return none, apperr.New(apperr.Invalid, "This idempotency key was used with another body. Use a new key.").
 			WithType(idempotency.TypeKeyReused)
 	}
-	return idempotency.Result{Response: *original.Response, Operation: key, Replayed: true}, nil
+	return idempotency.Result{Response: *r.Response, Operation: key, Replayed: true}, nil
 }

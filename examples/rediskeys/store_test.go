@@ -128,6 +128,13 @@ func TestRedis_FailsClosed(t *testing.T) {
 	require.Zero(t, f.effects())
 }
 
+func TestRedis_ReleasesTheClaimIfPostgreSQLIsDown(t *testing.T) {
+	f := onRedis(t, time.Hour)
+	f.pool.Close()
+	require.Equal(t, http.StatusInternalServerError, f.post(`{}`, created).Code)
+	require.Empty(t, f.redis.Keys(t.Context(), "*").Val())
+}
+
 func TestRedis_OnlyTheOwnerCompletesOrReleases(t *testing.T) {
 	for _, status := range []int{http.StatusCreated, http.StatusBadGateway} {
 		t.Run(http.StatusText(status), func(t *testing.T) {
