@@ -42,7 +42,7 @@ func (r Result) Write(w http.ResponseWriter) {
 // A TxHandler is an HTTP handler that makes its changes in tx. It should derive the IDs of new objects from key.
 type TxHandler func(w http.ResponseWriter, r *http.Request, tx pgx.Tx, key operations.Key)
 
-// A KeyStore runs a request once. It has the contract of [Store.Do].
+// A KeyStore runs a new request and replays its response to retries. Do returns the errors of [Store.Do].
 type KeyStore interface {
 	Do(ctx context.Context, r Request, handler Handler) (Result, error)
 }

@@ -12,7 +12,7 @@ type Batch []*Lease
 
 // ClaimBatch leases the planned operations among keys, in order. It skips those that are done, stuck, not due or
 // already leased. The caller must end each lease with Complete, Wait or MarkStuck; otherwise it expires, as after
-// a crash. That includes the leases taken before an error.
+// a crash. After an error, any leases already taken are left to expire.
 //
 // Unlike [Store.Do], ClaimBatch records no replays and does not enforce [MaxFailures].
 func (s *Store) ClaimBatch(ctx context.Context, source Source, keys ...Key) (Batch, error) {
