@@ -30,7 +30,11 @@ var (
 	provider = flag.String("provider", "http://127.0.0.1:8091", "URL of a provider that supports Idempotency-Key")
 	migrate  = flag.Bool("migrate", false, "create the tables first")
 
-	client  = http.Client{Timeout: time.Minute}
+	client = http.Client{
+		Timeout: time.Minute,
+		// A redirect can turn the POST into a GET, whose success would prove nothing.
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+	}
 	retries = backoff.Policy{Base: time.Second, Max: time.Minute}
 )
 
@@ -46,16 +50,19 @@ func run(ctx context.Context) error {
 	}
 	if *migrate {
 		if _, err := pool.Exec(ctx, operations.Schema+outbox.Schema); err != nil {
-			return err
+			return fmt.Errorf("creating the tables (use -migrate only once): %w", err)
 		}
 	}
-	ops := operations.NewStore(pool, operations.Options{Owner: fmt.Sprint("sms/", os.Getpid()), LeaseTTL: 2 * time.Second})
+	owner := fmt.Sprint("sms/", os.Getpid())
+	ops := operations.NewStore(pool, operations.Options{Owner: owner, LeaseTTL: 2 * time.Second})
 
 	// Step 2: the relay turns each outbox message into an operation.
 	go outbox.NewRelay(pool, func(ctx context.Context, tx pgx.Tx, messages []outbox.Message) error {
 		var specs []operations.Spec
 		for _, m := range messages {
-			specs = append(specs, operations.Spec{Kind: kind, Identity: m.SubjectID, Params: m.Payload, CreatedAt: m.CreatedAt})
+			specs = append(specs, operations.Spec{
+				Kind: kind, Identity: m.SubjectID, Params: m.Payload, CreatedAt: m.CreatedAt,
+			})
 		}
 		_, err := ops.Plan(ctx, tx, operations.SourceRelay, specs...)
 		return err
@@ -132,7 +139,7 @@ func send(ctx context.Context, lease *operations.Lease) error {
 	})
 
 	switch call.Status {
-	case http.StatusOK:
+	case http.StatusOK, http.StatusCreated, http.StatusAccepted, http.StatusNoContent:
 		return lease.Complete(ctx, operations.Completion{Outcome: operations.Succeeded}, nil)
 	case http.StatusUnprocessableEntity: // a definite refusal
 		return lease.Complete(ctx, operations.Completion{Outcome: operations.Declined}, nil)
