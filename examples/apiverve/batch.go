@@ -3,6 +3,8 @@ package main
 import (
 	"context"
 	"encoding/json"
+	"errors"
+	"fmt"
 	"net/http"
 	"slices"
 )
@@ -13,9 +15,14 @@ import (
 //	POST /{endpoint}/batch {"items":[{…}]}
 //	{"status":"ok","data":{"results":[{"code":200,"data":{…}},{"code":429,"error":"…"}]}}
 func (c client) sendBatch(ctx context.Context, items []item) ([]result, error) {
-	r := c.post(ctx, "/batch", map[string][]item{"items": items})
-	if r.Code != http.StatusOK {
-		return nil, &requestError{r.Code, r.Error}
+	r, err := c.post(ctx, "/batch", map[string][]item{"items": items})
+	switch {
+	case err != nil:
+		return nil, err
+	case shouldResend(r.Code):
+		return slices.Repeat([]result{r}, len(items)), nil
+	case r.Code != http.StatusOK:
+		return nil, fmt.Errorf("the batch request failed with %d %q; try -batch 1", r.Code, r.Error)
 	}
 
 	// Results are matched by position, so a missing one would shift the rest to the wrong items. Resending would
@@ -23,7 +30,7 @@ func (c client) sendBatch(ctx context.Context, items []item) ([]result, error) {
 	var data struct{ Results []result }
 	if json.Unmarshal(r.Data, &data) != nil || len(data.Results) != len(items) ||
 		slices.ContainsFunc(data.Results, func(r result) bool { return r.Code == noResponse }) {
-		return nil, &requestError{r.Code, "expected one result with a code per item; use -batch 1 or correct batch.go"}
+		return nil, errors.New("expected one result with a code per item; use -batch 1 or correct batch.go")
 	}
 	return data.Results, nil
 }

@@ -5,8 +5,10 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
+	"log"
 	"net/http"
 	"net/url"
 	"time"
@@ -25,19 +27,6 @@ type result struct {
 	Error string          `json:"error,omitempty"`
 }
 
-// requestError is a failure of a whole request, which is no item's fault.
-type requestError struct {
-	code    int // HTTP status or noResponse
-	message string
-}
-
-func (e *requestError) Error() string {
-	if e.code == noResponse {
-		return "no response: " + e.message
-	}
-	return fmt.Sprintf("status %d: %s", e.code, cmp.Or(e.message, http.StatusText(e.code)))
-}
-
 type client struct{ baseURL, endpoint, key string }
 
 var httpClient = http.Client{
@@ -46,55 +35,70 @@ var httpClient = http.Client{
 	CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 }
 
-// send returns one result per item, in order, or a *requestError.
+// send returns one result per item, in order. An error is no item's fault, and a retry would not help.
 func (c client) send(ctx context.Context, items []item) ([]result, error) {
 	if len(items) > 1 {
 		return c.sendBatch(ctx, items)
 	}
-
-	var r result
-	if c.endpoint == "hmac" {
-		r = c.post(ctx, "", items[0])
-	} else {
-		query := url.Values{}
-		for name, value := range items[0] {
-			query.Set(name, value)
-		}
-		r = c.request(ctx, http.MethodGet, "?"+query.Encode(), nil)
+	r, err := c.sendOne(ctx, items[0])
+	if err != nil {
+		return nil, err
 	}
-	switch r.Code {
-	case http.StatusOK, http.StatusBadRequest, http.StatusUnprocessableEntity:
-		return []result{r}, nil
-	}
-	return nil, &requestError{r.Code, r.Error}
+	return []result{r}, nil
 }
 
-func (c client) post(ctx context.Context, suffix string, body any) result {
+func (c client) sendOne(ctx context.Context, it item) (result, error) {
+	if c.endpoint == "hmac" {
+		return c.post(ctx, "", it)
+	}
+	query := url.Values{}
+	for name, value := range it {
+		query.Set(name, value)
+	}
+	return c.request(ctx, http.MethodGet, "?"+query.Encode(), nil)
+}
+
+func (c client) post(ctx context.Context, suffix string, body any) (result, error) {
 	encoded, _ := json.Marshal(body) // strings always encode
 	return c.request(ctx, http.MethodPost, suffix, bytes.NewReader(encoded))
 }
 
-// request decodes the envelope {"status":"ok","error":null,"data":{…}}.
-func (c client) request(ctx context.Context, method, suffix string, body io.Reader) result {
+func (c client) request(ctx context.Context, method, suffix string, body io.Reader) (result, error) {
 	req, err := http.NewRequestWithContext(ctx, method, c.baseURL+"/"+c.endpoint+suffix, body)
 	if err != nil {
-		return result{Code: noResponse, Error: err.Error()}
+		return result{}, err
 	}
 	req.Header.Set("x-api-key", c.key)
 	req.Header.Set("Content-Type", "application/json")
-	resp, err := httpClient.Do(req)
-	if err != nil {
-		return result{Code: noResponse, Error: err.Error()}
-	}
-	defer resp.Body.Close()
 
+	var data []byte
+	resp, err := httpClient.Do(req)
+	if err == nil {
+		defer resp.Body.Close()
+		data, err = io.ReadAll(resp.Body)
+	}
+	if err != nil {
+		log.Printf("no response: %v", cmp.Or(errors.Unwrap(err), err)) // without the URL, which contains the item
+		return result{Code: noResponse}, nil
+	}
+	return decode(resp.StatusCode, data)
+}
+
+// decode reads the envelope {"status":"ok","error":null,"data":{…}}.
+func decode(code int, body []byte) (result, error) {
 	var envelope struct {
 		Status, Error string
 		Data          json.RawMessage
 	}
-	err = json.NewDecoder(resp.Body).Decode(&envelope)
-	if resp.StatusCode >= 500 || resp.StatusCode == http.StatusOK && (err != nil || envelope.Status != "ok") {
-		return result{Code: noResponse, Error: resp.Status + " without a result"}
+	_ = json.Unmarshal(body, &envelope) // any other body leaves Status empty
+
+	switch {
+	case code == http.StatusUnauthorized, code == http.StatusForbidden:
+		return result{}, fmt.Errorf("the API returned %d; check APIVERVE_API_KEY", code)
+	case code >= http.StatusBadGateway: // from a gateway, or the API is down
+		return result{Code: noResponse}, nil
+	case shouldResend(code), code == http.StatusOK && envelope.Status == "ok", code >= 400 && envelope.Status != "":
+		return result{Code: code, Data: envelope.Data, Error: envelope.Error}, nil
 	}
-	return result{Code: resp.StatusCode, Data: envelope.Data, Error: envelope.Error}
+	return result{}, fmt.Errorf("unexpected response %d %.200q; check the URL and the endpoint", code, body)
 }

@@ -36,7 +36,7 @@ type job struct {
 	api  client
 
 	spent  int // successful responses in this run
-	saved  int // successful results that needed no request
+	saved  int // successful results that were written without a request
 	failed int // items that the API rejected, in this run or an earlier one
 }
 
@@ -131,7 +131,7 @@ func (j *job) plan(ctx context.Context, items []item) (keys []operations.Key, er
 // attempt sends the items that it can lease in one request. It returns an error if the job must stop.
 func (j *job) attempt(ctx context.Context, keys []operations.Key, items []item) error {
 	batch, err := j.ops.ClaimBatch(ctx, operations.SourceSchedule, keys...)
-	if len(batch) == 0 {
+	if err != nil || len(batch) == 0 {
 		return err
 	}
 	var claimed []item
@@ -145,13 +145,8 @@ func (j *job) attempt(ctx context.Context, keys []operations.Key, items []item) 
 		results, err = j.api.send(ctx, claimed)
 		return operations.Call{Name: j.api.endpoint}, err
 	})
-	if results == nil {
-		code := noResponse
-		if failure, ok := errors.AsType[*requestError](err); ok && shouldResend(failure.code) {
-			log.Print(failure)
-			code, err = failure.code, nil
-		}
-		results = slices.Repeat([]result{{Code: code}}, len(batch))
+	if results == nil { // release every lease for the next run
+		results = slices.Repeat([]result{{Code: noResponse}}, len(batch))
 	}
 
 	// Continue after an error, so that no result that was paid for is dropped.

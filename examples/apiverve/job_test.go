@@ -35,11 +35,12 @@ type fixture struct {
 	pool        *pgxpool.Pool
 	databaseURL string
 	api         client
+	batchSize   int
 }
 
 func newFixture(t *testing.T) *fixture {
 	// The tests are not parallel, so that each one's progress output is readable.
-	f := &fixture{t: t, server: server{credits: 1e6, hangAt: -1, calls: map[string]int{}}}
+	f := &fixture{t: t, batchSize: 50, server: server{credits: 1e6, hangAt: -1, calls: map[string]int{}}}
 	f.pool, f.databaseURL = exampletest.Database(t, "")
 	s := httptest.NewServer(&f.server)
 	t.Cleanup(s.Close)
@@ -55,7 +56,7 @@ func (f *fixture) job() *job {
 func (f *fixture) run(items ...item) (lines []string, j *job) {
 	var out strings.Builder
 	j = f.job()
-	assert.NoError(f.t, j.run(f.t.Context(), items, 50, &out))
+	assert.NoError(f.t, j.run(f.t.Context(), items, f.batchSize, &out))
 	return strings.Fields(out.String()), j
 }
 
@@ -101,7 +102,13 @@ func TestJob_KilledRunPaysAgainOnlyForTheBatchInFlight(t *testing.T) {
 }
 
 func TestJob_ResendsOnlyRetryableItems(t *testing.T) {
+	t.Run("single", func(t *testing.T) { testResends(t, 1) })
+	t.Run("batch", func(t *testing.T) { testResends(t, 50) })
+}
+
+func testResends(t *testing.T, batchSize int) {
 	f := newFixture(t)
+	f.batchSize = batchSize
 	f.script = map[string][]int{"limited": {429, 429}, "invalid": {400}, "broken": {500}}
 	want := map[string]int{"limited": 3, "invalid": 1, "broken": 1, "good": 1}
 	var items []item
@@ -146,7 +153,9 @@ func TestJob_StopsAndResumes(t *testing.T) {
 	f.api.key = "wrong"
 	require.ErrorContains(t, f.job().run(t.Context(), items, 10, io.Discard), "401")
 	f.api.key, f.credits = "key", 15
-	require.ErrorIs(t, f.job().run(t.Context(), items, 10, io.Discard), errOutOfCredits)
+	for _, batchSize := range []int{10, 1} {
+		require.ErrorIs(t, f.job().run(t.Context(), items, batchSize, io.Discard), errOutOfCredits)
+	}
 
 	f.credits = 30
 	_, j := f.run(items...)

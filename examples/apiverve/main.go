@@ -1,5 +1,5 @@
-// Command apiverve enriches a file of items through a metered API, and pays for each item once.
-// It can be stopped and rerun at any time.
+// Command apiverve enriches a file of items through a metered API, and stores each item's first result.
+// A rerun pays only for the items that have none.
 package main
 
 import (

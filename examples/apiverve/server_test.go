@@ -41,6 +41,9 @@ func (s *server) respond(r *http.Request) (_ result, hang bool) {
 		return result{Code: http.StatusUnauthorized}, false
 	}
 	endpoint, isBatch := strings.CutSuffix(r.URL.Path[1:], "/batch")
+	if (r.Method == http.MethodPost) != (isBatch || endpoint == "hmac") {
+		return result{Code: http.StatusMethodNotAllowed}, false
+	}
 	if !isBatch {
 		it := item{}
 		_ = json.NewDecoder(r.Body).Decode(&it)
