@@ -19,6 +19,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"shop/examples/internal/exampletest"
+	"shop/internal/operations"
 	"shop/internal/outbox"
 )
 
@@ -90,16 +91,27 @@ func testConformance(t *testing.T, f *fixture) {
 
 	t.Log("later messages overtake a slow one, whose consumer is killed while it holds the lease")
 	f.enqueue("slow", 1)
-	f.waitForRows(1, `operations WHERE subject_id = 'slow-0' AND state = 'running'`)
+	exampletest.WaitFor(t, "the slow call", f.slowCalled.Load)
 	f.enqueue("fast", 5)
 	f.waitForRows(f.expected-1, `notifications`)
 	consumer.Kill()
 	f.releaseSlow()
-	f.run("consume", f.subscription, f.provider)
-	f.run("consume", f.subscription, f.provider)
+	f.setLease("1 hour") // so that even a late redelivery finds it held
+	a, b := f.run("consume", f.subscription, f.provider), f.run("consume", f.subscription, f.provider)
+	exampletest.WaitFor(t, "a redelivery", func() bool {
+		return strings.Contains(a.Output()+b.Output(), operations.ErrLeaseHeld.Error())
+	})
+	f.setLease("0")
 	f.waitForRows(f.expected, `notifications`)
 
-	t.Log("two consumers receive poison messages, and duplicates in opposite orders")
+	t.Log("two consumers share the work")
+	exampletest.WaitFor(t, "both consumers", func() bool {
+		f.enqueue(fmt.Sprint("shared", f.expected), 10)
+		f.waitForRows(f.expected, `notifications`)
+		return strings.Contains(a.Output(), "done id=shared") && strings.Contains(b.Output(), "done id=shared")
+	})
+
+	t.Log("they receive poison messages, and duplicates in opposite orders")
 	poison := []string{"not JSON", `{"id":"nul","payload":"\u0000"}`, `{"id":"first-0","payload":"changed"}`}
 	args := append([]string{"publish", f.topic}, poison...)
 	for _, id := range "aabbccddeeedcba" {
@@ -110,7 +122,7 @@ func testConformance(t *testing.T, f *fixture) {
 	f.waitForRows(len(poison), `parked_messages`)
 	f.waitForRows(f.expected, `notifications`)
 
-	t.Log("the provider rejects a message, which stays parked until an operator retries it")
+	t.Log("the provider rejects a message, which stays stuck until an operator retries it")
 	f.enqueue("rejected", 1)
 	f.waitForRows(1, `operations WHERE state = 'stuck'`)
 	exampletest.WaitFor(t, "every acknowledgment", f.drained)
@@ -133,7 +145,9 @@ func testConformance(t *testing.T, f *fixture) {
 	require.Equal(t, f.expected, f.count(`notifications`))
 	require.Equal(t, f.expected, f.count(`(SELECT DISTINCT id FROM notifications) ids`))
 	effects := 0
-	for range f.keys.Range {
+	for key := range f.sent.Range {
+		_, accepted := f.accepted.Load(key)
+		require.True(t, accepted, "the provider never accepted %s", key)
 		effects++
 	}
 	require.Equal(t, f.expected, effects)
@@ -145,7 +159,9 @@ type fixture struct {
 	t           *testing.T
 	pool        *pgxpool.Pool
 	provider    string
-	keys        sync.Map    // the provider applies one effect per idempotency key
+	sent        sync.Map // idempotency keys
+	accepted    sync.Map // the provider applies one effect per idempotency key
+	slowCalled  atomic.Bool
 	releaseSlow func()      // until called, the provider does not respond to "slow" messages
 	acceptAll   atomic.Bool // until set, the provider refuses "rejected" messages
 	expected    int         // distinct valid messages so far
@@ -158,14 +174,18 @@ func newFixture(t *testing.T, b broker) *fixture {
 	released, release := context.WithCancel(t.Context())
 	f := &fixture{broker: b, t: t, pool: pool, releaseSlow: release}
 	provider := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		_, seen := f.keys.LoadOrStore(r.Header.Get("Idempotency-Key"), nil)
+		key := r.Header.Get("Idempotency-Key")
+		_, seen := f.sent.LoadOrStore(key, nil)
 		switch body, _ := io.ReadAll(r.Body); {
-		case strings.Contains(string(body), "slow"):
+		case strings.Contains(string(body), "slow") && released.Err() == nil:
+			f.slowCalled.Store(true)
 			<-released.Done()
 		case strings.Contains(string(body), "rejected") && !f.acceptAll.Load():
 			w.WriteHeader(http.StatusBadRequest)
 		case !seen: // every message needs a retry
 			w.WriteHeader(http.StatusBadGateway)
+		default:
+			f.accepted.Store(key, nil)
 		}
 	}))
 	t.Cleanup(provider.Close)
@@ -182,6 +202,13 @@ func (f *fixture) enqueue(text string, n int) {
 		require.NoError(f.t, enqueue(f.t.Context(), f.pool, fmt.Sprint(text, "-", i), text))
 	}
 	f.expected += n
+}
+
+// setLease sets the time left on the slow message's lease.
+func (f *fixture) setLease(interval string) {
+	_, err := f.pool.Exec(f.t.Context(),
+		`UPDATE operations SET due_at = now() + $1::interval WHERE subject_id = 'slow-0'`, interval)
+	require.NoError(f.t, err)
 }
 
 func (f *fixture) count(from string) (n int) {

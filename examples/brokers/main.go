@@ -25,7 +25,7 @@ const usage = `usage (with DATABASE_URL set):
   brokers consume SUBSCRIPTION_URL PROVIDER_URL
   brokers retry ID PROVIDER_URL
 
-Broker URLs start with rabbit://, kafka://, awssqs:// or gcppubsub://, and the provider's with http:// or https://.`
+Broker URLs start with rabbit://, kafka://, awssqs:// or gcppubsub://, and the provider's with http:// or https://`
 
 var (
 	isBrokerURL = regexp.MustCompile(`^(rabbit|kafka|awssqs|gcppubsub)://.`).MatchString

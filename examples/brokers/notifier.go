@@ -50,7 +50,7 @@ func newNotifier(pool *pgxpool.Pool, provider string) *notifier {
 }
 
 func (n *notifier) handle(ctx context.Context, body []byte) error {
-	spec, key, err := decode(body)
+	spec, err := decode(body)
 	if err != nil {
 		return n.park(ctx, body, err)
 	}
@@ -70,37 +70,37 @@ func (n *notifier) handle(ctx context.Context, body []byte) error {
 		return nil
 	}
 
-	op, err := n.ops.Do(ctx, key, operations.DoOptions{Source: operations.SourceQueue}, n.send)
-	switch {
-	case op.State == operations.Done:
-		slog.Info("sent", "id", spec.SubjectID)
-	case op.State == operations.Stuck:
-		return nil // parked: the operation keeps the payload for an operator
-	case op.State == operations.Waiting:
+	op, err := n.ops.Do(ctx, planned[0].Key, operations.DoOptions{Source: operations.SourceQueue}, n.send)
+	switch op.State {
+	case operations.Done:
+		slog.Info("done", "id", spec.SubjectID)
+	case operations.Stuck:
+		return nil // the operation keeps the payload for an operator
+	case operations.Waiting:
 		return fmt.Errorf("sending %s: %s", op.SubjectID, op.Error)
 	}
 	// ErrLeaseHeld must not be acknowledged: the holder may be dead, and this may be the only copy of the message.
 	return err
 }
 
-func decode(body []byte) (spec operations.Spec, key operations.Key, err error) {
+func decode(body []byte) (spec operations.Spec, err error) {
 	var e envelope
 	if err := json.Unmarshal(body, &e); err != nil {
-		return spec, "", err
+		return spec, err
 	}
 	if e.ID == "" || len(e.ID) > 255 {
-		return spec, "", errors.New("id must have 1 to 255 bytes")
+		return spec, errors.New("id must have 1 to 255 bytes")
 	}
 	params, err := operations.Canonical(e.Payload)
 	if err != nil {
-		return spec, "", err
+		return spec, err
 	}
 	spec = operations.Spec{
 		Kind: kind, Identity: e.ID, SubjectType: "notification", SubjectID: e.ID,
 		Params: params, CreatedAt: e.CreatedAt,
 	}
-	key, err = spec.Key()
-	return spec, key, err
+	_, err = spec.Key()
+	return spec, err
 }
 
 // park stores a message that cannot become an operation, so that it can be acknowledged without being lost.
@@ -127,10 +127,14 @@ func (n *notifier) retry(ctx context.Context, id string) error {
 			}
 			return complete(ctx, lease)
 		})
-	if err == nil && op.State == operations.Stuck {
+	switch {
+	case err != nil:
+		return fmt.Errorf("retrying notification %s: %w", id, err)
+	case op.State == operations.Stuck:
 		return fmt.Errorf("notification %s is still stuck", id)
 	}
-	return err
+	slog.Info("done", "id", id)
+	return nil
 }
 
 // send is the effect. After a crash here, the next lease holder retries with the same idempotency key.
@@ -171,7 +175,7 @@ func (n *notifier) post(ctx context.Context, lease *operations.Lease) error {
 		case call.Status/100 == 2:
 			return call, nil
 		case call.Status == http.StatusBadRequest, call.Status == http.StatusUnprocessableEntity:
-			return call, errRejected
+			return call, fmt.Errorf("%w: %s", errRejected, resp.Status)
 		}
 		return call, fmt.Errorf("the provider returned %s", resp.Status)
 	})

@@ -16,7 +16,7 @@ import (
 
 const (
 	publishTimeout = 10 * time.Second
-	maxMessageSize = 25_000 // bytes; a full batch stays within every broker's request limit
+	maxMessageSize = 25_000 // bytes; the SQS driver sends ten messages per request, which this keeps under 256 KiB
 )
 
 // envelope is the body of a broker message.
@@ -47,7 +47,7 @@ func (p *publisher) dispatch(ctx context.Context, _ pgx.Tx, messages []outbox.Me
 		if err != nil {
 			return err
 		}
-		if len(body) > maxMessageSize { // the relay parks it
+		if len(body) > maxMessageSize { // it stays in the outbox, without blocking others
 			return fmt.Errorf("message %d has %d bytes; the limit is %d", m.ID, len(body), maxMessageSize)
 		}
 		bodies = append(bodies, body)
