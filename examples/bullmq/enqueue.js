@@ -8,9 +8,11 @@ const order = {
   payment_method: "pm_card_visa",
   lines: [{ sku: "enamel-mug", quantity: 1 }],
 };
-await queue.add("order", order, {
+const job = await queue.add("order", order, {
   jobId: process.argv[2],
+  removeOnComplete: true, // BullMQ then accepts the ID again, and only the idempotency key prevents a second order
   attempts: 10,
   backoff: { type: "exponential", delay: 1000 },
 });
+console.log("enqueued", job.id);
 await queue.close();

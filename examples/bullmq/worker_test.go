@@ -26,7 +26,7 @@ import (
 func TestWorker_ChargesOnceWhenKilledMidJob(t *testing.T) {
 	binary := os.Getenv("SHOP_TEST_BINARY")
 	require.NotEmpty(t, binary, "run `make test-examples ARGS=./bullmq`")
-	run(t, "npm", "ci", "--ignore-scripts", "--omit=optional", "--no-audit")
+	run(t, "npm", "ci", "--no-audit")
 	redis, _ := exampletest.Redis(t)
 	shop, err := testenv.Start(t.Context(), testenv.Config{
 		Executable: binary, Dir: t.TempDir(), Webs: 1, Workers: 1,
