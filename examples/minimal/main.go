@@ -15,12 +15,12 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgxpool"
 
 	"shop/internal/idempotency"
 	"shop/internal/operations"
 	"shop/internal/outbox"
 	"shop/internal/platform/backoff"
+	"shop/internal/platform/postgres"
 )
 
 const kind = "send-sms"
@@ -44,7 +44,7 @@ func main() {
 }
 
 func run(ctx context.Context) error {
-	pool, err := pgxpool.New(ctx, os.Getenv("DATABASE_URL"))
+	pool, err := postgres.Open(ctx, os.Getenv("DATABASE_URL"), postgres.Options{})
 	if err != nil {
 		return err
 	}

@@ -20,9 +20,10 @@ func Open(ctx context.Context, url, schema string) (*pgxpool.Pool, error) {
 	if url == "" {
 		return nil, errors.New("set DATABASE_URL to an empty PostgreSQL database")
 	}
-	pool, err := pgxpool.New(ctx, url)
+	// This sets session timeouts, without which a frozen process would hold its row locks forever.
+	pool, err := postgres.Open(ctx, url, postgres.Options{})
 	if err != nil {
-		return nil, fmt.Errorf("reading DATABASE_URL: %w", err)
+		return nil, err
 	}
 	if err := postgres.InTx(ctx, pool, func(tx pgx.Tx) error { return migrate(ctx, tx, schema) }); err != nil {
 		pool.Close()
