@@ -90,13 +90,16 @@ func decode(code int, body []byte) (result, error) {
 		Status, Error string
 		Data          json.RawMessage
 	}
-	_ = json.Unmarshal(body, &envelope) // any other body leaves Status empty
+	body = bytes.ToValidUTF8(body, []byte("\uFFFD")) // PostgreSQL stores only valid UTF-8
+	_ = json.Unmarshal(body, &envelope)              // any other body leaves Status empty
 
 	switch {
 	case code == http.StatusUnauthorized, code == http.StatusForbidden:
 		return result{}, fmt.Errorf("the API returned %d; check APIVERVE_API_KEY", code)
 	case code >= http.StatusBadGateway: // from a gateway, or the API is down
 		return result{Code: noResponse}, nil
+	case code == http.StatusOK && envelope.Status == "error":
+		return result{Code: http.StatusBadRequest, Error: envelope.Error}, nil
 	case shouldResend(code), code == http.StatusOK && envelope.Status == "ok", code >= 400 && envelope.Status != "":
 		return result{Code: code, Data: envelope.Data, Error: envelope.Error}, nil
 	}
