@@ -18,6 +18,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 
+	"shop/examples/internal/exampledb"
 	"shop/examples/internal/exampletest"
 	"shop/internal/operations"
 	"shop/internal/outbox"
@@ -29,7 +30,7 @@ func TestMain(m *testing.M) {
 		os.Exit(m.Run())
 	}
 	ctx, url := context.Background(), os.Args[2]
-	pool, err := pgxpool.New(ctx, os.Getenv("DATABASE_URL"))
+	pool, err := exampledb.Open(ctx, os.Getenv("DATABASE_URL"), "")
 	if err != nil {
 		log.Fatal(err)
 	}
@@ -112,7 +113,10 @@ func testConformance(t *testing.T, f *fixture) {
 	})
 
 	t.Log("they receive poison messages, and duplicates in opposite orders")
-	poison := []string{"not JSON", `{"id":"nul","payload":"\u0000"}`, `{"id":"first-0","payload":"changed"}`}
+	poison := []string{
+		"not JSON", `{"id":"nul","payload":"\u0000"}`, `{"id":"first-0","payload":"changed"}`,
+		`{"id":"zone","created_at":"2026-01-01T00:00:00+24:00"}`,
+	}
 	args := append([]string{"publish", f.topic}, poison...)
 	for _, id := range "aabbccddeeedcba" {
 		args = append(args, fmt.Sprintf(`{"id":"%c","payload":{}}`, id))

@@ -91,6 +91,9 @@ func decode(body []byte) (spec operations.Spec, err error) {
 	if e.ID == "" || len(e.ID) > 255 {
 		return spec, errors.New("id must have 1 to 255 bytes")
 	}
+	if _, err := e.CreatedAt.MarshalJSON(); err != nil { // decoding accepts more than encoding does
+		return spec, err
+	}
 	params, err := operations.Canonical(e.Payload)
 	if err != nil {
 		return spec, err
