@@ -58,7 +58,7 @@ func process(ctx context.Context, message *pubsub.Message, handle handler) {
 	for {
 		err := handle(ctx, message.Body)
 		if err == nil {
-			message.Ack()
+			ack(message)
 			return
 		}
 		slog.Info("retrying later", "error", err)
@@ -68,7 +68,7 @@ func process(ctx context.Context, message *pubsub.Message, handle handler) {
 			return
 		}
 		if message.Nackable() {
-			message.Nack()
+			nack(message)
 			return
 		}
 		// Kafka has no nack, so retry here. Its driver commits no offset past an unacknowledged message.

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"os"
+	"runtime"
 	"strings"
 	"time"
 
@@ -40,6 +41,38 @@ func markPersistent(as func(any) bool) error {
 	}
 	return nil
 }
+
+// ack acknowledges a message. If that fails, the message is delivered again.
+func ack(message *pubsub.Message) {
+	if delivery, ok := rabbitDelivery(message); ok {
+		_ = delivery.Ack(false)
+		return
+	}
+	message.Ack()
+}
+
+// nack returns a message to its queue.
+func nack(message *pubsub.Message) {
+	if delivery, ok := rabbitDelivery(message); ok {
+		const multiple, requeue = false, true
+		_ = delivery.Nack(multiple, requeue)
+		return
+	}
+	message.Nack()
+}
+
+// rabbitDelivery lets the caller acknowledge on the channel that delivered the message. rabbitpubsub v0.49 silently
+// replaces a closed channel and sends old delivery tags on the new one, where they acknowledge other messages.
+func rabbitDelivery(message *pubsub.Message) (delivery amqp.Delivery, ok bool) {
+	if ok = message.As(&delivery); ok {
+		runtime.SetFinalizer(message, nil) // it would log that the message was never acknowledged
+	}
+	return delivery, ok
+}
+
+// escapeForSQS escapes the two characters that JSON allows but SQS rejects.
+// https://docs.aws.amazon.com/AWSSimpleQueueService/latest/APIReference/API_SendMessage.html
+var escapeForSQS = strings.NewReplacer("\ufffe", `\ufffe`, "\uffff", `\uffff`).Replace
 
 // shutdown flushes and closes a topic or subscription. Whatever it fails to flush is delivered again.
 func shutdown(client interface{ Shutdown(context.Context) error }) {

@@ -16,7 +16,7 @@ import (
 
 const (
 	publishTimeout = 10 * time.Second
-	maxMessageSize = 25_000 // bytes; the SQS driver sends ten messages per request, which this keeps under 256 KiB
+	maxMessageSize = 25_000 // bytes; well below every broker's default limit
 )
 
 // envelope is the body of a broker message.
@@ -43,12 +43,9 @@ type publisher struct {
 func (p *publisher) dispatch(ctx context.Context, _ pgx.Tx, messages []outbox.Message) error {
 	var bodies [][]byte
 	for _, m := range messages {
-		body, err := json.Marshal(envelope{ID: m.SubjectID, Payload: m.Payload, CreatedAt: m.CreatedAt})
+		body, err := encode(m)
 		if err != nil {
-			return err
-		}
-		if len(body) > maxMessageSize { // it stays in the outbox, without blocking others
-			return fmt.Errorf("message %d has %d bytes; the limit is %d", m.ID, len(body), maxMessageSize)
+			return err // the relay sets this message aside and dispatches the others
 		}
 		bodies = append(bodies, body)
 	}
@@ -56,6 +53,15 @@ func (p *publisher) dispatch(ctx context.Context, _ pgx.Tx, messages []outbox.Me
 		return fmt.Errorf("%w: %w", outbox.ErrUnavailable, err)
 	}
 	return nil
+}
+
+// encode returns a body that every broker accepts, because driver errors do not tell a rejection from an outage.
+func encode(m outbox.Message) ([]byte, error) {
+	body, err := json.Marshal(envelope{ID: m.SubjectID, Payload: m.Payload, CreatedAt: m.CreatedAt})
+	if body = []byte(escapeForSQS(string(body))); len(body) > maxMessageSize {
+		return nil, fmt.Errorf("message %d has %d bytes; the limit is %d", m.ID, len(body), maxMessageSize)
+	}
+	return body, err
 }
 
 func (p *publisher) publish(ctx context.Context, bodies [][]byte) (err error) {
