@@ -191,17 +191,23 @@ func (b *tab) click(selector string) {
 // clickTimes clicks by position, so it works even if a live update replaces the element.
 func (b *tab) clickTimes(selector string, times int) {
 	b.t.Helper()
-	b.waitUntil(element(selector) + ".checkVisibility()")
-	at := evaluate[[]float64](b, `(e => {
-		e.scrollIntoView({ block: "center", behavior: "instant" });
-		const r = e.getClientRects()[0];
-		return [r.x + r.width / 2, r.y + r.height / 2];
-	})(`+element(selector)+`)`)
+	at := b.center(selector)
 	for i := range times {
 		count := chromedp.ClickCount(i + 1)
 		b.do(chromedp.MouseEvent(chromedp.MousePressed, at[0], at[1], chromedp.ButtonLeft, count),
 			chromedp.MouseEvent(chromedp.MouseReleased, at[0], at[1], chromedp.ButtonLeft, count))
 	}
+}
+
+// center scrolls an element into view and returns its x and y coordinates.
+func (b *tab) center(selector string) []float64 {
+	b.t.Helper()
+	b.waitUntil(element(selector) + ".checkVisibility()")
+	return evaluate[[]float64](b, `(e => {
+		e.scrollIntoView({ block: "center", behavior: "instant" });
+		const r = e.getClientRects()[0];
+		return [r.x + r.width / 2, r.y + r.height / 2];
+	})(`+element(selector)+`)`)
 }
 
 // fill replaces the text of a field in one edit, which is much faster than press.

@@ -228,6 +228,26 @@ func TestThreeDSecure_BackDoesNotResubmit(t *testing.T) {
 	d.onlyEmail(t, o)
 }
 
+func TestOrderPage_LiveUpdateDoesNotCancelAClick(t *testing.T) {
+	t.Parallel()
+	d := sharedDemo(t)
+	b := d.tab(t)
+	b.open(d.placeOrder(t, "oak-stool", method3DS).path())
+
+	at := b.center(authenticateLink)
+	b.do(chromedp.MouseEvent(chromedp.MousePressed, at[0], at[1], chromedp.ButtonLeft, chromedp.ClickCount(1)))
+	// Reconnect, because every stream starts with the current status.
+	b.exec(`window.EventSource = class extends EventSource {
+			constructor(url) { super(url); this.addEventListener("status", () => (window.updated = true)); }
+		};
+		for (const name of ["pagehide", "pageshow"]) dispatchEvent(new Event(name))`)
+	b.waitUntil("window.updated")
+	b.do(chromedp.MouseEvent(chromedp.MouseReleased, at[0], at[1], chromedp.ButtonLeft, chromedp.ClickCount(1)))
+
+	b.click("#sim-3ds-approve")
+	b.waitForElement(receiptSent)
+}
+
 // https://github.com/getdokan/dokan/issues/2994
 // https://github.com/woocommerce/woocommerce-gateway-stripe/issues/1302
 func TestThreeDSecure_ConcurrentReturnsAndWebhooksSendOneReceipt(t *testing.T) {

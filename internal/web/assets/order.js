@@ -7,8 +7,16 @@
   if (!container?.dataset.events || typeof EventSource !== "function") return;
   let source = null;
   let done = false;
+  let deferred = null;
 
   function render(html) {
+    // Replacing a link or button while it is pressed would cancel the click.
+    clearTimeout(deferred);
+    if (container.matches(":active")) {
+      deferred = setTimeout(render, 100, html);
+      return;
+    }
+
     const next = document.createElement("template");
     next.innerHTML = html;
     // A template parses noscript content as elements, so the fallback's fields would be submitted too.
