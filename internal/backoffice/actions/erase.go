@@ -148,7 +148,7 @@ func (c *customer) describe() Action {
 	a.Description = fmt.Sprintf("Removes the customer's name, email and address from %s (%s). "+
 		"Amounts are kept, unpaid orders expire, and no more emails are sent.",
 		ui.CountOf(len(c.ids), "order", "orders"), strings.Join(c.numbers, ", "))
-	if c.unshipped != nil {
+	if len(c.unshipped) > 0 {
 		a.Warning = "These orders are paid but not shipped, and can no longer ship afterward: " +
 			strings.Join(c.unshipped, ", ") + "."
 	}

@@ -24,4 +24,8 @@ func TestErasure_WarnsOnlyAboutOrdersThatCanStillShip(t *testing.T) {
 
 	f.InTx(func(tx pgx.Tx) error { return orders.EraseBuyer(t.Context(), tx, []int64{unshipped.ID}) })
 	require.Contains(t, f.describe(actions.Ship, chargeOf(unshipped)).Unavailable, "erased")
+
+	action, err = actions.DescribeErasure(t.Context(), f.Pool, shipped.Email)
+	require.NoError(t, err)
+	require.Empty(t, action.Warning)
 }
