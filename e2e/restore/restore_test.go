@@ -92,7 +92,7 @@ func prepareRequests(s *shop) (send func() []string) {
 		s.run("charge", paid, "--purpose", "tip", "--amount", "4.00", "--payment-method", "pm_card_visa")
 		s.run("resend", paid, "--reason", "not received")
 		if s.query(`SELECT count(*) FROM refunds WHERE amount = 100`) == "0" {
-			refundInDashboard(http.StatusOK, http.StatusConflict) // a worker may recover the refund at any moment
+			refundInDashboard(http.StatusOK)
 		} else {
 			refundInDashboard(http.StatusConflict) // reconciliation has recovered the refund, and the page says so
 		}

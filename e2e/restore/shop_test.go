@@ -218,18 +218,18 @@ func (s *shop) payment(orderID, column string) string {
 }
 
 // form loads a page and returns a function that submits its hidden fields, and values, to the same path.
-func (s *shop) form(path string, values url.Values) (submit func(wantStatuses ...int)) {
+func (s *shop) form(path string, values url.Values) (submit func(wantStatus int)) {
 	s.t.Helper()
 	page, err := goquery.NewDocumentFromReader(strings.NewReader(string(s.body(s.browser.Get(s.url + path)))))
 	require.NoError(s.t, err)
 	for _, input := range page.Find("input[type=hidden]").EachIter() {
 		values.Add(input.AttrOr("name", ""), input.AttrOr("value", ""))
 	}
-	return func(wantStatuses ...int) {
+	return func(wantStatus int) {
 		resp, err := s.browser.PostForm(s.url+path, values)
 		require.NoError(s.t, err)
 		defer resp.Body.Close()
-		require.Contains(s.t, wantStatuses, resp.StatusCode, path)
+		require.Equal(s.t, wantStatus, resp.StatusCode, path)
 	}
 }
 
