@@ -35,7 +35,7 @@ var httpClient = http.Client{
 	CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 }
 
-// send returns one result per item, in order. An error is no item's fault, and a retry would not help.
+// send returns one result per item, in order. An error applies to the whole request and is not retryable.
 func (c client) send(ctx context.Context, items []item) ([]result, error) {
 	if len(items) > 1 {
 		return c.sendBatch(ctx, items)

@@ -6,7 +6,7 @@ import (
 	"fmt"
 )
 
-// Batch is the leases of operations that share one provider request. Each operation keeps its own key and result,
+// Batch holds the leases of operations that share one provider request. Each operation keeps its own key and result,
 // so a retry can send any subset.
 type Batch []*Lease
 

@@ -47,7 +47,7 @@ func (t *Tracking) Normalize() error {
 	return nil
 }
 
-// MarkShipmentRequested records a request to ship an order, and takes the stock that a late payment did not find.
+// MarkShipmentRequested records a request to ship an order, and reserves any stock that the order still lacks.
 // It fails if the order has shipped, and returns an apperr.Conflict error if its buyer was erased or that stock is
 // still missing. After any error, tx must be rolled back.
 //

@@ -30,7 +30,7 @@ var parkBackoff = backoff.Policy{Base: 2 * time.Second, Max: 5 * time.Minute}
 // atomically with that mark. If it publishes to an external broker, it must wait for the broker's confirmation.
 type Dispatch func(ctx context.Context, tx pgx.Tx, messages []Message) error
 
-// ErrUnavailable is wrapped by a Dispatch error that is no message's fault, such as a broker outage.
+// ErrUnavailable reports an outage of the destination. Dispatch wraps it to distinguish that from a bad message.
 // The batch stays pending until the next poll, and nothing is parked.
 var ErrUnavailable = errors.New("destination unavailable")
 
