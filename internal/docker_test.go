@@ -1,0 +1,64 @@
+package internal
+
+import (
+	"encoding/json"
+	"io/fs"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/moby/patternmatcher"
+	"github.com/moby/patternmatcher/ignorefile"
+	"github.com/stretchr/testify/require"
+)
+
+// An overlay hides the files that Docker would not send. Unlike a copy in another directory, it can use the build
+// cache.
+func TestDockerContext_Builds(t *testing.T) {
+	t.Parallel()
+	hidden := map[string]string{}
+	for _, file := range dockerIgnoredFiles(t) {
+		hidden[file] = ""
+	}
+	overlay, err := json.Marshal(map[string]any{"Replace": hidden})
+	require.NoError(t, err)
+	overlayFile := filepath.Join(t.TempDir(), "overlay.json")
+	require.NoError(t, os.WriteFile(overlayFile, overlay, 0o600))
+
+	build := exec.CommandContext(t.Context(), "go", "build",
+		"-overlay", overlayFile, "-buildvcs=false", "-ldflags=-s -w", "-o", os.DevNull, "./cmd/shop")
+	build.Dir = ".."
+	output, err := build.CombinedOutput()
+	require.NoError(t, err, "%s", output)
+}
+
+// dockerIgnoredFiles returns the files that .dockerignore excludes, outside hidden directories.
+func dockerIgnoredFiles(t *testing.T) (files []string) {
+	root := os.DirFS("..")
+	ignore, err := root.Open(".dockerignore")
+	require.NoError(t, err)
+	defer ignore.Close()
+	patterns, err := ignorefile.ReadAll(ignore)
+	require.NoError(t, err)
+	matcher, err := patternmatcher.New(patterns)
+	require.NoError(t, err)
+
+	require.NoError(t, fs.WalkDir(root, ".", func(file string, entry fs.DirEntry, err error) error {
+		switch {
+		case err != nil:
+			return err
+		case entry.IsDir() && file != "." && strings.HasPrefix(entry.Name(), "."):
+			return fs.SkipDir
+		case entry.IsDir():
+			return nil
+		}
+		ignored, err := matcher.MatchesOrParentMatches(file)
+		if ignored {
+			files = append(files, file)
+		}
+		return err
+	}))
+	return files
+}
