@@ -69,7 +69,8 @@ func New(base, apiKey string, options ...Option) (*Client, error) {
 type CallOption func(*request)
 
 // WithKey sets the idempotency key, which is random by default. Use a stable key to retry safely after your process
-// restarts. Keys expire after 24 hours (see Meta.Expires); after that, check the outcome before retrying.
+// restarts. A response is replayed for 24 hours (see Meta.Expires). After that, a key that created an object fails
+// with ErrKeyExpired, and Error.Location names the object.
 func WithKey(key string) CallOption { return func(c *request) { c.key = key } }
 
 // Wait long-polls for up to d, until the work is done or the customer must act.
@@ -89,7 +90,7 @@ type Meta struct {
 	RequestID string
 	Replayed  bool      // the server returned a stored response
 	Key       string    // the Idempotency-Key sent
-	Expires   time.Time // when the key expires
+	Expires   time.Time // when the response stops being replayed
 	Attempts  int
 
 	etag        string

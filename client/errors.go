@@ -17,6 +17,7 @@ type Error struct {
 	Differences []Difference `json:"differences"` // set for ErrKeyReused
 	SKU         string       `json:"sku"`         // set for ErrOutOfStock
 	Available   int          `json:"available"`   // units left of SKU
+	Location    string       `json:"location"`    // set for ErrKeyExpired: the path of the existing object
 
 	retryAfter time.Duration
 }
@@ -77,6 +78,7 @@ const (
 	ErrUndecided    Kind = "payment-undecided"
 	ErrKeyReused    Kind = "idempotency-key-reused"
 	ErrKeyInUse     Kind = "idempotency-key-in-use"
+	ErrKeyExpired   Kind = "idempotency-key-expired"
 	ErrEventsMissed Kind = "events-missed"
 )
 

@@ -9,7 +9,7 @@ if (!SHOP_API_KEY) {
   process.exit(2);
 }
 
-const keyWindowMs = 23 * 60 * 60 * 1000; // the shop keeps idempotency keys for 24 hours
+const keyWindowMs = 23 * 60 * 60 * 1000; // the shop replays a response for 24 hours
 
 // The same as `shop opkey KIND IDENTITY`.
 function operationKey(kind, identity) {

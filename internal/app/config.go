@@ -238,7 +238,7 @@ type Config struct {
 
 	DBWait time.Duration `env:"SHOP_DB_WAIT" default:"5m" group:"Database" help:"How long web and worker wait at startup for a writable, migrated database."`
 
-	ResponseRetention time.Duration `env:"SHOP_RESPONSE_RETENTION" default:"25h" group:"API" help:"How long stored responses are kept. They are replayed for 24h."`
+	ResponseRetention time.Duration `env:"SHOP_RESPONSE_RETENTION" default:"25h" group:"API" help:"How long the bodies of API requests and responses are kept. Responses are replayed for 24h."`
 
 	InboxConfig
 	Demo      bool   `name:"demo-notice" env:"SHOP_DEMO" group:"Development" help:"Mark pages and emails as a demo, and exempt private addresses from storefront limits."`

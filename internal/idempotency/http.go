@@ -55,6 +55,7 @@ type KeyStore interface {
 //
 // The middleware itself responds with 400 to an invalid key or body, 409 while the original request is still
 // running, 422 if the key was used with a different body, and 503 if the store returns an apperr.Unavailable error.
+// With Options.BindKeys, an expired key that created an object gets 409 with the object's Location.
 func Middleware(s KeyStore, scope func(*http.Request) string, next TxHandler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		r.Body = http.MaxBytesReader(w, r.Body, maxBodyBytes)
@@ -114,6 +115,9 @@ func writeError(w http.ResponseWriter, r *http.Request, err error) {
 		http.Error(w, "The request failed. Retry it with the same idempotency key.", http.StatusInternalServerError)
 	case appErr.Type == TypeKeyInUse:
 		w.Header().Set("Retry-After", "1")
+		http.Error(w, appErr.Message, http.StatusConflict)
+	case appErr.Type == TypeKeyExpired:
+		w.Header().Set("Location", BoundLocation(err))
 		http.Error(w, appErr.Message, http.StatusConflict)
 	case appErr.Kind == apperr.Unavailable:
 		slog.ErrorContext(r.Context(), "key store unavailable", "error", err)

@@ -3,6 +3,7 @@ package idempotency_test
 import (
 	"net/http"
 	"net/http/httptest"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -61,6 +62,23 @@ func TestMiddleware(t *testing.T) {
 		var notes int
 		require.NoError(t, pool.QueryRow(t.Context(), `SELECT count(*) FROM notes`).Scan(&notes))
 		require.Equal(t, step.notes, notes, step.name)
+	}
+}
+
+func TestMiddleware_ExpiredKeyRunsAgainUnlessBound(t *testing.T) {
+	t.Parallel()
+	ops := operations.NewStore(dbtest.New(t), operations.Options{})
+	create := func(w http.ResponseWriter, _ *http.Request, _ pgx.Tx, _ operations.Key) {
+		w.Header().Set("Location", "/notes/1")
+		w.WriteHeader(http.StatusCreated)
+	}
+	for bind, want := range map[bool]int{false: http.StatusCreated, true: http.StatusConflict} {
+		store := idempotency.NewStore(ops, idempotency.Options{TTL: time.Microsecond, BindKeys: bind})
+		handler, key := idempotency.Middleware(store, account, create), strconv.FormatBool(bind)
+		require.Equal(t, http.StatusCreated, post(handler, "a", key, `{"x":1}`).Code)
+		again := post(handler, "a", key, `{"x":2}`)
+		require.Equal(t, want, again.Code)
+		require.Equal(t, "/notes/1", again.Header().Get("Location"))
 	}
 }
 

@@ -23,6 +23,7 @@ const (
 	TypeKeyMissing   = "idempotency-key-missing"
 	TypeKeyMalformed = "idempotency-key-malformed"
 	TypeKeyInUse     = "idempotency-key-in-use"
+	TypeKeyExpired   = "idempotency-key-expired"
 	TypeKeyReused    = "idempotency-key-reused"
 )
 

@@ -35,6 +35,9 @@ type Options struct {
 	ScopeType string        // what Request.Scope names, such as "account"; becomes the operation's subject type
 	TTL       time.Duration // how long a response is replayed before its key can be reused; 0 means forever
 	MaxWait   time.Duration // how long a retry waits for the original request to finish; default 2 seconds
+	// BindKeys keeps a key that created an object from being reused after the TTL. A request has created an object
+	// if its response has status 201 or 202 and a Location.
+	BindKeys bool
 	// PrivateFields names the top-level members of request bodies that are stored only as hashes, such as "email".
 	PrivateFields []string
 }
@@ -88,7 +91,7 @@ type Result struct {
 	Response
 	Operation operations.Key
 	Replayed  bool
-	ExpiresAt *time.Time // when the key can be reused; nil without a TTL
+	ExpiresAt *time.Time // when the response stops being replayed; nil without a TTL
 }
 
 // A Handler performs a request in tx. It should derive the IDs of new objects from key.
@@ -102,7 +105,8 @@ var errRollback = errors.New("the handler rejected the request")
 // Do calls handler and stores its response, or returns the stored response if r is a retry.
 //
 // Besides handler's errors, Do returns an *apperr.Error of type TypeKeyInUse if the original request is still
-// running after MaxWait, and of type TypeKeyReused if the key was used with a different body.
+// running after MaxWait, and of type TypeKeyReused if the key was used with a different body. After
+// the TTL of a bound key, the type is TypeKeyExpired, and [BoundLocation] returns the object's location.
 func (s *Store) Do(ctx context.Context, r Request, handler Handler) (Result, error) {
 	body, err := s.storedBody(r)
 	if err != nil {
@@ -126,7 +130,11 @@ func (s *Store) Do(ctx context.Context, r Request, handler Handler) (Result, err
 		if err == nil && response.Status >= http.StatusBadRequest {
 			rejection, err = &response, errRollback
 		}
-		return operations.Completion{Outcome: operations.Succeeded, Result: response}, err
+		completion := operations.Completion{Outcome: operations.Succeeded, Result: response}
+		if s.opts.BindKeys && (response.Status == http.StatusCreated || response.Status == http.StatusAccepted) {
+			completion.Location = response.Location
+		}
+		return completion, err
 	}
 
 	run, err := s.ops.RunTx(ctx, spec, opts, effect)
@@ -146,6 +154,10 @@ func (s *Store) Do(ctx context.Context, r Request, handler Handler) (Result, err
 		return Result{}, apperr.New(apperr.InFlight,
 			"A request with this idempotency key is still in progress. Retry shortly.").
 			WithType(TypeKeyInUse).WithCause(err)
+	case errors.Is(err, operations.ErrExpired) && run.Key != "":
+		return Result{}, apperr.New(apperr.Conflict,
+			"This idempotency key has already created %s, and its response has expired.", run.Location).
+			WithType(TypeKeyExpired).With(locationMember, run.Location).WithCause(err)
 	case err != nil && !mismatch:
 		return Result{}, err
 	}
@@ -158,6 +170,18 @@ func (s *Store) Do(ctx context.Context, r Request, handler Handler) (Result, err
 		return Result{}, mismatchError(r, run.Params).With("original_request", result.RequestID).WithCause(err)
 	}
 	return result, nil
+}
+
+const locationMember = "location"
+
+// BoundLocation returns the location of the existing object if err is of type TypeKeyExpired, and otherwise "".
+func BoundLocation(err error) string {
+	e, ok := errors.AsType[*apperr.Error](err)
+	if !ok || e.Type != TypeKeyExpired {
+		return ""
+	}
+	location, _ := e.Members[locationMember].(string)
+	return location
 }
 
 func mismatchError(r Request, originalBody []byte) *apperr.Error {

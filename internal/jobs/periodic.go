@@ -11,7 +11,6 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"shop/internal/backoffice/auth"
-	"shop/internal/idempotency"
 	"shop/internal/operations"
 	"shop/internal/orders"
 	"shop/internal/outbox"
@@ -27,7 +26,7 @@ const (
 
 	batchSize = 500 // rows per transaction, to keep locks short
 
-	// retention applies to finished requests, events, messages and idle carts.
+	// retention applies to finished events, messages and idle carts.
 	// Stripe can resend an event for 30 days.
 	retention = 30 * 24 * time.Hour
 
@@ -98,8 +97,7 @@ func Cleanup(ctx context.Context, pool *pgxpool.Pool, config Config, log *slog.L
 	return errors.Join(
 		drain("unpaid orders", func() (int, error) { return store.ExpireUnpaid(ctx, config.OrderTTL, batchSize) }),
 		drain("idle carts", func() (int, error) { return store.DeleteIdleCarts(ctx, retention, batchSize) }),
-		drain("responses", func() (int, error) { return ops.PurgeResults(ctx, config.ResponseRetention, batchSize) }),
-		drain("API requests", purge(idempotency.RequestKind)),
+		drain("requests", func() (int, error) { return ops.PurgeExpired(ctx, config.ResponseRetention, batchSize) }),
 		drain("Stripe events", purge(payments.EventKind)),
 		drain("outbox messages", func() (int, error) { return outbox.Purge(ctx, pool, retention, batchSize) }),
 		drain("webhook events", func() (int, error) { return webhooks.PurgeEvents(ctx, pool, retention, batchSize) }),

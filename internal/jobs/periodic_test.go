@@ -17,7 +17,7 @@ import (
 
 func TestCleanup_DeletesOnlyExpiredData(t *testing.T) {
 	f := newFixture(t)
-	for _, kind := range []string{idempotency.RequestKind, idempotency.FormKind, "stripe-event", "charge"} {
+	for _, kind := range []string{idempotency.FormKind, "stripe-event", "charge"} {
 		for _, age := range []string{"29 days", "31 days"} {
 			op, err := f.ops.RunTx(f.ctx, operations.Spec{Kind: kind, Identity: age}, operations.RunOptions{},
 				func(context.Context, pgx.Tx, operations.Key) (operations.Completion, error) {
@@ -40,7 +40,7 @@ func TestCleanup_DeletesOnlyExpiredData(t *testing.T) {
 	f.exec(`ALTER TABLE carts RENAME TO missing`)
 	require.ErrorContains(t, Cleanup(f.ctx, f.pool, Config{}, f.queue.log), "idle carts")
 
-	f.requireRows(2, `operations WHERE kind IN ('http-request', 'stripe-event')`)
+	f.requireRows(1, `operations WHERE kind = 'stripe-event'`)
 	f.requireRows(4, `operations WHERE kind IN ('form-submission', 'charge')`)
 	f.requireRows(0, `outbox_messages WHERE topic = 'old'`)
 	f.requireRows(2, `outbox_messages WHERE topic = 'order.placed'`)

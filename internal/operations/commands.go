@@ -147,47 +147,51 @@ func (c Commands) SwapResult(ctx context.Context, key Key, old, replacement any)
 	return op, nil
 }
 
-// PurgeResults clears the results of up to limit operations that finished more than age ago and whose TTL has
-// ended. The operations and their timelines remain. It returns the number cleared.
-func (c Commands) PurgeResults(ctx context.Context, age time.Duration, limit int) (int, error) {
-	tag, err := c.db.Exec(ctx, `
-		UPDATE operations
-		SET result = NULL
-		WHERE op_key IN (
-			SELECT op_key
+// PurgeExpired purges up to limit operations that finished more than age ago and whose TTL has ended, and returns
+// their number. An operation with a Location loses its parameters and result, but remains to keep its key bound.
+// Any other is deleted with its timeline.
+func (c Commands) PurgeExpired(ctx context.Context, age time.Duration, limit int) (n int, err error) {
+	const noParams = "{}"
+	err = c.db.QueryRow(ctx, `
+		WITH expired AS (
+			SELECT op_key, location IS NOT NULL AS bound
 			FROM operations
 			WHERE expires_at < (SELECT clock_timestamp()) AND result IS NOT NULL
 				AND finished_at < clock_timestamp() - $1::interval
 			ORDER BY expires_at
 			LIMIT $2
-			FOR NO KEY UPDATE SKIP LOCKED
-		)`, age, limit)
+			FOR UPDATE SKIP LOCKED
+		), cleared AS (
+			UPDATE operations
+			SET result = NULL, params = $3, fingerprint = $4
+			WHERE op_key IN (SELECT op_key FROM expired WHERE bound)
+		), deleted AS (
+			DELETE FROM operations WHERE op_key IN (SELECT op_key FROM expired WHERE NOT bound)
+		), events AS (
+			DELETE FROM operation_events WHERE op_key IN (SELECT op_key FROM expired WHERE NOT bound)
+		)
+		SELECT count(*) FROM expired`, age, limit, noParams, hash([]byte(noParams))).Scan(&n)
 	if err != nil {
-		return 0, fmt.Errorf("purging expired results: %w", err)
+		return 0, fmt.Errorf("purging expired operations: %w", err)
 	}
-	return int(tag.RowsAffected()), nil
+	return n, nil
 }
 
 // Purge deletes up to limit operations of a kind that finished more than age ago, with their timelines, and
 // returns the number deleted. A later duplicate runs again, so age must exceed the time in which one can arrive.
-// An operation with a TTL leaves its generation number behind, so its key is not issued again.
+// It keeps operations with a Location. For a kind that has them, use PurgeExpired, which does not rescan them.
 func (c Commands) Purge(ctx context.Context, kind string, age time.Duration, limit int) (int, error) {
 	tag, err := c.db.Exec(ctx, `
 		WITH purged AS (
-			SELECT op_key, expires_at, identity
+			SELECT op_key
 			FROM operations
 			WHERE kind = ANY(ARRAY[$1]) -- with plain equality, the planner may scan every kind by created_at
 				AND state = 'done' AND finished_at < (SELECT clock_timestamp() - $2::interval)
 				AND created_at < (SELECT clock_timestamp() - $2::interval) -- bounds the index scan
+				AND location IS NULL
 			ORDER BY kind, created_at
 			LIMIT $3
 			FOR UPDATE SKIP LOCKED
-		), generations AS (
-			INSERT INTO operation_generations (first_key, generation, op_key)
-			SELECT op_key, 1, op_key
-			FROM purged
-			WHERE expires_at IS NOT NULL AND NOT identity ? 'generation'
-			ON CONFLICT (first_key) DO NOTHING
 		), events AS (
 			DELETE FROM operation_events WHERE op_key IN (SELECT op_key FROM purged)
 		)

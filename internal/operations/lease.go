@@ -93,6 +93,9 @@ type Completion struct {
 	Result      any    // stored as JSON and returned to every replay
 	ProviderRef string // empty keeps the checkpointed value
 	Error       string // explains an outcome other than Succeeded; must not contain secrets
+	// Location identifies the object that a LocalEffect created, and binds the key to it. See RunOptions.TTL.
+	// Only RunTx stores it.
+	Location string
 }
 
 // Complete stores the result and calls fn, if not nil, in the same transaction. Use fn for the domain change and

@@ -67,6 +67,7 @@ type Operation struct {
 	Checkpoint     json.RawMessage // data from Lease.SaveCheckpoint, until done
 	Outcome        Outcome
 	Result         json.RawMessage
+	Location       string // from the Completion; outlives Result
 	Traceparent    string // from the Spec, or else the first traced claim
 
 	Claims      int64 // leases granted
@@ -103,7 +104,7 @@ const columns = `op_key, kind, identity, subject_type, subject_id, params, finge
 	coalesce(provider_ref, '') AS provider_ref, checkpoint, coalesce(outcome, '') AS outcome, result,
 	claims, attempts, expirations, failures, replays, ` + deadlineAt + ` AS deadline_at,
 	created_at, updated_at, claimed_at, first_sent_at, finished_at, expires_at,
-	coalesce(traceparent, '') AS traceparent`
+	coalesce(location, '') AS location, coalesce(traceparent, '') AS traceparent`
 
 // queryOperation runs a statement that returns columns. It returns ErrNotFound if there is no row.
 func queryOperation(ctx context.Context, db postgres.DB, sql string, args ...any) (Operation, error) {

@@ -3,7 +3,6 @@ package operations
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"time"
@@ -20,9 +19,8 @@ import (
 type RunOptions struct {
 	Source    Source
 	RequestID string // optional; recorded on the timeline
-	// TTL is how long the result is replayed; 0 means forever. After the TTL, the same identity starts a new
-	// operation, the next generation, with a new key. With a TTL, the identity must be a JSON object that has no
-	// "generation" member.
+	// TTL is how long the result is replayed; 0 means forever. After the TTL, a duplicate replaces the operation and
+	// runs again under the same key, unless Completion.Location has bound the key to an object.
 	TTL time.Duration
 	// MaxWait is how long to wait for a concurrent duplicate to finish; default 2 seconds.
 	MaxWait time.Duration
@@ -46,6 +44,7 @@ var inFlightBackoff = backoff.Policy{Base: 10 * time.Millisecond, Max: 200 * tim
 //
 // RunTx returns ErrInFlight if a duplicate is still running after MaxWait, and ErrPlanned if the operation belongs
 // to Do. If the parameters differ from the stored ones, it returns the stored operation and ErrFingerprint.
+// After the TTL of a bound key, it returns the stored operation and ErrExpired, whatever the parameters.
 func (s *Store) RunTx(ctx context.Context, spec Spec, opts RunOptions, fn LocalEffect) (RunResult, error) {
 	op, err := spec.encode()
 	if err != nil {
@@ -79,20 +78,22 @@ func (s *Store) RunTx(ctx context.Context, spec Spec, opts RunOptions, fn LocalE
 func (s *Store) runOnce(
 	ctx context.Context, tx pgx.Tx, op Operation, opts RunOptions, fn LocalEffect,
 ) (RunResult, error) {
-	latest, err := lockLatest(ctx, tx, op.Key)
+	state, err := lockKey(ctx, tx, op.Key)
 	switch {
 	case err != nil:
 		return RunResult{}, fmt.Errorf("claiming %s %s: %w", op.Kind, op.Key, err)
-	case latest.liveKey != "":
-		return replay(ctx, tx, latest.liveKey, op.Fingerprint, opts)
-	case !latest.locked:
+	case state.exists && !state.expired():
+		return replay(ctx, tx, state.stored, op.Fingerprint, opts)
+	case state.stored.Location != "":
+		return RunResult{Operation: state.stored}, fmt.Errorf("replaying %s %s: %w", op.Kind, op.Key, ErrExpired)
+	case !state.locked:
 		return RunResult{}, fmt.Errorf("claiming %s %s: %w", op.Kind, op.Key, ErrInFlight)
-	case latest.number > 0:
-		if op, err = startGeneration(ctx, tx, op, latest.number+1); err != nil {
+	case state.exists:
+		if err := deleteOperation(ctx, tx, op.Key); err != nil {
 			return RunResult{}, err
 		}
 	}
-	op.CreatedAt = latest.now
+	op.CreatedAt = state.now
 
 	completion, err := fn(ctx, tx, op.Key)
 	if err != nil {
@@ -105,63 +106,57 @@ func (s *Store) runOnce(
 	return RunResult{Operation: done}, fault.At(ctx, op.Kind, "commit", "before")
 }
 
-// generation describes the latest operation with a given identity.
-type generation struct {
-	number  int64 // 0 if the identity has never been used
-	liveKey Key   // empty if there is no operation, or it has expired
-	locked  bool  // this transaction holds the identity's lock
-	now     time.Time
+// keyState is what RunTx finds under a key.
+type keyState struct {
+	locked bool // this transaction holds the key's lock
+	exists bool
+	stored Operation
+	now    time.Time
 }
 
-// lockLatest tries to lock an identity for the rest of tx and reads its latest generation. The read is a separate
-// statement so that it sees what the previous lock holder committed.
-func lockLatest(ctx context.Context, tx pgx.Tx, firstKey Key) (g generation, err error) {
+func (k keyState) expired() bool {
+	return k.stored.ExpiresAt != nil && !k.stored.ExpiresAt.After(k.now)
+}
+
+// lockKey tries to lock a key for the rest of tx and reads its operation. The read is a separate statement so that
+// it sees what the previous lock holder committed. The clock is read last, so a purged result is always expired.
+func lockKey(ctx context.Context, tx pgx.Tx, key Key) (k keyState, err error) {
 	var batch pgx.Batch
-	batch.Queue(`SELECT pg_try_advisory_xact_lock(hashtextextended($1, 0))`, firstKey).
-		QueryRow(func(row pgx.Row) error { return row.Scan(&g.locked) })
-	batch.Queue(`
-		SELECT now, coalesce(g.generation, (o.op_key IS NOT NULL)::int),
-			CASE WHEN o.op_key IS NULL OR o.expires_at <= now THEN '' ELSE o.op_key END
-		FROM (SELECT $1::text AS first_key, clock_timestamp() AS now) request
-		LEFT JOIN operation_generations g USING (first_key)
-		LEFT JOIN operations o ON o.op_key = coalesce(g.op_key, first_key)`, firstKey).
-		QueryRow(func(row pgx.Row) error { return row.Scan(&g.now, &g.number, &g.liveKey) })
+	batch.Queue(`SELECT pg_try_advisory_xact_lock(hashtextextended($1, 0))`, key).
+		QueryRow(func(row pgx.Row) error { return row.Scan(&k.locked) })
+	batch.Queue(`SELECT `+columns+` FROM operations WHERE op_key = $1`, key).
+		Query(func(rows pgx.Rows) (err error) {
+			if k.exists = rows.Next(); k.exists {
+				k.stored, err = pgx.RowToStructByName[Operation](rows)
+			}
+			return err
+		})
+	batch.Queue(`SELECT clock_timestamp()`).QueryRow(func(row pgx.Row) error { return row.Scan(&k.now) })
 	err = tx.SendBatch(ctx, &batch).Close()
-	return g, err
+	return k, err
 }
 
-func replay(ctx context.Context, tx pgx.Tx, key Key, fingerprint string, opts RunOptions) (RunResult, error) {
-	op, err := NewQueries(tx).Get(ctx, key)
+func replay(ctx context.Context, tx pgx.Tx, op Operation, fingerprint string, opts RunOptions) (RunResult, error) {
 	switch {
-	case err != nil:
-		return RunResult{}, err
 	case op.Fingerprint != fingerprint:
-		return RunResult{Operation: op}, fmt.Errorf("replaying %s %s: %w", op.Kind, key, ErrFingerprint)
+		return RunResult{Operation: op}, fmt.Errorf("replaying %s %s: %w", op.Kind, op.Key, ErrFingerprint)
 	case op.State != Done:
-		return RunResult{Operation: op}, fmt.Errorf("replaying %s %s: %w", op.Kind, key, ErrPlanned)
+		return RunResult{Operation: op}, fmt.Errorf("replaying %s %s: %w", op.Kind, op.Key, ErrPlanned)
 	}
-	return RunResult{Operation: op, Replayed: true}, recordReplay(ctx, tx, key, opts.Source, opts.RequestID)
+	return RunResult{Operation: op, Replayed: true}, recordReplay(ctx, tx, op.Key, opts.Source, opts.RequestID)
 }
 
-// startGeneration adds the generation number to op's identity, which gives it a new key.
-func startGeneration(ctx context.Context, tx pgx.Tx, op Operation, number int64) (_ Operation, err error) {
-	var identity map[string]any
-	if err := json.Unmarshal(op.Identity, &identity); err != nil {
-		return op, fmt.Errorf("reusing the identity of %s %s: %w", op.Kind, op.Key, err)
-	}
-	identity["generation"] = number
-	firstKey := op.Key
-	if op.Key, op.Identity, err = Derive(op.Kind, identity); err != nil {
-		return op, err
-	}
-	_, err = tx.Exec(ctx, `
-		INSERT INTO operation_generations (first_key, generation, op_key)
-		VALUES ($1, $2, $3)
-		ON CONFLICT (first_key) DO UPDATE SET generation = $2, op_key = $3`, firstKey, number, op.Key)
+// deleteOperation deletes an operation and its timeline. Like PurgeExpired, it locks the operation first.
+func deleteOperation(ctx context.Context, tx pgx.Tx, key Key) error {
+	_, err := tx.Exec(ctx, `
+		WITH deleted AS (
+			DELETE FROM operations WHERE op_key = $1 RETURNING op_key
+		)
+		DELETE FROM operation_events WHERE op_key IN (SELECT op_key FROM deleted)`, key)
 	if err != nil {
-		return op, fmt.Errorf("starting generation %d of %s %s: %w", number, op.Kind, firstKey, err)
+		return fmt.Errorf("deleting expired operation %s: %w", key, err)
 	}
-	return op, nil
+	return nil
 }
 
 // insertDone writes the finished operation. The primary key is what guarantees a single effect; the advisory lock
@@ -176,10 +171,11 @@ func (s *Store) insertDone(
 	done, err := queryOperation(ctx, tx, `
 		WITH done AS (
 			INSERT INTO operations (op_key, kind, identity, subject_type, subject_id, params, fingerprint,
-				state, fence, claims, outcome, result, provider_ref, error, traceparent,
+				state, fence, claims, outcome, result, location, provider_ref, error, traceparent,
 				created_at, finished_at, expires_at)
 			VALUES (@key, @kind, @identity, @subject_type, @subject_id, @params, @fingerprint,
-				'done', 1, 1, @outcome, @result, nullif(@ref, ''), nullif(@error, ''), nullif(@traceparent, ''),
+				'done', 1, 1, @outcome, @result, nullif(@location, ''),
+				nullif(@ref, ''), nullif(@error, ''), nullif(@traceparent, ''),
 				@created_at, clock_timestamp(), clock_timestamp() + nullif(@ttl::interval, '0'))
 			ON CONFLICT (op_key) DO NOTHING
 			RETURNING `+columns+`
@@ -194,7 +190,7 @@ func (s *Store) insertDone(
 			"outcome": c.Outcome, "result": result, "ref": c.ProviderRef, "error": CleanText(c.Error),
 			"created_at": op.CreatedAt, "ttl": opts.TTL, "owner": s.owner, "source": opts.Source,
 			"detail":      EventDetail{Outcome: c.Outcome, RequestID: opts.RequestID},
-			"traceparent": telemetry.Traceparent(ctx),
+			"traceparent": telemetry.Traceparent(ctx), "location": c.Location,
 		})
 	if errors.Is(err, ErrNotFound) {
 		return done, ErrInFlight

@@ -79,32 +79,51 @@ func TestRunTx_RollsBackWhenPlannedConcurrently(t *testing.T) {
 	require.Zero(t, f.effects())
 }
 
-func TestRunTx_NeverReissuesAKeyAfterTheTTL(t *testing.T) {
+func TestRunTx_RunsAgainAfterTheTTL(t *testing.T) {
 	f := newEffectsFixture(t)
 	commands := operations.NewCommands(f.pool)
 	opts := operations.RunOptions{TTL: time.Hour}
-	var keys []operations.Key
-	for i, purge := range []bool{true, false, true, false} {
+	for i, purge := range []bool{true, false, false} {
 		first, err := f.RunTx(ctx, spec(1, i), opts, insertEffect)
 		require.NoError(t, err)
-		require.NotContains(t, keys, first.Key)
-		keys = append(keys, first.Key)
+		require.Len(t, f.eventTypes(first.Key), 1)
 
-		_, err = commands.PurgeResults(ctx, 0, 10)
+		_, err = commands.PurgeExpired(ctx, 0, 10)
 		require.NoError(t, err)
 		retry, err := f.RunTx(ctx, spec(1, i), opts, insertEffect)
 		require.NoError(t, err)
 		require.Equal(t, operations.RunResult{Operation: first.Operation, Replayed: true}, retry)
 
 		f.exec(`UPDATE operations SET expires_at = clock_timestamp()`)
-		_, err = commands.PurgeResults(ctx, 0, 10)
-		require.NoError(t, err)
-		require.Nil(t, f.get(first.Key).Result)
 		if purge {
-			_, err := commands.Purge(ctx, "transfer", 0, 10)
+			_, err := commands.PurgeExpired(ctx, 0, 10)
 			require.NoError(t, err)
 			require.Empty(t, f.eventTypes(first.Key))
 		}
 	}
-	require.Equal(t, 4, f.effects())
+	require.Equal(t, 3, f.effects())
+}
+
+func TestRunTx_BoundKeyNeverRunsAgain(t *testing.T) {
+	f := newEffectsFixture(t)
+	commands := operations.NewCommands(f.pool)
+	opts := operations.RunOptions{TTL: time.Microsecond}
+	_, err := f.RunTx(ctx, spec(1, 100), opts,
+		func(context.Context, pgx.Tx, operations.Key) (operations.Completion, error) {
+			return operations.Completion{Outcome: operations.Succeeded, Location: "/transfers/1"}, nil
+		})
+	require.NoError(t, err)
+
+	for _, want := range []int{1, 0} {
+		stored, err := f.RunTx(ctx, spec(1, 200), opts, insertEffect)
+		require.ErrorIs(t, err, operations.ErrExpired)
+		require.Equal(t, "/transfers/1", stored.Location)
+
+		purged, err := commands.PurgeExpired(ctx, 0, 10)
+		require.NoError(t, err)
+		require.Equal(t, want, purged)
+		_, err = commands.Purge(ctx, "transfer", 0, 10)
+		require.NoError(t, err)
+	}
+	require.Zero(t, f.effects())
 }

@@ -27,6 +27,7 @@ CREATE TABLE operations (
     checkpoint      jsonb,
     outcome         text CHECK (outcome IN ('succeeded', 'declined', 'failed', 'canceled')),
     result          jsonb,
+    location        text,
 
     claims          bigint NOT NULL DEFAULT 0,
     attempts        integer NOT NULL DEFAULT 0,
@@ -80,11 +81,3 @@ CREATE INDEX operation_events_type ON operation_events (type, at)
 CREATE INDEX operation_events_request_id ON operation_events ((detail ->> 'request_id'))
     WHERE (detail ->> 'request_id') IS NOT NULL;
 CREATE STATISTICS operation_events_requests ON (detail ->> 'request_id') FROM operation_events;
-
--- The latest generation of each identity with a TTL that has been reused or purged. Rows are never deleted:
--- callers derive permanent IDs from operation keys, so a key must not be issued twice.
-CREATE TABLE operation_generations (
-    first_key  text COLLATE "C" PRIMARY KEY,
-    generation bigint NOT NULL CHECK (generation > 0),
-    op_key     text COLLATE "C" NOT NULL
-);

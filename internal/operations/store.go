@@ -47,6 +47,8 @@ var (
 	ErrStuck = errors.New("operation is stuck")
 	// ErrInFlight means that another RunTx call is running the operation.
 	ErrInFlight = errors.New("operation is in flight")
+	// ErrExpired means that the operation's TTL has ended, and its key is bound to the object that it created.
+	ErrExpired = errors.New("operation has expired")
 	// ErrPlanned means that RunTx found an unfinished operation recorded by Plan. Only Do can finish it.
 	ErrPlanned = errors.New("operation is already planned")
 	// ErrStateChanged means that the operation's current state does not allow the command.

@@ -188,8 +188,11 @@ func TestDashboardOperation_LinksRequestsToOrders(t *testing.T) {
 			requireLink(t, timeline, "/admin/orders/1001")
 			requireLink(t, timeline, "/admin/operations?q="+retry)
 
-			d.exec(`UPDATE operations SET result = NULL, expires_at = now() WHERE op_key = $1`, request)
-			require.Contains(t, d.open(operationPath(request)).Find(".next").Text(), "response was purged")
+			d.exec(`
+				UPDATE operations
+				SET result = NULL, params = '{}', location = '/a', expires_at = now()
+				WHERE op_key = $1`, request)
+			require.Contains(t, d.open(operationPath(request)).Find(".next").Text(), "a 409 that links to /a")
 			require.Nil(t, d.json("/admin/api/operations/" + string(request))["result"])
 		})
 	}

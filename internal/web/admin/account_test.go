@@ -96,7 +96,7 @@ func TestChangePassword_ReplayDoesNotRestoreARevokedSession(t *testing.T) {
 	}
 
 	// Two sessions submit the same form. Only the one that made the change continues.
-	responses := f.whileLocked("operation_generations", func() {}, post(ada, form), post(other, form))
+	responses := f.whileLocked("operations", func() {}, post(ada, form), post(other, form))
 	require.ElementsMatch(t, []int{303, 401}, []int{responses[0].StatusCode, responses[1].StatusCode})
 	require.NotEqual(t, ada.signedIn(), other.signedIn())
 
@@ -104,7 +104,7 @@ func TestChangePassword_ReplayDoesNotRestoreARevokedSession(t *testing.T) {
 	for _, form := range []url.Values{form, newForm("current", password, "next", newPassword)} {
 		b := f.newSession(ada.user)
 		revoke := func() { require.NoError(t, f.auth.RevokeSessions(t.Context(), cli, "x", ada.user.ID)) }
-		f.whileLocked("operation_generations", revoke, post(b, form))[0].want(401)
+		f.whileLocked("operations", revoke, post(b, form))[0].want(401)
 		require.False(t, b.signedIn())
 	}
 	require.Equal(t, 1, f.audited("user.password"))

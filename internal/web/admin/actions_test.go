@@ -1,15 +1,19 @@
 package admin_test
 
 import (
+	"context"
 	"fmt"
 	"net/http"
 	"net/url"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
 	"shop/internal/backoffice/auth"
+	"shop/internal/idempotency"
 	"shop/internal/operations"
 	"shop/internal/payments"
 	"shop/internal/payments/paymentstest"
@@ -102,9 +106,16 @@ func TestRefundForm_NeverDefaultsToTheFullAmount(t *testing.T) {
 	ada := f.newUser("ada", auth.Operator)
 	order, key := f.Place(paymentstest.Visa)
 
-	// The charge succeeds after the handler has loaded it as pending.
-	post := func() response { return ada.post(refundURL(order), newForm("amount", "5.00")) }
-	f.whileLocked("operation_generations", func() { f.Succeed(key) }, post)[0].want(409)
+	// The charge succeeds after the handler has loaded it as pending. The request blocks just before it runs, while
+	// it replaces an expired submission of the same form.
+	form := newForm("amount", "5.00")
+	id := idempotency.Identity{Scope: ada.user.ID, Endpoint: "POST " + refundURL(order), Key: form.Get("action_id")}
+	expiring := idempotency.NewStore(f.Ops, idempotency.Options{Kind: idempotency.FormKind, TTL: time.Microsecond})
+	_, err := expiring.Do(t.Context(), idempotency.Request{Identity: id},
+		func(context.Context, pgx.Tx, operations.Key) (none idempotency.Response, _ error) { return none, nil })
+	require.NoError(t, err)
+	f.whileBlocked(`SELECT FROM operations WHERE expires_at IS NOT NULL FOR UPDATE`, func() { f.Succeed(key) },
+		func() response { return ada.post(refundURL(order), form) })[0].want(409)
 
 	for _, amount := range []string{"", "0", "-1", "five", "36.01"} {
 		ada.post(refundURL(order), newForm("amount", amount)).wantInvalid("amount")

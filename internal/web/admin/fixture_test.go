@@ -106,11 +106,17 @@ func (f *fixture) audited(action string) int {
 // whileLocked starts the requests, waits until all are blocked on table, calls meanwhile, and lets them finish.
 func (f *fixture) whileLocked(table string, meanwhile func(), requests ...func() response) []response {
 	f.T.Helper()
+	return f.whileBlocked(`LOCK TABLE `+table, meanwhile, requests...)
+}
+
+// whileBlocked is like whileLocked, with any statement that takes a lock.
+func (f *fixture) whileBlocked(lock string, meanwhile func(), requests ...func() response) []response {
+	f.T.Helper()
 	ctx := context.Background()
 	tx, err := f.Pool.Begin(ctx)
 	require.NoError(f.T, err)
 	defer tx.Rollback(ctx)
-	_, err = tx.Exec(ctx, `SET LOCAL idle_in_transaction_session_timeout = 0; LOCK TABLE `+table)
+	_, err = tx.Exec(ctx, `SET LOCAL idle_in_transaction_session_timeout = 0; `+lock)
 	require.NoError(f.T, err)
 
 	responses := make([]response, len(requests))
@@ -173,7 +179,7 @@ func (b *browser) post(path string, form url.Values, header ...string) response 
 // postConcurrently submits a form three times. All three are authenticated before any of them takes effect.
 func (b *browser) postConcurrently(path string, form url.Values) []response {
 	post := func() response { return b.post(path, form) }
-	return b.whileLocked("operation_generations", func() {}, post, post, post)
+	return b.whileLocked("operations", func() {}, post, post, post)
 }
 
 func (b *browser) do(method, path string, body io.Reader, header ...string) response {

@@ -106,10 +106,10 @@ func explainNextStep(op operations.Operation, now time.Time) string {
 		return "It will be retried with the same key at " + due + "."
 	case op.State == operations.Stuck:
 		return stuckAdvice(op.Reason)
-	case op.ExpiresAt != nil && op.Result == nil:
-		return "The idempotency key has expired and the stored response was purged."
+	case op.ExpiresAt != nil && op.ExpiresAt.Before(now) && op.Location != "":
+		return "The response has expired. Duplicates receive a 409 that links to " + op.Location + "."
 	case op.ExpiresAt != nil && op.ExpiresAt.Before(now):
-		return "The idempotency key has expired. Reusing it starts a new operation."
+		return "The idempotency key has expired. Reusing it replaces this operation."
 	}
 	return "No further steps. Duplicates receive the stored result."
 }

@@ -23,7 +23,7 @@ type adjustment struct {
 	Amount amount `json:"amount"`
 	Reason string `json:"reason"`
 
-	key    operations.Key // of the HTTP request
+	seed   operations.Key // of its ID; see adjustmentSeed
 	charge payments.Charge
 	actor  string
 }
@@ -50,12 +50,16 @@ func (a *API) adjustCharge(
 	return func(c *gin.Context, cred auth.Credential) error {
 		charge, orderID, lookupErr := a.ownedCharge(c.Request.Context(), cred.Merchant, c.Param("id"))
 		var req adjustment
-		apply := func(ctx context.Context, tx pgx.Tx, key operations.Key) (none idempotency.Response, _ error) {
+		apply := func(ctx context.Context, tx pgx.Tx, _ operations.Key) (none idempotency.Response, _ error) {
 			if utf8.RuneCountInString(req.Reason) > 500 {
 				return none, invalidField("reason", "Must be at most 500 characters.")
 			}
 			req.Reason = cmp.Or(strings.TrimSpace(req.Reason), "requested through the API")
-			req.key, req.charge, req.actor = key, charge, actorPrefix+cred.ID
+			seed, err := adjustmentSeed(c, cred.Merchant, orderID, charge)
+			if err != nil {
+				return none, err
+			}
+			req.seed, req.charge, req.actor = seed, charge, actorPrefix+cred.ID
 
 			body, err := request(ctx, tx, req)
 			if err != nil {
@@ -71,9 +75,25 @@ func (a *API) adjustCharge(
 	}
 }
 
+// adjustmentSeed identifies a request by its payment instead of its URL. An initial charge's URL depends on the
+// attempt, and after a restore another attempt can adopt the payment. The ID's prefix distinguishes the actions.
+func adjustmentSeed(c *gin.Context, merchant, orderID string, charge payments.Charge) (operations.Key, error) {
+	key, err := idempotency.ParseKey(c.Request.Header.Values(idempotency.Header))
+	if err != nil {
+		return "", err
+	}
+	payment := orderID
+	if charge.Purpose != "" { // an additional charge
+		payment = charge.ID
+	}
+	seed, _, err := operations.Derive("adjustment",
+		map[string]string{"merchant": merchant, "payment": payment, "key": key})
+	return seed, err
+}
+
 func (a *API) requestRefund(ctx context.Context, tx pgx.Tx, r adjustment) (adjustmentBody, error) {
 	refund, _, err := payments.RequestRefund(ctx, tx, a.Ops, payments.RefundRequest{
-		ID: a.deriveID("rfd", r.key), OrderID: r.charge.OrderID, Payment: r.charge.ID, Amount: int64(r.Amount),
+		ID: a.deriveID("rfd", r.seed), OrderID: r.charge.OrderID, Payment: r.charge.ID, Amount: int64(r.Amount),
 		Reason: r.Reason, Actor: r.actor, Source: operations.SourceHTTP,
 	})
 	return refundBody(refund), err
@@ -81,7 +101,7 @@ func (a *API) requestRefund(ctx context.Context, tx pgx.Tx, r adjustment) (adjus
 
 func (a *API) requestCapture(ctx context.Context, tx pgx.Tx, r adjustment) (adjustmentBody, error) {
 	capture, _, err := payments.RequestCapture(ctx, tx, a.Ops, payments.CaptureRequest{
-		ID: a.deriveID("cap", r.key), OrderID: r.charge.OrderID, Payment: r.charge.ID, Amount: int64(r.Amount),
+		ID: a.deriveID("cap", r.seed), OrderID: r.charge.OrderID, Payment: r.charge.ID, Amount: int64(r.Amount),
 		Reason: r.Reason, Actor: r.actor, Source: operations.SourceHTTP,
 	})
 	return captureBody(capture), err
@@ -92,7 +112,7 @@ func (a *API) requestVoid(ctx context.Context, tx pgx.Tx, r adjustment) (adjustm
 		return adjustmentBody{}, invalidField("amount", "A void cancels the whole authorization. Omit the amount.")
 	}
 	void, _, err := payments.RequestVoid(ctx, tx, a.Ops, payments.VoidRequest{
-		ID: a.deriveID("void", r.key), OrderID: r.charge.OrderID, Payment: r.charge.ID,
+		ID: a.deriveID("void", r.seed), OrderID: r.charge.OrderID, Payment: r.charge.ID,
 		Reason: r.Reason, Actor: r.actor, Source: operations.SourceHTTP,
 	})
 	return captureBody(void), err

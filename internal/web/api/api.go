@@ -42,7 +42,7 @@ type Config struct {
 	ShopURL      string // origin for links to order pages
 	Installation installation.Installation
 	Limits       Limits
-	KeyTTL       time.Duration  // lifetime of an idempotency key; default 24 hours
+	KeyTTL       time.Duration  // how long a response is replayed; default 24 hours
 	KeyWait      time.Duration  // how long a retry waits for the original request; default 2 seconds
 	Guard        webhooks.Guard // validates webhook URLs
 	Box          *secrets.Box   // encrypts webhook secrets; may be nil
@@ -83,7 +83,7 @@ func New(c Config, d Deps) *API {
 		Deps:   d,
 		keys:   auth.NewKeyChecker(d.Auth),
 		requests: idempotency.NewStore(d.Ops, idempotency.Options{
-			ScopeType: ScopeType, TTL: cmp.Or(c.KeyTTL, 24*time.Hour), MaxWait: c.KeyWait,
+			ScopeType: ScopeType, TTL: cmp.Or(c.KeyTTL, 24*time.Hour), MaxWait: c.KeyWait, BindKeys: true,
 			PrivateFields: []string{"email", "name", "shipping_address", "reason"},
 		}),
 		limiter: ratelimit.New(c.Limits.Rate, c.Limits.Burst),

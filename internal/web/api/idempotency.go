@@ -68,6 +68,9 @@ func (a *API) mutate(c *gin.Context, cred auth.Credential, m mutation) error {
 			response.Provisional = wait > 0 && m.poll != nil
 			return response, err
 		})
+	if location := idempotency.BoundLocation(err); location != "" {
+		c.Header("Location", location)
+	}
 	if err != nil {
 		return err
 	}

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 
@@ -135,35 +136,105 @@ func TestIdempotency_IDsSurviveLostCommits(t *testing.T) {
 	require.Equal(t, event, retriedEvent)
 }
 
-func TestIdempotency_KeyExpires(t *testing.T) {
+func TestIdempotency_KeyStaysBoundToItsObject(t *testing.T) {
 	t.Parallel()
-	e := newEnv(t, options{noWorker: true, keyWait: 15 * time.Second})
-	require.NoError(t, postgres.MakeClockMovable(t.Context(), e.pool))
-	advance := func(d time.Duration) {
-		require.NoError(t, postgres.MoveClock(t.Context(), e.pool, d))
-		require.NoError(t, jobs.Cleanup(t.Context(), e.pool, jobs.Config{}, discardLog))
+	e := newEnv(t, options{pool: movableClockPool(t)})
+	order, charge := e.paidOrder("k")
+	refunds := "/charges/" + charge + "/refunds"
+	refund := e.post(refunds+"?wait=30s", "r", `{"amount":500}`).expectState("succeeded")
+	e.stopWorker()
+
+	e.advance(23*time.Hour + 50*time.Minute)
+	e.cleanUp()
+	e.post(refunds, "r", `{"amount":500}`).expectReplayOf(refund)
+
+	expectBound := func(r response, location string) {
+		require.Equal(t, "idempotency-key-expired", r.expect(http.StatusConflict).errorType())
+		require.Equal(t, location, r.header.Get("Location"))
+		require.Equal(t, location, r.text("location"))
+		require.Empty(t, r.header.Get("Retry-After"))
+		e.get(location).expect(http.StatusOK)
 	}
-	first := e.post("/orders", "k", orderJSON)
-	advance(23*time.Hour + 50*time.Minute)
-	e.post("/orders", "k", orderJSON).expectReplayOf(first)
+	for _, d := range []time.Duration{80 * time.Minute, 31 * 24 * time.Hour, 0} {
+		e.advance(d)
+		expectBound(e.post("/orders", "k", orderJSON), api.Base+"/orders/"+order)
+		expectBound(e.post(refunds, "r", `{"amount":500}`), refund.text("self"))
+		expectBound(e.post(refunds, "r", `{"amount":600}`), refund.text("self"))
+		e.cleanUp()
+	}
+	require.Equal(t, 1, e.count(`SELECT count(*) FROM orders`))
+	require.Equal(t, 1, e.count(`SELECT count(*) FROM refunds`))
+	require.Equal(t, 2, e.count(`
+		SELECT count(*)
+		FROM operations
+		WHERE kind = 'http-request' AND result IS NULL
+			AND params = '{}' AND fingerprint = encode(sha256('{}'), 'hex')`))
+}
 
-	// Concurrent requests that reuse the expired key create one new order.
-	advance(11 * time.Minute)
-	changed := strings.Replace(orderJSON, ":2", ":3", 1)
-	second := e.postDuplicates(12, "/orders", "k", changed).expect(http.StatusCreated)
-	require.NotEqual(t, first.text("id"), second.text("id"))
-	require.Equal(t, 2, e.count(`SELECT count(*) FROM orders`))
+func TestIdempotency_KeyThatCreatedNothingExpires(t *testing.T) {
+	t.Parallel()
+	e := newEnv(t, options{pool: movableClockPool(t), noWorker: true, keyWait: 15 * time.Second})
+	enable := e.register(newReceiver(t), "") + "/enable"
+	e.post(enable, "k", "").expect(http.StatusOK)
+	e.exec(`UPDATE products SET price = 90000000 WHERE sku = 'enamel-mug'`)
+	refused := e.post("/orders", "k", orderJSON).expect(http.StatusUnprocessableEntity)
+	e.exec(`UPDATE products SET price = 1800 WHERE sku = 'enamel-mug'`)
 
-	// Cleanup purges only the expired response, and keeps its operation and order.
-	advance(70 * time.Minute)
-	require.Equal(t, 1, e.count(`SELECT count(*) FROM operations WHERE result ?| '{body,content_type,location}'`))
-	require.Equal(t, 2, e.count(`SELECT count(*) FROM operations WHERE outcome = 'succeeded'`))
-	e.get(first.text("self")).expect(http.StatusOK)
-	e.post("/orders", "k", changed).expectReplayOf(second)
+	e.advance(25 * time.Hour)
+	require.Empty(t, e.post(enable, "k", "").expect(http.StatusOK).header.Get("Idempotent-Replayed"))
+	placed := e.postDuplicates(12, "/orders", "k", strings.Replace(orderJSON, ":2", ":3", 1))
+	require.Equal(t, refused.header.Get("Operation"), placed.expect(http.StatusCreated).header.Get("Operation"))
+	require.Equal(t, 1, e.count(`SELECT count(*) FROM orders`))
 
-	advance(25 * time.Hour)
-	e.postDuplicates(2, "/orders", "k", orderJSON).expect(http.StatusCreated)
-	require.Equal(t, 3, e.count(`SELECT count(*) FROM orders`))
+	e.advance(26 * time.Hour)
+	e.cleanUp()
+	require.Zero(t, e.count(`SELECT count(*) FROM operations WHERE identity ->> 'endpoint' LIKE '%/enable'`))
+}
+
+// After a restore, another attempt can adopt the order's payment, which changes the charge's URL.
+func TestIdempotency_RefundIDDoesNotDependOnTheAttempt(t *testing.T) {
+	t.Parallel()
+	e := newEnv(t, options{})
+	refund := func(charge string) string {
+		return e.post("/charges/"+charge+"/refunds?wait=30s", "r", `{"amount":500}`).text("id")
+	}
+	order := e.declinedOrder("k")
+	second := e.post("/orders/"+order+"/charges?wait=30s", "c", `{"purpose":"balance","payment_method":"pm_card_visa"}`)
+	original := refund(second.expectState("succeeded").text("id"))
+	tip := e.post("/orders/"+order+"/charges?wait=30s", "t",
+		`{"purpose":"tip","amount":500,"payment_method":"pm_card_visa"}`)
+	require.NotEqual(t, original, refund(tip.expectState("succeeded").text("id")))
+
+	// The same installation, with a history in which the first attempt pays.
+	pool := dbtest.New(t)
+	_, err := pool.Exec(t.Context(), `UPDATE installation SET id = $1, id_secret = $2`, e.installationRow()...)
+	require.NoError(t, err)
+	e = newEnv(t, options{pool: pool})
+	sameOrder, first := e.paidOrder("k")
+	require.Equal(t, order, sameOrder)
+	require.NotEqual(t, second.text("id"), first)
+	require.Equal(t, original, refund(first))
+}
+
+func (e *env) installationRow() []any {
+	rows, _ := e.pool.Query(e.t.Context(), `SELECT id, id_secret FROM installation`)
+	values, err := pgx.CollectExactlyOneRow(rows, pgx.CollectableRow.Values)
+	require.NoError(e.t, err)
+	return values
+}
+
+func movableClockPool(t *testing.T) *pgxpool.Pool {
+	pool := dbtest.New(t)
+	require.NoError(t, postgres.MakeClockMovable(t.Context(), pool))
+	return pool
+}
+
+func (e *env) advance(d time.Duration) {
+	require.NoError(e.t, postgres.MoveClock(e.t.Context(), e.pool, d))
+}
+
+func (e *env) cleanUp() {
+	require.NoError(e.t, jobs.Cleanup(e.t.Context(), e.pool, jobs.Config{}, discardLog))
 }
 
 func TestIdempotency_ConcurrentDuplicates(t *testing.T) {

@@ -91,6 +91,9 @@ var ProblemKinds = []ProblemKind{
 	{"idempotency-key-in-use", "Request in progress", "The original request is still running. " + retryLater},
 	{"idempotency-key-reused", "Idempotency-Key reused",
 		"The key was used with a different body; the differences member lists the fields. Use a new key."},
+	{"idempotency-key-expired", "Idempotency-Key expired",
+		"The key created an object more than 24 hours ago, and its response is no longer stored. " +
+			"Retrieve the object from the location member. Use a new key only to create another object."},
 	{"events-missed", "Events missed",
 		"Events after your cursor have passed the 30-day retention period. " +
 			"List again without the after parameter, and retrieve the orders to catch up."},
