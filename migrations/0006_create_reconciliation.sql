@@ -20,6 +20,7 @@ CREATE TABLE orphan_payments (
     finalized_at    timestamptz
 );
 CREATE INDEX orphan_payments_op_key ON orphan_payments (op_key);
+CREATE INDEX orphan_payments_order_public_id ON orphan_payments (order_public_id);
 
 -- PaymentIntents, in any status, whose charge was missing or had not checkpointed them when reconciliation saw them.
 -- A charge that is retried after a restore finds its PaymentIntent here once Stripe has dropped the idempotency key.

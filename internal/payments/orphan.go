@@ -68,6 +68,23 @@ func getOrphan(ctx context.Context, db postgres.DB, intent, locking string) (Orp
 	return found[0], nil
 }
 
+// LostOrder is what was paid for an order that no longer exists.
+type LostOrder struct {
+	Amount   money.Money // of the unresolved orphans or, if there are none, of the returned ones
+	Returned bool
+}
+
+// FindLostOrder sums the orphans that name an order. The order must not exist: only then was a resolved orphan
+// returned and not adopted.
+func FindLostOrder(ctx context.Context, db postgres.DB, orderPublicID string) (_ LostOrder, found bool, _ error) {
+	return firstRow(collectRows(ctx, db, "finding the orphans of "+orderPublicID, pgx.RowToStructByPos[LostOrder], `
+		SELECT (sum(amount)::bigint, currency), finalized_at IS NOT NULL AS returned
+		FROM orphan_payments
+		WHERE order_public_id = $1
+		GROUP BY returned, currency
+		ORDER BY returned`, orderPublicID))
+}
+
 // upsertOrphan records an orphan, or reopens one whose refund has failed.
 func upsertOrphan(ctx context.Context, db postgres.DB, pi stripe.PaymentIntent, note string) error {
 	_, err := db.Exec(ctx, `

@@ -61,7 +61,7 @@ func TestCardTesting_ThrottledAcrossProcesses(t *testing.T) {
 		resp, doc := v.do(http.MethodPost, action, form, http.Header{"X-Forwarded-For": {"203.0.113.7"}})
 		require.Equal(t, http.StatusTooManyRequests, resp.StatusCode, action)
 		require.NotEmpty(t, resp.Header.Get("Retry-After"))
-		require.Contains(t, doc.Find("main").Text(), "have failed. This attempt was not charged.")
+		require.Contains(t, doc.Find("main").Text(), "have failed. Try again in")
 	}
 	require.Equal(t, order, v.location(v.post("/checkout", first)), "replay")
 	require.Equal(t, order, v.location(v.post(order+"/pay", payAgainForm(3))), "replay")

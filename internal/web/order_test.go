@@ -149,7 +149,7 @@ func TestOrderPage_ManualCapture(t *testing.T) {
 	v.exec(`UPDATE orders SET state = 'authorized'`)
 	require.Contains(t, v.open(order).Find("#order-status").Text(), "will be charged when the order ships")
 	v.exec(`UPDATE orders SET state = 'canceled', state_reason = 'The authorization expired.'`)
-	require.Regexp(t, "The authorization expired.*Nothing was charged", v.open(order).Find("#order-status").Text())
+	require.Regexp(t, "The authorization expired.*Any hold on your card", v.open(order).Find("#order-status").Text())
 }
 
 // https://github.com/twentyhq/twenty/issues/9588

@@ -167,7 +167,7 @@ func Reminder(v ReminderView) Message {
 		Subject: v.subject("reminder", v.Total) + " due",
 		order:   v.Order,
 		heading: "Complete your payment",
-		body: fmt.Sprintf("The payment for order %s failed and nothing was charged. You can pay with another card "+
+		body: fmt.Sprintf("A payment for order %s failed. If you have not paid since, you can pay with another card "+
 			"until %s, when the order expires.", v.Number, v.Until.Format("January 2, 2006, 15:04 MST")),
 		lines:  v.Lines,
 		total:  row{"Amount due", v.Total.Format()},

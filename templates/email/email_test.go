@@ -73,7 +73,7 @@ func TestMessage_TextAndHTMLAgree(t *testing.T) {
 		},
 		"reminder for order 1042, $48.00 due": {
 			Reminder(ReminderView{Order: order, Total: total, Until: expiry}),
-			[]string{"nothing was charged", "until November 30, 2026, 19:53 CET", "Amount due $48.00"},
+			[]string{"If you have not paid since", "until November 30, 2026, 19:53 CET", "Amount due $48.00"},
 		},
 	} {
 		require.Equal(t, "Once: "+subject, tt.message.Subject)

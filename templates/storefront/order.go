@@ -136,12 +136,11 @@ var stepTexts = map[OrderStep]struct {
 	StepCharging: {ui.NoticeInfo, "Processing payment", "You can safely close this page."},
 	StepWaiting: {ui.NoticeWarn, "Payment pending",
 		"This is taking longer than usual. You will not be charged twice. We will email your receipt."},
-	StepActionRequired: {ui.NoticeWarn, "Authentication required",
-		"Your bank needs you to confirm this payment. You have not been charged yet."},
-	StepDeclined:    {ui.NoticeDanger, "Card declined", "Nothing was charged. Your order is saved."},
-	StepFailed:      {ui.NoticeDanger, "Payment failed", "Nothing was charged. Your order is saved."},
-	StepPaid:        {ui.NoticeOK, "Payment received", "Your receipt is on its way."},
-	StepReceiptSent: {ui.NoticeOK, "Payment received", "We sent your receipt."},
+	StepActionRequired: {ui.NoticeWarn, "Authentication required", "Your bank needs you to confirm this payment."},
+	StepDeclined:       {ui.NoticeDanger, "Card declined", "Your order is saved."},
+	StepFailed:         {ui.NoticeDanger, "Payment failed", "Your order is saved."},
+	StepPaid:           {ui.NoticeOK, "Payment received", "Your receipt is on its way."},
+	StepReceiptSent:    {ui.NoticeOK, "Payment received", "We sent your receipt."},
 	StepReceiptDelayed: {ui.NoticeOK, "Payment received",
 		"Your receipt email is delayed. You can save this page as your receipt."},
 	StepReceiptFailed: {ui.NoticeOK, "Payment received",
@@ -149,9 +148,9 @@ var stepTexts = map[OrderStep]struct {
 	StepNeedsReview: {ui.NoticeWarn, "Order under review",
 		"We are reviewing this payment and will email you. You will not be charged twice."},
 	StepAuthorized: {ui.NoticeOK, "Order confirmed", "Your card will be charged when the order ships."},
-	StepCanceled: {ui.NoticeInfo, "Order canceled",
-		"Nothing was charged. The hold on your card may take a few days to disappear."},
-	StepExpired: {ui.NoticeInfo, "Order expired", "Payment was not completed in time. Nothing was charged."},
+	StepCanceled:   {ui.NoticeInfo, "Order canceled", "Any hold on your card may take a few days to disappear."},
+	StepExpired: {ui.NoticeInfo, "Order expired",
+		"We did not record a payment in time. If you have already paid, contact us and do not pay again."},
 }
 
 func (v OrderView) heading() string {
@@ -221,4 +220,19 @@ var milestoneStateLabels = map[string]string{
 
 func (s milestone) isCurrent() bool {
 	return s.state == "current" || s.state == "paused" || s.state == "failed"
+}
+
+// LostOrderView is the data of the page for a payment whose order no longer exists.
+type LostOrderView struct {
+	ui.Shell
+	PublicID string
+	Amount   money.Money
+	Returned bool
+}
+
+func (v LostOrderView) heading() string {
+	if v.Returned {
+		return "Your payment of " + v.Amount.Format() + " was returned"
+	}
+	return "We have your payment of " + v.Amount.Format()
 }

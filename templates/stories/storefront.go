@@ -140,8 +140,13 @@ func orderStories(card storefront.CardView) (stories []Story) {
 	refunded.Refunded, refunded.FullyRefunded = sampleTotal, true
 	closed := sampleOrder(storefront.StepDeclined, card)
 	closed.Name, closed.Email, closed.FailureReason, closed.RetryURL = hostileText, hostileText, hostileText, ""
+	lost := storefront.LostOrderView{PublicID: "ord_k5xw2mzq7hbd4tnc6ryj3fvpla", Amount: sampleTotal}
+	returned := lost
+	returned.Returned = true
 
 	return append(stories,
+		Story{"lost", "Order", storefront.LostOrderPage(lost)},
+		Story{"lost and returned", "Order", storefront.LostOrderPage(returned)},
 		Story{"adjusted", "Order", storefront.OrderPage(adjusted)},
 		Story{"refunded", "Order", storefront.OrderPage(refunded)},
 		Story{"no retry", "Order", storefront.OrderPage(closed)},

@@ -28,7 +28,7 @@ func kindLabel(kind string) string { return ui.Label(kind) }
 
 var reasonTexts = map[operations.Reason]struct{ label, explanation string }{
 	payments.ReasonRequiresAction: {"Requires authentication",
-		"The customer must complete 3D Secure authentication. The card has not been charged."},
+		"The customer must complete 3D Secure authentication."},
 	payments.ReasonProcessing:   {"Processing", "Stripe has accepted the request and is still processing it."},
 	payments.ReasonProviderBusy: {"Not accepted", "Stripe did not execute the request. It is safe to retry."},
 	payments.ReasonOutcomeUnknown: {"Outcome unknown",

@@ -274,7 +274,7 @@ func TestCheckout_ShowsCardErrors(t *testing.T) {
 	ctx := open(t, s.URL+"/checkout")
 	fill(t, ctx, "#name", "Ada", "#email", "ada@example.com")
 	for typed, want := range map[string]string{
-		"": "Your card number is incomplete.", "refused": "The card was refused.", "broken": "Nothing has been charged",
+		"": "Your card number is incomplete.", "refused": "The card was refused.", "broken": "could not process",
 	} {
 		eval(t, ctx, `document.querySelector("#card-number").value = "`+typed+`", `+pay+".click()")
 		waitFor(t, ctx, `document.querySelector("#payment-error[role=alert]").textContent.includes("`+want+`")`)

@@ -52,7 +52,7 @@
 
     if (typeof window.Stripe !== "function") {
       payButton.disabled = true;
-      showError("The card form failed to load. Check your connection and reload the page. Nothing has been charged.");
+      showError("The card form failed to load. Check your connection and reload the page.");
       return;
     }
     const stripe = window.Stripe(container.dataset.publishableKey);
@@ -81,7 +81,7 @@
       showError("");
       const fail = (error) => {
         reset();
-        showError(error?.message || "We could not process your card. Nothing has been charged. Please try again.");
+        showError(error?.message || "We could not process your card. Please try again.");
       };
       try {
         const validation = await elements.submit();

@@ -77,7 +77,7 @@ var ProblemKinds = []ProblemKind{
 		"The current state does not allow the request, such as a capture without an authorization. " +
 			"This response is stored, so use a new idempotency key once the state has changed."},
 	{"out-of-stock", "Out of stock",
-		"Nothing was charged. The sku and available members name the product and the units left. " +
+		"The sku and available members name the product and the units left. " +
 			"This response is stored, so use a new idempotency key to try again."},
 	{"payment-undecided", "Payment in progress",
 		"A charge for this order is in progress or has an unknown outcome, so another could charge twice. " +

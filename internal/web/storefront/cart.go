@@ -116,9 +116,9 @@ var stateDescriptions = map[orders.State]string{
 	orders.Placed:        "is being paid",
 	orders.Authorized:    "is confirmed",
 	orders.Paid:          "is paid",
-	orders.PaymentFailed: "is not paid yet",
-	orders.Expired:       "has expired, and nothing was charged",
-	orders.Canceled:      "was canceled, and nothing was charged",
+	orders.PaymentFailed: "is awaiting payment",
+	orders.Expired:       "has expired",
+	orders.Canceled:      "was canceled",
 	orders.NeedsReview:   "is under review",
 }
 

@@ -64,6 +64,15 @@ func (s *storefront) placeOrder(c *gin.Context) error {
 		}
 		return s.redirectStaleForm(c, order)
 	}
+	if apperr.KindOf(err) == apperr.Conflict { // a restore may have lost the cart along with the paid order
+		_, lost, err := payments.FindLostOrder(c.Request.Context(), s.Pool, checkout.PublicID)
+		if err != nil {
+			return err
+		}
+		if lost {
+			return httpx.SeeOther(c, orderURL(checkout.PublicID))
+		}
+	}
 	if err != nil {
 		return s.rejectCheckout(c, form, err)
 	}
@@ -237,10 +246,10 @@ func (s *storefront) rejectCheckout(c *gin.Context, form url.Values, cause error
 	view.Address = views.Address(parseAddress(form))
 	view.Scenario = s.scenarioChoice(form.Get("scenario"))
 	if len(view.Errors) == 0 {
-		view.Notice = warning("Nothing was ordered", appErr.Message)
+		view.Notice = warning("Checkout could not continue", appErr.Message+" "+alreadyPaid)
 	}
 	if appErr.Type == orders.TypeOutOfStock {
-		notice := warning("Nothing was ordered or charged", appErr.Message+" Update your cart to continue.")
+		notice := warning("Out of stock", appErr.Message+" Update your cart to continue. "+alreadyPaid)
 		return s.renderCart(c, status, notice, nil)
 	}
 

@@ -95,6 +95,6 @@ func (s *storefront) rejectAttempt(c *gin.Context, throttled *payments.Throttled
 	}
 	c.Header("Retry-After", strconv.FormatInt(60*minutes, 10))
 	return apperr.New(apperr.RateLimited,
-		"Too many payments from your network %s. This attempt was not charged. Try again in %s.",
+		"Too many payments from your network %s. Try again in %s.",
 		problem, ui.CountOf(minutes, "minute", "minutes"))
 }

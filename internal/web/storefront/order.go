@@ -23,12 +23,38 @@ import (
 // withOrder loads the order named in the URL. Knowing its public ID is the only authorization required.
 func (s *storefront) withOrder(next func(*gin.Context, orders.Order) error) httpx.Handler {
 	return func(c *gin.Context) error {
-		order, err := s.Orders.Order(c.Request.Context(), c.Param("id"))
+		id := c.Param("id")
+		order, err := s.Orders.Order(c.Request.Context(), id)
+		if apperr.KindOf(err) == apperr.NotFound && orderIDFormat.MatchString(id) {
+			return s.showLostOrder(c, id)
+		}
 		if err != nil {
 			return err
 		}
 		return next(c, order)
 	}
+}
+
+// alreadyPaid is for a shopper whose order we cannot find. A restore may have lost it after it was paid.
+const alreadyPaid = "If you have already paid, do not pay again."
+
+// showLostOrder shows the payment for an order that does not exist, once it is known as an orphan.
+func (s *storefront) showLostOrder(c *gin.Context, publicID string) error {
+	lost, found, err := payments.FindLostOrder(c.Request.Context(), s.Pool, publicID)
+	if err != nil {
+		return err
+	}
+	if !found {
+		return apperr.New(apperr.NotFound,
+			"We cannot find this order. %s Check this page later, or contact us and quote its URL.", alreadyPaid)
+	}
+	cart, err := s.cart(c)
+	if err != nil {
+		return err
+	}
+	return httpx.Render(c, http.StatusOK, views.LostOrderPage(views.LostOrderView{
+		Shell: s.shell(cart), PublicID: publicID, Amount: lost.Amount, Returned: lost.Returned,
+	}))
 }
 
 func (s *storefront) showOrder(c *gin.Context, order orders.Order) error {
@@ -57,11 +83,11 @@ func (s *storefront) renderOrder(c *gin.Context, status int, order orders.Order,
 
 	view.Shell, view.Errors = s.shell(cart), fieldErrors(rejection)
 	if e, ok := errors.AsType[*apperr.Error](rejection); ok && e.Type == orders.TypeOutOfStock {
-		view.Notice = warning("Out of stock", e.Message+" Your card was not charged.")
+		view.Notice = warning("Out of stock", e.Message+" The card that you just entered was not used.")
 	}
 	if stale := staleFormCookie(order); stale.get(c) != "" {
 		view.Notice = warning("This form was already submitted",
-			"What you just entered was not used, and nothing was charged for it. The order's current status is below.")
+			"What you just entered was not used. The order's current status is below.")
 		stale.ttl = -time.Second
 		s.setCookie(c, stale, "")
 	}
@@ -178,7 +204,7 @@ func setStep(v *views.OrderView, order orders.Order, charge, receipt operations.
 		}
 		if v.Attempt >= payments.MaxAttempts {
 			v.RetryURL = ""
-			v.Message = "Nothing was charged. This order has no payment attempts left. Place a new order to try again."
+			v.Message = "This order has no payment attempts left. Place a new order to try again."
 		}
 	case orders.Authorized:
 		v.Step = views.StepAuthorized
@@ -230,9 +256,9 @@ var purposeLabels = map[payments.Purpose]string{
 var chargeStateViews = map[payments.ChargeState]views.AdditionalCharge{
 	payments.ChargeRequested: {State: "Processing"},
 	payments.ChargeStuck:     {State: "Under review"},
-	payments.ChargeDeclined:  {State: "Declined, nothing was charged", Failed: true},
-	payments.ChargeCanceled:  {State: "Canceled, nothing was charged", Failed: true},
-	payments.ChargeFailed:    {State: "Failed, nothing was charged", Failed: true},
+	payments.ChargeDeclined:  {State: "Declined", Failed: true},
+	payments.ChargeCanceled:  {State: "Canceled", Failed: true},
+	payments.ChargeFailed:    {State: "Failed", Failed: true},
 }
 
 // addChargesAndRefunds adds a paid order's additional charges and refund totals to v.

@@ -116,10 +116,11 @@ type cookie struct {
 }
 
 var (
-	tokenFormat = regexp.MustCompile(`^[a-z2-7]{26}$`) // see orders.NewToken
+	tokenFormat   = regexp.MustCompile(`^[a-z2-7]{26}$`) // see orders.NewToken
+	orderIDFormat = regexp.MustCompile(`^ord_[0-9a-z]{26}$`)
 
 	cartCookie      = cookie{"cart", "/", 30 * 24 * time.Hour, tokenFormat}
-	lastOrderCookie = cookie{"last_order", "/", 24 * time.Hour, regexp.MustCompile(`^ord_[0-9a-z]{26}$`)}
+	lastOrderCookie = cookie{"last_order", "/", 24 * time.Hour, orderIDFormat}
 	// checkoutCookie holds the latest checkout token, which finds the order if the form's response is lost.
 	checkoutCookie = cookie{"last_checkout", "/", 24 * time.Hour, regexp.MustCompile(`^[a-z2-7]{26}-[0-9a-f]{32}$`)}
 )
