@@ -10,7 +10,7 @@ CREATE TABLE reconciliation_cursors (
 -- lost in a restore is retried.
 CREATE TABLE orphan_payments (
     provider_ref    text PRIMARY KEY,
-    op_key          text COLLATE "C" NOT NULL DEFAULT '', -- from the metadata; the operation may not exist
+    payment         text NOT NULL DEFAULT '', -- public ID from the metadata; the payment may not exist
     order_public_id text NOT NULL DEFAULT '', -- likewise
     amount          bigint NOT NULL,
     currency        text NOT NULL,
@@ -19,14 +19,14 @@ CREATE TABLE orphan_payments (
     seen_at         timestamptz NOT NULL DEFAULT clock_timestamp(),
     finalized_at    timestamptz
 );
-CREATE INDEX orphan_payments_op_key ON orphan_payments (op_key);
 CREATE INDEX orphan_payments_order_public_id ON orphan_payments (order_public_id);
 
--- PaymentIntents, in any status, whose charge was missing or had not checkpointed them when reconciliation saw them.
--- A charge that is retried after a restore finds its PaymentIntent here once Stripe has dropped the idempotency key.
+-- PaymentIntents, in any status, that no charge had checkpointed when they were listed at Stripe. A charge that runs
+-- after a restore finds its payment's earlier PaymentIntents here once Stripe has dropped their idempotency keys.
 CREATE TABLE unclaimed_intents (
-    op_key       text COLLATE "C" PRIMARY KEY, -- from the metadata; the operation may not exist
-    provider_ref text NOT NULL
+    payment      text NOT NULL, -- public ID from the metadata; the payment may not exist
+    provider_ref text NOT NULL,
+    PRIMARY KEY (payment, provider_ref)
 );
 
 -- Payments for which Stripe reports a different amount or currency than expected.

@@ -16,6 +16,7 @@ import (
 	"shop/internal/dev/testutil/dbtest"
 	"shop/internal/payments"
 	"shop/internal/platform/apperr"
+	"shop/internal/platform/installation"
 )
 
 func TestOrderCommands_AreIdempotent(t *testing.T) {
@@ -91,13 +92,15 @@ func createAtStripe(t *testing.T, path, form string) string {
 }
 
 func TestVerifyAndReconcile_FailOnOrphanedPayment(t *testing.T) {
-	newFixture(t)
+	inst, err := installation.Load(t.Context(), newFixture(t).pool)
+	require.NoError(t, err)
+	const payment = "amount=900&currency=usd&payment_method_types[]=card&payment_method=pm_card_visa&confirm=true"
+	createAtStripe(t, "/v1/payment_intents", payment) // another application's
 	require.Contains(t, shop(t, exitOK, "verify --wait=10s"), "No duplicate charges")
 	require.True(t, json.Valid([]byte(shop(t, exitOK, "verify --json"))))
 	shop(t, exitOK, "reconcile")
 
-	orphan := createAtStripe(t, "/v1/payment_intents",
-		"amount=900&currency=usd&payment_method_types[]=card&payment_method=pm_card_visa&confirm=true")
+	orphan := createAtStripe(t, "/v1/payment_intents", payment+"&metadata[installation]="+inst.ID)
 	require.Contains(t, shop(t, exitFailed, "verify"), orphan)
 	shop(t, exitOK, "verify --since=2100-01-01T00:00:00Z")
 	require.Contains(t, shop(t, exitFailed, "reconcile"), orphan)

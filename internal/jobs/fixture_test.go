@@ -58,6 +58,8 @@ type fixture struct {
 	relay               *outbox.Relay
 	gateway             *stripe.Gateway
 	stripeURL, inboxURL string
+
+	installationID string
 }
 
 func newFixture(t *testing.T) *fixture {
@@ -68,6 +70,7 @@ func newFixture(t *testing.T) *fixture {
 	require.NoError(t, f.orders.Seed(f.ctx, "usd"))
 	inst, err := installation.Load(f.ctx, pool)
 	require.NoError(t, err)
+	f.installationID = inst.ID
 	f.ops = operations.NewStore(pool, operations.Options{Owner: "test", LeaseTTL: time.Minute, Log: log})
 	f.gateway = stripe.NewGateway(stripe.Config{
 		SecretKey: "sk_test_jobs", BaseURL: f.stripeURL, Timeout: 30 * time.Second, Installation: inst.ID,

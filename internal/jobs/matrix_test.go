@@ -65,7 +65,8 @@ func newScenario(f *fixture, name string) *scenario {
 
 	for _, manualCapture := range []bool{false, true} {
 		key := operations.Key(fmt.Sprint("orphan-", name, manualCapture))
-		pi, _, err := f.gateway.CreateIntent(f.ctx, key, stripe.CreateParams{
+		pi, _, err := f.gateway.CreateIntent(f.ctx, stripe.CreateParams{
+			Payment: string(key), Generation: 1,
 			Amount: 777, Currency: "usd", MethodTypes: []string{"card"}, ManualCapture: manualCapture,
 		})
 		require.NoError(f.t, err)
@@ -159,7 +160,8 @@ func (s *scenario) run(ctx context.Context) error {
 func (s *scenario) payOrders(ctx context.Context) error {
 	// This event arrives before its charge exists, so it is deferred.
 	early := stripeEvent("payment_intent.processing", "pi_"+s.name)
-	early.ID, early.Operation = "evt_early_"+s.name, payments.InitialChargeKey(s.requests["refunded"].PublicID, 1)
+	early.ID, early.Installation = "evt_early_"+s.name, s.installationID
+	early.Order, early.Payment = s.requests["refunded"].PublicID, s.requests["refunded"].PublicID
 	if s.count(`operations WHERE identity ->> 'eventId' = $1`, early.ID) == 0 {
 		if err := s.services.Events.Receive(ctx, early); err != nil {
 			return err

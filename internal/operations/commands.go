@@ -46,25 +46,38 @@ func (c Commands) Requeue(ctx context.Context, op Operation) error {
 	return nil
 }
 
+// RequestCancel requeues op with CancelRequested set. Its handler must then ask the provider what has happened, and
+// complete the operation as Canceled, or as Succeeded if it is too late. Call it in a transaction.
+// It returns the errors of [Commands.Requeue].
+func (c Commands) RequestCancel(ctx context.Context, op Operation) error {
+	if err := c.Requeue(ctx, op); err != nil {
+		return err
+	}
+	if _, err := c.db.Exec(ctx, `UPDATE operations SET cancel_requested = true WHERE op_key = $1`, op.Key); err != nil {
+		return fmt.Errorf("requesting the cancellation of %s %s: %w", op.Kind, op.Key, err)
+	}
+	return nil
+}
+
 // AbandonParams are the parameters of [Commands.Abandon].
 type AbandonParams struct {
 	Outcome Outcome
 	Error   string
-	// AllowUnknown permits abandoning an operation whose outcome is unknown. Use it only for effects that are
-	// harmless if they did happen, such as an email.
-	AllowUnknown bool
 }
 
-// Abandon finishes op without performing its effect, and increments its fencing token.
-// It returns ErrStateChanged if op is running or done, has an unknown outcome, or was claimed since it was read.
+// Abandon finishes op without asking the provider, and increments its fencing token. Use it only for effects that are
+// harmless if they did happen, such as an email: even an operation with no attempts may have run before a database
+// restore. For any other effect, use [Commands.RequestCancel].
+//
+// Abandon returns ErrStateChanged if op is running or done, or was claimed since it was read.
 func (c Commands) Abandon(ctx context.Context, op Operation, p AbandonParams) error {
 	tag, err := c.db.Exec(ctx, `
 		UPDATE operations
 		SET state = 'done', outcome = $3, error = $4, result = 'null', fence = fence + 1,
 			due_at = NULL, reason = NULL, checkpoint = NULL, outcome_unknown = false,
 			finished_at = clock_timestamp(), updated_at = clock_timestamp()
-		WHERE op_key = $1 AND fence = $2 AND state IN ('pending', 'waiting', 'stuck') AND ($5 OR NOT outcome_unknown)`,
-		op.Key, op.Fence, p.Outcome, p.Error, p.AllowUnknown)
+		WHERE op_key = $1 AND fence = $2 AND state IN ('pending', 'waiting', 'stuck')`,
+		op.Key, op.Fence, p.Outcome, p.Error)
 	if err == nil && tag.RowsAffected() == 0 {
 		err = ErrStateChanged
 	}

@@ -9,7 +9,7 @@ import (
 	"shop/internal/operations"
 )
 
-func TestCommands_RespectLeasesAndUnknownOutcomes(t *testing.T) {
+func TestCommands_RespectLeasesAndFencingTokens(t *testing.T) {
 	f := newFixture(t)
 	commands := operations.NewCommands(f.pool)
 	cancel := operations.AbandonParams{Outcome: operations.Canceled, Error: "no longer needed"}
@@ -20,12 +20,32 @@ func TestCommands_RespectLeasesAndUnknownOutcomes(t *testing.T) {
 	require.ErrorIs(t, commands.Abandon(ctx, f.get(key), cancel), operations.ErrStateChanged)
 
 	require.NoError(t, lease.MarkStuck(ctx, operations.StuckParams{Error: "timeout", OutcomeUnknown: true}, nil))
-	require.ErrorIs(t, commands.Abandon(ctx, f.get(key), cancel), operations.ErrStateChanged)
-	cancel.AllowUnknown = true
 	require.ErrorIs(t, commands.Abandon(ctx, outdated, cancel), operations.ErrStateChanged)
 	require.NoError(t, commands.Abandon(ctx, f.get(key), cancel))
 	require.Equal(t, operations.Canceled, f.get(key).Outcome)
 	require.ErrorIs(t, commands.Requeue(ctx, f.get(key)), operations.ErrStateChanged)
+}
+
+func TestCommands_RequestCancelLeavesTheOutcomeToTheHandler(t *testing.T) {
+	f := newFixture(t)
+	commands, key := operations.NewCommands(f.pool), f.plan(1)
+	outdated := f.get(key)
+	lease := f.claim(key)
+	require.ErrorIs(t, commands.RequestCancel(ctx, f.get(key)), operations.ErrStateChanged)
+	require.NoError(t, lease.MarkStuck(ctx, operations.StuckParams{Error: "timeout", OutcomeUnknown: true}, nil))
+	require.ErrorIs(t, commands.RequestCancel(ctx, outdated), operations.ErrStateChanged)
+	require.False(t, f.get(key).CancelRequested)
+
+	require.NoError(t, commands.RequestCancel(ctx, f.get(key)))
+	require.Equal(t, operations.Pending, f.get(key).State)
+	lease = f.claim(key)
+	require.True(t, lease.CancelRequested)
+	require.True(t, lease.OutcomeUnknown)
+
+	require.NoError(t, complete(ctx, lease))
+	require.True(t, f.get(key).Succeeded())
+	require.True(t, f.get(key).CancelRequested)
+	require.ErrorIs(t, commands.RequestCancel(ctx, f.get(key)), operations.ErrStateChanged)
 }
 
 func TestCommands_RescheduleSelectsByReason(t *testing.T) {

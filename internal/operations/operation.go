@@ -70,6 +70,8 @@ type Operation struct {
 	Location       string // from the Completion; outlives Result
 	Traceparent    string // from the Spec, or else the first traced claim
 
+	CancelRequested bool // see Commands.RequestCancel; it stays set if the request came too late
+
 	Claims      int64 // leases granted
 	Attempts    int   // ended leases that called the provider, or expired and so may have
 	Expirations int   // leases that expired
@@ -102,7 +104,7 @@ func (o Operation) Since() time.Time {
 const columns = `op_key, kind, identity, subject_type, subject_id, params, fingerprint, state, due_at, fence,
 	coalesce(owner, '') AS owner, coalesce(reason, '') AS reason, coalesce(error, '') AS error, outcome_unknown,
 	coalesce(provider_ref, '') AS provider_ref, checkpoint, coalesce(outcome, '') AS outcome, result,
-	claims, attempts, expirations, failures, replays, ` + deadlineAt + ` AS deadline_at,
+	cancel_requested, claims, attempts, expirations, failures, replays, ` + deadlineAt + ` AS deadline_at,
 	created_at, updated_at, claimed_at, first_sent_at, finished_at, expires_at,
 	coalesce(location, '') AS location, coalesce(traceparent, '') AS traceparent`
 

@@ -23,6 +23,7 @@ CREATE TABLE operations (
     reason          text,
     error           text,
     outcome_unknown boolean NOT NULL DEFAULT false,
+    cancel_requested boolean NOT NULL DEFAULT false,
     provider_ref    text,
     checkpoint      jsonb,
     outcome         text CHECK (outcome IN ('succeeded', 'declined', 'failed', 'canceled')),

@@ -81,7 +81,7 @@ func addCaptured(ctx context.Context, tx pgx.Tx, orderID, amount int64, from ...
 		RETURNING public_id, CASE WHEN total = $2 THEN 0 ELSE $2 END, previous, `+usesStock,
 		orderID, amount, from).Scan(&change.PublicID, &change.Amount, &previous, &tracked)
 	if err == nil && tracked {
-		err = moveStock(ctx, tx, orderID, previous, Paid)
+		err = acceptShortage(ctx, tx, orderID, moveStock(ctx, tx, orderID, previous, Paid))
 	}
 	if errors.Is(err, pgx.ErrNoRows) {
 		err = fmt.Errorf("its state is not one of %v", from)
@@ -138,7 +138,13 @@ func (s *Store) EndReview(ctx context.Context, tx pgx.Tx, orderID int64) error {
 // Reopen returns an order from PaymentFailed to Placed for another attempt. It reports false in any other state.
 // It reserves released stock again, or returns an error of TypeOutOfStock, after which tx must be rolled back.
 func (s *Store) Reopen(ctx context.Context, tx pgx.Tx, orderID int64) (bool, error) {
-	return transition{from: []State{PaymentFailed}, to: Placed}.apply(ctx, tx, orderID)
+	return transition{from: []State{PaymentFailed}, to: Placed, requireStock: true}.apply(ctx, tx, orderID)
+}
+
+// ReopenForPayment returns a failed or expired order to Placed, because a payment for it has been found. Unlike Reopen,
+// it accepts a lack of stock. It reports false in any other state.
+func (s *Store) ReopenForPayment(ctx context.Context, tx pgx.Tx, orderID int64) (bool, error) {
+	return transition{from: []State{PaymentFailed, Expired}, to: Placed}.apply(ctx, tx, orderID)
 }
 
 // transition is a change to a state other than Paid.
@@ -147,6 +153,8 @@ type transition struct {
 	to     State
 	reason string
 	topic  outbox.Topic // empty publishes nothing
+
+	requireStock bool // fail instead of raising an alert if released stock has been sold
 }
 
 // apply locks the order and, if its state is in t.from, changes it.
@@ -167,6 +175,9 @@ func (t transition) apply(ctx context.Context, tx pgx.Tx, orderID int64) (change
 	if err == nil && tracked {
 		err = moveStock(ctx, tx, orderID, order.State, t.to)
 	}
+	if !t.requireStock {
+		err = acceptShortage(ctx, tx, orderID, err)
+	}
 	if err != nil {
 		return false, fmt.Errorf("marking order %d as %s: %w", orderID, t.to, err)
 	}
@@ -177,7 +188,7 @@ func (t transition) apply(ctx context.Context, tx pgx.Tx, orderID int64) (change
 }
 
 // ExpireUnpaid expires up to limit orders that were placed more than age ago and whose payment failed. It returns the
-// number expired. Their PaymentIntents are already canceled, so no payment can arrive later.
+// number expired. Their known PaymentIntents are already canceled.
 func (s *Store) ExpireUnpaid(ctx context.Context, age time.Duration, limit int) (int, error) {
 	type expiry struct {
 		StateChange

@@ -71,12 +71,15 @@ func moveStock(ctx context.Context, tx pgx.Tx, orderID int64, from, to State) er
 	case from.needsStock() || !to.needsStock():
 		return nil
 	}
+	return reserve(ctx, tx, orderID)
+}
 
-	err := reserve(ctx, tx, orderID)
-	if e, ok := errors.AsType[*apperr.Error](err); !ok || e.Type != TypeOutOfStock || to == Placed {
+// acceptShortage turns an error of TypeOutOfStock into an alert, for a payment that must be recorded because the money
+// has already moved. It returns any other error unchanged.
+func acceptShortage(ctx context.Context, tx pgx.Tx, orderID int64, err error) error {
+	if e, ok := errors.AsType[*apperr.Error](err); !ok || e.Type != TypeOutOfStock {
 		return err
 	}
-	// The money has already moved, so the payment must be recorded even without stock.
 	return alerts.Raise(ctx, tx, alerts.Alert{
 		Code: "paid_without_stock", TTL: 7 * 24 * time.Hour,
 		Message: fmt.Sprintf("The payment for order %d arrived after its stock was sold. "+

@@ -34,6 +34,9 @@ func (s *Service) Capture(ctx context.Context, lease *operations.Lease) error {
 	}
 	intent, err := s.retrieveIntent(ctx, lease, p.PaymentIntent)
 	if err == nil && intent.Status == stripe.StatusRequiresCapture {
+		if lease.CancelRequested {
+			return completeCapture(ctx, lease, p, AbandonedMessage, nil)
+		}
 		if s.keyExpired(lease) {
 			return completeCapture(ctx, lease, p, "the capture did not succeed in time; request it again", nil)
 		}
@@ -59,7 +62,10 @@ func (s *Service) Void(ctx context.Context, lease *operations.Lease) error {
 	}
 	intent, err := s.retrieveIntent(ctx, lease, p.PaymentIntent)
 	if err == nil && intent.Status == stripe.StatusRequiresCapture {
-		intent, err = s.cancelIntent(ctx, lease, p.PaymentIntent)
+		if lease.CancelRequested {
+			return completeCapture(ctx, lease, p, AbandonedMessage, nil)
+		}
+		intent, err = s.cancelIntent(ctx, lease, p.PaymentIntent, stripe.CancelAbandoned)
 	}
 	if err != nil {
 		return s.handleError(ctx, lease, err)
@@ -128,12 +134,15 @@ func completeCapture(
 	outcome, captured := operations.Succeeded, p.Amount
 	if failureMessage != "" {
 		outcome, captured = operations.Failed, 0
+		if lease.CancelRequested {
+			outcome = operations.Canceled
+		}
 	}
 	completion := operations.Completion{
 		Outcome: outcome, ProviderRef: p.PaymentIntent, Error: failureMessage,
 		Result: CaptureResult{PaymentIntent: p.PaymentIntent, Amount: captured, Currency: p.Currency},
 	}
-	return lease.Complete(ctx, completion, func(ctx context.Context, tx pgx.Tx) error {
+	return complete(ctx, lease, completion, func(ctx context.Context, tx pgx.Tx) error {
 		pay, err := lockPaymentByIntent(ctx, tx, p.PaymentIntent)
 		if err != nil {
 			return err
@@ -184,7 +193,7 @@ func (s *Service) importCapture(ctx context.Context, tx pgx.Tx, pay Payment, int
 		kind = CaptureKind
 	case authorizationExpired(intent):
 		message = "The hold on your card expired. Nothing was charged."
-	case intent.CancellationReason == "abandoned": // the reason that Gateway.CancelIntent sends
+	case intent.CancellationReason == stripe.CancelAbandoned:
 		actor = actorRecovery
 	}
 	_, err := tx.Exec(ctx, `

@@ -14,7 +14,8 @@ import (
 	"shop/internal/platform/money"
 )
 
-// failure is why a charge ends without a payment.
+// failure is why a charge ends without a payment. Its message is about this attempt only: after a restore, the order
+// may have been paid by another.
 type failure struct {
 	Outcome operations.Outcome `json:"outcome"`
 	Code    string             `json:"code"`
@@ -24,10 +25,16 @@ type failure struct {
 
 func (f *failure) Error() string { return f.Detail }
 
-// messageNotCharged is shown to the customer when the card is not at fault.
-const messageNotCharged = "The payment could not be made. Nothing was charged."
+// messageNotMade is shown to the customer when the card is not at fault.
+const messageNotMade = "The payment could not be made."
 
 var (
+	// failureReplaced cancels a PaymentIntent without ending the attempt.
+	failureReplaced = &failure{Code: "replaced"}
+
+	failureAbandoned = &failure{
+		Outcome: operations.Canceled, Code: "abandoned", Detail: AbandonedMessage, Message: "The payment was canceled.",
+	}
 	failureCanceled = &failure{
 		Outcome: operations.Canceled, Code: "canceled",
 		Detail:  "the PaymentIntent was canceled",
@@ -38,25 +45,25 @@ var (
 		Detail:  "the customer did not complete 3D Secure in time",
 		Message: "The payment was not confirmed with the bank in time.",
 	}
-	failureConfirmTimeout = &failure{
+	failureTimeout = &failure{
 		Outcome: operations.Canceled, Code: "provider_unavailable",
 		Detail:  "the PaymentIntent could not be confirmed in time",
-		Message: "The payment could not be made in time. Nothing was charged.",
+		Message: "The payment could not be made in time.",
 	}
 	failureWrongAmount = &failure{
 		Outcome: operations.Failed, Code: "amount_mismatch",
 		Detail:  "the PaymentIntent was created with a different amount or currency",
-		Message: messageNotCharged,
+		Message: messageNotMade,
 	}
 	failureMismatchRefunded = &failure{
 		Outcome: operations.Canceled, Code: "amount_mismatch",
 		Detail:  "the payment had a different amount or currency and was refunded in Stripe",
 		Message: "The payment did not match your order and was refunded in full.",
 	}
-	failureOtherAttempt = &failure{
-		Outcome: operations.Canceled, Code: "duplicate_attempt",
-		Detail:  "Stripe has another attempt at this order's payment, possibly lost in a database restore",
-		Message: "This order may already have a payment, so we did not charge you again. Try again or contact us.",
+	failureNothingToAdopt = &failure{
+		Outcome: operations.Failed, Code: "payment_missing",
+		Detail:  "the payment that reconciliation found is no longer paid or authorized",
+		Message: messageNotMade,
 	}
 	failureOrphanReturned = &failure{
 		Outcome: operations.Canceled, Code: "payment_returned",
@@ -78,16 +85,16 @@ func (c *charge) failureOf(err error) *failure {
 	if !ok {
 		return nil
 	}
-	f := &failure{Outcome: operations.Failed, Detail: operations.CleanText(e.Error()), Message: messageNotCharged}
+	f := &failure{Outcome: operations.Failed, Detail: operations.CleanText(e.Error()), Message: messageNotMade}
 	switch class := stripe.Classify(e, 0); {
 	case class == stripe.ClassDeclined:
 		return declineFailure(e)
-	case isKeyConflict(e):
-		f.Code = e.Type
-	case e.Replayed && e.Status >= http.StatusInternalServerError:
-		f.Code = "provider_unavailable" // Stripe replays the error for as long as it keeps the key
+	case isKeyConflict(e), e.Replayed && e.Status >= http.StatusInternalServerError:
+		return failureReplaced // Stripe repeats the error for as long as it keeps the key
+	case class == stripe.ClassInvalid && c.lease.CancelRequested:
+		return failureAbandoned
 	case e.Code == "amount_too_small" || e.Code == "amount_too_large":
-		f.Code, f.Message = e.Code, "This amount cannot be charged to a card. Nothing was charged."
+		f.Code, f.Message = e.Code, "This amount cannot be charged to a card."
 	case class == stripe.ClassInvalid && c.lease.Reason == ReasonRequestRejected:
 		f.Code = string(ReasonRequestRejected) // rejected again after an operator's retry
 	default:
@@ -98,22 +105,25 @@ func (c *charge) failureOf(err error) *failure {
 
 // reasonToCancel returns why an unpaid PaymentIntent must be canceled, or nil if the charge can go on.
 func (c *charge) reasonToCancel(intent stripe.PaymentIntent) *failure {
+	authenticating := intent.Status == stripe.StatusRequiresAction
 	timedOut := !c.saved.AuthenticateBy.IsZero() && !c.lease.UpdatedAt.Before(c.saved.AuthenticateBy)
 	switch {
-	case intent.Status == stripe.StatusRequiresAction && timedOut:
-		return failureAuthenticationTimeout
-	case intent.Status != stripe.StatusRequiresPaymentMethod && intent.Status != stripe.StatusRequiresConfirmation:
+	case !intent.Unpaid():
 		return nil
+	case c.lease.CancelRequested:
+		return failureAbandoned
 	case c.saved.Failure != nil:
 		return c.saved.Failure
+	case authenticating && timedOut:
+		return failureAuthenticationTimeout
+	case authenticating:
+		return nil
 	case intent.LastError != nil:
 		return declineFailure(intent.LastError)
-	case c.confirmSent:
-		return c.failureOf(c.confirmErr)
 	case intent.Amount != c.params.Amount || intent.Currency != c.params.Currency:
 		return failureWrongAmount
 	case c.keyExpired(c.lease):
-		return failureConfirmTimeout // the customer no longer expects the charge
+		return failureTimeout // the customer no longer expects the charge
 	}
 	return nil
 }
@@ -123,18 +133,32 @@ func (c *charge) reasonToCancel(intent stripe.PaymentIntent) *failure {
 //
 // A crash after the call leaves a canceled PaymentIntent that does not say why, so f is checkpointed first.
 func (c *charge) cancel(ctx context.Context, f *failure) (stripe.PaymentIntent, error) {
-	if c.cancelSent {
-		return stripe.PaymentIntent{}, errNoProgress
-	}
-	c.cancelSent, c.saved.Failure = true, f
+	c.saved.Failure = f
 	if err := c.save(ctx); err != nil {
 		return stripe.PaymentIntent{}, err
 	}
-	return c.cancelIntent(ctx, c.lease, c.lease.ProviderRef)
+	reason := stripe.CancelAbandoned
+	if f.Code == failureReplaced.Code {
+		reason = stripe.CancelDuplicate
+	}
+	intent, err := post(ctx, c.lease, func(ctx context.Context) (stripe.PaymentIntent, operations.Call, error) {
+		return c.gateway.CancelIntent(ctx, c.lease.Key, c.lease.Fence, c.saved.Intent, reason)
+	})
+	if !needsRetrieve(err) {
+		c.canceled = err == nil && reason == stripe.CancelAbandoned
+		return intent, err
+	}
+	if intent, err = c.resume(ctx, c.saved.Intent); err == nil && intent.Unpaid() {
+		err = errNoProgress
+	}
+	return intent, err
 }
 
-func (c *charge) whyCanceled(intent stripe.PaymentIntent) *failure {
+// whyCanceled returns a *failure, or errNextGeneration if the attempt goes on with a new PaymentIntent.
+func (c *charge) whyCanceled(intent stripe.PaymentIntent) error {
 	switch {
+	case c.saved.Failure != nil && c.saved.Failure.Code == failureReplaced.Code:
+		return errNextGeneration
 	case c.saved.Failure != nil:
 		return c.saved.Failure
 	case intent.LastError != nil:
@@ -143,15 +167,32 @@ func (c *charge) whyCanceled(intent stripe.PaymentIntent) *failure {
 	return failureCanceled
 }
 
-// recordFailure completes a charge that can no longer succeed, which allows a new attempt with a new key.
+// fail ends the attempt, provided that Stripe shows the payment as unpaid. Having just canceled the PaymentIntent shows
+// that, because one that was still open has no successor. Otherwise a restore may have erased a later attempt.
+func (c *charge) fail(ctx context.Context, f *failure) error {
+	if !c.canceled {
+		intent, err := c.searchEarlier(ctx)
+		if _, ended := errors.AsType[*failure](err); err != nil && !ended {
+			return err
+		}
+		if intent.ID != "" {
+			return c.pay(ctx, intent)
+		}
+	}
+	return c.recordFailure(ctx, f)
+}
+
+// recordFailure completes a charge that can no longer succeed, which allows a new attempt.
 func (c *charge) recordFailure(ctx context.Context, f *failure) error {
 	if f.Outcome == operations.Failed {
 		c.log.ErrorContext(ctx, "charge failed", "op_key", c.lease.Key, "code", f.Code, "error", f.Detail)
 	}
 	p := c.params
-	completion := operations.Completion{Outcome: f.Outcome, Error: f.Detail, Result: ChargeResult{
-		PaymentIntent: c.lease.ProviderRef, Amount: p.Amount, Currency: p.Currency, DeclineCode: f.Code,
-	}}
+	result := ChargeResult{
+		PaymentIntent: c.lease.ProviderRef, Amount: p.Amount, Currency: p.Currency,
+		Adopted: c.saved.Adopted, DeclineCode: f.Code, NextGeneration: c.saved.Generation,
+	}
+	completion := operations.Completion{Outcome: f.Outcome, Error: f.Detail, Result: result}
 	return c.lease.Complete(ctx, completion, func(ctx context.Context, tx pgx.Tx) error {
 		if p.isAdditional() {
 			return finalizeAdditionalCharge(ctx, tx, c.lease.Key, f.Detail)

@@ -5,7 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"regexp"
-	"strconv"
+	"time"
 
 	"shop/internal/operations"
 	"shop/internal/orders"
@@ -19,6 +19,8 @@ type Method struct {
 	ShopURL           string        `json:"shop_url,omitempty"`           // origin to return to after 3D Secure
 	Capture           CaptureMethod `json:"capture_method,omitempty"`     // default CaptureAutomatic
 }
+
+func (m Method) token() string { return m.PaymentMethod + m.ConfirmationToken }
 
 // CaptureMethod is when an order's initial charge is captured.
 type CaptureMethod string
@@ -49,8 +51,12 @@ type ChargeParams struct {
 	Purpose       Purpose `json:"purpose,omitempty"`    // additional charge only
 	Sequence      int     `json:"sequence,omitzero"`    // additional charge only, from 1 within the purpose
 
-	// Sent on create. These must not depend on the order number, the sequence or the payment method, all of which
-	// can differ when a request is retried after a restore.
+	// Set for every attempt at an initial charge but the first.
+	Generation int       `json:"generation,omitzero"` // the first that an earlier attempt has not ruled out
+	PlacedAt   time.Time `json:"placed_at,omitzero"`  // when the payment began
+
+	// Sent on create. These must not depend on the order number, the attempt, the sequence or the payment method, all
+	// of which can differ when a request is retried after a restore.
 	Amount      int64             `json:"amount"` // minor units
 	Currency    string            `json:"currency"`
 	Description string            `json:"description"`
@@ -58,7 +64,7 @@ type ChargeParams struct {
 	MethodTypes []string          `json:"payment_method_types"`
 	Capture     CaptureMethod     `json:"capture_method,omitempty"` // empty unless manual
 
-	// Sent on confirm.
+	// Sent on confirm. A charge without a card can only adopt an existing payment.
 	Method    Method `json:"method"`
 	ReturnURL string `json:"return_url,omitempty"`
 }
@@ -112,9 +118,7 @@ func (p ChargeParams) freeze() ChargeParams {
 	p.MethodTypes = []string{"card"}
 	p.Metadata = map[string]string{stripe.MetadataOrder: p.OrderPublicID}
 	if p.isAdditional() {
-		p.Metadata[stripe.MetadataCharge], p.Metadata["purpose"] = p.PaymentID, string(p.Purpose)
-	} else {
-		p.Metadata["attempt"] = strconv.Itoa(p.Attempt)
+		p.Metadata[stripe.MetadataPurpose] = string(p.Purpose)
 	}
 	if p.Method.Capture == CaptureManual {
 		p.Capture = CaptureManual
@@ -131,9 +135,13 @@ func (p ChargeParams) spec() operations.Spec {
 
 func (p ChargeParams) isAdditional() bool { return p.Purpose != "" }
 
-// CreateParams returns the request that creates the charge's PaymentIntent.
-func (p ChargeParams) CreateParams() stripe.CreateParams {
+// payment returns the public ID that all attempts at the payment share. For an initial payment, that is the order's.
+func (p ChargeParams) payment() string { return cmp.Or(p.PaymentID, p.OrderPublicID) }
+
+// CreateParams returns the request that creates one of the payment's PaymentIntents.
+func (p ChargeParams) CreateParams(generation int) stripe.CreateParams {
 	return stripe.CreateParams{
+		Payment: p.payment(), Generation: generation,
 		Amount: p.Amount, Currency: p.Currency, Description: p.Description, Metadata: p.Metadata,
 		MethodTypes: p.MethodTypes, ManualCapture: p.Capture == CaptureManual,
 	}

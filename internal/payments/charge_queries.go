@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -208,4 +209,33 @@ func CaptureMethodOf(op operations.Operation) CaptureMethod {
 	var p ChargeParams
 	_ = json.Unmarshal(op.Params, &p) // a corrupt field does not stop the others from being decoded
 	return cmp.Or(p.Capture, CaptureAutomatic)
+}
+
+// resultOf returns the stored result of a charge, or the zero value if it has none.
+func resultOf(op operations.Operation) (result ChargeResult) {
+	_ = json.Unmarshal(op.Result, &result)
+	return result
+}
+
+// chargeOf returns the charge that has checkpointed a PaymentIntent or, failing that, the latest attempt at the payment
+// in its metadata. It returns operations.ErrNotFound if there is neither.
+func chargeOf(ctx context.Context, db postgres.DB, intent, orderID, payment string) (operations.Operation, error) {
+	queries := operations.NewQueries(db)
+	charge, err := queries.Find(ctx, ChargeKind, "", intent)
+	if !errors.Is(err, operations.ErrNotFound) || payment == "" {
+		return charge, err
+	}
+	if payment != orderID {
+		key, err := newSpec(ChargeKind, 0, identity{Order: orderID, Payment: payment}, nil).Key()
+		if err != nil {
+			return charge, err
+		}
+		return queries.Get(ctx, key)
+	}
+
+	if charge, err = queries.Get(ctx, InitialChargeKey(orderID, 1)); err != nil {
+		return charge, err
+	}
+	charge, _, err = LastCharge(ctx, db, orderIDOf(charge))
+	return charge, err
 }

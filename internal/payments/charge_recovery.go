@@ -3,143 +3,108 @@ package payments
 import (
 	"context"
 	"errors"
-	"fmt"
-	"time"
 
 	"github.com/jackc/pgx/v5"
 
-	"shop/internal/operations"
 	"shop/internal/payments/stripe"
 )
 
-const (
-	keyRetention = 24 * time.Hour // at Stripe
-	searchMargin = time.Hour      // covers clock skew
-)
-
-var errKeyExpired = errors.New("the idempotency key has expired")
-
-// findExisting returns the PaymentIntent of an earlier attempt. It returns the zero value if it is safe to send the
-// create request, because there is no such PaymentIntent or because Stripe would replay it.
-func (c *charge) findExisting(ctx context.Context) (none stripe.PaymentIntent, err error) {
-	if err := c.checkRetryBudget(c.lease); err != nil {
-		return none, err
-	}
-	if c.lease.ProviderRef != "" {
-		return c.resume(ctx, c.lease.ProviderRef)
-	}
-
-	// Our records cannot prove that nothing was sent, because a restore may have erased the attempt.
-	if c.history, err = loadHistory(ctx, c.pool, c.lease.Key, c.params); err != nil {
-		return none, err
-	}
-	id := c.history.intent
-	if id == "" && c.history.otherAttempt {
-		return none, failureOtherAttempt
-	}
-
-	// Even a new charge may be the retry of a lost one, sent at any time that reconciliation has not covered.
-	if id == "" && max(c.lease.Age(), c.unreconciled()) > c.policy.KeyWindow {
-		id, err = c.search(ctx)
-	}
-	switch {
-	case err != nil:
-		return none, err
-	case id != "":
-		return c.resume(ctx, id)
-	case c.keyExpired(c.lease):
-		return none, errKeyExpired
-	}
-	return none, nil
-}
-
-// unreconciled returns how far reconciliation is behind: normally minutes, but after a restore at least as far as
-// the backup is old.
-func (c *charge) unreconciled() time.Duration { return c.lease.UpdatedAt.Sub(c.history.reconciledTo) }
-
-// resume checkpoints the ID of an existing PaymentIntent and retrieves its current state.
+// resume retrieves the current state of a PaymentIntent that an earlier request has created.
 func (c *charge) resume(ctx context.Context, id string) (stripe.PaymentIntent, error) {
 	c.resumed = true
-	if c.lease.ProviderRef == "" {
-		if err := c.lease.SaveCheckpoint(ctx, operations.Checkpoint{ProviderRef: id}); err != nil {
-			return stripe.PaymentIntent{}, err
-		}
-	}
 	return c.retrieveIntent(ctx, c.lease, id)
 }
 
-// search lists PaymentIntents, newest first, and returns the ID of the one whose metadata names this operation, or
-// "" if there is none. It checkpoints after each page, so a long search finishes despite errors and restarts.
-//
-// It returns failureOtherAttempt if it finds a later attempt, which shows that this one failed before a restore.
-func (c *charge) search(ctx context.Context) (string, error) {
-	period := max(c.lease.Age()+keyRetention, c.unreconciled()) + searchMargin
-	_, later := c.params.otherAttempts()
-	params := stripe.FindParams{Operation: c.lease.Key, Successors: later, Since: c.lease.UpdatedAt.Add(-period)}
-
-	// Resuming skips PaymentIntents created since the search began. That is safe only while Stripe would replay them.
-	if c.saved.SearchCursor != "" && c.lease.UpdatedAt.Sub(c.saved.SearchStarted) < c.policy.KeyWindow {
-		params.Cursor = c.saved.SearchCursor
-	} else {
-		c.saved.SearchStarted = c.lease.UpdatedAt
-	}
-
-	for {
-		page, err := call(ctx, c.lease, func(ctx context.Context) (stripe.FindResult, operations.Call, error) {
-			return c.gateway.FindIntent(ctx, params)
-		})
-		if err == nil && page.Superseded {
-			return "", failureOtherAttempt
-		}
-		if err != nil || page.ID != "" {
-			return page.ID, err
-		}
-		params.Cursor, c.saved.SearchCursor = page.Next, page.Next
-		if err := c.save(ctx); err != nil || page.Next == "" {
-			return "", err
-		}
-	}
-}
-
-// recoverCreate handles a create request that did not return a new PaymentIntent. If the charge cannot go on, the
-// error is a *failure. Should Stripe create the PaymentIntent later, it is never confirmed and so moves no money.
+// recoverCreate handles a create request that did not return a new PaymentIntent. Should Stripe create one after
+// returning an error, it is never confirmed and so moves no money.
 func (c *charge) recoverCreate(
 	ctx context.Context, intent stripe.PaymentIntent, cause error,
-) (stripe.PaymentIntent, error) {
-	if errors.Is(cause, errReplayed) {
-		return c.resume(ctx, intent.ID)
-	}
-	f := c.failureOf(cause)
-	if f == nil {
-		return intent, cause
-	}
-
-	if needsRetrieve(cause) {
-		// The key has been used, but the response does not say whether that created a PaymentIntent.
+) (none stripe.PaymentIntent, _ error) {
+	generation := c.saved.Generation
+	e, _ := errors.AsType[*stripe.Error](cause)
+	switch {
+	case errors.Is(cause, errReplayed):
+		return c.resumeReplayed(ctx, intent.ID)
+	case e == nil:
+		return none, cause
+	case e.Replayed:
+		c.advancePast(generation) // nobody can get a PaymentIntent from this key
+		return none, errNextGeneration
+	case isKeyConflict(e):
+		// The key was used with other parameters, and the response does not say what that created.
 		c.resumed = true
-		id, err := c.search(ctx)
-		if err != nil {
+		if intent, err := c.searchEarlier(ctx); err != nil || intent.ID != "" {
 			return intent, err
 		}
-		if id != "" {
-			return c.resume(ctx, id)
-		}
+		c.advancePast(generation)
+		return none, errNextGeneration
 	}
-	return intent, f
+
+	// An error that Stripe has not replayed may not be stored, so the generation stays.
+	if f := c.failureOf(cause); f != nil {
+		return none, f
+	}
+	return none, cause
+}
+
+// resumeReplayed continues with the PaymentIntent of a replayed create request. If its card has already failed, it
+// belongs to an attempt that a restore has erased.
+func (c *charge) resumeReplayed(ctx context.Context, id string) (stripe.PaymentIntent, error) {
+	intent, err := c.resume(ctx, id)
+	if err == nil && (intent.Status == stripe.StatusCanceled || intent.Unpaid() && intent.LastError != nil) {
+		intent, err = c.retire(ctx, intent)
+	}
+	switch {
+	case err != nil:
+		return intent, err
+	case intent.Status == stripe.StatusCanceled && c.endedBy(intent):
+		return intent, c.whyCanceled(intent)
+	case intent.Status == stripe.StatusCanceled:
+		c.advancePast(c.saved.Generation)
+		return intent, errNextGeneration
+	}
+	c.saved.Adopted = !intent.Unpaid() || intent.Status == stripe.StatusRequiresAction
+	return intent, c.checkpoint(ctx, intent)
+}
+
+// retire cancels a PaymentIntent that this charge will not confirm, unless it is paid, and returns its new state.
+func (c *charge) retire(ctx context.Context, intent stripe.PaymentIntent) (_ stripe.PaymentIntent, err error) {
+	if !intent.Unpaid() {
+		return intent, nil
+	}
+	reason := stripe.CancelDuplicate
+	if intent.LastError != nil {
+		reason = stripe.CancelAbandoned
+	}
+	if intent, err = c.cancelIntent(ctx, c.lease, intent.ID, reason); err == nil && intent.Unpaid() {
+		err = errNoProgress
+	}
+	return intent, err
+}
+
+// endedBy reports whether a canceled PaymentIntent shows that this charge has already failed. An additional charge has
+// only one attempt, and the merchant may have replaced it since, so it must not be tried again.
+func (c *charge) endedBy(canceled stripe.PaymentIntent) bool {
+	return c.params.isAdditional() && canceled.CancellationReason != stripe.CancelDuplicate
 }
 
 // recoverConfirm handles a confirm request that did not return the PaymentIntent's current state.
 func (c *charge) recoverConfirm(
 	ctx context.Context, intent stripe.PaymentIntent, cause error,
-) (stripe.PaymentIntent, error) {
-	if !errors.Is(cause, errReplayed) && stripe.Classify(cause, 0) != stripe.ClassUnexpectedState {
-		c.confirmErr = cause
-	}
-	switch {
-	case needsRetrieve(cause):
+) (_ stripe.PaymentIntent, err error) {
+	if needsRetrieve(cause) {
 		// An earlier confirm decides the outcome. After a restore, it may even have used another card.
-		return c.resume(ctx, intent.ID)
-	case c.failureOf(cause) != nil:
+		if intent, err = c.resume(ctx, intent.ID); err != nil {
+			return intent, err
+		}
+		if !intent.Unpaid() || intent.Status == stripe.StatusRequiresAction || intent.LastError != nil {
+			return intent, nil
+		}
+	}
+	if errors.Is(cause, errReplayed) || stripe.Classify(cause, 0) == stripe.ClassUnexpectedState {
+		return intent, errNoProgress
+	}
+	if c.saved.Failure = c.failureOf(cause); c.saved.Failure != nil {
 		return intent, nil // the next step cancels it
 	}
 	return intent, cause
@@ -168,28 +133,16 @@ func (c *charge) catchUp(ctx context.Context, tx pgx.Tx, intent stripe.PaymentIn
 	return requestRefundSync(ctx, tx, c.params.OrderID, intent)
 }
 
-// handleError ends the lease after run has failed.
+// handleError ends the lease if run has failed.
 func (c *charge) handleError(ctx context.Context, err error) error {
 	if f, ok := errors.AsType[*failure](err); ok {
-		return c.recordFailure(ctx, f)
+		err = c.fail(ctx, f)
 	}
-	switch {
-	case errors.Is(err, ErrOrphanReturned):
+	if errors.Is(err, ErrOrphanReturned) {
 		return c.recordFailure(ctx, failureOrphanReturned)
-	case errors.Is(err, errKeyExpired):
-		return c.lease.MarkStuck(ctx, keyExpiredParams(c.lease, "PaymentIntent"), nil)
 	}
 
 	// Whatever this error says, the earlier attempt may have moved money.
-	c.lease.OutcomeUnknown = c.lease.OutcomeUnknown || c.resumed
+	c.lease.OutcomeUnknown = c.lease.OutcomeUnknown || err != nil && c.resumed
 	return c.Service.handleError(ctx, c.lease, err)
-}
-
-// keyExpiredParams describes an operation that can no longer be retried and has left no object at Stripe.
-func keyExpiredParams(lease *operations.Lease, object string) operations.StuckParams {
-	return operations.StuckParams{
-		Reason: ReasonKeyExpired,
-		Error: fmt.Sprintf("Stripe has no %s for this operation, first sent at %s, and its idempotency key is too "+
-			"old to retry. Abandon it to allow a new request.", object, lease.FirstSentAt.UTC().Format(time.RFC3339)),
-	}
 }

@@ -5,7 +5,6 @@ import (
 	"net/http"
 	"net/url"
 	"path"
-	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -79,14 +78,14 @@ func TestCharge_UnknownOutcomeAcrossTheKeyWindow(t *testing.T) {
 	for _, tc := range []struct {
 		fault, endpoint string
 		hours           time.Duration
-		outcome         operations.Outcome // empty if stuck
+		outcome         operations.Outcome
 		writes          []string
 	}{
 		{lost, create, 19, operations.Succeeded, []string{create, confirm}},
-		{lost, create, 21, "", nil},
+		{lost, create, 21, operations.Canceled, nil},
 		{applied, create, 19, operations.Succeeded, []string{create, confirm}},
 		{applied, create, 25, operations.Canceled, []string{cancel}},
-		{stored500, create, 19, operations.Succeeded, []string{create, confirm}},
+		{stored500, create, 19, operations.Succeeded, []string{create, create, confirm}},
 		{stored500, create, 25, operations.Canceled, []string{cancel}},
 		{lost, confirm, 19, operations.Succeeded, []string{confirm}},
 		{lost, confirm, 25, operations.Canceled, []string{cancel}},
@@ -102,13 +101,9 @@ func TestCharge_UnknownOutcomeAcrossTheKeyWindow(t *testing.T) {
 			require.Equal(t, tc.writes, writesDuring(f, func() { f.Run(key) }))
 			require.Equal(t, tc.outcome, f.Op(key).Outcome)
 
-			if tc.outcome == "" {
-				require.Equal(t, payments.ReasonKeyExpired, f.Op(key).Reason)
-				f.Abandon(key)
-			}
 			if tc.outcome != operations.Succeeded {
 				require.Empty(t, f.Charged())
-				require.Contains(t, f.Order(order).Reason, "Nothing was charged")
+				require.Contains(t, f.Order(order).Reason, "could not be made in time")
 				key = f.RequestRetry(order, 1, pt.Visa)
 				f.Run(key)
 			}
@@ -136,21 +131,18 @@ func TestCharge_IsSentAfterALongOutage(t *testing.T) {
 	f.RequirePaidOnce(order, key)
 }
 
-func TestCharge_Replayed500EndsTheAttempt(t *testing.T) {
+func TestCharge_Stored500DelaysThePayment(t *testing.T) {
 	t.Parallel()
-	for write, read := range map[string]string{pt.CreateIntent: pt.ListIntents, pt.ConfirmIntent: pt.RetrieveIntent} {
+	for _, write := range []string{pt.CreateIntent, pt.ConfirmIntent} {
 		f := pt.New(t)
 		order, key := f.Place(pt.Visa)
-		runWithFault(f, key, "error_500_without_effect", write)
-		require.True(t, runWithFault(f, key, "rate_limit", read).OutcomeUnknown, "a failed read proves nothing")
-
-		op := f.Run(key)
-		require.Equal(t, operations.Failed, op.Outcome)
-		if write == pt.ConfirmIntent {
-			require.Equal(t, stripe.StatusCanceled, f.Intent(op.ProviderRef).Status)
+		var delay time.Duration
+		for range 5 {
+			op := runWithFault(f, key, "error_500_without_effect", write)
+			require.Greater(t, op.DueAt.Sub(op.UpdatedAt), delay, "it backs off between generations")
+			delay = op.DueAt.Sub(op.UpdatedAt)
 		}
-		key = f.RequestRetry(order, 1, pt.Visa)
-		f.Run(key)
+		require.Equal(t, 6, f.Intent(f.Succeed(key).ProviderRef).Generation)
 		f.RequirePaidOnce(order, key)
 		f.RequireInvariants()
 	}
@@ -178,35 +170,24 @@ func TestCharge_RecordsAPaymentThatWinsARace(t *testing.T) {
 func TestCharge_IdempotencyErrorIsNotADecline(t *testing.T) {
 	t.Parallel()
 	f := pt.New(t)
-	order, key := f.Place(pt.Visa)
-	requireFailed := func() {
-		op := f.Run(key)
-		require.Equal(t, operations.Failed, op.Outcome)
-		require.Equal(t, stripe.StatusCanceled, f.Intent(op.ProviderRef).Status)
-		require.Equal(t, "The payment could not be made. Nothing was charged.", f.Order(order).Reason)
-		require.Empty(t, f.Charged())
-	}
 
 	// The create key was used for another amount.
-	createUnderKey(f, key, 77)
+	_, key := f.Place(pt.Visa)
+	replaced := createUnderKey(f, key, 77)
 	require.True(t, runWithFault(f, key, "rate_limit", pt.ListIntents).OutcomeUnknown)
-	requireFailed()
+	require.NotEqual(t, replaced, f.Succeed(key).ProviderRef)
+	require.Equal(t, stripe.StatusCanceled, f.Intent(replaced).Status)
 
-	// The confirm key was used for another PaymentIntent.
-	key = f.RequestRetry(order, 1, pt.Visa)
-	other, _, err := f.Gateway.CreateIntent(t.Context(), "other", f.Params(key).CreateParams())
-	require.NoError(t, err)
-	_, _, err = f.Gateway.ConfirmIntent(t.Context(), key,
-		stripe.ConfirmParams{PaymentIntent: other.ID, PaymentMethod: pt.Declined})
-	require.ErrorContains(t, err, "declined")
-	requireFailed()
-	require.Equal(t, 2, strings.Count(f.Logs.String(), "level=ERROR"))
-
-	// The create key was used for the same amount, for example by another release.
-	key = f.RequestRetry(order, 2, pt.Visa)
-	intent := createUnderKey(f, key, 3600)
-	require.Equal(t, intent, f.Run(key).ProviderRef)
-	f.RequirePaidOnce(order, key)
+	// The confirm key was used with another card, which Stripe did not try.
+	_, key = f.Place(pt.Visa)
+	replaced = runWithFault(f, key, "html_502", pt.ConfirmIntent).ProviderRef
+	f.Fault("error_500_without_effect", pt.ConfirmIntent, 1)
+	_, _, err := f.Gateway.ConfirmIntent(t.Context(), key,
+		stripe.ConfirmParams{PaymentIntent: replaced, PaymentMethod: pt.Declined})
+	require.Error(t, err)
+	require.NotEqual(t, replaced, f.Succeed(key).ProviderRef)
+	require.Equal(t, stripe.StatusCanceled, f.Intent(replaced).Status)
+	require.Equal(t, []int64{3600, 3600}, f.Charged())
 }
 
 func TestCharge_SearchResumesAfterErrors(t *testing.T) {
@@ -214,6 +195,7 @@ func TestCharge_SearchResumesAfterErrors(t *testing.T) {
 	f := pt.New(t)
 	_, key := f.Place(pt.Visa)
 	intent := createUnderKey(f, key, 3600)
+	confirmInStripe(f, intent)
 	for range 110 {
 		f.API(http.MethodPost, "/v1/payment_intents", url.Values{"amount": {"100"}, "currency": {"usd"}}, nil)
 	}
@@ -221,7 +203,7 @@ func TestCharge_SearchResumesAfterErrors(t *testing.T) {
 
 	var pages atomic.Int64
 	f.Intercept(func(w http.ResponseWriter, r *http.Request) bool {
-		fail := r.URL.Path == "/v1/payment_intents" && pages.Add(1)%2 == 0
+		fail := r.URL.Path == "/v1/payment_intents" && pages.Add(1) == 2
 		if fail {
 			w.WriteHeader(http.StatusBadGateway)
 		}
@@ -229,4 +211,5 @@ func TestCharge_SearchResumesAfterErrors(t *testing.T) {
 	})
 	require.Equal(t, operations.Waiting, f.Run(key).State)
 	require.Equal(t, intent, f.Succeed(key).ProviderRef)
+	require.EqualValues(t, 4, pages.Load(), "the first page, the second twice, and what has been created since")
 }

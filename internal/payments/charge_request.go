@@ -13,6 +13,7 @@ import (
 	"shop/internal/outbox"
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/money"
+	"shop/internal/platform/postgres"
 )
 
 // Charge topics. The result of an initial charge is published by the orders package.
@@ -49,6 +50,8 @@ const (
 	Tip     Purpose = "tip"     // on top of the total
 )
 
+func (p Purpose) valid() bool { return p == Balance || p == Partial || p == Tip }
+
 // Check is the payload of TopicCheck.
 type Check struct {
 	OpKey operations.Key `json:"op_key"`
@@ -79,17 +82,26 @@ func RequestRetry(
 	}
 	if failedAttempt >= MaxAttempts {
 		return false, apperr.New(apperr.Conflict,
-			"Payment for this order was tried %d times. Nothing was charged. Please place a new order.", failedAttempt)
+			"Payment for this order was tried %d times. Please place a new order.", failedAttempt)
 	}
 
 	if _, err := store.Reopen(ctx, tx, order.ID); err != nil {
 		return false, err
 	}
+	err = submitAttempt(ctx, tx, ops, operations.SourceHTTP, order, last, m)
+	return err == nil, err
+}
+
+// submitAttempt submits the attempt that follows last. The caller has locked and reopened the order.
+func submitAttempt(
+	ctx context.Context, tx pgx.Tx, ops *operations.Store, source operations.Source,
+	order orders.Order, last operations.Operation, m Method,
+) error {
 	m.Capture = CaptureMethodOf(last)
 	p := laterChargeParams(order, m)
-	p.Attempt = failedAttempt + 1
-	_, err = submit(ctx, tx, ops, operations.SourceHTTP, TopicRetry, p.freeze().spec())
-	return err == nil, err
+	p.Attempt, p.Generation, p.PlacedAt = AttemptOf(last)+1, resultOf(last).NextGeneration, order.PlacedAt.UTC()
+	_, err := submit(ctx, tx, ops, source, TopicRetry, p.freeze().spec())
+	return err
 }
 
 func laterChargeParams(order orders.Order, m Method) ChargeParams {
@@ -173,6 +185,9 @@ func RequestAdditionalCharge(
 			"The order is %s. Only a paid order can have additional charges.", order.State)
 	}
 
+	if r.Amount, err = r.checkedAmount(ctx, tx, order); err != nil {
+		return c, false, err
+	}
 	if err := createAdditionalCharge(ctx, tx, ops, order, r); err != nil {
 		return c, false, err
 	}
@@ -180,27 +195,52 @@ func RequestAdditionalCharge(
 	return c, false, err
 }
 
+// checkedAmount returns the amount to charge to a paid order that the caller has locked.
+func (r ChargeRequest) checkedAmount(ctx context.Context, tx pgx.Tx, order orders.Order) (int64, error) {
+	balance, err := openBalance(ctx, tx, order)
+	if err != nil {
+		return 0, err
+	}
+	if err := r.validateAmount(balance); err != nil || r.Amount != 0 {
+		return r.Amount, err
+	}
+
+	// After a restore, this may be a retry of the request that made the initial payment with another card.
+	initial, _, err := LastCharge(ctx, tx, order.ID)
+	if resultOf(initial).Adopted {
+		return 0, invalidField("amount",
+			"The order's payment was recovered from Stripe. To charge the remaining %s, specify the amount.", balance)
+	}
+	return balance.Amount, err
+}
+
+// openBalance returns the part of an order's total that is neither captured nor reserved by an additional charge.
+func openBalance(ctx context.Context, db postgres.DB, order orders.Order) (money.Money, error) {
+	var reserved int64
+	err := db.QueryRow(ctx, `
+		SELECT coalesce(sum(amount), 0)
+		FROM additional_charges
+		WHERE order_id = $1 AND state = 'requested' AND purpose <> 'tip'`, order.ID).Scan(&reserved)
+	if err != nil {
+		return money.Money{}, fmt.Errorf("summing the additional charges of order %d: %w", order.ID, err)
+	}
+	amount := order.Total.Amount - order.AmountCaptured.Amount - reserved
+	return money.Money{Amount: amount, Currency: order.Total.Currency}, nil
+}
+
 // createAdditionalCharge reserves the amount and submits the operation. The caller has locked the order.
 func createAdditionalCharge(
 	ctx context.Context, tx pgx.Tx, ops *operations.Store, order orders.Order, r ChargeRequest,
 ) error {
 	p := laterChargeParams(order, r.Method)
-	p.PaymentID, p.Purpose = r.ID, r.Purpose
-
-	var reserved int64
+	p.PaymentID, p.Purpose, p.Amount = r.ID, r.Purpose, r.Amount
 	err := tx.QueryRow(ctx, `
-		SELECT coalesce(sum(amount) FILTER (WHERE state = 'requested' AND purpose <> 'tip'), 0),
-			coalesce(max(sequence) FILTER (WHERE purpose = $2), 0) + 1
+		SELECT coalesce(max(sequence), 0) + 1
 		FROM additional_charges
-		WHERE order_id = $1`, order.ID, r.Purpose).Scan(&reserved, &p.Sequence)
+		WHERE order_id = $1 AND purpose = $2`, order.ID, r.Purpose).Scan(&p.Sequence)
 	if err != nil {
-		return fmt.Errorf("summing the additional charges of order %d: %w", order.ID, err)
+		return fmt.Errorf("numbering the additional charges of order %d: %w", order.ID, err)
 	}
-	balance := money.Money{Amount: order.Total.Amount - order.AmountCaptured.Amount - reserved, Currency: p.Currency}
-	if err := r.validateAmount(balance); err != nil {
-		return err
-	}
-	p.Amount = cmp.Or(r.Amount, balance.Amount)
 
 	key, err := submit(ctx, tx, ops, r.Source, TopicChargeRequested, p.freeze().spec())
 	if err != nil {
@@ -216,11 +256,11 @@ func createAdditionalCharge(
 
 func (r ChargeRequest) validate() error {
 	switch {
-	case r.Purpose != Balance && r.Purpose != Partial && r.Purpose != Tip:
+	case !r.Purpose.valid():
 		return invalidField("purpose", "Use balance, partial or tip.")
 	case r.Amount == 0 && r.Purpose != Balance:
 		return invalidField("amount", "The amount must be positive.")
-	case !IsPaymentMethodID(r.Method.PaymentMethod + r.Method.ConfirmationToken):
+	case !IsPaymentMethodID(r.Method.token()):
 		return invalidField("payment_method", "Use a payment method ID, such as pm_card_visa.")
 	case r.Method.Capture == CaptureManual:
 		return apperr.New(apperr.Invalid, "Only an order's initial charge supports manual capture.")

@@ -35,8 +35,7 @@ func TestCharge_CreatesConfirmsAndRecords(t *testing.T) {
 	require.Equal(t, 3, f.Count(`SELECT last_value FROM writes`), "claim, checkpoint, complete")
 	f.RequirePaidOnce(order, key)
 	require.Equal(t, map[string]string{
-		stripe.MetadataOperation: string(key), stripe.MetadataInstallation: f.Installation.ID,
-		stripe.MetadataOrder: order.PublicID, "attempt": "1",
+		"installation": f.Installation.ID, "order_id": order.PublicID, "payment_id": order.PublicID, "generation": "1",
 	}, f.Intent(f.IntentID(order)).Metadata)
 }
 
@@ -56,7 +55,7 @@ func TestChargeSpec_DependsOnlyOnThePublicID(t *testing.T) {
 	}
 	require.Equal(t, params(1001, "pm_a"), params(1001, "pm_a"))
 	require.NotEqual(t, params(1001, "pm_a"), params(1001, "pm_b"))
-	require.Equal(t, params(1001, "pm_a").CreateParams(), params(1002, "pm_b").CreateParams())
+	require.Equal(t, params(1001, "pm_a").CreateParams(1), params(1002, "pm_b").CreateParams(1))
 }
 
 // https://github.com/akash-network/console/pull/3449, https://github.com/pretix/pretix/issues/1189
@@ -235,11 +234,12 @@ func TestCharge_WrongAmountNeverPaysTheOrder(t *testing.T) {
 	f.Succeed(f.RequestRetry(order, 1, pt.Visa))
 }
 
-// createUnderKey creates a PaymentIntent with the charge's idempotency key but other parameters.
+// createUnderKey creates a PaymentIntent with the charge's first create key but other parameters.
 func createUnderKey(f *pt.Fixture, key operations.Key, amount int64) string {
-	params := f.Params(key).CreateParams()
+	p := f.Params(key)
+	params := p.CreateParams(max(p.Generation, 1))
 	params.Amount, params.Description = amount, "another description"
-	intent, _, err := f.Gateway.CreateIntent(f.T.Context(), key, params)
+	intent, _, err := f.Gateway.CreateIntent(f.T.Context(), params)
 	require.NoError(f.T, err)
 	return intent.ID
 }

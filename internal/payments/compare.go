@@ -11,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"shop/internal/operations"
+	"shop/internal/orders"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/money"
 	"shop/internal/platform/postgres"
@@ -24,62 +25,52 @@ const (
 	FindingNone     Finding = iota // nothing to do
 	FindingStale                   // our records are out of date, and a sync can fix that
 	FindingMismatch                // the records contradict each other; a Review was opened
-	FindingOrphan                  // no charge accounts for the payment; an OrphanPayment was recorded
+	FindingOrphan                  // no order can take the payment; an OrphanPayment was recorded
 )
 
-// Comparer compares single Stripe objects with our records. It never changes an order, payment or refund.
+// Comparer compares single Stripe objects with our records. It leaves recording a change to an operation.
 // Package reconcile applies it to the whole account.
 type Comparer struct {
 	pool    *pgxpool.Pool
+	ops     *operations.Store
+	orders  *orders.Store
 	gateway *stripe.Gateway
 	log     *slog.Logger
 }
 
 // NewComparer returns a Comparer that logs mismatches and orphans as errors.
-func NewComparer(pool *pgxpool.Pool, gateway *stripe.Gateway, log *slog.Logger) *Comparer {
-	return &Comparer{pool: pool, gateway: gateway, log: log}
+func NewComparer(pool *pgxpool.Pool, ops *operations.Store, gateway *stripe.Gateway, log *slog.Logger) *Comparer {
+	return &Comparer{pool: pool, ops: ops, orders: orders.NewStore(pool), gateway: gateway, log: log}
 }
 
 // CompareIntent compares a PaymentIntent with its charge and payment. If they are behind, it requests a sync.
 func (c *Comparer) CompareIntent(ctx context.Context, pi stripe.PaymentIntent) (Finding, error) {
-	charge, orphanNote, err := findOwner(ctx, c.pool, pi.Operation, pi.ID)
-	if err == nil && pi.Operation != "" && charge.ProviderRef == "" {
-		err = saveUnclaimed(ctx, c.pool, pi)
-	}
+	charge, err := c.ops.Queries().Find(ctx, ChargeKind, "", pi.ID)
 	switch {
-	case err != nil, !isFinal(pi) && pi.Status != stripe.StatusRequiresCapture:
+	case errors.Is(err, operations.ErrNotFound):
+		return c.compareUnclaimed(ctx, pi)
+	case err != nil, !isFinal(pi) && !pi.Funded():
 		return FindingNone, err
-	case orphanNote != "":
-		return c.recordOrphan(ctx, pi, orphanNote)
 	case charge.Succeeded():
 		return c.comparePayment(ctx, pi)
-	case charge.State == operations.Running, charge.State == operations.Stuck && !charge.OutcomeUnknown:
-		return FindingNone, nil // a status check could not claim it
+	case charge.State == operations.Done:
+		return c.recordOrphan(ctx, pi, fmt.Sprintf("its charge is recorded as %s", charge.Outcome))
+	case charge.State == operations.Running, charge.Reason == ReasonAmountMismatch:
+		return FindingNone, nil
 	}
-	return FindingStale, postgres.InTx(ctx, c.pool, func(tx pgx.Tx) error { return RequestCheck(ctx, tx, charge) })
+	return FindingStale, c.wake(ctx, charge, pi)
 }
 
-// findOwner returns the charge that has recorded a PaymentIntent or still may. key comes from the metadata.
-// If there is no such charge, orphanNote says why.
-func findOwner(
-	ctx context.Context, db postgres.DB, key operations.Key, intent string,
-) (charge operations.Operation, orphanNote string, err error) {
-	charge, err = operations.NewQueries(db).Find(ctx, ChargeKind, key, intent)
-	switch {
-	case errors.Is(err, operations.ErrNotFound) && key == "":
-		return charge, "created outside the shop", nil
-	case errors.Is(err, operations.ErrNotFound):
-		return charge, "its charge is missing, possibly after a database restore", nil
-	case hasOtherIntent(charge, intent):
-		return charge, "duplicate of " + charge.ProviderRef, nil
-	case charge.State == operations.Done && !charge.Succeeded():
-		return charge, fmt.Sprintf("its charge is recorded as %s", charge.Outcome), nil
+// compareUnclaimed handles a PaymentIntent that no charge has checkpointed, typically because of a restore.
+func (c *Comparer) compareUnclaimed(ctx context.Context, pi stripe.PaymentIntent) (Finding, error) {
+	if err := saveUnclaimed(ctx, c.pool, pi); err != nil || !pi.Funded() {
+		return FindingNone, err
 	}
-	return charge, "", err
-}
-
-func hasOtherIntent(charge operations.Operation, intent string) bool {
-	return charge.ProviderRef != "" && charge.ProviderRef != intent
+	orphanNote, err := c.requestAdoption(ctx, pi)
+	if err != nil || orphanNote == "" {
+		return FindingStale, err
+	}
+	return c.recordOrphan(ctx, pi, orphanNote)
 }
 
 func (c *Comparer) comparePayment(ctx context.Context, pi stripe.PaymentIntent) (Finding, error) {
@@ -184,6 +175,7 @@ func (c *Comparer) recordOrphan(ctx context.Context, pi stripe.PaymentIntent, no
 }
 
 // RecheckOrphan resolves an orphan if it is now recorded as a payment, or if its funds were returned at Stripe.
+// Otherwise it requests its adoption, in case its order has been placed again.
 func (c *Comparer) RecheckOrphan(ctx context.Context, intent string) (resolved bool, err error) {
 	_, recorded, err := PaymentByIntent(ctx, c.pool, intent)
 	if err != nil {
@@ -200,7 +192,12 @@ func (c *Comparer) RecheckOrphan(ctx context.Context, intent string) (resolved b
 	if err != nil {
 		return false, err
 	}
-	if funded, err := c.hasFunds(ctx, pi); err != nil || funded {
+	funded, err := c.hasFunds(ctx, pi)
+	if err != nil {
+		return false, err
+	}
+	if funded {
+		_, err := c.requestAdoption(ctx, pi)
 		return false, err
 	}
 	return true, resolveOrphan(ctx, c.pool, intent)

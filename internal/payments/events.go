@@ -90,7 +90,7 @@ func (s *Events) ReceiveFrom(ctx context.Context, source operations.Source, e st
 
 // isRedundant reports whether e needs no sync and can be dropped, like all three events of an ordinary payment.
 func (s *Events) isRedundant(ctx context.Context, e stripe.Event) (bool, error) {
-	if e.Operation == "" || e.VersionMismatch() {
+	if e.Payment == "" || e.VersionMismatch() {
 		return false, nil
 	}
 	switch e.Type {
@@ -109,12 +109,11 @@ func (s *Events) isRedundant(ctx context.Context, e stripe.Event) (bool, error) 
 // reason to drop the event: its holder may have read an older status and be about to wait for this very event.
 func (s *Events) awaitRecorded(ctx context.Context, e stripe.Event) (bool, error) {
 	for delay := minRunningDelay; ; delay *= 2 {
-		charge, err := s.ops.Queries().Get(ctx, e.Operation)
+		charge, err := s.ops.Queries().Find(ctx, ChargeKind, "", e.PaymentIntent)
 		switch {
 		case errors.Is(err, operations.ErrNotFound):
 			return false, nil
-		case err != nil, charge.Kind != ChargeKind, charge.ProviderRef != e.PaymentIntent,
-			CaptureMethodOf(charge) == CaptureManual:
+		case err != nil, CaptureMethodOf(charge) == CaptureManual:
 			return false, err
 		case charge.State != operations.Running, delay > maxRunningDelay:
 			return charge.Succeeded(), nil
@@ -161,7 +160,10 @@ func (s *Events) apply(ctx context.Context, tx pgx.Tx, e stripe.Event) (EventRes
 		return EventResult{Ignored: true, Installation: e.Installation}, nil
 	}
 
-	charge, err := operations.NewQueries(tx).Find(ctx, ChargeKind, e.Operation, e.PaymentIntent)
+	charge, err := chargeOf(ctx, tx, e.PaymentIntent, e.Order, e.Payment)
+	if errors.Is(err, operations.ErrNotFound) && e.Installation == "" {
+		return EventResult{Ignored: true}, nil // another application uses the account
+	}
 	if err != nil {
 		return EventResult{}, err
 	}
@@ -175,8 +177,11 @@ func routeEvent(ctx context.Context, tx pgx.Tx, e stripe.Event, charge operation
 	switch {
 	case strings.HasPrefix(e.Type, "charge.dispute."):
 		topic, request.Dispute = TopicSyncDispute, e.Object
-	case strings.Contains(e.Type, "refund"), hasOtherIntent(charge, e.PaymentIntent):
+	case strings.Contains(e.Type, "refund"):
 		topic = TopicSyncRefunds
+	case charge.State == operations.Stuck,
+		charge.ProviderRef != e.PaymentIntent && (charge.ProviderRef != "" || charge.State == operations.Done):
+		topic = TopicSyncRefunds // a status check would not read this PaymentIntent
 	case charge.Succeeded() && CaptureMethodOf(charge) == CaptureManual:
 		topic = TopicSyncAuthorization
 	default:
@@ -185,7 +190,7 @@ func routeEvent(ctx context.Context, tx pgx.Tx, e stripe.Event, charge operation
 	return outbox.Append(ctx, tx, topic, charge.SubjectType, charge.SubjectID, request)
 }
 
-// park stores an event whose charge may not have committed yet. The sweeper delivers it to Handle.
+// park stores an event whose order is missing, in case it is placed again. The sweeper delivers it to Handle.
 func (s *Events) park(ctx context.Context, source operations.Source, e stripe.Event) error {
 	return postgres.InTx(ctx, s.pool, func(tx pgx.Tx) error {
 		if err := insertEventBody(ctx, tx, e); err != nil {
@@ -204,7 +209,7 @@ func (s *Events) Handle(ctx context.Context, lease *operations.Lease) error {
 		return err
 	}
 
-	charge, err := s.ops.Queries().Find(ctx, ChargeKind, e.Operation, e.PaymentIntent)
+	charge, err := chargeOf(ctx, s.pool, e.PaymentIntent, e.Order, e.Payment)
 	if err == nil {
 		return lease.Complete(ctx,
 			operations.Completion{Outcome: operations.Succeeded, Result: EventResult{Charge: charge.Key}},

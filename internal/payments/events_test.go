@@ -21,10 +21,11 @@ import (
 	"shop/internal/payments/stripe"
 )
 
-func succeededEvent(charge operations.Key) stripe.Event {
+func succeededEvent(f *paymentstest.Fixture, orderID string) stripe.Event {
 	return stripe.Event{
 		ID: "evt_1", Type: "payment_intent.succeeded", APIVersion: stripe.APIVersion,
-		PaymentIntent: "pi_1", Operation: charge, Body: []byte(`{"client_secret":"pi_1_secret_x"}`),
+		PaymentIntent: "pi_1", Installation: f.Installation.ID, Order: orderID, Payment: orderID,
+		Body: []byte(`{"client_secret":"pi_1_secret_x"}`),
 	}
 }
 
@@ -41,21 +42,21 @@ func runParkedEvent(f *paymentstest.Fixture, key operations.Key) operations.Oper
 func TestEvents_DeduplicatesConcurrentDeliveries(t *testing.T) {
 	t.Parallel()
 	f := paymentstest.New(t)
-	_, key := f.Place(paymentstest.Visa)
+	order, _ := f.Place(paymentstest.Visa)
 
 	var wg sync.WaitGroup
 	for range 10 {
 		wg.Go(func() {
 			err := operations.ErrInFlight
 			for errors.Is(err, operations.ErrInFlight) {
-				err = f.Events().Receive(t.Context(), succeededEvent(key))
+				err = f.Events().Receive(t.Context(), succeededEvent(f, order.PublicID))
 			}
 			assert.NoError(t, err)
 		})
 	}
 	wg.Wait()
 
-	fromOtherEndpoint := succeededEvent(key)
+	fromOtherEndpoint := succeededEvent(f, order.PublicID)
 	fromOtherEndpoint.APIVersion = "2015-02-18"
 	op := f.Receive(fromOtherEndpoint)
 	require.True(t, op.Succeeded())
@@ -66,7 +67,7 @@ func TestEvents_DeduplicatesConcurrentDeliveries(t *testing.T) {
 func TestEvents_DropsOnlyRedundantEvents(t *testing.T) {
 	t.Parallel()
 	f := paymentstest.New(t)
-	_, key := f.Place(paymentstest.Visa)
+	order, key := f.Place(paymentstest.Visa)
 	intent := f.Succeed(key).ProviderRef
 
 	var received int
@@ -75,20 +76,21 @@ func TestEvents_DropsOnlyRedundantEvents(t *testing.T) {
 		return f.Events().Receive(t.Context(), e)
 	}))
 	require.Equal(t, 2, received)
-	created := succeededEvent(key)
+	created := succeededEvent(f, order.PublicID)
 	created.Type = "payment_intent.created"
 	require.NoError(t, f.Events().Receive(t.Context(), created))
 	require.Zero(t, f.Count(`SELECT count(*) FROM operations WHERE kind = 'stripe-event'`))
 
 	_, manual := f.PlaceWith("", payments.Method{PaymentMethod: paymentstest.Visa, Capture: payments.CaptureManual})
 	for name, e := range map[string]stripe.Event{
-		"second PaymentIntent": {Type: "charge.succeeded", Operation: key, PaymentIntent: "pi_other"},
-		"refund":               {Type: "charge.refunded", Operation: key, PaymentIntent: intent},
-		"wrong API version":    {Type: "charge.succeeded", Operation: key, PaymentIntent: intent, APIVersion: "2015"},
+		"second PaymentIntent": {Type: "charge.succeeded", PaymentIntent: "pi_other"},
+		"refund":               {Type: "charge.refunded", PaymentIntent: intent},
+		"wrong API version":    {Type: "charge.succeeded", PaymentIntent: intent, APIVersion: "2015"},
 		"capture": {
-			Type: "payment_intent.succeeded", Operation: manual, PaymentIntent: f.Succeed(manual).ProviderRef,
+			Type: "payment_intent.succeeded", PaymentIntent: f.Succeed(manual).ProviderRef,
 		},
 	} {
+		e.Order, e.Payment = order.PublicID, order.PublicID
 		require.True(t, f.Receive(e).Succeeded(), name)
 	}
 }
@@ -97,7 +99,7 @@ func TestEvents_WakesChargeThatReadOlderStatus(t *testing.T) {
 	t.Parallel()
 	f := paymentstest.New(t)
 	order, key := f.Place(paymentstest.ThreeDSecure)
-	event := succeededEvent(key)
+	event := succeededEvent(f, order.PublicID)
 	event.PaymentIntent = f.Run(key).ProviderRef
 	afterNextResponse(f, http.MethodGet, func() {
 		f.Authenticate(event.PaymentIntent, "approve")
@@ -114,8 +116,8 @@ func TestEvents_WakesChargeThatReadOlderStatus(t *testing.T) {
 func TestEvents_StoresRedactedBody(t *testing.T) {
 	t.Parallel()
 	f := paymentstest.New(t)
-	_, key := f.Place(paymentstest.Visa)
-	event := succeededEvent(key)
+	order, _ := f.Place(paymentstest.Visa)
+	event := succeededEvent(f, order.PublicID)
 	op := f.Receive(event)
 	require.NotContains(t, string(op.Params), "secret")
 
@@ -129,7 +131,7 @@ func TestEvents_StoresRedactedBody(t *testing.T) {
 	require.NoError(t, err)
 	require.JSONEq(t, `{"a":[{"billing_details":"[redacted]","b":"name"}],"email":null,"name":"[redacted]"}`, body.Text)
 
-	event.ID, event.Operation, event.Body = "evt_parked", "", []byte(strings.Repeat("€", 30_000))
+	event.ID, event.Payment, event.Body = "evt_parked", "", []byte(strings.Repeat("€", 30_000))
 	body, err = payments.ReadEventBody(t.Context(), f.Pool, f.Receive(event).Key)
 	require.NoError(t, err)
 	require.True(t, body.Truncated())
@@ -140,13 +142,13 @@ func TestEvents_StoresRedactedBody(t *testing.T) {
 func TestEvents_FailureStoresNothing(t *testing.T) {
 	t.Parallel()
 	f := paymentstest.New(t)
-	_, key := f.Place(paymentstest.Visa)
+	order, _ := f.Place(paymentstest.Visa)
 	f.Exec(`ALTER TABLE event_bodies ADD CONSTRAINT broken CHECK (false)`)
-	require.Error(t, f.Events().Receive(t.Context(), succeededEvent(key)))
+	require.Error(t, f.Events().Receive(t.Context(), succeededEvent(f, order.PublicID)))
 	require.Zero(t, f.Messages(payments.TopicCheck))
 
 	f.Exec(`ALTER TABLE event_bodies DROP CONSTRAINT broken`)
-	require.Zero(t, f.Receive(succeededEvent(key)).Replays)
+	require.Zero(t, f.Receive(succeededEvent(f, order.PublicID)).Replays)
 	require.Equal(t, 1, f.Messages(payments.TopicCheck))
 }
 
@@ -169,7 +171,7 @@ func TestEvents_ParksEventUntilChargeExists(t *testing.T) {
 	t.Parallel()
 	f := paymentstest.New(t)
 	orderID := f.Installation.DeriveID("ord", "late")
-	event := succeededEvent(payments.InitialChargeKey(orderID, 1))
+	event := succeededEvent(f, orderID)
 	parked := f.Receive(event).Key
 	require.Equal(t, operations.Pending, f.Receive(event).State)
 	require.Equal(t, payments.ReasonUnmatchedEvent, runParkedEvent(f, parked).Reason)
@@ -185,7 +187,9 @@ func TestEvents_ParksEventUntilChargeExists(t *testing.T) {
 func TestEvents_UnmatchedEventBecomesOrphan(t *testing.T) {
 	t.Parallel()
 	f := paymentstest.New(t)
-	parked := f.Receive(stripe.Event{Type: "payment_intent.succeeded", PaymentIntent: f.PayInStripe("")}).Key
+	event := succeededEvent(f, "ord_lost")
+	event.PaymentIntent = f.PayInStripe("")
+	parked := f.Receive(event).Key
 	f.Advance(11 * time.Minute)
 
 	op := runParkedEvent(f, parked)
@@ -202,9 +206,11 @@ func TestEvents_IgnoresUnrelatedEvents(t *testing.T) {
 	t.Parallel()
 	f := paymentstest.New(t)
 	require.JSONEq(t, `{"ignored":true}`, string(f.Receive(stripe.Event{Type: "customer.created"}).Result))
+	otherApplication := stripe.Event{Type: "charge.refunded", PaymentIntent: "pi_other"}
+	require.JSONEq(t, `{"ignored":true}`, string(f.Receive(otherApplication).Result))
 
-	_, key := f.Place(paymentstest.Visa)
-	event := succeededEvent(key)
+	order, _ := f.Place(paymentstest.Visa)
+	event := succeededEvent(f, order.PublicID)
 	event.Installation = "other"
 	require.JSONEq(t, `{"ignored":true,"installation":"other"}`, string(f.Receive(event).Result))
 	require.Zero(t, f.Messages(payments.TopicCheck))
@@ -214,9 +220,9 @@ func TestEvents_IgnoresUnrelatedEvents(t *testing.T) {
 func TestEvents_HandlesAndCountsVersionMismatches(t *testing.T) {
 	t.Parallel()
 	f := paymentstest.New(t)
-	_, key := f.Place(paymentstest.Visa)
+	order, _ := f.Place(paymentstest.Visa)
 	for i, version := range []string{"2015-02-18", "2015-02-18", "", stripe.APIVersion} {
-		event := succeededEvent(key)
+		event := succeededEvent(f, order.PublicID)
 		event.ID, event.APIVersion = fmt.Sprint("evt_", i), version
 		require.NoError(t, f.Events().Receive(t.Context(), event))
 	}

@@ -21,13 +21,13 @@ const ReturnKind = "orphan-return"
 // ErrOrphanReturned means that a charge cannot adopt a payment, because it has been or is being returned.
 var ErrOrphanReturned = errors.New("orphan payment was returned")
 
-// OrphanPayment is a payment or authorization at Stripe that no charge accounts for, for example because a database
+// OrphanPayment is a payment or authorization at Stripe that no order can take, for example because a database
 // restore lost its order. It is resolved when the funds are returned, or when the order is retried and its charge
 // adopts the payment. A lock on the orphan's row keeps both from happening.
 type OrphanPayment struct {
-	Intent        string         // PaymentIntent ID
-	OpKey         operations.Key // from the metadata, if any; the operation may not exist
-	OrderPublicID string         // likewise
+	Intent        string // PaymentIntent ID
+	Payment       string // public ID from the metadata, if any; the payment may not exist
+	OrderPublicID string // likewise
 	Amount        money.Money
 	Note          string    // why it is an orphan
 	CreatedAt     time.Time // at Stripe
@@ -35,7 +35,7 @@ type OrphanPayment struct {
 }
 
 const selectOpenOrphans = `
-	SELECT provider_ref, op_key, order_public_id, (amount, currency), note, created_at, seen_at
+	SELECT provider_ref, payment, order_public_id, (amount, currency), note, created_at, seen_at
 	FROM orphan_payments
 	WHERE finalized_at IS NULL `
 
@@ -88,10 +88,10 @@ func FindLostOrder(ctx context.Context, db postgres.DB, orderPublicID string) (_
 // upsertOrphan records an orphan, or reopens one whose refund has failed.
 func upsertOrphan(ctx context.Context, db postgres.DB, pi stripe.PaymentIntent, note string) error {
 	_, err := db.Exec(ctx, `
-		INSERT INTO orphan_payments (provider_ref, op_key, order_public_id, amount, currency, note, created_at)
+		INSERT INTO orphan_payments (provider_ref, payment, order_public_id, amount, currency, note, created_at)
 		VALUES ($1, $2, $3, $4, $5, $6, $7)
 		ON CONFLICT (provider_ref) DO UPDATE SET amount = $4, note = $6, finalized_at = NULL`,
-		pi.ID, operations.CleanText(string(pi.Operation)), operations.CleanText(pi.Metadata[stripe.MetadataOrder]),
+		pi.ID, operations.CleanText(pi.Payment), operations.CleanText(pi.Metadata[stripe.MetadataOrder]),
 		pi.Received+pi.Capturable, pi.Currency, note, pi.Created)
 	if err != nil {
 		return fmt.Errorf("recording orphan %s: %w", pi.ID, err)
@@ -189,11 +189,11 @@ func checkReturnable(ctx context.Context, tx pgx.Tx, intent string, key operatio
 
 	// The orphan may have been recorded while its order was being retried. A charge that is not visible here has
 	// yet to call adoptOrphan, which will see this return.
-	_, note, err := findOwner(ctx, tx, orphan.OpKey, intent)
-	if err != nil {
+	charge, err := chargeOf(ctx, tx, intent, orphan.OrderPublicID, orphan.Payment)
+	if err != nil && !errors.Is(err, operations.ErrNotFound) {
 		return err
 	}
-	if note == "" {
+	if err == nil && (charge.State != operations.Done || charge.Succeeded() && charge.ProviderRef == intent) {
 		return apperr.New(apperr.Conflict, "Payment %s now belongs to an order.", intent)
 	}
 
@@ -214,8 +214,11 @@ func (s *Service) ReturnOrphan(ctx context.Context, lease *operations.Lease) err
 
 	err := s.returnFunds(ctx, lease, p.PaymentIntent)
 	if err == nil {
-		return lease.Complete(ctx, operations.Completion{Outcome: operations.Succeeded, Result: p},
+		return complete(ctx, lease, operations.Completion{Outcome: operations.Succeeded, Result: p},
 			func(ctx context.Context, tx pgx.Tx) error { return resolveOrphan(ctx, tx, p.PaymentIntent) })
+	}
+	if errors.Is(err, errAbandoned) {
+		return lease.Complete(ctx, operations.Completion{Outcome: operations.Canceled, Error: AbandonedMessage}, nil)
 	}
 	class := stripe.Classify(err, lease.Attempts)
 	if errors.Is(err, errReturnFailed) || class == stripe.ClassInvalid || class == stripe.ClassDeclined {
@@ -225,7 +228,10 @@ func (s *Service) ReturnOrphan(ctx context.Context, lease *operations.Lease) err
 	return retryLater(ctx, lease, err)
 }
 
-var errReturnFailed = errors.New("the card issuer rejected the refund")
+var (
+	errReturnFailed = errors.New("the card issuer rejected the refund")
+	errAbandoned    = errors.New(AbandonedMessage)
+)
 
 // returnFunds voids or refunds a PaymentIntent. It reads first, so that a retry after a crash finds the work done.
 func (s *Service) returnFunds(ctx context.Context, lease *operations.Lease, intent string) error {
@@ -234,7 +240,10 @@ func (s *Service) returnFunds(ctx context.Context, lease *operations.Lease, inte
 	}
 	pi, err := s.retrieveIntent(ctx, lease, intent)
 	if err == nil && pi.Status == stripe.StatusRequiresCapture {
-		pi, err = s.cancelIntent(ctx, lease, intent) // may find that it has just been captured
+		if lease.CancelRequested {
+			return errAbandoned
+		}
+		pi, err = s.cancelIntent(ctx, lease, intent, stripe.CancelAbandoned) // may find that it has just been captured
 	}
 	if err != nil || pi.Status == stripe.StatusCanceled {
 		return err
@@ -246,6 +255,9 @@ func (s *Service) returnFunds(ctx context.Context, lease *operations.Lease, inte
 	refunds, err := s.listRefunds(ctx, lease, intent)
 	if err != nil || stripe.TotalRefunded(refunds) >= pi.Received {
 		return err
+	}
+	if lease.CancelRequested {
+		return errAbandoned
 	}
 	refund, err := call(ctx, lease, func(ctx context.Context) (stripe.Refund, operations.Call, error) {
 		return s.gateway.RefundRemainder(ctx, lease.Key, lease.Fence, intent)

@@ -64,7 +64,7 @@ func TestOrphan_AdoptedByRetriedOrder(t *testing.T) {
 	// A comparison that raced with the charge records the orphan again.
 	f.Exec(`UPDATE orphan_payments SET finalized_at = NULL`)
 	requireNotReturnable(f, intent)
-	_, err := payments.NewComparer(f.Pool, f.Gateway, f.Log).RecheckOrphan(t.Context(), intent)
+	_, err := payments.NewComparer(f.Pool, f.Ops, f.Gateway, f.Log).RecheckOrphan(t.Context(), intent)
 	require.NoError(t, err)
 	require.Empty(t, f.Orphans())
 }
@@ -91,6 +91,9 @@ func TestOrphan_NotAdoptedOnceReturnIsRequested(t *testing.T) {
 			f.Succeed(returnKey)
 			require.Equal(t, []int64{3600}, f.Charged())
 			require.Equal(t, []int64{3600}, f.Refunded())
+
+			f.Succeed(f.RequestRetry(order, 1, paymentstest.Visa))
+			require.Equal(t, []int64{3600, 3600}, f.Charged())
 			f.RequireInvariants()
 		})
 	}
@@ -104,11 +107,14 @@ func TestReturnOrphan_ReturnsDuplicatePayment(t *testing.T) {
 		t.Run(capture, func(t *testing.T) {
 			t.Parallel()
 			f := paymentstest.New(t)
-			_, charge := f.Place(paymentstest.Visa)
+			order, charge := f.Place(paymentstest.Visa)
 			original := f.Succeed(charge).ProviderRef
-			duplicate := f.PayInStripe(fmt.Sprintf("capture_method=%s&metadata[operation]=%s", capture, charge))
+			duplicate := f.PayInStripe(fmt.Sprintf("capture_method=%s&metadata[order_id]=%s&metadata[payment_id]=%[2]s",
+				capture, order.PublicID))
 
-			f.Receive(stripe.Event{Type: "charge.succeeded", PaymentIntent: duplicate, Operation: charge})
+			f.Receive(stripe.Event{
+				Type: "charge.succeeded", PaymentIntent: duplicate, Order: order.PublicID, Payment: order.PublicID,
+			})
 			f.RunSyncs()
 			require.Contains(t, f.Orphans()[0].Note, "duplicate of "+original)
 			require.EqualValues(t, 777, f.Orphans()[0].Amount.Amount)
@@ -156,4 +162,18 @@ func TestReturnOrphan_RefusalKeepsOrphanOpen(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, operations.Failed, f.Run(key).Outcome)
 	require.Len(t, f.Orphans(), 1)
+}
+
+func TestReturnOrphan_CanBeAbandoned(t *testing.T) {
+	t.Parallel()
+	f := paymentstest.New(t)
+	for _, capture := range []string{"automatic", "manual"} {
+		intent := f.PayInStripe("capture_method=" + capture)
+		require.NoError(t, f.Service.SyncRefunds(t.Context(), intent))
+		key, err := requestReturn(f, intent, "act_1")
+		require.NoError(t, err)
+		require.Empty(t, writesDuring(f, func() { f.Abandon(key) }))
+		require.Equal(t, operations.Canceled, f.Op(key).Outcome)
+	}
+	require.Len(t, f.Orphans(), 2)
 }

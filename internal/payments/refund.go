@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 
@@ -34,6 +35,7 @@ type refundCheckpoint struct {
 //
 // Unlike a charge, a refund moves money in a single call and cannot be canceled. Refund therefore always lists the
 // payment's refunds first, which finds one left by a crash or a restore even after its idempotency key has expired.
+// A request to abandon it succeeds only if that list does not have it.
 func (s *Service) Refund(ctx context.Context, lease *operations.Lease) error {
 	var p RefundParams
 	if err := lease.DecodeParams(&p); err != nil {
@@ -59,8 +61,15 @@ func (s *Service) runRefund(ctx context.Context, lease *operations.Lease, p Refu
 			return recordRefund(ctx, lease, p, refund)
 		}
 	}
+	if lease.CancelRequested {
+		canceled := operations.Completion{Outcome: operations.Canceled, Error: AbandonedMessage}
+		return completeRefund(ctx, lease, p, canceled, AbandonedMessage)
+	}
 	if s.keyExpired(lease) {
 		return markRefundExpired(ctx, lease)
+	}
+	if stuck, err := s.holdIfReplaced(ctx, lease, existing); stuck || err != nil {
+		return err
 	}
 
 	refund, err := post(ctx, lease, func(ctx context.Context) (stripe.Refund, operations.Call, error) {
@@ -77,6 +86,34 @@ func (s *Service) runRefund(ctx context.Context, lease *operations.Lease, p Refu
 		return handleRefundError(ctx, lease, p, err)
 	}
 	return recordRefund(ctx, lease, p, refund)
+}
+
+// holdIfReplaced marks an unsent refund stuck if a restore has erased a later refund of the same payment. In the
+// erased history this one did not succeed, so the later one may be its replacement. An operator's retry sends it.
+func (s *Service) holdIfReplaced(
+	ctx context.Context, lease *operations.Lease, existing []stripe.Refund,
+) (stuck bool, _ error) {
+	if lease.Reason == ReasonPossiblyReplaced {
+		return false, nil
+	}
+	for _, other := range existing {
+		id := other.Metadata[stripe.MetadataRefund]
+		if id == "" || other.Unsuccessful() || other.Created.Before(lease.CreatedAt.Truncate(time.Second)) {
+			continue
+		}
+		local, found, err := queryRefund(ctx, s.pool, "r.public_id = $1", id)
+		if err != nil {
+			return false, err
+		}
+		if !found || local.RequestedBy == actorRecovery && local.CreatedAt.After(lease.CreatedAt) {
+			return true, lease.MarkStuck(ctx, operations.StuckParams{
+				Reason: ReasonPossiblyReplaced, OutcomeUnknown: lease.OutcomeUnknown,
+				Error: fmt.Sprintf("A database restore erased the later refund %s of %s, which may have replaced this "+
+					"one. Abandon this refund, or replay it to send both.", id, amountOf(other)),
+			}, nil)
+		}
+	}
+	return false, nil
 }
 
 // resumeRefund records the current state of a refund that exists at Stripe.
@@ -117,7 +154,7 @@ func completeRefund(
 	ctx context.Context, lease *operations.Lease, p RefundParams, c operations.Completion, failureMessage string,
 ) error {
 	c.Result = RefundResult{Refund: c.ProviderRef, Amount: p.Amount, Currency: p.Currency}
-	return lease.Complete(ctx, c, func(ctx context.Context, tx pgx.Tx) error {
+	return complete(ctx, lease, c, func(ctx context.Context, tx pgx.Tx) error {
 		return finalizeRefund(ctx, tx, lease.Operation, c.ProviderRef, failureMessage)
 	})
 }
@@ -163,7 +200,11 @@ func markRefundExpired(ctx context.Context, lease *operations.Lease) error {
 	if err := decodeCheckpoint(lease, &saved); err != nil {
 		return err
 	}
-	stuck := keyExpiredParams(lease, "refund")
+	stuck := operations.StuckParams{
+		Reason: ReasonKeyExpired,
+		Error: fmt.Sprintf("Stripe has no refund for this operation, first sent at %s, and its idempotency key is too "+
+			"old to retry. Abandon it to allow a new request.", lease.FirstSentAt.UTC().Format(time.RFC3339)),
+	}
 	if saved.ServerError {
 		stuck.OutcomeUnknown = true
 		stuck.Error = fmt.Sprintf("Stripe returned a server error and may still create this refund. Contact Stripe "+

@@ -85,31 +85,6 @@ const setFinalized = `
 // AbandonedMessage is the failure message of an abandoned request.
 const AbandonedMessage = "abandoned by an operator"
 
-// Abandon fails the request behind an operation that is being abandoned in tx, and releases its amount. It ignores
-// other kinds. It does not read the operation's parameters, which may be corrupt.
-//
-// Abandoning does not prove that nothing happened at Stripe. If something did, reconciliation lists the payment as
-// an orphan, or imports the refund or capture.
-func Abandon(ctx context.Context, tx pgx.Tx, store *orders.Store, op operations.Operation) error {
-	if err := syncAbandoned(ctx, tx, op.Key); err != nil {
-		return err
-	}
-	switch op.Kind {
-	case ChargeKind:
-		if !IsInitialCharge(op) {
-			return finalizeAdditionalCharge(ctx, tx, op.Key, AbandonedMessage)
-		}
-		return store.MarkPaymentFailed(ctx, tx, orderIDOf(op), messageNotCharged)
-	case CaptureKind, VoidKind:
-		return finalizeCapture(ctx, tx, op.Key, AbandonedMessage)
-	case ShipmentKind:
-		return orders.MarkShipmentFailed(ctx, tx, orderIDOf(op))
-	case RefundKind:
-		return finalizeRefund(ctx, tx, op, "", AbandonedMessage)
-	}
-	return nil
-}
-
 // OperationAmount returns the amount of a charge, capture or refund, and zero for other kinds.
 func OperationAmount(op operations.Operation) (amount money.Money, err error) {
 	if op.Kind != ChargeKind && op.Kind != RefundKind && op.Kind != CaptureKind {

@@ -14,6 +14,7 @@ import (
 	pt "shop/internal/payments/paymentstest"
 	"shop/internal/payments/reconcile"
 	"shop/internal/payments/stripe"
+	"shop/internal/platform/apperr"
 )
 
 // acrossKeyExpiry runs a test twice. Its backup function returns a restore that happens immediately the first time,
@@ -29,12 +30,6 @@ func acrossKeyExpiry(t *testing.T, test func(t *testing.T, f *pt.Fixture, backup
 			})
 		})
 	}
-}
-
-func reconciledOrphans(f *pt.Fixture) []string {
-	report, err := reconcile.New(f.Pool, f.Ops, f.Gateway, f.Installation, f.Log).Since(f.T.Context(), time.Time{})
-	require.NoError(f.T, err)
-	return report.Orphans
 }
 
 func TestRestore_QueuedOperationsFindTheirEffects(t *testing.T) {
@@ -189,31 +184,190 @@ func TestRestore_ReissuedFencingTokenCostsOneRetry(t *testing.T) {
 	require.Equal(t, []int64{3600}, f.Charged())
 }
 
-func TestRestore_EffectsOfAbandonedOperationsSurface(t *testing.T) {
+func TestRestore_AbandonFindsThatItIsTooLate(t *testing.T) {
+	t.Parallel()
+	acrossKeyExpiry(t, func(t *testing.T, f *pt.Fixture, backup func() func()) {
+		_, charge := f.Place(pt.Visa)
+		keys := []operations.Key{
+			charge,
+			f.RequestCharge(f.Paid(), "pay_1", payments.Tip, 100),
+			f.RequestRefund(f.Paid(), "rfd_1", 500),
+			f.RequestCapture(f.Authorized(), "cap_1", 900),
+			f.RequestVoid(f.Authorized(), "void_1"),
+		}
+		restore := backup()
+		for _, key := range keys {
+			f.Succeed(key)
+		}
+		restore()
+
+		for _, key := range keys {
+			op := f.Abandon(key)
+			require.True(t, op.Succeeded(), op.Kind)
+			require.Equal(t, 1, f.Count(`SELECT count(*) FROM alerts WHERE message ~ $1`, "abandon the "+op.Kind))
+		}
+		require.ElementsMatch(t, []int64{3600, 3600, 3600, 100, 900}, f.Charged())
+		require.Equal(t, []int64{500}, f.Refunded())
+		f.RequireInvariants()
+	})
+}
+
+// The backup has the first attempt at any stage. In the history that is lost, it fails and a second card pays.
+func TestRestore_FirstAttemptAdoptsALostSecondAttempt(t *testing.T) {
+	t.Parallel()
+	for stage, prepare := range map[string]func(*pt.Fixture, operations.Key){
+		"pending": func(*pt.Fixture, operations.Key) {},
+		"checkpointed": func(f *pt.Fixture, key operations.Key) {
+			runWithFault(f, key, "rate_limit", pt.ConfirmIntent)
+		},
+	} {
+		t.Run(stage, func(t *testing.T) {
+			t.Parallel()
+			acrossKeyExpiry(t, func(t *testing.T, f *pt.Fixture, backup func() func()) {
+				order, first := f.Place(pt.Declined)
+				prepare(f, first)
+				restore := backup()
+				f.Run(first)
+				f.Succeed(f.RequestRetry(order, 1, pt.Visa))
+				restore()
+
+				f.Run(first)
+				f.RequirePaidOnce(order, first)
+				f.RequireInvariants()
+			})
+		})
+	}
+}
+
+func TestRestore_ReconciliationPaysAnUnpaidOrder(t *testing.T) {
+	t.Parallel()
+	for state, prepare := range map[string]func(*pt.Fixture, operations.Key){
+		"failed": func(f *pt.Fixture, key operations.Key) { f.Run(key) },
+		"stuck": func(f *pt.Fixture, key operations.Key) {
+			f.Fault("invalid_request", pt.CreateIntent, 1)
+			require.Equal(f.T, operations.Stuck, f.Run(key).State)
+		},
+	} {
+		t.Run(state, func(t *testing.T) {
+			t.Parallel()
+			acrossKeyExpiry(t, func(t *testing.T, f *pt.Fixture, backup func() func()) {
+				order, first := f.Place(pt.Declined)
+				prepare(f, first)
+				restore := backup()
+				if state == "stuck" {
+					f.Abandon(first)
+				}
+				f.Succeed(f.RequestRetry(order, 1, pt.Visa))
+				f.Succeed(f.RequestCharge(order, "pay_1", payments.Tip, 100))
+				restore()
+				_, err := f.Orders.ExpireUnpaid(t.Context(), time.Hour, 10)
+				require.NoError(t, err)
+
+				runReconciliation(f)
+				tip := f.RequestCharge(order, "pay_1", payments.Tip, 100)
+				require.Equal(t, operations.Waiting, f.Run(tip).State, "the initial payment comes first")
+				last, _, err := payments.LastCharge(t.Context(), f.Pool, order.ID)
+				require.NoError(t, err)
+				require.NotEqual(t, operations.Stuck, last.State)
+				require.Empty(t, writesDuring(f, func() { f.Succeed(last.Key); f.Succeed(tip) }))
+				require.Equal(t, orders.Paid, f.Order(order).State)
+				require.Empty(t, f.Orphans())
+				f.RequireInvariants()
+			})
+		})
+	}
+}
+
+func TestRestore_AdoptsAPaymentWhoseStockIsGone(t *testing.T) {
 	t.Parallel()
 	f := pt.New(t)
-	paid, authorized := f.Paid(), f.Authorized()
-	_, charge := f.Place(pt.Visa)
-	keys := []operations.Key{charge, f.RequestRefund(paid, "rfd_1", 500), f.RequestCapture(authorized, "cap_1", 900)}
+	order, first := f.Place(pt.Declined)
+	f.Run(first)
 	restore := f.Backup()
-	for _, key := range keys {
-		f.Succeed(key)
-	}
-	intent := f.Op(charge).ProviderRef
+	second := f.Succeed(f.RequestRetry(order, 1, pt.Visa))
 	restore()
-	for _, key := range keys {
-		f.Abandon(key)
-	}
+	f.Exec(`UPDATE products SET stock = 0`)
 
-	require.Equal(t, []string{intent}, reconciledOrphans(f))
-	require.Equal(t, 2, f.Messages(payments.TopicSyncRefunds), "one from Abandon, one from reconciliation")
-	require.Equal(t, 1, f.Messages(payments.TopicSyncAuthorization))
-	for range 2 {
-		require.NoError(t, f.Service.SyncRefunds(t.Context(), f.IntentID(paid)))
-		require.NoError(t, f.Service.SyncAuthorization(t.Context(), f.IntentID(authorized)))
+	f.Receive(stripe.Event{
+		Type: "charge.succeeded", PaymentIntent: second.ProviderRef, Order: order.PublicID, Payment: order.PublicID,
+	})
+	f.RunSyncs()
+	f.Run(second.Key)
+	f.RequirePaidOnce(order, second.Key)
+	require.Equal(t, 1, f.Count(`SELECT count(*) FROM alerts WHERE code = 'paid_without_stock'`))
+}
+
+// The first generation's key expires before the second's, and reconciliation is recent.
+func TestRestore_OldPaymentIsSearchedDespiteRecentReconciliation(t *testing.T) {
+	t.Parallel()
+	f := pt.New(t)
+	order, key := f.Place(pt.Visa)
+	runWithFault(f, key, "error_500_without_effect", pt.CreateIntent)
+	f.Exec(`UPDATE operations SET first_sent_at = NULL`) // keeps the attempt from timing out
+	f.Advance(10 * time.Hour)
+	runReconciliation(f)
+	restore := f.Backup()
+	f.Succeed(key)
+	restore()
+	f.Advance(15 * time.Hour)
+
+	f.Run(key)
+	f.RequirePaidOnce(order, key)
+}
+
+func TestRestore_FailedAdditionalChargeIsNotTriedAgain(t *testing.T) {
+	t.Parallel()
+	acrossKeyExpiry(t, func(t *testing.T, f *pt.Fixture, backup func() func()) {
+		key := f.RequestCharge(f.Paid(), "pay_1", payments.Tip, 100)
+		restore := backup()
+		f.Abandon(key)
+		restore()
+
+		require.Equal(t, operations.Canceled, f.Run(key).Outcome)
+		require.Equal(t, []int64{3600}, f.Charged())
+	})
+}
+
+func TestRestore_HoldsARefundThatMayHaveBeenReplaced(t *testing.T) {
+	t.Parallel()
+	for _, imported := range []bool{false, true} {
+		f := pt.New(t)
+		order := f.Paid()
+		key := f.RequestRefund(order, "rfd_1", 500)
+		restore := f.Backup()
+		f.Abandon(key)
+		f.Succeed(f.RequestRefund(order, "rfd_2", 500))
+		restore()
+		if imported {
+			require.NoError(t, f.Service.SyncRefunds(t.Context(), f.IntentID(order)))
+		}
+
+		require.Equal(t, payments.ReasonPossiblyReplaced, f.Run(key).Reason)
+		require.Equal(t, []int64{500}, f.Refunded())
+		require.True(t, f.Requeue(key).Succeeded())
 	}
-	require.Equal(t, 500, f.Count(`SELECT sum(amount) FROM refunds WHERE state = 'succeeded'`))
-	require.EqualValues(t, 900, f.Order(authorized).AmountCaptured.Amount)
+}
+
+// The request that paid with a second card must not become a charge for what was left uncaptured.
+func TestRestore_RetriedCardDoesNotChargeTheBalance(t *testing.T) {
+	t.Parallel()
+	f := pt.New(t)
+	order, first := f.PlaceWith("", payments.Method{PaymentMethod: pt.Declined, Capture: payments.CaptureManual})
+	restore := f.Backup()
+	f.Run(first)
+	f.Succeed(f.RequestRetry(order, 1, pt.Visa))
+	capture := f.Succeed(f.RequestCapture(order, "cap_1", 1000))
+	restore()
+	f.Succeed(first)
+	f.RunSyncs()
+	f.Succeed(capture.Key)
+
+	_, _, err := pt.Submit(f, payments.RequestAdditionalCharge, payments.ChargeRequest{
+		ID: "pay_1", OrderID: order.ID, Purpose: payments.Balance, Actor: "ada",
+		Method: payments.Method{PaymentMethod: pt.Visa},
+	})
+	require.Equal(t, apperr.Invalid, apperr.KindOf(err))
+	f.Succeed(f.RequestCharge(order, "pay_1", payments.Balance, 2600))
 }
 
 func runReconciliation(f *pt.Fixture) {
@@ -261,7 +415,7 @@ func TestRestore_LostOrderAndRefundAreNotRepeated(t *testing.T) {
 	})
 }
 
-func TestRestore_LostAuthenticationResumes(t *testing.T) {
+func TestRestore_ListedIntentIsCanceledAndReplaced(t *testing.T) {
 	t.Parallel()
 	acrossReconciliation(t, func(f *pt.Fixture, retry func() (orders.Order, operations.Key)) {
 		_, key := f.PlaceWith(f.Installation.DeriveID("ord", "lost"),
@@ -269,46 +423,40 @@ func TestRestore_LostAuthenticationResumes(t *testing.T) {
 		intent := f.Run(key).ProviderRef
 
 		order, _ := retry()
-		require.Equal(f.T, intent, f.Run(key).ProviderRef)
-		f.Authenticate(intent, "approve")
-		f.Run(key)
+		require.Equal(f.T, 2, f.Intent(f.Run(key).ProviderRef).Generation)
+		require.Equal(f.T, stripe.StatusCanceled, f.Intent(intent).Status)
 		f.RequirePaidOnce(order, key)
 	})
 }
 
-func TestRestore_FirstAttemptYieldsToALostSecondAttempt(t *testing.T) {
+func TestRestore_RetriedOrderAdoptsThePaymentOfASecondCard(t *testing.T) {
 	t.Parallel()
-	acrossReconciliation(t, func(f *pt.Fixture, retry func() (orders.Order, operations.Key)) {
+	payWithSecondCard := func(f *pt.Fixture) {
 		order, first := placeLostOrder(f)
-		f.Abandon(first)
+		f.Fault("invalid_request", pt.CreateIntent, 2)
+		require.Equal(f.T, operations.Stuck, f.Run(first).State)
+		require.Equal(f.T, operations.Canceled, f.Abandon(first).Outcome)
 		f.Succeed(f.RequestRetry(order, 1, pt.Visa))
-
-		order, _ = retry()
-		require.Equal(f.T, operations.Canceled, f.Run(first).Outcome)
-		f.RequirePaidOnce(order, f.Run(f.RequestRetry(order, 1, pt.Visa)).Key)
+	}
+	requireAdopted := func(f *pt.Fixture, order orders.Order, key operations.Key) {
+		f.Run(key)
+		f.RequirePaidOnce(order, key)
 		require.Empty(f.T, f.Orphans())
-	})
-}
+		f.RequireInvariants()
+	}
 
-func TestRestore_AbandonAfterReconciliationLosesNothing(t *testing.T) {
-	t.Parallel()
 	f := pt.New(t)
-	refund := f.RequestRefund(f.Paid(), "rfd_1", 500)
-	order, charge := f.Place(pt.Visa)
 	restore := f.Backup()
-	f.Succeed(refund)
-	f.Succeed(charge)
+	payWithSecondCard(f)
 	restore()
-	runReconciliation(f)
-	f.Exec(`DELETE FROM outbox_messages`) // keeps only the syncs that Abandon requests
+	order, key := placeLostOrder(f)
+	requireAdopted(f, order, key)
 
-	f.Abandon(refund)
-	f.Abandon(charge)
-	f.RunSyncs()
-	require.Equal(t, 1, f.Count(`SELECT count(*) FROM refunds WHERE state = 'succeeded'`))
-	require.Len(t, f.Orphans(), 1)
-	require.Equal(t, operations.Canceled, f.Run(f.RequestRetry(order, 1, pt.Visa)).Outcome)
-	require.Len(t, f.Charged(), 2)
+	acrossReconciliation(t, func(f *pt.Fixture, retry func() (orders.Order, operations.Key)) {
+		payWithSecondCard(f)
+		order, key := retry()
+		requireAdopted(f, order, key)
+	})
 }
 
 func TestCharge_DoesNotSearchWhatIsReconciled(t *testing.T) {

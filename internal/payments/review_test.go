@@ -17,12 +17,11 @@ import (
 func chargeWrongAmount(f *paymentstest.Fixture, key operations.Key, amount money.Money) (intentID string) {
 	p := f.Params(key)
 	p.Amount, p.Currency = amount.Amount, amount.Currency
-	intent, _, err := f.Gateway.CreateIntent(f.T.Context(), key, p.CreateParams())
+	intent, _, err := f.Gateway.CreateIntent(f.T.Context(), p.CreateParams(1))
 	require.NoError(f.T, err)
 	_, _, err = f.Gateway.ConfirmIntent(f.T.Context(), key, p.ConfirmParams(intent.ID))
 	require.NoError(f.T, err)
 
-	f.Exec(`UPDATE operations SET provider_ref = $2 WHERE op_key = $1`, key, intent.ID)
 	f.Run(key)
 	return intent.ID
 }
@@ -64,7 +63,7 @@ func TestReview_FullRefundAllowsNewAttempt(t *testing.T) {
 
 	f.RefundInStripe(intent, 3600)
 	require.Equal(t, operations.Canceled, f.Requeue(key).Outcome)
-	_, err = payments.NewComparer(f.Pool, f.Gateway, f.Log).RecheckReview(t.Context(), review)
+	_, err = payments.NewComparer(f.Pool, f.Ops, f.Gateway, f.Log).RecheckReview(t.Context(), review)
 	require.NoError(t, err)
 	require.Empty(t, f.Reviews())
 

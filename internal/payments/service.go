@@ -5,11 +5,13 @@
 // lease and commits the result together with the payment records and an outbox message. Start with charge.go.
 // Shipping an order is here too, because it depends on a capture and must exclude voids and refunds.
 //
-// Three rules keep money from moving twice:
+// Four rules keep money from moving twice:
 //
 //   - Idempotency keys and request parameters are built from public IDs only, so a retry sends the same request,
 //     even after a database restore.
 //   - An unknown outcome is never a failure. The operation waits, and its amount stays reserved.
+//   - Only Stripe can say that money did not move, because a restore may have erased our own record of a request.
+//     Abandoning an operation is therefore a request that its handler carries out.
 //   - Webhooks and replayed responses describe the past. They only prompt a read of the current state.
 package payments
 
@@ -23,11 +25,13 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"shop/internal/operations"
 	"shop/internal/orders"
 	"shop/internal/payments/stripe"
+	"shop/internal/platform/alerts"
 	"shop/internal/platform/backoff"
 )
 
@@ -52,6 +56,7 @@ const (
 const (
 	ReasonRequestRejected  operations.Reason = "request_rejected"  // Stripe considers the request invalid
 	ReasonKeyExpired       operations.Reason = "key_expired"       // no result within Policy.KeyWindow
+	ReasonPossiblyReplaced operations.Reason = "possibly_replaced" // a restore has erased a later refund
 	ReasonAmountMismatch   operations.Reason = "amount_mismatch"   // Stripe reports another amount or currency
 	ReasonUnexpectedStatus operations.Reason = "unexpected_status" // the PaymentIntent's status has no handler
 )
@@ -145,9 +150,11 @@ func (s *Service) retrieveIntent(
 }
 
 // cancelIntent tries to cancel a PaymentIntent and returns its current state, which may be "succeeded".
-func (s *Service) cancelIntent(ctx context.Context, lease *operations.Lease, id string) (stripe.PaymentIntent, error) {
+func (s *Service) cancelIntent(
+	ctx context.Context, lease *operations.Lease, id, reason string,
+) (stripe.PaymentIntent, error) {
 	intent, err := post(ctx, lease, func(ctx context.Context) (stripe.PaymentIntent, operations.Call, error) {
-		return s.gateway.CancelIntent(ctx, lease.Key, lease.Fence, id)
+		return s.gateway.CancelIntent(ctx, lease.Key, lease.Fence, id, reason)
 	})
 	if needsRetrieve(err) {
 		return s.retrieveIntent(ctx, lease, id)
@@ -158,6 +165,20 @@ func (s *Service) cancelIntent(ctx context.Context, lease *operations.Lease, id 
 func (s *Service) listRefunds(ctx context.Context, lease *operations.Lease, intentID string) ([]stripe.Refund, error) {
 	return call(ctx, lease, func(ctx context.Context) ([]stripe.Refund, operations.Call, error) {
 		return s.gateway.RefundsOf(ctx, intentID)
+	})
+}
+
+// complete is Lease.Complete for an effect that may have happened although an operator asked to abandon it.
+func complete(ctx context.Context, lease *operations.Lease, c operations.Completion, fn operations.TxFunc) error {
+	return lease.Complete(ctx, c, func(ctx context.Context, tx pgx.Tx) error {
+		if err := fn(ctx, tx); err != nil || !lease.CancelRequested || c.Outcome != operations.Succeeded {
+			return err
+		}
+		return alerts.Raise(ctx, tx, alerts.Alert{
+			Code: "too_late_to_abandon", TTL: 24 * time.Hour,
+			Message: fmt.Sprintf("It was too late to abandon the %s for %s %s. It had already taken effect at Stripe, "+
+				"and is now recorded. Do not request it again.", lease.Kind, lease.SubjectType, lease.SubjectID),
+		})
 	})
 }
 

@@ -62,7 +62,7 @@ func TestService_SurvivesEveryFault(t *testing.T) {
 			t.Parallel()
 			f := pt.New(t)
 			faults := faults
-			if tc.call == "" {
+			if tc.call != "refund" {
 				faults = slices.Concat(faults, []string{"error_500_without_effect"})
 			}
 			for _, fault := range faults {
@@ -73,9 +73,13 @@ func TestService_SurvivesEveryFault(t *testing.T) {
 
 				f.Succeed(key)
 				require.Equal(t, tc.state, f.Order(order).State, fault)
+				keys := map[string]bool{}
 				for _, r := range f.Requests()[before:] {
-					if r.Endpoint == tc.endpoint && tc.call != "" {
-						require.Equal(t, f.Installation.ID+"."+key.Call(tc.call).String(), r.Key, fault)
+					// Only a stored error may lead to the next generation.
+					if r.Endpoint == tc.endpoint && tc.call != "" && !strings.HasPrefix(fault, "error_500") {
+						keys[r.Key] = true
+						require.Contains(t, r.Key, ":"+tc.call, fault)
+						require.Len(t, keys, 1, fault)
 					}
 				}
 			}
@@ -86,20 +90,20 @@ func TestService_SurvivesEveryFault(t *testing.T) {
 	}
 }
 
-func TestAbandon_ReleasesTheAmountEvenWithCorruptParams(t *testing.T) {
+func TestAbandon_ReleasesTheAmount(t *testing.T) {
 	t.Parallel()
 	f := pt.New(t)
-	abandon := func(key operations.Key) {
-		const setParams = `UPDATE operations SET params = $2 WHERE op_key = $1`
-		defer f.Exec(setParams, key, f.Op(key).Params)
-		f.Exec(setParams, key, `["corrupt"]`)
-		require.Equal(t, operations.ReasonInvalidParams, f.Run(key).Reason)
-		f.Abandon(key)
-	}
+	abandon := func(key operations.Key) { require.Equal(t, operations.Canceled, f.Abandon(key).Outcome) }
 
 	order, key := f.Place(pt.Visa)
 	abandon(key)
 	require.Equal(t, orders.PaymentFailed, f.Order(order).State)
+
+	order, key = f.Place(pt.ThreeDSecure)
+	intent := f.Run(key).ProviderRef
+	abandon(key)
+	require.Equal(t, stripe.StatusCanceled, f.Intent(intent).Status)
+	require.Empty(t, f.Charged())
 
 	order = f.Authorized()
 	abandon(f.RequestCapture(order, "cap_1", 0))
@@ -111,6 +115,7 @@ func TestAbandon_ReleasesTheAmountEvenWithCorruptParams(t *testing.T) {
 	f.Succeed(f.RequestCharge(order, "pay_2", payments.Balance, 0))
 
 	require.Equal(t, order.Total, f.Order(order).AmountCaptured)
+	require.Zero(t, f.Count(`SELECT count(*) FROM alerts`))
 	require.Equal(t, 4, f.Count(`
 		SELECT count(*)
 		FROM outbox_messages

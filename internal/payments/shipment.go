@@ -201,6 +201,11 @@ func (s *Service) Ship(ctx context.Context, lease *operations.Lease) error {
 	return err
 }
 
+// AbandonShipment fails the shipment of an operation that is being abandoned in tx.
+func AbandonShipment(ctx context.Context, tx pgx.Tx, op operations.Operation) error {
+	return orders.MarkShipmentFailed(ctx, tx, orderIDOf(op))
+}
+
 // wakeShipment makes an order's shipment due if it is waiting for a capture.
 func wakeShipment(ctx context.Context, tx pgx.Tx, orderID int64) error {
 	_, err := operations.NewCommands(tx).Reschedule(ctx, operations.RescheduleParams{

@@ -83,7 +83,9 @@ func TestShipment_IsStuckWithoutItsPayment(t *testing.T) {
 
 	requireStuck(expired, func() { f.Advance(8 * 24 * time.Hour); f.Run(latestCapture(f, expired)) })
 	require.ErrorContains(t, tryShip(f, expired), "expired")
-	f.Abandon(payments.ShipmentKey(expired.PublicID))
+	stuck := f.Op(payments.ShipmentKey(expired.PublicID))
+	params := operations.AbandonParams{Outcome: operations.Canceled}
+	require.NoError(t, operations.NewCommands(f.Pool).Abandon(t.Context(), stuck, params))
 	require.ErrorContains(t, tryShip(f, expired), "abandoned")
 	require.Equal(t, 1, f.Messages(orders.TopicShipped))
 	f.RequireInvariants()

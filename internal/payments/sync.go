@@ -82,13 +82,13 @@ func (s *Service) SyncRefunds(ctx context.Context, intent string) error {
 
 func (s *Service) compareUnrecorded(ctx context.Context, intent string) error {
 	pi, _, err := s.gateway.RetrieveIntent(ctx, intent)
-	if stripe.IsNotFound(err) || s.gateway.IsForeign(pi.Metadata) {
+	if stripe.IsNotFound(err) || err == nil && s.gateway.IsForeign(pi) {
 		return nil
 	}
 	if err != nil {
 		return err
 	}
-	comparer := NewComparer(s.pool, s.gateway, s.log)
+	comparer := NewComparer(s.pool, s.ops, s.gateway, s.log)
 	if finding, err := comparer.CompareIntent(ctx, pi); err != nil || finding != FindingNone {
 		return err
 	}

@@ -32,18 +32,29 @@ var ordersCheck = check{
 	},
 }
 
-// withIntents adds each PaymentIntent's order, found through its operation or else its metadata.
-// additional_key is the operation of an additional charge, and empty for every attempt at the initial charge.
-// A charge counts as in progress for at most two days, which exceeds the longest 3D Secure timeout.
+// withIntents adds each PaymentIntent's charge and order. The charge is the one that has checkpointed it, or else an
+// unfinished one of the payment in its metadata. additional_key is empty for an order's initial payment, and otherwise
+// identifies the additional charge. A charge counts as in progress for at most two days, which exceeds the longest
+// 3D Secure timeout.
 const withIntents = `
 	WITH intents AS (
-		SELECT i.*, op.outcome, coalesce(op.subject_id::bigint, o.id) AS order_id,
-			CASE WHEN op.identity ? 'attempt' OR op.op_key IS NULL AND i.purpose = '' THEN '' ELSE i.op_key END
-				AS additional_key,
-			op.due_at IS NOT NULL AND i.created > @start::timestamptz - interval '2 days' AS in_progress
+		SELECT i.*, op.op_key, op.provider_ref, op.outcome, o.id AS order_id,
+			CASE WHEN i.payment = i.order_public_id THEN '' ELSE coalesce(a.op_key, i.id) END AS additional_key,
+			op.due_at IS NOT NULL AND greatest(i.created, op.created_at) > @start::timestamptz - interval '2 days'
+				AS in_progress
 		FROM stripe_intents i
-		LEFT JOIN operations op ON op.op_key = i.op_key AND op.kind = @charge
 		LEFT JOIN orders o ON o.public_id = i.order_public_id
+		LEFT JOIN additional_charges a ON a.public_id = i.payment
+		LEFT JOIN LATERAL (
+			SELECT *
+			FROM operations
+			WHERE subject_type = 'order' AND subject_id = o.id::text AND kind = @charge AND (
+				provider_ref = i.id
+				OR state <> 'done' AND coalesce(identity ->> 'paymentId', identity ->> 'orderId') = i.payment
+			)
+			ORDER BY created_at
+			LIMIT 1
+		) op ON true
 		WHERE i.id NOT IN (` + returnedIntents + `)
 	)`
 

@@ -28,8 +28,9 @@ import (
 )
 
 const (
-	day        = 24 * time.Hour
-	firstOrder = "order 1001"
+	day          = 24 * time.Hour
+	firstOrder   = "order 1001"
+	unknownOrder = "ord_unknown"
 )
 
 var unknownKey = operations.Key(strings.Repeat("a", 64))
@@ -162,11 +163,13 @@ func (f *fixture) post(path, idempotencyKey string, form url.Values) string {
 	return object.ID
 }
 
-// plantCharge charges $36.00 directly at Stripe in the name of an operation. overrides are form fields and values.
-func (f *fixture) plantCharge(key operations.Key, overrides ...string) string {
+// plantCharge charges $36.00 directly at Stripe as an order's initial payment.
+// overrides are form fields and values.
+func (f *fixture) plantCharge(orderID string, overrides ...string) string {
 	form := url.Values{
 		"amount": {"3600"}, "currency": {"usd"}, "payment_method_types[]": {"card"},
-		"payment_method": {paymentstest.Visa}, "confirm": {"true"}, "metadata[operation]": {string(key)},
+		"payment_method": {paymentstest.Visa}, "confirm": {"true"}, "metadata[installation]": {f.Installation.ID},
+		"metadata[order_id]": {orderID}, "metadata[payment_id]": {orderID}, "metadata[generation]": {"1"},
 	}
 	for pair := range slices.Chunk(overrides, 2) {
 		form.Set(pair[0], pair[1])

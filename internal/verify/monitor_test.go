@@ -40,7 +40,7 @@ func TestMonitor_KeepsViolationUntilItIsGone(t *testing.T) {
 	first := f.monitor()
 	require.NoError(t, first.Report.Err())
 
-	orphan := f.plantCharge(unknownKey)
+	orphan := f.plantCharge(unknownOrder)
 	for range 2 {
 		f.Advance(time.Hour)
 		status := f.monitor()

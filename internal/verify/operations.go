@@ -62,18 +62,11 @@ const repeatedCompletions = `
 
 // intentsWithoutOperation ignores PaymentIntents that hold no money. A restore or a delayed create request can
 // leave one behind, and nothing confirms it afterward.
-const intentsWithoutOperation = `
-	SELECT i.id,
-		CASE
-			WHEN i.op_key = '' THEN 'its metadata names no operation'
-			WHEN op.op_key IS NULL THEN format('names charge %s, which does not exist', i.op_key)
-			ELSE format('names charge %s, which has %s', i.op_key, coalesce(op.provider_ref, 'no PaymentIntent'))
-		END,
-		op.provider_ref IS NULL AND op.due_at IS NOT NULL
-	FROM stripe_intents i
-	LEFT JOIN operations op ON op.op_key = i.op_key AND op.kind = @charge
-	WHERE i.created >= @since AND i.status IN ('succeeded', 'requires_capture', 'processing')
-		AND op.provider_ref IS DISTINCT FROM i.id AND i.id NOT IN (` + returnedIntents + `)`
+const intentsWithoutOperation = withIntents + `
+	SELECT id, format('names payment %L, but no charge has recorded it', payment), in_progress
+	FROM intents
+	WHERE created >= @since AND status IN ('succeeded', 'requires_capture', 'processing')
+		AND provider_ref IS DISTINCT FROM id`
 
 const intentsMissingAtStripe = `
 	SELECT 'operation ' || op_key, format('%s is missing at Stripe', provider_ref), updated_at >= @start
@@ -82,22 +75,30 @@ const intentsMissingAtStripe = `
 		AND NOT EXISTS (SELECT FROM stripe_intents i WHERE i.id = provider_ref)`
 
 // requestsWithWrongKey examines the requests that changed the PaymentIntent or refund of an operation. Their keys
-// must be "<installation>.<operation key>:<call>". A capture or cancellation may use the key of another operation,
-// even one that a restore has erased, or any key if it was made in Stripe's dashboard.
+// must be "<installation>.<derived key>:<call>". A create key is derived from the payment and ends with the generation.
+// A confirm may come from any attempt at the payment, and a capture or cancellation from any operation, even one that
+// a restore has erased. A capture or cancellation made in Stripe's dashboard may have any key.
 const requestsWithWrongKey = `
 	SELECT r.id, format('%s for %s used the idempotency key %L, which is not derived from its operation',
 		r.endpoint, r.object, r.key), false
 	FROM stripe_requests r
-	JOIN operations op ON op.provider_ref = r.object AND op.kind IN (@charge, @refund),
-	LATERAL substring(r.key FROM '^(?:[0-9a-f]{12}[.])?([0-9a-f]{64}):[a-z0-9_-]+$') AS used_key
-	WHERE used_key IS DISTINCT FROM op.op_key AND NOT (r.endpoint ~ '/(capture|cancel)$' AND (
-		used_key IS NOT NULL OR NOT EXISTS (
+	JOIN operations op ON op.provider_ref = r.object AND op.kind IN (@charge, @refund)
+	LEFT JOIN stripe_intents i ON i.id = r.object,
+	LATERAL substring(r.key FROM '^(?:[0-9a-f]{12}[.])?([0-9a-f]{64}):[A-Za-z0-9_-]+$') AS used_key
+	WHERE NOT coalesce(CASE
+		WHEN r.endpoint ~ '/payment_intents$' THEN i.id IS NULL OR r.key LIKE '%:create-' || i.generation
+			AND used_key = encode(sha256(format('payment:{"paymentId":"%s"}', i.payment)::bytea), 'hex')
+		WHEN r.endpoint ~ '/(capture|cancel)$' THEN used_key IS NOT NULL OR NOT EXISTS (
 			SELECT
 			FROM payments p
 			JOIN captures c ON c.payment_id = p.id
 			WHERE p.provider_ref = r.object AND c.op_key IS NOT NULL AND c.state = 'succeeded'
 		)
-	))`
+		ELSE used_key = op.op_key OR used_key IN (
+			SELECT encode(sha256(format('charge:{"attempt":%s,"orderId":"%s"}', n, i.payment)::bytea), 'hex')
+			FROM generate_series(1, @max_attempts::int) n
+		)
+	END, false)`
 
 // checkDerivation recomputes the key and fingerprint of every operation.
 func (s *snapshot) checkDerivation(ctx context.Context, r *Result) error {

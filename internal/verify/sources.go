@@ -54,7 +54,7 @@ const temporarySchema = `
 	SET jit = off; -- compiling costs more than these queries do
 
 	CREATE TEMPORARY TABLE stripe_intents (id text, status text, amount bigint, received bigint, refunded bigint,
-		currency text, op_key text, order_public_id text, purpose text, created timestamptz, canceled timestamptz);
+		currency text, payment text, order_public_id text, generation int, created timestamptz, canceled timestamptz);
 	CREATE TEMPORARY TABLE stripe_refunds (id text, status text, intent text, amount bigint, currency text,
 		op_key text, created timestamptz, failed timestamptz);
 	CREATE TEMPORARY TABLE stripe_lost_disputes (intent text, amount bigint);
@@ -125,8 +125,8 @@ func (l *loader) intents(ctx context.Context) error {
 	insert := func(pi stripe.PaymentIntent) error {
 		*l.cost++
 		return l.insert(ctx, `INSERT INTO stripe_intents VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11)`,
-			pi.ID, pi.Status, pi.Amount, pi.Received, pi.Refunded, pi.Currency, pi.Operation,
-			pi.Metadata[stripe.MetadataOrder], pi.Metadata["purpose"], pi.Created, pi.Canceled)
+			pi.ID, pi.Status, pi.Amount, pi.Received, pi.Refunded, pi.Currency, pi.Payment,
+			pi.Metadata[stripe.MetadataOrder], pi.Generation, pi.Created, pi.Canceled)
 	}
 	if err := l.Provider.PaymentIntents(ctx, l.created, insert); err != nil {
 		return err

@@ -23,8 +23,8 @@ func TestCharges_DuplicateIsReportedUntilRefunded(t *testing.T) {
 	f := newFixture(t)
 	order := f.paid()
 	for _, plant := range []func() string{
-		func() string { return f.plantCharge(f.latest(payments.ChargeKind).Key) },
-		func() string { return f.plantCharge(unknownKey, "metadata["+stripe.MetadataOrder+"]", order.PublicID) },
+		func() string { return f.plantCharge(order.PublicID) },
+		func() string { return f.plantCharge(order.PublicID, "metadata["+stripe.MetadataGeneration+"]", "2") },
 	} {
 		duplicate := plant()
 		f.requireViolations(findings{verify.NoDuplicateCharges: {firstOrder}, verify.KeysMatchOperations: {duplicate}})
@@ -49,12 +49,11 @@ func TestCharges_MissingAtStripe(t *testing.T) {
 // Stripe counts the uncaptured remainder as refunded, which must not be mistaken for returning the captured part.
 func TestCharges_PartialCaptureForUnpaidOrder(t *testing.T) {
 	f := newFixture(t)
-	f.declined()
-	key := f.latest(payments.ChargeKind).Key
-	f.plantCharge(key, "confirm", "false")
+	order := f.declined()
+	f.plantCharge(order.PublicID, "confirm", "false")
 	f.requireClean()
 
-	intent := f.plantCharge(key, "capture_method", "manual")
+	intent := f.plantCharge(order.PublicID, "capture_method", "manual")
 	f.requireViolations(unrecorded(intent))
 	f.CaptureInStripe(intent, 1000)
 	f.requireViolations(unrecorded(intent))
@@ -62,8 +61,8 @@ func TestCharges_PartialCaptureForUnpaidOrder(t *testing.T) {
 
 func TestCharges_PendingUntilOperationIsStuck(t *testing.T) {
 	f := newFixture(t)
-	_, key := f.Place(paymentstest.Visa)
-	intent := f.plantCharge(key)
+	order, key := f.Place(paymentstest.Visa)
+	intent := f.plantCharge(order.PublicID)
 	f.requirePending(unrecorded(intent))
 	f.markStuck(key)
 	f.requireViolations(unrecorded(intent))
@@ -92,7 +91,9 @@ func TestCharges_OrphanIsReportedUntilFullyReturned(t *testing.T) {
 
 func TestCharges_IgnoresOtherInstallations(t *testing.T) {
 	f := newFixture(t)
-	f.plantCharge(unknownKey, "metadata["+stripe.MetadataInstallation+"]", "0123456789ab")
+	for _, installation := range []string{"0123456789ab", ""} {
+		f.plantCharge(unknownOrder, "metadata["+stripe.MetadataInstallation+"]", installation)
+	}
 	f.requireClean()
 }
 

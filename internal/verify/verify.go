@@ -129,10 +129,11 @@ func queryArgs(since, checkedAt time.Time) pgx.NamedArgs {
 		"start":    checkedAt,                    // Stripe's copy may lack anything that happened later
 		"retained": checkedAt.AddDate(0, 0, -29), // messages and merchant events are purged after 30 days
 
-		"charge":  payments.ChargeKind,
-		"refund":  payments.RefundKind,
-		"receipt": receipts.Kind,
-		"emails":  receipts.Kinds(),
+		"charge":       payments.ChargeKind,
+		"max_attempts": payments.MaxAttempts,
+		"refund":       payments.RefundKind,
+		"receipt":      receipts.Kind,
+		"emails":       receipts.Kinds(),
 
 		"shipment":       payments.ShipmentKind,
 		"shipment_email": receipts.ShipmentKind,

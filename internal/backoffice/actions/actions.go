@@ -34,7 +34,7 @@ const (
 	Replay        Name = "replay"        // requeue an operation, or record a replay if it is done
 	CheckStatus   Name = "check_status"  // requeue an operation to fetch its outcome from Stripe
 	ReleaseLease  Name = "release_lease" // requeue an operation whose lease has expired
-	Abandon       Name = "abandon"       // finish an operation without its effect
+	Abandon       Name = "abandon"       // finish an operation without its effect; for a payment, ask a worker to
 	Ship          Name = "ship"          // capture an order's payment if necessary, and mark it shipped
 	Capture       Name = "capture"
 	Void          Name = "void"

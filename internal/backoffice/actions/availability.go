@@ -249,6 +249,8 @@ func (t target) describeReplay() Action {
 		return unavailable("A bulk action can be replayed only when it is stuck. See its page for progress.")
 	case t.State == operations.Done:
 		return Action{Description: "Returns the stored result and counts a replay. Nothing is sent."}
+	case t.CancelRequested:
+		return Action{Description: "Requeues the operation, so that a worker tries again to cancel it."}
 	case t.movesMoney() && t.keyExpired && (t.OutcomeUnknown || t.inProgress()):
 		return unavailable("The idempotency key may have expired at Stripe. Check the status instead.")
 	}
@@ -279,28 +281,42 @@ func (t target) describeRequeue(description string) Action {
 }
 
 func (t target) describeAbandon() Action {
-	switch {
-	case t.movesMoney() && t.OutcomeUnknown:
-		return unavailable("The outcome is unknown. Check the status first.")
-	case t.movesMoney() && t.ProviderRef != "":
-		return unavailable("%s exists at Stripe. Check the status instead.", t.ProviderRef)
-	case t.inProgress() && t.Kind != payments.EventKind && (t.Attempts > 0 || t.Kind == webhooks.DeliveryKind):
+	if t.movesMoney() {
+		return t.describeCancellation()
+	}
+	if t.inProgress() && t.Kind != payments.EventKind && (t.Attempts > 0 || t.Kind == webhooks.DeliveryKind) {
 		return unavailable("The operation is still being retried.")
 	}
 
 	description := "Permanently ends the operation with the outcome you select."
 	switch {
-	case t.Kind == payments.ChargeKind && payments.IsInitialCharge(t.Operation):
-		description += " The order's payment fails, and the customer can try another card."
 	case t.Kind == payments.ShipmentKind:
 		description += " The order can then never be marked shipped."
-	case t.movesMoney():
-		description += " The amount can then be requested again."
 	case t.isMessage() && t.OutcomeUnknown:
 		description += " An earlier attempt may have been delivered."
 	}
 	outcomes := []operations.Outcome{operations.Failed, operations.Canceled}
 	return Action{Description: description, Irreversible: true, Outcomes: outcomes}
+}
+
+// describeCancellation describes Abandon for a payment operation, which a worker carries out against Stripe.
+// Only a charge can be canceled there. Any other request with an unknown outcome could still take effect later.
+func (t target) describeCancellation() Action {
+	switch {
+	case t.CancelRequested:
+		return unavailable("Cancellation has already been requested.")
+	case t.Kind != payments.ChargeKind && t.OutcomeUnknown:
+		return unavailable("The outcome is unknown. Check the status first.")
+	case t.Kind != payments.ChargeKind && t.ProviderRef != "":
+		return unavailable("%s exists at Stripe. Check the status instead.", t.ProviderRef)
+	}
+
+	consequence := "The amount can then be requested again."
+	if payments.IsInitialCharge(t.Operation) {
+		consequence = "The customer can then try another card."
+	}
+	return Action{Irreversible: true, Description: "Requests cancellation. A worker checks with Stripe and cancels " +
+		"the operation. " + consequence + " If it has already taken effect, the worker records that instead."}
 }
 
 func (t target) describeRefund() Action {

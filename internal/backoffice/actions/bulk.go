@@ -148,7 +148,7 @@ func (s *Service) StopBulk(ctx context.Context, tx pgx.Tx, id string, by auth.Ac
 	ops, err := operations.NewQueries(tx).OfKind(ctx, BulkKind, BulkSubjectType, id)
 	if len(ops) > 0 && ops[0].State == operations.Stuck {
 		err = operations.NewCommands(tx).Abandon(ctx, ops[0], operations.AbandonParams{
-			Outcome: operations.Canceled, Error: "stopped by an operator", AllowUnknown: true,
+			Outcome: operations.Canceled, Error: "stopped by an operator",
 		})
 	}
 	if err != nil {

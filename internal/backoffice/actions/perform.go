@@ -33,7 +33,7 @@ type Request struct {
 	Reason        string
 
 	Amount    int64              // minor units, for Refund and Capture; 0 means all that is available
-	Outcome   operations.Outcome // for Abandon
+	Outcome   operations.Outcome // for Abandon, if Action.Outcomes is set
 	Tracking  orders.Tracking    // for Ship
 	Confirmed bool               // the actor acknowledged that the action is irreversible
 
@@ -169,13 +169,14 @@ func (s *Service) apply(ctx context.Context, tx pgx.Tx, r Request, t target) (op
 		return "", commands.Requeue(ctx, t.Operation)
 
 	case Abandon:
-		err := commands.Abandon(ctx, t.Operation, operations.AbandonParams{
-			Outcome: r.Outcome, Error: payments.AbandonedMessage, AllowUnknown: !t.movesMoney(),
-		})
-		if err != nil {
+		if t.movesMoney() {
+			return "", commands.RequestCancel(ctx, t.Operation)
+		}
+		params := operations.AbandonParams{Outcome: r.Outcome, Error: payments.AbandonedMessage}
+		if err := commands.Abandon(ctx, t.Operation, params); err != nil || t.Kind != payments.ShipmentKind {
 			return "", err
 		}
-		return "", payments.Abandon(ctx, tx, s.config.Orders, t.Operation)
+		return "", payments.AbandonShipment(ctx, tx, t.Operation)
 
 	case Refund:
 		refund, _, err := payments.RequestRefund(ctx, tx, ops, payments.RefundRequest{
@@ -265,6 +266,6 @@ func snapshot(op operations.Operation) audit.Fields {
 	return audit.Fields{
 		"state": op.State, "outcome": op.Outcome, "outcome_unknown": op.OutcomeUnknown, "reason": op.Reason,
 		"error": op.Error, "owner": op.Owner, "provider_ref": op.ProviderRef, "due_at": op.DueAt,
-		"fence": op.Fence, "claims": op.Claims, "replays": op.Replays,
+		"fence": op.Fence, "claims": op.Claims, "replays": op.Replays, "cancel_requested": op.CancelRequested,
 	}
 }

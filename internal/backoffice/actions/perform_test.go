@@ -1,6 +1,7 @@
 package actions_test
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -24,7 +25,7 @@ import (
 func TestPerform_ValidatesTheRequest(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
-	paid, stuck := f.paidCharge(), f.stuckCharge()
+	paid, stuck := f.paidCharge(), f.stuckReceipt()
 	reject := func(want apperr.Kind, change func(r *actions.Request)) {
 		t.Helper()
 		r := refund(paid, 100)
@@ -62,7 +63,6 @@ func TestCheckStatus_ResolvesAnUnknownOutcome(t *testing.T) {
 	requireKind(t, apperr.Conflict, f.try(request(actions.Replay, old)))
 
 	for _, key := range []operations.Key{old, recent} {
-		requireKind(t, apperr.Conflict, f.try(request(actions.Abandon, key)))
 		require.EqualValues(t, 3600, f.describe(actions.CheckStatus, key).Amount.Amount)
 		result := f.perform(request(actions.CheckStatus, key))
 		require.Equal(t, 1, f.audited(`id = $1 AND op_key = $2 AND action = 'check_status' AND actor_id = 'usr_ada'
@@ -114,19 +114,28 @@ func TestAbandon_FailsTheOrderOnceStripeHasNothing(t *testing.T) {
 	f.Fault("html_502", paymentstest.CreateIntent, 1)
 	order, key := f.Place(paymentstest.Visa)
 	f.Run(key)
+	require.Empty(t, f.describe(actions.Abandon, key).Outcomes)
+
+	f.perform(request(actions.Abandon, key))
+	require.Equal(t, operations.Pending, f.Op(key).State)
+	require.Equal(t, orders.Placed, f.Order(order).State, "only a worker can tell that nothing was charged")
 	requireKind(t, apperr.Conflict, f.try(request(actions.Abandon, key)))
 
-	f.Advance(21 * time.Hour)
-	stuck := f.Run(key)
-	require.Equal(t, operations.Stuck, stuck.State)
-	f.perform(request(actions.Abandon, key))
-	late := f.Run(key)
-	require.Equal(t, operations.Canceled, late.Outcome)
-	require.Equal(t, stuck.Fence+1, late.Fence)
+	require.Equal(t, operations.Canceled, f.Run(key).Outcome)
 	require.Equal(t, orders.PaymentFailed, f.Order(order).State)
 	requireKind(t, apperr.Conflict, f.try(request(actions.Abandon, key)))
 	f.drain()
 	require.Empty(t, f.Charged())
+}
+
+func TestAbandon_RecordsAChargeThatIsAlreadyPaid(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	order, key := f.Place(paymentstest.Visa)
+	f.LoseResponse(key, paymentstest.ConfirmIntent)
+	f.perform(request(actions.Abandon, key))
+	f.drain()
+	f.RequirePaidOnce(order, key)
 }
 
 func TestAbandon_RacesWorkersAndOperators(t *testing.T) {
@@ -148,9 +157,13 @@ func TestAbandon_RacesWorkersAndOperators(t *testing.T) {
 				}
 				return f.try(request(actions.Abandon, key))
 			})
-			require.Contains(t, winners, 0)
-			require.Equal(t, len(winners) == 1, f.Run(key).Succeeded(), "it is either charged or abandoned")
-			charged += 2 - len(winners)
+			require.NotEmpty(t, winners)
+			want := operations.Canceled
+			if !slices.Contains(winners, 1) {
+				want = operations.Succeeded
+				charged++
+			}
+			require.Equal(t, want, f.Run(key).Outcome, "it is either charged or abandoned")
 		}
 	}
 	f.drain()
@@ -165,9 +178,8 @@ func TestActions_ResolveEveryStuckKind(t *testing.T) {
 		f.Exec(`UPDATE operations SET outcome_unknown = true WHERE op_key = $1`, key)
 		return key
 	}
-	for _, kind := range []string{
-		payments.ChargeKind, payments.RefundKind, payments.CaptureKind, payments.VoidKind, payments.ReturnKind,
-	} {
+	f.perform(request(actions.Abandon, stuck(payments.ChargeKind)))
+	for _, kind := range []string{payments.RefundKind, payments.CaptureKind, payments.VoidKind, payments.ReturnKind} {
 		key := stuck(kind)
 		requireKind(t, apperr.Conflict, f.try(request(actions.Abandon, key)))
 		f.perform(request(actions.CheckStatus, key))
@@ -215,7 +227,9 @@ func TestReturnPayment_ReturnsAnOrphanOnce(t *testing.T) {
 	endpoints := map[string]string{"automatic": paymentstest.CreateRefund, "manual": paymentstest.CancelIntent}
 	for method, endpoint := range endpoints {
 		intentID := f.orphan("capture_method=" + method)
-		event := f.Receive(stripe.Event{Type: "payment_intent.succeeded", PaymentIntent: intentID})
+		event := f.Receive(stripe.Event{
+			Type: "payment_intent.succeeded", PaymentIntent: intentID, Installation: f.Installation.ID,
+		})
 		require.Equal(t, "$7.77", f.describe(actions.ReturnPayment, event.Key).Amount.String())
 		f.Exec(`DELETE FROM operations WHERE op_key = $1`, event.Key) // events are purged eventually
 		requestAndApprove := func() error {

@@ -38,20 +38,22 @@ func gatewayExchanges(t *testing.T) []exchange {
 		require.NoError(t, err)
 	}
 	key := func(n int) operations.Key { return operations.Key(fmt.Sprintf("%064d", n)) }
-	create := func(op operations.Key, p stripe.CreateParams) string {
+	create := func(payment string, p stripe.CreateParams) string {
+		p.Payment, p.Generation = payment, 1
 		p.Amount, p.Currency, p.Description = 4250, "eur", "Order 1"
 		p.MethodTypes, p.Metadata = []string{"card"}, metadata
-		pi, _, err := g.CreateIntent(ctx, op, p)
+		pi, _, err := g.CreateIntent(ctx, p)
 		require.NoError(t, err)
 		return pi.ID
 	}
 
-	paid := create(key(1), stripe.CreateParams{})
+	paid := create("ord_1", stripe.CreateParams{})
 	check(g.ConfirmIntent(ctx, key(1), stripe.ConfirmParams{PaymentIntent: paid, PaymentMethod: "pm_card_visa"}))
 	check(g.RetrieveIntent(ctx, paid))
-	check(g.CancelIntent(ctx, key(2), 1, create(key(2), stripe.CreateParams{})))
+	check(g.CancelIntent(ctx, key(2), 1, create("ord_2", stripe.CreateParams{}), stripe.CancelAbandoned))
+	check(g.CancelIntent(ctx, key(2), 1, create("ord_4", stripe.CreateParams{}), stripe.CancelDuplicate))
 
-	authorized := create(key(3), stripe.CreateParams{ManualCapture: true})
+	authorized := create("ord_3", stripe.CreateParams{ManualCapture: true})
 	check(g.ConfirmIntent(ctx, key(3), stripe.ConfirmParams{
 		PaymentIntent: authorized, ConfirmationToken: token, ReturnURL: "https://shop.example/return",
 	}))
@@ -72,9 +74,7 @@ func gatewayExchanges(t *testing.T) []exchange {
 	require.NoError(t, err)
 
 	period := stripe.Range{Since: time.Now().Add(-time.Hour), Until: time.Now().Add(time.Hour)}
-	check(g.FindIntent(ctx, stripe.FindParams{
-		Operation: key(1), Since: period.Since, Until: period.Until, Cursor: authorized,
-	}))
+	check(g.FindIntents(ctx, stripe.FindParams{Payment: "ord_1", Since: period.Since, Cursor: authorized}))
 	require.NoError(t, g.PaymentIntents(ctx, period, discard))
 	require.NoError(t, g.Refunds(ctx, period, discard))
 	require.NoError(t, g.Disputes(ctx, period, discard))

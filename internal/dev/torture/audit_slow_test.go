@@ -110,7 +110,9 @@ func TestAudit_CountsPlantedDefects(t *testing.T) {
 		require.NoError(t, f.callStripe(ctx, postForm("/v1/payment_intents", url.Values{
 			"amount": {"4800"}, "currency": {"usd"}, "payment_method_types[]": {"card"}, "confirm": {"true"},
 			"payment_method": {cardValid}, "capture_method": {captureMethod},
-			"metadata[" + stripe.MetadataOrder + "]": {orderID},
+			"metadata[" + stripe.MetadataOrder + "]":        {orderID},
+			"metadata[" + stripe.MetadataPayment + "]":      {orderID},
+			"metadata[" + stripe.MetadataInstallation + "]": {f.value(`SELECT id FROM installation`)},
 		}), nil))
 	}
 	require.NoError(t, f.callStripe(ctx, postForm("/v1/refunds", url.Values{
@@ -177,14 +179,14 @@ func TestRecovery_ResolvesCasesThatNeedAPerson(t *testing.T) {
 	f.signalWorkers(syscall.SIGCONT)
 
 	require.NoError(t, f.armStripe(ctx, confirmEndpoint, object{"kind": "error_500_without_effect", "count": 1}))
-	f.buyPlain(ctx)
+	f.buyPlain(ctx)                                          // the next generation pays it without help
 	f.history.purchases.add(f.plainPurchase(f.nextNumber())) // never reached the shop
 	for i := range 4 {
 		f.createOrphan(ctx, f.rand(i))
 	}
 	require.NoError(t, f.drain(ctx))
 	report := f.report()
-	require.Equal(t, 3, report.Orders.Lost, report.Problems)
+	require.Equal(t, 2, report.Orders.Lost, report.Problems)
 	require.Positive(t, report.Orphans.Unreturned)
 
 	require.NoError(t, f.env.Postgres.Shutdown(ctx, syscall.SIGQUIT))
@@ -194,7 +196,7 @@ func TestRecovery_ResolvesCasesThatNeedAPerson(t *testing.T) {
 	report = f.requirePasses()
 	require.Equal(t, 4, report.Orders.Paid)
 	require.Subset(t, report.Faults, map[string]int{
-		manualPayment: 2, manualEmail: 1, prefixOperator + "return_payment": 4, prefixMail + "accept_then_drop": 2,
+		manualPayment: 1, manualEmail: 1, prefixOperator + "return_payment": 4, prefixMail + "accept_then_drop": 2,
 	})
 }
 

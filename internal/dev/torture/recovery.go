@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -60,7 +59,7 @@ const unfinished = `
 	WHERE state <> 'done' AND (kind <> 'stripe-event' OR EXISTS (
 		SELECT
 		FROM operations
-		WHERE kind = 'charge' AND (provider_ref = op.subject_id OR op_key = op.params ->> 'operation')
+		WHERE kind = 'charge' AND (provider_ref = op.subject_id OR identity ->> 'orderId' = op.params ->> 'order')
 	))`
 
 // drain waits until the shop has been idle for three consecutive polls.
@@ -122,19 +121,10 @@ func (r *run) retryStuckEmails(ctx context.Context) error {
 	return err
 }
 
-var chargeCallKey = regexp.MustCompile(`([0-9a-f]{64}):(create|confirm)$`)
-
-// retryFailedPayments pays again where a valid card failed for an accepted reason: Stripe stored a 500 under the
-// attempt's key, or an operator abandoned it. The audit counts any other such failure as a lost order.
+// retryFailedPayments pays again where a valid card failed because an operator abandoned its charge. The audit counts
+// any other such failure as a lost order.
 func (r *run) retryFailedPayments(ctx context.Context) error {
 	keys, keysErr := r.abandonedOperations(ctx)
-	requests, requestsErr := r.faultedStripeRequests(ctx)
-	for _, request := range requests {
-		match := chargeCallKey.FindStringSubmatch(request.Key)
-		if match != nil && strings.HasPrefix(request.Fault, "error_500") {
-			keys = append(keys, match[1])
-		}
-	}
 	rows, _ := r.pool.Query(ctx, selectOrders+`
 		WHERE state = 'payment_failed' AND (
 			SELECT op_key
@@ -144,7 +134,7 @@ func (r *run) retryFailedPayments(ctx context.Context) error {
 			LIMIT 1
 		) = ANY($1)`, keys)
 	failed, err := pgx.CollectRows(rows, pgx.RowToStructByPos[order])
-	if err := errors.Join(err, keysErr, requestsErr); err != nil {
+	if err := errors.Join(err, keysErr); err != nil {
 		return fmt.Errorf("finding failed payments: %w", err)
 	}
 
@@ -166,12 +156,17 @@ func (r *run) retryFailedPayments(ctx context.Context) error {
 	return nil
 }
 
-// abandonedOperations returns the keys of the operations that were abandoned at the operator's request.
+// abandonedOperations returns the keys of the operations that were abandoned at the operator's request. A payment
+// operation is canceled by a worker, and is omitted if the request came too late.
 func (r *run) abandonedOperations(ctx context.Context) ([]string, error) {
 	return r.queryStrings(ctx, `
 		SELECT op_key
 		FROM operation_events
-		WHERE op_key = ANY($1) AND type = 'completed' AND source = 'operator'`,
+		WHERE op_key = ANY($1) AND type = 'completed' AND source = 'operator'
+		UNION
+		SELECT op_key
+		FROM operations
+		WHERE op_key = ANY($1) AND cancel_requested AND outcome = 'canceled'`,
 		slices.Collect(maps.Keys(r.history.abandons.all())))
 }
 

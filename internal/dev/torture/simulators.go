@@ -11,6 +11,9 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"shop/internal/payments/stripe"
+	"shop/internal/platform/installation"
 )
 
 const (
@@ -85,10 +88,15 @@ func (r *run) skewStripeClock(ctx context.Context, rnd *rand.Rand) {
 
 // createOrphan creates a payment or authorization that belongs to no order.
 func (r *run) createOrphan(ctx context.Context, rnd *rand.Rand) {
+	inst, err := installation.Load(ctx, r.pool)
+	if err != nil {
+		return // the database is down
+	}
 	q := postForm("/v1/payment_intents", url.Values{
 		"amount": {strconv.Itoa(700 + rnd.IntN(100))}, "currency": {"usd"}, "confirm": {"true"},
 		"payment_method_types[]": {"card"}, "payment_method": {cardValid},
 		"capture_method": {pick(rnd, "automatic", "automatic", "manual")},
+		"metadata[" + stripe.MetadataInstallation + "]": {inst.ID},
 	})
 	if r.callStripe(ctx, q, nil) == nil {
 		r.countFault(faultOrphan)
@@ -181,7 +189,6 @@ func (r *run) resetMail(ctx context.Context) error {
 
 type stripeRequest struct {
 	N     int
-	Key   string `json:"idempotency_key"`
 	Fault string
 }
 

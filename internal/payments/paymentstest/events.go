@@ -83,13 +83,14 @@ func (f *Fixture) LoseResponse(key operations.Key, endpoint string) operations.O
 	return op
 }
 
-// PayInStripe creates and confirms a PaymentIntent of $7.77 without the shop, and returns its ID.
-// overrides is a query string of other parameters.
+// PayInStripe creates and confirms a PaymentIntent of $7.77 that belongs to the installation but to no order, and
+// returns its ID. overrides is a query string of other parameters.
 func (f *Fixture) PayInStripe(overrides string) string {
 	f.T.Helper()
 	form := url.Values{
 		"amount": {"777"}, "currency": {"usd"}, "confirm": {"true"},
 		"payment_method": {Visa}, "payment_method_types[]": {"card"},
+		"metadata[installation]": {f.Installation.ID},
 	}
 	extra, err := url.ParseQuery(overrides)
 	require.NoError(f.T, err)

@@ -230,15 +230,12 @@ func (f *Fixture) Requeue(key operations.Key) operations.Operation {
 	return f.Run(key)
 }
 
-// Abandon abandons an operation as an operator would.
-func (f *Fixture) Abandon(key operations.Key) {
+// Abandon requests an operation's cancellation as an operator would, and runs it.
+func (f *Fixture) Abandon(key operations.Key) operations.Operation {
 	f.T.Helper()
-	ctx, op := f.T.Context(), f.Op(key)
-	f.InTx(func(tx pgx.Tx) error {
-		params := operations.AbandonParams{Outcome: operations.Failed, Error: payments.AbandonedMessage}
-		require.NoError(f.T, operations.NewCommands(tx).Abandon(ctx, op, params))
-		return payments.Abandon(ctx, tx, f.Orders, op)
-	})
+	op := f.Op(key)
+	f.InTx(func(tx pgx.Tx) error { return operations.NewCommands(tx).RequestCancel(f.T.Context(), op) })
+	return f.Run(key)
 }
 
 // Submit calls a function such as payments.RequestRefund in its own transaction.

@@ -44,14 +44,15 @@ const (
 
 // Reconciler reconciles one installation with its Stripe account. It is safe for concurrent use.
 type Reconciler struct {
-	pool        *pgxpool.Pool
-	ops         operations.Queries
-	gateway     *stripe.Gateway
-	comparer    *payments.Comparer
-	events      *payments.Events
-	installedAt time.Time
-	maxRechecks int // open orphans, and open disputes, that one run retrieves from Stripe
-	log         *slog.Logger
+	pool         *pgxpool.Pool
+	ops          operations.Queries
+	gateway      *stripe.Gateway
+	comparer     *payments.Comparer
+	events       *payments.Events
+	installation string
+	installedAt  time.Time
+	maxRechecks  int // open orphans, and open disputes, that one run retrieves from Stripe
+	log          *slog.Logger
 }
 
 // New returns a Reconciler for inst.
@@ -59,8 +60,9 @@ func New(
 	pool *pgxpool.Pool, ops *operations.Store, g *stripe.Gateway, inst installation.Installation, log *slog.Logger,
 ) *Reconciler {
 	return &Reconciler{
-		pool: pool, ops: ops.Queries(), gateway: g, installedAt: inst.CreatedAt, maxRechecks: 100, log: log,
-		comparer: payments.NewComparer(pool, g, log), events: payments.NewEvents(pool, ops, inst, log),
+		pool: pool, ops: ops.Queries(), gateway: g, maxRechecks: 100, log: log,
+		installation: inst.ID, installedAt: inst.CreatedAt,
+		comparer: payments.NewComparer(pool, ops, g, log), events: payments.NewEvents(pool, ops, inst, log),
 	}
 }
 

@@ -59,8 +59,8 @@ func (m RefundMismatch) String() string {
 		m.ProviderRefund, m.ProviderAmount, m.ProviderCurrency, m.ProviderStatus)
 }
 
-// Duplicate is a pair of PaymentIntents or refunds created for one operation. A second PaymentIntent counts only
-// while it has funds, and a second refund only if it has not failed.
+// Duplicate is a pair of refunds that were created for one operation and have not failed. A second payment for one
+// order is an orphan instead.
 type Duplicate struct {
 	Operation operations.Key `json:"operation"`
 	Objects   []string       `json:"objects"`

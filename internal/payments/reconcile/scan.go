@@ -23,7 +23,7 @@ const maxListed = 1000 // open orphans, and open reviews, that one run reads
 type scan struct {
 	*Reconciler
 	report  Report
-	objects map[operations.Key]string // the first refund or orphan seen for each operation
+	objects map[operations.Key]string // the first refund seen for each operation
 }
 
 func (r *Reconciler) newScan(since time.Time) *scan {
@@ -58,14 +58,15 @@ func (s *scan) compareIntent(ctx context.Context, pi stripe.PaymentIntent) error
 		s.report.Charges = append(s.report.Charges, pi.ID)
 	case finding == payments.FindingOrphan:
 		s.report.Orphans = append(s.report.Orphans, pi.ID)
-		return s.checkDuplicate(ctx, payments.ChargeKind, pi.Operation, pi.ID)
 	}
 	return nil
 }
 
 func (s *scan) compareRefund(ctx context.Context, remote stripe.Refund) error {
-	if !remote.Unsuccessful() {
-		if err := s.checkDuplicate(ctx, payments.RefundKind, remote.Operation, remote.ID); err != nil {
+	// Another installation's operations are not ours to check, although its refund may concern one of our payments.
+	owner := cmp.Or(remote.Metadata[stripe.MetadataInstallation], s.installation)
+	if owner == s.installation && !remote.Unsuccessful() {
+		if err := s.checkDuplicate(ctx, remote.Operation, remote.ID); err != nil {
 			return err
 		}
 	}
@@ -100,13 +101,13 @@ func (s *scan) requestSync(ctx context.Context, topic outbox.Topic, r payments.S
 	return postgres.InTx(ctx, s.pool, func(tx pgx.Tx) error { return payments.RequestSync(ctx, tx, topic, r) })
 }
 
-// checkDuplicate reports a second Stripe object for the same operation. It checks the stored provider reference
+// checkDuplicate reports a second refund for the same operation. It checks the stored provider reference
 // and the objects seen in this run, because a restore may have lost the reference.
-func (s *scan) checkDuplicate(ctx context.Context, kind string, key operations.Key, id string) error {
+func (s *scan) checkDuplicate(ctx context.Context, key operations.Key, id string) error {
 	if key == "" {
 		return nil
 	}
-	op, err := s.ops.Find(ctx, kind, key, "")
+	op, err := s.ops.Find(ctx, payments.RefundKind, key, "")
 	if err != nil && !errors.Is(err, operations.ErrNotFound) {
 		return err
 	}

@@ -100,6 +100,7 @@ func TestReconcile_ReportsOrphansUntilFundsAreReturned(t *testing.T) {
 	disputed := f.PayInStripe("payment_method=pm_card_createDispute")
 	f.PayInStripe("confirm=false")
 	f.PayInStripe("metadata[installation]=other")
+	f.PayInStripe("metadata[installation]=")
 	requireOrphans := func(want ...string) {
 		t.Helper()
 		require.ElementsMatch(t, want, recheck(f).Orphans)
@@ -124,15 +125,26 @@ func TestReconcile_ReportsOrphansUntilFundsAreReturned(t *testing.T) {
 	requireOrphans(paid)
 }
 
-func TestReconcile_ReportsPaymentOfAbandonedCharge(t *testing.T) {
+// metadataOf returns the parameters that make a PaymentIntent the second generation of an order's initial payment.
+func metadataOf(order orders.Order) string {
+	return "metadata[generation]=2&metadata[order_id]=" + order.PublicID + "&metadata[payment_id]=" + order.PublicID
+}
+
+func TestReconcile_AdoptsPaymentOfAbandonedCharge(t *testing.T) {
 	t.Parallel()
 	f := paymentstest.New(t)
-	_, key := f.Place(paymentstest.Visa)
+	order, key := f.Place(paymentstest.Visa)
 	f.Abandon(key)
-	intent := f.PayInStripe("capture_method=manual&metadata[operation]=" + string(key))
+	require.Equal(t, orders.PaymentFailed, f.Order(order).State)
+	intent := f.PayInStripe("amount=3600&" + metadataOf(order))
 
-	require.Equal(t, []string{intent}, compareAll(f).Orphans)
-	require.Equal(t, "its charge is recorded as failed (uncaptured)", f.Orphans()[0].Note)
+	report := compareAll(f)
+	require.Equal(t, []string{intent}, report.Charges)
+	require.Empty(t, report.Orphans)
+	require.Equal(t, intent, f.Succeed(payments.InitialChargeKey(order.PublicID, 2)).ProviderRef)
+	require.Equal(t, orders.Paid, f.Order(order).State)
+	require.Equal(t, []int64{3600}, f.Charged())
+	require.NoError(t, compareAll(f).Err())
 }
 
 func TestReconcile_ReportsDuplicates(t *testing.T) {
@@ -154,14 +166,17 @@ func TestReconcile_ReportsDuplicates(t *testing.T) {
 	f.RunSyncs()
 	require.Equal(t, 1000, f.Count(`SELECT sum(amount) FROM refunds WHERE state = 'succeeded'`))
 
-	secondIntent := f.PayInStripe("metadata[operation]=" + string(key))
-	require.Equal(t, []reconcile.Duplicate{
-		{Operation: charge.Key, Objects: []string{charge.ProviderRef, secondIntent}},
-		{Operation: refund.Key, Objects: []string{refund.ProviderRef, secondRefund.ID}},
-	}, compareSince(f, time.Now().Add(time.Hour)).Duplicates, "the originals are outside the period")
+	secondIntent := f.PayInStripe(metadataOf(order))
+	want := []reconcile.Duplicate{{Operation: refund.Key, Objects: []string{refund.ProviderRef, secondRefund.ID}}}
+	report := compareSince(f, time.Now().Add(time.Hour))
+	require.Equal(t, want, report.Duplicates, "the originals are outside the period")
+	require.Equal(t, []string{secondIntent}, report.Orphans)
+	require.Equal(t, "duplicate of "+charge.ProviderRef, f.Orphans()[0].Note)
 
 	restore()
-	require.Len(t, compareAll(f).Duplicates, 2, "the operations are lost")
+	report = compareAll(f)
+	require.Len(t, report.Duplicates, 1, "the operations are lost")
+	require.ElementsMatch(t, []string{charge.ProviderRef, secondIntent}, report.Orphans)
 }
 
 func TestReconcile_ReportsChargeWithWrongAmount(t *testing.T) {
@@ -169,7 +184,10 @@ func TestReconcile_ReportsChargeWithWrongAmount(t *testing.T) {
 	f := paymentstest.New(t)
 	order, key := f.Place(paymentstest.Visa)
 	intent := f.PayInStripe("")
-	f.Exec(`UPDATE operations SET provider_ref = $2 WHERE op_key = $1`, key, intent)
+	f.Exec(`
+		UPDATE operations
+		SET provider_ref = $2, checkpoint = jsonb_build_object('payment_intent', $2::text)
+		WHERE op_key = $1`, key, intent)
 
 	require.Equal(t, []string{intent}, compareAll(f).Charges)
 	f.RunSyncs()

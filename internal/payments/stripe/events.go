@@ -31,6 +31,8 @@ type Event struct {
 	Object        string         `json:"object"`                 // ID of the event's object
 	PaymentIntent string         `json:"payment_intent"`         // may be empty
 	Operation     operations.Key `json:"operation"`              // from the object's metadata; may be empty
+	Order         string         `json:"order,omitempty"`        // likewise
+	Payment       string         `json:"payment,omitempty"`      // likewise
 	Installation  string         `json:"installation,omitempty"` // likewise
 	RequestKey    string         `json:"request_key"`            // idempotency key that caused the event, if any
 	Body          []byte         `json:"-"`                      // unredacted payload; set only by ParseEvent
@@ -39,15 +41,6 @@ type Event struct {
 // VersionMismatch reports whether the webhook endpoint uses a version other than APIVersion. Thin events have none.
 func (e Event) VersionMismatch() bool {
 	return e.APIVersion != APIVersion && (e.APIVersion != "" || e.PaymentIntent != "")
-}
-
-// setRequestKey also attributes the events of [Smoke] that have no metadata: those of the refund with which Stripe
-// releases the rest of a partial capture.
-func (e *Event) setRequestKey(key string) {
-	e.RequestKey = key
-	if e.Installation == "" && strings.HasPrefix(key, smokeInstallation+".") {
-		e.Installation = smokeInstallation
-	}
 }
 
 // VerifySignature checks a webhook's Stripe-Signature header against its unmodified body. Pass several secrets while
@@ -77,7 +70,7 @@ func ParseEvent(body []byte) (Event, error) {
 		event.ID = fmt.Sprintf("unidentified_%.12x", sha256.Sum256(body))
 	}
 	event.Type, event.APIVersion = stringAt(fields["type"]), stringAt(fields["api_version"])
-	event.setRequestKey(stringAt(fields["request"], "idempotency_key"))
+	event.RequestKey = stringAt(fields["request"], "idempotency_key")
 	event.Created, event.Body = int64(created), body
 	return event, nil
 }
@@ -115,7 +108,7 @@ func (g *Gateway) Events(ctx context.Context, r Range, fn func(Event) error) err
 			event = eventAbout(listed.Data.Raw)
 		}
 		if listed.Request != nil {
-			event.setRequestKey(listed.Request.IdempotencyKey)
+			event.RequestKey = listed.Request.IdempotencyKey
 		}
 		event.ID, event.Type, event.Created = listed.ID, string(listed.Type), listed.Created
 		event.APIVersion = APIVersion // lists use the account's version, which says nothing about the endpoint's
@@ -133,6 +126,8 @@ func eventAbout(data json.RawMessage) Event {
 		Object:        stringAt(object["id"]),
 		PaymentIntent: cmp.Or(stringAt(intent), stringAt(intent, "id")), // an ID or an expanded object
 		Operation:     operations.Key(stringAt(metadata, MetadataOperation)),
+		Order:         stringAt(metadata, MetadataOrder),
+		Payment:       stringAt(metadata, MetadataPayment),
 		Installation:  stringAt(metadata, MetadataInstallation),
 	}
 	if stringAt(object["object"]) == "payment_intent" {

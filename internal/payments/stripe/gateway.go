@@ -1,7 +1,7 @@
 // Package stripe is the shop's client for the Stripe API, and the only production code that imports stripe-go.
 //
 // A [Gateway] sends each request once, with a timeout and behind a circuit breaker. Every POST carries an
-// idempotency key derived from an operation's key. Requests fail with an [*Error], which contains no secrets, and
+// idempotency key derived from a payment or operation. Requests fail with an [*Error], which contains no secrets, and
 // [Classify] says whether the request may have taken effect. [VerifySignature] authenticates webhooks.
 //
 // Methods that return an [operations.Call] describe the request for the timeline. Its Name is empty if nothing was
@@ -28,12 +28,14 @@ import (
 const APIVersion = sdk.APIVersion
 
 // Metadata keys on the objects that the shop creates. They identify an object after a lost response or a database
-// restore. The gateway sets the first two itself.
+// restore. The gateway sets the first four itself.
 const (
-	MetadataOperation    = "operation"    // key of the operation that created the object
 	MetadataInstallation = "installation" // Config.Installation
+	MetadataPayment      = "payment_id"   // on a PaymentIntent: CreateParams.Payment
+	MetadataGeneration   = "generation"   // on a PaymentIntent: CreateParams.Generation
+	MetadataOperation    = "operation"    // on a refund: key of the operation that created it
 	MetadataOrder        = "order_id"     // public ID of the order
-	MetadataCharge       = "charge_id"    // public ID of an additional charge
+	MetadataPurpose      = "purpose"      // of an additional charge
 	MetadataRefund       = "refund_id"    // public ID of the refund
 	MetadataCapture      = "capture_id"   // public ID of the capture, on its PaymentIntent
 )
@@ -44,8 +46,8 @@ type Config struct {
 	BaseURL   string        // default https://api.stripe.com
 	Timeout   time.Duration // per request; default 10 seconds
 	PageSize  int           // objects per list request; default and maximum 100
-	// Installation distinguishes deployments that share a Stripe account. If set, it prefixes every idempotency
-	// key, and lists omit the objects of other installations.
+	// Installation distinguishes the applications that share a Stripe account. If set, it prefixes every idempotency
+	// key, and lists omit the PaymentIntents that it did not create.
 	Installation string
 }
 
@@ -80,17 +82,17 @@ func NewGateway(c Config) *Gateway {
 	}
 }
 
-// IsForeign reports whether an object's metadata names another installation.
-func (g *Gateway) IsForeign(metadata map[string]string) bool {
-	owner := metadata[MetadataInstallation]
-	return g.installation != "" && owner != "" && owner != g.installation
+// IsForeign reports whether a PaymentIntent was created by another installation or application.
+func (g *Gateway) IsForeign(pi PaymentIntent) bool {
+	return g.installation != "" && pi.Metadata[MetadataInstallation] != g.installation
 }
 
-// metadata returns the metadata for an object that op creates.
-func (g *Gateway) metadata(op operations.Key, extra map[string]string) map[string]string {
+// metadata returns the metadata for a new object: the installation and the members of each part.
+func (g *Gateway) metadata(parts ...map[string]string) map[string]string {
 	all := map[string]string{}
-	maps.Copy(all, extra)
-	all[MetadataOperation] = string(op)
+	for _, part := range parts {
+		maps.Copy(all, part)
+	}
 	if g.installation != "" {
 		all[MetadataInstallation] = g.installation
 	}

@@ -2,6 +2,7 @@ package stripe
 
 import (
 	"context"
+	"crypto/sha256"
 	"fmt"
 	"io"
 	"net/http"
@@ -12,10 +13,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"shop/internal/dev/testutil/simtest"
-	"shop/internal/operations"
 )
 
-var testIntent = CreateParams{Amount: 3600, Currency: "usd", Description: "Test", MethodTypes: []string{"card"}}
+func testIntent(payment string, generation int) CreateParams {
+	return CreateParams{
+		Payment: payment, Generation: generation,
+		Amount: 3600, Currency: "usd", Description: "Test", MethodTypes: []string{"card"},
+	}
+}
 
 func newTestGateway(baseURL, installation string) *Gateway {
 	return NewGateway(Config{SecretKey: "sk_test_gateway", BaseURL: baseURL, Installation: installation, PageSize: 2})
@@ -27,9 +32,9 @@ func serve(t *testing.T, handler http.HandlerFunc) string {
 	return server.URL
 }
 
-func createIntent(t *testing.T, g *Gateway, op operations.Key) string {
+func createIntent(t *testing.T, g *Gateway, payment string) string {
 	t.Helper()
-	pi, _, err := g.CreateIntent(t.Context(), op, testIntent)
+	pi, _, err := g.CreateIntent(t.Context(), testIntent(payment, 1))
 	require.NoError(t, err)
 	return pi.ID
 }
@@ -46,55 +51,68 @@ func listIntents(t *testing.T, g *Gateway) (ids []string) {
 // https://github.com/stripe/stripe-mock/issues/25
 func TestCreateIntent_ReplaysOnlyIdenticalRequests(t *testing.T) {
 	g := newTestGateway(simtest.Stripe(t), "a")
-	id := createIntent(t, g, "op")
+	id := createIntent(t, g, "ord_1")
 
-	pi, call, err := g.CreateIntent(t.Context(), "op", testIntent)
+	pi, call, err := g.CreateIntent(t.Context(), testIntent("ord_1", 1))
 	require.NoError(t, err)
 	require.Equal(t, id, pi.ID)
 	require.True(t, call.Replayed)
-	require.Equal(t, "a.op:create", call.Key)
+	require.Equal(t, fmt.Sprintf("a.%x:create-1", sha256.Sum256([]byte(`payment:{"paymentId":"ord_1"}`))), call.Key)
 
-	changed := testIntent
+	changed := testIntent("ord_1", 1)
 	changed.Amount++
-	_, _, err = g.CreateIntent(t.Context(), "op", changed)
+	_, _, err = g.CreateIntent(t.Context(), changed)
 	require.Equal(t, "idempotency_error", AsError(err).Type)
 	require.Equal(t, []string{id}, listIntents(t, g))
+
+	next, _, err := g.CreateIntent(t.Context(), testIntent("ord_1", 2))
+	require.NoError(t, err)
+	require.NotEqual(t, id, next.ID)
+	require.Equal(t, "ord_1", next.Payment)
+	require.Equal(t, 2, next.Generation)
 }
 
 func TestGateway_IsolatesInstallations(t *testing.T) {
 	simulator := simtest.Stripe(t)
 	a, b := newTestGateway(simulator, "a"), newTestGateway(simulator, "b")
-	first := createIntent(t, a, "op")
+	first := createIntent(t, a, "ord_1")
+	createIntent(t, newTestGateway(simulator, ""), "ord_1") // another application's
 
-	found, _, err := b.FindIntent(t.Context(), FindParams{Operation: "op"})
+	found, _, err := b.FindIntents(t.Context(), FindParams{Payment: "ord_1"})
 	require.NoError(t, err)
 	require.Zero(t, found)
 
-	second := createIntent(t, b, "op")
+	second := createIntent(t, b, "ord_1")
 	require.NotEqual(t, first, second)
 	require.Equal(t, []string{first}, listIntents(t, a))
 	require.Equal(t, []string{second}, listIntents(t, b))
 }
 
-func TestFindIntent_ResumesFromCursor(t *testing.T) {
+func TestFindIntents_ResumesFromCursor(t *testing.T) {
 	simulator := simtest.Stripe(t)
 	g := newTestGateway(simulator, "")
-	oldest := createIntent(t, g, "oldest")
-	for _, op := range []operations.Key{"a", "b", "c", "d"} {
-		createIntent(t, g, op)
+	oldest := createIntent(t, g, "ord_1")
+	for _, payment := range []string{"a", "b", "c"} {
+		createIntent(t, g, payment)
 	}
+	newest, _, err := g.CreateIntent(t.Context(), testIntent("ord_1", 2))
+	require.NoError(t, err)
 	require.Len(t, listIntents(t, g), 5)
 
-	for op, want := range map[operations.Key]string{"oldest": oldest, "missing": ""} {
+	for payment, want := range map[string][]string{"ord_1": {newest.ID, oldest}, "missing": nil} {
 		var result FindResult
+		var found []string
 		for page := range 3 {
 			require.Equal(t, page > 0, result.Next != "")
-			var err error
 			restarted := newTestGateway(simulator, "")
-			result, _, err = restarted.FindIntent(t.Context(), FindParams{Operation: op, Cursor: result.Next})
+			result, _, err = restarted.FindIntents(t.Context(), FindParams{Payment: payment, Cursor: result.Next})
 			require.NoError(t, err)
+			for _, pi := range result.Intents {
+				found = append(found, pi.ID)
+			}
 		}
-		require.Equal(t, FindResult{ID: want}, result)
+		require.Empty(t, result.Next)
+		require.Equal(t, want, found)
 	}
 }
 

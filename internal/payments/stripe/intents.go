@@ -3,7 +3,7 @@ package stripe
 import (
 	"context"
 	"fmt"
-	"slices"
+	"strconv"
 	"time"
 
 	sdk "github.com/stripe/stripe-go/v76"
@@ -24,6 +24,12 @@ const (
 	StatusFailed                = "failed"  // refunds only
 )
 
+// Cancellation reasons that the shop sends.
+const (
+	CancelAbandoned = "abandoned" // the attempt or authorization ends
+	CancelDuplicate = "duplicate" // the next generation replaces the PaymentIntent
+)
+
 // PaymentIntent is a subset of https://docs.stripe.com/api/payment_intents/object.
 type PaymentIntent struct {
 	ID                 string
@@ -38,14 +44,28 @@ type PaymentIntent struct {
 	ActionURL          string // 3D Secure redirect, if any
 	LastError          *Error
 	CancellationReason string
-	Operation          operations.Key // from the metadata; empty if the shop did not create it
+	Payment            string // from the metadata; see CreateParams
+	Generation         int    // likewise
 	Metadata           map[string]string
 	Created            time.Time
 	Canceled           time.Time // meaningful only with StatusCanceled
 }
 
-// CreateParams are the parameters of [Gateway.CreateIntent].
+// Funded reports whether the PaymentIntent is paid or authorized. It disregards refunds.
+func (pi PaymentIntent) Funded() bool {
+	return pi.Status == StatusSucceeded || pi.Status == StatusRequiresCapture
+}
+
+// Unpaid reports whether the PaymentIntent holds no money, but could still be confirmed or authenticated.
+func (pi PaymentIntent) Unpaid() bool {
+	return pi.Status == StatusRequiresPaymentMethod || pi.Status == StatusRequiresConfirmation ||
+		pi.Status == StatusRequiresAction
+}
+
+// CreateParams are the parameters of [Gateway.CreateIntent]. The first two determine the idempotency key.
 type CreateParams struct {
+	Payment       string // public ID, which is the same for every card that is tried
+	Generation    int    // position in the payment's sequence of PaymentIntents, from 1
 	Amount        int64
 	Currency      string
 	Description   string
@@ -58,12 +78,18 @@ type CreateParams struct {
 //
 // Creating and confirming separately is safe even after the idempotency key expires. Stripe refuses to confirm a
 // paid PaymentIntent, but retrying a combined request would charge again.
-func (g *Gateway) CreateIntent(
-	ctx context.Context, op operations.Key, p CreateParams,
-) (PaymentIntent, operations.Call, error) {
+func (g *Gateway) CreateIntent(ctx context.Context, p CreateParams) (PaymentIntent, operations.Call, error) {
+	key, _, err := operations.Derive("payment", map[string]string{"paymentId": p.Payment})
+	if err != nil {
+		return PaymentIntent{}, operations.Call{}, err
+	}
+	generation := strconv.Itoa(p.Generation)
 	params := &sdk.PaymentIntentParams{
-		Params: g.keyed(op.Call("create")), Amount: &p.Amount, Currency: &p.Currency, Description: &p.Description,
-		PaymentMethodTypes: sdk.StringSlice(p.MethodTypes), Metadata: g.metadata(op, p.Metadata),
+		Params: g.keyed(key.Call("create-" + generation)),
+		Amount: &p.Amount, Currency: &p.Currency, Description: &p.Description,
+		PaymentMethodTypes: sdk.StringSlice(p.MethodTypes),
+		Metadata: g.metadata(p.Metadata,
+			map[string]string{MetadataPayment: p.Payment, MetadataGeneration: generation}),
 	}
 	if p.ManualCapture {
 		params.CaptureMethod = sdk.String("manual")
@@ -85,7 +111,7 @@ type ConfirmParams struct {
 func (g *Gateway) ConfirmIntent(
 	ctx context.Context, op operations.Key, p ConfirmParams,
 ) (PaymentIntent, operations.Call, error) {
-	params := &sdk.PaymentIntentConfirmParams{Params: g.keyed(op.Call("confirm"))}
+	params := &sdk.PaymentIntentConfirmParams{Params: g.keyed(op.Call("confirm-" + p.PaymentIntent))}
 	if p.ConfirmationToken != "" {
 		params.ConfirmationToken = &p.ConfirmationToken
 		params.UseStripeSDK = sdk.Bool(false) // tokens default to true, which yields no 3D Secure redirect URL
@@ -106,12 +132,13 @@ func leaseKey(op operations.Key, name string, fence int64) operations.CallKey {
 	return op.Call(fmt.Sprintf("%s-%d", name, fence))
 }
 
-// CancelIntent cancels an unpaid PaymentIntent or voids its authorization. fence is the lease's fencing token.
+// CancelIntent cancels an unpaid PaymentIntent or voids its authorization. fence is the lease's fencing token,
+// and reason is CancelAbandoned or CancelDuplicate.
 func (g *Gateway) CancelIntent(
-	ctx context.Context, op operations.Key, fence int64, id string,
+	ctx context.Context, op operations.Key, fence int64, id, reason string,
 ) (PaymentIntent, operations.Call, error) {
 	params := &sdk.PaymentIntentCancelParams{
-		Params: g.keyed(leaseKey(op, "cancel", fence)), CancellationReason: sdk.String("abandoned"),
+		Params: g.keyed(leaseKey(op, "cancel-"+id, fence)), CancellationReason: &reason,
 	}
 	return g.sendIntent(ctx, "cancel", &params.Params, func() (*sdk.PaymentIntent, error) {
 		return g.api.PaymentIntents.Cancel(id, params)
@@ -152,53 +179,43 @@ func (g *Gateway) PaymentIntents(ctx context.Context, r Range, fn func(PaymentIn
 	params := &sdk.PaymentIntentListParams{CreatedRange: r.params()}
 	params.AddExpand("data.latest_charge")
 	_, err := g.intentPager(params).each(ctx, func(pi *sdk.PaymentIntent) error {
-		if g.IsForeign(pi.Metadata) {
-			return nil
+		if intent := convertIntent(pi); !g.IsForeign(intent) {
+			return fn(intent)
 		}
-		return fn(convertIntent(pi))
+		return nil
 	})
 	return err
 }
 
-// FindParams are the parameters of [Gateway.FindIntent].
+// FindParams are the parameters of [Gateway.FindIntents].
 type FindParams struct {
-	Operation    operations.Key
-	Successors   []operations.Key // operations whose PaymentIntents end the search
-	Since, Until time.Time        // as in Range
-	Cursor       string           // the previous FindResult.Next; empty for the first page
+	Payment string    // as in CreateParams
+	Since   time.Time // as in Range
+	Cursor  string    // the previous FindResult.Next; empty for the first page
 }
 
-// FindResult is the result of [Gateway.FindIntent]. If it is the zero value, there is no such PaymentIntent.
+// FindResult is one page of the result of [Gateway.FindIntents].
 type FindResult struct {
-	ID         string // the PaymentIntent, if it was on this page
-	Next       string // otherwise the next page's cursor, which does not expire
-	Superseded bool   // a successor's PaymentIntent was found first
+	Intents []PaymentIntent // may be empty even if there is a next page
+	Next    string          // the next page's cursor, which does not expire; empty on the last page
 }
 
-// FindIntent looks for an operation's PaymentIntent on one page of the list, newest first.
+// FindIntents looks for a payment's PaymentIntents on one page of the account's list, newest first.
 // It does not use Stripe's Search API, whose results lag and so cannot prove that an object does not exist.
-func (g *Gateway) FindIntent(ctx context.Context, p FindParams) (FindResult, operations.Call, error) {
-	params := &sdk.PaymentIntentListParams{CreatedRange: Range{p.Since, p.Until}.params()}
-	intents, next, call, err := g.intentPager(params).page(ctx, p.Cursor)
+func (g *Gateway) FindIntents(ctx context.Context, p FindParams) (FindResult, operations.Call, error) {
+	params := &sdk.PaymentIntentListParams{CreatedRange: Range{Since: p.Since}.params()}
+	page, next, call, err := g.intentPager(params).page(ctx, p.Cursor)
 	if err != nil {
 		return FindResult{}, call, err
 	}
-	for _, pi := range intents {
-		switch key := operations.Key(pi.Metadata[MetadataOperation]); {
-		case g.IsForeign(pi.Metadata):
-		case slices.Contains(p.Successors, key):
-			call.Result = "superseded by " + pi.ID
-			return FindResult{Superseded: true}, call, nil
-		case key == p.Operation:
-			call.Result = pi.ID
-			return FindResult{ID: pi.ID}, call, nil
+	result := FindResult{Next: next}
+	for _, pi := range page {
+		if intent := convertIntent(pi); intent.Payment == p.Payment && !g.IsForeign(intent) {
+			result.Intents = append(result.Intents, intent)
 		}
 	}
-	call.Result = "none"
-	if next != "" {
-		call.Result = "not on this page"
-	}
-	return FindResult{Next: next}, call, nil
+	call.Result = fmt.Sprintf("%d found", len(result.Intents))
+	return result, call, nil
 }
 
 // Probe sends one cheap request, which closes a half-open circuit breaker if Stripe has recovered.
@@ -234,9 +251,10 @@ func convertIntent(pi *sdk.PaymentIntent) PaymentIntent {
 	out := PaymentIntent{
 		ID: pi.ID, Status: string(pi.Status), CancellationReason: string(pi.CancellationReason),
 		Amount: pi.Amount, Received: pi.AmountReceived, Capturable: pi.AmountCapturable, Currency: string(pi.Currency),
-		Operation: operations.Key(pi.Metadata[MetadataOperation]), Metadata: pi.Metadata,
+		Payment: pi.Metadata[MetadataPayment], Metadata: pi.Metadata,
 		Created: time.Unix(pi.Created, 0), Canceled: time.Unix(pi.CanceledAt, 0),
 	}
+	out.Generation, _ = strconv.Atoi(pi.Metadata[MetadataGeneration]) // 0 if the shop did not create it
 	if pi.LatestCharge != nil {
 		out.Charge, out.Refunded = pi.LatestCharge.ID, pi.LatestCharge.AmountRefunded
 		out.Disputed = pi.LatestCharge.Disputed

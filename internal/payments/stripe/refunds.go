@@ -48,8 +48,8 @@ func (g *Gateway) CreateRefund(
 	ctx context.Context, op operations.Key, p RefundParams,
 ) (Refund, operations.Call, error) {
 	params := &sdk.RefundParams{
-		Params:        g.keyed(op.Call("refund")),
-		PaymentIntent: &p.PaymentIntent, Amount: &p.Amount, Metadata: g.metadata(op, p.Metadata),
+		Params: g.keyed(op.Call("refund")), PaymentIntent: &p.PaymentIntent, Amount: &p.Amount,
+		Metadata: g.metadata(p.Metadata, map[string]string{MetadataOperation: string(op)}),
 	}
 	return g.sendRefund(ctx, "refund", &params.Params, func() (*sdk.Refund, error) { return g.api.Refunds.New(params) })
 }
@@ -59,7 +59,8 @@ func (g *Gateway) RefundRemainder(
 	ctx context.Context, op operations.Key, fence int64, intent string,
 ) (Refund, operations.Call, error) {
 	params := &sdk.RefundParams{
-		Params: g.keyed(leaseKey(op, "refund", fence)), PaymentIntent: &intent, Metadata: g.metadata(op, nil),
+		Params: g.keyed(leaseKey(op, "refund", fence)), PaymentIntent: &intent,
+		Metadata: g.metadata(map[string]string{MetadataOperation: string(op)}),
 	}
 	return g.sendRefund(ctx, "refund", &params.Params, func() (*sdk.Refund, error) { return g.api.Refunds.New(params) })
 }
@@ -102,7 +103,7 @@ func (g *Gateway) listRefunds(
 		list: func() *sdk.Iter { return g.api.Refunds.List(params).Iter },
 		id:   func(r *sdk.Refund) string { return r.ID },
 	}.each(ctx, func(r *sdk.Refund) error {
-		if g.IsForeign(r.Metadata) || isAuthorizationReversal(r) {
+		if isAuthorizationReversal(r) {
 			return nil
 		}
 		return fn(convertRefund(r))

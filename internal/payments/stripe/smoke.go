@@ -80,7 +80,8 @@ type smokePayment struct {
 
 // pay creates and confirms a PaymentIntent. A second call uses the same idempotency keys.
 func (p *smokePayment) pay(ctx context.Context, card, wantStatus string) error {
-	created, create, err := p.gateway.CreateIntent(ctx, p.key, CreateParams{
+	created, create, err := p.gateway.CreateIntent(ctx, CreateParams{
+		Payment: string(p.key), Generation: 1,
 		Amount: smokeAmount, Currency: "usd", Description: "shop doctor --smoke",
 		MethodTypes: []string{"card"}, ManualCapture: p.manualCapture,
 	})
@@ -180,7 +181,7 @@ func (p *smokePayment) cleanUp(ctx context.Context) error {
 	case pi.Status == StatusSucceeded:
 		_, _, err = p.gateway.RefundRemainder(ctx, p.key, 1, p.id)
 	case err == nil:
-		_, _, err = p.gateway.CancelIntent(ctx, p.key, 1, p.id)
+		_, _, err = p.gateway.CancelIntent(ctx, p.key, 1, p.id, CancelAbandoned)
 	}
 	if err != nil {
 		return fmt.Errorf("cleaning up %s: %w", p.id, err)

@@ -143,6 +143,28 @@ func TestAbandonForm_RequiresAnOutcomeAndIsAudited(t *testing.T) {
 	ada.get("/admin/audit?subject=1042").want(422, "such as order 1042")
 }
 
+func TestAbandonForm_ShowsThatARequestCameTooLate(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	ada := f.newUser("ada", auth.Operator)
+	order, key := f.Place(paymentstest.Visa)
+	f.LoseResponse(key, paymentstest.ConfirmIntent)
+	require.NoError(t, operations.NewCommands(f.Pool).Requeue(t.Context(), f.Op(key)))
+	require.Equal(t, operations.Pending, f.Op(key).State)
+	page, alert := "/admin/operations/"+string(key), "too late to abandon the charge for order "+order.SubjectID()
+
+	path := page + "/actions/abandon"
+	require.Zero(t, ada.get(path).want(200).count("[name=outcome]"))
+	ada.post(path, newForm()).want(303)
+	ada.get(page).want(200, "Cancellation requested")
+	require.NotContains(t, ada.get("/admin").want(200).Text(), alert)
+
+	f.Succeed(key)
+	f.RequirePaidOnce(order, key)
+	require.NotContains(t, ada.get(page).want(200, "Too late to abandon").Text(), "Cancellation requested")
+	ada.get("/admin").want(200, alert)
+}
+
 func TestApprovalForm_DecidesOnce(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)

@@ -90,6 +90,8 @@ func stuckAdvice(reason operations.Reason) string {
 	switch reason {
 	case payments.ReasonKeyExpired, payments.ReasonUnexpectedStatus:
 		return "Use Check status to fetch the outcome from Stripe."
+	case payments.ReasonPossiblyReplaced:
+		return "Ask the merchant whether both refunds are wanted."
 	case payments.ReasonNotPaid:
 		return "Hold the parcel. Ship the order again if it is still authorized, or abandon the shipment."
 	case payments.ReasonAmountMismatch:

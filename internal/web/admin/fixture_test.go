@@ -84,7 +84,9 @@ func buildFixture(t *testing.T, c admin.Config, dualApprovalAbove map[string]int
 
 // stuckEvent returns the URL of a stuck operation that moves no money.
 func (f *fixture) stuckEvent() string {
-	op := f.Receive(stripe.Event{Type: "payment_intent.succeeded", PaymentIntent: "pi_1"})
+	op := f.Receive(stripe.Event{
+		Type: "payment_intent.succeeded", PaymentIntent: "pi_1", Installation: f.Installation.ID,
+	})
 	f.Exec(`UPDATE operations SET state = 'stuck', due_at = NULL, error = 'x' WHERE op_key = $1`, op.Key)
 	return "/admin/operations/" + string(op.Key)
 }

@@ -57,6 +57,17 @@ func reasonLabel(reason operations.Reason) string {
 	return cmp.Or(reasonTexts[reason].label, ui.Label(string(reason)))
 }
 
+// statusLabel qualifies an operation's state, such as "Outcome unknown". It may be empty.
+func statusLabel(op operations.Operation) string {
+	switch {
+	case op.CancelRequested && op.Succeeded():
+		return "Too late to abandon"
+	case op.CancelRequested && op.State != operations.Done:
+		return "Cancellation requested"
+	}
+	return reasonLabel(currentReason(op))
+}
+
 // explainState says why an operation is in its current state.
 func explainState(op operations.Operation, now time.Time) (text string) {
 	switch op.State {
@@ -78,6 +89,13 @@ func explainState(op operations.Operation, now time.Time) (text string) {
 		}
 	}
 
+	switch {
+	case op.CancelRequested && op.Succeeded():
+		text += " It was too late to abandon: the operation had already taken effect at Stripe."
+	case op.CancelRequested && op.State != operations.Done:
+		text = "Cancellation was requested. Nothing can replace the operation until a worker has checked with " +
+			"Stripe. " + text
+	}
 	if op.DueAt != nil && !now.Before(op.DeadlineAt) {
 		text += " " + sentence("It is past its deadline and needs attention", op.Error)
 	}

@@ -92,7 +92,7 @@ func (a *Admin) eventPayload(ctx context.Context, op operations.Operation) (text
 func operationSummary(op operations.Operation) views.OperationRow {
 	return views.OperationRow{
 		Key: string(op.Key), URL: operationURL(op.Key), Kind: op.Kind, Subject: op.SubjectType + " " + op.SubjectID,
-		State: string(op.State), Reason: reasonLabel(currentReason(op)), Outcome: string(op.Outcome),
+		State: string(op.State), Reason: statusLabel(op), Outcome: string(op.Outcome),
 		Owner: op.Owner, LeaseUntil: deref(dueAtIf(op, operations.Running)),
 		Fence: op.Fence, Claims: op.Claims, Replays: op.Replays, LastError: op.Error, CreatedAt: op.CreatedAt,
 	}

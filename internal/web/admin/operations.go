@@ -272,6 +272,7 @@ func operationFields(op operations.Operation) []field {
 		data("since", op.Since()),
 		data("outcome", op.Outcome),
 		data("reason", currentReason(op)),
+		data("cancel_requested", op.CancelRequested),
 		col("owner", "Worker", withCountdown(textCell(op.Owner), "lease expires", dueAtIf(op, operations.Running))),
 		data("due_at", op.DueAt),
 		data("fence", op.Fence),
@@ -293,7 +294,7 @@ func amountOf(params json.RawMessage) money.Money {
 
 func stateCell(op operations.Operation) cell {
 	c := withCountdown(badgeCell(string(op.State)), "retry", dueAtIf(op, operations.Waiting))
-	c.Extra, c.Note = string(op.Outcome), reasonLabel(currentReason(op))
+	c.Extra, c.Note = string(op.Outcome), statusLabel(op)
 	if op.State != operations.Done {
 		c.At = op.Since()
 	}

@@ -1,0 +1,102 @@
+package payments
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/jackc/pgx/v5"
+
+	"shop/internal/operations"
+	"shop/internal/orders"
+	"shop/internal/payments/stripe"
+	"shop/internal/platform/apperr"
+	"shop/internal/platform/postgres"
+)
+
+// requestAdoption arranges for a charge to record a paid or authorized PaymentIntent, which the caller has saved in
+// unclaimed_intents. If the order has no unfinished charge for it, it starts one without a card.
+// If no order can take the payment, orphanNote says why.
+func (c *Comparer) requestAdoption(ctx context.Context, pi stripe.PaymentIntent) (orphanNote string, err error) {
+	order, err := c.orders.Order(ctx, pi.Metadata[stripe.MetadataOrder])
+	if apperr.KindOf(err) == apperr.NotFound {
+		return "its order is missing, possibly after a database restore", nil
+	}
+	if err != nil {
+		return "", err
+	}
+
+	var charge operations.Operation
+	err = postgres.InTx(ctx, c.pool, func(tx pgx.Tx) error {
+		order, err := orders.Lock(ctx, tx, order.ID)
+		if err != nil {
+			return err
+		}
+		charge, err = chargeOf(ctx, tx, pi.ID, order.PublicID, pi.Payment)
+		if err != nil && !errors.Is(err, operations.ErrNotFound) {
+			return err
+		}
+		orphanNote, err = c.startAdoption(ctx, tx, order, charge, pi)
+		return err
+	})
+	if err != nil || charge.Key == "" {
+		return orphanNote, err
+	}
+	return orphanNote, c.wake(ctx, charge, pi)
+}
+
+// startAdoption submits a new charge if one is needed. charge is the result of chargeOf, or the zero value.
+func (c *Comparer) startAdoption(
+	ctx context.Context, tx pgx.Tx, order orders.Order, charge operations.Operation, pi stripe.PaymentIntent,
+) (orphanNote string, _ error) {
+	initial := pi.Payment == order.PublicID
+	switch {
+	case charge.Key == "" && !initial:
+		return c.importAdditionalCharge(ctx, tx, order, pi)
+	case charge.State != operations.Done, charge.Succeeded() && charge.ProviderRef == pi.ID:
+		return "", nil // a charge is in progress, is about to be planned, or has just recorded it
+	case charge.Succeeded():
+		return "duplicate of " + charge.ProviderRef, nil
+	case !initial, charge.ProviderRef == pi.ID:
+		return fmt.Sprintf("its charge is recorded as %s", charge.Outcome), nil
+	}
+
+	if _, err := c.orders.ReopenForPayment(ctx, tx, order.ID); err != nil {
+		return "", err
+	}
+	return "", submitAttempt(ctx, tx, c.ops, operations.SourceReconcile, order, charge, Method{})
+}
+
+// importAdditionalCharge recreates a request that a restore has erased, under its original ID. The client's retry is
+// then an ordinary duplicate.
+func (c *Comparer) importAdditionalCharge(
+	ctx context.Context, tx pgx.Tx, order orders.Order, pi stripe.PaymentIntent,
+) (orphanNote string, _ error) {
+	purpose := Purpose(pi.Metadata[stripe.MetadataPurpose])
+	balance, err := openBalance(ctx, tx, order)
+	switch {
+	case err != nil:
+		return "", err
+	case !purpose.valid() || !isPublicID(pi.Payment, "pay"):
+		return "its metadata names no payment", nil
+	case purpose != Tip && pi.Amount > balance.Amount:
+		return "it exceeds the order's balance", nil
+	}
+	return "", createAdditionalCharge(ctx, tx, c.ops, order, ChargeRequest{
+		ID: pi.Payment, Purpose: purpose, Amount: pi.Amount, Actor: actorRecovery, Source: operations.SourceReconcile,
+	})
+}
+
+// wake requests a status check of an unfinished charge. A stuck one is requeued if Stripe has its money, unless that
+// is why it is stuck.
+func (c *Comparer) wake(ctx context.Context, charge operations.Operation, pi stripe.PaymentIntent) error {
+	return postgres.InTx(ctx, c.pool, func(tx pgx.Tx) error {
+		if charge.State == operations.Stuck && pi.Funded() && charge.Reason != ReasonAmountMismatch {
+			err := operations.NewCommands(tx).Requeue(ctx, charge)
+			if err != nil && !errors.Is(err, operations.ErrStateChanged) {
+				return err
+			}
+		}
+		return RequestCheck(ctx, tx, charge)
+	})
+}
