@@ -1,0 +1,201 @@
+// Package model tests that no history of requests, operator actions and failures around a database restore moves
+// money twice. It runs the shop in process, one step at a time, with PostgreSQL and the Stripe simulator.
+//
+// To run any number of random histories:
+//
+//	go test ./e2e/model -run TestRandomHistories -timeout 1h -rapid.checks=2000
+//
+// A failure prints its shortened history, and the -rapid.seed that repeats it.
+package model
+
+import (
+	"flag"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	"pgregory.net/rapid"
+
+	"shop/internal/orders"
+)
+
+// knownHistories are the shortest ways to defeat a payment protocol that lacks a safeguard. Some are too long to
+// arise by chance, so random histories also use them as outlines. An action that does not apply is skipped.
+var knownHistories = map[string]string{
+	"a 400 does not advance the generation": "back up, 400 on create, order, work, retry, work, " +
+		"restore, resend all, work",
+	"a second card pays after a 400": "back up, 400 on create, order, work, abandon, work, another card, work, " +
+		"restore, resend all, work",
+	"an abandoned challenge is canceled": "order with 3DS, work, abandon, work, another card, work, pass 3DS",
+	"a delayed confirmation finds its PaymentIntent canceled": "delay confirm, order, step, abandon, work, " +
+		"another card, work, deliver delayed",
+	"an old payment is looked up": "delay create, order, step, 500 on create, deliver delayed, wait 21h, " +
+		"reconcile, back up, work, restore, wait 5h, work",
+	"an old reconciliation is not trusted": "back up, order, work, wait 25h, restore, resend all, work",
+	"a listed PaymentIntent is canceled": "back up, order with 3DS, work, wait 25h, restore, resend all, work, " +
+		"pass 3DS, pass 3DS",
+	"a reconciled PaymentIntent is canceled": "back up, delay confirm, order, step, restore, reconcile, " +
+		"resend all, work, deliver delayed",
+	"a listed PaymentIntent is not confirmed": "500 after create, order, step, back up, reconcile, work, " +
+		"restore, work",
+	"a paid charge is abandoned":   "order, relay, back up, work, restore, abandon, work, another card, work",
+	"a sent refund is abandoned":   "order, work, refund, back up, work, restore, abandon, work",
+	"a paid tip is abandoned":      "order, work, tip, back up, work, restore, abandon, work",
+	"a sent capture is abandoned":  "authorize, work, capture, back up, work, restore, abandon, work",
+	"the second card is forgotten": "order declined, work, back up, another card, work, restore",
+	"expired requests are resent": "order, work, refund, work, back up, order, work, wait 25h, " +
+		"restore, resend all, work",
+}
+
+func TestKnownHistories(t *testing.T) {
+	s := newShop(t)
+	for name, history := range knownHistories {
+		t.Run(name, func(t *testing.T) {
+			m := s.start(t, func(n int) int { return n - 1 })
+			for name := range strings.SplitSeq(history, ", ") {
+				m.do(name)
+			}
+			m.finish()
+		})
+	}
+}
+
+func TestRandomHistories(t *testing.T) { checkRandomHistories(t, 20) }
+
+func checkRandomHistories(t *testing.T, count int) {
+	setDefault(t, "rapid.checks", count)
+	setDefault(t, "rapid.steps", 7) // on average, in each phase
+	setDefault(t, "rapid.nofailfile", true)
+	s, outlines := newShop(t), slices.Sorted(maps.Keys(knownHistories))
+
+	rapid.Check(t, func(t *rapid.T) {
+		m := s.start(t, func(n int) int { return uniform(n).Draw(t, "choice") })
+		phase := map[string]func(*rapid.T){"act": func(*rapid.T) { m.doRandom() }}
+
+		if m.choose(4) == 3 {
+			for name := range strings.SplitSeq(knownHistories[pick(m, outlines)], ", ") {
+				if m.choose(8) == 7 {
+					m.doRandom()
+				}
+				m.do(name)
+			}
+		} else {
+			t.Repeat(phase)
+			m.do("back up")
+			t.Repeat(phase)
+			m.do("work") // most of what a restore can break needs a lost effect at Stripe
+			m.do("restore")
+		}
+		t.Repeat(phase)
+		m.finish()
+	})
+}
+
+// setDefault sets a flag until the test ends, unless it is on the command line.
+func setDefault(t *testing.T, name string, value any) {
+	f := flag.Lookup(name)
+	given := false
+	flag.Visit(func(set *flag.Flag) { given = given || set == f })
+	if !given {
+		require.NoError(t, f.Value.Set(fmt.Sprint(value)))
+		t.Cleanup(func() { require.NoError(t, f.Value.Set(f.DefValue)) })
+	}
+}
+
+// uniform generates a number below n. rapid's own integers favor small values, which would distort the weights.
+func uniform(n int) *rapid.Generator[int] {
+	return rapid.Custom(func(t *rapid.T) int {
+		fraction := 0
+		for range 12 {
+			fraction *= 2
+			if rapid.Bool().Draw(t, "bit") {
+				fraction++
+			}
+		}
+		return fraction * n >> 12
+	})
+}
+
+// checkNothingMovedTwice holds after every action. Every request has its own amount, so the check does not depend
+// on the shop's IDs.
+func (m *machine) checkNothingMovedTwice() {
+	paid, refunded := map[int64]int{}, map[int64]int{}
+	for _, intent := range m.stripe.intents() {
+		if intent.holdsMoney() {
+			paid[intent.Amount]++
+			m.expect(paid[intent.Amount] == 1, "charged twice: the request for %d", intent.Amount)
+		}
+	}
+	for _, refund := range m.stripe.refunds() {
+		refunded[refund.Amount]++
+		m.expect(refunded[refund.Amount] == 1, "refunded twice: the request for %d", refund.Amount)
+	}
+}
+
+// finish lets the shop recover without an operator, and then compares its records with Stripe's.
+func (m *machine) finish() {
+	m.history = append(m.history, "-- drain --")
+	m.do("clear faults")
+	m.do("work") // safety must not depend on reconciling first
+	for m.do("deliver delayed") || m.do("pass 3DS") {
+	}
+	for _, wait := range []string{"wait 20m", "wait 5h", "wait 25h", "wait 25h"} {
+		m.do(wait)
+		m.do("reconcile")
+		m.do("work")
+		if len(m.tasks()) == 0 {
+			m.checkRecords()
+			return
+		}
+	}
+	m.expect(false, "never finished: %s", m.tasks()[0].Name)
+}
+
+type record struct {
+	Amount int64
+	State  string
+}
+
+func (m *machine) checkRecords() {
+	status, refunded := map[int64]string{}, map[int64]bool{}
+	for _, intent := range m.stripe.intents() {
+		if intent.holdsMoney() {
+			status[intent.Amount] = intent.Status
+		}
+	}
+	statusOf := map[orders.State]string{orders.Paid: "succeeded", orders.Authorized: "requires_capture"}
+	for _, order := range query[record](m, `SELECT total, state FROM orders ORDER BY id`) {
+		m.expect(status[order.Amount] == statusOf[orders.State(order.State)],
+			"wrong order state: %s in the shop, %q at Stripe", order.State, status[order.Amount])
+	}
+	for _, tip := range query[record](m, `SELECT amount, state FROM additional_charges ORDER BY id`) {
+		m.expect((tip.State == "succeeded") == (status[tip.Amount] != ""),
+			"wrong tip state: %s in the shop, %q at Stripe", tip.State, status[tip.Amount])
+	}
+
+	for _, refund := range m.stripe.refunds() {
+		refunded[refund.Amount] = true
+		missing := query[record](m, `
+			SELECT amount, state
+			FROM payments
+			WHERE provider_ref = $1
+				AND NOT EXISTS (SELECT FROM refunds WHERE provider_ref = $2 AND state = 'succeeded')`,
+			refund.PaymentIntent, refund.ID)
+		m.expect(len(missing) == 0, "unrecorded refund: the request for %d", refund.Amount)
+	}
+	for _, refund := range query[record](m, `SELECT amount, state FROM refunds ORDER BY id`) {
+		m.expect((refund.State == "succeeded") == refunded[refund.Amount],
+			"wrong refund state: %s in the shop, refunded at Stripe: %t", refund.State, refunded[refund.Amount])
+	}
+}
+
+// expect fails with the history unless ok. The message must not vary between runs, or rapid cannot shorten a failure.
+func (m *machine) expect(ok bool, format string, args ...any) {
+	if !ok {
+		m.t.Logf("history:\n  %s\nPaymentIntents at Stripe: %v", strings.Join(m.history, "\n  "), m.stripe.intents())
+		m.t.Fatalf(format, args...)
+	}
+}
