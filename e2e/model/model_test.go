@@ -34,6 +34,8 @@ var knownHistories = map[string]string{
 		"another card, work, deliver delayed",
 	"an old payment is looked up": "delay create, order, step, 500 on create, deliver delayed, wait 21h, " +
 		"reconcile, back up, work, restore, wait 5h, work",
+	"a new attempt at an old payment looks it up": "delay create, order, step, 400 on create, abandon, work, " +
+		"500 on create, deliver delayed, wait 21h, reconcile, another card, back up, work, restore, wait 5h, work",
 	"an old reconciliation is not trusted": "back up, order, work, wait 25h, restore, resend all, work",
 	"a listed PaymentIntent is canceled": "back up, order with 3DS, work, wait 25h, restore, resend all, work, " +
 		"pass 3DS, pass 3DS",
