@@ -8,8 +8,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"shop/internal/dev/testutil/simtest"
-	"shop/internal/operations"
 	"shop/internal/receipts"
+	"shop/once"
 )
 
 type order struct {
@@ -84,12 +84,12 @@ func (d *demo) onlyEmail(t *testing.T, o order) simtest.Email {
 // retryStuckEmails acts as the operator for emails that were interrupted twice.
 func (d *demo) retryStuckEmails(t *testing.T, o order) {
 	t.Helper()
-	filter := operations.Filter{State: operations.Stuck, Reason: receipts.ReasonPossiblyDelivered}
-	stuck, err := operations.NewQueries(d.db).List(t.Context(), filter)
+	filter := once.Filter{State: once.Stuck, Reason: receipts.ReasonPossiblyDelivered}
+	stuck, err := once.NewQueries(d.db).List(t.Context(), filter)
 	require.NoError(t, err)
 	for _, op := range stuck {
 		if op.SubjectID == o.Number {
-			require.NoError(t, operations.NewCommands(d.db).Requeue(t.Context(), op))
+			require.NoError(t, once.NewCommands(d.db).Requeue(t.Context(), op))
 		}
 	}
 }

@@ -19,7 +19,7 @@ import (
 // layers lists directories from the bottom up. A package may import its own layer and those before it.
 var layers = [][]string{
 	{"internal/platform"},
-	{"internal/operations", "internal/outbox", "internal/idempotency"},
+	{"once", "internal/outbox", "internal/idempotency"},
 	{"migrations", "templates", "examples"},
 	{"internal/orders"},
 	{"internal/payments", "internal/receipts", "internal/webhooks"},
@@ -72,13 +72,13 @@ func TestSourceRules(t *testing.T) {
 		allowed         []string
 	}{
 		// Verification audits the core's tables, so it must not depend on the core's own queries.
-		{"use operations.Queries", statement + `operation(s|_events)\b`, []string{"operations", "verify"}},
+		{"use once.Queries", statement + `operation(s|_events)\b`, []string{"once", "verify"}},
 		{"use outbox.Queries", statement + `outbox_messages`, []string{"outbox", "verify"}},
 		{"use River's API", statement + `river_`, nil},
 		{"use postgres.InTx", `pgx\.Begin(Tx)?Func\(ctx, \S*[pP]ool`, []string{"platform/postgres", "verify"}},
 		{"amounts are integers", `\bfloat(32|64)\b`, []string{ // these have rates, durations and coordinates
 			"platform/ratelimit", "payments/stripe/throttle.go", "web/api/api.go", "backoffice/stats",
-			"operations/key.go", "payments/stripe/pacer.go", "web/admin/waterfall.go", "templates/admin/timeline.go",
+			"once", "payments/stripe/pacer.go", "web/admin/waterfall.go", "templates/admin/timeline.go",
 		}},
 	} {
 		pattern := regexp.MustCompile(rule.pattern)

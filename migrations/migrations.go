@@ -19,10 +19,10 @@ import (
 	"github.com/riverqueue/river/riverdriver/riverpgxv5"
 	"github.com/riverqueue/river/rivermigrate"
 
-	"shop/internal/operations"
 	"shop/internal/outbox"
 	"shop/internal/platform/backoff"
 	"shop/internal/platform/postgres"
+	"shop/once"
 )
 
 // Files holds the shop's SQL migrations.
@@ -91,7 +91,7 @@ func apply(ctx context.Context, pool *pgxpool.Pool) (int, error) {
 	db := stdlib.OpenDBFromPool(pool)
 	defer db.Close()
 	provider, err := goose.NewProvider(goose.DialectPostgres, db, Files,
-		goose.WithGoMigrations(fromSQL(1, operations.Schema), fromSQL(2, outbox.Schema)))
+		goose.WithGoMigrations(fromSQL(1, once.Schema), fromSQL(2, outbox.Schema)))
 	if err != nil {
 		return 0, fmt.Errorf("loading migrations: %w", err)
 	}

@@ -10,7 +10,7 @@ import (
 	"shop/internal/app"
 	"shop/internal/dev/demo"
 	"shop/internal/dev/mailsim"
-	"shop/internal/dev/stripesim"
+	"shop/once/stripesim"
 )
 
 type pgBinFlag struct {

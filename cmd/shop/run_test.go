@@ -22,12 +22,12 @@ import (
 	"shop/internal/dev/testutil/dbtest"
 	"shop/internal/dev/testutil/simtest"
 	"shop/internal/jobs"
-	"shop/internal/operations"
 	"shop/internal/orders"
 	"shop/internal/outbox"
 	"shop/internal/payments"
 	"shop/internal/platform/postgres"
 	"shop/migrations"
+	"shop/once"
 )
 
 // fixture points the environment at a new database and new simulators.
@@ -132,7 +132,7 @@ func TestWorker_RejectsMovableClockWithLiveKey(t *testing.T) {
 func TestWorker_AppliesDualApprovalToBulkItems(t *testing.T) {
 	f, ctx, log := newFixture(t), t.Context(), slog.New(slog.DiscardHandler)
 	f.place(payments.CaptureAutomatic)
-	ops := operations.NewStore(f.pool, operations.Options{Owner: "test"})
+	ops := once.NewStore(f.pool, once.Options{Owner: "test"})
 	queue, err := jobs.NewQueue(f.pool, ops, log)
 	require.NoError(t, err)
 	_, err = outbox.NewRelay(f.pool, queue.Dispatch, outbox.RelayOptions{}).RunOnce(ctx)
@@ -143,7 +143,7 @@ func TestWorker_AppliesDualApprovalToBulkItems(t *testing.T) {
 	service := actions.NewService(actions.Config{Pool: f.pool, Ops: ops, Orders: orders.NewStore(f.pool), Log: log})
 	bulk := actions.BulkParams{
 		ID: actions.NewBulkID(), Action: actions.Replay, Selection: "stuck operations",
-		Filter: operations.Filter{State: operations.Stuck},
+		Filter: once.Filter{State: once.Stuck},
 		Actor:  auth.Actor{ID: "usr_ada", Name: "Ada", Role: auth.Operator},
 	}
 	f.inTx(func(tx pgx.Tx) error { return service.CreateBulk(ctx, tx, bulk) })

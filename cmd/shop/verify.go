@@ -6,8 +6,8 @@ import (
 	"fmt"
 
 	"shop/internal/app"
-	"shop/internal/operations"
 	"shop/internal/platform/jsonbody"
+	"shop/once"
 )
 
 type verifyCmd struct {
@@ -62,7 +62,7 @@ type opkeyCmd struct {
 }
 
 func (c *opkeyCmd) Run(e *env) error {
-	key, canonical, err := operations.Derive(c.Kind, jsonbody.TrimBOM([]byte(c.Identity)))
+	key, canonical, err := once.Derive(c.Kind, jsonbody.TrimBOM([]byte(c.Identity)))
 	if err != nil {
 		return err
 	}

@@ -1,5 +1,5 @@
 /*
- * A Spin model of the claim protocol in internal/operations. Workers claim one operation, call the payment
+ * A Spin model of the claim protocol in once. Workers claim one operation, call the payment
  * provider and store the result under their fencing token. Leases can expire at any time, and all workers
  * but one can crash at any step.
  *

@@ -14,12 +14,12 @@ import (
 	"shop/internal/backoffice/actions"
 	"shop/internal/backoffice/auth"
 	"shop/internal/jobs"
-	"shop/internal/operations"
 	"shop/internal/payments"
 	pt "shop/internal/payments/paymentstest"
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/postgres"
 	"shop/internal/web/api"
+	"shop/once"
 )
 
 const (
@@ -235,9 +235,9 @@ func operate(name actions.Name, states ...string) func(*machine) bool {
 		}
 		err := postgres.InTx(m.ctx, m.pool, func(tx pgx.Tx) error {
 			_, err := m.actions.Perform(m.ctx, tx, actions.Request{
-				ID: actions.NewID(), Name: name, Key: operations.Key(key), Reason: "The customer asked.",
+				ID: actions.NewID(), Name: name, Key: once.Key(key), Reason: "The customer asked.",
 				Actor:   auth.Actor{ID: auth.CommandLine, Name: "ada", Role: auth.Admin},
-				Outcome: operations.Canceled, Confirmed: true,
+				Outcome: once.Canceled, Confirmed: true,
 			})
 			return err
 		})

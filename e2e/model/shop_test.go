@@ -20,7 +20,6 @@ import (
 	"shop/internal/backoffice/auth"
 	"shop/internal/dev/testutil/dbtest"
 	"shop/internal/jobs"
-	"shop/internal/operations"
 	"shop/internal/orders"
 	"shop/internal/outbox"
 	"shop/internal/payments"
@@ -31,6 +30,7 @@ import (
 	"shop/internal/platform/postgres"
 	"shop/internal/web"
 	"shop/internal/web/live"
+	"shop/once"
 )
 
 const (
@@ -86,7 +86,7 @@ type shop struct {
 	ctx       context.Context
 	pool      *pgxpool.Pool
 	inst      installation.Installation
-	ops       *operations.Store
+	ops       *once.Store
 	orders    *orders.Store
 	events    *payments.Events
 	actions   *actions.Service
@@ -103,7 +103,7 @@ func newShop(t *testing.T) *shop {
 	require.NoError(t, err)
 
 	s := &shop{ctx: ctx, pool: pool, inst: inst, orders: orders.NewStore(pool)}
-	s.ops = operations.NewStore(pool, operations.Options{Owner: "worker/1", LeaseTTL: time.Minute, Log: discardLog})
+	s.ops = once.NewStore(pool, once.Options{Owner: "worker/1", LeaseTTL: time.Minute, Log: discardLog})
 	s.events = payments.NewEvents(pool, s.ops, inst, discardLog)
 	s.actions = actions.NewService(
 		actions.Config{Pool: pool, Ops: s.ops, Orders: s.orders, Installation: inst, Log: discardLog})
@@ -173,8 +173,8 @@ func (m *machine) services() jobs.Services {
 }
 
 // handlers omits emails and merchant webhooks, which move no money.
-func (m *machine) handlers(service *payments.Service) map[string]operations.Handler {
-	return map[string]operations.Handler{
+func (m *machine) handlers(service *payments.Service) map[string]once.Handler {
+	return map[string]once.Handler{
 		payments.ChargeKind:  service.Charge,
 		payments.CaptureKind: service.Capture,
 		payments.VoidKind:    service.Void,
@@ -187,11 +187,11 @@ func (m *machine) handlers(service *payments.Service) map[string]operations.Hand
 // task is work for a worker: an unfinished operation, or a job that requests a status check or a sync.
 type task struct {
 	Name    string // operation kind or sync topic
-	Key     operations.Key
+	Key     once.Key
 	JobID   int64
 	Request payments.SyncRequest
 	DueIn   time.Duration
-	Reason  operations.Reason
+	Reason  once.Reason
 }
 
 // tasks runs the relay and returns all outstanding work. It takes the place of River and the sweeper.
@@ -280,9 +280,9 @@ func (m *machine) run(t task) {
 	}
 }
 
-func (m *machine) runOperation(t task, handler operations.Handler) {
+func (m *machine) runOperation(t task, handler once.Handler) {
 	m.expect(handler != nil, "no handler for %s", t.Name)
-	opts := operations.DoOptions{Source: operations.SourceQueue, Early: t.JobID != 0}
+	opts := once.DoOptions{Source: once.SourceQueue, Early: t.JobID != 0}
 	op, err := m.ops.Do(fault.With(m.ctx, m), t.Key, opts, handler)
 	if err != nil {
 		m.note("%s %.6s: %v", t.Name, t.Key, err) // an error that persists fails the drain

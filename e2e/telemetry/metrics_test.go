@@ -18,9 +18,9 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"shop/internal/operations"
 	"shop/internal/platform/alerts"
 	"shop/internal/platform/postgres"
+	"shop/once"
 )
 
 const configDir = "../../deploy/observability/"
@@ -56,8 +56,8 @@ func TestMetrics_AnswerDashboardQueries(t *testing.T) {
 	s.order(t)
 	require.NoError(t, alerts.Raise(t.Context(), s.pool, alerts.Alert{Code: "example", Message: "Example."}))
 	require.NoError(t, postgres.InTx(t.Context(), s.pool, func(tx pgx.Tx) error {
-		_, err := operations.NewStore(s.pool, operations.Options{LeaseTTL: 1}).Plan(t.Context(), tx, "",
-			operations.Spec{Kind: "unknown", Identity: map[string]int{"id": 1}})
+		_, err := once.NewStore(s.pool, once.Options{LeaseTTL: 1}).Plan(t.Context(), tx, "",
+			once.Spec{Kind: "unknown", Identity: map[string]int{"id": 1}})
 		return err
 	}))
 

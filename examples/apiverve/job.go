@@ -15,9 +15,9 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"shop/internal/operations"
 	"shop/internal/platform/backoff"
 	"shop/internal/platform/postgres"
+	"shop/once"
 )
 
 // maxAttempts bounds consecutive attempts that finish no item. Together they outlast a killed run's leases.
@@ -32,7 +32,7 @@ var (
 // job stores each item's first result under its operation key. Rerunning it replaces the sweeper.
 type job struct {
 	pool *pgxpool.Pool
-	ops  *operations.Store
+	ops  *once.Store
 	api  client
 
 	spent  int // successful responses in this run
@@ -78,7 +78,7 @@ func (j *job) run(ctx context.Context, items []item, batchSize int, out io.Write
 }
 
 // enrich returns the finished operation of each item.
-func (j *job) enrich(ctx context.Context, items []item) ([]operations.Operation, error) {
+func (j *job) enrich(ctx context.Context, items []item) ([]once.Operation, error) {
 	keys, err := j.plan(ctx, items)
 	if err != nil {
 		return nil, err
@@ -106,20 +106,20 @@ func (j *job) enrich(ctx context.Context, items []item) ([]operations.Operation,
 }
 
 // plan records an operation for each new item, and returns every item's key.
-func (j *job) plan(ctx context.Context, items []item) (keys []operations.Key, err error) {
-	var specs []operations.Spec
+func (j *job) plan(ctx context.Context, items []item) (keys []once.Key, err error) {
+	var specs []once.Spec
 	for _, it := range items {
 		// Identities are stored and an item may contain a secret, so use its hash.
-		digest, _, err := operations.Derive(j.api.endpoint, it)
+		digest, _, err := once.Derive(j.api.endpoint, it)
 		if err != nil {
 			return nil, err
 		}
-		specs = append(specs, operations.Spec{Kind: "enrich", Identity: digest})
+		specs = append(specs, once.Spec{Kind: "enrich", Identity: digest})
 	}
 
-	var planned []operations.PlanResult
+	var planned []once.PlanResult
 	err = postgres.InTx(ctx, j.pool, func(tx pgx.Tx) (err error) {
-		planned, err = j.ops.Plan(ctx, tx, operations.SourceSchedule, specs...)
+		planned, err = j.ops.Plan(ctx, tx, once.SourceSchedule, specs...)
 		return err
 	})
 	for _, p := range planned {
@@ -129,8 +129,8 @@ func (j *job) plan(ctx context.Context, items []item) (keys []operations.Key, er
 }
 
 // attempt sends the items that it can lease in one request. It returns an error if the job must stop.
-func (j *job) attempt(ctx context.Context, keys []operations.Key, items []item) error {
-	batch, err := j.ops.ClaimBatch(ctx, operations.SourceSchedule, keys...)
+func (j *job) attempt(ctx context.Context, keys []once.Key, items []item) error {
+	batch, err := j.ops.ClaimBatch(ctx, once.SourceSchedule, keys...)
 	if err != nil || len(batch) == 0 {
 		return err
 	}
@@ -141,9 +141,9 @@ func (j *job) attempt(ctx context.Context, keys []operations.Key, items []item) 
 
 	// A crash from here until an item completes costs that item's credit again.
 	var results []result
-	err = batch.Call(ctx, func(ctx context.Context) (_ operations.Call, err error) {
+	err = batch.Call(ctx, func(ctx context.Context) (_ once.Call, err error) {
 		results, err = j.api.send(ctx, claimed)
-		return operations.Call{Name: j.api.endpoint}, err
+		return once.Call{Name: j.api.endpoint}, err
 	})
 	if results == nil { // release every lease for the next run
 		results = slices.Repeat([]result{{Code: noResponse}}, len(batch))
@@ -164,29 +164,29 @@ func shouldResend(code int) bool {
 }
 
 // store ends an item's lease.
-func (j *job) store(ctx context.Context, lease *operations.Lease, r result) error {
+func (j *job) store(ctx context.Context, lease *once.Lease, r result) error {
 	if shouldResend(r.Code) {
-		return lease.Wait(ctx, operations.WaitParams{Reason: "resend", OutcomeUnknown: r.Code == noResponse})
+		return lease.Wait(ctx, once.WaitParams{Reason: "resend", OutcomeUnknown: r.Code == noResponse})
 	}
 
-	outcome := operations.Failed
+	outcome := once.Failed
 	if r.Code == http.StatusOK {
-		outcome = operations.Succeeded
+		outcome = once.Succeeded
 		j.spent++
 	}
 	line, err := json.Marshal(r) // stored as a string, so that large numbers are kept exactly
 	if err != nil {
 		return err
 	}
-	return lease.Complete(ctx, operations.Completion{Outcome: outcome, Result: string(line)}, nil)
+	return lease.Complete(ctx, once.Completion{Outcome: outcome, Result: string(line)}, nil)
 }
 
 // finished returns the operations that are done, in the order of keys.
-func (j *job) finished(ctx context.Context, keys []operations.Key) (done []operations.Operation, err error) {
-	ops, err := j.ops.Queries().List(ctx, operations.Filter{Keys: keys})
+func (j *job) finished(ctx context.Context, keys []once.Key) (done []once.Operation, err error) {
+	ops, err := j.ops.Queries().List(ctx, once.Filter{Keys: keys})
 	for _, key := range keys {
 		for _, op := range ops {
-			if op.Key == key && op.State == operations.Done {
+			if op.Key == key && op.State == once.Done {
 				done = append(done, op)
 			}
 		}

@@ -18,7 +18,7 @@ import (
 
 	"shop/examples/internal/exampletest"
 	"shop/internal/dev/testutil/dbtest"
-	"shop/internal/operations"
+	"shop/once"
 )
 
 // TestMain lets the test binary act as the command, so that a test has a real process to kill.
@@ -49,7 +49,7 @@ func newFixture(t *testing.T) *fixture {
 }
 
 func (f *fixture) job() *job {
-	ops := operations.NewStore(f.pool, operations.Options{Owner: "test", LeaseTTL: time.Hour})
+	ops := once.NewStore(f.pool, once.Options{Owner: "test", LeaseTTL: time.Hour})
 	return &job{pool: f.pool, ops: ops, api: f.api}
 }
 

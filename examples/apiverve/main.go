@@ -15,7 +15,7 @@ import (
 	"syscall"
 
 	"shop/examples/internal/exampledb"
-	"shop/internal/operations"
+	"shop/once"
 )
 
 var (
@@ -47,7 +47,7 @@ func run(ctx context.Context) error {
 	}
 	defer pool.Close()
 
-	ops := operations.NewStore(pool, operations.Options{Owner: fmt.Sprint("apiverve/", os.Getpid())})
+	ops := once.NewStore(pool, once.Options{Owner: fmt.Sprint("apiverve/", os.Getpid())})
 	return (&job{pool: pool, ops: ops, api: api}).run(ctx, items, *batchSize, os.Stdout)
 }
 

@@ -20,8 +20,8 @@ import (
 
 	"shop/examples/internal/exampledb"
 	"shop/examples/internal/exampletest"
-	"shop/internal/operations"
 	"shop/internal/outbox"
+	"shop/once"
 )
 
 // TestMain lets the test binary act as the command, with additional subcommands that misbehave.
@@ -100,7 +100,7 @@ func testConformance(t *testing.T, f *fixture) {
 	f.setLease("1 hour") // so that even a late redelivery finds it held
 	a, b := f.run("consume", f.subscription, f.provider), f.run("consume", f.subscription, f.provider)
 	exampletest.WaitFor(t, "a redelivery", func() bool {
-		return strings.Contains(a.Output()+b.Output(), operations.ErrLeaseHeld.Error())
+		return strings.Contains(a.Output()+b.Output(), once.ErrLeaseHeld.Error())
 	})
 	f.setLease("0")
 	f.waitForRows(f.expected, `notifications`)

@@ -15,9 +15,9 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"shop/internal/operations"
 	"shop/internal/platform/backoff"
 	"shop/internal/platform/postgres"
+	"shop/once"
 )
 
 const (
@@ -40,13 +40,13 @@ var (
 // notifier is the idempotent consumer. It needs no sweeper, because the broker redelivers unfinished work.
 type notifier struct {
 	pool     *pgxpool.Pool
-	ops      *operations.Store
+	ops      *once.Store
 	provider string // URL of a service that supports Idempotency-Key
 }
 
 func newNotifier(pool *pgxpool.Pool, provider string) *notifier {
-	opts := operations.Options{Owner: fmt.Sprint("consumer/", os.Getpid())}
-	return &notifier{pool: pool, ops: operations.NewStore(pool, opts), provider: provider}
+	opts := once.Options{Owner: fmt.Sprint("consumer/", os.Getpid())}
+	return &notifier{pool: pool, ops: once.NewStore(pool, opts), provider: provider}
 }
 
 func (n *notifier) handle(ctx context.Context, body []byte) error {
@@ -55,13 +55,13 @@ func (n *notifier) handle(ctx context.Context, body []byte) error {
 		return n.park(ctx, body, err)
 	}
 
-	var planned []operations.PlanResult
+	var planned []once.PlanResult
 	err = postgres.InTx(ctx, n.pool, func(tx pgx.Tx) (err error) {
-		planned, err = n.ops.Plan(ctx, tx, operations.SourceQueue, spec)
+		planned, err = n.ops.Plan(ctx, tx, once.SourceQueue, spec)
 		return err
 	})
 	switch {
-	case errors.Is(err, operations.ErrFingerprint), pgerrcode.IsDataException(postgres.Code(err)):
+	case errors.Is(err, once.ErrFingerprint), pgerrcode.IsDataException(postgres.Code(err)):
 		return n.park(ctx, body, err)
 	case err != nil:
 		return err
@@ -70,20 +70,20 @@ func (n *notifier) handle(ctx context.Context, body []byte) error {
 		return nil
 	}
 
-	op, err := n.ops.Do(ctx, planned[0].Key, operations.DoOptions{Source: operations.SourceQueue}, n.send)
+	op, err := n.ops.Do(ctx, planned[0].Key, once.DoOptions{Source: once.SourceQueue}, n.send)
 	switch op.State {
-	case operations.Done:
+	case once.Done:
 		slog.Info("done", "id", spec.SubjectID)
-	case operations.Stuck:
+	case once.Stuck:
 		return nil // the operation keeps the payload for an operator
-	case operations.Waiting:
+	case once.Waiting:
 		return fmt.Errorf("sending %s: %s", op.SubjectID, op.Error)
 	}
 	// ErrLeaseHeld must not be acknowledged: the holder may be dead, and this may be the only copy of the message.
 	return err
 }
 
-func decode(body []byte) (spec operations.Spec, err error) {
+func decode(body []byte) (spec once.Spec, err error) {
 	var e envelope
 	if err := json.Unmarshal(body, &e); err != nil {
 		return spec, err
@@ -94,11 +94,11 @@ func decode(body []byte) (spec operations.Spec, err error) {
 	if _, err := e.CreatedAt.MarshalJSON(); err != nil { // decoding accepts more than encoding does
 		return spec, err
 	}
-	params, err := operations.Canonical(e.Payload)
+	params, err := once.Canonical(e.Payload)
 	if err != nil {
 		return spec, err
 	}
-	spec = operations.Spec{
+	spec = once.Spec{
 		Kind: kind, Identity: e.ID, SubjectType: "notification", SubjectID: e.ID,
 		Params: params, CreatedAt: e.CreatedAt,
 	}
@@ -113,18 +113,18 @@ func (n *notifier) park(ctx context.Context, body []byte, cause error) error {
 		INSERT INTO parked_messages (digest, body, error)
 		SELECT sha256(body), body, $2
 		FROM coalesce($1::bytea, '') body
-		ON CONFLICT DO NOTHING`, body, operations.CleanText(cause.Error()))
+		ON CONFLICT DO NOTHING`, body, once.CleanText(cause.Error()))
 	return err
 }
 
 // retry makes one more attempt for a stuck notification, at an operator's request.
 func (n *notifier) retry(ctx context.Context, id string) error {
-	key, _, err := operations.Derive(kind, id)
+	key, _, err := once.Derive(kind, id)
 	if err != nil {
 		return err
 	}
-	op, err := n.ops.Do(ctx, key, operations.DoOptions{Force: true},
-		func(ctx context.Context, lease *operations.Lease) error {
+	op, err := n.ops.Do(ctx, key, once.DoOptions{Force: true},
+		func(ctx context.Context, lease *once.Lease) error {
 			if err := n.post(ctx, lease); err != nil {
 				return markStuck(ctx, lease, err)
 			}
@@ -133,7 +133,7 @@ func (n *notifier) retry(ctx context.Context, id string) error {
 	switch {
 	case err != nil:
 		return fmt.Errorf("retrying notification %s: %w", id, err)
-	case op.State == operations.Stuck:
+	case op.State == once.Stuck:
 		return fmt.Errorf("notification %s is still stuck", id)
 	}
 	slog.Info("done", "id", id)
@@ -141,7 +141,7 @@ func (n *notifier) retry(ctx context.Context, id string) error {
 }
 
 // send is the effect. After a crash here, the next lease holder retries with the same idempotency key.
-func (n *notifier) send(ctx context.Context, lease *operations.Lease) error {
+func (n *notifier) send(ctx context.Context, lease *once.Lease) error {
 	if lease.Age() > keyWindow {
 		return markStuck(ctx, lease, errors.New("the idempotency key may have expired; check the provider's logs"))
 	}
@@ -153,15 +153,15 @@ func (n *notifier) send(ctx context.Context, lease *operations.Lease) error {
 	case errors.Is(err, errRejected), lease.Attempts+1 >= maxAttempts:
 		return markStuck(ctx, lease, err)
 	}
-	return lease.Wait(ctx, operations.WaitParams{
+	return lease.Wait(ctx, once.WaitParams{
 		After: retries.Delay(lease.Attempts), Reason: "provider_error", Error: err.Error(), OutcomeUnknown: true,
 	})
 }
 
 // post returns nil if the provider has accepted the notification.
-func (n *notifier) post(ctx context.Context, lease *operations.Lease) error {
-	return lease.Call(ctx, func(ctx context.Context) (operations.Call, error) {
-		call := operations.Call{Name: "send", Key: lease.Key.Call("send").String()}
+func (n *notifier) post(ctx context.Context, lease *once.Lease) error {
+	return lease.Call(ctx, func(ctx context.Context) (once.Call, error) {
+		call := once.Call{Name: "send", Key: lease.Key.Call("send").String()}
 		req, err := http.NewRequestWithContext(ctx, http.MethodPost, n.provider, bytes.NewReader(lease.Params))
 		if err != nil {
 			return call, err
@@ -184,17 +184,17 @@ func (n *notifier) post(ctx context.Context, lease *operations.Lease) error {
 	})
 }
 
-func complete(ctx context.Context, lease *operations.Lease) error {
-	done := operations.Completion{Outcome: operations.Succeeded}
+func complete(ctx context.Context, lease *once.Lease) error {
+	done := once.Completion{Outcome: once.Succeeded}
 	return lease.Complete(ctx, done, func(ctx context.Context, tx pgx.Tx) error {
 		_, err := tx.Exec(ctx, `INSERT INTO notifications (id) VALUES ($1)`, lease.SubjectID)
 		return err
 	})
 }
 
-func markStuck(ctx context.Context, lease *operations.Lease, cause error) error {
+func markStuck(ctx context.Context, lease *once.Lease, cause error) error {
 	slog.Error("notification stuck", "id", lease.SubjectID, "error", cause)
-	return lease.MarkStuck(ctx, operations.StuckParams{
+	return lease.MarkStuck(ctx, once.StuckParams{
 		Reason: "provider_error", Error: cause.Error(),
 		OutcomeUnknown: lease.OutcomeUnknown || !errors.Is(cause, errRejected),
 	}, nil)

@@ -17,10 +17,10 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"shop/internal/idempotency"
-	"shop/internal/operations"
 	"shop/internal/outbox"
 	"shop/internal/platform/backoff"
 	"shop/internal/platform/postgres"
+	"shop/once"
 )
 
 const kind = "send-sms"
@@ -49,29 +49,29 @@ func run(ctx context.Context) error {
 		return err
 	}
 	if *migrate {
-		if _, err := pool.Exec(ctx, operations.Schema+outbox.Schema); err != nil {
+		if _, err := pool.Exec(ctx, once.Schema+outbox.Schema); err != nil {
 			return fmt.Errorf("creating the tables (use -migrate only once): %w", err)
 		}
 	}
 	owner := fmt.Sprint("sms/", os.Getpid())
-	ops := operations.NewStore(pool, operations.Options{Owner: owner, LeaseTTL: 2 * time.Second})
+	ops := once.NewStore(pool, once.Options{Owner: owner, LeaseTTL: 2 * time.Second})
 
 	// Step 2: the relay turns each outbox message into an operation.
 	go outbox.NewRelay(pool, func(ctx context.Context, tx pgx.Tx, messages []outbox.Message) error {
-		var specs []operations.Spec
+		var specs []once.Spec
 		for _, m := range messages {
-			specs = append(specs, operations.Spec{
+			specs = append(specs, once.Spec{
 				Kind: kind, Identity: m.SubjectID, Params: m.Payload, CreatedAt: m.CreatedAt,
 			})
 		}
-		_, err := ops.Plan(ctx, tx, operations.SourceRelay, specs...)
+		_, err := ops.Plan(ctx, tx, once.SourceRelay, specs...)
 		return err
 	}, outbox.RelayOptions{}).Run(ctx)
 
 	// Step 3: the sweeper delivers new operations after one lease TTL, and again after a crash or a failed attempt.
-	go operations.NewSweeper(ops, operations.SweeperConfig{
+	go once.NewSweeper(ops, once.SweeperConfig{
 		Kinds: []string{kind},
-		Enqueue: func(_ context.Context, _ pgx.Tx, overdue []operations.Overdue) error {
+		Enqueue: func(_ context.Context, _ pgx.Tx, overdue []once.Overdue) error {
 			for _, op := range overdue {
 				go deliver(ctx, ops, op.Key)
 			}
@@ -91,7 +91,7 @@ func run(ctx context.Context) error {
 }
 
 // accept is step 1. The idempotency key, the outbox message and the response commit together.
-func accept(w http.ResponseWriter, r *http.Request, tx pgx.Tx, key operations.Key) {
+func accept(w http.ResponseWriter, r *http.Request, tx pgx.Tx, key once.Key) {
 	var sms struct {
 		To   string `json:"to"`
 		Text string `json:"text"`
@@ -110,21 +110,21 @@ func accept(w http.ResponseWriter, r *http.Request, tx pgx.Tx, key operations.Ke
 	fmt.Fprintln(w, id)
 }
 
-func deliver(ctx context.Context, ops *operations.Store, key operations.Key) {
-	if _, err := ops.Do(ctx, key, operations.DoOptions{}, send); err != nil && !operations.IsSkipped(err) {
+func deliver(ctx context.Context, ops *once.Store, key once.Key) {
+	if _, err := ops.Do(ctx, key, once.DoOptions{}, send); err != nil && !once.IsSkipped(err) {
 		log.Print(err)
 	}
 }
 
 // send is step 4. If the process crashes here, the lease expires and the next worker retries with the same key.
-func send(ctx context.Context, lease *operations.Lease) error {
+func send(ctx context.Context, lease *once.Lease) error {
 	if lease.Age() > 20*time.Hour {
-		return lease.MarkStuck(ctx, operations.StuckParams{
+		return lease.MarkStuck(ctx, once.StuckParams{
 			Reason: "key_expired", Error: "the provider may have expired the key; check its logs", OutcomeUnknown: true,
 		}, nil)
 	}
-	call := operations.Call{Name: "send", Key: lease.Key.Call("send").String()}
-	err := lease.Call(ctx, func(ctx context.Context) (operations.Call, error) {
+	call := once.Call{Name: "send", Key: lease.Key.Call("send").String()}
+	err := lease.Call(ctx, func(ctx context.Context) (once.Call, error) {
 		req, err := http.NewRequestWithContext(ctx, http.MethodPost, *provider, bytes.NewReader(lease.Params))
 		if err != nil {
 			return call, err
@@ -140,11 +140,11 @@ func send(ctx context.Context, lease *operations.Lease) error {
 
 	switch call.Status {
 	case http.StatusOK, http.StatusCreated, http.StatusAccepted, http.StatusNoContent:
-		return lease.Complete(ctx, operations.Completion{Outcome: operations.Succeeded}, nil)
+		return lease.Complete(ctx, once.Completion{Outcome: once.Succeeded}, nil)
 	case http.StatusUnprocessableEntity: // a definite refusal
-		return lease.Complete(ctx, operations.Completion{Outcome: operations.Declined}, nil)
+		return lease.Complete(ctx, once.Completion{Outcome: once.Declined}, nil)
 	default: // an unknown outcome is never a failure
-		return lease.Wait(ctx, operations.WaitParams{
+		return lease.Wait(ctx, once.WaitParams{
 			After: retries.Delay(lease.Attempts), Reason: "provider_error", OutcomeUnknown: true,
 			Error: fmt.Sprintf("status %d, error %v", call.Status, err),
 		})

@@ -15,7 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"shop/internal/dev/testutil/dbtest"
-	"shop/internal/operations"
+	"shop/once"
 )
 
 // TestMain lets the test binary act as the service, so that the test has a real process to kill.
@@ -50,7 +50,7 @@ func TestService_SendsOnceWhenKilledMidEffect(t *testing.T) {
 	_, url = start(t, databaseURL, "-provider", provider.URL)
 	require.Equal(t, id, post(t, url), "the client's retry is replayed")
 	require.Eventually(t, func() bool {
-		ops, err := operations.NewQueries(pool).List(t.Context(), operations.Filter{Kind: kind})
+		ops, err := once.NewQueries(pool).List(t.Context(), once.Filter{Kind: kind})
 		return err == nil && len(ops) == 1 && ops[0].Succeeded()
 	}, time.Minute, 20*time.Millisecond)
 

@@ -16,7 +16,7 @@ import (
 
 	"shop/examples/internal/exampledb"
 	"shop/internal/idempotency"
-	"shop/internal/operations"
+	"shop/once"
 )
 
 const schema = `CREATE TABLE IF NOT EXISTS tickets (id bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY)`
@@ -41,7 +41,7 @@ func main() {
 	log.Fatal((&http.Server{Addr: *addr, ReadTimeout: 10 * time.Second}).ListenAndServe())
 }
 
-func createTicket(w http.ResponseWriter, r *http.Request, tx pgx.Tx, _ operations.Key) {
+func createTicket(w http.ResponseWriter, r *http.Request, tx pgx.Tx, _ once.Key) {
 	var id int64
 	if err := tx.QueryRow(r.Context(), `INSERT INTO tickets DEFAULT VALUES RETURNING id`).Scan(&id); err != nil {
 		log.Printf("creating a ticket: %v", err)

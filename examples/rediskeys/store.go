@@ -14,9 +14,9 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"shop/internal/idempotency"
-	"shop/internal/operations"
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/postgres"
+	"shop/once"
 )
 
 // Store is an idempotency.KeyStore on Redis 7 or later. All fields are required.
@@ -33,7 +33,7 @@ type Store struct {
 // record is the value in Redis.
 type record struct {
 	Owner       string                `json:"owner"`
-	Fingerprint operations.Key        `json:"fingerprint"`
+	Fingerprint once.Key              `json:"fingerprint"`
 	Response    *idempotency.Response `json:"response,omitempty"` // nil while in flight
 }
 
@@ -54,11 +54,11 @@ var errRollback = errors.New("the handler rejected the request")
 func (s *Store) Do(
 	ctx context.Context, r idempotency.Request, handler idempotency.Handler,
 ) (result idempotency.Result, err error) {
-	if result.Operation, _, err = operations.Derive(idempotency.RequestKind, r.Identity); err != nil {
+	if result.Operation, _, err = once.Derive(idempotency.RequestKind, r.Identity); err != nil {
 		return result, err
 	}
 	key, claim := "idempotency:"+string(result.Operation), record{Owner: rand.Text()}
-	if claim.Fingerprint, _, err = operations.Derive("body", r.Body); err != nil {
+	if claim.Fingerprint, _, err = once.Derive("body", r.Body); err != nil {
 		return result, err
 	}
 
@@ -105,7 +105,7 @@ func (s *Store) Do(
 	return result, nil
 }
 
-func (r record) replay(key, fingerprint operations.Key) (none idempotency.Result, err error) {
+func (r record) replay(key, fingerprint once.Key) (none idempotency.Result, err error) {
 	switch {
 	case r.Response == nil:
 		return none, apperr.New(apperr.InFlight, "This request is still in progress. Retry shortly.").

@@ -18,7 +18,7 @@ import (
 	"shop/examples/internal/exampletest"
 	"shop/internal/dev/testutil/dbtest"
 	"shop/internal/idempotency"
-	"shop/internal/operations"
+	"shop/once"
 )
 
 type fixture struct {
@@ -34,7 +34,7 @@ func onPostgres(t *testing.T, ttl time.Duration) *fixture {
 	f := &fixture{T: t, pool: dbtest.New(t)}
 	_, err := f.pool.Exec(t.Context(), schema)
 	require.NoError(t, err)
-	f.store = idempotency.NewStore(operations.NewStore(f.pool, operations.Options{}), idempotency.Options{TTL: ttl})
+	f.store = idempotency.NewStore(once.NewStore(f.pool, once.Options{}), idempotency.Options{TTL: ttl})
 	return f
 }
 
@@ -49,7 +49,7 @@ func onRedis(t *testing.T, ttl time.Duration) *fixture {
 
 // post sends a request, always with the same key. Its handler inserts a row, then responds with status().
 func (f *fixture) post(body string, status func() int) *httptest.ResponseRecorder {
-	handler := func(w http.ResponseWriter, r *http.Request, tx pgx.Tx, _ operations.Key) {
+	handler := func(w http.ResponseWriter, r *http.Request, tx pgx.Tx, _ once.Key) {
 		var id int
 		assert.NoError(f, tx.QueryRow(r.Context(), `INSERT INTO tickets DEFAULT VALUES RETURNING id`).Scan(&id))
 		w.WriteHeader(status())

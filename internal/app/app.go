@@ -17,7 +17,6 @@ import (
 
 	"shop/internal/backoffice/actions"
 	"shop/internal/jobs"
-	"shop/internal/operations"
 	"shop/internal/orders"
 	"shop/internal/outbox"
 	"shop/internal/payments"
@@ -28,6 +27,7 @@ import (
 	"shop/internal/platform/secrets"
 	"shop/internal/receipts"
 	"shop/migrations"
+	"shop/once"
 )
 
 // DB is an open database with a compatible schema.
@@ -38,17 +38,17 @@ type DB struct {
 	direct       *pgxpool.Pool // see sessionPool
 	installation installation.Installation
 	orders       *orders.Store
-	ops          *operations.Store
+	ops          *once.Store
 	log          *slog.Logger
 }
 
 // Open connects to a migrated database. role names the process in pg_stat_activity and on timelines.
 // It returns migrations.ErrIncompatible for a pre-release schema.
 func Open(ctx context.Context, c DatabaseConfig, role string, log *slog.Logger) (*DB, error) {
-	return open(ctx, c, role, operations.Options{Log: log})
+	return open(ctx, c, role, once.Options{Log: log})
 }
 
-func open(ctx context.Context, c DatabaseConfig, role string, opts operations.Options) (*DB, error) {
+func open(ctx context.Context, c DatabaseConfig, role string, opts once.Options) (*DB, error) {
 	host, err := os.Hostname()
 	if err != nil {
 		return nil, fmt.Errorf("reading the hostname: %w", err)
@@ -65,7 +65,7 @@ func open(ctx context.Context, c DatabaseConfig, role string, opts operations.Op
 	}
 	db := &DB{
 		Pool: pool, connector: connector, log: opts.Log,
-		orders: orders.NewStore(pool), ops: operations.NewStore(pool, opts),
+		orders: orders.NewStore(pool), ops: once.NewStore(pool, opts),
 	}
 
 	if err = migrations.CheckCompatible(ctx, pool); err == nil {
@@ -127,7 +127,7 @@ func newProcess(ctx context.Context, c Config, role string, log *slog.Logger) (_
 	if err = c.waitForDatabase(ctx, role, log); err != nil {
 		return nil, err
 	}
-	if p.DB, err = open(ctx, c.DatabaseConfig, role, operations.Options{LeaseTTL: c.Lease, Log: log}); err != nil {
+	if p.DB, err = open(ctx, c.DatabaseConfig, role, once.Options{LeaseTTL: c.Lease, Log: log}); err != nil {
 		return nil, err
 	}
 	p.connector.logProblem(ctx, log)

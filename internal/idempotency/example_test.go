@@ -11,17 +11,17 @@ import (
 
 	"shop/internal/dev/testutil/dbtest"
 	"shop/internal/idempotency"
-	"shop/internal/operations"
+	"shop/once"
 )
 
 func ExampleMiddleware() {
 	pool, drop := dbtest.ForExample()
 	defer drop()
-	ops := operations.NewStore(pool, operations.Options{})
+	ops := once.NewStore(pool, once.Options{})
 	store := idempotency.NewStore(ops, idempotency.Options{TTL: 24 * time.Hour})
 
 	account := func(*http.Request) string { return "acct_1" }
-	create := func(w http.ResponseWriter, _ *http.Request, _ pgx.Tx, _ operations.Key) {
+	create := func(w http.ResponseWriter, _ *http.Request, _ pgx.Tx, _ once.Key) {
 		fmt.Println("creating the transfer") // make the change in the transaction
 		w.WriteHeader(http.StatusCreated)
 	}

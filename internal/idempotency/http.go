@@ -11,9 +11,9 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"shop/internal/operations"
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/jsonbody"
+	"shop/once"
 )
 
 const maxBodyBytes = 1 << 20
@@ -40,7 +40,7 @@ func (r Result) Write(w http.ResponseWriter) {
 }
 
 // A TxHandler is an HTTP handler that makes its changes in tx. It should derive the IDs of new objects from key.
-type TxHandler func(w http.ResponseWriter, r *http.Request, tx pgx.Tx, key operations.Key)
+type TxHandler func(w http.ResponseWriter, r *http.Request, tx pgx.Tx, key once.Key)
 
 // A KeyStore runs a new request and replays its response to retries. Do returns the errors of [Store.Do].
 type KeyStore interface {
@@ -90,7 +90,7 @@ func serve(s KeyStore, r *http.Request, scope string, next TxHandler) (Result, e
 	}
 
 	var response Response
-	handle := func(ctx context.Context, tx pgx.Tx, key operations.Key) (Response, error) {
+	handle := func(ctx context.Context, tx pgx.Tx, key once.Key) (Response, error) {
 		inner := r.Clone(ctx)
 		inner.Body = io.NopCloser(bytes.NewReader(body))
 		rec := &recorder{header: http.Header{}}

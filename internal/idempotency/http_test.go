@@ -13,7 +13,7 @@ import (
 
 	"shop/internal/dev/testutil/dbtest"
 	"shop/internal/idempotency"
-	"shop/internal/operations"
+	"shop/once"
 )
 
 func post(h http.Handler, account, key, body string) *httptest.ResponseRecorder {
@@ -32,9 +32,9 @@ func TestMiddleware(t *testing.T) {
 	pool := dbtest.New(t)
 	_, err := pool.Exec(t.Context(), `CREATE TABLE notes (id text PRIMARY KEY)`)
 	require.NoError(t, err)
-	store := idempotency.NewStore(operations.NewStore(pool, operations.Options{}), idempotency.Options{TTL: time.Hour})
+	store := idempotency.NewStore(once.NewStore(pool, once.Options{}), idempotency.Options{TTL: time.Hour})
 	var status int
-	create := func(w http.ResponseWriter, r *http.Request, tx pgx.Tx, key operations.Key) {
+	create := func(w http.ResponseWriter, r *http.Request, tx pgx.Tx, key once.Key) {
 		_, err := tx.Exec(r.Context(), `INSERT INTO notes VALUES ($1)`, key)
 		require.NoError(t, err)
 		w.WriteHeader(status)
@@ -67,8 +67,8 @@ func TestMiddleware(t *testing.T) {
 
 func TestMiddleware_ExpiredKeyRunsAgainUnlessBound(t *testing.T) {
 	t.Parallel()
-	ops := operations.NewStore(dbtest.New(t), operations.Options{})
-	create := func(w http.ResponseWriter, _ *http.Request, _ pgx.Tx, _ operations.Key) {
+	ops := once.NewStore(dbtest.New(t), once.Options{})
+	create := func(w http.ResponseWriter, _ *http.Request, _ pgx.Tx, _ once.Key) {
 		w.Header().Set("Location", "/notes/1")
 		w.WriteHeader(http.StatusCreated)
 	}
@@ -84,11 +84,11 @@ func TestMiddleware_ExpiredKeyRunsAgainUnlessBound(t *testing.T) {
 
 func TestMiddleware_RejectsRetryWhileInFlight(t *testing.T) {
 	t.Parallel()
-	ops := operations.NewStore(dbtest.New(t), operations.Options{})
+	ops := once.NewStore(dbtest.New(t), once.Options{})
 	var handler http.Handler
 	var retry *httptest.ResponseRecorder
 	handler = idempotency.Middleware(idempotency.NewStore(ops, idempotency.Options{MaxWait: time.Millisecond}), account,
-		func(http.ResponseWriter, *http.Request, pgx.Tx, operations.Key) { retry = post(handler, "a", "k", "") })
+		func(http.ResponseWriter, *http.Request, pgx.Tx, once.Key) { retry = post(handler, "a", "k", "") })
 	require.Equal(t, http.StatusOK, post(handler, "a", "k", "").Code)
 	require.Equal(t, http.StatusConflict, retry.Code)
 	require.Equal(t, "1", retry.Header().Get("Retry-After"))

@@ -11,8 +11,8 @@ import (
 	"github.com/dunglas/httpsfv"
 	"github.com/go-json-experiment/json/jsontext"
 
-	"shop/internal/operations"
 	"shop/internal/platform/apperr"
+	"shop/once"
 )
 
 // Header is the name of the request header that carries the key.
@@ -78,7 +78,7 @@ func CanonicalBody(raw []byte) ([]byte, error) {
 	if err := checkTokens(raw); err != nil {
 		return nil, err
 	}
-	canonical, err := operations.Canonical(raw)
+	canonical, err := once.Canonical(raw)
 	switch {
 	case errors.Is(err, jsontext.ErrDuplicateName):
 		return nil, malformed("The body contains a duplicate field.").WithCause(err)

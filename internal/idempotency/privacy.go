@@ -9,7 +9,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"shop/internal/operations"
+	"shop/once"
 )
 
 // erasedValue replaces the hash of a private field, against which guesses could be tested. It matches any value.
@@ -20,7 +20,7 @@ var hashedValue = regexp.MustCompile(`(":\s*)"sha256:[0-9a-f]{64}"`)
 // storedBody returns r.Body with its private fields hashed. The key is the salt, so equal values in two requests
 // cannot be linked.
 func (s *Store) storedBody(r Request) ([]byte, error) {
-	body, err := operations.Canonical(r.Body)
+	body, err := once.Canonical(r.Body)
 	if err != nil {
 		return nil, fmt.Errorf("encoding the body of %s: %w", r.Endpoint, err)
 	}
@@ -57,7 +57,7 @@ func (s *Store) eraseLike(original, body []byte) (members map[string]json.RawMes
 // Erase removes the hashes of private fields from each request whose response mentions one of ids, and rewrites the
 // response body of those of RequestKind. A retry is still recognized, and receives the new body.
 func Erase(ctx context.Context, tx pgx.Tx, ids []string, rewrite func(body string) (string, error)) error {
-	commands := operations.NewCommands(tx)
+	commands := once.NewCommands(tx)
 	ops, err := commands.LockResults(ctx, []string{RequestKind, FormKind}, ids)
 	if err != nil {
 		return err

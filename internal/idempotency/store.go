@@ -19,8 +19,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"shop/internal/operations"
 	"shop/internal/platform/apperr"
+	"shop/once"
 )
 
 // Operation kinds for Options.Kind.
@@ -44,12 +44,12 @@ type Options struct {
 
 // Store runs requests and keeps their responses.
 type Store struct {
-	ops  *operations.Store
+	ops  *once.Store
 	opts Options
 }
 
 // NewStore returns a Store that records requests in ops.
-func NewStore(ops *operations.Store, opts Options) *Store {
+func NewStore(ops *once.Store, opts Options) *Store {
 	opts.Kind = cmp.Or(opts.Kind, RequestKind)
 	return &Store{ops: ops, opts: opts}
 }
@@ -89,7 +89,7 @@ type Response struct {
 // Result is a response and the operation that stores it.
 type Result struct {
 	Response
-	Operation operations.Key
+	Operation once.Key
 	Replayed  bool
 	ExpiresAt *time.Time // when the response stops being replayed; nil without a TTL
 }
@@ -98,7 +98,7 @@ type Result struct {
 //
 // A response with status 400 or above is stored and replayed, but the handler's changes are rolled back.
 // An error stores nothing, so the client can retry with the same key.
-type Handler func(ctx context.Context, tx pgx.Tx, key operations.Key) (Response, error)
+type Handler func(ctx context.Context, tx pgx.Tx, key once.Key) (Response, error)
 
 var errRollback = errors.New("the handler rejected the request")
 
@@ -113,24 +113,24 @@ func (s *Store) Do(ctx context.Context, r Request, handler Handler) (Result, err
 		return Result{}, err
 	}
 	r.Body = body
-	spec := operations.Spec{
+	spec := once.Spec{
 		Kind: s.opts.Kind, Identity: r.Identity, SubjectType: s.opts.ScopeType, SubjectID: r.Scope, Params: r.Body,
 	}
-	opts := operations.RunOptions{
-		Source: operations.SourceHTTP, RequestID: r.ID, TTL: s.opts.TTL, MaxWait: s.opts.MaxWait,
+	opts := once.RunOptions{
+		Source: once.SourceHTTP, RequestID: r.ID, TTL: s.opts.TTL, MaxWait: s.opts.MaxWait,
 	}
 	var rejection *Response
-	effect := func(ctx context.Context, tx pgx.Tx, key operations.Key) (operations.Completion, error) {
+	effect := func(ctx context.Context, tx pgx.Tx, key once.Key) (once.Completion, error) {
 		if rejection != nil {
 			message := fmt.Sprintf("rejected with status %d", rejection.Status)
-			return operations.Completion{Outcome: operations.Failed, Result: rejection, Error: message}, nil
+			return once.Completion{Outcome: once.Failed, Result: rejection, Error: message}, nil
 		}
 		response, err := handler(ctx, tx, key)
 		response.RequestID = r.ID
 		if err == nil && response.Status >= http.StatusBadRequest {
 			rejection, err = &response, errRollback
 		}
-		completion := operations.Completion{Outcome: operations.Succeeded, Result: response}
+		completion := once.Completion{Outcome: once.Succeeded, Result: response}
 		if s.opts.BindKeys && (response.Status == http.StatusCreated || response.Status == http.StatusAccepted) {
 			completion.Location = response.Location
 		}
@@ -138,7 +138,7 @@ func (s *Store) Do(ctx context.Context, r Request, handler Handler) (Result, err
 	}
 
 	run, err := s.ops.RunTx(ctx, spec, opts, effect)
-	if errors.Is(err, operations.ErrFingerprint) {
+	if errors.Is(err, once.ErrFingerprint) {
 		if masked, erased := s.eraseLike(run.Params, body); erased {
 			r.Body, spec.Params = masked, masked
 			run, err = s.ops.RunTx(ctx, spec, opts, effect)
@@ -148,13 +148,13 @@ func (s *Store) Do(ctx context.Context, r Request, handler Handler) (Result, err
 		// Store the rejection in a new transaction. If a retry got in between, its response wins.
 		run, err = s.ops.RunTx(ctx, spec, opts, effect)
 	}
-	mismatch := errors.Is(err, operations.ErrFingerprint) && run.Key != "" // no key: the error is the handler's
+	mismatch := errors.Is(err, once.ErrFingerprint) && run.Key != "" // no key: the error is the handler's
 	switch {
-	case errors.Is(err, operations.ErrInFlight):
+	case errors.Is(err, once.ErrInFlight):
 		return Result{}, apperr.New(apperr.InFlight,
 			"A request with this idempotency key is still in progress. Retry shortly.").
 			WithType(TypeKeyInUse).WithCause(err)
-	case errors.Is(err, operations.ErrExpired) && run.Key != "":
+	case errors.Is(err, once.ErrExpired) && run.Key != "":
 		return Result{}, apperr.New(apperr.Conflict,
 			"This idempotency key has already created %s, and its response has expired.", run.Location).
 			WithType(TypeKeyExpired).With(locationMember, run.Location).WithCause(err)
@@ -188,7 +188,7 @@ func mismatchError(r Request, originalBody []byte) *apperr.Error {
 	err := apperr.New(apperr.Invalid,
 		"This idempotency key was used with a different request body. Use a new key for a new request.").
 		WithType(TypeKeyReused)
-	body, _ := operations.Canonical(r.Body) // RunTx has already encoded it without error
+	body, _ := once.Canonical(r.Body) // RunTx has already encoded it without error
 	if differences := diff(originalBody, body, r.PublicFields); len(differences) > 0 {
 		err = err.With("differences", differences)
 	}

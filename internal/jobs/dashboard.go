@@ -20,9 +20,9 @@ import (
 	"github.com/riverqueue/river"
 	"riverqueue.com/riverui"
 
-	"shop/internal/operations"
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/postgres"
+	"shop/once"
 )
 
 // Job is one delivery of an operation. River deletes it about a day after it completes.
@@ -49,7 +49,7 @@ type JobError struct {
 }
 
 // Jobs returns an operation's latest 100 jobs, oldest first.
-func (q *Queue) Jobs(ctx context.Context, key operations.Key) ([]Job, error) {
+func (q *Queue) Jobs(ctx context.Context, key once.Key) ([]Job, error) {
 	// The @> operator uses River's index on args. Sorting by ID could make the planner scan the primary key instead.
 	list, err := q.client.JobList(ctx, river.NewJobListParams().
 		Where(`args @> jsonb_build_object('op_key', @op_key::text)`, river.NamedArgs{"op_key": string(key)}).

@@ -7,13 +7,13 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
-	"shop/internal/operations"
 	"shop/internal/platform/backoff"
 	"shop/internal/webhooks"
+	"shop/once"
 )
 
 // ReasonEndpointSlow means that a webhook delivery is waiting for its turn at a slow endpoint.
-const ReasonEndpointSlow operations.Reason = "endpoint_slow"
+const ReasonEndpointSlow once.Reason = "endpoint_slow"
 
 const (
 	slowDelivery      = 2 * time.Second
@@ -30,7 +30,7 @@ type fairDelivery struct {
 	slots    sync.Map // merchant → *semaphore.Weighted
 }
 
-func (f *fairDelivery) deliver(ctx context.Context, lease *operations.Lease) error {
+func (f *fairDelivery) deliver(ctx context.Context, lease *once.Lease) error {
 	endpoint := lease.SubjectID
 	if _, slow := f.slow.Load(endpoint); slow {
 		merchant, err := f.webhooks.MerchantOf(ctx, endpoint)
@@ -39,7 +39,7 @@ func (f *fairDelivery) deliver(ctx context.Context, lease *operations.Lease) err
 		}
 		slots := f.slotsOf(merchant)
 		if !slots.TryAcquire(1) {
-			return lease.Wait(ctx, operations.WaitParams{
+			return lease.Wait(ctx, once.WaitParams{
 				After: slowBackoff.Delay(int(lease.Claims) - 1), Reason: ReasonEndpointSlow, Error: lease.Error,
 			})
 		}

@@ -20,7 +20,6 @@ import (
 
 	"shop/internal/dev/testutil/dbtest"
 	"shop/internal/dev/testutil/simtest"
-	"shop/internal/operations"
 	"shop/internal/orders"
 	"shop/internal/outbox"
 	"shop/internal/payments"
@@ -33,6 +32,7 @@ import (
 	"shop/internal/receipts"
 	"shop/internal/verify"
 	"shop/internal/webhooks"
+	"shop/once"
 )
 
 const (
@@ -53,7 +53,7 @@ type fixture struct {
 	t                   *testing.T
 	ctx                 context.Context
 	pool                *pgxpool.Pool
-	ops                 *operations.Store
+	ops                 *once.Store
 	orders              *orders.Store
 	relay               *outbox.Relay
 	gateway             *stripe.Gateway
@@ -71,7 +71,7 @@ func newFixture(t *testing.T) *fixture {
 	inst, err := installation.Load(f.ctx, pool)
 	require.NoError(t, err)
 	f.installationID = inst.ID
-	f.ops = operations.NewStore(pool, operations.Options{Owner: "test", LeaseTTL: time.Minute, Log: log})
+	f.ops = once.NewStore(pool, once.Options{Owner: "test", LeaseTTL: time.Minute, Log: log})
 	f.gateway = stripe.NewGateway(stripe.Config{
 		SecretKey: "sk_test_jobs", BaseURL: f.stripeURL, Timeout: 30 * time.Second, Installation: inst.ID,
 	})
@@ -185,7 +185,7 @@ func (f *fixture) placeWith(method payments.Method) (order orders.Order) {
 
 // request calls a function such as payments.RequestRefund in a transaction.
 func request[R, T any](
-	f *fixture, fn func(context.Context, pgx.Tx, *operations.Store, R) (T, bool, error), params R,
+	f *fixture, fn func(context.Context, pgx.Tx, *once.Store, R) (T, bool, error), params R,
 ) error {
 	return postgres.InTx(f.ctx, f.pool, func(tx pgx.Tx) error {
 		_, _, err := fn(f.ctx, tx, f.ops, params)
@@ -193,7 +193,7 @@ func request[R, T any](
 	})
 }
 
-func (f *fixture) lastCharge(order orders.Order) operations.Operation {
+func (f *fixture) lastCharge(order orders.Order) once.Operation {
 	op, found, err := payments.LastCharge(f.ctx, f.pool, order.ID)
 	require.NoError(f.t, err)
 	require.True(f.t, found)

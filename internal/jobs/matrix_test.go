@@ -15,13 +15,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"shop/internal/idempotency"
-	"shop/internal/operations"
 	"shop/internal/orders"
 	"shop/internal/payments"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/fault"
 	"shop/internal/platform/postgres"
+	"shop/once"
 )
 
 // TestFaultMatrix_Full, behind the slow tag, covers every point.
@@ -64,7 +64,7 @@ func newScenario(f *fixture, name string) *scenario {
 	}}
 
 	for _, manualCapture := range []bool{false, true} {
-		key := operations.Key(fmt.Sprint("orphan-", name, manualCapture))
+		key := once.Key(fmt.Sprint("orphan-", name, manualCapture))
 		pi, _, err := f.gateway.CreateIntent(f.ctx, stripe.CreateParams{
 			Payment: string(key), Generation: 1,
 			Amount: 777, Currency: "usd", MethodTypes: []string{"card"}, ManualCapture: manualCapture,
@@ -173,7 +173,7 @@ func (s *scenario) payOrders(ctx context.Context) error {
 		identity := idempotency.Identity{Scope: "store", Endpoint: "POST /orders", Key: s.name + label}
 		_, err := idempotency.NewStore(s.ops, idempotency.Options{Kind: kind}).Do(ctx,
 			idempotency.Request{Identity: identity},
-			func(ctx context.Context, tx pgx.Tx, _ operations.Key) (idempotency.Response, error) {
+			func(ctx context.Context, tx pgx.Tx, _ once.Key) (idempotency.Response, error) {
 				_, err := s.orders.Place(ctx, tx, s.requests[label])
 				return idempotency.Response{Status: http.StatusCreated}, err
 			})

@@ -11,13 +11,13 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"shop/internal/backoffice/auth"
-	"shop/internal/operations"
 	"shop/internal/orders"
 	"shop/internal/outbox"
 	"shop/internal/payments"
 	"shop/internal/platform/postgres"
 	"shop/internal/receipts"
 	"shop/internal/webhooks"
+	"shop/once"
 )
 
 const (
@@ -74,7 +74,7 @@ func (w *Worker) releaseStock(ctx context.Context) error {
 // others. It is safe to run concurrently, and a crash leaves the remaining batches for the next run.
 func Cleanup(ctx context.Context, pool *pgxpool.Pool, config Config, log *slog.Logger) error {
 	config = config.withDefaults()
-	store, ops := orders.NewStore(pool), operations.NewCommands(pool)
+	store, ops := orders.NewStore(pool), once.NewCommands(pool)
 	purge := func(kind string) func() (int, error) {
 		return func() (int, error) { return ops.Purge(ctx, kind, retention, batchSize) }
 	}
@@ -132,8 +132,8 @@ func (w *Worker) planReminders(ctx context.Context, now time.Time) error {
 }
 
 func (w *Worker) planReminderBatch(ctx context.Context, tx pgx.Tx, unpaid []orders.Unpaid, now time.Time) error {
-	var specs []operations.Spec
-	var keys []operations.Key
+	var specs []once.Spec
+	var keys []once.Key
 	for _, order := range unpaid {
 		expiry := order.PlacedAt.Add(w.config.OrderTTL)
 		if !expiry.After(now) {
@@ -148,7 +148,7 @@ func (w *Worker) planReminderBatch(ctx context.Context, tx pgx.Tx, unpaid []orde
 	}
 
 	// Planning a reminder again would be harmless, but would count as a replay on every run.
-	existing, err := operations.NewQueries(tx).Existing(ctx, keys)
+	existing, err := once.NewQueries(tx).Existing(ctx, keys)
 	if err != nil {
 		return err
 	}
@@ -158,5 +158,5 @@ func (w *Worker) planReminderBatch(ctx context.Context, tx pgx.Tx, unpaid []orde
 			b.specs = append(b.specs, specs[i])
 		}
 	}
-	return w.queue.submit(ctx, tx, operations.SourceSchedule, b)
+	return w.queue.submit(ctx, tx, once.SourceSchedule, b)
 }

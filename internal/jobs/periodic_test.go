@@ -11,17 +11,17 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"shop/internal/idempotency"
-	"shop/internal/operations"
 	"shop/internal/orders"
+	"shop/once"
 )
 
 func TestCleanup_DeletesOnlyExpiredData(t *testing.T) {
 	f := newFixture(t)
 	for _, kind := range []string{idempotency.FormKind, "stripe-event", "charge"} {
 		for _, age := range []string{"29 days", "31 days"} {
-			op, err := f.ops.RunTx(f.ctx, operations.Spec{Kind: kind, Identity: age}, operations.RunOptions{},
-				func(context.Context, pgx.Tx, operations.Key) (operations.Completion, error) {
-					return operations.Completion{Outcome: operations.Succeeded}, nil
+			op, err := f.ops.RunTx(f.ctx, once.Spec{Kind: kind, Identity: age}, once.RunOptions{},
+				func(context.Context, pgx.Tx, once.Key) (once.Completion, error) {
+					return once.Completion{Outcome: once.Succeeded}, nil
 				})
 			require.NoError(t, err)
 			f.exec(`

@@ -22,9 +22,9 @@ import (
 	"github.com/riverqueue/river/riverdriver/riverpgxv5"
 	"github.com/riverqueue/river/rivertype"
 
-	"shop/internal/operations"
 	"shop/internal/outbox"
 	"shop/internal/webhooks"
+	"shop/once"
 )
 
 const (
@@ -36,13 +36,13 @@ const (
 // Queue inserts and reads jobs. It does not run them.
 type Queue struct {
 	pool   *pgxpool.Pool
-	ops    *operations.Store
+	ops    *once.Store
 	client *river.Client[pgx.Tx]
 	log    *slog.Logger
 }
 
 // NewQueue returns a Queue for the operations in ops.
-func NewQueue(pool *pgxpool.Pool, ops *operations.Store, log *slog.Logger) (*Queue, error) {
+func NewQueue(pool *pgxpool.Pool, ops *once.Store, log *slog.Logger) (*Queue, error) {
 	client, err := river.NewClient(riverpgxv5.New(pool), &river.Config{
 		Logger: log,
 		// River sends at most one notification per queue in this period. Other inserts wait for the next poll.
@@ -56,7 +56,7 @@ func NewQueue(pool *pgxpool.Pool, ops *operations.Store, log *slog.Logger) (*Que
 
 // batch collects the work for one transaction.
 type batch struct {
-	specs []operations.Spec // each is planned and gets a job
+	specs []once.Spec // each is planned and gets a job
 	jobs  []river.InsertManyParams
 }
 
@@ -73,7 +73,7 @@ func (q *Queue) Dispatch(ctx context.Context, tx pgx.Tx, messages []outbox.Messa
 			return fmt.Errorf("dispatching %s message %d: %w", m.Topic, m.ID, err)
 		}
 	}
-	if err := q.submit(ctx, tx, operations.SourceRelay, b); err != nil {
+	if err := q.submit(ctx, tx, once.SourceRelay, b); err != nil {
 		return err
 	}
 
@@ -82,11 +82,11 @@ func (q *Queue) Dispatch(ctx context.Context, tx pgx.Tx, messages []outbox.Messa
 	if err != nil {
 		return err
 	}
-	return q.submit(ctx, tx, operations.SourceRelay, batch{specs: deliveries})
+	return q.submit(ctx, tx, once.SourceRelay, batch{specs: deliveries})
 }
 
 // submit plans the batch's operations and inserts its jobs. A finished operation gets no job.
-func (q *Queue) submit(ctx context.Context, tx pgx.Tx, source operations.Source, b batch) error {
+func (q *Queue) submit(ctx context.Context, tx pgx.Tx, source once.Source, b batch) error {
 	planned, err := q.ops.Plan(ctx, tx, source, b.specs...)
 	if err != nil {
 		return err
@@ -110,14 +110,14 @@ func (q *Queue) insert(ctx context.Context, tx pgx.Tx, jobs []river.InsertManyPa
 	return nil
 }
 
-func (q *Queue) sweeper() *operations.Sweeper {
+func (q *Queue) sweeper() *once.Sweeper {
 	kinds := slices.Collect(maps.Keys(registry))
-	return operations.NewSweeper(q.ops, operations.SweeperConfig{Kinds: kinds, Enqueue: q.redeliver})
+	return once.NewSweeper(q.ops, once.SweeperConfig{Kinds: kinds, Enqueue: q.redeliver})
 }
 
 // redeliver inserts jobs for the sweeper. River's unique jobs cannot deduplicate them, because the job of a dead
 // worker still counts as running.
-func (q *Queue) redeliver(ctx context.Context, tx pgx.Tx, overdue []operations.Overdue) (err error) {
+func (q *Queue) redeliver(ctx context.Context, tx pgx.Tx, overdue []once.Overdue) (err error) {
 	var jobs []river.InsertManyParams
 	latency := map[string]time.Duration{}
 
@@ -131,7 +131,7 @@ func (q *Queue) redeliver(ctx context.Context, tx pgx.Tx, overdue []operations.O
 			priority = priorityRecovery
 
 		// An operation that has been pending for about a lease TTL was already enqueued. A newly requeued one was not.
-		case op.PreviousState == operations.Pending && waited > q.ops.LeaseTTL()*3/4:
+		case op.PreviousState == once.Pending && waited > q.ops.LeaseTTL()*3/4:
 			queue := registry[op.Kind].queue
 			if _, ok := latency[queue]; !ok {
 				if latency[queue], err = q.latency(ctx, tx, queue); err != nil {

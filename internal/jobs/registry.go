@@ -6,7 +6,6 @@ import (
 	"github.com/riverqueue/river"
 
 	"shop/internal/backoffice/actions"
-	"shop/internal/operations"
 	"shop/internal/orders"
 	"shop/internal/outbox"
 	"shop/internal/payments"
@@ -14,6 +13,7 @@ import (
 	"shop/internal/receipts"
 	"shop/internal/verify"
 	"shop/internal/webhooks"
+	"shop/once"
 )
 
 // Separate queues prevent head-of-line blocking: a slow mail server or merchant cannot delay payments.
@@ -38,15 +38,15 @@ type Services struct {
 // registry maps each operation kind to its queue and handler.
 var registry = map[string]struct {
 	queue   string
-	handler func(Services) operations.Handler
+	handler func(Services) once.Handler
 }{
-	payments.ChargeKind:   {queuePayments, func(s Services) operations.Handler { return s.Payments.Charge }},
-	payments.CaptureKind:  {queuePayments, func(s Services) operations.Handler { return s.Payments.Capture }},
-	payments.VoidKind:     {queuePayments, func(s Services) operations.Handler { return s.Payments.Void }},
-	payments.RefundKind:   {queuePayments, func(s Services) operations.Handler { return s.Payments.Refund }},
-	payments.ReturnKind:   {queuePayments, func(s Services) operations.Handler { return s.Payments.ReturnOrphan }},
-	payments.ShipmentKind: {queuePayments, func(s Services) operations.Handler { return s.Payments.Ship }},
-	payments.EventKind:    {queuePayments, func(s Services) operations.Handler { return s.Events.Handle }},
+	payments.ChargeKind:   {queuePayments, func(s Services) once.Handler { return s.Payments.Charge }},
+	payments.CaptureKind:  {queuePayments, func(s Services) once.Handler { return s.Payments.Capture }},
+	payments.VoidKind:     {queuePayments, func(s Services) once.Handler { return s.Payments.Void }},
+	payments.RefundKind:   {queuePayments, func(s Services) once.Handler { return s.Payments.Refund }},
+	payments.ReturnKind:   {queuePayments, func(s Services) once.Handler { return s.Payments.ReturnOrphan }},
+	payments.ShipmentKind: {queuePayments, func(s Services) once.Handler { return s.Payments.Ship }},
+	payments.EventKind:    {queuePayments, func(s Services) once.Handler { return s.Events.Handle }},
 
 	receipts.Kind:         {queueEmail, sendEmail},
 	receipts.ChargeKind:   {queueEmail, sendEmail},
@@ -55,15 +55,15 @@ var registry = map[string]struct {
 	receipts.ShipmentKind: {queueEmail, sendEmail},
 	receipts.ResendKind:   {queueEmail, sendEmail},
 	receipts.ReminderKind: {queueEmail, sendEmail},
-	webhooks.NoticeKind:   {queueEmail, func(s Services) operations.Handler { return s.Webhooks.SendNotice }},
+	webhooks.NoticeKind:   {queueEmail, func(s Services) once.Handler { return s.Webhooks.SendNotice }},
 
 	webhooks.DeliveryKind: {queueWebhooks, deliverWebhook},
-	actions.BulkKind:      {queueMaintenance, func(s Services) operations.Handler { return s.Actions.RunBulk }},
+	actions.BulkKind:      {queueMaintenance, func(s Services) once.Handler { return s.Actions.RunBulk }},
 }
 
-func sendEmail(s Services) operations.Handler { return s.Receipts.Send }
+func sendEmail(s Services) once.Handler { return s.Receipts.Send }
 
-func deliverWebhook(s Services) operations.Handler {
+func deliverWebhook(s Services) once.Handler {
 	return (&fairDelivery{webhooks: s.Webhooks}).deliver
 }
 
@@ -110,15 +110,15 @@ var routes = map[outbox.Topic]route{
 }
 
 // plan routes a message to the operation that specOf derives from its payload.
-func plan(specOf func(payload []byte) (operations.Spec, error)) route {
-	return planIf(func(payload []byte) (operations.Spec, bool, error) {
+func plan(specOf func(payload []byte) (once.Spec, error)) route {
+	return planIf(func(payload []byte) (once.Spec, bool, error) {
 		spec, err := specOf(payload)
 		return spec, true, err
 	})
 }
 
 // planIf is plan for a topic on which only some messages need an operation.
-func planIf(specOf func(payload []byte) (operations.Spec, bool, error)) route {
+func planIf(specOf func(payload []byte) (once.Spec, bool, error)) route {
 	return func(b *batch, m outbox.Message) error {
 		spec, needed, err := specOf(m.Payload)
 		if err != nil || !needed {

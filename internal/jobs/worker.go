@@ -13,12 +13,12 @@ import (
 	"github.com/riverqueue/river/riverdriver/riverpgxv5"
 	"github.com/riverqueue/river/rivertype"
 
-	"shop/internal/operations"
 	"shop/internal/outbox"
 	"shop/internal/payments"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/backoff"
 	"shop/internal/platform/mail"
+	"shop/once"
 )
 
 const (
@@ -64,14 +64,14 @@ type Worker struct {
 	queue    *Queue
 	services Services
 	config   Config
-	handlers map[string]operations.Handler
+	handlers map[string]once.Handler
 	client   *river.Client[pgx.Tx]
 }
 
 // NewWorker returns a Worker for every type of job.
 func NewWorker(q *Queue, services Services, config Config) (*Worker, error) {
 	w := &Worker{queue: q, services: services, config: config.withDefaults()}
-	w.handlers = make(map[string]operations.Handler, len(registry))
+	w.handlers = make(map[string]once.Handler, len(registry))
 	for name, kind := range registry {
 		w.handlers[name] = kind.handler(services)
 	}
@@ -133,10 +133,10 @@ func (retryPolicy) NextRetry(job *rivertype.JobRow) time.Time {
 
 // operationArgs wakes an operation. Everything else that its handler needs is in the operation's row.
 type operationArgs struct {
-	Key         operations.Key `json:"op_key"`
-	OpKind      string         `json:"kind"`
-	Early       bool           `json:"early,omitempty"` // see operations.DoOptions
-	Traceparent string         `json:"traceparent,omitempty"`
+	Key         once.Key `json:"op_key"`
+	OpKind      string   `json:"kind"`
+	Early       bool     `json:"early,omitempty"` // see once.DoOptions
+	Traceparent string   `json:"traceparent,omitempty"`
 }
 
 func (operationArgs) Kind() string { return "operation" }
@@ -173,13 +173,13 @@ func (w *Worker) runOperation(ctx context.Context, job *river.Job[operationArgs]
 		defer w.config.Wake()
 	}
 
-	opts := operations.DoOptions{Source: operations.SourceQueue, Early: args.Early}
+	opts := once.DoOptions{Source: once.SourceQueue, Early: args.Early}
 	_, err := w.queue.ops.Do(ctx, args.Key, opts, handler)
 	switch {
-	case args.Early && errors.Is(err, operations.ErrLeaseHeld):
+	case args.Early && errors.Is(err, once.ErrLeaseHeld):
 		// The lease holder may have read the status before it changed, so check again after it finishes.
 		return river.JobSnooze(time.Second)
-	case operations.IsSkipped(err):
+	case once.IsSkipped(err):
 		return nil
 	}
 	return err

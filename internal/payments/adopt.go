@@ -7,11 +7,11 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"shop/internal/operations"
 	"shop/internal/orders"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/postgres"
+	"shop/once"
 )
 
 // requestAdoption arranges for a charge to record a paid or authorized PaymentIntent, which the caller has saved in
@@ -26,14 +26,14 @@ func (c *Comparer) requestAdoption(ctx context.Context, pi stripe.PaymentIntent)
 		return "", err
 	}
 
-	var charge operations.Operation
+	var charge once.Operation
 	err = postgres.InTx(ctx, c.pool, func(tx pgx.Tx) error {
 		order, err := orders.Lock(ctx, tx, order.ID)
 		if err != nil {
 			return err
 		}
 		charge, err = chargeOf(ctx, tx, pi.ID, order.PublicID, pi.Payment)
-		if err != nil && !errors.Is(err, operations.ErrNotFound) {
+		if err != nil && !errors.Is(err, once.ErrNotFound) {
 			return err
 		}
 		orphanNote, err = c.startAdoption(ctx, tx, order, charge, pi)
@@ -47,13 +47,13 @@ func (c *Comparer) requestAdoption(ctx context.Context, pi stripe.PaymentIntent)
 
 // startAdoption submits a new charge if one is needed. charge is the result of chargeOf, or the zero value.
 func (c *Comparer) startAdoption(
-	ctx context.Context, tx pgx.Tx, order orders.Order, charge operations.Operation, pi stripe.PaymentIntent,
+	ctx context.Context, tx pgx.Tx, order orders.Order, charge once.Operation, pi stripe.PaymentIntent,
 ) (orphanNote string, _ error) {
 	initial := pi.Payment == order.PublicID
 	switch {
 	case charge.Key == "" && !initial:
 		return c.importAdditionalCharge(ctx, tx, order, pi)
-	case charge.State != operations.Done, charge.Succeeded() && charge.ProviderRef == pi.ID:
+	case charge.State != once.Done, charge.Succeeded() && charge.ProviderRef == pi.ID:
 		return "", nil // a charge is in progress, is about to be planned, or has just recorded it
 	case charge.Succeeded():
 		return "duplicate of " + charge.ProviderRef, nil
@@ -64,7 +64,7 @@ func (c *Comparer) startAdoption(
 	if _, err := c.orders.ReopenForPayment(ctx, tx, order.ID); err != nil {
 		return "", err
 	}
-	return "", submitAttempt(ctx, tx, c.ops, operations.SourceReconcile, order, charge, Method{})
+	return "", submitAttempt(ctx, tx, c.ops, once.SourceReconcile, order, charge, Method{})
 }
 
 // importAdditionalCharge recreates a request that a restore has erased, under its original ID. The client's retry is
@@ -83,17 +83,17 @@ func (c *Comparer) importAdditionalCharge(
 		return "it exceeds the order's balance", nil
 	}
 	return "", createAdditionalCharge(ctx, tx, c.ops, order, ChargeRequest{
-		ID: pi.Payment, Purpose: purpose, Amount: pi.Amount, Actor: actorRecovery, Source: operations.SourceReconcile,
+		ID: pi.Payment, Purpose: purpose, Amount: pi.Amount, Actor: actorRecovery, Source: once.SourceReconcile,
 	})
 }
 
 // wake requests a status check of an unfinished charge. A stuck one is requeued if Stripe has its money, unless that
 // is why it is stuck.
-func (c *Comparer) wake(ctx context.Context, charge operations.Operation, pi stripe.PaymentIntent) error {
+func (c *Comparer) wake(ctx context.Context, charge once.Operation, pi stripe.PaymentIntent) error {
 	return postgres.InTx(ctx, c.pool, func(tx pgx.Tx) error {
-		if charge.State == operations.Stuck && pi.Funded() && charge.Reason != ReasonAmountMismatch {
-			err := operations.NewCommands(tx).Requeue(ctx, charge)
-			if err != nil && !errors.Is(err, operations.ErrStateChanged) {
+		if charge.State == once.Stuck && pi.Funded() && charge.Reason != ReasonAmountMismatch {
+			err := once.NewCommands(tx).Requeue(ctx, charge)
+			if err != nil && !errors.Is(err, once.ErrStateChanged) {
 				return err
 			}
 		}

@@ -8,9 +8,9 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"shop/internal/operations"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/money"
+	"shop/once"
 )
 
 // CaptureResult is the stored result of a capture or void.
@@ -20,14 +20,14 @@ type CaptureResult struct {
 	Currency      string `json:"currency"`
 }
 
-// Capture is the [operations.Handler] for CaptureKind.
+// Capture is the [once.Handler] for CaptureKind.
 //
 // Stripe captures or cancels a PaymentIntent at most once, whatever the idempotency key, and the PaymentIntent shows
 // which happened. Capture and Void read it first, so they recover from a crash or a restore at any later time.
 //
 // Each lease uses its own key, so that a stored 500 does not block retries. A restore can reissue a fencing token
 // and with it a key. Stripe then replays or rejects the request, which only costs one retry.
-func (s *Service) Capture(ctx context.Context, lease *operations.Lease) error {
+func (s *Service) Capture(ctx context.Context, lease *once.Lease) error {
 	var p CaptureParams
 	if err := lease.DecodeParams(&p); err != nil {
 		return err
@@ -45,7 +45,7 @@ func (s *Service) Capture(ctx context.Context, lease *operations.Lease) error {
 
 	if e, ok := errors.AsType[*stripe.Error](err); ok {
 		if e.Code == "amount_too_large" || e.Code == "charge_expired_for_capture" {
-			return completeCapture(ctx, lease, p, operations.CleanText(e.Error()), nil)
+			return completeCapture(ctx, lease, p, once.CleanText(e.Error()), nil)
 		}
 	}
 	if err != nil {
@@ -54,8 +54,8 @@ func (s *Service) Capture(ctx context.Context, lease *operations.Lease) error {
 	return s.recordCapture(ctx, lease, p, intent)
 }
 
-// Void is the [operations.Handler] for VoidKind. See [Service.Capture] for how it recovers.
-func (s *Service) Void(ctx context.Context, lease *operations.Lease) error {
+// Void is the [once.Handler] for VoidKind. See [Service.Capture] for how it recovers.
+func (s *Service) Void(ctx context.Context, lease *once.Lease) error {
 	var p CaptureParams
 	if err := lease.DecodeParams(&p); err != nil {
 		return err
@@ -75,9 +75,9 @@ func (s *Service) Void(ctx context.Context, lease *operations.Lease) error {
 
 // captureIntent tries to capture a PaymentIntent and returns its current state.
 func (s *Service) captureIntent(
-	ctx context.Context, lease *operations.Lease, p CaptureParams,
+	ctx context.Context, lease *once.Lease, p CaptureParams,
 ) (stripe.PaymentIntent, error) {
-	intent, err := post(ctx, lease, func(ctx context.Context) (stripe.PaymentIntent, operations.Call, error) {
+	intent, err := post(ctx, lease, func(ctx context.Context) (stripe.PaymentIntent, once.Call, error) {
 		return s.gateway.CaptureIntent(ctx, lease.Key, lease.Fence, stripe.CaptureParams{
 			PaymentIntent: p.PaymentIntent, Amount: p.Amount, Metadata: map[string]string{stripe.MetadataCapture: p.ID},
 		})
@@ -92,7 +92,7 @@ func (s *Service) captureIntent(
 // recordCapture completes a capture or void. If the authorization ended in another way than requested, the request
 // fails and the actual outcome is recorded in the same transaction.
 func (s *Service) recordCapture(
-	ctx context.Context, lease *operations.Lease, p CaptureParams, intent stripe.PaymentIntent,
+	ctx context.Context, lease *once.Lease, p CaptureParams, intent stripe.PaymentIntent,
 ) error {
 	var asRequested bool
 	switch intent.Status {
@@ -128,17 +128,17 @@ func (s *Service) recordCapture(
 // completeCapture commits the result of a capture or void together with the changes of fn, which may be nil.
 // An empty failureMessage means success.
 func completeCapture(
-	ctx context.Context, lease *operations.Lease, p CaptureParams, failureMessage string,
+	ctx context.Context, lease *once.Lease, p CaptureParams, failureMessage string,
 	fn func(pgx.Tx, Payment) error,
 ) error {
-	outcome, captured := operations.Succeeded, p.Amount
+	outcome, captured := once.Succeeded, p.Amount
 	if failureMessage != "" {
-		outcome, captured = operations.Failed, 0
+		outcome, captured = once.Failed, 0
 		if lease.CancelRequested {
-			outcome = operations.Canceled
+			outcome = once.Canceled
 		}
 	}
-	completion := operations.Completion{
+	completion := once.Completion{
 		Outcome: outcome, ProviderRef: p.PaymentIntent, Error: failureMessage,
 		Result: CaptureResult{PaymentIntent: p.PaymentIntent, Amount: captured, Currency: p.Currency},
 	}
@@ -182,7 +182,7 @@ func (s *Service) importCapture(ctx context.Context, tx pgx.Tx, pay Payment, int
 		if !found {
 			return createCapture(ctx, tx, s.ops, pay, captureAction, CaptureRequest{
 				ID: id, Amount: intent.Received,
-				Reason: reasonRecovered, Actor: actorRecovery, Source: operations.SourceReconcile,
+				Reason: reasonRecovered, Actor: actorRecovery, Source: once.SourceReconcile,
 			})
 		}
 	}

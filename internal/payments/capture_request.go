@@ -8,11 +8,11 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"shop/internal/operations"
 	"shop/internal/outbox"
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/money"
 	"shop/internal/platform/postgres"
+	"shop/once"
 )
 
 // Capture and void topics. Their payload is CaptureParams.
@@ -33,7 +33,7 @@ type CaptureRequest struct {
 	Amount  int64  // minor units; 0 captures everything, and a partial capture releases the rest
 	Reason  string
 	Actor   string
-	Source  operations.Source
+	Source  once.Source
 }
 
 // VoidRequest is a request to cancel an authorization.
@@ -43,15 +43,15 @@ type VoidRequest struct {
 	Payment string // pay_…; optional
 	Reason  string
 	Actor   string
-	Source  operations.Source
+	Source  once.Source
 }
 
 // Capture is the record of a capture or void.
 type Capture struct {
 	ID             string // cap_… or void_…, or the PaymentIntent's ID if it happened in Stripe
 	OrderID        int64
-	Payment        string         // pay_…
-	OpKey          operations.Key // empty if it happened in Stripe
+	Payment        string   // pay_…
+	OpKey          once.Key // empty if it happened in Stripe
 	Void           bool
 	Amount         money.Money // zero for a void
 	State          string      // StateRequested, StateSucceeded or StateFailed
@@ -84,14 +84,14 @@ var (
 )
 
 // CaptureSpec returns the capture for a TopicCaptureRequested payload.
-func CaptureSpec(payload []byte) (operations.Spec, error) {
+func CaptureSpec(payload []byte) (once.Spec, error) {
 	return decodeSpec(payload, captureAction.spec)
 }
 
 // VoidSpec returns the void for a TopicVoidRequested payload.
-func VoidSpec(payload []byte) (operations.Spec, error) { return decodeSpec(payload, voidAction.spec) }
+func VoidSpec(payload []byte) (once.Spec, error) { return decodeSpec(payload, voidAction.spec) }
 
-func (a authorizationAction) spec(p CaptureParams) operations.Spec {
+func (a authorizationAction) spec(p CaptureParams) once.Spec {
 	if a == voidAction {
 		return newSpec(VoidKind, p.OrderID, identity{Order: p.OrderPublicID, Void: p.ID}, p)
 	}
@@ -103,14 +103,14 @@ func (a authorizationAction) spec(p CaptureParams) operations.Spec {
 //
 // If r.ID exists, it returns that capture as a duplicate, or a Conflict if r names another order, payment or amount.
 func RequestCapture(
-	ctx context.Context, tx pgx.Tx, ops *operations.Store, r CaptureRequest,
+	ctx context.Context, tx pgx.Tx, ops *once.Store, r CaptureRequest,
 ) (c Capture, duplicate bool, err error) {
 	return captureAction.request(ctx, tx, ops, r)
 }
 
 // RequestVoid requests a void in tx, under the same rules as [RequestCapture].
 func RequestVoid(
-	ctx context.Context, tx pgx.Tx, ops *operations.Store, r VoidRequest,
+	ctx context.Context, tx pgx.Tx, ops *once.Store, r VoidRequest,
 ) (c Capture, duplicate bool, err error) {
 	return voidAction.request(ctx, tx, ops, CaptureRequest{
 		ID: r.ID, OrderID: r.OrderID, Payment: r.Payment, Reason: r.Reason, Actor: r.Actor, Source: r.Source,
@@ -118,7 +118,7 @@ func RequestVoid(
 }
 
 func (a authorizationAction) request(
-	ctx context.Context, tx pgx.Tx, ops *operations.Store, r CaptureRequest,
+	ctx context.Context, tx pgx.Tx, ops *once.Store, r CaptureRequest,
 ) (c Capture, duplicate bool, err error) {
 	if err := cmp.Or(validateRequest(r.ID, a.idPrefix, r.Actor, r.Amount), validateReason(r.Reason)); err != nil {
 		return c, false, err
@@ -181,7 +181,7 @@ func checkCapturable(ctx context.Context, tx pgx.Tx, pay Payment, amount int64) 
 
 // createCapture inserts a capture or void and submits its operation. The caller has locked the payment.
 func createCapture(
-	ctx context.Context, tx pgx.Tx, ops *operations.Store, pay Payment, a authorizationAction, r CaptureRequest,
+	ctx context.Context, tx pgx.Tx, ops *once.Store, pay Payment, a authorizationAction, r CaptureRequest,
 ) error {
 	key, err := submit(ctx, tx, ops, r.Source, a.requested, a.spec(CaptureParams{
 		ID: r.ID, OrderID: pay.OrderID, OrderPublicID: pay.OrderPublicID,
@@ -202,7 +202,7 @@ func createCapture(
 // endpoint takes no metadata, so the imported record lacks the original ID. The retried request replaces it, and its
 // operation finds the PaymentIntent already canceled.
 func adoptVoid(
-	ctx context.Context, tx pgx.Tx, ops *operations.Store, pay Payment, r CaptureRequest,
+	ctx context.Context, tx pgx.Tx, ops *once.Store, pay Payment, r CaptureRequest,
 ) (adopted bool, err error) {
 	tag, err := tx.Exec(ctx, `
 		DELETE FROM captures
@@ -218,7 +218,7 @@ func adoptVoid(
 }
 
 // finalizeCapture ends a capture or void request and publishes its result. An empty failureMessage means success.
-func finalizeCapture(ctx context.Context, tx pgx.Tx, key operations.Key, failureMessage string) error {
+func finalizeCapture(ctx context.Context, tx pgx.Tx, key once.Key, failureMessage string) error {
 	rows, _ := tx.Query(ctx, `
 		UPDATE captures c
 		SET `+setFinalized+`

@@ -7,12 +7,12 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"shop/internal/operations"
 	"shop/internal/orders"
 	"shop/internal/payments"
 	pt "shop/internal/payments/paymentstest"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/apperr"
+	"shop/once"
 )
 
 func TestCapture_PartialCaptureReleasesTheRest(t *testing.T) {
@@ -66,7 +66,7 @@ func TestCapture_FailsAfterTheAuthorizationExpires(t *testing.T) {
 	key := f.RequestCapture(order, "cap_1", 0)
 	f.Advance(8 * 24 * time.Hour)
 
-	require.Equal(t, operations.Failed, f.Run(key).Outcome)
+	require.Equal(t, once.Failed, f.Run(key).Outcome)
 	require.Equal(t, 1, f.Messages(payments.TopicCaptureFailed))
 	require.Equal(t, orders.Canceled, f.Order(order).State)
 	require.Contains(t, f.Order(order).Reason, "expired")
@@ -83,7 +83,7 @@ func TestCapture_FailsAfterTheKeyWindow(t *testing.T) {
 	runWithFault(f, key, "error_500_without_effect", pt.CaptureIntent)
 	f.Advance(21 * time.Hour)
 
-	require.Equal(t, operations.Failed, f.Run(key).Outcome)
+	require.Equal(t, once.Failed, f.Run(key).Outcome)
 	f.Succeed(f.RequestCapture(order, "cap_2", 0))
 	require.Equal(t, []int64{3600}, f.Charged())
 	f.RequireInvariants()
@@ -97,7 +97,7 @@ func TestCapture_InStripeIsRecordedOnce(t *testing.T) {
 	idle, voiding, capturing := f.Authorized(), f.Authorized(), f.Authorized()
 	void, capture := f.RequestVoid(voiding, "void_1"), f.RequestCapture(capturing, "cap_1", 0)
 	rejectWrites(f, "/capture", "Invalid request")
-	require.Equal(t, operations.Stuck, f.Run(capture).State)
+	require.Equal(t, once.Stuck, f.Run(capture).State)
 
 	all := []orders.Order{unrecorded, idle, voiding, capturing}
 	for _, order := range all {
@@ -110,8 +110,8 @@ func TestCapture_InStripeIsRecordedOnce(t *testing.T) {
 		require.Equal(t, orders.Paid, f.Order(order).State)
 		require.EqualValues(t, 900, f.Order(order).AmountCaptured.Amount)
 	}
-	require.Equal(t, operations.Failed, f.Op(void).Outcome)
-	require.Equal(t, operations.Failed, f.Op(capture).Outcome)
+	require.Equal(t, once.Failed, f.Op(void).Outcome)
+	require.Equal(t, once.Failed, f.Op(capture).Outcome)
 	require.Equal(t, 4, f.Count(`SELECT count(*) FROM captures WHERE state = 'succeeded' AND op_key IS NULL`))
 	f.RequireInvariants()
 }

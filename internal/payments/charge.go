@@ -8,19 +8,19 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"shop/internal/operations"
 	"shop/internal/orders"
 	"shop/internal/payments/stripe"
+	"shop/once"
 )
 
-// Charge is the [operations.Handler] for ChargeKind. It makes one attempt at a payment: it creates a PaymentIntent,
+// Charge is the [once.Handler] for ChargeKind. It makes one attempt at a payment: it creates a PaymentIntent,
 // checkpoints its ID, confirms it and records the result.
 //
 // A payment has a sequence of PaymentIntents, numbered by generation, of which at most one can still succeed. The
 // create key depends only on the payment and the generation, and the generation advances only when Stripe shows that
 // the current one cannot be paid. Whatever a restore erases, an attempt therefore reaches the paid PaymentIntent
 // before it can create another. See docs/architecture.md.
-func (s *Service) Charge(ctx context.Context, lease *operations.Lease) error {
+func (s *Service) Charge(ctx context.Context, lease *once.Lease) error {
 	c, err := s.loadCharge(lease)
 	if err != nil {
 		return err
@@ -73,7 +73,7 @@ func (c *charge) create(ctx context.Context) (stripe.PaymentIntent, error) {
 		return stripe.PaymentIntent{}, failureTimeout
 	}
 
-	intent, err := post(ctx, c.lease, func(ctx context.Context) (stripe.PaymentIntent, operations.Call, error) {
+	intent, err := post(ctx, c.lease, func(ctx context.Context) (stripe.PaymentIntent, once.Call, error) {
 		return c.gateway.CreateIntent(ctx, c.params.CreateParams(c.saved.Generation))
 	})
 	if err != nil {
@@ -114,7 +114,7 @@ func (c *charge) pay(ctx context.Context, intent stripe.PaymentIntent) (err erro
 // A crash after the call leaves a payment that only Stripe knows about. The next lease holder retrieves the
 // checkpointed PaymentIntent and records it.
 func (c *charge) confirm(ctx context.Context, intent stripe.PaymentIntent) (stripe.PaymentIntent, error) {
-	confirmed, err := post(ctx, c.lease, func(ctx context.Context) (stripe.PaymentIntent, operations.Call, error) {
+	confirmed, err := post(ctx, c.lease, func(ctx context.Context) (stripe.PaymentIntent, once.Call, error) {
 		return c.gateway.ConfirmIntent(ctx, c.lease.Key, c.params.ConfirmParams(intent.ID))
 	})
 	if err != nil {
@@ -148,7 +148,7 @@ func (c *charge) record(ctx context.Context, intent stripe.PaymentIntent) error 
 	if p.Capture == CaptureManual {
 		result.Status = PaymentAuthorized
 	}
-	completion := operations.Completion{Outcome: operations.Succeeded, Result: result}
+	completion := once.Completion{Outcome: once.Succeeded, Result: result}
 	return complete(ctx, c.lease, completion, func(ctx context.Context, tx pgx.Tx) error {
 		if err := insertPayment(ctx, tx, c.lease.Key, p, intent.ID); err != nil {
 			return err
@@ -176,7 +176,7 @@ func (c *charge) waitForAuthentication(ctx context.Context) error {
 		}
 	}
 	remaining := c.saved.AuthenticateBy.Sub(c.lease.UpdatedAt)
-	return c.lease.Wait(ctx, operations.WaitParams{
+	return c.lease.Wait(ctx, once.WaitParams{
 		After: remaining, Reason: ReasonRequiresAction, ExpectedUntil: c.saved.AuthenticateBy,
 	})
 }
@@ -198,7 +198,7 @@ type ChargeResult struct {
 // charge is the state of a charge operation during one lease.
 type charge struct {
 	*Service
-	lease  *operations.Lease
+	lease  *once.Lease
 	params ChargeParams
 	saved  chargeCheckpoint
 
@@ -216,7 +216,7 @@ type chargeCheckpoint struct {
 	Search         search    `json:"search,omitzero"`
 }
 
-func (s *Service) loadCharge(lease *operations.Lease) (*charge, error) {
+func (s *Service) loadCharge(lease *once.Lease) (*charge, error) {
 	c := &charge{Service: s, lease: lease}
 	if err := lease.DecodeParams(&c.params); err != nil {
 		return nil, err
@@ -238,5 +238,5 @@ func (c *charge) advancePast(generation int) {
 }
 
 func (c *charge) save(ctx context.Context) error {
-	return c.lease.SaveCheckpoint(ctx, operations.Checkpoint{ProviderRef: c.saved.Intent, Data: c.saved})
+	return c.lease.SaveCheckpoint(ctx, once.Checkpoint{ProviderRef: c.saved.Intent, Data: c.saved})
 }

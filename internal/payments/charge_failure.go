@@ -9,18 +9,18 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"shop/internal/operations"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/money"
+	"shop/once"
 )
 
 // failure is why a charge ends without a payment. Its message is about this attempt only: after a restore, the order
 // may have been paid by another.
 type failure struct {
-	Outcome operations.Outcome `json:"outcome"`
-	Code    string             `json:"code"`
-	Detail  string             `json:"detail"`  // for operators
-	Message string             `json:"message"` // for the customer
+	Outcome once.Outcome `json:"outcome"`
+	Code    string       `json:"code"`
+	Detail  string       `json:"detail"`  // for operators
+	Message string       `json:"message"` // for the customer
 }
 
 func (f *failure) Error() string { return f.Detail }
@@ -33,40 +33,40 @@ var (
 	failureReplaced = &failure{Code: "replaced"}
 
 	failureAbandoned = &failure{
-		Outcome: operations.Canceled, Code: "abandoned", Detail: AbandonedMessage, Message: "The payment was canceled.",
+		Outcome: once.Canceled, Code: "abandoned", Detail: AbandonedMessage, Message: "The payment was canceled.",
 	}
 	failureCanceled = &failure{
-		Outcome: operations.Canceled, Code: "canceled",
+		Outcome: once.Canceled, Code: "canceled",
 		Detail:  "the PaymentIntent was canceled",
 		Message: "The payment was canceled.",
 	}
 	failureAuthenticationTimeout = &failure{
-		Outcome: operations.Canceled, Code: "authentication_abandoned",
+		Outcome: once.Canceled, Code: "authentication_abandoned",
 		Detail:  "the customer did not complete 3D Secure in time",
 		Message: "The payment was not confirmed with the bank in time.",
 	}
 	failureTimeout = &failure{
-		Outcome: operations.Canceled, Code: "provider_unavailable",
+		Outcome: once.Canceled, Code: "provider_unavailable",
 		Detail:  "the PaymentIntent could not be confirmed in time",
 		Message: "The payment could not be made in time.",
 	}
 	failureWrongAmount = &failure{
-		Outcome: operations.Failed, Code: "amount_mismatch",
+		Outcome: once.Failed, Code: "amount_mismatch",
 		Detail:  "the PaymentIntent was created with a different amount or currency",
 		Message: messageNotMade,
 	}
 	failureMismatchRefunded = &failure{
-		Outcome: operations.Canceled, Code: "amount_mismatch",
+		Outcome: once.Canceled, Code: "amount_mismatch",
 		Detail:  "the payment had a different amount or currency and was refunded in Stripe",
 		Message: "The payment did not match your order and was refunded in full.",
 	}
 	failureNothingToAdopt = &failure{
-		Outcome: operations.Failed, Code: "payment_missing",
+		Outcome: once.Failed, Code: "payment_missing",
 		Detail:  "the payment that reconciliation found is no longer paid or authorized",
 		Message: messageNotMade,
 	}
 	failureOrphanReturned = &failure{
-		Outcome: operations.Canceled, Code: "payment_returned",
+		Outcome: once.Canceled, Code: "payment_returned",
 		Detail:  "an operator returned the payment while it had no order",
 		Message: "Your earlier payment is being refunded. Please pay again.",
 	}
@@ -74,8 +74,8 @@ var (
 
 func declineFailure(e *stripe.Error) *failure {
 	return &failure{
-		Outcome: operations.Declined, Code: cmp.Or(e.DeclineCode, e.Code),
-		Detail: operations.CleanText(e.Error()), Message: e.CustomerMessage(),
+		Outcome: once.Declined, Code: cmp.Or(e.DeclineCode, e.Code),
+		Detail: once.CleanText(e.Error()), Message: e.CustomerMessage(),
 	}
 }
 
@@ -85,7 +85,7 @@ func (c *charge) failureOf(err error) *failure {
 	if !ok {
 		return nil
 	}
-	f := &failure{Outcome: operations.Failed, Detail: operations.CleanText(e.Error()), Message: messageNotMade}
+	f := &failure{Outcome: once.Failed, Detail: once.CleanText(e.Error()), Message: messageNotMade}
 	switch class := stripe.Classify(e, 0); {
 	case class == stripe.ClassDeclined:
 		return declineFailure(e)
@@ -141,7 +141,7 @@ func (c *charge) cancel(ctx context.Context, f *failure) (stripe.PaymentIntent, 
 	if f.Code == failureReplaced.Code {
 		reason = stripe.CancelDuplicate
 	}
-	intent, err := post(ctx, c.lease, func(ctx context.Context) (stripe.PaymentIntent, operations.Call, error) {
+	intent, err := post(ctx, c.lease, func(ctx context.Context) (stripe.PaymentIntent, once.Call, error) {
 		return c.gateway.CancelIntent(ctx, c.lease.Key, c.lease.Fence, c.saved.Intent, reason)
 	})
 	if !needsRetrieve(err) {
@@ -184,7 +184,7 @@ func (c *charge) fail(ctx context.Context, f *failure) error {
 
 // recordFailure completes a charge that can no longer succeed, which allows a new attempt.
 func (c *charge) recordFailure(ctx context.Context, f *failure) error {
-	if f.Outcome == operations.Failed {
+	if f.Outcome == once.Failed {
 		c.log.ErrorContext(ctx, "charge failed", "op_key", c.lease.Key, "code", f.Code, "error", f.Detail)
 	}
 	p := c.params
@@ -192,7 +192,7 @@ func (c *charge) recordFailure(ctx context.Context, f *failure) error {
 		PaymentIntent: c.lease.ProviderRef, Amount: p.Amount, Currency: p.Currency,
 		Adopted: c.saved.Adopted, DeclineCode: f.Code, NextGeneration: c.saved.Generation,
 	}
-	completion := operations.Completion{Outcome: f.Outcome, Error: f.Detail, Result: result}
+	completion := once.Completion{Outcome: f.Outcome, Error: f.Detail, Result: result}
 	return c.lease.Complete(ctx, completion, func(ctx context.Context, tx pgx.Tx) error {
 		if p.isAdditional() {
 			return finalizeAdditionalCharge(ctx, tx, c.lease.Key, f.Detail)
@@ -251,8 +251,8 @@ func (c *charge) fullyReturned(ctx context.Context, intent stripe.PaymentIntent)
 	return returned >= intent.Received, err
 }
 
-func mismatchParams(stripeID string, actual, expected money.Money) operations.StuckParams {
-	return operations.StuckParams{
+func mismatchParams(stripeID string, actual, expected money.Money) once.StuckParams {
+	return once.StuckParams{
 		Reason: ReasonAmountMismatch,
 		Error:  fmt.Sprintf("Stripe reports %s for %s, but %s was requested", actual, stripeID, expected),
 	}

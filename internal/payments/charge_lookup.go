@@ -8,9 +8,9 @@ import (
 	"slices"
 	"time"
 
-	"shop/internal/operations"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/postgres"
+	"shop/once"
 )
 
 // ReconciledCursor names the start time of the last complete scan in reconciliation_cursors. Every PaymentIntent
@@ -77,7 +77,7 @@ func (c *charge) searchOnce(ctx context.Context) error {
 	}
 	for {
 		params := stripe.FindParams{Payment: c.params.payment(), Since: s.From, Cursor: s.Cursor}
-		page, err := call(ctx, c.lease, func(ctx context.Context) (stripe.FindResult, operations.Call, error) {
+		page, err := call(ctx, c.lease, func(ctx context.Context) (stripe.FindResult, once.Call, error) {
 			return c.gateway.FindIntents(ctx, params)
 		})
 		if err != nil {
@@ -109,10 +109,10 @@ func (c *charge) resolve(ctx context.Context, ids []string) (none stripe.Payment
 	for _, id := range ids {
 		// An earlier attempt has dealt with its own PaymentIntent, even if that meant returning its money.
 		owner, err := c.ops.Queries().Find(ctx, ChargeKind, "", id)
-		if err != nil && !errors.Is(err, operations.ErrNotFound) {
+		if err != nil && !errors.Is(err, once.ErrNotFound) {
 			return none, err
 		}
-		if owner.State == operations.Done || id == c.saved.Intent {
+		if owner.State == once.Done || id == c.saved.Intent {
 			continue
 		}
 
@@ -169,7 +169,7 @@ func saveUnclaimed(ctx context.Context, db postgres.DB, pi stripe.PaymentIntent)
 	_, err := db.Exec(ctx, `
 		INSERT INTO unclaimed_intents (payment, provider_ref)
 		VALUES ($1, $2)
-		ON CONFLICT DO NOTHING`, operations.CleanText(pi.Payment), pi.ID)
+		ON CONFLICT DO NOTHING`, once.CleanText(pi.Payment), pi.ID)
 	if err != nil {
 		return fmt.Errorf("recording unclaimed PaymentIntent %s: %w", pi.ID, err)
 	}

@@ -7,9 +7,9 @@ import (
 	"regexp"
 	"time"
 
-	"shop/internal/operations"
 	"shop/internal/orders"
 	"shop/internal/payments/stripe"
+	"shop/once"
 )
 
 // Method is how a customer pays. Set either PaymentMethod or ConfirmationToken.
@@ -70,23 +70,23 @@ type ChargeParams struct {
 }
 
 // ChargeSpec returns the initial charge for an orders.TopicPlaced payload.
-func ChargeSpec(payload []byte) (operations.Spec, error) {
+func ChargeSpec(payload []byte) (once.Spec, error) {
 	p, err := firstAttempt(payload)
 	return p.spec(), err
 }
 
 // RetrySpec returns the charge for a TopicRetry payload.
-func RetrySpec(payload []byte) (operations.Spec, error) {
+func RetrySpec(payload []byte) (once.Spec, error) {
 	return decodeSpec(payload, ChargeParams.spec)
 }
 
 // AdditionalChargeSpec returns the charge for a TopicChargeRequested payload.
-func AdditionalChargeSpec(payload []byte) (operations.Spec, error) {
+func AdditionalChargeSpec(payload []byte) (once.Spec, error) {
 	return decodeSpec(payload, ChargeParams.spec)
 }
 
 // InitialChargeKey returns the operation key of an attempt at an order's initial charge.
-func InitialChargeKey(orderPublicID string, attempt int) operations.Key {
+func InitialChargeKey(orderPublicID string, attempt int) once.Key {
 	key, _ := ChargeParams{OrderPublicID: orderPublicID, Attempt: attempt}.spec().Key() // a public ID always encodes
 	return key
 }
@@ -95,7 +95,7 @@ func InitialChargeKey(orderPublicID string, attempt int) operations.Key {
 const paymentIDLength = 26
 
 // PaymentID returns the public ID of an initial charge, and of its payment if it succeeds.
-func PaymentID(key operations.Key) string { return "pay_" + string(key)[:paymentIDLength] }
+func PaymentID(key once.Key) string { return "pay_" + string(key)[:paymentIDLength] }
 
 func firstAttempt(payload []byte) (ChargeParams, error) {
 	var order orders.Placement
@@ -129,7 +129,7 @@ func (p ChargeParams) freeze() ChargeParams {
 	return p
 }
 
-func (p ChargeParams) spec() operations.Spec {
+func (p ChargeParams) spec() once.Spec {
 	return newSpec(ChargeKind, p.OrderID, identity{Order: p.OrderPublicID, Attempt: p.Attempt, Payment: p.PaymentID}, p)
 }
 

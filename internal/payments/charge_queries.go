@@ -10,11 +10,11 @@ import (
 	"strings"
 	"time"
 
-	"shop/internal/operations"
 	"shop/internal/orders"
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/money"
 	"shop/internal/platform/postgres"
+	"shop/once"
 )
 
 // ChargeState is the combined state of a charge's operation and payment.
@@ -39,7 +39,7 @@ type Charge struct {
 	Purpose        Purpose // additional charge only
 	Sequence       int     // additional charge only, from 1 within the purpose
 	RequestedBy    string  // additional charge only
-	OpKey          operations.Key
+	OpKey          once.Key
 	PaymentIntent  string // empty until it is created
 	State          ChargeState
 	RequiresAction bool        // waiting for 3D Secure
@@ -84,13 +84,13 @@ func Charges(ctx context.Context, db postgres.DB, orderID int64) ([]Charge, erro
 	return charges, nil
 }
 
-func (c *Charge) applyOperation(op operations.Operation) {
+func (c *Charge) applyOperation(op once.Operation) {
 	zero := money.Money{Currency: c.Amount.Currency}
 	c.Captured, c.Refunded, c.RefundPending = zero, zero, zero
 	c.PaymentIntent, c.FailureMessage, c.RequiresAction = op.ProviderRef, op.Error, RequiresAction(op)
 	c.CreatedAt, c.FinalizedAt = op.CreatedAt, op.FinishedAt
 	c.State = cmp.Or(ChargeState(op.Outcome), ChargeRequested)
-	if op.State == operations.Stuck {
+	if op.State == once.Stuck {
 		c.State = ChargeStuck
 	}
 }
@@ -127,9 +127,9 @@ func FindCharge(ctx context.Context, db postgres.DB, id string) (Charge, error) 
 func findCharge(ctx context.Context, db postgres.DB, id string) (Charge, bool, error) {
 	c, found, err := firstRow(queryAdditionalCharges(ctx, db, "public_id = $1", id))
 	if prefix := strings.TrimPrefix(id, "pay_"); err == nil && !found && len(prefix) == paymentIDLength {
-		var op operations.Operation
-		filter := operations.Filter{Kind: ChargeKind, KeyPrefix: prefix}
-		op, found, err = firstRow(operations.NewQueries(db).List(ctx, filter))
+		var op once.Operation
+		filter := once.Filter{Kind: ChargeKind, KeyPrefix: prefix}
+		op, found, err = firstRow(once.NewQueries(db).List(ctx, filter))
 		c.OrderID = orderIDOf(op)
 	}
 	if !found {
@@ -139,12 +139,12 @@ func findCharge(ctx context.Context, db postgres.DB, id string) (Charge, bool, e
 	return firstRow(slices.DeleteFunc(charges, func(c Charge) bool { return c.ID != id }), err)
 }
 
-func chargeOperations(ctx context.Context, db postgres.DB, orderID int64) ([]operations.Operation, error) {
-	return operations.NewQueries(db).OfKind(ctx, ChargeKind, orders.SubjectType, fmt.Sprint(orderID))
+func chargeOperations(ctx context.Context, db postgres.DB, orderID int64) ([]once.Operation, error) {
+	return once.NewQueries(db).OfKind(ctx, ChargeKind, orders.SubjectType, fmt.Sprint(orderID))
 }
 
 // LastCharge returns the latest attempt at an order's initial charge.
-func LastCharge(ctx context.Context, db postgres.DB, orderID int64) (last operations.Operation, found bool, err error) {
+func LastCharge(ctx context.Context, db postgres.DB, orderID int64) (last once.Operation, found bool, err error) {
 	ops, err := chargeOperations(ctx, db, orderID)
 	for _, op := range ops {
 		if AttemptOf(op) > AttemptOf(last) {
@@ -156,14 +156,14 @@ func LastCharge(ctx context.Context, db postgres.DB, orderID int64) (last operat
 
 // OpenCharges returns an order's charges that are in progress and have a PaymentIntent. Those waiting for 3D Secure
 // come first.
-func OpenCharges(ctx context.Context, db postgres.DB, orderID int64) ([]operations.Operation, error) {
+func OpenCharges(ctx context.Context, db postgres.DB, orderID int64) ([]once.Operation, error) {
 	ops, err := chargeOperations(ctx, db, orderID)
-	var authenticating, others []operations.Operation
+	var authenticating, others []once.Operation
 	for _, op := range ops {
 		switch {
 		case RequiresAction(op):
 			authenticating = append(authenticating, op)
-		case op.ProviderRef != "" && op.State != operations.Done && op.State != operations.Stuck:
+		case op.ProviderRef != "" && op.State != once.Done && op.State != once.Stuck:
 			others = append(others, op)
 		}
 	}
@@ -176,8 +176,8 @@ func OrdersRequiringAction(ctx context.Context, db postgres.DB, orderIDs ...int6
 	for i, id := range orderIDs {
 		subjects[i] = fmt.Sprint(id)
 	}
-	ops, err := operations.NewQueries(db).List(ctx, operations.Filter{
-		Kind: ChargeKind, State: operations.Waiting, Reason: ReasonRequiresAction,
+	ops, err := once.NewQueries(db).List(ctx, once.Filter{
+		Kind: ChargeKind, State: once.Waiting, Reason: ReasonRequiresAction,
 		SubjectType: orders.SubjectType, SubjectIDs: subjects,
 	})
 	waiting := map[int64]bool{}
@@ -188,15 +188,15 @@ func OrdersRequiringAction(ctx context.Context, db postgres.DB, orderIDs ...int6
 }
 
 // RequiresAction reports whether a charge is waiting for the customer to complete 3D Secure.
-func RequiresAction(op operations.Operation) bool {
-	return op.State == operations.Waiting && op.Reason == ReasonRequiresAction
+func RequiresAction(op once.Operation) bool {
+	return op.State == once.Waiting && op.Reason == ReasonRequiresAction
 }
 
 // IsInitialCharge reports whether op is an attempt at an order's initial charge.
-func IsInitialCharge(op operations.Operation) bool { return AttemptOf(op) > 0 }
+func IsInitialCharge(op once.Operation) bool { return AttemptOf(op) > 0 }
 
 // AttemptOf returns the attempt number of an initial charge, and 0 for any other operation.
-func AttemptOf(op operations.Operation) int {
+func AttemptOf(op once.Operation) int {
 	var id struct{ Attempt int }
 	if op.Kind != ChargeKind || json.Unmarshal(op.Identity, &id) != nil {
 		return 0
@@ -205,24 +205,24 @@ func AttemptOf(op operations.Operation) int {
 }
 
 // CaptureMethodOf returns the capture method of a charge.
-func CaptureMethodOf(op operations.Operation) CaptureMethod {
+func CaptureMethodOf(op once.Operation) CaptureMethod {
 	var p ChargeParams
 	_ = json.Unmarshal(op.Params, &p) // a corrupt field does not stop the others from being decoded
 	return cmp.Or(p.Capture, CaptureAutomatic)
 }
 
 // resultOf returns the stored result of a charge, or the zero value if it has none.
-func resultOf(op operations.Operation) (result ChargeResult) {
+func resultOf(op once.Operation) (result ChargeResult) {
 	_ = json.Unmarshal(op.Result, &result)
 	return result
 }
 
 // chargeOf returns the charge that has checkpointed a PaymentIntent or, failing that, the latest attempt at the payment
-// in its metadata. It returns operations.ErrNotFound if there is neither.
-func chargeOf(ctx context.Context, db postgres.DB, intent, orderID, payment string) (operations.Operation, error) {
-	queries := operations.NewQueries(db)
+// in its metadata. It returns once.ErrNotFound if there is neither.
+func chargeOf(ctx context.Context, db postgres.DB, intent, orderID, payment string) (once.Operation, error) {
+	queries := once.NewQueries(db)
 	charge, err := queries.Find(ctx, ChargeKind, "", intent)
-	if !errors.Is(err, operations.ErrNotFound) || payment == "" {
+	if !errors.Is(err, once.ErrNotFound) || payment == "" {
 		return charge, err
 	}
 	if payment != orderID {

@@ -11,11 +11,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"shop/internal/operations"
 	"shop/internal/orders"
 	"shop/internal/payments"
 	pt "shop/internal/payments/paymentstest"
 	"shop/internal/payments/stripe"
+	"shop/once"
 )
 
 // https://github.com/theopenco/llmgateway/pull/3036, https://github.com/jackc/pgx/issues/780
@@ -30,7 +30,7 @@ func TestCharge_RecoversFromAFailedCommit(t *testing.T) {
 				CREATE FUNCTION fail() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN RAISE serialization_failure; END $$;
 				CREATE CONSTRAINT TRIGGER fail AFTER UPDATE ON operations INITIALLY DEFERRED
 					FOR EACH ROW WHEN (` + when + `) EXECUTE FUNCTION fail()`)
-			_, err := f.Ops.Do(t.Context(), key, operations.DoOptions{}, f.Handle)
+			_, err := f.Ops.Do(t.Context(), key, once.DoOptions{}, f.Handle)
 			require.ErrorContains(t, err, "40001")
 			require.Equal(t, orders.Placed, f.Order(order).State)
 
@@ -62,7 +62,7 @@ func TestCharge_NeverRecordsAPaymentTwice(t *testing.T) {
 		UPDATE operations
 		SET state = 'pending', due_at = now(), outcome = NULL, finished_at = NULL, provider_ref = NULL`)
 
-	_, err := f.Ops.Do(t.Context(), key, operations.DoOptions{}, f.Handle)
+	_, err := f.Ops.Do(t.Context(), key, once.DoOptions{}, f.Handle)
 	require.Error(t, err)
 	require.Equal(t, 1, f.Count(`SELECT count(*) FROM payments`))
 	require.Len(t, f.Charged(), 1)
@@ -78,19 +78,19 @@ func TestCharge_UnknownOutcomeAcrossTheKeyWindow(t *testing.T) {
 	for _, tc := range []struct {
 		fault, endpoint string
 		hours           time.Duration
-		outcome         operations.Outcome
+		outcome         once.Outcome
 		writes          []string
 	}{
-		{lost, create, 19, operations.Succeeded, []string{create, confirm}},
-		{lost, create, 21, operations.Canceled, nil},
-		{applied, create, 19, operations.Succeeded, []string{create, confirm}},
-		{applied, create, 25, operations.Canceled, []string{cancel}},
-		{stored500, create, 19, operations.Succeeded, []string{create, create, confirm}},
-		{stored500, create, 25, operations.Canceled, []string{cancel}},
-		{lost, confirm, 19, operations.Succeeded, []string{confirm}},
-		{lost, confirm, 25, operations.Canceled, []string{cancel}},
-		{applied, confirm, 25, operations.Succeeded, nil},
-		{stored500, confirm, 168, operations.Succeeded, nil},
+		{lost, create, 19, once.Succeeded, []string{create, confirm}},
+		{lost, create, 21, once.Canceled, nil},
+		{applied, create, 19, once.Succeeded, []string{create, confirm}},
+		{applied, create, 25, once.Canceled, []string{cancel}},
+		{stored500, create, 19, once.Succeeded, []string{create, create, confirm}},
+		{stored500, create, 25, once.Canceled, []string{cancel}},
+		{lost, confirm, 19, once.Succeeded, []string{confirm}},
+		{lost, confirm, 25, once.Canceled, []string{cancel}},
+		{applied, confirm, 25, once.Succeeded, nil},
+		{stored500, confirm, 168, once.Succeeded, nil},
 	} {
 		t.Run(fmt.Sprintf("%s %s %dh", tc.fault, path.Base(tc.endpoint), tc.hours), func(t *testing.T) {
 			t.Parallel()
@@ -101,7 +101,7 @@ func TestCharge_UnknownOutcomeAcrossTheKeyWindow(t *testing.T) {
 			require.Equal(t, tc.writes, writesDuring(f, func() { f.Run(key) }))
 			require.Equal(t, tc.outcome, f.Op(key).Outcome)
 
-			if tc.outcome != operations.Succeeded {
+			if tc.outcome != once.Succeeded {
 				require.Empty(t, f.Charged())
 				require.Contains(t, f.Order(order).Reason, "could not be made in time")
 				key = f.RequestRetry(order, 1, pt.Visa)
@@ -209,7 +209,7 @@ func TestCharge_SearchResumesAfterErrors(t *testing.T) {
 		}
 		return fail
 	})
-	require.Equal(t, operations.Waiting, f.Run(key).State)
+	require.Equal(t, once.Waiting, f.Run(key).State)
 	require.Equal(t, intent, f.Succeed(key).ProviderRef)
 	require.EqualValues(t, 4, pages.Load(), "the first page, the second twice, and what has been created since")
 }

@@ -10,12 +10,12 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"shop/internal/operations"
 	"shop/internal/orders"
 	"shop/internal/payments"
 	"shop/internal/payments/paymentstest"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/postgres"
+	"shop/once"
 )
 
 // These tests reproduce bugs reported against other Stripe integrations.
@@ -26,7 +26,7 @@ func TestSchema_AllowsOneLiveChargePerOrder(t *testing.T) {
 	f := paymentstest.New(t)
 	planSecondAttempt := func(order orders.Order) error {
 		return postgres.InTx(t.Context(), f.Pool, func(tx pgx.Tx) error {
-			_, err := f.Ops.Plan(t.Context(), tx, operations.SourceRelay, operations.Spec{
+			_, err := f.Ops.Plan(t.Context(), tx, once.SourceRelay, once.Spec{
 				Kind: payments.ChargeKind, Identity: map[string]any{"orderId": order.PublicID, "attempt": 2},
 				SubjectType: orders.SubjectType, SubjectID: order.SubjectID(),
 			})
@@ -96,9 +96,9 @@ func TestCharge_SecondWorkerSendsNothing(t *testing.T) {
 	f := paymentstest.New(t)
 	order, key := f.Place(paymentstest.Visa)
 	afterNextResponse(f, http.MethodPost, func() {
-		other := operations.NewStore(f.Pool, operations.Options{Owner: "worker/2"})
-		_, err := other.Do(t.Context(), key, operations.DoOptions{Early: true}, f.Handle)
-		assert.ErrorIs(t, err, operations.ErrLeaseHeld)
+		other := once.NewStore(f.Pool, once.Options{Owner: "worker/2"})
+		_, err := other.Do(t.Context(), key, once.DoOptions{Early: true}, f.Handle)
+		assert.ErrorIs(t, err, once.ErrLeaseHeld)
 	})
 
 	f.Succeed(key)
@@ -138,7 +138,7 @@ func TestCharge_NewAttemptAfterCanceledIntent(t *testing.T) {
 			} else {
 				f.API(http.MethodPost, "/v1/payment_intents/"+intent+"/cancel", nil, nil)
 			}
-			require.Equal(t, operations.Canceled, f.Run(first).Outcome)
+			require.Equal(t, once.Canceled, f.Run(first).Outcome)
 			require.Equal(t, stripe.StatusCanceled, f.Intent(intent).Status)
 
 			f.RequirePaidOnce(order, f.Succeed(f.RequestRetry(order, 1, paymentstest.Visa)).Key)

@@ -8,12 +8,12 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"shop/internal/operations"
 	"shop/internal/orders"
 	"shop/internal/outbox"
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/money"
 	"shop/internal/platform/postgres"
+	"shop/once"
 )
 
 // Charge topics. The result of an initial charge is published by the orders package.
@@ -54,12 +54,12 @@ func (p Purpose) valid() bool { return p == Balance || p == Partial || p == Tip 
 
 // Check is the payload of TopicCheck.
 type Check struct {
-	OpKey operations.Key `json:"op_key"`
+	OpKey once.Key `json:"op_key"`
 }
 
 // RequestCheck requests an immediate status check of a charge, unless it is done.
-func RequestCheck(ctx context.Context, tx pgx.Tx, op operations.Operation) error {
-	if op.State == operations.Done {
+func RequestCheck(ctx context.Context, tx pgx.Tx, op once.Operation) error {
+	if op.State == once.Done {
 		return nil
 	}
 	return outbox.Append(ctx, tx, TopicCheck, op.SubjectType, op.SubjectID, Check{OpKey: op.Key})
@@ -69,7 +69,7 @@ func RequestCheck(ctx context.Context, tx pgx.Tx, op operations.Operation) error
 // not in the payment_failed state or that attempt already exists. It returns a Conflict after MaxAttempts, or if
 // the order is out of stock.
 func RequestRetry(
-	ctx context.Context, tx pgx.Tx, ops *operations.Store, store *orders.Store,
+	ctx context.Context, tx pgx.Tx, ops *once.Store, store *orders.Store,
 	order orders.Order, failedAttempt int, m Method,
 ) (started bool, err error) {
 	order, err = orders.Lock(ctx, tx, order.ID)
@@ -88,14 +88,14 @@ func RequestRetry(
 	if _, err := store.Reopen(ctx, tx, order.ID); err != nil {
 		return false, err
 	}
-	err = submitAttempt(ctx, tx, ops, operations.SourceHTTP, order, last, m)
+	err = submitAttempt(ctx, tx, ops, once.SourceHTTP, order, last, m)
 	return err == nil, err
 }
 
 // submitAttempt submits the attempt that follows last. The caller has locked and reopened the order.
 func submitAttempt(
-	ctx context.Context, tx pgx.Tx, ops *operations.Store, source operations.Source,
-	order orders.Order, last operations.Operation, m Method,
+	ctx context.Context, tx pgx.Tx, ops *once.Store, source once.Source,
+	order orders.Order, last once.Operation, m Method,
 ) error {
 	m.Capture = CaptureMethodOf(last)
 	p := laterChargeParams(order, m)
@@ -119,14 +119,14 @@ type ChargeRequest struct {
 	Amount  int64 // minor units; optional for Balance
 	Method  Method
 	Actor   string
-	Source  operations.Source
+	Source  once.Source
 }
 
 // RequestCharge requests an order's next charge and returns its public ID. For the Balance of an order whose payment
 // failed, that is a new attempt at the initial charge, which ignores r.ID, so the caller must deduplicate requests.
 // Anything else goes to [RequestAdditionalCharge].
 func RequestCharge(
-	ctx context.Context, tx pgx.Tx, ops *operations.Store, store *orders.Store, r ChargeRequest,
+	ctx context.Context, tx pgx.Tx, ops *once.Store, store *orders.Store, r ChargeRequest,
 ) (id string, err error) {
 	if err := r.validate(); err != nil {
 		return "", err
@@ -159,7 +159,7 @@ func RequestCharge(
 // If r.ID exists, it returns that charge as a duplicate, or a Conflict if the request differs. While the initial
 // charge has no outcome, it returns a Conflict of TypeUndecided for a Balance, and otherwise of TypePending.
 func RequestAdditionalCharge(
-	ctx context.Context, tx pgx.Tx, ops *operations.Store, r ChargeRequest,
+	ctx context.Context, tx pgx.Tx, ops *once.Store, r ChargeRequest,
 ) (c Charge, duplicate bool, err error) {
 	if err := r.validate(); err != nil {
 		return c, false, err
@@ -230,7 +230,7 @@ func openBalance(ctx context.Context, db postgres.DB, order orders.Order) (money
 
 // createAdditionalCharge reserves the amount and submits the operation. The caller has locked the order.
 func createAdditionalCharge(
-	ctx context.Context, tx pgx.Tx, ops *operations.Store, order orders.Order, r ChargeRequest,
+	ctx context.Context, tx pgx.Tx, ops *once.Store, order orders.Order, r ChargeRequest,
 ) error {
 	p := laterChargeParams(order, r.Method)
 	p.PaymentID, p.Purpose, p.Amount = r.ID, r.Purpose, r.Amount
@@ -296,7 +296,7 @@ type AdditionalChargeEvent struct {
 	ChargedAt     time.Time `json:"charged_at,omitzero"` // zero if the charge failed
 }
 
-func (s *Service) recordAdditionalCharge(ctx context.Context, tx pgx.Tx, key operations.Key, p ChargeParams) error {
+func (s *Service) recordAdditionalCharge(ctx context.Context, tx pgx.Tx, key once.Key, p ChargeParams) error {
 	if p.Purpose != Tip {
 		if err := s.orders.AddCaptured(ctx, tx, p.OrderID, p.Amount); err != nil {
 			return err
@@ -306,7 +306,7 @@ func (s *Service) recordAdditionalCharge(ctx context.Context, tx pgx.Tx, key ope
 }
 
 // finalizeAdditionalCharge ends the request and publishes its result. An empty failureMessage means success.
-func finalizeAdditionalCharge(ctx context.Context, tx pgx.Tx, key operations.Key, failureMessage string) error {
+func finalizeAdditionalCharge(ctx context.Context, tx pgx.Tx, key once.Key, failureMessage string) error {
 	rows, _ := tx.Query(ctx, `
 		UPDATE additional_charges c
 		SET `+setFinalized+`

@@ -12,11 +12,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"shop/internal/dev/testutil/dbtest"
-	"shop/internal/operations"
 	"shop/internal/orders"
 	"shop/internal/payments"
 	pt "shop/internal/payments/paymentstest"
 	"shop/internal/payments/stripe"
+	"shop/once"
 )
 
 // https://github.com/stripe/stripe-php/issues/246: metadata must not grow with the order.
@@ -42,7 +42,7 @@ func TestCharge_CreatesConfirmsAndRecords(t *testing.T) {
 // https://github.com/tempoxyz/pympp/pull/155
 func TestChargeSpec_DependsOnlyOnThePublicID(t *testing.T) {
 	t.Parallel()
-	want, _, err := operations.Derive("charge", []byte(`{"orderId": "ord_x", "attempt": 1}`))
+	want, _, err := once.Derive("charge", []byte(`{"orderId": "ord_x", "attempt": 1}`))
 	require.NoError(t, err)
 	params := func(number int, card string) payments.ChargeParams {
 		spec, err := payments.ChargeSpec(fmt.Appendf(nil, `{"order_id": %d, "public_id": "ord_x", "amount": 100,
@@ -66,8 +66,8 @@ func TestCharge_ConcurrentDeliveriesChargeOnce(t *testing.T) {
 	var wg sync.WaitGroup
 	for i := range 12 {
 		wg.Go(func() {
-			_, err := f.Ops.Do(t.Context(), key, operations.DoOptions{Early: i%2 == 0}, f.Handle)
-			assert.True(t, err == nil || operations.IsSkipped(err), err)
+			_, err := f.Ops.Do(t.Context(), key, once.DoOptions{Early: i%2 == 0}, f.Handle)
+			assert.True(t, err == nil || once.IsSkipped(err), err)
 		})
 	}
 	wg.Wait()
@@ -82,13 +82,13 @@ func TestCharge_DeclineCancelsTheIntentAndAllowsRetry(t *testing.T) {
 	f := pt.New(t)
 	order, key := f.Place("pm_card_visa_chargeDeclinedInsufficientFunds")
 	op := f.Run(key)
-	require.Equal(t, operations.Declined, op.Outcome)
+	require.Equal(t, once.Declined, op.Outcome)
 	require.Equal(t, orders.PaymentFailed, f.Order(order).State)
 	require.Contains(t, f.Order(order).Reason, "insufficient funds")
 	require.Equal(t, stripe.StatusCanceled, f.Intent(op.ProviderRef).Status)
 	require.Empty(t, f.Charged())
 
-	require.Equal(t, operations.Declined, f.Run(f.RequestRetry(order, 1, pt.Declined)).Outcome)
+	require.Equal(t, once.Declined, f.Run(f.RequestRetry(order, 1, pt.Declined)).Outcome)
 	key = f.RequestRetry(order, 2, pt.Visa)
 	f.Run(key)
 	f.RequirePaidOnce(order, key)
@@ -102,7 +102,7 @@ func TestCharge_DeclinesAUsedPaymentMethod(t *testing.T) {
 	f.API(http.MethodGet, "/v1/payment_intents/"+f.IntentID(f.Paid()), nil, &paid)
 
 	order, key := f.Place(paid["payment_method"].(string))
-	require.Equal(t, operations.Declined, f.Run(key).Outcome)
+	require.Equal(t, once.Declined, f.Run(key).Outcome)
 	require.Contains(t, f.Order(order).Reason, "enter them again")
 	require.Len(t, f.Charged(), 1)
 }
@@ -119,7 +119,7 @@ func TestCharge_KeepsTheDeclineReasonWhenCancelFails(t *testing.T) {
 			require.Equal(t, orders.Placed, f.Order(order).State, fault)
 
 			op := f.Run(key)
-			require.Equal(t, operations.Declined, op.Outcome, fault)
+			require.Equal(t, once.Declined, op.Outcome, fault)
 			require.Contains(t, f.Order(order).Reason, message, fault)
 			require.Equal(t, stripe.StatusCanceled, f.Intent(op.ProviderRef).Status, fault)
 		}
@@ -146,7 +146,7 @@ func TestCharge_WaitsFor3DSecure(t *testing.T) {
 	f.Authenticate(f.IntentID(approved), "approve")
 	f.Advance(6 * time.Minute)
 	f.Run(approvedKey)
-	require.Equal(t, operations.Canceled, f.Run(abandonedKey).Outcome)
+	require.Equal(t, once.Canceled, f.Run(abandonedKey).Outcome)
 	require.Equal(t, orders.PaymentFailed, f.Order(abandoned).State)
 	require.Equal(t, stripe.StatusCanceled, f.Intent(f.IntentID(abandoned)).Status)
 	f.RequirePaidOnce(approved, approvedKey)
@@ -206,7 +206,7 @@ func TestCharge_RejectedRequestIsStuckThenFails(t *testing.T) {
 		require.Equal(t, orders.Placed, f.Order(order).State)
 
 		f.Exec(`UPDATE operations SET error = 'for display only' WHERE op_key = $1`, key)
-		require.Equal(t, operations.Failed, f.Requeue(key).Outcome)
+		require.Equal(t, once.Failed, f.Requeue(key).Outcome)
 		require.Equal(t, orders.PaymentFailed, f.Order(order).State)
 		if suffix == "/confirm" {
 			require.Equal(t, stripe.StatusCanceled, f.Intent(op.ProviderRef).Status)
@@ -226,16 +226,16 @@ func TestCharge_WrongAmountNeverPaysTheOrder(t *testing.T) {
 	require.Equal(t, 1, f.Count(`SELECT count(*) FROM payment_reviews WHERE expected = 3600 AND received = 3601`))
 
 	f.RefundInStripe(intent, 1)
-	require.Equal(t, operations.Stuck, f.Requeue(key).State)
+	require.Equal(t, once.Stuck, f.Requeue(key).State)
 	f.RefundInStripe(intent, 3600)
-	require.Equal(t, operations.Canceled, f.Requeue(key).Outcome)
+	require.Equal(t, once.Canceled, f.Requeue(key).Outcome)
 	require.Equal(t, 1, f.Messages(orders.TopicNeedsReview))
 	require.Zero(t, f.Count(`SELECT count(*) FROM payments`))
 	f.Succeed(f.RequestRetry(order, 1, pt.Visa))
 }
 
 // createUnderKey creates a PaymentIntent with the charge's first create key but other parameters.
-func createUnderKey(f *pt.Fixture, key operations.Key, amount int64) string {
+func createUnderKey(f *pt.Fixture, key once.Key, amount int64) string {
 	p := f.Params(key)
 	params := p.CreateParams(max(p.Generation, 1))
 	params.Amount, params.Description = amount, "another description"

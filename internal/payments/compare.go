@@ -10,11 +10,11 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"shop/internal/operations"
 	"shop/internal/orders"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/money"
 	"shop/internal/platform/postgres"
+	"shop/once"
 )
 
 // Finding is the result of comparing a Stripe object with our records.
@@ -32,14 +32,14 @@ const (
 // Package reconcile applies it to the whole account.
 type Comparer struct {
 	pool    *pgxpool.Pool
-	ops     *operations.Store
+	ops     *once.Store
 	orders  *orders.Store
 	gateway *stripe.Gateway
 	log     *slog.Logger
 }
 
 // NewComparer returns a Comparer that logs mismatches and orphans as errors.
-func NewComparer(pool *pgxpool.Pool, ops *operations.Store, gateway *stripe.Gateway, log *slog.Logger) *Comparer {
+func NewComparer(pool *pgxpool.Pool, ops *once.Store, gateway *stripe.Gateway, log *slog.Logger) *Comparer {
 	return &Comparer{pool: pool, ops: ops, orders: orders.NewStore(pool), gateway: gateway, log: log}
 }
 
@@ -47,15 +47,15 @@ func NewComparer(pool *pgxpool.Pool, ops *operations.Store, gateway *stripe.Gate
 func (c *Comparer) CompareIntent(ctx context.Context, pi stripe.PaymentIntent) (Finding, error) {
 	charge, err := c.ops.Queries().Find(ctx, ChargeKind, "", pi.ID)
 	switch {
-	case errors.Is(err, operations.ErrNotFound):
+	case errors.Is(err, once.ErrNotFound):
 		return c.compareUnclaimed(ctx, pi)
 	case err != nil, !isFinal(pi) && !pi.Funded():
 		return FindingNone, err
 	case charge.Succeeded():
 		return c.comparePayment(ctx, pi)
-	case charge.State == operations.Done:
+	case charge.State == once.Done:
 		return c.recordOrphan(ctx, pi, fmt.Sprintf("its charge is recorded as %s", charge.Outcome))
-	case charge.State == operations.Running, charge.Reason == ReasonAmountMismatch:
+	case charge.State == once.Running, charge.Reason == ReasonAmountMismatch:
 		return FindingNone, nil
 	}
 	return FindingStale, c.wake(ctx, charge, pi)
@@ -143,11 +143,11 @@ func (c *Comparer) openReview(ctx context.Context, r Review) error {
 
 // RecheckReview resolves a review if our records now match Stripe's, or if its charge ended without a payment.
 func (c *Comparer) RecheckReview(ctx context.Context, r Review) (resolved bool, err error) {
-	op, err := operations.NewQueries(c.pool).Get(ctx, r.OpKey)
+	op, err := once.NewQueries(c.pool).Get(ctx, r.OpKey)
 	if err != nil {
 		return false, err
 	}
-	unpaid := op.Kind == ChargeKind && op.ProviderRef == r.Intent && op.State == operations.Done && !op.Succeeded()
+	unpaid := op.Kind == ChargeKind && op.ProviderRef == r.Intent && op.State == once.Done && !op.Succeeded()
 
 	var matches bool
 	err = c.pool.QueryRow(ctx, `

@@ -14,13 +14,13 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"shop/internal/operations"
 	"shop/internal/outbox"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/backoff"
 	"shop/internal/platform/installation"
 	"shop/internal/platform/postgres"
+	"shop/once"
 )
 
 // EventKind is the kind of the operation that handles a Stripe event. Its parameters are a [stripe.Event].
@@ -30,7 +30,7 @@ const EventKind = "stripe-event"
 const SubjectPaymentIntent = "payment_intent"
 
 // ReasonUnmatchedEvent means that an event is parked because it matches no charge yet.
-const ReasonUnmatchedEvent operations.Reason = "unmatched_event"
+const ReasonUnmatchedEvent once.Reason = "unmatched_event"
 
 const (
 	parkedEventTimeout = 10 * time.Minute // after which the event's payment may be an orphan
@@ -44,29 +44,29 @@ const (
 // current state. Duplicate, late and reordered events therefore all lead to the same result.
 type Events struct {
 	pool         *pgxpool.Pool
-	ops          *operations.Store
+	ops          *once.Store
 	installation string
 	log          *slog.Logger
 }
 
 // NewEvents returns an Events that ignores the events of installations other than inst.
-func NewEvents(pool *pgxpool.Pool, ops *operations.Store, inst installation.Installation, log *slog.Logger) *Events {
+func NewEvents(pool *pgxpool.Pool, ops *once.Store, inst installation.Installation, log *slog.Logger) *Events {
 	return &Events{pool: pool, ops: ops, installation: inst.ID, log: log}
 }
 
 // EventResult is the stored result of an event's operation.
 type EventResult struct {
-	Charge       operations.Key `json:"charge,omitempty"`       // the charge that it matched
-	Orphan       bool           `json:"orphan,omitzero"`        // it never matched a charge
-	Ignored      bool           `json:"ignored,omitzero"`       // it names no payment of this installation
-	Installation string         `json:"installation,omitempty"` // the other installation, if any
+	Charge       once.Key `json:"charge,omitempty"`       // the charge that it matched
+	Orphan       bool     `json:"orphan,omitzero"`        // it never matched a charge
+	Ignored      bool     `json:"ignored,omitzero"`       // it names no payment of this installation
+	Installation string   `json:"installation,omitempty"` // the other installation, if any
 }
 
 // EventKey returns the key of the operation for a Stripe event ID.
-func EventKey(id string) (operations.Key, error) { return eventSpec(stripe.Event{ID: id}).Key() }
+func EventKey(id string) (once.Key, error) { return eventSpec(stripe.Event{ID: id}).Key() }
 
-func eventSpec(e stripe.Event) operations.Spec {
-	return operations.Spec{
+func eventSpec(e stripe.Event) once.Spec {
+	return once.Spec{
 		Kind: EventKind, Identity: map[string]string{"eventId": e.ID},
 		SubjectType: SubjectPaymentIntent, SubjectID: e.PaymentIntent, Params: e,
 	}
@@ -75,12 +75,12 @@ func eventSpec(e stripe.Event) operations.Spec {
 // Receive handles a webhook delivery once. If it returns nil, the event is stored or redundant, and can be
 // acknowledged. An error or crash stores nothing, so Stripe's redelivery starts over.
 func (s *Events) Receive(ctx context.Context, e stripe.Event) error {
-	_, err := s.ReceiveFrom(ctx, operations.SourceWebhook, e)
+	_, err := s.ReceiveFrom(ctx, once.SourceWebhook, e)
 	return err
 }
 
 // ReceiveFrom is like Receive, for any source. stored is false if the event is redundant.
-func (s *Events) ReceiveFrom(ctx context.Context, source operations.Source, e stripe.Event) (stored bool, err error) {
+func (s *Events) ReceiveFrom(ctx context.Context, source once.Source, e stripe.Event) (stored bool, err error) {
 	if redundant, err := s.isRedundant(ctx, e); redundant || err != nil {
 		return false, err
 	}
@@ -111,11 +111,11 @@ func (s *Events) awaitRecorded(ctx context.Context, e stripe.Event) (bool, error
 	for delay := minRunningDelay; ; delay *= 2 {
 		charge, err := s.ops.Queries().Find(ctx, ChargeKind, "", e.PaymentIntent)
 		switch {
-		case errors.Is(err, operations.ErrNotFound):
+		case errors.Is(err, once.ErrNotFound):
 			return false, nil
 		case err != nil, CaptureMethodOf(charge) == CaptureManual:
 			return false, err
-		case charge.State != operations.Running, delay > maxRunningDelay:
+		case charge.State != once.Running, delay > maxRunningDelay:
 			return charge.Succeeded(), nil
 		}
 		if err := backoff.Sleep(ctx, delay); err != nil {
@@ -125,32 +125,32 @@ func (s *Events) awaitRecorded(ctx context.Context, e stripe.Event) (bool, error
 }
 
 // store records e as an operation, in one transaction with the sync that it requests.
-func (s *Events) store(ctx context.Context, source operations.Source, e stripe.Event) error {
+func (s *Events) store(ctx context.Context, source once.Source, e stripe.Event) error {
 	if e.VersionMismatch() {
 		s.log.ErrorContext(ctx, "Stripe webhook endpoint uses the wrong API version",
 			"event", e.ID, "api_version", e.APIVersion, "expected", stripe.APIVersion)
 	}
 
-	_, err := s.ops.RunTx(ctx, eventSpec(e), operations.RunOptions{Source: source},
-		func(ctx context.Context, tx pgx.Tx, _ operations.Key) (operations.Completion, error) {
+	_, err := s.ops.RunTx(ctx, eventSpec(e), once.RunOptions{Source: source},
+		func(ctx context.Context, tx pgx.Tx, _ once.Key) (once.Completion, error) {
 			result, err := s.apply(ctx, tx, e)
 			if err != nil {
-				return operations.Completion{}, err
+				return once.Completion{}, err
 			}
-			return operations.Completion{Outcome: operations.Succeeded, Result: result}, insertEventBody(ctx, tx, e)
+			return once.Completion{Outcome: once.Succeeded, Result: result}, insertEventBody(ctx, tx, e)
 		})
-	if errors.Is(err, operations.ErrNotFound) {
+	if errors.Is(err, once.ErrNotFound) {
 		err = s.park(ctx, source, e)
 	}
 
 	// ErrFingerprint is a known event from an endpoint with another API version.
-	if errors.Is(err, operations.ErrPlanned) || errors.Is(err, operations.ErrFingerprint) {
+	if errors.Is(err, once.ErrPlanned) || errors.Is(err, once.ErrFingerprint) {
 		return nil
 	}
 	return err
 }
 
-// apply requests the sync that e calls for. It returns operations.ErrNotFound if e matches no charge.
+// apply requests the sync that e calls for. It returns once.ErrNotFound if e matches no charge.
 func (s *Events) apply(ctx context.Context, tx pgx.Tx, e stripe.Event) (EventResult, error) {
 	object, _, _ := strings.Cut(e.Type, ".")
 	if e.PaymentIntent == "" || !slices.Contains([]string{"payment_intent", "charge", "refund"}, object) {
@@ -161,7 +161,7 @@ func (s *Events) apply(ctx context.Context, tx pgx.Tx, e stripe.Event) (EventRes
 	}
 
 	charge, err := chargeOf(ctx, tx, e.PaymentIntent, e.Order, e.Payment)
-	if errors.Is(err, operations.ErrNotFound) && e.Installation == "" {
+	if errors.Is(err, once.ErrNotFound) && e.Installation == "" {
 		return EventResult{Ignored: true}, nil // another application uses the account
 	}
 	if err != nil {
@@ -171,7 +171,7 @@ func (s *Events) apply(ctx context.Context, tx pgx.Tx, e stripe.Event) (EventRes
 }
 
 // routeEvent requests a sync of the part of charge that e is about.
-func routeEvent(ctx context.Context, tx pgx.Tx, e stripe.Event, charge operations.Operation) error {
+func routeEvent(ctx context.Context, tx pgx.Tx, e stripe.Event, charge once.Operation) error {
 	var topic outbox.Topic
 	request := SyncRequest{PaymentIntent: e.PaymentIntent}
 	switch {
@@ -179,8 +179,8 @@ func routeEvent(ctx context.Context, tx pgx.Tx, e stripe.Event, charge operation
 		topic, request.Dispute = TopicSyncDispute, e.Object
 	case strings.Contains(e.Type, "refund"):
 		topic = TopicSyncRefunds
-	case charge.State == operations.Stuck,
-		charge.ProviderRef != e.PaymentIntent && (charge.ProviderRef != "" || charge.State == operations.Done):
+	case charge.State == once.Stuck,
+		charge.ProviderRef != e.PaymentIntent && (charge.ProviderRef != "" || charge.State == once.Done):
 		topic = TopicSyncRefunds // a status check would not read this PaymentIntent
 	case charge.Succeeded() && CaptureMethodOf(charge) == CaptureManual:
 		topic = TopicSyncAuthorization
@@ -191,7 +191,7 @@ func routeEvent(ctx context.Context, tx pgx.Tx, e stripe.Event, charge operation
 }
 
 // park stores an event whose order is missing, in case it is placed again. The sweeper delivers it to Handle.
-func (s *Events) park(ctx context.Context, source operations.Source, e stripe.Event) error {
+func (s *Events) park(ctx context.Context, source once.Source, e stripe.Event) error {
 	return postgres.InTx(ctx, s.pool, func(tx pgx.Tx) error {
 		if err := insertEventBody(ctx, tx, e); err != nil {
 			return err
@@ -201,9 +201,9 @@ func (s *Events) park(ctx context.Context, source operations.Source, e stripe.Ev
 	})
 }
 
-// Handle is the operations.Handler for parked events. If an event still matches no charge after ten minutes, it
+// Handle is the once.Handler for parked events. If an event still matches no charge after ten minutes, it
 // fails and its PaymentIntent is checked for being an orphan.
-func (s *Events) Handle(ctx context.Context, lease *operations.Lease) error {
+func (s *Events) Handle(ctx context.Context, lease *once.Lease) error {
 	var e stripe.Event
 	if err := lease.DecodeParams(&e); err != nil {
 		return err
@@ -212,21 +212,21 @@ func (s *Events) Handle(ctx context.Context, lease *operations.Lease) error {
 	charge, err := chargeOf(ctx, s.pool, e.PaymentIntent, e.Order, e.Payment)
 	if err == nil {
 		return lease.Complete(ctx,
-			operations.Completion{Outcome: operations.Succeeded, Result: EventResult{Charge: charge.Key}},
+			once.Completion{Outcome: once.Succeeded, Result: EventResult{Charge: charge.Key}},
 			func(ctx context.Context, tx pgx.Tx) error { return routeEvent(ctx, tx, e, charge) })
 	}
-	if !errors.Is(err, operations.ErrNotFound) {
+	if !errors.Is(err, once.ErrNotFound) {
 		return err
 	}
 
 	if age := lease.Age(); age < parkedEventTimeout {
 		delay := max(minParkedDelay, min(age, parkedEventTimeout-age)) // doubles, with a last try at the timeout
-		return lease.Wait(ctx, operations.WaitParams{After: delay, Reason: ReasonUnmatchedEvent})
+		return lease.Wait(ctx, once.WaitParams{After: delay, Reason: ReasonUnmatchedEvent})
 	}
 
 	s.log.ErrorContext(ctx, "Stripe event matches no order", "event", e.ID, "payment_intent", e.PaymentIntent)
-	unmatched := operations.Completion{
-		Outcome: operations.Failed, Result: EventResult{Orphan: true}, Error: "no order matches " + e.PaymentIntent,
+	unmatched := once.Completion{
+		Outcome: once.Failed, Result: EventResult{Orphan: true}, Error: "no order matches " + e.PaymentIntent,
 	}
 	return lease.Complete(ctx, unmatched, func(ctx context.Context, tx pgx.Tx) error {
 		return RequestSync(ctx, tx, TopicSyncRefunds, SyncRequest{PaymentIntent: e.PaymentIntent})
@@ -235,13 +235,13 @@ func (s *Events) Handle(ctx context.Context, lease *operations.Lease) error {
 
 // Recheck requests a stored event's sync again and returns the key of its charge.
 // It returns an apperr.Conflict if the event matches no charge.
-func (s *Events) Recheck(ctx context.Context, tx pgx.Tx, event operations.Operation) (operations.Key, error) {
+func (s *Events) Recheck(ctx context.Context, tx pgx.Tx, event once.Operation) (once.Key, error) {
 	var e stripe.Event
 	if err := json.Unmarshal(event.Params, &e); err != nil {
 		return "", fmt.Errorf("decoding event %s: %w", event.Key, err)
 	}
 	result, err := s.apply(ctx, tx, e)
-	if result.Ignored || errors.Is(err, operations.ErrNotFound) {
+	if result.Ignored || errors.Is(err, once.ErrNotFound) {
 		return "", apperr.New(apperr.Conflict, "Event %s does not match any charge.", e.ID)
 	}
 	return result.Charge, err
@@ -257,7 +257,7 @@ type EventBody struct {
 func (b EventBody) Truncated() bool { return b.Size > maxEventBody }
 
 // ReadEventBody returns the payload of an event's first delivery. It is empty if reconciliation fetched the event.
-func ReadEventBody(ctx context.Context, db postgres.DB, key operations.Key) (b EventBody, err error) {
+func ReadEventBody(ctx context.Context, db postgres.DB, key once.Key) (b EventBody, err error) {
 	err = db.QueryRow(ctx, `SELECT body, size FROM event_bodies WHERE op_key = $1`, key).Scan(&b.Text, &b.Size)
 	if err != nil && !errors.Is(err, pgx.ErrNoRows) {
 		return b, fmt.Errorf("reading the body of event %s: %w", key, err)

@@ -14,11 +14,11 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"shop/internal/operations"
 	"shop/internal/orders"
 	"shop/internal/payments"
 	"shop/internal/payments/paymentstest"
 	"shop/internal/payments/stripe"
+	"shop/once"
 )
 
 func succeededEvent(f *paymentstest.Fixture, orderID string) stripe.Event {
@@ -29,9 +29,9 @@ func succeededEvent(f *paymentstest.Fixture, orderID string) stripe.Event {
 	}
 }
 
-func runParkedEvent(f *paymentstest.Fixture, key operations.Key) operations.Operation {
+func runParkedEvent(f *paymentstest.Fixture, key once.Key) once.Operation {
 	f.T.Helper()
-	op, err := f.Ops.Do(f.T.Context(), key, operations.DoOptions{Early: true}, f.Events().Handle)
+	op, err := f.Ops.Do(f.T.Context(), key, once.DoOptions{Early: true}, f.Events().Handle)
 	require.NoError(f.T, err)
 	return op
 }
@@ -47,8 +47,8 @@ func TestEvents_DeduplicatesConcurrentDeliveries(t *testing.T) {
 	var wg sync.WaitGroup
 	for range 10 {
 		wg.Go(func() {
-			err := operations.ErrInFlight
-			for errors.Is(err, operations.ErrInFlight) {
+			err := once.ErrInFlight
+			for errors.Is(err, once.ErrInFlight) {
 				err = f.Events().Receive(t.Context(), succeededEvent(f, order.PublicID))
 			}
 			assert.NoError(t, err)
@@ -106,7 +106,7 @@ func TestEvents_WakesChargeThatReadOlderStatus(t *testing.T) {
 		assert.NoError(t, f.Events().Receive(t.Context(), event))
 	})
 
-	op, err := f.Ops.Do(t.Context(), key, operations.DoOptions{Early: true}, f.Handle)
+	op, err := f.Ops.Do(t.Context(), key, once.DoOptions{Early: true}, f.Handle)
 	require.NoError(t, err)
 	require.Equal(t, payments.ReasonRequiresAction, op.Reason)
 	f.RunSyncs()
@@ -173,9 +173,9 @@ func TestEvents_ParksEventUntilChargeExists(t *testing.T) {
 	orderID := f.Installation.DeriveID("ord", "late")
 	event := succeededEvent(f, orderID)
 	parked := f.Receive(event).Key
-	require.Equal(t, operations.Pending, f.Receive(event).State)
+	require.Equal(t, once.Pending, f.Receive(event).State)
 	require.Equal(t, payments.ReasonUnmatchedEvent, runParkedEvent(f, parked).Reason)
-	require.Equal(t, operations.Waiting, f.Receive(event).State)
+	require.Equal(t, once.Waiting, f.Receive(event).State)
 
 	order, key := f.PlaceWith(orderID, payments.Method{PaymentMethod: paymentstest.Visa})
 	require.True(t, runParkedEvent(f, parked).Succeeded())
@@ -193,7 +193,7 @@ func TestEvents_UnmatchedEventBecomesOrphan(t *testing.T) {
 	f.Advance(11 * time.Minute)
 
 	op := runParkedEvent(f, parked)
-	require.Equal(t, operations.Failed, op.Outcome)
+	require.Equal(t, once.Failed, op.Outcome)
 	require.JSONEq(t, `{"orphan":true}`, string(op.Result))
 
 	f.RunSyncs()
@@ -301,7 +301,7 @@ func TestEvents_PaymentFailedIsNotFinal(t *testing.T) {
 			f.Authenticate(intent, "decline")
 
 			if paidBy == "next attempt" {
-				require.Equal(t, operations.Declined, f.Run(key).Outcome)
+				require.Equal(t, once.Declined, f.Run(key).Outcome)
 				key = f.Succeed(f.RequestRetry(order, 1, paymentstest.Visa)).Key
 			} else {
 				form := url.Values{"payment_method": {paymentstest.Visa}}

@@ -7,9 +7,9 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"shop/internal/operations"
 	"shop/internal/platform/money"
 	"shop/internal/platform/postgres"
+	"shop/once"
 )
 
 // Exceptions counts the payment problems that need an operator.
@@ -88,7 +88,7 @@ func (f ExceptionFilter) args() pgx.NamedArgs {
 type Review struct {
 	Intent   string // Stripe's ID of the PaymentIntent or refund
 	OrderID  int64
-	OpKey    operations.Key // of the charge or refund
+	OpKey    once.Key // of the charge or refund
 	Expected money.Money
 	Received money.Money // according to Stripe
 	Note     string

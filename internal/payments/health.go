@@ -9,9 +9,9 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"shop/internal/operations"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/postgres"
+	"shop/once"
 )
 
 const (
@@ -37,7 +37,7 @@ type HealthReporter struct {
 }
 
 // NewHealthReporter returns a HealthReporter that reports under the name ops.Owner().
-func NewHealthReporter(pool *pgxpool.Pool, ops *operations.Store, g *stripe.Gateway, log *slog.Logger) *HealthReporter {
+func NewHealthReporter(pool *pgxpool.Pool, ops *once.Store, g *stripe.Gateway, log *slog.Logger) *HealthReporter {
 	return &HealthReporter{pool: pool, owner: ops.Owner(), gateway: g, log: log, breaker: stripe.BreakerClosed}
 }
 
@@ -73,8 +73,8 @@ func (r *HealthReporter) RunOnce(ctx context.Context) error {
 			"from", r.breaker, "to", health.Breaker, "last_error", health.LastError)
 	}
 	if health.Breaker != r.breaker && health.Breaker == stripe.BreakerClosed {
-		_, err := operations.NewCommands(r.pool).Reschedule(ctx, operations.RescheduleParams{
-			Reasons: []operations.Reason{ReasonProviderUnavailable, ReasonOutcomeUnknown, ReasonProviderBusy},
+		_, err := once.NewCommands(r.pool).Reschedule(ctx, once.RescheduleParams{
+			Reasons: []once.Reason{ReasonProviderUnavailable, ReasonOutcomeUnknown, ReasonProviderBusy},
 			Within:  recoverySpread,
 		})
 		if err != nil {
@@ -113,7 +113,7 @@ func (r *HealthReporter) save(ctx context.Context, h stripe.Health) error {
 			last_error = excluded.last_error, last_error_at = excluded.last_error_at, seen_at = excluded.seen_at`,
 		pgx.NamedArgs{
 			"owner": r.owner, "breaker": h.Breaker, "age": h.BreakerAge, "calls": h.Calls,
-			"failures": h.Failures, "error": operations.CleanText(h.LastError), "error_age": h.LastErrorAge,
+			"failures": h.Failures, "error": once.CleanText(h.LastError), "error_age": h.LastErrorAge,
 		})
 	if err != nil {
 		return fmt.Errorf("saving Stripe health: %w", err)

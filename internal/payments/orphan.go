@@ -8,11 +8,11 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"shop/internal/operations"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/money"
 	"shop/internal/platform/postgres"
+	"shop/once"
 )
 
 // ReturnKind is the kind of the operation that refunds or voids an orphan payment.
@@ -91,7 +91,7 @@ func upsertOrphan(ctx context.Context, db postgres.DB, pi stripe.PaymentIntent, 
 		INSERT INTO orphan_payments (provider_ref, payment, order_public_id, amount, currency, note, created_at)
 		VALUES ($1, $2, $3, $4, $5, $6, $7)
 		ON CONFLICT (provider_ref) DO UPDATE SET amount = $4, note = $6, finalized_at = NULL`,
-		pi.ID, operations.CleanText(pi.Payment), operations.CleanText(pi.Metadata[stripe.MetadataOrder]),
+		pi.ID, once.CleanText(pi.Payment), once.CleanText(pi.Metadata[stripe.MetadataOrder]),
 		pi.Received+pi.Capturable, pi.Currency, note, pi.Created)
 	if err != nil {
 		return fmt.Errorf("recording orphan %s: %w", pi.ID, err)
@@ -129,10 +129,10 @@ func adoptOrphan(ctx context.Context, tx pgx.Tx, intent string) error {
 }
 
 // unfinishedReturn returns the key of the orphan's return that is not done, or "".
-func unfinishedReturn(ctx context.Context, tx pgx.Tx, intent string) (operations.Key, error) {
-	returns, err := operations.NewQueries(tx).OfKind(ctx, ReturnKind, SubjectPaymentIntent, intent)
+func unfinishedReturn(ctx context.Context, tx pgx.Tx, intent string) (once.Key, error) {
+	returns, err := once.NewQueries(tx).OfKind(ctx, ReturnKind, SubjectPaymentIntent, intent)
 	for _, op := range returns {
-		if op.State != operations.Done {
+		if op.State != once.Done {
 			return op.Key, nil
 		}
 	}
@@ -144,19 +144,19 @@ type returnParams struct {
 	PaymentIntent string `json:"payment_intent"`
 }
 
-func returnSpec(intent, id string) operations.Spec {
-	return operations.Spec{
+func returnSpec(intent, id string) once.Spec {
+	return once.Spec{
 		Kind: ReturnKind, Identity: map[string]string{"paymentIntent": intent, "returnId": id},
 		SubjectType: SubjectPaymentIntent, SubjectID: intent, Params: returnParams{PaymentIntent: intent},
 	}
 }
 
 // ReturnKey returns the key of the operation that RequestReturn plans.
-func ReturnKey(intent, id string) (operations.Key, error) { return returnSpec(intent, id).Key() }
+func ReturnKey(intent, id string) (once.Key, error) { return returnSpec(intent, id).Key() }
 
 // RequestReturn plans the refund or void of an orphan. Derive id from the request, so that a retry gets the same
 // operation. It returns an apperr.Conflict if the orphan is resolved, being adopted or already being returned.
-func RequestReturn(ctx context.Context, tx pgx.Tx, ops *operations.Store, intent, id string) (operations.Key, error) {
+func RequestReturn(ctx context.Context, tx pgx.Tx, ops *once.Store, intent, id string) (once.Key, error) {
 	key, err := ReturnKey(intent, id)
 	if err != nil {
 		return "", err
@@ -164,21 +164,21 @@ func RequestReturn(ctx context.Context, tx pgx.Tx, ops *operations.Store, intent
 	if err := checkReturnable(ctx, tx, intent, key); err != nil {
 		return "", err
 	}
-	planned, err := ops.Plan(ctx, tx, operations.SourceOperator, returnSpec(intent, id))
+	planned, err := ops.Plan(ctx, tx, once.SourceOperator, returnSpec(intent, id))
 	if err != nil || !planned[0].Created {
 		return key, err
 	}
 
 	// There is no outbox message, so make the operation due for the sweeper.
-	op, err := operations.NewQueries(tx).Get(ctx, key)
+	op, err := once.NewQueries(tx).Get(ctx, key)
 	if err != nil {
 		return "", err
 	}
-	return key, operations.NewCommands(tx).Requeue(ctx, op)
+	return key, once.NewCommands(tx).Requeue(ctx, op)
 }
 
 // checkReturnable locks an orphan and checks that the return with the given key may start.
-func checkReturnable(ctx context.Context, tx pgx.Tx, intent string, key operations.Key) error {
+func checkReturnable(ctx context.Context, tx pgx.Tx, intent string, key once.Key) error {
 	orphan, err := getOrphan(ctx, tx, intent, "FOR UPDATE")
 	if err != nil {
 		return err
@@ -190,10 +190,10 @@ func checkReturnable(ctx context.Context, tx pgx.Tx, intent string, key operatio
 	// The orphan may have been recorded while its order was being retried. A charge that is not visible here has
 	// yet to call adoptOrphan, which will see this return.
 	charge, err := chargeOf(ctx, tx, intent, orphan.OrderPublicID, orphan.Payment)
-	if err != nil && !errors.Is(err, operations.ErrNotFound) {
+	if err != nil && !errors.Is(err, once.ErrNotFound) {
 		return err
 	}
-	if err == nil && (charge.State != operations.Done || charge.Succeeded() && charge.ProviderRef == intent) {
+	if err == nil && (charge.State != once.Done || charge.Succeeded() && charge.ProviderRef == intent) {
 		return apperr.New(apperr.Conflict, "Payment %s now belongs to an order.", intent)
 	}
 
@@ -204,9 +204,9 @@ func checkReturnable(ctx context.Context, tx pgx.Tx, intent string, key operatio
 	return err
 }
 
-// ReturnOrphan is the operations.Handler for ReturnKind. If Stripe refuses, the operation fails and the orphan
+// ReturnOrphan is the once.Handler for ReturnKind. If Stripe refuses, the operation fails and the orphan
 // stays open.
-func (s *Service) ReturnOrphan(ctx context.Context, lease *operations.Lease) error {
+func (s *Service) ReturnOrphan(ctx context.Context, lease *once.Lease) error {
 	var p returnParams
 	if err := lease.DecodeParams(&p); err != nil {
 		return err
@@ -214,15 +214,15 @@ func (s *Service) ReturnOrphan(ctx context.Context, lease *operations.Lease) err
 
 	err := s.returnFunds(ctx, lease, p.PaymentIntent)
 	if err == nil {
-		return complete(ctx, lease, operations.Completion{Outcome: operations.Succeeded, Result: p},
+		return complete(ctx, lease, once.Completion{Outcome: once.Succeeded, Result: p},
 			func(ctx context.Context, tx pgx.Tx) error { return resolveOrphan(ctx, tx, p.PaymentIntent) })
 	}
 	if errors.Is(err, errAbandoned) {
-		return lease.Complete(ctx, operations.Completion{Outcome: operations.Canceled, Error: AbandonedMessage}, nil)
+		return lease.Complete(ctx, once.Completion{Outcome: once.Canceled, Error: AbandonedMessage}, nil)
 	}
 	class := stripe.Classify(err, lease.Attempts)
 	if errors.Is(err, errReturnFailed) || class == stripe.ClassInvalid || class == stripe.ClassDeclined {
-		failed := operations.Completion{Outcome: operations.Failed, Result: p, Error: err.Error()}
+		failed := once.Completion{Outcome: once.Failed, Result: p, Error: err.Error()}
 		return lease.Complete(ctx, failed, nil)
 	}
 	return retryLater(ctx, lease, err)
@@ -234,7 +234,7 @@ var (
 )
 
 // returnFunds voids or refunds a PaymentIntent. It reads first, so that a retry after a crash finds the work done.
-func (s *Service) returnFunds(ctx context.Context, lease *operations.Lease, intent string) error {
+func (s *Service) returnFunds(ctx context.Context, lease *once.Lease, intent string) error {
 	if err := s.checkRetryBudget(lease); err != nil {
 		return err
 	}
@@ -259,7 +259,7 @@ func (s *Service) returnFunds(ctx context.Context, lease *operations.Lease, inte
 	if lease.CancelRequested {
 		return errAbandoned
 	}
-	refund, err := call(ctx, lease, func(ctx context.Context) (stripe.Refund, operations.Call, error) {
+	refund, err := call(ctx, lease, func(ctx context.Context) (stripe.Refund, once.Call, error) {
 		return s.gateway.RefundRemainder(ctx, lease.Key, lease.Fence, intent)
 	})
 	switch {

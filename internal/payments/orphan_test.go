@@ -8,16 +8,16 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
-	"shop/internal/operations"
 	"shop/internal/orders"
 	"shop/internal/payments"
 	"shop/internal/payments/paymentstest"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/postgres"
+	"shop/once"
 )
 
-func requestReturn(f *paymentstest.Fixture, intent, id string) (key operations.Key, err error) {
+func requestReturn(f *paymentstest.Fixture, intent, id string) (key once.Key, err error) {
 	err = postgres.InTx(f.T.Context(), f.Pool, func(tx pgx.Tx) (err error) {
 		key, err = payments.RequestReturn(f.T.Context(), tx, f.Ops, intent, id)
 		return err
@@ -31,7 +31,7 @@ func requireNotReturnable(f *paymentstest.Fixture, intent string) {
 	require.Equal(f.T, apperr.Conflict, apperr.KindOf(err))
 }
 
-func placeLostOrder(f *paymentstest.Fixture) (orders.Order, operations.Key) {
+func placeLostOrder(f *paymentstest.Fixture) (orders.Order, once.Key) {
 	return f.PlaceWith(f.Installation.DeriveID("ord", "lost"), payments.Method{PaymentMethod: paymentstest.Visa})
 }
 
@@ -71,7 +71,7 @@ func TestOrphan_AdoptedByRetriedOrder(t *testing.T) {
 
 func TestOrphan_NotAdoptedOnceReturnIsRequested(t *testing.T) {
 	t.Parallel()
-	for _, state := range []operations.State{operations.Pending, operations.Done} {
+	for _, state := range []once.State{once.Pending, once.Done} {
 		t.Run(string(state), func(t *testing.T) {
 			t.Parallel()
 			f := paymentstest.New(t)
@@ -79,7 +79,7 @@ func TestOrphan_NotAdoptedOnceReturnIsRequested(t *testing.T) {
 			require.NoError(t, f.Service.SyncRefunds(t.Context(), intent))
 			returnKey, err := requestReturn(f, intent, "act_1")
 			require.NoError(t, err)
-			if state == operations.Done {
+			if state == once.Done {
 				f.Succeed(returnKey)
 			}
 
@@ -160,7 +160,7 @@ func TestReturnOrphan_RefusalKeepsOrphanOpen(t *testing.T) {
 
 	key, err := requestReturn(f, intent, "act_1")
 	require.NoError(t, err)
-	require.Equal(t, operations.Failed, f.Run(key).Outcome)
+	require.Equal(t, once.Failed, f.Run(key).Outcome)
 	require.Len(t, f.Orphans(), 1)
 }
 
@@ -173,7 +173,7 @@ func TestReturnOrphan_CanBeAbandoned(t *testing.T) {
 		key, err := requestReturn(f, intent, "act_1")
 		require.NoError(t, err)
 		require.Empty(t, writesDuring(f, func() { f.Abandon(key) }))
-		require.Equal(t, operations.Canceled, f.Op(key).Outcome)
+		require.Equal(t, once.Canceled, f.Op(key).Outcome)
 	}
 	require.Len(t, f.Orphans(), 2)
 }

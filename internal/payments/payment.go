@@ -10,10 +10,10 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"shop/internal/operations"
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/money"
 	"shop/internal/platform/postgres"
+	"shop/once"
 )
 
 // Payment states. An authorized payment is captured or canceled exactly once.
@@ -29,9 +29,9 @@ type Payment struct {
 	PublicID      string // pay_…
 	OrderID       int64
 	OrderPublicID string
-	OpKey         operations.Key // the charge
-	ProviderRef   string         // PaymentIntent ID
-	Purpose       string         // a Purpose, or "order" for the initial charge
+	OpKey         once.Key // the charge
+	ProviderRef   string   // PaymentIntent ID
+	Purpose       string   // a Purpose, or "order" for the initial charge
 	State         string
 	Authorized    money.Money
 	Amount        money.Money // captured
@@ -88,7 +88,7 @@ func ListPayments(ctx context.Context, db postgres.DB, f ListFilter) ([]Payment,
 }
 
 // PaymentByKey returns the payment that a charge operation recorded.
-func PaymentByKey(ctx context.Context, db postgres.DB, key operations.Key) (p Payment, found bool, err error) {
+func PaymentByKey(ctx context.Context, db postgres.DB, key once.Key) (p Payment, found bool, err error) {
 	return firstRow(queryPayments(ctx, db, "p.op_key = $1", key))
 }
 
@@ -122,7 +122,7 @@ func queryPayments(ctx context.Context, db postgres.DB, where string, args ...an
 	})
 }
 
-func insertPayment(ctx context.Context, tx pgx.Tx, key operations.Key, p ChargeParams, intentID string) error {
+func insertPayment(ctx context.Context, tx pgx.Tx, key once.Key, p ChargeParams, intentID string) error {
 	state, captured := PaymentCaptured, p.Amount
 	if p.Capture == CaptureManual {
 		state, captured = PaymentAuthorized, 0

@@ -12,9 +12,9 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"shop/internal/operations"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/money"
+	"shop/once"
 )
 
 // RefundResult is the stored result of a refund.
@@ -31,12 +31,12 @@ type refundCheckpoint struct {
 	ServerError bool `json:"server_error"`
 }
 
-// Refund is the [operations.Handler] for RefundKind.
+// Refund is the [once.Handler] for RefundKind.
 //
 // Unlike a charge, a refund moves money in a single call and cannot be canceled. Refund therefore always lists the
 // payment's refunds first, which finds one left by a crash or a restore even after its idempotency key has expired.
 // A request to abandon it succeeds only if that list does not have it.
-func (s *Service) Refund(ctx context.Context, lease *operations.Lease) error {
+func (s *Service) Refund(ctx context.Context, lease *once.Lease) error {
 	var p RefundParams
 	if err := lease.DecodeParams(&p); err != nil {
 		return err
@@ -44,7 +44,7 @@ func (s *Service) Refund(ctx context.Context, lease *operations.Lease) error {
 	return s.handleError(ctx, lease, s.runRefund(ctx, lease, p))
 }
 
-func (s *Service) runRefund(ctx context.Context, lease *operations.Lease, p RefundParams) error {
+func (s *Service) runRefund(ctx context.Context, lease *once.Lease, p RefundParams) error {
 	if err := s.checkRetryBudget(lease); err != nil {
 		return err
 	}
@@ -62,7 +62,7 @@ func (s *Service) runRefund(ctx context.Context, lease *operations.Lease, p Refu
 		}
 	}
 	if lease.CancelRequested {
-		canceled := operations.Completion{Outcome: operations.Canceled, Error: AbandonedMessage}
+		canceled := once.Completion{Outcome: once.Canceled, Error: AbandonedMessage}
 		return completeRefund(ctx, lease, p, canceled, AbandonedMessage)
 	}
 	if s.keyExpired(lease) {
@@ -72,7 +72,7 @@ func (s *Service) runRefund(ctx context.Context, lease *operations.Lease, p Refu
 		return err
 	}
 
-	refund, err := post(ctx, lease, func(ctx context.Context) (stripe.Refund, operations.Call, error) {
+	refund, err := post(ctx, lease, func(ctx context.Context) (stripe.Refund, once.Call, error) {
 		return s.gateway.CreateRefund(ctx, lease.Key, stripe.RefundParams{
 			PaymentIntent: p.PaymentIntent,
 			Amount:        p.Amount,
@@ -91,7 +91,7 @@ func (s *Service) runRefund(ctx context.Context, lease *operations.Lease, p Refu
 // holdIfReplaced marks an unsent refund stuck if a restore has erased a later refund of the same payment. In the
 // erased history this one did not succeed, so the later one may be its replacement. An operator's retry sends it.
 func (s *Service) holdIfReplaced(
-	ctx context.Context, lease *operations.Lease, existing []stripe.Refund,
+	ctx context.Context, lease *once.Lease, existing []stripe.Refund,
 ) (stuck bool, _ error) {
 	if lease.Reason == ReasonPossiblyReplaced {
 		return false, nil
@@ -106,7 +106,7 @@ func (s *Service) holdIfReplaced(
 			return false, err
 		}
 		if !found || local.RequestedBy == actorRecovery && local.CreatedAt.After(lease.CreatedAt) {
-			return true, lease.MarkStuck(ctx, operations.StuckParams{
+			return true, lease.MarkStuck(ctx, once.StuckParams{
 				Reason: ReasonPossiblyReplaced, OutcomeUnknown: lease.OutcomeUnknown,
 				Error: fmt.Sprintf("A database restore erased the later refund %s of %s, which may have replaced this "+
 					"one. Abandon this refund, or replay it to send both.", id, amountOf(other)),
@@ -117,8 +117,8 @@ func (s *Service) holdIfReplaced(
 }
 
 // resumeRefund records the current state of a refund that exists at Stripe.
-func (s *Service) resumeRefund(ctx context.Context, lease *operations.Lease, p RefundParams, id string) error {
-	refund, err := call(ctx, lease, func(ctx context.Context) (stripe.Refund, operations.Call, error) {
+func (s *Service) resumeRefund(ctx context.Context, lease *once.Lease, p RefundParams, id string) error {
+	refund, err := call(ctx, lease, func(ctx context.Context) (stripe.Refund, once.Call, error) {
 		return s.gateway.RetrieveRefund(ctx, id)
 	})
 	if err != nil {
@@ -128,22 +128,22 @@ func (s *Service) resumeRefund(ctx context.Context, lease *operations.Lease, p R
 	return recordRefund(ctx, lease, p, refund)
 }
 
-func recordRefund(ctx context.Context, lease *operations.Lease, p RefundParams, refund stripe.Refund) error {
+func recordRefund(ctx context.Context, lease *once.Lease, p RefundParams, refund stripe.Refund) error {
 	actual := money.Money{Amount: refund.Amount, Currency: refund.Currency}
 	if expected := (money.Money{Amount: p.Amount, Currency: p.Currency}); actual != expected {
 		return lease.MarkStuck(ctx, mismatchParams(refund.ID, actual, expected), nil)
 	}
 
-	result := operations.Completion{Outcome: operations.Succeeded, ProviderRef: refund.ID}
+	result := once.Completion{Outcome: once.Succeeded, ProviderRef: refund.ID}
 	switch refund.Status {
 	case stripe.StatusSucceeded:
 		return completeRefund(ctx, lease, p, result, "")
 	case stripe.StatusFailed, stripe.StatusCanceled:
-		result.Outcome, result.Error = operations.Failed, "the refund's status at Stripe is "+refund.Status
+		result.Outcome, result.Error = once.Failed, "the refund's status at Stripe is "+refund.Status
 		return completeRefund(ctx, lease, p, result, "the card issuer did not accept the refund")
 	}
 
-	if err := lease.SaveCheckpoint(ctx, operations.Checkpoint{ProviderRef: refund.ID}); err != nil {
+	if err := lease.SaveCheckpoint(ctx, once.Checkpoint{ProviderRef: refund.ID}); err != nil {
 		return err
 	}
 	return pollLater(ctx, lease)
@@ -151,7 +151,7 @@ func recordRefund(ctx context.Context, lease *operations.Lease, p RefundParams, 
 
 // completeRefund commits the operation's result, the refund's state and the outbox message together.
 func completeRefund(
-	ctx context.Context, lease *operations.Lease, p RefundParams, c operations.Completion, failureMessage string,
+	ctx context.Context, lease *once.Lease, p RefundParams, c once.Completion, failureMessage string,
 ) error {
 	c.Result = RefundResult{Refund: c.ProviderRef, Amount: p.Amount, Currency: p.Currency}
 	return complete(ctx, lease, c, func(ctx context.Context, tx pgx.Tx) error {
@@ -160,17 +160,17 @@ func completeRefund(
 }
 
 // handleRefundError fails the refund if Stripe definitely refused to create it. Otherwise it returns the error.
-func handleRefundError(ctx context.Context, lease *operations.Lease, p RefundParams, cause error) error {
+func handleRefundError(ctx context.Context, lease *once.Lease, p RefundParams, cause error) error {
 	e, ok := errors.AsType[*stripe.Error](cause)
 	if !ok {
 		return cause
 	}
 	if message := refundRefusal(e); message != "" {
-		failed := operations.Completion{Outcome: operations.Failed, Error: e.Error()}
+		failed := once.Completion{Outcome: once.Failed, Error: e.Error()}
 		return completeRefund(ctx, lease, p, failed, message)
 	}
 	if e.Status == http.StatusInternalServerError || e.Replayed && e.Status > http.StatusInternalServerError {
-		checkpoint := operations.Checkpoint{Data: refundCheckpoint{ServerError: true}}
+		checkpoint := once.Checkpoint{Data: refundCheckpoint{ServerError: true}}
 		return cmp.Or(lease.SaveCheckpoint(ctx, checkpoint), cause)
 	}
 	return cause
@@ -195,12 +195,12 @@ func refundRefusal(e *stripe.Error) string {
 
 // markRefundExpired stops a refund that Stripe does not list and that can no longer be retried with its key.
 // After a 500 its outcome stays unknown, so it cannot be abandoned and its amount stays reserved.
-func markRefundExpired(ctx context.Context, lease *operations.Lease) error {
+func markRefundExpired(ctx context.Context, lease *once.Lease) error {
 	var saved refundCheckpoint
 	if err := decodeCheckpoint(lease, &saved); err != nil {
 		return err
 	}
-	stuck := operations.StuckParams{
+	stuck := once.StuckParams{
 		Reason: ReasonKeyExpired,
 		Error: fmt.Sprintf("Stripe has no refund for this operation, first sent at %s, and its idempotency key is too "+
 			"old to retry. Abandon it to allow a new request.", lease.FirstSentAt.UTC().Format(time.RFC3339)),

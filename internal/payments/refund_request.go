@@ -8,12 +8,12 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"shop/internal/operations"
 	"shop/internal/outbox"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/money"
 	"shop/internal/platform/postgres"
+	"shop/once"
 )
 
 // Refund topics.
@@ -31,7 +31,7 @@ type RefundRequest struct {
 	Amount  int64  // minor units; 0 refunds the remaining amount
 	Reason  string
 	Actor   string
-	Source  operations.Source
+	Source  once.Source
 }
 
 // Refund is the record of a refund.
@@ -43,8 +43,8 @@ type Refund struct {
 	PaymentID      int64
 	Payment        string // pay_…
 	PaymentIntent  string
-	OpKey          operations.Key // empty if it was created in Stripe
-	ProviderRef    string         // Stripe's ID, once finalized
+	OpKey          once.Key // empty if it was created in Stripe
+	ProviderRef    string   // Stripe's ID, once finalized
 	Amount         money.Money
 	State          string // StateRequested, StateSucceeded or StateFailed
 	Reason         string
@@ -74,11 +74,11 @@ type Refunded struct {
 }
 
 // RefundSpec returns the refund for a TopicRefundRequested payload.
-func RefundSpec(payload []byte) (operations.Spec, error) {
+func RefundSpec(payload []byte) (once.Spec, error) {
 	return decodeSpec(payload, RefundParams.spec)
 }
 
-func (p RefundParams) spec() operations.Spec {
+func (p RefundParams) spec() once.Spec {
 	return newSpec(RefundKind, p.OrderID, identity{Order: p.OrderPublicID, Refund: p.RefundID}, p)
 }
 
@@ -101,7 +101,7 @@ func (r Refund) params() RefundParams {
 //
 // If r.ID exists, it returns that refund as a duplicate, or a Conflict if r names another order, payment or amount.
 func RequestRefund(
-	ctx context.Context, tx pgx.Tx, ops *operations.Store, r RefundRequest,
+	ctx context.Context, tx pgx.Tx, ops *once.Store, r RefundRequest,
 ) (refund Refund, duplicate bool, err error) {
 	if err := cmp.Or(validateRequest(r.ID, "rfd", r.Actor, r.Amount), validateReason(r.Reason)); err != nil {
 		return refund, false, err
@@ -152,7 +152,7 @@ func checkRefundable(pay Payment, amount int64) error {
 }
 
 // createRefund reserves the amount and submits the operation. The caller has locked the payment.
-func createRefund(ctx context.Context, tx pgx.Tx, ops *operations.Store, pay Payment, r RefundRequest) error {
+func createRefund(ctx context.Context, tx pgx.Tx, ops *once.Store, pay Payment, r RefundRequest) error {
 	key, err := submit(ctx, tx, ops, r.Source, TopicRefundRequested, pay.refundParams(r.ID, r.Amount).spec())
 	if err != nil {
 		return err
@@ -185,7 +185,7 @@ func (s *Service) importRefund(ctx context.Context, tx pgx.Tx, pay Payment, r st
 		if !found {
 			return createRefund(ctx, tx, s.ops, pay, RefundRequest{
 				ID: id, Amount: r.Amount,
-				Reason: reasonRecovered, Actor: actorRecovery, Source: operations.SourceReconcile,
+				Reason: reasonRecovered, Actor: actorRecovery, Source: once.SourceReconcile,
 			})
 		}
 	}
@@ -211,7 +211,7 @@ func (s *Service) importRefund(ctx context.Context, tx pgx.Tx, pay Payment, r st
 }
 
 // finalizeRefund ends the request and publishes its result. An empty failureMessage means success.
-func finalizeRefund(ctx context.Context, tx pgx.Tx, op operations.Operation, stripeID, failureMessage string) error {
+func finalizeRefund(ctx context.Context, tx pgx.Tx, op once.Operation, stripeID, failureMessage string) error {
 	if err := lockOrderPayments(ctx, tx, orderIDOf(op)); err != nil {
 		return err
 	}

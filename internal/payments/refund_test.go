@@ -9,11 +9,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"shop/internal/operations"
 	"shop/internal/orders"
 	"shop/internal/payments"
 	pt "shop/internal/payments/paymentstest"
 	"shop/internal/payments/stripe"
+	"shop/once"
 )
 
 func TestRefund_InPartsUntilNothingIsLeft(t *testing.T) {
@@ -45,7 +45,7 @@ func TestRefund_Replayed500StaysUnknown(t *testing.T) {
 		require.True(t, f.Run(key).OutcomeUnknown, wait)
 		require.Error(t, tryRefund(f, order, "rfd_2", 100), "the amount must stay reserved")
 	}
-	require.Equal(t, operations.Stuck, f.Op(key).State)
+	require.Equal(t, once.Stuck, f.Op(key).State)
 	require.Empty(t, f.Refunded())
 
 	refundWithMetadata(f, order, key, 3600)
@@ -61,20 +61,20 @@ func TestRefund_UnknownOutcomeAcrossTheKeyWindow(t *testing.T) {
 	for i, tc := range []struct {
 		fault  string
 		hours  time.Duration
-		state  operations.State
+		state  once.State
 		writes int
 	}{
-		{"html_502", 19, operations.Done, 1},
-		{"html_502", 21, operations.Stuck, 0},
-		{"html_502_with_effect", 25, operations.Done, 0},
-		{"error_500_with_effect", 200, operations.Done, 0},
+		{"html_502", 19, once.Done, 1},
+		{"html_502", 21, once.Stuck, 0},
+		{"html_502_with_effect", 25, once.Done, 0},
+		{"error_500_with_effect", 200, once.Done, 0},
 	} {
 		key := f.RequestRefund(order, fmt.Sprint("rfd_", i), 1200)
 		runWithFault(f, key, tc.fault, pt.CreateRefund)
 		f.Advance(tc.hours * time.Hour)
 		require.Len(t, writesDuring(f, func() { f.Run(key) }), tc.writes, tc)
 		require.Equal(t, tc.state, f.Op(key).State, tc)
-		if tc.state == operations.Stuck {
+		if tc.state == once.Stuck {
 			f.Abandon(key)
 		}
 	}
@@ -87,7 +87,7 @@ func TestRefund_RefusalReleasesTheAmount(t *testing.T) {
 	f := pt.New(t)
 	order := f.Paid()
 	requireRefused := func(id, message string) {
-		require.Equal(t, operations.Failed, f.Run(f.RequestRefund(order, id, 3600)).Outcome)
+		require.Equal(t, once.Failed, f.Run(f.RequestRefund(order, id, 3600)).Outcome)
 		refund, err := payments.FindRefund(t.Context(), f.Pool, id)
 		require.NoError(t, err)
 		require.Contains(t, refund.FailureMessage, message)
@@ -140,7 +140,7 @@ func TestRefund_SyncRecordsEachRefundOnce(t *testing.T) {
 	f.Run(stuck)
 	requireSynced(2, 800)
 	require.True(t, f.Op(waiting).Succeeded())
-	require.Equal(t, operations.Stuck, f.Op(stuck).State)
+	require.Equal(t, once.Stuck, f.Op(stuck).State)
 
 	refundWithMetadata(f, order, stuck, 100)
 	requireSynced(3, 900)
@@ -167,7 +167,7 @@ func TestRefund_ImportWaitsForTheCapture(t *testing.T) {
 }
 
 // refundWithMetadata creates a refund at Stripe that names an operation.
-func refundWithMetadata(f *pt.Fixture, order orders.Order, key operations.Key, amount int64) {
+func refundWithMetadata(f *pt.Fixture, order orders.Order, key once.Key, amount int64) {
 	form := url.Values{"payment_intent": {f.IntentID(order)}, "amount": {fmt.Sprint(amount)}}
 	form.Set("metadata["+stripe.MetadataOperation+"]", string(key))
 	f.API(http.MethodPost, "/v1/refunds", form, nil)

@@ -13,12 +13,12 @@ import (
 	"github.com/jackc/pgerrcode"
 	"github.com/jackc/pgx/v5"
 
-	"shop/internal/operations"
 	"shop/internal/orders"
 	"shop/internal/outbox"
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/money"
 	"shop/internal/platform/postgres"
+	"shop/once"
 )
 
 // States of a refund, capture or void.
@@ -45,25 +45,25 @@ type identity struct {
 	Refund  string `json:"refundId,omitzero"`
 }
 
-func newSpec(kind string, orderID int64, id identity, params any) operations.Spec {
-	return operations.Spec{
+func newSpec(kind string, orderID int64, id identity, params any) once.Spec {
+	return once.Spec{
 		Kind: kind, Identity: id, Params: params, SubjectType: orders.SubjectType, SubjectID: fmt.Sprint(orderID),
 	}
 }
 
-func decodeSpec[P any](payload []byte, spec func(P) operations.Spec) (operations.Spec, error) {
+func decodeSpec[P any](payload []byte, spec func(P) once.Spec) (once.Spec, error) {
 	var params P
 	if err := json.Unmarshal(payload, &params); err != nil {
-		return operations.Spec{}, fmt.Errorf("decoding %T: %w", params, err)
+		return once.Spec{}, fmt.Errorf("decoding %T: %w", params, err)
 	}
 	return spec(params), nil
 }
 
 // submit plans an operation, so that the caller can follow it by its key, and appends the message that starts it.
 func submit(
-	ctx context.Context, tx pgx.Tx, ops *operations.Store,
-	source operations.Source, topic outbox.Topic, spec operations.Spec,
-) (operations.Key, error) {
+	ctx context.Context, tx pgx.Tx, ops *once.Store,
+	source once.Source, topic outbox.Topic, spec once.Spec,
+) (once.Key, error) {
 	planned, err := ops.Plan(ctx, tx, source, spec)
 	if err != nil {
 		return "", err
@@ -86,7 +86,7 @@ const setFinalized = `
 const AbandonedMessage = "abandoned by an operator"
 
 // OperationAmount returns the amount of a charge, capture or refund, and zero for other kinds.
-func OperationAmount(op operations.Operation) (amount money.Money, err error) {
+func OperationAmount(op once.Operation) (amount money.Money, err error) {
 	if op.Kind != ChargeKind && op.Kind != RefundKind && op.Kind != CaptureKind {
 		return amount, nil
 	}
@@ -101,7 +101,7 @@ func OperationAmount(op operations.Operation) (amount money.Money, err error) {
 }
 
 // orderIDOf returns the order number of an operation created by newSpec.
-func orderIDOf(op operations.Operation) int64 {
+func orderIDOf(op once.Operation) int64 {
 	id, _ := strconv.ParseInt(op.SubjectID, 10, 64)
 	return id
 }

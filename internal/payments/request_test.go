@@ -11,12 +11,12 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"shop/internal/operations"
 	"shop/internal/orders"
 	"shop/internal/payments"
 	pt "shop/internal/payments/paymentstest"
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/postgres"
+	"shop/once"
 )
 
 var errDuplicateRequest = errors.New("duplicate request")
@@ -220,7 +220,7 @@ func TestRequestRetry_LimitsAttempts(t *testing.T) {
 	f.Run(key)
 	for failed := 1; failed < payments.MaxAttempts; failed++ {
 		op := f.Run(f.RequestRetry(order, failed, pt.Declined))
-		require.Equal(t, operations.Declined, op.Outcome)
+		require.Equal(t, once.Declined, op.Outcome)
 		require.Equal(t, payments.CaptureManual, payments.CaptureMethodOf(op))
 	}
 	require.ErrorIs(t, tryRetry(f, order, 1), errDuplicateRequest)
@@ -237,7 +237,7 @@ func TestRequestAdditionalCharge_ChargesBalanceAndTips(t *testing.T) {
 	require.NoError(t, tryTip(f, order, payments.Method{PaymentMethod: pt.Declined}))
 	declined, err := payments.FindCharge(t.Context(), f.Pool, "pay_tip")
 	require.NoError(t, err)
-	for _, key := range []operations.Key{
+	for _, key := range []once.Key{
 		declined.OpKey,
 		f.RequestCharge(order, "pay_1", payments.Partial, 500),
 		f.RequestCharge(order, "pay_2", payments.Tip, 9999),

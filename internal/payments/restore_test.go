@@ -8,13 +8,13 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"shop/internal/operations"
 	"shop/internal/orders"
 	"shop/internal/payments"
 	pt "shop/internal/payments/paymentstest"
 	"shop/internal/payments/reconcile"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/apperr"
+	"shop/once"
 )
 
 // acrossKeyExpiry runs a test twice. Its backup function returns a restore that happens immediately the first time,
@@ -36,7 +36,7 @@ func TestRestore_QueuedOperationsFindTheirEffects(t *testing.T) {
 	t.Parallel()
 	acrossKeyExpiry(t, func(t *testing.T, f *pt.Fixture, backup func() func()) {
 		_, charge := f.Place(pt.Visa)
-		keys := []operations.Key{
+		keys := []once.Key{
 			charge,
 			f.RequestRefund(f.Paid(), "rfd_1", 300),
 			f.RequestCapture(f.Authorized(), "cap_1", 1200),
@@ -177,7 +177,7 @@ func TestRestore_ReissuedFencingTokenCostsOneRetry(t *testing.T) {
 	runWithFault(f, void, "error_500_without_effect", pt.CancelIntent)
 	restore()
 
-	for _, key := range []operations.Key{capture, void} {
+	for _, key := range []once.Key{capture, void} {
 		require.True(t, f.Run(key).OutcomeUnknown)
 		f.Succeed(key)
 	}
@@ -188,7 +188,7 @@ func TestRestore_AbandonFindsThatItIsTooLate(t *testing.T) {
 	t.Parallel()
 	acrossKeyExpiry(t, func(t *testing.T, f *pt.Fixture, backup func() func()) {
 		_, charge := f.Place(pt.Visa)
-		keys := []operations.Key{
+		keys := []once.Key{
 			charge,
 			f.RequestCharge(f.Paid(), "pay_1", payments.Tip, 100),
 			f.RequestRefund(f.Paid(), "rfd_1", 500),
@@ -215,9 +215,9 @@ func TestRestore_AbandonFindsThatItIsTooLate(t *testing.T) {
 // The backup has the first attempt at any stage. In the history that is lost, it fails and a second card pays.
 func TestRestore_FirstAttemptAdoptsALostSecondAttempt(t *testing.T) {
 	t.Parallel()
-	for stage, prepare := range map[string]func(*pt.Fixture, operations.Key){
-		"pending": func(*pt.Fixture, operations.Key) {},
-		"checkpointed": func(f *pt.Fixture, key operations.Key) {
+	for stage, prepare := range map[string]func(*pt.Fixture, once.Key){
+		"pending": func(*pt.Fixture, once.Key) {},
+		"checkpointed": func(f *pt.Fixture, key once.Key) {
 			runWithFault(f, key, "rate_limit", pt.ConfirmIntent)
 		},
 	} {
@@ -241,11 +241,11 @@ func TestRestore_FirstAttemptAdoptsALostSecondAttempt(t *testing.T) {
 
 func TestRestore_ReconciliationPaysAnUnpaidOrder(t *testing.T) {
 	t.Parallel()
-	for state, prepare := range map[string]func(*pt.Fixture, operations.Key){
-		"failed": func(f *pt.Fixture, key operations.Key) { f.Run(key) },
-		"stuck": func(f *pt.Fixture, key operations.Key) {
+	for state, prepare := range map[string]func(*pt.Fixture, once.Key){
+		"failed": func(f *pt.Fixture, key once.Key) { f.Run(key) },
+		"stuck": func(f *pt.Fixture, key once.Key) {
 			f.Fault("invalid_request", pt.CreateIntent, 1)
-			require.Equal(f.T, operations.Stuck, f.Run(key).State)
+			require.Equal(f.T, once.Stuck, f.Run(key).State)
 		},
 	} {
 		t.Run(state, func(t *testing.T) {
@@ -265,10 +265,10 @@ func TestRestore_ReconciliationPaysAnUnpaidOrder(t *testing.T) {
 
 				runReconciliation(f)
 				tip := f.RequestCharge(order, "pay_1", payments.Tip, 100)
-				require.Equal(t, operations.Waiting, f.Run(tip).State, "the initial payment comes first")
+				require.Equal(t, once.Waiting, f.Run(tip).State, "the initial payment comes first")
 				last, _, err := payments.LastCharge(t.Context(), f.Pool, order.ID)
 				require.NoError(t, err)
-				require.NotEqual(t, operations.Stuck, last.State)
+				require.NotEqual(t, once.Stuck, last.State)
 				require.Empty(t, writesDuring(f, func() { f.Succeed(last.Key); f.Succeed(tip) }))
 				require.Equal(t, orders.Paid, f.Order(order).State)
 				require.Empty(t, f.Orphans())
@@ -323,7 +323,7 @@ func TestRestore_FailedAdditionalChargeIsNotTriedAgain(t *testing.T) {
 		f.Abandon(key)
 		restore()
 
-		require.Equal(t, operations.Canceled, f.Run(key).Outcome)
+		require.Equal(t, once.Canceled, f.Run(key).Outcome)
 		require.Equal(t, []int64{3600}, f.Charged())
 	})
 }
@@ -377,13 +377,13 @@ func runReconciliation(f *pt.Fixture) {
 
 // acrossReconciliation runs a test with each order of reconciliation and a retry. Its retry function restores an
 // empty backup, lets Stripe's keys expire and calls placeLostOrder.
-func acrossReconciliation(t *testing.T, test func(f *pt.Fixture, retry func() (orders.Order, operations.Key))) {
+func acrossReconciliation(t *testing.T, test func(f *pt.Fixture, retry func() (orders.Order, once.Key))) {
 	for _, when := range []string{"never", "before the retry", "while the retry is queued"} {
 		t.Run(when, func(t *testing.T) {
 			t.Parallel()
 			f := pt.New(t)
 			restore := f.Backup()
-			test(f, func() (orders.Order, operations.Key) {
+			test(f, func() (orders.Order, once.Key) {
 				restore()
 				f.Advance(72 * time.Hour)
 				if when == "before the retry" {
@@ -402,8 +402,8 @@ func acrossReconciliation(t *testing.T, test func(f *pt.Fixture, retry func() (o
 // A fully refunded payment is not an orphan, but its order must still find it.
 func TestRestore_LostOrderAndRefundAreNotRepeated(t *testing.T) {
 	t.Parallel()
-	acrossReconciliation(t, func(f *pt.Fixture, retry func() (orders.Order, operations.Key)) {
-		payAndRefund := func(order orders.Order, key operations.Key) {
+	acrossReconciliation(t, func(f *pt.Fixture, retry func() (orders.Order, once.Key)) {
+		payAndRefund := func(order orders.Order, key once.Key) {
 			f.Succeed(key)
 			f.Succeed(f.RequestRefund(order, "rfd_1", 0))
 			f.Succeed(f.RequestCharge(order, "pay_1", payments.Tip, 100))
@@ -417,7 +417,7 @@ func TestRestore_LostOrderAndRefundAreNotRepeated(t *testing.T) {
 
 func TestRestore_ListedIntentIsCanceledAndReplaced(t *testing.T) {
 	t.Parallel()
-	acrossReconciliation(t, func(f *pt.Fixture, retry func() (orders.Order, operations.Key)) {
+	acrossReconciliation(t, func(f *pt.Fixture, retry func() (orders.Order, once.Key)) {
 		_, key := f.PlaceWith(f.Installation.DeriveID("ord", "lost"),
 			payments.Method{PaymentMethod: pt.ThreeDSecure, ShopURL: "http://shop.example"})
 		intent := f.Run(key).ProviderRef
@@ -434,11 +434,11 @@ func TestRestore_RetriedOrderAdoptsThePaymentOfASecondCard(t *testing.T) {
 	payWithSecondCard := func(f *pt.Fixture) {
 		order, first := placeLostOrder(f)
 		f.Fault("invalid_request", pt.CreateIntent, 2)
-		require.Equal(f.T, operations.Stuck, f.Run(first).State)
-		require.Equal(f.T, operations.Canceled, f.Abandon(first).Outcome)
+		require.Equal(f.T, once.Stuck, f.Run(first).State)
+		require.Equal(f.T, once.Canceled, f.Abandon(first).Outcome)
 		f.Succeed(f.RequestRetry(order, 1, pt.Visa))
 	}
-	requireAdopted := func(f *pt.Fixture, order orders.Order, key operations.Key) {
+	requireAdopted := func(f *pt.Fixture, order orders.Order, key once.Key) {
 		f.Run(key)
 		f.RequirePaidOnce(order, key)
 		require.Empty(f.T, f.Orphans())
@@ -452,7 +452,7 @@ func TestRestore_RetriedOrderAdoptsThePaymentOfASecondCard(t *testing.T) {
 	order, key := placeLostOrder(f)
 	requireAdopted(f, order, key)
 
-	acrossReconciliation(t, func(f *pt.Fixture, retry func() (orders.Order, operations.Key)) {
+	acrossReconciliation(t, func(f *pt.Fixture, retry func() (orders.Order, once.Key)) {
 		payWithSecondCard(f)
 		order, key := retry()
 		requireAdopted(f, order, key)

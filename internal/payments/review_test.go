@@ -5,16 +5,16 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"shop/internal/operations"
 	"shop/internal/orders"
 	"shop/internal/payments"
 	"shop/internal/payments/paymentstest"
 	"shop/internal/platform/money"
 	"shop/internal/verify"
+	"shop/once"
 )
 
 // chargeWrongAmount runs a charge whose PaymentIntent was already confirmed for another amount.
-func chargeWrongAmount(f *paymentstest.Fixture, key operations.Key, amount money.Money) (intentID string) {
+func chargeWrongAmount(f *paymentstest.Fixture, key once.Key, amount money.Money) (intentID string) {
 	p := f.Params(key)
 	p.Amount, p.Currency = amount.Amount, amount.Currency
 	intent, _, err := f.Gateway.CreateIntent(f.T.Context(), p.CreateParams(1))
@@ -56,13 +56,13 @@ func TestReview_FullRefundAllowsNewAttempt(t *testing.T) {
 	require.ErrorContains(t, report.Err(), intent)
 
 	f.RefundInStripe(intent, 10)
-	require.Equal(t, operations.Stuck, f.Requeue(key).State, "a partial refund is not enough")
+	require.Equal(t, once.Stuck, f.Requeue(key).State, "a partial refund is not enough")
 	require.Equal(t, 1, f.Messages(orders.TopicNeedsReview))
 	require.Len(t, f.Reviews(), 1)
 	review := f.Reviews()[0]
 
 	f.RefundInStripe(intent, 3600)
-	require.Equal(t, operations.Canceled, f.Requeue(key).Outcome)
+	require.Equal(t, once.Canceled, f.Requeue(key).Outcome)
 	_, err = payments.NewComparer(f.Pool, f.Ops, f.Gateway, f.Log).RecheckReview(t.Context(), review)
 	require.NoError(t, err)
 	require.Empty(t, f.Reviews())

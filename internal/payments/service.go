@@ -28,11 +28,11 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"shop/internal/operations"
 	"shop/internal/orders"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/alerts"
 	"shop/internal/platform/backoff"
+	"shop/once"
 )
 
 // Operation kinds.
@@ -45,20 +45,20 @@ const (
 
 // Reasons for which an operation waits.
 const (
-	ReasonRequiresAction      operations.Reason = "requires_action"      // the customer must complete 3D Secure
-	ReasonProcessing          operations.Reason = "processing"           // Stripe has no result yet
-	ReasonProviderBusy        operations.Reason = "provider_busy"        // Stripe did not execute the request
-	ReasonOutcomeUnknown      operations.Reason = "outcome_unknown"      // Stripe may have executed the request
-	ReasonProviderUnavailable operations.Reason = "provider_unavailable" // the gateway did not send the request
+	ReasonRequiresAction      once.Reason = "requires_action"      // the customer must complete 3D Secure
+	ReasonProcessing          once.Reason = "processing"           // Stripe has no result yet
+	ReasonProviderBusy        once.Reason = "provider_busy"        // Stripe did not execute the request
+	ReasonOutcomeUnknown      once.Reason = "outcome_unknown"      // Stripe may have executed the request
+	ReasonProviderUnavailable once.Reason = "provider_unavailable" // the gateway did not send the request
 )
 
 // Reasons for which an operation is stuck.
 const (
-	ReasonRequestRejected  operations.Reason = "request_rejected"  // Stripe considers the request invalid
-	ReasonKeyExpired       operations.Reason = "key_expired"       // no result within Policy.KeyWindow
-	ReasonPossiblyReplaced operations.Reason = "possibly_replaced" // a restore has erased a later refund
-	ReasonAmountMismatch   operations.Reason = "amount_mismatch"   // Stripe reports another amount or currency
-	ReasonUnexpectedStatus operations.Reason = "unexpected_status" // the PaymentIntent's status has no handler
+	ReasonRequestRejected  once.Reason = "request_rejected"  // Stripe considers the request invalid
+	ReasonKeyExpired       once.Reason = "key_expired"       // no result within Policy.KeyWindow
+	ReasonPossiblyReplaced once.Reason = "possibly_replaced" // a restore has erased a later refund
+	ReasonAmountMismatch   once.Reason = "amount_mismatch"   // Stripe reports another amount or currency
+	ReasonUnexpectedStatus once.Reason = "unexpected_status" // the PaymentIntent's status has no handler
 )
 
 // Policy holds the time limits of payment operations.
@@ -73,7 +73,7 @@ type Policy struct {
 // Config holds the dependencies of a Service. Policy and Log are optional.
 type Config struct {
 	Pool    *pgxpool.Pool
-	Ops     *operations.Store
+	Ops     *once.Store
 	Orders  *orders.Store
 	Gateway *stripe.Gateway
 	Policy  Policy
@@ -83,7 +83,7 @@ type Config struct {
 // Service runs payment operations and syncs changes from Stripe. It is safe for concurrent use.
 type Service struct {
 	pool    *pgxpool.Pool
-	ops     *operations.Store
+	ops     *once.Store
 	orders  *orders.Store
 	gateway *stripe.Gateway
 	policy  Policy
@@ -102,9 +102,9 @@ func NewService(c Config) *Service {
 
 // call sends one request to Stripe under the lease.
 func call[T any](
-	ctx context.Context, lease *operations.Lease, fn func(context.Context) (T, operations.Call, error),
+	ctx context.Context, lease *once.Lease, fn func(context.Context) (T, once.Call, error),
 ) (result T, err error) {
-	err = lease.Call(ctx, func(ctx context.Context) (sent operations.Call, err error) {
+	err = lease.Call(ctx, func(ctx context.Context) (sent once.Call, err error) {
 		result, sent, err = fn(ctx)
 		return sent, err
 	})
@@ -117,9 +117,9 @@ var errReplayed = errors.New("stripe replayed an earlier response")
 
 // post is call for a request with an idempotency key. It returns a replayed result together with errReplayed.
 func post[T any](
-	ctx context.Context, lease *operations.Lease, fn func(context.Context) (T, operations.Call, error),
+	ctx context.Context, lease *once.Lease, fn func(context.Context) (T, once.Call, error),
 ) (T, error) {
-	return call(ctx, lease, func(ctx context.Context) (T, operations.Call, error) {
+	return call(ctx, lease, func(ctx context.Context) (T, once.Call, error) {
 		result, sent, err := fn(ctx)
 		if err == nil && sent.Replayed {
 			err = errReplayed
@@ -142,18 +142,18 @@ func isKeyConflict(e *stripe.Error) bool {
 }
 
 func (s *Service) retrieveIntent(
-	ctx context.Context, lease *operations.Lease, id string,
+	ctx context.Context, lease *once.Lease, id string,
 ) (stripe.PaymentIntent, error) {
-	return call(ctx, lease, func(ctx context.Context) (stripe.PaymentIntent, operations.Call, error) {
+	return call(ctx, lease, func(ctx context.Context) (stripe.PaymentIntent, once.Call, error) {
 		return s.gateway.RetrieveIntent(ctx, id)
 	})
 }
 
 // cancelIntent tries to cancel a PaymentIntent and returns its current state, which may be "succeeded".
 func (s *Service) cancelIntent(
-	ctx context.Context, lease *operations.Lease, id, reason string,
+	ctx context.Context, lease *once.Lease, id, reason string,
 ) (stripe.PaymentIntent, error) {
-	intent, err := post(ctx, lease, func(ctx context.Context) (stripe.PaymentIntent, operations.Call, error) {
+	intent, err := post(ctx, lease, func(ctx context.Context) (stripe.PaymentIntent, once.Call, error) {
 		return s.gateway.CancelIntent(ctx, lease.Key, lease.Fence, id, reason)
 	})
 	if needsRetrieve(err) {
@@ -162,16 +162,16 @@ func (s *Service) cancelIntent(
 	return intent, err
 }
 
-func (s *Service) listRefunds(ctx context.Context, lease *operations.Lease, intentID string) ([]stripe.Refund, error) {
-	return call(ctx, lease, func(ctx context.Context) ([]stripe.Refund, operations.Call, error) {
+func (s *Service) listRefunds(ctx context.Context, lease *once.Lease, intentID string) ([]stripe.Refund, error) {
+	return call(ctx, lease, func(ctx context.Context) ([]stripe.Refund, once.Call, error) {
 		return s.gateway.RefundsOf(ctx, intentID)
 	})
 }
 
 // complete is Lease.Complete for an effect that may have happened although an operator asked to abandon it.
-func complete(ctx context.Context, lease *operations.Lease, c operations.Completion, fn operations.TxFunc) error {
+func complete(ctx context.Context, lease *once.Lease, c once.Completion, fn once.TxFunc) error {
 	return lease.Complete(ctx, c, func(ctx context.Context, tx pgx.Tx) error {
-		if err := fn(ctx, tx); err != nil || !lease.CancelRequested || c.Outcome != operations.Succeeded {
+		if err := fn(ctx, tx); err != nil || !lease.CancelRequested || c.Outcome != once.Succeeded {
 			return err
 		}
 		return alerts.Raise(ctx, tx, alerts.Alert{
@@ -183,12 +183,12 @@ func complete(ctx context.Context, lease *operations.Lease, c operations.Complet
 }
 
 // keyExpired reports whether the first attempt was so long ago that Stripe may have dropped its idempotency key.
-func (s *Service) keyExpired(lease *operations.Lease) bool {
+func (s *Service) keyExpired(lease *once.Lease) bool {
 	return lease.FirstSentAt != nil && lease.UpdatedAt.Sub(*lease.FirstSentAt) > s.policy.KeyWindow
 }
 
 // checkRetryBudget returns an error if the lease retries a failed call while too many retries are failing.
-func (s *Service) checkRetryBudget(lease *operations.Lease) error {
+func (s *Service) checkRetryBudget(lease *once.Lease) error {
 	switch lease.Reason {
 	case ReasonProviderBusy, ReasonOutcomeUnknown, ReasonProviderUnavailable:
 		if !lease.Early && lease.Attempts > 0 {
@@ -205,13 +205,13 @@ var errNoProgress error = &stripe.Error{Message: "the PaymentIntent's status has
 var retryBackoff = backoff.Policy{Base: time.Second, Max: time.Minute}
 
 // handleError ends the lease after a failed Stripe call. It returns any other error, including nil, unchanged.
-func (s *Service) handleError(ctx context.Context, lease *operations.Lease, err error) error {
+func (s *Service) handleError(ctx context.Context, lease *once.Lease, err error) error {
 	e, ok := errors.AsType[*stripe.Error](err)
 	if !ok || stripe.IsRetryable(e) {
 		return retryLater(ctx, lease, err)
 	}
 	s.log.ErrorContext(ctx, "Stripe rejected the request", "kind", lease.Kind, "op_key", lease.Key, "error", e)
-	return lease.MarkStuck(ctx, operations.StuckParams{
+	return lease.MarkStuck(ctx, once.StuckParams{
 		Reason: ReasonRequestRejected,
 		Error:  "Stripe rejected the request: " + e.Error(),
 		// A rejection says nothing about earlier attempts, unless it is the stored response to the first one.
@@ -220,12 +220,12 @@ func (s *Service) handleError(ctx context.Context, lease *operations.Lease, err 
 }
 
 // retryLater schedules a retry after a failed Stripe call. It returns any other error, including nil, unchanged.
-func retryLater(ctx context.Context, lease *operations.Lease, err error) error {
+func retryLater(ctx context.Context, lease *once.Lease, err error) error {
 	e, ok := errors.AsType[*stripe.Error](err)
 	if !ok {
 		return err
 	}
-	wait := operations.WaitParams{
+	wait := once.WaitParams{
 		After: retryBackoff.Delay(lease.Attempts), Reason: ReasonProviderBusy, Error: e.Error(),
 		OutcomeUnknown: lease.OutcomeUnknown,
 	}
@@ -245,15 +245,15 @@ const expectedProcessing = 24 * time.Hour
 
 // pollLater waits for Stripe to finish processing, which can take weeks. The interval grows with the operation's
 // age; a webhook normally ends the wait sooner.
-func pollLater(ctx context.Context, lease *operations.Lease) error {
+func pollLater(ctx context.Context, lease *once.Lease) error {
 	after := min(max(lease.Age()/4, 5*time.Second), time.Hour)
-	return lease.Wait(ctx, operations.WaitParams{
+	return lease.Wait(ctx, once.WaitParams{
 		After: after, Reason: ReasonProcessing, ExpectedUntil: lease.CreatedAt.Add(expectedProcessing),
 	})
 }
 
-func markUnexpectedStatus(ctx context.Context, lease *operations.Lease, intent stripe.PaymentIntent) error {
-	return lease.MarkStuck(ctx, operations.StuckParams{
+func markUnexpectedStatus(ctx context.Context, lease *once.Lease, intent stripe.PaymentIntent) error {
+	return lease.MarkStuck(ctx, once.StuckParams{
 		Reason:         ReasonUnexpectedStatus,
 		Error:          "PaymentIntent " + intent.ID + " has the unexpected status " + intent.Status,
 		OutcomeUnknown: true,
@@ -261,7 +261,7 @@ func markUnexpectedStatus(ctx context.Context, lease *operations.Lease, intent s
 }
 
 // decodeCheckpoint decodes the lease's checkpoint, if it has one, into v.
-func decodeCheckpoint(lease *operations.Lease, v any) error {
+func decodeCheckpoint(lease *once.Lease, v any) error {
 	if len(lease.Checkpoint) == 0 {
 		return nil
 	}

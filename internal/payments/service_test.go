@@ -10,11 +10,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"shop/internal/operations"
 	"shop/internal/orders"
 	"shop/internal/payments"
 	pt "shop/internal/payments/paymentstest"
 	"shop/internal/payments/stripe"
+	"shop/once"
 )
 
 // Each fault hits each write. The operation must wait rather than guess, and then take effect exactly once.
@@ -25,21 +25,21 @@ func TestService_SurvivesEveryFault(t *testing.T) {
 		"drop_before", "drop_after", "truncate", "broken_json", "reset", "html_502", "html_502_with_effect",
 		"error_500_with_effect", "rate_limit", "conflict", "unavailable", "unauthorized",
 	}
-	type plan func(f *pt.Fixture, id string) (orders.Order, operations.Key)
-	initial := func(f *pt.Fixture, _ string) (orders.Order, operations.Key) { return f.Place(pt.Visa) }
-	tip := func(f *pt.Fixture, id string) (orders.Order, operations.Key) {
+	type plan func(f *pt.Fixture, id string) (orders.Order, once.Key)
+	initial := func(f *pt.Fixture, _ string) (orders.Order, once.Key) { return f.Place(pt.Visa) }
+	tip := func(f *pt.Fixture, id string) (orders.Order, once.Key) {
 		order := f.Paid()
 		return order, f.RequestCharge(order, "pay_"+id, payments.Tip, 700)
 	}
-	capture := func(f *pt.Fixture, id string) (orders.Order, operations.Key) {
+	capture := func(f *pt.Fixture, id string) (orders.Order, once.Key) {
 		order := f.Authorized()
 		return order, f.RequestCapture(order, "cap_"+id, 1200)
 	}
-	void := func(f *pt.Fixture, id string) (orders.Order, operations.Key) {
+	void := func(f *pt.Fixture, id string) (orders.Order, once.Key) {
 		order := f.Authorized()
 		return order, f.RequestVoid(order, "void_"+id)
 	}
-	refund := func(f *pt.Fixture, id string) (orders.Order, operations.Key) {
+	refund := func(f *pt.Fixture, id string) (orders.Order, once.Key) {
 		order := f.Paid()
 		return order, f.RequestRefund(order, "rfd_"+id, 500)
 	}
@@ -93,7 +93,7 @@ func TestService_SurvivesEveryFault(t *testing.T) {
 func TestAbandon_ReleasesTheAmount(t *testing.T) {
 	t.Parallel()
 	f := pt.New(t)
-	abandon := func(key operations.Key) { require.Equal(t, operations.Canceled, f.Abandon(key).Outcome) }
+	abandon := func(key once.Key) { require.Equal(t, once.Canceled, f.Abandon(key).Outcome) }
 
 	order, key := f.Place(pt.Visa)
 	abandon(key)
@@ -125,11 +125,11 @@ func TestAbandon_ReleasesTheAmount(t *testing.T) {
 }
 
 // runWithFault runs an operation that must end up waiting because of the fault, and then removes the fault.
-func runWithFault(f *pt.Fixture, key operations.Key, fault, endpoint string) operations.Operation {
+func runWithFault(f *pt.Fixture, key once.Key, fault, endpoint string) once.Operation {
 	f.T.Helper()
 	f.Fault(fault, endpoint, 0) // unlimited, because net/http itself retries on a broken connection
 	op := f.Run(key)
-	require.Equal(f.T, operations.Waiting, op.State, "%s: %s", fault, op.Error)
+	require.Equal(f.T, once.Waiting, op.State, "%s: %s", fault, op.Error)
 	f.ClearFaults()
 	f.Configure(stripe.Config{})
 	return op

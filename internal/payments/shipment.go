@@ -10,10 +10,10 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"shop/internal/operations"
 	"shop/internal/orders"
 	"shop/internal/outbox"
 	"shop/internal/platform/apperr"
+	"shop/once"
 )
 
 // ShipmentKind is the operation that marks an order shipped once its payment is captured. Its identity is only the
@@ -25,8 +25,8 @@ const TopicShipmentRequested outbox.Topic = "shipment.requested"
 
 // Reasons for which a shipment waits or is stuck.
 const (
-	ReasonAwaitingCapture operations.Reason = "awaiting_capture" // waiting
-	ReasonNotPaid         operations.Reason = "not_paid"         // stuck: the capture failed, or a refund came first
+	ReasonAwaitingCapture once.Reason = "awaiting_capture" // waiting
+	ReasonNotPaid         once.Reason = "not_paid"         // stuck: the capture failed, or a refund came first
 )
 
 var (
@@ -39,18 +39,18 @@ type ShipmentRequest struct {
 	OrderID  int64
 	Tracking orders.Tracking
 	Actor    string
-	Source   operations.Source
+	Source   once.Source
 }
 
 // ShipmentSpec returns the shipment for a TopicShipmentRequested payload.
-func ShipmentSpec(payload []byte) (operations.Spec, error) { return decodeSpec(payload, shipmentSpec) }
+func ShipmentSpec(payload []byte) (once.Spec, error) { return decodeSpec(payload, shipmentSpec) }
 
-func shipmentSpec(c orders.StateChange) operations.Spec {
+func shipmentSpec(c orders.StateChange) once.Spec {
 	return newSpec(ShipmentKind, c.OrderID, identity{Order: c.PublicID}, c)
 }
 
 // ShipmentKey returns the key of an order's shipment.
-func ShipmentKey(orderPublicID string) operations.Key {
+func ShipmentKey(orderPublicID string) once.Key {
 	key, _ := shipmentSpec(orders.StateChange{PublicID: orderPublicID}).Key() // a public ID always encodes
 	return key
 }
@@ -62,7 +62,7 @@ func ShipmentKey(orderPublicID string) operations.Key {
 // A request for an order that has shipped, or is about to, is a duplicate, or a Conflict if it has other tracking
 // details. A request for a stuck shipment retries it.
 func RequestShipment(
-	ctx context.Context, tx pgx.Tx, ops *operations.Store, r ShipmentRequest,
+	ctx context.Context, tx pgx.Tx, ops *once.Store, r ShipmentRequest,
 ) (order orders.Order, duplicate bool, err error) {
 	if err := r.Tracking.Normalize(); err != nil {
 		return order, false, err
@@ -80,10 +80,10 @@ func RequestShipment(
 		Carrier: cmp.Or(r.Tracking.Carrier, stored.Carrier), Number: cmp.Or(r.Tracking.Number, stored.Number),
 	}
 	switch {
-	case op.State == operations.Done && !op.Succeeded():
+	case op.State == once.Done && !op.Succeeded():
 		err = apperr.New(apperr.Conflict, "The order's shipment was abandoned by an operator.")
-	case op.State == operations.Stuck:
-		err = operations.NewCommands(tx).Requeue(ctx, op)
+	case op.State == once.Stuck:
+		err = once.NewCommands(tx).Requeue(ctx, op)
 	case order.Shipment.State == "": // the first request
 	case tracking != stored:
 		err = apperr.New(apperr.Conflict, "The order already has a shipment with other tracking details.")
@@ -106,8 +106,8 @@ func RequestShipment(
 
 // lockShipment plans the operation if necessary and locks it, which serializes requests and workers.
 func lockShipment(
-	ctx context.Context, tx pgx.Tx, ops *operations.Store, r ShipmentRequest,
-) (op operations.Operation, err error) {
+	ctx context.Context, tx pgx.Tx, ops *once.Store, r ShipmentRequest,
+) (op once.Operation, err error) {
 	order, err := orders.Get(ctx, tx, r.OrderID)
 	if err != nil {
 		return op, err
@@ -117,12 +117,12 @@ func lockShipment(
 	if err != nil {
 		return op, err
 	}
-	return operations.NewCommands(tx).Lock(ctx, planned[0].Key)
+	return once.NewCommands(tx).Lock(ctx, planned[0].Key)
 }
 
 // captureForShipment requests a full capture, unless the order is paid or a capture is in progress.
 func captureForShipment(
-	ctx context.Context, tx pgx.Tx, ops *operations.Store, key operations.Key, r ShipmentRequest,
+	ctx context.Context, tx pgx.Tx, ops *once.Store, key once.Key, r ShipmentRequest,
 ) error {
 	switch err := checkPaid(ctx, tx, r.OrderID); {
 	case errors.Is(err, errCapturing):
@@ -178,11 +178,11 @@ func checkPaid(ctx context.Context, tx pgx.Tx, orderID int64) error {
 	return apperr.New(apperr.Conflict, "The order cannot ship because it has not been paid.")
 }
 
-// Ship is the [operations.Handler] for ShipmentKind. The payment check, the shipment and the message that causes the
+// Ship is the [once.Handler] for ShipmentKind. The payment check, the shipment and the message that causes the
 // email and the webhook commit together. Ship never requests a capture, so replaying it cannot avoid dual approval.
-func (s *Service) Ship(ctx context.Context, lease *operations.Lease) error {
+func (s *Service) Ship(ctx context.Context, lease *once.Lease) error {
 	orderID := orderIDOf(lease.Operation)
-	done := operations.Completion{Outcome: operations.Succeeded}
+	done := once.Completion{Outcome: once.Succeeded}
 	err := lease.Complete(ctx, done, func(ctx context.Context, tx pgx.Tx) error {
 		if err := checkPaid(ctx, tx, orderID); err != nil {
 			return err
@@ -192,24 +192,24 @@ func (s *Service) Ship(ctx context.Context, lease *operations.Lease) error {
 
 	if errors.Is(err, errCapturing) {
 		after := min(max(lease.Age()/4, time.Second), 5*time.Minute) // wakeShipment normally ends the wait sooner
-		return lease.Wait(ctx, operations.WaitParams{After: after, Reason: ReasonAwaitingCapture})
+		return lease.Wait(ctx, once.WaitParams{After: after, Reason: ReasonAwaitingCapture})
 	}
 	if refusal, ok := errors.AsType[*apperr.Error](err); ok && refusal.Kind == apperr.Conflict {
-		return lease.MarkStuck(ctx, operations.StuckParams{Reason: ReasonNotPaid, Error: refusal.Message},
+		return lease.MarkStuck(ctx, once.StuckParams{Reason: ReasonNotPaid, Error: refusal.Message},
 			func(ctx context.Context, tx pgx.Tx) error { return orders.MarkShipmentFailed(ctx, tx, orderID) })
 	}
 	return err
 }
 
 // AbandonShipment fails the shipment of an operation that is being abandoned in tx.
-func AbandonShipment(ctx context.Context, tx pgx.Tx, op operations.Operation) error {
+func AbandonShipment(ctx context.Context, tx pgx.Tx, op once.Operation) error {
 	return orders.MarkShipmentFailed(ctx, tx, orderIDOf(op))
 }
 
 // wakeShipment makes an order's shipment due if it is waiting for a capture.
 func wakeShipment(ctx context.Context, tx pgx.Tx, orderID int64) error {
-	_, err := operations.NewCommands(tx).Reschedule(ctx, operations.RescheduleParams{
-		Reasons:     []operations.Reason{ReasonAwaitingCapture},
+	_, err := once.NewCommands(tx).Reschedule(ctx, once.RescheduleParams{
+		Reasons:     []once.Reason{ReasonAwaitingCapture},
 		SubjectType: orders.SubjectType, SubjectID: fmt.Sprint(orderID),
 	})
 	return err

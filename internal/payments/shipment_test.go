@@ -9,20 +9,20 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"shop/internal/operations"
 	"shop/internal/orders"
 	"shop/internal/payments"
 	pt "shop/internal/payments/paymentstest"
 	"shop/internal/platform/apperr"
+	"shop/once"
 )
 
 func tryShip(f *pt.Fixture, order orders.Order) error {
 	_, _, err := pt.Submit(f, payments.RequestShipment,
-		payments.ShipmentRequest{OrderID: order.ID, Actor: "ada", Source: operations.SourceHTTP})
+		payments.ShipmentRequest{OrderID: order.ID, Actor: "ada", Source: once.SourceHTTP})
 	return err
 }
 
-func latestCapture(f *pt.Fixture, order orders.Order) operations.Key {
+func latestCapture(f *pt.Fixture, order orders.Order) once.Key {
 	captures, err := payments.Captures(f.T.Context(), f.Pool, order.ID)
 	require.NoError(f.T, err)
 	return captures[len(captures)-1].OpKey
@@ -71,7 +71,7 @@ func TestShipment_IsStuckWithoutItsPayment(t *testing.T) {
 		key := f.RequestShipment(order)
 		cause()
 		require.Equal(t, payments.ReasonNotPaid, f.Run(key).Reason)
-		require.Equal(t, operations.Stuck, f.Requeue(key).State)
+		require.Equal(t, once.Stuck, f.Requeue(key).State)
 		require.Equal(t, orders.ShipmentFailed, f.Order(order).Shipment.State)
 	}
 	requireStuck(refunded, func() { f.Succeed(f.RequestRefund(refunded, "rfd_1", 0)) })
@@ -84,8 +84,8 @@ func TestShipment_IsStuckWithoutItsPayment(t *testing.T) {
 	requireStuck(expired, func() { f.Advance(8 * 24 * time.Hour); f.Run(latestCapture(f, expired)) })
 	require.ErrorContains(t, tryShip(f, expired), "expired")
 	stuck := f.Op(payments.ShipmentKey(expired.PublicID))
-	params := operations.AbandonParams{Outcome: operations.Canceled}
-	require.NoError(t, operations.NewCommands(f.Pool).Abandon(t.Context(), stuck, params))
+	params := once.AbandonParams{Outcome: once.Canceled}
+	require.NoError(t, once.NewCommands(f.Pool).Abandon(t.Context(), stuck, params))
 	require.ErrorContains(t, tryShip(f, expired), "abandoned")
 	require.Equal(t, 1, f.Messages(orders.TopicShipped))
 	f.RequireInvariants()

@@ -9,11 +9,11 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"shop/internal/operations"
 	"shop/internal/outbox"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/money"
 	"shop/internal/platform/postgres"
+	"shop/once"
 )
 
 // Topics that request a sync with Stripe's current state. Their payload is a SyncRequest.
@@ -55,7 +55,7 @@ func requestAuthorizationSync(ctx context.Context, tx pgx.Tx, orderID int64, int
 // ones, and reverses those that failed after succeeding. A PaymentIntent that has no payment is passed to
 // [Comparer.CompareIntent] instead.
 //
-// Retry after ErrNotRecorded or operations.ErrLeaseHeld.
+// Retry after ErrNotRecorded or once.ErrLeaseHeld.
 func (s *Service) SyncRefunds(ctx context.Context, intent string) error {
 	payment, found, err := PaymentByIntent(ctx, s.pool, intent)
 	if err != nil {
@@ -109,7 +109,7 @@ func (s *Service) syncRefund(ctx context.Context, payment Payment, remote stripe
 	case !found:
 		err = postgres.InTx(ctx, s.pool, func(tx pgx.Tx) error { return s.importRefund(ctx, tx, payment, remote) })
 	case local.State == StateRequested:
-		err = s.checkNow(ctx, local.OpKey, operations.DoOptions{Force: local.Amount == amountOf(remote)}, s.Refund)
+		err = s.checkNow(ctx, local.OpKey, once.DoOptions{Force: local.Amount == amountOf(remote)}, s.Refund)
 	}
 	if err != nil || !remote.Unsuccessful() {
 		return err
@@ -135,11 +135,11 @@ func amountOf(r stripe.Refund) money.Money {
 // checkNow runs an unfinished operation ahead of schedule. It returns ErrLeaseHeld so that the sync is retried:
 // the lease holder may have read Stripe's state before the change.
 func (s *Service) checkNow(
-	ctx context.Context, key operations.Key, opts operations.DoOptions, handler operations.Handler,
+	ctx context.Context, key once.Key, opts once.DoOptions, handler once.Handler,
 ) error {
-	opts.Source, opts.Early = operations.SourceWebhook, true
+	opts.Source, opts.Early = once.SourceWebhook, true
 	_, err := s.ops.Do(ctx, key, opts, handler)
-	if operations.IsSkipped(err) && !errors.Is(err, operations.ErrLeaseHeld) {
+	if once.IsSkipped(err) && !errors.Is(err, once.ErrLeaseHeld) {
 		return nil
 	}
 	return err
@@ -175,8 +175,8 @@ func (s *Service) reverseRefund(ctx context.Context, tx pgx.Tx, payment Payment,
 
 	s.log.ErrorContext(ctx, "refund reversed", "order", refund.OrderID, "refund", refund.PublicID)
 	if refund.OpKey != "" {
-		check := operations.Call{Name: "retrieve", Result: remote.Status, Error: message}
-		err := operations.NewCommands(tx).RecordCall(ctx, refund.OpKey, operations.SourceWebhook, check)
+		check := once.Call{Name: "retrieve", Result: remote.Status, Error: message}
+		err := once.NewCommands(tx).RecordCall(ctx, refund.OpKey, once.SourceWebhook, check)
 		if err != nil {
 			return err
 		}
@@ -185,7 +185,7 @@ func (s *Service) reverseRefund(ctx context.Context, tx pgx.Tx, payment Payment,
 }
 
 // SyncAuthorization records an authorization that Stripe shows as captured, voided or expired. If we have requested
-// a capture or void, that operation records it. Retry after operations.ErrLeaseHeld.
+// a capture or void, that operation records it. Retry after once.ErrLeaseHeld.
 func (s *Service) SyncAuthorization(ctx context.Context, intent string) error {
 	payment, _, err := PaymentByIntent(ctx, s.pool, intent)
 	if err != nil || payment.State != PaymentAuthorized {
@@ -216,7 +216,7 @@ func (s *Service) SyncAuthorization(ctx context.Context, intent string) error {
 	if request.Void {
 		handler = s.Void
 	}
-	return s.checkNow(ctx, request.OpKey, operations.DoOptions{Force: true}, handler)
+	return s.checkNow(ctx, request.OpKey, once.DoOptions{Force: true}, handler)
 }
 
 // isFinal reports whether a PaymentIntent's status can no longer change.

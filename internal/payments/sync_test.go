@@ -11,12 +11,12 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"shop/internal/operations"
 	"shop/internal/orders"
 	"shop/internal/payments"
 	"shop/internal/payments/paymentstest"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/apperr"
+	"shop/once"
 )
 
 // afterNextResponse calls fn after Stripe has executed the service's next request with the given method, and before
@@ -42,7 +42,7 @@ func TestSyncRefunds_BeforeOurCommit(t *testing.T) {
 	order := f.Paid()
 	intent := f.IntentID(order)
 	afterNextResponse(f, http.MethodPost, func() {
-		assert.ErrorIs(t, f.Service.SyncRefunds(t.Context(), intent), operations.ErrLeaseHeld)
+		assert.ErrorIs(t, f.Service.SyncRefunds(t.Context(), intent), once.ErrLeaseHeld)
 	})
 
 	f.Succeed(f.RequestRefund(order, "rfd_1", 500))
@@ -162,7 +162,7 @@ func TestSyncDispute_PublishesEachChangeOnce(t *testing.T) {
 	require.Equal(t, dispute, notify())
 	require.Equal(t, payments.Exceptions{Disputes: 1}, f.Exceptions())
 	require.Equal(t, orders.Paid, f.Order(order).State)
-	require.Equal(t, operations.Failed, f.Run(f.RequestRefund(order, "rfd_1", 100)).Outcome)
+	require.Equal(t, once.Failed, f.Run(f.RequestRefund(order, "rfd_1", 100)).Outcome)
 
 	afterNextResponse(f, http.MethodGet, func() {
 		f.API(http.MethodPost, "/v1/disputes/"+id+"/close", nil, nil)

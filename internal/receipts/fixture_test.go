@@ -13,12 +13,12 @@ import (
 
 	"shop/internal/dev/testutil/dbtest"
 	"shop/internal/dev/testutil/simtest"
-	"shop/internal/operations"
 	"shop/internal/orders"
 	"shop/internal/platform/installation"
 	"shop/internal/platform/mail"
 	"shop/internal/platform/postgres"
 	"shop/internal/receipts"
+	"shop/once"
 )
 
 const from = "Once <orders@once.example>"
@@ -29,14 +29,14 @@ var ctx = context.Background()
 type fixture struct {
 	t         *testing.T
 	pool      *pgxpool.Pool
-	ops       *operations.Store
+	ops       *once.Store
 	orders    *orders.Store
 	inst      installation.Installation
 	inbox     string
 	transport mail.Transport
 	config    receipts.Config
 	order     orders.Order
-	receipt   operations.Key
+	receipt   once.Key
 }
 
 func newFixture(t *testing.T) *fixture {
@@ -49,7 +49,7 @@ func newFixture(t *testing.T) *fixture {
 	require.NoError(t, err)
 	f := &fixture{
 		t: t, pool: pool, inst: inst, inbox: inbox, transport: transport, orders: orders.NewStore(pool),
-		ops: operations.NewStore(pool, operations.Options{Owner: "worker/1", LeaseTTL: time.Hour}),
+		ops: once.NewStore(pool, once.Options{Owner: "worker/1", LeaseTTL: time.Hour}),
 	}
 	require.NoError(t, f.orders.Seed(ctx, "usd"))
 	f.order, f.receipt = f.place("ada@example.com")
@@ -70,7 +70,7 @@ func eachTransport(t *testing.T, test func(*testing.T, *fixture)) {
 }
 
 // place creates an order whose public ID depends only on email, and plans its receipt.
-func (f *fixture) place(email string) (order orders.Order, receipt operations.Key) {
+func (f *fixture) place(email string) (order orders.Order, receipt once.Key) {
 	require.NoError(f.t, postgres.InTx(ctx, f.pool, func(tx pgx.Tx) (err error) {
 		order, err = f.orders.Place(ctx, tx, orders.Request{
 			PublicID: f.inst.DeriveID("ord", email), Buyer: orders.Buyer{Email: email, Name: "Ada"},
@@ -82,11 +82,11 @@ func (f *fixture) place(email string) (order orders.Order, receipt operations.Ke
 	return order, f.plan(receipts.PaymentSpec(payload))
 }
 
-func (f *fixture) plan(spec operations.Spec, err error) operations.Key {
+func (f *fixture) plan(spec once.Spec, err error) once.Key {
 	require.NoError(f.t, err)
-	var planned []operations.PlanResult
+	var planned []once.PlanResult
 	require.NoError(f.t, postgres.InTx(ctx, f.pool, func(tx pgx.Tx) error {
-		planned, err = f.ops.Plan(ctx, tx, operations.SourceRelay, spec)
+		planned, err = f.ops.Plan(ctx, tx, once.SourceRelay, spec)
 		return err
 	}))
 	return planned[0].Key
@@ -97,18 +97,18 @@ func (f *fixture) service() *receipts.Service {
 }
 
 // do ends any wait or lease and runs handler.
-func (f *fixture) do(ctx context.Context, key operations.Key, h operations.Handler) (operations.Operation, error) {
+func (f *fixture) do(ctx context.Context, key once.Key, h once.Handler) (once.Operation, error) {
 	f.exec(`UPDATE operations SET due_at = '2000-01-01' WHERE due_at IS NOT NULL`)
-	return f.ops.Do(ctx, key, operations.DoOptions{}, h)
+	return f.ops.Do(ctx, key, once.DoOptions{}, h)
 }
 
 // send retries an email until it is done or stuck.
-func (f *fixture) send(key operations.Key) operations.Operation {
+func (f *fixture) send(key once.Key) once.Operation {
 	f.t.Helper()
 	for {
 		op, err := f.do(ctx, key, f.service().Send)
 		require.NoError(f.t, err)
-		if op.State != operations.Waiting {
+		if op.State != once.Waiting {
 			return op
 		}
 		require.Less(f.t, op.Claims, int64(100))
@@ -118,12 +118,12 @@ func (f *fixture) send(key operations.Key) operations.Operation {
 // crash claims the receipt and abandons the lease.
 func (f *fixture) crash() {
 	crashed := errors.New("crashed")
-	_, err := f.do(ctx, f.receipt, func(context.Context, *operations.Lease) error { return crashed })
+	_, err := f.do(ctx, f.receipt, func(context.Context, *once.Lease) error { return crashed })
 	require.ErrorIs(f.t, err, crashed)
 }
 
-func (f *fixture) requeue(op operations.Operation) {
-	require.NoError(f.t, operations.NewCommands(f.pool).Requeue(ctx, op))
+func (f *fixture) requeue(op once.Operation) {
+	require.NoError(f.t, once.NewCommands(f.pool).Requeue(ctx, op))
 }
 
 func (f *fixture) fail(kind string, count int) { simtest.MailFault(f.t, f.inbox, kind, count) }

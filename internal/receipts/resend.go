@@ -10,10 +10,10 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"shop/internal/operations"
 	"shop/internal/orders"
 	"shop/internal/outbox"
 	"shop/internal/platform/apperr"
+	"shop/once"
 )
 
 // TopicResend is the topic of a request to resend a receipt.
@@ -21,8 +21,8 @@ const TopicResend outbox.Topic = "receipt.resend_requested"
 
 // ResendRequest is the input of [RequestResend]. All fields are required.
 type ResendRequest struct {
-	ID      string         // derived from the request, so that a duplicate has the same ID
-	Receipt operations.Key // the original receipt
+	ID      string   // derived from the request, so that a duplicate has the same ID
+	Receipt once.Key // the original receipt
 	Actor   string
 	Reason  string
 }
@@ -31,21 +31,21 @@ var resendIDPattern = regexp.MustCompile(`^[A-Za-z0-9_-]{1,64}$`)
 
 // resendMessage is the payload of TopicResend.
 type resendMessage struct {
-	ID      string         `json:"id"`
-	Receipt operations.Key `json:"receipt"`
-	Params  params         `json:"params"` // of the original
+	ID      string   `json:"id"`
+	Receipt once.Key `json:"receipt"`
+	Params  params   `json:"params"` // of the original
 }
 
-func (m resendMessage) spec() operations.Spec {
+func (m resendMessage) spec() once.Spec {
 	m.Params.Resend = m.ID + "/" + string(m.Receipt)
 	return m.Params.spec(ResendKind, map[string]any{"receipt": m.Receipt, "resendId": m.ID})
 }
 
 // ResendSpec returns the email for a TopicResend message.
-func ResendSpec(payload []byte) (operations.Spec, error) {
+func ResendSpec(payload []byte) (once.Spec, error) {
 	var m resendMessage
 	if err := json.Unmarshal(payload, &m); err != nil {
-		return operations.Spec{}, fmt.Errorf("decoding %s: %w", TopicResend, err)
+		return once.Spec{}, fmt.Errorf("decoding %s: %w", TopicResend, err)
 	}
 	return m.spec(), nil
 }
@@ -56,16 +56,16 @@ func ResendSpec(payload []byte) (operations.Spec, error) {
 // It returns apperr.Invalid for an incomplete request, apperr.NotFound for an unknown receipt, and apperr.Conflict
 // if the original is still being sent or the customer was erased. The caller must roll tx back on error.
 func RequestResend(
-	ctx context.Context, tx pgx.Tx, ops *operations.Store, r ResendRequest,
-) (key operations.Key, duplicate bool, err error) {
-	action := operations.Action{Name: "resend", Actor: r.Actor, Reason: strings.TrimSpace(r.Reason)}
+	ctx context.Context, tx pgx.Tx, ops *once.Store, r ResendRequest,
+) (key once.Key, duplicate bool, err error) {
+	action := once.Action{Name: "resend", Actor: r.Actor, Reason: strings.TrimSpace(r.Reason)}
 	if !resendIDPattern.MatchString(r.ID) || action.Reason == "" || action.Actor == "" {
 		return "", false, apperr.New(apperr.Invalid, "A resend requires an alphanumeric ID, a reason and an actor.")
 	}
 
-	commands := operations.NewCommands(tx)
+	commands := once.NewCommands(tx)
 	original, err := commands.Lock(ctx, r.Receipt)
-	if errors.Is(err, operations.ErrNotFound) || err == nil && !IsReceipt(original.Kind) {
+	if errors.Is(err, once.ErrNotFound) || err == nil && !IsReceipt(original.Kind) {
 		err = apperr.New(apperr.NotFound, "Receipt not found.")
 	}
 	if err != nil {
@@ -76,7 +76,7 @@ func RequestResend(
 		return "", false, apperr.New(apperr.Conflict, "The receipt's stored parameters are invalid.").WithCause(err)
 	}
 
-	planned, err := ops.Plan(ctx, tx, operations.SourceOperator, message.spec())
+	planned, err := ops.Plan(ctx, tx, once.SourceOperator, message.spec())
 	if err != nil {
 		return "", false, err
 	}
@@ -84,7 +84,7 @@ func RequestResend(
 	if !planned[0].Created {
 		return key, true, nil
 	}
-	if original.State != operations.Done && original.State != operations.Stuck {
+	if original.State != once.Done && original.State != once.Stuck {
 		return "", false, apperr.New(apperr.Conflict, "The original receipt is still being sent.")
 	}
 

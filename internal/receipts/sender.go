@@ -12,20 +12,20 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"shop/internal/operations"
 	"shop/internal/platform/backoff"
 	"shop/internal/platform/fault"
 	"shop/internal/platform/installation"
 	"shop/internal/platform/mail"
+	"shop/once"
 )
 
 // Reasons for which an email waits or is stuck.
 const (
-	ReasonMailUnavailable      operations.Reason = "mail_unavailable"       // waiting: the send failed
-	ReasonMailConfiguration    operations.Reason = "mail_configuration"     // waiting: see mail.ErrConfiguration
-	ReasonRenderFailed         operations.Reason = "render_failed"          // waiting: nothing was sent
-	ReasonPossiblyDelivered    operations.Reason = "possibly_delivered"     // stuck: a retry could add a copy
-	ReasonMailRetriesExhausted operations.Reason = "mail_retries_exhausted" // stuck
+	ReasonMailUnavailable      once.Reason = "mail_unavailable"       // waiting: the send failed
+	ReasonMailConfiguration    once.Reason = "mail_configuration"     // waiting: see mail.ErrConfiguration
+	ReasonRenderFailed         once.Reason = "render_failed"          // waiting: nothing was sent
+	ReasonPossiblyDelivered    once.Reason = "possibly_delivered"     // stuck: a retry could add a copy
+	ReasonMailRetriesExhausted once.Reason = "mail_retries_exhausted" // stuck
 )
 
 const (
@@ -82,13 +82,13 @@ type checkpoint struct {
 // attempt is one lease on an email operation.
 type attempt struct {
 	checkpoint
-	lease     *operations.Lease
+	lease     *once.Lease
 	transport mail.Transport
 	email     Email
 }
 
 // Send makes one attempt to send the email that render returns, and ends the lease.
-func (s *Sender) Send(ctx context.Context, lease *operations.Lease, render func() (Email, error)) (err error) {
+func (s *Sender) Send(ctx context.Context, lease *once.Lease, render func() (Email, error)) (err error) {
 	a := &attempt{lease: lease, transport: s.transport}
 	if lease.Checkpoint != nil {
 		if err := json.Unmarshal(lease.Checkpoint, &a.checkpoint); err != nil {
@@ -106,7 +106,7 @@ func (s *Sender) Send(ctx context.Context, lease *operations.Lease, render func(
 		return a.complete(ctx)
 	case a.email.CancelReason != "":
 		return lease.Complete(ctx,
-			operations.Completion{Outcome: operations.Canceled, Error: a.email.CancelReason}, nil)
+			once.Completion{Outcome: once.Canceled, Error: a.email.CancelReason}, nil)
 	case !a.maySend():
 		return a.markPossiblyDelivered(ctx)
 	}
@@ -118,7 +118,7 @@ func (a *attempt) send(ctx context.Context) error {
 		return a.retry(ctx, ReasonMailUnavailable, err)
 	}
 	var sendErr error
-	err := a.lease.Call(ctx, func(ctx context.Context) (call operations.Call, _ error) {
+	err := a.lease.Call(ctx, func(ctx context.Context) (call once.Call, _ error) {
 		call, sendErr = a.submit(ctx)
 		return call, nil
 	})
@@ -135,16 +135,16 @@ func (a *attempt) send(ctx context.Context) error {
 	if err == nil {
 		err = a.complete(ctx)
 	}
-	if a.Accepted != nil && a.lease.State == operations.Running && !errors.Is(err, operations.ErrLeaseLost) {
+	if a.Accepted != nil && a.lease.State == once.Running && !errors.Is(err, once.ErrLeaseLost) {
 		// Let the next lease holder complete the operation without sending again.
-		return errors.Join(err, a.lease.SaveCheckpoint(ctx, operations.Checkpoint{Data: a.checkpoint}))
+		return errors.Join(err, a.lease.SaveCheckpoint(ctx, once.Checkpoint{Data: a.checkpoint}))
 	}
 	return err
 }
 
 // submit calls the provider and sets a.Accepted on success.
-func (a *attempt) submit(ctx context.Context) (operations.Call, error) {
-	call := operations.Call{Name: a.transport.Name(), Key: a.email.MessageID}
+func (a *attempt) submit(ctx context.Context) (once.Call, error) {
+	call := once.Call{Name: a.transport.Name(), Key: a.email.MessageID}
 	result := Result{MessageID: a.email.MessageID}
 	if a.transport.KeyTTL() > 0 {
 		call.Key = a.email.Key
@@ -161,7 +161,7 @@ func (a *attempt) submit(ctx context.Context) (operations.Call, error) {
 		return call, err
 	}
 	response = a.mask(response)
-	result.Response = operations.CleanText(response)
+	result.Response = once.CleanText(response)
 	call.Result, a.Accepted = response, &result
 	return call, nil
 }
@@ -175,7 +175,7 @@ func (a *attempt) mask(text string) string {
 }
 
 func (a *attempt) complete(ctx context.Context) error {
-	done := operations.Completion{Outcome: operations.Succeeded, Result: a.Accepted, ProviderRef: a.Accepted.MessageID}
+	done := once.Completion{Outcome: once.Succeeded, Result: a.Accepted, ProviderRef: a.Accepted.MessageID}
 	return a.lease.Complete(ctx, done, func(ctx context.Context, tx pgx.Tx) error {
 		if a.email.Record == nil {
 			return nil
@@ -189,8 +189,8 @@ func (a *attempt) handleFailure(ctx context.Context, cause error) error {
 	case errors.Is(cause, mail.ErrConfiguration):
 		return a.retry(ctx, ReasonMailConfiguration, cause)
 	case errors.Is(cause, mail.ErrBadRecipient):
-		return a.lease.Complete(ctx, operations.Completion{
-			Outcome: operations.Failed,
+		return a.lease.Complete(ctx, once.Completion{
+			Outcome: once.Failed,
 			Result:  Result{MessageID: a.email.MessageID, DuplicatePossible: a.unconfirmed() > 0},
 			Error:   a.mask(cause.Error()),
 		}, nil)
@@ -227,24 +227,24 @@ func (a *attempt) maySend() bool {
 // markPossiblyDelivered stops automatic retries.
 func (a *attempt) markPossiblyDelivered(ctx context.Context) error {
 	a.StuckAfter = a.unconfirmed()
-	return a.lease.MarkStuck(ctx, operations.StuckParams{
+	return a.lease.MarkStuck(ctx, once.StuckParams{
 		Reason: ReasonPossiblyDelivered, OutcomeUnknown: true, Checkpoint: a.checkpoint,
 		Error: "the email may have been delivered, and a retry could duplicate it; retry only if it did not arrive",
 	}, nil)
 }
 
-func (a *attempt) retry(ctx context.Context, reason operations.Reason, cause error) error {
+func (a *attempt) retry(ctx context.Context, reason once.Reason, cause error) error {
 	ctx, cancel := detach(ctx)
 	defer cancel()
 
 	unknown := a.unconfirmed() > 0
 	if a.lease.Age() >= retryPeriod {
-		return a.lease.MarkStuck(ctx, operations.StuckParams{
+		return a.lease.MarkStuck(ctx, once.StuckParams{
 			Reason: ReasonMailRetriesExhausted, OutcomeUnknown: unknown, Checkpoint: a.checkpoint,
 			Error: fmt.Sprintf("sending failed after %d attempts: %v", a.lease.Claims, a.mask(cause.Error())),
 		}, nil)
 	}
-	return a.lease.Wait(ctx, operations.WaitParams{
+	return a.lease.Wait(ctx, once.WaitParams{
 		After:  mail.RetryAfter(cause) + retryBackoff.Delay(int(a.lease.Claims-1)),
 		Reason: reason, Error: a.mask(cause.Error()), OutcomeUnknown: unknown, Checkpoint: a.checkpoint,
 	})

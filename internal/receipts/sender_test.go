@@ -11,14 +11,14 @@ import (
 
 	"shop/internal/dev/testutil/dbtest"
 	"shop/internal/dev/testutil/simtest"
-	"shop/internal/operations"
 	"shop/internal/platform/mail"
 	"shop/internal/receipts"
+	"shop/once"
 )
 
-func requirePossiblyDelivered(t *testing.T, op operations.Operation) {
+func requirePossiblyDelivered(t *testing.T, op once.Operation) {
 	t.Helper()
-	require.Equal(t, operations.Stuck, op.State)
+	require.Equal(t, once.Stuck, op.State)
 	require.Equal(t, receipts.ReasonPossiblyDelivered, op.Reason)
 	require.True(t, op.OutcomeUnknown)
 }
@@ -46,7 +46,7 @@ func TestSender_RejectedRecipientFailsImmediately(t *testing.T) {
 		_, rejected := f.place("gone@example.com")
 		f.fail("reject_rcpt", 1)
 		op := f.send(rejected)
-		require.Equal(t, operations.Failed, op.Outcome)
+		require.Equal(t, once.Failed, op.Outcome)
 		require.EqualValues(t, 1, op.Claims)
 		requireSentOnce(t, f)
 	})
@@ -59,7 +59,7 @@ func TestSender_RecoversDaysAfterConfigurationError(t *testing.T) {
 		for range 2 {
 			op, err := f.do(ctx, f.receipt, f.service().Send)
 			require.NoError(t, err)
-			require.Equal(t, operations.Waiting, op.State)
+			require.Equal(t, once.Waiting, op.State)
 			require.Equal(t, receipts.ReasonMailConfiguration, op.Reason)
 			f.exec(`
 				UPDATE operations
@@ -90,7 +90,7 @@ func TestSender_SMTPSendsAtMostTwoCopies(t *testing.T) {
 	f.fail("accept_then_drop", 1000)
 	requirePossiblyDelivered(t, f.send(f.receipt))
 
-	op, err := f.ops.Do(ctx, f.receipt, operations.DoOptions{Early: true}, f.service().Send)
+	op, err := f.ops.Do(ctx, f.receipt, once.DoOptions{Early: true}, f.service().Send)
 	require.NoError(t, err)
 	emails := f.emails()
 	require.Len(t, emails, 2)

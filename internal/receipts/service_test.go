@@ -13,11 +13,11 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"shop/internal/operations"
 	"shop/internal/outbox"
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/postgres"
 	"shop/internal/receipts"
+	"shop/once"
 )
 
 func TestSend_RendersAndRecordsEachType(t *testing.T) {
@@ -25,7 +25,7 @@ func TestSend_RendersAndRecordsEachType(t *testing.T) {
 	payload := func(members string) []byte {
 		return fmt.Appendf(nil, `{"order_id":%d,"order_public_id":%q,%s}`, f.order.ID, f.order.PublicID, members)
 	}
-	check := func(key operations.Key, kind, reference string, phrases ...string) {
+	check := func(key once.Key, kind, reference string, phrases ...string) {
 		f.send(key)
 		emails, record := f.emails(), f.records()[0]
 		for _, phrase := range phrases {
@@ -61,17 +61,17 @@ func TestSend_CancelsObsoleteReminder(t *testing.T) {
 	now := time.Date(2026, 3, 1, 23, 0, 0, 0, time.UTC)
 	f.config.Zone = time.FixedZone("UTC+10", 10*3600)
 	f.config.Now = func(context.Context) (time.Time, error) { return now, nil }
-	remind := func(date string) operations.Outcome {
+	remind := func(date string) once.Outcome {
 		return f.send(f.plan(receipts.ReminderSpec(f.order.ID, f.order.PublicID, date, now), nil)).Outcome
 	}
 
 	f.exec(`UPDATE orders SET state = 'payment_failed'`)
-	require.Equal(t, operations.Canceled, remind("2026-03-01"))
-	require.Equal(t, operations.Succeeded, remind("2026-03-02"))
+	require.Equal(t, once.Canceled, remind("2026-03-01"))
+	require.Equal(t, once.Succeeded, remind("2026-03-02"))
 
 	now = now.AddDate(0, 0, 1)
 	f.exec(`UPDATE orders SET state = 'paid', paid_at = now()`)
-	require.Equal(t, operations.Canceled, remind("2026-03-03"))
+	require.Equal(t, once.Canceled, remind("2026-03-03"))
 	require.Len(t, f.emails(), 1)
 }
 
@@ -114,7 +114,7 @@ func TestRequestResend_SendsOneCopyPerID(t *testing.T) {
 	require.Equal(t, "resend", f.records()[0].Kind)
 
 	actions, err := f.ops.Queries().ListEvents(ctx,
-		operations.EventFilter{Type: operations.EventOperatorAction, Limit: 10})
+		once.EventFilter{Type: once.EventOperatorAction, Limit: 10})
 	require.NoError(t, err)
 	require.Len(t, actions, 4, "each request appears on the original and on the copy")
 }
@@ -122,9 +122,9 @@ func TestRequestResend_SendsOneCopyPerID(t *testing.T) {
 func TestRequestResend_DeliversFailedReceipt(t *testing.T) {
 	f := newFixture(t)
 	f.fail("reject_rcpt", 1)
-	require.Equal(t, operations.Failed, f.send(f.receipt).Outcome)
+	require.Equal(t, once.Failed, f.send(f.receipt).Outcome)
 
-	var key operations.Key
+	var key once.Key
 	require.NoError(t, postgres.InTx(ctx, f.pool, func(tx pgx.Tx) (err error) {
 		key, _, err = receipts.RequestResend(ctx, tx, f.ops,
 			receipts.ResendRequest{ID: "rsd_1", Receipt: f.receipt, Actor: "grace", Reason: "mailbox restored"})

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"time"
 
-	"shop/internal/operations"
 	"shop/internal/orders"
+	"shop/once"
 )
 
 // Operation kinds.
@@ -63,8 +63,8 @@ type params struct {
 	Resend    string    `json:"resend,omitempty"`    // "<resend ID>/<original key>"
 }
 
-func (p params) spec(kind string, identity any) operations.Spec {
-	return operations.Spec{
+func (p params) spec(kind string, identity any) once.Spec {
+	return once.Spec{
 		Kind: kind, Identity: identity, SubjectType: orders.SubjectType, SubjectID: fmt.Sprint(p.OrderID), Params: p,
 	}
 }
@@ -94,23 +94,23 @@ func decodeEvent(payload []byte) (e event, err error) {
 }
 
 // PaymentSpec returns the receipt for an order.paid message.
-func PaymentSpec(payload []byte) (operations.Spec, error) { return orderSpec(Kind, typePaid, payload) }
+func PaymentSpec(payload []byte) (once.Spec, error) { return orderSpec(Kind, typePaid, payload) }
 
 // ShipmentSpec returns the email for an order.shipped message.
-func ShipmentSpec(payload []byte) (operations.Spec, error) {
+func ShipmentSpec(payload []byte) (once.Spec, error) {
 	return orderSpec(ShipmentKind, typeShipped, payload)
 }
 
-func orderSpec(kind, emailType string, payload []byte) (operations.Spec, error) {
+func orderSpec(kind, emailType string, payload []byte) (once.Spec, error) {
 	var c orders.StateChange
 	if err := json.Unmarshal(payload, &c); err != nil || c.PublicID == "" {
-		return operations.Spec{}, fmt.Errorf("decoding an order message: %w", cmp.Or(err, errNoPublicID))
+		return once.Spec{}, fmt.Errorf("decoding an order message: %w", cmp.Or(err, errNoPublicID))
 	}
 	return params{OrderID: c.OrderID, Type: emailType, Amount: c.Amount}.spec(kind, identity{OrderID: c.PublicID}), nil
 }
 
 // ChargeSpec returns the receipt for a charge.succeeded message.
-func ChargeSpec(payload []byte) (operations.Spec, error) {
+func ChargeSpec(payload []byte) (once.Spec, error) {
 	e, err := decodeEvent(payload)
 	p := params{
 		OrderID: e.OrderID, Type: typeCharge, Reference: e.ChargeID,
@@ -120,7 +120,7 @@ func ChargeSpec(payload []byte) (operations.Spec, error) {
 }
 
 // RefundSpec returns the receipt for a refund.succeeded message.
-func RefundSpec(payload []byte) (operations.Spec, error) {
+func RefundSpec(payload []byte) (once.Spec, error) {
 	e, err := decodeEvent(payload)
 	p := params{
 		OrderID: e.OrderID, Type: typeRefund, Reference: e.RefundID,
@@ -131,7 +131,7 @@ func RefundSpec(payload []byte) (operations.Spec, error) {
 
 // FailureSpec returns the email for a refund.failed message. ok is false if the refund never succeeded, in which
 // case the customer has no receipt to correct.
-func FailureSpec(payload []byte) (spec operations.Spec, ok bool, err error) {
+func FailureSpec(payload []byte) (spec once.Spec, ok bool, err error) {
 	e, err := decodeEvent(payload)
 	if err != nil || e.ReversedAt.IsZero() {
 		return spec, false, err
@@ -144,23 +144,23 @@ func FailureSpec(payload []byte) (spec operations.Spec, ok bool, err error) {
 
 // ReminderSpec returns an unpaid order's reminder for a date (YYYY-MM-DD in the shop's time zone).
 // The date is part of the identity, so restarts and daylight saving changes cannot add a second reminder.
-func ReminderSpec(orderID int64, orderPublicID, date string, expiresAt time.Time) operations.Spec {
+func ReminderSpec(orderID int64, orderPublicID, date string, expiresAt time.Time) once.Spec {
 	p := params{OrderID: orderID, Type: typeReminder, Reference: date, At: expiresAt.UTC()}
 	return p.spec(ReminderKind, identity{OrderID: orderPublicID, Date: date})
 }
 
 // ReceiptKey returns the key of a refund's receipt or, if refundID is empty, of the order's payment receipt.
-func ReceiptKey(orderPublicID, refundID string) (operations.Key, error) {
+func ReceiptKey(orderPublicID, refundID string) (once.Key, error) {
 	kind := RefundKind
 	if refundID == "" {
 		kind = Kind
 	}
-	return operations.Spec{Kind: kind, Identity: identity{OrderID: orderPublicID, RefundID: refundID}}.Key()
+	return once.Spec{Kind: kind, Identity: identity{OrderID: orderPublicID, RefundID: refundID}}.Key()
 }
 
 // References returns the additional charge or the refund that an email describes. Both are empty for the order's
 // payment receipt. ok is false for reminders, shipment notices and operations of other packages.
-func References(op operations.Operation) (chargeID, refundID string, ok bool) {
+func References(op once.Operation) (chargeID, refundID string, ok bool) {
 	var p params
 	if !slices.Contains(Kinds(), op.Kind) || json.Unmarshal(op.Params, &p) != nil ||
 		p.Type == typeReminder || p.Type == typeShipped {

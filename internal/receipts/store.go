@@ -9,10 +9,10 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"shop/internal/operations"
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/mail"
 	"shop/internal/platform/postgres"
+	"shop/once"
 )
 
 // Sent is the record of an email that the provider accepted.
@@ -21,7 +21,7 @@ type Sent struct {
 	OrderID          int64
 	Kind             string // paid, charge, refund, refund_failed, shipped, reminder or resend
 	Reference        string // the charge, refund or resend ID, or the reminder's date
-	OpKey            operations.Key
+	OpKey            once.Key
 	MessageID        string // without angle brackets
 	Recipient        string
 	ContentHash      string // SHA-256 of the subject and bodies, in hex
@@ -33,7 +33,7 @@ const selectSent = `
 	SELECT id, order_id, kind, reference, op_key, message_id, recipient, content_hash, provider_response, sent_at
 	FROM receipts`
 
-func insertReceipt(ctx context.Context, tx pgx.Tx, key operations.Key, p params, m mail.Message, r Result) error {
+func insertReceipt(ctx context.Context, tx pgx.Tx, key once.Key, p params, m mail.Message, r Result) error {
 	if p.Resend != "" {
 		p.Type, p.Reference = typeResend, p.Resend
 	}

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"shop/internal/operations"
+	"shop/once"
 )
 
 const (
@@ -17,27 +17,27 @@ const (
 
 // Undelivered returns up to 1,000 emails that failed in the last week and have not been resent successfully since,
 // newest first. A receipt and its copies count once. otherKinds are the kinds of other packages that use a [Sender].
-func (r *Reader) Undelivered(ctx context.Context, otherKinds ...string) ([]operations.Operation, error) {
-	ops := operations.NewQueries(r.db)
-	failed, err := ops.List(ctx, operations.Filter{
-		Kinds: append(Kinds(), otherKinds...), Outcome: operations.Failed,
+func (r *Reader) Undelivered(ctx context.Context, otherKinds ...string) ([]once.Operation, error) {
+	ops := once.NewQueries(r.db)
+	failed, err := ops.List(ctx, once.Filter{
+		Kinds: append(Kinds(), otherKinds...), Outcome: once.Failed,
 		DoneWithin: undeliveredWindow, Limit: maxUndelivered,
 	})
 	if err != nil || len(failed) == 0 {
 		return nil, err
 	}
-	resends, err := ops.List(ctx, operations.Filter{
-		Kind: ResendKind, Outcome: operations.Succeeded, DoneWithin: undeliveredWindow, Sort: operations.Oldest,
+	resends, err := ops.List(ctx, once.Filter{
+		Kind: ResendKind, Outcome: once.Succeeded, DoneWithin: undeliveredWindow, Sort: once.Oldest,
 	})
 	if err != nil {
 		return nil, err
 	}
 
-	resentAt, seen := map[operations.Key]time.Time{}, map[operations.Key]bool{}
+	resentAt, seen := map[once.Key]time.Time{}, map[once.Key]bool{}
 	for _, op := range resends {
 		resentAt[originalKey(op)] = *op.FinishedAt
 	}
-	return slices.DeleteFunc(failed, func(op operations.Operation) bool {
+	return slices.DeleteFunc(failed, func(op once.Operation) bool {
 		key := originalKey(op)
 		omit := seen[key] || resentAt[key].After(*op.FinishedAt)
 		seen[key] = true
@@ -46,8 +46,8 @@ func (r *Reader) Undelivered(ctx context.Context, otherKinds ...string) ([]opera
 }
 
 // originalKey returns the key of the receipt that op resends, or else op's own key.
-func originalKey(op operations.Operation) operations.Key {
-	var identity struct{ Receipt operations.Key }
+func originalKey(op once.Operation) once.Key {
+	var identity struct{ Receipt once.Key }
 	_ = json.Unmarshal(op.Identity, &identity) // only a resend has this member
 	return cmp.Or(identity.Receipt, op.Key)
 }

@@ -5,14 +5,14 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"shop/internal/operations"
 	"shop/internal/receipts"
+	"shop/once"
 )
 
 // Report: https://github.com/deltachat/deltachat-core/issues/223
 func TestUndelivered_ListsFailuresUntilResentOrOld(t *testing.T) {
 	f := newFixture(t)
-	undelivered := func() []operations.Operation {
+	undelivered := func() []once.Operation {
 		ops, err := receipts.NewReader(f.pool).Undelivered(ctx)
 		require.NoError(t, err)
 		return ops
@@ -20,7 +20,7 @@ func TestUndelivered_ListsFailuresUntilResentOrOld(t *testing.T) {
 	resend := func(id string) {
 		_, err := f.resend(receipts.ResendRequest{ID: id, Receipt: f.receipt, Actor: "ada", Reason: "test"})
 		require.NoError(t, err)
-		open, err := f.ops.Queries().List(ctx, operations.Filter{Open: true})
+		open, err := f.ops.Queries().List(ctx, once.Filter{Open: true})
 		require.NoError(t, err)
 		f.send(open[0].Key)
 	}

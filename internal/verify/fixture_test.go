@@ -16,7 +16,6 @@ import (
 
 	"shop/internal/dev/testutil/simtest"
 	"shop/internal/jobs"
-	"shop/internal/operations"
 	"shop/internal/orders"
 	"shop/internal/outbox"
 	"shop/internal/payments"
@@ -25,6 +24,7 @@ import (
 	"shop/internal/platform/mail"
 	"shop/internal/receipts"
 	"shop/internal/verify"
+	"shop/once"
 )
 
 const (
@@ -33,7 +33,7 @@ const (
 	unknownOrder = "ord_unknown"
 )
 
-var unknownKey = operations.Key(strings.Repeat("a", 64))
+var unknownKey = once.Key(strings.Repeat("a", 64))
 
 // fixture adds a relay and email to the payments fixture. Nothing runs until a test calls drain.
 type fixture struct {
@@ -72,7 +72,7 @@ func (f *fixture) drain() {
 	for {
 		_, err := f.relay.RunOnce(ctx)
 		require.NoError(f.T, err)
-		pending, err := f.Ops.Queries().List(ctx, operations.Filter{State: operations.Pending})
+		pending, err := f.Ops.Queries().List(ctx, once.Filter{State: once.Pending})
 		require.NoError(f.T, err)
 		if len(pending) == 0 {
 			return
@@ -84,7 +84,7 @@ func (f *fixture) drain() {
 			} else if op.Kind == payments.EventKind {
 				handler = payments.NewEvents(f.Pool, f.Ops, f.Installation, f.Log).Handle
 			}
-			_, err := f.Ops.Do(ctx, op.Key, operations.DoOptions{}, handler)
+			_, err := f.Ops.Do(ctx, op.Key, once.DoOptions{}, handler)
 			require.NoError(f.T, err)
 		}
 	}
@@ -131,15 +131,15 @@ func (f *fixture) refunded() orders.Order {
 }
 
 // latest returns the newest operation of a kind.
-func (f *fixture) latest(kind string) operations.Operation {
+func (f *fixture) latest(kind string) once.Operation {
 	f.T.Helper()
-	ops, err := f.Ops.Queries().List(f.T.Context(), operations.Filter{Kind: kind, Limit: 1})
+	ops, err := f.Ops.Queries().List(f.T.Context(), once.Filter{Kind: kind, Limit: 1})
 	require.NoError(f.T, err)
 	require.NotEmpty(f.T, ops, "no %s operation", kind)
 	return ops[0]
 }
 
-func (f *fixture) markStuck(key operations.Key) {
+func (f *fixture) markStuck(key once.Key) {
 	f.Exec(`UPDATE operations SET state = 'stuck', due_at = NULL, error = 'test' WHERE op_key = $1`, key)
 }
 
@@ -178,7 +178,7 @@ func (f *fixture) plantCharge(orderID string, overrides ...string) string {
 }
 
 // plantRefund refunds $10.00 directly at Stripe in the name of an operation.
-func (f *fixture) plantRefund(order orders.Order, key operations.Key) string {
+func (f *fixture) plantRefund(order orders.Order, key once.Key) string {
 	return f.post("/v1/refunds", "", url.Values{
 		"payment_intent": {f.IntentID(order)}, "amount": {"1000"},
 		"metadata[operation]": {string(key)}, "metadata[" + stripe.MetadataRefund + "]": {"rfd_1"},

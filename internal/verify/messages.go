@@ -7,12 +7,12 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"shop/internal/operations"
 	"shop/internal/orders"
 	"shop/internal/outbox"
 	"shop/internal/payments"
 	"shop/internal/receipts"
 	"shop/internal/webhooks"
+	"shop/once"
 )
 
 var messagesCheck = check{
@@ -99,13 +99,13 @@ func (s *snapshot) checkDispatched(ctx context.Context, r *Result) error {
 			return err
 		}
 
-		keys := make([]operations.Key, len(messages))
+		keys := make([]once.Key, len(messages))
 		for i, m := range messages {
 			if keys[i], err = expectedOperation(m); err != nil {
 				r.addViolation(Violation{fmt.Sprint("message ", m.ID), err.Error()})
 			}
 		}
-		exists, err := operations.NewQueries(s.tx).Existing(ctx, keys)
+		exists, err := once.NewQueries(s.tx).Existing(ctx, keys)
 		if err != nil {
 			return err
 		}
@@ -120,7 +120,7 @@ func (s *snapshot) checkDispatched(ctx context.Context, r *Result) error {
 }
 
 // specs is deliberately separate from the dispatcher's routes, so that a missing route is detected.
-var specs = map[outbox.Topic]func(payload []byte) (operations.Spec, error){
+var specs = map[outbox.Topic]func(payload []byte) (once.Spec, error){
 	orders.TopicPlaced:              payments.ChargeSpec,
 	orders.TopicPaid:                receipts.PaymentSpec,
 	payments.TopicRetry:             payments.RetrySpec,
@@ -134,17 +134,17 @@ var specs = map[outbox.Topic]func(payload []byte) (operations.Spec, error){
 	orders.TopicShipped:             receipts.ShipmentSpec,
 	receipts.TopicResend:            receipts.ResendSpec,
 	webhooks.TopicDisabled:          webhooks.NoticeSpec,
-	payments.TopicRefundFailed: func(payload []byte) (operations.Spec, error) {
+	payments.TopicRefundFailed: func(payload []byte) (once.Spec, error) {
 		spec, ok, err := receipts.FailureSpec(payload)
 		if !ok {
-			return operations.Spec{}, err
+			return once.Spec{}, err
 		}
 		return spec, err
 	},
 }
 
 // expectedOperation returns the key of the operation that m requires, or "" if there is none.
-func expectedOperation(m outbox.Message) (operations.Key, error) {
+func expectedOperation(m outbox.Message) (once.Key, error) {
 	if specOf, ok := specs[m.Topic]; ok {
 		spec, err := specOf(m.Payload)
 		if err != nil || spec.Kind == "" {
@@ -153,7 +153,7 @@ func expectedOperation(m outbox.Message) (operations.Key, error) {
 		return spec.Key()
 	}
 	var payload struct {
-		OpKey operations.Key `json:"op_key"`
+		OpKey once.Key `json:"op_key"`
 	}
 	err := json.Unmarshal(m.Payload, &payload)
 	return payload.OpKey, err

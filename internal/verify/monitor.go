@@ -12,8 +12,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"shop/internal/operations"
 	"shop/internal/platform/postgres"
+	"shop/once"
 )
 
 const (
@@ -78,7 +78,7 @@ func (m *Monitor) RunOnce(ctx context.Context) error {
 
 	s.Interval = m.interval
 	if err = m.check(ctx, &s); err != nil {
-		s.Error, s.FailingSince = operations.CleanText(err.Error()), cmp.Or(s.FailingSince, s.AttemptedAt)
+		s.Error, s.FailingSince = once.CleanText(err.Error()), cmp.Or(s.FailingSince, s.AttemptedAt)
 	} else {
 		s.Error, s.FailingSince = "", time.Time{}
 	}

@@ -17,13 +17,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"shop/internal/backoffice/auth"
-	"shop/internal/operations"
 	"shop/internal/orders"
 	"shop/internal/payments"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/postgres"
 	"shop/internal/receipts"
 	"shop/internal/webhooks"
+	"shop/once"
 )
 
 const (
@@ -43,7 +43,7 @@ type dashboard struct {
 
 	// Set by withSampleData.
 	order         orders.Order
-	charge, stuck operations.Key
+	charge, stuck once.Key
 }
 
 func newDashboard(t *testing.T) *dashboard {
@@ -110,46 +110,46 @@ func pluck(rows any, name string) (values []string) {
 }
 
 // keys returns the operations that a query string selects.
-func (d *dashboard) keys(query string) (keys []operations.Key) {
+func (d *dashboard) keys(query string) (keys []once.Key) {
 	d.t.Helper()
 	for _, key := range d.column("operations?"+query, "key") {
-		keys = append(keys, operations.Key(key))
+		keys = append(keys, once.Key(key))
 	}
 	return keys
 }
 
-func operationPath(key operations.Key) string { return "/admin/operations/" + string(key) }
+func operationPath(key once.Key) string { return "/admin/operations/" + string(key) }
 
 func requireLink(t *testing.T, within *goquery.Selection, href string) {
 	t.Helper()
 	require.NotZero(t, within.Find(`a[href="`+href+`"]`).Length(), "no link to %s", href)
 }
 
-func (s *site) plan(kind, subjectType, subjectID string, identity, params any) operations.Key {
+func (s *site) plan(kind, subjectType, subjectID string, identity, params any) once.Key {
 	s.t.Helper()
-	return s.planSpec(operations.Spec{
+	return s.planSpec(once.Spec{
 		Kind: kind, SubjectType: subjectType, SubjectID: subjectID, Identity: identity, Params: params,
 	}, nil)
 }
 
 // planSpec takes the results of a Spec constructor.
-func (s *site) planSpec(spec operations.Spec, err error) operations.Key {
+func (s *site) planSpec(spec once.Spec, err error) once.Key {
 	s.t.Helper()
 	require.NoError(s.t, err)
-	var results []operations.PlanResult
+	var results []once.PlanResult
 	require.NoError(s.t, postgres.InTx(s.t.Context(), s.pool, func(tx pgx.Tx) (err error) {
-		results, err = s.ops.Plan(s.t.Context(), tx, operations.SourceRelay, spec)
+		results, err = s.ops.Plan(s.t.Context(), tx, once.SourceRelay, spec)
 		return err
 	}))
 	return results[0].Key
 }
 
-func (d *dashboard) planOrderCharge(o orders.Order) operations.Key {
+func (d *dashboard) planOrderCharge(o orders.Order) once.Key {
 	return d.plan(payments.ChargeKind, "order", o.SubjectID(),
 		map[string]any{"orderId": o.PublicID, "attempt": 1}, map[string]any{"amount": 3600, "currency": "usd"})
 }
 
-func (d *dashboard) planEvent(e stripe.Event) operations.Key {
+func (d *dashboard) planEvent(e stripe.Event) once.Key {
 	e.PaymentIntent = "pi_known"
 	return d.plan(payments.EventKind, "payment_intent", e.PaymentIntent, map[string]string{"eventId": e.ID}, e)
 }
@@ -161,19 +161,19 @@ func (d *dashboard) receiptPayload(refundID string) []byte {
 }
 
 // hold leaves an operation running, as a crashed worker would.
-func (d *dashboard) hold(key operations.Key) {
-	_, err := d.ops.Do(d.t.Context(), key, operations.DoOptions{},
-		func(context.Context, *operations.Lease) error { return io.EOF })
+func (d *dashboard) hold(key once.Key) {
+	_, err := d.ops.Do(d.t.Context(), key, once.DoOptions{},
+		func(context.Context, *once.Lease) error { return io.EOF })
 	require.ErrorIs(d.t, err, io.EOF)
 }
 
-func (d *dashboard) complete(key operations.Key, c operations.Completion) {
-	d.run(key, func(ctx context.Context, l *operations.Lease) error { return l.Complete(ctx, c, nil) })
+func (d *dashboard) complete(key once.Key, c once.Completion) {
+	d.run(key, func(ctx context.Context, l *once.Lease) error { return l.Complete(ctx, c, nil) })
 }
 
-func (d *dashboard) markStuck(key operations.Key) {
-	d.run(key, func(ctx context.Context, l *operations.Lease) error {
-		return l.MarkStuck(ctx, operations.StuckParams{Reason: "new_code", Error: hostile, OutcomeUnknown: true}, nil)
+func (d *dashboard) markStuck(key once.Key) {
+	d.run(key, func(ctx context.Context, l *once.Lease) error {
+		return l.MarkStuck(ctx, once.StuckParams{Reason: "new_code", Error: hostile, OutcomeUnknown: true}, nil)
 	})
 }
 
@@ -187,7 +187,7 @@ func (d *dashboard) addRefund(id, stripeID string, amount int) {
 }
 
 // addReceipt records the sample order's receipt, with a hash that does not match its content.
-func (d *dashboard) addReceipt() operations.Key {
+func (d *dashboard) addReceipt() once.Key {
 	key := d.planSpec(receipts.PaymentSpec(d.receiptPayload("")))
 	d.exec(`
 		INSERT INTO receipts (order_id, kind, op_key, message_id, recipient, content_hash, provider_response)
@@ -223,11 +223,11 @@ func (d *dashboard) withSampleData() *dashboard {
 
 	d.charge = d.planOrderCharge(d.order)
 	for range 6 {
-		d.run(d.charge, func(ctx context.Context, l *operations.Lease) error {
-			require.NoError(d.t, l.Call(ctx, func(context.Context) (operations.Call, error) {
-				return operations.Call{Name: "create", RequestID: "req_known", Status: 200, DurationMS: 12}, nil
+		d.run(d.charge, func(ctx context.Context, l *once.Lease) error {
+			require.NoError(d.t, l.Call(ctx, func(context.Context) (once.Call, error) {
+				return once.Call{Name: "create", RequestID: "req_known", Status: 200, DurationMS: 12}, nil
 			}))
-			return l.Complete(ctx, operations.Completion{Outcome: operations.Succeeded, ProviderRef: "pi_known"},
+			return l.Complete(ctx, once.Completion{Outcome: once.Succeeded, ProviderRef: "pi_known"},
 				func(ctx context.Context, tx pgx.Tx) error { return d.orders.MarkPaid(ctx, tx, d.order.ID, 3600) })
 		})
 	}

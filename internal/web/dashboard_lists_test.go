@@ -9,9 +9,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"shop/internal/operations"
 	"shop/internal/payments"
 	"shop/internal/payments/stripe"
+	"shop/once"
 )
 
 func TestDashboardLists_ExportEveryTable(t *testing.T) {
@@ -84,7 +84,7 @@ func TestDashboardLists_SearchAndFilterOperations(t *testing.T) {
 	event, err := payments.EventKey("evt_1")
 	require.NoError(t, err)
 
-	expect := func(queries string, want ...operations.Key) {
+	expect := func(queries string, want ...once.Key) {
 		t.Helper()
 		for query := range strings.FieldsSeq(queries) {
 			require.Equal(t, want, d.keys(query), query)
@@ -112,8 +112,8 @@ func TestDashboardLists_TabsOmitHandledEvents(t *testing.T) {
 	t.Parallel()
 	d := newDashboard(t).withSampleData()
 	handled, failed := d.planEvent(stripe.Event{ID: "evt_handled"}), d.planEvent(stripe.Event{ID: "evt_failed"})
-	d.complete(handled, operations.Completion{Outcome: operations.Succeeded})
-	d.complete(failed, operations.Completion{Outcome: operations.Failed})
+	d.complete(handled, once.Completion{Outcome: once.Succeeded})
+	d.complete(failed, once.Completion{Outcome: once.Failed})
 	require.NotContains(t, d.keys("state=done"), handled)
 	require.Contains(t, d.keys("state=done"), failed)
 	for _, query := range []string{"events=shown", "q=evt_handled", "kind=" + payments.EventKind} {
@@ -227,12 +227,12 @@ func TestDashboardLists_ExportSpansPages(t *testing.T) {
 func TestDashboardLists_FilterStripeEventsByStatus(t *testing.T) {
 	t.Parallel()
 	d := newDashboard(t)
-	event := func(status string) operations.Key { return d.planEvent(stripe.Event{ID: "evt_" + status}) }
+	event := func(status string) once.Key { return d.planEvent(stripe.Event{ID: "evt_" + status}) }
 	event("parked")
 	d.markStuck(event("stuck"))
-	d.complete(event("handled"), operations.Completion{Outcome: operations.Succeeded})
-	d.complete(event("orphan"), operations.Completion{Outcome: operations.Failed})
-	d.complete(event("canceled"), operations.Completion{Outcome: operations.Canceled})
+	d.complete(event("handled"), once.Completion{Outcome: once.Succeeded})
+	d.complete(event("orphan"), once.Completion{Outcome: once.Failed})
+	d.complete(event("canceled"), once.Completion{Outcome: once.Canceled})
 
 	for _, status := range []string{"parked", "stuck", "handled", "orphan", "canceled"} {
 		require.Equal(t, []string{"evt_" + status}, d.column("webhooks?status="+status, "id"))

@@ -12,13 +12,13 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"shop/internal/operations"
 	"shop/internal/orders"
 	"shop/internal/payments"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/alerts"
 	"shop/internal/receipts"
 	"shop/internal/verify"
+	"shop/once"
 )
 
 func TestDashboardOverview_ShowsWhatNeedsAttention(t *testing.T) {
@@ -72,7 +72,7 @@ func TestDashboardOverview_ShowsLateOperationsAndAlerts(t *testing.T) {
 		doc.Find("#tasks").Text())
 	require.Contains(t, doc.Find("nav [data-live=attention]").Text(), "1")
 	requireLink(t, doc.Find("#tasks"), operationPath(late))
-	require.Equal(t, []operations.Key{late}, d.keys("state=needs_attention"))
+	require.Equal(t, []once.Key{late}, d.keys("state=needs_attention"))
 	require.Contains(t, d.open(operationPath(late)).Text(), "past its deadline")
 
 	d.exec(`UPDATE operations SET created_at = now()`)
@@ -177,8 +177,8 @@ func TestDashboardOperation_LinksRequestsToOrders(t *testing.T) {
 
 			require.Equal(t, []string{"1001"}, d.column("orders?q="+original, "number"))
 			require.Empty(t, d.column("orders?q="+retry, "number"))
-			require.Equal(t, []operations.Key{charge, request}, d.keys("q="+original))
-			require.Equal(t, []operations.Key{request}, d.keys("q="+retry))
+			require.Equal(t, []once.Key{charge, request}, d.keys("q="+original))
+			require.Equal(t, []once.Key{request}, d.keys("q="+retry))
 			require.Contains(t, d.open("/admin/replays").Find("#replays tbody").Text(), label)
 
 			timeline := d.open(operationPath(charge)).Find(".timeline")
@@ -204,7 +204,7 @@ func TestDashboardOperation_ShowsRelatedWebhooks(t *testing.T) {
 	params := payments.RefundParams{OrderID: d.order.ID, PaymentIntent: "pi_known", Amount: 100, Currency: "usd"}
 	finished := d.plan(payments.RefundKind, "order", "1001", 1, params)
 	pending := d.plan(payments.RefundKind, "order", "1001", 2, params)
-	d.complete(finished, operations.Completion{Outcome: operations.Succeeded, ProviderRef: "re_1"})
+	d.complete(finished, once.Completion{Outcome: once.Succeeded, ProviderRef: "re_1"})
 	d.addRefund("rfd_1", "re_1", 100)
 	d.exec(`UPDATE refunds SET op_key = $1`, finished)
 	d.addRefund("re_imported", "re_imported", 100)

@@ -16,11 +16,11 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"shop/internal/operations"
 	"shop/internal/payments"
 	"shop/internal/platform/postgres"
 	"shop/internal/receipts"
 	"shop/internal/web"
+	"shop/once"
 )
 
 var retryForm = url.Values{"attempt": {"1"}, "payment_method": {"pm_card_visa"}}
@@ -47,9 +47,9 @@ func TestOrderPage_OffersPaymentOnlyAfterDefiniteFailure(t *testing.T) {
 	requireUnpayable()
 	key := v.planCharge()
 	requireUnpayable()
-	v.run(key, func(ctx context.Context, lease *operations.Lease) error {
+	v.run(key, func(ctx context.Context, lease *once.Lease) error {
 		require.Contains(t, requireUnpayable(), "Charging")
-		return lease.Wait(ctx, operations.WaitParams{Reason: payments.ReasonOutcomeUnknown, OutcomeUnknown: true})
+		return lease.Wait(ctx, once.WaitParams{Reason: payments.ReasonOutcomeUnknown, OutcomeUnknown: true})
 	})
 	require.Contains(t, requireUnpayable(), "not be charged twice")
 
@@ -98,18 +98,18 @@ func TestOrderPage_ShowsReceiptStatus(t *testing.T) {
 	var id int64
 	require.NoError(t, v.pool.QueryRow(t.Context(), `SELECT id FROM orders`).Scan(&id))
 
-	plan := func(spec operations.Spec, err error) operations.Key {
+	plan := func(spec once.Spec, err error) once.Key {
 		require.NoError(t, err)
-		var planned []operations.PlanResult
+		var planned []once.PlanResult
 		require.NoError(t, postgres.InTx(t.Context(), v.pool, func(tx pgx.Tx) error {
-			planned, err = v.ops.Plan(t.Context(), tx, operations.SourceRelay, spec)
+			planned, err = v.ops.Plan(t.Context(), tx, once.SourceRelay, spec)
 			return err
 		}))
 		return planned[0].Key
 	}
-	complete := func(outcome operations.Outcome) operations.Handler {
-		return func(ctx context.Context, lease *operations.Lease) error {
-			return lease.Complete(ctx, operations.Completion{Outcome: outcome}, nil)
+	complete := func(outcome once.Outcome) once.Handler {
+		return func(ctx context.Context, lease *once.Lease) error {
+			return lease.Complete(ctx, once.Completion{Outcome: outcome}, nil)
 		}
 	}
 	requireStatus := func(milestone, text string) {
@@ -121,15 +121,15 @@ func TestOrderPage_ShowsReceiptStatus(t *testing.T) {
 
 	receipt := plan(receipts.PaymentSpec(fmt.Appendf(nil, `{"order_id":%d,"public_id":"ord_1"}`, id)))
 	requireStatus("in progress", "on its way")
-	v.run(receipt, func(ctx context.Context, lease *operations.Lease) error {
-		return lease.Wait(ctx, operations.WaitParams{Reason: receipts.ReasonMailConfiguration, Error: "504"})
+	v.run(receipt, func(ctx context.Context, lease *once.Lease) error {
+		return lease.Wait(ctx, once.WaitParams{Reason: receipts.ReasonMailConfiguration, Error: "504"})
 	})
 	requireStatus("waiting", "delayed")
-	v.run(receipt, complete(operations.Failed))
+	v.run(receipt, complete(once.Failed))
 	requireStatus("failed", "could not be delivered")
 
 	resend := plan(receipts.ResendSpec(fmt.Appendf(nil, `{"params":{"order_id":%d,"receipt":"paid"}}`, id)))
-	v.run(resend, complete(operations.Succeeded))
+	v.run(resend, complete(once.Succeeded))
 	requireStatus("complete", "We sent your receipt")
 }
 
@@ -157,9 +157,9 @@ func TestAuthenticationReturn_OnlyRequestsStatusCheck(t *testing.T) {
 	t.Parallel()
 	v := newSite(t).visitor()
 	order := v.buy()
-	v.run(v.planCharge(), func(ctx context.Context, lease *operations.Lease) error {
-		require.NoError(t, lease.SaveCheckpoint(ctx, operations.Checkpoint{ProviderRef: "pi_1"}))
-		return lease.Wait(ctx, operations.WaitParams{After: time.Hour, Reason: payments.ReasonRequiresAction})
+	v.run(v.planCharge(), func(ctx context.Context, lease *once.Lease) error {
+		require.NoError(t, lease.SaveCheckpoint(ctx, once.Checkpoint{ProviderRef: "pi_1"}))
+		return lease.Wait(ctx, once.WaitParams{After: time.Hour, Reason: payments.ReasonRequiresAction})
 	})
 
 	var wg sync.WaitGroup
@@ -204,9 +204,9 @@ func TestOrderEvents_FollowsCharge(t *testing.T) {
 	readUntil := v.watchOrder(v.buy())
 	readUntil("event: status")
 
-	v.run(v.planCharge(), func(ctx context.Context, lease *operations.Lease) error {
+	v.run(v.planCharge(), func(ctx context.Context, lease *once.Lease) error {
 		readUntil("Charging")
-		return lease.Wait(ctx, operations.WaitParams{Reason: payments.ReasonProcessing})
+		return lease.Wait(ctx, once.WaitParams{Reason: payments.ReasonProcessing})
 	})
 	v.decline("The reason.")
 	require.Contains(t, readUntil("event: done"), "The reason.")

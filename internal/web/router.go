@@ -16,7 +16,6 @@ import (
 
 	"shop/internal/backoffice/actions"
 	"shop/internal/backoffice/auth"
-	"shop/internal/operations"
 	"shop/internal/orders"
 	"shop/internal/payments"
 	"shop/internal/payments/stripe"
@@ -32,6 +31,7 @@ import (
 	"shop/internal/web/live"
 	"shop/internal/web/storefront"
 	"shop/internal/webhooks"
+	"shop/once"
 	"shop/templates/ui"
 )
 
@@ -74,7 +74,7 @@ type Config struct {
 type Deps struct {
 	Pool     *pgxpool.Pool
 	Orders   *orders.Store
-	Ops      *operations.Store
+	Ops      *once.Store
 	Auth     *auth.Store
 	Actions  *actions.Service
 	Gateway  *stripe.Gateway

@@ -27,7 +27,6 @@ import (
 	"shop/internal/backoffice/stats"
 	"shop/internal/dev/testutil/dbtest"
 	"shop/internal/jobs"
-	"shop/internal/operations"
 	"shop/internal/orders"
 	"shop/internal/payments"
 	"shop/internal/payments/stripe"
@@ -39,6 +38,7 @@ import (
 	"shop/internal/web/admin"
 	"shop/internal/web/api/apitest"
 	"shop/internal/web/live"
+	"shop/once"
 )
 
 // site is a web server with its own database and an empty Stripe account. It runs no relay or worker.
@@ -47,7 +47,7 @@ type site struct {
 	url        string
 	pool       *pgxpool.Pool
 	orders     *orders.Store
-	ops        *operations.Store
+	ops        *once.Store
 	auth       *auth.Store
 	events     *payments.Events
 	invariants *verify.Monitor
@@ -77,7 +77,7 @@ func newSiteOn(t *testing.T, pool *pgxpool.Pool, options ...func(*web.Config)) *
 	gateway := stripe.NewGateway(stripe.Config{SecretKey: "sk_test_x", BaseURL: emptyStripe.URL, Timeout: time.Minute})
 
 	server := httptest.NewUnstartedServer(nil)
-	ops := operations.NewStore(pool, operations.Options{Owner: "web/1", LeaseTTL: time.Minute, Log: log})
+	ops := once.NewStore(pool, once.Options{Owner: "web/1", LeaseTTL: time.Minute, Log: log})
 	s := &site{
 		t: t, url: "http://" + server.Listener.Addr().String(), pool: pool, ops: ops,
 		orders:     orders.NewStore(pool),
@@ -142,7 +142,7 @@ func (s *site) rows() [3]int {
 }
 
 // planCharge plans the latest order's charge, as the relay would.
-func (s *site) planCharge() operations.Key {
+func (s *site) planCharge() once.Key {
 	s.t.Helper()
 	ctx := s.t.Context()
 	var payload []byte
@@ -151,7 +151,7 @@ func (s *site) planCharge() operations.Key {
 	spec, err := payments.ChargeSpec(payload)
 	require.NoError(s.t, err)
 	require.NoError(s.t, postgres.InTx(ctx, s.pool, func(tx pgx.Tx) error {
-		_, err := s.ops.Plan(ctx, tx, operations.SourceRelay, spec)
+		_, err := s.ops.Plan(ctx, tx, once.SourceRelay, spec)
 		return err
 	}))
 	key, err := spec.Key()
@@ -160,17 +160,17 @@ func (s *site) planCharge() operations.Key {
 }
 
 // run calls handler under the operation's lease, even if the operation is not due.
-func (s *site) run(key operations.Key, handler operations.Handler) {
+func (s *site) run(key once.Key, handler once.Handler) {
 	s.t.Helper()
-	_, err := s.ops.Do(s.t.Context(), key, operations.DoOptions{Source: operations.SourceQueue, Force: true}, handler)
+	_, err := s.ops.Do(s.t.Context(), key, once.DoOptions{Source: once.SourceQueue, Force: true}, handler)
 	require.NoError(s.t, err)
 }
 
 // decline declines the first attempt of order 1001.
 func (s *site) decline(reason string) {
 	s.t.Helper()
-	s.run(s.planCharge(), func(ctx context.Context, lease *operations.Lease) error {
-		return lease.Complete(ctx, operations.Completion{Outcome: operations.Declined, Error: reason},
+	s.run(s.planCharge(), func(ctx context.Context, lease *once.Lease) error {
+		return lease.Complete(ctx, once.Completion{Outcome: once.Declined, Error: reason},
 			func(ctx context.Context, tx pgx.Tx) error { return s.orders.MarkPaymentFailed(ctx, tx, 1001, reason) })
 	})
 }

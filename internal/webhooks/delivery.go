@@ -17,12 +17,12 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	standardwebhooks "github.com/standard-webhooks/standard-webhooks/libraries/go"
 
-	"shop/internal/operations"
 	"shop/internal/outbox"
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/postgres"
 	"shop/internal/platform/secrets"
 	"shop/internal/receipts"
+	"shop/once"
 )
 
 // DeliveryKind is the kind of operation that sends one event to one endpoint.
@@ -38,8 +38,8 @@ type delivery struct {
 	Event    string `json:"event"`
 }
 
-func (d delivery) spec() operations.Spec {
-	return operations.Spec{
+func (d delivery) spec() once.Spec {
+	return once.Spec{
 		Kind: DeliveryKind, Identity: d, SubjectType: EndpointSubject, SubjectID: d.Endpoint, Params: d,
 	}
 }
@@ -74,16 +74,16 @@ func (s *Service) MerchantOf(ctx context.Context, endpointID string) (string, er
 	return endpoint.Merchant, err
 }
 
-// Deliver is the operations.Handler for DeliveryKind. After a crash between the response and the commit, the event
+// Deliver is the once.Handler for DeliveryKind. After a crash between the response and the commit, the event
 // is sent again with the same webhook-id.
-func (s *Service) Deliver(ctx context.Context, lease *operations.Lease) error {
+func (s *Service) Deliver(ctx context.Context, lease *once.Lease) error {
 	var d delivery
 	if err := lease.DecodeParams(&d); err != nil {
 		return err
 	}
 	endpoint, event, err := d.load(ctx, s.pool)
 	if obsolete, ok := errors.AsType[*apperr.Error](err); ok {
-		return lease.Complete(ctx, operations.Completion{Outcome: operations.Canceled, Error: obsolete.Message}, nil)
+		return lease.Complete(ctx, once.Completion{Outcome: once.Canceled, Error: obsolete.Message}, nil)
 	}
 	if err != nil {
 		return err
@@ -103,8 +103,8 @@ func (s *Service) Deliver(ctx context.Context, lease *operations.Lease) error {
 	if err != nil {
 		return err
 	}
-	var call operations.Call
-	err = lease.Call(ctx, func(ctx context.Context) (operations.Call, error) {
+	var call once.Call
+	err = lease.Call(ctx, func(ctx context.Context) (once.Call, error) {
 		call = s.post(ctx, endpoint.ID, req)
 		return call, nil
 	})
@@ -115,8 +115,8 @@ func (s *Service) Deliver(ctx context.Context, lease *operations.Lease) error {
 		return s.handleFailure(ctx, lease, call)
 	}
 
-	done := operations.Completion{
-		Outcome: operations.Succeeded, Result: map[string]int{"status": call.Status}, ProviderRef: event.PublicID,
+	done := once.Completion{
+		Outcome: once.Succeeded, Result: map[string]int{"status": call.Status}, ProviderRef: event.PublicID,
 	}
 	return lease.Complete(ctx, done, func(ctx context.Context, tx pgx.Tx) error {
 		if err := recordSuccess(ctx, tx, endpoint.ID); err != nil {
@@ -167,14 +167,14 @@ func (s *Service) signedRequest(ctx context.Context, endpoint Endpoint, event Ev
 }
 
 // post sends req. It reports anything but a 2xx response in Call.Error.
-func (s *Service) post(ctx context.Context, endpointID string, req *http.Request) operations.Call {
+func (s *Service) post(ctx context.Context, endpointID string, req *http.Request) once.Call {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 
 	start := time.Now()
 	resp, err := s.client.Do(req.WithContext(ctx))
 	elapsed := time.Since(start)
-	call := operations.Call{
+	call := once.Call{
 		Name: "deliver", Key: req.Header.Get(standardwebhooks.HeaderWebhookID), DurationMS: elapsed.Milliseconds(),
 	}
 	if err != nil {
@@ -190,7 +190,7 @@ func (s *Service) post(ctx context.Context, endpointID string, req *http.Request
 	_, _ = io.CopyN(io.Discard, resp.Body, 64<<10)
 
 	if call.Status = resp.StatusCode; call.Status/100 != 2 {
-		call.Error = operations.CleanText("the endpoint returned " + resp.Status)
+		call.Error = once.CleanText("the endpoint returned " + resp.Status)
 	}
 	return call
 }
@@ -203,7 +203,7 @@ type Redelivery struct {
 }
 
 // RedeliveryOf returns a request with the given ID to redeliver op's event.
-func RedeliveryOf(op operations.Operation, id string) (Redelivery, error) {
+func RedeliveryOf(op once.Operation, id string) (Redelivery, error) {
 	var d delivery
 	if op.Kind != DeliveryKind || json.Unmarshal(op.Params, &d) != nil {
 		return Redelivery{}, apperr.New(apperr.Conflict, "The operation is not a webhook delivery.")
@@ -214,8 +214,8 @@ func RedeliveryOf(op operations.Operation, id string) (Redelivery, error) {
 // RequestRedelivery plans a new delivery in tx and returns its key. It returns apperr.NotFound for an unknown
 // endpoint or event, and apperr.Conflict if the endpoint is disabled.
 func RequestRedelivery(
-	ctx context.Context, tx pgx.Tx, ops *operations.Store, source operations.Source, r Redelivery,
-) (operations.Key, error) {
+	ctx context.Context, tx pgx.Tx, ops *once.Store, source once.Source, r Redelivery,
+) (once.Key, error) {
 	if r.ID == "" {
 		return "", apperr.New(apperr.Invalid, "A redelivery requires an ID.")
 	}
@@ -232,10 +232,10 @@ func RequestRedelivery(
 }
 
 // RedeliverySpec returns the delivery for a TopicRedelivery message.
-func RedeliverySpec(payload []byte) (operations.Spec, error) {
+func RedeliverySpec(payload []byte) (once.Spec, error) {
 	var d delivery
 	if err := json.Unmarshal(payload, &d); err != nil {
-		return operations.Spec{}, fmt.Errorf("decoding %s: %w", TopicRedelivery, err)
+		return once.Spec{}, fmt.Errorf("decoding %s: %w", TopicRedelivery, err)
 	}
 	return d.spec(), nil
 }

@@ -9,16 +9,16 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"shop/internal/operations"
 	"shop/internal/outbox"
 	"shop/internal/platform/backoff"
 	"shop/internal/platform/postgres"
+	"shop/once"
 )
 
 // Reasons for which a delivery waits.
 const (
-	ReasonEndpointFailing operations.Reason = "endpoint_failing" // its last attempt failed
-	ReasonAwaitingProbe   operations.Reason = "awaiting_probe"   // another delivery is probing the failing endpoint
+	ReasonEndpointFailing once.Reason = "endpoint_failing" // its last attempt failed
+	ReasonAwaitingProbe   once.Reason = "awaiting_probe"   // another delivery is probing the failing endpoint
 )
 
 const (
@@ -35,7 +35,7 @@ var (
 
 // handleFailure schedules a retry. After retryPeriod or a 410 response, it fails the delivery instead and may
 // disable the endpoint.
-func (s *Service) handleFailure(ctx context.Context, lease *operations.Lease, call operations.Call) error {
+func (s *Service) handleFailure(ctx context.Context, lease *once.Lease, call once.Call) error {
 	_, err := s.pool.Exec(ctx, `
 		UPDATE webhook_endpoints
 		SET failing_since = coalesce(failing_since, clock_timestamp()), last_error = $2,
@@ -46,12 +46,12 @@ func (s *Service) handleFailure(ctx context.Context, lease *operations.Lease, ca
 	}
 
 	if remaining := retryPeriod - lease.Age(); remaining > 0 && call.Status != http.StatusGone {
-		return lease.Wait(ctx, operations.WaitParams{
+		return lease.Wait(ctx, once.WaitParams{
 			After: min(retryBackoff.Delay(lease.Attempts), remaining), Reason: ReasonEndpointFailing, Error: call.Error,
 		})
 	}
-	failed := operations.Completion{
-		Outcome: operations.Failed, Result: map[string]int{"status": call.Status},
+	failed := once.Completion{
+		Outcome: once.Failed, Result: map[string]int{"status": call.Status},
 		ProviderRef: call.Key, Error: call.Error,
 	}
 	return lease.Complete(ctx, failed, func(ctx context.Context, tx pgx.Tx) error {
@@ -95,7 +95,7 @@ func recordSuccess(ctx context.Context, tx pgx.Tx, id string) error {
 }
 
 // acquireProbe lets one delivery at a time try a failing endpoint, so that the endpoint occupies only one worker.
-func acquireProbe(ctx context.Context, db postgres.DB, id string, key operations.Key) (bool, error) {
+func acquireProbe(ctx context.Context, db postgres.DB, id string, key once.Key) (bool, error) {
 	tag, err := db.Exec(ctx, `
 		UPDATE webhook_endpoints
 		SET probe_key = $2, probe_until = clock_timestamp() + $3::interval
@@ -106,8 +106,8 @@ func acquireProbe(ctx context.Context, db postgres.DB, id string, key operations
 	return tag.RowsAffected() == 1, nil
 }
 
-func (s *Service) awaitProbe(ctx context.Context, lease *operations.Lease, endpoint Endpoint) error {
-	wait := operations.WaitParams{After: probeBackoff.Delay(int(lease.Claims - 1)), Reason: ReasonAwaitingProbe}
+func (s *Service) awaitProbe(ctx context.Context, lease *once.Lease, endpoint Endpoint) error {
+	wait := once.WaitParams{After: probeBackoff.Delay(int(lease.Claims - 1)), Reason: ReasonAwaitingProbe}
 	if err := lease.Wait(ctx, wait); err != nil {
 		return err
 	}
@@ -123,11 +123,11 @@ func rescheduleBacklog(ctx context.Context, db postgres.DB, before Endpoint, now
 	if before.FailingSince == nil {
 		return nil
 	}
-	reasons := []operations.Reason{ReasonAwaitingProbe}
+	reasons := []once.Reason{ReasonAwaitingProbe}
 	if now.Sub(*before.FailingSince) > outageAfter {
 		reasons = append(reasons, ReasonEndpointFailing)
 	}
-	_, err := operations.NewCommands(db).Reschedule(ctx, operations.RescheduleParams{
+	_, err := once.NewCommands(db).Reschedule(ctx, once.RescheduleParams{
 		Reasons: reasons, SubjectType: EndpointSubject, SubjectID: before.ID, Within: 5 * time.Second,
 	})
 	return err

@@ -9,10 +9,10 @@ import (
 	"net/url"
 	"time"
 
-	"shop/internal/operations"
 	"shop/internal/outbox"
 	"shop/internal/platform/mail"
 	"shop/internal/receipts"
+	"shop/once"
 )
 
 // TopicDisabled is the topic of the message that an endpoint was disabled.
@@ -31,18 +31,18 @@ type notice struct {
 }
 
 // NoticeSpec returns the notice for a TopicDisabled message.
-func NoticeSpec(payload []byte) (operations.Spec, error) {
+func NoticeSpec(payload []byte) (once.Spec, error) {
 	var n notice
 	if err := json.Unmarshal(payload, &n); err != nil {
-		return operations.Spec{}, fmt.Errorf("decoding %s: %w", TopicDisabled, err)
+		return once.Spec{}, fmt.Errorf("decoding %s: %w", TopicDisabled, err)
 	}
-	return operations.Spec{
+	return once.Spec{
 		Kind: NoticeKind, Identity: n, SubjectType: EndpointSubject, SubjectID: n.Endpoint, Params: n,
 	}, nil
 }
 
-// SendNotice is the operations.Handler for NoticeKind.
-func (s *Service) SendNotice(ctx context.Context, lease *operations.Lease) error {
+// SendNotice is the once.Handler for NoticeKind.
+func (s *Service) SendNotice(ctx context.Context, lease *once.Lease) error {
 	var n notice
 	if err := lease.DecodeParams(&n); err != nil {
 		return err
@@ -72,13 +72,13 @@ func (s *Service) noticeLimitReached(ctx context.Context, merchant string, now t
 	if err != nil {
 		return false, err
 	}
-	filter := operations.Filter{
-		Kind: NoticeKind, Outcome: operations.Succeeded, SubjectType: EndpointSubject, Limit: maxDailyNotices,
+	filter := once.Filter{
+		Kind: NoticeKind, Outcome: once.Succeeded, SubjectType: EndpointSubject, Limit: maxDailyNotices,
 	}
 	for _, e := range endpoints {
 		filter.SubjectIDs = append(filter.SubjectIDs, e.ID)
 	}
-	latest, err := operations.NewQueries(s.pool).List(ctx, filter)
+	latest, err := once.NewQueries(s.pool).List(ctx, filter)
 	return len(latest) == maxDailyNotices && now.Sub(*latest[maxDailyNotices-1].FinishedAt) < 24*time.Hour, err
 }
 

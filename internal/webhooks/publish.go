@@ -18,9 +18,9 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"shop/internal/operations"
 	"shop/internal/orders"
 	"shop/internal/outbox"
+	"shop/once"
 )
 
 // Types lists the outbox topics that are published to merchants.
@@ -34,7 +34,7 @@ var Types = []string{
 // It ignores messages whose event already exists.
 //
 // Call it last: it takes a lock that blocks other relays until tx ends, so that events are numbered in commit order.
-func Publish(ctx context.Context, tx pgx.Tx, messages []outbox.Message) ([]operations.Spec, error) {
+func Publish(ctx context.Context, tx pgx.Tx, messages []outbox.Message) ([]once.Spec, error) {
 	drafts, err := draftEvents(ctx, tx, messages)
 	if err != nil || len(drafts) == 0 {
 		return nil, err
@@ -54,7 +54,7 @@ func Publish(ctx context.Context, tx pgx.Tx, messages []outbox.Message) ([]opera
 		return nil, err
 	}
 
-	var specs []operations.Spec
+	var specs []once.Spec
 	for _, event := range events {
 		for _, endpoint := range endpoints {
 			if endpoint.subscribesTo(event) {
@@ -138,7 +138,7 @@ func newDraft(m outbox.Message, order orders.Ref) (draft, error) {
 	}
 	// The ID must not depend on the message ID, the order number or a timestamp: a restore changes those.
 	topic := string(m.Topic)
-	hash, _, err := operations.Derive(topic, []any{order.PublicID, p.ID, p.RefundID, p.Transition})
+	hash, _, err := once.Derive(topic, []any{order.PublicID, p.ID, p.RefundID, p.Transition})
 	if err != nil {
 		return draft{}, err
 	}

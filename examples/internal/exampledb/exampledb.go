@@ -9,9 +9,9 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"shop/internal/operations"
 	"shop/internal/outbox"
 	"shop/internal/platform/postgres"
+	"shop/once"
 )
 
 // Open connects to url, the value of DATABASE_URL, and creates the core's tables if they are missing.
@@ -48,7 +48,7 @@ func migrate(ctx context.Context, tx pgx.Tx, schema string) error {
 	case isShop: // an example's relay would take the shop's messages
 		return errors.New("it belongs to a shop; set DATABASE_URL to an empty database")
 	case !hasCore:
-		schema = operations.Schema + outbox.Schema + schema
+		schema = once.Schema + outbox.Schema + schema
 	}
 	_, err = tx.Exec(ctx, schema)
 	return err

@@ -12,11 +12,11 @@ import (
 
 	"shop/internal/backoffice/audit"
 	"shop/internal/backoffice/auth"
-	"shop/internal/operations"
 	"shop/internal/orders"
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/money"
 	"shop/internal/platform/postgres"
+	"shop/once"
 )
 
 // Approval states.
@@ -30,7 +30,7 @@ const (
 type Approval struct {
 	ID          string // Request.ID or Bulk.ID
 	Action      Name
-	OpKey       operations.Key // empty for ReturnPayment, bulk actions and grants
+	OpKey       once.Key // empty for ReturnPayment, bulk actions and grants
 	SubjectType string
 	SubjectID   string
 	money.Money        // zero for a bulk action; see Service.BulkSummary
@@ -240,7 +240,7 @@ func getApproval(ctx context.Context, db postgres.DB, id, lockClause string) (Ap
 	return found[0], nil
 }
 
-func refundsAwaitingApproval(ctx context.Context, db postgres.DB, charge operations.Key) (amount int64, err error) {
+func refundsAwaitingApproval(ctx context.Context, db postgres.DB, charge once.Key) (amount int64, err error) {
 	err = db.QueryRow(ctx, `
 		SELECT coalesce(sum(amount), 0)
 		FROM approval_requests

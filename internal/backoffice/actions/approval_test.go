@@ -8,13 +8,13 @@ import (
 
 	"shop/internal/backoffice/actions"
 	"shop/internal/backoffice/auth"
-	"shop/internal/operations"
 	"shop/internal/platform/apperr"
+	"shop/once"
 )
 
 var tenDollars = map[string]int64{"usd": 1000}
 
-func (f *fixture) requestRefundApproval(key operations.Key, amount int64) string {
+func (f *fixture) requestRefundApproval(key once.Key, amount int64) string {
 	f.T.Helper()
 	r := refund(key, amount)
 	require.True(f.T, f.perform(r).AwaitingApproval)
@@ -147,7 +147,7 @@ func TestPendingApprovals_ExpireButStayListed(t *testing.T) {
 	require.ErrorContains(t, f.step(f.actions.ApproveBulk, ids[0], bob), "expired")
 	require.ErrorContains(t, f.step(f.approve, ids[1], bob), "expired")
 	require.NoError(t, f.step(f.actions.RejectBulk, ids[0], bob))
-	require.ErrorIs(t, f.runBulk(ids[0]), operations.ErrNotFound)
+	require.ErrorIs(t, f.runBulk(ids[0]), once.ErrNotFound)
 }
 
 func TestDualApproval_CoversTheCaptureOfAShipment(t *testing.T) {

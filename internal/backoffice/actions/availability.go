@@ -8,13 +8,13 @@ import (
 
 	"shop/internal/backoffice/auth"
 	"shop/internal/idempotency"
-	"shop/internal/operations"
 	"shop/internal/orders"
 	"shop/internal/payments"
 	"shop/internal/platform/money"
 	"shop/internal/platform/postgres"
 	"shop/internal/receipts"
 	"shop/internal/webhooks"
+	"shop/once"
 )
 
 // Action describes what an action would do now.
@@ -24,17 +24,17 @@ type Action struct {
 	Warning     string // optional; a consequence that is easy to overlook
 	Unavailable string // why the action is not allowed; empty if it is
 
-	Amount       money.Money          // the most that it can move, now or when a worker runs it
-	Partial      bool                 // it accepts Request.Amount
-	Outcomes     []operations.Outcome // the choices for Request.Outcome, if any
-	Irreversible bool                 // it requires Request.Confirmed
+	Amount       money.Money    // the most that it can move, now or when a worker runs it
+	Partial      bool           // it accepts Request.Amount
+	Outcomes     []once.Outcome // the choices for Request.Outcome, if any
+	Irreversible bool           // it requires Request.Confirmed
 
 	RequiresApproval  bool        // the full Amount requires dual approval
 	ApprovalThreshold money.Money // the largest partial amount that needs no approval
 }
 
 // List returns the actions that apply to op, including those that are unavailable to the actor right now.
-func (s *Service) List(ctx context.Context, op operations.Operation, by auth.Actor) ([]Action, error) {
+func (s *Service) List(ctx context.Context, op once.Operation, by auth.Actor) ([]Action, error) {
 	t, err := s.loadTarget(ctx, s.config.Pool, op)
 	if err != nil {
 		return nil, err
@@ -49,7 +49,7 @@ func (s *Service) List(ctx context.Context, op operations.Operation, by auth.Act
 }
 
 // Describe returns one action on op. An action that does not apply to op is unavailable.
-func (s *Service) Describe(ctx context.Context, op operations.Operation, name Name, by auth.Actor) (Action, error) {
+func (s *Service) Describe(ctx context.Context, op once.Operation, name Name, by auth.Actor) (Action, error) {
 	t, err := s.loadTarget(ctx, s.config.Pool, op)
 	return s.describeFor(t, name, by), err
 }
@@ -77,7 +77,7 @@ func (s *Service) describeFor(t target, name Name, by auth.Actor) Action {
 
 // target is an operation with the related state that determines which actions are available.
 type target struct {
-	operations.Operation
+	once.Operation
 	amount       money.Money // what the operation itself moves
 	leaseExpired bool
 	keyExpired   bool // Stripe may have dropped the idempotency key
@@ -89,17 +89,17 @@ type target struct {
 }
 
 // newTarget builds a target without querying the database, which is sufficient for bulk actions.
-func (s *Service) newTarget(op operations.Operation, now time.Time) target {
+func (s *Service) newTarget(op once.Operation, now time.Time) target {
 	amount, _ := payments.OperationAmount(op) // an operation with invalid parameters cannot move money
 	return target{
 		Operation:    op,
 		amount:       amount,
-		leaseExpired: op.State == operations.Running && !op.DueAt.After(now),
+		leaseExpired: op.State == once.Running && !op.DueAt.After(now),
 		keyExpired:   op.FirstSentAt != nil && now.Sub(*op.FirstSentAt) > s.config.KeyWindow,
 	}
 }
 
-func (s *Service) loadTarget(ctx context.Context, db postgres.DB, op operations.Operation) (target, error) {
+func (s *Service) loadTarget(ctx context.Context, db postgres.DB, op once.Operation) (target, error) {
 	now, err := postgres.Now(ctx, db)
 	if err != nil {
 		return target{}, err
@@ -120,7 +120,7 @@ func (s *Service) loadTarget(ctx context.Context, db postgres.DB, op operations.
 }
 
 func orphanTarget(intentID string, amount money.Money) target {
-	subject := operations.Operation{SubjectType: payments.SubjectPaymentIntent, SubjectID: intentID}
+	subject := once.Operation{SubjectType: payments.SubjectPaymentIntent, SubjectID: intentID}
 	return target{Operation: subject, orphan: amount}
 }
 
@@ -137,9 +137,9 @@ func (t target) isMessage() bool {
 	return t.Kind == webhooks.DeliveryKind || t.Kind == webhooks.NoticeKind || slices.Contains(receipts.Kinds(), t.Kind)
 }
 
-func (t target) inProgress() bool { return t.State != operations.Done && t.State != operations.Stuck }
+func (t target) inProgress() bool { return t.State != once.Done && t.State != once.Stuck }
 
-func (t target) mayHaveHappened() bool { return t.OutcomeUnknown || t.State == operations.Running }
+func (t target) mayHaveHappened() bool { return t.OutcomeUnknown || t.State == once.Running }
 
 func (t target) refunded() int64 { return t.payment.Amount.Amount - t.payment.Refundable().Amount }
 
@@ -161,12 +161,12 @@ func (t target) supports(name Name) bool {
 	case CheckStatus:
 		return t.movesMoney()
 	case ReleaseLease:
-		return t.State == operations.Running
+		return t.State == once.Running
 	case Abandon:
 		if t.Kind == payments.ShipmentKind {
-			return t.State == operations.Stuck
+			return t.State == once.Stuck
 		}
-		return t.State != operations.Done && (t.movesMoney() || t.isMessage() || t.Kind == payments.EventKind)
+		return t.State != once.Done && (t.movesMoney() || t.isMessage() || t.Kind == payments.EventKind)
 	case Ship:
 		return t.payment.ID != 0 && payments.IsInitialCharge(t.Operation)
 	case Capture, Void:
@@ -178,7 +178,7 @@ func (t target) supports(name Name) bool {
 	case ResendReceipt:
 		return receipts.IsReceipt(t.Kind)
 	case Recheck:
-		return t.Kind == payments.EventKind && t.State == operations.Done
+		return t.Kind == payments.EventKind && t.State == once.Done
 	case Redeliver:
 		return t.Kind == webhooks.DeliveryKind
 	}
@@ -196,7 +196,7 @@ func (t target) describe(name Name) Action {
 		return unavailable("%s has already been returned, or belongs to an order.", t.SubjectID)
 	case !t.supports(name):
 		return unavailable("This action does not apply to the operation in its current state.")
-	case t.State == operations.Running && !t.leaseExpired:
+	case t.State == once.Running && !t.leaseExpired:
 		return unavailable("%s holds the lease until %s.", t.Owner, t.DueAt.UTC().Format("15:04:05 UTC"))
 	case t.leaseExpired && name != ReleaseLease:
 		return unavailable("The lease has expired. Release it first.")
@@ -245,9 +245,9 @@ func (t target) describeReplay() Action {
 	switch {
 	case t.Kind == idempotency.RequestKind || t.Kind == idempotency.FormKind:
 		return unavailable("Only the client can replay a request, with the same Idempotency-Key or form token.")
-	case t.Kind == BulkKind && t.State != operations.Stuck:
+	case t.Kind == BulkKind && t.State != once.Stuck:
 		return unavailable("A bulk action can be replayed only when it is stuck. See its page for progress.")
-	case t.State == operations.Done:
+	case t.State == once.Done:
 		return Action{Description: "Returns the stored result and counts a replay. Nothing is sent."}
 	case t.CancelRequested:
 		return Action{Description: "Requeues the operation, so that a worker tries again to cancel it."}
@@ -259,7 +259,7 @@ func (t target) describeReplay() Action {
 
 func (t target) describeCheckStatus() Action {
 	switch {
-	case t.State == operations.Done:
+	case t.State == once.Done:
 		return unavailable("The operation is done. See its stored result.")
 	case t.Attempts == 0 && !t.OutcomeUnknown:
 		return unavailable("No request to Stripe has been recorded. Replay the operation instead.")
@@ -295,7 +295,7 @@ func (t target) describeAbandon() Action {
 	case t.isMessage() && t.OutcomeUnknown:
 		description += " An earlier attempt may have been delivered."
 	}
-	outcomes := []operations.Outcome{operations.Failed, operations.Canceled}
+	outcomes := []once.Outcome{once.Failed, once.Canceled}
 	return Action{Description: description, Irreversible: true, Outcomes: outcomes}
 }
 

@@ -11,9 +11,9 @@ import (
 
 	"shop/internal/backoffice/audit"
 	"shop/internal/backoffice/auth"
-	"shop/internal/operations"
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/postgres"
+	"shop/once"
 )
 
 // The kind and subject type of the operation that runs a bulk action.
@@ -36,8 +36,8 @@ const (
 type Bulk struct {
 	ID          string // blk_…
 	Action      Name
-	Selection   string             // describes the filter, for display
-	Filter      *operations.Filter // selects the operations not yet planned; nil after BulkPlanning
+	Selection   string       // describes the filter, for display
+	Filter      *once.Filter // selects the operations not yet planned; nil after BulkPlanning
 	State       string
 	CreatedName string
 	CreatedAt   time.Time
@@ -52,13 +52,13 @@ type Bulk struct {
 }
 
 // Key returns the key of the operation that runs b. The operation exists once b has reached BulkRunning.
-func (b Bulk) Key() (operations.Key, error) { return b.spec().Key() }
+func (b Bulk) Key() (once.Key, error) { return b.spec().Key() }
 
 // Approval returns the argument for [CheckApprover].
 func (b Bulk) Approval() Approval { return Approval{RequestedBy: b.StartedBy, Expired: b.Expired} }
 
-func (b Bulk) spec() operations.Spec {
-	return operations.Spec{
+func (b Bulk) spec() once.Spec {
+	return once.Spec{
 		Kind: BulkKind, Identity: map[string]string{"bulkId": b.ID},
 		SubjectType: BulkSubjectType, SubjectID: b.ID, Params: map[string]Name{"action": b.Action},
 	}
@@ -145,10 +145,10 @@ func (s *Service) StopBulk(ctx context.Context, tx pgx.Tx, id string, by auth.Ac
 	}
 
 	// A worker normally finishes the operation, but none will claim a stuck one.
-	ops, err := operations.NewQueries(tx).OfKind(ctx, BulkKind, BulkSubjectType, id)
-	if len(ops) > 0 && ops[0].State == operations.Stuck {
-		err = operations.NewCommands(tx).Abandon(ctx, ops[0], operations.AbandonParams{
-			Outcome: operations.Canceled, Error: "stopped by an operator",
+	ops, err := once.NewQueries(tx).OfKind(ctx, BulkKind, BulkSubjectType, id)
+	if len(ops) > 0 && ops[0].State == once.Stuck {
+		err = once.NewCommands(tx).Abandon(ctx, ops[0], once.AbandonParams{
+			Outcome: once.Canceled, Error: "stopped by an operator",
 		})
 	}
 	if err != nil {
@@ -159,15 +159,15 @@ func (s *Service) StopBulk(ctx context.Context, tx pgx.Tx, id string, by auth.Ac
 
 // enqueueBulk plans the bulk action's operation and makes it due, so that the sweeper delivers it immediately.
 func (s *Service) enqueueBulk(ctx context.Context, tx pgx.Tx, b Bulk) error {
-	planned, err := s.config.Ops.Plan(ctx, tx, operations.SourceOperator, b.spec())
+	planned, err := s.config.Ops.Plan(ctx, tx, once.SourceOperator, b.spec())
 	if err != nil {
 		return err
 	}
-	op, err := operations.NewQueries(tx).Get(ctx, planned[0].Key)
+	op, err := once.NewQueries(tx).Get(ctx, planned[0].Key)
 	if err != nil {
 		return err
 	}
-	return operations.NewCommands(tx).Requeue(ctx, op)
+	return once.NewCommands(tx).Requeue(ctx, op)
 }
 
 func markStopped(ctx context.Context, tx pgx.Tx, b Bulk, by auth.Actor, action, reason string) error {

@@ -10,10 +10,10 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"shop/internal/backoffice/auth"
-	"shop/internal/operations"
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/money"
 	"shop/internal/platform/postgres"
+	"shop/once"
 )
 
 // Plans: what a bulk action expects to do with an item.
@@ -38,16 +38,16 @@ const planBatchSize = 1000
 
 // BulkItem is one operation of a bulk action.
 type BulkItem struct {
-	Position   int            `json:"position"` // ascending, possibly with gaps
-	OpKey      operations.Key `json:"key"`
-	Subject    string         `json:"subject"`
-	Plan       string         `json:"plan"`
-	Amount     int64          `json:"amount"` // the most that it can move, in minor units
-	Currency   string         `json:"currency"`
-	State      string         `json:"state"`
-	Note       string         `json:"note"` // why it was rejected or failed
-	AuditEntry *int64         `json:"audit_entry"`
-	At         *time.Time     `json:"at"`
+	Position   int        `json:"position"` // ascending, possibly with gaps
+	OpKey      once.Key   `json:"key"`
+	Subject    string     `json:"subject"`
+	Plan       string     `json:"plan"`
+	Amount     int64      `json:"amount"` // the most that it can move, in minor units
+	Currency   string     `json:"currency"`
+	State      string     `json:"state"`
+	Note       string     `json:"note"` // why it was rejected or failed
+	AuditEntry *int64     `json:"audit_entry"`
+	At         *time.Time `json:"at"`
 }
 
 // BulkParams are the parameters of [Service.CreateBulk].
@@ -55,7 +55,7 @@ type BulkParams struct {
 	ID        string // from NewBulkID
 	Action    Name   // Replay, CheckStatus, ReleaseLease, Recheck or ResendReceipt
 	Selection string // describes Filter, for display
-	Filter    operations.Filter
+	Filter    once.Filter
 	Actor     auth.Actor
 }
 
@@ -105,7 +105,7 @@ func (s *Service) planBatch(ctx context.Context, tx pgx.Tx, id string) (complete
 	}
 	filter := *b.Filter
 	filter.Limit = planBatchSize
-	ops, err := operations.NewQueries(tx).List(ctx, filter)
+	ops, err := once.NewQueries(tx).List(ctx, filter)
 	if err != nil {
 		return false, err
 	}
@@ -116,11 +116,11 @@ func (s *Service) planBatch(ctx context.Context, tx pgx.Tx, id string) (complete
 	if len(ops) < planBatchSize {
 		return true, updateBulk(ctx, tx, id, `state = 'planned', filter = NULL`)
 	}
-	filter.After = new(operations.CursorOf(ops[len(ops)-1], filter.Sort))
+	filter.After = new(once.CursorOf(ops[len(ops)-1], filter.Sort))
 	return false, updateBulk(ctx, tx, id, `filter = $2`, filter)
 }
 
-func (s *Service) insertItems(ctx context.Context, tx pgx.Tx, b Bulk, ops []operations.Operation) error {
+func (s *Service) insertItems(ctx context.Context, tx pgx.Tx, b Bulk, ops []once.Operation) error {
 	now, err := postgres.Now(ctx, tx)
 	if err != nil {
 		return err
@@ -154,7 +154,7 @@ func planItem(t target, name Name) BulkItem {
 	switch {
 	case action.Unavailable != "":
 		item.Plan, item.State, item.Note = PlanRejected, ItemRejected, action.Unavailable
-	case name == Replay && t.State == operations.Done:
+	case name == Replay && t.State == once.Done:
 		item.Plan = PlanStored
 	case t.isMessage() && t.mayHaveHappened():
 		item.Plan = PlanResend

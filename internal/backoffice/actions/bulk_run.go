@@ -9,19 +9,19 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"shop/internal/backoffice/auth"
-	"shop/internal/operations"
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/postgres"
+	"shop/once"
 )
 
 // ReasonMoreItems means that a bulk action has used up its time slice and continues in a new job.
-const ReasonMoreItems operations.Reason = "more_items"
+const ReasonMoreItems once.Reason = "more_items"
 
 const bulkTimeSlice = 20 * time.Second
 
-// RunBulk is the operations.Handler for BulkKind. Each item's action commits together with the item's new state,
+// RunBulk is the once.Handler for BulkKind. Each item's action commits together with the item's new state,
 // so after a crash the next lease holder continues with the first pending item.
-func (s *Service) RunBulk(ctx context.Context, lease *operations.Lease) error {
+func (s *Service) RunBulk(ctx context.Context, lease *once.Lease) error {
 	start := time.Now()
 	for renewed := start; time.Since(start) < bulkTimeSlice; {
 		b, err := s.Bulk(ctx, lease.SubjectID)
@@ -54,7 +54,7 @@ func (s *Service) RunBulk(ctx context.Context, lease *operations.Lease) error {
 
 	// Each time slice makes progress, so the next one needs no backoff.
 	until := lease.CreatedAt.Add(24 * time.Hour)
-	return lease.Wait(ctx, operations.WaitParams{Reason: ReasonMoreItems, ExpectedUntil: until})
+	return lease.Wait(ctx, once.WaitParams{Reason: ReasonMoreItems, ExpectedUntil: until})
 }
 
 // runItem records a permanent error on the item, so that it does not block the following ones.
@@ -69,7 +69,7 @@ func (s *Service) runItem(ctx context.Context, b Bulk, item BulkItem) error {
 		item.State, item.Note = ItemRejected, rejection.Message
 	} else {
 		s.config.Log.ErrorContext(ctx, "bulk item failed", "bulk", b.ID, "op_key", item.OpKey, "error", err)
-		item.State, item.Note = ItemFailed, operations.CleanText(err.Error())
+		item.State, item.Note = ItemFailed, once.CleanText(err.Error())
 	}
 	return finishItem(ctx, s.config.Pool, b.ID, item)
 }
@@ -103,7 +103,7 @@ func finishItem(ctx context.Context, db postgres.DB, bulkID string, item BulkIte
 		WHERE bulk_id = $1 AND position = $2 AND state = 'pending'`,
 		bulkID, item.Position, item.State, item.Note, item.AuditEntry)
 	if err == nil && tag.RowsAffected() == 0 {
-		err = operations.ErrLeaseLost
+		err = once.ErrLeaseLost
 	}
 	if err != nil {
 		return fmt.Errorf("finishing item %d of bulk action %s: %w", item.Position, bulkID, err)
@@ -111,16 +111,16 @@ func finishItem(ctx context.Context, db postgres.DB, bulkID string, item BulkIte
 	return nil
 }
 
-func (s *Service) finishBulk(ctx context.Context, lease *operations.Lease, b Bulk) error {
+func (s *Service) finishBulk(ctx context.Context, lease *once.Lease, b Bulk) error {
 	s.WakeRelay()
 	summary, err := s.BulkSummary(ctx, b.ID)
 	if err != nil {
 		return err
 	}
 	if b.State == BulkStopped {
-		return lease.Complete(ctx, operations.Completion{Outcome: operations.Canceled, Result: summary.ByState}, nil)
+		return lease.Complete(ctx, once.Completion{Outcome: once.Canceled, Result: summary.ByState}, nil)
 	}
-	completion := operations.Completion{Outcome: operations.Succeeded, Result: summary.ByState}
+	completion := once.Completion{Outcome: once.Succeeded, Result: summary.ByState}
 	return lease.Complete(ctx, completion, func(ctx context.Context, tx pgx.Tx) error {
 		return updateBulk(ctx, tx, b.ID, `state = 'done', finished_at = clock_timestamp()`)
 	})

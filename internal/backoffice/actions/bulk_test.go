@@ -10,39 +10,39 @@ import (
 
 	"shop/internal/backoffice/actions"
 	"shop/internal/backoffice/auth"
-	"shop/internal/operations"
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/money"
 	"shop/internal/platform/postgres"
 	"shop/internal/receipts"
+	"shop/once"
 )
 
 type states = map[string]int
 
-func (f *fixture) createBulk(name actions.Name, filter operations.Filter) string {
+func (f *fixture) createBulk(name actions.Name, filter once.Filter) string {
 	p := actions.BulkParams{ID: actions.NewBulkID(), Action: name, Filter: filter, Actor: ada}
 	f.InTx(func(tx pgx.Tx) error { return f.actions.CreateBulk(f.T.Context(), tx, p) })
 	require.NoError(f.T, f.actions.PlanBulk(f.T.Context(), p.ID, time.Time{})) // one batch
 	return p.ID
 }
 
-func (f *fixture) planBulk(name actions.Name, keys ...operations.Key) string {
-	return f.createBulk(name, operations.Filter{Keys: keys, Sort: operations.Oldest})
+func (f *fixture) planBulk(name actions.Name, keys ...once.Key) string {
+	return f.createBulk(name, once.Filter{Keys: keys, Sort: once.Oldest})
 }
 
-func (f *fixture) startBulk(name actions.Name, keys ...operations.Key) string {
+func (f *fixture) startBulk(name actions.Name, keys ...once.Key) string {
 	id := f.planBulk(name, keys...)
 	require.NoError(f.T, f.step(f.actions.StartBulk, id, ada))
 	return id
 }
 
-func bulkKey(id string) operations.Key {
+func bulkKey(id string) once.Key {
 	key, _ := actions.Bulk{ID: id}.Key()
 	return key
 }
 
 func (f *fixture) runBulk(id string) error {
-	_, err := f.Ops.Do(f.T.Context(), bulkKey(id), operations.DoOptions{}, f.actions.RunBulk)
+	_, err := f.Ops.Do(f.T.Context(), bulkKey(id), once.DoOptions{}, f.actions.RunBulk)
 	return err
 }
 
@@ -59,14 +59,14 @@ func (f *fixture) summary(id string) actions.Summary {
 }
 
 // lock holds an operation's row lock until the returned function is called.
-func (f *fixture) lock(key operations.Key) (unlock func()) {
+func (f *fixture) lock(key once.Key) (unlock func()) {
 	ctx := context.Background()
 	tx, err := f.Pool.Begin(ctx)
 	require.NoError(f.T, err)
 	unlock = func() { _ = tx.Rollback(ctx) }
 	f.T.Cleanup(unlock)
 	require.NoError(f.T, postgres.SetIdleTimeout(ctx, tx, 0))
-	_, err = operations.NewCommands(tx).Lock(ctx, key)
+	_, err = once.NewCommands(tx).Lock(ctx, key)
 	require.NoError(f.T, err)
 	return unlock
 }
@@ -125,7 +125,7 @@ func TestCreateBulk_ValidatesParams(t *testing.T) {
 
 	// An empty selection must not turn into an absent filter when it is stored.
 	f.pendingCharge()
-	for _, filter := range []operations.Filter{{Keys: []operations.Key{}}, {SubjectIDs: []string{}}} {
+	for _, filter := range []once.Filter{{Keys: []once.Key{}}, {SubjectIDs: []string{}}} {
 		id := f.createBulk(actions.Replay, filter)
 		require.Zero(t, f.summary(id).Items)
 		requireKind(t, apperr.Conflict, f.step(f.actions.StartBulk, id, ada))
@@ -142,7 +142,7 @@ func TestPlanBulk_ResumesFromItsCursor(t *testing.T) {
 		SELECT lpad(n::text, 64, '0'), 'charge', '{}', 'order', n, '{"amount":100,"currency":"usd"}', repeat('0', 64),
 			'stuck', CASE WHEN n <= 2000 OR n > 2100 THEN 'bank closed' ELSE 'other' END, now() - n * interval '1s'
 		FROM generate_series(1, 2200) n`)
-	id := f.createBulk(actions.Replay, operations.Filter{Error: "Bank"})
+	id := f.createBulk(actions.Replay, once.Filter{Error: "Bank"})
 	require.Equal(t, 1000, f.summary(id).Items)
 	requireKind(t, apperr.Conflict, f.step(f.actions.StartBulk, id, ada))
 
@@ -154,7 +154,7 @@ func TestPlanBulk_ResumesFromItsCursor(t *testing.T) {
 func TestRunBulk_ResumesAfterACrash(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
-	keys := []operations.Key{f.paidCharge(), f.paidCharge(), f.paidCharge()}
+	keys := []once.Key{f.paidCharge(), f.paidCharge(), f.paidCharge()}
 	id := f.startBulk(actions.Replay, keys...)
 	f.Exec(`ALTER TABLE bulk_items ADD CONSTRAINT crash CHECK (position <> 2 OR state = 'pending')`)
 	require.ErrorContains(t, f.runBulk(id), "crash")
@@ -168,7 +168,7 @@ func TestRunBulk_ResumesAfterACrash(t *testing.T) {
 	f.expireLeases()
 	successor := f.runUntilBlocked(id)
 	unlock()
-	require.ErrorIs(t, <-stalled, operations.ErrLeaseLost)
+	require.ErrorIs(t, <-stalled, once.ErrLeaseLost)
 	<-successor //nolint:errcheck // only waits for the goroutine
 
 	f.expireLeases()
@@ -209,7 +209,7 @@ func TestStartBulk_RequiresApprovalForTheTotal(t *testing.T) {
 	t.Parallel()
 	f := newFixtureWithLimits(t, map[string]int64{"usd": 5000})
 	id := f.startBulk(actions.Replay, f.stuckCharge(), f.stuckCharge())
-	require.ErrorIs(t, f.runBulk(id), operations.ErrNotFound)
+	require.ErrorIs(t, f.runBulk(id), once.ErrNotFound)
 	requireKind(t, apperr.Conflict, f.step(f.actions.StopBulk, id, bob))
 
 	require.NoError(t, f.step(f.actions.ApproveBulk, id, bob))
@@ -231,12 +231,12 @@ func TestStopBulk_SkipsTheRemainingItems(t *testing.T) {
 	unlock()
 	require.NoError(t, <-worker)
 	require.Equal(t, states{"done": 1, "skipped": 1}, f.summary(id).ByState)
-	require.Equal(t, operations.Stuck, f.Op(second).State)
+	require.Equal(t, once.Stuck, f.Op(second).State)
 
 	stuck := f.startBulk(actions.Replay, second)
 	f.markStuck(bulkKey(stuck))
 	require.NoError(t, f.step(f.actions.StopBulk, stuck, ada))
 	for _, id := range []string{id, stuck} {
-		require.Equal(t, operations.Canceled, f.Op(bulkKey(id)).Outcome)
+		require.Equal(t, once.Canceled, f.Op(bulkKey(id)).Outcome)
 	}
 }

@@ -15,13 +15,13 @@ import (
 	"shop/internal/backoffice/audit"
 	"shop/internal/backoffice/auth"
 	"shop/internal/idempotency"
-	"shop/internal/operations"
 	"shop/internal/orders"
 	"shop/internal/outbox"
 	"shop/internal/payments"
 	"shop/internal/platform/postgres"
 	"shop/internal/platform/redact"
 	"shop/internal/receipts"
+	"shop/once"
 	"shop/templates/ui"
 )
 
@@ -77,7 +77,7 @@ type customer struct {
 	ids                []int64 // of orders
 	numbers, publicIDs []string
 	unshipped          []string // order numbers
-	keys               []operations.Key
+	keys               []once.Key
 	inFlight           []string // descriptions
 }
 
@@ -132,11 +132,11 @@ func (c *customer) addWork(ctx context.Context, tx pgx.Tx, o orders.Order) error
 		}
 	}
 
-	ops, err := operations.NewQueries(tx).List(ctx,
-		operations.Filter{SubjectType: orders.SubjectType, SubjectIDs: []string{o.SubjectID()}})
+	ops, err := once.NewQueries(tx).List(ctx,
+		once.Filter{SubjectType: orders.SubjectType, SubjectIDs: []string{o.SubjectID()}})
 	for _, op := range ops {
 		c.keys = append(c.keys, op.Key)
-		if op.State != operations.Done {
+		if op.State != once.Done {
 			c.inFlight = append(c.inFlight, fmt.Sprintf("order %d has a %s %s operation", o.ID, op.State, op.Kind))
 		}
 	}
@@ -165,7 +165,7 @@ func (c *customer) erase(ctx context.Context, tx pgx.Tx) error {
 	if err := payments.Erase(ctx, tx, c.person, c.ids); err != nil {
 		return err
 	}
-	if err := operations.NewCommands(tx).Redact(ctx, c.person, c.keys); err != nil {
+	if err := once.NewCommands(tx).Redact(ctx, c.person, c.keys); err != nil {
 		return err
 	}
 	if err := c.redactActions(ctx, tx); err != nil {

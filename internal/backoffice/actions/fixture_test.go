@@ -11,13 +11,13 @@ import (
 
 	"shop/internal/backoffice/actions"
 	"shop/internal/backoffice/auth"
-	"shop/internal/operations"
 	"shop/internal/orders"
 	"shop/internal/payments"
 	"shop/internal/payments/paymentstest"
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/postgres"
 	"shop/internal/receipts"
+	"shop/once"
 )
 
 var (
@@ -46,24 +46,24 @@ func newFixtureWithLimits(t *testing.T, dualApprovalAbove map[string]int64) *fix
 	return f
 }
 
-func chargeOf(order orders.Order) operations.Key { return payments.InitialChargeKey(order.PublicID, 1) }
+func chargeOf(order orders.Order) once.Key { return payments.InitialChargeKey(order.PublicID, 1) }
 
-func (f *fixture) paidCharge() operations.Key { return chargeOf(f.Paid()) }
+func (f *fixture) paidCharge() once.Key { return chargeOf(f.Paid()) }
 
-func (f *fixture) pendingCharge() operations.Key {
+func (f *fixture) pendingCharge() once.Key {
 	_, key := f.Place(paymentstest.Visa)
 	return key
 }
 
 // unknownCharge succeeded at Stripe, but the response was lost.
-func (f *fixture) unknownCharge() operations.Key {
+func (f *fixture) unknownCharge() once.Key {
 	return f.LoseResponse(f.pendingCharge(), paymentstest.ConfirmIntent).Key
 }
 
 // stuckCharge was sent and definitely rejected.
-func (f *fixture) stuckCharge() operations.Key { return f.markStuck(f.pendingCharge()) }
+func (f *fixture) stuckCharge() once.Key { return f.markStuck(f.pendingCharge()) }
 
-func (f *fixture) markStuck(key operations.Key) operations.Key {
+func (f *fixture) markStuck(key once.Key) once.Key {
 	f.Exec(`
 		UPDATE operations
 		SET state = 'stuck', due_at = NULL, error = 'rejected', attempts = 1, first_sent_at = now()
@@ -72,9 +72,9 @@ func (f *fixture) markStuck(key operations.Key) operations.Key {
 }
 
 // claim leaves an operation running, as a frozen worker would.
-func (f *fixture) claim(key operations.Key) (lease *operations.Lease) {
-	_, _ = f.Ops.Do(f.T.Context(), key, operations.DoOptions{Force: true},
-		func(_ context.Context, l *operations.Lease) error { lease = l; return nil })
+func (f *fixture) claim(key once.Key) (lease *once.Lease) {
+	_, _ = f.Ops.Do(f.T.Context(), key, once.DoOptions{Force: true},
+		func(_ context.Context, l *once.Lease) error { lease = l; return nil })
 	require.NotNil(f.T, lease)
 	return lease
 }
@@ -83,24 +83,24 @@ func (f *fixture) expireLeases() {
 	f.Exec(`UPDATE operations SET due_at = now() WHERE state = 'running'`)
 }
 
-func (f *fixture) plan(kind string, params any) (key operations.Key) {
+func (f *fixture) plan(kind string, params any) (key once.Key) {
 	f.InTx(func(tx pgx.Tx) error {
-		spec := operations.Spec{Kind: kind, Identity: rand.Text(), SubjectType: "order", SubjectID: "1", Params: params}
+		spec := once.Spec{Kind: kind, Identity: rand.Text(), SubjectType: "order", SubjectID: "1", Params: params}
 		key, _ = spec.Key()
-		_, err := f.Ops.Plan(f.T.Context(), tx, operations.SourceRelay, spec)
+		_, err := f.Ops.Plan(f.T.Context(), tx, once.SourceRelay, spec)
 		return err
 	})
 	return key
 }
 
-func (f *fixture) stuckReceipt() operations.Key {
+func (f *fixture) stuckReceipt() once.Key {
 	return f.markStuck(f.plan(receipts.Kind, map[string]any{"order_id": f.Paid().ID, "receipt": "paid"}))
 }
 
 // drain runs the pending payment operations and checks the invariants.
 func (f *fixture) drain() {
 	f.T.Helper()
-	pending, err := f.Ops.Queries().List(f.T.Context(), operations.Filter{State: operations.Pending})
+	pending, err := f.Ops.Queries().List(f.T.Context(), once.Filter{State: once.Pending})
 	require.NoError(f.T, err)
 	for _, op := range pending {
 		f.Succeed(op.Key)
@@ -108,20 +108,20 @@ func (f *fixture) drain() {
 	f.RequireInvariants()
 }
 
-func (f *fixture) describe(name actions.Name, key operations.Key) actions.Action {
+func (f *fixture) describe(name actions.Name, key once.Key) actions.Action {
 	action, err := f.actions.Describe(f.T.Context(), f.Op(key), name, ada)
 	require.NoError(f.T, err)
 	return action
 }
 
-func request(name actions.Name, key operations.Key) actions.Request {
+func request(name actions.Name, key once.Key) actions.Request {
 	return actions.Request{
 		ID: actions.NewID(), Name: name, Key: key, Actor: ada, Reason: "ticket 4711",
-		Outcome: operations.Canceled, Confirmed: true,
+		Outcome: once.Canceled, Confirmed: true,
 	}
 }
 
-func refund(key operations.Key, amount int64) actions.Request {
+func refund(key once.Key, amount int64) actions.Request {
 	r := request(actions.Refund, key)
 	r.Amount = amount
 	return r

@@ -11,7 +11,6 @@ import (
 
 	"shop/internal/backoffice/audit"
 	"shop/internal/backoffice/auth"
-	"shop/internal/operations"
 	"shop/internal/orders"
 	"shop/internal/outbox"
 	"shop/internal/payments"
@@ -19,6 +18,7 @@ import (
 	"shop/internal/platform/money"
 	"shop/internal/receipts"
 	"shop/internal/webhooks"
+	"shop/once"
 )
 
 // Request is a request to perform one action.
@@ -27,15 +27,15 @@ type Request struct {
 	// so a form resubmitted after a database restore reaches the same idempotency key at the provider.
 	ID            string
 	Name          Name
-	Key           operations.Key
+	Key           once.Key
 	PaymentIntent string // replaces Key for ReturnPayment
 	Actor         auth.Actor
 	Reason        string
 
-	Amount    int64              // minor units, for Refund and Capture; 0 means all that is available
-	Outcome   operations.Outcome // for Abandon, if Action.Outcomes is set
-	Tracking  orders.Tracking    // for Ship
-	Confirmed bool               // the actor acknowledged that the action is irreversible
+	Amount    int64           // minor units, for Refund and Capture; 0 means all that is available
+	Outcome   once.Outcome    // for Abandon, if Action.Outcomes is set
+	Tracking  orders.Tracking // for Ship
+	Confirmed bool            // the actor acknowledged that the action is irreversible
 
 	bulkID     string
 	approvedBy string // the approver's name
@@ -109,8 +109,8 @@ func (s *Service) lockTarget(ctx context.Context, tx pgx.Tx, r Request) (target,
 		amount, err := payments.LockOrphan(ctx, tx, r.PaymentIntent)
 		return orphanTarget(r.PaymentIntent, amount), err
 	}
-	op, err := operations.NewCommands(tx).Lock(ctx, r.Key)
-	if errors.Is(err, operations.ErrNotFound) {
+	op, err := once.NewCommands(tx).Lock(ctx, r.Key)
+	if errors.Is(err, once.ErrNotFound) {
 		err = apperr.New(apperr.NotFound, "Operation not found.")
 	}
 	if err != nil {
@@ -157,13 +157,13 @@ func (a Action) validate(r Request) (money.Money, error) {
 }
 
 // apply makes the action's change. It returns the key of the operation that it planned, if any.
-func (s *Service) apply(ctx context.Context, tx pgx.Tx, r Request, t target) (operations.Key, error) {
-	const source = operations.SourceOperator
-	ops, commands := s.config.Ops, operations.NewCommands(tx)
+func (s *Service) apply(ctx context.Context, tx pgx.Tx, r Request, t target) (once.Key, error) {
+	const source = once.SourceOperator
+	ops, commands := s.config.Ops, once.NewCommands(tx)
 
 	switch r.Name {
 	case Replay, CheckStatus, ReleaseLease:
-		if t.State == operations.Done {
+		if t.State == once.Done {
 			return "", commands.RecordReplay(ctx, t.Key, source)
 		}
 		return "", commands.Requeue(ctx, t.Operation)
@@ -172,7 +172,7 @@ func (s *Service) apply(ctx context.Context, tx pgx.Tx, r Request, t target) (op
 		if t.movesMoney() {
 			return "", commands.RequestCancel(ctx, t.Operation)
 		}
-		params := operations.AbandonParams{Outcome: r.Outcome, Error: payments.AbandonedMessage}
+		params := once.AbandonParams{Outcome: r.Outcome, Error: payments.AbandonedMessage}
 		if err := commands.Abandon(ctx, t.Operation, params); err != nil || t.Kind != payments.ShipmentKind {
 			return "", err
 		}
@@ -231,17 +231,17 @@ func (s *Service) apply(ctx context.Context, tx pgx.Tx, r Request, t target) (op
 
 // record adds an action to the operation's timeline and to the audit log, and returns the audit entry's ID.
 func record(
-	ctx context.Context, tx pgx.Tx, r Request, before operations.Operation, created operations.Key, amount money.Money,
+	ctx context.Context, tx pgx.Tx, r Request, before once.Operation, created once.Key, amount money.Money,
 ) (int64, error) {
 	key := cmp.Or(before.Key, created) // an orphan payment has no operation until it is returned
 	if r.Name != ResendReceipt {       // RequestResend writes to the timeline itself
-		action := operations.Action{Name: string(r.Name), Actor: r.Actor.Name, Reason: r.Reason, Effect: created}
-		if err := operations.NewCommands(tx).RecordAction(ctx, key, action); err != nil {
+		action := once.Action{Name: string(r.Name), Actor: r.Actor.Name, Reason: r.Reason, Effect: created}
+		if err := once.NewCommands(tx).RecordAction(ctx, key, action); err != nil {
 			return 0, err
 		}
 	}
 
-	op, err := operations.NewQueries(tx).Get(ctx, key)
+	op, err := once.NewQueries(tx).Get(ctx, key)
 	if err != nil {
 		return 0, err
 	}
@@ -262,7 +262,7 @@ func record(
 }
 
 // snapshot omits the parameters and the result, which can contain personal data.
-func snapshot(op operations.Operation) audit.Fields {
+func snapshot(op once.Operation) audit.Fields {
 	return audit.Fields{
 		"state": op.State, "outcome": op.Outcome, "outcome_unknown": op.OutcomeUnknown, "reason": op.Reason,
 		"error": op.Error, "owner": op.Owner, "provider_ref": op.ProviderRef, "due_at": op.DueAt,

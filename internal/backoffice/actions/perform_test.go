@@ -11,7 +11,6 @@ import (
 	"shop/internal/backoffice/actions"
 	"shop/internal/backoffice/audit"
 	"shop/internal/idempotency"
-	"shop/internal/operations"
 	"shop/internal/orders"
 	"shop/internal/outbox"
 	"shop/internal/payments"
@@ -20,6 +19,7 @@ import (
 	"shop/internal/platform/apperr"
 	"shop/internal/receipts"
 	"shop/internal/webhooks"
+	"shop/once"
 )
 
 func TestPerform_ValidatesTheRequest(t *testing.T) {
@@ -62,7 +62,7 @@ func TestCheckStatus_ResolvesAnUnknownOutcome(t *testing.T) {
 	require.Empty(t, f.describe(actions.Replay, recent).Unavailable)
 	requireKind(t, apperr.Conflict, f.try(request(actions.Replay, old)))
 
-	for _, key := range []operations.Key{old, recent} {
+	for _, key := range []once.Key{old, recent} {
 		require.EqualValues(t, 3600, f.describe(actions.CheckStatus, key).Amount.Amount)
 		result := f.perform(request(actions.CheckStatus, key))
 		require.Equal(t, 1, f.audited(`id = $1 AND op_key = $2 AND action = 'check_status' AND actor_id = 'usr_ada'
@@ -101,10 +101,10 @@ func TestReleaseLease_RequiresExpiryAndFencesTheHolder(t *testing.T) {
 
 	f.expireLeases()
 	f.perform(request(actions.ReleaseLease, lease.Key))
-	require.ErrorIs(t, lease.Renew(t.Context()), operations.ErrLeaseLost)
+	require.ErrorIs(t, lease.Renew(t.Context()), once.ErrLeaseLost)
 	f.drain()
-	err := lease.Complete(t.Context(), operations.Completion{Outcome: operations.Failed}, nil)
-	require.ErrorIs(t, err, operations.ErrLeaseLost)
+	err := lease.Complete(t.Context(), once.Completion{Outcome: once.Failed}, nil)
+	require.ErrorIs(t, err, once.ErrLeaseLost)
 	require.Len(t, f.Charged(), 1)
 }
 
@@ -117,11 +117,11 @@ func TestAbandon_FailsTheOrderOnceStripeHasNothing(t *testing.T) {
 	require.Empty(t, f.describe(actions.Abandon, key).Outcomes)
 
 	f.perform(request(actions.Abandon, key))
-	require.Equal(t, operations.Pending, f.Op(key).State)
+	require.Equal(t, once.Pending, f.Op(key).State)
 	require.Equal(t, orders.Placed, f.Order(order).State, "only a worker can tell that nothing was charged")
 	requireKind(t, apperr.Conflict, f.try(request(actions.Abandon, key)))
 
-	require.Equal(t, operations.Canceled, f.Run(key).Outcome)
+	require.Equal(t, once.Canceled, f.Run(key).Outcome)
 	require.Equal(t, orders.PaymentFailed, f.Order(order).State)
 	requireKind(t, apperr.Conflict, f.try(request(actions.Abandon, key)))
 	f.drain()
@@ -144,10 +144,10 @@ func TestAbandon_RacesWorkersAndOperators(t *testing.T) {
 	charged := 0
 	for range 5 {
 		pending, stuck := f.pendingCharge(), f.stuckCharge()
-		for key, rival := range map[operations.Key]func() error{
+		for key, rival := range map[once.Key]func() error{
 			stuck: func() error { return f.try(request(actions.Replay, stuck)) },
 			pending: func() error {
-				_, err := f.Ops.Do(t.Context(), pending, operations.DoOptions{}, f.Handle)
+				_, err := f.Ops.Do(t.Context(), pending, once.DoOptions{}, f.Handle)
 				return err
 			},
 		} {
@@ -158,9 +158,9 @@ func TestAbandon_RacesWorkersAndOperators(t *testing.T) {
 				return f.try(request(actions.Abandon, key))
 			})
 			require.NotEmpty(t, winners)
-			want := operations.Canceled
+			want := once.Canceled
 			if !slices.Contains(winners, 1) {
-				want = operations.Succeeded
+				want = once.Succeeded
 				charged++
 			}
 			require.Equal(t, want, f.Run(key).Outcome, "it is either charged or abandoned")
@@ -173,7 +173,7 @@ func TestAbandon_RacesWorkersAndOperators(t *testing.T) {
 func TestActions_ResolveEveryStuckKind(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
-	stuck := func(kind string) operations.Key {
+	stuck := func(kind string) once.Key {
 		key := f.markStuck(f.plan(kind, "invalid"))
 		f.Exec(`UPDATE operations SET outcome_unknown = true WHERE op_key = $1`, key)
 		return key
@@ -240,7 +240,7 @@ func TestReturnPayment_ReturnsAnOrphanOnce(t *testing.T) {
 		}
 
 		require.NoError(t, requestAndApprove())
-		returns, err := f.Ops.Queries().List(t.Context(), operations.Filter{Kind: payments.ReturnKind, Open: true})
+		returns, err := f.Ops.Queries().List(t.Context(), once.Filter{Kind: payments.ReturnKind, Open: true})
 		require.NoError(t, err)
 		f.LoseResponse(returns[0].Key, endpoint)
 		requireKind(t, apperr.Conflict, requestAndApprove())
@@ -287,7 +287,7 @@ func TestPerform_DerivesKeysFromTheFormToken(t *testing.T) {
 		return entry.After["created_operation"]
 	}
 
-	for name, key := range map[actions.Name]operations.Key{
+	for name, key := range map[actions.Name]once.Key{
 		actions.Refund: f.paidCharge(), actions.Capture: authorized, actions.Void: authorized,
 		actions.ReturnPayment: "", actions.ResendReceipt: f.stuckReceipt(), actions.Redeliver: f.markStuck(delivery),
 	} {
@@ -298,7 +298,7 @@ func TestPerform_DerivesKeysFromTheFormToken(t *testing.T) {
 	}
 }
 
-func (f *fixture) pendingDelivery() (key operations.Key) {
+func (f *fixture) pendingDelivery() (key once.Key) {
 	ctx := f.T.Context()
 	f.InTx(func(tx pgx.Tx) error {
 		_, err := webhooks.Register(ctx, tx, webhooks.NewGuard(nil), webhooks.Registration{
@@ -313,7 +313,7 @@ func (f *fixture) pendingDelivery() (key operations.Key) {
 		specs, err := webhooks.Publish(ctx, tx, []outbox.Message{latest[0].Message})
 		require.NoError(f.T, err)
 		key, _ = specs[0].Key()
-		_, err = f.Ops.Plan(ctx, tx, operations.SourceRelay, specs...)
+		_, err = f.Ops.Plan(ctx, tx, once.SourceRelay, specs...)
 		return err
 	})
 	return key

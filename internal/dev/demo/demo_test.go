@@ -13,9 +13,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"shop/internal/dev/testutil/dbtest"
-	"shop/internal/operations"
 	"shop/internal/orders"
 	"shop/internal/payments"
+	"shop/once"
 )
 
 // Startup, shutdown and restarts are tested in package e2e.
@@ -41,17 +41,17 @@ func TestOrderFeed_PrintsEachStatusOnce(t *testing.T) {
 	require.Contains(t, poll(), "order 1001  $18.00  placed\n")
 	require.Empty(t, poll())
 
-	ops := operations.NewStore(pool, operations.Options{Owner: "test"})
-	var planned []operations.PlanResult
+	ops := once.NewStore(pool, once.Options{Owner: "test"})
+	var planned []once.PlanResult
 	require.NoError(t, pgx.BeginFunc(ctx, pool, func(tx pgx.Tx) (err error) {
-		planned, err = ops.Plan(ctx, tx, operations.SourceHTTP, operations.Spec{
+		planned, err = ops.Plan(ctx, tx, once.SourceHTTP, once.Spec{
 			Kind: payments.ChargeKind, Identity: map[string]int{"attempt": 1},
 			SubjectType: orders.SubjectType, SubjectID: "1001",
 		})
 		return err
 	}))
-	_, err = ops.Do(ctx, planned[0].Key, operations.DoOptions{}, func(ctx context.Context, l *operations.Lease) error {
-		return l.Wait(ctx, operations.WaitParams{After: time.Hour, Reason: payments.ReasonRequiresAction})
+	_, err = ops.Do(ctx, planned[0].Key, once.DoOptions{}, func(ctx context.Context, l *once.Lease) error {
+		return l.Wait(ctx, once.WaitParams{After: time.Hour, Reason: payments.ReasonRequiresAction})
 	})
 	require.NoError(t, err)
 	require.Contains(t, poll(), "waiting for 3D Secure\n")

@@ -19,8 +19,8 @@ import (
 
 	"shop/client"
 	"shop/internal/dev/mailsim"
-	"shop/internal/dev/stripesim"
 	"shop/internal/platform/backoff"
+	"shop/once/stripesim"
 )
 
 const (

@@ -17,7 +17,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"shop/internal/dev/localpg"
-	"shop/internal/dev/stripesim"
+	"shop/once/stripesim"
 )
 
 const (

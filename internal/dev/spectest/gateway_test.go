@@ -17,8 +17,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"shop/internal/operations"
 	"shop/internal/payments/stripe"
+	"shop/once"
 )
 
 // gatewayExchanges makes every kind of request that the shop's gateway can send.
@@ -33,11 +33,11 @@ func gatewayExchanges(t *testing.T) []exchange {
 	defer web.Close()
 	g := stripe.NewGateway(stripe.Config{SecretKey: "sk_test_spec", BaseURL: web.URL, Installation: "5f0c1a2b3d4e"})
 	ctx, metadata := t.Context(), map[string]string{stripe.MetadataOrder: "ord_1"}
-	check := func(_ any, _ operations.Call, err error) {
+	check := func(_ any, _ once.Call, err error) {
 		t.Helper()
 		require.NoError(t, err)
 	}
-	key := func(n int) operations.Key { return operations.Key(fmt.Sprintf("%064d", n)) }
+	key := func(n int) once.Key { return once.Key(fmt.Sprintf("%064d", n)) }
 	create := func(payment string, p stripe.CreateParams) string {
 		p.Payment, p.Generation = payment, 1
 		p.Amount, p.Currency, p.Description = 4250, "eur", "Order 1"

@@ -14,9 +14,9 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"shop/internal/dev/supervisor"
-	"shop/internal/operations"
 	"shop/internal/payments"
 	"shop/internal/receipts"
+	"shop/once"
 )
 
 // recoverFromFaults clears all faults and waits for the shop to finish its work. Then shoppers and an operator
@@ -110,10 +110,10 @@ func (r *run) retryStuckEmails(ctx context.Context) error {
 	if r.Resend {
 		return nil
 	}
-	filter := operations.Filter{State: operations.Stuck, Reason: receipts.ReasonPossiblyDelivered}
-	stuck, err := operations.NewQueries(r.pool).List(ctx, filter)
+	filter := once.Filter{State: once.Stuck, Reason: receipts.ReasonPossiblyDelivered}
+	stuck, err := once.NewQueries(r.pool).List(ctx, filter)
 	for _, op := range stuck {
-		if err := operations.NewCommands(r.pool).Requeue(ctx, op); err != nil {
+		if err := once.NewCommands(r.pool).Requeue(ctx, op); err != nil {
 			return err
 		}
 		r.history.faults.add(manualEmail, 1)

@@ -12,10 +12,10 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
-	"shop/internal/operations"
 	"shop/internal/outbox"
 	"shop/internal/payments"
 	"shop/internal/payments/stripe"
+	"shop/once"
 )
 
 // Events returns a new event receiver, as another process would have.
@@ -24,7 +24,7 @@ func (f *Fixture) Events() *payments.Events {
 }
 
 // Receive delivers an event and returns its operation. The ID and API version are optional.
-func (f *Fixture) Receive(e stripe.Event) operations.Operation {
+func (f *Fixture) Receive(e stripe.Event) once.Operation {
 	f.T.Helper()
 	e.ID, e.APIVersion = cmp.Or(e.ID, fmt.Sprint("evt_", rand.Int64())), cmp.Or(e.APIVersion, stripe.APIVersion)
 	require.NoError(f.T, f.Events().Receive(f.T.Context(), e))
@@ -59,8 +59,8 @@ func (f *Fixture) RunSyncs() {
 		}
 		switch topic {
 		case payments.TopicCheck:
-			_, err = f.Ops.Do(ctx, check.OpKey, operations.DoOptions{Early: true}, f.Handle)
-			if operations.IsSkipped(err) {
+			_, err = f.Ops.Do(ctx, check.OpKey, once.DoOptions{Early: true}, f.Handle)
+			if once.IsSkipped(err) {
 				continue
 			}
 		case payments.TopicSyncRefunds:
@@ -75,7 +75,7 @@ func (f *Fixture) RunSyncs() {
 }
 
 // LoseResponse runs an operation whose request to endpoint takes effect but gets no response.
-func (f *Fixture) LoseResponse(key operations.Key, endpoint string) operations.Operation {
+func (f *Fixture) LoseResponse(key once.Key, endpoint string) once.Operation {
 	f.T.Helper()
 	f.Fault("html_502_with_effect", endpoint, 1)
 	op := f.Run(key)

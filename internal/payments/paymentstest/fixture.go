@@ -18,13 +18,13 @@ import (
 
 	"shop/internal/dev/testutil/dbtest"
 	"shop/internal/dev/testutil/simtest"
-	"shop/internal/operations"
 	"shop/internal/orders"
 	"shop/internal/outbox"
 	"shop/internal/payments"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/installation"
 	"shop/internal/platform/postgres"
+	"shop/once"
 )
 
 // Test cards.
@@ -39,7 +39,7 @@ type Fixture struct {
 	T            *testing.T
 	Pool         *pgxpool.Pool
 	Installation installation.Installation
-	Ops          *operations.Store
+	Ops          *once.Store
 	Orders       *orders.Store
 	Gateway      *stripe.Gateway
 	Service      *payments.Service
@@ -54,7 +54,7 @@ func New(t *testing.T) *Fixture {
 	t.Helper()
 	f := &Fixture{T: t, Pool: dbtest.New(t), StripeURL: simtest.Stripe(t)}
 	f.Log = slog.New(slog.NewTextHandler(&f.Logs, nil))
-	f.Ops = operations.NewStore(f.Pool, operations.Options{Owner: "worker/1", LeaseTTL: time.Minute, Log: f.Log})
+	f.Ops = once.NewStore(f.Pool, once.Options{Owner: "worker/1", LeaseTTL: time.Minute, Log: f.Log})
 	f.Orders = orders.NewStore(f.Pool)
 	require.NoError(t, f.Orders.Seed(t.Context(), "usd"))
 
@@ -118,13 +118,13 @@ func (f *Fixture) Backup() (restore func()) {
 }
 
 // Place places an order of $36.00 and plans its charge.
-func (f *Fixture) Place(card string) (orders.Order, operations.Key) {
+func (f *Fixture) Place(card string) (orders.Order, once.Key) {
 	f.T.Helper()
 	return f.PlaceWith("", payments.Method{PaymentMethod: card, ShopURL: "http://shop.example"})
 }
 
 // PlaceWith is Place with a given method and, if not empty, public ID.
-func (f *Fixture) PlaceWith(publicID string, m payments.Method) (order orders.Order, key operations.Key) {
+func (f *Fixture) PlaceWith(publicID string, m payments.Method) (order orders.Order, key once.Key) {
 	f.T.Helper()
 	ctx := f.T.Context()
 	payment, err := json.Marshal(m)
@@ -141,7 +141,7 @@ func (f *Fixture) PlaceWith(publicID string, m payments.Method) (order orders.Or
 		require.NoError(f.T, err)
 		spec, err := payments.ChargeSpec(messages[0].Payload)
 		require.NoError(f.T, err)
-		_, err = f.Ops.Plan(ctx, tx, operations.SourceRelay, spec)
+		_, err = f.Ops.Plan(ctx, tx, once.SourceRelay, spec)
 		return err
 	})
 	return order, payments.InitialChargeKey(order.PublicID, 1)
@@ -173,7 +173,7 @@ func (f *Fixture) Order(order orders.Order) orders.Order {
 }
 
 // Op reads an operation.
-func (f *Fixture) Op(key operations.Key) operations.Operation {
+func (f *Fixture) Op(key once.Key) once.Operation {
 	f.T.Helper()
 	op, err := f.Ops.Queries().Get(f.T.Context(), key)
 	require.NoError(f.T, err)
@@ -181,7 +181,7 @@ func (f *Fixture) Op(key operations.Key) operations.Operation {
 }
 
 // Params returns the parameters of a charge.
-func (f *Fixture) Params(key operations.Key) (p payments.ChargeParams) {
+func (f *Fixture) Params(key once.Key) (p payments.ChargeParams) {
 	f.T.Helper()
 	require.NoError(f.T, json.Unmarshal(f.Op(key).Params, &p))
 	return p
@@ -195,9 +195,9 @@ func (f *Fixture) IntentID(order orders.Order) string {
 	return op.ProviderRef
 }
 
-// Handle is an operations.Handler for every kind that the service runs.
-func (f *Fixture) Handle(ctx context.Context, lease *operations.Lease) error {
-	return map[string]operations.Handler{
+// Handle is an once.Handler for every kind that the service runs.
+func (f *Fixture) Handle(ctx context.Context, lease *once.Lease) error {
+	return map[string]once.Handler{
 		payments.ChargeKind:   f.Service.Charge,
 		payments.CaptureKind:  f.Service.Capture,
 		payments.VoidKind:     f.Service.Void,
@@ -208,15 +208,15 @@ func (f *Fixture) Handle(ctx context.Context, lease *operations.Lease) error {
 }
 
 // Run delivers an operation once, even if it is not due yet.
-func (f *Fixture) Run(key operations.Key) operations.Operation {
+func (f *Fixture) Run(key once.Key) once.Operation {
 	f.T.Helper()
-	op, err := f.Ops.Do(f.T.Context(), key, operations.DoOptions{Early: true}, f.Handle)
+	op, err := f.Ops.Do(f.T.Context(), key, once.DoOptions{Early: true}, f.Handle)
 	require.NoError(f.T, err)
 	return op
 }
 
 // Succeed is Run for an operation that must succeed.
-func (f *Fixture) Succeed(key operations.Key) operations.Operation {
+func (f *Fixture) Succeed(key once.Key) once.Operation {
 	f.T.Helper()
 	op := f.Run(key)
 	require.True(f.T, op.Succeeded(), "%s is %s %s: %s", op.Kind, op.State, op.Outcome, op.Error)
@@ -224,23 +224,23 @@ func (f *Fixture) Succeed(key operations.Key) operations.Operation {
 }
 
 // Requeue retries a stuck operation as an operator would, and runs it.
-func (f *Fixture) Requeue(key operations.Key) operations.Operation {
+func (f *Fixture) Requeue(key once.Key) once.Operation {
 	f.T.Helper()
-	require.NoError(f.T, operations.NewCommands(f.Pool).Requeue(f.T.Context(), f.Op(key)))
+	require.NoError(f.T, once.NewCommands(f.Pool).Requeue(f.T.Context(), f.Op(key)))
 	return f.Run(key)
 }
 
 // Abandon requests an operation's cancellation as an operator would, and runs it.
-func (f *Fixture) Abandon(key operations.Key) operations.Operation {
+func (f *Fixture) Abandon(key once.Key) once.Operation {
 	f.T.Helper()
 	op := f.Op(key)
-	f.InTx(func(tx pgx.Tx) error { return operations.NewCommands(tx).RequestCancel(f.T.Context(), op) })
+	f.InTx(func(tx pgx.Tx) error { return once.NewCommands(tx).RequestCancel(f.T.Context(), op) })
 	return f.Run(key)
 }
 
 // Submit calls a function such as payments.RequestRefund in its own transaction.
 func Submit[R, T any](
-	f *Fixture, request func(context.Context, pgx.Tx, *operations.Store, R) (T, bool, error), r R,
+	f *Fixture, request func(context.Context, pgx.Tx, *once.Store, R) (T, bool, error), r R,
 ) (result T, duplicate bool, err error) {
 	err = postgres.InTx(f.T.Context(), f.Pool, func(tx pgx.Tx) (err error) {
 		result, duplicate, err = request(f.T.Context(), tx, f.Ops, r)
@@ -250,7 +250,7 @@ func Submit[R, T any](
 }
 
 // RequestRetry starts the attempt after failedAttempt.
-func (f *Fixture) RequestRetry(order orders.Order, failedAttempt int, card string) operations.Key {
+func (f *Fixture) RequestRetry(order orders.Order, failedAttempt int, card string) once.Key {
 	f.T.Helper()
 	f.InTx(func(tx pgx.Tx) error {
 		method := payments.Method{PaymentMethod: card}
@@ -262,7 +262,7 @@ func (f *Fixture) RequestRetry(order orders.Order, failedAttempt int, card strin
 }
 
 // RequestCharge requests an additional charge.
-func (f *Fixture) RequestCharge(order orders.Order, id string, p payments.Purpose, amount int64) operations.Key {
+func (f *Fixture) RequestCharge(order orders.Order, id string, p payments.Purpose, amount int64) once.Key {
 	f.T.Helper()
 	charge, _, err := Submit(f, payments.RequestAdditionalCharge, payments.ChargeRequest{
 		ID: id, OrderID: order.ID, Purpose: p, Amount: amount, Actor: "ada",
@@ -273,7 +273,7 @@ func (f *Fixture) RequestCharge(order orders.Order, id string, p payments.Purpos
 }
 
 // RequestRefund requests a refund.
-func (f *Fixture) RequestRefund(order orders.Order, id string, amount int64) operations.Key {
+func (f *Fixture) RequestRefund(order orders.Order, id string, amount int64) once.Key {
 	f.T.Helper()
 	refund, _, err := Submit(f, payments.RequestRefund,
 		payments.RefundRequest{ID: id, OrderID: order.ID, Amount: amount, Reason: "damaged", Actor: "ada"})
@@ -282,7 +282,7 @@ func (f *Fixture) RequestRefund(order orders.Order, id string, amount int64) ope
 }
 
 // RequestCapture requests a capture.
-func (f *Fixture) RequestCapture(order orders.Order, id string, amount int64) operations.Key {
+func (f *Fixture) RequestCapture(order orders.Order, id string, amount int64) once.Key {
 	f.T.Helper()
 	capture, _, err := Submit(f, payments.RequestCapture,
 		payments.CaptureRequest{ID: id, OrderID: order.ID, Amount: amount, Reason: "shipped", Actor: "ada"})
@@ -291,7 +291,7 @@ func (f *Fixture) RequestCapture(order orders.Order, id string, amount int64) op
 }
 
 // RequestVoid requests a void.
-func (f *Fixture) RequestVoid(order orders.Order, id string) operations.Key {
+func (f *Fixture) RequestVoid(order orders.Order, id string) once.Key {
 	f.T.Helper()
 	void, _, err := Submit(f, payments.RequestVoid,
 		payments.VoidRequest{ID: id, OrderID: order.ID, Reason: "out of stock", Actor: "ada"})
@@ -300,10 +300,10 @@ func (f *Fixture) RequestVoid(order orders.Order, id string) operations.Key {
 }
 
 // RequestShipment requests a shipment.
-func (f *Fixture) RequestShipment(order orders.Order) operations.Key {
+func (f *Fixture) RequestShipment(order orders.Order) once.Key {
 	f.T.Helper()
 	_, _, err := Submit(f, payments.RequestShipment,
-		payments.ShipmentRequest{OrderID: order.ID, Actor: "ada", Source: operations.SourceHTTP})
+		payments.ShipmentRequest{OrderID: order.ID, Actor: "ada", Source: once.SourceHTTP})
 	require.NoError(f.T, err)
 	return payments.ShipmentKey(order.PublicID)
 }

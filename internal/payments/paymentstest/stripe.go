@@ -15,11 +15,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"shop/internal/operations"
 	"shop/internal/orders"
 	"shop/internal/payments"
 	"shop/internal/payments/stripe"
 	"shop/internal/verify"
+	"shop/once"
 )
 
 // The fixture's account in the simulator.
@@ -181,7 +181,7 @@ func (f *Fixture) Requests() []Request {
 }
 
 // RequirePaidOnce checks that the charge is the only one, both at Stripe and in the shop's records.
-func (f *Fixture) RequirePaidOnce(order orders.Order, key operations.Key) {
+func (f *Fixture) RequirePaidOnce(order orders.Order, key once.Key) {
 	f.T.Helper()
 	op := f.Op(key)
 	require.True(f.T, op.Succeeded(), "the charge is %s %s: %s", op.State, op.Outcome, op.Error)

@@ -6,8 +6,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"shop/internal/operations"
 	"shop/internal/payments/paymentstest"
+	"shop/once"
 )
 
 func TestRun_ReportsChargeThatCannotFinish(t *testing.T) {
@@ -22,7 +22,7 @@ func TestRun_ReportsChargeThatCannotFinish(t *testing.T) {
 
 	for _, d := range []time.Duration{time.Hour, 240 * time.Hour} {
 		f.Advance(d)
-		require.Equal(t, operations.Waiting, f.Run(key).State)
+		require.Equal(t, once.Waiting, f.Run(key).State)
 		require.Regexp(t, `charge: 1 past deadline .*Stripe rejected the API key`, run(f).Err())
 	}
 

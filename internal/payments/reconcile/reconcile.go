@@ -17,11 +17,11 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"shop/internal/operations"
 	"shop/internal/payments"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/installation"
 	"shop/internal/platform/postgres"
+	"shop/once"
 )
 
 // Names in reconciliation_cursors.
@@ -45,7 +45,7 @@ const (
 // Reconciler reconciles one installation with its Stripe account. It is safe for concurrent use.
 type Reconciler struct {
 	pool         *pgxpool.Pool
-	ops          operations.Queries
+	ops          once.Queries
 	gateway      *stripe.Gateway
 	comparer     *payments.Comparer
 	events       *payments.Events
@@ -57,7 +57,7 @@ type Reconciler struct {
 
 // New returns a Reconciler for inst.
 func New(
-	pool *pgxpool.Pool, ops *operations.Store, g *stripe.Gateway, inst installation.Installation, log *slog.Logger,
+	pool *pgxpool.Pool, ops *once.Store, g *stripe.Gateway, inst installation.Installation, log *slog.Logger,
 ) *Reconciler {
 	return &Reconciler{
 		pool: pool, ops: ops.Queries(), gateway: g, maxRechecks: 100, log: log,
@@ -183,7 +183,7 @@ func (s *scan) fetchEvents(ctx context.Context, from, now time.Time) error {
 	}
 	return eachWindow(from, now, window, func(created stripe.Range) (int, error) {
 		before := s.report.Events
-		batch := map[operations.Key]stripe.Event{}
+		batch := map[once.Key]stripe.Event{}
 		err := s.gateway.Events(ctx, created, func(e stripe.Event) error {
 			key, err := payments.EventKey(e.ID)
 			if batch[key] = e; err != nil || len(batch) < pageSize {
@@ -204,7 +204,7 @@ func (s *scan) fetchEvents(ctx context.Context, from, now time.Time) error {
 }
 
 // receiveMissed receives the unknown events in batch, and empties it.
-func (s *scan) receiveMissed(ctx context.Context, batch map[operations.Key]stripe.Event) error {
+func (s *scan) receiveMissed(ctx context.Context, batch map[once.Key]stripe.Event) error {
 	known, err := s.ops.Existing(ctx, slices.Collect(maps.Keys(batch)))
 	if err != nil {
 		return err
@@ -214,7 +214,7 @@ func (s *scan) receiveMissed(ctx context.Context, batch map[operations.Key]strip
 		if known[key] {
 			continue
 		}
-		stored, err := s.events.ReceiveFrom(ctx, operations.SourceReconcile, e)
+		stored, err := s.events.ReceiveFrom(ctx, once.SourceReconcile, e)
 		if err != nil {
 			return err
 		}

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"shop/internal/operations"
+	"shop/once"
 )
 
 // Report is the result of one run. Its lists contain Stripe IDs.
@@ -23,18 +23,18 @@ type Report struct {
 	Disputes []string `json:"disputes"` // disputes that are out of date
 
 	// These need an operator. The first three also include objects created before Since.
-	Attention        []operations.AttentionGroup `json:"needs_attention"`
-	Reviews          []string                    `json:"reviews"`
-	Orphans          []string                    `json:"orphans"`
-	RefundMismatches []RefundMismatch            `json:"refund_mismatches"`
-	Duplicates       []Duplicate                 `json:"duplicates"`
+	Attention        []once.AttentionGroup `json:"needs_attention"`
+	Reviews          []string              `json:"reviews"`
+	Orphans          []string              `json:"orphans"`
+	RefundMismatches []RefundMismatch      `json:"refund_mismatches"`
+	Duplicates       []Duplicate           `json:"duplicates"`
 }
 
 // newReport returns a Report whose lists encode as [] rather than null.
 func newReport(since time.Time) Report {
 	return Report{
 		Since: since, Missed: []string{}, Charges: []string{}, Refunds: []string{}, Disputes: []string{},
-		Attention: []operations.AttentionGroup{}, Reviews: []string{}, Orphans: []string{},
+		Attention: []once.AttentionGroup{}, Reviews: []string{}, Orphans: []string{},
 		RefundMismatches: []RefundMismatch{}, Duplicates: []Duplicate{},
 	}
 }
@@ -62,8 +62,8 @@ func (m RefundMismatch) String() string {
 // Duplicate is a pair of refunds that were created for one operation and have not failed. A second payment for one
 // order is an orphan instead.
 type Duplicate struct {
-	Operation operations.Key `json:"operation"`
-	Objects   []string       `json:"objects"`
+	Operation once.Key `json:"operation"`
+	Objects   []string `json:"objects"`
 }
 
 func (d Duplicate) String() string {

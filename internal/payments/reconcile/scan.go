@@ -10,11 +10,11 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"shop/internal/operations"
 	"shop/internal/outbox"
 	"shop/internal/payments"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/postgres"
+	"shop/once"
 )
 
 const maxListed = 1000 // open orphans, and open reviews, that one run reads
@@ -23,11 +23,11 @@ const maxListed = 1000 // open orphans, and open reviews, that one run reads
 type scan struct {
 	*Reconciler
 	report  Report
-	objects map[operations.Key]string // the first refund seen for each operation
+	objects map[once.Key]string // the first refund seen for each operation
 }
 
 func (r *Reconciler) newScan(since time.Time) *scan {
-	return &scan{Reconciler: r, report: newReport(since), objects: map[operations.Key]string{}}
+	return &scan{Reconciler: r, report: newReport(since), objects: map[once.Key]string{}}
 }
 
 // compareRange compares the objects created in a range and returns their number.
@@ -103,12 +103,12 @@ func (s *scan) requestSync(ctx context.Context, topic outbox.Topic, r payments.S
 
 // checkDuplicate reports a second refund for the same operation. It checks the stored provider reference
 // and the objects seen in this run, because a restore may have lost the reference.
-func (s *scan) checkDuplicate(ctx context.Context, key operations.Key, id string) error {
+func (s *scan) checkDuplicate(ctx context.Context, key once.Key, id string) error {
 	if key == "" {
 		return nil
 	}
 	op, err := s.ops.Find(ctx, payments.RefundKind, key, "")
-	if err != nil && !errors.Is(err, operations.ErrNotFound) {
+	if err != nil && !errors.Is(err, once.ErrNotFound) {
 		return err
 	}
 

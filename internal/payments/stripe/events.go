@@ -15,7 +15,7 @@ import (
 	sdk "github.com/stripe/stripe-go/v76"
 	"github.com/stripe/stripe-go/v76/webhook"
 
-	"shop/internal/operations"
+	"shop/once"
 )
 
 // ErrSignature means that a webhook's signature matches no secret, or that its timestamp is over five minutes off.
@@ -24,18 +24,18 @@ var ErrSignature = errors.New("invalid or expired webhook signature")
 // Event identifies what a Stripe event is about. It omits amounts and statuses, because events arrive late and out
 // of order: handlers fetch the current state instead.
 type Event struct {
-	ID            string         `json:"id"`
-	Type          string         `json:"type"`
-	Created       int64          `json:"created"` // Unix seconds
-	APIVersion    string         `json:"api_version"`
-	Object        string         `json:"object"`                 // ID of the event's object
-	PaymentIntent string         `json:"payment_intent"`         // may be empty
-	Operation     operations.Key `json:"operation"`              // from the object's metadata; may be empty
-	Order         string         `json:"order,omitempty"`        // likewise
-	Payment       string         `json:"payment,omitempty"`      // likewise
-	Installation  string         `json:"installation,omitempty"` // likewise
-	RequestKey    string         `json:"request_key"`            // idempotency key that caused the event, if any
-	Body          []byte         `json:"-"`                      // unredacted payload; set only by ParseEvent
+	ID            string   `json:"id"`
+	Type          string   `json:"type"`
+	Created       int64    `json:"created"` // Unix seconds
+	APIVersion    string   `json:"api_version"`
+	Object        string   `json:"object"`                 // ID of the event's object
+	PaymentIntent string   `json:"payment_intent"`         // may be empty
+	Operation     once.Key `json:"operation"`              // from the object's metadata; may be empty
+	Order         string   `json:"order,omitempty"`        // likewise
+	Payment       string   `json:"payment,omitempty"`      // likewise
+	Installation  string   `json:"installation,omitempty"` // likewise
+	RequestKey    string   `json:"request_key"`            // idempotency key that caused the event, if any
+	Body          []byte   `json:"-"`                      // unredacted payload; set only by ParseEvent
 }
 
 // VersionMismatch reports whether the webhook endpoint uses a version other than APIVersion. Thin events have none.
@@ -125,7 +125,7 @@ func eventAbout(data json.RawMessage) Event {
 	e := Event{
 		Object:        stringAt(object["id"]),
 		PaymentIntent: cmp.Or(stringAt(intent), stringAt(intent, "id")), // an ID or an expanded object
-		Operation:     operations.Key(stringAt(metadata, MetadataOperation)),
+		Operation:     once.Key(stringAt(metadata, MetadataOperation)),
 		Order:         stringAt(metadata, MetadataOrder),
 		Payment:       stringAt(metadata, MetadataPayment),
 		Installation:  stringAt(metadata, MetadataInstallation),

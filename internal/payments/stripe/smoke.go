@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"shop/internal/operations"
+	"shop/once"
 )
 
 const (
@@ -58,7 +58,7 @@ func Smoke(ctx context.Context, c Config) (iter.Seq2[string, error], error) {
 			{"Partial capture", (*smokePayment).capture},
 			{"Refund", (*smokePayment).refund},
 		} {
-			payment := &smokePayment{gateway: gateway, key: operations.Key(rand.Text())}
+			payment := &smokePayment{gateway: gateway, key: once.Key(rand.Text())}
 			err := scenario.run(payment, ctx)
 			if !yield(scenario.name, errors.Join(err, payment.cleanUp(ctx))) {
 				return
@@ -70,7 +70,7 @@ func Smoke(ctx context.Context, c Config) (iter.Seq2[string, error], error) {
 // smokePayment is the state of one scenario.
 type smokePayment struct {
 	gateway       *Gateway
-	key           operations.Key
+	key           once.Key
 	manualCapture bool
 
 	id        string        // empty until the PaymentIntent is created

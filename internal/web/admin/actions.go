@@ -16,11 +16,11 @@ import (
 	"shop/internal/backoffice/actions"
 	"shop/internal/backoffice/auth"
 	"shop/internal/idempotency"
-	"shop/internal/operations"
 	"shop/internal/outbox"
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/money"
 	"shop/internal/web/httpx"
+	"shop/once"
 	views "shop/templates/admin"
 )
 
@@ -108,8 +108,8 @@ func (a *Admin) renderAction(c *gin.Context, status int, v views.ActionView, ear
 
 func (a *Admin) loadOperationAction(c *gin.Context) (page actionPage, err error) {
 	ctx, name := c.Request.Context(), actions.Name(c.Param("action"))
-	op, err := a.Ops.Queries().Get(ctx, operations.Key(c.Param("key")))
-	if errors.Is(err, operations.ErrNotFound) || !slices.Contains(actions.All, name) {
+	op, err := a.Ops.Queries().Get(ctx, once.Key(c.Param("key")))
+	if errors.Is(err, once.ErrNotFound) || !slices.Contains(actions.All, name) {
 		err = apperr.New(apperr.NotFound, "Operation or action not found.")
 	}
 	if err != nil {
@@ -168,7 +168,7 @@ func (a *Admin) performAction(
 
 	form := formOf(c)
 	r.ID, r.Name, r.Actor, r.Reason = form.Get(tokenField), action.Name, actorOf(c), form.Get("reason")
-	r.Outcome, r.Confirmed = operations.Outcome(form.Get("outcome")), form.Get("confirm") != ""
+	r.Outcome, r.Confirmed = once.Outcome(form.Get("outcome")), form.Get("confirm") != ""
 	r.Tracking.Carrier, r.Tracking.Number = form.Get("carrier"), form.Get("tracking_number")
 	if action.Partial {
 		amount, err := money.Parse(form.Get("amount"), action.Amount.Currency)
@@ -182,7 +182,7 @@ func (a *Admin) performAction(
 }
 
 // actionForms returns the actions to list on an operation's page.
-func (a *Admin) actionForms(c *gin.Context, op operations.Operation) (forms []views.ActionForm, err error) {
+func (a *Admin) actionForms(c *gin.Context, op once.Operation) (forms []views.ActionForm, err error) {
 	list, err := a.Actions.List(c.Request.Context(), op, actorOf(c))
 	for _, action := range list {
 		forms = append(forms, actionForm(operationURL(op.Key), action))

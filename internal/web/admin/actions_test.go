@@ -14,9 +14,9 @@ import (
 
 	"shop/internal/backoffice/auth"
 	"shop/internal/idempotency"
-	"shop/internal/operations"
 	"shop/internal/payments"
 	"shop/internal/payments/paymentstest"
+	"shop/once"
 )
 
 var (
@@ -25,7 +25,7 @@ var (
 )
 
 func (f *fixture) runRefunds() {
-	ops, err := f.Ops.Queries().List(f.T.Context(), operations.Filter{Kind: payments.RefundKind})
+	ops, err := f.Ops.Queries().List(f.T.Context(), once.Filter{Kind: payments.RefundKind})
 	require.NoError(f.T, err)
 	for _, op := range ops {
 		f.Succeed(op.Key)
@@ -112,7 +112,7 @@ func TestRefundForm_NeverDefaultsToTheFullAmount(t *testing.T) {
 	id := idempotency.Identity{Scope: ada.user.ID, Endpoint: "POST " + refundURL(order), Key: form.Get("action_id")}
 	expiring := idempotency.NewStore(f.Ops, idempotency.Options{Kind: idempotency.FormKind, TTL: time.Microsecond})
 	_, err := expiring.Do(t.Context(), idempotency.Request{Identity: id},
-		func(context.Context, pgx.Tx, operations.Key) (none idempotency.Response, _ error) { return none, nil })
+		func(context.Context, pgx.Tx, once.Key) (none idempotency.Response, _ error) { return none, nil })
 	require.NoError(t, err)
 	f.whileBlocked(`SELECT FROM operations WHERE expires_at IS NOT NULL FOR UPDATE`, func() { f.Succeed(key) },
 		func() response { return ada.post(refundURL(order), form) })[0].want(409)
@@ -149,8 +149,8 @@ func TestAbandonForm_ShowsThatARequestCameTooLate(t *testing.T) {
 	ada := f.newUser("ada", auth.Operator)
 	order, key := f.Place(paymentstest.Visa)
 	f.LoseResponse(key, paymentstest.ConfirmIntent)
-	require.NoError(t, operations.NewCommands(f.Pool).Requeue(t.Context(), f.Op(key)))
-	require.Equal(t, operations.Pending, f.Op(key).State)
+	require.NoError(t, once.NewCommands(f.Pool).Requeue(t.Context(), f.Op(key)))
+	require.Equal(t, once.Pending, f.Op(key).State)
 	page, alert := "/admin/operations/"+string(key), "too late to abandon the charge for order "+order.SubjectID()
 
 	path := page + "/actions/abandon"

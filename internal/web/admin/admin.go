@@ -16,12 +16,12 @@ import (
 	"shop/internal/backoffice/actions"
 	"shop/internal/backoffice/auth"
 	"shop/internal/idempotency"
-	"shop/internal/operations"
 	"shop/internal/orders"
 	"shop/internal/platform/installation"
 	"shop/internal/receipts"
 	"shop/internal/web/httpx"
 	"shop/internal/web/live"
+	"shop/once"
 	views "shop/templates/admin"
 )
 
@@ -43,7 +43,7 @@ type Config struct {
 // Deps are the dashboard's dependencies.
 type Deps struct {
 	Pool    *pgxpool.Pool
-	Ops     *operations.Store
+	Ops     *once.Store
 	Orders  *orders.Store
 	Auth    *auth.Store
 	Actions *actions.Service
@@ -114,7 +114,7 @@ func (a *Admin) shell(c *gin.Context) views.Shell {
 
 	ctx := c.Request.Context()
 	approvals, approvalsErr := a.Actions.CountPendingApprovals(ctx, 100)
-	attention, _, attentionErr := a.Ops.Queries().Count(ctx, operations.Filter{NeedsAttention: true})
+	attention, _, attentionErr := a.Ops.Queries().Count(ctx, once.Filter{NeedsAttention: true})
 	if err := errors.Join(approvalsErr, attentionErr); err != nil { // render the page without the badge
 		a.Log.WarnContext(ctx, "counting for the navigation failed", "error", err)
 	}

@@ -8,11 +8,11 @@ import (
 	"strings"
 	"time"
 
-	"shop/internal/operations"
 	"shop/internal/payments"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/money"
 	"shop/internal/receipts"
+	"shop/once"
 	views "shop/templates/admin"
 	"shop/templates/ui"
 )
@@ -86,7 +86,7 @@ func (o overviewData) countedTasks() (tasks []views.Task) {
 const adviceRetrying = "Fix the cause. Retries continue automatically."
 
 // stuckAdvice returns the recommended action for an operation that is stuck for the given reason.
-func stuckAdvice(reason operations.Reason) string {
+func stuckAdvice(reason once.Reason) string {
 	switch reason {
 	case payments.ReasonKeyExpired, payments.ReasonUnexpectedStatus:
 		return "Use Check status to fetch the outcome from Stripe."
@@ -103,10 +103,10 @@ func stuckAdvice(reason operations.Reason) string {
 }
 
 // operationTask links to the group's only operation, or to a list from which to start a bulk action.
-func (o overviewData) operationTask(g operations.AttentionGroup) views.Task {
+func (o overviewData) operationTask(g once.AttentionGroup) views.Task {
 	state, status, advice := stateNeedsAttention, "past the deadline", adviceRetrying
 	if g.Stuck {
-		state, status, advice = string(operations.Stuck), "stuck", stuckAdvice(g.Reason)
+		state, status, advice = string(once.Stuck), "stuck", stuckAdvice(g.Reason)
 	}
 	t := views.Task{
 		Title:  kindLabel(g.Kind) + ": " + ui.CountOf(g.Count, "operation is ", "operations are ") + status,
@@ -148,7 +148,7 @@ func (o overviewData) emailSection() views.Section {
 	return views.Section{
 		Name: "undelivered", Heading: "Undelivered emails",
 		Lead: "The latest failures of the last seven days that have not been resent.",
-		Table: tableOf(latest, func(op operations.Operation) []field {
+		Table: tableOf(latest, func(op once.Operation) []field {
 			return append(identifyOperation(op.Kind, op.Key, op.SubjectType, op.SubjectID),
 				col("error", "Error", errorCell(op.Error)),
 				num("finished_at", "Age", optionalAgeCell(op.FinishedAt)),

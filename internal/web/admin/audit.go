@@ -14,10 +14,10 @@ import (
 
 	"shop/internal/backoffice/actions"
 	"shop/internal/backoffice/audit"
-	"shop/internal/operations"
 	"shop/internal/orders"
 	"shop/internal/payments"
 	"shop/internal/web/httpx"
+	"shop/once"
 	views "shop/templates/admin"
 	"shop/templates/ui"
 )
@@ -145,7 +145,7 @@ func (a *Admin) auditEntryPage(c *gin.Context) error {
 
 func nextStepText(e audit.Entry) string {
 	switch name := actions.Name(e.Action); {
-	case name == actions.Replay && e.Before["state"] == string(operations.Done):
+	case name == actions.Replay && e.Before["state"] == string(once.Done):
 		return "The stored result was returned. Nothing was sent."
 	case name == actions.EraseCustomer:
 		return "The customer's name, email and address were removed."

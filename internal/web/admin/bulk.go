@@ -13,10 +13,10 @@ import (
 	"shop/internal/backoffice/actions"
 	"shop/internal/backoffice/auth"
 	"shop/internal/idempotency"
-	"shop/internal/operations"
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/money"
 	"shop/internal/web/httpx"
+	"shop/once"
 	views "shop/templates/admin"
 )
 
@@ -89,9 +89,9 @@ type bulkDetail struct {
 	actions.Bulk
 	summary   actions.Summary
 	items     []actions.BulkItem
-	next      string               // cursor of the next page
-	operation operations.Operation // zero until the bulk action runs
-	blocker   string               // see approvalBlocker
+	next      string         // cursor of the next page
+	operation once.Operation // zero until the bulk action runs
+	blocker   string         // see approvalBlocker
 }
 
 func (a *Admin) loadBulk(c *gin.Context, limit int) (b bulkDetail, err error) {
@@ -143,7 +143,7 @@ func (a *Admin) renderBulk(c *gin.Context, submitErr error) error {
 		CanAct: userOf(c).Role.Covers(auth.Operator), CannotApprove: b.blocker,
 		ReasonInput: formOf(c).Get("reason"), Errors: problem.forField("reason"),
 	}
-	if b.operation.State == operations.Stuck && b.State == actions.BulkRunning {
+	if b.operation.State == once.Stuck && b.State == actions.BulkRunning {
 		v.Stuck = b.operation.Error
 	}
 	if b.next != "" {

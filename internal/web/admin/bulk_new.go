@@ -16,9 +16,9 @@ import (
 
 	"shop/internal/backoffice/actions"
 	"shop/internal/idempotency"
-	"shop/internal/operations"
 	"shop/internal/platform/apperr"
 	"shop/internal/web/httpx"
+	"shop/once"
 	views "shop/templates/admin"
 	"shop/templates/ui"
 )
@@ -95,12 +95,12 @@ func (a *Admin) bulkSelection(ctx context.Context, form url.Values) (p actions.B
 	return p, err
 }
 
-func selectedFilter(form url.Values) operations.Filter {
-	keys := []operations.Key{} // a nil slice would match everything
+func selectedFilter(form url.Values) once.Filter {
+	keys := []once.Key{} // a nil slice would match everything
 	for _, key := range form["key"] {
-		keys = append(keys, operations.Key(key))
+		keys = append(keys, once.Key(key))
 	}
-	return operations.Filter{Keys: keys}
+	return once.Filter{Keys: keys}
 }
 
 func selectionLimitText(selected int) string {
@@ -109,11 +109,11 @@ func selectionLimitText(selected int) string {
 
 // parseBulkFilter parses a query string of the operations list. It rejects anything it does not understand,
 // because ignoring a condition would widen the action.
-func (a *Admin) parseBulkFilter(ctx context.Context, rawQuery, after string) (operations.Filter, error) {
+func (a *Admin) parseBulkFilter(ctx context.Context, rawQuery, after string) (once.Filter, error) {
 	values, err := url.ParseQuery(rawQuery)
 	decoded, _ := url.QueryUnescape(rawQuery)
 	if err != nil || !utf8.ValidString(decoded) || strings.ContainsRune(decoded, 0) {
-		return operations.Filter{}, apperr.New(apperr.Malformed, "The filter is invalid. Start again from the list.")
+		return once.Filter{}, apperr.New(apperr.Malformed, "The filter is invalid. Start again from the list.")
 	}
 
 	values.Set("after", after)
@@ -157,7 +157,7 @@ func (a *Admin) renderNewBulk(c *gin.Context, form url.Values, problem formError
 		v.Rows = append(v.Rows, operationSummary(op))
 	}
 	for _, op := range selected {
-		if !slices.ContainsFunc(page, func(shown operations.Operation) bool { return shown.Key == op.Key }) {
+		if !slices.ContainsFunc(page, func(shown once.Operation) bool { return shown.Key == op.Key }) {
 			v.Elsewhere = append(v.Elsewhere, operationSummary(op))
 		}
 	}

@@ -13,7 +13,6 @@ import (
 
 	"shop/internal/backoffice/actions"
 	"shop/internal/backoffice/audit"
-	"shop/internal/operations"
 	"shop/internal/orders"
 	"shop/internal/outbox"
 	"shop/internal/payments"
@@ -22,6 +21,7 @@ import (
 	"shop/internal/platform/postgres"
 	"shop/internal/verify"
 	"shop/internal/web/live"
+	"shop/once"
 )
 
 var (
@@ -38,7 +38,7 @@ func NewFeed(db postgres.DB, log *slog.Logger) *live.Hub {
 			return approvals, err
 		},
 	}
-	return live.NewHub(operations.NewQueries(db), live.Options{Interval: time.Second, Sources: sources, Log: log})
+	return live.NewHub(once.NewQueries(db), live.Options{Interval: time.Second, Sources: sources, Log: log})
 }
 
 // dashboardVersion returns a value that changes when anything on the dashboard does.
@@ -47,12 +47,12 @@ func dashboardVersion(ctx context.Context, db postgres.DB) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	events, eventsErr := operations.NewQueries(db).Version(ctx)
+	events, eventsErr := once.NewQueries(db).Version(ctx)
 	messages, messagesErr := outbox.NewQueries(db).Version(ctx)
 	entries, auditErr := audit.Version(ctx, db)
 	approvals, bulkActions, actionsErr := actions.Versions(ctx, db)
 	health, healthErr := payments.Health(ctx, db)
-	attention, _, attentionErr := operations.NewQueries(db).Count(ctx, operations.Filter{NeedsAttention: true})
+	attention, _, attentionErr := once.NewQueries(db).Count(ctx, once.Filter{NeedsAttention: true})
 	raised, alertsErr := alerts.Active(ctx, db)
 
 	parts := []any{events, messages, entries, approvals, bulkActions, attention}
@@ -68,7 +68,7 @@ func dashboardVersion(ctx context.Context, db postgres.DB) (string, error) {
 }
 
 // eventsURL returns the event stream for an operation's page, which also shows related operations and webhooks.
-func eventsURL(op operations.Operation) string {
+func eventsURL(op once.Operation) string {
 	return withQuery("/admin/events", url.Values{"subject": {
 		live.OperationType + " " + string(op.Key),
 		op.SubjectType + " " + op.SubjectID,

@@ -16,9 +16,9 @@ import (
 	"shop/internal/backoffice/actions"
 	"shop/internal/backoffice/auth"
 	"shop/internal/idempotency"
-	"shop/internal/operations"
 	"shop/internal/platform/apperr"
 	"shop/internal/web/httpx"
+	"shop/once"
 	views "shop/templates/admin"
 	"shop/templates/ui"
 )
@@ -65,10 +65,10 @@ func (a *Admin) submitWithKey(c *gin.Context, key string, fn formHandler) (idemp
 		ID:       httpx.RequestID(c),
 	}
 	result, err := a.forms.Do(c.Request.Context(), request,
-		func(ctx context.Context, tx pgx.Tx, _ operations.Key) (idempotency.Response, error) {
+		func(ctx context.Context, tx pgx.Tx, _ once.Key) (idempotency.Response, error) {
 			return fn(ctx, tx)
 		})
-	if errors.Is(err, operations.ErrFingerprint) {
+	if errors.Is(err, once.ErrFingerprint) {
 		err = actions.ErrTokenReused
 	}
 	return result, err

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"shop/internal/backoffice/actions"
-	"shop/internal/operations"
 	"shop/internal/orders"
+	"shop/once"
 	"shop/templates/ui"
 )
 
@@ -96,7 +96,7 @@ func searchURL(text string) string { return "/admin/operations?q=" + url.QueryEs
 // jsonURL returns the JSON counterpart of a page's URL.
 func jsonURL(pageURL string) string { return "/admin/api" + strings.TrimPrefix(pageURL, "/admin") }
 
-func operationURL(key operations.Key) string {
+func operationURL(key once.Key) string {
 	if key == "" {
 		return ""
 	}

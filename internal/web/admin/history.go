@@ -9,16 +9,16 @@ import (
 	"strings"
 	"time"
 
-	"shop/internal/operations"
 	"shop/internal/platform/postgres"
 	"shop/internal/receipts"
 	"shop/internal/webhooks"
+	"shop/once"
 	"shop/templates/ui"
 )
 
 // history is an operation with the leases reconstructed from its events.
 type history struct {
-	operations.Operation
+	once.Operation
 	leases []*leaseSpan // oldest first
 }
 
@@ -31,7 +31,7 @@ type leaseSpan struct {
 	tone       ui.NoticeKind
 	expired    bool
 	replaces   *leaseSpan // the expired lease that this one took over
-	calls      []operations.TimedCall
+	calls      []once.TimedCall
 	rejectedAt time.Time // zero unless a write was fenced off
 }
 
@@ -56,34 +56,34 @@ func (h history) lease(fence int64) *leaseSpan {
 }
 
 // newHistory reconstructs leases, for display only, from events ordered oldest first.
-func newHistory(op operations.Operation, events []operations.Event, now time.Time) history {
+func newHistory(op once.Operation, events []once.Event, now time.Time) history {
 	h, current := history{Operation: op}, &leaseSpan{}
 	for _, e := range events {
-		switch detail := decodeOrZero[operations.EventDetail](e.Detail); e.Type {
-		case operations.EventClaimed, operations.EventTakenOver:
+		switch detail := decodeOrZero[once.EventDetail](e.Detail); e.Type {
+		case once.EventClaimed, once.EventTakenOver:
 			next := &leaseSpan{owner: e.Owner, fence: e.Fence, start: e.At}
 			if current.expire(e.At); current.expired && len(h.leases) > 0 {
 				next.replaces = current
 			}
 			h.leases, current = append(h.leases, next), next
-		case operations.EventLeaseExpired:
+		case once.EventLeaseExpired:
 			current.expire(cmp.Or(detail.LeaseUntil, e.At))
-		case operations.EventWaiting:
+		case once.EventWaiting:
 			current.finish(e.At, "released", ui.NoticeInfo)
-		case operations.EventStuck:
+		case once.EventStuck:
 			current.finish(e.At, "stuck", ui.NoticeDanger)
-		case operations.EventCompleted:
+		case once.EventCompleted:
 			tone := ui.NoticeDanger
-			if detail.Outcome == operations.Succeeded {
+			if detail.Outcome == once.Succeeded {
 				tone = ui.NoticeOK
 			}
 			current.finish(e.At, string(detail.Outcome), tone)
-		case operations.EventProviderCall:
+		case once.EventProviderCall:
 			if e.Owner != "" { // otherwise it was made without a lease
-				call := decodeOrZero[operations.Call](e.Detail)
-				current.calls = append(current.calls, operations.TimedCall{Call: call, At: e.At})
+				call := decodeOrZero[once.Call](e.Detail)
+				current.calls = append(current.calls, once.TimedCall{Call: call, At: e.At})
 			}
-		case operations.EventFencedOff:
+		case once.EventFencedOff:
 			stale := h.lease(e.Fence)
 			stale.rejectedAt, stale.calls = e.At, append(stale.calls, detail.Calls...)
 		}
@@ -97,7 +97,7 @@ func newHistory(op operations.Operation, events []operations.Event, now time.Tim
 	return h
 }
 
-func (t *timeline) addEvents(ctx context.Context, op operations.Operation) error {
+func (t *timeline) addEvents(ctx context.Context, op once.Operation) error {
 	events, err := t.Ops.Queries().Timeline(ctx, op.Key)
 	if err != nil {
 		return err
@@ -115,8 +115,8 @@ func (t *timeline) addEvents(ctx context.Context, op operations.Operation) error
 	return nil
 }
 
-func (t *timeline) describeEvent(h history, event operations.Event) timelineEntry {
-	detail := decodeOrZero[operations.EventDetail](event.Detail)
+func (t *timeline) describeEvent(h history, event once.Event) timelineEntry {
+	detail := decodeOrZero[once.EventDetail](event.Detail)
 	e := timelineEntry{
 		At: event.At, Category: "operation", Type: event.Type, Detail: indent(event.Detail), Data: event.Detail,
 		Facts: nonEmpty(string(event.Source), fmt.Sprintf("token %d", event.Fence), event.Owner), Error: detail.Error,
@@ -126,24 +126,24 @@ func (t *timeline) describeEvent(h history, event operations.Event) timelineEntr
 	}
 
 	switch event.Type {
-	case operations.EventClaimed, operations.EventTakenOver:
+	case once.EventClaimed, once.EventTakenOver:
 		if previous := h.lease(event.Fence).replaces; previous != nil {
-			e.Type, e.Note = operations.EventTakenOver, "from "+previous.owner
+			e.Type, e.Note = once.EventTakenOver, "from "+previous.owner
 		}
-	case operations.EventProviderCall:
-		call := decodeOrZero[operations.Call](event.Detail)
+	case once.EventProviderCall:
+		call := decodeOrZero[once.Call](event.Detail)
 		e.Category, e.RefURL, e.Failed = "provider", t.stripeURL(call.RequestID), call.Error != ""
 		e.Note, e.Facts = call.Name+": "+summarizeCall(h.Kind, call), append(e.Facts, formatLatency(call.DurationMS))
-	case operations.EventCompleted:
-		e.Note, e.Failed = string(detail.Outcome), detail.Outcome != operations.Succeeded
-	case operations.EventOperatorAction:
-		action := decodeOrZero[operations.Action](event.Detail)
+	case once.EventCompleted:
+		e.Note, e.Failed = string(detail.Outcome), detail.Outcome != once.Succeeded
+	case once.EventOperatorAction:
+		action := decodeOrZero[once.Action](event.Detail)
 		e.Category, e.Note = "operator", ui.Label(action.Name)+" by "+action.Actor
-	case operations.EventReplayed:
+	case once.EventReplayed:
 		e.Category = "replay"
-	case operations.EventWaiting, operations.EventStuck:
+	case once.EventWaiting, once.EventStuck:
 		e.Note = reasonLabel(detail.Reason)
-	case operations.EventFencedOff:
+	case once.EventFencedOff:
 		e.Title, e.Note = "Write rejected", fmt.Sprintf("token %d is stale", event.Fence)
 	}
 	return e
@@ -161,7 +161,7 @@ func providerName(kind string) string {
 }
 
 // summarizeCall describes a call's result, such as "Stripe returned 502; outcome unknown".
-func summarizeCall(kind string, call operations.Call) string {
+func summarizeCall(kind string, call once.Call) string {
 	provider := providerName(kind)
 	isStripeWrite := provider == "Stripe" && call.Key != ""
 

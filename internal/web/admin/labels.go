@@ -9,10 +9,10 @@ import (
 	"shop/internal/backoffice/actions"
 	"shop/internal/idempotency"
 	"shop/internal/jobs"
-	"shop/internal/operations"
 	"shop/internal/payments"
 	"shop/internal/receipts"
 	"shop/internal/webhooks"
+	"shop/once"
 	"shop/templates/ui"
 )
 
@@ -26,7 +26,7 @@ var kinds = append([]string{
 // kindLabel returns a label such as "Form submission".
 func kindLabel(kind string) string { return ui.Label(kind) }
 
-var reasonTexts = map[operations.Reason]struct{ label, explanation string }{
+var reasonTexts = map[once.Reason]struct{ label, explanation string }{
 	payments.ReasonRequiresAction: {"Requires authentication",
 		"The customer must complete 3D Secure authentication."},
 	payments.ReasonProcessing:   {"Processing", "Stripe has accepted the request and is still processing it."},
@@ -49,35 +49,35 @@ var reasonTexts = map[operations.Reason]struct{ label, explanation string }{
 	// A stuck operation is explained by its error message.
 	payments.ReasonRequestRejected: {label: "Rejected by Stripe"},
 	payments.ReasonKeyExpired:      {label: "Idempotency key expired"},
-	operations.ReasonInvalidParams: {label: "Invalid parameters"},
+	once.ReasonInvalidParams:       {label: "Invalid parameters"},
 }
 
 // reasonLabel falls back to the humanized code, such as "Too many failures".
-func reasonLabel(reason operations.Reason) string {
+func reasonLabel(reason once.Reason) string {
 	return cmp.Or(reasonTexts[reason].label, ui.Label(string(reason)))
 }
 
 // statusLabel qualifies an operation's state, such as "Outcome unknown". It may be empty.
-func statusLabel(op operations.Operation) string {
+func statusLabel(op once.Operation) string {
 	switch {
 	case op.CancelRequested && op.Succeeded():
 		return "Too late to abandon"
-	case op.CancelRequested && op.State != operations.Done:
+	case op.CancelRequested && op.State != once.Done:
 		return "Cancellation requested"
 	}
 	return reasonLabel(currentReason(op))
 }
 
 // explainState says why an operation is in its current state.
-func explainState(op operations.Operation, now time.Time) (text string) {
+func explainState(op once.Operation, now time.Time) (text string) {
 	switch op.State {
-	case operations.Pending:
+	case once.Pending:
 		text = "Queued for a worker."
-	case operations.Running:
+	case once.Running:
 		text = fmt.Sprintf("%s holds the lease with fencing token %d.", op.Owner, op.Fence)
-	case operations.Waiting:
+	case once.Waiting:
 		text = cmp.Or(reasonTexts[op.Reason].explanation, reasonLabel(op.Reason)+".")
-	case operations.Stuck:
+	case once.Stuck:
 		text = sentence("Automatic retries have stopped", op.Error)
 		if op.OutcomeUnknown {
 			text += " The outcome is unknown: an earlier attempt may have taken effect."
@@ -92,7 +92,7 @@ func explainState(op operations.Operation, now time.Time) (text string) {
 	switch {
 	case op.CancelRequested && op.Succeeded():
 		text += " It was too late to abandon: the operation had already taken effect at Stripe."
-	case op.CancelRequested && op.State != operations.Done:
+	case op.CancelRequested && op.State != once.Done:
 		text = "Cancellation was requested. Nothing can replace the operation until a worker has checked with " +
 			"Stripe. " + text
 	}
@@ -106,7 +106,7 @@ func explainState(op operations.Operation, now time.Time) (text string) {
 }
 
 // explainNextStep says what will happen to an operation without an operator's help.
-func explainNextStep(op operations.Operation, now time.Time) string {
+func explainNextStep(op once.Operation, now time.Time) string {
 	dueAt, layout := deref(op.DueAt).UTC(), "15:04:05 UTC"
 	if dueAt.YearDay() != now.UTC().YearDay() {
 		layout += " on January 2"
@@ -114,15 +114,15 @@ func explainNextStep(op operations.Operation, now time.Time) string {
 	due := dueAt.Format(layout)
 
 	switch {
-	case op.State == operations.Pending:
+	case op.State == once.Pending:
 		return "If no worker claims it by " + due + ", the sweeper requeues it."
-	case op.State == operations.Running:
+	case op.State == once.Running:
 		return "Unless the lease is renewed, it expires at " + due + " and another worker takes over."
-	case op.State == operations.Waiting && op.Reason == payments.ReasonRequiresAction:
+	case op.State == once.Waiting && op.Reason == payments.ReasonRequiresAction:
 		return "If the customer has not authenticated by " + due + ", the payment is canceled."
-	case op.State == operations.Waiting:
+	case op.State == once.Waiting:
 		return "It will be retried with the same key at " + due + "."
-	case op.State == operations.Stuck:
+	case op.State == once.Stuck:
 		return stuckAdvice(op.Reason)
 	case op.ExpiresAt != nil && op.ExpiresAt.Before(now) && op.Location != "":
 		return "The response has expired. Duplicates receive a 409 that links to " + op.Location + "."

@@ -11,18 +11,18 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"shop/internal/operations"
 	"shop/internal/payments"
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/postgres"
 	"shop/internal/platform/telemetry"
 	"shop/internal/web/httpx"
+	"shop/once"
 	views "shop/templates/admin"
 )
 
 func (a *Admin) operation(c *gin.Context) error {
 	ctx := c.Request.Context()
-	op, t, err := a.operationTimeline(ctx, operations.Key(c.Param("key")))
+	op, t, err := a.operationTimeline(ctx, once.Key(c.Param("key")))
 	if err != nil {
 		return err
 	}
@@ -49,7 +49,7 @@ func (a *Admin) operation(c *gin.Context) error {
 		}...))
 	}
 
-	unknownExplained := op.State == operations.Stuck || currentReason(op) == payments.ReasonOutcomeUnknown
+	unknownExplained := op.State == once.Stuck || currentReason(op) == payments.ReasonOutcomeUnknown
 	v := views.OperationView{
 		Shell: a.shell(c), Now: now, Operation: operationSummary(op),
 		Explanation: explainState(op, now), Next: explainNextStep(op, now),
@@ -64,7 +64,7 @@ func (a *Admin) operation(c *gin.Context) error {
 		v.TraceID = span.TraceID().String()
 		v.TraceURL = strings.ReplaceAll(a.TraceURL, "{trace_id}", v.TraceID)
 	}
-	if op.State == operations.Done && op.Result == nil {
+	if op.State == once.Done && op.Result == nil {
 		v.Result = "Purged after the retention period."
 	}
 	if t.order != nil {
@@ -75,7 +75,7 @@ func (a *Admin) operation(c *gin.Context) error {
 
 // eventPayload returns the webhook body of a Stripe event, as text for the page and as a value for JSON.
 // Both are empty for other kinds of operations.
-func (a *Admin) eventPayload(ctx context.Context, op operations.Operation) (text string, value any, err error) {
+func (a *Admin) eventPayload(ctx context.Context, op once.Operation) (text string, value any, err error) {
 	if op.Kind != payments.EventKind {
 		return "", nil, nil
 	}
@@ -89,11 +89,11 @@ func (a *Admin) eventPayload(ctx context.Context, op operations.Operation) (text
 	return cmp.Or(body.Text, "No payload is stored for this event."), orNil(body.Text), err
 }
 
-func operationSummary(op operations.Operation) views.OperationRow {
+func operationSummary(op once.Operation) views.OperationRow {
 	return views.OperationRow{
 		Key: string(op.Key), URL: operationURL(op.Key), Kind: op.Kind, Subject: op.SubjectType + " " + op.SubjectID,
 		State: string(op.State), Reason: statusLabel(op), Outcome: string(op.Outcome),
-		Owner: op.Owner, LeaseUntil: deref(dueAtIf(op, operations.Running)),
+		Owner: op.Owner, LeaseUntil: deref(dueAtIf(op, once.Running)),
 		Fence: op.Fence, Claims: op.Claims, Replays: op.Replays, LastError: op.Error, CreatedAt: op.CreatedAt,
 	}
 }
@@ -109,7 +109,7 @@ func (a *Admin) inspector(c *gin.Context) error {
 		return render(http.StatusOK)
 	}
 
-	key, canonical, err := operations.Derive(v.Kind, []byte(v.Identity))
+	key, canonical, err := once.Derive(v.Kind, []byte(v.Identity))
 	if !json.Valid([]byte(v.Identity)) {
 		v.Error = `Enter valid JSON, such as {"orderId":"ord_…","attempt":1}.`
 	} else if err != nil {
@@ -126,7 +126,7 @@ func (a *Admin) inspector(c *gin.Context) error {
 	v.Key, v.Canonical = string(key), string(canonical)
 	if op, err := a.Ops.Queries().Get(c.Request.Context(), key); err == nil {
 		v.Operation, match = new(operationSummary(op)), fieldsObject(operationFields(op))
-	} else if !errors.Is(err, operations.ErrNotFound) {
+	} else if !errors.Is(err, once.ErrNotFound) {
 		return err
 	}
 	if isAPI(c) {

@@ -11,17 +11,17 @@ import (
 	"strings"
 	"time"
 
-	"shop/internal/operations"
 	"shop/internal/orders"
 	"shop/internal/outbox"
 	"shop/internal/payments"
 	"shop/internal/platform/money"
 	"shop/internal/webhooks"
+	"shop/once"
 	views "shop/templates/admin"
 	"shop/templates/ui"
 )
 
-// stateNeedsAttention is the option of the state filter that selects operations.Filter.NeedsAttention.
+// stateNeedsAttention is the option of the state filter that selects once.Filter.NeedsAttention.
 const stateNeedsAttention = "needs_attention"
 
 var (
@@ -81,7 +81,7 @@ func (a *Admin) stateTabs(ctx context.Context, active url.Values) (tabs []views.
 		if state != "" {
 			values.Set("state", state)
 		}
-		if state == string(operations.Done) {
+		if state == string(once.Done) {
 			values.Del("age") // does not apply
 		}
 		tabs = append(tabs, views.Tab{
@@ -100,12 +100,12 @@ func (a *Admin) stateCounts(ctx context.Context) (map[string]string, error) {
 	}
 	counts := map[string]string{}
 	for _, state := range operationStates {
-		counts[state] = formatInt(unfinished[operations.State(state)])
+		counts[state] = formatInt(unfinished[once.State(state)])
 	}
 
-	for state, f := range map[string]operations.Filter{
+	for state, f := range map[string]once.Filter{
 		"":                  {OmitSucceeded: payments.EventKind},
-		"done":              {OmitSucceeded: payments.EventKind, State: operations.Done},
+		"done":              {OmitSucceeded: payments.EventKind, State: once.Done},
 		stateNeedsAttention: {NeedsAttention: true},
 	} {
 		n, exact, err := a.Ops.Queries().Count(ctx, f)
@@ -121,18 +121,18 @@ func (a *Admin) stateCounts(ctx context.Context) (map[string]string, error) {
 
 // listOperations returns one page of operations and the cursor of the next, if there is one.
 func (a *Admin) listOperations(
-	ctx context.Context, f operations.Filter, limit int,
-) ([]operations.Operation, string, error) {
+	ctx context.Context, f once.Filter, limit int,
+) ([]once.Operation, string, error) {
 	f.Limit = limit + 1
 	ops, err := a.Ops.Queries().List(ctx, f)
-	ops, next := paginate(ops, limit, func(last operations.Operation) string {
-		return formatCursor(operations.CursorOf(last, f.Sort))
+	ops, next := paginate(ops, limit, func(last once.Operation) string {
+		return formatCursor(once.CursorOf(last, f.Sort))
 	})
 	return ops, next, err
 }
 
 // operationFilter parses the filters of the operations list.
-func (a *Admin) operationFilter(ctx context.Context, q query) (operations.Filter, []views.FilterField, error) {
+func (a *Admin) operationFilter(ctx context.Context, q query) (once.Filter, []views.FilterField, error) {
 	var (
 		search  = textField(q, "q", "Search", "Order, email, key, pi_… or req_…")
 		state   = stateField(q, append([]string{stateNeedsAttention}, operationStates...)...)
@@ -148,10 +148,10 @@ func (a *Admin) operationFilter(ctx context.Context, q query) (operations.Filter
 		sort    = collapsed(selectField(q, "sort", "Sort", "Newest first", sortOptions))
 	)
 	state.Hidden = true // set by the tabs
-	f := operations.Filter{
-		State: operations.State(state.Value), Kind: kind.Value, Outcome: operations.Outcome(outcome.Value),
-		Error: message.Value, Overdue: due.Value != "", Sort: operations.Sort(sort.Value), After: q.cursor(),
-		Reason: operations.Reason(reason.Value),
+	f := once.Filter{
+		State: once.State(state.Value), Kind: kind.Value, Outcome: once.Outcome(outcome.Value),
+		Error: message.Value, Overdue: due.Value != "", Sort: once.Sort(sort.Value), After: q.cursor(),
+		Reason: once.Reason(reason.Value),
 	}
 	if cmp.Or(events.Value, search.Value, subject.Value, kind.Value) == "" {
 		f.OmitSucceeded = payments.EventKind
@@ -162,7 +162,7 @@ func (a *Admin) operationFilter(ctx context.Context, q query) (operations.Filter
 	f.InState, _ = time.ParseDuration(age.Value) // selectField has validated both values
 	f.MinClaims, _ = strconv.ParseInt(claims.Value, 10, 64)
 
-	if f.InState > 0 && f.State == operations.Done {
+	if f.InState > 0 && f.State == once.Done {
 		q.reject(age.Name, "This filter does not apply to finished operations.")
 	}
 	if subjectType, id, ok := parseSubject(subject.Value); ok {
@@ -175,7 +175,7 @@ func (a *Admin) operationFilter(ctx context.Context, q query) (operations.Filter
 }
 
 // applySearch narrows f by an order number or ID, email address, request ID, key prefix or provider reference.
-func (a *Admin) applySearch(ctx context.Context, text string, f *operations.Filter) (err error) {
+func (a *Admin) applySearch(ctx context.Context, text string, f *once.Filter) (err error) {
 	text = strings.TrimSpace(text)
 	switch number := parseOrderNumber(text); {
 	case text == "":
@@ -188,9 +188,9 @@ func (a *Admin) applySearch(ctx context.Context, text string, f *operations.Filt
 	case strings.HasPrefix(text, "req_"):
 		f.Keys, err = a.requestKeys(ctx, text)
 	case strings.HasPrefix(text, "evt_"):
-		var key operations.Key
+		var key once.Key
 		key, err = payments.EventKey(text)
-		f.Keys = []operations.Key{key}
+		f.Keys = []once.Key{key}
 	case len(text) >= 6 && strings.Trim(text, "0123456789abcdefABCDEF") == "":
 		f.KeyPrefix = strings.ToLower(text)
 	default:
@@ -200,7 +200,7 @@ func (a *Admin) applySearch(ctx context.Context, text string, f *operations.Filt
 }
 
 // requestKeys returns the operations recorded under requestID, and those of any order that the request changed.
-func (a *Admin) requestKeys(ctx context.Context, requestID string) ([]operations.Key, error) {
+func (a *Admin) requestKeys(ctx context.Context, requestID string) ([]once.Key, error) {
 	keys, err := a.Ops.Queries().KeysByRequestID(ctx, requestID)
 	if err != nil {
 		return nil, err
@@ -238,7 +238,7 @@ func parseSubject(text string) (subjectType, id string, ok bool) {
 }
 
 // restrictSubjects intersects f's subjects with the given ones.
-func restrictSubjects(f *operations.Filter, subjectType string, ids ...string) {
+func restrictSubjects(f *once.Filter, subjectType string, ids ...string) {
 	both := []string{} // nil would match every subject
 	for _, id := range ids {
 		if f.SubjectType == "" || f.SubjectType == subjectType && slices.Contains(f.SubjectIDs, id) {
@@ -248,14 +248,14 @@ func restrictSubjects(f *operations.Filter, subjectType string, ids ...string) {
 	f.SubjectType, f.SubjectIDs = subjectType, both
 }
 
-func operationsSection(heading string, ops []operations.Operation) views.Section {
+func operationsSection(heading string, ops []once.Operation) views.Section {
 	return views.Section{
 		Name: "operations", Heading: heading, Table: tableOf(ops, operationFields), Empty: "No operations yet.",
 	}
 }
 
 // identifyOperation returns the fields that start every row about an operation.
-func identifyOperation(kind string, key operations.Key, subjectType, subjectID string) []field {
+func identifyOperation(kind string, key once.Key, subjectType, subjectID string) []field {
 	return []field{
 		col("kind", "Operation", operationCell(kind, key)),
 		data("key", key),
@@ -263,7 +263,7 @@ func identifyOperation(kind string, key operations.Key, subjectType, subjectID s
 	}
 }
 
-func operationFields(op operations.Operation) []field {
+func operationFields(op once.Operation) []field {
 	amount := amountOf(op.Params)
 	return append(identifyOperation(op.Kind, op.Key, op.SubjectType, op.SubjectID),
 		num("amount", "Amount", optionalMoneyCell(amount)),
@@ -273,7 +273,7 @@ func operationFields(op operations.Operation) []field {
 		data("outcome", op.Outcome),
 		data("reason", currentReason(op)),
 		data("cancel_requested", op.CancelRequested),
-		col("owner", "Worker", withCountdown(textCell(op.Owner), "lease expires", dueAtIf(op, operations.Running))),
+		col("owner", "Worker", withCountdown(textCell(op.Owner), "lease expires", dueAtIf(op, once.Running))),
 		data("due_at", op.DueAt),
 		data("fence", op.Fence),
 		num("claims", "Claims", counterCell(op.Claims, 1)),
@@ -292,10 +292,10 @@ func amountOf(params json.RawMessage) money.Money {
 	return money.Money{}
 }
 
-func stateCell(op operations.Operation) cell {
-	c := withCountdown(badgeCell(string(op.State)), "retry", dueAtIf(op, operations.Waiting))
+func stateCell(op once.Operation) cell {
+	c := withCountdown(badgeCell(string(op.State)), "retry", dueAtIf(op, once.Waiting))
 	c.Extra, c.Note = string(op.Outcome), statusLabel(op)
-	if op.State != operations.Done {
+	if op.State != once.Done {
 		c.At = op.Since()
 	}
 	if op.Succeeded() {
@@ -305,7 +305,7 @@ func stateCell(op operations.Operation) cell {
 }
 
 // dueAtIf returns op.DueAt if op is in the given state: the lease expiry if running, or the retry time if waiting.
-func dueAtIf(op operations.Operation, state operations.State) *time.Time {
+func dueAtIf(op once.Operation, state once.State) *time.Time {
 	if op.State != state {
 		return nil
 	}
@@ -313,8 +313,8 @@ func dueAtIf(op operations.Operation, state operations.State) *time.Time {
 }
 
 // currentReason hides the reason that a pending or running operation keeps from its last wait.
-func currentReason(op operations.Operation) operations.Reason {
-	if op.State != operations.Waiting && op.State != operations.Stuck {
+func currentReason(op once.Operation) once.Reason {
+	if op.State != once.Waiting && op.State != once.Stuck {
 		return ""
 	}
 	return op.Reason

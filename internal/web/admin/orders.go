@@ -12,9 +12,9 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"shop/internal/backoffice/actions"
-	"shop/internal/operations"
 	"shop/internal/orders"
 	"shop/internal/payments"
+	"shop/once"
 	views "shop/templates/admin"
 )
 
@@ -150,7 +150,7 @@ func customerStat(o orders.Order) views.Stat {
 
 // orderSections returns the tables on an order's page. Disputes and reviews come first, if there are any.
 func (a *Admin) orderSections(
-	ctx context.Context, o orders.Order, ops []operations.Operation,
+	ctx context.Context, o orders.Order, ops []once.Operation,
 ) ([]views.Section, error) {
 	var r listResult
 	q := newQuery(url.Values{"order": {o.SubjectID()}}, pageSize)
@@ -194,7 +194,7 @@ func lineFields(l orders.Line) []field {
 }
 
 // shipForms returns the Ship action of the order's successful charge, until the order has shipped.
-func (a *Admin) shipForms(c *gin.Context, o orders.Order, ops []operations.Operation) ([]views.ActionForm, error) {
+func (a *Admin) shipForms(c *gin.Context, o orders.Order, ops []once.Operation) ([]views.ActionForm, error) {
 	for _, op := range ops {
 		if payments.AttemptOf(op) > 0 && op.Succeeded() && o.Shipment.State != orders.Shipped {
 			action, err := a.Actions.Describe(c.Request.Context(), op, actions.Ship, actorOf(c))

@@ -13,7 +13,6 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"shop/internal/backoffice/stats"
-	"shop/internal/operations"
 	"shop/internal/outbox"
 	"shop/internal/payments"
 	"shop/internal/payments/stripe"
@@ -23,6 +22,7 @@ import (
 	"shop/internal/verify"
 	"shop/internal/web/httpx"
 	"shop/internal/webhooks"
+	"shop/once"
 	views "shop/templates/admin"
 	"shop/templates/ui"
 )
@@ -38,11 +38,11 @@ const (
 // overviewData is everything that the overview page shows.
 type overviewData struct {
 	now         time.Time
-	unfinished  map[operations.State]int64
+	unfinished  map[once.State]int64
 	overdue     int64
-	attention   []operations.AttentionGroup
-	amounts     []operations.AttentionSum
-	undelivered []operations.Operation
+	attention   []once.AttentionGroup
+	amounts     []once.AttentionSum
+	undelivered []once.Operation
 	raised      []alerts.Record
 	backlog     outbox.Backlog
 	health      payments.ProviderHealth
@@ -61,7 +61,7 @@ func (a *Admin) readOverview(ctx context.Context, r chartRange) (o overviewData,
 	if o.unfinished, err = ops.CountUnfinished(ctx); err != nil {
 		return o, err
 	}
-	if o.overdue, _, err = ops.Count(ctx, operations.Filter{Overdue: true}); err != nil {
+	if o.overdue, _, err = ops.Count(ctx, once.Filter{Overdue: true}); err != nil {
 		return o, err
 	}
 	if o.attention, err = ops.Attention(ctx); err != nil {
@@ -195,7 +195,7 @@ var breakerTones = map[string]ui.NoticeKind{
 }
 
 func (o overviewData) figures() []views.Stat {
-	inState := func(state operations.State, note string) views.Stat {
+	inState := func(state once.State, note string) views.Stat {
 		s := countStat(string(state), ui.Label(string(state)), o.unfinished[state])
 		s.Note, s.URL = note, "/admin/operations?state="+string(state)
 		return s
@@ -205,9 +205,9 @@ func (o overviewData) figures() []views.Stat {
 			Label: "Overdue", Text: formatInt(o.overdue), Note: "not claimed",
 			Tone: warnIf(o.overdue > 0), URL: "/admin/operations?due=overdue&sort=due",
 		},
-		inState(operations.Waiting, "retry scheduled"),
-		inState(operations.Running, "lease held"),
-		inState(operations.Pending, "queued"),
+		inState(once.Waiting, "retry scheduled"),
+		inState(once.Running, "lease held"),
+		inState(once.Pending, "queued"),
 		{
 			Label: "Outbox", Text: formatInt(o.backlog.Pending), Note: formatDuration(o.backlog.Lag) + " lag",
 			Tone: warnIf(o.backlog.Lag > highLag), URL: "/admin/outbox?status=pending",

@@ -13,10 +13,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"shop/internal/dev/testutil/dbtest"
-	"shop/internal/operations"
 	"shop/internal/outbox"
 	"shop/internal/payments"
 	"shop/internal/verify"
+	"shop/once"
 )
 
 func TestKinds_ListsEveryDeclaredKind(t *testing.T) {
@@ -91,7 +91,7 @@ func TestBanner_UndeliveredEmailsNeedAttentionOnlyInASpike(t *testing.T) {
 		{emailFailureSpike, time.Minute, "Needs attention"},
 		{emailFailureSpike, time.Hour, "Nothing needs attention"},
 	} {
-		failed := slices.Repeat([]operations.Operation{{FinishedAt: &failedAt}}, c.count)
+		failed := slices.Repeat([]once.Operation{{FinishedAt: &failedAt}}, c.count)
 		banner := overviewData{now: failedAt.Add(c.age), undelivered: failed}.banner()
 		require.Equal(t, c.want, banner.Title, c)
 		require.Contains(t, banner.Text, "could not be delivered")
@@ -103,7 +103,7 @@ func TestFeed_NotifiesAffectedPages(t *testing.T) {
 	t.Parallel()
 	pool, ctx := dbtest.New(t), t.Context()
 	feed := NewFeed(pool, nil)
-	charge := operations.Operation{Key: "watched", SubjectType: "order", SubjectID: "1", ProviderRef: "pi_1"}
+	charge := once.Operation{Key: "watched", SubjectType: "order", SubjectID: "1", ProviderRef: "pi_1"}
 	pages := map[string]<-chan struct{}{}
 	for name, stream := range map[string]string{"list": "", "charge": eventsURL(charge), "form": "?subject=nothing"} {
 		u, err := url.Parse(stream)

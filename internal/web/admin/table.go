@@ -5,8 +5,8 @@ import (
 	"strconv"
 	"time"
 
-	"shop/internal/operations"
 	"shop/internal/platform/money"
+	"shop/once"
 	views "shop/templates/admin"
 	"shop/templates/ui"
 )
@@ -87,11 +87,11 @@ func shortIDCell(id, url string) cell {
 	return cell{Value: orNil(id), Code: shortKey(id), Copy: id, URL: url}
 }
 
-func keyCell(key operations.Key) cell { return shortIDCell(string(key), operationURL(key)) }
+func keyCell(key once.Key) cell { return shortIDCell(string(key), operationURL(key)) }
 
 func (a *Admin) stripeCell(id string) cell { return idCell(id, a.stripeURL(id)) }
 
-func operationCell(kind string, key operations.Key) cell {
+func operationCell(kind string, key once.Key) cell {
 	c := keyCell(key)
 	c.Value, c.Text = kind, kindLabel(kind)
 	return c

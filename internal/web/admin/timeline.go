@@ -11,20 +11,20 @@ import (
 
 	"shop/internal/idempotency"
 	"shop/internal/jobs"
-	"shop/internal/operations"
 	"shop/internal/orders"
 	"shop/internal/outbox"
 	"shop/internal/payments"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/apperr"
 	"shop/internal/receipts"
+	"shop/once"
 	views "shop/templates/admin"
 	"shop/templates/ui"
 )
 
 // Jobs lists the jobs that delivered an operation. It is implemented by *jobs.Queue.
 type Jobs interface {
-	Jobs(ctx context.Context, key operations.Key) ([]jobs.Job, error)
+	Jobs(ctx context.Context, key once.Key) ([]jobs.Job, error)
 }
 
 type timelineEntry = views.TimelineEntry
@@ -48,9 +48,9 @@ func (t *timeline) sorted() []timelineEntry {
 }
 
 // operationTimeline returns an operation and its timeline, or a NotFound error.
-func (a *Admin) operationTimeline(ctx context.Context, key operations.Key) (operations.Operation, *timeline, error) {
+func (a *Admin) operationTimeline(ctx context.Context, key once.Key) (once.Operation, *timeline, error) {
 	op, err := a.Ops.Queries().Get(ctx, key)
-	if errors.Is(err, operations.ErrNotFound) {
+	if errors.Is(err, once.ErrNotFound) {
 		err = apperr.New(apperr.NotFound, "Operation not found.")
 	}
 	if err != nil {
@@ -67,7 +67,7 @@ func (a *Admin) operationTimeline(ctx context.Context, key operations.Key) (oper
 }
 
 // orderTimeline returns the combined timeline of an order and its operations.
-func (a *Admin) orderTimeline(ctx context.Context, o orders.Order, ops []operations.Operation) (*timeline, error) {
+func (a *Admin) orderTimeline(ctx context.Context, o orders.Order, ops []once.Operation) (*timeline, error) {
 	t := &timeline{Admin: a}
 	seen := map[string]bool{}
 	for _, op := range ops {
@@ -95,7 +95,7 @@ func nonEmpty(values ...string) []string {
 	return slices.DeleteFunc(values, func(s string) bool { return s == "" })
 }
 
-func (t *timeline) addJobs(ctx context.Context, key operations.Key) error {
+func (t *timeline) addJobs(ctx context.Context, key once.Key) error {
 	if t.Jobs == nil {
 		return nil
 	}
@@ -124,7 +124,7 @@ func (t *timeline) addJobs(ctx context.Context, key operations.Key) error {
 }
 
 // addSubject adds op's order, if it has one, and one entry for each of the order's other operations.
-func (t *timeline) addSubject(ctx context.Context, op operations.Operation) error {
+func (t *timeline) addSubject(ctx context.Context, op once.Operation) error {
 	if op.SubjectType != orders.SubjectType {
 		return nil
 	}
@@ -190,7 +190,7 @@ func (t *timeline) addMessage(m outbox.Entry) {
 	}
 }
 
-func storesRequest(op operations.Operation) bool {
+func storesRequest(op once.Operation) bool {
 	return op.Kind == idempotency.RequestKind || op.Kind == idempotency.FormKind
 }
 
@@ -200,7 +200,7 @@ func (t *timeline) addRequest(ctx context.Context, m outbox.Entry) error {
 	if err != nil {
 		return err
 	}
-	ops, err := t.Ops.Queries().List(ctx, operations.Filter{Keys: keys})
+	ops, err := t.Ops.Queries().List(ctx, once.Filter{Keys: keys})
 
 	e := timelineEntry{
 		At: m.CreatedAt, Category: "request", Type: "http_request", Ref: m.RequestID, RefURL: searchURL(m.RequestID),
@@ -216,7 +216,7 @@ func (t *timeline) addRequest(ctx context.Context, m outbox.Entry) error {
 }
 
 // addRequestResult links a stored request to the order that it created or changed.
-func (t *timeline) addRequestResult(ctx context.Context, op operations.Operation) error {
+func (t *timeline) addRequestResult(ctx context.Context, op once.Operation) error {
 	requestID := decodeOrZero[idempotency.Response](op.Result).RequestID // empty once the response is purged
 	if !storesRequest(op) || requestID == "" {
 		return nil
@@ -253,7 +253,7 @@ func (t *timeline) addWebhooks(ctx context.Context, scope eventScope) error {
 }
 
 // operationScope selects all events for an operation on a PaymentIntent, but only its own for a refund.
-func operationScope(op operations.Operation) eventScope {
+func operationScope(op once.Operation) eventScope {
 	if strings.HasPrefix(op.ProviderRef, "pi_") {
 		return eventScope{intent: op.ProviderRef}
 	}
@@ -262,7 +262,7 @@ func operationScope(op operations.Operation) eventScope {
 }
 
 // matchRefund recognizes a refund's events by its Stripe ID, its metadata or the request's idempotency key.
-func matchRefund(stripeID string, key operations.Key) func(stripe.Event) bool {
+func matchRefund(stripeID string, key once.Key) func(stripe.Event) bool {
 	return func(e stripe.Event) bool {
 		return stripeID != "" && e.Object == stripeID ||
 			key != "" && (e.Operation == key || strings.Contains(e.RequestKey, string(key)))
@@ -270,7 +270,7 @@ func matchRefund(stripeID string, key operations.Key) func(stripe.Event) bool {
 }
 
 // webhookScope is like operationScope, but for a receipt it selects the events that confirm the payment or refund.
-func (a *Admin) webhookScope(ctx context.Context, op operations.Operation) (scope eventScope, err error) {
+func (a *Admin) webhookScope(ctx context.Context, op once.Operation) (scope eventScope, err error) {
 	chargeID, refundID, isReceipt := receipts.References(op)
 	filter := payments.ListFilter{OrderID: parseOrderNumber(op.SubjectID), Limit: maxPageSize}
 	if !isReceipt || filter.OrderID == 0 {

@@ -7,10 +7,10 @@ import (
 	"strings"
 	"time"
 
-	"shop/internal/operations"
 	"shop/internal/payments"
 	"shop/internal/payments/stripe"
 	"shop/internal/webhooks"
+	"shop/once"
 )
 
 func (a *Admin) stripeEventsList() listing {
@@ -21,25 +21,25 @@ func (a *Admin) stripeEventsList() listing {
 }
 
 // stripeEventFilters is the inverse of stripeEventStatus.
-var stripeEventFilters = map[string]operations.Filter{
-	"handled":  {Outcome: operations.Succeeded},
-	"canceled": {Outcome: operations.Canceled},
-	"orphan":   {Outcome: operations.Failed},
-	"stuck":    {State: operations.Stuck},
+var stripeEventFilters = map[string]once.Filter{
+	"handled":  {Outcome: once.Succeeded},
+	"canceled": {Outcome: once.Canceled},
+	"orphan":   {Outcome: once.Failed},
+	"stuck":    {State: once.Stuck},
 	"parked":   {Open: true},
 }
 
-func stripeEventStatus(op operations.Operation) string {
+func stripeEventStatus(op once.Operation) string {
 	switch {
 	case decodeOrZero[payments.EventResult](op.Result).Ignored:
 		return "ignored"
 	case op.Succeeded():
 		return "handled"
-	case op.Outcome == operations.Canceled:
+	case op.Outcome == once.Canceled:
 		return "canceled"
-	case op.State == operations.Done:
+	case op.State == once.Done:
 		return "orphan"
-	case op.State == operations.Stuck:
+	case op.State == once.Stuck:
 		return "stuck"
 	}
 	return "parked"
@@ -60,8 +60,8 @@ func (a *Admin) readStripeEvents(ctx context.Context, q query) (listResult, erro
 	return listResult{fields: filters(search, status), next: next, sections: sections}, err
 }
 
-func (a *Admin) stripeEventFields(op operations.Operation) []field {
-	e, retryAt := decodeOrZero[stripe.Event](op.Params), dueAtIf(op, operations.Waiting)
+func (a *Admin) stripeEventFields(op once.Operation) []field {
+	e, retryAt := decodeOrZero[stripe.Event](op.Params), dueAtIf(op, once.Waiting)
 	status := withCountdown(badgeCell(stripeEventStatus(op)), "retry", retryAt)
 	if e.VersionMismatch() {
 		status.Note = "Unexpected API version " + e.APIVersion
@@ -99,7 +99,7 @@ func (a *Admin) deliveriesList() listing {
 
 func (a *Admin) readDeliveries(ctx context.Context, q query) (listResult, error) {
 	endpoint, state := textField(q, "endpoint", "Endpoint", "we_…"), stateField(q, operationStates...)
-	f := operations.Filter{Kind: webhooks.DeliveryKind, State: operations.State(state.Value), After: q.cursor()}
+	f := once.Filter{Kind: webhooks.DeliveryKind, State: once.State(state.Value), After: q.cursor()}
 	if endpoint.Value != "" {
 		restrictSubjects(&f, webhooks.EndpointSubject, endpoint.Value)
 	}
@@ -109,7 +109,7 @@ func (a *Admin) readDeliveries(ctx context.Context, q query) (listResult, error)
 	return listResult{fields: filters(endpoint, state), next: next, sections: sections}, err
 }
 
-func deliveryFields(op operations.Operation) []field {
+func deliveryFields(op once.Operation) []field {
 	params := decodeOrZero[struct{ Event, Redelivery string }](op.Params)
 	event := shortIDCell(params.Event, operationURL(op.Key))
 	if params.Redelivery != "" {
@@ -123,7 +123,7 @@ func deliveryFields(op operations.Operation) []field {
 		col("state", "State", stateCell(op)),
 		data("outcome", op.Outcome),
 		data("reason", currentReason(op)),
-		data("retry_at", dueAtIf(op, operations.Waiting)),
+		data("retry_at", dueAtIf(op, once.Waiting)),
 		num("attempts", "Attempts", numberCell(int64(op.Attempts))),
 		col("error", "Last error", errorCell(op.Error)),
 		num("created_at", "Age", ageCell(op.CreatedAt)),

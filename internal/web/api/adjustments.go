@@ -13,9 +13,9 @@ import (
 
 	"shop/internal/backoffice/auth"
 	"shop/internal/idempotency"
-	"shop/internal/operations"
 	"shop/internal/payments"
 	"shop/internal/web/live"
+	"shop/once"
 )
 
 // adjustment is a request to refund, capture or void a charge.
@@ -23,7 +23,7 @@ type adjustment struct {
 	Amount amount `json:"amount"`
 	Reason string `json:"reason"`
 
-	seed   operations.Key // of its ID; see adjustmentSeed
+	seed   once.Key // of its ID; see adjustmentSeed
 	charge payments.Charge
 	actor  string
 }
@@ -50,7 +50,7 @@ func (a *API) adjustCharge(
 	return func(c *gin.Context, cred auth.Credential) error {
 		charge, orderID, lookupErr := a.ownedCharge(c.Request.Context(), cred.Merchant, c.Param("id"))
 		var req adjustment
-		apply := func(ctx context.Context, tx pgx.Tx, _ operations.Key) (none idempotency.Response, _ error) {
+		apply := func(ctx context.Context, tx pgx.Tx, _ once.Key) (none idempotency.Response, _ error) {
 			if utf8.RuneCountInString(req.Reason) > 500 {
 				return none, invalidField("reason", "Must be at most 500 characters.")
 			}
@@ -77,7 +77,7 @@ func (a *API) adjustCharge(
 
 // adjustmentSeed identifies a request by its payment instead of its URL. An initial charge's URL depends on the
 // attempt, and after a restore another attempt can adopt the payment. The ID's prefix distinguishes the actions.
-func adjustmentSeed(c *gin.Context, merchant, orderID string, charge payments.Charge) (operations.Key, error) {
+func adjustmentSeed(c *gin.Context, merchant, orderID string, charge payments.Charge) (once.Key, error) {
 	key, err := idempotency.ParseKey(c.Request.Header.Values(idempotency.Header))
 	if err != nil {
 		return "", err
@@ -86,7 +86,7 @@ func adjustmentSeed(c *gin.Context, merchant, orderID string, charge payments.Ch
 	if charge.Purpose != "" { // an additional charge
 		payment = charge.ID
 	}
-	seed, _, err := operations.Derive("adjustment",
+	seed, _, err := once.Derive("adjustment",
 		map[string]string{"merchant": merchant, "payment": payment, "key": key})
 	return seed, err
 }
@@ -94,7 +94,7 @@ func adjustmentSeed(c *gin.Context, merchant, orderID string, charge payments.Ch
 func (a *API) requestRefund(ctx context.Context, tx pgx.Tx, r adjustment) (adjustmentBody, error) {
 	refund, _, err := payments.RequestRefund(ctx, tx, a.Ops, payments.RefundRequest{
 		ID: a.deriveID("rfd", r.seed), OrderID: r.charge.OrderID, Payment: r.charge.ID, Amount: int64(r.Amount),
-		Reason: r.Reason, Actor: r.actor, Source: operations.SourceHTTP,
+		Reason: r.Reason, Actor: r.actor, Source: once.SourceHTTP,
 	})
 	return refundBody(refund), err
 }
@@ -102,7 +102,7 @@ func (a *API) requestRefund(ctx context.Context, tx pgx.Tx, r adjustment) (adjus
 func (a *API) requestCapture(ctx context.Context, tx pgx.Tx, r adjustment) (adjustmentBody, error) {
 	capture, _, err := payments.RequestCapture(ctx, tx, a.Ops, payments.CaptureRequest{
 		ID: a.deriveID("cap", r.seed), OrderID: r.charge.OrderID, Payment: r.charge.ID, Amount: int64(r.Amount),
-		Reason: r.Reason, Actor: r.actor, Source: operations.SourceHTTP,
+		Reason: r.Reason, Actor: r.actor, Source: once.SourceHTTP,
 	})
 	return captureBody(capture), err
 }
@@ -113,7 +113,7 @@ func (a *API) requestVoid(ctx context.Context, tx pgx.Tx, r adjustment) (adjustm
 	}
 	void, _, err := payments.RequestVoid(ctx, tx, a.Ops, payments.VoidRequest{
 		ID: a.deriveID("void", r.seed), OrderID: r.charge.OrderID, Payment: r.charge.ID,
-		Reason: r.Reason, Actor: r.actor, Source: operations.SourceHTTP,
+		Reason: r.Reason, Actor: r.actor, Source: once.SourceHTTP,
 	})
 	return captureBody(void), err
 }

@@ -19,7 +19,6 @@ import (
 
 	"shop/internal/backoffice/auth"
 	"shop/internal/idempotency"
-	"shop/internal/operations"
 	"shop/internal/orders"
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/installation"
@@ -28,6 +27,7 @@ import (
 	"shop/internal/web/httpx"
 	"shop/internal/web/live"
 	"shop/internal/webhooks"
+	"shop/once"
 )
 
 // Base is the API's path prefix.
@@ -58,7 +58,7 @@ type Limits struct {
 type Deps struct {
 	Pool   *pgxpool.Pool
 	Orders *orders.Store
-	Ops    *operations.Store
+	Ops    *once.Store
 	Auth   *auth.Store
 	Feed   *live.Hub
 	Wake   func() // wakes the outbox relay

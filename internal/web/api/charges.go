@@ -11,9 +11,9 @@ import (
 
 	"shop/internal/backoffice/auth"
 	"shop/internal/idempotency"
-	"shop/internal/operations"
 	"shop/internal/payments"
 	"shop/internal/web/live"
+	"shop/once"
 )
 
 // actorPrefix precedes the API key's ID in payment records.
@@ -63,14 +63,14 @@ func (a *API) chargeBody(c payments.Charge, orderID string) chargeBody {
 func (a *API) createCharge(c *gin.Context, cred auth.Credential) error {
 	order, lookupErr := a.Orders.MerchantOrder(c.Request.Context(), cred.Merchant, c.Param("id"))
 	var req chargeRequest
-	apply := func(ctx context.Context, tx pgx.Tx, key operations.Key) (none idempotency.Response, _ error) {
+	apply := func(ctx context.Context, tx pgx.Tx, key once.Key) (none idempotency.Response, _ error) {
 		method, err := a.paymentMethod(req.PaymentMethod)
 		if err != nil {
 			return none, err
 		}
 		id, err := payments.RequestCharge(ctx, tx, a.Ops, a.Orders, payments.ChargeRequest{
 			ID: a.deriveID("pay", key), OrderID: order.ID, Purpose: req.Purpose, Amount: int64(req.Amount),
-			Method: method, Actor: actorPrefix + cred.ID, Source: operations.SourceHTTP,
+			Method: method, Actor: actorPrefix + cred.ID, Source: once.SourceHTTP,
 		})
 		if err != nil {
 			return none, err

@@ -18,7 +18,6 @@ import (
 	"shop/internal/dev/testutil/dbtest"
 	"shop/internal/dev/testutil/simtest"
 	"shop/internal/jobs"
-	"shop/internal/operations"
 	"shop/internal/orders"
 	"shop/internal/outbox"
 	"shop/internal/payments"
@@ -32,6 +31,7 @@ import (
 	"shop/internal/web/api/apitest"
 	"shop/internal/web/live"
 	"shop/internal/webhooks"
+	"shop/once"
 )
 
 // API keys of two merchants.
@@ -52,7 +52,7 @@ type env struct {
 	options options
 	pool    *pgxpool.Pool
 	orders  *orders.Store
-	ops     *operations.Store
+	ops     *once.Store
 	auth    *auth.Store
 	relay   *outbox.Relay
 	guard   webhooks.Guard
@@ -89,7 +89,7 @@ func newEnv(t *testing.T, o options) *env {
 	e.box, err = secrets.NewBox(bytes.Repeat([]byte("k"), secrets.KeySize))
 	require.NoError(t, err)
 	e.orders, e.auth = orders.NewStore(e.pool), auth.NewStore(e.pool)
-	e.ops = operations.NewStore(e.pool, operations.Options{Owner: "web/1", Log: discardLog, LeaseTTL: 15 * time.Second})
+	e.ops = once.NewStore(e.pool, once.Options{Owner: "web/1", Log: discardLog, LeaseTTL: 15 * time.Second})
 	require.NoError(t, e.orders.Seed(ctx, "usd"))
 	require.NoError(t, e.auth.AddKey(ctx, defaultKey, orders.DefaultMerchant))
 	require.NoError(t, e.auth.AddKey(ctx, otherKey, "other"))

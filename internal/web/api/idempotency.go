@@ -14,11 +14,11 @@ import (
 
 	"shop/internal/backoffice/auth"
 	"shop/internal/idempotency"
-	"shop/internal/operations"
 	"shop/internal/payments"
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/jsonbody"
 	"shop/internal/web/httpx"
+	"shop/once"
 )
 
 // mutation describes a POST endpoint.
@@ -56,7 +56,7 @@ func (a *API) mutate(c *gin.Context, cred auth.Credential, m mutation) error {
 	}
 
 	result, err := a.requests.Do(c.Request.Context(), request,
-		func(ctx context.Context, tx pgx.Tx, key operations.Key) (idempotency.Response, error) {
+		func(ctx context.Context, tx pgx.Tx, key once.Key) (idempotency.Response, error) {
 			if err := cmp.Or(m.lookupErr, decode(body, m.input)); err != nil {
 				return idempotency.Response{}, err
 			}
@@ -127,7 +127,7 @@ func (a *API) finalize(
 		final.Body = string(body)
 	}
 
-	op, err := operations.NewCommands(a.Pool).SwapResult(c.Request.Context(), result.Operation, result.Response, final)
+	op, err := once.NewCommands(a.Pool).SwapResult(c.Request.Context(), result.Operation, result.Response, final)
 	if err != nil {
 		return stored, err
 	}
@@ -139,7 +139,7 @@ func (a *API) finalize(
 
 // deriveID returns the ID of the object that a request creates. A retry after a database restore gets the same ID,
 // and therefore the same Stripe idempotency key.
-func (a *API) deriveID(prefix string, key operations.Key) string {
+func (a *API) deriveID(prefix string, key once.Key) string {
 	return a.Installation.DeriveID(prefix, string(key))
 }
 

@@ -10,41 +10,41 @@ import (
 	"time"
 
 	"shop/internal/idempotency"
-	"shop/internal/operations"
 	"shop/internal/orders"
 	"shop/internal/payments"
 	"shop/internal/web/live"
 	"shop/internal/webhooks"
+	"shop/once"
 )
 
 type operationBody struct {
-	Key            operations.Key     `json:"key"`
-	Kind           string             `json:"kind"`
-	State          operations.State   `json:"state"`
-	Outcome        operations.Outcome `json:"outcome,omitempty"`
-	OutcomeUnknown bool               `json:"outcome_unknown"`
-	Order          string             `json:"order,omitempty"`
-	WaitReason     operations.Reason  `json:"wait_reason,omitempty"`
-	NextAt         *time.Time         `json:"next_at,omitempty"`
-	Error          string             `json:"error,omitempty"`
-	Claims         int64              `json:"claims"`
-	Replays        int64              `json:"replays"`
-	CreatedAt      time.Time          `json:"created_at"`
-	FinishedAt     *time.Time         `json:"finished_at,omitempty"`
-	Timeline       []timelineEntry    `json:"timeline"`
-	Self           string             `json:"self"`
+	Key            once.Key        `json:"key"`
+	Kind           string          `json:"kind"`
+	State          once.State      `json:"state"`
+	Outcome        once.Outcome    `json:"outcome,omitempty"`
+	OutcomeUnknown bool            `json:"outcome_unknown"`
+	Order          string          `json:"order,omitempty"`
+	WaitReason     once.Reason     `json:"wait_reason,omitempty"`
+	NextAt         *time.Time      `json:"next_at,omitempty"`
+	Error          string          `json:"error,omitempty"`
+	Claims         int64           `json:"claims"`
+	Replays        int64           `json:"replays"`
+	CreatedAt      time.Time       `json:"created_at"`
+	FinishedAt     *time.Time      `json:"finished_at,omitempty"`
+	Timeline       []timelineEntry `json:"timeline"`
+	Self           string          `json:"self"`
 }
 
 type timelineEntry struct {
-	At     time.Time         `json:"at"`
-	Type   string            `json:"type"`
-	Fence  int64             `json:"fence"`
-	Source operations.Source `json:"source,omitempty"`
-	Detail map[string]any    `json:"detail,omitempty"`
+	At     time.Time      `json:"at"`
+	Type   string         `json:"type"`
+	Fence  int64          `json:"fence"`
+	Source once.Source    `json:"source,omitempty"`
+	Detail map[string]any `json:"detail,omitempty"`
 }
 
 // operationPath returns an operation's URL, or "" for an empty key.
-func operationPath(key operations.Key) string {
+func operationPath(key once.Key) string {
 	if key == "" {
 		return ""
 	}
@@ -52,7 +52,7 @@ func operationPath(key operations.Key) string {
 }
 
 func (a *API) readOperation(ctx context.Context, merchant, key string) (snapshot, error) {
-	op, orderID, err := a.ownedOperation(ctx, merchant, operations.Key(key))
+	op, orderID, err := a.ownedOperation(ctx, merchant, once.Key(key))
 	if err != nil {
 		return snapshot{}, err
 	}
@@ -70,29 +70,29 @@ func (a *API) readOperation(ctx context.Context, merchant, key string) (snapshot
 	if orderID != "" {
 		body.Order = orderPath(orderID)
 	}
-	if op.State == operations.Waiting {
+	if op.State == once.Waiting {
 		body.WaitReason = op.Reason
 	}
 	return operationSnapshot(op, body), nil
 }
 
-func operationSnapshot(op operations.Operation, body any) snapshot {
+func operationSnapshot(op once.Operation, body any) snapshot {
 	return snapshot{
 		body:           body,
 		subject:        live.Operation(op.Key),
-		pending:        op.State != operations.Done && op.State != operations.Stuck,
+		pending:        op.State != once.Done && op.State != once.Stuck,
 		requiresAction: payments.RequiresAction(op),
 	}
 }
 
 // ownedOperation returns an operation that belongs to one of the merchant's orders, endpoints or API requests.
 func (a *API) ownedOperation(
-	ctx context.Context, merchant string, key operations.Key,
-) (op operations.Operation, orderID string, err error) {
+	ctx context.Context, merchant string, key once.Key,
+) (op once.Operation, orderID string, err error) {
 	missing := notFound("Operation")
 	op, err = a.Ops.Queries().Get(ctx, key)
 	switch {
-	case errors.Is(err, operations.ErrNotFound):
+	case errors.Is(err, once.ErrNotFound):
 		err = missing
 	case err != nil:
 	case op.SubjectType == orders.SubjectType:
@@ -108,15 +108,15 @@ func (a *API) ownedOperation(
 
 // publicDetails lists the event details that merchants may see. Others name hosts and operators or quote their notes.
 var publicDetails = map[string][]string{
-	operations.EventProviderCall:   {"call", "result", "status", "request_id", "replayed", "duration_ms", "error"},
-	operations.EventWaiting:        {"reason", "after_ms", "unknown", "error"},
-	operations.EventCompleted:      {"outcome", "request_id"},
-	operations.EventStuck:          {"reason", "error"},
-	operations.EventReplayed:       {"request_id"},
-	operations.EventOperatorAction: {"action"},
+	once.EventProviderCall:   {"call", "result", "status", "request_id", "replayed", "duration_ms", "error"},
+	once.EventWaiting:        {"reason", "after_ms", "unknown", "error"},
+	once.EventCompleted:      {"outcome", "request_id"},
+	once.EventStuck:          {"reason", "error"},
+	once.EventReplayed:       {"request_id"},
+	once.EventOperatorAction: {"action"},
 }
 
-func newTimelineEntry(e operations.Event) timelineEntry {
+func newTimelineEntry(e once.Event) timelineEntry {
 	var detail map[string]any
 	_ = json.Unmarshal(e.Detail, &detail) // some events have no detail
 	maps.DeleteFunc(detail, func(name string, _ any) bool { return !slices.Contains(publicDetails[e.Type], name) })

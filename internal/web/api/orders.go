@@ -13,11 +13,11 @@ import (
 
 	"shop/internal/backoffice/auth"
 	"shop/internal/idempotency"
-	"shop/internal/operations"
 	"shop/internal/orders"
 	"shop/internal/payments"
 	"shop/internal/platform/apperr"
 	"shop/internal/web/live"
+	"shop/once"
 )
 
 // The JSON types in this package are documented in openapi.json. Amounts are in minor units.
@@ -75,7 +75,7 @@ func orderPath(publicID string) string { return Base + "/orders/" + publicID }
 
 func (a *API) createOrder(c *gin.Context, cred auth.Credential) error {
 	var req orderRequest
-	apply := func(ctx context.Context, tx pgx.Tx, key operations.Key) (none idempotency.Response, _ error) {
+	apply := func(ctx context.Context, tx pgx.Tx, key once.Key) (none idempotency.Response, _ error) {
 		method, err := a.paymentMethod(req.PaymentMethod)
 		if err != nil {
 			return none, err

@@ -12,7 +12,7 @@ import (
 
 	"shop/client"
 	"shop/internal/dev/testutil/simtest"
-	"shop/internal/operations"
+	"shop/once"
 )
 
 func TestRefund_AppliedOnce(t *testing.T) {
@@ -226,10 +226,10 @@ func TestCharge_NoNewAttemptWhileOutcomeUnknown(t *testing.T) {
 
 	e.runRelay()
 	key := strings.TrimPrefix(e.onlyCharge(order).text("operation"), "/api/v1/operations/")
-	_, err := e.ops.Do(t.Context(), operations.Key(key), operations.DoOptions{},
-		func(ctx context.Context, lease *operations.Lease) error {
+	_, err := e.ops.Do(t.Context(), once.Key(key), once.DoOptions{},
+		func(ctx context.Context, lease *once.Lease) error {
 			require.Equal(t, "payment-undecided", e.post(charges, "running", balanceJSON).errorType())
-			return lease.Wait(ctx, operations.WaitParams{After: time.Hour, Reason: "timeout", OutcomeUnknown: true})
+			return lease.Wait(ctx, once.WaitParams{After: time.Hour, Reason: "timeout", OutcomeUnknown: true})
 		})
 	require.NoError(t, err)
 	require.Equal(t, "payment-undecided", e.post(charges, "unknown", balanceJSON).errorType())

@@ -10,10 +10,10 @@ import (
 
 	"shop/internal/backoffice/auth"
 	"shop/internal/idempotency"
-	"shop/internal/operations"
 	"shop/internal/orders"
 	"shop/internal/payments"
 	"shop/internal/web/live"
+	"shop/once"
 )
 
 type shipmentBody struct {
@@ -39,8 +39,8 @@ func newShipmentBody(o orders.Order) *shipmentBody {
 
 func (a *API) shipOrder(c *gin.Context, cred auth.Credential) error {
 	order, lookupErr := a.Orders.MerchantOrder(c.Request.Context(), cred.Merchant, c.Param("id"))
-	req := payments.ShipmentRequest{OrderID: order.ID, Actor: actorPrefix + cred.ID, Source: operations.SourceHTTP}
-	apply := func(ctx context.Context, tx pgx.Tx, _ operations.Key) (none idempotency.Response, _ error) {
+	req := payments.ShipmentRequest{OrderID: order.ID, Actor: actorPrefix + cred.ID, Source: once.SourceHTTP}
+	apply := func(ctx context.Context, tx pgx.Tx, _ once.Key) (none idempotency.Response, _ error) {
 		updated, _, err := payments.RequestShipment(ctx, tx, a.Ops, req)
 		if err != nil {
 			return none, err

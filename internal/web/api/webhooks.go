@@ -11,9 +11,9 @@ import (
 
 	"shop/internal/backoffice/auth"
 	"shop/internal/idempotency"
-	"shop/internal/operations"
 	"shop/internal/platform/apperr"
 	"shop/internal/webhooks"
+	"shop/once"
 )
 
 // listEvents always returns a next URL, which a client polls for new events.
@@ -67,7 +67,7 @@ func (a *API) createEndpoint(c *gin.Context, cred auth.Credential) error {
 		Types   []string `json:"types"`
 		Contact string   `json:"contact"`
 	}
-	apply := func(ctx context.Context, tx pgx.Tx, key operations.Key) (idempotency.Response, error) {
+	apply := func(ctx context.Context, tx pgx.Tx, key once.Key) (idempotency.Response, error) {
 		endpoint, err := webhooks.Register(ctx, tx, a.Guard, webhooks.Registration{
 			ID: a.deriveID("we", key), Merchant: cred.Merchant, Box: a.Box,
 			URL: req.URL, Types: req.Types, Contact: req.Contact,
@@ -136,7 +136,7 @@ func (a *API) deleteEndpoint(c *gin.Context, cred auth.Credential) error {
 
 func (a *API) enableEndpoint(c *gin.Context, cred auth.Credential) error {
 	endpoint, lookupErr := a.ownedEndpoint(c.Request.Context(), cred.Merchant, c.Param("id"))
-	apply := func(ctx context.Context, tx pgx.Tx, _ operations.Key) (idempotency.Response, error) {
+	apply := func(ctx context.Context, tx pgx.Tx, _ once.Key) (idempotency.Response, error) {
 		enabled, err := webhooks.Enable(ctx, tx, endpoint.ID)
 		if err != nil {
 			return idempotency.Response{}, err
@@ -151,18 +151,18 @@ func (a *API) createRedelivery(c *gin.Context, cred auth.Credential) error {
 	var req struct {
 		Event string `json:"event"`
 	}
-	apply := func(ctx context.Context, tx pgx.Tx, key operations.Key) (idempotency.Response, error) {
+	apply := func(ctx context.Context, tx pgx.Tx, key once.Key) (idempotency.Response, error) {
 		r := webhooks.Redelivery{ID: a.deriveID("rdl", key), Endpoint: endpoint.ID, Event: req.Event}
-		delivery, err := webhooks.RequestRedelivery(ctx, tx, a.Ops, operations.SourceHTTP, r)
+		delivery, err := webhooks.RequestRedelivery(ctx, tx, a.Ops, once.SourceHTTP, r)
 		if err != nil {
 			return idempotency.Response{}, replaceNotFound(err, invalidField("event", "Unknown event ID."))
 		}
-		body := redeliveryBody(r, delivery, operations.Pending)
+		body := redeliveryBody(r, delivery, once.Pending)
 		return jsonResponse(http.StatusAccepted, operationPath(delivery), body)
 	}
 	// The key comes from the merchant's own stored response, so ownership needs no second check.
 	poll := func(ctx context.Context, _, key string) (snapshot, error) {
-		op, err := a.Ops.Queries().Get(ctx, operations.Key(key))
+		op, err := a.Ops.Queries().Get(ctx, once.Key(key))
 		if err != nil {
 			return snapshot{}, err
 		}
@@ -173,7 +173,7 @@ func (a *API) createRedelivery(c *gin.Context, cred auth.Credential) error {
 		mutation{input: &req, publicFields: []string{"event"}, lookupErr: lookupErr, apply: apply, poll: poll})
 }
 
-func redeliveryBody(r webhooks.Redelivery, key operations.Key, state operations.State) gin.H {
+func redeliveryBody(r webhooks.Redelivery, key once.Key, state once.State) gin.H {
 	return gin.H{
 		"event": r.Event, "endpoint": r.Endpoint, "delivery": key, "state": state, "operation": operationPath(key),
 	}

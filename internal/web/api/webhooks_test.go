@@ -22,10 +22,10 @@ import (
 
 	"shop/internal/dev/testutil/dbtest"
 	"shop/internal/dev/testutil/simtest"
-	"shop/internal/operations"
 	"shop/internal/platform/postgres"
 	"shop/internal/platform/secrets"
 	"shop/internal/webhooks"
+	"shop/once"
 )
 
 // receiver is a merchant's webhook server. It verifies signatures with the Standard Webhooks library.
@@ -112,7 +112,7 @@ func newFailingEndpoint(t *testing.T, extraFields string) (*env, *receiver, stri
 	return e, r, path
 }
 
-func (e *env) deliveries() (ops []operations.Operation) {
+func (e *env) deliveries() (ops []once.Operation) {
 	e.t.Helper()
 	rows, err := e.pool.Query(e.t.Context(), `
 		SELECT op_key
@@ -120,7 +120,7 @@ func (e *env) deliveries() (ops []operations.Operation) {
 		WHERE kind = 'webhook-delivery'
 		ORDER BY created_at, op_key`)
 	require.NoError(e.t, err)
-	keys, err := pgx.CollectRows(rows, pgx.RowTo[operations.Key])
+	keys, err := pgx.CollectRows(rows, pgx.RowTo[once.Key])
 	require.NoError(e.t, err)
 	for _, key := range keys {
 		op, err := e.ops.Queries().Get(e.t.Context(), key)
@@ -131,10 +131,10 @@ func (e *env) deliveries() (ops []operations.Operation) {
 }
 
 // deliver attempts a delivery now, even if it is not due.
-func (e *env) deliver(key operations.Key) {
+func (e *env) deliver(key once.Key) {
 	e.t.Helper()
 	service := webhooks.NewService(e.pool, webhooks.Config{Guard: e.guard, Box: e.box, Log: discardLog})
-	_, err := e.ops.Do(e.t.Context(), key, operations.DoOptions{Early: true}, service.Deliver)
+	_, err := e.ops.Do(e.t.Context(), key, once.DoOptions{Early: true}, service.Deliver)
 	assert.NoError(e.t, err)
 }
 
@@ -168,9 +168,9 @@ func TestWebhook_DisablesEndpointAfterThreeDays(t *testing.T) {
 	key := e.deliveries()[0].Key
 	began := e.deliveries()[0].CreatedAt
 	attempts := 0
-	for e.deliveries()[0].State != operations.Done {
+	for e.deliveries()[0].State != once.Done {
 		op := e.deliveries()[0]
-		if op.State == operations.Waiting {
+		if op.State == once.Waiting {
 			now, err := postgres.Now(ctx, e.pool)
 			require.NoError(t, err)
 			require.NoError(t, postgres.MoveClock(ctx, e.pool, op.DueAt.Sub(now)+time.Millisecond))
@@ -180,7 +180,7 @@ func TestWebhook_DisablesEndpointAfterThreeDays(t *testing.T) {
 		require.Less(t, attempts, 60)
 	}
 	op := e.deliveries()[0]
-	require.Equal(t, operations.Failed, op.Outcome)
+	require.Equal(t, once.Failed, op.Outcome)
 	require.Contains(t, op.Error, "503")
 	require.InDelta(t, 72, op.FinishedAt.Sub(began).Hours(), 0.1)
 	require.Greater(t, attempts, 8)
@@ -212,7 +212,7 @@ func TestWebhook_DisablesEndpointAfterThreeDays(t *testing.T) {
 	e.get(redelivery.header.Get("Location")).expectState("pending")
 	e.runRelay()
 	require.Len(t, e.deliveries(), 2)
-	e.deliver(operations.Key(redelivery.text("delivery")))
+	e.deliver(once.Key(redelivery.text("delivery")))
 	require.Equal(t, "succeeded", e.get(redelivery.text("operation")).text("outcome"))
 	require.Equal(t, r.ids[0], r.ids[len(r.ids)-1])
 	e.post(path+"/redeliveries", "r1", `{"event":"evt_unknown"}`).expect(http.StatusUnprocessableEntity)
@@ -231,14 +231,14 @@ func TestWebhook_SuccessClearsFailureState(t *testing.T) {
 	recovered := e.get(path)
 	require.Empty(t, recovered.text("failing_since"), recovered.body)
 	require.NotEmpty(t, recovered.text("last_success_at"))
-	require.Equal(t, operations.Succeeded, e.deliveries()[0].Outcome)
+	require.Equal(t, once.Succeeded, e.deliveries()[0].Outcome)
 
 	// Deleting the endpoint cancels its pending deliveries.
 	e.post("/orders", "k2", orderJSON)
 	e.runRelay()
 	e.call(defaultKey, http.MethodDelete, path, "", "").expect(http.StatusNoContent)
 	e.deliver(e.deliveries()[1].Key)
-	require.Equal(t, operations.Canceled, e.deliveries()[1].Outcome)
+	require.Equal(t, once.Canceled, e.deliveries()[1].Outcome)
 	e.get(path).expect(http.StatusNotFound)
 	require.Empty(t, e.get("/webhook_endpoints").value("data"))
 }
@@ -269,10 +269,10 @@ func TestWebhook_ProbesFailingEndpointSerially(t *testing.T) {
 	e.waitFor(func() bool { return failing.seen()["order.placed"] == 2 })
 
 	// While the probe hangs, only that endpoint's deliveries are deferred.
-	var deferred []operations.Key
+	var deferred []once.Key
 	for _, op := range e.deliveries()[1:] {
 		e.deliver(op.Key)
-		if now, err := e.ops.Queries().Get(ctx, op.Key); now.State == operations.Waiting {
+		if now, err := e.ops.Queries().Get(ctx, op.Key); now.State == once.Waiting {
 			require.NoError(t, err)
 			require.Equal(t, webhooks.ReasonAwaitingProbe, now.Reason)
 			deferred = append(deferred, op.Key)
@@ -313,7 +313,7 @@ func TestWebhook_DoesNotWaitForResponseBody(t *testing.T) {
 	e.post("/orders", "k", orderJSON)
 	e.runRelay()
 	e.deliver(e.deliveries()[0].Key)
-	require.Equal(t, operations.Succeeded, e.deliveries()[0].Outcome)
+	require.Equal(t, once.Succeeded, e.deliveries()[0].Outcome)
 }
 
 func TestWebhook_DoesNotFollowRedirects(t *testing.T) {
@@ -326,7 +326,7 @@ func TestWebhook_DoesNotFollowRedirects(t *testing.T) {
 	for _, status := range []int{http.StatusFound, http.StatusTemporaryRedirect} {
 		r.setStatus(status)
 		e.deliver(e.deliveries()[0].Key)
-		require.Equal(t, operations.Waiting, e.deliveries()[0].State)
+		require.Equal(t, once.Waiting, e.deliveries()[0].State)
 		require.Contains(t, e.deliveries()[0].Error, fmt.Sprint(status))
 	}
 	require.False(t, reached.Load())

@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	"shop/internal/operations"
+	"shop/once"
 	views "shop/templates/lab"
 	"shop/templates/ui"
 )
@@ -23,14 +23,14 @@ const (
 )
 
 // recoveries returns the timelines of the operations affected by a fault, then those of other interrupted operations.
-func (l *lab) recoveries(ctx context.Context, affected []operations.Operation) ([]views.Recovery, error) {
-	retried, err := l.Ops.Queries().List(ctx, operations.Filter{MinClaims: 2, Limit: maxCandidates})
+func (l *lab) recoveries(ctx context.Context, affected []once.Operation) ([]views.Recovery, error) {
+	retried, err := l.Ops.Queries().List(ctx, once.Filter{MinClaims: 2, Limit: maxCandidates})
 	if err != nil {
 		return nil, err
 	}
 
 	var list []views.Recovery
-	seen := map[operations.Key]bool{}
+	seen := map[once.Key]bool{}
 	for i, op := range slices.Concat(affected, retried) {
 		if seen[op.Key] || len(list) == maxRecoveries {
 			continue
@@ -48,7 +48,7 @@ func (l *lab) recoveries(ctx context.Context, affected []operations.Operation) (
 	return list, nil
 }
 
-func title(op operations.Operation) string {
+func title(op once.Operation) string {
 	if op.SubjectID == "" {
 		return ui.Label(op.Kind)
 	}
@@ -56,29 +56,29 @@ func title(op operations.Operation) string {
 }
 
 // isInterruption distinguishes lost leases and errors from routine waits, such as for 3D Secure.
-func isInterruption(e operations.Event) bool {
+func isInterruption(e once.Event) bool {
 	switch e.Type {
-	case operations.EventTakenOver, operations.EventLeaseExpired, operations.EventFencedOff:
+	case once.EventTakenOver, once.EventLeaseExpired, once.EventFencedOff:
 		return true
 	}
-	return e.Type == operations.EventWaiting && detail[operations.EventDetail](e).Error != ""
+	return e.Type == once.EventWaiting && detail[once.EventDetail](e).Error != ""
 }
 
-func detail[T any](e operations.Event) (d T) {
+func detail[T any](e once.Event) (d T) {
 	_ = json.Unmarshal(e.Detail, &d) // a missing detail is the zero value
 	return d
 }
 
 // steps converts an operation's events to a timeline.
-func steps(events []operations.Event) []views.Step {
+func steps(events []once.Event) []views.Step {
 	var all []views.Step
 	expired := false
 	for _, e := range events {
 		switch {
-		case e.Type == operations.EventLeaseExpired:
+		case e.Type == once.EventLeaseExpired:
 			expired = true
-		case e.Type == operations.EventClaimed && expired: // a takeover by way of the sweeper
-			e.Type, expired = operations.EventTakenOver, false
+		case e.Type == once.EventClaimed && expired: // a takeover by way of the sweeper
+			e.Type, expired = once.EventTakenOver, false
 		}
 		kind, text := describe(e)
 		all = append(all, views.Step{At: e.At.Sub(events[0].At), Actor: actor(e), Kind: kind, Text: text})
@@ -91,26 +91,26 @@ func steps(events []operations.Event) []views.Step {
 	return all
 }
 
-func describe(e operations.Event) (kind, text string) {
+func describe(e once.Event) (kind, text string) {
 	switch e.Type {
-	case operations.EventClaimed:
+	case once.EventClaimed:
 		return "", fmt.Sprintf("claims the operation with fence %d", e.Fence)
-	case operations.EventTakenOver:
+	case once.EventTakenOver:
 		return "good", fmt.Sprintf("takes over with fence %d", e.Fence)
-	case operations.EventLeaseExpired:
+	case once.EventLeaseExpired:
 		return "bad", "detects the expired lease"
-	case operations.EventSwept:
+	case once.EventSwept:
 		return "", "requeues the operation"
-	case operations.EventFencedOff:
+	case once.EventFencedOff:
 		return "bad", fmt.Sprintf("resumes; its write with fence %d is rejected", e.Fence)
-	case operations.EventReplayed:
+	case once.EventReplayed:
 		return "good", "replays the stored result"
-	case operations.EventWaiting:
-		return "", "schedules a retry: " + ui.Humanize(string(detail[operations.EventDetail](e).Reason))
-	case operations.EventCompleted:
+	case once.EventWaiting:
+		return "", "schedules a retry: " + ui.Humanize(string(detail[once.EventDetail](e).Reason))
+	case once.EventCompleted:
 		return "good", "completes the operation"
-	case operations.EventProviderCall:
-		call := detail[operations.Call](e)
+	case once.EventProviderCall:
+		call := detail[once.Call](e)
 		if call.Error != "" {
 			kind = "bad"
 		}
@@ -119,7 +119,7 @@ func describe(e operations.Event) (kind, text string) {
 	return "", strings.ReplaceAll(e.Type, "_", " ")
 }
 
-func callOutcome(c operations.Call) string {
+func callOutcome(c once.Call) string {
 	switch {
 	case c.Error != "":
 		return "error"
@@ -130,8 +130,8 @@ func callOutcome(c operations.Call) string {
 }
 
 // actor shortens a lease owner such as "worker/host/4711" to "worker 4711".
-func actor(e operations.Event) string {
-	if e.Owner == "" || e.Source == operations.SourceSweeper {
+func actor(e once.Event) string {
+	if e.Owner == "" || e.Source == once.SourceSweeper {
 		return string(e.Source)
 	}
 	parts := strings.Split(e.Owner, "/")

@@ -7,10 +7,10 @@ import (
 	"slices"
 	"time"
 
-	"shop/internal/operations"
 	"shop/internal/orders"
 	"shop/internal/payments"
 	"shop/internal/receipts"
+	"shop/once"
 	views "shop/templates/lab"
 	"shop/templates/ui"
 )
@@ -22,10 +22,10 @@ const faultTimeout = time.Minute
 type report struct {
 	views.Report
 	order    orders.Order
-	charge   operations.Operation // the first attempt; zero until planned
-	events   []operations.Event   // of that attempt
-	crashes  int64                // of workers, during that attempt
-	receipts []operations.Key     // of the finished receipts for the payment
+	charge   once.Operation // the first attempt; zero until planned
+	events   []once.Event   // of that attempt
+	crashes  int64          // of workers, during that attempt
+	receipts []once.Key     // of the finished receipts for the payment
 }
 
 func (r *report) add(at time.Time, actor, kind, text string) {
@@ -77,7 +77,7 @@ func (s *Scenarios) addOperations(ctx context.Context, r *report) error {
 		switch attempt := payments.AttemptOf(op); {
 		case attempt == 1:
 			r.charge = op
-		case op.State != operations.Done:
+		case op.State != once.Done:
 		case attempt > 1:
 			r.add(op.UpdatedAt, "worker", "", fmt.Sprintf("tries another card: %s", op.Outcome))
 		case isReceipt && chargeID == "" && refundID == "":
@@ -124,7 +124,7 @@ func (s *Scenarios) observeFaults(ctx context.Context, run *scenarioRun, r *repo
 		}
 		events, err := s.Ops.Queries().Timeline(ctx, run.form)
 		for _, e := range events {
-			if e.Type == operations.EventReplayed {
+			if e.Type == once.EventReplayed {
 				n++
 				r.add(e.At, "checkout", "good", fmt.Sprintf("replays the stored response to request %d", n+1))
 			}
@@ -142,7 +142,7 @@ func (s *Scenarios) observeFaults(ctx context.Context, run *scenarioRun, r *repo
 		return s.countLostResponses(ctx, r.charge.ProviderRef)
 	case views.FreezeWorker:
 		for _, e := range r.events {
-			if e.Type == operations.EventFencedOff {
+			if e.Type == once.EventFencedOff {
 				n++
 			}
 		}

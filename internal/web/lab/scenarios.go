@@ -9,9 +9,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"shop/internal/operations"
 	"shop/internal/payments"
 	"shop/internal/platform/fault"
+	"shop/once"
 	views "shop/templates/lab"
 )
 
@@ -34,15 +34,15 @@ type Scenarios struct {
 
 type scenarioRun struct {
 	views.Scenario
-	form       operations.Key // the checkout's operation
-	resent     atomic.Int32   // copies of the form whose requests have ended
-	deliveries atomic.Value   // []delivery, once complete; the simulator lists only recent ones
+	form       once.Key     // the checkout's operation
+	resent     atomic.Int32 // copies of the form whose requests have ended
+	deliveries atomic.Value // []delivery, once complete; the simulator lists only recent ones
 }
 
 // Checkout is a checkout form that is placing an order.
 type Checkout struct {
 	OrderID   string // public ID
-	Operation operations.Key
+	Operation once.Key
 	Form      url.Values
 	Cookie    string // the request's Cookie header
 }

@@ -10,9 +10,9 @@ import (
 	"strings"
 	"time"
 
-	"shop/internal/operations"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/apperr"
+	"shop/once"
 )
 
 var httpClient = &http.Client{
@@ -76,7 +76,7 @@ func (s *Scenarios) countLostResponses(ctx context.Context, intent string) (n in
 }
 
 // countEmails returns the number of emails in the inbox that the given operations sent, including duplicates.
-func (s *Scenarios) countEmails(ctx context.Context, to string, senders []operations.Key) (n int64, err error) {
+func (s *Scenarios) countEmails(ctx context.Context, to string, senders []once.Key) (n int64, err error) {
 	var inbox struct {
 		Messages []struct {
 			MessageID string `json:"message_id"`
@@ -84,7 +84,7 @@ func (s *Scenarios) countEmails(ctx context.Context, to string, senders []operat
 	}
 	err = callSimulator(ctx, http.MethodGet, s.InboxURL+"/api/messages?to="+url.QueryEscape(to), "", &inbox)
 	for _, m := range inbox.Messages {
-		if key, _, _ := strings.Cut(m.MessageID, "@"); slices.Contains(senders, operations.Key(key)) {
+		if key, _, _ := strings.Cut(m.MessageID, "@"); slices.Contains(senders, once.Key(key)) {
 			n++
 		}
 	}

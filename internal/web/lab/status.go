@@ -9,10 +9,10 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"shop/internal/operations"
 	"shop/internal/platform/fault"
 	"shop/internal/verify"
 	"shop/internal/web/httpx"
+	"shop/once"
 	views "shop/templates/lab"
 )
 
@@ -37,7 +37,7 @@ func (l *lab) status(ctx context.Context) (s views.Status, err error) {
 		s.Armed = append(s.Armed, views.Fault{Mode: string(f.Mode), When: point.When})
 	}
 
-	var affected []operations.Operation
+	var affected []once.Operation
 	if s.Triggered, affected, err = l.triggeredFaults(ctx); err != nil {
 		return s, err
 	}
@@ -58,18 +58,18 @@ func (l *lab) status(ctx context.Context) (s views.Status, err error) {
 }
 
 // triggeredFaults returns the latest faults, newest first, and the operations that they affected.
-func (l *lab) triggeredFaults(ctx context.Context) ([]views.TriggeredFault, []operations.Operation, error) {
+func (l *lab) triggeredFaults(ctx context.Context) ([]views.TriggeredFault, []once.Operation, error) {
 	recent, err := l.Faults.Recent()
 	if err != nil || len(recent) == 0 {
 		return nil, nil, err
 	}
 	recent = recent[max(0, len(recent)-maxTriggeredFaults):]
 
-	var keys []operations.Key
+	var keys []once.Key
 	for _, f := range recent {
-		keys = append(keys, operations.Key(f.Operation))
+		keys = append(keys, once.Key(f.Operation))
 	}
-	affected, err := l.Ops.Queries().List(ctx, operations.Filter{Keys: keys, Limit: len(keys)})
+	affected, err := l.Ops.Queries().List(ctx, once.Filter{Keys: keys, Limit: len(keys)})
 	if err != nil {
 		return nil, nil, err
 	}

@@ -14,8 +14,8 @@ import (
 	"sync"
 	"time"
 
-	"shop/internal/operations"
 	"shop/internal/orders"
+	"shop/once"
 )
 
 // Subject identifies what to watch: a key of Options.Sources, one operation, or all operations of an object such as
@@ -26,7 +26,7 @@ type Subject struct{ Type, ID string }
 const OperationType = "operation"
 
 // Operation returns the Subject for one operation's timeline.
-func Operation(key operations.Key) Subject { return Subject{OperationType, string(key)} }
+func Operation(key once.Key) Subject { return Subject{OperationType, string(key)} }
 
 // Order returns the Subject for all operations of an order.
 func Order(number int64) Subject { return Subject{orders.SubjectType, strconv.FormatInt(number, 10)} }
@@ -43,7 +43,7 @@ type Options struct {
 
 // Hub polls the subjects that are being watched. It sends no queries while there are none.
 type Hub struct {
-	ops  operations.Queries
+	ops  once.Queries
 	opts Options
 
 	mu      sync.Mutex
@@ -56,7 +56,7 @@ type subscription struct {
 }
 
 // NewHub returns a Hub. Call Run to start polling.
-func NewHub(ops operations.Queries, opts Options) *Hub {
+func NewHub(ops once.Queries, opts Options) *Hub {
 	opts.Interval = cmp.Or(opts.Interval, 150*time.Millisecond)
 	opts.Log = cmp.Or(opts.Log, slog.Default())
 	return &Hub{ops: ops, opts: opts, watched: map[Subject]*subscription{}}
@@ -124,7 +124,7 @@ func (h *Hub) Poll(ctx context.Context) error {
 	subjects := slices.Collect(maps.Keys(h.watched))
 	h.mu.Unlock()
 
-	var keys []operations.Key
+	var keys []once.Key
 	idsByType := map[string][]string{}
 	for _, subject := range subjects {
 		switch source := h.opts.Sources[subject]; {
@@ -135,7 +135,7 @@ func (h *Hub) Poll(ctx context.Context) error {
 			}
 			h.update(subject, version)
 		case subject.Type == OperationType:
-			keys = append(keys, operations.Key(subject.ID))
+			keys = append(keys, once.Key(subject.ID))
 		case subject.ID != "":
 			idsByType[subject.Type] = append(idsByType[subject.Type], subject.ID)
 		}

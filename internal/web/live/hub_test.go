@@ -8,19 +8,19 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"shop/internal/dev/testutil/dbtest"
-	"shop/internal/operations"
 	"shop/internal/web/live"
+	"shop/once"
 )
 
 func TestHub_NotifiesOnlyWatchersOfChangedSubjects(t *testing.T) {
 	t.Parallel()
 	pool := dbtest.New(t)
-	ops := operations.NewStore(pool, operations.Options{})
+	ops := once.NewStore(pool, once.Options{})
 	custom, version := live.Subject{Type: "custom"}, 0
 	hub := live.NewHub(ops.Queries(), live.Options{Sources: map[live.Subject]live.Source{
 		custom: func(context.Context) (any, error) { return version, nil },
 	}})
-	spec := operations.Spec{Kind: "test", Identity: 1, SubjectType: "order", SubjectID: "1"}
+	spec := once.Spec{Kind: "test", Identity: 1, SubjectType: "order", SubjectID: "1"}
 	key, err := spec.Key()
 	require.NoError(t, err)
 
@@ -43,9 +43,9 @@ func TestHub_NotifiesOnlyWatchersOfChangedSubjects(t *testing.T) {
 	poll()
 	require.Empty(t, poll())
 
-	_, err = ops.RunTx(t.Context(), spec, operations.RunOptions{},
-		func(context.Context, pgx.Tx, operations.Key) (operations.Completion, error) {
-			return operations.Completion{Outcome: operations.Succeeded}, nil
+	_, err = ops.RunTx(t.Context(), spec, once.RunOptions{},
+		func(context.Context, pgx.Tx, once.Key) (once.Completion, error) {
+			return once.Completion{Outcome: once.Succeeded}, nil
 		})
 	require.NoError(t, err)
 	require.ElementsMatch(t, []live.Subject{live.Order(1), live.Operation(key)}, poll())

@@ -16,13 +16,13 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"shop/internal/idempotency"
-	"shop/internal/operations"
 	"shop/internal/orders"
 	"shop/internal/payments"
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/money"
 	"shop/internal/web/httpx"
 	"shop/internal/web/lab"
+	"shop/once"
 	views "shop/templates/storefront"
 	"shop/templates/ui"
 )
@@ -44,7 +44,7 @@ func (s *storefront) placeOrder(c *gin.Context) error {
 		return s.rejectCheckout(c, form, err)
 	}
 
-	place := func(ctx context.Context, tx pgx.Tx, key operations.Key) (idempotency.Response, error) {
+	place := func(ctx context.Context, tx pgx.Tx, key once.Key) (idempotency.Response, error) {
 		checkout.PublicID = s.orderID(key, checkout.Buyer)
 		if err := s.countAttempt(ctx, c, tx, checkout.PublicID, 1); err != nil {
 			return idempotency.Response{}, err
@@ -85,7 +85,7 @@ func (s *storefront) placeOrder(c *gin.Context) error {
 //
 // A restore can bring back a cart that was already paid for. If the same buyer checks it out again, the order gets its
 // original ID and so its original payment. The card is left out, because Stripe.js makes a new token on every click.
-func (s *storefront) orderID(key operations.Key, buyer orders.Buyer) string {
+func (s *storefront) orderID(key once.Key, buyer orders.Buyer) string {
 	return s.Installation.DeriveID("ord", fmt.Sprint(key, ":", strings.ToLower(strings.TrimSpace(buyer.Email))))
 }
 
@@ -104,7 +104,7 @@ func (s *storefront) retryPayment(c *gin.Context, order orders.Order) error {
 	}
 
 	attempt := parseInt(form.Get("attempt"))
-	retry := func(ctx context.Context, tx pgx.Tx, _ operations.Key) (idempotency.Response, error) {
+	retry := func(ctx context.Context, tx pgx.Tx, _ once.Key) (idempotency.Response, error) {
 		// Lock the attempt counter before the products, as placeOrder does, or the two could deadlock.
 		limitErr := s.countAttempt(ctx, c, tx, order.PublicID, attempt+1)
 		started, err := payments.RequestRetry(ctx, tx, s.Ops, s.Orders, order, attempt, method)

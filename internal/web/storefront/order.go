@@ -9,13 +9,13 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"shop/internal/operations"
 	"shop/internal/orders"
 	"shop/internal/payments"
 	"shop/internal/platform/apperr"
 	"shop/internal/receipts"
 	"shop/internal/web/httpx"
 	"shop/internal/web/live"
+	"shop/once"
 	views "shop/templates/storefront"
 	"shop/templates/ui"
 )
@@ -151,7 +151,7 @@ func (s *storefront) orderView(ctx context.Context, order orders.Order) (views.O
 	if err != nil {
 		return views.OrderView{}, err
 	}
-	var charge, receipt operations.Operation // zero until planned
+	var charge, receipt once.Operation // zero until planned
 	for _, op := range ops {
 		switch {
 		case payments.AttemptOf(op) > payments.AttemptOf(charge): // 0 unless it is an initial charge
@@ -187,7 +187,7 @@ func (s *storefront) orderView(ctx context.Context, order orders.Order) (views.O
 }
 
 // setStep sets the progress shown to the shopper. It offers the card form only after a definite failure.
-func setStep(v *views.OrderView, order orders.Order, charge, receipt operations.Operation) {
+func setStep(v *views.OrderView, order orders.Order, charge, receipt once.Operation) {
 	v.Final = true
 	switch order.State {
 	case orders.Placed:
@@ -196,10 +196,10 @@ func setStep(v *views.OrderView, order orders.Order, charge, receipt operations.
 			v.ActionURL = orderURL(order.PublicID) + "/authenticate"
 		}
 	case orders.Paid:
-		v.Step, v.Final = receiptStep(receipt), receipt.State == operations.Done
+		v.Step, v.Final = receiptStep(receipt), receipt.State == once.Done
 	case orders.PaymentFailed:
 		v.Step, v.FailureReason, v.RetryURL = views.StepFailed, order.Reason, orderURL(order.PublicID)+"/pay"
-		if charge.Outcome == operations.Declined {
+		if charge.Outcome == once.Declined {
 			v.Step = views.StepDeclined
 		}
 		if v.Attempt >= payments.MaxAttempts {
@@ -217,31 +217,31 @@ func setStep(v *views.OrderView, order orders.Order, charge, receipt operations.
 	}
 }
 
-func chargeStep(charge operations.Operation) views.OrderStep {
+func chargeStep(charge once.Operation) views.OrderStep {
 	switch {
 	case payments.RequiresAction(charge):
 		return views.StepActionRequired
-	case charge.State == operations.Running, charge.State == operations.Pending && charge.Claims > 0:
+	case charge.State == once.Running, charge.State == once.Pending && charge.Claims > 0:
 		return views.StepCharging
-	case charge.State == operations.Waiting:
+	case charge.State == once.Waiting:
 		return views.StepWaiting
-	case charge.State == operations.Stuck:
+	case charge.State == once.Stuck:
 		return views.StepNeedsReview
 	}
 	return views.StepPlaced
 }
 
 // isPaymentReceipt reports whether op sends the receipt for the order's initial charge, or a copy of it.
-func isPaymentReceipt(op operations.Operation) bool {
+func isPaymentReceipt(op once.Operation) bool {
 	chargeID, refundID, ok := receipts.References(op)
 	return ok && chargeID == "" && refundID == ""
 }
 
-func receiptStep(receipt operations.Operation) views.OrderStep {
+func receiptStep(receipt once.Operation) views.OrderStep {
 	switch {
 	case receipt.Succeeded():
 		return views.StepReceiptSent
-	case receipt.State == operations.Done:
+	case receipt.State == once.Done:
 		return views.StepReceiptFailed
 	case receipt.Attempts > 0, receipt.Error != "":
 		return views.StepReceiptDelayed

@@ -17,7 +17,6 @@ import (
 	"golang.org/x/time/rate"
 
 	"shop/internal/idempotency"
-	"shop/internal/operations"
 	"shop/internal/orders"
 	"shop/internal/payments"
 	"shop/internal/payments/stripe"
@@ -26,6 +25,7 @@ import (
 	"shop/internal/web/httpx"
 	"shop/internal/web/lab"
 	"shop/internal/web/live"
+	"shop/once"
 	"shop/templates/ui"
 )
 
@@ -46,7 +46,7 @@ type Config struct {
 type Deps struct {
 	Pool    *pgxpool.Pool
 	Orders  *orders.Store
-	Ops     *operations.Store
+	Ops     *once.Store
 	Gateway *stripe.Gateway
 	Feed    *live.Hub
 	Wake    func() // wakes the outbox relay

@@ -18,10 +18,10 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"shop/internal/operations"
 	"shop/internal/outbox"
 	"shop/internal/platform/postgres"
 	"shop/migrations"
+	"shop/once"
 )
 
 // role owns the test databases. As in production, it is not a superuser.
@@ -155,7 +155,7 @@ func Clone(t testing.TB) string {
 // schemaHash identifies the migrations, so that changing one creates a new template.
 func schemaHash() (string, error) {
 	sum := sha256.New()
-	fmt.Fprint(sum, operations.Schema, outbox.Schema)
+	fmt.Fprint(sum, once.Schema, outbox.Schema)
 	err := fs.WalkDir(migrations.Files, ".", func(path string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() {
 			return err

@@ -16,7 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"shop/internal/dev/mailsim"
-	"shop/internal/dev/stripesim"
+	"shop/once/stripesim"
 )
 
 // Stripe runs the Stripe simulator until the test ends and returns its URL. Each secret key is a separate account.

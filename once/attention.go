@@ -1,0 +1,91 @@
+package once
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+)
+
+const (
+	// gracePeriod is how long an operation may take, from its creation or the end of an expected wait.
+	gracePeriod = `interval '30 minutes'`
+	deadlineAt  = `coalesce(deadline_at, created_at + ` + gracePeriod + `)`
+
+	// needsAttention is evaluated on read, so it holds even if no worker or sweeper is running.
+	needsAttention = `state <> 'done' AND (state = 'stuck' OR ` + deadlineAt + ` <= (SELECT clock_timestamp()))`
+)
+
+// AttentionGroup summarizes the operations of one kind that need attention for the same reason.
+type AttentionGroup struct {
+	Kind      string    `json:"kind"`
+	Reason    Reason    `json:"reason"` // empty if they have never waited
+	Stuck     bool      `json:"stuck"`  // otherwise they are past their deadline and still being retried
+	Count     int64     `json:"count"`
+	Oldest    time.Time `json:"oldest"` // creation time
+	OldestKey Key       `json:"oldest_key"`
+	Error     string    `json:"error"`     // the most recent one, if any
+	Unclaimed bool      `json:"unclaimed"` // one was never claimed, or has been due for over a minute
+}
+
+// Cause explains to an operator why the operations have not finished.
+func (g AttentionGroup) Cause() string {
+	const noWorker = "waiting for a worker; check that one is running"
+	switch {
+	case g.Unclaimed && g.Error != "":
+		return noWorker + "; last error: " + g.Error
+	case g.Unclaimed:
+		return noWorker
+	case g.Error != "":
+		return g.Error
+	case g.Reason != "":
+		return "waiting longer than expected (" + strings.ReplaceAll(string(g.Reason), "_", " ") + ")"
+	}
+	return "no attempt has finished; check the worker logs"
+}
+
+// String describes the group on one line.
+func (g AttentionGroup) String() string {
+	status := "past deadline"
+	if g.Stuck {
+		status = "stuck"
+	}
+	return fmt.Sprintf("%s: %d %s (oldest %.12s, created %s): %s",
+		g.Kind, g.Count, status, g.OldestKey, g.Oldest.UTC().Format(time.RFC3339), g.Cause())
+}
+
+// Attention summarizes the operations that match Filter.NeedsAttention, oldest group first.
+// Without kinds, it covers every kind.
+func (q Queries) Attention(ctx context.Context, kinds ...string) ([]AttentionGroup, error) {
+	from, args := Filter{NeedsAttention: true, Kinds: kinds}.from()
+	return queryAll[AttentionGroup](ctx, q.db, "summarizing operations that need attention", `
+		SELECT kind, coalesce(reason, '') AS reason, state = 'stuck' AS stuck, count(*), min(created_at) AS oldest,
+			(array_agg(op_key ORDER BY created_at))[1] AS oldest_key,
+			coalesce((array_agg(error ORDER BY updated_at DESC) FILTER (WHERE error <> ''))[1], '') AS error,
+			bool_or(state <> 'stuck' AND (claims = 0 OR due_at < clock_timestamp() - interval '1 minute')) AS unclaimed
+		`+from+`
+		GROUP BY 1, 2, 3
+		ORDER BY oldest, 1, 2, 3`, args)
+}
+
+// AttentionSum is a subtotal of the AttentionGroup with the same Kind, Reason and Stuck.
+type AttentionSum struct {
+	Kind   string
+	Reason Reason
+	Stuck  bool
+	Unit   string
+	Sum    int64
+}
+
+// SumAttention totals a JSON member of Operation.Params, such as "amount", over the operations that need attention.
+// Each value of the unit member, such as "currency", has its own sum. It skips operations without a unit,
+// and values that are not nonnegative integers of at most 12 digits.
+func (q Queries) SumAttention(ctx context.Context, member, unit string) ([]AttentionSum, error) {
+	return queryAll[AttentionSum](ctx, q.db, "totaling operations that need attention", `
+		SELECT kind, coalesce(reason, '') AS reason, state = 'stuck' AS stuck, params ->> $2::text AS unit,
+			sum((params ->> $1::text)::bigint)::bigint
+		FROM operations
+		WHERE `+needsAttention+` AND params ->> $1 ~ '^[0-9]{1,12}$' AND params ->> $2 <> ''
+		GROUP BY 1, 2, 3, 4
+		ORDER BY unit`, member, unit)
+}

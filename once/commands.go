@@ -1,0 +1,257 @@
+package once
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"shop/internal/platform/postgres"
+	"shop/internal/platform/redact"
+)
+
+// Commands changes operations without holding a lease, for operators and maintenance jobs.
+// No command overrides a live lease.
+type Commands struct{ db postgres.DB }
+
+// NewCommands returns Commands that run on db. Pass a transaction to commit them with other changes, such as an
+// audit entry.
+func NewCommands(db postgres.DB) Commands { return Commands{db: db} }
+
+// Lock reads an operation and locks its row until the transaction ends. It returns ErrNotFound for an unknown key.
+func (c Commands) Lock(ctx context.Context, key Key) (Operation, error) {
+	op, err := queryOperation(ctx, c.db, `SELECT `+columns+` FROM operations WHERE op_key = $1 FOR NO KEY UPDATE`, key)
+	if err != nil {
+		return op, fmt.Errorf("locking operation %s: %w", key, err)
+	}
+	return op, nil
+}
+
+// Requeue makes op due immediately, with the same key and parameters. The sweeper then delivers it.
+// Requeue returns ErrStateChanged if op is done, has a live lease, or has changed since it was read.
+func (c Commands) Requeue(ctx context.Context, op Operation) error {
+	tag, err := c.db.Exec(ctx, `
+		UPDATE operations
+		SET state = 'pending', owner = NULL, due_at = clock_timestamp(), updated_at = clock_timestamp(),
+			`+setExpired+`
+		WHERE op_key = $1 AND fence = $2 AND state = $3
+			AND state <> 'done' AND (state <> 'running' OR due_at <= clock_timestamp())`, op.Key, op.Fence, op.State)
+	if err == nil && tag.RowsAffected() == 0 {
+		err = ErrStateChanged
+	}
+	if err != nil {
+		return fmt.Errorf("requeuing %s %s: %w", op.Kind, op.Key, err)
+	}
+	return nil
+}
+
+// RequestCancel requeues op with CancelRequested set. Its handler must then ask the provider what has happened, and
+// complete the operation as Canceled, or as Succeeded if it is too late. Call it in a transaction.
+// It returns the errors of [Commands.Requeue].
+func (c Commands) RequestCancel(ctx context.Context, op Operation) error {
+	if err := c.Requeue(ctx, op); err != nil {
+		return err
+	}
+	if _, err := c.db.Exec(ctx, `UPDATE operations SET cancel_requested = true WHERE op_key = $1`, op.Key); err != nil {
+		return fmt.Errorf("requesting the cancellation of %s %s: %w", op.Kind, op.Key, err)
+	}
+	return nil
+}
+
+// AbandonParams are the parameters of [Commands.Abandon].
+type AbandonParams struct {
+	Outcome Outcome
+	Error   string
+}
+
+// Abandon finishes op without asking the provider, and increments its fencing token. Use it only for effects that are
+// harmless if they did happen, such as an email: even an operation with no attempts may have run before a database
+// restore. For any other effect, use [Commands.RequestCancel].
+//
+// Abandon returns ErrStateChanged if op is running or done, or was claimed since it was read.
+func (c Commands) Abandon(ctx context.Context, op Operation, p AbandonParams) error {
+	tag, err := c.db.Exec(ctx, `
+		UPDATE operations
+		SET state = 'done', outcome = $3, error = $4, result = 'null', fence = fence + 1,
+			due_at = NULL, reason = NULL, checkpoint = NULL, outcome_unknown = false,
+			finished_at = clock_timestamp(), updated_at = clock_timestamp()
+		WHERE op_key = $1 AND fence = $2 AND state IN ('pending', 'waiting', 'stuck')`,
+		op.Key, op.Fence, p.Outcome, p.Error)
+	if err == nil && tag.RowsAffected() == 0 {
+		err = ErrStateChanged
+	}
+	if err != nil {
+		return fmt.Errorf("abandoning %s %s: %w", op.Kind, op.Key, err)
+	}
+	return insertEvent(ctx, c.db, op.Key, EventCompleted, SourceOperator, EventDetail{Outcome: p.Outcome})
+}
+
+// RescheduleParams are the parameters of [Commands.Reschedule].
+type RescheduleParams struct {
+	Reasons                []Reason      // selects operations waiting for one of these
+	SubjectType, SubjectID string        // optionally restricts them to one subject
+	Within                 time.Duration // retries are spread randomly over this period
+}
+
+// Reschedule moves the retries of waiting operations forward, for example when a provider has recovered.
+// It returns the number of operations changed.
+func (c Commands) Reschedule(ctx context.Context, p RescheduleParams) (int, error) {
+	tag, err := c.db.Exec(ctx, `
+		UPDATE operations
+		SET due_at = clock_timestamp() + random() * @within::interval
+		WHERE op_key IN (
+			SELECT op_key
+			FROM operations
+			WHERE state = 'waiting' AND reason = ANY(@reasons)
+				AND (@type = '' OR subject_type = @type AND subject_id = @id)
+				AND due_at > (SELECT clock_timestamp() + @within::interval)
+			FOR NO KEY UPDATE SKIP LOCKED
+		)`, pgx.NamedArgs{"within": p.Within, "reasons": p.Reasons, "type": p.SubjectType, "id": p.SubjectID})
+	if err != nil {
+		return 0, fmt.Errorf("rescheduling operations waiting for %q: %w", p.Reasons, err)
+	}
+	return int(tag.RowsAffected()), nil
+}
+
+// Action is an operator's action, as shown on the timeline.
+type Action struct {
+	Name   string `json:"action"` // such as "retry"
+	Actor  string `json:"by"`
+	Reason string `json:"reason"`
+	Effect Key    `json:"operation,omitempty"` // the operation that the action created, if any
+}
+
+// RecordAction adds an operator's action to the timeline. It returns ErrNotFound for an unknown key.
+func (c Commands) RecordAction(ctx context.Context, key Key, a Action) error {
+	return insertEvent(ctx, c.db, key, EventOperatorAction, SourceOperator, a)
+}
+
+// RecordCall adds a provider call made without a lease, such as a later status check, to the timeline.
+// It returns ErrNotFound for an unknown key.
+func (c Commands) RecordCall(ctx context.Context, key Key, source Source, call Call) error {
+	return insertEvent(ctx, c.db, key, EventProviderCall, source, call.clean())
+}
+
+// RecordReplay counts a duplicate request for a finished operation. It does nothing for any other operation.
+func (c Commands) RecordReplay(ctx context.Context, key Key, source Source) error {
+	return recordReplay(ctx, c.db, key, source, "")
+}
+
+// SwapResult replaces a finished operation's result if it still equals old. It returns the operation with the
+// result now stored, so concurrent callers all get the first caller's value.
+func (c Commands) SwapResult(ctx context.Context, key Key, old, replacement any) (Operation, error) {
+	from, err := Canonical(old)
+	if err != nil {
+		return Operation{}, err
+	}
+	to, err := Canonical(replacement)
+	if err != nil {
+		return Operation{}, err
+	}
+	op, err := queryOperation(ctx, c.db, `
+		UPDATE operations
+		SET result = CASE WHEN result = $2::jsonb THEN $3::jsonb ELSE result END
+		WHERE op_key = $1 AND state = 'done'
+		RETURNING `+columns, key, from, to)
+	if err != nil {
+		return op, fmt.Errorf("replacing the result of operation %s: %w", key, err)
+	}
+	return op, nil
+}
+
+// PurgeExpired purges up to limit operations that finished more than age ago and whose TTL has ended, and returns
+// their number. An operation with a Location loses its parameters and result, but remains to keep its key bound.
+// Any other is deleted with its timeline.
+func (c Commands) PurgeExpired(ctx context.Context, age time.Duration, limit int) (n int, err error) {
+	const noParams = "{}"
+	err = c.db.QueryRow(ctx, `
+		WITH expired AS (
+			SELECT op_key, location IS NOT NULL AS bound
+			FROM operations
+			WHERE expires_at < (SELECT clock_timestamp()) AND result IS NOT NULL
+				AND finished_at < clock_timestamp() - $1::interval
+			ORDER BY expires_at
+			LIMIT $2
+			FOR UPDATE SKIP LOCKED
+		), cleared AS (
+			UPDATE operations
+			SET result = NULL, params = $3, fingerprint = $4
+			WHERE op_key IN (SELECT op_key FROM expired WHERE bound)
+		), deleted AS (
+			DELETE FROM operations WHERE op_key IN (SELECT op_key FROM expired WHERE NOT bound)
+		), events AS (
+			DELETE FROM operation_events WHERE op_key IN (SELECT op_key FROM expired WHERE NOT bound)
+		)
+		SELECT count(*) FROM expired`, age, limit, noParams, hash([]byte(noParams))).Scan(&n)
+	if err != nil {
+		return 0, fmt.Errorf("purging expired operations: %w", err)
+	}
+	return n, nil
+}
+
+// Purge deletes up to limit operations of a kind that finished more than age ago, with their timelines, and
+// returns the number deleted. A later duplicate runs again, so age must exceed the time in which one can arrive.
+// It keeps operations with a Location. For a kind that has them, use PurgeExpired, which does not rescan them.
+func (c Commands) Purge(ctx context.Context, kind string, age time.Duration, limit int) (int, error) {
+	tag, err := c.db.Exec(ctx, `
+		WITH purged AS (
+			SELECT op_key
+			FROM operations
+			WHERE kind = ANY(ARRAY[$1]) -- with plain equality, the planner may scan every kind by created_at
+				AND state = 'done' AND finished_at < (SELECT clock_timestamp() - $2::interval)
+				AND created_at < (SELECT clock_timestamp() - $2::interval) -- bounds the index scan
+				AND location IS NULL
+			ORDER BY kind, created_at
+			LIMIT $3
+			FOR UPDATE SKIP LOCKED
+		), events AS (
+			DELETE FROM operation_events WHERE op_key IN (SELECT op_key FROM purged)
+		)
+		DELETE FROM operations WHERE op_key IN (SELECT op_key FROM purged)`, kind, age, limit)
+	if err != nil {
+		return 0, fmt.Errorf("purging %s operations: %w", kind, err)
+	}
+	return int(tag.RowsAffected()), nil
+}
+
+// Redact removes a person from the errors and timelines of the given operations, and their email address from the
+// reason of any operator action. It leaves identities and parameters, so keep personal data out of them.
+func (c Commands) Redact(ctx context.Context, p redact.Person, keys []Key) error {
+	const own = `op_key = ANY($1)`
+	return p.Update(ctx, c.db, keys,
+		redact.Table{Name: "operations", Columns: []string{"error"}, Own: own},
+		redact.Table{Name: "operation_events", Columns: []string{"detail.error"}, Own: own},
+		redact.Table{ // in other events, the reason is a code
+			Name: "operation_events", Columns: []string{"detail.reason"},
+			Own: own + ` AND type = 'operator_action'`, Others: `type = 'operator_action'`,
+		})
+}
+
+// LockResults locks and returns the operations of the given kinds whose stored result contains one of texts.
+// It reads every such result that has not been purged.
+func (c Commands) LockResults(ctx context.Context, kinds, texts []string) ([]Operation, error) {
+	return queryAll[Operation](ctx, c.db, "searching results", `
+		SELECT `+columns+`
+		FROM operations
+		WHERE kind = ANY($1) AND result IS NOT NULL
+			AND EXISTS (SELECT FROM unnest($2::text[]) t WHERE strpos(result::text, t) > 0)
+		FOR NO KEY UPDATE`, kinds, texts)
+}
+
+// ReplaceParams overwrites the parameters and fingerprint of an operation, if it is done. A duplicate with the original
+// parameters then fails with ErrFingerprint.
+func (c Commands) ReplaceParams(ctx context.Context, key Key, params any) error {
+	canonical, err := Canonical(params)
+	if err != nil {
+		return err
+	}
+	_, err = c.db.Exec(ctx, `
+		UPDATE operations
+		SET params = $2, fingerprint = $3
+		WHERE op_key = $1 AND state = 'done'`, key, canonical, hash(canonical))
+	if err != nil {
+		return fmt.Errorf("replacing the parameters of %s: %w", key, err)
+	}
+	return nil
+}
