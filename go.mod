@@ -143,3 +143,7 @@ require (
 )
 
 tool github.com/a-h/templ/cmd/templ
+
+require once v0.0.0
+
+replace once => ./once

@@ -7,9 +7,10 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
+	"once"
+	"once/onceadmin"
 	"shop/internal/dev/testutil/simtest"
 	"shop/internal/receipts"
-	"shop/once"
 )
 
 type order struct {
@@ -84,12 +85,12 @@ func (d *demo) onlyEmail(t *testing.T, o order) simtest.Email {
 // retryStuckEmails acts as the operator for emails that were interrupted twice.
 func (d *demo) retryStuckEmails(t *testing.T, o order) {
 	t.Helper()
-	filter := once.Filter{State: once.Stuck, Reason: receipts.ReasonPossiblyDelivered}
-	stuck, err := once.NewQueries(d.db).List(t.Context(), filter)
+	filter := onceadmin.Filter{State: once.Stuck, Reason: receipts.ReasonPossiblyDelivered}
+	stuck, err := onceadmin.NewQueries(d.db).List(t.Context(), filter)
 	require.NoError(t, err)
 	for _, op := range stuck {
 		if op.SubjectID == o.Number {
-			require.NoError(t, once.NewCommands(d.db).Requeue(t.Context(), op))
+			require.NoError(t, onceadmin.NewCommands(d.db).Requeue(t.Context(), op))
 		}
 	}
 }

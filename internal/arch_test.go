@@ -72,7 +72,7 @@ func TestSourceRules(t *testing.T) {
 		allowed         []string
 	}{
 		// Verification audits the core's tables, so it must not depend on the core's own queries.
-		{"use once.Queries", statement + `operation(s|_events)\b`, []string{"once", "verify"}},
+		{"use onceadmin.Queries", statement + `operation(s|_events)\b`, []string{"once", "verify"}},
 		{"use outbox.Queries", statement + `outbox_messages`, []string{"outbox", "verify"}},
 		{"use River's API", statement + `river_`, nil},
 		{"use postgres.InTx", `pgx\.Begin(Tx)?Func\(ctx, \S*[pP]ool`, []string{"platform/postgres", "verify"}},

@@ -1,7 +1,7 @@
 // Package migrations creates and upgrades the database schema.
 //
-// Versions 1 and 2 are the schemas of the operations and outbox packages, which keep their SQL beside their code
-// so that they can be copied. The shop's own tables start at version 3. River's migrations run last.
+// Versions 1 and 2 are the schemas of the once and outbox packages, which keep their SQL beside their code.
+// The shop's own tables start at version 3. River's migrations run last.
 package migrations
 
 import (
@@ -19,10 +19,10 @@ import (
 	"github.com/riverqueue/river/riverdriver/riverpgxv5"
 	"github.com/riverqueue/river/rivermigrate"
 
+	"once/oncemigrate"
 	"shop/internal/outbox"
 	"shop/internal/platform/backoff"
 	"shop/internal/platform/postgres"
-	"shop/once"
 )
 
 // Files holds the shop's SQL migrations.
@@ -88,10 +88,14 @@ func CheckCompatible(ctx context.Context, db postgres.DB) error {
 }
 
 func apply(ctx context.Context, pool *pgxpool.Pool) (int, error) {
+	operations, err := oncemigrate.Files.ReadFile("001_create_operations.sql")
+	if err != nil {
+		return 0, err
+	}
 	db := stdlib.OpenDBFromPool(pool)
 	defer db.Close()
 	provider, err := goose.NewProvider(goose.DialectPostgres, db, Files,
-		goose.WithGoMigrations(fromSQL(1, once.Schema), fromSQL(2, outbox.Schema)))
+		goose.WithGoMigrations(fromSQL(1, string(operations)), fromSQL(2, outbox.Schema)))
 	if err != nil {
 		return 0, fmt.Errorf("loading migrations: %w", err)
 	}

@@ -1,17 +1,37 @@
 package once
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"sync"
 	"time"
 
-	"shop/internal/platform/backoff"
-	"shop/internal/platform/fault"
+	"once/internal/store"
 )
 
-// Call describes one request to a provider, for the timeline. It must not contain secrets or personal data.
-type Call struct {
+// Step describes a request to a provider that must take effect at most once. T is stored as JSON.
+type Step[T any] struct {
+	// Name identifies the step within its operation, such as "send". It is part of the idempotency key.
+	Name string
+
+	// Send sends the request with the idempotency key call.Key. It must send the same request every time, and needs a
+	// timeout of its own. A plain error means that the request may have taken effect. If the provider has definitely
+	// not executed it, return Decline, Fail, Snooze or MarkStuck.
+	Send func(ctx context.Context, call *CallInfo) (T, error)
+
+	// Lookup, if not nil, asks the provider whether the step has taken effect, for example by searching for call.Key in
+	// its metadata. Its answer must be up to date. With it, the step is safe at any age and after a database restore.
+	Lookup func(ctx context.Context, call *CallInfo) (result T, found bool, err error)
+
+	// KeyLifetime is how long the provider remembers an idempotency key. The default is 24 hours.
+	KeyLifetime time.Duration
+}
+
+// CallInfo describes one request to a provider, for the timeline. It must not contain secrets or personal data.
+// [Call] sets Name, Key, Error, Lost and DurationMS, and the other fields are optional.
+type CallInfo struct {
 	Name       string `json:"call"`                  // such as "create"; empty if nothing was sent
 	Key        string `json:"key"`                   // idempotency key
 	RequestID  string `json:"request_id,omitempty"`  // the provider's request ID
@@ -19,38 +39,136 @@ type Call struct {
 	Replayed   bool   `json:"replayed,omitempty"`    // the provider replayed a stored response
 	Error      string `json:"error,omitempty"`       // redacted error message
 	Result     string `json:"result,omitempty"`      // summary of the response, such as an object's status
-	Lost       bool   `json:"lost,omitempty"`        // the request was sent but no response arrived
+	Lost       bool   `json:"lost,omitempty"`        // it failed, but may have taken effect
 	DurationMS int64  `json:"duration_ms,omitempty"` // time until the response
 	Note       string `json:"note,omitempty"`        // explanation for operators
 }
 
-func (c Call) clean() Call {
-	c.RequestID, c.Error = CleanText(c.RequestID), CleanText(c.Error)
-	c.Result, c.Note = CleanText(c.Result), CleanText(c.Note)
-	return c
+// settleTime is how long a request whose response was lost may still take effect at its provider.
+const settleTime = 10 * time.Minute
+
+var errAbandoned = errors.New("abandoned by an operator")
+
+// Call performs a step and checkpoints its result, which later runs of the handler get without a request.
+// The handler should return Call's error.
+//
+// With a Lookup, Call looks before every send, because only the provider knows what has happened: its key may have
+// expired, it may replay an error that hides a success, and a restore may have erased an earlier attempt. Without one,
+// Call relies on the key alone. When the operation's age nears KeyLifetime, it marks the operation stuck instead of
+// risking a duplicate, and an operator's retry then sends the request.
+//
+// If an operator has asked to abandon the operation, Call sends nothing. It returns the result if Lookup finds one,
+// and otherwise cancels the operation. Without a Lookup, it marks the operation stuck.
+func Call[T any](ctx context.Context, op *Op, step Step[T]) (result T, err error) {
+	if step.Name == "" || step.Send == nil {
+		return result, MarkStuck(errors.New("a step needs a Name and a Send function"))
+	}
+	var saved struct {
+		Done   bool `json:"done"`
+		Result T    `json:"result"`
+	}
+	name := "step:" + step.Name
+	if err := op.Load(name, &saved); err != nil || saved.Done {
+		return saved.Result, err
+	}
+
+	info := CallInfo{Name: step.Name, Key: op.Key.Call(step.Name)}
+	if step.Lookup != nil {
+		err := op.track(ctx, CallInfo{Name: "find", Key: info.Key}, func(ctx context.Context, call *CallInfo) (err error) {
+			saved.Result, saved.Done, err = step.Lookup(ctx, call)
+			call.Key = "" // a read has no idempotency key
+			return err
+		})
+		if err != nil {
+			return result, err
+		}
+	}
+	if !saved.Done {
+		if err := op.checkSend(step.Lookup != nil, cmp.Or(step.KeyLifetime, 24*time.Hour)); err != nil {
+			return result, err
+		}
+		// A crash after the request leaves an effect that only the provider knows about.
+		err := op.track(ctx, info, func(ctx context.Context, call *CallInfo) (err error) {
+			saved.Result, err = step.Send(ctx, call)
+			return err
+		})
+		if err != nil {
+			return result, err
+		}
+	}
+	saved.Done = true
+	op.Store(name, saved)
+	return saved.Result, op.Save(ctx)
 }
 
-// Call runs fn, which sends one request to the provider, and returns its error. The returned [Call] is added to
-// the timeline with the lease's next write.
+// checkSend returns an error if a step whose effect has not been found must not be sent.
+func (op *Op) checkSend(lookedUp bool, keyLifetime time.Duration) error {
+	retriedByOperator := op.Reason == ReasonKeyExpired && !op.Early
+	switch {
+	case op.CancelRequested && lookedUp:
+		return op.cancelWhenSettled()
+	case op.CancelRequested:
+		return MarkStuck(errors.New("only the provider can confirm that nothing happened; check there, then resolve it"))
+	case !lookedUp && op.Age() > keyLifetime-keyLifetime/6 && !retriedByOperator:
+		return &StuckError{Reason: ReasonKeyExpired, OutcomeUnknown: true, Err: fmt.Errorf(
+			"the provider may have dropped the idempotency key, which lasts %s; check there before retrying", keyLifetime)}
+	}
+	return nil
+}
+
+// cancelWhenSettled cancels the operation once no earlier request can still be in flight.
+func (op *Op) cancelWhenSettled() error {
+	const name = "settled_at"
+	settledAt := op.UpdatedAt.Add(settleTime)
+	if err := op.Load(name, &settledAt); err != nil {
+		return err
+	}
+	if !op.OutcomeUnknown || !op.UpdatedAt.Before(settledAt) {
+		return Cancel(errAbandoned)
+	}
+	op.Store(name, settledAt)
+	return &SnoozeError{After: settledAt.Sub(op.UpdatedAt), Reason: ReasonOutcomeUnknown, ExpectedUntil: settledAt}
+}
+
+// track is Track for a function that fills in only the optional fields of its call.
+func (op *Op) track(ctx context.Context, call CallInfo, fn func(context.Context, *CallInfo) error) error {
+	return op.Track(ctx, func(ctx context.Context) (CallInfo, error) {
+		start := time.Now()
+		err := fn(ctx, &call)
+		call.DurationMS = time.Since(start).Milliseconds()
+		if err != nil {
+			d, decided := errors.AsType[decision](err)
+			call.Error, call.Lost = err.Error(), call.Key != "" && (!decided || d.unknown())
+		}
+		return call, err
+	})
+}
+
+// Track runs fn, which sends one request to a provider, and returns its error. It is for requests that are safe to
+// repeat, such as reads, and for adapters with a protocol of their own. Otherwise use [Call].
 //
-// The lease is renewed while fn runs, so fn needs a timeout of its own. If renewal fails, fn's context is canceled
-// no later than the lease's expiry. Call returns ErrLeaseLost if a renewal finds that the lease is gone.
-// fn may read the lease but must not call its methods.
-func (l *Lease) Call(ctx context.Context, fn func(ctx context.Context) (Call, error)) error {
-	if l.untilRenewal() <= 0 {
-		if err := l.Renew(ctx); err != nil {
+// The returned CallInfo is added to the timeline with the next write, and makes the outcome unknown if it is Lost.
+// The lease is renewed while fn runs, so fn needs a timeout of its own. If renewal fails, fn's context is canceled no
+// later than the lease's expiry. Track returns ErrLeaseLost if a renewal finds that the lease is gone.
+// Of op's methods, fn may call only those that take no context.
+func (op *Op) Track(ctx context.Context, fn func(ctx context.Context) (CallInfo, error)) error {
+	if op.crash != nil {
+		return op.crash
+	}
+	if op.untilRenewal() <= 0 {
+		if err := op.Renew(ctx); err != nil {
 			return err
 		}
 	}
 	callCtx, cancel := context.WithCancelCause(ctx)
 	var renewal sync.WaitGroup
-	renewal.Go(func() { cancel(l.keepAlive(callCtx)) })
+	renewal.Go(func() { cancel(op.keepAlive(callCtx)) })
 	stop := func() { cancel(nil); renewal.Wait() }
 	defer stop() // in case fn panics
 
 	start := time.Now()
 	call, err := fn(callCtx)
-	l.observeCall(ctx, call, start)
+	op.observeCall(ctx, call, start)
 	stop()
 	if cause := context.Cause(callCtx); errors.Is(cause, ErrLeaseLost) {
 		return cause
@@ -58,28 +176,28 @@ func (l *Lease) Call(ctx context.Context, fn func(ctx context.Context) (Call, er
 	if call.Name == "" {
 		return err
 	}
-	l.called = true
-	offset := time.Since(l.started).Microseconds()
-	l.calls = append(l.calls, newEvent{Type: EventProviderCall, OffsetUS: offset, Detail: call.clean()})
-	if injected := fault.At(ctx, l.Kind, call.Name, "after"); injected != nil {
-		return injected
+
+	for _, text := range []*string{&call.RequestID, &call.Error, &call.Result, &call.Note} {
+		*text = store.CleanText(*text)
 	}
-	return err
+	op.called, op.OutcomeUnknown = true, op.OutcomeUnknown || call.Lost
+	op.calls = append(op.calls, event{"provider_call", time.Since(op.started).Microseconds(), call})
+	return cmp.Or(op.hook(ctx, call.Name+".after"), err)
 }
 
 // untilRenewal returns the time until half of the lease has elapsed.
 // It also checks the wall clock, because the monotonic clock stops while the host is suspended.
-func (l *Lease) untilRenewal() time.Duration {
-	return min(time.Until(l.deadline), time.Until(l.deadline.Round(0))) - l.store.ttl/2
+func (op *Op) untilRenewal() time.Duration {
+	return min(time.Until(op.deadline), time.Until(op.deadline.Round(0))) - op.client.config.LeaseTTL/2
 }
 
 // keepAlive renews the lease until ctx is done, the lease is lost, or it expires because the database is unreachable.
-func (l *Lease) keepAlive(ctx context.Context) error {
+func (op *Op) keepAlive(ctx context.Context) error {
 	for {
-		leaseCtx, cancel := context.WithDeadline(ctx, l.deadline)
-		err := backoff.Sleep(leaseCtx, max(l.untilRenewal(), l.store.ttl/10))
+		leaseCtx, cancel := context.WithDeadline(ctx, op.deadline)
+		err := store.Sleep(leaseCtx, max(op.untilRenewal(), op.client.config.LeaseTTL/10))
 		if err == nil {
-			if renewErr := l.Renew(leaseCtx); errors.Is(renewErr, ErrLeaseLost) {
+			if renewErr := op.Renew(leaseCtx); errors.Is(renewErr, ErrLeaseLost) {
 				err = renewErr
 			}
 		}

@@ -12,7 +12,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"shop/once"
+	"once"
+	"once/onceadmin"
 )
 
 func TestDo_RunsOnceUnderContention(t *testing.T) {
@@ -23,7 +24,7 @@ func TestDo_RunsOnceUnderContention(t *testing.T) {
 		var wg sync.WaitGroup
 		for range 8 {
 			wg.Go(func() {
-				op, err := f.Do(ctx, key, once.DoOptions{}, func(ctx context.Context, l *once.Lease) error {
+				op, err := f.Do(ctx, key, once.RunOptions{}, func(ctx context.Context, l *once.Op) error {
 					runs.Add(1)
 					return complete(ctx, l)
 				})
@@ -39,26 +40,26 @@ func TestDo_RunsOnceUnderContention(t *testing.T) {
 
 func TestDo_ClaimRules(t *testing.T) {
 	f := newFixture(t)
-	running := func(*once.Lease) error { return nil }
-	waiting := func(l *once.Lease) error {
+	running := func(*once.Op) error { return nil }
+	waiting := func(l *once.Op) error {
 		return l.Wait(ctx, once.WaitParams{After: time.Hour, Reason: "busy"})
 	}
-	stuck := func(l *once.Lease) error { return l.MarkStuck(ctx, once.StuckParams{Error: "x"}, nil) }
-	stuckUnknown := func(l *once.Lease) error {
+	stuck := func(l *once.Op) error { return l.MarkStuck(ctx, once.StuckParams{Error: "x"}, nil) }
+	stuckUnknown := func(l *once.Op) error {
 		return l.MarkStuck(ctx, once.StuckParams{Error: "x", OutcomeUnknown: true}, nil)
 	}
 	for i, tc := range []struct {
-		prepare func(*once.Lease) error
-		opts    once.DoOptions
+		prepare func(*once.Op) error
+		opts    once.RunOptions
 		want    error
 	}{
-		{running, once.DoOptions{Early: true, Force: true}, once.ErrLeaseHeld},
-		{waiting, once.DoOptions{}, once.ErrNotDue},
-		{waiting, once.DoOptions{Early: true}, nil},
-		{stuck, once.DoOptions{Early: true}, once.ErrStuck},
-		{stuck, once.DoOptions{Force: true}, nil},
-		{stuckUnknown, once.DoOptions{}, once.ErrStuck},
-		{stuckUnknown, once.DoOptions{Early: true}, nil},
+		{running, once.RunOptions{Early: true, Force: true}, once.ErrLeaseHeld},
+		{waiting, once.RunOptions{}, once.ErrNotDue},
+		{waiting, once.RunOptions{Early: true}, nil},
+		{stuck, once.RunOptions{Early: true}, once.ErrNotDue},
+		{stuck, once.RunOptions{Force: true}, nil},
+		{stuckUnknown, once.RunOptions{}, once.ErrNotDue},
+		{stuckUnknown, once.RunOptions{Early: true}, nil},
 	} {
 		key := f.plan(i)
 		require.NoError(t, tc.prepare(f.claim(key)))
@@ -66,14 +67,14 @@ func TestDo_ClaimRules(t *testing.T) {
 		require.ErrorIs(t, err, tc.want, "case %d", i)
 		require.Equal(t, !once.IsSkipped(err), op.Succeeded(), "case %d", i)
 	}
-	_, err := f.Do(ctx, "missing", once.DoOptions{}, complete)
+	_, err := f.Do(ctx, "missing", once.RunOptions{}, complete)
 	require.ErrorIs(t, err, once.ErrNotFound)
 }
 
 func TestDo_CountsReplaysButNotStatusChecks(t *testing.T) {
 	f := newFixture(t)
 	key := f.plan(1)
-	for _, opts := range []once.DoOptions{{}, {}, {Early: true}} {
+	for _, opts := range []once.RunOptions{{}, {}, {Early: true}} {
 		_, err := f.Do(ctx, key, opts, complete)
 		require.NoError(t, err)
 	}
@@ -86,7 +87,7 @@ func TestDo_ExpiredLeaseMakesOutcomeUnknown(t *testing.T) {
 		"takeover": func(once.Key) {},
 		"sweep":    func(once.Key) { f.sweep() },
 		"requeue": func(key once.Key) {
-			require.NoError(t, once.NewCommands(f.pool).Requeue(ctx, f.get(key)))
+			require.NoError(t, onceadmin.NewCommands(f.pool).Requeue(ctx, f.get(key)))
 		},
 	} {
 		key := f.plan(name)
@@ -109,27 +110,27 @@ func TestDo_ExpiredLeaseMakesOutcomeUnknown(t *testing.T) {
 func TestDo_MarksStuckAfterConsecutiveFailures(t *testing.T) {
 	f := newFixture(t)
 	key := f.plan(1)
-	broken := func(context.Context, *once.Lease) error { panic("nil map") }
+	broken := func(context.Context, *once.Op) error { panic("nil map") }
 	for range once.MaxFailures {
-		_, err := f.Do(ctx, key, once.DoOptions{}, broken)
+		_, err := f.Do(ctx, key, once.RunOptions{}, broken)
 		require.ErrorContains(t, err, "nil map")
 		f.makeDue(key)
 	}
-	op, err := f.Do(ctx, key, once.DoOptions{}, broken)
+	op, err := f.Do(ctx, key, once.RunOptions{}, broken)
 	require.NoError(t, err)
 	require.Equal(t, once.ReasonTooManyFailures, op.Reason)
 	require.Contains(t, op.Error, "nil map")
 	require.True(t, op.OutcomeUnknown)
 
-	require.NoError(t, once.NewCommands(f.pool).Requeue(ctx, op))
-	op, err = f.Do(ctx, key, once.DoOptions{}, complete)
+	require.NoError(t, onceadmin.NewCommands(f.pool).Requeue(ctx, op))
+	op, err = f.Do(ctx, key, once.RunOptions{}, complete)
 	require.NoError(t, err)
 	require.True(t, op.Succeeded())
 }
 
 func TestDo_MarksStuckOnInvalidParams(t *testing.T) {
 	f := newFixture(t)
-	op, err := f.Do(ctx, f.plan(1), once.DoOptions{}, func(_ context.Context, l *once.Lease) error {
+	op, err := f.Do(ctx, f.plan(1), once.RunOptions{}, func(_ context.Context, l *once.Op) error {
 		return l.DecodeParams(new(string))
 	})
 	require.NoError(t, err)

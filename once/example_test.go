@@ -7,9 +7,11 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"once"
+	"once/onceadmin"
 	"shop/internal/dev/testutil/dbtest"
+	"shop/internal/platform/fault"
 	"shop/internal/platform/postgres"
-	"shop/once"
 )
 
 // An external effect is planned in a transaction and then delivered, here twice.
@@ -17,23 +19,23 @@ func ExampleStore_Do() {
 	ctx := context.Background()
 	pool, drop := dbtest.ForExample()
 	defer drop()
-	store := once.NewStore(pool, once.Options{Owner: "worker/1"})
+	store := once.NewClient(pool, &once.Config{InTx: postgres.InTx, Hook: fault.Hook, Owner: "worker/1"})
 
-	var planned []once.PlanResult
+	var planned []once.Enqueued
 	err := postgres.InTx(ctx, pool, func(tx pgx.Tx) (err error) {
 		spec := once.Spec{Kind: "payout", Identity: map[string]string{"invoice": "inv_1"}, Params: 500}
-		planned, err = store.Plan(ctx, tx, once.SourceHTTP, spec)
+		planned, err = store.Plan(ctx, tx, onceadmin.SourceHTTP, spec)
 		return err
 	})
 	if err != nil {
 		log.Fatal(err)
 	}
 
-	payout := func(ctx context.Context, lease *once.Lease) error {
-		err := lease.Call(ctx, func(context.Context) (once.Call, error) {
+	payout := func(ctx context.Context, lease *once.Op) error {
+		err := lease.Track(ctx, func(context.Context) (once.CallInfo, error) {
 			key := lease.Key.Call("create") // send this to the provider as the idempotency key
 			fmt.Printf("paying %s\n", lease.Params)
-			return once.Call{Name: "create", Key: key.String()}, nil
+			return once.CallInfo{Name: "create", Key: key.String()}, nil
 		})
 		if err != nil {
 			return err
@@ -41,7 +43,7 @@ func ExampleStore_Do() {
 		return lease.Complete(ctx, once.Completion{Outcome: once.Succeeded, Result: "po_1"}, nil)
 	}
 	for range 2 {
-		op, err := store.Do(ctx, planned[0].Key, once.DoOptions{}, payout)
+		op, err := store.Do(ctx, planned[0].Key, once.RunOptions{}, payout)
 		fmt.Println(op.Outcome, string(op.Result), err)
 	}
 	// Output:
@@ -54,7 +56,7 @@ func ExampleStore_Do() {
 func ExampleStore_RunTx() {
 	pool, drop := dbtest.ForExample()
 	defer drop()
-	store := once.NewStore(pool, once.Options{})
+	store := once.NewClient(pool, &once.Config{InTx: postgres.InTx, Hook: fault.Hook})
 
 	spec := once.Spec{Kind: "credit", Identity: map[string]string{"event": "evt_1"}}
 	credit := func(context.Context, pgx.Tx, once.Key) (once.Completion, error) {
@@ -62,7 +64,7 @@ func ExampleStore_RunTx() {
 		return once.Completion{Outcome: once.Succeeded}, nil
 	}
 	for range 2 {
-		result, err := store.RunTx(context.Background(), spec, once.RunOptions{}, credit)
+		result, err := store.RunTx(context.Background(), spec, once.TxOptions{}, credit)
 		fmt.Println("replayed:", result.Replayed, err)
 	}
 	// Output:

@@ -10,9 +10,11 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 
+	"once"
+	"once/onceadmin"
 	"shop/internal/dev/testutil/dbtest"
+	"shop/internal/platform/fault"
 	"shop/internal/platform/postgres"
-	"shop/once"
 )
 
 var (
@@ -22,7 +24,7 @@ var (
 
 // fixture is a store on its own database. Its leases last an hour, so they expire only through makeDue.
 type fixture struct {
-	*once.Store
+	*once.Client
 	t    *testing.T
 	pool *pgxpool.Pool
 }
@@ -33,8 +35,8 @@ func newFixture(t *testing.T) fixture {
 }
 
 func (f fixture) withTTL(ttl time.Duration) fixture {
-	f.Store = once.NewStore(f.pool,
-		once.Options{Owner: "worker/1", LeaseTTL: ttl, Log: slog.New(slog.DiscardHandler)})
+	f.Store = once.NewClient(f.pool,
+		&once.Config{InTx: postgres.InTx, Hook: fault.Hook, Owner: "worker/1", LeaseTTL: ttl, Logger: slog.New(slog.DiscardHandler)})
 	return f
 }
 
@@ -45,9 +47,9 @@ func spec(id any, amount int) once.Spec {
 	}
 }
 
-func (f fixture) planAll(specs ...once.Spec) (results []once.PlanResult, err error) {
+func (f fixture) planAll(specs ...once.Spec) (results []once.Enqueued, err error) {
 	err = postgres.InTx(ctx, f.pool, func(tx pgx.Tx) error {
-		results, err = f.Plan(ctx, tx, once.SourceRelay, specs...)
+		results, err = f.Plan(ctx, tx, onceadmin.SourceRelay, specs...)
 		return err
 	})
 	return results, err
@@ -60,7 +62,7 @@ func (f fixture) plan(id any) once.Key {
 	return results[0].Key
 }
 
-func (f fixture) claim(key once.Key) *once.Lease {
+func (f fixture) claim(key once.Key) *once.Op {
 	f.t.Helper()
 	lease, err := f.Claim(ctx, key)
 	require.NoError(f.t, err)
@@ -69,7 +71,7 @@ func (f fixture) claim(key once.Key) *once.Lease {
 
 func (f fixture) get(key once.Key) once.Operation {
 	f.t.Helper()
-	op, err := f.Queries().Get(ctx, key)
+	op, err := f.Get(ctx, key)
 	require.NoError(f.t, err)
 	return op
 }
@@ -113,10 +115,10 @@ func (f fixture) sweeper(enqueue func([]once.Overdue) error) *once.Sweeper {
 	})
 }
 
-func complete(ctx context.Context, lease *once.Lease) error {
+func complete(ctx context.Context, lease *once.Op) error {
 	return lease.Complete(ctx, succeeded, nil)
 }
 
-func send(context.Context) (once.Call, error) {
-	return once.Call{Name: "send", RequestID: "req_1"}, nil
+func send(context.Context) (once.CallInfo, error) {
+	return once.CallInfo{Name: "send", RequestID: "req_1"}, nil
 }

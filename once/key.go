@@ -1,108 +1,75 @@
 package once
 
 import (
-	"bytes"
-	"crypto/sha256"
-	"encoding/hex"
+	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
-	"math/big"
-	"strconv"
+	"reflect"
 	"strings"
+	"unicode/utf8"
 
-	jsonv2 "github.com/go-json-experiment/json"
-	"github.com/go-json-experiment/json/jsontext"
+	"once/internal/store"
 )
 
 // Key identifies an operation. It is a SHA-256 hash in 64 lowercase hex digits.
 type Key string
 
-// CallKey is the idempotency key of one provider call. Only [Key.Call] creates one, so a client that requires a
-// CallKey cannot be given a random key.
-type CallKey struct{ value string }
-
-// Call returns the idempotency key for the operation's named call, such as "create" or "confirm".
+// Call returns the idempotency key for the operation's named call: "<operation key>:<name>".
 // Each call needs its own key, because providers scope keys by account rather than by endpoint.
-func (k Key) Call(name string) CallKey { return CallKey{value: string(k) + ":" + name} }
+func (k Key) Call(name string) string { return string(k) + ":" + name }
 
-// String returns the value to send to the provider: "<operation key>:<call name>".
-func (c CallKey) String() string { return c.value }
-
-// maxSafeInteger is the largest integer that a JSON number represents exactly (RFC 7493, section 2.2).
-var maxSafeInteger = big.NewInt(1<<53 - 1)
-
-// Derive returns sha256(kind + ":" + canonical JSON of identity), and that canonical JSON (RFC 8785).
-// The identity is any value that encodes as JSON, or encoded JSON as a []byte.
+// ID is an operation's identity: what distinguishes it from others of its kind. It must come out the same for every
+// duplicate, even after a database restore, so avoid sequence numbers and new random IDs.
 //
-// Derive rejects invalid UTF-8 and integers beyond 2^53-1, because either could give two identities the same key.
-func Derive(kind string, identity any) (Key, []byte, error) {
-	canonical, err := Canonical(identity)
+// The values must be strings or integers. Format a time yourself, such as "2026-05", so that its zone and precision
+// cannot change the key.
+type ID map[string]any
+
+// Key returns sha256(kind + ":" + canonical JSON of id), as defined by RFC 8785 but with integers kept exact.
+// It returns an error if id is empty or has an unsupported value.
+func (id ID) Key(kind string) (Key, error) {
+	key, _, err := id.encode(kind)
+	return key, err
+}
+
+func (id ID) encode(kind string) (Key, json.RawMessage, error) {
+	identity, err := id.marshal()
 	if err != nil {
 		return "", nil, fmt.Errorf("deriving the key of a %q operation: %w", kind, err)
 	}
-	return Key(hash(append([]byte(kind+":"), canonical...))), canonical, nil
+	key, err := store.Key(kind, identity)
+	return Key(key), identity, err
 }
 
-// Canonical returns the RFC 8785 form of a value or of JSON given as []byte.
-func Canonical(value any) ([]byte, error) {
-	raw, isJSON := value.([]byte)
-	if !isJSON {
-		encoded, err := jsonv2.Marshal(value, jsonv2.Deterministic(true))
-		if err != nil {
-			return nil, fmt.Errorf("encoding as JSON: %w", err)
+// marshal encodes the underlying values, so that adding a MarshalJSON method to a type cannot change a key.
+func (id ID) marshal() ([]byte, error) {
+	if len(id) == 0 {
+		return nil, errors.New("the identity is empty")
+	}
+	storable := func(s string) bool { return utf8.ValidString(s) && !strings.ContainsRune(s, 0) }
+	members := make(map[string]any, len(id))
+	for name, value := range id {
+		switch v := reflect.ValueOf(value); {
+		case v.CanInt():
+			members[name] = v.Int()
+		case v.CanUint():
+			members[name] = v.Uint()
+		case v.Kind() != reflect.String:
+			return nil, fmt.Errorf("the identity's %q is a %T; use a string or an integer", name, value)
+		case !storable(v.String()):
+			return nil, fmt.Errorf("the identity's %q contains NUL or invalid UTF-8; encode it as hex", name)
+		default:
+			members[name] = v.String()
 		}
-		raw = encoded
 	}
-	if err := checkNumbers(raw); err != nil {
-		return nil, err
-	}
-	canonical := jsontext.Value(bytes.Clone(raw))
-	if err := canonical.Canonicalize(); err != nil {
-		return nil, fmt.Errorf("reading JSON: %w", err)
-	}
-	return canonical, nil
+	return json.Marshal(members)
 }
 
-// checkNumbers rejects numbers that lose precision as a float64.
-func checkNumbers(raw []byte) error {
-	dec := jsontext.NewDecoder(bytes.NewReader(raw))
-	for {
-		token, err := dec.ReadToken()
-		if errors.Is(err, io.EOF) {
-			return nil
-		}
-		if err != nil {
-			return fmt.Errorf("reading JSON: %w", err)
-		}
-		if token.Kind() != '0' {
-			continue
-		}
-		if err := checkNumber(token.String()); err != nil {
-			return fmt.Errorf("%w (at %q)", err, dec.StackPointer())
-		}
-	}
-}
+type contextKey struct{}
 
-func checkNumber(literal string) error {
-	if _, err := strconv.ParseFloat(literal, 64); err != nil {
-		return fmt.Errorf("the number %s is too large for JSON; send it as a string", literal)
-	}
-	if strings.ContainsAny(literal, "eE") {
-		return nil // exponent notation asks for a float
-	}
-	whole, fraction, _ := strings.Cut(literal, ".")
-	if strings.Trim(fraction, "0") != "" {
-		return nil
-	}
-	n, ok := new(big.Int).SetString(whole, 10)
-	if ok && n.CmpAbs(maxSafeInteger) > 0 {
-		return fmt.Errorf("the integer %s exceeds 2^53-1 and would lose precision; send it as a string", literal)
-	}
-	return nil
-}
-
-func hash(data []byte) string {
-	sum := sha256.Sum256(data)
-	return hex.EncodeToString(sum[:])
+// KeyFromContext returns the key of the operation that ctx belongs to, or "". Use it to label log records.
+func KeyFromContext(ctx context.Context) Key {
+	key, _ := ctx.Value(contextKey{}).(Key)
+	return key
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
-	"shop/once"
+	"once"
 )
 
 // The vectors were computed independently with Node.js.
@@ -87,7 +87,7 @@ func TestKey_DiffersPerCall(t *testing.T) {
 	require.NoError(t, err)
 	seen := map[string]bool{}
 	for _, call := range []string{"create", "confirm", "capture", "cancel", "refund"} {
-		sent := key.Call(call).String()
+		sent := key.Call(call)
 		require.False(t, seen[sent])
 		require.LessOrEqual(t, len(sent), 255)
 		require.True(t, strings.HasPrefix(sent, string(key)))

@@ -10,22 +10,23 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"once"
+	"once/onceadmin"
 	"shop/internal/platform/backoff"
 	"shop/internal/platform/postgres"
-	"shop/once"
 )
 
 func TestLease_RejectsStaleWrites(t *testing.T) {
 	f := newFixture(t)
 	mustNotRun := func(context.Context, pgx.Tx) error { return errors.New("the transaction function ran") }
-	for name, write := range map[string]func(*once.Lease) error{
-		"renew":    func(l *once.Lease) error { return l.Renew(ctx) },
-		"complete": func(l *once.Lease) error { return l.Complete(ctx, succeeded, mustNotRun) },
-		"wait":     func(l *once.Lease) error { return l.Wait(ctx, once.WaitParams{Reason: "busy"}) },
-		"checkpoint": func(l *once.Lease) error {
+	for name, write := range map[string]func(*once.Op) error{
+		"renew":    func(l *once.Op) error { return l.Renew(ctx) },
+		"complete": func(l *once.Op) error { return l.Complete(ctx, succeeded, mustNotRun) },
+		"wait":     func(l *once.Op) error { return l.Wait(ctx, once.WaitParams{Reason: "busy"}) },
+		"checkpoint": func(l *once.Op) error {
 			return l.SaveCheckpoint(ctx, once.Checkpoint{ProviderRef: "ref"})
 		},
-		"mark stuck": func(l *once.Lease) error {
+		"mark stuck": func(l *once.Op) error {
 			return l.MarkStuck(ctx, once.StuckParams{Error: "x"}, mustNotRun)
 		},
 	} {
@@ -67,7 +68,7 @@ func TestLease_ExpiresByTheDatabaseClock(t *testing.T) {
 func TestLease_CheckpointSurvivesTakeover(t *testing.T) {
 	f := newFixture(t)
 	lease := f.claim(f.plan(1))
-	require.NoError(t, lease.Call(ctx, send))
+	require.NoError(t, lease.Track(ctx, send))
 	require.NoError(t, lease.SaveCheckpoint(ctx, once.Checkpoint{Data: 7}))
 	require.NoError(t, lease.SaveCheckpoint(ctx, once.Checkpoint{ProviderRef: "ref_1"}))
 	f.makeDue(lease.Key)
@@ -94,7 +95,7 @@ func TestLease_CountsAttemptsThatCalledTheProvider(t *testing.T) {
 	lease := f.claim(key)
 	require.Zero(t, lease.Attempts)
 	require.EqualValues(t, "breaker_open", lease.Reason)
-	require.NoError(t, lease.Call(ctx, send))
+	require.NoError(t, lease.Track(ctx, send))
 	require.NoError(t, lease.Wait(ctx, once.WaitParams{Reason: "busy", Error: "bad\x00bytes\xff"}))
 	require.Equal(t, 1, lease.Attempts)
 	require.Equal(t, lease.ClaimedAt, lease.FirstSentAt)
@@ -104,30 +105,30 @@ func TestLease_CountsAttemptsThatCalledTheProvider(t *testing.T) {
 func TestCall_RenewsTheLease(t *testing.T) {
 	f := newFixture(t).withTTL(6 * time.Second)
 	lease := f.claim(f.plan(1))
-	require.NoError(t, lease.Call(ctx, func(ctx context.Context) (once.Call, error) {
+	require.NoError(t, lease.Track(ctx, func(ctx context.Context) (once.CallInfo, error) {
 		renewed := func() bool { return f.get(lease.Key).DueAt.After(*lease.DueAt) }
 		require.Eventually(t, renewed, time.Minute, 50*time.Millisecond)
-		return once.Call{Name: "send"}, ctx.Err()
+		return once.CallInfo{Name: "send"}, ctx.Err()
 	}))
 }
 
 func TestCall_IsCanceledWhenTheLeaseCannotBeRenewed(t *testing.T) {
 	f := newFixture(t).withTTL(time.Second)
 	lease := f.claim(f.plan(1))
-	require.Error(t, lease.Call(ctx, func(ctx context.Context) (once.Call, error) {
+	require.Error(t, lease.Track(ctx, func(ctx context.Context) (once.CallInfo, error) {
 		f.pool.Close()
-		return once.Call{Name: "send"}, backoff.Sleep(ctx, time.Minute)
+		return once.CallInfo{Name: "send"}, backoff.Sleep(ctx, time.Minute)
 	}))
 }
 
 func TestLease_RecordsCallsWithARejectedWrite(t *testing.T) {
 	f := newFixture(t)
-	stale, call := f.claim(f.plan(1)), once.Call{Name: "confirm", Status: 200}
-	require.NoError(t, stale.Call(ctx, func(context.Context) (once.Call, error) { return call, nil }))
+	stale, call := f.claim(f.plan(1)), once.CallInfo{Name: "confirm", Status: 200}
+	require.NoError(t, stale.Call(ctx, func(context.Context) (once.CallInfo, error) { return call, nil }))
 	f.makeDue(stale.Key)
 	require.ErrorIs(t, stale.Complete(ctx, succeeded, nil), once.ErrLeaseLost)
 
-	var detail once.EventDetail
+	var detail onceadmin.EventDetail
 	err := f.pool.QueryRow(ctx, `SELECT detail FROM operation_events WHERE type = 'fenced_off'`).Scan(&detail)
 	require.NoError(t, err)
 	require.Len(t, detail.Calls, 1)

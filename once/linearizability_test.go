@@ -10,7 +10,7 @@ import (
 	"github.com/anishathalye/porcupine"
 	"github.com/stretchr/testify/require"
 
-	"shop/once"
+	"once"
 )
 
 // step is one call in a history. For a claim, fence is the token received; otherwise it is the token presented.
@@ -47,7 +47,7 @@ var leaseModel = porcupine.Model{
 // randomWorker performs random steps, reusing its latest lease however stale it is.
 func randomWorker(f fixture, key once.Key, start time.Time) (history []porcupine.Operation) {
 	actions := []string{"claim", "claim", "claim", "expire", "expire", "renew", "renew", "wait", "wait", "complete"}
-	var lease *once.Lease
+	var lease *once.Op
 	for range 8 {
 		s := step{action: "claim"}
 		if lease != nil {
@@ -57,7 +57,7 @@ func randomWorker(f fixture, key once.Key, start time.Time) (history []porcupine
 		var err error
 		switch s.action {
 		case "claim":
-			var claimed *once.Lease
+			var claimed *once.Op
 			if claimed, err = f.Claim(ctx, key); err == nil {
 				lease, s.fence = claimed, claimed.Fence
 			}

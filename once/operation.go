@@ -1,14 +1,8 @@
 package once
 
 import (
-	"context"
 	"encoding/json"
-	"errors"
 	"time"
-
-	"github.com/jackc/pgx/v5"
-
-	"shop/internal/platform/postgres"
 )
 
 // State is an operation's position in its lifecycle.
@@ -37,16 +31,19 @@ const (
 // Reason is a snake_case code for why an operation is waiting or stuck. Handlers define their own.
 type Reason string
 
-// Reasons for which this package marks an operation stuck.
+// Reasons that this package sets. It also uses "scheduled", "snoozed", "invalid_result" for a result or checkpoint that
+// JSON cannot represent, and "too_many_failures" after 50 consecutive expired leases.
 const (
-	ReasonInvalidParams   Reason = "invalid_params"    // Lease.DecodeParams failed
-	ReasonTooManyFailures Reason = "too_many_failures" // MaxFailures consecutive leases expired
-	ReasonUnknownKind     Reason = "unknown_kind"      // the kind is not in SweeperConfig.Kinds
+	ReasonOutcomeUnknown Reason = "outcome_unknown" // waiting: the handler returned a plain error
+	ReasonKeyExpired     Reason = "key_expired"     // stuck: see Call
+	ReasonInvalidParams  Reason = "invalid_params"  // stuck: the parameters cannot be decoded
+
+	reasonInvalidResult Reason = "invalid_result"
 )
 
 // Operation is a snapshot of an operation's row. Unset strings are empty and unset times are nil.
 type Operation struct {
-	// These fields come from the Spec and never change.
+	// These fields come from the Kind and its parameters, and never change.
 	Key         Key `db:"op_key"`
 	Kind        string
 	Identity    json.RawMessage
@@ -62,15 +59,15 @@ type Operation struct {
 	Owner          string          // lease holder, while running
 	Reason         Reason          // why it last waited or was stuck; the next lease holder still sees it
 	Error          string          // latest error message, for display only
-	OutcomeUnknown bool            // an earlier attempt may have taken effect
+	OutcomeUnknown bool            // an earlier attempt may have taken effect; only a final result clears it
 	ProviderRef    string          // the provider's ID for the effect
-	Checkpoint     json.RawMessage // data from Lease.SaveCheckpoint, until done
+	Checkpoint     json.RawMessage // the values from Op.Store, until done
 	Outcome        Outcome
 	Result         json.RawMessage
-	Location       string // from the Completion; outlives Result
-	Traceparent    string // from the Spec, or else the first traced claim
+	Location       string // see Kind.WithLocation; outlives Result
+	Traceparent    string // from the Options, or else the first traced claim
 
-	CancelRequested bool // see Commands.RequestCancel; it stays set if the request came too late
+	CancelRequested bool // an operator has asked to abandon it; stays set if that came too late
 
 	Claims      int64 // leases granted
 	Attempts    int   // ended leases that called the provider, or expired and so may have
@@ -78,12 +75,12 @@ type Operation struct {
 	Failures    int   // leases that expired since it last waited or was stuck
 	Replays     int64 // duplicates served from Result
 
-	CreatedAt   time.Time
+	CreatedAt   time.Time // or Options.RunAt
 	UpdatedAt   time.Time
 	ClaimedAt   *time.Time // start of the latest lease
 	FirstSentAt *time.Time // start of the first lease in Attempts; nil proves nothing after a restore
 	FinishedAt  *time.Time
-	ExpiresAt   *time.Time // end of RunOptions.TTL
+	ExpiresAt   *time.Time // end of TxOptions.TTL
 }
 
 // Succeeded reports whether the operation is done and its effect happened.
@@ -98,22 +95,4 @@ func (o Operation) Since() time.Time {
 		return *o.FinishedAt
 	}
 	return o.UpdatedAt
-}
-
-// columns selects an Operation.
-const columns = `op_key, kind, identity, subject_type, subject_id, params, fingerprint, state, due_at, fence,
-	coalesce(owner, '') AS owner, coalesce(reason, '') AS reason, coalesce(error, '') AS error, outcome_unknown,
-	coalesce(provider_ref, '') AS provider_ref, checkpoint, coalesce(outcome, '') AS outcome, result,
-	cancel_requested, claims, attempts, expirations, failures, replays, ` + deadlineAt + ` AS deadline_at,
-	created_at, updated_at, claimed_at, first_sent_at, finished_at, expires_at,
-	coalesce(location, '') AS location, coalesce(traceparent, '') AS traceparent`
-
-// queryOperation runs a statement that returns columns. It returns ErrNotFound if there is no row.
-func queryOperation(ctx context.Context, db postgres.DB, sql string, args ...any) (Operation, error) {
-	rows, _ := db.Query(ctx, sql, args...)
-	op, err := pgx.CollectExactlyOneRow(rows, pgx.RowToStructByName[Operation])
-	if errors.Is(err, pgx.ErrNoRows) {
-		return op, ErrNotFound
-	}
-	return op, err
 }

@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"shop/once"
+	"once"
 )
 
 func TestPlan_IsIdempotent(t *testing.T) {
@@ -14,12 +14,12 @@ func TestPlan_IsIdempotent(t *testing.T) {
 	results, err := f.planAll(spec(1, 100), spec(1, 100))
 	require.NoError(t, err)
 	key := results[0].Key
-	require.Equal(t, []once.PlanResult{{Key: key, Created: true}, {Key: key}}, results)
+	require.Equal(t, []once.Enqueued{{Key: key, Created: true}, {Key: key}}, results)
 
 	require.NoError(t, complete(ctx, f.claim(key)))
 	results, err = f.planAll(spec(1, 100))
 	require.NoError(t, err)
-	require.Equal(t, []once.PlanResult{{Key: key, Done: true}}, results)
+	require.Equal(t, []once.Enqueued{{Key: key, Done: true}}, results)
 	require.Equal(t, []string{"claimed", "completed", "replayed"}, f.eventTypes(key))
 
 	_, err = f.planAll(spec(2, 100), spec(2, 200))

@@ -9,101 +9,148 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"shop/internal/platform/backoff"
-	"shop/internal/platform/fault"
-	"shop/internal/platform/postgres"
-	"shop/internal/platform/telemetry"
+	"once/internal/store"
 )
 
-// RunOptions configures RunTx.
-type RunOptions struct {
-	Source    Source
-	RequestID string // optional; recorded on the timeline
+// TxOptions configures RunTx.
+type TxOptions struct {
+	Source    string // labels the request on the timeline, such as "http"
+	RequestID string // likewise
 	// TTL is how long the result is replayed; 0 means forever. After the TTL, a duplicate replaces the operation and
-	// runs again under the same key, unless Completion.Location has bound the key to an object.
+	// runs again under the same key, unless [Kind.WithLocation] has bound the key to an object.
 	TTL time.Duration
 	// MaxWait is how long to wait for a concurrent duplicate to finish; default 2 seconds.
 	MaxWait time.Duration
 }
 
-// RunResult is the finished operation that RunTx returns.
-type RunResult struct {
+// TxResult is the finished operation that RunTx returns.
+type TxResult[R any] struct {
 	Operation
+	Value    R    // the decoded Result
 	Replayed bool // the result was stored by an earlier call
 }
 
-// A LocalEffect makes changes in tx only. Deriving the IDs of new objects from key makes them come out the same
-// when the request is retried after a database restore.
-type LocalEffect func(ctx context.Context, tx pgx.Tx, key Key) (Completion, error)
-
-var inFlightBackoff = backoff.Policy{Base: 10 * time.Millisecond, Max: 200 * time.Millisecond}
-
-// RunTx performs a local effect exactly once: fn's changes and its result commit in one transaction. If the
-// operation is already done, RunTx records a replay and returns the stored result without calling fn.
-// If fn fails or the process crashes before the commit, nothing is stored and a retry starts over.
+// RunTx performs a local effect exactly once: fn's changes to tx and its result commit together. If the operation is
+// already done, RunTx counts a replay and returns the stored result without calling fn. opts may be nil.
+// Deriving the IDs of new objects from key makes them come out the same after a database restore.
 //
-// RunTx returns ErrInFlight if a duplicate is still running after MaxWait, and ErrPlanned if the operation belongs
-// to Do. If the parameters differ from the stored ones, it returns the stored operation and ErrFingerprint.
-// After the TTL of a bound key, it returns the stored operation and ErrExpired, whatever the parameters.
-func (s *Store) RunTx(ctx context.Context, spec Spec, opts RunOptions, fn LocalEffect) (RunResult, error) {
-	op, err := spec.encode()
+// If fn returns a [FinalError], its changes are rolled back, and its result is stored with that outcome. RunTx then
+// returns no error, so check Outcome. After any other error or a crash, nothing is stored and a retry starts over.
+//
+// RunTx returns ErrInFlight if a duplicate is still running after MaxWait, or, with the stored operation, if that was
+// enqueued and is unfinished. It also returns the stored operation with ErrFingerprint if the parameters differ, and
+// with ErrExpired after the TTL of a bound key.
+func (k Kind[P, R]) RunTx(
+	ctx context.Context, c *Client, params P, opts *TxOptions, fn func(ctx context.Context, tx pgx.Tx, key Key) (R, error),
+) (result TxResult[R], _ error) {
+	op, err := k.encode(params)
 	if err != nil {
-		return RunResult{}, err
+		return result, err
 	}
-	ctx = fault.WithOperation(ctx, string(op.Key))
-	deadline := time.Now().Add(cmp.Or(opts.MaxWait, 2*time.Second))
+	var refused bool // op holds a refusal whose changes have been rolled back
+	run := localRun{client: c, opts: orZero(opts), op: &op, effect: func(ctx context.Context, tx pgx.Tx) error {
+		if refused {
+			return nil
+		}
+		value, cause := fn(ctx, tx, op.Key)
+		final, isFinal := decide[*FinalError](cause)
+		if cause != nil && !isFinal {
+			return cause
+		}
+		if op.Result, err = store.Marshal(value); err != nil {
+			return fmt.Errorf("encoding the result of %s %s: %w", op.Kind, op.Key, err)
+		}
+		if isFinal {
+			op.Outcome, op.Error, op.Location, refused = final.Outcome, store.CleanText(cause.Error()), "", true
+			return errRollback
+		}
+		if op.Outcome = Succeeded; k.location != nil {
+			op.Location = k.location(value)
+		}
+		return nil
+	}}
 
-	// Poll instead of blocking on the lock, so that duplicates of a slow request cannot exhaust the pool.
+	runErr := run.poll(context.WithValue(ctx, contextKey{}, op.Key))
+	result.Operation, result.Replayed = run.stored, run.replayed
+	result.Value, err = k.Result(run.stored)
+	return result, cmp.Or(runErr, err)
+}
+
+var errRollback = errors.New("the effect was refused")
+
+// localRun is one call of RunTx.
+type localRun struct {
+	client *Client
+	opts   TxOptions
+	op     *Operation                          // what to store
+	effect func(context.Context, pgx.Tx) error // makes the change and sets op's outcome
+
+	stored   Operation
+	replayed bool
+}
+
+// poll retries instead of blocking on the key's lock, so that duplicates of a slow request cannot exhaust the pool.
+func (r *localRun) poll(ctx context.Context) error {
+	deadline := time.Now().Add(cmp.Or(r.opts.MaxWait, 2*time.Second))
 	for retries := 0; ; retries++ {
-		var result RunResult
-		err := postgres.InTx(ctx, s.pool, func(tx pgx.Tx) (err error) {
-			result, err = s.runOnce(ctx, tx, op, opts, fn)
+		var existing Operation
+		err := r.client.inTx(ctx, func(tx pgx.Tx) (err error) {
+			existing, err = r.try(ctx, tx)
 			return err
 		})
-		if err == nil {
-			if !result.Replayed {
-				countRun(ctx, result.Operation)
+		switch {
+		case err == nil:
+			if !r.replayed {
+				countRun(ctx, r.stored)
 			}
-			return result, fault.At(ctx, op.Kind, "commit", "after")
+			return r.client.hook(ctx, r.op.Kind, "commit.after")
+		case errors.Is(err, errRollback):
+			continue // store the refusal in a new transaction; if a duplicate gets in between, its result wins
+		case !errors.Is(err, errLocked) || time.Now().After(deadline):
+			r.stored = existing
+			return err
 		}
-		if !errors.Is(err, ErrInFlight) || time.Now().After(deadline) {
-			return result, err
-		}
-		if err := backoff.Sleep(ctx, inFlightBackoff.Delay(retries)); err != nil {
-			return RunResult{}, err
+		if err := store.Sleep(ctx, store.Backoff(10*time.Millisecond, 200*time.Millisecond, retries)); err != nil {
+			return err
 		}
 	}
 }
 
-func (s *Store) runOnce(
-	ctx context.Context, tx pgx.Tx, op Operation, opts RunOptions, fn LocalEffect,
-) (RunResult, error) {
-	state, err := lockKey(ctx, tx, op.Key)
+var errLocked = fmt.Errorf("a duplicate is running: %w", ErrInFlight)
+
+// try replays or performs the operation. It returns the existing operation if that is the reason for an error.
+func (r *localRun) try(ctx context.Context, tx pgx.Tx) (existing Operation, _ error) {
+	op, db := r.op, r.client.schema.On(tx)
+	state, err := r.client.lockKey(ctx, tx, op.Key)
+	live := state.exists && !state.expired()
 	switch {
 	case err != nil:
-		return RunResult{}, fmt.Errorf("claiming %s %s: %w", op.Kind, op.Key, err)
-	case state.exists && !state.expired():
-		return replay(ctx, tx, state.stored, op.Fingerprint, opts)
+	case live && state.stored.Fingerprint != op.Fingerprint:
+		err = ErrFingerprint
+	case live && state.stored.State != Done:
+		err = ErrInFlight
+	case live:
+		r.stored, r.replayed = state.stored, true
+		return existing, store.RecordReplay(ctx, db, op.Key, r.opts.Source, r.opts.RequestID)
 	case state.stored.Location != "":
-		return RunResult{Operation: state.stored}, fmt.Errorf("replaying %s %s: %w", op.Kind, op.Key, ErrExpired)
+		err = ErrExpired
 	case !state.locked:
-		return RunResult{}, fmt.Errorf("claiming %s %s: %w", op.Kind, op.Key, ErrInFlight)
+		state.stored, err = existing, errLocked
 	case state.exists:
-		if err := deleteOperation(ctx, tx, op.Key); err != nil {
-			return RunResult{}, err
-		}
+		err = deleteOperation(ctx, db, op.Key)
 	}
-	op.CreatedAt = state.now
+	if err != nil {
+		return state.stored, fmt.Errorf("claiming %s %s: %w", op.Kind, op.Key, err)
+	}
 
-	completion, err := fn(ctx, tx, op.Key)
-	if err != nil {
-		return RunResult{}, err
+	op.CreatedAt = state.now
+	if err := r.effect(ctx, tx); err != nil {
+		return existing, err
 	}
-	done, err := s.insertDone(ctx, tx, op, completion, opts)
-	if err != nil {
-		return RunResult{}, fmt.Errorf("completing %s %s: %w", op.Kind, op.Key, err)
+	if r.stored, err = r.insertDone(ctx, db); err != nil {
+		return existing, fmt.Errorf("completing %s %s: %w", op.Kind, op.Key, err)
 	}
-	return RunResult{Operation: done}, fault.At(ctx, op.Kind, "commit", "before")
+	return existing, r.client.hook(ctx, op.Kind, "commit.before")
 }
 
 // keyState is what RunTx finds under a key.
@@ -120,11 +167,11 @@ func (k keyState) expired() bool {
 
 // lockKey tries to lock a key for the rest of tx and reads its operation. The read is a separate statement so that
 // it sees what the previous lock holder committed. The clock is read last, so a purged result is always expired.
-func lockKey(ctx context.Context, tx pgx.Tx, key Key) (k keyState, err error) {
+func (c *Client) lockKey(ctx context.Context, tx pgx.Tx, key Key) (k keyState, err error) {
 	var batch pgx.Batch
 	batch.Queue(`SELECT pg_try_advisory_xact_lock(hashtextextended($1, 0))`, key).
 		QueryRow(func(row pgx.Row) error { return row.Scan(&k.locked) })
-	batch.Queue(`SELECT `+columns+` FROM operations WHERE op_key = $1`, key).
+	batch.Queue(c.schema.Qualify(`SELECT `+store.Columns+` FROM operations WHERE op_key = $1`), key).
 		Query(func(rows pgx.Rows) (err error) {
 			if k.exists = rows.Next(); k.exists {
 				k.stored, err = pgx.RowToStructByName[Operation](rows)
@@ -136,19 +183,9 @@ func lockKey(ctx context.Context, tx pgx.Tx, key Key) (k keyState, err error) {
 	return k, err
 }
 
-func replay(ctx context.Context, tx pgx.Tx, op Operation, fingerprint string, opts RunOptions) (RunResult, error) {
-	switch {
-	case op.Fingerprint != fingerprint:
-		return RunResult{Operation: op}, fmt.Errorf("replaying %s %s: %w", op.Kind, op.Key, ErrFingerprint)
-	case op.State != Done:
-		return RunResult{Operation: op}, fmt.Errorf("replaying %s %s: %w", op.Kind, op.Key, ErrPlanned)
-	}
-	return RunResult{Operation: op, Replayed: true}, recordReplay(ctx, tx, op.Key, opts.Source, opts.RequestID)
-}
-
 // deleteOperation deletes an operation and its timeline. Like PurgeExpired, it locks the operation first.
-func deleteOperation(ctx context.Context, tx pgx.Tx, key Key) error {
-	_, err := tx.Exec(ctx, `
+func deleteOperation(ctx context.Context, db store.DB, key Key) error {
+	_, err := db.Exec(ctx, `
 		WITH deleted AS (
 			DELETE FROM operations WHERE op_key = $1 RETURNING op_key
 		)
@@ -160,40 +197,37 @@ func deleteOperation(ctx context.Context, tx pgx.Tx, key Key) error {
 }
 
 // insertDone writes the finished operation. The primary key is what guarantees a single effect; the advisory lock
-// only avoids wasted work. On a conflict insertDone returns ErrInFlight, which rolls the effect back.
-func (s *Store) insertDone(
-	ctx context.Context, tx pgx.Tx, op Operation, c Completion, opts RunOptions,
-) (Operation, error) {
-	result, err := Canonical(c.Result)
-	if err != nil {
-		return Operation{}, err
-	}
-	done, err := queryOperation(ctx, tx, `
+// only avoids wasted work. On a conflict insertDone returns errLocked, which rolls the effect back.
+func (r *localRun) insertDone(ctx context.Context, db store.DB) (Operation, error) {
+	op := r.op
+	done, err := store.QueryOne[Operation](ctx, db, `
 		WITH done AS (
 			INSERT INTO operations (op_key, kind, identity, subject_type, subject_id, params, fingerprint,
-				state, fence, claims, outcome, result, location, provider_ref, error, traceparent,
+				state, fence, claims, outcome, result, location, error, traceparent,
 				created_at, finished_at, expires_at)
-			VALUES (@key, @kind, @identity, @subject_type, @subject_id, @params, @fingerprint,
-				'done', 1, 1, @outcome, @result, nullif(@location, ''),
-				nullif(@ref, ''), nullif(@error, ''), nullif(@traceparent, ''),
+			VALUES (@key, @kind, @identity::text::jsonb, @subject_type, @subject_id,
+				@params::text::jsonb, @fingerprint,
+				'done', 1, 1, @outcome, @result::text::jsonb, nullif(@location, ''),
+				nullif(@error, ''), nullif(@traceparent, ''),
 				@created_at, clock_timestamp(), clock_timestamp() + nullif(@ttl::interval, '0'))
 			ON CONFLICT (op_key) DO NOTHING
-			RETURNING `+columns+`
+			RETURNING `+store.Columns+`
 		), event AS (
 			INSERT INTO operation_events (op_key, type, at, fence, owner, source, detail)
-			SELECT op_key, 'completed', finished_at, fence, @owner, nullif(@source, ''), @detail::jsonb FROM done
+			SELECT op_key, 'completed', finished_at, fence, @owner, nullif(@source, ''), jsonb_strip_nulls(
+				jsonb_build_object('outcome', outcome, 'request_id', nullif(@request_id, '')))
+			FROM done
 		)
 		SELECT * FROM done`,
 		pgx.NamedArgs{
-			"key": op.Key, "kind": op.Kind, "identity": op.Identity, "params": op.Params,
+			"key": op.Key, "kind": op.Kind, "identity": string(op.Identity), "params": string(op.Params),
 			"subject_type": op.SubjectType, "subject_id": op.SubjectID, "fingerprint": op.Fingerprint,
-			"outcome": c.Outcome, "result": result, "ref": c.ProviderRef, "error": CleanText(c.Error),
-			"created_at": op.CreatedAt, "ttl": opts.TTL, "owner": s.owner, "source": opts.Source,
-			"detail":      EventDetail{Outcome: c.Outcome, RequestID: opts.RequestID},
-			"traceparent": telemetry.Traceparent(ctx), "location": c.Location,
+			"outcome": op.Outcome, "result": string(op.Result), "error": op.Error, "location": op.Location,
+			"created_at": op.CreatedAt, "ttl": r.opts.TTL, "owner": r.client.config.Owner, "source": r.opts.Source,
+			"request_id": r.opts.RequestID, "traceparent": traceparent(ctx),
 		})
 	if errors.Is(err, ErrNotFound) {
-		return done, ErrInFlight
+		return done, errLocked
 	}
 	return done, err
 }

@@ -11,7 +11,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"shop/once"
+	"once"
+	"once/onceadmin"
 )
 
 // insertEffect writes one row to the table that newEffectsFixture creates.
@@ -36,14 +37,14 @@ func TestRunTx_RunsOnceUnderContention(t *testing.T) {
 	var wg sync.WaitGroup
 	for range 16 {
 		wg.Go(func() {
-			result, err := f.RunTx(ctx, spec(1, 100), once.RunOptions{MaxWait: time.Minute}, insertEffect)
+			result, err := f.RunTx(ctx, spec(1, 100), once.TxOptions{MaxWait: time.Minute}, insertEffect)
 			assert.NoError(t, err)
 			assert.JSONEq(t, `"ok"`, string(result.Result))
 		})
 	}
 	wg.Wait()
 
-	stored, err := f.RunTx(ctx, spec(1, 200), once.RunOptions{}, insertEffect)
+	stored, err := f.RunTx(ctx, spec(1, 200), once.TxOptions{}, insertEffect)
 	require.ErrorIs(t, err, once.ErrFingerprint)
 	require.EqualValues(t, 15, stored.Replays)
 	require.Equal(t, 1, f.effects())
@@ -51,7 +52,7 @@ func TestRunTx_RunsOnceUnderContention(t *testing.T) {
 
 func TestRunTx_FailedEffectStoresNothing(t *testing.T) {
 	f := newEffectsFixture(t)
-	opts := once.RunOptions{MaxWait: time.Millisecond}
+	opts := once.TxOptions{MaxWait: time.Millisecond}
 	_, err := f.RunTx(ctx, spec(1, 100), opts,
 		func(ctx context.Context, tx pgx.Tx, key once.Key) (once.Completion, error) {
 			_, err := f.RunTx(ctx, spec(1, 100), opts, insertEffect)
@@ -70,19 +71,19 @@ func TestRunTx_FailedEffectStoresNothing(t *testing.T) {
 // Plan does not take the advisory lock, so only the primary key can stop the effect.
 func TestRunTx_RollsBackWhenPlannedConcurrently(t *testing.T) {
 	f := newEffectsFixture(t)
-	_, err := f.RunTx(ctx, spec(1, 100), once.RunOptions{MaxWait: time.Minute},
+	_, err := f.RunTx(ctx, spec(1, 100), once.TxOptions{MaxWait: time.Minute},
 		func(ctx context.Context, tx pgx.Tx, key once.Key) (once.Completion, error) {
 			f.plan(1)
 			return insertEffect(ctx, tx, key)
 		})
-	require.ErrorIs(t, err, once.ErrPlanned)
+	require.ErrorIs(t, err, once.ErrInFlight)
 	require.Zero(t, f.effects())
 }
 
 func TestRunTx_RunsAgainAfterTheTTL(t *testing.T) {
 	f := newEffectsFixture(t)
-	commands := once.NewCommands(f.pool)
-	opts := once.RunOptions{TTL: time.Hour}
+	commands := onceadmin.NewCommands(f.pool)
+	opts := once.TxOptions{TTL: time.Hour}
 	for i, purge := range []bool{true, false, false} {
 		first, err := f.RunTx(ctx, spec(1, i), opts, insertEffect)
 		require.NoError(t, err)
@@ -106,8 +107,8 @@ func TestRunTx_RunsAgainAfterTheTTL(t *testing.T) {
 
 func TestRunTx_BoundKeyNeverRunsAgain(t *testing.T) {
 	f := newEffectsFixture(t)
-	commands := once.NewCommands(f.pool)
-	opts := once.RunOptions{TTL: time.Microsecond}
+	commands := onceadmin.NewCommands(f.pool)
+	opts := once.TxOptions{TTL: time.Microsecond}
 	_, err := f.RunTx(ctx, spec(1, 100), opts,
 		func(context.Context, pgx.Tx, once.Key) (once.Completion, error) {
 			return once.Completion{Outcome: once.Succeeded, Location: "/transfers/1"}, nil

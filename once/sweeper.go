@@ -3,143 +3,143 @@ package once
 import (
 	"context"
 	"fmt"
-	"slices"
+	"sync"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 
-	"shop/internal/platform/backoff"
-	"shop/internal/platform/postgres"
+	"once/internal/store"
 )
 
 const (
 	sweepBatchSize   = 500
 	sweepTimeout     = 10 * time.Second // bounds a statement on a dead connection
-	sweepIdleTimeout = 2 * time.Second  // releases the row locks of a frozen sweeper
 	minSweepInterval = 50 * time.Millisecond
 	maxSweepInterval = 500 * time.Millisecond
 )
 
-// Overdue is an operation that the sweeper has reset to pending.
-type Overdue struct {
-	Operation
-	// PreviousState is Running if its lease expired, Waiting if its retry is due, and Pending if it was
-	// requeued or its message was lost or is still queued.
-	PreviousState State
-	// PreviousUpdatedAt is UpdatedAt before the sweep.
-	PreviousUpdatedAt time.Time
-}
-
-// SweeperConfig configures a Sweeper.
-type SweeperConfig struct {
-	// Kinds lists every kind that has a handler. An overdue operation of another kind is marked stuck.
-	Kinds []string
-	// Enqueue arranges for Store.Do to be called for each operation. It runs in the sweeper's transaction, which
-	// locks the operations, so it must not wait for Do. Duplicate and lost deliveries are both harmless.
-	Enqueue func(ctx context.Context, tx pgx.Tx, overdue []Overdue) error
-}
-
-// Sweeper redelivers operations that are past their due time. Any number of sweepers can run concurrently.
-type Sweeper struct {
-	store  *Store
-	config SweeperConfig
-}
-
-// NewSweeper returns a Sweeper for the operations in store.
-func NewSweeper(store *Store, config SweeperConfig) *Sweeper {
-	return &Sweeper{store: store, config: config}
-}
-
-// Run sweeps whenever an operation is due, until ctx is done. It logs errors and retries.
-func (s *Sweeper) Run(ctx context.Context) {
+// RunSweeper delivers operations as they become due, until ctx is done: scheduled ones, retries, and those whose worker
+// or delivery was lost. It hands them to the client's Queue or, without one, runs them itself. It logs errors and
+// retries, and it returns after the handlers that it has started.
+//
+// Run it in every process that has handlers. It leaves other kinds to other processes.
+func (c *Client) RunSweeper(ctx context.Context) {
+	s := c.newSweeper()
+	defer s.running.Wait()
 	for {
 		wait, err := s.untilDue(ctx)
 		if err == nil && wait <= 0 {
-			_, err = s.RunOnce(ctx)
+			_, err = s.sweep(ctx)
 		}
 		if err != nil && ctx.Err() == nil {
-			s.store.log.ErrorContext(ctx, "sweep failed", "error", err)
+			c.config.Logger.ErrorContext(ctx, "sweep failed", "error", err)
 			wait = maxSweepInterval
 		}
-		if backoff.Sleep(ctx, max(wait, minSweepInterval)) != nil {
+		if store.Sleep(ctx, max(wait, minSweepInterval)) != nil {
 			return
 		}
 	}
 }
 
-// RunOnce sweeps all overdue operations and returns their number.
-// A crash leaves the current batch overdue for the next sweep.
-func (s *Sweeper) RunOnce(ctx context.Context) (int, error) {
-	for total := 0; ; {
-		n, err := s.sweepBatch(ctx)
+// Sweep is one round of [Client.RunSweeper]. It returns the number of operations that were due.
+func (c *Client) Sweep(ctx context.Context) (int, error) {
+	s := c.newSweeper()
+	defer s.running.Wait()
+	return s.sweep(ctx)
+}
+
+type sweeper struct {
+	*Client
+	slots   chan struct{} // one per running handler
+	running sync.WaitGroup
+}
+
+func (c *Client) newSweeper() *sweeper {
+	return &sweeper{Client: c, slots: make(chan struct{}, c.config.Concurrency)}
+}
+
+// untilDue returns the time until the next operation is due, at most maxSweepInterval.
+func (s *sweeper) untilDue(ctx context.Context) (wait time.Duration, err error) {
+	ctx, cancel := context.WithTimeout(ctx, sweepTimeout)
+	defer cancel()
+	err = s.db.QueryRow(ctx, `
+		SELECT least(min(due_at) - clock_timestamp(), $1)
+		FROM operations
+		WHERE state <> 'done' AND array_position($2::text[], kind) IS NOT NULL`,
+		maxSweepInterval, s.kinds()).Scan(&wait)
+	return wait, err
+}
+
+// sweep delivers everything that is due. A crash leaves the current batch for the next sweep.
+func (s *sweeper) sweep(ctx context.Context) (total int, _ error) {
+	for {
+		due, err := s.sweepBatch(ctx)
 		if err != nil {
-			return total, fmt.Errorf("sweeping overdue operations: %w", err)
+			return total, fmt.Errorf("sweeping operations: %w", err)
 		}
-		if total += n; n < sweepBatchSize {
+		if s.queue == nil {
+			s.runAll(ctx, due)
+		}
+		if total += len(due); len(due) < sweepBatchSize {
 			return total, nil
 		}
 	}
 }
 
-// untilDue returns the time until the next operation is due, at most maxSweepInterval.
-func (s *Sweeper) untilDue(ctx context.Context) (wait time.Duration, err error) {
-	ctx, cancel := context.WithTimeout(ctx, sweepTimeout)
-	defer cancel()
-	err = s.store.pool.QueryRow(ctx, `
-		SELECT least(min(due_at) - clock_timestamp(), $1)
-		FROM operations
-		WHERE state <> 'done'`, maxSweepInterval).Scan(&wait)
-	return wait, err
-}
-
-func (s *Sweeper) sweepBatch(ctx context.Context) (n int, err error) {
-	ctx, cancel := context.WithTimeout(ctx, sweepTimeout)
-	defer cancel()
-	err = postgres.InTx(ctx, s.store.pool, func(tx pgx.Tx) error {
-		if err := postgres.SetIdleTimeout(ctx, tx, sweepIdleTimeout); err != nil {
-			return err
+func (s *sweeper) runAll(ctx context.Context, due []Delivery) {
+	for _, d := range due {
+		select {
+		case s.slots <- struct{}{}:
+		case <-ctx.Done():
+			return
 		}
-		overdue, err := resetOverdue(ctx, tx, s.store.ttl)
-		if err != nil {
-			return err
-		}
-		n = len(overdue)
-		var known []Overdue
-		for _, op := range overdue {
-			if slices.Contains(s.config.Kinds, op.Kind) {
-				known = append(known, op)
-			} else if err := markUnknownKind(ctx, tx, op.Operation); err != nil {
-				return err
+		s.running.Go(func() {
+			defer func() { <-s.slots }()
+			if _, err := s.Run(ctx, d.Key, &RunOptions{Source: "sweeper"}); err != nil && !IsSkipped(err) {
+				s.config.Logger.ErrorContext(ctx, "operation failed to run", "op_key", d.Key, "error", err)
 			}
-		}
-		if len(known) == 0 {
-			return nil
-		}
-		return s.config.Enqueue(ctx, tx, known)
-	})
-	return n, err
+		})
+	}
 }
 
-// resetOverdue makes a batch of overdue operations pending, and due again after ttl in case this delivery is lost.
-// An operation that was already pending is probably in a backlog, where sweeping it only adds load. Its interval
+func (s *sweeper) sweepBatch(ctx context.Context) (due []Delivery, err error) {
+	ctx, cancel := context.WithTimeout(ctx, sweepTimeout)
+	defer cancel()
+	err = s.inTx(ctx, func(tx pgx.Tx) (err error) {
+		// This releases the row locks of a frozen sweeper.
+		if _, err := tx.Exec(ctx, `SET LOCAL idle_in_transaction_session_timeout = '2s'`); err != nil {
+			return err
+		}
+		if due, err = s.resetOverdue(ctx, tx); err != nil || len(due) == 0 || s.queue == nil {
+			return err
+		}
+		return s.queue.DeliverTx(ctx, tx, due)
+	})
+	return due, err
+}
+
+// resetOverdue makes a batch of overdue operations pending, and due again after a lease TTL in case this delivery is
+// lost. An operation that was already pending is probably in a backlog, where sweeping it only adds load. Its interval
 // doubles, up to 10 minutes, and it gets no timeline event.
-func resetOverdue(ctx context.Context, tx pgx.Tx, ttl time.Duration) ([]Overdue, error) {
-	rows, _ := tx.Query(ctx, `
+//
+// Kinds are matched with array_position, so that the planner keeps to the index of unfinished operations.
+func (s *sweeper) resetOverdue(ctx context.Context, tx pgx.Tx) ([]Delivery, error) {
+	rows, _ := s.schema.On(tx).Query(ctx, `
 		WITH overdue AS (
 			SELECT op_key AS key, state AS previous_state, updated_at AS previous_updated_at,
 				due_at AS previous_due_at, owner AS previous_owner
 			FROM operations
-			WHERE state <> 'done'
+			WHERE state <> 'done' AND array_position(@kinds::text[], kind) IS NOT NULL
 				AND due_at <= (SELECT clock_timestamp()) -- a subquery is evaluated once, so the index applies
 			ORDER BY due_at
-			LIMIT $2
+			LIMIT @limit
 			FOR NO KEY UPDATE SKIP LOCKED
 		), swept AS (
 			UPDATE operations
 			SET state = 'pending', owner = NULL, updated_at = clock_timestamp(),
-				due_at = clock_timestamp() + greatest($1::interval,
+				due_at = clock_timestamp() + greatest(@ttl::interval,
 					CASE state WHEN 'pending' THEN least(2 * (due_at - updated_at), '10 minutes') END),
-				`+setExpired+`
+				`+store.SetExpired+`
 			FROM overdue
 			WHERE op_key = overdue.key
 			RETURNING *
@@ -151,19 +151,12 @@ func resetOverdue(ctx context.Context, tx pgx.Tx, ttl time.Duration) ([]Overdue,
 			FROM swept
 			WHERE previous_state <> 'pending'
 		)
-		SELECT `+columns+`, previous_state, previous_updated_at FROM swept`, ttl, sweepBatchSize)
-	return pgx.CollectRows(rows, pgx.RowToStructByName[Overdue])
-}
-
-func markUnknownKind(ctx context.Context, tx pgx.Tx, op Operation) error {
-	message := fmt.Sprintf("no handler is registered for kind %q; deploy a version that has one, then retry", op.Kind)
-	_, err := tx.Exec(ctx, `
-		UPDATE operations
-		SET state = 'stuck', due_at = NULL, reason = $2, error = $3
-		WHERE op_key = $1`, op.Key, ReasonUnknownKind, message)
-	if err != nil {
-		return err
-	}
-	return insertEvent(ctx, tx, op.Key, EventStuck, SourceSweeper,
-		EventDetail{Reason: ReasonUnknownKind, Error: message, Unknown: op.OutcomeUnknown})
+		SELECT op_key AS key, kind, coalesce(traceparent, '') AS traceparent, failures > 0 AS recovery,
+			-- An operation that was due at once, such as a requeued one, has not been delivered yet.
+			CASE WHEN previous_state = 'pending' AND previous_due_at - previous_updated_at > @ttl::interval / 2
+				THEN updated_at - previous_updated_at ELSE '0' END AS unclaimed
+		FROM swept
+		ORDER BY previous_due_at`,
+		pgx.NamedArgs{"kinds": s.kinds(), "limit": sweepBatchSize, "ttl": s.config.LeaseTTL})
+	return pgx.CollectRows(rows, pgx.RowToStructByName[Delivery])
 }

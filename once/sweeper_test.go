@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"shop/once"
+	"once"
 )
 
 func TestSweeper_RedeliversOverdueOperations(t *testing.T) {

@@ -5,19 +5,27 @@ import (
 	"context"
 	"time"
 
+	"go.opentelemetry.io/otel"
 	"go.opentelemetry.io/otel/attribute"
 	"go.opentelemetry.io/otel/codes"
+	"go.opentelemetry.io/otel/metric"
+	"go.opentelemetry.io/otel/propagation"
 	"go.opentelemetry.io/otel/trace"
 
-	"shop/internal/platform/telemetry"
+	"once/internal/store"
 )
 
+// These delegate to the global providers, so they do nothing until the program installs an SDK.
 var (
-	takeovers    = telemetry.NewCounter("takeovers", "Claims of an operation whose previous lease expired.")
-	fencedWrites = telemetry.NewCounter("fenced_writes", "Writes rejected because the lease was lost.")
-	replayCount  = telemetry.NewCounter("replays", "Duplicates served from a stored result.")
-	runCount     = telemetry.NewCounter("operation_runs", "Runs of an operation, by the outcome or state they left.")
-	callTimer    = telemetry.NewTimer("provider_call_duration", "Provider calls made under a lease.")
+	tracer = otel.Tracer("once")
+
+	takeovers    = store.NewCounter("takeovers", "Claims of an operation whose previous lease expired.")
+	fencedWrites = store.NewCounter("fenced_writes", "Writes rejected because the lease was lost.")
+	runs         = store.NewCounter("operation_runs", "Runs of an operation, by the outcome or state they left.")
+
+	callDuration, _ = store.Meter.Float64Histogram("provider_call_duration",
+		metric.WithDescription("Provider calls made under a lease."), metric.WithUnit("s"),
+		metric.WithExplicitBucketBoundaries(.005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10, 30))
 )
 
 // initCounters exports the counters of rare events as zero. Otherwise a rate would miss the first event.
@@ -26,49 +34,59 @@ func initCounters() {
 	fencedWrites.Add(context.Background(), 0)
 }
 
+// traceparent encodes the span in ctx for storage (https://www.w3.org/TR/trace-context/). It is empty without one.
+func traceparent(ctx context.Context) string {
+	carrier := propagation.MapCarrier{}
+	propagation.TraceContext{}.Inject(ctx, carrier)
+	return carrier["traceparent"]
+}
+
 // observe starts the lease's span in the operation's own trace. If something else prompted the claim, such as a
 // webhook, the span links to that trace.
-func (l *Lease) observe(ctx context.Context) (_ context.Context, end func(error)) {
-	if l.Failures > 0 {
+func (op *Op) observe(ctx context.Context) (_ context.Context, end func(error)) {
+	if op.Failures > 0 {
 		takeovers.Add(ctx, 1)
 	}
 
 	var links []trace.Link
-	if telemetry.Parse(l.Traceparent).TraceID() != trace.SpanContextFromContext(ctx).TraceID() {
-		links = append(links, trace.LinkFromContext(ctx))
-		ctx = telemetry.Resume(ctx, l.Traceparent)
+	own := propagation.TraceContext{}.Extract(ctx, propagation.MapCarrier{"traceparent": op.Traceparent})
+	if trace.SpanContextFromContext(own).TraceID() != trace.SpanContextFromContext(ctx).TraceID() {
+		links, ctx = append(links, trace.LinkFromContext(ctx)), own
 	}
-	ctx, span := telemetry.Tracer.Start(ctx, "operation "+l.Kind, trace.WithLinks(links...), trace.WithAttributes(
-		attribute.String("operation.key", string(l.Key)), attribute.Int64("operation.fence", l.Fence)))
+	ctx, span := tracer.Start(ctx, "operation "+op.Kind, trace.WithLinks(links...), trace.WithAttributes(
+		attribute.String("operation.key", string(op.Key)), attribute.Int64("operation.fence", op.Fence)))
 
-	return telemetry.WithLogAttr(ctx, "op_key", string(l.Key)), func(err error) {
-		countRun(ctx, l.Operation)
-		span.SetAttributes(attribute.String("operation.state", string(l.State)),
-			attribute.String("operation.outcome", string(l.Outcome)),
-			attribute.String("operation.reason", string(l.Reason)))
-		telemetry.End(span, err)
+	return ctx, func(err error) {
+		defer span.End()
+		countRun(ctx, op.Operation)
+		span.SetAttributes(attribute.String("operation.state", string(op.State)),
+			attribute.String("operation.outcome", string(op.Outcome)),
+			attribute.String("operation.reason", string(op.Reason)))
 
-		// Such a run returns no error, so its caller logs nothing.
-		if err == nil && (l.State == Stuck || l.Outcome == Failed || l.State == Waiting && l.called && l.Error != "") {
-			l.store.log.WarnContext(ctx, "operation attempt failed",
-				"kind", l.Kind, "op_key", l.Key, "state", l.State, "reason", l.Reason)
+		retrying := op.State == Waiting && op.Error != "" && (op.called || op.Reason == ReasonOutcomeUnknown)
+		if err != nil {
+			span.SetStatus(codes.Error, "")
+		} else if retrying || op.State == Stuck || op.Outcome == Failed { // the caller gets no error to log
+			op.client.config.Logger.WarnContext(ctx, "operation attempt failed",
+				"kind", op.Kind, "op_key", op.Key, "state", op.State, "reason", op.Reason, "error", op.Error)
 		}
 	}
 }
 
 func countRun(ctx context.Context, op Operation) {
-	runCount.Add(ctx, 1, telemetry.Labels("kind", op.Kind, "result", cmp.Or(string(op.Outcome), string(op.State))))
+	result := cmp.Or(string(op.Outcome), string(op.State))
+	runs.Add(ctx, 1, metric.WithAttributes(attribute.String("kind", op.Kind), attribute.String("result", result)))
 }
 
 // observeCall records a call after the fact, because only then is it known whether a request was sent.
-func (l *Lease) observeCall(ctx context.Context, call Call, start time.Time) {
+func (op *Op) observeCall(ctx context.Context, call CallInfo, start time.Time) {
 	if call.Name == "" {
 		return
 	}
-	_, span := telemetry.Tracer.Start(ctx, l.Kind+" "+call.Name,
+	_, span := tracer.Start(ctx, op.Kind+" "+call.Name,
 		trace.WithTimestamp(start), trace.WithSpanKind(trace.SpanKindClient), trace.WithAttributes(
 			attribute.Int("provider.status", call.Status), attribute.Bool("provider.replayed", call.Replayed),
-			attribute.String("provider.request_id", CleanText(call.RequestID))))
+			attribute.String("provider.request_id", store.CleanText(call.RequestID))))
 	defer span.End()
 
 	result := "ok"
@@ -76,5 +94,6 @@ func (l *Lease) observeCall(ctx context.Context, call Call, start time.Time) {
 		result = "error"
 		span.SetStatus(codes.Error, "")
 	}
-	callTimer.Since(ctx, start, "kind", l.Kind, "call", call.Name, "result", result)
+	callDuration.Record(ctx, time.Since(start).Seconds(), metric.WithAttributes(
+		attribute.String("kind", op.Kind), attribute.String("call", call.Name), attribute.String("result", result)))
 }

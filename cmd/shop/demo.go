@@ -7,10 +7,10 @@ import (
 	"html/template"
 	"time"
 
+	"once/stripesim"
 	"shop/internal/app"
 	"shop/internal/dev/demo"
 	"shop/internal/dev/mailsim"
-	"shop/once/stripesim"
 )
 
 type pgBinFlag struct {

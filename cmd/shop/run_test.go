@@ -16,6 +16,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"once"
+	"once/onceadmin"
 	"shop/internal/app"
 	"shop/internal/backoffice/actions"
 	"shop/internal/backoffice/auth"
@@ -25,9 +27,9 @@ import (
 	"shop/internal/orders"
 	"shop/internal/outbox"
 	"shop/internal/payments"
+	"shop/internal/platform/fault"
 	"shop/internal/platform/postgres"
 	"shop/migrations"
-	"shop/once"
 )
 
 // fixture points the environment at a new database and new simulators.
@@ -132,7 +134,7 @@ func TestWorker_RejectsMovableClockWithLiveKey(t *testing.T) {
 func TestWorker_AppliesDualApprovalToBulkItems(t *testing.T) {
 	f, ctx, log := newFixture(t), t.Context(), slog.New(slog.DiscardHandler)
 	f.place(payments.CaptureAutomatic)
-	ops := once.NewStore(f.pool, once.Options{Owner: "test"})
+	ops := once.NewClient(f.pool, &once.Config{InTx: postgres.InTx, Hook: fault.Hook, Owner: "test"})
 	queue, err := jobs.NewQueue(f.pool, ops, log)
 	require.NoError(t, err)
 	_, err = outbox.NewRelay(f.pool, queue.Dispatch, outbox.RelayOptions{}).RunOnce(ctx)
@@ -143,7 +145,7 @@ func TestWorker_AppliesDualApprovalToBulkItems(t *testing.T) {
 	service := actions.NewService(actions.Config{Pool: f.pool, Ops: ops, Orders: orders.NewStore(f.pool), Log: log})
 	bulk := actions.BulkParams{
 		ID: actions.NewBulkID(), Action: actions.Replay, Selection: "stuck operations",
-		Filter: once.Filter{State: once.Stuck},
+		Filter: onceadmin.Filter{State: once.Stuck},
 		Actor:  auth.Actor{ID: "usr_ada", Name: "Ada", Role: auth.Operator},
 	}
 	f.inTx(func(tx pgx.Tx) error { return service.CreateBulk(ctx, tx, bulk) })

@@ -5,9 +5,9 @@ import (
 	"errors"
 	"fmt"
 
+	"once"
 	"shop/internal/app"
 	"shop/internal/platform/jsonbody"
-	"shop/once"
 )
 
 type verifyCmd struct {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"once"
 	"shop/internal/backoffice/actions"
 	"shop/internal/backoffice/auth"
 	"shop/internal/jobs"
@@ -19,7 +20,6 @@ import (
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/postgres"
 	"shop/internal/web/api"
-	"shop/once"
 )
 
 const (

@@ -16,6 +16,8 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 
+	"once"
+	"once/onceadmin"
 	"shop/internal/backoffice/actions"
 	"shop/internal/backoffice/auth"
 	"shop/internal/dev/testutil/dbtest"
@@ -30,7 +32,6 @@ import (
 	"shop/internal/platform/postgres"
 	"shop/internal/web"
 	"shop/internal/web/live"
-	"shop/once"
 )
 
 const (
@@ -86,7 +87,7 @@ type shop struct {
 	ctx       context.Context
 	pool      *pgxpool.Pool
 	inst      installation.Installation
-	ops       *once.Store
+	ops       *once.Client
 	orders    *orders.Store
 	events    *payments.Events
 	actions   *actions.Service
@@ -103,7 +104,7 @@ func newShop(t *testing.T) *shop {
 	require.NoError(t, err)
 
 	s := &shop{ctx: ctx, pool: pool, inst: inst, orders: orders.NewStore(pool)}
-	s.ops = once.NewStore(pool, once.Options{Owner: "worker/1", LeaseTTL: time.Minute, Log: discardLog})
+	s.ops = once.NewClient(pool, &once.Config{InTx: postgres.InTx, Hook: fault.Hook, Owner: "worker/1", LeaseTTL: time.Minute, Logger: discardLog})
 	s.events = payments.NewEvents(pool, s.ops, inst, discardLog)
 	s.actions = actions.NewService(
 		actions.Config{Pool: pool, Ops: s.ops, Orders: s.orders, Installation: inst, Log: discardLog})
@@ -114,7 +115,7 @@ func newShop(t *testing.T) *shop {
 	keys := auth.NewStore(pool)
 	s.handler, err = web.Handler(web.Config{ShopURL: shopURL, Installation: inst}, web.Deps{
 		Pool: pool, Orders: s.orders, Ops: s.ops, Auth: keys, Events: s.events, Wake: func() {}, Log: discardLog,
-		Feed: live.NewHub(s.ops.Queries(), live.Options{Log: discardLog}),
+		Feed: live.NewHub(onceadmin.NewQueries(s.pool), live.Options{Log: discardLog}),
 	})
 	require.NoError(t, err)
 	require.NoError(t, keys.AddKey(ctx, apiKey, orders.DefaultMerchant))
@@ -282,7 +283,7 @@ func (m *machine) run(t task) {
 
 func (m *machine) runOperation(t task, handler once.Handler) {
 	m.expect(handler != nil, "no handler for %s", t.Name)
-	opts := once.DoOptions{Source: once.SourceQueue, Early: t.JobID != 0}
+	opts := once.RunOptions{Source: onceadmin.SourceQueue, Early: t.JobID != 0}
 	op, err := m.ops.Do(fault.With(m.ctx, m), t.Key, opts, handler)
 	if err != nil {
 		m.note("%s %.6s: %v", t.Name, t.Key, err) // an error that persists fails the drain

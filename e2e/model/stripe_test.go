@@ -12,7 +12,7 @@ import (
 	"strings"
 	"sync"
 
-	"shop/once/stripesim"
+	"once/stripesim"
 )
 
 // simulator is Stripe, behind a network that can delay a request until long after its sender has given up.

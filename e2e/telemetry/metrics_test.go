@@ -18,9 +18,10 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"once"
 	"shop/internal/platform/alerts"
+	"shop/internal/platform/fault"
 	"shop/internal/platform/postgres"
-	"shop/once"
 )
 
 const configDir = "../../deploy/observability/"
@@ -56,7 +57,7 @@ func TestMetrics_AnswerDashboardQueries(t *testing.T) {
 	s.order(t)
 	require.NoError(t, alerts.Raise(t.Context(), s.pool, alerts.Alert{Code: "example", Message: "Example."}))
 	require.NoError(t, postgres.InTx(t.Context(), s.pool, func(tx pgx.Tx) error {
-		_, err := once.NewStore(s.pool, once.Options{LeaseTTL: 1}).Plan(t.Context(), tx, "",
+		_, err := once.NewClient(s.pool, &once.Config{InTx: postgres.InTx, Hook: fault.Hook, LeaseTTL: 1}).Plan(t.Context(), tx, "",
 			once.Spec{Kind: "unknown", Identity: map[string]int{"id": 1}})
 		return err
 	}))

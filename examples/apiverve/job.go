@@ -15,9 +15,10 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"once"
+	"once/onceadmin"
 	"shop/internal/platform/backoff"
 	"shop/internal/platform/postgres"
-	"shop/once"
 )
 
 // maxAttempts bounds consecutive attempts that finish no item. Together they outlast a killed run's leases.
@@ -32,7 +33,7 @@ var (
 // job stores each item's first result under its operation key. Rerunning it replaces the sweeper.
 type job struct {
 	pool *pgxpool.Pool
-	ops  *once.Store
+	ops  *once.Client
 	api  client
 
 	spent  int // successful responses in this run
@@ -117,9 +118,9 @@ func (j *job) plan(ctx context.Context, items []item) (keys []once.Key, err erro
 		specs = append(specs, once.Spec{Kind: "enrich", Identity: digest})
 	}
 
-	var planned []once.PlanResult
+	var planned []once.Enqueued
 	err = postgres.InTx(ctx, j.pool, func(tx pgx.Tx) (err error) {
-		planned, err = j.ops.Plan(ctx, tx, once.SourceSchedule, specs...)
+		planned, err = j.ops.Plan(ctx, tx, onceadmin.SourceSchedule, specs...)
 		return err
 	})
 	for _, p := range planned {
@@ -130,7 +131,7 @@ func (j *job) plan(ctx context.Context, items []item) (keys []once.Key, err erro
 
 // attempt sends the items that it can lease in one request. It returns an error if the job must stop.
 func (j *job) attempt(ctx context.Context, keys []once.Key, items []item) error {
-	batch, err := j.ops.ClaimBatch(ctx, once.SourceSchedule, keys...)
+	batch, err := j.ops.ClaimBatch(ctx, onceadmin.SourceSchedule, keys...)
 	if err != nil || len(batch) == 0 {
 		return err
 	}
@@ -141,9 +142,9 @@ func (j *job) attempt(ctx context.Context, keys []once.Key, items []item) error 
 
 	// A crash from here until an item completes costs that item's credit again.
 	var results []result
-	err = batch.Call(ctx, func(ctx context.Context) (_ once.Call, err error) {
+	err = batch.Call(ctx, func(ctx context.Context) (_ once.CallInfo, err error) {
 		results, err = j.api.send(ctx, claimed)
-		return once.Call{Name: j.api.endpoint}, err
+		return once.CallInfo{Name: j.api.endpoint}, err
 	})
 	if results == nil { // release every lease for the next run
 		results = slices.Repeat([]result{{Code: noResponse}}, len(batch))
@@ -164,7 +165,7 @@ func shouldResend(code int) bool {
 }
 
 // store ends an item's lease.
-func (j *job) store(ctx context.Context, lease *once.Lease, r result) error {
+func (j *job) store(ctx context.Context, lease *once.Op, r result) error {
 	if shouldResend(r.Code) {
 		return lease.Wait(ctx, once.WaitParams{Reason: "resend", OutcomeUnknown: r.Code == noResponse})
 	}
@@ -183,7 +184,7 @@ func (j *job) store(ctx context.Context, lease *once.Lease, r result) error {
 
 // finished returns the operations that are done, in the order of keys.
 func (j *job) finished(ctx context.Context, keys []once.Key) (done []once.Operation, err error) {
-	ops, err := j.ops.Queries().List(ctx, once.Filter{Keys: keys})
+	ops, err := onceadmin.NewQueries(j.pool).List(ctx, onceadmin.Filter{Keys: keys})
 	for _, key := range keys {
 		for _, op := range ops {
 			if op.Key == key && op.State == once.Done {

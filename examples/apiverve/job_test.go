@@ -16,9 +16,11 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"once"
 	"shop/examples/internal/exampletest"
 	"shop/internal/dev/testutil/dbtest"
-	"shop/once"
+	"shop/internal/platform/fault"
+	"shop/internal/platform/postgres"
 )
 
 // TestMain lets the test binary act as the command, so that a test has a real process to kill.
@@ -49,7 +51,7 @@ func newFixture(t *testing.T) *fixture {
 }
 
 func (f *fixture) job() *job {
-	ops := once.NewStore(f.pool, once.Options{Owner: "test", LeaseTTL: time.Hour})
+	ops := once.NewClient(f.pool, &once.Config{InTx: postgres.InTx, Hook: fault.Hook, Owner: "test", LeaseTTL: time.Hour})
 	return &job{pool: f.pool, ops: ops, api: f.api}
 }
 

@@ -14,8 +14,10 @@ import (
 	"os/signal"
 	"syscall"
 
+	"once"
 	"shop/examples/internal/exampledb"
-	"shop/once"
+	"shop/internal/platform/fault"
+	"shop/internal/platform/postgres"
 )
 
 var (
@@ -47,7 +49,7 @@ func run(ctx context.Context) error {
 	}
 	defer pool.Close()
 
-	ops := once.NewStore(pool, once.Options{Owner: fmt.Sprint("apiverve/", os.Getpid())})
+	ops := once.NewClient(pool, &once.Config{InTx: postgres.InTx, Hook: fault.Hook, Owner: fmt.Sprint("apiverve/", os.Getpid())})
 	return (&job{pool: pool, ops: ops, api: api}).run(ctx, items, *batchSize, os.Stdout)
 }
 

@@ -18,10 +18,10 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 
+	"once"
 	"shop/examples/internal/exampledb"
 	"shop/examples/internal/exampletest"
 	"shop/internal/outbox"
-	"shop/once"
 )
 
 // TestMain lets the test binary act as the command, with additional subcommands that misbehave.

@@ -15,9 +15,10 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"once"
+	"once/onceadmin"
 	"shop/internal/platform/backoff"
 	"shop/internal/platform/postgres"
-	"shop/once"
 )
 
 const (
@@ -40,7 +41,7 @@ var (
 // notifier is the idempotent consumer. It needs no sweeper, because the broker redelivers unfinished work.
 type notifier struct {
 	pool     *pgxpool.Pool
-	ops      *once.Store
+	ops      *once.Client
 	provider string // URL of a service that supports Idempotency-Key
 }
 
@@ -55,9 +56,9 @@ func (n *notifier) handle(ctx context.Context, body []byte) error {
 		return n.park(ctx, body, err)
 	}
 
-	var planned []once.PlanResult
+	var planned []once.Enqueued
 	err = postgres.InTx(ctx, n.pool, func(tx pgx.Tx) (err error) {
-		planned, err = n.ops.Plan(ctx, tx, once.SourceQueue, spec)
+		planned, err = n.ops.Plan(ctx, tx, onceadmin.SourceQueue, spec)
 		return err
 	})
 	switch {
@@ -70,7 +71,7 @@ func (n *notifier) handle(ctx context.Context, body []byte) error {
 		return nil
 	}
 
-	op, err := n.ops.Do(ctx, planned[0].Key, once.DoOptions{Source: once.SourceQueue}, n.send)
+	op, err := n.ops.Do(ctx, planned[0].Key, once.RunOptions{Source: onceadmin.SourceQueue}, n.send)
 	switch op.State {
 	case once.Done:
 		slog.Info("done", "id", spec.SubjectID)
@@ -123,8 +124,8 @@ func (n *notifier) retry(ctx context.Context, id string) error {
 	if err != nil {
 		return err
 	}
-	op, err := n.ops.Do(ctx, key, once.DoOptions{Force: true},
-		func(ctx context.Context, lease *once.Lease) error {
+	op, err := n.ops.Do(ctx, key, once.RunOptions{Force: true},
+		func(ctx context.Context, lease *once.Op) error {
 			if err := n.post(ctx, lease); err != nil {
 				return markStuck(ctx, lease, err)
 			}
@@ -141,7 +142,7 @@ func (n *notifier) retry(ctx context.Context, id string) error {
 }
 
 // send is the effect. After a crash here, the next lease holder retries with the same idempotency key.
-func (n *notifier) send(ctx context.Context, lease *once.Lease) error {
+func (n *notifier) send(ctx context.Context, lease *once.Op) error {
 	if lease.Age() > keyWindow {
 		return markStuck(ctx, lease, errors.New("the idempotency key may have expired; check the provider's logs"))
 	}
@@ -159,9 +160,9 @@ func (n *notifier) send(ctx context.Context, lease *once.Lease) error {
 }
 
 // post returns nil if the provider has accepted the notification.
-func (n *notifier) post(ctx context.Context, lease *once.Lease) error {
-	return lease.Call(ctx, func(ctx context.Context) (once.Call, error) {
-		call := once.Call{Name: "send", Key: lease.Key.Call("send").String()}
+func (n *notifier) post(ctx context.Context, lease *once.Op) error {
+	return lease.Track(ctx, func(ctx context.Context) (once.CallInfo, error) {
+		call := once.CallInfo{Name: "send", Key: lease.Key.Call("send")}
 		req, err := http.NewRequestWithContext(ctx, http.MethodPost, n.provider, bytes.NewReader(lease.Params))
 		if err != nil {
 			return call, err
@@ -184,7 +185,7 @@ func (n *notifier) post(ctx context.Context, lease *once.Lease) error {
 	})
 }
 
-func complete(ctx context.Context, lease *once.Lease) error {
+func complete(ctx context.Context, lease *once.Op) error {
 	done := once.Completion{Outcome: once.Succeeded}
 	return lease.Complete(ctx, done, func(ctx context.Context, tx pgx.Tx) error {
 		_, err := tx.Exec(ctx, `INSERT INTO notifications (id) VALUES ($1)`, lease.SubjectID)
@@ -192,7 +193,7 @@ func complete(ctx context.Context, lease *once.Lease) error {
 	})
 }
 
-func markStuck(ctx context.Context, lease *once.Lease, cause error) error {
+func markStuck(ctx context.Context, lease *once.Op, cause error) error {
 	slog.Error("notification stuck", "id", lease.SubjectID, "error", cause)
 	return lease.MarkStuck(ctx, once.StuckParams{
 		Reason: "provider_error", Error: cause.Error(),

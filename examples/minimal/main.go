@@ -16,11 +16,13 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"once"
+	"once/onceadmin"
 	"shop/internal/idempotency"
 	"shop/internal/outbox"
 	"shop/internal/platform/backoff"
+	"shop/internal/platform/fault"
 	"shop/internal/platform/postgres"
-	"shop/once"
 )
 
 const kind = "send-sms"
@@ -54,7 +56,7 @@ func run(ctx context.Context) error {
 		}
 	}
 	owner := fmt.Sprint("sms/", os.Getpid())
-	ops := once.NewStore(pool, once.Options{Owner: owner, LeaseTTL: 2 * time.Second})
+	ops := once.NewClient(pool, &once.Config{InTx: postgres.InTx, Hook: fault.Hook, Owner: owner, LeaseTTL: 2 * time.Second})
 
 	// Step 2: the relay turns each outbox message into an operation.
 	go outbox.NewRelay(pool, func(ctx context.Context, tx pgx.Tx, messages []outbox.Message) error {
@@ -64,7 +66,7 @@ func run(ctx context.Context) error {
 				Kind: kind, Identity: m.SubjectID, Params: m.Payload, CreatedAt: m.CreatedAt,
 			})
 		}
-		_, err := ops.Plan(ctx, tx, once.SourceRelay, specs...)
+		_, err := ops.Plan(ctx, tx, onceadmin.SourceRelay, specs...)
 		return err
 	}, outbox.RelayOptions{}).Run(ctx)
 
@@ -110,21 +112,21 @@ func accept(w http.ResponseWriter, r *http.Request, tx pgx.Tx, key once.Key) {
 	fmt.Fprintln(w, id)
 }
 
-func deliver(ctx context.Context, ops *once.Store, key once.Key) {
-	if _, err := ops.Do(ctx, key, once.DoOptions{}, send); err != nil && !once.IsSkipped(err) {
+func deliver(ctx context.Context, ops *once.Client, key once.Key) {
+	if _, err := ops.Do(ctx, key, once.RunOptions{}, send); err != nil && !once.IsSkipped(err) {
 		log.Print(err)
 	}
 }
 
 // send is step 4. If the process crashes here, the lease expires and the next worker retries with the same key.
-func send(ctx context.Context, lease *once.Lease) error {
+func send(ctx context.Context, lease *once.Op) error {
 	if lease.Age() > 20*time.Hour {
 		return lease.MarkStuck(ctx, once.StuckParams{
 			Reason: "key_expired", Error: "the provider may have expired the key; check its logs", OutcomeUnknown: true,
 		}, nil)
 	}
-	call := once.Call{Name: "send", Key: lease.Key.Call("send").String()}
-	err := lease.Call(ctx, func(ctx context.Context) (once.Call, error) {
+	call := once.CallInfo{Name: "send", Key: lease.Key.Call("send")}
+	err := lease.Track(ctx, func(ctx context.Context) (once.CallInfo, error) {
 		req, err := http.NewRequestWithContext(ctx, http.MethodPost, *provider, bytes.NewReader(lease.Params))
 		if err != nil {
 			return call, err

@@ -14,8 +14,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"once/onceadmin"
 	"shop/internal/dev/testutil/dbtest"
-	"shop/once"
 )
 
 // TestMain lets the test binary act as the service, so that the test has a real process to kill.
@@ -50,7 +50,7 @@ func TestService_SendsOnceWhenKilledMidEffect(t *testing.T) {
 	_, url = start(t, databaseURL, "-provider", provider.URL)
 	require.Equal(t, id, post(t, url), "the client's retry is replayed")
 	require.Eventually(t, func() bool {
-		ops, err := once.NewQueries(pool).List(t.Context(), once.Filter{Kind: kind})
+		ops, err := onceadmin.NewQueries(pool).List(t.Context(), onceadmin.Filter{Kind: kind})
 		return err == nil && len(ops) == 1 && ops[0].Succeeded()
 	}, time.Minute, 20*time.Millisecond)
 

@@ -14,9 +14,9 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/redis/go-redis/v9"
 
+	"once"
 	"shop/examples/internal/exampledb"
 	"shop/internal/idempotency"
-	"shop/once"
 )
 
 const schema = `CREATE TABLE IF NOT EXISTS tickets (id bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY)`

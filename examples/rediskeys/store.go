@@ -13,10 +13,10 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/redis/go-redis/v9"
 
+	"once"
 	"shop/internal/idempotency"
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/postgres"
-	"shop/once"
 )
 
 // Store is an idempotency.KeyStore on Redis 7 or later. All fields are required.

@@ -15,10 +15,12 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"once"
 	"shop/examples/internal/exampletest"
 	"shop/internal/dev/testutil/dbtest"
 	"shop/internal/idempotency"
-	"shop/once"
+	"shop/internal/platform/fault"
+	"shop/internal/platform/postgres"
 )
 
 type fixture struct {
@@ -34,7 +36,7 @@ func onPostgres(t *testing.T, ttl time.Duration) *fixture {
 	f := &fixture{T: t, pool: dbtest.New(t)}
 	_, err := f.pool.Exec(t.Context(), schema)
 	require.NoError(t, err)
-	f.store = idempotency.NewStore(once.NewStore(f.pool, once.Options{}), idempotency.Options{TTL: ttl})
+	f.store = idempotency.NewStore(once.NewClient(f.pool, &once.Config{InTx: postgres.InTx, Hook: fault.Hook}), idempotency.Options{TTL: ttl})
 	return f
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"golang.org/x/sync/errgroup"
 
+	"once"
 	"shop/internal/backoffice/actions"
 	"shop/internal/jobs"
 	"shop/internal/orders"
@@ -27,7 +28,6 @@ import (
 	"shop/internal/platform/secrets"
 	"shop/internal/receipts"
 	"shop/migrations"
-	"shop/once"
 )
 
 // DB is an open database with a compatible schema.
@@ -38,17 +38,17 @@ type DB struct {
 	direct       *pgxpool.Pool // see sessionPool
 	installation installation.Installation
 	orders       *orders.Store
-	ops          *once.Store
+	ops          *once.Client
 	log          *slog.Logger
 }
 
 // Open connects to a migrated database. role names the process in pg_stat_activity and on timelines.
 // It returns migrations.ErrIncompatible for a pre-release schema.
 func Open(ctx context.Context, c DatabaseConfig, role string, log *slog.Logger) (*DB, error) {
-	return open(ctx, c, role, once.Options{Log: log})
+	return open(ctx, c, role, once.Config{Logger: log})
 }
 
-func open(ctx context.Context, c DatabaseConfig, role string, opts once.Options) (*DB, error) {
+func open(ctx context.Context, c DatabaseConfig, role string, opts once.Config) (*DB, error) {
 	host, err := os.Hostname()
 	if err != nil {
 		return nil, fmt.Errorf("reading the hostname: %w", err)
@@ -63,9 +63,10 @@ func open(ctx context.Context, c DatabaseConfig, role string, opts once.Options)
 	if err != nil {
 		return nil, err
 	}
+	opts.InTx, opts.Hook = postgres.InTx, fault.Hook
 	db := &DB{
-		Pool: pool, connector: connector, log: opts.Log,
-		orders: orders.NewStore(pool), ops: once.NewStore(pool, opts),
+		Pool: pool, connector: connector, log: opts.Logger,
+		orders: orders.NewStore(pool), ops: once.NewClient(pool, &opts),
 	}
 
 	if err = migrations.CheckCompatible(ctx, pool); err == nil {
@@ -127,7 +128,7 @@ func newProcess(ctx context.Context, c Config, role string, log *slog.Logger) (_
 	if err = c.waitForDatabase(ctx, role, log); err != nil {
 		return nil, err
 	}
-	if p.DB, err = open(ctx, c.DatabaseConfig, role, once.Options{LeaseTTL: c.Lease, Log: log}); err != nil {
+	if p.DB, err = open(ctx, c.DatabaseConfig, role, once.Config{LeaseTTL: c.Lease, Logger: log}); err != nil {
 		return nil, err
 	}
 	p.connector.logProblem(ctx, log)

@@ -11,6 +11,7 @@ import (
 
 	"go.opentelemetry.io/otel/metric"
 
+	"once/onceadmin"
 	"shop/internal/outbox"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/alerts"
@@ -127,8 +128,8 @@ func (p *process) stateMetrics() task {
 		interval   = g.seconds("verification_interval", "Configured time between verifications.")
 	)
 	return g.report(func(ctx context.Context, o metric.Observer) {
-		counts, countErr := p.ops.Queries().CountUnfinishedByKind(ctx)
-		groups, attentionErr := p.ops.Queries().Attention(ctx)
+		counts, countErr := onceadmin.NewQueries(p.Pool).CountUnfinishedByKind(ctx)
+		groups, attentionErr := onceadmin.NewQueries(p.Pool).Attention(ctx)
 		backlog, backlogErr := outbox.NewQueries(p.Pool).Backlog(ctx)
 		active, alertsErr := alerts.Active(ctx, p.Pool)
 		status, statusErr := verify.LoadStatus(ctx, p.Pool)

@@ -14,6 +14,7 @@ import (
 
 	"golang.org/x/time/rate"
 
+	"once/onceadmin"
 	"shop/internal/backoffice/auth"
 	"shop/internal/backoffice/stats"
 	"shop/internal/jobs"
@@ -256,7 +257,7 @@ func (p *process) webDeps(c WebConfig, experiments weblab.Experiments) (web.Deps
 		Receipts:  p.newReceipts(nil), // previews only
 		Jobs:      p.queue,
 		JobsUI:    jobsUI,
-		Feed:      live.NewHub(p.ops.Queries(), live.Options{Log: p.log}),
+		Feed:      live.NewHub(onceadmin.NewQueries(p.Pool), live.Options{Log: p.log}),
 		AdminFeed: admin.NewFeed(p.Pool, p.log),
 		Wake:      p.relay.Wake,
 		Log:       p.log,

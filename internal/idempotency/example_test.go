@@ -9,15 +9,17 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"once"
 	"shop/internal/dev/testutil/dbtest"
 	"shop/internal/idempotency"
-	"shop/once"
+	"shop/internal/platform/fault"
+	"shop/internal/platform/postgres"
 )
 
 func ExampleMiddleware() {
 	pool, drop := dbtest.ForExample()
 	defer drop()
-	ops := once.NewStore(pool, once.Options{})
+	ops := once.NewClient(pool, &once.Config{InTx: postgres.InTx, Hook: fault.Hook})
 	store := idempotency.NewStore(ops, idempotency.Options{TTL: 24 * time.Hour})
 
 	account := func(*http.Request) string { return "acct_1" }

@@ -11,9 +11,9 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"once"
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/jsonbody"
-	"shop/once"
 )
 
 const maxBodyBytes = 1 << 20

@@ -11,9 +11,11 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
+	"once"
 	"shop/internal/dev/testutil/dbtest"
 	"shop/internal/idempotency"
-	"shop/once"
+	"shop/internal/platform/fault"
+	"shop/internal/platform/postgres"
 )
 
 func post(h http.Handler, account, key, body string) *httptest.ResponseRecorder {
@@ -32,7 +34,7 @@ func TestMiddleware(t *testing.T) {
 	pool := dbtest.New(t)
 	_, err := pool.Exec(t.Context(), `CREATE TABLE notes (id text PRIMARY KEY)`)
 	require.NoError(t, err)
-	store := idempotency.NewStore(once.NewStore(pool, once.Options{}), idempotency.Options{TTL: time.Hour})
+	store := idempotency.NewStore(once.NewClient(pool, &once.Config{InTx: postgres.InTx, Hook: fault.Hook}), idempotency.Options{TTL: time.Hour})
 	var status int
 	create := func(w http.ResponseWriter, r *http.Request, tx pgx.Tx, key once.Key) {
 		_, err := tx.Exec(r.Context(), `INSERT INTO notes VALUES ($1)`, key)
@@ -67,7 +69,7 @@ func TestMiddleware(t *testing.T) {
 
 func TestMiddleware_ExpiredKeyRunsAgainUnlessBound(t *testing.T) {
 	t.Parallel()
-	ops := once.NewStore(dbtest.New(t), once.Options{})
+	ops := once.NewClient(dbtest.New(t), &once.Config{InTx: postgres.InTx, Hook: fault.Hook})
 	create := func(w http.ResponseWriter, _ *http.Request, _ pgx.Tx, _ once.Key) {
 		w.Header().Set("Location", "/notes/1")
 		w.WriteHeader(http.StatusCreated)
@@ -84,7 +86,7 @@ func TestMiddleware_ExpiredKeyRunsAgainUnlessBound(t *testing.T) {
 
 func TestMiddleware_RejectsRetryWhileInFlight(t *testing.T) {
 	t.Parallel()
-	ops := once.NewStore(dbtest.New(t), once.Options{})
+	ops := once.NewClient(dbtest.New(t), &once.Config{InTx: postgres.InTx, Hook: fault.Hook})
 	var handler http.Handler
 	var retry *httptest.ResponseRecorder
 	handler = idempotency.Middleware(idempotency.NewStore(ops, idempotency.Options{MaxWait: time.Millisecond}), account,

@@ -11,8 +11,8 @@ import (
 	"github.com/dunglas/httpsfv"
 	"github.com/go-json-experiment/json/jsontext"
 
+	"once"
 	"shop/internal/platform/apperr"
-	"shop/once"
 )
 
 // Header is the name of the request header that carries the key.

@@ -9,7 +9,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"shop/once"
+	"once"
+	"once/onceadmin"
 )
 
 // erasedValue replaces the hash of a private field, against which guesses could be tested. It matches any value.
@@ -57,7 +58,7 @@ func (s *Store) eraseLike(original, body []byte) (members map[string]json.RawMes
 // Erase removes the hashes of private fields from each request whose response mentions one of ids, and rewrites the
 // response body of those of RequestKind. A retry is still recognized, and receives the new body.
 func Erase(ctx context.Context, tx pgx.Tx, ids []string, rewrite func(body string) (string, error)) error {
-	commands := once.NewCommands(tx)
+	commands := onceadmin.NewCommands(tx)
 	ops, err := commands.LockResults(ctx, []string{RequestKind, FormKind}, ids)
 	if err != nil {
 		return err

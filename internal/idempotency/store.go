@@ -19,8 +19,9 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"once"
+	"once/onceadmin"
 	"shop/internal/platform/apperr"
-	"shop/once"
 )
 
 // Operation kinds for Options.Kind.
@@ -44,12 +45,12 @@ type Options struct {
 
 // Store runs requests and keeps their responses.
 type Store struct {
-	ops  *once.Store
+	ops  *once.Client
 	opts Options
 }
 
 // NewStore returns a Store that records requests in ops.
-func NewStore(ops *once.Store, opts Options) *Store {
+func NewStore(ops *once.Client, opts Options) *Store {
 	opts.Kind = cmp.Or(opts.Kind, RequestKind)
 	return &Store{ops: ops, opts: opts}
 }
@@ -116,8 +117,8 @@ func (s *Store) Do(ctx context.Context, r Request, handler Handler) (Result, err
 	spec := once.Spec{
 		Kind: s.opts.Kind, Identity: r.Identity, SubjectType: s.opts.ScopeType, SubjectID: r.Scope, Params: r.Body,
 	}
-	opts := once.RunOptions{
-		Source: once.SourceHTTP, RequestID: r.ID, TTL: s.opts.TTL, MaxWait: s.opts.MaxWait,
+	opts := once.TxOptions{
+		Source: onceadmin.SourceHTTP, RequestID: r.ID, TTL: s.opts.TTL, MaxWait: s.opts.MaxWait,
 	}
 	var rejection *Response
 	effect := func(ctx context.Context, tx pgx.Tx, key once.Key) (once.Completion, error) {

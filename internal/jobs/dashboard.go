@@ -20,9 +20,10 @@ import (
 	"github.com/riverqueue/river"
 	"riverqueue.com/riverui"
 
+	"once"
+	"once/onceriver"
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/postgres"
-	"shop/once"
 )
 
 // Job is one delivery of an operation. River deletes it about a day after it completes.
@@ -61,7 +62,7 @@ func (q *Queue) Jobs(ctx context.Context, key once.Key) ([]Job, error) {
 
 	var jobs []Job
 	for _, row := range slices.Backward(list.Jobs) {
-		var args operationArgs
+		var args onceriver.Args
 		if err := json.Unmarshal(row.EncodedArgs, &args); err != nil {
 			return nil, fmt.Errorf("decoding job %d: %w", row.ID, err)
 		}

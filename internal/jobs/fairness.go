@@ -7,9 +7,9 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
+	"once"
 	"shop/internal/platform/backoff"
 	"shop/internal/webhooks"
-	"shop/once"
 )
 
 // ReasonEndpointSlow means that a webhook delivery is waiting for its turn at a slow endpoint.
@@ -30,7 +30,7 @@ type fairDelivery struct {
 	slots    sync.Map // merchant → *semaphore.Weighted
 }
 
-func (f *fairDelivery) deliver(ctx context.Context, lease *once.Lease) error {
+func (f *fairDelivery) deliver(ctx context.Context, lease *once.Op) error {
 	endpoint := lease.SubjectID
 	if _, slow := f.slow.Load(endpoint); slow {
 		merchant, err := f.webhooks.MerchantOf(ctx, endpoint)

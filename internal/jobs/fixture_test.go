@@ -18,6 +18,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"once"
+	"once/onceriver"
 	"shop/internal/dev/testutil/dbtest"
 	"shop/internal/dev/testutil/simtest"
 	"shop/internal/orders"
@@ -32,7 +34,6 @@ import (
 	"shop/internal/receipts"
 	"shop/internal/verify"
 	"shop/internal/webhooks"
-	"shop/once"
 )
 
 const (
@@ -53,7 +54,7 @@ type fixture struct {
 	t                   *testing.T
 	ctx                 context.Context
 	pool                *pgxpool.Pool
-	ops                 *once.Store
+	ops                 *once.Client
 	orders              *orders.Store
 	relay               *outbox.Relay
 	gateway             *stripe.Gateway
@@ -71,7 +72,7 @@ func newFixture(t *testing.T) *fixture {
 	inst, err := installation.Load(f.ctx, pool)
 	require.NoError(t, err)
 	f.installationID = inst.ID
-	f.ops = once.NewStore(pool, once.Options{Owner: "test", LeaseTTL: time.Minute, Log: log})
+	f.ops = once.NewClient(pool, &once.Config{InTx: postgres.InTx, Hook: fault.Hook, Owner: "test", LeaseTTL: time.Minute, Logger: log})
 	f.gateway = stripe.NewGateway(stripe.Config{
 		SecretKey: "sk_test_jobs", BaseURL: f.stripeURL, Timeout: 30 * time.Second, Installation: inst.ID,
 	})
@@ -117,7 +118,7 @@ func (f *fixture) runJobs(ctx context.Context) error {
 			return err
 		}
 
-		var op river.Job[operationArgs]
+		var op river.Job[onceriver.Args]
 		var syncJob river.Job[syncArgs]
 		err := f.pool.QueryRow(ctx, `
 			DELETE FROM river_job
@@ -127,7 +128,7 @@ func (f *fixture) runJobs(ctx context.Context) error {
 		case errors.Is(err, pgx.ErrNoRows):
 			return nil
 		case op.Args.Key != "":
-			err = f.runOperation(ctx, &op)
+			err = onceriver.NewWorker(f.ops).Work(ctx, &op)
 		case err == nil:
 			err = f.runSync(ctx, &syncJob)
 		}
@@ -148,7 +149,7 @@ func (f *fixture) dispatch() {
 }
 
 func (f *fixture) sweep() {
-	_, err := f.queue.sweeper().RunOnce(f.ctx)
+	_, err := f.ops.Sweep(f.ctx)
 	require.NoError(f.t, err)
 }
 
@@ -185,7 +186,7 @@ func (f *fixture) placeWith(method payments.Method) (order orders.Order) {
 
 // request calls a function such as payments.RequestRefund in a transaction.
 func request[R, T any](
-	f *fixture, fn func(context.Context, pgx.Tx, *once.Store, R) (T, bool, error), params R,
+	f *fixture, fn func(context.Context, pgx.Tx, *once.Client, R) (T, bool, error), params R,
 ) error {
 	return postgres.InTx(f.ctx, f.pool, func(tx pgx.Tx) error {
 		_, _, err := fn(f.ctx, tx, f.ops, params)

@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"once"
 	"shop/internal/idempotency"
 	"shop/internal/orders"
 	"shop/internal/payments"
@@ -21,7 +22,6 @@ import (
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/fault"
 	"shop/internal/platform/postgres"
-	"shop/once"
 )
 
 // TestFaultMatrix_Full, behind the slow tag, covers every point.

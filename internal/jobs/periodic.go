@@ -10,6 +10,8 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"once"
+	"once/onceadmin"
 	"shop/internal/backoffice/auth"
 	"shop/internal/orders"
 	"shop/internal/outbox"
@@ -17,7 +19,6 @@ import (
 	"shop/internal/platform/postgres"
 	"shop/internal/receipts"
 	"shop/internal/webhooks"
-	"shop/once"
 )
 
 const (
@@ -74,7 +75,7 @@ func (w *Worker) releaseStock(ctx context.Context) error {
 // others. It is safe to run concurrently, and a crash leaves the remaining batches for the next run.
 func Cleanup(ctx context.Context, pool *pgxpool.Pool, config Config, log *slog.Logger) error {
 	config = config.withDefaults()
-	store, ops := orders.NewStore(pool), once.NewCommands(pool)
+	store, ops := orders.NewStore(pool), onceadmin.NewCommands(pool)
 	purge := func(kind string) func() (int, error) {
 		return func() (int, error) { return ops.Purge(ctx, kind, retention, batchSize) }
 	}
@@ -148,7 +149,7 @@ func (w *Worker) planReminderBatch(ctx context.Context, tx pgx.Tx, unpaid []orde
 	}
 
 	// Planning a reminder again would be harmless, but would count as a replay on every run.
-	existing, err := once.NewQueries(tx).Existing(ctx, keys)
+	existing, err := onceadmin.NewQueries(tx).Existing(ctx, keys)
 	if err != nil {
 		return err
 	}
@@ -158,5 +159,5 @@ func (w *Worker) planReminderBatch(ctx context.Context, tx pgx.Tx, unpaid []orde
 			b.specs = append(b.specs, specs[i])
 		}
 	}
-	return w.queue.submit(ctx, tx, once.SourceSchedule, b)
+	return w.queue.submit(ctx, tx, onceadmin.SourceSchedule, b)
 }

@@ -10,16 +10,16 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"once"
 	"shop/internal/idempotency"
 	"shop/internal/orders"
-	"shop/once"
 )
 
 func TestCleanup_DeletesOnlyExpiredData(t *testing.T) {
 	f := newFixture(t)
 	for _, kind := range []string{idempotency.FormKind, "stripe-event", "charge"} {
 		for _, age := range []string{"29 days", "31 days"} {
-			op, err := f.ops.RunTx(f.ctx, once.Spec{Kind: kind, Identity: age}, once.RunOptions{},
+			op, err := f.ops.RunTx(f.ctx, once.Spec{Kind: kind, Identity: age}, once.TxOptions{},
 				func(context.Context, pgx.Tx, once.Key) (once.Completion, error) {
 					return once.Completion{Outcome: once.Succeeded}, nil
 				})

@@ -12,37 +12,29 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"maps"
-	"slices"
-	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/riverqueue/river"
 	"github.com/riverqueue/river/riverdriver/riverpgxv5"
-	"github.com/riverqueue/river/rivertype"
 
+	"once"
+	"once/onceadmin"
+	"once/onceriver"
 	"shop/internal/outbox"
 	"shop/internal/webhooks"
-	"shop/once"
-)
-
-const (
-	// River runs lower numbers first.
-	priorityRecovery = 1
-	priorityNormal   = 2
 )
 
 // Queue inserts and reads jobs. It does not run them.
 type Queue struct {
 	pool   *pgxpool.Pool
-	ops    *once.Store
+	ops    *once.Client
 	client *river.Client[pgx.Tx]
 	log    *slog.Logger
 }
 
-// NewQueue returns a Queue for the operations in ops.
-func NewQueue(pool *pgxpool.Pool, ops *once.Store, log *slog.Logger) (*Queue, error) {
+// NewQueue returns a Queue, and makes ops deliver its operations through it.
+func NewQueue(pool *pgxpool.Pool, ops *once.Client, log *slog.Logger) (*Queue, error) {
 	client, err := river.NewClient(riverpgxv5.New(pool), &river.Config{
 		Logger: log,
 		// River sends at most one notification per queue in this period. Other inserts wait for the next poll.
@@ -51,6 +43,11 @@ func NewQueue(pool *pgxpool.Pool, ops *once.Store, log *slog.Logger) (*Queue, er
 	if err != nil {
 		return nil, fmt.Errorf("creating the job queue: %w", err)
 	}
+	names := map[string]string{}
+	for name, kind := range registry {
+		names[name] = kind.queue
+	}
+	ops.SetQueue(onceriver.Queue{Client: client, Names: names})
 	return &Queue{pool: pool, ops: ops, client: client, log: log}, nil
 }
 
@@ -73,7 +70,7 @@ func (q *Queue) Dispatch(ctx context.Context, tx pgx.Tx, messages []outbox.Messa
 			return fmt.Errorf("dispatching %s message %d: %w", m.Topic, m.ID, err)
 		}
 	}
-	if err := q.submit(ctx, tx, once.SourceRelay, b); err != nil {
+	if err := q.submit(ctx, tx, onceadmin.SourceRelay, b); err != nil {
 		return err
 	}
 
@@ -82,20 +79,13 @@ func (q *Queue) Dispatch(ctx context.Context, tx pgx.Tx, messages []outbox.Messa
 	if err != nil {
 		return err
 	}
-	return q.submit(ctx, tx, once.SourceRelay, batch{specs: deliveries})
+	return q.submit(ctx, tx, onceadmin.SourceRelay, batch{specs: deliveries})
 }
 
 // submit plans the batch's operations and inserts its jobs. A finished operation gets no job.
-func (q *Queue) submit(ctx context.Context, tx pgx.Tx, source once.Source, b batch) error {
-	planned, err := q.ops.Plan(ctx, tx, source, b.specs...)
-	if err != nil {
+func (q *Queue) submit(ctx context.Context, tx pgx.Tx, source string, b batch) error {
+	if _, err := q.ops.Plan(ctx, tx, source, b.specs...); err != nil {
 		return err
-	}
-	for i, op := range planned {
-		if !op.Done {
-			args := operationArgs{Key: op.Key, OpKind: b.specs[i].Kind, Traceparent: b.specs[i].Traceparent}
-			b.jobs = append(b.jobs, river.InsertManyParams{Args: args})
-		}
 	}
 	return q.insert(ctx, tx, b.jobs)
 }
@@ -108,64 +98,4 @@ func (q *Queue) insert(ctx context.Context, tx pgx.Tx, jobs []river.InsertManyPa
 		return fmt.Errorf("inserting %d jobs: %w", len(jobs), err)
 	}
 	return nil
-}
-
-func (q *Queue) sweeper() *once.Sweeper {
-	kinds := slices.Collect(maps.Keys(registry))
-	return once.NewSweeper(q.ops, once.SweeperConfig{Kinds: kinds, Enqueue: q.redeliver})
-}
-
-// redeliver inserts jobs for the sweeper. River's unique jobs cannot deduplicate them, because the job of a dead
-// worker still counts as running.
-func (q *Queue) redeliver(ctx context.Context, tx pgx.Tx, overdue []once.Overdue) (err error) {
-	var jobs []river.InsertManyParams
-	latency := map[string]time.Duration{}
-
-	for _, op := range overdue {
-		priority := priorityNormal
-		waited := op.UpdatedAt.Sub(op.PreviousUpdatedAt)
-
-		switch {
-		// The lease expired. Recovery jobs skip the backlog, so any earlier recovery job must have been lost.
-		case op.Failures > 0:
-			priority = priorityRecovery
-
-		// An operation that has been pending for about a lease TTL was already enqueued. A newly requeued one was not.
-		case op.PreviousState == once.Pending && waited > q.ops.LeaseTTL()*3/4:
-			queue := registry[op.Kind].queue
-			if _, ok := latency[queue]; !ok {
-				if latency[queue], err = q.latency(ctx, tx, queue); err != nil {
-					return err
-				}
-			}
-			// If the backlog is about as old, the job is probably still queued, and a duplicate would add load.
-			// Otherwise a worker fetched the job and crashed before claiming the operation.
-			if latency[queue] > waited*3/4 {
-				continue
-			}
-			priority = priorityRecovery
-		}
-
-		jobs = append(jobs, river.InsertManyParams{
-			Args:       operationArgs{Key: op.Key, OpKind: op.Kind, Traceparent: op.Traceparent},
-			InsertOpts: &river.InsertOpts{Priority: priority},
-		})
-	}
-	return q.insert(ctx, tx, jobs)
-}
-
-// latency returns how long the oldest available job in a queue has been waiting, or 0 if there is none.
-func (q *Queue) latency(ctx context.Context, tx pgx.Tx, queue string) (time.Duration, error) {
-	oldest, err := q.client.JobListTx(ctx, tx, river.NewJobListParams().
-		Queues(queue).
-		States(rivertype.JobStateAvailable).
-		OrderBy(river.JobListOrderByScheduledAt, river.SortOrderAsc).
-		First(1))
-	if err != nil {
-		return 0, fmt.Errorf("measuring the latency of queue %s: %w", queue, err)
-	}
-	if len(oldest.Jobs) == 0 {
-		return 0, nil
-	}
-	return time.Since(oldest.Jobs[0].ScheduledAt), nil
 }

@@ -7,11 +7,12 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"once"
+	"once/onceadmin"
 	"shop/internal/payments"
 	"shop/internal/platform/fault"
 	"shop/internal/receipts"
 	"shop/internal/webhooks"
-	"shop/once"
 )
 
 // Deduplication must outlive River's job rows, which drain deletes.
@@ -98,13 +99,13 @@ func TestSweeper_Redelivery(t *testing.T) {
 	f.requireRows(1, `river_job`)
 
 	// An operator's retry gets a job despite the backlog.
-	require.NoError(t, once.NewCommands(f.pool).Requeue(f.ctx, f.lastCharge(order)))
+	require.NoError(t, onceadmin.NewCommands(f.pool).Requeue(f.ctx, f.lastCharge(order)))
 	f.sweep()
 	f.requireRows(2, `river_job WHERE priority = 2`)
 
 	// An expired lease goes ahead of the backlog.
-	_, err := f.ops.Do(f.ctx, f.lastCharge(order).Key, once.DoOptions{},
-		func(context.Context, *once.Lease) error { return fault.ErrInjected })
+	_, err := f.ops.Do(f.ctx, f.lastCharge(order).Key, once.RunOptions{},
+		func(context.Context, *once.Op) error { return fault.ErrInjected })
 	require.ErrorIs(t, err, fault.ErrInjected)
 	f.exec(makeOverdue)
 	f.sweep()
@@ -136,12 +137,12 @@ func TestFairDelivery_LimitsOnlySlowEndpoints(t *testing.T) {
 	f.place(visa)
 	f.dispatch()
 	f.requireRows(endpoints, `river_job WHERE queue = 'webhooks'`)
-	deliveries, err := f.ops.Queries().List(f.ctx, once.Filter{Kind: webhooks.DeliveryKind})
+	deliveries, err := onceadmin.NewQueries(f.pool).List(f.ctx, onceadmin.Filter{Kind: webhooks.DeliveryKind})
 	require.NoError(t, err)
 
 	fair := &fairDelivery{webhooks: f.services.Webhooks}
 	deliver := func(i int) once.Operation {
-		op, err := f.ops.Do(f.ctx, deliveries[i].Key, once.DoOptions{Early: true}, fair.deliver)
+		op, err := f.ops.Do(f.ctx, deliveries[i].Key, once.RunOptions{Early: true}, fair.deliver)
 		require.NoError(t, err)
 		return op
 	}

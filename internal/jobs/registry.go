@@ -5,6 +5,8 @@ import (
 
 	"github.com/riverqueue/river"
 
+	"once"
+	"once/onceriver"
 	"shop/internal/backoffice/actions"
 	"shop/internal/orders"
 	"shop/internal/outbox"
@@ -13,7 +15,6 @@ import (
 	"shop/internal/receipts"
 	"shop/internal/verify"
 	"shop/internal/webhooks"
-	"shop/once"
 )
 
 // Separate queues prevent head-of-line blocking: a slow mail server or merchant cannot delay payments.
@@ -137,7 +138,7 @@ func checkCharge(b *batch, m outbox.Message) error {
 	if err := json.Unmarshal(m.Payload, &check); err != nil {
 		return err
 	}
-	args := operationArgs{Key: check.OpKey, OpKind: payments.ChargeKind, Early: true, Traceparent: m.Traceparent}
+	args := onceriver.Args{Key: check.OpKey, OpKind: payments.ChargeKind, Early: true, Traceparent: m.Traceparent}
 	b.jobs = append(b.jobs, river.InsertManyParams{Args: args})
 	return nil
 }

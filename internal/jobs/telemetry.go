@@ -12,6 +12,7 @@ import (
 	"github.com/riverqueue/rivercontrib/otelriver"
 	"go.opentelemetry.io/otel/metric/noop"
 
+	"once/onceriver"
 	"shop/internal/platform/telemetry"
 )
 
@@ -23,7 +24,7 @@ func observeJobs(log *slog.Logger) river.WorkerMiddlewareFunc {
 	tracing := otelriver.NewMiddleware(&otelriver.MiddlewareConfig{MeterProvider: noop.NewMeterProvider()})
 
 	return func(ctx context.Context, job *rivertype.JobRow, work func(context.Context) error) (err error) {
-		var args operationArgs                     // syncArgs has the same Traceparent field
+		var args onceriver.Args                    // syncArgs has the same Traceparent field
 		_ = json.Unmarshal(job.EncodedArgs, &args) // work reports malformed arguments
 		ctx = telemetry.Resume(ctx, args.Traceparent)
 

@@ -13,12 +13,12 @@ import (
 	"github.com/riverqueue/river/riverdriver/riverpgxv5"
 	"github.com/riverqueue/river/rivertype"
 
+	"once/onceriver"
 	"shop/internal/outbox"
 	"shop/internal/payments"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/backoff"
 	"shop/internal/platform/mail"
-	"shop/once"
 )
 
 const (
@@ -64,20 +64,18 @@ type Worker struct {
 	queue    *Queue
 	services Services
 	config   Config
-	handlers map[string]once.Handler
 	client   *river.Client[pgx.Tx]
 }
 
 // NewWorker returns a Worker for every type of job.
 func NewWorker(q *Queue, services Services, config Config) (*Worker, error) {
 	w := &Worker{queue: q, services: services, config: config.withDefaults()}
-	w.handlers = make(map[string]once.Handler, len(registry))
 	for name, kind := range registry {
-		w.handlers[name] = kind.handler(services)
+		q.ops.HandleFunc(name, kind.handler(services))
 	}
 
 	workers := river.NewWorkers()
-	river.AddWorker(workers, &operationWorker{worker: w})
+	river.AddWorker(workers, operationWorker{onceriver.NewWorker(q.ops), w.config.Wake})
 	river.AddWorker(workers, river.WorkFunc(w.watchSync))
 	river.AddWorker(workers, &periodicWorker{worker: w})
 
@@ -113,7 +111,7 @@ func (w *Worker) Run(ctx context.Context) error {
 	if err := w.client.Start(detached); err != nil {
 		return fmt.Errorf("starting the worker: %w", err)
 	}
-	w.queue.sweeper().Run(ctx)
+	w.queue.ops.RunSweeper(ctx)
 
 	stopCtx, cancel := context.WithTimeout(detached, shutdownGrace+2*time.Second)
 	defer cancel()
@@ -131,58 +129,25 @@ func (retryPolicy) NextRetry(job *rivertype.JobRow) time.Time {
 	return time.Now().Add(policy.Delay(len(job.Errors)))
 }
 
-// operationArgs wakes an operation. Everything else that its handler needs is in the operation's row.
-type operationArgs struct {
-	Key         once.Key `json:"op_key"`
-	OpKind      string   `json:"kind"`
-	Early       bool     `json:"early,omitempty"` // see once.DoOptions
-	Traceparent string   `json:"traceparent,omitempty"`
-}
-
-func (operationArgs) Kind() string { return "operation" }
-
-func (a operationArgs) InsertOpts() river.InsertOpts {
-	return river.InsertOpts{Queue: registry[a.OpKind].queue, Priority: priorityNormal, MaxAttempts: 10}
-}
-
 type operationWorker struct {
-	river.WorkerDefaults[operationArgs]
-	worker *Worker
+	*onceriver.Worker
+	wake func()
 }
 
 // Timeout lets an email wait for a slow mail server. Its lease is renewed meanwhile, so recovery from a crash takes
 // no longer. River's rescuer also honors this timeout.
-func (*operationWorker) Timeout(job *river.Job[operationArgs]) time.Duration {
+func (operationWorker) Timeout(job *river.Job[onceriver.Args]) time.Duration {
 	if registry[job.Args.OpKind].queue == queueEmail {
 		return mail.MaxSendDuration
 	}
 	return 0 // Config.JobTimeout
 }
 
-func (o *operationWorker) Work(ctx context.Context, job *river.Job[operationArgs]) error {
-	return o.worker.runOperation(ctx, job)
-}
-
-func (w *Worker) runOperation(ctx context.Context, job *river.Job[operationArgs]) error {
-	args := job.Args
-	handler, ok := w.handlers[args.OpKind]
-	if !ok {
-		return fmt.Errorf("no handler is registered for kind %q", args.OpKind) // a newer worker may get the retry
+func (o operationWorker) Work(ctx context.Context, job *river.Job[onceriver.Args]) error {
+	if registry[job.Args.OpKind].queue != queueEmail { // emails append no messages
+		defer o.wake()
 	}
-	if registry[args.OpKind].queue != queueEmail { // emails append no messages
-		defer w.config.Wake()
-	}
-
-	opts := once.DoOptions{Source: once.SourceQueue, Early: args.Early}
-	_, err := w.queue.ops.Do(ctx, args.Key, opts, handler)
-	switch {
-	case args.Early && errors.Is(err, once.ErrLeaseHeld):
-		// The lease holder may have read the status before it changed, so check again after it finishes.
-		return river.JobSnooze(time.Second)
-	case once.IsSkipped(err):
-		return nil
-	}
-	return err
+	return o.Worker.Work(ctx, job)
 }
 
 // syncArgs is an outbox message that asks for an object to be fetched from Stripe.
@@ -196,7 +161,7 @@ func (syncArgs) Kind() string { return "sync" }
 
 // InsertOpts allows about two weeks of retries, because the sweeper does not redeliver a sync.
 func (syncArgs) InsertOpts() river.InsertOpts {
-	return river.InsertOpts{Queue: queuePayments, Priority: priorityNormal, MaxAttempts: 1000}
+	return river.InsertOpts{Queue: queuePayments, Priority: onceriver.PriorityNormal, MaxAttempts: 1000}
 }
 
 func (w *Worker) runSync(ctx context.Context, job *river.Job[syncArgs]) error {

@@ -14,6 +14,7 @@ import (
 	"github.com/riverqueue/river"
 	"github.com/stretchr/testify/require"
 
+	"once/onceriver"
 	"shop/internal/dev/testutil/simtest"
 	"shop/internal/payments"
 	"shop/internal/platform/fault"
@@ -95,10 +96,10 @@ func TestOperationJob_WhileLeaseIsHeld(t *testing.T) {
 
 	var duplicate, statusCheck error
 	require.NoError(t, f.runJobs(f.at("charge.create.after", func() error {
-		job := &river.Job[operationArgs]{Args: operationArgs{Key: f.lastCharge(order).Key, OpKind: "charge"}}
-		duplicate = f.runOperation(f.ctx, job)
+		job := &river.Job[onceriver.Args]{Args: onceriver.Args{Key: f.lastCharge(order).Key, OpKind: "charge"}}
+		duplicate = onceriver.NewWorker(f.ops).Work(f.ctx, job)
 		job.Args.Early = true
-		statusCheck = f.runOperation(f.ctx, job)
+		statusCheck = onceriver.NewWorker(f.ops).Work(f.ctx, job)
 		return nil
 	})))
 

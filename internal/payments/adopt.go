@@ -7,11 +7,12 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"once"
+	"once/onceadmin"
 	"shop/internal/orders"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/postgres"
-	"shop/once"
 )
 
 // requestAdoption arranges for a charge to record a paid or authorized PaymentIntent, which the caller has saved in
@@ -64,7 +65,7 @@ func (c *Comparer) startAdoption(
 	if _, err := c.orders.ReopenForPayment(ctx, tx, order.ID); err != nil {
 		return "", err
 	}
-	return "", submitAttempt(ctx, tx, c.ops, once.SourceReconcile, order, charge, Method{})
+	return "", submitAttempt(ctx, tx, c.ops, onceadmin.SourceReconcile, order, charge, Method{})
 }
 
 // importAdditionalCharge recreates a request that a restore has erased, under its original ID. The client's retry is
@@ -83,7 +84,7 @@ func (c *Comparer) importAdditionalCharge(
 		return "it exceeds the order's balance", nil
 	}
 	return "", createAdditionalCharge(ctx, tx, c.ops, order, ChargeRequest{
-		ID: pi.Payment, Purpose: purpose, Amount: pi.Amount, Actor: actorRecovery, Source: once.SourceReconcile,
+		ID: pi.Payment, Purpose: purpose, Amount: pi.Amount, Actor: actorRecovery, Source: onceadmin.SourceReconcile,
 	})
 }
 
@@ -92,8 +93,8 @@ func (c *Comparer) importAdditionalCharge(
 func (c *Comparer) wake(ctx context.Context, charge once.Operation, pi stripe.PaymentIntent) error {
 	return postgres.InTx(ctx, c.pool, func(tx pgx.Tx) error {
 		if charge.State == once.Stuck && pi.Funded() && charge.Reason != ReasonAmountMismatch {
-			err := once.NewCommands(tx).Requeue(ctx, charge)
-			if err != nil && !errors.Is(err, once.ErrStateChanged) {
+			err := onceadmin.NewCommands(tx).Requeue(ctx, charge)
+			if err != nil && !errors.Is(err, onceadmin.ErrStateChanged) {
 				return err
 			}
 		}

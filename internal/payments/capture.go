@@ -8,9 +8,10 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"once"
+	"once/onceadmin"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/money"
-	"shop/once"
 )
 
 // CaptureResult is the stored result of a capture or void.
@@ -27,7 +28,7 @@ type CaptureResult struct {
 //
 // Each lease uses its own key, so that a stored 500 does not block retries. A restore can reissue a fencing token
 // and with it a key. Stripe then replays or rejects the request, which only costs one retry.
-func (s *Service) Capture(ctx context.Context, lease *once.Lease) error {
+func (s *Service) Capture(ctx context.Context, lease *once.Op) error {
 	var p CaptureParams
 	if err := lease.DecodeParams(&p); err != nil {
 		return err
@@ -55,7 +56,7 @@ func (s *Service) Capture(ctx context.Context, lease *once.Lease) error {
 }
 
 // Void is the [once.Handler] for VoidKind. See [Service.Capture] for how it recovers.
-func (s *Service) Void(ctx context.Context, lease *once.Lease) error {
+func (s *Service) Void(ctx context.Context, lease *once.Op) error {
 	var p CaptureParams
 	if err := lease.DecodeParams(&p); err != nil {
 		return err
@@ -75,9 +76,9 @@ func (s *Service) Void(ctx context.Context, lease *once.Lease) error {
 
 // captureIntent tries to capture a PaymentIntent and returns its current state.
 func (s *Service) captureIntent(
-	ctx context.Context, lease *once.Lease, p CaptureParams,
+	ctx context.Context, lease *once.Op, p CaptureParams,
 ) (stripe.PaymentIntent, error) {
-	intent, err := post(ctx, lease, func(ctx context.Context) (stripe.PaymentIntent, once.Call, error) {
+	intent, err := post(ctx, lease, func(ctx context.Context) (stripe.PaymentIntent, once.CallInfo, error) {
 		return s.gateway.CaptureIntent(ctx, lease.Key, lease.Fence, stripe.CaptureParams{
 			PaymentIntent: p.PaymentIntent, Amount: p.Amount, Metadata: map[string]string{stripe.MetadataCapture: p.ID},
 		})
@@ -92,7 +93,7 @@ func (s *Service) captureIntent(
 // recordCapture completes a capture or void. If the authorization ended in another way than requested, the request
 // fails and the actual outcome is recorded in the same transaction.
 func (s *Service) recordCapture(
-	ctx context.Context, lease *once.Lease, p CaptureParams, intent stripe.PaymentIntent,
+	ctx context.Context, lease *once.Op, p CaptureParams, intent stripe.PaymentIntent,
 ) error {
 	var asRequested bool
 	switch intent.Status {
@@ -128,7 +129,7 @@ func (s *Service) recordCapture(
 // completeCapture commits the result of a capture or void together with the changes of fn, which may be nil.
 // An empty failureMessage means success.
 func completeCapture(
-	ctx context.Context, lease *once.Lease, p CaptureParams, failureMessage string,
+	ctx context.Context, lease *once.Op, p CaptureParams, failureMessage string,
 	fn func(pgx.Tx, Payment) error,
 ) error {
 	outcome, captured := once.Succeeded, p.Amount
@@ -182,7 +183,7 @@ func (s *Service) importCapture(ctx context.Context, tx pgx.Tx, pay Payment, int
 		if !found {
 			return createCapture(ctx, tx, s.ops, pay, captureAction, CaptureRequest{
 				ID: id, Amount: intent.Received,
-				Reason: reasonRecovered, Actor: actorRecovery, Source: once.SourceReconcile,
+				Reason: reasonRecovered, Actor: actorRecovery, Source: onceadmin.SourceReconcile,
 			})
 		}
 	}

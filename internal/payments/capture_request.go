@@ -8,11 +8,11 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"once"
 	"shop/internal/outbox"
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/money"
 	"shop/internal/platform/postgres"
-	"shop/once"
 )
 
 // Capture and void topics. Their payload is CaptureParams.
@@ -33,7 +33,7 @@ type CaptureRequest struct {
 	Amount  int64  // minor units; 0 captures everything, and a partial capture releases the rest
 	Reason  string
 	Actor   string
-	Source  once.Source
+	Source  string
 }
 
 // VoidRequest is a request to cancel an authorization.
@@ -43,7 +43,7 @@ type VoidRequest struct {
 	Payment string // pay_…; optional
 	Reason  string
 	Actor   string
-	Source  once.Source
+	Source  string
 }
 
 // Capture is the record of a capture or void.
@@ -103,14 +103,14 @@ func (a authorizationAction) spec(p CaptureParams) once.Spec {
 //
 // If r.ID exists, it returns that capture as a duplicate, or a Conflict if r names another order, payment or amount.
 func RequestCapture(
-	ctx context.Context, tx pgx.Tx, ops *once.Store, r CaptureRequest,
+	ctx context.Context, tx pgx.Tx, ops *once.Client, r CaptureRequest,
 ) (c Capture, duplicate bool, err error) {
 	return captureAction.request(ctx, tx, ops, r)
 }
 
 // RequestVoid requests a void in tx, under the same rules as [RequestCapture].
 func RequestVoid(
-	ctx context.Context, tx pgx.Tx, ops *once.Store, r VoidRequest,
+	ctx context.Context, tx pgx.Tx, ops *once.Client, r VoidRequest,
 ) (c Capture, duplicate bool, err error) {
 	return voidAction.request(ctx, tx, ops, CaptureRequest{
 		ID: r.ID, OrderID: r.OrderID, Payment: r.Payment, Reason: r.Reason, Actor: r.Actor, Source: r.Source,
@@ -118,7 +118,7 @@ func RequestVoid(
 }
 
 func (a authorizationAction) request(
-	ctx context.Context, tx pgx.Tx, ops *once.Store, r CaptureRequest,
+	ctx context.Context, tx pgx.Tx, ops *once.Client, r CaptureRequest,
 ) (c Capture, duplicate bool, err error) {
 	if err := cmp.Or(validateRequest(r.ID, a.idPrefix, r.Actor, r.Amount), validateReason(r.Reason)); err != nil {
 		return c, false, err
@@ -181,7 +181,7 @@ func checkCapturable(ctx context.Context, tx pgx.Tx, pay Payment, amount int64) 
 
 // createCapture inserts a capture or void and submits its operation. The caller has locked the payment.
 func createCapture(
-	ctx context.Context, tx pgx.Tx, ops *once.Store, pay Payment, a authorizationAction, r CaptureRequest,
+	ctx context.Context, tx pgx.Tx, ops *once.Client, pay Payment, a authorizationAction, r CaptureRequest,
 ) error {
 	key, err := submit(ctx, tx, ops, r.Source, a.requested, a.spec(CaptureParams{
 		ID: r.ID, OrderID: pay.OrderID, OrderPublicID: pay.OrderPublicID,
@@ -202,7 +202,7 @@ func createCapture(
 // endpoint takes no metadata, so the imported record lacks the original ID. The retried request replaces it, and its
 // operation finds the PaymentIntent already canceled.
 func adoptVoid(
-	ctx context.Context, tx pgx.Tx, ops *once.Store, pay Payment, r CaptureRequest,
+	ctx context.Context, tx pgx.Tx, ops *once.Client, pay Payment, r CaptureRequest,
 ) (adopted bool, err error) {
 	tag, err := tx.Exec(ctx, `
 		DELETE FROM captures

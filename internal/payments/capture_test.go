@@ -7,12 +7,12 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"once"
 	"shop/internal/orders"
 	"shop/internal/payments"
 	pt "shop/internal/payments/paymentstest"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/apperr"
-	"shop/once"
 )
 
 func TestCapture_PartialCaptureReleasesTheRest(t *testing.T) {

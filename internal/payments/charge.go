@@ -8,9 +8,9 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"once"
 	"shop/internal/orders"
 	"shop/internal/payments/stripe"
-	"shop/once"
 )
 
 // Charge is the [once.Handler] for ChargeKind. It makes one attempt at a payment: it creates a PaymentIntent,
@@ -20,7 +20,7 @@ import (
 // create key depends only on the payment and the generation, and the generation advances only when Stripe shows that
 // the current one cannot be paid. Whatever a restore erases, an attempt therefore reaches the paid PaymentIntent
 // before it can create another. See docs/architecture.md.
-func (s *Service) Charge(ctx context.Context, lease *once.Lease) error {
+func (s *Service) Charge(ctx context.Context, lease *once.Op) error {
 	c, err := s.loadCharge(lease)
 	if err != nil {
 		return err
@@ -73,7 +73,7 @@ func (c *charge) create(ctx context.Context) (stripe.PaymentIntent, error) {
 		return stripe.PaymentIntent{}, failureTimeout
 	}
 
-	intent, err := post(ctx, c.lease, func(ctx context.Context) (stripe.PaymentIntent, once.Call, error) {
+	intent, err := post(ctx, c.lease, func(ctx context.Context) (stripe.PaymentIntent, once.CallInfo, error) {
 		return c.gateway.CreateIntent(ctx, c.params.CreateParams(c.saved.Generation))
 	})
 	if err != nil {
@@ -114,7 +114,7 @@ func (c *charge) pay(ctx context.Context, intent stripe.PaymentIntent) (err erro
 // A crash after the call leaves a payment that only Stripe knows about. The next lease holder retrieves the
 // checkpointed PaymentIntent and records it.
 func (c *charge) confirm(ctx context.Context, intent stripe.PaymentIntent) (stripe.PaymentIntent, error) {
-	confirmed, err := post(ctx, c.lease, func(ctx context.Context) (stripe.PaymentIntent, once.Call, error) {
+	confirmed, err := post(ctx, c.lease, func(ctx context.Context) (stripe.PaymentIntent, once.CallInfo, error) {
 		return c.gateway.ConfirmIntent(ctx, c.lease.Key, c.params.ConfirmParams(intent.ID))
 	})
 	if err != nil {
@@ -198,7 +198,7 @@ type ChargeResult struct {
 // charge is the state of a charge operation during one lease.
 type charge struct {
 	*Service
-	lease  *once.Lease
+	lease  *once.Op
 	params ChargeParams
 	saved  chargeCheckpoint
 
@@ -216,7 +216,7 @@ type chargeCheckpoint struct {
 	Search         search    `json:"search,omitzero"`
 }
 
-func (s *Service) loadCharge(lease *once.Lease) (*charge, error) {
+func (s *Service) loadCharge(lease *once.Op) (*charge, error) {
 	c := &charge{Service: s, lease: lease}
 	if err := lease.DecodeParams(&c.params); err != nil {
 		return nil, err

@@ -9,9 +9,9 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"once"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/money"
-	"shop/once"
 )
 
 // failure is why a charge ends without a payment. Its message is about this attempt only: after a restore, the order
@@ -141,7 +141,7 @@ func (c *charge) cancel(ctx context.Context, f *failure) (stripe.PaymentIntent, 
 	if f.Code == failureReplaced.Code {
 		reason = stripe.CancelDuplicate
 	}
-	intent, err := post(ctx, c.lease, func(ctx context.Context) (stripe.PaymentIntent, once.Call, error) {
+	intent, err := post(ctx, c.lease, func(ctx context.Context) (stripe.PaymentIntent, once.CallInfo, error) {
 		return c.gateway.CancelIntent(ctx, c.lease.Key, c.lease.Fence, c.saved.Intent, reason)
 	})
 	if !needsRetrieve(err) {

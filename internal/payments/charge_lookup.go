@@ -8,9 +8,10 @@ import (
 	"slices"
 	"time"
 
+	"once"
+	"once/onceadmin"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/postgres"
-	"shop/once"
 )
 
 // ReconciledCursor names the start time of the last complete scan in reconciliation_cursors. Every PaymentIntent
@@ -77,7 +78,7 @@ func (c *charge) searchOnce(ctx context.Context) error {
 	}
 	for {
 		params := stripe.FindParams{Payment: c.params.payment(), Since: s.From, Cursor: s.Cursor}
-		page, err := call(ctx, c.lease, func(ctx context.Context) (stripe.FindResult, once.Call, error) {
+		page, err := call(ctx, c.lease, func(ctx context.Context) (stripe.FindResult, once.CallInfo, error) {
 			return c.gateway.FindIntents(ctx, params)
 		})
 		if err != nil {
@@ -108,7 +109,7 @@ func (c *charge) resolve(ctx context.Context, ids []string) (none stripe.Payment
 	var intents []stripe.PaymentIntent
 	for _, id := range ids {
 		// An earlier attempt has dealt with its own PaymentIntent, even if that meant returning its money.
-		owner, err := c.ops.Queries().Find(ctx, ChargeKind, "", id)
+		owner, err := onceadmin.NewQueries(c.pool).Find(ctx, ChargeKind, "", id)
 		if err != nil && !errors.Is(err, once.ErrNotFound) {
 			return none, err
 		}

@@ -7,9 +7,9 @@ import (
 	"regexp"
 	"time"
 
+	"once"
 	"shop/internal/orders"
 	"shop/internal/payments/stripe"
-	"shop/once"
 )
 
 // Method is how a customer pays. Set either PaymentMethod or ConfirmationToken.

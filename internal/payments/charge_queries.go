@@ -10,11 +10,12 @@ import (
 	"strings"
 	"time"
 
+	"once"
+	"once/onceadmin"
 	"shop/internal/orders"
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/money"
 	"shop/internal/platform/postgres"
-	"shop/once"
 )
 
 // ChargeState is the combined state of a charge's operation and payment.
@@ -128,8 +129,8 @@ func findCharge(ctx context.Context, db postgres.DB, id string) (Charge, bool, e
 	c, found, err := firstRow(queryAdditionalCharges(ctx, db, "public_id = $1", id))
 	if prefix := strings.TrimPrefix(id, "pay_"); err == nil && !found && len(prefix) == paymentIDLength {
 		var op once.Operation
-		filter := once.Filter{Kind: ChargeKind, KeyPrefix: prefix}
-		op, found, err = firstRow(once.NewQueries(db).List(ctx, filter))
+		filter := onceadmin.Filter{Kind: ChargeKind, KeyPrefix: prefix}
+		op, found, err = firstRow(onceadmin.NewQueries(db).List(ctx, filter))
 		c.OrderID = orderIDOf(op)
 	}
 	if !found {
@@ -140,7 +141,7 @@ func findCharge(ctx context.Context, db postgres.DB, id string) (Charge, bool, e
 }
 
 func chargeOperations(ctx context.Context, db postgres.DB, orderID int64) ([]once.Operation, error) {
-	return once.NewQueries(db).OfKind(ctx, ChargeKind, orders.SubjectType, fmt.Sprint(orderID))
+	return onceadmin.NewQueries(db).OfKind(ctx, ChargeKind, orders.SubjectType, fmt.Sprint(orderID))
 }
 
 // LastCharge returns the latest attempt at an order's initial charge.
@@ -176,7 +177,7 @@ func OrdersRequiringAction(ctx context.Context, db postgres.DB, orderIDs ...int6
 	for i, id := range orderIDs {
 		subjects[i] = fmt.Sprint(id)
 	}
-	ops, err := once.NewQueries(db).List(ctx, once.Filter{
+	ops, err := onceadmin.NewQueries(db).List(ctx, onceadmin.Filter{
 		Kind: ChargeKind, State: once.Waiting, Reason: ReasonRequiresAction,
 		SubjectType: orders.SubjectType, SubjectIDs: subjects,
 	})
@@ -220,7 +221,7 @@ func resultOf(op once.Operation) (result ChargeResult) {
 // chargeOf returns the charge that has checkpointed a PaymentIntent or, failing that, the latest attempt at the payment
 // in its metadata. It returns once.ErrNotFound if there is neither.
 func chargeOf(ctx context.Context, db postgres.DB, intent, orderID, payment string) (once.Operation, error) {
-	queries := once.NewQueries(db)
+	queries := onceadmin.NewQueries(db)
 	charge, err := queries.Find(ctx, ChargeKind, "", intent)
 	if !errors.Is(err, once.ErrNotFound) || payment == "" {
 		return charge, err

@@ -11,11 +11,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"once"
 	"shop/internal/orders"
 	"shop/internal/payments"
 	pt "shop/internal/payments/paymentstest"
 	"shop/internal/payments/stripe"
-	"shop/once"
 )
 
 // https://github.com/theopenco/llmgateway/pull/3036, https://github.com/jackc/pgx/issues/780
@@ -30,7 +30,7 @@ func TestCharge_RecoversFromAFailedCommit(t *testing.T) {
 				CREATE FUNCTION fail() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN RAISE serialization_failure; END $$;
 				CREATE CONSTRAINT TRIGGER fail AFTER UPDATE ON operations INITIALLY DEFERRED
 					FOR EACH ROW WHEN (` + when + `) EXECUTE FUNCTION fail()`)
-			_, err := f.Ops.Do(t.Context(), key, once.DoOptions{}, f.Handle)
+			_, err := f.Ops.Do(t.Context(), key, once.RunOptions{}, f.Handle)
 			require.ErrorContains(t, err, "40001")
 			require.Equal(t, orders.Placed, f.Order(order).State)
 
@@ -62,7 +62,7 @@ func TestCharge_NeverRecordsAPaymentTwice(t *testing.T) {
 		UPDATE operations
 		SET state = 'pending', due_at = now(), outcome = NULL, finished_at = NULL, provider_ref = NULL`)
 
-	_, err := f.Ops.Do(t.Context(), key, once.DoOptions{}, f.Handle)
+	_, err := f.Ops.Do(t.Context(), key, once.RunOptions{}, f.Handle)
 	require.Error(t, err)
 	require.Equal(t, 1, f.Count(`SELECT count(*) FROM payments`))
 	require.Len(t, f.Charged(), 1)

@@ -10,12 +10,14 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"once"
+	"once/onceadmin"
 	"shop/internal/orders"
 	"shop/internal/payments"
 	"shop/internal/payments/paymentstest"
 	"shop/internal/payments/stripe"
+	"shop/internal/platform/fault"
 	"shop/internal/platform/postgres"
-	"shop/once"
 )
 
 // These tests reproduce bugs reported against other Stripe integrations.
@@ -26,7 +28,7 @@ func TestSchema_AllowsOneLiveChargePerOrder(t *testing.T) {
 	f := paymentstest.New(t)
 	planSecondAttempt := func(order orders.Order) error {
 		return postgres.InTx(t.Context(), f.Pool, func(tx pgx.Tx) error {
-			_, err := f.Ops.Plan(t.Context(), tx, once.SourceRelay, once.Spec{
+			_, err := f.Ops.Plan(t.Context(), tx, onceadmin.SourceRelay, once.Spec{
 				Kind: payments.ChargeKind, Identity: map[string]any{"orderId": order.PublicID, "attempt": 2},
 				SubjectType: orders.SubjectType, SubjectID: order.SubjectID(),
 			})
@@ -96,8 +98,8 @@ func TestCharge_SecondWorkerSendsNothing(t *testing.T) {
 	f := paymentstest.New(t)
 	order, key := f.Place(paymentstest.Visa)
 	afterNextResponse(f, http.MethodPost, func() {
-		other := once.NewStore(f.Pool, once.Options{Owner: "worker/2"})
-		_, err := other.Do(t.Context(), key, once.DoOptions{Early: true}, f.Handle)
+		other := once.NewClient(f.Pool, &once.Config{InTx: postgres.InTx, Hook: fault.Hook, Owner: "worker/2"})
+		_, err := other.Do(t.Context(), key, once.RunOptions{Early: true}, f.Handle)
 		assert.ErrorIs(t, err, once.ErrLeaseHeld)
 	})
 

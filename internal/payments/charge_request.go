@@ -8,12 +8,13 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"once"
+	"once/onceadmin"
 	"shop/internal/orders"
 	"shop/internal/outbox"
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/money"
 	"shop/internal/platform/postgres"
-	"shop/once"
 )
 
 // Charge topics. The result of an initial charge is published by the orders package.
@@ -69,7 +70,7 @@ func RequestCheck(ctx context.Context, tx pgx.Tx, op once.Operation) error {
 // not in the payment_failed state or that attempt already exists. It returns a Conflict after MaxAttempts, or if
 // the order is out of stock.
 func RequestRetry(
-	ctx context.Context, tx pgx.Tx, ops *once.Store, store *orders.Store,
+	ctx context.Context, tx pgx.Tx, ops *once.Client, store *orders.Store,
 	order orders.Order, failedAttempt int, m Method,
 ) (started bool, err error) {
 	order, err = orders.Lock(ctx, tx, order.ID)
@@ -88,13 +89,13 @@ func RequestRetry(
 	if _, err := store.Reopen(ctx, tx, order.ID); err != nil {
 		return false, err
 	}
-	err = submitAttempt(ctx, tx, ops, once.SourceHTTP, order, last, m)
+	err = submitAttempt(ctx, tx, ops, onceadmin.SourceHTTP, order, last, m)
 	return err == nil, err
 }
 
 // submitAttempt submits the attempt that follows last. The caller has locked and reopened the order.
 func submitAttempt(
-	ctx context.Context, tx pgx.Tx, ops *once.Store, source once.Source,
+	ctx context.Context, tx pgx.Tx, ops *once.Client, source string,
 	order orders.Order, last once.Operation, m Method,
 ) error {
 	m.Capture = CaptureMethodOf(last)
@@ -119,14 +120,14 @@ type ChargeRequest struct {
 	Amount  int64 // minor units; optional for Balance
 	Method  Method
 	Actor   string
-	Source  once.Source
+	Source  string
 }
 
 // RequestCharge requests an order's next charge and returns its public ID. For the Balance of an order whose payment
 // failed, that is a new attempt at the initial charge, which ignores r.ID, so the caller must deduplicate requests.
 // Anything else goes to [RequestAdditionalCharge].
 func RequestCharge(
-	ctx context.Context, tx pgx.Tx, ops *once.Store, store *orders.Store, r ChargeRequest,
+	ctx context.Context, tx pgx.Tx, ops *once.Client, store *orders.Store, r ChargeRequest,
 ) (id string, err error) {
 	if err := r.validate(); err != nil {
 		return "", err
@@ -159,7 +160,7 @@ func RequestCharge(
 // If r.ID exists, it returns that charge as a duplicate, or a Conflict if the request differs. While the initial
 // charge has no outcome, it returns a Conflict of TypeUndecided for a Balance, and otherwise of TypePending.
 func RequestAdditionalCharge(
-	ctx context.Context, tx pgx.Tx, ops *once.Store, r ChargeRequest,
+	ctx context.Context, tx pgx.Tx, ops *once.Client, r ChargeRequest,
 ) (c Charge, duplicate bool, err error) {
 	if err := r.validate(); err != nil {
 		return c, false, err
@@ -230,7 +231,7 @@ func openBalance(ctx context.Context, db postgres.DB, order orders.Order) (money
 
 // createAdditionalCharge reserves the amount and submits the operation. The caller has locked the order.
 func createAdditionalCharge(
-	ctx context.Context, tx pgx.Tx, ops *once.Store, order orders.Order, r ChargeRequest,
+	ctx context.Context, tx pgx.Tx, ops *once.Client, order orders.Order, r ChargeRequest,
 ) error {
 	p := laterChargeParams(order, r.Method)
 	p.PaymentID, p.Purpose, p.Amount = r.ID, r.Purpose, r.Amount

@@ -11,12 +11,12 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"once"
 	"shop/internal/dev/testutil/dbtest"
 	"shop/internal/orders"
 	"shop/internal/payments"
 	pt "shop/internal/payments/paymentstest"
 	"shop/internal/payments/stripe"
-	"shop/once"
 )
 
 // https://github.com/stripe/stripe-php/issues/246: metadata must not grow with the order.
@@ -66,7 +66,7 @@ func TestCharge_ConcurrentDeliveriesChargeOnce(t *testing.T) {
 	var wg sync.WaitGroup
 	for i := range 12 {
 		wg.Go(func() {
-			_, err := f.Ops.Do(t.Context(), key, once.DoOptions{Early: i%2 == 0}, f.Handle)
+			_, err := f.Ops.Do(t.Context(), key, once.RunOptions{Early: i%2 == 0}, f.Handle)
 			assert.True(t, err == nil || once.IsSkipped(err), err)
 		})
 	}

@@ -10,11 +10,12 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"once"
+	"once/onceadmin"
 	"shop/internal/orders"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/money"
 	"shop/internal/platform/postgres"
-	"shop/once"
 )
 
 // Finding is the result of comparing a Stripe object with our records.
@@ -32,20 +33,20 @@ const (
 // Package reconcile applies it to the whole account.
 type Comparer struct {
 	pool    *pgxpool.Pool
-	ops     *once.Store
+	ops     *once.Client
 	orders  *orders.Store
 	gateway *stripe.Gateway
 	log     *slog.Logger
 }
 
 // NewComparer returns a Comparer that logs mismatches and orphans as errors.
-func NewComparer(pool *pgxpool.Pool, ops *once.Store, gateway *stripe.Gateway, log *slog.Logger) *Comparer {
+func NewComparer(pool *pgxpool.Pool, ops *once.Client, gateway *stripe.Gateway, log *slog.Logger) *Comparer {
 	return &Comparer{pool: pool, ops: ops, orders: orders.NewStore(pool), gateway: gateway, log: log}
 }
 
 // CompareIntent compares a PaymentIntent with its charge and payment. If they are behind, it requests a sync.
 func (c *Comparer) CompareIntent(ctx context.Context, pi stripe.PaymentIntent) (Finding, error) {
-	charge, err := c.ops.Queries().Find(ctx, ChargeKind, "", pi.ID)
+	charge, err := onceadmin.NewQueries(c.pool).Find(ctx, ChargeKind, "", pi.ID)
 	switch {
 	case errors.Is(err, once.ErrNotFound):
 		return c.compareUnclaimed(ctx, pi)
@@ -143,7 +144,7 @@ func (c *Comparer) openReview(ctx context.Context, r Review) error {
 
 // RecheckReview resolves a review if our records now match Stripe's, or if its charge ended without a payment.
 func (c *Comparer) RecheckReview(ctx context.Context, r Review) (resolved bool, err error) {
-	op, err := once.NewQueries(c.pool).Get(ctx, r.OpKey)
+	op, err := onceadmin.NewQueries(c.pool).Get(ctx, r.OpKey)
 	if err != nil {
 		return false, err
 	}

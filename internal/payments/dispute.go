@@ -9,11 +9,12 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype/zeronull"
 
+	"once"
+	"once/onceadmin"
 	"shop/internal/outbox"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/money"
 	"shop/internal/platform/postgres"
-	"shop/once"
 )
 
 // Dispute topics. Their payload is a DisputeChanged.
@@ -78,7 +79,7 @@ func (s *Service) SyncDispute(ctx context.Context, r SyncRequest) error {
 }
 
 func (s *Service) unmatchedDispute(ctx context.Context, r SyncRequest) error {
-	charge, err := s.ops.Queries().Find(ctx, ChargeKind, "", r.PaymentIntent)
+	charge, err := onceadmin.NewQueries(s.pool).Find(ctx, ChargeKind, "", r.PaymentIntent)
 	if err != nil && !errors.Is(err, once.ErrNotFound) {
 		return err
 	}

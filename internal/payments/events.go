@@ -14,13 +14,14 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"once"
+	"once/onceadmin"
 	"shop/internal/outbox"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/backoff"
 	"shop/internal/platform/installation"
 	"shop/internal/platform/postgres"
-	"shop/once"
 )
 
 // EventKind is the kind of the operation that handles a Stripe event. Its parameters are a [stripe.Event].
@@ -44,13 +45,13 @@ const (
 // current state. Duplicate, late and reordered events therefore all lead to the same result.
 type Events struct {
 	pool         *pgxpool.Pool
-	ops          *once.Store
+	ops          *once.Client
 	installation string
 	log          *slog.Logger
 }
 
 // NewEvents returns an Events that ignores the events of installations other than inst.
-func NewEvents(pool *pgxpool.Pool, ops *once.Store, inst installation.Installation, log *slog.Logger) *Events {
+func NewEvents(pool *pgxpool.Pool, ops *once.Client, inst installation.Installation, log *slog.Logger) *Events {
 	return &Events{pool: pool, ops: ops, installation: inst.ID, log: log}
 }
 
@@ -75,12 +76,12 @@ func eventSpec(e stripe.Event) once.Spec {
 // Receive handles a webhook delivery once. If it returns nil, the event is stored or redundant, and can be
 // acknowledged. An error or crash stores nothing, so Stripe's redelivery starts over.
 func (s *Events) Receive(ctx context.Context, e stripe.Event) error {
-	_, err := s.ReceiveFrom(ctx, once.SourceWebhook, e)
+	_, err := s.ReceiveFrom(ctx, onceadmin.SourceWebhook, e)
 	return err
 }
 
 // ReceiveFrom is like Receive, for any source. stored is false if the event is redundant.
-func (s *Events) ReceiveFrom(ctx context.Context, source once.Source, e stripe.Event) (stored bool, err error) {
+func (s *Events) ReceiveFrom(ctx context.Context, source string, e stripe.Event) (stored bool, err error) {
 	if redundant, err := s.isRedundant(ctx, e); redundant || err != nil {
 		return false, err
 	}
@@ -109,7 +110,7 @@ func (s *Events) isRedundant(ctx context.Context, e stripe.Event) (bool, error) 
 // reason to drop the event: its holder may have read an older status and be about to wait for this very event.
 func (s *Events) awaitRecorded(ctx context.Context, e stripe.Event) (bool, error) {
 	for delay := minRunningDelay; ; delay *= 2 {
-		charge, err := s.ops.Queries().Find(ctx, ChargeKind, "", e.PaymentIntent)
+		charge, err := onceadmin.NewQueries(s.pool).Find(ctx, ChargeKind, "", e.PaymentIntent)
 		switch {
 		case errors.Is(err, once.ErrNotFound):
 			return false, nil
@@ -125,13 +126,13 @@ func (s *Events) awaitRecorded(ctx context.Context, e stripe.Event) (bool, error
 }
 
 // store records e as an operation, in one transaction with the sync that it requests.
-func (s *Events) store(ctx context.Context, source once.Source, e stripe.Event) error {
+func (s *Events) store(ctx context.Context, source string, e stripe.Event) error {
 	if e.VersionMismatch() {
 		s.log.ErrorContext(ctx, "Stripe webhook endpoint uses the wrong API version",
 			"event", e.ID, "api_version", e.APIVersion, "expected", stripe.APIVersion)
 	}
 
-	_, err := s.ops.RunTx(ctx, eventSpec(e), once.RunOptions{Source: source},
+	_, err := s.ops.RunTx(ctx, eventSpec(e), once.TxOptions{Source: source},
 		func(ctx context.Context, tx pgx.Tx, _ once.Key) (once.Completion, error) {
 			result, err := s.apply(ctx, tx, e)
 			if err != nil {
@@ -144,7 +145,7 @@ func (s *Events) store(ctx context.Context, source once.Source, e stripe.Event) 
 	}
 
 	// ErrFingerprint is a known event from an endpoint with another API version.
-	if errors.Is(err, once.ErrPlanned) || errors.Is(err, once.ErrFingerprint) {
+	if errors.Is(err, once.ErrInFlight) || errors.Is(err, once.ErrFingerprint) {
 		return nil
 	}
 	return err
@@ -191,7 +192,7 @@ func routeEvent(ctx context.Context, tx pgx.Tx, e stripe.Event, charge once.Oper
 }
 
 // park stores an event whose order is missing, in case it is placed again. The sweeper delivers it to Handle.
-func (s *Events) park(ctx context.Context, source once.Source, e stripe.Event) error {
+func (s *Events) park(ctx context.Context, source string, e stripe.Event) error {
 	return postgres.InTx(ctx, s.pool, func(tx pgx.Tx) error {
 		if err := insertEventBody(ctx, tx, e); err != nil {
 			return err
@@ -203,7 +204,7 @@ func (s *Events) park(ctx context.Context, source once.Source, e stripe.Event) e
 
 // Handle is the once.Handler for parked events. If an event still matches no charge after ten minutes, it
 // fails and its PaymentIntent is checked for being an orphan.
-func (s *Events) Handle(ctx context.Context, lease *once.Lease) error {
+func (s *Events) Handle(ctx context.Context, lease *once.Op) error {
 	var e stripe.Event
 	if err := lease.DecodeParams(&e); err != nil {
 		return err

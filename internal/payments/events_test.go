@@ -14,11 +14,11 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"once"
 	"shop/internal/orders"
 	"shop/internal/payments"
 	"shop/internal/payments/paymentstest"
 	"shop/internal/payments/stripe"
-	"shop/once"
 )
 
 func succeededEvent(f *paymentstest.Fixture, orderID string) stripe.Event {
@@ -31,7 +31,7 @@ func succeededEvent(f *paymentstest.Fixture, orderID string) stripe.Event {
 
 func runParkedEvent(f *paymentstest.Fixture, key once.Key) once.Operation {
 	f.T.Helper()
-	op, err := f.Ops.Do(f.T.Context(), key, once.DoOptions{Early: true}, f.Events().Handle)
+	op, err := f.Ops.Do(f.T.Context(), key, once.RunOptions{Early: true}, f.Events().Handle)
 	require.NoError(f.T, err)
 	return op
 }
@@ -106,7 +106,7 @@ func TestEvents_WakesChargeThatReadOlderStatus(t *testing.T) {
 		assert.NoError(t, f.Events().Receive(t.Context(), event))
 	})
 
-	op, err := f.Ops.Do(t.Context(), key, once.DoOptions{Early: true}, f.Handle)
+	op, err := f.Ops.Do(t.Context(), key, once.RunOptions{Early: true}, f.Handle)
 	require.NoError(t, err)
 	require.Equal(t, payments.ReasonRequiresAction, op.Reason)
 	f.RunSyncs()

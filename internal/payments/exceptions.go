@@ -7,9 +7,9 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"once"
 	"shop/internal/platform/money"
 	"shop/internal/platform/postgres"
-	"shop/once"
 )
 
 // Exceptions counts the payment problems that need an operator.

@@ -9,9 +9,10 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"once"
+	"once/onceadmin"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/postgres"
-	"shop/once"
 )
 
 const (
@@ -36,9 +37,9 @@ type HealthReporter struct {
 	nextProbe  time.Time
 }
 
-// NewHealthReporter returns a HealthReporter that reports under the name ops.Owner().
-func NewHealthReporter(pool *pgxpool.Pool, ops *once.Store, g *stripe.Gateway, log *slog.Logger) *HealthReporter {
-	return &HealthReporter{pool: pool, owner: ops.Owner(), gateway: g, log: log, breaker: stripe.BreakerClosed}
+// NewHealthReporter returns a HealthReporter that reports under the owner name of ops.
+func NewHealthReporter(pool *pgxpool.Pool, ops *once.Client, g *stripe.Gateway, log *slog.Logger) *HealthReporter {
+	return &HealthReporter{pool: pool, owner: ops.Config().Owner, gateway: g, log: log, breaker: stripe.BreakerClosed}
 }
 
 // Run reports until ctx is done, and then deletes the process's report. It logs errors and retries.
@@ -73,7 +74,7 @@ func (r *HealthReporter) RunOnce(ctx context.Context) error {
 			"from", r.breaker, "to", health.Breaker, "last_error", health.LastError)
 	}
 	if health.Breaker != r.breaker && health.Breaker == stripe.BreakerClosed {
-		_, err := once.NewCommands(r.pool).Reschedule(ctx, once.RescheduleParams{
+		_, err := onceadmin.NewCommands(r.pool).Reschedule(ctx, onceadmin.RescheduleParams{
 			Reasons: []once.Reason{ReasonProviderUnavailable, ReasonOutcomeUnknown, ReasonProviderBusy},
 			Within:  recoverySpread,
 		})

@@ -8,11 +8,12 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"once"
+	"once/onceadmin"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/money"
 	"shop/internal/platform/postgres"
-	"shop/once"
 )
 
 // ReturnKind is the kind of the operation that refunds or voids an orphan payment.
@@ -130,7 +131,7 @@ func adoptOrphan(ctx context.Context, tx pgx.Tx, intent string) error {
 
 // unfinishedReturn returns the key of the orphan's return that is not done, or "".
 func unfinishedReturn(ctx context.Context, tx pgx.Tx, intent string) (once.Key, error) {
-	returns, err := once.NewQueries(tx).OfKind(ctx, ReturnKind, SubjectPaymentIntent, intent)
+	returns, err := onceadmin.NewQueries(tx).OfKind(ctx, ReturnKind, SubjectPaymentIntent, intent)
 	for _, op := range returns {
 		if op.State != once.Done {
 			return op.Key, nil
@@ -156,7 +157,7 @@ func ReturnKey(intent, id string) (once.Key, error) { return returnSpec(intent, 
 
 // RequestReturn plans the refund or void of an orphan. Derive id from the request, so that a retry gets the same
 // operation. It returns an apperr.Conflict if the orphan is resolved, being adopted or already being returned.
-func RequestReturn(ctx context.Context, tx pgx.Tx, ops *once.Store, intent, id string) (once.Key, error) {
+func RequestReturn(ctx context.Context, tx pgx.Tx, ops *once.Client, intent, id string) (once.Key, error) {
 	key, err := ReturnKey(intent, id)
 	if err != nil {
 		return "", err
@@ -164,17 +165,17 @@ func RequestReturn(ctx context.Context, tx pgx.Tx, ops *once.Store, intent, id s
 	if err := checkReturnable(ctx, tx, intent, key); err != nil {
 		return "", err
 	}
-	planned, err := ops.Plan(ctx, tx, once.SourceOperator, returnSpec(intent, id))
+	planned, err := ops.Plan(ctx, tx, onceadmin.SourceOperator, returnSpec(intent, id))
 	if err != nil || !planned[0].Created {
 		return key, err
 	}
 
 	// There is no outbox message, so make the operation due for the sweeper.
-	op, err := once.NewQueries(tx).Get(ctx, key)
+	op, err := onceadmin.NewQueries(tx).Get(ctx, key)
 	if err != nil {
 		return "", err
 	}
-	return key, once.NewCommands(tx).Requeue(ctx, op)
+	return key, onceadmin.NewCommands(tx).Requeue(ctx, op)
 }
 
 // checkReturnable locks an orphan and checks that the return with the given key may start.
@@ -206,7 +207,7 @@ func checkReturnable(ctx context.Context, tx pgx.Tx, intent string, key once.Key
 
 // ReturnOrphan is the once.Handler for ReturnKind. If Stripe refuses, the operation fails and the orphan
 // stays open.
-func (s *Service) ReturnOrphan(ctx context.Context, lease *once.Lease) error {
+func (s *Service) ReturnOrphan(ctx context.Context, lease *once.Op) error {
 	var p returnParams
 	if err := lease.DecodeParams(&p); err != nil {
 		return err
@@ -234,7 +235,7 @@ var (
 )
 
 // returnFunds voids or refunds a PaymentIntent. It reads first, so that a retry after a crash finds the work done.
-func (s *Service) returnFunds(ctx context.Context, lease *once.Lease, intent string) error {
+func (s *Service) returnFunds(ctx context.Context, lease *once.Op, intent string) error {
 	if err := s.checkRetryBudget(lease); err != nil {
 		return err
 	}
@@ -259,7 +260,7 @@ func (s *Service) returnFunds(ctx context.Context, lease *once.Lease, intent str
 	if lease.CancelRequested {
 		return errAbandoned
 	}
-	refund, err := call(ctx, lease, func(ctx context.Context) (stripe.Refund, once.Call, error) {
+	refund, err := call(ctx, lease, func(ctx context.Context) (stripe.Refund, once.CallInfo, error) {
 		return s.gateway.RefundRemainder(ctx, lease.Key, lease.Fence, intent)
 	})
 	switch {

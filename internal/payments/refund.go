@@ -12,9 +12,9 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"once"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/money"
-	"shop/once"
 )
 
 // RefundResult is the stored result of a refund.
@@ -36,7 +36,7 @@ type refundCheckpoint struct {
 // Unlike a charge, a refund moves money in a single call and cannot be canceled. Refund therefore always lists the
 // payment's refunds first, which finds one left by a crash or a restore even after its idempotency key has expired.
 // A request to abandon it succeeds only if that list does not have it.
-func (s *Service) Refund(ctx context.Context, lease *once.Lease) error {
+func (s *Service) Refund(ctx context.Context, lease *once.Op) error {
 	var p RefundParams
 	if err := lease.DecodeParams(&p); err != nil {
 		return err
@@ -44,7 +44,7 @@ func (s *Service) Refund(ctx context.Context, lease *once.Lease) error {
 	return s.handleError(ctx, lease, s.runRefund(ctx, lease, p))
 }
 
-func (s *Service) runRefund(ctx context.Context, lease *once.Lease, p RefundParams) error {
+func (s *Service) runRefund(ctx context.Context, lease *once.Op, p RefundParams) error {
 	if err := s.checkRetryBudget(lease); err != nil {
 		return err
 	}
@@ -72,7 +72,7 @@ func (s *Service) runRefund(ctx context.Context, lease *once.Lease, p RefundPara
 		return err
 	}
 
-	refund, err := post(ctx, lease, func(ctx context.Context) (stripe.Refund, once.Call, error) {
+	refund, err := post(ctx, lease, func(ctx context.Context) (stripe.Refund, once.CallInfo, error) {
 		return s.gateway.CreateRefund(ctx, lease.Key, stripe.RefundParams{
 			PaymentIntent: p.PaymentIntent,
 			Amount:        p.Amount,
@@ -91,7 +91,7 @@ func (s *Service) runRefund(ctx context.Context, lease *once.Lease, p RefundPara
 // holdIfReplaced marks an unsent refund stuck if a restore has erased a later refund of the same payment. In the
 // erased history this one did not succeed, so the later one may be its replacement. An operator's retry sends it.
 func (s *Service) holdIfReplaced(
-	ctx context.Context, lease *once.Lease, existing []stripe.Refund,
+	ctx context.Context, lease *once.Op, existing []stripe.Refund,
 ) (stuck bool, _ error) {
 	if lease.Reason == ReasonPossiblyReplaced {
 		return false, nil
@@ -117,8 +117,8 @@ func (s *Service) holdIfReplaced(
 }
 
 // resumeRefund records the current state of a refund that exists at Stripe.
-func (s *Service) resumeRefund(ctx context.Context, lease *once.Lease, p RefundParams, id string) error {
-	refund, err := call(ctx, lease, func(ctx context.Context) (stripe.Refund, once.Call, error) {
+func (s *Service) resumeRefund(ctx context.Context, lease *once.Op, p RefundParams, id string) error {
+	refund, err := call(ctx, lease, func(ctx context.Context) (stripe.Refund, once.CallInfo, error) {
 		return s.gateway.RetrieveRefund(ctx, id)
 	})
 	if err != nil {
@@ -128,7 +128,7 @@ func (s *Service) resumeRefund(ctx context.Context, lease *once.Lease, p RefundP
 	return recordRefund(ctx, lease, p, refund)
 }
 
-func recordRefund(ctx context.Context, lease *once.Lease, p RefundParams, refund stripe.Refund) error {
+func recordRefund(ctx context.Context, lease *once.Op, p RefundParams, refund stripe.Refund) error {
 	actual := money.Money{Amount: refund.Amount, Currency: refund.Currency}
 	if expected := (money.Money{Amount: p.Amount, Currency: p.Currency}); actual != expected {
 		return lease.MarkStuck(ctx, mismatchParams(refund.ID, actual, expected), nil)
@@ -151,7 +151,7 @@ func recordRefund(ctx context.Context, lease *once.Lease, p RefundParams, refund
 
 // completeRefund commits the operation's result, the refund's state and the outbox message together.
 func completeRefund(
-	ctx context.Context, lease *once.Lease, p RefundParams, c once.Completion, failureMessage string,
+	ctx context.Context, lease *once.Op, p RefundParams, c once.Completion, failureMessage string,
 ) error {
 	c.Result = RefundResult{Refund: c.ProviderRef, Amount: p.Amount, Currency: p.Currency}
 	return complete(ctx, lease, c, func(ctx context.Context, tx pgx.Tx) error {
@@ -160,7 +160,7 @@ func completeRefund(
 }
 
 // handleRefundError fails the refund if Stripe definitely refused to create it. Otherwise it returns the error.
-func handleRefundError(ctx context.Context, lease *once.Lease, p RefundParams, cause error) error {
+func handleRefundError(ctx context.Context, lease *once.Op, p RefundParams, cause error) error {
 	e, ok := errors.AsType[*stripe.Error](cause)
 	if !ok {
 		return cause
@@ -195,7 +195,7 @@ func refundRefusal(e *stripe.Error) string {
 
 // markRefundExpired stops a refund that Stripe does not list and that can no longer be retried with its key.
 // After a 500 its outcome stays unknown, so it cannot be abandoned and its amount stays reserved.
-func markRefundExpired(ctx context.Context, lease *once.Lease) error {
+func markRefundExpired(ctx context.Context, lease *once.Op) error {
 	var saved refundCheckpoint
 	if err := decodeCheckpoint(lease, &saved); err != nil {
 		return err

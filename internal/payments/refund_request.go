@@ -8,12 +8,13 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"once"
+	"once/onceadmin"
 	"shop/internal/outbox"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/money"
 	"shop/internal/platform/postgres"
-	"shop/once"
 )
 
 // Refund topics.
@@ -31,7 +32,7 @@ type RefundRequest struct {
 	Amount  int64  // minor units; 0 refunds the remaining amount
 	Reason  string
 	Actor   string
-	Source  once.Source
+	Source  string
 }
 
 // Refund is the record of a refund.
@@ -101,7 +102,7 @@ func (r Refund) params() RefundParams {
 //
 // If r.ID exists, it returns that refund as a duplicate, or a Conflict if r names another order, payment or amount.
 func RequestRefund(
-	ctx context.Context, tx pgx.Tx, ops *once.Store, r RefundRequest,
+	ctx context.Context, tx pgx.Tx, ops *once.Client, r RefundRequest,
 ) (refund Refund, duplicate bool, err error) {
 	if err := cmp.Or(validateRequest(r.ID, "rfd", r.Actor, r.Amount), validateReason(r.Reason)); err != nil {
 		return refund, false, err
@@ -152,7 +153,7 @@ func checkRefundable(pay Payment, amount int64) error {
 }
 
 // createRefund reserves the amount and submits the operation. The caller has locked the payment.
-func createRefund(ctx context.Context, tx pgx.Tx, ops *once.Store, pay Payment, r RefundRequest) error {
+func createRefund(ctx context.Context, tx pgx.Tx, ops *once.Client, pay Payment, r RefundRequest) error {
 	key, err := submit(ctx, tx, ops, r.Source, TopicRefundRequested, pay.refundParams(r.ID, r.Amount).spec())
 	if err != nil {
 		return err
@@ -185,7 +186,7 @@ func (s *Service) importRefund(ctx context.Context, tx pgx.Tx, pay Payment, r st
 		if !found {
 			return createRefund(ctx, tx, s.ops, pay, RefundRequest{
 				ID: id, Amount: r.Amount,
-				Reason: reasonRecovered, Actor: actorRecovery, Source: once.SourceReconcile,
+				Reason: reasonRecovered, Actor: actorRecovery, Source: onceadmin.SourceReconcile,
 			})
 		}
 	}

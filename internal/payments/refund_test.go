@@ -9,11 +9,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"once"
 	"shop/internal/orders"
 	"shop/internal/payments"
 	pt "shop/internal/payments/paymentstest"
 	"shop/internal/payments/stripe"
-	"shop/once"
 )
 
 func TestRefund_InPartsUntilNothingIsLeft(t *testing.T) {

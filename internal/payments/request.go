@@ -13,12 +13,12 @@ import (
 	"github.com/jackc/pgerrcode"
 	"github.com/jackc/pgx/v5"
 
+	"once"
 	"shop/internal/orders"
 	"shop/internal/outbox"
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/money"
 	"shop/internal/platform/postgres"
-	"shop/once"
 )
 
 // States of a refund, capture or void.
@@ -61,8 +61,8 @@ func decodeSpec[P any](payload []byte, spec func(P) once.Spec) (once.Spec, error
 
 // submit plans an operation, so that the caller can follow it by its key, and appends the message that starts it.
 func submit(
-	ctx context.Context, tx pgx.Tx, ops *once.Store,
-	source once.Source, topic outbox.Topic, spec once.Spec,
+	ctx context.Context, tx pgx.Tx, ops *once.Client,
+	source string, topic outbox.Topic, spec once.Spec,
 ) (once.Key, error) {
 	planned, err := ops.Plan(ctx, tx, source, spec)
 	if err != nil {

@@ -8,13 +8,13 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"once"
 	"shop/internal/orders"
 	"shop/internal/payments"
 	pt "shop/internal/payments/paymentstest"
 	"shop/internal/payments/reconcile"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/apperr"
-	"shop/once"
 )
 
 // acrossKeyExpiry runs a test twice. Its backup function returns a restore that happens immediately the first time,

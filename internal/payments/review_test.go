@@ -5,12 +5,12 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"once"
 	"shop/internal/orders"
 	"shop/internal/payments"
 	"shop/internal/payments/paymentstest"
 	"shop/internal/platform/money"
 	"shop/internal/verify"
-	"shop/once"
 )
 
 // chargeWrongAmount runs a charge whose PaymentIntent was already confirmed for another amount.

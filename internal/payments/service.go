@@ -28,11 +28,11 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"once"
 	"shop/internal/orders"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/alerts"
 	"shop/internal/platform/backoff"
-	"shop/once"
 )
 
 // Operation kinds.
@@ -73,7 +73,7 @@ type Policy struct {
 // Config holds the dependencies of a Service. Policy and Log are optional.
 type Config struct {
 	Pool    *pgxpool.Pool
-	Ops     *once.Store
+	Ops     *once.Client
 	Orders  *orders.Store
 	Gateway *stripe.Gateway
 	Policy  Policy
@@ -83,7 +83,7 @@ type Config struct {
 // Service runs payment operations and syncs changes from Stripe. It is safe for concurrent use.
 type Service struct {
 	pool    *pgxpool.Pool
-	ops     *once.Store
+	ops     *once.Client
 	orders  *orders.Store
 	gateway *stripe.Gateway
 	policy  Policy
@@ -102,9 +102,9 @@ func NewService(c Config) *Service {
 
 // call sends one request to Stripe under the lease.
 func call[T any](
-	ctx context.Context, lease *once.Lease, fn func(context.Context) (T, once.Call, error),
+	ctx context.Context, lease *once.Op, fn func(context.Context) (T, once.CallInfo, error),
 ) (result T, err error) {
-	err = lease.Call(ctx, func(ctx context.Context) (sent once.Call, err error) {
+	err = lease.Track(ctx, func(ctx context.Context) (sent once.CallInfo, err error) {
 		result, sent, err = fn(ctx)
 		return sent, err
 	})
@@ -117,9 +117,9 @@ var errReplayed = errors.New("stripe replayed an earlier response")
 
 // post is call for a request with an idempotency key. It returns a replayed result together with errReplayed.
 func post[T any](
-	ctx context.Context, lease *once.Lease, fn func(context.Context) (T, once.Call, error),
+	ctx context.Context, lease *once.Op, fn func(context.Context) (T, once.CallInfo, error),
 ) (T, error) {
-	return call(ctx, lease, func(ctx context.Context) (T, once.Call, error) {
+	return call(ctx, lease, func(ctx context.Context) (T, once.CallInfo, error) {
 		result, sent, err := fn(ctx)
 		if err == nil && sent.Replayed {
 			err = errReplayed
@@ -142,18 +142,18 @@ func isKeyConflict(e *stripe.Error) bool {
 }
 
 func (s *Service) retrieveIntent(
-	ctx context.Context, lease *once.Lease, id string,
+	ctx context.Context, lease *once.Op, id string,
 ) (stripe.PaymentIntent, error) {
-	return call(ctx, lease, func(ctx context.Context) (stripe.PaymentIntent, once.Call, error) {
+	return call(ctx, lease, func(ctx context.Context) (stripe.PaymentIntent, once.CallInfo, error) {
 		return s.gateway.RetrieveIntent(ctx, id)
 	})
 }
 
 // cancelIntent tries to cancel a PaymentIntent and returns its current state, which may be "succeeded".
 func (s *Service) cancelIntent(
-	ctx context.Context, lease *once.Lease, id, reason string,
+	ctx context.Context, lease *once.Op, id, reason string,
 ) (stripe.PaymentIntent, error) {
-	intent, err := post(ctx, lease, func(ctx context.Context) (stripe.PaymentIntent, once.Call, error) {
+	intent, err := post(ctx, lease, func(ctx context.Context) (stripe.PaymentIntent, once.CallInfo, error) {
 		return s.gateway.CancelIntent(ctx, lease.Key, lease.Fence, id, reason)
 	})
 	if needsRetrieve(err) {
@@ -162,14 +162,14 @@ func (s *Service) cancelIntent(
 	return intent, err
 }
 
-func (s *Service) listRefunds(ctx context.Context, lease *once.Lease, intentID string) ([]stripe.Refund, error) {
-	return call(ctx, lease, func(ctx context.Context) ([]stripe.Refund, once.Call, error) {
+func (s *Service) listRefunds(ctx context.Context, lease *once.Op, intentID string) ([]stripe.Refund, error) {
+	return call(ctx, lease, func(ctx context.Context) ([]stripe.Refund, once.CallInfo, error) {
 		return s.gateway.RefundsOf(ctx, intentID)
 	})
 }
 
 // complete is Lease.Complete for an effect that may have happened although an operator asked to abandon it.
-func complete(ctx context.Context, lease *once.Lease, c once.Completion, fn once.TxFunc) error {
+func complete(ctx context.Context, lease *once.Op, c once.Completion, fn once.TxFunc) error {
 	return lease.Complete(ctx, c, func(ctx context.Context, tx pgx.Tx) error {
 		if err := fn(ctx, tx); err != nil || !lease.CancelRequested || c.Outcome != once.Succeeded {
 			return err
@@ -183,12 +183,12 @@ func complete(ctx context.Context, lease *once.Lease, c once.Completion, fn once
 }
 
 // keyExpired reports whether the first attempt was so long ago that Stripe may have dropped its idempotency key.
-func (s *Service) keyExpired(lease *once.Lease) bool {
+func (s *Service) keyExpired(lease *once.Op) bool {
 	return lease.FirstSentAt != nil && lease.UpdatedAt.Sub(*lease.FirstSentAt) > s.policy.KeyWindow
 }
 
 // checkRetryBudget returns an error if the lease retries a failed call while too many retries are failing.
-func (s *Service) checkRetryBudget(lease *once.Lease) error {
+func (s *Service) checkRetryBudget(lease *once.Op) error {
 	switch lease.Reason {
 	case ReasonProviderBusy, ReasonOutcomeUnknown, ReasonProviderUnavailable:
 		if !lease.Early && lease.Attempts > 0 {
@@ -205,7 +205,7 @@ var errNoProgress error = &stripe.Error{Message: "the PaymentIntent's status has
 var retryBackoff = backoff.Policy{Base: time.Second, Max: time.Minute}
 
 // handleError ends the lease after a failed Stripe call. It returns any other error, including nil, unchanged.
-func (s *Service) handleError(ctx context.Context, lease *once.Lease, err error) error {
+func (s *Service) handleError(ctx context.Context, lease *once.Op, err error) error {
 	e, ok := errors.AsType[*stripe.Error](err)
 	if !ok || stripe.IsRetryable(e) {
 		return retryLater(ctx, lease, err)
@@ -220,7 +220,7 @@ func (s *Service) handleError(ctx context.Context, lease *once.Lease, err error)
 }
 
 // retryLater schedules a retry after a failed Stripe call. It returns any other error, including nil, unchanged.
-func retryLater(ctx context.Context, lease *once.Lease, err error) error {
+func retryLater(ctx context.Context, lease *once.Op, err error) error {
 	e, ok := errors.AsType[*stripe.Error](err)
 	if !ok {
 		return err
@@ -245,14 +245,14 @@ const expectedProcessing = 24 * time.Hour
 
 // pollLater waits for Stripe to finish processing, which can take weeks. The interval grows with the operation's
 // age; a webhook normally ends the wait sooner.
-func pollLater(ctx context.Context, lease *once.Lease) error {
+func pollLater(ctx context.Context, lease *once.Op) error {
 	after := min(max(lease.Age()/4, 5*time.Second), time.Hour)
 	return lease.Wait(ctx, once.WaitParams{
 		After: after, Reason: ReasonProcessing, ExpectedUntil: lease.CreatedAt.Add(expectedProcessing),
 	})
 }
 
-func markUnexpectedStatus(ctx context.Context, lease *once.Lease, intent stripe.PaymentIntent) error {
+func markUnexpectedStatus(ctx context.Context, lease *once.Op, intent stripe.PaymentIntent) error {
 	return lease.MarkStuck(ctx, once.StuckParams{
 		Reason:         ReasonUnexpectedStatus,
 		Error:          "PaymentIntent " + intent.ID + " has the unexpected status " + intent.Status,
@@ -261,7 +261,7 @@ func markUnexpectedStatus(ctx context.Context, lease *once.Lease, intent stripe.
 }
 
 // decodeCheckpoint decodes the lease's checkpoint, if it has one, into v.
-func decodeCheckpoint(lease *once.Lease, v any) error {
+func decodeCheckpoint(lease *once.Op, v any) error {
 	if len(lease.Checkpoint) == 0 {
 		return nil
 	}

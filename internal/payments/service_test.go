@@ -10,11 +10,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"once"
 	"shop/internal/orders"
 	"shop/internal/payments"
 	pt "shop/internal/payments/paymentstest"
 	"shop/internal/payments/stripe"
-	"shop/once"
 )
 
 // Each fault hits each write. The operation must wait rather than guess, and then take effect exactly once.

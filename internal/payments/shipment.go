@@ -10,10 +10,11 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"once"
+	"once/onceadmin"
 	"shop/internal/orders"
 	"shop/internal/outbox"
 	"shop/internal/platform/apperr"
-	"shop/once"
 )
 
 // ShipmentKind is the operation that marks an order shipped once its payment is captured. Its identity is only the
@@ -39,7 +40,7 @@ type ShipmentRequest struct {
 	OrderID  int64
 	Tracking orders.Tracking
 	Actor    string
-	Source   once.Source
+	Source   string
 }
 
 // ShipmentSpec returns the shipment for a TopicShipmentRequested payload.
@@ -62,7 +63,7 @@ func ShipmentKey(orderPublicID string) once.Key {
 // A request for an order that has shipped, or is about to, is a duplicate, or a Conflict if it has other tracking
 // details. A request for a stuck shipment retries it.
 func RequestShipment(
-	ctx context.Context, tx pgx.Tx, ops *once.Store, r ShipmentRequest,
+	ctx context.Context, tx pgx.Tx, ops *once.Client, r ShipmentRequest,
 ) (order orders.Order, duplicate bool, err error) {
 	if err := r.Tracking.Normalize(); err != nil {
 		return order, false, err
@@ -83,7 +84,7 @@ func RequestShipment(
 	case op.State == once.Done && !op.Succeeded():
 		err = apperr.New(apperr.Conflict, "The order's shipment was abandoned by an operator.")
 	case op.State == once.Stuck:
-		err = once.NewCommands(tx).Requeue(ctx, op)
+		err = onceadmin.NewCommands(tx).Requeue(ctx, op)
 	case order.Shipment.State == "": // the first request
 	case tracking != stored:
 		err = apperr.New(apperr.Conflict, "The order already has a shipment with other tracking details.")
@@ -106,7 +107,7 @@ func RequestShipment(
 
 // lockShipment plans the operation if necessary and locks it, which serializes requests and workers.
 func lockShipment(
-	ctx context.Context, tx pgx.Tx, ops *once.Store, r ShipmentRequest,
+	ctx context.Context, tx pgx.Tx, ops *once.Client, r ShipmentRequest,
 ) (op once.Operation, err error) {
 	order, err := orders.Get(ctx, tx, r.OrderID)
 	if err != nil {
@@ -117,12 +118,12 @@ func lockShipment(
 	if err != nil {
 		return op, err
 	}
-	return once.NewCommands(tx).Lock(ctx, planned[0].Key)
+	return onceadmin.NewCommands(tx).Lock(ctx, planned[0].Key)
 }
 
 // captureForShipment requests a full capture, unless the order is paid or a capture is in progress.
 func captureForShipment(
-	ctx context.Context, tx pgx.Tx, ops *once.Store, key once.Key, r ShipmentRequest,
+	ctx context.Context, tx pgx.Tx, ops *once.Client, key once.Key, r ShipmentRequest,
 ) error {
 	switch err := checkPaid(ctx, tx, r.OrderID); {
 	case errors.Is(err, errCapturing):
@@ -180,7 +181,7 @@ func checkPaid(ctx context.Context, tx pgx.Tx, orderID int64) error {
 
 // Ship is the [once.Handler] for ShipmentKind. The payment check, the shipment and the message that causes the
 // email and the webhook commit together. Ship never requests a capture, so replaying it cannot avoid dual approval.
-func (s *Service) Ship(ctx context.Context, lease *once.Lease) error {
+func (s *Service) Ship(ctx context.Context, lease *once.Op) error {
 	orderID := orderIDOf(lease.Operation)
 	done := once.Completion{Outcome: once.Succeeded}
 	err := lease.Complete(ctx, done, func(ctx context.Context, tx pgx.Tx) error {
@@ -208,7 +209,7 @@ func AbandonShipment(ctx context.Context, tx pgx.Tx, op once.Operation) error {
 
 // wakeShipment makes an order's shipment due if it is waiting for a capture.
 func wakeShipment(ctx context.Context, tx pgx.Tx, orderID int64) error {
-	_, err := once.NewCommands(tx).Reschedule(ctx, once.RescheduleParams{
+	_, err := onceadmin.NewCommands(tx).Reschedule(ctx, onceadmin.RescheduleParams{
 		Reasons:     []once.Reason{ReasonAwaitingCapture},
 		SubjectType: orders.SubjectType, SubjectID: fmt.Sprint(orderID),
 	})

@@ -9,16 +9,17 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"once"
+	"once/onceadmin"
 	"shop/internal/orders"
 	"shop/internal/payments"
 	pt "shop/internal/payments/paymentstest"
 	"shop/internal/platform/apperr"
-	"shop/once"
 )
 
 func tryShip(f *pt.Fixture, order orders.Order) error {
 	_, _, err := pt.Submit(f, payments.RequestShipment,
-		payments.ShipmentRequest{OrderID: order.ID, Actor: "ada", Source: once.SourceHTTP})
+		payments.ShipmentRequest{OrderID: order.ID, Actor: "ada", Source: onceadmin.SourceHTTP})
 	return err
 }
 
@@ -84,8 +85,7 @@ func TestShipment_IsStuckWithoutItsPayment(t *testing.T) {
 	requireStuck(expired, func() { f.Advance(8 * 24 * time.Hour); f.Run(latestCapture(f, expired)) })
 	require.ErrorContains(t, tryShip(f, expired), "expired")
 	stuck := f.Op(payments.ShipmentKey(expired.PublicID))
-	params := once.AbandonParams{Outcome: once.Canceled}
-	require.NoError(t, once.NewCommands(f.Pool).Abandon(t.Context(), stuck, params))
+	require.NoError(t, onceadmin.NewCommands(f.Pool).Resolve(t.Context(), stuck, once.Canceled, "expired"))
 	require.ErrorContains(t, tryShip(f, expired), "abandoned")
 	require.Equal(t, 1, f.Messages(orders.TopicShipped))
 	f.RequireInvariants()

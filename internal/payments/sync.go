@@ -9,11 +9,12 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"once"
+	"once/onceadmin"
 	"shop/internal/outbox"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/money"
 	"shop/internal/platform/postgres"
-	"shop/once"
 )
 
 // Topics that request a sync with Stripe's current state. Their payload is a SyncRequest.
@@ -109,7 +110,7 @@ func (s *Service) syncRefund(ctx context.Context, payment Payment, remote stripe
 	case !found:
 		err = postgres.InTx(ctx, s.pool, func(tx pgx.Tx) error { return s.importRefund(ctx, tx, payment, remote) })
 	case local.State == StateRequested:
-		err = s.checkNow(ctx, local.OpKey, once.DoOptions{Force: local.Amount == amountOf(remote)}, s.Refund)
+		err = s.checkNow(ctx, local.OpKey, once.RunOptions{Force: local.Amount == amountOf(remote)}, s.Refund)
 	}
 	if err != nil || !remote.Unsuccessful() {
 		return err
@@ -135,9 +136,9 @@ func amountOf(r stripe.Refund) money.Money {
 // checkNow runs an unfinished operation ahead of schedule. It returns ErrLeaseHeld so that the sync is retried:
 // the lease holder may have read Stripe's state before the change.
 func (s *Service) checkNow(
-	ctx context.Context, key once.Key, opts once.DoOptions, handler once.Handler,
+	ctx context.Context, key once.Key, opts once.RunOptions, handler once.Handler,
 ) error {
-	opts.Source, opts.Early = once.SourceWebhook, true
+	opts.Source, opts.Early = onceadmin.SourceWebhook, true
 	_, err := s.ops.Do(ctx, key, opts, handler)
 	if once.IsSkipped(err) && !errors.Is(err, once.ErrLeaseHeld) {
 		return nil
@@ -175,8 +176,8 @@ func (s *Service) reverseRefund(ctx context.Context, tx pgx.Tx, payment Payment,
 
 	s.log.ErrorContext(ctx, "refund reversed", "order", refund.OrderID, "refund", refund.PublicID)
 	if refund.OpKey != "" {
-		check := once.Call{Name: "retrieve", Result: remote.Status, Error: message}
-		err := once.NewCommands(tx).RecordCall(ctx, refund.OpKey, once.SourceWebhook, check)
+		check := once.CallInfo{Name: "retrieve", Result: remote.Status, Error: message}
+		err := onceadmin.NewCommands(tx).RecordCall(ctx, refund.OpKey, onceadmin.SourceWebhook, check)
 		if err != nil {
 			return err
 		}
@@ -216,7 +217,7 @@ func (s *Service) SyncAuthorization(ctx context.Context, intent string) error {
 	if request.Void {
 		handler = s.Void
 	}
-	return s.checkNow(ctx, request.OpKey, once.DoOptions{Force: true}, handler)
+	return s.checkNow(ctx, request.OpKey, once.RunOptions{Force: true}, handler)
 }
 
 // isFinal reports whether a PaymentIntent's status can no longer change.

@@ -11,14 +11,16 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 
+	"once"
+	"once/onceadmin"
 	"shop/internal/dev/testutil/dbtest"
 	"shop/internal/dev/testutil/simtest"
 	"shop/internal/orders"
+	"shop/internal/platform/fault"
 	"shop/internal/platform/installation"
 	"shop/internal/platform/mail"
 	"shop/internal/platform/postgres"
 	"shop/internal/receipts"
-	"shop/once"
 )
 
 const from = "Once <orders@once.example>"
@@ -29,7 +31,7 @@ var ctx = context.Background()
 type fixture struct {
 	t         *testing.T
 	pool      *pgxpool.Pool
-	ops       *once.Store
+	ops       *once.Client
 	orders    *orders.Store
 	inst      installation.Installation
 	inbox     string
@@ -49,7 +51,7 @@ func newFixture(t *testing.T) *fixture {
 	require.NoError(t, err)
 	f := &fixture{
 		t: t, pool: pool, inst: inst, inbox: inbox, transport: transport, orders: orders.NewStore(pool),
-		ops: once.NewStore(pool, once.Options{Owner: "worker/1", LeaseTTL: time.Hour}),
+		ops: once.NewClient(pool, &once.Config{InTx: postgres.InTx, Hook: fault.Hook, Owner: "worker/1", LeaseTTL: time.Hour}),
 	}
 	require.NoError(t, f.orders.Seed(ctx, "usd"))
 	f.order, f.receipt = f.place("ada@example.com")
@@ -84,9 +86,9 @@ func (f *fixture) place(email string) (order orders.Order, receipt once.Key) {
 
 func (f *fixture) plan(spec once.Spec, err error) once.Key {
 	require.NoError(f.t, err)
-	var planned []once.PlanResult
+	var planned []once.Enqueued
 	require.NoError(f.t, postgres.InTx(ctx, f.pool, func(tx pgx.Tx) error {
-		planned, err = f.ops.Plan(ctx, tx, once.SourceRelay, spec)
+		planned, err = f.ops.Plan(ctx, tx, onceadmin.SourceRelay, spec)
 		return err
 	}))
 	return planned[0].Key
@@ -99,7 +101,7 @@ func (f *fixture) service() *receipts.Service {
 // do ends any wait or lease and runs handler.
 func (f *fixture) do(ctx context.Context, key once.Key, h once.Handler) (once.Operation, error) {
 	f.exec(`UPDATE operations SET due_at = '2000-01-01' WHERE due_at IS NOT NULL`)
-	return f.ops.Do(ctx, key, once.DoOptions{}, h)
+	return f.ops.Do(ctx, key, once.RunOptions{}, h)
 }
 
 // send retries an email until it is done or stuck.
@@ -118,12 +120,12 @@ func (f *fixture) send(key once.Key) once.Operation {
 // crash claims the receipt and abandons the lease.
 func (f *fixture) crash() {
 	crashed := errors.New("crashed")
-	_, err := f.do(ctx, f.receipt, func(context.Context, *once.Lease) error { return crashed })
+	_, err := f.do(ctx, f.receipt, func(context.Context, *once.Op) error { return crashed })
 	require.ErrorIs(f.t, err, crashed)
 }
 
 func (f *fixture) requeue(op once.Operation) {
-	require.NoError(f.t, once.NewCommands(f.pool).Requeue(ctx, op))
+	require.NoError(f.t, onceadmin.NewCommands(f.pool).Requeue(ctx, op))
 }
 
 func (f *fixture) fail(kind string, count int) { simtest.MailFault(f.t, f.inbox, kind, count) }

@@ -10,10 +10,11 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"once"
+	"once/onceadmin"
 	"shop/internal/orders"
 	"shop/internal/outbox"
 	"shop/internal/platform/apperr"
-	"shop/once"
 )
 
 // TopicResend is the topic of a request to resend a receipt.
@@ -56,14 +57,14 @@ func ResendSpec(payload []byte) (once.Spec, error) {
 // It returns apperr.Invalid for an incomplete request, apperr.NotFound for an unknown receipt, and apperr.Conflict
 // if the original is still being sent or the customer was erased. The caller must roll tx back on error.
 func RequestResend(
-	ctx context.Context, tx pgx.Tx, ops *once.Store, r ResendRequest,
+	ctx context.Context, tx pgx.Tx, ops *once.Client, r ResendRequest,
 ) (key once.Key, duplicate bool, err error) {
-	action := once.Action{Name: "resend", Actor: r.Actor, Reason: strings.TrimSpace(r.Reason)}
+	action := onceadmin.Action{Name: "resend", Actor: r.Actor, Reason: strings.TrimSpace(r.Reason)}
 	if !resendIDPattern.MatchString(r.ID) || action.Reason == "" || action.Actor == "" {
 		return "", false, apperr.New(apperr.Invalid, "A resend requires an alphanumeric ID, a reason and an actor.")
 	}
 
-	commands := once.NewCommands(tx)
+	commands := onceadmin.NewCommands(tx)
 	original, err := commands.Lock(ctx, r.Receipt)
 	if errors.Is(err, once.ErrNotFound) || err == nil && !IsReceipt(original.Kind) {
 		err = apperr.New(apperr.NotFound, "Receipt not found.")
@@ -76,7 +77,7 @@ func RequestResend(
 		return "", false, apperr.New(apperr.Conflict, "The receipt's stored parameters are invalid.").WithCause(err)
 	}
 
-	planned, err := ops.Plan(ctx, tx, once.SourceOperator, message.spec())
+	planned, err := ops.Plan(ctx, tx, onceadmin.SourceOperator, message.spec())
 	if err != nil {
 		return "", false, err
 	}

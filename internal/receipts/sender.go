@@ -12,11 +12,11 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"once"
 	"shop/internal/platform/backoff"
 	"shop/internal/platform/fault"
 	"shop/internal/platform/installation"
 	"shop/internal/platform/mail"
-	"shop/once"
 )
 
 // Reasons for which an email waits or is stuck.
@@ -82,13 +82,13 @@ type checkpoint struct {
 // attempt is one lease on an email operation.
 type attempt struct {
 	checkpoint
-	lease     *once.Lease
+	lease     *once.Op
 	transport mail.Transport
 	email     Email
 }
 
 // Send makes one attempt to send the email that render returns, and ends the lease.
-func (s *Sender) Send(ctx context.Context, lease *once.Lease, render func() (Email, error)) (err error) {
+func (s *Sender) Send(ctx context.Context, lease *once.Op, render func() (Email, error)) (err error) {
 	a := &attempt{lease: lease, transport: s.transport}
 	if lease.Checkpoint != nil {
 		if err := json.Unmarshal(lease.Checkpoint, &a.checkpoint); err != nil {
@@ -96,7 +96,7 @@ func (s *Sender) Send(ctx context.Context, lease *once.Lease, render func() (Ema
 		}
 	}
 	a.email, err = render()
-	a.email.Key, a.email.MessageID = lease.Key.Call("email").String(), string(lease.Key)+"@"+s.domain
+	a.email.Key, a.email.MessageID = lease.Key.Call("email"), string(lease.Key)+"@"+s.domain
 
 	switch {
 	case err != nil:
@@ -118,7 +118,7 @@ func (a *attempt) send(ctx context.Context) error {
 		return a.retry(ctx, ReasonMailUnavailable, err)
 	}
 	var sendErr error
-	err := a.lease.Call(ctx, func(ctx context.Context) (call once.Call, _ error) {
+	err := a.lease.Track(ctx, func(ctx context.Context) (call once.CallInfo, _ error) {
 		call, sendErr = a.submit(ctx)
 		return call, nil
 	})
@@ -143,8 +143,8 @@ func (a *attempt) send(ctx context.Context) error {
 }
 
 // submit calls the provider and sets a.Accepted on success.
-func (a *attempt) submit(ctx context.Context) (once.Call, error) {
-	call := once.Call{Name: a.transport.Name(), Key: a.email.MessageID}
+func (a *attempt) submit(ctx context.Context) (once.CallInfo, error) {
+	call := once.CallInfo{Name: a.transport.Name(), Key: a.email.MessageID}
 	result := Result{MessageID: a.email.MessageID}
 	if a.transport.KeyTTL() > 0 {
 		call.Key = a.email.Key

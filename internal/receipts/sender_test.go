@@ -9,11 +9,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"once"
 	"shop/internal/dev/testutil/dbtest"
 	"shop/internal/dev/testutil/simtest"
 	"shop/internal/platform/mail"
 	"shop/internal/receipts"
-	"shop/once"
 )
 
 func requirePossiblyDelivered(t *testing.T, op once.Operation) {
@@ -90,7 +90,7 @@ func TestSender_SMTPSendsAtMostTwoCopies(t *testing.T) {
 	f.fail("accept_then_drop", 1000)
 	requirePossiblyDelivered(t, f.send(f.receipt))
 
-	op, err := f.ops.Do(ctx, f.receipt, once.DoOptions{Early: true}, f.service().Send)
+	op, err := f.ops.Do(ctx, f.receipt, once.RunOptions{Early: true}, f.service().Send)
 	require.NoError(t, err)
 	emails := f.emails()
 	require.Len(t, emails, 2)

@@ -15,11 +15,12 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"once"
+	"once/onceadmin"
 	"shop/internal/orders"
 	"shop/internal/platform/mail"
 	"shop/internal/platform/money"
 	"shop/internal/platform/postgres"
-	"shop/once"
 	views "shop/templates/email"
 	"shop/templates/ui"
 )
@@ -51,7 +52,7 @@ func NewService(pool *pgxpool.Pool, orders *orders.Store, sender *Sender, c Conf
 }
 
 // Send is the once.Handler for every kind in [Kinds].
-func (s *Service) Send(ctx context.Context, lease *once.Lease) error {
+func (s *Service) Send(ctx context.Context, lease *once.Op) error {
 	var p params
 	if err := lease.DecodeParams(&p); err != nil {
 		return err
@@ -101,7 +102,7 @@ func (s *Service) reminderCancelReason(ctx context.Context, date string, order o
 // Preview renders an operation's email without sending it. The hash equals Sent.ContentHash unless the templates or
 // the configuration have changed since.
 func (s *Service) Preview(ctx context.Context, key once.Key) (m mail.Message, hash string, err error) {
-	op, err := once.NewQueries(s.pool).Get(ctx, key)
+	op, err := onceadmin.NewQueries(s.pool).Get(ctx, key)
 	if err != nil {
 		return m, "", err
 	}

@@ -13,11 +13,12 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"once"
+	"once/onceadmin"
 	"shop/internal/outbox"
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/postgres"
 	"shop/internal/receipts"
-	"shop/once"
 )
 
 func TestSend_RendersAndRecordsEachType(t *testing.T) {
@@ -113,8 +114,8 @@ func TestRequestResend_SendsOneCopyPerID(t *testing.T) {
 	require.NotEqual(t, emails[0].MessageID, emails[2].MessageID)
 	require.Equal(t, "resend", f.records()[0].Kind)
 
-	actions, err := f.ops.Queries().ListEvents(ctx,
-		once.EventFilter{Type: once.EventOperatorAction, Limit: 10})
+	actions, err := onceadmin.NewQueries(f.pool).ListEvents(ctx,
+		onceadmin.EventFilter{Type: onceadmin.EventOperatorAction, Limit: 10})
 	require.NoError(t, err)
 	require.Len(t, actions, 4, "each request appears on the original and on the copy")
 }

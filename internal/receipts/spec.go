@@ -8,8 +8,8 @@ import (
 	"slices"
 	"time"
 
+	"once"
 	"shop/internal/orders"
-	"shop/once"
 )
 
 // Operation kinds.

@@ -7,7 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"shop/once"
+	"once"
+	"once/onceadmin"
 )
 
 const (
@@ -18,16 +19,16 @@ const (
 // Undelivered returns up to 1,000 emails that failed in the last week and have not been resent successfully since,
 // newest first. A receipt and its copies count once. otherKinds are the kinds of other packages that use a [Sender].
 func (r *Reader) Undelivered(ctx context.Context, otherKinds ...string) ([]once.Operation, error) {
-	ops := once.NewQueries(r.db)
-	failed, err := ops.List(ctx, once.Filter{
+	ops := onceadmin.NewQueries(r.db)
+	failed, err := ops.List(ctx, onceadmin.Filter{
 		Kinds: append(Kinds(), otherKinds...), Outcome: once.Failed,
 		DoneWithin: undeliveredWindow, Limit: maxUndelivered,
 	})
 	if err != nil || len(failed) == 0 {
 		return nil, err
 	}
-	resends, err := ops.List(ctx, once.Filter{
-		Kind: ResendKind, Outcome: once.Succeeded, DoneWithin: undeliveredWindow, Sort: once.Oldest,
+	resends, err := ops.List(ctx, onceadmin.Filter{
+		Kind: ResendKind, Outcome: once.Succeeded, DoneWithin: undeliveredWindow, Sort: onceadmin.Oldest,
 	})
 	if err != nil {
 		return nil, err

@@ -5,8 +5,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"once"
+	"once/onceadmin"
 	"shop/internal/receipts"
-	"shop/once"
 )
 
 // Report: https://github.com/deltachat/deltachat-core/issues/223
@@ -20,7 +21,7 @@ func TestUndelivered_ListsFailuresUntilResentOrOld(t *testing.T) {
 	resend := func(id string) {
 		_, err := f.resend(receipts.ResendRequest{ID: id, Receipt: f.receipt, Actor: "ada", Reason: "test"})
 		require.NoError(t, err)
-		open, err := f.ops.Queries().List(ctx, once.Filter{Open: true})
+		open, err := onceadmin.NewQueries(f.pool).List(ctx, onceadmin.Filter{Open: true})
 		require.NoError(t, err)
 		f.send(open[0].Key)
 	}

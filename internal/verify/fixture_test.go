@@ -14,6 +14,8 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
+	"once"
+	"once/onceadmin"
 	"shop/internal/dev/testutil/simtest"
 	"shop/internal/jobs"
 	"shop/internal/orders"
@@ -24,7 +26,6 @@ import (
 	"shop/internal/platform/mail"
 	"shop/internal/receipts"
 	"shop/internal/verify"
-	"shop/once"
 )
 
 const (
@@ -72,7 +73,7 @@ func (f *fixture) drain() {
 	for {
 		_, err := f.relay.RunOnce(ctx)
 		require.NoError(f.T, err)
-		pending, err := f.Ops.Queries().List(ctx, once.Filter{State: once.Pending})
+		pending, err := onceadmin.NewQueries(f.Pool).List(ctx, onceadmin.Filter{State: once.Pending})
 		require.NoError(f.T, err)
 		if len(pending) == 0 {
 			return
@@ -84,7 +85,7 @@ func (f *fixture) drain() {
 			} else if op.Kind == payments.EventKind {
 				handler = payments.NewEvents(f.Pool, f.Ops, f.Installation, f.Log).Handle
 			}
-			_, err := f.Ops.Do(ctx, op.Key, once.DoOptions{}, handler)
+			_, err := f.Ops.Do(ctx, op.Key, once.RunOptions{}, handler)
 			require.NoError(f.T, err)
 		}
 	}
@@ -133,7 +134,7 @@ func (f *fixture) refunded() orders.Order {
 // latest returns the newest operation of a kind.
 func (f *fixture) latest(kind string) once.Operation {
 	f.T.Helper()
-	ops, err := f.Ops.Queries().List(f.T.Context(), once.Filter{Kind: kind, Limit: 1})
+	ops, err := onceadmin.NewQueries(f.Pool).List(f.T.Context(), onceadmin.Filter{Kind: kind, Limit: 1})
 	require.NoError(f.T, err)
 	require.NotEmpty(f.T, ops, "no %s operation", kind)
 	return ops[0]

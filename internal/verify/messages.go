@@ -7,12 +7,13 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"once"
+	"once/onceadmin"
 	"shop/internal/orders"
 	"shop/internal/outbox"
 	"shop/internal/payments"
 	"shop/internal/receipts"
 	"shop/internal/webhooks"
-	"shop/once"
 )
 
 var messagesCheck = check{
@@ -105,7 +106,7 @@ func (s *snapshot) checkDispatched(ctx context.Context, r *Result) error {
 				r.addViolation(Violation{fmt.Sprint("message ", m.ID), err.Error()})
 			}
 		}
-		exists, err := once.NewQueries(s.tx).Existing(ctx, keys)
+		exists, err := onceadmin.NewQueries(s.tx).Existing(ctx, keys)
 		if err != nil {
 			return err
 		}

@@ -12,8 +12,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"once"
 	"shop/internal/platform/postgres"
-	"shop/once"
 )
 
 const (

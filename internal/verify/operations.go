@@ -7,7 +7,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"shop/once"
+	"once"
 )
 
 var staleWritesCheck = check{

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"shop/once"
+	"once/onceadmin"
 )
 
 const (
@@ -22,7 +22,7 @@ type Report struct {
 	Open      Open      `json:"open"`
 	Results   []Result  `json:"results"`
 
-	Attention []once.AttentionGroup `json:"needs_attention"` // not violations, so Err ignores them
+	Attention []onceadmin.AttentionGroup `json:"needs_attention"` // not violations, so Err ignores them
 }
 
 // Open counts unfinished work.

@@ -13,8 +13,8 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"once"
 	"shop/internal/payments/stripe"
-	"shop/once"
 )
 
 const (
@@ -27,8 +27,8 @@ type Provider interface {
 	PaymentIntents(ctx context.Context, r stripe.Range, each func(stripe.PaymentIntent) error) error
 	Refunds(ctx context.Context, r stripe.Range, each func(stripe.Refund) error) error
 	Disputes(ctx context.Context, r stripe.Range, each func(stripe.Dispute) error) error
-	RetrieveIntent(ctx context.Context, id string) (stripe.PaymentIntent, once.Call, error)
-	RetrieveRefund(ctx context.Context, id string) (stripe.Refund, once.Call, error)
+	RetrieveIntent(ctx context.Context, id string) (stripe.PaymentIntent, once.CallInfo, error)
+	RetrieveRefund(ctx context.Context, id string) (stripe.Refund, once.CallInfo, error)
 }
 
 // Sources are the systems to compare.
@@ -159,7 +159,7 @@ func (l *loader) refunds(ctx context.Context) error {
 // loadOlder retrieves the objects that were recorded after Since but created at Stripe before it, as happens after
 // an import or a restore. It stops at the first one that does not exist, which the checks then report.
 func loadOlder[T any](
-	ctx context.Context, l *loader, retrieve func(context.Context, string) (T, once.Call, error),
+	ctx context.Context, l *loader, retrieve func(context.Context, string) (T, once.CallInfo, error),
 	insert func(T) error, selectIDs string,
 ) error {
 	if err := l.flush(ctx); err != nil || l.Since.IsZero() {

@@ -191,7 +191,7 @@ func TestKeys_RequestWithUnderivedKey(t *testing.T) {
 	charge := f.latest(payments.ChargeKind)
 	var want []string
 	for _, key := range []string{
-		"", "retry-2", string(charge.Key), f.Installation.ID + "." + unknownKey.Call("create").String(),
+		"", "retry-2", string(charge.Key), f.Installation.ID + "." + unknownKey.Call("create"),
 	} {
 		f.post("/v1/payment_intents/"+charge.ProviderRef, key, url.Values{"description": {"changed"}})
 		want = append(want, "req_")

@@ -16,13 +16,13 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"once/onceadmin"
 	"shop/internal/orders"
 	"shop/internal/payments"
 	"shop/internal/platform/backoff"
 	"shop/internal/platform/postgres"
 	"shop/internal/receipts"
 	"shop/internal/webhooks"
-	"shop/once"
 )
 
 // Invariant IDs.
@@ -110,7 +110,7 @@ func runMetered(ctx context.Context, sources Sources, cost *int) (Report, error)
 			}
 			report.Results = append(report.Results, result)
 		}
-		if report.Attention, err = once.NewQueries(tx).Attention(ctx); err != nil {
+		if report.Attention, err = onceadmin.NewQueries(tx).Attention(ctx); err != nil {
 			return err
 		}
 		report.Open, err = countOpen(ctx, tx)

@@ -16,6 +16,8 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
+	"once"
+	"once/onceadmin"
 	"shop/internal/backoffice/auth"
 	"shop/internal/orders"
 	"shop/internal/payments"
@@ -23,7 +25,6 @@ import (
 	"shop/internal/platform/postgres"
 	"shop/internal/receipts"
 	"shop/internal/webhooks"
-	"shop/once"
 )
 
 const (
@@ -136,9 +137,9 @@ func (s *site) plan(kind, subjectType, subjectID string, identity, params any) o
 func (s *site) planSpec(spec once.Spec, err error) once.Key {
 	s.t.Helper()
 	require.NoError(s.t, err)
-	var results []once.PlanResult
+	var results []once.Enqueued
 	require.NoError(s.t, postgres.InTx(s.t.Context(), s.pool, func(tx pgx.Tx) (err error) {
-		results, err = s.ops.Plan(s.t.Context(), tx, once.SourceRelay, spec)
+		results, err = s.ops.Plan(s.t.Context(), tx, onceadmin.SourceRelay, spec)
 		return err
 	}))
 	return results[0].Key
@@ -162,17 +163,17 @@ func (d *dashboard) receiptPayload(refundID string) []byte {
 
 // hold leaves an operation running, as a crashed worker would.
 func (d *dashboard) hold(key once.Key) {
-	_, err := d.ops.Do(d.t.Context(), key, once.DoOptions{},
-		func(context.Context, *once.Lease) error { return io.EOF })
+	_, err := d.ops.Do(d.t.Context(), key, once.RunOptions{},
+		func(context.Context, *once.Op) error { return io.EOF })
 	require.ErrorIs(d.t, err, io.EOF)
 }
 
 func (d *dashboard) complete(key once.Key, c once.Completion) {
-	d.run(key, func(ctx context.Context, l *once.Lease) error { return l.Complete(ctx, c, nil) })
+	d.run(key, func(ctx context.Context, l *once.Op) error { return l.Complete(ctx, c, nil) })
 }
 
 func (d *dashboard) markStuck(key once.Key) {
-	d.run(key, func(ctx context.Context, l *once.Lease) error {
+	d.run(key, func(ctx context.Context, l *once.Op) error {
 		return l.MarkStuck(ctx, once.StuckParams{Reason: "new_code", Error: hostile, OutcomeUnknown: true}, nil)
 	})
 }
@@ -223,9 +224,9 @@ func (d *dashboard) withSampleData() *dashboard {
 
 	d.charge = d.planOrderCharge(d.order)
 	for range 6 {
-		d.run(d.charge, func(ctx context.Context, l *once.Lease) error {
-			require.NoError(d.t, l.Call(ctx, func(context.Context) (once.Call, error) {
-				return once.Call{Name: "create", RequestID: "req_known", Status: 200, DurationMS: 12}, nil
+		d.run(d.charge, func(ctx context.Context, l *once.Op) error {
+			require.NoError(d.t, l.Call(ctx, func(context.Context) (once.CallInfo, error) {
+				return once.CallInfo{Name: "create", RequestID: "req_known", Status: 200, DurationMS: 12}, nil
 			}))
 			return l.Complete(ctx, once.Completion{Outcome: once.Succeeded, ProviderRef: "pi_known"},
 				func(ctx context.Context, tx pgx.Tx) error { return d.orders.MarkPaid(ctx, tx, d.order.ID, 3600) })

@@ -9,9 +9,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"once"
 	"shop/internal/payments"
 	"shop/internal/payments/stripe"
-	"shop/once"
 )
 
 func TestDashboardLists_ExportEveryTable(t *testing.T) {

@@ -12,13 +12,13 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"once"
 	"shop/internal/orders"
 	"shop/internal/payments"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/alerts"
 	"shop/internal/receipts"
 	"shop/internal/verify"
-	"shop/once"
 )
 
 func TestDashboardOverview_ShowsWhatNeedsAttention(t *testing.T) {

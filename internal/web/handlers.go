@@ -7,11 +7,11 @@ import (
 
 	"github.com/gin-gonic/gin"
 
+	"once/onceadmin"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/alerts"
 	"shop/internal/platform/apperr"
 	"shop/internal/web/httpx"
-	"shop/once"
 	"shop/templates/stories"
 )
 
@@ -41,7 +41,7 @@ func stripeWebhook(secrets []string, d Deps) httpx.Handler {
 			return apperr.New(apperr.Malformed, "The body must be a JSON object.").WithCause(err)
 		}
 
-		stored, err := d.Events.ReceiveFrom(c.Request.Context(), once.SourceWebhook, event)
+		stored, err := d.Events.ReceiveFrom(c.Request.Context(), onceadmin.SourceWebhook, event)
 		if err != nil {
 			return err
 		}

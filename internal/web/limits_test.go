@@ -11,9 +11,9 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
+	"once"
 	"shop/internal/payments"
 	"shop/internal/web"
-	"shop/once"
 )
 
 func withoutDemo(c *web.Config) { c.Demo = false }
@@ -37,7 +37,7 @@ func (v *visitor) declineTimes(page string, n int) {
 			v.location(v.post(page+"/pay", payAgainForm(failed)))
 		}
 		key := payments.InitialChargeKey(order.PublicID, failed+1)
-		v.run(key, func(ctx context.Context, lease *once.Lease) error {
+		v.run(key, func(ctx context.Context, lease *once.Op) error {
 			return lease.Complete(ctx, once.Completion{Outcome: once.Declined, Error: "declined"}, fail)
 		})
 	}

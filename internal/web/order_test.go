@@ -16,11 +16,12 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"once"
+	"once/onceadmin"
 	"shop/internal/payments"
 	"shop/internal/platform/postgres"
 	"shop/internal/receipts"
 	"shop/internal/web"
-	"shop/once"
 )
 
 var retryForm = url.Values{"attempt": {"1"}, "payment_method": {"pm_card_visa"}}
@@ -47,7 +48,7 @@ func TestOrderPage_OffersPaymentOnlyAfterDefiniteFailure(t *testing.T) {
 	requireUnpayable()
 	key := v.planCharge()
 	requireUnpayable()
-	v.run(key, func(ctx context.Context, lease *once.Lease) error {
+	v.run(key, func(ctx context.Context, lease *once.Op) error {
 		require.Contains(t, requireUnpayable(), "Charging")
 		return lease.Wait(ctx, once.WaitParams{Reason: payments.ReasonOutcomeUnknown, OutcomeUnknown: true})
 	})
@@ -100,15 +101,15 @@ func TestOrderPage_ShowsReceiptStatus(t *testing.T) {
 
 	plan := func(spec once.Spec, err error) once.Key {
 		require.NoError(t, err)
-		var planned []once.PlanResult
+		var planned []once.Enqueued
 		require.NoError(t, postgres.InTx(t.Context(), v.pool, func(tx pgx.Tx) error {
-			planned, err = v.ops.Plan(t.Context(), tx, once.SourceRelay, spec)
+			planned, err = v.ops.Plan(t.Context(), tx, onceadmin.SourceRelay, spec)
 			return err
 		}))
 		return planned[0].Key
 	}
 	complete := func(outcome once.Outcome) once.Handler {
-		return func(ctx context.Context, lease *once.Lease) error {
+		return func(ctx context.Context, lease *once.Op) error {
 			return lease.Complete(ctx, once.Completion{Outcome: outcome}, nil)
 		}
 	}
@@ -121,7 +122,7 @@ func TestOrderPage_ShowsReceiptStatus(t *testing.T) {
 
 	receipt := plan(receipts.PaymentSpec(fmt.Appendf(nil, `{"order_id":%d,"public_id":"ord_1"}`, id)))
 	requireStatus("in progress", "on its way")
-	v.run(receipt, func(ctx context.Context, lease *once.Lease) error {
+	v.run(receipt, func(ctx context.Context, lease *once.Op) error {
 		return lease.Wait(ctx, once.WaitParams{Reason: receipts.ReasonMailConfiguration, Error: "504"})
 	})
 	requireStatus("waiting", "delayed")
@@ -157,7 +158,7 @@ func TestAuthenticationReturn_OnlyRequestsStatusCheck(t *testing.T) {
 	t.Parallel()
 	v := newSite(t).visitor()
 	order := v.buy()
-	v.run(v.planCharge(), func(ctx context.Context, lease *once.Lease) error {
+	v.run(v.planCharge(), func(ctx context.Context, lease *once.Op) error {
 		require.NoError(t, lease.SaveCheckpoint(ctx, once.Checkpoint{ProviderRef: "pi_1"}))
 		return lease.Wait(ctx, once.WaitParams{After: time.Hour, Reason: payments.ReasonRequiresAction})
 	})
@@ -204,7 +205,7 @@ func TestOrderEvents_FollowsCharge(t *testing.T) {
 	readUntil := v.watchOrder(v.buy())
 	readUntil("event: status")
 
-	v.run(v.planCharge(), func(ctx context.Context, lease *once.Lease) error {
+	v.run(v.planCharge(), func(ctx context.Context, lease *once.Op) error {
 		readUntil("Charging")
 		return lease.Wait(ctx, once.WaitParams{Reason: payments.ReasonProcessing})
 	})

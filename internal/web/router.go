@@ -14,6 +14,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/klauspost/compress/gzhttp"
 
+	"once"
 	"shop/internal/backoffice/actions"
 	"shop/internal/backoffice/auth"
 	"shop/internal/orders"
@@ -31,7 +32,6 @@ import (
 	"shop/internal/web/live"
 	"shop/internal/web/storefront"
 	"shop/internal/webhooks"
-	"shop/once"
 	"shop/templates/ui"
 )
 
@@ -74,7 +74,7 @@ type Config struct {
 type Deps struct {
 	Pool     *pgxpool.Pool
 	Orders   *orders.Store
-	Ops      *once.Store
+	Ops      *once.Client
 	Auth     *auth.Store
 	Actions  *actions.Service
 	Gateway  *stripe.Gateway

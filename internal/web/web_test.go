@@ -22,6 +22,8 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/stripe/stripe-go/v76/webhook"
 
+	"once"
+	"once/onceadmin"
 	"shop/internal/backoffice/actions"
 	"shop/internal/backoffice/auth"
 	"shop/internal/backoffice/stats"
@@ -30,6 +32,7 @@ import (
 	"shop/internal/orders"
 	"shop/internal/payments"
 	"shop/internal/payments/stripe"
+	"shop/internal/platform/fault"
 	"shop/internal/platform/installation"
 	"shop/internal/platform/postgres"
 	"shop/internal/receipts"
@@ -38,7 +41,6 @@ import (
 	"shop/internal/web/admin"
 	"shop/internal/web/api/apitest"
 	"shop/internal/web/live"
-	"shop/once"
 )
 
 // site is a web server with its own database and an empty Stripe account. It runs no relay or worker.
@@ -47,7 +49,7 @@ type site struct {
 	url        string
 	pool       *pgxpool.Pool
 	orders     *orders.Store
-	ops        *once.Store
+	ops        *once.Client
 	auth       *auth.Store
 	events     *payments.Events
 	invariants *verify.Monitor
@@ -77,7 +79,7 @@ func newSiteOn(t *testing.T, pool *pgxpool.Pool, options ...func(*web.Config)) *
 	gateway := stripe.NewGateway(stripe.Config{SecretKey: "sk_test_x", BaseURL: emptyStripe.URL, Timeout: time.Minute})
 
 	server := httptest.NewUnstartedServer(nil)
-	ops := once.NewStore(pool, once.Options{Owner: "web/1", LeaseTTL: time.Minute, Log: log})
+	ops := once.NewClient(pool, &once.Config{InTx: postgres.InTx, Hook: fault.Hook, Owner: "web/1", LeaseTTL: time.Minute, Logger: log})
 	s := &site{
 		t: t, url: "http://" + server.Listener.Addr().String(), pool: pool, ops: ops,
 		orders:     orders.NewStore(pool),
@@ -91,7 +93,7 @@ func newSiteOn(t *testing.T, pool *pgxpool.Pool, options ...func(*web.Config)) *
 	queue, err := jobs.NewQueue(pool, ops, log)
 	require.NoError(t, err)
 
-	feed := live.NewHub(ops.Queries(), live.Options{Log: log})
+	feed := live.NewHub(onceadmin.NewQueries(pool), live.Options{Log: log})
 	s.adminFeed = admin.NewFeed(pool, log)
 	var wg sync.WaitGroup
 	wg.Go(func() { feed.Run(ctx) })
@@ -151,7 +153,7 @@ func (s *site) planCharge() once.Key {
 	spec, err := payments.ChargeSpec(payload)
 	require.NoError(s.t, err)
 	require.NoError(s.t, postgres.InTx(ctx, s.pool, func(tx pgx.Tx) error {
-		_, err := s.ops.Plan(ctx, tx, once.SourceRelay, spec)
+		_, err := s.ops.Plan(ctx, tx, onceadmin.SourceRelay, spec)
 		return err
 	}))
 	key, err := spec.Key()
@@ -162,14 +164,14 @@ func (s *site) planCharge() once.Key {
 // run calls handler under the operation's lease, even if the operation is not due.
 func (s *site) run(key once.Key, handler once.Handler) {
 	s.t.Helper()
-	_, err := s.ops.Do(s.t.Context(), key, once.DoOptions{Source: once.SourceQueue, Force: true}, handler)
+	_, err := s.ops.Do(s.t.Context(), key, once.RunOptions{Source: onceadmin.SourceQueue, Force: true}, handler)
 	require.NoError(s.t, err)
 }
 
 // decline declines the first attempt of order 1001.
 func (s *site) decline(reason string) {
 	s.t.Helper()
-	s.run(s.planCharge(), func(ctx context.Context, lease *once.Lease) error {
+	s.run(s.planCharge(), func(ctx context.Context, lease *once.Op) error {
 		return lease.Complete(ctx, once.Completion{Outcome: once.Declined, Error: reason},
 			func(ctx context.Context, tx pgx.Tx) error { return s.orders.MarkPaymentFailed(ctx, tx, 1001, reason) })
 	})

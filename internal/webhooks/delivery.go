@@ -17,12 +17,12 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	standardwebhooks "github.com/standard-webhooks/standard-webhooks/libraries/go"
 
+	"once"
 	"shop/internal/outbox"
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/postgres"
 	"shop/internal/platform/secrets"
 	"shop/internal/receipts"
-	"shop/once"
 )
 
 // DeliveryKind is the kind of operation that sends one event to one endpoint.
@@ -76,7 +76,7 @@ func (s *Service) MerchantOf(ctx context.Context, endpointID string) (string, er
 
 // Deliver is the once.Handler for DeliveryKind. After a crash between the response and the commit, the event
 // is sent again with the same webhook-id.
-func (s *Service) Deliver(ctx context.Context, lease *once.Lease) error {
+func (s *Service) Deliver(ctx context.Context, lease *once.Op) error {
 	var d delivery
 	if err := lease.DecodeParams(&d); err != nil {
 		return err
@@ -103,8 +103,8 @@ func (s *Service) Deliver(ctx context.Context, lease *once.Lease) error {
 	if err != nil {
 		return err
 	}
-	var call once.Call
-	err = lease.Call(ctx, func(ctx context.Context) (once.Call, error) {
+	var call once.CallInfo
+	err = lease.Track(ctx, func(ctx context.Context) (once.CallInfo, error) {
 		call = s.post(ctx, endpoint.ID, req)
 		return call, nil
 	})
@@ -167,14 +167,14 @@ func (s *Service) signedRequest(ctx context.Context, endpoint Endpoint, event Ev
 }
 
 // post sends req. It reports anything but a 2xx response in Call.Error.
-func (s *Service) post(ctx context.Context, endpointID string, req *http.Request) once.Call {
+func (s *Service) post(ctx context.Context, endpointID string, req *http.Request) once.CallInfo {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 
 	start := time.Now()
 	resp, err := s.client.Do(req.WithContext(ctx))
 	elapsed := time.Since(start)
-	call := once.Call{
+	call := once.CallInfo{
 		Name: "deliver", Key: req.Header.Get(standardwebhooks.HeaderWebhookID), DurationMS: elapsed.Milliseconds(),
 	}
 	if err != nil {
@@ -214,7 +214,7 @@ func RedeliveryOf(op once.Operation, id string) (Redelivery, error) {
 // RequestRedelivery plans a new delivery in tx and returns its key. It returns apperr.NotFound for an unknown
 // endpoint or event, and apperr.Conflict if the endpoint is disabled.
 func RequestRedelivery(
-	ctx context.Context, tx pgx.Tx, ops *once.Store, source once.Source, r Redelivery,
+	ctx context.Context, tx pgx.Tx, ops *once.Client, source string, r Redelivery,
 ) (once.Key, error) {
 	if r.ID == "" {
 		return "", apperr.New(apperr.Invalid, "A redelivery requires an ID.")

@@ -9,10 +9,11 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"once"
+	"once/onceadmin"
 	"shop/internal/outbox"
 	"shop/internal/platform/backoff"
 	"shop/internal/platform/postgres"
-	"shop/once"
 )
 
 // Reasons for which a delivery waits.
@@ -35,7 +36,7 @@ var (
 
 // handleFailure schedules a retry. After retryPeriod or a 410 response, it fails the delivery instead and may
 // disable the endpoint.
-func (s *Service) handleFailure(ctx context.Context, lease *once.Lease, call once.Call) error {
+func (s *Service) handleFailure(ctx context.Context, lease *once.Op, call once.CallInfo) error {
 	_, err := s.pool.Exec(ctx, `
 		UPDATE webhook_endpoints
 		SET failing_since = coalesce(failing_since, clock_timestamp()), last_error = $2,
@@ -106,7 +107,7 @@ func acquireProbe(ctx context.Context, db postgres.DB, id string, key once.Key) 
 	return tag.RowsAffected() == 1, nil
 }
 
-func (s *Service) awaitProbe(ctx context.Context, lease *once.Lease, endpoint Endpoint) error {
+func (s *Service) awaitProbe(ctx context.Context, lease *once.Op, endpoint Endpoint) error {
 	wait := once.WaitParams{After: probeBackoff.Delay(int(lease.Claims - 1)), Reason: ReasonAwaitingProbe}
 	if err := lease.Wait(ctx, wait); err != nil {
 		return err
@@ -127,7 +128,7 @@ func rescheduleBacklog(ctx context.Context, db postgres.DB, before Endpoint, now
 	if now.Sub(*before.FailingSince) > outageAfter {
 		reasons = append(reasons, ReasonEndpointFailing)
 	}
-	_, err := once.NewCommands(db).Reschedule(ctx, once.RescheduleParams{
+	_, err := onceadmin.NewCommands(db).Reschedule(ctx, onceadmin.RescheduleParams{
 		Reasons: reasons, SubjectType: EndpointSubject, SubjectID: before.ID, Within: 5 * time.Second,
 	})
 	return err

@@ -9,10 +9,11 @@ import (
 	"net/url"
 	"time"
 
+	"once"
+	"once/onceadmin"
 	"shop/internal/outbox"
 	"shop/internal/platform/mail"
 	"shop/internal/receipts"
-	"shop/once"
 )
 
 // TopicDisabled is the topic of the message that an endpoint was disabled.
@@ -42,7 +43,7 @@ func NoticeSpec(payload []byte) (once.Spec, error) {
 }
 
 // SendNotice is the once.Handler for NoticeKind.
-func (s *Service) SendNotice(ctx context.Context, lease *once.Lease) error {
+func (s *Service) SendNotice(ctx context.Context, lease *once.Op) error {
 	var n notice
 	if err := lease.DecodeParams(&n); err != nil {
 		return err
@@ -72,13 +73,13 @@ func (s *Service) noticeLimitReached(ctx context.Context, merchant string, now t
 	if err != nil {
 		return false, err
 	}
-	filter := once.Filter{
+	filter := onceadmin.Filter{
 		Kind: NoticeKind, Outcome: once.Succeeded, SubjectType: EndpointSubject, Limit: maxDailyNotices,
 	}
 	for _, e := range endpoints {
 		filter.SubjectIDs = append(filter.SubjectIDs, e.ID)
 	}
-	latest, err := once.NewQueries(s.pool).List(ctx, filter)
+	latest, err := onceadmin.NewQueries(s.pool).List(ctx, filter)
 	return len(latest) == maxDailyNotices && now.Sub(*latest[maxDailyNotices-1].FinishedAt) < 24*time.Hour, err
 }
 

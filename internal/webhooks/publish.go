@@ -18,9 +18,9 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"once"
 	"shop/internal/orders"
 	"shop/internal/outbox"
-	"shop/once"
 )
 
 // Types lists the outbox topics that are published to merchants.

@@ -13,8 +13,8 @@ import (
 	"github.com/chromedp/chromedp"
 	"github.com/stretchr/testify/require"
 
+	"once/stripesim"
 	"shop/internal/dev/testutil/browsertest"
-	"shop/once/stripesim"
 )
 
 const shopScript = `

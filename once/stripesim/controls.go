@@ -10,8 +10,6 @@ import (
 	"net/http"
 	"net/url"
 	"strconv"
-
-	"shop/internal/platform/jsonbody"
 )
 
 //go:embed assets
@@ -74,7 +72,7 @@ type control struct {
 // readControl detects JSON by its first byte, because curl -d always sends a form content type.
 func readControl(r *http.Request) control {
 	body, err := io.ReadAll(io.LimitReader(r.Body, maxBodyBytes))
-	body = jsonbody.TrimBOM(body)
+	body = bytes.TrimPrefix(body, []byte("\ufeff"))
 	if trimmed := bytes.TrimSpace(body); err == nil && len(trimmed) > 0 && trimmed[0] == '{' {
 		return control{json: trimmed}
 	}

@@ -16,8 +16,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"once/stripesim"
 	"shop/internal/dev/testutil/browsertest"
-	"shop/once/stripesim"
 )
 
 // TestMain also serves as the entry point of the child processes that the crash tests kill.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"shop/once/stripesim"
+	"once/stripesim"
 )
 
 // route is a valid request to an endpoint. Names in braces in its forms refer to fixtures.

@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/stripe/stripe-go/v76"
 
-	"shop/once/stripesim"
+	"once/stripesim"
 )
 
 var faults = []struct {

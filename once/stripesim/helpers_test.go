@@ -18,7 +18,7 @@ import (
 	"github.com/stripe/stripe-go/v76"
 	"github.com/stripe/stripe-go/v76/client"
 
-	"shop/once/stripesim"
+	"once/stripesim"
 )
 
 const (

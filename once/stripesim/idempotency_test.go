@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"shop/once/stripesim"
+	"once/stripesim"
 )
 
 var keyReused = fields{"error.type": "idempotency_error", "error.code": absent, "error.param": absent}

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"shop/once/stripesim"
+	"once/stripesim"
 )
 
 var listPaths = []string{

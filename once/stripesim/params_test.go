@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"shop/once/stripesim"
+	"once/stripesim"
 )
 
 func TestParams_InvalidRequestsHaveNoEffect(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"shop/once/stripesim"
+	"once/stripesim"
 )
 
 const unexpectedState = "payment_intent_unexpected_state"

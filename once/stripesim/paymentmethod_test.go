@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"shop/once/stripesim"
+	"once/stripesim"
 )
 
 const cardForm = "type=card&card[exp_month]=12&card[exp_year]=40&card[cvc]=987&card[number]="

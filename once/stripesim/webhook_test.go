@@ -16,7 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/stripe/stripe-go/v76/webhook"
 
-	"shop/once/stripesim"
+	"once/stripesim"
 )
 
 const webhookSecret = "whsec_test"

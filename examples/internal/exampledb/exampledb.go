@@ -9,9 +9,9 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"once"
 	"shop/internal/outbox"
 	"shop/internal/platform/postgres"
-	"shop/once"
 )
 
 // Open connects to url, the value of DATABASE_URL, and creates the core's tables if they are missing.

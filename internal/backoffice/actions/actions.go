@@ -19,11 +19,11 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"once"
 	"shop/internal/orders"
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/installation"
 	"shop/internal/platform/postgres"
-	"shop/once"
 )
 
 // Name identifies an action in URLs, forms and the audit log.
@@ -64,7 +64,7 @@ func (n Name) Label() string {
 // Config configures a Service.
 type Config struct {
 	Pool         *pgxpool.Pool
-	Ops          *once.Store
+	Ops          *once.Client
 	Orders       *orders.Store
 	Installation installation.Installation
 

@@ -6,10 +6,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"once"
 	"shop/internal/backoffice/actions"
 	"shop/internal/backoffice/auth"
 	"shop/internal/platform/apperr"
-	"shop/once"
 )
 
 var tenDollars = map[string]int64{"usd": 1000}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"once"
 	"shop/internal/backoffice/auth"
 	"shop/internal/idempotency"
 	"shop/internal/orders"
@@ -14,7 +15,6 @@ import (
 	"shop/internal/platform/postgres"
 	"shop/internal/receipts"
 	"shop/internal/webhooks"
-	"shop/once"
 )
 
 // Action describes what an action would do now.

@@ -9,11 +9,12 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"once"
+	"once/onceadmin"
 	"shop/internal/backoffice/audit"
 	"shop/internal/backoffice/auth"
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/postgres"
-	"shop/once"
 )
 
 // The kind and subject type of the operation that runs a bulk action.
@@ -36,8 +37,8 @@ const (
 type Bulk struct {
 	ID          string // blk_…
 	Action      Name
-	Selection   string       // describes the filter, for display
-	Filter      *once.Filter // selects the operations not yet planned; nil after BulkPlanning
+	Selection   string            // describes the filter, for display
+	Filter      *onceadmin.Filter // selects the operations not yet planned; nil after BulkPlanning
 	State       string
 	CreatedName string
 	CreatedAt   time.Time
@@ -145,11 +146,9 @@ func (s *Service) StopBulk(ctx context.Context, tx pgx.Tx, id string, by auth.Ac
 	}
 
 	// A worker normally finishes the operation, but none will claim a stuck one.
-	ops, err := once.NewQueries(tx).OfKind(ctx, BulkKind, BulkSubjectType, id)
+	ops, err := onceadmin.NewQueries(tx).OfKind(ctx, BulkKind, BulkSubjectType, id)
 	if len(ops) > 0 && ops[0].State == once.Stuck {
-		err = once.NewCommands(tx).Abandon(ctx, ops[0], once.AbandonParams{
-			Outcome: once.Canceled, Error: "stopped by an operator",
-		})
+		err = onceadmin.NewCommands(tx).Resolve(ctx, ops[0], once.Canceled, "stopped by an operator")
 	}
 	if err != nil {
 		return err
@@ -159,15 +158,15 @@ func (s *Service) StopBulk(ctx context.Context, tx pgx.Tx, id string, by auth.Ac
 
 // enqueueBulk plans the bulk action's operation and makes it due, so that the sweeper delivers it immediately.
 func (s *Service) enqueueBulk(ctx context.Context, tx pgx.Tx, b Bulk) error {
-	planned, err := s.config.Ops.Plan(ctx, tx, once.SourceOperator, b.spec())
+	planned, err := s.config.Ops.Plan(ctx, tx, onceadmin.SourceOperator, b.spec())
 	if err != nil {
 		return err
 	}
-	op, err := once.NewQueries(tx).Get(ctx, planned[0].Key)
+	op, err := onceadmin.NewQueries(tx).Get(ctx, planned[0].Key)
 	if err != nil {
 		return err
 	}
-	return once.NewCommands(tx).Requeue(ctx, op)
+	return onceadmin.NewCommands(tx).Requeue(ctx, op)
 }
 
 func markStopped(ctx context.Context, tx pgx.Tx, b Bulk, by auth.Actor, action, reason string) error {

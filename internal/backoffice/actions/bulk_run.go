@@ -8,10 +8,10 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"once"
 	"shop/internal/backoffice/auth"
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/postgres"
-	"shop/once"
 )
 
 // ReasonMoreItems means that a bulk action has used up its time slice and continues in a new job.
@@ -21,7 +21,7 @@ const bulkTimeSlice = 20 * time.Second
 
 // RunBulk is the once.Handler for BulkKind. Each item's action commits together with the item's new state,
 // so after a crash the next lease holder continues with the first pending item.
-func (s *Service) RunBulk(ctx context.Context, lease *once.Lease) error {
+func (s *Service) RunBulk(ctx context.Context, lease *once.Op) error {
 	start := time.Now()
 	for renewed := start; time.Since(start) < bulkTimeSlice; {
 		b, err := s.Bulk(ctx, lease.SubjectID)
@@ -44,7 +44,7 @@ func (s *Service) RunBulk(ctx context.Context, lease *once.Lease) error {
 		if err := s.runItem(ctx, b, next[0]); err != nil {
 			return err
 		}
-		if time.Since(renewed) > s.config.Ops.LeaseTTL()/3 {
+		if time.Since(renewed) > s.config.Ops.Config().LeaseTTL/3 {
 			renewed = time.Now()
 			if err := lease.Renew(ctx); err != nil {
 				return err
@@ -111,7 +111,7 @@ func finishItem(ctx context.Context, db postgres.DB, bulkID string, item BulkIte
 	return nil
 }
 
-func (s *Service) finishBulk(ctx context.Context, lease *once.Lease, b Bulk) error {
+func (s *Service) finishBulk(ctx context.Context, lease *once.Op, b Bulk) error {
 	s.WakeRelay()
 	summary, err := s.BulkSummary(ctx, b.ID)
 	if err != nil {

@@ -8,18 +8,19 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
+	"once"
+	"once/onceadmin"
 	"shop/internal/backoffice/actions"
 	"shop/internal/backoffice/auth"
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/money"
 	"shop/internal/platform/postgres"
 	"shop/internal/receipts"
-	"shop/once"
 )
 
 type states = map[string]int
 
-func (f *fixture) createBulk(name actions.Name, filter once.Filter) string {
+func (f *fixture) createBulk(name actions.Name, filter onceadmin.Filter) string {
 	p := actions.BulkParams{ID: actions.NewBulkID(), Action: name, Filter: filter, Actor: ada}
 	f.InTx(func(tx pgx.Tx) error { return f.actions.CreateBulk(f.T.Context(), tx, p) })
 	require.NoError(f.T, f.actions.PlanBulk(f.T.Context(), p.ID, time.Time{})) // one batch
@@ -27,7 +28,7 @@ func (f *fixture) createBulk(name actions.Name, filter once.Filter) string {
 }
 
 func (f *fixture) planBulk(name actions.Name, keys ...once.Key) string {
-	return f.createBulk(name, once.Filter{Keys: keys, Sort: once.Oldest})
+	return f.createBulk(name, onceadmin.Filter{Keys: keys, Sort: onceadmin.Oldest})
 }
 
 func (f *fixture) startBulk(name actions.Name, keys ...once.Key) string {
@@ -42,7 +43,7 @@ func bulkKey(id string) once.Key {
 }
 
 func (f *fixture) runBulk(id string) error {
-	_, err := f.Ops.Do(f.T.Context(), bulkKey(id), once.DoOptions{}, f.actions.RunBulk)
+	_, err := f.Ops.Do(f.T.Context(), bulkKey(id), once.RunOptions{}, f.actions.RunBulk)
 	return err
 }
 
@@ -66,7 +67,7 @@ func (f *fixture) lock(key once.Key) (unlock func()) {
 	unlock = func() { _ = tx.Rollback(ctx) }
 	f.T.Cleanup(unlock)
 	require.NoError(f.T, postgres.SetIdleTimeout(ctx, tx, 0))
-	_, err = once.NewCommands(tx).Lock(ctx, key)
+	_, err = onceadmin.NewCommands(tx).Lock(ctx, key)
 	require.NoError(f.T, err)
 	return unlock
 }
@@ -125,7 +126,7 @@ func TestCreateBulk_ValidatesParams(t *testing.T) {
 
 	// An empty selection must not turn into an absent filter when it is stored.
 	f.pendingCharge()
-	for _, filter := range []once.Filter{{Keys: []once.Key{}}, {SubjectIDs: []string{}}} {
+	for _, filter := range []onceadmin.Filter{{Keys: []once.Key{}}, {SubjectIDs: []string{}}} {
 		id := f.createBulk(actions.Replay, filter)
 		require.Zero(t, f.summary(id).Items)
 		requireKind(t, apperr.Conflict, f.step(f.actions.StartBulk, id, ada))
@@ -142,7 +143,7 @@ func TestPlanBulk_ResumesFromItsCursor(t *testing.T) {
 		SELECT lpad(n::text, 64, '0'), 'charge', '{}', 'order', n, '{"amount":100,"currency":"usd"}', repeat('0', 64),
 			'stuck', CASE WHEN n <= 2000 OR n > 2100 THEN 'bank closed' ELSE 'other' END, now() - n * interval '1s'
 		FROM generate_series(1, 2200) n`)
-	id := f.createBulk(actions.Replay, once.Filter{Error: "Bank"})
+	id := f.createBulk(actions.Replay, onceadmin.Filter{Error: "Bank"})
 	require.Equal(t, 1000, f.summary(id).Items)
 	requireKind(t, apperr.Conflict, f.step(f.actions.StartBulk, id, ada))
 

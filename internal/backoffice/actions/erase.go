@@ -12,6 +12,8 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"once"
+	"once/onceadmin"
 	"shop/internal/backoffice/audit"
 	"shop/internal/backoffice/auth"
 	"shop/internal/idempotency"
@@ -21,7 +23,6 @@ import (
 	"shop/internal/platform/postgres"
 	"shop/internal/platform/redact"
 	"shop/internal/receipts"
-	"shop/once"
 	"shop/templates/ui"
 )
 
@@ -132,8 +133,8 @@ func (c *customer) addWork(ctx context.Context, tx pgx.Tx, o orders.Order) error
 		}
 	}
 
-	ops, err := once.NewQueries(tx).List(ctx,
-		once.Filter{SubjectType: orders.SubjectType, SubjectIDs: []string{o.SubjectID()}})
+	ops, err := onceadmin.NewQueries(tx).List(ctx,
+		onceadmin.Filter{SubjectType: orders.SubjectType, SubjectIDs: []string{o.SubjectID()}})
 	for _, op := range ops {
 		c.keys = append(c.keys, op.Key)
 		if op.State != once.Done {
@@ -165,7 +166,9 @@ func (c *customer) erase(ctx context.Context, tx pgx.Tx) error {
 	if err := payments.Erase(ctx, tx, c.person, c.ids); err != nil {
 		return err
 	}
-	if err := once.NewCommands(tx).Redact(ctx, c.person, c.keys); err != nil {
+	mentions := onceadmin.RedactParams{Keys: c.keys, Replacement: "[erased]"}
+	mentions.Pattern, mentions.Elsewhere = c.person.Patterns()
+	if err := onceadmin.NewCommands(tx).Redact(ctx, mentions); err != nil {
 		return err
 	}
 	if err := c.redactActions(ctx, tx); err != nil {

@@ -9,6 +9,8 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
+	"once"
+	"once/onceadmin"
 	"shop/internal/backoffice/actions"
 	"shop/internal/backoffice/auth"
 	"shop/internal/orders"
@@ -17,7 +19,6 @@ import (
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/postgres"
 	"shop/internal/receipts"
-	"shop/once"
 )
 
 var (
@@ -72,9 +73,9 @@ func (f *fixture) markStuck(key once.Key) once.Key {
 }
 
 // claim leaves an operation running, as a frozen worker would.
-func (f *fixture) claim(key once.Key) (lease *once.Lease) {
-	_, _ = f.Ops.Do(f.T.Context(), key, once.DoOptions{Force: true},
-		func(_ context.Context, l *once.Lease) error { lease = l; return nil })
+func (f *fixture) claim(key once.Key) (lease *once.Op) {
+	_, _ = f.Ops.Do(f.T.Context(), key, once.RunOptions{Force: true},
+		func(_ context.Context, l *once.Op) error { lease = l; return nil })
 	require.NotNil(f.T, lease)
 	return lease
 }
@@ -87,7 +88,7 @@ func (f *fixture) plan(kind string, params any) (key once.Key) {
 	f.InTx(func(tx pgx.Tx) error {
 		spec := once.Spec{Kind: kind, Identity: rand.Text(), SubjectType: "order", SubjectID: "1", Params: params}
 		key, _ = spec.Key()
-		_, err := f.Ops.Plan(f.T.Context(), tx, once.SourceRelay, spec)
+		_, err := f.Ops.Plan(f.T.Context(), tx, onceadmin.SourceRelay, spec)
 		return err
 	})
 	return key
@@ -100,7 +101,7 @@ func (f *fixture) stuckReceipt() once.Key {
 // drain runs the pending payment operations and checks the invariants.
 func (f *fixture) drain() {
 	f.T.Helper()
-	pending, err := f.Ops.Queries().List(f.T.Context(), once.Filter{State: once.Pending})
+	pending, err := onceadmin.NewQueries(f.Pool).List(f.T.Context(), onceadmin.Filter{State: once.Pending})
 	require.NoError(f.T, err)
 	for _, op := range pending {
 		f.Succeed(op.Key)

@@ -9,6 +9,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"once"
+	"once/onceadmin"
 	"shop/internal/backoffice/audit"
 	"shop/internal/backoffice/auth"
 	"shop/internal/orders"
@@ -18,7 +20,6 @@ import (
 	"shop/internal/platform/money"
 	"shop/internal/receipts"
 	"shop/internal/webhooks"
-	"shop/once"
 )
 
 // Request is a request to perform one action.
@@ -109,7 +110,7 @@ func (s *Service) lockTarget(ctx context.Context, tx pgx.Tx, r Request) (target,
 		amount, err := payments.LockOrphan(ctx, tx, r.PaymentIntent)
 		return orphanTarget(r.PaymentIntent, amount), err
 	}
-	op, err := once.NewCommands(tx).Lock(ctx, r.Key)
+	op, err := onceadmin.NewCommands(tx).Lock(ctx, r.Key)
 	if errors.Is(err, once.ErrNotFound) {
 		err = apperr.New(apperr.NotFound, "Operation not found.")
 	}
@@ -158,8 +159,8 @@ func (a Action) validate(r Request) (money.Money, error) {
 
 // apply makes the action's change. It returns the key of the operation that it planned, if any.
 func (s *Service) apply(ctx context.Context, tx pgx.Tx, r Request, t target) (once.Key, error) {
-	const source = once.SourceOperator
-	ops, commands := s.config.Ops, once.NewCommands(tx)
+	const source = onceadmin.SourceOperator
+	ops, commands := s.config.Ops, onceadmin.NewCommands(tx)
 
 	switch r.Name {
 	case Replay, CheckStatus, ReleaseLease:
@@ -170,10 +171,10 @@ func (s *Service) apply(ctx context.Context, tx pgx.Tx, r Request, t target) (on
 
 	case Abandon:
 		if t.movesMoney() {
-			return "", commands.RequestCancel(ctx, t.Operation)
+			return "", commands.Abandon(ctx, t.Operation)
 		}
-		params := once.AbandonParams{Outcome: r.Outcome, Error: payments.AbandonedMessage}
-		if err := commands.Abandon(ctx, t.Operation, params); err != nil || t.Kind != payments.ShipmentKind {
+		err := commands.Resolve(ctx, t.Operation, r.Outcome, payments.AbandonedMessage)
+		if err != nil || t.Kind != payments.ShipmentKind {
 			return "", err
 		}
 		return "", payments.AbandonShipment(ctx, tx, t.Operation)
@@ -235,13 +236,13 @@ func record(
 ) (int64, error) {
 	key := cmp.Or(before.Key, created) // an orphan payment has no operation until it is returned
 	if r.Name != ResendReceipt {       // RequestResend writes to the timeline itself
-		action := once.Action{Name: string(r.Name), Actor: r.Actor.Name, Reason: r.Reason, Effect: created}
-		if err := once.NewCommands(tx).RecordAction(ctx, key, action); err != nil {
+		action := onceadmin.Action{Name: string(r.Name), Actor: r.Actor.Name, Reason: r.Reason, Effect: created}
+		if err := onceadmin.NewCommands(tx).RecordAction(ctx, key, action); err != nil {
 			return 0, err
 		}
 	}
 
-	op, err := once.NewQueries(tx).Get(ctx, key)
+	op, err := onceadmin.NewQueries(tx).Get(ctx, key)
 	if err != nil {
 		return 0, err
 	}

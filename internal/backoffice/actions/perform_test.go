@@ -8,6 +8,8 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
+	"once"
+	"once/onceadmin"
 	"shop/internal/backoffice/actions"
 	"shop/internal/backoffice/audit"
 	"shop/internal/idempotency"
@@ -19,7 +21,6 @@ import (
 	"shop/internal/platform/apperr"
 	"shop/internal/receipts"
 	"shop/internal/webhooks"
-	"shop/once"
 )
 
 func TestPerform_ValidatesTheRequest(t *testing.T) {
@@ -147,7 +148,7 @@ func TestAbandon_RacesWorkersAndOperators(t *testing.T) {
 		for key, rival := range map[once.Key]func() error{
 			stuck: func() error { return f.try(request(actions.Replay, stuck)) },
 			pending: func() error {
-				_, err := f.Ops.Do(t.Context(), pending, once.DoOptions{}, f.Handle)
+				_, err := f.Ops.Do(t.Context(), pending, once.RunOptions{}, f.Handle)
 				return err
 			},
 		} {
@@ -240,7 +241,7 @@ func TestReturnPayment_ReturnsAnOrphanOnce(t *testing.T) {
 		}
 
 		require.NoError(t, requestAndApprove())
-		returns, err := f.Ops.Queries().List(t.Context(), once.Filter{Kind: payments.ReturnKind, Open: true})
+		returns, err := onceadmin.NewQueries(f.Pool).List(t.Context(), onceadmin.Filter{Kind: payments.ReturnKind, Open: true})
 		require.NoError(t, err)
 		f.LoseResponse(returns[0].Key, endpoint)
 		requireKind(t, apperr.Conflict, requestAndApprove())
@@ -313,7 +314,7 @@ func (f *fixture) pendingDelivery() (key once.Key) {
 		specs, err := webhooks.Publish(ctx, tx, []outbox.Message{latest[0].Message})
 		require.NoError(f.T, err)
 		key, _ = specs[0].Key()
-		_, err = f.Ops.Plan(ctx, tx, once.SourceRelay, specs...)
+		_, err = f.Ops.Plan(ctx, tx, onceadmin.SourceRelay, specs...)
 		return err
 	})
 	return key

@@ -9,12 +9,12 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"once/onceadmin"
 	"shop/internal/outbox"
 	"shop/internal/payments"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/backoff"
 	"shop/internal/platform/postgres"
-	"shop/once"
 )
 
 const (
@@ -163,7 +163,7 @@ func aggregate(ctx context.Context, tx pgx.Tx, from, to time.Time) error {
 
 // coreRollups returns the Calls and Messages series.
 func coreRollups(ctx context.Context, tx pgx.Tx, from, to time.Time) ([]rollup, error) {
-	calls, err := once.NewQueries(tx).CallHistogram(ctx, stripeKinds, from, to, boundsMS[:])
+	calls, err := onceadmin.NewQueries(tx).CallHistogram(ctx, stripeKinds, from, to, boundsMS[:])
 	if err != nil {
 		return nil, err
 	}

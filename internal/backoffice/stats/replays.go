@@ -7,8 +7,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"once/onceadmin"
 	"shop/internal/platform/postgres"
-	"shop/once"
 )
 
 // ReplayTotal counts the replays that have the same kind, source and currency.
@@ -55,8 +55,8 @@ func Replays(ctx context.Context, db postgres.DB, since time.Time) ([]ReplayTota
 
 // countReplays returns the rows of stats_replays for [from, to).
 func countReplays(ctx context.Context, db postgres.DB, from, to time.Time) ([]map[string]any, error) {
-	counts, err := once.NewQueries(db).CountReplays(ctx,
-		once.CountReplaysParams{From: from, To: to, GroupBy: "currency", Sum: "amount"})
+	counts, err := onceadmin.NewQueries(db).CountReplays(ctx,
+		onceadmin.CountReplaysParams{From: from, To: to, GroupBy: "currency", Sum: "amount"})
 	records := make([]map[string]any, len(counts))
 	for i, c := range counts {
 		records[i] = map[string]any{

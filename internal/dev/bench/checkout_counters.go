@@ -10,7 +10,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/prometheus/procfs"
 
-	"shop/once/stripesim"
+	"once/stripesim"
 )
 
 const topStatements = 30

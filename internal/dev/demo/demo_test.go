@@ -12,10 +12,13 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
+	"once"
+	"once/onceadmin"
 	"shop/internal/dev/testutil/dbtest"
 	"shop/internal/orders"
 	"shop/internal/payments"
-	"shop/once"
+	"shop/internal/platform/fault"
+	"shop/internal/platform/postgres"
 )
 
 // Startup, shutdown and restarts are tested in package e2e.
@@ -41,16 +44,16 @@ func TestOrderFeed_PrintsEachStatusOnce(t *testing.T) {
 	require.Contains(t, poll(), "order 1001  $18.00  placed\n")
 	require.Empty(t, poll())
 
-	ops := once.NewStore(pool, once.Options{Owner: "test"})
-	var planned []once.PlanResult
+	ops := once.NewClient(pool, &once.Config{InTx: postgres.InTx, Hook: fault.Hook, Owner: "test"})
+	var planned []once.Enqueued
 	require.NoError(t, pgx.BeginFunc(ctx, pool, func(tx pgx.Tx) (err error) {
-		planned, err = ops.Plan(ctx, tx, once.SourceHTTP, once.Spec{
+		planned, err = ops.Plan(ctx, tx, onceadmin.SourceHTTP, once.Spec{
 			Kind: payments.ChargeKind, Identity: map[string]int{"attempt": 1},
 			SubjectType: orders.SubjectType, SubjectID: "1001",
 		})
 		return err
 	}))
-	_, err = ops.Do(ctx, planned[0].Key, once.DoOptions{}, func(ctx context.Context, l *once.Lease) error {
+	_, err = ops.Do(ctx, planned[0].Key, once.RunOptions{}, func(ctx context.Context, l *once.Op) error {
 		return l.Wait(ctx, once.WaitParams{After: time.Hour, Reason: payments.ReasonRequiresAction})
 	})
 	require.NoError(t, err)

@@ -17,10 +17,10 @@ import (
 
 	"github.com/PuerkitoBio/goquery"
 
+	"once/stripesim"
 	"shop/client"
 	"shop/internal/dev/mailsim"
 	"shop/internal/platform/backoff"
-	"shop/once/stripesim"
 )
 
 const (

@@ -16,8 +16,8 @@ import (
 
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"once/stripesim"
 	"shop/internal/dev/localpg"
-	"shop/once/stripesim"
 )
 
 const (

@@ -17,8 +17,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"once"
 	"shop/internal/payments/stripe"
-	"shop/once"
 )
 
 // gatewayExchanges makes every kind of request that the shop's gateway can send.
@@ -33,7 +33,7 @@ func gatewayExchanges(t *testing.T) []exchange {
 	defer web.Close()
 	g := stripe.NewGateway(stripe.Config{SecretKey: "sk_test_spec", BaseURL: web.URL, Installation: "5f0c1a2b3d4e"})
 	ctx, metadata := t.Context(), map[string]string{stripe.MetadataOrder: "ord_1"}
-	check := func(_ any, _ once.Call, err error) {
+	check := func(_ any, _ once.CallInfo, err error) {
 		t.Helper()
 		require.NoError(t, err)
 	}

@@ -46,3 +46,7 @@ require (
 )
 
 replace shop => ../../..
+
+require once v0.0.0
+
+replace once => ../../../once

@@ -14,7 +14,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"shop/once/stripesim"
+	"once/stripesim"
 )
 
 // exchange is a request to the simulator and its response.

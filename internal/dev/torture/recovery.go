@@ -13,10 +13,11 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"once"
+	"once/onceadmin"
 	"shop/internal/dev/supervisor"
 	"shop/internal/payments"
 	"shop/internal/receipts"
-	"shop/once"
 )
 
 // recoverFromFaults clears all faults and waits for the shop to finish its work. Then shoppers and an operator
@@ -110,10 +111,10 @@ func (r *run) retryStuckEmails(ctx context.Context) error {
 	if r.Resend {
 		return nil
 	}
-	filter := once.Filter{State: once.Stuck, Reason: receipts.ReasonPossiblyDelivered}
-	stuck, err := once.NewQueries(r.pool).List(ctx, filter)
+	filter := onceadmin.Filter{State: once.Stuck, Reason: receipts.ReasonPossiblyDelivered}
+	stuck, err := onceadmin.NewQueries(r.pool).List(ctx, filter)
 	for _, op := range stuck {
-		if err := once.NewCommands(r.pool).Requeue(ctx, op); err != nil {
+		if err := onceadmin.NewCommands(r.pool).Requeue(ctx, op); err != nil {
 			return err
 		}
 		r.history.faults.add(manualEmail, 1)

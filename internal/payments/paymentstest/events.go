@@ -12,10 +12,10 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
+	"once"
 	"shop/internal/outbox"
 	"shop/internal/payments"
 	"shop/internal/payments/stripe"
-	"shop/once"
 )
 
 // Events returns a new event receiver, as another process would have.
@@ -59,7 +59,7 @@ func (f *Fixture) RunSyncs() {
 		}
 		switch topic {
 		case payments.TopicCheck:
-			_, err = f.Ops.Do(ctx, check.OpKey, once.DoOptions{Early: true}, f.Handle)
+			_, err = f.Ops.Do(ctx, check.OpKey, once.RunOptions{Early: true}, f.Handle)
 			if once.IsSkipped(err) {
 				continue
 			}

@@ -16,15 +16,17 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 
+	"once"
+	"once/onceadmin"
 	"shop/internal/dev/testutil/dbtest"
 	"shop/internal/dev/testutil/simtest"
 	"shop/internal/orders"
 	"shop/internal/outbox"
 	"shop/internal/payments"
 	"shop/internal/payments/stripe"
+	"shop/internal/platform/fault"
 	"shop/internal/platform/installation"
 	"shop/internal/platform/postgres"
-	"shop/once"
 )
 
 // Test cards.
@@ -39,7 +41,7 @@ type Fixture struct {
 	T            *testing.T
 	Pool         *pgxpool.Pool
 	Installation installation.Installation
-	Ops          *once.Store
+	Ops          *once.Client
 	Orders       *orders.Store
 	Gateway      *stripe.Gateway
 	Service      *payments.Service
@@ -54,7 +56,7 @@ func New(t *testing.T) *Fixture {
 	t.Helper()
 	f := &Fixture{T: t, Pool: dbtest.New(t), StripeURL: simtest.Stripe(t)}
 	f.Log = slog.New(slog.NewTextHandler(&f.Logs, nil))
-	f.Ops = once.NewStore(f.Pool, once.Options{Owner: "worker/1", LeaseTTL: time.Minute, Log: f.Log})
+	f.Ops = once.NewClient(f.Pool, &once.Config{InTx: postgres.InTx, Hook: fault.Hook, Owner: "worker/1", LeaseTTL: time.Minute, Logger: f.Log})
 	f.Orders = orders.NewStore(f.Pool)
 	require.NoError(t, f.Orders.Seed(t.Context(), "usd"))
 
@@ -141,7 +143,7 @@ func (f *Fixture) PlaceWith(publicID string, m payments.Method) (order orders.Or
 		require.NoError(f.T, err)
 		spec, err := payments.ChargeSpec(messages[0].Payload)
 		require.NoError(f.T, err)
-		_, err = f.Ops.Plan(ctx, tx, once.SourceRelay, spec)
+		_, err = f.Ops.Plan(ctx, tx, onceadmin.SourceRelay, spec)
 		return err
 	})
 	return order, payments.InitialChargeKey(order.PublicID, 1)
@@ -175,7 +177,7 @@ func (f *Fixture) Order(order orders.Order) orders.Order {
 // Op reads an operation.
 func (f *Fixture) Op(key once.Key) once.Operation {
 	f.T.Helper()
-	op, err := f.Ops.Queries().Get(f.T.Context(), key)
+	op, err := f.Ops.Get(f.T.Context(), key)
 	require.NoError(f.T, err)
 	return op
 }
@@ -196,7 +198,7 @@ func (f *Fixture) IntentID(order orders.Order) string {
 }
 
 // Handle is an once.Handler for every kind that the service runs.
-func (f *Fixture) Handle(ctx context.Context, lease *once.Lease) error {
+func (f *Fixture) Handle(ctx context.Context, lease *once.Op) error {
 	return map[string]once.Handler{
 		payments.ChargeKind:   f.Service.Charge,
 		payments.CaptureKind:  f.Service.Capture,
@@ -210,7 +212,7 @@ func (f *Fixture) Handle(ctx context.Context, lease *once.Lease) error {
 // Run delivers an operation once, even if it is not due yet.
 func (f *Fixture) Run(key once.Key) once.Operation {
 	f.T.Helper()
-	op, err := f.Ops.Do(f.T.Context(), key, once.DoOptions{Early: true}, f.Handle)
+	op, err := f.Ops.Do(f.T.Context(), key, once.RunOptions{Early: true}, f.Handle)
 	require.NoError(f.T, err)
 	return op
 }
@@ -226,7 +228,7 @@ func (f *Fixture) Succeed(key once.Key) once.Operation {
 // Requeue retries a stuck operation as an operator would, and runs it.
 func (f *Fixture) Requeue(key once.Key) once.Operation {
 	f.T.Helper()
-	require.NoError(f.T, once.NewCommands(f.Pool).Requeue(f.T.Context(), f.Op(key)))
+	require.NoError(f.T, onceadmin.NewCommands(f.Pool).Requeue(f.T.Context(), f.Op(key)))
 	return f.Run(key)
 }
 
@@ -234,13 +236,13 @@ func (f *Fixture) Requeue(key once.Key) once.Operation {
 func (f *Fixture) Abandon(key once.Key) once.Operation {
 	f.T.Helper()
 	op := f.Op(key)
-	f.InTx(func(tx pgx.Tx) error { return once.NewCommands(tx).RequestCancel(f.T.Context(), op) })
+	f.InTx(func(tx pgx.Tx) error { return onceadmin.NewCommands(tx).Abandon(f.T.Context(), op) })
 	return f.Run(key)
 }
 
 // Submit calls a function such as payments.RequestRefund in its own transaction.
 func Submit[R, T any](
-	f *Fixture, request func(context.Context, pgx.Tx, *once.Store, R) (T, bool, error), r R,
+	f *Fixture, request func(context.Context, pgx.Tx, *once.Client, R) (T, bool, error), r R,
 ) (result T, duplicate bool, err error) {
 	err = postgres.InTx(f.T.Context(), f.Pool, func(tx pgx.Tx) (err error) {
 		result, duplicate, err = request(f.T.Context(), tx, f.Ops, r)
@@ -303,7 +305,7 @@ func (f *Fixture) RequestVoid(order orders.Order, id string) once.Key {
 func (f *Fixture) RequestShipment(order orders.Order) once.Key {
 	f.T.Helper()
 	_, _, err := Submit(f, payments.RequestShipment,
-		payments.ShipmentRequest{OrderID: order.ID, Actor: "ada", Source: once.SourceHTTP})
+		payments.ShipmentRequest{OrderID: order.ID, Actor: "ada", Source: onceadmin.SourceHTTP})
 	require.NoError(f.T, err)
 	return payments.ShipmentKey(order.PublicID)
 }

@@ -6,8 +6,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"once"
 	"shop/internal/payments/paymentstest"
-	"shop/once"
 )
 
 func TestRun_ReportsChargeThatCannotFinish(t *testing.T) {

@@ -17,11 +17,12 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"once"
+	"once/onceadmin"
 	"shop/internal/payments"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/installation"
 	"shop/internal/platform/postgres"
-	"shop/once"
 )
 
 // Names in reconciliation_cursors.
@@ -45,7 +46,7 @@ const (
 // Reconciler reconciles one installation with its Stripe account. It is safe for concurrent use.
 type Reconciler struct {
 	pool         *pgxpool.Pool
-	ops          once.Queries
+	ops          onceadmin.Queries
 	gateway      *stripe.Gateway
 	comparer     *payments.Comparer
 	events       *payments.Events
@@ -57,10 +58,10 @@ type Reconciler struct {
 
 // New returns a Reconciler for inst.
 func New(
-	pool *pgxpool.Pool, ops *once.Store, g *stripe.Gateway, inst installation.Installation, log *slog.Logger,
+	pool *pgxpool.Pool, ops *once.Client, g *stripe.Gateway, inst installation.Installation, log *slog.Logger,
 ) *Reconciler {
 	return &Reconciler{
-		pool: pool, ops: ops.Queries(), gateway: g, maxRechecks: 100, log: log,
+		pool: pool, ops: onceadmin.NewQueries(pool), gateway: g, maxRechecks: 100, log: log,
 		installation: inst.ID, installedAt: inst.CreatedAt,
 		comparer: payments.NewComparer(pool, ops, g, log), events: payments.NewEvents(pool, ops, inst, log),
 	}
@@ -214,7 +215,7 @@ func (s *scan) receiveMissed(ctx context.Context, batch map[once.Key]stripe.Even
 		if known[key] {
 			continue
 		}
-		stored, err := s.events.ReceiveFrom(ctx, once.SourceReconcile, e)
+		stored, err := s.events.ReceiveFrom(ctx, onceadmin.SourceReconcile, e)
 		if err != nil {
 			return err
 		}

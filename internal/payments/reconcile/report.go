@@ -7,7 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"shop/once"
+	"once"
+	"once/onceadmin"
 )
 
 // Report is the result of one run. Its lists contain Stripe IDs.
@@ -23,18 +24,18 @@ type Report struct {
 	Disputes []string `json:"disputes"` // disputes that are out of date
 
 	// These need an operator. The first three also include objects created before Since.
-	Attention        []once.AttentionGroup `json:"needs_attention"`
-	Reviews          []string              `json:"reviews"`
-	Orphans          []string              `json:"orphans"`
-	RefundMismatches []RefundMismatch      `json:"refund_mismatches"`
-	Duplicates       []Duplicate           `json:"duplicates"`
+	Attention        []onceadmin.AttentionGroup `json:"needs_attention"`
+	Reviews          []string                   `json:"reviews"`
+	Orphans          []string                   `json:"orphans"`
+	RefundMismatches []RefundMismatch           `json:"refund_mismatches"`
+	Duplicates       []Duplicate                `json:"duplicates"`
 }
 
 // newReport returns a Report whose lists encode as [] rather than null.
 func newReport(since time.Time) Report {
 	return Report{
 		Since: since, Missed: []string{}, Charges: []string{}, Refunds: []string{}, Disputes: []string{},
-		Attention: []once.AttentionGroup{}, Reviews: []string{}, Orphans: []string{},
+		Attention: []onceadmin.AttentionGroup{}, Reviews: []string{}, Orphans: []string{},
 		RefundMismatches: []RefundMismatch{}, Duplicates: []Duplicate{},
 	}
 }

@@ -10,11 +10,11 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"once"
 	"shop/internal/outbox"
 	"shop/internal/payments"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/postgres"
-	"shop/once"
 )
 
 const maxListed = 1000 // open orphans, and open reviews, that one run reads

@@ -6,8 +6,8 @@ import (
 
 	sdk "github.com/stripe/stripe-go/v76"
 
+	"once"
 	"shop/internal/platform/money"
-	"shop/once"
 )
 
 // Dispute is a subset of https://docs.stripe.com/api/disputes/object.
@@ -44,7 +44,7 @@ func (d Dispute) AmountLost(received int64) int64 {
 }
 
 // RetrieveDispute returns a dispute's current state.
-func (g *Gateway) RetrieveDispute(ctx context.Context, id string) (dispute Dispute, call once.Call, err error) {
+func (g *Gateway) RetrieveDispute(ctx context.Context, id string) (dispute Dispute, call once.CallInfo, err error) {
 	params := &sdk.DisputeParams{}
 	call, err = g.send(ctx, "retrieve", &params.Params, func() (*sdk.APIResponse, error) {
 		d, err := g.api.Disputes.Get(id, params)

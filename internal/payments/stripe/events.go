@@ -15,7 +15,7 @@ import (
 	sdk "github.com/stripe/stripe-go/v76"
 	"github.com/stripe/stripe-go/v76/webhook"
 
-	"shop/once"
+	"once"
 )
 
 // ErrSignature means that a webhook's signature matches no secret, or that its timestamp is over five minutes off.

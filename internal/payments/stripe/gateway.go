@@ -4,7 +4,7 @@
 // idempotency key derived from a payment or operation. Requests fail with an [*Error], which contains no secrets, and
 // [Classify] says whether the request may have taken effect. [VerifySignature] authenticates webhooks.
 //
-// Methods that return an [once.Call] describe the request for the timeline. Its Name is empty if nothing was
+// Methods that return an [once.CallInfo] describe the request for the timeline. Its Name is empty if nothing was
 // sent. All amounts are in minor units.
 package stripe
 
@@ -20,8 +20,8 @@ import (
 	sdk "github.com/stripe/stripe-go/v76"
 	"github.com/stripe/stripe-go/v76/client"
 
+	"once"
 	"shop/internal/platform/telemetry"
-	"shop/once"
 )
 
 // APIVersion is the Stripe API version of all requests. Webhook endpoints should use it too.
@@ -100,11 +100,11 @@ func (g *Gateway) metadata(parts ...map[string]string) map[string]string {
 }
 
 // keyed returns the common parameters of a POST.
-func (g *Gateway) keyed(key once.CallKey) sdk.Params {
+func (g *Gateway) keyed(key string) sdk.Params {
 	if g.installation == "" {
-		return sdk.Params{IdempotencyKey: sdk.String(key.String())}
+		return sdk.Params{IdempotencyKey: sdk.String(key)}
 	}
-	return sdk.Params{IdempotencyKey: sdk.String(g.installation + "." + key.String())}
+	return sdk.Params{IdempotencyKey: sdk.String(g.installation + "." + key)}
 }
 
 var requestTimer = telemetry.NewTimer("stripe_request_duration", "Requests to Stripe. Status 0 means no response.")
@@ -113,15 +113,15 @@ var requestTimer = telemetry.NewTimer("stripe_request_duration", "Requests to St
 // maxPacingWait, which does not count toward the request's timeout.
 func (g *Gateway) send(
 	ctx context.Context, name string, params *sdk.Params, request func() (*sdk.APIResponse, error),
-) (once.Call, error) {
+) (once.CallInfo, error) {
 	if !g.pacer.wait(ctx) {
-		return once.Call{}, throttled(time.Second, "requests are delayed because of Stripe's rate limit")
+		return once.CallInfo{}, throttled(time.Second, "requests are delayed because of Stripe's rate limit")
 	}
 	ctx, cancel := context.WithTimeout(ctx, g.timeout)
 	defer cancel()
 	params.Context = ctx
 
-	call := once.Call{Name: name, Key: sdk.StringValue(params.IdempotencyKey)}
+	call := once.CallInfo{Name: name, Key: sdk.StringValue(params.IdempotencyKey)}
 	start := time.Now()
 	failure := g.throttle.do(func() *Error {
 		response, err := request()
@@ -139,7 +139,7 @@ func (g *Gateway) send(
 		requestTimer.Since(ctx, start, "call", name, "status", strconv.Itoa(call.Status))
 		return call, nil
 	case failure.NotSent:
-		return once.Call{}, failure
+		return once.CallInfo{}, failure
 	}
 	call.RequestID, call.Status, call.Replayed = failure.RequestID, failure.Status, failure.Replayed
 	call.Error = failure.Error()
@@ -185,7 +185,7 @@ type pager[T any] struct {
 }
 
 // page returns the objects after cursor, and the next page's cursor if there is one.
-func (p pager[T]) page(ctx context.Context, cursor string) (items []T, next string, _ once.Call, _ error) {
+func (p pager[T]) page(ctx context.Context, cursor string) (items []T, next string, _ once.CallInfo, _ error) {
 	p.params.Limit, p.params.Single = &p.gateway.pageSize, true
 	if cursor != "" {
 		p.params.StartingAfter = &cursor
@@ -206,7 +206,7 @@ func (p pager[T]) page(ctx context.Context, cursor string) (items []T, next stri
 }
 
 // each calls fn for every object, newest first, and returns the last request that it sent.
-func (p pager[T]) each(ctx context.Context, fn func(T) error) (last once.Call, _ error) {
+func (p pager[T]) each(ctx context.Context, fn func(T) error) (last once.CallInfo, _ error) {
 	for cursor := ""; ; {
 		items, next, call, err := p.page(ctx, cursor)
 		last = cmp.Or(call, last)

@@ -8,7 +8,7 @@ import (
 
 	sdk "github.com/stripe/stripe-go/v76"
 
-	"shop/once"
+	"once"
 )
 
 // Statuses of PaymentIntents and refunds.
@@ -78,10 +78,10 @@ type CreateParams struct {
 //
 // Creating and confirming separately is safe even after the idempotency key expires. Stripe refuses to confirm a
 // paid PaymentIntent, but retrying a combined request would charge again.
-func (g *Gateway) CreateIntent(ctx context.Context, p CreateParams) (PaymentIntent, once.Call, error) {
+func (g *Gateway) CreateIntent(ctx context.Context, p CreateParams) (PaymentIntent, once.CallInfo, error) {
 	key, _, err := once.Derive("payment", map[string]string{"paymentId": p.Payment})
 	if err != nil {
-		return PaymentIntent{}, once.Call{}, err
+		return PaymentIntent{}, once.CallInfo{}, err
 	}
 	generation := strconv.Itoa(p.Generation)
 	params := &sdk.PaymentIntentParams{
@@ -110,7 +110,7 @@ type ConfirmParams struct {
 // ConfirmIntent charges or authorizes the card.
 func (g *Gateway) ConfirmIntent(
 	ctx context.Context, op once.Key, p ConfirmParams,
-) (PaymentIntent, once.Call, error) {
+) (PaymentIntent, once.CallInfo, error) {
 	params := &sdk.PaymentIntentConfirmParams{Params: g.keyed(op.Call("confirm-" + p.PaymentIntent))}
 	if p.ConfirmationToken != "" {
 		params.ConfirmationToken = &p.ConfirmationToken
@@ -128,7 +128,7 @@ func (g *Gateway) ConfirmIntent(
 
 // leaseKey returns a key that differs for each lease. Use it only for requests that Stripe applies at most once
 // whatever their key. With a fixed key, a stored 500 would be replayed for a day.
-func leaseKey(op once.Key, name string, fence int64) once.CallKey {
+func leaseKey(op once.Key, name string, fence int64) string {
 	return op.Call(fmt.Sprintf("%s-%d", name, fence))
 }
 
@@ -136,7 +136,7 @@ func leaseKey(op once.Key, name string, fence int64) once.CallKey {
 // and reason is CancelAbandoned or CancelDuplicate.
 func (g *Gateway) CancelIntent(
 	ctx context.Context, op once.Key, fence int64, id, reason string,
-) (PaymentIntent, once.Call, error) {
+) (PaymentIntent, once.CallInfo, error) {
 	params := &sdk.PaymentIntentCancelParams{
 		Params: g.keyed(leaseKey(op, "cancel-"+id, fence)), CancellationReason: &reason,
 	}
@@ -156,7 +156,7 @@ type CaptureParams struct {
 // with ClassUnexpectedState. fence is the lease's fencing token.
 func (g *Gateway) CaptureIntent(
 	ctx context.Context, op once.Key, fence int64, p CaptureParams,
-) (PaymentIntent, once.Call, error) {
+) (PaymentIntent, once.CallInfo, error) {
 	params := &sdk.PaymentIntentCaptureParams{
 		Params: g.keyed(leaseKey(op, "capture", fence)), AmountToCapture: &p.Amount, Metadata: p.Metadata,
 	}
@@ -166,7 +166,7 @@ func (g *Gateway) CaptureIntent(
 }
 
 // RetrieveIntent returns a PaymentIntent's current state.
-func (g *Gateway) RetrieveIntent(ctx context.Context, id string) (PaymentIntent, once.Call, error) {
+func (g *Gateway) RetrieveIntent(ctx context.Context, id string) (PaymentIntent, once.CallInfo, error) {
 	params := &sdk.PaymentIntentParams{}
 	params.AddExpand("latest_charge") // has the refunded amount
 	return g.sendIntent(ctx, "retrieve", &params.Params, func() (*sdk.PaymentIntent, error) {
@@ -202,7 +202,7 @@ type FindResult struct {
 
 // FindIntents looks for a payment's PaymentIntents on one page of the account's list, newest first.
 // It does not use Stripe's Search API, whose results lag and so cannot prove that an object does not exist.
-func (g *Gateway) FindIntents(ctx context.Context, p FindParams) (FindResult, once.Call, error) {
+func (g *Gateway) FindIntents(ctx context.Context, p FindParams) (FindResult, once.CallInfo, error) {
 	params := &sdk.PaymentIntentListParams{CreatedRange: Range{Since: p.Since}.params()}
 	page, next, call, err := g.intentPager(params).page(ctx, p.Cursor)
 	if err != nil {
@@ -234,7 +234,7 @@ func (g *Gateway) intentPager(params *sdk.PaymentIntentListParams) pager[*sdk.Pa
 
 func (g *Gateway) sendIntent(
 	ctx context.Context, name string, params *sdk.Params, request func() (*sdk.PaymentIntent, error),
-) (intent PaymentIntent, call once.Call, err error) {
+) (intent PaymentIntent, call once.CallInfo, err error) {
 	call, err = g.send(ctx, name, params, func() (*sdk.APIResponse, error) {
 		pi, err := request()
 		if err != nil {

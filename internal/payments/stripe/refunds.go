@@ -7,7 +7,7 @@ import (
 
 	sdk "github.com/stripe/stripe-go/v76"
 
-	"shop/once"
+	"once"
 )
 
 // Refund is a subset of https://docs.stripe.com/api/refunds/object.
@@ -46,7 +46,7 @@ type RefundParams struct {
 // CreateRefund refunds an amount of a PaymentIntent.
 func (g *Gateway) CreateRefund(
 	ctx context.Context, op once.Key, p RefundParams,
-) (Refund, once.Call, error) {
+) (Refund, once.CallInfo, error) {
 	params := &sdk.RefundParams{
 		Params: g.keyed(op.Call("refund")), PaymentIntent: &p.PaymentIntent, Amount: &p.Amount,
 		Metadata: g.metadata(p.Metadata, map[string]string{MetadataOperation: string(op)}),
@@ -57,7 +57,7 @@ func (g *Gateway) CreateRefund(
 // RefundRemainder refunds whatever is left of a PaymentIntent. fence is the lease's fencing token.
 func (g *Gateway) RefundRemainder(
 	ctx context.Context, op once.Key, fence int64, intent string,
-) (Refund, once.Call, error) {
+) (Refund, once.CallInfo, error) {
 	params := &sdk.RefundParams{
 		Params: g.keyed(leaseKey(op, "refund", fence)), PaymentIntent: &intent,
 		Metadata: g.metadata(map[string]string{MetadataOperation: string(op)}),
@@ -66,7 +66,7 @@ func (g *Gateway) RefundRemainder(
 }
 
 // RetrieveRefund returns a refund's current state.
-func (g *Gateway) RetrieveRefund(ctx context.Context, id string) (Refund, once.Call, error) {
+func (g *Gateway) RetrieveRefund(ctx context.Context, id string) (Refund, once.CallInfo, error) {
 	params := &sdk.RefundParams{}
 	return g.sendRefund(ctx, "retrieve", &params.Params, func() (*sdk.Refund, error) {
 		return g.api.Refunds.Get(id, params)
@@ -80,7 +80,7 @@ func (g *Gateway) Refunds(ctx context.Context, r Range, fn func(Refund) error) e
 }
 
 // RefundsOf returns all refunds of a PaymentIntent, newest first. It omits authorization reversals.
-func (g *Gateway) RefundsOf(ctx context.Context, intent string) (refunds []Refund, call once.Call, err error) {
+func (g *Gateway) RefundsOf(ctx context.Context, intent string) (refunds []Refund, call once.CallInfo, err error) {
 	call, err = g.listRefunds(ctx, &sdk.RefundListParams{PaymentIntent: &intent}, func(r Refund) error {
 		refunds = append(refunds, r)
 		return nil
@@ -94,7 +94,7 @@ func (g *Gateway) RefundsOf(ctx context.Context, intent string) (refunds []Refun
 
 func (g *Gateway) listRefunds(
 	ctx context.Context, params *sdk.RefundListParams, fn func(Refund) error,
-) (once.Call, error) {
+) (once.CallInfo, error) {
 	params.AddExpand("data.charge")
 	params.AddExpand("data.balance_transaction")
 	params.AddExpand("data.failure_balance_transaction")
@@ -126,7 +126,7 @@ func isAuthorizationReversal(r *sdk.Refund) bool {
 
 func (g *Gateway) sendRefund(
 	ctx context.Context, name string, params *sdk.Params, request func() (*sdk.Refund, error),
-) (refund Refund, call once.Call, err error) {
+) (refund Refund, call once.CallInfo, err error) {
 	call, err = g.send(ctx, name, params, func() (*sdk.APIResponse, error) {
 		r, err := request()
 		if err != nil {

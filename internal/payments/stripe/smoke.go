@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"shop/once"
+	"once"
 )
 
 const (

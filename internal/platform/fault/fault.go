@@ -14,6 +14,8 @@ import (
 	"sync/atomic"
 	"syscall"
 	"time"
+
+	"once"
 )
 
 // Mode is a type of failure.
@@ -93,11 +95,19 @@ func WithOperation(ctx context.Context, operation string) context.Context {
 
 // At triggers the fault armed at "<component>.<step>.<phase>", if any. The phase is "before" or "after".
 func At(ctx context.Context, component, step, phase string) error {
+	return Hook(ctx, component+"."+step+"."+phase)
+}
+
+// Hook is At for a point's full name. Use it as once.Config.Hook.
+func Hook(ctx context.Context, point string) error {
 	global := enabled.Load()
 	if global == nil {
 		return nil
 	}
 
+	if key := once.KeyFromContext(ctx); key != "" {
+		ctx = WithOperation(ctx, string(key))
+	}
 	source, ok := ctx.Value(sourceKey{}).(Source)
 	if !ok {
 		source = *global
@@ -105,7 +115,7 @@ func At(ctx context.Context, component, step, phase string) error {
 	if source == nil {
 		return nil
 	}
-	if f, ok := source.Take(ctx, component+"."+step+"."+phase); ok {
+	if f, ok := source.Take(ctx, point); ok {
 		return f.trigger(ctx)
 	}
 	return nil

@@ -33,6 +33,9 @@ func NewPerson(email string, details ...string) Person {
 	return p
 }
 
+// Patterns returns the PostgreSQL regular expressions for p's own rows and for all others.
+func (p Person) Patterns() (own, others string) { return p.all, p.email }
+
 // anyOf matches the non-empty texts. It spells out each case, because PostgreSQL's case folding depends on the locale.
 func anyOf(texts ...string) string {
 	var patterns []string

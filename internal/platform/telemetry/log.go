@@ -8,6 +8,8 @@ import (
 	"slices"
 
 	"go.opentelemetry.io/otel/trace"
+
+	"once"
 )
 
 // NewLogger returns a logger that writes JSON, or key=value pairs if format is "text". It adds the context's trace
@@ -37,6 +39,9 @@ func (h contextHandler) Handle(ctx context.Context, r slog.Record) error {
 		if !hasAttr(r, attr.Key) {
 			r.AddAttrs(attr)
 		}
+	}
+	if key := once.KeyFromContext(ctx); key != "" && !hasAttr(r, "op_key") {
+		r.Add("op_key", string(key))
 	}
 	if span := trace.SpanContextFromContext(ctx); span.IsValid() {
 		r.Add("trace_id", span.TraceID().String(), "span_id", span.SpanID().String())

@@ -13,6 +13,7 @@ import (
 	"github.com/gin-gonic/gin"
 	"github.com/jackc/pgx/v5"
 
+	"once"
 	"shop/internal/backoffice/actions"
 	"shop/internal/backoffice/auth"
 	"shop/internal/idempotency"
@@ -20,7 +21,6 @@ import (
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/money"
 	"shop/internal/web/httpx"
-	"shop/once"
 	views "shop/templates/admin"
 )
 
@@ -108,7 +108,7 @@ func (a *Admin) renderAction(c *gin.Context, status int, v views.ActionView, ear
 
 func (a *Admin) loadOperationAction(c *gin.Context) (page actionPage, err error) {
 	ctx, name := c.Request.Context(), actions.Name(c.Param("action"))
-	op, err := a.Ops.Queries().Get(ctx, once.Key(c.Param("key")))
+	op, err := a.Ops.Get(ctx, once.Key(c.Param("key")))
 	if errors.Is(err, once.ErrNotFound) || !slices.Contains(actions.All, name) {
 		err = apperr.New(apperr.NotFound, "Operation or action not found.")
 	}

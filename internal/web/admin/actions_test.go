@@ -12,11 +12,12 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
+	"once"
+	"once/onceadmin"
 	"shop/internal/backoffice/auth"
 	"shop/internal/idempotency"
 	"shop/internal/payments"
 	"shop/internal/payments/paymentstest"
-	"shop/once"
 )
 
 var (
@@ -25,7 +26,7 @@ var (
 )
 
 func (f *fixture) runRefunds() {
-	ops, err := f.Ops.Queries().List(f.T.Context(), once.Filter{Kind: payments.RefundKind})
+	ops, err := onceadmin.NewQueries(f.Pool).List(f.T.Context(), onceadmin.Filter{Kind: payments.RefundKind})
 	require.NoError(f.T, err)
 	for _, op := range ops {
 		f.Succeed(op.Key)
@@ -149,7 +150,7 @@ func TestAbandonForm_ShowsThatARequestCameTooLate(t *testing.T) {
 	ada := f.newUser("ada", auth.Operator)
 	order, key := f.Place(paymentstest.Visa)
 	f.LoseResponse(key, paymentstest.ConfirmIntent)
-	require.NoError(t, once.NewCommands(f.Pool).Requeue(t.Context(), f.Op(key)))
+	require.NoError(t, onceadmin.NewCommands(f.Pool).Requeue(t.Context(), f.Op(key)))
 	require.Equal(t, once.Pending, f.Op(key).State)
 	page, alert := "/admin/operations/"+string(key), "too late to abandon the charge for order "+order.SubjectID()
 

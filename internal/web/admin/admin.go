@@ -13,6 +13,8 @@ import (
 	"github.com/gin-gonic/gin"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"once"
+	"once/onceadmin"
 	"shop/internal/backoffice/actions"
 	"shop/internal/backoffice/auth"
 	"shop/internal/idempotency"
@@ -21,7 +23,6 @@ import (
 	"shop/internal/receipts"
 	"shop/internal/web/httpx"
 	"shop/internal/web/live"
-	"shop/once"
 	views "shop/templates/admin"
 )
 
@@ -43,7 +44,7 @@ type Config struct {
 // Deps are the dashboard's dependencies.
 type Deps struct {
 	Pool    *pgxpool.Pool
-	Ops     *once.Store
+	Ops     *once.Client
 	Orders  *orders.Store
 	Auth    *auth.Store
 	Actions *actions.Service
@@ -114,7 +115,7 @@ func (a *Admin) shell(c *gin.Context) views.Shell {
 
 	ctx := c.Request.Context()
 	approvals, approvalsErr := a.Actions.CountPendingApprovals(ctx, 100)
-	attention, _, attentionErr := a.Ops.Queries().Count(ctx, once.Filter{NeedsAttention: true})
+	attention, _, attentionErr := onceadmin.NewQueries(a.Pool).Count(ctx, onceadmin.Filter{NeedsAttention: true})
 	if err := errors.Join(approvalsErr, attentionErr); err != nil { // render the page without the badge
 		a.Log.WarnContext(ctx, "counting for the navigation failed", "error", err)
 	}

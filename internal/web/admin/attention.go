@@ -8,11 +8,12 @@ import (
 	"strings"
 	"time"
 
+	"once"
+	"once/onceadmin"
 	"shop/internal/payments"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/money"
 	"shop/internal/receipts"
-	"shop/once"
 	views "shop/templates/admin"
 	"shop/templates/ui"
 )
@@ -103,7 +104,7 @@ func stuckAdvice(reason once.Reason) string {
 }
 
 // operationTask links to the group's only operation, or to a list from which to start a bulk action.
-func (o overviewData) operationTask(g once.AttentionGroup) views.Task {
+func (o overviewData) operationTask(g onceadmin.AttentionGroup) views.Task {
 	state, status, advice := stateNeedsAttention, "past the deadline", adviceRetrying
 	if g.Stuck {
 		state, status, advice = string(once.Stuck), "stuck", stuckAdvice(g.Reason)

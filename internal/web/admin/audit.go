@@ -12,12 +12,12 @@ import (
 
 	"github.com/gin-gonic/gin"
 
+	"once"
 	"shop/internal/backoffice/actions"
 	"shop/internal/backoffice/audit"
 	"shop/internal/orders"
 	"shop/internal/payments"
 	"shop/internal/web/httpx"
-	"shop/once"
 	views "shop/templates/admin"
 	"shop/templates/ui"
 )

@@ -10,13 +10,14 @@ import (
 	"github.com/gin-gonic/gin"
 	"github.com/jackc/pgx/v5"
 
+	"once"
+	"once/onceadmin"
 	"shop/internal/backoffice/actions"
 	"shop/internal/backoffice/auth"
 	"shop/internal/idempotency"
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/money"
 	"shop/internal/web/httpx"
-	"shop/once"
 	views "shop/templates/admin"
 )
 
@@ -115,7 +116,7 @@ func (a *Admin) loadBulk(c *gin.Context, limit int) (b bulkDetail, err error) {
 		b.blocker, err = a.approvalBlocker(c, b.Approval())
 		return b, err
 	}
-	ops, err := a.Ops.Queries().BySubject(ctx, actions.BulkSubjectType, b.ID)
+	ops, err := onceadmin.NewQueries(a.Pool).BySubject(ctx, actions.BulkSubjectType, b.ID)
 	if len(ops) > 0 {
 		b.operation = ops[0]
 	}

@@ -14,11 +14,12 @@ import (
 	"github.com/gin-gonic/gin"
 	"github.com/jackc/pgx/v5"
 
+	"once"
+	"once/onceadmin"
 	"shop/internal/backoffice/actions"
 	"shop/internal/idempotency"
 	"shop/internal/platform/apperr"
 	"shop/internal/web/httpx"
-	"shop/once"
 	views "shop/templates/admin"
 	"shop/templates/ui"
 )
@@ -95,12 +96,12 @@ func (a *Admin) bulkSelection(ctx context.Context, form url.Values) (p actions.B
 	return p, err
 }
 
-func selectedFilter(form url.Values) once.Filter {
+func selectedFilter(form url.Values) onceadmin.Filter {
 	keys := []once.Key{} // a nil slice would match everything
 	for _, key := range form["key"] {
 		keys = append(keys, once.Key(key))
 	}
-	return once.Filter{Keys: keys}
+	return onceadmin.Filter{Keys: keys}
 }
 
 func selectionLimitText(selected int) string {
@@ -109,11 +110,11 @@ func selectionLimitText(selected int) string {
 
 // parseBulkFilter parses a query string of the operations list. It rejects anything it does not understand,
 // because ignoring a condition would widen the action.
-func (a *Admin) parseBulkFilter(ctx context.Context, rawQuery, after string) (once.Filter, error) {
+func (a *Admin) parseBulkFilter(ctx context.Context, rawQuery, after string) (onceadmin.Filter, error) {
 	values, err := url.ParseQuery(rawQuery)
 	decoded, _ := url.QueryUnescape(rawQuery)
 	if err != nil || !utf8.ValidString(decoded) || strings.ContainsRune(decoded, 0) {
-		return once.Filter{}, apperr.New(apperr.Malformed, "The filter is invalid. Start again from the list.")
+		return onceadmin.Filter{}, apperr.New(apperr.Malformed, "The filter is invalid. Start again from the list.")
 	}
 
 	values.Set("after", after)
@@ -131,7 +132,7 @@ func (a *Admin) renderNewBulk(c *gin.Context, form url.Values, problem formError
 	if err != nil {
 		return err
 	}
-	total, exact, err := a.Ops.Queries().Count(ctx, filter)
+	total, exact, err := onceadmin.NewQueries(a.Pool).Count(ctx, filter)
 	if err != nil {
 		return err
 	}
@@ -139,7 +140,7 @@ func (a *Admin) renderNewBulk(c *gin.Context, form url.Values, problem formError
 	if err != nil {
 		return err
 	}
-	selected, err := a.Ops.Queries().List(ctx, selectedFilter(form))
+	selected, err := onceadmin.NewQueries(a.Pool).List(ctx, selectedFilter(form))
 	if err != nil {
 		return err
 	}

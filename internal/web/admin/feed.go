@@ -11,6 +11,8 @@ import (
 
 	"github.com/gin-gonic/gin"
 
+	"once"
+	"once/onceadmin"
 	"shop/internal/backoffice/actions"
 	"shop/internal/backoffice/audit"
 	"shop/internal/orders"
@@ -21,7 +23,6 @@ import (
 	"shop/internal/platform/postgres"
 	"shop/internal/verify"
 	"shop/internal/web/live"
-	"shop/once"
 )
 
 var (
@@ -38,7 +39,7 @@ func NewFeed(db postgres.DB, log *slog.Logger) *live.Hub {
 			return approvals, err
 		},
 	}
-	return live.NewHub(once.NewQueries(db), live.Options{Interval: time.Second, Sources: sources, Log: log})
+	return live.NewHub(onceadmin.NewQueries(db), live.Options{Interval: time.Second, Sources: sources, Log: log})
 }
 
 // dashboardVersion returns a value that changes when anything on the dashboard does.
@@ -47,12 +48,12 @@ func dashboardVersion(ctx context.Context, db postgres.DB) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	events, eventsErr := once.NewQueries(db).Version(ctx)
+	events, eventsErr := onceadmin.NewQueries(db).Version(ctx)
 	messages, messagesErr := outbox.NewQueries(db).Version(ctx)
 	entries, auditErr := audit.Version(ctx, db)
 	approvals, bulkActions, actionsErr := actions.Versions(ctx, db)
 	health, healthErr := payments.Health(ctx, db)
-	attention, _, attentionErr := once.NewQueries(db).Count(ctx, once.Filter{NeedsAttention: true})
+	attention, _, attentionErr := onceadmin.NewQueries(db).Count(ctx, onceadmin.Filter{NeedsAttention: true})
 	raised, alertsErr := alerts.Active(ctx, db)
 
 	parts := []any{events, messages, entries, approvals, bulkActions, attention}

@@ -13,12 +13,12 @@ import (
 	"github.com/gin-gonic/gin"
 	"github.com/jackc/pgx/v5"
 
+	"once"
 	"shop/internal/backoffice/actions"
 	"shop/internal/backoffice/auth"
 	"shop/internal/idempotency"
 	"shop/internal/platform/apperr"
 	"shop/internal/web/httpx"
-	"shop/once"
 	views "shop/templates/admin"
 	"shop/templates/ui"
 )

@@ -8,9 +8,9 @@ import (
 	"strings"
 	"time"
 
+	"once"
 	"shop/internal/backoffice/actions"
 	"shop/internal/orders"
-	"shop/once"
 	"shop/templates/ui"
 )
 

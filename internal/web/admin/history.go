@@ -9,10 +9,11 @@ import (
 	"strings"
 	"time"
 
+	"once"
+	"once/onceadmin"
 	"shop/internal/platform/postgres"
 	"shop/internal/receipts"
 	"shop/internal/webhooks"
-	"shop/once"
 	"shop/templates/ui"
 )
 
@@ -31,7 +32,7 @@ type leaseSpan struct {
 	tone       ui.NoticeKind
 	expired    bool
 	replaces   *leaseSpan // the expired lease that this one took over
-	calls      []once.TimedCall
+	calls      []onceadmin.TimedCall
 	rejectedAt time.Time // zero unless a write was fenced off
 }
 
@@ -56,34 +57,34 @@ func (h history) lease(fence int64) *leaseSpan {
 }
 
 // newHistory reconstructs leases, for display only, from events ordered oldest first.
-func newHistory(op once.Operation, events []once.Event, now time.Time) history {
+func newHistory(op once.Operation, events []onceadmin.Event, now time.Time) history {
 	h, current := history{Operation: op}, &leaseSpan{}
 	for _, e := range events {
-		switch detail := decodeOrZero[once.EventDetail](e.Detail); e.Type {
-		case once.EventClaimed, once.EventTakenOver:
+		switch detail := decodeOrZero[onceadmin.EventDetail](e.Detail); e.Type {
+		case onceadmin.EventClaimed, onceadmin.EventTakenOver:
 			next := &leaseSpan{owner: e.Owner, fence: e.Fence, start: e.At}
 			if current.expire(e.At); current.expired && len(h.leases) > 0 {
 				next.replaces = current
 			}
 			h.leases, current = append(h.leases, next), next
-		case once.EventLeaseExpired:
+		case onceadmin.EventLeaseExpired:
 			current.expire(cmp.Or(detail.LeaseUntil, e.At))
-		case once.EventWaiting:
+		case onceadmin.EventWaiting:
 			current.finish(e.At, "released", ui.NoticeInfo)
-		case once.EventStuck:
+		case onceadmin.EventStuck:
 			current.finish(e.At, "stuck", ui.NoticeDanger)
-		case once.EventCompleted:
+		case onceadmin.EventCompleted:
 			tone := ui.NoticeDanger
 			if detail.Outcome == once.Succeeded {
 				tone = ui.NoticeOK
 			}
 			current.finish(e.At, string(detail.Outcome), tone)
-		case once.EventProviderCall:
+		case onceadmin.EventProviderCall:
 			if e.Owner != "" { // otherwise it was made without a lease
-				call := decodeOrZero[once.Call](e.Detail)
-				current.calls = append(current.calls, once.TimedCall{Call: call, At: e.At})
+				call := decodeOrZero[once.CallInfo](e.Detail)
+				current.calls = append(current.calls, onceadmin.TimedCall{CallInfo: call, At: e.At})
 			}
-		case once.EventFencedOff:
+		case onceadmin.EventFencedOff:
 			stale := h.lease(e.Fence)
 			stale.rejectedAt, stale.calls = e.At, append(stale.calls, detail.Calls...)
 		}
@@ -98,7 +99,7 @@ func newHistory(op once.Operation, events []once.Event, now time.Time) history {
 }
 
 func (t *timeline) addEvents(ctx context.Context, op once.Operation) error {
-	events, err := t.Ops.Queries().Timeline(ctx, op.Key)
+	events, err := onceadmin.NewQueries(t.Pool).Timeline(ctx, op.Key)
 	if err != nil {
 		return err
 	}
@@ -115,8 +116,8 @@ func (t *timeline) addEvents(ctx context.Context, op once.Operation) error {
 	return nil
 }
 
-func (t *timeline) describeEvent(h history, event once.Event) timelineEntry {
-	detail := decodeOrZero[once.EventDetail](event.Detail)
+func (t *timeline) describeEvent(h history, event onceadmin.Event) timelineEntry {
+	detail := decodeOrZero[onceadmin.EventDetail](event.Detail)
 	e := timelineEntry{
 		At: event.At, Category: "operation", Type: event.Type, Detail: indent(event.Detail), Data: event.Detail,
 		Facts: nonEmpty(string(event.Source), fmt.Sprintf("token %d", event.Fence), event.Owner), Error: detail.Error,
@@ -126,24 +127,24 @@ func (t *timeline) describeEvent(h history, event once.Event) timelineEntry {
 	}
 
 	switch event.Type {
-	case once.EventClaimed, once.EventTakenOver:
+	case onceadmin.EventClaimed, onceadmin.EventTakenOver:
 		if previous := h.lease(event.Fence).replaces; previous != nil {
-			e.Type, e.Note = once.EventTakenOver, "from "+previous.owner
+			e.Type, e.Note = onceadmin.EventTakenOver, "from "+previous.owner
 		}
-	case once.EventProviderCall:
-		call := decodeOrZero[once.Call](event.Detail)
+	case onceadmin.EventProviderCall:
+		call := decodeOrZero[once.CallInfo](event.Detail)
 		e.Category, e.RefURL, e.Failed = "provider", t.stripeURL(call.RequestID), call.Error != ""
 		e.Note, e.Facts = call.Name+": "+summarizeCall(h.Kind, call), append(e.Facts, formatLatency(call.DurationMS))
-	case once.EventCompleted:
+	case onceadmin.EventCompleted:
 		e.Note, e.Failed = string(detail.Outcome), detail.Outcome != once.Succeeded
-	case once.EventOperatorAction:
-		action := decodeOrZero[once.Action](event.Detail)
+	case onceadmin.EventOperatorAction:
+		action := decodeOrZero[onceadmin.Action](event.Detail)
 		e.Category, e.Note = "operator", ui.Label(action.Name)+" by "+action.Actor
-	case once.EventReplayed:
+	case onceadmin.EventReplayed:
 		e.Category = "replay"
-	case once.EventWaiting, once.EventStuck:
+	case onceadmin.EventWaiting, onceadmin.EventStuck:
 		e.Note = reasonLabel(detail.Reason)
-	case once.EventFencedOff:
+	case onceadmin.EventFencedOff:
 		e.Title, e.Note = "Write rejected", fmt.Sprintf("token %d is stale", event.Fence)
 	}
 	return e
@@ -161,7 +162,7 @@ func providerName(kind string) string {
 }
 
 // summarizeCall describes a call's result, such as "Stripe returned 502; outcome unknown".
-func summarizeCall(kind string, call once.Call) string {
+func summarizeCall(kind string, call once.CallInfo) string {
 	provider := providerName(kind)
 	isStripeWrite := provider == "Stripe" && call.Key != ""
 

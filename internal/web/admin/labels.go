@@ -6,13 +6,13 @@ import (
 	"strings"
 	"time"
 
+	"once"
 	"shop/internal/backoffice/actions"
 	"shop/internal/idempotency"
 	"shop/internal/jobs"
 	"shop/internal/payments"
 	"shop/internal/receipts"
 	"shop/internal/webhooks"
-	"shop/once"
 	"shop/templates/ui"
 )
 

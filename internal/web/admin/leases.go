@@ -7,8 +7,9 @@ import (
 	"strconv"
 	"time"
 
+	"once"
+	"once/onceadmin"
 	"shop/internal/payments"
-	"shop/once"
 	views "shop/templates/admin"
 	"shop/templates/ui"
 )
@@ -24,7 +25,7 @@ func (a *Admin) leasesList() listing {
 }
 
 func (a *Admin) readLeases(ctx context.Context, q query) (listResult, error) {
-	f := once.Filter{State: once.Running, Sort: once.DueFirst, After: q.cursor()}
+	f := onceadmin.Filter{State: once.Running, Sort: onceadmin.DueFirst, After: q.cursor()}
 	ops, next, err := a.listOperations(ctx, f, q.limit)
 	table := tableOf(ops, func(op once.Operation) []field {
 		return append(identifyOperation(op.Kind, op.Key, op.SubjectType, op.SubjectID),
@@ -64,7 +65,7 @@ func (a *Admin) holdersList() listing {
 }
 
 func (a *Admin) readHolders(ctx context.Context, _ query) (listResult, error) {
-	holders, err := a.Ops.Queries().Holders(ctx)
+	holders, err := onceadmin.NewQueries(a.Pool).Holders(ctx)
 	if err != nil {
 		return listResult{}, err
 	}
@@ -74,13 +75,13 @@ func (a *Admin) readHolders(ctx context.Context, _ query) (listResult, error) {
 	seenAt := map[string]time.Time{}
 	for _, p := range health.Processes {
 		seenAt[p.Owner] = p.SeenAt
-		if !slices.ContainsFunc(holders, func(h once.Holder) bool { return h.Owner == p.Owner }) {
-			holders = append(holders, once.Holder{Owner: p.Owner})
+		if !slices.ContainsFunc(holders, func(h onceadmin.Holder) bool { return h.Owner == p.Owner }) {
+			holders = append(holders, onceadmin.Holder{Owner: p.Owner})
 		}
 	}
-	slices.SortFunc(holders, func(a, b once.Holder) int { return cmp.Compare(a.Owner, b.Owner) })
+	slices.SortFunc(holders, func(a, b onceadmin.Holder) int { return cmp.Compare(a.Owner, b.Owner) })
 
-	table := tableOf(holders, func(h once.Holder) []field {
+	table := tableOf(holders, func(h onceadmin.Holder) []field {
 		var expiry cell
 		if h.Leases > 0 {
 			expiry = countdownCell(&h.NextExpiry)
@@ -113,17 +114,17 @@ func (a *Admin) leaseEventLists() []listing {
 		return listing{path: "leases/" + name, title: title, lead: lead, read: read, scenario: scenario}
 	}
 	return []listing{
-		list("takeovers", once.EventTakenOver, "Takeovers",
+		list("takeovers", onceadmin.EventTakenOver, "Takeovers",
 			"Operations claimed again after a lease expired.", killWorker),
-		list("fenced_off", once.EventFencedOff, "Rejected writes",
+		list("fenced_off", onceadmin.EventFencedOff, "Rejected writes",
 			"Writes by a worker that had lost its lease.", freezeWorker),
-		list("expired", once.EventLeaseExpired, "Expirations",
+		list("expired", onceadmin.EventLeaseExpired, "Expirations",
 			"Expired leases requeued by the sweeper.", killWorker),
-		list("recent", once.EventClaimed, "Recent leases", "Claims in the last 24 hours.", lostResponse),
+		list("recent", onceadmin.EventClaimed, "Recent leases", "Claims in the last 24 hours.", lostResponse),
 	}
 }
 
-func leaseEventFields(e once.ListedEvent) []field {
+func leaseEventFields(e onceadmin.ListedEvent) []field {
 	return append(identifyOperation(e.Kind, e.Key, e.SubjectType, e.SubjectID),
 		col("owner", "Worker", textCell(e.Owner)),
 		num("fence", "Fence", numberCell(e.Fence)),
@@ -135,15 +136,15 @@ func leaseEventFields(e once.ListedEvent) []field {
 
 // eventReader returns the read function of a list of recent timeline events.
 func (a *Admin) eventReader(
-	name, eventType string, row func(once.ListedEvent) []field,
+	name, eventType string, row func(onceadmin.ListedEvent) []field,
 ) func(context.Context, query) (listResult, error) {
 	return func(ctx context.Context, q query) (listResult, error) {
 		at, id := q.timeCursor()
-		events, err := a.Ops.Queries().ListEvents(ctx, once.EventFilter{
+		events, err := onceadmin.NewQueries(a.Pool).ListEvents(ctx, onceadmin.EventFilter{
 			Type: eventType, Since: q.now.Add(-eventWindow),
-			After: once.EventCursor{At: at, ID: q.cursorNumber(id)}, Limit: q.limit + 1,
+			After: onceadmin.EventCursor{At: at, ID: q.cursorNumber(id)}, Limit: q.limit + 1,
 		})
-		events, next := paginate(events, q.limit, func(e once.ListedEvent) string {
+		events, next := paginate(events, q.limit, func(e onceadmin.ListedEvent) string {
 			return formatTimeCursor(e.At, strconv.FormatInt(e.ID, 10))
 		})
 		sections := oneSection(name, tableOf(events, row), "None in the last 24 hours.")

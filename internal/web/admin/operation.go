@@ -11,12 +11,12 @@ import (
 
 	"github.com/gin-gonic/gin"
 
+	"once"
 	"shop/internal/payments"
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/postgres"
 	"shop/internal/platform/telemetry"
 	"shop/internal/web/httpx"
-	"shop/once"
 	views "shop/templates/admin"
 )
 
@@ -124,7 +124,7 @@ func (a *Admin) inspector(c *gin.Context) error {
 
 	var match any
 	v.Key, v.Canonical = string(key), string(canonical)
-	if op, err := a.Ops.Queries().Get(c.Request.Context(), key); err == nil {
+	if op, err := a.Ops.Get(c.Request.Context(), key); err == nil {
 		v.Operation, match = new(operationSummary(op)), fieldsObject(operationFields(op))
 	} else if !errors.Is(err, once.ErrNotFound) {
 		return err

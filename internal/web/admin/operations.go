@@ -11,17 +11,18 @@ import (
 	"strings"
 	"time"
 
+	"once"
+	"once/onceadmin"
 	"shop/internal/orders"
 	"shop/internal/outbox"
 	"shop/internal/payments"
 	"shop/internal/platform/money"
 	"shop/internal/webhooks"
-	"shop/once"
 	views "shop/templates/admin"
 	"shop/templates/ui"
 )
 
-// stateNeedsAttention is the option of the state filter that selects once.Filter.NeedsAttention.
+// stateNeedsAttention is the option of the state filter that selects onceadmin.Filter.NeedsAttention.
 const stateNeedsAttention = "needs_attention"
 
 var (
@@ -60,7 +61,7 @@ func (a *Admin) readOperations(ctx context.Context, q query) (r listResult, err 
 	}
 
 	r = listResult{fields: fields, next: next, sections: []views.Section{operationsSection("", ops)}}
-	err = r.setTotal(q, "operation", func() (int64, bool, error) { return a.Ops.Queries().Count(ctx, f) })
+	err = r.setTotal(q, "operation", func() (int64, bool, error) { return onceadmin.NewQueries(a.Pool).Count(ctx, f) })
 	return r, err
 }
 
@@ -94,7 +95,7 @@ func (a *Admin) stateTabs(ctx context.Context, active url.Values) (tabs []views.
 
 // stateCounts returns a formatted count for each value of the state filter. Estimates start with a tilde.
 func (a *Admin) stateCounts(ctx context.Context) (map[string]string, error) {
-	unfinished, err := a.Ops.Queries().CountUnfinished(ctx)
+	unfinished, err := onceadmin.NewQueries(a.Pool).CountUnfinished(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -103,12 +104,12 @@ func (a *Admin) stateCounts(ctx context.Context) (map[string]string, error) {
 		counts[state] = formatInt(unfinished[once.State(state)])
 	}
 
-	for state, f := range map[string]once.Filter{
+	for state, f := range map[string]onceadmin.Filter{
 		"":                  {OmitSucceeded: payments.EventKind},
 		"done":              {OmitSucceeded: payments.EventKind, State: once.Done},
 		stateNeedsAttention: {NeedsAttention: true},
 	} {
-		n, exact, err := a.Ops.Queries().Count(ctx, f)
+		n, exact, err := onceadmin.NewQueries(a.Pool).Count(ctx, f)
 		if err != nil {
 			return nil, err
 		}
@@ -121,18 +122,18 @@ func (a *Admin) stateCounts(ctx context.Context) (map[string]string, error) {
 
 // listOperations returns one page of operations and the cursor of the next, if there is one.
 func (a *Admin) listOperations(
-	ctx context.Context, f once.Filter, limit int,
+	ctx context.Context, f onceadmin.Filter, limit int,
 ) ([]once.Operation, string, error) {
 	f.Limit = limit + 1
-	ops, err := a.Ops.Queries().List(ctx, f)
+	ops, err := onceadmin.NewQueries(a.Pool).List(ctx, f)
 	ops, next := paginate(ops, limit, func(last once.Operation) string {
-		return formatCursor(once.CursorOf(last, f.Sort))
+		return formatCursor(onceadmin.CursorOf(last, f.Sort))
 	})
 	return ops, next, err
 }
 
 // operationFilter parses the filters of the operations list.
-func (a *Admin) operationFilter(ctx context.Context, q query) (once.Filter, []views.FilterField, error) {
+func (a *Admin) operationFilter(ctx context.Context, q query) (onceadmin.Filter, []views.FilterField, error) {
 	var (
 		search  = textField(q, "q", "Search", "Order, email, key, pi_… or req_…")
 		state   = stateField(q, append([]string{stateNeedsAttention}, operationStates...)...)
@@ -148,9 +149,9 @@ func (a *Admin) operationFilter(ctx context.Context, q query) (once.Filter, []vi
 		sort    = collapsed(selectField(q, "sort", "Sort", "Newest first", sortOptions))
 	)
 	state.Hidden = true // set by the tabs
-	f := once.Filter{
+	f := onceadmin.Filter{
 		State: once.State(state.Value), Kind: kind.Value, Outcome: once.Outcome(outcome.Value),
-		Error: message.Value, Overdue: due.Value != "", Sort: once.Sort(sort.Value), After: q.cursor(),
+		Error: message.Value, Overdue: due.Value != "", Sort: onceadmin.Sort(sort.Value), After: q.cursor(),
 		Reason: once.Reason(reason.Value),
 	}
 	if cmp.Or(events.Value, search.Value, subject.Value, kind.Value) == "" {
@@ -175,7 +176,7 @@ func (a *Admin) operationFilter(ctx context.Context, q query) (once.Filter, []vi
 }
 
 // applySearch narrows f by an order number or ID, email address, request ID, key prefix or provider reference.
-func (a *Admin) applySearch(ctx context.Context, text string, f *once.Filter) (err error) {
+func (a *Admin) applySearch(ctx context.Context, text string, f *onceadmin.Filter) (err error) {
 	text = strings.TrimSpace(text)
 	switch number := parseOrderNumber(text); {
 	case text == "":
@@ -201,7 +202,7 @@ func (a *Admin) applySearch(ctx context.Context, text string, f *once.Filter) (e
 
 // requestKeys returns the operations recorded under requestID, and those of any order that the request changed.
 func (a *Admin) requestKeys(ctx context.Context, requestID string) ([]once.Key, error) {
-	keys, err := a.Ops.Queries().KeysByRequestID(ctx, requestID)
+	keys, err := onceadmin.NewQueries(a.Pool).KeysByRequestID(ctx, requestID)
 	if err != nil {
 		return nil, err
 	}
@@ -209,7 +210,7 @@ func (a *Admin) requestKeys(ctx context.Context, requestID string) ([]once.Key, 
 	if err != nil || number == "" {
 		return keys, err
 	}
-	ops, err := a.Ops.Queries().BySubject(ctx, orders.SubjectType, number)
+	ops, err := onceadmin.NewQueries(a.Pool).BySubject(ctx, orders.SubjectType, number)
 	for _, op := range ops {
 		keys = append(keys, op.Key)
 	}
@@ -238,7 +239,7 @@ func parseSubject(text string) (subjectType, id string, ok bool) {
 }
 
 // restrictSubjects intersects f's subjects with the given ones.
-func restrictSubjects(f *once.Filter, subjectType string, ids ...string) {
+func restrictSubjects(f *onceadmin.Filter, subjectType string, ids ...string) {
 	both := []string{} // nil would match every subject
 	for _, id := range ids {
 		if f.SubjectType == "" || f.SubjectType == subjectType && slices.Contains(f.SubjectIDs, id) {

@@ -11,10 +11,11 @@ import (
 
 	"github.com/gin-gonic/gin"
 
+	"once"
+	"once/onceadmin"
 	"shop/internal/backoffice/actions"
 	"shop/internal/orders"
 	"shop/internal/payments"
-	"shop/once"
 	views "shop/templates/admin"
 )
 
@@ -99,7 +100,7 @@ func (a *Admin) order(c *gin.Context) error {
 	if err != nil {
 		return err
 	}
-	ops, err := a.Ops.Queries().BySubject(ctx, orders.SubjectType, o.SubjectID())
+	ops, err := onceadmin.NewQueries(a.Pool).BySubject(ctx, orders.SubjectType, o.SubjectID())
 	if err != nil {
 		return err
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/gin-gonic/gin"
 
+	"once/onceadmin"
 	"shop/internal/orders"
 	"shop/internal/outbox"
 	"shop/internal/platform/apperr"
@@ -90,7 +91,7 @@ func (a *Admin) message(c *gin.Context) error {
 	if err != nil {
 		return err
 	}
-	ops, err := a.Ops.Queries().BySubject(c.Request.Context(), m.SubjectType, m.SubjectID)
+	ops, err := onceadmin.NewQueries(a.Pool).BySubject(c.Request.Context(), m.SubjectType, m.SubjectID)
 	if err != nil {
 		return err
 	}

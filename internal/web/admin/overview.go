@@ -12,6 +12,8 @@ import (
 
 	"github.com/gin-gonic/gin"
 
+	"once"
+	"once/onceadmin"
 	"shop/internal/backoffice/stats"
 	"shop/internal/outbox"
 	"shop/internal/payments"
@@ -22,7 +24,6 @@ import (
 	"shop/internal/verify"
 	"shop/internal/web/httpx"
 	"shop/internal/webhooks"
-	"shop/once"
 	views "shop/templates/admin"
 	"shop/templates/ui"
 )
@@ -40,8 +41,8 @@ type overviewData struct {
 	now         time.Time
 	unfinished  map[once.State]int64
 	overdue     int64
-	attention   []once.AttentionGroup
-	amounts     []once.AttentionSum
+	attention   []onceadmin.AttentionGroup
+	amounts     []onceadmin.AttentionSum
 	undelivered []once.Operation
 	raised      []alerts.Record
 	backlog     outbox.Backlog
@@ -54,14 +55,14 @@ type overviewData struct {
 }
 
 func (a *Admin) readOverview(ctx context.Context, r chartRange) (o overviewData, err error) {
-	ops := a.Ops.Queries()
+	ops := onceadmin.NewQueries(a.Pool)
 	if o.now, err = postgres.Now(ctx, a.Pool); err != nil {
 		return o, err
 	}
 	if o.unfinished, err = ops.CountUnfinished(ctx); err != nil {
 		return o, err
 	}
-	if o.overdue, _, err = ops.Count(ctx, once.Filter{Overdue: true}); err != nil {
+	if o.overdue, _, err = ops.Count(ctx, onceadmin.Filter{Overdue: true}); err != nil {
 		return o, err
 	}
 	if o.attention, err = ops.Attention(ctx); err != nil {

@@ -12,11 +12,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"once"
 	"shop/internal/dev/testutil/dbtest"
 	"shop/internal/outbox"
 	"shop/internal/payments"
 	"shop/internal/verify"
-	"shop/once"
 )
 
 func TestKinds_ListsEveryDeclaredKind(t *testing.T) {

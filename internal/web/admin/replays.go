@@ -6,11 +6,12 @@ import (
 	"slices"
 	"strings"
 
+	"once"
+	"once/onceadmin"
 	"shop/internal/backoffice/stats"
 	"shop/internal/idempotency"
 	"shop/internal/orders"
 	"shop/internal/platform/money"
-	"shop/once"
 	views "shop/templates/admin"
 	"shop/templates/ui"
 )
@@ -19,7 +20,7 @@ func (a *Admin) replaysList() listing {
 	return listing{
 		path: "replays", title: "Replays", scenario: duplicateSubmit,
 		lead: "Duplicate requests, form submissions and messages served from a stored result in the last 24 hours.",
-		read: a.eventReader("replays", once.EventReplayed, replayFields),
+		read: a.eventReader("replays", onceadmin.EventReplayed, replayFields),
 		extend: func(ctx context.Context, q query, r *listResult) error {
 			r.sections[0].Heading = "Recent replays"
 			err := r.embed(ctx, q, a.replaySourcesList())
@@ -29,7 +30,7 @@ func (a *Admin) replaysList() listing {
 	}
 }
 
-func replayFields(e once.ListedEvent) []field {
+func replayFields(e onceadmin.ListedEvent) []field {
 	var amount money.Money
 	if e.Outcome == once.Succeeded {
 		amount = amountOf(e.Params)

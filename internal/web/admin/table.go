@@ -5,8 +5,8 @@ import (
 	"strconv"
 	"time"
 
+	"once"
 	"shop/internal/platform/money"
-	"shop/once"
 	views "shop/templates/admin"
 	"shop/templates/ui"
 )

@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 
+	"once"
+	"once/onceadmin"
 	"shop/internal/idempotency"
 	"shop/internal/jobs"
 	"shop/internal/orders"
@@ -17,7 +19,6 @@ import (
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/apperr"
 	"shop/internal/receipts"
-	"shop/once"
 	views "shop/templates/admin"
 	"shop/templates/ui"
 )
@@ -49,7 +50,7 @@ func (t *timeline) sorted() []timelineEntry {
 
 // operationTimeline returns an operation and its timeline, or a NotFound error.
 func (a *Admin) operationTimeline(ctx context.Context, key once.Key) (once.Operation, *timeline, error) {
-	op, err := a.Ops.Queries().Get(ctx, key)
+	op, err := a.Ops.Get(ctx, key)
 	if errors.Is(err, once.ErrNotFound) {
 		err = apperr.New(apperr.NotFound, "Operation not found.")
 	}
@@ -136,7 +137,7 @@ func (t *timeline) addSubject(ctx context.Context, op once.Operation) error {
 		return err
 	}
 
-	related, err := t.Ops.Queries().BySubject(ctx, op.SubjectType, op.SubjectID)
+	related, err := onceadmin.NewQueries(t.Pool).BySubject(ctx, op.SubjectType, op.SubjectID)
 	if err != nil {
 		return err
 	}
@@ -196,11 +197,11 @@ func storesRequest(op once.Operation) bool {
 
 // addRequest adds the HTTP request that created a message, with a link to its stored response.
 func (t *timeline) addRequest(ctx context.Context, m outbox.Entry) error {
-	keys, err := t.Ops.Queries().KeysByRequestID(ctx, m.RequestID)
+	keys, err := onceadmin.NewQueries(t.Pool).KeysByRequestID(ctx, m.RequestID)
 	if err != nil {
 		return err
 	}
-	ops, err := t.Ops.Queries().List(ctx, once.Filter{Keys: keys})
+	ops, err := onceadmin.NewQueries(t.Pool).List(ctx, onceadmin.Filter{Keys: keys})
 
 	e := timelineEntry{
 		At: m.CreatedAt, Category: "request", Type: "http_request", Ref: m.RequestID, RefURL: searchURL(m.RequestID),
@@ -239,7 +240,7 @@ func (t *timeline) addWebhooks(ctx context.Context, scope eventScope) error {
 	if scope.intent == "" {
 		return nil
 	}
-	ops, err := t.Ops.Queries().BySubject(ctx, payments.SubjectPaymentIntent, scope.intent)
+	ops, err := onceadmin.NewQueries(t.Pool).BySubject(ctx, payments.SubjectPaymentIntent, scope.intent)
 	for _, op := range ops {
 		event := decodeOrZero[stripe.Event](op.Params)
 		if op.Kind == payments.EventKind && (scope.match == nil || scope.match(event)) {

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"shop/once"
+	"once/onceadmin"
 	views "shop/templates/admin"
 	"shop/templates/ui"
 )
@@ -146,7 +146,7 @@ func callRows(kind string, leases []*leaseSpan, axis timeAxis) (rows rowSet) {
 			if call.Error != "" {
 				m.Tone = ui.NoticeDanger
 			}
-			rows.add(providerName(kind)+": "+call.Name, summarizeCall(kind, call.Call), m)
+			rows.add(providerName(kind)+": "+call.Name, summarizeCall(kind, call.CallInfo), m)
 		}
 		if !l.rejectedAt.IsZero() {
 			rows.add("Write rejected", "stale fencing token", views.Mark{
@@ -165,7 +165,7 @@ func callRows(kind string, leases []*leaseSpan, axis timeAxis) (rows rowSet) {
 }
 
 // sentAt returns the time at which a call started, no earlier than the start of the lease.
-func (l *leaseSpan) sentAt(call once.TimedCall) time.Time {
+func (l *leaseSpan) sentAt(call onceadmin.TimedCall) time.Time {
 	return call.At.Add(-min(time.Duration(call.DurationMS)*time.Millisecond, call.At.Sub(l.start)))
 }
 

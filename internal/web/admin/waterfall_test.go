@@ -6,19 +6,20 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"once"
+	"once/onceadmin"
 	"shop/internal/payments"
-	"shop/once"
 )
 
 func TestWaterfall_KeepsTakeoverVisibleAmongRetries(t *testing.T) {
 	t.Parallel()
 	now := time.Now()
 	op := once.Operation{Kind: payments.ChargeKind, CreatedAt: now}
-	var events []once.Event
+	var events []onceadmin.Event
 	add := func(after time.Duration, eventType, owner string, fence int64, detail string) {
 		now = now.Add(after)
 		events = append(events,
-			once.Event{At: now, Type: eventType, Owner: owner, Fence: fence, Detail: []byte(detail)})
+			onceadmin.Event{At: now, Type: eventType, Owner: owner, Fence: fence, Detail: []byte(detail)})
 	}
 	draw := func() (text []string, lastWidth float64) {
 		for _, row := range (&timeline{histories: []history{newHistory(op, events, now)}}).waterfall().Rows {
@@ -28,18 +29,18 @@ func TestWaterfall_KeepsTakeoverVisibleAmongRetries(t *testing.T) {
 	}
 
 	for i := range int64(50) {
-		add(time.Hour, once.EventClaimed, "a", i+1, "")
-		add(time.Second, once.EventProviderCall, "a", i+1,
+		add(time.Hour, onceadmin.EventClaimed, "a", i+1, "")
+		add(time.Second, onceadmin.EventProviderCall, "a", i+1,
 			`{"call":"confirm","key":"k","status":502,"error":"x"}`)
-		add(0, once.EventWaiting, "a", i+1, "")
+		add(0, onceadmin.EventWaiting, "a", i+1, "")
 	}
-	add(time.Hour, once.EventClaimed, "a", 51, "")
-	add(5*time.Second, once.EventTakenOver, "b", 52, "")
+	add(time.Hour, onceadmin.EventClaimed, "a", 51, "")
+	add(5*time.Second, onceadmin.EventTakenOver, "b", 52, "")
 	text, _ := draw()
 	require.Contains(t, text, "b | Token 52: running after 0 ms")
 
-	add(50*time.Millisecond, once.EventCompleted, "b", 52, `{"outcome":"succeeded"}`)
-	add(72*time.Hour, once.EventFencedOff, "a", 51, "")
+	add(50*time.Millisecond, onceadmin.EventCompleted, "b", 52, `{"outcome":"succeeded"}`)
+	add(72*time.Hour, onceadmin.EventFencedOff, "a", 51, "")
 	text, width := draw()
 	require.Equal(t, []string{
 		"a | 51 leases. Token 51: expired after 5.0 s",

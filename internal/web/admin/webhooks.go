@@ -7,10 +7,11 @@ import (
 	"strings"
 	"time"
 
+	"once"
+	"once/onceadmin"
 	"shop/internal/payments"
 	"shop/internal/payments/stripe"
 	"shop/internal/webhooks"
-	"shop/once"
 )
 
 func (a *Admin) stripeEventsList() listing {
@@ -21,7 +22,7 @@ func (a *Admin) stripeEventsList() listing {
 }
 
 // stripeEventFilters is the inverse of stripeEventStatus.
-var stripeEventFilters = map[string]once.Filter{
+var stripeEventFilters = map[string]onceadmin.Filter{
 	"handled":  {Outcome: once.Succeeded},
 	"canceled": {Outcome: once.Canceled},
 	"orphan":   {Outcome: once.Failed},
@@ -99,7 +100,7 @@ func (a *Admin) deliveriesList() listing {
 
 func (a *Admin) readDeliveries(ctx context.Context, q query) (listResult, error) {
 	endpoint, state := textField(q, "endpoint", "Endpoint", "we_…"), stateField(q, operationStates...)
-	f := once.Filter{Kind: webhooks.DeliveryKind, State: once.State(state.Value), After: q.cursor()}
+	f := onceadmin.Filter{Kind: webhooks.DeliveryKind, State: once.State(state.Value), After: q.cursor()}
 	if endpoint.Value != "" {
 		restrictSubjects(&f, webhooks.EndpointSubject, endpoint.Value)
 	}

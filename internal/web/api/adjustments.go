@@ -11,11 +11,12 @@ import (
 	"github.com/gin-gonic/gin"
 	"github.com/jackc/pgx/v5"
 
+	"once"
+	"once/onceadmin"
 	"shop/internal/backoffice/auth"
 	"shop/internal/idempotency"
 	"shop/internal/payments"
 	"shop/internal/web/live"
-	"shop/once"
 )
 
 // adjustment is a request to refund, capture or void a charge.
@@ -94,7 +95,7 @@ func adjustmentSeed(c *gin.Context, merchant, orderID string, charge payments.Ch
 func (a *API) requestRefund(ctx context.Context, tx pgx.Tx, r adjustment) (adjustmentBody, error) {
 	refund, _, err := payments.RequestRefund(ctx, tx, a.Ops, payments.RefundRequest{
 		ID: a.deriveID("rfd", r.seed), OrderID: r.charge.OrderID, Payment: r.charge.ID, Amount: int64(r.Amount),
-		Reason: r.Reason, Actor: r.actor, Source: once.SourceHTTP,
+		Reason: r.Reason, Actor: r.actor, Source: onceadmin.SourceHTTP,
 	})
 	return refundBody(refund), err
 }
@@ -102,7 +103,7 @@ func (a *API) requestRefund(ctx context.Context, tx pgx.Tx, r adjustment) (adjus
 func (a *API) requestCapture(ctx context.Context, tx pgx.Tx, r adjustment) (adjustmentBody, error) {
 	capture, _, err := payments.RequestCapture(ctx, tx, a.Ops, payments.CaptureRequest{
 		ID: a.deriveID("cap", r.seed), OrderID: r.charge.OrderID, Payment: r.charge.ID, Amount: int64(r.Amount),
-		Reason: r.Reason, Actor: r.actor, Source: once.SourceHTTP,
+		Reason: r.Reason, Actor: r.actor, Source: onceadmin.SourceHTTP,
 	})
 	return captureBody(capture), err
 }
@@ -113,7 +114,7 @@ func (a *API) requestVoid(ctx context.Context, tx pgx.Tx, r adjustment) (adjustm
 	}
 	void, _, err := payments.RequestVoid(ctx, tx, a.Ops, payments.VoidRequest{
 		ID: a.deriveID("void", r.seed), OrderID: r.charge.OrderID, Payment: r.charge.ID,
-		Reason: r.Reason, Actor: r.actor, Source: once.SourceHTTP,
+		Reason: r.Reason, Actor: r.actor, Source: onceadmin.SourceHTTP,
 	})
 	return captureBody(void), err
 }

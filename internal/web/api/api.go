@@ -17,6 +17,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"golang.org/x/time/rate"
 
+	"once"
 	"shop/internal/backoffice/auth"
 	"shop/internal/idempotency"
 	"shop/internal/orders"
@@ -27,7 +28,6 @@ import (
 	"shop/internal/web/httpx"
 	"shop/internal/web/live"
 	"shop/internal/webhooks"
-	"shop/once"
 )
 
 // Base is the API's path prefix.
@@ -58,7 +58,7 @@ type Limits struct {
 type Deps struct {
 	Pool   *pgxpool.Pool
 	Orders *orders.Store
-	Ops    *once.Store
+	Ops    *once.Client
 	Auth   *auth.Store
 	Feed   *live.Hub
 	Wake   func() // wakes the outbox relay

@@ -9,11 +9,12 @@ import (
 	"github.com/gin-gonic/gin"
 	"github.com/jackc/pgx/v5"
 
+	"once"
+	"once/onceadmin"
 	"shop/internal/backoffice/auth"
 	"shop/internal/idempotency"
 	"shop/internal/payments"
 	"shop/internal/web/live"
-	"shop/once"
 )
 
 // actorPrefix precedes the API key's ID in payment records.
@@ -70,7 +71,7 @@ func (a *API) createCharge(c *gin.Context, cred auth.Credential) error {
 		}
 		id, err := payments.RequestCharge(ctx, tx, a.Ops, a.Orders, payments.ChargeRequest{
 			ID: a.deriveID("pay", key), OrderID: order.ID, Purpose: req.Purpose, Amount: int64(req.Amount),
-			Method: method, Actor: actorPrefix + cred.ID, Source: once.SourceHTTP,
+			Method: method, Actor: actorPrefix + cred.ID, Source: onceadmin.SourceHTTP,
 		})
 		if err != nil {
 			return none, err

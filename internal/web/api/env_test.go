@@ -14,6 +14,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"once"
+	"once/onceadmin"
 	"shop/internal/backoffice/auth"
 	"shop/internal/dev/testutil/dbtest"
 	"shop/internal/dev/testutil/simtest"
@@ -22,8 +24,10 @@ import (
 	"shop/internal/outbox"
 	"shop/internal/payments"
 	"shop/internal/payments/stripe"
+	"shop/internal/platform/fault"
 	"shop/internal/platform/installation"
 	"shop/internal/platform/mail"
+	"shop/internal/platform/postgres"
 	"shop/internal/platform/secrets"
 	"shop/internal/receipts"
 	"shop/internal/web"
@@ -31,7 +35,6 @@ import (
 	"shop/internal/web/api/apitest"
 	"shop/internal/web/live"
 	"shop/internal/webhooks"
-	"shop/once"
 )
 
 // API keys of two merchants.
@@ -52,7 +55,7 @@ type env struct {
 	options options
 	pool    *pgxpool.Pool
 	orders  *orders.Store
-	ops     *once.Store
+	ops     *once.Client
 	auth    *auth.Store
 	relay   *outbox.Relay
 	guard   webhooks.Guard
@@ -89,7 +92,7 @@ func newEnv(t *testing.T, o options) *env {
 	e.box, err = secrets.NewBox(bytes.Repeat([]byte("k"), secrets.KeySize))
 	require.NoError(t, err)
 	e.orders, e.auth = orders.NewStore(e.pool), auth.NewStore(e.pool)
-	e.ops = once.NewStore(e.pool, once.Options{Owner: "web/1", Log: discardLog, LeaseTTL: 15 * time.Second})
+	e.ops = once.NewClient(e.pool, &once.Config{InTx: postgres.InTx, Hook: fault.Hook, Owner: "web/1", Logger: discardLog, LeaseTTL: 15 * time.Second})
 	require.NoError(t, e.orders.Seed(ctx, "usd"))
 	require.NoError(t, e.auth.AddKey(ctx, defaultKey, orders.DefaultMerchant))
 	require.NoError(t, e.auth.AddKey(ctx, otherKey, "other"))
@@ -115,7 +118,7 @@ func newEnv(t *testing.T, o options) *env {
 func (e *env) serve() {
 	e.t.Helper()
 	o := e.options
-	feed := live.NewHub(e.ops.Queries(), live.Options{Log: discardLog})
+	feed := live.NewHub(onceadmin.NewQueries(e.pool), live.Options{Log: discardLog})
 	ctx, cancel := context.WithCancel(context.Background())
 	var wg sync.WaitGroup
 	wg.Go(func() { feed.Run(ctx) })

@@ -12,13 +12,14 @@ import (
 	"github.com/gin-gonic/gin"
 	"github.com/jackc/pgx/v5"
 
+	"once"
+	"once/onceadmin"
 	"shop/internal/backoffice/auth"
 	"shop/internal/idempotency"
 	"shop/internal/payments"
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/jsonbody"
 	"shop/internal/web/httpx"
-	"shop/once"
 )
 
 // mutation describes a POST endpoint.
@@ -127,7 +128,7 @@ func (a *API) finalize(
 		final.Body = string(body)
 	}
 
-	op, err := once.NewCommands(a.Pool).SwapResult(c.Request.Context(), result.Operation, result.Response, final)
+	op, err := onceadmin.NewCommands(a.Pool).SwapResult(c.Request.Context(), result.Operation, result.Response, final)
 	if err != nil {
 		return stored, err
 	}

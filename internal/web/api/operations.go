@@ -9,12 +9,13 @@ import (
 	"strconv"
 	"time"
 
+	"once"
+	"once/onceadmin"
 	"shop/internal/idempotency"
 	"shop/internal/orders"
 	"shop/internal/payments"
 	"shop/internal/web/live"
 	"shop/internal/webhooks"
-	"shop/once"
 )
 
 type operationBody struct {
@@ -39,7 +40,7 @@ type timelineEntry struct {
 	At     time.Time      `json:"at"`
 	Type   string         `json:"type"`
 	Fence  int64          `json:"fence"`
-	Source once.Source    `json:"source,omitempty"`
+	Source string         `json:"source,omitempty"`
 	Detail map[string]any `json:"detail,omitempty"`
 }
 
@@ -56,7 +57,7 @@ func (a *API) readOperation(ctx context.Context, merchant, key string) (snapshot
 	if err != nil {
 		return snapshot{}, err
 	}
-	events, err := a.Ops.Queries().Timeline(ctx, op.Key)
+	events, err := onceadmin.NewQueries(a.Pool).Timeline(ctx, op.Key)
 	if err != nil {
 		return snapshot{}, err
 	}
@@ -90,7 +91,7 @@ func (a *API) ownedOperation(
 	ctx context.Context, merchant string, key once.Key,
 ) (op once.Operation, orderID string, err error) {
 	missing := notFound("Operation")
-	op, err = a.Ops.Queries().Get(ctx, key)
+	op, err = a.Ops.Get(ctx, key)
 	switch {
 	case errors.Is(err, once.ErrNotFound):
 		err = missing
@@ -108,15 +109,15 @@ func (a *API) ownedOperation(
 
 // publicDetails lists the event details that merchants may see. Others name hosts and operators or quote their notes.
 var publicDetails = map[string][]string{
-	once.EventProviderCall:   {"call", "result", "status", "request_id", "replayed", "duration_ms", "error"},
-	once.EventWaiting:        {"reason", "after_ms", "unknown", "error"},
-	once.EventCompleted:      {"outcome", "request_id"},
-	once.EventStuck:          {"reason", "error"},
-	once.EventReplayed:       {"request_id"},
-	once.EventOperatorAction: {"action"},
+	onceadmin.EventProviderCall:   {"call", "result", "status", "request_id", "replayed", "duration_ms", "error"},
+	onceadmin.EventWaiting:        {"reason", "after_ms", "unknown", "error"},
+	onceadmin.EventCompleted:      {"outcome", "request_id"},
+	onceadmin.EventStuck:          {"reason", "error"},
+	onceadmin.EventReplayed:       {"request_id"},
+	onceadmin.EventOperatorAction: {"action"},
 }
 
-func newTimelineEntry(e once.Event) timelineEntry {
+func newTimelineEntry(e onceadmin.Event) timelineEntry {
 	var detail map[string]any
 	_ = json.Unmarshal(e.Detail, &detail) // some events have no detail
 	maps.DeleteFunc(detail, func(name string, _ any) bool { return !slices.Contains(publicDetails[e.Type], name) })

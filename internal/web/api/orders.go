@@ -11,13 +11,13 @@ import (
 	"github.com/gin-gonic/gin"
 	"github.com/jackc/pgx/v5"
 
+	"once"
 	"shop/internal/backoffice/auth"
 	"shop/internal/idempotency"
 	"shop/internal/orders"
 	"shop/internal/payments"
 	"shop/internal/platform/apperr"
 	"shop/internal/web/live"
-	"shop/once"
 )
 
 // The JSON types in this package are documented in openapi.json. Amounts are in minor units.

@@ -10,9 +10,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"once"
 	"shop/client"
 	"shop/internal/dev/testutil/simtest"
-	"shop/once"
 )
 
 func TestRefund_AppliedOnce(t *testing.T) {
@@ -226,8 +226,8 @@ func TestCharge_NoNewAttemptWhileOutcomeUnknown(t *testing.T) {
 
 	e.runRelay()
 	key := strings.TrimPrefix(e.onlyCharge(order).text("operation"), "/api/v1/operations/")
-	_, err := e.ops.Do(t.Context(), once.Key(key), once.DoOptions{},
-		func(ctx context.Context, lease *once.Lease) error {
+	_, err := e.ops.Do(t.Context(), once.Key(key), once.RunOptions{},
+		func(ctx context.Context, lease *once.Op) error {
 			require.Equal(t, "payment-undecided", e.post(charges, "running", balanceJSON).errorType())
 			return lease.Wait(ctx, once.WaitParams{After: time.Hour, Reason: "timeout", OutcomeUnknown: true})
 		})

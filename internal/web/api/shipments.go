@@ -8,12 +8,13 @@ import (
 	"github.com/gin-gonic/gin"
 	"github.com/jackc/pgx/v5"
 
+	"once"
+	"once/onceadmin"
 	"shop/internal/backoffice/auth"
 	"shop/internal/idempotency"
 	"shop/internal/orders"
 	"shop/internal/payments"
 	"shop/internal/web/live"
-	"shop/once"
 )
 
 type shipmentBody struct {
@@ -39,7 +40,7 @@ func newShipmentBody(o orders.Order) *shipmentBody {
 
 func (a *API) shipOrder(c *gin.Context, cred auth.Credential) error {
 	order, lookupErr := a.Orders.MerchantOrder(c.Request.Context(), cred.Merchant, c.Param("id"))
-	req := payments.ShipmentRequest{OrderID: order.ID, Actor: actorPrefix + cred.ID, Source: once.SourceHTTP}
+	req := payments.ShipmentRequest{OrderID: order.ID, Actor: actorPrefix + cred.ID, Source: onceadmin.SourceHTTP}
 	apply := func(ctx context.Context, tx pgx.Tx, _ once.Key) (none idempotency.Response, _ error) {
 		updated, _, err := payments.RequestShipment(ctx, tx, a.Ops, req)
 		if err != nil {

@@ -9,11 +9,12 @@ import (
 	"github.com/gin-gonic/gin"
 	"github.com/jackc/pgx/v5"
 
+	"once"
+	"once/onceadmin"
 	"shop/internal/backoffice/auth"
 	"shop/internal/idempotency"
 	"shop/internal/platform/apperr"
 	"shop/internal/webhooks"
-	"shop/once"
 )
 
 // listEvents always returns a next URL, which a client polls for new events.
@@ -153,7 +154,7 @@ func (a *API) createRedelivery(c *gin.Context, cred auth.Credential) error {
 	}
 	apply := func(ctx context.Context, tx pgx.Tx, key once.Key) (idempotency.Response, error) {
 		r := webhooks.Redelivery{ID: a.deriveID("rdl", key), Endpoint: endpoint.ID, Event: req.Event}
-		delivery, err := webhooks.RequestRedelivery(ctx, tx, a.Ops, once.SourceHTTP, r)
+		delivery, err := webhooks.RequestRedelivery(ctx, tx, a.Ops, onceadmin.SourceHTTP, r)
 		if err != nil {
 			return idempotency.Response{}, replaceNotFound(err, invalidField("event", "Unknown event ID."))
 		}
@@ -162,7 +163,7 @@ func (a *API) createRedelivery(c *gin.Context, cred auth.Credential) error {
 	}
 	// The key comes from the merchant's own stored response, so ownership needs no second check.
 	poll := func(ctx context.Context, _, key string) (snapshot, error) {
-		op, err := a.Ops.Queries().Get(ctx, once.Key(key))
+		op, err := a.Ops.Get(ctx, once.Key(key))
 		if err != nil {
 			return snapshot{}, err
 		}

@@ -20,12 +20,12 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"once"
 	"shop/internal/dev/testutil/dbtest"
 	"shop/internal/dev/testutil/simtest"
 	"shop/internal/platform/postgres"
 	"shop/internal/platform/secrets"
 	"shop/internal/webhooks"
-	"shop/once"
 )
 
 // receiver is a merchant's webhook server. It verifies signatures with the Standard Webhooks library.
@@ -123,7 +123,7 @@ func (e *env) deliveries() (ops []once.Operation) {
 	keys, err := pgx.CollectRows(rows, pgx.RowTo[once.Key])
 	require.NoError(e.t, err)
 	for _, key := range keys {
-		op, err := e.ops.Queries().Get(e.t.Context(), key)
+		op, err := e.ops.Get(e.t.Context(), key)
 		require.NoError(e.t, err)
 		ops = append(ops, op)
 	}
@@ -134,7 +134,7 @@ func (e *env) deliveries() (ops []once.Operation) {
 func (e *env) deliver(key once.Key) {
 	e.t.Helper()
 	service := webhooks.NewService(e.pool, webhooks.Config{Guard: e.guard, Box: e.box, Log: discardLog})
-	_, err := e.ops.Do(e.t.Context(), key, once.DoOptions{Early: true}, service.Deliver)
+	_, err := e.ops.Do(e.t.Context(), key, once.RunOptions{Early: true}, service.Deliver)
 	assert.NoError(e.t, err)
 }
 
@@ -272,7 +272,7 @@ func TestWebhook_ProbesFailingEndpointSerially(t *testing.T) {
 	var deferred []once.Key
 	for _, op := range e.deliveries()[1:] {
 		e.deliver(op.Key)
-		if now, err := e.ops.Queries().Get(ctx, op.Key); now.State == once.Waiting {
+		if now, err := e.ops.Get(ctx, op.Key); now.State == once.Waiting {
 			require.NoError(t, err)
 			require.Equal(t, webhooks.ReasonAwaitingProbe, now.Reason)
 			deferred = append(deferred, op.Key)

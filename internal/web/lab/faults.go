@@ -21,7 +21,7 @@ func (l *lab) renderCrashPage(c *gin.Context, notice ui.Notice) error {
 		return err
 	}
 	return httpx.Render(c, http.StatusOK, views.CrashPage(views.CrashView{
-		Shell: l.shell(), Notice: notice, Status: status, Lease: l.Ops.LeaseTTL(), Groups: faultGroups(),
+		Shell: l.shell(), Notice: notice, Status: status, Lease: l.Ops.Config().LeaseTTL, Groups: faultGroups(),
 		StripeURL: l.StripeURL, StripeFaults: stripeFaults,
 	}))
 }
@@ -36,7 +36,7 @@ func (l *lab) arm(c *gin.Context) error {
 	case fault.Delay:
 		f.For = 3 * time.Second
 	case fault.Freeze:
-		f.For = l.Ops.LeaseTTL() + freezeMargin // so that the process resumes with a stale fencing token
+		f.For = l.Ops.Config().LeaseTTL + freezeMargin // so that the process resumes with a stale fencing token
 	}
 	if err := f.Validate(); err != nil {
 		return apperr.New(apperr.Invalid, "Invalid fault: %s.", err)

@@ -14,10 +14,10 @@ import (
 	"github.com/gin-gonic/gin"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"once"
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/fault"
 	"shop/internal/web/httpx"
-	"shop/once"
 	views "shop/templates/lab"
 	"shop/templates/ui"
 )
@@ -37,7 +37,7 @@ type Experiments interface {
 type Deps struct {
 	Experiments Experiments
 	Faults      *fault.Dir
-	Ops         *once.Store
+	Ops         *once.Client
 	Pool        *pgxpool.Pool
 	StripeURL   string // origin of the Stripe simulator; empty when using Stripe itself
 	Demo        bool

@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"shop/once"
+	"once/onceadmin"
 )
 
 func TestFaultGroups_DescribeEveryPoint(t *testing.T) {
@@ -21,12 +21,12 @@ func TestFaultGroups_DescribeEveryPoint(t *testing.T) {
 
 func TestSteps_ShowTakeoverAndShortenLongTimelines(t *testing.T) {
 	t.Parallel()
-	events := []once.Event{
-		{Type: once.EventClaimed, Fence: 1},
-		{Type: once.EventLeaseExpired, Fence: 1},
-		{Type: once.EventClaimed, Fence: 2, Owner: "worker/host/42"},
+	events := []onceadmin.Event{
+		{Type: onceadmin.EventClaimed, Fence: 1},
+		{Type: onceadmin.EventLeaseExpired, Fence: 1},
+		{Type: onceadmin.EventClaimed, Fence: 2, Owner: "worker/host/42"},
 	}
-	got := steps(append(events, slices.Repeat([]once.Event{{Type: once.EventReplayed}}, 30)...))
+	got := steps(append(events, slices.Repeat([]onceadmin.Event{{Type: onceadmin.EventReplayed}}, 30)...))
 
 	require.Len(t, got, headSteps+1+tailSteps)
 	require.Equal(t, "worker 42 takes over with fence 2", got[2].Actor+" "+got[2].Text)

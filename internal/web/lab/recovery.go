@@ -9,7 +9,8 @@ import (
 	"strconv"
 	"strings"
 
-	"shop/once"
+	"once"
+	"once/onceadmin"
 	views "shop/templates/lab"
 	"shop/templates/ui"
 )
@@ -24,7 +25,7 @@ const (
 
 // recoveries returns the timelines of the operations affected by a fault, then those of other interrupted operations.
 func (l *lab) recoveries(ctx context.Context, affected []once.Operation) ([]views.Recovery, error) {
-	retried, err := l.Ops.Queries().List(ctx, once.Filter{MinClaims: 2, Limit: maxCandidates})
+	retried, err := onceadmin.NewQueries(l.Pool).List(ctx, onceadmin.Filter{MinClaims: 2, Limit: maxCandidates})
 	if err != nil {
 		return nil, err
 	}
@@ -37,7 +38,7 @@ func (l *lab) recoveries(ctx context.Context, affected []once.Operation) ([]view
 		}
 		seen[op.Key] = true
 
-		events, err := l.Ops.Queries().Timeline(ctx, op.Key)
+		events, err := onceadmin.NewQueries(l.Pool).Timeline(ctx, op.Key)
 		if err != nil {
 			return nil, err
 		}
@@ -56,29 +57,29 @@ func title(op once.Operation) string {
 }
 
 // isInterruption distinguishes lost leases and errors from routine waits, such as for 3D Secure.
-func isInterruption(e once.Event) bool {
+func isInterruption(e onceadmin.Event) bool {
 	switch e.Type {
-	case once.EventTakenOver, once.EventLeaseExpired, once.EventFencedOff:
+	case onceadmin.EventTakenOver, onceadmin.EventLeaseExpired, onceadmin.EventFencedOff:
 		return true
 	}
-	return e.Type == once.EventWaiting && detail[once.EventDetail](e).Error != ""
+	return e.Type == onceadmin.EventWaiting && detail[onceadmin.EventDetail](e).Error != ""
 }
 
-func detail[T any](e once.Event) (d T) {
+func detail[T any](e onceadmin.Event) (d T) {
 	_ = json.Unmarshal(e.Detail, &d) // a missing detail is the zero value
 	return d
 }
 
 // steps converts an operation's events to a timeline.
-func steps(events []once.Event) []views.Step {
+func steps(events []onceadmin.Event) []views.Step {
 	var all []views.Step
 	expired := false
 	for _, e := range events {
 		switch {
-		case e.Type == once.EventLeaseExpired:
+		case e.Type == onceadmin.EventLeaseExpired:
 			expired = true
-		case e.Type == once.EventClaimed && expired: // a takeover by way of the sweeper
-			e.Type, expired = once.EventTakenOver, false
+		case e.Type == onceadmin.EventClaimed && expired: // a takeover by way of the sweeper
+			e.Type, expired = onceadmin.EventTakenOver, false
 		}
 		kind, text := describe(e)
 		all = append(all, views.Step{At: e.At.Sub(events[0].At), Actor: actor(e), Kind: kind, Text: text})
@@ -91,26 +92,26 @@ func steps(events []once.Event) []views.Step {
 	return all
 }
 
-func describe(e once.Event) (kind, text string) {
+func describe(e onceadmin.Event) (kind, text string) {
 	switch e.Type {
-	case once.EventClaimed:
+	case onceadmin.EventClaimed:
 		return "", fmt.Sprintf("claims the operation with fence %d", e.Fence)
-	case once.EventTakenOver:
+	case onceadmin.EventTakenOver:
 		return "good", fmt.Sprintf("takes over with fence %d", e.Fence)
-	case once.EventLeaseExpired:
+	case onceadmin.EventLeaseExpired:
 		return "bad", "detects the expired lease"
-	case once.EventSwept:
+	case onceadmin.EventSwept:
 		return "", "requeues the operation"
-	case once.EventFencedOff:
+	case onceadmin.EventFencedOff:
 		return "bad", fmt.Sprintf("resumes; its write with fence %d is rejected", e.Fence)
-	case once.EventReplayed:
+	case onceadmin.EventReplayed:
 		return "good", "replays the stored result"
-	case once.EventWaiting:
-		return "", "schedules a retry: " + ui.Humanize(string(detail[once.EventDetail](e).Reason))
-	case once.EventCompleted:
+	case onceadmin.EventWaiting:
+		return "", "schedules a retry: " + ui.Humanize(string(detail[onceadmin.EventDetail](e).Reason))
+	case onceadmin.EventCompleted:
 		return "good", "completes the operation"
-	case once.EventProviderCall:
-		call := detail[once.Call](e)
+	case onceadmin.EventProviderCall:
+		call := detail[once.CallInfo](e)
 		if call.Error != "" {
 			kind = "bad"
 		}
@@ -119,7 +120,7 @@ func describe(e once.Event) (kind, text string) {
 	return "", strings.ReplaceAll(e.Type, "_", " ")
 }
 
-func callOutcome(c once.Call) string {
+func callOutcome(c once.CallInfo) string {
 	switch {
 	case c.Error != "":
 		return "error"
@@ -130,8 +131,8 @@ func callOutcome(c once.Call) string {
 }
 
 // actor shortens a lease owner such as "worker/host/4711" to "worker 4711".
-func actor(e once.Event) string {
-	if e.Owner == "" || e.Source == once.SourceSweeper {
+func actor(e onceadmin.Event) string {
+	if e.Owner == "" || e.Source == onceadmin.SourceSweeper {
 		return string(e.Source)
 	}
 	parts := strings.Split(e.Owner, "/")

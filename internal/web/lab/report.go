@@ -7,10 +7,11 @@ import (
 	"slices"
 	"time"
 
+	"once"
+	"once/onceadmin"
 	"shop/internal/orders"
 	"shop/internal/payments"
 	"shop/internal/receipts"
-	"shop/once"
 	views "shop/templates/lab"
 	"shop/templates/ui"
 )
@@ -22,10 +23,10 @@ const faultTimeout = time.Minute
 type report struct {
 	views.Report
 	order    orders.Order
-	charge   once.Operation // the first attempt; zero until planned
-	events   []once.Event   // of that attempt
-	crashes  int64          // of workers, during that attempt
-	receipts []once.Key     // of the finished receipts for the payment
+	charge   once.Operation    // the first attempt; zero until planned
+	events   []onceadmin.Event // of that attempt
+	crashes  int64             // of workers, during that attempt
+	receipts []once.Key        // of the finished receipts for the payment
 }
 
 func (r *report) add(at time.Time, actor, kind, text string) {
@@ -68,7 +69,7 @@ func (s *Scenarios) Report(ctx context.Context, order orders.Order) (*views.Repo
 
 // addOperations adds the timeline of the first payment attempt, and the results of later attempts and the receipt.
 func (s *Scenarios) addOperations(ctx context.Context, r *report) error {
-	ops, err := s.Ops.Queries().BySubject(ctx, orders.SubjectType, r.order.SubjectID())
+	ops, err := onceadmin.NewQueries(s.Pool).BySubject(ctx, orders.SubjectType, r.order.SubjectID())
 	if err != nil {
 		return err
 	}
@@ -86,7 +87,7 @@ func (s *Scenarios) addOperations(ctx context.Context, r *report) error {
 		}
 	}
 
-	r.events, err = s.Ops.Queries().Timeline(ctx, r.charge.Key)
+	r.events, err = onceadmin.NewQueries(s.Pool).Timeline(ctx, r.charge.Key)
 	for _, step := range steps(r.events) {
 		r.add(r.events[0].At.Add(step.At), step.Actor, step.Kind, step.Text)
 	}
@@ -122,9 +123,9 @@ func (s *Scenarios) observeFaults(ctx context.Context, run *scenarioRun, r *repo
 		if run.resent.Load() < submissions-1 {
 			return 0, nil
 		}
-		events, err := s.Ops.Queries().Timeline(ctx, run.form)
+		events, err := onceadmin.NewQueries(s.Pool).Timeline(ctx, run.form)
 		for _, e := range events {
-			if e.Type == once.EventReplayed {
+			if e.Type == onceadmin.EventReplayed {
 				n++
 				r.add(e.At, "checkout", "good", fmt.Sprintf("replays the stored response to request %d", n+1))
 			}
@@ -142,7 +143,7 @@ func (s *Scenarios) observeFaults(ctx context.Context, run *scenarioRun, r *repo
 		return s.countLostResponses(ctx, r.charge.ProviderRef)
 	case views.FreezeWorker:
 		for _, e := range r.events {
-			if e.Type == once.EventFencedOff {
+			if e.Type == onceadmin.EventFencedOff {
 				n++
 			}
 		}

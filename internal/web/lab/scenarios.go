@@ -9,9 +9,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"once"
 	"shop/internal/payments"
 	"shop/internal/platform/fault"
-	"shop/once"
 	views "shop/templates/lab"
 )
 
@@ -73,7 +73,7 @@ func (s *Scenarios) Start(ctx context.Context, c Checkout) (err error) {
 		crash.Mode = fault.Exit
 		err = s.Faults.Arm(crash)
 	case views.FreezeWorker:
-		crash.Mode, crash.For = fault.Delay, s.Ops.LeaseTTL()+freezeMargin // fault.Freeze would stop other orders too
+		crash.Mode, crash.For = fault.Delay, s.Ops.Config().LeaseTTL+freezeMargin // fault.Freeze would stop other orders too
 		err = s.Faults.Arm(crash)
 	}
 	if err != nil {

@@ -10,9 +10,9 @@ import (
 	"strings"
 	"time"
 
+	"once"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/apperr"
-	"shop/once"
 )
 
 var httpClient = &http.Client{

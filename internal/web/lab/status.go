@@ -9,10 +9,11 @@ import (
 
 	"github.com/gin-gonic/gin"
 
+	"once"
+	"once/onceadmin"
 	"shop/internal/platform/fault"
 	"shop/internal/verify"
 	"shop/internal/web/httpx"
-	"shop/once"
 	views "shop/templates/lab"
 )
 
@@ -69,7 +70,7 @@ func (l *lab) triggeredFaults(ctx context.Context) ([]views.TriggeredFault, []on
 	for _, f := range recent {
 		keys = append(keys, once.Key(f.Operation))
 	}
-	affected, err := l.Ops.Queries().List(ctx, once.Filter{Keys: keys, Limit: len(keys)})
+	affected, err := onceadmin.NewQueries(l.Pool).List(ctx, onceadmin.Filter{Keys: keys, Limit: len(keys)})
 	if err != nil {
 		return nil, nil, err
 	}

@@ -14,8 +14,9 @@ import (
 	"sync"
 	"time"
 
+	"once"
+	"once/onceadmin"
 	"shop/internal/orders"
-	"shop/once"
 )
 
 // Subject identifies what to watch: a key of Options.Sources, one operation, or all operations of an object such as
@@ -43,7 +44,7 @@ type Options struct {
 
 // Hub polls the subjects that are being watched. It sends no queries while there are none.
 type Hub struct {
-	ops  once.Queries
+	ops  onceadmin.Queries
 	opts Options
 
 	mu      sync.Mutex
@@ -56,7 +57,7 @@ type subscription struct {
 }
 
 // NewHub returns a Hub. Call Run to start polling.
-func NewHub(ops once.Queries, opts Options) *Hub {
+func NewHub(ops onceadmin.Queries, opts Options) *Hub {
 	opts.Interval = cmp.Or(opts.Interval, 150*time.Millisecond)
 	opts.Log = cmp.Or(opts.Log, slog.Default())
 	return &Hub{ops: ops, opts: opts, watched: map[Subject]*subscription{}}

@@ -7,17 +7,20 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
+	"once"
+	"once/onceadmin"
 	"shop/internal/dev/testutil/dbtest"
+	"shop/internal/platform/fault"
+	"shop/internal/platform/postgres"
 	"shop/internal/web/live"
-	"shop/once"
 )
 
 func TestHub_NotifiesOnlyWatchersOfChangedSubjects(t *testing.T) {
 	t.Parallel()
 	pool := dbtest.New(t)
-	ops := once.NewStore(pool, once.Options{})
+	ops := once.NewClient(pool, &once.Config{InTx: postgres.InTx, Hook: fault.Hook})
 	custom, version := live.Subject{Type: "custom"}, 0
-	hub := live.NewHub(ops.Queries(), live.Options{Sources: map[live.Subject]live.Source{
+	hub := live.NewHub(onceadmin.NewQueries(pool), live.Options{Sources: map[live.Subject]live.Source{
 		custom: func(context.Context) (any, error) { return version, nil },
 	}})
 	spec := once.Spec{Kind: "test", Identity: 1, SubjectType: "order", SubjectID: "1"}
@@ -43,7 +46,7 @@ func TestHub_NotifiesOnlyWatchersOfChangedSubjects(t *testing.T) {
 	poll()
 	require.Empty(t, poll())
 
-	_, err = ops.RunTx(t.Context(), spec, once.RunOptions{},
+	_, err = ops.RunTx(t.Context(), spec, once.TxOptions{},
 		func(context.Context, pgx.Tx, once.Key) (once.Completion, error) {
 			return once.Completion{Outcome: once.Succeeded}, nil
 		})

@@ -15,6 +15,7 @@ import (
 	"github.com/gin-gonic/gin"
 	"github.com/jackc/pgx/v5"
 
+	"once"
 	"shop/internal/idempotency"
 	"shop/internal/orders"
 	"shop/internal/payments"
@@ -22,7 +23,6 @@ import (
 	"shop/internal/platform/money"
 	"shop/internal/web/httpx"
 	"shop/internal/web/lab"
-	"shop/once"
 	views "shop/templates/storefront"
 	"shop/templates/ui"
 )

@@ -9,13 +9,14 @@ import (
 
 	"github.com/gin-gonic/gin"
 
+	"once"
+	"once/onceadmin"
 	"shop/internal/orders"
 	"shop/internal/payments"
 	"shop/internal/platform/apperr"
 	"shop/internal/receipts"
 	"shop/internal/web/httpx"
 	"shop/internal/web/live"
-	"shop/once"
 	views "shop/templates/storefront"
 	"shop/templates/ui"
 )
@@ -147,7 +148,7 @@ func (s *storefront) renderStatus(ctx context.Context, publicID string) (html st
 }
 
 func (s *storefront) orderView(ctx context.Context, order orders.Order) (views.OrderView, error) {
-	ops, err := s.Ops.Queries().BySubject(ctx, orders.SubjectType, order.SubjectID())
+	ops, err := onceadmin.NewQueries(s.Pool).BySubject(ctx, orders.SubjectType, order.SubjectID())
 	if err != nil {
 		return views.OrderView{}, err
 	}

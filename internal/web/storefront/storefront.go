@@ -16,6 +16,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"golang.org/x/time/rate"
 
+	"once"
 	"shop/internal/idempotency"
 	"shop/internal/orders"
 	"shop/internal/payments"
@@ -25,7 +26,6 @@ import (
 	"shop/internal/web/httpx"
 	"shop/internal/web/lab"
 	"shop/internal/web/live"
-	"shop/once"
 	"shop/templates/ui"
 )
 
@@ -46,7 +46,7 @@ type Config struct {
 type Deps struct {
 	Pool    *pgxpool.Pool
 	Orders  *orders.Store
-	Ops     *once.Store
+	Ops     *once.Client
 	Gateway *stripe.Gateway
 	Feed    *live.Hub
 	Wake    func() // wakes the outbox relay

@@ -18,10 +18,10 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"once/oncemigrate"
 	"shop/internal/outbox"
 	"shop/internal/platform/postgres"
 	"shop/migrations"
-	"shop/once"
 )
 
 // role owns the test databases. As in production, it is not a superuser.
@@ -155,16 +155,21 @@ func Clone(t testing.TB) string {
 // schemaHash identifies the migrations, so that changing one creates a new template.
 func schemaHash() (string, error) {
 	sum := sha256.New()
-	fmt.Fprint(sum, once.Schema, outbox.Schema)
-	err := fs.WalkDir(migrations.Files, ".", func(path string, d fs.DirEntry, err error) error {
-		if err != nil || d.IsDir() {
-			return err
+	fmt.Fprint(sum, outbox.Schema)
+	for _, files := range []fs.FS{oncemigrate.Files, migrations.Files} {
+		names, err := fs.Glob(files, "*.sql")
+		if err != nil {
+			return "", err
 		}
-		content, err := fs.ReadFile(migrations.Files, path)
-		fmt.Fprintf(sum, "%s %d\n%s", path, len(content), content)
-		return err
-	})
-	return hex.EncodeToString(sum.Sum(nil)), err
+		for _, name := range names {
+			content, err := fs.ReadFile(files, name)
+			if err != nil {
+				return "", err
+			}
+			fmt.Fprintf(sum, "%s %d\n%s", name, len(content), content)
+		}
+	}
+	return hex.EncodeToString(sum.Sum(nil)), nil
 }
 
 // cheapSCRAMVerifier returns an RFC 5803 verifier with 1 iteration instead of 4,096, to make connecting fast.

@@ -15,8 +15,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"once/stripesim"
 	"shop/internal/dev/mailsim"
-	"shop/once/stripesim"
 )
 
 // Stripe runs the Stripe simulator until the test ends and returns its URL. Each secret key is a separate account.

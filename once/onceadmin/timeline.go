@@ -1,35 +1,30 @@
-package once
+package onceadmin
 
 import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"strings"
 	"time"
-	"unicode"
 
 	"github.com/jackc/pgx/v5"
 
-	"shop/internal/platform/postgres"
-	"shop/internal/platform/telemetry"
+	"once"
+	"once/internal/store"
 )
 
-// Source labels where a delivery came from. It appears on the timeline and has no other effect.
-type Source string
-
-// Common sources.
+// Common values of Event.Source, which labels where a delivery came from.
 const (
-	SourceQueue     Source = "queue"
-	SourceHTTP      Source = "http"
-	SourceWebhook   Source = "webhook"
-	SourceOperator  Source = "operator"
-	SourceRelay     Source = "relay"
-	SourceSweeper   Source = "sweeper"
-	SourceReconcile Source = "reconcile"
-	SourceSchedule  Source = "schedule"
+	SourceQueue     = "queue"
+	SourceHTTP      = "http"
+	SourceWebhook   = "webhook"
+	SourceOperator  = "operator"
+	SourceRelay     = "relay"
+	SourceSweeper   = "sweeper"
+	SourceReconcile = "reconcile"
+	SourceSchedule  = "schedule"
 )
 
-// Timeline event types. Planning has no event; see Operation.CreatedAt. RunTx records no EventClaimed.
+// Timeline event types. Enqueueing has no event; see Operation.CreatedAt. RunTx records no EventClaimed.
 const (
 	EventClaimed        = "claimed"
 	EventTakenOver      = "taken_over" // claimed directly from an expired lease
@@ -47,51 +42,48 @@ const (
 // Event is one entry on an operation's timeline.
 type Event struct {
 	ID     int64
-	Key    Key `db:"op_key"`
+	Key    once.Key `db:"op_key"`
 	At     time.Time
 	Type   string
 	Fence  int64
 	Owner  string
-	Source Source
-	// Detail is a Call for EventProviderCall, an Action for EventOperatorAction, and otherwise an EventDetail or nil.
+	Source string
+	// Detail is a once.CallInfo for EventProviderCall, an Action for EventOperatorAction, and otherwise an EventDetail or nil.
 	Detail json.RawMessage
 }
 
 // EventDetail is the decoded Event.Detail. The comments name the event types that set each field.
 type EventDetail struct {
-	Outcome    Outcome     `json:"outcome,omitempty"`    // completed
-	RequestID  string      `json:"request_id,omitempty"` // completed, replayed
-	Reason     Reason      `json:"reason,omitempty"`     // waiting, stuck
-	Error      string      `json:"error,omitempty"`      // waiting, stuck
-	Unknown    bool        `json:"unknown,omitempty"`    // waiting, stuck: the outcome is unknown
-	AfterMS    int64       `json:"after_ms,omitempty"`   // waiting: the delay before the retry
-	From       string      `json:"from,omitempty"`       // taken_over: the previous lease holder
-	LeaseUntil time.Time   `json:"lease_until,omitzero"` // lease_expired
-	Refused    string      `json:"refused,omitempty"`    // fenced_off: the rejected write, such as "completing"
-	Calls      []TimedCall `json:"calls,omitempty"`      // fenced_off: the calls that the write would have recorded
+	Outcome    once.Outcome `json:"outcome,omitempty"`    // completed
+	RequestID  string       `json:"request_id,omitempty"` // completed, replayed
+	Reason     once.Reason  `json:"reason,omitempty"`     // waiting, stuck
+	Error      string       `json:"error,omitempty"`      // waiting, stuck
+	Unknown    bool         `json:"unknown,omitempty"`    // waiting, stuck: the outcome is unknown
+	AfterMS    int64        `json:"after_ms,omitempty"`   // waiting: the delay before the retry
+	From       string       `json:"from,omitempty"`       // taken_over: the previous lease holder
+	LeaseUntil time.Time    `json:"lease_until,omitzero"` // lease_expired
+	Refused    string       `json:"refused,omitempty"`    // fenced_off: the rejected write, such as "completing"
+	Calls      []TimedCall  `json:"calls,omitempty"`      // fenced_off: the calls that the write would have recorded
 }
 
 // TimedCall is a provider call and the time at which it returned.
 type TimedCall struct {
-	Call
+	once.CallInfo
 	At time.Time `json:"at"`
 }
 
-// newEvent is an event that a lease has yet to write.
-type newEvent struct {
-	Type     string `json:"type"`
-	OffsetUS int64  `json:"offset_us,omitempty"` // microseconds after the claim; 0 means the time of the write
-	Detail   any    `json:"detail"`
-}
-
-func insertEvent(ctx context.Context, db postgres.DB, key Key, eventType string, source Source, detail any) error {
+func insertEvent(ctx context.Context, db DB, key once.Key, eventType string, source string, detail any) error {
+	encoded, err := store.Marshal(detail)
+	if err != nil {
+		return err
+	}
 	tag, err := db.Exec(ctx, `
 		INSERT INTO operation_events (op_key, type, fence, source, detail)
-		SELECT op_key, $2, fence, $3, $4::jsonb
+		SELECT op_key, $2, fence, $3, $4::text::jsonb
 		FROM operations
-		WHERE op_key = $1`, key, eventType, source, detail)
+		WHERE op_key = $1`, key, eventType, source, string(encoded))
 	if err == nil && tag.RowsAffected() == 0 {
-		err = ErrNotFound
+		err = once.ErrNotFound
 	}
 	if err != nil {
 		return fmt.Errorf("recording %s for operation %s: %w", eventType, key, err)
@@ -99,45 +91,11 @@ func insertEvent(ctx context.Context, db postgres.DB, key Key, eventType string,
 	return nil
 }
 
-func recordReplay(ctx context.Context, db postgres.DB, key Key, source Source, requestID string) error {
-	_, err := db.Exec(ctx, `
-		WITH replayed AS (
-			UPDATE operations
-			SET replays = replays + 1
-			WHERE op_key = $1 AND state = 'done'
-			RETURNING op_key, fence
-		)
-		INSERT INTO operation_events (op_key, type, fence, source, detail)
-		SELECT op_key, 'replayed', fence, nullif($2, ''), nullif($3::jsonb, '{}') FROM replayed`,
-		key, source, EventDetail{RequestID: requestID})
-	if err != nil {
-		return fmt.Errorf("recording a replay of operation %s: %w", key, err)
-	}
-	replayCount.Add(ctx, 1, telemetry.Labels("source", string(source)))
-	return nil
-}
-
-// CleanText makes external text, such as a provider's error message, safe to store. It replaces control characters
-// and invalid UTF-8, which PostgreSQL would reject on every retry, and truncates the text to 500 characters.
-func CleanText(text string) string {
-	const maxLength = 500
-	text = strings.Map(func(r rune) rune {
-		if unicode.IsControl(r) {
-			return ' '
-		}
-		return r
-	}, strings.ToValidUTF8(text, "\uFFFD"))
-	if runes := []rune(text); len(runes) > maxLength {
-		return string(runes[:maxLength-1]) + "…"
-	}
-	return text
-}
-
 const eventColumns = `e.id, e.op_key, e.at, e.type, e.fence, coalesce(e.owner, '') AS owner,
 	coalesce(e.source, '') AS source, e.detail`
 
 // Timeline returns an operation's latest 1,000 events, oldest first.
-func (q Queries) Timeline(ctx context.Context, key Key) ([]Event, error) {
+func (q Queries) Timeline(ctx context.Context, key once.Key) ([]Event, error) {
 	return queryAll[Event](ctx, q.db, "reading a timeline", `
 		SELECT *
 		FROM (SELECT `+eventColumns+` FROM operation_events e WHERE op_key = $1 ORDER BY id DESC LIMIT 1000) latest
@@ -166,7 +124,7 @@ type ListedEvent struct {
 	SubjectID   string
 	Params      json.RawMessage
 	Result      json.RawMessage
-	Outcome     Outcome
+	Outcome     once.Outcome
 }
 
 // ListEvents returns the events that match f, newest first. EventTakenOver also matches the claim that follows
@@ -196,21 +154,21 @@ func (q Queries) ListEvents(ctx context.Context, f EventFilter) ([]ListedEvent, 
 }
 
 // LastEventIDs returns the ID of each operation's latest event. Poll it to detect changes.
-func (q Queries) LastEventIDs(ctx context.Context, keys []Key) (map[Key]int64, error) {
-	return queryMap[Key, int64](ctx, q.db, "reading the latest events", `
+func (q Queries) LastEventIDs(ctx context.Context, keys []once.Key) (map[once.Key]int64, error) {
+	return queryMap[once.Key, int64](ctx, q.db, "reading the latest events", `
 		SELECT op_key, max(id)
 		FROM operation_events
 		WHERE op_key = ANY($1)
 		GROUP BY op_key`, keys)
 }
 
-// KeysByRequestID returns the operations whose timeline has the given Call.RequestID or RunOptions.RequestID.
+// KeysByRequestID returns the operations whose timeline has the given CallInfo.RequestID or TxOptions.RequestID.
 // The slice is not nil.
-func (q Queries) KeysByRequestID(ctx context.Context, requestID string) ([]Key, error) {
+func (q Queries) KeysByRequestID(ctx context.Context, requestID string) ([]once.Key, error) {
 	// No LIMIT: with one, the planner may prefer a scan in key order to the request ID index.
 	rows, _ := q.db.Query(ctx, `SELECT DISTINCT op_key FROM operation_events WHERE detail ->> 'request_id' = $1`,
 		requestID)
-	keys, err := pgx.AppendRows([]Key{}, rows, pgx.RowTo[Key])
+	keys, err := pgx.AppendRows([]once.Key{}, rows, pgx.RowTo[once.Key])
 	if err != nil {
 		return nil, fmt.Errorf("finding request %q: %w", requestID, err)
 	}

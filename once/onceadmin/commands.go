@@ -1,27 +1,36 @@
-package once
+package onceadmin
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 
-	"shop/internal/platform/postgres"
-	"shop/internal/platform/redact"
+	"once"
+	"once/internal/store"
 )
+
+// ErrStateChanged means that the operation's current state does not allow the command.
+var ErrStateChanged = errors.New("operation state has changed")
 
 // Commands changes operations without holding a lease, for operators and maintenance jobs.
 // No command overrides a live lease.
-type Commands struct{ db postgres.DB }
+type Commands struct{ db DB }
 
 // NewCommands returns Commands that run on db. Pass a transaction to commit them with other changes, such as an
 // audit entry.
-func NewCommands(db postgres.DB) Commands { return Commands{db: db} }
+func NewCommands(db DB) Commands { return Commands{db: db} }
+
+// InSchema returns a copy of c for a client with that Config.Schema.
+func (c Commands) InSchema(schema string) Commands {
+	return Commands{db: store.Schema(schema).On(c.db)}
+}
 
 // Lock reads an operation and locks its row until the transaction ends. It returns ErrNotFound for an unknown key.
-func (c Commands) Lock(ctx context.Context, key Key) (Operation, error) {
-	op, err := queryOperation(ctx, c.db, `SELECT `+columns+` FROM operations WHERE op_key = $1 FOR NO KEY UPDATE`, key)
+func (c Commands) Lock(ctx context.Context, key once.Key) (once.Operation, error) {
+	op, err := store.QueryOne[once.Operation](ctx, c.db, `SELECT `+store.Columns+` FROM operations WHERE op_key = $1 FOR NO KEY UPDATE`, key)
 	if err != nil {
 		return op, fmt.Errorf("locking operation %s: %w", key, err)
 	}
@@ -30,13 +39,25 @@ func (c Commands) Lock(ctx context.Context, key Key) (Operation, error) {
 
 // Requeue makes op due immediately, with the same key and parameters. The sweeper then delivers it.
 // Requeue returns ErrStateChanged if op is done, has a live lease, or has changed since it was read.
-func (c Commands) Requeue(ctx context.Context, op Operation) error {
+func (c Commands) Requeue(ctx context.Context, op once.Operation) error {
+	return c.requeue(ctx, op, false)
+}
+
+// Abandon asks a worker to cancel op. Our own records cannot show that its effect has not happened, because a database
+// restore may have erased an attempt. The handler therefore asks the provider, through once.Call or an adapter, and the
+// operation ends as canceled or, if it is too late, as succeeded. Abandon returns the errors of [Commands.Requeue].
+func (c Commands) Abandon(ctx context.Context, op once.Operation) error {
+	return c.requeue(ctx, op, true)
+}
+
+func (c Commands) requeue(ctx context.Context, op once.Operation, cancel bool) error {
 	tag, err := c.db.Exec(ctx, `
 		UPDATE operations
 		SET state = 'pending', owner = NULL, due_at = clock_timestamp(), updated_at = clock_timestamp(),
-			`+setExpired+`
+			cancel_requested = cancel_requested OR $4, `+store.SetExpired+`
 		WHERE op_key = $1 AND fence = $2 AND state = $3
-			AND state <> 'done' AND (state <> 'running' OR due_at <= clock_timestamp())`, op.Key, op.Fence, op.State)
+			AND state <> 'done' AND (state <> 'running' OR due_at <= clock_timestamp())`,
+		op.Key, op.Fence, op.State, cancel)
 	if err == nil && tag.RowsAffected() == 0 {
 		err = ErrStateChanged
 	}
@@ -46,50 +67,29 @@ func (c Commands) Requeue(ctx context.Context, op Operation) error {
 	return nil
 }
 
-// RequestCancel requeues op with CancelRequested set. Its handler must then ask the provider what has happened, and
-// complete the operation as Canceled, or as Succeeded if it is too late. Call it in a transaction.
-// It returns the errors of [Commands.Requeue].
-func (c Commands) RequestCancel(ctx context.Context, op Operation) error {
-	if err := c.Requeue(ctx, op); err != nil {
-		return err
-	}
-	if _, err := c.db.Exec(ctx, `UPDATE operations SET cancel_requested = true WHERE op_key = $1`, op.Key); err != nil {
-		return fmt.Errorf("requesting the cancellation of %s %s: %w", op.Kind, op.Key, err)
-	}
-	return nil
-}
-
-// AbandonParams are the parameters of [Commands.Abandon].
-type AbandonParams struct {
-	Outcome Outcome
-	Error   string
-}
-
-// Abandon finishes op without asking the provider, and increments its fencing token. Use it only for effects that are
-// harmless if they did happen, such as an email: even an operation with no attempts may have run before a database
-// restore. For any other effect, use [Commands.RequestCancel].
-//
-// Abandon returns ErrStateChanged if op is running or done, or was claimed since it was read.
-func (c Commands) Abandon(ctx context.Context, op Operation, p AbandonParams) error {
+// Resolve finishes op with an outcome that an operator has established, without running its handler or its OnCommit and
+// OnFailure changes. Use it after checking with the provider, or if the outcome does not matter, as for an email.
+// Call it in a transaction. It returns ErrStateChanged if op is running or done, or was claimed since it was read.
+func (c Commands) Resolve(ctx context.Context, op once.Operation, outcome once.Outcome, note string) error {
 	tag, err := c.db.Exec(ctx, `
 		UPDATE operations
 		SET state = 'done', outcome = $3, error = $4, result = 'null', fence = fence + 1,
 			due_at = NULL, reason = NULL, checkpoint = NULL, outcome_unknown = false,
 			finished_at = clock_timestamp(), updated_at = clock_timestamp()
 		WHERE op_key = $1 AND fence = $2 AND state IN ('pending', 'waiting', 'stuck')`,
-		op.Key, op.Fence, p.Outcome, p.Error)
+		op.Key, op.Fence, outcome, store.CleanText(note))
 	if err == nil && tag.RowsAffected() == 0 {
 		err = ErrStateChanged
 	}
 	if err != nil {
-		return fmt.Errorf("abandoning %s %s: %w", op.Kind, op.Key, err)
+		return fmt.Errorf("resolving %s %s: %w", op.Kind, op.Key, err)
 	}
-	return insertEvent(ctx, c.db, op.Key, EventCompleted, SourceOperator, EventDetail{Outcome: p.Outcome})
+	return insertEvent(ctx, c.db, op.Key, EventCompleted, SourceOperator, EventDetail{Outcome: outcome})
 }
 
 // RescheduleParams are the parameters of [Commands.Reschedule].
 type RescheduleParams struct {
-	Reasons                []Reason      // selects operations waiting for one of these
+	Reasons                []once.Reason // selects operations waiting for one of these
 	SubjectType, SubjectID string        // optionally restricts them to one subject
 	Within                 time.Duration // retries are spread randomly over this period
 }
@@ -116,44 +116,44 @@ func (c Commands) Reschedule(ctx context.Context, p RescheduleParams) (int, erro
 
 // Action is an operator's action, as shown on the timeline.
 type Action struct {
-	Name   string `json:"action"` // such as "retry"
-	Actor  string `json:"by"`
-	Reason string `json:"reason"`
-	Effect Key    `json:"operation,omitempty"` // the operation that the action created, if any
+	Name   string   `json:"action"` // such as "retry"
+	Actor  string   `json:"by"`
+	Reason string   `json:"reason"`
+	Effect once.Key `json:"operation,omitempty"` // the operation that the action created, if any
 }
 
 // RecordAction adds an operator's action to the timeline. It returns ErrNotFound for an unknown key.
-func (c Commands) RecordAction(ctx context.Context, key Key, a Action) error {
+func (c Commands) RecordAction(ctx context.Context, key once.Key, a Action) error {
 	return insertEvent(ctx, c.db, key, EventOperatorAction, SourceOperator, a)
 }
 
 // RecordCall adds a provider call made without a lease, such as a later status check, to the timeline.
 // It returns ErrNotFound for an unknown key.
-func (c Commands) RecordCall(ctx context.Context, key Key, source Source, call Call) error {
-	return insertEvent(ctx, c.db, key, EventProviderCall, source, call.clean())
+func (c Commands) RecordCall(ctx context.Context, key once.Key, source string, call once.CallInfo) error {
+	return insertEvent(ctx, c.db, key, EventProviderCall, source, call)
 }
 
 // RecordReplay counts a duplicate request for a finished operation. It does nothing for any other operation.
-func (c Commands) RecordReplay(ctx context.Context, key Key, source Source) error {
-	return recordReplay(ctx, c.db, key, source, "")
+func (c Commands) RecordReplay(ctx context.Context, key once.Key, source string) error {
+	return store.RecordReplay(ctx, c.db, key, source, "")
 }
 
 // SwapResult replaces a finished operation's result if it still equals old. It returns the operation with the
 // result now stored, so concurrent callers all get the first caller's value.
-func (c Commands) SwapResult(ctx context.Context, key Key, old, replacement any) (Operation, error) {
-	from, err := Canonical(old)
+func (c Commands) SwapResult(ctx context.Context, key once.Key, old, replacement any) (once.Operation, error) {
+	from, err := store.Marshal(old)
 	if err != nil {
-		return Operation{}, err
+		return once.Operation{}, err
 	}
-	to, err := Canonical(replacement)
+	to, err := store.Marshal(replacement)
 	if err != nil {
-		return Operation{}, err
+		return once.Operation{}, err
 	}
-	op, err := queryOperation(ctx, c.db, `
+	op, err := store.QueryOne[once.Operation](ctx, c.db, `
 		UPDATE operations
 		SET result = CASE WHEN result = $2::jsonb THEN $3::jsonb ELSE result END
 		WHERE op_key = $1 AND state = 'done'
-		RETURNING `+columns, key, from, to)
+		RETURNING `+store.Columns, key, from, to)
 	if err != nil {
 		return op, fmt.Errorf("replacing the result of operation %s: %w", key, err)
 	}
@@ -165,6 +165,7 @@ func (c Commands) SwapResult(ctx context.Context, key Key, old, replacement any)
 // Any other is deleted with its timeline.
 func (c Commands) PurgeExpired(ctx context.Context, age time.Duration, limit int) (n int, err error) {
 	const noParams = "{}"
+	fingerprint, _ := store.Fingerprint([]byte(noParams))
 	err = c.db.QueryRow(ctx, `
 		WITH expired AS (
 			SELECT op_key, location IS NOT NULL AS bound
@@ -183,7 +184,7 @@ func (c Commands) PurgeExpired(ctx context.Context, age time.Duration, limit int
 		), events AS (
 			DELETE FROM operation_events WHERE op_key IN (SELECT op_key FROM expired WHERE NOT bound)
 		)
-		SELECT count(*) FROM expired`, age, limit, noParams, hash([]byte(noParams))).Scan(&n)
+		SELECT count(*) FROM expired`, age, limit, noParams, fingerprint).Scan(&n)
 	if err != nil {
 		return 0, fmt.Errorf("purging expired operations: %w", err)
 	}
@@ -215,24 +216,41 @@ func (c Commands) Purge(ctx context.Context, kind string, age time.Duration, lim
 	return int(tag.RowsAffected()), nil
 }
 
-// Redact removes a person from the errors and timelines of the given operations, and their email address from the
-// reason of any operator action. It leaves identities and parameters, so keep personal data out of them.
-func (c Commands) Redact(ctx context.Context, p redact.Person, keys []Key) error {
-	const own = `op_key = ANY($1)`
-	return p.Update(ctx, c.db, keys,
-		redact.Table{Name: "operations", Columns: []string{"error"}, Own: own},
-		redact.Table{Name: "operation_events", Columns: []string{"detail.error"}, Own: own},
-		redact.Table{ // in other events, the reason is a code
-			Name: "operation_events", Columns: []string{"detail.reason"},
-			Own: own + ` AND type = 'operator_action'`, Others: `type = 'operator_action'`,
-		})
+// RedactParams are the parameters of [Commands.Redact]. The patterns are PostgreSQL regular expressions.
+type RedactParams struct {
+	Keys        []once.Key
+	Pattern     string // replaced in the errors of those operations, and in the reasons for actions on them
+	Elsewhere   string // replaced in the reasons for actions on all other operations; optional
+	Replacement string
+}
+
+// Redact removes text, such as a person's name, from operations and their timelines. It leaves identities and
+// parameters, so keep personal data out of them.
+func (c Commands) Redact(ctx context.Context, p RedactParams) error {
+	const replaceMember = `
+		UPDATE operation_events
+		SET detail = jsonb_set(detail, '{%[1]s}', to_jsonb(regexp_replace(detail ->> '%[1]s', %[2]s, @with, 'g')))
+		WHERE %[3]s AND detail ->> '%[1]s' ~ %[2]s`
+	const own, action = `op_key = ANY(@keys)`, `type = 'operator_action'` // in other events, the reason is a code
+	for _, sql := range []string{
+		`UPDATE operations SET error = regexp_replace(error, @pattern, @with, 'g') WHERE ` + own + ` AND error ~ @pattern`,
+		fmt.Sprintf(replaceMember, "error", "@pattern", own),
+		fmt.Sprintf(replaceMember, "reason", "@pattern", own+" AND "+action),
+		fmt.Sprintf(replaceMember, "reason", "nullif(@elsewhere, '')", action),
+	} {
+		args := pgx.NamedArgs{"keys": p.Keys, "pattern": p.Pattern, "elsewhere": p.Elsewhere, "with": p.Replacement}
+		if _, err := c.db.Exec(ctx, sql, args); err != nil {
+			return fmt.Errorf("redacting operations: %w", err)
+		}
+	}
+	return nil
 }
 
 // LockResults locks and returns the operations of the given kinds whose stored result contains one of texts.
 // It reads every such result that has not been purged.
-func (c Commands) LockResults(ctx context.Context, kinds, texts []string) ([]Operation, error) {
-	return queryAll[Operation](ctx, c.db, "searching results", `
-		SELECT `+columns+`
+func (c Commands) LockResults(ctx context.Context, kinds, texts []string) ([]once.Operation, error) {
+	return queryAll[once.Operation](ctx, c.db, "searching results", `
+		SELECT `+store.Columns+`
 		FROM operations
 		WHERE kind = ANY($1) AND result IS NOT NULL
 			AND EXISTS (SELECT FROM unnest($2::text[]) t WHERE strpos(result::text, t) > 0)
@@ -241,15 +259,19 @@ func (c Commands) LockResults(ctx context.Context, kinds, texts []string) ([]Ope
 
 // ReplaceParams overwrites the parameters and fingerprint of an operation, if it is done. A duplicate with the original
 // parameters then fails with ErrFingerprint.
-func (c Commands) ReplaceParams(ctx context.Context, key Key, params any) error {
-	canonical, err := Canonical(params)
+func (c Commands) ReplaceParams(ctx context.Context, key once.Key, params any) error {
+	encoded, err := store.Marshal(params)
+	if err != nil {
+		return err
+	}
+	fingerprint, err := store.Fingerprint(encoded)
 	if err != nil {
 		return err
 	}
 	_, err = c.db.Exec(ctx, `
 		UPDATE operations
 		SET params = $2, fingerprint = $3
-		WHERE op_key = $1 AND state = 'done'`, key, canonical, hash(canonical))
+		WHERE op_key = $1 AND state = 'done'`, key, encoded, fingerprint)
 	if err != nil {
 		return fmt.Errorf("replacing the parameters of %s: %w", key, err)
 	}

@@ -1,4 +1,4 @@
-package once_test
+package onceadmin_test
 
 import (
 	"context"
@@ -8,12 +8,13 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"once"
+	"once/onceadmin"
 	"shop/internal/platform/postgres"
-	"shop/once"
 )
 
 // attentionAfter moves the clock and returns the summary, which must agree with the list filter.
-func (f fixture) attentionAfter(d time.Duration) []once.AttentionGroup {
+func (f fixture) attentionAfter(d time.Duration) []onceadmin.AttentionGroup {
 	f.t.Helper()
 	require.NoError(f.t, postgres.MakeClockMovable(ctx, f.pool))
 	require.NoError(f.t, postgres.MoveClock(ctx, f.pool, d))
@@ -24,7 +25,7 @@ func (f fixture) attentionAfter(d time.Duration) []once.AttentionGroup {
 	for _, g := range groups {
 		total += int(g.Count)
 	}
-	listed, err := f.Queries().List(ctx, once.Filter{NeedsAttention: true})
+	listed, err := f.Queries().List(ctx, onceadmin.Filter{NeedsAttention: true})
 	require.NoError(f.t, err)
 	require.Len(f.t, listed, total)
 	return groups
@@ -52,11 +53,11 @@ func TestAttention_ExpectedWaitExtendsDeadlineWithinBounds(t *testing.T) {
 	f := newFixture(t)
 	key := f.plan(1)
 	run := func(fn once.Handler) error {
-		_, err := f.Do(ctx, key, once.DoOptions{Early: true}, fn)
+		_, err := f.Do(ctx, key, once.RunOptions{Early: true}, fn)
 		return err
 	}
 	wait := func(p once.WaitParams) {
-		require.NoError(t, run(func(ctx context.Context, l *once.Lease) error { return l.Wait(ctx, p) }))
+		require.NoError(t, run(func(ctx context.Context, l *once.Op) error { return l.Wait(ctx, p) }))
 	}
 	expected := once.WaitParams{After: 5 * time.Hour, Reason: "slow", ExpectedUntil: time.Now().AddDate(0, 0, 1)}
 	failed := once.WaitParams{After: time.Minute, Reason: "busy"}
@@ -72,7 +73,7 @@ func TestAttention_ExpectedWaitExtendsDeadlineWithinBounds(t *testing.T) {
 	require.NotEmpty(t, f.attentionAfter(10*time.Minute), "errors end the extension")
 
 	wait(expected)
-	require.ErrorIs(t, run(func(context.Context, *once.Lease) error { return io.EOF }), io.EOF)
+	require.ErrorIs(t, run(func(context.Context, *once.Op) error { return io.EOF }), io.EOF)
 	require.NotEmpty(t, f.attentionAfter(30*time.Minute), "a crash ends the extension")
 
 	f.attentionAfter(24 * time.Hour)

@@ -1,31 +1,28 @@
-package once
+package onceadmin
 
 import (
 	"context"
 	"fmt"
 	"strings"
 	"time"
+
+	"once"
+	"once/internal/store"
 )
 
-const (
-	// gracePeriod is how long an operation may take, from its creation or the end of an expected wait.
-	gracePeriod = `interval '30 minutes'`
-	deadlineAt  = `coalesce(deadline_at, created_at + ` + gracePeriod + `)`
-
-	// needsAttention is evaluated on read, so it holds even if no worker or sweeper is running.
-	needsAttention = `state <> 'done' AND (state = 'stuck' OR ` + deadlineAt + ` <= (SELECT clock_timestamp()))`
-)
+// needsAttention is evaluated on read, so it holds even if no worker or sweeper is running.
+const needsAttention = `state <> 'done' AND (state = 'stuck' OR ` + store.DeadlineAt + ` <= (SELECT clock_timestamp()))`
 
 // AttentionGroup summarizes the operations of one kind that need attention for the same reason.
 type AttentionGroup struct {
-	Kind      string    `json:"kind"`
-	Reason    Reason    `json:"reason"` // empty if they have never waited
-	Stuck     bool      `json:"stuck"`  // otherwise they are past their deadline and still being retried
-	Count     int64     `json:"count"`
-	Oldest    time.Time `json:"oldest"` // creation time
-	OldestKey Key       `json:"oldest_key"`
-	Error     string    `json:"error"`     // the most recent one, if any
-	Unclaimed bool      `json:"unclaimed"` // one was never claimed, or has been due for over a minute
+	Kind      string      `json:"kind"`
+	Reason    once.Reason `json:"reason"` // empty if they have never waited
+	Stuck     bool        `json:"stuck"`  // otherwise they are past their deadline and still being retried
+	Count     int64       `json:"count"`
+	Oldest    time.Time   `json:"oldest"` // creation time
+	OldestKey once.Key    `json:"oldest_key"`
+	Error     string      `json:"error"`     // the most recent one, if any
+	Unclaimed bool        `json:"unclaimed"` // one was never claimed, or has been due for over a minute
 }
 
 // Cause explains to an operator why the operations have not finished.
@@ -71,7 +68,7 @@ func (q Queries) Attention(ctx context.Context, kinds ...string) ([]AttentionGro
 // AttentionSum is a subtotal of the AttentionGroup with the same Kind, Reason and Stuck.
 type AttentionSum struct {
 	Kind   string
-	Reason Reason
+	Reason once.Reason
 	Stuck  bool
 	Unit   string
 	Sum    int64

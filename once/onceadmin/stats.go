@@ -1,4 +1,4 @@
-package once
+package onceadmin
 
 import (
 	"context"
@@ -41,7 +41,7 @@ type CountReplaysParams struct {
 type ReplayCount struct {
 	Minute    time.Time
 	Kind      string
-	Source    Source
+	Source    string
 	Group     string
 	Count     int64
 	Succeeded int64 // replays of an operation that succeeded

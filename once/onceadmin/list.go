@@ -1,14 +1,16 @@
-package once
+package onceadmin
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 
-	"shop/internal/platform/postgres"
+	"once"
+	"once/internal/store"
 )
 
 // Sort is the order of a list of operations.
@@ -28,19 +30,19 @@ const (
 // No index supports Error, MinClaims, or sorting by MostClaims or MostReplays. They may read every operation that the
 // other fields select. So may DoneWithin, unless Outcome is an unsuccessful one.
 type Filter struct {
-	State       State
+	State       once.State
 	Open        bool // pending, running or waiting
 	Overdue     bool // past DueAt
 	Kind        string
 	Kinds       []string
-	Reason      Reason
-	Outcome     Outcome
+	Reason      once.Reason
+	Outcome     once.Outcome
 	InState     time.Duration // not done, and in its current state for at least this long
 	DoneWithin  time.Duration // finished at most this long ago
 	MinClaims   int64
 	SubjectType string
 	SubjectIDs  []string
-	Keys        []Key
+	Keys        []once.Key
 	KeyPrefix   string
 	ProviderRef string
 	// RefSubjectType widens ProviderRef to also match subjects of this type that have the reference as their ID.
@@ -63,11 +65,11 @@ type Filter struct {
 // Cursor is a position for keyset pagination.
 type Cursor struct {
 	At  int64 // the sort value: Unix microseconds or a count
-	Key Key
+	Key once.Key
 }
 
 // CursorOf returns the position of op in a list sorted by s.
-func CursorOf(op Operation, s Sort) Cursor {
+func CursorOf(op once.Operation, s Sort) Cursor {
 	c := Cursor{At: op.CreatedAt.UnixMicro(), Key: op.Key}
 	switch {
 	case s == DueFirst && op.DueAt != nil:
@@ -81,7 +83,7 @@ func CursorOf(op Operation, s Sort) Cursor {
 }
 
 // List returns the operations that match f.
-func (q Queries) List(ctx context.Context, f Filter) ([]Operation, error) {
+func (q Queries) List(ctx context.Context, f Filter) ([]once.Operation, error) {
 	from, args := f.from()
 	order := f.ordering().clause()
 	if f.unfinished() && f.Sort != DueFirst {
@@ -92,7 +94,7 @@ func (q Queries) List(ctx context.Context, f Filter) ([]Operation, error) {
 	if f.Limit > 0 {
 		order += " LIMIT @limit"
 	}
-	return queryAll[Operation](ctx, q.db, "listing operations", "SELECT "+columns+from+order, args)
+	return queryAll[once.Operation](ctx, q.db, "listing operations", "SELECT "+store.Columns+from+order, args)
 }
 
 // Count returns how many operations match f, ignoring pagination. Above 10,000, it returns the query planner's
@@ -100,11 +102,32 @@ func (q Queries) List(ctx context.Context, f Filter) ([]Operation, error) {
 func (q Queries) Count(ctx context.Context, f Filter) (n int64, exact bool, err error) {
 	f.After = nil
 	from, args := f.from()
-	n, exact, err = postgres.CountUpTo(ctx, q.db, "SELECT"+from, args)
+	n, exact, err = countUpTo(ctx, q.db, "SELECT"+from, args)
 	if err != nil {
 		return 0, false, fmt.Errorf("counting operations: %w", err)
 	}
 	return n, exact, nil
+}
+
+// countUpTo bounds an exact count, because counting a million rows takes about a second.
+func countUpTo(ctx context.Context, db DB, sql string, args pgx.NamedArgs) (n int64, exact bool, err error) {
+	const limit = 10_000
+	var (
+		text  []byte
+		plans [1]struct {
+			Plan struct {
+				Rows int64 `json:"Plan Rows"`
+			}
+		}
+	)
+	if err := db.QueryRow(ctx, "EXPLAIN (FORMAT JSON) "+sql, args).Scan(&text); err != nil {
+		return 0, false, err
+	}
+	if err := json.Unmarshal(text, &plans); err != nil || plans[0].Plan.Rows > limit {
+		return plans[0].Plan.Rows, false, err
+	}
+	err = db.QueryRow(ctx, fmt.Sprintf(`SELECT count(*) FROM (%s LIMIT %d) counted`, sql, limit+1), args).Scan(&n)
+	return n, n <= limit, err
 }
 
 // ordering is the SQL for a Sort.
@@ -138,7 +161,7 @@ func (o ordering) clause() string {
 
 // unfinished reports whether f excludes operations that are done.
 func (f Filter) unfinished() bool {
-	return f.State != "" && f.State != Done ||
+	return f.State != "" && f.State != once.Done ||
 		f.Open || f.Overdue || f.NeedsAttention || f.Reason != "" || f.InState > 0 || f.Sort == DueFirst
 }
 
@@ -172,7 +195,7 @@ func (f Filter) from() (string, pgx.NamedArgs) {
 	addIf(f.OmitSucceeded != "", "(kind = @omit AND outcome = 'succeeded') IS NOT TRUE")
 	addIf(f.Reason != "", "reason = @reason")
 	addIf(f.Outcome != "", "outcome = @outcome")
-	addIf(f.Outcome != "" && f.Outcome != Succeeded, "outcome <> 'succeeded'")
+	addIf(f.Outcome != "" && f.Outcome != once.Succeeded, "outcome <> 'succeeded'")
 	addIf(f.InState > 0, `(SELECT clock_timestamp()) - @age::interval >=
 		CASE state WHEN 'running' THEN coalesce(claimed_at, updated_at) ELSE updated_at END`)
 	addIf(f.MinClaims > 0, "claims >= @claims")

@@ -1,4 +1,8 @@
-package once
+// Package onceadmin has the queries and commands that a dashboard, an operator or a maintenance job needs.
+//
+// [Queries] reads operations and their timelines. Alert on [Queries.Attention], which reports those that are stuck or
+// taking too long. [Commands] retries, abandons and purges operations, and never overrides a live lease.
+package onceadmin
 
 import (
 	"context"
@@ -7,29 +11,44 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"shop/internal/platform/postgres"
+	"once"
+	"once/internal/store"
 )
 
+// DB runs statements. It is implemented by *pgxpool.Pool, *pgx.Conn and pgx.Tx.
+type DB = store.DB
+
 // Queries reads operations and their timelines.
-type Queries struct{ db postgres.DB }
+type Queries struct{ db DB }
 
 // NewQueries returns Queries that run on db, a pool or a transaction.
-func NewQueries(db postgres.DB) Queries { return Queries{db: db} }
+func NewQueries(db DB) Queries { return Queries{db: db} }
+
+// InSchema returns a copy of q for a client with that Config.Schema.
+func (q Queries) InSchema(schema string) Queries { return Queries{db: store.Schema(schema).On(q.db)} }
+
+// DeriveKey returns the key of the operation with a kind and an identity in JSON, and the identity's canonical form.
+func DeriveKey(kind string, identity []byte) (key once.Key, canonical []byte, err error) {
+	if canonical, err = store.Canonical(identity); err != nil {
+		return "", nil, err
+	}
+	hash, err := store.Key(kind, canonical)
+	return once.Key(hash), canonical, err
+}
+
+// Fingerprint returns the Operation.Fingerprint of parameters in JSON.
+func Fingerprint(params []byte) (string, error) { return store.Fingerprint(params) }
 
 // Get returns the operation with the given key, or ErrNotFound.
-func (q Queries) Get(ctx context.Context, key Key) (Operation, error) {
-	op, err := queryOperation(ctx, q.db, `SELECT `+columns+` FROM operations WHERE op_key = $1`, key)
-	if err != nil {
-		return op, fmt.Errorf("reading operation %s: %w", key, err)
-	}
-	return op, nil
+func (q Queries) Get(ctx context.Context, key once.Key) (once.Operation, error) {
+	return store.Get[once.Operation](ctx, q.db, key)
 }
 
 // Find returns the operation of a kind that has the provider reference ref or, failing that, the key.
 // Either may be empty. It returns ErrNotFound if neither matches.
-func (q Queries) Find(ctx context.Context, kind string, key Key, ref string) (Operation, error) {
-	op, err := queryOperation(ctx, q.db, `
-		SELECT `+columns+`
+func (q Queries) Find(ctx context.Context, kind string, key once.Key, ref string) (once.Operation, error) {
+	op, err := store.QueryOne[once.Operation](ctx, q.db, `
+		SELECT `+store.Columns+`
 		FROM operations o
 		WHERE kind = $1 AND (op_key = $2 OR o.provider_ref = $3)
 		ORDER BY o.provider_ref = $3 DESC NULLS LAST
@@ -41,17 +60,17 @@ func (q Queries) Find(ctx context.Context, kind string, key Key, ref string) (Op
 }
 
 // Existing returns the subset of keys that have an operation.
-func (q Queries) Existing(ctx context.Context, keys []Key) (map[Key]bool, error) {
-	return queryMap[Key, bool](ctx, q.db, "looking up keys",
+func (q Queries) Existing(ctx context.Context, keys []once.Key) (map[once.Key]bool, error) {
+	return queryMap[once.Key, bool](ctx, q.db, "looking up keys",
 		`SELECT op_key, true FROM operations WHERE op_key = ANY($1)`, keys)
 }
 
 // BySubject returns a subject's latest 500 operations, oldest first.
-func (q Queries) BySubject(ctx context.Context, subjectType, subjectID string) ([]Operation, error) {
-	return queryAll[Operation](ctx, q.db, "reading a subject's operations", `
+func (q Queries) BySubject(ctx context.Context, subjectType, subjectID string) ([]once.Operation, error) {
+	return queryAll[once.Operation](ctx, q.db, "reading a subject's operations", `
 		SELECT *
 		FROM (
-			SELECT `+columns+`
+			SELECT `+store.Columns+`
 			FROM operations
 			WHERE subject_type = $1 AND subject_id = $2
 			ORDER BY created_at DESC, op_key DESC
@@ -61,7 +80,7 @@ func (q Queries) BySubject(ctx context.Context, subjectType, subjectID string) (
 }
 
 // OfKind returns all of a subject's operations of one kind, oldest first.
-func (q Queries) OfKind(ctx context.Context, kind, subjectType, subjectID string) ([]Operation, error) {
+func (q Queries) OfKind(ctx context.Context, kind, subjectType, subjectID string) ([]once.Operation, error) {
 	return q.List(ctx, Filter{Kind: kind, SubjectType: subjectType, SubjectIDs: []string{subjectID}, Sort: Oldest})
 }
 
@@ -76,15 +95,15 @@ func (q Queries) SubjectVersions(ctx context.Context, subjectType string, ids []
 }
 
 // CountUnfinished returns the number of operations in each state other than Done.
-func (q Queries) CountUnfinished(ctx context.Context) (map[State]int64, error) {
-	return queryMap[State, int64](ctx, q.db, "counting unfinished operations",
+func (q Queries) CountUnfinished(ctx context.Context) (map[once.State]int64, error) {
+	return queryMap[once.State, int64](ctx, q.db, "counting unfinished operations",
 		`SELECT state, count(*) FROM operations WHERE state <> 'done' GROUP BY state`)
 }
 
 // KindCount is the number of operations of one kind in one state.
 type KindCount struct {
 	Kind  string
-	State State
+	State once.State
 	Count int64
 }
 
@@ -115,7 +134,7 @@ func (q Queries) Holders(ctx context.Context) ([]Holder, error) {
 }
 
 // queryAll scans every row into a T by column name. action describes the query in errors.
-func queryAll[T any](ctx context.Context, db postgres.DB, action, sql string, args ...any) ([]T, error) {
+func queryAll[T any](ctx context.Context, db DB, action, sql string, args ...any) ([]T, error) {
 	rows, _ := db.Query(ctx, sql, args...)
 	all, err := pgx.CollectRows(rows, pgx.RowToStructByName[T])
 	if err != nil {
@@ -126,7 +145,7 @@ func queryAll[T any](ctx context.Context, db postgres.DB, action, sql string, ar
 
 // queryMap scans rows of two columns into a map.
 func queryMap[K comparable, V any](
-	ctx context.Context, db postgres.DB, action, sql string, args ...any,
+	ctx context.Context, db DB, action, sql string, args ...any,
 ) (map[K]V, error) {
 	var (
 		key   K

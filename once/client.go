@@ -1,0 +1,135 @@
+// Package once makes an effect happen once, although the request for it may arrive many times and the process may
+// crash at any point.
+//
+// An operation is a row in PostgreSQL whose [Key] is derived from what the operation is, such as "bill subscription 7
+// for May". Every duplicate therefore finds the same row. Define a [Kind] for each type of effect, and then:
+//
+//   - For an external effect, register a handler with [Kind.Handle] and record operations with [Kind.EnqueueTx].
+//     The handler runs under a lease and reaches its provider through [Call], which supplies the idempotency key.
+//     Its result is stored exactly once, together with the changes passed to [Op.OnCommit].
+//   - For a change to the same database, call [Kind.RunTx]. The change and its result commit together.
+//
+// A handler's error means that the outcome is unknown, and the operation is retried with backoff. [Decline], [Fail],
+// [Cancel], [Snooze] and [MarkStuck] say otherwise.
+//
+// [Client.RunSweeper] delivers operations that are due, including those whose worker has died. Each claim increments
+// a fencing token on which every later write depends, so a worker that has lost its lease cannot change anything.
+// Lease times come from the database clock. Package oncemigrate creates the tables.
+package once
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"log/slog"
+	"maps"
+	"os"
+	"slices"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"once/internal/store"
+)
+
+// Config configures a Client. Every field is optional.
+type Config struct {
+	Schema   string        // the PostgreSQL schema of the tables; by default, search_path decides
+	Owner    string        // identifies this process as a lease holder; default "host/pid"
+	LeaseTTL time.Duration // how long a lease lasts without renewal; default 15 seconds
+	Logger   *slog.Logger  // default slog.Default()
+
+	// Concurrency is how many handlers the sweeper runs at once if the client has no Queue. The default is 16.
+	Concurrency int
+
+	// InTx replaces how the client runs a transaction on its pool. The isolation level must be READ COMMITTED.
+	InTx func(ctx context.Context, pool *pgxpool.Pool, fn func(pgx.Tx) error) error
+
+	// Hook is for fault injection. It is called between the steps of an operation, with a point such as
+	// "invoice.claim.after", and an error acts like a crash at that point. Package oncetest uses it.
+	Hook func(ctx context.Context, point string) error
+}
+
+// Client enqueues and runs operations. Any number of processes can share a database.
+//
+// Register handlers and the queue first. After that, a Client is safe for concurrent use.
+type Client struct {
+	config   Config
+	pool     *pgxpool.Pool
+	schema   store.Schema
+	db       store.DB // pool, in schema
+	queue    Queue
+	handlers map[string]func(context.Context, *Op) (any, error)
+}
+
+// NewClient returns a Client that uses pool. config may be nil.
+func NewClient(pool *pgxpool.Pool, config *Config) *Client {
+	c := orZero(config)
+	host, _ := os.Hostname()
+	c.Owner = cmp.Or(c.Owner, fmt.Sprint(host, "/", os.Getpid()))
+	c.LeaseTTL = cmp.Or(c.LeaseTTL, 15*time.Second)
+	c.Logger = cmp.Or(c.Logger, slog.Default())
+	c.Concurrency = cmp.Or(c.Concurrency, 16)
+	if c.InTx == nil {
+		c.InTx = store.InTx
+	}
+
+	initCounters()
+	schema := store.Schema(c.Schema)
+	return &Client{
+		config: c, pool: pool, schema: schema, db: schema.On(pool),
+		handlers: map[string]func(context.Context, *Op) (any, error){},
+	}
+}
+
+// Config returns the client's configuration, with the defaults filled in.
+func (c *Client) Config() Config { return c.config }
+
+// Queue delivers operations to [Client.Run], normally through a job queue. Package onceriver provides one.
+type Queue interface {
+	// DeliverTx runs in the transaction that enqueues or sweeps the operations, so it must not wait for them to run.
+	// Duplicate and lost deliveries are both harmless.
+	DeliverTx(ctx context.Context, tx pgx.Tx, deliveries []Delivery) error
+}
+
+// Delivery asks a Queue to have an operation run.
+type Delivery struct {
+	Key         Key
+	Kind        string
+	Traceparent string
+	// Recovery means that the operation's lease has expired. It should not wait behind a backlog.
+	Recovery bool
+	// Unclaimed, if not 0, is how long ago the operation was last delivered. That delivery is lost or still queued.
+	Unclaimed time.Duration
+}
+
+// SetQueue makes the client deliver operations through q. Without a queue, the sweeper runs them itself.
+func (c *Client) SetQueue(q Queue) { c.queue = q }
+
+// Get returns the operation with the given key, or ErrNotFound.
+func (c *Client) Get(ctx context.Context, key Key) (Operation, error) {
+	return store.Get[Operation](ctx, c.db, key)
+}
+
+// kinds returns the kinds that have a handler. The slice is not nil.
+func (c *Client) kinds() []string { return slices.AppendSeq([]string{}, maps.Keys(c.handlers)) }
+
+func (c *Client) inTx(ctx context.Context, fn func(pgx.Tx) error) error {
+	return c.config.InTx(ctx, c.pool, fn)
+}
+
+// hook reports the point "<kind>.<step>".
+func (c *Client) hook(ctx context.Context, kind, step string) error {
+	if c.config.Hook == nil {
+		return nil
+	}
+	return c.config.Hook(ctx, kind+"."+step)
+}
+
+func orZero[T any](options *T) (value T) {
+	if options != nil {
+		value = *options
+	}
+	return value
+}

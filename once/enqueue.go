@@ -1,0 +1,187 @@
+package once
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"once/internal/store"
+)
+
+// Options configures how an operation is enqueued. They have no effect on one that already exists.
+type Options struct {
+	// RunAt is when the operation is due; the default is now. It also becomes the operation's CreatedAt, so pass the
+	// time that the schedule or the message gives, even if it is in the past. The operation's age then covers an
+	// earlier run that a database restore has erased.
+	RunAt time.Time
+	// Source labels where the request came from, such as "http". It appears on the timeline if it is a replay.
+	Source string
+	// Traceparent is the W3C trace context that every attempt joins. The default is the caller's.
+	Traceparent string
+}
+
+// EnqueueTx records an operation in tx, so that it commits together with the change that requires it. opts may be nil.
+// Enqueueing an existing operation changes nothing, except that a finished one counts a replay.
+//
+// It returns ErrFingerprint if the operation exists with different parameters. tx is then still usable.
+func (k Kind[P, R]) EnqueueTx(ctx context.Context, c *Client, tx pgx.Tx, params P, opts *Options) (Key, error) {
+	results, err := c.EnqueueManyTx(ctx, tx, k.Request(params, opts))
+	if err != nil {
+		return "", err
+	}
+	return results[0].Key, results[0].Err
+}
+
+// Enqueue is EnqueueTx in a transaction of its own.
+func (k Kind[P, R]) Enqueue(ctx context.Context, c *Client, params P, opts *Options) (key Key, err error) {
+	err = c.inTx(ctx, func(tx pgx.Tx) (err error) {
+		key, err = k.EnqueueTx(ctx, c, tx, params, opts)
+		return err
+	})
+	return key, err
+}
+
+// Request is an operation for [Client.EnqueueManyTx].
+type Request struct {
+	Options
+	op  Operation
+	err error
+}
+
+// Request returns the request to enqueue an operation. opts may be nil.
+func (k Kind[P, R]) Request(params P, opts *Options) Request {
+	op, err := k.encode(params)
+	if err == nil {
+		err = k.checkRoundTrip(op)
+	}
+	return Request{Options: orZero(opts), op: op, err: err}
+}
+
+// checkRoundTrip refuses parameters that would not reach the handler as the same operation.
+func (k Kind[P, R]) checkRoundTrip(op Operation) error {
+	decoded, err := k.Params(op)
+	if err != nil {
+		return err
+	}
+	if key, err := k.Key(decoded); err != nil || key != op.Key {
+		return fmt.Errorf("the identity of a %q operation depends on a parameter that JSON does not keep, "+
+			"such as an unexported field", k.name)
+	}
+	return nil
+}
+
+// Enqueued reports what [Client.EnqueueManyTx] did with one request.
+type Enqueued struct {
+	Key     Key
+	Created bool  // this request created the operation
+	Done    bool  // the operation had already finished
+	Err     error // the request is invalid, or ErrFingerprint; it changed nothing
+}
+
+// EnqueueManyTx is [Kind.EnqueueTx] for several operations of any kinds. It returns one result per request, in order.
+// A request that is refused does not affect the others, so check each result's Err.
+func (c *Client) EnqueueManyTx(ctx context.Context, tx pgx.Tx, requests ...Request) ([]Enqueued, error) {
+	db := c.schema.On(tx)
+	created, err := c.insert(ctx, db, requests)
+	if err != nil {
+		return nil, fmt.Errorf("enqueueing %d operations: %w", len(requests), err)
+	}
+
+	results := make([]Enqueued, len(requests))
+	var deliveries []Delivery
+	for i, r := range requests {
+		state, isNew := created[r.op.Key]
+		results[i] = Enqueued{Key: r.op.Key, Err: r.err}
+		switch {
+		case r.err != nil:
+			continue
+		case isNew:
+			results[i].Created = true
+			delete(created, r.op.Key) // a second request with this key is a duplicate
+		default:
+			if state, err = duplicate(ctx, db, r, &results[i]); err != nil {
+				return nil, err
+			}
+		}
+		if state == Pending {
+			deliveries = append(deliveries, Delivery{
+				Key: r.op.Key, Kind: r.op.Kind, Traceparent: cmp.Or(r.Traceparent, traceparent(ctx)),
+			})
+		}
+	}
+	if c.queue == nil || len(deliveries) == 0 {
+		return results, nil
+	}
+	return results, c.queue.DeliverTx(ctx, tx, deliveries)
+}
+
+// duplicate fills in the result for a request whose operation exists, and returns that operation's state.
+//
+// It needs a statement of its own. The INSERT may have waited for a concurrent transaction, whose row is not visible
+// in the INSERT's snapshot.
+func duplicate(ctx context.Context, db store.DB, r Request, result *Enqueued) (State, error) {
+	existing, err := store.Get[Operation](ctx, db, r.op.Key)
+	switch {
+	case err != nil:
+		return "", err
+	case existing.Fingerprint != r.op.Fingerprint:
+		result.Err = fmt.Errorf("enqueueing %s %s: %w", r.op.Kind, r.op.Key, ErrFingerprint)
+		return "", nil
+	case existing.State == Done:
+		result.Done = true
+		return Done, store.RecordReplay(ctx, db, r.op.Key, r.Source, "")
+	}
+	return existing.State, nil
+}
+
+// insert inserts the operations that do not exist yet, and returns their states by key.
+func (c *Client) insert(ctx context.Context, db store.DB, requests []Request) (map[Key]State, error) {
+	var records []map[string]any
+	for _, r := range requests {
+		if r.err != nil {
+			continue
+		}
+		record := map[string]any{
+			"op_key": r.op.Key, "kind": r.op.Kind, "identity": r.op.Identity, "params": r.op.Params,
+			"fingerprint": r.op.Fingerprint, "subject_type": r.op.SubjectType, "subject_id": r.op.SubjectID,
+			"traceparent": cmp.Or(r.Traceparent, traceparent(ctx)),
+		}
+		if !r.RunAt.IsZero() {
+			record["created_at"] = r.RunAt
+		}
+		records = append(records, record)
+	}
+	if len(records) == 0 {
+		return nil, nil
+	}
+	encoded, err := store.Marshal(records)
+	if err != nil {
+		return nil, err
+	}
+
+	var sweepAfter time.Duration
+	if c.queue != nil {
+		sweepAfter = c.config.LeaseTTL // in case the delivery is lost
+	}
+	rows, _ := db.Query(ctx, `
+		INSERT INTO operations (op_key, kind, identity, subject_type, subject_id, params, fingerprint, traceparent,
+			created_at, state, reason, due_at)
+		SELECT op_key, kind, identity, subject_type, subject_id, coalesce(params, 'null'), fingerprint,
+			nullif(traceparent, ''), coalesce(created_at, clock_timestamp()),
+			CASE WHEN created_at > now THEN 'waiting' ELSE 'pending' END,
+			CASE WHEN created_at > now THEN 'scheduled' END,
+			CASE WHEN created_at > now THEN created_at ELSE now + $2::interval END
+		FROM jsonb_populate_recordset(NULL::operations, $1::text::jsonb), clock_timestamp() now
+		ON CONFLICT (op_key) DO NOTHING
+		RETURNING op_key, state`, string(encoded), sweepAfter)
+	var (
+		key     Key
+		state   State
+		created = map[Key]State{}
+	)
+	_, err = pgx.ForEachRow(rows, []any{&key, &state}, func() error { created[key] = state; return nil })
+	return created, err
+}

@@ -1,0 +1,108 @@
+package once
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"once/internal/store"
+)
+
+var (
+	// ErrNotFound means that no operation has the key.
+	ErrNotFound = store.ErrNotFound
+	// ErrFingerprint means that the operation already exists with different parameters.
+	ErrFingerprint = errors.New("operation exists with different parameters; a new attempt needs a new identity")
+	// ErrUnknownKind means that the client has no handler for the operation. It is left to other workers.
+	ErrUnknownKind = errors.New("no handler is registered for the operation's kind")
+	// ErrLeaseHeld means that another worker holds a live lease.
+	ErrLeaseHeld = errors.New("another worker holds the lease")
+	// ErrLeaseLost means that the lease expired or was taken over. The write was rejected.
+	ErrLeaseLost = errors.New("lease lost")
+	// ErrNotDue means that the operation is waiting for its retry time or, if it is stuck, for an operator.
+	ErrNotDue = errors.New("operation is not due")
+	// ErrInFlight means that RunTx found the operation unfinished.
+	ErrInFlight = errors.New("operation is in flight")
+	// ErrExpired means that RunTx found a key whose TTL has ended, but which is bound to the object that it created.
+	ErrExpired = errors.New("operation has expired and its key is bound")
+)
+
+// IsSkipped reports whether an error from [Client.Run] only means that another worker, a sweeper or an operator is now
+// responsible for the operation. The caller can acknowledge its message, provided that a sweeper is running.
+func IsSkipped(err error) bool {
+	return errors.Is(err, ErrLeaseHeld) || errors.Is(err, ErrLeaseLost) ||
+		errors.Is(err, ErrNotDue) || errors.Is(err, ErrUnknownKind)
+}
+
+// Decline returns an error that ends an operation because its provider has definitely refused it.
+func Decline(cause error) error { return &FinalError{Outcome: Declined, Err: cause} }
+
+// Fail returns an error that ends an operation whose effect has not happened and cannot happen.
+func Fail(cause error) error { return &FinalError{Outcome: Failed, Err: cause} }
+
+// Cancel returns an error that ends an operation whose effect has not happened and is no longer wanted.
+func Cancel(cause error) error { return &FinalError{Outcome: Canceled, Err: cause} }
+
+// Snooze returns an error that runs an operation again after a delay, without making its outcome unknown.
+func Snooze(after time.Duration) error { return &SnoozeError{After: after} }
+
+// MarkStuck returns an error that stops an operation until an operator retries it. cause should say what to do.
+func MarkStuck(cause error) error { return &StuckError{Err: cause} }
+
+// FinalError ends an operation without its effect. The handler's result is still stored.
+//
+// The text of this and every other error that a handler returns is stored, so it must not contain secrets.
+type FinalError struct {
+	Outcome Outcome // Declined, Failed or Canceled
+	Err     error
+}
+
+func (e *FinalError) Error() string { return textOf(e.Err, string(e.Outcome)) }
+func (e *FinalError) Unwrap() error { return e.Err }
+
+// SnoozeError releases the lease and schedules a retry.
+type SnoozeError struct {
+	After  time.Duration
+	Reason Reason // default "snoozed"
+	Err    error  // optional
+	// ExpectedUntil marks a wait that is normal until that time, such as for a customer. The deadline moves to 30
+	// minutes after the retry or ExpectedUntil, whichever is first. Pass the same time on every wait.
+	ExpectedUntil time.Time
+	// OutcomeUnknown makes the outcome unknown. Nothing but a final result makes it known again.
+	OutcomeUnknown bool
+}
+
+func (e *SnoozeError) Error() string { return textOf(e.Err, "snoozed for "+e.After.String()) }
+func (e *SnoozeError) Unwrap() error { return e.Err }
+
+// StuckError releases the lease and stops automatic retries.
+type StuckError struct {
+	Reason         Reason // optional
+	Err            error  // tells the operator what happened and what to do
+	OutcomeUnknown bool   // as in SnoozeError
+	// OnCommit, if not nil, runs in the transaction that marks the operation stuck.
+	OnCommit func(ctx context.Context, tx pgx.Tx) error
+}
+
+func (e *StuckError) Error() string { return textOf(e.Err, "marked stuck") }
+func (e *StuckError) Unwrap() error { return e.Err }
+
+func textOf(err error, fallback string) string {
+	if err == nil {
+		return fallback
+	}
+	return err.Error()
+}
+
+// decision is an error that says what happens to an operation. If an error wraps several, the outermost one counts.
+type decision interface {
+	error
+	// unknown reports whether the error leaves open that the effect has happened.
+	unknown() bool
+}
+
+func (*FinalError) unknown() bool    { return false }
+func (e *SnoozeError) unknown() bool { return e.OutcomeUnknown }
+func (e *StuckError) unknown() bool  { return e.OutcomeUnknown }

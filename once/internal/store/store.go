@@ -1,0 +1,123 @@
+// Package store holds the SQL and the database helpers that the library's packages share.
+package store
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"regexp"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgxpool"
+)
+
+// DB runs statements. It is implemented by *pgxpool.Pool, *pgx.Conn and pgx.Tx.
+type DB interface {
+	Exec(ctx context.Context, sql string, args ...any) (pgconn.CommandTag, error)
+	Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error)
+	QueryRow(ctx context.Context, sql string, args ...any) pgx.Row
+}
+
+// Schema is the PostgreSQL schema that has the library's tables. If it is empty, search_path decides.
+type Schema string
+
+var (
+	tableName = regexp.MustCompile(`((?:FROM|JOIN|UPDATE|INTO) |NULL::)(operations|operation_events)\b`)
+	qualified sync.Map // by schema and statement, of which there is a bounded number
+)
+
+// Qualify adds the schema to the table names in a statement. Unlike search_path, that works behind a transaction
+// pooler and leaves the caller's transaction alone.
+func (s Schema) Qualify(sql string) string {
+	if s == "" {
+		return sql
+	}
+	key := [2]string{string(s), sql}
+	if cached, ok := qualified.Load(key); ok {
+		return cached.(string)
+	}
+	name := strings.ReplaceAll(pgx.Identifier{string(s)}.Sanitize(), "$", "$$")
+	sql = tableName.ReplaceAllString(sql, "${1}"+name+".${2}")
+	qualified.Store(key, sql)
+	return sql
+}
+
+// On returns a DB that qualifies every statement.
+func (s Schema) On(db DB) DB { return schemaDB{db, s} }
+
+type schemaDB struct {
+	db     DB
+	schema Schema
+}
+
+func (d schemaDB) Exec(ctx context.Context, sql string, args ...any) (pgconn.CommandTag, error) {
+	return d.db.Exec(ctx, d.schema.Qualify(sql), args...)
+}
+
+func (d schemaDB) Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error) {
+	return d.db.Query(ctx, d.schema.Qualify(sql), args...)
+}
+
+func (d schemaDB) QueryRow(ctx context.Context, sql string, args ...any) pgx.Row {
+	return d.db.QueryRow(ctx, d.schema.Qualify(sql), args...)
+}
+
+// ErrNotFound is once.ErrNotFound.
+var ErrNotFound = errors.New("operation not found")
+
+// QueryOne scans a statement's only row into a T by column name. It returns ErrNotFound if there is no row.
+func QueryOne[T any](ctx context.Context, db DB, sql string, args ...any) (T, error) {
+	rows, _ := db.Query(ctx, sql, args...)
+	row, err := pgx.CollectExactlyOneRow(rows, pgx.RowToStructByName[T])
+	if errors.Is(err, pgx.ErrNoRows) {
+		return row, ErrNotFound
+	}
+	return row, err
+}
+
+// Get reads the operation with the given key into a T.
+func Get[T any, K ~string](ctx context.Context, db DB, key K) (T, error) {
+	op, err := QueryOne[T](ctx, db, `SELECT `+Columns+` FROM operations WHERE op_key = $1`, key)
+	if err != nil {
+		return op, fmt.Errorf("reading operation %s: %w", key, err)
+	}
+	return op, nil
+}
+
+const maxTxRetries = 3
+
+// InTx runs fn in a READ COMMITTED transaction, and retries it after a deadlock.
+func InTx(ctx context.Context, pool *pgxpool.Pool, fn func(pgx.Tx) error) error {
+	const deadlockDetected = "40P01"
+	for retries := 0; ; retries++ {
+		err := pgx.BeginTxFunc(ctx, pool, pgx.TxOptions{IsoLevel: pgx.ReadCommitted}, fn)
+		pgErr, ok := errors.AsType[*pgconn.PgError](err)
+		if !ok || pgErr.Code != deadlockDetected || retries == maxTxRetries {
+			return err
+		}
+	}
+}
+
+// Backoff returns a random delay between half of and the full min(base·2^retries, limit).
+func Backoff(base, limit time.Duration, retries int) time.Duration {
+	for ; retries > 0 && base < limit; retries-- {
+		base *= 2
+	}
+	base = min(base, limit)
+	return base/2 + rand.N(base/2+1)
+}
+
+// Sleep waits for d. It returns ctx.Err() if ctx is done first.
+func Sleep(ctx context.Context, d time.Duration) error {
+	select {
+	case <-time.After(d):
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}

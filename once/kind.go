@@ -1,0 +1,99 @@
+package once
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+
+	"once/internal/store"
+)
+
+// Kind is a type of operation, with parameters P and result R. Both are stored with encoding/json.
+// Define each kind once, as a package variable.
+type Kind[P, R any] struct {
+	name     string
+	identity func(P) ID
+	subject  func(P) (subjectType, id string)
+	location func(R) string
+}
+
+// NewKind defines a kind. Its name and the result of identity determine an operation's key, so changing either makes
+// every existing operation look new.
+func NewKind[P, R any](name string, identity func(P) ID) Kind[P, R] {
+	return Kind[P, R]{name: name, identity: identity}
+}
+
+// WithSubject returns a copy of k whose operations name the object that they belong to, such as ("order", "1001").
+// Package onceadmin can then list an object's operations.
+func (k Kind[P, R]) WithSubject(subject func(P) (subjectType, id string)) Kind[P, R] {
+	k.subject = subject
+	return k
+}
+
+// WithLocation returns a copy of k for which RunTx binds a key to the object that it has created. location returns
+// where that object is, or "" if there is none. See TxOptions.TTL.
+func (k Kind[P, R]) WithLocation(location func(R) string) Kind[P, R] {
+	k.location = location
+	return k
+}
+
+// Name returns the kind's name, which is Operation.Kind.
+func (k Kind[P, R]) Name() string { return k.name }
+
+// Key returns the key of the operation with the given parameters. See [ID.Key] for the errors.
+func (k Kind[P, R]) Key(params P) (Key, error) { return k.identity(params).Key(k.name) }
+
+// Params decodes the parameters of an operation of this kind.
+func (k Kind[P, R]) Params(op Operation) (params P, err error) {
+	if err := json.Unmarshal(op.Params, &params); err != nil {
+		return params, fmt.Errorf("decoding the parameters of %s %s: %w", op.Kind, op.Key, err)
+	}
+	return params, nil
+}
+
+// Result decodes the result of an operation of this kind. It returns the zero value if there is none.
+func (k Kind[P, R]) Result(op Operation) (result R, err error) {
+	if op.Result == nil {
+		return result, nil
+	}
+	if err := json.Unmarshal(op.Result, &result); err != nil {
+		return result, fmt.Errorf("decoding the result of %s %s: %w", op.Kind, op.Key, err)
+	}
+	return result, nil
+}
+
+// Handle registers the function that performs the kind's effect. It panics if the kind already has one.
+//
+// The handler runs under a lease with no transaction open. It may run again, from the start, after an error or a
+// crash, so it must reach its provider through [Call] or an adapter such as package oncestripe. See [Op.Finish] for
+// what its result means. A panic is treated like a crash.
+func (k Kind[P, R]) Handle(c *Client, handler func(ctx context.Context, op *Op, params P) (R, error)) {
+	if c.handlers[k.name] != nil {
+		panic(fmt.Sprintf("once: kind %q already has a handler", k.name))
+	}
+	c.handlers[k.name] = func(ctx context.Context, op *Op) (any, error) {
+		params, err := k.Params(op.Operation)
+		if err != nil {
+			return nil, &StuckError{Reason: ReasonInvalidParams, Err: err}
+		}
+		return handler(ctx, op, params)
+	}
+}
+
+// encode returns an Operation with the immutable fields set.
+func (k Kind[P, R]) encode(params P) (op Operation, err error) {
+	op.Kind = k.name
+	if op.Key, op.Identity, err = k.identity(params).encode(k.name); err != nil {
+		return op, err
+	}
+	if k.subject != nil {
+		op.SubjectType, op.SubjectID = k.subject(params)
+	}
+	if op.Params, err = store.Marshal(params); err == nil {
+		op.Fingerprint, err = store.Fingerprint(op.Params)
+	}
+	if err != nil {
+		return op, fmt.Errorf("encoding the parameters of %s %s: %w", k.name, op.Key, err)
+	}
+	return op, nil
+}

@@ -1,0 +1,62 @@
+// Package oncemigrate creates and upgrades the library's tables.
+//
+// Call [Up], or add the SQL in [Files] to your own migrations. Use one or the other for a given database.
+package oncemigrate
+
+import (
+	"context"
+	"embed"
+	"fmt"
+	"io/fs"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"once/internal/store"
+)
+
+// Files holds the migrations, named "NNN_description.sql" and applied in that order. Their table names are
+// unqualified, so set search_path to choose a schema.
+//
+//go:embed *.sql
+var Files embed.FS
+
+// Up applies the migrations that are missing from a schema, which it creates if necessary. An empty schema means
+// the first in search_path. Up runs in one transaction, so it is safe to interrupt, repeat and run concurrently.
+func Up(ctx context.Context, pool *pgxpool.Pool, schema string) error {
+	err := store.InTx(ctx, pool, func(tx pgx.Tx) error {
+		setup := `SELECT pg_advisory_xact_lock(hashtextextended('once_migrations', 0));`
+		if schema != "" {
+			name := pgx.Identifier{schema}.Sanitize()
+			setup += `CREATE SCHEMA IF NOT EXISTS ` + name + `; SET LOCAL search_path = ` + name + `;`
+		}
+		if _, err := tx.Exec(ctx, setup+`CREATE TABLE IF NOT EXISTS once_migrations (name text PRIMARY KEY)`); err != nil {
+			return err
+		}
+		return fs.WalkDir(Files, ".", func(name string, entry fs.DirEntry, err error) error {
+			if err != nil || entry.IsDir() {
+				return err
+			}
+			return apply(ctx, tx, name)
+		})
+	})
+	if err != nil {
+		return fmt.Errorf("migrating the operations schema: %w", err)
+	}
+	return nil
+}
+
+func apply(ctx context.Context, tx pgx.Tx, name string) error {
+	tag, err := tx.Exec(ctx, `INSERT INTO once_migrations VALUES ($1) ON CONFLICT DO NOTHING`, name)
+	if err != nil || tag.RowsAffected() == 0 {
+		return err
+	}
+	sql, err := Files.ReadFile(name)
+	if err == nil {
+		_, err = tx.Exec(ctx, string(sql))
+	}
+	if err != nil {
+		return fmt.Errorf("applying %s: %w", name, err)
+	}
+	return nil
+}

@@ -1,0 +1,124 @@
+// Package onceriver delivers operations through the River job queue (https://riverqueue.com).
+//
+// Add a [Worker] to your River client, give the once.Client a [Queue] for that River client, and run its sweeper.
+// A job only wakes an operation. Everything else is in the operation's row, so a duplicate job is harmless and the
+// sweeper replaces a lost one.
+package onceriver
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/riverqueue/river"
+	"github.com/riverqueue/river/rivertype"
+
+	"once"
+)
+
+// River priorities, of which lower numbers run first.
+const (
+	PriorityRecovery = 1
+	PriorityNormal   = 2
+)
+
+// Args are the arguments of a job.
+type Args struct {
+	Key         once.Key `json:"op_key"`
+	OpKind      string   `json:"kind"`
+	Early       bool     `json:"early,omitempty"` // see once.RunOptions
+	Traceparent string   `json:"traceparent,omitempty"`
+}
+
+// Kind implements river.JobArgs.
+func (Args) Kind() string { return "operation" }
+
+// InsertOpts implements river.JobArgsWithInsertOpts. A job fails only if it cannot reach the database.
+func (Args) InsertOpts() river.InsertOpts {
+	return river.InsertOpts{Priority: PriorityNormal, MaxAttempts: 10}
+}
+
+// Worker is the River worker that runs operations. Add it with river.AddWorker.
+type Worker struct {
+	river.WorkerDefaults[Args]
+	client *once.Client
+}
+
+// NewWorker returns a Worker for the handlers of client.
+func NewWorker(client *once.Client) *Worker { return &Worker{client: client} }
+
+// Work implements river.Worker.
+func (w *Worker) Work(ctx context.Context, job *river.Job[Args]) error {
+	_, err := w.client.Run(ctx, job.Args.Key, &once.RunOptions{Source: "queue", Early: job.Args.Early})
+	switch {
+	case job.Args.Early && errors.Is(err, once.ErrLeaseHeld):
+		// The lease holder may have read the status before it changed, so check again after it finishes.
+		return river.JobSnooze(time.Second)
+	case errors.Is(err, once.ErrUnknownKind):
+		return river.JobSnooze(5 * time.Second) // during a rollout, a newer worker will fetch it
+	case once.IsSkipped(err):
+		return nil
+	}
+	return err
+}
+
+// Queue is a once.Queue that inserts River jobs. Pass it to once.Client.SetQueue.
+type Queue struct {
+	Client *river.Client[pgx.Tx] // must use the same database as the once.Client
+	// Names maps operation kinds to River queues. Other kinds use the default queue.
+	Names map[string]string
+}
+
+// DeliverTx implements once.Queue. River's unique jobs cannot deduplicate deliveries, because the job of a dead worker
+// still counts as running.
+func (q Queue) DeliverTx(ctx context.Context, tx pgx.Tx, deliveries []once.Delivery) (err error) {
+	var jobs []river.InsertManyParams
+	latency := map[string]time.Duration{}
+	for _, d := range deliveries {
+		opts := &river.InsertOpts{Queue: cmp.Or(q.Names[d.Kind], river.QueueDefault), Priority: PriorityNormal}
+		if d.Recovery || d.Unclaimed > 0 {
+			opts.Priority = PriorityRecovery
+		}
+
+		// Recovery jobs skip the backlog, so an earlier one must have been lost. Any other job is probably still queued
+		// if the backlog is about as old, and a duplicate would add load.
+		if !d.Recovery && d.Unclaimed > 0 {
+			if _, ok := latency[opts.Queue]; !ok {
+				if latency[opts.Queue], err = q.latency(ctx, tx, opts.Queue); err != nil {
+					return err
+				}
+			}
+			if latency[opts.Queue] > d.Unclaimed*3/4 {
+				continue
+			}
+		}
+		args := Args{Key: d.Key, OpKind: d.Kind, Traceparent: d.Traceparent}
+		jobs = append(jobs, river.InsertManyParams{Args: args, InsertOpts: opts})
+	}
+	if len(jobs) == 0 {
+		return nil
+	}
+	if _, err := q.Client.InsertManyFastTx(ctx, tx, jobs); err != nil {
+		return fmt.Errorf("inserting %d jobs: %w", len(jobs), err)
+	}
+	return nil
+}
+
+// latency returns how long the oldest available job in a queue has been waiting, or 0 if there is none.
+func (q Queue) latency(ctx context.Context, tx pgx.Tx, queue string) (time.Duration, error) {
+	oldest, err := q.Client.JobListTx(ctx, tx, river.NewJobListParams().
+		Queues(queue).
+		States(rivertype.JobStateAvailable).
+		OrderBy(river.JobListOrderByScheduledAt, river.SortOrderAsc).
+		First(1))
+	if err != nil {
+		return 0, fmt.Errorf("measuring the latency of queue %s: %w", queue, err)
+	}
+	if len(oldest.Jobs) == 0 {
+		return 0, nil
+	}
+	return time.Since(oldest.Jobs[0].ScheduledAt), nil
+}
