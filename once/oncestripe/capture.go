@@ -1,0 +1,107 @@
+package oncestripe
+
+import (
+	"context"
+	"fmt"
+	"maps"
+
+	"github.com/stripe/stripe-go/v76"
+
+	"once"
+)
+
+// CaptureParams are the parameters of [Client.Capture].
+type CaptureParams struct {
+	PaymentIntent string
+	Amount        int64             // at most the authorized amount; Stripe releases the rest
+	Metadata      map[string]string // merged into the PaymentIntent's
+}
+
+// Capture captures an authorization. If that has ended in another way, such as by expiring, Capture returns the
+// PaymentIntent together with an error that wraps a [*Failure].
+//
+// Stripe captures or cancels a PaymentIntent at most once, whatever the idempotency key, and the PaymentIntent shows
+// which happened. Capture and Void read it first, so they recover from a crash or a restore at any later time.
+func (c *Client) Capture(ctx context.Context, op *once.Op, p CaptureParams) (*stripe.PaymentIntent, error) {
+	metadata := map[string]string{}
+	maps.Copy(metadata, p.Metadata)
+	metadata[MetadataCapture], p.Metadata = string(op.Key), metadata
+
+	intent, err := c.endAuthorization(ctx, op, "capture", p.PaymentIntent,
+		func(ctx context.Context) (*stripe.PaymentIntent, once.CallInfo, error) {
+			intent, call, err := c.requests.CaptureIntent(ctx, leaseKey(op, "capture"), p)
+			if e := AsError(err); e != nil && (e.Code == "amount_too_large" || e.Code == "charge_expired_for_capture") {
+				err = &Failure{Outcome: once.Failed, Code: e.Code, Detail: e.Error()}
+			}
+			return intent, call, err
+		})
+	switch {
+	case err != nil:
+		return nil, err
+	case intent.Status != stripe.PaymentIntentStatusSucceeded || intent.Metadata[MetadataCapture] != string(op.Key):
+		return intent, endedOtherwise(op, intent)
+	case intent.AmountReceived != p.Amount:
+		return intent, amountMismatch(intent.ID, intent.AmountReceived, intent.Currency, p.Amount)
+	}
+	return intent, nil
+}
+
+// Void cancels an authorization. If that has been captured, Void returns the PaymentIntent together with an error that
+// wraps a [*Failure].
+func (c *Client) Void(ctx context.Context, op *once.Op, paymentIntent string) (*stripe.PaymentIntent, error) {
+	intent, err := c.endAuthorization(ctx, op, "cancel", paymentIntent,
+		func(ctx context.Context) (*stripe.PaymentIntent, once.CallInfo, error) {
+			const reason = stripe.PaymentIntentCancellationReasonAbandoned
+			return c.requests.CancelIntent(ctx, leaseKey(op, "cancel"), paymentIntent, reason)
+		})
+	if err == nil && intent.Status != stripe.PaymentIntentStatusCanceled {
+		err = endedOtherwise(op, intent)
+	}
+	return intent, err
+}
+
+// endAuthorization sends a capture or void unless the authorization has ended. It returns a PaymentIntent that has
+// succeeded or is canceled, or an error.
+func (c *Client) endAuthorization(
+	ctx context.Context, op *once.Op, name, id string,
+	send func(context.Context) (*stripe.PaymentIntent, once.CallInfo, error),
+) (intent *stripe.PaymentIntent, _ error) {
+	var stale bool // another request got there first
+	_, err := once.Call(ctx, op, once.Step[struct{}]{
+		Name: name,
+		Lookup: func(ctx context.Context, call *once.CallInfo) (none struct{}, ended bool, err error) {
+			if intent, *call, err = c.requests.RetrieveIntent(ctx, id); err != nil {
+				return none, false, Decide(op, err)
+			}
+			return none, intent.Status != stripe.PaymentIntentStatusRequiresCapture, nil
+		},
+		Send: func(ctx context.Context, call *once.CallInfo) (none struct{}, err error) {
+			intent, *call, err = send(ctx)
+			if stale = call.Replayed || needsRetrieve(err); stale {
+				err = errNoProgress
+			}
+			return none, Decide(op, err)
+		},
+	})
+	if stale || err == nil && intent == nil {
+		intent, err = c.retrieve(ctx, op, id)
+	}
+	if err != nil {
+		return nil, Decide(op, err)
+	}
+
+	switch intent.Status {
+	case stripe.PaymentIntentStatusSucceeded, stripe.PaymentIntentStatusCanceled:
+		return intent, nil
+	case stripe.PaymentIntentStatusRequiresCapture:
+		return nil, Decide(op, errNoProgress)
+	case stripe.PaymentIntentStatusProcessing:
+		return nil, pollLater(op)
+	}
+	return nil, unexpectedStatus(intent)
+}
+
+func endedOtherwise(op *once.Op, intent *stripe.PaymentIntent) error {
+	detail := fmt.Sprintf("the authorization has already ended: %s is %s", intent.ID, intent.Status)
+	return Decide(op, &Failure{Outcome: once.Failed, Code: "authorization_ended", Detail: detail})
+}

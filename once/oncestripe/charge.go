@@ -1,0 +1,284 @@
+package oncestripe
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"time"
+
+	"github.com/stripe/stripe-go/v76"
+
+	"once"
+)
+
+// Payment is an amount to collect once, and the card for one attempt at it.
+type Payment struct {
+	// ID identifies the payment, such as "sub_7/2026-05". It must be the same for every card that is tried, and after a
+	// database restore. Each attempt is an operation of its own.
+	ID string
+
+	// These must be the same in every attempt.
+	Amount        int64
+	Currency      string
+	Description   string
+	Metadata      map[string]string
+	MethodTypes   []string // default "card"
+	ManualCapture bool     // only authorize; see Client.Capture
+
+	// Set Customer or Since, so that the payment can be found after its idempotency keys have expired. Since is the
+	// earliest time at which any attempt could have run, such as an invoice's due date, and must survive a restore.
+	Customer string
+	Since    time.Time
+
+	// These describe the attempt. With neither a PaymentMethod nor a ConfirmationToken, it can only adopt a payment.
+	PaymentMethod     string
+	ConfirmationToken string
+	OffSession        bool   // the customer is not present, so a request for 3D Secure is a decline
+	ReturnURL         string // where the customer returns after 3D Secure
+
+	// The remaining fields are optional.
+
+	// Generation is Charged.NextGeneration of the previous attempt. It saves requests, and skips a PaymentIntent that
+	// was paid and then returned. It must not come from anywhere else.
+	Generation int
+	// SingleAttempt means that no other card will be tried, so any failed PaymentIntent of the payment is this one's.
+	SingleAttempt bool
+	// Timeout cancels an attempt that is still unpaid this long after it first reached Stripe.
+	Timeout time.Duration
+	// Lookup replaces the search for the payment's PaymentIntents, and returns their IDs. See [LookupParams].
+	Lookup func(ctx context.Context, p LookupParams) ([]string, error)
+	// BeforeConfirm is called before the card is charged. It can return a *Failure to end the attempt.
+	BeforeConfirm func(ctx context.Context) error
+}
+
+// Charged is the result of [Client.Charge]. With an error, the PaymentIntent may be nil.
+type Charged struct {
+	*stripe.PaymentIntent
+	Adopted        bool // another attempt confirmed it, possibly one that a restore has erased
+	Retrieved      bool // it was read back rather than just confirmed, so it may have been refunded or disputed
+	NextGeneration int  // see Payment.Generation
+}
+
+// Charge makes one attempt at a payment. Without an error, the PaymentIntent is paid or, with ManualCapture,
+// authorized. If the attempt has definitely failed, the error wraps a [*Failure], and another card can be tried.
+//
+// A payment has a sequence of PaymentIntents, numbered by generation, of which at most one can still succeed. The
+// create key depends only on the payment and the generation, and the generation advances only when Stripe shows that
+// the current one cannot be paid. Whatever a restore erases, an attempt therefore reaches the paid PaymentIntent
+// before it can create another.
+//
+// Two restores within a day that both lose a payment's history, combined with a stored 500 on its create request, can
+// still charge twice.
+func (c *Client) Charge(ctx context.Context, op *once.Op, p Payment) (Charged, error) {
+	if p.ID == "" || p.Customer == "" && p.Since.IsZero() && p.Lookup == nil {
+		return Charged{}, &once.StuckError{
+			Reason: once.ReasonInvalidParams, Err: errors.New("a payment needs an ID, and a Customer or Since"),
+		}
+	}
+	a := &attempt{Client: c, op: op, payment: p, saved: checkpoint{Generation: max(p.Generation, 1)}}
+	if err := op.Load(checkpointName, &a.saved); err != nil {
+		return Charged{}, err
+	}
+
+	err := a.run(ctx)
+	if f, failed := err.(*Failure); failed && !a.canceled {
+		err = a.failUnlessPaid(ctx, f)
+	}
+	return Charged{a.intent, a.saved.Adopted, a.retrieved, a.saved.Generation}, Decide(op, err)
+}
+
+// attempt is the state of a charge during one lease.
+type attempt struct {
+	*Client
+	op      *once.Op
+	payment Payment
+	saved   checkpoint
+
+	intent    *stripe.PaymentIntent // the latest state of the current PaymentIntent
+	retrieved bool                  // see Charged
+	canceled  bool                  // this lease has canceled it to end the attempt
+}
+
+const checkpointName = "charge"
+
+// checkpoint is the state that a charge keeps between leases.
+type checkpoint struct {
+	Intent         string    `json:"payment_intent,omitzero"`  // the current PaymentIntent, if any
+	Created        time.Time `json:"created,omitzero"`         // of the latest one
+	Generation     int       `json:"generation"`               // the one to create, once Intent cannot be paid
+	Adopted        bool      `json:"adopted,omitzero"`         // see Charged
+	Failure        *Failure  `json:"failure,omitzero"`         // why Intent is being canceled
+	Replacing      bool      `json:"replacing,omitzero"`       // Intent is being canceled, but the attempt goes on
+	AuthenticateBy time.Time `json:"authenticate_by,omitzero"` // 3D Secure deadline
+}
+
+const (
+	maxGenerationsPerLease = 25
+	maxSteps               = 3 // confirm, cancel after a decline, return
+)
+
+// errNextGeneration means that Stripe has shown that the current generation cannot be paid, and the attempt goes on.
+var errNextGeneration = errors.New("the PaymentIntent must be replaced")
+
+func (a *attempt) run(ctx context.Context) error {
+	for range maxGenerationsPerLease {
+		err := a.create(ctx)
+		if err == nil {
+			err = a.pay(ctx)
+		}
+		if !errors.Is(err, errNextGeneration) {
+			return err
+		}
+		a.saved = checkpoint{Generation: a.saved.Generation, Created: a.saved.Created}
+		if err := a.save(ctx); err != nil {
+			return err
+		}
+	}
+	return errNoProgress
+}
+
+// create sets a.intent to the attempt's PaymentIntent, or to an earlier one that is paid or processing.
+//
+// An abandoned attempt creates one too, and then cancels it: only the create key shows whether a restore has erased a
+// payment. A crash before the checkpoint leaves an unconfirmed PaymentIntent, which the same key returns.
+func (a *attempt) create(ctx context.Context) error {
+	if a.saved.Intent != "" {
+		return a.refresh(ctx, a.saved.Intent)
+	}
+	if found, err := a.lookUp(ctx, LookupParams{}); err != nil || found {
+		return err
+	}
+	switch {
+	case a.payment.PaymentMethod == "" && a.payment.ConfirmationToken == "":
+		return failureNothingToAdopt
+	case a.timedOut():
+		return failureTimeout
+	}
+
+	intent, err := track(ctx, a.op, func(ctx context.Context) (*stripe.PaymentIntent, once.CallInfo, error) {
+		return a.requests.CreateIntent(ctx, a.payment, a.saved.Generation)
+	})
+	if err != nil {
+		return a.recoverCreate(ctx, intent, err)
+	}
+	a.intent, a.retrieved = intent, false
+	return a.checkpoint(ctx)
+}
+
+// pay takes the PaymentIntent to a final status, or to one that the attempt must wait for.
+func (a *attempt) pay(ctx context.Context) (err error) {
+	for range maxSteps {
+		switch {
+		case a.mustCancel():
+			err = a.cancel(ctx)
+		case isFunded(a.intent):
+			return a.checkAmount()
+		case a.intent.Status == stripe.PaymentIntentStatusRequiresAction:
+			return a.waitForAuthentication()
+		case isUnpaid(a.intent):
+			err = a.confirm(ctx)
+		case a.intent.Status == stripe.PaymentIntentStatusProcessing:
+			return pollLater(a.op)
+		case a.intent.Status == stripe.PaymentIntentStatusCanceled && a.saved.Replacing:
+			return errNextGeneration
+		case a.intent.Status == stripe.PaymentIntentStatusCanceled:
+			return a.whyCanceled(a.intent)
+		default:
+			return unexpectedStatus(a.intent)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return errNoProgress
+}
+
+// confirm charges the card. Only confirming moves money, and a PaymentIntent can succeed only once, even after Stripe
+// has dropped the idempotency key.
+//
+// A crash after the call leaves a payment that only Stripe knows about. The next lease holder retrieves the
+// checkpointed PaymentIntent.
+func (a *attempt) confirm(ctx context.Context) error {
+	if a.payment.BeforeConfirm != nil {
+		err := a.payment.BeforeConfirm(ctx)
+		if f, failed := err.(*Failure); failed {
+			a.saved.Failure = f
+			return nil // the next step cancels it
+		}
+		if err != nil {
+			return err
+		}
+	}
+	intent, err := track(ctx, a.op, func(ctx context.Context) (*stripe.PaymentIntent, once.CallInfo, error) {
+		return a.requests.ConfirmIntent(ctx, a.op.Key.Call("confirm-"+a.intent.ID), a.intent.ID, a.payment)
+	})
+	if err != nil {
+		return a.recoverConfirm(ctx, err)
+	}
+	a.intent = intent
+	return nil
+}
+
+// checkAmount returns an error unless the PaymentIntent has captured, or with ManualCapture authorized, the amount.
+func (a *attempt) checkAmount() error {
+	intent, p := a.intent, a.payment
+	amount := intent.AmountReceived
+	switch {
+	case intent.Status == stripe.PaymentIntentStatusRequiresCapture && !p.ManualCapture:
+		return unexpectedStatus(intent)
+	case intent.Status == stripe.PaymentIntentStatusRequiresCapture:
+		amount = intent.AmountCapturable
+	case p.ManualCapture && intent.Amount == p.Amount:
+		amount = intent.Amount // already captured, possibly in part
+	}
+	if amount != p.Amount || !strings.EqualFold(string(intent.Currency), p.Currency) {
+		return amountMismatch(intent.ID, amount, intent.Currency, p.Amount)
+	}
+	return nil
+}
+
+// waitForAuthentication waits until a status check or the deadline, which starts when 3D Secure is first requested.
+func (a *attempt) waitForAuthentication() error {
+	if a.saved.AuthenticateBy.IsZero() {
+		a.saved.AuthenticateBy = a.op.UpdatedAt.Add(a.config.AuthenticationTimeout)
+		a.op.Store(checkpointName, a.saved)
+	}
+	return &once.SnoozeError{
+		After:  a.saved.AuthenticateBy.Sub(a.op.UpdatedAt),
+		Reason: ReasonRequiresAction, ExpectedUntil: a.saved.AuthenticateBy,
+	}
+}
+
+// checkpoint makes a.intent the attempt's own PaymentIntent.
+func (a *attempt) checkpoint(ctx context.Context) error {
+	a.saved.Intent, a.saved.Created = a.intent.ID, time.Unix(a.intent.Created, 0)
+	a.advancePast(generationOf(a.intent))
+	a.op.SetProviderRef(a.intent.ID)
+	return a.save(ctx)
+}
+
+func (a *attempt) save(ctx context.Context) error {
+	a.op.Store(checkpointName, a.saved)
+	return a.op.Save(ctx)
+}
+
+func (a *attempt) advancePast(generation int) {
+	a.saved.Generation = max(a.saved.Generation, generation+1)
+}
+
+func (a *attempt) timedOut() bool {
+	return a.payment.Timeout > 0 && sentBefore(a.op, a.payment.Timeout)
+}
+
+// isFunded reports whether a PaymentIntent is paid or authorized. It disregards refunds.
+func isFunded(intent *stripe.PaymentIntent) bool {
+	return intent.Status == stripe.PaymentIntentStatusSucceeded ||
+		intent.Status == stripe.PaymentIntentStatusRequiresCapture
+}
+
+// isUnpaid reports whether a PaymentIntent holds no money, but could still be confirmed or authenticated.
+func isUnpaid(intent *stripe.PaymentIntent) bool {
+	return intent.Status == stripe.PaymentIntentStatusRequiresPaymentMethod ||
+		intent.Status == stripe.PaymentIntentStatusRequiresConfirmation ||
+		intent.Status == stripe.PaymentIntentStatusRequiresAction
+}

@@ -1,0 +1,182 @@
+package oncestripe
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net/http"
+	"strings"
+
+	"github.com/stripe/stripe-go/v76"
+
+	"once"
+)
+
+// messageNotMade is shown to the customer when the card is not at fault.
+const messageNotMade = "The payment could not be made."
+
+var (
+	failureAbandoned = &Failure{
+		Outcome: once.Canceled, Code: "abandoned",
+		Detail: "abandoned by an operator", Message: "The payment was canceled.",
+	}
+	failureCanceled = &Failure{
+		Outcome: once.Canceled, Code: "canceled",
+		Detail: "the PaymentIntent was canceled", Message: "The payment was canceled.",
+	}
+	failureAuthenticationTimeout = &Failure{
+		Outcome: once.Canceled, Code: "authentication_abandoned",
+		Detail:  "the customer did not complete 3D Secure in time",
+		Message: "The payment was not confirmed with the bank in time.",
+	}
+	failureTimeout = &Failure{
+		Outcome: once.Canceled, Code: "provider_unavailable",
+		Detail: "the PaymentIntent could not be confirmed in time", Message: "The payment could not be made in time.",
+	}
+	failureWrongAmount = &Failure{
+		Outcome: once.Failed, Code: "amount_mismatch",
+		Detail: "the PaymentIntent was created with a different amount or currency", Message: messageNotMade,
+	}
+	failureNothingToAdopt = &Failure{
+		Outcome: once.Failed, Code: "payment_missing",
+		Detail: "the attempt has no payment method, and Stripe has no payment to adopt", Message: messageNotMade,
+	}
+)
+
+func declineFailure(e *Error) *Failure {
+	return &Failure{
+		Outcome: once.Declined, Code: cmp.Or(e.DeclineCode, e.Code), Detail: e.Error(), Message: e.CustomerMessage(),
+	}
+}
+
+// failureOf returns a Failure if retrying the create or confirm request that returned e cannot succeed.
+func (a *attempt) failureOf(e *Error) *Failure {
+	f := &Failure{Outcome: once.Failed, Detail: e.Error(), Message: messageNotMade}
+	switch class := e.Class(); {
+	case class == ClassDeclined:
+		return declineFailure(e)
+	case class == ClassInvalid && a.op.CancelRequested:
+		return failureAbandoned
+	case e.Code == "amount_too_small" || e.Code == "amount_too_large":
+		f.Code, f.Message = e.Code, "This amount cannot be charged to a card."
+	case class == ClassInvalid && a.op.Reason == ReasonRequestRejected:
+		f.Code = string(ReasonRequestRejected) // rejected again after an operator's retry
+	default:
+		return nil
+	}
+	return f
+}
+
+// recoverConfirm handles a confirm request that did not return the PaymentIntent's current state. If it returns nil,
+// the next step acts on that state or cancels the PaymentIntent.
+func (a *attempt) recoverConfirm(ctx context.Context, cause error) error {
+	if needsRetrieve(cause) {
+		// An earlier confirm decides the outcome. After a restore, it may even have used another card.
+		if err := a.refresh(ctx, a.intent.ID); err != nil || !isUnconfirmed(a.intent) {
+			return err
+		}
+	}
+	e, ok := errors.AsType[*Error](cause)
+	switch {
+	case errors.Is(cause, errReplayed), ok && e.Class() == ClassUnexpectedState:
+		return errNoProgress
+	case !ok:
+		return cause
+	case e.keyConflict(), e.Replayed && e.Status >= http.StatusInternalServerError:
+		a.saved.Replacing = true // Stripe repeats the error for as long as it keeps the key
+		return nil
+	}
+	if a.saved.Failure = a.failureOf(e); a.saved.Failure == nil {
+		return cause
+	}
+	return nil
+}
+
+// isUnconfirmed reports whether no card has been tried on a PaymentIntent that is still open.
+func isUnconfirmed(intent *stripe.PaymentIntent) bool {
+	return isUnpaid(intent) && intent.Status != stripe.PaymentIntentStatusRequiresAction &&
+		intent.LastPaymentError == nil
+}
+
+// mustCancel reports whether the PaymentIntent is unpaid and must not be confirmed or waited for.
+func (a *attempt) mustCancel() bool {
+	return isUnpaid(a.intent) && (a.saved.Replacing || a.reasonToCancel() != nil)
+}
+
+// reasonToCancel returns why an attempt with an unpaid PaymentIntent must end, or nil.
+func (a *attempt) reasonToCancel() *Failure {
+	authenticating := a.intent.Status == stripe.PaymentIntentStatusRequiresAction
+	switch {
+	case a.op.CancelRequested:
+		return failureAbandoned
+	case a.saved.Failure != nil:
+		return a.saved.Failure
+	case authenticating && !a.saved.AuthenticateBy.IsZero() && !a.op.UpdatedAt.Before(a.saved.AuthenticateBy):
+		return failureAuthenticationTimeout
+	case authenticating:
+		return nil
+	case a.intent.LastPaymentError != nil:
+		return declineFailure(AsError(a.intent.LastPaymentError))
+	case a.intent.Amount != a.payment.Amount || !strings.EqualFold(string(a.intent.Currency), a.payment.Currency):
+		return failureWrongAmount
+	case a.timedOut():
+		return failureTimeout
+	}
+	return nil
+}
+
+// cancel cancels the PaymentIntent, which could otherwise still succeed after the customer has paid with another.
+// If it has succeeded already, Stripe refuses and the next step returns the payment.
+//
+// A crash after the call leaves a canceled PaymentIntent that does not say why, so the reason is checkpointed first.
+func (a *attempt) cancel(ctx context.Context) error {
+	reason := stripe.PaymentIntentCancellationReasonDuplicate
+	if f := a.reasonToCancel(); f != nil {
+		a.saved.Failure, a.saved.Replacing, reason = f, false, stripe.PaymentIntentCancellationReasonAbandoned
+	}
+	if err := a.save(ctx); err != nil {
+		return err
+	}
+	intent, err := a.sendCancel(ctx, a.intent.ID, reason)
+	if err == nil {
+		a.intent, a.canceled = intent, !a.saved.Replacing
+	}
+	if !needsRetrieve(err) {
+		return err
+	}
+	if err := a.refresh(ctx, a.intent.ID); err != nil || !isUnpaid(a.intent) {
+		return err
+	}
+	return errNoProgress
+}
+
+func (a *attempt) sendCancel(
+	ctx context.Context, id string, reason stripe.PaymentIntentCancellationReason,
+) (*stripe.PaymentIntent, error) {
+	return track(ctx, a.op, func(ctx context.Context) (*stripe.PaymentIntent, once.CallInfo, error) {
+		return a.requests.CancelIntent(ctx, leaseKey(a.op, "cancel-"+id), id, reason)
+	})
+}
+
+func (a *attempt) whyCanceled(intent *stripe.PaymentIntent) *Failure {
+	switch {
+	case a.saved.Failure != nil:
+		return a.saved.Failure
+	case intent.LastPaymentError != nil:
+		return declineFailure(AsError(intent.LastPaymentError))
+	}
+	return failureCanceled
+}
+
+// failUnlessPaid returns f, unless Stripe has a payment from a later attempt that a restore has erased. It is not needed
+// right after canceling the PaymentIntent, because one that was still open has no successor.
+func (a *attempt) failUnlessPaid(ctx context.Context, f *Failure) error {
+	found, err := a.lookUp(ctx, LookupParams{Complete: true})
+	if _, alsoFailed := err.(*Failure); alsoFailed || err == nil && !found {
+		return f
+	}
+	if err != nil {
+		return err
+	}
+	return a.pay(ctx) // sends nothing, because the PaymentIntent is paid or processing
+}

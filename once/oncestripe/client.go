@@ -1,0 +1,200 @@
+// Package oncestripe charges, captures, voids and refunds through Stripe from a once handler, so that money moves at
+// most once despite crashes, lost responses, stored errors, expired idempotency keys and database restores.
+//
+// Call [Client.Charge], [Client.Capture], [Client.Void] or [Client.Refund], each at most once per operation, and return
+// its error from the handler. The error already says whether to retry, wait, decline or ask for an operator, and it
+// contains no secrets. Each method also carries out an operator's request to abandon the operation.
+//
+// Amounts are in the currency's minor unit. The package has been tested only against package stripesim.
+package oncestripe
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"time"
+
+	"github.com/stripe/stripe-go/v76"
+	"github.com/stripe/stripe-go/v76/client"
+
+	"once"
+	"once/internal/store"
+)
+
+// Reasons for which an operation waits, besides once.ReasonOutcomeUnknown.
+const (
+	ReasonRequiresAction      once.Reason = "requires_action"      // the customer must complete 3D Secure
+	ReasonProcessing          once.Reason = "processing"           // Stripe has no result yet
+	ReasonProviderBusy        once.Reason = "provider_busy"        // Stripe did not execute the request
+	ReasonProviderUnavailable once.Reason = "provider_unavailable" // Config.Around did not send the request
+)
+
+// Reasons for which an operation is stuck.
+const (
+	ReasonRequestRejected  once.Reason = "request_rejected"  // the request is invalid
+	ReasonAmountMismatch   once.Reason = "amount_mismatch"   // see ErrAmountMismatch
+	ReasonUnexpectedStatus once.Reason = "unexpected_status" // the PaymentIntent's status has no handler
+	ReasonServerError      once.Reason = "server_error"      // Stripe may still create a refund after a 500
+)
+
+// ErrAmountMismatch means that money has moved, but not the requested amount or currency. It marks the operation stuck,
+// and comes with Stripe's object.
+var ErrAmountMismatch = errors.New("amount mismatch")
+
+// Config configures a Client. Every field is optional.
+type Config struct {
+	// Installation distinguishes the services and databases that share a Stripe account. It prefixes every idempotency
+	// key and is sent as metadata. Changing it hides all earlier payments.
+	Installation string
+	// Timeout limits each request. The default is 10 seconds.
+	Timeout time.Duration
+	// KeyWindow is how long an idempotency key is relied on. The default is 20 hours; Stripe keeps keys for at
+	// least 24 (https://docs.stripe.com/api/idempotent_requests).
+	KeyWindow time.Duration
+	// AuthenticationTimeout is how long a customer has to complete 3D Secure. The default is 15 minutes.
+	AuthenticationTimeout time.Duration
+	// Around wraps every request, for a circuit breaker or metrics. It returns the result of send, or an Error with
+	// Throttled set if it does not call send.
+	Around func(ctx context.Context, send func() (once.CallInfo, *Error)) *Error
+}
+
+// Client runs payment operations. It is safe for concurrent use.
+type Client struct {
+	requests Requests
+	config   Config
+}
+
+// New returns a Client that sends requests through api. config may be nil.
+func New(api *client.API, config *Config) *Client {
+	var c Config
+	if config != nil {
+		c = *config
+	}
+	c.Timeout = cmp.Or(c.Timeout, 10*time.Second)
+	c.KeyWindow = cmp.Or(c.KeyWindow, 20*time.Hour)
+	c.AuthenticationTimeout = cmp.Or(c.AuthenticationTimeout, 15*time.Minute)
+	return &Client{requests: Requests{api: api, config: c}, config: c}
+}
+
+// Config returns the client's configuration, with the defaults filled in.
+func (c *Client) Config() Config { return c.config }
+
+// Requests returns the single requests from which the client's methods are built.
+func (c *Client) Requests() Requests { return c.requests }
+
+// Failure is why an operation has ended without moving money. It is wrapped in a once.FinalError.
+type Failure struct {
+	Outcome once.Outcome `json:"outcome"`
+	Code    string       `json:"code"`   // Stripe's decline or error code, or one of ours, such as "abandoned"
+	Detail  string       `json:"detail"` // for operators
+	// Message is for the customer of a charge. It is about this attempt only: after a restore, another may have paid.
+	Message string `json:"message"`
+}
+
+func (f *Failure) Error() string { return f.Detail }
+
+// Decide converts an [*Error] or a [*Failure] into the error that a handler should return, and returns any other error
+// unchanged. The methods of Client apply it themselves. It is for a handler's own requests to Stripe.
+func Decide(op *once.Op, err error) error {
+	switch e := err.(type) {
+	case *Failure:
+		return &once.FinalError{Outcome: e.Outcome, Err: e}
+	case *Error:
+		if IsRetryable(e) {
+			return retryLater(op, e)
+		}
+		return &once.StuckError{Reason: ReasonRequestRejected, Err: fmt.Errorf("the request was rejected: %w", e)}
+	}
+	return err
+}
+
+const minRetryDelay, maxRetryDelay = time.Second, time.Minute
+
+func retryLater(op *once.Op, e *Error) error {
+	snooze := &once.SnoozeError{
+		After: store.Backoff(minRetryDelay, maxRetryDelay, op.Attempts), Reason: ReasonProviderBusy, Err: e,
+	}
+	switch {
+	case e.Throttled:
+		// Nothing was sent, so Attempts does not grow. Back off by age instead.
+		delay := max(e.RetryAfter, min(op.Age()/8, maxRetryDelay/3))
+		snooze.After, snooze.Reason = delay+rand.N(2*delay+1), ReasonProviderUnavailable
+	case e.Lost || op.OutcomeUnknown:
+		snooze.Reason, snooze.OutcomeUnknown = once.ReasonOutcomeUnknown, e.Lost
+	}
+	return snooze
+}
+
+// errNoProgress means that a PaymentIntent reads as unchanged after a request to change it. The read may be stale,
+// so this is handled like a lost response.
+var errNoProgress = &Error{Message: "the PaymentIntent's status has not changed yet", Lost: true}
+
+// expectedProcessing is how long a card payment or refund may be pending at Stripe before it needs attention.
+const expectedProcessing = 24 * time.Hour
+
+// pollLater waits for Stripe to finish processing, which can take weeks. The interval grows with the operation's
+// age; a status check after a webhook normally ends the wait sooner.
+func pollLater(op *once.Op) error {
+	return &once.SnoozeError{
+		After:  min(max(op.Age()/4, 5*time.Second), time.Hour),
+		Reason: ReasonProcessing, ExpectedUntil: op.CreatedAt.Add(expectedProcessing),
+	}
+}
+
+func unexpectedStatus(intent *stripe.PaymentIntent) error {
+	return &once.StuckError{
+		Reason: ReasonUnexpectedStatus, OutcomeUnknown: true,
+		Err: fmt.Errorf("PaymentIntent %s has the unexpected status %s", intent.ID, intent.Status),
+	}
+}
+
+func amountMismatch(id string, actual int64, currency stripe.Currency, requested int64) error {
+	return &once.StuckError{Reason: ReasonAmountMismatch, Err: fmt.Errorf(
+		"%w: Stripe reports %d %s for %s, but %d was requested", ErrAmountMismatch, actual, currency, id, requested)}
+}
+
+// errReplayed means that Stripe returned a stored response. The object may have changed since, so only its ID can
+// be trusted.
+var errReplayed = errors.New("stripe replayed an earlier response")
+
+// track sends one request under the lease. It returns a replayed result together with errReplayed.
+func track[T any](
+	ctx context.Context, op *once.Op, request func(context.Context) (T, once.CallInfo, error),
+) (result T, _ error) {
+	err := op.Track(ctx, func(ctx context.Context) (call once.CallInfo, err error) {
+		if result, call, err = request(ctx); err == nil && call.Replayed {
+			err = errReplayed
+		}
+		return call, err
+	})
+	return result, err
+}
+
+// needsRetrieve reports whether an error from a write shows that another request got there first.
+func needsRetrieve(err error) bool {
+	if e, ok := errors.AsType[*Error](err); ok {
+		return e.Replayed || e.keyConflict() || e.Class() == ClassUnexpectedState
+	}
+	return errors.Is(err, errReplayed)
+}
+
+func (c *Client) retrieve(ctx context.Context, op *once.Op, id string) (*stripe.PaymentIntent, error) {
+	return track(ctx, op, func(ctx context.Context) (*stripe.PaymentIntent, once.CallInfo, error) {
+		return c.requests.RetrieveIntent(ctx, id)
+	})
+}
+
+// leaseKey returns a key that differs for each lease. Use it only for requests that Stripe applies at most once
+// whatever their key. With a fixed key, a stored 500 would be replayed for a day.
+//
+// A restore can reissue a fencing token and with it a key. Stripe then replays the request, which costs one retry.
+func leaseKey(op *once.Op, name string) string {
+	return op.Key.Call(fmt.Sprintf("%s-%d", name, op.Fence))
+}
+
+// sentBefore reports whether the operation first reached Stripe more than d ago.
+func sentBefore(op *once.Op, d time.Duration) bool {
+	return op.FirstSentAt != nil && op.UpdatedAt.Sub(*op.FirstSentAt) > d
+}

@@ -1,0 +1,176 @@
+package oncestripe
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"net/http"
+	"regexp"
+	"strings"
+	"time"
+
+	"github.com/stripe/stripe-go/v76"
+)
+
+// Error is a failed request. Unlike stripe-go's errors, which include the client secret, it is safe to log and store.
+type Error struct {
+	Message    string
+	Lost       bool          // the request was a write that may have taken effect
+	Throttled  bool          // Config.Around did not send it, because Stripe is failing or rate limiting us
+	RetryAfter time.Duration // if Throttled, the minimum delay before a retry
+
+	// Responded means that Stripe returned an error object (https://docs.stripe.com/api/errors), which
+	// supplies the remaining fields.
+	Responded   bool
+	Status      int
+	Type        string
+	Code        string
+	DeclineCode string
+	Param       string
+	Replayed    bool // this is the stored response to an earlier request with the same key
+	RequestID   string
+}
+
+// AsError returns the *Error in err's chain. It converts any other error, and returns nil for nil.
+func AsError(err error) *Error {
+	if e, ok := errors.AsType[*Error](err); ok || err == nil {
+		return e
+	}
+	if e, ok := errors.AsType[*stripe.Error](err); ok {
+		return &Error{
+			Message: Redact(e.Msg), Responded: true, Status: e.HTTPStatusCode,
+			Type: string(e.Type), Code: string(e.Code), DeclineCode: string(e.DeclineCode), Param: e.Param,
+			Replayed: isReplay(e.LastResponse), RequestID: e.RequestID,
+		}
+	}
+	text := htmlResponse.ReplaceAllString(Redact(err.Error()), "HTTP $1 with an HTML body")
+	return &Error{Message: "no valid response from Stripe: " + text}
+}
+
+// htmlResponse matches stripe-go's untyped error for a proxy's error page, which quotes the markup.
+var htmlResponse = regexp.MustCompile(`(?s)Couldn't deserialize JSON \(response status: (\d+), body sample: '<.*`)
+
+func (e *Error) Error() string {
+	if !e.Responded {
+		return e.Message
+	}
+	codes := strings.Fields(fmt.Sprintln(e.Status, e.Type, e.Code, e.DeclineCode, e.Param))
+	text := strings.Join(codes, " ") + ": " + e.Message
+	if e.Unauthorized() || e.RateLimited() || e.Status >= http.StatusInternalServerError {
+		return e.Cause() + ": " + text
+	}
+	return text
+}
+
+// Cause names a failure in plain words, without details of the request.
+func (e *Error) Cause() string {
+	switch {
+	case e.Unauthorized():
+		return "Stripe rejected the API key"
+	case e.RateLimited():
+		return "Stripe's rate limit was exceeded"
+	case e.Responded:
+		return "Stripe could not process the request"
+	}
+	return "Stripe is unreachable or sent an invalid response"
+}
+
+// RateLimited reports whether the account exceeded its rate limit. A lock_timeout is also a 429, but concerns
+// only one object.
+func (e *Error) RateLimited() bool {
+	return e.Status == http.StatusTooManyRequests && e.Code != "lock_timeout"
+}
+
+// Unauthorized reports whether Stripe rejected the API key.
+func (e *Error) Unauthorized() bool {
+	return e.Status == http.StatusUnauthorized || e.Status == http.StatusForbidden
+}
+
+// invalidPaymentMethod reports whether the customer's payment method or token is unknown, expired or already used.
+func (e *Error) invalidPaymentMethod() bool {
+	if e.Code == "" && e.Param == "" {
+		// Stripe sends no code with "The provided PaymentMethod was previously used …".
+		return strings.Contains(e.Message, "PaymentMethod")
+	}
+	return e.Code == "payment_intent_confirmation_token_invalid" ||
+		e.Param == "confirmation_token" || e.Param == "payment_method"
+}
+
+// CustomerMessage explains a decline to the customer. It does not reveal that a card is reported lost or stolen.
+func (e *Error) CustomerMessage() string {
+	switch cmp.Or(e.DeclineCode, e.Code) {
+	case "insufficient_funds":
+		return "Your card has insufficient funds."
+	case "expired_card":
+		return "Your card has expired."
+	case "incorrect_cvc", "invalid_cvc":
+		return "Your card's security code is incorrect."
+	case "processing_error":
+		return "An error occurred while processing your card."
+	case "authentication_required", "payment_intent_authentication_failure":
+		return "Your bank could not authenticate the payment."
+	}
+	if e.Type != "card_error" {
+		return "Your card details are no longer valid. Please enter them again."
+	}
+	return "Your card was declined."
+}
+
+// Class says what a failed request means for its operation.
+type Class string
+
+// Error classes.
+const (
+	ClassDeclined        Class = "declined"         // definitely refused; a new attempt may use another card
+	ClassRetryable       Class = "retryable"        // had no effect; retry with the same key
+	ClassUnknown         Class = "unknown"          // may have taken effect; retry with the same key
+	ClassUnexpectedState Class = "unexpected_state" // the object's status forbids it; retrieve the object
+	ClassThrottled       Class = "throttled"        // not sent; says nothing about earlier attempts
+	ClassInvalid         Class = "invalid"          // our request is wrong; needs an operator
+)
+
+// Class returns the error's class. It describes this request only: a 401 or a 429 says nothing about an earlier one
+// with the same key. See https://docs.stripe.com/error-low-level.
+func (e *Error) Class() Class {
+	switch {
+	case e.Throttled:
+		return ClassThrottled
+	case !e.Responded:
+		return ClassUnknown
+	case e.Code == "payment_intent_unexpected_state":
+		return ClassUnexpectedState
+	case e.Type == "card_error":
+		return ClassDeclined
+	case e.Type == "idempotency_error":
+		return ClassInvalid
+	case e.Status == http.StatusTooManyRequests, e.Unauthorized():
+		return ClassRetryable
+	case e.Status == http.StatusConflict, e.Status == http.StatusFailedDependency, e.Status >= 500:
+		return ClassUnknown
+	case e.invalidPaymentMethod():
+		return ClassDeclined
+	}
+	return ClassInvalid
+}
+
+// keyConflict reports whether the idempotency key was first used with other parameters.
+func (e *Error) keyConflict() bool {
+	return e.Type == "idempotency_error" && e.Code != "idempotency_key_in_use"
+}
+
+// IsRetryable reports whether a failed request may succeed later, once Stripe recovers or the API key is fixed.
+func IsRetryable(err error) bool {
+	if err == nil {
+		return false
+	}
+	class := AsError(err).Class()
+	return class == ClassRetryable || class == ClassUnknown || class == ClassThrottled
+}
+
+// IsNotFound reports whether the object does not exist, for example because test data was deleted.
+func IsNotFound(err error) bool { return err != nil && AsError(err).Status == http.StatusNotFound }
+
+var secretPattern = regexp.MustCompile(`(_secret_|\b(?:sk|rk)_(?:live|test)_|\bwhsec_)[A-Za-z0-9_+/=]+`)
+
+// Redact removes client secrets, API keys and webhook secrets from text.
+func Redact(text string) string { return secretPattern.ReplaceAllString(text, "[redacted]") }

@@ -1,0 +1,267 @@
+package oncestripe
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"net/http"
+	"strconv"
+	"time"
+
+	"github.com/stripe/stripe-go/v76"
+	"github.com/stripe/stripe-go/v76/client"
+
+	"once"
+)
+
+// Metadata keys that this package sets. They identify an object after a lost response or a database restore.
+const (
+	MetadataInstallation = "installation"      // Config.Installation, if set
+	MetadataPayment      = "payment_id"        // on a PaymentIntent: Payment.ID
+	MetadataGeneration   = "generation"        // on a PaymentIntent: its position in the payment's sequence, from 1
+	MetadataCapture      = "capture_operation" // on a PaymentIntent: the key of the operation that captured it
+	MetadataOperation    = "operation"         // on a refund: the key of the operation that created it
+)
+
+// Requests sends single requests, without the safeguards of [Client]. Use its reads for reconciliation, and its writes
+// only in tests of Stripe's behavior.
+//
+// Each method also returns a description of the request for once.Op.Track, and fails with an [*Error].
+type Requests struct {
+	api    *client.API
+	config Config
+}
+
+// Send sets params.Context and calls request, which must send one request with params. name labels it on the timeline.
+func (r Requests) Send(
+	ctx context.Context, name string, params *stripe.Params, request func() (*stripe.APIResponse, error),
+) (call once.CallInfo, _ error) {
+	send := func() (once.CallInfo, *Error) {
+		ctx, cancel := context.WithTimeout(ctx, r.config.Timeout)
+		defer cancel()
+		params.Context = ctx
+
+		start := time.Now()
+		response, err := request()
+		call = once.CallInfo{
+			Name: name, Key: stripe.StringValue(params.IdempotencyKey), DurationMS: time.Since(start).Milliseconds(),
+		}
+		e := AsError(err)
+		if e == nil {
+			call.RequestID, call.Status, call.Replayed = response.RequestID, response.StatusCode, isReplay(response)
+			return call, nil
+		}
+		e.Lost = call.Key != "" && e.Class() == ClassUnknown
+		call.RequestID, call.Status, call.Replayed = e.RequestID, e.Status, e.Replayed
+		call.Error, call.Lost = e.Error(), e.Lost
+		return call, e
+	}
+
+	var failure *Error
+	if r.config.Around != nil {
+		failure = r.config.Around(ctx, send)
+	} else {
+		_, failure = send()
+	}
+	if failure != nil {
+		return call, failure
+	}
+	return call, nil
+}
+
+func isReplay(r *stripe.APIResponse) bool {
+	return r != nil && r.Header.Get("Idempotent-Replayed") == "true"
+}
+
+// keyed returns the common parameters of a write.
+func (r Requests) keyed(key string) stripe.Params {
+	if r.config.Installation != "" {
+		key = r.config.Installation + "." + key
+	}
+	return stripe.Params{IdempotencyKey: &key}
+}
+
+// metadata returns the caller's metadata with our own members added.
+func (r Requests) metadata(callers, ours map[string]string) map[string]string {
+	all := map[string]string{}
+	maps.Copy(all, callers)
+	maps.Copy(all, ours)
+	if r.config.Installation != "" {
+		all[MetadataInstallation] = r.config.Installation
+	}
+	return all
+}
+
+func optional(s string) *string {
+	if s == "" {
+		return nil
+	}
+	return &s
+}
+
+// CreateIntent creates one of a payment's PaymentIntents without confirming it.
+// The key and the parameters do not depend on the card or the attempt.
+func (r Requests) CreateIntent(
+	ctx context.Context, p Payment, generation int,
+) (*stripe.PaymentIntent, once.CallInfo, error) {
+	key, err := once.ID{"paymentId": p.ID}.Key("payment")
+	if err != nil {
+		return nil, once.CallInfo{}, err
+	}
+	n := strconv.Itoa(generation)
+	params := &stripe.PaymentIntentParams{
+		Params: r.keyed(key.Call("create-" + n)), Amount: &p.Amount, Currency: &p.Currency,
+		Description: optional(p.Description), Customer: optional(p.Customer),
+		PaymentMethodTypes: stripe.StringSlice(p.MethodTypes),
+		Metadata:           r.metadata(p.Metadata, map[string]string{MetadataPayment: p.ID, MetadataGeneration: n}),
+	}
+	if len(p.MethodTypes) == 0 {
+		params.PaymentMethodTypes = stripe.StringSlice([]string{"card"})
+	}
+	if p.ManualCapture {
+		params.CaptureMethod = stripe.String("manual")
+	}
+	return r.sendIntent(ctx, "create", &params.Params, func() (*stripe.PaymentIntent, error) {
+		return r.api.PaymentIntents.New(params)
+	})
+}
+
+// ConfirmIntent charges or authorizes p's card.
+func (r Requests) ConfirmIntent(
+	ctx context.Context, key, id string, p Payment,
+) (*stripe.PaymentIntent, once.CallInfo, error) {
+	params := &stripe.PaymentIntentConfirmParams{Params: r.keyed(key), ReturnURL: optional(p.ReturnURL)}
+	if p.ConfirmationToken != "" {
+		params.ConfirmationToken = &p.ConfirmationToken
+		params.UseStripeSDK = stripe.Bool(false) // tokens default to true, which yields no 3D Secure redirect URL
+	} else {
+		params.PaymentMethod = &p.PaymentMethod
+	}
+	if p.OffSession {
+		params.OffSession = &p.OffSession
+	}
+	return r.sendIntent(ctx, "confirm", &params.Params, func() (*stripe.PaymentIntent, error) {
+		return r.api.PaymentIntents.Confirm(id, params)
+	})
+}
+
+// CancelIntent cancels an unpaid PaymentIntent or voids its authorization.
+func (r Requests) CancelIntent(
+	ctx context.Context, key, id string, reason stripe.PaymentIntentCancellationReason,
+) (*stripe.PaymentIntent, once.CallInfo, error) {
+	params := &stripe.PaymentIntentCancelParams{Params: r.keyed(key), CancellationReason: optional(string(reason))}
+	return r.sendIntent(ctx, "cancel", &params.Params, func() (*stripe.PaymentIntent, error) {
+		return r.api.PaymentIntents.Cancel(id, params)
+	})
+}
+
+// CaptureIntent captures an authorization.
+func (r Requests) CaptureIntent(
+	ctx context.Context, key string, p CaptureParams,
+) (*stripe.PaymentIntent, once.CallInfo, error) {
+	params := &stripe.PaymentIntentCaptureParams{Params: r.keyed(key), AmountToCapture: &p.Amount, Metadata: p.Metadata}
+	return r.sendIntent(ctx, "capture", &params.Params, func() (*stripe.PaymentIntent, error) {
+		return r.api.PaymentIntents.Capture(p.PaymentIntent, params)
+	})
+}
+
+// RetrieveIntent returns a PaymentIntent's current state, with its latest charge expanded.
+func (r Requests) RetrieveIntent(ctx context.Context, id string) (*stripe.PaymentIntent, once.CallInfo, error) {
+	params := &stripe.PaymentIntentParams{}
+	params.AddExpand("latest_charge")
+	return r.sendIntent(ctx, "retrieve", &params.Params, func() (*stripe.PaymentIntent, error) {
+		return r.api.PaymentIntents.Get(id, params)
+	})
+}
+
+func (r Requests) sendIntent(
+	ctx context.Context, name string, params *stripe.Params, request func() (*stripe.PaymentIntent, error),
+) (intent *stripe.PaymentIntent, call once.CallInfo, err error) {
+	call, err = r.Send(ctx, name, params, func() (_ *stripe.APIResponse, err error) {
+		intent, err = request()
+		if err != nil {
+			return nil, err
+		}
+		return intent.LastResponse, nil
+	})
+	if err != nil {
+		return nil, call, err
+	}
+	call.Result = string(intent.Status)
+	return intent, call, nil
+}
+
+// CreateRefund creates a refund for the operation with the given key.
+func (r Requests) CreateRefund(
+	ctx context.Context, key string, op once.Key, p RefundParams,
+) (*stripe.Refund, once.CallInfo, error) {
+	params := &stripe.RefundParams{
+		Params: r.keyed(key), PaymentIntent: &p.PaymentIntent,
+		Metadata: r.metadata(p.Metadata, map[string]string{MetadataOperation: string(op)}),
+	}
+	if !p.Remainder {
+		params.Amount = &p.Amount
+	}
+	return r.sendRefund(ctx, "refund", &params.Params, func() (*stripe.Refund, error) {
+		return r.api.Refunds.New(params)
+	})
+}
+
+// RetrieveRefund returns a refund's current state.
+func (r Requests) RetrieveRefund(ctx context.Context, id string) (*stripe.Refund, once.CallInfo, error) {
+	params := &stripe.RefundParams{}
+	return r.sendRefund(ctx, "retrieve", &params.Params, func() (*stripe.Refund, error) {
+		return r.api.Refunds.Get(id, params)
+	})
+}
+
+func (r Requests) sendRefund(
+	ctx context.Context, name string, params *stripe.Params, request func() (*stripe.Refund, error),
+) (refund *stripe.Refund, call once.CallInfo, err error) {
+	call, err = r.Send(ctx, name, params, func() (_ *stripe.APIResponse, err error) {
+		refund, err = request()
+		if err != nil {
+			return nil, err
+		}
+		return refund.LastResponse, nil
+	})
+	if err != nil {
+		return nil, call, err
+	}
+	call.Result = string(refund.Status)
+	return refund, call, nil
+}
+
+// Page is one page of a list, newest first.
+type Page[T any] struct {
+	Items []T
+	Next  string // the next page's cursor, which does not expire; empty on the last page
+}
+
+// ListPage returns the page after cursor of the list that list requests with params. Reading one page at a time gives
+// each request its own timeout. The default page size is 100.
+func ListPage[T any](
+	ctx context.Context, r Requests, params *stripe.ListParams, cursor string, list func() *stripe.Iter, id func(T) string,
+) (page Page[T], _ once.CallInfo, _ error) {
+	params.Single, params.StartingAfter = true, optional(cursor)
+	if params.Limit == nil {
+		params.Limit = stripe.Int64(100)
+	}
+	var common stripe.Params
+	call, err := r.Send(ctx, "find", &common, func() (*stripe.APIResponse, error) {
+		params.Context = common.Context
+		iter := list()
+		for iter.Next() {
+			item, ok := iter.Current().(T)
+			if !ok {
+				return nil, errors.New("the list has objects of another type")
+			}
+			page.Items = append(page.Items, item)
+		}
+		if len(page.Items) > 0 && iter.Meta().HasMore {
+			page.Next = id(page.Items[len(page.Items)-1])
+		}
+		return &stripe.APIResponse{StatusCode: http.StatusOK}, iter.Err()
+	})
+	return page, call, err
+}
