@@ -60,6 +60,9 @@ func (k Kind[P, R]) Request(params P, opts *Options) Request {
 	return Request{Options: orZero(opts), op: op, err: err}
 }
 
+// Key returns the key of the requested operation, or the reason why the request is invalid.
+func (r Request) Key() (Key, error) { return r.op.Key, r.err }
+
 // checkRoundTrip refuses parameters that would not reach the handler as the same operation.
 func (k Kind[P, R]) checkRoundTrip(op Operation) error {
 	decoded, err := k.Params(op)
