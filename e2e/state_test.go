@@ -72,7 +72,7 @@ func (d *demo) onlyEmail(t *testing.T, o order) simtest.Email {
 	unknown := query[struct{ N int }](t, d, `
 		SELECT expirations + (SELECT count(*) FROM operation_events WHERE op_key = op.op_key AND detail ? 'lost')
 		FROM operations op
-		WHERE subject_id = $1 AND kind = 'receipt-email'`, o.Number)[0].N
+		WHERE subject_id = $1 AND kind = 'receipt-email' AND identity ->> 'template' = 'paid'`, o.Number)[0].N
 
 	require.NotEmpty(t, emails)
 	require.LessOrEqual(t, len(emails), 1+unknown, "emails to %s", o.Email)
@@ -156,7 +156,7 @@ func (d *demo) requirePaidAfterDeclines(t *testing.T, o order, declines int) {
 		query[payment](t, d, `SELECT amount, currency, op_key FROM payments WHERE order_id = $1`, o.Number))
 	for _, from := range []string{
 		`receipts WHERE order_id = $1`,
-		`operations WHERE subject_id = $1 AND kind = 'receipt-email'`,
+		`operations WHERE subject_id = $1 AND kind = 'receipt-email' AND identity ->> 'template' = 'paid'`,
 		`outbox_messages WHERE subject_id = $1 AND topic = 'order.placed'`,
 		`outbox_messages WHERE subject_id = $1 AND topic = 'order.paid'`,
 	} {

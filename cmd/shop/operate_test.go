@@ -66,7 +66,8 @@ func TestOrderCommands_AreIdempotent(t *testing.T) {
 	require.Equal(t, 3, f.count(`refunds`))
 	require.Equal(t, 1, f.count(`additional_charges`))
 	require.Equal(t, len(commands), f.count(`operations WHERE outcome = 'succeeded'
-		AND (kind IN ('refund', 'capture', 'void', 'receipt-resend') OR kind = 'charge' AND NOT identity ? 'attempt')`))
+		AND (kind IN ('refund', 'capture', 'void') OR identity ->> 'template' = 'resend'
+			OR kind = 'charge' AND NOT identity ? 'attempt')`))
 	require.Equal(t, len(commands)+1, f.count(`audit_entries WHERE actor_id = 'command-line'`))
 	shop(t, exitOK, "verify")
 	shop(t, exitOK, "reconcile --all")

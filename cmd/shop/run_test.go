@@ -142,7 +142,7 @@ func TestWorker_AppliesDualApprovalToBulkItems(t *testing.T) {
 	f.exec(`UPDATE operations SET state = 'stuck', due_at = NULL, error = 'test'`)
 	f.exec(`INSERT INTO users (id, email, name, role) VALUES ('usr_ada', 'ada@example.com', 'Ada', 'operator')`)
 
-	service := actions.NewService(actions.Config{Pool: f.pool, Ops: ops, Orders: orders.NewStore(f.pool), Log: log})
+	service := actions.NewService(actions.Config{Pool: f.pool, Ops: ops, Log: log})
 	bulk := actions.BulkParams{
 		ID: actions.NewBulkID(), Action: actions.Replay, Selection: "stuck operations",
 		Filter: onceadmin.Filter{State: once.Stuck},

@@ -107,7 +107,7 @@ func newShop(t *testing.T) *shop {
 	s.ops = once.NewClient(pool, &once.Config{InTx: postgres.InTx, Hook: fault.Hook, Owner: "worker/1", LeaseTTL: time.Minute, Logger: discardLog})
 	s.events = payments.NewEvents(pool, s.ops, inst, discardLog)
 	s.actions = actions.NewService(
-		actions.Config{Pool: pool, Ops: s.ops, Orders: s.orders, Installation: inst, Log: discardLog})
+		actions.Config{Pool: pool, Ops: s.ops, Installation: inst, Log: discardLog})
 	queue, err := jobs.NewQueue(pool, s.ops, discardLog)
 	require.NoError(t, err)
 	s.relay = outbox.NewRelay(pool, queue.Dispatch, outbox.RelayOptions{IdleTimeout: time.Minute, Log: discardLog})

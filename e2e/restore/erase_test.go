@@ -134,7 +134,7 @@ func TestErase_SparesOtherCustomersAndWorkInFlight(t *testing.T) {
 	s.kill()
 	s.run("resend", other, "--reason", "lost")
 	require.Contains(t, s.fail("customer", "erase", "sal@example.com", "--yes"),
-		"order 1002 has a pending receipt.resend_requested message; order 1002 has a pending receipt-resend operation")
+		"order 1002 has a pending receipt-email operation")
 	require.Equal(t, "Ada sal@example.com", s.query(`SELECT name || ' ' || email FROM orders WHERE email <> ''`))
 	require.Equal(t, "Ada is sal@example.com, not [erased]", s.query(`SELECT reason FROM refunds`))
 	require.Equal(t, "for [erased]", s.query(`SELECT reason FROM captures`))

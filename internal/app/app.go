@@ -143,7 +143,7 @@ func newProcess(ctx context.Context, c Config, role string, log *slog.Logger) (_
 	p.relay = outbox.NewRelay(p.Pool, p.queue.Dispatch, outbox.RelayOptions{Log: log})
 	p.events = payments.NewEvents(p.Pool, p.ops, p.installation, log)
 	p.actions = actions.NewService(actions.Config{
-		Pool: p.Pool, Ops: p.ops, Orders: p.orders, Installation: p.installation,
+		Pool: p.Pool, Ops: p.ops, Installation: p.installation,
 		DualApprovalAbove: c.DualApprovalAbove, Wake: p.relay.Wake, Log: log,
 	})
 	return p, nil

@@ -72,7 +72,9 @@ func newFixture(t *testing.T) *fixture {
 	inst, err := installation.Load(f.ctx, pool)
 	require.NoError(t, err)
 	f.installationID = inst.ID
-	f.ops = once.NewClient(pool, &once.Config{InTx: postgres.InTx, Hook: fault.Hook, Owner: "test", LeaseTTL: time.Minute, Logger: log})
+	f.ops = once.NewClient(pool, &once.Config{
+		InTx: postgres.InTx, Hook: fault.Hook, Owner: "test", LeaseTTL: time.Minute, Logger: log,
+	})
 	f.gateway = stripe.NewGateway(stripe.Config{
 		SecretKey: "sk_test_jobs", BaseURL: f.stripeURL, Timeout: 30 * time.Second, Installation: inst.ID,
 	})

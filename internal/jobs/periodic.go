@@ -133,19 +133,19 @@ func (w *Worker) planReminders(ctx context.Context, now time.Time) error {
 }
 
 func (w *Worker) planReminderBatch(ctx context.Context, tx pgx.Tx, unpaid []orders.Unpaid, now time.Time) error {
-	var specs []once.Spec
+	var requests []once.Request
 	var keys []once.Key
 	for _, order := range unpaid {
 		expiry := order.PlacedAt.Add(w.config.OrderTTL)
 		if !expiry.After(now) {
 			continue
 		}
-		spec := receipts.ReminderSpec(order.ID, order.PublicID, now.Format(time.DateOnly), expiry)
-		key, err := spec.Key()
+		request := receipts.ReminderRequest(order.ID, order.PublicID, now.Format(time.DateOnly), expiry)
+		key, err := request.Key()
 		if err != nil {
 			return err
 		}
-		specs, keys = append(specs, spec), append(keys, key)
+		requests, keys = append(requests, request), append(keys, key)
 	}
 
 	// Planning a reminder again would be harmless, but would count as a replay on every run.
@@ -153,11 +153,11 @@ func (w *Worker) planReminderBatch(ctx context.Context, tx pgx.Tx, unpaid []orde
 	if err != nil {
 		return err
 	}
-	var b batch
+	var missing []once.Request
 	for i, key := range keys {
 		if !existing[key] {
-			b.specs = append(b.specs, specs[i])
+			missing = append(missing, requests[i])
 		}
 	}
-	return w.queue.submit(ctx, tx, onceadmin.SourceSchedule, b)
+	return w.queue.enqueue(ctx, tx, missing)
 }

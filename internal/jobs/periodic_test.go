@@ -17,12 +17,11 @@ import (
 
 func TestCleanup_DeletesOnlyExpiredData(t *testing.T) {
 	f := newFixture(t)
-	for _, kind := range []string{idempotency.FormKind, "stripe-event", "charge"} {
+	for _, name := range []string{idempotency.FormKind, "stripe-event", "charge"} {
 		for _, age := range []string{"29 days", "31 days"} {
-			op, err := f.ops.RunTx(f.ctx, once.Spec{Kind: kind, Identity: age}, once.TxOptions{},
-				func(context.Context, pgx.Tx, once.Key) (once.Completion, error) {
-					return once.Completion{Outcome: once.Succeeded}, nil
-				})
+			kind := once.NewKind[string, any](name, func(age string) once.ID { return once.ID{"age": age} })
+			op, err := kind.RunTx(f.ctx, f.ops, age, nil,
+				func(context.Context, pgx.Tx, once.Key) (any, error) { return nil, nil })
 			require.NoError(t, err)
 			f.exec(`
 				UPDATE operations
@@ -93,7 +92,7 @@ func TestReminders_ConcurrentRunsPlanOnePerAddress(t *testing.T) {
 	wg.Wait()
 
 	f.requireRows(1, `operations`)
-	f.requireRows(1, `operations WHERE subject_id = $1 AND identity ->> 'date' = '2026-06-11'`, latest.SubjectID())
+	f.requireRows(1, `operations WHERE subject_id = $1 AND identity ->> 'reference' = '2026-06-11'`, latest.SubjectID())
 }
 
 func TestReleaseStock_EndsHoldOfDeclinedOrder(t *testing.T) {

@@ -1,7 +1,7 @@
 // Package jobs connects the outbox and operations to the River job queue.
 //
-// [Queue.Dispatch] turns outbox messages into planned operations and jobs, and a [Worker] runs the jobs. To add an
-// operation kind, add a row to each of the two tables in registry.go.
+// [Queue.Dispatch] turns outbox messages into operations and jobs, and a [Worker] runs the jobs. registry.go has the
+// route of each topic and the queue of each operation kind.
 //
 // There are three types of job. An operation job only wakes an operation, so a duplicate is harmless and the sweeper
 // replaces a lost one. A sync job fetches an object's current state from Stripe. A periodic job runs a maintenance
@@ -10,6 +10,7 @@ package jobs
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 
@@ -22,6 +23,7 @@ import (
 	"once/onceadmin"
 	"once/onceriver"
 	"shop/internal/outbox"
+	"shop/internal/receipts"
 	"shop/internal/webhooks"
 )
 
@@ -43,18 +45,38 @@ func NewQueue(pool *pgxpool.Pool, ops *once.Client, log *slog.Logger) (*Queue, e
 	if err != nil {
 		return nil, fmt.Errorf("creating the job queue: %w", err)
 	}
-	names := map[string]string{}
-	for name, kind := range registry {
-		names[name] = kind.queue
-	}
-	ops.SetQueue(onceriver.Queue{Client: client, Names: names})
+	ops.SetQueue(onceriver.Queue{Client: client, Names: queues})
 	return &Queue{pool: pool, ops: ops, client: client, log: log}, nil
 }
 
-// batch collects the work for one transaction.
+// batch collects the work that the messages of one transaction call for.
 type batch struct {
-	specs []once.Spec // each is planned and gets a job
-	jobs  []river.InsertManyParams
+	requests []once.Request
+	jobs     []river.InsertManyParams
+}
+
+func (b *batch) add(m outbox.Message) error {
+	if jobFor, ok := jobRoutes[m.Topic]; ok {
+		args, err := jobFor(m)
+		b.jobs = append(b.jobs, river.InsertManyParams{Args: args})
+		return err
+	}
+
+	requestFor, ok := routes[m.Topic]
+	if !ok {
+		return fmt.Errorf("no route for topic %q", m.Topic)
+	}
+	if requestFor == nil {
+		return nil
+	}
+	request, err := requestFor(m.Payload)
+	if errors.Is(err, receipts.ErrNoEmail) {
+		return nil
+	}
+	// The operation's age counts from the message, because a restore may have erased an earlier dispatch.
+	request.Options = once.Options{RunAt: m.CreatedAt, Source: onceadmin.SourceRelay, Traceparent: m.Traceparent}
+	b.requests = append(b.requests, request)
+	return err
 }
 
 // Dispatch is the shop's outbox.Dispatch. The operations and jobs that the messages call for commit together with
@@ -62,15 +84,14 @@ type batch struct {
 func (q *Queue) Dispatch(ctx context.Context, tx pgx.Tx, messages []outbox.Message) error {
 	var b batch
 	for _, m := range messages {
-		route, ok := routes[m.Topic]
-		if !ok {
-			return fmt.Errorf("dispatching message %d: no route for topic %q", m.ID, m.Topic)
-		}
-		if err := route(&b, m); err != nil {
+		if err := b.add(m); err != nil {
 			return fmt.Errorf("dispatching %s message %d: %w", m.Topic, m.ID, err)
 		}
 	}
-	if err := q.submit(ctx, tx, onceadmin.SourceRelay, b); err != nil {
+	if err := q.enqueue(ctx, tx, b.requests); err != nil {
+		return err
+	}
+	if err := q.insert(ctx, tx, b.jobs); err != nil {
 		return err
 	}
 
@@ -79,15 +100,16 @@ func (q *Queue) Dispatch(ctx context.Context, tx pgx.Tx, messages []outbox.Messa
 	if err != nil {
 		return err
 	}
-	return q.submit(ctx, tx, onceadmin.SourceRelay, batch{specs: deliveries})
+	return q.enqueue(ctx, tx, deliveries)
 }
 
-// submit plans the batch's operations and inserts its jobs. A finished operation gets no job.
-func (q *Queue) submit(ctx context.Context, tx pgx.Tx, source string, b batch) error {
-	if _, err := q.ops.Plan(ctx, tx, source, b.specs...); err != nil {
-		return err
+// enqueue records operations and inserts their jobs. It fails if any request is refused.
+func (q *Queue) enqueue(ctx context.Context, tx pgx.Tx, requests []once.Request) error {
+	results, err := q.ops.EnqueueManyTx(ctx, tx, requests...)
+	for _, r := range results {
+		err = errors.Join(err, r.Err)
 	}
-	return q.insert(ctx, tx, b.jobs)
+	return err
 }
 
 func (q *Queue) insert(ctx context.Context, tx pgx.Tx, jobs []river.InsertManyParams) error {

@@ -1,18 +1,14 @@
 package jobs
 
 import (
-	"context"
 	"encoding/json"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
-	"once"
 	"once/onceadmin"
+	"shop/internal/orders"
 	"shop/internal/payments"
-	"shop/internal/platform/fault"
-	"shop/internal/receipts"
-	"shop/internal/webhooks"
 )
 
 // Deduplication must outlive River's job rows, which drain deletes.
@@ -50,7 +46,8 @@ func TestDispatch_EachMessageHasOneEffect(t *testing.T) {
 	f.exec(`UPDATE outbox_messages SET dispatched_at = NULL`)
 	f.dispatch()
 	f.requireRows(0, `river_job WHERE kind = 'operation'`)
-	f.requireRows(f.count(`operations`), `operation_events WHERE type = 'replayed' AND source = 'relay'`)
+	f.requireRows(2+4, `operation_events JOIN operations USING (op_key)
+		WHERE type = 'replayed' AND source = 'relay' AND (identity ? 'attempt' OR kind = 'receipt-email')`)
 	f.drain()
 	f.requireRows(0, unfinished)
 	f.requireRows(1, `refunds WHERE state = 'succeeded' AND amount = 300`)
@@ -80,10 +77,14 @@ func TestDispatch_FailureParksMessage(t *testing.T) {
 	f.requireRows(1, `outbox_messages WHERE dispatched_at IS NULL AND last_error LIKE '%no route%order.teleported%'`)
 }
 
-func TestRegistry_CoversEveryEmailKind(t *testing.T) {
-	for _, kind := range receipts.Kinds() {
-		require.Equal(t, queueEmail, registry[kind].queue, kind)
+func TestDispatch_RefusedRequestParksMessage(t *testing.T) {
+	f := newFixture(t)
+	for _, amount := range []int64{100, 200} {
+		f.publish(orders.TopicPaid, orders.StateChange{OrderID: 1, PublicID: "ord_1", Amount: amount})
+		f.dispatch()
 	}
+	f.requireRows(1, `river_job WHERE queue = 'email'`)
+	f.requireRows(1, `outbox_messages WHERE dispatched_at IS NULL AND last_error LIKE '%different parameters%'`)
 }
 
 func TestSweeper_Redelivery(t *testing.T) {
@@ -104,9 +105,8 @@ func TestSweeper_Redelivery(t *testing.T) {
 	f.requireRows(2, `river_job WHERE priority = 2`)
 
 	// An expired lease goes ahead of the backlog.
-	_, err := f.ops.Do(f.ctx, f.lastCharge(order).Key, once.RunOptions{},
-		func(context.Context, *once.Op) error { return fault.ErrInjected })
-	require.ErrorIs(t, err, fault.ErrInjected)
+	_, err := f.ops.Claim(f.ctx, f.lastCharge(order).Key, nil)
+	require.NoError(t, err)
 	f.exec(makeOverdue)
 	f.sweep()
 	f.requireRows(1, `river_job WHERE priority = 1`)
@@ -127,34 +127,13 @@ func TestSweeper_Redelivery(t *testing.T) {
 	f.requireEffects(effects{charges: 1, emails: 1})
 }
 
-func TestFairDelivery_LimitsOnlySlowEndpoints(t *testing.T) {
+func TestDispatch_QueuesOneDeliveryPerEndpoint(t *testing.T) {
 	f := newFixture(t)
-	const endpoints = 3
 	f.exec(`
 		INSERT INTO webhook_endpoints (id, merchant, url, secret)
 		SELECT 'we_' || repeat(chr(96 + i), 26), 'store', 'http://127.0.0.1:9/', decode(repeat('ab', 24), 'hex')
-		FROM generate_series(1, $1) i`, endpoints)
+		FROM generate_series(1, 3) i`)
 	f.place(visa)
 	f.dispatch()
-	f.requireRows(endpoints, `river_job WHERE queue = 'webhooks'`)
-	deliveries, err := onceadmin.NewQueries(f.pool).List(f.ctx, onceadmin.Filter{Kind: webhooks.DeliveryKind})
-	require.NoError(t, err)
-
-	fair := &fairDelivery{webhooks: f.services.Webhooks}
-	deliver := func(i int) once.Operation {
-		op, err := f.ops.Do(f.ctx, deliveries[i].Key, once.RunOptions{Early: true}, fair.deliver)
-		require.NoError(t, err)
-		return op
-	}
-	fair.slow.Store(deliveries[0].SubjectID, nil)
-	require.True(t, fair.slotsOf("store").TryAcquire(maxSlowDeliveries))
-
-	limited := deliver(0)
-	require.Equal(t, ReasonEndpointSlow, limited.Reason)
-	require.Zero(t, limited.Attempts)
-	require.Equal(t, 1, deliver(1).Attempts)
-
-	fair.slotsOf("store").Release(1)
-	require.Equal(t, 1, deliver(0).Attempts)
-	require.True(t, fair.slotsOf("store").TryAcquire(1), "the slot was not released")
+	f.requireRows(3, `river_job WHERE queue = 'webhooks'`)
 }

@@ -36,121 +36,86 @@ type Services struct {
 	Actions    *actions.Service
 }
 
-// registry maps each operation kind to its queue and handler.
-var registry = map[string]struct {
-	queue   string
-	handler func(Services) once.Handler
-}{
-	payments.ChargeKind:   {queuePayments, func(s Services) once.Handler { return s.Payments.Charge }},
-	payments.CaptureKind:  {queuePayments, func(s Services) once.Handler { return s.Payments.Capture }},
-	payments.VoidKind:     {queuePayments, func(s Services) once.Handler { return s.Payments.Void }},
-	payments.RefundKind:   {queuePayments, func(s Services) once.Handler { return s.Payments.Refund }},
-	payments.ReturnKind:   {queuePayments, func(s Services) once.Handler { return s.Payments.ReturnOrphan }},
-	payments.ShipmentKind: {queuePayments, func(s Services) once.Handler { return s.Payments.Ship }},
-	payments.EventKind:    {queuePayments, func(s Services) once.Handler { return s.Events.Handle }},
-
-	receipts.Kind:         {queueEmail, sendEmail},
-	receipts.ChargeKind:   {queueEmail, sendEmail},
-	receipts.RefundKind:   {queueEmail, sendEmail},
-	receipts.FailureKind:  {queueEmail, sendEmail},
-	receipts.ShipmentKind: {queueEmail, sendEmail},
-	receipts.ResendKind:   {queueEmail, sendEmail},
-	receipts.ReminderKind: {queueEmail, sendEmail},
-	webhooks.NoticeKind:   {queueEmail, func(s Services) once.Handler { return s.Webhooks.SendNotice }},
-
-	webhooks.DeliveryKind: {queueWebhooks, deliverWebhook},
-	actions.BulkKind:      {queueMaintenance, func(s Services) once.Handler { return s.Actions.RunBulk }},
+// queues lists the operation kinds that do not run on queuePayments.
+var queues = map[string]string{
+	receipts.Kind:         queueEmail,
+	webhooks.NoticeKind:   queueEmail,
+	webhooks.DeliveryKind: queueWebhooks,
+	actions.BulkKind:      queueMaintenance,
 }
 
-func sendEmail(s Services) once.Handler { return s.Receipts.Send }
-
-func deliverWebhook(s Services) once.Handler {
-	return (&fairDelivery{webhooks: s.Webhooks}).deliver
+func (s Services) register(client *once.Client) {
+	client.HandleFunc(payments.ChargeKind, s.Payments.Charge)
+	client.HandleFunc(payments.CaptureKind, s.Payments.Capture)
+	client.HandleFunc(payments.VoidKind, s.Payments.Void)
+	client.HandleFunc(payments.RefundKind, s.Payments.Refund)
+	client.HandleFunc(payments.ReturnKind, s.Payments.ReturnOrphan)
+	client.HandleFunc(payments.ShipmentKind, s.Payments.Ship)
+	client.HandleFunc(payments.EventKind, s.Events.Handle)
+	s.Receipts.Register(client)
+	s.Webhooks.Register(client)
+	s.Actions.Register(client)
 }
 
-// A route adds the work that a message calls for to a batch.
-type route func(b *batch, m outbox.Message) error
+// A route returns the operation that a message's payload calls for.
+type route func(payload []byte) (once.Request, error)
 
-// routes lists every outbox topic. The relay parks a message with any other topic.
+// routes and jobRoutes list every outbox topic. The relay parks a message with any other topic.
 var routes = map[outbox.Topic]route{
-	orders.TopicPlaced:             plan(payments.ChargeSpec),
-	payments.TopicRetry:            plan(payments.RetrySpec),
-	payments.TopicChargeRequested:  plan(payments.AdditionalChargeSpec),
-	payments.TopicCaptureRequested: plan(payments.CaptureSpec),
-	payments.TopicVoidRequested:    plan(payments.VoidSpec),
-	payments.TopicRefundRequested:  plan(payments.RefundSpec),
+	orders.TopicPlaced:              specRoute(payments.ChargeSpec),
+	payments.TopicRetry:             specRoute(payments.RetrySpec),
+	payments.TopicChargeRequested:   specRoute(payments.AdditionalChargeSpec),
+	payments.TopicCaptureRequested:  specRoute(payments.CaptureSpec),
+	payments.TopicVoidRequested:     specRoute(payments.VoidSpec),
+	payments.TopicRefundRequested:   specRoute(payments.RefundSpec),
+	payments.TopicShipmentRequested: specRoute(payments.ShipmentSpec),
 
-	orders.TopicPaid:           plan(receipts.PaymentSpec),
-	payments.TopicCharged:      plan(receipts.ChargeSpec),
-	payments.TopicRefunded:     plan(receipts.RefundSpec),
-	payments.TopicRefundFailed: planIf(receipts.FailureSpec),
-	receipts.TopicResend:       plan(receipts.ResendSpec),
-	webhooks.TopicRedelivery:   plan(webhooks.RedeliverySpec),
-	webhooks.TopicDisabled:     plan(webhooks.NoticeSpec),
+	orders.TopicPaid:           receipts.PaymentRequestFor,
+	orders.TopicShipped:        receipts.ShipmentRequestFor,
+	payments.TopicCharged:      receipts.ChargeRequestFor,
+	payments.TopicRefunded:     receipts.RefundRequestFor,
+	payments.TopicRefundFailed: receipts.FailureRequestFor,
+	webhooks.TopicDisabled:     webhooks.NoticeRequestFor,
 
-	payments.TopicShipmentRequested: plan(payments.ShipmentSpec),
-	orders.TopicShipped:             plan(receipts.ShipmentSpec),
+	// These need no operation of their own. See webhooks.Types for those that become merchant events.
+	orders.TopicAuthorized:      nil,
+	orders.TopicPaymentFailed:   nil,
+	orders.TopicNeedsReview:     nil,
+	orders.TopicCanceled:        nil,
+	orders.TopicExpired:         nil,
+	payments.TopicChargeFailed:  nil,
+	payments.TopicCaptured:      nil,
+	payments.TopicCaptureFailed: nil,
+	payments.TopicVoided:        nil,
+	payments.TopicVoidFailed:    nil,
+	payments.TopicDisputeOpened: nil,
+	payments.TopicDisputeClosed: nil,
+}
 
+func specRoute(specOf func(payload []byte) (once.Spec, error)) route {
+	return func(payload []byte) (once.Request, error) {
+		spec, err := specOf(payload)
+		return spec.Request(), err
+	}
+}
+
+// jobRoutes lists the topics that call for a job but no new operation.
+var jobRoutes = map[outbox.Topic]func(outbox.Message) (river.JobArgs, error){
 	payments.TopicCheck:             checkCharge,
 	payments.TopicSyncRefunds:       syncFromStripe,
 	payments.TopicSyncAuthorization: syncFromStripe,
 	payments.TopicSyncDispute:       syncFromStripe,
-
-	orders.TopicAuthorized:      publishOnly,
-	orders.TopicPaymentFailed:   publishOnly,
-	orders.TopicNeedsReview:     publishOnly,
-	orders.TopicCanceled:        publishOnly,
-	orders.TopicExpired:         publishOnly,
-	payments.TopicChargeFailed:  publishOnly,
-	payments.TopicCaptured:      publishOnly,
-	payments.TopicCaptureFailed: publishOnly,
-	payments.TopicVoided:        publishOnly,
-	payments.TopicVoidFailed:    publishOnly,
-	payments.TopicDisputeOpened: publishOnly,
-	payments.TopicDisputeClosed: publishOnly,
-}
-
-// plan routes a message to the operation that specOf derives from its payload.
-func plan(specOf func(payload []byte) (once.Spec, error)) route {
-	return planIf(func(payload []byte) (once.Spec, bool, error) {
-		spec, err := specOf(payload)
-		return spec, true, err
-	})
-}
-
-// planIf is plan for a topic on which only some messages need an operation.
-func planIf(specOf func(payload []byte) (once.Spec, bool, error)) route {
-	return func(b *batch, m outbox.Message) error {
-		spec, needed, err := specOf(m.Payload)
-		if err != nil || !needed {
-			return err
-		}
-		spec.CreatedAt = m.CreatedAt // a restore may have erased an earlier dispatch of this message
-		spec.Traceparent = m.Traceparent
-		b.specs = append(b.specs, spec)
-		return nil
-	}
 }
 
 // checkCharge wakes a charge before its retry is due.
-func checkCharge(b *batch, m outbox.Message) error {
+func checkCharge(m outbox.Message) (river.JobArgs, error) {
 	var check payments.Check
-	if err := json.Unmarshal(m.Payload, &check); err != nil {
-		return err
-	}
-	args := onceriver.Args{Key: check.OpKey, OpKind: payments.ChargeKind, Early: true, Traceparent: m.Traceparent}
-	b.jobs = append(b.jobs, river.InsertManyParams{Args: args})
-	return nil
+	err := json.Unmarshal(m.Payload, &check)
+	return onceriver.Args{Key: check.OpKey, OpKind: payments.ChargeKind, Early: true, Traceparent: m.Traceparent}, err
 }
 
-func syncFromStripe(b *batch, m outbox.Message) error {
+func syncFromStripe(m outbox.Message) (river.JobArgs, error) {
 	args := syncArgs{Topic: m.Topic, Traceparent: m.Traceparent}
-	if err := json.Unmarshal(m.Payload, &args.Request); err != nil {
-		return err
-	}
-	b.jobs = append(b.jobs, river.InsertManyParams{Args: args})
-	return nil
+	err := json.Unmarshal(m.Payload, &args.Request)
+	return args, err
 }
-
-// publishOnly is for topics that only produce merchant webhook events.
-func publishOnly(*batch, outbox.Message) error { return nil }

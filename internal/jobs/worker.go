@@ -67,12 +67,10 @@ type Worker struct {
 	client   *river.Client[pgx.Tx]
 }
 
-// NewWorker returns a Worker for every type of job.
+// NewWorker returns a Worker for every type of job. It registers the services' handlers, so call it once per Queue.
 func NewWorker(q *Queue, services Services, config Config) (*Worker, error) {
 	w := &Worker{queue: q, services: services, config: config.withDefaults()}
-	for name, kind := range registry {
-		q.ops.HandleFunc(name, kind.handler(services))
-	}
+	services.register(q.ops)
 
 	workers := river.NewWorkers()
 	river.AddWorker(workers, operationWorker{onceriver.NewWorker(q.ops), w.config.Wake})
@@ -137,14 +135,14 @@ type operationWorker struct {
 // Timeout lets an email wait for a slow mail server. Its lease is renewed meanwhile, so recovery from a crash takes
 // no longer. River's rescuer also honors this timeout.
 func (operationWorker) Timeout(job *river.Job[onceriver.Args]) time.Duration {
-	if registry[job.Args.OpKind].queue == queueEmail {
+	if queues[job.Args.OpKind] == queueEmail {
 		return mail.MaxSendDuration
 	}
 	return 0 // Config.JobTimeout
 }
 
 func (o operationWorker) Work(ctx context.Context, job *river.Job[onceriver.Args]) error {
-	if registry[job.Args.OpKind].queue != queueEmail { // emails append no messages
+	if queues[job.Args.OpKind] != queueEmail { // emails append no messages
 		defer o.wake()
 	}
 	return o.Worker.Work(ctx, job)

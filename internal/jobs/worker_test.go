@@ -14,6 +14,7 @@ import (
 	"github.com/riverqueue/river"
 	"github.com/stretchr/testify/require"
 
+	"once"
 	"once/onceriver"
 	"shop/internal/dev/testutil/simtest"
 	"shop/internal/payments"
@@ -154,7 +155,9 @@ func TestWorker_JobTimeoutDoesNotApplyToEmail(t *testing.T) {
 
 	_, err := f.pool.Exec(f.ctx, makeOverdue)
 	require.NoError(t, err)
-	f.Worker, err = NewWorker(f.queue, f.services, Config{JobTimeout: time.Nanosecond, DisablePeriodic: true})
+	queue, err := NewQueue(f.pool, once.NewClient(f.pool, new(f.ops.Config())), f.queue.log)
+	require.NoError(t, err)
+	f.Worker, err = NewWorker(queue, f.services, Config{JobTimeout: time.Nanosecond, DisablePeriodic: true})
 	require.NoError(t, err)
 	f.start(f.ctx)
 	f.awaitRows(1, `receipts`)

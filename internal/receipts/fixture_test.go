@@ -2,7 +2,6 @@ package receipts_test
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"testing"
 	"time"
@@ -51,7 +50,7 @@ func newFixture(t *testing.T) *fixture {
 	require.NoError(t, err)
 	f := &fixture{
 		t: t, pool: pool, inst: inst, inbox: inbox, transport: transport, orders: orders.NewStore(pool),
-		ops: once.NewClient(pool, &once.Config{InTx: postgres.InTx, Hook: fault.Hook, Owner: "worker/1", LeaseTTL: time.Hour}),
+		ops: once.NewClient(pool, &once.Config{InTx: postgres.InTx, Hook: fault.Hook, LeaseTTL: time.Hour}),
 	}
 	require.NoError(t, f.orders.Seed(ctx, "usd"))
 	f.order, f.receipt = f.place("ada@example.com")
@@ -81,34 +80,44 @@ func (f *fixture) place(email string) (order orders.Order, receipt once.Key) {
 		return err
 	}))
 	payload := fmt.Appendf(nil, `{"order_id":%d,"public_id":%q}`, order.ID, order.PublicID)
-	return order, f.plan(receipts.PaymentSpec(payload))
+	return order, f.plan(receipts.PaymentRequestFor(payload))
 }
 
-func (f *fixture) plan(spec once.Spec, err error) once.Key {
+func (f *fixture) plan(request once.Request, err error) once.Key {
 	require.NoError(f.t, err)
-	var planned []once.Enqueued
+	var results []once.Enqueued
 	require.NoError(f.t, postgres.InTx(ctx, f.pool, func(tx pgx.Tx) error {
-		planned, err = f.ops.Plan(ctx, tx, onceadmin.SourceRelay, spec)
+		results, err = f.ops.EnqueueManyTx(ctx, tx, request)
 		return err
 	}))
-	return planned[0].Key
+	require.NoError(f.t, results[0].Err)
+	return results[0].Key
 }
 
 func (f *fixture) service() *receipts.Service {
 	return receipts.NewService(f.pool, f.orders, receipts.NewSender(f.transport, from, f.inst), f.config)
 }
 
-// do ends any wait or lease and runs handler.
-func (f *fixture) do(ctx context.Context, key once.Key, h once.Handler) (once.Operation, error) {
-	f.exec(`UPDATE operations SET due_at = '2000-01-01' WHERE due_at IS NOT NULL`)
-	return f.ops.Do(ctx, key, once.RunOptions{}, h)
+// worker returns a client that sends with the fixture's current transport and configuration.
+func (f *fixture) worker() *once.Client {
+	client := once.NewClient(f.pool, new(f.ops.Config()))
+	f.service().Register(client)
+	return client
+}
+
+const makeOverdue = `UPDATE operations SET due_at = '2000-01-01' WHERE due_at IS NOT NULL`
+
+// do ends any wait or lease and makes one attempt.
+func (f *fixture) do(ctx context.Context, key once.Key) (once.Operation, error) {
+	f.exec(makeOverdue)
+	return f.worker().Run(ctx, key, nil)
 }
 
 // send retries an email until it is done or stuck.
 func (f *fixture) send(key once.Key) once.Operation {
 	f.t.Helper()
 	for {
-		op, err := f.do(ctx, key, f.service().Send)
+		op, err := f.do(ctx, key)
 		require.NoError(f.t, err)
 		if op.State != once.Waiting {
 			return op
@@ -119,9 +128,9 @@ func (f *fixture) send(key once.Key) once.Operation {
 
 // crash claims the receipt and abandons the lease.
 func (f *fixture) crash() {
-	crashed := errors.New("crashed")
-	_, err := f.do(ctx, f.receipt, func(context.Context, *once.Op) error { return crashed })
-	require.ErrorIs(f.t, err, crashed)
+	f.exec(makeOverdue)
+	_, err := f.ops.Claim(ctx, f.receipt, nil)
+	require.NoError(f.t, err)
 }
 
 func (f *fixture) requeue(op once.Operation) {

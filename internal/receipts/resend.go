@@ -2,9 +2,7 @@ package receipts
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
-	"fmt"
 	"regexp"
 	"strings"
 
@@ -13,12 +11,8 @@ import (
 	"once"
 	"once/onceadmin"
 	"shop/internal/orders"
-	"shop/internal/outbox"
 	"shop/internal/platform/apperr"
 )
-
-// TopicResend is the topic of a request to resend a receipt.
-const TopicResend outbox.Topic = "receipt.resend_requested"
 
 // ResendRequest is the input of [RequestResend]. All fields are required.
 type ResendRequest struct {
@@ -30,28 +24,7 @@ type ResendRequest struct {
 
 var resendIDPattern = regexp.MustCompile(`^[A-Za-z0-9_-]{1,64}$`)
 
-// resendMessage is the payload of TopicResend.
-type resendMessage struct {
-	ID      string   `json:"id"`
-	Receipt once.Key `json:"receipt"`
-	Params  params   `json:"params"` // of the original
-}
-
-func (m resendMessage) spec() once.Spec {
-	m.Params.Resend = m.ID + "/" + string(m.Receipt)
-	return m.Params.spec(ResendKind, map[string]any{"receipt": m.Receipt, "resendId": m.ID})
-}
-
-// ResendSpec returns the email for a TopicResend message.
-func ResendSpec(payload []byte) (once.Spec, error) {
-	var m resendMessage
-	if err := json.Unmarshal(payload, &m); err != nil {
-		return once.Spec{}, fmt.Errorf("decoding %s: %w", TopicResend, err)
-	}
-	return m.spec(), nil
-}
-
-// RequestResend plans a copy of a receipt in tx and records the request on both timelines. The copy is a new
+// RequestResend enqueues a copy of a receipt in tx and records the request on both timelines. The copy is a new
 // operation with its own Message-ID, so mail clients do not hide it as a duplicate.
 //
 // It returns apperr.Invalid for an incomplete request, apperr.NotFound for an unknown receipt, and apperr.Conflict
@@ -66,30 +39,27 @@ func RequestResend(
 
 	commands := onceadmin.NewCommands(tx)
 	original, err := commands.Lock(ctx, r.Receipt)
-	if errors.Is(err, once.ErrNotFound) || err == nil && !IsReceipt(original.Kind) {
+	if errors.Is(err, once.ErrNotFound) || err == nil && !IsReceipt(original) {
 		err = apperr.New(apperr.NotFound, "Receipt not found.")
 	}
 	if err != nil {
 		return "", false, err
 	}
-	message := resendMessage{ID: r.ID, Receipt: r.Receipt}
-	if err := json.Unmarshal(original.Params, &message.Params); err != nil {
-		return "", false, apperr.New(apperr.Conflict, "The receipt's stored parameters are invalid.").WithCause(err)
-	}
-
-	planned, err := ops.Plan(ctx, tx, onceadmin.SourceOperator, message.spec())
+	p := paramsOf(original)
+	p.ResendID, p.Original = r.ID, r.Receipt
+	enqueued, err := ops.EnqueueManyTx(ctx, tx, emailKind.Request(p, &once.Options{Source: onceadmin.SourceOperator}))
 	if err != nil {
 		return "", false, err
 	}
-	key = planned[0].Key
-	if !planned[0].Created {
-		return key, true, nil
+	key = enqueued[0].Key
+	if !enqueued[0].Created {
+		return key, true, enqueued[0].Err
 	}
 	if original.State != once.Done && original.State != once.Stuck {
 		return "", false, apperr.New(apperr.Conflict, "The original receipt is still being sent.")
 	}
 
-	order, err := orders.Get(ctx, tx, message.Params.OrderID)
+	order, err := orders.Get(ctx, tx, p.OrderID)
 	if err != nil {
 		return "", false, err
 	}
@@ -101,8 +71,5 @@ func RequestResend(
 		return "", false, err
 	}
 	action.Effect = key
-	if err := commands.RecordAction(ctx, original.Key, action); err != nil {
-		return "", false, err
-	}
-	return key, false, outbox.Append(ctx, tx, TopicResend, original.SubjectType, original.SubjectID, message)
+	return key, false, commands.RecordAction(ctx, original.Key, action)
 }

@@ -3,7 +3,6 @@ package receipts
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"regexp"
@@ -17,6 +16,7 @@ import (
 	"shop/internal/platform/fault"
 	"shop/internal/platform/installation"
 	"shop/internal/platform/mail"
+	"shop/internal/platform/postgres"
 )
 
 // Reasons for which an email waits or is stuck.
@@ -32,7 +32,6 @@ const (
 	maxCopies    = 2                   // unconfirmed attempts allowed on a transport without idempotency keys
 	retryPeriod  = 30 * 24 * time.Hour // long enough for an operator to fix the mail server
 	keyTTLMargin = 4 * time.Hour       // stop relying on an idempotency key this long before it expires
-	writeTimeout = 10 * time.Second    // for storing an attempt's outcome
 )
 
 var retryBackoff = backoff.Policy{Base: time.Second, Max: 30 * time.Minute}
@@ -70,8 +69,8 @@ type Result struct {
 	DuplicatePossible bool   `json:"duplicate_possible,omitzero"` // an earlier attempt may have been delivered
 }
 
-// checkpoint is saved only after something has gone wrong. A lost response is saved by the write that releases the
-// lease, so that one attempt cannot count as both a lost response and an expiration.
+// checkpoint is saved only by the write that releases the lease of an unfinished operation, so that one attempt
+// cannot count as both a lost response and an expiration.
 type checkpoint struct {
 	LostResponses int        `json:"lost_responses,omitzero"`
 	FirstLostAt   *time.Time `json:"first_lost_at,omitzero"`
@@ -82,64 +81,43 @@ type checkpoint struct {
 // attempt is one lease on an email operation.
 type attempt struct {
 	checkpoint
-	lease     *once.Op
+	op        *once.Op
 	transport mail.Transport
 	email     Email
 }
 
-// Send makes one attempt to send the email that render returns, and ends the lease.
-func (s *Sender) Send(ctx context.Context, lease *once.Op, render func() (Email, error)) (err error) {
-	a := &attempt{lease: lease, transport: s.transport}
-	if lease.Checkpoint != nil {
-		if err := json.Unmarshal(lease.Checkpoint, &a.checkpoint); err != nil {
-			return fmt.Errorf("decoding the checkpoint of %s: %w", lease.Key, err)
-		}
+// Send is the body of a handler. It makes one attempt to send the email that render returns.
+func (s *Sender) Send(ctx context.Context, op *once.Op, render func() (Email, error)) (_ *Result, err error) {
+	a := &attempt{op: op, transport: s.transport}
+	if err := op.Load("email", &a.checkpoint); err != nil {
+		return nil, err
 	}
+	op.Store("email", &a.checkpoint) // encoded when the lease ends
 	a.email, err = render()
-	a.email.Key, a.email.MessageID = lease.Key.Call("email"), string(lease.Key)+"@"+s.domain
+	a.email.Key, a.email.MessageID = op.Key.Call("email"), string(op.Key)+"@"+s.domain
 
 	switch {
 	case err != nil:
-		// Release the lease. If it expired, it would count as an unconfirmed attempt.
-		return a.retry(ctx, ReasonRenderFailed, err)
+		return nil, a.retry(ReasonRenderFailed, err)
 	case a.Accepted != nil:
-		return a.complete(ctx)
+		return a.succeed(), nil
 	case a.email.CancelReason != "":
-		return lease.Complete(ctx,
-			once.Completion{Outcome: once.Canceled, Error: a.email.CancelReason}, nil)
+		return nil, once.Cancel(errors.New(a.email.CancelReason))
 	case !a.maySend():
-		return a.markPossiblyDelivered(ctx)
-	}
-	return a.send(ctx)
-}
-
-func (a *attempt) send(ctx context.Context) error {
-	if err := fault.At(ctx, a.lease.Kind, "smtp", "before"); err != nil {
-		return a.retry(ctx, ReasonMailUnavailable, err)
-	}
-	var sendErr error
-	err := a.lease.Track(ctx, func(ctx context.Context) (call once.CallInfo, _ error) {
-		call, sendErr = a.submit(ctx)
-		return call, nil
-	})
-	if err == nil && a.transport.Name() != "smtp" {
-		err = fault.At(ctx, a.lease.Kind, "smtp", "after") // Call names its own fault point after the transport
+		return nil, a.markPossiblyDelivered()
 	}
 
+	if err := fault.At(ctx, op.Kind, "smtp", "before"); err != nil {
+		return a.handleFailure(err)
+	}
 	// A crash from here until the next commit leaves an unconfirmed attempt.
-	ctx, cancel := detach(ctx)
-	defer cancel()
-	if sendErr != nil {
-		return a.handleFailure(ctx, sendErr)
+	if err := op.Track(ctx, a.submit); err != nil {
+		return a.handleFailure(err)
 	}
-	if err == nil {
-		err = a.complete(ctx)
+	if s.transport.Name() != "smtp" {
+		err = fault.At(ctx, op.Kind, "smtp", "after") // Track names its own fault point after the transport
 	}
-	if a.Accepted != nil && a.lease.State == once.Running && !errors.Is(err, once.ErrLeaseLost) {
-		// Let the next lease holder complete the operation without sending again.
-		return errors.Join(err, a.lease.SaveCheckpoint(ctx, once.Checkpoint{Data: a.checkpoint}))
-	}
-	return err
+	return a.succeed(), err
 }
 
 // submit calls the provider and sets a.Accepted on success.
@@ -160,9 +138,8 @@ func (a *attempt) submit(ctx context.Context) (once.CallInfo, error) {
 		call.Error, call.Lost = a.mask(err.Error()), errors.Is(err, mail.ErrOutcomeUnknown)
 		return call, err
 	}
-	response = a.mask(response)
-	result.Response = once.CleanText(response)
-	call.Result, a.Accepted = response, &result
+	result.Response = postgres.CleanText(a.mask(response))
+	call.Result, a.Accepted = result.Response, &result
 	return call, nil
 }
 
@@ -174,38 +151,33 @@ func (a *attempt) mask(text string) string {
 	return regexp.MustCompile(`(?i)`+regexp.QuoteMeta(a.email.To)).ReplaceAllString(text, "[recipient]")
 }
 
-func (a *attempt) complete(ctx context.Context) error {
-	done := once.Completion{Outcome: once.Succeeded, Result: a.Accepted, ProviderRef: a.Accepted.MessageID}
-	return a.lease.Complete(ctx, done, func(ctx context.Context, tx pgx.Tx) error {
-		if a.email.Record == nil {
-			return nil
-		}
-		return a.email.Record(ctx, tx, *a.Accepted)
-	})
+func (a *attempt) succeed() *Result {
+	a.op.SetProviderRef(a.Accepted.MessageID)
+	if a.email.Record != nil {
+		a.op.OnCommit(func(ctx context.Context, tx pgx.Tx) error { return a.email.Record(ctx, tx, *a.Accepted) })
+	}
+	return a.Accepted
 }
 
-func (a *attempt) handleFailure(ctx context.Context, cause error) error {
+func (a *attempt) handleFailure(cause error) (*Result, error) {
 	switch {
 	case errors.Is(cause, mail.ErrConfiguration):
-		return a.retry(ctx, ReasonMailConfiguration, cause)
+		return nil, a.retry(ReasonMailConfiguration, cause)
 	case errors.Is(cause, mail.ErrBadRecipient):
-		return a.lease.Complete(ctx, once.Completion{
-			Outcome: once.Failed,
-			Result:  Result{MessageID: a.email.MessageID, DuplicatePossible: a.unconfirmed() > 0},
-			Error:   a.mask(cause.Error()),
-		}, nil)
+		result := &Result{MessageID: a.email.MessageID, DuplicatePossible: a.unconfirmed() > 0}
+		return result, once.Fail(errors.New(a.mask(cause.Error())))
 	case errors.Is(cause, mail.ErrOutcomeUnknown):
 		a.LostResponses++
-		a.FirstLostAt = cmp.Or(a.FirstLostAt, a.lease.ClaimedAt)
+		a.FirstLostAt = cmp.Or(a.FirstLostAt, a.op.ClaimedAt)
 		if !a.maySend() {
-			return a.markPossiblyDelivered(ctx)
+			return nil, a.markPossiblyDelivered()
 		}
 	}
-	return a.retry(ctx, ReasonMailUnavailable, cause)
+	return nil, a.retry(ReasonMailUnavailable, cause)
 }
 
 // unconfirmed returns the number of attempts that may have been delivered.
-func (a *attempt) unconfirmed() int { return a.lease.Expirations + a.LostResponses }
+func (a *attempt) unconfirmed() int { return a.op.Expirations + a.LostResponses }
 
 // maySend reports whether another attempt stays within the limit on duplicates.
 func (a *attempt) maySend() bool {
@@ -213,44 +185,31 @@ func (a *attempt) maySend() bool {
 	case n == 0:
 		return true
 	case n == a.StuckAfter:
-		return !a.lease.Early // unless this is a status check, an operator has requeued it
+		return !a.op.Early // unless this is a status check, an operator has requeued it
 	case a.transport.KeyTTL() == 0:
 		return n < maxCopies
 	}
-	firstSent := cmp.Or(a.lease.FirstSentAt, a.lease.ClaimedAt)
-	if a.lease.Expirations == 0 {
+	firstSent := cmp.Or(a.op.FirstSentAt, a.op.ClaimedAt)
+	if a.op.Expirations == 0 {
 		firstSent = cmp.Or(a.FirstLostAt, firstSent) // earlier attempts were refused, so they did not use the key
 	}
-	return a.lease.UpdatedAt.Sub(*firstSent) < a.transport.KeyTTL()-keyTTLMargin
+	return a.op.UpdatedAt.Sub(*firstSent) < a.transport.KeyTTL()-keyTTLMargin
 }
 
 // markPossiblyDelivered stops automatic retries.
-func (a *attempt) markPossiblyDelivered(ctx context.Context) error {
+func (a *attempt) markPossiblyDelivered() error {
 	a.StuckAfter = a.unconfirmed()
-	return a.lease.MarkStuck(ctx, once.StuckParams{
-		Reason: ReasonPossiblyDelivered, OutcomeUnknown: true, Checkpoint: a.checkpoint,
-		Error: "the email may have been delivered, and a retry could duplicate it; retry only if it did not arrive",
-	}, nil)
+	err := errors.New("the email may have been delivered, and a retry could duplicate it; " +
+		"retry only if it did not arrive")
+	return &once.StuckError{Reason: ReasonPossiblyDelivered, Err: err, OutcomeUnknown: true}
 }
 
-func (a *attempt) retry(ctx context.Context, reason once.Reason, cause error) error {
-	ctx, cancel := detach(ctx)
-	defer cancel()
-
-	unknown := a.unconfirmed() > 0
-	if a.lease.Age() >= retryPeriod {
-		return a.lease.MarkStuck(ctx, once.StuckParams{
-			Reason: ReasonMailRetriesExhausted, OutcomeUnknown: unknown, Checkpoint: a.checkpoint,
-			Error: fmt.Sprintf("sending failed after %d attempts: %v", a.lease.Claims, a.mask(cause.Error())),
-		}, nil)
+func (a *attempt) retry(reason once.Reason, cause error) error {
+	masked, unknown := errors.New(a.mask(cause.Error())), a.unconfirmed() > 0
+	if a.op.Age() >= retryPeriod {
+		err := fmt.Errorf("sending failed after %d attempts: %w", a.op.Claims, masked)
+		return &once.StuckError{Reason: ReasonMailRetriesExhausted, Err: err, OutcomeUnknown: unknown}
 	}
-	return a.lease.Wait(ctx, once.WaitParams{
-		After:  mail.RetryAfter(cause) + retryBackoff.Delay(int(a.lease.Claims-1)),
-		Reason: reason, Error: a.mask(cause.Error()), OutcomeUnknown: unknown, Checkpoint: a.checkpoint,
-	})
-}
-
-// detach returns a context that outlives a canceled job, so that a known outcome is still stored.
-func detach(ctx context.Context) (context.Context, context.CancelFunc) {
-	return context.WithTimeout(context.WithoutCancel(ctx), writeTimeout)
+	delay := mail.RetryAfter(cause) + retryBackoff.Delay(int(a.op.Claims-1))
+	return &once.SnoozeError{After: delay, Reason: reason, Err: masked, OutcomeUnknown: unknown}
 }

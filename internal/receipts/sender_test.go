@@ -57,7 +57,7 @@ func TestSender_RecoversDaysAfterConfigurationError(t *testing.T) {
 	eachTransport(t, func(t *testing.T, f *fixture) {
 		f.fail("reject_sender", 2)
 		for range 2 {
-			op, err := f.do(ctx, f.receipt, f.service().Send)
+			op, err := f.do(ctx, f.receipt)
 			require.NoError(t, err)
 			require.Equal(t, once.Waiting, op.State)
 			require.Equal(t, receipts.ReasonMailConfiguration, op.Reason)
@@ -90,7 +90,7 @@ func TestSender_SMTPSendsAtMostTwoCopies(t *testing.T) {
 	f.fail("accept_then_drop", 1000)
 	requirePossiblyDelivered(t, f.send(f.receipt))
 
-	op, err := f.ops.Do(ctx, f.receipt, once.RunOptions{Early: true}, f.service().Send)
+	op, err := f.worker().Run(ctx, f.receipt, &once.RunOptions{Early: true})
 	require.NoError(t, err)
 	emails := f.emails()
 	require.Len(t, emails, 2)
@@ -120,8 +120,9 @@ func TestSender_DoesNotResendAfterFailedCommit(t *testing.T) {
 	f := newFixture(t)
 	f.exec(`ALTER TABLE receipts ADD CONSTRAINT broken CHECK (false)`)
 	for range 3 {
-		_, err := f.do(ctx, f.receipt, f.service().Send)
-		require.ErrorContains(t, err, "broken")
+		op, err := f.do(ctx, f.receipt)
+		require.NoError(t, err)
+		require.Contains(t, op.Error, "broken")
 	}
 	f.exec(`ALTER TABLE receipts DROP CONSTRAINT broken`)
 	requireSentOnce(t, f)
@@ -132,7 +133,7 @@ func TestSender_RenderFailureIsNotAnAttempt(t *testing.T) {
 	f := newFixture(t)
 	f.exec(`ALTER TABLE orders RENAME TO unavailable`)
 	for range 3 {
-		op, err := f.do(ctx, f.receipt, f.service().Send)
+		op, err := f.do(ctx, f.receipt)
 		require.NoError(t, err)
 		require.Equal(t, receipts.ReasonRenderFailed, op.Reason)
 	}
@@ -154,7 +155,7 @@ func TestSender_CompletesAfterJobCancellation(t *testing.T) {
 	f := newFixture(t)
 	jobCtx, cancel := context.WithCancel(ctx)
 	f.transport = cancelAfterSend{f.transport, cancel}
-	op, err := f.do(jobCtx, f.receipt, f.service().Send)
+	op, err := f.do(jobCtx, f.receipt)
 	require.NoError(t, err)
 	require.True(t, op.Succeeded())
 }
@@ -208,11 +209,11 @@ func TestSender_ResendStopsBeforeKeyExpires(t *testing.T) {
 func TestSender_ResendKeyAgeCountsFromFirstLostResponse(t *testing.T) {
 	f := newFixture(t).useResend()
 	f.fail("error_with_effect", 1)
-	_, err := f.do(ctx, f.receipt, f.service().Send)
+	_, err := f.do(ctx, f.receipt)
 	require.NoError(t, err)
 	f.exec(`
 		UPDATE operations
-		SET checkpoint = checkpoint || jsonb_build_object('first_lost_at', now() - interval '21 hours')`)
+		SET checkpoint = jsonb_set(checkpoint, '{email,first_lost_at}', to_jsonb(now() - interval '21 hours'))`)
 	requirePossiblyDelivered(t, f.send(f.receipt))
 }
 
@@ -240,7 +241,7 @@ func TestSender_LostResponseThenCrashIsOneAttempt(t *testing.T) {
 	f := newFixture(t)
 	f.fail("accept_then_drop", 1)
 	f.exec(`ALTER TABLE operations ADD CONSTRAINT broken CHECK (state <> 'waiting')`)
-	_, err := f.do(ctx, f.receipt, f.service().Send)
+	_, err := f.do(ctx, f.receipt)
 	require.ErrorContains(t, err, "broken")
 	f.exec(`ALTER TABLE operations DROP CONSTRAINT broken`)
 

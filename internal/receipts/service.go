@@ -1,13 +1,12 @@
 // Package receipts sends customer email: receipts, shipment and refund failure notices and payment reminders.
 //
-// Each email is an operation. The Spec functions derive it from an outbox message, [Service] renders and records
-// it, and [Sender] handles delivery and retries. [Reader] lists what was sent.
+// Each email is an operation. The RequestFor functions derive it from an outbox message, [Service] renders and
+// records it, and [Sender] handles delivery and retries. [Reader] lists what was sent.
 package receipts
 
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
 	"strings"
 	"time"
@@ -51,19 +50,17 @@ func NewService(pool *pgxpool.Pool, orders *orders.Store, sender *Sender, c Conf
 	return &Service{pool: pool, orders: orders, sender: sender, config: c}
 }
 
-// Send is the once.Handler for every kind in [Kinds].
-func (s *Service) Send(ctx context.Context, lease *once.Op) error {
-	var p params
-	if err := lease.DecodeParams(&p); err != nil {
-		return err
-	}
+// Register makes client send emails.
+func (s *Service) Register(client *once.Client) { emailKind.Handle(client, s.send) }
+
+func (s *Service) send(ctx context.Context, op *once.Op, p params) (*Result, error) {
 	getOrder := s.orders.AwaitOrder // waits for an erasure in progress
-	if lease.Kind == Kind {
+	if template, _ := p.source(); template == typePaid {
 		// A payment receipt is requested under the order's lock, so an erasure is refused until it is done.
 		// Skip the row lock, which costs a write.
 		getOrder = s.orders.OrderByID
 	}
-	return s.sender.Send(ctx, lease, func() (email Email, err error) {
+	return s.sender.Send(ctx, op, func() (email Email, err error) {
 		order, err := getOrder(ctx, p.OrderID)
 		if err != nil {
 			return email, err
@@ -75,7 +72,7 @@ func (s *Service) Send(ctx context.Context, lease *once.Op) error {
 			return email, err
 		}
 		email.Record = func(ctx context.Context, tx pgx.Tx, r Result) error {
-			return insertReceipt(ctx, tx, lease.Key, p, email.Message, r)
+			return insertReceipt(ctx, tx, op.Key, p, email.Message, r)
 		}
 		if p.Type == typeReminder {
 			email.CancelReason, err = s.reminderCancelReason(ctx, p.Reference, order)
@@ -106,9 +103,9 @@ func (s *Service) Preview(ctx context.Context, key once.Key) (m mail.Message, ha
 	if err != nil {
 		return m, "", err
 	}
-	var p params
-	if err := json.Unmarshal(op.Params, &p); err != nil {
-		return m, "", fmt.Errorf("decoding the parameters of %s: %w", key, err)
+	p, err := emailKind.Params(op)
+	if err != nil {
+		return m, "", err
 	}
 	order, err := s.orders.OrderByID(ctx, p.OrderID)
 	if err != nil {

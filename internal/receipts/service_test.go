@@ -15,7 +15,6 @@ import (
 
 	"once"
 	"once/onceadmin"
-	"shop/internal/outbox"
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/postgres"
 	"shop/internal/receipts"
@@ -38,22 +37,20 @@ func TestSend_RendersAndRecordsEachType(t *testing.T) {
 	}
 
 	check(f.receipt, "paid", "", "$36.00")
-	check(f.plan(receipts.ChargeSpec(payload(`"id":"pay_1","purpose":"tip","amount":200`))), "charge", "pay_1", "$2.00")
+	tip := f.plan(receipts.ChargeRequestFor(payload(`"id":"pay_1","purpose":"tip","amount":200`)))
+	check(tip, "charge", "pay_1", "$2.00")
 
-	f.plan(receipts.RefundSpec(payload(`"refund_id":"rfd_1","amount":500,"paid":3600,"net":1500`)))
+	f.plan(receipts.RefundRequestFor(payload(`"refund_id":"rfd_1","amount":500,"paid":3600,"net":1500`)))
 	refund, err := receipts.ReceiptKey(f.order.PublicID, "rfd_1")
 	require.NoError(t, err)
 	check(refund, "refund", "rfd_1",
 		"$36.00", "Previous refunds -$16.00", "This refund -$5.00", "Adjusted total $15.00")
 
 	reversed := payload(`"refund_id":"rfd_1","amount":500,"reversed_at":"2026-01-02T00:00:00Z"`)
-	spec, ok, err := receipts.FailureSpec(reversed)
-	require.True(t, ok)
-	check(f.plan(spec, err), "refund_failed", "rfd_1", "$5.00")
+	check(f.plan(receipts.FailureRequestFor(reversed)), "refund_failed", "rfd_1", "$5.00")
 
-	_, ok, err = receipts.FailureSpec(payload(`"refund_id":"rfd_2","amount":500`))
-	require.NoError(t, err)
-	require.False(t, ok, "a refund that never succeeded has no email")
+	_, err = receipts.FailureRequestFor(payload(`"refund_id":"rfd_2","amount":500`))
+	require.ErrorIs(t, err, receipts.ErrNoEmail, "a refund that never succeeded has no email")
 }
 
 // Report: https://github.com/alphagov/email-alert-api/pull/1482
@@ -63,7 +60,7 @@ func TestSend_CancelsObsoleteReminder(t *testing.T) {
 	f.config.Zone = time.FixedZone("UTC+10", 10*3600)
 	f.config.Now = func(context.Context) (time.Time, error) { return now, nil }
 	remind := func(date string) once.Outcome {
-		return f.send(f.plan(receipts.ReminderSpec(f.order.ID, f.order.PublicID, date, now), nil)).Outcome
+		return f.send(f.plan(receipts.ReminderRequest(f.order.ID, f.order.PublicID, date, now), nil)).Outcome
 	}
 
 	f.exec(`UPDATE orders SET state = 'payment_failed'`)
@@ -101,12 +98,12 @@ func TestRequestResend_SendsOneCopyPerID(t *testing.T) {
 	wg.Wait()
 	require.EqualValues(t, 6, duplicates.Load())
 
-	messages, err := outbox.NewQueries(f.pool).List(ctx, outbox.Filter{Limit: 10})
+	copies, err := onceadmin.NewQueries(f.pool).List(ctx, onceadmin.Filter{Open: true})
 	require.NoError(t, err)
-	for _, m := range messages {
-		if m.Topic == receipts.TopicResend {
-			f.send(f.plan(receipts.ResendSpec(m.Payload)))
-		}
+	for _, op := range copies {
+		require.Equal(t, "Receipt resend", receipts.Label(op))
+		require.False(t, receipts.IsReceipt(op), "only an original can be resent")
+		f.send(op.Key)
 	}
 	emails := f.emails()
 	require.Len(t, emails, 3)
@@ -137,7 +134,7 @@ func TestRequestResend_DeliversFailedReceipt(t *testing.T) {
 
 func TestRequestResend_RejectsInvalidRequests(t *testing.T) {
 	f := newFixture(t)
-	reminder := f.plan(receipts.ReminderSpec(f.order.ID, f.order.PublicID, "2026-03-01", time.Now()), nil)
+	reminder := f.plan(receipts.ReminderRequest(f.order.ID, f.order.PublicID, "2026-03-01", time.Now()), nil)
 	for request, want := range map[receipts.ResendRequest]apperr.Kind{
 		{ID: "a", Receipt: f.receipt, Actor: "grace", Reason: "not sent yet"}: apperr.Conflict,
 		{ID: "a", Receipt: "unknown", Actor: "grace", Reason: "lost"}:         apperr.NotFound,

@@ -5,68 +5,84 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"once"
+	"once/onceadmin"
 	"shop/internal/orders"
 )
 
-// Operation kinds.
+// Kind is the kind of operation that sends an email to a customer.
+const Kind = "receipt-email"
+
+var emailKind = once.NewKind[params, *Result](Kind, params.identity).
+	WithSubject(func(p params) (string, string) { return orders.SubjectType, fmt.Sprint(p.OrderID) })
+
+// Templates. They are part of an email's identity, and are stored in receipts.kind.
 const (
-	Kind         = "receipt-email"    // receipt for an order's payment
-	ChargeKind   = "charge-receipt"   // receipt for an additional charge
-	RefundKind   = "refund-receipt"   // receipt for a refund
-	FailureKind  = "refund-failure"   // notice that a refund failed after it had succeeded
-	ShipmentKind = "shipment-email"   // notice that an order has shipped
-	ResendKind   = "receipt-resend"   // copy of a receipt, requested by an operator
-	ReminderKind = "payment-reminder" // daily reminder about an unpaid order
+	typePaid         = "paid"          // receipt for an order's payment
+	typeCharge       = "charge"        // receipt for an additional charge
+	typeRefund       = "refund"        // receipt for a refund
+	typeRefundFailed = "refund_failed" // notice that a refund failed after it had succeeded
+	typeReminder     = "reminder"      // daily reminder about an unpaid order
+	typeShipped      = "shipped"       // notice that an order has shipped
+	typeResend       = "resend"        // copy of a receipt, requested by an operator
 )
 
-// Kinds returns the operation kinds that [Service.Send] handles.
-func Kinds() []string {
-	return []string{Kind, ChargeKind, RefundKind, FailureKind, ShipmentKind, ResendKind, ReminderKind}
-}
-
-// IsReceipt reports whether kind is a receipt, which an operator can resend.
-func IsReceipt(kind string) bool { return kind == Kind || kind == ChargeKind || kind == RefundKind }
-
-// Email types, stored in receipts.kind.
-const (
-	typePaid         = "paid"
-	typeCharge       = "charge"
-	typeRefund       = "refund"
-	typeRefundFailed = "refund_failed"
-	typeReminder     = "reminder"
-	typeShipped      = "shipped"
-	typeResend       = "resend"
-)
-
-// identity uses public IDs, because a restore can give an order's number to another customer.
-type identity struct {
-	OrderID  string `json:"orderId"`
-	ChargeID string `json:"chargeId,omitempty"`
-	RefundID string `json:"refundId,omitempty"`
-	Date     string `json:"date,omitempty"`
+var labels = map[string]string{
+	typePaid: "Receipt email", typeCharge: "Charge receipt", typeRefund: "Refund receipt",
+	typeRefundFailed: "Refund failure", typeReminder: "Payment reminder", typeShipped: "Shipment email",
+	typeResend: "Receipt resend",
 }
 
 // params is an email's content, apart from the order's immutable fields. Amounts are in minor units.
 type params struct {
-	OrderID   int64     `json:"order_id"`
-	Type      string    `json:"receipt"`             // a resend keeps the type of its original
-	Reference string    `json:"reference,omitempty"` // charge ID, refund ID or reminder date
-	Amount    int64     `json:"amount,omitzero"`     // 0 means the order's total
-	Purpose   string    `json:"purpose,omitempty"`   // of a charge
-	Paid      int64     `json:"paid,omitzero"`       // captured for the order; 0 means its total
-	Net       int64     `json:"net,omitzero"`        // Paid minus all refunds so far
-	At        time.Time `json:"at,omitzero"`         // time of the event; for a reminder, the order's expiry
-	Resend    string    `json:"resend,omitempty"`    // "<resend ID>/<original key>"
+	OrderID       int64     `json:"order_id"`
+	OrderPublicID string    `json:"order_public_id"`
+	Type          string    `json:"receipt"`             // a resend keeps the type of its original
+	Reference     string    `json:"reference,omitempty"` // charge ID, refund ID or reminder date
+	Amount        int64     `json:"amount,omitzero"`     // 0 means the order's total
+	Purpose       string    `json:"purpose,omitempty"`   // of a charge
+	Paid          int64     `json:"paid,omitzero"`       // captured for the order; 0 means its total
+	Net           int64     `json:"net,omitzero"`        // Paid minus all refunds so far
+	At            time.Time `json:"at,omitzero"`         // time of the event; for a reminder, the order's expiry
+	ResendID      string    `json:"resend_id,omitempty"`
+	Original      once.Key  `json:"original,omitempty"` // of a resend
 }
 
-func (p params) spec(kind string, identity any) once.Spec {
-	return once.Spec{
-		Kind: kind, Identity: identity, SubjectType: orders.SubjectType, SubjectID: fmt.Sprint(p.OrderID), Params: p,
+// source returns an email's template, and what distinguishes it from the order's other emails with that template.
+func (p params) source() (template, reference string) {
+	if p.ResendID != "" {
+		return typeResend, p.ResendID + "/" + string(p.Original)
 	}
+	return p.Type, p.Reference
+}
+
+// identity uses public IDs, because a restore can give an order's number to another customer.
+func (p params) identity() once.ID {
+	template, reference := p.source()
+	return once.ID{"orderId": p.OrderPublicID, "template": template, "reference": reference}
+}
+
+// paramsOf returns the zero value unless op is an email with valid parameters.
+func paramsOf(op once.Operation) params {
+	if op.Kind != Kind {
+		return params{}
+	}
+	p, _ := emailKind.Params(op)
+	return p
+}
+
+// Label says which email op sends, such as "Refund receipt". It returns "" for any other operation.
+func Label(op once.Operation) string {
+	template, _ := paramsOf(op).source()
+	return labels[template]
+}
+
+// IsReceipt reports whether op sends an original receipt, which an operator can resend.
+func IsReceipt(op once.Operation) bool {
+	template, _ := paramsOf(op).source()
+	return template == typePaid || template == typeCharge || template == typeRefund
 }
 
 // event holds the members of charge and refund messages that emails use.
@@ -93,81 +109,82 @@ func decodeEvent(payload []byte) (e event, err error) {
 	return e, nil
 }
 
-// PaymentSpec returns the receipt for an order.paid message.
-func PaymentSpec(payload []byte) (once.Spec, error) { return orderSpec(Kind, typePaid, payload) }
+// PaymentRequestFor returns the receipt for an order.paid message.
+func PaymentRequestFor(payload []byte) (once.Request, error) { return orderRequest(typePaid, payload) }
 
-// ShipmentSpec returns the email for an order.shipped message.
-func ShipmentSpec(payload []byte) (once.Spec, error) {
-	return orderSpec(ShipmentKind, typeShipped, payload)
+// ShipmentRequestFor returns the email for an order.shipped message.
+func ShipmentRequestFor(payload []byte) (once.Request, error) {
+	return orderRequest(typeShipped, payload)
 }
 
-func orderSpec(kind, emailType string, payload []byte) (once.Spec, error) {
+func orderRequest(template string, payload []byte) (once.Request, error) {
 	var c orders.StateChange
 	if err := json.Unmarshal(payload, &c); err != nil || c.PublicID == "" {
-		return once.Spec{}, fmt.Errorf("decoding an order message: %w", cmp.Or(err, errNoPublicID))
+		return once.Request{}, fmt.Errorf("decoding an order message: %w", cmp.Or(err, errNoPublicID))
 	}
-	return params{OrderID: c.OrderID, Type: emailType, Amount: c.Amount}.spec(kind, identity{OrderID: c.PublicID}), nil
+	p := params{OrderID: c.OrderID, OrderPublicID: c.PublicID, Type: template, Amount: c.Amount}
+	return emailKind.Request(p, nil), nil
 }
 
-// ChargeSpec returns the receipt for a charge.succeeded message.
-func ChargeSpec(payload []byte) (once.Spec, error) {
+// ChargeRequestFor returns the receipt for a charge.succeeded message.
+func ChargeRequestFor(payload []byte) (once.Request, error) {
 	e, err := decodeEvent(payload)
-	p := params{
-		OrderID: e.OrderID, Type: typeCharge, Reference: e.ChargeID,
+	return emailKind.Request(params{
+		OrderID: e.OrderID, OrderPublicID: e.OrderPublicID, Type: typeCharge, Reference: e.ChargeID,
 		Amount: e.Amount, Purpose: e.Purpose, At: e.ChargedAt.UTC(),
-	}
-	return p.spec(ChargeKind, identity{OrderID: e.OrderPublicID, ChargeID: e.ChargeID}), err
+	}, nil), err
 }
 
-// RefundSpec returns the receipt for a refund.succeeded message.
-func RefundSpec(payload []byte) (once.Spec, error) {
+// RefundRequestFor returns the receipt for a refund.succeeded message.
+func RefundRequestFor(payload []byte) (once.Request, error) {
 	e, err := decodeEvent(payload)
-	p := params{
-		OrderID: e.OrderID, Type: typeRefund, Reference: e.RefundID,
+	return emailKind.Request(params{
+		OrderID: e.OrderID, OrderPublicID: e.OrderPublicID, Type: typeRefund, Reference: e.RefundID,
 		Amount: e.Amount, Paid: e.Paid, Net: e.Net, At: e.RefundedAt.UTC(),
-	}
-	return p.spec(RefundKind, identity{OrderID: e.OrderPublicID, RefundID: e.RefundID}), err
+	}, nil), err
 }
 
-// FailureSpec returns the email for a refund.failed message. ok is false if the refund never succeeded, in which
-// case the customer has no receipt to correct.
-func FailureSpec(payload []byte) (spec once.Spec, ok bool, err error) {
+// ErrNoEmail means that a message is valid but calls for no email.
+var ErrNoEmail = errors.New("the message calls for no email")
+
+// FailureRequestFor returns the email for a refund.failed message. It returns ErrNoEmail if the refund never
+// succeeded, in which case the customer has no receipt to correct.
+func FailureRequestFor(payload []byte) (once.Request, error) {
 	e, err := decodeEvent(payload)
 	if err != nil || e.ReversedAt.IsZero() {
-		return spec, false, err
+		return once.Request{}, cmp.Or(err, ErrNoEmail)
 	}
-	p := params{
-		OrderID: e.OrderID, Type: typeRefundFailed, Reference: e.RefundID, Amount: e.Amount, At: e.ReversedAt.UTC(),
-	}
-	return p.spec(FailureKind, identity{OrderID: e.OrderPublicID, RefundID: e.RefundID}), true, nil
+	return emailKind.Request(params{
+		OrderID: e.OrderID, OrderPublicID: e.OrderPublicID, Type: typeRefundFailed, Reference: e.RefundID,
+		Amount: e.Amount, At: e.ReversedAt.UTC(),
+	}, nil), nil
 }
 
-// ReminderSpec returns an unpaid order's reminder for a date (YYYY-MM-DD in the shop's time zone).
+// ReminderRequest returns an unpaid order's reminder for a date (YYYY-MM-DD in the shop's time zone).
 // The date is part of the identity, so restarts and daylight saving changes cannot add a second reminder.
-func ReminderSpec(orderID int64, orderPublicID, date string, expiresAt time.Time) once.Spec {
-	p := params{OrderID: orderID, Type: typeReminder, Reference: date, At: expiresAt.UTC()}
-	return p.spec(ReminderKind, identity{OrderID: orderPublicID, Date: date})
+func ReminderRequest(orderID int64, orderPublicID, date string, expiresAt time.Time) once.Request {
+	return emailKind.Request(params{
+		OrderID: orderID, OrderPublicID: orderPublicID, Type: typeReminder, Reference: date, At: expiresAt.UTC(),
+	}, &once.Options{Source: onceadmin.SourceSchedule})
 }
 
 // ReceiptKey returns the key of a refund's receipt or, if refundID is empty, of the order's payment receipt.
 func ReceiptKey(orderPublicID, refundID string) (once.Key, error) {
-	kind := RefundKind
+	p := params{OrderPublicID: orderPublicID, Type: typeRefund, Reference: refundID}
 	if refundID == "" {
-		kind = Kind
+		p.Type = typePaid
 	}
-	return once.Spec{Kind: kind, Identity: identity{OrderID: orderPublicID, RefundID: refundID}}.Key()
+	return emailKind.Key(p)
 }
 
 // References returns the additional charge or the refund that an email describes. Both are empty for the order's
 // payment receipt. ok is false for reminders, shipment notices and operations of other packages.
 func References(op once.Operation) (chargeID, refundID string, ok bool) {
-	var p params
-	if !slices.Contains(Kinds(), op.Kind) || json.Unmarshal(op.Params, &p) != nil ||
-		p.Type == typeReminder || p.Type == typeShipped {
-		return "", "", false
-	}
-	if p.Type == typeCharge {
+	switch p := paramsOf(op); p.Type {
+	case typeCharge:
 		return p.Reference, "", true
+	case typePaid, typeRefund, typeRefundFailed:
+		return "", p.Reference, true
 	}
-	return "", p.Reference, true
+	return "", "", false
 }

@@ -34,15 +34,13 @@ const selectSent = `
 	FROM receipts`
 
 func insertReceipt(ctx context.Context, tx pgx.Tx, key once.Key, p params, m mail.Message, r Result) error {
-	if p.Resend != "" {
-		p.Type, p.Reference = typeResend, p.Resend
-	}
+	template, reference := p.source()
 	_, err := tx.Exec(ctx, `
 		INSERT INTO receipts (order_id, kind, reference, op_key, message_id, recipient, content_hash, provider_response)
 		VALUES ($1, $2, $3, $4, $5, $6, $7, $8)`,
-		p.OrderID, p.Type, p.Reference, key, r.MessageID, m.To, contentHash(m), r.Response)
+		p.OrderID, template, reference, key, r.MessageID, m.To, contentHash(m), r.Response)
 	if err != nil {
-		return fmt.Errorf("recording the %s email for order %d: %w", p.Type, p.OrderID, err)
+		return fmt.Errorf("recording the %s email for order %d: %w", template, p.OrderID, err)
 	}
 	return nil
 }

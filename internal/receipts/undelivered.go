@@ -3,12 +3,12 @@ package receipts
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"slices"
 	"time"
 
 	"once"
 	"once/onceadmin"
+	"shop/internal/orders"
 )
 
 const (
@@ -21,21 +21,25 @@ const (
 func (r *Reader) Undelivered(ctx context.Context, otherKinds ...string) ([]once.Operation, error) {
 	ops := onceadmin.NewQueries(r.db)
 	failed, err := ops.List(ctx, onceadmin.Filter{
-		Kinds: append(Kinds(), otherKinds...), Outcome: once.Failed,
+		Kinds: append([]string{Kind}, otherKinds...), Outcome: once.Failed,
 		DoneWithin: undeliveredWindow, Limit: maxUndelivered,
 	})
 	if err != nil || len(failed) == 0 {
 		return nil, err
 	}
-	resends, err := ops.List(ctx, onceadmin.Filter{
-		Kind: ResendKind, Outcome: once.Succeeded, DoneWithin: undeliveredWindow, Sort: onceadmin.Oldest,
-	})
+	sentFilter := onceadmin.Filter{
+		Kind: Kind, Outcome: once.Succeeded, SubjectType: orders.SubjectType, Sort: onceadmin.Oldest,
+	}
+	for _, op := range failed {
+		sentFilter.SubjectIDs = append(sentFilter.SubjectIDs, op.SubjectID)
+	}
+	sent, err := ops.List(ctx, sentFilter)
 	if err != nil {
 		return nil, err
 	}
 
 	resentAt, seen := map[once.Key]time.Time{}, map[once.Key]bool{}
-	for _, op := range resends {
+	for _, op := range sent {
 		resentAt[originalKey(op)] = *op.FinishedAt
 	}
 	return slices.DeleteFunc(failed, func(op once.Operation) bool {
@@ -47,8 +51,4 @@ func (r *Reader) Undelivered(ctx context.Context, otherKinds ...string) ([]once.
 }
 
 // originalKey returns the key of the receipt that op resends, or else op's own key.
-func originalKey(op once.Operation) once.Key {
-	var identity struct{ Receipt once.Key }
-	_ = json.Unmarshal(op.Identity, &identity) // only a resend has this member
-	return cmp.Or(identity.Receipt, op.Key)
-}
+func originalKey(op once.Operation) once.Key { return cmp.Or(paramsOf(op).Original, op.Key) }

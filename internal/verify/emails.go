@@ -10,7 +10,7 @@ var emailsCheck = check{
 	Invariant: Invariant{NoDuplicateEmails, "No duplicate emails",
 		"Each receipt was recorded once and delivered under a single Message-ID."},
 	count: `
-		SELECT (SELECT count(*) FROM operations WHERE kind = ANY(@emails) AND created_at >= @since)
+		SELECT (SELECT count(*) FROM operations WHERE kind = @email AND created_at >= @since)
 			+ (SELECT count(*) FROM inbox)`,
 	queries: []string{unrecordedEmails, unfoundedEmails, repeatedEmails, undeliveredEmails, emailsWithOtherID},
 	extra:   (*snapshot).checkCopies,
@@ -21,7 +21,7 @@ const unrecordedEmails = `
 		false
 	FROM operations op
 	LEFT JOIN receipts r USING (op_key)
-	WHERE op.kind = ANY(@emails) AND op.outcome = 'succeeded' AND op.created_at >= @since
+	WHERE op.kind = @email AND op.outcome = 'succeeded' AND op.created_at >= @since
 	GROUP BY op.op_key
 	HAVING count(r.id) <> 1`
 
@@ -29,7 +29,7 @@ const unfoundedEmails = `
 	SELECT 'order ' || r.order_id, format('email %s is recorded, but %s', r.message_id, problem), false
 	FROM receipts r
 	JOIN orders o ON o.id = r.order_id
-	LEFT JOIN operations op ON op.op_key = r.op_key AND op.kind = ANY(@emails)
+	LEFT JOIN operations op ON op.op_key = r.op_key AND op.kind = @email
 	LEFT JOIN refunds f ON f.public_id = r.reference AND f.order_id = o.id
 	LEFT JOIN additional_charges a ON a.public_id = r.reference AND a.order_id = o.id,
 	LATERAL (
@@ -54,7 +54,7 @@ const repeatedEmails = `
 		false
 	FROM inbox
 	JOIN operations op USING (op_key)
-	WHERE op.kind = @receipt
+	WHERE op.kind = @email AND op.identity ->> 'template' = 'paid'
 	GROUP BY op.subject_id
 	HAVING count(DISTINCT message_id) > 1 AND max(received) >= @since`
 
@@ -70,7 +70,7 @@ const undeliveredEmails = `
 const emailsWithOtherID = `
 	SELECT DISTINCT 'order ' || op.subject_id, format('%L was also delivered as %s', subject, other.message_id), false
 	FROM inbox ours
-	JOIN operations op ON op.op_key = ours.op_key AND op.kind = ANY(@emails)
+	JOIN operations op ON op.op_key = ours.op_key AND op.kind = @email
 	JOIN inbox other USING (recipient, subject)
 	WHERE other.op_key IS NULL AND other.received >= op.created_at AND other.received >= @since`
 
@@ -84,7 +84,7 @@ func (s *snapshot) checkCopies(ctx context.Context, r *Result) error {
 		SELECT 'order ' || op.subject_id, format('delivered %s times with Message-ID %s', count(*), message_id)
 		FROM inbox
 		JOIN operations op USING (op_key)
-		WHERE op.kind = ANY(@emails)
+		WHERE op.kind = @email
 		GROUP BY op.subject_id, message_id
 		HAVING count(*) > 1 AND max(received) >= @since
 		ORDER BY 1, 2`, s.args)

@@ -41,7 +41,6 @@ type fixture struct {
 	*paymentstest.Fixture
 	sources  verify.Sources
 	relay    *outbox.Relay
-	emails   *receipts.Service
 	smtpAddr string
 }
 
@@ -62,7 +61,7 @@ func newFixture(t *testing.T) *fixture {
 	transport, err := mail.NewSMTP(mail.SMTPConfig{URL: "smtp://" + f.smtpAddr, From: from})
 	require.NoError(t, err)
 	sender := receipts.NewSender(transport, from, f.Installation)
-	f.emails = receipts.NewService(f.Pool, f.Orders, sender, receipts.Config{ShopURL: "http://shop.example"})
+	receipts.NewService(f.Pool, f.Orders, sender, receipts.Config{ShopURL: "http://shop.example"}).Register(f.Ops)
 	return f
 }
 
@@ -79,10 +78,13 @@ func (f *fixture) drain() {
 			return
 		}
 		for _, op := range pending {
+			if op.Kind == receipts.Kind {
+				_, err := f.Ops.Run(ctx, op.Key, nil)
+				require.NoError(f.T, err)
+				continue
+			}
 			handler := f.Handle
-			if slices.Contains(receipts.Kinds(), op.Kind) {
-				handler = f.emails.Send
-			} else if op.Kind == payments.EventKind {
+			if op.Kind == payments.EventKind {
 				handler = payments.NewEvents(f.Pool, f.Ops, f.Installation, f.Log).Handle
 			}
 			_, err := f.Ops.Do(ctx, op.Key, once.RunOptions{}, handler)

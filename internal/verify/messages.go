@@ -3,6 +3,7 @@ package verify
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 
 	"github.com/jackc/pgx/v5"
@@ -31,13 +32,15 @@ var messagesCheck = check{
 // ordersWithoutMessage accepts the operation as proof of a message that has been purged.
 const ordersWithoutMessage = `
 	SELECT 'order ' || o.id, format('%s, but has no %s message and no %s operation', o.state, t.topic, t.kind), false
-	FROM orders o, (VALUES (@placed::text, @charge::text), (@paid, @receipt)) AS t (topic, kind)
+	FROM orders o, (VALUES (@placed::text, @charge::text), (@paid, @email)) AS t (topic, kind)
 	WHERE o.placed_at >= @since AND (t.topic = @placed OR o.state = 'paid')
 		AND NOT EXISTS (
 			SELECT FROM outbox_messages WHERE topic = t.topic AND subject_type = 'order' AND subject_id = o.id::text
 		)
 		AND NOT EXISTS (
-			SELECT FROM operations WHERE kind = t.kind AND subject_type = 'order' AND subject_id = o.id::text
+			SELECT FROM operations
+			WHERE kind = t.kind AND subject_type = 'order' AND subject_id = o.id::text
+				AND (kind <> @email OR identity ->> 'template' = 'paid')
 		)`
 
 const requestsWithoutOperation = `
@@ -120,38 +123,31 @@ func (s *snapshot) checkDispatched(ctx context.Context, r *Result) error {
 	}
 }
 
-// specs is deliberately separate from the dispatcher's routes, so that a missing route is detected.
-var specs = map[outbox.Topic]func(payload []byte) (once.Spec, error){
-	orders.TopicPlaced:              payments.ChargeSpec,
-	orders.TopicPaid:                receipts.PaymentSpec,
-	payments.TopicRetry:             payments.RetrySpec,
-	payments.TopicChargeRequested:   payments.AdditionalChargeSpec,
-	payments.TopicCaptureRequested:  payments.CaptureSpec,
-	payments.TopicVoidRequested:     payments.VoidSpec,
-	payments.TopicRefundRequested:   payments.RefundSpec,
-	payments.TopicCharged:           receipts.ChargeSpec,
-	payments.TopicRefunded:          receipts.RefundSpec,
-	payments.TopicShipmentRequested: payments.ShipmentSpec,
-	orders.TopicShipped:             receipts.ShipmentSpec,
-	receipts.TopicResend:            receipts.ResendSpec,
-	webhooks.TopicDisabled:          webhooks.NoticeSpec,
-	payments.TopicRefundFailed: func(payload []byte) (once.Spec, error) {
-		spec, ok, err := receipts.FailureSpec(payload)
-		if !ok {
-			return once.Spec{}, err
-		}
-		return spec, err
+// routes is deliberately separate from the dispatcher's table, so that a missing route is detected.
+var routes = map[outbox.Topic]func(payload []byte) (once.Request, error){
+	orders.TopicPlaced: func(payload []byte) (once.Request, error) {
+		spec, err := payments.ChargeSpec(payload)
+		return spec.Request(), err
 	},
+	orders.TopicPaid:           receipts.PaymentRequestFor,
+	orders.TopicShipped:        receipts.ShipmentRequestFor,
+	payments.TopicCharged:      receipts.ChargeRequestFor,
+	payments.TopicRefunded:     receipts.RefundRequestFor,
+	payments.TopicRefundFailed: receipts.FailureRequestFor,
+	webhooks.TopicDisabled:     webhooks.NoticeRequestFor,
 }
 
 // expectedOperation returns the key of the operation that m requires, or "" if there is none.
 func expectedOperation(m outbox.Message) (once.Key, error) {
-	if specOf, ok := specs[m.Topic]; ok {
-		spec, err := specOf(m.Payload)
-		if err != nil || spec.Kind == "" {
+	if requestFor, ok := routes[m.Topic]; ok {
+		request, err := requestFor(m.Payload)
+		if errors.Is(err, receipts.ErrNoEmail) {
+			return "", nil
+		}
+		if err != nil {
 			return "", err
 		}
-		return spec.Key()
+		return request.Key()
 	}
 	var payload struct {
 		OpKey once.Key `json:"op_key"`

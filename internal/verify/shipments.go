@@ -12,7 +12,10 @@ const miscountedShipments = `
 	WITH recent AS (
 		SELECT id FROM orders WHERE shipped_at >= @since
 		UNION
-		SELECT subject_id::bigint FROM operations WHERE kind IN (@shipment, @shipment_email) AND created_at >= @since
+		SELECT subject_id::bigint
+		FROM operations
+		WHERE kind IN (@shipment, @email) AND created_at >= @since
+			AND (kind = @shipment OR identity ->> 'template' = 'shipped')
 	)
 	SELECT 'order ' || o.id, format('has %s %s, expected %s', n, effect, expected), false
 	FROM recent
@@ -25,7 +28,8 @@ const miscountedShipments = `
 		UNION ALL
 		SELECT 'shipment emails', count(*), false
 		FROM operations
-		WHERE subject_type = 'order' AND subject_id = o.id::text AND kind = @shipment_email
+		WHERE subject_type = 'order' AND subject_id = o.id::text AND kind = @email
+			AND identity ->> 'template' = 'shipped'
 		UNION ALL
 		SELECT 'order.shipped messages', count(*), o.shipped_at >= @retained
 		FROM outbox_messages

@@ -132,12 +132,10 @@ func queryArgs(since, checkedAt time.Time) pgx.NamedArgs {
 		"charge":       payments.ChargeKind,
 		"max_attempts": payments.MaxAttempts,
 		"refund":       payments.RefundKind,
-		"receipt":      receipts.Kind,
-		"emails":       receipts.Kinds(),
+		"email":        receipts.Kind,
 
-		"shipment":       payments.ShipmentKind,
-		"shipment_email": receipts.ShipmentKind,
-		"shipped":        orders.TopicShipped,
+		"shipment": payments.ShipmentKind,
+		"shipped":  orders.TopicShipped,
 
 		"placed":          orders.TopicPlaced,
 		"paid":            orders.TopicPaid,

@@ -134,12 +134,14 @@ func (s *site) plan(kind, subjectType, subjectID string, identity, params any) o
 }
 
 // planSpec takes the results of a Spec constructor.
-func (s *site) planSpec(spec once.Spec, err error) once.Key {
+func (s *site) planSpec(spec once.Spec, err error) once.Key { return s.enqueue(spec.Request(), err) }
+
+func (s *site) enqueue(r once.Request, err error) once.Key {
 	s.t.Helper()
 	require.NoError(s.t, err)
 	var results []once.Enqueued
 	require.NoError(s.t, postgres.InTx(s.t.Context(), s.pool, func(tx pgx.Tx) (err error) {
-		results, err = s.ops.Plan(s.t.Context(), tx, onceadmin.SourceRelay, spec)
+		results, err = s.ops.EnqueueManyTx(s.t.Context(), tx, r)
 		return err
 	}))
 	return results[0].Key
@@ -189,7 +191,7 @@ func (d *dashboard) addRefund(id, stripeID string, amount int) {
 
 // addReceipt records the sample order's receipt, with a hash that does not match its content.
 func (d *dashboard) addReceipt() once.Key {
-	key := d.planSpec(receipts.PaymentSpec(d.receiptPayload("")))
+	key := d.enqueue(receipts.PaymentRequestFor(d.receiptPayload("")))
 	d.exec(`
 		INSERT INTO receipts (order_id, kind, op_key, message_id, recipient, content_hash, provider_response)
 		VALUES ($1, 'paid', $2, $3, $3, $3, $3)`, d.order.ID, key, hostile)

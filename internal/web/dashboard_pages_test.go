@@ -218,7 +218,7 @@ func TestDashboardOperation_ShowsRelatedWebhooks(t *testing.T) {
 		return strings.Join(regexp.MustCompile(`evt_\d`).FindAllString(d.open(path).Find(".timeline").Text(), -1), " ")
 	}
 	refundReceipt := func(id string) string {
-		return operationPath(d.planSpec(receipts.RefundSpec(d.receiptPayload(id))))
+		return operationPath(d.enqueue(receipts.RefundRequestFor(d.receiptPayload(id))))
 	}
 	require.Equal(t, "evt_1 evt_2 evt_3 evt_4 evt_5", events("/admin/orders/1001"))
 	require.Equal(t, "evt_1 evt_2 evt_3 evt_4 evt_5", events(operationPath(d.charge)))

@@ -12,14 +12,11 @@ import (
 	"time"
 
 	"github.com/PuerkitoBio/goquery"
-	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"once"
-	"once/onceadmin"
 	"shop/internal/payments"
-	"shop/internal/platform/postgres"
 	"shop/internal/receipts"
 	"shop/internal/web"
 )
@@ -99,15 +96,6 @@ func TestOrderPage_ShowsReceiptStatus(t *testing.T) {
 	var id int64
 	require.NoError(t, v.pool.QueryRow(t.Context(), `SELECT id FROM orders`).Scan(&id))
 
-	plan := func(spec once.Spec, err error) once.Key {
-		require.NoError(t, err)
-		var planned []once.Enqueued
-		require.NoError(t, postgres.InTx(t.Context(), v.pool, func(tx pgx.Tx) error {
-			planned, err = v.ops.Plan(t.Context(), tx, onceadmin.SourceRelay, spec)
-			return err
-		}))
-		return planned[0].Key
-	}
 	complete := func(outcome once.Outcome) once.Handler {
 		return func(ctx context.Context, lease *once.Op) error {
 			return lease.Complete(ctx, once.Completion{Outcome: outcome}, nil)
@@ -120,7 +108,7 @@ func TestOrderPage_ShowsReceiptStatus(t *testing.T) {
 		require.Contains(t, doc.Find(".status-message").Text(), text)
 	}
 
-	receipt := plan(receipts.PaymentSpec(fmt.Appendf(nil, `{"order_id":%d,"public_id":"ord_1"}`, id)))
+	receipt := v.enqueue(receipts.PaymentRequestFor(fmt.Appendf(nil, `{"order_id":%d,"public_id":"ord_1"}`, id)))
 	requireStatus("in progress", "on its way")
 	v.run(receipt, func(ctx context.Context, lease *once.Op) error {
 		return lease.Wait(ctx, once.WaitParams{Reason: receipts.ReasonMailConfiguration, Error: "504"})
@@ -129,7 +117,8 @@ func TestOrderPage_ShowsReceiptStatus(t *testing.T) {
 	v.run(receipt, complete(once.Failed))
 	requireStatus("failed", "could not be delivered")
 
-	resend := plan(receipts.ResendSpec(fmt.Appendf(nil, `{"params":{"order_id":%d,"receipt":"paid"}}`, id)))
+	resend := v.plan(receipts.Kind, "order", fmt.Sprint(id), once.ID{"template": "resend"},
+		map[string]any{"order_id": id, "receipt": "paid", "resend_id": "rsd_1", "original": receipt})
 	v.run(resend, complete(once.Succeeded))
 	requireStatus("complete", "We sent your receipt")
 }

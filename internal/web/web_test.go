@@ -113,7 +113,7 @@ func newSiteOn(t *testing.T, pool *pgxpool.Pool, options ...func(*web.Config)) *
 		Feed: feed, AdminFeed: s.adminFeed, Log: log,
 		Receipts: receipts.NewService(pool, s.orders, nil, receipts.Config{ShopURL: s.url}),
 		Actions: actions.NewService(actions.Config{
-			Pool: pool, Ops: ops, Orders: s.orders, Installation: inst, Log: log,
+			Pool: pool, Ops: ops, Installation: inst, Log: log,
 		}),
 		Wake: func() { s.woken <- struct{}{} },
 	})

@@ -3,7 +3,6 @@ package webhooks
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -18,7 +17,6 @@ import (
 	standardwebhooks "github.com/standard-webhooks/standard-webhooks/libraries/go"
 
 	"once"
-	"shop/internal/outbox"
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/postgres"
 	"shop/internal/platform/secrets"
@@ -28,8 +26,8 @@ import (
 // DeliveryKind is the kind of operation that sends one event to one endpoint.
 const DeliveryKind = "webhook-delivery"
 
-// TopicRedelivery is the topic of a request to send an event again.
-const TopicRedelivery outbox.Topic = "webhook.redelivery_requested"
+var deliveryKind = once.NewKind[delivery, *response](DeliveryKind, delivery.identity).
+	WithSubject(func(d delivery) (string, string) { return EndpointSubject, d.Endpoint })
 
 // delivery is both the identity and the parameters of a delivery.
 type delivery struct {
@@ -38,10 +36,17 @@ type delivery struct {
 	Event    string `json:"event"`
 }
 
-func (d delivery) spec() once.Spec {
-	return once.Spec{
-		Kind: DeliveryKind, Identity: d, SubjectType: EndpointSubject, SubjectID: d.Endpoint, Params: d,
+func (d delivery) identity() once.ID {
+	id := once.ID{"endpoint": d.Endpoint, "event": d.Event}
+	if d.ID != "" {
+		id["redelivery"] = d.ID
 	}
+	return id
+}
+
+// response is the result of a delivery.
+type response struct {
+	Status int `json:"status"` // 0 if the endpoint did not respond
 }
 
 // Config configures a Service.
@@ -54,9 +59,10 @@ type Config struct {
 
 // Service runs deliveries and notices.
 type Service struct {
-	pool   *pgxpool.Pool
-	config Config
-	client *http.Client
+	pool     *pgxpool.Pool
+	config   Config
+	client   *http.Client
+	fairness fairness
 }
 
 // NewService returns a Service.
@@ -65,65 +71,59 @@ func NewService(pool *pgxpool.Pool, c Config) *Service {
 	return &Service{pool: pool, config: c, client: c.Guard.client()}
 }
 
-// MerchantOf returns an endpoint's merchant, or "" if the endpoint does not exist.
-func (s *Service) MerchantOf(ctx context.Context, endpointID string) (string, error) {
-	endpoint, err := FindEndpoint(ctx, s.pool, endpointID)
-	if errors.Is(err, ErrEndpointNotFound) {
-		return "", nil
-	}
-	return endpoint.Merchant, err
+// Register makes client run deliveries and notices.
+func (s *Service) Register(client *once.Client) {
+	deliveryKind.Handle(client, s.deliver)
+	noticeKind.Handle(client, s.sendNotice)
 }
 
-// Deliver is the once.Handler for DeliveryKind. After a crash between the response and the commit, the event
-// is sent again with the same webhook-id.
-func (s *Service) Deliver(ctx context.Context, lease *once.Op) error {
-	var d delivery
-	if err := lease.DecodeParams(&d); err != nil {
-		return err
-	}
+// deliver makes one attempt. After a crash between the response and the commit, the event is sent again with the
+// same webhook-id.
+func (s *Service) deliver(ctx context.Context, op *once.Op, d delivery) (*response, error) {
 	endpoint, event, err := d.load(ctx, s.pool)
 	if obsolete, ok := errors.AsType[*apperr.Error](err); ok {
-		return lease.Complete(ctx, once.Completion{Outcome: once.Canceled, Error: obsolete.Message}, nil)
+		return nil, once.Cancel(errors.New(obsolete.Message))
 	}
 	if err != nil {
-		return err
+		return nil, err
 	}
 
+	release, err := s.fairness.admit(op, endpoint)
+	if err != nil {
+		return nil, err
+	}
+	defer release()
 	if endpoint.FailingSince != nil {
-		acquired, err := acquireProbe(ctx, s.pool, endpoint.ID, lease.Key)
-		if err != nil {
-			return err
-		}
-		if !acquired {
-			return s.awaitProbe(ctx, lease, endpoint)
+		if err := acquireProbe(ctx, s.pool, op, endpoint.ID); err != nil {
+			return nil, err
 		}
 	}
 
 	req, err := s.signedRequest(ctx, endpoint, event)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	var call once.CallInfo
-	err = lease.Track(ctx, func(ctx context.Context) (once.CallInfo, error) {
+	err = op.Track(ctx, func(ctx context.Context) (once.CallInfo, error) {
 		call = s.post(ctx, endpoint.ID, req)
 		return call, nil
 	})
 	if err != nil {
-		return err
+		return nil, err
 	}
+	s.fairness.observe(endpoint, time.Duration(call.DurationMS)*time.Millisecond)
+	op.SetProviderRef(event.PublicID)
 	if call.Error != "" {
-		return s.handleFailure(ctx, lease, call)
+		return &response{call.Status}, s.handleFailure(ctx, op, call)
 	}
 
-	done := once.Completion{
-		Outcome: once.Succeeded, Result: map[string]int{"status": call.Status}, ProviderRef: event.PublicID,
-	}
-	return lease.Complete(ctx, done, func(ctx context.Context, tx pgx.Tx) error {
+	op.OnCommit(func(ctx context.Context, tx pgx.Tx) error {
 		if err := recordSuccess(ctx, tx, endpoint.ID); err != nil {
 			return err
 		}
-		return rescheduleBacklog(ctx, tx, endpoint, lease.UpdatedAt)
+		return rescheduleBacklog(ctx, tx, endpoint, op.UpdatedAt)
 	})
+	return &response{call.Status}, nil
 }
 
 // load returns the delivery's endpoint and event, or an *apperr.Error if it cannot be delivered.
@@ -190,7 +190,7 @@ func (s *Service) post(ctx context.Context, endpointID string, req *http.Request
 	_, _ = io.CopyN(io.Discard, resp.Body, 64<<10)
 
 	if call.Status = resp.StatusCode; call.Status/100 != 2 {
-		call.Error = once.CleanText("the endpoint returned " + resp.Status)
+		call.Error = postgres.CleanText("the endpoint returned " + resp.Status)
 	}
 	return call
 }
@@ -204,14 +204,14 @@ type Redelivery struct {
 
 // RedeliveryOf returns a request with the given ID to redeliver op's event.
 func RedeliveryOf(op once.Operation, id string) (Redelivery, error) {
-	var d delivery
-	if op.Kind != DeliveryKind || json.Unmarshal(op.Params, &d) != nil {
+	d, err := deliveryKind.Params(op)
+	if op.Kind != DeliveryKind || err != nil {
 		return Redelivery{}, apperr.New(apperr.Conflict, "The operation is not a webhook delivery.")
 	}
 	return Redelivery{ID: id, Endpoint: d.Endpoint, Event: d.Event}, nil
 }
 
-// RequestRedelivery plans a new delivery in tx and returns its key. It returns apperr.NotFound for an unknown
+// RequestRedelivery enqueues a new delivery in tx and returns its key. It returns apperr.NotFound for an unknown
 // endpoint or event, and apperr.Conflict if the endpoint is disabled.
 func RequestRedelivery(
 	ctx context.Context, tx pgx.Tx, ops *once.Client, source string, r Redelivery,
@@ -223,19 +223,5 @@ func RequestRedelivery(
 	if _, _, err := d.load(ctx, tx); err != nil {
 		return "", err
 	}
-	// Plan now so that the caller can link to the operation. The relay enqueues its job.
-	planned, err := ops.Plan(ctx, tx, source, d.spec())
-	if err != nil {
-		return "", err
-	}
-	return planned[0].Key, outbox.Append(ctx, tx, TopicRedelivery, EndpointSubject, d.Endpoint, d)
-}
-
-// RedeliverySpec returns the delivery for a TopicRedelivery message.
-func RedeliverySpec(payload []byte) (once.Spec, error) {
-	var d delivery
-	if err := json.Unmarshal(payload, &d); err != nil {
-		return once.Spec{}, fmt.Errorf("decoding %s: %w", TopicRedelivery, err)
-	}
-	return d.spec(), nil
+	return deliveryKind.EnqueueTx(ctx, ops, tx, d, &once.Options{Source: source})
 }

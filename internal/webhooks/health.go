@@ -34,33 +34,30 @@ var (
 	probeBackoff = backoff.Policy{Base: 10 * time.Second, Max: time.Hour}
 )
 
-// handleFailure schedules a retry. After retryPeriod or a 410 response, it fails the delivery instead and may
-// disable the endpoint.
-func (s *Service) handleFailure(ctx context.Context, lease *once.Op, call once.CallInfo) error {
+// handleFailure returns the error that schedules a retry. After retryPeriod or a 410 response, it fails the delivery
+// instead and may disable the endpoint.
+func (s *Service) handleFailure(ctx context.Context, op *once.Op, call once.CallInfo) error {
 	_, err := s.pool.Exec(ctx, `
 		UPDATE webhook_endpoints
 		SET failing_since = coalesce(failing_since, clock_timestamp()), last_error = $2,
 			probe_key = nullif(probe_key, $3), probe_until = CASE WHEN probe_key <> $3 THEN probe_until END
-		WHERE id = $1`, lease.SubjectID, call.Error, lease.Key)
+		WHERE id = $1`, op.SubjectID, call.Error, op.Key)
 	if err != nil {
-		return fmt.Errorf("recording a failure of %s: %w", lease.SubjectID, err)
+		return fmt.Errorf("recording a failure of %s: %w", op.SubjectID, err)
 	}
 
-	if remaining := retryPeriod - lease.Age(); remaining > 0 && call.Status != http.StatusGone {
-		return lease.Wait(ctx, once.WaitParams{
-			After: min(retryBackoff.Delay(lease.Attempts), remaining), Reason: ReasonEndpointFailing, Error: call.Error,
-		})
+	cause := errors.New(call.Error)
+	if remaining := retryPeriod - op.Age(); remaining > 0 && call.Status != http.StatusGone {
+		delay := min(retryBackoff.Delay(op.Attempts), remaining)
+		return &once.SnoozeError{After: delay, Reason: ReasonEndpointFailing, Err: cause}
 	}
-	failed := once.Completion{
-		Outcome: once.Failed, Result: map[string]int{"status": call.Status},
-		ProviderRef: call.Key, Error: call.Error,
-	}
-	return lease.Complete(ctx, failed, func(ctx context.Context, tx pgx.Tx) error {
+	op.OnFailure(func(ctx context.Context, tx pgx.Tx, _ error) error {
 		if call.Status == http.StatusGone {
-			return disable(ctx, tx, lease.SubjectID, 0, "it returned 410 Gone")
+			return disable(ctx, tx, op.SubjectID, 0, "it returned 410 Gone")
 		}
-		return disable(ctx, tx, lease.SubjectID, disableAfter, "every delivery failed for three days; "+call.Error)
+		return disable(ctx, tx, op.SubjectID, disableAfter, "every delivery failed for three days; "+call.Error)
 	})
+	return once.Fail(cause)
 }
 
 // disable disables an endpoint and requests a notice, if the endpoint has been failing for at least failingFor.
@@ -96,25 +93,18 @@ func recordSuccess(ctx context.Context, tx pgx.Tx, id string) error {
 }
 
 // acquireProbe lets one delivery at a time try a failing endpoint, so that the endpoint occupies only one worker.
-func acquireProbe(ctx context.Context, db postgres.DB, id string, key once.Key) (bool, error) {
+// It returns a *once.SnoozeError if another delivery has the probe.
+func acquireProbe(ctx context.Context, db postgres.DB, op *once.Op, id string) error {
 	tag, err := db.Exec(ctx, `
 		UPDATE webhook_endpoints
 		SET probe_key = $2, probe_until = clock_timestamp() + $3::interval
-		WHERE id = $1 AND (probe_key IS NULL OR probe_key = $2 OR probe_until <= clock_timestamp())`, id, key, probeTTL)
+		WHERE id = $1 AND (probe_key IS NULL OR probe_key = $2 OR probe_until <= clock_timestamp())`,
+		id, op.Key, probeTTL)
 	if err != nil {
-		return false, fmt.Errorf("acquiring the probe of %s: %w", id, err)
+		return fmt.Errorf("acquiring the probe of %s: %w", id, err)
 	}
-	return tag.RowsAffected() == 1, nil
-}
-
-func (s *Service) awaitProbe(ctx context.Context, lease *once.Op, endpoint Endpoint) error {
-	wait := once.WaitParams{After: probeBackoff.Delay(int(lease.Claims - 1)), Reason: ReasonAwaitingProbe}
-	if err := lease.Wait(ctx, wait); err != nil {
-		return err
-	}
-	// The probe may have succeeded and rescheduled the backlog just before this delivery joined it.
-	if current, err := FindEndpoint(ctx, s.pool, endpoint.ID); err == nil && current.FailingSince == nil {
-		return rescheduleBacklog(ctx, s.pool, endpoint, lease.UpdatedAt)
+	if tag.RowsAffected() == 0 {
+		return &once.SnoozeError{After: probeBackoff.Delay(int(op.Claims - 1)), Reason: ReasonAwaitingProbe}
 	}
 	return nil
 }

@@ -31,24 +31,21 @@ type notice struct {
 	Times    int    `json:"times"` // Endpoint.DisabledTimes
 }
 
-// NoticeSpec returns the notice for a TopicDisabled message.
-func NoticeSpec(payload []byte) (once.Spec, error) {
+var noticeKind = once.NewKind[notice, *receipts.Result](NoticeKind, func(n notice) once.ID {
+	return once.ID{"endpoint": n.Endpoint, "times": n.Times}
+}).WithSubject(func(n notice) (string, string) { return EndpointSubject, n.Endpoint })
+
+// NoticeRequestFor returns the notice for a TopicDisabled message.
+func NoticeRequestFor(payload []byte) (once.Request, error) {
 	var n notice
 	if err := json.Unmarshal(payload, &n); err != nil {
-		return once.Spec{}, fmt.Errorf("decoding %s: %w", TopicDisabled, err)
+		return once.Request{}, fmt.Errorf("decoding %s: %w", TopicDisabled, err)
 	}
-	return once.Spec{
-		Kind: NoticeKind, Identity: n, SubjectType: EndpointSubject, SubjectID: n.Endpoint, Params: n,
-	}, nil
+	return noticeKind.Request(n, nil), nil
 }
 
-// SendNotice is the once.Handler for NoticeKind.
-func (s *Service) SendNotice(ctx context.Context, lease *once.Op) error {
-	var n notice
-	if err := lease.DecodeParams(&n); err != nil {
-		return err
-	}
-	return s.config.Sender.Send(ctx, lease, func() (receipts.Email, error) {
+func (s *Service) sendNotice(ctx context.Context, op *once.Op, n notice) (*receipts.Result, error) {
+	return s.config.Sender.Send(ctx, op, func() (receipts.Email, error) {
 		endpoint, err := FindEndpoint(ctx, s.pool, n.Endpoint)
 		switch {
 		case errors.Is(err, ErrEndpointNotFound):
@@ -60,7 +57,7 @@ func (s *Service) SendNotice(ctx context.Context, lease *once.Op) error {
 		case endpoint.State == Enabled || endpoint.DisabledTimes != n.Times:
 			return receipts.Email{CancelReason: "the endpoint was enabled again"}, nil
 		}
-		limited, err := s.noticeLimitReached(ctx, endpoint.Merchant, lease.UpdatedAt)
+		limited, err := s.noticeLimitReached(ctx, endpoint.Merchant, op.UpdatedAt)
 		if limited {
 			return receipts.Email{CancelReason: "the merchant has reached the daily notice limit"}, nil
 		}

@@ -9,6 +9,7 @@ package webhooks
 import (
 	"cmp"
 	"context"
+	"crypto/sha256"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -19,6 +20,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"once"
+	"once/onceadmin"
 	"shop/internal/orders"
 	"shop/internal/outbox"
 )
@@ -30,11 +32,11 @@ var Types = []string{
 	"void.succeeded", "void.failed", "refund.succeeded", "refund.failed", "order.shipped",
 }
 
-// Publish stores the events for messages in the relay's transaction and returns the deliveries to plan.
+// Publish stores the events for messages in the relay's transaction and returns the deliveries to enqueue.
 // It ignores messages whose event already exists.
 //
 // Call it last: it takes a lock that blocks other relays until tx ends, so that events are numbered in commit order.
-func Publish(ctx context.Context, tx pgx.Tx, messages []outbox.Message) ([]once.Spec, error) {
+func Publish(ctx context.Context, tx pgx.Tx, messages []outbox.Message) ([]once.Request, error) {
 	drafts, err := draftEvents(ctx, tx, messages)
 	if err != nil || len(drafts) == 0 {
 		return nil, err
@@ -54,17 +56,17 @@ func Publish(ctx context.Context, tx pgx.Tx, messages []outbox.Message) ([]once.
 		return nil, err
 	}
 
-	var specs []once.Spec
+	var requests []once.Request
 	for _, event := range events {
 		for _, endpoint := range endpoints {
 			if endpoint.subscribesTo(event) {
-				spec := delivery{Endpoint: endpoint.ID, Event: event.PublicID}.spec()
-				spec.Traceparent = traceparents[event.PublicID]
-				specs = append(specs, spec)
+				opts := &once.Options{Source: onceadmin.SourceRelay, Traceparent: traceparents[event.PublicID]}
+				d := delivery{Endpoint: endpoint.ID, Event: event.PublicID}
+				requests = append(requests, deliveryKind.Request(d, opts))
 			}
 		}
 	}
-	return specs, nil
+	return requests, nil
 }
 
 // draft is an event that has not been stored yet.
@@ -138,11 +140,12 @@ func newDraft(m outbox.Message, order orders.Ref) (draft, error) {
 	}
 	// The ID must not depend on the message ID, the order number or a timestamp: a restore changes those.
 	topic := string(m.Topic)
-	hash, _, err := once.Derive(topic, []any{order.PublicID, p.ID, p.RefundID, p.Transition})
+	identity, err := json.Marshal([]any{order.PublicID, p.ID, p.RefundID, p.Transition})
 	if err != nil {
 		return draft{}, err
 	}
-	id := "evt_" + string(hash[:26])
+	hash := sha256.Sum256(fmt.Appendf(nil, "%s:%s", topic, identity))
+	id := fmt.Sprintf("evt_%x", hash[:13])
 
 	data := eventData{
 		Order: order.PublicID, Number: order.ID, Refund: p.RefundID, Purpose: p.Purpose,

@@ -20,7 +20,6 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"once"
-	"shop/internal/orders"
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/installation"
 	"shop/internal/platform/postgres"
@@ -65,7 +64,6 @@ func (n Name) Label() string {
 type Config struct {
 	Pool         *pgxpool.Pool
 	Ops          *once.Client
-	Orders       *orders.Store
 	Installation installation.Installation
 
 	// DualApprovalAbove is the most that one operator may move without approval, in minor units by currency.

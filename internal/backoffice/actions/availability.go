@@ -3,7 +3,6 @@ package actions
 import (
 	"context"
 	"fmt"
-	"slices"
 	"time"
 
 	"once"
@@ -134,7 +133,7 @@ func (t target) movesMoney() bool {
 
 // isMessage reports whether the operation sends an email or a webhook, whose delivery cannot be looked up.
 func (t target) isMessage() bool {
-	return t.Kind == webhooks.DeliveryKind || t.Kind == webhooks.NoticeKind || slices.Contains(receipts.Kinds(), t.Kind)
+	return t.Kind == webhooks.DeliveryKind || t.Kind == webhooks.NoticeKind || t.Kind == receipts.Kind
 }
 
 func (t target) inProgress() bool { return t.State != once.Done && t.State != once.Stuck }
@@ -176,7 +175,7 @@ func (t target) supports(name Name) bool {
 	case ReturnPayment:
 		return t.orphan.Amount > 0
 	case ResendReceipt:
-		return receipts.IsReceipt(t.Kind)
+		return receipts.IsReceipt(t.Operation)
 	case Recheck:
 		return t.Kind == payments.EventKind && t.State == once.Done
 	case Redeliver:

@@ -53,17 +53,10 @@ type Bulk struct {
 }
 
 // Key returns the key of the operation that runs b. The operation exists once b has reached BulkRunning.
-func (b Bulk) Key() (once.Key, error) { return b.spec().Key() }
+func (b Bulk) Key() (once.Key, error) { return bulkKind.Key(bulkRun{ID: b.ID}) }
 
 // Approval returns the argument for [CheckApprover].
 func (b Bulk) Approval() Approval { return Approval{RequestedBy: b.StartedBy, Expired: b.Expired} }
-
-func (b Bulk) spec() once.Spec {
-	return once.Spec{
-		Kind: BulkKind, Identity: map[string]string{"bulkId": b.ID},
-		SubjectType: BulkSubjectType, SubjectID: b.ID, Params: map[string]Name{"action": b.Action},
-	}
-}
 
 // Bulk returns a bulk action, or a NotFound error.
 func (s *Service) Bulk(ctx context.Context, id string) (Bulk, error) {
@@ -148,7 +141,7 @@ func (s *Service) StopBulk(ctx context.Context, tx pgx.Tx, id string, by auth.Ac
 	// A worker normally finishes the operation, but none will claim a stuck one.
 	ops, err := onceadmin.NewQueries(tx).OfKind(ctx, BulkKind, BulkSubjectType, id)
 	if len(ops) > 0 && ops[0].State == once.Stuck {
-		err = onceadmin.NewCommands(tx).Resolve(ctx, ops[0], once.Canceled, "stopped by an operator")
+		err = onceadmin.NewCommands(tx).Resolve(ctx, ops[0], once.Canceled, errBulkStopped.Error())
 	}
 	if err != nil {
 		return err
@@ -156,17 +149,10 @@ func (s *Service) StopBulk(ctx context.Context, tx pgx.Tx, id string, by auth.Ac
 	return markStopped(ctx, tx, b, by, "bulk.stop", reason)
 }
 
-// enqueueBulk plans the bulk action's operation and makes it due, so that the sweeper delivers it immediately.
 func (s *Service) enqueueBulk(ctx context.Context, tx pgx.Tx, b Bulk) error {
-	planned, err := s.config.Ops.Plan(ctx, tx, onceadmin.SourceOperator, b.spec())
-	if err != nil {
-		return err
-	}
-	op, err := onceadmin.NewQueries(tx).Get(ctx, planned[0].Key)
-	if err != nil {
-		return err
-	}
-	return onceadmin.NewCommands(tx).Requeue(ctx, op)
+	opts := &once.Options{Source: onceadmin.SourceOperator}
+	_, err := bulkKind.EnqueueTx(ctx, s.config.Ops, tx, bulkRun{ID: b.ID, Action: b.Action}, opts)
+	return err
 }
 
 func markStopped(ctx context.Context, tx pgx.Tx, b Bulk, by auth.Actor, action, reason string) error {

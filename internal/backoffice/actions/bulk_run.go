@@ -19,14 +19,30 @@ const ReasonMoreItems once.Reason = "more_items"
 
 const bulkTimeSlice = 20 * time.Second
 
-// RunBulk is the once.Handler for BulkKind. Each item's action commits together with the item's new state,
-// so after a crash the next lease holder continues with the first pending item.
-func (s *Service) RunBulk(ctx context.Context, lease *once.Op) error {
+var errBulkStopped = errors.New("stopped by an operator")
+
+// bulkRun is the parameters of the operation that runs a bulk action.
+type bulkRun struct {
+	ID     string `json:"bulk_id"`
+	Action Name   `json:"action"` // for display
+}
+
+// bulkKind's result counts the items by state.
+var bulkKind = once.NewKind[bulkRun, map[string]int](BulkKind, func(r bulkRun) once.ID {
+	return once.ID{"bulkId": r.ID}
+}).WithSubject(func(r bulkRun) (string, string) { return BulkSubjectType, r.ID })
+
+// Register makes client run bulk actions.
+func (s *Service) Register(client *once.Client) { bulkKind.Handle(client, s.runBulk) }
+
+// runBulk commits each item's action together with the item's new state, so after a crash the next lease holder
+// continues with the first pending item.
+func (s *Service) runBulk(ctx context.Context, op *once.Op, run bulkRun) (map[string]int, error) {
 	start := time.Now()
 	for renewed := start; time.Since(start) < bulkTimeSlice; {
-		b, err := s.Bulk(ctx, lease.SubjectID)
+		b, err := s.Bulk(ctx, run.ID)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		next, err := queryAll[BulkItem](ctx, s.config.Pool, "the next bulk item", `
 			SELECT position, op_key
@@ -35,26 +51,25 @@ func (s *Service) RunBulk(ctx context.Context, lease *once.Op) error {
 			ORDER BY position
 			LIMIT 1`, b.ID)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		if len(next) == 0 || b.State != BulkRunning {
-			return s.finishBulk(ctx, lease, b)
+			return s.finishBulk(ctx, op, b)
 		}
 
 		if err := s.runItem(ctx, b, next[0]); err != nil {
-			return err
+			return nil, err
 		}
 		if time.Since(renewed) > s.config.Ops.Config().LeaseTTL/3 {
 			renewed = time.Now()
-			if err := lease.Renew(ctx); err != nil {
-				return err
+			if err := op.Renew(ctx); err != nil {
+				return nil, err
 			}
 		}
 	}
 
 	// Each time slice makes progress, so the next one needs no backoff.
-	until := lease.CreatedAt.Add(24 * time.Hour)
-	return lease.Wait(ctx, once.WaitParams{Reason: ReasonMoreItems, ExpectedUntil: until})
+	return nil, &once.SnoozeError{Reason: ReasonMoreItems, ExpectedUntil: op.CreatedAt.Add(24 * time.Hour)}
 }
 
 // runItem records a permanent error on the item, so that it does not block the following ones.
@@ -69,7 +84,7 @@ func (s *Service) runItem(ctx context.Context, b Bulk, item BulkItem) error {
 		item.State, item.Note = ItemRejected, rejection.Message
 	} else {
 		s.config.Log.ErrorContext(ctx, "bulk item failed", "bulk", b.ID, "op_key", item.OpKey, "error", err)
-		item.State, item.Note = ItemFailed, once.CleanText(err.Error())
+		item.State, item.Note = ItemFailed, postgres.CleanText(err.Error())
 	}
 	return finishItem(ctx, s.config.Pool, b.ID, item)
 }
@@ -111,17 +126,17 @@ func finishItem(ctx context.Context, db postgres.DB, bulkID string, item BulkIte
 	return nil
 }
 
-func (s *Service) finishBulk(ctx context.Context, lease *once.Op, b Bulk) error {
+func (s *Service) finishBulk(ctx context.Context, op *once.Op, b Bulk) (map[string]int, error) {
 	s.WakeRelay()
 	summary, err := s.BulkSummary(ctx, b.ID)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	if b.State == BulkStopped {
-		return lease.Complete(ctx, once.Completion{Outcome: once.Canceled, Result: summary.ByState}, nil)
+		return summary.ByState, once.Cancel(errBulkStopped)
 	}
-	completion := once.Completion{Outcome: once.Succeeded, Result: summary.ByState}
-	return lease.Complete(ctx, completion, func(ctx context.Context, tx pgx.Tx) error {
+	op.OnCommit(func(ctx context.Context, tx pgx.Tx) error {
 		return updateBulk(ctx, tx, b.ID, `state = 'done', finished_at = clock_timestamp()`)
 	})
+	return summary.ByState, nil
 }

@@ -43,7 +43,7 @@ func bulkKey(id string) once.Key {
 }
 
 func (f *fixture) runBulk(id string) error {
-	_, err := f.Ops.Do(f.T.Context(), bulkKey(id), once.RunOptions{}, f.actions.RunBulk)
+	_, err := f.Ops.Run(f.T.Context(), bulkKey(id), nil)
 	return err
 }
 
@@ -158,13 +158,14 @@ func TestRunBulk_ResumesAfterACrash(t *testing.T) {
 	keys := []once.Key{f.paidCharge(), f.paidCharge(), f.paidCharge()}
 	id := f.startBulk(actions.Replay, keys...)
 	f.Exec(`ALTER TABLE bulk_items ADD CONSTRAINT crash CHECK (position <> 2 OR state = 'pending')`)
-	require.ErrorContains(t, f.runBulk(id), "crash")
+	require.NoError(t, f.runBulk(id))
+	require.Contains(t, f.Op(bulkKey(id)).Error, "crash")
 	require.Equal(t, 1, f.audited(`action = 'replay'`), "an action commits only with its item")
 	f.Exec(`ALTER TABLE bulk_items DROP CONSTRAINT crash`)
 
 	// The next worker stalls on the second item and is taken over, so two workers attempt it.
 	unlock := f.lock(keys[1])
-	f.expireLeases()
+	f.Exec(`UPDATE operations SET due_at = now() WHERE state = 'waiting'`)
 	stalled := f.runUntilBlocked(id)
 	f.expireLeases()
 	successor := f.runUntilBlocked(id)
@@ -191,7 +192,7 @@ func TestRunBulk_ContinuesPastFailedItems(t *testing.T) {
 	items, err := f.actions.BulkItems(t.Context(), id, 1, 1)
 	require.NoError(t, err)
 	require.Contains(t, items[0].Note, "corrupt")
-	require.Equal(t, 1, f.Messages(receipts.TopicResend))
+	require.Equal(t, 1, f.Count(`SELECT count(*) FROM operations WHERE identity ->> 'template' = 'resend'`))
 }
 
 func TestRunBulk_ReusesKeysAfterARestore(t *testing.T) {

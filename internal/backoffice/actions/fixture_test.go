@@ -38,9 +38,10 @@ func newFixture(t *testing.T) *fixture { return newFixtureWithLimits(t, nil) }
 func newFixtureWithLimits(t *testing.T, dualApprovalAbove map[string]int64) *fixture {
 	f := &fixture{Fixture: paymentstest.New(t)}
 	f.actions = actions.NewService(actions.Config{
-		Pool: f.Pool, Ops: f.Ops, Orders: f.Orders, Installation: f.Installation, Log: f.Log,
+		Pool: f.Pool, Ops: f.Ops, Installation: f.Installation, Log: f.Log,
 		DualApprovalAbove: dualApprovalAbove,
 	})
+	f.actions.Register(f.Ops)
 	for _, a := range []auth.Actor{ada, bob, vic} {
 		f.Exec(`INSERT INTO users (id, email, name, role) VALUES ($1, $1, $2, $3)`, a.ID, a.Name, a.Role)
 	}
@@ -73,24 +74,23 @@ func (f *fixture) markStuck(key once.Key) once.Key {
 }
 
 // claim leaves an operation running, as a frozen worker would.
-func (f *fixture) claim(key once.Key) (lease *once.Op) {
-	_, _ = f.Ops.Do(f.T.Context(), key, once.RunOptions{Force: true},
-		func(_ context.Context, l *once.Op) error { lease = l; return nil })
-	require.NotNil(f.T, lease)
-	return lease
+func (f *fixture) claim(key once.Key) *once.Op {
+	op, err := f.Ops.Claim(f.T.Context(), key, &once.RunOptions{Force: true})
+	require.NoError(f.T, err)
+	return op
 }
 
 func (f *fixture) expireLeases() {
 	f.Exec(`UPDATE operations SET due_at = now() WHERE state = 'running'`)
 }
 
-func (f *fixture) plan(kind string, params any) (key once.Key) {
-	f.InTx(func(tx pgx.Tx) error {
-		spec := once.Spec{Kind: kind, Identity: rand.Text(), SubjectType: "order", SubjectID: "1", Params: params}
-		key, _ = spec.Key()
-		_, err := f.Ops.Plan(f.T.Context(), tx, onceadmin.SourceRelay, spec)
-		return err
-	})
+// plan enqueues a new operation with arbitrary parameters.
+func (f *fixture) plan(name string, params any) once.Key {
+	id := once.ID{"id": rand.Text()}
+	key, err := once.NewKind[any, any](name, func(any) once.ID { return id }).
+		WithSubject(func(any) (string, string) { return "order", "1" }).
+		Enqueue(f.T.Context(), f.Ops, params, nil)
+	require.NoError(f.T, err)
 	return key
 }
 

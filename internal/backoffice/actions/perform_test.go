@@ -104,7 +104,7 @@ func TestReleaseLease_RequiresExpiryAndFencesTheHolder(t *testing.T) {
 	f.perform(request(actions.ReleaseLease, lease.Key))
 	require.ErrorIs(t, lease.Renew(t.Context()), once.ErrLeaseLost)
 	f.drain()
-	err := lease.Complete(t.Context(), once.Completion{Outcome: once.Failed}, nil)
+	err := lease.Finish(t.Context(), nil, once.Fail(nil))
 	require.ErrorIs(t, err, once.ErrLeaseLost)
 	require.Len(t, f.Charged(), 1)
 }
@@ -185,7 +185,7 @@ func TestActions_ResolveEveryStuckKind(t *testing.T) {
 		requireKind(t, apperr.Conflict, f.try(request(actions.Abandon, key)))
 		f.perform(request(actions.CheckStatus, key))
 	}
-	for _, kind := range append(receipts.Kinds(), webhooks.DeliveryKind, webhooks.NoticeKind) {
+	for _, kind := range []string{receipts.Kind, webhooks.DeliveryKind, webhooks.NoticeKind} {
 		key := stuck(kind)
 		require.Contains(t, f.describe(actions.Replay, key).Description, "may receive a duplicate")
 		require.Equal(t, 1, f.summary(f.planBulk(actions.Replay, key)).ByPlan[actions.PlanResend].Items)
@@ -311,10 +311,10 @@ func (f *fixture) pendingDelivery() (key once.Key) {
 	f.InTx(func(tx pgx.Tx) error {
 		latest, err := outbox.NewQueries(tx).List(ctx, outbox.Filter{Limit: 1})
 		require.NoError(f.T, err)
-		specs, err := webhooks.Publish(ctx, tx, []outbox.Message{latest[0].Message})
+		requests, err := webhooks.Publish(ctx, tx, []outbox.Message{latest[0].Message})
 		require.NoError(f.T, err)
-		key, _ = specs[0].Key()
-		_, err = f.Ops.Plan(ctx, tx, onceadmin.SourceRelay, specs...)
+		key, _ = requests[0].Key()
+		_, err = f.Ops.EnqueueManyTx(ctx, tx, requests...)
 		return err
 	})
 	return key

@@ -68,8 +68,9 @@ SELECT op.*, key,
     CASE op.outcome WHEN 'failed' THEN 'the request was rejected' END,
     1, 1, at, at, CASE WHEN op.outcome IS NOT NULL THEN at END
 FROM batch, LATERAL (
-    SELECT receipt, 'receipt-email', jsonb_build_object('orderId', order_ref), 'order', number::text,
-        jsonb_build_object('order_id', number, 'receipt', 'paid'), 'succeeded', receipt || '@once.example', '{}'::jsonb
+    SELECT receipt, 'receipt-email', jsonb_build_object('orderId', order_ref, 'template', 'paid', 'reference', ''),
+        'order', number::text, jsonb_build_object('order_id', number, 'order_public_id', order_ref, 'receipt', 'paid'),
+        'succeeded', receipt || '@once.example', '{}'::jsonb
     UNION ALL
     SELECT event, 'stripe-event', jsonb_build_object('eventId', 'evt_' || i), 'payment_intent', intent,
         jsonb_build_object('id', 'evt_' || i, 'type', 'payment_intent.succeeded', 'payment_intent', intent,
@@ -80,10 +81,10 @@ FROM batch, LATERAL (
         '{"amount": 1200, "currency": "usd"}', nullif(refund_state, 'requested'), 're_seed' || i, '{}'
     WHERE refund_state IS NOT NULL
     UNION ALL
-    SELECT refund_receipt, 'refund-receipt', jsonb_build_object('orderId', order_ref, 'refundId', refund_ref),
-        'order', number::text,
-        jsonb_build_object('order_id', number, 'receipt', 'refund', 'refund',
-            jsonb_build_object('refund_id', refund_ref, 'amount', 1200, 'currency', 'usd', 'net', 2400, 'at', at)),
+    SELECT refund_receipt, 'receipt-email',
+        jsonb_build_object('orderId', order_ref, 'template', 'refund', 'reference', refund_ref), 'order', number::text,
+        jsonb_build_object('order_id', number, 'order_public_id', order_ref, 'receipt', 'refund',
+            'reference', refund_ref, 'amount', 1200, 'net', 2400, 'at', at),
         'succeeded', refund_receipt || '@once.example', '{}'
     WHERE refund_state = 'succeeded'
     UNION ALL

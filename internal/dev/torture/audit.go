@@ -254,16 +254,16 @@ func (a *auditor) checkOrphans(ctx context.Context) error {
 // with an unknown outcome may deliver one more copy with the same Message-ID.
 func (a *auditor) checkReceipts(ctx context.Context) error {
 	type operation struct {
-		Key, Kind, Recipient, Outcome string
-		UnknownAttempts               int
+		Key, Template, Recipient, Outcome string
+		UnknownAttempts                   int
 	}
 	inbox, inboxErr := a.listInbox(ctx)
 	rows, _ := a.pool.Query(ctx, `
-		SELECT op_key, kind, o.email, coalesce(outcome, ''),
+		SELECT op_key, identity ->> 'template', o.email, coalesce(outcome, ''),
 			expirations + (SELECT count(*) FROM operation_events WHERE op_key = op.op_key AND detail ? 'lost')
 		FROM operations op
 		JOIN orders o ON o.id::text = subject_id
-		WHERE kind = ANY($1)`, receipts.Kinds())
+		WHERE kind = $1`, receipts.Kind)
 	ops, err := pgx.CollectRows(rows, pgx.RowToStructByPos[operation])
 	if err := errors.Join(inboxErr, err); err != nil {
 		return fmt.Errorf("reading emails: %w", err)
@@ -286,11 +286,11 @@ func (a *auditor) checkReceipts(ctx context.Context) error {
 			a.fail(&counts.Duplicate, "email %s was delivered %d times, after %d attempts with an unknown outcome",
 				op.Key, n, op.UnknownAttempts)
 		}
-		if n > 0 && (op.Kind == receipts.Kind || op.Kind == receipts.ResendKind) {
+		if n > 0 && (op.Template == "paid" || op.Template == "resend") {
 			received[op.Recipient]++
 		}
 		bounced := op.Outcome == "failed" && strings.HasPrefix(op.Recipient, undeliverablePrefix)
-		if op.Kind == receipts.Kind && (bounced || slices.Contains(a.abandoned, op.Key)) {
+		if op.Template == "paid" && (bounced || slices.Contains(a.abandoned, op.Key)) {
 			exempt[op.Recipient] = true
 		}
 	}

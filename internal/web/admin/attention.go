@@ -150,7 +150,7 @@ func (o overviewData) emailSection() views.Section {
 		Name: "undelivered", Heading: "Undelivered emails",
 		Lead: "The latest failures of the last seven days that have not been resent.",
 		Table: tableOf(latest, func(op once.Operation) []field {
-			return append(identifyOperation(op.Kind, op.Key, op.SubjectType, op.SubjectID),
+			return append(identifyOperation(op),
 				col("error", "Error", errorCell(op.Error)),
 				num("finished_at", "Age", optionalAgeCell(op.FinishedAt)),
 			)

@@ -72,7 +72,7 @@ func buildFixture(t *testing.T, c admin.Config, dualApprovalAbove map[string]int
 	admin.Register(f.router.Group("/admin", k.LimitBody(64<<10), sameOrigin), k, c, admin.Deps{
 		Pool: f.Pool, Ops: f.Ops, Orders: f.Orders, Auth: f.auth, Jobs: queue, JobsUI: ui, Log: f.Log,
 		Actions: actions.NewService(actions.Config{
-			Pool: f.Pool, Ops: f.Ops, Orders: f.Orders, Installation: f.Installation,
+			Pool: f.Pool, Ops: f.Ops, Installation: f.Installation,
 			DualApprovalAbove: dualApprovalAbove,
 		}),
 	})

@@ -155,7 +155,7 @@ func providerName(kind string) string {
 	switch {
 	case kind == webhooks.DeliveryKind:
 		return "Endpoint"
-	case kind == webhooks.NoticeKind || slices.Contains(receipts.Kinds(), kind):
+	case kind == webhooks.NoticeKind || kind == receipts.Kind:
 		return "Mail server"
 	}
 	return "Stripe"

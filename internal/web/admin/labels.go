@@ -9,7 +9,6 @@ import (
 	"once"
 	"shop/internal/backoffice/actions"
 	"shop/internal/idempotency"
-	"shop/internal/jobs"
 	"shop/internal/payments"
 	"shop/internal/receipts"
 	"shop/internal/webhooks"
@@ -17,14 +16,17 @@ import (
 )
 
 // kinds lists every kind of operation.
-var kinds = append([]string{
+var kinds = []string{
 	payments.ChargeKind, payments.RefundKind, payments.CaptureKind, payments.VoidKind, payments.ReturnKind,
 	payments.ShipmentKind, payments.EventKind, idempotency.RequestKind, idempotency.FormKind,
-	webhooks.DeliveryKind, webhooks.NoticeKind, actions.BulkKind,
-}, receipts.Kinds()...)
+	webhooks.DeliveryKind, webhooks.NoticeKind, actions.BulkKind, receipts.Kind,
+}
 
 // kindLabel returns a label such as "Form submission".
 func kindLabel(kind string) string { return ui.Label(kind) }
+
+// operationLabel is kindLabel, except that it says which email an operation sends.
+func operationLabel(op once.Operation) string { return cmp.Or(receipts.Label(op), kindLabel(op.Kind)) }
 
 var reasonTexts = map[once.Reason]struct{ label, explanation string }{
 	payments.ReasonRequiresAction: {"Requires authentication",
@@ -44,7 +46,7 @@ var reasonTexts = map[once.Reason]struct{ label, explanation string }{
 	receipts.ReasonRenderFailed:    {"Rendering failed", "The email could not be rendered and was not sent."},
 	webhooks.ReasonEndpointFailing: {"Endpoint failing", "The endpoint is not accepting deliveries."},
 	webhooks.ReasonAwaitingProbe:   {"Endpoint paused", "Another delivery is testing whether the endpoint is back."},
-	jobs.ReasonEndpointSlow:        {"Endpoint slow", "The merchant has reached its limit of concurrent deliveries."},
+	webhooks.ReasonEndpointSlow:    {"Endpoint slow", "The merchant has reached its limit of concurrent deliveries."},
 
 	// A stuck operation is explained by its error message.
 	payments.ReasonRequestRejected: {label: "Rejected by Stripe"},

@@ -28,7 +28,7 @@ func (a *Admin) readLeases(ctx context.Context, q query) (listResult, error) {
 	f := onceadmin.Filter{State: once.Running, Sort: onceadmin.DueFirst, After: q.cursor()}
 	ops, next, err := a.listOperations(ctx, f, q.limit)
 	table := tableOf(ops, func(op once.Operation) []field {
-		return append(identifyOperation(op.Kind, op.Key, op.SubjectType, op.SubjectID),
+		return append(identifyOperation(op),
 			col("owner", "Worker", textCell(op.Owner)),
 			col("expires_at", "Expires", countdownCell(op.DueAt)),
 			num("fence", "Fence", numberCell(op.Fence)),
@@ -125,7 +125,8 @@ func (a *Admin) leaseEventLists() []listing {
 }
 
 func leaseEventFields(e onceadmin.ListedEvent) []field {
-	return append(identifyOperation(e.Kind, e.Key, e.SubjectType, e.SubjectID),
+	op := once.Operation{Kind: e.Kind, Key: e.Key, SubjectType: e.SubjectType, SubjectID: e.SubjectID}
+	return append(identifyOperation(op),
 		col("owner", "Worker", textCell(e.Owner)),
 		num("fence", "Fence", numberCell(e.Fence)),
 		col("outcome", "Operation outcome", badgeCell(string(e.Outcome))),

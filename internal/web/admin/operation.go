@@ -91,8 +91,9 @@ func (a *Admin) eventPayload(ctx context.Context, op once.Operation) (text strin
 
 func operationSummary(op once.Operation) views.OperationRow {
 	return views.OperationRow{
-		Key: string(op.Key), URL: operationURL(op.Key), Kind: op.Kind, Subject: op.SubjectType + " " + op.SubjectID,
-		State: string(op.State), Reason: statusLabel(op), Outcome: string(op.Outcome),
+		Key: string(op.Key), URL: operationURL(op.Key), Kind: operationLabel(op),
+		Subject: op.SubjectType + " " + op.SubjectID,
+		State:   string(op.State), Reason: statusLabel(op), Outcome: string(op.Outcome),
 		Owner: op.Owner, LeaseUntil: deref(dueAtIf(op, once.Running)),
 		Fence: op.Fence, Claims: op.Claims, Replays: op.Replays, LastError: op.Error, CreatedAt: op.CreatedAt,
 	}

@@ -256,17 +256,19 @@ func operationsSection(heading string, ops []once.Operation) views.Section {
 }
 
 // identifyOperation returns the fields that start every row about an operation.
-func identifyOperation(kind string, key once.Key, subjectType, subjectID string) []field {
+func identifyOperation(op once.Operation) []field {
+	name := operationCell(op.Kind, op.Key)
+	name.Text = operationLabel(op)
 	return []field{
-		col("kind", "Operation", operationCell(kind, key)),
-		data("key", key),
-		col("subject", "Subject", subjectCell(subjectType, subjectID)),
+		col("kind", "Operation", name),
+		data("key", op.Key),
+		col("subject", "Subject", subjectCell(op.SubjectType, op.SubjectID)),
 	}
 }
 
 func operationFields(op once.Operation) []field {
 	amount := amountOf(op.Params)
-	return append(identifyOperation(op.Kind, op.Key, op.SubjectType, op.SubjectID),
+	return append(identifyOperation(op),
 		num("amount", "Amount", optionalMoneyCell(amount)),
 		data("currency", amount.Currency),
 		col("state", "State", stateCell(op)),

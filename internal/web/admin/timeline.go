@@ -78,7 +78,7 @@ func (a *Admin) orderTimeline(ctx context.Context, o orders.Order, ops []once.Op
 		}
 		t.histories = append(t.histories, own.histories...)
 		for _, e := range own.entries {
-			e.URL, e.Title = operationURL(op.Key), kindLabel(op.Kind)+": "+strings.ToLower(e.Title)
+			e.URL, e.Title = operationURL(op.Key), operationLabel(op)+": "+strings.ToLower(e.Title)
 			t.add(e)
 		}
 
@@ -144,7 +144,7 @@ func (t *timeline) addSubject(ctx context.Context, op once.Operation) error {
 	for _, other := range related {
 		if other.Key != op.Key {
 			t.add(timelineEntry{
-				At: other.Since(), Category: "related", Type: "related", Title: kindLabel(other.Kind),
+				At: other.Since(), Category: "related", Type: "related", Title: operationLabel(other),
 				Note: cmp.Or(string(other.Outcome), string(other.State)), URL: operationURL(other.Key),
 			})
 		}
@@ -208,7 +208,7 @@ func (t *timeline) addRequest(ctx context.Context, m outbox.Entry) error {
 	}
 	if i := slices.IndexFunc(ops, storesRequest); i >= 0 {
 		op := ops[i]
-		e.At, e.Title, e.URL = op.CreatedAt, kindLabel(op.Kind), operationURL(op.Key)
+		e.At, e.Title, e.URL = op.CreatedAt, operationLabel(op), operationURL(op.Key)
 		e.Note = decodeOrZero[idempotency.Identity](op.Identity).Endpoint
 		e.Facts = []string{op.SubjectType + " " + op.SubjectID}
 	}

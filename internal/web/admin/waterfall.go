@@ -30,7 +30,7 @@ func (t *timeline) waterfall() (w views.Waterfall) {
 	for _, h := range histories {
 		rows := workerRows(h, axis)
 		if len(t.histories) > 1 {
-			rows[0].Heading, rows[0].URL = kindLabel(h.Kind), operationURL(h.Key)
+			rows[0].Heading, rows[0].URL = operationLabel(h.Operation), operationURL(h.Key)
 		}
 		w.Rows = append(w.Rows, rows...)
 		for _, l := range h.leases {

@@ -133,8 +133,9 @@ func (e *env) deliveries() (ops []once.Operation) {
 // deliver attempts a delivery now, even if it is not due.
 func (e *env) deliver(key once.Key) {
 	e.t.Helper()
-	service := webhooks.NewService(e.pool, webhooks.Config{Guard: e.guard, Box: e.box, Log: discardLog})
-	_, err := e.ops.Do(e.t.Context(), key, once.RunOptions{Early: true}, service.Deliver)
+	worker := once.NewClient(e.pool, new(e.ops.Config()))
+	webhooks.NewService(e.pool, webhooks.Config{Guard: e.guard, Box: e.box, Log: discardLog}).Register(worker)
+	_, err := worker.Run(e.t.Context(), key, &once.RunOptions{Early: true})
 	assert.NoError(e.t, err)
 }
 
