@@ -7,6 +7,7 @@ import (
 
 	"once"
 	"shop/internal/backoffice/auth"
+	"shop/internal/backoffice/kinds"
 	"shop/internal/idempotency"
 	"shop/internal/orders"
 	"shop/internal/payments"
@@ -123,18 +124,9 @@ func orphanTarget(intentID string, amount money.Money) target {
 	return target{Operation: subject, orphan: amount}
 }
 
-func (t target) movesMoney() bool {
-	switch t.Kind {
-	case payments.ChargeKind, payments.RefundKind, payments.CaptureKind, payments.VoidKind, payments.ReturnKind:
-		return true
-	}
-	return false
-}
+func (t target) movesMoney() bool { return kinds.Get(t.Kind).MovesMoney }
 
-// isMessage reports whether the operation sends an email or a webhook, whose delivery cannot be looked up.
-func (t target) isMessage() bool {
-	return t.Kind == webhooks.DeliveryKind || t.Kind == webhooks.NoticeKind || t.Kind == receipts.Kind
-}
+func (t target) isMessage() bool { return kinds.Get(t.Kind).IsMessage() }
 
 func (t target) inProgress() bool { return t.State != once.Done && t.State != once.Stuck }
 

@@ -13,13 +13,14 @@ import (
 	"once/onceadmin"
 	"shop/internal/backoffice/audit"
 	"shop/internal/backoffice/auth"
+	"shop/internal/backoffice/kinds"
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/postgres"
 )
 
 // The kind and subject type of the operation that runs a bulk action.
 const (
-	BulkKind        = "bulk-action"
+	BulkKind        = kinds.BulkKind
 	BulkSubjectType = "bulk"
 )
 

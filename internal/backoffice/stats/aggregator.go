@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"once/onceadmin"
+	"shop/internal/backoffice/kinds"
 	"shop/internal/outbox"
 	"shop/internal/payments"
 	"shop/internal/payments/stripe"
@@ -25,12 +26,6 @@ const (
 	maxCommitDelay = time.Minute
 	lockID         = 0x7374617473 // "stats"
 )
-
-// stripeKinds are the kinds of operations whose provider is Stripe.
-var stripeKinds = []string{
-	payments.ChargeKind, payments.RefundKind, payments.CaptureKind, payments.VoidKind, payments.ReturnKind,
-	payments.EventKind,
-}
 
 // Aggregator keeps the rollups up to date. Any number can run; an advisory lock lets one work at a time.
 type Aggregator struct {
@@ -163,7 +158,7 @@ func aggregate(ctx context.Context, tx pgx.Tx, from, to time.Time) error {
 
 // coreRollups returns the Calls and Messages series.
 func coreRollups(ctx context.Context, tx pgx.Tx, from, to time.Time) ([]rollup, error) {
-	calls, err := onceadmin.NewQueries(tx).CallHistogram(ctx, stripeKinds, from, to, boundsMS[:])
+	calls, err := onceadmin.NewQueries(tx).CallHistogram(ctx, kinds.Names(kinds.Stripe), from, to, boundsMS[:])
 	if err != nil {
 		return nil, err
 	}

@@ -10,6 +10,7 @@ import (
 
 	"once"
 	"once/onceadmin"
+	"shop/internal/backoffice/kinds"
 	"shop/internal/payments"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/money"
@@ -114,7 +115,7 @@ func (o overviewData) operationTask(g onceadmin.AttentionGroup) views.Task {
 		Reason: reasonLabel(g.Reason), Cause: brief(g.Cause()), Advice: advice, Since: g.Oldest,
 		URL: operationURL(g.OldestKey),
 	}
-	if g.Count > 1 && slices.Contains(kinds, g.Kind) { // the list rejects unknown kinds
+	if g.Count > 1 && slices.Contains(kinds.Names(), g.Kind) { // the list rejects unknown kinds
 		t.URL = withQuery("/admin/operations",
 			url.Values{"state": {state}, "kind": {g.Kind}, "reason": {string(g.Reason)}, "sort": {"oldest"}})
 	}

@@ -11,9 +11,8 @@ import (
 
 	"once"
 	"once/onceadmin"
+	"shop/internal/backoffice/kinds"
 	"shop/internal/platform/postgres"
-	"shop/internal/receipts"
-	"shop/internal/webhooks"
 	"shop/templates/ui"
 )
 
@@ -151,15 +150,7 @@ func (t *timeline) describeEvent(h history, event onceadmin.Event) timelineEntry
 }
 
 // providerName names the service that operations of a kind call.
-func providerName(kind string) string {
-	switch {
-	case kind == webhooks.DeliveryKind:
-		return "Endpoint"
-	case kind == webhooks.NoticeKind || kind == receipts.Kind:
-		return "Mail server"
-	}
-	return "Stripe"
-}
+func providerName(kind string) string { return cmp.Or(string(kinds.Get(kind).Provider), "Provider") }
 
 // summarizeCall describes a call's result, such as "Stripe returned 502; outcome unknown".
 func summarizeCall(kind string, call once.CallInfo) string {

@@ -7,20 +7,11 @@ import (
 	"time"
 
 	"once"
-	"shop/internal/backoffice/actions"
-	"shop/internal/idempotency"
 	"shop/internal/payments"
 	"shop/internal/receipts"
 	"shop/internal/webhooks"
 	"shop/templates/ui"
 )
-
-// kinds lists every kind of operation.
-var kinds = []string{
-	payments.ChargeKind, payments.RefundKind, payments.CaptureKind, payments.VoidKind, payments.ReturnKind,
-	payments.ShipmentKind, payments.EventKind, idempotency.RequestKind, idempotency.FormKind,
-	webhooks.DeliveryKind, webhooks.NoticeKind, actions.BulkKind, receipts.Kind,
-}
 
 // kindLabel returns a label such as "Form submission".
 func kindLabel(kind string) string { return ui.Label(kind) }

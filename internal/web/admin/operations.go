@@ -13,6 +13,7 @@ import (
 
 	"once"
 	"once/onceadmin"
+	"shop/internal/backoffice/kinds"
 	"shop/internal/orders"
 	"shop/internal/outbox"
 	"shop/internal/payments"
@@ -137,7 +138,7 @@ func (a *Admin) operationFilter(ctx context.Context, q query) (onceadmin.Filter,
 	var (
 		search  = textField(q, "q", "Search", "Order, email, key, pi_… or req_…")
 		state   = stateField(q, append([]string{stateNeedsAttention}, operationStates...)...)
-		kind    = selectField(q, "kind", "Kind", "All kinds", optionsOf(kinds...))
+		kind    = selectField(q, "kind", "Kind", "All kinds", optionsOf(kinds.Names()...))
 		subject = collapsed(textField(q, "subject", "Subject", "order 1042"))
 		outcome = collapsed(selectField(q, "outcome", "Outcome", "All outcomes", outcomeOptions))
 		age     = collapsed(selectField(q, "age", "Time in state", "Any", ageOptions))

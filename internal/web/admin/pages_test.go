@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"once"
+	"shop/internal/backoffice/kinds"
 	"shop/internal/dev/testutil/dbtest"
 	"shop/internal/outbox"
 	"shop/internal/payments"
@@ -34,7 +35,7 @@ func TestKinds_ListsEveryDeclaredKind(t *testing.T) {
 		}
 		return err
 	}))
-	require.ElementsMatch(t, declared, kinds)
+	require.ElementsMatch(t, declared, kinds.Names())
 }
 
 func TestViolationURL_LinksEverySubject(t *testing.T) {

@@ -8,6 +8,7 @@ import (
 
 	"once"
 	"once/onceadmin"
+	"shop/internal/backoffice/kinds"
 	"shop/internal/backoffice/stats"
 	"shop/internal/idempotency"
 	"shop/internal/orders"
@@ -78,7 +79,7 @@ func (a *Admin) readReplaySources(ctx context.Context, q query) (listResult, err
 
 // preventedStats returns the number and total amount of prevented duplicates for each kind that has any.
 func preventedStats(totals []stats.ReplayTotal) (all []views.Stat) {
-	for _, kind := range kinds {
+	for _, kind := range kinds.Names() {
 		var prevented int64
 		byCurrency := map[string]int64{}
 		for _, t := range totals {

@@ -1,0 +1,69 @@
+// Package kinds lists the shop's operation kinds, with what the dashboard, the statistics and operator actions need to
+// know about each. The package that handles a kind defines its identity, parameters and result.
+package kinds
+
+import (
+	"slices"
+
+	"shop/internal/idempotency"
+	"shop/internal/payments"
+	"shop/internal/receipts"
+	"shop/internal/webhooks"
+)
+
+// BulkKind is the kind of operation that runs a bulk action.
+const BulkKind = "bulk-action"
+
+// Provider is the display name of an external service.
+type Provider string
+
+// Providers.
+const (
+	Stripe   Provider = "Stripe"
+	Mail     Provider = "Mail server"
+	Endpoint Provider = "Endpoint" // a merchant's webhook endpoint
+)
+
+// Kind describes a kind of operation.
+type Kind struct {
+	Name       string
+	Provider   Provider // empty if it calls none
+	MovesMoney bool
+}
+
+// IsMessage reports whether the kind sends an email or a webhook, whose delivery cannot be looked up.
+func (k Kind) IsMessage() bool { return k.Provider == Mail || k.Provider == Endpoint }
+
+var all = []Kind{
+	{Name: payments.ChargeKind, Provider: Stripe, MovesMoney: true},
+	{Name: payments.RefundKind, Provider: Stripe, MovesMoney: true},
+	{Name: payments.CaptureKind, Provider: Stripe, MovesMoney: true},
+	{Name: payments.VoidKind, Provider: Stripe, MovesMoney: true},
+	{Name: payments.ReturnKind, Provider: Stripe, MovesMoney: true},
+	{Name: payments.ShipmentKind},
+	{Name: payments.EventKind, Provider: Stripe},
+	{Name: idempotency.RequestKind},
+	{Name: idempotency.FormKind},
+	{Name: webhooks.DeliveryKind, Provider: Endpoint},
+	{Name: webhooks.NoticeKind, Provider: Mail},
+	{Name: BulkKind},
+	{Name: receipts.Kind, Provider: Mail},
+}
+
+// Get returns the kind with the given name, or the zero value if there is none.
+func Get(name string) Kind {
+	if i := slices.IndexFunc(all, func(k Kind) bool { return k.Name == name }); i >= 0 {
+		return all[i]
+	}
+	return Kind{}
+}
+
+// Names returns the names of the kinds that call one of the providers, or of every kind if none is given.
+func Names(providers ...Provider) (names []string) {
+	for _, k := range all {
+		if len(providers) == 0 || slices.Contains(providers, k.Provider) {
+			names = append(names, k.Name)
+		}
+	}
+	return names
+}
