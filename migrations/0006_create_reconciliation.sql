@@ -21,7 +21,7 @@ CREATE TABLE orphan_payments (
 );
 CREATE INDEX orphan_payments_order_public_id ON orphan_payments (order_public_id);
 
--- PaymentIntents, in any status, that no charge had checkpointed when they were listed at Stripe. A charge that runs
+-- PaymentIntents, in any status, that were listed at Stripe and that no charge may have recorded. A charge that runs
 -- after a restore finds its payment's earlier PaymentIntents here once Stripe has dropped their idempotency keys.
 CREATE TABLE unclaimed_intents (
     payment      text NOT NULL, -- public ID from the metadata; the payment may not exist

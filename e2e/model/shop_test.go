@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -18,6 +17,7 @@ import (
 
 	"once"
 	"once/onceadmin"
+	"once/oncestripe"
 	"shop/internal/backoffice/actions"
 	"shop/internal/backoffice/auth"
 	"shop/internal/dev/testutil/dbtest"
@@ -90,6 +90,7 @@ type shop struct {
 	ops       *once.Client
 	orders    *orders.Store
 	events    *payments.Events
+	payments  *payments.Service
 	actions   *actions.Service
 	relay     *outbox.Relay
 	handler   http.Handler
@@ -104,8 +105,12 @@ func newShop(t *testing.T) *shop {
 	require.NoError(t, err)
 
 	s := &shop{ctx: ctx, pool: pool, inst: inst, orders: orders.NewStore(pool)}
-	s.ops = once.NewClient(pool, &once.Config{InTx: postgres.InTx, Hook: fault.Hook, Owner: "worker/1", LeaseTTL: time.Minute, Logger: discardLog})
+	s.ops = once.NewClient(pool,
+		&once.Config{InTx: postgres.InTx, Hook: fault.Hook, LeaseTTL: time.Minute, Logger: discardLog})
 	s.events = payments.NewEvents(pool, s.ops, inst, discardLog)
+	s.payments = new(payments.Service) // replaced for each task
+	s.payments.Register(s.ops)
+	s.events.Register(s.ops)
 	s.actions = actions.NewService(
 		actions.Config{Pool: pool, Ops: s.ops, Installation: inst, Log: discardLog})
 	queue, err := jobs.NewQueue(pool, s.ops, discardLog)
@@ -173,16 +178,10 @@ func (m *machine) services() jobs.Services {
 	}
 }
 
-// handlers omits emails and merchant webhooks, which move no money.
-func (m *machine) handlers(service *payments.Service) map[string]once.Handler {
-	return map[string]once.Handler{
-		payments.ChargeKind:  service.Charge,
-		payments.CaptureKind: service.Capture,
-		payments.VoidKind:    service.Void,
-		payments.RefundKind:  service.Refund,
-		payments.ReturnKind:  service.ReturnOrphan,
-		payments.EventKind:   m.events.Handle,
-	}
+// kinds omits emails and merchant webhooks, which move no money.
+var kinds = []string{
+	payments.ChargeKind, payments.CaptureKind, payments.VoidKind, payments.RefundKind, payments.ReturnKind,
+	payments.EventKind,
 }
 
 // task is work for a worker: an unfinished operation, or a job that requests a status check or a sync.
@@ -212,7 +211,7 @@ func (m *machine) tasks() []task {
 			FROM river_job
 			WHERE kind = 'sync' OR args ? 'early'
 		) tasks
-		ORDER BY created_at, job_id, key`, slices.Collect(maps.Keys(m.handlers(nil))))
+		ORDER BY created_at, job_id, key`, kinds)
 }
 
 // readyTasks omits those that wait for the customer or for more than a few minutes.
@@ -257,22 +256,22 @@ func (m *machine) run(t task) {
 	if t.DueIn > 0 {
 		m.advance(t.DueIn)
 	}
-	service := m.services().Payments
+	*m.payments = *m.services().Payments
 	var err error
 	switch outbox.Topic(t.Name) {
 	case payments.TopicSyncRefunds:
-		err = service.SyncRefunds(m.ctx, t.Request.PaymentIntent)
+		err = m.payments.SyncRefunds(m.ctx, t.Request.PaymentIntent)
 	case payments.TopicSyncAuthorization:
-		err = service.SyncAuthorization(m.ctx, t.Request.PaymentIntent)
+		err = m.payments.SyncAuthorization(m.ctx, t.Request.PaymentIntent)
 	default:
-		m.runOperation(t, m.handlers(service)[t.Name])
+		m.runOperation(t)
 	}
 	if t.Key == "" {
 		m.note("%s", t.Name)
 	}
 	if err != nil {
 		m.note("%v", err)
-		if _, ok := errors.AsType[*stripe.Error](err); !ok || stripe.IsRetryable(err) {
+		if _, ok := errors.AsType[*oncestripe.Error](err); !ok || oncestripe.IsRetryable(err) {
 			return // the job stays, and is retried
 		}
 	}
@@ -281,10 +280,10 @@ func (m *machine) run(t task) {
 	}
 }
 
-func (m *machine) runOperation(t task, handler once.Handler) {
-	m.expect(handler != nil, "no handler for %s", t.Name)
+func (m *machine) runOperation(t task) {
+	m.expect(t.Key != "", "no handler for %s", t.Name)
 	opts := once.RunOptions{Source: onceadmin.SourceQueue, Early: t.JobID != 0}
-	op, err := m.ops.Do(fault.With(m.ctx, m), t.Key, opts, handler)
+	op, err := m.ops.Run(fault.With(m.ctx, m), t.Key, &opts)
 	if err != nil {
 		m.note("%s %.6s: %v", t.Name, t.Key, err) // an error that persists fails the drain
 		return
@@ -309,7 +308,7 @@ func (m *machine) advance(d time.Duration) {
 
 // noteStripeError adds a failed Stripe request to the history. Any other error fails the test.
 func (m *machine) noteStripeError(err error) {
-	if _, ok := errors.AsType[*stripe.Error](err); !ok {
+	if _, ok := errors.AsType[*oncestripe.Error](err); !ok {
 		m.must(err)
 	}
 	m.note("%v", err)

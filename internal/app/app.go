@@ -88,10 +88,14 @@ func (db *DB) Close() {
 }
 
 func (db *DB) newGateway(c StripeConfig) *stripe.Gateway {
-	return stripe.NewGateway(stripe.Config{
+	return stripe.NewGateway(db.stripeConfig(c))
+}
+
+func (db *DB) stripeConfig(c StripeConfig) stripe.Config {
+	return stripe.Config{
 		SecretKey: c.StripeSecretKey, BaseURL: c.StripeAPIBase, Timeout: c.StripeTimeout,
 		Installation: db.installation.ID,
-	})
+	}
 }
 
 // process holds the components that web and worker processes share.

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"once/oncestripe"
 	"shop/internal/orders"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/postgres"
@@ -102,7 +103,7 @@ func (d *doctor) checkStripe(ctx context.Context) {
 
 	err := stripe.NewGateway(d.gatewayConfig()).CheckAccess(ctx)
 	fix := "Check that this host can reach Stripe. Leave STRIPE_API_BASE unset unless you run the simulator."
-	if err != nil && stripe.AsError(err).Unauthorized() {
+	if err != nil && oncestripe.AsError(err).Unauthorized() {
 		fix = "Set STRIPE_SECRET_KEY to a key from https://dashboard.stripe.com/apikeys. " +
 			"If it is restricted, grant the permission that the error names."
 	}

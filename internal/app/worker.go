@@ -8,6 +8,7 @@ import (
 	"shop/internal/jobs"
 	"shop/internal/payments"
 	"shop/internal/payments/reconcile"
+	"shop/internal/payments/stripe"
 	"shop/internal/platform/postgres"
 	"shop/internal/platform/telemetry/export"
 	"shop/internal/receipts"
@@ -83,13 +84,14 @@ func (p *process) newWorker(ctx context.Context) (task, error) {
 		return nil, err
 	}
 	sender := receipts.NewSender(transport, c.MailFrom, p.installation)
-	gateway := p.newGateway(c.StripeConfig)
+	stripeConfig := p.stripeConfig(c.StripeConfig)
+	stripeConfig.AuthenticationTimeout = c.AuthenticationTimeout
+	gateway := stripe.NewGateway(stripeConfig)
 	sources := verify.Sources{Pool: sessions, Provider: gateway, InboxURL: c.InboxURL, Simulator: c.simulator()}
 
 	services := jobs.Services{
 		Payments: payments.NewService(payments.Config{
 			Pool: p.Pool, Ops: p.ops, Orders: p.orders, Gateway: gateway, Log: p.log,
-			Policy: payments.Policy{AuthenticationTimeout: c.AuthenticationTimeout},
 		}),
 		Events:     p.events,
 		Reconciler: reconcile.New(p.Pool, p.ops, gateway, p.installation, p.log),

@@ -15,10 +15,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"once"
+	"once/oncestripe"
 	"shop/internal/idempotency"
 	"shop/internal/orders"
 	"shop/internal/payments"
-	"shop/internal/payments/stripe"
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/fault"
 	"shop/internal/platform/postgres"
@@ -64,13 +64,14 @@ func newScenario(f *fixture, name string) *scenario {
 	}}
 
 	for _, manualCapture := range []bool{false, true} {
-		key := once.Key(fmt.Sprint("orphan-", name, manualCapture))
-		pi, _, err := f.gateway.CreateIntent(f.ctx, stripe.CreateParams{
-			Payment: string(key), Generation: 1,
-			Amount: 777, Currency: "usd", MethodTypes: []string{"card"}, ManualCapture: manualCapture,
-		})
+		payment := oncestripe.Payment{
+			ID: fmt.Sprint("orphan-", name, manualCapture), Amount: 777, Currency: "usd", PaymentMethod: visa,
+			ManualCapture: manualCapture,
+		}
+		requests := f.gateway.Client().Requests()
+		pi, _, err := requests.CreateIntent(f.ctx, payment, 1)
 		require.NoError(f.t, err)
-		_, _, err = f.gateway.ConfirmIntent(f.ctx, key, stripe.ConfirmParams{PaymentIntent: pi.ID, PaymentMethod: visa})
+		_, _, err = requests.ConfirmIntent(f.ctx, payment.ID, pi.ID, payment)
 		require.NoError(f.t, err)
 		require.NoError(f.t, f.services.Payments.SyncRefunds(f.ctx, pi.ID)) // records the orphan
 		s.orphans = append(s.orphans, pi.ID)

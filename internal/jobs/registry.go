@@ -45,13 +45,8 @@ var queues = map[string]string{
 }
 
 func (s Services) register(client *once.Client) {
-	client.HandleFunc(payments.ChargeKind, s.Payments.Charge)
-	client.HandleFunc(payments.CaptureKind, s.Payments.Capture)
-	client.HandleFunc(payments.VoidKind, s.Payments.Void)
-	client.HandleFunc(payments.RefundKind, s.Payments.Refund)
-	client.HandleFunc(payments.ReturnKind, s.Payments.ReturnOrphan)
-	client.HandleFunc(payments.ShipmentKind, s.Payments.Ship)
-	client.HandleFunc(payments.EventKind, s.Events.Handle)
+	s.Payments.Register(client)
+	s.Events.Register(client)
 	s.Receipts.Register(client)
 	s.Webhooks.Register(client)
 	s.Actions.Register(client)
@@ -62,14 +57,7 @@ type route func(payload []byte) (once.Request, error)
 
 // routes and jobRoutes list every outbox topic. The relay parks a message with any other topic.
 var routes = map[outbox.Topic]route{
-	orders.TopicPlaced:              specRoute(payments.ChargeSpec),
-	payments.TopicRetry:             specRoute(payments.RetrySpec),
-	payments.TopicChargeRequested:   specRoute(payments.AdditionalChargeSpec),
-	payments.TopicCaptureRequested:  specRoute(payments.CaptureSpec),
-	payments.TopicVoidRequested:     specRoute(payments.VoidSpec),
-	payments.TopicRefundRequested:   specRoute(payments.RefundSpec),
-	payments.TopicShipmentRequested: specRoute(payments.ShipmentSpec),
-
+	orders.TopicPlaced:         payments.ChargeRequestFor,
 	orders.TopicPaid:           receipts.PaymentRequestFor,
 	orders.TopicShipped:        receipts.ShipmentRequestFor,
 	payments.TopicCharged:      receipts.ChargeRequestFor,
@@ -90,13 +78,6 @@ var routes = map[outbox.Topic]route{
 	payments.TopicVoidFailed:    nil,
 	payments.TopicDisputeOpened: nil,
 	payments.TopicDisputeClosed: nil,
-}
-
-func specRoute(specOf func(payload []byte) (once.Spec, error)) route {
-	return func(payload []byte) (once.Request, error) {
-		spec, err := specOf(payload)
-		return spec.Request(), err
-	}
 }
 
 // jobRoutes lists the topics that call for a job but no new operation.

@@ -14,9 +14,9 @@ import (
 	"github.com/riverqueue/river/rivertype"
 
 	"once/onceriver"
+	"once/oncestripe"
 	"shop/internal/outbox"
 	"shop/internal/payments"
-	"shop/internal/payments/stripe"
 	"shop/internal/platform/backoff"
 	"shop/internal/platform/mail"
 )
@@ -177,7 +177,7 @@ func (w *Worker) runSync(ctx context.Context, job *river.Job[syncArgs]) error {
 		err = fmt.Errorf("unknown sync topic %q", job.Args.Topic)
 	}
 
-	if _, ok := errors.AsType[*stripe.Error](err); ok && !stripe.IsRetryable(err) {
+	if _, ok := errors.AsType[*oncestripe.Error](err); ok && !oncestripe.IsRetryable(err) {
 		return river.JobCancel(err) // for example, an unknown object; reconciliation reports any difference
 	}
 	return err

@@ -46,7 +46,7 @@ func (c *Comparer) requestAdoption(ctx context.Context, pi stripe.PaymentIntent)
 	return orphanNote, c.wake(ctx, charge, pi)
 }
 
-// startAdoption submits a new charge if one is needed. charge is the result of chargeOf, or the zero value.
+// startAdoption enqueues a new charge if one is needed. charge is the result of chargeOf, or the zero value.
 func (c *Comparer) startAdoption(
 	ctx context.Context, tx pgx.Tx, order orders.Order, charge once.Operation, pi stripe.PaymentIntent,
 ) (orphanNote string, _ error) {
@@ -54,8 +54,10 @@ func (c *Comparer) startAdoption(
 	switch {
 	case charge.Key == "" && !initial:
 		return c.importAdditionalCharge(ctx, tx, order, pi)
+	case charge.Key == "":
+		return "", nil // the relay has yet to enqueue the first attempt
 	case charge.State != once.Done, charge.Succeeded() && charge.ProviderRef == pi.ID:
-		return "", nil // a charge is in progress, is about to be planned, or has just recorded it
+		return "", nil // a charge is in progress, or has just recorded it
 	case charge.Succeeded():
 		return "duplicate of " + charge.ProviderRef, nil
 	case !initial, charge.ProviderRef == pi.ID:
@@ -88,8 +90,8 @@ func (c *Comparer) importAdditionalCharge(
 	})
 }
 
-// wake requests a status check of an unfinished charge. A stuck one is requeued if Stripe has its money, unless that
-// is why it is stuck.
+// wake requests a status check of an unfinished charge. A stuck one is requeued if Stripe has its money, unless the
+// amount is wrong.
 func (c *Comparer) wake(ctx context.Context, charge once.Operation, pi stripe.PaymentIntent) error {
 	return postgres.InTx(ctx, c.pool, func(tx pgx.Tx) error {
 		if charge.State == once.Stuck && pi.Funded() && charge.Reason != ReasonAmountMismatch {

@@ -17,12 +17,10 @@ import (
 
 // Capture and void topics. Their payload is CaptureParams.
 const (
-	TopicCaptureRequested outbox.Topic = "capture.requested"
-	TopicCaptured         outbox.Topic = "capture.succeeded"
-	TopicCaptureFailed    outbox.Topic = "capture.failed"
-	TopicVoidRequested    outbox.Topic = "void.requested"
-	TopicVoided           outbox.Topic = "void.succeeded"
-	TopicVoidFailed       outbox.Topic = "void.failed"
+	TopicCaptured      outbox.Topic = "capture.succeeded"
+	TopicCaptureFailed outbox.Topic = "capture.failed"
+	TopicVoided        outbox.Topic = "void.succeeded"
+	TopicVoidFailed    outbox.Topic = "void.failed"
 )
 
 // CaptureRequest is a request to capture an authorization.
@@ -72,30 +70,22 @@ type CaptureParams struct {
 	Currency      string `json:"currency"`
 }
 
-// authorizationAction holds the names that differ between a capture and a void.
+// authorizationAction holds what differs between a capture and a void.
 type authorizationAction struct {
-	kind, idPrefix               string
-	requested, succeeded, failed outbox.Topic
+	kind              once.Kind[CaptureParams, CaptureResult]
+	idPrefix          string
+	succeeded, failed outbox.Topic
 }
 
 var (
-	captureAction = authorizationAction{CaptureKind, "cap", TopicCaptureRequested, TopicCaptured, TopicCaptureFailed}
-	voidAction    = authorizationAction{VoidKind, "void", TopicVoidRequested, TopicVoided, TopicVoidFailed}
+	captureAction = &authorizationAction{authorizationKind(CaptureKind), "cap", TopicCaptured, TopicCaptureFailed}
+	voidAction    = &authorizationAction{authorizationKind(VoidKind), "void", TopicVoided, TopicVoidFailed}
 )
 
-// CaptureSpec returns the capture for a TopicCaptureRequested payload.
-func CaptureSpec(payload []byte) (once.Spec, error) {
-	return decodeSpec(payload, captureAction.spec)
-}
-
-// VoidSpec returns the void for a TopicVoidRequested payload.
-func VoidSpec(payload []byte) (once.Spec, error) { return decodeSpec(payload, voidAction.spec) }
-
-func (a authorizationAction) spec(p CaptureParams) once.Spec {
-	if a == voidAction {
-		return newSpec(VoidKind, p.OrderID, identity{Order: p.OrderPublicID, Void: p.ID}, p)
-	}
-	return newSpec(CaptureKind, p.OrderID, identity{Order: p.OrderPublicID, Capture: p.ID}, p)
+func authorizationKind(name string) once.Kind[CaptureParams, CaptureResult] {
+	return once.NewKind[CaptureParams, CaptureResult](name, func(p CaptureParams) once.ID {
+		return once.ID{"orderId": p.OrderPublicID, name + "Id": p.ID}
+	}).WithSubject(func(p CaptureParams) (string, string) { return orderSubject(p.OrderID) })
 }
 
 // RequestCapture requests a capture in tx. It returns a Conflict if another capture or void of the payment is in
@@ -117,7 +107,7 @@ func RequestVoid(
 	})
 }
 
-func (a authorizationAction) request(
+func (a *authorizationAction) request(
 	ctx context.Context, tx pgx.Tx, ops *once.Client, r CaptureRequest,
 ) (c Capture, duplicate bool, err error) {
 	if err := cmp.Or(validateRequest(r.ID, a.idPrefix, r.Actor, r.Amount), validateReason(r.Reason)); err != nil {
@@ -179,14 +169,14 @@ func checkCapturable(ctx context.Context, tx pgx.Tx, pay Payment, amount int64) 
 	return validateStep(amount, pay.Amount.Currency)
 }
 
-// createCapture inserts a capture or void and submits its operation. The caller has locked the payment.
+// createCapture inserts a capture or void and enqueues its operation. The caller has locked the payment.
 func createCapture(
-	ctx context.Context, tx pgx.Tx, ops *once.Client, pay Payment, a authorizationAction, r CaptureRequest,
+	ctx context.Context, tx pgx.Tx, ops *once.Client, pay Payment, a *authorizationAction, r CaptureRequest,
 ) error {
-	key, err := submit(ctx, tx, ops, r.Source, a.requested, a.spec(CaptureParams{
+	key, err := a.kind.EnqueueTx(ctx, ops, tx, CaptureParams{
 		ID: r.ID, OrderID: pay.OrderID, OrderPublicID: pay.OrderPublicID,
 		PaymentIntent: pay.ProviderRef, Amount: r.Amount, Currency: pay.Amount.Currency,
-	}))
+	}, &once.Options{Source: r.Source})
 	if err != nil {
 		return err
 	}
@@ -194,7 +184,7 @@ func createCapture(
 		INSERT INTO captures
 			(public_id, order_id, payment_id, op_key, action, amount, currency, reason, requested_by, state)
 		VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, 'requested')`,
-		r.ID, pay.OrderID, pay.ID, key, a.kind, r.Amount, pay.Amount.Currency, r.Reason, r.Actor)
+		r.ID, pay.OrderID, pay.ID, key, a.kind.Name(), r.Amount, pay.Amount.Currency, r.Reason, r.Actor)
 	return insertError(r.ID, err)
 }
 
@@ -217,15 +207,15 @@ func adoptVoid(
 	return true, createCapture(ctx, tx, ops, pay, voidAction, r)
 }
 
-// finalizeCapture ends a capture or void request and publishes its result. An empty failureMessage means success.
-func finalizeCapture(ctx context.Context, tx pgx.Tx, key once.Key, failureMessage string) error {
+// finalizeCapture ends a capture or void request and publishes its result. cause is the handler's error.
+func finalizeCapture(ctx context.Context, tx pgx.Tx, key once.Key, cause error) error {
 	rows, _ := tx.Query(ctx, `
 		UPDATE captures c
 		SET `+setFinalized+`
 		FROM payments p, orders o
 		WHERE c.op_key = @key AND c.state = 'requested' AND p.id = c.payment_id AND o.id = c.order_id
 		RETURNING c.public_id, o.id, o.public_id, p.provider_ref, c.amount, c.currency`,
-		pgx.NamedArgs{"key": key, "failure": failureMessage})
+		pgx.NamedArgs{"key": key, "failure": failureMessage(cause)})
 	p, err := pgx.CollectExactlyOneRow(rows, pgx.RowToStructByPos[CaptureParams])
 	if err != nil {
 		return fmt.Errorf("finalizing capture or void %s: %w", key, err)
@@ -238,7 +228,7 @@ func finalizeCapture(ctx context.Context, tx pgx.Tx, key once.Key, failureMessag
 	if p.Amount == 0 {
 		action = voidAction
 	}
-	if failureMessage != "" {
+	if cause != nil {
 		return publish(ctx, tx, action.failed, p.OrderID, p)
 	}
 	return publish(ctx, tx, action.succeeded, p.OrderID, p)

@@ -5,11 +5,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
+
+	"github.com/jackc/pgx/v5"
 
 	"once"
 	"once/onceadmin"
+	"once/oncestripe"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/postgres"
 )
@@ -21,46 +23,16 @@ const ReconciledCursor = "stripe"
 // searchMargin covers the skew between the database's clock and Stripe's.
 const searchMargin = time.Hour
 
-// findEarlier looks for the payment's PaymentIntents that a create request might not replay. It returns one that is
-// paid, authorized or processing, or the zero value if it is safe to create the current generation.
-//
-// Our records cannot prove that nothing was sent, because a restore may have erased the attempt. But if both the
-// payment and the last reconciliation are within the key window, then so is everything that a restore has erased.
-func (c *charge) findEarlier(ctx context.Context) (stripe.PaymentIntent, error) {
-	h, err := loadHistory(ctx, c.pool, c.params.payment())
-	if err != nil {
-		return stripe.PaymentIntent{}, err
-	}
-	now := c.lease.UpdatedAt
-	age := now.Sub(cmp.Or(c.params.PlacedAt, c.lease.CreatedAt))
-	if age > c.policy.KeyWindow || now.Sub(h.reconciledTo) > c.policy.KeyWindow {
-		return c.searchEarlier(ctx)
-	}
-	return c.resolve(ctx, h.intents)
+// lookup finds a payment's PaymentIntents for one lease of its charge. Unlike oncestripe's default, it lists only what
+// reconciliation has not covered, and it resumes after an error.
+type lookup struct {
+	*Service
+	op     *once.Op
+	params ChargeParams
+	search search
 }
 
-// searchEarlier is like findEarlier, but always lists what reconciliation has not covered.
-func (c *charge) searchEarlier(ctx context.Context) (none stripe.PaymentIntent, _ error) {
-	h, err := loadHistory(ctx, c.pool, c.params.payment())
-	if err != nil {
-		return none, err
-	}
-	if covered := h.reconciledTo.Add(-searchMargin); covered.After(c.saved.Search.From) {
-		c.saved.Search.From = covered
-	}
-	if c.saved.Search.Cursor != "" { // an interrupted pass misses what has been created since it started
-		if err := c.searchOnce(ctx); err != nil {
-			return none, err
-		}
-	}
-	if err := c.searchOnce(ctx); err != nil {
-		return none, err
-	}
-	if h, err = loadHistory(ctx, c.pool, c.params.payment()); err != nil {
-		return none, err
-	}
-	return c.resolve(ctx, h.intents)
-}
+const searchName = "search"
 
 // search is a charge's progress through Stripe's list of PaymentIntents.
 type search struct {
@@ -69,87 +41,107 @@ type search struct {
 	Started time.Time `json:"started,omitzero"` // of that pass
 }
 
-// searchOnce starts or resumes a pass over the list, and records the payment's PaymentIntents as reconciliation would.
-// It checkpoints after each page, so a long search finishes despite errors and restarts.
-func (c *charge) searchOnce(ctx context.Context) error {
-	s := &c.saved.Search
-	if s.Cursor == "" {
-		s.Started = c.lease.UpdatedAt
+func (s *search) skipTo(t time.Time) {
+	if t.After(s.From) {
+		s.From = t
 	}
+}
+
+// find is the oncestripe.Payment.Lookup.
+//
+// Our records cannot prove that nothing was sent, because a restore may have erased the attempt. But if both the
+// payment and the last reconciliation are within the key window, then so is everything that a restore has erased.
+func (l *lookup) find(ctx context.Context, p oncestripe.LookupParams) ([]string, error) {
+	h, err := loadHistory(ctx, l.pool, l.params.paymentID())
+	if err != nil {
+		return nil, err
+	}
+	window := l.op.UpdatedAt.Add(-l.stripe.Config().KeyWindow)
+	began := cmp.Or(l.params.PlacedAt, l.op.CreatedAt)
+	if p.Complete || began.Before(window) || h.reconciledTo.Before(window) {
+		if err := l.list(ctx, h.reconciledTo, p.After); err != nil {
+			return nil, err
+		}
+		if h, err = loadHistory(ctx, l.pool, l.params.paymentID()); err != nil {
+			return nil, err
+		}
+	}
+
+	// An earlier attempt has dealt with its own PaymentIntent, even if that meant returning its money.
+	var unclaimed []string
+	for _, id := range h.intents {
+		owner, err := onceadmin.NewQueries(l.pool).Find(ctx, ChargeKind, "", id)
+		if err != nil && !errors.Is(err, once.ErrNotFound) {
+			return nil, err
+		}
+		if owner.State != once.Done {
+			unclaimed = append(unclaimed, id)
+		}
+	}
+	return unclaimed, nil
+}
+
+// list records the order's newer PaymentIntents as reconciliation would.
+func (l *lookup) list(ctx context.Context, reconciledTo, after time.Time) error {
+	if err := l.op.Load(searchName, &l.search); err != nil {
+		return err
+	}
+	l.search.skipTo(reconciledTo.Add(-searchMargin))
+	l.search.skipTo(after)
+	if l.search.Cursor != "" { // an interrupted pass misses what has been created since it started
+		if err := l.pass(ctx); err != nil {
+			return err
+		}
+	}
+	l.search.Started = l.op.UpdatedAt
+	return l.pass(ctx)
+}
+
+// pass reads the list to its end. It checkpoints after each page, so a long search finishes despite errors and restarts.
+func (l *lookup) pass(ctx context.Context) error {
+	s := &l.search
 	for {
-		params := stripe.FindParams{Payment: c.params.payment(), Since: s.From, Cursor: s.Cursor}
-		page, err := call(ctx, c.lease, func(ctx context.Context) (stripe.FindResult, once.CallInfo, error) {
-			return c.gateway.FindIntents(ctx, params)
-		})
+		page, err := l.findIntents(ctx, l.op, stripe.FindParams{Order: l.params.OrderPublicID, Since: s.From, Cursor: s.Cursor})
 		if err != nil {
 			return err
 		}
 		for _, intent := range page.Intents {
-			if err := saveUnclaimed(ctx, c.pool, intent); err != nil {
+			if err := saveUnclaimed(ctx, l.pool, intent); err != nil {
 				return err
 			}
 		}
 
-		s.Cursor = page.Next
-		if covered := s.Started.Add(-searchMargin); s.Cursor == "" && covered.After(s.From) {
-			s.From = covered
+		if s.Cursor = page.Next; s.Cursor == "" {
+			s.skipTo(s.Started.Add(-searchMargin))
 		}
-		if err := c.save(ctx); err != nil || s.Cursor == "" {
+		l.op.Store(searchName, *s)
+		if err := l.op.Save(ctx); err != nil || s.Cursor == "" {
 			return err
 		}
 	}
 }
 
-// resolve cancels the unpaid PaymentIntents among ids. It adopts one that is paid or authorized, returns one that is
-// processing, and otherwise moves above their generations.
-//
-// It never returns one to be confirmed. Its create key may have expired, and after a restore the same key would then
-// create a second PaymentIntent.
-func (c *charge) resolve(ctx context.Context, ids []string) (none stripe.PaymentIntent, _ error) {
-	var intents []stripe.PaymentIntent
-	for _, id := range ids {
-		// An earlier attempt has dealt with its own PaymentIntent, even if that meant returning its money.
-		owner, err := onceadmin.NewQueries(c.pool).Find(ctx, ChargeKind, "", id)
-		if err != nil && !errors.Is(err, once.ErrNotFound) {
-			return none, err
-		}
-		if owner.State == once.Done || id == c.saved.Intent {
-			continue
-		}
+func (s *Service) findIntents(ctx context.Context, op *once.Op, p stripe.FindParams) (stripe.FindResult, error) {
+	return track(ctx, op, func(ctx context.Context) (stripe.FindResult, once.CallInfo, error) {
+		return s.gateway.FindIntents(ctx, p)
+	})
+}
 
-		intent, err := c.resume(ctx, id)
-		if err != nil {
-			return none, err
-		}
-		if intent, err = c.retire(ctx, intent); err != nil {
-			return none, err
-		}
-		intents = append(intents, intent)
-	}
-	if len(intents) == 0 {
-		return none, nil
-	}
-
-	slices.SortFunc(intents, func(a, b stripe.PaymentIntent) int { return b.Generation - a.Generation })
-	if i := slices.IndexFunc(intents, stripe.PaymentIntent.Funded); i >= 0 {
-		c.saved.Adopted = true
-		return intents[i], c.checkpoint(ctx, intents[i])
-	}
-	for _, intent := range intents {
-		if intent.Status != stripe.StatusCanceled {
-			return intent, nil
+// syncOtherIntents requests a sync of the other PaymentIntents of a payment that is being recorded. Reconciliation has
+// left them to the charge, and one that has funds is now an orphan.
+func syncOtherIntents(ctx context.Context, tx pgx.Tx, recorded stripe.PaymentIntent) error {
+	h, err := loadHistory(ctx, tx, recorded.Payment)
+	for _, id := range h.intents {
+		if err == nil && id != recorded.ID {
+			err = RequestSync(ctx, tx, TopicSyncRefunds, SyncRequest{PaymentIntent: id})
 		}
 	}
-	c.advancePast(intents[0].Generation)
-	if i := slices.IndexFunc(intents, c.endedBy); i >= 0 {
-		return none, c.whyCanceled(intents[i])
-	}
-	return none, nil
+	return err
 }
 
 // paymentHistory is what has been listed at Stripe for one payment.
 type paymentHistory struct {
-	intents      []string  // IDs of the PaymentIntents that had no charge when they were listed
+	intents      []string  // IDs of the PaymentIntents that a charge may have to adopt or cancel
 	reconciledTo time.Time // newer PaymentIntents may be missing
 }
 
@@ -170,7 +162,7 @@ func saveUnclaimed(ctx context.Context, db postgres.DB, pi stripe.PaymentIntent)
 	_, err := db.Exec(ctx, `
 		INSERT INTO unclaimed_intents (payment, provider_ref)
 		VALUES ($1, $2)
-		ON CONFLICT DO NOTHING`, once.CleanText(pi.Payment), pi.ID)
+		ON CONFLICT DO NOTHING`, postgres.CleanText(pi.Payment), pi.ID)
 	if err != nil {
 		return fmt.Errorf("recording unclaimed PaymentIntent %s: %w", pi.ID, err)
 	}

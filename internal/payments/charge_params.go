@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"once"
+	"once/oncestripe"
 	"shop/internal/orders"
 	"shop/internal/payments/stripe"
 )
@@ -19,8 +20,6 @@ type Method struct {
 	ShopURL           string        `json:"shop_url,omitempty"`           // origin to return to after 3D Secure
 	Capture           CaptureMethod `json:"capture_method,omitempty"`     // default CaptureAutomatic
 }
-
-func (m Method) token() string { return m.PaymentMethod + m.ConfirmationToken }
 
 // CaptureMethod is when an order's initial charge is captured.
 type CaptureMethod string
@@ -42,7 +41,7 @@ var paymentMethodPattern = regexp.MustCompile(`^(pm|ctoken)_[A-Za-z0-9_]{1,120}$
 // IsPaymentMethodID reports whether id has the form of a PaymentMethod or ConfirmationToken ID.
 func IsPaymentMethodID(id string) bool { return paymentMethodPattern.MatchString(id) }
 
-// ChargeParams are the frozen parameters of a charge, and the payload of TopicRetry and TopicChargeRequested.
+// ChargeParams are the frozen parameters of a charge.
 type ChargeParams struct {
 	OrderID       int64   `json:"order_id"`
 	OrderPublicID string  `json:"order_public_id"`
@@ -69,25 +68,23 @@ type ChargeParams struct {
 	ReturnURL string `json:"return_url,omitempty"`
 }
 
-// ChargeSpec returns the initial charge for an orders.TopicPlaced payload.
-func ChargeSpec(payload []byte) (once.Spec, error) {
+// charges are identified by their order and either an attempt at its initial payment or an additional charge's ID.
+var charges = once.NewKind[ChargeParams, ChargeResult](ChargeKind, func(p ChargeParams) once.ID {
+	if p.PaymentID != "" {
+		return once.ID{"orderId": p.OrderPublicID, "paymentId": p.PaymentID}
+	}
+	return once.ID{"orderId": p.OrderPublicID, "attempt": p.Attempt}
+}).WithSubject(func(p ChargeParams) (string, string) { return orderSubject(p.OrderID) })
+
+// ChargeRequestFor returns the initial charge for an orders.TopicPlaced payload.
+func ChargeRequestFor(payload []byte) (once.Request, error) {
 	p, err := firstAttempt(payload)
-	return p.spec(), err
-}
-
-// RetrySpec returns the charge for a TopicRetry payload.
-func RetrySpec(payload []byte) (once.Spec, error) {
-	return decodeSpec(payload, ChargeParams.spec)
-}
-
-// AdditionalChargeSpec returns the charge for a TopicChargeRequested payload.
-func AdditionalChargeSpec(payload []byte) (once.Spec, error) {
-	return decodeSpec(payload, ChargeParams.spec)
+	return charges.Request(p, nil), err
 }
 
 // InitialChargeKey returns the operation key of an attempt at an order's initial charge.
 func InitialChargeKey(orderPublicID string, attempt int) once.Key {
-	key, _ := ChargeParams{OrderPublicID: orderPublicID, Attempt: attempt}.spec().Key() // a public ID always encodes
+	key, _ := charges.Key(ChargeParams{OrderPublicID: orderPublicID, Attempt: attempt}) // a public ID always encodes
 	return key
 }
 
@@ -129,41 +126,17 @@ func (p ChargeParams) freeze() ChargeParams {
 	return p
 }
 
-func (p ChargeParams) spec() once.Spec {
-	return newSpec(ChargeKind, p.OrderID, identity{Order: p.OrderPublicID, Attempt: p.Attempt, Payment: p.PaymentID}, p)
-}
-
 func (p ChargeParams) isAdditional() bool { return p.Purpose != "" }
 
-// payment returns the public ID that all attempts at the payment share. For an initial payment, that is the order's.
-func (p ChargeParams) payment() string { return cmp.Or(p.PaymentID, p.OrderPublicID) }
+// paymentID returns the public ID that all attempts at the payment share. For an initial payment, that is the order's.
+func (p ChargeParams) paymentID() string { return cmp.Or(p.PaymentID, p.OrderPublicID) }
 
-// CreateParams returns the request that creates one of the payment's PaymentIntents.
-func (p ChargeParams) CreateParams(generation int) stripe.CreateParams {
-	return stripe.CreateParams{
-		Payment: p.payment(), Generation: generation,
-		Amount: p.Amount, Currency: p.Currency, Description: p.Description, Metadata: p.Metadata,
+// Payment returns what is sent to Stripe.
+func (p ChargeParams) Payment() oncestripe.Payment {
+	return oncestripe.Payment{
+		ID: p.paymentID(), Amount: p.Amount, Currency: p.Currency, Description: p.Description, Metadata: p.Metadata,
 		MethodTypes: p.MethodTypes, ManualCapture: p.Capture == CaptureManual,
+		PaymentMethod: p.Method.PaymentMethod, ConfirmationToken: p.Method.ConfirmationToken, ReturnURL: p.ReturnURL,
+		Generation: p.Generation, SingleAttempt: p.isAdditional(),
 	}
-}
-
-// ConfirmParams returns the request that confirms the charge's PaymentIntent.
-func (p ChargeParams) ConfirmParams(intentID string) stripe.ConfirmParams {
-	return stripe.ConfirmParams{
-		PaymentIntent: intentID, ReturnURL: p.ReturnURL,
-		PaymentMethod: p.Method.PaymentMethod, ConfirmationToken: p.Method.ConfirmationToken,
-	}
-}
-
-// paidBy reports whether intent has captured, or with manual capture has authorized, the requested amount.
-func (p ChargeParams) paidBy(intent stripe.PaymentIntent) bool {
-	switch {
-	case intent.Currency != p.Currency:
-		return false
-	case p.Capture != CaptureManual:
-		return intent.Received == p.Amount
-	case intent.Status == stripe.StatusRequiresCapture:
-		return intent.Capturable == p.Amount
-	}
-	return intent.Amount == p.Amount || intent.Received == p.Amount // already captured, possibly in part
 }

@@ -68,7 +68,7 @@ func Charges(ctx context.Context, db postgres.DB, orderID int64) ([]Charge, erro
 		return nil, err
 	}
 
-	charges := make([]Charge, len(ops))
+	all := make([]Charge, len(ops))
 	for i, op := range ops {
 		c := Charge{ID: PaymentID(op.Key), OrderID: orderID, OpKey: op.Key, Attempt: AttemptOf(op)}
 		if at := slices.IndexFunc(additional, func(a Charge) bool { return a.OpKey == op.Key }); at >= 0 {
@@ -80,9 +80,9 @@ func Charges(ctx context.Context, db postgres.DB, orderID int64) ([]Charge, erro
 		if at := slices.IndexFunc(paid, func(p Payment) bool { return p.OpKey == op.Key }); at >= 0 {
 			c.applyPayment(paid[at])
 		}
-		charges[i] = c
+		all[i] = c
 	}
-	return charges, nil
+	return all, nil
 }
 
 func (c *Charge) applyOperation(op once.Operation) {
@@ -136,8 +136,8 @@ func findCharge(ctx context.Context, db postgres.DB, id string) (Charge, bool, e
 	if !found {
 		return Charge{}, false, err
 	}
-	charges, err := Charges(ctx, db, c.OrderID)
-	return firstRow(slices.DeleteFunc(charges, func(c Charge) bool { return c.ID != id }), err)
+	all, err := Charges(ctx, db, c.OrderID)
+	return firstRow(slices.DeleteFunc(all, func(c Charge) bool { return c.ID != id }), err)
 }
 
 func chargeOperations(ctx context.Context, db postgres.DB, orderID int64) ([]once.Operation, error) {
@@ -213,8 +213,8 @@ func CaptureMethodOf(op once.Operation) CaptureMethod {
 }
 
 // resultOf returns the stored result of a charge, or the zero value if it has none.
-func resultOf(op once.Operation) (result ChargeResult) {
-	_ = json.Unmarshal(op.Result, &result)
+func resultOf(op once.Operation) ChargeResult {
+	result, _ := charges.Result(op)
 	return result
 }
 
@@ -227,7 +227,7 @@ func chargeOf(ctx context.Context, db postgres.DB, intent, orderID, payment stri
 		return charge, err
 	}
 	if payment != orderID {
-		key, err := newSpec(ChargeKind, 0, identity{Order: orderID, Payment: payment}, nil).Key()
+		key, err := charges.Key(ChargeParams{OrderPublicID: orderID, PaymentID: payment})
 		if err != nil {
 			return charge, err
 		}

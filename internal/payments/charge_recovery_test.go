@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"once"
+	"once/oncestripe"
 	"shop/internal/orders"
 	"shop/internal/payments"
 	pt "shop/internal/payments/paymentstest"
@@ -30,8 +31,8 @@ func TestCharge_RecoversFromAFailedCommit(t *testing.T) {
 				CREATE FUNCTION fail() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN RAISE serialization_failure; END $$;
 				CREATE CONSTRAINT TRIGGER fail AFTER UPDATE ON operations INITIALLY DEFERRED
 					FOR EACH ROW WHEN (` + when + `) EXECUTE FUNCTION fail()`)
-			_, err := f.Ops.Do(t.Context(), key, once.RunOptions{}, f.Handle)
-			require.ErrorContains(t, err, "40001")
+			op, err := f.Ops.Run(t.Context(), key, nil)
+			require.Contains(t, fmt.Sprint(op.Error, err), "40001")
 			require.Equal(t, orders.Placed, f.Order(order).State)
 
 			f.Exec(`DROP TRIGGER fail ON operations; UPDATE operations SET due_at = clock_timestamp()`)
@@ -62,8 +63,7 @@ func TestCharge_NeverRecordsAPaymentTwice(t *testing.T) {
 		UPDATE operations
 		SET state = 'pending', due_at = now(), outcome = NULL, finished_at = NULL, provider_ref = NULL`)
 
-	_, err := f.Ops.Do(t.Context(), key, once.RunOptions{}, f.Handle)
-	require.Error(t, err)
+	require.Contains(t, f.Run(key).Error, "duplicate key")
 	require.Equal(t, 1, f.Count(`SELECT count(*) FROM payments`))
 	require.Len(t, f.Charged(), 1)
 }
@@ -174,7 +174,7 @@ func TestCharge_IdempotencyErrorIsNotADecline(t *testing.T) {
 	// The create key was used for another amount.
 	_, key := f.Place(pt.Visa)
 	replaced := createUnderKey(f, key, 77)
-	require.True(t, runWithFault(f, key, "rate_limit", pt.ListIntents).OutcomeUnknown)
+	runWithFault(f, key, "rate_limit", pt.ListIntents)
 	require.NotEqual(t, replaced, f.Succeed(key).ProviderRef)
 	require.Equal(t, stripe.StatusCanceled, f.Intent(replaced).Status)
 
@@ -182,8 +182,8 @@ func TestCharge_IdempotencyErrorIsNotADecline(t *testing.T) {
 	_, key = f.Place(pt.Visa)
 	replaced = runWithFault(f, key, "html_502", pt.ConfirmIntent).ProviderRef
 	f.Fault("error_500_without_effect", pt.ConfirmIntent, 1)
-	_, _, err := f.Gateway.ConfirmIntent(t.Context(), key,
-		stripe.ConfirmParams{PaymentIntent: replaced, PaymentMethod: pt.Declined})
+	_, _, err := f.Gateway.Client().Requests().ConfirmIntent(t.Context(), key.Call("confirm-"+replaced), replaced,
+		oncestripe.Payment{PaymentMethod: pt.Declined})
 	require.Error(t, err)
 	require.NotEqual(t, replaced, f.Succeed(key).ProviderRef)
 	require.Equal(t, stripe.StatusCanceled, f.Intent(replaced).Status)

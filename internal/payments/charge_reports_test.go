@@ -11,13 +11,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"once"
-	"once/onceadmin"
 	"shop/internal/orders"
 	"shop/internal/payments"
 	"shop/internal/payments/paymentstest"
 	"shop/internal/payments/stripe"
-	"shop/internal/platform/fault"
-	"shop/internal/platform/postgres"
 )
 
 // These tests reproduce bugs reported against other Stripe integrations.
@@ -27,13 +24,11 @@ func TestSchema_AllowsOneLiveChargePerOrder(t *testing.T) {
 	t.Parallel()
 	f := paymentstest.New(t)
 	planSecondAttempt := func(order orders.Order) error {
-		return postgres.InTx(t.Context(), f.Pool, func(tx pgx.Tx) error {
-			_, err := f.Ops.Plan(t.Context(), tx, onceadmin.SourceRelay, once.Spec{
-				Kind: payments.ChargeKind, Identity: map[string]any{"orderId": order.PublicID, "attempt": 2},
-				SubjectType: orders.SubjectType, SubjectID: order.SubjectID(),
-			})
-			return err
-		})
+		kind := once.NewKind[int, any](payments.ChargeKind, func(attempt int) once.ID {
+			return once.ID{"orderId": order.PublicID, "attempt": attempt}
+		}).WithSubject(func(int) (string, string) { return orders.SubjectType, order.SubjectID() })
+		_, err := kind.Enqueue(t.Context(), f.Ops, 2, nil)
+		return err
 	}
 
 	const constraint = "operations_one_live_charge"
@@ -98,8 +93,9 @@ func TestCharge_SecondWorkerSendsNothing(t *testing.T) {
 	f := paymentstest.New(t)
 	order, key := f.Place(paymentstest.Visa)
 	afterNextResponse(f, http.MethodPost, func() {
-		other := once.NewClient(f.Pool, &once.Config{InTx: postgres.InTx, Hook: fault.Hook, Owner: "worker/2"})
-		_, err := other.Do(t.Context(), key, once.RunOptions{Early: true}, f.Handle)
+		other := once.NewClient(f.Pool, &once.Config{Owner: "worker/2"})
+		f.Service.Register(other)
+		_, err := other.Run(t.Context(), key, &once.RunOptions{Early: true})
 		assert.ErrorIs(t, err, once.ErrLeaseHeld)
 	})
 

@@ -19,11 +19,9 @@ import (
 
 // Charge topics. The result of an initial charge is published by the orders package.
 const (
-	TopicRetry           outbox.Topic = "payment.requested"       // a new attempt at the initial charge
-	TopicCheck           outbox.Topic = "payment.check_requested" // a status check
-	TopicChargeRequested outbox.Topic = "charge.requested"        // an additional charge
-	TopicCharged         outbox.Topic = "charge.succeeded"
-	TopicChargeFailed    outbox.Topic = "charge.failed"
+	TopicCheck        outbox.Topic = "payment.check_requested" // a status check
+	TopicCharged      outbox.Topic = "charge.succeeded"
+	TopicChargeFailed outbox.Topic = "charge.failed"
 )
 
 // MaxAttempts is the number of attempts allowed at an order's initial charge. It limits card testing.
@@ -93,7 +91,7 @@ func RequestRetry(
 	return err == nil, err
 }
 
-// submitAttempt submits the attempt that follows last. The caller has locked and reopened the order.
+// submitAttempt enqueues the attempt that follows last. The caller has locked and reopened the order.
 func submitAttempt(
 	ctx context.Context, tx pgx.Tx, ops *once.Client, source string,
 	order orders.Order, last once.Operation, m Method,
@@ -101,7 +99,7 @@ func submitAttempt(
 	m.Capture = CaptureMethodOf(last)
 	p := laterChargeParams(order, m)
 	p.Attempt, p.Generation, p.PlacedAt = AttemptOf(last)+1, resultOf(last).NextGeneration, order.PlacedAt.UTC()
-	_, err := submit(ctx, tx, ops, source, TopicRetry, p.freeze().spec())
+	_, err := charges.EnqueueTx(ctx, ops, tx, p.freeze(), &once.Options{Source: source})
 	return err
 }
 
@@ -229,7 +227,7 @@ func openBalance(ctx context.Context, db postgres.DB, order orders.Order) (money
 	return money.Money{Amount: amount, Currency: order.Total.Currency}, nil
 }
 
-// createAdditionalCharge reserves the amount and submits the operation. The caller has locked the order.
+// createAdditionalCharge reserves the amount and enqueues the operation. The caller has locked the order.
 func createAdditionalCharge(
 	ctx context.Context, tx pgx.Tx, ops *once.Client, order orders.Order, r ChargeRequest,
 ) error {
@@ -243,7 +241,7 @@ func createAdditionalCharge(
 		return fmt.Errorf("numbering the additional charges of order %d: %w", order.ID, err)
 	}
 
-	key, err := submit(ctx, tx, ops, r.Source, TopicChargeRequested, p.freeze().spec())
+	key, err := charges.EnqueueTx(ctx, ops, tx, p.freeze(), &once.Options{Source: r.Source})
 	if err != nil {
 		return err
 	}
@@ -261,7 +259,7 @@ func (r ChargeRequest) validate() error {
 		return invalidField("purpose", "Use balance, partial or tip.")
 	case r.Amount == 0 && r.Purpose != Balance:
 		return invalidField("amount", "The amount must be positive.")
-	case !IsPaymentMethodID(r.Method.token()):
+	case !IsPaymentMethodID(r.Method.PaymentMethod + r.Method.ConfirmationToken):
 		return invalidField("payment_method", "Use a payment method ID, such as pm_card_visa.")
 	case r.Method.Capture == CaptureManual:
 		return apperr.New(apperr.Invalid, "Only an order's initial charge supports manual capture.")
@@ -303,25 +301,25 @@ func (s *Service) recordAdditionalCharge(ctx context.Context, tx pgx.Tx, key onc
 			return err
 		}
 	}
-	return finalizeAdditionalCharge(ctx, tx, key, "")
+	return finalizeAdditionalCharge(ctx, tx, key, nil)
 }
 
-// finalizeAdditionalCharge ends the request and publishes its result. An empty failureMessage means success.
-func finalizeAdditionalCharge(ctx context.Context, tx pgx.Tx, key once.Key, failureMessage string) error {
+// finalizeAdditionalCharge ends the request and publishes its result. cause is the handler's error.
+func finalizeAdditionalCharge(ctx context.Context, tx pgx.Tx, key once.Key, cause error) error {
 	rows, _ := tx.Query(ctx, `
 		UPDATE additional_charges c
 		SET `+setFinalized+`
 		FROM orders o
 		WHERE c.op_key = @key AND c.state = 'requested' AND o.id = c.order_id
 		RETURNING c.public_id, o.id, o.public_id, c.purpose, c.sequence, c.amount, c.currency, c.finalized_at`,
-		pgx.NamedArgs{"key": key, "failure": failureMessage})
+		pgx.NamedArgs{"key": key, "failure": failureMessage(cause)})
 	event, err := pgx.CollectExactlyOneRow(rows, pgx.RowToStructByPos[AdditionalChargeEvent])
 	if err != nil {
 		return fmt.Errorf("finalizing additional charge %s: %w", key, err)
 	}
 
 	topic := TopicCharged
-	if failureMessage != "" {
+	if cause != nil {
 		topic, event.ChargedAt = TopicChargeFailed, time.Time{}
 	}
 	return publish(ctx, tx, topic, event.OrderID, event)

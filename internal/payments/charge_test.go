@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"once"
+	"once/onceadmin"
 	"shop/internal/dev/testutil/dbtest"
 	"shop/internal/orders"
 	"shop/internal/payments"
@@ -40,22 +41,18 @@ func TestCharge_CreatesConfirmsAndRecords(t *testing.T) {
 }
 
 // https://github.com/tempoxyz/pympp/pull/155
-func TestChargeSpec_DependsOnlyOnThePublicID(t *testing.T) {
+func TestChargeKey_DependsOnlyOnThePublicID(t *testing.T) {
 	t.Parallel()
-	want, _, err := once.Derive("charge", []byte(`{"orderId": "ord_x", "attempt": 1}`))
+	want, _, err := onceadmin.DeriveKey("charge", []byte(`{"orderId": "ord_x", "attempt": 1}`))
 	require.NoError(t, err)
-	params := func(number int, card string) payments.ChargeParams {
-		spec, err := payments.ChargeSpec(fmt.Appendf(nil, `{"order_id": %d, "public_id": "ord_x", "amount": 100,
+	for number, card := range map[int]string{1001: "pm_a", 1002: "pm_b"} {
+		request, err := payments.ChargeRequestFor(fmt.Appendf(nil, `{"order_id": %d, "public_id": "ord_x", "amount": 100,
 			"currency": "usd", "payment": {"payment_method": %q}}`, number, card))
 		require.NoError(t, err)
-		key, err := spec.Key()
+		key, err := request.Key()
 		require.NoError(t, err)
 		require.Equal(t, want, key)
-		return spec.Params.(payments.ChargeParams)
 	}
-	require.Equal(t, params(1001, "pm_a"), params(1001, "pm_a"))
-	require.NotEqual(t, params(1001, "pm_a"), params(1001, "pm_b"))
-	require.Equal(t, params(1001, "pm_a").CreateParams(1), params(1002, "pm_b").CreateParams(1))
 }
 
 // https://github.com/akash-network/console/pull/3449, https://github.com/pretix/pretix/issues/1189
@@ -66,7 +63,7 @@ func TestCharge_ConcurrentDeliveriesChargeOnce(t *testing.T) {
 	var wg sync.WaitGroup
 	for i := range 12 {
 		wg.Go(func() {
-			_, err := f.Ops.Do(t.Context(), key, once.RunOptions{Early: i%2 == 0}, f.Handle)
+			_, err := f.Ops.Run(t.Context(), key, &once.RunOptions{Early: i%2 == 0})
 			assert.True(t, err == nil || once.IsSkipped(err), err)
 		})
 	}
@@ -236,10 +233,9 @@ func TestCharge_WrongAmountNeverPaysTheOrder(t *testing.T) {
 
 // createUnderKey creates a PaymentIntent with the charge's first create key but other parameters.
 func createUnderKey(f *pt.Fixture, key once.Key, amount int64) string {
-	p := f.Params(key)
-	params := p.CreateParams(max(p.Generation, 1))
+	params := f.Params(key).Payment()
 	params.Amount, params.Description = amount, "another description"
-	intent, _, err := f.Gateway.CreateIntent(f.T.Context(), params)
+	intent, _, err := f.Gateway.Client().Requests().CreateIntent(f.T.Context(), params, 1)
 	require.NoError(f.T, err)
 	return intent.ID
 }

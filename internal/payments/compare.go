@@ -12,6 +12,7 @@ import (
 
 	"once"
 	"once/onceadmin"
+	"once/oncestripe"
 	"shop/internal/orders"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/money"
@@ -187,7 +188,7 @@ func (c *Comparer) RecheckOrphan(ctx context.Context, intent string) (resolved b
 	}
 
 	pi, _, err := c.gateway.RetrieveIntent(ctx, intent)
-	if stripe.IsNotFound(err) {
+	if oncestripe.IsNotFound(err) {
 		return false, nil // this does not show that the funds were returned
 	}
 	if err != nil {

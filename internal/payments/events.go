@@ -16,6 +16,7 @@ import (
 
 	"once"
 	"once/onceadmin"
+	"once/oncestripe"
 	"shop/internal/outbox"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/apperr"
@@ -63,15 +64,15 @@ type EventResult struct {
 	Installation string   `json:"installation,omitempty"` // the other installation, if any
 }
 
-// EventKey returns the key of the operation for a Stripe event ID.
-func EventKey(id string) (once.Key, error) { return eventSpec(stripe.Event{ID: id}).Key() }
+var events = once.NewKind[stripe.Event, EventResult](EventKind, func(e stripe.Event) once.ID {
+	return once.ID{"eventId": e.ID}
+}).WithSubject(func(e stripe.Event) (string, string) { return SubjectPaymentIntent, e.PaymentIntent })
 
-func eventSpec(e stripe.Event) once.Spec {
-	return once.Spec{
-		Kind: EventKind, Identity: map[string]string{"eventId": e.ID},
-		SubjectType: SubjectPaymentIntent, SubjectID: e.PaymentIntent, Params: e,
-	}
-}
+// EventKey returns the key of the operation for a Stripe event ID.
+func EventKey(id string) (once.Key, error) { return events.Key(stripe.Event{ID: id}) }
+
+// Register adds the handler for parked events to client.
+func (s *Events) Register(client *once.Client) { events.Handle(client, s.handleParked) }
 
 // Receive handles a webhook delivery once. If it returns nil, the event is stored or redundant, and can be
 // acknowledged. An error or crash stores nothing, so Stripe's redelivery starts over.
@@ -132,20 +133,20 @@ func (s *Events) store(ctx context.Context, source string, e stripe.Event) error
 			"event", e.ID, "api_version", e.APIVersion, "expected", stripe.APIVersion)
 	}
 
-	_, err := s.ops.RunTx(ctx, eventSpec(e), once.TxOptions{Source: source},
-		func(ctx context.Context, tx pgx.Tx, _ once.Key) (once.Completion, error) {
+	run, err := events.RunTx(ctx, s.ops, e, &once.TxOptions{Source: source},
+		func(ctx context.Context, tx pgx.Tx, _ once.Key) (EventResult, error) {
 			result, err := s.apply(ctx, tx, e)
 			if err != nil {
-				return once.Completion{}, err
+				return result, err
 			}
-			return once.Completion{Outcome: once.Succeeded, Result: result}, insertEventBody(ctx, tx, e)
+			return result, insertEventBody(ctx, tx, e)
 		})
 	if errors.Is(err, once.ErrNotFound) {
 		err = s.park(ctx, source, e)
 	}
 
-	// ErrFingerprint is a known event from an endpoint with another API version.
-	if errors.Is(err, once.ErrInFlight) || errors.Is(err, once.ErrFingerprint) {
+	// The event is parked already, or is a known one from an endpoint with another API version.
+	if errors.Is(err, once.ErrInFlight) && run.Key != "" || errors.Is(err, once.ErrFingerprint) {
 		return nil
 	}
 	return err
@@ -191,47 +192,35 @@ func routeEvent(ctx context.Context, tx pgx.Tx, e stripe.Event, charge once.Oper
 	return outbox.Append(ctx, tx, topic, charge.SubjectType, charge.SubjectID, request)
 }
 
-// park stores an event whose order is missing, in case it is placed again. The sweeper delivers it to Handle.
+// park stores an event whose order is missing, in case it is placed again.
 func (s *Events) park(ctx context.Context, source string, e stripe.Event) error {
 	return postgres.InTx(ctx, s.pool, func(tx pgx.Tx) error {
 		if err := insertEventBody(ctx, tx, e); err != nil {
 			return err
 		}
-		_, err := s.ops.Plan(ctx, tx, source, eventSpec(e))
+		_, err := events.EnqueueTx(ctx, s.ops, tx, e, &once.Options{Source: source})
 		return err
 	})
 }
 
-// Handle is the once.Handler for parked events. If an event still matches no charge after ten minutes, it
-// fails and its PaymentIntent is checked for being an orphan.
-func (s *Events) Handle(ctx context.Context, lease *once.Op) error {
-	var e stripe.Event
-	if err := lease.DecodeParams(&e); err != nil {
-		return err
-	}
-
+// handleParked matches an event again. If it still matches no charge after ten minutes, it fails and its PaymentIntent
+// is checked for being an orphan.
+func (s *Events) handleParked(ctx context.Context, op *once.Op, e stripe.Event) (EventResult, error) {
 	charge, err := chargeOf(ctx, s.pool, e.PaymentIntent, e.Order, e.Payment)
-	if err == nil {
-		return lease.Complete(ctx,
-			once.Completion{Outcome: once.Succeeded, Result: EventResult{Charge: charge.Key}},
-			func(ctx context.Context, tx pgx.Tx) error { return routeEvent(ctx, tx, e, charge) })
-	}
 	if !errors.Is(err, once.ErrNotFound) {
-		return err
+		op.OnCommit(func(ctx context.Context, tx pgx.Tx) error { return routeEvent(ctx, tx, e, charge) })
+		return EventResult{Charge: charge.Key}, err
 	}
-
-	if age := lease.Age(); age < parkedEventTimeout {
+	if age := op.Age(); age < parkedEventTimeout {
 		delay := max(minParkedDelay, min(age, parkedEventTimeout-age)) // doubles, with a last try at the timeout
-		return lease.Wait(ctx, once.WaitParams{After: delay, Reason: ReasonUnmatchedEvent})
+		return EventResult{}, &once.SnoozeError{After: delay, Reason: ReasonUnmatchedEvent}
 	}
 
 	s.log.ErrorContext(ctx, "Stripe event matches no order", "event", e.ID, "payment_intent", e.PaymentIntent)
-	unmatched := once.Completion{
-		Outcome: once.Failed, Result: EventResult{Orphan: true}, Error: "no order matches " + e.PaymentIntent,
-	}
-	return lease.Complete(ctx, unmatched, func(ctx context.Context, tx pgx.Tx) error {
+	op.OnFailure(func(ctx context.Context, tx pgx.Tx, _ error) error {
 		return RequestSync(ctx, tx, TopicSyncRefunds, SyncRequest{PaymentIntent: e.PaymentIntent})
 	})
+	return EventResult{Orphan: true}, once.Fail(errors.New("no order matches " + e.PaymentIntent))
 }
 
 // Recheck requests a stored event's sync again and returns the key of its charge.
@@ -280,7 +269,7 @@ func insertEventBody(ctx context.Context, tx pgx.Tx, e stripe.Event) error {
 		mismatched = cmp.Or(e.APIVersion, "none")
 	}
 	body := withoutPersonalData(e.Body)
-	text := strings.ToValidUTF8(stripe.Redact(string(body[:min(len(body), maxEventBody)])), "\uFFFD")
+	text := strings.ToValidUTF8(oncestripe.Redact(string(body[:min(len(body), maxEventBody)])), "\uFFFD")
 	_, err = tx.Exec(ctx, `
 		INSERT INTO event_bodies (op_key, body, size, mismatched_version)
 		VALUES ($1, $2, $3, nullif($4, ''))

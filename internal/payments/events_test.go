@@ -31,7 +31,7 @@ func succeededEvent(f *paymentstest.Fixture, orderID string) stripe.Event {
 
 func runParkedEvent(f *paymentstest.Fixture, key once.Key) once.Operation {
 	f.T.Helper()
-	op, err := f.Ops.Do(f.T.Context(), key, once.RunOptions{Early: true}, f.Events().Handle)
+	op, err := f.Ops.Run(f.T.Context(), key, &once.RunOptions{Early: true})
 	require.NoError(f.T, err)
 	return op
 }
@@ -106,7 +106,7 @@ func TestEvents_WakesChargeThatReadOlderStatus(t *testing.T) {
 		assert.NoError(t, f.Events().Receive(t.Context(), event))
 	})
 
-	op, err := f.Ops.Do(t.Context(), key, once.RunOptions{Early: true}, f.Handle)
+	op, err := f.Ops.Run(t.Context(), key, &once.RunOptions{Early: true})
 	require.NoError(t, err)
 	require.Equal(t, payments.ReasonRequiresAction, op.Reason)
 	f.RunSyncs()

@@ -10,6 +10,7 @@ import (
 
 	"once"
 	"once/onceadmin"
+	"once/oncestripe"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/money"
@@ -18,9 +19,6 @@ import (
 
 // ReturnKind is the kind of the operation that refunds or voids an orphan payment.
 const ReturnKind = "orphan-return"
-
-// ErrOrphanReturned means that a charge cannot adopt a payment, because it has been or is being returned.
-var ErrOrphanReturned = errors.New("orphan payment was returned")
 
 // OrphanPayment is a payment or authorization at Stripe that no order can take, for example because a database
 // restore lost its order. It is resolved when the funds are returned, or when the order is retried and its charge
@@ -92,7 +90,7 @@ func upsertOrphan(ctx context.Context, db postgres.DB, pi stripe.PaymentIntent, 
 		INSERT INTO orphan_payments (provider_ref, payment, order_public_id, amount, currency, note, created_at)
 		VALUES ($1, $2, $3, $4, $5, $6, $7)
 		ON CONFLICT (provider_ref) DO UPDATE SET amount = $4, note = $6, finalized_at = NULL`,
-		pi.ID, once.CleanText(pi.Payment), once.CleanText(pi.Metadata[stripe.MetadataOrder]),
+		pi.ID, postgres.CleanText(pi.Payment), postgres.CleanText(pi.Metadata[stripe.MetadataOrder]),
 		pi.Received+pi.Capturable, pi.Currency, note, pi.Created)
 	if err != nil {
 		return fmt.Errorf("recording orphan %s: %w", pi.ID, err)
@@ -112,7 +110,7 @@ func resolveOrphan(ctx context.Context, db postgres.DB, intent string) error {
 }
 
 // adoptOrphan resolves a PaymentIntent's orphan, if it has one, in the transaction that records its payment.
-// It returns ErrOrphanReturned if it is too late.
+// Its error makes the charge wait for a return that is in progress, and fail after one that has succeeded.
 func adoptOrphan(ctx context.Context, tx pgx.Tx, intent string) error {
 	resolved, err := collectRows(ctx, tx, "locking orphan "+intent, pgx.RowTo[bool],
 		`SELECT finalized_at IS NOT NULL FROM orphan_payments WHERE provider_ref = $1 FOR UPDATE`, intent)
@@ -123,16 +121,24 @@ func adoptOrphan(ctx context.Context, tx pgx.Tx, intent string) error {
 	if err != nil {
 		return err
 	}
-	if resolved[0] || returning != "" {
-		return fmt.Errorf("adopting %s: %w", intent, ErrOrphanReturned)
+	switch {
+	case returning != "":
+		return &once.SnoozeError{
+			After: 10 * time.Second, Reason: ReasonProcessing, Err: errors.New("an operator is returning the payment"),
+		}
+	case resolved[0]:
+		return once.Cancel(&oncestripe.Failure{
+			Code: "payment_returned", Detail: "an operator returned the payment while it had no order",
+			Message: "Your earlier payment was refunded. Please pay again.",
+		})
 	}
 	return resolveOrphan(ctx, tx, intent)
 }
 
 // unfinishedReturn returns the key of the orphan's return that is not done, or "".
 func unfinishedReturn(ctx context.Context, tx pgx.Tx, intent string) (once.Key, error) {
-	returns, err := onceadmin.NewQueries(tx).OfKind(ctx, ReturnKind, SubjectPaymentIntent, intent)
-	for _, op := range returns {
+	all, err := onceadmin.NewQueries(tx).OfKind(ctx, ReturnKind, SubjectPaymentIntent, intent)
+	for _, op := range all {
 		if op.State != once.Done {
 			return op.Key, nil
 		}
@@ -143,19 +149,17 @@ func unfinishedReturn(ctx context.Context, tx pgx.Tx, intent string) (once.Key, 
 // returnParams have no amount. A return refunds whatever is left, so even under a new key it cannot pay out twice.
 type returnParams struct {
 	PaymentIntent string `json:"payment_intent"`
+	ID            string `json:"id"`
 }
 
-func returnSpec(intent, id string) once.Spec {
-	return once.Spec{
-		Kind: ReturnKind, Identity: map[string]string{"paymentIntent": intent, "returnId": id},
-		SubjectType: SubjectPaymentIntent, SubjectID: intent, Params: returnParams{PaymentIntent: intent},
-	}
-}
+var returns = once.NewKind[returnParams, any](ReturnKind, func(p returnParams) once.ID {
+	return once.ID{"paymentIntent": p.PaymentIntent, "returnId": p.ID}
+}).WithSubject(func(p returnParams) (string, string) { return SubjectPaymentIntent, p.PaymentIntent })
 
-// ReturnKey returns the key of the operation that RequestReturn plans.
-func ReturnKey(intent, id string) (once.Key, error) { return returnSpec(intent, id).Key() }
+// ReturnKey returns the key of the operation that RequestReturn enqueues.
+func ReturnKey(intent, id string) (once.Key, error) { return returns.Key(returnParams{intent, id}) }
 
-// RequestReturn plans the refund or void of an orphan. Derive id from the request, so that a retry gets the same
+// RequestReturn enqueues the refund or void of an orphan. Derive id from the request, so that a retry gets the same
 // operation. It returns an apperr.Conflict if the orphan is resolved, being adopted or already being returned.
 func RequestReturn(ctx context.Context, tx pgx.Tx, ops *once.Client, intent, id string) (once.Key, error) {
 	key, err := ReturnKey(intent, id)
@@ -165,17 +169,7 @@ func RequestReturn(ctx context.Context, tx pgx.Tx, ops *once.Client, intent, id 
 	if err := checkReturnable(ctx, tx, intent, key); err != nil {
 		return "", err
 	}
-	planned, err := ops.Plan(ctx, tx, onceadmin.SourceOperator, returnSpec(intent, id))
-	if err != nil || !planned[0].Created {
-		return key, err
-	}
-
-	// There is no outbox message, so make the operation due for the sweeper.
-	op, err := onceadmin.NewQueries(tx).Get(ctx, key)
-	if err != nil {
-		return "", err
-	}
-	return key, onceadmin.NewCommands(tx).Requeue(ctx, op)
+	return returns.EnqueueTx(ctx, ops, tx, returnParams{intent, id}, &once.Options{Source: onceadmin.SourceOperator})
 }
 
 // checkReturnable locks an orphan and checks that the return with the given key may start.
@@ -205,69 +199,16 @@ func checkReturnable(ctx context.Context, tx pgx.Tx, intent string, key once.Key
 	return err
 }
 
-// ReturnOrphan is the once.Handler for ReturnKind. If Stripe refuses, the operation fails and the orphan
-// stays open.
-func (s *Service) ReturnOrphan(ctx context.Context, lease *once.Op) error {
-	var p returnParams
-	if err := lease.DecodeParams(&p); err != nil {
-		return err
+// returnOrphan voids or refunds a PaymentIntent. If Stripe refuses, the operation fails and the orphan stays open.
+func (s *Service) returnOrphan(ctx context.Context, op *once.Op, p returnParams) (any, error) {
+	op.OnCommit(func(ctx context.Context, tx pgx.Tx) error { return resolveOrphan(ctx, tx, p.PaymentIntent) })
+	intent, err := s.stripe.Void(ctx, op, p.PaymentIntent)
+	if stripe.ConvertIntent(intent).Status != stripe.StatusSucceeded {
+		return nil, err
 	}
-
-	err := s.returnFunds(ctx, lease, p.PaymentIntent)
-	if err == nil {
-		return complete(ctx, lease, once.Completion{Outcome: once.Succeeded, Result: p},
-			func(ctx context.Context, tx pgx.Tx) error { return resolveOrphan(ctx, tx, p.PaymentIntent) })
+	_, err = s.stripe.Refund(ctx, op, oncestripe.RefundParams{PaymentIntent: p.PaymentIntent, Remainder: true})
+	if f, ok := errors.AsType[*oncestripe.Failure](err); ok && f.Code == "charge_already_refunded" {
+		return nil, nil
 	}
-	if errors.Is(err, errAbandoned) {
-		return lease.Complete(ctx, once.Completion{Outcome: once.Canceled, Error: AbandonedMessage}, nil)
-	}
-	class := stripe.Classify(err, lease.Attempts)
-	if errors.Is(err, errReturnFailed) || class == stripe.ClassInvalid || class == stripe.ClassDeclined {
-		failed := once.Completion{Outcome: once.Failed, Result: p, Error: err.Error()}
-		return lease.Complete(ctx, failed, nil)
-	}
-	return retryLater(ctx, lease, err)
-}
-
-var (
-	errReturnFailed = errors.New("the card issuer rejected the refund")
-	errAbandoned    = errors.New(AbandonedMessage)
-)
-
-// returnFunds voids or refunds a PaymentIntent. It reads first, so that a retry after a crash finds the work done.
-func (s *Service) returnFunds(ctx context.Context, lease *once.Op, intent string) error {
-	if err := s.checkRetryBudget(lease); err != nil {
-		return err
-	}
-	pi, err := s.retrieveIntent(ctx, lease, intent)
-	if err == nil && pi.Status == stripe.StatusRequiresCapture {
-		if lease.CancelRequested {
-			return errAbandoned
-		}
-		pi, err = s.cancelIntent(ctx, lease, intent, stripe.CancelAbandoned) // may find that it has just been captured
-	}
-	if err != nil || pi.Status == stripe.StatusCanceled {
-		return err
-	}
-	if pi.Status != stripe.StatusSucceeded {
-		return errNoProgress
-	}
-
-	refunds, err := s.listRefunds(ctx, lease, intent)
-	if err != nil || stripe.TotalRefunded(refunds) >= pi.Received {
-		return err
-	}
-	if lease.CancelRequested {
-		return errAbandoned
-	}
-	refund, err := call(ctx, lease, func(ctx context.Context) (stripe.Refund, once.CallInfo, error) {
-		return s.gateway.RefundRemainder(ctx, lease.Key, lease.Fence, intent)
-	})
-	switch {
-	case refund.Unsuccessful():
-		return errReturnFailed
-	case err != nil && stripe.AsError(err).Code == "charge_already_refunded":
-		return nil // an earlier lease's request arrived late
-	}
-	return err
+	return nil, err
 }

@@ -69,33 +69,31 @@ func TestOrphan_AdoptedByRetriedOrder(t *testing.T) {
 	require.Empty(t, f.Orphans())
 }
 
-func TestOrphan_NotAdoptedOnceReturnIsRequested(t *testing.T) {
+func TestOrphan_ChargeWaitsForItsReturn(t *testing.T) {
 	t.Parallel()
-	for _, state := range []once.State{once.Pending, once.Done} {
-		t.Run(string(state), func(t *testing.T) {
-			t.Parallel()
-			f := paymentstest.New(t)
-			intent := losePaidOrder(f)
-			require.NoError(t, f.Service.SyncRefunds(t.Context(), intent))
-			returnKey, err := requestReturn(f, intent, "act_1")
-			require.NoError(t, err)
-			if state == once.Done {
-				f.Succeed(returnKey)
-			}
+	for _, returned := range []bool{true, false} {
+		f := paymentstest.New(t)
+		intent := losePaidOrder(f)
+		require.NoError(t, f.Service.SyncRefunds(t.Context(), intent))
+		returnKey, err := requestReturn(f, intent, "act_1")
+		require.NoError(t, err)
+		order, key := placeLostOrder(f)
+		require.Equal(t, once.Waiting, f.Run(key).State)
 
-			order, key := placeLostOrder(f)
+		if !returned {
+			f.Abandon(returnKey)
 			f.Run(key)
-			require.Equal(t, orders.PaymentFailed, f.Order(order).State)
-			require.Zero(t, f.Count(`SELECT count(*) FROM payments`))
+			f.RequirePaidOnce(order, key)
+			continue
+		}
+		f.Succeed(returnKey)
+		f.Run(key)
+		require.Equal(t, orders.PaymentFailed, f.Order(order).State)
+		require.Equal(t, []int64{3600}, f.Refunded())
 
-			f.Succeed(returnKey)
-			require.Equal(t, []int64{3600}, f.Charged())
-			require.Equal(t, []int64{3600}, f.Refunded())
-
-			f.Succeed(f.RequestRetry(order, 1, paymentstest.Visa))
-			require.Equal(t, []int64{3600, 3600}, f.Charged())
-			f.RequireInvariants()
-		})
+		f.Succeed(f.RequestRetry(order, 1, paymentstest.Visa))
+		require.Equal(t, []int64{3600, 3600}, f.Charged())
+		f.RequireInvariants()
 	}
 }
 

@@ -19,9 +19,8 @@ import (
 
 // Refund topics.
 const (
-	TopicRefundRequested outbox.Topic = "refund.requested"
-	TopicRefunded        outbox.Topic = "refund.succeeded"
-	TopicRefundFailed    outbox.Topic = "refund.failed"
+	TopicRefunded     outbox.Topic = "refund.succeeded"
+	TopicRefundFailed outbox.Topic = "refund.failed"
 )
 
 // RefundRequest is a request to refund a payment.
@@ -56,7 +55,7 @@ type Refund struct {
 	ReversedAt     *time.Time // set if it failed after it had succeeded
 }
 
-// RefundParams are the frozen parameters of a refund, and the payload of TopicRefundRequested and TopicRefundFailed.
+// RefundParams are the frozen parameters of a refund, and the payload of TopicRefundFailed.
 type RefundParams struct {
 	RefundID      string `json:"refund_id"`
 	OrderID       int64  `json:"order_id"`
@@ -74,14 +73,9 @@ type Refunded struct {
 	At   time.Time `json:"refunded_at"`
 }
 
-// RefundSpec returns the refund for a TopicRefundRequested payload.
-func RefundSpec(payload []byte) (once.Spec, error) {
-	return decodeSpec(payload, RefundParams.spec)
-}
-
-func (p RefundParams) spec() once.Spec {
-	return newSpec(RefundKind, p.OrderID, identity{Order: p.OrderPublicID, Refund: p.RefundID}, p)
-}
+var refunds = once.NewKind[RefundParams, RefundResult](RefundKind, func(p RefundParams) once.ID {
+	return once.ID{"orderId": p.OrderPublicID, "refundId": p.RefundID}
+}).WithSubject(func(p RefundParams) (string, string) { return orderSubject(p.OrderID) })
 
 func (p Payment) refundParams(id string, amount int64) RefundParams {
 	return RefundParams{
@@ -152,9 +146,9 @@ func checkRefundable(pay Payment, amount int64) error {
 	return validateStep(amount, pay.Amount.Currency)
 }
 
-// createRefund reserves the amount and submits the operation. The caller has locked the payment.
+// createRefund reserves the amount and enqueues the operation. The caller has locked the payment.
 func createRefund(ctx context.Context, tx pgx.Tx, ops *once.Client, pay Payment, r RefundRequest) error {
-	key, err := submit(ctx, tx, ops, r.Source, TopicRefundRequested, pay.refundParams(r.ID, r.Amount).spec())
+	key, err := refunds.EnqueueTx(ctx, ops, tx, pay.refundParams(r.ID, r.Amount), &once.Options{Source: r.Source})
 	if err != nil {
 		return err
 	}
@@ -178,7 +172,7 @@ func (s *Service) importRefund(ctx context.Context, tx pgx.Tx, pay Payment, r st
 	}
 
 	id := r.Metadata[stripe.MetadataRefund]
-	if key, err := pay.refundParams(id, r.Amount).spec().Key(); err == nil && key == r.Operation {
+	if key, err := refunds.Key(pay.refundParams(id, r.Amount)); err == nil && key == r.Operation {
 		existing, found, err := queryRefund(ctx, tx, "r.public_id = $1", id)
 		if err != nil || existing.OpKey == key && existing.State == StateRequested {
 			return err // its operation will record it
@@ -211,19 +205,20 @@ func (s *Service) importRefund(ctx context.Context, tx pgx.Tx, pay Payment, r st
 	return publishRefunded(ctx, tx, pay.refundParams(r.ID, r.Amount))
 }
 
-// finalizeRefund ends the request and publishes its result. An empty failureMessage means success.
-func finalizeRefund(ctx context.Context, tx pgx.Tx, op once.Operation, stripeID, failureMessage string) error {
-	if err := lockOrderPayments(ctx, tx, orderIDOf(op)); err != nil {
+// finalizeRefund ends the request and publishes its result. cause is the handler's error.
+func finalizeRefund(ctx context.Context, tx pgx.Tx, key once.Key, orderID int64, r RefundResult, cause error) error {
+	if err := lockOrderPayments(ctx, tx, orderID); err != nil {
 		return err
 	}
 	var id string
 	err := tx.QueryRow(ctx, `
 		UPDATE refunds
-		SET provider_ref = nullif(@ref, ''), `+setFinalized+`
+		SET provider_ref = nullif(@ref, ''), amount = @amount, `+setFinalized+`
 		WHERE op_key = @key AND state = 'requested'
-		RETURNING public_id`, pgx.NamedArgs{"key": op.Key, "ref": stripeID, "failure": failureMessage}).Scan(&id)
+		RETURNING public_id`,
+		pgx.NamedArgs{"key": key, "ref": r.Refund, "amount": r.Amount, "failure": failureMessage(cause)}).Scan(&id)
 	if err != nil {
-		return fmt.Errorf("finalizing refund %s: %w", op.Key, err)
+		return fmt.Errorf("finalizing refund %s: %w", key, err)
 	}
 
 	refund, err := FindRefund(ctx, tx, id)

@@ -65,20 +65,17 @@ func TestRefund_UnknownOutcomeAcrossTheKeyWindow(t *testing.T) {
 		writes int
 	}{
 		{"html_502", 19, once.Done, 1},
-		{"html_502", 21, once.Stuck, 0},
+		{"html_502", 25, once.Done, 1},
 		{"html_502_with_effect", 25, once.Done, 0},
 		{"error_500_with_effect", 200, once.Done, 0},
 	} {
-		key := f.RequestRefund(order, fmt.Sprint("rfd_", i), 1200)
+		key := f.RequestRefund(order, fmt.Sprint("rfd_", i), 900)
 		runWithFault(f, key, tc.fault, pt.CreateRefund)
 		f.Advance(tc.hours * time.Hour)
 		require.Len(t, writesDuring(f, func() { f.Run(key) }), tc.writes, tc)
 		require.Equal(t, tc.state, f.Op(key).State, tc)
-		if tc.state == once.Stuck {
-			f.Abandon(key)
-		}
 	}
-	require.Equal(t, []int64{1200, 1200, 1200}, f.Refunded())
+	require.Equal(t, []int64{900, 900, 900, 900}, f.Refunded())
 	f.RequireInvariants()
 }
 

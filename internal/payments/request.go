@@ -35,40 +35,9 @@ const (
 	reasonRecovered = "recovered from Stripe"
 )
 
-// identity determines the key of a payment operation. It has the order's public ID and at most one other field.
-type identity struct {
-	Order   string `json:"orderId"`
-	Attempt int    `json:"attempt,omitzero"`
-	Payment string `json:"paymentId,omitzero"`
-	Capture string `json:"captureId,omitzero"`
-	Void    string `json:"voidId,omitzero"`
-	Refund  string `json:"refundId,omitzero"`
-}
-
-func newSpec(kind string, orderID int64, id identity, params any) once.Spec {
-	return once.Spec{
-		Kind: kind, Identity: id, Params: params, SubjectType: orders.SubjectType, SubjectID: fmt.Sprint(orderID),
-	}
-}
-
-func decodeSpec[P any](payload []byte, spec func(P) once.Spec) (once.Spec, error) {
-	var params P
-	if err := json.Unmarshal(payload, &params); err != nil {
-		return once.Spec{}, fmt.Errorf("decoding %T: %w", params, err)
-	}
-	return spec(params), nil
-}
-
-// submit plans an operation, so that the caller can follow it by its key, and appends the message that starts it.
-func submit(
-	ctx context.Context, tx pgx.Tx, ops *once.Client,
-	source string, topic outbox.Topic, spec once.Spec,
-) (once.Key, error) {
-	planned, err := ops.Plan(ctx, tx, source, spec)
-	if err != nil {
-		return "", err
-	}
-	return planned[0].Key, outbox.Append(ctx, tx, topic, spec.SubjectType, spec.SubjectID, spec.Params)
+// orderSubject returns the subject of an order's operations.
+func orderSubject(orderID int64) (subjectType, id string) {
+	return orders.SubjectType, fmt.Sprint(orderID)
 }
 
 // publish appends an outbox message about an order.
@@ -76,11 +45,19 @@ func publish(ctx context.Context, tx pgx.Tx, topic outbox.Topic, orderID int64, 
 	return outbox.Append(ctx, tx, topic, orders.SubjectType, fmt.Sprint(orderID), payload)
 }
 
-// setFinalized ends a request in additional_charges, captures or refunds. An empty @failure means success.
+// setFinalized ends a request in additional_charges, captures or refunds. @failure comes from failureMessage.
 const setFinalized = `
-	state = CASE WHEN @failure = '' THEN 'succeeded' ELSE 'failed' END,
-	failure_message = nullif(@failure, ''),
+	state = CASE WHEN @failure::text IS NULL THEN 'succeeded' ELSE 'failed' END,
+	failure_message = @failure,
 	finalized_at = clock_timestamp()`
+
+// failureMessage returns the text of the error that has ended an operation, or nil if it has succeeded.
+func failureMessage(cause error) *string {
+	if cause == nil {
+		return nil
+	}
+	return new(postgres.CleanText(cause.Error()))
+}
 
 // AbandonedMessage is the failure message of an abandoned request.
 const AbandonedMessage = "abandoned by an operator"
@@ -100,7 +77,7 @@ func OperationAmount(op once.Operation) (amount money.Money, err error) {
 	return money.Money(p), nil
 }
 
-// orderIDOf returns the order number of an operation created by newSpec.
+// orderIDOf returns the order number of an operation whose subject is an order.
 func orderIDOf(op once.Operation) int64 {
 	id, _ := strconv.ParseInt(op.SubjectID, 10, 64)
 	return id

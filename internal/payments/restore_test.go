@@ -1,6 +1,7 @@
 package payments_test
 
 import (
+	"fmt"
 	"net/http"
 	"sync/atomic"
 	"testing"
@@ -166,6 +167,9 @@ func TestRestore_RefundWithAnotherAmountIsNotSent(t *testing.T) {
 	key := f.RequestRefund(order, "rfd_rest", 0)
 	require.Empty(t, writesDuring(f, func() { f.Run(key) }))
 	require.Equal(t, payments.ReasonAmountMismatch, f.Op(key).Reason)
+
+	require.True(t, f.Abandon(key).Succeeded())
+	require.Equal(t, 3100, f.Count(`SELECT amount FROM refunds`))
 }
 
 func TestRestore_ReissuedFencingTokenCostsOneRetry(t *testing.T) {
@@ -204,7 +208,7 @@ func TestRestore_AbandonFindsThatItIsTooLate(t *testing.T) {
 		for _, key := range keys {
 			op := f.Abandon(key)
 			require.True(t, op.Succeeded(), op.Kind)
-			require.Equal(t, 1, f.Count(`SELECT count(*) FROM alerts WHERE message ~ $1`, "abandon the "+op.Kind))
+			require.True(t, op.CancelRequested)
 		}
 		require.ElementsMatch(t, []int64{3600, 3600, 3600, 100, 900}, f.Charged())
 		require.Equal(t, []int64{500}, f.Refunded())
@@ -328,9 +332,14 @@ func TestRestore_FailedAdditionalChargeIsNotTriedAgain(t *testing.T) {
 	})
 }
 
-func TestRestore_HoldsARefundThatMayHaveBeenReplaced(t *testing.T) {
+func TestRestore_CancelsARefundThatMayHaveBeenReplaced(t *testing.T) {
 	t.Parallel()
-	for _, imported := range []bool{false, true} {
+	for name, recoverReplacement := range map[string]func(*pt.Fixture, orders.Order){
+		"unknown":  func(*pt.Fixture, orders.Order) {},
+		"imported": func(f *pt.Fixture, o orders.Order) { f.Notify("charge.refunded", f.IntentID(o)) },
+		"resent":   func(f *pt.Fixture, o orders.Order) { f.RequestRefund(o, "rfd_2", 500) },
+		"adopted":  func(f *pt.Fixture, o orders.Order) { f.Succeed(f.RequestRefund(o, "rfd_2", 500)) },
+	} {
 		f := pt.New(t)
 		order := f.Paid()
 		key := f.RequestRefund(order, "rfd_1", 500)
@@ -338,14 +347,88 @@ func TestRestore_HoldsARefundThatMayHaveBeenReplaced(t *testing.T) {
 		f.Abandon(key)
 		f.Succeed(f.RequestRefund(order, "rfd_2", 500))
 		restore()
-		if imported {
-			require.NoError(t, f.Service.SyncRefunds(t.Context(), f.IntentID(order)))
-		}
+		recoverReplacement(f, order)
 
-		require.Equal(t, payments.ReasonPossiblyReplaced, f.Run(key).Reason)
-		require.Equal(t, []int64{500}, f.Refunded())
-		require.True(t, f.Requeue(key).Succeeded())
+		require.Equal(t, once.Canceled, f.Run(key).Outcome, name)
+		require.Equal(t, []int64{500}, f.Refunded(), name)
+
+		// Without a restore, a later refund does not affect an earlier one.
+		f.Advance(time.Minute)
+		earlier := f.RequestRefund(order, "rfd_3", 100)
+		f.Succeed(f.RequestRefund(order, "rfd_4", 200))
+		f.Succeed(earlier)
 	}
+}
+
+func TestRestore_CancelsAChargeThatMayHaveBeenReplaced(t *testing.T) {
+	t.Parallel()
+	acrossKeyExpiry(t, func(t *testing.T, f *pt.Fixture, backup func() func()) {
+		order := f.Authorized()
+		f.Succeed(f.RequestCapture(order, "cap_1", 1000))
+		key := f.RequestCharge(order, "pay_1", payments.Balance, 2600)
+		restore := backup()
+		f.Fault("invalid_request", pt.CreateIntent, 1) // leaves no trace of pay_1 at Stripe
+		f.Abandon(key)
+		replacement := f.Succeed(f.RequestCharge(order, "pay_2", payments.Balance, 2600)).Key
+		restore()
+
+		require.Equal(t, once.Canceled, f.Run(key).Outcome)
+		runReconciliation(f)
+		f.Succeed(replacement)
+		require.ElementsMatch(t, []int64{1000, 2600}, f.Charged())
+
+		// Without a restore, a later charge does not affect an earlier one.
+		earlier := f.RequestCharge(order, "pay_3", payments.Tip, 100)
+		f.Succeed(f.RequestCharge(order, "pay_4", payments.Tip, 200))
+		f.Succeed(earlier)
+		f.RequireInvariants()
+	})
+}
+
+func TestRestore_VoidedOrderIsNotAuthorizedAgain(t *testing.T) {
+	t.Parallel()
+	acrossKeyExpiry(t, func(t *testing.T, f *pt.Fixture, backup func() func()) {
+		order, key := f.PlaceWith("", payments.Method{PaymentMethod: pt.Visa, Capture: payments.CaptureManual})
+		restore := backup()
+		f.Succeed(key)
+		f.Succeed(f.RequestVoid(order, "void_1"))
+		restore()
+
+		require.NotContains(t, writesDuring(f, func() { f.Run(key) }), pt.ConfirmIntent)
+		require.Equal(t, once.Canceled, f.Op(key).Outcome)
+		f.Succeed(f.RequestRetry(order, 1, pt.Visa))
+	})
+}
+
+func TestRestore_AdditionalChargeOfAnUnpaidOrderCanBecomeAnOrphan(t *testing.T) {
+	t.Parallel()
+	f := pt.New(t)
+	order, first := f.Place(pt.Declined)
+	f.Run(first)
+	intent := f.PayInStripe("metadata[payment_id]=pay_1&metadata[purpose]=tip&metadata[order_id]=" + order.PublicID)
+	runReconciliation(f)
+	tip, err := payments.FindCharge(t.Context(), f.Pool, "pay_1")
+	require.NoError(t, err)
+	require.Equal(t, once.Waiting, f.Run(tip.OpKey).State)
+
+	require.Equal(t, once.Canceled, f.Abandon(tip.OpKey).Outcome)
+	f.RunSyncs()
+	require.Equal(t, intent, f.Orphans()[0].Intent)
+}
+
+func TestRestore_SecondPaymentBecomesAnOrphanAfterAdoption(t *testing.T) {
+	t.Parallel()
+	f := pt.New(t)
+	order, key := f.Place(pt.Visa)
+	metadata := fmt.Sprintf("amount=3600&metadata[order_id]=%s&metadata[payment_id]=%[1]s", order.PublicID)
+	f.PayInStripe(metadata)
+	f.PayInStripe(metadata)
+	runReconciliation(f)
+	f.Exec(`DELETE FROM outbox_messages`)
+
+	f.Succeed(key)
+	f.RunSyncs()
+	require.Len(t, f.Orphans(), 1)
 }
 
 // The request that paid with a second card must not become a charge for what was left uncaptured.

@@ -17,9 +17,10 @@ import (
 func chargeWrongAmount(f *paymentstest.Fixture, key once.Key, amount money.Money) (intentID string) {
 	p := f.Params(key)
 	p.Amount, p.Currency = amount.Amount, amount.Currency
-	intent, _, err := f.Gateway.CreateIntent(f.T.Context(), p.CreateParams(1))
+	requests := f.Gateway.Client().Requests()
+	intent, _, err := requests.CreateIntent(f.T.Context(), p.Payment(), 1)
 	require.NoError(f.T, err)
-	_, _, err = f.Gateway.ConfirmIntent(f.T.Context(), key, p.ConfirmParams(intent.ID))
+	_, _, err = requests.ConfirmIntent(f.T.Context(), key.Call("confirm"), intent.ID, p.Payment())
 	require.NoError(f.T, err)
 
 	f.Run(key)

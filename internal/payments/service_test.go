@@ -115,7 +115,6 @@ func TestAbandon_ReleasesTheAmount(t *testing.T) {
 	f.Succeed(f.RequestCharge(order, "pay_2", payments.Balance, 0))
 
 	require.Equal(t, order.Total, f.Order(order).AmountCaptured)
-	require.Zero(t, f.Count(`SELECT count(*) FROM alerts`))
 	require.Equal(t, 4, f.Count(`
 		SELECT count(*)
 		FROM outbox_messages

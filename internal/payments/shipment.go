@@ -13,16 +13,12 @@ import (
 	"once"
 	"once/onceadmin"
 	"shop/internal/orders"
-	"shop/internal/outbox"
 	"shop/internal/platform/apperr"
 )
 
 // ShipmentKind is the operation that marks an order shipped once its payment is captured. Its identity is only the
 // order's public ID, so all requests to ship an order reach the same operation, even after a database restore.
 const ShipmentKind = "shipment"
-
-// TopicShipmentRequested starts a shipment. Its payload is an orders.StateChange.
-const TopicShipmentRequested outbox.Topic = "shipment.requested"
 
 // Reasons for which a shipment waits or is stuck.
 const (
@@ -43,16 +39,13 @@ type ShipmentRequest struct {
 	Source   string
 }
 
-// ShipmentSpec returns the shipment for a TopicShipmentRequested payload.
-func ShipmentSpec(payload []byte) (once.Spec, error) { return decodeSpec(payload, shipmentSpec) }
-
-func shipmentSpec(c orders.StateChange) once.Spec {
-	return newSpec(ShipmentKind, c.OrderID, identity{Order: c.PublicID}, c)
-}
+var shipments = once.NewKind[orders.StateChange, any](ShipmentKind, func(c orders.StateChange) once.ID {
+	return once.ID{"orderId": c.PublicID}
+}).WithSubject(func(c orders.StateChange) (string, string) { return orderSubject(c.OrderID) })
 
 // ShipmentKey returns the key of an order's shipment.
 func ShipmentKey(orderPublicID string) once.Key {
-	key, _ := shipmentSpec(orders.StateChange{PublicID: orderPublicID}).Key() // a public ID always encodes
+	key, _ := shipments.Key(orders.StateChange{PublicID: orderPublicID}) // a public ID always encodes
 	return key
 }
 
@@ -102,10 +95,10 @@ func RequestShipment(
 		return order, false, err
 	}
 	order.Shipment = orders.Shipment{State: orders.ShipmentRequested, Tracking: tracking}
-	return order, false, publish(ctx, tx, TopicShipmentRequested, order.ID, op.Params)
+	return order, false, nil
 }
 
-// lockShipment plans the operation if necessary and locks it, which serializes requests and workers.
+// lockShipment enqueues the operation if necessary and locks it, which serializes requests and workers.
 func lockShipment(
 	ctx context.Context, tx pgx.Tx, ops *once.Client, r ShipmentRequest,
 ) (op once.Operation, err error) {
@@ -113,12 +106,12 @@ func lockShipment(
 	if err != nil {
 		return op, err
 	}
-	spec := shipmentSpec(orders.StateChange{OrderID: order.ID, PublicID: order.PublicID})
-	planned, err := ops.Plan(ctx, tx, r.Source, spec)
+	params := orders.StateChange{OrderID: order.ID, PublicID: order.PublicID}
+	key, err := shipments.EnqueueTx(ctx, ops, tx, params, &once.Options{Source: r.Source})
 	if err != nil {
 		return op, err
 	}
-	return onceadmin.NewCommands(tx).Lock(ctx, planned[0].Key)
+	return onceadmin.NewCommands(tx).Lock(ctx, key)
 }
 
 // captureForShipment requests a full capture, unless the order is paid or a capture is in progress.
@@ -179,27 +172,27 @@ func checkPaid(ctx context.Context, tx pgx.Tx, orderID int64) error {
 	return apperr.New(apperr.Conflict, "The order cannot ship because it has not been paid.")
 }
 
-// Ship is the [once.Handler] for ShipmentKind. The payment check, the shipment and the message that causes the
-// email and the webhook commit together. Ship never requests a capture, so replaying it cannot avoid dual approval.
-func (s *Service) Ship(ctx context.Context, lease *once.Op) error {
-	orderID := orderIDOf(lease.Operation)
-	done := once.Completion{Outcome: once.Succeeded}
-	err := lease.Complete(ctx, done, func(ctx context.Context, tx pgx.Tx) error {
-		if err := checkPaid(ctx, tx, orderID); err != nil {
-			return err
+// ship marks an order shipped. The payment check, the shipment and the message that causes the email and the webhook
+// commit together. It never requests a capture, so retrying it cannot avoid dual approval.
+func (s *Service) ship(_ context.Context, op *once.Op, c orders.StateChange) (any, error) {
+	op.OnCommit(func(ctx context.Context, tx pgx.Tx) error {
+		err := checkPaid(ctx, tx, c.OrderID)
+		if err == nil {
+			err = orders.MarkShipped(ctx, tx, c.OrderID)
 		}
-		return orders.MarkShipped(ctx, tx, orderID)
+		if errors.Is(err, errCapturing) {
+			after := min(max(op.Age()/4, time.Second), 5*time.Minute) // wakeShipment normally ends the wait sooner
+			return &once.SnoozeError{After: after, Reason: ReasonAwaitingCapture}
+		}
+		if refusal, ok := errors.AsType[*apperr.Error](err); ok && refusal.Kind == apperr.Conflict {
+			return &once.StuckError{
+				Reason: ReasonNotPaid, Err: errors.New(refusal.Message),
+				OnCommit: func(ctx context.Context, tx pgx.Tx) error { return orders.MarkShipmentFailed(ctx, tx, c.OrderID) },
+			}
+		}
+		return err
 	})
-
-	if errors.Is(err, errCapturing) {
-		after := min(max(lease.Age()/4, time.Second), 5*time.Minute) // wakeShipment normally ends the wait sooner
-		return lease.Wait(ctx, once.WaitParams{After: after, Reason: ReasonAwaitingCapture})
-	}
-	if refusal, ok := errors.AsType[*apperr.Error](err); ok && refusal.Kind == apperr.Conflict {
-		return lease.MarkStuck(ctx, once.StuckParams{Reason: ReasonNotPaid, Error: refusal.Message},
-			func(ctx context.Context, tx pgx.Tx) error { return orders.MarkShipmentFailed(ctx, tx, orderID) })
-	}
-	return err
+	return nil, nil
 }
 
 // AbandonShipment fails the shipment of an operation that is being abandoned in tx.

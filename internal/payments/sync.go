@@ -11,6 +11,7 @@ import (
 
 	"once"
 	"once/onceadmin"
+	"once/oncestripe"
 	"shop/internal/outbox"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/money"
@@ -66,14 +67,14 @@ func (s *Service) SyncRefunds(ctx context.Context, intent string) error {
 		return s.compareUnrecorded(ctx, intent)
 	}
 
-	refunds, _, err := s.gateway.RefundsOf(ctx, intent)
+	listed, _, err := s.gateway.RefundsOf(ctx, intent)
 	if err != nil {
 		return err
 	}
-	if len(refunds) > 0 && payment.State == PaymentAuthorized {
+	if len(listed) > 0 && payment.State == PaymentAuthorized {
 		return fmt.Errorf("syncing the refunds of %s: %w", intent, ErrNotRecorded)
 	}
-	for _, refund := range slices.Backward(refunds) {
+	for _, refund := range slices.Backward(listed) {
 		if err := s.syncRefund(ctx, payment, refund); err != nil {
 			return err
 		}
@@ -83,7 +84,7 @@ func (s *Service) SyncRefunds(ctx context.Context, intent string) error {
 
 func (s *Service) compareUnrecorded(ctx context.Context, intent string) error {
 	pi, _, err := s.gateway.RetrieveIntent(ctx, intent)
-	if stripe.IsNotFound(err) || err == nil && s.gateway.IsForeign(pi) {
+	if oncestripe.IsNotFound(err) || err == nil && s.gateway.IsForeign(pi) {
 		return nil
 	}
 	if err != nil {
@@ -110,7 +111,7 @@ func (s *Service) syncRefund(ctx context.Context, payment Payment, remote stripe
 	case !found:
 		err = postgres.InTx(ctx, s.pool, func(tx pgx.Tx) error { return s.importRefund(ctx, tx, payment, remote) })
 	case local.State == StateRequested:
-		err = s.checkNow(ctx, local.OpKey, once.RunOptions{Force: local.Amount == amountOf(remote)}, s.Refund)
+		err = s.checkNow(ctx, local.OpKey, once.RunOptions{Force: local.Amount == amountOf(remote)})
 	}
 	if err != nil || !remote.Unsuccessful() {
 		return err
@@ -135,11 +136,9 @@ func amountOf(r stripe.Refund) money.Money {
 
 // checkNow runs an unfinished operation ahead of schedule. It returns ErrLeaseHeld so that the sync is retried:
 // the lease holder may have read Stripe's state before the change.
-func (s *Service) checkNow(
-	ctx context.Context, key once.Key, opts once.RunOptions, handler once.Handler,
-) error {
+func (s *Service) checkNow(ctx context.Context, key once.Key, opts once.RunOptions) error {
 	opts.Source, opts.Early = onceadmin.SourceWebhook, true
-	_, err := s.ops.Do(ctx, key, opts, handler)
+	_, err := s.ops.Run(ctx, key, &opts)
 	if once.IsSkipped(err) && !errors.Is(err, once.ErrLeaseHeld) {
 		return nil
 	}
@@ -212,12 +211,7 @@ func (s *Service) SyncAuthorization(ctx context.Context, intent string) error {
 	if err != nil || request.OpKey == "" {
 		return err
 	}
-
-	handler := s.Capture
-	if request.Void {
-		handler = s.Void
-	}
-	return s.checkNow(ctx, request.OpKey, once.RunOptions{Force: true}, handler)
+	return s.checkNow(ctx, request.OpKey, once.RunOptions{Force: true})
 }
 
 // isFinal reports whether a PaymentIntent's status can no longer change.

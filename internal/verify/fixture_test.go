@@ -78,16 +78,7 @@ func (f *fixture) drain() {
 			return
 		}
 		for _, op := range pending {
-			if op.Kind == receipts.Kind {
-				_, err := f.Ops.Run(ctx, op.Key, nil)
-				require.NoError(f.T, err)
-				continue
-			}
-			handler := f.Handle
-			if op.Kind == payments.EventKind {
-				handler = payments.NewEvents(f.Pool, f.Ops, f.Installation, f.Log).Handle
-			}
-			_, err := f.Ops.Do(ctx, op.Key, once.RunOptions{}, handler)
+			_, err := f.Ops.Run(ctx, op.Key, nil)
 			require.NoError(f.T, err)
 		}
 	}

@@ -125,10 +125,7 @@ func (s *snapshot) checkDispatched(ctx context.Context, r *Result) error {
 
 // routes is deliberately separate from the dispatcher's table, so that a missing route is detected.
 var routes = map[outbox.Topic]func(payload []byte) (once.Request, error){
-	orders.TopicPlaced: func(payload []byte) (once.Request, error) {
-		spec, err := payments.ChargeSpec(payload)
-		return spec.Request(), err
-	},
+	orders.TopicPlaced:         payments.ChargeRequestFor,
 	orders.TopicPaid:           receipts.PaymentRequestFor,
 	orders.TopicShipped:        receipts.ShipmentRequestFor,
 	payments.TopicCharged:      receipts.ChargeRequestFor,

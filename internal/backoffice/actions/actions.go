@@ -14,7 +14,6 @@ import (
 	"log/slog"
 	"regexp"
 	"strings"
-	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
@@ -69,9 +68,8 @@ type Config struct {
 	// DualApprovalAbove is the most that one operator may move without approval, in minor units by currency.
 	// An empty map turns dual approval off. Otherwise a currency that is not listed always requires approval.
 	DualApprovalAbove map[string]int64
-	KeyWindow         time.Duration // as in payments.Policy; default 20 hours
-	Wake              func()        // optional; wakes this process's outbox relay
-	Log               *slog.Logger  // default slog.Default()
+	Wake              func()       // optional; wakes this process's outbox relay
+	Log               *slog.Logger // default slog.Default()
 }
 
 // Service describes and performs actions.
@@ -79,7 +77,6 @@ type Service struct{ config Config }
 
 // NewService returns a Service.
 func NewService(c Config) *Service {
-	c.KeyWindow = cmp.Or(c.KeyWindow, 20*time.Hour)
 	c.Log = cmp.Or(c.Log, slog.Default())
 	return &Service{config: c}
 }

@@ -80,7 +80,6 @@ type target struct {
 	once.Operation
 	amount       money.Money // what the operation itself moves
 	leaseExpired bool
-	keyExpired   bool // Stripe may have dropped the idempotency key
 
 	payment          payments.Payment // made by a successful charge
 	order            orders.Order     // of the payment
@@ -95,7 +94,6 @@ func (s *Service) newTarget(op once.Operation, now time.Time) target {
 		Operation:    op,
 		amount:       amount,
 		leaseExpired: op.State == once.Running && !op.DueAt.After(now),
-		keyExpired:   op.FirstSentAt != nil && now.Sub(*op.FirstSentAt) > s.config.KeyWindow,
 	}
 }
 
@@ -242,8 +240,6 @@ func (t target) describeReplay() Action {
 		return Action{Description: "Returns the stored result and counts a replay. Nothing is sent."}
 	case t.CancelRequested:
 		return Action{Description: "Requeues the operation, so that a worker tries again to cancel it."}
-	case t.movesMoney() && t.keyExpired && (t.OutcomeUnknown || t.inProgress()):
-		return unavailable("The idempotency key may have expired at Stripe. Check the status instead.")
 	}
 	return t.describeRequeue("Requeues the operation with the same key.")
 }
@@ -291,15 +287,9 @@ func (t target) describeAbandon() Action {
 }
 
 // describeCancellation describes Abandon for a payment operation, which a worker carries out against Stripe.
-// Only a charge can be canceled there. Any other request with an unknown outcome could still take effect later.
 func (t target) describeCancellation() Action {
-	switch {
-	case t.CancelRequested:
+	if t.CancelRequested {
 		return unavailable("Cancellation has already been requested.")
-	case t.Kind != payments.ChargeKind && t.OutcomeUnknown:
-		return unavailable("The outcome is unknown. Check the status first.")
-	case t.Kind != payments.ChargeKind && t.ProviderRef != "":
-		return unavailable("%s exists at Stripe. Check the status instead.", t.ProviderRef)
 	}
 
 	consequence := "The amount can then be requested again."

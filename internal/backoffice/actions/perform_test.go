@@ -148,7 +148,7 @@ func TestAbandon_RacesWorkersAndOperators(t *testing.T) {
 		for key, rival := range map[once.Key]func() error{
 			stuck: func() error { return f.try(request(actions.Replay, stuck)) },
 			pending: func() error {
-				_, err := f.Ops.Do(t.Context(), pending, once.RunOptions{}, f.Handle)
+				_, err := f.Ops.Run(t.Context(), pending, nil)
 				return err
 			},
 		} {

@@ -18,6 +18,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"once"
+	"once/oncestripe"
 	"shop/internal/payments/stripe"
 )
 
@@ -38,43 +39,39 @@ func gatewayExchanges(t *testing.T) []exchange {
 		require.NoError(t, err)
 	}
 	key := func(n int) once.Key { return once.Key(fmt.Sprintf("%064d", n)) }
-	create := func(payment string, p stripe.CreateParams) string {
-		p.Payment, p.Generation = payment, 1
-		p.Amount, p.Currency, p.Description = 4250, "eur", "Order 1"
-		p.MethodTypes, p.Metadata = []string{"card"}, metadata
-		pi, _, err := g.CreateIntent(ctx, p)
+	writes := g.Client().Requests()
+	create := func(p oncestripe.Payment) string {
+		p.Amount, p.Currency, p.Description, p.Metadata = 4250, "eur", "Order 1", metadata
+		pi, _, err := writes.CreateIntent(ctx, p, 1)
 		require.NoError(t, err)
 		return pi.ID
 	}
 
-	paid := create("ord_1", stripe.CreateParams{})
-	check(g.ConfirmIntent(ctx, key(1), stripe.ConfirmParams{PaymentIntent: paid, PaymentMethod: "pm_card_visa"}))
+	paid := create(oncestripe.Payment{ID: "ord_1"})
+	check(writes.ConfirmIntent(ctx, "1", paid, oncestripe.Payment{PaymentMethod: "pm_card_visa", OffSession: true}))
 	check(g.RetrieveIntent(ctx, paid))
-	check(g.CancelIntent(ctx, key(2), 1, create("ord_2", stripe.CreateParams{}), stripe.CancelAbandoned))
-	check(g.CancelIntent(ctx, key(2), 1, create("ord_4", stripe.CreateParams{}), stripe.CancelDuplicate))
+	check(writes.CancelIntent(ctx, "2", create(oncestripe.Payment{ID: "ord_2"}), "abandoned"))
+	check(writes.CancelIntent(ctx, "3", create(oncestripe.Payment{ID: "ord_4"}), "duplicate"))
 
-	authorized := create("ord_3", stripe.CreateParams{ManualCapture: true})
-	check(g.ConfirmIntent(ctx, key(3), stripe.ConfirmParams{
-		PaymentIntent: authorized, ConfirmationToken: token, ReturnURL: "https://shop.example/return",
-	}))
-	check(g.CaptureIntent(ctx, key(4), 1, stripe.CaptureParams{
-		PaymentIntent: authorized, Amount: 1000, Metadata: metadata,
-	}))
+	authorized := create(oncestripe.Payment{ID: "ord_3", ManualCapture: true})
+	check(writes.ConfirmIntent(ctx, "4", authorized,
+		oncestripe.Payment{ConfirmationToken: token, ReturnURL: "https://shop.example/return"}))
+	check(writes.CaptureIntent(ctx, "5",
+		oncestripe.CaptureParams{PaymentIntent: authorized, Amount: 1000, Metadata: metadata}))
 
-	refund, _, err := g.CreateRefund(ctx, key(5), stripe.RefundParams{
-		PaymentIntent: paid, Amount: 1000, Metadata: metadata,
-	})
+	refund, _, err := writes.CreateRefund(ctx, "6", key(6),
+		oncestripe.RefundParams{PaymentIntent: paid, Amount: 1000, Metadata: metadata})
 	require.NoError(t, err)
 	check(g.RetrieveRefund(ctx, refund.ID))
 	check(g.RefundsOf(ctx, paid))
-	check(g.RefundRemainder(ctx, key(6), 1, paid))
+	check(writes.CreateRefund(ctx, "7", key(7), oncestripe.RefundParams{PaymentIntent: paid, Remainder: true}))
 
 	check(g.RetrieveDispute(ctx, dispute))
 	_, err = g.AmountLost(ctx, paid, 4250)
 	require.NoError(t, err)
 
 	period := stripe.Range{Since: time.Now().Add(-time.Hour), Until: time.Now().Add(time.Hour)}
-	check(g.FindIntents(ctx, stripe.FindParams{Payment: "ord_1", Since: period.Since, Cursor: authorized}))
+	check(g.FindIntents(ctx, stripe.FindParams{Order: "ord_1", Since: period.Since, Cursor: authorized}))
 	require.NoError(t, g.PaymentIntents(ctx, period, discard))
 	require.NoError(t, g.Refunds(ctx, period, discard))
 	require.NoError(t, g.Disputes(ctx, period, discard))

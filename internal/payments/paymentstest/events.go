@@ -59,7 +59,7 @@ func (f *Fixture) RunSyncs() {
 		}
 		switch topic {
 		case payments.TopicCheck:
-			_, err = f.Ops.Do(ctx, check.OpKey, once.RunOptions{Early: true}, f.Handle)
+			_, err = f.Ops.Run(ctx, check.OpKey, &once.RunOptions{Early: true})
 			if once.IsSkipped(err) {
 				continue
 			}

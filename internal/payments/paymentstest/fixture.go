@@ -63,7 +63,10 @@ func New(t *testing.T) *Fixture {
 	var err error
 	f.Installation, err = installation.Load(t.Context(), f.Pool)
 	require.NoError(t, err)
+	f.Service = new(payments.Service)
 	f.Configure(stripe.Config{})
+	f.Service.Register(f.Ops)
+	f.Events().Register(f.Ops)
 	return f
 }
 
@@ -141,10 +144,11 @@ func (f *Fixture) PlaceWith(publicID string, m payments.Method) (order orders.Or
 		require.NoError(f.T, err)
 		messages, err := outbox.NewQueries(tx).BySubject(ctx, orders.SubjectType, order.SubjectID())
 		require.NoError(f.T, err)
-		spec, err := payments.ChargeSpec(messages[0].Payload)
+		request, err := payments.ChargeRequestFor(messages[0].Payload)
 		require.NoError(f.T, err)
-		_, err = f.Ops.Plan(ctx, tx, onceadmin.SourceRelay, spec)
-		return err
+		results, err := f.Ops.EnqueueManyTx(ctx, tx, request)
+		require.NoError(f.T, err)
+		return results[0].Err
 	})
 	return order, payments.InitialChargeKey(order.PublicID, 1)
 }
@@ -197,22 +201,10 @@ func (f *Fixture) IntentID(order orders.Order) string {
 	return op.ProviderRef
 }
 
-// Handle is an once.Handler for every kind that the service runs.
-func (f *Fixture) Handle(ctx context.Context, lease *once.Op) error {
-	return map[string]once.Handler{
-		payments.ChargeKind:   f.Service.Charge,
-		payments.CaptureKind:  f.Service.Capture,
-		payments.VoidKind:     f.Service.Void,
-		payments.RefundKind:   f.Service.Refund,
-		payments.ShipmentKind: f.Service.Ship,
-		payments.ReturnKind:   f.Service.ReturnOrphan,
-	}[lease.Kind](ctx, lease)
-}
-
 // Run delivers an operation once, even if it is not due yet.
 func (f *Fixture) Run(key once.Key) once.Operation {
 	f.T.Helper()
-	op, err := f.Ops.Do(f.T.Context(), key, once.RunOptions{Early: true}, f.Handle)
+	op, err := f.Ops.Run(f.T.Context(), key, &once.RunOptions{Early: true})
 	require.NoError(f.T, err)
 	return op
 }

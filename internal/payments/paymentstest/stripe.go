@@ -45,7 +45,7 @@ func (f *Fixture) Configure(c stripe.Config) {
 	c.SecretKey, c.Installation = SecretKey, cmp.Or(c.Installation, f.Installation.ID)
 	c.BaseURL, c.Timeout = cmp.Or(c.BaseURL, f.StripeURL), cmp.Or(c.Timeout, 30*time.Second)
 	f.Gateway = stripe.NewGateway(c)
-	f.Service = payments.NewService(payments.Config{
+	*f.Service = *payments.NewService(payments.Config{
 		Pool: f.Pool, Ops: f.Ops, Orders: f.Orders, Gateway: f.Gateway, Log: f.Log,
 	})
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"once/oncestripe"
 	"shop/internal/payments"
 	"shop/internal/payments/paymentstest"
 	"shop/internal/payments/reconcile"
@@ -90,7 +91,7 @@ func TestRun_ResumesInterruptedScan(t *testing.T) {
 	})
 
 	report, err := newReconciler(f).Run(t.Context())
-	require.ErrorAs(t, err, new(*stripe.Error))
+	require.ErrorAs(t, err, new(*oncestripe.Error))
 	require.Positive(t, report.Events, "events are fetched regardless")
 
 	require.Equal(t, 1, run(f).Compared)

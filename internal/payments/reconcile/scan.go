@@ -11,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"once"
+	"once/oncestripe"
 	"shop/internal/outbox"
 	"shop/internal/payments"
 	"shop/internal/payments/stripe"
@@ -160,7 +161,7 @@ func (s *scan) recheckDisputes(ctx context.Context) error {
 		if err == nil {
 			err = s.compareDispute(ctx, dispute)
 		}
-		if err != nil && !stripe.IsNotFound(err) {
+		if err != nil && !oncestripe.IsNotFound(err) {
 			return err
 		}
 	}

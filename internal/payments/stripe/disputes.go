@@ -46,7 +46,7 @@ func (d Dispute) AmountLost(received int64) int64 {
 // RetrieveDispute returns a dispute's current state.
 func (g *Gateway) RetrieveDispute(ctx context.Context, id string) (dispute Dispute, call once.CallInfo, err error) {
 	params := &sdk.DisputeParams{}
-	call, err = g.send(ctx, "retrieve", &params.Params, func() (*sdk.APIResponse, error) {
+	call, err = g.requests.Send(ctx, "retrieve", &params.Params, func() (*sdk.APIResponse, error) {
 		d, err := g.api.Disputes.Get(id, params)
 		if err != nil {
 			return nil, err

@@ -24,12 +24,6 @@ const (
 	StatusFailed                = "failed"  // refunds only
 )
 
-// Cancellation reasons that the shop sends.
-const (
-	CancelAbandoned = "abandoned" // the attempt or authorization ends
-	CancelDuplicate = "duplicate" // the next generation replaces the PaymentIntent
-)
-
 // PaymentIntent is a subset of https://docs.stripe.com/api/payment_intents/object.
 type PaymentIntent struct {
 	ID                 string
@@ -42,9 +36,8 @@ type PaymentIntent struct {
 	Currency           string
 	Charge             string // ID of the latest charge, if any
 	ActionURL          string // 3D Secure redirect, if any
-	LastError          *Error
 	CancellationReason string
-	Payment            string // from the metadata; see CreateParams
+	Payment            string // from the metadata; see oncestripe.Payment
 	Generation         int    // likewise
 	Metadata           map[string]string
 	Created            time.Time
@@ -56,122 +49,10 @@ func (pi PaymentIntent) Funded() bool {
 	return pi.Status == StatusSucceeded || pi.Status == StatusRequiresCapture
 }
 
-// Unpaid reports whether the PaymentIntent holds no money, but could still be confirmed or authenticated.
-func (pi PaymentIntent) Unpaid() bool {
-	return pi.Status == StatusRequiresPaymentMethod || pi.Status == StatusRequiresConfirmation ||
-		pi.Status == StatusRequiresAction
-}
-
-// CreateParams are the parameters of [Gateway.CreateIntent]. The first two determine the idempotency key.
-type CreateParams struct {
-	Payment       string // public ID, which is the same for every card that is tried
-	Generation    int    // position in the payment's sequence of PaymentIntents, from 1
-	Amount        int64
-	Currency      string
-	Description   string
-	MethodTypes   []string
-	ManualCapture bool
-	Metadata      map[string]string
-}
-
-// CreateIntent creates a PaymentIntent without confirming it.
-//
-// Creating and confirming separately is safe even after the idempotency key expires. Stripe refuses to confirm a
-// paid PaymentIntent, but retrying a combined request would charge again.
-func (g *Gateway) CreateIntent(ctx context.Context, p CreateParams) (PaymentIntent, once.CallInfo, error) {
-	key, _, err := once.Derive("payment", map[string]string{"paymentId": p.Payment})
-	if err != nil {
-		return PaymentIntent{}, once.CallInfo{}, err
-	}
-	generation := strconv.Itoa(p.Generation)
-	params := &sdk.PaymentIntentParams{
-		Params: g.keyed(key.Call("create-" + generation)),
-		Amount: &p.Amount, Currency: &p.Currency, Description: &p.Description,
-		PaymentMethodTypes: sdk.StringSlice(p.MethodTypes),
-		Metadata: g.metadata(p.Metadata,
-			map[string]string{MetadataPayment: p.Payment, MetadataGeneration: generation}),
-	}
-	if p.ManualCapture {
-		params.CaptureMethod = sdk.String("manual")
-	}
-	return g.sendIntent(ctx, "create", &params.Params, func() (*sdk.PaymentIntent, error) {
-		return g.api.PaymentIntents.New(params)
-	})
-}
-
-// ConfirmParams are the parameters of [Gateway.ConfirmIntent].
-type ConfirmParams struct {
-	PaymentIntent     string
-	PaymentMethod     string // ignored if ConfirmationToken is set
-	ConfirmationToken string
-	ReturnURL         string // optional; where the shopper returns after 3D Secure
-}
-
-// ConfirmIntent charges or authorizes the card.
-func (g *Gateway) ConfirmIntent(
-	ctx context.Context, op once.Key, p ConfirmParams,
-) (PaymentIntent, once.CallInfo, error) {
-	params := &sdk.PaymentIntentConfirmParams{Params: g.keyed(op.Call("confirm-" + p.PaymentIntent))}
-	if p.ConfirmationToken != "" {
-		params.ConfirmationToken = &p.ConfirmationToken
-		params.UseStripeSDK = sdk.Bool(false) // tokens default to true, which yields no 3D Secure redirect URL
-	} else {
-		params.PaymentMethod = &p.PaymentMethod
-	}
-	if p.ReturnURL != "" {
-		params.ReturnURL = &p.ReturnURL
-	}
-	return g.sendIntent(ctx, "confirm", &params.Params, func() (*sdk.PaymentIntent, error) {
-		return g.api.PaymentIntents.Confirm(p.PaymentIntent, params)
-	})
-}
-
-// leaseKey returns a key that differs for each lease. Use it only for requests that Stripe applies at most once
-// whatever their key. With a fixed key, a stored 500 would be replayed for a day.
-func leaseKey(op once.Key, name string, fence int64) string {
-	return op.Call(fmt.Sprintf("%s-%d", name, fence))
-}
-
-// CancelIntent cancels an unpaid PaymentIntent or voids its authorization. fence is the lease's fencing token,
-// and reason is CancelAbandoned or CancelDuplicate.
-func (g *Gateway) CancelIntent(
-	ctx context.Context, op once.Key, fence int64, id, reason string,
-) (PaymentIntent, once.CallInfo, error) {
-	params := &sdk.PaymentIntentCancelParams{
-		Params: g.keyed(leaseKey(op, "cancel-"+id, fence)), CancellationReason: &reason,
-	}
-	return g.sendIntent(ctx, "cancel", &params.Params, func() (*sdk.PaymentIntent, error) {
-		return g.api.PaymentIntents.Cancel(id, params)
-	})
-}
-
-// CaptureParams are the parameters of [Gateway.CaptureIntent].
-type CaptureParams struct {
-	PaymentIntent string
-	Amount        int64
-	Metadata      map[string]string // merged into the PaymentIntent's metadata
-}
-
-// CaptureIntent captures all or part of an authorization, and Stripe releases the rest. A second capture fails
-// with ClassUnexpectedState. fence is the lease's fencing token.
-func (g *Gateway) CaptureIntent(
-	ctx context.Context, op once.Key, fence int64, p CaptureParams,
-) (PaymentIntent, once.CallInfo, error) {
-	params := &sdk.PaymentIntentCaptureParams{
-		Params: g.keyed(leaseKey(op, "capture", fence)), AmountToCapture: &p.Amount, Metadata: p.Metadata,
-	}
-	return g.sendIntent(ctx, "capture", &params.Params, func() (*sdk.PaymentIntent, error) {
-		return g.api.PaymentIntents.Capture(p.PaymentIntent, params)
-	})
-}
-
 // RetrieveIntent returns a PaymentIntent's current state.
 func (g *Gateway) RetrieveIntent(ctx context.Context, id string) (PaymentIntent, once.CallInfo, error) {
-	params := &sdk.PaymentIntentParams{}
-	params.AddExpand("latest_charge") // has the refunded amount
-	return g.sendIntent(ctx, "retrieve", &params.Params, func() (*sdk.PaymentIntent, error) {
-		return g.api.PaymentIntents.Get(id, params)
-	})
+	pi, call, err := g.requests.RetrieveIntent(ctx, id)
+	return ConvertIntent(pi), call, err
 }
 
 // PaymentIntents calls fn for each PaymentIntent created in r, newest first. It stops at the first error.
@@ -179,7 +60,7 @@ func (g *Gateway) PaymentIntents(ctx context.Context, r Range, fn func(PaymentIn
 	params := &sdk.PaymentIntentListParams{CreatedRange: r.params()}
 	params.AddExpand("data.latest_charge")
 	_, err := g.intentPager(params).each(ctx, func(pi *sdk.PaymentIntent) error {
-		if intent := convertIntent(pi); !g.IsForeign(intent) {
+		if intent := ConvertIntent(pi); !g.IsForeign(intent) {
 			return fn(intent)
 		}
 		return nil
@@ -189,9 +70,9 @@ func (g *Gateway) PaymentIntents(ctx context.Context, r Range, fn func(PaymentIn
 
 // FindParams are the parameters of [Gateway.FindIntents].
 type FindParams struct {
-	Payment string    // as in CreateParams
-	Since   time.Time // as in Range
-	Cursor  string    // the previous FindResult.Next; empty for the first page
+	Order  string    // public ID
+	Since  time.Time // as in Range
+	Cursor string    // the previous FindResult.Next; empty for the first page
 }
 
 // FindResult is one page of the result of [Gateway.FindIntents].
@@ -200,17 +81,17 @@ type FindResult struct {
 	Next    string          // the next page's cursor, which does not expire; empty on the last page
 }
 
-// FindIntents looks for a payment's PaymentIntents on one page of the account's list, newest first.
+// FindIntents looks for an order's PaymentIntents on one page of the account's list, newest first.
 // It does not use Stripe's Search API, whose results lag and so cannot prove that an object does not exist.
 func (g *Gateway) FindIntents(ctx context.Context, p FindParams) (FindResult, once.CallInfo, error) {
 	params := &sdk.PaymentIntentListParams{CreatedRange: Range{Since: p.Since}.params()}
-	page, next, call, err := g.intentPager(params).page(ctx, p.Cursor)
+	page, call, err := g.intentPager(params).page(ctx, p.Cursor)
 	if err != nil {
 		return FindResult{}, call, err
 	}
-	result := FindResult{Next: next}
-	for _, pi := range page {
-		if intent := convertIntent(pi); intent.Payment == p.Payment && !g.IsForeign(intent) {
+	result := FindResult{Next: page.Next}
+	for _, pi := range page.Items {
+		if intent := ConvertIntent(pi); intent.Metadata[MetadataOrder] == p.Order && !g.IsForeign(intent) {
 			result.Intents = append(result.Intents, intent)
 		}
 	}
@@ -220,7 +101,7 @@ func (g *Gateway) FindIntents(ctx context.Context, p FindParams) (FindResult, on
 
 // Probe sends one cheap request, which closes a half-open circuit breaker if Stripe has recovered.
 func (g *Gateway) Probe(ctx context.Context) {
-	_, _, _, _ = g.intentPager(&sdk.PaymentIntentListParams{CreatedRange: Range{Since: time.Now()}.params()}).
+	_, _, _ = g.intentPager(&sdk.PaymentIntentListParams{CreatedRange: Range{Since: time.Now()}.params()}).
 		page(ctx, "")
 }
 
@@ -232,22 +113,11 @@ func (g *Gateway) intentPager(params *sdk.PaymentIntentListParams) pager[*sdk.Pa
 	}
 }
 
-func (g *Gateway) sendIntent(
-	ctx context.Context, name string, params *sdk.Params, request func() (*sdk.PaymentIntent, error),
-) (intent PaymentIntent, call once.CallInfo, err error) {
-	call, err = g.send(ctx, name, params, func() (*sdk.APIResponse, error) {
-		pi, err := request()
-		if err != nil {
-			return nil, err
-		}
-		intent = convertIntent(pi)
-		return pi.LastResponse, nil
-	})
-	call.Result = intent.Status
-	return intent, call, err
-}
-
-func convertIntent(pi *sdk.PaymentIntent) PaymentIntent {
+// ConvertIntent converts stripe-go's type. It returns the zero value for nil.
+func ConvertIntent(pi *sdk.PaymentIntent) PaymentIntent {
+	if pi == nil {
+		return PaymentIntent{}
+	}
 	out := PaymentIntent{
 		ID: pi.ID, Status: string(pi.Status), CancellationReason: string(pi.CancellationReason),
 		Amount: pi.Amount, Received: pi.AmountReceived, Capturable: pi.AmountCapturable, Currency: string(pi.Currency),
@@ -261,9 +131,6 @@ func convertIntent(pi *sdk.PaymentIntent) PaymentIntent {
 	}
 	if pi.NextAction != nil && pi.NextAction.RedirectToURL != nil {
 		out.ActionURL = pi.NextAction.RedirectToURL.URL
-	}
-	if pi.LastPaymentError != nil {
-		out.LastError = AsError(pi.LastPaymentError)
 	}
 	return out
 }

@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"once/oncestripe"
 	"shop/internal/platform/backoff"
 )
 
@@ -66,7 +67,7 @@ func (p *pacer) interval() time.Duration {
 }
 
 // record adjusts the rate to a request's result. failure is nil after a success.
-func (p *pacer) record(failure *Error) {
+func (p *pacer) record(failure *oncestripe.Error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	now := time.Now()

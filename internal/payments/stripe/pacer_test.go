@@ -11,6 +11,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 	sdk "github.com/stripe/stripe-go/v76"
+
+	"once"
+	"once/oncestripe"
 )
 
 // These tests run on synctest's fake clock.
@@ -22,16 +25,16 @@ func TestPacer_SharesRateLimit(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				var mu sync.Mutex
 				sent := map[int64]int{} // by second
-				request := func() (*sdk.APIResponse, error) {
+				request := func() (once.CallInfo, *oncestripe.Error) {
 					mu.Lock()
 					sent[time.Now().Unix()]++
 					n := sent[time.Now().Unix()]
 					mu.Unlock()
 					if n > limit {
-						return nil, errRateLimit
+						return once.CallInfo{}, errRateLimit
 					}
 					time.Sleep(300 * time.Millisecond)
-					return &sdk.APIResponse{StatusCode: http.StatusOK}, nil
+					return once.CallInfo{Status: http.StatusOK}, nil
 				}
 
 				ctx, cancel := context.WithTimeout(t.Context(), seconds*time.Second)
@@ -42,7 +45,7 @@ func TestPacer_SharesRateLimit(t *testing.T) {
 					for range workers {
 						wg.Go(func() {
 							for ctx.Err() == nil {
-								_, _ = g.send(ctx, "create", &sdk.Params{}, request)
+								_ = g.send(ctx, request)
 							}
 						})
 					}
@@ -68,7 +71,7 @@ func TestPacer_TimesOutAndRecovers(t *testing.T) {
 		g.pacer.turn <- struct{}{}
 
 		_, call, err := g.RetrieveIntent(t.Context(), "pi_1")
-		require.Equal(t, ClassThrottled, Classify(err, 1))
+		require.Equal(t, oncestripe.ClassThrottled, oncestripe.AsError(err).Class())
 		require.Zero(t, call)
 
 		time.Sleep(pacingPeriod)

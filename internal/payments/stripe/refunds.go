@@ -36,41 +36,13 @@ func TotalRefunded(refunds []Refund) (total int64) {
 	return total
 }
 
-// RefundParams are the parameters of [Gateway.CreateRefund].
-type RefundParams struct {
-	PaymentIntent string
-	Amount        int64
-	Metadata      map[string]string
-}
-
-// CreateRefund refunds an amount of a PaymentIntent.
-func (g *Gateway) CreateRefund(
-	ctx context.Context, op once.Key, p RefundParams,
-) (Refund, once.CallInfo, error) {
-	params := &sdk.RefundParams{
-		Params: g.keyed(op.Call("refund")), PaymentIntent: &p.PaymentIntent, Amount: &p.Amount,
-		Metadata: g.metadata(p.Metadata, map[string]string{MetadataOperation: string(op)}),
-	}
-	return g.sendRefund(ctx, "refund", &params.Params, func() (*sdk.Refund, error) { return g.api.Refunds.New(params) })
-}
-
-// RefundRemainder refunds whatever is left of a PaymentIntent. fence is the lease's fencing token.
-func (g *Gateway) RefundRemainder(
-	ctx context.Context, op once.Key, fence int64, intent string,
-) (Refund, once.CallInfo, error) {
-	params := &sdk.RefundParams{
-		Params: g.keyed(leaseKey(op, "refund", fence)), PaymentIntent: &intent,
-		Metadata: g.metadata(map[string]string{MetadataOperation: string(op)}),
-	}
-	return g.sendRefund(ctx, "refund", &params.Params, func() (*sdk.Refund, error) { return g.api.Refunds.New(params) })
-}
-
 // RetrieveRefund returns a refund's current state.
 func (g *Gateway) RetrieveRefund(ctx context.Context, id string) (Refund, once.CallInfo, error) {
-	params := &sdk.RefundParams{}
-	return g.sendRefund(ctx, "retrieve", &params.Params, func() (*sdk.Refund, error) {
-		return g.api.Refunds.Get(id, params)
-	})
+	r, call, err := g.requests.RetrieveRefund(ctx, id)
+	if err != nil {
+		return Refund{}, call, err
+	}
+	return ConvertRefund(r), call, nil
 }
 
 // Refunds calls fn for each refund created in r, newest first. It omits authorization reversals.
@@ -106,7 +78,7 @@ func (g *Gateway) listRefunds(
 		if isAuthorizationReversal(r) {
 			return nil
 		}
-		return fn(convertRefund(r))
+		return fn(ConvertRefund(r))
 	})
 }
 
@@ -124,22 +96,8 @@ func isAuthorizationReversal(r *sdk.Refund) bool {
 	return r.Amount == r.Charge.Amount-r.Charge.AmountCaptured && r.Metadata[MetadataOperation] == ""
 }
 
-func (g *Gateway) sendRefund(
-	ctx context.Context, name string, params *sdk.Params, request func() (*sdk.Refund, error),
-) (refund Refund, call once.CallInfo, err error) {
-	call, err = g.send(ctx, name, params, func() (*sdk.APIResponse, error) {
-		r, err := request()
-		if err != nil {
-			return nil, err
-		}
-		refund = convertRefund(r)
-		return r.LastResponse, nil
-	})
-	call.Result = refund.Status
-	return refund, call, err
-}
-
-func convertRefund(r *sdk.Refund) Refund {
+// ConvertRefund converts stripe-go's type.
+func ConvertRefund(r *sdk.Refund) Refund {
 	out := Refund{
 		ID: r.ID, Status: string(r.Status), Amount: r.Amount, Currency: string(r.Currency),
 		Operation: once.Key(r.Metadata[MetadataOperation]), Metadata: r.Metadata,

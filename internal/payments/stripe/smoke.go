@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"once"
+	"once/oncestripe"
 )
 
 const (
@@ -27,7 +28,7 @@ var ErrNotTestKey = errors.New("the smoke test requires a test key")
 func (g *Gateway) CheckAccess(ctx context.Context) error {
 	now := Range{Since: time.Now()}
 	err := g.PaymentIntents(ctx, now, func(PaymentIntent) error { return nil })
-	if err != nil && AsError(err).Status != http.StatusForbidden {
+	if err != nil && oncestripe.AsError(err).Status != http.StatusForbidden {
 		return err // not a missing permission, so the other requests would fail in the same way
 	}
 	return errors.Join(err,
@@ -80,24 +81,22 @@ type smokePayment struct {
 
 // pay creates and confirms a PaymentIntent. A second call uses the same idempotency keys.
 func (p *smokePayment) pay(ctx context.Context, card, wantStatus string) error {
-	created, create, err := p.gateway.CreateIntent(ctx, CreateParams{
-		Payment: string(p.key), Generation: 1,
-		Amount: smokeAmount, Currency: "usd", Description: "shop doctor --smoke",
-		MethodTypes: []string{"card"}, ManualCapture: p.manualCapture,
-	})
+	payment := oncestripe.Payment{
+		ID: string(p.key), Amount: smokeAmount, Currency: "usd", Description: "shop doctor --smoke",
+		ManualCapture: p.manualCapture, PaymentMethod: card, ReturnURL: "https://example.com/return",
+	}
+	created, create, err := p.gateway.requests.CreateIntent(ctx, payment, 1)
 	if err != nil {
 		return fmt.Errorf("creating a PaymentIntent: %w", err)
 	}
 	p.id = created.ID
 
-	confirmed, confirm, err := p.gateway.ConfirmIntent(ctx, p.key, ConfirmParams{
-		PaymentIntent: p.id, PaymentMethod: card, ReturnURL: "https://example.com/return",
-	})
+	confirmed, confirm, err := p.gateway.requests.ConfirmIntent(ctx, p.key.Call("confirm"), p.id, payment)
 	if err != nil {
 		return fmt.Errorf("confirming %s: %w", p.id, err)
 	}
-	p.confirmed, p.replayed = confirmed, create.Replayed && confirm.Replayed
-	return p.expect("status", confirmed.Status, wantStatus)
+	p.confirmed, p.replayed = ConvertIntent(confirmed), create.Replayed && confirm.Replayed
+	return p.expect("status", p.confirmed.Status, wantStatus)
 }
 
 func (p *smokePayment) charge(ctx context.Context) error {
@@ -126,10 +125,10 @@ func (p *smokePayment) decline(ctx context.Context) error {
 	switch {
 	case err == nil:
 		return fmt.Errorf("confirming %s returned no card error", p.id)
-	case Classify(err, 0) != ClassDeclined:
+	case oncestripe.AsError(err).Class() != oncestripe.ClassDeclined:
 		return err
 	}
-	return p.expect("decline_code", AsError(err).DeclineCode, "insufficient_funds")
+	return p.expect("decline_code", oncestripe.AsError(err).DeclineCode, "insufficient_funds")
 }
 
 func (p *smokePayment) redirect(ctx context.Context) error {
@@ -146,13 +145,14 @@ func (p *smokePayment) capture(ctx context.Context) error {
 	if err := p.pay(ctx, "pm_card_visa", StatusRequiresCapture); err != nil {
 		return err
 	}
-	pi, _, err := p.gateway.CaptureIntent(ctx, p.key, 1, CaptureParams{PaymentIntent: p.id, Amount: smokePartAmount})
+	pi, _, err := p.gateway.requests.CaptureIntent(ctx, p.key.Call("capture"),
+		oncestripe.CaptureParams{PaymentIntent: p.id, Amount: smokePartAmount})
 	if err != nil {
 		return fmt.Errorf("capturing %s: %w", p.id, err)
 	}
 	return errors.Join(
-		p.expect("status", pi.Status, StatusSucceeded),
-		p.expect("amount_received", pi.Received, int64(smokePartAmount)),
+		p.expect("status", string(pi.Status), StatusSucceeded),
+		p.expect("amount_received", pi.AmountReceived, int64(smokePartAmount)),
 		p.expectRefunded(ctx, 0),
 	)
 }
@@ -162,9 +162,9 @@ func (p *smokePayment) refund(ctx context.Context) error {
 	if err := p.charge(ctx); err != nil {
 		return err
 	}
-	params := RefundParams{PaymentIntent: p.id, Amount: smokeAmount / 4}
+	params := oncestripe.RefundParams{PaymentIntent: p.id, Amount: smokeAmount / 4}
 	for range 2 {
-		if _, _, err := p.gateway.CreateRefund(ctx, p.key, params); err != nil {
+		if _, _, err := p.gateway.requests.CreateRefund(ctx, p.key.Call("refund"), p.key, params); err != nil {
 			return fmt.Errorf("refunding %s: %w", p.id, err)
 		}
 	}
@@ -179,9 +179,10 @@ func (p *smokePayment) cleanUp(ctx context.Context) error {
 	pi, _, err := p.gateway.RetrieveIntent(ctx, p.id)
 	switch {
 	case pi.Status == StatusSucceeded:
-		_, _, err = p.gateway.RefundRemainder(ctx, p.key, 1, p.id)
+		rest := oncestripe.RefundParams{PaymentIntent: p.id, Remainder: true}
+		_, _, err = p.gateway.requests.CreateRefund(ctx, p.key.Call("refund-rest"), p.key, rest)
 	case err == nil:
-		_, _, err = p.gateway.CancelIntent(ctx, p.key, 1, p.id, CancelAbandoned)
+		_, _, err = p.gateway.requests.CancelIntent(ctx, p.key.Call("cancel"), p.id, "abandoned")
 	}
 	if err != nil {
 		return fmt.Errorf("cleaning up %s: %w", p.id, err)

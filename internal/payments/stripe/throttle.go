@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/sony/gobreaker/v2"
+
+	"once/oncestripe"
 )
 
 // Circuit breaker states.
@@ -65,12 +67,12 @@ func newThrottle() *throttle {
 	return t
 }
 
-func throttled(retryAfter time.Duration, message string) *Error {
-	return &Error{Message: message, NotSent: true, Throttled: true, RetryAfter: retryAfter}
+func throttled(retryAfter time.Duration, message string) *oncestripe.Error {
+	return &oncestripe.Error{Message: message, Throttled: true, RetryAfter: retryAfter}
 }
 
 // do calls request and records its result, unless the breaker is open.
-func (t *throttle) do(request func() *Error) (failure *Error) {
+func (t *throttle) do(request func() *oncestripe.Error) (failure *oncestripe.Error) {
 	done, err := t.breaker.Allow()
 	if err != nil {
 		t.mu.Lock()
@@ -79,7 +81,7 @@ func (t *throttle) do(request func() *Error) (failure *Error) {
 	}
 
 	// Report a panic too. A half-open breaker would wait for its probe forever.
-	failure = &Error{Message: "the request was interrupted"}
+	failure = &oncestripe.Error{Message: "the request was interrupted"}
 	defer func() {
 		t.record(failure)
 		if isOutage(failure) {
@@ -91,10 +93,10 @@ func (t *throttle) do(request func() *Error) (failure *Error) {
 	return request()
 }
 
-func isOutage(e *Error) bool { return e != nil && Classify(e, 0) == ClassUnknown }
+func isOutage(e *oncestripe.Error) bool { return e != nil && e.Class() == oncestripe.ClassUnknown }
 
 // record updates the statistics and the retry budget. failure is nil after a success.
-func (t *throttle) record(failure *Error) {
+func (t *throttle) record(failure *oncestripe.Error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	now := time.Now()
@@ -111,7 +113,7 @@ func (t *throttle) record(failure *Error) {
 	}
 	if isOutage(failure) || failure.RateLimited() || failure.Unauthorized() {
 		current.failures++
-		t.lastError, t.lastErrorAt, t.lastCause = failure.Error(), now, failure.cause()
+		t.lastError, t.lastErrorAt, t.lastCause = failure.Error(), now, failure.Cause()
 		t.addTokens(-1)
 	}
 }
@@ -130,7 +132,7 @@ func (t *throttle) notify() {
 	}
 }
 
-// AllowRetry returns a ClassThrottled error if the retry budget is exhausted. Call it before retrying a failure.
+// AllowRetry returns a throttled error if the retry budget is exhausted. Call it before retrying a failure.
 func (g *Gateway) AllowRetry() error {
 	g.throttle.mu.Lock()
 	defer g.throttle.mu.Unlock()

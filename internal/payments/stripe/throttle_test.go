@@ -6,19 +6,21 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"once/oncestripe"
 )
 
 // These tests run on synctest's fake clock, so time.Sleep returns immediately.
 
 var (
-	errOutage    = &Error{Message: "EOF"}
-	errRateLimit = &Error{Responded: true, Status: 429, Code: "rate_limit"}
+	errOutage    = &oncestripe.Error{Message: "EOF"}
+	errRateLimit = &oncestripe.Error{Responded: true, Status: 429, Code: "rate_limit"}
 )
 
 // simulate passes n requests with the given result through the throttle, and returns how many were sent.
-func simulate(g *Gateway, n int, result *Error) (sent int) {
+func simulate(g *Gateway, n int, result *oncestripe.Error) (sent int) {
 	for range n {
-		_ = g.throttle.do(func() *Error { sent++; return result })
+		_ = g.throttle.do(func() *oncestripe.Error { sent++; return result })
 	}
 	return sent
 }
@@ -30,13 +32,13 @@ func TestBreaker_OpensAndRecovers(t *testing.T) {
 		require.True(t, g.BreakerOpen())
 
 		_, call, err := g.RetrieveIntent(t.Context(), "pi_1")
-		require.Equal(t, ClassThrottled, Classify(err, 1))
-		require.ErrorContains(t, err, "because "+errOutage.cause())
+		require.Equal(t, oncestripe.ClassThrottled, oncestripe.AsError(err).Class())
+		require.ErrorContains(t, err, "because "+errOutage.Cause()())
 		require.Zero(t, call)
 
 		time.Sleep(breakerTimeout + 1)
 		require.Equal(t, BreakerHalfOpen, g.Breaker())
-		require.Panics(t, func() { _ = g.throttle.do(func() *Error { panic("probe") }) })
+		require.Panics(t, func() { _ = g.throttle.do(func() *oncestripe.Error { panic("probe") }) })
 		require.True(t, g.BreakerOpen(), "a panic counts as a failed probe")
 
 		time.Sleep(breakerTimeout + 1)
@@ -48,7 +50,7 @@ func TestBreaker_OpensAndRecovers(t *testing.T) {
 func TestRetryBudget_LimitsOnlyRetries(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := NewGateway(Config{})
-		unauthorized := &Error{Responded: true, Status: 401} // does not open the breaker
+		unauthorized := &oncestripe.Error{Responded: true, Status: 401} // does not open the breaker
 		simulate(g, maxRetryTokens-1, unauthorized)
 		require.NoError(t, g.AllowRetry())
 
@@ -57,7 +59,7 @@ func TestRetryBudget_LimitsOnlyRetries(t *testing.T) {
 			"time":      func() { time.Sleep(time.Second) },
 		} {
 			require.Equal(t, 5, simulate(g, 5, unauthorized), "first attempts are still sent")
-			require.Equal(t, ClassThrottled, Classify(g.AllowRetry(), 1))
+			require.Equal(t, oncestripe.ClassThrottled, oncestripe.AsError(g.AllowRetry()).Class())
 			require.ErrorContains(t, g.AllowRetry(), "because Stripe rejected the API key")
 			refill()
 			require.NoError(t, g.AllowRetry(), name)
@@ -71,7 +73,7 @@ func TestHealth_CountsRecentFailures(t *testing.T) {
 		for range 7 {
 			time.Sleep(time.Minute)
 			simulate(g, 1, errOutage)
-			simulate(g, 2, &Error{Responded: true, Status: 429, Code: "lock_timeout"}) // not a failure
+			simulate(g, 2, &oncestripe.Error{Responded: true, Status: 429, Code: "lock_timeout"}) // not a failure
 		}
 		want := Health{Breaker: BreakerClosed, BreakerAge: 7 * time.Minute, Calls: 15, Failures: 5, LastError: "EOF"}
 		require.Equal(t, want, g.Health())

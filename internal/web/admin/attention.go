@@ -90,10 +90,8 @@ const adviceRetrying = "Fix the cause. Retries continue automatically."
 // stuckAdvice returns the recommended action for an operation that is stuck for the given reason.
 func stuckAdvice(reason once.Reason) string {
 	switch reason {
-	case payments.ReasonKeyExpired, payments.ReasonUnexpectedStatus:
+	case payments.ReasonServerError, payments.ReasonUnexpectedStatus:
 		return "Use Check status to fetch the outcome from Stripe."
-	case payments.ReasonPossiblyReplaced:
-		return "Ask the merchant whether both refunds are wanted."
 	case payments.ReasonNotPaid:
 		return "Hold the parcel. Ship the order again if it is still authorized, or abandon the shipment."
 	case payments.ReasonAmountMismatch:

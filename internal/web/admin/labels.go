@@ -41,7 +41,7 @@ var reasonTexts = map[once.Reason]struct{ label, explanation string }{
 
 	// A stuck operation is explained by its error message.
 	payments.ReasonRequestRejected: {label: "Rejected by Stripe"},
-	payments.ReasonKeyExpired:      {label: "Idempotency key expired"},
+	payments.ReasonServerError:     {label: "Error at Stripe"},
 	once.ReasonInvalidParams:       {label: "Invalid parameters"},
 }
 
