@@ -135,6 +135,7 @@ func TestAbandonForm_RequiresAnOutcomeAndIsAudited(t *testing.T) {
 	require.Equal(t, "canceled", page.value("[name=outcome][checked]"))
 
 	entry := ada.get(ada.post(path, form).redirect()).want(200, form.Get("reason"))
+	require.Contains(t, entry.Text(), "The operation has ended")
 	require.Zero(t, entry.count("main img"))
 	require.Contains(t, entry.Find(".changes").Text(), "stuck")
 	for _, filter := range []string{"action=abandon", "subject=payment_intent+pi_1", "subject=payment+intent+pi_1"} {
@@ -156,7 +157,7 @@ func TestAbandonForm_ShowsThatARequestCameTooLate(t *testing.T) {
 
 	path := page + "/actions/abandon"
 	require.Zero(t, ada.get(path).want(200).count("[name=outcome]"))
-	ada.post(path, newForm()).want(303)
+	ada.get(ada.post(path, newForm()).redirect()).want(200, "not canceled yet")
 	ada.get(page).want(200, "Cancellation requested")
 	require.NotContains(t, ada.get("/admin").want(200).Text(), alert)
 

@@ -149,8 +149,11 @@ func nextStepText(e audit.Entry) string {
 		return "The stored result was returned. Nothing was sent."
 	case name == actions.EraseCustomer:
 		return "The customer's name, email and address were removed."
-	case name == actions.Abandon:
+	case name == actions.Abandon && e.After["state"] == string(once.Done):
 		return "The operation has ended and will not be retried."
+	case name == actions.Abandon:
+		return "The operation is not canceled yet. A worker will check with Stripe, and cancel it unless it is too " +
+			"late. Open the operation to see the result."
 	}
 	return "A worker will process it shortly."
 }
