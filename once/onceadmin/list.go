@@ -28,7 +28,7 @@ const (
 // Filter selects operations. Zero fields match everything; an empty but non-nil slice matches nothing.
 //
 // No index supports Error, MinClaims, or sorting by MostClaims or MostReplays. They may read every operation that the
-// other fields select. So may DoneWithin, unless Outcome is an unsuccessful one.
+// other fields select. So may DoneWithin, unless Outcome is an unsuccessful one or CancelRequested is set.
 type Filter struct {
 	State       once.State
 	Open        bool // pending, running or waiting
@@ -50,6 +50,9 @@ type Filter struct {
 
 	// NeedsAttention matches operations that are stuck, or unfinished past Operation.DeadlineAt.
 	NeedsAttention bool
+
+	// CancelRequested matches operations that an operator has asked to abandon. If one succeeded, that came too late.
+	CancelRequested bool
 
 	// OmitSucceeded is a kind whose successful operations are left out.
 	OmitSucceeded string
@@ -189,6 +192,7 @@ func (f Filter) from() (string, pgx.NamedArgs) {
 	addIf(f.Open, "state <> 'stuck'")
 	addIf(f.Overdue, "due_at < (SELECT clock_timestamp())")
 	addIf(f.NeedsAttention, needsAttention)
+	addIf(f.CancelRequested, "cancel_requested")
 	addIf(f.DoneWithin > 0, "state = 'done' AND finished_at >= (SELECT clock_timestamp() - @done_within::interval)")
 	addIf(f.Kinds != nil, "kind = ANY(@kinds)")
 	addIf(f.Kind != "", "kind = @kind")
