@@ -53,6 +53,7 @@ type OperationView struct {
 	Operation      OperationRow
 	Explanation    string // of the current state
 	Next           string // the next automatic step
+	TooLate        bool   // it succeeded although an operator asked to abandon it; Next is then a warning
 	DueAt          time.Time
 	Identity       string // JSON
 	Params         string // JSON

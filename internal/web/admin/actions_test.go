@@ -153,18 +153,27 @@ func TestAbandonForm_ShowsThatARequestCameTooLate(t *testing.T) {
 	f.LoseResponse(key, paymentstest.ConfirmIntent)
 	require.NoError(t, onceadmin.NewCommands(f.Pool).Requeue(t.Context(), f.Op(key)))
 	require.Equal(t, once.Pending, f.Op(key).State)
-	page, alert := "/admin/operations/"+string(key), "too late to abandon the charge for order "+order.SubjectID()
+	page, task := "/admin/operations/"+string(key), "1 operation could not be abandoned"
 
 	path := page + "/actions/abandon"
 	require.Zero(t, ada.get(path).want(200).count("[name=outcome]"))
 	ada.get(ada.post(path, newForm()).redirect()).want(200, "not canceled yet")
 	ada.get(page).want(200, "Cancellation requested")
-	require.NotContains(t, ada.get("/admin").want(200).Text(), alert)
+	require.NotContains(t, ada.get("/admin").want(200).Text(), task)
 
 	f.Succeed(key)
 	f.RequirePaidOnce(order, key)
 	require.NotContains(t, ada.get(page).want(200, "Too late to abandon").Text(), "Cancellation requested")
-	ada.get("/admin").want(200, alert)
+	require.Contains(t, ada.get(page).Find(".next .notice").Text(), "If the payment is not wanted, refund it")
+
+	f.Paid() // was never abandoned
+	link := ada.get("/admin").Find(`#tasks li:contains("`+task+`") a`).AttrOr("href", "")
+	list := ada.get(link).want(200, "Too late to abandon")
+	require.Equal(t, 1, list.count("tbody tr"))
+	require.NotZero(t, list.count(`tbody a[href="`+page+`"]`))
+
+	f.Exec(`UPDATE operations SET finished_at = finished_at - interval '25 hours'`)
+	require.NotContains(t, ada.get("/admin").want(200).Text(), task)
 }
 
 func TestApprovalForm_DecidesOnce(t *testing.T) {

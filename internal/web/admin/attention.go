@@ -55,6 +55,10 @@ func (o overviewData) countedTasks() (tasks []views.Task) {
 		}
 	}
 
+	add(o.tooLate, "operation", "operations", "could not be abandoned in time",
+		"Stripe had already moved or held the money. Refund or void any payment that is not wanted.",
+		"/admin/operations?abandon=too_late")
+
 	e := o.exceptions
 	add(e.Disputes, "dispute needs", "disputes need", "a response",
 		"Submit evidence in Stripe before the deadline.", "/admin/payments/disputes")
@@ -100,6 +104,14 @@ func stuckAdvice(reason once.Reason) string {
 		return "Check the mail server's log before sending another copy."
 	}
 	return "Fix the cause, then replay the operation."
+}
+
+// tooLateAdvice returns the recommended action for an operation that succeeded although it was being abandoned.
+func tooLateAdvice(kind string) string {
+	if kind == payments.ChargeKind || kind == payments.CaptureKind {
+		return "Do not request it again. If the payment is not wanted, refund it, or void it if it is only authorized."
+	}
+	return "Do not request it again. The customer has the money back, and that cannot be undone."
 }
 
 // operationTask links to the group's only operation, or to a list from which to start a bulk action.

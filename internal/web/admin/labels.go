@@ -50,10 +50,12 @@ func reasonLabel(reason once.Reason) string {
 	return cmp.Or(reasonTexts[reason].label, ui.Label(string(reason)))
 }
 
+func tooLateToAbandon(op once.Operation) bool { return op.CancelRequested && op.Succeeded() }
+
 // statusLabel qualifies an operation's state, such as "Outcome unknown". It may be empty.
 func statusLabel(op once.Operation) string {
 	switch {
-	case op.CancelRequested && op.Succeeded():
+	case tooLateToAbandon(op):
 		return "Too late to abandon"
 	case op.CancelRequested && op.State != once.Done:
 		return "Cancellation requested"
@@ -83,7 +85,7 @@ func explainState(op once.Operation, now time.Time) (text string) {
 	}
 
 	switch {
-	case op.CancelRequested && op.Succeeded():
+	case tooLateToAbandon(op):
 		text += " It was too late to abandon: the operation had already taken effect at Stripe."
 	case op.CancelRequested && op.State != once.Done:
 		text = "Cancellation was requested. Nothing can replace the operation until a worker has checked with " +
@@ -117,6 +119,8 @@ func explainNextStep(op once.Operation, now time.Time) string {
 		return "It will be retried with the same key at " + due + "."
 	case op.State == once.Stuck:
 		return stuckAdvice(op.Reason)
+	case tooLateToAbandon(op):
+		return tooLateAdvice(op.Kind)
 	case op.ExpiresAt != nil && op.ExpiresAt.Before(now) && op.Location != "":
 		return "The response has expired. Duplicates receive a 409 that links to " + op.Location + "."
 	case op.ExpiresAt != nil && op.ExpiresAt.Before(now):

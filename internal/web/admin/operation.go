@@ -54,8 +54,8 @@ func (a *Admin) operation(c *gin.Context) error {
 	v := views.OperationView{
 		Shell: a.shell(c), Now: now, Operation: operationSummary(op),
 		Explanation: explainState(op, now), Next: explainNextStep(op, now),
-		OutcomeUnknown: op.OutcomeUnknown && !unknownExplained,
-		Identity:       indent(op.Identity), Params: indent(op.Params), Result: indent(op.Result), Event: eventText,
+		OutcomeUnknown: op.OutcomeUnknown && !unknownExplained, TooLate: tooLateToAbandon(op),
+		Identity: indent(op.Identity), Params: indent(op.Params), Result: indent(op.Result), Event: eventText,
 		Fingerprint: op.Fingerprint, ProviderRef: op.ProviderRef, ProviderURL: a.stripeURL(op.ProviderRef),
 		DueAt: deref(op.DueAt), FirstSentAt: deref(op.FirstSentAt),
 		Timeline: t.sorted(), Waterfall: t.waterfall(), Actions: forms, JSONURL: jsonURL(operationURL(op.Key)),

@@ -38,7 +38,8 @@ var (
 		{Value: "30s", Label: "Over 30 seconds"}, {Value: "5m", Label: "Over 5 minutes"},
 		{Value: "1h", Label: "Over 1 hour"}, {Value: "24h", Label: "Over 1 day"}, {Value: "168h", Label: "Over 7 days"},
 	}
-	claimOptions = []views.FilterOption{
+	abandonOptions = []views.FilterOption{{Value: "too_late", Label: "Too late, last day"}}
+	claimOptions   = []views.FilterOption{
 		{Value: "2", Label: "2 or more"}, {Value: "3", Label: "3 or more"}, {Value: "10", Label: "10 or more"},
 	}
 )
@@ -144,12 +145,14 @@ func (a *Admin) operationFilter(ctx context.Context, q query) (onceadmin.Filter,
 		age     = collapsed(selectField(q, "age", "Time in state", "Any", ageOptions))
 		claims  = collapsed(selectField(q, "claims", "Claims", "Any", claimOptions))
 		due     = collapsed(selectField(q, "due", "Due", "Any time", optionsOf("overdue")))
+		abandon = selectField(q, "abandon", "Abandon request", "Any", abandonOptions)
 		message = collapsed(textField(q, "error", "Error contains", "connection reset"))
 		reason  = collapsed(textField(q, "reason", "Reason code", "outcome_unknown"))
 		events  = collapsed(selectField(q, "events", "Handled Stripe events", "Only in searches", optionsOf("shown")))
 		sort    = collapsed(selectField(q, "sort", "Sort", "Newest first", sortOptions))
 	)
-	state.Hidden = true // set by the tabs
+	state.Hidden = true                  // set by the tabs
+	abandon.Hidden = abandon.Value == "" // set by a link on the overview
 	f := onceadmin.Filter{
 		State: once.State(state.Value), Kind: kind.Value, Outcome: once.Outcome(outcome.Value),
 		Error: message.Value, Overdue: due.Value != "", Sort: onceadmin.Sort(sort.Value), After: q.cursor(),
@@ -160,6 +163,9 @@ func (a *Admin) operationFilter(ctx context.Context, q query) (onceadmin.Filter,
 	}
 	if state.Value == stateNeedsAttention {
 		f.State, f.NeedsAttention = "", true
+	}
+	if abandon.Value != "" {
+		f.CancelRequested, f.Outcome, f.DoneWithin = true, cmp.Or(f.Outcome, once.Succeeded), tooLateWindow
 	}
 	f.InState, _ = time.ParseDuration(age.Value) // selectField has validated both values
 	f.MinClaims, _ = strconv.ParseInt(claims.Value, 10, 64)
@@ -173,7 +179,8 @@ func (a *Admin) operationFilter(ctx context.Context, q query) (onceadmin.Filter,
 		q.reject(subject.Name, "Enter a type and an ID, such as order 1042.")
 	}
 	err := a.applySearch(ctx, search.Value, &f)
-	return f, filters(search, state, kind, subject, outcome, age, claims, due, message, reason, events, sort), err
+	fields := filters(search, state, kind, abandon, subject, outcome, age, claims, due, message, reason, events, sort)
+	return f, fields, err
 }
 
 // applySearch narrows f by an order number or ID, email address, request ID, key prefix or provider reference.
@@ -302,7 +309,9 @@ func stateCell(op once.Operation) cell {
 	if op.State != once.Done {
 		c.At = op.Since()
 	}
-	if op.Succeeded() {
+	if tooLateToAbandon(op) {
+		c.Tone = ui.NoticeWarn
+	} else if op.Succeeded() {
 		c.Tone = ui.NoticeOK
 	}
 	return c

@@ -34,6 +34,7 @@ const (
 	maxViolationsShown  = 8                // per invariant
 	maxVerifyOutage     = 10 * time.Minute // failing invariant checks need attention after this
 	emailFailureSpike   = 10               // this many undelivered emails in an hour need attention
+	tooLateWindow       = 24 * time.Hour   // an operation that it was too late to abandon is a task for this long
 )
 
 // overviewData is everything that the overview page shows.
@@ -41,6 +42,7 @@ type overviewData struct {
 	now         time.Time
 	unfinished  map[once.State]int64
 	overdue     int64
+	tooLate     int64
 	attention   []onceadmin.AttentionGroup
 	amounts     []onceadmin.AttentionSum
 	undelivered []once.Operation
@@ -63,6 +65,10 @@ func (a *Admin) readOverview(ctx context.Context, r chartRange) (o overviewData,
 		return o, err
 	}
 	if o.overdue, _, err = ops.Count(ctx, onceadmin.Filter{Overdue: true}); err != nil {
+		return o, err
+	}
+	tooLate := onceadmin.Filter{CancelRequested: true, Outcome: once.Succeeded, DoneWithin: tooLateWindow}
+	if o.tooLate, _, err = ops.Count(ctx, tooLate); err != nil {
 		return o, err
 	}
 	if o.attention, err = ops.Attention(ctx); err != nil {
