@@ -18,7 +18,7 @@ const (
 // Report is the result of one run.
 type Report struct {
 	CheckedAt time.Time `json:"checked_at"` // start of the run, on the database clock
-	Drained   bool      `json:"drained"`    // nothing was open except stuck operations
+	Drained   bool      `json:"drained"`    // nothing was open except stuck operations and unmatched events
 	Open      Open      `json:"open"`
 	Results   []Result  `json:"results"`
 

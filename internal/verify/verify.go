@@ -190,7 +190,8 @@ func (s *snapshot) noteCount(ctx context.Context, r *Result, label, query string
 }
 
 // WaitIdle waits until no message or operation is in progress, and returns the last counts that it read.
-// It does not wait for stuck operations or for 3D Secure. Reaching the timeout is not an error.
+// It does not wait for stuck operations, for 3D Secure, or for Stripe events that match no payment, such as an
+// orphan's. Reaching the timeout is not an error.
 func WaitIdle(ctx context.Context, pool *pgxpool.Pool, timeout time.Duration) (Open, error) {
 	for deadline := time.Now().Add(timeout); ; {
 		open, err := countOpen(ctx, pool)
@@ -205,12 +206,12 @@ func WaitIdle(ctx context.Context, pool *pgxpool.Pool, timeout time.Duration) (O
 
 func countOpen(ctx context.Context, db postgres.DB) (o Open, err error) {
 	err = db.QueryRow(ctx, `
-		SELECT count(*) FILTER (WHERE state <> 'stuck' AND NOT (state = 'waiting' AND reason = $1)),
+		SELECT count(*) FILTER (WHERE state <> 'stuck' AND NOT (state = 'waiting' AND reason IN ($1, $2))),
 			count(*) FILTER (WHERE state = 'waiting' AND reason = $1),
 			count(*) FILTER (WHERE state = 'stuck'),
 			(SELECT count(*) FROM outbox_messages WHERE dispatched_at IS NULL)
 		FROM operations
-		WHERE state <> 'done'`, payments.ReasonRequiresAction).
+		WHERE state <> 'done'`, payments.ReasonRequiresAction, payments.ReasonUnmatchedEvent).
 		Scan(&o.Operations, &o.Authenticating, &o.Stuck, &o.Messages)
 	if err != nil {
 		return o, fmt.Errorf("counting unfinished work: %w", err)

@@ -214,3 +214,16 @@ func TestWaitIdle_DoesNotWaitForAuthentication(t *testing.T) {
 	f.drain()
 	require.Equal(t, verify.Open{Authenticating: 1}, <-done)
 }
+
+func TestWaitIdle_DoesNotWaitForUnmatchedEvents(t *testing.T) {
+	f := newFixture(t)
+	event := f.Receive(stripe.Event{
+		Type: "payment_intent.succeeded", PaymentIntent: "pi_orphan", Installation: f.Installation.ID,
+	})
+	f.drain()
+	require.Equal(t, payments.ReasonUnmatchedEvent, f.Op(event.Key).Reason)
+
+	open, err := verify.WaitIdle(t.Context(), f.Pool, 0)
+	require.NoError(t, err)
+	require.Zero(t, open)
+}
