@@ -179,7 +179,7 @@ func (a *Admin) readDisputes(ctx context.Context, q query) (listResult, error) {
 func (a *Admin) orphansList() listing {
 	return listing{
 		path: "payments/orphans", title: "Orphan payments", read: a.readOrphans,
-		lead: "Payments in Stripe that match no order. Open a payment's details to refund it.",
+		lead: "Payments in Stripe that match no order. Return a payment unless its order will be retried.",
 	}
 }
 
@@ -191,14 +191,16 @@ func (a *Admin) readOrphans(ctx context.Context, q query) (listResult, error) {
 	})
 
 	table := tableOf(list, func(o payments.OrphanPayment) []field {
+		form := returnURL(o.Intent)
 		return []field{
 			col("provider_ref", "Stripe ID", a.stripeCell(o.Intent)),
 			num("amount", "Amount", moneyCell(o.Amount)),
 			data("currency", o.Amount.Currency),
 			col("order_id", "Order ID", shortIDCell(o.OrderPublicID, "")),
-			col("note", "Details", linkCell(o.Note, returnURL(o.Intent))),
+			col("note", "Details", textCell(o.Note)),
 			num("created_at", "Created", ageCell(o.CreatedAt)),
 			num("seen_at", "Detected", ageCell(o.SeenAt)),
+			col("return_url", "Action", cell{Value: form, Text: "Return payment", URL: form}),
 		}
 	})
 	return listResult{next: next, sections: oneSection("orphans", table, "No orphan payments.")}, err
