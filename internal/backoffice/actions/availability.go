@@ -292,12 +292,12 @@ func (t target) describeCancellation() Action {
 		return unavailable("Cancellation has already been requested.")
 	}
 
-	consequence := "The amount can then be requested again."
+	consequence := "the amount can be requested again."
 	if payments.IsInitialCharge(t.Operation) {
-		consequence = "The customer can then try another card."
+		consequence = "the customer can try another card."
 	}
-	return Action{Irreversible: true, Description: "Requests cancellation. A worker checks with Stripe and cancels " +
-		"the operation. " + consequence + " If it has already taken effect, the worker records that instead."}
+	return Action{Irreversible: true, Description: "Asks a worker to cancel the operation. If Stripe has already " +
+		"executed it, the worker records it as succeeded. Otherwise it is canceled, and " + consequence}
 }
 
 func (t target) describeRefund() Action {

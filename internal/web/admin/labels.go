@@ -86,10 +86,10 @@ func explainState(op once.Operation, now time.Time) (text string) {
 
 	switch {
 	case tooLateToAbandon(op):
-		text += " It was too late to abandon: the operation had already taken effect at Stripe."
+		text += " It was too late to abandon: Stripe had already executed it."
 	case op.CancelRequested && op.State != once.Done:
-		text = "Cancellation was requested. Nothing can replace the operation until a worker has checked with " +
-			"Stripe. " + text
+		text = "Cancellation was requested, and a worker must first check with Stripe. Until then, the same amount " +
+			"cannot be paid or requested again. " + text
 	}
 	if op.DueAt != nil && !now.Before(op.DeadlineAt) {
 		text += " " + sentence("It is past its deadline and needs attention", op.Error)
