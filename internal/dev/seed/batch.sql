@@ -51,7 +51,7 @@ SELECT charge, 'charge', jsonb_build_object('orderId', order_ref, 'attempt', 1),
     CASE state WHEN 'pending' THEN 0 ELSE 1 + i % 3 END,
     CASE state WHEN 'running' THEN 'worker/seed/' || i % 4 END,
     CASE WHEN state NOT IN ('done', 'stuck') THEN tomorrow END,
-    CASE state WHEN 'waiting' THEN 'outcome_unknown' WHEN 'stuck' THEN 'key_expired' END,
+    CASE state WHEN 'waiting' THEN 'outcome_unknown' WHEN 'stuck' THEN 'too_many_failures' END,
     state = 'stuck', intent, jsonb_build_object('payment_intent', intent),
     CASE WHEN state = 'stuck' THEN 'no response from Stripe'
         WHEN outcome = 'declined' THEN '402 card_error card_declined' END,
