@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"once"
+	"once/onceadmin"
 	"shop/internal/app"
 	"shop/internal/platform/jsonbody"
 )
@@ -62,7 +62,7 @@ type opkeyCmd struct {
 }
 
 func (c *opkeyCmd) Run(e *env) error {
-	key, canonical, err := once.Derive(c.Kind, jsonbody.TrimBOM([]byte(c.Identity)))
+	key, canonical, err := onceadmin.DeriveKey(c.Kind, jsonbody.TrimBOM([]byte(c.Identity)))
 	if err != nil {
 		return err
 	}

@@ -12,7 +12,6 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"once"
 	"shop/internal/platform/postgres"
 )
 
@@ -78,7 +77,7 @@ func (m *Monitor) RunOnce(ctx context.Context) error {
 
 	s.Interval = m.interval
 	if err = m.check(ctx, &s); err != nil {
-		s.Error, s.FailingSince = once.CleanText(err.Error()), cmp.Or(s.FailingSince, s.AttemptedAt)
+		s.Error, s.FailingSince = postgres.CleanText(err.Error()), cmp.Or(s.FailingSince, s.AttemptedAt)
 	} else {
 		s.Error, s.FailingSince = "", time.Time{}
 	}

@@ -2,12 +2,10 @@ package verify
 
 import (
 	"context"
-	"crypto/sha256"
-	"fmt"
 
 	"github.com/jackc/pgx/v5"
 
-	"once"
+	"once/onceadmin"
 )
 
 var staleWritesCheck = check{
@@ -114,11 +112,10 @@ func (s *snapshot) checkDerivation(ctx context.Context, r *Result) error {
 		FROM operations
 		WHERE created_at >= @since`, s.args)
 	_, err := pgx.ForEachRow(rows, []any{&key, &kind, &identity, &params, &fingerprint}, func() error {
-		if derived, _, err := once.Derive(kind, identity); err != nil || string(derived) != key {
+		if derived, _, err := onceadmin.DeriveKey(kind, identity); err != nil || string(derived) != key {
 			r.addViolation(Violation{"operation " + key, "the key is not derived from its kind and identity"})
 		}
-		canonical, err := once.Canonical(params)
-		if err != nil || fmt.Sprintf("%x", sha256.Sum256(canonical)) != fingerprint {
+		if derived, err := onceadmin.Fingerprint(params); err != nil || derived != fingerprint {
 			r.addViolation(Violation{"operation " + key, "the parameters do not match their fingerprint"})
 		}
 		return nil

@@ -15,6 +15,7 @@ import (
 
 	"once"
 	"shop/internal/payments/stripe"
+	"shop/internal/platform/postgres"
 )
 
 const (
@@ -255,7 +256,7 @@ func (l *loader) inbox(ctx context.Context) error {
 		for _, m := range page.Messages {
 			query.Set("before", strconv.Itoa(m.ID))
 			err := l.insert(ctx, `INSERT INTO inbox SELECT $1, lower(unnest($2::text[])), $3, $4`,
-				cmp.Or(m.EntityRef, m.MessageID), m.To, once.CleanText(m.Subject), m.ReceivedAt)
+				cmp.Or(m.EntityRef, m.MessageID), m.To, postgres.CleanText(m.Subject), m.ReceivedAt)
 			if err != nil {
 				return err
 			}

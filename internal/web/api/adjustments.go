@@ -87,9 +87,7 @@ func adjustmentSeed(c *gin.Context, merchant, orderID string, charge payments.Ch
 	if charge.Purpose != "" { // an additional charge
 		payment = charge.ID
 	}
-	seed, _, err := once.Derive("adjustment",
-		map[string]string{"merchant": merchant, "payment": payment, "key": key})
-	return seed, err
+	return once.ID{"merchant": merchant, "payment": payment, "key": key}.Key("adjustment")
 }
 
 func (a *API) requestRefund(ctx context.Context, tx pgx.Tx, r adjustment) (adjustmentBody, error) {
