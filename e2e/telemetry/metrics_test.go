@@ -14,14 +14,11 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"once"
 	"shop/internal/platform/alerts"
-	"shop/internal/platform/fault"
-	"shop/internal/platform/postgres"
 )
 
 const configDir = "../../deploy/observability/"
@@ -52,19 +49,21 @@ func TestMetrics_AnswerDashboardQueries(t *testing.T) {
 		assert.Equal(t, http.StatusNotFound, status, "%s must not be public", path)
 	}
 
-	// Give every metric a value: an order, a replay, an alert, and an operation that the sweeper marks stuck.
+	// Give every metric a value: an order, a replay, an alert, and a stuck operation.
 	s.order(t)
 	s.order(t)
 	require.NoError(t, alerts.Raise(t.Context(), s.pool, alerts.Alert{Code: "example", Message: "Example."}))
-	require.NoError(t, postgres.InTx(t.Context(), s.pool, func(tx pgx.Tx) error {
-		_, err := once.NewClient(s.pool, &once.Config{InTx: postgres.InTx, Hook: fault.Hook, LeaseTTL: 1}).Plan(t.Context(), tx, "",
-			once.Spec{Kind: "unknown", Identity: map[string]int{"id": 1}})
-		return err
-	}))
+	ops := once.NewClient(s.pool, nil)
+	example := once.NewKind[int, any]("example", func(n int) once.ID { return once.ID{"n": n} })
+	key, err := example.Enqueue(t.Context(), ops, 1, nil)
+	require.NoError(t, err)
+	op, err := ops.Claim(t.Context(), key, nil)
+	require.NoError(t, err)
+	require.NoError(t, op.Finish(t.Context(), nil, once.MarkStuck(nil)))
 
 	rules, dashboardJSON := readFile(t, configDir+"alerts.yml"), readFile(t, configDir+"dashboard.json")
 	queries := append(regexp.MustCompile(`shop_\w+`).FindAllString(rules+dashboardJSON, -1),
-		`shop_operations{kind="unknown",state="stuck"} == 1`,
+		`shop_operations{kind="example",state="stuck"} == 1`,
 		`shop_attention_operations == 1 and shop_attention_oldest_age_seconds > 0`,
 		`shop_operation_runs_total{kind="charge",result="succeeded"} == 1`,
 		`shop_replays_total{source="http"} == 1`,

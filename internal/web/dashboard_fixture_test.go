@@ -5,8 +5,8 @@ import (
 	"context"
 	"encoding/csv"
 	"encoding/json"
+	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"strings"
 	"testing"
@@ -126,35 +126,35 @@ func requireLink(t *testing.T, within *goquery.Selection, href string) {
 	require.NotZero(t, within.Find(`a[href="`+href+`"]`).Length(), "no link to %s", href)
 }
 
-func (s *site) plan(kind, subjectType, subjectID string, identity, params any) once.Key {
+func (s *site) plan(name, subjectType, subjectID string, id once.ID, params any) once.Key {
 	s.t.Helper()
-	return s.planSpec(once.Spec{
-		Kind: kind, SubjectType: subjectType, SubjectID: subjectID, Identity: identity, Params: params,
-	}, nil)
+	kind := once.NewKind[any, any](name, func(any) once.ID { return id }).
+		WithSubject(func(any) (string, string) { return subjectType, subjectID })
+	return s.enqueue(kind.Request(params, nil), nil)
 }
 
-// planSpec takes the results of a Spec constructor.
-func (s *site) planSpec(spec once.Spec, err error) once.Key { return s.enqueue(spec.Request(), err) }
-
+// enqueue takes the results of a function that builds a request from a message.
 func (s *site) enqueue(r once.Request, err error) once.Key {
 	s.t.Helper()
 	require.NoError(s.t, err)
+	r.Source = onceadmin.SourceRelay
 	var results []once.Enqueued
 	require.NoError(s.t, postgres.InTx(s.t.Context(), s.pool, func(tx pgx.Tx) (err error) {
 		results, err = s.ops.EnqueueManyTx(s.t.Context(), tx, r)
 		return err
 	}))
+	require.NoError(s.t, results[0].Err)
 	return results[0].Key
 }
 
 func (d *dashboard) planOrderCharge(o orders.Order) once.Key {
 	return d.plan(payments.ChargeKind, "order", o.SubjectID(),
-		map[string]any{"orderId": o.PublicID, "attempt": 1}, map[string]any{"amount": 3600, "currency": "usd"})
+		once.ID{"orderId": o.PublicID, "attempt": 1}, map[string]any{"amount": 3600, "currency": "usd"})
 }
 
 func (d *dashboard) planEvent(e stripe.Event) once.Key {
 	e.PaymentIntent = "pi_known"
-	return d.plan(payments.EventKind, "payment_intent", e.PaymentIntent, map[string]string{"eventId": e.ID}, e)
+	return d.plan(payments.EventKind, "payment_intent", e.PaymentIntent, once.ID{"eventId": e.ID}, e)
 }
 
 // receiptPayload returns an outbox payload about the sample order.
@@ -165,19 +165,12 @@ func (d *dashboard) receiptPayload(refundID string) []byte {
 
 // hold leaves an operation running, as a crashed worker would.
 func (d *dashboard) hold(key once.Key) {
-	_, err := d.ops.Do(d.t.Context(), key, once.RunOptions{},
-		func(context.Context, *once.Op) error { return io.EOF })
-	require.ErrorIs(d.t, err, io.EOF)
-}
-
-func (d *dashboard) complete(key once.Key, c once.Completion) {
-	d.run(key, func(ctx context.Context, l *once.Op) error { return l.Complete(ctx, c, nil) })
+	_, err := d.ops.Claim(d.t.Context(), key, nil)
+	require.NoError(d.t, err)
 }
 
 func (d *dashboard) markStuck(key once.Key) {
-	d.run(key, func(ctx context.Context, l *once.Op) error {
-		return l.MarkStuck(ctx, once.StuckParams{Reason: "new_code", Error: hostile, OutcomeUnknown: true}, nil)
-	})
+	d.finish(key, &once.StuckError{Reason: "new_code", Err: errors.New(hostile), OutcomeUnknown: true})
 }
 
 // addRefund records a successful refund of the sample order.
@@ -225,14 +218,16 @@ func (d *dashboard) withSampleData() *dashboard {
 	require.NoError(d.t, err)
 
 	d.charge = d.planOrderCharge(d.order)
-	for range 6 {
-		d.run(d.charge, func(ctx context.Context, l *once.Op) error {
-			require.NoError(d.t, l.Call(ctx, func(context.Context) (once.CallInfo, error) {
-				return once.CallInfo{Name: "create", RequestID: "req_known", Status: 200, DurationMS: 12}, nil
-			}))
-			return l.Complete(ctx, once.Completion{Outcome: once.Succeeded, ProviderRef: "pi_known"},
-				func(ctx context.Context, tx pgx.Tx) error { return d.orders.MarkPaid(ctx, tx, d.order.ID, 3600) })
+	d.run(d.charge, func(ctx context.Context, op *once.Op) error {
+		op.SetProviderRef("pi_known")
+		op.OnCommit(func(ctx context.Context, tx pgx.Tx) error { return d.orders.MarkPaid(ctx, tx, d.order.ID, 3600) })
+		return op.Track(ctx, func(context.Context) (once.CallInfo, error) {
+			return once.CallInfo{Name: "create", RequestID: "req_known", Status: 200, DurationMS: 12}, nil
 		})
+	})
+	for range 5 {
+		_, err := d.ops.Run(d.t.Context(), d.charge, &once.RunOptions{Source: onceadmin.SourceQueue})
+		require.NoError(d.t, err)
 	}
 	d.exec(`
 		INSERT INTO payments (public_id, order_id, op_key, provider_ref, authorized, amount, currency, finalized_at)
@@ -249,7 +244,7 @@ func (d *dashboard) withEveryTable() *dashboard {
 	d.withSampleData().addReceipt()
 	d.addRefund("rfd"+idSuffix, "re_1", 100)
 	d.receiveEvent("evt_hostile", hostile, hostile, hostile)
-	d.hold(d.plan(webhooks.DeliveryKind, webhooks.EndpointSubject, "we"+idSuffix, 1,
+	d.hold(d.plan(webhooks.DeliveryKind, webhooks.EndpointSubject, "we"+idSuffix, once.ID{"n": 1},
 		map[string]string{"endpoint": "we" + idSuffix, "event": "evt" + idSuffix}))
 
 	args := pgx.NamedArgs{"text": hostile, "key": d.charge, "id": idSuffix}

@@ -101,7 +101,7 @@ func TestDashboardLists_SearchAndFilterOperations(t *testing.T) {
 	expect("kind=charge&sort=oldest&limit=1", d.charge, d.stuck)
 	expect("error=alert_1 age=24h due=overdue subject=order+999&q=1001 subject=merchant+store&q=1001")
 
-	key := d.plan(payments.EventKind, "merchant", "acme prints", 1, 1)
+	key := d.plan(payments.EventKind, "merchant", "acme prints", once.ID{"n": 1}, 1)
 	link := d.open("/admin/operations?q=" + string(key)).Find(`td[data-label="Subject"] a`)
 	doc := d.open(link.AttrOr("href", ""))
 	require.Equal(t, "merchant acme prints", doc.Find("#subject").AttrOr("value", ""))
@@ -112,8 +112,8 @@ func TestDashboardLists_TabsOmitHandledEvents(t *testing.T) {
 	t.Parallel()
 	d := newDashboard(t).withSampleData()
 	handled, failed := d.planEvent(stripe.Event{ID: "evt_handled"}), d.planEvent(stripe.Event{ID: "evt_failed"})
-	d.complete(handled, once.Completion{Outcome: once.Succeeded})
-	d.complete(failed, once.Completion{Outcome: once.Failed})
+	d.finish(handled, nil)
+	d.finish(failed, once.Fail(nil))
 	require.NotContains(t, d.keys("state=done"), handled)
 	require.Contains(t, d.keys("state=done"), failed)
 	for _, query := range []string{"events=shown", "q=evt_handled", "kind=" + payments.EventKind} {
@@ -230,9 +230,9 @@ func TestDashboardLists_FilterStripeEventsByStatus(t *testing.T) {
 	event := func(status string) once.Key { return d.planEvent(stripe.Event{ID: "evt_" + status}) }
 	event("parked")
 	d.markStuck(event("stuck"))
-	d.complete(event("handled"), once.Completion{Outcome: once.Succeeded})
-	d.complete(event("orphan"), once.Completion{Outcome: once.Failed})
-	d.complete(event("canceled"), once.Completion{Outcome: once.Canceled})
+	d.finish(event("handled"), nil)
+	d.finish(event("orphan"), once.Fail(nil))
+	d.finish(event("canceled"), once.Cancel(nil))
 
 	for _, status := range []string{"parked", "stuck", "handled", "orphan", "canceled"} {
 		require.Equal(t, []string{"evt_" + status}, d.column("webhooks?status="+status, "id"))

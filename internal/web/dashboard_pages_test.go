@@ -2,6 +2,7 @@ package web_test
 
 import (
 	"bufio"
+	"context"
 	"net/http"
 	"net/url"
 	"regexp"
@@ -137,7 +138,7 @@ func TestDashboardOperation_ExplainsStateAndTimeline(t *testing.T) {
 	t.Parallel()
 	d := newDashboard(t).withSampleData()
 	require.Equal(t, []string{
-		"Form submission", "Order placed", "Message created", "Claimed", "Provider call", "Completed",
+		"Form submission", "Order placed", "Message created", "Job queued", "Claimed", "Provider call", "Completed",
 		"Order paid", "Message created", "Replayed", "Webhook received",
 	}, slices.Compact(pluck(d.json("/admin/api/operations/" + string(d.charge))["timeline"], "title")))
 	require.Equal(t, []string{string(d.charge)}, pluck(d.json("/admin/api/outbox/1")["operations"], "key"))
@@ -202,9 +203,9 @@ func TestDashboardOperation_ShowsRelatedWebhooks(t *testing.T) {
 	t.Parallel()
 	d := newDashboard(t).withSampleData()
 	params := payments.RefundParams{OrderID: d.order.ID, PaymentIntent: "pi_known", Amount: 100, Currency: "usd"}
-	finished := d.plan(payments.RefundKind, "order", "1001", 1, params)
-	pending := d.plan(payments.RefundKind, "order", "1001", 2, params)
-	d.complete(finished, once.Completion{Outcome: once.Succeeded, ProviderRef: "re_1"})
+	finished := d.plan(payments.RefundKind, "order", "1001", once.ID{"n": 1}, params)
+	pending := d.plan(payments.RefundKind, "order", "1001", once.ID{"n": 2}, params)
+	d.run(finished, func(_ context.Context, op *once.Op) error { op.SetProviderRef("re_1"); return nil })
 	d.addRefund("rfd_1", "re_1", 100)
 	d.exec(`UPDATE refunds SET op_key = $1`, finished)
 	d.addRefund("re_imported", "re_imported", 100)
@@ -256,7 +257,7 @@ func TestDashboardOperation_ShowsRedactedEventPayload(t *testing.T) {
 func TestDashboardInspector_DerivesKey(t *testing.T) {
 	t.Parallel()
 	d := newDashboard(t)
-	key := d.plan("charge", "order", "1", map[string]int{"a": 1, "b": 2}, 1)
+	key := d.plan("charge", "order", "1", once.ID{"a": 1, "b": 2}, 1)
 	path := "inspector?kind=charge&identity=" + url.QueryEscape(`{"b": 2, "a": 1}`)
 	requireLink(t, d.open("/admin/"+path).Selection, operationPath(key))
 	require.Equal(t, `{"a":1,"b":2}`, d.json("/admin/api/" + path)["canonical"])
@@ -299,7 +300,7 @@ func TestDashboardEvents_StreamsChanges(t *testing.T) {
 
 	lines := bufio.NewScanner(resp.Body)
 	for i := range 2 {
-		d.plan(payments.RefundKind, "order", "1001", i, i)
+		d.plan(payments.RefundKind, "order", "1001", once.ID{"n": i}, i)
 		require.NoError(t, d.adminFeed.Poll(t.Context()))
 		for changed := false; !changed; changed = lines.Text() == "event: changed" {
 			require.True(t, lines.Scan(), "the stream ended")

@@ -1,17 +1,14 @@
 package web_test
 
 import (
-	"context"
 	"net/http"
 	"net/url"
 	"path"
 	"strconv"
 	"testing"
 
-	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
-	"once"
 	"shop/internal/payments"
 	"shop/internal/web"
 )
@@ -27,19 +24,13 @@ func (v *visitor) declineTimes(page string, n int) {
 	v.t.Helper()
 	order, err := v.orders.Order(v.t.Context(), path.Base(page))
 	require.NoError(v.t, err)
-	fail := func(ctx context.Context, tx pgx.Tx) error {
-		return v.orders.MarkPaymentFailed(ctx, tx, order.ID, "Your card was declined.")
-	}
 
 	v.planCharge()
 	for failed := range n {
 		if failed > 0 {
 			v.location(v.post(page+"/pay", payAgainForm(failed)))
 		}
-		key := payments.InitialChargeKey(order.PublicID, failed+1)
-		v.run(key, func(ctx context.Context, lease *once.Op) error {
-			return lease.Complete(ctx, once.Completion{Outcome: once.Declined, Error: "declined"}, fail)
-		})
+		v.declineCharge(payments.InitialChargeKey(order.PublicID, failed+1), order.ID, "Your card was declined.")
 	}
 }
 

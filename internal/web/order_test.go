@@ -3,6 +3,7 @@ package web_test
 import (
 	"bufio"
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -45,9 +46,9 @@ func TestOrderPage_OffersPaymentOnlyAfterDefiniteFailure(t *testing.T) {
 	requireUnpayable()
 	key := v.planCharge()
 	requireUnpayable()
-	v.run(key, func(ctx context.Context, lease *once.Op) error {
+	v.run(key, func(_ context.Context, op *once.Op) error {
 		require.Contains(t, requireUnpayable(), "Charging")
-		return lease.Wait(ctx, once.WaitParams{Reason: payments.ReasonOutcomeUnknown, OutcomeUnknown: true})
+		return &once.SnoozeError{Reason: payments.ReasonOutcomeUnknown, OutcomeUnknown: true}
 	})
 	require.Contains(t, requireUnpayable(), "not be charged twice")
 
@@ -84,7 +85,7 @@ func TestRetryPayment_StartsOneAttemptPerForm(t *testing.T) {
 	require.Contains(t, pay(withField(retryForm, "payment_method", "pm_card_mastercard")), "not used")
 	require.Empty(t, pay(retryForm))
 
-	require.Equal(t, 1, v.countRows(`outbox_messages WHERE topic = $1`, payments.TopicRetry))
+	require.Equal(t, 1, v.countRows(`operations WHERE kind = $1 AND params ->> 'attempt' = '2'`, payments.ChargeKind))
 	require.Equal(t, 1, v.countRows(`operations WHERE kind = 'form-submission' AND replays = 1`))
 }
 
@@ -96,11 +97,6 @@ func TestOrderPage_ShowsReceiptStatus(t *testing.T) {
 	var id int64
 	require.NoError(t, v.pool.QueryRow(t.Context(), `SELECT id FROM orders`).Scan(&id))
 
-	complete := func(outcome once.Outcome) once.Handler {
-		return func(ctx context.Context, lease *once.Op) error {
-			return lease.Complete(ctx, once.Completion{Outcome: outcome}, nil)
-		}
-	}
 	requireStatus := func(milestone, text string) {
 		t.Helper()
 		doc := v.open(order)
@@ -110,16 +106,14 @@ func TestOrderPage_ShowsReceiptStatus(t *testing.T) {
 
 	receipt := v.enqueue(receipts.PaymentRequestFor(fmt.Appendf(nil, `{"order_id":%d,"public_id":"ord_1"}`, id)))
 	requireStatus("in progress", "on its way")
-	v.run(receipt, func(ctx context.Context, lease *once.Op) error {
-		return lease.Wait(ctx, once.WaitParams{Reason: receipts.ReasonMailConfiguration, Error: "504"})
-	})
+	v.finish(receipt, &once.SnoozeError{Reason: receipts.ReasonMailConfiguration, Err: errors.New("504")})
 	requireStatus("waiting", "delayed")
-	v.run(receipt, complete(once.Failed))
+	v.finish(receipt, once.Fail(nil))
 	requireStatus("failed", "could not be delivered")
 
 	resend := v.plan(receipts.Kind, "order", fmt.Sprint(id), once.ID{"template": "resend"},
 		map[string]any{"order_id": id, "receipt": "paid", "resend_id": "rsd_1", "original": receipt})
-	v.run(resend, complete(once.Succeeded))
+	v.finish(resend, nil)
 	requireStatus("complete", "We sent your receipt")
 }
 
@@ -147,9 +141,9 @@ func TestAuthenticationReturn_OnlyRequestsStatusCheck(t *testing.T) {
 	t.Parallel()
 	v := newSite(t).visitor()
 	order := v.buy()
-	v.run(v.planCharge(), func(ctx context.Context, lease *once.Op) error {
-		require.NoError(t, lease.SaveCheckpoint(ctx, once.Checkpoint{ProviderRef: "pi_1"}))
-		return lease.Wait(ctx, once.WaitParams{After: time.Hour, Reason: payments.ReasonRequiresAction})
+	v.run(v.planCharge(), func(_ context.Context, op *once.Op) error {
+		op.SetProviderRef("pi_1")
+		return &once.SnoozeError{After: time.Hour, Reason: payments.ReasonRequiresAction}
 	})
 
 	var wg sync.WaitGroup
@@ -194,9 +188,9 @@ func TestOrderEvents_FollowsCharge(t *testing.T) {
 	readUntil := v.watchOrder(v.buy())
 	readUntil("event: status")
 
-	v.run(v.planCharge(), func(ctx context.Context, lease *once.Op) error {
+	v.run(v.planCharge(), func(_ context.Context, op *once.Op) error {
 		readUntil("Charging")
-		return lease.Wait(ctx, once.WaitParams{Reason: payments.ReasonProcessing})
+		return &once.SnoozeError{Reason: payments.ReasonProcessing}
 	})
 	v.decline("The reason.")
 	require.Contains(t, readUntil("event: done"), "The reason.")

@@ -3,6 +3,7 @@ package web_test
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -79,7 +80,9 @@ func newSiteOn(t *testing.T, pool *pgxpool.Pool, options ...func(*web.Config)) *
 	gateway := stripe.NewGateway(stripe.Config{SecretKey: "sk_test_x", BaseURL: emptyStripe.URL, Timeout: time.Minute})
 
 	server := httptest.NewUnstartedServer(nil)
-	ops := once.NewClient(pool, &once.Config{InTx: postgres.InTx, Hook: fault.Hook, Owner: "web/1", LeaseTTL: time.Minute, Logger: log})
+	ops := once.NewClient(pool, &once.Config{
+		InTx: postgres.InTx, Hook: fault.Hook, Owner: "web/1", LeaseTTL: time.Minute, Logger: log,
+	})
 	s := &site{
 		t: t, url: "http://" + server.Listener.Addr().String(), pool: pool, ops: ops,
 		orders:     orders.NewStore(pool),
@@ -150,30 +153,37 @@ func (s *site) planCharge() once.Key {
 	var payload []byte
 	row := s.pool.QueryRow(ctx, `SELECT payload FROM outbox_messages WHERE topic = 'order.placed' ORDER BY id DESC`)
 	require.NoError(s.t, row.Scan(&payload))
-	spec, err := payments.ChargeSpec(payload)
-	require.NoError(s.t, err)
-	require.NoError(s.t, postgres.InTx(ctx, s.pool, func(tx pgx.Tx) error {
-		_, err := s.ops.Plan(ctx, tx, onceadmin.SourceRelay, spec)
-		return err
-	}))
-	key, err := spec.Key()
-	require.NoError(s.t, err)
-	return key
+	return s.enqueue(payments.ChargeRequestFor(payload))
 }
 
-// run calls handler under the operation's lease, even if the operation is not due.
-func (s *site) run(key once.Key, handler once.Handler) {
+// run calls handler under the operation's lease, even if the operation is stuck, and records what it returns.
+func (s *site) run(key once.Key, handler func(context.Context, *once.Op) error) {
 	s.t.Helper()
-	_, err := s.ops.Do(s.t.Context(), key, once.RunOptions{Source: onceadmin.SourceQueue, Force: true}, handler)
+	ctx := s.t.Context()
+	op, err := s.ops.Claim(ctx, key, &once.RunOptions{Source: onceadmin.SourceQueue, Force: true})
 	require.NoError(s.t, err)
+	require.NoError(s.t, op.Finish(ctx, nil, handler(ctx, op)))
+}
+
+// finish runs an operation as if its handler had returned cause.
+func (s *site) finish(key once.Key, cause error) {
+	s.t.Helper()
+	s.run(key, func(context.Context, *once.Op) error { return cause })
 }
 
 // decline declines the first attempt of order 1001.
 func (s *site) decline(reason string) {
 	s.t.Helper()
-	s.run(s.planCharge(), func(ctx context.Context, lease *once.Op) error {
-		return lease.Complete(ctx, once.Completion{Outcome: once.Declined, Error: reason},
-			func(ctx context.Context, tx pgx.Tx) error { return s.orders.MarkPaymentFailed(ctx, tx, 1001, reason) })
+	s.declineCharge(s.planCharge(), 1001, reason)
+}
+
+func (s *site) declineCharge(key once.Key, orderID int64, reason string) {
+	s.t.Helper()
+	s.run(key, func(_ context.Context, op *once.Op) error {
+		op.OnFailure(func(ctx context.Context, tx pgx.Tx, _ error) error {
+			return s.orders.MarkPaymentFailed(ctx, tx, orderID, reason)
+		})
+		return once.Decline(errors.New(reason))
 	})
 }
 

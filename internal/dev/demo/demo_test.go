@@ -1,7 +1,6 @@
 package demo
 
 import (
-	"context"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -9,11 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
 	"once"
-	"once/onceadmin"
 	"shop/internal/dev/testutil/dbtest"
 	"shop/internal/orders"
 	"shop/internal/payments"
@@ -45,18 +42,13 @@ func TestOrderFeed_PrintsEachStatusOnce(t *testing.T) {
 	require.Empty(t, poll())
 
 	ops := once.NewClient(pool, &once.Config{InTx: postgres.InTx, Hook: fault.Hook, Owner: "test"})
-	var planned []once.Enqueued
-	require.NoError(t, pgx.BeginFunc(ctx, pool, func(tx pgx.Tx) (err error) {
-		planned, err = ops.Plan(ctx, tx, onceadmin.SourceHTTP, once.Spec{
-			Kind: payments.ChargeKind, Identity: map[string]int{"attempt": 1},
-			SubjectType: orders.SubjectType, SubjectID: "1001",
-		})
-		return err
-	}))
-	_, err = ops.Do(ctx, planned[0].Key, once.RunOptions{}, func(ctx context.Context, l *once.Op) error {
-		return l.Wait(ctx, once.WaitParams{After: time.Hour, Reason: payments.ReasonRequiresAction})
-	})
+	charge := once.NewKind[int, any](payments.ChargeKind, func(n int) once.ID { return once.ID{"attempt": n} }).
+		WithSubject(func(int) (string, string) { return orders.SubjectType, "1001" })
+	key, err := charge.Enqueue(ctx, ops, 1, nil)
 	require.NoError(t, err)
+	op, err := ops.Claim(ctx, key, nil)
+	require.NoError(t, err)
+	require.NoError(t, op.Finish(ctx, nil, &once.SnoozeError{After: time.Hour, Reason: payments.ReasonRequiresAction}))
 	require.Contains(t, poll(), "waiting for 3D Secure\n")
 }
 

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
-	sdk "github.com/stripe/stripe-go/v76"
 
 	"once"
 	"once/oncestripe"

@@ -33,7 +33,7 @@ func TestBreaker_OpensAndRecovers(t *testing.T) {
 
 		_, call, err := g.RetrieveIntent(t.Context(), "pi_1")
 		require.Equal(t, oncestripe.ClassThrottled, oncestripe.AsError(err).Class())
-		require.ErrorContains(t, err, "because "+errOutage.Cause()())
+		require.ErrorContains(t, err, "because "+errOutage.Cause())
 		require.Zero(t, call)
 
 		time.Sleep(breakerTimeout + 1)

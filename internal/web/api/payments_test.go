@@ -1,7 +1,6 @@
 package api_test
 
 import (
-	"context"
 	"fmt"
 	"net/http"
 	"strings"
@@ -226,12 +225,10 @@ func TestCharge_NoNewAttemptWhileOutcomeUnknown(t *testing.T) {
 
 	e.runRelay()
 	key := strings.TrimPrefix(e.onlyCharge(order).text("operation"), "/api/v1/operations/")
-	_, err := e.ops.Do(t.Context(), once.Key(key), once.RunOptions{},
-		func(ctx context.Context, lease *once.Op) error {
-			require.Equal(t, "payment-undecided", e.post(charges, "running", balanceJSON).errorType())
-			return lease.Wait(ctx, once.WaitParams{After: time.Hour, Reason: "timeout", OutcomeUnknown: true})
-		})
+	op, err := e.ops.Claim(t.Context(), once.Key(key), nil)
 	require.NoError(t, err)
+	require.Equal(t, "payment-undecided", e.post(charges, "running", balanceJSON).errorType())
+	require.NoError(t, op.Finish(t.Context(), nil, &once.SnoozeError{After: time.Hour, OutcomeUnknown: true}))
 	require.Equal(t, "payment-undecided", e.post(charges, "unknown", balanceJSON).errorType())
 	require.Equal(t, 1, e.count(`SELECT count(*) FROM operations WHERE kind = 'charge'`))
 	e.post(charges, "early", balanceJSON).expectReplayOf(refused)

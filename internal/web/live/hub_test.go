@@ -4,7 +4,6 @@ import (
 	"context"
 	"testing"
 
-	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
 	"once"
@@ -23,8 +22,9 @@ func TestHub_NotifiesOnlyWatchersOfChangedSubjects(t *testing.T) {
 	hub := live.NewHub(onceadmin.NewQueries(pool), live.Options{Sources: map[live.Subject]live.Source{
 		custom: func(context.Context) (any, error) { return version, nil },
 	}})
-	spec := once.Spec{Kind: "test", Identity: 1, SubjectType: "order", SubjectID: "1"}
-	key, err := spec.Key()
+	kind := once.NewKind[int, bool]("test", func(n int) once.ID { return once.ID{"n": n} }).
+		WithSubject(func(int) (string, string) { return "order", "1" })
+	key, err := kind.Key(1)
 	require.NoError(t, err)
 
 	watchers := map[live.Subject]<-chan struct{}{}
@@ -46,10 +46,9 @@ func TestHub_NotifiesOnlyWatchersOfChangedSubjects(t *testing.T) {
 	poll()
 	require.Empty(t, poll())
 
-	_, err = ops.RunTx(t.Context(), spec, once.TxOptions{},
-		func(context.Context, pgx.Tx, once.Key) (once.Completion, error) {
-			return once.Completion{Outcome: once.Succeeded}, nil
-		})
+	_, err = kind.Enqueue(t.Context(), ops, 1, nil)
+	require.NoError(t, err)
+	_, err = ops.Claim(t.Context(), key, nil)
 	require.NoError(t, err)
 	require.ElementsMatch(t, []live.Subject{live.Order(1), live.Operation(key)}, poll())
 	version++
