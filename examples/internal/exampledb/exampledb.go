@@ -9,7 +9,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"once"
+	"once/oncemigrate"
 	"shop/internal/outbox"
 	"shop/internal/platform/postgres"
 )
@@ -25,7 +25,11 @@ func Open(ctx context.Context, url, schema string) (*pgxpool.Pool, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := postgres.InTx(ctx, pool, func(tx pgx.Tx) error { return migrate(ctx, tx, schema) }); err != nil {
+	err = postgres.InTx(ctx, pool, func(tx pgx.Tx) error { return migrate(ctx, tx, schema) })
+	if err == nil {
+		err = oncemigrate.Up(ctx, pool, "")
+	}
+	if err != nil {
 		pool.Close()
 		return nil, fmt.Errorf("preparing the database: %w", err)
 	}
@@ -38,17 +42,17 @@ func migrate(ctx context.Context, tx pgx.Tx, schema string) error {
 		return err
 	}
 
-	var hasCore, isShop bool
+	var hasOutbox, isShop bool
 	err := tx.QueryRow(ctx, `
-		SELECT bool_or(tablename = 'operations'), bool_or(tablename = 'river_job')
-		FROM pg_tables`).Scan(&hasCore, &isShop)
+		SELECT bool_or(tablename = 'outbox_messages'), bool_or(tablename = 'river_job')
+		FROM pg_tables`).Scan(&hasOutbox, &isShop)
 	switch {
 	case err != nil:
 		return err
 	case isShop: // an example's relay would take the shop's messages
 		return errors.New("it belongs to a shop; set DATABASE_URL to an empty database")
-	case !hasCore:
-		schema = once.Schema + outbox.Schema + schema
+	case !hasOutbox:
+		schema = outbox.Schema + schema
 	}
 	_, err = tx.Exec(ctx, schema)
 	return err
