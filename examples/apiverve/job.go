@@ -28,6 +28,10 @@ var (
 	retries = backoff.Policy{Base: 250 * time.Millisecond, Max: 10 * time.Second}
 
 	errOutOfCredits = errors.New("out of credits")
+
+	// enrichment's parameter is the hash of an endpoint and an item, because parameters are stored and an item may
+	// contain a secret. Its result is the line of output, as a string, so that large numbers are kept exactly.
+	enrichment = once.NewKind[once.Key, string]("enrich", func(hash once.Key) once.ID { return once.ID{"item": hash} })
 )
 
 // job stores each item's first result under its operation key. Rerunning it replaces the sweeper.
@@ -55,9 +59,9 @@ func (j *job) run(ctx context.Context, items []item, batchSize int, out io.Write
 			return fmt.Errorf("stopped at line %d; rerun to resume: %w", done+1, err)
 		}
 		for _, op := range ops {
-			var line string
-			if err := json.Unmarshal(op.Result, &line); err != nil {
-				return fmt.Errorf("decoding the result of %s: %w", op.Key, err)
+			line, err := enrichment.Result(op)
+			if err != nil {
+				return err
 			}
 			if _, err := fmt.Fprintln(out, line); err != nil {
 				return err
@@ -80,7 +84,7 @@ func (j *job) run(ctx context.Context, items []item, batchSize int, out io.Write
 
 // enrich returns the finished operation of each item.
 func (j *job) enrich(ctx context.Context, items []item) ([]once.Operation, error) {
-	keys, err := j.plan(ctx, items)
+	keys, err := j.enqueue(ctx, items)
 	if err != nil {
 		return nil, err
 	}
@@ -106,53 +110,62 @@ func (j *job) enrich(ctx context.Context, items []item) ([]once.Operation, error
 	return nil, fmt.Errorf("no progress in %d attempts", maxAttempts)
 }
 
-// plan records an operation for each new item, and returns every item's key.
-func (j *job) plan(ctx context.Context, items []item) (keys []once.Key, err error) {
-	var specs []once.Spec
+// enqueue records an operation for each new item, and returns every item's key.
+func (j *job) enqueue(ctx context.Context, items []item) (keys []once.Key, err error) {
+	var requests []once.Request
 	for _, it := range items {
-		// Identities are stored and an item may contain a secret, so use its hash.
-		digest, _, err := once.Derive(j.api.endpoint, it)
+		encoded, _ := json.Marshal(it) // strings always encode
+		hash, _, err := onceadmin.DeriveKey(j.api.endpoint, encoded)
 		if err != nil {
 			return nil, err
 		}
-		specs = append(specs, once.Spec{Kind: "enrich", Identity: digest})
+		requests = append(requests, enrichment.Request(hash, &once.Options{Source: onceadmin.SourceSchedule}))
 	}
 
-	var planned []once.Enqueued
+	var results []once.Enqueued
 	err = postgres.InTx(ctx, j.pool, func(tx pgx.Tx) (err error) {
-		planned, err = j.ops.Plan(ctx, tx, onceadmin.SourceSchedule, specs...)
+		results, err = j.ops.EnqueueManyTx(ctx, tx, requests...)
 		return err
 	})
-	for _, p := range planned {
-		keys = append(keys, p.Key)
+	for _, r := range results {
+		keys, err = append(keys, r.Key), cmp.Or(err, r.Err)
 	}
 	return keys, err
 }
 
 // attempt sends the items that it can lease in one request. It returns an error if the job must stop.
 func (j *job) attempt(ctx context.Context, keys []once.Key, items []item) error {
-	batch, err := j.ops.ClaimBatch(ctx, onceadmin.SourceSchedule, keys...)
-	if err != nil || len(batch) == 0 {
-		return err
+	var (
+		batch   []*once.Op
+		claimed []item
+	)
+	for i, key := range keys {
+		op, err := j.ops.Claim(ctx, key, &once.RunOptions{Source: onceadmin.SourceSchedule})
+		if once.IsSkipped(err) {
+			continue
+		}
+		if err != nil {
+			return err
+		}
+		batch, claimed = append(batch, op), append(claimed, items[i])
 	}
-	var claimed []item
-	for _, lease := range batch {
-		claimed = append(claimed, items[slices.Index(keys, lease.Key)])
+	if len(batch) == 0 {
+		return nil
 	}
 
 	// A crash from here until an item completes costs that item's credit again.
 	var results []result
-	err = batch.Call(ctx, func(ctx context.Context) (_ once.CallInfo, err error) {
+	err := trackAll(ctx, batch, once.CallInfo{Name: j.api.endpoint}, func(ctx context.Context) (err error) {
 		results, err = j.api.send(ctx, claimed)
-		return once.CallInfo{Name: j.api.endpoint}, err
+		return err
 	})
 	if results == nil { // release every lease for the next run
 		results = slices.Repeat([]result{{Code: noResponse}}, len(batch))
 	}
 
 	// Continue after an error, so that no result that was paid for is dropped.
-	for i, lease := range batch {
-		err = cmp.Or(err, j.store(ctx, lease, results[i]))
+	for i, op := range batch {
+		err = cmp.Or(err, j.store(ctx, op, results[i]))
 		if results[i].Code == http.StatusPaymentRequired {
 			err = cmp.Or(err, errOutOfCredits)
 		}
@@ -160,26 +173,36 @@ func (j *job) attempt(ctx context.Context, keys []once.Key, items []item) error 
 	return err
 }
 
+// trackAll calls send once, inside every operation's Track. That renews all of the leases while the request is in
+// flight, and adds call to each timeline.
+func trackAll(ctx context.Context, ops []*once.Op, call once.CallInfo, send func(context.Context) error) error {
+	if len(ops) == 0 {
+		return send(ctx)
+	}
+	return ops[0].Track(ctx, func(ctx context.Context) (once.CallInfo, error) {
+		return call, trackAll(ctx, ops[1:], call, send)
+	})
+}
+
 func shouldResend(code int) bool {
 	return code == noResponse || code == http.StatusTooManyRequests || code == http.StatusPaymentRequired
 }
 
 // store ends an item's lease.
-func (j *job) store(ctx context.Context, lease *once.Op, r result) error {
+func (j *job) store(ctx context.Context, op *once.Op, r result) error {
 	if shouldResend(r.Code) {
-		return lease.Wait(ctx, once.WaitParams{Reason: "resend", OutcomeUnknown: r.Code == noResponse})
+		return op.Finish(ctx, nil, &once.SnoozeError{Reason: "resend", OutcomeUnknown: r.Code == noResponse})
 	}
 
-	outcome := once.Failed
-	if r.Code == http.StatusOK {
-		outcome = once.Succeeded
-		j.spent++
-	}
-	line, err := json.Marshal(r) // stored as a string, so that large numbers are kept exactly
+	line, err := json.Marshal(r)
 	if err != nil {
 		return err
 	}
-	return lease.Complete(ctx, once.Completion{Outcome: outcome, Result: string(line)}, nil)
+	if r.Code != http.StatusOK {
+		return op.Finish(ctx, string(line), once.Fail(fmt.Errorf("the API returned %d", r.Code)))
+	}
+	j.spent++
+	return op.Finish(ctx, string(line), nil)
 }
 
 // finished returns the operations that are done, in the order of keys.

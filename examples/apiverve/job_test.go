@@ -19,8 +19,6 @@ import (
 	"once"
 	"shop/examples/internal/exampletest"
 	"shop/internal/dev/testutil/dbtest"
-	"shop/internal/platform/fault"
-	"shop/internal/platform/postgres"
 )
 
 // TestMain lets the test binary act as the command, so that a test has a real process to kill.
@@ -51,7 +49,7 @@ func newFixture(t *testing.T) *fixture {
 }
 
 func (f *fixture) job() *job {
-	ops := once.NewClient(f.pool, &once.Config{InTx: postgres.InTx, Hook: fault.Hook, Owner: "test", LeaseTTL: time.Hour})
+	ops := once.NewClient(f.pool, &once.Config{Owner: "test", LeaseTTL: time.Hour})
 	return &job{pool: f.pool, ops: ops, api: f.api}
 }
 

@@ -16,8 +16,6 @@ import (
 
 	"once"
 	"shop/examples/internal/exampledb"
-	"shop/internal/platform/fault"
-	"shop/internal/platform/postgres"
 )
 
 var (
@@ -49,7 +47,7 @@ func run(ctx context.Context) error {
 	}
 	defer pool.Close()
 
-	ops := once.NewClient(pool, &once.Config{InTx: postgres.InTx, Hook: fault.Hook, Owner: fmt.Sprint("apiverve/", os.Getpid())})
+	ops := once.NewClient(pool, &once.Config{Owner: fmt.Sprint("apiverve/", os.Getpid())})
 	return (&job{pool: pool, ops: ops, api: api}).run(ctx, items, *batchSize, os.Stdout)
 }
 
