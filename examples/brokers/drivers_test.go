@@ -48,7 +48,7 @@ func TestEncode_EscapesCharactersThatSQSRejects(t *testing.T) {
 	body, err := encode(outbox.Message{SubjectID: id})
 	require.NoError(t, err)
 	require.False(t, strings.ContainsAny(string(body), id))
-	spec, err := decode(body)
+	e, err := decode(body)
 	require.NoError(t, err)
-	require.Equal(t, id, spec.SubjectID)
+	require.Equal(t, id, e.ID)
 }

@@ -30,7 +30,7 @@ func TestNotifier_StopsAfterTheKeyWindowOrTheLastAttempt(t *testing.T) {
 		return newNotifier(f.pool, failing.URL).handle(t.Context(), body)
 	}
 
-	require.NoError(t, deliver(envelope{ID: "old", CreatedAt: time.Now().Add(-keyWindow - time.Hour)}))
+	require.NoError(t, deliver(envelope{ID: "old", CreatedAt: time.Now().Add(-keyLifetime + 3*time.Hour)}))
 	require.Zero(t, calls.Load())
 
 	for range maxAttempts - 1 {

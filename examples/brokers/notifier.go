@@ -8,8 +8,8 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
-	"os"
 	"time"
+	"unicode/utf8"
 
 	"github.com/jackc/pgerrcode"
 	"github.com/jackc/pgx/v5"
@@ -22,9 +22,11 @@ import (
 )
 
 const (
-	kind        = "notify"
 	maxAttempts = 10
-	keyWindow   = 20 * time.Hour // how long the provider is trusted to keep an idempotency key
+	keyLifetime = 24 * time.Hour // how long the provider keeps an idempotency key
+
+	reasonProviderError once.Reason = "provider_error" // waiting for a retry
+	reasonNotAccepted   once.Reason = "not_accepted"   // stuck
 )
 
 var (
@@ -34,9 +36,16 @@ var (
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}
 	retries = backoff.Policy{Base: time.Second, Max: time.Minute}
-
-	errRejected = errors.New("the provider rejected the notification")
 )
+
+type notification struct {
+	ID      string          `json:"id"`
+	Payload json.RawMessage `json:"payload"`
+}
+
+var notify = once.NewKind[notification, struct{}]("notify",
+	func(n notification) once.ID { return once.ID{"id": n.ID} },
+).WithSubject(func(n notification) (string, string) { return "notification", n.ID })
 
 // notifier is the idempotent consumer. It needs no sweeper, because the broker redelivers unfinished work.
 type notifier struct {
@@ -46,65 +55,65 @@ type notifier struct {
 }
 
 func newNotifier(pool *pgxpool.Pool, provider string) *notifier {
-	opts := once.Options{Owner: fmt.Sprint("consumer/", os.Getpid())}
-	return &notifier{pool: pool, ops: once.NewStore(pool, opts), provider: provider}
+	n := &notifier{pool: pool, ops: once.NewClient(pool, nil), provider: provider}
+	notify.Handle(n.ops, n.send)
+	return n
 }
 
 func (n *notifier) handle(ctx context.Context, body []byte) error {
-	spec, err := decode(body)
+	e, err := decode(body)
 	if err != nil {
 		return n.park(ctx, body, err)
 	}
 
-	var planned []once.Enqueued
+	// Unlike Enqueue, EnqueueManyTx tells a request that can never succeed from a database error.
+	request := notify.Request(notification{e.ID, e.Payload},
+		&once.Options{RunAt: e.CreatedAt, Source: onceadmin.SourceQueue})
+	var enqueued []once.Enqueued
 	err = postgres.InTx(ctx, n.pool, func(tx pgx.Tx) (err error) {
-		planned, err = n.ops.Plan(ctx, tx, onceadmin.SourceQueue, spec)
+		enqueued, err = n.ops.EnqueueManyTx(ctx, tx, request)
 		return err
 	})
 	switch {
-	case errors.Is(err, once.ErrFingerprint), pgerrcode.IsDataException(postgres.Code(err)):
+	case pgerrcode.IsDataException(postgres.Code(err)):
 		return n.park(ctx, body, err)
 	case err != nil:
 		return err
-	case planned[0].Done:
-		slog.Info("duplicate of finished work", "id", spec.SubjectID)
+	case enqueued[0].Err != nil:
+		return n.park(ctx, body, enqueued[0].Err)
+	case enqueued[0].Done:
+		slog.Info("duplicate of finished work", "id", e.ID)
 		return nil
 	}
 
-	op, err := n.ops.Do(ctx, planned[0].Key, once.RunOptions{Source: onceadmin.SourceQueue}, n.send)
+	op, err := n.ops.Run(ctx, enqueued[0].Key, &once.RunOptions{Source: onceadmin.SourceQueue})
 	switch op.State {
 	case once.Done:
-		slog.Info("done", "id", spec.SubjectID)
+		slog.Info("done", "id", e.ID)
 	case once.Stuck:
+		slog.Error("notification stuck", "id", e.ID, "error", op.Error)
 		return nil // the operation keeps the payload for an operator
 	case once.Waiting:
-		return fmt.Errorf("sending %s: %s", op.SubjectID, op.Error)
+		return fmt.Errorf("sending %s: %s", e.ID, op.Error)
 	}
 	// ErrLeaseHeld must not be acknowledged: the holder may be dead, and this may be the only copy of the message.
 	return err
 }
 
-func decode(body []byte) (spec once.Spec, err error) {
-	var e envelope
+func decode(body []byte) (e envelope, err error) {
 	if err := json.Unmarshal(body, &e); err != nil {
-		return spec, err
+		return e, err
 	}
 	if e.ID == "" || len(e.ID) > 255 {
-		return spec, errors.New("id must have 1 to 255 bytes")
+		return e, errors.New("id must have 1 to 255 bytes")
 	}
-	if _, err := e.CreatedAt.MarshalJSON(); err != nil { // decoding accepts more than encoding does
-		return spec, err
+	// The operation would store U+FFFD instead, and the provider would get an altered payload.
+	escapes := bytes.ReplaceAll(e.Payload, []byte(`\\`), nil)
+	if !utf8.Valid(e.Payload) || bytes.Contains(escapes, []byte(`\u0000`)) {
+		return e, errors.New("the payload contains NUL or invalid UTF-8")
 	}
-	params, err := once.Canonical(e.Payload)
-	if err != nil {
-		return spec, err
-	}
-	spec = once.Spec{
-		Kind: kind, Identity: e.ID, SubjectType: "notification", SubjectID: e.ID,
-		Params: params, CreatedAt: e.CreatedAt,
-	}
-	_, err = spec.Key()
-	return spec, err
+	_, err = e.CreatedAt.MarshalJSON() // decoding accepts more than encoding does
+	return e, err
 }
 
 // park stores a message that cannot become an operation, so that it can be acknowledged without being lost.
@@ -114,89 +123,73 @@ func (n *notifier) park(ctx context.Context, body []byte, cause error) error {
 		INSERT INTO parked_messages (digest, body, error)
 		SELECT sha256(body), body, $2
 		FROM coalesce($1::bytea, '') body
-		ON CONFLICT DO NOTHING`, body, once.CleanText(cause.Error()))
+		ON CONFLICT DO NOTHING`, body, postgres.CleanText(cause.Error()))
 	return err
 }
 
 // retry makes one more attempt for a stuck notification, at an operator's request.
 func (n *notifier) retry(ctx context.Context, id string) error {
-	key, _, err := once.Derive(kind, id)
+	key, err := notify.Key(notification{ID: id})
 	if err != nil {
 		return err
 	}
-	op, err := n.ops.Do(ctx, key, once.RunOptions{Force: true},
-		func(ctx context.Context, lease *once.Op) error {
-			if err := n.post(ctx, lease); err != nil {
-				return markStuck(ctx, lease, err)
-			}
-			return complete(ctx, lease)
-		})
+	op, err := n.ops.Run(ctx, key, &once.RunOptions{Force: true})
 	switch {
 	case err != nil:
 		return fmt.Errorf("retrying notification %s: %w", id, err)
-	case op.State == once.Stuck:
-		return fmt.Errorf("notification %s is still stuck", id)
+	case op.State != once.Done:
+		return fmt.Errorf("notification %s is still %s: %s", id, op.State, op.Error)
 	}
 	slog.Info("done", "id", id)
 	return nil
 }
 
-// send is the effect. After a crash here, the next lease holder retries with the same idempotency key.
-func (n *notifier) send(ctx context.Context, lease *once.Op) error {
-	if lease.Age() > keyWindow {
-		return markStuck(ctx, lease, errors.New("the idempotency key may have expired; check the provider's logs"))
-	}
-
-	err := n.post(ctx, lease)
-	switch {
-	case err == nil:
-		return complete(ctx, lease)
-	case errors.Is(err, errRejected), lease.Attempts+1 >= maxAttempts:
-		return markStuck(ctx, lease, err)
-	}
-	return lease.Wait(ctx, once.WaitParams{
-		After: retries.Delay(lease.Attempts), Reason: "provider_error", Error: err.Error(), OutcomeUnknown: true,
+// send is the handler. After a crash here, the next lease holder retries with the same idempotency key.
+func (n *notifier) send(ctx context.Context, op *once.Op, p notification) (struct{}, error) {
+	op.OnCommit(func(ctx context.Context, tx pgx.Tx) error {
+		_, err := tx.Exec(ctx, `INSERT INTO notifications (id) VALUES ($1)`, p.ID)
+		return err
 	})
+	return once.Call(ctx, op, once.Step[struct{}]{
+		Name: "send", KeyLifetime: keyLifetime,
+		Send: func(ctx context.Context, call *once.CallInfo) (struct{}, error) {
+			if err := n.post(ctx, call, p.Payload); err != nil {
+				return struct{}{}, retryOrStop(op, call.Status, err)
+			}
+			return struct{}{}, nil
+		},
+	})
+}
+
+// retryOrStop decides what follows a failed request.
+func retryOrStop(op *once.Op, status int, cause error) error {
+	rejected := status == http.StatusBadRequest || status == http.StatusUnprocessableEntity
+	// The message of a stuck operation has been acknowledged, so nothing would deliver a retry.
+	wasStuck := op.Reason == reasonNotAccepted || op.Reason == once.ReasonKeyExpired
+	if rejected || wasStuck || op.Attempts+1 >= maxAttempts {
+		return &once.StuckError{Reason: reasonNotAccepted, Err: cause, OutcomeUnknown: !rejected}
+	}
+	return &once.SnoozeError{
+		After: retries.Delay(op.Attempts), Reason: reasonProviderError, Err: cause, OutcomeUnknown: true,
+	}
 }
 
 // post returns nil if the provider has accepted the notification.
-func (n *notifier) post(ctx context.Context, lease *once.Op) error {
-	return lease.Track(ctx, func(ctx context.Context) (once.CallInfo, error) {
-		call := once.CallInfo{Name: "send", Key: lease.Key.Call("send")}
-		req, err := http.NewRequestWithContext(ctx, http.MethodPost, n.provider, bytes.NewReader(lease.Params))
-		if err != nil {
-			return call, err
-		}
-		req.Header.Set("Content-Type", "application/json")
-		req.Header.Set("Idempotency-Key", call.Key)
-		resp, err := client.Do(req)
-		if err != nil {
-			return call, err
-		}
-		defer resp.Body.Close()
-
-		switch call.Status = resp.StatusCode; {
-		case call.Status/100 == 2:
-			return call, nil
-		case call.Status == http.StatusBadRequest, call.Status == http.StatusUnprocessableEntity:
-			return call, fmt.Errorf("%w: %s", errRejected, resp.Status)
-		}
-		return call, fmt.Errorf("the provider returned %s", resp.Status)
-	})
-}
-
-func complete(ctx context.Context, lease *once.Op) error {
-	done := once.Completion{Outcome: once.Succeeded}
-	return lease.Complete(ctx, done, func(ctx context.Context, tx pgx.Tx) error {
-		_, err := tx.Exec(ctx, `INSERT INTO notifications (id) VALUES ($1)`, lease.SubjectID)
+func (n *notifier) post(ctx context.Context, call *once.CallInfo, payload []byte) error {
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, n.provider, bytes.NewReader(payload))
+	if err != nil {
 		return err
-	})
-}
+	}
+	req.Header.Set("Content-Type", "application/json")
+	req.Header.Set("Idempotency-Key", call.Key)
+	resp, err := client.Do(req)
+	if err != nil {
+		return err
+	}
+	defer resp.Body.Close()
 
-func markStuck(ctx context.Context, lease *once.Op, cause error) error {
-	slog.Error("notification stuck", "id", lease.SubjectID, "error", cause)
-	return lease.MarkStuck(ctx, once.StuckParams{
-		Reason: "provider_error", Error: cause.Error(),
-		OutcomeUnknown: lease.OutcomeUnknown || !errors.Is(cause, errRejected),
-	}, nil)
+	if call.Status = resp.StatusCode; call.Status/100 != 2 {
+		return fmt.Errorf("the provider returned %s", resp.Status)
+	}
+	return nil
 }
