@@ -57,8 +57,8 @@ bench: ## Run the Go benchmarks
 	$(GO) run ./internal/dev/localpg/withpg -- $(GO) test -run '^$$' -bench . -benchtime 2s ./...
 
 fuzz: ## Fuzz the request parsers for 30 seconds each
-	$(GO) test ./internal/idempotency -run '^$$' -fuzz FuzzParseKey -fuzztime 30s
-	$(GO) test ./internal/idempotency -run '^$$' -fuzz FuzzCanonicalBody -fuzztime 30s
+	$(GO) -C once test ./oncehttp -run '^$$' -fuzz FuzzParseKey -fuzztime 30s
+	$(GO) -C once test ./oncehttp -run '^$$' -fuzz FuzzCanonicalBody -fuzztime 30s
 
 clean: ## Remove build output, keeping the demo's data
 	rm -rf bin

@@ -19,7 +19,7 @@ import (
 // layers lists directories from the bottom up. A package may import its own layer and those before it.
 var layers = [][]string{
 	{"internal/platform"},
-	{"once", "internal/outbox", "internal/idempotency"},
+	{"once", "internal/outbox", "internal/requests"},
 	{"migrations", "templates", "examples"},
 	{"internal/orders"},
 	{"internal/payments", "internal/receipts", "internal/webhooks"},

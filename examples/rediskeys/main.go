@@ -15,8 +15,8 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"once"
+	"once/oncehttp"
 	"shop/examples/internal/exampledb"
-	"shop/internal/idempotency"
 )
 
 const schema = `CREATE TABLE IF NOT EXISTS tickets (id bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY)`
@@ -33,9 +33,9 @@ func main() {
 		log.Fatal(err)
 	}
 
-	store := &Store{Redis: redis.NewClient(options), Pool: pool, ClaimTTL: 30 * time.Second, TTL: 24 * time.Hour}
+	backend := &Backend{Redis: redis.NewClient(options), Pool: pool, ClaimTTL: 30 * time.Second, TTL: 24 * time.Hour}
 	account := func(*http.Request) string { return "demo" } // a real service returns the authenticated account
-	http.Handle("POST /tickets", idempotency.Middleware(store, account, createTicket))
+	http.Handle("POST /tickets", oncehttp.Middleware(oncehttp.NewCustomStore(backend), account, createTicket))
 
 	log.Printf("listening on %s", *addr)
 	log.Fatal((&http.Server{Addr: *addr, ReadTimeout: 10 * time.Second}).ListenAndServe())

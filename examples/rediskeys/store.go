@@ -3,8 +3,10 @@ package main
 import (
 	"context"
 	"crypto/rand"
+	"crypto/sha256"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"log/slog"
 	"net/http"
 	"time"
@@ -14,16 +16,15 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"once"
-	"shop/internal/idempotency"
-	"shop/internal/platform/apperr"
+	"once/oncehttp"
 	"shop/internal/platform/postgres"
 )
 
-// Store is an idempotency.KeyStore on Redis 7 or later. All fields are required.
+// Backend is an oncehttp.Backend on Redis 7 or later. All fields are required.
 //
-// Unlike with idempotency.Store, the key does not commit with the effect. If the response is not stored, or Redis
+// Unlike in PostgreSQL, the key does not commit with the effect. If the response is not stored, or Redis
 // loses it, a retry repeats the effect.
-type Store struct {
+type Backend struct {
 	Redis    *redis.Client
 	Pool     *pgxpool.Pool
 	ClaimTTL time.Duration // bounds a request, and how long a crashed one blocks its retries
@@ -32,9 +33,9 @@ type Store struct {
 
 // record is the value in Redis.
 type record struct {
-	Owner       string                `json:"owner"`
-	Fingerprint once.Key              `json:"fingerprint"`
-	Response    *idempotency.Response `json:"response,omitempty"` // nil while in flight
+	Owner       string             `json:"owner"`
+	Fingerprint string             `json:"fingerprint"`
+	Response    *oncehttp.Response `json:"response,omitempty"` // nil while in flight
 }
 
 // MarshalBinary encodes a record for go-redis.
@@ -49,18 +50,16 @@ var (
 
 var errRollback = errors.New("the handler rejected the request")
 
-// Do has the contract of idempotency.Store.Do, but does not wait for a request in flight or set ExpiresAt.
-// If Redis is down, it returns an apperr.Unavailable error without calling handler.
-func (s *Store) Do(
-	ctx context.Context, r idempotency.Request, handler idempotency.Handler,
-) (result idempotency.Result, err error) {
-	if result.Operation, _, err = once.Derive(idempotency.RequestKind, r.Identity); err != nil {
+// Run implements oncehttp.Backend, but does not wait for a request in flight or set ExpiresAt.
+// If Redis is down, it returns an error without calling handler.
+func (s *Backend) Run(
+	ctx context.Context, e oncehttp.Entry, handler oncehttp.Handler,
+) (result oncehttp.Result, err error) {
+	if result.Operation, err = e.Identity.ID().Key(oncehttp.RequestKind); err != nil {
 		return result, err
 	}
-	key, claim := "idempotency:"+string(result.Operation), record{Owner: rand.Text()}
-	if claim.Fingerprint, _, err = once.Derive("body", r.Body); err != nil {
-		return result, err
-	}
+	key := "idempotency:" + string(result.Operation)
+	claim := record{Owner: rand.Text(), Fingerprint: fmt.Sprintf("%x", sha256.Sum256(e.Params))}
 
 	// A client that disconnects must not interrupt the request between its two commits.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), s.ClaimTTL)
@@ -75,7 +74,9 @@ func (s *Store) Do(
 	switch {
 	case errors.Is(err, redis.Nil):
 	case err != nil:
-		return result, apperr.New(apperr.Unavailable, "Retry shortly with the same idempotency key.").WithCause(err)
+		return result, &oncehttp.Error{
+			Code: oncehttp.CodeUnavailable, Message: "Retry shortly with the same idempotency key.", Err: err,
+		}
 	case original.Owner != claim.Owner: // they are equal if go-redis resent the command after a lost reply
 		return original.replay(result.Operation, claim.Fingerprint)
 	}
@@ -96,7 +97,6 @@ func (s *Store) Do(
 	}
 
 	// A crash here leaves the effect committed and the claim to expire. A retry then repeats the effect.
-	result.RequestID = r.ID
 	done := record{Fingerprint: claim.Fingerprint, Response: &result.Response}
 	if err := complete.Run(ctx, s.Redis, []string{key}, claim, done, s.TTL.Milliseconds()).Err(); err != nil {
 		// Respond anyway: an error would cause that retry.
@@ -105,14 +105,12 @@ func (s *Store) Do(
 	return result, nil
 }
 
-func (r record) replay(key, fingerprint once.Key) (none idempotency.Result, err error) {
+func (r record) replay(key once.Key, fingerprint string) (none oncehttp.Result, err error) {
 	switch {
 	case r.Response == nil:
-		return none, apperr.New(apperr.InFlight, "This request is still in progress. Retry shortly.").
-			WithType(idempotency.TypeKeyInUse)
+		return none, &oncehttp.Error{Code: oncehttp.CodeKeyInUse, Message: "Still in progress. Retry shortly."}
 	case r.Fingerprint != fingerprint:
-		return none, apperr.New(apperr.Invalid, "This idempotency key was used with another body. Use a new key.").
-			WithType(idempotency.TypeKeyReused)
+		return none, &oncehttp.Error{Code: oncehttp.CodeKeyReused, Message: "This key was used for another request."}
 	}
-	return idempotency.Result{Response: *r.Response, Operation: key, Replayed: true}, nil
+	return oncehttp.Result{Response: *r.Response, Operation: key, Replayed: true}, nil
 }

@@ -16,17 +16,15 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"once"
+	"once/oncehttp"
 	"shop/examples/internal/exampletest"
 	"shop/internal/dev/testutil/dbtest"
-	"shop/internal/idempotency"
-	"shop/internal/platform/fault"
-	"shop/internal/platform/postgres"
 )
 
 type fixture struct {
 	*testing.T
 	pool   *pgxpool.Pool
-	store  idempotency.KeyStore
+	store  *oncehttp.Store
 	redis  *redis.Client
 	server *exampletest.Process
 }
@@ -36,7 +34,7 @@ func onPostgres(t *testing.T, ttl time.Duration) *fixture {
 	f := &fixture{T: t, pool: dbtest.New(t)}
 	_, err := f.pool.Exec(t.Context(), schema)
 	require.NoError(t, err)
-	f.store = idempotency.NewStore(once.NewClient(f.pool, &once.Config{InTx: postgres.InTx, Hook: fault.Hook}), idempotency.Options{TTL: ttl})
+	f.store = oncehttp.NewStore(once.NewClient(f.pool, nil), &oncehttp.Options{TTL: ttl})
 	return f
 }
 
@@ -45,7 +43,7 @@ func onRedis(t *testing.T, ttl time.Duration) *fixture {
 	addr, server := exampletest.Redis(t)
 	f.redis, f.server = redis.NewClient(&redis.Options{Addr: addr, ReadTimeout: time.Minute}), server
 	t.Cleanup(func() { _ = f.redis.Close() })
-	f.store = &Store{Redis: f.redis, Pool: f.pool, ClaimTTL: time.Hour, TTL: ttl}
+	f.store = oncehttp.NewCustomStore(&Backend{Redis: f.redis, Pool: f.pool, ClaimTTL: time.Hour, TTL: ttl})
 	return f
 }
 
@@ -59,7 +57,7 @@ func (f *fixture) post(body string, status func() int) *httptest.ResponseRecorde
 	}
 	w, r := httptest.NewRecorder(), httptest.NewRequest(http.MethodPost, "/", strings.NewReader(body))
 	r.Header.Set("Idempotency-Key", "k")
-	idempotency.Middleware(f.store, func(*http.Request) string { return "account" }, handler).ServeHTTP(w, r)
+	oncehttp.Middleware(f.store, func(*http.Request) string { return "account" }, handler).ServeHTTP(w, r)
 	return w
 }
 
@@ -108,9 +106,10 @@ func testContract(t *testing.T, setup func(*testing.T, time.Duration) *fixture) 
 		wg.Wait()
 		require.Equal(t, 1, f.effects())
 	})
-	t.Run("a 4xx is stored but a 5xx is not", func(t *testing.T) {
+	t.Run("a refusal is stored but an invitation to retry is not", func(t *testing.T) {
 		f := setup(t, time.Hour)
 		f.post(`{}`, func() int { return http.StatusBadGateway })
+		f.post(`{}`, func() int { return http.StatusTooManyRequests })
 		f.post(`{}`, func() int { return http.StatusForbidden })
 		require.Equal(t, http.StatusForbidden, f.post(`{}`, created).Code)
 		require.Zero(t, f.effects())

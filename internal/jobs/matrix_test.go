@@ -15,13 +15,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"once"
+	"once/oncehttp"
 	"once/oncestripe"
-	"shop/internal/idempotency"
 	"shop/internal/orders"
 	"shop/internal/payments"
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/fault"
 	"shop/internal/platform/postgres"
+	"shop/internal/requests"
 )
 
 // TestFaultMatrix_Full, behind the slow tag, covers every point.
@@ -170,13 +171,13 @@ func (s *scenario) payOrders(ctx context.Context) error {
 	}
 
 	for i, label := range []string{"refunded", "declined", "captured", "voided"} {
-		kind := []string{idempotency.FormKind, idempotency.RequestKind}[i%2]
-		identity := idempotency.Identity{Scope: "store", Endpoint: "POST /orders", Key: s.name + label}
-		_, err := idempotency.NewStore(s.ops, idempotency.Options{Kind: kind}).Do(ctx,
-			idempotency.Request{Identity: identity},
-			func(ctx context.Context, tx pgx.Tx, _ once.Key) (idempotency.Response, error) {
+		kind := []string{requests.FormKind, requests.RequestKind}[i%2]
+		identity := oncehttp.Identity{Scope: "store", Endpoint: "POST /orders", Key: s.name + label}
+		_, err := oncehttp.NewStore(s.ops, &oncehttp.Options{Kind: kind}).Do(ctx,
+			oncehttp.Request{Identity: identity},
+			func(ctx context.Context, tx pgx.Tx, _ once.Key) (oncehttp.Response, error) {
 				_, err := s.orders.Place(ctx, tx, s.requests[label])
-				return idempotency.Response{Status: http.StatusCreated}, err
+				return oncehttp.Response{Status: http.StatusCreated}, err
 			})
 		if err != nil {
 			return err

@@ -11,13 +11,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"once"
-	"shop/internal/idempotency"
 	"shop/internal/orders"
+	"shop/internal/requests"
 )
 
 func TestCleanup_DeletesOnlyExpiredData(t *testing.T) {
 	f := newFixture(t)
-	for _, name := range []string{idempotency.FormKind, "stripe-event", "charge"} {
+	for _, name := range []string{requests.FormKind, "stripe-event", "charge"} {
 		for _, age := range []string{"29 days", "31 days"} {
 			kind := once.NewKind[string, any](name, func(age string) once.ID { return once.ID{"age": age} })
 			op, err := kind.RunTx(f.ctx, f.ops, age, nil,

@@ -14,7 +14,7 @@ import (
 	"shop/internal/platform/postgres"
 )
 
-// Open connects to url, the value of DATABASE_URL, and creates the core's tables if they are missing.
+// Open connects to url, the value of DATABASE_URL, and creates the tables of once and the outbox if they are missing.
 // It then runs schema, which must be idempotent.
 func Open(ctx context.Context, url, schema string) (*pgxpool.Pool, error) {
 	if url == "" {
@@ -25,33 +25,40 @@ func Open(ctx context.Context, url, schema string) (*pgxpool.Pool, error) {
 	if err != nil {
 		return nil, err
 	}
-	err = postgres.InTx(ctx, pool, func(tx pgx.Tx) error { return migrate(ctx, tx, schema) })
-	if err == nil {
-		err = oncemigrate.Up(ctx, pool, "")
-	}
-	if err != nil {
+	if err := migrate(ctx, pool, schema); err != nil {
 		pool.Close()
 		return nil, fmt.Errorf("preparing the database: %w", err)
 	}
 	return pool, nil
 }
 
-func migrate(ctx context.Context, tx pgx.Tx, schema string) error {
+func migrate(ctx context.Context, pool *pgxpool.Pool, schema string) error {
+	var isShop bool
+	err := pool.QueryRow(ctx, `SELECT EXISTS (SELECT FROM pg_tables WHERE tablename = 'river_job')`).Scan(&isShop)
+	if err != nil {
+		return err
+	}
+	if isShop { // an example's relay would take the shop's messages
+		return errors.New("it belongs to a shop; set DATABASE_URL to an empty database")
+	}
+	if err := oncemigrate.Up(ctx, pool, ""); err != nil {
+		return err
+	}
+	return postgres.InTx(ctx, pool, func(tx pgx.Tx) error { return createTables(ctx, tx, schema) })
+}
+
+func createTables(ctx context.Context, tx pgx.Tx, schema string) error {
 	// Several processes may start at once.
 	if _, err := tx.Exec(ctx, `SELECT pg_advisory_xact_lock(hashtext('exampledb'))`); err != nil {
 		return err
 	}
 
-	var hasOutbox, isShop bool
-	err := tx.QueryRow(ctx, `
-		SELECT bool_or(tablename = 'outbox_messages'), bool_or(tablename = 'river_job')
-		FROM pg_tables`).Scan(&hasOutbox, &isShop)
-	switch {
-	case err != nil:
+	var hasOutbox bool
+	err := tx.QueryRow(ctx, `SELECT to_regclass('outbox_messages') IS NOT NULL`).Scan(&hasOutbox)
+	if err != nil {
 		return err
-	case isShop: // an example's relay would take the shop's messages
-		return errors.New("it belongs to a shop; set DATABASE_URL to an empty database")
-	case !hasOutbox:
+	}
+	if !hasOutbox {
 		schema = outbox.Schema + schema
 	}
 	_, err = tx.Exec(ctx, schema)

@@ -3,7 +3,7 @@
 // No action calls a provider. It requeues or abandons an operation, or plans a new one for a worker. Availability is
 // checked again under the operation's row lock, and the change commits together with its audit entry.
 //
-// Methods that take a transaction do not deduplicate requests. Run them in an idempotency.Handler.
+// Methods that take a transaction do not deduplicate requests. Run them in an oncehttp.Handler.
 package actions
 
 import (

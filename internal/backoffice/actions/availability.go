@@ -8,12 +8,12 @@ import (
 	"once"
 	"shop/internal/backoffice/auth"
 	"shop/internal/backoffice/kinds"
-	"shop/internal/idempotency"
 	"shop/internal/orders"
 	"shop/internal/payments"
 	"shop/internal/platform/money"
 	"shop/internal/platform/postgres"
 	"shop/internal/receipts"
+	"shop/internal/requests"
 	"shop/internal/webhooks"
 )
 
@@ -232,7 +232,7 @@ func (t target) describe(name Name) Action {
 
 func (t target) describeReplay() Action {
 	switch {
-	case t.Kind == idempotency.RequestKind || t.Kind == idempotency.FormKind:
+	case t.Kind == requests.RequestKind || t.Kind == requests.FormKind:
 		return unavailable("Only the client can replay a request, with the same Idempotency-Key or form token.")
 	case t.Kind == BulkKind && t.State != once.Stuck:
 		return unavailable("A bulk action can be replayed only when it is stuck. See its page for progress.")

@@ -16,13 +16,13 @@ import (
 	"once/onceadmin"
 	"shop/internal/backoffice/audit"
 	"shop/internal/backoffice/auth"
-	"shop/internal/idempotency"
 	"shop/internal/orders"
 	"shop/internal/outbox"
 	"shop/internal/payments"
 	"shop/internal/platform/postgres"
 	"shop/internal/platform/redact"
 	"shop/internal/receipts"
+	"shop/internal/requests"
 	"shop/templates/ui"
 )
 
@@ -174,7 +174,7 @@ func (c *customer) erase(ctx context.Context, tx pgx.Tx) error {
 	if err := c.redactActions(ctx, tx); err != nil {
 		return err
 	}
-	err := idempotency.Erase(ctx, tx, c.publicIDs,
+	err := requests.Erase(ctx, tx, c.publicIDs,
 		func(body string) (string, error) { return c.redactResponse(ctx, tx, body) })
 	if err != nil {
 		return err

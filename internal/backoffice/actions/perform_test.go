@@ -12,7 +12,6 @@ import (
 	"once/onceadmin"
 	"shop/internal/backoffice/actions"
 	"shop/internal/backoffice/audit"
-	"shop/internal/idempotency"
 	"shop/internal/orders"
 	"shop/internal/outbox"
 	"shop/internal/payments"
@@ -20,6 +19,7 @@ import (
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/apperr"
 	"shop/internal/receipts"
+	"shop/internal/requests"
 	"shop/internal/webhooks"
 )
 
@@ -87,7 +87,7 @@ func TestReplay_ReturnsTheStoredResult(t *testing.T) {
 	require.EqualValues(t, 3, f.Op(key).Replays)
 	require.Len(t, f.Charged(), 1)
 
-	for _, kind := range []string{idempotency.RequestKind, idempotency.FormKind, actions.BulkKind} {
+	for _, kind := range []string{requests.RequestKind, requests.FormKind, actions.BulkKind} {
 		requireKind(t, apperr.Conflict, f.try(request(actions.Replay, f.plan(kind, nil))))
 	}
 }

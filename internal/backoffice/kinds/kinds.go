@@ -5,9 +5,9 @@ package kinds
 import (
 	"slices"
 
-	"shop/internal/idempotency"
 	"shop/internal/payments"
 	"shop/internal/receipts"
+	"shop/internal/requests"
 	"shop/internal/webhooks"
 )
 
@@ -42,8 +42,8 @@ var all = []Kind{
 	{Name: payments.ReturnKind, Provider: Stripe, MovesMoney: true},
 	{Name: payments.ShipmentKind},
 	{Name: payments.EventKind, Provider: Stripe},
-	{Name: idempotency.RequestKind},
-	{Name: idempotency.FormKind},
+	{Name: requests.RequestKind},
+	{Name: requests.FormKind},
 	{Name: webhooks.DeliveryKind, Provider: Endpoint},
 	{Name: webhooks.NoticeKind, Provider: Mail},
 	{Name: BulkKind},

@@ -13,9 +13,9 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/pquerna/otp"
 
+	"once/oncehttp"
 	"shop/internal/backoffice/actions"
 	"shop/internal/backoffice/auth"
-	"shop/internal/idempotency"
 	"shop/internal/web/httpx"
 	views "shop/templates/admin"
 	"shop/templates/ui"
@@ -108,7 +108,7 @@ func (a *Admin) removeTOTP(c *gin.Context) error {
 
 func (a *Admin) signOutEverywhere(c *gin.Context) error {
 	by := actorOf(c)
-	_, err := a.submit(c, func(ctx context.Context, tx pgx.Tx) (idempotency.Response, error) {
+	_, err := a.submit(c, func(ctx context.Context, tx pgx.Tx) (oncehttp.Response, error) {
 		return redirectTo("/admin/sign-in"), a.Auth.WithTx(tx).RevokeSessions(ctx, by, "requested by the user", by.ID)
 	})
 	if err != nil {
@@ -130,8 +130,8 @@ func (a *Admin) changeAccount(
 	rotation := func(epoch int64) string {
 		return fmt.Sprintf("%x", sha256.Sum256(fmt.Append(nil, a.sessions.Token(ctx), " ", epoch)))
 	}
-	result, err := a.submit(c, func(ctx context.Context, tx pgx.Tx) (idempotency.Response, error) {
-		response := idempotency.Response{Status: http.StatusOK, Body: rotation(before.Epoch + 1)}
+	result, err := a.submit(c, func(ctx context.Context, tx pgx.Tx) (oncehttp.Response, error) {
+		response := oncehttp.Response{Status: http.StatusOK, Body: rotation(before.Epoch + 1)}
 		if authErr != nil {
 			return response, authErr
 		}

@@ -14,9 +14,9 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"once"
+	"once/oncehttp"
 	"shop/internal/backoffice/actions"
 	"shop/internal/backoffice/auth"
-	"shop/internal/idempotency"
 	"shop/internal/outbox"
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/money"
@@ -52,7 +52,7 @@ func (a *Admin) actionRoutes(r gin.IRouter, k *httpx.Kit, path string, load func
 }
 
 func (a *Admin) submitAction(c *gin.Context, page actionPage) error {
-	result, submitErr := a.submit(c, func(ctx context.Context, tx pgx.Tx) (idempotency.Response, error) {
+	result, submitErr := a.submit(c, func(ctx context.Context, tx pgx.Tx) (oncehttp.Response, error) {
 		performed, err := page.perform(ctx, tx)
 		if performed.AwaitingApproval {
 			return redirectTo(approvalURL(formOf(c).Get(tokenField))), err
@@ -81,7 +81,7 @@ const (
 	doneBefore = "?done=before"
 )
 
-func (a *Admin) finishAction(c *gin.Context, result idempotency.Result) error {
+func (a *Admin) finishAction(c *gin.Context, result oncehttp.Result) error {
 	if result.Replayed {
 		return httpx.SeeOther(c, strings.Replace(result.Location, doneNow, doneBefore, 1))
 	}

@@ -14,10 +14,11 @@ import (
 
 	"once"
 	"once/onceadmin"
+	"once/oncehttp"
 	"shop/internal/backoffice/auth"
-	"shop/internal/idempotency"
 	"shop/internal/payments"
 	"shop/internal/payments/paymentstest"
+	"shop/internal/requests"
 )
 
 var (
@@ -110,10 +111,10 @@ func TestRefundForm_NeverDefaultsToTheFullAmount(t *testing.T) {
 	// The charge succeeds after the handler has loaded it as pending. The request blocks just before it runs, while
 	// it replaces an expired submission of the same form.
 	form := newForm("amount", "5.00")
-	id := idempotency.Identity{Scope: ada.user.ID, Endpoint: "POST " + refundURL(order), Key: form.Get("action_id")}
-	expiring := idempotency.NewStore(f.Ops, idempotency.Options{Kind: idempotency.FormKind, TTL: time.Microsecond})
-	_, err := expiring.Do(t.Context(), idempotency.Request{Identity: id},
-		func(context.Context, pgx.Tx, once.Key) (none idempotency.Response, _ error) { return none, nil })
+	id := oncehttp.Identity{Scope: ada.user.ID, Endpoint: "POST " + refundURL(order), Key: form.Get("action_id")}
+	expiring := oncehttp.NewStore(f.Ops, &oncehttp.Options{Kind: requests.FormKind, TTL: time.Microsecond})
+	_, err := expiring.Do(t.Context(), oncehttp.Request{Identity: id},
+		func(context.Context, pgx.Tx, once.Key) (none oncehttp.Response, _ error) { return none, nil })
 	require.NoError(t, err)
 	f.whileBlocked(`SELECT FROM operations WHERE expires_at IS NOT NULL FOR UPDATE`, func() { f.Succeed(key) },
 		func() response { return ada.post(refundURL(order), form) })[0].want(409)

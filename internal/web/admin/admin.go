@@ -15,12 +15,13 @@ import (
 
 	"once"
 	"once/onceadmin"
+	"once/oncehttp"
 	"shop/internal/backoffice/actions"
 	"shop/internal/backoffice/auth"
-	"shop/internal/idempotency"
 	"shop/internal/orders"
 	"shop/internal/platform/installation"
 	"shop/internal/receipts"
+	"shop/internal/requests"
 	"shop/internal/web/httpx"
 	"shop/internal/web/live"
 	views "shop/templates/admin"
@@ -62,16 +63,15 @@ type Admin struct {
 	Config
 	Deps
 	sessions *scs.SessionManager
-	forms    *idempotency.Store
+	forms    *requests.Store
 }
 
 // Register adds the dashboard's routes to r, which must be mounted at /admin.
 func Register(r gin.IRouter, k *httpx.Kit, c Config, d Deps) {
-	forms := idempotency.Options{
-		Kind: idempotency.FormKind, ScopeType: "user", MaxWait: 10 * time.Second,
-		PrivateFields: []string{"filter"}, // may search for a customer's email
-	}
-	a := &Admin{Config: c, Deps: d, sessions: newSessions(c, d.Pool), forms: idempotency.NewStore(d.Ops, forms)}
+	forms := requests.NewStore(d.Ops, &oncehttp.Options{
+		Kind: requests.FormKind, ScopeType: "user", TTL: oncehttp.Forever, MaxWait: 10 * time.Second,
+	}, "filter") // a filter may search for a customer's email
+	a := &Admin{Config: c, Deps: d, sessions: newSessions(c, d.Pool), forms: forms}
 	a.routes(r, k)
 }
 

@@ -10,10 +10,10 @@ import (
 	"github.com/gin-gonic/gin"
 	"github.com/jackc/pgx/v5"
 
+	"once/oncehttp"
 	"shop/internal/backoffice/actions"
 	"shop/internal/backoffice/audit"
 	"shop/internal/backoffice/auth"
-	"shop/internal/idempotency"
 	"shop/internal/web/httpx"
 	views "shop/templates/admin"
 )
@@ -55,7 +55,7 @@ func (a *Admin) createKey(c *gin.Context) error {
 }
 
 func (a *Admin) revokeKey(c *gin.Context) error {
-	_, err := a.submitWithKey(c, "revoke", func(ctx context.Context, tx pgx.Tx) (idempotency.Response, error) {
+	_, err := a.submitWithKey(c, "revoke", func(ctx context.Context, tx pgx.Tx) (oncehttp.Response, error) {
 		_, err := a.Auth.WithTx(tx).RevokeKey(ctx, actorOf(c), formOf(c).Get("reason"), c.Param("id"))
 		return redirectTo(keysPath), err
 	})

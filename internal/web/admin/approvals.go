@@ -7,8 +7,8 @@ import (
 	"github.com/gin-gonic/gin"
 	"github.com/jackc/pgx/v5"
 
+	"once/oncehttp"
 	"shop/internal/backoffice/actions"
-	"shop/internal/idempotency"
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/money"
 	"shop/internal/web/httpx"
@@ -76,7 +76,7 @@ func (a *Admin) decideApproval(c *gin.Context) error {
 	if decision == "complete" {
 		return a.completeGrant(c)
 	}
-	result, err := a.submitWithKey(c, decision, func(ctx context.Context, tx pgx.Tx) (idempotency.Response, error) {
+	result, err := a.submitWithKey(c, decision, func(ctx context.Context, tx pgx.Tx) (oncehttp.Response, error) {
 		switch decision {
 		case "approve":
 			performed, err := a.Actions.Approve(ctx, tx, id, actorOf(c), reason)
@@ -87,7 +87,7 @@ func (a *Admin) decideApproval(c *gin.Context) error {
 		case "reject":
 			return redirectTo(approvalURL(id)), a.Actions.Reject(ctx, tx, id, actorOf(c), reason)
 		}
-		return idempotency.Response{}, apperr.New(apperr.Invalid, "Select Approve or Reject.")
+		return oncehttp.Response{}, apperr.New(apperr.Invalid, "Select Approve or Reject.")
 	})
 	if err != nil {
 		return a.renderApproval(c, err)

@@ -12,9 +12,9 @@ import (
 
 	"once"
 	"once/onceadmin"
+	"once/oncehttp"
 	"shop/internal/backoffice/actions"
 	"shop/internal/backoffice/auth"
-	"shop/internal/idempotency"
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/money"
 	"shop/internal/web/httpx"
@@ -76,7 +76,7 @@ func (a *Admin) updateBulk(c *gin.Context) error {
 		return apperr.New(apperr.Invalid, "Select what to do with the bulk action.")
 	}
 
-	_, err := a.submitWithKey(c, step, func(ctx context.Context, tx pgx.Tx) (idempotency.Response, error) {
+	_, err := a.submitWithKey(c, step, func(ctx context.Context, tx pgx.Tx) (oncehttp.Response, error) {
 		return redirectTo(bulkURL(id)), apply(ctx, tx, id, actorOf(c), formOf(c).Get("reason"))
 	})
 	if err != nil {

@@ -16,8 +16,8 @@ import (
 
 	"once"
 	"once/onceadmin"
+	"once/oncehttp"
 	"shop/internal/backoffice/actions"
-	"shop/internal/idempotency"
 	"shop/internal/platform/apperr"
 	"shop/internal/web/httpx"
 	views "shop/templates/admin"
@@ -56,7 +56,7 @@ func (a *Admin) createBulk(c *gin.Context) error {
 	params, err := a.bulkSelection(c.Request.Context(), form)
 	params.ID, params.Action, params.Actor = form.Get("bulk_id"), actions.Name(form.Get("action")), actorOf(c)
 	if err == nil {
-		_, err = a.submitWithKey(c, params.ID, func(ctx context.Context, tx pgx.Tx) (idempotency.Response, error) {
+		_, err = a.submitWithKey(c, params.ID, func(ctx context.Context, tx pgx.Tx) (oncehttp.Response, error) {
 			return redirectTo(bulkURL(params.ID)), a.Actions.CreateBulk(ctx, tx, params)
 		})
 	}

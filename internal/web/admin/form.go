@@ -14,10 +14,11 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"once"
+	"once/oncehttp"
 	"shop/internal/backoffice/actions"
 	"shop/internal/backoffice/auth"
-	"shop/internal/idempotency"
 	"shop/internal/platform/apperr"
+	"shop/internal/requests"
 	"shop/internal/web/httpx"
 	views "shop/templates/admin"
 	"shop/templates/ui"
@@ -45,27 +46,26 @@ func formOf(c *gin.Context) url.Values { return c.Request.PostForm }
 
 // A formHandler makes a form's change in tx. Its response is stored, so it must not contain secrets.
 // An error stores nothing, so the user can correct the form and submit it with the same token.
-type formHandler func(ctx context.Context, tx pgx.Tx) (idempotency.Response, error)
+type formHandler func(ctx context.Context, tx pgx.Tx) (oncehttp.Response, error)
 
 // submit calls fn once per form token, and replays its response to every resubmission.
-func (a *Admin) submit(c *gin.Context, fn formHandler) (idempotency.Result, error) {
+func (a *Admin) submit(c *gin.Context, fn formHandler) (oncehttp.Result, error) {
 	token := formOf(c).Get(tokenField)
 	if err := actions.CheckID(token); err != nil {
-		return idempotency.Result{}, err
+		return oncehttp.Result{}, err
 	}
 	return a.submitWithKey(c, token, fn)
 }
 
 // submitWithKey is submit with an explicit key, which is scoped to the user and the URL. A step that happens at
 // most once per object, such as "approve", uses its name as the key and needs no token.
-func (a *Admin) submitWithKey(c *gin.Context, key string, fn formHandler) (idempotency.Result, error) {
-	request := idempotency.Request{
-		Identity: idempotency.Identity{Scope: userOf(c).ID, Endpoint: "POST " + c.Request.URL.Path, Key: key},
-		Body:     pickFields(formOf(c), storedFields...),
-		ID:       httpx.RequestID(c),
+func (a *Admin) submitWithKey(c *gin.Context, key string, fn formHandler) (oncehttp.Result, error) {
+	request := requests.Request{
+		HTTP: c.Request, Scope: userOf(c).ID, Key: key,
+		Body: pickFields(formOf(c), storedFields...), ID: httpx.RequestID(c),
 	}
 	result, err := a.forms.Do(c.Request.Context(), request,
-		func(ctx context.Context, tx pgx.Tx, _ once.Key) (idempotency.Response, error) {
+		func(ctx context.Context, tx pgx.Tx, _ once.Key) (oncehttp.Response, error) {
 			return fn(ctx, tx)
 		})
 	if errors.Is(err, once.ErrFingerprint) {
@@ -74,8 +74,8 @@ func (a *Admin) submitWithKey(c *gin.Context, key string, fn formHandler) (idemp
 	return result, err
 }
 
-func redirectTo(location string) idempotency.Response {
-	return idempotency.Response{Status: http.StatusSeeOther, Location: location}
+func redirectTo(location string) oncehttp.Response {
+	return oncehttp.Response{Status: http.StatusSeeOther, Location: location}
 }
 
 func pickFields(form url.Values, names ...string) url.Values {

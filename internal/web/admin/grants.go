@@ -7,8 +7,8 @@ import (
 	"github.com/gin-gonic/gin"
 	"github.com/jackc/pgx/v5"
 
+	"once/oncehttp"
 	"shop/internal/backoffice/actions"
-	"shop/internal/idempotency"
 	"shop/internal/platform/apperr"
 	"shop/internal/web/httpx"
 	views "shop/templates/admin"
@@ -19,14 +19,14 @@ func (a *Admin) submitGrant(c *gin.Context, g actions.Grant) error {
 	form := formOf(c)
 	request := actions.GrantRequest{Grant: g, ID: form.Get(tokenField), Actor: actorOf(c), Reason: form.Get("reason")}
 	var granted actions.GrantResult
-	result, err := a.submit(c, func(ctx context.Context, tx pgx.Tx) (_ idempotency.Response, err error) {
+	result, err := a.submit(c, func(ctx context.Context, tx pgx.Tx) (_ oncehttp.Response, err error) {
 		switch granted, err = a.Actions.Grant(ctx, tx, request); {
 		case granted.AwaitingApproval:
 			return redirectTo(approvalURL(request.ID)), err
 		case !g.HasSecret():
 			return redirectTo(usersPath), err
 		}
-		return idempotency.Response{Status: http.StatusOK, Body: granted.KeyID}, err
+		return oncehttp.Response{Status: http.StatusOK, Body: granted.KeyID}, err
 	})
 
 	switch {
@@ -51,9 +51,9 @@ func (a *Admin) completeGrant(c *gin.Context) error {
 	}
 
 	var granted actions.GrantResult
-	complete := func(ctx context.Context, tx pgx.Tx) (_ idempotency.Response, err error) {
+	complete := func(ctx context.Context, tx pgx.Tx) (_ oncehttp.Response, err error) {
 		granted, err = a.Actions.CompleteGrant(ctx, tx, r.ID, actorOf(c))
-		return idempotency.Response{Status: http.StatusOK, Body: granted.KeyID}, err
+		return oncehttp.Response{Status: http.StatusOK, Body: granted.KeyID}, err
 	}
 	return a.reauthenticated(c, r.Action.Label()+":", r.Grant.Access(), func() error {
 		result, err := a.submitWithKey(c, "complete", complete)
@@ -65,7 +65,7 @@ func (a *Admin) completeGrant(c *gin.Context) error {
 }
 
 // renderSecret shows a new password or API key in the first response only. A replay knows just the key's ID.
-func (a *Admin) renderSecret(c *gin.Context, g actions.Grant, result idempotency.Result, secret string) error {
+func (a *Admin) renderSecret(c *gin.Context, g actions.Grant, result oncehttp.Result, secret string) error {
 	keys, users := views.APIKeysView{NewSecret: secret}, views.UsersView{NewName: g.Name, NewPassword: secret}
 	if result.Replayed {
 		advice := "If you missed the secret, revoke " + result.Body + " and create another key."

@@ -9,10 +9,10 @@ import (
 	"github.com/gin-gonic/gin"
 	"github.com/jackc/pgx/v5"
 
+	"once/oncehttp"
 	"shop/internal/backoffice/actions"
 	"shop/internal/backoffice/audit"
 	"shop/internal/backoffice/auth"
-	"shop/internal/idempotency"
 	"shop/internal/orders"
 	"shop/internal/web/httpx"
 	views "shop/templates/admin"
@@ -69,7 +69,7 @@ func (a *Admin) updateProduct(c *gin.Context) error {
 		return audit.Fields{"price": p.Price.Format(), "stock": p.Stock, "active": p.Active}
 	}
 
-	result, err := a.submit(c, func(ctx context.Context, tx pgx.Tx) (idempotency.Response, error) {
+	result, err := a.submit(c, func(ctx context.Context, tx pgx.Tx) (oncehttp.Response, error) {
 		before, after, err := orders.EditProduct(ctx, tx, sku, shown, edited)
 		if err == nil && !after.Equal(before) {
 			_, err = actorOf(c).Audit(ctx, tx, audit.Entry{

@@ -8,9 +8,9 @@ import (
 
 	"once"
 	"once/onceadmin"
+	"once/oncehttp"
 	"shop/internal/backoffice/kinds"
 	"shop/internal/backoffice/stats"
-	"shop/internal/idempotency"
 	"shop/internal/orders"
 	"shop/internal/platform/money"
 	views "shop/templates/admin"
@@ -39,7 +39,7 @@ func replayFields(e onceadmin.ListedEvent) []field {
 
 	// A checkout form's subject is the merchant, but its stored redirect names the order.
 	subject := subjectCell(e.SubjectType, e.SubjectID)
-	if id, ok := strings.CutPrefix(decodeOrZero[idempotency.Response](e.Result).Location, "/orders/"); ok {
+	if id, ok := strings.CutPrefix(decodeOrZero[oncehttp.Response](e.Result).Location, "/orders/"); ok {
 		subject = subjectCell(orders.SubjectType, id)
 		subject.URL = "/admin/orders?q=" + id
 	}

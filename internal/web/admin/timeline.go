@@ -11,7 +11,7 @@ import (
 
 	"once"
 	"once/onceadmin"
-	"shop/internal/idempotency"
+	"once/oncehttp"
 	"shop/internal/jobs"
 	"shop/internal/orders"
 	"shop/internal/outbox"
@@ -19,6 +19,7 @@ import (
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/apperr"
 	"shop/internal/receipts"
+	"shop/internal/requests"
 	views "shop/templates/admin"
 	"shop/templates/ui"
 )
@@ -192,7 +193,7 @@ func (t *timeline) addMessage(m outbox.Entry) {
 }
 
 func storesRequest(op once.Operation) bool {
-	return op.Kind == idempotency.RequestKind || op.Kind == idempotency.FormKind
+	return op.Kind == requests.RequestKind || op.Kind == requests.FormKind
 }
 
 // addRequest adds the HTTP request that created a message, with a link to its stored response.
@@ -209,7 +210,7 @@ func (t *timeline) addRequest(ctx context.Context, m outbox.Entry) error {
 	if i := slices.IndexFunc(ops, storesRequest); i >= 0 {
 		op := ops[i]
 		e.At, e.Title, e.URL = op.CreatedAt, operationLabel(op), operationURL(op.Key)
-		e.Note = decodeOrZero[idempotency.Identity](op.Identity).Endpoint
+		e.Note = decodeOrZero[oncehttp.Identity](op.Identity).Endpoint
 		e.Facts = []string{op.SubjectType + " " + op.SubjectID}
 	}
 	t.add(e)
@@ -218,7 +219,7 @@ func (t *timeline) addRequest(ctx context.Context, m outbox.Entry) error {
 
 // addRequestResult links a stored request to the order that it created or changed.
 func (t *timeline) addRequestResult(ctx context.Context, op once.Operation) error {
-	requestID := decodeOrZero[idempotency.Response](op.Result).RequestID // empty once the response is purged
+	requestID := decodeOrZero[oncehttp.Response](op.Result).RequestID // empty once the response is purged
 	if !storesRequest(op) || requestID == "" {
 		return nil
 	}

@@ -10,10 +10,10 @@ import (
 	"github.com/gin-gonic/gin"
 	"github.com/jackc/pgx/v5"
 
+	"once/oncehttp"
 	"shop/internal/backoffice/actions"
 	"shop/internal/backoffice/audit"
 	"shop/internal/backoffice/auth"
-	"shop/internal/idempotency"
 	"shop/internal/platform/apperr"
 	"shop/internal/web/httpx"
 	views "shop/templates/admin"
@@ -90,7 +90,7 @@ func (a *Admin) updateUser(c *gin.Context) error {
 
 // submitUserForm applies, once, a change that grants no access.
 func (a *Admin) submitUserForm(c *gin.Context, change func(context.Context, *auth.Store) error) error {
-	result, err := a.submit(c, func(ctx context.Context, tx pgx.Tx) (idempotency.Response, error) {
+	result, err := a.submit(c, func(ctx context.Context, tx pgx.Tx) (oncehttp.Response, error) {
 		return redirectTo(usersPath), change(ctx, a.Auth.WithTx(tx))
 	})
 	if err != nil {

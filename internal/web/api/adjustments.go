@@ -13,8 +13,8 @@ import (
 
 	"once"
 	"once/onceadmin"
+	"once/oncehttp"
 	"shop/internal/backoffice/auth"
-	"shop/internal/idempotency"
 	"shop/internal/payments"
 	"shop/internal/web/live"
 )
@@ -51,7 +51,7 @@ func (a *API) adjustCharge(
 	return func(c *gin.Context, cred auth.Credential) error {
 		charge, orderID, lookupErr := a.ownedCharge(c.Request.Context(), cred.Merchant, c.Param("id"))
 		var req adjustment
-		apply := func(ctx context.Context, tx pgx.Tx, _ once.Key) (none idempotency.Response, _ error) {
+		apply := func(ctx context.Context, tx pgx.Tx, _ once.Key) (none oncehttp.Response, _ error) {
 			if utf8.RuneCountInString(req.Reason) > 500 {
 				return none, invalidField("reason", "Must be at most 500 characters.")
 			}
@@ -79,7 +79,7 @@ func (a *API) adjustCharge(
 // adjustmentSeed identifies a request by its payment instead of its URL. An initial charge's URL depends on the
 // attempt, and after a restore another attempt can adopt the payment. The ID's prefix distinguishes the actions.
 func adjustmentSeed(c *gin.Context, merchant, orderID string, charge payments.Charge) (once.Key, error) {
-	key, err := idempotency.ParseKey(c.Request.Header.Values(idempotency.Header))
+	key, err := oncehttp.ParseKey(c.Request.Header.Values(oncehttp.Header))
 	if err != nil {
 		return "", err
 	}

@@ -18,13 +18,14 @@ import (
 	"golang.org/x/time/rate"
 
 	"once"
+	"once/oncehttp"
 	"shop/internal/backoffice/auth"
-	"shop/internal/idempotency"
 	"shop/internal/orders"
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/installation"
 	"shop/internal/platform/ratelimit"
 	"shop/internal/platform/secrets"
+	"shop/internal/requests"
 	"shop/internal/web/httpx"
 	"shop/internal/web/live"
 	"shop/internal/webhooks"
@@ -69,7 +70,7 @@ type API struct {
 	Config
 	Deps
 	keys     *auth.KeyChecker
-	requests *idempotency.Store
+	requests *requests.Store
 	limiter  *ratelimit.Limiter
 	polls    pollSlots
 }
@@ -82,10 +83,9 @@ func New(c Config, d Deps) *API {
 		Config: c,
 		Deps:   d,
 		keys:   auth.NewKeyChecker(d.Auth),
-		requests: idempotency.NewStore(d.Ops, idempotency.Options{
-			ScopeType: ScopeType, TTL: cmp.Or(c.KeyTTL, 24*time.Hour), MaxWait: c.KeyWait, BindKeys: true,
-			PrivateFields: []string{"email", "name", "shipping_address", "reason"},
-		}),
+		requests: requests.NewStore(d.Ops, &oncehttp.Options{
+			Kind: requests.RequestKind, ScopeType: ScopeType, TTL: c.KeyTTL, MaxWait: c.KeyWait, BindKeys: true,
+		}, "email", "name", "shipping_address", "reason"),
 		limiter: ratelimit.New(c.Limits.Rate, c.Limits.Burst),
 		polls:   pollSlots{byKey: map[string]int{}},
 	}

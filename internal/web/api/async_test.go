@@ -38,7 +38,7 @@ func TestLongPoll_TimeoutStoresCurrentState(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t, options{noWorker: true})
 	first := e.post("/orders?wait=50ms", "k", orderJSON).expect(http.StatusCreated).expectState("placed")
-	require.Zero(t, e.count(`SELECT count(*) FROM operations WHERE result ? 'provisional'`))
+	require.Zero(t, e.count(`SELECT count(*) FROM operations WHERE result -> 'metadata' ? 'provisional'`))
 	e.post("/orders", "k", orderJSON).expectReplayOf(first)
 }
 

@@ -11,8 +11,8 @@ import (
 
 	"once"
 	"once/onceadmin"
+	"once/oncehttp"
 	"shop/internal/backoffice/auth"
-	"shop/internal/idempotency"
 	"shop/internal/payments"
 	"shop/internal/web/live"
 )
@@ -64,7 +64,7 @@ func (a *API) chargeBody(c payments.Charge, orderID string) chargeBody {
 func (a *API) createCharge(c *gin.Context, cred auth.Credential) error {
 	order, lookupErr := a.Orders.MerchantOrder(c.Request.Context(), cred.Merchant, c.Param("id"))
 	var req chargeRequest
-	apply := func(ctx context.Context, tx pgx.Tx, key once.Key) (none idempotency.Response, _ error) {
+	apply := func(ctx context.Context, tx pgx.Tx, key once.Key) (none oncehttp.Response, _ error) {
 		method, err := a.paymentMethod(req.PaymentMethod)
 		if err != nil {
 			return none, err

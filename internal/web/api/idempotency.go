@@ -14,34 +14,38 @@ import (
 
 	"once"
 	"once/onceadmin"
+	"once/oncehttp"
 	"shop/internal/backoffice/auth"
-	"shop/internal/idempotency"
 	"shop/internal/payments"
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/jsonbody"
+	"shop/internal/requests"
 	"shop/internal/web/httpx"
 )
+
+// provisional marks, in its metadata, a stored response that finalize will replace before it is sent.
+const provisional = "provisional"
 
 // mutation describes a POST endpoint.
 type mutation struct {
 	input        any      // receives the decoded body
 	optionalBody bool     // an empty body means {}
-	publicFields []string // see idempotency.Request.PublicFields
+	publicFields []string // see requests.Request.PublicFields
 	// lookupErr is the result of loading the object in the path. Like a validation error, it applies only to a new
 	// request: a retry is replayed even if the object has since been deleted.
 	lookupErr error
-	apply     idempotency.Handler
+	apply     oncehttp.Handler
 	poll      reader // reads the object at the response's Location; nil if the endpoint is synchronous
 }
 
 // mutate applies m once per Idempotency-Key and sends the stored response.
 func (a *API) mutate(c *gin.Context, cred auth.Credential, m mutation) error {
-	key, err := idempotency.ParseKey(c.Request.Header.Values(idempotency.Header))
-	if invalid, ok := errors.AsType[*apperr.Error](err); ok {
+	key, err := oncehttp.ParseKey(c.Request.Header.Values(oncehttp.Header))
+	if invalid, ok := errors.AsType[*oncehttp.Error](err); ok {
 		invalid.Message += " See /api#idempotency."
 	}
 	if err != nil {
-		return err
+		return requests.AppError(err)
 	}
 	wait, err := preferredWait(c)
 	if err != nil {
@@ -51,26 +55,28 @@ func (a *API) mutate(c *gin.Context, cred auth.Credential, m mutation) error {
 	if err != nil {
 		return err
 	}
-	request := idempotency.Request{
-		Identity: idempotency.Identity{Scope: cred.Merchant, Endpoint: "POST " + c.Request.URL.Path, Key: key},
-		Body:     body, ID: httpx.RequestID(c), PublicFields: m.publicFields,
+	request := requests.Request{
+		HTTP: c.Request, Scope: cred.Merchant, Key: key,
+		Body: json.RawMessage(body), ID: httpx.RequestID(c), PublicFields: m.publicFields,
 	}
 
 	result, err := a.requests.Do(c.Request.Context(), request,
-		func(ctx context.Context, tx pgx.Tx, key once.Key) (idempotency.Response, error) {
+		func(ctx context.Context, tx pgx.Tx, key once.Key) (oncehttp.Response, error) {
 			if err := cmp.Or(m.lookupErr, decode(body, m.input)); err != nil {
-				return idempotency.Response{}, err
+				return oncehttp.Response{}, err
 			}
 			response, err := m.apply(ctx, tx, key)
 			if isRefusal(err) {
 				status, problem := httpx.Problem(err, request.ID)
-				return idempotency.Response{Status: status, ContentType: httpx.ProblemType, Body: string(problem)}, nil
+				return oncehttp.Response{Status: status, ContentType: httpx.ProblemType, Body: string(problem)}, nil
 			}
-			response.Provisional = wait > 0 && m.poll != nil
+			if wait > 0 && m.poll != nil {
+				response.Metadata = map[string]string{provisional: "true"}
+			}
 			return response, err
 		})
-	if location := idempotency.BoundLocation(err); location != "" {
-		c.Header("Location", location)
+	if e, ok := errors.AsType[*oncehttp.Error](err); ok && e.Location != "" {
+		c.Header("Location", e.Location)
 	}
 	if err != nil {
 		return err
@@ -79,7 +85,7 @@ func (a *API) mutate(c *gin.Context, cred auth.Credential, m mutation) error {
 		a.Wake()
 	}
 
-	if result.Provisional {
+	if result.Metadata[provisional] != "" {
 		if result.Response, err = a.finalize(c, cred, result, wait, m.poll); err != nil {
 			return err
 		}
@@ -101,7 +107,8 @@ func (m mutation) readBody(c *gin.Context) ([]byte, error) {
 	if len(raw) == 0 && m.optionalBody {
 		raw = []byte("{}")
 	}
-	return idempotency.CanonicalBody(raw)
+	body, err := oncehttp.CanonicalBody(raw)
+	return body, requests.AppError(err)
 }
 
 // isRefusal reports whether a valid request was refused because of the current state. Refusals are stored and
@@ -116,10 +123,10 @@ func isRefusal(err error) bool {
 // finalize replaces a provisional response with the result of a long poll. The first replacement wins, so all
 // clients see the same response. A crash before that leaves it provisional, and the next retry finalizes it.
 func (a *API) finalize(
-	c *gin.Context, cred auth.Credential, result idempotency.Result, wait time.Duration, read reader,
-) (stored idempotency.Response, err error) {
+	c *gin.Context, cred auth.Credential, result oncehttp.Result, wait time.Duration, read reader,
+) (stored oncehttp.Response, err error) {
 	final := result.Response
-	final.Provisional = false
+	final.Metadata = nil
 	if wait > 0 {
 		body, err := a.longPoll(c, cred, wait, read, path.Base(final.Location))
 		if err != nil {
@@ -144,7 +151,7 @@ func (a *API) deriveID(prefix string, key once.Key) string {
 	return a.Installation.DeriveID(prefix, string(key))
 }
 
-func jsonResponse(status int, location string, value any) (idempotency.Response, error) {
+func jsonResponse(status int, location string, value any) (oncehttp.Response, error) {
 	body, err := json.Marshal(value)
-	return idempotency.Response{Status: status, ContentType: contentType, Location: location, Body: string(body)}, err
+	return oncehttp.Response{Status: status, ContentType: contentType, Location: location, Body: string(body)}, err
 }

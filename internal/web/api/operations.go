@@ -11,9 +11,9 @@ import (
 
 	"once"
 	"once/onceadmin"
-	"shop/internal/idempotency"
 	"shop/internal/orders"
 	"shop/internal/payments"
+	"shop/internal/requests"
 	"shop/internal/web/live"
 	"shop/internal/webhooks"
 )
@@ -101,7 +101,7 @@ func (a *API) ownedOperation(
 		orderID, err = a.ownedOrderID(ctx, merchant, number)
 	case op.SubjectType == webhooks.EndpointSubject:
 		_, err = a.ownedEndpoint(ctx, merchant, op.SubjectID)
-	case op.Kind != idempotency.RequestKind || op.SubjectID != merchant:
+	case op.Kind != requests.RequestKind || op.SubjectID != merchant:
 		err = missing
 	}
 	return op, orderID, replaceNotFound(err, missing)

@@ -12,8 +12,8 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"once"
+	"once/oncehttp"
 	"shop/internal/backoffice/auth"
-	"shop/internal/idempotency"
 	"shop/internal/orders"
 	"shop/internal/payments"
 	"shop/internal/platform/apperr"
@@ -75,7 +75,7 @@ func orderPath(publicID string) string { return Base + "/orders/" + publicID }
 
 func (a *API) createOrder(c *gin.Context, cred auth.Credential) error {
 	var req orderRequest
-	apply := func(ctx context.Context, tx pgx.Tx, key once.Key) (none idempotency.Response, _ error) {
+	apply := func(ctx context.Context, tx pgx.Tx, key once.Key) (none oncehttp.Response, _ error) {
 		method, err := a.paymentMethod(req.PaymentMethod)
 		if err != nil {
 			return none, err

@@ -10,8 +10,8 @@ import (
 
 	"once"
 	"once/onceadmin"
+	"once/oncehttp"
 	"shop/internal/backoffice/auth"
-	"shop/internal/idempotency"
 	"shop/internal/orders"
 	"shop/internal/payments"
 	"shop/internal/web/live"
@@ -41,7 +41,7 @@ func newShipmentBody(o orders.Order) *shipmentBody {
 func (a *API) shipOrder(c *gin.Context, cred auth.Credential) error {
 	order, lookupErr := a.Orders.MerchantOrder(c.Request.Context(), cred.Merchant, c.Param("id"))
 	req := payments.ShipmentRequest{OrderID: order.ID, Actor: actorPrefix + cred.ID, Source: onceadmin.SourceHTTP}
-	apply := func(ctx context.Context, tx pgx.Tx, _ once.Key) (none idempotency.Response, _ error) {
+	apply := func(ctx context.Context, tx pgx.Tx, _ once.Key) (none oncehttp.Response, _ error) {
 		updated, _, err := payments.RequestShipment(ctx, tx, a.Ops, req)
 		if err != nil {
 			return none, err

@@ -11,8 +11,8 @@ import (
 
 	"once"
 	"once/onceadmin"
+	"once/oncehttp"
 	"shop/internal/backoffice/auth"
-	"shop/internal/idempotency"
 	"shop/internal/platform/apperr"
 	"shop/internal/webhooks"
 )
@@ -68,13 +68,13 @@ func (a *API) createEndpoint(c *gin.Context, cred auth.Credential) error {
 		Types   []string `json:"types"`
 		Contact string   `json:"contact"`
 	}
-	apply := func(ctx context.Context, tx pgx.Tx, key once.Key) (idempotency.Response, error) {
+	apply := func(ctx context.Context, tx pgx.Tx, key once.Key) (oncehttp.Response, error) {
 		endpoint, err := webhooks.Register(ctx, tx, a.Guard, webhooks.Registration{
 			ID: a.deriveID("we", key), Merchant: cred.Merchant, Box: a.Box,
 			URL: req.URL, Types: req.Types, Contact: req.Contact,
 		})
 		if err != nil {
-			return idempotency.Response{}, err
+			return oncehttp.Response{}, err
 		}
 		return jsonResponse(http.StatusCreated, endpointPath(endpoint.ID), newEndpointBody(endpoint))
 	}
@@ -137,10 +137,10 @@ func (a *API) deleteEndpoint(c *gin.Context, cred auth.Credential) error {
 
 func (a *API) enableEndpoint(c *gin.Context, cred auth.Credential) error {
 	endpoint, lookupErr := a.ownedEndpoint(c.Request.Context(), cred.Merchant, c.Param("id"))
-	apply := func(ctx context.Context, tx pgx.Tx, _ once.Key) (idempotency.Response, error) {
+	apply := func(ctx context.Context, tx pgx.Tx, _ once.Key) (oncehttp.Response, error) {
 		enabled, err := webhooks.Enable(ctx, tx, endpoint.ID)
 		if err != nil {
-			return idempotency.Response{}, err
+			return oncehttp.Response{}, err
 		}
 		return jsonResponse(http.StatusOK, endpointPath(enabled.ID), newEndpointBody(enabled))
 	}
@@ -152,11 +152,11 @@ func (a *API) createRedelivery(c *gin.Context, cred auth.Credential) error {
 	var req struct {
 		Event string `json:"event"`
 	}
-	apply := func(ctx context.Context, tx pgx.Tx, key once.Key) (idempotency.Response, error) {
+	apply := func(ctx context.Context, tx pgx.Tx, key once.Key) (oncehttp.Response, error) {
 		r := webhooks.Redelivery{ID: a.deriveID("rdl", key), Endpoint: endpoint.ID, Event: req.Event}
 		delivery, err := webhooks.RequestRedelivery(ctx, tx, a.Ops, onceadmin.SourceHTTP, r)
 		if err != nil {
-			return idempotency.Response{}, replaceNotFound(err, invalidField("event", "Unknown event ID."))
+			return oncehttp.Response{}, replaceNotFound(err, invalidField("event", "Unknown event ID."))
 		}
 		body := redeliveryBody(r, delivery, once.Pending)
 		return jsonResponse(http.StatusAccepted, operationPath(delivery), body)

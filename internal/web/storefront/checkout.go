@@ -16,11 +16,12 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"once"
-	"shop/internal/idempotency"
+	"once/oncehttp"
 	"shop/internal/orders"
 	"shop/internal/payments"
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/money"
+	"shop/internal/requests"
 	"shop/internal/web/httpx"
 	"shop/internal/web/lab"
 	views "shop/templates/storefront"
@@ -44,10 +45,10 @@ func (s *storefront) placeOrder(c *gin.Context) error {
 		return s.rejectCheckout(c, form, err)
 	}
 
-	place := func(ctx context.Context, tx pgx.Tx, key once.Key) (idempotency.Response, error) {
+	place := func(ctx context.Context, tx pgx.Tx, key once.Key) (oncehttp.Response, error) {
 		checkout.PublicID = s.orderID(key, checkout.Buyer)
 		if err := s.countAttempt(ctx, c, tx, checkout.PublicID, 1); err != nil {
-			return idempotency.Response{}, err
+			return oncehttp.Response{}, err
 		}
 		order, err := s.Orders.PlaceCart(ctx, tx, checkout)
 		if err == nil && s.Scenarios != nil {
@@ -56,7 +57,8 @@ func (s *storefront) placeOrder(c *gin.Context) error {
 		}
 		return redirectTo(order), err
 	}
-	location, err := s.submit(c, checkout.CheckoutToken, form, place)
+	// A key cannot be empty. Without a token, place finds that the form matches no cart, and nothing is stored.
+	location, err := s.submit(c, cmp.Or(checkout.CheckoutToken, "missing"), form, place)
 	if errors.Is(err, errStaleForm) { // a second tab, with another card or address
 		order, err := s.Orders.OrderByCheckoutToken(c.Request.Context(), checkout.CheckoutToken)
 		if err != nil {
@@ -104,12 +106,12 @@ func (s *storefront) retryPayment(c *gin.Context, order orders.Order) error {
 	}
 
 	attempt := parseInt(form.Get("attempt"))
-	retry := func(ctx context.Context, tx pgx.Tx, _ once.Key) (idempotency.Response, error) {
+	retry := func(ctx context.Context, tx pgx.Tx, _ once.Key) (oncehttp.Response, error) {
 		// Lock the attempt counter before the products, as placeOrder does, or the two could deadlock.
 		limitErr := s.countAttempt(ctx, c, tx, order.PublicID, attempt+1)
 		started, err := payments.RequestRetry(ctx, tx, s.Ops, s.Orders, order, attempt, method)
 		if !started {
-			return idempotency.Response{}, cmp.Or(err, errStaleForm)
+			return oncehttp.Response{}, cmp.Or(err, errStaleForm)
 		}
 		return redirectTo(order), limitErr
 	}
@@ -128,7 +130,7 @@ func (s *storefront) retryPayment(c *gin.Context, order orders.Order) error {
 
 // submit runs handler once per key and returns the stored redirect. It returns errStaleForm if the key was used with
 // another buyer or card. A handler error stores nothing, so the shopper can correct the form and submit it again.
-func (s *storefront) submit(c *gin.Context, key string, form url.Values, handler idempotency.Handler) (string, error) {
+func (s *storefront) submit(c *gin.Context, key string, form url.Values, handler oncehttp.Handler) (string, error) {
 	// The body is stored, so it holds only the fields that identify the buyer and the card token.
 	body := map[string]string{"payment": cmp.Or(form.Get("confirmation_token"), form.Get("payment_method"))}
 	for _, name := range []string{"name", "email"} {
@@ -140,15 +142,13 @@ func (s *storefront) submit(c *gin.Context, key string, form url.Values, handler
 		body["address"] = fmt.Sprintf("%q", parseAddress(form))
 	}
 
-	result, err := s.runThrottled(c, idempotency.Request{
-		Identity: idempotency.Identity{Scope: orders.DefaultMerchant, Endpoint: "POST " + c.Request.URL.Path, Key: key},
-		Body:     body,
-		ID:       httpx.RequestID(c),
+	result, err := s.runThrottled(c, requests.Request{
+		HTTP: c.Request, Scope: orders.DefaultMerchant, Key: key, Body: body, ID: httpx.RequestID(c),
 	}, handler)
 	switch appErr, ok := errors.AsType[*apperr.Error](err); {
-	case ok && appErr.Type == idempotency.TypeKeyReused:
+	case ok && appErr.Type == oncehttp.CodeKeyReused:
 		return "", errStaleForm
-	case ok && appErr.Type == idempotency.TypeKeyInUse:
+	case ok && appErr.Type == oncehttp.CodeKeyInUse:
 		return "", apperr.New(apperr.Unavailable, "The first submission is still running.").WithCause(err)
 	case err != nil:
 		return "", err
@@ -157,8 +157,8 @@ func (s *storefront) submit(c *gin.Context, key string, form url.Values, handler
 	return result.Location, nil
 }
 
-func redirectTo(order orders.Order) idempotency.Response {
-	return idempotency.Response{Status: http.StatusSeeOther, Location: orderURL(order.PublicID)}
+func redirectTo(order orders.Order) oncehttp.Response {
+	return oncehttp.Response{Status: http.StatusSeeOther, Location: orderURL(order.PublicID)}
 }
 
 func (s *storefront) redirectStaleForm(c *gin.Context, order orders.Order) error {

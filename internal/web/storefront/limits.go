@@ -11,13 +11,14 @@ import (
 	"github.com/gin-gonic/gin"
 	"github.com/jackc/pgx/v5"
 
-	"shop/internal/idempotency"
+	"once/oncehttp"
 	"shop/internal/payments"
 	"shop/internal/platform/alerts"
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/backoff"
 	"shop/internal/platform/postgres"
 	"shop/internal/platform/ratelimit"
+	"shop/internal/requests"
 	"shop/templates/ui"
 )
 
@@ -62,8 +63,8 @@ func (s *storefront) countAttempt(ctx context.Context, c *gin.Context, tx pgx.Tx
 
 // runThrottled runs a form whose handler calls countAttempt. It holds no transaction while it waits.
 func (s *storefront) runThrottled(
-	c *gin.Context, request idempotency.Request, handler idempotency.Handler,
-) (idempotency.Result, error) {
+	c *gin.Context, request requests.Request, handler oncehttp.Handler,
+) (oncehttp.Result, error) {
 	ctx := c.Request.Context()
 	for retries := 0; ; retries++ {
 		result, err := s.forms.Do(ctx, request, handler)

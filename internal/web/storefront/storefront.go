@@ -17,12 +17,13 @@ import (
 	"golang.org/x/time/rate"
 
 	"once"
-	"shop/internal/idempotency"
+	"once/oncehttp"
 	"shop/internal/orders"
 	"shop/internal/payments"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/installation"
 	"shop/internal/platform/ratelimit"
+	"shop/internal/requests"
 	"shop/internal/web/httpx"
 	"shop/internal/web/lab"
 	"shop/internal/web/live"
@@ -57,7 +58,7 @@ type Deps struct {
 type storefront struct {
 	Config
 	Deps
-	forms        *idempotency.Store
+	forms        *requests.Store
 	networkLimit *ratelimit.Limiter // forms per IPv4 address or IPv6 /64
 	siteLimit    *ratelimit.Limiter // forms per IPv6 /48
 	checkLimit   *ratelimit.Limiter // status checks per charge
@@ -70,10 +71,9 @@ func Register(r gin.IRouter, k *httpx.Kit, config Config, deps Deps) {
 	s := &storefront{
 		Config: config,
 		Deps:   deps,
-		forms: idempotency.NewStore(deps.Ops, idempotency.Options{
-			Kind: idempotency.FormKind, ScopeType: "merchant", MaxWait: 10 * time.Second,
-			PrivateFields: []string{"email", "name", "address", "payment"},
-		}),
+		forms: requests.NewStore(deps.Ops, &oncehttp.Options{
+			Kind: requests.FormKind, ScopeType: "merchant", TTL: oncehttp.Forever, MaxWait: 10 * time.Second,
+		}, "email", "name", "address", "payment"),
 		networkLimit: ratelimit.New(1, 60),
 		siteLimit:    ratelimit.New(2, 240),
 		checkLimit:   ratelimit.New(rate.Every(5*time.Second), 2),

@@ -1,4 +1,4 @@
-package idempotency
+package requests
 
 import (
 	"encoding/json"

@@ -1,33 +1,39 @@
-package idempotency_test
+package oncehttp_test
 
 import (
+	"context"
 	"fmt"
+	"log"
 	"net/http"
 	"net/http/httptest"
 	"strings"
-	"time"
 
 	"github.com/jackc/pgx/v5"
 
 	"once"
-	"shop/internal/dev/testutil/dbtest"
-	"shop/internal/idempotency"
-	"shop/internal/platform/fault"
-	"shop/internal/platform/postgres"
+	"once/internal/testdb"
+	"once/oncehttp"
+	"once/oncemigrate"
 )
 
 func ExampleMiddleware() {
-	pool, drop := dbtest.ForExample()
+	ctx := context.Background()
+	pool, drop, err := testdb.Create(ctx) // use your own pool
+	if err != nil {
+		log.Panic(err)
+	}
 	defer drop()
-	ops := once.NewClient(pool, &once.Config{InTx: postgres.InTx, Hook: fault.Hook})
-	store := idempotency.NewStore(ops, idempotency.Options{TTL: 24 * time.Hour})
+	if err := oncemigrate.Up(ctx, pool, ""); err != nil {
+		log.Panic(err)
+	}
+	store := oncehttp.NewStore(once.NewClient(pool, nil), nil)
 
 	account := func(*http.Request) string { return "acct_1" }
 	create := func(w http.ResponseWriter, _ *http.Request, _ pgx.Tx, _ once.Key) {
 		fmt.Println("creating the transfer") // make the change in the transaction
 		w.WriteHeader(http.StatusCreated)
 	}
-	handler := idempotency.Middleware(store, account, create)
+	handler := oncehttp.Middleware(store, account, create)
 
 	for _, body := range []string{`{"amount":500}`, `{"amount":500}`, `{"amount":900}`} {
 		r := httptest.NewRequest(http.MethodPost, "/transfers", strings.NewReader(body))

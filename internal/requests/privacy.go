@@ -1,4 +1,4 @@
-package idempotency
+package requests
 
 import (
 	"context"
@@ -9,8 +9,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"once"
 	"once/onceadmin"
+	"once/oncehttp"
 )
 
 // erasedValue replaces the hash of a private field, against which guesses could be tested. It matches any value.
@@ -21,19 +21,20 @@ var hashedValue = regexp.MustCompile(`(":\s*)"sha256:[0-9a-f]{64}"`)
 // storedBody returns r.Body with its private fields hashed. The key is the salt, so equal values in two requests
 // cannot be linked.
 func (s *Store) storedBody(r Request) ([]byte, error) {
-	body, err := once.Canonical(r.Body)
+	raw, err := json.Marshal(r.Body)
 	if err != nil {
-		return nil, fmt.Errorf("encoding the body of %s: %w", r.Endpoint, err)
+		return nil, fmt.Errorf("encoding the body of %s: %w", r.HTTP.URL.Path, err)
 	}
-	if len(s.opts.PrivateFields) == 0 || body[0] != '{' {
-		return body, nil
+	body, invalid := oncehttp.CanonicalBody(raw)
+	if invalid != nil || body[0] != '{' {
+		return raw, nil //nolint:nilerr // the library stores only a hash of such a body
 	}
 
 	var members map[string]json.RawMessage
 	if err := json.Unmarshal(body, &members); err != nil {
-		return nil, fmt.Errorf("decoding the body of %s: %w", r.Endpoint, err)
+		return nil, fmt.Errorf("decoding the body of %s: %w", r.HTTP.URL.Path, err)
 	}
-	for _, name := range s.opts.PrivateFields {
+	for _, name := range s.privateFields {
 		if value, ok := members[name]; ok {
 			members[name] = fmt.Appendf(nil, `"sha256:%x"`, sha256.Sum256(append([]byte(r.Key), value...)))
 		}
@@ -42,21 +43,22 @@ func (s *Store) storedBody(r Request) ([]byte, error) {
 }
 
 // eraseLike erases the private fields of body that are erased in original, and reports whether there were any.
-func (s *Store) eraseLike(original, body []byte) (members map[string]json.RawMessage, erased bool) {
-	var stored map[string]json.RawMessage
+func (s *Store) eraseLike(original, body []byte) (masked []byte, erased bool) {
+	var stored, members map[string]json.RawMessage
 	if json.Unmarshal(original, &stored) != nil || json.Unmarshal(body, &members) != nil {
 		return nil, false // only objects have private fields
 	}
-	for _, name := range s.opts.PrivateFields {
+	for _, name := range s.privateFields {
 		if string(stored[name]) == erasedValue && members[name] != nil {
 			members[name], erased = stored[name], true
 		}
 	}
-	return members, erased
+	masked, err := json.Marshal(members)
+	return masked, erased && err == nil
 }
 
 // Erase removes the hashes of private fields from each request whose response mentions one of ids, and rewrites the
-// response body of those of RequestKind. A retry is still recognized, and receives the new body.
+// response body of API requests. A retry is still recognized, and receives the new body.
 func Erase(ctx context.Context, tx pgx.Tx, ids []string, rewrite func(body string) (string, error)) error {
 	commands := onceadmin.NewCommands(tx)
 	ops, err := commands.LockResults(ctx, []string{RequestKind, FormKind}, ids)
@@ -65,20 +67,20 @@ func Erase(ctx context.Context, tx pgx.Tx, ids []string, rewrite func(body strin
 	}
 	for _, op := range ops {
 		params := hashedValue.ReplaceAll(op.Params, []byte("${1}"+erasedValue))
-		if err := commands.ReplaceParams(ctx, op.Key, params); err != nil {
+		if err := commands.ReplaceParams(ctx, op.Key, json.RawMessage(params)); err != nil {
 			return err
 		}
 		if op.Kind != RequestKind {
 			continue
 		}
-		var response Response
+		var response oncehttp.Response
 		if err := json.Unmarshal(op.Result, &response); err != nil {
 			return fmt.Errorf("decoding the stored response of %s: %w", op.Key, err)
 		}
 		if response.Body, err = rewrite(response.Body); err != nil {
 			return fmt.Errorf("rewriting the stored response of %s: %w", op.Key, err)
 		}
-		if _, err := commands.SwapResult(ctx, op.Key, []byte(op.Result), response); err != nil {
+		if _, err := commands.SwapResult(ctx, op.Key, op.Result, response); err != nil {
 			return err
 		}
 	}

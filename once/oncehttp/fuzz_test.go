@@ -1,18 +1,18 @@
-package idempotency_test
+package oncehttp_test
 
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
-	"shop/internal/idempotency"
-	"shop/internal/platform/apperr"
+	"once/oncehttp"
 )
 
-// ParseKey returns either a Malformed error or a printable key that round-trips through quoting.
+// ParseKey returns either an error or a printable key that round-trips through quoting.
 func FuzzParseKey(f *testing.F) {
 	for _, seed := range []string{
 		"", "k", `"k"`, `"a\"b"`, `"a\\b"`, `"a`, `"a";p=1`, "a b", "\x00", "κ", strings.Repeat("k", 256), ` "x" `,
@@ -21,9 +21,9 @@ func FuzzParseKey(f *testing.F) {
 		f.Add(seed)
 	}
 	f.Fuzz(func(t *testing.T, value string) {
-		key, err := idempotency.ParseKey([]string{value})
+		key, err := oncehttp.ParseKey([]string{value})
 		if err != nil {
-			require.Equal(t, apperr.Malformed, apperr.KindOf(err))
+			require.Equal(t, oncehttp.CodeKeyMalformed, codeOf(err))
 			require.Contains(t, err.Error(), "Idempotency-Key")
 			require.Empty(t, key)
 			return
@@ -34,7 +34,7 @@ func FuzzParseKey(f *testing.F) {
 			require.True(t, c >= 0x20 && c <= 0x7e, "%q", key)
 		}
 		quoted := `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace(key) + `"`
-		again, err := idempotency.ParseKey([]string{quoted})
+		again, err := oncehttp.ParseKey([]string{quoted})
 		require.NoError(t, err)
 		require.Equal(t, key, again)
 	})
@@ -50,17 +50,13 @@ func FuzzCanonicalBody(f *testing.F) {
 		f.Add([]byte(seed))
 	}
 	f.Fuzz(func(t *testing.T, raw []byte) {
-		canonical, err := idempotency.CanonicalBody(raw)
+		canonical, err := oncehttp.CanonicalBody(raw)
 		if err != nil {
-			require.Equal(t, apperr.Malformed, apperr.KindOf(err), "%v", err)
+			require.Equal(t, oncehttp.CodeBodyMalformed, codeOf(err), "%v", err)
 			return
 		}
-		again, err := idempotency.CanonicalBody(canonical)
-		if err != nil { // 1e20 expands to an integer literal above 2^53, which is rejected.
-			require.ErrorContains(t, err, "exactly")
-			require.True(t, bytes.ContainsAny(raw, "eE"))
-			return
-		}
+		again, err := oncehttp.CanonicalBody(canonical)
+		require.NoError(t, err)
 		require.Equal(t, string(canonical), string(again))
 
 		var want, got any
@@ -70,8 +66,27 @@ func FuzzCanonicalBody(f *testing.F) {
 
 		var indented bytes.Buffer
 		require.NoError(t, json.Indent(&indented, raw, "  ", "\t"))
-		same, err := idempotency.CanonicalBody(indented.Bytes())
+		same, err := oncehttp.CanonicalBody(indented.Bytes())
 		require.NoError(t, err)
 		require.Equal(t, string(canonical), string(same))
 	})
+}
+
+func TestCanonicalBody_KeepsIntegersExact(t *testing.T) {
+	t.Parallel()
+	canonical, err := oncehttp.CanonicalBody([]byte(`[9007199254740993, 2.0, 1e3]`))
+	require.NoError(t, err)
+	require.Equal(t, `[9007199254740993,2,1000]`, string(canonical))
+
+	for _, tooLarge := range []string{`1e400`, `-1e400`, strings.Repeat("9", 400)} {
+		_, err := oncehttp.CanonicalBody([]byte(tooLarge))
+		require.ErrorContains(t, err, "too large")
+	}
+}
+
+func codeOf(err error) string {
+	if e, ok := errors.AsType[*oncehttp.Error](err); ok {
+		return e.Code
+	}
+	return ""
 }
