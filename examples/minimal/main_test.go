@@ -41,7 +41,7 @@ func TestService_SendsOnceWhenKilledMidEffect(t *testing.T) {
 	defer provider.Close()
 	defer markKilled()
 
-	process, url := start(t, databaseURL, "-provider", provider.URL, "-migrate")
+	process, url := start(t, databaseURL, "-provider", provider.URL)
 	id := post(t, url)
 	require.Eventually(t, func() bool { return len(keys) > 0 }, time.Minute, 10*time.Millisecond)
 	require.NoError(t, process.Kill())
@@ -50,7 +50,7 @@ func TestService_SendsOnceWhenKilledMidEffect(t *testing.T) {
 	_, url = start(t, databaseURL, "-provider", provider.URL)
 	require.Equal(t, id, post(t, url), "the client's retry is replayed")
 	require.Eventually(t, func() bool {
-		ops, err := onceadmin.NewQueries(pool).List(t.Context(), onceadmin.Filter{Kind: kind})
+		ops, err := onceadmin.NewQueries(pool).List(t.Context(), onceadmin.Filter{Kind: sendSMS.Name()})
 		return err == nil && len(ops) == 1 && ops[0].Succeeded()
 	}, time.Minute, 20*time.Millisecond)
 
