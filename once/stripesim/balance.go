@@ -136,8 +136,8 @@ type ledgerAccount struct {
 	Account string                  `json:"account"` // the key after sk_test_
 	ID      string                  `json:"id"`
 	Totals  map[string]*ledgerTotal `json:"totals"` // by currency
-	Charges []ledgerCharge          `json:"charges"`
-	Refunds []ledgerRefund          `json:"refunds"`
+	Charges []LedgerCharge          `json:"charges"`
+	Refunds []LedgerRefund          `json:"refunds"`
 }
 
 // ledgerTotal sums minor units of one currency.
@@ -148,7 +148,8 @@ type ledgerTotal struct {
 	Net      int64 `json:"net"`
 }
 
-type ledgerCharge struct {
+// LedgerCharge is a payment that has been captured.
+type LedgerCharge struct {
 	Charge        string            `json:"charge"`
 	PaymentIntent string            `json:"payment_intent"`
 	Amount        int64             `json:"amount"` // captured
@@ -158,7 +159,8 @@ type ledgerCharge struct {
 	Created       int64             `json:"created"`
 }
 
-type ledgerRefund struct {
+// LedgerRefund is a refund that has not failed.
+type LedgerRefund struct {
 	Refund        string            `json:"refund"`
 	Charge        string            `json:"charge"`
 	PaymentIntent string            `json:"payment_intent"`
@@ -176,8 +178,8 @@ func (a *account) ledger() ledgerAccount {
 		Account: a.name,
 		ID:      a.acct,
 		Totals:  map[string]*ledgerTotal{},
-		Charges: []ledgerCharge{},
-		Refunds: []ledgerRefund{},
+		Charges: []LedgerCharge{},
+		Refunds: []LedgerRefund{},
 	}
 	total := func(currency string) *ledgerTotal {
 		if l.Totals[currency] == nil {
@@ -193,7 +195,7 @@ func (a *account) ledger() ledgerAccount {
 		t.Charges++
 		t.Captured += ch.AmountCaptured
 		t.Net += ch.AmountCaptured
-		l.Charges = append(l.Charges, ledgerCharge{
+		l.Charges = append(l.Charges, LedgerCharge{
 			ch.ID, ch.PaymentIntent, ch.AmountCaptured, ch.CapturedAmountRefunded(), ch.Currency, ch.Metadata,
 			ch.Created,
 		})
@@ -206,7 +208,7 @@ func (a *account) ledger() ledgerAccount {
 		t := total(f.Currency)
 		t.Refunded += f.Amount
 		t.Net -= f.Amount
-		l.Refunds = append(l.Refunds, ledgerRefund{
+		l.Refunds = append(l.Refunds, LedgerRefund{
 			f.ID, f.Charge, deref(f.PaymentIntent), f.Amount, f.Currency, f.Metadata, f.Created,
 		})
 	}

@@ -1,6 +1,6 @@
 // Package stripesim simulates the card payment endpoints of Stripe's API, version 2023-10-16. It is stateful,
-// delivers webhooks and injects faults on demand, so payment code can be tested without a Stripe account. Create a
-// [Server] with [New], and post a [FaultRule] to /_sim/faults to inject failures.
+// delivers webhooks and injects faults on demand, so payment code can be tested without a Stripe account. In a test,
+// call [Start]. Elsewhere, create a [Server] with [New], and post a [FaultRule] to /_sim/faults to inject failures.
 //
 // An idempotency key is reserved before its request executes. The response is written in the same journal record
 // as the request's effects, so a crash keeps both or neither.
@@ -263,18 +263,21 @@ func (s *Server) moveClock(w http.ResponseWriter, r *http.Request) {
 		offset += by
 	}
 
-	s.clock.offset.Store(int64(offset))
-	n := int64(offset)
-	if err := s.journal.wait(s.save(outRecord{Clock: &n})); err != nil {
+	if err := s.setClock(offset); err != nil {
 		http.Error(w, err.Error(), http.StatusInternalServerError)
 		return
 	}
-	if err := s.runScheduled(); err != nil {
-		http.Error(w, err.Error(), http.StatusInternalServerError)
-		return
-	}
-
 	body.respond(w, r, s.serveClock)
+}
+
+// setClock sets how far the simulated time is ahead, and runs the changes that are then due.
+func (s *Server) setClock(offset time.Duration) error {
+	n := int64(offset)
+	s.clock.offset.Store(n)
+	if err := s.journal.wait(s.save(outRecord{Clock: &n})); err != nil {
+		return err
+	}
+	return s.runScheduled()
 }
 
 // tick runs scheduled changes at startup and then once a minute.

@@ -4,7 +4,6 @@ package simtest
 import (
 	"encoding/json"
 	"fmt"
-	"log/slog"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -22,11 +21,7 @@ import (
 // Stripe runs the Stripe simulator until the test ends and returns its URL. Each secret key is a separate account.
 func Stripe(t testing.TB) string {
 	t.Helper()
-	sim, err := stripesim.New(stripesim.Config{Logger: slog.New(slog.DiscardHandler)})
-	require.NoError(t, err)
-	server := httptest.NewServer(sim.Handler())
-	t.Cleanup(func() { server.Close(); require.NoError(t, sim.Close()) })
-	return server.URL
+	return stripesim.Start(t).URL
 }
 
 // Inbox runs the mail simulator until the test ends.
