@@ -1,0 +1,78 @@
+package oncetest
+
+import (
+	"context"
+	"crypto/rand"
+	"fmt"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+)
+
+// clockSQL defines a clock_timestamp() that adds an offset. The library reads the time only through that function.
+const clockSQL = `
+	CREATE SCHEMA oncetest;
+	CREATE TABLE oncetest.clock (ahead interval NOT NULL);
+	INSERT INTO oncetest.clock VALUES ('0');
+	CREATE FUNCTION oncetest.clock_timestamp() RETURNS timestamptz LANGUAGE sql VOLATILE
+		AS 'SELECT pg_catalog.clock_timestamp() + (SELECT ahead FROM oncetest.clock)'`
+
+// useClock makes the movable clock shadow the built-in one.
+func (e *Env) useClock() {
+	e.t.Helper()
+	e.Exec(`ALTER DATABASE ` + e.database() + ` SET search_path = public, oncetest, pg_catalog`)
+	e.Pool.Reset()
+}
+
+func (e *Env) setClock() {
+	e.t.Helper()
+	e.Exec(`UPDATE oncetest.clock SET ahead = $1`, time.Duration(e.ahead.Load()))
+}
+
+// Backup is a copy of an environment's database.
+type Backup struct{ database string }
+
+// Backup copies the whole database, including your tables and sequences. It closes all connections to it, so no
+// transaction may be open.
+func (e *Env) Backup() Backup {
+	e.t.Helper()
+	b := Backup{"once_test_backup_" + strings.ToLower(rand.Text()[:12])}
+	e.Pool.Reset()
+	e.check(execOnServer(
+		`SELECT pg_terminate_backend(pid) FROM pg_stat_activity
+		WHERE datname = '`+e.database()+`' AND backend_type = 'client backend'`,
+		`CREATE DATABASE `+b.database+` TEMPLATE `+e.database()))
+	e.t.Cleanup(func() { e.check(execOnServer(`DROP DATABASE ` + b.database)) })
+	return b
+}
+
+// Restore replaces the database with a backup. Pool reconnects. The clock and the providers do not go back.
+func (e *Env) Restore(b Backup) {
+	e.t.Helper()
+	e.Pool.Reset()
+	e.check(execOnServer(
+		`DROP DATABASE `+e.database()+` WITH (FORCE)`,
+		`CREATE DATABASE `+e.database()+` TEMPLATE `+b.database))
+	e.useClock()
+	e.setClock()
+}
+
+func (e *Env) database() string { return e.Pool.Config().ConnConfig.Database }
+
+// execOnServer runs statements from outside the test's database. It also works during the test's cleanup.
+func execOnServer(statements ...string) error {
+	ctx := context.Background()
+	conn, err := pgx.Connect(ctx, os.Getenv("TEST_DATABASE_URL"))
+	if err != nil {
+		return fmt.Errorf("connecting to TEST_DATABASE_URL: %w", err)
+	}
+	defer conn.Close(ctx)
+	for _, sql := range statements {
+		if _, err := conn.Exec(ctx, sql); err != nil {
+			return fmt.Errorf("running %s: %w", sql, err)
+		}
+	}
+	return nil
+}

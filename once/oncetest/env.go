@@ -1,0 +1,117 @@
+// Package oncetest tests that handlers make their effects happen once.
+//
+// [Run] repeats a test with a crash at every step, with every provider response lost, and across database restores.
+// [New] returns the same environment without faults, for a test that tells one particular story.
+//
+// Both need TEST_DATABASE_URL to name a PostgreSQL server on which they may create databases. Nothing sleeps: the
+// environment moves the database's clock instead.
+package oncetest
+
+import (
+	"fmt"
+	"log/slog"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"once"
+	"once/internal/testdb"
+	"once/onceadmin"
+	"once/oncemigrate"
+)
+
+// maxSweeps bounds Drain. At the longest backoff, it allows several hours of retries.
+const maxSweeps = 200
+
+// Env is a database and a client for one test. Its methods fail the test instead of returning errors, so call them
+// from the test's goroutine. Now, HTTPClient and Response are the exceptions.
+type Env struct {
+	// Pool is a new database with the library's tables. Add your own before calling Do.
+	Pool *pgxpool.Pool
+	// Client has no queue and runs one handler at a time. Register your handlers on it, and do not run its sweeper.
+	Client *once.Client
+	// KeyLifetime is how long Run waits for the providers' idempotency keys to expire. It starts at 24 hours.
+	KeyLifetime time.Duration
+
+	t         testing.TB
+	ahead     atomic.Int64 // of the real time, in nanoseconds
+	providers []Provider
+	trial     trial
+}
+
+// New returns an environment that is removed when the test ends.
+func New(t testing.TB) *Env {
+	t.Helper()
+	e := &Env{t: t, Pool: testdb.New(t), KeyLifetime: 24 * time.Hour}
+	e.Exec(clockSQL)
+	e.useClock() // before any table exists, because a column default is bound to a function when it is defined
+	e.check(oncemigrate.Up(t.Context(), e.Pool, ""))
+	e.Client = once.NewClient(e.Pool, &once.Config{
+		Concurrency: 1, Hook: e.trial.hook, Logger: slog.New(slog.NewTextHandler(t.Output(), nil)),
+	})
+	return e
+}
+
+// Exec runs SQL, such as your schema. Without args, it may have several statements.
+func (e *Env) Exec(sql string, args ...any) {
+	e.t.Helper()
+	_, err := e.Pool.Exec(e.t.Context(), sql, args...)
+	e.check(err)
+}
+
+// Now returns the time in the environment. Use it as the clock of your service and of a fake provider.
+func (e *Env) Now() time.Time { return time.Now().Add(time.Duration(e.ahead.Load())) }
+
+// Advance moves Now, the connected providers and the database's clock_timestamp() forward. SQL's now() does not move.
+func (e *Env) Advance(d time.Duration) {
+	e.t.Helper()
+	e.ahead.Add(int64(d))
+	e.setClock()
+	for _, p := range e.providers {
+		p.Advance(d)
+	}
+}
+
+// Drain runs operations until each is done or stuck. Whenever none is due, it advances the clock to the next retry,
+// lease expiry or scheduled time. It fails the test if they do not finish. For a single round, call Client.Sweep.
+func (e *Env) Drain() {
+	e.t.Helper()
+	for range maxSweeps {
+		var wait *time.Duration
+		e.check(e.Pool.QueryRow(e.t.Context(), `SELECT min(due_at) - clock_timestamp() FROM operations`).Scan(&wait))
+		if wait == nil {
+			return
+		}
+		if *wait > 0 {
+			e.Advance(*wait)
+		}
+		_, err := e.Client.Sweep(e.t.Context())
+		e.check(err)
+	}
+	e.t.Fatalf("oncetest: operations are unfinished after %d sweeps; does each kind have a handler that can succeed?%s",
+		maxSweeps, e.describe())
+}
+
+// describe lists the operations, one per line.
+func (e *Env) describe() string {
+	ops, err := onceadmin.NewQueries(e.Pool).List(e.t.Context(), onceadmin.Filter{})
+	if err != nil {
+		return "\n" + err.Error()
+	}
+	var b strings.Builder
+	for _, op := range ops {
+		fmt.Fprintf(&b, "\n%s %s: state=%s outcome=%s reason=%s claims=%d error=%q",
+			op.Kind, op.Identity, op.State, op.Outcome, op.Reason, op.Claims, op.Error)
+	}
+	return b.String()
+}
+
+func (e *Env) check(err error) {
+	e.t.Helper()
+	if err != nil {
+		e.t.Fatalf("oncetest: %v", err)
+	}
+}
