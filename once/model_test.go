@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-const modelFile = "../docs/model/claim.pml"
+const modelFile = "testdata/claim.pml"
 
 // runSpin checks every state of a model and returns the verifier's report.
 func runSpin(t *testing.T, model string, args ...string) string {
@@ -40,7 +40,7 @@ func TestClaimProtocol_ModelCheck(t *testing.T) {
 	t.Parallel()
 	for _, tool := range []string{"spin", "cc"} {
 		if _, err := exec.LookPath(tool); err != nil {
-			require.Empty(t, os.Getenv("CI"), "%s is required in CI; run scripts/setup.sh test-all", tool)
+			require.Empty(t, os.Getenv("CI"), "%s is required in CI", tool)
 			t.Skipf("%s is not installed", tool)
 		}
 	}
