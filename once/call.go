@@ -103,7 +103,8 @@ func Call[T any](ctx context.Context, op *Op, step Step[T]) (result T, err error
 
 // checkSend returns an error if a step whose effect has not been found must not be sent.
 func (op *Op) checkSend(lookedUp bool, keyLifetime time.Duration) error {
-	retriedByOperator := op.Reason == ReasonKeyExpired && !op.Early
+	// An operator's retry covers one lease. If that expired, its request may have taken effect since they checked.
+	retriedByOperator := op.Reason == ReasonKeyExpired && op.Failures == 0 && !op.Early && !op.forced
 	switch {
 	case op.CancelRequested && lookedUp:
 		return op.cancelWhenSettled()

@@ -25,6 +25,7 @@ type Op struct {
 	// sent, so it is never later than the expiry in the database.
 	deadline time.Time
 	started  time.Time // when the claim returned, on the local clock
+	forced   bool      // claimed with RunOptions.Force
 	called   bool      // the provider was called under this lease
 	crash    error     // from Config.Hook; nothing is sent or written after it
 

@@ -127,7 +127,7 @@ func (c *Client) claim(ctx context.Context, key Key, opts RunOptions, kinds []st
 		return nil, fmt.Errorf("claiming operation %s: %w", key, err)
 	}
 	return &Op{
-		Operation: claimed, Early: opts.Early,
+		Operation: claimed, Early: opts.Early, forced: opts.Force,
 		client: c, started: time.Now(), deadline: start.Add(c.config.LeaseTTL),
 	}, nil
 }
