@@ -107,7 +107,8 @@ func (c Commands) Reschedule(ctx context.Context, p RescheduleParams) (int, erro
 				AND (@type = '' OR subject_type = @type AND subject_id = @id)
 				AND due_at > (SELECT clock_timestamp() + @within::interval)
 			FOR NO KEY UPDATE SKIP LOCKED
-		)`, pgx.NamedArgs{"within": p.Within, "reasons": p.Reasons, "type": p.SubjectType, "id": p.SubjectID})
+		)`,
+		pgx.NamedArgs{"within": p.Within, "reasons": texts(p.Reasons), "type": p.SubjectType, "id": p.SubjectID})
 	if err != nil {
 		return 0, fmt.Errorf("rescheduling operations waiting for %q: %w", p.Reasons, err)
 	}
@@ -238,7 +239,9 @@ func (c Commands) Redact(ctx context.Context, p RedactParams) error {
 		fmt.Sprintf(replaceMember, "reason", "@pattern", own+" AND "+action),
 		fmt.Sprintf(replaceMember, "reason", "nullif(@elsewhere, '')", action),
 	} {
-		args := pgx.NamedArgs{"keys": p.Keys, "pattern": p.Pattern, "elsewhere": p.Elsewhere, "with": p.Replacement}
+		args := pgx.NamedArgs{
+			"keys": texts(p.Keys), "pattern": p.Pattern, "elsewhere": p.Elsewhere, "with": p.Replacement,
+		}
 		if _, err := c.db.Exec(ctx, sql, args); err != nil {
 			return fmt.Errorf("redacting operations: %w", err)
 		}

@@ -175,7 +175,7 @@ var likeEscaper = strings.NewReplacer(`\`, `\\`, `%`, `\%`, `_`, `\_`)
 func (f Filter) from() (string, pgx.NamedArgs) {
 	args := pgx.NamedArgs{
 		"state": f.State, "kind": f.Kind, "reason": f.Reason, "outcome": f.Outcome, "age": f.InState,
-		"claims": f.MinClaims, "subject_type": f.SubjectType, "subjects": f.SubjectIDs, "keys": f.Keys,
+		"claims": f.MinClaims, "subject_type": f.SubjectType, "subjects": f.SubjectIDs, "keys": texts(f.Keys),
 		"prefix": f.KeyPrefix, "ref": f.ProviderRef, "ref_type": f.RefSubjectType,
 		"kinds": f.Kinds, "done_within": f.DoneWithin, "omit": f.OmitSucceeded,
 		"error": "%" + likeEscaper.Replace(f.Error) + "%", "limit": f.Limit,

@@ -62,7 +62,7 @@ func (q Queries) Find(ctx context.Context, kind string, key once.Key, ref string
 // Existing returns the subset of keys that have an operation.
 func (q Queries) Existing(ctx context.Context, keys []once.Key) (map[once.Key]bool, error) {
 	return queryMap[once.Key, bool](ctx, q.db, "looking up keys",
-		`SELECT op_key, true FROM operations WHERE op_key = ANY($1)`, keys)
+		`SELECT op_key, true FROM operations WHERE op_key = ANY($1)`, texts(keys))
 }
 
 // BySubject returns a subject's latest 500 operations, oldest first.
@@ -131,6 +131,19 @@ func (q Queries) Holders(ctx context.Context) ([]Holder, error) {
 		WHERE state = 'running'
 		GROUP BY owner
 		ORDER BY owner`)
+}
+
+// texts converts a slice for use as a parameter, keeping nil. Without prepared statements, as behind PgBouncer, pgx
+// cannot encode a slice of a named type.
+func texts[S ~string](values []S) []string {
+	if values == nil {
+		return nil
+	}
+	converted := make([]string, len(values))
+	for i, v := range values {
+		converted[i] = string(v)
+	}
+	return converted
 }
 
 // queryAll scans every row into a T by column name. action describes the query in errors.

@@ -48,7 +48,8 @@ type Event struct {
 	Fence  int64
 	Owner  string
 	Source string
-	// Detail is a once.CallInfo for EventProviderCall, an Action for EventOperatorAction, and otherwise an EventDetail or nil.
+	// Detail is a once.CallInfo for EventProviderCall, an Action for EventOperatorAction, and otherwise an
+	// EventDetail or nil.
 	Detail json.RawMessage
 }
 
@@ -159,7 +160,7 @@ func (q Queries) LastEventIDs(ctx context.Context, keys []once.Key) (map[once.Ke
 		SELECT op_key, max(id)
 		FROM operation_events
 		WHERE op_key = ANY($1)
-		GROUP BY op_key`, keys)
+		GROUP BY op_key`, texts(keys))
 }
 
 // KeysByRequestID returns the operations whose timeline has the given CallInfo.RequestID or TxOptions.RequestID.
