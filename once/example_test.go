@@ -8,67 +8,97 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"once"
-	"once/onceadmin"
-	"shop/internal/dev/testutil/dbtest"
-	"shop/internal/platform/fault"
-	"shop/internal/platform/postgres"
+	"once/internal/testdb"
+	"once/oncemigrate"
 )
 
-// An external effect is planned in a transaction and then delivered, here twice.
-func ExampleStore_Do() {
-	ctx := context.Background()
-	pool, drop := dbtest.ForExample()
-	defer drop()
-	store := once.NewClient(pool, &once.Config{InTx: postgres.InTx, Hook: fault.Hook, Owner: "worker/1"})
+type Payout struct {
+	Invoice string
+	Cents   int64
+}
 
-	var planned []once.Enqueued
-	err := postgres.InTx(ctx, pool, func(tx pgx.Tx) (err error) {
-		spec := once.Spec{Kind: "payout", Identity: map[string]string{"invoice": "inv_1"}, Params: 500}
-		planned, err = store.Plan(ctx, tx, onceadmin.SourceHTTP, spec)
-		return err
-	})
+// A payout is identified by its invoice. Its result is the bank's reference.
+var payout = once.NewKind[Payout, string]("payout", func(p Payout) once.ID { return once.ID{"invoice": p.Invoice} })
+
+// An external effect is requested twice and happens once.
+func Example() {
+	ctx := context.Background()
+	pool, drop, err := testdb.Create(ctx) // use your own pool
 	if err != nil {
 		log.Fatal(err)
 	}
+	defer drop()
+	if err := oncemigrate.Up(ctx, pool, ""); err != nil {
+		log.Fatal(err)
+	}
 
-	payout := func(ctx context.Context, lease *once.Op) error {
-		err := lease.Track(ctx, func(context.Context) (once.CallInfo, error) {
-			key := lease.Key.Call("create") // send this to the provider as the idempotency key
-			fmt.Printf("paying %s\n", lease.Params)
-			return once.CallInfo{Name: "create", Key: key.String()}, nil
+	client := once.NewClient(pool, nil)
+	payout.Handle(client, func(ctx context.Context, op *once.Op, p Payout) (string, error) {
+		return once.Call(ctx, op, once.Step[string]{
+			Name: "pay",
+			Send: func(context.Context, *once.CallInfo) (string, error) {
+				fmt.Println("paying", p.Cents) // call the bank, with CallInfo.Key as the idempotency key
+				return "po_1", nil
+			},
+		})
+	})
+
+	var key once.Key
+	for range 2 {
+		err := pgx.BeginFunc(ctx, pool, func(tx pgx.Tx) (err error) {
+			// Approve the invoice in the same transaction.
+			key, err = payout.EnqueueTx(ctx, client, tx, Payout{Invoice: "inv_1", Cents: 500}, nil)
+			return err
 		})
 		if err != nil {
-			return err
+			log.Fatal(err)
 		}
-		return lease.Complete(ctx, once.Completion{Outcome: once.Succeeded, Result: "po_1"}, nil)
+		if _, err := client.Sweep(ctx); err != nil { // a service runs client.RunSweeper instead
+			log.Fatal(err)
+		}
 	}
-	for range 2 {
-		op, err := store.Do(ctx, planned[0].Key, once.RunOptions{}, payout)
-		fmt.Println(op.Outcome, string(op.Result), err)
+
+	op, err := client.Get(ctx, key)
+	if err != nil {
+		log.Fatal(err)
 	}
+	fmt.Println(op.Outcome)
+	fmt.Println(payout.Result(op))
 	// Output:
 	// paying 500
-	// succeeded "po_1" <nil>
-	// succeeded "po_1" <nil>
+	// succeeded
+	// po_1 <nil>
 }
 
 // A consumer applies a message to its own database once, however often the message is delivered.
-func ExampleStore_RunTx() {
-	pool, drop := dbtest.ForExample()
-	defer drop()
-	store := once.NewClient(pool, &once.Config{InTx: postgres.InTx, Hook: fault.Hook})
-
-	spec := once.Spec{Kind: "credit", Identity: map[string]string{"event": "evt_1"}}
-	credit := func(context.Context, pgx.Tx, once.Key) (once.Completion, error) {
-		fmt.Println("crediting the account") // make the change in the transaction
-		return once.Completion{Outcome: once.Succeeded}, nil
+func ExampleKind_RunTx() {
+	ctx := context.Background()
+	pool, drop, err := testdb.Create(ctx) // use your own pool
+	if err != nil {
+		log.Fatal(err)
 	}
+	defer drop()
+	if err := oncemigrate.Up(ctx, pool, ""); err != nil {
+		log.Fatal(err)
+	}
+	if _, err := pool.Exec(ctx, `CREATE TABLE account AS SELECT 0 AS balance`); err != nil {
+		log.Fatal(err)
+	}
+
+	client := once.NewClient(pool, nil)
+	credit := once.NewKind[string, int]("credit", func(event string) once.ID { return once.ID{"event": event} })
 	for range 2 {
-		result, err := store.RunTx(context.Background(), spec, once.TxOptions{}, credit)
-		fmt.Println("replayed:", result.Replayed, err)
+		result, err := credit.RunTx(ctx, client, "evt_1", nil,
+			func(ctx context.Context, tx pgx.Tx, _ once.Key) (balance int, err error) {
+				err = tx.QueryRow(ctx, `UPDATE account SET balance = balance + 5 RETURNING balance`).Scan(&balance)
+				return balance, err
+			})
+		if err != nil {
+			log.Fatal(err)
+		}
+		fmt.Println("balance:", result.Value, "replayed:", result.Replayed)
 	}
 	// Output:
-	// crediting the account
-	// replayed: false <nil>
-	// replayed: true <nil>
+	// balance: 5 replayed: false
+	// balance: 5 replayed: true
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"once"
+	"once/internal/optest"
 )
 
 // step is one call in a history. For a claim, fence is the token received; otherwise it is the token presented.
@@ -45,7 +46,7 @@ var leaseModel = porcupine.Model{
 }
 
 // randomWorker performs random steps, reusing its latest lease however stale it is.
-func randomWorker(f fixture, key once.Key, start time.Time) (history []porcupine.Operation) {
+func randomWorker(f optest.Fixture, key once.Key, start time.Time) (history []porcupine.Operation) {
 	actions := []string{"claim", "claim", "claim", "expire", "expire", "renew", "renew", "wait", "wait", "complete"}
 	var lease *once.Op
 	for range 8 {
@@ -58,17 +59,17 @@ func randomWorker(f fixture, key once.Key, start time.Time) (history []porcupine
 		switch s.action {
 		case "claim":
 			var claimed *once.Op
-			if claimed, err = f.Claim(ctx, key); err == nil {
+			if claimed, err = f.Claim(ctx, key, nil); err == nil {
 				lease, s.fence = claimed, claimed.Fence
 			}
 		case "expire":
-			f.makeDue(key)
+			f.MakeDue(key)
 		case "renew":
 			err = lease.Renew(ctx)
 		case "wait":
-			err = lease.Wait(ctx, once.WaitParams{Reason: "busy"})
+			err = lease.Finish(ctx, nil, once.Snooze(0))
 		case "complete":
-			err = complete(ctx, lease)
+			err = complete(lease)
 		}
 		s.accepted = err == nil
 		history = append(history, porcupine.Operation{Input: s, Call: int64(called), Return: int64(time.Since(start))})
@@ -77,9 +78,9 @@ func randomWorker(f fixture, key once.Key, start time.Time) (history []porcupine
 }
 
 func TestLease_HistoriesAreLinearizable(t *testing.T) {
-	f := newFixture(t)
+	f := optest.New(t)
 	for round := range 25 {
-		key, start := f.plan(round), time.Now()
+		key, start := f.Enqueue(round), time.Now()
 		histories := make([][]porcupine.Operation, 8)
 		var wg sync.WaitGroup
 		for i := range histories {

@@ -7,130 +7,119 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"once"
+	"once/internal/optest"
+	"once/internal/store"
 	"once/onceadmin"
-	"shop/internal/platform/backoff"
-	"shop/internal/platform/postgres"
 )
 
 func TestLease_RejectsStaleWrites(t *testing.T) {
-	f := newFixture(t)
-	mustNotRun := func(context.Context, pgx.Tx) error { return errors.New("the transaction function ran") }
+	f := optest.New(t)
+	mustNotRun := func(context.Context, pgx.Tx) error { t.Error("a change ran without the lease"); return nil }
 	for name, write := range map[string]func(*once.Op) error{
-		"renew":    func(l *once.Op) error { return l.Renew(ctx) },
-		"complete": func(l *once.Op) error { return l.Complete(ctx, succeeded, mustNotRun) },
-		"wait":     func(l *once.Op) error { return l.Wait(ctx, once.WaitParams{Reason: "busy"}) },
-		"checkpoint": func(l *once.Op) error {
-			return l.SaveCheckpoint(ctx, once.Checkpoint{ProviderRef: "ref"})
-		},
-		"mark stuck": func(l *once.Op) error {
-			return l.MarkStuck(ctx, once.StuckParams{Error: "x"}, mustNotRun)
-		},
+		"renew":      func(op *once.Op) error { return op.Renew(ctx) },
+		"complete":   func(op *once.Op) error { op.OnCommit(mustNotRun); return complete(op) },
+		"decline":    func(op *once.Op) error { return op.Finish(ctx, nil, once.Decline(nil)) },
+		"snooze":     func(op *once.Op) error { return op.Finish(ctx, nil, once.Snooze(0)) },
+		"save":       func(op *once.Op) error { op.SetProviderRef("ref"); return op.Save(ctx) },
+		"mark stuck": func(op *once.Op) error { return op.Finish(ctx, nil, &once.StuckError{OnCommit: mustNotRun}) },
 	} {
-		key := f.plan(name)
-		stale := f.claim(key)
-		f.makeDue(key)
-		expired := f.get(key)
+		key := f.Enqueue(name)
+		stale := f.Lease(key)
+		f.MakeDue(key)
+		expired := f.Read(key)
 		require.ErrorIs(t, write(stale), once.ErrLeaseLost, name)
-		require.Equal(t, expired, f.get(key), name)
+		require.Equal(t, expired, f.Read(key), name)
 
-		successor := f.claim(key)
+		successor := f.Lease(key)
 		require.ErrorIs(t, write(stale), once.ErrLeaseLost, name)
-		require.Equal(t, successor.Operation, f.get(key), name)
-		require.Equal(t, []string{"claimed", "fenced_off", "taken_over", "fenced_off"}, f.eventTypes(key))
+		require.Equal(t, successor.Operation, f.Read(key), name)
+		require.Equal(t, []string{"claimed", "fenced_off", "taken_over", "fenced_off"}, f.EventTypes(key))
 	}
 }
 
 func TestLease_RejectsAClaimLostInAFailover(t *testing.T) {
-	f := newFixture(t)
-	lost := f.claim(f.plan(1))
-	_, err := f.pool.Exec(ctx, `DELETE FROM operation_events; DELETE FROM operations`)
-	require.NoError(t, err)
+	f := optest.New(t)
+	lost := f.Lease(f.Enqueue(1))
+	f.Exec(`DELETE FROM operation_events; DELETE FROM operations`)
 
-	current := f.claim(f.plan(1))
+	current := f.Lease(f.Enqueue(1))
 	require.Equal(t, lost.Fence, current.Fence)
 	require.ErrorIs(t, lost.Renew(ctx), once.ErrLeaseLost)
-	require.ErrorIs(t, complete(ctx, lost), once.ErrLeaseLost)
-	require.NoError(t, complete(ctx, current))
+	require.ErrorIs(t, complete(lost), once.ErrLeaseLost)
+	require.NoError(t, complete(current))
 }
 
 func TestLease_ExpiresByTheDatabaseClock(t *testing.T) {
-	f := newFixture(t)
-	require.NoError(t, postgres.MakeClockMovable(ctx, f.pool))
-	lease := f.claim(f.plan(1))
-	require.NoError(t, postgres.MoveClock(ctx, f.pool, 2*time.Hour))
-	require.ErrorIs(t, complete(ctx, lease), once.ErrLeaseLost)
+	f := optest.New(t)
+	lease := f.Lease(f.Enqueue(1))
+	f.Advance(2 * time.Hour)
+	require.ErrorIs(t, complete(lease), once.ErrLeaseLost)
 }
 
 func TestLease_CheckpointSurvivesTakeover(t *testing.T) {
-	f := newFixture(t)
-	lease := f.claim(f.plan(1))
+	f := optest.New(t)
+	lease := f.Lease(f.Enqueue(1))
 	require.NoError(t, lease.Track(ctx, send))
-	require.NoError(t, lease.SaveCheckpoint(ctx, once.Checkpoint{Data: 7}))
-	require.NoError(t, lease.SaveCheckpoint(ctx, once.Checkpoint{ProviderRef: "ref_1"}))
-	f.makeDue(lease.Key)
+	lease.Store("n", 7)
+	require.NoError(t, lease.Save(ctx))
+	lease.Store("m", 8)
+	lease.SetProviderRef("ref_1")
+	require.NoError(t, lease.Save(ctx))
+	f.MakeDue(lease.Key)
 
-	next := f.claim(lease.Key)
+	next := f.Lease(lease.Key)
 	require.Equal(t, "ref_1", next.ProviderRef)
-	require.JSONEq(t, "7", string(next.Checkpoint))
-	require.Equal(t, []string{"claimed", "provider_call", "taken_over"}, f.eventTypes(lease.Key))
-}
-
-func TestLease_CompleteRollsBackWithItsTransaction(t *testing.T) {
-	f := newFixture(t)
-	lease := f.claim(f.plan(1))
-	err := lease.Complete(ctx, succeeded, func(context.Context, pgx.Tx) error { return assert.AnError })
-	require.ErrorIs(t, err, assert.AnError)
-	require.Equal(t, once.Running, f.get(lease.Key).State)
+	require.JSONEq(t, `{"n": 7, "m": 8}`, string(next.Checkpoint))
+	require.Equal(t, []string{"claimed", "provider_call", "taken_over"}, f.EventTypes(lease.Key))
 }
 
 func TestLease_CountsAttemptsThatCalledTheProvider(t *testing.T) {
-	f := newFixture(t)
-	key := f.plan(1)
-	require.NoError(t, f.claim(key).Wait(ctx, once.WaitParams{Reason: "breaker_open"}))
+	f := optest.New(t)
+	key := f.Enqueue(1)
+	f.Finish(key, &once.SnoozeError{Reason: "breaker_open"})
 
-	lease := f.claim(key)
+	lease := f.Lease(key)
 	require.Zero(t, lease.Attempts)
 	require.EqualValues(t, "breaker_open", lease.Reason)
 	require.NoError(t, lease.Track(ctx, send))
-	require.NoError(t, lease.Wait(ctx, once.WaitParams{Reason: "busy", Error: "bad\x00bytes\xff"}))
+	require.NoError(t, lease.Finish(ctx, nil, errors.New("bad\x00bytes\xff")))
 	require.Equal(t, 1, lease.Attempts)
 	require.Equal(t, lease.ClaimedAt, lease.FirstSentAt)
 	require.Equal(t, "bad bytes\uFFFD", lease.Error)
 }
 
-func TestCall_RenewsTheLease(t *testing.T) {
-	f := newFixture(t).withTTL(6 * time.Second)
-	lease := f.claim(f.plan(1))
+func TestTrack_RenewsTheLease(t *testing.T) {
+	f := optest.New(t).With(once.Config{LeaseTTL: 6 * time.Second})
+	lease := f.Lease(f.Enqueue(1))
 	require.NoError(t, lease.Track(ctx, func(ctx context.Context) (once.CallInfo, error) {
-		renewed := func() bool { return f.get(lease.Key).DueAt.After(*lease.DueAt) }
+		renewed := func() bool { return f.Read(lease.Key).DueAt.After(*lease.DueAt) }
 		require.Eventually(t, renewed, time.Minute, 50*time.Millisecond)
 		return once.CallInfo{Name: "send"}, ctx.Err()
 	}))
 }
 
-func TestCall_IsCanceledWhenTheLeaseCannotBeRenewed(t *testing.T) {
-	f := newFixture(t).withTTL(time.Second)
-	lease := f.claim(f.plan(1))
+func TestTrack_IsCanceledWhenTheLeaseCannotBeRenewed(t *testing.T) {
+	f := optest.New(t).With(once.Config{LeaseTTL: time.Second})
+	lease := f.Lease(f.Enqueue(1))
 	require.Error(t, lease.Track(ctx, func(ctx context.Context) (once.CallInfo, error) {
-		f.pool.Close()
-		return once.CallInfo{Name: "send"}, backoff.Sleep(ctx, time.Minute)
+		f.Pool.Close()
+		return once.CallInfo{Name: "send"}, store.Sleep(ctx, time.Minute)
 	}))
 }
 
 func TestLease_RecordsCallsWithARejectedWrite(t *testing.T) {
-	f := newFixture(t)
-	stale, call := f.claim(f.plan(1)), once.CallInfo{Name: "confirm", Status: 200}
-	require.NoError(t, stale.Call(ctx, func(context.Context) (once.CallInfo, error) { return call, nil }))
-	f.makeDue(stale.Key)
-	require.ErrorIs(t, stale.Complete(ctx, succeeded, nil), once.ErrLeaseLost)
+	f := optest.New(t)
+	stale, call := f.Lease(f.Enqueue(1)), once.CallInfo{Name: "confirm", Status: 200}
+	require.NoError(t, stale.Track(ctx, func(context.Context) (once.CallInfo, error) { return call, nil }))
+	f.MakeDue(stale.Key)
+	require.ErrorIs(t, complete(stale), once.ErrLeaseLost)
 
 	var detail onceadmin.EventDetail
-	err := f.pool.QueryRow(ctx, `SELECT detail FROM operation_events WHERE type = 'fenced_off'`).Scan(&detail)
+	err := f.DB.QueryRow(ctx, `SELECT detail FROM operation_events WHERE type = 'fenced_off'`).Scan(&detail)
 	require.NoError(t, err)
 	require.Len(t, detail.Calls, 1)
-	require.Equal(t, call, detail.Calls[0].Call)
+	require.Equal(t, call, detail.Calls[0].CallInfo)
 }

@@ -13,21 +13,22 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"once"
-	"once/onceadmin"
+	"once/internal/optest"
 )
 
-func TestDo_RunsOnceUnderContention(t *testing.T) {
-	f := newFixture(t)
+func TestRun_RunsOnceUnderContention(t *testing.T) {
+	f := optest.New(t)
 	for round := range 20 {
-		key := f.plan(round)
+		key := f.Enqueue(round)
 		var runs atomic.Int32
+		f := f.Handling(func(context.Context, *once.Op, optest.Params) (string, error) {
+			runs.Add(1)
+			return "ok", nil
+		})
 		var wg sync.WaitGroup
 		for range 8 {
 			wg.Go(func() {
-				op, err := f.Do(ctx, key, once.RunOptions{}, func(ctx context.Context, l *once.Op) error {
-					runs.Add(1)
-					return complete(ctx, l)
-				})
+				op, err := f.Run(ctx, key, nil)
 				if !errors.Is(err, once.ErrLeaseHeld) && assert.NoError(t, err) {
 					assert.JSONEq(t, `"ok"`, string(op.Result))
 				}
@@ -38,16 +39,14 @@ func TestDo_RunsOnceUnderContention(t *testing.T) {
 	}
 }
 
-func TestDo_ClaimRules(t *testing.T) {
-	f := newFixture(t)
+func TestRun_ClaimRules(t *testing.T) {
+	f := optest.New(t).Handling(optest.Succeed)
+	finish := func(cause error) func(*once.Op) error {
+		return func(op *once.Op) error { return op.Finish(ctx, nil, cause) }
+	}
 	running := func(*once.Op) error { return nil }
-	waiting := func(l *once.Op) error {
-		return l.Wait(ctx, once.WaitParams{After: time.Hour, Reason: "busy"})
-	}
-	stuck := func(l *once.Op) error { return l.MarkStuck(ctx, once.StuckParams{Error: "x"}, nil) }
-	stuckUnknown := func(l *once.Op) error {
-		return l.MarkStuck(ctx, once.StuckParams{Error: "x", OutcomeUnknown: true}, nil)
-	}
+	waiting, stuck := finish(once.Snooze(time.Hour)), finish(once.MarkStuck(nil))
+	stuckUnknown := finish(&once.StuckError{OutcomeUnknown: true})
 	for i, tc := range []struct {
 		prepare func(*once.Op) error
 		opts    once.RunOptions
@@ -61,79 +60,96 @@ func TestDo_ClaimRules(t *testing.T) {
 		{stuckUnknown, once.RunOptions{}, once.ErrNotDue},
 		{stuckUnknown, once.RunOptions{Early: true}, nil},
 	} {
-		key := f.plan(i)
-		require.NoError(t, tc.prepare(f.claim(key)))
-		op, err := f.Do(ctx, key, tc.opts, complete)
+		key := f.Enqueue(i)
+		require.NoError(t, tc.prepare(f.Lease(key)))
+		op, err := f.Run(ctx, key, &tc.opts)
 		require.ErrorIs(t, err, tc.want, "case %d", i)
 		require.Equal(t, !once.IsSkipped(err), op.Succeeded(), "case %d", i)
 	}
-	_, err := f.Do(ctx, "missing", once.RunOptions{}, complete)
+	_, err := f.Run(ctx, "missing", nil)
 	require.ErrorIs(t, err, once.ErrNotFound)
 }
 
-func TestDo_CountsReplaysButNotStatusChecks(t *testing.T) {
-	f := newFixture(t)
-	key := f.plan(1)
+func TestRun_CountsReplaysButNotStatusChecks(t *testing.T) {
+	f := optest.New(t)
+	key := f.Enqueue(1)
 	for _, opts := range []once.RunOptions{{}, {}, {Early: true}} {
-		_, err := f.Do(ctx, key, opts, complete)
+		_, err := f.Handling(optest.Succeed).Run(ctx, key, &opts)
 		require.NoError(t, err)
 	}
-	require.EqualValues(t, 1, f.get(key).Replays)
+	require.EqualValues(t, 1, f.Read(key).Replays)
 }
 
-func TestDo_ExpiredLeaseMakesOutcomeUnknown(t *testing.T) {
-	f := newFixture(t)
+func TestRun_ExpiredLeaseMakesOutcomeUnknown(t *testing.T) {
+	f := optest.New(t)
 	for name, expire := range map[string]func(once.Key){
 		"takeover": func(once.Key) {},
-		"sweep":    func(once.Key) { f.sweep() },
+		"sweep":    func(once.Key) { sweep(f) },
 		"requeue": func(key once.Key) {
-			require.NoError(t, onceadmin.NewCommands(f.pool).Requeue(ctx, f.get(key)))
+			require.NoError(t, f.Commands.Requeue(ctx, f.Read(key)))
 		},
 	} {
-		key := f.plan(name)
-		first := f.claim(key)
+		key := f.Enqueue(name)
+		first := f.Lease(key)
 		require.False(t, first.OutcomeUnknown)
-		f.makeDue(key)
+		f.MakeDue(key)
 		expire(key)
 
-		next := f.claim(key)
+		next := f.Lease(key)
 		require.True(t, next.OutcomeUnknown, name)
 		require.Equal(t, []int{1, 1}, []int{next.Attempts, next.Expirations}, name)
 		require.Equal(t, first.ClaimedAt, next.FirstSentAt, name)
-		require.Equal(t, name == "takeover", slices.Contains(f.eventTypes(key), "taken_over"))
+		require.Equal(t, name == "takeover", slices.Contains(f.EventTypes(key), "taken_over"))
 
-		require.NoError(t, next.Wait(ctx, once.WaitParams{After: time.Hour, Reason: "busy"}))
-		require.True(t, f.get(key).OutcomeUnknown, "only a provider call can resolve it")
+		require.NoError(t, next.Finish(ctx, nil, once.Snooze(time.Hour)))
+		require.True(t, f.Read(key).OutcomeUnknown, "only a final result can resolve it")
 	}
 }
 
-func TestDo_MarksStuckAfterConsecutiveFailures(t *testing.T) {
-	f := newFixture(t)
-	key := f.plan(1)
-	broken := func(context.Context, *once.Op) error { panic("nil map") }
-	for range once.MaxFailures {
-		_, err := f.Do(ctx, key, once.RunOptions{}, broken)
+func TestRun_MarksStuckAfterConsecutiveFailures(t *testing.T) {
+	f := optest.New(t)
+	key := f.Enqueue(1)
+	broken := f.Handling(func(context.Context, *once.Op, optest.Params) (string, error) { panic("nil map") })
+	for range 50 {
+		_, err := broken.Run(ctx, key, nil)
 		require.ErrorContains(t, err, "nil map")
-		f.makeDue(key)
+		f.MakeDue(key)
 	}
-	op, err := f.Do(ctx, key, once.RunOptions{}, broken)
+	op, err := broken.Run(ctx, key, nil)
 	require.NoError(t, err)
-	require.Equal(t, once.ReasonTooManyFailures, op.Reason)
+	require.EqualValues(t, "too_many_failures", op.Reason)
 	require.Contains(t, op.Error, "nil map")
 	require.True(t, op.OutcomeUnknown)
 
-	require.NoError(t, onceadmin.NewCommands(f.pool).Requeue(ctx, op))
-	op, err = f.Do(ctx, key, once.RunOptions{}, complete)
+	require.NoError(t, f.Commands.Requeue(ctx, op))
+	op, err = f.Handling(optest.Succeed).Run(ctx, key, nil)
 	require.NoError(t, err)
 	require.True(t, op.Succeeded())
 }
 
-func TestDo_MarksStuckOnInvalidParams(t *testing.T) {
-	f := newFixture(t)
-	op, err := f.Do(ctx, f.plan(1), once.RunOptions{}, func(_ context.Context, l *once.Op) error {
-		return l.DecodeParams(new(string))
-	})
-	require.NoError(t, err)
+func TestRun_MarksStuckOnInvalidParams(t *testing.T) {
+	f := optest.New(t).Handling(optest.Succeed)
+	key := f.Enqueue(1)
+	f.Exec(`UPDATE operations SET params = '{"amount": "many"}'`)
+	op := f.MustRun(key)
 	require.Equal(t, once.ReasonInvalidParams, op.Reason)
 	require.Nil(t, op.FirstSentAt)
+}
+
+func TestRun_LeavesANewKindToNewerWorkers(t *testing.T) {
+	idle := optest.New(t)
+	key := idle.Enqueue(1)
+	enqueued := idle.Read(key)
+	old := idle.With(idle.Config())
+	once.NewKind[optest.Params, string]("older", nil).Handle(old.Client, optest.Succeed)
+
+	for _, f := range []optest.Fixture{idle, old} {
+		_, err := f.Run(ctx, key, nil)
+		require.ErrorIs(t, err, once.ErrUnknownKind)
+		require.True(t, once.IsSkipped(err))
+		require.Zero(t, f.MustSweep())
+		require.Equal(t, enqueued, f.Read(key))
+	}
+	idle.Handling(optest.Succeed).MustSweep()
+	require.True(t, idle.Read(key).Succeeded())
 }

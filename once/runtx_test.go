@@ -12,24 +12,19 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"once"
-	"once/onceadmin"
+	"once/internal/optest"
 )
 
 // insertEffect writes one row to the table that newEffectsFixture creates.
-func insertEffect(ctx context.Context, tx pgx.Tx, key once.Key) (once.Completion, error) {
+func insertEffect(ctx context.Context, tx pgx.Tx, key once.Key) (string, error) {
 	_, err := tx.Exec(ctx, `INSERT INTO effects VALUES ($1)`, key)
-	return succeeded, err
+	return "ok", err
 }
 
-func newEffectsFixture(t *testing.T) fixture {
-	f := newFixture(t)
-	f.exec(`CREATE TABLE effects (op_key text)`)
+func newEffectsFixture(t *testing.T) optest.Fixture {
+	f := optest.New(t)
+	f.Exec(`CREATE TABLE effects (op_key text)`)
 	return f
-}
-
-func (f fixture) effects() (n int) {
-	require.NoError(f.t, f.pool.QueryRow(ctx, `SELECT count(*) FROM effects`).Scan(&n))
-	return n
 }
 
 func TestRunTx_RunsOnceUnderContention(t *testing.T) {
@@ -37,94 +32,107 @@ func TestRunTx_RunsOnceUnderContention(t *testing.T) {
 	var wg sync.WaitGroup
 	for range 16 {
 		wg.Go(func() {
-			result, err := f.RunTx(ctx, spec(1, 100), once.TxOptions{MaxWait: time.Minute}, insertEffect)
+			opts := &once.TxOptions{MaxWait: time.Minute}
+			result, err := transfer.RunTx(ctx, f.Client, params(1, 100), opts, insertEffect)
 			assert.NoError(t, err)
 			assert.JSONEq(t, `"ok"`, string(result.Result))
 		})
 	}
 	wg.Wait()
 
-	stored, err := f.RunTx(ctx, spec(1, 200), once.TxOptions{}, insertEffect)
+	stored, err := transfer.RunTx(ctx, f.Client, params(1, 200), nil, insertEffect)
 	require.ErrorIs(t, err, once.ErrFingerprint)
 	require.EqualValues(t, 15, stored.Replays)
-	require.Equal(t, 1, f.effects())
+	require.Equal(t, 1, f.Count(`effects`))
 }
 
 func TestRunTx_FailedEffectStoresNothing(t *testing.T) {
 	f := newEffectsFixture(t)
-	opts := once.TxOptions{MaxWait: time.Millisecond}
-	_, err := f.RunTx(ctx, spec(1, 100), opts,
-		func(ctx context.Context, tx pgx.Tx, key once.Key) (once.Completion, error) {
-			_, err := f.RunTx(ctx, spec(1, 100), opts, insertEffect)
+	opts := &once.TxOptions{MaxWait: time.Millisecond}
+	_, err := transfer.RunTx(ctx, f.Client, params(1, 100), opts,
+		func(ctx context.Context, tx pgx.Tx, key once.Key) (string, error) {
+			_, err := transfer.RunTx(ctx, f.Client, params(1, 100), opts, insertEffect)
 			require.ErrorIs(t, err, once.ErrInFlight)
 			_, err = insertEffect(ctx, tx, key)
-			return succeeded, errors.Join(err, assert.AnError)
+			return "ok", errors.Join(err, assert.AnError)
 		})
 	require.ErrorIs(t, err, assert.AnError)
 
-	retry, err := f.RunTx(ctx, spec(1, 100), opts, insertEffect)
+	retry, err := transfer.RunTx(ctx, f.Client, params(1, 100), opts, insertEffect)
 	require.NoError(t, err)
 	require.False(t, retry.Replayed)
-	require.Equal(t, 1, f.effects())
+	require.Equal(t, 1, f.Count(`effects`))
 }
 
-// Plan does not take the advisory lock, so only the primary key can stop the effect.
-func TestRunTx_RollsBackWhenPlannedConcurrently(t *testing.T) {
+// Enqueue does not take the advisory lock, so only the primary key can stop the effect.
+func TestRunTx_RollsBackWhenEnqueuedConcurrently(t *testing.T) {
 	f := newEffectsFixture(t)
-	_, err := f.RunTx(ctx, spec(1, 100), once.TxOptions{MaxWait: time.Minute},
-		func(ctx context.Context, tx pgx.Tx, key once.Key) (once.Completion, error) {
-			f.plan(1)
+	_, err := transfer.RunTx(ctx, f.Client, params(1, 100), &once.TxOptions{MaxWait: time.Minute},
+		func(ctx context.Context, tx pgx.Tx, key once.Key) (string, error) {
+			f.Enqueue(1)
 			return insertEffect(ctx, tx, key)
 		})
 	require.ErrorIs(t, err, once.ErrInFlight)
-	require.Zero(t, f.effects())
+	require.Zero(t, f.Count(`effects`))
 }
 
 func TestRunTx_RunsAgainAfterTheTTL(t *testing.T) {
 	f := newEffectsFixture(t)
-	commands := onceadmin.NewCommands(f.pool)
-	opts := once.TxOptions{TTL: time.Hour}
+	opts := &once.TxOptions{TTL: time.Hour}
 	for i, purge := range []bool{true, false, false} {
-		first, err := f.RunTx(ctx, spec(1, i), opts, insertEffect)
+		first, err := transfer.RunTx(ctx, f.Client, params(1, i), opts, insertEffect)
 		require.NoError(t, err)
-		require.Len(t, f.eventTypes(first.Key), 1)
+		require.Len(t, f.EventTypes(first.Key), 1)
 
-		_, err = commands.PurgeExpired(ctx, 0, 10)
+		_, err = f.Commands.PurgeExpired(ctx, 0, 10)
 		require.NoError(t, err)
-		retry, err := f.RunTx(ctx, spec(1, i), opts, insertEffect)
+		retry, err := transfer.RunTx(ctx, f.Client, params(1, i), opts, insertEffect)
 		require.NoError(t, err)
-		require.Equal(t, once.RunResult{Operation: first.Operation, Replayed: true}, retry)
+		require.Equal(t, once.TxResult[string]{Operation: first.Operation, Value: "ok", Replayed: true}, retry)
 
-		f.exec(`UPDATE operations SET expires_at = clock_timestamp()`)
+		f.Exec(`UPDATE operations SET expires_at = clock_timestamp()`)
 		if purge {
-			_, err := commands.PurgeExpired(ctx, 0, 10)
+			_, err := f.Commands.PurgeExpired(ctx, 0, 10)
 			require.NoError(t, err)
-			require.Empty(t, f.eventTypes(first.Key))
+			require.Empty(t, f.EventTypes(first.Key))
 		}
 	}
-	require.Equal(t, 3, f.effects())
+	require.Equal(t, 3, f.Count(`effects`))
 }
 
 func TestRunTx_BoundKeyNeverRunsAgain(t *testing.T) {
 	f := newEffectsFixture(t)
-	commands := onceadmin.NewCommands(f.pool)
-	opts := once.TxOptions{TTL: time.Microsecond}
-	_, err := f.RunTx(ctx, spec(1, 100), opts,
-		func(context.Context, pgx.Tx, once.Key) (once.Completion, error) {
-			return once.Completion{Outcome: once.Succeeded, Location: "/transfers/1"}, nil
-		})
+	opts := &once.TxOptions{TTL: time.Microsecond}
+	_, err := transfer.WithLocation(func(id string) string { return "/transfers/" + id }).
+		RunTx(ctx, f.Client, params(1, 100), opts,
+			func(context.Context, pgx.Tx, once.Key) (string, error) { return "1", nil })
 	require.NoError(t, err)
 
 	for _, want := range []int{1, 0} {
-		stored, err := f.RunTx(ctx, spec(1, 200), opts, insertEffect)
+		stored, err := transfer.RunTx(ctx, f.Client, params(1, 200), opts, insertEffect)
 		require.ErrorIs(t, err, once.ErrExpired)
 		require.Equal(t, "/transfers/1", stored.Location)
 
-		purged, err := commands.PurgeExpired(ctx, 0, 10)
+		purged, err := f.Commands.PurgeExpired(ctx, 0, 10)
 		require.NoError(t, err)
 		require.Equal(t, want, purged)
-		_, err = commands.Purge(ctx, "transfer", 0, 10)
+		_, err = f.Commands.Purge(ctx, "transfer", 0, 10)
 		require.NoError(t, err)
 	}
-	require.Zero(t, f.effects())
+	require.Zero(t, f.Count(`effects`))
+}
+
+func TestRunTx_StoresARefusalWithoutItsChanges(t *testing.T) {
+	f := newEffectsFixture(t)
+	for _, replayed := range []bool{false, true} {
+		result, err := transfer.RunTx(ctx, f.Client, params(1, 100), nil,
+			func(ctx context.Context, tx pgx.Tx, key once.Key) (string, error) {
+				_, err := insertEffect(ctx, tx, key)
+				return "sold out", once.Decline(err)
+			})
+		require.NoError(t, err)
+		require.Equal(t, []any{once.Declined, "sold out", replayed},
+			[]any{result.Outcome, result.Value, result.Replayed})
+	}
+	require.Zero(t, f.Count(`effects`))
 }

@@ -3,6 +3,7 @@ package once_test
 import (
 	"context"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -10,76 +11,95 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"once"
+	"once/internal/optest"
 )
 
 func TestSweeper_RedeliversOverdueOperations(t *testing.T) {
-	f := newFixture(t)
-	pending, running, waiting := f.plan(1), f.plan(2), f.plan(3)
-	f.claim(running)
-	require.NoError(t, f.claim(waiting).Wait(ctx, once.WaitParams{After: time.Hour, Reason: "busy"}))
-	require.Empty(t, f.sweep())
+	f := optest.New(t)
+	f = withQueue(f, func([]once.Delivery) error { return nil })
+	pending, running, waiting := f.Enqueue(1), f.Enqueue(2), f.Enqueue(3)
+	f.Lease(running)
+	f.Finish(waiting, once.Snooze(time.Hour))
+	require.Empty(t, sweep(f))
 
-	want := map[once.Key]once.State{
-		pending: once.Pending, running: once.Running, waiting: once.Waiting,
-	}
+	want := map[once.Key]bool{pending: false, running: true, waiting: false} // whether it is a recovery
 	for key := range want {
-		f.makeDue(key)
+		f.MakeDue(key)
 	}
-	_, err := f.sweeper(func([]once.Overdue) error { return assert.AnError }).RunOnce(ctx)
+	_, err := withQueue(f, func([]once.Delivery) error { return assert.AnError }).Sweep(ctx)
 	require.ErrorIs(t, err, assert.AnError, "a failed sweep must leave the operations overdue")
 
-	got := map[once.Key]once.State{}
-	for _, op := range f.sweep() {
-		got[op.Key] = op.PreviousState
+	got := map[once.Key]bool{}
+	for _, op := range sweep(f) {
+		got[op.Key] = op.Recovery
 	}
 	require.Equal(t, want, got)
-	require.Empty(t, f.sweep())
-	require.Equal(t, []string{"claimed", "lease_expired"}, f.eventTypes(running))
+	require.Empty(t, sweep(f))
+	require.Equal(t, []string{"claimed", "lease_expired"}, f.EventTypes(running))
 }
 
 func TestSweeper_BacksOffDuringABacklog(t *testing.T) {
-	f := newFixture(t).withTTL(100 * time.Second)
-	key := f.plan(1)
+	f := optest.New(t).With(once.Config{LeaseTTL: 100 * time.Second})
+	key := withQueue(f, func([]once.Delivery) error { return nil }).Enqueue(1)
 	for _, seconds := range []float64{200, 400, 600, 600} {
-		f.exec(`UPDATE operations SET due_at = due_at - interval '1 hour', updated_at = updated_at - interval '1 hour'`)
-		op := f.sweep()[0]
+		f.Advance(time.Hour)
+		require.Len(t, sweep(f), 1)
+		op := f.Read(key)
 		require.InDelta(t, seconds, op.DueAt.Sub(op.UpdatedAt).Seconds(), 40)
 	}
-	require.NotContains(t, f.eventTypes(key), "swept")
-}
-
-func TestSweeper_MarksUnknownKindStuck(t *testing.T) {
-	f := newFixture(t)
-	results, err := f.planAll(once.Spec{Kind: "retired", Identity: 1})
-	require.NoError(t, err)
-	f.makeDue(results[0].Key)
-	require.Empty(t, f.sweep())
-	op := f.get(results[0].Key)
-	require.Equal(t, once.Stuck, op.State)
-	require.Equal(t, once.ReasonUnknownKind, op.Reason)
+	require.NotContains(t, f.EventTypes(key), "swept")
 }
 
 func TestSweeper_SharesWorkWithOtherSweepers(t *testing.T) {
-	f := newFixture(t)
-	specs := make([]once.Spec, 1100)
-	for i := range specs {
-		specs[i] = spec(i, 100)
+	f := optest.New(t)
+	requests := make([]once.Request, 1100)
+	for i := range requests {
+		requests[i] = transfer.Request(params(i, 100), nil)
 	}
-	_, err := f.planAll(specs...)
-	require.NoError(t, err)
-	f.exec(`UPDATE operations SET state = 'waiting', reason = 'busy', due_at = clock_timestamp()`)
+	enqueueMany(f, requests...)
+	f.Exec(`UPDATE operations SET state = 'waiting', reason = 'busy', due_at = clock_timestamp()`)
 
 	running, stop := context.WithCancel(ctx)
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	defer stop()
 	for range 3 {
-		wg.Go(func() { f.sweeper(func([]once.Overdue) error { return nil }).Run(running) })
+		wg.Go(func() { withQueue(f, func([]once.Delivery) error { return nil }).RunSweeper(running) })
 	}
 	require.EventuallyWithT(t, func(t *assert.CollectT) {
 		var events, keys int
-		require.NoError(t, f.pool.QueryRow(ctx,
+		require.NoError(t, f.DB.QueryRow(ctx,
 			`SELECT count(*), count(DISTINCT op_key) FROM operation_events WHERE type = 'swept'`).Scan(&events, &keys))
 		require.Equal(t, []int{1100, 1100}, []int{events, keys})
 	}, time.Minute, 20*time.Millisecond)
+}
+
+func TestSweeper_RunsOperationsWithoutAQueue(t *testing.T) {
+	var started atomic.Int32
+	f := optest.New(t).With(once.Config{LeaseTTL: time.Hour, Concurrency: 2}).
+		Handling(func(ctx context.Context, _ *once.Op, _ optest.Params) (string, error) {
+			started.Add(1)
+			<-ctx.Done()
+			return "ok", nil
+		})
+	crashed := f.Lease(f.Enqueue(0)).Key
+	f.MakeDue(crashed)
+	for id := range 4 {
+		f.Enqueue(id + 1)
+	}
+
+	running, stop := context.WithCancel(ctx)
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	defer stop()
+	wg.Go(func() { f.RunSweeper(running) })
+	require.Eventually(t, func() bool { return started.Load() >= 2 }, time.Minute, 5*time.Millisecond)
+	stop()
+	wg.Wait()
+	require.Equal(t, 2, f.Count(`operations WHERE state = 'done'`), "a shutdown waits for the running handlers")
+	require.True(t, f.Read(crashed).Succeeded())
+
+	f.Advance(3 * time.Hour)
+	require.Equal(t, 3, f.Handling(optest.Succeed).MustSweep())
+	require.Equal(t, 5, f.Count(`operations WHERE outcome = 'succeeded'`))
 }

@@ -17,7 +17,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"once/stripesim"
-	"shop/internal/dev/testutil/browsertest"
 )
 
 // TestMain also serves as the entry point of the child processes that the crash tests kill.
@@ -32,11 +31,6 @@ func TestMain(m *testing.M) {
 			os.Exit(1)
 		}
 	}
-
-	if err := browsertest.Exclusive(); err != nil {
-		panic(err)
-	}
-	defer browsertest.Close()
 	m.Run()
 }
 

@@ -1,9 +1,12 @@
 //go:build slow
 
-package stripesim_test
+package simtest_test
 
 import (
 	"context"
+	"encoding/json"
+	"io"
+	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -16,6 +19,68 @@ import (
 	"once/stripesim"
 	"shop/internal/dev/testutil/browsertest"
 )
+
+func TestMain(m *testing.M) {
+	if err := browsertest.Exclusive(); err != nil {
+		panic(err)
+	}
+	defer browsertest.Close()
+	m.Run()
+}
+
+const createForm = "amount=2500&currency=usd&payment_method_types[]=card"
+
+// sim is a running Stripe simulator. Its browser tests are here so that the library does not depend on a browser.
+type sim struct {
+	t   *testing.T
+	web *httptest.Server
+}
+
+func start(t *testing.T) *sim {
+	server, err := stripesim.New(stripesim.Config{Logger: slog.New(slog.DiscardHandler)})
+	require.NoError(t, err)
+	web := httptest.NewServer(server.Handler())
+	t.Cleanup(func() { web.Close(); require.NoError(t, server.Close()) })
+	return &sim{t, web}
+}
+
+func (s *sim) request(method, path, form string) response {
+	req, err := http.NewRequest(method, s.web.URL+path, strings.NewReader(form))
+	require.NoError(s.t, err)
+	req.Header.Set("Authorization", "Bearer sk_test_shop")
+	req.Header.Set("Content-Type", "application/x-www-form-urlencoded")
+	resp, err := s.web.Client().Do(req)
+	require.NoError(s.t, err)
+	defer resp.Body.Close()
+	body, err := io.ReadAll(resp.Body)
+	require.NoError(s.t, err)
+	r := response{body: string(body)}
+	require.NoError(s.t, json.Unmarshal(body, &r.fields), r.body)
+	return r
+}
+
+func (s *sim) post(path, form string) response {
+	return s.request("POST", "/v1/payment_intents"+path, form)
+}
+func (s *sim) intent(id string) response { return s.request("GET", "/v1/payment_intents/"+id, "") }
+
+type fields = map[string]any
+
+type response struct {
+	body   string
+	fields fields
+}
+
+func (r response) str(name string) string { text, _ := r.fields[name].(string); return text }
+
+// lookup returns the value at a dotted path, or nil.
+func lookup(value any, path string) any {
+	for name := range strings.SplitSeq(path, ".") {
+		object, _ := value.(fields)
+		value = object[name]
+	}
+	return value
+}
 
 const shopScript = `
 const stripe = Stripe('pk_test_shop');
@@ -86,7 +151,7 @@ func promise(t *testing.T, ctx context.Context, js string) fields {
 }
 
 func TestStripeJS_CreatesConfirmationToken(t *testing.T) {
-	s := start(t, stripesim.Config{})
+	s := start(t)
 	ctx := newTab(t)
 
 	require.NoError(t, chromedp.Do(ctx, chromedp.Navigate(shopPage(t, s)), chromedp.WaitVisible("#card-number")))
@@ -109,14 +174,14 @@ func TestStripeJS_CreatesConfirmationToken(t *testing.T) {
 		"the stylesheet is loaded")
 	token := promise(t, ctx, "pay()")
 	require.NotContains(t, token, "error")
-	pi := s.post(intents, createForm)
-	r := s.confirm(pi.id(), "confirmation_token="+lookup(token, "confirmationToken.id").(string))
+	pi := s.post("", createForm)
+	r := s.post("/"+pi.str("id")+"/confirm", "confirmation_token="+lookup(token, "confirmationToken.id").(string))
 	require.Equal(t, "succeeded", r.str("status"), r.body)
-	require.NotContains(t, s.get("/_sim/requests").body, "4242424242424242")
+	require.NotContains(t, s.request("GET", "/_sim/requests", "").body, "4242424242424242")
 }
 
 func TestStripeJS_HandlesNextAction(t *testing.T) {
-	s := start(t, stripesim.Config{})
+	s := start(t)
 	ctx := newTab(t)
 
 	require.NoError(t, chromedp.Do(ctx, chromedp.Navigate(shopPage(t, s)), chromedp.WaitVisible("#card-number"),
@@ -128,7 +193,7 @@ func TestStripeJS_HandlesNextAction(t *testing.T) {
 	require.NotContains(t, token, "error")
 	for decision, status := range map[string]string{"approve": "succeeded", "fail": "requires_payment_method"} {
 		id := lookup(token, "confirmationToken.id").(string)
-		pi := s.post("/v1/payment_intents", createForm+"&confirm=true&use_stripe_sdk=true&confirmation_token="+id)
+		pi := s.post("", createForm+"&confirm=true&use_stripe_sdk=true&confirmation_token="+id)
 		require.Equal(t, "requires_action", pi.str("status"), pi.body)
 		value(t, ctx, chromedp.Evaluate[chromedp.Void]("window.result = next('"+pi.str("client_secret")+"'); 0"))
 
@@ -145,7 +210,7 @@ func TestStripeJS_HandlesNextAction(t *testing.T) {
 }
 
 func TestStripeJS_IsAccessible(t *testing.T) {
-	s := start(t, stripesim.Config{})
+	s := start(t)
 	ctx := newTab(t)
 
 	require.NoError(t, chromedp.Do(ctx, chromedp.Navigate(shopPage(t, s)), chromedp.WaitVisible("#card-number")))
@@ -187,15 +252,15 @@ func TestStripeJS_IsAccessible(t *testing.T) {
 }
 
 func TestStripeJS_ConfirmsInBrowser(t *testing.T) {
-	s := start(t, stripesim.Config{})
+	s := start(t)
 	ctx := newTab(t)
 	page := shopPage(t, s)
 	fill := func(card string) {
 		require.NoError(t, chromedp.Do(ctx, chromedp.Navigate(page), chromedp.Click(`[data-card="`+card+`"]`)))
 	}
 	newIntent := func() (string, string) {
-		pi := s.post(intents, createForm)
-		return pi.id(), pi.str("client_secret")
+		pi := s.post("", createForm)
+		return pi.str("id"), pi.str("client_secret")
 	}
 	status := func(id string) any { return s.intent(id).str("status") }
 

@@ -1,0 +1,158 @@
+package once_test
+
+import (
+	"context"
+	"io"
+	"math"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"once"
+	"once/internal/optest"
+)
+
+// provider is an external service that has forgotten every idempotency key, so each request takes effect.
+type provider struct {
+	keys        []string // of the requests that took effect
+	lookup      bool
+	lookupErr   error
+	dropRequest bool
+	dropReply   bool
+}
+
+func (p *provider) handle(ctx context.Context, op *once.Op, _ optest.Params) (string, error) {
+	step := once.Step[string]{Name: "send", Send: func(_ context.Context, call *once.CallInfo) (string, error) {
+		if !p.dropRequest {
+			p.keys = append(p.keys, call.Key)
+		}
+		if p.dropRequest || p.dropReply {
+			return "", io.EOF
+		}
+		return "sent", nil
+	}}
+	if p.lookup {
+		step.Lookup = func(_ context.Context, call *once.CallInfo) (string, bool, error) {
+			return "found", len(p.keys) > 0 && p.keys[0] == call.Key, p.lookupErr
+		}
+	}
+	return once.Call(ctx, op, step)
+}
+
+func TestCall_CheckpointsItsResult(t *testing.T) {
+	f, p := optest.New(t), &provider{}
+	key := f.Enqueue(1)
+	_, err := p.handle(ctx, f.Lease(key), optest.Params{})
+	require.NoError(t, err)
+
+	f.Advance(48 * time.Hour) // the worker crashed
+	require.JSONEq(t, `"sent"`, string(f.Handling(p.handle).MustRun(key).Result))
+	require.Equal(t, []string{key.Call("send")}, p.keys)
+}
+
+func TestCall_LooksUpBeforeEverySend(t *testing.T) {
+	p := &provider{lookup: true, dropReply: true}
+	f := optest.New(t).Handling(p.handle)
+	key := f.Enqueue(1)
+	f.Advance(48 * time.Hour)
+	require.True(t, f.MustRun(key).OutcomeUnknown)
+
+	f.Exec(`DELETE FROM operation_events; DELETE FROM operations`) // a restore
+	f.Enqueue(1)
+	require.JSONEq(t, `"found"`, string(f.MustRun(key).Result))
+	require.Len(t, p.keys, 1)
+
+	p.lookupErr = io.EOF
+	require.Equal(t, once.Waiting, f.MustRun(f.Enqueue(2)).State)
+	require.Len(t, p.keys, 1, "a failed lookup proves nothing")
+}
+
+func TestCall_WithoutLookupStopsBeforeTheKeyExpires(t *testing.T) {
+	p := &provider{dropRequest: true}
+	f := optest.New(t).Handling(p.handle)
+	key := f.Enqueue(1)
+	f.Advance(19 * time.Hour)
+	require.Equal(t, once.Waiting, f.MustRun(key).State)
+
+	p.dropRequest = false
+	f.Advance(2 * time.Hour)
+	op := f.MustRun(key)
+	require.Equal(t, []any{once.Stuck, once.ReasonKeyExpired, true}, []any{op.State, op.Reason, op.OutcomeUnknown})
+	for _, opts := range []once.RunOptions{{Early: true}, {Force: true}} {
+		_, err := f.Run(ctx, key, &opts)
+		require.NoError(t, err)
+		require.Empty(t, p.keys, "%+v is not an operator's retry", opts)
+	}
+
+	require.NoError(t, f.Commands.Requeue(ctx, f.Read(key)))
+	require.True(t, f.MustRun(key).Succeeded())
+	require.Len(t, p.keys, 1)
+}
+
+func TestCall_OperatorsRetryDoesNotOutliveACrash(t *testing.T) {
+	p := &provider{}
+	f := optest.New(t).Handling(p.handle)
+	key := f.Enqueue(1)
+	f.Advance(21 * time.Hour)
+	require.NoError(t, f.Commands.Requeue(ctx, f.MustRun(key)))
+
+	f.Lease(key) // the worker may have sent the request before it crashed
+	f.Advance(25 * time.Hour)
+	require.Equal(t, once.Stuck, f.MustRun(key).State)
+	require.Empty(t, p.keys)
+}
+
+func TestCall_SendsNothingOnceAbandoned(t *testing.T) {
+	f := optest.New(t)
+	for name, tc := range map[string]struct {
+		lookup, happened bool
+		state            once.State
+		outcome          once.Outcome
+	}{
+		"in time":   {lookup: true, state: once.Done, outcome: once.Canceled},
+		"too late":  {lookup: true, happened: true, state: once.Done, outcome: once.Succeeded},
+		"no lookup": {state: once.Stuck},
+	} {
+		key, p := f.Enqueue(name), &provider{lookup: tc.lookup}
+		if tc.happened {
+			p.keys = []string{key.Call("send")}
+		}
+		before := len(p.keys)
+		require.NoError(t, f.Commands.Abandon(ctx, f.Read(key)))
+		op := f.Handling(p.handle).MustRun(key)
+		require.Equal(t, []any{tc.state, tc.outcome, before}, []any{op.State, op.Outcome, len(p.keys)}, name)
+	}
+}
+
+func TestCall_AbandonWaitsForALostRequestToSettle(t *testing.T) {
+	base := optest.New(t)
+	for _, want := range []once.Outcome{once.Canceled, once.Succeeded} {
+		p := &provider{lookup: true, dropRequest: true}
+		f := base.Handling(p.handle)
+		key := f.Enqueue(want)
+		require.NoError(t, f.Commands.Abandon(ctx, f.MustRun(key)))
+		require.Equal(t, once.Waiting, f.MustRun(key).State)
+
+		f.Advance(8 * time.Minute)
+		op, err := f.Run(ctx, key, &once.RunOptions{Early: true})
+		require.NoError(t, err)
+		require.Equal(t, once.Waiting, op.State)
+
+		if want == once.Succeeded {
+			p.keys = []string{key.Call("send")} // the request arrives late
+		}
+		f.Advance(3 * time.Minute)
+		require.Equal(t, want, f.MustRun(key).Outcome)
+	}
+}
+
+func TestCall_MarksStuckIfItsResultCannotBeStored(t *testing.T) {
+	f := optest.New(t)
+	op := f.Lease(f.Enqueue(1))
+	_, err := once.Call(ctx, op, once.Step[float64]{
+		Name: "send", Send: func(context.Context, *once.CallInfo) (float64, error) { return math.NaN(), nil },
+	})
+	require.NoError(t, op.Finish(ctx, nil, err))
+	require.Equal(t, []any{once.Stuck, true}, []any{op.State, op.OutcomeUnknown})
+}

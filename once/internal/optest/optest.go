@@ -1,0 +1,173 @@
+// Package optest is the fixture that the library's own tests share.
+package optest
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/stretchr/testify/require"
+
+	"once"
+	"once/internal/store"
+	"once/internal/testdb"
+	"once/onceadmin"
+	"once/oncemigrate"
+)
+
+// Schema is not in search_path and needs quoting, so any statement with an unqualified table fails.
+const Schema = "Once Tables"
+
+// Params are the parameters of a Transfer.
+type Params struct {
+	ID     string `json:"id"`
+	Amount int    `json:"amount"`
+}
+
+// Transfer is the kind that most tests use.
+var Transfer = once.NewKind[Params, string]("transfer", func(p Params) once.ID { return once.ID{"id": p.ID} }).
+	WithSubject(func(Params) (string, string) { return "account", "a1" })
+
+// Fixture is a client on its own database. Its leases last an hour, so they expire only through MakeDue or Advance.
+type Fixture struct {
+	*once.Client
+	T        *testing.T
+	Pool     *pgxpool.Pool
+	DB       store.DB // Pool, in Schema
+	Queries  onceadmin.Queries
+	Commands onceadmin.Commands
+}
+
+// movableClock hides the built-in function, because search_path lists pg_catalog last.
+const movableClock = `
+	CREATE TABLE clock AS SELECT interval '0' AS ahead;
+	CREATE FUNCTION public.clock_timestamp() RETURNS timestamptz LANGUAGE sql
+		AS 'SELECT pg_catalog.clock_timestamp() + ahead FROM public.clock'`
+
+// New returns a fixture and makes the test parallel. The options change the pool's connections.
+func New(t *testing.T, options ...func(*pgx.ConnConfig)) Fixture {
+	t.Parallel()
+	config := testdb.New(t).Config()
+	config.ConnConfig.RuntimeParams["search_path"] = "public, pg_catalog"
+	for _, option := range options {
+		option(config.ConnConfig)
+	}
+	pool, err := pgxpool.NewWithConfig(context.Background(), config)
+	require.NoError(t, err)
+	t.Cleanup(pool.Close)
+
+	f := Fixture{
+		T: t, Pool: pool, DB: store.Schema(Schema).On(pool),
+		Queries: onceadmin.NewQueries(pool).InSchema(Schema), Commands: onceadmin.NewCommands(pool).InSchema(Schema),
+	}
+	f.Exec(movableClock)
+	require.NoError(t, oncemigrate.Up(t.Context(), pool, Schema))
+	// Up sets its own search_path, so the defaults that it creates use the built-in clock.
+	f.Exec(`ALTER TABLE "` + Schema + `".operations ALTER updated_at SET DEFAULT clock_timestamp()`)
+	return f.With(once.Config{LeaseTTL: time.Hour})
+}
+
+// With returns the fixture with another client, which has no handlers.
+func (f Fixture) With(config once.Config) Fixture {
+	config.Schema, config.Logger = Schema, slog.New(slog.DiscardHandler)
+	f.Client = once.NewClient(f.Pool, &config)
+	return f
+}
+
+// Handling returns the fixture with another client, which runs handler for every Transfer.
+func (f Fixture) Handling(handler func(context.Context, *once.Op, Params) (string, error)) Fixture {
+	f = f.With(f.Config())
+	Transfer.Handle(f.Client, handler)
+	return f
+}
+
+// Succeed is a handler with the result "ok".
+func Succeed(context.Context, *once.Op, Params) (string, error) { return "ok", nil }
+
+// Enqueue enqueues a Transfer of 100.
+func (f Fixture) Enqueue(id any) once.Key {
+	f.T.Helper()
+	key, err := Transfer.Enqueue(f.T.Context(), f.Client, Params{ID: fmt.Sprint(id), Amount: 100}, nil)
+	require.NoError(f.T, err)
+	return key
+}
+
+// Lease claims an operation, even before it is due.
+func (f Fixture) Lease(key once.Key) *once.Op {
+	f.T.Helper()
+	op, err := f.Claim(f.T.Context(), key, &once.RunOptions{Early: true})
+	require.NoError(f.T, err)
+	return op
+}
+
+// Finish runs an operation as if its handler had returned "ok" and cause.
+func (f Fixture) Finish(key once.Key, cause error) once.Operation {
+	f.T.Helper()
+	require.NoError(f.T, f.Lease(key).Finish(f.T.Context(), "ok", cause))
+	return f.Read(key)
+}
+
+// MustRun runs an operation's handler.
+func (f Fixture) MustRun(key once.Key) once.Operation {
+	f.T.Helper()
+	op, err := f.Run(f.T.Context(), key, nil)
+	require.NoError(f.T, err)
+	return op
+}
+
+// MustSweep sweeps once, and returns the number of operations that were due.
+func (f Fixture) MustSweep() int {
+	f.T.Helper()
+	n, err := f.Sweep(f.T.Context())
+	require.NoError(f.T, err)
+	return n
+}
+
+// Read returns a stored operation.
+func (f Fixture) Read(key once.Key) once.Operation {
+	f.T.Helper()
+	op, err := f.Get(f.T.Context(), key)
+	require.NoError(f.T, err)
+	return op
+}
+
+// Exec runs a statement.
+func (f Fixture) Exec(sql string, args ...any) {
+	f.T.Helper()
+	_, err := f.DB.Exec(f.T.Context(), sql, args...)
+	require.NoError(f.T, err)
+}
+
+// Count counts rows, such as "operations WHERE fence > 1".
+func (f Fixture) Count(from string) (n int) {
+	f.T.Helper()
+	require.NoError(f.T, f.DB.QueryRow(f.T.Context(), `SELECT count(*) FROM `+from).Scan(&n))
+	return n
+}
+
+// MakeDue expires an operation's lease or ends its wait.
+func (f Fixture) MakeDue(key once.Key) {
+	f.T.Helper()
+	f.Exec(`UPDATE operations SET due_at = '2000-01-01' WHERE op_key = $1 AND due_at IS NOT NULL`, key)
+}
+
+// Advance moves the database clock.
+func (f Fixture) Advance(d time.Duration) {
+	f.T.Helper()
+	f.Exec(`UPDATE clock SET ahead = ahead + $1::interval`, d)
+}
+
+// EventTypes returns an operation's timeline.
+func (f Fixture) EventTypes(key once.Key) (types []string) {
+	f.T.Helper()
+	events, err := f.Queries.Timeline(f.T.Context(), key)
+	require.NoError(f.T, err)
+	for _, e := range events {
+		types = append(types, e.Type)
+	}
+	return types
+}
