@@ -23,6 +23,10 @@ linters:
   exclusions:
     presets: [std-error-handling]
     rules:
+      # Examples leave out the error handling of their cleanup.
+      - linters: [errcheck]
+        path: example_test\.go
+        source: defer
       # Struct tags and URLs cannot be wrapped.
       - linters: [lll]
         source: 'help:"|^\s*// https?://'

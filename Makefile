@@ -43,8 +43,8 @@ test-examples: ## Test the examples with their brokers (ARGS=./brokers runs one 
 	@GO='$(GO)' $(GO) run ./internal/dev/localpg/withpg -- sh scripts/test.sh examples $(ARGS)
 
 lint: ## Run golangci-lint
-	"$$($(GO) -C tools tool -n golangci-lint)" run
-	cd examples && "$$($(GO) -C ../tools tool -n golangci-lint)" run
+	lint="$$($(GO) -C tools tool -n golangci-lint)" && \
+		for module in . once examples $(wildcard examples/billing); do (cd $$module && "$$lint" run) || exit; done
 
 generate: ## Regenerate templates and docs/config.md
 	$(GO) tool templ generate -log-level error -path templates
@@ -55,6 +55,7 @@ verify: ## Check generated files, formatting and go.mod
 
 bench: ## Run the Go benchmarks
 	$(GO) run ./internal/dev/localpg/withpg -- $(GO) test -run '^$$' -bench . -benchtime 2s ./...
+	$(GO) run ./internal/dev/localpg/withpg -- $(GO) -C once test -run '^$$' -bench . -benchtime 2s ./...
 
 fuzz: ## Fuzz the request parsers for 30 seconds each
 	$(GO) -C once test ./oncehttp -run '^$$' -fuzz FuzzParseKey -fuzztime 30s

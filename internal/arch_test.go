@@ -32,8 +32,8 @@ var layers = [][]string{
 
 // importers restricts libraries to the directories that adapt them.
 var importers = map[string][]string{
-	"github.com/stripe/stripe-go":  {"internal/payments/stripe"},
-	"github.com/riverqueue/river":  {"internal/jobs", "migrations"},
+	"github.com/stripe/stripe-go":  {"internal/payments/stripe", "once/oncestripe", "examples/billing"},
+	"github.com/riverqueue/river":  {"internal/jobs", "migrations", "once/onceriver", "examples/billing"},
 	"riverqueue.com/riverui":       {"internal/jobs"},
 	"github.com/gin-gonic/gin":     {"internal/web"},
 	"go.opentelemetry.io/otel/sdk": {"internal/platform/telemetry/export"},
@@ -51,10 +51,12 @@ func TestImports(t *testing.T) {
 		require.NoError(t, err)
 		for _, spec := range parsed.Imports {
 			imported := strings.Trim(spec.Path.Value, `"`)
-			dir, ours := strings.CutPrefix(imported, "shop/")
+			dir, shop := strings.CutPrefix(imported, "shop/")
+			ours := shop || within(imported, "once")
 			assert.False(t, ours && layer(dir) > layer(file), "%s imports %s from a higher layer", file, imported)
 			assert.False(t, within(file, "client") && (ours || strings.Contains(imported, ".")),
 				"%s imports %s; the client must use only the standard library", file, imported)
+			assert.False(t, shop && within(file, "once", "examples/billing"), "%s imports the shop's %s", file, dir)
 			for library, dirs := range importers {
 				assert.False(t, within(imported, library) && !within(file, dirs...),
 					"%s imports %s, which belongs in %v", file, imported, dirs)

@@ -4,7 +4,7 @@
 # shellcheck disable=SC2046,SC2086 # package lists are split on purpose
 set -eu
 go=${GO:-go}
-race_packages='/(operations|outbox|idempotency|payments|stripe|receipts|jobs|httpx|live|ratelimit|web)$'
+race_packages='/(outbox|payments|stripe|receipts|jobs|httpx|live|ratelimit|web)$'
 
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
@@ -19,20 +19,27 @@ run() {
 		$go test -json -count=1 -shuffle=on -timeout 15m -p "${TEST_P:-3}" -parallel "${TEST_PARALLEL:-4}" "$@"
 }
 
-# slow_tests prints the names of the tests in files tagged slow, joined by "|".
-slow_tests() {
-	sed -n 's/^func \(Test[A-Za-z0-9_]*\)(.*/\1/p' $slow_files | paste -sd '|' -
+# run_slow runs the tests in the current module's files that are tagged slow.
+run_slow() {
+	files=$(grep -rl --include='*_test.go' --exclude-dir=once '^//go:build slow' ./*)
+	names=$(sed -n 's/^func \(Test[A-Za-z0-9_]*\)(.*/\1/p' $files | paste -sd '|' -)
+	run -tags nomsgpack,slow -run "^($names)\$" $(echo "$files" | sed 's|/[^/]*$||' | sort -u)
 }
 
 case ${1:-} in
 fast)
-	run ./...
+	failed=0
+	for module in once examples/billing .; do
+		[ ! -d $module ] || (cd $module && run ./...) || failed=1
+	done
+	exit $failed
 	;;
 slow)
 	failed=0
-	slow_files=$(grep -rl --include='*_test.go' '^//go:build slow' ./*)
+	(cd once && run -race $($go list ./... | grep -v '/stripesim$')) || failed=1
+	(cd once && run_slow) || failed=1
 	run -race $($go list ./... | grep -E "$race_packages") || failed=1
-	run -tags nomsgpack,slow -run "^($(slow_tests))\$" $(echo "$slow_files" | sed 's|/[^/]*$||' | sort -u) || failed=1
+	run_slow || failed=1
 	(cd internal/dev/spectest && run ./...) || failed=1
 	exit $failed
 	;;

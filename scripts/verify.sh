@@ -1,5 +1,5 @@
 #!/bin/sh
-# Checks formatting, go.mod files, generated files and file length.
+# Checks formatting, go.mod files, the library's portability, generated files and file length.
 set -eu
 GO=${GO:-go}
 fail() {
@@ -10,9 +10,15 @@ fail() {
 unformatted=$(git ls-files '*.go' | xargs gofmt -l)
 [ -z "$unformatted" ] || fail "not formatted; run gofmt -w on: $unformatted"
 
-for module in . examples internal/dev/spectest; do
+for module in . once examples examples/billing internal/dev/spectest; do
+	[ -d $module ] || continue
 	$GO -C $module mod tidy -diff >/dev/null || fail "$module/go.mod is not tidy; run go mod tidy there"
 done
+
+for os in darwin windows; do
+	GOOS=$os $GO -C once build ./... || fail "once does not build for $os"
+done
+cmp -s LICENSE once/LICENSE || fail "once/LICENSE differs from LICENSE"
 
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
