@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -32,6 +33,21 @@ func TestDockerContext_Builds(t *testing.T) {
 	build.Dir = ".."
 	output, err := build.CombinedOutput()
 	require.NoError(t, err, "%s", output)
+}
+
+// go mod download fails without the go.mod of every module that is replaced by a directory.
+func TestDockerfile_CopiesLocalModulesBeforeDownloading(t *testing.T) {
+	t.Parallel()
+	goMod, err := os.ReadFile("../go.mod")
+	require.NoError(t, err)
+	dockerfile, err := os.ReadFile("../Dockerfile")
+	require.NoError(t, err)
+	before, _, _ := strings.Cut(string(dockerfile), "go mod download")
+	modules := regexp.MustCompile(`=> \./(\S+)`).FindAllStringSubmatch(string(goMod), -1)
+	require.NotEmpty(t, modules)
+	for _, module := range modules {
+		require.Contains(t, before, "COPY "+module[1]+"/go.mod")
+	}
 }
 
 // dockerIgnoredFiles returns the files that .dockerignore excludes, outside hidden directories.
