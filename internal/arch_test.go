@@ -18,8 +18,9 @@ import (
 
 // layers lists directories from the bottom up. A package may import its own layer and those before it.
 var layers = [][]string{
+	{"once"},
 	{"internal/platform"},
-	{"once", "internal/outbox", "internal/requests"},
+	{"internal/outbox", "internal/requests"},
 	{"migrations", "templates", "examples"},
 	{"internal/orders"},
 	{"internal/payments", "internal/receipts", "internal/webhooks"},
@@ -56,7 +57,6 @@ func TestImports(t *testing.T) {
 			assert.False(t, ours && layer(dir) > layer(file), "%s imports %s from a higher layer", file, imported)
 			assert.False(t, within(file, "client") && (ours || strings.Contains(imported, ".")),
 				"%s imports %s; the client must use only the standard library", file, imported)
-			assert.False(t, shop && within(file, "once", "examples/billing"), "%s imports the shop's %s", file, dir)
 			for library, dirs := range importers {
 				assert.False(t, within(imported, library) && !within(file, dirs...),
 					"%s imports %s, which belongs in %v", file, imported, dirs)
@@ -77,7 +77,9 @@ func TestSourceRules(t *testing.T) {
 		{"use onceadmin.Queries", statement + `operation(s|_events)\b`, []string{"once", "verify"}},
 		{"use outbox.Queries", statement + `outbox_messages`, []string{"outbox", "verify"}},
 		{"use River's API", statement + `river_`, nil},
-		{"use postgres.InTx", `pgx\.Begin(Tx)?Func\(ctx, \S*[pP]ool`, []string{"platform/postgres", "verify"}},
+		{"use postgres.InTx", `pgx\.Begin(Tx)?Func\(ctx, \S*[pP]ool`, []string{
+			"platform/postgres", "verify", "once", "examples/billing",
+		}},
 		{"amounts are integers", `\bfloat(32|64)\b`, []string{ // these have rates, durations and coordinates
 			"platform/ratelimit", "payments/stripe/throttle.go", "web/api/api.go", "backoffice/stats",
 			"once", "payments/stripe/pacer.go", "web/admin/waterfall.go", "templates/admin/timeline.go",
