@@ -74,7 +74,8 @@ func Call[T any](ctx context.Context, op *Op, step Step[T]) (result T, err error
 
 	info := CallInfo{Name: step.Name, Key: op.Key.Call(step.Name)}
 	if step.Lookup != nil {
-		err := op.track(ctx, CallInfo{Name: "find", Key: info.Key}, func(ctx context.Context, call *CallInfo) (err error) {
+		find := CallInfo{Name: "find", Key: info.Key}
+		err := op.track(ctx, find, func(ctx context.Context, call *CallInfo) (err error) {
 			saved.Result, saved.Done, err = step.Lookup(ctx, call)
 			call.Key = "" // a read has no idempotency key
 			return err
@@ -109,10 +110,12 @@ func (op *Op) checkSend(lookedUp bool, keyLifetime time.Duration) error {
 	case op.CancelRequested && lookedUp:
 		return op.cancelWhenSettled()
 	case op.CancelRequested:
-		return MarkStuck(errors.New("only the provider can confirm that nothing happened; check there, then resolve it"))
+		return MarkStuck(errors.New(
+			"only the provider can confirm that nothing happened; check there, then resolve it"))
 	case !lookedUp && op.Age() > keyLifetime-keyLifetime/6 && !retriedByOperator:
 		return &StuckError{Reason: ReasonKeyExpired, OutcomeUnknown: true, Err: fmt.Errorf(
-			"the provider may have dropped the idempotency key, which lasts %s; check there before retrying", keyLifetime)}
+			"the provider may have dropped the idempotency key, which lasts %s; check there before retrying",
+			keyLifetime)}
 	}
 	return nil
 }

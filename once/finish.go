@@ -146,7 +146,8 @@ func (op *Op) markStuck(ctx context.Context, e *StuckError) error {
 	if e.OnCommit != nil {
 		change = func(tx pgx.Tx) error { return e.OnCommit(ctx, tx) }
 	}
-	err := op.update(ctx, setReleased+`, `+setCheckpoint+`, state = 'stuck', due_at = NULL, reason = nullif(@reason, '')`,
+	err := op.update(ctx, setReleased+`, `+setCheckpoint+`,
+		state = 'stuck', due_at = NULL, reason = nullif(@reason, '')`,
 		pgx.NamedArgs{"reason": d.Reason, "error": d.Error}, change, event{Type: "stuck", Detail: d})
 	return op.writeFailed(ctx, "marking stuck", err)
 }

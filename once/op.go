@@ -135,7 +135,9 @@ const (
 
 // update applies the SET clause under the fencing token. The same statement adds the buffered calls and the given
 // events to the timeline. If fn is not nil, it runs afterwards in the same transaction.
-func (op *Op) update(ctx context.Context, set string, args pgx.NamedArgs, fn func(pgx.Tx) error, events ...event) error {
+func (op *Op) update(
+	ctx context.Context, set string, args pgx.NamedArgs, fn func(pgx.Tx) error, events ...event,
+) error {
 	if op.crash != nil {
 		return op.crash
 	}

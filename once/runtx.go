@@ -41,7 +41,8 @@ type TxResult[R any] struct {
 // enqueued and is unfinished. It also returns the stored operation with ErrFingerprint if the parameters differ, and
 // with ErrExpired after the TTL of a bound key.
 func (k Kind[P, R]) RunTx(
-	ctx context.Context, c *Client, params P, opts *TxOptions, fn func(ctx context.Context, tx pgx.Tx, key Key) (R, error),
+	ctx context.Context, c *Client, params P, opts *TxOptions,
+	fn func(ctx context.Context, tx pgx.Tx, key Key) (R, error),
 ) (result TxResult[R], _ error) {
 	op, err := k.encode(params)
 	if err != nil {

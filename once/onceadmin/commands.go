@@ -30,7 +30,8 @@ func (c Commands) InSchema(schema string) Commands {
 
 // Lock reads an operation and locks its row until the transaction ends. It returns ErrNotFound for an unknown key.
 func (c Commands) Lock(ctx context.Context, key once.Key) (once.Operation, error) {
-	op, err := store.QueryOne[once.Operation](ctx, c.db, `SELECT `+store.Columns+` FROM operations WHERE op_key = $1 FOR NO KEY UPDATE`, key)
+	op, err := store.QueryOne[once.Operation](ctx, c.db,
+		`SELECT `+store.Columns+` FROM operations WHERE op_key = $1 FOR NO KEY UPDATE`, key)
 	if err != nil {
 		return op, fmt.Errorf("locking operation %s: %w", key, err)
 	}
@@ -234,7 +235,8 @@ func (c Commands) Redact(ctx context.Context, p RedactParams) error {
 		WHERE %[3]s AND detail ->> '%[1]s' ~ %[2]s`
 	const own, action = `op_key = ANY(@keys)`, `type = 'operator_action'` // in other events, the reason is a code
 	for _, sql := range []string{
-		`UPDATE operations SET error = regexp_replace(error, @pattern, @with, 'g') WHERE ` + own + ` AND error ~ @pattern`,
+		`UPDATE operations SET error = regexp_replace(error, @pattern, @with, 'g')
+		WHERE ` + own + ` AND error ~ @pattern`,
 		fmt.Sprintf(replaceMember, "error", "@pattern", own),
 		fmt.Sprintf(replaceMember, "reason", "@pattern", own+" AND "+action),
 		fmt.Sprintf(replaceMember, "reason", "nullif(@elsewhere, '')", action),

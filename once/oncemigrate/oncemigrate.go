@@ -30,7 +30,8 @@ func Up(ctx context.Context, pool *pgxpool.Pool, schema string) error {
 			name := pgx.Identifier{schema}.Sanitize()
 			setup += `CREATE SCHEMA IF NOT EXISTS ` + name + `; SET LOCAL search_path = ` + name + `;`
 		}
-		if _, err := tx.Exec(ctx, setup+`CREATE TABLE IF NOT EXISTS once_migrations (name text PRIMARY KEY)`); err != nil {
+		setup += `CREATE TABLE IF NOT EXISTS once_migrations (name text PRIMARY KEY)`
+		if _, err := tx.Exec(ctx, setup); err != nil {
 			return err
 		}
 		return fs.WalkDir(Files, ".", func(name string, entry fs.DirEntry, err error) error {

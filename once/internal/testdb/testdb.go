@@ -33,8 +33,8 @@ func New(t testing.TB) *pgxpool.Pool {
 func Create(ctx context.Context) (pool *pgxpool.Pool, drop func() error, err error) {
 	server := os.Getenv("TEST_DATABASE_URL")
 	if server == "" {
-		return nil, nil, errors.New("set TEST_DATABASE_URL to a PostgreSQL server on which tests may create databases, " +
-			"such as postgres://postgres@localhost/postgres")
+		return nil, nil, errors.New("set TEST_DATABASE_URL to a PostgreSQL server on which tests may create " +
+			"databases, such as postgres://postgres@localhost/postgres")
 	}
 	config, err := pgxpool.ParseConfig(server)
 	if err != nil {
