@@ -67,9 +67,6 @@ func (c *Client) handle(ctx context.Context, op *Op) (err error) {
 		return op.Finish(ctx, nil, &StuckError{Reason: "too_many_failures", Err: cause})
 	}
 	result, err := c.handlers[op.Kind](ctx, op)
-	if errors.Is(op.crash, errFinished) {
-		return nil
-	}
 	return op.Finish(ctx, result, err)
 }
 

@@ -114,7 +114,7 @@ func (r *HealthReporter) save(ctx context.Context, h stripe.Health) error {
 			last_error = excluded.last_error, last_error_at = excluded.last_error_at, seen_at = excluded.seen_at`,
 		pgx.NamedArgs{
 			"owner": r.owner, "breaker": h.Breaker, "age": h.BreakerAge, "calls": h.Calls,
-			"failures": h.Failures, "error": once.CleanText(h.LastError), "error_age": h.LastErrorAge,
+			"failures": h.Failures, "error": postgres.CleanText(h.LastError), "error_age": h.LastErrorAge,
 		})
 	if err != nil {
 		return fmt.Errorf("saving Stripe health: %w", err)
