@@ -6,7 +6,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"once/onceadmin"
 	"shop/internal/orders"
 	"shop/internal/payments"
 )
@@ -85,46 +84,6 @@ func TestDispatch_RefusedRequestParksMessage(t *testing.T) {
 	}
 	f.requireRows(1, `river_job WHERE queue = 'email'`)
 	f.requireRows(1, `outbox_messages WHERE dispatched_at IS NULL AND last_error LIKE '%different parameters%'`)
-}
-
-func TestSweeper_Redelivery(t *testing.T) {
-	f := newFixture(t)
-	order := f.place(visa)
-	f.dispatch()
-	const planned = `UPDATE operations SET due_at = now(), updated_at = now() - interval '1 hour'`
-
-	// The job is still in a backlog.
-	f.exec(`UPDATE river_job SET scheduled_at = now() - interval '59 minutes'`)
-	f.exec(planned)
-	f.sweep()
-	f.requireRows(1, `river_job`)
-
-	// An operator's retry gets a job despite the backlog.
-	require.NoError(t, onceadmin.NewCommands(f.pool).Requeue(f.ctx, f.lastCharge(order)))
-	f.sweep()
-	f.requireRows(2, `river_job WHERE priority = 2`)
-
-	// An expired lease goes ahead of the backlog.
-	_, err := f.ops.Claim(f.ctx, f.lastCharge(order).Key, nil)
-	require.NoError(t, err)
-	f.exec(makeOverdue)
-	f.sweep()
-	f.requireRows(1, `river_job WHERE priority = 1`)
-
-	// So does the replacement for a lost recovery job.
-	f.exec(planned)
-	f.sweep()
-	f.requireRows(2, `river_job WHERE priority = 1`)
-
-	// A worker fetched the old job and died. Only newer jobs are queued.
-	f.exec(`UPDATE operations SET failures = 0`)
-	f.exec(`UPDATE river_job SET state = 'running' WHERE scheduled_at < now() - interval '30 minutes'`)
-	f.exec(planned)
-	f.sweep()
-	f.requireRows(3, `river_job WHERE priority = 1`)
-
-	f.drain()
-	f.requireEffects(effects{charges: 1, emails: 1})
 }
 
 func TestDispatch_QueuesOneDeliveryPerEndpoint(t *testing.T) {

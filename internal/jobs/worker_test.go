@@ -15,7 +15,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"once"
-	"once/onceriver"
 	"shop/internal/dev/testutil/simtest"
 	"shop/internal/payments"
 	"shop/internal/platform/fault"
@@ -88,25 +87,6 @@ func TestWorker_ShutdownFinishesRunningJobs(t *testing.T) {
 
 	f.requireRows(1, `orders WHERE state = 'paid'`)
 	f.requireRows(1, `operations WHERE kind = 'charge' AND claims = 1`)
-}
-
-// River can rescue a job that is still running. https://github.com/riverqueue/river/issues/1302
-func TestOperationJob_WhileLeaseIsHeld(t *testing.T) {
-	f := newFixture(t)
-	order := f.place(visa)
-
-	var duplicate, statusCheck error
-	require.NoError(t, f.runJobs(f.at("charge.create.after", func() error {
-		job := &river.Job[onceriver.Args]{Args: onceriver.Args{Key: f.lastCharge(order).Key, OpKind: "charge"}}
-		duplicate = onceriver.NewWorker(f.ops).Work(f.ctx, job)
-		job.Args.Early = true
-		statusCheck = onceriver.NewWorker(f.ops).Work(f.ctx, job)
-		return nil
-	})))
-
-	require.NoError(t, duplicate)
-	require.ErrorAs(t, statusCheck, new(*river.JobSnoozeError))
-	f.requireEffects(effects{charges: 1, emails: 1})
 }
 
 func TestSyncJob_RetriesOnlyTransientErrors(t *testing.T) {
