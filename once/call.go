@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -12,8 +13,10 @@ import (
 )
 
 // Step describes a request to a provider that must take effect at most once. T is stored as JSON.
+// Its functions run while the lease is being renewed, so of the Op's methods they may call only those without a context.
 type Step[T any] struct {
-	// Name identifies the step within its operation, such as "send". It is part of the idempotency key.
+	// Name identifies the step within its operation, such as "send". It must be unique there, and is part of
+	// the idempotency key.
 	Name string
 
 	// Send sends the request with the idempotency key call.Key. It must send the same request every time, and needs a
@@ -55,14 +58,23 @@ var errAbandoned = errors.New("abandoned by an operator")
 // With a Lookup, Call looks before every send, because only the provider knows what has happened: its key may have
 // expired, it may replay an error that hides a success, and a restore may have erased an earlier attempt. Without one,
 // Call relies on the key alone. When the operation's age nears KeyLifetime, it marks the operation stuck instead of
-// risking a duplicate, and an operator's retry then sends the request.
+// risking a duplicate, and an operator's retry then sends that step's request.
 //
 // If an operator has asked to abandon the operation, Call sends nothing. It returns the result if Lookup finds one,
-// and otherwise cancels the operation. Without a Lookup, it marks the operation stuck.
+// and otherwise cancels the operation. Without a Lookup, or after an earlier step has taken effect, it marks the
+// operation stuck.
 func Call[T any](ctx context.Context, op *Op, step Step[T]) (result T, err error) {
 	if step.Name == "" || step.Send == nil {
 		return result, MarkStuck(errors.New("a step needs a Name and a Send function"))
 	}
+	if slices.Contains(op.steps, step.Name) {
+		return result, MarkStuck(fmt.Errorf("the handler repeats the step %q; use another name or operation", step.Name))
+	}
+	defer func() {
+		if err == nil {
+			op.steps = append(op.steps, step.Name)
+		}
+	}()
 	var saved struct {
 		Done   bool `json:"done"`
 		Result T    `json:"result"`
@@ -85,7 +97,7 @@ func Call[T any](ctx context.Context, op *Op, step Step[T]) (result T, err error
 		}
 	}
 	if !saved.Done {
-		if err := op.checkSend(step.Lookup != nil, cmp.Or(step.KeyLifetime, 24*time.Hour)); err != nil {
+		if err := op.checkSend(step.Name, step.Lookup != nil, cmp.Or(step.KeyLifetime, 24*time.Hour)); err != nil {
 			return result, err
 		}
 		// A crash after the request leaves an effect that only the provider knows about.
@@ -103,19 +115,27 @@ func Call[T any](ctx context.Context, op *Op, step Step[T]) (result T, err error
 }
 
 // checkSend returns an error if a step whose effect has not been found must not be sent.
-func (op *Op) checkSend(lookedUp bool, keyLifetime time.Duration) error {
+func (op *Op) checkSend(step string, lookedUp bool, keyLifetime time.Duration) error {
+	const expiredName = "expired_step"
+	var expired string
+	if err := op.Load(expiredName, &expired); err != nil {
+		return err
+	}
 	// An operator's retry covers one lease. If that expired, its request may have taken effect since they checked.
-	retriedByOperator := op.Reason == ReasonKeyExpired && op.Failures == 0 && !op.Early && !op.forced
+	retriedByOperator := op.Reason == ReasonKeyExpired && expired == step && op.Failures == 0 && !op.Early && !op.forced
+
 	switch {
+	case op.CancelRequested && (len(op.steps) > 0 || op.ProviderRef != ""):
+		return MarkStuck(fmt.Errorf("abandoned before the step %q, but an earlier one has taken effect; resolve it", step))
 	case op.CancelRequested && lookedUp:
 		return op.cancelWhenSettled()
 	case op.CancelRequested:
-		return MarkStuck(errors.New(
-			"only the provider can confirm that nothing happened; check there, then resolve it"))
+		return MarkStuck(errors.New("only the provider can confirm that nothing happened; check there, then resolve it"))
 	case !lookedUp && op.Age() > keyLifetime-keyLifetime/6 && !retriedByOperator:
+		op.Store(expiredName, step)
 		return &StuckError{Reason: ReasonKeyExpired, OutcomeUnknown: true, Err: fmt.Errorf(
-			"the provider may have dropped the idempotency key, which lasts %s; check there before retrying",
-			keyLifetime)}
+			"the provider may have dropped the key of the step %q, which lasts %s; check there before retrying",
+			step, keyLifetime)}
 	}
 	return nil
 }

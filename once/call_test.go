@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 	"math"
+	"slices"
 	"testing"
 	"time"
 
@@ -155,4 +156,53 @@ func TestCall_MarksStuckIfItsResultCannotBeStored(t *testing.T) {
 	})
 	require.NoError(t, op.Finish(ctx, nil, err))
 	require.Equal(t, []any{once.Stuck, true}, []any{op.State, op.OutcomeUnknown})
+}
+
+// steps returns a handler that performs the named steps, and appends those that it sends to sent.
+func steps(sent *[]string, lookup bool, names ...string) func(context.Context, *once.Op, optest.Params) (string, error) {
+	return func(ctx context.Context, op *once.Op, _ optest.Params) (string, error) {
+		for _, name := range names {
+			step := once.Step[any]{Name: name, Send: func(context.Context, *once.CallInfo) (any, error) {
+				*sent = append(*sent, name)
+				return nil, nil
+			}}
+			if lookup {
+				step.Lookup = func(context.Context, *once.CallInfo) (any, bool, error) {
+					return nil, slices.Contains(*sent, name), nil
+				}
+			}
+			if _, err := once.Call(ctx, op, step); err != nil {
+				return "", err
+			}
+		}
+		return "", nil
+	}
+}
+
+func TestCall_OperatorsRetryCoversOneStep(t *testing.T) {
+	var sent []string
+	f := optest.New(t).Handling(steps(&sent, false, "reserve", "ship"))
+	key := f.Enqueue(1)
+	f.Advance(25 * time.Hour)
+	require.NoError(t, f.Commands.Requeue(ctx, f.MustRun(key)))
+
+	op := f.MustRun(key)
+	require.Equal(t, []string{"reserve"}, sent)
+	require.Contains(t, op.Error, `"ship"`)
+	require.NoError(t, f.Commands.Requeue(ctx, op))
+	require.True(t, f.MustRun(key).Succeeded())
+}
+
+func TestCall_DoesNotCancelAfterAnEarlierStep(t *testing.T) {
+	sent := []string{"reserve"}
+	f := optest.New(t).Handling(steps(&sent, true, "reserve", "ship"))
+	key := f.Enqueue(1)
+	require.NoError(t, f.Commands.Abandon(ctx, f.Read(key)))
+	require.Equal(t, once.Stuck, f.MustRun(key).State)
+	require.Len(t, sent, 1)
+}
+
+func TestCall_RefusesARepeatedName(t *testing.T) {
+	f := optest.New(t).Handling(steps(new([]string), false, "send", "send"))
+	require.Equal(t, once.Stuck, f.MustRun(f.Enqueue(1)).State)
 }

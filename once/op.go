@@ -27,6 +27,7 @@ type Op struct {
 	started  time.Time // when the claim returned, on the local clock
 	forced   bool      // claimed with RunOptions.Force
 	called   bool      // the provider was called under this lease
+	steps    []string  // the steps that Call has returned a result for
 	crash    error     // from Config.Hook; nothing is sent or written after it
 
 	onCommit  []func(context.Context, pgx.Tx) error
@@ -68,7 +69,8 @@ func (op *Op) Store(name string, value any) {
 	op.values[name] = value
 }
 
-// Load decodes a named value that has been written to the checkpoint. If there is none, it leaves v unchanged.
+// Load decodes a named value from the checkpoint, or leaves v unchanged if there is none. It does not see a Store that
+// has yet to be written.
 func (op *Op) Load(name string, v any) error {
 	var values map[string]json.RawMessage
 	if json.Unmarshal(op.Checkpoint, &values) != nil || values[name] == nil {

@@ -202,8 +202,14 @@ func checkReturnable(ctx context.Context, tx pgx.Tx, intent string, key once.Key
 // returnOrphan voids or refunds a PaymentIntent. If Stripe refuses, the operation fails and the orphan stays open.
 func (s *Service) returnOrphan(ctx context.Context, op *once.Op, p returnParams) (any, error) {
 	op.OnCommit(func(ctx context.Context, tx pgx.Tx) error { return resolveOrphan(ctx, tx, p.PaymentIntent) })
-	intent, err := s.stripe.Void(ctx, op, p.PaymentIntent)
-	if stripe.ConvertIntent(intent).Status != stripe.StatusSucceeded {
+	intent, err := track(ctx, op, func(ctx context.Context) (stripe.PaymentIntent, once.CallInfo, error) {
+		return s.gateway.RetrieveIntent(ctx, p.PaymentIntent)
+	})
+	if err != nil {
+		return nil, oncestripe.Decide(op, err)
+	}
+	if intent.Status != stripe.StatusSucceeded {
+		_, err := s.stripe.Void(ctx, op, p.PaymentIntent)
 		return nil, err
 	}
 	_, err = s.stripe.Refund(ctx, op, oncestripe.RefundParams{PaymentIntent: p.PaymentIntent, Remainder: true})

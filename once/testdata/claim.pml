@@ -66,7 +66,7 @@ start:
 	:: atomic { CRASH } /* before the call */
 	fi;
 
-	/* Complete: UPDATE … WHERE fence = my_fence AND running AND lease_until > now */
+	/* Finish: UPDATE … WHERE fence = my_fence AND running AND due_at > now */
 	if
 	:: atomic {
 		if
