@@ -17,8 +17,8 @@ type CaptureParams struct {
 	Metadata      map[string]string // merged into the PaymentIntent's
 }
 
-// Capture captures an authorization. If that has ended in another way, such as by expiring, Capture returns the
-// PaymentIntent together with an error that wraps a [*Failure].
+// Capture captures an authorization. If that has ended in another way, such as by expiring, Capture returns an error
+// that wraps a [*Failure], together with the PaymentIntent if it was read in its final status.
 //
 // Stripe captures or cancels a PaymentIntent at most once, whatever the idempotency key, and the PaymentIntent shows
 // which happened. Capture and Void read it first, so they recover from a crash or a restore at any later time.
@@ -66,6 +66,9 @@ func (c *Client) endAuthorization(
 	ctx context.Context, op *once.Op, name, id string,
 	send func(context.Context) (*stripe.PaymentIntent, once.CallInfo, error),
 ) (intent *stripe.PaymentIntent, _ error) {
+	if id == "" {
+		return nil, invalidParams("a PaymentIntent ID is required")
+	}
 	var stale bool // another request got there first
 	_, err := once.Call(ctx, op, once.Step[struct{}]{
 		Name: name,
@@ -73,12 +76,17 @@ func (c *Client) endAuthorization(
 			if intent, *call, err = c.requests.RetrieveIntent(ctx, id); err != nil {
 				return none, false, Decide(op, err)
 			}
-			return none, intent.Status != stripe.PaymentIntentStatusRequiresCapture, nil
+			if intent.Status == stripe.PaymentIntentStatusRequiresCapture {
+				return none, false, nil
+			}
+			return none, true, checkEnded(op, intent)
 		},
 		Send: func(ctx context.Context, call *once.CallInfo) (none struct{}, err error) {
 			intent, *call, err = send(ctx)
 			if stale = call.Replayed || needsRetrieve(err); stale {
 				err = errNoProgress
+			} else if err == nil {
+				err = checkEnded(op, intent)
 			}
 			return none, Decide(op, err)
 		},
@@ -89,16 +97,23 @@ func (c *Client) endAuthorization(
 	if err != nil {
 		return nil, Decide(op, err)
 	}
+	if err := checkEnded(op, intent); err != nil {
+		return nil, err
+	}
+	return intent, nil
+}
 
+// checkEnded returns an error unless a PaymentIntent is in a final status.
+func checkEnded(op *once.Op, intent *stripe.PaymentIntent) error {
 	switch intent.Status {
 	case stripe.PaymentIntentStatusSucceeded, stripe.PaymentIntentStatusCanceled:
-		return intent, nil
+		return nil
 	case stripe.PaymentIntentStatusRequiresCapture:
-		return nil, Decide(op, errNoProgress)
+		return Decide(op, errNoProgress)
 	case stripe.PaymentIntentStatusProcessing:
-		return nil, pollLater(op)
+		return pollLater(op)
 	}
-	return nil, unexpectedStatus(intent)
+	return unexpectedStatus(intent)
 }
 
 func endedOtherwise(op *once.Op, intent *stripe.PaymentIntent) error {

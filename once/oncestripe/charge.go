@@ -71,13 +71,16 @@ type Charged struct {
 // still charge twice.
 func (c *Client) Charge(ctx context.Context, op *once.Op, p Payment) (Charged, error) {
 	if p.ID == "" || p.Customer == "" && p.Since.IsZero() && p.Lookup == nil {
-		return Charged{}, &once.StuckError{
-			Reason: once.ReasonInvalidParams, Err: errors.New("a payment needs an ID, and a Customer or Since"),
-		}
+		return Charged{}, invalidParams("a payment needs an ID, and a Customer or Since")
 	}
-	a := &attempt{Client: c, op: op, payment: p, saved: checkpoint{Generation: max(p.Generation, 1)}}
+	a := &attempt{Client: c, op: op, payment: p, saved: checkpoint{Payment: p.ID, Generation: max(p.Generation, 1)}}
 	if err := op.Load(checkpointName, &a.saved); err != nil {
 		return Charged{}, err
+	}
+
+	if a.saved.Payment != p.ID {
+		return Charged{}, invalidParams("the operation has already started payment " + a.saved.Payment +
+			"; use one operation for each payment")
 	}
 
 	err := a.run(ctx)
@@ -103,6 +106,7 @@ const checkpointName = "charge"
 
 // checkpoint is the state that a charge keeps between leases.
 type checkpoint struct {
+	Payment        string    `json:"payment"`
 	Intent         string    `json:"payment_intent,omitzero"`  // the current PaymentIntent, if any
 	Created        time.Time `json:"created,omitzero"`         // of the latest one
 	Generation     int       `json:"generation"`               // the one to create, once Intent cannot be paid
@@ -129,7 +133,7 @@ func (a *attempt) run(ctx context.Context) error {
 		if !errors.Is(err, errNextGeneration) {
 			return err
 		}
-		a.saved = checkpoint{Generation: a.saved.Generation, Created: a.saved.Created}
+		a.saved = checkpoint{Payment: a.saved.Payment, Generation: a.saved.Generation, Created: a.saved.Created}
 		if err := a.save(ctx); err != nil {
 			return err
 		}
@@ -201,7 +205,7 @@ func (a *attempt) pay(ctx context.Context) (err error) {
 func (a *attempt) confirm(ctx context.Context) error {
 	if a.payment.BeforeConfirm != nil {
 		err := a.payment.BeforeConfirm(ctx)
-		if f, failed := err.(*Failure); failed {
+		if f, failed := errors.AsType[*Failure](err); failed {
 			a.saved.Failure = f
 			return nil // the next step cancels it
 		}

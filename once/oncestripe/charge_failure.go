@@ -45,7 +45,7 @@ var (
 
 func declineFailure(e *Error) *Failure {
 	return &Failure{
-		Outcome: once.Declined, Code: cmp.Or(e.DeclineCode, e.Code), Detail: e.Error(), Message: e.CustomerMessage(),
+		Outcome: once.Declined, Code: cmp.Or(e.DeclineCode, e.Code), Detail: e.Error(), Message: e.customerMessage(),
 	}
 }
 

@@ -143,6 +143,10 @@ func pollLater(op *once.Op) error {
 	}
 }
 
+func invalidParams(message string) error {
+	return &once.StuckError{Reason: once.ReasonInvalidParams, Err: errors.New(message)}
+}
+
 func unexpectedStatus(intent *stripe.PaymentIntent) error {
 	return &once.StuckError{
 		Reason: ReasonUnexpectedStatus, OutcomeUnknown: true,

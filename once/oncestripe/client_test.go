@@ -16,25 +16,39 @@ import (
 // action performs an operation's effect. intent is a PaymentIntent for $18 that existed before the operation.
 type action func(ctx context.Context, c *Client, op *once.Op, intent string) error
 
-// perform runs an action under env's faults, requires it to succeed, and returns the PaymentIntent's final state.
-func perform(
-	t *testing.T, env *oncetest.Env, captureMethod string, act action,
-) (*stripesim.Sim, *stripe.PaymentIntent) {
-	t.Helper()
-	sim := stripesim.Start(t)
-	intent, err := sim.API.PaymentIntents.New(&stripe.PaymentIntentParams{
-		Amount: stripe.Int64(1800), Currency: stripe.String("usd"), CaptureMethod: &captureMethod,
-		PaymentMethodTypes: stripe.StringSlice([]string{"card"}), PaymentMethod: stripe.String("pm_card_visa"),
-		Confirm: stripe.Bool(true),
-	})
-	require.NoError(t, err)
-	env.Connect(sim)
+var (
+	paid = &stripe.PaymentIntentParams{Confirm: stripe.Bool(true)}
+	held = &stripe.PaymentIntentParams{Confirm: stripe.Bool(true), CaptureMethod: stripe.String("manual")}
+)
 
+func createIntent(t *testing.T, sim *stripesim.Sim, base *stripe.PaymentIntentParams) *stripe.PaymentIntent {
+	t.Helper()
+	p := *base
+	p.Amount, p.Currency, p.PaymentMethod = stripe.Int64(1800), stripe.String("usd"), stripe.String("pm_card_visa")
+	p.PaymentMethodTypes = stripe.StringSlice([]string{"card"})
+	intent, err := sim.API.PaymentIntents.New(&p)
+	require.NoError(t, err)
+	return intent
+}
+
+func newKind(env *oncetest.Env, sim *stripesim.Sim, act action) once.Kind[string, any] {
 	client := New(sim.API, nil)
 	kind := once.NewKind[string, any]("test", func(intent string) once.ID { return once.ID{"intent": intent} })
 	kind.Handle(env.Client, func(ctx context.Context, op *once.Op, intent string) (any, error) {
 		return nil, act(ctx, client, op, intent)
 	})
+	return kind
+}
+
+// perform runs an action under env's faults, requires it to succeed, and returns the PaymentIntent's final state.
+func perform(
+	t *testing.T, env *oncetest.Env, base *stripe.PaymentIntentParams, act action,
+) (*stripesim.Sim, *stripe.PaymentIntent) {
+	t.Helper()
+	sim := stripesim.Start(t)
+	intent := createIntent(t, sim, base)
+	env.Connect(sim)
+	kind := newKind(env, sim, act)
 	var key once.Key
 	env.Do(func(ctx context.Context) (err error) {
 		key, err = kind.Enqueue(ctx, env.Client, intent.ID, nil)
@@ -52,7 +66,7 @@ func perform(
 func TestCharge_FindsAPaymentWithoutACustomer(t *testing.T) {
 	oncetest.Run(t, func(t *testing.T, env *oncetest.Env) {
 		since := env.Now().Add(-time.Minute)
-		sim, _ := perform(t, env, "automatic", func(ctx context.Context, c *Client, op *once.Op, _ string) error {
+		sim, _ := perform(t, env, paid, func(ctx context.Context, c *Client, op *once.Op, _ string) error {
 			_, err := c.Charge(ctx, op, Payment{
 				ID: "inv_1", Amount: 500, Currency: "usd", PaymentMethod: "pm_card_visa", Since: since,
 			})
@@ -64,7 +78,7 @@ func TestCharge_FindsAPaymentWithoutACustomer(t *testing.T) {
 
 func TestCapture_CapturesOnce(t *testing.T) {
 	oncetest.Run(t, func(t *testing.T, env *oncetest.Env) {
-		_, intent := perform(t, env, "manual", func(ctx context.Context, c *Client, op *once.Op, id string) error {
+		_, intent := perform(t, env, held, func(ctx context.Context, c *Client, op *once.Op, id string) error {
 			_, err := c.Capture(ctx, op, CaptureParams{PaymentIntent: id, Amount: 1200})
 			return err
 		})
@@ -74,7 +88,7 @@ func TestCapture_CapturesOnce(t *testing.T) {
 
 func TestVoid_ReleasesTheAuthorization(t *testing.T) {
 	oncetest.Run(t, func(t *testing.T, env *oncetest.Env) {
-		_, intent := perform(t, env, "manual", func(ctx context.Context, c *Client, op *once.Op, id string) error {
+		_, intent := perform(t, env, held, func(ctx context.Context, c *Client, op *once.Op, id string) error {
 			_, err := c.Void(ctx, op, id)
 			return err
 		})
@@ -84,10 +98,87 @@ func TestVoid_ReleasesTheAuthorization(t *testing.T) {
 
 func TestRefund_RefundsOnce(t *testing.T) {
 	oncetest.Run(t, func(t *testing.T, env *oncetest.Env) {
-		sim, _ := perform(t, env, "automatic", func(ctx context.Context, c *Client, op *once.Op, id string) error {
+		sim, _ := perform(t, env, paid, func(ctx context.Context, c *Client, op *once.Op, id string) error {
 			_, err := c.Refund(ctx, op, RefundParams{PaymentIntent: id, Amount: 500})
 			return err
 		})
 		require.Len(t, sim.Refunds(), 1)
 	})
+}
+
+// scenario is one operation in an environment without generated faults.
+type scenario struct {
+	*oncetest.Env
+	t   *testing.T
+	sim *stripesim.Sim
+	key once.Key
+}
+
+func start(t *testing.T, intent *stripe.PaymentIntentParams, act action) *scenario {
+	s := &scenario{Env: oncetest.New(t), t: t, sim: stripesim.Start(t)}
+	s.Connect(s.sim)
+	kind := newKind(s.Env, s.sim, act)
+	var err error
+	s.key, err = kind.Enqueue(t.Context(), s.Client, createIntent(t, s.sim, intent).ID, nil)
+	require.NoError(t, err)
+	return s
+}
+
+func (s *scenario) run() once.Operation {
+	s.t.Helper()
+	op, err := s.Client.Run(s.t.Context(), s.key, &once.RunOptions{Force: true})
+	require.NoError(s.t, err)
+	return op
+}
+
+func TestCharge_RefusesASecondPayment(t *testing.T) {
+	s := start(t, held, func(ctx context.Context, c *Client, op *once.Op, _ string) (err error) {
+		for _, id := range []string{"inv_1", "inv_2"} {
+			_, err = c.Charge(ctx, op, Payment{
+				ID: id, Amount: 500, Currency: "usd", PaymentMethod: "pm_card_visa", Since: op.CreatedAt,
+			})
+		}
+		return err
+	})
+	require.Equal(t, once.ReasonInvalidParams, s.run().Reason)
+}
+
+func TestCapture_ContinuesOnceTheCardIsAuthorized(t *testing.T) {
+	var intent string
+	unconfirmed := &stripe.PaymentIntentParams{CaptureMethod: stripe.String("manual")}
+	s := start(t, unconfirmed, func(ctx context.Context, c *Client, op *once.Op, id string) error {
+		intent = id
+		_, err := c.Capture(ctx, op, CaptureParams{PaymentIntent: id, Amount: 1800})
+		return err
+	})
+	require.Equal(t, ReasonUnexpectedStatus, s.run().Reason)
+
+	_, err := s.sim.API.PaymentIntents.Confirm(intent, nil)
+	require.NoError(t, err)
+	require.True(t, s.run().Succeeded())
+}
+
+func TestRefund_FindsARemainderThatArrivedLate(t *testing.T) {
+	s := start(t, paid, func(ctx context.Context, c *Client, op *once.Op, id string) error {
+		p := RefundParams{PaymentIntent: id, Remainder: true}
+		p.BeforeSend = func(ctx context.Context, _ []*stripe.Refund) error {
+			_, _, err := c.Requests().CreateRefund(ctx, "earlier-lease", op.Key, p)
+			return err
+		}
+		_, err := c.Refund(ctx, op, p)
+		return err
+	})
+	require.True(t, s.run().Succeeded())
+}
+
+func TestRefund_OutcomeIsUnknownIfTheSDKRetried(t *testing.T) {
+	s := start(t, paid, func(ctx context.Context, c *Client, op *once.Op, id string) error {
+		_, err := c.Refund(ctx, op, RefundParams{PaymentIntent: id, Amount: 500})
+		return err
+	})
+	s.sim.API.Refunds.B.SetMaxNetworkRetries(1)
+	s.sim.FailNext("POST /v1/refunds", "drop_after")
+	s.sim.FailNext("POST /v1/refunds", "rate_limit")
+	require.True(t, s.run().OutcomeUnknown)
+	require.Len(t, s.sim.Refunds(), 1)
 }

@@ -96,8 +96,8 @@ func (e *Error) invalidPaymentMethod() bool {
 		e.Param == "confirmation_token" || e.Param == "payment_method"
 }
 
-// CustomerMessage explains a decline to the customer. It does not reveal that a card is reported lost or stolen.
-func (e *Error) CustomerMessage() string {
+// customerMessage explains a decline to the customer. It does not reveal that a card is reported lost or stolen.
+func (e *Error) customerMessage() string {
 	switch cmp.Or(e.DeclineCode, e.Code) {
 	case "insufficient_funds":
 		return "Your card has insufficient funds."

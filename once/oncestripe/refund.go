@@ -19,6 +19,7 @@ type RefundParams struct {
 	Remainder     bool // refund whatever is left, instead of Amount
 	Metadata      map[string]string
 	// BeforeSend, if not nil, receives the payment's other refunds. It can return an error instead of sending this one.
+	// The restrictions of a once.Step apply to it.
 	BeforeSend func(ctx context.Context, others []*stripe.Refund) error
 }
 
@@ -34,6 +35,9 @@ type Refunded struct {
 // Unlike a charge, a refund moves money in a single call and cannot be canceled. Refund therefore lists the payment's
 // refunds before it sends or abandons one, which finds one left by a crash or a restore even after its key has expired.
 func (c *Client) Refund(ctx context.Context, op *once.Op, p RefundParams) (Refunded, error) {
+	if p.PaymentIntent == "" {
+		return Refunded{}, invalidParams("a PaymentIntent ID is required")
+	}
 	r := &refundRun{Client: c, op: op, params: p}
 	if err := op.Load(serverErrorName, &r.serverError); err != nil {
 		return Refunded{}, err
@@ -51,14 +55,14 @@ func (c *Client) Refund(ctx context.Context, op *once.Op, p RefundParams) (Refun
 	op.SetProviderRef(ref.ID)
 	result := Refunded{r.refund, ref.Adopted}
 	switch {
-	case !p.Remainder && result.Amount != p.Amount:
-		return result, amountMismatch(ref.ID, result.Amount, result.Currency, p.Amount)
-	case result.Status == stripe.RefundStatusSucceeded:
-		return result, nil
 	case result.Status == stripe.RefundStatusFailed, result.Status == stripe.RefundStatusCanceled:
 		return result, Decide(op, &Failure{
 			Outcome: once.Failed, Code: "refund_failed", Detail: "the card issuer did not accept the refund",
 		})
+	case !p.Remainder && result.Amount != p.Amount:
+		return result, amountMismatch(ref.ID, result.Amount, result.Currency, p.Amount)
+	case result.Status == stripe.RefundStatusSucceeded:
+		return result, nil
 	}
 	return result, pollLater(op)
 }
@@ -106,7 +110,7 @@ func (r *refundRun) find(ctx context.Context, call *once.CallInfo) (none refundR
 		}
 	}
 	switch {
-	case r.serverError && (r.op.CancelRequested || sentBefore(r.op, r.config.KeyWindow)):
+	case r.serverError && (r.op.CancelRequested || !r.params.Remainder && sentBefore(r.op, r.config.KeyWindow)):
 		err = &once.StuckError{Reason: ReasonServerError, Err: fmt.Errorf(
 			"a server error means that Stripe may still create this refund; contact Stripe support, and only if they "+
 				"confirm that it will not be created, create it in Stripe with the metadata %s=%s",
@@ -133,10 +137,15 @@ func (r *refundRun) send(ctx context.Context, call *once.CallInfo) (none refundR
 
 	e := AsError(err)
 	if detail := refusal(e); detail != "" {
+		if r.params.Remainder { // an earlier lease's request may have arrived since the lookup
+			if ref, found, err := r.find(ctx, new(once.CallInfo)); err != nil || found {
+				return ref, err
+			}
+		}
 		return none, Decide(r.op, &Failure{Outcome: once.Failed, Code: e.Code, Detail: detail})
 	}
 	stored := e.Status == http.StatusInternalServerError || e.Replayed && e.Status > http.StatusInternalServerError
-	if stored && !r.params.Remainder {
+	if stored {
 		r.op.Store(serverErrorName, true)
 	}
 	return none, Decide(r.op, e)
