@@ -36,7 +36,7 @@ type Args struct {
 // Kind implements river.JobArgs.
 func (Args) Kind() string { return "operation" }
 
-// InsertOpts implements river.JobArgsWithInsertOpts. A job fails only if it cannot reach the database.
+// InsertOpts implements river.JobArgsWithInsertOpts. A handler's error does not fail the job.
 func (Args) InsertOpts() river.InsertOpts {
 	return river.InsertOpts{Priority: PriorityNormal, MaxAttempts: 10}
 }
@@ -49,6 +49,9 @@ type Worker struct {
 
 // NewWorker returns a Worker for the handlers of client.
 func NewWorker(client *once.Client) *Worker { return &Worker{client: client} }
+
+// Timeout implements river.Worker. Jobs have none, because each request has its own and a search can take many.
+func (*Worker) Timeout(*river.Job[Args]) time.Duration { return -1 }
 
 // Work implements river.Worker.
 func (w *Worker) Work(ctx context.Context, job *river.Job[Args]) error {
