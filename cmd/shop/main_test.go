@@ -49,7 +49,8 @@ func TestOpkey(t *testing.T) {
 	require.Equal(t, "6bfe4dd594bc073702f6c049c76f9a1b3dc11070416f6abf8aaae9ad52736770\n",
 		shop(t, exitOK, `opkey charge {"orderId":1042.0}`))
 	require.Equal(t, shop(t, exitOK, "opkey charge {}"), shop(t, exitOK, "opkey charge \ufeff{}"))
-	shop(t, exitFailed, `opkey charge {"a":9007199254740993}`)
+	require.NotEqual(t, shop(t, exitOK, `opkey charge {"a":9007199254740992}`),
+		shop(t, exitOK, `opkey charge {"a":9007199254740993}`))
 	shop(t, exitUsage, "opkey charge \"\xff\"")
 }
 

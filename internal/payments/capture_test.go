@@ -75,7 +75,7 @@ func TestCapture_FailsAfterTheAuthorizationExpires(t *testing.T) {
 	f.RequireInvariants()
 }
 
-func TestCapture_FailsAfterTheKeyWindow(t *testing.T) {
+func TestCapture_IsRetriedAfterTheKeyWindow(t *testing.T) {
 	t.Parallel()
 	f := pt.New(t)
 	order := f.Authorized()
@@ -83,8 +83,7 @@ func TestCapture_FailsAfterTheKeyWindow(t *testing.T) {
 	runWithFault(f, key, "error_500_without_effect", pt.CaptureIntent)
 	f.Advance(21 * time.Hour)
 
-	require.Equal(t, once.Failed, f.Run(key).Outcome)
-	f.Succeed(f.RequestCapture(order, "cap_2", 0))
+	f.Succeed(key)
 	require.Equal(t, []int64{3600}, f.Charged())
 	f.RequireInvariants()
 }

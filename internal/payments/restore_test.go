@@ -545,11 +545,11 @@ func TestRestore_RetriedOrderAdoptsThePaymentOfASecondCard(t *testing.T) {
 func TestCharge_DoesNotSearchWhatIsReconciled(t *testing.T) {
 	t.Parallel()
 	f := pt.New(t)
-	order := f.Paid()
 	f.Advance(72 * time.Hour)
 	runReconciliation(f)
 	f.Fault("html_502", pt.ListIntents, 0)
-	f.Succeed(f.RequestCharge(order, "pay_1", payments.Tip, 100))
+	_, key := f.Place(pt.Visa)
+	f.Succeed(key)
 }
 
 func TestRestore_LostOrderRecoversItsDispute(t *testing.T) {

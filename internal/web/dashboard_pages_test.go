@@ -87,11 +87,11 @@ func TestDashboardOverview_TotalsEachCauseByCurrency(t *testing.T) {
 	d.addStuckOperations(5)
 	d.exec(`
 		UPDATE operations
-		SET reason = CASE subject_id WHEN '5' THEN 'request_rejected' ELSE 'key_expired' END,
+		SET reason = CASE subject_id WHEN '5' THEN 'request_rejected' ELSE 'server_error' END,
 			params = jsonb_build_object('amount', CASE subject_id WHEN '4' THEN 0.5 ELSE 1000 END,
 				'currency', CASE subject_id WHEN '3' THEN 'eur' ELSE 'usd' END)`)
 
-	task := d.open("/admin").Find(`#tasks li:contains("key expired")`)
+	task := d.open("/admin").Find(`#tasks li:contains("Error at Stripe")`)
 	require.Regexp(t, `4 operations are stuck.*Check status.*€10\.00\s*\$20\.00\s*\d+ \w+\s+old`, task.Text())
 	require.Equal(t, 4, d.open(task.Find("a").AttrOr("href", "")).Find("tbody tr").Length())
 }

@@ -127,7 +127,7 @@ func TestOrderPage_ManualCapture(t *testing.T) {
 	v.decline("Declined.")
 	require.Equal(t, "Authorize $36.00", v.open(order).Find("#pay").Text())
 	v.location(v.post(order+"/pay", retryForm))
-	require.Equal(t, 2, v.countRows(`outbox_messages WHERE payload::jsonb @@ '$.**.capture_method == "manual"'`),
+	require.Equal(t, 2, v.countRows(`operations WHERE kind = 'charge' AND params ->> 'capture_method' = 'manual'`),
 		"both attempts use manual capture")
 
 	v.exec(`UPDATE orders SET state = 'authorized'`)

@@ -60,8 +60,6 @@ func TestCheckStatus_ResolvesAnUnknownOutcome(t *testing.T) {
 	old := f.unknownCharge()
 	f.Advance(25 * time.Hour)
 	recent := f.unknownCharge()
-	require.Empty(t, f.describe(actions.Replay, recent).Unavailable)
-	requireKind(t, apperr.Conflict, f.try(request(actions.Replay, old)))
 
 	for _, key := range []once.Key{old, recent} {
 		require.EqualValues(t, 3600, f.describe(actions.CheckStatus, key).Amount.Amount)
@@ -179,11 +177,12 @@ func TestActions_ResolveEveryStuckKind(t *testing.T) {
 		f.Exec(`UPDATE operations SET outcome_unknown = true WHERE op_key = $1`, key)
 		return key
 	}
-	f.perform(request(actions.Abandon, stuck(payments.ChargeKind)))
-	for _, kind := range []string{payments.RefundKind, payments.CaptureKind, payments.VoidKind, payments.ReturnKind} {
+	for _, kind := range []string{
+		payments.ChargeKind, payments.RefundKind, payments.CaptureKind, payments.VoidKind, payments.ReturnKind,
+	} {
 		key := stuck(kind)
-		requireKind(t, apperr.Conflict, f.try(request(actions.Abandon, key)))
-		f.perform(request(actions.CheckStatus, key))
+		f.perform(request(actions.Abandon, key))
+		require.Equal(t, once.Pending, f.Op(key).State, "only a worker can end it")
 	}
 	for _, kind := range []string{receipts.Kind, webhooks.DeliveryKind, webhooks.NoticeKind} {
 		key := stuck(kind)

@@ -186,7 +186,7 @@ func TestReconcile_ReportsChargeWithWrongAmount(t *testing.T) {
 	intent := f.PayInStripe("")
 	f.Exec(`
 		UPDATE operations
-		SET provider_ref = $2, checkpoint = jsonb_build_object('payment_intent', $2::text)
+		SET provider_ref = $2, checkpoint = jsonb_build_object('charge', jsonb_build_object('payment_intent', $2::text))
 		WHERE op_key = $1`, key, intent)
 
 	require.Equal(t, []string{intent}, compareAll(f).Charges)

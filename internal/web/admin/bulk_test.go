@@ -64,7 +64,7 @@ func TestBulkForms_PlanStartApproveAndStop(t *testing.T) {
 	bob.get("/admin/approvals").want(200, "¥100 and $2.00", "3 operations")
 
 	key := step(bob, "approve", "approve.bulk", "running")["operation"]
-	require.Equal(t, 1, f.Count(`SELECT count(*) FROM operations WHERE op_key = $1 AND due_at < now()`, key))
+	require.Equal(t, 1, f.Count(`SELECT count(*) FROM operations WHERE op_key = $1 AND state = 'pending'`, key))
 	ada.post(path, newForm("command", "reject", "reason", "x")).want(409, "is running")
 	f.Exec(`UPDATE operations SET state = 'stuck', due_at = NULL, error = 'corrupt index' WHERE op_key = $1`, key)
 	ada.get(path).want(200, "corrupt index")
