@@ -126,7 +126,7 @@ func (op *Op) checkSend(step string, lookedUp bool, keyLifetime time.Duration) e
 
 	switch {
 	case op.CancelRequested && (len(op.steps) > 0 || op.ProviderRef != ""):
-		return MarkStuck(fmt.Errorf("abandoned before the step %q, but an earlier one has taken effect; resolve it", step))
+		return MarkStuck(fmt.Errorf("abandoned before the step %q, but an earlier one has happened; resolve it", step))
 	case op.CancelRequested && lookedUp:
 		return op.cancelWhenSettled()
 	case op.CancelRequested:

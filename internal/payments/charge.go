@@ -160,7 +160,8 @@ func (s *Service) handleMismatch(ctx context.Context, op *once.Op, p ChargeParam
 		Expected: money.Money{Amount: p.Amount, Currency: p.Currency},
 		Received: money.Money{Amount: cmp.Or(intent.Received, intent.Capturable), Currency: intent.Currency},
 	}
-	review.Note = fmt.Sprintf("Stripe reports %s for %s, but %s was requested", review.Received, intent.ID, review.Expected)
+	review.Note = fmt.Sprintf("Stripe reports %s for %s, but %s was requested",
+		review.Received, intent.ID, review.Expected)
 	return &once.StuckError{
 		Reason: ReasonAmountMismatch, Err: errors.New(review.Note),
 		OnCommit: func(ctx context.Context, tx pgx.Tx) error {

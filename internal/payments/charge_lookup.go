@@ -101,7 +101,8 @@ func (l *lookup) list(ctx context.Context, reconciledTo, after time.Time) error 
 func (l *lookup) pass(ctx context.Context) error {
 	s := &l.search
 	for {
-		page, err := l.findIntents(ctx, l.op, stripe.FindParams{Order: l.params.OrderPublicID, Since: s.From, Cursor: s.Cursor})
+		params := stripe.FindParams{Order: l.params.OrderPublicID, Since: s.From, Cursor: s.Cursor}
+		page, err := l.findIntents(ctx, l.op, params)
 		if err != nil {
 			return err
 		}

@@ -103,7 +103,9 @@ func withRetryBudget[P, R any](
 }
 
 // track sends one read to Stripe under the lease.
-func track[T any](ctx context.Context, op *once.Op, fn func(context.Context) (T, once.CallInfo, error)) (result T, err error) {
+func track[T any](
+	ctx context.Context, op *once.Op, fn func(context.Context) (T, once.CallInfo, error),
+) (result T, err error) {
 	err = op.Track(ctx, func(ctx context.Context) (sent once.CallInfo, err error) {
 		result, sent, err = fn(ctx)
 		return sent, err

@@ -187,7 +187,9 @@ func (s *Service) ship(_ context.Context, op *once.Op, c orders.StateChange) (an
 		if refusal, ok := errors.AsType[*apperr.Error](err); ok && refusal.Kind == apperr.Conflict {
 			return &once.StuckError{
 				Reason: ReasonNotPaid, Err: errors.New(refusal.Message),
-				OnCommit: func(ctx context.Context, tx pgx.Tx) error { return orders.MarkShipmentFailed(ctx, tx, c.OrderID) },
+				OnCommit: func(ctx context.Context, tx pgx.Tx) error {
+					return orders.MarkShipmentFailed(ctx, tx, c.OrderID)
+				},
 			}
 		}
 		return err

@@ -248,7 +248,8 @@ type Page[T any] struct {
 // ListPage returns the page after cursor of the list that list requests with params. Reading one page at a time gives
 // each request its own timeout. The default page size is 100.
 func ListPage[T any](
-	ctx context.Context, r Requests, params *stripe.ListParams, cursor string, list func() *stripe.Iter, id func(T) string,
+	ctx context.Context, r Requests, params *stripe.ListParams, cursor string,
+	list func() *stripe.Iter, id func(T) string,
 ) (page Page[T], _ once.CallInfo, _ error) {
 	params.Single, params.StartingAfter = true, optional(cursor)
 	if params.Limit == nil {

@@ -240,7 +240,8 @@ func TestReturnPayment_ReturnsAnOrphanOnce(t *testing.T) {
 		}
 
 		require.NoError(t, requestAndApprove())
-		returns, err := onceadmin.NewQueries(f.Pool).List(t.Context(), onceadmin.Filter{Kind: payments.ReturnKind, Open: true})
+		open := onceadmin.Filter{Kind: payments.ReturnKind, Open: true}
+		returns, err := onceadmin.NewQueries(f.Pool).List(t.Context(), open)
 		require.NoError(t, err)
 		f.LoseResponse(returns[0].Key, endpoint)
 		requireKind(t, apperr.Conflict, requestAndApprove())

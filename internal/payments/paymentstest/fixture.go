@@ -56,7 +56,9 @@ func New(t *testing.T) *Fixture {
 	t.Helper()
 	f := &Fixture{T: t, Pool: dbtest.New(t), StripeURL: simtest.Stripe(t)}
 	f.Log = slog.New(slog.NewTextHandler(&f.Logs, nil))
-	f.Ops = once.NewClient(f.Pool, &once.Config{InTx: postgres.InTx, Hook: fault.Hook, Owner: "worker/1", LeaseTTL: time.Minute, Logger: f.Log})
+	f.Ops = once.NewClient(f.Pool, &once.Config{
+		InTx: postgres.InTx, Hook: fault.Hook, Owner: "worker/1", LeaseTTL: time.Minute, Logger: f.Log,
+	})
 	f.Orders = orders.NewStore(f.Pool)
 	require.NoError(t, f.Orders.Seed(t.Context(), "usd"))
 

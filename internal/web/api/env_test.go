@@ -92,7 +92,9 @@ func newEnv(t *testing.T, o options) *env {
 	e.box, err = secrets.NewBox(bytes.Repeat([]byte("k"), secrets.KeySize))
 	require.NoError(t, err)
 	e.orders, e.auth = orders.NewStore(e.pool), auth.NewStore(e.pool)
-	e.ops = once.NewClient(e.pool, &once.Config{InTx: postgres.InTx, Hook: fault.Hook, Owner: "web/1", Logger: discardLog, LeaseTTL: 15 * time.Second})
+	e.ops = once.NewClient(e.pool, &once.Config{
+		InTx: postgres.InTx, Hook: fault.Hook, Owner: "web/1", Logger: discardLog, LeaseTTL: 15 * time.Second,
+	})
 	require.NoError(t, e.orders.Seed(ctx, "usd"))
 	require.NoError(t, e.auth.AddKey(ctx, defaultKey, orders.DefaultMerchant))
 	require.NoError(t, e.auth.AddKey(ctx, otherKey, "other"))
