@@ -25,8 +25,9 @@ type Payment struct {
 	MethodTypes   []string // default "card"
 	ManualCapture bool     // only authorize; see Client.Capture
 
-	// Set Customer or Since, so that the payment can be found after its idempotency keys have expired. Since is the
-	// earliest time at which any attempt could have run, such as an invoice's due date, and must survive a restore.
+	// Set Customer or Since, so that the payment can be found after its idempotency keys have expired. Both must be the
+	// same in every attempt, even after a restore. Since is the earliest time at which any attempt could have run, such
+	// as an invoice's issue date.
 	Customer string
 	Since    time.Time
 
@@ -72,6 +73,9 @@ type Charged struct {
 func (c *Client) Charge(ctx context.Context, op *once.Op, p Payment) (Charged, error) {
 	if p.ID == "" || p.Customer == "" && p.Since.IsZero() && p.Lookup == nil {
 		return Charged{}, invalidParams("a payment needs an ID, and a Customer or Since")
+	}
+	if p.Since.After(op.UpdatedAt.Add(clockMargin)) {
+		return Charged{}, invalidParams("Since is in the future, so a later attempt would not find this payment")
 	}
 	a := &attempt{Client: c, op: op, payment: p, saved: checkpoint{Payment: p.ID, Generation: max(p.Generation, 1)}}
 	if err := op.Load(checkpointName, &a.saved); err != nil {
@@ -203,6 +207,13 @@ func (a *attempt) pay(ctx context.Context) (err error) {
 // A crash after the call leaves a payment that only Stripe knows about. The next lease holder retrieves the
 // checkpointed PaymentIntent.
 func (a *attempt) confirm(ctx context.Context) error {
+	switch rival, err := a.hasRival(ctx); {
+	case err != nil:
+		return err
+	case rival:
+		a.saved.Replacing, a.saved.Created = true, time.Time{}
+		return nil // the next step cancels this PaymentIntent, and the next lookup deals with the other
+	}
 	if a.payment.BeforeConfirm != nil {
 		err := a.payment.BeforeConfirm(ctx)
 		if f, failed := errors.AsType[*Failure](err); failed {

@@ -16,24 +16,46 @@ import (
 //
 // A lookup must return every PaymentIntent of the payment whose create key may have expired. It may omit the others,
 // because the create request replays them, but only if none of the payment's keys has expired. It must not use Stripe's
-// Search API, whose results lag and so cannot prove that an object does not exist.
+// Search API, whose results lag and so cannot prove that an object does not exist. A caller that supplies a lookup must
+// also ensure that a payment has at most one unfinished attempt.
 type LookupParams struct {
 	Complete bool      // no create request follows, so nothing may be omitted
 	After    time.Time // if not zero, PaymentIntents created before it have been dealt with
+
+	keyConflict bool // a create key has been used with other parameters
 }
 
 // clockMargin covers the skew between the database's clock and Stripe's.
 const clockMargin = time.Hour
 
-// list is the default Payment.Lookup. A customer's list is short, so it is always read. The account's is read only if
-// the payment is old enough for a key to have expired.
-func (a *attempt) list(ctx context.Context, p LookupParams) (ids []string, _ error) {
+// maxKeyAge is a generous bound on how long Stripe keeps a key. It documents only the minimum of 24 hours.
+const maxKeyAge = 7 * 24 * time.Hour
+
+// find calls Payment.Lookup or its default.
+func (a *attempt) find(ctx context.Context, p LookupParams) (ids []string, _ error) {
+	if a.payment.Lookup != nil {
+		return a.payment.Lookup(ctx, p)
+	}
+	intents, err := a.list(ctx, p)
+	for _, intent := range intents {
+		ids = append(ids, intent.ID)
+	}
+	return ids, err
+}
+
+// list returns the payment's PaymentIntents. A customer's list is short, so it is always read. The account's is read
+// only if the payment is old enough for a key to have expired, or if a key may have been used for another customer.
+func (a *attempt) list(ctx context.Context, p LookupParams) (intents []*stripe.PaymentIntent, _ error) {
 	payment := a.payment
 	if payment.Customer == "" && !p.Complete && a.op.UpdatedAt.Sub(payment.Since) <= a.config.KeyWindow {
 		return nil, nil
 	}
+	since := max(payment.Since.Add(-clockMargin).Unix(), p.After.Unix())
+	if p.keyConflict {
+		payment.Customer, since = "", max(since, a.op.UpdatedAt.Add(-maxKeyAge).Unix())
+	}
 	params := &stripe.PaymentIntentListParams{Customer: optional(payment.Customer)}
-	if since := max(payment.Since.Add(-clockMargin).Unix(), p.After.Unix()); since > 0 {
+	if since > 0 {
 		params.CreatedRange = &stripe.RangeQueryParams{GreaterThanOrEqual: since}
 	}
 
@@ -50,13 +72,25 @@ func (a *attempt) list(ctx context.Context, p LookupParams) (ids []string, _ err
 			ours := intent.Metadata[MetadataPayment] == payment.ID &&
 				intent.Metadata[MetadataInstallation] == a.config.Installation
 			if ours && generationOf(intent) >= payment.Generation {
-				ids = append(ids, intent.ID)
+				intents = append(intents, intent)
 			}
 		}
 		if cursor = page.Next; cursor == "" {
-			return ids, nil
+			return intents, nil
 		}
 	}
+}
+
+// hasRival reports whether another of the payment's PaymentIntents can be paid, or has been. After a key has expired,
+// overlapping attempts can each create one. Both list between creating and confirming, so at least one sees the other.
+func (a *attempt) hasRival(ctx context.Context) (bool, error) {
+	if a.payment.Lookup != nil {
+		return false, nil
+	}
+	intents, err := a.list(ctx, LookupParams{})
+	return slices.ContainsFunc(intents, func(other *stripe.PaymentIntent) bool {
+		return other.ID != a.intent.ID && other.Status != stripe.PaymentIntentStatusCanceled
+	}), err
 }
 
 // lookUp cancels the payment's unpaid PaymentIntents, and moves above their generations. If one is paid, authorized or
@@ -65,12 +99,8 @@ func (a *attempt) list(ctx context.Context, p LookupParams) (ids []string, _ err
 // It never leaves one to be confirmed. Its create key may have expired, and after a restore the same key would then
 // create a second PaymentIntent.
 func (a *attempt) lookUp(ctx context.Context, p LookupParams) (found bool, _ error) {
-	lookup := a.payment.Lookup
-	if lookup == nil {
-		lookup = a.list
-	}
 	p.After = a.saved.Created
-	ids, err := lookup(ctx, p)
+	ids, err := a.find(ctx, p)
 	if err != nil {
 		return false, err
 	}
@@ -156,7 +186,7 @@ func (a *attempt) recoverCreate(ctx context.Context, replayed *stripe.PaymentInt
 		return cause
 	case e.keyConflict():
 		// The key was used with other parameters, and the response does not say what that created.
-		if found, err := a.lookUp(ctx, LookupParams{Complete: true}); err != nil || found {
+		if found, err := a.lookUp(ctx, LookupParams{Complete: true, keyConflict: true}); err != nil || found {
 			return err
 		}
 		fallthrough

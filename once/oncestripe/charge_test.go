@@ -1,0 +1,102 @@
+package oncestripe
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"github.com/stripe/stripe-go/v76"
+
+	"once"
+	"once/oncetest"
+	"once/stripesim"
+)
+
+type card struct {
+	PaymentMethod, Customer string
+	Since                   time.Time
+}
+
+// invoice is one payment, for which tests try several cards.
+type invoice struct {
+	*oncetest.Env
+	t      *testing.T
+	sim    *stripesim.Sim
+	kind   once.Kind[card, any]
+	before func(request int) // called before each request to Stripe, which it counts from 1
+}
+
+func newInvoice(t *testing.T) *invoice {
+	in := &invoice{Env: oncetest.New(t), t: t, sim: stripesim.Start(t), before: func(int) {}}
+	in.Connect(in.sim)
+	in.kind = once.NewKind[card, any]("charge", func(c card) once.ID { return once.ID{"card": c.PaymentMethod} })
+	in.kind.Handle(in.Client, func(ctx context.Context, op *once.Op, c card) (any, error) {
+		requests := 0
+		client := New(in.sim.API, &Config{Around: func(_ context.Context, send func() (once.CallInfo, *Error)) *Error {
+			requests++
+			in.before(requests)
+			_, err := send()
+			return err
+		}})
+		_, err := client.Charge(ctx, op, Payment{
+			ID: "inv_1", Amount: 900, Currency: "usd", PaymentMethod: c.PaymentMethod, Customer: c.Customer, Since: c.Since,
+		})
+		return nil, err
+	})
+	return in
+}
+
+func (in *invoice) try(c card) once.Operation {
+	in.t.Helper()
+	key, err := in.kind.Enqueue(in.t.Context(), in.Client, c, nil)
+	require.NoError(in.t, err)
+	op, err := in.Client.Run(in.t.Context(), key, &once.RunOptions{Force: true, Early: true})
+	require.NoError(in.t, err)
+	return op
+}
+
+func (in *invoice) newCustomer() string {
+	customer, err := in.sim.API.Customers.New(&stripe.CustomerParams{})
+	require.NoError(in.t, err)
+	return customer.ID
+}
+
+func TestCharge_FindsAPaymentOfAnotherCustomerWhileItsKeyIsLive(t *testing.T) {
+	in := newInvoice(t)
+	require.True(t, in.try(card{PaymentMethod: "pm_card_visa", Customer: in.newCustomer()}).Succeeded())
+	require.True(t, in.try(card{PaymentMethod: "pm_card_mastercard", Customer: in.newCustomer()}).Succeeded())
+	require.Len(t, in.sim.Charges(), 1)
+}
+
+func TestCharge_RefusesASinceInTheFuture(t *testing.T) {
+	in := newInvoice(t)
+	op := in.try(card{PaymentMethod: "pm_card_visa", Since: in.Now().AddDate(0, 0, 14)})
+	require.Equal(t, once.ReasonInvalidParams, op.Reason)
+	require.Empty(t, in.sim.Charges())
+}
+
+// The first attempt has passed a generation whose key has since expired, so the second can create it again.
+func TestCharge_OverlappingAttemptsPayOnce(t *testing.T) {
+	for overlapAt := 1; overlapAt <= 4; overlapAt++ {
+		in := newInvoice(t)
+		first := card{PaymentMethod: "pm_card_visa", Since: in.Now()}
+		in.sim.Inject(stripesim.FaultRule{
+			Kind: "error_500_without_effect", Match: stripesim.FaultMatch{Endpoint: "POST /v1/payment_intents"},
+		})
+		in.try(first)
+		in.try(first)
+		in.sim.ClearFaults()
+		in.Advance(25 * time.Hour)
+
+		in.before = func(request int) {
+			if request == overlapAt {
+				in.before = func(int) {}
+				in.try(card{PaymentMethod: "pm_card_mastercard", Since: first.Since})
+			}
+		}
+		in.try(first)
+		in.Drain()
+		require.Len(t, in.sim.Charges(), 1, "the second attempt ran before request %d", overlapAt)
+	}
+}
