@@ -2,6 +2,7 @@ package once_test
 
 import (
 	"context"
+	"encoding/json"
 	"io"
 	"math"
 	"slices"
@@ -204,5 +205,16 @@ func TestCall_DoesNotCancelAfterAnEarlierStep(t *testing.T) {
 
 func TestCall_RefusesARepeatedName(t *testing.T) {
 	f := optest.New(t).Handling(steps(new([]string), false, "send", "send"))
+	require.Equal(t, once.Stuck, f.MustRun(f.Enqueue(1)).State)
+}
+
+func TestCall_MarksStuckIfTheDatabaseRefusesItsResult(t *testing.T) {
+	f := optest.New(t).Handling(func(ctx context.Context, op *once.Op, _ optest.Params) (string, error) {
+		_, err := once.Call(ctx, op, once.Step[json.RawMessage]{
+			Name: "send",
+			Send: func(context.Context, *once.CallInfo) (json.RawMessage, error) { return []byte(`"\ud83d"`), nil },
+		})
+		return "", err
+	})
 	require.Equal(t, once.Stuck, f.MustRun(f.Enqueue(1)).State)
 }

@@ -1,9 +1,11 @@
 package once
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
+	"time"
 
 	"once/internal/store"
 )
@@ -66,7 +68,8 @@ func (k Kind[P, R]) Result(op Operation) (result R, err error) {
 //
 // The handler runs under a lease with no transaction open. It may run again, from the start, after an error or a
 // crash, so it must reach its provider through [Call] or an adapter such as package oncestripe. See [Op.Finish] for
-// what its result means. A panic is treated like a crash.
+// what its result means. A panic is treated like a crash. An operation whose parameters have a field that P lacks
+// waits for a worker that knows it.
 func (k Kind[P, R]) Handle(c *Client, handler func(ctx context.Context, op *Op, params P) (R, error)) {
 	if c.handlers[k.name] != nil {
 		panic(fmt.Sprintf("once: kind %q already has a handler", k.name))
@@ -75,6 +78,11 @@ func (k Kind[P, R]) Handle(c *Client, handler func(ctx context.Context, op *Op, 
 		params, err := k.Params(op.Operation)
 		if err != nil {
 			return nil, &StuckError{Reason: ReasonInvalidParams, Err: err}
+		}
+		strict := json.NewDecoder(bytes.NewReader(op.Params))
+		strict.DisallowUnknownFields()
+		if err := strict.Decode(new(P)); err != nil { // during a rollout, a newer worker will know the field
+			return nil, &SnoozeError{After: max(op.Age()/4, 5*time.Second), Reason: "unknown_params", Err: err}
 		}
 		return handler(ctx, op, params)
 	}

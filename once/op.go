@@ -7,9 +7,11 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 
 	"once/internal/store"
 )
@@ -177,6 +179,10 @@ func (op *Op) update(
 		if errors.Is(err, ErrNotFound) {
 			return ErrLeaseLost
 		}
+		if pgErr, ok := errors.AsType[*pgconn.PgError](err); ok && strings.HasPrefix(pgErr.Code, dataException) {
+			op.values = nil
+			return unstorable(err)
+		}
 		return err
 	}
 
@@ -195,6 +201,9 @@ func (op *Op) update(
 	}
 	return err
 }
+
+// dataException is the SQLSTATE class of valid JSON that jsonb refuses, such as half of a surrogate pair.
+const dataException = "22"
 
 // takeValues encodes the unwritten values. If that fails it drops them, so that the operation can be marked stuck.
 func (op *Op) takeValues() (string, error) {

@@ -153,3 +153,12 @@ func TestRun_LeavesANewKindToNewerWorkers(t *testing.T) {
 	idle.Handling(optest.Succeed).MustSweep()
 	require.True(t, idle.Read(key).Succeeded())
 }
+
+func TestRun_LeavesANewParameterToNewerWorkers(t *testing.T) {
+	f := optest.New(t).Handling(func(context.Context, *once.Op, optest.Params) (string, error) { return "", nil })
+	key := f.Enqueue(1)
+	f.Exec(`UPDATE operations SET params = params || '{"discount": 5}'`)
+	op := f.MustRun(key)
+	require.Equal(t, once.Waiting, op.State)
+	require.Contains(t, op.Error, "discount")
+}
