@@ -61,6 +61,8 @@ type Client struct {
 	db       store.DB // pool, in schema
 	queue    Queue
 	handlers map[string]func(context.Context, *Op) (any, error)
+
+	claims, checkpoints group
 }
 
 // NewClient returns a Client that uses pool. config may be nil.
@@ -77,10 +79,13 @@ func NewClient(pool *pgxpool.Pool, config *Config) *Client {
 
 	initCounters()
 	schema := store.Schema(c.Schema)
-	return &Client{
+	client := &Client{
 		config: c, pool: pool, schema: schema, db: schema.On(pool),
 		handlers: map[string]func(context.Context, *Op) (any, error){},
 	}
+	client.claims = group{client: client, sql: claimSQL}
+	client.checkpoints = group{client: client, sql: checkpointSQL}
+	return client
 }
 
 // Config returns the client's configuration, with the defaults filled in.

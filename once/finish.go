@@ -68,9 +68,9 @@ func decide[T decision](err error) (T, bool) {
 }
 
 const setReleased = `
-	owner = NULL, failures = 0, error = nullif(@error, ''),
-	attempts = attempts + @called::boolean::int,
-	first_sent_at = coalesce(first_sent_at, CASE WHEN @called THEN claimed_at END)`
+	owner = NULL, failures = 0, error = w.new_error,
+	attempts = attempts + w.called::int,
+	first_sent_at = coalesce(first_sent_at, CASE WHEN w.called THEN claimed_at END)`
 
 // detail is the detail of an event that ends a lease.
 type detail struct {
@@ -90,17 +90,19 @@ func (op *Op) complete(ctx context.Context, result any, outcome Outcome, cause e
 		return unstorable(err)
 	}
 	var changeErr error
-	changes := func(tx pgx.Tx) error {
+	apply := func(tx pgx.Tx) error {
 		if changeErr = op.applyChanges(ctx, tx, cause); changeErr != nil {
 			return changeErr
 		}
 		return op.hook(ctx, "complete.before")
 	}
 	err = op.update(ctx, setReleased+`,
-		state = 'done', outcome = @outcome, result = @result::text::jsonb, finished_at = clock_timestamp(),
+		state = 'done', outcome = w.new_outcome, result = w.new_result::jsonb, finished_at = clock_timestamp(),
 		due_at = NULL, reason = NULL, checkpoint = NULL, outcome_unknown = false`,
-		pgx.NamedArgs{"outcome": outcome, "result": string(encoded), "error": store.CleanText(textOf(cause, ""))},
-		changes, event{Type: "completed", Detail: detail{Outcome: outcome}})
+		change{
+			Outcome: outcome, Result: string(encoded), Error: store.CleanText(textOf(cause, "")),
+			Events: []event{{Type: "completed", Detail: detail{Outcome: outcome}}},
+		}, apply)
 	if err != nil {
 		return cmp.Or(changeErr, op.writeFailed(ctx, "completing", err))
 	}
@@ -131,23 +133,25 @@ func (op *Op) wait(ctx context.Context, e *SnoozeError) error {
 		Unknown: op.OutcomeUnknown, AfterMS: e.After.Milliseconds(),
 	}
 	err := op.update(ctx, setReleased+`, `+setCheckpoint+`,
-		state = 'waiting', due_at = clock_timestamp() + @after::interval, reason = @reason,
+		state = 'waiting', due_at = clock_timestamp() + w.delay, reason = w.new_reason,
 		deadline_at = greatest(deadline_at,
-			least(@until, clock_timestamp() + @after::interval) + `+store.GracePeriod+`)`,
-		pgx.NamedArgs{"after": e.After, "reason": d.Reason, "error": d.Error, "until": e.ExpectedUntil},
-		nil, event{Type: "waiting", Detail: d})
+			least(w.until, clock_timestamp() + w.delay) + `+store.GracePeriod+`)`,
+		change{
+			Delay: interval(e.After), Until: e.ExpectedUntil, Reason: d.Reason, Error: d.Error,
+			Events: []event{{Type: "waiting", Detail: d}},
+		}, nil)
 	return op.writeFailed(ctx, "rescheduling", err)
 }
 
 func (op *Op) markStuck(ctx context.Context, e *StuckError) error {
 	op.OutcomeUnknown = op.OutcomeUnknown || e.OutcomeUnknown
 	d := detail{Reason: e.Reason, Error: cmp.Or(store.CleanText(e.Error()), "marked stuck"), Unknown: op.OutcomeUnknown}
-	var change func(pgx.Tx) error
+	var apply func(pgx.Tx) error
 	if e.OnCommit != nil {
-		change = func(tx pgx.Tx) error { return e.OnCommit(ctx, tx) }
+		apply = func(tx pgx.Tx) error { return e.OnCommit(ctx, tx) }
 	}
 	err := op.update(ctx, setReleased+`, `+setCheckpoint+`,
-		state = 'stuck', due_at = NULL, reason = nullif(@reason, '')`,
-		pgx.NamedArgs{"reason": d.Reason, "error": d.Error}, change, event{Type: "stuck", Detail: d})
+		state = 'stuck', due_at = NULL, reason = w.new_reason`,
+		change{Reason: d.Reason, Error: d.Error, Events: []event{{Type: "stuck", Detail: d}}}, apply)
 	return op.writeFailed(ctx, "marking stuck", err)
 }

@@ -3,15 +3,10 @@ package once
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
-	"maps"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgconn"
 
 	"once/internal/store"
 )
@@ -91,7 +86,9 @@ func (op *Op) SetProviderRef(id string) { op.providerRef = store.CleanText(id) }
 // Save writes the checkpoint, so that it survives a crash, and renews the lease.
 func (op *Op) Save(ctx context.Context) error {
 	start := time.Now()
-	if err := op.update(ctx, setRenewed+`, `+setCheckpoint, pgx.NamedArgs{}, nil); err != nil {
+	if err := op.write(change{}, func(c change) (Operation, error) {
+		return op.explain(op.client.checkpoints.do(ctx, op.Key, c))
+	}); err != nil {
 		return op.writeFailed(ctx, "checkpointing", err)
 	}
 	op.deadline = start.Add(op.client.config.LeaseTTL)
@@ -101,9 +98,11 @@ func (op *Op) Save(ctx context.Context) error {
 // Renew extends the lease by a full TTL. It is needed only during long work that neither calls a provider nor saves.
 func (op *Op) Renew(ctx context.Context) error {
 	start := time.Now()
-	tag, err := op.client.db.Exec(ctx, `UPDATE operations SET `+setRenewed+` WHERE `+leaseHeld, pgx.NamedArgs{
-		"key": op.Key, "fence": op.Fence, "claimed_at": op.ClaimedAt, "ttl": op.client.config.LeaseTTL,
-	})
+	tag, err := op.client.db.Exec(ctx, `
+		UPDATE operations
+		SET `+setRenewed+`
+		FROM (SELECT $1::text, $2::bigint, $3::timestamptz, $4::interval) w (key, token, claimed, ttl)
+		WHERE `+leaseHeld, op.Key, op.Fence, op.ClaimedAt, op.client.config.LeaseTTL)
 	if err == nil && tag.RowsAffected() == 0 {
 		err = ErrLeaseLost
 	}
@@ -119,137 +118,4 @@ func (op *Op) hook(ctx context.Context, step string) error {
 		op.crash = op.client.hook(ctx, op.Kind, step)
 	}
 	return op.crash
-}
-
-const (
-	// leaseHeld guards every write. The fencing token rejects a worker whose lease was taken over. The expiry
-	// rejects one whose lease has expired but has not been taken over yet. The claim time tells two leases apart
-	// when a failover has lost a claim and the same token is issued again.
-	//
-	// Only a running operation has an owner. With state = 'running', a plan cached while operations_unfinished was
-	// nearly empty could scan that whole index instead of using the primary key.
-	leaseHeld = `op_key = @key AND fence = @fence AND claimed_at = @claimed_at
-		AND owner IS NOT NULL AND due_at > clock_timestamp()`
-
-	setRenewed    = `due_at = clock_timestamp() + @ttl::interval`
-	setCheckpoint = `
-		checkpoint = nullif(coalesce(checkpoint, '{}') || @values::text::jsonb, '{}'),
-		outcome_unknown = outcome_unknown OR @unknown`
-)
-
-// update applies the SET clause under the fencing token. The same statement adds the buffered calls and the given
-// events to the timeline. If fn is not nil, it runs afterwards in the same transaction.
-func (op *Op) update(
-	ctx context.Context, set string, args pgx.NamedArgs, fn func(pgx.Tx) error, events ...event,
-) error {
-	if op.crash != nil {
-		return op.crash
-	}
-	values, err := op.takeValues()
-	if err != nil {
-		return err
-	}
-	timeline, err := store.Marshal(slices.Concat(op.calls, events))
-	if err != nil {
-		return err
-	}
-	maps.Copy(args, pgx.NamedArgs{
-		"key": op.Key, "fence": op.Fence, "claimed_at": op.ClaimedAt, "owner": op.client.config.Owner,
-		"ttl": op.client.config.LeaseTTL, "called": op.called, "unknown": op.OutcomeUnknown,
-		"ref": op.providerRef, "values": values, "events": string(timeline),
-	})
-
-	var updated Operation
-	write := func(db store.DB) (err error) {
-		// Events carry the writer's token rather than the row's, so that verification would detect a stale write.
-		updated, err = store.QueryOne[Operation](ctx, db, `
-			WITH updated AS (
-				UPDATE operations
-				SET updated_at = clock_timestamp(), provider_ref = coalesce(nullif(@ref, ''), provider_ref), `+set+`
-				WHERE `+leaseHeld+`
-				RETURNING `+store.Columns+`
-			), events AS (
-				INSERT INTO operation_events (op_key, type, at, fence, owner, detail)
-				SELECT op_key, e.type, least(claimed_at + e.offset_us * interval '1 microsecond', updated_at),
-					@fence, @owner, e.detail
-				FROM updated, jsonb_to_recordset(nullif(@events::text::jsonb, 'null'))
-					AS e (type text, offset_us bigint, detail jsonb)
-			)
-			SELECT * FROM updated`, args)
-		if errors.Is(err, ErrNotFound) {
-			return ErrLeaseLost
-		}
-		if pgErr, ok := errors.AsType[*pgconn.PgError](err); ok && strings.HasPrefix(pgErr.Code, dataException) {
-			op.values = nil
-			return unstorable(err)
-		}
-		return err
-	}
-
-	if fn == nil {
-		err = write(op.client.db)
-	} else {
-		err = op.client.inTx(ctx, func(tx pgx.Tx) error {
-			if err := write(op.client.schema.On(tx)); err != nil {
-				return err
-			}
-			return fn(tx)
-		})
-	}
-	if err == nil {
-		op.Operation, op.calls, op.values = updated, nil, nil
-	}
-	return err
-}
-
-// dataException is the SQLSTATE class of valid JSON that jsonb refuses, such as half of a surrogate pair.
-const dataException = "22"
-
-// takeValues encodes the unwritten values. If that fails it drops them, so that the operation can be marked stuck.
-func (op *Op) takeValues() (string, error) {
-	if op.values == nil {
-		return "{}", nil
-	}
-	values, err := store.Marshal(op.values)
-	if err != nil {
-		op.values = nil
-		return "", unstorable(err)
-	}
-	return string(values), nil
-}
-
-// unstorable stops an operation whose result cannot be encoded. A retry would repeat the effect and fail again.
-func unstorable(err error) error {
-	return &StuckError{Reason: reasonInvalidResult, Err: fmt.Errorf("encoding a result: %w", err), OutcomeUnknown: true}
-}
-
-// writeFailed wraps err, if not nil, and adds a rejected write to the timeline.
-func (op *Op) writeFailed(ctx context.Context, action string, err error) error {
-	if err == nil {
-		return nil
-	}
-	if errors.Is(err, ErrLeaseLost) {
-		fencedWrites.Add(ctx, 1)
-		op.client.config.Logger.WarnContext(ctx, "lease lost", "kind", op.Kind, "op_key", op.Key, "fence", op.Fence)
-
-		// The rejected write did not store the buffered provider calls, so record them in the fenced_off event.
-		type timedCall struct {
-			CallInfo
-			At time.Time `json:"at"`
-		}
-		var calls []timedCall
-		for _, e := range op.calls {
-			at := op.ClaimedAt.Add(time.Duration(e.OffsetUS) * time.Microsecond)
-			calls = append(calls, timedCall{e.Detail.(CallInfo), at})
-		}
-		op.calls = nil
-
-		// The event is informational, so a failure to insert it must not hide ErrLeaseLost.
-		detail, _ := store.Marshal(map[string]any{"refused": action, "calls": calls})
-		_, _ = op.client.db.Exec(ctx, `
-			INSERT INTO operation_events (op_key, type, fence, owner, detail)
-			VALUES ($1, 'fenced_off', $2, $3, jsonb_strip_nulls($4::text::jsonb))`,
-			op.Key, op.Fence, op.client.config.Owner, string(detail))
-	}
-	return fmt.Errorf("%s %s %s with fencing token %d: %w", action, op.Kind, op.Key, op.Fence, err)
 }

@@ -7,8 +7,6 @@ import (
 	"runtime/debug"
 	"time"
 
-	"github.com/jackc/pgx/v5"
-
 	"once/internal/store"
 )
 
@@ -53,7 +51,7 @@ func (c *Client) handle(ctx context.Context, op *Op) (err error) {
 			c.config.Logger.ErrorContext(ctx, "handler panicked", "op_key", op.Key, "stack", string(debug.Stack()))
 			err = fmt.Errorf("running %s %s: panic: %v", op.Kind, op.Key, cause)
 			// Show the error to operators if possible. Recovery does not depend on this write.
-			_ = op.update(ctx, `error = @error`, pgx.NamedArgs{"error": store.CleanText(err.Error())}, nil)
+			_ = op.update(ctx, `error = w.new_error`, change{Error: store.CleanText(err.Error())}, nil)
 		}
 	}()
 	if err := op.hook(ctx, "claim.after"); err != nil {
@@ -92,34 +90,10 @@ func (c *Client) Claim(ctx context.Context, key Key, opts *RunOptions) (*Op, err
 // A crash after the claim leaves a lease that expires. The next delivery takes it over with this same statement.
 func (c *Client) claim(ctx context.Context, key Key, opts RunOptions, kinds []string) (*Op, error) {
 	start := time.Now()
-	claimed, err := store.QueryOne[Operation](ctx, c.db, `
-		WITH claimed AS (
-			UPDATE operations
-			SET state = 'running', owner = @owner, fence = fence + 1, claims = claims + 1,
-				(claimed_at, updated_at, due_at) = (SELECT t, t, t + @ttl::interval FROM clock_timestamp() t),
-				deadline_at = least(`+store.DeadlineAt+`, clock_timestamp() + `+store.GracePeriod+`),
-				traceparent = coalesce(traceparent, nullif(@traceparent, '')),
-				`+store.SetExpired+`
-			WHERE op_key = @key AND (kind = ANY(@kinds::text[]) OR @kinds IS NULL) AND CASE state
-				WHEN 'pending' THEN true
-				WHEN 'running' THEN due_at <= clock_timestamp()
-				WHEN 'waiting' THEN due_at <= clock_timestamp() OR @early AND claims > 0
-				WHEN 'stuck' THEN (@early AND outcome_unknown) OR @force
-			END
-			RETURNING `+store.Columns+`
-		), event AS (
-			INSERT INTO operation_events (op_key, type, at, fence, owner, source, detail)
-			SELECT op_key, CASE previous.state WHEN 'running' THEN 'taken_over' ELSE 'claimed' END,
-				claimed.claimed_at, claimed.fence, claimed.owner, nullif(@source, ''),
-				CASE previous.state WHEN 'running' THEN jsonb_build_object('from', previous.owner) END
-			FROM claimed
-			JOIN operations previous USING (op_key)
-		)
-		SELECT * FROM claimed`,
-		pgx.NamedArgs{
-			"key": key, "kinds": kinds, "owner": c.config.Owner, "ttl": c.config.LeaseTTL,
-			"traceparent": traceparent(ctx), "source": opts.Source, "early": opts.Early, "force": opts.Force,
-		})
+	claimed, err := c.claims.do(ctx, key, map[string]any{
+		"key": key, "kinds": kinds, "holder": c.config.Owner, "ttl": interval(c.config.LeaseTTL),
+		"trace": traceparent(ctx), "source": opts.Source, "early": opts.Early, "force": opts.Force,
+	})
 	if err != nil {
 		return nil, fmt.Errorf("claiming operation %s: %w", key, err)
 	}
@@ -128,6 +102,37 @@ func (c *Client) claim(ctx context.Context, key Key, opts RunOptions, kinds []st
 		client: c, started: time.Now(), deadline: start.Add(c.config.LeaseTTL),
 	}, nil
 }
+
+const claimSQL = `
+	WITH writes AS (
+		SELECT *
+		FROM jsonb_to_recordset($1::text::jsonb)
+			AS (key text, kinds text[], holder text, ttl interval, trace text, source text, early boolean, force boolean)
+		` + whereLocked + `
+	), claimed AS (
+		UPDATE operations
+		SET state = 'running', owner = w.holder, fence = fence + 1, claims = claims + 1,
+			(claimed_at, updated_at, due_at) = (SELECT t, t, t + w.ttl FROM clock_timestamp() t),
+			deadline_at = least(` + store.DeadlineAt + `, clock_timestamp() + ` + store.GracePeriod + `),
+			traceparent = coalesce(traceparent, nullif(w.trace, '')),
+			` + store.SetExpired + `
+		FROM writes w
+		WHERE op_key = w.key AND (kind = ANY (w.kinds) OR w.kinds IS NULL) AND CASE state
+			WHEN 'pending' THEN true
+			WHEN 'running' THEN due_at <= clock_timestamp()
+			WHEN 'waiting' THEN due_at <= clock_timestamp() OR w.early AND claims > 0
+			WHEN 'stuck' THEN (w.early AND outcome_unknown) OR w.force
+		END
+		RETURNING ` + store.Columns + `
+	), events AS (
+		INSERT INTO operation_events (op_key, type, at, fence, owner, source, detail)
+		SELECT op_key, CASE WHEN previous IS NULL THEN 'claimed' ELSE 'taken_over' END, claimed_at, fence, owner,
+			nullif(w.source, ''), CASE WHEN previous IS NOT NULL THEN jsonb_build_object('from', previous) END
+		FROM claimed
+		JOIN writes w ON w.key = op_key,
+			LATERAL (SELECT owner AS previous FROM operations WHERE op_key = w.key LIMIT 1) before_this_statement
+	)
+	SELECT * FROM claimed`
 
 // replayOrReject handles an operation that Run could not claim.
 func (c *Client) replayOrReject(ctx context.Context, key Key, opts RunOptions) (Operation, error) {

@@ -1,0 +1,126 @@
+package once
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"once/internal/store"
+)
+
+// group is group commit for one statement. Most of a write's cost is per statement rather than per row, so the writes
+// that arrive while one statement runs are sent together in the next. There is no timer, and a lone write does not wait.
+type group struct {
+	client *Client
+	// sql takes a JSON array of writes as $1. It filters them with whereLocked, checks each write's own
+	// conditions, and returns the operations that it has updated.
+	sql string
+
+	mu      sync.Mutex
+	queue   []*write
+	sending bool
+}
+
+// whereLocked filters a group's writes. It locks their operations, and drops those that another transaction has locked.
+//
+// The planner expects an equality to keep one row, and so uses the primary key. With EXISTS or ANY, a plan cached while
+// the table was small would scan all of it.
+const whereLocked = `WHERE key = (SELECT op_key FROM operations WHERE op_key = key FOR NO KEY UPDATE SKIP LOCKED)`
+
+const maxGroupSize = 64
+
+type write struct {
+	ctx  context.Context
+	key  Key
+	json string
+
+	done    chan struct{}
+	updated Operation
+	err     error
+}
+
+// do performs one write and returns the updated operation, or ErrNotFound if the write's conditions do not hold.
+//
+// A write that its group has skipped, or whose group the database has rejected, is sent again on its own. A locked row
+// or an invalid value therefore affects no other operation.
+func (g *group) do(ctx context.Context, key Key, fields any) (Operation, error) {
+	encoded, err := store.Marshal(fields)
+	if err != nil {
+		return Operation{}, err
+	}
+	w := &write{ctx: ctx, key: key, json: string(encoded), done: make(chan struct{})}
+
+	g.mu.Lock()
+	g.queue = append(g.queue, w)
+	if !g.sending {
+		g.sending = true
+		go g.drain()
+	}
+	g.mu.Unlock()
+
+	select {
+	case <-ctx.Done():
+		return Operation{}, ctx.Err()
+	case <-w.done:
+	}
+	if errors.Is(w.err, ErrNotFound) || errors.As(w.err, new(*pgconn.PgError)) {
+		g.send(ctx, strings.Replace(g.sql, "SKIP LOCKED", "", 1), w)
+	}
+	return w.updated, w.err
+}
+
+func (g *group) drain() {
+	for writes := g.take(); len(writes) > 0; writes = g.take() {
+		// The statement joins the first write's trace, but must not be canceled with it.
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(writes[0].ctx), g.client.config.LeaseTTL)
+		g.send(ctx, g.sql, writes...)
+		cancel()
+		for _, w := range writes {
+			close(w.done)
+		}
+	}
+}
+
+// take removes the next group from the queue. A statement updates a row only once, so a group's keys are distinct.
+func (g *group) take() (writes []*write) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.queue = slices.DeleteFunc(g.queue, func(w *write) bool {
+		if w.ctx.Err() != nil {
+			return true
+		}
+		if len(writes) == maxGroupSize || slices.ContainsFunc(writes, func(other *write) bool { return other.key == w.key }) {
+			return false
+		}
+		writes = append(writes, w)
+		return true
+	})
+	g.sending = len(writes) > 0
+	return writes
+}
+
+// send runs sql and sets the result of each write.
+func (g *group) send(ctx context.Context, sql string, writes ...*write) {
+	encoded := make([]string, len(writes))
+	for i, w := range writes {
+		encoded[i] = w.json
+	}
+	rows, _ := g.client.db.Query(ctx, sql, "["+strings.Join(encoded, ",")+"]")
+	updated, err := pgx.CollectRows(rows, pgx.RowToStructByName[Operation])
+
+	for _, w := range writes {
+		switch i := slices.IndexFunc(updated, func(op Operation) bool { return op.Key == w.key }); {
+		case err != nil:
+			w.err = err
+		case i < 0:
+			w.err = ErrNotFound
+		default:
+			w.updated, w.err = updated[i], nil
+		}
+	}
+}

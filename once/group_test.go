@@ -1,0 +1,90 @@
+package once_test
+
+import (
+	"context"
+	"encoding/json"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"once"
+	"once/internal/optest"
+)
+
+// together starts writes so that they are queued at the same time, in order. Each channel receives one's error.
+func together(f optest.Fixture, writes ...func(context.Context) error) (results []chan error) {
+	queued, release := f.HoldGroups()
+	defer release()
+	for i, write := range writes {
+		result := make(chan error, 1)
+		results = append(results, result)
+		go func() { result <- write(f.T.Context()) }()
+		require.Eventually(f.T, func() bool { return queued() == i+1 }, time.Minute, time.Millisecond)
+	}
+	return results
+}
+
+func claim(f optest.Fixture, key once.Key) func(context.Context) error {
+	return func(ctx context.Context) error {
+		_, err := f.Claim(ctx, key, nil)
+		return err
+	}
+}
+
+func TestGroup_ClaimsShareATransaction(t *testing.T) {
+	f := optest.New(t)
+	first, second, done := f.Enqueue(1), f.Enqueue(2), f.Enqueue(3)
+	f.Finish(done, nil)
+
+	results := together(f, claim(f, first), claim(f, done), claim(f, first), claim(f, second))
+	require.NoError(t, <-results[0])
+	require.ErrorIs(t, <-results[1], once.ErrNotDue)
+	require.ErrorIs(t, <-results[2], once.ErrLeaseHeld)
+	require.NoError(t, <-results[3])
+	require.Equal(t, 1, f.Count(`(SELECT DISTINCT xmin::text FROM operations WHERE state = 'running') transactions`))
+	require.Equal(t, []string{"claimed"}, f.EventTypes(first))
+}
+
+func TestGroup_EachCheckpointHasItsOwnFenceAndValues(t *testing.T) {
+	f := optest.New(t)
+	stale := f.Lease(f.Enqueue(1))
+	f.MakeDue(stale.Key)
+	current, other := f.Lease(stale.Key), f.Lease(f.Enqueue(2))
+	stale.Store("by", "stale")
+	current.Store("by", "current")
+	other.Store("by", "other")
+
+	results := together(f, stale.Save, other.Save, current.Save)
+	require.ErrorIs(t, <-results[0], once.ErrLeaseLost)
+	require.NoError(t, <-results[1])
+	require.NoError(t, <-results[2])
+	require.JSONEq(t, `{"by": "current"}`, string(f.Read(stale.Key).Checkpoint))
+	require.JSONEq(t, `{"by": "other"}`, string(other.Checkpoint))
+}
+
+func TestGroup_AnInvalidWriteFailsAlone(t *testing.T) {
+	f := optest.New(t)
+	invalid, valid := f.Lease(f.Enqueue(1)), f.Lease(f.Enqueue(2))
+	invalid.Store("text", json.RawMessage(`"\ud83d"`))
+
+	results := together(f, invalid.Save, valid.Save)
+	require.ErrorAs(t, <-results[0], new(*once.StuckError))
+	require.NoError(t, <-results[1])
+}
+
+func TestGroup_ALockedRowBlocksOnlyItsOwnWrite(t *testing.T) {
+	f := optest.New(t)
+	locked, free := f.Enqueue(1), f.Enqueue(2)
+	tx, err := f.Pool.Begin(ctx)
+	require.NoError(t, err)
+	defer tx.Rollback(ctx)
+	_, err = tx.Exec(ctx, `SELECT FROM "`+optest.Schema+`".operations WHERE op_key = $1 FOR UPDATE`, locked)
+	require.NoError(t, err)
+
+	results := together(f, claim(f, locked), claim(f, free))
+	require.NoError(t, <-results[1])
+	require.NoError(t, claim(f, f.Enqueue(3))(ctx))
+	require.NoError(t, tx.Rollback(ctx))
+	require.NoError(t, <-results[0])
+}
