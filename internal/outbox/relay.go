@@ -20,8 +20,8 @@ import (
 
 const (
 	batchSize = 500
-	// cooldown is the pause after a partial batch. Under load, it lets many messages share one transaction.
-	cooldown = 40 * time.Millisecond
+	// cooldown is the pause after a partial batch. Under load, messages also accumulate while a batch commits.
+	cooldown = 2 * time.Millisecond
 )
 
 var parkBackoff = backoff.Policy{Base: 2 * time.Second, Max: 5 * time.Minute}
