@@ -169,7 +169,7 @@ func (c MailConfig) smtpTransport() (mail.Transport, error) {
 
 // JobsConfig configures background work.
 type JobsConfig struct {
-	Workers int `env:"SHOP_WORKERS" default:"32" help:"Concurrent payment jobs. Other jobs have their own queues."`
+	Workers int `env:"SHOP_WORKERS" default:"200" help:"Concurrent payment jobs. Other jobs have their own queues."`
 
 	Lease      time.Duration `env:"SHOP_LEASE" default:"15s" help:"Time until a dead worker's operation is taken over."`
 	JobTimeout time.Duration `env:"SHOP_JOB_TIMEOUT" default:"1m" help:"Timeout of one job, except for email."`

@@ -24,6 +24,9 @@ import (
 const (
 	// fetchCooldown is the minimum time between fetches from one queue. Under load, many jobs share one fetch.
 	fetchCooldown = 40 * time.Millisecond
+	// emailWorkers sends 160 emails per second to a server that takes 300 ms. It is below Postfix's default limit of
+	// 50 connections per client (smtpd_client_connection_count_limit).
+	emailWorkers  = 48
 	maxRetryDelay = 30 * time.Minute
 	// shutdownGrace is how long running jobs get to finish before they are canceled. The sweeper recovers the rest.
 	shutdownGrace = 3 * time.Second
@@ -31,7 +34,7 @@ const (
 
 // Config configures a Worker. Zero fields take their defaults.
 type Config struct {
-	Workers    int           // concurrent payment jobs; default 32
+	Workers    int           // concurrent payment jobs; default 200
 	JobTimeout time.Duration // does not apply to email; default 1 minute
 	Wake       func()        // called after a job, which may have appended to the outbox
 
@@ -47,7 +50,7 @@ type Config struct {
 }
 
 func (c Config) withDefaults() Config {
-	c.Workers = cmp.Or(c.Workers, 32)
+	c.Workers = cmp.Or(c.Workers, 200)
 	c.JobTimeout = cmp.Or(c.JobTimeout, time.Minute)
 	c.Zone = cmp.Or(c.Zone, time.UTC)
 	c.OrderTTL = cmp.Or(c.OrderTTL, 72*time.Hour)
@@ -83,7 +86,7 @@ func NewWorker(q *Queue, services Services, config Config) (*Worker, error) {
 		Workers: workers,
 		Queues: map[string]river.QueueConfig{
 			queuePayments:    {MaxWorkers: w.config.Workers, FetchPollInterval: time.Second},
-			queueEmail:       {MaxWorkers: 16, FetchCooldown: fetchCooldown / 2}, // fewer jobs per fetch
+			queueEmail:       {MaxWorkers: emailWorkers},
 			queueWebhooks:    {MaxWorkers: 16},
 			queueMaintenance: {MaxWorkers: 4},
 		},

@@ -65,7 +65,7 @@ type Gateway struct {
 // NewGateway returns a Gateway with its own connections and circuit breaker.
 func NewGateway(c Config) *Gateway {
 	transport := http.DefaultTransport.(*http.Transport).Clone()
-	transport.MaxIdleConnsPerHost = 64
+	transport.MaxIdleConnsPerHost = 200
 	backend := sdk.GetBackendWithConfig(sdk.APIBackend, &sdk.BackendConfig{
 		URL:               sdk.String(cmp.Or(c.BaseURL, sdk.APIURL)),
 		HTTPClient:        &http.Client{Transport: keyedTransport{transport}},
