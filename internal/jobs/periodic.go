@@ -18,6 +18,7 @@ import (
 	"shop/internal/payments"
 	"shop/internal/platform/postgres"
 	"shop/internal/receipts"
+	"shop/internal/requests"
 	"shop/internal/webhooks"
 )
 
@@ -99,6 +100,7 @@ func Cleanup(ctx context.Context, pool *pgxpool.Pool, config Config, log *slog.L
 		drain("unpaid orders", func() (int, error) { return store.ExpireUnpaid(ctx, config.OrderTTL, batchSize) }),
 		drain("idle carts", func() (int, error) { return store.DeleteIdleCarts(ctx, retention, batchSize) }),
 		drain("requests", func() (int, error) { return ops.PurgeExpired(ctx, config.ResponseRetention, batchSize) }),
+		drain("form submissions", purge(requests.FormKind)),
 		drain("Stripe events", purge(payments.EventKind)),
 		drain("outbox messages", func() (int, error) { return outbox.Purge(ctx, pool, retention, batchSize) }),
 		drain("webhook events", func() (int, error) { return webhooks.PurgeEvents(ctx, pool, retention, batchSize) }),
@@ -133,7 +135,7 @@ func (w *Worker) planReminders(ctx context.Context, now time.Time) error {
 }
 
 func (w *Worker) planReminderBatch(ctx context.Context, tx pgx.Tx, unpaid []orders.Unpaid, now time.Time) error {
-	var requests []once.Request
+	var reminders []once.Request
 	var keys []once.Key
 	for _, order := range unpaid {
 		expiry := order.PlacedAt.Add(w.config.OrderTTL)
@@ -145,7 +147,7 @@ func (w *Worker) planReminderBatch(ctx context.Context, tx pgx.Tx, unpaid []orde
 		if err != nil {
 			return err
 		}
-		requests, keys = append(requests, request), append(keys, key)
+		reminders, keys = append(reminders, request), append(keys, key)
 	}
 
 	// Planning a reminder again would be harmless, but would count as a replay on every run.
@@ -156,7 +158,7 @@ func (w *Worker) planReminderBatch(ctx context.Context, tx pgx.Tx, unpaid []orde
 	var missing []once.Request
 	for i, key := range keys {
 		if !existing[key] {
-			missing = append(missing, requests[i])
+			missing = append(missing, reminders[i])
 		}
 	}
 	return w.queue.enqueue(ctx, tx, missing)

@@ -40,7 +40,8 @@ func TestCleanup_DeletesOnlyExpiredData(t *testing.T) {
 	require.ErrorContains(t, Cleanup(f.ctx, f.pool, Config{}, f.queue.log), "idle carts")
 
 	f.requireRows(1, `operations WHERE kind = 'stripe-event'`)
-	f.requireRows(4, `operations WHERE kind IN ('form-submission', 'charge')`)
+	f.requireRows(1, `operations WHERE kind = 'form-submission'`)
+	f.requireRows(2, `operations WHERE kind = 'charge'`)
 	f.requireRows(0, `outbox_messages WHERE topic = 'old'`)
 	f.requireRows(2, `outbox_messages WHERE topic = 'order.placed'`)
 	f.requireRows(1, `orders WHERE state = 'expired' AND id = $1`, expired.ID)

@@ -63,6 +63,17 @@ func TestCheckout_ReplaysDuplicateSubmissions(t *testing.T) {
 	require.NotZero(t, v.operator().open("/admin/replays").Find(`tbody a[href^="/admin/orders?q=ord_"]`).Length())
 }
 
+func TestCheckout_LeadsToTheOrderAfterItsSubmissionIsPurged(t *testing.T) {
+	t.Parallel()
+	v := newSite(t).visitor()
+	form := v.checkoutForm()
+	order := v.location(v.post("/checkout", form))
+	v.exec(`DELETE FROM operations WHERE kind = 'form-submission'`)
+
+	require.Equal(t, order, v.location(v.post("/checkout", form)))
+	require.Equal(t, 1, v.countRows("orders"))
+}
+
 func TestCheckout_SecondTabLandsOnFirstOrder(t *testing.T) {
 	t.Parallel()
 	v := newSite(t).visitor()

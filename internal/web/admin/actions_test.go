@@ -76,6 +76,19 @@ func TestActionForms_DeduplicateDoubleClicks(t *testing.T) {
 	require.Equal(t, []int64{100}, f.Refunded())
 }
 
+func TestRefundForm_RefundsOnceAfterItsSubmissionIsPurged(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	ada, path, form := f.newUser("ada", auth.Operator), refundURL(f.Paid()), newForm("amount", "2")
+	ada.post(path, form).want(303)
+	f.runRefunds()
+	f.Exec(`DELETE FROM operations WHERE kind = 'form-submission'`)
+
+	ada.post(path, form).want(409, "already created refund")
+	f.runRefunds()
+	require.Equal(t, []int64{200}, f.Refunded())
+}
+
 func TestRefundForm_RefundsOnceAcrossARestore(t *testing.T) {
 	t.Parallel()
 	for name, dollars := range map[string]int64{"direct": 5, "approved": 15} {

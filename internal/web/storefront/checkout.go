@@ -59,12 +59,14 @@ func (s *storefront) placeOrder(c *gin.Context) error {
 	}
 	// A key cannot be empty. Without a token, place finds that the form matches no cart, and nothing is stored.
 	location, err := s.submit(c, cmp.Or(checkout.CheckoutToken, "missing"), form, place)
-	if errors.Is(err, errStaleForm) { // a second tab, with another card or address
-		order, err := s.Orders.OrderByCheckoutToken(c.Request.Context(), checkout.CheckoutToken)
-		if err != nil {
+	// The token has an order if this is a second tab with another card or address, or if its submission was purged.
+	if errors.Is(err, errStaleForm) || apperr.KindOf(err) == apperr.Conflict {
+		switch order, err := s.Orders.OrderByCheckoutToken(c.Request.Context(), checkout.CheckoutToken); {
+		case err == nil:
+			return s.redirectStaleForm(c, order)
+		case apperr.KindOf(err) != apperr.NotFound:
 			return err
 		}
-		return s.redirectStaleForm(c, order)
 	}
 	if apperr.KindOf(err) == apperr.Conflict { // a restore may have lost the cart along with the paid order
 		_, lost, err := payments.FindLostOrder(c.Request.Context(), s.Pool, checkout.PublicID)
