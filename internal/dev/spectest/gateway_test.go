@@ -138,7 +138,7 @@ func TestGateway_SendsExpectedParameters(t *testing.T) {
 		"POST /v1/payment_intents/{id}/cancel cancellation_reason",
 		"POST /v1/payment_intents/{id}/capture amount_to_capture=1000 metadata",
 		"POST /v1/payment_intents/{id}/confirm confirmation_token return_url use_stripe_sdk",
-		"POST /v1/payment_intents/{id}/confirm payment_method",
+		"POST /v1/payment_intents/{id}/confirm off_session payment_method",
 		"POST /v1/refunds amount=1000 metadata payment_intent",
 		"POST /v1/refunds metadata payment_intent",
 	}, slices.Compact(got))

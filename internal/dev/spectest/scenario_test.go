@@ -229,7 +229,7 @@ func recordedEvents(t *testing.T) (events []event) {
 // simulatorSource returns the code in which the coverage tests find routes and event types.
 func simulatorSource(t *testing.T) string {
 	t.Helper()
-	files, err := filepath.Glob("../stripesim/*.go")
+	files, err := filepath.Glob("../../../once/stripesim/*.go")
 	require.NoError(t, err)
 	var all strings.Builder
 	for _, f := range files {
