@@ -13,7 +13,7 @@ import (
 )
 
 // Step describes a request to a provider that must take effect at most once. T is stored as JSON.
-// Its functions run while the lease is being renewed, so of the Op's methods they may call only those without a context.
+// Its functions run while the lease is being renewed, so they must not call an Op method that takes a context.
 type Step[T any] struct {
 	// Name identifies the step within its operation, such as "send". It must be unique there, and is part of
 	// the idempotency key.
@@ -68,7 +68,7 @@ func Call[T any](ctx context.Context, op *Op, step Step[T]) (result T, err error
 		return result, MarkStuck(errors.New("a step needs a Name and a Send function"))
 	}
 	if slices.Contains(op.steps, step.Name) {
-		return result, MarkStuck(fmt.Errorf("the handler repeats the step %q; use another name or operation", step.Name))
+		return result, MarkStuck(fmt.Errorf("the step %q is repeated; use another name or operation", step.Name))
 	}
 	defer func() {
 		if err == nil {
@@ -130,7 +130,8 @@ func (op *Op) checkSend(step string, lookedUp bool, keyLifetime time.Duration) e
 	case op.CancelRequested && lookedUp:
 		return op.cancelWhenSettled()
 	case op.CancelRequested:
-		return MarkStuck(errors.New("only the provider can confirm that nothing happened; check there, then resolve it"))
+		return MarkStuck(errors.New(
+			"only the provider can confirm that nothing happened; check there, then resolve it"))
 	case !lookedUp && op.Age() > keyLifetime-keyLifetime/6 && !retriedByOperator:
 		op.Store(expiredName, step)
 		return &StuckError{Reason: ReasonKeyExpired, OutcomeUnknown: true, Err: fmt.Errorf(

@@ -160,7 +160,9 @@ func TestCall_MarksStuckIfItsResultCannotBeStored(t *testing.T) {
 }
 
 // steps returns a handler that performs the named steps, and appends those that it sends to sent.
-func steps(sent *[]string, lookup bool, names ...string) func(context.Context, *once.Op, optest.Params) (string, error) {
+func steps(
+	sent *[]string, lookup bool, names ...string,
+) func(context.Context, *once.Op, optest.Params) (string, error) {
 	return func(ctx context.Context, op *once.Op, _ optest.Params) (string, error) {
 		for _, name := range names {
 			step := once.Step[any]{Name: name, Send: func(context.Context, *once.CallInfo) (any, error) {

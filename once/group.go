@@ -14,7 +14,7 @@ import (
 )
 
 // group is group commit for one statement. Most of a write's cost is per statement rather than per row, so the writes
-// that arrive while one statement runs are sent together in the next. There is no timer, and a lone write does not wait.
+// that arrive while one statement runs are sent together in the next. There is no timer, so a lone write never waits.
 type group struct {
 	client *Client
 	// sql takes a JSON array of writes as $1. It filters them with whereLocked, checks each write's own
@@ -94,7 +94,8 @@ func (g *group) take() (writes []*write) {
 		if w.ctx.Err() != nil {
 			return true
 		}
-		if len(writes) == maxGroupSize || slices.ContainsFunc(writes, func(other *write) bool { return other.key == w.key }) {
+		sameKey := func(other *write) bool { return other.key == w.key }
+		if len(writes) == maxGroupSize || slices.ContainsFunc(writes, sameKey) {
 			return false
 		}
 		writes = append(writes, w)

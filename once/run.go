@@ -107,7 +107,8 @@ const claimSQL = `
 	WITH writes AS (
 		SELECT *
 		FROM jsonb_to_recordset($1::text::jsonb)
-			AS (key text, kinds text[], holder text, ttl interval, trace text, source text, early boolean, force boolean)
+			AS (key text, kinds text[], holder text, ttl interval,
+				trace text, source text, early boolean, force boolean)
 		` + whereLocked + `
 	), claimed AS (
 		UPDATE operations

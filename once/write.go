@@ -120,7 +120,8 @@ func (op *Op) write(c change, send func(change) (Operation, error)) (err error) 
 		return op.crash
 	}
 	c.Key, c.Token, c.Claimed, c.Holder = op.Key, op.Fence, op.ClaimedAt, op.client.config.Owner
-	c.TTL, c.Called, c.Unknown, c.Ref = interval(op.client.config.LeaseTTL), op.called, op.OutcomeUnknown, op.providerRef
+	c.TTL = interval(op.client.config.LeaseTTL)
+	c.Called, c.Unknown, c.Ref = op.called, op.OutcomeUnknown, op.providerRef
 	c.Events = slices.Concat(op.calls, c.Events)
 	if c.Stored, err = op.takeValues(); err != nil {
 		return err

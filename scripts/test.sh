@@ -30,7 +30,7 @@ case ${1:-} in
 fast)
 	failed=0
 	for module in once examples/billing .; do
-		[ ! -d $module ] || (cd $module && run ./...) || failed=1
+		(cd $module && run ./...) || failed=1
 	done
 	exit $failed
 	;;

@@ -150,7 +150,8 @@ func (s *Service) handleMismatch(ctx context.Context, op *once.Op, p ChargeParam
 	}
 	if returned {
 		return once.Cancel(&oncestripe.Failure{
-			Code: "amount_mismatch", Detail: "the payment had a different amount or currency and was refunded in Stripe",
+			Code:    "amount_mismatch",
+			Detail:  "the payment had a different amount or currency and was refunded in Stripe",
 			Message: "The payment did not match your order and was refunded in full.",
 		})
 	}

@@ -97,7 +97,7 @@ func (l *lookup) list(ctx context.Context, reconciledTo, after time.Time) error 
 	return l.pass(ctx)
 }
 
-// pass reads the list to its end. It checkpoints after each page, so a long search finishes despite errors and restarts.
+// pass reads the list to its end. It checkpoints each page, so a long search finishes despite errors and restarts.
 func (l *lookup) pass(ctx context.Context) error {
 	s := &l.search
 	for {

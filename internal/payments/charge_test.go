@@ -46,7 +46,8 @@ func TestChargeKey_DependsOnlyOnThePublicID(t *testing.T) {
 	want, _, err := onceadmin.DeriveKey("charge", []byte(`{"orderId": "ord_x", "attempt": 1}`))
 	require.NoError(t, err)
 	for number, card := range map[int]string{1001: "pm_a", 1002: "pm_b"} {
-		request, err := payments.ChargeRequestFor(fmt.Appendf(nil, `{"order_id": %d, "public_id": "ord_x", "amount": 100,
+		request, err := payments.ChargeRequestFor(fmt.Appendf(nil, `{
+			"order_id": %d, "public_id": "ord_x", "amount": 100,
 			"currency": "usd", "payment": {"payment_method": %q}}`, number, card))
 		require.NoError(t, err)
 		key, err := request.Key()

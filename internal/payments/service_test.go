@@ -99,7 +99,7 @@ func TestAbandon_ReleasesTheAmount(t *testing.T) {
 	abandon(key)
 	require.Equal(t, orders.PaymentFailed, f.Order(order).State)
 
-	order, key = f.Place(pt.ThreeDSecure)
+	_, key = f.Place(pt.ThreeDSecure)
 	intent := f.Run(key).ProviderRef
 	abandon(key)
 	require.Equal(t, stripe.StatusCanceled, f.Intent(intent).Status)

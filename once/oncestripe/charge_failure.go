@@ -168,8 +168,8 @@ func (a *attempt) whyCanceled(intent *stripe.PaymentIntent) *Failure {
 	return failureCanceled
 }
 
-// failUnlessPaid returns f, unless Stripe has a payment from a later attempt that a restore has erased. It is not needed
-// right after canceling the PaymentIntent, because one that was still open has no successor.
+// failUnlessPaid returns f, unless Stripe has a payment from a later attempt that a restore has erased. It is not
+// needed right after canceling the PaymentIntent, because one that was still open has no successor.
 func (a *attempt) failUnlessPaid(ctx context.Context, f *Failure) error {
 	found, err := a.lookUp(ctx, LookupParams{Complete: true})
 	if _, alsoFailed := err.(*Failure); alsoFailed || err == nil && !found {

@@ -159,7 +159,8 @@ func (a *attempt) retire(ctx context.Context, intent *stripe.PaymentIntent) (*st
 // the payment's only attempt has already failed, or it succeeded and its authorization was then voided.
 func (a *attempt) endedBy(canceled *stripe.PaymentIntent) bool {
 	charge := canceled.LatestCharge
-	if charge != nil && charge.Status == stripe.ChargeStatusSucceeded && generationOf(canceled) >= a.payment.Generation {
+	if charge != nil && charge.Status == stripe.ChargeStatusSucceeded &&
+		generationOf(canceled) >= a.payment.Generation {
 		return true
 	}
 	return a.payment.SingleAttempt && canceled.CancellationReason != stripe.PaymentIntentCancellationReasonDuplicate

@@ -40,7 +40,8 @@ func newInvoice(t *testing.T) *invoice {
 			return err
 		}})
 		_, err := client.Charge(ctx, op, Payment{
-			ID: "inv_1", Amount: 900, Currency: "usd", PaymentMethod: c.PaymentMethod, Customer: c.Customer, Since: c.Since,
+			ID: "inv_1", Amount: 900, Currency: "usd",
+			PaymentMethod: c.PaymentMethod, Customer: c.Customer, Since: c.Since,
 		})
 		return nil, err
 	})

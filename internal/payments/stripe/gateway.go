@@ -81,7 +81,8 @@ func NewGateway(c Config) *Gateway {
 		pacer:        &pacer{turn: make(chan struct{}, 1)},
 	}
 	g.client = oncestripe.New(g.api, &oncestripe.Config{
-		Installation: c.Installation, Timeout: c.Timeout, AuthenticationTimeout: c.AuthenticationTimeout, Around: g.send,
+		Installation: c.Installation, Timeout: c.Timeout, AuthenticationTimeout: c.AuthenticationTimeout,
+		Around: g.send,
 	})
 	g.requests = g.client.Requests()
 	return g

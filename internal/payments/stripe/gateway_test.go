@@ -16,7 +16,9 @@ import (
 )
 
 func testIntent(order string) oncestripe.Payment {
-	return oncestripe.Payment{ID: order, Amount: 3600, Currency: "usd", Metadata: map[string]string{MetadataOrder: order}}
+	return oncestripe.Payment{
+		ID: order, Amount: 3600, Currency: "usd", Metadata: map[string]string{MetadataOrder: order},
+	}
 }
 
 func newTestGateway(baseURL, installation string) *Gateway {

@@ -73,7 +73,8 @@ func (s *Scenarios) Start(ctx context.Context, c Checkout) (err error) {
 		crash.Mode = fault.Exit
 		err = s.Faults.Arm(crash)
 	case views.FreezeWorker:
-		crash.Mode, crash.For = fault.Delay, s.Ops.Config().LeaseTTL+freezeMargin // fault.Freeze would stop other orders too
+		// fault.Freeze would stop other orders too.
+		crash.Mode, crash.For = fault.Delay, s.Ops.Config().LeaseTTL+freezeMargin
 		err = s.Faults.Arm(crash)
 	}
 	if err != nil {
