@@ -72,14 +72,22 @@ func startRabbitMQ(t *testing.T) broker {
 	}
 	start()
 
+	ctl := func(args ...string) ([]byte, error) {
+		cmd := exec.Command(filepath.Join(bin, "rabbitmqctl"), args...)
+		cmd.Env = append(os.Environ(), env...)
+		return cmd.Output()
+	}
 	return broker{
 		topic: "rabbit://events", subscription: "rabbit://notifier?prefetch_count=32",
-		env:  []string{"RABBIT_SERVER_URL=" + url},
-		stop: func() { server.Kill() }, start: start,
+		env: []string{"RABBIT_SERVER_URL=" + url}, start: start,
+		// Stop cleanly: a node that was killed a moment after its first boot has come back without a confirmed message.
+		stop: func() {
+			_, err := ctl("stop_app")
+			require.NoError(t, err)
+			server.Kill()
+		},
 		drained: func() bool {
-			cmd := exec.Command(filepath.Join(bin, "rabbitmqctl"), "--silent", "list_queues", "name", "messages")
-			cmd.Env = append(os.Environ(), env...)
-			output, _ := cmd.Output()
+			output, _ := ctl("--silent", "list_queues", "name", "messages")
 			return strings.Contains(string(output), "notifier\t0")
 		},
 	}
