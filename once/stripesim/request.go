@@ -149,6 +149,7 @@ func (x *exchange) write(resp response) {
 	h := x.w.Header()
 	h.Set("Content-Type", "application/json")
 	h.Set("Request-Id", x.requestID)
+	h.Set("Date", time.Unix(x.now, 0).UTC().Format(http.TimeFormat))
 	h.Set("Stripe-Version", x.version)
 	h.Set("Cache-Control", "no-cache, no-store")
 	if key := x.r.Header.Get("Idempotency-Key"); key != "" {
