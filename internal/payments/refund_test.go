@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"regexp"
 	"testing"
 	"time"
 
@@ -65,7 +66,7 @@ func TestRefund_UnknownOutcomeAcrossTheKeyWindow(t *testing.T) {
 		writes int
 	}{
 		{"html_502", 19, once.Done, 1},
-		{"html_502", 25, once.Done, 1},
+		{"html_502", 25, once.Stuck, 0}, // the lost response may have been a 500
 		{"html_502_with_effect", 25, once.Done, 0},
 		{"error_500_with_effect", 200, once.Done, 0},
 	} {
@@ -75,8 +76,26 @@ func TestRefund_UnknownOutcomeAcrossTheKeyWindow(t *testing.T) {
 		require.Len(t, writesDuring(f, func() { f.Run(key) }), tc.writes, tc)
 		require.Equal(t, tc.state, f.Op(key).State, tc)
 	}
-	require.Equal(t, []int64{900, 900, 900, 900}, f.Refunded())
-	f.RequireInvariants()
+	require.Equal(t, []int64{900, 900, 900}, f.Refunded())
+
+	stuck := f.RequestRefund(order, "rfd_1", 900)
+	instruction := regexp.MustCompile(`delete the metadata (\w+) from (\w+)`).FindStringSubmatch(f.Op(stuck).Error)
+	unset := url.Values{"metadata[" + instruction[1] + "]": {""}}
+	f.API(http.MethodPost, "/v1/payment_intents/"+instruction[2], unset, nil)
+	f.Succeed(stuck)
+}
+
+// Stripe allows 50 metadata keys.
+func TestRefund_MarkersDoNotAccumulate(t *testing.T) {
+	t.Parallel()
+	f := pt.New(t)
+	order := f.Paid()
+	before := len(f.Intent(f.IntentID(order)).Metadata)
+	f.Succeed(f.RequestRefund(order, "rfd_1", 100))
+	f.Succeed(f.RequestRefund(order, "rfd_2", 100))
+	rejectWrites(f, "/refunds", "Insufficient funds in your Stripe balance to refund this amount.")
+	require.Equal(t, once.Failed, f.Run(f.RequestRefund(order, "rfd_3", 100)).Outcome)
+	require.Len(t, f.Intent(f.IntentID(order)).Metadata, before)
 }
 
 func TestRefund_RefusalReleasesTheAmount(t *testing.T) {

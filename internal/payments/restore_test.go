@@ -188,6 +188,27 @@ func TestRestore_ReissuedFencingTokenCostsOneRetry(t *testing.T) {
 	require.Equal(t, []int64{3600}, f.Charged())
 }
 
+// Stripe may create a refund long after it has responded with a 500.
+func TestRestore_RefundWithAnErased500IsNeitherAbandonedNorSentAgain(t *testing.T) {
+	t.Parallel()
+	f := pt.New(t)
+	order := f.Paid()
+	abandoned, pending := f.RequestRefund(order, "rfd_1", 100), f.RequestRefund(order, "rfd_2", 200)
+	restore := f.Backup()
+	for _, key := range []once.Key{abandoned, pending, f.RequestRefund(order, "rfd_3", 300)} {
+		runWithFault(f, key, "error_500_without_effect", pt.CreateRefund)
+	}
+	restore()
+
+	require.Equal(t, payments.ReasonServerError, f.Abandon(abandoned).Reason)
+	f.Advance(25 * time.Hour)
+	resent := f.RequestRefund(order, "rfd_3", 300)
+	for _, key := range []once.Key{abandoned, pending, resent} {
+		require.Equal(t, payments.ReasonServerError, f.Run(key).Reason)
+	}
+	require.Empty(t, f.Refunded())
+}
+
 func TestRestore_AbandonFindsThatItIsTooLate(t *testing.T) {
 	t.Parallel()
 	acrossKeyExpiry(t, func(t *testing.T, f *pt.Fixture, backup func() func()) {

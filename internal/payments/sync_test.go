@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"net/http/httputil"
 	"net/url"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -19,15 +20,15 @@ import (
 	"shop/internal/platform/apperr"
 )
 
-// afterNextResponse calls fn after Stripe has executed the service's next request with the given method, and before
-// the service receives the response.
-func afterNextResponse(f *paymentstest.Fixture, method string, fn func()) {
+// afterNextResponse calls fn after Stripe has executed the service's next request whose method and path start with
+// route, and before the service receives the response.
+func afterNextResponse(f *paymentstest.Fixture, route string, fn func()) {
 	target, err := url.Parse(f.StripeURL)
 	require.NoError(f.T, err)
 	var called atomic.Bool
 	proxy := httputil.NewSingleHostReverseProxy(target)
 	proxy.ModifyResponse = func(r *http.Response) error {
-		if r.Request.Method == method && !called.Swap(true) {
+		if strings.HasPrefix(r.Request.Method+" "+r.Request.URL.Path, route) && !called.Swap(true) {
 			fn()
 		}
 		return nil
@@ -41,7 +42,7 @@ func TestSyncRefunds_BeforeOurCommit(t *testing.T) {
 	f := paymentstest.New(t)
 	order := f.Paid()
 	intent := f.IntentID(order)
-	afterNextResponse(f, http.MethodPost, func() {
+	afterNextResponse(f, "POST /v1/refunds", func() {
 		assert.ErrorIs(t, f.Service.SyncRefunds(t.Context(), intent), once.ErrLeaseHeld)
 	})
 

@@ -74,8 +74,8 @@ const intentsMissingAtStripe = `
 
 // requestsWithWrongKey examines the requests that changed the PaymentIntent or refund of an operation. Their keys
 // must be "<installation>.<derived key>:<call>". A create key is derived from the payment and ends with the generation.
-// A confirm may come from any attempt at the payment, and a capture or cancellation from any operation, even one that
-// a restore has erased. A capture or cancellation made in Stripe's dashboard may have any key.
+// A confirm may come from any attempt at the payment, and a capture, cancellation or refund marker from any
+// operation, even one that a restore has erased. A capture or cancellation made in Stripe's dashboard may have any key.
 const requestsWithWrongKey = `
 	SELECT r.id, format('%s for %s used the idempotency key %L, which is not derived from its operation',
 		r.endpoint, r.object, r.key), false
@@ -86,6 +86,7 @@ const requestsWithWrongKey = `
 	WHERE NOT coalesce(CASE
 		WHEN r.endpoint ~ '/payment_intents$' THEN i.id IS NULL OR r.key LIKE '%:create-' || i.generation
 			AND used_key = encode(sha256(format('payment:{"paymentId":"%s"}', i.payment)::bytea), 'hex')
+		WHEN r.key LIKE '%:mark-%' THEN used_key IS NOT NULL
 		WHEN r.endpoint ~ '/(capture|cancel)$' THEN used_key IS NOT NULL OR NOT EXISTS (
 			SELECT
 			FROM payments p

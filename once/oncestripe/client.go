@@ -36,7 +36,7 @@ const (
 	ReasonRequestRejected  once.Reason = "request_rejected"  // the request is invalid
 	ReasonAmountMismatch   once.Reason = "amount_mismatch"   // see ErrAmountMismatch
 	ReasonUnexpectedStatus once.Reason = "unexpected_status" // the PaymentIntent's status has no handler
-	ReasonServerError      once.Reason = "server_error"      // Stripe may still create a refund after a 500
+	ReasonServerError      once.Reason = "server_error"      // Stripe may still create a refund that was sent
 )
 
 // ErrAmountMismatch means that money has moved, but not the requested amount or currency. It marks the operation stuck,

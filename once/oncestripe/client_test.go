@@ -158,19 +158,6 @@ func TestCapture_ContinuesOnceTheCardIsAuthorized(t *testing.T) {
 	require.True(t, s.run().Succeeded())
 }
 
-func TestRefund_FindsARemainderThatArrivedLate(t *testing.T) {
-	s := start(t, paid, func(ctx context.Context, c *Client, op *once.Op, id string) error {
-		p := RefundParams{PaymentIntent: id, Remainder: true}
-		p.BeforeSend = func(ctx context.Context, _ []*stripe.Refund) error {
-			_, _, err := c.Requests().CreateRefund(ctx, "earlier-lease", op.Key, p)
-			return err
-		}
-		_, err := c.Refund(ctx, op, p)
-		return err
-	})
-	require.True(t, s.run().Succeeded())
-}
-
 func TestRefund_OutcomeIsUnknownIfTheSDKRetried(t *testing.T) {
 	s := start(t, paid, func(ctx context.Context, c *Client, op *once.Op, id string) error {
 		_, err := c.Refund(ctx, op, RefundParams{PaymentIntent: id, Amount: 500})

@@ -2,9 +2,10 @@ package oncestripe
 
 import (
 	"context"
+	"errors"
 	"fmt"
-	"net/http"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/stripe/stripe-go/v76"
@@ -34,14 +35,13 @@ type Refunded struct {
 //
 // Unlike a charge, a refund moves money in a single call and cannot be canceled. Refund therefore lists the payment's
 // refunds before it sends or abandons one, which finds one left by a crash or a restore even after its key has expired.
+// It also marks the PaymentIntent's metadata before sending, so that a refund that Stripe may still create after a 500
+// is neither abandoned nor sent under an expired key. Such an operation is stuck with ReasonServerError.
 func (c *Client) Refund(ctx context.Context, op *once.Op, p RefundParams) (Refunded, error) {
 	if p.PaymentIntent == "" {
 		return Refunded{}, invalidParams("a PaymentIntent ID is required")
 	}
 	r := &refundRun{Client: c, op: op, params: p}
-	if err := op.Load(serverErrorName, &r.serverError); err != nil {
-		return Refunded{}, err
-	}
 	ref, err := once.Call(ctx, op, once.Step[refundRef]{Name: "refund", Lookup: r.find, Send: r.send})
 	if err == nil && r.refund == nil {
 		r.refund, err = track(ctx, op, func(ctx context.Context) (*stripe.Refund, once.CallInfo, error) {
@@ -73,21 +73,17 @@ type refundRef struct {
 	Adopted bool   `json:"adopted,omitzero"`
 }
 
-const serverErrorName = "refund_server_error"
-
 // refundRun is the state of a refund during one lease.
 type refundRun struct {
 	*Client
 	op     *once.Op
 	params RefundParams
 	refund *stripe.Refund // its current state, if this lease has read it
-
-	// serverError means that Stripe has responded with a 500. It may still create the refund at any later time
-	// (https://docs.stripe.com/error-low-level#server-errors).
-	serverError bool
+	marker marker
 }
 
 func (r *refundRun) find(ctx context.Context, call *once.CallInfo) (none refundRef, found bool, err error) {
+	key := call.Key
 	var all []*stripe.Refund
 	params := &stripe.RefundListParams{PaymentIntent: &r.params.PaymentIntent}
 	for page := (Page[*stripe.Refund]{}); ; {
@@ -109,22 +105,35 @@ func (r *refundRun) find(ctx context.Context, call *once.CallInfo) (none refundR
 			return refundRef{ID: refund.ID, Adopted: !r.op.OutcomeUnknown}, true, nil
 		}
 	}
-	switch {
-	case r.serverError && (r.op.CancelRequested || !r.params.Remainder && sentBefore(r.op, r.config.KeyWindow)):
-		err = &once.StuckError{Reason: ReasonServerError, Err: fmt.Errorf(
-			"a server error means that Stripe may still create this refund; contact Stripe support, and only if they "+
-				"confirm that it will not be created, create it in Stripe with the metadata %s=%s",
-			MetadataOperation, r.op.Key)}
-	case r.params.BeforeSend != nil && !r.serverError && !r.op.CancelRequested:
-		err = Decide(r.op, r.params.BeforeSend(ctx, all))
+	if r.marker, err = r.readMarker(ctx, all); err != nil {
+		return none, false, Decide(r.op, err)
 	}
-	return none, false, err
+	return none, false, r.checkUnlisted(ctx, key, all)
 }
 
-func (r *refundRun) send(ctx context.Context, call *once.CallInfo) (none refundRef, _ error) {
+// checkUnlisted returns an error unless a refund that Stripe does not list can be sent or, on request, abandoned.
+func (r *refundRun) checkUnlisted(ctx context.Context, key string, others []*stripe.Refund) (err error) {
+	sent := !r.marker.sentAt.IsZero()
+	if sent && r.marker.now.Sub(r.marker.sentAt) > r.config.KeyWindow {
+		return r.mayStillBeCreated()
+	}
+	if r.params.BeforeSend != nil && !r.op.CancelRequested {
+		err = Decide(r.op, r.params.BeforeSend(ctx, others))
+	}
+	if _, final := errors.AsType[*once.FinalError](err); sent && (final || r.op.CancelRequested) {
+		if err := r.requireUnusedKey(ctx, key); err != nil {
+			return err
+		}
+	}
+	return err
+}
+
+func (r *refundRun) send(ctx context.Context, call *once.CallInfo) (none refundRef, err error) {
 	key := call.Key
-	if r.params.Remainder {
-		key = leaseKey(r.op, "refund") // a second one finds nothing left
+	if r.marker.sentAt.IsZero() {
+		if *call, err = r.writeMarker(ctx, strconv.FormatInt(r.marker.now.Unix(), 10)); err != nil {
+			return none, Decide(r.op, err)
+		}
 	}
 	refund, sent, err := r.requests.CreateRefund(ctx, key, r.op.Key, r.params)
 	*call = sent
@@ -136,17 +145,13 @@ func (r *refundRun) send(ctx context.Context, call *once.CallInfo) (none refundR
 	}
 
 	e := AsError(err)
-	if detail := refusal(e); detail != "" {
-		if r.params.Remainder { // an earlier lease's request may have arrived since the lookup
-			if ref, found, err := r.find(ctx, new(once.CallInfo)); err != nil || found {
-				return ref, err
-			}
+	if e.Class() == ClassInvalid && !e.keyConflict() { // no request with this key can have taken effect
+		if _, err := r.writeMarker(ctx, ""); err != nil {
+			return none, Decide(r.op, err)
 		}
-		return none, Decide(r.op, &Failure{Outcome: once.Failed, Code: e.Code, Detail: detail})
 	}
-	stored := e.Status == http.StatusInternalServerError || e.Replayed && e.Status > http.StatusInternalServerError
-	if stored {
-		r.op.Store(serverErrorName, true)
+	if detail := refusal(e); detail != "" {
+		return none, Decide(r.op, &Failure{Outcome: once.Failed, Code: e.Code, Detail: detail})
 	}
 	return none, Decide(r.op, e)
 }

@@ -20,6 +20,7 @@ const (
 	MetadataPayment      = "payment_id"        // on a PaymentIntent: Payment.ID
 	MetadataGeneration   = "generation"        // on a PaymentIntent: its position in the payment's sequence, from 1
 	MetadataCapture      = "capture_operation" // on a PaymentIntent: the key of the operation that captured it
+	MetadataRefundSent   = "refund_sent_"      // on a PaymentIntent: prefix of the markers of Client.Refund
 	MetadataOperation    = "operation"         // on a refund: the key of the operation that created it
 )
 

@@ -1,0 +1,88 @@
+package oncestripe
+
+import (
+	"context"
+	"crypto/rand"
+	"fmt"
+	"net/http"
+	"strconv"
+	"time"
+
+	"github.com/stripe/stripe-go/v76"
+
+	"once"
+)
+
+// After a 500, Stripe may create a refund at any later time (https://docs.stripe.com/error-low-level#server-errors).
+// Until then the refund is in no list, and a crash, a timeout or a restore can erase our knowledge of the response.
+// So the record that a refund was sent is kept at Stripe: a marker in the PaymentIntent's metadata, written before the
+// request, whose value is the Unix time on Stripe's clock.
+
+// markerName returns the metadata key of an operation's marker. Stripe allows 40 characters.
+func markerName(operation string) string {
+	return fmt.Sprintf("%s%.24s", MetadataRefundSent, operation)
+}
+
+// marker is what Stripe knows about a refund that it does not list.
+type marker struct {
+	sentAt time.Time // zero if the refund was never sent, or was refused
+	now    time.Time // Stripe's clock
+	stale  []string  // markers of other refunds that Stripe now lists
+}
+
+func (r *refundRun) readMarker(ctx context.Context, listed []*stripe.Refund) (m marker, _ error) {
+	intent, _, err := r.requests.RetrieveIntent(ctx, r.params.PaymentIntent)
+	if err != nil {
+		return m, err
+	}
+	if m.now, err = http.ParseTime(intent.LastResponse.Header.Get("Date")); err != nil {
+		m.now = r.op.UpdatedAt
+	}
+	if value := intent.Metadata[markerName(string(r.op.Key))]; value != "" {
+		seconds, _ := strconv.ParseInt(value, 10, 64) // an invalid value counts as old
+		m.sentAt = time.Unix(seconds, 0)
+	}
+	for _, refund := range listed {
+		if name := markerName(refund.Metadata[MetadataOperation]); intent.Metadata[name] != "" {
+			m.stale = append(m.stale, name)
+		}
+	}
+	return m, nil
+}
+
+// writeMarker sets the marker, or removes it if value is empty. It also removes the stale ones, because Stripe allows
+// 50 metadata keys. The request is safe to repeat and must never be replayed, so its key has a random part.
+func (r *refundRun) writeMarker(ctx context.Context, value string) (once.CallInfo, error) {
+	params := &stripe.PaymentIntentParams{
+		Params:   r.requests.keyed(r.op.Key.Call("mark-" + rand.Text())),
+		Metadata: map[string]string{markerName(string(r.op.Key)): value},
+	}
+	for _, name := range r.marker.stale {
+		params.Metadata[name] = ""
+	}
+	_, call, err := r.requests.sendIntent(ctx, "mark", &params.Params, func() (*stripe.PaymentIntent, error) {
+		return r.requests.api.PaymentIntents.Update(r.params.PaymentIntent, params)
+	})
+	return call, err
+}
+
+// requireUnusedKey returns an error unless Stripe has no response stored under the refund's key. It asks by refunding
+// a PaymentIntent that does not exist: Stripe reports that, or else that the key was used with other parameters.
+func (r *refundRun) requireUnusedKey(ctx context.Context, key string) error {
+	_, _, err := r.requests.CreateRefund(ctx, key, r.op.Key, RefundParams{PaymentIntent: "pi_probe", Remainder: true})
+	switch e := AsError(err); {
+	case e == nil, e.keyConflict():
+		return r.mayStillBeCreated()
+	case e.Code == "resource_missing":
+		return nil
+	default:
+		return Decide(r.op, e)
+	}
+}
+
+func (r *refundRun) mayStillBeCreated() error {
+	return &once.StuckError{Reason: ReasonServerError, OutcomeUnknown: true, Err: fmt.Errorf(
+		"this refund was sent without a final response, so Stripe may still create it; if Stripe support confirms that "+
+			"it will not, delete the metadata %s from %s, and then retry or abandon this operation",
+		markerName(string(r.op.Key)), r.params.PaymentIntent)}
+}
