@@ -30,7 +30,9 @@ type group struct {
 //
 // The planner expects an equality to keep one row, and so uses the primary key. With EXISTS or ANY, a plan cached while
 // the table was small would scan all of it.
-const whereLocked = `WHERE key = (SELECT op_key FROM operations WHERE op_key = key FOR NO KEY UPDATE SKIP LOCKED)`
+const whereLocked = `WHERE key = (SELECT op_key FROM operations WHERE op_key = key ` + skipLocked + `)`
+
+const skipLocked = `FOR NO KEY UPDATE SKIP LOCKED`
 
 const maxGroupSize = 64
 
@@ -69,7 +71,8 @@ func (g *group) do(ctx context.Context, key Key, fields any) (Operation, error) 
 	case <-w.done:
 	}
 	if errors.Is(w.err, ErrNotFound) || errors.As(w.err, new(*pgconn.PgError)) {
-		g.send(ctx, strings.Replace(g.sql, "SKIP LOCKED", "", 1), w)
+		// Without the locking clause, the write waits for a locked row only if its conditions hold.
+		g.send(ctx, strings.Replace(g.sql, skipLocked, "", 1), w)
 	}
 	return w.updated, w.err
 }

@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/jackc/pgx/v5"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"once"
@@ -87,4 +89,18 @@ func TestGroup_ALockedRowBlocksOnlyItsOwnWrite(t *testing.T) {
 	require.NoError(t, claim(f, f.Enqueue(3))(ctx))
 	require.NoError(t, tx.Rollback(ctx))
 	require.NoError(t, <-results[0])
+}
+
+func TestGroup_ADuplicateDoesNotWaitForTheLeaseHoldersTransaction(t *testing.T) {
+	f := optest.New(t, func(c *pgx.ConnConfig) { c.RuntimeParams["lock_timeout"] = "5s" })
+	stale := f.Lease(f.Enqueue(1))
+	f.MakeDue(stale.Key)
+	current := f.Lease(stale.Key)
+
+	current.OnCommit(func(ctx context.Context, _ pgx.Tx) error {
+		assert.ErrorIs(t, claim(f, current.Key)(ctx), once.ErrLeaseHeld)
+		assert.ErrorIs(t, stale.Save(ctx), once.ErrLeaseLost)
+		return nil
+	})
+	require.NoError(t, current.Finish(ctx, "ok", nil))
 }
