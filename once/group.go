@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
@@ -77,14 +78,20 @@ func (g *group) do(ctx context.Context, key Key, fields any) (Operation, error) 
 	return w.updated, w.err
 }
 
+// drain sends groups until the queue is empty. If a statement hangs, for example on a dead connection, another drain
+// takes over the queue before the leases of the waiting writes expire.
 func (g *group) drain() {
 	for writes := g.take(); len(writes) > 0; writes = g.take() {
+		takeover := time.AfterFunc(g.client.config.LeaseTTL/10, g.drain)
 		// The statement joins the first write's trace, but must not be canceled with it.
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(writes[0].ctx), g.client.config.LeaseTTL)
 		g.send(ctx, g.sql, writes...)
 		cancel()
 		for _, w := range writes {
 			close(w.done)
+		}
+		if !takeover.Stop() {
+			return
 		}
 	}
 }

@@ -3,6 +3,7 @@ package once_test
 import (
 	"context"
 	"encoding/json"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -103,4 +104,40 @@ func TestGroup_ADuplicateDoesNotWaitForTheLeaseHoldersTransaction(t *testing.T) 
 		return nil
 	})
 	require.NoError(t, current.Finish(ctx, "ok", nil))
+}
+
+// deadConnection is a tracer. Once armed, it makes the next statement hang until its context is done.
+type deadConnection struct {
+	test  context.Context
+	armed atomic.Bool
+	hung  chan context.Context
+}
+
+func newDeadConnection(t *testing.T) (optest.Fixture, *deadConnection) {
+	dead := &deadConnection{test: t.Context(), hung: make(chan context.Context, 1)}
+	return optest.New(t, func(c *pgx.ConnConfig) { c.Tracer = dead }), dead
+}
+
+func (d *deadConnection) TraceQueryStart(ctx context.Context, _ *pgx.Conn, _ pgx.TraceQueryStartData) context.Context {
+	if d.armed.Swap(false) {
+		d.hung <- ctx
+		select {
+		case <-ctx.Done():
+		case <-d.test.Done():
+		}
+	}
+	return ctx
+}
+
+func (*deadConnection) TraceQueryEnd(context.Context, *pgx.Conn, pgx.TraceQueryEndData) {}
+
+func TestGroup_AHungStatementDoesNotCostOthersTheirLeases(t *testing.T) {
+	f, dead := newDeadConnection(t)
+	f = f.With(once.Config{LeaseTTL: 15 * time.Second})
+	unlucky, other := f.Lease(f.Enqueue(1)), f.Lease(f.Enqueue(2))
+
+	dead.armed.Store(true)
+	go func() { _ = unlucky.Save(t.Context()) }()
+	<-dead.hung
+	require.NoError(t, other.Save(ctx))
 }
