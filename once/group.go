@@ -83,10 +83,7 @@ func (g *group) do(ctx context.Context, key Key, fields any) (Operation, error) 
 func (g *group) drain() {
 	for writes := g.take(); len(writes) > 0; writes = g.take() {
 		takeover := time.AfterFunc(g.client.config.LeaseTTL/10, g.drain)
-		// The statement joins the first write's trace, but must not be canceled with it.
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(writes[0].ctx), g.client.config.LeaseTTL)
-		g.send(ctx, g.sql, writes...)
-		cancel()
+		g.sendGroup(writes)
 		for _, w := range writes {
 			close(w.done)
 		}
@@ -94,6 +91,23 @@ func (g *group) drain() {
 			return
 		}
 	}
+}
+
+// sendGroup sends writes in one statement, which joins the first write's trace. It is canceled only when every caller
+// has given up, so that it neither keeps a connection nor takes leases that nobody would use.
+func (g *group) sendGroup(writes []*write) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(writes[0].ctx), g.client.config.LeaseTTL)
+	defer cancel()
+	go func() {
+		for _, w := range writes {
+			select {
+			case <-w.ctx.Done():
+			case <-ctx.Done():
+			}
+		}
+		cancel()
+	}()
+	g.send(ctx, g.sql, writes...)
 }
 
 // take removes the next group from the queue. A statement updates a row only once, so a group's keys are distinct.

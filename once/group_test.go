@@ -141,3 +141,25 @@ func TestGroup_AHungStatementDoesNotCostOthersTheirLeases(t *testing.T) {
 	<-dead.hung
 	require.NoError(t, other.Save(ctx))
 }
+
+func TestGroup_AStatementIsCanceledWithItsLastCaller(t *testing.T) {
+	f, dead := newDeadConnection(t)
+	first, second := f.Enqueue(1), f.Enqueue(2)
+	firstCtx, cancelFirst := context.WithCancel(ctx)
+	secondCtx, cancelSecond := context.WithCancel(ctx)
+
+	dead.armed.Store(true)
+	results := together(f,
+		func(context.Context) error { return claim(f, first)(firstCtx) },
+		func(context.Context) error { return claim(f, second)(secondCtx) })
+	statement := <-dead.hung
+
+	cancelFirst()
+	require.ErrorIs(t, <-results[0], context.Canceled)
+	require.NoError(t, statement.Err())
+
+	cancelSecond()
+	require.ErrorIs(t, <-results[1], context.Canceled)
+	require.Eventually(t, func() bool { return f.Pool.Stat().AcquiredConns() == 0 }, 15*time.Second, time.Millisecond)
+	require.Zero(t, f.Count(`operations WHERE state = 'running'`))
+}
