@@ -3,6 +3,7 @@ package once_test
 import (
 	"context"
 	"encoding/json"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -162,4 +163,18 @@ func TestGroup_AStatementIsCanceledWithItsLastCaller(t *testing.T) {
 	require.ErrorIs(t, <-results[1], context.Canceled)
 	require.Eventually(t, func() bool { return f.Pool.Stat().AcquiredConns() == 0 }, 15*time.Second, time.Millisecond)
 	require.Zero(t, f.Count(`operations WHERE state = 'running'`))
+}
+
+func TestGroup_ACheckpointTooDeepToReadBackFailsAlone(t *testing.T) {
+	const maxDepth = 10000 // of encoding/json; the checkpoint adds one level
+	f := optest.New(t)
+	deep, valid := f.Lease(f.Enqueue(1)), f.Lease(f.Enqueue(2))
+	deep.Store("response", json.RawMessage(strings.Repeat("[", maxDepth)+strings.Repeat("]", maxDepth)))
+
+	saved := together(f, valid.Save, func(ctx context.Context) error {
+		assert.ErrorAs(t, deep.Save(ctx), new(*once.StuckError))
+		return deep.Save(ctx) // without the value
+	})
+	require.NoError(t, <-saved[0])
+	require.NoError(t, <-saved[1])
 }

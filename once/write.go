@@ -2,6 +2,7 @@ package once
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -152,6 +153,9 @@ func (op *Op) takeValues() (string, error) {
 		return "{}", nil
 	}
 	values, err := store.Marshal(op.values)
+	if err == nil && !json.Valid(values) { // a row that cannot be decoded would fail its whole group
+		err = errors.New("the checkpoint is nested too deeply")
+	}
 	if err != nil {
 		op.values = nil
 		return "", unstorable(err)
