@@ -15,7 +15,7 @@ import (
 )
 
 // group is group commit for one statement. Most of a write's cost is per statement rather than per row, so the writes
-// that arrive while one statement runs are sent together in the next. There is no timer, so a lone write never waits.
+// that arrive while one statement runs are sent together in the next. A lone write is sent at once.
 type group struct {
 	client *Client
 	// sql takes a JSON array of writes as $1. It filters them with whereLocked, checks each write's own
@@ -71,11 +71,18 @@ func (g *group) do(ctx context.Context, key Key, fields any) (Operation, error) 
 		return Operation{}, ctx.Err()
 	case <-w.done:
 	}
-	if errors.Is(w.err, ErrNotFound) || errors.As(w.err, new(*pgconn.PgError)) {
+	if errors.Is(w.err, ErrNotFound) || rolledBack(w.err) {
 		// Without the locking clause, the write waits for a locked row only if its conditions hold.
 		g.send(ctx, strings.Replace(g.sql, skipLocked, "", 1), w)
 	}
 	return w.updated, w.err
+}
+
+// rolledBack reports whether the database has rejected a statement. A fatal error or a pooler's connection error
+// (class 08) may arrive after the commit.
+func rolledBack(err error) bool {
+	e, ok := errors.AsType[*pgconn.PgError](err)
+	return ok && e.SeverityUnlocalized == "ERROR" && !strings.HasPrefix(e.Code, "08")
 }
 
 // drain sends groups until the queue is empty. If a statement hangs, for example on a dead connection, another drain
@@ -114,17 +121,17 @@ func (g *group) sendGroup(writes []*write) {
 func (g *group) take() (writes []*write) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.queue = slices.DeleteFunc(g.queue, func(w *write) bool {
-		if w.ctx.Err() != nil {
-			return true
+	var later []*write
+	for _, w := range g.queue {
+		switch {
+		case w.ctx.Err() != nil: // its caller has given up
+		case len(writes) == maxGroupSize, slices.ContainsFunc(writes, func(o *write) bool { return o.key == w.key }):
+			later = append(later, w)
+		default:
+			writes = append(writes, w)
 		}
-		sameKey := func(other *write) bool { return other.key == w.key }
-		if len(writes) == maxGroupSize || slices.ContainsFunc(writes, sameKey) {
-			return false
-		}
-		writes = append(writes, w)
-		return true
-	})
+	}
+	g.queue = later
 	g.sending = len(writes) > 0
 	return writes
 }
