@@ -49,6 +49,15 @@ func (op *Op) Finish(ctx context.Context, result any, cause error) error {
 	if op.crash != nil || errors.Is(cause, ErrLeaseLost) {
 		return cmp.Or(op.crash, cause)
 	}
+	err := op.release(ctx, cause)
+	if unstorable, ok := decide[*StuckError](err); ok { // a stored value cannot be encoded, and has been dropped
+		return op.markStuck(ctx, unstorable)
+	}
+	return err
+}
+
+// release ends the lease of an unfinished operation.
+func (op *Op) release(ctx context.Context, cause error) error {
 	if stuck, ok := decide[*StuckError](cause); ok {
 		return op.markStuck(ctx, stuck)
 	}

@@ -95,4 +95,9 @@ func TestFinish_DoesNotRetryAResultThatPostgreSQLRejects(t *testing.T) {
 	op = f.Lease(f.Enqueue("NaN"))
 	require.NoError(t, op.Finish(ctx, math.NaN(), nil))
 	require.Equal(t, []any{once.Stuck, "invalid_result", true}, []any{op.State, string(op.Reason), op.OutcomeUnknown})
+
+	op = f.Lease(f.Enqueue("stored NaN"))
+	op.Store("value", math.NaN())
+	require.NoError(t, op.Finish(ctx, nil, once.Snooze(time.Second)))
+	require.Equal(t, once.Stuck, op.State)
 }
