@@ -73,13 +73,15 @@ func (r *Relay) Wake() {
 func (r *Relay) Run(ctx context.Context) {
 	for {
 		n, err := r.RunOnce(ctx)
+		pause := cooldown
 		if err != nil && ctx.Err() == nil {
 			r.opts.Log.ErrorContext(ctx, "outbox relay failed", "error", err)
+			pause = r.opts.PollInterval // every new message would otherwise retry the batch
 		}
 		if err == nil && n == batchSize {
 			continue
 		}
-		if backoff.Sleep(ctx, cooldown) != nil || r.waitForMessages(ctx) != nil {
+		if backoff.Sleep(ctx, pause) != nil || err == nil && r.waitForMessages(ctx) != nil {
 			return
 		}
 	}
