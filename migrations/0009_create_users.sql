@@ -7,7 +7,6 @@ CREATE TABLE users (
     name              text NOT NULL CHECK (name <> ''),
     role              text NOT NULL CHECK (role IN ('viewer', 'operator', 'admin')),
     password_hash     text, -- argon2id
-    password_seen_by  text[] NOT NULL DEFAULT '{}', -- admins who were shown a password for this user
     epoch             bigint NOT NULL DEFAULT 1, -- incrementing it revokes the user's sessions
     totp_secret       text,
     totp_confirmed_at timestamptz,

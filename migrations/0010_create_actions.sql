@@ -50,8 +50,7 @@ CREATE TRIGGER audit_entries_append_only BEFORE UPDATE OR DELETE ON audit_entrie
 CREATE TRIGGER audit_entries_no_truncate BEFORE TRUNCATE ON audit_entries
     FOR EACH STATEMENT EXECUTE FUNCTION reject_audit_change();
 
--- Actions that need dual approval. An action runs in the transaction that approves it, except that the requester
--- completes a grant that generates a secret.
+-- Actions that need dual approval. An action runs in the transaction that approves it.
 CREATE TABLE approval_requests (
     id             text PRIMARY KEY, -- token of the form that requested the action
     action         text NOT NULL CHECK (action <> ''),
@@ -61,7 +60,6 @@ CREATE TABLE approval_requests (
     amount         bigint NOT NULL,
     currency       text NOT NULL,
     tracking       jsonb NOT NULL DEFAULT '{}', -- for shipping an order
-    access_grant   jsonb, -- the requested access, instead of an amount; contains no secret
     reason         text NOT NULL CHECK (reason <> ''),
     requested_by   text NOT NULL,
     requested_name text NOT NULL,
@@ -71,14 +69,11 @@ CREATE TABLE approval_requests (
     decided_name   text,
     decided_at     timestamptz,
     decision       text,
-    complete_by    timestamptz, -- set from approval until the requester completes the grant
-    CONSTRAINT grant_or_amount CHECK (access_grant IS NOT NULL OR amount > 0 AND currency ~ '^[a-z]{3}$'),
-    CONSTRAINT completion_is_approved CHECK (complete_by IS NULL OR state = 'approved'),
+    CONSTRAINT has_amount CHECK (amount > 0 AND currency ~ '^[a-z]{3}$'),
     CONSTRAINT pending_is_undecided CHECK ((state = 'pending') = (decided_by IS NULL)),
     CONSTRAINT no_self_approval CHECK (state <> 'approved' OR decided_by <> requested_by)
 );
-CREATE INDEX approval_requests_pending ON approval_requests (requested_at)
-    WHERE state = 'pending' OR complete_by IS NOT NULL;
+CREATE INDEX approval_requests_pending ON approval_requests (requested_at) WHERE state = 'pending';
 CREATE INDEX approval_requests_op_key ON approval_requests (op_key);
 
 -- One action applied to many operations. The plan is stored, so exactly the previewed items are run.

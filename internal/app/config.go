@@ -192,7 +192,7 @@ func (c JobsConfig) Validate() error {
 type SecurityConfig struct {
 	SecretsKey []string `env:"SHOP_SECRETS_KEY" placeholder:"KEY" help:"Keys (32 bytes, base64) for stored webhook and TOTP secrets. The first encrypts; any decrypts. Required with a live key."`
 
-	DualApprovalAbove Amounts `env:"SHOP_DUAL_APPROVAL_ABOVE" placeholder:"AMOUNTS" help:"Require dual approval above these amounts, such as usd=500.00,jpy=50000, for unlisted currencies, and to grant write access."`
+	DualApprovalAbove Amounts `env:"SHOP_DUAL_APPROVAL_ABOVE" placeholder:"AMOUNTS" help:"Require dual approval above these amounts, such as usd=500.00,jpy=50000, and for unlisted currencies. Users and read-write API keys are then managed only from the CLI."`
 
 	WebhookAllow []netip.Prefix `env:"SHOP_WEBHOOK_ALLOW" placeholder:"CIDR" help:"Private networks that merchant webhooks may reach, on any port and over HTTP."`
 }

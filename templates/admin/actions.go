@@ -140,12 +140,6 @@ type Approval struct {
 	DecidedBy    string
 	DecidedAt    time.Time
 	Decision     string
-
-	// A request for access has these instead of an amount and a subject.
-	Access             string
-	UserName           string // empty for an API key
-	HasSecret          bool   // the requester generates a password or key after approval
-	AwaitingCompletion bool
 }
 
 // ApprovalView is the data of ApprovalPage.
@@ -153,7 +147,6 @@ type ApprovalView struct {
 	Shell
 	Row           Approval
 	CannotApprove string // reason; empty if the current user can approve
-	IsRequester   bool
 	ReasonInput   string
 	Errors        []ui.FieldError
 }

@@ -29,7 +29,7 @@ type UsersView struct {
 	CanEdit        bool
 	RequiresReauth bool
 	ActionID       string
-	DualApproval   bool // access as an operator or admin requires approval
+	DualApproval   bool // users are managed from the CLI
 	Notice         ui.Notice
 	Submitted      UserForm
 
@@ -69,7 +69,7 @@ type APIKeysView struct {
 	CanEdit        bool
 	RequiresReauth bool
 	ActionID       string
-	DualApproval   bool // read-write keys require approval
+	DualApproval   bool // read-write keys are managed from the CLI
 	NextURL        string
 	Notice         ui.Notice
 	NewSecret      string // shown once, after creating a key

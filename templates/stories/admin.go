@@ -205,12 +205,7 @@ func actionStories() []Story {
 		}}
 		stories = append(stories, Story{state, "Approval", admin.ApprovalPage(v)})
 	}
-	grant := admin.ApprovalView{Shell: adminShell, IsRequester: true, Row: admin.Approval{
-		State: "approved", Action: "add_user", Access: "operator role for alan@example.com", UserName: "Alan Turing",
-		Reason: "Joined support", RequestedBy: "Grace Hopper", RequestedAt: storyNow, DecidedBy: "Ada Lovelace",
-		HasSecret: true, AwaitingCompletion: true,
-	}}
-	return append(stories, Story{"grant", "Approval", admin.ApprovalPage(grant)})
+	return stories
 }
 
 func bulkStories() []Story {

@@ -1,4 +1,4 @@
-// Package actions implements what operators can do: single and bulk actions, access grants and dual approval.
+// Package actions implements what operators can do: single and bulk actions, and dual approval.
 //
 // No action calls a provider. It requeues or abandons an operation, or plans a new one for a worker. Availability is
 // checked again under the operation's row lock, and the change commits together with its audit entry.

@@ -26,38 +26,30 @@ const (
 	ApprovalRejected = "rejected"
 )
 
-// Approval is a request for a second operator to approve an action, a bulk action or a grant.
+// Approval is a request for a second operator to approve an action or a bulk action.
 type Approval struct {
 	ID          string // Request.ID or Bulk.ID
 	Action      Name
-	OpKey       once.Key // empty for ReturnPayment, bulk actions and grants
+	OpKey       once.Key // empty for ReturnPayment and bulk actions
 	SubjectType string
 	SubjectID   string
-	money.Money        // zero for a bulk action; see Service.BulkSummary
-	Grant       *Grant `db:"access_grant"` // replaces Money if the request is for access
+	money.Money // zero for a bulk action; see Service.BulkSummary
 	Reason      string
 	Tracking    orders.Tracking // for Ship; not set in lists
 
 	RequestedBy   string // user ID
 	RequestedName string
 	RequestedAt   time.Time
-	Expired       bool // not decided, or not completed, within 24 hours
+	Expired       bool // not decided within 24 hours
 
 	State       string
 	DecidedName string
 	DecidedAt   *time.Time
-	Decision    string     // the reason for approving or rejecting
-	CompleteBy  *time.Time // deadline for Service.CompleteGrant; nil if there is nothing to complete
+	Decision    string // the reason for approving or rejecting
 }
-
-// AwaitingCompletion reports whether the requester can call [Service.CompleteGrant].
-func (a Approval) AwaitingCompletion() bool { return a.CompleteBy != nil && !a.Expired }
 
 // auditFields describes what was requested.
 func (a Approval) auditFields() audit.Fields {
-	if a.Grant != nil {
-		return audit.Fields{"request": a.ID, "access": a.Grant.Access()}
-	}
 	return audit.Fields{"request": a.ID, "amount": a.Amount, "currency": a.Currency}
 }
 
@@ -67,16 +59,14 @@ func (a Approval) IsBulk() bool { return a.SubjectType == BulkSubjectType }
 const (
 	approvalCutoff  = `clock_timestamp() - interval '24 hours'`
 	approvalColumns = `id, action, op_key, subject_type, subject_id, amount, currency, reason, requested_by,
-		requested_name, requested_at, state, access_grant, complete_by,
-		coalesce(complete_by <= clock_timestamp(),
-			state = 'pending' AND requested_at <= ` + approvalCutoff + `) AS expired`
+		requested_name, requested_at, state, state = 'pending' AND requested_at <= ` + approvalCutoff + ` AS expired`
 	pendingApprovals = `(
 		SELECT ` + approvalColumns + `
 		FROM approval_requests
-		WHERE state = 'pending' OR complete_by > (SELECT clock_timestamp())
+		WHERE state = 'pending'
 		UNION ALL
 		SELECT id, action, '', 'bulk', id, 0, '', reason, started_by,
-			started_name, started_at, 'pending', NULL, NULL, started_at <= ` + approvalCutoff + `
+			started_name, started_at, 'pending', started_at <= ` + approvalCutoff + `
 		FROM bulk_actions
 		WHERE state = 'awaiting_approval'
 	) pending`
@@ -96,7 +86,7 @@ func (s *Service) Approve(ctx context.Context, tx pgx.Tx, id string, by auth.Act
 	if err != nil {
 		return Result{}, err
 	}
-	if err := CheckApprover(ctx, tx, a, by); err != nil {
+	if err := CheckApprover(a, by); err != nil {
 		return Result{}, err
 	}
 	if err := decide(ctx, tx, a, ApprovalApproved, by, reason); err != nil {
@@ -108,9 +98,6 @@ func (s *Service) Approve(ctx context.Context, tx pgx.Tx, id string, by auth.Act
 		return Result{}, err
 	}
 	requester.RequestID = by.RequestID
-	if a.Grant != nil {
-		return Result{}, s.approveGrant(ctx, tx, a, requester)
-	}
 	return s.Perform(ctx, tx, Request{
 		ID: a.ID, Name: a.Action, Key: a.OpKey, PaymentIntent: a.SubjectID, Actor: requester, Reason: a.Reason,
 		Amount: a.Amount, Tracking: a.Tracking, Confirmed: true, approvedBy: by.Name,
@@ -127,7 +114,7 @@ func (s *Service) Reject(ctx context.Context, tx pgx.Tx, id string, by auth.Acto
 }
 
 // CheckApprover returns a Forbidden or Conflict error if the actor may not approve a.
-func CheckApprover(ctx context.Context, db postgres.DB, a Approval, by auth.Actor) error {
+func CheckApprover(a Approval, by auth.Actor) error {
 	if err := by.Require(auth.Operator); err != nil {
 		return err
 	}
@@ -137,12 +124,7 @@ func CheckApprover(ctx context.Context, db postgres.DB, a Approval, by auth.Acto
 	if by.ID == a.RequestedBy {
 		return apperr.New(apperr.Forbidden, "You cannot approve your own request. Reject it to withdraw it.")
 	}
-	shared, err := auth.SharedPassword(ctx, db, by.ID, a.RequestedBy)
-	if shared {
-		return apperr.New(apperr.Forbidden,
-			"Another operator must approve this, because you or the requester has seen the other's password.")
-	}
-	return err
+	return nil
 }
 
 // Approval returns the approval request for a single action, or a NotFound error.
@@ -156,8 +138,8 @@ type ApprovalCursor struct {
 	ID          string
 }
 
-// PendingApprovals lists requests that await a decision or completion, oldest first. Undecided requests stay after
-// they expire, so that they do not go unnoticed.
+// PendingApprovals lists requests that await a decision, oldest first. They stay after they expire, so that they do
+// not go unnoticed.
 func (s *Service) PendingApprovals(ctx context.Context, after ApprovalCursor, limit int) ([]Approval, error) {
 	return queryAll[Approval](ctx, s.config.Pool, "pending approvals", `
 		SELECT *
@@ -171,7 +153,7 @@ func (s *Service) PendingApprovals(ctx context.Context, after ApprovalCursor, li
 func (s *Service) CountPendingApprovals(ctx context.Context, limit int) (n int, err error) {
 	err = s.config.Pool.QueryRow(ctx, `
 		SELECT count(*)
-		FROM (SELECT FROM `+pendingApprovals+` WHERE state = 'pending' AND NOT expired LIMIT $1) counted`,
+		FROM (SELECT FROM `+pendingApprovals+` WHERE NOT expired LIMIT $1) counted`,
 		limit).Scan(&n)
 	if err != nil {
 		return 0, fmt.Errorf("counting pending approvals: %w", err)
@@ -182,10 +164,10 @@ func (s *Service) CountPendingApprovals(ctx context.Context, limit int) (n int, 
 func requestApproval(ctx context.Context, tx pgx.Tx, a Approval, by auth.Actor) (Result, error) {
 	_, err := tx.Exec(ctx, `
 		INSERT INTO approval_requests (id, action, op_key, subject_type, subject_id, amount, currency,
-			access_grant, reason, requested_by, requested_name, tracking)
-		VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12)`,
+			reason, requested_by, requested_name, tracking)
+		VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11)`,
 		a.ID, a.Action, a.OpKey, a.SubjectType, a.SubjectID, a.Amount, a.Currency,
-		a.Grant, a.Reason, by.ID, by.Name, a.Tracking)
+		a.Reason, by.ID, by.Name, a.Tracking)
 	if postgres.Code(err) == pgerrcode.UniqueViolation {
 		return Result{}, ErrTokenReused
 	}

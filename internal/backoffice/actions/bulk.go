@@ -109,7 +109,7 @@ func (s *Service) ApproveBulk(ctx context.Context, tx pgx.Tx, id string, by auth
 	if err != nil {
 		return err
 	}
-	if err := CheckApprover(ctx, tx, b.Approval(), by); err != nil {
+	if err := CheckApprover(b.Approval(), by); err != nil {
 		return err
 	}
 

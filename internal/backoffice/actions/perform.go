@@ -44,7 +44,7 @@ type Request struct {
 
 // Result is the result of [Service.Perform].
 type Result struct {
-	AuditID int64 // zero after approving a Grant
+	AuditID int64
 	// AwaitingApproval means that the action was not performed, but stored as an Approval with the request's ID.
 	AwaitingApproval bool
 }

@@ -45,11 +45,7 @@ func (s *Store) SetPassword(ctx context.Context, by Actor, reason, id string, p 
 				return err
 			}
 		}
-		if by.ID == CommandLine {
-			return updateUser(ctx, tx, id, `password_hash = $2, password_seen_by = '{}'`, hash)
-		}
-		return updateUser(ctx, tx, id,
-			`password_hash = $2, password_seen_by = array_append(array_remove(password_seen_by, $3), $3)`, hash, by.ID)
+		return updateUser(ctx, tx, id, `password_hash = $2`, hash)
 	})
 }
 

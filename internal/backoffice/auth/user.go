@@ -71,16 +71,7 @@ func (s *Store) Users(ctx context.Context) ([]User, error) {
 	return queryUsers(ctx, s.db, `true ORDER BY created_at, id`)
 }
 
-// LockUser returns a user, or ErrUserNotFound, and blocks other changes to that user until tx ends.
-func LockUser(ctx context.Context, tx pgx.Tx, id string) (User, error) {
-	locked, i, err := lockWithAdmins(ctx, tx, id)
-	if err != nil {
-		return User{}, err
-	}
-	return locked[i], nil
-}
-
-// lockWithAdmins locks the admins too, so that two of them cannot demote each other concurrently.
+// lockWithAdmins locks a user and all admins, so that two of them cannot demote each other concurrently.
 // The user is locked[i].
 func lockWithAdmins(ctx context.Context, tx pgx.Tx, id string) (locked []User, i int, err error) {
 	locked, err = queryUsers(ctx, tx, `id = $1 OR role = 'admin' ORDER BY id FOR NO KEY UPDATE`, id)
@@ -102,14 +93,6 @@ func LockOperator(ctx context.Context, tx pgx.Tx, id string) (Actor, error) {
 			"The requester is no longer an active operator. Another operator must request this action.")
 	}
 	return u.Actor(), nil
-}
-
-// SharedPassword reports whether either user was shown a password for the other, and so might control both
-// accounts. Only a password reset with the CLI clears this, because the first user could have made any other change.
-func SharedPassword(ctx context.Context, db postgres.DB, id, otherID string) (bool, error) {
-	users, err := queryUsers(ctx, db,
-		`id = $1 AND $2 = ANY(password_seen_by) OR id = $2 AND $1 = ANY(password_seen_by)`, id, otherID)
-	return len(users) > 0, err
 }
 
 // NewUser holds the parameters of [Store.AddUser].
@@ -149,9 +132,9 @@ func (s *Store) AddUser(ctx context.Context, by Actor, reason string, n NewUser)
 
 	err = s.inTx(ctx, func(tx pgx.Tx) error {
 		rows, _ := tx.Query(ctx, `
-			INSERT INTO users (id, email, name, role, password_hash, password_seen_by)
-			VALUES ($1, $2, $3, $4, $5, ARRAY[$6])
-			RETURNING `+userColumns, "usr_"+randomText(), n.Email, n.Name, n.Role, hash, by.ID)
+			INSERT INTO users (id, email, name, role, password_hash)
+			VALUES ($1, $2, $3, $4, $5)
+			RETURNING `+userColumns, "usr_"+randomText(), n.Email, n.Name, n.Role, hash)
 		u, err = pgx.CollectExactlyOneRow(rows, pgx.RowToStructByName[User])
 		if postgres.Code(err) == pgerrcode.UniqueViolation {
 			return apperr.New(apperr.Conflict, "A user with the email address %s already exists.", n.Email)

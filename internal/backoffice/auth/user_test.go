@@ -90,31 +90,6 @@ func TestChangeUser_RevokesSessionsAndKnownBrowsers(t *testing.T) {
 	}
 }
 
-func TestSharedPassword_LastsUntilACommandLineReset(t *testing.T) {
-	t.Parallel()
-	f, ctx := newFixture(t)
-	eve := f.addUser("eve", auth.Admin)
-	bob, err := f.AddUser(ctx, f.ada.Actor(), "hired",
-		auth.NewUser{Email: "bob@example.com", Name: "Bob", Role: auth.Operator, Password: password})
-	require.NoError(t, err)
-	shared := func(a, b auth.User) bool {
-		shared, err := auth.SharedPassword(ctx, f.pool, a.ID, b.ID)
-		require.NoError(t, err)
-		return shared
-	}
-	reset := func(by auth.Actor) {
-		require.NoError(t, f.SetPassword(ctx, by, "x", bob.ID, auth.PasswordParams{Password: password}))
-	}
-
-	require.True(t, shared(f.ada, bob) && shared(bob, f.ada))
-	require.False(t, shared(eve, bob))
-	reset(eve.Actor())
-	reset(bob.Actor())
-	require.True(t, shared(f.ada, bob) && shared(eve, bob))
-	reset(cli)
-	require.False(t, shared(f.ada, bob) || shared(eve, bob))
-}
-
 func TestPurge_DeletesOnlyExpiredRows(t *testing.T) {
 	t.Parallel()
 	f, ctx := newFixture(t)

@@ -44,19 +44,47 @@ func (a *Admin) listKeys(ctx context.Context, q query) (keys []auth.Key, next st
 
 func (a *Admin) createKey(c *gin.Context) error {
 	form := formOf(c)
-	g := actions.Grant{
-		Action: actions.CreateKey, Merchant: form.Get("merchant"), ReadOnly: form.Get("read_only") == "yes",
+	p := auth.KeyParams{Merchant: form.Get("merchant"), ReadOnly: form.Get("read_only") == "yes"}
+	access := "read-only"
+	if !p.ReadOnly {
+		if err := a.checkManagesAccess(); err != nil {
+			return err
+		}
+		access = "read-write"
 	}
 	_, err := audit.ParseReason(form.Get("reason"))
-	if err := cmp.Or(err, auth.CheckMerchant(g.Merchant)); err != nil {
-		return a.rejectKeyForm(c, g, err)
+	if err := cmp.Or(err, auth.CheckMerchant(p.Merchant)); err != nil {
+		return a.rejectKeyForm(c, p, err)
 	}
-	return a.reauthenticated(c, "Create a", g.Access(), func() error { return a.submitGrant(c, g) })
+	return a.reauthenticated(c, "Create a", access+" API key for "+p.Merchant, func() error {
+		return a.submitNewKey(c, p)
+	})
+}
+
+// submitNewKey creates a key once. Only the first response shows its secret; a replay knows just its ID.
+func (a *Admin) submitNewKey(c *gin.Context, p auth.KeyParams) error {
+	var v views.APIKeysView
+	result, err := a.submit(c, func(ctx context.Context, tx pgx.Tx) (oncehttp.Response, error) {
+		secret, key, err := a.Auth.WithTx(tx).CreateKey(ctx, actorOf(c), formOf(c).Get("reason"), p)
+		v.NewSecret = secret
+		return oncehttp.Response{Status: http.StatusOK, Body: key.ID}, err
+	})
+	if err != nil {
+		return a.rejectKeyForm(c, p, err)
+	}
+	if result.Replayed {
+		advice := "If you missed the secret, revoke " + result.Body + " and create another key."
+		v = views.APIKeysView{Notice: alreadySubmitted(advice)}
+	}
+	return a.renderKeys(c, http.StatusOK, v)
 }
 
 func (a *Admin) revokeKey(c *gin.Context) error {
 	_, err := a.submitWithKey(c, "revoke", func(ctx context.Context, tx pgx.Tx) (oncehttp.Response, error) {
-		_, err := a.Auth.WithTx(tx).RevokeKey(ctx, actorOf(c), formOf(c).Get("reason"), c.Param("id"))
+		key, err := a.Auth.WithTx(tx).RevokeKey(ctx, actorOf(c), formOf(c).Get("reason"), c.Param("id"))
+		if err == nil && !key.ReadOnly {
+			err = a.checkManagesAccess() // an error rolls the revocation back
+		}
 		return redirectTo(keysPath), err
 	})
 	if err != nil {
@@ -65,13 +93,13 @@ func (a *Admin) revokeKey(c *gin.Context) error {
 	return httpx.SeeOther(c, keysPath)
 }
 
-func (a *Admin) rejectKeyForm(c *gin.Context, g actions.Grant, err error) error {
+func (a *Admin) rejectKeyForm(c *gin.Context, p auth.KeyParams, err error) error {
 	problem, err := asFormError(err)
 	if err != nil {
 		return err
 	}
 	return a.renderKeys(c, problem.status, views.APIKeysView{
-		Notice: problem.notice(), Merchant: g.Merchant, ReadOnly: g.ReadOnly, Reason: formOf(c).Get("reason"),
+		Notice: problem.notice(), Merchant: p.Merchant, ReadOnly: p.ReadOnly, Reason: formOf(c).Get("reason"),
 	})
 }
 

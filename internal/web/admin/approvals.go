@@ -47,16 +47,11 @@ func approvalFields(r actions.Approval, summary actions.Summary) []field {
 	action := cell{Value: r.Action, Text: r.Action.Label(), URL: approvalURL(r.ID)}
 	if r.Expired {
 		action.Note = "expired"
-	} else if r.AwaitingCompletion() {
-		action.Note = "approved, awaiting the requester"
 	}
 	subject, amounts, count := subjectCell(r.SubjectType, r.SubjectID), []money.Money{r.Money}, 1
 	if r.IsBulk() {
 		action.URL, amounts, count = bulkURL(r.ID), summary.Amounts, summary.ByState[actions.ItemPending]
 		subject.Note = ui.CountOf(int64(count), "operation", "operations")
-	}
-	if r.Grant != nil {
-		subject, amounts, count = textCell(r.Grant.Access()), nil, 0
 	}
 	return []field{
 		col("action", "Action", action),
@@ -73,16 +68,10 @@ func approvalFields(r actions.Approval, summary actions.Summary) []field {
 
 func (a *Admin) decideApproval(c *gin.Context) error {
 	id, decision, reason := c.Param("id"), formOf(c).Get("decision"), formOf(c).Get("reason")
-	if decision == "complete" {
-		return a.completeGrant(c)
-	}
 	result, err := a.submitWithKey(c, decision, func(ctx context.Context, tx pgx.Tx) (oncehttp.Response, error) {
 		switch decision {
 		case "approve":
 			performed, err := a.Actions.Approve(ctx, tx, id, actorOf(c), reason)
-			if performed.AuditID == 0 {
-				return redirectTo(approvalURL(id)), err
-			}
 			return redirectTo(auditURL(performed.AuditID) + doneNow), err
 		case "reject":
 			return redirectTo(approvalURL(id)), a.Actions.Reject(ctx, tx, id, actorOf(c), reason)
@@ -100,26 +89,20 @@ func (a *Admin) renderApproval(c *gin.Context, submitErr error) error {
 	if err != nil {
 		return err
 	}
-	r, blocker, err := a.loadApproval(c)
+	r, err := a.Actions.Approval(c.Request.Context(), c.Param("id"))
 	if err != nil {
 		return err
 	}
 
 	v := views.ApprovalView{
-		Shell: a.shell(c), CannotApprove: blocker,
+		Shell: a.shell(c), CannotApprove: approvalBlocker(c, r),
 		ReasonInput: formOf(c).Get("reason"), Errors: problem.forField("reason"),
 		Row: views.Approval{
-			ID: r.ID, URL: approvalURL(r.ID), Action: r.Action.Label(), Reason: r.Reason,
+			ID: r.ID, URL: approvalURL(r.ID), Action: r.Action.Label(), Amount: r.String(), Reason: r.Reason,
 			Subject: r.SubjectType + " " + r.SubjectID, OperationURL: returnURL(r.SubjectID),
 			RequestedBy: r.RequestedName, RequestedAt: r.RequestedAt, State: r.State, Expired: r.Expired,
 			DecidedBy: r.DecidedName, DecidedAt: deref(r.DecidedAt), Decision: r.Decision,
 		},
-	}
-	if r.Grant == nil {
-		v.Row.Amount = r.String()
-	} else {
-		v.Row.Access, v.Row.UserName, v.Row.HasSecret = r.Grant.Access(), r.Grant.Name, r.Grant.HasSecret()
-		v.Row.AwaitingCompletion, v.IsRequester = r.AwaitingCompletion(), r.RequestedBy == userOf(c).ID
 	}
 	if r.OpKey != "" {
 		v.Row.OperationURL = operationURL(r.OpKey)
@@ -129,28 +112,20 @@ func (a *Admin) renderApproval(c *gin.Context, submitErr error) error {
 }
 
 func (a *Admin) approvalJSON(c *gin.Context) error {
-	r, blocker, err := a.loadApproval(c)
+	r, err := a.Actions.Approval(c.Request.Context(), c.Param("id"))
 	if err != nil {
 		return err
 	}
 	return writeJSON(c, fieldsObject(append(approvalFields(r, actions.Summary{}),
-		data("state", r.State), data("approval_blocker", blocker), data("complete_by", r.CompleteBy),
+		data("state", r.State), data("approval_blocker", approvalBlocker(c, r)),
 		data("decided_by", r.DecidedName), data("decided_at", r.DecidedAt), data("decision", r.Decision),
 	)))
 }
 
-func (a *Admin) loadApproval(c *gin.Context) (r actions.Approval, blocker string, err error) {
-	if r, err = a.Actions.Approval(c.Request.Context(), c.Param("id")); err == nil {
-		blocker, err = a.approvalBlocker(c, r)
-	}
-	return r, blocker, err
-}
-
 // approvalBlocker returns why the signed-in user cannot approve r, or "" if they can.
-func (a *Admin) approvalBlocker(c *gin.Context, r actions.Approval) (string, error) {
-	err := actions.CheckApprover(c.Request.Context(), a.Pool, r, actorOf(c))
-	if e, ok := errors.AsType[*apperr.Error](err); ok {
-		return e.Message, nil
+func approvalBlocker(c *gin.Context, r actions.Approval) string {
+	if e, ok := errors.AsType[*apperr.Error](actions.CheckApprover(r, actorOf(c))); ok {
+		return e.Message
 	}
-	return "", err
+	return ""
 }

@@ -113,8 +113,8 @@ func (a *Admin) loadBulk(c *gin.Context, limit int) (b bulkDetail, err error) {
 	b.items, b.next = paginateByID(b.items, limit, func(item actions.BulkItem) int64 { return int64(item.Position) })
 
 	if b.State == actions.BulkAwaitingApproval {
-		b.blocker, err = a.approvalBlocker(c, b.Approval())
-		return b, err
+		b.blocker = approvalBlocker(c, b.Approval())
+		return b, nil
 	}
 	ops, err := onceadmin.NewQueries(a.Pool).BySubject(ctx, actions.BulkSubjectType, b.ID)
 	if len(ops) > 0 {

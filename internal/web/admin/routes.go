@@ -49,7 +49,7 @@ func (a *Admin) routes(public gin.IRouter, k *httpx.Kit) {
 
 	a.listRoutes(r, k, listing{
 		path: "approvals", title: "Approvals", read: a.readApprovals,
-		lead: "Large amounts and access changes that need a second operator. Requests expire after 24 hours.",
+		lead: "Actions that need a second operator. Requests expire after 24 hours.",
 	})
 	r.GET("/approvals/:id", k.Page(func(c *gin.Context) error { return a.renderApproval(c, nil) }))
 	r.GET("/api/approvals/:id", k.JSON(a.approvalJSON))
@@ -88,8 +88,9 @@ func (a *Admin) routes(public gin.IRouter, k *httpx.Kit) {
 
 	// Admins manage access. The handlers that grant it also call reauthenticated.
 	admins := r.Group("", k.Middleware(func(c *gin.Context) error { return actorOf(c).Require(auth.Admin) }))
-	admins.POST("/users", k.Page(a.addUser))
-	admins.POST("/users/:id", k.Page(a.updateUser))
+	users := admins.Group("/users", k.Middleware(func(*gin.Context) error { return a.checkManagesAccess() }))
+	users.POST("", k.Page(a.addUser))
+	users.POST("/:id", k.Page(a.updateUser))
 	admins.POST("/api-keys", k.Page(a.createKey))
 	admins.POST("/api-keys/:id/revoke", k.Page(a.revokeKey))
 }

@@ -22,7 +22,7 @@ func matchesRoute(route gin.RouteInfo, path string) bool {
 
 func TestRoutes_EnforceRoles(t *testing.T) {
 	t.Parallel()
-	f := newFixture(t)
+	f := newFixtureWithoutApproval(t)
 	var users []*browser
 	for _, role := range auth.Roles {
 		users = append(users, f.newUser(string(role), role))
@@ -91,7 +91,12 @@ func TestRoutes_EveryFormIsReachable(t *testing.T) {
 	root.post("/admin/api-keys", newForm("merchant", "acme", "read_only", "yes", "password", password)).want(200)
 	f.Exec(`UPDATE outbox_messages SET dispatched_at = now()`)
 
+	// The forms for users exist only without dual approval.
 	var forms []string
+	users := newFixtureWithoutApproval(t).newUser("root", auth.Admin).get(usersPath)
+	for _, form := range users.Find("form").EachIter() {
+		forms = append(forms, form.AttrOr("action", ""))
+	}
 	pages, notPages := []string{"/admin"}, regexp.MustCompile(`\.csv|^/admin/(api|jobs)/`)
 	for i := 0; i < len(pages); i++ {
 		page := root.get(pages[i]).want(200)

@@ -19,6 +19,16 @@ import (
 	views "shop/templates/admin"
 )
 
+// checkManagesAccess returns a Forbidden error if users and read-write API keys cannot be changed in the dashboard.
+// With dual approval on, an admin could use either to move money alone.
+func (a *Admin) checkManagesAccess() error {
+	if a.Actions.DualApprovalEnabled() {
+		return apperr.New(apperr.Forbidden,
+			"Dual approval is on. Manage users with “shop user” and read-write API keys with “shop apikey”.")
+	}
+	return nil
+}
+
 func (a *Admin) usersPage(c *gin.Context) error {
 	return a.renderUsers(c, http.StatusOK, views.UsersView{})
 }
@@ -47,10 +57,14 @@ func (a *Admin) addUser(c *gin.Context) error {
 	if _, err := audit.ParseReason(form.Get("reason")); err != nil {
 		return a.rejectUserForm(c, err)
 	}
-	g := actions.Grant{
-		Action: actions.AddUser, Email: form.Get("email"), Name: form.Get("name"), Role: auth.Role(form.Get("role")),
-	}
-	return a.reauthenticated(c, "Add "+string(g.Role), g.Email, func() error { return a.submitGrant(c, g) })
+	user := auth.NewUser{Email: form.Get("email"), Name: form.Get("name"), Role: auth.Role(form.Get("role"))}
+	return a.reauthenticated(c, "Add "+string(user.Role), user.Email, func() error {
+		return a.submitNewPassword(c, user.Name, func(ctx context.Context, store *auth.Store, password string) error {
+			user.Password = password
+			_, err := store.AddUser(ctx, actorOf(c), form.Get("reason"), user)
+			return err
+		})
+	})
 }
 
 func (a *Admin) updateUser(c *gin.Context) error {
@@ -60,12 +74,7 @@ func (a *Admin) updateUser(c *gin.Context) error {
 	if err := cmp.Or(err, reasonErr); err != nil {
 		return a.rejectUserForm(c, err)
 	}
-	role := auth.Role(form.Get("role"))
-	grant := func(action actions.Name, prompt string) error {
-		return a.reauthenticated(c, prompt, user.Name+", "+user.Email, func() error {
-			return a.submitGrant(c, actions.Grant{Action: action, UserID: user.ID, Name: user.Name, Role: role})
-		})
-	}
+	role, target := auth.Role(form.Get("role")), user.Name+", "+user.Email
 
 	switch do := form.Get("command"); {
 	case do == "disable": // removing access needs no password
@@ -73,22 +82,35 @@ func (a *Admin) updateUser(c *gin.Context) error {
 			return store.Disable(ctx, actorOf(c), reason, user.ID)
 		})
 	case do == "enable":
-		return grant(actions.EnableUser, "Enable")
+		return a.reauthenticated(c, "Enable", target, func() error {
+			return a.submitUserForm(c, func(ctx context.Context, store *auth.Store) error {
+				return store.Enable(ctx, actorOf(c), reason, user.ID)
+			})
+		})
 	case do == "role" && role == user.Role: // either a replay or the wrong button
 		return a.submitUserForm(c, func(context.Context, *auth.Store) error {
 			return apperr.New(apperr.Conflict, "%s already has the %s role.", user.Name, role)
 		})
 	case do == "role":
-		return grant(actions.SetRole, "Give the "+string(role)+" role to")
+		return a.reauthenticated(c, "Give the "+string(role)+" role to", target, func() error {
+			return a.submitUserForm(c, func(ctx context.Context, store *auth.Store) error {
+				return store.SetRole(ctx, actorOf(c), reason, user.ID, role)
+			})
+		})
 	case do == "password" && user.ID == userOf(c).ID:
 		return a.rejectUserForm(c, apperr.New(apperr.Invalid, "Change your own password on your account page."))
 	case do == "password":
-		return grant(actions.ResetPassword, "Reset the password of")
+		reset := func(ctx context.Context, store *auth.Store, password string) error {
+			return store.SetPassword(ctx, actorOf(c), reason, user.ID, auth.PasswordParams{Password: password})
+		}
+		return a.reauthenticated(c, "Reset the password of", target, func() error {
+			return a.submitNewPassword(c, user.Name, reset)
+		})
 	}
 	return a.rejectUserForm(c, apperr.New(apperr.Invalid, "Select what to change."))
 }
 
-// submitUserForm applies, once, a change that grants no access.
+// submitUserForm applies a change once.
 func (a *Admin) submitUserForm(c *gin.Context, change func(context.Context, *auth.Store) error) error {
 	result, err := a.submit(c, func(ctx context.Context, tx pgx.Tx) (oncehttp.Response, error) {
 		return redirectTo(usersPath), change(ctx, a.Auth.WithTx(tx))
@@ -97,6 +119,23 @@ func (a *Admin) submitUserForm(c *gin.Context, change func(context.Context, *aut
 		return a.rejectUserForm(c, err)
 	}
 	return httpx.SeeOther(c, result.Location)
+}
+
+// submitNewPassword calls save once with a generated password, which only the first response shows.
+func (a *Admin) submitNewPassword(
+	c *gin.Context, name string, save func(ctx context.Context, store *auth.Store, password string) error,
+) error {
+	v := views.UsersView{NewName: name, NewPassword: auth.NewPassword()}
+	result, err := a.submit(c, func(ctx context.Context, tx pgx.Tx) (oncehttp.Response, error) {
+		return oncehttp.Response{Status: http.StatusOK}, save(ctx, a.Auth.WithTx(tx), v.NewPassword)
+	})
+	if err != nil {
+		return a.rejectUserForm(c, err)
+	}
+	if result.Replayed {
+		v = views.UsersView{Notice: alreadySubmitted("If you missed the password, reset it.")}
+	}
+	return a.renderUsers(c, http.StatusOK, v)
 }
 
 func (a *Admin) rejectUserForm(c *gin.Context, err error) error {
@@ -119,8 +158,8 @@ func (a *Admin) renderUsers(c *gin.Context, status int, v views.UsersView) error
 	}
 	self := userOf(c)
 	v.Shell, v.Now, v.ActionID = a.shell(c), time.Now(), actions.NewID()
-	v.CanEdit, v.RequiresReauth = self.Role.Covers(auth.Admin), self.HasPassword
 	v.DualApproval = a.Actions.DualApprovalEnabled()
+	v.CanEdit, v.RequiresReauth = self.Role.Covers(auth.Admin) && !v.DualApproval, self.HasPassword
 	for _, u := range users {
 		v.Rows = append(v.Rows, views.UserRow{
 			ID: u.ID, Email: u.Email, Name: u.Name, Role: string(u.Role), Active: u.Active(), SecondFactor: u.HasTOTP,

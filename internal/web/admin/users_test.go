@@ -17,6 +17,46 @@ const (
 	keysPath  = "/admin/api-keys"
 )
 
+// accessVersion increases by one with each new key, new user and change to a user.
+func (f *fixture) accessVersion() int {
+	return f.Count(`SELECT sum(epoch) + (SELECT count(*) FROM api_keys) FROM users`)
+}
+
+func TestDualApproval_LeavesUsersAndReadWriteKeysToTheCLI(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	root, adaPath := f.newUser("root", auth.Admin), usersPath+"/"+f.newUser("ada", auth.Operator).user.ID
+	secret, key, err := f.auth.CreateKey(t.Context(), cli, "x", auth.KeyParams{Merchant: "acme"})
+	require.NoError(t, err)
+	before, revokePath := f.accessVersion(), keysPath+"/"+key.ID+"/revoke"
+
+	for path, forms := range map[string][]url.Values{
+		usersPath: {newForm("email", "n@example.com", "name", "N", "role", "viewer")},
+		adaPath: {
+			newForm("command", "role", "role", "admin"), newForm("command", "password"),
+			newForm("command", "enable"), newForm("command", "disable"),
+		},
+		keysPath:   {newForm("merchant", "acme"), newForm("merchant", "acme", "read_only", "no")},
+		revokePath: {newForm()},
+	} {
+		for _, form := range forms {
+			root.post(path, with(form, "password", password)).want(403, "shop user", "shop apikey")
+		}
+	}
+	require.Equal(t, before, f.accessVersion())
+	_, err = f.auth.CheckKey(t.Context(), secret)
+	require.NoError(t, err)
+	require.Zero(t, root.get(usersPath).want(200, "shop user").count("main form"))
+
+	page := root.get(keysPath).want(200, "shop apikey")
+	require.Zero(t, page.count("form[action$=revoke]"))
+	page = root.post(keysPath, page.form(keysPath, "merchant", "acme", "reason", "x", "password", password)).want(200)
+	credential, err := f.auth.CheckKey(t.Context(), page.Find("#new-key").Text())
+	require.NoError(t, err)
+	require.True(t, credential.ReadOnly)
+	root.post(page.Find("form[action$=revoke]").AttrOr("action", ""), newForm()).want(303)
+}
+
 func TestGrantingAccess_RequiresReauthentication(t *testing.T) {
 	t.Parallel()
 	f := newFixtureWithoutApproval(t)
@@ -78,7 +118,7 @@ func TestSecrets_AreShownOnceAndNeverStored(t *testing.T) {
 
 func TestUserForms_RejectMistakesAndKeepInput(t *testing.T) {
 	t.Parallel()
-	f := newFixture(t)
+	f := newFixtureWithoutApproval(t)
 	root, ada := f.newUser("root", auth.Admin), f.newUser("ada", auth.Viewer)
 	rootPath, adaPath := usersPath+"/"+root.user.ID, usersPath+"/"+ada.user.ID
 	root.post(rootPath, newForm("command", "disable")).want(409, "last admin")
@@ -102,7 +142,7 @@ func TestUserForms_RejectMistakesAndKeepInput(t *testing.T) {
 
 func TestAPIKeys_ValidateAndRevoke(t *testing.T) {
 	t.Parallel()
-	f := newFixture(t)
+	f := newFixtureWithoutApproval(t)
 	root := f.newUser("root", auth.Admin)
 	form := newForm("merchant", "acme", "read_only", "yes", "password", password)
 	root.post(keysPath, with(form, "reason", "")).want(422)
