@@ -53,7 +53,9 @@ var actionTitles = map[string]string{
 	"return_payment":           "Payment return requested",
 	"ship":                     "Shipment requested",
 	"sign_in":                  "Signed in",
+	"sign_in.throttled":        "Sign-in rate limited",
 	"sign_in.wrong_code":       "Two-factor authentication failed",
+	"sign_in.wrong_password":   "Sign-in failed",
 	"user.add":                 "User added",
 	"user.disable":             "User disabled",
 	"user.enable":              "User enabled",
@@ -62,6 +64,10 @@ var actionTitles = map[string]string{
 	"user.second_factor":       "Two-factor settings changed",
 	"user.sign_out_everywhere": "Signed out everywhere",
 	"void":                     "Void requested",
+
+	"reauthentication.throttled":      "Reauthentication rate limited",
+	"reauthentication.wrong_code":     "Reauthentication code rejected",
+	"reauthentication.wrong_password": "Reauthentication failed",
 }
 
 // ActionForm describes an operator action.

@@ -1,7 +1,6 @@
 package auth
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -30,11 +29,14 @@ var (
 func (s *Store) SignIn(ctx context.Context, email, password string, from Client) (User, error) {
 	email = normalizeEmail(email)
 	if err := s.throttlePassword(ctx, from, email); err != nil {
-		return User{}, err
+		return User{}, s.auditFailure(ctx, stepSignIn, email, from, err)
 	}
 	u, err := s.checkPassword(ctx, email, password)
-	if err != nil || u.HasTOTP {
-		return u, err
+	if err != nil {
+		return User{}, s.auditFailure(ctx, stepSignIn, email, from, err)
+	}
+	if u.HasTOTP {
+		return u, nil
 	}
 	return u, s.recordSignIn(ctx, u, "password", from)
 }
@@ -47,32 +49,27 @@ func (s *Store) CheckCode(ctx context.Context, userID string, epoch int64, code 
 		return User{}, err
 	}
 	if err := s.throttleCode(ctx, from, u.Email); err != nil {
-		return User{}, err
+		return User{}, s.auditFailure(ctx, stepSignIn, u.Email, from, err)
 	}
 	if u.Epoch != epoch || !u.Active() || !u.HasTOTP {
 		return User{}, ErrSessionRevoked
 	}
 
 	method, err := s.useCode(ctx, s.db, u.ID, code)
-	if errors.Is(err, ErrWrongCode) {
-		// The password may have been stolen. The rate limit bounds the number of these entries.
-		entry := audit.Entry{Action: "sign_in.wrong_code", Reason: "correct password, incorrect code"}
-		err = cmp.Or(s.inTx(ctx, func(tx pgx.Tx) error { return auditUser(ctx, tx, u.Actor(), u.ID, entry) }), err)
-	}
 	if err != nil {
-		return User{}, err
+		return User{}, s.auditFailure(ctx, stepSignIn, u.Email, from, err)
 	}
 	return u, s.recordSignIn(ctx, u, "password and "+method, from)
 }
 
 // Reauthenticate checks a signed-in user's password, so that a stolen session is not enough for a sensitive change.
 // It returns ErrWrongPassword or a *ThrottledError if it rejects the attempt.
-func (s *Store) Reauthenticate(ctx context.Context, u User, password string) error {
+func (s *Store) Reauthenticate(ctx context.Context, u User, password string, from Client) error {
 	if err := s.throttle(ctx, reauthBucket(u.ID)); err != nil {
-		return err
+		return s.auditFailure(ctx, stepReauth, u.Email, from, err)
 	}
 	if _, err := s.checkPassword(ctx, u.Email, password); err != nil {
-		return err
+		return s.auditFailure(ctx, stepReauth, u.Email, from, err)
 	}
 	return resetBuckets(ctx, s.db, reauthBucket(u.ID))
 }

@@ -2,6 +2,7 @@ package auth_test
 
 import (
 	"errors"
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -29,6 +30,38 @@ func TestSignIn_ChecksThePassword(t *testing.T) {
 
 	require.Equal(t, 1, f.count(`users WHERE password_hash LIKE '$argon2id$v=19$%'`))
 	require.NotContains(t, dbtest.Dump(t, f.pool), password)
+}
+
+func TestSignIn_AuditsABoundedNumberOfFailures(t *testing.T) {
+	t.Parallel()
+	f, _ := newFixture(t)
+	entries := func(action, address string) int {
+		return f.count(`audit_entries WHERE action = $1 AND subject_id = $2 AND after ->> 'ip_address' ^@ $3`,
+			action, f.ada.ID, address)
+	}
+	for range 12 {
+		require.Error(t, f.signIn(f.ada.Email, "wrong", office))
+	}
+	require.Equal(t, 5, entries("sign_in.wrong_password", office.Address))
+	require.Equal(t, 5, entries("sign_in.throttled", office.Address))
+
+	for i := range 27 {
+		f.failSignIn(1, f.ada.Email, auth.Client{Address: fmt.Sprint("198.51.100.", i)})
+	}
+	require.Equal(t, 30, entries("sign_in.wrong_password", ""))
+	f.elapse(time.Hour)
+	f.failSignIn(2, f.ada.Email, auth.Client{Address: "203.0.113.1"})
+	require.Equal(t, 1, entries("sign_in.wrong_password", "203.0.113.1"))
+}
+
+func TestSignIn_DoesNotRecordAnUnknownEmailAddress(t *testing.T) {
+	t.Parallel()
+	f, _ := newFixture(t)
+	for _, typed := range []string{password, "tangerine@9.lives"} {
+		f.failSignIn(1, typed, office)
+		require.NotContains(t, dbtest.Dump(t, f.pool), typed)
+	}
+	require.Equal(t, 2, f.count(`audit_entries WHERE subject_id = 'unknown' AND reason LIKE '%192.0.2.1'`))
 }
 
 func TestSignIn_ThrottlesConcurrentGuessesAcrossProcesses(t *testing.T) {

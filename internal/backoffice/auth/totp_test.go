@@ -47,7 +47,7 @@ func TestCheckCode_ThrottlesAndAuditsGuesses(t *testing.T) {
 	_, recovery := f.enableTOTP()
 	var unknown, known []auth.Client
 	for i := range 12 {
-		unknown = append(unknown, auth.Client{Address: fmt.Sprint("192.0.2.", i)})
+		unknown = append(unknown, auth.Client{Address: fmt.Sprint("198.51.100.", i)})
 		known = append(known, f.remember(f.ada, office))
 	}
 	allowed := func(clients []auth.Client) int {

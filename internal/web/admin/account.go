@@ -42,7 +42,7 @@ func (a *Admin) accountJSON(c *gin.Context) error {
 
 func (a *Admin) changePassword(c *gin.Context) error {
 	form, by := formOf(c), actorOf(c)
-	authErr := a.Auth.Reauthenticate(c.Request.Context(), userOf(c), form.Get("current"))
+	authErr := a.Auth.Reauthenticate(c.Request.Context(), userOf(c), form.Get("current"), clientOf(c))
 	_, err := a.changeAccount(c, authErr, func(ctx context.Context, store *auth.Store) error {
 		return store.SetPassword(ctx, by, "changed by the user", by.ID, auth.PasswordParams{Password: form.Get("next")})
 	})
@@ -100,6 +100,9 @@ func (a *Admin) removeTOTP(c *gin.Context) error {
 	_, err := a.changeAccount(c, authErr, func(ctx context.Context, store *auth.Store) error {
 		return store.RemoveTOTP(ctx, actorOf(c), formOf(c).Get("remove_code"))
 	})
+	if field == "remove_code" {
+		err = a.Auth.AuditCodeFailure(c.Request.Context(), userOf(c), clientOf(c), err)
+	}
 	if err != nil {
 		return a.rejectAccountForm(c, field, err)
 	}

@@ -148,6 +148,15 @@ func TestTOTP_IsRequiredToSignInAndToRemoveIt(t *testing.T) {
 		b.post(removePath, newForm("remove_password", password, "remove_code", codes[0])).wantInvalid("remove_code")
 	}
 	b.post(removePath, newForm("remove_password", password, "remove_code", codes[1])).want(429)
+	for action, want := range map[string]int{
+		"sign_in.wrong_code": 1, "reauthentication.wrong_password": 1,
+		"reauthentication.wrong_code": 4, "reauthentication.throttled": 1,
+	} {
+		require.Equal(t, want, f.Count(`
+			SELECT count(*) FROM audit_entries
+			WHERE action = $1 AND subject_id = $2 AND after ->> 'ip_address' = '127.0.0.1'`,
+			action, ada.user.ID), action)
+	}
 
 	// A change to the account invalidates a sign-in that is waiting for its code.
 	b.signIn(ada.user.Email, password).want(200)

@@ -40,7 +40,11 @@ func auditActionOptions() (options []views.FilterOption) {
 	add("bulk.stop", "charge", string(actions.Republish), string(actions.EraseCustomer))
 	add("product.update", "product.import")
 	add("job.retry", "job.cancel", "job.delete", "queue.pause", "queue.resume")
-	add("sign_in", "sign_in.wrong_code", "user.add", "user.role", "user.disable", "user.enable", "user.password")
+	add("sign_in")
+	for _, step := range []string{"sign_in.", "reauthentication."} {
+		add(step+"wrong_password", step+"wrong_code", step+"throttled")
+	}
+	add("user.add", "user.role", "user.disable", "user.enable", "user.password")
 	add("user.second_factor", "user.sign_out_everywhere", "key.add", "key.revoke")
 	return options
 }

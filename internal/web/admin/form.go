@@ -168,5 +168,5 @@ func (a *Admin) checkPassword(c *gin.Context, field string) error {
 	if !userOf(c).HasPassword {
 		return nil
 	}
-	return a.Auth.Reauthenticate(c.Request.Context(), userOf(c), formOf(c).Get(field))
+	return a.Auth.Reauthenticate(c.Request.Context(), userOf(c), formOf(c).Get(field), clientOf(c))
 }
