@@ -142,6 +142,9 @@ require (
 
 tool github.com/a-h/templ/cmd/templ
 
-require once v0.0.0
+require (
+	github.com/ccojocar/zxcvbn-go v1.0.4
+	once v0.0.0
+)
 
 replace once => ./once

@@ -2,12 +2,16 @@ package auth
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"testing"
 	"time"
+	"unicode"
 	"unicode/utf8"
 
 	"github.com/alexedwards/argon2id"
+	"github.com/ccojocar/zxcvbn-go"
+	"github.com/ccojocar/zxcvbn-go/matching"
 	"github.com/jackc/pgx/v5"
 
 	"shop/internal/platform/apperr"
@@ -63,12 +67,42 @@ func validatePassword(password, email, name string) error {
 	case n < minPasswordLength || n > maxPasswordLength:
 		return apperr.New(apperr.Invalid, "The password must have %d to %d characters.",
 			minPasswordLength, maxPasswordLength)
-	case strings.Count(lower, lower[:1]) == len(lower):
-		return apperr.New(apperr.Invalid, "The password must not be a single repeated character.")
 	case contains(mailbox) || contains(name):
 		return apperr.New(apperr.Invalid, "The password must not contain the user's name or email address.")
+	case isGuessable(lower):
+		return apperr.New(apperr.Invalid,
+			"The password is too easy to guess. Use four or more unrelated words, or a password manager.")
 	}
 	return nil
+}
+
+var undoSubstitutions = strings.NewReplacer(
+	"@", "a", "4", "a", "3", "e", "1", "i", "!", "i", "0", "o", "$", "s", "5", "s", "7", "t")
+
+// isGuessable reports whether zxcvbn finds a lowercase password to consist of common passwords, words and patterns.
+func isGuessable(password string) bool {
+	// The cost grows faster than the length, so only the start is scored. zxcvbn treats every byte outside ASCII as
+	// random, so those characters are scored as letters.
+	var ascii []byte
+	for _, r := range password {
+		if r > unicode.MaxASCII {
+			r = 'a' + r%26
+		}
+		ascii = append(ascii, byte(r))
+	}
+	start := string(ascii[:min(len(ascii), 32)])
+
+	// zxcvbn misses a repeated group of characters.
+	if period := strings.Index((start + start)[1:], start) + 1; period < len(start) {
+		start = start[:period]
+	}
+
+	// Its search for substitutions, as in "p@ssw0rd", takes exponential time. Undo the common ones instead.
+	words := strings.TrimRightFunc(start, func(r rune) bool { return !unicode.IsLetter(r) })
+	plain := undoSubstitutions.Replace(words) + start[len(words):]
+	return slices.ContainsFunc([]string{start, plain}, func(s string) bool {
+		return zxcvbn.PasswordStrength(s, nil, matching.FilterL33tMatcher).Score < 3 // of 4
+	})
 }
 
 // productionParams follows the OWASP Password Storage Cheat Sheet (2025): 19 MiB, two passes, one thread.

@@ -20,7 +20,7 @@ func TestAddUser_ValidatesInput(t *testing.T) {
 		_, err := f.AddUser(ctx, cli, reason, auth.NewUser{Email: email, Name: name, Role: role, Password: password})
 		require.Equal(t, apperr.Invalid, apperr.KindOf(err), password)
 	}
-	for _, weak := range []string{"", "elevenchars", "aaaaaaaaaaaaaa", "hopper-2026-12", strings.Repeat("xyz", 67)} {
+	for _, weak := range []string{"", "elevenchars", "password1234", "hopper-2026-12", strings.Repeat("xyz", 67)} {
 		reject("x", "hopper@example.com", "G", auth.Viewer, weak)
 	}
 	reject("x", "g", "G", auth.Viewer, password)

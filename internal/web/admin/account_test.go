@@ -82,7 +82,7 @@ func TestChangePassword_RejectsWrongAndWeakPasswords(t *testing.T) {
 	f := newFixture(t)
 	ada := f.newUser("ada", auth.Viewer)
 	ada.post(passwordPath, newForm("current", "wrong", "next", newPassword)).wantInvalid("current")
-	ada.post(passwordPath, newForm("current", password, "next", "short")).wantInvalid("next")
+	ada.post(passwordPath, newForm("current", password, "next", "password1234")).wantInvalid("next")
 	require.Zero(t, f.audited("user.password"))
 }
 
