@@ -5,7 +5,9 @@ package oncemigrate
 
 import (
 	"context"
+	"crypto/sha256"
 	"embed"
+	"errors"
 	"fmt"
 	"io/fs"
 
@@ -21,8 +23,13 @@ import (
 //go:embed *.sql
 var Files embed.FS
 
+// ErrIncompatible means that a migration in the database differs from the one in [Files], or has no checksum.
+var ErrIncompatible = errors.New("the tables were created by a version of once with different migrations; " +
+	"nothing was changed. Use that version, or an empty schema")
+
 // Up applies the migrations that are missing from a schema, which it creates if necessary. An empty schema means
 // the first in search_path. Up runs in one transaction, so it is safe to interrupt, repeat and run concurrently.
+// It stores the checksum of each migration, and returns [ErrIncompatible] if an applied one has changed.
 func Up(ctx context.Context, pool *pgxpool.Pool, schema string) error {
 	err := store.InTx(ctx, pool, func(tx pgx.Tx) error {
 		setup := `SELECT pg_advisory_xact_lock(hashtextextended('once_migrations', 0));`
@@ -30,7 +37,8 @@ func Up(ctx context.Context, pool *pgxpool.Pool, schema string) error {
 			name := pgx.Identifier{schema}.Sanitize()
 			setup += `CREATE SCHEMA IF NOT EXISTS ` + name + `; SET LOCAL search_path = ` + name + `;`
 		}
-		setup += `CREATE TABLE IF NOT EXISTS once_migrations (name text PRIMARY KEY)`
+		setup += `CREATE TABLE IF NOT EXISTS once_migrations (name text PRIMARY KEY);
+			ALTER TABLE once_migrations ADD COLUMN IF NOT EXISTS checksum text`
 		if _, err := tx.Exec(ctx, setup); err != nil {
 			return err
 		}
@@ -48,16 +56,24 @@ func Up(ctx context.Context, pool *pgxpool.Pool, schema string) error {
 }
 
 func apply(ctx context.Context, tx pgx.Tx, name string) error {
-	tag, err := tx.Exec(ctx, `INSERT INTO once_migrations VALUES ($1) ON CONFLICT DO NOTHING`, name)
-	if err != nil || tag.RowsAffected() == 0 {
+	sql, err := Files.ReadFile(name)
+	if err != nil {
 		return err
 	}
-	sql, err := Files.ReadFile(name)
-	if err == nil {
-		_, err = tx.Exec(ctx, string(sql))
+	checksum := fmt.Sprintf("%x", sha256.Sum256(sql))
+
+	var recorded string
+	err = tx.QueryRow(ctx, `SELECT coalesce(checksum, '') FROM once_migrations WHERE name = $1`, name).Scan(&recorded)
+	if err == nil && recorded != checksum {
+		return fmt.Errorf("checking %s: %w", name, ErrIncompatible)
 	}
-	if err != nil {
+	if !errors.Is(err, pgx.ErrNoRows) {
+		return err // nil if the migration has been applied
+	}
+
+	if _, err := tx.Exec(ctx, string(sql)); err != nil {
 		return fmt.Errorf("applying %s: %w", name, err)
 	}
-	return nil
+	_, err = tx.Exec(ctx, `INSERT INTO once_migrations (name, checksum) VALUES ($1, $2)`, name, checksum)
+	return err
 }

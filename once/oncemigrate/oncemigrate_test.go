@@ -28,3 +28,16 @@ func TestUp_CanRepeatAndRunConcurrently(t *testing.T) {
 	require.NoError(t, err)
 	require.ElementsMatch(t, []string{"Billing $1", "public"}, schemas)
 }
+
+func TestUp_RefusesChangedMigration(t *testing.T) {
+	pool, ctx := testdb.New(t), t.Context()
+	require.NoError(t, oncemigrate.Up(ctx, pool, ""))
+	for _, change := range []string{
+		`UPDATE once_migrations SET checksum = 'other'`,
+		`ALTER TABLE once_migrations DROP COLUMN checksum`,
+	} {
+		_, err := pool.Exec(ctx, change)
+		require.NoError(t, err)
+		require.ErrorIs(t, oncemigrate.Up(ctx, pool, ""), oncemigrate.ErrIncompatible, change)
+	}
+}
