@@ -48,8 +48,11 @@ func TestDemo_RestartKeepsDataUnlessFresh(t *testing.T) {
 	d.paidOrder(t)
 	d.requirePaidOnce(t, o)
 	d.onlyEmail(t, o)
+	_, err = d.db.Exec(t.Context(), `DROP TABLE migration_checksums`)
+	require.NoError(t, err)
 	d.requireCleanStop(t)
 
+	require.ErrorContains(t, d.start(), "the demo's data in")
 	require.NoError(t, d.start("--fresh", "--no-faults"))
 	require.Zero(t, d.count(t, "orders"))
 	require.Empty(t, d.ledger(t))

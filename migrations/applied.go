@@ -2,10 +2,14 @@ package migrations
 
 import (
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 
 	"github.com/jackc/pgerrcode"
+	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/pressly/goose/v3"
 	"github.com/riverqueue/river/riverdriver/riverpgxv5"
@@ -14,26 +18,50 @@ import (
 	"shop/internal/platform/postgres"
 )
 
-// ErrPending means that the schema is missing or older than this binary.
-var ErrPending = errors.New("the database has pending migrations; run shop migrate")
+var (
+	// ErrPending means that the schema is missing or older than this binary.
+	ErrPending = errors.New("the database has pending migrations; run shop migrate")
 
-// CheckApplied returns ErrPending if Up has work to do. It accepts a newer schema, so that old processes keep
-// running during an upgrade. Unlike goose's own check, it never creates the version table.
-func CheckApplied(ctx context.Context, pool *pgxpool.Pool) error {
+	// ErrIncompatible means that the migrations applied to the database are not the ones in this binary.
+	ErrIncompatible = errors.New("the database was migrated by a version of the shop with different migrations, " +
+		"and cannot be upgraded; nothing was changed. Run that version or use an empty database. If you edited a " +
+		"migration, undo the edit and put the change in a new one")
+)
+
+// Checksums returns the SHA-256 of each migration, except River's, by version.
+func Checksums() (map[int64]string, error) {
+	sources, err := packageSchemas()
+	if err != nil {
+		return nil, err
+	}
 	files, err := Files.ReadDir(".")
 	if err != nil {
-		return fmt.Errorf("loading migrations: %w", err)
+		return nil, fmt.Errorf("loading migrations: %w", err)
 	}
-	latest, err := goose.NumericComponent(files[len(files)-1].Name())
+	for _, file := range files {
+		version, versionErr := goose.NumericComponent(file.Name())
+		content, readErr := Files.ReadFile(file.Name())
+		if err := errors.Join(versionErr, readErr); err != nil {
+			return nil, fmt.Errorf("loading migration %s: %w", file.Name(), err)
+		}
+		sources[version] = string(content)
+	}
+
+	checksums := map[int64]string{}
+	for version, source := range sources {
+		checksums[version] = fmt.Sprintf("%x", sha256.Sum256([]byte(source)))
+	}
+	return checksums, nil
+}
+
+// CheckApplied returns ErrIncompatible if an applied migration has changed, and ErrPending if Up has work to do. It
+// accepts a newer schema, so that old processes keep running during an upgrade. It never writes.
+func CheckApplied(ctx context.Context, pool *pgxpool.Pool) error {
+	pending, err := pendingChecksums(ctx, pool)
 	if err != nil {
-		return fmt.Errorf("loading migrations: %w", err)
+		return err
 	}
-	var version int64
-	err = pool.QueryRow(ctx, `SELECT coalesce(max(version_id), 0) FROM goose_db_version`).Scan(&version)
-	if err != nil && postgres.Code(err) != pgerrcode.UndefinedTable {
-		return fmt.Errorf("reading the schema version: %w", err)
-	}
-	if version < latest {
+	if len(pending) > 0 {
 		return ErrPending
 	}
 
@@ -47,6 +75,65 @@ func CheckApplied(ctx context.Context, pool *pgxpool.Pool) error {
 	}
 	if !result.OK {
 		return ErrPending
+	}
+	return nil
+}
+
+// pendingChecksums verifies the checksums of the applied migrations, and returns those of the others.
+func pendingChecksums(ctx context.Context, db postgres.DB) (map[int64]string, error) {
+	pending, err := Checksums()
+	if err != nil {
+		return nil, err
+	}
+	latest := slices.Max(slices.Collect(maps.Keys(pending)))
+
+	// A concurrent Up writes the checksum before the version, so read them in the opposite order.
+	rows, _ := db.Query(ctx, `
+		SELECT DISTINCT version_id
+		FROM goose_db_version
+		WHERE version_id BETWEEN 1 AND $1
+		ORDER BY 1`, latest)
+	applied, err := pgx.CollectRows(rows, pgx.RowTo[int64])
+	if err != nil && postgres.Code(err) != pgerrcode.UndefinedTable {
+		return nil, fmt.Errorf("reading the schema version: %w", err)
+	}
+	var recorded map[int64]string
+	err = db.QueryRow(ctx, `SELECT jsonb_object_agg(version, checksum) FROM migration_checksums`).Scan(&recorded)
+	if err != nil && postgres.Code(err) != pgerrcode.UndefinedTable {
+		return nil, fmt.Errorf("reading the migrations' checksums: %w", err)
+	}
+
+	for _, version := range applied {
+		if recorded[version] == "" {
+			return nil, fmt.Errorf("migration %d has no checksum: %w", version, ErrIncompatible)
+		}
+		if recorded[version] != pending[version] {
+			return nil, fmt.Errorf("migration %d has changed since it was applied: %w", version, ErrIncompatible)
+		}
+		delete(pending, version)
+	}
+	return pending, nil
+}
+
+// recordChecksums stores the checksums of the pending migrations before they run, so that a crash cannot leave an
+// applied migration without one. A migration that fails stays pending, and the next call replaces its checksum.
+// The caller must hold the migration lock.
+func recordChecksums(ctx context.Context, db postgres.DB) error {
+	pending, err := pendingChecksums(ctx, db)
+	if err != nil || len(pending) == 0 {
+		return err
+	}
+	_, err = db.Exec(ctx,
+		`CREATE TABLE IF NOT EXISTS migration_checksums (version bigint PRIMARY KEY, checksum text NOT NULL)`)
+	if err != nil {
+		return fmt.Errorf("creating the table of checksums: %w", err)
+	}
+	_, err = db.Exec(ctx, `
+		INSERT INTO migration_checksums
+		SELECT key::bigint, value FROM jsonb_each_text($1)
+		ON CONFLICT (version) DO UPDATE SET checksum = excluded.checksum`, pending)
+	if err != nil {
+		return fmt.Errorf("recording the migrations' checksums: %w", err)
 	}
 	return nil
 }

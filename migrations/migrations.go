@@ -30,19 +30,12 @@ import (
 //go:embed *.sql
 var Files embed.FS
 
-// ErrIncompatible means that the database has a pre-release schema with no upgrade path.
-var ErrIncompatible = errors.New("the database has the schema of an earlier development version, which cannot be " +
-	"upgraded; nothing was changed. Use an empty database (for the demo: make demo ARGS=--fresh)")
-
 // lockID is the advisory lock that serializes concurrent calls to Up.
 const lockID = 0x5409
 
 // Up applies all pending migrations and returns their number. Each runs in its own transaction, so Up can be
-// called again after a crash. It returns ErrIncompatible, and changes nothing, for a pre-release schema.
+// called again after a crash. It returns ErrIncompatible, and changes nothing, if an applied migration has changed.
 func Up(ctx context.Context, pool *pgxpool.Pool) (applied int, err error) {
-	if err := CheckCompatible(ctx, pool); err != nil {
-		return 0, err
-	}
 	pooled, err := pool.Acquire(ctx)
 	if err != nil {
 		return 0, fmt.Errorf("connecting for migrations: %w", err)
@@ -51,6 +44,9 @@ func Up(ctx context.Context, pool *pgxpool.Pool) (applied int, err error) {
 	defer conn.Close(ctx) // releases the lock
 	if _, err := conn.Exec(ctx, `SELECT pg_advisory_lock($1)`, lockID); err != nil {
 		return 0, fmt.Errorf("taking the migration lock: %w", err)
+	}
+	if err := recordChecksums(ctx, conn); err != nil {
+		return 0, err
 	}
 
 	// DDL that waits for a table lock blocks every later query on that table, so time out and retry instead.
@@ -72,30 +68,27 @@ func Up(ctx context.Context, pool *pgxpool.Pool) (applied int, err error) {
 	}
 }
 
-// CheckCompatible returns ErrIncompatible if the database has a pre-release schema.
-func CheckCompatible(ctx context.Context, db postgres.DB) error {
-	var old bool
-	err := db.QueryRow(ctx, `
-		SELECT EXISTS (SELECT FROM pg_attribute WHERE attrelid = to_regclass('operations') AND attname = 'start_by')`).
-		Scan(&old)
+// packageSchemas returns the migrations that other packages own, by version.
+func packageSchemas() (map[int64]string, error) {
+	operations, err := oncemigrate.Files.ReadFile("001_create_operations.sql")
 	if err != nil {
-		return fmt.Errorf("inspecting the schema: %w", err)
+		return nil, fmt.Errorf("loading the library's migrations: %w", err)
 	}
-	if old {
-		return ErrIncompatible
-	}
-	return nil
+	return map[int64]string{1: string(operations), 2: outbox.Schema}, nil
 }
 
 func apply(ctx context.Context, pool *pgxpool.Pool) (int, error) {
-	operations, err := oncemigrate.Files.ReadFile("001_create_operations.sql")
+	schemas, err := packageSchemas()
 	if err != nil {
 		return 0, err
 	}
+	var external []*goose.Migration
+	for version, statements := range schemas {
+		external = append(external, fromSQL(version, statements))
+	}
 	db := stdlib.OpenDBFromPool(pool)
 	defer db.Close()
-	provider, err := goose.NewProvider(goose.DialectPostgres, db, Files,
-		goose.WithGoMigrations(fromSQL(1, string(operations)), fromSQL(2, outbox.Schema)))
+	provider, err := goose.NewProvider(goose.DialectPostgres, db, Files, goose.WithGoMigrations(external...))
 	if err != nil {
 		return 0, fmt.Errorf("loading migrations: %w", err)
 	}

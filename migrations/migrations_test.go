@@ -16,15 +16,39 @@ func TestUp_DoesNothingWhenCurrent(t *testing.T) {
 	require.Zero(t, applied)
 }
 
-func TestUp_LeavesPreReleaseSchemaUntouched(t *testing.T) {
+func TestUp_RefusesChangedMigrations(t *testing.T) {
 	t.Parallel()
 	pool := dbtest.New(t)
-	_, err := pool.Exec(t.Context(),
-		`DROP SCHEMA public CASCADE; CREATE SCHEMA public; CREATE TABLE operations (start_by timestamptz)`)
+	// Each change adds to the previous ones. The last migration is pending, and must stay so.
+	for _, change := range []struct{ sql, want string }{
+		{`DELETE FROM goose_db_version WHERE version_id = (SELECT max(version_id) FROM goose_db_version);
+		  UPDATE migration_checksums SET checksum = 'other' WHERE version = 4`, "migration 4 has changed"},
+		{`UPDATE migration_checksums SET checksum = 'other' WHERE version = 1`, "migration 1 has changed"},
+		{`DROP TABLE migration_checksums`, "migration 1 has no checksum"},
+	} {
+		_, err := pool.Exec(t.Context(), change.sql)
+		require.NoError(t, err)
+		before := dbtest.Dump(t, pool)
+
+		_, err = migrations.Up(t.Context(), pool)
+		require.ErrorIs(t, err, migrations.ErrIncompatible)
+		require.ErrorContains(t, err, change.want)
+		require.ErrorIs(t, migrations.CheckApplied(t.Context(), pool), migrations.ErrIncompatible)
+		require.Equal(t, before, dbtest.Dump(t, pool))
+	}
+}
+
+func TestUp_AcceptsChangeToMigrationThatNeverRan(t *testing.T) {
+	t.Parallel()
+	pool := dbtest.New(t)
+	_, err := pool.Exec(t.Context(), `
+		DROP SCHEMA public CASCADE;
+		CREATE SCHEMA public;
+		CREATE TABLE migration_checksums (version bigint PRIMARY KEY, checksum text NOT NULL);
+		INSERT INTO migration_checksums VALUES (3, 'other')`)
 	require.NoError(t, err)
-	before := dbtest.Dump(t, pool)
 
 	_, err = migrations.Up(t.Context(), pool)
-	require.ErrorIs(t, err, migrations.ErrIncompatible)
-	require.Equal(t, before, dbtest.Dump(t, pool))
+	require.NoError(t, err)
+	require.NoError(t, migrations.CheckApplied(t.Context(), pool))
 }

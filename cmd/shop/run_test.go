@@ -104,8 +104,8 @@ func (f fixture) awaitRows(want int, from string) {
 	require.Eventually(f.t, func() bool { return f.count(from) == want }, time.Minute, 20*time.Millisecond, from)
 }
 
-func TestCommands_RejectPreReleaseSchema(t *testing.T) {
-	newFixture(t).exec(`ALTER TABLE operations ADD COLUMN start_by timestamptz; DROP TABLE installation`)
+func TestCommands_RejectChangedMigrations(t *testing.T) {
+	newFixture(t).exec(`DROP TABLE migration_checksums; DROP TABLE installation`)
 	for _, line := range []string{
 		"migrate", "web", "worker", "verify", "reconcile", "seed", "user list", "apikey list", "void 1 --reason=r",
 	} {

@@ -43,7 +43,7 @@ type DB struct {
 }
 
 // Open connects to a migrated database. role names the process in pg_stat_activity and on timelines.
-// It returns migrations.ErrIncompatible for a pre-release schema.
+// It returns migrations.ErrIncompatible or migrations.ErrPending unless the schema fits this binary.
 func Open(ctx context.Context, c DatabaseConfig, role string, log *slog.Logger) (*DB, error) {
 	return open(ctx, c, role, once.Config{Logger: log})
 }
@@ -69,7 +69,7 @@ func open(ctx context.Context, c DatabaseConfig, role string, opts once.Config) 
 		orders: orders.NewStore(pool), ops: once.NewClient(pool, &opts),
 	}
 
-	if err = migrations.CheckCompatible(ctx, pool); err == nil {
+	if err = migrations.CheckApplied(ctx, pool); err == nil {
 		db.installation, err = installation.Load(ctx, pool)
 	}
 	if err != nil {

@@ -87,10 +87,12 @@ func (d *doctor) checkDatabase(ctx context.Context) {
 	d.report("Database pooling and limits", c.CheckConnections(ctx),
 		"Change the settings named above. docs/deployment.md explains the connection budget.")
 
-	if err = migrations.CheckCompatible(ctx, pool); err == nil {
-		err = migrations.CheckApplied(ctx, pool)
+	err = migrations.CheckApplied(ctx, pool)
+	fix = "Run `shop migrate` with this version of the shop."
+	if errors.Is(err, migrations.ErrIncompatible) {
+		fix = "Run the version that migrated this database, or point DATABASE_URL at an empty one."
 	}
-	if d.report("Database schema", err, "Run `shop migrate` with this version of the shop.") {
+	if d.report("Database schema", err, fix) {
 		d.report("Catalog", orders.NewStore(pool).CheckCatalog(ctx), "Correct the price in the products table.")
 	}
 }

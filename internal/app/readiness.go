@@ -34,9 +34,6 @@ func (c Config) waitForDatabase(ctx context.Context, role string, log *slog.Logg
 			return err
 		}
 		defer postgres.Close(pool)
-		if err := migrations.CheckCompatible(ctx, pool); err != nil {
-			return err
-		}
 		return checkReady(ctx, pool)
 	}
 

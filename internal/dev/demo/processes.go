@@ -12,7 +12,10 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/jackc/pgx/v5/pgxpool"
+
 	"shop/internal/dev/supervisor"
+	"shop/migrations"
 	"shop/templates/ui"
 )
 
@@ -106,9 +109,22 @@ func (d *demo) migrate(ctx context.Context) error {
 		return fmt.Errorf("opening stdin of shop migrate: %w", err)
 	}
 	if out, err := cmd.CombinedOutput(); err != nil {
+		if d.hasIncompatibleSchema(ctx) {
+			return fmt.Errorf("the demo's data in %s is from a version with a different schema and cannot be "+
+				"upgraded. To delete it and start over, run make demo ARGS=--fresh (or shop demo --fresh)", d.DataDir)
+		}
 		return fmt.Errorf("running shop migrate: %w\n%s", err, out)
 	}
 	return nil
+}
+
+func (d *demo) hasIncompatibleSchema(ctx context.Context) bool {
+	pool, err := pgxpool.New(ctx, d.databaseURL())
+	if err != nil {
+		return false
+	}
+	defer pool.Close()
+	return errors.Is(migrations.CheckApplied(ctx, pool), migrations.ErrIncompatible)
 }
 
 // connectionEnv returns the settings that connect any shop command to the demo.

@@ -7,9 +7,7 @@ import (
 	"crypto/rand"
 	"crypto/sha256"
 	"encoding/base64"
-	"encoding/hex"
 	"fmt"
-	"io/fs"
 	"net/url"
 	"strings"
 	"sync"
@@ -18,8 +16,6 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"once/oncemigrate"
-	"shop/internal/outbox"
 	"shop/internal/platform/postgres"
 	"shop/migrations"
 )
@@ -154,22 +150,8 @@ func Clone(t testing.TB) string {
 
 // schemaHash identifies the migrations, so that changing one creates a new template.
 func schemaHash() (string, error) {
-	sum := sha256.New()
-	fmt.Fprint(sum, outbox.Schema)
-	for _, files := range []fs.FS{oncemigrate.Files, migrations.Files} {
-		names, err := fs.Glob(files, "*.sql")
-		if err != nil {
-			return "", err
-		}
-		for _, name := range names {
-			content, err := fs.ReadFile(files, name)
-			if err != nil {
-				return "", err
-			}
-			fmt.Fprintf(sum, "%s %d\n%s", name, len(content), content)
-		}
-	}
-	return hex.EncodeToString(sum.Sum(nil)), nil
+	checksums, err := migrations.Checksums()
+	return fmt.Sprintf("%x", sha256.Sum256(fmt.Append(nil, checksums))), err
 }
 
 // cheapSCRAMVerifier returns an RFC 5803 verifier with 1 iteration instead of 4,096, to make connecting fast.
