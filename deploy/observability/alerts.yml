@@ -101,6 +101,13 @@ groups:
           summary: A process cannot read the database.
           runbook_url: docs/runbook/availability.md#unreachable-database
 
+      - alert: ShopDatabaseDiskFull
+        expr: max(max_over_time(shop_database_disk_full[2m])) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: The database's disk is full.
+          runbook_url: docs/runbook/availability.md#full-disk
+
       - alert: ShopPoolSaturated
         expr: rate(shop_db_pool_wait_seconds_total[5m]) > 1
         for: 10m

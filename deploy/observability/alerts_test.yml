@@ -164,6 +164,19 @@ tests:
 
   - interval: 1m
     input_series:
+      - {series: 'shop_database_disk_full', values: 0x30 1x30}
+    alert_rule_test:
+      - {alertname: ShopDatabaseDiskFull, eval_time: 30m}
+      - alertname: ShopDatabaseDiskFull
+        eval_time: 50m
+        exp_alerts:
+          - exp_labels: {severity: critical}
+            exp_annotations:
+              summary: The database's disk is full.
+              runbook_url: docs/runbook/availability.md#full-disk
+
+  - interval: 1m
+    input_series:
       - {series: 'shop_db_pool_wait_seconds_total', values: 0+1x30 30+120x30}
     alert_rule_test:
       - {alertname: ShopPoolSaturated, eval_time: 30m}

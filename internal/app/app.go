@@ -109,6 +109,8 @@ type process struct {
 	relay   *outbox.Relay
 	events  *payments.Events
 	actions *actions.Service
+
+	stopMonitor func()
 }
 
 func newProcess(ctx context.Context, c Config, role string, log *slog.Logger) (_ *process, err error) {
@@ -129,10 +131,15 @@ func newProcess(ctx context.Context, c Config, role string, log *slog.Logger) (_
 		fault.Enable(p.faults)
 	}
 
+	c.monitor = postgres.NewMonitor()
 	if err = c.waitForDatabase(ctx, role, log); err != nil {
 		return nil, err
 	}
 	if p.DB, err = open(ctx, c.DatabaseConfig, role, once.Config{LeaseTTL: c.Lease, Logger: log}); err != nil {
+		return nil, err
+	}
+	if p.stopMonitor, err = p.connector.startMonitor(ctx); err != nil {
+		p.DB.Close()
 		return nil, err
 	}
 	p.connector.logProblem(ctx, log)
@@ -151,6 +158,12 @@ func newProcess(ctx context.Context, c Config, role string, log *slog.Logger) (_
 		DualApprovalAbove: c.DualApprovalAbove, Wake: p.relay.Wake, Log: log,
 	})
 	return p, nil
+}
+
+// Close stops the monitor and closes the connection pools.
+func (p *process) Close() {
+	p.stopMonitor()
+	p.DB.Close()
 }
 
 func (p *process) newReceipts(sender *receipts.Sender) *receipts.Service {

@@ -15,6 +15,7 @@ import (
 
 	"shop/internal/platform/mail"
 	"shop/internal/platform/money"
+	"shop/internal/platform/postgres"
 	"shop/internal/platform/secrets"
 	"shop/internal/verify"
 )
@@ -29,7 +30,8 @@ type DatabaseConfig struct {
 
 	DatabaseDirectURL string `env:"DATABASE_DIRECT_URL" placeholder:"URL" group:"Database" help:"URL of PostgreSQL itself if DATABASE_URL is a pooler. Used by migrate, verify and workers."`
 
-	runsJobs bool // part of DBConns is reserved for River
+	runsJobs bool              // part of DBConns is reserved for River
+	monitor  *postgres.Monitor // nil in one-off commands
 }
 
 // Validate checks the settings.

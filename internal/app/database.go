@@ -16,6 +16,7 @@ import (
 const (
 	minPoolConns  = 2
 	listenerConns = 1 // River takes this connection out of its pool for LISTEN
+	monitorConns  = 1 // for the probes of postgres.Monitor
 	directConns   = 2 // the size of the pool that bypasses a pooler
 	spareConns    = 2 // left on the server for commands such as migrate
 )
@@ -64,7 +65,7 @@ func (c connector) limit() int {
 	if c.server.Pooler {
 		return c.DBConns
 	}
-	return min(c.DBConns, max((c.server.MaxConns-spareConns)/2, minPoolConns+listenerConns))
+	return min(c.DBConns, max((c.server.MaxConns-spareConns)/2, minPoolConns+monitorConns+listenerConns))
 }
 
 // diagnose returns a problem that does not prevent startup but would show under load.
@@ -90,11 +91,14 @@ func (c connector) logProblem(ctx context.Context, log *slog.Logger) {
 	}
 }
 
-// openMain opens the pool on DATABASE_URL, leaving room for a worker's other connections.
+// openMain opens the pool on DATABASE_URL, leaving room for the process's other connections.
 func (c connector) openMain(ctx context.Context) (*pgxpool.Pool, error) {
 	reserved := 0
+	if c.monitor != nil {
+		reserved += monitorConns
+	}
 	if c.runsJobs {
-		reserved = listenerConns
+		reserved += listenerConns
 		if c.server.Pooler {
 			reserved += directConns
 		}
@@ -131,8 +135,23 @@ func (c connector) openDirect(ctx context.Context) (*pgxpool.Pool, error) {
 
 func (c connector) openPool(ctx context.Context, url string, options postgres.Options) (*pgxpool.Pool, error) {
 	options.Name = "shop " + c.role
-	options.Tracer = export.QueryTracer()
+	options.Tracer, options.Monitor = export.QueryTracer(), c.monitor
 	return postgres.Open(ctx, url, options)
+}
+
+// startMonitor opens the monitor's connection and probes the server until stop is called.
+func (c connector) startMonitor(ctx context.Context) (stop func(), err error) {
+	options := postgres.Options{MaxConns: monitorConns, Name: "shop " + c.role, Pooler: c.server.Pooler}
+	probes, err := postgres.Open(ctx, c.DatabaseURL, options)
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx)) // a draining process needs it too
+	go c.monitor.Run(ctx, probes)
+	return func() {
+		cancel()
+		postgres.Close(probes)
+	}, nil
 }
 
 // sessionPool returns the main pool, or a direct one if the main pool leads to a pooler.

@@ -71,7 +71,7 @@ func (d *doctor) checkDatabase(ctx context.Context) {
 		d.skip("Database", "its settings are invalid")
 		return
 	}
-	c.runsJobs = true // a worker has the higher minimum for SHOP_DB_CONNS
+	c.runsJobs, c.monitor = true, postgres.NewMonitor() // a worker has the higher minimum for SHOP_DB_CONNS
 	pool, err := c.connect(ctx, "doctor")
 	fix := "Check that PostgreSQL is running, and the host, port, credentials and database name in DATABASE_URL."
 	if setting, ok := errors.AsType[*ConfigError](err); ok {
@@ -84,6 +84,8 @@ func (d *doctor) checkDatabase(ctx context.Context) {
 
 	d.report("Database writes", postgres.CheckWritable(ctx, pool),
 		"Point DATABASE_URL at the primary. If it lists several hosts, add target_session_attrs=read-write.")
+	d.report("Database disk space", postgres.CheckDisk(ctx, pool),
+		"Enlarge the database server's disk, or free space on it. See docs/runbook/availability.md.")
 	d.report("Database pooling and limits", c.CheckConnections(ctx),
 		"Change the settings named above. docs/deployment.md explains the connection budget.")
 

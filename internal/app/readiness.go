@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/jackc/pgerrcode"
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"shop/internal/platform/backoff"
@@ -65,7 +66,11 @@ func (db *DB) healthMux(ctx context.Context) *http.ServeMux {
 		}
 		if err := db.probe(r.Context()); err != nil {
 			db.log.WarnContext(r.Context(), "readiness check failed", "error", err)
-			http.Error(w, "database not ready", http.StatusServiceUnavailable)
+			reason := "database not ready" // other errors can name hosts and users
+			if errors.Is(err, postgres.ErrHung) || errors.Is(err, postgres.ErrDiskFull) {
+				reason = err.Error()
+			}
+			http.Error(w, reason, http.StatusServiceUnavailable)
 			return
 		}
 		fmt.Fprintln(w, "ok")
@@ -73,16 +78,18 @@ func (db *DB) healthMux(ctx context.Context) *http.ServeMux {
 	return mux
 }
 
-// probe is checkReady with a timeout. A fully busy pool passes, because taking a loaded process out of service
-// would overload the others. An outage does not keep the pool full: broken and read-only connections are discarded.
+// probe returns the monitor's verdict, or else that of checkReady. A slow answer or a lack of further connections
+// passes, because taking a loaded process out of service would overload the others.
 func (db *DB) probe(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, readyTimeout)
 	defer cancel()
 
 	err := checkReady(ctx, db.Pool)
-	stat := db.Pool.Stat()
-	if ctx.Err() != nil && stat.TotalConns()-stat.ConstructingConns() == stat.MaxConns() && stat.IdleConns() <= 1 {
-		return nil // one connection may be idle on its way to the next waiter
+	if verdict := db.connector.monitor.Err(); verdict != nil {
+		return verdict
+	}
+	if ctx.Err() != nil || postgres.Code(err) == pgerrcode.TooManyConnections && db.Pool.Stat().AcquiredConns() > 0 {
+		return nil
 	}
 	return err
 }

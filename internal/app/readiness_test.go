@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"shop/internal/dev/testutil/dbtest"
+	"shop/internal/platform/postgres"
 )
 
 func probeStatus(handler http.Handler, path string) int {
@@ -19,9 +20,30 @@ func probeStatus(handler http.Handler, path string) int {
 	return w.Code
 }
 
+func openMonitored(t *testing.T) *DB {
+	c := DatabaseConfig{DatabaseURL: dbtest.Clone(t) + "&connect_timeout=60", DBConns: 4}
+	c.monitor = postgres.NewMonitor()
+	db, err := Open(t.Context(), c, "web", slog.New(slog.DiscardHandler))
+	require.NoError(t, err)
+	t.Cleanup(db.Close)
+	return db
+}
+
+func TestReadiness_ReportsFullDisk(t *testing.T) {
+	t.Parallel()
+	db := openMonitored(t)
+	_, err := db.Pool.Exec(t.Context(), `DO $$ BEGIN RAISE disk_full; END $$`)
+	require.Error(t, err)
+
+	w := httptest.NewRecorder()
+	db.healthMux(t.Context()).ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/readyz", nil))
+	require.Equal(t, http.StatusServiceUnavailable, w.Code)
+	require.Contains(t, w.Body.String(), "disk is full")
+}
+
 func TestReadiness_BusyThenDraining(t *testing.T) {
 	t.Parallel()
-	db := &DB{Pool: dbtest.New(t), log: slog.New(slog.DiscardHandler)}
+	db := openMonitored(t)
 	ctx, drain := context.WithCancel(t.Context())
 	mux := db.healthMux(ctx)
 	for range db.Pool.Config().MaxConns {

@@ -15,6 +15,7 @@ import (
 	"shop/internal/outbox"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/alerts"
+	"shop/internal/platform/postgres"
 	"shop/internal/platform/telemetry"
 	"shop/internal/verify"
 )
@@ -117,6 +118,7 @@ func (p *process) stateMetrics() task {
 	var (
 		g          gauges
 		up         = g.count("database_up", "1 if this scrape could read the database.")
+		diskFull   = g.count("database_disk_full", "1 if the database server is out of disk space.")
 		unfinished = g.count("operations", "Unfinished operations.")
 		attention  = g.count("attention_operations", "Operations that are stuck or past their deadline.")
 		oldest     = g.seconds("attention_oldest_age", "Age of the oldest operation that needs attention.")
@@ -128,6 +130,7 @@ func (p *process) stateMetrics() task {
 		interval   = g.seconds("verification_interval", "Configured time between verifications.")
 	)
 	return g.report(func(ctx context.Context, o metric.Observer) {
+		o.ObserveInt64(diskFull, oneIf(errors.Is(p.connector.monitor.Err(), postgres.ErrDiskFull)))
 		counts, countErr := onceadmin.NewQueries(p.Pool).CountUnfinishedByKind(ctx)
 		groups, attentionErr := onceadmin.NewQueries(p.Pool).Attention(ctx)
 		backlog, backlogErr := outbox.NewQueries(p.Pool).Backlog(ctx)

@@ -120,7 +120,7 @@ func Handler(c Config, d Deps) (http.Handler, error) {
 	if err := r.SetTrustedProxies(c.TrustedProxies); err != nil {
 		return nil, fmt.Errorf("setting the trusted proxies: %w", err)
 	}
-	r.Use(httpx.AssignRequestID, httpx.Observe(d.Log))
+	r.Use(httpx.AssignRequestID, httpx.Observe(d.Log), httpx.LimitDatabaseWaits)
 	if c.Demo && c.DemoUser != "" {
 		r.Use(markDemo(c, d))
 	}

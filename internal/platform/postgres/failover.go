@@ -30,7 +30,7 @@ func CheckWritable(ctx context.Context, db DB) error {
 
 // discardReadOnly makes a pool leave a demoted primary. A switchover can leave connections open, and only a new
 // connection resolves the host name and evaluates target_session_attrs.
-func discardReadOnly(cfg *pgxpool.Config) {
+func discardReadOnly(cfg *pgxpool.Config) *primaryConns {
 	primary := &primaryConns{sockets: map[*pgconn.PgConn]net.Conn{}}
 	cfg.PrepareConn = func(_ context.Context, conn *pgx.Conn) (bool, error) { return primary.keep(conn.PgConn()), nil }
 
@@ -42,6 +42,7 @@ func discardReadOnly(cfg *pgxpool.Config) {
 		primary.demoted(conn)
 		return false
 	}
+	return primary
 }
 
 // primaryConns tracks the connections that were writable when first acquired. Unlike Pool.Reset, it also reaches
@@ -79,13 +80,23 @@ func (p *primaryConns) keep(conn *pgconn.PgConn) bool {
 	return true
 }
 
-// demoted closes every tracked connection if conn is one of them. Their users see the same errors as after a crash.
+// demoted closes every tracked connection if conn is one of them.
 func (p *primaryConns) demoted(conn *pgconn.PgConn) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.sockets[conn] == nil {
-		return
+	if p.sockets[conn] != nil {
+		p.closeAllLocked()
 	}
+}
+
+// closeAll closes every tracked connection. Their users see the same errors as after a crash.
+func (p *primaryConns) closeAll() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.closeAllLocked()
+}
+
+func (p *primaryConns) closeAllLocked() {
 	for _, socket := range p.sockets {
 		go socket.Close() // closing a TLS connection can block
 	}

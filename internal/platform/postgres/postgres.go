@@ -1,4 +1,5 @@
-// Package postgres provides connection pools, transactions with retries, row count estimates and a test clock.
+// Package postgres provides connection pools, a health monitor, transactions with retries, row count estimates and a
+// test clock.
 package postgres
 
 import (
@@ -32,6 +33,8 @@ type Options struct {
 	Pooler bool
 	// Tracer, if not nil, observes every statement.
 	Tracer pgx.QueryTracer
+	// Monitor, if not nil, makes the pool fail fast while the server is hung.
+	Monitor *Monitor
 }
 
 // sessionTimeouts make the server release an unreachable client's locks after about one lease, instead of up to
@@ -96,7 +99,10 @@ func Open(ctx context.Context, url string, o Options) (*pgxpool.Pool, error) {
 		disablePreparedStatements(c)
 	}
 
-	discardReadOnly(cfg)
+	conns := discardReadOnly(cfg)
+	if o.Monitor != nil {
+		o.Monitor.attach(cfg, conns)
+	}
 	pool, err := pgxpool.NewWithConfig(ctx, cfg)
 	if err != nil {
 		return nil, fmt.Errorf("opening the database pool: %w", err)

@@ -75,13 +75,14 @@ func Code(err error) string {
 }
 
 // IsTransient reports whether a retry may succeed: err was caused by contention, exhausted resources,
-// a server restart, a switchover or a failed connection.
+// a server restart, a switchover, a timeout or a failed connection.
 func IsTransient(err error) bool {
 	code := Code(err)
 	if code == "" {
 		return errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, pgconn.ErrConnClosed) || pgconn.Timeout(err) ||
 			errors.As(err, new(*pgconn.ConnectError)) || errors.As(err, new(*net.OpError)) ||
-			errors.Is(err, net.ErrClosed) || errors.Is(err, ErrReadOnly)
+			errors.Is(err, net.ErrClosed) || errors.Is(err, ErrReadOnly) || errors.Is(err, ErrHung) ||
+			errors.Is(err, context.DeadlineExceeded)
 	}
 	const shutdownPrefix = "57P"
 	return isAborted(err) || code == pgerrcode.LockNotAvailable || pgerrcode.IsInsufficientResources(code) ||

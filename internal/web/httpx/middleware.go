@@ -5,11 +5,13 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
+	"time"
 
 	"github.com/gin-gonic/gin"
 
 	"shop/internal/outbox"
 	"shop/internal/platform/apperr"
+	"shop/internal/platform/postgres"
 	"shop/internal/platform/telemetry"
 )
 
@@ -25,6 +27,12 @@ func AssignRequestID(c *gin.Context) {
 	c.Header("Request-Id", id)
 	ctx := telemetry.WithLogAttr(c.Request.Context(), requestIDKey, id)
 	c.Request = c.Request.WithContext(outbox.WithRequestID(ctx, id))
+}
+
+// LimitDatabaseWaits turns a wait of more than ten seconds for a connection or a statement into a 503. It does not
+// limit the request as a whole, so streams, long polls and exports can last longer.
+func LimitDatabaseWaits(c *gin.Context) {
+	c.Request = c.Request.WithContext(postgres.WithWaitLimit(c.Request.Context(), 10*time.Second))
 }
 
 // Recover turns a panic into a 500 response.
