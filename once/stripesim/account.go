@@ -71,6 +71,17 @@ func (a *account) lookup(id string) object {
 	return a.events.find(id)
 }
 
+// retrieveAccount returns the caller's account. Restricted keys lack this one permission.
+func (c *call) retrieveAccount() (any, *apiError) {
+	if c.restricted {
+		e := invalid("", "The provided key does not have the required permissions for this endpoint on account '"+
+			c.acct.acct+"'.")
+		e.status = 403
+		return nil, e
+	}
+	return map[string]string{"id": c.acct.acct, "object": "account"}, nil
+}
+
 // Object kinds, as written to the journal.
 const (
 	kindIntent   = "payment_intent"

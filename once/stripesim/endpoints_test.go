@@ -73,6 +73,7 @@ var routes = []route{
 	{"GET", "/v1/webhook_endpoints/{id}", "webhook", "", "webhook_endpoint", "webhook_endpoint", ""},
 	{"POST", "/v1/webhook_endpoints/{id}", "webhook", "description=d", "webhook_endpoint", "webhook_endpoint", ""},
 	{"DELETE", "/v1/webhook_endpoints/{id}", "webhook", "", "webhook_endpoint", "webhook_endpoint", ""},
+	{"GET", "/v1/account", "", "", "account", "", ""},
 	{"GET", "/v1/balance", "", "", "balance", "", ""},
 	{"GET", "/v1/balance_transactions/{id}", "txn", "", "balance_transaction", "balance_transaction", ""},
 }

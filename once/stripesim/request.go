@@ -115,7 +115,7 @@ func (x *exchange) admit(formErr *apiError, tooLarge bool) *apiError {
 		return err
 	}
 
-	x.publishable = cred.publishable
+	x.publishable, x.restricted = cred.publishable, cred.restricted
 	x.acct = x.srv.account(cred.account)
 	if err := x.checkRate(); err != nil {
 		return err
@@ -228,6 +228,7 @@ const keyMissing = "You did not provide an API key. You need to provide your API
 type credential struct {
 	account     string // shared by sk_test_x, rk_test_x and pk_test_x
 	publishable bool
+	restricted  bool
 }
 
 // authenticate reads the API key from the Authorization header (Bearer or Basic) or from the "key" parameter that
@@ -253,7 +254,7 @@ func authenticate(r *http.Request, p params) (credential, *apiError) {
 	case !ok || !validName(rest) || kind != "sk" && kind != "rk" && kind != "pk":
 		return credential{}, unauthorized("Invalid API Key provided: " + maskKey(key))
 	}
-	return credential{account: rest, publishable: kind == "pk"}, nil
+	return credential{account: rest, publishable: kind == "pk", restricted: kind == "rk"}, nil
 }
 
 func validName(s string) bool {

@@ -18,6 +18,7 @@ type call struct {
 	requestID   string
 	origin      string // the simulator's public origin
 	publishable bool
+	restricted  bool
 
 	versions []object
 	events   []*event
@@ -139,6 +140,7 @@ var endpoints = []endpoint{
 	route("POST", "/v1/webhook_endpoints/{id}", (*call).updateHook, hookSchema),
 	route("DELETE", "/v1/webhook_endpoints/{id}", (*call).deleteHook, accepts()),
 
+	route("GET", "/v1/account", (*call).retrieveAccount, accepts()),
 	route("GET", "/v1/balance", (*call).retrieveBalance, accepts()),
 	route("GET", "/v1/balance_transactions/{id}", (*call).retrieveTxn, accepts()),
 }

@@ -41,6 +41,7 @@ var sdkTypes = map[string]reflect.Type{
 	"setup_intent":        reflect.TypeFor[stripe.SetupIntent](),
 	"event":               reflect.TypeFor[stripe.Event](),
 	"webhook_endpoint":    reflect.TypeFor[stripe.WebhookEndpoint](),
+	"account":             reflect.TypeFor[stripe.Account](),
 	"balance":             reflect.TypeFor[stripe.Balance](),
 	"balance_transaction": reflect.TypeFor[stripe.BalanceTransaction](),
 }

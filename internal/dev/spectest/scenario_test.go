@@ -40,7 +40,7 @@ func recordedExchanges(t *testing.T) []exchange {
 	r.errors()
 
 	for _, path := range []string{"/v1/balance", "/v1/events?limit=100", "/v1/payment_intents?limit=100",
-		"/v1/charges?limit=100&expand[]=data.payment_intent",
+		"/v1/charges?limit=100&expand[]=data.payment_intent", "/v1/account",
 		"/v1/refunds", "/v1/disputes", "/v1/payment_intents/search?query=status:'succeeded'&limit=2"} {
 		r.get(path)
 	}
