@@ -100,3 +100,32 @@ func TestRun_ResumesInterruptedScan(t *testing.T) {
 	require.NotEqual(t, first, failed)
 	require.Equal(t, failed, resumed)
 }
+
+// Billing, Payment Links and other installations may use the same account.
+func TestRun_IgnoresOtherUsersOfAccount(t *testing.T) {
+	t.Parallel()
+	f := paymentstest.New(t)
+	for _, owner := range []string{"metadata[installation]=", "metadata[installation]=other&metadata[order_id]=ord_1"} {
+		f.PayInStripe(owner)
+		f.PayInStripe(owner + "&capture_method=manual")
+		f.RefundInStripe(f.PayInStripe(owner), 100)
+		f.DisputeID(f.PayInStripe(owner + "&payment_method=pm_card_createDispute"))
+	}
+
+	var types []string
+	require.NoError(t, f.Gateway.Events(t.Context(), stripe.Range{}, func(e stripe.Event) error {
+		types = append(types, e.Type)
+		require.Regexp(t, `"ignored": ?true`, string(f.Receive(e).Result), e.Type)
+		return nil
+	}))
+	require.Subset(t, types, []string{"payment_intent.succeeded", "charge.refunded", "charge.dispute.created"})
+
+	for _, report := range []reconcile.Report{run(f), compareAll(f)} {
+		require.NoError(t, report.Err())
+		require.Empty(t, report.Refunds)
+		require.Empty(t, report.Disputes)
+	}
+	require.Zero(t, f.Count(`SELECT count(*) FROM outbox_messages`))
+	require.Zero(t, f.Exceptions())
+	f.RequireInvariants()
+}
