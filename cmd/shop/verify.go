@@ -41,7 +41,10 @@ func (*reconcileCmd) Help() string {
 
 func (c *reconcileCmd) Run(ctx context.Context, e *env) error {
 	return e.withDB(ctx, c.DatabaseConfig, func(db *app.DB) error {
-		reconciler := db.Reconciler(c.StripeConfig)
+		reconciler, err := db.Reconciler(ctx, c.StripeConfig)
+		if err != nil {
+			return err
+		}
 		compare := reconciler.Run
 		if c.All {
 			compare = reconciler.All

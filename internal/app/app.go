@@ -6,6 +6,7 @@ package app
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"os"
@@ -21,7 +22,6 @@ import (
 	"shop/internal/orders"
 	"shop/internal/outbox"
 	"shop/internal/payments"
-	"shop/internal/payments/stripe"
 	"shop/internal/platform/fault"
 	"shop/internal/platform/installation"
 	"shop/internal/platform/postgres"
@@ -87,23 +87,13 @@ func (db *DB) Close() {
 	}
 }
 
-func (db *DB) newGateway(c StripeConfig) *stripe.Gateway {
-	return stripe.NewGateway(db.stripeConfig(c))
-}
-
-func (db *DB) stripeConfig(c StripeConfig) stripe.Config {
-	return stripe.Config{
-		SecretKey: c.StripeSecretKey, BaseURL: c.StripeAPIBase, Timeout: c.StripeTimeout,
-		Installation: db.installation.ID,
-	}
-}
-
 // process holds the components that web and worker processes share.
 type process struct {
 	*DB
 	config  Config
 	zone    *time.Location
 	box     *secrets.Box
+	stripe  payments.AccountKey
 	faults  *fault.Dir // nil unless fault injection is enabled
 	queue   *jobs.Queue
 	relay   *outbox.Relay
@@ -143,7 +133,8 @@ func newProcess(ctx context.Context, c Config, role string, log *slog.Logger) (_
 		return nil, err
 	}
 	p.connector.logProblem(ctx, log)
-	if err = p.orders.CheckCatalog(ctx); err == nil {
+	p.stripe = c.accountKey(p.installation, c.AuthenticationTimeout)
+	if err = errors.Join(p.orders.CheckCatalog(ctx), p.checkKeys(ctx)); err == nil {
 		p.queue, err = jobs.NewQueue(p.Pool, p.ops, log)
 	}
 	if err != nil {

@@ -5,13 +5,16 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"slices"
 	"strings"
 	"time"
 
 	"once/oncestripe"
 	"shop/internal/orders"
+	"shop/internal/payments"
 	"shop/internal/payments/stripe"
+	"shop/internal/platform/installation"
 	"shop/internal/platform/postgres"
 	"shop/migrations"
 )
@@ -37,6 +40,7 @@ func Doctor(ctx context.Context, p DoctorParams, out io.Writer) error {
 	d.checkSettings(p.ConfigErr)
 	withTimeout(d.checkDatabase)
 	withTimeout(d.checkStripe)
+	withTimeout(d.checkKeys)
 	withTimeout(d.checkMail)
 	if p.Smoke {
 		d.smoke(ctx)
@@ -52,6 +56,7 @@ type doctor struct {
 	config   WebConfig
 	out      io.Writer
 	failed   int
+	schemaOK bool
 	stripeOK bool
 }
 
@@ -95,6 +100,7 @@ func (d *doctor) checkDatabase(ctx context.Context) {
 		fix = "Run the version that migrated this database, or point DATABASE_URL at an empty one."
 	}
 	if d.report("Database schema", err, fix) {
+		d.schemaOK = true
 		d.report("Catalog", orders.NewStore(pool).CheckCatalog(ctx), "Correct the price in the products table.")
 	}
 }
@@ -112,6 +118,39 @@ func (d *doctor) checkStripe(ctx context.Context) {
 			"If it is restricted, grant the permission that the error names."
 	}
 	d.stripeOK = d.report("Stripe", err, fix)
+}
+
+// checkKeys compares the keys with those that the database has used.
+func (d *doctor) checkKeys(ctx context.Context) {
+	if !d.schemaOK {
+		d.skip("Stripe account and secrets key", "the database checks did not pass")
+		return
+	}
+	db, err := Open(ctx, d.config.DatabaseConfig, "doctor", slog.New(slog.DiscardHandler))
+	if err != nil {
+		d.report("Stripe account and secrets key", err, "Check the database and try again.")
+		return
+	}
+	defer db.Close()
+
+	if d.config.StripeConfig.Validate() != nil {
+		d.skip("Stripe account", "its settings are invalid")
+	} else {
+		err := d.config.accountKey(db.installation, 0).Check(ctx, db.Pool)
+		fix := "Check that this host can reach Stripe with this key."
+		if errors.Is(err, payments.ErrWrongAccount) {
+			fix = "Correct STRIPE_SECRET_KEY and STRIPE_PUBLISHABLE_KEY, or DATABASE_URL."
+		}
+		d.stripeOK = d.report("Stripe account", err, fix) && d.stripeOK
+	}
+
+	box, err := d.config.box()
+	if err != nil {
+		d.skip("Secrets key", "its settings are invalid")
+		return
+	}
+	_, err = installation.CheckSecretsKey(ctx, db.Pool, box)
+	d.report("Secrets key", err, "Correct SHOP_SECRETS_KEY.")
 }
 
 func (d *doctor) gatewayConfig() stripe.Config {

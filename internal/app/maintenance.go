@@ -114,6 +114,10 @@ func (db *DB) Verify(ctx context.Context, c VerifyConfig) (verify.Report, error)
 	if err != nil {
 		return verify.Report{}, err
 	}
+	gateway, err := db.newGateway(ctx, c.StripeConfig)
+	if err != nil {
+		return verify.Report{}, err
+	}
 	if c.Wait > 0 {
 		if _, err := verify.WaitIdle(ctx, db.Pool, c.Wait); err != nil {
 			return verify.Report{}, err
@@ -123,12 +127,16 @@ func (db *DB) Verify(ctx context.Context, c VerifyConfig) (verify.Report, error)
 	logSource := c.StripeConfig
 	logSource.StripeAPIBase = cmp.Or(c.StripeSim, c.StripeAPIBase)
 	return verify.Run(ctx, verify.Sources{
-		Pool: sessions, Provider: db.newGateway(c.StripeConfig), Simulator: logSource.simulator(),
+		Pool: sessions, Provider: gateway, Simulator: logSource.simulator(),
 		InboxURL: c.InboxURL, Since: c.Since, Strict: c.Strict,
 	})
 }
 
-// Reconciler returns a reconciler for the given Stripe account.
-func (db *DB) Reconciler(c StripeConfig) *reconcile.Reconciler {
-	return reconcile.New(db.Pool, db.ops, db.newGateway(c), db.installation, db.log)
+// Reconciler returns a reconciler for the database's Stripe account.
+func (db *DB) Reconciler(ctx context.Context, c StripeConfig) (*reconcile.Reconciler, error) {
+	gateway, err := db.newGateway(ctx, c)
+	if err != nil {
+		return nil, err
+	}
+	return reconcile.New(db.Pool, db.ops, gateway, db.installation, db.log), nil
 }

@@ -20,6 +20,7 @@ import (
 	"shop/internal/jobs"
 	"shop/internal/orders"
 	"shop/internal/payments"
+	"shop/internal/platform/installation"
 	"shop/internal/platform/telemetry/export"
 	"shop/internal/web"
 	"shop/internal/web/admin"
@@ -187,6 +188,7 @@ func RunWeb(ctx context.Context, c WebConfig, experiments weblab.Experiments, lo
 
 	tasks := []task{
 		func(ctx context.Context) error { return Serve(ctx, c.Addr, handler, log) },
+		p.awaitAccount,
 		loop(p.relay.Run),
 		loop(deps.Feed.Run),
 		loop(deps.AdminFeed.Run),
@@ -244,14 +246,13 @@ func (p *process) webDeps(c WebConfig, experiments weblab.Experiments) (web.Deps
 	if err != nil {
 		return web.Deps{}, err
 	}
-	gateway := p.newGateway(c.StripeConfig)
 
 	deps := web.Deps{
 		Pool:      p.Pool,
 		Orders:    p.orders,
 		Ops:       p.ops,
 		Auth:      auth.NewStore(p.Pool).WithBox(p.box),
-		Gateway:   gateway,
+		Gateway:   p.stripe.Gateway,
 		Events:    p.events,
 		Actions:   p.actions,
 		Receipts:  p.newReceipts(nil), // previews only
@@ -287,7 +288,7 @@ func (p *process) reencryptSecrets(ctx context.Context, users *auth.Store) error
 	if totp+endpoints > 0 {
 		p.log.Info("re-encrypted secrets", "totp", totp, "webhook_endpoints", endpoints)
 	}
-	return nil
+	return installation.RecordSecretsKey(ctx, p.Pool, p.box)
 }
 
 const demoEmail = "demo@once.example"

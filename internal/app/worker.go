@@ -8,8 +8,6 @@ import (
 	"shop/internal/jobs"
 	"shop/internal/payments"
 	"shop/internal/payments/reconcile"
-	"shop/internal/payments/stripe"
-	"shop/internal/platform/postgres"
 	"shop/internal/platform/telemetry/export"
 	"shop/internal/receipts"
 	"shop/internal/verify"
@@ -53,10 +51,13 @@ func RunWorker(ctx context.Context, c WorkerConfig, log *slog.Logger) error {
 	// The listener outlives the jobs, so that a draining worker is live but not ready.
 	serving, stopServing := context.WithCancel(context.WithoutCancel(ctx))
 	defer stopServing()
-	tasks := []task{loop(p.relay.Run), p.poolMetrics(), p.stateMetrics(), func(ctx context.Context) error {
-		defer stopServing()
-		return work(ctx)
-	}}
+	tasks := []task{
+		p.awaitAccount, loop(p.relay.Run), p.poolMetrics(), p.stateMetrics(),
+		func(ctx context.Context) error {
+			defer stopServing()
+			return work(ctx)
+		},
+	}
 	if c.Addr != "" {
 		mux := p.healthMux(ctx)
 		export.Register(mux)
@@ -67,14 +68,6 @@ func RunWorker(ctx context.Context, c WorkerConfig, log *slog.Logger) error {
 
 func (p *process) newWorker(ctx context.Context) (task, error) {
 	c := p.config
-	movable, err := postgres.ClockIsMovable(ctx, p.Pool)
-	if err != nil {
-		return nil, err
-	}
-	if movable && c.live() {
-		return nil, errors.New("this database has a movable test clock and cannot be used with a live key")
-	}
-
 	sessions, err := p.sessionPool(ctx)
 	if err != nil {
 		return nil, err
@@ -84,9 +77,7 @@ func (p *process) newWorker(ctx context.Context) (task, error) {
 		return nil, err
 	}
 	sender := receipts.NewSender(transport, c.MailFrom, p.installation)
-	stripeConfig := p.stripeConfig(c.StripeConfig)
-	stripeConfig.AuthenticationTimeout = c.AuthenticationTimeout
-	gateway := stripe.NewGateway(stripeConfig)
+	gateway := p.stripe.Gateway
 	sources := verify.Sources{Pool: sessions, Provider: gateway, InboxURL: c.InboxURL, Simulator: c.simulator()}
 
 	services := jobs.Services{

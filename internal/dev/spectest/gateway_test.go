@@ -78,6 +78,10 @@ func gatewayExchanges(t *testing.T) []exchange {
 	require.NoError(t, g.DisputesOf(ctx, paid, discard))
 	require.NoError(t, g.Events(ctx, period, discard))
 	require.NoError(t, g.CheckAccess(ctx))
+	_, err = g.Account(ctx)
+	require.NoError(t, err)
+	_, err = g.HasIntent(ctx, paid)
+	require.NoError(t, err)
 	g.Probe(ctx)
 	return r.exchanges
 }
@@ -122,6 +126,7 @@ func TestGateway_SendsExpectedParameters(t *testing.T) {
 
 	slices.Sort(got)
 	require.Equal(t, []string{
+		"GET /v1/account",
 		"GET /v1/disputes created limit",
 		"GET /v1/disputes limit payment_intent",
 		"GET /v1/disputes/{id}",

@@ -13,6 +13,7 @@ import (
 	"errors"
 	"net/http"
 	"strconv"
+	"sync/atomic"
 	"time"
 
 	sdk "github.com/stripe/stripe-go/v76"
@@ -49,6 +50,8 @@ type Config struct {
 	Installation string
 	// AuthenticationTimeout is as in oncestripe.Config.
 	AuthenticationTimeout time.Duration
+	// Locked makes every request fail as throttled, without being sent, until [Gateway.Unlock] is called.
+	Locked bool
 }
 
 // Gateway calls the Stripe API. It is safe for concurrent use.
@@ -56,6 +59,8 @@ type Gateway struct {
 	api          *client.API
 	client       *oncestripe.Client
 	requests     oncestripe.Requests
+	unlocked     oncestripe.Requests // ignores locked
+	locked       atomic.Bool
 	pageSize     int64
 	installation string
 	throttle     *throttle
@@ -82,8 +87,10 @@ func NewGateway(c Config) *Gateway {
 	}
 	g.client = oncestripe.New(g.api, &oncestripe.Config{
 		Installation: c.Installation, Timeout: c.Timeout, AuthenticationTimeout: c.AuthenticationTimeout,
-		Around: g.send,
+		Around: g.sendUnlessLocked,
 	})
+	g.locked.Store(c.Locked)
+	g.unlocked = oncestripe.New(g.api, &oncestripe.Config{Timeout: c.Timeout, Around: g.send}).Requests()
 	g.requests = g.client.Requests()
 	return g
 }
@@ -97,6 +104,15 @@ func (g *Gateway) IsForeign(pi PaymentIntent) bool {
 }
 
 var requestTimer = telemetry.NewTimer("stripe_request_duration", "Requests to Stripe. Status 0 means no response.")
+
+func (g *Gateway) sendUnlessLocked(
+	ctx context.Context, request func() (once.CallInfo, *oncestripe.Error),
+) *oncestripe.Error {
+	if g.Locked() {
+		return throttled(time.Second, "Stripe has not yet confirmed the account of the API key")
+	}
+	return g.send(ctx, request)
+}
 
 // send calls request, unless requests are throttled. After a 429, it first waits up to maxPacingWait, which does not
 // count toward the request's timeout.
