@@ -113,6 +113,9 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	if printedHelp {
 		return exitOK
 	}
+	if usage, ok := errors.AsType[*kong.ParseError](err); ok && errors.As(err, new(*app.ConfigError)) {
+		err = cmp.Or(validateAll(usage.Context.Selected().Target), err)
+	}
 	if err != nil {
 		printError(stderr, err)
 		return exitUsage

@@ -39,7 +39,8 @@ const configIntro = "# Configuration\n\n" +
 	"A flag overrides its environment variable. Durations look like `15s` or `1m30s`, booleans are `true` or\n" +
 	"`false`, and lists are comma-separated. An invalid setting ends the command with exit code 2.\n\n" +
 	"To read any variable `NAME` from a file, such as a mounted secret, set `NAME_FILE` to its path. Surrounding\n" +
-	"whitespace is ignored. Setting both is an error.\n"
+	"whitespace is ignored. Setting both is an error.\n\n" +
+	"A live Stripe key [restricts some settings](deployment.md#settings-with-a-live-key).\n"
 
 // Run prints a Markdown table of environment variables per flag group. It reads the parser's model, so the
 // reference cannot drift from the code.

@@ -127,7 +127,8 @@ func TestWorker_RejectsMovableClockWithLiveKey(t *testing.T) {
 	for range 2 {
 		shop(t, exitOK, "migrate --movable-clock")
 	}
-	require.Contains(t, shop(t, exitFailed, "worker --stripe-secret-key=sk_live_x --stripe-api-base="), "live key")
+	setLiveEnv(t)
+	require.Contains(t, shop(t, exitFailed, "worker"), "movable test clock")
 }
 
 // The bulk action starts without a threshold, so only the worker's own setting can reject its item.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"reflect"
+	"slices"
 	"strings"
 
 	"github.com/alecthomas/kong"
@@ -44,17 +45,32 @@ func loadSettings(config any) error {
 			_ = setFlag(flag, flag.Default) // so that validation does not also report the zero value
 		}
 	}
+	return errors.Join(append(errs, validateAll(reflect.ValueOf(config).Elem()))...)
+}
 
-	type validator interface{ Validate() error }
-	root := reflect.ValueOf(config).Elem()
+// validateAll validates an addressable struct and the structs that it embeds. Unlike the parser, it continues after the
+// first that is invalid.
+func validateAll(root reflect.Value) error {
+	parts := []reflect.Value{root}
 	for _, field := range reflect.VisibleFields(root.Type()) {
 		if field.Anonymous && field.IsExported() {
-			if embedded, ok := root.FieldByIndex(field.Index).Interface().(validator); ok {
-				errs = append(errs, embedded.Validate())
-			}
+			parts = append(parts, root.FieldByIndex(field.Index))
 		}
 	}
-	return errors.Join(append(errs, config.(validator).Validate())...)
+
+	var errs []error
+	for _, part := range parts {
+		validator, ok := part.Addr().Interface().(interface{ Validate() error })
+		if !ok {
+			continue
+		}
+		// A promoted method runs twice.
+		err := validator.Validate()
+		if err != nil && !slices.ContainsFunc(errs, func(e error) bool { return e.Error() == err.Error() }) {
+			errs = append(errs, err)
+		}
+	}
+	return errors.Join(errs...)
 }
 
 func loadSetting(flag *kong.Flag) error {

@@ -196,7 +196,7 @@ type SecurityConfig struct {
 
 	DualApprovalAbove Amounts `env:"SHOP_DUAL_APPROVAL_ABOVE" placeholder:"AMOUNTS" help:"Require dual approval above these amounts, such as usd=500.00,jpy=50000, and for unlisted currencies. Users and read-write API keys are then managed only from the CLI."`
 
-	WebhookAllow []netip.Prefix `env:"SHOP_WEBHOOK_ALLOW" placeholder:"CIDR" help:"Private networks that merchant webhooks may reach, on any port and over HTTP."`
+	WebhookAllow []netip.Prefix `env:"SHOP_WEBHOOK_ALLOW" placeholder:"CIDR" help:"Private networks that merchant webhooks may reach, on any port and over HTTP. Not allowed with a live key."`
 }
 
 // Validate checks the settings.
@@ -251,17 +251,14 @@ type Config struct {
 func (c Config) Validate() error {
 	return errors.Join(
 		CheckMin("SHOP_RESPONSE_RETENTION", c.ResponseRetention, 24*time.Hour),
-		check(!c.Demo || !c.live(), "SHOP_DEMO", c.Demo, testModeOnly),
-		check(c.FaultsDir == "" || !c.live(), "SHOP_FAULTS_DIR", c.FaultsDir, testModeOnly),
-		check(len(c.SecretsKey) > 0 || !c.live(),
-			"SHOP_SECRETS_KEY", "", liveRequires+"generate one with openssl rand -base64 32"),
+		c.validateLive(),
 	)
 }
 
 // validateWorker checks the settings that only a process that runs jobs needs.
 func (c Config) validateWorker() error {
 	_, err := c.transport()
-	return errors.Join(err,
+	return errors.Join(err, c.validateLiveMail(),
 		checkShorter("SHOP_LEASE", c.Lease, "SHOP_JOB_TIMEOUT", c.JobTimeout),
 		checkShorter("STRIPE_TIMEOUT", c.StripeTimeout, "SHOP_JOB_TIMEOUT", c.JobTimeout),
 	)

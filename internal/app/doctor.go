@@ -37,7 +37,7 @@ func Doctor(ctx context.Context, p DoctorParams, out io.Writer) error {
 		run(ctx)
 	}
 
-	d.checkSettings(p.ConfigErr)
+	d.report("Configuration", p.ConfigErr, "Correct these variables. `shop config` describes each one.")
 	withTimeout(d.checkDatabase)
 	withTimeout(d.checkStripe)
 	withTimeout(d.checkKeys)
@@ -58,16 +58,6 @@ type doctor struct {
 	failed   int
 	schemaOK bool
 	stripeOK bool
-}
-
-func (d *doctor) checkSettings(err error) {
-	c := d.config
-	if c.StripeSecretKey != "" && strings.HasPrefix(c.StripePublishableKey, "pk_") {
-		err = errors.Join(err, check(strings.HasPrefix(c.StripePublishableKey, "pk_live_") == c.live(),
-			"STRIPE_PUBLISHABLE_KEY", mask(c.StripePublishableKey),
-			"must be in the same mode (test or live) as STRIPE_SECRET_KEY"))
-	}
-	d.report("Configuration", err, "Correct these variables. `shop config` describes each one.")
 }
 
 func (d *doctor) checkDatabase(ctx context.Context) {

@@ -15,6 +15,7 @@ import (
 	"shop/internal/orders"
 	"shop/internal/payments/reconcile"
 	"shop/internal/platform/backoff"
+	"shop/internal/platform/installation"
 	"shop/internal/platform/postgres"
 	"shop/internal/verify"
 	"shop/migrations"
@@ -29,6 +30,8 @@ type MigrateConfig struct {
 
 	Seed         bool `env:"SHOP_SEED" group:"Store" help:"Load the sample catalog after migrating."`
 	MovableClock bool `help:"Install a test clock. Move it with: UPDATE movable_clock.ahead SET by = '25 hours'."`
+
+	StripeSecretKey string `env:"STRIPE_SECRET_KEY" hidden:""` // optional; only its mode matters
 }
 
 // Migrate brings the schema up to date and writes its progress to out. It is idempotent.
@@ -52,6 +55,14 @@ func Migrate(ctx context.Context, c MigrateConfig, out io.Writer) error {
 		return err
 	}
 	fmt.Fprintf(out, "The schema is up to date. Migrations applied: %d.\n", applied)
+
+	binding, err := installation.LoadStripeBinding(ctx, pool)
+	if err != nil {
+		return err
+	}
+	if err := c.validateMode(binding.Live); err != nil {
+		return err
+	}
 
 	if c.MovableClock {
 		if err := postgres.MakeClockMovable(ctx, pool); err != nil {
@@ -106,7 +117,13 @@ type VerifyConfig struct {
 }
 
 // Validate checks the settings.
-func (c VerifyConfig) Validate() error { return checkOptionalOrigin("--stripe-sim", c.StripeSim) }
+func (c VerifyConfig) Validate() error {
+	return errors.Join(
+		checkOptionalOrigin("--stripe-sim", c.StripeSim),
+		check(c.StripeSim == "" || !c.live(), "--stripe-sim", c.StripeSim, testModeOnly),
+		check(c.InboxURL == "" || !c.live(), "SHOP_INBOX_URL", c.InboxURL, testModeOnly),
+	)
+}
 
 // Verify checks the invariants once. Violations are in the report, not the error.
 func (db *DB) Verify(ctx context.Context, c VerifyConfig) (verify.Report, error) {

@@ -12,11 +12,7 @@ import (
 	"shop/internal/platform/money"
 )
 
-const (
-	testModeOnly = "not allowed with a live key; leave it unset"
-	liveRequires = "required with a live key; "
-	expectOrigin = "expected a scheme and host without a path, such as https://example.com"
-)
+const expectOrigin = "expected a scheme and host without a path, such as https://example.com"
 
 // ConfigError reports an invalid setting.
 type ConfigError struct {

@@ -10,6 +10,7 @@ import (
 	"net/netip"
 	"net/url"
 	"slices"
+	"strings"
 	"time"
 
 	"golang.org/x/time/rate"
@@ -56,11 +57,15 @@ func (c WebConfig) Validate() error {
 	errs := []error{
 		checkKey("STRIPE_PUBLISHABLE_KEY", c.StripePublishableKey, "pk_test_", "pk_live_"),
 		checkOptionalOrigin("STRIPE_PUBLIC_URL", c.StripePublicURL),
-		check(c.StripeJSURL == "" || err == nil && script.Host != "" && (!c.live() || script.Host == "js.stripe.com"),
-			"STRIPE_JS_URL", c.StripeJSURL, "expected an absolute URL, which must be on js.stripe.com with a live key"),
+		check(!strings.HasPrefix(c.StripePublishableKey, "pk_") || c.StripeSecretKey == "" ||
+			strings.HasPrefix(c.StripePublishableKey, "pk_live_") == c.live(),
+			"STRIPE_PUBLISHABLE_KEY", mask(c.StripePublishableKey),
+			"must be in the same mode (test or live) as STRIPE_SECRET_KEY"),
+		check(c.StripeJSURL == "" || err == nil && script.Host != "",
+			"STRIPE_JS_URL", c.StripeJSURL, "expected an absolute URL"),
 		check(c.SignInToken == "" || c.Demo,
 			"SHOP_SIGN_IN_TOKEN", mask(c.SignInToken), "allowed only in a demo; create a user with shop user add"),
-		check(len(c.TrustedProxies) > 0 || !c.live(), "SHOP_TRUSTED_PROXIES", "", liveRequires+expectProxies),
+		c.validateLiveWeb(),
 	}
 	for _, secret := range c.StripeWebhookSecret {
 		errs = append(errs, checkKey("STRIPE_WEBHOOK_SECRET", secret, "whsec_"))
