@@ -33,12 +33,11 @@ CREATE FUNCTION reject_audit_change() RETURNS trigger LANGUAGE plpgsql AS $$
 BEGIN
     -- Erasing a customer may remove passages from free text, and change nothing else.
     IF TG_OP = 'UPDATE' AND current_setting('shop.redacting', true) = 'on'
-        AND to_jsonb(NEW) - 'reason' #- '{before,error}' #- '{after,error}' #- '{after,selection}'
-          = to_jsonb(OLD) - 'reason' #- '{before,error}' #- '{after,error}' #- '{after,selection}'
+        AND to_jsonb(NEW) - 'reason' #- '{before,error}' #- '{after,error}'
+          = to_jsonb(OLD) - 'reason' #- '{before,error}' #- '{after,error}'
         AND is_redaction(OLD.reason, NEW.reason)
         AND is_redaction(OLD.before ->> 'error', NEW.before ->> 'error')
         AND is_redaction(OLD.after ->> 'error', NEW.after ->> 'error')
-        AND is_redaction(OLD.after ->> 'selection', NEW.after ->> 'selection')
     THEN
         RETURN NEW;
     END IF;

@@ -109,7 +109,8 @@ func TestErase_SparesOtherCustomersAndWorkInFlight(t *testing.T) {
 	require.Contains(t, s.fail("customer", "erase", "al@example.com", "--yes"), "order 1001 has the state authorized")
 
 	s.run("capture", erased, "--all", "--reason", "for Ada")
-	s.run("refund", other, "--amount", "1.00", "--reason", "Ada is sal@example.com, not al@example.com")
+	s.post("r", "/charges/"+s.payment(other, "public_id")+"/refunds",
+		`{"amount":100,"reason":"Ada is not al@example.com of `+erased+`"}`)
 	s.waitIdle()
 	require.Contains(t, s.fail("customer", "erase", "al@example.com"), "--yes")
 	s.signIn("operator")
@@ -136,7 +137,8 @@ func TestErase_SparesOtherCustomersAndWorkInFlight(t *testing.T) {
 	require.Contains(t, s.fail("customer", "erase", "sal@example.com", "--yes"),
 		"order 1002 has a pending receipt-email operation")
 	require.Equal(t, "Ada sal@example.com", s.query(`SELECT name || ' ' || email FROM orders WHERE email <> ''`))
-	require.Equal(t, "Ada is sal@example.com, not [erased]", s.query(`SELECT reason FROM refunds`))
+	require.Equal(t, "Ada is not al@example.com of "+erased, s.query(`SELECT reason FROM refunds`))
+	require.Equal(t, "r", s.query(`SELECT identity ->> 'key' FROM operations WHERE result ->> 'body' ~ 'Ada is not'`))
 	require.Equal(t, "for [erased]", s.query(`SELECT reason FROM captures`))
 	require.Equal(t, "sal", s.query(`SELECT identity ->> 'key' FROM operations WHERE result ->> 'body' ~ '"Ada"'`))
 }

@@ -40,15 +40,15 @@ func withoutPersonalData(body []byte) []byte {
 	}
 }
 
-// Erase removes the buyer of the given orders from free text, and deletes the IP addresses of their card attempts.
-func Erase(ctx context.Context, tx pgx.Tx, buyer redact.Person, orderIDs []int64) error {
+// Erase removes the buyer of an order from its free text, and deletes the IP addresses of its card attempts.
+func Erase(ctx context.Context, tx pgx.Tx, buyer redact.Person, orderID int64) error {
 	_, err := tx.Exec(ctx, `
 		DELETE FROM card_attempts
-		WHERE order_public_id IN (SELECT public_id FROM orders WHERE id = ANY($1))`, orderIDs)
+		WHERE order_public_id = (SELECT public_id FROM orders WHERE id = $1)`, orderID)
 	if err != nil {
-		return fmt.Errorf("deleting the card attempts of orders %v: %w", orderIDs, err)
+		return fmt.Errorf("deleting the card attempts of order %d: %w", orderID, err)
 	}
-	return buyer.Update(ctx, tx, orderIDs,
-		redact.Table{Name: "refunds", Columns: []string{"reason"}, Own: `order_id = ANY($1)`, Others: "true"},
-		redact.Table{Name: "captures", Columns: []string{"reason"}, Own: `order_id = ANY($1)`, Others: "true"})
+	return buyer.Update(ctx, tx, orderID,
+		redact.Table{Name: "refunds", Columns: []string{"reason"}, Where: `order_id = $1`},
+		redact.Table{Name: "captures", Columns: []string{"reason"}, Where: `order_id = $1`})
 }

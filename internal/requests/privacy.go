@@ -1,11 +1,14 @@
 package requests
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/json"
 	"fmt"
+	"path"
 	"regexp"
+	"slices"
 
 	"github.com/jackc/pgx/v5"
 
@@ -57,27 +60,32 @@ func (s *Store) eraseLike(original, body []byte) (masked []byte, erased bool) {
 	return masked, erased && err == nil
 }
 
-// Erase removes the hashes of private fields from each request whose response mentions one of ids, and rewrites the
-// response body of API requests. A retry is still recognized, and receives the new body.
-func Erase(ctx context.Context, tx pgx.Tx, ids []string, rewrite func(body string) (string, error)) error {
+// Erase removes the hashes of private fields from the requests about the orders with the given public IDs, and rewrites
+// the response body of API requests. A retry is still recognized, and receives the new body.
+func Erase(ctx context.Context, tx pgx.Tx, ids []string, rewrite func(id, body string) (string, error)) error {
 	commands := onceadmin.NewCommands(tx)
 	ops, err := commands.LockResults(ctx, []string{RequestKind, FormKind}, ids)
 	if err != nil {
 		return err
 	}
 	for _, op := range ops {
-		params := hashedValue.ReplaceAll(op.Params, []byte("${1}"+erasedValue))
-		if err := commands.ReplaceParams(ctx, op.Key, json.RawMessage(params)); err != nil {
-			return err
-		}
-		if op.Kind != RequestKind {
-			continue
-		}
 		var response oncehttp.Response
 		if err := json.Unmarshal(op.Result, &response); err != nil {
 			return fmt.Errorf("decoding the stored response of %s: %w", op.Key, err)
 		}
-		if response.Body, err = rewrite(response.Body); err != nil {
+		id := subjectOf(response)
+		if !slices.Contains(ids, id) && op.Succeeded() {
+			continue // it only quotes an ID; a refusal has no other way to refer to an order
+		}
+
+		params := hashedValue.ReplaceAll(op.Params, []byte("${1}"+erasedValue))
+		if err := commands.ReplaceParams(ctx, op.Key, json.RawMessage(params)); err != nil {
+			return err
+		}
+		if op.Kind != RequestKind || !op.Succeeded() {
+			continue
+		}
+		if response.Body, err = rewrite(id, response.Body); err != nil {
 			return fmt.Errorf("rewriting the stored response of %s: %w", op.Key, err)
 		}
 		if _, err := commands.SwapResult(ctx, op.Key, op.Result, response); err != nil {
@@ -85,4 +93,11 @@ func Erase(ctx context.Context, tx pgx.Tx, ids []string, rewrite func(body strin
 		}
 	}
 	return nil
+}
+
+// subjectOf returns the ID of the order that a successful response is about, or else that of its object.
+func subjectOf(r oncehttp.Response) string {
+	var object struct{ ID, Order string }
+	_ = json.Unmarshal([]byte(r.Body), &object) // a form's response is only a redirect
+	return path.Base(cmp.Or(object.Order, object.ID, r.Location))
 }

@@ -218,11 +218,10 @@ func (c Commands) Purge(ctx context.Context, kind string, age time.Duration, lim
 	return int(tag.RowsAffected()), nil
 }
 
-// RedactParams are the parameters of [Commands.Redact]. The patterns are PostgreSQL regular expressions.
+// RedactParams are the parameters of [Commands.Redact]. Pattern is a PostgreSQL regular expression.
 type RedactParams struct {
 	Keys        []once.Key
 	Pattern     string // replaced in the errors of those operations, and in the reasons for actions on them
-	Elsewhere   string // replaced in the reasons for actions on all other operations; optional
 	Replacement string
 }
 
@@ -231,19 +230,16 @@ type RedactParams struct {
 func (c Commands) Redact(ctx context.Context, p RedactParams) error {
 	const replaceMember = `
 		UPDATE operation_events
-		SET detail = jsonb_set(detail, '{%[1]s}', to_jsonb(regexp_replace(detail ->> '%[1]s', %[2]s, @with, 'g')))
-		WHERE %[3]s AND detail ->> '%[1]s' ~ %[2]s`
+		SET detail = jsonb_set(detail, '{%[1]s}', to_jsonb(regexp_replace(detail ->> '%[1]s', @pattern, @with, 'g')))
+		WHERE %[2]s AND detail ->> '%[1]s' ~ @pattern`
 	const own, action = `op_key = ANY(@keys)`, `type = 'operator_action'` // in other events, the reason is a code
 	for _, sql := range []string{
 		`UPDATE operations SET error = regexp_replace(error, @pattern, @with, 'g')
 		WHERE ` + own + ` AND error ~ @pattern`,
-		fmt.Sprintf(replaceMember, "error", "@pattern", own),
-		fmt.Sprintf(replaceMember, "reason", "@pattern", own+" AND "+action),
-		fmt.Sprintf(replaceMember, "reason", "nullif(@elsewhere, '')", action),
+		fmt.Sprintf(replaceMember, "error", own),
+		fmt.Sprintf(replaceMember, "reason", own+" AND "+action),
 	} {
-		args := pgx.NamedArgs{
-			"keys": texts(p.Keys), "pattern": p.Pattern, "elsewhere": p.Elsewhere, "with": p.Replacement,
-		}
+		args := pgx.NamedArgs{"keys": texts(p.Keys), "pattern": p.Pattern, "with": p.Replacement}
 		if _, err := c.db.Exec(ctx, sql, args); err != nil {
 			return fmt.Errorf("redacting operations: %w", err)
 		}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -74,12 +75,12 @@ func Erase(ctx context.Context, tx pgx.Tx, r Erasure) (Result, error) {
 
 // customer is everything that belongs to one email address.
 type customer struct {
-	person             redact.Person
+	orders             []orders.Order
 	ids                []int64 // of orders
 	numbers, publicIDs []string
-	unshipped          []string // order numbers
-	keys               []once.Key
-	inFlight           []string // descriptions
+	unshipped          []string             // order numbers
+	keys               map[int64][]once.Key // by order
+	inFlight           []string             // descriptions
 }
 
 // lockCustomer locks a customer's orders. New payment work needs that lock, and an email planned meanwhile waits for
@@ -90,19 +91,14 @@ func lockCustomer(ctx context.Context, tx pgx.Tx, email string) (c customer, err
 		return c, cmp.Or(err, ErrNoCustomer)
 	}
 
-	var details []string
+	c.orders, c.keys = found, map[int64][]once.Key{}
 	for _, o := range found {
 		c.ids, c.numbers = append(c.ids, o.ID), append(c.numbers, o.SubjectID())
 		c.publicIDs = append(c.publicIDs, o.PublicID)
-		details = append(append(details, o.Name), nameParts.FindAllString(o.Name, -1)...)
-		if a := o.Address; a != nil {
-			details = append(details, a.Line1, a.Line2, a.City, a.PostalCode)
-		}
 		if err := c.addWork(ctx, tx, o); err != nil {
 			return c, err
 		}
 	}
-	c.person = redact.NewPerson(found[0].Email, details...)
 	c.unshipped, err = orders.Numbers(ctx, tx, orders.Filter{
 		Email: found[0].Email, State: orders.Paid, Unshipped: true, Limit: len(found),
 	})
@@ -110,6 +106,16 @@ func lockCustomer(ctx context.Context, tx pgx.Tx, email string) (c customer, err
 }
 
 var nameParts = regexp.MustCompile(`[\pL\pM]{2,}`)
+
+// buyerOf returns what to remove from the text about one order. The details of the customer's other orders do not
+// count: anyone can place one under the same email, with an address that quotes the text that they want gone.
+func buyerOf(o orders.Order) redact.Person {
+	details := append([]string{o.Name}, nameParts.FindAllString(o.Name, -1)...)
+	if a := o.Address; a != nil {
+		details = append(details, a.Line1, a.Line2, a.City, a.PostalCode)
+	}
+	return redact.NewPerson(o.Email, details...)
+}
 
 // syncTopics do not hold up an erasure. Stripe's events cause them at any time, and they use no personal data.
 var syncTopics = []outbox.Topic{
@@ -136,7 +142,7 @@ func (c *customer) addWork(ctx context.Context, tx pgx.Tx, o orders.Order) error
 	ops, err := onceadmin.NewQueries(tx).List(ctx,
 		onceadmin.Filter{SubjectType: orders.SubjectType, SubjectIDs: []string{o.SubjectID()}})
 	for _, op := range ops {
-		c.keys = append(c.keys, op.Key)
+		c.keys[o.ID] = append(c.keys[o.ID], op.Key)
 		if op.State != once.Done {
 			c.inFlight = append(c.inFlight, fmt.Sprintf("order %d has a %s %s operation", o.ID, op.State, op.Kind))
 		}
@@ -163,49 +169,67 @@ func (c *customer) erase(ctx context.Context, tx pgx.Tx) error {
 	if err := receipts.Erase(ctx, tx, c.ids); err != nil {
 		return err
 	}
-	if err := payments.Erase(ctx, tx, c.person, c.ids); err != nil {
-		return err
+	for _, o := range c.orders {
+		if err := c.redactOrder(ctx, tx, o); err != nil {
+			return err
+		}
 	}
-	mentions := onceadmin.RedactParams{Keys: c.keys, Replacement: "[erased]"}
-	mentions.Pattern, mentions.Elsewhere = c.person.Patterns()
-	if err := onceadmin.NewCommands(tx).Redact(ctx, mentions); err != nil {
-		return err
-	}
-	if err := c.redactActions(ctx, tx); err != nil {
-		return err
-	}
-	err := requests.Erase(ctx, tx, c.publicIDs,
-		func(body string) (string, error) { return c.redactResponse(ctx, tx, body) })
+	err := requests.Erase(ctx, tx, c.publicIDs, func(orderID, body string) (string, error) {
+		return redactResponse(ctx, tx, buyerOf(c.orders[slices.Index(c.publicIDs, orderID)]), body)
+	})
 	if err != nil {
 		return err
 	}
 	return orders.EraseBuyer(ctx, tx, c.ids) // last, because releasing stock locks products that others are buying
 }
 
-// redactActions covers approvals, bulk actions and the audit log.
-func (c *customer) redactActions(ctx context.Context, tx pgx.Tx) error {
-	var bulkIDs []string
-	err := tx.QueryRow(ctx, `SELECT ARRAY(SELECT DISTINCT bulk_id FROM bulk_items WHERE op_key = ANY($1))`, c.keys).
-		Scan(&bulkIDs)
-	if err != nil {
-		return fmt.Errorf("finding a customer's bulk actions: %w", err)
+// redactOrder removes the buyer from the free text of the records that refer to o.
+func (c *customer) redactOrder(ctx context.Context, tx pgx.Tx, o orders.Order) error {
+	buyer := buyerOf(o)
+	if err := payments.Erase(ctx, tx, buyer, o.ID); err != nil {
+		return err
 	}
-
-	subjects := slices.Concat(c.numbers, bulkIDs)
-	err = c.person.Update(ctx, tx, subjects, redact.Table{
-		Name: "approval_requests", Columns: []string{"reason", "decision"}, Own: `subject_id = ANY($1)`, Others: "true",
-	}, redact.Table{
-		Name: "bulk_actions", Columns: []string{"reason", "selection", "filter.Error"},
-		Own: `id = ANY($1)`, Others: "true",
+	mentions := onceadmin.RedactParams{Keys: c.keys[o.ID], Pattern: buyer.Pattern(), Replacement: "[erased]"}
+	if err := onceadmin.NewCommands(tx).Redact(ctx, mentions); err != nil {
+		return err
+	}
+	err := buyer.Update(ctx, tx, o.SubjectID(), redact.Table{
+		Name: "approval_requests", Columns: []string{"reason", "decision"},
+		Where: `subject_type = 'order' AND subject_id = $1`,
 	})
 	if err != nil {
 		return err
 	}
-	return audit.Redact(ctx, tx, c.person, subjects)
+	if err := audit.Redact(ctx, tx, buyer, orders.SubjectType, o.SubjectID()); err != nil {
+		return err
+	}
+	return c.redactBulkActions(ctx, tx, o)
 }
 
-// redactResponse changes a stored API response about one of the orders to match the erased records.
-func (c *customer) redactResponse(ctx context.Context, tx pgx.Tx, body string) (_ string, err error) {
+// redactBulkActions covers the bulk actions that include o, unless they also include anything but the customer's.
+func (c *customer) redactBulkActions(ctx context.Context, tx pgx.Tx, o orders.Order) error {
+	var ids []string
+	err := tx.QueryRow(ctx, `
+		SELECT ARRAY(
+			SELECT id
+			FROM bulk_actions b
+			WHERE EXISTS (SELECT FROM bulk_items WHERE bulk_id = b.id AND op_key = ANY($1))
+				AND NOT EXISTS (SELECT FROM bulk_items WHERE bulk_id = b.id AND op_key <> ALL($2))
+		)`, c.keys[o.ID], slices.Concat(slices.Collect(maps.Values(c.keys))...)).Scan(&ids)
+	if err != nil {
+		return fmt.Errorf("finding the bulk actions of order %d: %w", o.ID, err)
+	}
+	err = buyerOf(o).Update(ctx, tx, ids, redact.Table{
+		Name: "bulk_actions", Columns: []string{"reason", "selection", "filter.Error"}, Where: `id = ANY($1)`,
+	})
+	if err != nil {
+		return err
+	}
+	return audit.Redact(ctx, tx, buyerOf(o), BulkSubjectType, ids...)
+}
+
+// redactResponse changes a stored API response about one of buyer's orders to match the erased records.
+func redactResponse(ctx context.Context, tx pgx.Tx, buyer redact.Person, body string) (_ string, err error) {
 	var object map[string]any // numbers in the API are below 2^53, so they stay exact
 	if err := json.Unmarshal([]byte(body), &object); err != nil {
 		return "", err
@@ -215,7 +239,7 @@ func (c *customer) redactResponse(ctx context.Context, tx pgx.Tx, body string) (
 	}
 	delete(object, "shipping_address")
 	if reason, ok := object["reason"].(string); ok {
-		if object["reason"], err = c.person.Text(ctx, tx, reason); err != nil {
+		if object["reason"], err = buyer.Text(ctx, tx, reason); err != nil {
 			return "", err
 		}
 	}

@@ -7,8 +7,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"shop/internal/backoffice/actions"
+	"shop/internal/backoffice/auth"
 	"shop/internal/orders"
 )
+
+var root = auth.Actor{ID: "usr_root", Name: "Root", Role: auth.Admin}
 
 func TestErasure_WarnsOnlyAboutOrdersThatCanStillShip(t *testing.T) {
 	t.Parallel()
@@ -28,4 +31,28 @@ func TestErasure_WarnsOnlyAboutOrdersThatCanStillShip(t *testing.T) {
 	action, err = actions.DescribeErasure(t.Context(), f.Pool, shipped.Email)
 	require.NoError(t, err)
 	require.Empty(t, action.Warning)
+}
+
+func TestErase_CannotBlankTextThatAnAddressQuotes(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	earlier, planted, other := f.Paid(), f.Paid(), f.Paid()
+	f.Exec(`UPDATE orders SET shipping_address = '{"line1": "ticket 4711", "line2": "ok"}' WHERE id = $1`, planted.ID)
+	f.Exec(`UPDATE orders SET email = 'other@example.com' WHERE id = $1`, other.ID)
+
+	f.perform(request(actions.Replay, chargeOf(earlier)))
+	mention := request(actions.Replay, chargeOf(other))
+	mention.Reason = planted.Email
+	f.perform(mention)
+	f.requireRun(f.startBulk(actions.Replay, chargeOf(planted), chargeOf(other)), states{"done": 2})
+	f.Exec(`UPDATE outbox_messages SET dispatched_at = now()`)
+
+	f.InTx(func(tx pgx.Tx) error {
+		_, err := actions.Erase(t.Context(), tx,
+			actions.Erasure{Email: planted.Email, Actor: root, Reason: "asked", Confirmed: true})
+		return err
+	})
+	require.Equal(t, 1, f.audited(`reason = '[erased]' AND subject_id = $1`, planted.SubjectID()))
+	require.Equal(t, 1, f.audited(`reason ~ 'erased'`))
+	require.Zero(t, f.Count(`SELECT count(*) FROM bulk_actions WHERE reason ~ 'erased'`))
 }

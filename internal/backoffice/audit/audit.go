@@ -80,16 +80,22 @@ func Append(ctx context.Context, tx pgx.Tx, e Entry) (id int64, err error) {
 	return id, nil
 }
 
-// Redact removes a person from the free text of entries about the given orders and bulk actions, and their email
-// address from that of all entries. The table's trigger rejects changes to anything else.
-func Redact(ctx context.Context, tx pgx.Tx, p redact.Person, subjectIDs []string) error {
+// Redact removes a person from the free text of the entries about the given subjects. The table's trigger rejects
+// changes to anything else.
+func Redact(ctx context.Context, tx pgx.Tx, p redact.Person, subjectType string, subjectIDs ...string) error {
 	if _, err := tx.Exec(ctx, `SET LOCAL shop.redacting = on`); err != nil {
 		return fmt.Errorf("redacting the audit log: %w", err)
 	}
-	return p.Update(ctx, tx, subjectIDs, redact.Table{
-		Name: "audit_entries", Columns: []string{"reason", "before.error", "after.error", "after.selection"},
-		Own: `subject_type IN ('order', 'bulk') AND subject_id = ANY($1)`, Others: "true",
-	})
+	for _, id := range subjectIDs {
+		err := p.Update(ctx, tx, []string{subjectType, id}, redact.Table{
+			Name: "audit_entries", Columns: []string{"reason", "before.error", "after.error"},
+			Where: `subject_type = ($1::text[])[1] AND subject_id = $1[2]`,
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // Get returns the entry with the given ID, or ErrNotFound.

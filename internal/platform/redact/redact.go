@@ -1,11 +1,9 @@
 // Package redact removes mentions of a person from free text in the database.
 //
-// An email address identifies one person, so it is replaced in any row. A name or a street does not, so it is replaced
-// only in that person's own rows. Matches are whole words and ignore case.
+// Rows are selected by reference, never by their text. Within a row, matches are whole words and ignore case.
 package redact
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"net/url"
@@ -18,23 +16,20 @@ import (
 )
 
 // Person describes the text to remove.
-type Person struct{ email, all string } // PostgreSQL regular expressions
+type Person struct{ pattern string }
 
 // NewPerson returns a Person with an email address and other details, such as names. Empty details are ignored.
 func NewPerson(email string, details ...string) Person {
 	const letter = `[0-9A-Za-z\u00c0-\u052f]` // Latin, Greek and Cyrillic; other scripts may not separate words
-	p := Person{
-		email: `(?<![\w.+-]|\w')` + anyOf(email, url.QueryEscape(email)) + `(?![.-]?[0-9A-Za-z])`,
-	}
-	p.all = p.email
+	pattern := `(?<![\w.+-]|\w')` + anyOf(email, url.QueryEscape(email)) + `(?![.-]?[0-9A-Za-z])`
 	if words := anyOf(details...); words != anyOf() {
-		p.all += `|(?<!` + letter + `)` + words + `(?!` + letter + `)`
+		pattern += `|(?<!` + letter + `)` + words + `(?!` + letter + `)`
 	}
-	return p
+	return Person{pattern}
 }
 
-// Patterns returns the PostgreSQL regular expressions for p's own rows and for all others.
-func (p Person) Patterns() (own, others string) { return p.all, p.email }
+// Pattern returns the PostgreSQL regular expression that matches mentions of p.
+func (p Person) Pattern() string { return p.pattern }
 
 // anyOf matches the non-empty texts. It spells out each case, because PostgreSQL's case folding depends on the locale.
 func anyOf(texts ...string) string {
@@ -59,14 +54,12 @@ func anyOf(texts ...string) string {
 type Table struct {
 	Name    string
 	Columns []string // text columns, or string members of jsonb columns as "column.member"
-	Own     string   // selects the person's own rows by $1
-	Others  string   // selects other rows to search for the email address; default none
+	Where   string   // selects the rows by $1
 }
 
-// Update replaces mentions of p in the tables with "[erased]". ids is the value of $1.
-func (p Person) Update(ctx context.Context, db postgres.DB, ids any, tables ...Table) error {
+// Update replaces mentions of p in the tables with "[erased]". id is the value of $1.
+func (p Person) Update(ctx context.Context, db postgres.DB, id any, tables ...Table) error {
 	for _, t := range tables {
-		pattern := `CASE WHEN ` + t.Own + ` THEN $2 ELSE $3 END`
 		for _, path := range t.Columns {
 			column, member, isJSON := strings.Cut(path, ".")
 			text, value := column, "%s"
@@ -75,8 +68,8 @@ func (p Person) Update(ctx context.Context, db postgres.DB, ids any, tables ...T
 			}
 			_, err := db.Exec(ctx, `
 				UPDATE `+t.Name+`
-				SET `+column+` = `+fmt.Sprintf(value, replace(text, pattern))+`
-				WHERE (`+t.Own+` OR `+cmp.Or(t.Others, "false")+`) AND `+text+` ~ `+pattern, ids, p.all, p.email)
+				SET `+column+` = `+fmt.Sprintf(value, replace(text, "$2"))+`
+				WHERE (`+t.Where+`) AND `+text+` ~ $2`, id, p.pattern)
 			if err != nil {
 				return fmt.Errorf("redacting %s.%s: %w", t.Name, path, err)
 			}
@@ -85,9 +78,9 @@ func (p Person) Update(ctx context.Context, db postgres.DB, ids any, tables ...T
 	return nil
 }
 
-// Text returns what Update would make of text in one of p's own rows.
+// Text returns what Update would make of text.
 func (p Person) Text(ctx context.Context, db postgres.DB, text string) (string, error) {
-	if err := db.QueryRow(ctx, `SELECT `+replace("$1", "$2"), text, p.all).Scan(&text); err != nil {
+	if err := db.QueryRow(ctx, `SELECT `+replace("$1", "$2"), text, p.pattern).Scan(&text); err != nil {
 		return "", fmt.Errorf("redacting text: %w", err)
 	}
 	return text, nil

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -78,6 +79,9 @@ func (a *Admin) planBulk(c *gin.Context, id string) error {
 	return httpx.SeeOther(c, bulkURL(id))
 }
 
+// emailValue matches a query value with an email address, which erasure could not find in a bulk action without items.
+var emailValue = regexp.MustCompile(`[^&=]*(@|%40)[^&]*`)
+
 // bulkSelection returns parameters with Filter and Selection set.
 func (a *Admin) bulkSelection(ctx context.Context, form url.Values) (p actions.BulkParams, err error) {
 	if form.Get("scope") == "selected" {
@@ -90,6 +94,7 @@ func (a *Admin) bulkSelection(ctx context.Context, form url.Values) (p actions.B
 
 	p.Selection = "All operations except handled Stripe events."
 	if filter := form.Get("filter"); filter != "" {
+		filter = emailValue.ReplaceAllString(filter, "[email]")
 		p.Selection = "Operations matching " + strings.ReplaceAll(filter, "&", ", ") + "."
 	}
 	p.Filter, err = a.parseBulkFilter(ctx, form.Get("filter"), "")
