@@ -44,7 +44,7 @@ CREATE TABLE orders (
     -- The order number. A restore can reissue it, so operation identities use public_id instead.
     id              bigint GENERATED ALWAYS AS IDENTITY (START WITH 1001) PRIMARY KEY,
     public_id       text NOT NULL UNIQUE CHECK (public_id ~ '^ord_[0-9a-z]{26}$'),
-    checkout_token  text, -- of the form that placed the order; NULL for API orders
+    checkout_token  text, -- hash of the token of the form that placed the order; NULL for API orders
     merchant        text NOT NULL DEFAULT 'store' CHECK (merchant <> ''),
     email           text NOT NULL,
     name            text NOT NULL,

@@ -1,6 +1,7 @@
 package restore
 
 import (
+	"crypto/sha256"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -14,6 +15,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"once/onceadmin"
 	"shop/internal/app"
 	"shop/internal/backoffice/actions"
 	"shop/internal/platform/postgres"
@@ -26,12 +28,14 @@ func TestErase_RemovesTheCustomerFromBackups(t *testing.T) {
 		email, name = "Zoe.Quill+shop@example.com", `Zoë "paid" O'Marchbanks <\>`
 		reason      = "Ms. O'MARCHBANKS (zoe.quill+shop@example.com) of 9 Larkspur Lane called"
 	)
+	var seeds string // a pattern for the values that, with the email, lead to an order's ID
 	dumped := func() []string {
 		s.runPostgresTool("pg_dump", "--file", s.dumpFile, s.databaseURL)
 		dump, err := os.ReadFile(s.dumpFile)
 		require.NoError(t, err)
-		return regexp.MustCompile(`(?i).*(zoe\.quill|zoë|marchbanks|larkspur|203\.0\.113|"email": ?"sha256).*`).
-			FindAllString(string(dump), -1)
+		guess := fmt.Sprintf("%x", sha256.Sum256([]byte(strings.ToLower(email))))
+		return regexp.MustCompile(`(?i).*(zoe\.quill|zoë|marchbanks|larkspur|203\.0\.113|"email": ?"hmac|"sha256:|`+
+			guess+`|`+seeds+`).*`).FindAllString(string(dump), -1)
 	}
 	order := func(key, card string) string {
 		return s.post(key, "/orders", fmt.Sprintf(`{"email":%q,"name":%q,"payment_method":%q,
@@ -45,6 +49,7 @@ func TestErase_RemovesTheCustomerFromBackups(t *testing.T) {
 	paid := order("a", "pm_card_visa")
 	refunds := "/charges/" + s.payment(paid, "public_id") + "/refunds"
 	s.body(s.browser.PostForm(s.url+"/cart/items", url.Values{"sku": {"wall-clock"}, "quantity": {"1"}}))
+	cartVersion := s.query(`SELECT version FROM carts`)
 	checkOut := s.form("/checkout", url.Values{
 		"name": {name}, "email": {strings.ToUpper(email)}, "payment_method": {"pm_card_visa"},
 		"line1": {"9 Larkspur Lane"}, "city": {"Dublin"}, "country": {"IE"},
@@ -53,7 +58,7 @@ func TestErase_RemovesTheCustomerFromBackups(t *testing.T) {
 		checkOut(http.StatusOK)
 		s.run("resend", paid, "--reason", reason)
 		return []string{
-			order("a", "pm_card_visa"), order("b", "pm_card_chargeDeclined"),
+			order("a", "pm_card_visa"), order("b-"+email, "pm_card_chargeDeclined"),
 			s.post("r", refunds, fmt.Sprintf(`{"amount":500,"reason":%q}`, reason)),
 		}
 	}
@@ -61,6 +66,9 @@ func TestErase_RemovesTheCustomerFromBackups(t *testing.T) {
 	s.post("s", "/orders/"+paid+"/shipments", `{}`)
 	s.waitIdle()
 
+	seeds = cartVersion + "|" + s.query(`SELECT op_key FROM operations WHERE identity ->> 'endpoint' ~ 'checkout'`)
+
+	s.form("/admin/sign-in", url.Values{"email": {email}, "password": {"guess"}})(http.StatusUnauthorized)
 	s.signIn("admin")
 	bulk := actions.NewBulkID()
 	s.body(s.browser.PostForm(s.url+"/admin/bulk", url.Values{
@@ -99,6 +107,19 @@ func TestErase_RemovesTheCustomerFromBackups(t *testing.T) {
 	require.Equal(t, "Ms. O'[erased] ([erased]) of [erased] called",
 		s.query(`SELECT reason FROM audit_entries WHERE action = 'erase_customer'`))
 	require.Empty(t, dumped())
+}
+
+func TestErase_LeavesNoFingerprintOnAnExpiredKey(t *testing.T) {
+	s := newShop(t)
+	id := s.order("al", "automatic")
+	s.waitIdle()
+	require.NoError(t, postgres.MoveClock(t.Context(), s.pool, 26*time.Hour))
+	_, err := onceadmin.NewCommands(s.pool).PurgeExpired(t.Context(), 25*time.Hour, 10)
+	require.NoError(t, err)
+	s.run("customer", "erase", "al@example.com", "--yes")
+
+	require.Equal(t, fmt.Sprintf("{} %x /api/v1/orders/%s", sha256.Sum256([]byte("{}")), id), s.query(`
+		SELECT concat_ws(' ', params, fingerprint, result, location) FROM operations WHERE kind = 'http-request'`))
 }
 
 func TestErase_SparesOtherCustomersAndWorkInFlight(t *testing.T) {

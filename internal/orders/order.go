@@ -6,6 +6,7 @@ package orders
 
 import (
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"strconv"
@@ -77,7 +78,16 @@ func GetForMerchant(ctx context.Context, db postgres.DB, merchant, publicID stri
 
 // OrderByCheckoutToken returns the order that a checkout form placed.
 func (s *Store) OrderByCheckoutToken(ctx context.Context, token string) (Order, error) {
-	return getWithLines(ctx, s.pool, "checkout_token = $1", token)
+	return getWithLines(ctx, s.pool, "checkout_token = $1", hashToken(token))
+}
+
+// hashToken returns a checkout token as it is stored. With the token itself, a copy of the database would suffice to
+// derive an order's ID from a guessed email, even after erasure.
+func hashToken(token string) string {
+	if token == "" {
+		return ""
+	}
+	return fmt.Sprintf("%x", sha256.Sum256([]byte(token)))
 }
 
 // OrderByID returns the order with the given number.

@@ -88,7 +88,11 @@ func (s *Store) PlaceCart(ctx context.Context, tx pgx.Tx, c Checkout) (Order, er
 		return Order{}, err
 	}
 
-	if _, err := tx.Exec(ctx, `DELETE FROM cart_lines WHERE cart_id = $1`, c.CartID); err != nil {
+	// The old version is part of the checkout token, which must not be kept; see hashToken.
+	_, err = tx.Exec(ctx, `
+		WITH emptied AS (DELETE FROM cart_lines WHERE cart_id = $1)
+		UPDATE carts SET version = $2 WHERE id = $1`, c.CartID, NewToken())
+	if err != nil {
 		return Order{}, fmt.Errorf("emptying a cart: %w", err)
 	}
 	return place(ctx, tx, Request{PublicID: c.PublicID, Buyer: buyer, Payment: c.Payment}, cart)
@@ -199,7 +203,8 @@ func insertOrder(ctx context.Context, tx pgx.Tx, r Request, cart Cart) (Order, e
 		)
 		SELECT `+columnsWithoutLines+` FROM placed`,
 		pgx.NamedArgs{
-			"public_id": r.PublicID, "merchant": cmp.Or(r.Merchant, DefaultMerchant), "token": cart.CheckoutToken,
+			"public_id": r.PublicID, "merchant": cmp.Or(r.Merchant, DefaultMerchant),
+			"token": hashToken(cart.CheckoutToken),
 			"email": r.Buyer.Email, "name": r.Buyer.Name, "currency": cart.Total.Currency, "total": cart.Total.Amount,
 			"skus": skus, "names": names, "prices": prices, "quantities": quantities, "address": r.Buyer.Address,
 		})

@@ -3,12 +3,12 @@ package requests
 import (
 	"cmp"
 	"context"
-	"crypto/sha256"
 	"encoding/json"
 	"fmt"
 	"path"
 	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/jackc/pgx/v5"
 
@@ -19,10 +19,24 @@ import (
 // erasedValue replaces the hash of a private field, against which guesses could be tested. It matches any value.
 const erasedValue = `"[erased]"`
 
-var hashedValue = regexp.MustCompile(`(":\s*)"sha256:[0-9a-f]{64}"`)
+var hashedValue = regexp.MustCompile(`(":\s*)"hmac_[a-z2-7]{26}"`)
 
-// storedBody returns r.Body with its private fields hashed. The key is the salt, so equal values in two requests
-// cannot be linked.
+// hash returns a keyed hash, so that someone who sees it, or a fingerprint over it, cannot test guesses.
+func (s *Store) hash(values ...string) string {
+	return s.installation.DeriveID("hmac", fmt.Sprintf("%q", values))
+}
+
+// storedKey hashes an idempotency key that may contain an email address. A key can stay bound forever, so erasure
+// cannot remove it.
+func (s *Store) storedKey(key string) string {
+	if strings.Contains(key, "@") || strings.Contains(key, "%40") {
+		return s.hash(key)
+	}
+	return key
+}
+
+// storedBody returns r.Body with its private fields hashed. The request's key is the salt, so equal values in two
+// requests cannot be linked.
 func (s *Store) storedBody(r Request) ([]byte, error) {
 	raw, err := json.Marshal(r.Body)
 	if err != nil {
@@ -39,7 +53,7 @@ func (s *Store) storedBody(r Request) ([]byte, error) {
 	}
 	for _, name := range s.privateFields {
 		if value, ok := members[name]; ok {
-			members[name] = fmt.Appendf(nil, `"sha256:%x"`, sha256.Sum256(append([]byte(r.Key), value...)))
+			members[name] = fmt.Appendf(nil, "%q", s.hash(r.Scope, r.HTTP.URL.Path, r.Key, string(value)))
 		}
 	}
 	return json.Marshal(members)
@@ -61,7 +75,9 @@ func (s *Store) eraseLike(original, body []byte) (masked []byte, erased bool) {
 }
 
 // Erase removes the hashes of private fields from the requests about the orders with the given public IDs, and rewrites
-// the response body of API requests. A retry is still recognized, and receives the new body.
+// their responses. A retry is still recognized, and receives the new body.
+//
+// It deletes form submissions, because an order's ID is derived from its checkout's key and the buyer's email.
 func Erase(ctx context.Context, tx pgx.Tx, ids []string, rewrite func(id, body string) (string, error)) error {
 	commands := onceadmin.NewCommands(tx)
 	ops, err := commands.LockResults(ctx, []string{RequestKind, FormKind}, ids)
@@ -77,12 +93,18 @@ func Erase(ctx context.Context, tx pgx.Tx, ids []string, rewrite func(id, body s
 		if !slices.Contains(ids, id) && op.Succeeded() {
 			continue // it only quotes an ID; a refusal has no other way to refer to an order
 		}
+		if op.Kind == FormKind {
+			if err := commands.Delete(ctx, op.Key); err != nil {
+				return err
+			}
+			continue
+		}
 
 		params := hashedValue.ReplaceAll(op.Params, []byte("${1}"+erasedValue))
 		if err := commands.ReplaceParams(ctx, op.Key, json.RawMessage(params)); err != nil {
 			return err
 		}
-		if op.Kind != RequestKind || !op.Succeeded() {
+		if !op.Succeeded() {
 			continue
 		}
 		if response.Body, err = rewrite(id, response.Body); err != nil {

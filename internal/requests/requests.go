@@ -1,6 +1,6 @@
 // Package requests adds what only the shop needs to package oncehttp, which runs each API request and form submission
-// once per key. Personal data in a request is stored as a hash that can be erased, a reused key is reported with the
-// fields that differ, and errors are of type *apperr.Error.
+// once per key. Personal data in a request is stored as a keyed hash that can be erased, a reused key is reported with
+// the fields that differ, and errors are of type *apperr.Error.
 package requests
 
 import (
@@ -11,6 +11,7 @@ import (
 	"once"
 	"once/oncehttp"
 	"shop/internal/platform/apperr"
+	"shop/internal/platform/installation"
 )
 
 // Operation kinds for oncehttp.Options.Kind.
@@ -22,12 +23,13 @@ const (
 // Store runs requests and keeps their responses.
 type Store struct {
 	keys          *oncehttp.Store
+	installation  installation.Installation
 	privateFields []string
 }
 
 // NewStore returns a Store. privateFields names the top-level members of bodies that are stored only as hashes.
-func NewStore(ops *once.Client, opts *oncehttp.Options, privateFields ...string) *Store {
-	return &Store{keys: oncehttp.NewStore(ops, opts), privateFields: privateFields}
+func NewStore(ops *once.Client, i installation.Installation, opts *oncehttp.Options, privateFields ...string) *Store {
+	return &Store{keys: oncehttp.NewStore(ops, opts), installation: i, privateFields: privateFields}
 }
 
 // Request is a request to run once.
@@ -46,7 +48,7 @@ func (s *Store) Do(ctx context.Context, r Request, handler oncehttp.Handler) (on
 	if err != nil {
 		return oncehttp.Result{}, err
 	}
-	request := oncehttp.NewRequest(r.HTTP, r.Scope, r.Key, body)
+	request := oncehttp.NewRequest(r.HTTP, r.Scope, s.storedKey(r.Key), body)
 	request.Query, request.ID = "", r.ID
 
 	result, err := s.keys.Do(ctx, request, handler)

@@ -218,6 +218,19 @@ func (c Commands) Purge(ctx context.Context, kind string, age time.Duration, lim
 	return int(tag.RowsAffected()), nil
 }
 
+// Delete deletes a finished operation with its timeline, unless it has a Location. A later duplicate runs again.
+func (c Commands) Delete(ctx context.Context, key once.Key) error {
+	_, err := c.db.Exec(ctx, `
+		WITH deleted AS (
+			DELETE FROM operations WHERE op_key = $1 AND state = 'done' AND location IS NULL RETURNING op_key
+		)
+		DELETE FROM operation_events WHERE op_key IN (SELECT op_key FROM deleted)`, key)
+	if err != nil {
+		return fmt.Errorf("deleting operation %s: %w", key, err)
+	}
+	return nil
+}
+
 // RedactParams are the parameters of [Commands.Redact]. Pattern is a PostgreSQL regular expression.
 type RedactParams struct {
 	Keys        []once.Key

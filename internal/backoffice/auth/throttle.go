@@ -33,6 +33,13 @@ type bucket struct {
 	interval time.Duration
 }
 
+// storedBucket is the stored form of the bucket name in $1: its first word and a keyed hash. Anyone, such as a
+// customer, may type their email into the sign-in form, and an unkeyed hash would confirm a guess of it.
+const storedBucket = `(
+	SELECT split_part($1, ' ', 1) || ' ' || encode(sha256(id_secret || sha256(convert_to($1, 'UTF8'))), 'hex')
+	FROM installation
+)`
+
 func userBucket(name string) bucket { return bucket{name, 5, time.Minute} }
 
 func reauthBucket(userID string) bucket { return userBucket("reauth " + userID) }
@@ -98,14 +105,15 @@ func (s *Store) throttle(ctx context.Context, buckets ...bucket) error {
 		err := s.pool.QueryRow(ctx, `
 			WITH taken AS (
 				INSERT INTO sign_in_throttle AS t (bucket, next_at)
-				VALUES ($1, clock_timestamp() + $2::interval)
+				VALUES (`+storedBucket+`, clock_timestamp() + $2::interval)
 				ON CONFLICT (bucket) DO UPDATE
 				SET next_at = greatest(t.next_at, clock_timestamp()) + $2
 				WHERE t.next_at <= clock_timestamp() + $3::interval
 				RETURNING bucket
 			)
 			SELECT EXISTS (SELECT FROM taken),
-				greatest((SELECT next_at - clock_timestamp() - $3 FROM sign_in_throttle WHERE bucket = $1), '1s')`,
+				greatest('1s',
+					(SELECT next_at - clock_timestamp() - $3 FROM sign_in_throttle WHERE bucket = `+storedBucket+`))`,
 			b.name, b.interval, time.Duration(b.burst-1)*b.interval).Scan(&allowed, &wait)
 		if err != nil {
 			return fmt.Errorf("counting a sign-in attempt: %w", err)
@@ -119,7 +127,7 @@ func (s *Store) throttle(ctx context.Context, buckets ...bucket) error {
 
 func resetBuckets(ctx context.Context, db postgres.DB, buckets ...bucket) error {
 	for _, b := range buckets {
-		if _, err := db.Exec(ctx, `DELETE FROM sign_in_throttle WHERE bucket = $1`, b.name); err != nil {
+		if _, err := db.Exec(ctx, `DELETE FROM sign_in_throttle WHERE bucket = `+storedBucket, b.name); err != nil {
 			return fmt.Errorf("resetting sign-in attempts: %w", err)
 		}
 	}

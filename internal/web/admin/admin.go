@@ -68,7 +68,7 @@ type Admin struct {
 
 // Register adds the dashboard's routes to r, which must be mounted at /admin.
 func Register(r gin.IRouter, k *httpx.Kit, c Config, d Deps) {
-	forms := requests.NewStore(d.Ops, &oncehttp.Options{
+	forms := requests.NewStore(d.Ops, c.Installation, &oncehttp.Options{
 		Kind: requests.FormKind, ScopeType: "user", TTL: oncehttp.Forever, MaxWait: 10 * time.Second,
 	}, "filter") // a filter may search for a customer's email
 	a := &Admin{Config: c, Deps: d, sessions: newSessions(c, d.Pool), forms: forms}

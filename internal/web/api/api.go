@@ -83,7 +83,7 @@ func New(c Config, d Deps) *API {
 		Config: c,
 		Deps:   d,
 		keys:   auth.NewKeyChecker(d.Auth),
-		requests: requests.NewStore(d.Ops, &oncehttp.Options{
+		requests: requests.NewStore(d.Ops, c.Installation, &oncehttp.Options{
 			Kind: requests.RequestKind, ScopeType: ScopeType, TTL: c.KeyTTL, MaxWait: c.KeyWait, BindKeys: true,
 		}, "email", "name", "shipping_address", "reason"),
 		limiter: ratelimit.New(c.Limits.Rate, c.Limits.Burst),

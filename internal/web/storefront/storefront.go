@@ -71,7 +71,7 @@ func Register(r gin.IRouter, k *httpx.Kit, config Config, deps Deps) {
 	s := &storefront{
 		Config: config,
 		Deps:   deps,
-		forms: requests.NewStore(deps.Ops, &oncehttp.Options{
+		forms: requests.NewStore(deps.Ops, config.Installation, &oncehttp.Options{
 			Kind: requests.FormKind, ScopeType: "merchant", TTL: oncehttp.Forever, MaxWait: 10 * time.Second,
 		}, "email", "name", "address", "payment"),
 		networkLimit: ratelimit.New(1, 60),
