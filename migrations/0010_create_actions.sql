@@ -68,7 +68,7 @@ CREATE TABLE approval_requests (
     decided_name   text,
     decided_at     timestamptz,
     decision       text,
-    CONSTRAINT has_amount CHECK (amount > 0 AND currency ~ '^[a-z]{3}$'),
+    CONSTRAINT has_amount CHECK (action = 'erase_customer' OR amount > 0 AND currency ~ '^[a-z]{3}$'),
     CONSTRAINT pending_is_undecided CHECK ((state = 'pending') = (decided_by IS NULL)),
     CONSTRAINT no_self_approval CHECK (state <> 'approved' OR decided_by <> requested_by)
 );

@@ -85,8 +85,8 @@ func TestErase_RemovesTheCustomerFromBackups(t *testing.T) {
 
 	require.Contains(t, s.fail("customer", "erase", email), "can no longer ship afterward: 1002.")
 	const path = "/admin/orders/1001/actions/erase_customer"
-	s.form(path, url.Values{"reason": {reason}})(http.StatusUnprocessableEntity)
-	erase := s.form(path, url.Values{"reason": {reason}, "confirm": {"yes"}})
+	s.form(path, url.Values{"reason": {reason}, "password": {password}})(http.StatusUnprocessableEntity)
+	erase := s.form(path, url.Values{"reason": {reason}, "confirm": {"yes"}, "password": {password}})
 	require.NotEmpty(t, dumped())
 	erase(http.StatusOK)
 	require.Empty(t, dumped())

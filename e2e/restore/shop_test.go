@@ -31,8 +31,9 @@ import (
 )
 
 const (
-	apiKey = "shop_restoretestrestoretestkey2"
-	price  = 7600 // of one wall-clock
+	apiKey   = "shop_restoretestrestoretestkey2"
+	password = "seven quiet lanterns"
+	price    = 7600 // of one wall-clock
 )
 
 var binary string
@@ -110,7 +111,7 @@ func (s *shop) fail(args ...string) string {
 }
 
 func (s *shop) signIn(role string) {
-	const email, password = "operator@example.com", "seven quiet lanterns"
+	const email = "operator@example.com"
 	addUser := s.command("user", "add", email, "--name", "Grace", "--role", role, "--password-file=-")
 	addUser.Stdin = strings.NewReader(password)
 	s.mustRun(addUser)

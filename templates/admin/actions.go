@@ -100,6 +100,7 @@ type ActionView struct {
 	Errors    []ui.FieldError
 
 	Carrier, TrackingNumber string
+	RequiresReauth          bool
 }
 
 func (v ActionView) errorFor(field string) string { return ui.ErrorFor(v.Errors, field) }
@@ -135,7 +136,8 @@ type Approval struct {
 	ID           string
 	URL          string
 	Action       string
-	Amount       string
+	Amount       string // optional
+	Effect       string // optional; what approving would do
 	Subject      string
 	OperationURL string
 	Reason       string

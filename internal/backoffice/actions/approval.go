@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"strconv"
 	"strings"
 	"time"
 
@@ -50,7 +51,19 @@ type Approval struct {
 
 // auditFields describes what was requested.
 func (a Approval) auditFields() audit.Fields {
+	if a.IsErasure() {
+		return audit.Fields{"request": a.ID}
+	}
 	return audit.Fields{"request": a.ID, "amount": a.Amount, "currency": a.Currency}
+}
+
+// IsErasure reports whether the approval is for erasing the customer of an order. It then has no amount.
+func (a Approval) IsErasure() bool { return a.Action == EraseCustomer }
+
+// OrderID returns the number of the order that an erasure names.
+func (a Approval) OrderID() int64 {
+	id, _ := strconv.ParseInt(a.SubjectID, 10, 64)
+	return id
 }
 
 // IsBulk reports whether the approval is for a bulk action.
@@ -98,10 +111,14 @@ func (s *Service) Approve(ctx context.Context, tx pgx.Tx, id string, by auth.Act
 		return Result{}, err
 	}
 	requester.RequestID = by.RequestID
-	return s.Perform(ctx, tx, Request{
+	r := Request{
 		ID: a.ID, Name: a.Action, Key: a.OpKey, PaymentIntent: a.SubjectID, Actor: requester, Reason: a.Reason,
 		Amount: a.Amount, Tracking: a.Tracking, Confirmed: true, approvedBy: by.Name,
-	})
+	}
+	if a.IsErasure() {
+		return s.RequestErasure(ctx, tx, a.OrderID(), r)
+	}
+	return s.Perform(ctx, tx, r)
 }
 
 // Reject rejects a pending action. Any operator may do so, including the requester.

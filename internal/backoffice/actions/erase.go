@@ -33,6 +33,9 @@ type Erasure struct {
 	Actor     auth.Actor // must be an admin
 	Reason    string
 	Confirmed bool // the actor acknowledged that erasure is irreversible
+
+	order      string // the number of the order that is the audit entry's subject; default the customer's first
+	approvedBy string // the approver's name
 }
 
 // ErrNoCustomer means that no order has the email address, for example because it was already erased.
@@ -48,8 +51,42 @@ func DescribeErasure(ctx context.Context, pool *pgxpool.Pool, email string) (act
 	return action, err
 }
 
+// RequestErasure erases the customer of an order, or submits that for dual approval. It uses r's ID, Actor, Reason and
+// Confirmed. The caller must have reauthenticated the actor.
+func (s *Service) RequestErasure(ctx context.Context, tx pgx.Tx, orderID int64, r Request) (_ Result, err error) {
+	r.Reason, err = audit.ParseReason(r.Reason)
+	if err := cmp.Or(r.Actor.Require(auth.Admin), CheckID(r.ID), err); err != nil {
+		return Result{}, err
+	}
+	o, err := orders.Get(ctx, tx, orderID)
+	if err != nil {
+		return Result{}, err
+	}
+	if o.Erased() {
+		return Result{}, ErrNoCustomer
+	}
+	if !s.DualApprovalEnabled() || r.approvedBy != "" {
+		return Erase(ctx, tx, Erasure{
+			Email: o.Email, Actor: r.Actor, Reason: r.Reason, Confirmed: r.Confirmed,
+			order: o.SubjectID(), approvedBy: r.approvedBy,
+		})
+	}
+
+	c, err := lockCustomer(ctx, tx, o.Email)
+	if err != nil {
+		return Result{}, err
+	}
+	if _, err := c.describe().validate(r); err != nil {
+		return Result{}, err
+	}
+	return requestApproval(ctx, tx, Approval{
+		ID: r.ID, Action: EraseCustomer, SubjectType: orders.SubjectType, SubjectID: o.SubjectID(), Reason: r.Reason,
+	}, r.Actor)
+}
+
 // Erase removes a customer from their orders with all merchants and from every copy. Amounts and idempotency keys
 // remain. It returns ErrNoCustomer, or another Conflict error that lists the customer's work in flight.
+// It does not ask for approval, so the dashboard uses [Service.RequestErasure].
 func Erase(ctx context.Context, tx pgx.Tx, r Erasure) (Result, error) {
 	if err := r.Actor.Require(auth.Admin); err != nil {
 		return Result{}, err
@@ -62,10 +99,14 @@ func Erase(ctx context.Context, tx pgx.Tx, r Erasure) (Result, error) {
 		return Result{}, err
 	}
 
+	after := audit.Fields{"orders": strings.Join(c.numbers, ", ")}
+	if r.approvedBy != "" {
+		after["approved_by"] = r.approvedBy
+	}
 	// Audit first, so that this entry's reason is redacted too.
 	auditID, err := r.Actor.Audit(ctx, tx, audit.Entry{
-		Action: string(EraseCustomer), Reason: r.Reason, SubjectType: orders.SubjectType, SubjectID: c.numbers[0],
-		After: audit.Fields{"orders": strings.Join(c.numbers, ", ")},
+		Action: string(EraseCustomer), Reason: r.Reason, After: after,
+		SubjectType: orders.SubjectType, SubjectID: cmp.Or(r.order, c.numbers[0]),
 	})
 	if err != nil {
 		return Result{}, err

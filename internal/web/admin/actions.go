@@ -29,6 +29,7 @@ type actionPage struct {
 	views.ActionView
 	target  member // identifies the target in JSON
 	perform func(ctx context.Context, tx pgx.Tx) (actions.Result, error)
+	submit  func(*gin.Context, actionPage) error // replaces submitAction; optional
 }
 
 // actionRoutes registers an action's form, its JSON description and its submission.
@@ -48,7 +49,12 @@ func (a *Admin) actionRoutes(r gin.IRouter, k *httpx.Kit, path string, load func
 	r.GET("/api"+path, k.JSON(with(func(c *gin.Context, page actionPage) error {
 		return writeJSON(c, append(actionJSON(page.Action), page.target, member{"state", page.Operation.State}))
 	})))
-	r.POST(path, k.Page(with(a.submitAction)))
+	r.POST(path, k.Page(with(func(c *gin.Context, page actionPage) error {
+		if page.submit != nil {
+			return page.submit(c, page)
+		}
+		return a.submitAction(c, page)
+	})))
 }
 
 func (a *Admin) submitAction(c *gin.Context, page actionPage) error {

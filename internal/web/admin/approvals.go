@@ -53,6 +53,9 @@ func approvalFields(r actions.Approval, summary actions.Summary) []field {
 		action.URL, amounts, count = bulkURL(r.ID), summary.Amounts, summary.ByState[actions.ItemPending]
 		subject.Note = ui.CountOf(int64(count), "operation", "operations")
 	}
+	if r.IsErasure() {
+		amounts, count = nil, 0
+	}
 	return []field{
 		col("action", "Action", action),
 		data("request", r.ID),
@@ -67,7 +70,20 @@ func approvalFields(r actions.Approval, summary actions.Summary) []field {
 }
 
 func (a *Admin) decideApproval(c *gin.Context) error {
-	id, decision, reason := c.Param("id"), formOf(c).Get("decision"), formOf(c).Get("reason")
+	id, decision := c.Param("id"), formOf(c).Get("decision")
+	r, err := a.Actions.Approval(c.Request.Context(), id)
+	if err != nil {
+		return err
+	}
+	submit := func() error { return a.submitDecision(c, id, decision) }
+	if r.IsErasure() && decision == "approve" {
+		return a.reauthenticated(c, "Approve erasing the customer of", "order "+r.SubjectID, submit)
+	}
+	return submit()
+}
+
+func (a *Admin) submitDecision(c *gin.Context, id, decision string) error {
+	reason := formOf(c).Get("reason")
 	result, err := a.submitWithKey(c, decision, func(ctx context.Context, tx pgx.Tx) (oncehttp.Response, error) {
 		switch decision {
 		case "approve":
@@ -103,6 +119,14 @@ func (a *Admin) renderApproval(c *gin.Context, submitErr error) error {
 			RequestedBy: r.RequestedName, RequestedAt: r.RequestedAt, State: r.State, Expired: r.Expired,
 			DecidedBy: r.DecidedName, DecidedAt: deref(r.DecidedAt), Decision: r.Decision,
 		},
+	}
+	if r.IsErasure() {
+		v.Row.Amount, v.Row.OperationURL = "", subjectURL(r.SubjectType, r.SubjectID)
+	}
+	if r.IsErasure() && r.State == actions.ApprovalPending {
+		if v.Row.Effect, err = a.erasureEffect(c.Request.Context(), r); err != nil {
+			return err
+		}
 	}
 	if r.OpKey != "" {
 		v.Row.OperationURL = operationURL(r.OpKey)

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"errors"
 
@@ -37,23 +38,51 @@ func (a *Admin) loadEraseAction(c *gin.Context) (page actionPage, err error) {
 	page.Operation = views.OperationRow{
 		Kind: "order", Subject: o.SubjectID(), URL: "/admin/orders/" + o.SubjectID(), State: string(o.State),
 	}
+	page.submit = a.submitErasure
 	page.perform = func(ctx context.Context, tx pgx.Tx) (actions.Result, error) {
-		if o.Erased() {
-			return actions.Result{}, actions.ErrNoCustomer
-		}
 		form := formOf(c)
-		return actions.Erase(ctx, tx, actions.Erasure{
-			Email: o.Email, Actor: actorOf(c), Reason: form.Get("reason"), Confirmed: form.Get("confirm") != "",
+		return a.Actions.RequestErasure(ctx, tx, o.ID, actions.Request{
+			ID: form.Get(tokenField), Actor: actorOf(c), Reason: form.Get("reason"),
+			Confirmed: form.Get("confirm") != "",
 		})
 	}
 	if page.Action = eraseForm(o, actorOf(c)); page.Action.Unavailable != "" {
 		return page, nil
 	}
 
-	action, err := actions.DescribeErasure(c.Request.Context(), a.Pool, o.Email)
-	if errors.Is(err, actions.ErrNoCustomer) { // a duplicate submission has just committed
+	action, err := a.describeErasure(c.Request.Context(), o)
+	page.Action = actionForm(page.Operation.URL, action)
+	page.RequiresReauth = userOf(c).HasPassword
+	return page, err
+}
+
+func (a *Admin) describeErasure(ctx context.Context, o orders.Order) (action actions.Action, err error) {
+	err = actions.ErrNoCustomer
+	if !o.Erased() {
+		action, err = actions.DescribeErasure(ctx, a.Pool, o.Email)
+	}
+	if errors.Is(err, actions.ErrNoCustomer) {
 		action.Unavailable, err = err.Error(), nil
 	}
-	page.Action = actionForm(page.Operation.URL, action)
-	return page, err
+	action.RequiresApproval = a.Actions.DualApprovalEnabled()
+	return action, err
+}
+
+// submitErasure asks for the password even if the page found the action unavailable, because that may have changed.
+func (a *Admin) submitErasure(c *gin.Context, page actionPage) error {
+	if err := actorOf(c).Require(auth.Admin); err != nil {
+		return err
+	}
+	return a.reauthenticated(c, "Erase the customer of", "order "+page.Operation.Subject,
+		func() error { return a.submitAction(c, page) })
+}
+
+// erasureEffect tells an approver what approving r would do now.
+func (a *Admin) erasureEffect(ctx context.Context, r actions.Approval) (string, error) {
+	o, err := a.Orders.OrderByID(ctx, r.OrderID())
+	if err != nil {
+		return "", err
+	}
+	action, err := a.describeErasure(ctx, o)
+	return cmp.Or(action.Unavailable, action.Description+" This cannot be undone. "+action.Warning), err
 }

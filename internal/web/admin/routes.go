@@ -45,7 +45,7 @@ func (a *Admin) routes(public gin.IRouter, k *httpx.Kit) {
 	a.actionRoutes(r, k, "/operations/:key/actions/:action", a.loadOperationAction)
 	a.actionRoutes(r, k, "/outbox/:id/actions/republish", a.loadRepublishAction)
 	a.actionRoutes(r, k, "/orphans/:intent/actions/return_payment", a.loadReturnAction)
-	a.actionRoutes(r, k, "/orders/:number/actions/erase_customer", a.loadEraseAction) // actions.Erase requires an admin
+	a.actionRoutes(r, k, "/orders/:number/actions/erase_customer", a.loadEraseAction) // admins only
 
 	a.listRoutes(r, k, listing{
 		path: "approvals", title: "Approvals", read: a.readApprovals,

@@ -1,0 +1,51 @@
+package admin_test
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"shop/internal/backoffice/auth"
+)
+
+// erasable returns the URL that erases the customer of a new order.
+func (f *fixture) erasable() string {
+	order := f.Paid()
+	f.Exec(`UPDATE outbox_messages SET dispatched_at = now()`)
+	return "/admin/orders/" + order.SubjectID() + "/actions/erase_customer"
+}
+
+func (f *fixture) erased() bool { return f.Count(`SELECT count(*) FROM orders WHERE email = ''`) > 0 }
+
+func TestErase_RequiresReauthentication(t *testing.T) {
+	t.Parallel()
+	f := newFixtureWithoutApproval(t)
+	root, path, form := f.newUser("root", auth.Admin), f.erasable(), newForm()
+	root.post(path, form).want(200, "Confirm your password")
+	root.post(path, with(form, "password", "wrong")).want(422)
+	require.False(t, f.erased())
+
+	root.post(path, with(form, "password", password)).want(303)
+	require.True(t, f.erased())
+}
+
+func TestErase_RequiresASecondOperator(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	root, ada, path := f.newUser("root", auth.Admin), f.newUser("ada", auth.Operator), f.erasable()
+	request := root.post(path, newForm("password", password)).redirect()
+	ada.get("/admin/approvals").want(200, "Erase customer")
+	ada.get(request).want(200, "from 1 order", "cannot be undone")
+
+	approve := newForm("decision", "approve", "password", password)
+	root.post(request, approve).want(403)
+	ada.post(request, newForm("decision", "approve")).want(200, "Confirm your password")
+	f.Exec(`UPDATE users SET role = 'operator' WHERE id = $1`, root.user.ID)
+	ada.post(request, approve).want(403)
+	require.False(t, f.erased())
+
+	f.Exec(`UPDATE users SET role = 'admin' WHERE id = $1`, root.user.ID)
+	ada.get(ada.post(request, approve).redirect()).want(200, "Customer erased", "root", "ada")
+	ada.get(request).want(200, "Approved by ada")
+	require.True(t, f.erased())
+}
