@@ -36,6 +36,8 @@ spec:
             - {name: SHOP_INTERNAL_ADDR, value: "0.0.0.0:8083"}
             # Keep serving until the ingress has removed this pod.
             - {name: SHOP_SHUTDOWN_DELAY, value: 5s}
+            # Collect garbage sooner near the memory limit.
+            - {name: GOMEMLIMIT, value: 400MiB}
           ports:
             - {name: http, containerPort: 8080}
             - {name: internal, containerPort: 8083}

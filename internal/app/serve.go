@@ -34,6 +34,7 @@ func Serve(ctx context.Context, addr string, handler http.Handler, log *slog.Log
 		BaseContext:       func(net.Listener) context.Context { return requestCtx },
 		ErrorLog:          slog.NewLogLogger(log.Handler(), slog.LevelDebug),
 	}
+	listener = limitMemory(server, listener, connectionBudget)
 
 	failed := make(chan error, 1)
 	go func() { failed <- server.Serve(listener) }()
