@@ -170,9 +170,10 @@ func resumeURL(c *gin.Context) string {
 
 // safeNext prevents an open redirect by allowing only dashboard URLs.
 func safeNext(next string) string {
-	if !strings.HasPrefix(next, "/admin/") || strings.HasPrefix(next, "/admin/sign-in") ||
-		strings.ContainsAny(next, "\\\r\n") {
+	u, err := url.Parse(next)
+	if err != nil || !strings.HasPrefix(next, "/admin/") || strings.HasPrefix(u.Path, "/admin/sign-in") ||
+		strings.Contains(next, "#") || strings.Contains(u.Path, `\`) || strings.Contains(u.Path, "/.") {
 		return "/admin"
 	}
-	return next
+	return u.RequestURI()
 }

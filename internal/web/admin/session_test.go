@@ -43,6 +43,8 @@ func TestSignIn_RedirectsOnlyWithinTheDashboard(t *testing.T) {
 	require.Equal(t, page, ada.post("/admin/sign-in", form).redirect())
 	for _, next := range []string{
 		"https://evil.example", "//evil.example", "/admin/../x\r\n", `/admin/\evil`, "/cart", "/admin/sign-in?token=x",
+		"/admin/#/../../\t/evil.example/", "/admin/../\t/evil.example", "/admin/%2e%2e//evil.example",
+		"/admin/./sign-in?token=x", "/admin/%73ign-in?token=x",
 	} {
 		require.Equal(t, "/admin", ada.post("/admin/sign-in", with(form, "next", next)).redirect(), next)
 	}

@@ -8,6 +8,7 @@ import (
 	"bytes"
 	"log/slog"
 	"net/http"
+	"regexp"
 
 	"github.com/a-h/templ"
 	"github.com/gin-gonic/gin"
@@ -56,9 +57,17 @@ func Render(c *gin.Context, status int, page templ.Component) error {
 	return nil
 }
 
-// SeeOther sends a 303 redirect, so that reloading does not resubmit a form. It always returns nil.
+// localURL matches a URL that stays on this site. Browsers drop tabs and newlines, and read a backslash as a slash.
+var localURL = regexp.MustCompile(`^/([^/\\[:cntrl:]][^[:cntrl:]]*)?$`)
+
+// SeeOther sends a 303 redirect, so that reloading does not resubmit a form. A URL that could lead to another site is
+// replaced with the home page. It always returns nil.
 func SeeOther(c *gin.Context, url string) error {
+	if !localURL.MatchString(url) {
+		url = "/"
+	}
 	c.Header("Cache-Control", "no-store")
-	c.Redirect(http.StatusSeeOther, url)
+	c.Header("Location", url) // http.Redirect would rewrite the URL after it was checked
+	c.Status(http.StatusSeeOther)
 	return nil
 }

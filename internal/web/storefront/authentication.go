@@ -2,6 +2,7 @@ package storefront
 
 import (
 	"context"
+	"net/http"
 	"sync"
 	"time"
 
@@ -37,7 +38,9 @@ func (s *storefront) startAuthentication(c *gin.Context, order orders.Order) err
 	if actionURL == "" {
 		return s.finishAuthentication(c, order)
 	}
-	return httpx.SeeOther(c, actionURL)
+	c.Header("Cache-Control", "no-store")
+	c.Redirect(http.StatusSeeOther, actionURL) // another site, named by Stripe
+	return nil
 }
 
 // finishAuthentication serves the 3D Secure return URL. The query string can be forged, so the handler ignores it and
