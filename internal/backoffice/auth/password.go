@@ -122,13 +122,13 @@ var hashSlots = make(semaphore, 2)
 
 type semaphore chan struct{}
 
-// acquire returns an Unavailable error if no slot becomes free in time.
+// acquire returns a RateLimited error if no slot becomes free in time. Anyone can cause that, so it is no 5xx.
 func (s semaphore) acquire(ctx context.Context) error {
 	select {
 	case s <- struct{}{}:
 		return nil
 	case <-time.After(15 * time.Second):
-		return apperr.New(apperr.Unavailable, "The server is busy. Try again in a moment.")
+		return apperr.New(apperr.RateLimited, "Too many people are signing in. Try again in a moment.")
 	case <-ctx.Done():
 		return ctx.Err()
 	}

@@ -16,7 +16,7 @@ func TestSemaphore_TimesOut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		slots := make(semaphore, 1)
 		require.NoError(t, slots.acquire(t.Context()))
-		require.Equal(t, apperr.Unavailable, apperr.KindOf(slots.acquire(t.Context())))
+		require.Equal(t, apperr.RateLimited, apperr.KindOf(slots.acquire(t.Context())))
 		slots.release()
 		require.NoError(t, slots.acquire(t.Context()))
 	})

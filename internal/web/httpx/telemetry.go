@@ -2,6 +2,8 @@ package httpx
 
 import (
 	"cmp"
+	"context"
+	"errors"
 	"log/slog"
 	"net/http"
 	"slices"
@@ -25,25 +27,26 @@ func Observe(log *slog.Logger) gin.HandlerFunc {
 	return func(c *gin.Context) {
 		start := time.Now()
 		method, route := routeOf(c)
+		client := c.Request.Context()
 		switch {
 		case strings.HasPrefix(route, "/assets/") || route == "/healthz" || route == "/readyz":
 			return
 		case strings.HasSuffix(route, "/events") && !strings.HasPrefix(route, "/api/"):
 			c.Next()
 		default:
-			traceRequest(c, method, route)
+			traceRequest(client, c, method, route)
 			requestTimer.Since(c.Request.Context(), start,
-				"method", method, "route", route, "status", strconv.Itoa(c.Writer.Status()))
+				"method", method, "route", route, "status", strconv.Itoa(statusOf(client, c)))
 		}
 		log.InfoContext(c.Request.Context(), "request", "method", method, "route", route,
-			"status", c.Writer.Status(), "duration_ms", time.Since(start).Milliseconds())
+			"status", statusOf(client, c), "duration_ms", time.Since(start).Milliseconds())
 	}
 }
 
 // traceRequest runs the handlers in a new trace. A client's traceparent becomes a link rather than the parent, so
 // that clients cannot control sampling or add spans to another trace.
-func traceRequest(c *gin.Context, method, route string) {
-	ctx, span := telemetry.Tracer.Start(c.Request.Context(), method+" "+route,
+func traceRequest(client context.Context, c *gin.Context, method, route string) {
+	ctx, span := telemetry.Tracer.Start(client, method+" "+route,
 		trace.WithSpanKind(trace.SpanKindServer),
 		trace.WithLinks(trace.Link{SpanContext: telemetry.Parse(c.GetHeader("Traceparent"))}),
 		trace.WithAttributes(attribute.String("http.request.method", method), attribute.String("http.route", route),
@@ -53,10 +56,23 @@ func traceRequest(c *gin.Context, method, route string) {
 	c.Request = c.Request.WithContext(ctx)
 	c.Next()
 
-	span.SetAttributes(attribute.Int("http.response.status_code", c.Writer.Status()))
-	if c.Writer.Status() >= http.StatusInternalServerError {
+	status := statusOf(client, c)
+	span.SetAttributes(attribute.Int("http.response.status_code", status))
+	if status >= http.StatusInternalServerError {
 		span.SetStatus(codes.Error, "")
 	}
+}
+
+// statusClientClosed is nginx's status for a request whose client left before the response.
+const statusClientClosed = 499
+
+// statusOf returns the status to record. A disconnect cancels the client's context, which fails the handler in
+// whatever it was doing. That is no server error, and anyone can cause it.
+func statusOf(client context.Context, c *gin.Context) int {
+	if c.Writer.Status() >= http.StatusInternalServerError && errors.Is(client.Err(), context.Canceled) {
+		return statusClientClosed
+	}
+	return c.Writer.Status()
 }
 
 // routeOf describes a request with values from a fixed set, such as "GET" and "/orders/:id".
