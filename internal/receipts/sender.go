@@ -51,7 +51,9 @@ type Sender struct {
 // NewSender returns a Sender that uses t. from is t's sender address, such as "Once <orders@once.example>".
 func NewSender(t mail.Transport, from string, inst installation.Installation) *Sender {
 	domain := strings.TrimRight(from[strings.LastIndex(from, "@")+1:], "> ")
-	return &Sender{transport: t, domain: inst.ID + "." + domain}
+	// Customers must not learn inst.ID, which tells Stripe's webhooks from forgeries when the signing secret is wrong.
+	label := strings.TrimPrefix(inst.DeriveID("mail", ""), "mail_")[:12]
+	return &Sender{transport: t, domain: label + "." + domain}
 }
 
 // Email is what an operation wants to send.

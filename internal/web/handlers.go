@@ -1,6 +1,7 @@
 package web
 
 import (
+	"bytes"
 	"errors"
 	"net/http"
 	"time"
@@ -23,7 +24,7 @@ var signatureAlert = alerts.Alert{
 
 // stripeWebhook verifies a Stripe event and stores it unless it is redundant. It responds with 200 only after the
 // commit, so Stripe redelivers an event that a crash interrupted.
-func stripeWebhook(secrets []string, d Deps) httpx.Handler {
+func stripeWebhook(secrets []string, installationID string, d Deps) httpx.Handler {
 	return func(c *gin.Context) error {
 		body, err := httpx.Body(c)
 		if err != nil {
@@ -31,7 +32,8 @@ func stripeWebhook(secrets []string, d Deps) httpx.Handler {
 		}
 		signature := c.GetHeader("Stripe-Signature")
 		if err := stripe.VerifySignature(body, signature, secrets, time.Now()); err != nil {
-			if signature != "" { // scanners send none
+			// Anyone can send a bad signature, but only Stripe has the installation ID, in our payments' metadata.
+			if bytes.Contains(body, []byte(installationID)) {
 				err = errors.Join(err, alerts.Raise(c.Request.Context(), d.Pool, signatureAlert))
 			}
 			return apperr.New(apperr.Malformed, "The Stripe-Signature header is invalid or expired.").WithCause(err)

@@ -1,6 +1,7 @@
 package web_test
 
 import (
+	"fmt"
 	"net/http"
 	"strings"
 	"testing"
@@ -9,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"shop/internal/platform/alerts"
+	"shop/internal/platform/installation"
 )
 
 // https://github.com/integrallis/stripe_event/issues/179
@@ -37,12 +39,15 @@ func TestStripeWebhook_IgnoresUnfamiliarEvents(t *testing.T) {
 	require.Zero(t, s.countRows(`alerts`))
 }
 
-func TestStripeWebhook_AlertsOnRepeatedSignatureFailures(t *testing.T) {
+func TestStripeWebhook_AlertsOnlyIfRealEventsFailVerification(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)
+	inst, err := installation.Load(t.Context(), s.pool)
+	require.NoError(t, err)
+	const event = `{"id":"evt_1","data":{"object":{"id":"pi_1","metadata":{"installation":%q}}}}`
 	for _, want := range []int{0, 0, 1} {
-		s.visitor().roundTrip(http.MethodPost, "/webhooks/stripe", `{}`, http.Header{}) // unsigned, so not counted
-		s.deliver([]byte(`{}`), "whsec_other", time.Now())
+		s.deliver(fmt.Appendf(nil, event, "a guess"), "whsec_other", time.Now()) // not counted
+		s.deliver(fmt.Appendf(nil, event, inst.ID), "whsec_other", time.Now())
 		s.deliver([]byte(`{}`), "whsec_a", time.Now())
 
 		active, err := alerts.Active(t.Context(), s.pool)

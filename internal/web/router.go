@@ -132,7 +132,8 @@ func Handler(c Config, d Deps) (http.Handler, error) {
 
 	r.GET("/assets/*name", gin.WrapH(assets.Handler()))
 	if len(c.WebhookSecrets) > 0 {
-		r.POST("/webhooks/stripe", k.LimitBody(maxWebhookBytes), k.JSON(stripeWebhook(c.WebhookSecrets, d)))
+		receive := stripeWebhook(c.WebhookSecrets, c.Installation.ID, d)
+		r.POST("/webhooks/stripe", k.LimitBody(maxWebhookBytes), k.JSON(receive))
 	}
 
 	// A proxy may rewrite the Host header, so the public origin must be trusted explicitly.
