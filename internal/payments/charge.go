@@ -32,7 +32,10 @@ type ChargeResult struct {
 // in one transaction, under the fencing token.
 func (s *Service) charge(ctx context.Context, op *once.Op, p ChargeParams) (ChargeResult, error) {
 	op.OnFailure(func(ctx context.Context, tx pgx.Tx, cause error) error {
-		return s.recordChargeFailure(ctx, tx, op, p, cause)
+		if err := s.recordChargeFailure(ctx, tx, op, p, cause); err != nil {
+			return err
+		}
+		return alertOnDeclines(ctx, tx)
 	})
 	charged, err := s.stripe.Charge(ctx, op, s.payment(op, p))
 	intent := stripe.ConvertIntent(charged.PaymentIntent)
