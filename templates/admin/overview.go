@@ -15,6 +15,7 @@ type OverviewView struct {
 	Health      ui.Notice
 	Stats       []Stat
 	Tasks       []Task
+	CanDismiss  bool
 	Undelivered Section // hidden if empty
 	Invariants  []InvariantView
 	CheckedAt   time.Time // zero until the first invariant check finishes
@@ -35,6 +36,8 @@ type Task struct {
 	Since   time.Time     `json:"since,omitzero"`
 	Amounts []money.Money `json:"amounts,omitempty"` // one total per currency
 	URL     string        `json:"url,omitempty"`
+
+	DismissURL string `json:"-"` // set for alerts
 }
 
 // invariantSummary describes the invariants that are not broken, which the page collapses.

@@ -102,7 +102,10 @@ func overviewStories() []Story {
 	unhealthy.NeedsAttention, unhealthy.Tasks = "37", []admin.Task{{
 		Title: "Charge: 37 operations are stuck", Reason: "Idempotency key expired", Cause: hostileText,
 		Advice: "Check the status.", Since: storyNow, Amounts: []money.Money{usd(23700)}, URL: "/admin/operations",
+	}, {
+		Title: "Many declines", Advice: "Review recent orders.", Since: storyNow, DismissURL: "/admin/alerts/declines",
 	}}
+	unhealthy.CanDismiss = true
 	unhealthy.Invariants = []admin.InvariantView{{
 		Title: invariant, State: "broken", More: "and 3 more",
 		Violations: []admin.Violation{{Subject: "order 1042", URL: "/admin/orders/1042", Detail: hostileText}},

@@ -5,6 +5,7 @@ package alerts
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -59,6 +60,19 @@ func Clear(ctx context.Context, db postgres.DB, code string) error {
 		return fmt.Errorf("clearing alert %s: %w", code, err)
 	}
 	return nil
+}
+
+// Dismiss is like Clear for an active alert, and returns it. The alert comes back if its condition recurs.
+func Dismiss(ctx context.Context, db postgres.DB, code string) (r Record, found bool, err error) {
+	rows, _ := db.Query(ctx, `
+		DELETE FROM alerts
+		WHERE code = $1 AND `+isActive+`
+		RETURNING code, message, count, first_seen_at, last_seen_at`, code)
+	r, err = pgx.CollectOneRow(rows, pgx.RowToStructByName[Record])
+	if err != nil && !errors.Is(err, pgx.ErrNoRows) {
+		return r, false, fmt.Errorf("dismissing alert %s: %w", code, err)
+	}
+	return r, err == nil, nil
 }
 
 const isActive = `count >= min_count AND expires_at > clock_timestamp()`

@@ -39,7 +39,7 @@ func (o overviewData) tasks() (tasks []views.Task) {
 	}
 	for _, r := range o.raised {
 		tasks = append(tasks, views.Task{
-			Title: ui.Label(r.Code), Since: r.FirstSeenAt,
+			Title: ui.Label(r.Code), Since: r.FirstSeenAt, DismissURL: "/admin/alerts/" + url.PathEscape(r.Code),
 			Advice: brief(r.Message) + " Last seen " + formatDuration(o.now.Sub(r.LastSeenAt)) + " ago.",
 		})
 	}

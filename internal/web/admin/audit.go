@@ -38,7 +38,7 @@ func auditActionOptions() (options []views.FilterOption) {
 		add(step + "bulk")
 	}
 	add("bulk.stop", "charge", string(actions.Republish), string(actions.EraseCustomer))
-	add("product.update", "product.import")
+	add("product.update", "product.import", "alert.dismiss")
 	add("job.retry", "job.cancel", "job.delete", "queue.pause", "queue.resume")
 	add("sign_in")
 	for _, step := range []string{"sign_in.", "reauthentication."} {

@@ -46,6 +46,8 @@ func (a *Admin) routes(public gin.IRouter, k *httpx.Kit) {
 	a.actionRoutes(r, k, "/outbox/:id/actions/republish", a.loadRepublishAction)
 	a.actionRoutes(r, k, "/orphans/:intent/actions/return_payment", a.loadReturnAction)
 	a.actionRoutes(r, k, "/orders/:number/actions/erase_customer", a.loadEraseAction) // admins only
+	r.POST("/alerts/:code", k.Page(a.dismissAlert))
+	r.GET("/alerts/:code", k.Page(func(c *gin.Context) error { return httpx.SeeOther(c, "/admin") })) // after sign-in
 
 	a.listRoutes(r, k, listing{
 		path: "approvals", title: "Approvals", read: a.readApprovals,

@@ -12,6 +12,7 @@ import (
 
 	"shop/internal/backoffice/actions"
 	"shop/internal/backoffice/auth"
+	"shop/internal/platform/alerts"
 )
 
 var routeParam = regexp.MustCompile(`[:*]\w+`)
@@ -68,7 +69,8 @@ func TestRoutes_PagesHaveJSONAndLiveUpdates(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
 	ada, routes := f.newUser("ada", auth.Admin), f.router.Routes()
-	exempt := regexp.MustCompile(`^/admin($|/api/|/sign-in|/events|/bulk/new|/jobs|/users/|/receipts/:id/)|\.csv$`)
+	exempt := regexp.MustCompile(
+		`^/admin($|/api/|/sign-in|/events|/bulk/new|/jobs|/users/|/alerts/|/receipts/:id/)|\.csv$`)
 	for _, route := range routes {
 		if route.Method != http.MethodGet || exempt.MatchString(route.Path) {
 			continue
@@ -86,6 +88,7 @@ func TestRoutes_EveryFormIsReachable(t *testing.T) {
 	f := newFixture(t)
 	root := f.newUser("root", auth.Admin)
 	f.addOrphan()
+	require.NoError(t, alerts.Raise(t.Context(), f.Pool, alerts.Alert{Code: "test"}))
 	root.post(refundURL(f.Paid()), newForm("amount", "15")).want(303)
 	root.post("/admin/bulk", newForm("bulk_id", actions.NewBulkID(), "action", "replay")).want(303)
 	root.post("/admin/api-keys", newForm("merchant", "acme", "read_only", "yes", "password", password)).want(200)
