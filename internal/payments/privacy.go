@@ -48,7 +48,7 @@ func Erase(ctx context.Context, tx pgx.Tx, buyer redact.Person, orderID int64) e
 	if err != nil {
 		return fmt.Errorf("deleting the card attempts of order %d: %w", orderID, err)
 	}
-	return buyer.Update(ctx, tx, orderID,
+	return buyer.Update(ctx, tx, []any{orderID},
 		redact.Table{Name: "refunds", Columns: []string{"reason"}, Where: `order_id = $1`},
 		redact.Table{Name: "captures", Columns: []string{"reason"}, Where: `order_id = $1`})
 }

@@ -234,7 +234,7 @@ func (c *customer) redactOrder(ctx context.Context, tx pgx.Tx, o orders.Order) e
 	if err := onceadmin.NewCommands(tx).Redact(ctx, mentions); err != nil {
 		return err
 	}
-	err := buyer.Update(ctx, tx, o.SubjectID(), redact.Table{
+	err := buyer.Update(ctx, tx, []any{o.SubjectID()}, redact.Table{
 		Name: "approval_requests", Columns: []string{"reason", "decision"},
 		Where: `subject_type = 'order' AND subject_id = $1`,
 	})
@@ -247,7 +247,7 @@ func (c *customer) redactOrder(ctx context.Context, tx pgx.Tx, o orders.Order) e
 	return c.redactBulkActions(ctx, tx, o)
 }
 
-// redactBulkActions covers the bulk actions that include o, unless they also include anything but the customer's.
+// redactBulkActions covers the bulk actions that include o and consist only of the customer's operations.
 func (c *customer) redactBulkActions(ctx context.Context, tx pgx.Tx, o orders.Order) error {
 	var ids []string
 	err := tx.QueryRow(ctx, `
@@ -260,7 +260,7 @@ func (c *customer) redactBulkActions(ctx context.Context, tx pgx.Tx, o orders.Or
 	if err != nil {
 		return fmt.Errorf("finding the bulk actions of order %d: %w", o.ID, err)
 	}
-	err = buyerOf(o).Update(ctx, tx, ids, redact.Table{
+	err = buyerOf(o).Update(ctx, tx, []any{ids}, redact.Table{
 		Name: "bulk_actions", Columns: []string{"reason", "selection", "filter.Error"}, Where: `id = ANY($1)`,
 	})
 	if err != nil {

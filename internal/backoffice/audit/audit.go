@@ -86,16 +86,10 @@ func Redact(ctx context.Context, tx pgx.Tx, p redact.Person, subjectType string,
 	if _, err := tx.Exec(ctx, `SET LOCAL shop.redacting = on`); err != nil {
 		return fmt.Errorf("redacting the audit log: %w", err)
 	}
-	for _, id := range subjectIDs {
-		err := p.Update(ctx, tx, []string{subjectType, id}, redact.Table{
-			Name: "audit_entries", Columns: []string{"reason", "before.error", "after.error"},
-			Where: `subject_type = ($1::text[])[1] AND subject_id = $1[2]`,
-		})
-		if err != nil {
-			return err
-		}
-	}
-	return nil
+	return p.Update(ctx, tx, []any{subjectType, subjectIDs}, redact.Table{
+		Name: "audit_entries", Columns: []string{"reason", "before.error", "after.error"},
+		Where: `subject_type = $1 AND subject_id = ANY($2)`,
+	})
 }
 
 // Get returns the entry with the given ID, or ErrNotFound.

@@ -54,11 +54,13 @@ func anyOf(texts ...string) string {
 type Table struct {
 	Name    string
 	Columns []string // text columns, or string members of jsonb columns as "column.member"
-	Where   string   // selects the rows by $1
+	Where   string   // selects the rows
 }
 
-// Update replaces mentions of p in the tables with "[erased]". id is the value of $1.
-func (p Person) Update(ctx context.Context, db postgres.DB, id any, tables ...Table) error {
+// Update replaces mentions of p in the tables with "[erased]". args are the parameters of each Table.Where.
+func (p Person) Update(ctx context.Context, db postgres.DB, args []any, tables ...Table) error {
+	args = append(slices.Clip(args), p.pattern)
+	pattern := fmt.Sprintf("$%d", len(args))
 	for _, t := range tables {
 		for _, path := range t.Columns {
 			column, member, isJSON := strings.Cut(path, ".")
@@ -68,8 +70,8 @@ func (p Person) Update(ctx context.Context, db postgres.DB, id any, tables ...Ta
 			}
 			_, err := db.Exec(ctx, `
 				UPDATE `+t.Name+`
-				SET `+column+` = `+fmt.Sprintf(value, replace(text, "$2"))+`
-				WHERE (`+t.Where+`) AND `+text+` ~ $2`, id, p.pattern)
+				SET `+column+` = `+fmt.Sprintf(value, replace(text, pattern))+`
+				WHERE (`+t.Where+`) AND `+text+` ~ `+pattern, args...)
 			if err != nil {
 				return fmt.Errorf("redacting %s.%s: %w", t.Name, path, err)
 			}
