@@ -24,16 +24,18 @@ import (
 	views "shop/templates/admin"
 )
 
-// actionPage is the confirmation form for an action on an operation, an outbox message or an orphan payment.
+// actionPage is the confirmation form for an action on an operation, an order, an outbox message or an orphan payment.
 type actionPage struct {
 	views.ActionView
 	target  member // identifies the target in JSON
 	perform func(ctx context.Context, tx pgx.Tx) (actions.Result, error)
-	submit  func(*gin.Context, actionPage) error // replaces submitAction; optional
 }
 
 // actionRoutes registers an action's form, its JSON description and its submission.
-func (a *Admin) actionRoutes(r gin.IRouter, k *httpx.Kit, path string, load func(*gin.Context) (actionPage, error)) {
+func (a *Admin) actionRoutes(
+	r gin.IRouter, k *httpx.Kit, path string,
+	load func(*gin.Context) (actionPage, error), submit func(*gin.Context, actionPage) error,
+) {
 	with := func(handle func(*gin.Context, actionPage) error) httpx.Handler {
 		return func(c *gin.Context) error {
 			page, err := load(c)
@@ -49,12 +51,7 @@ func (a *Admin) actionRoutes(r gin.IRouter, k *httpx.Kit, path string, load func
 	r.GET("/api"+path, k.JSON(with(func(c *gin.Context, page actionPage) error {
 		return writeJSON(c, append(actionJSON(page.Action), page.target, member{"state", page.Operation.State}))
 	})))
-	r.POST(path, k.Page(with(func(c *gin.Context, page actionPage) error {
-		if page.submit != nil {
-			return page.submit(c, page)
-		}
-		return a.submitAction(c, page)
-	})))
+	r.POST(path, k.Page(with(submit)))
 }
 
 func (a *Admin) submitAction(c *gin.Context, page actionPage) error {

@@ -38,7 +38,6 @@ func (a *Admin) loadEraseAction(c *gin.Context) (page actionPage, err error) {
 	page.Operation = views.OperationRow{
 		Kind: "order", Subject: o.SubjectID(), URL: "/admin/orders/" + o.SubjectID(), State: string(o.State),
 	}
-	page.submit = a.submitErasure
 	page.perform = func(ctx context.Context, tx pgx.Tx) (actions.Result, error) {
 		form := formOf(c)
 		return a.Actions.RequestErasure(ctx, tx, o.ID, actions.Request{

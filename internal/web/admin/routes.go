@@ -42,10 +42,10 @@ func (a *Admin) routes(public gin.IRouter, k *httpx.Kit) {
 	r := self.Group("", k.Middleware(requireOperatorToWrite))
 	a.pageRoutes(r, k)
 	a.jobRoutes(r, k)
-	a.actionRoutes(r, k, "/operations/:key/actions/:action", a.loadOperationAction)
-	a.actionRoutes(r, k, "/outbox/:id/actions/republish", a.loadRepublishAction)
-	a.actionRoutes(r, k, "/orphans/:intent/actions/return_payment", a.loadReturnAction)
-	a.actionRoutes(r, k, "/orders/:number/actions/erase_customer", a.loadEraseAction) // admins only
+	a.actionRoutes(r, k, "/operations/:key/actions/:action", a.loadOperationAction, a.submitAction)
+	a.actionRoutes(r, k, "/outbox/:id/actions/republish", a.loadRepublishAction, a.submitAction)
+	a.actionRoutes(r, k, "/orphans/:intent/actions/return_payment", a.loadReturnAction, a.submitAction)
+	a.actionRoutes(r, k, "/orders/:number/actions/erase_customer", a.loadEraseAction, a.submitErasure) // admins only
 	r.POST("/alerts/:code", k.Page(a.dismissAlert))
 	r.GET("/alerts/:code", k.Page(func(c *gin.Context) error { return httpx.SeeOther(c, "/admin") })) // after sign-in
 
