@@ -3,6 +3,7 @@ package app
 import (
 	"errors"
 	"fmt"
+	"math"
 	"net/netip"
 	"net/url"
 	"slices"
@@ -126,8 +127,7 @@ var (
 // includesClients reports whether the public networks among proxies add up to an IPv4 /8 or an IPv6 /24, which is more
 // than a large CDN uses. Summing catches a wide network however it is split.
 func includesClients(proxies []string) bool {
-	const unit = 56 // sizes are counted in networks with this prefix length
-	var v4, v6 uint64
+	var v4, v6 float64 // shares of the address space
 	for _, proxy := range proxies {
 		p, err := netip.ParsePrefix(proxy)
 		if err != nil {
@@ -137,18 +137,15 @@ func includesClients(proxies []string) bool {
 			p = netip.PrefixFrom(p.Addr().Unmap(), p.Bits()-mappedIPv4.Bits())
 		}
 
-		switch size := uint64(1) << (unit - min(p.Bits(), unit)); {
+		switch share := math.Ldexp(1, -p.Bits()); {
 		case isPrivate(p):
 		case p.Addr().Is4():
-			v4 += size
+			v4 += share
 		default:
-			v6 += size
-		}
-		if v4 >= 1<<(unit-8) || v6 >= 1<<(unit-24) {
-			return true
+			v6 += share
 		}
 	}
-	return false
+	return v4 >= math.Ldexp(1, -8) || v6 >= math.Ldexp(1, -24)
 }
 
 func isPrivate(p netip.Prefix) bool {
