@@ -30,8 +30,8 @@ func (db *DB) newGateway(ctx context.Context, c StripeConfig) (*stripe.Gateway, 
 	return key.Gateway, key.Bind(ctx, db.Pool)
 }
 
-// checkKeys returns an error if the configured keys do not fit the database. If Stripe cannot be asked, the process
-// starts with a locked gateway, and awaitAccount takes over.
+// checkKeys returns an error if the configured keys do not fit the database, and records them on first use. If Stripe
+// cannot be asked, the process starts with a locked gateway, and awaitAccount takes over.
 func (p *process) checkKeys(ctx context.Context) error {
 	movable, err := postgres.ClockIsMovable(ctx, p.Pool)
 	if err != nil {
@@ -44,8 +44,11 @@ func (p *process) checkKeys(ctx context.Context) error {
 	recorded, secretsErr := installation.CheckSecretsKey(ctx, p.Pool, p.box)
 	bindCtx, cancel := context.WithTimeout(ctx, startupBindTimeout)
 	defer cancel()
-	if err := errors.Join(secretsErr, p.tryBind(bindCtx)); err != nil || recorded || p.box == nil {
+	if err := errors.Join(secretsErr, p.tryBind(bindCtx)); err != nil {
 		return err
+	}
+	if recorded || p.box == nil {
+		return nil
 	}
 	return installation.RecordSecretsKey(ctx, p.Pool, p.box)
 }

@@ -66,7 +66,7 @@ func (d *doctor) checkDatabase(ctx context.Context) {
 		d.skip("Database", "its settings are invalid")
 		return
 	}
-	c.runsJobs, c.monitor = true, postgres.NewMonitor() // a worker has the higher minimum for SHOP_DB_CONNS
+	c.runsJobs, c.monitor = true, postgres.NewMonitor() // check SHOP_DB_CONNS as a worker, which needs the most
 	pool, err := c.connect(ctx, "doctor")
 	fix := "Check that PostgreSQL is running, and the host, port, credentials and database name in DATABASE_URL."
 	if setting, ok := errors.AsType[*ConfigError](err); ok {

@@ -54,7 +54,7 @@ func CheckDisk(ctx context.Context, db DB) error {
 // TCP timeouts miss a hung server, because its kernel still acknowledges packets, and a pool's own statements cannot
 // tell it from a busy one. Monitor therefore probes on a separate connection. When neither the probe nor any other
 // statement gets an answer for about seven seconds, it closes the pools' connections, and Acquire fails with ErrHung
-// until the probe succeeds again. Callers see what they would after a crash, and recover in the same way.
+// until a probe is answered. Callers see what they would after a crash, and recover in the same way.
 type Monitor struct {
 	answered atomic.Bool // a statement has succeeded since the latest probe began
 
