@@ -145,7 +145,7 @@ func (r *refundRun) send(ctx context.Context, call *once.CallInfo) (none refundR
 	}
 
 	e := AsError(err)
-	if e.Class() == ClassInvalid && !e.keyConflict() { // no request with this key can have taken effect
+	if r.provesNoEffect(e) {
 		if _, err := r.writeMarker(ctx, ""); err != nil {
 			return none, Decide(r.op, err)
 		}

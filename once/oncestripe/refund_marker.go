@@ -66,6 +66,15 @@ func (r *refundRun) writeMarker(ctx context.Context, value string) (once.CallInf
 	return call, err
 }
 
+// provesNoEffect reports whether e shows that no request with the refund's key can take effect. Stripe rejects some
+// requests before it looks up their key, which says nothing about an earlier request.
+func (r *refundRun) provesNoEffect(e *Error) bool {
+	if e.Class() != ClassInvalid || e.Type == "idempotency_error" {
+		return false
+	}
+	return r.marker.sentAt.IsZero() || e.Replayed || refusal(e) != ""
+}
+
 // requireUnusedKey returns an error unless Stripe has no response stored under the refund's key. It asks by refunding
 // a PaymentIntent that does not exist: Stripe reports that, or else that the key was used with other parameters.
 func (r *refundRun) requireUnusedKey(ctx context.Context, key string) error {

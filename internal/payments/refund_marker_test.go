@@ -1,0 +1,31 @@
+package payments_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"shop/internal/payments"
+	pt "shop/internal/payments/paymentstest"
+	"shop/internal/payments/stripe"
+)
+
+// Stripe can reject a request before it looks up the key: https://docs.stripe.com/error-low-level
+func TestRefund_RejectedRetryDoesNotHideAnEarlier500(t *testing.T) {
+	t.Parallel()
+	f := pt.New(t)
+	order := f.Paid()
+	abandoned, retried := f.RequestRefund(order, "rfd_1", 100), f.RequestRefund(order, "rfd_2", 200)
+	runWithFault(f, abandoned, "error_500_without_effect", pt.CreateRefund)
+	runWithFault(f, retried, "error_500_without_effect", pt.CreateRefund)
+	rejectWrites(f, "/refunds", "Invalid request.")
+	f.Run(abandoned)
+	f.Run(retried)
+	f.Configure(stripe.Config{})
+
+	require.Equal(t, payments.ReasonServerError, f.Abandon(abandoned).Reason)
+	f.Advance(25 * time.Hour)
+	require.Equal(t, payments.ReasonServerError, f.Requeue(retried).Reason)
+	require.Empty(t, f.Refunded())
+}
