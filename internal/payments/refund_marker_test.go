@@ -1,6 +1,8 @@
 package payments_test
 
 import (
+	"net/http"
+	"net/url"
 	"testing"
 	"time"
 
@@ -28,4 +30,28 @@ func TestRefund_RejectedRetryDoesNotHideAnEarlier500(t *testing.T) {
 	f.Advance(25 * time.Hour)
 	require.Equal(t, payments.ReasonServerError, f.Requeue(retried).Reason)
 	require.Empty(t, f.Refunded())
+}
+
+func TestRefund_AppearsAndLosesItsMarkerDuringTheLookup(t *testing.T) {
+	t.Parallel()
+	f := pt.New(t)
+	order := f.Paid()
+	key, intent := f.RequestRefund(order, "rfd_1", 900), f.IntentID(order)
+	before := f.Intent(intent).Metadata
+	runWithFault(f, key, "error_500_without_effect", pt.CreateRefund)
+	unset := url.Values{}
+	for name := range f.Intent(intent).Metadata {
+		if before[name] == "" {
+			unset.Set("metadata["+name+"]", "")
+		}
+	}
+
+	f.Advance(25 * time.Hour)
+	afterNextResponse(f, "GET /v1/refunds", func() {
+		refundWithMetadata(f, order, key, 900)
+		f.API(http.MethodPost, "/v1/payment_intents/"+intent, unset, nil) // as another refund of the payment would
+	})
+	f.Run(key)
+	require.Equal(t, []int64{900}, f.Refunded())
+	f.Succeed(key)
 }

@@ -84,6 +84,13 @@ type refundRun struct {
 
 func (r *refundRun) find(ctx context.Context, call *once.CallInfo) (none refundRef, found bool, err error) {
 	key := call.Key
+	// Read the marker before the list, because another refund can remove it as soon as this one is listed.
+	intent, retrieved, err := r.requests.RetrieveIntent(ctx, r.params.PaymentIntent)
+	if err != nil {
+		*call = retrieved
+		return none, false, Decide(r.op, err)
+	}
+
 	var all []*stripe.Refund
 	params := &stripe.RefundListParams{PaymentIntent: &r.params.PaymentIntent}
 	for page := (Page[*stripe.Refund]{}); ; {
@@ -105,9 +112,7 @@ func (r *refundRun) find(ctx context.Context, call *once.CallInfo) (none refundR
 			return refundRef{ID: refund.ID, Adopted: !r.op.OutcomeUnknown}, true, nil
 		}
 	}
-	if r.marker, err = r.readMarker(ctx, all); err != nil {
-		return none, false, Decide(r.op, err)
-	}
+	r.marker = r.parseMarker(intent, all)
 	return none, false, r.checkUnlisted(ctx, key, all)
 }
 

@@ -30,11 +30,8 @@ type marker struct {
 	stale  []string  // markers of other refunds that Stripe now lists
 }
 
-func (r *refundRun) readMarker(ctx context.Context, listed []*stripe.Refund) (m marker, _ error) {
-	intent, _, err := r.requests.RetrieveIntent(ctx, r.params.PaymentIntent)
-	if err != nil {
-		return m, err
-	}
+func (r *refundRun) parseMarker(intent *stripe.PaymentIntent, listed []*stripe.Refund) (m marker) {
+	var err error
 	if m.now, err = http.ParseTime(intent.LastResponse.Header.Get("Date")); err != nil {
 		m.now = r.op.UpdatedAt
 	}
@@ -47,7 +44,7 @@ func (r *refundRun) readMarker(ctx context.Context, listed []*stripe.Refund) (m 
 			m.stale = append(m.stale, name)
 		}
 	}
-	return m, nil
+	return m
 }
 
 // writeMarker sets the marker, or removes it if value is empty. It also removes the stale ones, because Stripe allows
