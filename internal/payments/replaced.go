@@ -29,9 +29,12 @@ func requestedAt(op *once.Op) time.Time { return op.CreatedAt.Truncate(time.Seco
 
 // checkRefundNotReplaced returns an error if others include a later refund that a restore has erased.
 func (s *Service) checkRefundNotReplaced(ctx context.Context, op *once.Op, others []*sdk.Refund) error {
-	for _, listed := range others {
-		other := stripe.ConvertRefund(listed)
-		id := other.Metadata[stripe.MetadataRefund]
+	for _, refund := range others {
+		other := stripe.ConvertRefund(refund)
+		id, unlisted := other.Metadata[stripe.MetadataRefund], refund.ID == ""
+		if unlisted {
+			id = "a refund that Stripe may still create"
+		}
 		if id == "" || other.Unsuccessful() || other.Created.Before(requestedAt(op)) {
 			continue
 		}
@@ -41,6 +44,7 @@ func (s *Service) checkRefundNotReplaced(ctx context.Context, op *once.Op, other
 		}
 		result, _ := refunds.Result(sender)
 		switch {
+		case unlisted && sender.FirstSentAt != nil: // the database knows that it was sent
 		case result.Adopted, sender.State != once.Running && sender.ProviderRef == "" && !sender.OutcomeUnknown:
 			return possiblyReplaced(id)
 		case sender.State == once.Running && sender.ProviderRef == "" && !sender.OutcomeUnknown:

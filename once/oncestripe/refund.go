@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/stripe/stripe-go/v76"
@@ -20,7 +19,8 @@ type RefundParams struct {
 	Remainder     bool // refund whatever is left, instead of Amount
 	Metadata      map[string]string
 	// BeforeSend, if not nil, receives the payment's other refunds. It can return an error instead of sending this one.
-	// The restrictions of a once.Step apply to it.
+	// A refund that was sent but is not listed has only Status, Created and MetadataOperation, and no ID.
+	// The restrictions of a once.Step apply to BeforeSend.
 	BeforeSend func(ctx context.Context, others []*stripe.Refund) error
 }
 
@@ -113,7 +113,7 @@ func (r *refundRun) find(ctx context.Context, call *once.CallInfo) (none refundR
 		}
 	}
 	r.marker = r.parseMarker(intent, all)
-	return none, false, r.checkUnlisted(ctx, key, all)
+	return none, false, r.checkUnlisted(ctx, key, append(all, r.marker.others...))
 }
 
 // checkUnlisted returns an error unless a refund that Stripe does not list can be sent or, on request, abandoned.
@@ -136,7 +136,7 @@ func (r *refundRun) checkUnlisted(ctx context.Context, key string, others []*str
 func (r *refundRun) send(ctx context.Context, call *once.CallInfo) (none refundRef, err error) {
 	key := call.Key
 	if r.marker.sentAt.IsZero() {
-		if *call, err = r.writeMarker(ctx, strconv.FormatInt(r.marker.now.Unix(), 10)); err != nil {
+		if *call, err = r.writeMarker(ctx, fmt.Sprintf("%d %s", r.marker.now.Unix(), r.op.Key)); err != nil {
 			return none, Decide(r.op, err)
 		}
 	}

@@ -5,7 +5,9 @@ import (
 	"crypto/rand"
 	"fmt"
 	"net/http"
+	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/stripe/stripe-go/v76"
@@ -16,7 +18,7 @@ import (
 // After a 500, Stripe may create a refund at any later time (https://docs.stripe.com/error-low-level#server-errors).
 // Until then the refund is in no list, and a crash, a timeout or a restore can erase our knowledge of the response.
 // So the record that a refund was sent is kept at Stripe: a marker in the PaymentIntent's metadata, written before the
-// request, whose value is the Unix time on Stripe's clock.
+// request, whose value is the Unix time on Stripe's clock and the operation's key.
 
 // markerName returns the metadata key of an operation's marker. Stripe allows 40 characters.
 func markerName(operation string) string {
@@ -25,9 +27,10 @@ func markerName(operation string) string {
 
 // marker is what Stripe knows about a refund that it does not list.
 type marker struct {
-	sentAt time.Time // zero if the refund was never sent, or was refused
-	now    time.Time // Stripe's clock
-	stale  []string  // markers of other refunds that Stripe now lists
+	sentAt time.Time        // zero if the refund was never sent, or was refused
+	now    time.Time        // Stripe's clock, or the database's if a proxy has dropped the Date header
+	stale  []string         // names of the markers of other refunds that Stripe now lists
+	others []*stripe.Refund // other refunds that are marked but not listed
 }
 
 func (r *refundRun) parseMarker(intent *stripe.PaymentIntent, listed []*stripe.Refund) (m marker) {
@@ -35,13 +38,23 @@ func (r *refundRun) parseMarker(intent *stripe.PaymentIntent, listed []*stripe.R
 	if m.now, err = http.ParseTime(intent.LastResponse.Header.Get("Date")); err != nil {
 		m.now = r.op.UpdatedAt
 	}
-	if value := intent.Metadata[markerName(string(r.op.Key))]; value != "" {
-		seconds, _ := strconv.ParseInt(value, 10, 64) // an invalid value counts as old
-		m.sentAt = time.Unix(seconds, 0)
-	}
-	for _, refund := range listed {
-		if name := markerName(refund.Metadata[MetadataOperation]); intent.Metadata[name] != "" {
+	for name, value := range intent.Metadata {
+		if !strings.HasPrefix(name, MetadataRefundSent) {
+			continue
+		}
+		sentAt, operation, _ := strings.Cut(value, " ")
+		seconds, _ := strconv.ParseInt(sentAt, 10, 64) // an invalid value counts as old
+		isListed := func(refund *stripe.Refund) bool { return markerName(refund.Metadata[MetadataOperation]) == name }
+		switch {
+		case name == markerName(string(r.op.Key)):
+			m.sentAt = time.Unix(seconds, 0)
+		case slices.ContainsFunc(listed, isListed):
 			m.stale = append(m.stale, name)
+		default:
+			m.others = append(m.others, &stripe.Refund{
+				Status: stripe.RefundStatusPending, Created: seconds,
+				Metadata: map[string]string{MetadataOperation: operation},
+			})
 		}
 	}
 	return m
