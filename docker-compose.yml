@@ -27,7 +27,8 @@ name: shop
 
 # Containers reach the simulator at stripe-sim:8081; browsers use the published port.
 x-shop: &shop
-  build: .
+  image: shop-dev
+  pull_policy: never
   restart: unless-stopped
   read_only: true
   cap_drop: [ALL]
@@ -67,6 +68,8 @@ services:
 
   migrate:
     <<: *shop
+    # Builds the image for every service. Without BuildKit, each service with a build would compile it again.
+    build: .
     command: [migrate]
     restart: on-failure
     healthcheck: {disable: true}
