@@ -43,7 +43,7 @@ x-settings: &settings
   STRIPE_PUBLIC_URL: http://localhost:8081
   SMTP_URL: smtp://mail-sim:1025
   SHOP_URL: http://localhost:8080
-  SHOP_INBOX_URL: http://localhost:8082
+  SHOP_INBOX_URL: http://mail-sim:8082
   SHOP_DEMO: "true"
   SHOP_SECRETS_KEY: ${SHOP_SECRETS_KEY:-Y29tcG9zZS1kZXZlbG9wbWVudC1rZXktbm90LTR1c2U=}
   # Passed through if set, as in deploy/observability/compose.env.
@@ -81,7 +81,8 @@ services:
 
   web:
     <<: *shop
-    command: [web]
+    # Pages link to the published inbox. Commands in this container, such as shop verify, use SHOP_INBOX_URL.
+    command: [web, "--inbox-url=http://localhost:8082"]
     environment:
       <<: *settings
       SHOP_ADDR: 0.0.0.0:8080
@@ -98,7 +99,6 @@ services:
     command: [worker]
     environment:
       <<: *settings
-      SHOP_INBOX_URL: http://mail-sim:8082
       SHOP_WORKER_ADDR: 0.0.0.0:8083
     depends_on:
       migrate: {condition: service_completed_successfully}
