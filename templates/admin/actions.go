@@ -28,6 +28,7 @@ func ActionTitle(action string) string {
 // actionTitles say "requested" wherever a worker may still have to carry the action out.
 var actionTitles = map[string]string{
 	"abandon":                  "Abandon requested",
+	"alert.dismiss":            "Alert dismissed",
 	"bulk":                     "Bulk action started",
 	"bulk.stop":                "Bulk action stopped",
 	"capture":                  "Capture requested",

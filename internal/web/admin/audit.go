@@ -35,9 +35,9 @@ func auditActionOptions() (options []views.FilterOption) {
 		for _, name := range actions.All {
 			add(step + string(name))
 		}
-		add(step + "bulk")
+		add(step+"bulk", step+string(actions.EraseCustomer))
 	}
-	add("bulk.stop", "charge", string(actions.Republish), string(actions.EraseCustomer))
+	add("bulk.stop", "charge", string(actions.Republish))
 	add("product.update", "product.import", "alert.dismiss")
 	add("job.retry", "job.cancel", "job.delete", "queue.pause", "queue.resume")
 	add("sign_in")
