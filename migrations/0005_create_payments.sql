@@ -109,6 +109,7 @@ CREATE TABLE disputes (
     currency        text NOT NULL CHECK (currency ~ '^[a-z]{3}$'),
     reason          text NOT NULL,
     state           text NOT NULL CHECK (state <> ''),
+    past_states     text[] NOT NULL DEFAULT '{}', -- tells apart the events of a state that recurs
     evidence_due_at timestamptz,
     opened_at       timestamptz NOT NULL,
     seen_at         timestamptz NOT NULL DEFAULT clock_timestamp(),

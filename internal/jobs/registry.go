@@ -66,18 +66,19 @@ var routes = map[outbox.Topic]route{
 	webhooks.TopicDisabled:     webhooks.NoticeRequestFor,
 
 	// These need no operation of their own. See webhooks.Types for those that become merchant events.
-	orders.TopicAuthorized:      nil,
-	orders.TopicPaymentFailed:   nil,
-	orders.TopicNeedsReview:     nil,
-	orders.TopicCanceled:        nil,
-	orders.TopicExpired:         nil,
-	payments.TopicChargeFailed:  nil,
-	payments.TopicCaptured:      nil,
-	payments.TopicCaptureFailed: nil,
-	payments.TopicVoided:        nil,
-	payments.TopicVoidFailed:    nil,
-	payments.TopicDisputeOpened: nil,
-	payments.TopicDisputeClosed: nil,
+	orders.TopicAuthorized:       nil,
+	orders.TopicPaymentFailed:    nil,
+	orders.TopicNeedsReview:      nil,
+	orders.TopicCanceled:         nil,
+	orders.TopicExpired:          nil,
+	payments.TopicChargeFailed:   nil,
+	payments.TopicCaptured:       nil,
+	payments.TopicCaptureFailed:  nil,
+	payments.TopicVoided:         nil,
+	payments.TopicVoidFailed:     nil,
+	payments.TopicDisputeOpened:  nil,
+	payments.TopicDisputeUpdated: nil,
+	payments.TopicDisputeClosed:  nil,
 }
 
 // jobRoutes lists the topics that call for a job but no new operation.

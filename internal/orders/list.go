@@ -19,7 +19,7 @@ type Filter struct {
 	State     State
 	Email     string // case-insensitive
 	Text      string // an order number, a public ID or an email address
-	Unshipped bool   // authorized or paid, and neither shipped nor fully refunded
+	Unshipped bool   // authorized or paid, and not shipped, fully refunded or lost in a dispute
 	After     int64  // number of the last order on the previous page
 	Limit     int    // required by List
 }
@@ -45,7 +45,7 @@ func (f Filter) where() (string, pgx.NamedArgs) {
 			JOIN payments p ON p.id = r.payment_id
 			WHERE r.order_id = orders.id AND r.state <> 'failed' AND p.purpose <> 'tip'
 			GROUP BY r.order_id
-		)`
+		) AND NOT EXISTS (SELECT FROM disputes d WHERE d.order_id = orders.id AND d.state = 'lost')`
 	}
 	if f.After > 0 {
 		where += " AND id < @after"

@@ -48,6 +48,7 @@ type Charge struct {
 	Captured       money.Money
 	Refunded       money.Money // includes RefundPending
 	RefundPending  money.Money
+	Disputes       Disputes
 	FailureMessage string // the operation's latest error
 	CreatedAt      time.Time
 	FinalizedAt    *time.Time
@@ -67,6 +68,10 @@ func Charges(ctx context.Context, db postgres.DB, orderID int64) ([]Charge, erro
 	if err != nil {
 		return nil, err
 	}
+	disputes, err := DisputesByOrder(ctx, db, orderID)
+	if err != nil {
+		return nil, err
+	}
 
 	all := make([]Charge, len(ops))
 	for i, op := range ops {
@@ -79,6 +84,7 @@ func Charges(ctx context.Context, db postgres.DB, orderID int64) ([]Charge, erro
 		c.applyOperation(op)
 		if at := slices.IndexFunc(paid, func(p Payment) bool { return p.OpKey == op.Key }); at >= 0 {
 			c.applyPayment(paid[at])
+			c.Disputes = disputes[orderID].Of(paid[at].PublicID)
 		}
 		all[i] = c
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -19,8 +20,9 @@ import (
 
 // Dispute topics. Their payload is a DisputeChanged.
 const (
-	TopicDisputeOpened outbox.Topic = "dispute.opened"
-	TopicDisputeClosed outbox.Topic = "dispute.closed"
+	TopicDisputeOpened  outbox.Topic = "dispute.opened"
+	TopicDisputeUpdated outbox.Topic = "dispute.updated" // the state changed, and the dispute is open
+	TopicDisputeClosed  outbox.Topic = "dispute.closed"
 )
 
 // Dispute is a chargeback or inquiry against a payment.
@@ -36,16 +38,37 @@ type Dispute struct {
 	ClosedAt      *time.Time
 }
 
-// DisputeChanged is the payload of dispute.opened and dispute.closed.
+// BlocksShipment reports whether the money is at risk or gone: the dispute is neither won, nor an inquiry that closed
+// without a chargeback.
+func (d Dispute) BlocksShipment() bool { return d.State != "won" && d.State != "warning_closed" }
+
+// Disputes is a list of disputes, newest first.
+type Disputes []Dispute
+
+// Of returns the disputes of the payment with the given public ID.
+func (all Disputes) Of(payment string) Disputes {
+	return slices.DeleteFunc(slices.Clone(all), func(d Dispute) bool { return d.Payment != payment })
+}
+
+// CheckShipment returns a Conflict if one of an order's disputes blocks its shipment.
+func (all Disputes) CheckShipment() error {
+	if slices.ContainsFunc(all, Dispute.BlocksShipment) {
+		return errDisputed
+	}
+	return nil
+}
+
+// DisputeChanged is the payload of the dispute topics.
 type DisputeChanged struct {
 	Dispute       string `json:"dispute"`
 	OrderID       int64  `json:"order_id"`
 	OrderPublicID string `json:"order_public_id"`
-	Payment       string `json:"payment"`
+	Payment       string `json:"charge_id"`
 	Amount        int64  `json:"amount"` // minor units
 	Currency      string `json:"currency"`
 	Reason        string `json:"reason"`
-	State         string `json:"state"`
+	State         string `json:"dispute_state"`
+	Transition    int    `json:"transition"` // how often the dispute has had this state before
 }
 
 // SyncDispute records a dispute's current state at Stripe. It returns ErrNotRecorded while the disputed charge is
@@ -98,6 +121,7 @@ func (s *Service) recordDispute(
 		return err
 	}
 	var previous string
+	var transition int
 	err := tx.QueryRow(ctx, `
 		INSERT INTO disputes (provider_ref, order_id, payment_id, amount, currency, reason, state,
 			evidence_due_at, opened_at, seen_at, closed_at)
@@ -105,14 +129,16 @@ func (s *Service) recordDispute(
 			@due, @opened, @fetched, CASE WHEN @closed THEN clock_timestamp() END)
 		ON CONFLICT (provider_ref) DO UPDATE
 		SET state = @state, reason = @reason, amount = @amount, evidence_due_at = @due, seen_at = @fetched,
+			past_states = disputes.past_states || array_remove(ARRAY[disputes.state], @state),
 			closed_at = CASE WHEN @closed THEN coalesce(disputes.closed_at, clock_timestamp()) END
 		WHERE disputes.seen_at < @fetched
-		RETURNING coalesce((SELECT state FROM disputes WHERE provider_ref = @id), '') -- as it was before`,
+		RETURNING coalesce((SELECT state FROM disputes WHERE provider_ref = @id), '') AS previous,
+			cardinality(array_positions(past_states, state))`,
 		pgx.NamedArgs{
 			"id": d.ID, "order": payment.OrderID, "payment": payment.ID, "reason": d.Reason, "state": d.Status,
 			"amount": d.Amount.Amount, "currency": d.Amount.Currency, "due": zeronull.Timestamptz(d.EvidenceDue),
 			"opened": d.Created, "fetched": fetchedAt, "closed": d.Closed(),
-		}).Scan(&previous)
+		}).Scan(&previous, &transition)
 	if err != nil && !errors.Is(err, pgx.ErrNoRows) {
 		return fmt.Errorf("recording dispute %s: %w", d.ID, err)
 	}
@@ -124,24 +150,42 @@ func (s *Service) recordDispute(
 	change := DisputeChanged{
 		Dispute: d.ID, OrderID: payment.OrderID, OrderPublicID: payment.OrderPublicID, Payment: payment.PublicID,
 		Amount: d.Amount.Amount, Currency: d.Amount.Currency, Reason: d.Reason, State: d.Status,
+		Transition: transition,
 	}
 	if previous == "" {
 		if err := publish(ctx, tx, TopicDisputeOpened, payment.OrderID, change); err != nil {
 			return err
 		}
 	}
-	if d.Closed() {
+	switch {
+	case d.Closed():
 		return publish(ctx, tx, TopicDisputeClosed, payment.OrderID, change)
+	case previous != "":
+		return publish(ctx, tx, TopicDisputeUpdated, payment.OrderID, change)
 	}
 	return nil
 }
 
+const selectDisputes = `
+	SELECT provider_ref, order_id, (SELECT public_id FROM payments WHERE id = d.payment_id), (amount, currency),
+		reason, state, evidence_due_at, opened_at, closed_at
+	FROM disputes d`
+
+// DisputesByOrder returns the open and closed disputes of the given orders' payments, by order number.
+func DisputesByOrder(ctx context.Context, db postgres.DB, orderIDs ...int64) (map[int64]Disputes, error) {
+	all, err := collectRows(ctx, db, "reading disputes", pgx.RowToStructByPos[Dispute], selectDisputes+`
+		WHERE order_id = ANY($1)
+		ORDER BY opened_at DESC, provider_ref DESC`, orderIDs)
+	byOrder := map[int64]Disputes{}
+	for _, d := range all {
+		byOrder[d.OrderID] = append(byOrder[d.OrderID], d)
+	}
+	return byOrder, err
+}
+
 // OrderDisputes returns open and closed disputes, newest first by OpenedAt.
 func OrderDisputes(ctx context.Context, db postgres.DB, f ExceptionFilter) ([]Dispute, error) {
-	return collectRows(ctx, db, "listing disputes", pgx.RowToStructByPos[Dispute], `
-		SELECT provider_ref, order_id, (SELECT public_id FROM payments WHERE id = d.payment_id), (amount, currency),
-			reason, state, evidence_due_at, opened_at, closed_at
-		FROM disputes d
+	return collectRows(ctx, db, "listing disputes", pgx.RowToStructByPos[Dispute], selectDisputes+`
 		WHERE (@order::bigint = 0 OR order_id = @order) AND (opened_at, provider_ref) < (@at, @ref)
 		ORDER BY opened_at DESC, provider_ref DESC
 		LIMIT @limit`, f.args())

@@ -24,11 +24,14 @@ const ShipmentKind = "shipment"
 const (
 	ReasonAwaitingCapture once.Reason = "awaiting_capture" // waiting
 	ReasonNotPaid         once.Reason = "not_paid"         // stuck: the capture failed, or a refund came first
+	ReasonDisputed        once.Reason = "disputed"         // stuck: see Dispute.BlocksShipment
 )
 
 var (
 	errCapturing   = errors.New("the capture is in progress")
 	errNotCaptured = apperr.New(apperr.Conflict, "The capture failed. Ship the order again to retry it.")
+	errDisputed    = apperr.New(apperr.Conflict,
+		"The order cannot ship because a payment is disputed. It can ship only if the dispute is won.")
 )
 
 // ShipmentRequest is a request to ship an order. The actor must be allowed to capture its payment.
@@ -50,8 +53,8 @@ func ShipmentKey(orderPublicID string) once.Key {
 }
 
 // RequestShipment requests a shipment in tx, together with the capture of an open authorization, and returns the
-// updated order. It returns a Conflict if the order is unpaid, canceled, being voided, fully refunded, erased or
-// out of stock. The caller must roll tx back on error.
+// updated order. It returns a Conflict if the order is unpaid, canceled, being voided, fully refunded, disputed,
+// erased or out of stock. The caller must roll tx back on error.
 //
 // A request for an order that has shipped, or is about to, is a duplicate, or a Conflict if it has other tracking
 // details. A request for a stuck shipment retries it.
@@ -67,6 +70,12 @@ func RequestShipment(
 	}
 	if order, err = orders.Get(ctx, tx, r.OrderID); err != nil {
 		return order, false, err
+	}
+
+	if order.Shipment.State == orders.ShipmentRequested { // it will not ship, so do not accept a duplicate
+		if err := checkUndisputed(ctx, tx, order.ID); err != nil {
+			return order, false, err
+		}
 	}
 
 	stored := order.Shipment.Tracking
@@ -137,10 +146,13 @@ func captureForShipment(
 	return err
 }
 
-// checkPaid locks an order's payments, which holds off voids and refunds, and returns nil if the order can ship now.
-// Otherwise it returns errCapturing, errNotCaptured or another Conflict.
+// checkPaid locks an order's payments, which holds off voids, refunds and disputes, and returns nil if the order can
+// ship now. Otherwise it returns errCapturing, errNotCaptured, errDisputed or another Conflict.
 func checkPaid(ctx context.Context, tx pgx.Tx, orderID int64) error {
 	if err := lockOrderPayments(ctx, tx, orderID); err != nil {
+		return err
+	}
+	if err := checkUndisputed(ctx, tx, orderID); err != nil {
 		return err
 	}
 	order, err := orders.Get(ctx, tx, orderID)
@@ -172,21 +184,62 @@ func checkPaid(ctx context.Context, tx pgx.Tx, orderID int64) error {
 	return apperr.New(apperr.Conflict, "The order cannot ship because it has not been paid.")
 }
 
+func checkUndisputed(ctx context.Context, tx pgx.Tx, orderID int64) error {
+	disputes, err := DisputesByOrder(ctx, tx, orderID)
+	if err != nil {
+		return err
+	}
+	return disputes[orderID].CheckShipment()
+}
+
+// syncOrderDisputes fetches the disputes of an order's captured payments, whose events may be late or still queued.
+// It reports whether it skipped a payment that is only authorized.
+func (s *Service) syncOrderDisputes(ctx context.Context, orderID int64) (skipped bool, err error) {
+	all, err := queryPayments(ctx, s.pool, "p.order_id = $1", orderID)
+	if err != nil {
+		return false, err
+	}
+	for _, p := range all {
+		switch p.State {
+		case PaymentAuthorized:
+			skipped = true
+		case PaymentCaptured:
+			if err := s.SyncDispute(ctx, SyncRequest{PaymentIntent: p.ProviderRef}); err != nil {
+				return false, fmt.Errorf("checking payment %s for disputes: %w", p.PublicID, err)
+			}
+		}
+	}
+	return skipped, nil
+}
+
 // ship marks an order shipped. The payment check, the shipment and the message that causes the email and the webhook
 // commit together. It never requests a capture, so retrying it cannot avoid dual approval.
-func (s *Service) ship(_ context.Context, op *once.Op, c orders.StateChange) (any, error) {
+func (s *Service) ship(ctx context.Context, op *once.Op, c orders.StateChange) (any, error) {
+	retryAfter := min(max(op.Age()/4, time.Second), 5*time.Minute)
+	skipped, err := s.syncOrderDisputes(ctx, c.OrderID)
+	if err != nil {
+		return nil, &once.SnoozeError{After: retryAfter, Reason: ReasonProviderUnavailable, Err: err}
+	}
+
 	op.OnCommit(func(ctx context.Context, tx pgx.Tx) error {
 		err := checkPaid(ctx, tx, c.OrderID)
+		if err == nil && skipped {
+			err = errCapturing // it was captured just now, so its disputes have not been fetched
+		}
 		if err == nil {
 			err = orders.MarkShipped(ctx, tx, c.OrderID)
 		}
 		if errors.Is(err, errCapturing) {
-			after := min(max(op.Age()/4, time.Second), 5*time.Minute) // wakeShipment normally ends the wait sooner
-			return &once.SnoozeError{After: after, Reason: ReasonAwaitingCapture}
+			// wakeShipment normally ends the wait sooner.
+			return &once.SnoozeError{After: retryAfter, Reason: ReasonAwaitingCapture}
 		}
 		if refusal, ok := errors.AsType[*apperr.Error](err); ok && refusal.Kind == apperr.Conflict {
+			reason := ReasonNotPaid
+			if errors.Is(err, errDisputed) {
+				reason = ReasonDisputed
+			}
 			return &once.StuckError{
-				Reason: ReasonNotPaid, Err: errors.New(refusal.Message),
+				Reason: reason, Err: errors.New(refusal.Message),
 				OnCommit: func(ctx context.Context, tx pgx.Tx) error {
 					return orders.MarkShipmentFailed(ctx, tx, c.OrderID)
 				},

@@ -81,10 +81,11 @@ type target struct {
 	amount       money.Money // what the operation itself moves
 	leaseExpired bool
 
-	payment          payments.Payment // made by a successful charge
-	order            orders.Order     // of the payment
-	awaitingApproval int64            // requested refunds of payment, in minor units
-	orphan           money.Money      // the payment that an event is about, if it has no order
+	payment          payments.Payment  // made by a successful charge
+	order            orders.Order      // of the payment
+	disputes         payments.Disputes // of order
+	awaitingApproval int64             // requested refunds of payment, in minor units
+	orphan           money.Money       // the payment that an event is about, if it has no order
 }
 
 // newTarget builds a target without querying the database, which is sufficient for bulk actions.
@@ -112,6 +113,11 @@ func (s *Service) loadTarget(ctx context.Context, db postgres.DB, op once.Operat
 		}
 		if err == nil && t.supports(Ship) {
 			t.order, err = orders.Get(ctx, db, t.payment.OrderID)
+		}
+		if err == nil && t.supports(Ship) {
+			var disputes map[int64]payments.Disputes
+			disputes, err = payments.DisputesByOrder(ctx, db, t.order.ID)
+			t.disputes = disputes[t.order.ID]
 		}
 	}
 	return t, err
@@ -323,9 +329,11 @@ func (t target) describeRefund() Action {
 // describeShip leaves stock, refunds and voids to payments.RequestShipment, which checks them under a lock.
 func (t target) describeShip() Action {
 	description, capturable := "Marks the order shipped and emails the customer.", t.payment.Capturable()
-	switch {
+	switch disputed := t.disputes.CheckShipment(); {
 	case t.order.Shipment.State == orders.Shipped:
 		return unavailable("The order has already shipped.")
+	case disputed != nil:
+		return unavailable("%s", disputed)
 	case t.order.Shipment.State == orders.ShipmentRequested:
 		return unavailable("The shipment has already been requested.")
 	case t.order.Erased():

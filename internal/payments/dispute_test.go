@@ -1,0 +1,91 @@
+package payments_test
+
+import (
+	"bytes"
+	"io"
+	"net/http"
+	"net/http/httputil"
+	"net/url"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"once"
+	"shop/internal/orders"
+	"shop/internal/payments"
+	pt "shop/internal/payments/paymentstest"
+	"shop/internal/platform/apperr"
+)
+
+const disputedCard = "pm_card_createDispute"
+
+// syncDisputeAs syncs a dispute while Stripe reports the given status, which the simulator cannot reach by itself.
+func syncDisputeAs(f *pt.Fixture, intent, status string) {
+	target, err := url.Parse(f.StripeURL)
+	require.NoError(f.T, err)
+	proxy := httputil.NewSingleHostReverseProxy(target)
+	proxy.ModifyResponse = func(r *http.Response) error {
+		defer r.Body.Close()
+		body, err := io.ReadAll(r.Body)
+		r.Body = io.NopCloser(bytes.NewReader(bytes.ReplaceAll(body, []byte("needs_response"), []byte(status))))
+		r.Header.Del("Content-Length")
+		return err
+	}
+	f.Intercept(func(w http.ResponseWriter, r *http.Request) bool { proxy.ServeHTTP(w, r); return true })
+	require.NoError(f.T, f.Service.SyncDispute(f.T.Context(), payments.SyncRequest{PaymentIntent: intent}))
+}
+
+// https://github.com/woocommerce/woocommerce-paypal-payments/issues/1078
+func TestDispute_BlocksShipmentUntilWon(t *testing.T) {
+	t.Parallel()
+	f := pt.New(t)
+	order, charge := f.Place(disputedCard)
+	intent := f.Succeed(charge).ProviderRef
+	queued := f.RequestShipment(order)
+	requireRefused := func(status string) {
+		syncDisputeAs(f, intent, status)
+		err := tryShip(f, order)
+		require.Equal(t, apperr.Conflict, apperr.KindOf(err), status)
+		require.ErrorContains(t, err, "disputed")
+	}
+
+	requireRefused("needs_response")
+	require.Equal(t, payments.ReasonDisputed, f.Run(queued).Reason)
+	require.Equal(t, orders.ShipmentFailed, f.Order(order).Shipment.State)
+	for _, status := range []string{"warning_needs_response", "under_review", "lost"} {
+		requireRefused(status)
+		require.Equal(t, once.Stuck, f.Requeue(queued).State, "a replay, alone or in bulk, must not ship it")
+	}
+	require.Zero(t, f.Messages(orders.TopicShipped))
+	unshipped, err := f.Orders.List(t.Context(), orders.Filter{Unshipped: true, Limit: 1})
+	require.NoError(t, err)
+	require.Empty(t, unshipped)
+
+	syncDisputeAs(f, intent, "won")
+	f.Succeed(f.RequestShipment(order))
+	require.Equal(t, 1, f.Messages(orders.TopicShipped))
+}
+
+func TestDispute_StopsShipmentBeforeItsEventArrives(t *testing.T) {
+	t.Parallel()
+	f := pt.New(t)
+	tipped := f.Paid()
+	tip, _, err := pt.Submit(f, payments.RequestAdditionalCharge, payments.ChargeRequest{
+		ID: "pay_tip", OrderID: tipped.ID, Purpose: payments.Tip, Amount: 500, Actor: "ada",
+		Method: payments.Method{PaymentMethod: disputedCard},
+	})
+	require.NoError(t, err)
+	f.Succeed(tip.OpKey)
+	key := f.RequestShipment(tipped)
+	f.Fault("html_502_with_effect", "GET /v1/disputes", 0)
+	require.Equal(t, payments.ReasonProviderUnavailable, f.Run(key).Reason)
+	f.ClearFaults()
+	require.Equal(t, payments.ReasonDisputed, f.Requeue(key).Reason)
+
+	manual, charge := f.PlaceWith("", payments.Method{PaymentMethod: disputedCard, Capture: payments.CaptureManual})
+	f.Succeed(charge)
+	key = f.RequestShipment(manual)
+	f.Succeed(latestCapture(f, manual))
+	require.Equal(t, payments.ReasonDisputed, f.Run(key).Reason)
+	require.Zero(t, f.Messages(orders.TopicShipped))
+}
