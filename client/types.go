@@ -77,6 +77,20 @@ type Order struct {
 
 	ShippingAddress *Address  `json:"shipping_address"`
 	Shipment        *Shipment `json:"shipment"` // nil until requested
+	Disputes        []Dispute `json:"disputes"` // of any of its charges, newest first
+}
+
+// Dispute is a chargeback or inquiry. Its order cannot ship unless State is won or warning_closed.
+type Dispute struct {
+	ID            string     `json:"id"`
+	Charge        string     `json:"charge"`
+	State         string     `json:"state"` // Stripe's status, such as needs_response, won or lost
+	Reason        string     `json:"reason"`
+	Amount        int64      `json:"amount"`
+	Currency      string     `json:"currency"`
+	EvidenceDueAt *time.Time `json:"evidence_due_at"`
+	OpenedAt      time.Time  `json:"opened_at"`
+	ClosedAt      *time.Time `json:"closed_at"`
 }
 
 // OrderLine is a line item with its price at the time of purchase.
@@ -116,6 +130,8 @@ type Charge struct {
 	Action         *Action `json:"action"`
 	Operation      string  `json:"operation"`
 	Self           string  `json:"self"`
+
+	Disputes []Dispute `json:"disputes"` // newest first
 }
 
 // AdjustmentRequest holds the parameters of Capture and Refund. Set either Amount or All. Setting neither is an
@@ -154,6 +170,9 @@ type Event struct {
 		Purpose  string `json:"purpose"`
 		Amount   int64  `json:"amount"`
 		Currency string `json:"currency"`
+
+		Dispute      string `json:"dispute"`
+		DisputeState string `json:"dispute_state"`
 	} `json:"data"`
 }
 

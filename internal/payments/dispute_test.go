@@ -6,15 +6,19 @@ import (
 	"net/http"
 	"net/http/httputil"
 	"net/url"
+	"strings"
 	"testing"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
 	"once"
 	"shop/internal/orders"
+	"shop/internal/outbox"
 	"shop/internal/payments"
 	pt "shop/internal/payments/paymentstest"
 	"shop/internal/platform/apperr"
+	"shop/internal/webhooks"
 )
 
 const disputedCard = "pm_card_createDispute"
@@ -88,4 +92,39 @@ func TestDispute_StopsShipmentBeforeItsEventArrives(t *testing.T) {
 	f.Succeed(latestCapture(f, manual))
 	require.Equal(t, payments.ReasonDisputed, f.Run(key).Reason)
 	require.Zero(t, f.Messages(orders.TopicShipped))
+}
+
+func TestDispute_PublishesOneEventPerChangeAcrossARestore(t *testing.T) {
+	t.Parallel()
+	f := pt.New(t)
+	_, charge := f.Place(disputedCard)
+	intent := f.Succeed(charge).ProviderRef
+	restore := f.Backup()
+	publish := func(statuses string) (types []string) {
+		for status := range strings.FieldsSeq(statuses) {
+			syncDisputeAs(f, intent, status)
+		}
+		f.InTx(func(tx pgx.Tx) error {
+			rows, _ := tx.Query(t.Context(), `
+				SELECT id, topic, subject_type, subject_id, payload
+				FROM outbox_messages
+				WHERE topic LIKE 'dispute.%'
+				ORDER BY id`)
+			messages, err := pgx.CollectRows(rows, pgx.RowToStructByNameLax[outbox.Message])
+			require.NoError(t, err)
+			_, err = webhooks.Publish(t.Context(), tx, messages)
+			return err
+		})
+		events, err := webhooks.Events(t.Context(), f.Pool, orders.DefaultMerchant, "", 20)
+		require.NoError(t, err)
+		for _, e := range events {
+			types = append(types, strings.TrimPrefix(e.Type, "dispute."))
+		}
+		return types
+	}
+
+	want := []string{"opened", "updated", "updated", "updated", "closed", "closed"}
+	require.Equal(t, want, publish("needs_response under_review under_review needs_response under_review lost won won"))
+	restore() // keeps the events, as the merchant does
+	require.Equal(t, want, publish("won"))
 }

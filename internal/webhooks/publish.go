@@ -30,6 +30,7 @@ var Types = []string{
 	"order.placed", "order.authorized", "order.paid", "order.payment_failed", "order.canceled", "order.expired",
 	"order.needs_review", "charge.succeeded", "charge.failed", "capture.succeeded", "capture.failed",
 	"void.succeeded", "void.failed", "refund.succeeded", "refund.failed", "order.shipped",
+	"dispute.opened", "dispute.updated", "dispute.closed",
 }
 
 // Publish stores the events for messages in the relay's transaction and returns the deliveries to enqueue.
@@ -113,24 +114,29 @@ type eventBody struct {
 }
 
 type eventData struct {
-	Order    string `json:"order"`
-	Number   int64  `json:"number"`
-	Refund   string `json:"refund,omitempty"`
-	Charge   string `json:"charge,omitempty"`
-	Capture  string `json:"capture,omitempty"`
-	Purpose  string `json:"purpose,omitempty"`
-	Amount   int64  `json:"amount"` // minor units
-	Currency string `json:"currency"`
+	Order        string `json:"order"`
+	Number       int64  `json:"number"`
+	Refund       string `json:"refund,omitempty"`
+	Charge       string `json:"charge,omitempty"`
+	Capture      string `json:"capture,omitempty"`
+	Dispute      string `json:"dispute,omitempty"`
+	DisputeState string `json:"dispute_state,omitempty"`
+	Purpose      string `json:"purpose,omitempty"`
+	Amount       int64  `json:"amount"` // minor units
+	Currency     string `json:"currency"`
 }
 
 // payload holds the members of outbox messages that events use.
 type payload struct {
-	ID         string `json:"id"` // of a charge, capture or void
-	RefundID   string `json:"refund_id"`
-	Transition int    `json:"transition"` // see orders.StateChange
-	Purpose    string `json:"purpose"`
-	Amount     int64  `json:"amount"`
-	Currency   string `json:"currency"`
+	ID           string `json:"id"` // of a charge, capture or void
+	RefundID     string `json:"refund_id"`
+	ChargeID     string `json:"charge_id"` // of a dispute
+	Dispute      string `json:"dispute"`
+	DisputeState string `json:"dispute_state"`
+	Transition   int    `json:"transition"` // see orders.StateChange and payments.DisputeChanged
+	Purpose      string `json:"purpose"`
+	Amount       int64  `json:"amount"`
+	Currency     string `json:"currency"`
 }
 
 func newDraft(m outbox.Message, order orders.Ref) (draft, error) {
@@ -140,7 +146,11 @@ func newDraft(m outbox.Message, order orders.Ref) (draft, error) {
 	}
 	// The ID must not depend on the message ID, the order number or a timestamp: a restore changes those.
 	topic := string(m.Topic)
-	identity, err := json.Marshal([]any{order.PublicID, p.ID, p.RefundID, p.Transition})
+	parts := []any{order.PublicID, cmp.Or(p.ID, p.Dispute), p.RefundID, p.Transition}
+	if topic == "dispute.updated" || topic == "dispute.closed" { // a dispute opens once, in whatever state it is found
+		parts = append(parts, p.DisputeState)
+	}
+	identity, err := json.Marshal(parts)
 	if err != nil {
 		return draft{}, err
 	}
@@ -158,6 +168,8 @@ func newDraft(m outbox.Message, order orders.Ref) (draft, error) {
 		data.Charge = p.ID
 	case "capture", "void":
 		data.Capture = p.ID
+	case "dispute":
+		data.Charge, data.Dispute, data.DisputeState = p.ChargeID, p.Dispute, p.DisputeState
 	}
 	body, err := json.Marshal(eventBody{ID: id, Type: topic, Timestamp: m.CreatedAt.UTC(), Data: data})
 	return draft{id: id, body: string(body), message: m, order: order}, err

@@ -38,10 +38,31 @@ type chargeBody struct {
 	Currency       string               `json:"currency"`
 	FailureMessage string               `json:"failure_message,omitempty"`
 	Action         *actionBody          `json:"action,omitempty"`
+	Disputes       []disputeBody        `json:"disputes,omitempty"`
 	CreatedAt      time.Time            `json:"created_at"`
 	FinalizedAt    *time.Time           `json:"finalized_at,omitempty"`
 	Operation      string               `json:"operation"`
 	Self           string               `json:"self"`
+}
+
+type disputeBody struct {
+	ID            string     `json:"id"`
+	Charge        string     `json:"charge"`
+	State         string     `json:"state"`
+	Reason        string     `json:"reason"`
+	Amount        int64      `json:"amount"`
+	Currency      string     `json:"currency"`
+	EvidenceDueAt *time.Time `json:"evidence_due_at,omitempty"`
+	OpenedAt      time.Time  `json:"opened_at"`
+	ClosedAt      *time.Time `json:"closed_at,omitempty"`
+}
+
+func newDisputeBody(d payments.Dispute) disputeBody {
+	return disputeBody{
+		ID: d.ID, Charge: chargePath(d.Payment), State: d.State, Reason: d.Reason,
+		Amount: d.Amount.Amount, Currency: d.Amount.Currency,
+		EvidenceDueAt: inUTC(d.EvidenceDueAt), OpenedAt: d.OpenedAt.UTC(), ClosedAt: inUTC(d.ClosedAt),
+	}
 }
 
 func chargePath(id string) string { return Base + "/charges/" + id }
@@ -49,7 +70,7 @@ func chargePath(id string) string { return Base + "/charges/" + id }
 func (a *API) chargeBody(c payments.Charge, orderID string) chargeBody {
 	body := chargeBody{
 		ID: c.ID, Order: orderPath(orderID), Purpose: cmp.Or(string(c.Purpose), "order"), Attempt: c.Attempt,
-		State: c.State, FailureMessage: c.FailureMessage,
+		State: c.State, FailureMessage: c.FailureMessage, Disputes: mapSlice(c.Disputes, newDisputeBody),
 		Amount: c.Amount.Amount, Captured: c.Captured.Amount, Refunded: c.Refunded.Amount, Currency: c.Amount.Currency,
 		CreatedAt: c.CreatedAt.UTC(), FinalizedAt: inUTC(c.FinalizedAt),
 		Operation: operationPath(c.OpKey), Self: chargePath(c.ID),

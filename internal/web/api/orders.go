@@ -57,6 +57,7 @@ type orderBody struct {
 
 	Address  *orders.Address `json:"shipping_address,omitempty"`
 	Shipment *shipmentBody   `json:"shipment,omitempty"`
+	Disputes []disputeBody   `json:"disputes,omitempty"`
 }
 
 type lineBody struct {
@@ -119,10 +120,13 @@ func (a *API) readOrder(ctx context.Context, merchant, id string) (snapshot, err
 		return snapshot{}, err
 	}
 	bodies, err := a.orderBodies(ctx, order)
+	if err != nil {
+		return snapshot{}, err
+	}
 	return snapshot{
 		body: bodies[0], subject: live.Order(order.ID),
 		pending: order.State == orders.Placed, requiresAction: bodies[0].Action != nil,
-	}, err
+	}, nil
 }
 
 var orderStates = []orders.State{
@@ -165,12 +169,17 @@ func (a *API) listOrders(c *gin.Context, cred auth.Credential) error {
 	return respond(c, result)
 }
 
-// orderBodies converts orders and adds any required customer action.
+// orderBodies converts orders and adds their disputes and any required customer action.
 func (a *API) orderBodies(ctx context.Context, list ...orders.Order) ([]orderBody, error) {
 	ids := mapSlice(list, func(o orders.Order) int64 { return o.ID })
 	requiresAction, err := payments.OrdersRequiringAction(ctx, a.Pool, ids...)
+	if err != nil {
+		return nil, err
+	}
+	disputes, err := payments.DisputesByOrder(ctx, a.Pool, ids...)
 	return mapSlice(list, func(o orders.Order) orderBody {
 		body := a.orderBody(o)
+		body.Disputes = mapSlice(disputes[o.ID], newDisputeBody)
 		if requiresAction[o.ID] {
 			body.Action = a.authenticationAction(o.PublicID)
 		}

@@ -261,3 +261,32 @@ func TestShipment_DifferentKeysShipOnce(t *testing.T) {
 	require.Len(t, emails, 2)
 	require.Equal(t, 1, strings.Count(emails[0].Text+emails[1].Text, "UPS"))
 }
+
+// https://github.com/woocommerce/woocommerce-paypal-payments/issues/1078
+func TestDispute_IsVisibleAndBlocksShipment(t *testing.T) {
+	t.Parallel()
+	e := newEnv(t, options{})
+	ctx, c, request := t.Context(), e.client(&faultyTransport{}), orderRequest
+	request.PaymentMethod = "pm_card_createDispute"
+	order, _, err := c.PlaceOrder(ctx, request)
+	require.NoError(t, err)
+	e.get("/orders/" + order.ID + "?wait=30s").expectState("paid")
+
+	// Stripe sends no events here, so only the worker finds the dispute.
+	path := "/orders/" + order.ID + "/shipments?wait=30s"
+	e.post(path, "first", "").expectState("failed")
+	e.post(path, "second", "").expect(http.StatusConflict)
+
+	order, err = c.Order(ctx, order.ID)
+	require.NoError(t, err)
+	require.Len(t, order.Disputes, 1)
+	dispute, charge := order.Disputes[0], e.onlyCharge(order.ID)
+	require.Equal(t, "needs_response", dispute.State)
+	require.Equal(t, charge.text("self"), dispute.Charge)
+	require.Equal(t, dispute.ID, charge.text("disputes.0.id"))
+	require.Equal(t, dispute.ID, e.get("/orders").text("data.0.disputes.0.id"))
+
+	e.waitForCount(1, `SELECT count(*) FROM merchant_events WHERE type = 'dispute.opened'`)
+	require.Contains(t, e.get("/events").body,
+		fmt.Sprintf(`"charge":%q,"dispute":%q,"dispute_state":"needs_response"`, charge.text("id"), dispute.ID))
+}
