@@ -261,3 +261,20 @@ func TestDashboardLists_MarkRefundedOrders(t *testing.T) {
 	require.Contains(t, d.open("/admin/orders/1001").Find(".admin-head").Text(), "refunded")
 	require.Equal(t, "Order refunded", d.open("/orders/"+d.order.PublicID).Find("#status-heading").Text())
 }
+
+func TestDashboardLists_MarkDisputedOrdersAndPayments(t *testing.T) {
+	t.Parallel()
+	d := newDashboard(t).withSampleData()
+	d.exec(`
+		INSERT INTO disputes (provider_ref, order_id, payment_id, amount, currency, reason, state, opened_at)
+		SELECT status, order_id, id, 100, 'usd', 'fraudulent', status, now()
+		FROM payments, unnest(ARRAY['needs_response', 'won']) status`)
+	for _, list := range []string{"orders", "payments"} {
+		require.Equal(t, []string{"needs_response"}, d.column(list, "dispute"))
+		require.Contains(t, d.open("/admin/"+list).Find("#"+list).Text(), "dispute needs response")
+	}
+	page := d.open("/admin/orders/1001")
+	require.Contains(t, page.Find(".admin-head").Text(), "disputed")
+	require.Contains(t, page.Text(), "The order cannot ship because a payment is disputed.")
+	require.Contains(t, d.open(operationPath(d.charge)).Text(), "disputed $1.00 of this payment: needs response.")
+}

@@ -40,10 +40,15 @@ func (a *Admin) operation(c *gin.Context) error {
 	if err != nil {
 		return err
 	}
+	disputes, err := a.explainDisputes(ctx, op)
+	if err != nil {
+		return err
+	}
+	explanation := explainState(op, now) + disputes
 
 	if isAPI(c) {
 		return writeJSON(c, append(fieldsObject(operationFields(op)), object{
-			{"explanation", explainState(op, now)}, {"next_step", explainNextStep(op, now)},
+			{"explanation", explanation}, {"next_step", explainNextStep(op, now)},
 			{"identity", op.Identity}, {"params", op.Params}, {"fingerprint", op.Fingerprint}, {"result", op.Result},
 			{"outcome_unknown", op.OutcomeUnknown}, {"first_sent_at", op.FirstSentAt}, {"event", eventValue},
 			{"provider_url", orNil(a.stripeURL(op.ProviderRef))}, {"actions", actionsJSON(forms)},
@@ -54,7 +59,7 @@ func (a *Admin) operation(c *gin.Context) error {
 	unknownExplained := op.State == once.Stuck || currentReason(op) == payments.ReasonOutcomeUnknown
 	v := views.OperationView{
 		Shell: a.shell(c), Now: now, Operation: operationSummary(op),
-		Explanation: explainState(op, now), Next: explainNextStep(op, now),
+		Explanation: explanation, Next: explainNextStep(op, now),
 		OutcomeUnknown: op.OutcomeUnknown && !unknownExplained, TooLate: tooLateToAbandon(op),
 		Identity: indent(op.Identity), Params: indent(op.Params), Result: indent(op.Result), Event: eventText,
 		Fingerprint: op.Fingerprint, ProviderRef: op.ProviderRef, ProviderURL: a.stripeURL(op.ProviderRef),

@@ -42,27 +42,37 @@ func (a *Admin) readOrders(ctx context.Context, q query) (r listResult, err erro
 		return r, err
 	}
 	list, r.next = paginateByID(list, q.limit, func(o orders.Order) int64 { return o.ID })
-	refunded, err := a.refundedOrders(ctx, list...)
+	returns, err := a.orderReturns(ctx, list...)
 	if err != nil {
 		return r, err
 	}
 
-	table := tableOf(list, func(o orders.Order) []field { return orderFields(o, refunded) })
+	table := tableOf(list, func(o orders.Order) []field { return orderFields(o, returns) })
 	r.fields, r.sections = filters(search, state, shipment), oneSection("orders", table, "No orders yet.")
 	err = r.setTotal(q, "order", func() (int64, bool, error) { return a.Orders.Count(ctx, f) })
 	return r, err
 }
 
-func (a *Admin) refundedOrders(ctx context.Context, list ...orders.Order) (map[int64]bool, error) {
+// orderReturns holds the refunds and disputes of some orders, by order number.
+type orderReturns struct {
+	refunded map[int64]bool // see payments.RefundedOrders
+	disputes map[int64]payments.Disputes
+}
+
+func (a *Admin) orderReturns(ctx context.Context, list ...orders.Order) (r orderReturns, err error) {
 	numbers := make([]int64, len(list))
 	for i, o := range list {
 		numbers[i] = o.ID
 	}
-	return payments.RefundedOrders(ctx, a.Pool, numbers)
+	if r.refunded, err = payments.RefundedOrders(ctx, a.Pool, numbers); err != nil {
+		return r, err
+	}
+	r.disputes, err = payments.DisputesByOrder(ctx, a.Pool, numbers...)
+	return r, err
 }
 
-func orderFields(o orders.Order, refunded map[int64]bool) []field {
-	number, state := orderCell(o.ID), orderStateCell(o, refunded)
+func orderFields(o orders.Order, returns orderReturns) []field {
+	number, state := orderCell(o.ID), orderStateCell(o, returns)
 	number.Code, number.Copy = shortKey(o.PublicID), o.PublicID
 	return []field{
 		col("number", "Order", number),
@@ -71,6 +81,7 @@ func orderFields(o orders.Order, refunded map[int64]bool) []field {
 		data("email", o.Email),
 		col("state", "State", state),
 		data("note", state.Note),
+		disputeField(returns.disputes[o.ID]),
 		col("shipment", "Shipment", shipmentCell(o.Shipment)),
 		num("total", "Total", moneyCell(o.Total)),
 		data("currency", o.Total.Currency),
@@ -79,15 +90,15 @@ func orderFields(o orders.Order, refunded map[int64]bool) []field {
 	}
 }
 
-// orderStateCell adds a note about refunds, because a refunded order keeps the state "paid".
-func orderStateCell(o orders.Order, refunded map[int64]bool) cell {
+// orderStateCell adds a note about refunds and disputes, because the order keeps the state "paid".
+func orderStateCell(o orders.Order, returns orderReturns) cell {
 	note := o.Reason
-	if fully, ok := refunded[o.ID]; fully {
+	if fully, ok := returns.refunded[o.ID]; fully {
 		note = "refunded"
 	} else if ok {
 		note = "partially refunded"
 	}
-	return withNote(badgeCell(string(o.State)), note)
+	return withDispute(withNote(badgeCell(string(o.State)), note), returns.disputes[o.ID])
 }
 
 func (a *Admin) order(c *gin.Context) error {
@@ -96,7 +107,7 @@ func (a *Admin) order(c *gin.Context) error {
 	if err != nil {
 		return err
 	}
-	refunded, err := a.refundedOrders(ctx, o)
+	returns, err := a.orderReturns(ctx, o)
 	if err != nil {
 		return err
 	}
@@ -118,7 +129,7 @@ func (a *Admin) order(c *gin.Context) error {
 	}
 
 	if isAPI(c) {
-		body, nextPages := fieldsObject(orderFields(o, refunded)), object{}
+		body, nextPages := fieldsObject(orderFields(o, returns)), object{}
 		for _, s := range sections {
 			body = append(body, member{s.Name, rowObjects(s.Table)})
 			if s.Footer.NextURL != "" {
@@ -129,7 +140,7 @@ func (a *Admin) order(c *gin.Context) error {
 	}
 	return a.renderDetail(c, views.DetailView{
 		Shell: a.shell(c), BackURL: "/admin/orders", Back: "Orders",
-		Title: "Order " + o.SubjectID(), Subject: o.Name, ID: o.PublicID, Badge: orderStateCell(o, refunded),
+		Title: "Order " + o.SubjectID(), Subject: o.Name, ID: o.PublicID, Badge: orderStateCell(o, returns),
 		Sections: sections, Timeline: t.sorted(), Waterfall: t.waterfall(),
 		Actions: append(ship, eraseForm(o, actorOf(c))),
 		Stats: []views.Stat{

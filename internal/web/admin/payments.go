@@ -2,7 +2,9 @@ package admin
 
 import (
 	"context"
+	"slices"
 
+	"once"
 	"shop/internal/payments"
 	views "shop/templates/admin"
 	"shop/templates/ui"
@@ -33,7 +35,15 @@ func (a *Admin) paymentsList() listing {
 func (a *Admin) readPayments(ctx context.Context, q query) (listResult, error) {
 	f, fields := paymentFilter(q, "authorized", "captured")
 	list, err := payments.ListPayments(ctx, a.Pool, f)
+	if err != nil {
+		return listResult{}, err
+	}
 	list, next := paginateByID(list, q.limit, func(p payments.Payment) int64 { return p.ID })
+	numbers := make([]int64, len(list))
+	for i, p := range list {
+		numbers[i] = p.OrderID
+	}
+	byOrder, err := payments.DisputesByOrder(ctx, a.Pool, numbers...)
 
 	table := tableOf(list, func(p payments.Payment) []field {
 		purpose, authorized, refunded := textCell(p.Purpose), moneyCell(p.Authorized), optionalMoneyCell(p.Refunded)
@@ -41,12 +51,14 @@ func (a *Admin) readPayments(ctx context.Context, q query) (listResult, error) {
 		if p.RefundPending.Amount > 0 {
 			refunded.Note = p.RefundPending.Format() + " pending"
 		}
+		disputes := byOrder[p.OrderID].Of(p.PublicID)
 		return []field{
 			col("id", "Payment", shortIDCell(p.PublicID, operationURL(p.OpKey))),
 			col("order", "Order", orderCell(p.OrderID)),
 			col("provider_ref", "Stripe ID", a.stripeCell(p.ProviderRef)),
 			col("purpose", "Purpose", purpose),
-			col("state", "State", badgeCell(p.State)),
+			col("state", "State", withDispute(badgeCell(p.State), disputes)),
+			disputeField(disputes),
 			num("authorized", "Authorized", authorized),
 			num("amount", "Captured", optionalMoneyCell(p.Amount)),
 			num("refunded", "Refunded", refunded),
@@ -164,6 +176,7 @@ func (a *Admin) readDisputes(ctx context.Context, q query) (listResult, error) {
 		return []field{
 			col("id", "Dispute", a.stripeCell(d.ID)),
 			col("order", "Order", orderCell(d.OrderID)),
+			data("payment", d.Payment),
 			col("state", "State", badgeCell(d.State)),
 			num("amount", "Amount", moneyCell(d.Amount)),
 			data("currency", d.Amount.Currency),
@@ -174,6 +187,48 @@ func (a *Admin) readDisputes(ctx context.Context, q query) (listResult, error) {
 		}
 	})
 	return listResult{fields: fields, next: next, sections: oneSection("disputes", table, "No disputes.")}, err
+}
+
+// mainDispute returns the newest dispute that blocks shipment, or else the newest. disputes must not be empty.
+func mainDispute(disputes payments.Disputes) payments.Dispute {
+	return disputes[max(0, slices.IndexFunc(disputes, payments.Dispute.BlocksShipment))]
+}
+
+// disputeField exports the state of an order's or a payment's dispute, if it has one.
+func disputeField(disputes payments.Disputes) field {
+	if len(disputes) == 0 {
+		return data("dispute", nil)
+	}
+	return data("dispute", mainDispute(disputes).State)
+}
+
+// withDispute marks the state badge of a disputed order or payment.
+func withDispute(state cell, disputes payments.Disputes) cell {
+	if len(disputes) == 0 {
+		return state
+	}
+	d := mainDispute(disputes)
+	if d.BlocksShipment() {
+		state.Text, state.Tone = "disputed", ui.NoticeDanger
+	}
+	if state.Note != "" {
+		state.Note += ", "
+	}
+	state.Note += "dispute " + ui.Humanize(d.State)
+	return state
+}
+
+// explainDisputes returns a sentence, with a leading space, about each dispute of the payment that op made.
+func (a *Admin) explainDisputes(ctx context.Context, op once.Operation) (text string, err error) {
+	payment, found, err := payments.PaymentByKey(ctx, a.Pool, op.Key)
+	if !found {
+		return "", err
+	}
+	byOrder, err := payments.DisputesByOrder(ctx, a.Pool, payment.OrderID)
+	for _, d := range byOrder[payment.OrderID].Of(payment.PublicID) {
+		text += " " + sentence("The customer disputed "+d.Amount.Format()+" of this payment", ui.Humanize(d.State))
+	}
+	return text, err
 }
 
 func (a *Admin) orphansList() listing {
