@@ -3,7 +3,6 @@ package app
 import (
 	"errors"
 	"fmt"
-	"math"
 	"net/netip"
 	"net/url"
 	"slices"
@@ -127,7 +126,8 @@ var (
 // includesClients reports whether the public networks among proxies add up to an IPv4 /8 or an IPv6 /24, which is more
 // than a large CDN uses. Summing catches a wide network however it is split.
 func includesClients(proxies []string) bool {
-	var v4, v6 float64 // shares of the address space
+	const unit = 56 // sizes are counted in networks with this prefix length
+	var v4, v6 uint64
 	for _, proxy := range proxies {
 		p, err := netip.ParsePrefix(proxy)
 		if err != nil {
@@ -137,15 +137,18 @@ func includesClients(proxies []string) bool {
 			p = netip.PrefixFrom(p.Addr().Unmap(), p.Bits()-mappedIPv4.Bits())
 		}
 
-		switch share := math.Ldexp(1, -p.Bits()); {
+		switch size := uint64(1) << (unit - min(p.Bits(), unit)); {
 		case isPrivate(p):
 		case p.Addr().Is4():
-			v4 += share
+			v4 += size
 		default:
-			v6 += share
+			v6 += size
+		}
+		if v4 >= 1<<(unit-8) || v6 >= 1<<(unit-24) {
+			return true
 		}
 	}
-	return v4 >= math.Ldexp(1, -8) || v6 >= math.Ldexp(1, -24)
+	return false
 }
 
 func isPrivate(p netip.Prefix) bool {
