@@ -31,7 +31,7 @@ type OrderRequest struct {
 	ShippingAddress *Address `json:"shipping_address,omitempty"`
 }
 
-// Address is a shipping address. Line1, City and Country are required.
+// Address is a shipping address. Line1 and Country are required, and the country determines what else is.
 type Address struct {
 	Line1      string `json:"line1"`
 	Line2      string `json:"line2,omitempty"`

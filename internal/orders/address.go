@@ -1,7 +1,10 @@
 package orders
 
 import (
+	_ "embed"
+	"encoding/json"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -14,8 +17,8 @@ import (
 	"shop/internal/platform/apperr"
 )
 
-// Address is a shipping address. Only Line1, City and Country are required, because many countries have no states or
-// postal codes. It is personal data: do not copy it to operation parameters, messages or events.
+// Address is a shipping address. Its country determines which fields are required. It is personal data: do not copy it
+// to operation parameters, messages or events.
 type Address struct {
 	Line1      string `json:"line1"`
 	Line2      string `json:"line2,omitempty"`
@@ -50,18 +53,57 @@ func (a *Address) Lines() []string {
 	return slices.DeleteFunc(lines, func(line string) bool { return line == "" })
 }
 
+// addressRule is a country's entry in Google's address metadata. scripts/address-rules.sh generates the file.
+type addressRule struct {
+	Require string // A: street address, C: city, S: state, Z: postal code
+	Zip     string // pattern of a required postal code
+	Example string // a postal code
+}
+
+//go:embed address_rules.json
+var addressRulesJSON []byte
+
+var addressRules = sync.OnceValue(func() (rules map[string]addressRule) {
+	if err := json.Unmarshal(addressRulesJSON, &rules); err != nil {
+		panic(err)
+	}
+	return rules
+})
+
 // normalize trims the address in place and returns its invalid fields.
 func (a *Address) normalize() (invalid []apperr.Field) {
 	if a.Country = strings.ToUpper(strings.TrimSpace(a.Country)); Countries()[a.Country] == "" {
 		invalid = []apperr.Field{{Name: AddressFieldPrefix + "country", Problem: "Select a valid country."}}
 	}
-	return append(invalid, normalizeText(AddressFieldPrefix,
+	rule, ok := addressRules()[a.Country]
+	if !ok {
+		rule.Require = "AC" // the metadata's default
+	}
+	if rule.Require == "AS" && strings.TrimSpace(a.State) == "" {
+		rule.Require = "AC" // the area takes the place of a city, as Dubai does, so either field may hold it
+	}
+	ifRequired := func(letter, problem string) string {
+		if strings.Contains(rule.Require, letter) {
+			return problem
+		}
+		return ""
+	}
+
+	invalid = append(invalid, normalizeText(AddressFieldPrefix,
 		textField{"line1", &a.Line1, "Enter a street address."},
 		textField{"line2", &a.Line2, ""},
-		textField{"city", &a.City, "Enter a city."},
-		textField{"state", &a.State, ""},
-		textField{"postal_code", &a.PostalCode, ""},
+		textField{"city", &a.City, ifRequired("C", "Enter a city.")},
+		textField{"state", &a.State, ifRequired("S", "Enter a state or province.")},
 	)...)
+	if rule.Zip == "" {
+		return append(invalid, normalizeText(AddressFieldPrefix, textField{"postal_code", &a.PostalCode, ""})...)
+	}
+	a.PostalCode = strings.ToUpper(strings.Join(strings.Fields(a.PostalCode), " "))
+	if !regexp.MustCompile(`^(?:` + rule.Zip + `)$`).MatchString(a.PostalCode) {
+		problem := fmt.Sprintf("Enter a postal code such as %s.", rule.Example)
+		invalid = append(invalid, apperr.Field{Name: AddressFieldPrefix + "postal_code", Problem: problem})
+	}
+	return invalid
 }
 
 // textField is one line of input.

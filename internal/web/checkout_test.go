@@ -186,6 +186,7 @@ func TestForms_RejectBadInput(t *testing.T) {
 		{"/cart/items/update", "sku", "moka-pot", 404, "not in your cart"},
 		{"/checkout", "email", "ada@", 422, "domain"},
 		{"/checkout", "line1", " ", 422, "street address"},
+		{"/checkout", "country", "US", 422, "Enter a postal code such as"},
 		{"/checkout", "country", "EU", 422, "valid country"},
 		{"/checkout", "expected_total", "1", 409, "total has changed"},
 		{"/checkout", "expected_total", "cheap", 409, "total has changed"},

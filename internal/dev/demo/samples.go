@@ -131,8 +131,8 @@ func (d *demo) checkOut(ctx context.Context, s sample, sku string, quantity int)
 
 	form := url.Values{
 		"name": {s.name}, "email": {email}, "scenario": {s.scenario},
-		"line1": {"27 Harbor Street"}, "city": {"Portland"}, "state": {"OR"}, "country": {"US"},
-		"payment_method": {cmp.Or(s.card, "pm_card_visa")},
+		"line1": {"27 Harbor Street"}, "city": {"Portland"}, "state": {"OR"}, "postal_code": {"97205"},
+		"country": {"US"}, "payment_method": {cmp.Or(s.card, "pm_card_visa")},
 	}
 	for _, name := range []string{"checkout_token", "expected_total"} {
 		form.Set(name, page.Find("input[name="+name+"]").AttrOr("value", ""))

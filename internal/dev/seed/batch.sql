@@ -33,7 +33,8 @@ SELECT number, order_ref, 'seed_' || i, email, 'Buyer ' || i % 5000, 'usd', 3600
     CASE outcome WHEN 'succeeded' THEN 3600 ELSE 0 END,
     CASE outcome WHEN 'succeeded' THEN 'paid' WHEN 'declined' THEN 'payment_failed' ELSE 'placed' END, at,
     CASE outcome WHEN 'succeeded' THEN at + interval '1 second' * (0.05 + i % 100 / 50.0) END,
-    jsonb_build_object('line1', i % 5000 || ' Main Street', 'city', 'Portland', 'country', 'US')
+    jsonb_build_object('line1', i % 5000 || ' Main Street', 'city', 'Portland', 'state', 'OR',
+        'postal_code', '97205', 'country', 'US')
 FROM batch;
 
 SELECT setval(pg_get_serial_sequence('orders', 'id'), max(number)) FROM batch;

@@ -1,0 +1,44 @@
+package orders
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// https://github.com/magento/inventory/issues/2518
+func TestAddress_RequiresTheFieldsOfItsCountry(t *testing.T) {
+	t.Parallel()
+	for address, want := range map[Address]string{
+		{Country: "us", City: "Portland"}:                                        "state postal_code",
+		{Country: "US", City: "Portland", State: " ", PostalCode: "972050"}:      "state postal_code",
+		{Country: "US", City: "Portland", State: "OR", PostalCode: "97205-1234"}: "",
+		{Country: "DE", City: "Berlin"}:                                          "postal_code",
+		{Country: "GB", City: "London", PostalCode: " sw1a  1aa"}:                "",
+		{Country: "SG", PostalCode: "546080"}:                                    "",
+		{Country: "IE", City: "Dublin"}:                                          "",
+		{Country: "AO"}:                                                          "city",
+		{Country: "AE", City: "Dubai"}:                                           "",
+		{Country: "AE", State: "Dubai"}:                                          "",
+		{Country: "AE"}:                                                          "city",
+	} {
+		address.Line1 = "1 Main Street"
+		var invalid []string
+		for _, field := range address.normalize() {
+			invalid = append(invalid, strings.TrimPrefix(field.Name, AddressFieldPrefix))
+		}
+		require.Equal(t, want, strings.Join(invalid, " "), "%+v", address)
+	}
+}
+
+// The patterns are generated from data that is not written for Go's regular expressions.
+func TestAddress_AcceptsTheExampleOfEveryCountry(t *testing.T) {
+	t.Parallel()
+	for country := range Countries() {
+		rule := addressRules()[country]
+		require.Equal(t, strings.Contains(rule.Require, "Z"), rule.Zip != "", country)
+		address := Address{Line1: "1 Main Street", City: "C", State: "S", PostalCode: rule.Example, Country: country}
+		require.Empty(t, address.normalize(), country)
+	}
+}
