@@ -22,7 +22,7 @@ type productsImportCmd struct {
 }
 
 func (*productsImportCmd) Help() string {
-	return "Required columns: sku, name, price (such as 12.50). " +
+	return "Required columns: sku, and for new products name and price (such as 12.50). " +
 		"Optional columns: currency, tagline, description, image (an https:// URL), stock, active."
 }
 

@@ -94,7 +94,9 @@ func (p *Product) apply(fields Fields) error {
 
 var (
 	skuFormat = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$`)
-	booleans  = map[string]bool{"true": true, "yes": true, "1": true, "false": false, "no": false, "0": false}
+	// A comma before three digits could be a thousands separator.
+	decimalComma = regexp.MustCompile(`^\d+,\d\d?$`)
+	booleans     = map[string]bool{"true": true, "yes": true, "1": true, "false": false, "no": false, "0": false}
 )
 
 // set parses one field into p. If the text is invalid, it returns advice for the user.
@@ -122,6 +124,13 @@ func (p *Product) set(name, text string) (problem string) {
 		}
 	case "price":
 		return p.setPrice(text)
+	case "unit_amount":
+		var err error
+		p.Price.Amount, err = strconv.ParseInt(text, 10, 64)
+		if cmp.Or(err, checkPrice(p.Price)) != nil || p.Price.Amount > money.MaxAmount {
+			return fmt.Sprintf("Use minor units, such as cents: a positive multiple of %d up to %d.",
+				money.Step(p.Price.Currency), money.MaxAmount)
+		}
 	case "stock":
 		n, err := strconv.Atoi(text)
 		if p.Stock = &n; text == "" {
@@ -134,6 +143,10 @@ func (p *Product) set(name, text string) (problem string) {
 		if p.Active, ok = booleans[strings.ToLower(text)]; !ok {
 			return "Use true or false."
 		}
+	case "state":
+		if p.Active = strings.EqualFold(text, "active"); !p.Active && !strings.EqualFold(text, "inactive") {
+			return "Use active or inactive."
+		}
 	}
 	return ""
 }
@@ -143,6 +156,9 @@ func (p *Product) setPrice(text string) (problem string) {
 	decimals, err := money.Exponent(currency)
 	if err != nil {
 		return fmt.Sprintf("The currency %q is not supported.", currency)
+	}
+	if decimalComma.MatchString(text) {
+		text = strings.Replace(text, ",", ".", 1)
 	}
 	if _, fraction, ok := strings.Cut(text, "."); ok { // spreadsheets write 12.50 as 12.5
 		text += strings.Repeat("0", max(0, decimals-len(fraction)))

@@ -1,23 +1,27 @@
 package orders
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"encoding/csv"
 	"errors"
 	"fmt"
 	"io"
+	"maps"
+	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/jackc/pgx/v5"
+
+	"shop/internal/platform/money"
+	"shop/internal/platform/spreadsheet"
 )
 
 // ImportParams are the arguments of ImportProducts.
 type ImportParams struct {
 	CSV        []byte // see docs/orders.md for the format
-	Currency   string // of rows that do not name one
+	Currency   string // of new products whose row does not name one
 	ResetStock bool   // apply stock values even if they were imported before
 }
 
@@ -27,7 +31,7 @@ type ImportResult struct {
 	StockKept                   int // stock differs from the file's value, which was imported before
 }
 
-// ImportProducts creates or updates products by SKU. An error names the first invalid line; the caller must roll back.
+// ImportProducts creates or updates products by SKU. If rows are invalid, it writes nothing and lists them all.
 //
 // A stock value is applied only if it differs from the one last imported for that product. Otherwise, importing a
 // file again would put the units sold since then back on sale.
@@ -48,35 +52,35 @@ func ImportProducts(ctx context.Context, tx pgx.Tx, params ImportParams) (result
 		}
 	}
 
-	for _, row := range rows {
-		if row.fields["currency"] == "" && otherCurrency != "" {
-			return result, fmt.Errorf("line %d: the catalog has prices in %s, not %s; add a currency column",
-				row.line, otherCurrency, params.Currency)
+	var problems []error
+	products := make([]Product, len(rows))
+	for i, row := range rows {
+		if row.fields != nil {
+			old := bySKU[strings.ToLower(row.fields["sku"])]
+			if old.SKU == "" && row.fields["currency"] == "" && otherCurrency != "" {
+				row.reject("The catalog has prices in %s, not %s; add a currency column.",
+					otherCurrency, params.Currency)
+			}
+			products[i] = row.product(old, params.Currency)
 		}
-		old := bySKU[strings.ToLower(row.fields["sku"])]
-		if err := importRow(ctx, tx, params, row.fields, old, &result); err != nil {
-			return result, fmt.Errorf("line %d: %w", row.line, err)
+		if row.problems != nil {
+			problems = append(problems, fmt.Errorf("line %d: %s", row.line, strings.Join(row.problems, " ")))
+		}
+	}
+	if problems != nil {
+		return result, fmt.Errorf("correct these rows:\n%w", errors.Join(problems...))
+	}
+
+	for i, p := range products {
+		if err := importRow(ctx, tx, params, rows[i].fields, bySKU[strings.ToLower(p.SKU)], p, &result); err != nil {
+			return result, fmt.Errorf("line %d: %w", rows[i].line, err)
 		}
 	}
 	return result, nil
 }
 
-// importRow saves one product and counts it in r. old is zero for a new product.
-func importRow(ctx context.Context, tx pgx.Tx, params ImportParams, row Fields, old Product, r *ImportResult) error {
-	p := old
-	if old.SKU == "" {
-		p = Product{SKU: row["sku"], Active: true}
-	}
-	p.Price.Currency = strings.ToLower(cmp.Or(row["currency"], params.Currency))
-	for _, name := range []string{"stock", "active"} {
-		if row[name] == "" { // a blank cell must not lift a limit on sales
-			delete(row, name)
-		}
-	}
-	if err := p.apply(row); err != nil {
-		return err
-	}
-
+// importRow replaces old with p and counts it in r. old is zero for a new product.
+func importRow(ctx context.Context, tx pgx.Tx, params ImportParams, row Fields, old, p Product, r *ImportResult) error {
 	if row["stock"] != "" {
 		p.importedStock = p.Stock
 		if equalStock(p.Stock, old.importedStock) && !equalStock(p.Stock, old.Stock) && !params.ResetStock {
@@ -85,12 +89,16 @@ func importRow(ctx context.Context, tx pgx.Tx, params ImportParams, row Fields, 
 		}
 	}
 
+	visible := p
+	visible.importedStock = old.importedStock
 	switch {
 	case old.SKU == "":
 		r.Created++
 	case p.Equal(old):
 		r.Unchanged++
 		return nil
+	case visible.Equal(old):
+		r.Unchanged++ // only remember the stock value
 	default:
 		r.Updated++
 	}
@@ -107,14 +115,61 @@ func lockCatalog(ctx context.Context, tx pgx.Tx) ([]Product, error) {
 }
 
 type csvRow struct {
-	line   int // where the row starts; a quoted field can span lines
-	fields Fields
+	line     int    // where the row starts; a quoted field can span lines
+	fields   Fields // nil if the row is malformed
+	problems []string
 }
 
-// readCSV returns the rows that are not blank. It checks the header, and that SKUs are unique.
+func (r *csvRow) reject(format string, args ...any) {
+	r.problems = append(r.problems, fmt.Sprintf(format, args...))
+}
+
+// product returns old, which is zero for a new product, with the row's columns applied. It records the row's problems.
+func (r *csvRow) product(old Product, defaultCurrency string) Product {
+	_, hasName := r.fields["name"]
+	_, hasPrice := r.fields["price"]
+	_, hasAmount := r.fields["unit_amount"]
+	priced := hasPrice || hasAmount
+
+	p := old
+	p.Price.Currency = strings.ToLower(cmp.Or(r.fields["currency"], old.Price.Currency, defaultCurrency))
+	if old.SKU == "" {
+		p.SKU, p.Active = r.fields["sku"], true
+		if !hasName || !priced {
+			r.reject("No product has the SKU %.64q. To create it, add name and price columns.", p.SKU)
+		}
+	} else if !priced && p.Price.Currency != old.Price.Currency {
+		r.reject("To change the currency, add a price column.")
+	}
+	_, currencyErr := money.Exponent(p.Price.Currency)
+	if currencyErr != nil {
+		r.reject("The currency %.40q is not supported.", p.Price.Currency)
+	}
+
+	for _, name := range slices.Sorted(maps.Keys(r.fields)) {
+		text := r.fields[name]
+		if text == "" && (name == "stock" || name == "active" || name == "state") {
+			continue // a blank cell must not lift a limit on sales
+		}
+		if currencyErr != nil && (name == "price" || name == "unit_amount") {
+			continue
+		}
+		if err := p.apply(Fields{name: text}); err != nil {
+			r.reject("%v", err)
+		}
+	}
+	return p
+}
+
+// groupedThousands matches a price such as 1.250, which is a whole number where spreadsheets separate with semicolons.
+var groupedThousands = regexp.MustCompile(`^[1-9]\d{0,2}\.\d{3}$`)
+
+// readCSV returns the rows that are not blank. It checks the header, and marks malformed rows and duplicate SKUs.
 func readCSV(data []byte) (rows []csvRow, err error) {
-	reader := csv.NewReader(bytes.NewReader(bytes.TrimPrefix(data, []byte("\ufeff"))))
-	reader.TrimLeadingSpace = true
+	reader, err := spreadsheet.NewReader(data)
+	if err != nil {
+		return nil, err
+	}
 	header, err := readHeader(reader)
 	if err != nil {
 		return nil, fmt.Errorf("header: %w", err)
@@ -129,28 +184,40 @@ func readCSV(data []byte) (rows []csvRow, err error) {
 		if strings.TrimSpace(strings.Join(record, "")) == "" && (err == nil || errors.Is(err, csv.ErrFieldCount)) {
 			continue
 		}
+		if e, ok := errors.AsType[*csv.ParseError](err); ok {
+			row := csvRow{line: e.StartLine}
+			row.reject("Malformed row: %v. Quote cells that contain %q, and double the quotes inside them.",
+				e.Err, reader.Comma)
+			rows = append(rows, row)
+			continue
+		}
 		if err != nil {
-			return nil, err // includes the line
+			return nil, err
 		}
 
 		row := csvRow{fields: Fields{}}
 		row.line, _ = reader.FieldPos(0)
 		for i, name := range header {
-			row.fields[name] = strings.TrimSpace(record[i])
+			row.fields[name] = strings.TrimSpace(spreadsheet.Unescape(strings.TrimSpace(record[i])))
 		}
-		sku := strings.ToLower(row.fields["sku"])
-		if first, ok := lineOf[sku]; ok {
-			return nil, fmt.Errorf("line %d: SKU %q is also on line %d", row.line, row.fields["sku"], first)
+		if price := row.fields["price"]; reader.Comma == ';' && groupedThousands.MatchString(price) {
+			row.reject("The price %q is ambiguous.", price)
 		}
-		lineOf[sku], rows = row.line, append(rows, row)
+		if sku := strings.ToLower(row.fields["sku"]); lineOf[sku] == 0 {
+			lineOf[sku] = row.line
+		} else if sku != "" {
+			row.reject("The SKU %.64q is also on line %d.", row.fields["sku"], lineOf[sku])
+		}
+		rows = append(rows, row)
 	}
 }
 
 // readHeader rejects unknown columns, because ignoring a misspelled "stock" would allow unlimited sales.
 func readHeader(reader *csv.Reader) (header []string, err error) {
-	required := []string{"sku", "name", "price"}
-	known := slices.Concat(required, []string{"currency", "tagline", "description", "image", "stock", "active"})
-
+	known := []string{
+		"sku", "name", "price", "currency", "tagline", "description", "image", "stock", "active",
+		"unit_amount", "state", // the dashboard's export
+	}
 	names, err := reader.Read()
 	if err != nil && !errors.Is(err, io.EOF) {
 		return nil, err
@@ -158,14 +225,17 @@ func readHeader(reader *csv.Reader) (header []string, err error) {
 	for _, name := range names {
 		name = strings.ToLower(strings.TrimSpace(name))
 		if !slices.Contains(known, name) || slices.Contains(header, name) {
-			return nil, fmt.Errorf("unknown or duplicate column %q; expected comma-separated UTF-8 with the columns %s",
+			return nil, fmt.Errorf("unknown or duplicate column %q; the columns are %s",
 				name, strings.Join(known, ", "))
 		}
 		header = append(header, name)
 	}
-	for _, name := range required {
-		if !slices.Contains(header, name) {
-			return nil, fmt.Errorf("missing column %q", name)
+	if !slices.Contains(header, "sku") {
+		return nil, errors.New(`missing column "sku"`)
+	}
+	for _, pair := range [][2]string{{"price", "unit_amount"}, {"active", "state"}} {
+		if slices.Contains(header, pair[0]) && slices.Contains(header, pair[1]) {
+			return nil, fmt.Errorf("the columns %q and %q set the same value; remove one", pair[0], pair[1])
 		}
 	}
 	return header, nil

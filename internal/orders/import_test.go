@@ -1,7 +1,9 @@
 package orders_test
 
 import (
+	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -9,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	"golang.org/x/text/encoding/unicode"
 
 	"shop/internal/orders"
 	"shop/internal/platform/apperr"
@@ -46,9 +49,41 @@ func TestImportProducts_ReadsSpreadsheetExport(t *testing.T) {
 	before := f.text(productVersions)
 	require.Equal(t, orders.ImportResult{Unchanged: 3}, f.importCSV(file))
 	require.ErrorIs(t, f.Seed(t.Context(), "eur"), orders.ErrCustomCatalog)
-	_, err := f.tryImport("sku,name,price\nyen,Yen,500")
+	_, err := f.tryImport("sku,name,price\nnew,New,500")
 	require.ErrorContains(t, err, "add a currency column")
 	require.Equal(t, before, f.text(productVersions))
+}
+
+// https://github.com/woocommerce/woocommerce/issues/33481
+func TestImportProducts_ReadsRegionalFormats(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	utf16, err := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().
+		String("sku\tname\tprice\r\ne\tTasse, groß\t12,50\r\n")
+	require.NoError(t, err)
+	for _, file := range []string{
+		"sku;name;price\na;Tasse, groß;12,50",
+		"\ufeff\"sku\";\"name\";\"price\"\r\nb;Tasse, groß;12,5\r\n;;\r\n",
+		"sku\tstock\tname\tprice\nc\t\tTasse, groß\t12.50",
+		"sku,name,price\nd,\"Tasse, groß\",\"12,50\"",
+		utf16,
+	} {
+		f.importCSV(file)
+	}
+	require.Equal(t, "5", f.text(`SELECT count(*)::text FROM products WHERE name = 'Tasse, groß' AND price = 1250`))
+}
+
+// https://github.com/woocommerce/woocommerce/issues/15840
+func TestImportProducts_UpdatesOnlyGivenColumns(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	const cup = `SELECT concat_ws('|', name, tagline, price, currency, active, stock) FROM products WHERE sku = 'cup'`
+	f.importCSV("sku,name,tagline,price,currency,active\ncup,Cup,Blue,500,jpy,no")
+
+	require.Equal(t, orders.ImportResult{Updated: 1}, f.importCSV("sku,stock\ncup,9"))
+	require.Equal(t, "Cup|Blue|500|jpy|f|9", f.text(cup))
+	f.importCSV("sku,price\nCUP,600")
+	require.Equal(t, "Cup|Blue|600|jpy|f|9", f.text(cup))
 }
 
 func TestImportProducts_RejectsWholeFile(t *testing.T) {
@@ -56,15 +91,31 @@ func TestImportProducts_RejectsWholeFile(t *testing.T) {
 	f := newFixture(t)
 	before := f.text(productVersions)
 	const valid = "sku,name,price,stock,active,image\na,\"Two\nlines\",1,,,\n"
-	for _, row := range []string{
-		"A,B,1,,,", "b/c,B,1,,,", ",B,1,,,", "b,,1,,,", "b,\xe9,1,,,", "b,\x00,1,,,", "b,B,1", `"b,B,1,,,`,
-		"b,B,,,,", "b,B,0,,,", "b,B,1.000,,,", `b,B,"1,50",,,`, "b,B,1000000,,,",
-		"b,B,1,-1,,", "b,B,1,1.5,,", "b,B,1,,maybe,", "b,B,1,,,http://example.com/b.png", "b,B,1,,,b.png",
-	} {
-		_, err := f.tryImport(valid + row)
-		require.ErrorContains(t, err, "line 4", row)
+	rows := []string{
+		"A,B,1,,,", "b/c,B,1,,,", ",B,1,,,", "c,,1,,,", "d,\xe9,1,,,", "e,\x00,1,,,", "f,B,1", `g,B"B,1,,,`,
+		"h,B,,,,", "i,B,0,,,", "j,B,1.000,,,", `k,B,"1,250",,,`, "l,B,1000000,,,", "m,B,1,-1,,", "n,B,1,1.5,,",
+		"o,B,1,,maybe,", "p,B,1,,,http://example.com/b.png", "q,B,1,,,b.png", "r,B,1,50,,,", `"s,B,1,,,`,
 	}
-	for _, header := range []string{"", "sku,name", "sku;name;price", "sku,name,price,stok", "sku,name,price,price"} {
+	_, err := f.tryImport("\ufeff" + valid + strings.Join(rows, "\n"))
+	for i, row := range rows {
+		require.ErrorContains(t, err, fmt.Sprintf("\nline %d: ", i+4), row)
+	}
+	require.NotContains(t, err.Error(), "line 2:")
+
+	for file, want := range map[string]string{
+		"sku;name;price;currency\nb;B;1,250;kwd": `line 2: Invalid price "1,250"`,
+		"sku;name;price;currency\nb;B;1.250;kwd": "ambiguous",
+		"sku,name,price,currency\nb,B,1,xyz":     "not supported",
+		"sku,price,stock\nenamel-mug,x,x":        `separators. Invalid stock "x"`,
+		"sku,stock\nenamel-mug,9\ntypo,9":        `line 3: No product has the SKU "typo"`,
+		"sku,currency\nenamel-mug,jpy":           "add a price column",
+		"sku,unit_amount\nenamel-mug,18.00":      "minor units",
+		"sku,state\nenamel-mug,gone":             "active or inactive",
+	} {
+		_, err := f.tryImport(file)
+		require.ErrorContains(t, err, want, file)
+	}
+	for _, header := range []string{"", "name,price", "sku,stok", "sku,price,price", "sku,price,unit_amount"} {
 		_, err := f.tryImport(header)
 		require.ErrorContains(t, err, "column", header)
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"shop/internal/platform/money"
+	"shop/internal/platform/spreadsheet"
 	"shop/internal/web/httpx"
 	views "shop/templates/admin"
 )
@@ -114,8 +115,7 @@ func csvRecords(t views.Table) [][]string {
 	return records
 }
 
-// csvText formats a value. It escapes text that a spreadsheet would evaluate as a formula
-// (https://owasp.org/www-community/attacks/CSV_Injection).
+// csvText formats a value. It escapes text that a spreadsheet would evaluate as a formula.
 func csvText(value any) string {
 	v := reflect.Indirect(reflect.ValueOf(value))
 	if !v.IsValid() || v.Kind() == reflect.Slice && v.IsNil() {
@@ -128,10 +128,7 @@ func csvText(value any) string {
 		encoded, _ := json.Marshal(value) // cell values always encode
 		return string(encoded)
 	}
-	if strings.IndexAny(v.String(), "=+-@\t\r") == 0 {
-		return "'" + v.String()
-	}
-	return v.String()
+	return spreadsheet.Escape(v.String())
 }
 
 func writeJSON(c *gin.Context, body any) error {

@@ -4,6 +4,7 @@ import (
 	"net/url"
 	"testing"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
 	"shop/internal/backoffice/auth"
@@ -39,4 +40,31 @@ func TestProductForm_DoesNotOverwriteSales(t *testing.T) {
 	require.ErrorIs(t, f.Orders.Seed(t.Context(), "usd"), orders.ErrCustomCatalog)
 	require.Nil(t, ada.json(path)["stock"])
 	require.Len(t, ada.json("/admin/products?state=inactive")["data"], 1)
+}
+
+// https://github.com/medusajs/medusa/issues/12969
+func TestProductsExport_CanBeImported(t *testing.T) {
+	t.Parallel()
+	f, ctx := newFixture(t), t.Context()
+	ada := f.newUser("ada", auth.Operator)
+	f.Exec(`
+		INSERT INTO products (sku, name, tagline, description, image, price, currency, active, stock)
+		VALUES ('a', '=1+1', '', '', '', 500, 'jpy', false, 0),
+			('b', $1, '', '', '', 1250, 'kwd', true, 3),
+			('c', $2, '', '', '', 1999, 'usd', true, NULL)`, "'-5", `'Tis a "cup"; big, blue`)
+	exported := ada.get("/admin/products.csv").want(200).raw
+	require.Contains(t, exported, "'=1+1")
+	importExported := func() (result orders.ImportResult) {
+		require.NoError(t, pgx.BeginFunc(ctx, f.Pool, func(tx pgx.Tx) (err error) {
+			result, err = orders.ImportProducts(ctx, tx, orders.ImportParams{CSV: []byte(exported), Currency: "usd"})
+			return err
+		}))
+		require.Equal(t, exported, ada.get("/admin/products.csv").raw)
+		return result
+	}
+
+	result := importExported()
+	require.Equal(t, orders.ImportResult{Unchanged: result.Unchanged}, result)
+	f.Exec(`DELETE FROM products WHERE sku IN ('a', 'b', 'c')`)
+	require.Equal(t, 3, importExported().Created)
 }
