@@ -45,6 +45,7 @@ CREATE TABLE orders (
     id              bigint GENERATED ALWAYS AS IDENTITY (START WITH 1001) PRIMARY KEY,
     public_id       text NOT NULL UNIQUE CHECK (public_id ~ '^ord_[0-9a-z]{26}$'),
     checkout_token  text, -- hash of the token of the form that placed the order; NULL for API orders
+    cart            text, -- hash of the cart's ID, which identifies a browser; NULL for API orders
     merchant        text NOT NULL DEFAULT 'store' CHECK (merchant <> ''),
     email           text NOT NULL,
     name            text NOT NULL,
@@ -56,6 +57,9 @@ CREATE TABLE orders (
     state_reason    text,
     transitions     integer NOT NULL DEFAULT 0, -- changes to states other than paid
     placed_at       timestamptz NOT NULL DEFAULT clock_timestamp(),
+    attempts        integer NOT NULL DEFAULT 1,                     -- at the initial charge
+    attempted_at    timestamptz NOT NULL DEFAULT clock_timestamp(), -- start of the latest attempt
+    attempt_time    interval NOT NULL DEFAULT '0',                  -- total duration of the failed attempts
     paid_at         timestamptz,
     release_at      timestamptz CHECK (release_at IS NULL OR state = 'payment_failed'), -- end of the stock hold
 
@@ -70,6 +74,7 @@ CREATE TABLE orders (
     CONSTRAINT captured_within_total CHECK (amount_captured BETWEEN 0 AND total)
 ) WITH (fillfactor = 80);
 CREATE UNIQUE INDEX orders_checkout_token ON orders (checkout_token) WHERE checkout_token IS NOT NULL;
+CREATE INDEX orders_cart ON orders (cart) WHERE cart IS NOT NULL;
 CREATE INDEX orders_email ON orders (lower(email));
 CREATE INDEX orders_merchant ON orders (merchant, id);
 CREATE INDEX orders_placed_at ON orders (placed_at);
@@ -89,6 +94,7 @@ CREATE TABLE order_lines (
     quantity   integer NOT NULL CHECK (quantity BETWEEN 1 AND 20),
     -- NULL if stock was not tracked. A sold line stays reserved. A short line was paid for after its stock was gone.
     allocation text CHECK (allocation IN ('reserved', 'released', 'short')),
+    recounted  boolean NOT NULL DEFAULT false, -- an operator has since set the stock, so a release does not add to it
     PRIMARY KEY (order_id, line)
 );
 CREATE INDEX order_lines_reserved ON order_lines (sku, quantity) WHERE allocation = 'reserved';

@@ -126,7 +126,10 @@ func EraseBuyer(ctx context.Context, tx pgx.Tx, ids []int64) error {
 			return err
 		}
 	}
-	_, err := tx.Exec(ctx, `UPDATE orders SET email = '', name = '', shipping_address = NULL WHERE id = ANY($1)`, ids)
+	_, err := tx.Exec(ctx, `
+		UPDATE orders
+		SET email = '', name = '', shipping_address = NULL, cart = NULL
+		WHERE id = ANY($1)`, ids)
 	if err != nil {
 		return fmt.Errorf("erasing the buyer of orders %v: %w", ids, err)
 	}

@@ -36,13 +36,15 @@ func (p Product) Equal(q Product) bool { return reflect.DeepEqual(p, q) }
 
 // EditProduct applies the fields that the user changed from what the form showed. It returns an apperr.Conflict error
 // if one of them has changed in the meantime, so a stale form cannot undo a sale or another edit.
+//
+// A form without changes sets the stock that it showed. That keeps a product sold out whose last units are on hold.
 func EditProduct(ctx context.Context, tx pgx.Tx, sku string, shown, edited Fields) (before, after Product, err error) {
 	if before, err = queryProduct(ctx, tx, `WHERE sku = $1 FOR NO KEY UPDATE`, sku); err != nil {
 		return before, after, err
 	}
-	changes := Fields{}
+	changes, confirmsStock := Fields{}, maps.Equal(shown, edited)
 	for name, current := range before.EditableFields() {
-		if edited[name] == shown[name] {
+		if edited[name] == shown[name] && (name != "stock" || !confirmsStock) {
 			continue
 		}
 		if current != shown[name] {
@@ -53,6 +55,9 @@ func EditProduct(ctx context.Context, tx pgx.Tx, sku string, shown, edited Field
 	}
 
 	after = before
+	if confirmsStock {
+		return before, after, SetStock(ctx, tx, sku, before.Stock)
+	}
 	if err := after.apply(changes); err != nil || after.Equal(before) {
 		return before, after, err
 	}
@@ -71,7 +76,7 @@ func saveProduct(ctx context.Context, tx pgx.Tx, old, p Product) error {
 	if err != nil {
 		return fmt.Errorf("writing product %s: %w", p.SKU, err)
 	}
-	if equalStock(old.Stock, p.Stock) {
+	if equalStock(old.Stock, p.Stock) && equalStock(old.importedStock, p.importedStock) {
 		return nil
 	}
 	return SetStock(ctx, tx, p.SKU, p.Stock)

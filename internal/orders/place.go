@@ -193,8 +193,10 @@ func insertOrder(ctx context.Context, tx pgx.Tx, r Request, cart Cart) (Order, e
 
 	rows, _ := tx.Query(ctx, `
 		WITH placed AS (
-			INSERT INTO orders (public_id, merchant, checkout_token, email, name, currency, total, shipping_address)
-			VALUES (@public_id, @merchant, nullif(@token, ''), @email, @name, @currency, @total, @address)
+			INSERT INTO orders
+				(public_id, merchant, checkout_token, cart, email, name, currency, total, shipping_address)
+			VALUES (@public_id, @merchant, nullif(@token, ''), nullif(@cart, ''), @email, @name, @currency, @total,
+				@address)
 			RETURNING *
 		), lines AS (
 			INSERT INTO order_lines (order_id, sku, name, unit_price, quantity, line)
@@ -204,7 +206,7 @@ func insertOrder(ctx context.Context, tx pgx.Tx, r Request, cart Cart) (Order, e
 		SELECT `+columnsWithoutLines+` FROM placed`,
 		pgx.NamedArgs{
 			"public_id": r.PublicID, "merchant": cmp.Or(r.Merchant, DefaultMerchant),
-			"token": hashToken(cart.CheckoutToken),
+			"token": hashToken(cart.CheckoutToken), "cart": hashToken(cart.ID),
 			"email": r.Buyer.Email, "name": r.Buyer.Name, "currency": cart.Total.Currency, "total": cart.Total.Amount,
 			"skus": skus, "names": names, "prices": prices, "quantities": quantities, "address": r.Buyer.Address,
 		})

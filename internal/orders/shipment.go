@@ -80,9 +80,17 @@ func MarkShipmentFailed(ctx context.Context, tx pgx.Tx, orderID int64) error {
 	return err
 }
 
-// MarkShipped records the shipment and publishes TopicShipped. It fails if the order is unpaid or has shipped.
+// MarkShipped records the shipment and publishes TopicShipped. It fails if the order is unpaid or has shipped, and
+// returns an error of TypeOutOfStock if it has lost its stock since the request. tx must then be rolled back.
 func MarkShipped(ctx context.Context, tx pgx.Tx, orderID int64) error {
 	change, err := setShipment(ctx, tx, orderID, Shipped, nil)
+	if err != nil {
+		return err
+	}
+	short, err := hasLines(ctx, tx, orderID, "short")
+	if short {
+		err = reserve(ctx, tx, orderID)
+	}
 	if err != nil {
 		return err
 	}

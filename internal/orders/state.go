@@ -135,14 +135,8 @@ func (s *Store) EndReview(ctx context.Context, tx pgx.Tx, orderID int64) error {
 	return err
 }
 
-// Reopen returns an order from PaymentFailed to Placed for another attempt. It reports false in any other state.
-// It reserves released stock again, or returns an error of TypeOutOfStock, after which tx must be rolled back.
-func (s *Store) Reopen(ctx context.Context, tx pgx.Tx, orderID int64) (bool, error) {
-	return transition{from: []State{PaymentFailed}, to: Placed, requireStock: true}.apply(ctx, tx, orderID)
-}
-
 // ReopenForPayment returns a failed or expired order to Placed, because a payment for it has been found. Unlike Reopen,
-// it accepts a lack of stock. It reports false in any other state.
+// it refuses nothing. It reports false in any other state.
 func (s *Store) ReopenForPayment(ctx context.Context, tx pgx.Tx, orderID int64) (bool, error) {
 	return transition{from: []State{PaymentFailed, Expired}, to: Placed}.apply(ctx, tx, orderID)
 }
@@ -165,14 +159,25 @@ func (t transition) apply(ctx context.Context, tx pgx.Tx, orderID int64) (change
 	}
 
 	change := StateChange{OrderID: orderID, PublicID: order.PublicID}
-	var tracked bool
+	var tracked, holdOver bool
 	err = tx.QueryRow(ctx, `
 		UPDATE orders
-		SET state = $2, state_reason = nullif($3, ''), transitions = transitions + 1,
-			release_at = CASE WHEN $2 = 'payment_failed' AND `+usesStock+` THEN clock_timestamp() + $4::interval END
-		WHERE id = $1
-		RETURNING transitions, `+usesStock, orderID, t.to, t.reason, StockHold).Scan(&change.Transition, &tracked)
-	if err == nil && tracked {
+		SET state = @to, state_reason = nullif(@reason, ''), transitions = transitions + 1,
+			attempts = attempts + CASE WHEN @retry THEN 1 ELSE 0 END,
+			attempted_at = CASE WHEN @retry THEN clock_timestamp() ELSE attempted_at END,
+			attempt_time = attempt_time + CASE WHEN @failure THEN clock_timestamp() - attempted_at ELSE '0' END,
+			release_at = CASE WHEN @to = 'payment_failed' AND `+usesStock+`
+				THEN least(clock_timestamp() + @hold::interval, placed_at + @max_hold::interval) END
+		WHERE id = @id
+		RETURNING transitions, coalesce(release_at <= clock_timestamp(), false), `+usesStock,
+		pgx.NamedArgs{
+			"id": orderID, "to": t.to, "reason": t.reason, "hold": StockHold, "max_hold": MaxStockHold,
+			"retry":   t.to == Placed && !order.State.needsStock(),
+			"failure": t.to == PaymentFailed && order.State == Placed,
+		}).Scan(&change.Transition, &holdOver, &tracked)
+	if err == nil && holdOver {
+		err = EndHold(ctx, tx, orderID)
+	} else if err == nil && tracked {
 		err = moveStock(ctx, tx, orderID, order.State, t.to)
 	}
 	if !t.requireStock {

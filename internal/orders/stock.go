@@ -19,21 +19,39 @@ const TypeOutOfStock = "out-of-stock"
 // StockHold is how long an order keeps its stock after a failed payment, so that the buyer can try another card.
 const StockHold = 10 * time.Minute
 
+// MaxStockHold limits what retries add to StockHold. A failed order holds nothing this long after it was placed. An
+// attempt keeps its stock until it ends, which for 3D Secure is up to the buyer, so retries are refused once the
+// order's failed attempts have taken this long in total.
+const MaxStockHold = 20 * time.Minute
+
 // MaxStock is the largest stock that SetStock accepts.
 const MaxStock = 1_000_000_000
 
-// SetStock sets the units of a product that are available to sell, not counting those that orders have reserved.
-// A nil stock stops tracking. A transaction that changes several products must do so in byte order of their SKUs, as
-// orders do, or it can deadlock with them.
+// SetStock sets the units of a product that are available to sell. A nil stock stops tracking.
+//
+// The level stays what the operator entered: units that unpaid orders hold now are not added to it when they are
+// released. Nor, if the level is zero, are those of paid orders that are later refunded.
+//
+// A transaction that changes several products must do so in byte order of their SKUs, as orders do, or it can deadlock
+// with them.
 func SetStock(ctx context.Context, tx pgx.Tx, sku string, stock *int) error {
 	if stock != nil && (*stock < 0 || *stock > MaxStock) {
 		return invalidField("stock", fmt.Sprintf("Enter a stock from 0 to %d.", MaxStock))
 	}
-	_, err := tx.Exec(ctx, `
+	var batch pgx.Batch
+	batch.Queue(`
 		UPDATE products
 		SET stock = $2, supplied = supplied + coalesce($2::int, 0) - coalesce(stock, 0)
-		WHERE sku = $1 AND stock IS DISTINCT FROM $2`, sku, stock)
-	if err != nil {
+		WHERE sku = $1`, sku, stock)
+	if stock != nil { // in a later statement, to see the orders that committed while the first waited for its lock
+		batch.Queue(`
+			UPDATE order_lines l
+			SET recounted = true
+			FROM orders o
+			WHERE l.sku = $1 AND l.allocation = 'reserved' AND NOT l.recounted
+				AND o.id = l.order_id AND (o.state <> 'paid' OR $2 AND o.shipped_at IS NULL)`, sku, *stock == 0)
+	}
+	if err := tx.SendBatch(ctx, &batch).Close(); err != nil {
 		return fmt.Errorf("setting the stock of %s: %w", sku, err)
 	}
 	return nil
@@ -41,6 +59,13 @@ func SetStock(ctx context.Context, tx pgx.Tx, sku string, stock *int) error {
 
 // CheckStock returns an error of TypeOutOfStock if fewer than quantity units are available. It reserves nothing.
 func (p Product) CheckStock(quantity int) error {
+	if err := p.shortage(quantity); err != nil {
+		return err
+	}
+	return nil
+}
+
+func (p Product) shortage(quantity int) *apperr.Error {
 	if p.Stock == nil || *p.Stock >= quantity {
 		return nil
 	}
@@ -82,7 +107,7 @@ func acceptShortage(ctx context.Context, tx pgx.Tx, orderID int64, err error) er
 	}
 	return alerts.Raise(ctx, tx, alerts.Alert{
 		Code: "paid_without_stock", TTL: 7 * 24 * time.Hour,
-		Message: fmt.Sprintf("The payment for order %d arrived after its stock was sold. "+
+		Message: fmt.Sprintf("The stock of order %d was released and is gone, but the order is paid. "+
 			"Restock before shipping it, or return the payment. Run shop verify to list all such orders.", orderID),
 	})
 }
@@ -99,7 +124,8 @@ func reserve(ctx context.Context, tx pgx.Tx, orderID int64) error {
 	err := tx.QueryRow(ctx, `
 		WITH lines AS (
 			UPDATE order_lines l
-			SET allocation = CASE WHEN p.stock >= l.quantity THEN 'reserved' WHEN p.stock < l.quantity THEN 'short' END
+			SET recounted = false,
+				allocation = CASE WHEN p.stock >= l.quantity THEN 'reserved' WHEN p.stock < l.quantity THEN 'short' END
 			FROM products p
 			WHERE l.order_id = $1 AND p.sku = l.sku AND l.allocation IS DISTINCT FROM 'reserved'
 			RETURNING l.*, p.stock
@@ -124,7 +150,7 @@ func reserve(ctx context.Context, tx pgx.Tx, orderID int64) error {
 }
 
 // release returns the reserved units of orders that the caller has locked. Releasing again changes nothing.
-// Units of a product that is no longer tracked are subtracted from products.supplied instead.
+// Units that were recounted, or whose product is no longer tracked, are subtracted from products.supplied instead.
 func release(ctx context.Context, tx pgx.Tx, orderIDs ...int64) error {
 	if len(orderIDs) == 0 {
 		return nil
@@ -138,11 +164,19 @@ func release(ctx context.Context, tx pgx.Tx, orderIDs ...int64) error {
 			UPDATE order_lines
 			SET allocation = 'released'
 			WHERE order_id = ANY($1) AND allocation = 'reserved'
-			RETURNING sku, quantity
+			RETURNING sku, quantity, recounted
+		), short AS (
+			UPDATE order_lines
+			SET allocation = 'released'
+			WHERE order_id = ANY($1) AND allocation = 'short'
 		)
 		UPDATE products p
-		SET stock = stock + units, supplied = supplied - CASE WHEN stock IS NULL THEN units ELSE 0 END
-		FROM (SELECT sku, sum(quantity) AS units FROM lines GROUP BY sku) l
+		SET stock = stock + units - dropped, supplied = supplied - CASE WHEN stock IS NULL THEN units ELSE dropped END
+		FROM (
+			SELECT sku, sum(quantity) AS units, coalesce(sum(quantity) FILTER (WHERE recounted), 0) AS dropped
+			FROM lines
+			GROUP BY sku
+		) l
 		WHERE p.sku = l.sku`, orderIDs)
 	if err != nil {
 		return fmt.Errorf("releasing stock: %w", err)
@@ -165,6 +199,45 @@ func lockProducts(ctx context.Context, tx pgx.Tx, orderIDs ...int64) error {
 		return fmt.Errorf("locking products: %w", err)
 	}
 	return nil
+}
+
+// EndHold releases the stock that an order holds after a failed payment, if any. The order can still be paid.
+func EndHold(ctx context.Context, tx pgx.Tx, orderID int64) error {
+	tag, err := tx.Exec(ctx, `UPDATE orders SET release_at = NULL WHERE id = $1 AND release_at IS NOT NULL`, orderID)
+	if err != nil {
+		return fmt.Errorf("ending the stock hold of order %d: %w", orderID, err)
+	}
+	if tag.RowsAffected() == 0 {
+		return nil
+	}
+	return release(ctx, tx, orderID)
+}
+
+// ReturnStock releases the stock of a fully refunded order that the caller has locked and that has not shipped.
+func ReturnStock(ctx context.Context, tx pgx.Tx, orderID int64) error {
+	if reserved, err := hasLines(ctx, tx, orderID, "reserved", "short"); err != nil || !reserved {
+		return err
+	}
+	return release(ctx, tx, orderID)
+}
+
+// RetakeStock undoes ReturnStock, if it was called, for a locked order that has money again. If the stock is gone, it
+// raises an alert, and the order cannot ship until there is more.
+func RetakeStock(ctx context.Context, tx pgx.Tx, orderID int64) error {
+	if released, err := hasLines(ctx, tx, orderID, "released"); err != nil || !released {
+		return err
+	}
+	return acceptShortage(ctx, tx, orderID, reserve(ctx, tx, orderID))
+}
+
+// hasLines reports whether an order has a line with one of the allocations.
+func hasLines(ctx context.Context, tx pgx.Tx, orderID int64, allocations ...string) (found bool, err error) {
+	err = tx.QueryRow(ctx, `SELECT EXISTS (SELECT FROM order_lines WHERE order_id = $1 AND allocation = ANY($2))`,
+		orderID, allocations).Scan(&found)
+	if err != nil {
+		return false, fmt.Errorf("reading the stock of order %d: %w", orderID, err)
+	}
+	return found, nil
 }
 
 // ReleaseHolds releases the stock of up to limit orders whose StockHold has ended, and returns their number.

@@ -182,3 +182,38 @@ func TestStock_ErasureLocksProductsInOrder(t *testing.T) {
 	require.NoError(t, checkout.Commit(ctx))
 	require.NoError(t, <-erased)
 }
+
+// https://github.com/openfoodfoundation/openfoodnetwork/issues/6417
+func TestStock_StaysWhatTheOperatorSet(t *testing.T) {
+	t.Parallel()
+	form := func(f *fixture, stock string) {
+		mug, err := f.Product(f.t.Context(), "enamel-mug")
+		require.NoError(f.t, err)
+		edited := mug.EditableFields()
+		edited["stock"] = stock
+		require.NoError(f.t, f.inTx(func(tx pgx.Tx) error {
+			_, _, err := orders.EditProduct(f.t.Context(), tx, mug.SKU, mug.EditableFields(), edited)
+			return err
+		}))
+	}
+	file := func(f *fixture, stock string) { f.importCSV("sku,name,price,stock\nenamel-mug,Mug,18," + stock) }
+
+	f := newFixture(t)
+	for _, set := range []func(*fixture, string){form, file} {
+		for _, stock := range []string{"0", "1", "9"} { // 1 is what is available already
+			f.setStock(new(3))
+			id := f.declined()
+			set(f, stock)
+			if stock != "9" {
+				require.Equal(t, apperr.Conflict, apperr.KindOf(f.reopen(id)), "its hold is void")
+			}
+			f.endHolds()
+			f.requireStock(stock + " 3")
+		}
+	}
+
+	id := f.declined()
+	f.setStock(new(5))
+	require.NoError(t, f.reopen(id))
+	f.requireStock("3 4")
+}

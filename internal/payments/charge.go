@@ -99,7 +99,10 @@ func (s *Service) recordChargeFailure(ctx context.Context, tx pgx.Tx, op *once.O
 	if !ok {
 		return fmt.Errorf("the charge has no message for the customer: %v", cause)
 	}
-	return s.orders.MarkPaymentFailed(ctx, tx, p.OrderID, f.Message)
+	if err := s.orders.MarkPaymentFailed(ctx, tx, p.OrderID, f.Message); err != nil || !f.InvalidMethod {
+		return err
+	}
+	return orders.EndHold(ctx, tx, p.OrderID) // anyone can invent a token
 }
 
 // awaitInitialPayment delays the adoption of an additional charge until its order is paid, which after a restore may

@@ -24,9 +24,6 @@ const (
 	TopicChargeFailed outbox.Topic = "charge.failed"
 )
 
-// MaxAttempts is the number of attempts allowed at an order's initial charge. It limits card testing.
-const MaxAttempts = 20
-
 // TypeUndecided is the problem type for charging an order whose previous charge has no outcome yet.
 const TypeUndecided = "payment-undecided"
 
@@ -65,8 +62,8 @@ func RequestCheck(ctx context.Context, tx pgx.Tx, op once.Operation) error {
 }
 
 // RequestRetry starts the attempt after failedAttempt at an order's initial charge. It does nothing if the order is
-// not in the payment_failed state or that attempt already exists. It returns a Conflict after MaxAttempts, or if
-// the order is out of stock.
+// not in the payment_failed state or that attempt already exists. It returns a Conflict if [orders.ProspectOf]
+// refuses the order.
 func RequestRetry(
 	ctx context.Context, tx pgx.Tx, ops *once.Client, store *orders.Store,
 	order orders.Order, failedAttempt int, m Method,
@@ -78,10 +75,6 @@ func RequestRetry(
 	last, found, err := LastCharge(ctx, tx, order.ID)
 	if err != nil || !found || AttemptOf(last) != failedAttempt {
 		return false, err
-	}
-	if failedAttempt >= MaxAttempts {
-		return false, apperr.New(apperr.Conflict,
-			"Payment for this order was tried %d times. Please place a new order.", failedAttempt)
 	}
 
 	if _, err := store.Reopen(ctx, tx, order.ID); err != nil {
@@ -298,6 +291,9 @@ type AdditionalChargeEvent struct {
 func (s *Service) recordAdditionalCharge(ctx context.Context, tx pgx.Tx, key once.Key, p ChargeParams) error {
 	if p.Purpose != Tip {
 		if err := s.orders.AddCaptured(ctx, tx, p.OrderID, p.Amount); err != nil {
+			return err
+		}
+		if err := syncStock(ctx, tx, p.OrderID); err != nil {
 			return err
 		}
 	}

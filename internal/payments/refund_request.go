@@ -202,7 +202,7 @@ func (s *Service) importRefund(ctx context.Context, tx pgx.Tx, pay Payment, r st
 	if err != nil || state == StateFailed {
 		return insertError(r.ID, err)
 	}
-	return publishRefunded(ctx, tx, pay.refundParams(r.ID, r.Amount))
+	return recordRefunded(ctx, tx, pay.refundParams(r.ID, r.Amount))
 }
 
 // finalizeRefund ends the request and publishes its result. cause is the handler's error.
@@ -228,11 +228,15 @@ func finalizeRefund(ctx context.Context, tx pgx.Tx, key once.Key, orderID int64,
 	if refund.State == StateFailed {
 		return publish(ctx, tx, TopicRefundFailed, refund.OrderID, refund.params())
 	}
-	return publishRefunded(ctx, tx, refund.params())
+	return recordRefunded(ctx, tx, refund.params())
 }
 
-// publishRefunded publishes a refund with the order's current totals. The caller has locked the order's payments.
-func publishRefunded(ctx context.Context, tx pgx.Tx, p RefundParams) error {
+// recordRefunded applies a successful refund to the order's stock, and publishes it with the order's current totals.
+// The caller has locked the order's payments.
+func recordRefunded(ctx context.Context, tx pgx.Tx, p RefundParams) error {
+	if err := syncStock(ctx, tx, p.OrderID); err != nil {
+		return err
+	}
 	event := Refunded{RefundParams: p}
 	err := tx.QueryRow(ctx, `
 		SELECT sum(amount),

@@ -218,13 +218,13 @@ func TestRequestRetry_LimitsAttempts(t *testing.T) {
 	f := pt.New(t)
 	order, key := f.PlaceWith("", payments.Method{PaymentMethod: pt.Declined, Capture: payments.CaptureManual})
 	f.Run(key)
-	for failed := 1; failed < payments.MaxAttempts; failed++ {
+	for failed := 1; failed < orders.MaxAttempts; failed++ {
 		op := f.Run(f.RequestRetry(order, failed, pt.Declined))
 		require.Equal(t, once.Declined, op.Outcome)
 		require.Equal(t, payments.CaptureManual, payments.CaptureMethodOf(op))
 	}
 	require.ErrorIs(t, tryRetry(f, order, 1), errDuplicateRequest)
-	require.Equal(t, apperr.Conflict, apperr.KindOf(tryRetry(f, order, payments.MaxAttempts)))
+	require.Equal(t, apperr.Conflict, apperr.KindOf(tryRetry(f, order, orders.MaxAttempts)))
 	require.Equal(t, orders.PaymentFailed, f.Order(order).State)
 	require.Empty(t, f.Charged())
 	require.ErrorIs(t, tryRetry(f, f.Paid(), 1), errDuplicateRequest)

@@ -303,7 +303,7 @@ func TestRestore_ReconciliationPaysAnUnpaidOrder(t *testing.T) {
 	}
 }
 
-func TestRestore_AdoptsAPaymentWhoseStockIsGone(t *testing.T) {
+func TestRestore_AdoptsAPaymentForAnOrderThatCannotBeSold(t *testing.T) {
 	t.Parallel()
 	f := pt.New(t)
 	order, first := f.Place(pt.Declined)
@@ -311,14 +311,16 @@ func TestRestore_AdoptsAPaymentWhoseStockIsGone(t *testing.T) {
 	restore := f.Backup()
 	second := f.Succeed(f.RequestRetry(order, 1, pt.Visa))
 	restore()
-	f.Exec(`UPDATE products SET stock = 0`)
+	f.Paid() // bought again
+	f.Exec(`UPDATE products SET stock = 0, active = false`)
 
 	f.Receive(stripe.Event{
 		Type: "charge.succeeded", PaymentIntent: second.ProviderRef, Order: order.PublicID, Payment: order.PublicID,
 	})
 	f.RunSyncs()
-	f.Run(second.Key)
-	f.RequirePaidOnce(order, second.Key)
+	require.Equal(t, second.ProviderRef, f.Succeed(second.Key).ProviderRef)
+	require.Equal(t, orders.Paid, f.Order(order).State)
+	require.Len(t, f.Charged(), 2)
 	require.Equal(t, 1, f.Count(`SELECT count(*) FROM alerts WHERE code = 'paid_without_stock'`))
 }
 

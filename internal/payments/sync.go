@@ -173,6 +173,10 @@ func (s *Service) reverseRefund(ctx context.Context, tx pgx.Tx, payment Payment,
 		return fmt.Errorf("reversing refund %s: %w", refund.PublicID, err)
 	}
 
+	if err := syncStock(ctx, tx, refund.OrderID); err != nil {
+		return err
+	}
+
 	s.log.ErrorContext(ctx, "refund reversed", "order", refund.OrderID, "refund", refund.PublicID)
 	if refund.OpKey != "" {
 		check := once.CallInfo{Name: "retrieve", Result: remote.Status, Error: message}

@@ -68,8 +68,18 @@ func TestSend_CancelsObsoleteReminder(t *testing.T) {
 	require.Equal(t, once.Succeeded, remind("2026-03-02"))
 
 	now = now.AddDate(0, 0, 1)
-	f.exec(`UPDATE orders SET state = 'paid', paid_at = now()`)
+	f.exec(`UPDATE products SET active = false`)
 	require.Equal(t, once.Canceled, remind("2026-03-03"))
+
+	// https://github.com/mollie/magento2/issues/625, in another browser
+	now = now.AddDate(0, 0, 1)
+	f.exec(`UPDATE products SET active = true; UPDATE orders SET cart = 'phone'`)
+	f.place("Ada@example.com")
+	require.Equal(t, once.Canceled, remind("2026-03-04"))
+
+	now = now.AddDate(0, 0, 1)
+	f.exec(`UPDATE orders SET state = 'paid', paid_at = now(), attempted_at = '2000-01-01'`)
+	require.Equal(t, once.Canceled, remind("2026-03-05"))
 	require.Len(t, f.emails(), 1)
 }
 

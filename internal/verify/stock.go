@@ -40,6 +40,16 @@ const wrongAllocations = `
 	SELECT 'order ' || o.id, format('is %s, but its stock of %s is %s', o.state, l.sku, l.allocation), false` +
 	recentLines + ` AND CASE
 		WHEN o.state IN ('payment_failed', 'expired', 'canceled') THEN allocation = 'reserved' AND release_at IS NULL
+		WHEN allocation IS NULL THEN false
+		WHEN o.state = 'paid' AND o.shipped_at IS NULL AND NOT EXISTS (
+			SELECT
+			FROM payments p
+			WHERE p.order_id = o.id AND p.purpose <> 'tip' AND p.amount > (
+				SELECT coalesce(sum(amount), 0)
+				FROM refunds
+				WHERE order_id = o.id AND payment_id = p.id AND state = 'succeeded'
+			)
+		) THEN allocation <> 'released' -- fully refunded before shipping
 		ELSE allocation = 'released'
 	END`
 

@@ -130,7 +130,7 @@ func queryArgs(since, checkedAt time.Time) pgx.NamedArgs {
 		"retained": checkedAt.AddDate(0, 0, -29), // messages and merchant events are purged after 30 days
 
 		"charge":       payments.ChargeKind,
-		"max_attempts": payments.MaxAttempts,
+		"max_attempts": orders.MaxAttempts,
 		"refund":       payments.RefundKind,
 		"email":        receipts.Kind,
 

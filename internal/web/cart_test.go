@@ -115,3 +115,19 @@ func TestOutOfStock_KeepsCartAndForms(t *testing.T) {
 	require.NoError(t, err)
 	submit(order+"/pay", url.Values{"attempt": {"1"}, "payment_method": {"pm_card_visa"}})
 }
+
+// https://github.com/mollie/magento2/issues/625
+func TestOrder_TakesNoPaymentAfterCartIsBoughtAgain(t *testing.T) {
+	t.Parallel()
+	v := newSite(t).visitor()
+	first := v.buy()
+	v.decline("Your card was declined.")
+	v.site.visitor().buy() // a stranger with the same email address
+	require.Equal(t, 1, v.open(first).Find("main form").Length())
+
+	v.buy()
+	resp, page := v.post(first+"/pay", url.Values{"attempt": {"1"}, "payment_method": {"pm_card_visa"}})
+	require.Equal(t, http.StatusConflict, resp.StatusCode)
+	require.Contains(t, page.Find("main").Text(), "in another order")
+	require.Zero(t, page.Find("main form").Length())
+}

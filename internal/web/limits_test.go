@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"shop/internal/orders"
 	"shop/internal/payments"
 	"shop/internal/web"
 )
@@ -89,7 +90,7 @@ func TestOrder_HidesCardFormAfterLastAttempt(t *testing.T) {
 	t.Parallel()
 	v := newSite(t).visitor()
 	order := v.buy()
-	v.declineTimes(order, payments.MaxAttempts)
+	v.declineTimes(order, orders.MaxAttempts)
 
 	page := v.open(order).Find("main")
 	require.Contains(t, page.Text(), "no payment attempts left")

@@ -138,7 +138,7 @@ func ProductPage(v ProductView) templ.Component {
 			if templ_7745c5c3_Err != nil {
 				return templ_7745c5c3_Err
 			}
-			templ_7745c5c3_Err = productField(v, "stock", "Units available to sell, excluding reserved ones. Leave empty for no limit.").Render(ctx, templ_7745c5c3_Buffer)
+			templ_7745c5c3_Err = productField(v, "stock", "Units to sell. Unpaid orders add none back. Leave empty for no limit.").Render(ctx, templ_7745c5c3_Buffer)
 			if templ_7745c5c3_Err != nil {
 				return templ_7745c5c3_Err
 			}

@@ -37,15 +37,22 @@ func (r response) outOfStock() bool {
 		path.Base(problem.Type) == orders.TypeOutOfStock
 }
 
-// checkStock requires that the units gone from stock are those of the purchases that succeeded or are on hold.
+// checkStock requires that the units gone from stock are those of the purchases that succeeded or are on hold,
+// unless they were fully refunded before shipping.
 func (a *auditor) checkStock(ctx context.Context) error {
 	var stock map[string]int
 	var holders map[string]bool // by email address
 	// One statement, because holds keep ending during the audit.
 	err := a.pool.QueryRow(ctx, `
 		SELECT (SELECT json_object_agg(sku, stock) FROM products), json_object_agg(email, true)
-		FROM orders
-		WHERE state NOT IN ('payment_failed', 'expired', 'canceled') OR release_at IS NOT NULL`).Scan(&stock, &holders)
+		FROM orders o
+		WHERE state IN ('placed', 'authorized', 'needs_review') OR release_at IS NOT NULL OR shipped_at IS NOT NULL
+			OR amount_captured > (
+				SELECT coalesce(sum(r.amount), 0)
+				FROM refunds r
+				JOIN payments p ON p.id = r.payment_id
+				WHERE r.order_id = o.id AND r.state = 'succeeded' AND p.purpose <> 'tip'
+			)`).Scan(&stock, &holders)
 	if err != nil {
 		return fmt.Errorf("reading stock: %w", err)
 	}

@@ -71,7 +71,7 @@ func (a *Admin) updateProduct(c *gin.Context) error {
 
 	result, err := a.submit(c, func(ctx context.Context, tx pgx.Tx) (oncehttp.Response, error) {
 		before, after, err := orders.EditProduct(ctx, tx, sku, shown, edited)
-		if err == nil && !after.Equal(before) {
+		if err == nil {
 			_, err = actorOf(c).Audit(ctx, tx, audit.Entry{
 				Action: "product.update", Reason: formOf(c).Get("reason"), SubjectType: "product", SubjectID: sku,
 				Before: snapshot(before), After: snapshot(after),

@@ -121,8 +121,8 @@ func (s *storefront) retryPayment(c *gin.Context, order orders.Order) error {
 	if errors.Is(err, errStaleForm) {
 		return s.redirectStaleForm(c, order)
 	}
-	if e, ok := errors.AsType[*apperr.Error](err); ok && e.Type == orders.TypeOutOfStock {
-		return s.renderOrder(c, http.StatusConflict, order, e)
+	if apperr.KindOf(err) == apperr.Conflict {
+		return s.renderOrder(c, http.StatusConflict, order, err)
 	}
 	if err != nil {
 		return err

@@ -2,7 +2,6 @@ package storefront
 
 import (
 	"context"
-	"errors"
 	"net/http"
 	"strings"
 	"time"
@@ -83,8 +82,8 @@ func (s *storefront) renderOrder(c *gin.Context, status int, order orders.Order,
 	}
 
 	view.Shell, view.Errors = s.shell(cart), fieldErrors(rejection)
-	if e, ok := errors.AsType[*apperr.Error](rejection); ok && e.Type == orders.TypeOutOfStock {
-		view.Notice = warning("Out of stock", e.Message+" The card that you just entered was not used.")
+	if apperr.KindOf(rejection) == apperr.Conflict {
+		view.Notice = warning("This order cannot be paid", "The card that you just entered was not used.")
 	}
 	if stale := staleFormCookie(order); stale.get(c) != "" {
 		view.Notice = warning("This form was already submitted",
@@ -181,8 +180,14 @@ func (s *storefront) orderView(ctx context.Context, order orders.Order) (views.O
 	}
 	setStep(&view, order, charge, receipt)
 
-	if order.State == orders.Paid {
+	switch order.State {
+	case orders.Paid:
 		err = s.addChargesAndRefunds(ctx, &view, order)
+	case orders.PaymentFailed:
+		var prospect orders.Prospect
+		if prospect, err = orders.ProspectOf(ctx, s.Pool, order.ID); prospect.Refusal != nil {
+			view.RetryURL, view.Message = "", prospect.Refusal.Message
+		}
 	}
 	return view, err
 }
@@ -202,10 +207,6 @@ func setStep(v *views.OrderView, order orders.Order, charge, receipt once.Operat
 		v.Step, v.FailureReason, v.RetryURL = views.StepFailed, order.Reason, orderURL(order.PublicID)+"/pay"
 		if charge.Outcome == once.Declined {
 			v.Step = views.StepDeclined
-		}
-		if v.Attempt >= payments.MaxAttempts {
-			v.RetryURL = ""
-			v.Message = "This order has no payment attempts left. Place a new order to try again."
 		}
 	case orders.Authorized:
 		v.Step = views.StepAuthorized

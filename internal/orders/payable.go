@@ -1,0 +1,129 @@
+package orders
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/jackc/pgx/v5"
+
+	"shop/internal/platform/apperr"
+	"shop/internal/platform/postgres"
+)
+
+// MaxAttempts is the number of attempts allowed at an order's initial charge. It limits card testing.
+const MaxAttempts = 20
+
+// Prospect says whether an order whose payment failed is still wanted and can still be sold.
+type Prospect struct {
+	// Refusal is an apperr.Conflict error if the order takes no new payment, and otherwise nil. Anyone who can view the
+	// order may see it.
+	Refusal *apperr.Error
+	// MaybeReplaced means that one of its products has since been ordered with the same email address or browser.
+	// Anyone can type an address, so this only stops reminders, and must not be shown with the order.
+	MaybeReplaced bool
+}
+
+// ProspectOf is the one rule for reminding a buyer of an order and for accepting another card for it. It reserves
+// nothing. It does not apply to money that has already moved; see [Store.ReopenForPayment].
+func ProspectOf(ctx context.Context, db postgres.DB, orderID int64) (p Prospect, err error) {
+	var attempts int
+	var heldTooLong, replaced bool
+	// Another order replaces this one if its payment was tried after this one was placed, and has not failed, and it
+	// sends at least the same items to the same street. It must come from the same browser or, through the API, from
+	// the same merchant for the same email address.
+	err = db.QueryRow(ctx, `
+		SELECT attempts, attempts > 1 AND attempt_time >= $2 AND `+usesStock+`, others.*
+		FROM orders, LATERAL (
+			SELECT count(*) > 0, coalesce(bool_or(
+				other.cart IS NOT DISTINCT FROM orders.cart
+				AND lower(other.shipping_address ->> 'line1')
+					IS NOT DISTINCT FROM lower(orders.shipping_address ->> 'line1')
+				AND NOT EXISTS (
+					SELECT
+					FROM order_lines l
+					LEFT JOIN order_lines again ON again.order_id = other.id AND again.sku = l.sku
+					WHERE l.order_id = orders.id AND coalesce(again.quantity, 0) < l.quantity
+				)), false)
+			FROM orders other
+			WHERE (other.cart = orders.cart OR lower(other.email) = lower(orders.email))
+				AND other.merchant = orders.merchant AND other.id <> orders.id AND other.attempted_at > orders.placed_at
+				AND other.state NOT IN ('payment_failed', 'expired', 'canceled')
+				AND EXISTS (
+					SELECT
+					FROM order_lines l
+					JOIN order_lines again USING (sku)
+					WHERE l.order_id = orders.id AND again.order_id = other.id
+				)
+		) others
+		WHERE id = $1`, orderID, MaxStockHold).Scan(&attempts, &heldTooLong, &p.MaybeReplaced, &replaced)
+	switch {
+	case err != nil:
+		return p, fmt.Errorf("checking that order %d can be paid: %w", orderID, err)
+	case replaced:
+		p.Refusal = apperr.New(apperr.Conflict, "These items are in another order that is paid or being paid. "+
+			"To buy them twice, place a new order.")
+	case attempts >= MaxAttempts, heldTooLong:
+		p.Refusal = apperr.New(apperr.Conflict,
+			"This order has no payment attempts left. Place a new order to try again.")
+	default:
+		p.Refusal, err = checkProducts(ctx, db, orderID)
+	}
+	return p, err
+}
+
+// checkProducts returns why one of an order's products cannot be sold to it, or nil.
+func checkProducts(ctx context.Context, db postgres.DB, orderID int64) (*apperr.Error, error) {
+	rows, _ := db.Query(ctx, `
+		SELECT sku, l.name, active, quantity,
+			stock + CASE WHEN allocation = 'reserved' AND NOT recounted THEN quantity ELSE 0 END
+		FROM order_lines l
+		JOIN products USING (sku)
+		WHERE order_id = $1
+		ORDER BY line`, orderID)
+	lines, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (l CartLine, err error) {
+		err = row.Scan(&l.Product.SKU, &l.Product.Name, &l.Product.Active, &l.Quantity, &l.Product.Stock)
+		return l, err
+	})
+	if err != nil {
+		return nil, fmt.Errorf("reading the products of order %d: %w", orderID, err)
+	}
+	for _, l := range lines {
+		if !l.Product.Active {
+			return apperr.New(apperr.Conflict, "%s is no longer for sale.", l.Product.Name), nil
+		}
+		if shortage := l.Product.shortage(l.Quantity); shortage != nil {
+			return shortage, nil
+		}
+	}
+	return nil, nil
+}
+
+// Reopen returns an order from PaymentFailed to Placed for another attempt, and reserves its stock again. It reports
+// false in any other state. If it returns an error, such as a [Prospect.Refusal], tx must be rolled back.
+func (s *Store) Reopen(ctx context.Context, tx pgx.Tx, orderID int64) (bool, error) {
+	order, err := Lock(ctx, tx, orderID)
+	if err != nil || order.State != PaymentFailed {
+		return false, err
+	}
+	// Two failed orders for the same items must not both start a payment, each unaware of the other.
+	_, err = tx.Exec(ctx, `
+		SELECT pg_advisory_xact_lock(hashtextextended('reopen:' || coalesce(cart, lower(email)), 0))
+		FROM orders
+		WHERE id = $1`, orderID)
+	if err != nil {
+		return false, fmt.Errorf("locking the buyer of order %d: %w", orderID, err)
+	}
+	prospect, err := ProspectOf(ctx, tx, orderID)
+	if err != nil {
+		return false, err
+	}
+	if prospect.Refusal != nil {
+		return false, prospect.Refusal
+	}
+
+	// Units that were held when an operator set the stock must now come out of the new level.
+	if err := EndHold(ctx, tx, orderID); err != nil {
+		return false, err
+	}
+	return transition{from: []State{PaymentFailed}, to: Placed, requireStock: true}.apply(ctx, tx, orderID)
+}

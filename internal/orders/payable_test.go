@@ -1,0 +1,75 @@
+package orders_test
+
+import (
+	"sync"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"shop/internal/orders"
+)
+
+// https://github.com/mollie/magento2/issues/625
+func TestProspectOf(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	// Order 1001 has failed. Order 1002 is identical, later, from the same browser and paid, until a case changes it.
+	f.declined()
+	f.place(f.checkout())
+	f.exec(`UPDATE orders SET cart = 'ada'; UPDATE orders SET state = 'paid', paid_at = now() WHERE id = 1002`)
+	other := func(set string) string { return `UPDATE orders SET ` + set + ` WHERE id = 1002;` }
+	const again, api = "in another order", `UPDATE orders SET cart = NULL;`
+	earlier := other(`attempted_at = '2000-01-01'`)
+
+	for name, c := range map[string]struct {
+		change, refusal string
+		maybeReplaced   bool
+	}{
+		"bought again":          {"", again, true},
+		"being bought again":    {other(`state = 'placed', paid_at = NULL`), again, true},
+		"corrected email":       {other(`email = 'ada@example.org'`), again, true},
+		"more bought":           {`UPDATE order_lines SET quantity = 5 WHERE order_id = 1002`, again, true},
+		"through the API":       {api + other(`email = upper(email)`), again, true},
+		"part bought":           {`DELETE FROM order_lines WHERE order_id = 1002 AND line = 1`, "", true},
+		"sent elsewhere":        {other(`shipping_address = '{"line1": "2 Oak St"}'`), "", true},
+		"stranger":              {other(`cart = 'eve'`), "", true},
+		"stranger to API order": {api + other(`cart = 'eve'`), "", true},
+		"other merchant":        {api + other(`merchant = 'acme'`), "", false},
+		"other customer":        {api + other(`email = 'bob@example.com'`), "", false},
+		"other products":        {`UPDATE order_lines SET sku = 'wall-clock' WHERE order_id = 1002`, "", false},
+		"failed too":            {other(`state = 'payment_failed', paid_at = NULL`), "", false},
+		"bought before":         {earlier, "", false},
+		"inactive":              {earlier + `UPDATE products SET active = false`, "no longer for sale", false},
+		"sold out":              {earlier + `UPDATE products SET stock = 0`, "sold out", false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			tx, err := f.pool.Begin(t.Context())
+			require.NoError(t, err)
+			defer tx.Rollback(t.Context())
+			_, err = tx.Exec(t.Context(), c.change)
+			require.NoError(t, err)
+
+			p, err := orders.ProspectOf(t.Context(), tx, 1001)
+			require.NoError(t, err)
+			require.Equal(t, c.maybeReplaced, p.MaybeReplaced)
+			if _, err = f.Reopen(t.Context(), tx, 1001); c.refusal == "" {
+				require.NoError(t, err)
+			} else {
+				require.ErrorContains(t, err, c.refusal)
+			}
+		})
+	}
+}
+
+func TestReopen_PaysOneOfSeveralIdenticalOrders(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	ids := []int64{f.declined(), f.declined(), f.declined(), f.declined()}
+	f.exec(`UPDATE orders SET cart = 'ada'`)
+	var wg sync.WaitGroup
+	for _, id := range ids {
+		wg.Go(func() { _ = f.reopen(id) })
+	}
+	wg.Wait()
+	require.Equal(t, "1", f.text(`SELECT count(*)::text FROM orders WHERE state = 'placed'`))
+}
