@@ -175,7 +175,7 @@ func (op *Op) track(ctx context.Context, call CallInfo, fn func(context.Context,
 // The returned CallInfo is added to the timeline with the next write, and makes the outcome unknown if it is Lost.
 // The lease is renewed while fn runs, so fn needs a timeout of its own. If renewal fails, fn's context is canceled no
 // later than the lease's expiry. Track returns ErrLeaseLost if a renewal finds that the lease is gone.
-// Of op's methods, fn may call only those that take no context.
+// Of op's methods, fn may call only Save and those that take no context.
 func (op *Op) Track(ctx context.Context, fn func(ctx context.Context) (CallInfo, error)) error {
 	if op.crash != nil {
 		return op.crash
@@ -219,8 +219,12 @@ func (op *Op) untilRenewal() time.Duration {
 // keepAlive renews the lease until ctx is done, the lease is lost, or it expires because the database is unreachable.
 func (op *Op) keepAlive(ctx context.Context) error {
 	for {
-		leaseCtx, cancel := context.WithDeadline(ctx, op.deadline)
-		err := store.Sleep(leaseCtx, max(op.untilRenewal(), op.client.config.LeaseTTL/10))
+		op.renewing.Lock()
+		deadline, wait := op.deadline, max(op.untilRenewal(), op.client.config.LeaseTTL/10)
+		op.renewing.Unlock()
+
+		leaseCtx, cancel := context.WithDeadline(ctx, deadline)
+		err := store.Sleep(leaseCtx, wait)
 		if err == nil {
 			if renewErr := op.Renew(leaseCtx); errors.Is(renewErr, ErrLeaseLost) {
 				err = renewErr
