@@ -39,8 +39,12 @@ var retryBackoff = backoff.Policy{Base: time.Second, Max: 30 * time.Minute}
 // Sender runs email operations. Every attempt has the same Message-ID and idempotency key, both derived from the
 // operation's key.
 //
-// An attempt is unconfirmed if its response was lost or its worker crashed. Resend deduplicates the retry. SMTP
-// cannot, so after two unconfirmed attempts the operation is marked stuck, and each requeue allows one more.
+// An attempt is unconfirmed if it reached the end of DATA, or sent its API request, and then its response was lost or
+// its worker crashed. Resend deduplicates the retry. SMTP cannot, so after two unconfirmed attempts the operation is
+// marked stuck, and each requeue allows one more.
+//
+// A retry saves a checkpoint just before that point. The first attempt saves the cost of that write, so it counts as
+// unconfirmed wherever it crashes. That alone never stops an SMTP retry.
 //
 // A database restore erases attempts. The email is then sent again with its original Message-ID and key.
 type Sender struct {
@@ -71,13 +75,33 @@ type Result struct {
 	DuplicatePossible bool   `json:"duplicate_possible,omitzero"` // an earlier attempt may have been delivered
 }
 
-// checkpoint is saved only by the write that releases the lease of an unfinished operation, so that one attempt
-// cannot count as both a lost response and an expiration.
+// checkpoint is saved when the lease of an unfinished operation is released, and by [attempt.beforeCommit].
 type checkpoint struct {
-	LostResponses int        `json:"lost_responses,omitzero"`
-	FirstLostAt   *time.Time `json:"first_lost_at,omitzero"`
-	StuckAfter    int        `json:"stuck_after,omitzero"` // unconfirmed attempts when it was last marked stuck
-	Accepted      *Result    `json:"accepted,omitzero"`    // the email was sent, but completing the operation failed
+	Unconfirmed int        `json:"unconfirmed,omitzero"`   // attempts that may have been delivered
+	FirstLostAt *time.Time `json:"first_lost_at,omitzero"` // start of the first of them
+	StuckAfter  int        `json:"stuck_after,omitzero"`   // Unconfirmed when it was last marked stuck
+	Accepted    *Result    `json:"accepted,omitzero"`      // the email was sent, but completing the operation failed
+}
+
+// loadCheckpoint counts the first attempt as unconfirmed if it ended without saving a checkpoint.
+func loadCheckpoint(op *once.Op) (checkpoint, error) {
+	var saved *checkpoint
+	switch err := op.Load("email", &saved); {
+	case err != nil:
+		return checkpoint{}, err
+	case saved != nil:
+		return *saved, nil
+	case op.Claims > 1:
+		return checkpoint{Unconfirmed: 1, FirstLostAt: cmp.Or(op.FirstSentAt, op.ClaimedAt)}, nil
+	}
+	return checkpoint{}, nil
+}
+
+// withUnconfirmed returns c with one more unconfirmed attempt.
+func (c checkpoint) withUnconfirmed(startedAt *time.Time) checkpoint {
+	c.Unconfirmed++
+	c.FirstLostAt = cmp.Or(c.FirstLostAt, startedAt)
+	return c
 }
 
 // attempt is one lease on an email operation.
@@ -91,7 +115,7 @@ type attempt struct {
 // Send is the body of a handler. It makes one attempt to send the email that render returns.
 func (s *Sender) Send(ctx context.Context, op *once.Op, render func() (Email, error)) (_ *Result, err error) {
 	a := &attempt{op: op, transport: s.transport}
-	if err := op.Load("email", &a.checkpoint); err != nil {
+	if a.checkpoint, err = loadCheckpoint(op); err != nil {
 		return nil, err
 	}
 	op.Store("email", &a.checkpoint) // encoded when the lease ends
@@ -112,7 +136,6 @@ func (s *Sender) Send(ctx context.Context, op *once.Op, render func() (Email, er
 	if err := fault.At(ctx, op.Kind, "smtp", "before"); err != nil {
 		return a.handleFailure(err)
 	}
-	// A crash from here until the next commit leaves an unconfirmed attempt.
 	if err := op.Track(ctx, a.submit); err != nil {
 		return a.handleFailure(err)
 	}
@@ -128,11 +151,12 @@ func (a *attempt) submit(ctx context.Context) (once.CallInfo, error) {
 	result := Result{MessageID: a.email.MessageID}
 	if a.transport.KeyTTL() > 0 {
 		call.Key = a.email.Key
-	} else if a.unconfirmed() > 0 {
+	} else if a.Unconfirmed > 0 {
 		result.DuplicatePossible = true
 		call.Note = "An earlier attempt is unconfirmed, so this may be a second copy with the same Message-ID."
 	}
 
+	a.email.BeforeCommit = func() error { return a.beforeCommit(ctx) }
 	start := time.Now()
 	response, err := a.transport.Send(ctx, a.email.Message)
 	call.DurationMS = time.Since(start).Milliseconds()
@@ -143,6 +167,17 @@ func (a *attempt) submit(ctx context.Context) (once.CallInfo, error) {
 	result.Response = postgres.CleanText(a.mask(response))
 	call.Result, a.Accepted = result.Response, &result
 	return call, nil
+}
+
+// beforeCommit records that a retry is about to hand the email over. A crash from here until the lease ends leaves
+// an unconfirmed attempt. Otherwise the end of the lease replaces the record with the attempt's outcome.
+func (a *attempt) beforeCommit(ctx context.Context) error {
+	if a.op.Claims == 1 {
+		return nil // see loadCheckpoint
+	}
+	a.op.Store("email", a.withUnconfirmed(a.op.ClaimedAt))
+	defer a.op.Store("email", &a.checkpoint)
+	return a.op.Save(ctx)
 }
 
 // mask keeps the recipient's address, which mail servers often quote, out of stored responses and errors.
@@ -166,11 +201,10 @@ func (a *attempt) handleFailure(cause error) (*Result, error) {
 	case errors.Is(cause, mail.ErrConfiguration):
 		return nil, a.retry(ReasonMailConfiguration, cause)
 	case errors.Is(cause, mail.ErrBadRecipient):
-		result := &Result{MessageID: a.email.MessageID, DuplicatePossible: a.unconfirmed() > 0}
+		result := &Result{MessageID: a.email.MessageID, DuplicatePossible: a.Unconfirmed > 0}
 		return result, once.Fail(errors.New(a.mask(cause.Error())))
 	case errors.Is(cause, mail.ErrOutcomeUnknown):
-		a.LostResponses++
-		a.FirstLostAt = cmp.Or(a.FirstLostAt, a.op.ClaimedAt)
+		a.checkpoint = a.withUnconfirmed(a.op.ClaimedAt)
 		if !a.maySend() {
 			return nil, a.markPossiblyDelivered()
 		}
@@ -178,12 +212,9 @@ func (a *attempt) handleFailure(cause error) (*Result, error) {
 	return nil, a.retry(ReasonMailUnavailable, cause)
 }
 
-// unconfirmed returns the number of attempts that may have been delivered.
-func (a *attempt) unconfirmed() int { return a.op.Expirations + a.LostResponses }
-
 // maySend reports whether another attempt stays within the limit on duplicates.
 func (a *attempt) maySend() bool {
-	switch n := a.unconfirmed(); {
+	switch n := a.Unconfirmed; {
 	case n == 0:
 		return true
 	case n == a.StuckAfter:
@@ -191,23 +222,19 @@ func (a *attempt) maySend() bool {
 	case a.transport.KeyTTL() == 0:
 		return n < maxCopies
 	}
-	firstSent := cmp.Or(a.op.FirstSentAt, a.op.ClaimedAt)
-	if a.op.Expirations == 0 {
-		firstSent = cmp.Or(a.FirstLostAt, firstSent) // earlier attempts were refused, so they did not use the key
-	}
-	return a.op.UpdatedAt.Sub(*firstSent) < a.transport.KeyTTL()-keyTTLMargin
+	return a.op.UpdatedAt.Sub(*a.FirstLostAt) < a.transport.KeyTTL()-keyTTLMargin
 }
 
 // markPossiblyDelivered stops automatic retries.
 func (a *attempt) markPossiblyDelivered() error {
-	a.StuckAfter = a.unconfirmed()
+	a.StuckAfter = a.Unconfirmed
 	err := errors.New("the email may have been delivered, and a retry could duplicate it; " +
 		"retry only if it did not arrive")
 	return &once.StuckError{Reason: ReasonPossiblyDelivered, Err: err, OutcomeUnknown: true}
 }
 
 func (a *attempt) retry(reason once.Reason, cause error) error {
-	masked, unknown := errors.New(a.mask(cause.Error())), a.unconfirmed() > 0
+	masked, unknown := errors.New(a.mask(cause.Error())), a.Unconfirmed > 0
 	if a.op.Age() >= retryPeriod {
 		err := fmt.Errorf("sending failed after %d attempts: %w", a.op.Claims, masked)
 		return &once.StuckError{Reason: ReasonMailRetriesExhausted, Err: err, OutcomeUnknown: unknown}

@@ -101,19 +101,64 @@ func TestSender_SMTPSendsAtMostTwoCopies(t *testing.T) {
 	require.Len(t, f.emails(), 3, "a requeue allows one more attempt")
 }
 
-func TestSender_CrashesCountAsCopies(t *testing.T) {
+// crashWhileSending makes an attempt whose outcome is never stored, as if its worker had been killed.
+func (f *fixture) crashWhileSending() {
+	f.exec(makeOverdue)
+	f.exec(`ALTER TABLE operations ADD CONSTRAINT killed CHECK (state = 'running') NOT VALID`)
+	_, err := f.worker().Run(ctx, f.receipt, nil)
+	require.ErrorContains(f.t, err, "killed")
+	f.exec(`ALTER TABLE operations DROP CONSTRAINT killed`)
+}
+
+func TestSender_CrashesBeforeEndOfDataAreNotCopies(t *testing.T) {
 	f := newFixture(t)
-	f.crash()
-	for range 2 { // the second crash uses up the attempt that the first requeue allowed
+	for _, fault := range []string{"refuse_connection", "refuse_connection", "reject_sender", "reject_rcpt"} {
+		f.fail(fault, 1)
+		f.crashWhileSending()
 		f.crash()
+	}
+	op := f.send(f.receipt)
+	require.True(t, op.Succeeded(), op.Error)
+	require.Len(t, f.emails(), 1)
+}
+
+func TestSender_CrashesAfterEndOfDataAreCopies(t *testing.T) {
+	f := newFixture(t)
+	f.crashWhileSending()
+	for range 2 { // the second crash uses up the attempt that the first requeue allowed
+		f.crashWhileSending()
 		op := f.send(f.receipt)
 		requirePossiblyDelivered(t, op)
 		f.requeue(op)
 	}
-	require.Empty(t, f.emails())
+	require.Len(t, f.emails(), 3)
 
+	f.crash() // does not use up the attempt
 	require.Contains(t, string(f.send(f.receipt).Result), "duplicate_possible")
-	require.Len(t, f.emails(), 1)
+	require.Len(t, f.emails(), 4)
+}
+
+func TestSender_OnlyRetriesNeedACheckpoint(t *testing.T) {
+	eachTransport(t, func(t *testing.T, f *fixture) {
+		f.fail("reject_sender", 1)
+		_, err := f.do(ctx, f.receipt)
+		require.NoError(t, err)
+		f.exec(`
+			ALTER TABLE operations
+			ADD CONSTRAINT unsaved CHECK (state <> 'running' OR NOT checkpoint -> 'email' ? 'unconfirmed')`)
+
+		op, err := f.do(ctx, f.receipt)
+		require.NoError(t, err)
+		require.Contains(t, op.Error, "unsaved")
+		require.Empty(t, f.emails(), "a retry that cannot be recorded is not sent")
+
+		_, first := f.place("grace@example.com")
+		require.EqualValues(t, 1, f.send(first).Claims)
+
+		f.exec(`ALTER TABLE operations DROP CONSTRAINT unsaved`)
+		require.NotContains(t, string(f.send(f.receipt).Result), "duplicate_possible")
+		require.Len(t, f.emails(), 1)
+	})
 }
 
 func TestSender_DoesNotResendAfterFailedCommit(t *testing.T) {
@@ -240,10 +285,7 @@ func TestSender_IdentitySurvivesRestore(t *testing.T) {
 func TestSender_LostResponseThenCrashIsOneAttempt(t *testing.T) {
 	f := newFixture(t)
 	f.fail("accept_then_drop", 1)
-	f.exec(`ALTER TABLE operations ADD CONSTRAINT broken CHECK (state <> 'waiting')`)
-	_, err := f.do(ctx, f.receipt)
-	require.ErrorContains(t, err, "broken")
-	f.exec(`ALTER TABLE operations DROP CONSTRAINT broken`)
+	f.crashWhileSending()
 
 	op := f.send(f.receipt)
 	require.True(t, op.Succeeded(), op.Error)

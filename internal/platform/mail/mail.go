@@ -22,6 +22,17 @@ type Message struct {
 	To, ToName string
 	Subject    string
 	HTML, Text string
+
+	// BeforeCommit, if not nil, is called just before the step that lets the provider accept the message: the end of
+	// DATA, or the API request. If it returns an error, the message is not sent.
+	BeforeCommit func() error
+}
+
+func (m Message) beforeCommit() error {
+	if m.BeforeCommit == nil {
+		return nil
+	}
+	return m.BeforeCommit()
 }
 
 // recipient returns the To header, with the name quoted and encoded as needed.

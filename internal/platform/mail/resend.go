@@ -47,6 +47,10 @@ func (r *Resend) KeyTTL() time.Duration { return 24 * time.Hour }
 
 // Send implements [Transport]. Resend assigns its own Message-ID, so m.MessageID is sent as X-Entity-Ref-ID.
 func (r *Resend) Send(ctx context.Context, m Message) (string, error) {
+	if err := m.beforeCommit(); err != nil {
+		return "", err
+	}
+
 	var connected atomic.Bool
 	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
 		GotConn: func(httptrace.GotConnInfo) { connected.Store(true) },

@@ -89,6 +89,7 @@ func (s *SMTP) Send(ctx context.Context, m Message) (string, error) {
 	err = session.run(ctx,
 		step{"RCPT TO", stepTimeout, session.rcptTo, classifyRecipient},
 		step{"DATA", stepTimeout, session.writeData, classifyRecipient},
+		step{"before the end of data", stepTimeout, m.beforeCommit, func(err error) error { return err }},
 		step{"end of data", messageTimeout, session.endData, classifyEndOfData},
 	)
 	if err != nil {
