@@ -151,7 +151,7 @@ func TestErase_SparesOtherCustomersAndWorkInFlight(t *testing.T) {
 		}, time.Minute, 25*time.Millisecond)
 		return nil
 	}))
-	s.requireTotals(totals{captured: 2 * price, refunded: 100, emails: 3})
+	s.requireTotals(totals{captured: 2 * price, refunded: 100, emails: 4})
 
 	s.kill()
 	s.run("resend", other, "--reason", "lost")

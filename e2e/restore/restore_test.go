@@ -29,7 +29,7 @@ func TestRestore_RetriedRequestsHaveNoSecondEffect(t *testing.T) {
 			want := totals{
 				captured: 3*price + 1000 + 2000 + 300 + 400, // three orders, two captures, two tips
 				refunded: price + 500 + 200 + 100,
-				emails:   5 + 2 + 4 + 1, // orders, tips, refunds, one resend
+				emails:   5 + 2 + 4 + 1 + 4 + 2, // orders, tips, refunds, a resend, confirmations, cancellations
 			}
 			s.backUp()
 			ids := sendRequests()

@@ -114,7 +114,7 @@ func (db *DB) Charge(ctx context.Context, r OrderRequest) (OrderResult, error) {
 // Resend requests another copy of a receipt.
 func (db *DB) Resend(ctx context.Context, r OrderRequest) (OrderResult, error) {
 	return db.submit(ctx, r, "resend_receipt", "rsd", func(tx pgx.Tx, t target) (OrderResult, error) {
-		receipt, err := receipts.ReceiptKey(t.order.PublicID, r.Refund)
+		receipt, err := receipts.ReceiptKey(t.order, r.Refund)
 		if err != nil {
 			return OrderResult{}, err
 		}

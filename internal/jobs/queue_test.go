@@ -2,10 +2,13 @@ package jobs
 
 import (
 	"encoding/json"
+	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"shop/internal/dev/testutil/simtest"
 	"shop/internal/orders"
 	"shop/internal/payments"
 )
@@ -18,7 +21,7 @@ func TestDispatch_EachMessageHasOneEffect(t *testing.T) {
 	order, voided := f.placeWith(manual), f.placeWith(manual)
 	f.drain()
 	f.requireRows(2, `orders WHERE state = 'authorized'`)
-	f.requireEffects(effects{})
+	f.requireEffects(effects{emails: 2})
 
 	require.NoError(t, request(f, payments.RequestCapture,
 		payments.CaptureRequest{ID: "cap_1", OrderID: order.ID, Amount: 2000, Reason: "test", Actor: "ada"}))
@@ -28,7 +31,7 @@ func TestDispatch_EachMessageHasOneEffect(t *testing.T) {
 	f.requireRows(1, `orders WHERE state = 'paid' AND amount_captured = 2000`)
 	f.requireRows(1, `orders WHERE state = 'canceled'`)
 	var receipt json.RawMessage
-	f.call("GET", f.inboxURL+"/api/messages/1", "", &receipt)
+	f.call("GET", f.inboxURL+"/api/messages", "", &receipt)
 	require.Contains(t, string(receipt), "$20.00")
 
 	for _, r := range []payments.ChargeRequest{
@@ -45,12 +48,53 @@ func TestDispatch_EachMessageHasOneEffect(t *testing.T) {
 	f.exec(`UPDATE outbox_messages SET dispatched_at = NULL`)
 	f.dispatch()
 	f.requireRows(0, `river_job WHERE kind = 'operation'`)
-	f.requireRows(2+4, `operation_events JOIN operations USING (op_key)
+	f.requireRows(2+7, `operation_events JOIN operations USING (op_key)
 		WHERE type = 'replayed' AND source = 'relay' AND (identity ? 'attempt' OR kind = 'receipt-email')`)
 	f.drain()
 	f.requireRows(0, unfinished)
 	f.requireRows(1, `refunds WHERE state = 'succeeded' AND amount = 300`)
-	f.requireEffects(effects{charges: 3, emails: 4})
+	f.requireEffects(effects{charges: 3, emails: 7})
+}
+
+// Report: https://github.com/woocommerce/woocommerce/issues/57131
+func TestDispatch_ManualCaptureEmails(t *testing.T) {
+	f := newFixture(t)
+	manual := payments.Method{PaymentMethod: visa, Capture: payments.CaptureManual}
+	captured, voided := f.placeWith(manual), f.placeWith(manual)
+	canceledInStripe, expired := f.placeWith(manual), f.placeWith(manual)
+	f.drain()
+	f.requireRows(4, `receipts WHERE kind = 'authorized'`)
+
+	require.NoError(t, request(f, payments.RequestCapture,
+		payments.CaptureRequest{ID: "cap_1", OrderID: captured.ID, Reason: "test", Actor: "ada"}))
+	require.NoError(t, request(f, payments.RequestVoid,
+		payments.VoidRequest{ID: "void_1", OrderID: voided.ID, Reason: "test", Actor: "ada"}))
+	f.drain()
+	cancelURL := f.stripeURL + "/v1/payment_intents/" + f.lastCharge(canceledInStripe).ProviderRef + "/cancel"
+	f.call("POST", strings.Replace(cancelURL, "://", "://sk_test_jobs:@", 1), "", nil)
+	f.call("POST", f.stripeURL+"/_sim/clock", `{"advance":"192h"}`, nil)
+
+	ended := []orders.Order{voided, canceledInStripe, expired}
+	for range 2 { // Stripe's events can arrive twice
+		for _, order := range ended {
+			intent := f.lastCharge(order).ProviderRef
+			f.publish(payments.TopicSyncAuthorization, payments.SyncRequest{PaymentIntent: intent})
+		}
+		f.drain()
+	}
+
+	var got, want []string
+	for _, email := range simtest.Emails(t, f.inboxURL, captured.Email) {
+		got = append(got, email.Subject)
+	}
+	for _, order := range append(ended, captured) {
+		want = append(want, fmt.Sprintf("Once: order %d is confirmed", order.ID))
+	}
+	for _, order := range ended {
+		want = append(want, fmt.Sprintf("Once: order %d was canceled", order.ID))
+	}
+	require.ElementsMatch(t, append(want, fmt.Sprintf("Once: receipt for order %d, $36.00", captured.ID)), got)
+	f.requireInvariants()
 }
 
 func TestDispatch_DatesOperationFromMessage(t *testing.T) {

@@ -59,6 +59,8 @@ type route func(payload []byte) (once.Request, error)
 var routes = map[outbox.Topic]route{
 	orders.TopicPlaced:         payments.ChargeRequestFor,
 	orders.TopicPaid:           receipts.PaymentRequestFor,
+	orders.TopicAuthorized:     receipts.ConfirmationRequestFor,
+	orders.TopicCanceled:       receipts.CancellationRequestFor,
 	orders.TopicShipped:        receipts.ShipmentRequestFor,
 	payments.TopicCharged:      receipts.ChargeRequestFor,
 	payments.TopicRefunded:     receipts.RefundRequestFor,
@@ -66,10 +68,8 @@ var routes = map[outbox.Topic]route{
 	webhooks.TopicDisabled:     webhooks.NoticeRequestFor,
 
 	// These need no operation of their own. See webhooks.Types for those that become merchant events.
-	orders.TopicAuthorized:       nil,
 	orders.TopicPaymentFailed:    nil,
 	orders.TopicNeedsReview:      nil,
-	orders.TopicCanceled:         nil,
 	orders.TopicExpired:          nil,
 	payments.TopicChargeFailed:   nil,
 	payments.TopicCaptured:       nil,

@@ -1,4 +1,4 @@
-// Package receipts sends customer email: receipts, shipment and refund failure notices and payment reminders.
+// Package receipts sends customer email: receipts, notices about an order or a refund, and payment reminders.
 //
 // Each email is an operation. The RequestFor functions derive it from an outbox message, [Service] renders and
 // records it, and [Sender] handles delivery and retries. [Reader] lists what was sent.
@@ -67,6 +67,9 @@ func (s *Service) send(ctx context.Context, op *once.Op, p params) (*Result, err
 		}
 		if order.Erased() {
 			return Email{CancelReason: "the customer was erased"}, nil
+		}
+		if p.Type == typeCanceled && order.State == orders.Paid {
+			return Email{CancelReason: "the order has been paid since"}, nil
 		}
 		if email.Message, err = s.render(ctx, p, order); err != nil {
 			return email, err
@@ -148,6 +151,10 @@ func (s *Service) template(p params, o orders.Order) views.Message {
 	}
 
 	switch p.Type {
+	case typeAuthorized:
+		return views.Confirmation(views.AuthorizationView{Order: base, Lines: lines, Total: o.Total})
+	case typeCanceled:
+		return views.Cancellation(views.AuthorizationView{Order: base, Lines: lines, Total: o.Total})
 	case typeCharge:
 		v := views.ChargeView{
 			Order: base, ChargedAt: p.At, Tip: p.Purpose == "tip", Total: o.Total, Amount: amount(p.Amount),

@@ -41,7 +41,7 @@ func TestSend_RendersAndRecordsEachType(t *testing.T) {
 	check(tip, "charge", "pay_1", "$2.00")
 
 	f.plan(receipts.RefundRequestFor(payload(`"refund_id":"rfd_1","amount":500,"paid":3600,"net":1500`)))
-	refund, err := receipts.ReceiptKey(f.order.PublicID, "rfd_1")
+	refund, err := receipts.ReceiptKey(f.order, "rfd_1")
 	require.NoError(t, err)
 	check(refund, "refund", "rfd_1",
 		"$36.00", "Previous refunds -$16.00", "This refund -$5.00", "Adjusted total $15.00")
@@ -81,6 +81,13 @@ func TestSend_CancelsObsoleteReminder(t *testing.T) {
 	f.exec(`UPDATE orders SET state = 'paid', paid_at = now(), attempted_at = '2000-01-01'`)
 	require.Equal(t, once.Canceled, remind("2026-03-05"))
 	require.Len(t, f.emails(), 1)
+}
+
+func TestSend_CancelsCancellationOfPaidOrder(t *testing.T) {
+	f := newFixture(t)
+	payload := fmt.Appendf(nil, `{"order_id":%d,"public_id":%q}`, f.order.ID, f.order.PublicID)
+	f.exec(`UPDATE orders SET state = 'paid', paid_at = now()`)
+	require.Equal(t, once.Canceled, f.send(f.plan(receipts.CancellationRequestFor(payload))).Outcome)
 }
 
 func (f *fixture) resend(r receipts.ResendRequest) (duplicate bool, err error) {

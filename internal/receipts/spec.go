@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"once"
@@ -21,6 +22,8 @@ var emailKind = once.NewKind[params, *Result](Kind, params.identity).
 // Templates. They are part of an email's identity, and are stored in receipts.kind.
 const (
 	typePaid         = "paid"          // receipt for an order's payment
+	typeAuthorized   = "authorized"    // confirmation of an order whose payment is captured later
+	typeCanceled     = "canceled"      // notice that an order's authorization was voided or expired
 	typeCharge       = "charge"        // receipt for an additional charge
 	typeRefund       = "refund"        // receipt for a refund
 	typeRefundFailed = "refund_failed" // notice that a refund failed after it had succeeded
@@ -32,7 +35,7 @@ const (
 var labels = map[string]string{
 	typePaid: "Receipt email", typeCharge: "Charge receipt", typeRefund: "Refund receipt",
 	typeRefundFailed: "Refund failure", typeReminder: "Payment reminder", typeShipped: "Shipment email",
-	typeResend: "Receipt resend",
+	typeResend: "Receipt resend", typeAuthorized: "Confirmation email", typeCanceled: "Cancellation email",
 }
 
 // params is an email's content, apart from the order's immutable fields. Amounts are in minor units.
@@ -79,10 +82,10 @@ func Label(op once.Operation) string {
 	return labels[template]
 }
 
-// IsReceipt reports whether op sends an original receipt, which an operator can resend.
+// IsReceipt reports whether op sends an original receipt, confirmation or cancellation, which an operator can resend.
 func IsReceipt(op once.Operation) bool {
 	template, _ := paramsOf(op).source()
-	return template == typePaid || template == typeCharge || template == typeRefund
+	return slices.Contains([]string{typePaid, typeAuthorized, typeCanceled, typeCharge, typeRefund}, template)
 }
 
 // event holds the members of charge and refund messages that emails use.
@@ -111,6 +114,16 @@ func decodeEvent(payload []byte) (e event, err error) {
 
 // PaymentRequestFor returns the receipt for an order.paid message.
 func PaymentRequestFor(payload []byte) (once.Request, error) { return orderRequest(typePaid, payload) }
+
+// ConfirmationRequestFor returns the email for an order.authorized message.
+func ConfirmationRequestFor(payload []byte) (once.Request, error) {
+	return orderRequest(typeAuthorized, payload)
+}
+
+// CancellationRequestFor returns the email for an order.canceled message.
+func CancellationRequestFor(payload []byte) (once.Request, error) {
+	return orderRequest(typeCanceled, payload)
+}
 
 // ShipmentRequestFor returns the email for an order.shipped message.
 func ShipmentRequestFor(payload []byte) (once.Request, error) {
@@ -168,17 +181,23 @@ func ReminderRequest(orderID int64, orderPublicID, date string, expiresAt time.T
 	}, &once.Options{Source: onceadmin.SourceSchedule})
 }
 
-// ReceiptKey returns the key of a refund's receipt or, if refundID is empty, of the order's payment receipt.
-func ReceiptKey(orderPublicID, refundID string) (once.Key, error) {
-	p := params{OrderPublicID: orderPublicID, Type: typeRefund, Reference: refundID}
-	if refundID == "" {
-		p.Type = typePaid
+// ReceiptKey returns the key of a refund's receipt or, if refundID is empty, of the order's payment receipt. An order
+// that is authorized or canceled has its confirmation or cancellation instead.
+func ReceiptKey(o orders.Order, refundID string) (once.Key, error) {
+	p := params{OrderPublicID: o.PublicID, Type: typePaid, Reference: refundID}
+	switch {
+	case refundID != "":
+		p.Type = typeRefund
+	case o.State == orders.Authorized:
+		p.Type = typeAuthorized
+	case o.State == orders.Canceled:
+		p.Type = typeCanceled
 	}
 	return emailKind.Key(p)
 }
 
 // References returns the additional charge or the refund that an email describes. Both are empty for the order's
-// payment receipt. ok is false for reminders, shipment notices and operations of other packages.
+// payment receipt. ok is false for other emails about the order, and for operations of other packages.
 func References(op once.Operation) (chargeID, refundID string, ok bool) {
 	switch p := paramsOf(op); p.Type {
 	case typeCharge:

@@ -19,7 +19,7 @@ import (
 type Sent struct {
 	ID               int64
 	OrderID          int64
-	Kind             string // paid, charge, refund, refund_failed, shipped, reminder or resend
+	Kind             string // paid, authorized, canceled, charge, refund, refund_failed, shipped, reminder or resend
 	Reference        string // the charge, refund or resend ID, or the reminder's date
 	OpKey            once.Key
 	MessageID        string // without angle brackets

@@ -54,11 +54,13 @@ func TestRun_DetectsCorruptRecords(t *testing.T) {
 				(public_id, order_id, payment_id, action, amount, currency, state, reason, requested_by, finalized_at)
 			SELECT 'void_1', order_id, id, 'void', 0, currency, 'succeeded', 'test', 'ada', now() FROM payments;
 			UPDATE payments SET state = 'canceled', finalized_at = now(); UPDATE orders SET state = 'canceled'`,
-			findings{verify.NoUnrecordedCharges: {"pi_"}}},
+			findings{verify.NoUnrecordedCharges: {"pi_"}, verify.NoLostMessages: order}},
 
 		{"authorization canceled without a void", authorized,
 			`UPDATE payments SET state = 'canceled', finalized_at = now(); UPDATE orders SET state = 'canceled'`,
-			findings{verify.NoUnrecordedCharges: {"pi_"}, verify.OrdersMatchPayments: order}},
+			findings{
+				verify.NoUnrecordedCharges: {"pi_"}, verify.OrdersMatchPayments: order, verify.NoLostMessages: order,
+			}},
 		{"payment missing", paid, `DELETE FROM payments`, findings{verify.OrdersMatchPayments: order}},
 		{"payment for an unpaid order", declined,
 			`INSERT INTO payments

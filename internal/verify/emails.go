@@ -54,8 +54,8 @@ const repeatedEmails = `
 		false
 	FROM inbox
 	JOIN operations op USING (op_key)
-	WHERE op.kind = @email AND op.identity ->> 'template' = 'paid'
-	GROUP BY op.subject_id
+	WHERE op.kind = @email AND op.identity ->> 'template' IN ('paid', 'authorized', 'canceled')
+	GROUP BY op.subject_id, op.identity ->> 'template'
 	HAVING count(DISTINCT message_id) > 1 AND max(received) >= @since`
 
 // undeliveredEmails ignores emails older than the whole inbox, which may have been emptied.

@@ -32,15 +32,18 @@ var messagesCheck = check{
 // ordersWithoutMessage accepts the operation as proof of a message that has been purged.
 const ordersWithoutMessage = `
 	SELECT 'order ' || o.id, format('%s, but has no %s message and no %s operation', o.state, t.topic, t.kind), false
-	FROM orders o, (VALUES (@placed::text, @charge::text), (@paid, @email)) AS t (topic, kind)
-	WHERE o.placed_at >= @since AND (t.topic = @placed OR o.state = 'paid')
+	FROM orders o, (
+		VALUES (@placed::text, @charge::text, NULL), (@paid, @email, 'paid'),
+			(@authorized, @email, 'authorized'), (@canceled, @email, 'canceled')
+	) AS t (topic, kind, state)
+	WHERE o.placed_at >= @since AND (t.topic = @placed OR o.state = t.state)
 		AND NOT EXISTS (
 			SELECT FROM outbox_messages WHERE topic = t.topic AND subject_type = 'order' AND subject_id = o.id::text
 		)
 		AND NOT EXISTS (
 			SELECT FROM operations
 			WHERE kind = t.kind AND subject_type = 'order' AND subject_id = o.id::text
-				AND (kind <> @email OR identity ->> 'template' = 'paid')
+				AND (kind <> @email OR identity ->> 'template' = t.state)
 		)`
 
 const requestsWithoutOperation = `
@@ -127,6 +130,8 @@ func (s *snapshot) checkDispatched(ctx context.Context, r *Result) error {
 var routes = map[outbox.Topic]func(payload []byte) (once.Request, error){
 	orders.TopicPlaced:         payments.ChargeRequestFor,
 	orders.TopicPaid:           receipts.PaymentRequestFor,
+	orders.TopicAuthorized:     receipts.ConfirmationRequestFor,
+	orders.TopicCanceled:       receipts.CancellationRequestFor,
 	orders.TopicShipped:        receipts.ShipmentRequestFor,
 	payments.TopicCharged:      receipts.ChargeRequestFor,
 	payments.TopicRefunded:     receipts.RefundRequestFor,

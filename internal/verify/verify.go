@@ -139,6 +139,8 @@ func queryArgs(since, checkedAt time.Time) pgx.NamedArgs {
 
 		"placed":          orders.TopicPlaced,
 		"paid":            orders.TopicPaid,
+		"authorized":      orders.TopicAuthorized,
+		"canceled":        orders.TopicCanceled,
 		"charged":         payments.TopicCharged,
 		"refunded":        payments.TopicRefunded,
 		"refund_failed":   payments.TopicRefundFailed,

@@ -58,6 +58,39 @@ func Receipt(v ReceiptView) Message {
 	return m
 }
 
+// AuthorizationView is the data of Confirmation and Cancellation.
+type AuthorizationView struct {
+	Order
+	Lines []ui.LineItem
+	Total money.Money
+}
+
+// Confirmation returns the confirmation of an order whose payment is authorized. Its capture gets a Receipt.
+func Confirmation(v AuthorizationView) Message {
+	return Message{
+		Subject: fmt.Sprintf("%s: order %s is confirmed", ui.ShopName, v.Number),
+		order:   v.Order,
+		heading: "Order confirmed",
+		body: fmt.Sprintf("We received order %s and placed a hold on your card. "+
+			"We will send a receipt when we charge it.", v.Number),
+		lines: v.Lines,
+		total: row{"Amount authorized", v.Total.Format()},
+	}
+}
+
+// Cancellation returns the notice that an order's authorization was voided or has expired.
+func Cancellation(v AuthorizationView) Message {
+	return Message{
+		Subject: fmt.Sprintf("%s: order %s was canceled", ui.ShopName, v.Number),
+		order:   v.Order,
+		heading: "Order canceled",
+		body: fmt.Sprintf("Order %s was canceled, and the hold on your card was released. "+
+			"Your bank may take a few days to remove it from your statement.", v.Number),
+		lines: v.Lines,
+		total: row{"Amount released", v.Total.Format()},
+	}
+}
+
 // ChargeView is the data of Charge.
 type ChargeView struct {
 	Order

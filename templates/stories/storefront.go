@@ -164,11 +164,14 @@ func emailStories() []Story {
 		Order: emailOrder, RefundedAt: storyNow, Amount: usd(4800), Paid: sampleTotal, Net: usd(16900),
 	}
 	failed := email.RefundFailedView{Order: emailOrder, FailedAt: storyNow, Amount: usd(4800)}
+	held := email.AuthorizationView{Order: emailOrder, Lines: sampleLines, Total: sampleTotal}
 	reminder := email.ReminderView{Order: emailOrder, Lines: sampleLines, Total: sampleTotal, Until: storyNow}
 
 	return []Story{
 		{"receipt", "Email", email.Receipt(receipt).HTML()},
 		{"partial capture", "Email", email.Receipt(partial).HTML()},
+		{"confirmation", "Email", email.Confirmation(held).HTML()},
+		{"cancellation", "Email", email.Cancellation(held).HTML()},
 		{"tip", "Email", email.Charge(tip).HTML()},
 		{"refund", "Email", email.Refund(refund).HTML()},
 		{"refund failed", "Email", email.RefundFailed(failed).HTML()},

@@ -250,8 +250,14 @@ func (a *auditor) checkOrphans(ctx context.Context) error {
 	return err
 }
 
-// checkReceipts requires one receipt per paid order, plus at most one per resend request. Over SMTP, each attempt
-// with an unknown outcome may deliver one more copy with the same Message-ID.
+// requiredEmails lists email templates by order state.
+var requiredEmails = map[string][]string{
+	statePaid: {"paid"}, "authorized": {"authorized"}, "canceled": {"authorized", "canceled"},
+}
+
+// checkReceipts requires one receipt per paid order, plus at most one per resend request, a confirmation per
+// authorized or canceled order, and a cancellation per canceled order. Over SMTP, each attempt with an unknown outcome
+// may deliver one more copy with the same Message-ID.
 func (a *auditor) checkReceipts(ctx context.Context) error {
 	type operation struct {
 		Key, Template, Recipient, Outcome string
@@ -277,7 +283,9 @@ func (a *auditor) checkReceipts(ctx context.Context) error {
 	}
 
 	counts, resends := &a.report.Receipts, a.history.resends.all()
-	received, exempt := map[string]int{}, map[string]bool{} // by recipient
+	received := map[string]int{} // by recipient
+	type email struct{ template, recipient string }
+	settled := map[email]bool{} // delivered, bounced or abandoned
 	for _, op := range ops {
 		n := copies[delivery{op.Key, op.Recipient}]
 		delete(copies, delivery{op.Key, op.Recipient})
@@ -290,8 +298,8 @@ func (a *auditor) checkReceipts(ctx context.Context) error {
 			received[op.Recipient]++
 		}
 		bounced := op.Outcome == "failed" && strings.HasPrefix(op.Recipient, undeliverablePrefix)
-		if op.Template == "paid" && (bounced || slices.Contains(a.abandoned, op.Key)) {
-			exempt[op.Recipient] = true
+		if n > 0 || bounced || slices.Contains(a.abandoned, op.Key) {
+			settled[email{op.Template, op.Recipient}] = true
 		}
 	}
 	for d := range copies {
@@ -304,8 +312,10 @@ func (a *auditor) checkReceipts(ctx context.Context) error {
 		for range n - 1 - resends[o.Email] {
 			a.fail(&counts.Duplicate, "order %d got %d receipts after %d resend requests", o.ID, n, resends[o.Email])
 		}
-		if n == 0 && o.State == statePaid && !exempt[o.Email] {
-			a.fail(&counts.Missing, "order %d is paid but got no receipt", o.ID)
+		for _, template := range requiredEmails[o.State] {
+			if !settled[email{template, o.Email}] {
+				a.fail(&counts.Missing, "order %d is %s but got no %q email", o.ID, o.State, template)
+			}
 		}
 	}
 	return nil

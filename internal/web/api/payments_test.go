@@ -255,11 +255,11 @@ func TestShipment_DifferentKeysShipOnce(t *testing.T) {
 	e.post(path, "other", `{"carrier":"DHL"}`).expect(http.StatusConflict)
 	require.Equal(t, "HK", e.get("/orders/"+order).expectState("paid").text("shipping_address.country"))
 
-	e.waitForCount(2, `SELECT count(*) FROM receipts`)
+	e.waitForCount(3, `SELECT count(*) FROM receipts`)
 	require.Equal(t, 1, e.count(`SELECT count(*) FROM merchant_events WHERE type = 'order.shipped'`))
 	emails := simtest.Emails(t, e.inbox, "ada@example.com")
-	require.Len(t, emails, 2)
-	require.Equal(t, 1, strings.Count(emails[0].Text+emails[1].Text, "UPS"))
+	require.Len(t, emails, 3, "confirmation, receipt and shipment")
+	require.Equal(t, 1, strings.Count(emails[0].Text+emails[1].Text+emails[2].Text, "UPS"))
 }
 
 // https://github.com/woocommerce/woocommerce-paypal-payments/issues/1078
