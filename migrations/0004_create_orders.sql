@@ -48,6 +48,7 @@ CREATE TABLE orders (
     cart            text, -- hash of the cart's ID, which identifies a browser; NULL for API orders
     merchant        text NOT NULL DEFAULT 'store' CHECK (merchant <> ''),
     email           text NOT NULL,
+    former_emails   text[], -- in lowercase; addresses that an operator has corrected, kept so that erasure finds them
     name            text NOT NULL,
     currency        text NOT NULL CHECK (currency ~ '^[a-z]{3}$'),
     total           bigint NOT NULL CHECK (total > 0),
@@ -76,6 +77,7 @@ CREATE TABLE orders (
 CREATE UNIQUE INDEX orders_checkout_token ON orders (checkout_token) WHERE checkout_token IS NOT NULL;
 CREATE INDEX orders_cart ON orders (cart) WHERE cart IS NOT NULL;
 CREATE INDEX orders_email ON orders (lower(email));
+CREATE INDEX orders_former_emails ON orders USING gin (former_emails) WHERE former_emails IS NOT NULL;
 CREATE INDEX orders_merchant ON orders (merchant, id);
 CREATE INDEX orders_placed_at ON orders (placed_at);
 CREATE INDEX orders_paid_at ON orders (paid_at) WHERE paid_at IS NOT NULL;

@@ -31,13 +31,15 @@ RETURN original IS NOT DISTINCT FROM redacted
 -- +goose StatementBegin
 CREATE FUNCTION reject_audit_change() RETURNS trigger LANGUAGE plpgsql AS $$
 BEGIN
-    -- Erasing a customer may remove passages from free text, and change nothing else.
+    -- Erasing a customer may remove passages from free text and email addresses, and change nothing else.
     IF TG_OP = 'UPDATE' AND current_setting('shop.redacting', true) = 'on'
-        AND to_jsonb(NEW) - 'reason' #- '{before,error}' #- '{after,error}'
-          = to_jsonb(OLD) - 'reason' #- '{before,error}' #- '{after,error}'
+        AND to_jsonb(NEW) - 'reason' #- '{before,error}' #- '{after,error}' #- '{before,email}' #- '{after,email}'
+          = to_jsonb(OLD) - 'reason' #- '{before,error}' #- '{after,error}' #- '{before,email}' #- '{after,email}'
         AND is_redaction(OLD.reason, NEW.reason)
         AND is_redaction(OLD.before ->> 'error', NEW.before ->> 'error')
         AND is_redaction(OLD.after ->> 'error', NEW.after ->> 'error')
+        AND is_redaction(OLD.before ->> 'email', NEW.before ->> 'email')
+        AND is_redaction(OLD.after ->> 'email', NEW.after ->> 'email')
     THEN
         RETURN NEW;
     END IF;

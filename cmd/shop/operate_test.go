@@ -29,7 +29,7 @@ func TestOrderCommands_AreIdempotent(t *testing.T) {
 		refund + " --amount=2.50 --id=rfd_second",
 		refund + " --all",
 		tip + "pm_card_visa --amount=5.00",
-		"resend 1001 --reason=lost",
+		"resend 1001 --reason=lost --email=ada@example.net",
 		"capture " + f.place(payments.CaptureManual) + " --all --reason=shipped",
 		"void " + f.place(payments.CaptureManual) + " --reason=unavailable",
 	}
@@ -58,6 +58,7 @@ func TestOrderCommands_AreIdempotent(t *testing.T) {
 		require.Contains(t, shop(t, exitOK, line), "Queued")
 		require.Contains(t, shop(t, exitOK, line), "already exists")
 	}
+	require.Contains(t, shop(t, exitFailed, "resend 1001 --reason=lost --email=ada@example.org"), "another address")
 	f.drain()
 	for _, line := range commands {
 		require.Contains(t, shop(t, exitOK, line), "already exists")
@@ -68,7 +69,7 @@ func TestOrderCommands_AreIdempotent(t *testing.T) {
 	require.Equal(t, len(commands), f.count(`operations WHERE outcome = 'succeeded'
 		AND (kind IN ('refund', 'capture', 'void') OR identity ->> 'template' = 'resend'
 			OR kind = 'charge' AND NOT identity ? 'attempt')`))
-	require.Equal(t, len(commands)+1, f.count(`audit_entries WHERE actor_id = 'command-line'`))
+	require.Equal(t, len(commands)+2, f.count(`audit_entries WHERE actor_id = 'command-line'`))
 	shop(t, exitOK, "verify")
 	shop(t, exitOK, "reconcile --all")
 

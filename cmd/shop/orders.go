@@ -138,9 +138,11 @@ func (c *chargeCmd) Run(ctx context.Context, e *env) error {
 type resendCmd struct {
 	Reason string     `required:"" help:"Reason for the audit log."`
 	Refund optionalID `placeholder:"rfd_…" help:"Resend this refund's receipt instead of the payment's."`
+	Email  *string    `placeholder:"ADDRESS" help:"Corrected address for this and all later emails about the order."`
 	orderArgs
 }
 
 func (c *resendCmd) Run(ctx context.Context, e *env) error {
-	return c.submit(ctx, e, (*app.DB).Resend, app.OrderRequest{Reason: c.Reason, Refund: string(c.Refund)})
+	r := app.OrderRequest{Reason: c.Reason, Refund: string(c.Refund), Email: c.Email}
+	return c.submit(ctx, e, (*app.DB).Resend, r)
 }

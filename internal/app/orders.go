@@ -11,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"once/onceadmin"
+	"shop/internal/backoffice/actions"
 	"shop/internal/backoffice/audit"
 	"shop/internal/backoffice/auth"
 	"shop/internal/orders"
@@ -37,6 +38,7 @@ type OrderRequest struct {
 
 	Payment string           // selects one of several payments
 	Refund  string           // for Resend: selects a refund's receipt
+	Email   *string          // for Resend: the order's corrected email address
 	Purpose payments.Purpose // for Charge
 	Method  payments.Method  // for Charge
 
@@ -121,6 +123,13 @@ func (db *DB) Resend(ctx context.Context, r OrderRequest) (OrderResult, error) {
 		_, duplicate, err := receipts.RequestResend(ctx, tx, db.ops, receipts.ResendRequest{
 			ID: t.id, Receipt: receipt, Reason: r.Reason, Actor: Operator().Name,
 		})
+		if err != nil || r.Email == nil {
+			return OrderResult{Duplicate: duplicate}, err
+		}
+		changed, err := actions.CorrectEmail(ctx, tx, t.order.ID, *r.Email, Operator(), r.Reason)
+		if changed && duplicate { // the ID is kept after erasure, so it is not derived from the address
+			return OrderResult{}, fmt.Errorf("resend %s already exists for another address; pass a new --id", t.id)
+		}
 		return OrderResult{Duplicate: duplicate}, err
 	})
 }

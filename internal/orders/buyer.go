@@ -87,8 +87,34 @@ func normalizeEmail(email string) (normalized, problem string) {
 // Erased reports whether the buyer's name, email and address have been removed from the order.
 func (o Order) Erased() bool { return o.Email == "" }
 
+// ChangeEmail replaces an order's email address, and returns the address before and after. It returns apperr.Invalid
+// for a malformed address, and apperr.Conflict if the buyer was erased.
+func ChangeEmail(ctx context.Context, tx pgx.Tx, id int64, email string) (before, after string, err error) {
+	email, problem := normalizeEmail(email)
+	if problem != "" {
+		return "", "", invalidField("recipient", problem)
+	}
+	order, err := Lock(ctx, tx, id)
+	switch {
+	case err != nil:
+		return "", "", err
+	case order.Erased():
+		return "", "", apperr.New(apperr.Conflict, "The customer was erased, so the address cannot be changed.")
+	case order.Email == email:
+		return email, email, nil
+	}
+	_, err = tx.Exec(ctx, `
+		UPDATE orders
+		SET email = $2, former_emails = array_append(former_emails, lower(email))
+		WHERE id = $1`, id, email)
+	if err != nil {
+		return "", "", fmt.Errorf("changing the email address of order %d: %w", id, err)
+	}
+	return order.Email, email, nil
+}
+
 // LockByEmail locks a buyer's orders with all merchants until tx ends, and returns them without their lines.
-// It ignores case, and returns an apperr.Invalid error for a malformed address.
+// It ignores case, also matches former addresses, and returns an apperr.Invalid error for a malformed address.
 func LockByEmail(ctx context.Context, tx pgx.Tx, email string) ([]Order, error) {
 	email, problem := normalizeEmail(email)
 	if problem != "" {
@@ -97,7 +123,7 @@ func LockByEmail(ctx context.Context, tx pgx.Tx, email string) ([]Order, error) 
 	rows, _ := tx.Query(ctx, `
 		SELECT `+columnsWithoutLines+`
 		FROM orders
-		WHERE lower(email) = lower($1)
+		WHERE lower(email) = lower($1) OR former_emails @> ARRAY[lower($1)]
 		ORDER BY id
 		FOR UPDATE`, email)
 	found, err := pgx.CollectRows(rows, scanOrder)
@@ -128,7 +154,7 @@ func EraseBuyer(ctx context.Context, tx pgx.Tx, ids []int64) error {
 	}
 	_, err := tx.Exec(ctx, `
 		UPDATE orders
-		SET email = '', name = '', shipping_address = NULL, cart = NULL
+		SET email = '', former_emails = NULL, name = '', shipping_address = NULL, cart = NULL
 		WHERE id = ANY($1)`, ids)
 	if err != nil {
 		return fmt.Errorf("erasing the buyer of orders %v: %w", ids, err)

@@ -15,6 +15,7 @@ import (
 
 // Filter selects orders. Empty fields match every order.
 type Filter struct {
+	IDs       []int64
 	Merchant  string
 	State     State
 	Email     string // case-insensitive
@@ -26,6 +27,9 @@ type Filter struct {
 
 func (f Filter) where() (string, pgx.NamedArgs) {
 	where := "true"
+	if f.IDs != nil {
+		where += " AND id = ANY(@ids)"
+	}
 	if f.Merchant != "" {
 		where += " AND merchant = @merchant"
 	}
@@ -63,7 +67,7 @@ func (f Filter) where() (string, pgx.NamedArgs) {
 	}
 	return where, pgx.NamedArgs{
 		"merchant": f.Merchant, "state": f.State, "email": f.Email, "number": number, "text": text,
-		"after": f.After, "limit": f.Limit,
+		"ids": f.IDs, "after": f.After, "limit": f.Limit,
 	}
 }
 

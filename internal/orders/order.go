@@ -32,6 +32,7 @@ type Order struct {
 	PublicID       string // never reissued; anyone who knows it can view the order
 	Merchant       string
 	Email, Name    string   // empty if the customer was erased
+	FormerEmails   []string // replaced by ChangeEmail; in lowercase
 	Address        *Address // for shipping; nil if there is none
 	Total          money.Money
 	AmountCaptured money.Money // the part of Total captured so far; excludes tips
@@ -105,7 +106,7 @@ func Lock(ctx context.Context, tx pgx.Tx, id int64) (Order, error) {
 
 // Column lists for scanOrder.
 const (
-	baseColumns = `id, public_id, merchant, email, name, currency, total, amount_captured,
+	baseColumns = `id, public_id, merchant, email, former_emails, name, currency, total, amount_captured,
 		state, coalesce(state_reason, ''), placed_at, paid_at, shipping_address,
 		coalesce(shipment_state, ''), coalesce(tracking, '{}'), shipped_at`
 	columnsWithoutLines = baseColumns + `, NULL::json`
@@ -125,7 +126,7 @@ func scanOrder(row pgx.CollectableRow) (o Order, err error) {
 		UnitPrice int64  `json:"unit_price"`
 		Quantity  int    `json:"quantity"`
 	}
-	err = row.Scan(&o.ID, &o.PublicID, &o.Merchant, &o.Email, &o.Name, &o.Total.Currency, &o.Total.Amount,
+	err = row.Scan(&o.ID, &o.PublicID, &o.Merchant, &o.Email, &o.FormerEmails, &o.Name, &o.Total.Currency, &o.Total.Amount,
 		&o.AmountCaptured.Amount, &o.State, &o.Reason, &o.PlacedAt, &o.PaidAt, &o.Address,
 		&o.Shipment.State, &o.Shipment.Tracking, &o.Shipment.ShippedAt, &lines)
 

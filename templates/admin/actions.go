@@ -32,6 +32,7 @@ var actionTitles = map[string]string{
 	"bulk":                     "Bulk action started",
 	"bulk.stop":                "Bulk action stopped",
 	"capture":                  "Capture requested",
+	"change_email":             "Email address changed",
 	"charge":                   "Additional charge requested",
 	"check_status":             "Status check requested",
 	"erase_customer":           "Customer erased",
@@ -85,6 +86,7 @@ type ActionForm struct {
 	Outcomes          []string // options, if the action takes an outcome
 	Outcome           string   // selected option
 	Tracking          bool     // asks for a carrier and a tracking number
+	Recipient         bool     // asks for a corrected email address
 	Irreversible      bool
 	RequiresApproval  bool        // at MaxAmount
 	ApprovalThreshold money.Money // amounts up to this need no approval
@@ -101,6 +103,7 @@ type ActionView struct {
 	Errors    []ui.FieldError
 
 	Carrier, TrackingNumber string
+	Recipient               string
 	RequiresReauth          bool
 }
 

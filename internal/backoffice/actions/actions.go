@@ -39,9 +39,10 @@ const (
 	Refund        Name = "refund"
 	ReturnPayment Name = "return_payment" // refund or void a payment that has no order
 	ResendReceipt Name = "resend_receipt"
-	Recheck       Name = "recheck"   // match a Stripe event to its payment again
-	Redeliver     Name = "redeliver" // send a merchant webhook again
-	Republish     Name = "republish" // dispatch an outbox message again
+	Recheck       Name = "recheck"      // match a Stripe event to its payment again
+	Redeliver     Name = "redeliver"    // send a merchant webhook again
+	Republish     Name = "republish"    // dispatch an outbox message again
+	ChangeEmail   Name = "change_email" // part of ResendReceipt, if it has a recipient
 	EraseCustomer Name = "erase_customer"
 )
 

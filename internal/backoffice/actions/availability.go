@@ -228,7 +228,8 @@ func (t target) describe(name Name) Action {
 			Description: fmt.Sprintf("Refunds or voids %s (%s), which has no order.", t.SubjectID, t.orphan),
 		}
 	case ResendReceipt:
-		return Action{Description: "Emails the customer another copy of the receipt."}
+		return Action{Description: "Emails the customer another copy. " +
+			"If you enter a corrected address, this copy and all later emails about the order go there."}
 	case Redeliver:
 		return Action{Description: "Sends the event to the endpoint again, with the same webhook-id."}
 	default:

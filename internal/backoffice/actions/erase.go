@@ -141,7 +141,7 @@ func lockCustomer(ctx context.Context, tx pgx.Tx, email string) (c customer, err
 		}
 	}
 	c.unshipped, err = orders.Numbers(ctx, tx, orders.Filter{
-		Email: found[0].Email, State: orders.Paid, Unshipped: true, Limit: len(found),
+		IDs: c.ids, State: orders.Paid, Unshipped: true, Limit: len(found),
 	})
 	return c, err
 }
@@ -155,7 +155,7 @@ func buyerOf(o orders.Order) redact.Person {
 	if a := o.Address; a != nil {
 		details = append(details, a.Line1, a.Line2, a.City, a.PostalCode)
 	}
-	return redact.NewPerson(o.Email, details...)
+	return redact.NewPerson(append([]string{o.Email}, o.FormerEmails...), details...)
 }
 
 // syncTopics do not hold up an erasure. Stripe's events cause them at any time, and they use no personal data.

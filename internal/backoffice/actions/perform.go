@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 
 	"github.com/jackc/pgx/v5"
 
@@ -36,6 +37,7 @@ type Request struct {
 	Amount    int64           // minor units, for Refund and Capture; 0 means all that is available
 	Outcome   once.Outcome    // for Abandon, if Action.Outcomes is set
 	Tracking  orders.Tracking // for Ship
+	Recipient string          // for ResendReceipt; if not empty, it becomes the order's email address
 	Confirmed bool            // the actor acknowledged that the action is irreversible
 
 	bulkID     string
@@ -102,6 +104,25 @@ func (s *Service) Republish(ctx context.Context, tx pgx.Tx, id int64, by auth.Ac
 		After:  audit.Fields{"topic": m.Topic, "state": outbox.StatusPending, "attempts": 0},
 	})
 	return Result{AuditID: auditID}, err
+}
+
+// CorrectEmail changes the address to which an order's emails go from now on, and audits that. It reports false if the
+// order already has the address.
+func CorrectEmail(
+	ctx context.Context, tx pgx.Tx, orderID int64, email string, by auth.Actor, reason string,
+) (changed bool, err error) {
+	if err := by.Require(auth.Operator); err != nil {
+		return false, err
+	}
+	before, after, err := orders.ChangeEmail(ctx, tx, orderID, email)
+	if err != nil || before == after {
+		return false, err
+	}
+	_, err = by.Audit(ctx, tx, audit.Entry{
+		Action: string(ChangeEmail), Reason: reason, SubjectType: orders.SubjectType, SubjectID: fmt.Sprint(orderID),
+		Before: audit.Fields{"email": before}, After: audit.Fields{"email": after},
+	})
+	return true, err
 }
 
 // lockTarget keeps workers and other operators from changing the request's target until tx ends.
@@ -213,6 +234,11 @@ func (s *Service) apply(ctx context.Context, tx pgx.Tx, r Request, t target) (on
 		key, _, err := receipts.RequestResend(ctx, tx, ops, receipts.ResendRequest{
 			ID: s.deriveID("rsd", r), Receipt: t.Key, Actor: r.Actor.Name, Reason: r.Reason,
 		})
+		if err != nil || r.Recipient == "" {
+			return key, err
+		}
+		orderID, _ := strconv.ParseInt(t.SubjectID, 10, 64) // a receipt's subject is its order
+		_, err = CorrectEmail(ctx, tx, orderID, r.Recipient, r.Actor, r.Reason)
 		return key, err
 
 	case Redeliver:

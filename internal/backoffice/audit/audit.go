@@ -80,14 +80,14 @@ func Append(ctx context.Context, tx pgx.Tx, e Entry) (id int64, err error) {
 	return id, nil
 }
 
-// Redact removes a person from the free text of the entries about the given subjects. The table's trigger rejects
-// changes to anything else.
+// Redact removes a person from the free text and email fields of the entries about the given subjects. The table's
+// trigger rejects changes to anything else.
 func Redact(ctx context.Context, tx pgx.Tx, p redact.Person, subjectType string, subjectIDs ...string) error {
 	if _, err := tx.Exec(ctx, `SET LOCAL shop.redacting = on`); err != nil {
 		return fmt.Errorf("redacting the audit log: %w", err)
 	}
 	return p.Update(ctx, tx, []any{subjectType, subjectIDs}, redact.Table{
-		Name: "audit_entries", Columns: []string{"reason", "before.error", "after.error"},
+		Name: "audit_entries", Columns: []string{"reason", "before.error", "after.error", "before.email", "after.email"},
 		Where: `subject_type = $1 AND subject_id = ANY($2)`,
 	})
 }

@@ -18,10 +18,14 @@ import (
 // Person describes the text to remove.
 type Person struct{ pattern string }
 
-// NewPerson returns a Person with an email address and other details, such as names. Empty details are ignored.
-func NewPerson(email string, details ...string) Person {
+// NewPerson returns a Person with email addresses and other details, such as names. Empty details are ignored.
+func NewPerson(emails []string, details ...string) Person {
 	const letter = `[0-9A-Za-z\u00c0-\u052f]` // Latin, Greek and Cyrillic; other scripts may not separate words
-	pattern := `(?<![\w.+-]|\w')` + anyOf(email, url.QueryEscape(email)) + `(?![.-]?[0-9A-Za-z])`
+	var spellings []string
+	for _, email := range emails {
+		spellings = append(spellings, email, url.QueryEscape(email))
+	}
+	pattern := `(?<![\w.+-]|\w')` + anyOf(spellings...) + `(?![.-]?[0-9A-Za-z])`
 	if words := anyOf(details...); words != anyOf() {
 		pattern += `|(?<!` + letter + `)` + words + `(?!` + letter + `)`
 	}

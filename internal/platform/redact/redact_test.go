@@ -21,7 +21,7 @@ func TestPerson_MatchesWholeWordsInAnyCase(t *testing.T) {
 		{`Zoë "Z" \d (.*`, `for ZOË "Z" \d (.* only`, "for [erased] only"},
 		{"山田", "山田様から", "[erased]様から"},
 	} {
-		got, err := redact.NewPerson("a+1@x.io", tc.name).Text(t.Context(), pool, tc.text)
+		got, err := redact.NewPerson([]string{"a+1@x.io"}, tc.name).Text(t.Context(), pool, tc.text)
 		require.NoError(t, err)
 		assert.Equal(t, tc.want, got)
 	}

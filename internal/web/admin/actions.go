@@ -97,6 +97,7 @@ func (a *Admin) renderAction(c *gin.Context, status int, v views.ActionView, ear
 	v.Shell, v.Reason = a.shell(c), formOf(c).Get("reason")
 	v.Action.ActionID, v.Action.Outcome = earlier.Get(tokenField), earlier.Get("outcome")
 	v.Carrier, v.TrackingNumber = earlier.Get("carrier"), earlier.Get("tracking_number")
+	v.Recipient = formOf(c).Get("recipient")
 	if v.Action.Tracking {
 		v.Reason = cmp.Or(v.Reason, "Order fulfilled")
 	}
@@ -173,6 +174,7 @@ func (a *Admin) performAction(
 	r.ID, r.Name, r.Actor, r.Reason = form.Get(tokenField), action.Name, actorOf(c), form.Get("reason")
 	r.Outcome, r.Confirmed = once.Outcome(form.Get("outcome")), form.Get("confirm") != ""
 	r.Tracking.Carrier, r.Tracking.Number = form.Get("carrier"), form.Get("tracking_number")
+	r.Recipient = strings.TrimSpace(form.Get("recipient"))
 	if action.Partial {
 		amount, err := money.Parse(form.Get("amount"), action.Amount.Currency)
 		if err != nil || amount.Amount <= 0 {
@@ -212,6 +214,7 @@ func actionForm(targetURL string, action actions.Action) views.ActionForm {
 		Description: action.Description, Warning: action.Warning, Unavailable: action.Unavailable,
 		MaxAmount: action.Amount, Irreversible: action.Irreversible, Tracking: action.Name == actions.Ship,
 		RequiresApproval: action.RequiresApproval, ApprovalThreshold: action.ApprovalThreshold,
+		Recipient: action.Name == actions.ResendReceipt,
 	}
 	if action.Partial {
 		form.Amount = action.Amount.Decimal()

@@ -37,7 +37,7 @@ func auditActionOptions() (options []views.FilterOption) {
 		}
 		add(step+"bulk", step+string(actions.EraseCustomer))
 	}
-	add("bulk.stop", "charge", string(actions.Republish))
+	add("bulk.stop", "charge", string(actions.Republish), string(actions.ChangeEmail))
 	add("product.update", "product.import", "alert.dismiss")
 	add("job.retry", "job.cancel", "job.delete", "queue.pause", "queue.resume")
 	add("sign_in")

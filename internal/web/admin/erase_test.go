@@ -1,11 +1,14 @@
 package admin_test
 
 import (
+	"fmt"
 	"testing"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
 	"shop/internal/backoffice/auth"
+	"shop/internal/receipts"
 )
 
 // erasable returns the URL that erases the customer of a new order.
@@ -48,4 +51,26 @@ func TestErase_RequiresASecondOperator(t *testing.T) {
 	ada.get(ada.post(request, approve).redirect()).want(200, "Customer erased", "root", "ada")
 	ada.get(request).want(200, "Approved by ada")
 	require.True(t, f.erased())
+}
+
+func TestResendReceipt_FormKeepsNoCopyOfTheAddress(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	order := f.Paid()
+	r, err := receipts.PaymentRequestFor(fmt.Appendf(nil, `{"order_id":%d,"public_id":%q}`, order.ID, order.PublicID))
+	require.NoError(t, err)
+	f.InTx(func(tx pgx.Tx) error {
+		_, err := f.Ops.EnqueueManyTx(t.Context(), tx, r)
+		return err
+	})
+	f.Exec(`UPDATE operations SET state = 'stuck', due_at = NULL, error = 'test' WHERE kind = $1`, receipts.Kind)
+	key, err := r.Key()
+	require.NoError(t, err)
+
+	ada, path := f.newUser("ada", auth.Operator), "/admin/operations/"+string(key)+"/actions/resend_receipt"
+	invalid := ada.post(path, newForm("recipient", "grace")).want(422, "Enter an email address")
+	require.Equal(t, "grace", invalid.value("#recipient"))
+	ada.post(path, newForm("recipient", "grace@example.com")).want(303)
+	require.Equal(t, "grace@example.com", f.Order(order).Email)
+	require.Zero(t, f.Count(`SELECT count(*) FROM operations o WHERE o::text ~ 'grace@'`))
 }
