@@ -187,8 +187,9 @@ func (op *Op) Track(ctx context.Context, fn func(ctx context.Context) (CallInfo,
 	}
 	callCtx, cancel := context.WithCancelCause(ctx)
 	var renewal sync.WaitGroup
-	renewal.Go(func() { cancel(op.keepAlive(callCtx)) })
-	stop := func() { cancel(nil); renewal.Wait() }
+	renewer := *op // a copy, because fn may call Save
+	renewal.Go(func() { cancel(renewer.keepAlive(callCtx)) })
+	stop := func() { cancel(nil); renewal.Wait(); op.deadline = renewer.deadline }
 	defer stop() // in case fn panics
 
 	start := time.Now()
@@ -196,6 +197,7 @@ func (op *Op) Track(ctx context.Context, fn func(ctx context.Context) (CallInfo,
 	op.observeCall(ctx, call, start)
 	stop()
 	if cause := context.Cause(callCtx); errors.Is(cause, ErrLeaseLost) {
+		op.calls = nil // the renewer has recorded them
 		return cause
 	}
 	if call.Name == "" {
@@ -219,12 +221,8 @@ func (op *Op) untilRenewal() time.Duration {
 // keepAlive renews the lease until ctx is done, the lease is lost, or it expires because the database is unreachable.
 func (op *Op) keepAlive(ctx context.Context) error {
 	for {
-		op.renewing.Lock()
-		deadline, wait := op.deadline, max(op.untilRenewal(), op.client.config.LeaseTTL/10)
-		op.renewing.Unlock()
-
-		leaseCtx, cancel := context.WithDeadline(ctx, deadline)
-		err := store.Sleep(leaseCtx, wait)
+		leaseCtx, cancel := context.WithDeadline(ctx, op.deadline)
+		err := store.Sleep(leaseCtx, max(op.untilRenewal(), op.client.config.LeaseTTL/10))
 		if err == nil {
 			if renewErr := op.Renew(leaseCtx); errors.Is(renewErr, ErrLeaseLost) {
 				err = renewErr

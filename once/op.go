@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"sync"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -19,8 +18,6 @@ type Op struct {
 	Early     bool // claimed with RunOptions.Early
 
 	client *Client
-	// renewing serializes Save with the renewals that Track makes in the background.
-	renewing sync.Mutex
 	// deadline is the expiry on the local monotonic clock. It is measured from before the claim or renewal was
 	// sent, so it is never later than the expiry in the database.
 	deadline time.Time
@@ -88,9 +85,6 @@ func (op *Op) SetProviderRef(id string) { op.providerRef = store.CleanText(id) }
 
 // Save writes the checkpoint, so that it survives a crash, and renews the lease.
 func (op *Op) Save(ctx context.Context) error {
-	op.renewing.Lock()
-	defer op.renewing.Unlock()
-
 	start := time.Now()
 	if err := op.write(change{}, func(c change) (Operation, error) {
 		return op.explain(op.client.checkpoints.do(ctx, op.Key, c))
@@ -103,9 +97,6 @@ func (op *Op) Save(ctx context.Context) error {
 
 // Renew extends the lease by a full TTL. It is needed only during long work that neither calls a provider nor saves.
 func (op *Op) Renew(ctx context.Context) error {
-	op.renewing.Lock()
-	defer op.renewing.Unlock()
-
 	start := time.Now()
 	tag, err := op.client.db.Exec(ctx, `
 		UPDATE operations
