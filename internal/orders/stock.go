@@ -215,9 +215,6 @@ func EndHold(ctx context.Context, tx pgx.Tx, orderID int64) error {
 
 // ReturnStock releases the stock of a fully refunded order that the caller has locked and that has not shipped.
 func ReturnStock(ctx context.Context, tx pgx.Tx, orderID int64) error {
-	if reserved, err := hasLines(ctx, tx, orderID, "reserved", "short"); err != nil || !reserved {
-		return err
-	}
 	return release(ctx, tx, orderID)
 }
 
@@ -230,10 +227,10 @@ func RetakeStock(ctx context.Context, tx pgx.Tx, orderID int64) error {
 	return acceptShortage(ctx, tx, orderID, reserve(ctx, tx, orderID))
 }
 
-// hasLines reports whether an order has a line with one of the allocations.
-func hasLines(ctx context.Context, tx pgx.Tx, orderID int64, allocations ...string) (found bool, err error) {
-	err = tx.QueryRow(ctx, `SELECT EXISTS (SELECT FROM order_lines WHERE order_id = $1 AND allocation = ANY($2))`,
-		orderID, allocations).Scan(&found)
+// hasLines reports whether an order has a line with the given allocation.
+func hasLines(ctx context.Context, tx pgx.Tx, orderID int64, allocation string) (found bool, err error) {
+	err = tx.QueryRow(ctx, `SELECT EXISTS (SELECT FROM order_lines WHERE order_id = $1 AND allocation = $2)`,
+		orderID, allocation).Scan(&found)
 	if err != nil {
 		return false, fmt.Errorf("reading the stock of order %d: %w", orderID, err)
 	}
