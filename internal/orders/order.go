@@ -126,8 +126,8 @@ func scanOrder(row pgx.CollectableRow) (o Order, err error) {
 		UnitPrice int64  `json:"unit_price"`
 		Quantity  int    `json:"quantity"`
 	}
-	err = row.Scan(&o.ID, &o.PublicID, &o.Merchant, &o.Email, &o.FormerEmails, &o.Name, &o.Total.Currency, &o.Total.Amount,
-		&o.AmountCaptured.Amount, &o.State, &o.Reason, &o.PlacedAt, &o.PaidAt, &o.Address,
+	err = row.Scan(&o.ID, &o.PublicID, &o.Merchant, &o.Email, &o.FormerEmails, &o.Name, &o.Total.Currency,
+		&o.Total.Amount, &o.AmountCaptured.Amount, &o.State, &o.Reason, &o.PlacedAt, &o.PaidAt, &o.Address,
 		&o.Shipment.State, &o.Shipment.Tracking, &o.Shipment.ShippedAt, &lines)
 
 	o.AmountCaptured.Currency = o.Total.Currency

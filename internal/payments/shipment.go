@@ -72,7 +72,7 @@ func RequestShipment(
 		return order, false, err
 	}
 
-	if order.Shipment.State == orders.ShipmentRequested { // it will not ship, so do not accept a duplicate
+	if order.Shipment.State == orders.ShipmentRequested { // a dispute since then also refuses a duplicate
 		if err := checkUndisputed(ctx, tx, order.ID); err != nil {
 			return order, false, err
 		}

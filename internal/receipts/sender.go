@@ -43,7 +43,7 @@ var retryBackoff = backoff.Policy{Base: time.Second, Max: 30 * time.Minute}
 // its worker crashed. Resend deduplicates the retry. SMTP cannot, so after two unconfirmed attempts the operation is
 // marked stuck, and each requeue allows one more.
 //
-// A retry saves a checkpoint just before that point. The first attempt saves the cost of that write, so it counts as
+// A retry saves a checkpoint just before that point. The first attempt skips that write, so it counts as
 // unconfirmed wherever it crashes. That alone never stops an SMTP retry.
 //
 // A database restore erases attempts. The email is then sent again with its original Message-ID and key.

@@ -87,8 +87,8 @@ func Redact(ctx context.Context, tx pgx.Tx, p redact.Person, subjectType string,
 		return fmt.Errorf("redacting the audit log: %w", err)
 	}
 	return p.Update(ctx, tx, []any{subjectType, subjectIDs}, redact.Table{
-		Name: "audit_entries", Columns: []string{"reason", "before.error", "after.error", "before.email", "after.email"},
-		Where: `subject_type = $1 AND subject_id = ANY($2)`,
+		Name: "audit_entries", Where: `subject_type = $1 AND subject_id = ANY($2)`,
+		Columns: []string{"reason", "before.error", "after.error", "before.email", "after.email"},
 	})
 }
 

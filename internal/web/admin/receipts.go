@@ -24,8 +24,8 @@ func (a *Admin) receiptsList() listing {
 
 func (a *Admin) readReceipts(ctx context.Context, q query) (listResult, error) {
 	order, number := orderField(q)
-	kind := selectField(q, "kind", "Type", "All types",
-		optionsOf("paid", "authorized", "canceled", "charge", "refund", "refund_failed", "shipped", "reminder", "resend"))
+	kind := selectField(q, "kind", "Type", "All types", optionsOf(
+		"paid", "authorized", "canceled", "charge", "refund", "refund_failed", "shipped", "reminder", "resend"))
 	list, err := receipts.NewReader(a.Pool).List(ctx,
 		receipts.ListFilter{OrderID: number, Kind: kind.Value, After: q.afterID(), Limit: q.limit + 1})
 	list, next := paginateByID(list, q.limit, func(s receipts.Sent) int64 { return s.ID })
