@@ -29,13 +29,13 @@ func ProspectOf(ctx context.Context, db postgres.DB, orderID int64) (p Prospect,
 	var attempts int
 	var heldTooLong, replaced bool
 	// Another order replaces this one if its payment was tried after this one was placed, and has not failed, and it
-	// sends at least the same items to the same street. It must come from the same browser or, through the API, from
-	// the same merchant for the same email address.
+	// sends at least the same items to the same street. It must come from the same browser, or have the same email
+	// address. Another browser must also have paid the same total, so that a stranger cannot probe for single items.
 	err = db.QueryRow(ctx, `
 		SELECT attempts, attempts > 1 AND attempt_time >= $2 AND `+usesStock+`, others.*
 		FROM orders, LATERAL (
 			SELECT count(*) > 0, coalesce(bool_or(
-				other.cart IS NOT DISTINCT FROM orders.cart
+				(other.cart IS NOT DISTINCT FROM orders.cart OR other.total = orders.total)
 				AND lower(other.shipping_address ->> 'line1')
 					IS NOT DISTINCT FROM lower(orders.shipping_address ->> 'line1')
 				AND NOT EXISTS (
@@ -107,7 +107,8 @@ func (s *Store) Reopen(ctx context.Context, tx pgx.Tx, orderID int64) (bool, err
 	}
 	// Two failed orders for the same items must not both start a payment, each unaware of the other.
 	_, err = tx.Exec(ctx, `
-		SELECT pg_advisory_xact_lock(hashtextextended('reopen:' || coalesce(cart, lower(email)), 0))
+		SELECT pg_advisory_xact_lock(hashtextextended('reopen:' || lower(email), 0)),
+			pg_advisory_xact_lock(hashtextextended('reopen:' || cart, 0))
 		FROM orders
 		WHERE id = $1`, orderID)
 	if err != nil {

@@ -25,22 +25,24 @@ func TestProspectOf(t *testing.T) {
 		change, refusal string
 		maybeReplaced   bool
 	}{
-		"bought again":          {"", again, true},
-		"being bought again":    {other(`state = 'placed', paid_at = NULL`), again, true},
-		"corrected email":       {other(`email = 'ada@example.org'`), again, true},
-		"more bought":           {`UPDATE order_lines SET quantity = 5 WHERE order_id = 1002`, again, true},
-		"through the API":       {api + other(`email = upper(email)`), again, true},
-		"part bought":           {`DELETE FROM order_lines WHERE order_id = 1002 AND line = 1`, "", true},
-		"sent elsewhere":        {other(`shipping_address = '{"line1": "2 Oak St"}'`), "", true},
-		"stranger":              {other(`cart = 'eve'`), "", true},
-		"stranger to API order": {api + other(`cart = 'eve'`), "", true},
-		"other merchant":        {api + other(`merchant = 'acme'`), "", false},
-		"other customer":        {api + other(`email = 'bob@example.com'`), "", false},
-		"other products":        {`UPDATE order_lines SET sku = 'wall-clock' WHERE order_id = 1002`, "", false},
-		"failed too":            {other(`state = 'payment_failed', paid_at = NULL`), "", false},
-		"bought before":         {earlier, "", false},
-		"inactive":              {earlier + `UPDATE products SET active = false`, "no longer for sale", false},
-		"sold out":              {earlier + `UPDATE products SET stock = 0`, "sold out", false},
+		"bought again":        {"", again, true},
+		"being bought again":  {other(`state = 'placed', paid_at = NULL`), again, true},
+		"corrected email":     {other(`email = 'ada@example.org'`), again, true},
+		"more bought":         {`UPDATE order_lines SET quantity = 5 WHERE order_id = 1002`, again, true},
+		"through the API":     {api + other(`email = upper(email)`), again, true},
+		"part bought":         {`DELETE FROM order_lines WHERE order_id = 1002 AND line = 1`, "", true},
+		"sent elsewhere":      {other(`shipping_address = '{"line1": "2 Oak St"}'`), "", true},
+		"other browser":       {other(`cart = 'phone'`), again, true},
+		"API, then a browser": {api + other(`cart = 'phone'`), again, true},
+		"stranger's guess":    {other(`cart = 'eve', total = total + 1`), "", true},
+		"stranger elsewhere":  {other(`cart = 'eve', shipping_address = '{"line1": "2 Oak St"}'`), "", true},
+		"other merchant":      {api + other(`merchant = 'acme'`), "", false},
+		"other customer":      {api + other(`email = 'bob@example.com'`), "", false},
+		"other products":      {`UPDATE order_lines SET sku = 'wall-clock' WHERE order_id = 1002`, "", false},
+		"failed too":          {other(`state = 'payment_failed', paid_at = NULL`), "", false},
+		"bought before":       {earlier, "", false},
+		"inactive":            {earlier + `UPDATE products SET active = false`, "no longer for sale", false},
+		"sold out":            {earlier + `UPDATE products SET stock = 0`, "sold out", false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			tx, err := f.pool.Begin(t.Context())
@@ -65,7 +67,7 @@ func TestReopen_PaysOneOfSeveralIdenticalOrders(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
 	ids := []int64{f.declined(), f.declined(), f.declined(), f.declined()}
-	f.exec(`UPDATE orders SET cart = 'ada'`)
+	f.exec(`UPDATE orders SET cart = (id % 2)::text`)
 	var wg sync.WaitGroup
 	for _, id := range ids {
 		wg.Go(func() { _ = f.reopen(id) })

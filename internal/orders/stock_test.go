@@ -107,6 +107,7 @@ func TestStock_TrackingChangesWhileOrdersAreOpen(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
 	untracked := f.declined()
+	f.exec(`UPDATE orders SET email = 'bob@example.com'`)
 	f.setStock(new(1))
 	f.endHolds()
 	require.Equal(t, apperr.Conflict, apperr.KindOf(f.reopen(untracked)))

@@ -122,10 +122,9 @@ func TestOrder_TakesNoPaymentAfterCartIsBoughtAgain(t *testing.T) {
 	v := newSite(t).visitor()
 	first := v.buy()
 	v.decline("Your card was declined.")
-	v.site.visitor().buy() // a stranger with the same email address
 	require.Equal(t, 1, v.open(first).Find("main form").Length())
 
-	v.buy()
+	v.site.visitor().buy() // in another browser
 	resp, page := v.post(first+"/pay", url.Values{"attempt": {"1"}, "payment_method": {"pm_card_visa"}})
 	require.Equal(t, http.StatusConflict, resp.StatusCode)
 	require.Contains(t, page.Find("main").Text(), "in another order")
