@@ -76,7 +76,7 @@ func saveProduct(ctx context.Context, tx pgx.Tx, old, p Product) error {
 	if err != nil {
 		return fmt.Errorf("writing product %s: %w", p.SKU, err)
 	}
-	if equalStock(old.Stock, p.Stock) && equalStock(old.importedStock, p.importedStock) {
+	if equalStock(old.Stock, p.Stock) {
 		return nil
 	}
 	return SetStock(ctx, tx, p.SKU, p.Stock)

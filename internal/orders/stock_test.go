@@ -218,3 +218,16 @@ func TestStock_StaysWhatTheOperatorSet(t *testing.T) {
 	require.NoError(t, f.reopen(id))
 	f.requireStock("3 4")
 }
+
+// https://github.com/openfoodfoundation/openfoodnetwork/issues/6417
+func TestStock_StaysZeroWhenZeroIsImportedAgain(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	const soldOut = "sku,stock\nenamel-mug,0"
+	f.importCSV(soldOut)
+	f.setStock(new(2))
+	f.declined()
+	f.importCSV(soldOut)
+	f.endHolds()
+	f.requireStock("0 2")
+}
