@@ -250,3 +250,19 @@ func refundsAwaitingApproval(ctx context.Context, db postgres.DB, charge once.Ke
 	}
 	return amount, nil
 }
+
+// checkNoErasurePending returns a Conflict if an erasure that names the locked order awaits approval. The order's email
+// address decides whom it erases.
+func checkNoErasurePending(ctx context.Context, tx pgx.Tx, orderID int64) error {
+	var pending bool
+	err := tx.QueryRow(ctx, `
+		SELECT EXISTS (SELECT FROM `+pendingApprovals+` WHERE action = $1 AND subject_id = $2 AND NOT expired)`,
+		EraseCustomer, fmt.Sprint(orderID)).Scan(&pending)
+	if err != nil {
+		return fmt.Errorf("finding the erasure requests of order %d: %w", orderID, err)
+	}
+	if pending {
+		return conflict("A request to erase this customer awaits approval. Reject it before changing the address.")
+	}
+	return nil
+}

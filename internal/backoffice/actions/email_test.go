@@ -77,3 +77,25 @@ func TestResendReceipt_CorrectsTheAddress(t *testing.T) {
 		})
 	}
 }
+
+func (f *fixture) correctEmail(orderID int64, email string) error {
+	return pgx.BeginFunc(f.T.Context(), f.Pool, func(tx pgx.Tx) error {
+		_, err := actions.CorrectEmail(f.T.Context(), tx, orderID, email, ada, "typo")
+		return err
+	})
+}
+
+func TestCorrectEmail_CannotRedirectAnErasureAwaitingApproval(t *testing.T) {
+	t.Parallel()
+	f := newFixtureWithLimits(t, tenDollars)
+	order, r := f.Paid(), request(actions.EraseCustomer, "")
+	r.Actor = root
+	f.Exec(`UPDATE outbox_messages SET dispatched_at = now()`)
+	f.InTx(func(tx pgx.Tx) error {
+		_, err := f.actions.RequestErasure(t.Context(), tx, order.ID, r)
+		return err
+	})
+	requireKind(t, apperr.Conflict, f.correctEmail(order.ID, "victim@example.com"))
+	require.NoError(t, f.step(f.actions.Reject, r.ID, bob))
+	require.NoError(t, f.correctEmail(order.ID, "victim@example.com"))
+}

@@ -118,6 +118,9 @@ func CorrectEmail(
 	if err != nil || before == after {
 		return false, err
 	}
+	if err := checkNoErasurePending(ctx, tx, orderID); err != nil {
+		return false, err
+	}
 	_, err = by.Audit(ctx, tx, audit.Entry{
 		Action: string(ChangeEmail), Reason: reason, SubjectType: orders.SubjectType, SubjectID: fmt.Sprint(orderID),
 		Before: audit.Fields{"email": before}, After: audit.Fields{"email": after},
