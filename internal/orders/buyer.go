@@ -113,6 +113,16 @@ func ChangeEmail(ctx context.Context, tx pgx.Tx, id int64, email string) (before
 	return order.Email, email, nil
 }
 
+// ForgetEmail removes one of an order's former email addresses.
+func ForgetEmail(ctx context.Context, tx pgx.Tx, id int64, email string) error {
+	_, err := tx.Exec(ctx, `UPDATE orders SET former_emails = array_remove(former_emails, lower($2)) WHERE id = $1`,
+		id, email)
+	if err != nil {
+		return fmt.Errorf("removing a former email address of order %d: %w", id, err)
+	}
+	return nil
+}
+
 // LockByEmail locks a buyer's orders with all merchants until tx ends, and returns them without their lines.
 // It ignores case, also matches former addresses, and returns an apperr.Invalid error for a malformed address.
 func LockByEmail(ctx context.Context, tx pgx.Tx, email string) ([]Order, error) {

@@ -99,3 +99,25 @@ func TestCorrectEmail_CannotRedirectAnErasureAwaitingApproval(t *testing.T) {
 	require.NoError(t, f.step(f.actions.Reject, r.ID, bob))
 	require.NoError(t, f.correctEmail(order.ID, "victim@example.com"))
 }
+
+func TestErase_SparesWhoeverTypedTheCustomersAddressByMistake(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	const address = "grace@example.com"
+	own, moved, mistyped := f.Paid(), f.Paid(), f.Paid()
+	f.Exec(`UPDATE orders SET email = $1, name = CASE WHEN id = $2 THEN 'Gracie' ELSE 'Grace' END`,
+		address, mistyped.ID)
+	f.Exec(`UPDATE outbox_messages SET dispatched_at = now()`)
+	require.NoError(t, f.correctEmail(moved.ID, "hopper@example.com"))
+	require.NoError(t, f.correctEmail(mistyped.ID, "gracie@example.com"))
+
+	f.InTx(func(tx pgx.Tx) error {
+		_, err := actions.Erase(t.Context(), tx,
+			actions.Erasure{Email: address, Actor: root, Reason: "asked", Confirmed: true})
+		return err
+	})
+	require.True(t, f.Order(own).Erased())
+	require.True(t, f.Order(moved).Erased())
+	require.Equal(t, "gracie@example.com", f.Order(mistyped).Email)
+	require.NotContains(t, dbtest.Dump(t, f.Pool), address)
+}

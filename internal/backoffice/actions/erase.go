@@ -117,6 +117,8 @@ func Erase(ctx context.Context, tx pgx.Tx, r Erasure) (Result, error) {
 // customer is everything that belongs to one email address.
 type customer struct {
 	orders             []orders.Order
+	email              string
+	mistyped           []int64 // other people's orders that had the address until it was corrected
 	ids                []int64 // of orders
 	numbers, publicIDs []string
 	unshipped          []string             // order numbers
@@ -132,8 +134,19 @@ func lockCustomer(ctx context.Context, tx pgx.Tx, email string) (c customer, err
 		return c, cmp.Or(err, ErrNoCustomer)
 	}
 
-	c.orders, c.keys = found, map[int64][]once.Key{}
+	c.email, c.keys = strings.TrimSpace(email), map[int64][]once.Key{}
+	var names []string // on the orders that still have the address
 	for _, o := range found {
+		if strings.EqualFold(o.Email, c.email) {
+			names = append(names, strings.ToLower(o.Name))
+		}
+	}
+	for _, o := range found {
+		if names != nil && !slices.Contains(names, strings.ToLower(o.Name)) {
+			c.mistyped = append(c.mistyped, o.ID)
+			continue
+		}
+		c.orders = append(c.orders, o)
 		c.ids, c.numbers = append(c.ids, o.ID), append(c.numbers, o.SubjectID())
 		c.publicIDs = append(c.publicIDs, o.PublicID)
 		if err := c.addWork(ctx, tx, o); err != nil {
@@ -212,6 +225,15 @@ func (c *customer) erase(ctx context.Context, tx pgx.Tx) error {
 	}
 	for _, o := range c.orders {
 		if err := c.redactOrder(ctx, tx, o); err != nil {
+			return err
+		}
+	}
+	for _, id := range c.mistyped {
+		err := audit.Redact(ctx, tx, redact.NewPerson([]string{c.email}), orders.SubjectType, fmt.Sprint(id))
+		if err != nil {
+			return err
+		}
+		if err := orders.ForgetEmail(ctx, tx, id, c.email); err != nil {
 			return err
 		}
 	}
