@@ -101,7 +101,7 @@ func (r *refundRun) requireUnusedKey(ctx context.Context, key string) error {
 
 func (r *refundRun) mayStillBeCreated() error {
 	return &once.StuckError{Reason: ReasonServerError, OutcomeUnknown: true, Err: fmt.Errorf(
-		"this refund was sent without a final response, so Stripe may still create it; if Stripe support confirms that "+
-			"it will not, delete the metadata %s from %s, and then retry or abandon this operation",
+		"this refund was sent without a final response, so Stripe may still create it; if Stripe support confirms "+
+			"that it will not, delete the metadata %s from %s, and then retry or abandon this operation",
 		markerName(string(r.op.Key)), r.params.PaymentIntent)}
 }
