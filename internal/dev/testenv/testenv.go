@@ -62,7 +62,8 @@ type Env struct {
 // Start starts an environment and waits until it is healthy. On error, nothing is left running.
 func Start(ctx context.Context, c Config) (*Env, error) {
 	c.Log = cmp.Or(c.Log, slog.New(slog.DiscardHandler))
-	e := &Env{Config: c, APIKey: "shop_" + randomToken(), StripeKey: "sk_test_lab" + randomToken()}
+	// The Stripe key is fixed, because a reused Dir has a database that is bound to its account.
+	e := &Env{Config: c, APIKey: "shop_" + randomToken(), StripeKey: "sk_test_lab"}
 	if err := e.start(ctx); err != nil {
 		return nil, errors.Join(err, e.Close())
 	}
