@@ -13,8 +13,8 @@ import (
 // MaxAttempts is the number of attempts allowed at an order's initial charge. It limits card testing.
 const MaxAttempts = 20
 
-// Prospect says whether an order whose payment failed is still wanted and can still be sold.
-type Prospect struct {
+// Payability says whether an order whose payment failed is still wanted and can still be sold.
+type Payability struct {
 	// Refusal is an apperr.Conflict error if the order takes no new payment, and otherwise nil. Anyone who can view the
 	// order may see it.
 	Refusal *apperr.Error
@@ -23,9 +23,9 @@ type Prospect struct {
 	MaybeReplaced bool
 }
 
-// ProspectOf is the one rule for reminding a buyer of an order and for accepting another card for it. It reserves
+// CheckPayable is the one rule for reminding a buyer of an order and for accepting another card for it. It reserves
 // nothing. It does not apply to money that has already moved; see [Store.ReopenForPayment].
-func ProspectOf(ctx context.Context, db postgres.DB, orderID int64) (p Prospect, err error) {
+func CheckPayable(ctx context.Context, db postgres.DB, orderID int64) (p Payability, err error) {
 	var attempts int
 	var heldTooLong, replaced bool
 	// Another order replaces this one if its payment was tried after this one was placed, and has not failed, and it
@@ -99,7 +99,7 @@ func checkProducts(ctx context.Context, db postgres.DB, orderID int64) (*apperr.
 }
 
 // Reopen returns an order from PaymentFailed to Placed for another attempt, and reserves its stock again. It reports
-// false in any other state. If it returns an error, such as a [Prospect.Refusal], tx must be rolled back.
+// false in any other state. If it returns an error, such as a [Payability.Refusal], tx must be rolled back.
 func (s *Store) Reopen(ctx context.Context, tx pgx.Tx, orderID int64) (bool, error) {
 	order, err := Lock(ctx, tx, orderID)
 	if err != nil || order.State != PaymentFailed {
@@ -114,12 +114,12 @@ func (s *Store) Reopen(ctx context.Context, tx pgx.Tx, orderID int64) (bool, err
 	if err != nil {
 		return false, fmt.Errorf("locking the buyer of order %d: %w", orderID, err)
 	}
-	prospect, err := ProspectOf(ctx, tx, orderID)
+	payability, err := CheckPayable(ctx, tx, orderID)
 	if err != nil {
 		return false, err
 	}
-	if prospect.Refusal != nil {
-		return false, prospect.Refusal
+	if payability.Refusal != nil {
+		return false, payability.Refusal
 	}
 
 	// Units that were held when an operator set the stock must now come out of the new level.

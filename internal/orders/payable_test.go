@@ -10,7 +10,7 @@ import (
 )
 
 // https://github.com/mollie/magento2/issues/625
-func TestProspectOf(t *testing.T) {
+func TestCheckPayable(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
 	// Order 1001 has failed. Order 1002 is identical, later, from the same browser and paid, until a case changes it.
@@ -51,7 +51,7 @@ func TestProspectOf(t *testing.T) {
 			_, err = tx.Exec(t.Context(), c.change)
 			require.NoError(t, err)
 
-			p, err := orders.ProspectOf(t.Context(), tx, 1001)
+			p, err := orders.CheckPayable(t.Context(), tx, 1001)
 			require.NoError(t, err)
 			require.Equal(t, c.maybeReplaced, p.MaybeReplaced)
 			if _, err = f.Reopen(t.Context(), tx, 1001); c.refusal == "" {

@@ -62,7 +62,7 @@ func RequestCheck(ctx context.Context, tx pgx.Tx, op once.Operation) error {
 }
 
 // RequestRetry starts the attempt after failedAttempt at an order's initial charge. It does nothing if the order is
-// not in the payment_failed state or that attempt already exists. It returns a Conflict if [orders.ProspectOf]
+// not in the payment_failed state or that attempt already exists. It returns a Conflict if [orders.CheckPayable]
 // refuses the order.
 func RequestRetry(
 	ctx context.Context, tx pgx.Tx, ops *once.Client, store *orders.Store,

@@ -89,12 +89,12 @@ func (s *Service) reminderCancelReason(ctx context.Context, date string, order o
 	if order.State != orders.PaymentFailed {
 		return fmt.Sprintf("the order is %s", order.State), nil
 	}
-	switch prospect, err := orders.ProspectOf(ctx, s.pool, order.ID); {
+	switch payability, err := orders.CheckPayable(ctx, s.pool, order.ID); {
 	case err != nil:
 		return "", err
-	case prospect.Refusal != nil:
-		return "the order cannot be paid: " + prospect.Refusal.Message, nil
-	case prospect.MaybeReplaced:
+	case payability.Refusal != nil:
+		return "the order cannot be paid: " + payability.Refusal.Message, nil
+	case payability.MaybeReplaced:
 		return "the customer may have replaced the order", nil
 	}
 	now, err := s.config.Now(ctx)

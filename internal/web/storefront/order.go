@@ -184,9 +184,9 @@ func (s *storefront) orderView(ctx context.Context, order orders.Order) (views.O
 	case orders.Paid:
 		err = s.addChargesAndRefunds(ctx, &view, order)
 	case orders.PaymentFailed:
-		var prospect orders.Prospect
-		if prospect, err = orders.ProspectOf(ctx, s.Pool, order.ID); prospect.Refusal != nil {
-			view.RetryURL, view.Message = "", prospect.Refusal.Message
+		var payability orders.Payability
+		if payability, err = orders.CheckPayable(ctx, s.Pool, order.ID); payability.Refusal != nil {
+			view.RetryURL, view.Message = "", payability.Refusal.Message
 		}
 	}
 	return view, err
