@@ -98,6 +98,7 @@ func (s *shop) startPgBouncer() string {
 	program, err := exec.LookPath("pgbouncer")
 	if err != nil {
 		if program, err = exec.LookPath("/usr/sbin/pgbouncer"); err != nil {
+			require.Empty(t, os.Getenv("CI"), "PgBouncer is required in CI")
 			t.Skip("PgBouncer is not installed")
 		}
 	}
