@@ -3,6 +3,7 @@ package orders
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/jackc/pgx/v5"
 
@@ -26,36 +27,18 @@ type Payability struct {
 // CheckPayable is the one rule for reminding a buyer of an order and for accepting another card for it. It reserves
 // nothing. It does not apply to money that has already moved; see [Store.ReopenForPayment].
 func CheckPayable(ctx context.Context, db postgres.DB, orderID int64) (p Payability, err error) {
+	replaced, maybeReplaced, err := findReplacement(ctx, db, orderID)
+	if err != nil {
+		return p, err
+	}
+	p.MaybeReplaced = maybeReplaced
+
 	var attempts int
-	var heldTooLong, replaced bool
-	// Another order replaces this one if its payment was tried after this one was placed, and has not failed, and it
-	// sends at least the same items to the same street. It must come from the same browser, or have the same email
-	// address. Another browser must also have paid the same total, so that a stranger cannot probe for single items.
+	var heldTooLong bool
 	err = db.QueryRow(ctx, `
-		SELECT attempts, attempts > 1 AND attempt_time >= $2 AND `+usesStock+`, others.*
-		FROM orders, LATERAL (
-			SELECT count(*) > 0, coalesce(bool_or(
-				(other.cart IS NOT DISTINCT FROM orders.cart OR other.total = orders.total)
-				AND lower(other.shipping_address ->> 'line1')
-					IS NOT DISTINCT FROM lower(orders.shipping_address ->> 'line1')
-				AND NOT EXISTS (
-					SELECT
-					FROM order_lines l
-					LEFT JOIN order_lines again ON again.order_id = other.id AND again.sku = l.sku
-					WHERE l.order_id = orders.id AND coalesce(again.quantity, 0) < l.quantity
-				)), false)
-			FROM orders other
-			WHERE (other.cart = orders.cart OR lower(other.email) = lower(orders.email))
-				AND other.merchant = orders.merchant AND other.id <> orders.id AND other.attempted_at > orders.placed_at
-				AND other.state NOT IN ('payment_failed', 'expired', 'canceled')
-				AND EXISTS (
-					SELECT
-					FROM order_lines l
-					JOIN order_lines again USING (sku)
-					WHERE l.order_id = orders.id AND again.order_id = other.id
-				)
-		) others
-		WHERE id = $1`, orderID, MaxStockHold).Scan(&attempts, &heldTooLong, &p.MaybeReplaced, &replaced)
+		SELECT attempts, attempts > 1 AND attempt_time >= $2 AND `+usesStock+`
+		FROM orders
+		WHERE id = $1`, orderID, MaxStockHold).Scan(&attempts, &heldTooLong)
 	switch {
 	case err != nil:
 		return p, fmt.Errorf("checking that order %d can be paid: %w", orderID, err)
@@ -69,6 +52,49 @@ func CheckPayable(ctx context.Context, db postgres.DB, orderID int64) (p Payabil
 		p.Refusal, err = checkProducts(ctx, db, orderID)
 	}
 	return p, err
+}
+
+// laterOrder compares a failed order with another order of the same buyer that has one of its products.
+type laterOrder struct {
+	HasAllItems bool
+	SameSource  bool // placed in the same browser, or both through the API
+	SameTotal   bool
+	SamePlace   bool // same street or postal code, because a shopper may have corrected the other
+}
+
+// replaces reports whether paying the failed order would buy the same items again. An order from another browser must
+// match more closely, so that a stranger who knows an email address cannot probe for what its owner buys.
+func (o laterOrder) replaces() bool {
+	return o.HasAllItems && (o.SameSource || o.SameTotal && o.SamePlace)
+}
+
+// findReplacement looks at the buyer's later orders that are paid or being paid. An order is later if its payment
+// started after this one was placed or, in the same browser, had not yet succeeded then.
+func findReplacement(ctx context.Context, db postgres.DB, orderID int64) (replaced, maybe bool, err error) {
+	rows, _ := db.Query(ctx, `
+		SELECT items.has_all_items,
+			other.cart IS NOT DISTINCT FROM this.cart AS same_source,
+			other.total = this.total AS same_total,
+			lower(other.shipping_address ->> 'line1') IS NOT DISTINCT FROM lower(this.shipping_address ->> 'line1')
+				OR (other.shipping_address ->> 'postal_code' = nullif(this.shipping_address ->> 'postal_code', ''))
+					IS TRUE AS same_place
+		FROM orders this
+		JOIN orders other ON other.cart = this.cart OR lower(other.email) = lower(this.email)
+		CROSS JOIN LATERAL (
+			SELECT count(again.sku) AS shared, every(coalesce(again.quantity, 0) >= l.quantity) AS has_all_items
+			FROM order_lines l
+			LEFT JOIN order_lines again ON again.order_id = other.id AND again.sku = l.sku
+			WHERE l.order_id = this.id
+		) items
+		WHERE this.id = $1 AND other.id <> this.id AND other.merchant = this.merchant AND items.shared > 0
+			AND other.state NOT IN ('payment_failed', 'expired', 'canceled')
+			AND (other.attempted_at > this.placed_at
+				OR other.cart = this.cart AND (other.state = 'placed' OR other.paid_at > this.placed_at))`, orderID)
+	others, err := pgx.CollectRows(rows, pgx.RowToStructByName[laterOrder])
+	if err != nil {
+		return false, false, fmt.Errorf("looking for a replacement of order %d: %w", orderID, err)
+	}
+	return slices.ContainsFunc(others, laterOrder.replaces), len(others) > 0, nil
 }
 
 // checkProducts returns why one of an order's products cannot be sold to it, or nil.
@@ -105,7 +131,8 @@ func (s *Store) Reopen(ctx context.Context, tx pgx.Tx, orderID int64) (bool, err
 	if err != nil || order.State != PaymentFailed {
 		return false, err
 	}
-	// Two failed orders for the same items must not both start a payment, each unaware of the other.
+	// Two failed orders for the same items must not both start a payment, each unaware of the other. A new
+	// checkout needs no lock: if this retry does not see it, the retry came first, and a new order is always allowed.
 	_, err = tx.Exec(ctx, `
 		SELECT pg_advisory_xact_lock(hashtextextended('reopen:' || lower(email), 0)),
 			pg_advisory_xact_lock(hashtextextended('reopen:' || cart, 0))

@@ -19,30 +19,38 @@ func TestCheckPayable(t *testing.T) {
 	f.exec(`UPDATE orders SET cart = 'ada'; UPDATE orders SET state = 'paid', paid_at = now() WHERE id = 1002`)
 	other := func(set string) string { return `UPDATE orders SET ` + set + ` WHERE id = 1002;` }
 	const again, api = "in another order", `UPDATE orders SET cart = NULL;`
-	earlier := other(`attempted_at = '2000-01-01'`)
+	earlier := other(`attempted_at = '2000-01-01', paid_at = '2000-01-01'`)
+	const inBoston = `UPDATE orders SET shipping_address = '{"line1": "1 Elm St", "postal_code": "02110"}';`
+	movedTo := func(street, zip string) string {
+		return other(`shipping_address = '{"line1": "` + street + `", "postal_code": "` + zip + `"}'`)
+	}
+	phone := inBoston + other(`cart = 'phone'`)
 
 	for name, c := range map[string]struct {
 		change, refusal string
 		maybeReplaced   bool
 	}{
-		"bought again":        {"", again, true},
-		"being bought again":  {other(`state = 'placed', paid_at = NULL`), again, true},
-		"corrected email":     {other(`email = 'ada@example.org'`), again, true},
-		"more bought":         {`UPDATE order_lines SET quantity = 5 WHERE order_id = 1002`, again, true},
-		"through the API":     {api + other(`email = upper(email)`), again, true},
-		"part bought":         {`DELETE FROM order_lines WHERE order_id = 1002 AND line = 1`, "", true},
-		"sent elsewhere":      {other(`shipping_address = '{"line1": "2 Oak St"}'`), "", true},
-		"other browser":       {other(`cart = 'phone'`), again, true},
-		"API, then a browser": {api + other(`cart = 'phone'`), again, true},
-		"stranger's guess":    {other(`cart = 'eve', total = total + 1`), "", true},
-		"stranger elsewhere":  {other(`cart = 'eve', shipping_address = '{"line1": "2 Oak St"}'`), "", true},
-		"other merchant":      {api + other(`merchant = 'acme'`), "", false},
-		"other customer":      {api + other(`email = 'bob@example.com'`), "", false},
-		"other products":      {`UPDATE order_lines SET sku = 'wall-clock' WHERE order_id = 1002`, "", false},
-		"failed too":          {other(`state = 'payment_failed', paid_at = NULL`), "", false},
-		"bought before":       {earlier, "", false},
-		"inactive":            {earlier + `UPDATE products SET active = false`, "no longer for sale", false},
-		"sold out":            {earlier + `UPDATE products SET stock = 0`, "sold out", false},
+		"bought again":          {"", again, true},
+		"being bought again":    {other(`state = 'placed', paid_at = NULL`), again, true},
+		"corrected email":       {other(`email = 'ada@example.org'`), again, true},
+		"more bought":           {`UPDATE order_lines SET quantity = 5 WHERE order_id = 1002`, again, true},
+		"through the API":       {api + other(`email = upper(email)`), again, true},
+		"part bought":           {`DELETE FROM order_lines WHERE order_id = 1002 AND line = 1`, "", true},
+		"corrected address":     {inBoston + movedTo("2 Oak St", "10001"), again, true},
+		"other browser, street": {phone + movedTo("11 Elm St", "02110"), again, true},
+		"other browser, ZIP":    {phone + movedTo("1 Elm St", "02111"), again, true},
+		"paid meanwhile":        {other(`attempted_at = '2000-01-01'`), again, true},
+		"other browser":         {other(`cart = 'phone'`), again, true},
+		"API, then a browser":   {api + other(`cart = 'phone'`), again, true},
+		"stranger's guess":      {other(`cart = 'eve', total = total + 1`), "", true},
+		"stranger elsewhere":    {phone + movedTo("2 Oak St", "10001"), "", true},
+		"other merchant":        {api + other(`merchant = 'acme'`), "", false},
+		"other customer":        {api + other(`email = 'bob@example.com'`), "", false},
+		"other products":        {`UPDATE order_lines SET sku = 'wall-clock' WHERE order_id = 1002`, "", false},
+		"failed too":            {other(`state = 'payment_failed', paid_at = NULL`), "", false},
+		"bought before":         {earlier, "", false},
+		"inactive":              {earlier + `UPDATE products SET active = false`, "no longer for sale", false},
+		"sold out":              {earlier + `UPDATE products SET stock = 0`, "sold out", false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			tx, err := f.pool.Begin(t.Context())
