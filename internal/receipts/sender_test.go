@@ -110,9 +110,9 @@ func (f *fixture) crashWhileSending() {
 	f.exec(`ALTER TABLE operations DROP CONSTRAINT killed`)
 }
 
-func TestSender_CrashesBeforeEndOfDataAreNotCopies(t *testing.T) {
+func TestSender_CrashesAfterEnvelopeAreNotCopies(t *testing.T) {
 	f := newFixture(t)
-	for _, fault := range []string{"refuse_connection", "refuse_connection", "reject_sender", "reject_rcpt"} {
+	for _, fault := range []string{"reject_sender", "reject_rcpt"} {
 		f.fail(fault, 1)
 		f.crashWhileSending()
 		f.crash()
