@@ -74,7 +74,7 @@ func Confirmation(v AuthorizationView) Message {
 		body: fmt.Sprintf("We received order %s and placed a hold on your card. "+
 			"We will send a receipt when we charge it.", v.Number),
 		lines: v.Lines,
-		total: row{"Amount authorized", v.Total.Format()},
+		total: row{"Amount held", v.Total.Format()},
 	}
 }
 
@@ -84,8 +84,8 @@ func Cancellation(v AuthorizationView) Message {
 		Subject: fmt.Sprintf("%s: order %s was canceled", ui.ShopName, v.Number),
 		order:   v.Order,
 		heading: "Order canceled",
-		body: fmt.Sprintf("Order %s was canceled, and the hold on your card was released. "+
-			"Your bank may take a few days to remove it from your statement.", v.Number),
+		body: fmt.Sprintf("We canceled order %s and released the hold on your card without charging it. "+
+			"Your bank may take a few days to remove the hold from your statement.", v.Number),
 		lines: v.Lines,
 		total: row{"Amount released", v.Total.Format()},
 	}
