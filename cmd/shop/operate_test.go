@@ -59,6 +59,7 @@ func TestOrderCommands_AreIdempotent(t *testing.T) {
 		require.Contains(t, shop(t, exitOK, line), "already exists")
 	}
 	require.Contains(t, shop(t, exitFailed, "resend 1001 --reason=lost --email=ada@example.org"), "another address")
+	require.Contains(t, shop(t, exitFailed, "resend 1001 --reason=lost --email=nope"), "--email: Enter an email")
 	f.drain()
 	for _, line := range commands {
 		require.Contains(t, shop(t, exitOK, line), "already exists")

@@ -3,6 +3,7 @@ package app
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"os/user"
 	"strconv"
@@ -16,6 +17,7 @@ import (
 	"shop/internal/backoffice/auth"
 	"shop/internal/orders"
 	"shop/internal/payments"
+	"shop/internal/platform/apperr"
 	"shop/internal/platform/money"
 	"shop/internal/platform/postgres"
 	"shop/internal/receipts"
@@ -127,6 +129,9 @@ func (db *DB) Resend(ctx context.Context, r OrderRequest) (OrderResult, error) {
 			return OrderResult{Duplicate: duplicate}, err
 		}
 		changed, err := actions.CorrectEmail(ctx, tx, t.order.ID, *r.Email, Operator(), r.Reason)
+		if invalid, ok := errors.AsType[*apperr.Error](err); ok && len(invalid.Fields) == 1 {
+			return OrderResult{}, fmt.Errorf("--email: %s", invalid.Fields[0].Problem)
+		}
 		if changed && duplicate { // the ID is kept after erasure, so it is not derived from the address
 			return OrderResult{}, fmt.Errorf("resend %s already exists for another address; pass a new --id", t.id)
 		}
