@@ -24,6 +24,7 @@ const ShipmentKind = "shipment"
 const (
 	ReasonAwaitingCapture once.Reason = "awaiting_capture" // waiting
 	ReasonNotPaid         once.Reason = "not_paid"         // stuck: the capture failed, or a refund came first
+	ReasonOutOfStock      once.Reason = "out_of_stock"     // stuck: the order's units were released and sold
 	ReasonDisputed        once.Reason = "disputed"         // stuck: see Dispute.BlocksShipment
 )
 
@@ -237,6 +238,8 @@ func (s *Service) ship(ctx context.Context, op *once.Op, c orders.StateChange) (
 			reason := ReasonNotPaid
 			if errors.Is(err, errDisputed) {
 				reason = ReasonDisputed
+			} else if refusal.Type == orders.TypeOutOfStock {
+				reason = ReasonOutOfStock
 			}
 			return &once.StuckError{
 				Reason: reason, Err: errors.New(refusal.Message),

@@ -112,7 +112,7 @@ func TestStock_IsTakenAgainIfTheRefundFails(t *testing.T) {
 			requireMugs(f, 0)
 			f.RequireInvariants()
 			require.Equal(t, resold, f.Count(`SELECT count(*) FROM alerts WHERE code = 'paid_without_stock'`) == 1)
-			require.Equal(t, resold, f.Run(shipment).State == once.Stuck)
+			require.Equal(t, resold, f.Run(shipment).Reason == payments.ReasonOutOfStock)
 			require.Equal(t, resold, f.Order(order).Shipment.ShippedAt == nil)
 		})
 	}

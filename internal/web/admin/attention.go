@@ -98,6 +98,8 @@ func stuckAdvice(reason once.Reason) string {
 		return "Use Check status to fetch the outcome from Stripe."
 	case payments.ReasonNotPaid:
 		return "Hold the parcel. Ship the order again if it is still authorized, or abandon the shipment."
+	case payments.ReasonOutOfStock:
+		return "Hold the parcel. Restock and ship the order again, or refund it and abandon the shipment."
 	case payments.ReasonDisputed:
 		return "Hold the parcel. Ship the order again if the dispute is won, or abandon the shipment if it is lost."
 	case payments.ReasonAmountMismatch:
