@@ -43,13 +43,9 @@ func (f Filter) where() (string, pgx.NamedArgs) {
 		where += " AND lower(email) = lower(@email)"
 	}
 	if f.Unshipped {
-		where += ` AND shipped_at IS NULL AND state IN ('authorized', 'paid') AND amount_captured > ALL (
-			SELECT sum(r.amount)
-			FROM refunds r
-			JOIN payments p ON p.id = r.payment_id
-			WHERE r.order_id = orders.id AND r.state <> 'failed' AND p.purpose <> 'tip'
-			GROUP BY r.order_id
-		) AND NOT EXISTS (SELECT FROM disputes d WHERE d.order_id = orders.id AND d.state = 'lost')`
+		where += ` AND shipped_at IS NULL AND state IN ('authorized', 'paid')
+			AND (state = 'authorized' OR NOT ` + fullyRefunded("<> 'failed'") + `)
+			AND NOT EXISTS (SELECT FROM disputes d WHERE d.order_id = orders.id AND d.state = 'lost')`
 	}
 	if f.After > 0 {
 		where += " AND id < @after"

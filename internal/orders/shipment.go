@@ -60,7 +60,7 @@ func MarkShipmentRequested(ctx context.Context, tx pgx.Tx, orderID int64, t Trac
 
 	var erased, short bool
 	err := tx.QueryRow(ctx, `
-		SELECT email = '', EXISTS (SELECT FROM order_lines WHERE order_id = $1 AND allocation = 'short')
+		SELECT email = '', `+hasLine("short")+`
 		FROM orders
 		WHERE id = $1`, orderID).Scan(&erased, &short)
 	switch {
@@ -87,7 +87,7 @@ func MarkShipped(ctx context.Context, tx pgx.Tx, orderID int64) error {
 	if err != nil {
 		return err
 	}
-	short, err := hasLines(ctx, tx, orderID, "short")
+	short, err := matches(ctx, tx, orderID, hasLine("short"))
 	if short {
 		err = reserve(ctx, tx, orderID)
 	}

@@ -213,28 +213,57 @@ func EndHold(ctx context.Context, tx pgx.Tx, orderID int64) error {
 	return release(ctx, tx, orderID)
 }
 
-// ReturnStock releases the stock of a fully refunded order that the caller has locked and that has not shipped.
-func ReturnStock(ctx context.Context, tx pgx.Tx, orderID int64) error {
-	return release(ctx, tx, orderID)
+// fullyRefunded returns a condition on a paid row of orders: refunds whose state passes the given test cover all its
+// payments other than tips. Shipping counts every refund that has not failed. Stock counts only those that succeeded.
+func fullyRefunded(stateTest string) string {
+	return `NOT EXISTS (
+		SELECT
+		FROM payments p
+		WHERE p.order_id = orders.id AND p.purpose <> 'tip' AND p.amount > (
+			SELECT coalesce(sum(r.amount), 0)
+			FROM refunds r
+			WHERE r.order_id = p.order_id AND r.payment_id = p.id AND r.state ` + stateTest + `
+		)
+	)`
 }
 
-// RetakeStock undoes ReturnStock, if it was called, for a locked order that has money again. If the stock is gone, it
-// raises an alert, and the order cannot ship until there is more.
-func RetakeStock(ctx context.Context, tx pgx.Tx, orderID int64) error {
-	if released, err := hasLines(ctx, tx, orderID, "released"); err != nil || !released {
+// FullyRefunded reports whether a paid order is fully refunded, or will be once its pending refunds succeed.
+func FullyRefunded(ctx context.Context, tx pgx.Tx, orderID int64) (bool, error) {
+	return matches(ctx, tx, orderID, fullyRefunded("<> 'failed'"))
+}
+
+// SyncStock makes a paid order that has not shipped hold its stock unless it is fully refunded. Call it after each
+// change to its payments or refunds. If the stock is gone, it raises an alert, and the order cannot ship until there
+// is more.
+func SyncStock(ctx context.Context, tx pgx.Tx, orderID int64) error {
+	order, err := Lock(ctx, tx, orderID)
+	if err != nil || order.State != Paid || order.Shipment.State == Shipped {
+		return err
+	}
+	refunded, err := matches(ctx, tx, orderID, fullyRefunded("= 'succeeded'"))
+	if err != nil {
+		return err
+	}
+	if refunded {
+		return release(ctx, tx, orderID)
+	}
+	if released, err := matches(ctx, tx, orderID, hasLine("released")); err != nil || !released {
 		return err
 	}
 	return acceptShortage(ctx, tx, orderID, reserve(ctx, tx, orderID))
 }
 
-// hasLines reports whether an order has a line with the given allocation.
-func hasLines(ctx context.Context, tx pgx.Tx, orderID int64, allocation string) (found bool, err error) {
-	err = tx.QueryRow(ctx, `SELECT EXISTS (SELECT FROM order_lines WHERE order_id = $1 AND allocation = $2)`,
-		orderID, allocation).Scan(&found)
-	if err != nil {
-		return false, fmt.Errorf("reading the stock of order %d: %w", orderID, err)
+// hasLine returns a condition on a row of orders: it has a line with the given allocation.
+func hasLine(allocation string) string {
+	return `EXISTS (SELECT FROM order_lines WHERE order_id = orders.id AND allocation = '` + allocation + `')`
+}
+
+// matches reports whether an order meets a SQL condition.
+func matches(ctx context.Context, tx pgx.Tx, orderID int64, condition string) (ok bool, err error) {
+	if err := tx.QueryRow(ctx, `SELECT `+condition+` FROM orders WHERE id = $1`, orderID).Scan(&ok); err != nil {
+		return false, fmt.Errorf("checking order %d: %w", orderID, err)
 	}
-	return found, nil
+	return ok, nil
 }
 
 // ReleaseHolds releases the stock of up to limit orders whose StockHold has ended, and returns their number.

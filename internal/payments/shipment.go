@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -163,8 +162,7 @@ func checkPaid(ctx context.Context, tx pgx.Tx, orderID int64) error {
 
 	switch order.State {
 	case orders.Paid:
-		all, err := queryPayments(ctx, tx, "p.order_id = $1 AND p.purpose <> $2", orderID, Tip)
-		if err != nil || slices.ContainsFunc(all, func(p Payment) bool { return p.Refundable().Amount > 0 }) {
+		if refunded, err := orders.FullyRefunded(ctx, tx, orderID); err != nil || !refunded {
 			return err
 		}
 		return apperr.New(apperr.Conflict, "The order cannot ship because it is fully refunded.")
