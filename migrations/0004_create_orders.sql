@@ -62,7 +62,6 @@ CREATE TABLE orders (
     attempted_at    timestamptz NOT NULL DEFAULT clock_timestamp(), -- start of the latest attempt
     attempt_time    interval NOT NULL DEFAULT '0',                  -- total duration of the failed attempts
     paid_at         timestamptz,
-    release_at      timestamptz CHECK (release_at IS NULL OR state = 'payment_failed'), -- end of the stock hold
 
     shipping_address jsonb CHECK (jsonb_typeof(shipping_address) = 'object'),
     shipment_state   text CHECK (shipment_state IN ('requested', 'failed', 'shipped')),
@@ -83,7 +82,6 @@ CREATE INDEX orders_placed_at ON orders (placed_at);
 CREATE INDEX orders_paid_at ON orders (paid_at) WHERE paid_at IS NOT NULL;
 CREATE INDEX orders_shipped_at ON orders (shipped_at) WHERE shipped_at IS NOT NULL;
 CREATE INDEX orders_unshipped ON orders (id) WHERE shipped_at IS NULL AND state IN ('authorized', 'paid');
-CREATE INDEX orders_release_at ON orders (release_at) WHERE release_at IS NOT NULL;
 CREATE INDEX orders_unpaid ON orders (state, id) WHERE state <> 'paid';
 
 -- Names and prices are copied from the catalog when the order is placed.

@@ -49,9 +49,8 @@ func (w *Worker) periodicTasks() map[string]periodicTask {
 			}
 			return w.planReminders(ctx, now.In(w.config.Zone))
 		}},
-		"release_stock": {interval: time.Minute, run: w.releaseStock},
-		"fetch_events":  {interval: 20 * time.Minute, run: w.services.Reconciler.FetchEvents},
-		"verify":        {interval: w.config.VerifyInterval, run: w.services.Monitor.RunOnce},
+		"fetch_events": {interval: 20 * time.Minute, run: w.services.Reconciler.FetchEvents},
+		"verify":       {interval: w.config.VerifyInterval, run: w.services.Monitor.RunOnce},
 		"reconcile": {interval: 6 * time.Hour, run: func(ctx context.Context) error {
 			_, err := w.services.Reconciler.WithMaxRechecks(maxRechecks).Run(ctx)
 			return err
@@ -60,15 +59,6 @@ func (w *Worker) periodicTasks() map[string]periodicTask {
 			_, err := w.services.Payments.ScheduleAuthorizationSyncs(ctx, maxRechecks)
 			return err
 		}},
-	}
-}
-
-// releaseStock ends the stock holds that are due.
-func (w *Worker) releaseStock(ctx context.Context) error {
-	for {
-		if n, err := orders.NewStore(w.queue.pool).ReleaseHolds(ctx, batchSize); err != nil || n < batchSize {
-			return err
-		}
 	}
 }
 

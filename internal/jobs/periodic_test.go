@@ -95,16 +95,3 @@ func TestReminders_ConcurrentRunsPlanOnePerAddress(t *testing.T) {
 	f.requireRows(1, `operations`)
 	f.requireRows(1, `operations WHERE subject_id = $1 AND identity ->> 'reference' = '2026-06-11'`, latest.SubjectID())
 }
-
-func TestReleaseStock_EndsHoldOfDeclinedOrder(t *testing.T) {
-	f := newFixture(t)
-	f.exec(`UPDATE products SET stock = 10, supplied = 10`)
-	f.place(declinedCard)
-	f.drain()
-
-	for _, held := range []int{1, 0} {
-		require.NoError(t, f.runPeriodic(f.ctx, "release_stock"))
-		f.requireRows(held, `products WHERE stock < 10`)
-		f.skipAhead(orders.StockHold)
-	}
-}

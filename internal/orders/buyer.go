@@ -151,11 +151,6 @@ func (s *Store) AwaitOrder(ctx context.Context, id int64) (Order, error) {
 // EraseBuyer removes the name, email and address from orders. An order whose payment failed expires, because it could
 // otherwise be paid but not delivered.
 func EraseBuyer(ctx context.Context, tx pgx.Tx, ids []int64) error {
-	// Locking products one order at a time could deadlock with a checkout.
-	if err := lockProducts(ctx, tx, ids...); err != nil {
-		return err
-	}
-
 	expire := transition{from: []State{PaymentFailed}, to: Expired, topic: TopicExpired}
 	for _, id := range ids {
 		if _, err := expire.apply(ctx, tx, id); err != nil {

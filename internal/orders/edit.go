@@ -37,7 +37,7 @@ func (p Product) Equal(q Product) bool { return reflect.DeepEqual(p, q) }
 // EditProduct applies the fields that the user changed from what the form showed. It returns an apperr.Conflict error
 // if one of them has changed in the meantime, so a stale form cannot undo a sale or another edit.
 //
-// A form without changes sets the stock that it showed. That keeps a product sold out whose last units are on hold.
+// A form without changes sets the stock that it showed. That keeps a product sold out whose last units are reserved.
 func EditProduct(ctx context.Context, tx pgx.Tx, sku string, shown, edited Fields) (before, after Product, err error) {
 	if before, err = queryProduct(ctx, tx, `WHERE sku = $1 FOR NO KEY UPDATE`, sku); err != nil {
 		return before, after, err

@@ -149,9 +149,5 @@ func (s *Store) Reopen(ctx context.Context, tx pgx.Tx, orderID int64) (bool, err
 		return false, payability.Refusal
 	}
 
-	// Units that were held when an operator set the stock must now come out of the new level.
-	if err := EndHold(ctx, tx, orderID); err != nil {
-		return false, err
-	}
 	return transition{from: []State{PaymentFailed}, to: Placed, requireStock: true}.apply(ctx, tx, orderID)
 }

@@ -75,7 +75,7 @@ func addCaptured(ctx context.Context, tx pgx.Tx, orderID, amount int64, from ...
 	err := tx.QueryRow(ctx, `
 		UPDATE orders
 		SET state = 'paid', state_reason = NULL, paid_at = coalesce(paid_at, clock_timestamp()),
-			amount_captured = amount_captured + $2, release_at = NULL
+			amount_captured = amount_captured + $2
 		FROM (SELECT state AS previous FROM orders WHERE id = $1 FOR NO KEY UPDATE) locked
 		WHERE id = $1 AND previous = ANY($3)
 		RETURNING public_id, CASE WHEN total = $2 THEN 0 ELSE $2 END, previous, `+usesStock,
@@ -102,8 +102,8 @@ func (s *Store) MarkAuthorized(ctx context.Context, tx pgx.Tx, orderID int64) er
 	return err
 }
 
-// MarkPaymentFailed records a definite failure, with a reason for the shopper. It does nothing if the order has
-// another payment or is canceled.
+// MarkPaymentFailed records a definite failure, with a reason for the shopper, and releases the order's stock. It does
+// nothing if the order has another payment or is canceled.
 func (s *Store) MarkPaymentFailed(ctx context.Context, tx pgx.Tx, orderID int64, reason string) error {
 	_, err := transition{
 		from: []State{Placed, PaymentFailed, Expired}, to: PaymentFailed, reason: reason, topic: TopicPaymentFailed,
@@ -159,25 +159,21 @@ func (t transition) apply(ctx context.Context, tx pgx.Tx, orderID int64) (change
 	}
 
 	change := StateChange{OrderID: orderID, PublicID: order.PublicID}
-	var tracked, holdOver bool
+	var tracked bool
 	err = tx.QueryRow(ctx, `
 		UPDATE orders
 		SET state = @to, state_reason = nullif(@reason, ''), transitions = transitions + 1,
 			attempts = attempts + CASE WHEN @retry THEN 1 ELSE 0 END,
 			attempted_at = CASE WHEN @retry THEN clock_timestamp() ELSE attempted_at END,
-			attempt_time = attempt_time + CASE WHEN @failure THEN clock_timestamp() - attempted_at ELSE '0' END,
-			release_at = CASE WHEN @to = 'payment_failed' AND `+usesStock+`
-				THEN least(clock_timestamp() + @hold::interval, placed_at + @max_hold::interval) END
+			attempt_time = attempt_time + CASE WHEN @failure THEN clock_timestamp() - attempted_at ELSE '0' END
 		WHERE id = @id
-		RETURNING transitions, coalesce(release_at <= clock_timestamp(), false), `+usesStock,
+		RETURNING transitions, `+usesStock,
 		pgx.NamedArgs{
-			"id": orderID, "to": t.to, "reason": t.reason, "hold": StockHold, "max_hold": MaxStockHold,
+			"id": orderID, "to": t.to, "reason": t.reason,
 			"retry":   t.to == Placed && !order.State.needsStock(),
 			"failure": t.to == PaymentFailed && order.State == Placed,
-		}).Scan(&change.Transition, &holdOver, &tracked)
-	if err == nil && holdOver {
-		err = EndHold(ctx, tx, orderID)
-	} else if err == nil && tracked {
+		}).Scan(&change.Transition, &tracked)
+	if err == nil && tracked {
 		err = moveStock(ctx, tx, orderID, order.State, t.to)
 	}
 	if !t.requireStock {
@@ -195,15 +191,11 @@ func (t transition) apply(ctx context.Context, tx pgx.Tx, orderID int64) (change
 // ExpireUnpaid expires up to limit orders that were placed more than age ago and whose payment failed. It returns the
 // number expired. Their known PaymentIntents are already canceled.
 func (s *Store) ExpireUnpaid(ctx context.Context, age time.Duration, limit int) (int, error) {
-	type expiry struct {
-		StateChange
-		Tracked bool
-	}
-	var expired []expiry
+	var expired []StateChange
 	err := postgres.InTx(ctx, s.pool, func(tx pgx.Tx) (err error) {
 		rows, _ := tx.Query(ctx, `
 			UPDATE orders
-			SET state = 'expired', transitions = transitions + 1, release_at = NULL
+			SET state = 'expired', transitions = transitions + 1
 			WHERE id IN (
 				SELECT id
 				FROM orders
@@ -212,21 +204,17 @@ func (s *Store) ExpireUnpaid(ctx context.Context, age time.Duration, limit int) 
 				LIMIT $2
 				FOR UPDATE SKIP LOCKED
 			)
-			RETURNING id AS order_id, public_id, transitions AS transition, `+usesStock+` AS tracked`, age, limit)
-		if expired, err = pgx.CollectRows(rows, pgx.RowToStructByNameLax[expiry]); err != nil {
+			RETURNING id AS order_id, public_id, transitions AS transition`, age, limit)
+		if expired, err = pgx.CollectRows(rows, pgx.RowToStructByNameLax[StateChange]); err != nil {
 			return err
 		}
 
-		var tracked []int64
 		for _, change := range expired {
 			if err := change.publish(ctx, tx, TopicExpired); err != nil {
 				return err
 			}
-			if change.Tracked {
-				tracked = append(tracked, change.OrderID)
-			}
 		}
-		return release(ctx, tx, tracked...)
+		return nil
 	})
 	if err != nil {
 		return 0, fmt.Errorf("expiring unpaid orders: %w", err)

@@ -10,18 +10,13 @@ import (
 
 	"shop/internal/platform/alerts"
 	"shop/internal/platform/apperr"
-	"shop/internal/platform/postgres"
 )
 
 // TypeOutOfStock is the problem type of the apperr.Conflict for ordering more than is available.
 const TypeOutOfStock = "out-of-stock"
 
-// StockHold is how long an order keeps its stock after a failed payment, so that the buyer can try another card.
-const StockHold = 10 * time.Minute
-
-// MaxStockHold limits what retries add to StockHold. A failed order holds nothing this long after it was placed. An
-// attempt keeps its stock until it ends, which for 3D Secure is up to the buyer, so retries are refused once the
-// order's failed attempts have taken this long in total.
+// MaxStockHold limits how long retries hold stock. An attempt keeps its stock until it ends, which for 3D Secure is up
+// to the buyer, so retries are refused once the order's failed attempts have taken this long in total.
 const MaxStockHold = 20 * time.Minute
 
 // MaxStock is the largest stock that SetStock accepts.
@@ -91,10 +86,10 @@ func (s State) needsStock() bool { return s != PaymentFailed && s != Expired && 
 // moveStock applies a state change to the stock of an order that the caller has locked.
 func moveStock(ctx context.Context, tx pgx.Tx, orderID int64, from, to State) error {
 	switch {
-	case to == Expired || to == Canceled:
-		return release(ctx, tx, orderID)
-	case from.needsStock() || !to.needsStock():
+	case from.needsStock() == to.needsStock():
 		return nil
+	case from.needsStock():
+		return release(ctx, tx, orderID)
 	}
 	return reserve(ctx, tx, orderID)
 }
@@ -149,13 +144,10 @@ func reserve(ctx context.Context, tx pgx.Tx, orderID int64) error {
 	return short.CheckStock(quantity)
 }
 
-// release returns the reserved units of orders that the caller has locked. Releasing again changes nothing.
+// release returns the reserved units of an order that the caller has locked. Releasing again changes nothing.
 // Units that were recounted, or whose product is no longer tracked, are subtracted from products.supplied instead.
-func release(ctx context.Context, tx pgx.Tx, orderIDs ...int64) error {
-	if len(orderIDs) == 0 {
-		return nil
-	}
-	if err := lockProducts(ctx, tx, orderIDs...); err != nil {
+func release(ctx context.Context, tx pgx.Tx, orderID int64) error {
+	if err := lockProducts(ctx, tx, orderID); err != nil {
 		return err
 	}
 
@@ -163,12 +155,12 @@ func release(ctx context.Context, tx pgx.Tx, orderIDs ...int64) error {
 		WITH lines AS (
 			UPDATE order_lines
 			SET allocation = 'released'
-			WHERE order_id = ANY($1) AND allocation = 'reserved'
+			WHERE order_id = $1 AND allocation = 'reserved'
 			RETURNING sku, quantity, recounted
 		), short AS (
 			UPDATE order_lines
 			SET allocation = 'released'
-			WHERE order_id = ANY($1) AND allocation = 'short'
+			WHERE order_id = $1 AND allocation = 'short'
 		)
 		UPDATE products p
 		SET stock = stock + units - dropped, supplied = supplied - CASE WHEN stock IS NULL THEN units ELSE dropped END
@@ -177,40 +169,28 @@ func release(ctx context.Context, tx pgx.Tx, orderIDs ...int64) error {
 			FROM lines
 			GROUP BY sku
 		) l
-		WHERE p.sku = l.sku`, orderIDs)
+		WHERE p.sku = l.sku`, orderID)
 	if err != nil {
 		return fmt.Errorf("releasing stock: %w", err)
 	}
 	return nil
 }
 
-// lockProducts locks all products of the given orders, including untracked ones, whose tracking could be turned on.
+// lockProducts locks all products of an order, including untracked ones, whose tracking could be turned on.
 //
 // To prevent deadlocks, a transaction locks its cart or orders first, and then all its products at once, by SKU.
 // FOR UPDATE would conflict with the foreign key checks of cart_lines.
-func lockProducts(ctx context.Context, tx pgx.Tx, orderIDs ...int64) error {
+func lockProducts(ctx context.Context, tx pgx.Tx, orderID int64) error {
 	_, err := tx.Exec(ctx, `
 		SELECT
 		FROM products
-		WHERE sku IN (SELECT sku FROM order_lines WHERE order_id = ANY($1))
+		WHERE sku IN (SELECT sku FROM order_lines WHERE order_id = $1)
 		ORDER BY sku COLLATE "C"
-		FOR NO KEY UPDATE`, orderIDs)
+		FOR NO KEY UPDATE`, orderID)
 	if err != nil {
 		return fmt.Errorf("locking products: %w", err)
 	}
 	return nil
-}
-
-// EndHold releases the stock that an order holds after a failed payment, if any. The order can still be paid.
-func EndHold(ctx context.Context, tx pgx.Tx, orderID int64) error {
-	tag, err := tx.Exec(ctx, `UPDATE orders SET release_at = NULL WHERE id = $1 AND release_at IS NOT NULL`, orderID)
-	if err != nil {
-		return fmt.Errorf("ending the stock hold of order %d: %w", orderID, err)
-	}
-	if tag.RowsAffected() == 0 {
-		return nil
-	}
-	return release(ctx, tx, orderID)
 }
 
 // fullyRefunded returns a condition on a paid row of orders: refunds whose state passes the given test cover all its
@@ -264,32 +244,4 @@ func matches(ctx context.Context, tx pgx.Tx, orderID int64, condition string) (o
 		return false, fmt.Errorf("checking order %d: %w", orderID, err)
 	}
 	return ok, nil
-}
-
-// ReleaseHolds releases the stock of up to limit orders whose StockHold has ended, and returns their number.
-// The orders can still be paid. A new attempt clears the deadline, so no charge is in flight for them.
-func (s *Store) ReleaseHolds(ctx context.Context, limit int) (int, error) {
-	var ids []int64
-	err := postgres.InTx(ctx, s.pool, func(tx pgx.Tx) (err error) {
-		rows, _ := tx.Query(ctx, `
-			UPDATE orders
-			SET release_at = NULL
-			WHERE id IN (
-				SELECT id
-				FROM orders
-				WHERE release_at < (SELECT clock_timestamp())
-				ORDER BY release_at
-				LIMIT $1
-				FOR UPDATE SKIP LOCKED
-			)
-			RETURNING id`, limit)
-		if ids, err = pgx.CollectRows(rows, pgx.RowTo[int64]); err != nil {
-			return err
-		}
-		return release(ctx, tx, ids...)
-	})
-	if err != nil {
-		return 0, fmt.Errorf("releasing stock holds: %w", err)
-	}
-	return len(ids), nil
 }

@@ -3,7 +3,6 @@ package orders_test
 import (
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/assert"
@@ -32,9 +31,10 @@ func (f *fixture) requireStock(want string) {
 			(SELECT coalesce(sum(quantity), 0) FROM order_lines WHERE sku = p.sku AND allocation = 'reserved')`))
 }
 
-func (f *fixture) declined() int64 {
+func (f *fixture) declined() int64 { return f.decline(f.place(f.checkout()).ID) }
+
+func (f *fixture) decline(id int64) int64 {
 	f.t.Helper()
-	id := f.place(f.checkout()).ID
 	require.NoError(f.t, f.inTx(func(tx pgx.Tx) error { return f.MarkPaymentFailed(f.t.Context(), tx, id, "") }))
 	return id
 }
@@ -43,31 +43,20 @@ func (f *fixture) reopen(id int64) error {
 	return f.inTx(func(tx pgx.Tx) error { _, err := f.Reopen(f.t.Context(), tx, id); return err })
 }
 
-func (f *fixture) endHolds() {
-	f.t.Helper()
-	f.exec(`UPDATE orders SET release_at = release_at - interval '1 hour'`)
-	_, err := f.ReleaseHolds(f.t.Context(), 10)
-	require.NoError(f.t, err)
-}
-
 func TestStock_IsReleasedOnce(t *testing.T) {
 	t.Parallel()
 	f, ctx := newFixture(t), t.Context()
 	f.setStock(new(10))
-	f.declined()
-	f.endHolds()
-	f.declined()
-	f.declined()
+	f.decline(f.declined())
 	voided := f.place(f.checkout()).ID
 	require.NoError(t, f.inTx(func(tx pgx.Tx) error { return f.MarkAuthorized(ctx, tx, voided) }))
-	f.requireStock("4 7")
+	f.requireStock("8 9")
 
 	for range 2 {
 		require.NoError(t, f.inTx(func(tx pgx.Tx) error { return f.MarkCanceled(ctx, tx, voided, "") }))
 		_, err := f.ExpireUnpaid(ctx, 0, 10)
 		require.NoError(t, err)
 		f.requireStock("10 10")
-		f.endHolds()
 	}
 }
 
@@ -76,7 +65,6 @@ func TestStock_IsKeptWhileRetryIsInFlight(t *testing.T) {
 	f := newFixture(t)
 	f.setStock(new(2))
 	require.NoError(t, f.reopen(f.declined()))
-	f.endHolds()
 	f.requireStock("0 1")
 }
 
@@ -85,7 +73,6 @@ func TestStock_LatePaymentIsRecordedWithoutOverselling(t *testing.T) {
 	f, ctx := newFixture(t), t.Context()
 	f.setStock(new(3))
 	late := f.declined()
-	f.endHolds()
 	f.place(f.checkout())
 
 	require.NoError(t, f.inTx(func(tx pgx.Tx) error { return f.MarkPaid(ctx, tx, late, 10000) }))
@@ -109,14 +96,13 @@ func TestStock_TrackingChangesWhileOrdersAreOpen(t *testing.T) {
 	untracked := f.declined()
 	f.exec(`UPDATE orders SET email = 'bob@example.com'`)
 	f.setStock(new(1))
-	f.endHolds()
 	require.Equal(t, apperr.Conflict, apperr.KindOf(f.reopen(untracked)))
 	f.requireStock("1 1")
 
 	f.setStock(new(2))
-	tracked := f.declined()
+	tracked := f.place(f.checkout()).ID
 	f.setStock(nil)
-	f.endHolds()
+	f.decline(tracked)
 	require.NoError(t, f.reopen(tracked))
 	f.requireStock("")
 
@@ -125,13 +111,14 @@ func TestStock_TrackingChangesWhileOrdersAreOpen(t *testing.T) {
 	f.requireStock("3 4")
 }
 
-func TestStock_OppositeCartsAndExpiryDoNotDeadlock(t *testing.T) {
+func TestStock_OppositeCartsAndDeclinesDoNotDeadlock(t *testing.T) {
 	t.Parallel()
 	f, ctx := newFixture(t), t.Context()
 	f.setStock(new(100))
 	var checkouts []orders.Checkout
+	var pending []int64
 	for range 10 {
-		f.declined()
+		pending = append(pending, f.place(f.checkout()).ID)
 		opposite, cart := f.checkout(), f.cart(f.add(f.add("", "fountain-pen", 1), "enamel-mug", 2))
 		opposite.CartID, opposite.CheckoutToken = cart.ID, cart.CheckoutToken
 		checkouts = append(checkouts, f.checkout(), opposite)
@@ -145,43 +132,18 @@ func TestStock_OppositeCartsAndExpiryDoNotDeadlock(t *testing.T) {
 	require.NoError(t, err)
 
 	var wg sync.WaitGroup
-	for _, c := range checkouts {
+	for i, c := range checkouts {
 		wg.Go(func() {
 			// Not inTx, which would retry after a deadlock.
 			place := func(tx pgx.Tx) error { _, err := f.PlaceCart(ctx, tx, c); return err }
 			assert.NoError(t, pgx.BeginTxFunc(ctx, f.pool, pgx.TxOptions{IsoLevel: pgx.ReadCommitted}, place))
-			_, err := f.ExpireUnpaid(ctx, 0, 2)
-			assert.NoError(t, err)
+			decline := func(tx pgx.Tx) error { return f.MarkPaymentFailed(ctx, tx, pending[i/2], "") }
+			assert.NoError(t, pgx.BeginTxFunc(ctx, f.pool, pgx.TxOptions{IsoLevel: pgx.ReadCommitted}, decline))
 		})
 	}
 	wg.Wait()
 	require.NoError(t, edit.Commit(ctx), "the edit must have held its locks throughout")
 	f.requireStock("60 80")
-}
-
-func TestStock_ErasureLocksProductsInOrder(t *testing.T) {
-	t.Parallel()
-	f, ctx := newFixture(t), t.Context()
-	f.setStock(new(10))
-	ids := []int64{f.declined(), f.declined()}
-	f.exec(`DELETE FROM order_lines WHERE order_id = 1001 AND sku = 'enamel-mug'`)
-
-	checkout, err := f.pool.Begin(ctx)
-	require.NoError(t, err)
-	defer checkout.Rollback(ctx)
-	const lock = `SELECT FROM products WHERE sku = $1 FOR NO KEY UPDATE NOWAIT`
-	require.NoError(t, checkout.QueryRow(ctx, lock, "enamel-mug").Scan())
-
-	erased := make(chan error, 1)
-	go func() { erased <- f.inTx(func(tx pgx.Tx) error { return orders.EraseBuyer(ctx, tx, ids) }) }()
-	require.EventuallyWithT(t, func(t *assert.CollectT) {
-		assert.NoError(t, f.pool.QueryRow(ctx, `SELECT FROM pg_stat_activity WHERE $1 = ANY(pg_blocking_pids(pid))`,
-			checkout.Conn().PgConn().PID()).Scan())
-	}, time.Minute, 25*time.Millisecond)
-
-	require.NoError(t, checkout.QueryRow(ctx, lock, "fountain-pen").Scan())
-	require.NoError(t, checkout.Commit(ctx))
-	require.NoError(t, <-erased)
 }
 
 // https://github.com/openfoodfoundation/openfoodnetwork/issues/6417
@@ -203,12 +165,12 @@ func TestStock_StaysWhatTheOperatorSet(t *testing.T) {
 	for _, set := range []func(*fixture, string){form, file} {
 		for _, stock := range []string{"0", "1", "9"} { // 1 is what is available already
 			f.setStock(new(3))
-			id := f.declined()
+			id := f.place(f.checkout()).ID
 			set(f, stock)
+			f.decline(id)
 			if stock != "9" {
-				require.Equal(t, apperr.Conflict, apperr.KindOf(f.reopen(id)), "its hold is void")
+				require.Equal(t, apperr.Conflict, apperr.KindOf(f.reopen(id)))
 			}
-			f.endHolds()
 			f.requireStock(stock + " 3")
 		}
 	}
@@ -226,8 +188,8 @@ func TestStock_StaysZeroWhenZeroIsImportedAgain(t *testing.T) {
 	const soldOut = "sku,stock\nenamel-mug,0"
 	f.importCSV(soldOut)
 	f.setStock(new(2))
-	f.declined()
+	id := f.place(f.checkout()).ID
 	f.importCSV(soldOut)
-	f.endHolds()
+	f.decline(id)
 	f.requireStock("0 2")
 }

@@ -99,10 +99,7 @@ func (s *Service) recordChargeFailure(ctx context.Context, tx pgx.Tx, op *once.O
 	if !ok {
 		return fmt.Errorf("the charge has no message for the customer: %v", cause)
 	}
-	if err := s.orders.MarkPaymentFailed(ctx, tx, p.OrderID, f.Message); err != nil || !f.InvalidMethod {
-		return err
-	}
-	return orders.EndHold(ctx, tx, p.OrderID) // anyone can invent a token
+	return s.orders.MarkPaymentFailed(ctx, tx, p.OrderID, f.Message)
 }
 
 // awaitInitialPayment delays the adoption of an additional charge until its order is paid, which after a restore may

@@ -32,27 +32,20 @@ func requireMugs(f *pt.Fixture, want int) {
 }
 
 // https://github.com/shopperlabs/shopper/issues/607
-func TestStock_InvalidPaymentMethodHoldsNothing(t *testing.T) {
+func TestStock_FailedPaymentHoldsNothing(t *testing.T) {
 	f := stocked(t)
 	for _, m := range []payments.Method{{PaymentMethod: "pm_invented"}, {ConfirmationToken: "ctoken_invented"}} {
 		_, key := f.PlaceWith("", m)
 		require.Equal(t, once.Declined, f.Run(key).Outcome)
 		requireMugs(f, 2)
 	}
-	f.RequireInvariants()
-}
 
-// https://github.com/shopperlabs/shopper/issues/607
-func TestStock_DeclinesDoNotExtendTheHoldWithoutLimit(t *testing.T) {
-	f := stocked(t)
 	order, key := f.Place(pt.Declined)
 	f.Run(key)
-	for i, want := range []int{0, 0, 2, 2} {
-		f.Advance(9 * time.Minute)
-		f.Run(f.RequestRetry(order, i+1, pt.Declined))
-		requireMugs(f, want)
-	}
-	f.Succeed(f.RequestRetry(order, 5, pt.Visa))
+	requireMugs(f, 2)
+	f.Run(f.RequestRetry(order, 1, pt.Declined))
+	requireMugs(f, 2)
+	f.Succeed(f.RequestRetry(order, 2, pt.Visa))
 	requireMugs(f, 0)
 	f.RequireInvariants()
 }

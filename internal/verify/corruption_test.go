@@ -123,7 +123,7 @@ func TestRun_DetectsCorruptRecords(t *testing.T) {
 		{"paid order released its stock", (*fixture).stocked,
 			`UPDATE products SET stock = 10; UPDATE order_lines SET allocation = 'released'`,
 			findings{verify.StockIsConserved: order}},
-		{"stock held without a deadline", declined,
+		{"declined order holds stock", declined,
 			`UPDATE order_lines SET allocation = 'reserved';
 			UPDATE products p SET supplied = quantity FROM order_lines l WHERE l.sku = p.sku`,
 			findings{verify.StockIsConserved: order}},

@@ -39,7 +39,7 @@ const recentLines = `
 const wrongAllocations = `
 	SELECT 'order ' || o.id, format('is %s, but its stock of %s is %s', o.state, l.sku, l.allocation), false` +
 	recentLines + ` AND CASE
-		WHEN o.state IN ('payment_failed', 'expired', 'canceled') THEN allocation = 'reserved' AND release_at IS NULL
+		WHEN o.state IN ('payment_failed', 'expired', 'canceled') THEN allocation = 'reserved'
 		WHEN allocation IS NULL THEN false
 		WHEN o.state = 'paid' AND o.shipped_at IS NULL AND NOT EXISTS (
 			SELECT

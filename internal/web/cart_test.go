@@ -110,9 +110,6 @@ func TestOutOfStock_KeepsCartAndForms(t *testing.T) {
 	order := submit("/checkout", v.checkoutForm())
 
 	v.decline("Your card was declined.")
-	v.exec(`UPDATE orders SET release_at = placed_at`)
-	_, err := v.orders.ReleaseHolds(t.Context(), 1)
-	require.NoError(t, err)
 	submit(order+"/pay", url.Values{"attempt": {"1"}, "payment_method": {"pm_card_visa"}})
 }
 

@@ -46,7 +46,6 @@ var (
 func declineFailure(e *Error) *Failure {
 	return &Failure{
 		Outcome: once.Declined, Code: cmp.Or(e.DeclineCode, e.Code), Detail: e.Error(), Message: e.customerMessage(),
-		InvalidMethod: e.Type != "card_error" && e.invalidPaymentMethod(),
 	}
 }
 

@@ -91,8 +91,6 @@ type Failure struct {
 	Detail  string       `json:"detail"` // for operators
 	// Message is for the customer of a charge. It is about this attempt only: after a restore, another may have paid.
 	Message string `json:"message"`
-	// InvalidMethod means that the payment method or token is unknown, expired or already used, so no bank was asked.
-	InvalidMethod bool `json:"invalid_method,omitzero"`
 }
 
 func (f *Failure) Error() string { return f.Detail }

@@ -243,7 +243,7 @@ func (c *customer) erase(ctx context.Context, tx pgx.Tx) error {
 	if err != nil {
 		return err
 	}
-	return orders.EraseBuyer(ctx, tx, c.ids) // last, because releasing stock locks products that others are buying
+	return orders.EraseBuyer(ctx, tx, c.ids)
 }
 
 // redactOrder removes the buyer from the free text of the records that refer to o.

@@ -37,16 +37,15 @@ func (r response) outOfStock() bool {
 		path.Base(problem.Type) == orders.TypeOutOfStock
 }
 
-// checkStock requires that the units gone from stock are those of the purchases that succeeded or are on hold,
+// checkStock requires that the units gone from stock are those of the purchases that succeeded or are in progress,
 // unless they were fully refunded before shipping.
 func (a *auditor) checkStock(ctx context.Context) error {
 	var stock map[string]int
 	var holders map[string]bool // by email address
-	// One statement, because holds keep ending during the audit.
 	err := a.pool.QueryRow(ctx, `
 		SELECT (SELECT json_object_agg(sku, stock) FROM products), json_object_agg(email, true)
 		FROM orders o
-		WHERE state IN ('placed', 'authorized', 'needs_review') OR release_at IS NOT NULL OR shipped_at IS NOT NULL
+		WHERE state IN ('placed', 'authorized', 'needs_review') OR shipped_at IS NOT NULL
 			OR amount_captured > (
 				SELECT coalesce(sum(r.amount), 0)
 				FROM refunds r
