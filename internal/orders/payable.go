@@ -2,6 +2,7 @@ package orders
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -100,8 +101,7 @@ func findReplacement(ctx context.Context, db postgres.DB, orderID int64) (replac
 // checkProducts returns why one of an order's products cannot be sold to it, or nil.
 func checkProducts(ctx context.Context, db postgres.DB, orderID int64) (*apperr.Error, error) {
 	rows, _ := db.Query(ctx, `
-		SELECT sku, l.name, active, quantity,
-			stock + CASE WHEN allocation = 'reserved' AND NOT recounted THEN quantity ELSE 0 END
+		SELECT sku, l.name, active, quantity, stock
 		FROM order_lines l
 		JOIN products USING (sku)
 		WHERE order_id = $1
@@ -117,7 +117,7 @@ func checkProducts(ctx context.Context, db postgres.DB, orderID int64) (*apperr.
 		if !l.Product.Active {
 			return apperr.New(apperr.Conflict, "%s is no longer for sale.", l.Product.Name), nil
 		}
-		if shortage := l.Product.shortage(l.Quantity); shortage != nil {
+		if shortage, ok := errors.AsType[*apperr.Error](l.Product.CheckStock(l.Quantity)); ok {
 			return shortage, nil
 		}
 	}

@@ -54,13 +54,6 @@ func SetStock(ctx context.Context, tx pgx.Tx, sku string, stock *int) error {
 
 // CheckStock returns an error of TypeOutOfStock if fewer than quantity units are available. It reserves nothing.
 func (p Product) CheckStock(quantity int) error {
-	if err := p.shortage(quantity); err != nil {
-		return err
-	}
-	return nil
-}
-
-func (p Product) shortage(quantity int) *apperr.Error {
 	if p.Stock == nil || *p.Stock >= quantity {
 		return nil
 	}
