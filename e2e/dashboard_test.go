@@ -17,8 +17,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// An operator finds a stuck charge, replays it alone and in bulk, and refunds half of it.
-func TestDashboard_ReplayAndRefund(t *testing.T) {
+// An operator finds a stuck charge, retries it alone and in bulk, and refunds half of it.
+func TestDashboard_RetryAndRefund(t *testing.T) {
 	t.Parallel()
 	d := sharedDemo(t)
 	o := d.placeOrder(t, "enamel-mug", method3DS)
@@ -47,7 +47,7 @@ func TestDashboard_ReplayAndRefund(t *testing.T) {
 	b.click(`a[href="` + charge.path() + `"]`)
 	b.waitForPath(charge.path())
 	require.Contains(t, b.property("main", "innerText"), "injected error")
-	b.click(`a[href$="/actions/replay"]`)
+	b.click(`a[href$="/actions/retry"]`)
 	b.fill("#reason", "ticket 4711")
 	b.click(submit)
 	b.waitForPath("/admin/audit/")
@@ -56,7 +56,7 @@ func TestDashboard_ReplayAndRefund(t *testing.T) {
 	markStuck()
 	b.open("/admin/operations?state=stuck&q=" + o.Email)
 	b.click(`a[href^="/admin/bulk/new"]`)
-	b.click("[name=action][value=replay]")
+	b.click("[name=action][value=retry]")
 	b.click("button[name=scope]")
 	b.fill("#reason", "ticket 4712")
 	b.click("button[value=start]")

@@ -43,7 +43,7 @@ func TestDemo_StartsWithActivity(t *testing.T) {
 	b.click("#demo-sign-in")
 	b.waitForElement("#bar-search")
 
-	for reason, action := range map[string]string{"request_rejected": "replay", "possibly_delivered": "abandon"} {
+	for reason, action := range map[string]string{"request_rejected": "retry", "possibly_delivered": "abandon"} {
 		const stuck = `operations WHERE state = 'stuck' AND reason = $1`
 		d.waitForRow(t, stuck, reason)
 		key := query[struct{ Key string }](t, d, `SELECT op_key FROM `+stuck, reason)[0].Key

@@ -87,7 +87,7 @@ func TestCall_WithoutLookupStopsBeforeTheKeyExpires(t *testing.T) {
 		require.Empty(t, p.keys, "%+v is not an operator's retry", opts)
 	}
 
-	require.NoError(t, f.Commands.Requeue(ctx, f.Read(key)))
+	require.NoError(t, f.Commands.Retry(ctx, f.Read(key)))
 	require.True(t, f.MustRun(key).Succeeded())
 	require.Len(t, p.keys, 1)
 }
@@ -97,7 +97,7 @@ func TestCall_OperatorsRetryDoesNotOutliveACrash(t *testing.T) {
 	f := optest.New(t).Handling(p.handle)
 	key := f.Enqueue(1)
 	f.Advance(21 * time.Hour)
-	require.NoError(t, f.Commands.Requeue(ctx, f.MustRun(key)))
+	require.NoError(t, f.Commands.Retry(ctx, f.MustRun(key)))
 
 	f.Lease(key) // the worker may have sent the request before it crashed
 	f.Advance(25 * time.Hour)
@@ -187,12 +187,12 @@ func TestCall_OperatorsRetryCoversOneStep(t *testing.T) {
 	f := optest.New(t).Handling(steps(&sent, false, "reserve", "ship"))
 	key := f.Enqueue(1)
 	f.Advance(25 * time.Hour)
-	require.NoError(t, f.Commands.Requeue(ctx, f.MustRun(key)))
+	require.NoError(t, f.Commands.Retry(ctx, f.MustRun(key)))
 
 	op := f.MustRun(key)
 	require.Equal(t, []string{"reserve"}, sent)
 	require.Contains(t, op.Error, `"ship"`)
-	require.NoError(t, f.Commands.Requeue(ctx, op))
+	require.NoError(t, f.Commands.Retry(ctx, op))
 	require.True(t, f.MustRun(key).Succeeded())
 }
 

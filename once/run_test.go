@@ -85,8 +85,8 @@ func TestRun_ExpiredLeaseMakesOutcomeUnknown(t *testing.T) {
 	for name, expire := range map[string]func(once.Key){
 		"takeover": func(once.Key) {},
 		"sweep":    func(once.Key) { sweep(f) },
-		"requeue": func(key once.Key) {
-			require.NoError(t, f.Commands.Requeue(ctx, f.Read(key)))
+		"retry": func(key once.Key) {
+			require.NoError(t, f.Commands.Retry(ctx, f.Read(key)))
 		},
 	} {
 		key := f.Enqueue(name)
@@ -121,7 +121,7 @@ func TestRun_MarksStuckAfterConsecutiveFailures(t *testing.T) {
 	require.Contains(t, op.Error, "nil map")
 	require.True(t, op.OutcomeUnknown)
 
-	require.NoError(t, f.Commands.Requeue(ctx, op))
+	require.NoError(t, f.Commands.Retry(ctx, op))
 	op, err = f.Handling(optest.Succeed).Run(ctx, key, nil)
 	require.NoError(t, err)
 	require.True(t, op.Succeeded())

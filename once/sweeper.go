@@ -152,7 +152,7 @@ func (s *sweeper) resetOverdue(ctx context.Context, tx pgx.Tx) ([]Delivery, erro
 			WHERE previous_state <> 'pending'
 		)
 		SELECT op_key AS key, kind, coalesce(traceparent, '') AS traceparent, failures > 0 AS recovery,
-			-- An operation that was due at once, such as a requeued one, has not been delivered yet.
+			-- An operation that was due at once, such as a retried one, has not been delivered yet.
 			CASE WHEN previous_state = 'pending' AND previous_due_at - previous_updated_at > @ttl::interval / 2
 				THEN updated_at - previous_updated_at ELSE '0' END AS unclaimed
 		FROM swept

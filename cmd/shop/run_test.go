@@ -145,7 +145,7 @@ func TestWorker_AppliesDualApprovalToBulkItems(t *testing.T) {
 
 	service := actions.NewService(actions.Config{Pool: f.pool, Ops: ops, Log: log})
 	bulk := actions.BulkParams{
-		ID: actions.NewBulkID(), Action: actions.Replay, Selection: "stuck operations",
+		ID: actions.NewBulkID(), Action: actions.Retry, Selection: "stuck operations",
 		Filter: onceadmin.Filter{State: once.Stuck},
 		Actor:  auth.Actor{ID: "usr_ada", Name: "Ada", Role: auth.Operator},
 	}

@@ -60,7 +60,7 @@ var allActions = []action{
 	{"fail 3DS", 4, func(m *machine) bool { return m.stripe.authenticate("fail") }},
 
 	{"abandon", 20, operate(actions.Abandon, "pending", "waiting", "running", "stuck")},
-	{"retry", 20, operate(actions.Replay, "stuck")},
+	{"retry", 20, operate(actions.Retry, "stuck")},
 	{"reconcile", 8, (*machine).reconcile},
 	{"receive events", 4, (*machine).receiveEvents},
 	{"clean up", 3, (*machine).cleanUp},

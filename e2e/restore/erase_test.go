@@ -72,7 +72,7 @@ func TestErase_RemovesTheCustomerFromBackups(t *testing.T) {
 	s.signIn("admin")
 	bulk := actions.NewBulkID()
 	s.body(s.browser.PostForm(s.url+"/admin/bulk", url.Values{
-		"bulk_id": {bulk}, "action": {"replay"}, "filter": {"q=" + url.QueryEscape(email)},
+		"bulk_id": {bulk}, "action": {"retry"}, "filter": {"q=" + url.QueryEscape(email)},
 	}))
 	s.form("/admin/bulk/"+bulk, url.Values{"command": {"start"}, "reason": {reason}, "confirm": {"yes"}})(http.StatusOK)
 	_, err := s.pool.Exec(t.Context(), `

@@ -90,12 +90,12 @@ func (c *Comparer) importAdditionalCharge(
 	})
 }
 
-// wake requests a status check of an unfinished charge. A stuck one is requeued if Stripe has its money, unless the
+// wake requests a status check of an unfinished charge. A stuck one is retried if Stripe has its money, unless the
 // amount is wrong.
 func (c *Comparer) wake(ctx context.Context, charge once.Operation, pi stripe.PaymentIntent) error {
 	return postgres.InTx(ctx, c.pool, func(tx pgx.Tx) error {
 		if charge.State == once.Stuck && pi.Funded() && charge.Reason != ReasonAmountMismatch {
-			err := onceadmin.NewCommands(tx).Requeue(ctx, charge)
+			err := onceadmin.NewCommands(tx).Retry(ctx, charge)
 			if err != nil && !errors.Is(err, onceadmin.ErrStateChanged) {
 				return err
 			}

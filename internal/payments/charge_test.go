@@ -204,7 +204,7 @@ func TestCharge_RejectedRequestIsStuckThenFails(t *testing.T) {
 		require.Equal(t, orders.Placed, f.Order(order).State)
 
 		f.Exec(`UPDATE operations SET error = 'for display only' WHERE op_key = $1`, key)
-		require.Equal(t, once.Failed, f.Requeue(key).Outcome)
+		require.Equal(t, once.Failed, f.Retry(key).Outcome)
 		require.Equal(t, orders.PaymentFailed, f.Order(order).State)
 		if suffix == "/confirm" {
 			require.Equal(t, stripe.StatusCanceled, f.Intent(op.ProviderRef).Status)
@@ -224,9 +224,9 @@ func TestCharge_WrongAmountNeverPaysTheOrder(t *testing.T) {
 	require.Equal(t, 1, f.Count(`SELECT count(*) FROM payment_reviews WHERE expected = 3600 AND received = 3601`))
 
 	f.RefundInStripe(intent, 1)
-	require.Equal(t, once.Stuck, f.Requeue(key).State)
+	require.Equal(t, once.Stuck, f.Retry(key).State)
 	f.RefundInStripe(intent, 3600)
-	require.Equal(t, once.Canceled, f.Requeue(key).Outcome)
+	require.Equal(t, once.Canceled, f.Retry(key).Outcome)
 	require.Equal(t, 1, f.Messages(orders.TopicNeedsReview))
 	require.Zero(t, f.Count(`SELECT count(*) FROM payments`))
 	f.Succeed(f.RequestRetry(order, 1, pt.Visa))

@@ -58,7 +58,7 @@ func TestDispute_BlocksShipmentUntilWon(t *testing.T) {
 	require.Equal(t, orders.ShipmentFailed, f.Order(order).Shipment.State)
 	for _, status := range []string{"warning_needs_response", "under_review", "lost"} {
 		requireRefused(status)
-		require.Equal(t, once.Stuck, f.Requeue(queued).State, "a replay, alone or in bulk, must not ship it")
+		require.Equal(t, once.Stuck, f.Retry(queued).State, "a retry, alone or in bulk, must not ship it")
 	}
 	require.Zero(t, f.Messages(orders.TopicShipped))
 	unshipped, err := f.Orders.List(t.Context(), orders.Filter{Unshipped: true, Limit: 1})
@@ -84,7 +84,7 @@ func TestDispute_StopsShipmentBeforeItsEventArrives(t *testing.T) {
 	f.Fault("html_502_with_effect", "GET /v1/disputes", 0)
 	require.Equal(t, payments.ReasonProviderUnavailable, f.Run(key).Reason)
 	f.ClearFaults()
-	require.Equal(t, payments.ReasonDisputed, f.Requeue(key).Reason)
+	require.Equal(t, payments.ReasonDisputed, f.Retry(key).Reason)
 
 	manual, charge := f.PlaceWith("", payments.Method{PaymentMethod: disputedCard, Capture: payments.CaptureManual})
 	f.Succeed(charge)

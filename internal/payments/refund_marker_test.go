@@ -29,7 +29,7 @@ func TestRefund_RejectedRetryDoesNotHideAnEarlier500(t *testing.T) {
 
 	require.Equal(t, payments.ReasonServerError, f.Abandon(abandoned).Reason)
 	f.Advance(25 * time.Hour)
-	require.Equal(t, payments.ReasonServerError, f.Requeue(retried).Reason)
+	require.Equal(t, payments.ReasonServerError, f.Retry(retried).Reason)
 	require.Empty(t, f.Refunded())
 }
 

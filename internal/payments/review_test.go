@@ -57,13 +57,13 @@ func TestReview_FullRefundAllowsNewAttempt(t *testing.T) {
 	require.ErrorContains(t, report.Err(), intent)
 
 	f.RefundInStripe(intent, 10)
-	require.Equal(t, once.Stuck, f.Requeue(key).State, "a partial refund is not enough")
+	require.Equal(t, once.Stuck, f.Retry(key).State, "a partial refund is not enough")
 	require.Equal(t, 1, f.Messages(orders.TopicNeedsReview))
 	require.Len(t, f.Reviews(), 1)
 	review := f.Reviews()[0]
 
 	f.RefundInStripe(intent, 3600)
-	require.Equal(t, once.Canceled, f.Requeue(key).Outcome)
+	require.Equal(t, once.Canceled, f.Retry(key).Outcome)
 	_, err = payments.NewComparer(f.Pool, f.Ops, f.Gateway, f.Log).RecheckReview(t.Context(), review)
 	require.NoError(t, err)
 	require.Empty(t, f.Reviews())
@@ -81,7 +81,7 @@ func TestReview_ResolvedByCapturingTheExpectedAmount(t *testing.T) {
 	require.Equal(t, orders.NeedsReview, f.Order(order).State)
 
 	f.CaptureInStripe(intent, 3600)
-	f.Requeue(key)
+	f.Retry(key)
 	f.RunSyncs()
 	f.RequirePaidOnce(order, key)
 	require.Empty(t, f.Reviews())

@@ -86,7 +86,7 @@ func RequestShipment(
 	case op.State == once.Done && !op.Succeeded():
 		err = apperr.New(apperr.Conflict, "The order's shipment was abandoned by an operator.")
 	case op.State == once.Stuck:
-		err = onceadmin.NewCommands(tx).Requeue(ctx, op)
+		err = onceadmin.NewCommands(tx).Retry(ctx, op)
 	case order.Shipment.State == "": // the first request
 	case tracking != stored:
 		err = apperr.New(apperr.Conflict, "The order already has a shipment with other tracking details.")

@@ -72,7 +72,7 @@ func TestShipment_IsStuckWithoutItsPayment(t *testing.T) {
 		key := f.RequestShipment(order)
 		cause()
 		require.Equal(t, payments.ReasonNotPaid, f.Run(key).Reason)
-		require.Equal(t, once.Stuck, f.Requeue(key).State)
+		require.Equal(t, once.Stuck, f.Retry(key).State)
 		require.Equal(t, orders.ShipmentFailed, f.Order(order).Shipment.State)
 	}
 	requireStuck(refunded, func() { f.Succeed(f.RequestRefund(refunded, "rfd_1", 0)) })

@@ -133,8 +133,8 @@ func (f *fixture) crash() {
 	require.NoError(f.t, err)
 }
 
-func (f *fixture) requeue(op once.Operation) {
-	require.NoError(f.t, onceadmin.NewCommands(f.pool).Requeue(ctx, op))
+func (f *fixture) retry(op once.Operation) {
+	require.NoError(f.t, onceadmin.NewCommands(f.pool).Retry(ctx, op))
 }
 
 func (f *fixture) fail(kind string, count int) { simtest.MailFault(f.t, f.inbox, kind, count) }

@@ -41,7 +41,7 @@ var retryBackoff = backoff.Policy{Base: time.Second, Max: 30 * time.Minute}
 //
 // An attempt is unconfirmed if it reached the end of DATA, or sent its API request, and then its response was lost or
 // its worker crashed. Resend deduplicates the retry. SMTP cannot, so after two unconfirmed attempts the operation is
-// marked stuck, and each requeue allows one more.
+// marked stuck, and each manual retry allows one more.
 //
 // A retry saves a checkpoint just before that point. The first attempt skips that write, so it counts as
 // unconfirmed wherever it crashes. That alone never stops an SMTP retry.
@@ -218,7 +218,7 @@ func (a *attempt) maySend() bool {
 	case n == 0:
 		return true
 	case n == a.StuckAfter:
-		return !a.op.Early // unless this is a status check, an operator has requeued it
+		return !a.op.Early // unless this is a status check, an operator has retried it
 	case a.transport.KeyTTL() == 0:
 		return n < maxCopies
 	}

@@ -96,9 +96,9 @@ func TestSender_SMTPSendsAtMostTwoCopies(t *testing.T) {
 	require.Len(t, emails, 2)
 	require.Equal(t, emails[0].MessageID, emails[1].MessageID)
 
-	f.requeue(op)
+	f.retry(op)
 	requirePossiblyDelivered(t, f.send(f.receipt))
-	require.Len(t, f.emails(), 3, "a requeue allows one more attempt")
+	require.Len(t, f.emails(), 3, "a manual retry allows one more attempt")
 }
 
 // crashWhileSending makes an attempt whose outcome is never stored, as if its worker had been killed.
@@ -125,11 +125,11 @@ func TestSender_CrashesAfterEnvelopeAreNotCopies(t *testing.T) {
 func TestSender_CrashesAfterEndOfDataAreCopies(t *testing.T) {
 	f := newFixture(t)
 	f.crashWhileSending()
-	for range 2 { // the second crash uses up the attempt that the first requeue allowed
+	for range 2 { // the second crash uses up the attempt that the first manual retry allowed
 		f.crashWhileSending()
 		op := f.send(f.receipt)
 		requirePossiblyDelivered(t, op)
-		f.requeue(op)
+		f.retry(op)
 	}
 	require.Len(t, f.emails(), 3)
 

@@ -266,7 +266,7 @@ func (d *dashboard) withEveryTable() *dashboard {
 			VALUES ('pi_orphan', @text, 100, 'usd', @text, now());
 		INSERT INTO bulk_actions (id, action, selection, created_by, created_name, state, reason,
 				started_by, started_name, started_at)
-			VALUES ('blk' || @id, 'replay', @text, @text, @text, 'awaiting_approval', @text, @text, @text, now());
+			VALUES ('blk' || @id, 'retry', @text, @text, @text, 'awaiting_approval', @text, @text, @text, now());
 		INSERT INTO bulk_items (bulk_id, position, op_key, subject, plan, state, note)
 			VALUES ('blk' || @id, 1, @key, @text, 'send', 'failed', @text);
 		INSERT INTO approval_requests (id, action, op_key, subject_type, subject_id, amount, currency, reason,
@@ -274,7 +274,7 @@ func (d *dashboard) withEveryTable() *dashboard {
 			VALUES ('act' || @id, 'refund', @key, 'order', @text, 100, 'usd', @text, @text, @text);
 		INSERT INTO audit_entries (id, action, actor_id, actor_name, actor_role, reason, subject_type, subject_id,
 				op_key, request_id, before, after) OVERRIDING SYSTEM VALUE
-			VALUES (100, 'replay', @text, @text, 'operator', @text, 'payment_intent', @text,
+			VALUES (100, 'retry', @text, @text, 'operator', @text, 'payment_intent', @text,
 				@key, 'req_audited', jsonb_build_object(@text::text, @text::text), '{}')`, ";") {
 		d.exec(sql, args)
 	}

@@ -190,13 +190,13 @@ func TestDashboard_RejectsInvalidFilters(t *testing.T) {
 	require.Equal(t, http.StatusUnprocessableEntity, resp.StatusCode)
 	const bulk = "blk" + idSuffix
 	for _, filter := range []string{"state=bogus", "limit=9999999", "q=%00", "q=%ff", "%"} {
-		resp, _ = d.post("/admin/bulk", url.Values{"bulk_id": {bulk}, "action": {"replay"}, "filter": {filter}})
+		resp, _ = d.post("/admin/bulk", url.Values{"bulk_id": {bulk}, "action": {"retry"}, "filter": {filter}})
 		require.Contains(t, []int{http.StatusBadRequest, http.StatusUnprocessableEntity}, resp.StatusCode, filter)
 		resp, _ = d.get("/admin/bulk/" + bulk)
 		require.Equal(t, http.StatusNotFound, resp.StatusCode, filter)
 	}
 	resp, _ = d.post("/admin/bulk", url.Values{
-		"bulk_id": {bulk}, "action": {"replay"}, "scope": {"selected"}, "key": {string(d.charge), string(d.charge)},
+		"bulk_id": {bulk}, "action": {"retry"}, "scope": {"selected"}, "key": {string(d.charge), string(d.charge)},
 	})
 	require.Equal(t, http.StatusSeeOther, resp.StatusCode, "a key may be selected twice")
 }

@@ -38,20 +38,20 @@ func (c Commands) Lock(ctx context.Context, key once.Key) (once.Operation, error
 	return op, nil
 }
 
-// Requeue makes op due immediately, with the same key and parameters. The sweeper then delivers it.
-// Requeue returns ErrStateChanged if op is done, has a live lease, or has changed since it was read.
-func (c Commands) Requeue(ctx context.Context, op once.Operation) error {
-	return c.requeue(ctx, op, false)
+// Retry makes op due immediately, with the same key and parameters. The sweeper then delivers it.
+// Retry returns ErrStateChanged if op is done, has a live lease, or has changed since it was read.
+func (c Commands) Retry(ctx context.Context, op once.Operation) error {
+	return c.makeDue(ctx, op, false)
 }
 
 // Abandon asks a worker to cancel op. Our own records cannot show that its effect has not happened, because a database
 // restore may have erased an attempt. The handler therefore asks the provider, through once.Call or an adapter, and the
-// operation ends as canceled or, if it is too late, as succeeded. Abandon returns the errors of [Commands.Requeue].
+// operation ends as canceled or, if it is too late, as succeeded. Abandon returns the errors of [Commands.Retry].
 func (c Commands) Abandon(ctx context.Context, op once.Operation) error {
-	return c.requeue(ctx, op, true)
+	return c.makeDue(ctx, op, true)
 }
 
-func (c Commands) requeue(ctx context.Context, op once.Operation, cancel bool) error {
+func (c Commands) makeDue(ctx context.Context, op once.Operation, cancel bool) error {
 	tag, err := c.db.Exec(ctx, `
 		UPDATE operations
 		SET state = 'pending', owner = NULL, due_at = clock_timestamp(), updated_at = clock_timestamp(),
@@ -63,7 +63,7 @@ func (c Commands) requeue(ctx context.Context, op once.Operation, cancel bool) e
 		err = ErrStateChanged
 	}
 	if err != nil {
-		return fmt.Errorf("requeuing %s %s: %w", op.Kind, op.Key, err)
+		return fmt.Errorf("retrying %s %s: %w", op.Kind, op.Key, err)
 	}
 	return nil
 }

@@ -17,14 +17,14 @@ func TestCommands_RespectLeasesAndFencingTokens(t *testing.T) {
 	key := f.Enqueue(1)
 	outdated := f.Read(key)
 	lease := f.Lease(key)
-	require.ErrorIs(t, commands.Requeue(ctx, f.Read(key)), onceadmin.ErrStateChanged)
+	require.ErrorIs(t, commands.Retry(ctx, f.Read(key)), onceadmin.ErrStateChanged)
 	require.ErrorIs(t, commands.Resolve(ctx, f.Read(key), once.Canceled, "unneeded"), onceadmin.ErrStateChanged)
 
 	require.NoError(t, lease.Finish(ctx, nil, &once.StuckError{OutcomeUnknown: true}))
 	require.ErrorIs(t, commands.Resolve(ctx, outdated, once.Canceled, "unneeded"), onceadmin.ErrStateChanged)
 	require.NoError(t, commands.Resolve(ctx, f.Read(key), once.Canceled, "unneeded"))
 	require.Equal(t, once.Canceled, f.Read(key).Outcome)
-	require.ErrorIs(t, commands.Requeue(ctx, f.Read(key)), onceadmin.ErrStateChanged)
+	require.ErrorIs(t, commands.Retry(ctx, f.Read(key)), onceadmin.ErrStateChanged)
 }
 
 func TestCommands_AbandonLeavesTheOutcomeToTheHandler(t *testing.T) {

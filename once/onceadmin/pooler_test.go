@@ -39,7 +39,7 @@ func runLifecycle(f optest.Fixture) once.Key {
 	t := f.T
 	key := f.Enqueue(1)
 	f.Finish(key, io.EOF)
-	require.NoError(t, f.Commands.Requeue(ctx, f.Finish(key, once.MarkStuck(io.EOF))))
+	require.NoError(t, f.Commands.Retry(ctx, f.Finish(key, once.MarkStuck(io.EOF))))
 	stale := f.Lease(key)
 	require.NoError(t, stale.Renew(ctx))
 	f.Advance(2 * time.Hour)

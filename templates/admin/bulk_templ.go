@@ -682,7 +682,7 @@ func BulkPage(v BulkView) templ.Component {
 					return templ_7745c5c3_Err
 				}
 				if v.Stuck != "" {
-					templ_7745c5c3_Err = notice(ui.NoticeDanger, "Bulk action stuck: fix the error and replay it", v.Stuck).Render(ctx, templ_7745c5c3_Buffer)
+					templ_7745c5c3_Err = notice(ui.NoticeDanger, "Bulk action stuck: fix the error and retry it", v.Stuck).Render(ctx, templ_7745c5c3_Buffer)
 					if templ_7745c5c3_Err != nil {
 						return templ_7745c5c3_Err
 					}

@@ -215,7 +215,7 @@ func bulkStories() []Story {
 	selection := admin.BulkNewView{
 		Shell: adminShell, Total: "37 operations", MaxSelected: 100, After: "1", Next: "2",
 		Rows: sampleOperations[1:], Elsewhere: sampleOperations[:1], Selected: []string{sampleOperations[0].Key},
-		Actions: []admin.BulkChoice{{Name: "replay", Label: "Replay", Description: "Retries with the same key."}},
+		Actions: []admin.BulkChoice{{Name: "retry", Label: "Retry", Description: "Retries with the same key."}},
 	}
 	stories := []Story{
 		{"new", "Bulk action", admin.BulkNewPage(selection)},
@@ -224,7 +224,7 @@ func bulkStories() []Story {
 	for _, state := range []string{"planning", "planned", "awaiting_approval", "running", "stuck", "done"} {
 		row := admin.BulkRow{Key: sampleOperations[2].Key, Subject: "order 1042", Plan: "Retry", State: "pending"}
 		v := admin.BulkView{
-			Shell: adminShell, ID: "blk_1", Action: "Replay", State: state, By: "Ada Lovelace", CanAct: true,
+			Shell: adminShell, ID: "blk_1", Action: "Retry", State: state, By: "Ada Lovelace", CanAct: true,
 			Plan: []string{"1 will be retried"}, Items: 1, Pending: 1, MaxAmount: "$237.00", RequiresApproval: true,
 		}
 		switch state {

@@ -1,6 +1,6 @@
 // Package actions implements what operators can do: single and bulk actions, and dual approval.
 //
-// No action calls a provider. It requeues or abandons an operation, or plans a new one for a worker. Availability is
+// No action calls a provider. It retries or abandons an operation, or plans a new one for a worker. Availability is
 // checked again under the operation's row lock, and the change commits together with its audit entry.
 //
 // Methods that take a transaction do not deduplicate requests. Run them in an oncehttp.Handler.
@@ -29,9 +29,9 @@ type Name string
 
 // Actions.
 const (
-	Replay        Name = "replay"        // requeue an operation, or record a replay if it is done
-	CheckStatus   Name = "check_status"  // requeue an operation to fetch its outcome from Stripe
-	ReleaseLease  Name = "release_lease" // requeue an operation whose lease has expired
+	Retry         Name = "retry"         // run an operation again; if it is done, replay its result
+	CheckStatus   Name = "check_status"  // retry an operation to fetch its outcome from Stripe
+	ReleaseLease  Name = "release_lease" // retry an operation whose lease has expired
 	Abandon       Name = "abandon"       // finish an operation without its effect; for a payment, ask a worker to
 	Ship          Name = "ship"          // capture an order's payment if necessary, and mark it shipped
 	Capture       Name = "capture"
@@ -48,7 +48,7 @@ const (
 
 // All lists the actions on operations, in display order.
 var All = []Name{
-	Replay, CheckStatus, ReleaseLease, Abandon,
+	Retry, CheckStatus, ReleaseLease, Abandon,
 	Ship, Capture, Void, Refund, ReturnPayment, ResendReceipt, Recheck, Redeliver,
 }
 

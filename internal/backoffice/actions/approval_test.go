@@ -61,7 +61,7 @@ func TestApprove_RequiresAnIndependentOperator(t *testing.T) {
 	f := newFixtureWithLimits(t, tenDollars)
 	for id, steps := range map[string]struct{ approve, reject stepFunc }{
 		f.requestRefundApproval(f.paidCharge(), 1500): {f.approve, f.actions.Reject},
-		f.startBulk(actions.Replay, f.stuckCharge()):  {f.actions.ApproveBulk, f.actions.RejectBulk},
+		f.startBulk(actions.Retry, f.stuckCharge()):   {f.actions.ApproveBulk, f.actions.RejectBulk},
 	} {
 		for _, approver := range []auth.Actor{ada, vic} {
 			requireKind(t, apperr.Forbidden, f.step(steps.approve, id, approver))
@@ -109,25 +109,25 @@ func TestDeferredActions_UseTheRequestersCurrentRole(t *testing.T) {
 	key := f.paidCharge()
 	id := f.requestRefundApproval(key, 1500)
 	for _, change := range []string{`role = 'viewer'`, `role = 'admin', disabled_at = now()`} {
-		bulkID := f.startBulk(actions.Replay, key)
+		bulkID := f.startBulk(actions.Retry, key)
 		f.Exec(`UPDATE users SET ` + change + ` WHERE id = 'usr_ada'`)
 		requireKind(t, apperr.Forbidden, f.step(f.approve, id, bob))
 		f.requireRun(bulkID, states{"rejected": 1})
 	}
-	require.Zero(t, f.Count(`SELECT count(*) FROM refunds`)+f.audited(`action = 'replay'`))
+	require.Zero(t, f.Count(`SELECT count(*) FROM refunds`)+f.audited(`action = 'retry'`))
 
 	f.Exec(`UPDATE users SET disabled_at = NULL`)
 	require.NoError(t, f.step(f.approve, id, bob))
-	f.requireRun(f.startBulk(actions.Replay, key), states{"done": 1})
+	f.requireRun(f.startBulk(actions.Retry, key), states{"done": 1})
 	require.Equal(t, 2, f.audited(`actor_id = 'usr_ada' AND actor_role = 'admin'`))
 }
 
 func TestPendingApprovals_ExpireButStayListed(t *testing.T) {
 	t.Parallel()
 	f := newFixtureWithLimits(t, tenDollars)
-	ids := []string{f.startBulk(actions.Replay, f.stuckCharge()), f.requestRefundApproval(f.paidCharge(), 0)}
+	ids := []string{f.startBulk(actions.Retry, f.stuckCharge()), f.requestRefundApproval(f.paidCharge(), 0)}
 	f.Advance(25 * time.Hour)
-	ids = append(ids, f.startBulk(actions.Replay, f.stuckCharge()))
+	ids = append(ids, f.startBulk(actions.Retry, f.stuckCharge()))
 
 	var cursor actions.ApprovalCursor
 	for i, id := range ids {

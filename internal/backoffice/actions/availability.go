@@ -151,7 +151,7 @@ func (t target) countedAmount(name Name, amount money.Money) money.Money {
 
 func (t target) supports(name Name) bool {
 	switch name {
-	case Replay:
+	case Retry:
 		return true
 	case CheckStatus:
 		return t.movesMoney()
@@ -196,16 +196,16 @@ func (t target) describe(name Name) Action {
 	case t.leaseExpired && name != ReleaseLease:
 		return unavailable("The lease has expired. Release it first.")
 	case t.inProgress() && (name == ResendReceipt || name == Redeliver):
-		return unavailable("The original is still being sent. Replay it to retry now.")
+		return unavailable("The original is still being sent. Retry it instead.")
 	}
 
 	switch name {
-	case Replay:
-		return t.describeReplay()
+	case Retry:
+		return t.describeRetry()
 	case CheckStatus:
 		return t.describeCheckStatus()
 	case ReleaseLease:
-		return t.describeRequeue("Ends the expired lease of " + t.Owner + " and requeues the operation.")
+		return t.describeNextAttempt("Ends the expired lease of " + t.Owner + " and retries the operation.")
 	case Abandon:
 		return t.describeAbandon()
 	case Refund:
@@ -237,18 +237,18 @@ func (t target) describe(name Name) Action {
 	}
 }
 
-func (t target) describeReplay() Action {
+func (t target) describeRetry() Action {
 	switch {
 	case t.Kind == requests.RequestKind || t.Kind == requests.FormKind:
-		return unavailable("Only the client can replay a request, with the same Idempotency-Key or form token.")
+		return unavailable("Only the client can retry a request, with the same Idempotency-Key or form token.")
 	case t.Kind == BulkKind && t.State != once.Stuck:
-		return unavailable("A bulk action can be replayed only when it is stuck. See its page for progress.")
+		return unavailable("A bulk action can be retried only when it is stuck. See its page for progress.")
 	case t.State == once.Done:
-		return Action{Description: "Returns the stored result and counts a replay. Nothing is sent."}
+		return Action{Description: "The operation is done, so a retry only replays its stored result. Nothing is sent."}
 	case t.CancelRequested:
-		return Action{Description: "Requeues the operation, so that a worker tries again to cancel it."}
+		return Action{Description: "Tries again to cancel the operation."}
 	}
-	return t.describeRequeue("Requeues the operation with the same key.")
+	return t.describeNextAttempt("Runs the operation again, with the same idempotency key.")
 }
 
 func (t target) describeCheckStatus() Action {
@@ -256,13 +256,13 @@ func (t target) describeCheckStatus() Action {
 	case t.State == once.Done:
 		return unavailable("The operation is done. See its stored result.")
 	case t.Attempts == 0 && !t.OutcomeUnknown:
-		return unavailable("No request to Stripe has been recorded. Replay the operation instead.")
+		return unavailable("No request to Stripe has been recorded. Retry the operation instead.")
 	}
-	return t.describeRequeue("Fetches the outcome from Stripe, and continues the operation if that is safe.")
+	return t.describeNextAttempt("Fetches the outcome from Stripe, and continues the operation if that is safe.")
 }
 
-// describeRequeue adds the consequences of running the operation again.
-func (t target) describeRequeue(description string) Action {
+// describeNextAttempt adds the consequences of running the operation again.
+func (t target) describeNextAttempt(description string) Action {
 	switch {
 	case t.amount.Amount > 0:
 		description += fmt.Sprintf(" It moves at most %s, including earlier attempts.", t.amount)

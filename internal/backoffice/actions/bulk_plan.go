@@ -54,7 +54,7 @@ type BulkItem struct {
 // BulkParams are the parameters of [Service.CreateBulk].
 type BulkParams struct {
 	ID        string // from NewBulkID
-	Action    Name   // Replay, CheckStatus, ReleaseLease, Recheck or ResendReceipt
+	Action    Name   // Retry, CheckStatus, ReleaseLease, Recheck or ResendReceipt
 	Selection string // describes Filter, for display
 	Filter    onceadmin.Filter
 	Actor     auth.Actor
@@ -68,7 +68,7 @@ func (s *Service) CreateBulk(ctx context.Context, tx pgx.Tx, p BulkParams) error
 	if !bulkIDPattern.MatchString(p.ID) {
 		return errInvalidToken
 	}
-	if !slices.Contains([]Name{Replay, CheckStatus, ReleaseLease, Recheck, ResendReceipt}, p.Action) {
+	if !slices.Contains([]Name{Retry, CheckStatus, ReleaseLease, Recheck, ResendReceipt}, p.Action) {
 		return apperr.New(apperr.Invalid, "Select an action.")
 	}
 
@@ -155,7 +155,7 @@ func planItem(t target, name Name) BulkItem {
 	switch {
 	case action.Unavailable != "":
 		item.Plan, item.State, item.Note = PlanRejected, ItemRejected, action.Unavailable
-	case name == Replay && t.State == once.Done:
+	case name == Retry && t.State == once.Done:
 		item.Plan = PlanStored
 	case t.isMessage() && t.mayHaveHappened():
 		item.Plan = PlanResend

@@ -88,7 +88,7 @@ func TestBulk_PreviewsThenRunsEachItemOnce(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
 	stuck, running := f.stuckCharge(), f.claim(f.pendingCharge()).Key
-	id := f.planBulk(actions.Replay, stuck, running, f.paidCharge(), f.unknownCharge(), f.unknownCharge())
+	id := f.planBulk(actions.Retry, stuck, running, f.paidCharge(), f.unknownCharge(), f.unknownCharge())
 	require.Equal(t, actions.Summary{
 		Total: actions.Total{Items: 5, Amounts: usd(10800)},
 		ByPlan: map[string]actions.Total{
@@ -101,7 +101,7 @@ func TestBulk_PreviewsThenRunsEachItemOnce(t *testing.T) {
 
 	requireKind(t, apperr.Forbidden, f.step(f.actions.StartBulk, id, vic))
 	require.Len(t, race(t, 3, func(int) error { return f.step(f.actions.StartBulk, id, ada) }), 1)
-	f.claim(stuck) // no longer safe to replay
+	f.claim(stuck) // no longer safe to retry
 	for range 2 {
 		f.requireRun(id, states{"done": 3, "rejected": 2})
 	}
@@ -121,13 +121,13 @@ func TestCreateBulk_ValidatesParams(t *testing.T) {
 	}
 	requireKind(t, apperr.Invalid, create(actions.NewBulkID(), actions.Refund, ada))
 	requireKind(t, apperr.Invalid, create(actions.NewBulkID(), actions.Abandon, ada))
-	requireKind(t, apperr.Forbidden, create(actions.NewBulkID(), actions.Replay, vic))
-	requireKind(t, apperr.Malformed, create("blk_1", actions.Replay, ada))
+	requireKind(t, apperr.Forbidden, create(actions.NewBulkID(), actions.Retry, vic))
+	requireKind(t, apperr.Malformed, create("blk_1", actions.Retry, ada))
 
 	// An empty selection must not turn into an absent filter when it is stored.
 	f.pendingCharge()
 	for _, filter := range []onceadmin.Filter{{Keys: []once.Key{}}, {SubjectIDs: []string{}}} {
-		id := f.createBulk(actions.Replay, filter)
+		id := f.createBulk(actions.Retry, filter)
 		require.Zero(t, f.summary(id).Items)
 		requireKind(t, apperr.Conflict, f.step(f.actions.StartBulk, id, ada))
 	}
@@ -143,7 +143,7 @@ func TestPlanBulk_ResumesFromItsCursor(t *testing.T) {
 		SELECT lpad(n::text, 64, '0'), 'charge', '{}', 'order', n, '{"amount":100,"currency":"usd"}', repeat('0', 64),
 			'stuck', CASE WHEN n <= 2000 OR n > 2100 THEN 'bank closed' ELSE 'other' END, now() - n * interval '1s'
 		FROM generate_series(1, 2200) n`)
-	id := f.createBulk(actions.Replay, onceadmin.Filter{Error: "Bank"})
+	id := f.createBulk(actions.Retry, onceadmin.Filter{Error: "Bank"})
 	require.Equal(t, 1000, f.summary(id).Items)
 	requireKind(t, apperr.Conflict, f.step(f.actions.StartBulk, id, ada))
 
@@ -156,11 +156,11 @@ func TestRunBulk_ResumesAfterACrash(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
 	keys := []once.Key{f.paidCharge(), f.paidCharge(), f.paidCharge()}
-	id := f.startBulk(actions.Replay, keys...)
+	id := f.startBulk(actions.Retry, keys...)
 	f.Exec(`ALTER TABLE bulk_items ADD CONSTRAINT crash CHECK (position <> 2 OR state = 'pending')`)
 	require.NoError(t, f.runBulk(id))
 	require.Contains(t, f.Op(bulkKey(id)).Error, "crash")
-	require.Equal(t, 1, f.audited(`action = 'replay'`), "an action commits only with its item")
+	require.Equal(t, 1, f.audited(`action = 'retry'`), "an action commits only with its item")
 	f.Exec(`ALTER TABLE bulk_items DROP CONSTRAINT crash`)
 
 	// The next worker stalls on the second item and is taken over, so two workers attempt it.
@@ -210,7 +210,7 @@ func TestRunBulk_ReusesKeysAfterARestore(t *testing.T) {
 func TestStartBulk_RequiresApprovalForTheTotal(t *testing.T) {
 	t.Parallel()
 	f := newFixtureWithLimits(t, map[string]int64{"usd": 5000})
-	id := f.startBulk(actions.Replay, f.stuckCharge(), f.stuckCharge())
+	id := f.startBulk(actions.Retry, f.stuckCharge(), f.stuckCharge())
 	require.ErrorIs(t, f.runBulk(id), once.ErrNotFound)
 	requireKind(t, apperr.Conflict, f.step(f.actions.StopBulk, id, bob))
 
@@ -226,7 +226,7 @@ func TestStopBulk_SkipsTheRemainingItems(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
 	first, second := f.stuckCharge(), f.stuckCharge()
-	id := f.startBulk(actions.Replay, first, second)
+	id := f.startBulk(actions.Retry, first, second)
 	unlock := f.lock(first)
 	worker := f.runUntilBlocked(id)
 	require.NoError(t, f.step(f.actions.StopBulk, id, ada))
@@ -235,7 +235,7 @@ func TestStopBulk_SkipsTheRemainingItems(t *testing.T) {
 	require.Equal(t, states{"done": 1, "skipped": 1}, f.summary(id).ByState)
 	require.Equal(t, once.Stuck, f.Op(second).State)
 
-	stuck := f.startBulk(actions.Replay, second)
+	stuck := f.startBulk(actions.Retry, second)
 	f.markStuck(bulkKey(stuck))
 	require.NoError(t, f.step(f.actions.StopBulk, stuck, ada))
 	for _, id := range []string{id, stuck} {

@@ -40,11 +40,11 @@ func TestErase_CannotBlankTextThatAnAddressQuotes(t *testing.T) {
 	f.Exec(`UPDATE orders SET shipping_address = '{"line1": "ticket 4711", "line2": "ok"}' WHERE id = $1`, planted.ID)
 	f.Exec(`UPDATE orders SET email = 'other@example.com' WHERE id = $1`, other.ID)
 
-	f.perform(request(actions.Replay, chargeOf(earlier)))
-	mention := request(actions.Replay, chargeOf(other))
+	f.perform(request(actions.Retry, chargeOf(earlier)))
+	mention := request(actions.Retry, chargeOf(other))
 	mention.Reason = planted.Email
 	f.perform(mention)
-	f.requireRun(f.startBulk(actions.Replay, chargeOf(planted), chargeOf(other)), states{"done": 2})
+	f.requireRun(f.startBulk(actions.Retry, chargeOf(planted), chargeOf(other)), states{"done": 2})
 	f.Exec(`UPDATE outbox_messages SET dispatched_at = now()`)
 
 	f.InTx(func(tx pgx.Tx) error {

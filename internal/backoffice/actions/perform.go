@@ -187,11 +187,11 @@ func (s *Service) apply(ctx context.Context, tx pgx.Tx, r Request, t target) (on
 	ops, commands := s.config.Ops, onceadmin.NewCommands(tx)
 
 	switch r.Name {
-	case Replay, CheckStatus, ReleaseLease:
+	case Retry, CheckStatus, ReleaseLease:
 		if t.State == once.Done {
 			return "", commands.RecordReplay(ctx, t.Key, source)
 		}
-		return "", commands.Requeue(ctx, t.Operation)
+		return "", commands.Retry(ctx, t.Operation)
 
 	case Abandon:
 		if t.movesMoney() {

@@ -73,20 +73,20 @@ func TestCheckStatus_ResolvesAnUnknownOutcome(t *testing.T) {
 	require.Equal(t, 2, f.Count(`SELECT count(*) FROM operation_events WHERE type = 'operator_action'`))
 }
 
-func TestReplay_ReturnsTheStoredResult(t *testing.T) {
+func TestRetry_ReplaysAFinishedOperation(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
 	key := f.paidCharge()
-	require.Zero(t, f.describe(actions.Replay, key).Amount)
+	require.Zero(t, f.describe(actions.Retry, key).Amount)
 	for range 3 {
-		f.perform(request(actions.Replay, key))
+		f.perform(request(actions.Retry, key))
 	}
 	f.drain()
 	require.EqualValues(t, 3, f.Op(key).Replays)
 	require.Len(t, f.Charged(), 1)
 
 	for _, kind := range []string{requests.RequestKind, requests.FormKind, actions.BulkKind} {
-		requireKind(t, apperr.Conflict, f.try(request(actions.Replay, f.plan(kind, nil))))
+		requireKind(t, apperr.Conflict, f.try(request(actions.Retry, f.plan(kind, nil))))
 	}
 }
 
@@ -144,7 +144,7 @@ func TestAbandon_RacesWorkersAndOperators(t *testing.T) {
 	for range 5 {
 		pending, stuck := f.pendingCharge(), f.stuckCharge()
 		for key, rival := range map[once.Key]func() error{
-			stuck: func() error { return f.try(request(actions.Replay, stuck)) },
+			stuck: func() error { return f.try(request(actions.Retry, stuck)) },
 			pending: func() error {
 				_, err := f.Ops.Run(t.Context(), pending, nil)
 				return err
@@ -186,12 +186,12 @@ func TestActions_ResolveEveryStuckKind(t *testing.T) {
 	}
 	for _, kind := range []string{receipts.Kind, webhooks.DeliveryKind, webhooks.NoticeKind} {
 		key := stuck(kind)
-		require.Contains(t, f.describe(actions.Replay, key).Description, "may receive a duplicate")
-		require.Equal(t, 1, f.summary(f.planBulk(actions.Replay, key)).ByPlan[actions.PlanResend].Items)
+		require.Contains(t, f.describe(actions.Retry, key).Description, "may receive a duplicate")
+		require.Equal(t, 1, f.summary(f.planBulk(actions.Retry, key)).ByPlan[actions.PlanResend].Items)
 		f.perform(request(actions.Abandon, key))
 	}
 	f.perform(request(actions.Abandon, stuck(payments.EventKind)))
-	f.perform(request(actions.Replay, stuck(actions.BulkKind)))
+	f.perform(request(actions.Retry, stuck(actions.BulkKind)))
 }
 
 func TestRefund_NeverExceedsThePayment(t *testing.T) {

@@ -160,7 +160,7 @@ ON CONFLICT DO NOTHING;
 
 INSERT INTO audit_entries (at, action, actor_id, actor_name, actor_role, reason, subject_type, subject_id, op_key,
     request_id, before, after)
-SELECT at, (ARRAY['check_status', 'replay', 'resend_receipt', 'refund', 'sign_in'])[1 + i / 20 % 5],
+SELECT at, (ARRAY['check_status', 'retry', 'resend_receipt', 'refund', 'sign_in'])[1 + i / 20 % 5],
     'usr_seed' || i % 7, 'Seed', 'operator', 'Customer request', 'order', number, charge, 'req-' || i,
     '{"state": "waiting"}', '{"state": "done"}'
 FROM batch

@@ -20,7 +20,7 @@ const (
 
 var (
 	// bulkActions have no effect that a customer could see.
-	bulkActions = []string{"replay", "check_status", "release_lease", "recheck"}
+	bulkActions = []string{"retry", "check_status", "release_lease", "recheck"}
 	// rareActions change an order's outcome or contact its customer.
 	rareActions      = []string{"abandon", "refund", "resend_receipt"}
 	operationActions = slices.Concat(bulkActions, rareActions, []string{"redeliver"})

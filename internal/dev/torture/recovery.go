@@ -114,7 +114,7 @@ func (r *run) retryStuckEmails(ctx context.Context) error {
 	filter := onceadmin.Filter{State: once.Stuck, Reason: receipts.ReasonPossiblyDelivered}
 	stuck, err := onceadmin.NewQueries(r.pool).List(ctx, filter)
 	for _, op := range stuck {
-		if err := onceadmin.NewCommands(r.pool).Requeue(ctx, op); err != nil {
+		if err := onceadmin.NewCommands(r.pool).Retry(ctx, op); err != nil {
 			return err
 		}
 		r.history.faults.add(manualEmail, 1)

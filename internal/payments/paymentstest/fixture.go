@@ -219,10 +219,10 @@ func (f *Fixture) Succeed(key once.Key) once.Operation {
 	return op
 }
 
-// Requeue retries a stuck operation as an operator would, and runs it.
-func (f *Fixture) Requeue(key once.Key) once.Operation {
+// Retry retries a stuck operation as an operator would, and runs it.
+func (f *Fixture) Retry(key once.Key) once.Operation {
 	f.T.Helper()
-	require.NoError(f.T, onceadmin.NewCommands(f.Pool).Requeue(f.T.Context(), f.Op(key)))
+	require.NoError(f.T, onceadmin.NewCommands(f.Pool).Retry(f.T.Context(), f.Op(key)))
 	return f.Run(key)
 }
 

@@ -42,7 +42,7 @@ func TestActionForms_DeduplicateDoubleClicks(t *testing.T) {
 	f.addOrphan()
 	paths := map[string]string{
 		"refund":         refundURL(f.Paid()),
-		"replay":         f.stuckEvent() + "/actions/replay",
+		"retry":          f.stuckEvent() + "/actions/retry",
 		"abandon":        f.stuckEvent() + "/actions/abandon",
 		"republish":      "/admin/outbox/1/actions/republish",
 		"return_payment": "/admin/orphans/pi_orphan/actions/return_payment",
@@ -165,7 +165,7 @@ func TestAbandonForm_ShowsThatARequestCameTooLate(t *testing.T) {
 	ada := f.newUser("ada", auth.Operator)
 	order, key := f.Place(paymentstest.Visa)
 	f.LoseResponse(key, paymentstest.ConfirmIntent)
-	require.NoError(t, onceadmin.NewCommands(f.Pool).Requeue(t.Context(), f.Op(key)))
+	require.NoError(t, onceadmin.NewCommands(f.Pool).Retry(t.Context(), f.Op(key)))
 	require.Equal(t, once.Pending, f.Op(key).State)
 	page, task := "/admin/operations/"+string(key), "1 operation could not be abandoned"
 

@@ -107,7 +107,7 @@ func stuckAdvice(reason once.Reason) string {
 	case receipts.ReasonPossiblyDelivered:
 		return "Check the mail server's log before sending another copy."
 	}
-	return "Fix the cause, then replay the operation."
+	return "Fix the cause, then retry the operation."
 }
 
 // tooLateAdvice returns the recommended action for an operation that succeeded although it was being abandoned.

@@ -149,7 +149,7 @@ func (a *Admin) auditEntryPage(c *gin.Context) error {
 
 func nextStepText(e audit.Entry) string {
 	switch name := actions.Name(e.Action); {
-	case name == actions.Replay && e.Before["state"] == string(once.Done):
+	case name == actions.Retry && e.Before["state"] == string(once.Done):
 		return "The stored result was returned. Nothing was sent."
 	case name == actions.EraseCustomer:
 		return "The customer's name, email and address were removed."

@@ -31,9 +31,9 @@ const (
 )
 
 var bulkChoices = []views.BulkChoice{
-	bulkChoice(actions.Replay, "Requeues each operation with its own key. Finished ones return their stored result."),
+	bulkChoice(actions.Retry, "Runs each operation again with its own key. Finished ones replay their stored result."),
 	bulkChoice(actions.CheckStatus, "Fetches each outcome from Stripe, and continues the operation if that is safe."),
-	bulkChoice(actions.ReleaseLease, "Requeues operations whose lease has expired."),
+	bulkChoice(actions.ReleaseLease, "Retries operations whose lease has expired."),
 	bulkChoice(actions.Recheck, "Matches Stripe events to their payments again."),
 	bulkChoice(actions.ResendReceipt, "Emails another copy of each receipt."),
 }

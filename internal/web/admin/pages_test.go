@@ -153,7 +153,7 @@ func TestFeed_NotifiesAffectedPages(t *testing.T) {
 		VALUES ('refund', 'usr_1', 'Ada', 'operator', 'damaged', 'order', '1', '{}', '{}')`)
 	expect("list", `
 		INSERT INTO bulk_actions (id, action, selection, created_by, created_name)
-		VALUES ('blk_' || repeat('a', 26), 'replay', 'all', 'usr_1', 'Ada')`)
+		VALUES ('blk_' || repeat('a', 26), 'retry', 'all', 'usr_1', 'Ada')`)
 	expect("list charge form", `UPDATE bulk_actions SET state = 'awaiting_approval', reason = 'x', started_at = now()`)
 
 	// An event that commits late has a lower ID than the latest one.

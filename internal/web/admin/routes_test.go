@@ -55,14 +55,14 @@ func TestRoutes_EnforceRoles(t *testing.T) {
 func TestRoutes_RejectCrossOriginForms(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
-	ada, path := f.newUser("ada", auth.Admin), f.stuckEvent()+"/actions/replay"
+	ada, path := f.newUser("ada", auth.Admin), f.stuckEvent()+"/actions/retry"
 	for _, header := range [][]string{
 		{"Sec-Fetch-Site", "cross-site"}, {"Sec-Fetch-Site", "same-site"}, {"Origin", "https://evil.example"},
 	} {
 		ada.post(path, newForm(), header...).want(403)
 		ada.post("/admin/sign-in", newForm("email", ada.user.Email, "password", password), header...).want(403)
 	}
-	require.Zero(t, f.audited("replay"))
+	require.Zero(t, f.audited("retry"))
 }
 
 func TestRoutes_PagesHaveJSONAndLiveUpdates(t *testing.T) {
@@ -90,7 +90,7 @@ func TestRoutes_EveryFormIsReachable(t *testing.T) {
 	f.addOrphan()
 	require.NoError(t, alerts.Raise(t.Context(), f.Pool, alerts.Alert{Code: "test"}))
 	root.post(refundURL(f.Paid()), newForm("amount", "15")).want(303)
-	root.post("/admin/bulk", newForm("bulk_id", actions.NewBulkID(), "action", "replay")).want(303)
+	root.post("/admin/bulk", newForm("bulk_id", actions.NewBulkID(), "action", "retry")).want(303)
 	root.post("/admin/api-keys", newForm("merchant", "acme", "read_only", "yes", "password", password)).want(200)
 	f.Exec(`UPDATE outbox_messages SET dispatched_at = now()`)
 
@@ -138,7 +138,7 @@ func TestLists_PaginateAndExport(t *testing.T) {
 		INSERT INTO api_keys (key_hash, merchant) SELECT id, 'acme' FROM ids;
 		INSERT INTO bulk_actions (id, action, selection, created_by, created_name, state, reason,
 			started_by, started_name, started_at)
-		SELECT 'blk_' || id, 'replay', '', '', '', 'awaiting_approval', 'x', '', '', now() FROM ids`)
+		SELECT 'blk_' || id, 'retry', '', '', '', 'awaiting_approval', 'x', '', '', now() FROM ids`)
 
 	for _, path := range []string{"/admin/users", "/admin/api-keys", "/admin/bulk", "/admin/approvals"} {
 		first := ada.json(path + "?limit=50")

@@ -59,7 +59,7 @@ func startDashboard(t *testing.T) *dashboardServer {
 			return
 		}
 		v := admin.BulkView{Shell: admin.Shell{SignedIn: true, EventsURL: "/events"},
-			ID: "blk_1", State: d.state.Load().(string), Action: "Replay", Items: 1, Pending: 1, CanAct: true}
+			ID: "blk_1", State: d.state.Load().(string), Action: "Retry", Items: 1, Pending: 1, CanAct: true}
 		// Simulate a validation error.
 		if r.URL.Query().Has("invalid") && r.Header.Get("X-Background") == "" {
 			v.ReasonInput, v.Errors = "x", []ui.FieldError{{Field: "reason", Message: "Too short."}}
