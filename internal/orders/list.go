@@ -13,6 +13,9 @@ import (
 	"shop/internal/platform/postgres"
 )
 
+// Condition is SQL about a row of orders. It lets another package filter by its own tables. It must not contain input.
+type Condition string
+
 // Filter selects orders. Empty fields match every order.
 type Filter struct {
 	IDs       []int64
@@ -20,9 +23,9 @@ type Filter struct {
 	State     State
 	Email     string // case-insensitive
 	Text      string // an order number, a public ID or an email address
-	Unshipped bool   // authorized or paid, and not shipped, fully refunded or lost in a dispute
-	After     int64  // number of the last order on the previous page
-	Limit     int    // required by List
+	Condition Condition
+	After     int64 // number of the last order on the previous page
+	Limit     int   // required by List
 }
 
 func (f Filter) where() (string, pgx.NamedArgs) {
@@ -42,10 +45,8 @@ func (f Filter) where() (string, pgx.NamedArgs) {
 	if f.Email != "" {
 		where += " AND lower(email) = lower(@email)"
 	}
-	if f.Unshipped {
-		where += ` AND shipped_at IS NULL AND state IN ('authorized', 'paid')
-			AND (state = 'authorized' OR NOT ` + fullyRefunded("<> 'failed'") + `)
-			AND NOT EXISTS (SELECT FROM disputes d WHERE d.order_id = orders.id AND d.state = 'lost')`
+	if f.Condition != "" {
+		where += " AND (" + string(f.Condition) + ")"
 	}
 	if f.After > 0 {
 		where += " AND id < @after"

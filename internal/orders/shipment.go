@@ -58,20 +58,14 @@ func MarkShipmentRequested(ctx context.Context, tx pgx.Tx, orderID int64, t Trac
 		return err
 	}
 
-	var erased, short bool
-	err := tx.QueryRow(ctx, `
-		SELECT email = '', `+hasLine("short")+`
-		FROM orders
-		WHERE id = $1`, orderID).Scan(&erased, &short)
-	switch {
-	case err != nil:
+	var erased bool
+	if err := tx.QueryRow(ctx, `SELECT email = '' FROM orders WHERE id = $1`, orderID).Scan(&erased); err != nil {
 		return fmt.Errorf("checking that order %d can ship: %w", orderID, err)
-	case erased:
-		return apperr.New(apperr.Conflict, "The order cannot ship because the customer's name and address were erased.")
-	case short:
-		return reserve(ctx, tx, orderID)
 	}
-	return nil
+	if erased {
+		return apperr.New(apperr.Conflict, "The order cannot ship because the customer's name and address were erased.")
+	}
+	return reserveShortLines(ctx, tx, orderID)
 }
 
 // MarkShipmentFailed records that an order could not ship. It fails if the order has shipped.
@@ -87,11 +81,7 @@ func MarkShipped(ctx context.Context, tx pgx.Tx, orderID int64) error {
 	if err != nil {
 		return err
 	}
-	short, err := matches(ctx, tx, orderID, hasLine("short"))
-	if short {
-		err = reserve(ctx, tx, orderID)
-	}
-	if err != nil {
+	if err := reserveShortLines(ctx, tx, orderID); err != nil {
 		return err
 	}
 	return change.publish(ctx, tx, TopicShipped)

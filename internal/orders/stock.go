@@ -82,7 +82,7 @@ func moveStock(ctx context.Context, tx pgx.Tx, orderID int64, from, to State) er
 	case from.needsStock() == to.needsStock():
 		return nil
 	case from.needsStock():
-		return release(ctx, tx, orderID)
+		return ReleaseStock(ctx, tx, orderID)
 	}
 	return reserve(ctx, tx, orderID)
 }
@@ -137,9 +137,9 @@ func reserve(ctx context.Context, tx pgx.Tx, orderID int64) error {
 	return short.CheckStock(quantity)
 }
 
-// release returns the reserved units of an order that the caller has locked. Releasing again changes nothing.
+// ReleaseStock returns the reserved units of an order that the caller has locked. Releasing again changes nothing.
 // Units that were recounted, or whose product is no longer tracked, are subtracted from products.supplied instead.
-func release(ctx context.Context, tx pgx.Tx, orderID int64) error {
+func ReleaseStock(ctx context.Context, tx pgx.Tx, orderID int64) error {
 	if err := lockProducts(ctx, tx, orderID); err != nil {
 		return err
 	}
@@ -186,55 +186,29 @@ func lockProducts(ctx context.Context, tx pgx.Tx, orderID int64) error {
 	return nil
 }
 
-// fullyRefunded returns a condition on a paid row of orders: refunds whose state passes the given test cover all its
-// payments other than tips. Shipping counts every refund that has not failed. Stock counts only those that succeeded.
-func fullyRefunded(stateTest string) string {
-	return `NOT EXISTS (
-		SELECT
-		FROM payments p
-		WHERE p.order_id = orders.id AND p.purpose <> 'tip' AND p.amount > (
-			SELECT coalesce(sum(r.amount), 0)
-			FROM refunds r
-			WHERE r.order_id = p.order_id AND r.payment_id = p.id AND r.state ` + stateTest + `
-		)
-	)`
-}
-
-// FullyRefunded reports whether a paid order is fully refunded, or will be once its pending refunds succeed.
-func FullyRefunded(ctx context.Context, tx pgx.Tx, orderID int64) (bool, error) {
-	return matches(ctx, tx, orderID, fullyRefunded("<> 'failed'"))
-}
-
-// SyncStock makes a paid order that has not shipped hold its stock unless it is fully refunded. Call it after each
-// change to its payments or refunds. If the stock is gone, it raises an alert, and the order cannot ship until there
-// is more.
-func SyncStock(ctx context.Context, tx pgx.Tx, orderID int64) error {
-	order, err := Lock(ctx, tx, orderID)
-	if err != nil || order.State != Paid || order.Shipment.State == Shipped {
-		return err
-	}
-	refunded, err := matches(ctx, tx, orderID, fullyRefunded("= 'succeeded'"))
-	if err != nil {
-		return err
-	}
-	if refunded {
-		return release(ctx, tx, orderID)
-	}
-	if released, err := matches(ctx, tx, orderID, hasLine("released")); err != nil || !released {
+// RestoreStock reserves the released stock of a paid order that the caller has locked. If the stock is gone, it raises
+// an alert, and the order cannot ship until there is more.
+func RestoreStock(ctx context.Context, tx pgx.Tx, orderID int64) error {
+	if released, err := hasAllocation(ctx, tx, orderID, "released"); err != nil || !released {
 		return err
 	}
 	return acceptShortage(ctx, tx, orderID, reserve(ctx, tx, orderID))
 }
 
-// hasLine returns a condition on a row of orders: it has a line with the given allocation.
-func hasLine(allocation string) string {
-	return `EXISTS (SELECT FROM order_lines WHERE order_id = orders.id AND allocation = '` + allocation + `')`
+// hasAllocation reports whether one of an order's lines has the given allocation.
+func hasAllocation(ctx context.Context, tx pgx.Tx, orderID int64, allocation string) (found bool, err error) {
+	err = tx.QueryRow(ctx, `SELECT EXISTS (SELECT FROM order_lines WHERE order_id = $1 AND allocation = $2)`,
+		orderID, allocation).Scan(&found)
+	if err != nil {
+		return false, fmt.Errorf("checking the stock of order %d: %w", orderID, err)
+	}
+	return found, nil
 }
 
-// matches reports whether an order meets a SQL condition.
-func matches(ctx context.Context, tx pgx.Tx, orderID int64, condition string) (ok bool, err error) {
-	if err := tx.QueryRow(ctx, `SELECT `+condition+` FROM orders WHERE id = $1`, orderID).Scan(&ok); err != nil {
-		return false, fmt.Errorf("checking order %d: %w", orderID, err)
+// reserveShortLines reserves the stock that an order lacked when it was paid, if any.
+func reserveShortLines(ctx context.Context, tx pgx.Tx, orderID int64) error {
+	if short, err := hasAllocation(ctx, tx, orderID, "short"); err != nil || !short {
+		return err
 	}
-	return ok, nil
+	return reserve(ctx, tx, orderID)
 }

@@ -293,7 +293,7 @@ func (s *Service) recordAdditionalCharge(ctx context.Context, tx pgx.Tx, key onc
 		if err := s.orders.AddCaptured(ctx, tx, p.OrderID, p.Amount); err != nil {
 			return err
 		}
-		if err := orders.SyncStock(ctx, tx, p.OrderID); err != nil {
+		if err := syncStock(ctx, tx, p.OrderID); err != nil {
 			return err
 		}
 	}

@@ -61,7 +61,7 @@ func TestDispute_BlocksShipmentUntilWon(t *testing.T) {
 		require.Equal(t, once.Stuck, f.Retry(queued).State, "a retry, alone or in bulk, must not ship it")
 	}
 	require.Zero(t, f.Messages(orders.TopicShipped))
-	unshipped, err := f.Orders.List(t.Context(), orders.Filter{Unshipped: true, Limit: 1})
+	unshipped, err := f.Orders.List(t.Context(), orders.Filter{Condition: payments.Unshipped, Limit: 1})
 	require.NoError(t, err)
 	require.Empty(t, unshipped)
 

@@ -10,7 +10,6 @@ import (
 
 	"once"
 	"once/onceadmin"
-	"shop/internal/orders"
 	"shop/internal/outbox"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/apperr"
@@ -235,7 +234,7 @@ func finalizeRefund(ctx context.Context, tx pgx.Tx, key once.Key, orderID int64,
 // recordRefunded applies a successful refund to the order's stock, and publishes it with the order's current totals.
 // The caller has locked the order's payments.
 func recordRefunded(ctx context.Context, tx pgx.Tx, p RefundParams) error {
-	if err := orders.SyncStock(ctx, tx, p.OrderID); err != nil {
+	if err := syncStock(ctx, tx, p.OrderID); err != nil {
 		return err
 	}
 	event := Refunded{RefundParams: p}

@@ -107,7 +107,7 @@ func TestShipment_RefusesUnpaidOrders(t *testing.T) {
 
 	f.Succeed(f.RequestShipment(f.Paid()))
 	paid := f.Paid()
-	unshipped, err := f.Orders.List(t.Context(), orders.Filter{Unshipped: true, Limit: 10})
+	unshipped, err := f.Orders.List(t.Context(), orders.Filter{Condition: payments.Unshipped, Limit: 10})
 	require.NoError(t, err)
 	require.Equal(t, []orders.Order{paid, voiding}, unshipped)
 }

@@ -12,7 +12,6 @@ import (
 	"once"
 	"once/onceadmin"
 	"once/oncestripe"
-	"shop/internal/orders"
 	"shop/internal/outbox"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/money"
@@ -174,7 +173,7 @@ func (s *Service) reverseRefund(ctx context.Context, tx pgx.Tx, payment Payment,
 		return fmt.Errorf("reversing refund %s: %w", refund.PublicID, err)
 	}
 
-	if err := orders.SyncStock(ctx, tx, refund.OrderID); err != nil {
+	if err := syncStock(ctx, tx, refund.OrderID); err != nil {
 		return err
 	}
 

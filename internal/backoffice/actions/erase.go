@@ -154,7 +154,7 @@ func lockCustomer(ctx context.Context, tx pgx.Tx, email string) (c customer, err
 		}
 	}
 	c.unshipped, err = orders.Numbers(ctx, tx, orders.Filter{
-		IDs: c.ids, State: orders.Paid, Unshipped: true, Limit: len(found),
+		IDs: c.ids, State: orders.Paid, Condition: payments.Unshipped, Limit: len(found),
 	})
 	return c, err
 }

@@ -28,7 +28,9 @@ func (a *Admin) readOrders(ctx context.Context, q query) (r listResult, err erro
 	state := stateField(q, "placed", "authorized", "paid", "payment_failed", "expired", "canceled", "needs_review")
 	f := orders.Filter{State: orders.State(state.Value), Text: search.Value, After: q.afterID(), Limit: q.limit + 1}
 	shipment := selectField(q, "shipment", "Shipment", "All orders", optionsOf("unshipped"))
-	f.Unshipped = shipment.Value != ""
+	if shipment.Value != "" {
+		f.Condition = payments.Unshipped
+	}
 	if strings.HasPrefix(f.Text, "req_") {
 		number, err := a.requestOrder(ctx, f.Text)
 		if err != nil {
