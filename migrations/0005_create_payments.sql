@@ -48,7 +48,6 @@ CREATE TABLE additional_charges (
     currency        text NOT NULL CHECK (currency ~ '^[a-z]{3}$'),
     state           text NOT NULL CHECK (state IN ('requested', 'succeeded', 'failed')),
     requested_by    text NOT NULL,
-    failure_message text,
     created_at      timestamptz NOT NULL DEFAULT clock_timestamp(),
     finalized_at    timestamptz,
     CONSTRAINT open_is_not_finalized CHECK ((state = 'requested') = (finalized_at IS NULL)),
@@ -109,7 +108,7 @@ CREATE TABLE disputes (
     currency        text NOT NULL CHECK (currency ~ '^[a-z]{3}$'),
     reason          text NOT NULL,
     state           text NOT NULL CHECK (state <> ''),
-    past_states     text[] NOT NULL DEFAULT '{}', -- tells apart the events of a state that recurs
+    past_states     text[] NOT NULL DEFAULT '{}', -- a state can recur, and each time is a new merchant event
     evidence_due_at timestamptz,
     opened_at       timestamptz NOT NULL,
     seen_at         timestamptz NOT NULL DEFAULT clock_timestamp(),

@@ -302,21 +302,23 @@ func (s *Service) recordAdditionalCharge(ctx context.Context, tx pgx.Tx, key onc
 
 // finalizeAdditionalCharge ends the request and publishes its result. cause is the handler's error.
 func finalizeAdditionalCharge(ctx context.Context, tx pgx.Tx, key once.Key, cause error) error {
+	state, topic := StateSucceeded, TopicCharged
+	if cause != nil {
+		state, topic = StateFailed, TopicChargeFailed
+	}
 	rows, _ := tx.Query(ctx, `
 		UPDATE additional_charges c
-		SET `+setFinalized+`
+		SET state = @state, finalized_at = clock_timestamp()
 		FROM orders o
 		WHERE c.op_key = @key AND c.state = 'requested' AND o.id = c.order_id
 		RETURNING c.public_id, o.id, o.public_id, c.purpose, c.sequence, c.amount, c.currency, c.finalized_at`,
-		pgx.NamedArgs{"key": key, "failure": failureMessage(cause)})
+		pgx.NamedArgs{"key": key, "state": state})
 	event, err := pgx.CollectExactlyOneRow(rows, pgx.RowToStructByPos[AdditionalChargeEvent])
 	if err != nil {
 		return fmt.Errorf("finalizing additional charge %s: %w", key, err)
 	}
-
-	topic := TopicCharged
 	if cause != nil {
-		topic, event.ChargedAt = TopicChargeFailed, time.Time{}
+		event.ChargedAt = time.Time{}
 	}
 	return publish(ctx, tx, topic, event.OrderID, event)
 }

@@ -21,7 +21,7 @@ import (
 	"shop/internal/platform/postgres"
 )
 
-// States of a refund, capture or void.
+// States of a refund, capture, void or additional charge.
 const (
 	StateRequested = "requested" // the amount is reserved
 	StateSucceeded = "succeeded"
@@ -45,7 +45,7 @@ func publish(ctx context.Context, tx pgx.Tx, topic outbox.Topic, orderID int64, 
 	return outbox.Append(ctx, tx, topic, orders.SubjectType, fmt.Sprint(orderID), payload)
 }
 
-// setFinalized ends a request in additional_charges, captures or refunds. @failure comes from failureMessage.
+// setFinalized ends a request in captures or refunds. @failure comes from failureMessage.
 const setFinalized = `
 	state = CASE WHEN @failure::text IS NULL THEN 'succeeded' ELSE 'failed' END,
 	failure_message = @failure,
