@@ -86,13 +86,10 @@ func (s *Store) GetCart(ctx context.Context, id string) (Cart, error) {
 
 // AddToCart adds a product to a cart and returns the cart's ID. It creates the cart if necessary, with a random ID if
 // id is empty. It returns an apperr.Invalid error if the cart would exceed MaxQuantity or mix currencies.
-func (s *Store) AddToCart(ctx context.Context, id, sku string, quantity int) (string, error) {
-	return s.AddToCartOnce(ctx, id, "", sku, quantity)
-}
-
-// AddToCartOnce is like AddToCart, but does nothing if the cart has seen the same non-empty token before.
-// Tokens are deleted with their cart, so that browsing leaves no permanent records.
-func (s *Store) AddToCartOnce(ctx context.Context, id, token, sku string, quantity int) (string, error) {
+//
+// It does nothing if the cart has seen the same non-empty token before. Tokens are deleted with their cart, so that
+// browsing leaves no permanent records.
+func (s *Store) AddToCart(ctx context.Context, id, token, sku string, quantity int) (string, error) {
 	if err := CheckQuantity(quantity); err != nil {
 		return id, err
 	}

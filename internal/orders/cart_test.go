@@ -12,11 +12,11 @@ import (
 	"shop/internal/platform/apperr"
 )
 
-func TestAddToCartOnce_IgnoresDuplicates(t *testing.T) {
+func TestAddToCart_IgnoresDuplicates(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
 	add := func(token string, quantity int) error {
-		_, err := f.AddToCartOnce(t.Context(), "cart", token, "enamel-mug", quantity)
+		_, err := f.AddToCart(t.Context(), "cart", token, "enamel-mug", quantity)
 		return err
 	}
 
@@ -70,6 +70,6 @@ func TestCart_MixedCurrenciesCannotBeOrdered(t *testing.T) {
 
 	require.NoError(t, f.SetCartQuantities(t.Context(), cart.ID, map[string]int{"enamel-mug": 0}))
 	require.Equal(t, "€64.00", f.cart(cart.ID).Total.Format())
-	_, err := f.AddToCart(t.Context(), cart.ID, "moka-pot", 1)
+	_, err := f.AddToCart(t.Context(), cart.ID, "", "moka-pot", 1)
 	require.ErrorContains(t, err, "sold in USD, but your cart is in EUR")
 }

@@ -166,7 +166,7 @@ func TestPlace_RejectsInactiveProduct(t *testing.T) {
 	request := orders.Request{PublicID: checkout.PublicID, Buyer: ada, Lines: lines}
 	err = f.inTx(func(tx pgx.Tx) error { _, err := f.Place(ctx, tx, request); return err })
 	require.Equal(t, apperr.Invalid, apperr.KindOf(err))
-	_, err = f.AddToCart(ctx, "", "enamel-mug", 1)
+	_, err = f.AddToCart(ctx, "", "", "enamel-mug", 1)
 	require.Equal(t, apperr.NotFound, apperr.KindOf(err))
 	products, err := f.Products(ctx)
 	require.NoError(t, err)

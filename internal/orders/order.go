@@ -69,12 +69,7 @@ func (s *Store) Order(ctx context.Context, publicID string) (Order, error) {
 
 // MerchantOrder is like Order, but reports another merchant's order as not found.
 func (s *Store) MerchantOrder(ctx context.Context, merchant, publicID string) (Order, error) {
-	return GetForMerchant(ctx, s.pool, merchant, publicID)
-}
-
-// GetForMerchant is Store.MerchantOrder for use in a transaction.
-func GetForMerchant(ctx context.Context, db postgres.DB, merchant, publicID string) (Order, error) {
-	return getWithLines(ctx, db, "public_id = $1 AND merchant = $2", publicID, merchant)
+	return getWithLines(ctx, s.pool, "public_id = $1 AND merchant = $2", publicID, merchant)
 }
 
 // OrderByCheckoutToken returns the order that a checkout form placed.

@@ -49,7 +49,7 @@ func (f *fixture) inTx(fn func(pgx.Tx) error) error { return postgres.InTx(f.t.C
 
 func (f *fixture) add(cartID, sku string, quantity int) string {
 	f.t.Helper()
-	cartID, err := f.AddToCart(f.t.Context(), cartID, sku, quantity)
+	cartID, err := f.AddToCart(f.t.Context(), cartID, "", sku, quantity)
 	require.NoError(f.t, err)
 	return cartID
 }

@@ -20,6 +20,7 @@ import (
 
 const (
 	batchSize = 500
+	txTimeout = 30 * time.Second // bounds one transaction, even on a dead connection
 	// cooldown is the pause after a partial batch. Under load, messages also accumulate while a batch commits.
 	cooldown = 2 * time.Millisecond
 )
@@ -37,7 +38,6 @@ var ErrUnavailable = errors.New("destination unavailable")
 // RelayOptions configures a Relay.
 type RelayOptions struct {
 	PollInterval time.Duration // default 1 second
-	TxTimeout    time.Duration // bounds one transaction, even on a dead connection; default 30 seconds
 	// IdleTimeout is how long the transaction may be idle before PostgreSQL aborts it, which releases the messages
 	// of a frozen relay. It must exceed any time that Dispatch spends outside the database. Default 2 seconds.
 	IdleTimeout time.Duration
@@ -55,7 +55,6 @@ type Relay struct {
 // NewRelay returns a Relay that passes messages to dispatch.
 func NewRelay(pool *pgxpool.Pool, dispatch Dispatch, opts RelayOptions) *Relay {
 	opts.PollInterval = cmp.Or(opts.PollInterval, time.Second)
-	opts.TxTimeout = cmp.Or(opts.TxTimeout, 30*time.Second)
 	opts.IdleTimeout = cmp.Or(opts.IdleTimeout, 2*time.Second)
 	opts.Log = cmp.Or(opts.Log, slog.Default())
 	return &Relay{pool: pool, dispatch: dispatch, opts: opts, wake: make(chan struct{}, 1)}
@@ -105,7 +104,7 @@ func (r *Relay) waitForMessages(ctx context.Context) error {
 
 // isEmpty polls without opening a transaction. On an error it returns false, and RunOnce reports the problem.
 func (r *Relay) isEmpty(ctx context.Context) (empty bool) {
-	ctx, cancel := context.WithTimeout(ctx, r.opts.TxTimeout)
+	ctx, cancel := context.WithTimeout(ctx, txTimeout)
 	defer cancel()
 	err := r.pool.QueryRow(ctx, `
 		SELECT min(id) IS NULL
@@ -146,7 +145,7 @@ func (r *Relay) RunOnce(ctx context.Context) (int, error) {
 // dispatchPending dispatches a batch in one transaction, or only the message onlyID if that is not 0.
 // It returns the messages that it locked, even on error.
 func (r *Relay) dispatchPending(ctx context.Context, onlyID int64) (messages []Message, err error) {
-	ctx, cancel := context.WithTimeout(ctx, r.opts.TxTimeout)
+	ctx, cancel := context.WithTimeout(ctx, txTimeout)
 	defer cancel()
 	err = postgres.InTx(ctx, r.pool, func(tx pgx.Tx) error {
 		if err := postgres.SetIdleTimeout(ctx, tx, r.opts.IdleTimeout); err != nil {

@@ -117,7 +117,7 @@ func TestCharge_IsSentAfterALongOutage(t *testing.T) {
 	f := pt.New(t)
 	order, key := f.Place(pt.Visa)
 	f.Fault("html_502", "", 0)
-	for !f.Gateway.BreakerOpen() {
+	for f.Gateway.Breaker() != stripe.BreakerOpen {
 		f.Gateway.Probe(t.Context())
 	}
 	op := f.Run(key)

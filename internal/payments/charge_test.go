@@ -175,7 +175,7 @@ func TestCharge_PollsProcessingLessOftenWithAge(t *testing.T) {
 	f := pt.New(t)
 	_, key := f.Place(pt.ThreeDSecure)
 	f.Run(key)
-	freezeReads(f, stripe.StatusProcessing)
+	freezeReads(f, "processing")
 	op := f.Run(key)
 	require.Equal(t, payments.ReasonProcessing, op.Reason)
 	require.Less(t, op.DueAt.Sub(op.UpdatedAt), time.Minute)

@@ -27,7 +27,7 @@ func TestHealthReporter_ReschedulesAfterOutage(t *testing.T) {
 	_, unsent := f.Place(paymentstest.Visa)
 
 	f.Fault("html_502", "", 0)
-	for !f.Gateway.BreakerOpen() {
+	for f.Gateway.Breaker() != stripe.BreakerOpen {
 		require.Equal(t, payments.ReasonOutcomeUnknown, f.Run(sent).Reason)
 	}
 	op := f.Run(unsent)
@@ -44,7 +44,8 @@ func TestHealthReporter_ReschedulesAfterOutage(t *testing.T) {
 
 	f.Exec(`UPDATE operations SET due_at = now() + interval '1 hour'`)
 	f.ClearFaults()
-	require.Eventually(t, func() bool { return !f.Gateway.BreakerOpen() }, time.Minute, 50*time.Millisecond)
+	require.Eventually(t, func() bool { return f.Gateway.Breaker() != stripe.BreakerOpen },
+		time.Minute, 50*time.Millisecond)
 	require.NoError(t, reporter.RunOnce(t.Context()))
 	require.Equal(t, stripe.BreakerClosed, readHealth(f).Breaker)
 	require.Equal(t, 2, f.Count(`SELECT count(DISTINCT due_at) FROM operations WHERE due_at < now() + '3 s'`))

@@ -156,13 +156,10 @@ var returns = once.NewKind[returnParams, any](ReturnKind, func(p returnParams) o
 	return once.ID{"paymentIntent": p.PaymentIntent, "returnId": p.ID}
 }).WithSubject(func(p returnParams) (string, string) { return SubjectPaymentIntent, p.PaymentIntent })
 
-// ReturnKey returns the key of the operation that RequestReturn enqueues.
-func ReturnKey(intent, id string) (once.Key, error) { return returns.Key(returnParams{intent, id}) }
-
 // RequestReturn enqueues the refund or void of an orphan. Derive id from the request, so that a retry gets the same
 // operation. It returns an apperr.Conflict if the orphan is resolved, being adopted or already being returned.
 func RequestReturn(ctx context.Context, tx pgx.Tx, ops *once.Client, intent, id string) (once.Key, error) {
-	key, err := ReturnKey(intent, id)
+	key, err := returns.Key(returnParams{intent, id})
 	if err != nil {
 		return "", err
 	}

@@ -111,7 +111,7 @@ func TestRestore_RepeatedConfirmRetrievesTheIntent(t *testing.T) {
 		f.Intercept(func(w http.ResponseWriter, r *http.Request) bool {
 			stale := r.Method == http.MethodGet && reads.Add(1) == 1
 			if stale {
-				writeIntent(w, intent, stripe.StatusRequiresConfirmation)
+				writeIntent(w, intent, "requires_confirmation")
 			}
 			return stale
 		})

@@ -1,6 +1,9 @@
 package verify
 
-import "context"
+import (
+	"context"
+	"fmt"
+)
 
 var duplicateChargesCheck = check{
 	Invariant: Invariant{NoDuplicateCharges, "No duplicate charges",
@@ -8,7 +11,12 @@ var duplicateChargesCheck = check{
 	count:   `SELECT count(*) FROM orders WHERE state = 'paid' AND placed_at >= @since`,
 	queries: []string{wrongCharges},
 	extra: func(s *snapshot, ctx context.Context, r *Result) error {
-		return s.noteCount(ctx, r, "open disputes", `SELECT count(*) FROM disputes WHERE closed_at IS NULL`)
+		var open int64
+		err := s.tx.QueryRow(ctx, `SELECT count(*) FROM disputes WHERE closed_at IS NULL`).Scan(&open)
+		if open > 0 {
+			r.addNote(fmt.Sprint("open disputes: ", open))
+		}
+		return err
 	},
 }
 

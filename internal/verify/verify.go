@@ -181,16 +181,6 @@ func (s *snapshot) run(ctx context.Context, c check) (Result, error) {
 	return r, nil
 }
 
-// noteCount adds the note "label: n" if query returns a positive number.
-func (s *snapshot) noteCount(ctx context.Context, r *Result, label, query string) error {
-	var n int64
-	err := s.tx.QueryRow(ctx, query, s.args).Scan(&n)
-	if n > 0 {
-		r.addNote(fmt.Sprintf("%s: %d", label, n))
-	}
-	return err
-}
-
 // WaitIdle waits until no message or operation is in progress, and returns the last counts that it read.
 // It does not wait for stuck operations, for 3D Secure, or for Stripe events that match no payment, such as an
 // orphan's. Reaching the timeout is not an error.

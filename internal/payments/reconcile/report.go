@@ -78,8 +78,8 @@ func (r Report) mismatchedRefunds() (ids []string) {
 	return ids
 }
 
-// Unresolved lists what needs an operator, on one line. It is empty if nothing does.
-func (r Report) Unresolved() string {
+// Err returns an error that lists what needs an operator on one line, or nil if nothing does.
+func (r Report) Err() error {
 	var parts []string
 	add := func(label string, ids ...string) {
 		if len(ids) > 0 {
@@ -95,15 +95,10 @@ func (r Report) Unresolved() string {
 	for _, d := range r.Duplicates {
 		add("duplicate", d.String())
 	}
-	return strings.Join(parts, "; ")
-}
-
-// Err returns an error if anything needs an operator.
-func (r Report) Err() error {
-	if unresolved := r.Unresolved(); unresolved != "" {
-		return errors.New("needs attention: " + unresolved)
+	if parts == nil {
+		return nil
 	}
-	return nil
+	return errors.New("needs attention: " + strings.Join(parts, "; "))
 }
 
 // Print writes a summary for a terminal.

@@ -195,7 +195,7 @@ func TestReconcile_ReportsChargeWithWrongAmount(t *testing.T) {
 	require.Zero(t, f.Count(`SELECT count(*) FROM payments`))
 
 	require.Empty(t, compareAll(f).Charges)
-	require.Regexp(t, "^charge: 1 stuck .*; amount mismatches: "+intent+"$", recheck(f).Unresolved())
+	require.Regexp(t, "^needs attention: charge: 1 stuck .*; amount mismatches: "+intent+"$", recheck(f).Err())
 }
 
 func TestReconcile_ReportsPaymentMismatchUntilCorrected(t *testing.T) {
@@ -227,7 +227,7 @@ func TestReconcile_ReportsRefundMismatchWithoutRepairingIt(t *testing.T) {
 			Amount: amount, Currency: "usd", State: state,
 			ProviderAmount: 1000, ProviderCurrency: "usd", ProviderStatus: "succeeded",
 		}}, report.RefundMismatches)
-		require.Equal(t, "refund mismatches: "+refund.ProviderRef, report.Unresolved())
+		require.EqualError(t, report.Err(), "needs attention: refund mismatches: "+refund.ProviderRef)
 		require.Empty(t, report.Refunds)
 
 		require.Len(t, f.Reviews(), 1)

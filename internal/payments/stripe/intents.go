@@ -14,14 +14,11 @@ import (
 // Statuses of PaymentIntents and refunds.
 const (
 	StatusRequiresPaymentMethod = "requires_payment_method"
-	StatusRequiresConfirmation  = "requires_confirmation"
 	StatusRequiresAction        = "requires_action"
-	StatusProcessing            = "processing"
 	StatusRequiresCapture       = "requires_capture"
 	StatusSucceeded             = "succeeded"
 	StatusCanceled              = "canceled"
-	StatusPending               = "pending" // refunds only
-	StatusFailed                = "failed"  // refunds only
+	StatusFailed                = "failed" // refunds only
 )
 
 // PaymentIntent is a subset of https://docs.stripe.com/api/payment_intents/object.

@@ -145,9 +145,6 @@ func (g *Gateway) AllowRetry() error {
 // Breaker returns the circuit breaker's state.
 func (g *Gateway) Breaker() string { return g.throttle.breaker.State().String() }
 
-// BreakerOpen reports whether the circuit breaker is rejecting all requests.
-func (g *Gateway) BreakerOpen() bool { return g.Breaker() == BreakerOpen }
-
 // HealthChanged signals one receiver when the breaker changes state.
 func (g *Gateway) HealthChanged() <-chan struct{} { return g.throttle.changed }
 

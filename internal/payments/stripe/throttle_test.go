@@ -29,7 +29,7 @@ func TestBreaker_OpensAndRecovers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := NewGateway(Config{})
 		require.Equal(t, breakerThreshold, simulate(g, 10, errOutage))
-		require.True(t, g.BreakerOpen())
+		require.Equal(t, BreakerOpen, g.Breaker())
 
 		_, call, err := g.RetrieveIntent(t.Context(), "pi_1")
 		require.Equal(t, oncestripe.ClassThrottled, oncestripe.AsError(err).Class())
@@ -39,7 +39,7 @@ func TestBreaker_OpensAndRecovers(t *testing.T) {
 		time.Sleep(breakerTimeout + 1)
 		require.Equal(t, BreakerHalfOpen, g.Breaker())
 		require.Panics(t, func() { _ = g.throttle.do(func() *oncestripe.Error { panic("probe") }) })
-		require.True(t, g.BreakerOpen(), "a panic counts as a failed probe")
+		require.Equal(t, BreakerOpen, g.Breaker(), "a panic counts as a failed probe")
 
 		time.Sleep(breakerTimeout + 1)
 		require.Equal(t, 10, simulate(g, 10, nil))

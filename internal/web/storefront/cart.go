@@ -158,7 +158,7 @@ func (s *storefront) addToCart(c *gin.Context) error {
 	}
 	sku, quantity, token := form.Get("sku"), form.Get("quantity"), tokenFormat.FindString(form.Get("add_token"))
 
-	id, err := s.Orders.AddToCartOnce(c.Request.Context(), cartCookie.get(c), token, sku, parseInt(quantity))
+	id, err := s.Orders.AddToCart(c.Request.Context(), cartCookie.get(c), token, sku, parseInt(quantity))
 	if problem := validationMessage(err); problem != "" {
 		view := views.ProductPageView{Quantity: quantity, Error: problem}
 		return s.renderProduct(c, http.StatusUnprocessableEntity, sku, view)

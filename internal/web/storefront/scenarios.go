@@ -23,7 +23,7 @@ func (s *storefront) tryScenario(c *gin.Context) error {
 	}
 
 	if len(cart.Lines) == 0 {
-		id, err := s.Orders.AddToCartOnce(c.Request.Context(), cartCookie.get(c), orders.NewToken(), "enamel-mug", 1)
+		id, err := s.Orders.AddToCart(c.Request.Context(), cartCookie.get(c), orders.NewToken(), "enamel-mug", 1)
 		if apperr.KindOf(err) == apperr.NotFound {
 			return apperr.New(apperr.NotFound, "The sample product is inactive. Add a product to your cart first.")
 		}
