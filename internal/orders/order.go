@@ -101,32 +101,29 @@ func Lock(ctx context.Context, tx pgx.Tx, id int64) (Order, error) {
 
 // Column lists for scanOrder.
 const (
-	baseColumns = `id, public_id, merchant, email, former_emails, name, currency, total, amount_captured,
-		state, coalesce(state_reason, ''), placed_at, paid_at, shipping_address,
-		coalesce(shipment_state, ''), coalesce(tracking, '{}'), shipped_at`
-	columnsWithoutLines = baseColumns + `, NULL::json`
-	columnsWithLines    = baseColumns + `,
+	columnsWithoutLines = `id, public_id, merchant, email, former_emails, name, shipping_address AS address,
+		(total, currency) AS total, (amount_captured, currency) AS amount_captured,
+		state, coalesce(state_reason, '') AS reason, placed_at, paid_at,
+		(coalesce(shipment_state, ''), coalesce(tracking, '{}'), shipped_at) AS shipment`
+	columnsWithLines = columnsWithoutLines + `,
 		(SELECT json_agg(l ORDER BY line) FROM (
 			SELECT *, (SELECT image FROM products WHERE sku = order_lines.sku)
 			FROM order_lines
 			WHERE order_id = orders.id
-		) l)`
+		) l) AS stored_lines`
 )
 
-func scanOrder(row pgx.CollectableRow) (o Order, err error) {
-	var lines []struct {
-		SKU       string `json:"sku"`
-		Name      string `json:"name"`
-		Image     string `json:"image"`
-		UnitPrice int64  `json:"unit_price"`
-		Quantity  int    `json:"quantity"`
-	}
-	err = row.Scan(&o.ID, &o.PublicID, &o.Merchant, &o.Email, &o.FormerEmails, &o.Name, &o.Total.Currency,
-		&o.Total.Amount, &o.AmountCaptured.Amount, &o.State, &o.Reason, &o.PlacedAt, &o.PaidAt, &o.Address,
-		&o.Shipment.State, &o.Shipment.Tracking, &o.Shipment.ShippedAt, &lines)
-
-	o.AmountCaptured.Currency = o.Total.Currency
-	for _, l := range lines {
+func scanOrder(row pgx.CollectableRow) (Order, error) {
+	stored, err := pgx.RowToStructByNameLax[struct {
+		Order
+		StoredLines []struct {
+			SKU, Name, Image string
+			UnitPrice        int64 `json:"unit_price"`
+			Quantity         int
+		}
+	}](row)
+	o := stored.Order
+	for _, l := range stored.StoredLines {
 		o.Lines = append(o.Lines, Line{
 			SKU: l.SKU, Name: l.Name, Image: l.Image, Quantity: l.Quantity,
 			UnitPrice: money.Money{Amount: l.UnitPrice, Currency: o.Total.Currency},

@@ -258,16 +258,11 @@ func queryCapture(ctx context.Context, db postgres.DB, where string, arg any) (C
 }
 
 func queryCaptures(ctx context.Context, db postgres.DB, where string, arg any) ([]Capture, error) {
-	rows, _ := db.Query(ctx, `
-		SELECT c.public_id, c.order_id, p.public_id, coalesce(c.op_key, ''), c.action = 'void', c.amount, c.currency,
-			c.state, c.reason, c.requested_by, coalesce(c.failure_message, ''), c.created_at, c.finalized_at
+	return collectRows(ctx, db, "reading captures", pgx.RowToStructByName[Capture], `
+		SELECT c.public_id AS id, c.order_id, p.public_id AS payment, coalesce(c.op_key, '') AS op_key,
+			c.action = 'void' AS void, (c.amount, c.currency) AS amount, c.state, c.reason, c.requested_by,
+			coalesce(c.failure_message, '') AS failure_message, c.created_at, c.finalized_at
 		FROM captures c
 		JOIN payments p ON p.id = c.payment_id
 		WHERE `+where, arg)
-	return scanAll(rows, func(c *Capture) []any {
-		return []any{
-			&c.ID, &c.OrderID, &c.Payment, &c.OpKey, &c.Void, &c.Amount.Amount, &c.Amount.Currency,
-			&c.State, &c.Reason, &c.RequestedBy, &c.FailureMessage, &c.CreatedAt, &c.FinalizedAt,
-		}
-	})
 }

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/jackc/pgx/v5"
+
 	"once"
 	"once/onceadmin"
 	"shop/internal/orders"
@@ -111,15 +113,10 @@ func (c *Charge) applyPayment(p Payment) {
 }
 
 func queryAdditionalCharges(ctx context.Context, db postgres.DB, where string, arg any) ([]Charge, error) {
-	rows, _ := db.Query(ctx, `
-		SELECT public_id, order_id, purpose, sequence, op_key, amount, currency, requested_by
+	return collectRows(ctx, db, "reading additional charges", pgx.RowToStructByNameLax[Charge], `
+		SELECT public_id AS id, order_id, purpose, sequence, op_key, (amount, currency) AS amount, requested_by
 		FROM additional_charges
 		WHERE `+where, arg)
-	return scanAll(rows, func(c *Charge) []any {
-		return []any{
-			&c.ID, &c.OrderID, &c.Purpose, &c.Sequence, &c.OpKey, &c.Amount.Amount, &c.Amount.Currency, &c.RequestedBy,
-		}
-	})
 }
 
 // FindCharge returns the charge with a public ID, or a NotFound error.

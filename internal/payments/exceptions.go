@@ -134,15 +134,3 @@ func resolveReview(ctx context.Context, db postgres.DB, ref string) error {
 	}
 	return nil
 }
-
-// collectRows scans every row of a query. action describes the query in errors.
-func collectRows[T any](
-	ctx context.Context, db postgres.DB, action string, scan pgx.RowToFunc[T], sql string, args ...any,
-) ([]T, error) {
-	rows, _ := db.Query(ctx, sql, args...)
-	all, err := pgx.CollectRows(rows, scan)
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", action, err)
-	}
-	return all, nil
-}

@@ -59,12 +59,9 @@ func LockOrphan(ctx context.Context, tx pgx.Tx, intent string) (money.Money, err
 }
 
 func getOrphan(ctx context.Context, db postgres.DB, intent, locking string) (OrphanPayment, error) {
-	found, err := collectRows(ctx, db, "reading orphan "+intent, pgx.RowToStructByPos[OrphanPayment],
-		selectOpenOrphans+`AND provider_ref = $1 `+locking, intent)
-	if len(found) == 0 {
-		return OrphanPayment{}, err
-	}
-	return found[0], nil
+	orphan, _, err := firstRow(collectRows(ctx, db, "reading orphan "+intent, pgx.RowToStructByPos[OrphanPayment],
+		selectOpenOrphans+`AND provider_ref = $1 `+locking, intent))
+	return orphan, err
 }
 
 // LostOrder is what was paid for an order that no longer exists.

@@ -98,9 +98,10 @@ func PaymentByIntent(ctx context.Context, db postgres.DB, intentID string) (p Pa
 }
 
 const selectPayments = `
-	SELECT p.id, p.public_id, p.order_id, (SELECT public_id FROM orders WHERE id = p.order_id),
+	SELECT p.id, p.public_id, p.order_id, (SELECT public_id FROM orders WHERE id = p.order_id) AS order_public_id,
 		p.op_key, p.provider_ref, p.purpose, p.state, p.created_at, p.finalized_at,
-		p.authorized, p.currency, p.amount, p.currency, r.refunded, p.currency, r.pending, p.currency
+		(p.authorized, p.currency) AS authorized, (p.amount, p.currency) AS amount,
+		(r.refunded::bigint, p.currency) AS refunded, (r.pending::bigint, p.currency) AS refund_pending
 	FROM payments p
 	CROSS JOIN LATERAL (
 		SELECT coalesce(sum(amount), 0) AS refunded,
@@ -111,15 +112,7 @@ const selectPayments = `
 	WHERE `
 
 func queryPayments(ctx context.Context, db postgres.DB, where string, args ...any) ([]Payment, error) {
-	rows, _ := db.Query(ctx, selectPayments+where, args...)
-	return scanAll(rows, func(p *Payment) []any {
-		return []any{
-			&p.ID, &p.PublicID, &p.OrderID, &p.OrderPublicID,
-			&p.OpKey, &p.ProviderRef, &p.Purpose, &p.State, &p.CreatedAt, &p.FinalizedAt,
-			&p.Authorized.Amount, &p.Authorized.Currency, &p.Amount.Amount, &p.Amount.Currency,
-			&p.Refunded.Amount, &p.Refunded.Currency, &p.RefundPending.Amount, &p.RefundPending.Currency,
-		}
-	})
+	return collectRows(ctx, db, "reading payments", pgx.RowToStructByName[Payment], selectPayments+where, args...)
 }
 
 func insertPayment(ctx context.Context, tx pgx.Tx, key once.Key, p ChargeParams, intentID string) error {
@@ -218,14 +211,14 @@ func noPaymentError(ctx context.Context, db postgres.DB, orderID int64, publicID
 	return apperr.New(apperr.NotFound, "The order has no payment %s.", publicID)
 }
 
-// scanAll scans each row into the fields of a new T.
-func scanAll[T any](rows pgx.Rows, fields func(*T) []any) ([]T, error) {
-	all, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (v T, err error) {
-		err = row.Scan(fields(&v)...)
-		return v, err
-	})
+// collectRows scans every row of a query. action describes the query in errors.
+func collectRows[T any](
+	ctx context.Context, db postgres.DB, action string, scan pgx.RowToFunc[T], sql string, args ...any,
+) ([]T, error) {
+	rows, _ := db.Query(ctx, sql, args...)
+	all, err := pgx.CollectRows(rows, scan)
 	if err != nil {
-		return nil, fmt.Errorf("reading %T: %w", all, err)
+		return nil, fmt.Errorf("%s: %w", action, err)
 	}
 	return all, nil
 }

@@ -285,24 +285,17 @@ func RefundedOrders(ctx context.Context, db postgres.DB, orderIDs []int64) (map[
 }
 
 const selectRefunds = `
-	SELECT r.id, r.public_id, r.order_id, (SELECT public_id FROM orders WHERE id = r.order_id),
-		p.id, p.public_id, p.provider_ref, coalesce(r.op_key, ''), coalesce(r.provider_ref, ''),
-		r.amount, r.currency, r.state, r.reason, r.requested_by, coalesce(r.failure_message, ''),
-		r.created_at, r.finalized_at, r.reversed_at
+	SELECT r.id, r.public_id, r.order_id, (SELECT public_id FROM orders WHERE id = r.order_id) AS order_public_id,
+		r.payment_id, p.public_id AS payment, p.provider_ref AS payment_intent,
+		coalesce(r.op_key, '') AS op_key, coalesce(r.provider_ref, '') AS provider_ref,
+		(r.amount, r.currency) AS amount, r.state, r.reason, r.requested_by,
+		coalesce(r.failure_message, '') AS failure_message, r.created_at, r.finalized_at, r.reversed_at
 	FROM refunds r
 	JOIN payments p ON p.id = r.payment_id
 	WHERE `
 
 func queryRefunds(ctx context.Context, db postgres.DB, where string, args ...any) ([]Refund, error) {
-	rows, _ := db.Query(ctx, selectRefunds+where, args...)
-	return scanAll(rows, func(r *Refund) []any {
-		return []any{
-			&r.ID, &r.PublicID, &r.OrderID, &r.OrderPublicID,
-			&r.PaymentID, &r.Payment, &r.PaymentIntent, &r.OpKey, &r.ProviderRef,
-			&r.Amount.Amount, &r.Amount.Currency, &r.State, &r.Reason, &r.RequestedBy, &r.FailureMessage,
-			&r.CreatedAt, &r.FinalizedAt, &r.ReversedAt,
-		}
-	})
+	return collectRows(ctx, db, "reading refunds", pgx.RowToStructByName[Refund], selectRefunds+where, args...)
 }
 
 func queryRefund(ctx context.Context, db postgres.DB, where string, args ...any) (Refund, bool, error) {
