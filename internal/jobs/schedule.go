@@ -71,7 +71,10 @@ func (w *Worker) runPeriodic(ctx context.Context, name string) error {
 		return err
 	}
 	_, err := w.queue.pool.Exec(ctx, `UPDATE periodic_tasks SET attempts = 0 WHERE name = $1`, name)
-	return err
+	if err != nil {
+		return fmt.Errorf("recording the success of periodic task %s: %w", name, err)
+	}
+	return nil
 }
 
 // claimPeriodic reports whether a task is due, and if so records its start. River keeps its schedule in memory, so

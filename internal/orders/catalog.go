@@ -1,7 +1,6 @@
 package orders
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -71,8 +70,11 @@ func getProduct(ctx context.Context, db postgres.DB, sku string) (Product, error
 
 func queryProduct(ctx context.Context, db postgres.DB, clauses, sku string) (Product, error) {
 	products, err := queryProducts(ctx, db, clauses, sku)
+	if err != nil {
+		return Product{}, err
+	}
 	if len(products) == 0 {
-		return Product{}, cmp.Or[error](err, apperr.New(apperr.NotFound, "There is no such product."))
+		return Product{}, apperr.New(apperr.NotFound, "There is no such product.")
 	}
 	return products[0], nil
 }

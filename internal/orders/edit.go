@@ -1,7 +1,6 @@
 package orders
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -115,7 +114,8 @@ func (p *Product) set(name, text string) (problem string) {
 			return "Use up to 64 letters, digits, periods, hyphens and underscores, starting with a letter or digit."
 		}
 	case "name":
-		if p.Name = strings.Join(strings.Fields(text), " "); text == "" || utf8.RuneCountInString(text) > 200 {
+		p.Name = strings.Join(strings.Fields(text), " ")
+		if text == "" || utf8.RuneCountInString(text) > 200 {
 			return "Use 1 to 200 characters."
 		}
 	case "tagline":
@@ -124,7 +124,8 @@ func (p *Product) set(name, text string) (problem string) {
 		p.Description = text
 	case "image":
 		u, err := url.Parse(text)
-		if p.Image = text; text != "" && (err != nil || !strings.HasPrefix(text, "https://") || u.Host == "") {
+		p.Image = text
+		if text != "" && (err != nil || !strings.HasPrefix(text, "https://") || u.Host == "") {
 			return "Use an https:// URL, or leave it empty."
 		}
 	case "price":
@@ -132,13 +133,14 @@ func (p *Product) set(name, text string) (problem string) {
 	case "unit_amount":
 		var err error
 		p.Price.Amount, err = strconv.ParseInt(text, 10, 64)
-		if cmp.Or(err, checkPrice(p.Price)) != nil || p.Price.Amount > money.MaxAmount {
+		if err != nil || checkPrice(p.Price) != nil || p.Price.Amount > money.MaxAmount {
 			return fmt.Sprintf("Use minor units, such as cents: a positive multiple of %d up to %d.",
 				money.Step(p.Price.Currency), money.MaxAmount)
 		}
 	case "stock":
 		n, err := strconv.Atoi(text)
-		if p.Stock = &n; text == "" {
+		p.Stock = &n
+		if text == "" {
 			p.Stock = nil
 		} else if err != nil || n < 0 || n > MaxStock {
 			return fmt.Sprintf("Use a whole number from 0 to %d, or leave it empty.", MaxStock)
@@ -149,7 +151,8 @@ func (p *Product) set(name, text string) (problem string) {
 			return "Use true or false."
 		}
 	case "state":
-		if p.Active = strings.EqualFold(text, "active"); !p.Active && !strings.EqualFold(text, "inactive") {
+		p.Active = strings.EqualFold(text, "active")
+		if !p.Active && !strings.EqualFold(text, "inactive") {
 			return "Use active or inactive."
 		}
 	}
@@ -170,7 +173,7 @@ func (p *Product) setPrice(text string) (problem string) {
 	}
 
 	p.Price, err = money.Parse(text, currency)
-	if cmp.Or(err, checkPrice(p.Price)) != nil || p.Price.Amount > money.MaxAmount {
+	if err != nil || checkPrice(p.Price) != nil || p.Price.Amount > money.MaxAmount {
 		return fmt.Sprintf("Use a positive multiple of %s up to %s, without a symbol or thousands separators.",
 			money.Money{Amount: money.Step(currency), Currency: currency}.Decimal(),
 			money.Money{Amount: money.MaxAmount, Currency: currency}.Decimal())

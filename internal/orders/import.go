@@ -86,7 +86,7 @@ func importRow(ctx context.Context, tx pgx.Tx, params ImportParams, row Fields, 
 		if equalStock(p.Stock, old.importedStock) && !equalStock(p.Stock, old.Stock) && !params.ResetStock {
 			p.Stock = old.Stock
 			r.StockKept++
-		} else if equalStock(p.Stock, old.Stock) { // units on hold must not be added to it later
+		} else if equalStock(p.Stock, old.Stock) { // reserved units must not be added to it later
 			if err := SetStock(ctx, tx, p.SKU, p.Stock); err != nil {
 				return err
 			}

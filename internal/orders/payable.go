@@ -28,22 +28,22 @@ type Payability struct {
 // CheckPayable is the one rule for reminding a buyer of an order and for accepting another card for it. It reserves
 // nothing. It does not apply to money that has already moved; see [Store.ReopenForPayment].
 func CheckPayable(ctx context.Context, db postgres.DB, orderID int64) (p Payability, err error) {
-	replaced, maybeReplaced, err := findReplacement(ctx, db, orderID)
+	later, err := laterOrders(ctx, db, orderID)
 	if err != nil {
 		return p, err
 	}
-	p.MaybeReplaced = maybeReplaced
+	p.MaybeReplaced = len(later) > 0
 
 	var attempts int
 	var heldTooLong bool
 	err = db.QueryRow(ctx, `
 		SELECT attempts, attempts > 1 AND attempt_time >= $2 AND `+usesStock+`
 		FROM orders
-		WHERE id = $1`, orderID, MaxStockHold).Scan(&attempts, &heldTooLong)
+		WHERE id = $1`, orderID, maxStockHold).Scan(&attempts, &heldTooLong)
 	switch {
 	case err != nil:
 		return p, fmt.Errorf("checking that order %d can be paid: %w", orderID, err)
-	case replaced:
+	case slices.ContainsFunc(later, laterOrder.replaces):
 		p.Refusal = apperr.New(apperr.Conflict, "These items are in another order that is paid or being paid. "+
 			"To buy them twice, place a new order.")
 	case attempts >= MaxAttempts, heldTooLong:
@@ -69,9 +69,9 @@ func (o laterOrder) replaces() bool {
 	return o.HasAllItems && (o.SameSource || o.SameTotal && o.SamePlace)
 }
 
-// findReplacement looks at the buyer's later orders that are paid or being paid. An order is later if its payment
+// laterOrders returns the buyer's later orders that are paid or being paid. An order is later if its payment
 // started after this one was placed or, in the same browser, had not yet succeeded then.
-func findReplacement(ctx context.Context, db postgres.DB, orderID int64) (replaced, maybe bool, err error) {
+func laterOrders(ctx context.Context, db postgres.DB, orderID int64) ([]laterOrder, error) {
 	rows, _ := db.Query(ctx, `
 		SELECT items.has_all_items,
 			other.cart IS NOT DISTINCT FROM this.cart AS same_source,
@@ -93,9 +93,9 @@ func findReplacement(ctx context.Context, db postgres.DB, orderID int64) (replac
 				OR other.cart = this.cart AND (other.state = 'placed' OR other.paid_at > this.placed_at))`, orderID)
 	others, err := pgx.CollectRows(rows, pgx.RowToStructByName[laterOrder])
 	if err != nil {
-		return false, false, fmt.Errorf("looking for a replacement of order %d: %w", orderID, err)
+		return nil, fmt.Errorf("looking for a replacement of order %d: %w", orderID, err)
 	}
-	return slices.ContainsFunc(others, laterOrder.replaces), len(others) > 0, nil
+	return others, nil
 }
 
 // checkProducts returns why one of an order's products cannot be sold to it, or nil.

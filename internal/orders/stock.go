@@ -15,9 +15,9 @@ import (
 // TypeOutOfStock is the problem type of the apperr.Conflict for ordering more than is available.
 const TypeOutOfStock = "out-of-stock"
 
-// MaxStockHold limits how long retries hold stock. An attempt keeps its stock until it ends, which for 3D Secure is up
+// maxStockHold limits how long retries hold stock. An attempt keeps its stock until it ends, which for 3D Secure is up
 // to the buyer, so retries are refused once the order's failed attempts have taken this long in total.
-const MaxStockHold = 20 * time.Minute
+const maxStockHold = 20 * time.Minute
 
 // MaxStock is the largest stock that SetStock accepts.
 const MaxStock = 1_000_000_000

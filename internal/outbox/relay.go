@@ -80,7 +80,10 @@ func (r *Relay) Run(ctx context.Context) {
 		if err == nil && n == batchSize {
 			continue
 		}
-		if backoff.Sleep(ctx, pause) != nil || err == nil && r.waitForMessages(ctx) != nil {
+		if backoff.Sleep(ctx, pause) != nil {
+			return
+		}
+		if err == nil && r.waitForMessages(ctx) != nil {
 			return
 		}
 	}

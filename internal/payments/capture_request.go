@@ -110,7 +110,7 @@ func RequestVoid(
 func (a *authorizationAction) request(
 	ctx context.Context, tx pgx.Tx, ops *once.Client, r CaptureRequest,
 ) (c Capture, duplicate bool, err error) {
-	if err := cmp.Or(validateRequest(r.ID, a.idPrefix, r.Actor, r.Amount), validateReason(r.Reason)); err != nil {
+	if err := validateAdjustment(r.ID, a.idPrefix, r.Actor, r.Reason, r.Amount); err != nil {
 		return c, false, err
 	}
 	if err := lockOrderPayments(ctx, tx, r.OrderID); err != nil {

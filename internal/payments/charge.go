@@ -71,7 +71,10 @@ func (s *Service) charge(ctx context.Context, op *once.Op, p ChargeParams) (Char
 	}
 	if f, ok := errors.AsType[*oncestripe.Failure](err); ok {
 		result.DeclineCode = f.Code
-	} else if result.Charge = intent.Charge; p.Capture == CaptureManual {
+		return result, err
+	}
+	result.Charge = intent.Charge
+	if p.Capture == CaptureManual {
 		result.Status = PaymentAuthorized
 	}
 	return result, err

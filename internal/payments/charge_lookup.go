@@ -132,12 +132,18 @@ func (s *Service) findIntents(ctx context.Context, op *once.Op, p stripe.FindPar
 // left them to the charge, and one that has funds is now an orphan.
 func syncOtherIntents(ctx context.Context, tx pgx.Tx, recorded stripe.PaymentIntent) error {
 	h, err := loadHistory(ctx, tx, recorded.Payment)
+	if err != nil {
+		return err
+	}
 	for _, id := range h.intents {
-		if err == nil && id != recorded.ID {
-			err = RequestSync(ctx, tx, TopicSyncRefunds, SyncRequest{PaymentIntent: id})
+		if id == recorded.ID {
+			continue
+		}
+		if err := RequestSync(ctx, tx, TopicSyncRefunds, SyncRequest{PaymentIntent: id}); err != nil {
+			return err
 		}
 	}
-	return err
+	return nil
 }
 
 // paymentHistory is what has been listed at Stripe for one payment.

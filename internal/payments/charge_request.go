@@ -1,7 +1,6 @@
 package payments
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -136,8 +135,11 @@ func RequestCharge(
 		return "", invalidField("amount", "The order is unpaid. Omit the amount or use its total, %s.", order.Total)
 	}
 	last, found, err := LastCharge(ctx, tx, order.ID)
+	if err != nil {
+		return "", err
+	}
 	if !found {
-		return "", cmp.Or(err, fmt.Errorf("order %d failed without a charge", order.ID))
+		return "", fmt.Errorf("order %d failed without a charge", order.ID)
 	}
 	if _, err := RequestRetry(ctx, tx, ops, store, order, AttemptOf(last), r.Method); err != nil {
 		return "", err

@@ -98,7 +98,7 @@ func (r Refund) params() RefundParams {
 func RequestRefund(
 	ctx context.Context, tx pgx.Tx, ops *once.Client, r RefundRequest,
 ) (refund Refund, duplicate bool, err error) {
-	if err := cmp.Or(validateRequest(r.ID, "rfd", r.Actor, r.Amount), validateReason(r.Reason)); err != nil {
+	if err := validateAdjustment(r.ID, "rfd", r.Actor, r.Reason, r.Amount); err != nil {
 		return refund, false, err
 	}
 	if err := lockOrderPayments(ctx, tx, r.OrderID); err != nil {

@@ -102,7 +102,11 @@ func validateRequest(id, prefix, actor string, amount int64) error {
 	return nil
 }
 
-func validateReason(reason string) error {
+// validateAdjustment validates a refund, capture or void.
+func validateAdjustment(id, prefix, actor, reason string, amount int64) error {
+	if err := validateRequest(id, prefix, actor, amount); err != nil {
+		return err
+	}
 	const maxLength = 1000
 	isControl := func(r rune) bool { return unicode.IsControl(r) && !strings.ContainsRune("\n\r\t", r) }
 	switch {

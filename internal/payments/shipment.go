@@ -168,10 +168,12 @@ func checkPaid(ctx context.Context, tx pgx.Tx, orderID int64) error {
 		return apperr.New(apperr.Conflict, "The order cannot ship because it is fully refunded.")
 	case orders.Authorized:
 		live, found, err := queryCapture(ctx, tx, "c.order_id = $1 AND c.state <> 'failed'", orderID)
-		if !found {
-			return cmp.Or[error](err, errNotCaptured)
-		}
-		if live.Void {
+		switch {
+		case err != nil:
+			return err
+		case !found:
+			return errNotCaptured
+		case live.Void:
 			return apperr.New(apperr.Conflict, "The order cannot ship because its authorization is being voided.")
 		}
 		return errCapturing

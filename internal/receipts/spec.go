@@ -1,7 +1,6 @@
 package receipts
 
 import (
-	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -103,11 +102,14 @@ type event struct {
 	ReversedAt    time.Time `json:"reversed_at"`
 }
 
-var errNoPublicID = errors.New("the order's public ID is missing")
+var errNoPublicID = errors.New("the message lacks the order's public ID")
 
 func decodeEvent(payload []byte) (e event, err error) {
-	if err := json.Unmarshal(payload, &e); err != nil || e.OrderPublicID == "" {
-		return e, fmt.Errorf("decoding a payment message: %w", cmp.Or(err, errNoPublicID))
+	if err := json.Unmarshal(payload, &e); err != nil {
+		return e, fmt.Errorf("decoding a payment message: %w", err)
+	}
+	if e.OrderPublicID == "" {
+		return e, errNoPublicID
 	}
 	return e, nil
 }
@@ -132,8 +134,11 @@ func ShipmentRequestFor(payload []byte) (once.Request, error) {
 
 func orderRequest(template string, payload []byte) (once.Request, error) {
 	var c orders.StateChange
-	if err := json.Unmarshal(payload, &c); err != nil || c.PublicID == "" {
-		return once.Request{}, fmt.Errorf("decoding an order message: %w", cmp.Or(err, errNoPublicID))
+	if err := json.Unmarshal(payload, &c); err != nil {
+		return once.Request{}, fmt.Errorf("decoding an order message: %w", err)
+	}
+	if c.PublicID == "" {
+		return once.Request{}, errNoPublicID
 	}
 	p := params{OrderID: c.OrderID, OrderPublicID: c.PublicID, Type: template, Amount: c.Amount}
 	return emailKind.Request(p, nil), nil
@@ -164,8 +169,11 @@ var ErrNoEmail = errors.New("the message calls for no email")
 // succeeded, in which case the customer has no receipt to correct.
 func FailureRequestFor(payload []byte) (once.Request, error) {
 	e, err := decodeEvent(payload)
-	if err != nil || e.ReversedAt.IsZero() {
-		return once.Request{}, cmp.Or(err, ErrNoEmail)
+	if err != nil {
+		return once.Request{}, err
+	}
+	if e.ReversedAt.IsZero() {
+		return once.Request{}, ErrNoEmail
 	}
 	return emailKind.Request(params{
 		OrderID: e.OrderID, OrderPublicID: e.OrderPublicID, Type: typeRefundFailed, Reference: e.RefundID,

@@ -166,7 +166,7 @@ func (s *Service) signedRequest(ctx context.Context, endpoint Endpoint, event Ev
 	return req, nil
 }
 
-// post sends req. It reports anything but a 2xx response in Call.Error.
+// post sends req. It reports anything but a 2xx response in CallInfo.Error.
 func (s *Service) post(ctx context.Context, endpointID string, req *http.Request) once.CallInfo {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

@@ -1,7 +1,6 @@
 package webhooks
 
 import (
-	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/base64"
@@ -63,23 +62,24 @@ type Registration struct {
 }
 
 func (r Registration) validate(g Guard) error {
-	invalid := func(name, problem string) error {
-		return apperr.InvalidFields(apperr.Field{Name: name, Problem: problem})
-	}
-	if problem := g.checkURL(r.URL); problem != "" {
-		return invalid("url", problem)
+	if err := g.checkURL(r.URL); err != nil {
+		return err
 	}
 	for i, name := range r.Types {
 		if !slices.Contains(Types, name) {
-			return invalid(fmt.Sprintf("types[%d]", i), "Unknown event type. See /api#events.")
+			return invalidField(fmt.Sprintf("types[%d]", i), "Unknown event type. See /api#events.")
 		}
 	}
 	if r.Contact != "" {
 		if a, err := mail.ParseAddress(r.Contact); err != nil || a.Address != r.Contact || len(r.Contact) > 254 {
-			return invalid("contact", "Must be an email address, such as ada@example.com.")
+			return invalidField("contact", "Must be an email address, such as ada@example.com.")
 		}
 	}
 	return nil
+}
+
+func invalidField(name, problem string) error {
+	return apperr.InvalidFields(apperr.Field{Name: name, Problem: problem})
 }
 
 // Register creates an endpoint with a random signing secret. It returns apperr.Invalid for an invalid field, and
@@ -167,8 +167,11 @@ func queryEndpoints(ctx context.Context, db postgres.DB, sql string, args ...any
 }
 
 func first(endpoints []Endpoint, err error) (Endpoint, error) {
+	if err != nil {
+		return Endpoint{}, err
+	}
 	if len(endpoints) == 0 {
-		return Endpoint{}, cmp.Or(err, ErrEndpointNotFound)
+		return Endpoint{}, ErrEndpointNotFound
 	}
 	return endpoints[0], nil
 }

@@ -41,23 +41,23 @@ func NewGuard(allowed []netip.Prefix) Guard {
 	return Guard{guardian: guardian, development: true}
 }
 
-// checkURL returns a validation message, or "" if the URL is acceptable. It does not resolve host names.
-func (g Guard) checkURL(raw string) string {
+// checkURL returns an apperr.Invalid error if the URL is not acceptable. It does not resolve host names.
+func (g Guard) checkURL(raw string) error {
 	u, err := url.Parse(raw)
 	switch {
 	case err != nil || u.Hostname() == "" || len(raw) > 2000:
-		return "Must be a URL, such as https://example.com/webhooks."
+		return invalidField("url", "Must be a URL, such as https://example.com/webhooks.")
 	case u.User != nil || u.Fragment != "":
-		return "Must not contain credentials or a fragment."
+		return invalidField("url", "Must not contain credentials or a fragment.")
 	case u.Scheme != "https" && (u.Scheme != "http" || !g.development):
-		return "Must begin with https://."
+		return invalidField("url", "Must begin with https://.")
 	case !g.development && !slices.Contains([]string{"", "443", "8443"}, u.Port()):
-		return "The port must be 443 or 8443."
+		return invalidField("url", "The port must be 443 or 8443.")
 	}
 	if ip, err := netip.ParseAddr(u.Hostname()); err == nil && g.guardian.SafeAddr(ip.Unmap()) != nil {
-		return "Must be a public address."
+		return invalidField("url", "Must be a public address.")
 	}
-	return ""
+	return nil
 }
 
 // client returns a guarded HTTP client. It follows no redirects and uses no proxy, which would bypass the guard.

@@ -187,8 +187,12 @@ func (s *scan) fetchEvents(ctx context.Context, from, now time.Time) error {
 		batch := map[once.Key]stripe.Event{}
 		err := s.gateway.Events(ctx, created, func(e stripe.Event) error {
 			key, err := payments.EventKey(e.ID)
-			if batch[key] = e; err != nil || len(batch) < pageSize {
+			if err != nil {
 				return err
+			}
+			batch[key] = e
+			if len(batch) < pageSize {
+				return nil
 			}
 			return s.receiveMissed(ctx, batch)
 		})
