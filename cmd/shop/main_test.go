@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"shop/internal/app"
+	"shop/internal/web/api"
 )
 
 // shop runs a command line, split at spaces, and requires an exit code. It returns stdout followed by stderr.
@@ -35,7 +36,11 @@ func TestHelp_GroupsCommands(t *testing.T) {
 	require.Regexp(t, `(?s)\nRun\n +web.*\nOperate\n +refund.*\nDevelop\n +demo`, shop(t, exitOK, "--help"))
 	require.Contains(t, shop(t, exitUsage, ""), "Usage:")
 	require.Contains(t, shop(t, exitOK, "refund --help"), "--amount")
-	require.Contains(t, shop(t, exitOK, "version"), "revision")
+}
+
+func TestVersion_MatchesOpenAPI(t *testing.T) {
+	require.Contains(t, shop(t, exitOK, "version"), "shop "+version+", revision")
+	require.Contains(t, string(api.OpenAPI), `"version": "`+version+`"`)
 }
 
 func TestConfig_ListsEachSettingOnce(t *testing.T) {

@@ -88,12 +88,14 @@ func defaultOf(flag *kong.Flag) string {
 	return ""
 }
 
+// version is the release. A container build has no Git metadata to derive it from.
+const version = "0.1.0"
+
 type versionCmd struct{}
 
 func (versionCmd) Run(e *env) error {
-	version, revision := "unknown", "unknown"
+	revision := "unknown"
 	if info, ok := debug.ReadBuildInfo(); ok {
-		version = info.Main.Version
 		for _, setting := range info.Settings {
 			if setting.Key == "vcs.revision" {
 				revision = setting.Value
