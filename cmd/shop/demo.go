@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"html/template"
@@ -54,7 +53,7 @@ type stripeSimCmd struct {
 }
 
 func (c *stripeSimCmd) Validate() error {
-	return cmp.Or(
+	return errors.Join(
 		app.CheckMin("STRIPE_SIM_RATE_LIMIT", c.RateLimit, 0),
 		app.CheckMin("STRIPE_SIM_SEARCH_LAG", c.SearchLag, time.Nanosecond),
 	)

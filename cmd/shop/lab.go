@@ -1,8 +1,8 @@
 package main
 
 import (
-	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -26,7 +26,7 @@ type labCmd struct {
 }
 
 func (c *labCmd) Validate() error {
-	return cmp.Or(
+	return errors.Join(
 		app.CheckMin("--keys", c.Keys, 1),
 		app.CheckMin("--runs", c.Runs, 1),
 		app.CheckMin("--database-runs", c.DatabaseRuns, 1),

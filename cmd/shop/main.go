@@ -114,7 +114,9 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 		return exitOK
 	}
 	if usage, ok := errors.AsType[*kong.ParseError](err); ok && errors.As(err, new(*app.ConfigError)) {
-		err = cmp.Or(validateAll(usage.Context.Selected().Target), err)
+		if all := validateAll(usage.Context.Selected().Target); all != nil {
+			err = all
+		}
 	}
 	if err != nil {
 		printError(stderr, err)

@@ -69,40 +69,31 @@ func (a paymentArgs) request(amount *string) app.OrderRequest {
 	return app.OrderRequest{Amount: amount, Reason: a.Reason, Payment: string(a.Payment)}
 }
 
-// amountFlags require an explicit --all, so that a forgotten --amount does not select the full amount.
-type amountFlags struct {
+// amountArgs require an explicit --all, so that a forgotten --amount does not select the full amount.
+type amountArgs struct {
 	Amount *string `xor:"amount" placeholder:"12.50" help:"Amount, in the order's currency."`
 	All    bool    `xor:"amount" help:"Use the full remaining amount."`
-}
-
-func (f amountFlags) check() error {
-	if f.Amount == nil && !f.All {
-		return errors.New("pass either --amount or --all")
-	}
-	return nil
-}
-
-type refundCmd struct {
-	amountFlags
 	paymentArgs
 }
 
-func (c *refundCmd) Validate() error { return cmp.Or(c.check(), c.DatabaseConfig.Validate()) }
+func (a amountArgs) Validate() error {
+	if a.Amount == nil && !a.All {
+		return errors.New("pass either --amount or --all")
+	}
+	return a.DatabaseConfig.Validate()
+}
+
+type refundCmd struct{ amountArgs }
 
 func (c *refundCmd) Run(ctx context.Context, e *env) error {
 	return c.submit(ctx, e, (*app.DB).Refund, c.request(c.Amount))
 }
 
-type captureCmd struct {
-	amountFlags
-	paymentArgs
-}
+type captureCmd struct{ amountArgs }
 
 func (c *captureCmd) Help() string {
 	return "A partial capture releases the rest of the authorization. " + c.orderArgs.Help()
 }
-
-func (c *captureCmd) Validate() error { return cmp.Or(c.check(), c.DatabaseConfig.Validate()) }
 
 func (c *captureCmd) Run(ctx context.Context, e *env) error {
 	return c.submit(ctx, e, (*app.DB).Capture, c.request(c.Amount))

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -24,10 +23,6 @@ type productsImportCmd struct {
 func (*productsImportCmd) Help() string {
 	return "Required columns: sku, and for new products name and price (such as 12.50). " +
 		"Optional columns: currency, tagline, description, image (an https:// URL), stock, active."
-}
-
-func (c *productsImportCmd) Validate() error {
-	return cmp.Or(c.CatalogConfig.Validate(), c.DatabaseConfig.Validate())
 }
 
 func (c *productsImportCmd) Run(ctx context.Context, e *env) error {

@@ -64,9 +64,9 @@ func validateAll(root reflect.Value) error {
 		if !ok {
 			continue
 		}
-		// A promoted method runs twice.
+		// A struct without a Validate method of its own repeats the result of the one that it embeds.
 		err := validator.Validate()
-		if err != nil && !slices.ContainsFunc(errs, func(e error) bool { return e.Error() == err.Error() }) {
+		if err != nil && !slices.ContainsFunc(errs, func(e error) bool { return reflect.DeepEqual(e, err) }) {
 			errs = append(errs, err)
 		}
 	}

@@ -36,7 +36,7 @@ type tortureCmd struct {
 }
 
 func (c *tortureCmd) Validate() error {
-	return cmp.Or(
+	return errors.Join(
 		app.CheckMin("--orders", c.Orders, 1),
 		app.CheckMin("--kills", c.Kills, 0),
 		app.CheckMin("--isolated-kills", c.IsolatedKills, 0),
@@ -133,7 +133,7 @@ type benchCheckoutCmd struct {
 }
 
 func (c *benchCheckoutCmd) Validate() error {
-	return cmp.Or(
+	return errors.Join(
 		app.CheckRange("--orders", c.Orders, 1, 100_000),
 		app.CheckRange("--clients", c.Clients, 1, 500),
 		app.CheckRange("--rate", c.Rate, 0, 1000),
@@ -168,7 +168,7 @@ type benchDashboardCmd struct {
 }
 
 func (c *benchDashboardCmd) Validate() error {
-	return cmp.Or(
+	return errors.Join(
 		app.CheckRange("--operations", c.Operations, minOperations, maxOperations),
 		app.CheckRange("--rounds", c.Rounds, 1, 100_000),
 	)

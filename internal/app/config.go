@@ -11,7 +11,6 @@ import (
 	"os"
 	"strings"
 	"time"
-	_ "time/tzdata" // for hosts without a time zone database
 
 	"shop/internal/platform/mail"
 	"shop/internal/platform/money"

@@ -40,11 +40,10 @@ type TelemetryConfig struct {
 // Validate checks the settings.
 func (c TelemetryConfig) Validate() error {
 	valid := strings.HasPrefix(c.TraceURL, "http") && strings.Contains(c.TraceURL, "{trace_id}")
-	err := check(valid || c.TraceURL == "", "SHOP_TRACE_URL", c.TraceURL, "expected a URL that contains {trace_id}")
-	if c.InternalAddr == "" {
-		return err
-	}
-	return errors.Join(err, checkAddr("SHOP_INTERNAL_ADDR", c.InternalAddr))
+	return errors.Join(
+		check(valid || c.TraceURL == "", "SHOP_TRACE_URL", c.TraceURL, "expected a URL that contains {trace_id}"),
+		checkOptionalAddr("SHOP_INTERNAL_ADDR", c.InternalAddr),
+	)
 }
 
 // scrapeTimeout is shorter than Prometheus's, so that a database outage does not hide the other metrics.

@@ -79,6 +79,13 @@ func checkAddr(name, addr string) error {
 	return check(err == nil, name, addr, "expected a listen address, such as 127.0.0.1:8080")
 }
 
+func checkOptionalAddr(name, addr string) error {
+	if addr == "" {
+		return nil
+	}
+	return checkAddr(name, addr)
+}
+
 // mask shortens a secret to its first four bytes.
 func mask(secret string) string {
 	if len(secret) > 4 {

@@ -22,10 +22,7 @@ type WorkerConfig struct {
 
 // Validate checks the settings.
 func (c WorkerConfig) Validate() error {
-	if c.Addr == "" {
-		return c.validateWorker()
-	}
-	return errors.Join(checkAddr("SHOP_WORKER_ADDR", c.Addr), c.validateWorker())
+	return errors.Join(checkOptionalAddr("SHOP_WORKER_ADDR", c.Addr), c.validateWorker())
 }
 
 // RunWorker runs jobs, the sweeper and an outbox relay until ctx is done.
