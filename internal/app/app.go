@@ -55,11 +55,7 @@ func open(ctx context.Context, c DatabaseConfig, role string, opts once.Config) 
 	}
 	opts.Owner = fmt.Sprintf("%s/%s/%d", role, host, os.Getpid())
 
-	connector, err := c.newConnector(ctx, role)
-	if err != nil {
-		return nil, err
-	}
-	pool, err := connector.openMain(ctx)
+	connector, pool, err := c.connect(ctx, role)
 	if err != nil {
 		return nil, err
 	}

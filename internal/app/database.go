@@ -37,26 +37,13 @@ func (c DatabaseConfig) newConnector(ctx context.Context, role string) (connecto
 }
 
 // connect opens the main pool without checking the schema.
-func (c DatabaseConfig) connect(ctx context.Context, role string) (*pgxpool.Pool, error) {
+func (c DatabaseConfig) connect(ctx context.Context, role string) (connector, *pgxpool.Pool, error) {
 	connector, err := c.newConnector(ctx, role)
 	if err != nil {
-		return nil, err
+		return connector, nil, err
 	}
-	return connector.openMain(ctx)
-}
-
-// CheckConnections checks DATABASE_DIRECT_URL and SHOP_DB_CONNS against the server. The error says what to change.
-func (c DatabaseConfig) CheckConnections(ctx context.Context) error {
-	connector, err := c.newConnector(ctx, "doctor")
-	if err != nil {
-		return err
-	}
-	pool, err := connector.openDirect(ctx)
-	if err != nil {
-		return err
-	}
-	postgres.Close(pool)
-	return connector.diagnose()
+	pool, err := connector.openMain(ctx)
+	return connector, pool, err
 }
 
 // limit returns SHOP_DB_CONNS, lowered if necessary so that a web process and a worker both fit on the server.
@@ -83,6 +70,18 @@ func (c connector) diagnose() error {
 			"uses at most %d; %s", c.DBConns, s.MaxConns, c.limit(), fix)
 	}
 	return nil
+}
+
+// check tests DATABASE_DIRECT_URL and SHOP_DB_CONNS against the server. The error says what to change.
+func (c connector) check(ctx context.Context) error {
+	if c.server.Pooler {
+		direct, err := c.openDirect(ctx)
+		if err != nil {
+			return err
+		}
+		postgres.Close(direct)
+	}
+	return c.diagnose()
 }
 
 func (c connector) logProblem(ctx context.Context, log *slog.Logger) {

@@ -5,12 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/jackc/pgx/v5/pgxpool"
+
 	"once/oncestripe"
+
 	"shop/internal/orders"
 	"shop/internal/payments"
 	"shop/internal/payments/stripe"
@@ -39,6 +41,9 @@ func Doctor(ctx context.Context, p DoctorParams, out io.Writer) error {
 
 	d.report("Configuration", p.ConfigErr, "Correct these variables. `shop config` describes each one.")
 	withTimeout(d.checkDatabase)
+	if d.pool != nil {
+		defer postgres.Close(d.pool)
+	}
 	withTimeout(d.checkStripe)
 	withTimeout(d.checkKeys)
 	withTimeout(d.checkMail)
@@ -56,6 +61,7 @@ type doctor struct {
 	config   WebConfig
 	out      io.Writer
 	failed   int
+	pool     *pgxpool.Pool // nil unless the connection check passed
 	schemaOK bool
 	stripeOK bool
 }
@@ -67,7 +73,7 @@ func (d *doctor) checkDatabase(ctx context.Context) {
 		return
 	}
 	c.runsJobs, c.monitor = true, postgres.NewMonitor() // check SHOP_DB_CONNS as a worker, which needs the most
-	pool, err := c.connect(ctx, "doctor")
+	connector, pool, err := c.connect(ctx, "doctor")
 	fix := "Check that PostgreSQL is running, and the host, port, credentials and database name in DATABASE_URL."
 	if setting, ok := errors.AsType[*ConfigError](err); ok {
 		fix = "Correct " + setting.Name + "."
@@ -75,13 +81,13 @@ func (d *doctor) checkDatabase(ctx context.Context) {
 	if !d.report("Database connection", err, fix) {
 		return
 	}
-	defer postgres.Close(pool)
+	d.pool = pool
 
 	d.report("Database writes", postgres.CheckWritable(ctx, pool),
 		"Point DATABASE_URL at the primary. If it lists several hosts, add target_session_attrs=read-write.")
 	d.report("Database disk space", postgres.CheckDisk(ctx, pool),
 		"Enlarge the database server's disk, or free space on it. See docs/runbook/availability.md.")
-	d.report("Database pooling and limits", c.CheckConnections(ctx),
+	d.report("Database pooling and limits", connector.check(ctx),
 		"Change the settings named above. docs/deployment.md explains the connection budget.")
 
 	err = migrations.CheckApplied(ctx, pool)
@@ -116,17 +122,16 @@ func (d *doctor) checkKeys(ctx context.Context) {
 		d.skip("Stripe account and secrets key", "the database checks did not pass")
 		return
 	}
-	db, err := Open(ctx, d.config.DatabaseConfig, "doctor", slog.New(slog.DiscardHandler))
+	inst, err := installation.Load(ctx, d.pool)
 	if err != nil {
 		d.report("Stripe account and secrets key", err, "Check the database and try again.")
 		return
 	}
-	defer db.Close()
 
 	if d.config.StripeConfig.Validate() != nil {
 		d.skip("Stripe account", "its settings are invalid")
 	} else {
-		err := d.config.accountKey(db.installation, 0).Check(ctx, db.Pool)
+		err := d.config.accountKey(inst, 0).Check(ctx, d.pool)
 		fix := "Check that this host can reach Stripe with this key."
 		if errors.Is(err, payments.ErrWrongAccount) {
 			fix = "Correct STRIPE_SECRET_KEY and STRIPE_PUBLISHABLE_KEY, or DATABASE_URL."
@@ -139,7 +144,7 @@ func (d *doctor) checkKeys(ctx context.Context) {
 		d.skip("Secrets key", "its settings are invalid")
 		return
 	}
-	_, err = installation.CheckSecretsKey(ctx, db.Pool, box)
+	_, err = installation.CheckSecretsKey(ctx, d.pool, box)
 	d.report("Secrets key", err, "Correct SHOP_SECRETS_KEY.")
 }
 

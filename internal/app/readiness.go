@@ -30,7 +30,7 @@ func checkReady(ctx context.Context, pool *pgxpool.Pool) error {
 // password, immediately. PgBouncer reports a wrong password with the same code as an outage, so that is retried.
 func (c Config) waitForDatabase(ctx context.Context, role string, log *slog.Logger) error {
 	attempt := func() error {
-		pool, err := c.connect(ctx, role)
+		_, pool, err := c.connect(ctx, role)
 		if err != nil {
 			return err
 		}
