@@ -4,7 +4,6 @@ package audit
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -95,8 +94,11 @@ func Redact(ctx context.Context, tx pgx.Tx, p redact.Person, subjectType string,
 // Get returns the entry with the given ID, or ErrNotFound.
 func Get(ctx context.Context, db postgres.DB, id int64) (Entry, error) {
 	entries, err := query(ctx, db, `id = $1`, id)
+	if err != nil {
+		return Entry{}, err
+	}
 	if len(entries) == 0 {
-		return Entry{}, cmp.Or[error](err, ErrNotFound)
+		return Entry{}, ErrNotFound
 	}
 	return entries[0], nil
 }

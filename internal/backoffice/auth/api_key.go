@@ -1,7 +1,6 @@
 package auth
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -88,8 +87,11 @@ func (s *Store) AddKey(ctx context.Context, secret, merchant string) error {
 func (s *Store) RevokeKey(ctx context.Context, by Actor, reason, id string) (k Key, err error) {
 	err = s.inTx(ctx, func(tx pgx.Tx) error {
 		keys, err := queryKeys(ctx, tx, `SELECT `+keyColumns+` FROM api_keys WHERE id = $1 FOR UPDATE`, id)
+		if err != nil {
+			return err
+		}
 		if len(keys) == 0 {
-			return cmp.Or[error](err, apperr.New(apperr.NotFound, "API key %s not found.", id))
+			return apperr.New(apperr.NotFound, "API key %s not found.", id)
 		}
 		if k = keys[0]; k.RevokedAt != nil {
 			return nil

@@ -1,7 +1,6 @@
 package auth
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -71,16 +70,6 @@ func (s *Store) Users(ctx context.Context) ([]User, error) {
 	return queryUsers(ctx, s.db, `true ORDER BY created_at, id`)
 }
 
-// lockWithAdmins locks a user and all admins, so that two of them cannot demote each other concurrently.
-// The user is locked[i].
-func lockWithAdmins(ctx context.Context, tx pgx.Tx, id string) (locked []User, i int, err error) {
-	locked, err = queryUsers(ctx, tx, `id = $1 OR role = 'admin' ORDER BY id FOR NO KEY UPDATE`, id)
-	if i = slices.IndexFunc(locked, func(u User) bool { return u.ID == id }); i < 0 {
-		return nil, 0, cmp.Or[error](err, ErrUserNotFound)
-	}
-	return locked, i, nil
-}
-
 // LockOperator returns the user who requested a deferred action, and blocks changes to that user until tx ends.
 // It returns a Forbidden error if they have since been disabled or lost the operator role.
 func LockOperator(ctx context.Context, tx pgx.Tx, id string) (Actor, error) {
@@ -109,7 +98,10 @@ func (n NewUser) validate() error {
 	if n.Name == "" || utf8.RuneCountInString(n.Name) > 100 || strings.ContainsFunc(n.Name, unicode.IsControl) {
 		return apperr.New(apperr.Invalid, "The name must have 1 to 100 printable characters.")
 	}
-	return validateRole(n.Role)
+	if err := validateRole(n.Role); err != nil {
+		return err
+	}
+	return validatePassword(n.Password, n.Email, n.Name)
 }
 
 func validateRole(role Role) error {
@@ -122,7 +114,7 @@ func validateRole(role Role) error {
 // AddUser creates a user. It returns a Conflict error if the email address is taken.
 func (s *Store) AddUser(ctx context.Context, by Actor, reason string, n NewUser) (u User, err error) {
 	n.Email, n.Name = normalizeEmail(n.Email), strings.TrimSpace(n.Name)
-	if err := cmp.Or(n.validate(), validatePassword(n.Password, n.Email, n.Name)); err != nil {
+	if err := n.validate(); err != nil {
 		return User{}, err
 	}
 	hash, err := hashPassword(ctx, n.Password)
@@ -193,9 +185,14 @@ func (s *Store) RevokeSessions(ctx context.Context, by Actor, reason, id string)
 // changeUser calls change with the user locked, revokes their sessions and known browsers, and audits the change.
 func (s *Store) changeUser(ctx context.Context, by Actor, action, reason, id string, change func(pgx.Tx) error) error {
 	return s.inTx(ctx, func(tx pgx.Tx) error {
-		locked, i, err := lockWithAdmins(ctx, tx, id)
+		// Lock all admins too, so that two of them cannot demote each other concurrently.
+		locked, err := queryUsers(ctx, tx, `id = $1 OR role = 'admin' ORDER BY id FOR NO KEY UPDATE`, id)
 		if err != nil {
 			return err
+		}
+		i := slices.IndexFunc(locked, func(u User) bool { return u.ID == id })
+		if i < 0 {
+			return ErrUserNotFound
 		}
 		before := locked[i]
 		if by.ID == id && by.SessionEpoch != 0 && by.SessionEpoch != before.Epoch {
@@ -243,8 +240,11 @@ func updateUser(ctx context.Context, tx pgx.Tx, id, set string, args ...any) err
 
 func findUser(ctx context.Context, db postgres.DB, where string, arg any) (User, error) {
 	users, err := queryUsers(ctx, db, where, arg)
+	if err != nil {
+		return User{}, err
+	}
 	if len(users) == 0 {
-		return User{}, cmp.Or[error](err, ErrUserNotFound)
+		return User{}, ErrUserNotFound
 	}
 	return users[0], nil
 }
