@@ -27,7 +27,6 @@ CREATE TABLE recovery_codes (
 CREATE TABLE sign_in_links (
     token_hash text PRIMARY KEY,
     user_id    text NOT NULL REFERENCES users,
-    created_at timestamptz NOT NULL DEFAULT clock_timestamp(),
     expires_at timestamptz NOT NULL,
     used_at    timestamptz
 );
@@ -64,4 +63,3 @@ CREATE TABLE api_keys (
     last_used_at timestamptz,
     revoked_at   timestamptz
 );
-CREATE INDEX api_keys_merchant ON api_keys (merchant);
