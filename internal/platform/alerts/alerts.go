@@ -7,7 +7,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -35,7 +34,6 @@ type Record struct {
 // Raise records an occurrence. Once the alert is active, an occurrence that coincides with another is dropped, so
 // that a flood cannot fill the pool with connections waiting for one row.
 func Raise(ctx context.Context, db postgres.DB, a Alert) error {
-	message := strings.ToValidUTF8(strings.ReplaceAll(a.Message, "\x00", ""), "?")
 	_, err := db.Exec(ctx, `
 		INSERT INTO alerts AS a (code, message, min_count, expires_at)
 		SELECT $1, left($2, 1000), $3, clock_timestamp() + $4::interval
@@ -47,7 +45,7 @@ func Raise(ctx context.Context, db postgres.DB, a Alert) error {
 			count = CASE WHEN a.expires_at > excluded.last_seen_at THEN a.count + 1 ELSE 1 END,
 			first_seen_at = CASE WHEN a.expires_at > excluded.last_seen_at
 				THEN a.first_seen_at ELSE excluded.first_seen_at END`,
-		a.Code, message, a.MinCount, cmp.Or(a.TTL, time.Hour))
+		a.Code, postgres.CleanText(a.Message), a.MinCount, cmp.Or(a.TTL, time.Hour))
 	if err != nil {
 		return fmt.Errorf("raising alert %s: %w", a.Code, err)
 	}

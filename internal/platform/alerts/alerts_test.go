@@ -27,7 +27,7 @@ func TestRaise_IsActiveFromMinCountUntilTTL(t *testing.T) {
 	raise()
 	require.Empty(t, active())
 	raise()
-	require.Equal(t, "Full?", active()[0].Message)
+	require.Equal(t, "Full \uFFFD", active()[0].Message)
 
 	require.NoError(t, postgres.InTx(ctx, pool, func(tx pgx.Tx) error {
 		defer raise() // must not wait for the transaction

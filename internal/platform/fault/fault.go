@@ -85,11 +85,8 @@ func With(ctx context.Context, s Source) context.Context {
 	return context.WithValue(ctx, sourceKey{}, s)
 }
 
-// WithOperation returns a context that belongs to the operation with the given key. See Fault.Operation.
-func WithOperation(ctx context.Context, operation string) context.Context {
-	if enabled.Load() == nil {
-		return ctx
-	}
+// withOperation returns a context that belongs to the operation with the given key. See Fault.Operation.
+func withOperation(ctx context.Context, operation string) context.Context {
 	return context.WithValue(ctx, operationKey{}, operation)
 }
 
@@ -106,7 +103,7 @@ func Hook(ctx context.Context, point string) error {
 	}
 
 	if key := once.KeyFromContext(ctx); key != "" {
-		ctx = WithOperation(ctx, string(key))
+		ctx = withOperation(ctx, string(key))
 	}
 	source, ok := ctx.Value(sourceKey{}).(Source)
 	if !ok {

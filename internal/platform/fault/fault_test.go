@@ -61,7 +61,7 @@ func TestAt_TriggersOnceAtItsPoint(t *testing.T) {
 	var wg sync.WaitGroup
 	for range 16 {
 		wg.Go(func() {
-			if hit(WithOperation(With(t.Context(), d), "9f1c")) != nil {
+			if hit(withOperation(With(t.Context(), d), "9f1c")) != nil {
 				failures.Add(1)
 			}
 		})
@@ -78,8 +78,8 @@ func TestAt_TriggersOnceAtItsPoint(t *testing.T) {
 func TestAt_TriggersOnlyForItsOperation(t *testing.T) {
 	ctx := With(t.Context(), newDir(t, Fault{Point: point, Mode: Error, Operation: "9f1c"}))
 	require.NoError(t, hit(ctx))
-	require.NoError(t, hit(WithOperation(ctx, "77ab")))
-	require.ErrorIs(t, hit(WithOperation(ctx, "9f1c")), ErrInjected)
+	require.NoError(t, hit(withOperation(ctx, "77ab")))
+	require.ErrorIs(t, hit(withOperation(ctx, "9f1c")), ErrInjected)
 }
 
 func TestAt_DelayEndsWithContext(t *testing.T) {

@@ -16,39 +16,35 @@ import (
 // to ignore it.
 func TrimBOM(raw []byte) []byte { return bytes.TrimPrefix(raw, []byte("\ufeff")) }
 
+var formField = regexp.MustCompile(`^\w[\w.%\[\]-]*=`)
+
 // Normalize returns a request body without its byte order mark. If the body is compressed, is a form or is not UTF-8,
 // Normalize returns an apperr.Malformed error that says so. It does not check JSON syntax.
 func Normalize(header http.Header, raw []byte) ([]byte, error) {
 	raw = TrimBOM(raw)
-	if problem := diagnose(header, raw); problem != "" {
-		return nil, apperr.New(apperr.Malformed, "The body is %s. Send uncompressed JSON in UTF-8.", problem)
-	}
-	return raw, nil
-}
-
-var formField = regexp.MustCompile(`^\w[\w.%\[\]-]*=`)
-
-// diagnose relies on the content first, because headers are often wrong: curl -d labels JSON as a form.
-func diagnose(header http.Header, raw []byte) string {
 	at := func(offset int, s string) bool { return len(raw) > offset && bytes.HasPrefix(raw[offset:], []byte(s)) }
 	coding := strings.ToLower(header.Get("Content-Encoding"))
 
+	// The content counts first, because headers are often wrong: curl -d labels JSON as a form.
+	var problem string
 	switch {
 	case at(0, "\x1f\x8b"):
-		return "compressed with gzip"
+		problem = "compressed with gzip"
 	case len(raw) > 0 && (coding == "br" || coding == "deflate" || coding == "zstd"):
-		return "compressed with " + coding
+		problem = "compressed with " + coding
 	// JSON starts with an ASCII character, which UTF-16 and UTF-32 pad with zeros (RFC 4627, section 3).
 	case at(0, "\xff\xfe\x00\x00"), at(0, "\x00\x00"), at(1, "\x00\x00\x00"):
-		return "encoded as UTF-32"
+		problem = "encoded as UTF-32"
 	case at(0, "\xff\xfe"), at(0, "\xfe\xff"), at(0, "\x00"), at(1, "\x00"):
-		return "encoded as UTF-16"
+		problem = "encoded as UTF-16"
 	case formField.Match(raw):
-		return "form-encoded"
+		problem = "form-encoded"
 	case at(0, "--") && strings.HasPrefix(header.Get("Content-Type"), "multipart/"):
-		return "a multipart form"
+		problem = "a multipart form"
 	case !utf8.Valid(raw):
-		return "not valid UTF-8; it may be Latin-1 (ISO-8859-1) or Windows-1252"
+		problem = "not valid UTF-8; it may be Latin-1 (ISO-8859-1) or Windows-1252"
+	default:
+		return raw, nil
 	}
-	return ""
+	return nil, apperr.New(apperr.Malformed, "The body is %s. Send uncompressed JSON in UTF-8.", problem)
 }

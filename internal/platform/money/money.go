@@ -24,7 +24,7 @@ func (m Money) Add(n Money) (Money, error) {
 		return Money{}, fmt.Errorf("adding %s to %s: the currencies differ", n.Currency, m.Currency)
 	}
 	sum := m.Amount + n.Amount
-	if (sum > m.Amount) != (n.Amount > 0) && n.Amount != 0 {
+	if (sum > m.Amount) != (n.Amount > 0) {
 		return Money{}, errors.New("adding amounts: integer overflow")
 	}
 	return Money{Amount: sum, Currency: m.Currency}, nil
@@ -41,10 +41,7 @@ func (m Money) Times(n int64) (Money, error) {
 
 // Decimal returns the amount in major units without a symbol: 4800 usd is "48.00" and 500 jpy is "500".
 func (m Money) Decimal() string {
-	exp, err := Exponent(m.Currency)
-	if err != nil {
-		exp = 0
-	}
+	exp, _ := Exponent(m.Currency) // an unknown currency is shown in minor units
 	digits, sign := strconv.FormatInt(m.Amount, 10), ""
 	if digits[0] == '-' {
 		digits, sign = digits[1:], "-"

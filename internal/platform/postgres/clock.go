@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 )
 
@@ -38,10 +37,7 @@ func MakeClockMovable(ctx context.Context, pool *pgxpool.Pool) error {
 	if err != nil || movable {
 		return err
 	}
-	if err := pgx.BeginFunc(ctx, pool, func(tx pgx.Tx) error {
-		_, err := tx.Exec(ctx, movableClockSQL)
-		return err
-	}); err != nil {
+	if _, err := pool.Exec(ctx, movableClockSQL); err != nil { // one query string is one transaction
 		return fmt.Errorf("installing the test clock: %w", err)
 	}
 	pool.Reset()

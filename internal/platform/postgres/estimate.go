@@ -20,7 +20,7 @@ func CountUpTo(ctx context.Context, db DB, sql string, args pgx.NamedArgs) (n in
 	}
 	countSQL := fmt.Sprintf(`SELECT count(*) FROM (%s LIMIT %d) counted`, sql, countLimit+1)
 	if err := db.QueryRow(ctx, countSQL, args).Scan(&n); err != nil {
-		return 0, false, err
+		return 0, false, fmt.Errorf("counting rows: %w", err)
 	}
 	return n, n <= countLimit, nil
 }

@@ -64,11 +64,6 @@ func Labels(pairs ...string) metric.MeasurementOption {
 	return metric.WithAttributes(attrs...)
 }
 
-// NewCounter defines the metric shop_NAME_total.
-func NewCounter(name, help string) metric.Int64Counter {
-	return Must(Meter.Int64Counter(name, metric.WithDescription(help)))
-}
-
 // Timer is a histogram of durations.
 type Timer struct{ histogram metric.Float64Histogram }
 
