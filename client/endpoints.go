@@ -11,9 +11,8 @@ import (
 )
 
 type list[T any] struct {
-	Data    []T    `json:"data"`
-	HasMore bool   `json:"has_more"`
-	Next    string `json:"next"`
+	Data []T    `json:"data"`
+	Next string `json:"next"`
 }
 
 // Products returns all active products.

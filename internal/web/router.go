@@ -62,7 +62,6 @@ type Config struct {
 	WebhookSecrets []string               // Stripe signing secrets; none disables the endpoint
 
 	APILimits       api.Limits
-	IdempotencyTTL  time.Duration  // how long the API replays a response
 	IdempotencyWait time.Duration  // how long an API retry waits for the original request
 	Guard           webhooks.Guard // restricts merchants' webhook URLs
 	Box             *secrets.Box   // encrypts merchants' webhook secrets; nil stores plaintext
@@ -167,7 +166,7 @@ func Handler(c Config, d Deps) (http.Handler, error) {
 
 	api.New(api.Config{
 		Installation: c.Installation, ShopURL: c.ShopURL, Limits: c.APILimits, Guard: c.Guard, Box: c.Box,
-		KeyTTL: c.IdempotencyTTL, KeyWait: c.IdempotencyWait,
+		KeyWait: c.IdempotencyWait,
 	}, api.Deps{
 		Pool: d.Pool, Orders: d.Orders, Ops: d.Ops, Auth: d.Auth, Feed: d.Feed, Wake: d.Wake,
 	}).Register(r.Group(api.Base, k.LimitBody(maxBodyBytes)), k)

@@ -43,7 +43,6 @@ type Config struct {
 	ShopURL      string // origin for links to order pages
 	Installation installation.Installation
 	Limits       Limits
-	KeyTTL       time.Duration  // how long a response is replayed; default 24 hours
 	KeyWait      time.Duration  // how long a retry waits for the original request; default 2 seconds
 	Guard        webhooks.Guard // validates webhook URLs
 	Box          *secrets.Box   // encrypts webhook secrets; may be nil
@@ -84,7 +83,7 @@ func New(c Config, d Deps) *API {
 		Deps:   d,
 		keys:   auth.NewKeyChecker(d.Auth),
 		requests: requests.NewStore(d.Ops, c.Installation, &oncehttp.Options{
-			Kind: requests.RequestKind, ScopeType: ScopeType, TTL: c.KeyTTL, MaxWait: c.KeyWait, BindKeys: true,
+			Kind: requests.RequestKind, ScopeType: ScopeType, MaxWait: c.KeyWait, BindKeys: true,
 		}, "email", "name", "shipping_address", "reason"),
 		limiter: ratelimit.New(c.Limits.Rate, c.Limits.Burst),
 		polls:   pollSlots{byKey: map[string]int{}},

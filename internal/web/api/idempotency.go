@@ -1,7 +1,6 @@
 package api
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -62,7 +61,10 @@ func (a *API) mutate(c *gin.Context, cred auth.Credential, m mutation) error {
 
 	result, err := a.requests.Do(c.Request.Context(), request,
 		func(ctx context.Context, tx pgx.Tx, key once.Key) (oncehttp.Response, error) {
-			if err := cmp.Or(m.lookupErr, decode(body, m.input)); err != nil {
+			if m.lookupErr != nil {
+				return oncehttp.Response{}, m.lookupErr
+			}
+			if err := decode(body, m.input); err != nil {
 				return oncehttp.Response{}, err
 			}
 			response, err := m.apply(ctx, tx, key)

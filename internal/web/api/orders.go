@@ -211,8 +211,11 @@ func (a *API) authenticationAction(orderPublicID string) *actionBody {
 // not own it.
 func (a *API) ownedOrderID(ctx context.Context, merchant string, number int64) (string, error) {
 	refs, err := orders.Refs(ctx, a.Pool, []int64{number})
-	if ref, ok := refs[number]; err != nil || ok && ref.Merchant == merchant {
-		return ref.PublicID, err
+	if err != nil {
+		return "", err
+	}
+	if ref, ok := refs[number]; ok && ref.Merchant == merchant {
+		return ref.PublicID, nil
 	}
 	return "", notFound("Order")
 }

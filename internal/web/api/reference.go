@@ -114,9 +114,7 @@ func (d document) fields(s schema) (fields []storefront.APIField) {
 	s = d.resolve(s)
 	required, _ := s.Required.([]any)
 	for name, p := range s.Properties {
-		if p.Ref != "" {
-			p = d.resolve(p)
-		}
+		p = d.resolve(p)
 		fields = append(fields, storefront.APIField{
 			Name: name, Type: p.kind(), Required: slices.Contains(required, any(name)), Text: p.Description,
 		})

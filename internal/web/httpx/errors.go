@@ -11,7 +11,6 @@ import (
 
 	"github.com/a-h/templ"
 	"github.com/gin-gonic/gin"
-	"github.com/jackc/pgerrcode"
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"shop/internal/platform/apperr"
@@ -57,7 +56,7 @@ func classify(err error) (status int, public *apperr.Error) {
 // isUnavailable reports whether the request was canceled or the database is temporarily unavailable.
 func isUnavailable(err error) bool {
 	return errors.Is(err, context.Canceled) || postgres.IsTransient(err) || pgconn.SafeToRetry(err) ||
-		errors.As(err, new(*pgconn.ConnectError)) || pgerrcode.IsConnectionException(postgres.Code(err))
+		errors.As(err, new(*pgconn.ConnectError))
 }
 
 // abort stops the handler chain, logs a server error and sets the headers of an error response.
@@ -78,11 +77,11 @@ func (k *Kit) abort(c *gin.Context, err error) (status int, public *apperr.Error
 func (k *Kit) Error(c *gin.Context, err error) {
 	switch path := c.Request.URL.Path; {
 	case hasPrefix(path, "/admin/jobs/api/"):
-		k.TextError(c, err)
+		k.textError(c, err)
 	case hasPrefix(path, "/api/", "/admin/api/", "/webhooks/"):
-		k.ProblemError(c, err)
+		k.problemError(c, err)
 	default:
-		k.PageError(c, err)
+		k.pageError(c, err)
 	}
 }
 
@@ -91,21 +90,21 @@ func (k *Kit) NotFound(c *gin.Context) {
 	k.Error(c, apperr.New(apperr.NotFound, "There is nothing at this URL."))
 }
 
-// ProblemError responds with err as problem details.
-func (k *Kit) ProblemError(c *gin.Context, err error) {
+// problemError responds with err as problem details.
+func (k *Kit) problemError(c *gin.Context, err error) {
 	_, _ = k.abort(c, err)
 	status, body := Problem(err, RequestID(c))
 	c.Data(status, ProblemType, body)
 }
 
-// TextError responds with err as plain text. River UI displays error bodies verbatim.
-func (k *Kit) TextError(c *gin.Context, err error) {
+// textError responds with err as plain text. River UI displays error bodies verbatim.
+func (k *Kit) textError(c *gin.Context, err error) {
 	status, public := k.abort(c, err)
 	c.String(status, "%s", cmp.Or(public.Message, http.StatusText(status)))
 }
 
-// PageError responds with err as an HTML page.
-func (k *Kit) PageError(c *gin.Context, err error) {
+// pageError responds with err as an HTML page.
+func (k *Kit) pageError(c *gin.Context, err error) {
 	status, public := k.abort(c, err)
 	view := ui.ErrorView{
 		Shell: ui.Shell{Demo: k.demo}, Status: status, Text: public.Message, RequestID: RequestID(c),

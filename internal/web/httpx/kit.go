@@ -27,13 +27,13 @@ type Kit struct {
 func NewKit(log *slog.Logger, demo bool) *Kit { return &Kit{log: log, demo: demo} }
 
 // Page adapts h, rendering its errors as HTML.
-func (k *Kit) Page(h Handler) gin.HandlerFunc { return adapt(h, k.PageError) }
+func (k *Kit) Page(h Handler) gin.HandlerFunc { return adapt(h, k.pageError) }
 
 // JSON adapts h, rendering its errors as problem details.
-func (k *Kit) JSON(h Handler) gin.HandlerFunc { return adapt(h, k.ProblemError) }
+func (k *Kit) JSON(h Handler) gin.HandlerFunc { return adapt(h, k.problemError) }
 
 // Text adapts h, rendering its errors as plain text.
-func (k *Kit) Text(h Handler) gin.HandlerFunc { return adapt(h, k.TextError) }
+func (k *Kit) Text(h Handler) gin.HandlerFunc { return adapt(h, k.textError) }
 
 // Middleware adapts h, rendering its errors with Error. An error aborts the handler chain.
 func (k *Kit) Middleware(h Handler) gin.HandlerFunc { return adapt(h, k.Error) }

@@ -52,7 +52,7 @@ func (k *Kit) SameOrigin(csrf *http.CrossOriginProtection) gin.HandlerFunc {
 	return func(c *gin.Context) {
 		if err := csrf.Check(c.Request); err != nil {
 			rejected := apperr.New(apperr.Forbidden, "This form came from another site and was rejected.")
-			k.PageError(c, rejected.WithCause(err))
+			k.pageError(c, rejected.WithCause(err))
 		}
 	}
 }

@@ -21,15 +21,15 @@ import (
 
 var requestTimer = telemetry.NewTimer("http_request_duration", "HTTP requests, except assets, probes and streams.")
 
-// Observe logs, traces and measures requests, except those for assets and health checks. Event streams are only
-// logged. Unlike otelgin, it records no path or client address: an order's URL grants access to the order.
+// Observe logs, traces and measures requests, except those for assets. Event streams are only logged.
+// Unlike otelgin, it records no path or client address: an order's URL grants access to the order.
 func Observe(log *slog.Logger) gin.HandlerFunc {
 	return func(c *gin.Context) {
 		start := time.Now()
 		method, route := routeOf(c)
 		client := c.Request.Context()
 		switch {
-		case strings.HasPrefix(route, "/assets/") || route == "/healthz" || route == "/readyz":
+		case strings.HasPrefix(route, "/assets/"):
 			return
 		case strings.HasSuffix(route, "/events") && !strings.HasPrefix(route, "/api/"):
 			c.Next()
