@@ -2,7 +2,6 @@ package mailsim
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -137,21 +136,30 @@ func (s *Server) apiFaults(w http.ResponseWriter, _ *http.Request) {
 	writeJSON(w, http.StatusOK, map[string]any{"faults": append([]Fault{}, active...), "hanging": hanging})
 }
 
-// apiAddFault handles POST /api/faults. The count defaults to 1.
-func (s *Server) apiAddFault(w http.ResponseWriter, r *http.Request) {
-	fault := Fault{Count: 1}
+// readFault decodes a request body. The count defaults to 1.
+func readFault(r *http.Request) (Fault, error) {
 	body, err := io.ReadAll(r.Body)
-	if err == nil {
-		body, err = jsonbody.Normalize(r.Header, body)
+	if err != nil {
+		return Fault{}, err
 	}
+	if body, err = jsonbody.Normalize(r.Header, body); err != nil {
+		return Fault{}, err
+	}
+	fault := Fault{Count: 1}
 	decoder := json.NewDecoder(bytes.NewReader(body))
 	decoder.DisallowUnknownFields()
-	err = cmp.Or(err, decoder.Decode(&fault))
-	if err == nil {
-		if _, more := decoder.Token(); !errors.Is(more, io.EOF) {
-			err = errors.New("unexpected data after the object")
-		}
+	if err := decoder.Decode(&fault); err != nil {
+		return Fault{}, err
 	}
+	if _, err := decoder.Token(); !errors.Is(err, io.EOF) {
+		return Fault{}, errors.New("unexpected data after the object")
+	}
+	return fault, nil
+}
+
+// apiAddFault handles POST /api/faults.
+func (s *Server) apiAddFault(w http.ResponseWriter, r *http.Request) {
+	fault, err := readFault(r)
 	var tooLarge *http.MaxBytesError
 	switch {
 	case errors.As(err, &tooLarge):
@@ -179,17 +187,13 @@ func (s *Server) apiNotFound(w http.ResponseWriter, r *http.Request) {
 	writeProblem(w, http.StatusNotFound, "no route for "+r.Method+" "+r.URL.Path+"; see /api/messages and /api/faults")
 }
 
-// find returns the message whose ID is in the request path.
+// find returns the message whose ID is in the request path, and its raw content. It logs read errors and reports the
+// message as missing.
 func (s *Server) find(r *http.Request) (item, []byte, bool) {
 	id, err := strconv.ParseInt(r.PathValue("id"), 10, 64)
 	if err != nil {
 		return item{}, nil, false
 	}
-	return s.load(id)
-}
-
-// load returns a message and its raw content. It logs read errors and reports the message as missing.
-func (s *Server) load(id int64) (item, []byte, bool) {
 	m, raw, err := s.store.get(id)
 	if err != nil && !errors.Is(err, errNotFound) {
 		s.log.Error("reading message", "id", id, "error", err)

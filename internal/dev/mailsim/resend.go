@@ -44,7 +44,6 @@ type resendRecord struct {
 
 // resendSend handles POST /emails.
 func (s *Server) resendSend(w http.ResponseWriter, r *http.Request) {
-	w.Header().Set("Ratelimit-Limit", "5")
 	token, ok := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer ")
 	if !ok || token == "" {
 		resendError{401, "missing_api_key", "Missing API Key"}.write(w)
@@ -278,27 +277,4 @@ func (m resendRequest) compose(id string, now time.Time) ([]byte, error) {
 		return nil, fmt.Errorf("composing email: %w", err)
 	}
 	return raw.Bytes(), nil
-}
-
-// resendGet handles GET /emails/{id}.
-func (s *Server) resendGet(w http.ResponseWriter, r *http.Request) {
-	m, raw, ok := s.findSent(r.PathValue("id"))
-	if !ok {
-		resendError{404, "not_found", "Email not found"}.write(w)
-		return
-	}
-	c := parse(raw)
-	writeJSON(w, http.StatusOK, map[string]any{
-		"object": "email", "id": m.Sent.ID, "created_at": m.Time, "last_event": "delivered",
-		"from": m.HeaderFrom, "to": m.To, "cc": []string{}, "bcc": []string{}, "reply_to": []string{},
-		"subject": m.Subject, "html": c.HTML, "text": c.Text,
-	})
-}
-
-func (s *Server) findSent(id string) (item, []byte, bool) {
-	n, ok := s.store.findByResendID(id)
-	if !ok {
-		return item{}, nil, false
-	}
-	return s.load(n)
 }

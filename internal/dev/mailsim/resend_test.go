@@ -123,10 +123,6 @@ func TestResend_DeliversToInbox(t *testing.T) {
 	page := visibleText(i.page("/messages/1").Find("main"))
 	require.Contains(t, page, sent.ID)
 	require.Contains(t, page, "k1")
-
-	stored := get[map[string]any](i, "/emails/"+sent.ID)
-	require.Equal(t, "Größe 10", stored["subject"])
-	require.Equal(t, http.StatusNotFound, i.request("GET", "/emails/none", "").StatusCode)
 }
 
 func TestResend_Faults(t *testing.T) {

@@ -25,7 +25,7 @@ type Config struct {
 	// Journal is the file that persists messages. The server creates and locks it. Empty means memory only.
 	Journal string
 
-	// PublicURL is the origin of links in JSON responses, such as http://127.0.0.1:8025.
+	// PublicURL is the origin of links in JSON responses, such as http://127.0.0.1:8082.
 	PublicURL string
 
 	// DemoBar is optional navigation above every page.
@@ -91,7 +91,7 @@ func origin(text string) (string, error) {
 	}
 	u, err := url.Parse(text)
 	if err != nil || (u.Scheme != "http" && u.Scheme != "https") || u.Host == "" || (u.Path != "" && u.Path != "/") {
-		return "", fmt.Errorf("mailsim: public URL is %q, expected an origin such as http://127.0.0.1:8025", text)
+		return "", fmt.Errorf("mailsim: public URL is %q, expected an origin such as http://127.0.0.1:8082", text)
 	}
 	return u.Scheme + "://" + u.Host, nil
 }
@@ -168,8 +168,6 @@ func (s *Server) Handler() http.Handler {
 	mux.HandleFunc("/api/", s.apiNotFound)
 
 	mux.HandleFunc("POST /emails", s.resendSend)
-	mux.HandleFunc("GET /emails/{id}", s.resendGet)
-
 	// Block CSRF from other sites open in the developer's browser.
 	guard := http.NewCrossOriginProtection()
 	if s.publicURL != "" {

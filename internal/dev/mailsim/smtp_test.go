@@ -180,7 +180,7 @@ func TestNew_RejectsInvalidPublicURL(t *testing.T) {
 	for _, text := range []string{"mail.example", "ftp://x", "http://x/path", "http://"} {
 		_, err := New(Config{PublicURL: text})
 		require.ErrorContains(t, err, fmt.Sprintf("%q", text))
-		require.ErrorContains(t, err, "http://127.0.0.1:8025")
+		require.ErrorContains(t, err, "http://127.0.0.1:8082")
 	}
 }
 

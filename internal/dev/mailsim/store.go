@@ -199,18 +199,6 @@ func (s *store) findByKey(key string, since time.Time) (resendRecord, bool) {
 	return *e.Sent, true
 }
 
-// findByResendID maps an ID returned by POST /emails to the message's ID in the store.
-func (s *store) findByResendID(id string) (int64, bool) {
-	s.mu.RLock()
-	defer s.mu.RUnlock()
-	for i := range s.entries {
-		if e := &s.entries[i]; e.Sent != nil && e.Sent.ID == id {
-			return e.ID, true
-		}
-	}
-	return 0, false
-}
-
 func (s *store) size() int {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
@@ -238,10 +226,9 @@ func (s *store) get(id int64) (item, []byte, error) {
 func (s *store) close() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.closed || s.journal == nil {
-		s.closed = true
+	s.closed = true
+	if s.journal == nil {
 		return nil
 	}
-	s.closed = true
 	return s.journal.close()
 }
