@@ -34,7 +34,7 @@ type Process struct {
 	StopTimeout time.Duration // between SIGTERM and SIGKILL
 	// MaxRestartDelay enables exponential backoff for a crash loop. If it is 0, the delay is always 50 ms.
 	MaxRestartDelay time.Duration
-	// OnExit is called before each restart with the result of starting and waiting for the command. It is required.
+	// OnExit, if not nil, is called before each restart with the result of starting and waiting for the command.
 	OnExit func(error)
 
 	// The command inherits its listening sockets as descriptors 3 and up, so connections queue during a restart.
@@ -95,7 +95,9 @@ func (p *Process) Start(command string, env ...string) {
 			if ctx.Err() != nil {
 				return
 			}
-			p.OnExit(err)
+			if p.OnExit != nil {
+				p.OnExit(err)
+			}
 
 			if time.Since(started) > stableAfter {
 				delay = restartDelay

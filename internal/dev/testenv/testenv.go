@@ -5,13 +5,11 @@
 package testenv
 
 import (
-	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
 	"net/url"
 	"os"
 	"os/exec"
@@ -39,11 +37,10 @@ type Config struct {
 	StripeTimeout         time.Duration
 	AuthenticationTimeout time.Duration // for 3D Secure; 0 uses the shop's default
 
-	MovableClock bool         // install a database clock that can be advanced
-	Resend       bool         // send email through the Resend API instead of SMTP
-	Benchmark    bool         // use fsync and default pool sizes; no proxies, faults or periodic verification
-	Settings     []string     // NAME=value overrides for every process
-	Log          *slog.Logger // nil discards
+	MovableClock bool     // install a database clock that can be advanced
+	Resend       bool     // send email through the Resend API instead of SMTP
+	Benchmark    bool     // use fsync and default pool sizes; no proxies, faults or periodic verification
+	Settings     []string // NAME=value overrides for every process
 }
 
 // Env is a running test environment.
@@ -61,7 +58,6 @@ type Env struct {
 
 // Start starts an environment and waits until it is healthy. On error, nothing is left running.
 func Start(ctx context.Context, c Config) (*Env, error) {
-	c.Log = cmp.Or(c.Log, slog.New(slog.DiscardHandler))
 	// The Stripe key is fixed, because a reused Dir has a database that is bound to its account.
 	e := &Env{Config: c, APIKey: "shop_" + randomToken(), StripeKey: "sk_test_lab"}
 	if err := e.start(ctx); err != nil {
@@ -128,7 +124,7 @@ func (e *Env) startDatabase(ctx context.Context) (err error) {
 	}
 	e.Postgres, err = supervisor.StartPostgres(ctx, localpg.Config{
 		DataDir: e.PGData(), LogDir: filepath.Join(e.Dir, "pg"), BinDir: e.PGBin,
-		ExitWithParent: true, Logger: e.Log, Settings: settings,
+		ExitWithParent: true, Settings: settings,
 	}, io.Discard)
 	if err != nil {
 		return err
@@ -149,11 +145,6 @@ func (e *Env) createProcesses() (err error) {
 	create := func(name string, sockets int) *supervisor.Process {
 		p := &supervisor.Process{
 			Name: name, Executable: e.Executable, LogDir: filepath.Join(e.Dir, "logs"), StopTimeout: 5 * time.Second,
-			OnExit: func(err error) {
-				if err != nil && !errors.As(err, new(*exec.ExitError)) {
-					e.Log.Error("process failed to start", "process", name, "error", err)
-				}
-			},
 		}
 		for range sockets {
 			err = errors.Join(err, p.Listen("127.0.0.1:0"))

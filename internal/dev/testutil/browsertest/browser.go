@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
@@ -78,7 +79,7 @@ func find() string {
 
 func start(path string) error {
 	if chromium.lock != nil {
-		if err := lockFile(chromium.lock); err != nil {
+		if err := syscall.Flock(int(chromium.lock.Fd()), syscall.LOCK_EX); err != nil {
 			return err
 		}
 	}
