@@ -1,7 +1,6 @@
 package bench
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -153,8 +152,11 @@ func (c *checkout) prepare(ctx context.Context) error {
 		if err := c.seed(ctx, c.Out); err != nil {
 			return err
 		}
+		if err := c.waitUntilIdle(ctx); err != nil {
+			return err
+		}
 		// The newest generated records are dated up to two seconds ahead.
-		if err := cmp.Or(c.waitUntilIdle(ctx), backoff.Sleep(ctx, 3*time.Second)); err != nil {
+		if err := backoff.Sleep(ctx, 3*time.Second); err != nil {
 			return err
 		}
 	}
@@ -223,7 +225,13 @@ func (c *checkout) measure(ctx context.Context, n int) (*CheckoutReport, error) 
 func (c *checkout) measureIdle(ctx context.Context) (Statements, error) {
 	fmt.Fprintf(c.Out, "Idling for %s.\n", c.Idle)
 	const coolDown = 2 * time.Second // excludes work left over from the last orders
-	if err := cmp.Or(backoff.Sleep(ctx, coolDown), c.resetStatements(ctx), backoff.Sleep(ctx, c.Idle)); err != nil {
+	if err := backoff.Sleep(ctx, coolDown); err != nil {
+		return Statements{}, err
+	}
+	if err := c.resetStatements(ctx); err != nil {
+		return Statements{}, err
+	}
+	if err := backoff.Sleep(ctx, c.Idle); err != nil {
 		return Statements{}, err
 	}
 	return c.statements(ctx, c.Idle.Seconds())

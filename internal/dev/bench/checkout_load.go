@@ -1,7 +1,6 @@
 package bench
 
 import (
-	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/json"
@@ -79,8 +78,9 @@ func (c *checkout) place(ctx context.Context, n int) error {
 
 	start := time.Now()
 	for i := range n {
-		if err := cmp.Or(ctx.Err(), backoff.Sleep(ctx, time.Duration(i)*interval-time.Since(start))); err != nil {
-			return cmp.Or(g.Wait(), err)
+		if backoff.Sleep(ctx, time.Duration(i)*interval-time.Since(start)) != nil || ctx.Err() != nil {
+			_ = g.Wait()
+			return context.Cause(ctx) // the first failed request, or the caller's cancellation
 		}
 		g.Go(func() error {
 			return c.call(ctx, http.MethodPost, c.env.Web[0].URL()+"/api/v1/orders", fmt.Sprintf(orderBody, i), nil)

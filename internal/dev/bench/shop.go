@@ -1,7 +1,6 @@
 package bench
 
 import (
-	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -105,10 +104,8 @@ func (s *shop) seed(ctx context.Context, out io.Writer) error {
 func (s *shop) waitUntilIdle(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, idleWaitTimeout)
 	defer cancel()
-	for done, err := s.statsAggregated(ctx); !done; done, err = s.statsAggregated(ctx) {
-		if err = cmp.Or(err, backoff.Sleep(ctx, 200*time.Millisecond)); err != nil {
-			return fmt.Errorf("waiting for stats aggregation: %w", err)
-		}
+	if err := s.waitForStats(ctx); err != nil {
+		return fmt.Errorf("waiting for stats aggregation: %w", err)
 	}
 
 	for _, statement := range []string{"VACUUM ANALYZE", "CHECKPOINT"} {
@@ -119,9 +116,16 @@ func (s *shop) waitUntilIdle(ctx context.Context) error {
 	return nil
 }
 
-func (s *shop) statsAggregated(ctx context.Context) (bool, error) {
-	tag, err := s.db.Exec(ctx, `SELECT FROM stats_progress WHERE minute > clock_timestamp() - interval '5 minutes'`)
-	return tag.RowsAffected() > 0, err
+func (s *shop) waitForStats(ctx context.Context) error {
+	for {
+		tag, err := s.db.Exec(ctx, `SELECT FROM stats_progress WHERE minute > clock_timestamp() - interval '5 minutes'`)
+		if err != nil || tag.RowsAffected() > 0 {
+			return err
+		}
+		if err := backoff.Sleep(ctx, 200*time.Millisecond); err != nil {
+			return err
+		}
+	}
 }
 
 func (s *shop) records(ctx context.Context) (r DashboardRecords, err error) {

@@ -193,7 +193,7 @@ func (r *run) returnOrphans(ctx context.Context) error {
 
 // runIsolatedKills repeatedly kills one worker in the middle of a Stripe call, and waits for the recovery.
 func (r *run) runIsolatedKills(ctx context.Context) error {
-	r.singleKillsFrom = time.Now()
+	r.isolatedKillsFrom = time.Now()
 	for i := range r.IsolatedKills {
 		r.setStatus("isolated kill %d of %d", i+1, r.IsolatedKills)
 		for _, worker := range r.env.Worker {
@@ -234,6 +234,9 @@ func (r *run) killBusyWorker(ctx context.Context) error {
 		SELECT owner
 		FROM operations
 		WHERE state = 'running' AND kind = 'charge' AND provider_ref IS NOT NULL`)
+	if err != nil {
+		return err
+	}
 	for _, owner := range owners {
 		for _, worker := range r.env.Worker {
 			if hasPID(owner, worker.PID()) && worker.Kill() {
@@ -241,7 +244,7 @@ func (r *run) killBusyWorker(ctx context.Context) error {
 			}
 		}
 	}
-	return cmp.Or(err, errors.New("no worker is running a charge"))
+	return errors.New("no worker is running a charge")
 }
 
 func hasPID(owner string, pid int) bool { return strings.HasSuffix(owner, fmt.Sprint("/", pid)) }
@@ -294,7 +297,7 @@ func (a *auditor) checkTakeovers(ctx context.Context) error {
 }
 
 func (r *run) isIsolatedKill(k supervisor.Lifetime) bool {
-	return !r.singleKillsFrom.IsZero() && k.End.After(r.singleKillsFrom)
+	return !r.isolatedKillsFrom.IsZero() && k.End.After(r.isolatedKillsFrom)
 }
 
 type recoveryTime struct {

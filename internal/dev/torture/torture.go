@@ -78,7 +78,7 @@ type run struct {
 	mail     mailFaults
 	status   atomic.Value // string: the current activity, for the progress output
 
-	singleKillsFrom time.Time // start of phase 3
+	isolatedKillsFrom time.Time // start of phase 3
 }
 
 // Run performs a torture run. Defects in the shop are listed in the report. An error means that the run could not
