@@ -23,7 +23,7 @@ import (
 //go:embed *.sql
 var Files embed.FS
 
-// ErrIncompatible means that a migration in the database differs from the one in [Files], or has no checksum.
+// ErrIncompatible means that a migration in the database differs from the one in [Files].
 var ErrIncompatible = errors.New("the tables were created by a version of once with different migrations; " +
 	"nothing was changed. Use that version, or an empty schema")
 
@@ -37,8 +37,7 @@ func Up(ctx context.Context, pool *pgxpool.Pool, schema string) error {
 			name := pgx.Identifier{schema}.Sanitize()
 			setup += `CREATE SCHEMA IF NOT EXISTS ` + name + `; SET LOCAL search_path = ` + name + `;`
 		}
-		setup += `CREATE TABLE IF NOT EXISTS once_migrations (name text PRIMARY KEY);
-			ALTER TABLE once_migrations ADD COLUMN IF NOT EXISTS checksum text`
+		setup += `CREATE TABLE IF NOT EXISTS once_migrations (name text PRIMARY KEY, checksum text NOT NULL)`
 		if _, err := tx.Exec(ctx, setup); err != nil {
 			return err
 		}
@@ -63,7 +62,7 @@ func apply(ctx context.Context, tx pgx.Tx, name string) error {
 	checksum := fmt.Sprintf("%x", sha256.Sum256(sql))
 
 	var recorded string
-	err = tx.QueryRow(ctx, `SELECT coalesce(checksum, '') FROM once_migrations WHERE name = $1`, name).Scan(&recorded)
+	err = tx.QueryRow(ctx, `SELECT checksum FROM once_migrations WHERE name = $1`, name).Scan(&recorded)
 	if err == nil && recorded != checksum {
 		return fmt.Errorf("checking %s: %w", name, ErrIncompatible)
 	}

@@ -32,12 +32,7 @@ func TestUp_CanRepeatAndRunConcurrently(t *testing.T) {
 func TestUp_RefusesChangedMigration(t *testing.T) {
 	pool, ctx := testdb.New(t), t.Context()
 	require.NoError(t, oncemigrate.Up(ctx, pool, ""))
-	for _, change := range []string{
-		`UPDATE once_migrations SET checksum = 'other'`,
-		`ALTER TABLE once_migrations DROP COLUMN checksum`,
-	} {
-		_, err := pool.Exec(ctx, change)
-		require.NoError(t, err)
-		require.ErrorIs(t, oncemigrate.Up(ctx, pool, ""), oncemigrate.ErrIncompatible, change)
-	}
+	_, err := pool.Exec(ctx, `UPDATE once_migrations SET checksum = 'other'`)
+	require.NoError(t, err)
+	require.ErrorIs(t, oncemigrate.Up(ctx, pool, ""), oncemigrate.ErrIncompatible)
 }
