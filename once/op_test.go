@@ -110,6 +110,23 @@ func TestTrack_IsCanceledWhenTheLeaseCannotBeRenewed(t *testing.T) {
 	}))
 }
 
+func TestTrack_IsCanceledWhileSaveHangs(t *testing.T) {
+	f := optest.New(t).With(once.Config{LeaseTTL: 2 * time.Second})
+	lease := f.Lease(f.Enqueue(1))
+	_, release := f.HoldGroups()
+	defer release()
+	limit, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+
+	var saveErr error
+	require.Error(t, lease.Track(limit, func(ctx context.Context) (once.CallInfo, error) {
+		f.MakeDue(lease.Key)
+		saveErr = lease.Save(ctx)
+		return once.CallInfo{}, saveErr
+	}))
+	require.ErrorIs(t, saveErr, context.Canceled)
+}
+
 func TestLease_RecordsCallsWithARejectedWrite(t *testing.T) {
 	f := optest.New(t)
 	stale, call := f.Lease(f.Enqueue(1)), once.CallInfo{Name: "confirm", Status: 200}
