@@ -209,7 +209,10 @@ func (op *Op) Track(ctx context.Context, fn func(ctx context.Context) (CallInfo,
 	}
 	op.called, op.OutcomeUnknown = true, op.OutcomeUnknown || call.Lost
 	op.calls = append(op.calls, event{"provider_call", time.Since(op.started).Microseconds(), call})
-	return cmp.Or(op.hook(ctx, call.Name+".after"), err)
+	if crash := op.hook(ctx, call.Name+".after"); crash != nil {
+		return crash
+	}
+	return err
 }
 
 // untilRenewal returns the time until half of the lease has elapsed.

@@ -46,8 +46,11 @@ func (op *Op) Finish(ctx context.Context, result any, cause error) error {
 			return nil
 		}
 	}
-	if op.crash != nil || errors.Is(cause, ErrLeaseLost) {
-		return cmp.Or(op.crash, cause)
+	if op.crash != nil {
+		return op.crash
+	}
+	if errors.Is(cause, ErrLeaseLost) {
+		return cause
 	}
 	err := op.release(ctx, cause)
 	if unstorable, ok := decide[*StuckError](err); ok { // a stored value cannot be encoded, and has been dropped
@@ -83,12 +86,11 @@ const setReleased = `
 
 // detail is the detail of an event that ends a lease.
 type detail struct {
-	Outcome   Outcome `json:"outcome,omitempty"`
-	RequestID string  `json:"request_id,omitempty"`
-	Reason    Reason  `json:"reason,omitempty"`
-	Error     string  `json:"error,omitempty"`
-	Unknown   bool    `json:"unknown,omitempty"`
-	AfterMS   int64   `json:"after_ms,omitempty"`
+	Outcome Outcome `json:"outcome,omitempty"`
+	Reason  Reason  `json:"reason,omitempty"`
+	Error   string  `json:"error,omitempty"`
+	Unknown bool    `json:"unknown,omitempty"`
+	AfterMS int64   `json:"after_ms,omitempty"`
 }
 
 // complete stores the result. A crash before the commit stores nothing, and the next lease holder starts over from the
@@ -113,7 +115,11 @@ func (op *Op) complete(ctx context.Context, result any, outcome Outcome, cause e
 			Events: []event{{Type: "completed", Detail: detail{Outcome: outcome}}},
 		}, apply)
 	if err != nil {
-		return cmp.Or(changeErr, op.writeFailed(ctx, "completing", err))
+		err = op.writeFailed(ctx, "completing", err)
+		if changeErr != nil {
+			return changeErr // as if the handler had returned it
+		}
+		return err
 	}
 	return op.hook(ctx, "complete.after")
 }

@@ -31,8 +31,9 @@ const (
 // Reason is a snake_case code for why an operation is waiting or stuck. Handlers define their own.
 type Reason string
 
-// Reasons that this package sets. It also uses "scheduled", "snoozed", "invalid_result" for a result or checkpoint that
-// JSON cannot represent, and "too_many_failures" after 50 consecutive expired leases.
+// Reasons that this package sets. It also uses "scheduled", "snoozed", "unknown_params" (see [Kind.Handle]),
+// "invalid_result" for a result or checkpoint that JSON cannot represent, and "too_many_failures" after 50 consecutive
+// expired leases.
 const (
 	ReasonOutcomeUnknown Reason = "outcome_unknown" // waiting: the handler returned a plain error
 	ReasonKeyExpired     Reason = "key_expired"     // stuck: see Call

@@ -74,7 +74,10 @@ func (k Kind[P, R]) RunTx(
 	runErr := run.poll(context.WithValue(ctx, contextKey{}, op.Key))
 	result.Operation, result.Replayed = run.stored, run.replayed
 	result.Value, err = k.Result(run.stored)
-	return result, cmp.Or(runErr, err)
+	if runErr != nil {
+		return result, runErr
+	}
+	return result, err
 }
 
 var errRollback = errors.New("the effect was refused")

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -127,10 +126,16 @@ func (j *job) enqueue(ctx context.Context, items []item) (keys []once.Key, err e
 		results, err = j.ops.EnqueueManyTx(ctx, tx, requests...)
 		return err
 	})
-	for _, r := range results {
-		keys, err = append(keys, r.Key), cmp.Or(err, r.Err)
+	if err != nil {
+		return nil, err
 	}
-	return keys, err
+	for _, r := range results {
+		if r.Err != nil {
+			return nil, r.Err
+		}
+		keys = append(keys, r.Key)
+	}
+	return keys, nil
 }
 
 // attempt sends the items that it can lease in one request. It returns an error if the job must stop.
@@ -165,9 +170,11 @@ func (j *job) attempt(ctx context.Context, keys []once.Key, items []item) error 
 
 	// Continue after an error, so that no result that was paid for is dropped.
 	for i, op := range batch {
-		err = cmp.Or(err, j.store(ctx, op, results[i]))
-		if results[i].Code == http.StatusPaymentRequired {
-			err = cmp.Or(err, errOutOfCredits)
+		if storeErr := j.store(ctx, op, results[i]); err == nil {
+			err = storeErr
+		}
+		if err == nil && results[i].Code == http.StatusPaymentRequired {
+			err = errOutOfCredits
 		}
 	}
 	return err
