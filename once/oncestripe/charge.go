@@ -91,7 +91,9 @@ func (c *Client) Charge(ctx context.Context, op *once.Op, p Payment) (Charged, e
 	if f, failed := err.(*Failure); failed && !a.canceled {
 		err = a.failUnlessPaid(ctx, f)
 	}
-	return Charged{a.intent, a.saved.Adopted, a.retrieved, a.saved.Generation}, Decide(op, err)
+	return Charged{
+		PaymentIntent: a.intent, Adopted: a.saved.Adopted, Retrieved: a.retrieved, NextGeneration: a.saved.Generation,
+	}, Decide(op, err)
 }
 
 // attempt is the state of a charge during one lease.

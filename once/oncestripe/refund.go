@@ -53,7 +53,7 @@ func (c *Client) Refund(ctx context.Context, op *once.Op, p RefundParams) (Refun
 	}
 
 	op.SetProviderRef(ref.ID)
-	result := Refunded{r.refund, ref.Adopted}
+	result := Refunded{Refund: r.refund, Adopted: ref.Adopted}
 	switch {
 	case result.Status == stripe.RefundStatusFailed, result.Status == stripe.RefundStatusCanceled:
 		return result, Decide(op, &Failure{
@@ -155,25 +155,28 @@ func (r *refundRun) send(ctx context.Context, call *once.CallInfo) (none refundR
 			return none, Decide(r.op, err)
 		}
 	}
-	if detail := refusal(e); detail != "" {
-		return none, Decide(r.op, &Failure{Outcome: once.Failed, Code: e.Code, Detail: detail})
+	if f := refusal(e); f != nil {
+		return none, Decide(r.op, f)
 	}
 	return none, Decide(r.op, e)
 }
 
-// refusal explains a definite refusal of a refund. It returns "" for any other error.
-func refusal(e *Error) string {
+// refusal returns a Failure if e is a definite refusal of a refund, and otherwise nil.
+func refusal(e *Error) *Failure {
+	f := &Failure{Outcome: once.Failed, Code: e.Code}
 	switch {
 	case e.Class() != ClassInvalid:
-		return ""
+		return nil
 	case e.Code == "balance_insufficient" || strings.Contains(e.Message, "Stripe balance"): // may have no code
-		return "the Stripe balance is too low; add funds and request the refund again"
+		f.Detail = "the Stripe balance is too low; add funds and request the refund again"
 	case e.Code == "charge_disputed" || e.Code == "refund_disputed_payment":
-		return "the payment is disputed and cannot be refunded"
+		f.Detail = "the payment is disputed and cannot be refunded"
 	case e.Code == "charge_already_refunded":
-		return "the payment has already been refunded in full"
+		f.Detail = "the payment has already been refunded in full"
 	case e.Param == "amount":
-		return "Stripe cannot refund this amount"
+		f.Detail = "Stripe cannot refund this amount"
+	default:
+		return nil
 	}
-	return ""
+	return f
 }

@@ -82,7 +82,7 @@ func (r *refundRun) provesNoEffect(e *Error) bool {
 	if e.Class() != ClassInvalid || e.Type == "idempotency_error" {
 		return false
 	}
-	return r.marker.sentAt.IsZero() || e.Replayed || refusal(e) != ""
+	return r.marker.sentAt.IsZero() || e.Replayed || refusal(e) != nil
 }
 
 // requireUnusedKey returns an error unless Stripe has no response stored under the refund's key. It asks by refunding
