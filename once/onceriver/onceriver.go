@@ -19,11 +19,10 @@ import (
 	"once"
 )
 
-// River priorities, of which lower numbers run first.
-const (
-	PriorityRecovery = 1
-	PriorityNormal   = 2
-)
+// PriorityNormal is the River priority of a first delivery or a retry. Lower numbers run first.
+const PriorityNormal = 2
+
+const priorityRecovery = 1
 
 // Args are the arguments of a job.
 type Args struct {
@@ -83,7 +82,7 @@ func (q Queue) DeliverTx(ctx context.Context, tx pgx.Tx, deliveries []once.Deliv
 	for _, d := range deliveries {
 		opts := &river.InsertOpts{Queue: cmp.Or(q.Names[d.Kind], river.QueueDefault), Priority: PriorityNormal}
 		if d.Recovery || d.Unclaimed > 0 {
-			opts.Priority = PriorityRecovery
+			opts.Priority = priorityRecovery
 		}
 
 		// Recovery jobs skip the backlog, so an earlier one must have been lost. Any other job is probably still queued

@@ -25,7 +25,7 @@ type CaptureParams struct {
 func (c *Client) Capture(ctx context.Context, op *once.Op, p CaptureParams) (*stripe.PaymentIntent, error) {
 	metadata := map[string]string{}
 	maps.Copy(metadata, p.Metadata)
-	metadata[MetadataCapture], p.Metadata = string(op.Key), metadata
+	metadata[metadataCapture], p.Metadata = string(op.Key), metadata
 
 	intent, err := c.endAuthorization(ctx, op, "capture", p.PaymentIntent,
 		func(ctx context.Context) (*stripe.PaymentIntent, once.CallInfo, error) {
@@ -38,7 +38,7 @@ func (c *Client) Capture(ctx context.Context, op *once.Op, p CaptureParams) (*st
 	switch {
 	case err != nil:
 		return nil, err
-	case intent.Status != stripe.PaymentIntentStatusSucceeded || intent.Metadata[MetadataCapture] != string(op.Key):
+	case intent.Status != stripe.PaymentIntentStatusSucceeded || intent.Metadata[metadataCapture] != string(op.Key):
 		return intent, endedOtherwise(op, intent)
 	case intent.AmountReceived != p.Amount:
 		return intent, amountMismatch(intent.ID, intent.AmountReceived, intent.Currency, p.Amount)

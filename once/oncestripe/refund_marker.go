@@ -22,7 +22,7 @@ import (
 
 // markerName returns the metadata key of an operation's marker. Stripe allows 40 characters.
 func markerName(operation string) string {
-	return fmt.Sprintf("%s%.24s", MetadataRefundSent, operation)
+	return fmt.Sprintf("%s%.24s", metadataRefundSent, operation)
 }
 
 // marker is what Stripe knows about a refund that it does not list.
@@ -39,7 +39,7 @@ func (r *refundRun) parseMarker(intent *stripe.PaymentIntent, listed []*stripe.R
 		m.now = r.op.UpdatedAt
 	}
 	for name, value := range intent.Metadata {
-		if !strings.HasPrefix(name, MetadataRefundSent) {
+		if !strings.HasPrefix(name, metadataRefundSent) {
 			continue
 		}
 		sentAt, operation, _ := strings.Cut(value, " ")

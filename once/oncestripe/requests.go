@@ -16,12 +16,13 @@ import (
 
 // Metadata keys that this package sets. They identify an object after a lost response or a database restore.
 const (
-	MetadataInstallation = "installation"      // Config.Installation, if set
-	MetadataPayment      = "payment_id"        // on a PaymentIntent: Payment.ID
-	MetadataGeneration   = "generation"        // on a PaymentIntent: its position in the payment's sequence, from 1
-	MetadataCapture      = "capture_operation" // on a PaymentIntent: the key of the operation that captured it
-	MetadataRefundSent   = "refund_sent_"      // on a PaymentIntent: prefix of the markers of Client.Refund
-	MetadataOperation    = "operation"         // on a refund: the key of the operation that created it
+	MetadataInstallation = "installation" // Config.Installation, if set
+	MetadataPayment      = "payment_id"   // on a PaymentIntent: Payment.ID
+	MetadataGeneration   = "generation"   // on a PaymentIntent: its position in the payment's sequence, from 1
+	MetadataOperation    = "operation"    // on a refund: the key of the operation that created it
+
+	metadataCapture    = "capture_operation" // on a PaymentIntent: the key of the operation that captured it
+	metadataRefundSent = "refund_sent_"      // on a PaymentIntent: prefix of the markers of Client.Refund
 )
 
 // Requests sends single requests, without the safeguards of [Client]. Use its reads for reconciliation, and its writes
