@@ -1,14 +1,11 @@
 package oncetest
 
 import (
-	"context"
 	"crypto/rand"
-	"fmt"
-	"os"
 	"strings"
 	"time"
 
-	"github.com/jackc/pgx/v5"
+	"once/internal/testdb"
 )
 
 // clockSQL defines a clock_timestamp() that adds an offset. The library reads the time only through that function.
@@ -40,11 +37,11 @@ func (e *Env) Backup() Backup {
 	e.t.Helper()
 	b := Backup{"once_test_backup_" + strings.ToLower(rand.Text()[:12])}
 	e.Pool.Reset()
-	e.check(execOnServer(
+	e.check(testdb.ExecOnServer(
 		`SELECT pg_terminate_backend(pid) FROM pg_stat_activity
 		WHERE datname = '`+e.database()+`' AND backend_type = 'client backend'`,
 		`CREATE DATABASE `+b.database+` TEMPLATE `+e.database()))
-	e.t.Cleanup(func() { e.check(execOnServer(`DROP DATABASE ` + b.database)) })
+	e.t.Cleanup(func() { e.check(testdb.ExecOnServer(`DROP DATABASE ` + b.database)) })
 	return b
 }
 
@@ -52,7 +49,7 @@ func (e *Env) Backup() Backup {
 func (e *Env) Restore(b Backup) {
 	e.t.Helper()
 	e.Pool.Reset()
-	e.check(execOnServer(
+	e.check(testdb.ExecOnServer(
 		`DROP DATABASE `+e.database()+` WITH (FORCE)`,
 		`CREATE DATABASE `+e.database()+` TEMPLATE `+b.database))
 	e.useClock()
@@ -60,19 +57,3 @@ func (e *Env) Restore(b Backup) {
 }
 
 func (e *Env) database() string { return e.Pool.Config().ConnConfig.Database }
-
-// execOnServer runs statements from outside the test's database. It also works during the test's cleanup.
-func execOnServer(statements ...string) error {
-	ctx := context.Background()
-	conn, err := pgx.Connect(ctx, os.Getenv("TEST_DATABASE_URL"))
-	if err != nil {
-		return fmt.Errorf("connecting to TEST_DATABASE_URL: %w", err)
-	}
-	defer conn.Close(ctx)
-	for _, sql := range statements {
-		if _, err := conn.Exec(ctx, sql); err != nil {
-			return fmt.Errorf("running %s: %w", sql, err)
-		}
-	}
-	return nil
-}

@@ -40,19 +40,9 @@ func Create(ctx context.Context) (pool *pgxpool.Pool, drop func() error, err err
 	if err != nil {
 		return nil, nil, fmt.Errorf("reading TEST_DATABASE_URL: %w", err)
 	}
-	admin := config.ConnConfig.Copy()
-	exec := func(sql string) error {
-		conn, err := pgx.ConnectConfig(ctx, admin)
-		if err != nil {
-			return fmt.Errorf("connecting to TEST_DATABASE_URL: %w", err)
-		}
-		defer conn.Close(ctx)
-		_, err = conn.Exec(ctx, sql)
-		return err
-	}
 
 	name := "once_test_" + strings.ToLower(rand.Text()[:12])
-	if err := exec(`CREATE DATABASE ` + name); err != nil {
+	if err := ExecOnServer(`CREATE DATABASE ` + name); err != nil {
 		return nil, nil, fmt.Errorf("creating a test database: %w", err)
 	}
 	config.ConnConfig.Database, config.MaxConns = name, max(config.MaxConns, 10)
@@ -61,6 +51,26 @@ func Create(ctx context.Context) (pool *pgxpool.Pool, drop func() error, err err
 	}
 	return pool, func() error {
 		pool.Close()
-		return exec(`DROP DATABASE ` + name + ` WITH (FORCE)`)
+		return ExecOnServer(`DROP DATABASE ` + name + ` WITH (FORCE)`)
 	}, nil
+}
+
+// ExecOnServer runs statements from outside any test's database. It also works during a test's cleanup.
+func ExecOnServer(statements ...string) error {
+	ctx := context.Background()
+	config, err := pgxpool.ParseConfig(os.Getenv("TEST_DATABASE_URL")) // unlike pgx, it knows pool_max_conns
+	if err != nil {
+		return fmt.Errorf("reading TEST_DATABASE_URL: %w", err)
+	}
+	conn, err := pgx.ConnectConfig(ctx, config.ConnConfig)
+	if err != nil {
+		return fmt.Errorf("connecting to TEST_DATABASE_URL: %w", err)
+	}
+	defer conn.Close(ctx)
+	for _, sql := range statements {
+		if _, err := conn.Exec(ctx, sql); err != nil {
+			return fmt.Errorf("running %s: %w", sql, err)
+		}
+	}
+	return nil
 }
