@@ -1,7 +1,6 @@
 package stripesim
 
 import (
-	crand "crypto/rand"
 	"encoding/json"
 	"fmt"
 	"math/rand/v2"
@@ -181,8 +180,6 @@ func retrieve(kind, noun string) func(*call) (any, *apiError) {
 	}
 }
 
-func ptr(s string) *string { return &s }
-
 // optional returns a pointer to s, or nil (JSON null) if s is empty.
 func optional(s string) *string {
 	if s == "" {
@@ -200,32 +197,11 @@ func deref(s *string) string {
 
 const idAlphabet = "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz"
 
-// idSource generates Stripe-style IDs and secrets.
-type idSource struct {
-	mu  sync.Mutex
-	rng *rand.ChaCha8
-}
-
-func newIDSource() *idSource {
-	var seed [32]byte
-	_, _ = crand.Read(seed[:]) // documented never to fail
-	return &idSource{rng: rand.NewChaCha8(seed)}
-}
-
-// id returns prefix followed by n random letters and digits.
-func (s *idSource) id(prefix string, n int) string {
-	buf := make([]byte, len(prefix)+n)
-	copy(buf, prefix)
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for i := len(prefix); i < len(buf); {
-		for bits, left := s.rng.Uint64(), 10; left > 0 && i < len(buf); left-- {
-			if c := bits & 63; c < 62 { // rejection sampling keeps the distribution uniform
-				buf[i] = idAlphabet[c]
-				i++
-			}
-			bits >>= 6
-		}
+// newID returns a Stripe-style ID or secret: prefix followed by n random letters and digits.
+func newID(prefix string, n int) string {
+	id := []byte(prefix)
+	for range n {
+		id = append(id, idAlphabet[rand.N(len(idAlphabet))])
 	}
-	return string(buf)
+	return string(id)
 }

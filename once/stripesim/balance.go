@@ -46,7 +46,7 @@ const partialCaptureReversal = "partial_capture_reversal"
 // its ID.
 func (c *call) recordTransaction(amount int64, currency, kind, source string, delay int64) *string {
 	t := &balanceTxn{BalanceTransaction{
-		ID:                c.srv.ids.id("txn_3", 23),
+		ID:                newID("txn_3", 23),
 		Object:            "balance_transaction",
 		Amount:            amount,
 		AvailableOn:       c.now,
@@ -238,13 +238,7 @@ const currencyList = "usd, aed, afn, all, amd, ang, aoa, ars, aud, awg, azn, bam
 	"rwf, sar, sbd, scr, sek, sgd, shp, sle, sos, srd, std, szl, thb, tjs, tnd, top, try, ttd, twd, tzs, uah, ugx, " +
 	"uyu, uzs, vnd, vuv, wst, xaf, xcd, xcg, xof, xpf, yer, zar, zmw"
 
-var currencies = func() map[string]bool {
-	m := map[string]bool{}
-	for _, c := range strings.Split(currencyList, ", ") {
-		m[c] = true
-	}
-	return m
-}()
+var currencies = strings.Split(currencyList, ", ")
 
 var zeroDecimal = []string{
 	"bif", "clp", "djf", "gnf", "jpy", "kmf", "krw", "mga", "pyg", "rwf", "vnd", "vuv", "xaf", "xof", "xpf",
@@ -256,8 +250,7 @@ var threeDecimal = []string{"bhd", "jod", "kwd", "omr", "tnd"}
 var minimumAmounts = map[string]int64{
 	"usd": 50, "aed": 200, "aud": 50, "bgn": 100, "brl": 50, "cad": 50, "chf": 50, "czk": 1500,
 	"dkk": 250, "eur": 50, "gbp": 30, "hkd": 400, "huf": 17500, "inr": 50, "jpy": 50, "mxn": 1000, "myr": 200,
-	"nok": 300,
-	"nzd": 50, "pln": 200, "ron": 200, "sek": 300, "sgd": 50, "thb": 1000,
+	"nok": 300, "nzd": 50, "pln": 200, "ron": 200, "sek": 300, "sgd": 50, "thb": 1000,
 }
 
 var currencySymbols = map[string]string{"usd": "$", "eur": "€", "gbp": "£", "jpy": "¥"}

@@ -106,12 +106,12 @@ func (c *call) authorize(pi *intent, m *method) (*charge, outcome) {
 	card := m.card()
 	out := card.outcome
 	ch := &charge{Charge{
-		ID:                            c.srv.ids.id("ch_3", 23),
+		ID:                            newID("ch_3", 23),
 		Object:                        "charge",
 		Amount:                        pi.Amount,
 		Created:                       c.now,
 		BillingDetails:                m.BillingDetails,
-		CalculatedStatementDescriptor: ptr("STRIPE SIMULATOR"),
+		CalculatedStatementDescriptor: new("STRIPE SIMULATOR"),
 		Currency:                      pi.Currency,
 		Customer:                      pi.Customer,
 		Description:                   pi.Description,
@@ -146,7 +146,7 @@ func (c *call) authorize(pi *intent, m *method) (*charge, outcome) {
 	}}
 	if pi.Sim.Authenticated == m.ID {
 		ch.PaymentMethodDetails.Card.ThreeDSecure = &threeDSecure{
-			AuthenticationFlow: ptr("challenge"),
+			AuthenticationFlow: new("challenge"),
 			Result:             "authenticated",
 			Version:            "2.2.0",
 		}
@@ -159,7 +159,7 @@ func (c *call) authorize(pi *intent, m *method) (*charge, outcome) {
 
 	ch.Status, ch.Paid = "succeeded", true
 	ch.PaymentMethodDetails.Card.AmountAuthorized = &ch.Amount
-	ch.ReceiptURL = ptr(c.origin + "/_sim/receipts/" + ch.ID)
+	ch.ReceiptURL = new(c.origin + "/_sim/receipts/" + ch.ID)
 	if pi.CaptureMethod == "manual" {
 		before := c.now + int64(authorizationTTL.Seconds())
 		ch.PaymentMethodDetails.Card.CaptureBefore = &before
@@ -171,7 +171,7 @@ func (c *call) authorize(pi *intent, m *method) (*charge, outcome) {
 func (ch *charge) decline(out outcome) {
 	reason := out.decline
 	ch.Status = "failed"
-	ch.FailureCode, ch.FailureMessage = ptr(out.code), ptr(out.message)
+	ch.FailureCode, ch.FailureMessage = new(out.code), new(out.message)
 	ch.Outcome = chargeOutcome{
 		NetworkStatus: "declined_by_network",
 		Reason:        &reason,
@@ -183,7 +183,7 @@ func (ch *charge) decline(out outcome) {
 	if reason == "fraudulent" {
 		ch.Outcome.NetworkStatus, ch.Outcome.Type = "not_sent_to_network", "blocked"
 		ch.Outcome.RiskLevel, ch.Outcome.RiskScore = "highest", 92
-		ch.Outcome.Reason = ptr("highest_risk_level")
+		ch.Outcome.Reason = new("highest_risk_level")
 		ch.Outcome.SellerMessage = "Stripe blocked this payment as too risky."
 	}
 }
@@ -267,7 +267,7 @@ func (c *call) openDispute(stored *charge, card *testCard) {
 	ch := *stored
 	ch.Disputed = true
 	d := &dispute{Dispute{
-		ID:              c.srv.ids.id("du_1", 23),
+		ID:              newID("du_1", 23),
 		Object:          "dispute",
 		Amount:          ch.AmountCaptured,
 		Charge:          ch.ID,
@@ -281,7 +281,7 @@ func (c *call) openDispute(stored *charge, card *testCard) {
 		Status:          "needs_response",
 		PaymentMethodDetails: disputeMethod{
 			Type: "card",
-			Card: disputeCard{Brand: ch.PaymentMethodDetails.Card.Brand, NetworkReasonCode: ptr("10.4")},
+			Card: disputeCard{Brand: ch.PaymentMethodDetails.Card.Brand, NetworkReasonCode: new("10.4")},
 		},
 	}}
 	id := c.recordTransaction(-d.Amount, d.Currency, "adjustment", d.ID, 0)
@@ -305,7 +305,7 @@ func (c *call) closeDispute() (any, *apiError) {
 	if stored == nil {
 		return nil, noSuch("dispute", c.id)
 	}
-	if stored.Status == "lost" || stored.Status == "won" {
+	if stored.Status == "lost" {
 		return nil, executionError("", "", "This dispute is already closed.")
 	}
 	next := *stored

@@ -69,7 +69,7 @@ func (c *call) createToken() (any, *apiError) {
 	expires := c.now + int64(tokenTTL.Seconds())
 	t := &confirmationToken{
 		ConfirmationToken: ConfirmationToken{
-			ID:               c.srv.ids.id("ctoken_1", 23),
+			ID:               newID("ctoken_1", 23),
 			Object:           "confirmation_token",
 			Created:          c.now,
 			ExpiresAt:        &expires,

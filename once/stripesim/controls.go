@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"io/fs"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -41,26 +40,17 @@ func (s *Server) controls(mux *http.ServeMux) {
 	mux.HandleFunc("GET /_sim/3ds/{account}/{id}", s.serveThreeDS)
 	mux.HandleFunc("POST /_sim/3ds/{account}/{id}", s.serveThreeDS)
 	mux.HandleFunc("GET /_sim/receipts/{id}", s.serveReceipt)
-	files, err := fs.Sub(assets, "assets")
-	if err != nil {
-		panic(err) // unreachable: the directory is embedded
-	}
-
-	mux.HandleFunc("GET /_sim/js/v3/{$}", func(w http.ResponseWriter, r *http.Request) {
-		serveAsset(w, r, files, "stripe.js")
-	})
-	mux.HandleFunc("GET /_sim/js/v3/card.css", func(w http.ResponseWriter, r *http.Request) {
-		serveAsset(w, r, files, "card.css")
-	})
-	mux.HandleFunc("GET /_sim/page.css", func(w http.ResponseWriter, r *http.Request) {
-		serveAsset(w, r, files, "page.css")
-	})
+	mux.HandleFunc("GET /_sim/js/v3/{$}", serveAsset("stripe.js"))
+	mux.HandleFunc("GET /_sim/js/v3/card.css", serveAsset("card.css"))
+	mux.HandleFunc("GET /_sim/page.css", serveAsset("page.css"))
 }
 
-func serveAsset(w http.ResponseWriter, r *http.Request, files fs.FS, name string) {
-	allowOrigin(w.Header())
-	w.Header().Set("Cache-Control", "no-cache")
-	http.ServeFileFS(w, r, files, name)
+func serveAsset(name string) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		allowOrigin(w.Header())
+		w.Header().Set("Cache-Control", "no-cache")
+		http.ServeFileFS(w, r, assets, "assets/"+name)
+	}
 }
 
 // control is the body of a control request: JSON, or a form submitted from the overview page.
@@ -235,7 +225,7 @@ func (s *Server) rollSecret(w http.ResponseWriter, r *http.Request) {
 		if stored == nil || stored.Sim.Deleted {
 			return
 		}
-		secret = s.ids.id("whsec_", 32)
+		secret = newID("whsec_", 32)
 		next := *stored
 		next.Sim.Secrets = []hookSecret{{Secret: secret}}
 		for _, old := range stored.Sim.Secrets {

@@ -78,7 +78,7 @@ func (c *call) findCustomer(id string) *customer {
 }
 
 func (c *call) createCustomer() (any, *apiError) {
-	id := c.srv.ids.id("cus_", 14)
+	id := newID("cus_", 14)
 	u := &customer{Customer: Customer{
 		ID:                  id,
 		Object:              "customer",

@@ -31,9 +31,6 @@ type apiError struct {
 	Type          string         `json:"type"`
 }
 
-// Error implements the error interface.
-func (e *apiError) Error() string { return e.Type + " " + e.Code + ": " + e.Message }
-
 // invalid returns a 400 validation error, which is not stored under the idempotency key.
 func invalid(param, message string) *apiError {
 	return &apiError{status: 400, Type: typeInvalid, Param: param, Message: message}

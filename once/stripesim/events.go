@@ -82,7 +82,7 @@ func (c *call) emit(kind string, subject object) {
 
 	for range copies {
 		e := &event{
-			ID:      c.srv.ids.id("evt_3", 23),
+			ID:      newID("evt_3", 23),
 			Type:    kind,
 			Created: c.now,
 			Version: version,
@@ -186,7 +186,7 @@ func (c *call) createHook() (any, *apiError) {
 	}
 
 	h := &hook{WebhookEndpoint: WebhookEndpoint{
-		ID:      c.srv.ids.id("we_1", 23),
+		ID:      newID("we_1", 23),
 		Object:  "webhook_endpoint",
 		Created: c.now,
 		Status:  "enabled",
@@ -195,7 +195,7 @@ func (c *call) createHook() (any, *apiError) {
 		return nil, err
 	}
 
-	secret := c.srv.ids.id("whsec_", 32)
+	secret := newID("whsec_", 32)
 	h.Sim.Secrets = []hookSecret{{Secret: secret}}
 	c.put(h)
 	view := h.WebhookEndpoint

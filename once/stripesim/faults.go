@@ -290,7 +290,7 @@ func (h *faultHit) wait(x *exchange) {
 	select {
 	case <-timer.C:
 	case <-h.removed:
-	case <-x.srv.closing:
+	case <-x.srv.running.Done():
 	}
 }
 

@@ -289,7 +289,7 @@ func (r *record) apply(s *Server, a *account) error {
 		a.idem[r.Key.Key] = r.Key
 	}
 	if r.Delivery != nil {
-		s.hooks.restore(a, *r.Delivery)
+		s.hooks.restore(*r.Delivery)
 	}
 	return nil
 }

@@ -279,9 +279,7 @@ func accepts(names ...string) schema {
 // and returns a schema with more names.
 func (s schema) and(names ...string) schema {
 	out := accepts(names...)
-	for n := range s {
-		out[n] = true
-	}
+	maps.Copy(out, s)
 	return out
 }
 

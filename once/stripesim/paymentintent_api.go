@@ -2,6 +2,7 @@ package stripesim
 
 import (
 	"crypto/subtle"
+	"slices"
 	"strings"
 	"unicode"
 )
@@ -52,8 +53,8 @@ func (c *call) createIntent() (any, *apiError) {
 	if r.err != nil {
 		return nil, r.err
 	}
-	pi.ID = c.srv.ids.id("pi_3", 23)
-	pi.ClientSecret = c.srv.ids.id(pi.ID+"_secret_", 25)
+	pi.ID = newID("pi_3", 23)
+	pi.ClientSecret = newID(pi.ID+"_secret_", 25)
 	m, err := c.chooseMethod(pi, conf)
 	if err != nil {
 		return nil, err
@@ -107,7 +108,7 @@ func (c *call) readIntentFields(pi *intent) {
 	r := &c.reader
 	if v := r.str("currency"); v != "" {
 		pi.Currency = strings.ToLower(v)
-		if !currencies[pi.Currency] {
+		if !slices.Contains(currencies, pi.Currency) {
 			r.fail(invalid("currency",
 				"Invalid currency: "+pi.Currency+". Stripe currently supports these currencies: "+currencyList))
 		}

@@ -86,14 +86,14 @@ func (m *method) card() *testCard  { return cardsByToken[m.Sim.CardToken] }
 func (c *call) newMethod(card *testCard, month, year int64) *method {
 	return &method{
 		PaymentMethod: PaymentMethod{
-			ID:       c.srv.ids.id("pm_1", 23),
+			ID:       newID("pm_1", 23),
 			Object:   "payment_method",
 			Created:  c.now,
 			Type:     "card",
 			Metadata: map[string]string{},
 			Card: pmCard{
 				Brand:             card.brand,
-				Checks:            cardChecks{CVCCheck: ptr("pass")},
+				Checks:            cardChecks{CVCCheck: new("pass")},
 				Country:           "US",
 				ExpMonth:          month,
 				ExpYear:           year,

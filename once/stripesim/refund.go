@@ -105,7 +105,7 @@ func (c *call) newRefund(ch *charge, amount int64, reason string) *refund {
 	ch.AmountRefunded += amount
 	ch.Refunded = ch.AmountRefunded == ch.Amount
 	return &refund{Refund: Refund{
-		ID:            c.srv.ids.id("re_3", 23),
+		ID:            newID("re_3", 23),
 		Object:        "refund",
 		Amount:        amount,
 		Charge:        ch.ID,
@@ -223,7 +223,7 @@ func (c *call) finalizeRefund(stored *refund) {
 		ch.AmountRefunded -= f.Amount
 		ch.Refunded = false
 		c.put(&ch)
-		f.FailureReason = ptr("expired_or_canceled_card")
+		f.FailureReason = new("expired_or_canceled_card")
 		f.FailureTransaction = c.recordTransaction(f.Amount, f.Currency, "refund_failure", f.ID, 0)
 	}
 

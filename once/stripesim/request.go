@@ -62,46 +62,46 @@ type exchange struct {
 // serve handles one API request.
 func (s *Server) serve(ep *endpoint, w http.ResponseWriter, r *http.Request) {
 	x := &exchange{w: w, r: r, version: apiVersion}
-	x.srv, x.ep, x.requestID = s, ep, s.ids.id("req_", 14)
+	x.srv, x.ep, x.requestID = s, ep, newID("req_", 14)
 	x.id, x.sub = r.PathValue("id"), r.PathValue("sub")
 	x.origin = s.origin(r)
 	x.key = r.Header.Get("Idempotency-Key")
 	x.now = s.clock.unix()
 	allowOrigin(w.Header())
 
-	form, tooLarge := readForm(r)
-	parsed, formErr := parseForm(form)
-	x.reader.p = parsed
+	var formErr *apiError
+	x.reader.p, formErr = readForm(r)
 	x.fault = s.faults.pick(x)
 	if x.fault.before(x) {
 		return
 	}
-
-	x.finish(x.handle(formErr, tooLarge))
+	resp := x.handle(formErr)
+	if !x.fault.after(x, resp) {
+		x.write(resp)
+	}
 }
 
-// readForm returns the encoded parameters from the query and POST body, and whether the body was too large or
-// unreadable.
-func readForm(r *http.Request) (string, bool) {
+// readForm returns the parameters in the query and the POST body.
+func readForm(r *http.Request) (params, *apiError) {
 	if r.Method != http.MethodPost {
-		return r.URL.RawQuery, false
+		return parseForm(r.URL.RawQuery)
 	}
 	body, err := io.ReadAll(io.LimitReader(r.Body, maxBodyBytes+1))
 	if err != nil || len(body) > maxBodyBytes {
 		// Drain the body, or a client that is still sending would miss the response.
 		_, _ = io.Copy(io.Discard, io.LimitReader(r.Body, maxDrainBytes))
-		return "", true
+		return nil, &apiError{status: 413, Type: typeInvalid, Message: "Request body is larger than 1 MiB. Send less."}
 	}
 	if r.URL.RawQuery != "" {
-		return r.URL.RawQuery + "&" + string(body), false
+		return parseForm(r.URL.RawQuery + "&" + string(body))
 	}
-	return string(body), false
+	return parseForm(string(body))
 }
 
 // handle runs the checks that precede the idempotency layer, then executes the request. Errors from those checks
 // are not stored under the key.
-func (x *exchange) handle(formErr *apiError, tooLarge bool) response {
-	if err := x.admit(formErr, tooLarge); err != nil {
+func (x *exchange) handle(formErr *apiError) response {
+	if err := x.admit(formErr); err != nil {
 		resp := x.errorResponse(err)
 		x.logRequest(resp)
 		return resp
@@ -109,7 +109,7 @@ func (x *exchange) handle(formErr *apiError, tooLarge bool) response {
 	return x.execute()
 }
 
-func (x *exchange) admit(formErr *apiError, tooLarge bool) *apiError {
+func (x *exchange) admit(formErr *apiError) *apiError {
 	cred, err := authenticate(x.r, x.reader.p)
 	if err != nil {
 		return err
@@ -125,8 +125,6 @@ func (x *exchange) admit(formErr *apiError, tooLarge bool) *apiError {
 	}
 
 	switch {
-	case tooLarge:
-		return &apiError{status: 413, Type: typeInvalid, Message: "Request body is larger than 1 MiB. Send less."}
 	case formErr != nil:
 		return formErr
 	case x.publishable && !x.ep.public:
@@ -135,14 +133,6 @@ func (x *exchange) admit(formErr *apiError, tooLarge bool) *apiError {
 		x.key = "" // keys have no effect on GET and DELETE
 	}
 	return checkKey(x.key)
-}
-
-// finish writes the response unless a fault replaces it.
-func (x *exchange) finish(resp response) {
-	if x.fault.after(x, resp) {
-		return
-	}
-	x.write(resp)
 }
 
 func (x *exchange) write(resp response) {

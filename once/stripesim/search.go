@@ -46,11 +46,7 @@ func (c *call) searchIntents() (any, *apiError) {
 		return nil, bad
 	}
 
-	indexed := c.now - int64(c.srv.cfg.SearchLag.Seconds())
-	if c.srv.cfg.SearchLag < 0 {
-		indexed = c.now
-	}
-
+	indexed := c.now - int64(max(c.srv.cfg.SearchLag, 0).Seconds())
 	out := searchResult{Object: "search_result", Data: []any{}, URL: c.ep.path}
 	skip := page
 	for i := len(c.acct.intents.rows) - 1; i >= 0; i-- {
@@ -64,7 +60,7 @@ func (c *call) searchIntents() (any, *apiError) {
 		}
 		if int64(len(out.Data)) == limit {
 			out.HasMore = true
-			out.NextPage = ptr(strconv.Itoa(page + int(limit)))
+			out.NextPage = new(strconv.Itoa(page + int(limit)))
 			break
 		}
 		out.Data = append(out.Data, &pi.PaymentIntent)

@@ -9,6 +9,7 @@
 package stripesim
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"html/template"
@@ -46,30 +47,20 @@ type Config struct {
 }
 
 func (c *Config) fill() {
-	setDefault(&c.LockWait, 2*time.Second)
-	setDefault(&c.MaxConfirmations, 50)
-	setDefault(&c.SearchLag, 20*time.Second)
-	setDefault(&c.WebhookAttempts, 20)
-	setDefault(&c.WebhookBackoff, 500*time.Millisecond)
-	setDefault(&c.WebhookTimeout, 10*time.Second)
-	setDefault(&c.WebhookWorkers, 4)
-	setDefault(&c.KeepRequests, 100_000)
-	setDefault(&c.CompactAt, 32<<20)
+	c.LockWait = cmp.Or(c.LockWait, 2*time.Second)
+	c.MaxConfirmations = cmp.Or(c.MaxConfirmations, 50)
+	c.SearchLag = cmp.Or(c.SearchLag, 20*time.Second)
+	c.WebhookAttempts = cmp.Or(c.WebhookAttempts, 20)
+	c.WebhookBackoff = cmp.Or(c.WebhookBackoff, 500*time.Millisecond)
+	c.WebhookTimeout = cmp.Or(c.WebhookTimeout, 10*time.Second)
+	c.WebhookWorkers = cmp.Or(c.WebhookWorkers, 4)
+	c.KeepRequests = cmp.Or(c.KeepRequests, 100_000)
+	c.CompactAt = cmp.Or(c.CompactAt, 32<<20)
 	if c.Now == nil {
 		c.Now = time.Now
 	}
-
-	if c.Logger == nil {
-		c.Logger = slog.Default()
-	}
+	c.Logger = cmp.Or(c.Logger, slog.Default())
 	c.PublicURL = strings.TrimRight(c.PublicURL, "/")
-}
-
-func setDefault[T comparable](field *T, value T) {
-	var zero T
-	if *field == zero {
-		*field = value
-	}
 }
 
 // Server is a running simulator.
@@ -77,7 +68,6 @@ type Server struct {
 	cfg     Config
 	logger  *slog.Logger
 	clock   clock
-	ids     *idSource
 	journal *journal
 	hooks   *dispatcher
 	faults  faultSet
@@ -95,7 +85,6 @@ type Server struct {
 
 	running context.Context // canceled by Close
 	stop    context.CancelFunc
-	closing chan struct{}
 	ticking sync.WaitGroup
 	once    sync.Once
 }
@@ -107,9 +96,7 @@ func New(cfg Config) (*Server, error) {
 	s := &Server{
 		cfg:      cfg,
 		logger:   cfg.Logger,
-		ids:      newIDSource(),
 		accounts: map[string]*account{},
-		closing:  make(chan struct{}),
 		client: &http.Client{
 			CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 		},
@@ -129,8 +116,7 @@ func New(cfg Config) (*Server, error) {
 
 	s.handler = s.routes()
 	s.hooks.start()
-	s.ticking.Add(1)
-	go s.tick()
+	s.ticking.Go(s.tick)
 	return s, nil
 }
 
@@ -142,7 +128,6 @@ func (s *Server) Handler() http.Handler { return s.handler }
 func (s *Server) Close() error {
 	err := errors.New("closing the simulator: already closed")
 	s.once.Do(func() {
-		close(s.closing)
 		s.stop()
 		s.hooks.close()
 		s.ticking.Wait()
@@ -282,7 +267,6 @@ func (s *Server) setClock(offset time.Duration) error {
 
 // tick runs scheduled changes at startup and then once a minute.
 func (s *Server) tick() {
-	defer s.ticking.Done()
 	ticker := time.NewTicker(time.Minute)
 	defer ticker.Stop()
 	for {
@@ -291,7 +275,7 @@ func (s *Server) tick() {
 		}
 		select {
 		case <-ticker.C:
-		case <-s.closing:
+		case <-s.running.Done():
 			return
 		}
 	}

@@ -50,7 +50,7 @@ var setupSchema = accepts(
 func (c *call) createSetup() (any, *apiError) {
 	r := &c.reader
 	si := &setup{SetupIntent: SetupIntent{
-		ID:                 c.srv.ids.id("seti_1", 23),
+		ID:                 newID("seti_1", 23),
 		Object:             "setup_intent",
 		Created:            c.now,
 		Status:             needsMethod,
@@ -59,7 +59,7 @@ func (c *call) createSetup() (any, *apiError) {
 		Usage:              "off_session",
 		Description:        optional(r.limited("description", 1000)),
 	}}
-	si.ClientSecret = c.srv.ids.id(si.ID+"_secret_", 25)
+	si.ClientSecret = newID(si.ID+"_secret_", 25)
 	if v := r.oneOf("usage", "off_session", "on_session"); v != "" {
 		si.Usage = v
 	}

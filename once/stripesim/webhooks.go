@@ -89,7 +89,7 @@ func (d *dispatcher) expect(a *account, e *event) {
 }
 
 // restore marks a delivery as finished during journal replay.
-func (d *dispatcher) restore(a *account, m deliveryResult) {
+func (d *dispatcher) restore(m deliveryResult) {
 	if waiting := d.pending[[2]string{m.Event, m.Endpoint}]; waiting != nil && m.OK {
 		waiting.event.pending.Add(-1)
 	}
@@ -103,8 +103,7 @@ func (d *dispatcher) start() {
 	}
 	d.pending = nil
 	for range d.srv.cfg.WebhookWorkers {
-		d.workers.Add(1)
-		go d.work()
+		d.workers.Go(d.work)
 	}
 }
 
@@ -142,7 +141,7 @@ func (d *dispatcher) enqueue(a *account, events []*event) {
 	for _, done := range first {
 		select {
 		case <-done:
-		case <-d.srv.closing:
+		case <-d.srv.running.Done():
 		case <-time.After(d.srv.cfg.WebhookTimeout):
 		}
 	}
@@ -188,7 +187,6 @@ func (d *dispatcher) pushLater(job *delivery, after time.Duration) {
 
 // work delivers events until the dispatcher closes. The next startup recovers queued deliveries from the journal.
 func (d *dispatcher) work() {
-	defer d.workers.Done()
 	for {
 		d.mu.Lock()
 		for len(d.queue) == 0 && !d.closed {
