@@ -12,8 +12,8 @@ import (
 // balanceDelay is how long funds stay pending, in seconds.
 const balanceDelay = 2 * 24 * 60 * 60
 
-// BalanceTransaction is a change to the account's balance. Fees are always zero.
-type BalanceTransaction struct {
+// apiBalanceTransaction is a change to the account's balance. Fees are always zero.
+type apiBalanceTransaction struct {
 	ID                string     `json:"id"`
 	Object            string     `json:"object"`
 	Amount            int64      `json:"amount"`
@@ -31,12 +31,12 @@ type BalanceTransaction struct {
 	Type              string     `json:"type"`
 }
 
-type balanceTxn struct{ BalanceTransaction }
+type balanceTxn struct{ apiBalanceTransaction }
 
 func (b *balanceTxn) id() string       { return b.ID }
 func (b *balanceTxn) createdAt() int64 { return b.Created }
 func (b *balanceTxn) kind() string     { return kindTxn }
-func (b *balanceTxn) wire() any        { return &b.BalanceTransaction }
+func (b *balanceTxn) wire() any        { return &b.apiBalanceTransaction }
 
 // partialCaptureReversal is the reporting category of the transaction that reverses the uncaptured part of a
 // charge. Its type is "refund".
@@ -45,7 +45,7 @@ const partialCaptureReversal = "partial_capture_reversal"
 // recordTransaction creates a balance transaction whose funds become available after delay seconds, and returns
 // its ID.
 func (c *call) recordTransaction(amount int64, currency, kind, source string, delay int64) *string {
-	t := &balanceTxn{BalanceTransaction{
+	t := &balanceTxn{apiBalanceTransaction{
 		ID:                newID("txn_3", 23),
 		Object:            "balance_transaction",
 		Amount:            amount,
@@ -75,8 +75,8 @@ func (c *call) recordCharge(ch *charge, delay int64) {
 	ch.BalanceTransaction = c.recordTransaction(ch.Amount, ch.Currency, "charge", ch.ID, delay)
 }
 
-// Balance sums the account's transactions by currency.
-type Balance struct {
+// apiBalance sums the account's transactions by currency.
+type apiBalance struct {
 	Object    string        `json:"object"`
 	Available []balanceFund `json:"available"`
 	Livemode  bool          `json:"livemode"`
@@ -104,7 +104,7 @@ func (c *call) retrieveBalance() (any, *apiError) {
 			pending[t.Currency] += t.Net
 		}
 	}
-	return &Balance{Object: "balance", Available: funds(available), Pending: funds(pending)}, nil
+	return &apiBalance{Object: "balance", Available: funds(available), Pending: funds(pending)}, nil
 }
 
 func funds(sums map[string]int64) []balanceFund {
@@ -124,7 +124,7 @@ func (c *call) retrieveTxn() (any, *apiError) {
 	if t == nil {
 		return nil, noSuch("balance_transaction", c.id)
 	}
-	view := t.BalanceTransaction
+	view := t.apiBalanceTransaction
 	if view.AvailableOn <= c.now {
 		view.Status = "available"
 	}

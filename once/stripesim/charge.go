@@ -1,7 +1,7 @@
 package stripesim
 
-// Charge is the API representation of one payment attempt.
-type Charge struct {
+// apiCharge is the API representation of one payment attempt.
+type apiCharge struct {
 	ID                            string               `json:"id"`
 	Object                        string               `json:"object"`
 	Amount                        int64                `json:"amount"`
@@ -87,12 +87,12 @@ type threeDSecure struct {
 }
 
 // charge is a stored charge.
-type charge struct{ Charge }
+type charge struct{ apiCharge }
 
 func (ch *charge) id() string       { return ch.ID }
 func (ch *charge) createdAt() int64 { return ch.Created }
 func (ch *charge) kind() string     { return kindCharge }
-func (ch *charge) wire() any        { return &ch.Charge }
+func (ch *charge) wire() any        { return &ch.apiCharge }
 
 // CapturedAmountRefunded returns the amount returned to the customer, in minor units. Unlike AmountRefunded, it
 // excludes the uncaptured part of an authorization.
@@ -105,7 +105,7 @@ func (ch *charge) CapturedAmountRefunded() int64 {
 func (c *call) authorize(pi *intent, m *method) (*charge, outcome) {
 	card := m.card()
 	out := card.outcome
-	ch := &charge{Charge{
+	ch := &charge{apiCharge{
 		ID:                            newID("ch_3", 23),
 		Object:                        "charge",
 		Amount:                        pi.Amount,
@@ -191,7 +191,7 @@ func (ch *charge) decline(out outcome) {
 // declineError returns the 402 for a declined charge.
 func declineError(out outcome, ch *charge, pi *intent, m *method) *apiError {
 	e := lastError(out, ch, m)
-	e.PaymentIntent = &pi.PaymentIntent
+	e.PaymentIntent = &pi.apiPaymentIntent
 	return e
 }
 
@@ -200,7 +200,7 @@ func lastError(out outcome, ch *charge, m *method) *apiError {
 	e := executionError(out.code, out.param, out.message)
 	e.status, e.Type = 402, typeCard
 	e.DeclineCode, e.AdviceCode, e.Charge = out.decline, out.advice, ch.ID
-	e.PaymentMethod = &m.PaymentMethod
+	e.PaymentMethod = &m.apiPaymentMethod
 	return e
 }
 
@@ -214,24 +214,24 @@ func (c *call) listCharges() (any, *apiError) {
 // evidenceTime is how long a merchant has to submit evidence, in seconds.
 const evidenceTime = 7 * 24 * 60 * 60
 
-// Dispute is the API representation of a chargeback.
-type Dispute struct {
-	ID                   string               `json:"id"`
-	Object               string               `json:"object"`
-	Amount               int64                `json:"amount"`
-	BalanceTransactions  []BalanceTransaction `json:"balance_transactions"`
-	Charge               string               `json:"charge"`
-	Created              int64                `json:"created"`
-	Currency             string               `json:"currency"`
-	Evidence             map[string]string    `json:"evidence"`
-	EvidenceDetails      evidenceDetails      `json:"evidence_details"`
-	IsChargeRefundable   bool                 `json:"is_charge_refundable"`
-	Livemode             bool                 `json:"livemode"`
-	Metadata             map[string]string    `json:"metadata"`
-	PaymentIntent        string               `json:"payment_intent"`
-	PaymentMethodDetails disputeMethod        `json:"payment_method_details"`
-	Reason               string               `json:"reason"`
-	Status               string               `json:"status"`
+// apiDispute is the API representation of a chargeback.
+type apiDispute struct {
+	ID                   string                  `json:"id"`
+	Object               string                  `json:"object"`
+	Amount               int64                   `json:"amount"`
+	BalanceTransactions  []apiBalanceTransaction `json:"balance_transactions"`
+	Charge               string                  `json:"charge"`
+	Created              int64                   `json:"created"`
+	Currency             string                  `json:"currency"`
+	Evidence             map[string]string       `json:"evidence"`
+	EvidenceDetails      evidenceDetails         `json:"evidence_details"`
+	IsChargeRefundable   bool                    `json:"is_charge_refundable"`
+	Livemode             bool                    `json:"livemode"`
+	Metadata             map[string]string       `json:"metadata"`
+	PaymentIntent        string                  `json:"payment_intent"`
+	PaymentMethodDetails disputeMethod           `json:"payment_method_details"`
+	Reason               string                  `json:"reason"`
+	Status               string                  `json:"status"`
 }
 
 type evidenceDetails struct {
@@ -251,12 +251,12 @@ type disputeCard struct {
 	NetworkReasonCode *string `json:"network_reason_code"`
 }
 
-type dispute struct{ Dispute }
+type dispute struct{ apiDispute }
 
 func (d *dispute) id() string       { return d.ID }
 func (d *dispute) createdAt() int64 { return d.Created }
 func (d *dispute) kind() string     { return kindDispute }
-func (d *dispute) wire() any        { return &d.Dispute }
+func (d *dispute) wire() any        { return &d.apiDispute }
 
 // openDispute disputes a captured charge if its test card triggers disputes.
 func (c *call) openDispute(stored *charge, card *testCard) {
@@ -266,7 +266,7 @@ func (c *call) openDispute(stored *charge, card *testCard) {
 
 	ch := *stored
 	ch.Disputed = true
-	d := &dispute{Dispute{
+	d := &dispute{apiDispute{
 		ID:              newID("du_1", 23),
 		Object:          "dispute",
 		Amount:          ch.AmountCaptured,
@@ -285,7 +285,7 @@ func (c *call) openDispute(stored *charge, card *testCard) {
 		},
 	}}
 	id := c.recordTransaction(-d.Amount, d.Currency, "adjustment", d.ID, 0)
-	d.BalanceTransactions = []BalanceTransaction{c.acct.txns.get(*id).BalanceTransaction}
+	d.BalanceTransactions = []apiBalanceTransaction{c.acct.txns.get(*id).apiBalanceTransaction}
 	c.put(&ch)
 	c.put(d)
 	c.emit("charge.dispute.created", d)
@@ -312,5 +312,5 @@ func (c *call) closeDispute() (any, *apiError) {
 	next.Status = "lost"
 	c.put(&next)
 	c.emit("charge.dispute.closed", &next)
-	return &next.Dispute, nil
+	return &next.apiDispute, nil
 }

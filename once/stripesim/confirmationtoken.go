@@ -8,8 +8,8 @@ import (
 // tokenTTL is how long a ConfirmationToken can be used.
 const tokenTTL = 12 * time.Hour
 
-// ConfirmationToken is the API representation of payment details collected in the browser.
-type ConfirmationToken struct {
+// apiConfirmationToken is the API representation of payment details collected in the browser.
+type apiConfirmationToken struct {
 	ID               string        `json:"id"`
 	Object           string        `json:"object"`
 	Created          int64         `json:"created"`
@@ -32,7 +32,7 @@ type methodPreview struct {
 }
 
 type confirmationToken struct {
-	ConfirmationToken
+	apiConfirmationToken
 	Sim tokenSim `json:"_sim"`
 }
 
@@ -43,7 +43,7 @@ type tokenSim struct {
 func (t *confirmationToken) id() string       { return t.ID }
 func (t *confirmationToken) createdAt() int64 { return t.Created }
 func (t *confirmationToken) kind() string     { return kindToken }
-func (t *confirmationToken) wire() any        { return &t.ConfirmationToken }
+func (t *confirmationToken) wire() any        { return &t.apiConfirmationToken }
 
 var createTokenSchema = accepts(
 	"payment_method", "payment_method_data[*]", "return_url", "setup_future_usage", "shipping[*]", "use_stripe_sdk",
@@ -68,7 +68,7 @@ func (c *call) createToken() (any, *apiError) {
 
 	expires := c.now + int64(tokenTTL.Seconds())
 	t := &confirmationToken{
-		ConfirmationToken: ConfirmationToken{
+		apiConfirmationToken: apiConfirmationToken{
 			ID:               newID("ctoken_1", 23),
 			Object:           "confirmation_token",
 			Created:          c.now,
@@ -85,7 +85,7 @@ func (c *call) createToken() (any, *apiError) {
 	}
 
 	c.put(t)
-	return &t.ConfirmationToken, nil
+	return &t.apiConfirmationToken, nil
 }
 
 func (c *call) tokenMethod() (*method, *apiError) {
@@ -146,5 +146,5 @@ func (c *call) retrieveToken() (any, *apiError) {
 		e.Param = "confirmation_token"
 		return nil, e
 	}
-	return &t.ConfirmationToken, nil
+	return &t.apiConfirmationToken, nil
 }

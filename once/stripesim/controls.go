@@ -173,22 +173,22 @@ func (s *Server) clearFaults(w http.ResponseWriter, r *http.Request) {
 // webhookPreset is a named set of delivery faults offered on the overview page.
 type webhookPreset struct {
 	Name, Label   string
-	WebhookFaults WebhookFaults
+	WebhookFaults webhookFaults
 }
 
 var webhookPresets = []webhookPreset{
-	{"none", "Normal", WebhookFaults{}},
-	{"duplicate", "Duplicate deliveries", WebhookFaults{Duplicate: 1}},
-	{"duplicate_event", "Duplicate events", WebhookFaults{DuplicateEvent: 1}},
-	{"shuffle", "Out of order", WebhookFaults{ShuffleMS: 3000}},
-	{"late", "Delay 10 seconds", WebhookFaults{DelayMS: 10_000}},
-	{"early", "Before API response", WebhookFaults{BeforeResponse: true}},
-	{"drop", "Drop all", WebhookFaults{Drop: 1}},
+	{"none", "Normal", webhookFaults{}},
+	{"duplicate", "Duplicate deliveries", webhookFaults{Duplicate: 1}},
+	{"duplicate_event", "Duplicate events", webhookFaults{DuplicateEvent: 1}},
+	{"shuffle", "Out of order", webhookFaults{ShuffleMS: 3000}},
+	{"late", "Delay 10 seconds", webhookFaults{DelayMS: 10_000}},
+	{"early", "Before API response", webhookFaults{BeforeResponse: true}},
+	{"drop", "Drop all", webhookFaults{Drop: 1}},
 }
 
-// setWebhookFaults replaces the delivery faults with a JSON WebhookFaults or a named preset.
+// setWebhookFaults replaces the delivery faults with a JSON body or a named preset.
 func (s *Server) setWebhookFaults(w http.ResponseWriter, r *http.Request) {
-	var t WebhookFaults
+	var t webhookFaults
 	body := readControl(r)
 	if body.form == nil {
 		if err := body.decode(&t); err != nil {

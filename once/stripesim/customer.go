@@ -4,8 +4,8 @@ import (
 	"strings"
 )
 
-// Customer is the API representation of a customer.
-type Customer struct {
+// apiCustomer is the API representation of a customer.
+type apiCustomer struct {
 	ID                  string            `json:"id"`
 	Object              string            `json:"object"`
 	Address             *address          `json:"address"`
@@ -45,7 +45,7 @@ type deletedObject struct {
 }
 
 type customer struct {
-	Customer
+	apiCustomer
 	Sim customerSim `json:"_sim"`
 }
 
@@ -61,7 +61,7 @@ func (u *customer) wire() any {
 	if u.Sim.Deleted {
 		return &deletedObject{ID: u.ID, Object: "customer", Deleted: true}
 	}
-	return &u.Customer
+	return &u.apiCustomer
 }
 
 var customerSchema = accepts(
@@ -79,7 +79,7 @@ func (c *call) findCustomer(id string) *customer {
 
 func (c *call) createCustomer() (any, *apiError) {
 	id := newID("cus_", 14)
-	u := &customer{Customer: Customer{
+	u := &customer{apiCustomer: apiCustomer{
 		ID:                  id,
 		Object:              "customer",
 		Created:             c.now,
@@ -104,7 +104,7 @@ func (c *call) createCustomer() (any, *apiError) {
 
 	c.put(u)
 	c.emit("customer.created", u)
-	return &u.Customer, nil
+	return &u.apiCustomer, nil
 }
 
 func (c *call) updateCustomer() (any, *apiError) {
@@ -118,7 +118,7 @@ func (c *call) updateCustomer() (any, *apiError) {
 	}
 	c.put(&next)
 	c.emit("customer.updated", &next)
-	return &next.Customer, nil
+	return &next.apiCustomer, nil
 }
 
 func (c *call) fillCustomer(u *customer) *apiError {

@@ -17,18 +17,18 @@ type apiError struct {
 	status   int
 	executed bool // execution had started, so the error is stored under the idempotency key
 
-	AdviceCode    string         `json:"advice_code,omitempty"`
-	Charge        string         `json:"charge,omitempty"`
-	Code          string         `json:"code,omitempty"`
-	DeclineCode   string         `json:"decline_code,omitempty"`
-	DocURL        string         `json:"doc_url,omitempty"`
-	Message       string         `json:"message"`
-	Param         string         `json:"param,omitempty"`
-	PaymentIntent any            `json:"payment_intent,omitempty"` // *publicIntent for a publishable key
-	PaymentMethod *PaymentMethod `json:"payment_method,omitempty"`
-	RequestLogURL string         `json:"request_log_url,omitempty"`
-	SetupIntent   *SetupIntent   `json:"setup_intent,omitempty"`
-	Type          string         `json:"type"`
+	AdviceCode    string            `json:"advice_code,omitempty"`
+	Charge        string            `json:"charge,omitempty"`
+	Code          string            `json:"code,omitempty"`
+	DeclineCode   string            `json:"decline_code,omitempty"`
+	DocURL        string            `json:"doc_url,omitempty"`
+	Message       string            `json:"message"`
+	Param         string            `json:"param,omitempty"`
+	PaymentIntent any               `json:"payment_intent,omitempty"` // *publicIntent for a publishable key
+	PaymentMethod *apiPaymentMethod `json:"payment_method,omitempty"`
+	RequestLogURL string            `json:"request_log_url,omitempty"`
+	SetupIntent   *apiSetupIntent   `json:"setup_intent,omitempty"`
+	Type          string            `json:"type"`
 }
 
 // invalid returns a 400 validation error, which is not stored under the idempotency key.
@@ -49,7 +49,7 @@ func (e *apiError) withCode(code string) *apiError {
 }
 
 func (e *apiError) withIntent(pi *intent) *apiError {
-	e.PaymentIntent = &pi.PaymentIntent
+	e.PaymentIntent = &pi.apiPaymentIntent
 	return e
 }
 

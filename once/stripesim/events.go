@@ -28,8 +28,8 @@ type eventRequest struct {
 	IdempotencyKey *string `json:"idempotency_key"`
 }
 
-// Event is the API representation of an event, and the body of a webhook.
-type Event struct {
+// apiEvent is the API representation of an event, and the body of a webhook.
+type apiEvent struct {
 	ID              string       `json:"id"`
 	Object          string       `json:"object"`
 	APIVersion      string       `json:"api_version"`
@@ -50,7 +50,7 @@ func (e *event) createdAt() int64 { return e.Created }
 func (e *event) kind() string     { return "event" }
 
 func (e *event) wire() any {
-	return &Event{
+	return &apiEvent{
 		ID:              e.ID,
 		Object:          "event",
 		APIVersion:      apiVersion,
@@ -115,8 +115,8 @@ func (c *call) listEvents() (any, *apiError) {
 	})
 }
 
-// WebhookEndpoint is the API representation of a webhook endpoint. Secret is returned only on creation.
-type WebhookEndpoint struct {
+// apiWebhookEndpoint is the API representation of a webhook endpoint. Secret is returned only on creation.
+type apiWebhookEndpoint struct {
 	ID            string            `json:"id"`
 	Object        string            `json:"object"`
 	APIVersion    *string           `json:"api_version"`
@@ -132,7 +132,7 @@ type WebhookEndpoint struct {
 }
 
 type hook struct {
-	WebhookEndpoint
+	apiWebhookEndpoint
 	Sim hookSim `json:"_sim"`
 }
 
@@ -155,7 +155,7 @@ func (h *hook) wire() any {
 	if h.Sim.Deleted {
 		return &deletedObject{ID: h.ID, Object: "webhook_endpoint", Deleted: true}
 	}
-	view := h.WebhookEndpoint
+	view := h.apiWebhookEndpoint
 	view.Secret = ""
 	return &view
 }
@@ -185,7 +185,7 @@ func (c *call) createHook() (any, *apiError) {
 		c.reader.fail(missingParam("enabled_events"))
 	}
 
-	h := &hook{WebhookEndpoint: WebhookEndpoint{
+	h := &hook{apiWebhookEndpoint: apiWebhookEndpoint{
 		ID:      newID("we_1", 23),
 		Object:  "webhook_endpoint",
 		Created: c.now,
@@ -198,7 +198,7 @@ func (c *call) createHook() (any, *apiError) {
 	secret := newID("whsec_", 32)
 	h.Sim.Secrets = []hookSecret{{Secret: secret}}
 	c.put(h)
-	view := h.WebhookEndpoint
+	view := h.apiWebhookEndpoint
 	view.Secret = secret
 	return &view, nil
 }

@@ -55,10 +55,10 @@ type overview struct {
 	Ahead         time.Duration
 	Accounts      []accountView
 	Requests      []requestEntry
-	Attempts      []Attempt
+	Attempts      []deliveryAttempt
 	Faults        []FaultRule
 	Kinds         []faultKind
-	WebhookFaults WebhookFaults
+	WebhookFaults webhookFaults
 	Presets       []webhookPreset
 	Journal       string
 	Webhook       string

@@ -9,8 +9,8 @@ import (
 // authorizationTTL is how long an authorization can be captured before it is canceled automatically.
 const authorizationTTL = 7 * 24 * time.Hour
 
-// PaymentIntent is the API representation of a payment. Amounts are in minor units and times in Unix seconds.
-type PaymentIntent struct {
+// apiPaymentIntent is the API representation of a payment. Amounts are in minor units and times in Unix seconds.
+type apiPaymentIntent struct {
 	ID                        string            `json:"id"`
 	Object                    string            `json:"object"`
 	Amount                    int64             `json:"amount"`
@@ -102,7 +102,7 @@ type sdkAction struct {
 
 // intent is a stored PaymentIntent with its internal state.
 type intent struct {
-	PaymentIntent
+	apiPaymentIntent
 	Sim intentSim `json:"_sim"`
 }
 
@@ -116,7 +116,7 @@ type intentSim struct {
 func (pi *intent) id() string       { return pi.ID }
 func (pi *intent) createdAt() int64 { return pi.Created }
 func (pi *intent) kind() string     { return kindIntent }
-func (pi *intent) wire() any        { return &pi.PaymentIntent }
+func (pi *intent) wire() any        { return &pi.apiPaymentIntent }
 
 // edit returns a mutable copy. Stored versions are immutable because events and responses reference them.
 func (pi *intent) edit() *intent {

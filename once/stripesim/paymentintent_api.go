@@ -24,7 +24,7 @@ func (c *call) createIntent() (any, *apiError) {
 	r := &c.reader
 	r.required("amount")
 	r.required("currency")
-	pi := &intent{PaymentIntent: PaymentIntent{
+	pi := &intent{apiPaymentIntent: apiPaymentIntent{
 		Object:               "payment_intent",
 		Created:              c.now,
 		Status:               needsMethod,
@@ -68,7 +68,7 @@ func (c *call) createIntent() (any, *apiError) {
 	if confirm {
 		return c.confirmIntent(pi.edit(), m, conf)
 	}
-	return &pi.PaymentIntent, nil
+	return &pi.apiPaymentIntent, nil
 }
 
 // readMethodTypes reads payment_method_types or automatic_payment_methods, the default since API version
@@ -235,7 +235,7 @@ func (c *call) updateIntent() (any, *apiError) {
 	}
 
 	c.put(pi)
-	return &pi.PaymentIntent, nil
+	return &pi.apiPaymentIntent, nil
 }
 
 var captureIntentSchema = accepts(
@@ -287,7 +287,7 @@ func (c *call) captureIntent() (any, *apiError) {
 	c.emit("charge.captured", &ch)
 	c.emit("payment_intent.succeeded", pi)
 	c.openDispute(&ch, m.card())
-	return &pi.PaymentIntent, nil
+	return &pi.apiPaymentIntent, nil
 }
 
 var cancelIntentSchema = accepts("cancellation_reason")
@@ -306,7 +306,7 @@ func (c *call) cancelEndpoint() (any, *apiError) {
 	}
 	pi := stored.edit()
 	c.cancelIntent(pi, reason)
-	return &pi.PaymentIntent, nil
+	return &pi.apiPaymentIntent, nil
 }
 
 // cancelIntent cancels pi, which must be a mutable copy, and voids its authorization.

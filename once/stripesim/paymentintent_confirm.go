@@ -175,7 +175,7 @@ func (c *call) show(pi *intent) any {
 	if c.publishable {
 		return pi.public()
 	}
-	return &pi.PaymentIntent
+	return &pi.apiPaymentIntent
 }
 
 // chooseMethod resolves the PaymentMethod from confirmation_token, payment_method_data or payment_method, and

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// PaymentMethod is the API representation of a card.
-type PaymentMethod struct {
+// apiPaymentMethod is the API representation of a card.
+type apiPaymentMethod struct {
 	ID             string            `json:"id"`
 	Object         string            `json:"object"`
 	BillingDetails billingDetails    `json:"billing_details"`
@@ -65,7 +65,7 @@ type cardUsage struct {
 
 // method is a stored PaymentMethod with its internal state.
 type method struct {
-	PaymentMethod
+	apiPaymentMethod
 	Sim methodSim `json:"_sim"`
 }
 
@@ -79,13 +79,13 @@ type methodSim struct {
 func (m *method) id() string       { return m.ID }
 func (m *method) createdAt() int64 { return m.Created }
 func (m *method) kind() string     { return kindMethod }
-func (m *method) wire() any        { return &m.PaymentMethod }
+func (m *method) wire() any        { return &m.apiPaymentMethod }
 func (m *method) card() *testCard  { return cardsByToken[m.Sim.CardToken] }
 
 // newMethod builds a PaymentMethod for a test card.
 func (c *call) newMethod(card *testCard, month, year int64) *method {
 	return &method{
-		PaymentMethod: PaymentMethod{
+		apiPaymentMethod: apiPaymentMethod{
 			ID:       newID("pm_1", 23),
 			Object:   "payment_method",
 			Created:  c.now,
@@ -121,7 +121,7 @@ func (c *call) createMethod() (any, *apiError) {
 		return nil, err
 	}
 	c.put(m)
-	return &m.PaymentMethod, nil
+	return &m.apiPaymentMethod, nil
 }
 
 // methodFromData creates and stores a PaymentMethod from the parameters nested under name.
@@ -194,7 +194,7 @@ func (c *call) attachEndpoint() (any, *apiError) {
 	if m, err = c.attach(m, name); err != nil {
 		return nil, err
 	}
-	return &m.PaymentMethod, nil
+	return &m.apiPaymentMethod, nil
 }
 
 func (c *call) attach(m *method, customer string) (*method, *apiError) {
@@ -217,7 +217,7 @@ func (c *call) detachEndpoint() (any, *apiError) {
 		return nil, executionError("", "",
 			"The payment method you provided is not attached to a customer so detachment is impossible.")
 	}
-	return &c.detach(m).PaymentMethod, nil
+	return &c.detach(m).apiPaymentMethod, nil
 }
 
 // detach removes a PaymentMethod from its customer. It cannot be used again.
@@ -237,7 +237,7 @@ func (c *call) customerMethod() (any, *apiError) {
 		e.Param = "customer"
 		return nil, e
 	}
-	return &m.PaymentMethod, nil
+	return &m.apiPaymentMethod, nil
 }
 
 // listMethods serves both a customer's methods and GET /v1/payment_methods.

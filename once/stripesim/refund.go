@@ -1,7 +1,7 @@
 package stripesim
 
-// Refund is the API representation of a refund. Unlike most objects, it has no livemode field.
-type Refund struct {
+// apiRefund is the API representation of a refund. Unlike most objects, it has no livemode field.
+type apiRefund struct {
 	ID                     string             `json:"id"`
 	Object                 string             `json:"object"`
 	Amount                 int64              `json:"amount"`
@@ -34,7 +34,7 @@ type destinationCard struct {
 
 // refund is a stored Refund with its internal state.
 type refund struct {
-	Refund
+	apiRefund
 	Sim refundSim `json:"_sim"`
 }
 
@@ -47,7 +47,7 @@ type refundSim struct {
 func (f *refund) id() string       { return f.ID }
 func (f *refund) createdAt() int64 { return f.Created }
 func (f *refund) kind() string     { return kindRefund }
-func (f *refund) wire() any        { return &f.Refund }
+func (f *refund) wire() any        { return &f.apiRefund }
 
 var createRefundSchema = accepts("amount", "charge", "payment_intent", "metadata[*]", "reason", "instructions_email")
 
@@ -97,14 +97,14 @@ func (c *call) createRefund() (any, *apiError) {
 	c.emit("charge.refunded", &ch)
 	c.emit("refund.created", f)
 	c.emit("charge.refund.updated", f)
-	return &f.Refund, nil
+	return &f.apiRefund, nil
 }
 
 // newRefund builds a succeeded refund and adds its amount to ch.
 func (c *call) newRefund(ch *charge, amount int64, reason string) *refund {
 	ch.AmountRefunded += amount
 	ch.Refunded = ch.AmountRefunded == ch.Amount
-	return &refund{Refund: Refund{
+	return &refund{apiRefund: apiRefund{
 		ID:            newID("re_3", 23),
 		Object:        "refund",
 		Amount:        amount,
@@ -182,7 +182,7 @@ func (c *call) updateRefund() (any, *apiError) {
 	}
 	c.put(&next)
 	c.emit("charge.refund.updated", &next)
-	return &next.Refund, nil
+	return &next.apiRefund, nil
 }
 
 func (c *call) listRefunds() (any, *apiError) {

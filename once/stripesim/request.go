@@ -34,10 +34,10 @@ func (x *exchange) errorResponse(e *apiError) response {
 	if resp.code == "" {
 		resp.code = e.Type
 	}
-	if pi, ok := e.PaymentIntent.(*PaymentIntent); ok {
+	if pi, ok := e.PaymentIntent.(*apiPaymentIntent); ok {
 		resp.object = pi.ID
 		if x.publishable {
-			view.PaymentIntent = (&intent{PaymentIntent: *pi}).public()
+			view.PaymentIntent = (&intent{apiPaymentIntent: *pi}).public()
 		}
 	}
 

@@ -63,7 +63,7 @@ func (c *call) searchIntents() (any, *apiError) {
 			out.NextPage = new(strconv.Itoa(page + int(limit)))
 			break
 		}
-		out.Data = append(out.Data, &pi.PaymentIntent)
+		out.Data = append(out.Data, &pi.apiPaymentIntent)
 	}
 	return &out, nil
 }

@@ -1,7 +1,7 @@
 package stripesim
 
-// SetupIntent is the API representation of saving a card for future payments.
-type SetupIntent struct {
+// apiSetupIntent is the API representation of saving a card for future payments.
+type apiSetupIntent struct {
 	ID                      string            `json:"id"`
 	Object                  string            `json:"object"`
 	Application             *string           `json:"application"`
@@ -28,7 +28,7 @@ type SetupIntent struct {
 }
 
 type setup struct {
-	SetupIntent
+	apiSetupIntent
 	Sim setupSim `json:"_sim"`
 }
 
@@ -39,7 +39,7 @@ type setupSim struct {
 func (s *setup) id() string       { return s.ID }
 func (s *setup) createdAt() int64 { return s.Created }
 func (s *setup) kind() string     { return kindSetup }
-func (s *setup) wire() any        { return &s.SetupIntent }
+func (s *setup) wire() any        { return &s.apiSetupIntent }
 
 var setupSchema = accepts(
 	"automatic_payment_methods[*]", "confirm", "customer", "description", "metadata[*]", "payment_method",
@@ -49,7 +49,7 @@ var setupSchema = accepts(
 
 func (c *call) createSetup() (any, *apiError) {
 	r := &c.reader
-	si := &setup{SetupIntent: SetupIntent{
+	si := &setup{apiSetupIntent: apiSetupIntent{
 		ID:                 newID("seti_1", 23),
 		Object:             "setup_intent",
 		Created:            c.now,
@@ -90,7 +90,7 @@ func (c *call) createSetup() (any, *apiError) {
 		next := *si
 		return c.confirmSetup(&next, m, conf)
 	}
-	return &si.SetupIntent, nil
+	return &si.apiSetupIntent, nil
 }
 
 func (c *call) setupMethod(si *setup) (*method, *apiError) {
@@ -127,7 +127,7 @@ func (c *call) retrieveSetup() (any, *apiError) {
 	if err != nil {
 		return nil, err
 	}
-	return &si.SetupIntent, nil
+	return &si.apiSetupIntent, nil
 }
 
 func (c *call) confirmSetupEndpoint() (any, *apiError) {
@@ -143,7 +143,7 @@ func (c *call) confirmSetupEndpoint() (any, *apiError) {
 	if stored.Status == succeeded || stored.Status == canceled {
 		e := executionError("setup_intent_unexpected_state", "",
 			"You cannot confirm this SetupIntent because it has a status of "+stored.Status+".")
-		e.SetupIntent = &stored.SetupIntent
+		e.SetupIntent = &stored.apiSetupIntent
 		return nil, e
 	}
 
@@ -159,7 +159,7 @@ func (c *call) confirmSetup(si *setup, m *method, conf confirmation) (any, *apiE
 	if m == nil {
 		e := executionError("setup_intent_unexpected_state", "", "You cannot confirm this SetupIntent because it's "+
 			"missing a payment method. Update the SetupIntent with a payment method and then confirm it again.")
-		e.SetupIntent = &si.SetupIntent
+		e.SetupIntent = &si.apiSetupIntent
 		return nil, e
 	}
 	si.Sim.ReturnURL, si.NextAction, si.LastSetupError = conf.returnURL, nil, nil
@@ -167,7 +167,7 @@ func (c *call) confirmSetup(si *setup, m *method, conf confirmation) (any, *apiE
 		si.Status, si.NextAction = needsAction, c.nextAction(si.ID, si.ClientSecret, conf)
 		c.put(si)
 		c.emit("setup_intent.requires_action", si)
-		return &si.SetupIntent, nil
+		return &si.apiSetupIntent, nil
 	}
 	return c.finishSetup(si, m)
 }
@@ -176,12 +176,12 @@ func (c *call) confirmSetup(si *setup, m *method, conf confirmation) (any, *apiE
 func (c *call) finishSetup(si *setup, m *method) (any, *apiError) {
 	if out := m.card().outcome; out != approved && m.card().token != "pm_card_chargeCustomerFail" {
 		e := executionError(out.code, out.param, out.message)
-		e.status, e.Type, e.DeclineCode, e.PaymentMethod = 402, typeCard, out.decline, &m.PaymentMethod
+		e.status, e.Type, e.DeclineCode, e.PaymentMethod = 402, typeCard, out.decline, &m.apiPaymentMethod
 		kept := *e
 		si.Status, si.PaymentMethod, si.LastSetupError = needsMethod, nil, &kept
 		c.put(si)
 		c.emit("setup_intent.setup_failed", si)
-		e.SetupIntent = &si.SetupIntent
+		e.SetupIntent = &si.apiSetupIntent
 		return nil, e
 	}
 
@@ -191,7 +191,7 @@ func (c *call) finishSetup(si *setup, m *method) (any, *apiError) {
 	si.Status = succeeded
 	c.put(si)
 	c.emit("setup_intent.succeeded", si)
-	return &si.SetupIntent, nil
+	return &si.apiSetupIntent, nil
 }
 
 func (c *call) finishSetupChallenge(stored *setup, ok bool) {

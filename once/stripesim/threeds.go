@@ -30,7 +30,7 @@ func (c *call) requireAction(pi *intent, m *method, conf confirmation) (any, *ap
 	}
 	if conf.errorOnAction {
 		e := executionError(authNotHandled.code, "", authNotHandled.message)
-		e.status, e.Type, e.DeclineCode, e.PaymentMethod = 402, typeCard, authNotHandled.decline, &m.PaymentMethod
+		e.status, e.Type, e.DeclineCode, e.PaymentMethod = 402, typeCard, authNotHandled.decline, &m.apiPaymentMethod
 		kept := *e
 		pi.Status, pi.PaymentMethod, pi.LastPaymentError = needsMethod, nil, &kept
 		c.put(pi)
@@ -80,7 +80,7 @@ func (c *call) finishChallenge(stored *intent, approved bool) {
 	m := c.acct.methods.get(deref(pi.PaymentMethod))
 	if !approved {
 		e := invalid("", authFailureText).withCode("payment_intent_authentication_failure")
-		e.PaymentMethod = &m.PaymentMethod
+		e.PaymentMethod = &m.apiPaymentMethod
 		pi.Status, pi.PaymentMethod, pi.LastPaymentError = needsMethod, nil, e
 		c.put(pi)
 		c.emit("payment_intent.payment_failed", pi)

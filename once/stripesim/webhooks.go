@@ -19,8 +19,8 @@ import (
 // configEndpoint is the ID of the endpoint given in Config.
 const configEndpoint = "config"
 
-// WebhookFaults configures webhook delivery faults. Probabilities range from 0 to 1.
-type WebhookFaults struct {
+// webhookFaults configures webhook delivery faults. Probabilities range from 0 to 1.
+type webhookFaults struct {
 	Duplicate      float64 `json:"duplicate"`       // deliver the same event twice
 	DuplicateEvent float64 `json:"duplicate_event"` // emit two events with different IDs for one change
 	Drop           float64 `json:"drop"`            // skip delivery; GET /v1/events still lists the event
@@ -54,9 +54,9 @@ type dispatcher struct {
 	ready   *sync.Cond
 	queue   []*delivery
 	closed  bool
-	faults  WebhookFaults
+	faults  webhookFaults
 	pending map[[2]string]*delivery // unfinished deliveries by event and endpoint ID; used only at startup
-	recent  []Attempt
+	recent  []deliveryAttempt
 	workers sync.WaitGroup
 }
 
@@ -156,13 +156,13 @@ func (d *dispatcher) resend(a *account, e *event) {
 
 func chance(probability float64) bool { return probability > 0 && rand.Float64() < probability }
 
-func (d *dispatcher) currentFaults() WebhookFaults {
+func (d *dispatcher) currentFaults() webhookFaults {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.faults
 }
 
-func (d *dispatcher) setFaults(t WebhookFaults) {
+func (d *dispatcher) setFaults(t webhookFaults) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.faults = t
@@ -214,8 +214,8 @@ func (d *dispatcher) close() {
 // keepAttempts is the number of recent delivery attempts to retain.
 const keepAttempts = 200
 
-// Attempt is a webhook delivery attempt, as listed by /_sim/deliveries.
-type Attempt struct {
+// deliveryAttempt is a webhook delivery attempt, as listed by /_sim/deliveries.
+type deliveryAttempt struct {
 	Time     time.Time `json:"time"`
 	Event    string    `json:"event"`
 	Type     string    `json:"type"`
@@ -320,7 +320,7 @@ func (d *dispatcher) end(job *delivery, status deliveryStatus) {
 }
 
 func (d *dispatcher) recordAttempt(job *delivery, url string, status int, err error) {
-	a := Attempt{
+	a := deliveryAttempt{
 		Time:     d.srv.clock.now(),
 		Event:    job.event.ID,
 		Type:     job.event.Type,
@@ -338,15 +338,15 @@ func (d *dispatcher) recordAttempt(job *delivery, url string, status int, err er
 	defer d.mu.Unlock()
 	d.recent = append(d.recent, a)
 	if len(d.recent) >= 2*keepAttempts {
-		d.recent = append([]Attempt(nil), d.recent[len(d.recent)-keepAttempts:]...)
+		d.recent = append([]deliveryAttempt(nil), d.recent[len(d.recent)-keepAttempts:]...)
 	}
 }
 
 // attempts returns the newest attempts, newest first.
-func (d *dispatcher) attempts(limit int) []Attempt {
+func (d *dispatcher) attempts(limit int) []deliveryAttempt {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	out := []Attempt{}
+	out := []deliveryAttempt{}
 	for i := len(d.recent) - 1; i >= 0 && len(out) < limit; i-- {
 		out = append(out, d.recent[i])
 	}
