@@ -59,7 +59,7 @@ func ExampleClient_Charge() {
 	})
 
 	due := time.Now()
-	for _, card := range []string{"pm_card_chargeDeclined", "pm_card_visa"} {
+	for _, card := range []string{"pm_card_visa_chargeDeclined", "pm_card_visa"} {
 		key, err := charge.Enqueue(ctx, ops, Attempt{Invoice: "inv_1", Card: card, Due: due}, nil)
 		if err != nil {
 			log.Fatal(err)
