@@ -164,9 +164,9 @@ func (s *Server) removeFault(w http.ResponseWriter, r *http.Request) {
 	s.serveFaults(w, r)
 }
 
-// clearFaults handles the "Remove all faults" button.
+// clearFaults handles the "Remove all faults" button, and "Grant permission", which names one rule.
 func (s *Server) clearFaults(w http.ResponseWriter, r *http.Request) {
-	s.faults.remove("")
+	s.faults.remove(r.FormValue("id"))
 	http.Redirect(w, r, "/", http.StatusSeeOther)
 }
 

@@ -12,6 +12,9 @@ import (
 
 type faultKind struct{ Kind, Description string }
 
+// permissionDenied is shown on the overview page as a permission to grant, not as a fault.
+const permissionDenied = "permission_denied"
+
 var faultKinds = []faultKind{
 	{"drop_before", "closes the connection before executing"},
 	{"drop_after", "executes, then closes the connection"},
@@ -29,6 +32,7 @@ var faultKinds = []faultKind{
 	{"conflict", "returns 409 idempotency_key_in_use without executing"},
 	{"unavailable", "returns 503 with Stripe-Should-Retry: true without executing"},
 	{"unauthorized", "returns 401 without executing"},
+	{permissionDenied, "returns 403 without executing, as for a restricted key that may not create refunds"},
 	{"duplicate_webhooks", "executes, then delivers each resulting event three times"},
 	{"invalid_request", "returns 400 without executing"},
 }
@@ -211,6 +215,10 @@ func (h *faultHit) before(x *exchange) bool {
 		retry = "true"
 	case "unauthorized":
 		e = unauthorized("Invalid API Key provided: sk_test_****. It was rolled.")
+	case permissionDenied:
+		e = invalid("", "The provided key does not have the required permissions for this endpoint. "+
+			"Having the 'rak_charge_write' permission would allow this request to continue.")
+		e.status = http.StatusForbidden
 	case "invalid_request":
 		e = invalid("", "The simulator rejected this request because of an injected fault.")
 	}

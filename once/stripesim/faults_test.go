@@ -37,6 +37,7 @@ var faults = []struct {
 	{kind: "conflict", status: 409, code: "idempotency_key_in_use"},
 	{kind: "unavailable", status: 503},
 	{kind: "unauthorized", status: 401},
+	{kind: "permission_denied", status: 403},
 	{kind: "invalid_request", status: 400},
 	{kind: "duplicate_webhooks", status: 200, charged: 2500, replayed: true},
 }

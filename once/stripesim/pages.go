@@ -28,7 +28,7 @@ func statusClass(status string) string {
 	switch status {
 	case succeeded, "200", "paid":
 		return "good"
-	case canceled, "failed", "0", "400", "401", "402", "404", "409", "429", "500", "502", "503":
+	case canceled, "failed", "0", "400", "401", "402", "403", "404", "409", "429", "500", "502", "503":
 		return "bad"
 	}
 	return "wait"
@@ -57,6 +57,7 @@ type overview struct {
 	Requests      []requestEntry
 	Attempts      []deliveryAttempt
 	Faults        []FaultRule
+	Denied        []FaultRule // missing permissions
 	Kinds         []faultKind
 	WebhookFaults webhookFaults
 	Presets       []webhookPreset
@@ -82,12 +83,18 @@ func (s *Server) serveOverview(w http.ResponseWriter, _ *http.Request) {
 		Now:           s.clock.now(),
 		Ahead:         time.Duration(s.clock.offset.Load()).Round(time.Second),
 		Attempts:      s.hooks.attempts(pageRows),
-		Faults:        s.faults.list(),
 		Kinds:         faultKinds,
 		WebhookFaults: s.hooks.currentFaults(),
 		Presets:       webhookPresets,
 		Journal:       s.cfg.Journal,
 		Webhook:       s.cfg.WebhookURL,
+	}
+	for _, rule := range s.faults.list() {
+		if rule.Kind == permissionDenied {
+			v.Denied = append(v.Denied, rule)
+		} else {
+			v.Faults = append(v.Faults, rule)
+		}
 	}
 	v.Requests = s.log.newest(2*pageRows, func(*requestEntry) bool { return true })
 	slices.Reverse(v.Requests)

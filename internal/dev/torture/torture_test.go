@@ -68,7 +68,8 @@ func TestFaultKinds_CoverTheSimulators(t *testing.T) {
 	t.Parallel()
 	var stripe struct{ Kinds map[string]string }
 	require.NoError(t, call(t.Context(), simtest.Stripe(t), get("/_sim/faults"), &stripe))
-	delete(stripe.Kinds, "invalid_request") // needs an operator by design
+	delete(stripe.Kinds, "invalid_request") // these two need an operator by design
+	delete(stripe.Kinds, "permission_denied")
 	require.ElementsMatch(t, slices.Collect(maps.Keys(stripe.Kinds)), stripeFaultKinds)
 
 	// The mail simulator lists its kinds only when it rejects an unknown one.
