@@ -34,6 +34,34 @@ func TestRefund_InPartsUntilNothingIsLeft(t *testing.T) {
 	f.RequireInvariants()
 }
 
+func TestRefund_WithoutPermissionIsStuckUntilRetried(t *testing.T) {
+	t.Parallel()
+	f := pt.New(t)
+	order := f.Paid()
+	deny := func(key once.Key) {
+		f.Fault("permission_denied", pt.CreateRefund, 0)
+		require.Equal(t, payments.ReasonPermissionDenied, f.Run(key).Reason)
+		f.ClearFaults()
+		f.Configure(stripe.Config{})
+	}
+	key := f.RequestRefund(order, "rfd_1", 1000)
+	deny(key)
+	require.False(t, f.Op(key).OutcomeUnknown)
+
+	f.Advance(48 * time.Hour)
+	require.True(t, f.Retry(key).Succeeded())
+
+	// A 403 says nothing about an earlier request.
+	key = f.RequestRefund(order, "rfd_2", 500)
+	runWithFault(f, key, "html_502", pt.CreateRefund)
+	f.Advance(time.Hour)
+	deny(key)
+	require.True(t, f.Op(key).OutcomeUnknown)
+	f.Advance(48 * time.Hour)
+	require.Equal(t, payments.ReasonServerError, f.Retry(key).Reason)
+	require.Equal(t, []int64{1000}, f.Refunded())
+}
+
 func TestRefund_Replayed500StaysUnknown(t *testing.T) {
 	t.Parallel()
 	f := pt.New(t)

@@ -44,6 +44,7 @@ const (
 	ReasonProviderUnavailable = oncestripe.ReasonProviderUnavailable
 	ReasonOutcomeUnknown      = once.ReasonOutcomeUnknown
 	ReasonRequestRejected     = oncestripe.ReasonRequestRejected
+	ReasonPermissionDenied    = oncestripe.ReasonPermissionDenied
 	ReasonAmountMismatch      = oncestripe.ReasonAmountMismatch
 	ReasonUnexpectedStatus    = oncestripe.ReasonUnexpectedStatus
 	ReasonServerError         = oncestripe.ReasonServerError

@@ -34,6 +34,7 @@ const (
 // Reasons for which an operation is stuck.
 const (
 	ReasonRequestRejected  once.Reason = "request_rejected"  // the request is invalid
+	ReasonPermissionDenied once.Reason = "permission_denied" // the API key may not create refunds
 	ReasonAmountMismatch   once.Reason = "amount_mismatch"   // see ErrAmountMismatch
 	ReasonUnexpectedStatus once.Reason = "unexpected_status" // the PaymentIntent's status has no handler
 	ReasonServerError      once.Reason = "server_error"      // Stripe may still create a refund that was sent

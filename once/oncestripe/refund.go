@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"slices"
 	"strings"
 
@@ -154,6 +155,10 @@ func (r *refundRun) send(ctx context.Context, call *once.CallInfo) (none refundR
 		if _, err := r.writeMarker(ctx, ""); err != nil {
 			return none, Decide(r.op, err)
 		}
+	}
+	if e.Status == http.StatusForbidden { // the key has just read the payment, so it is valid but restricted
+		err := fmt.Errorf("the API key is not allowed to create refunds; Stripe returned 403: %s", e.Message)
+		return none, &once.StuckError{Reason: ReasonPermissionDenied, Err: err}
 	}
 	if f := refusal(e); f != nil {
 		return none, Decide(r.op, f)

@@ -79,6 +79,9 @@ func (r *refundRun) writeMarker(ctx context.Context, value string) (once.CallInf
 // provesNoEffect reports whether e shows that no request with the refund's key can take effect. Stripe rejects some
 // requests before it looks up their key, which says nothing about an earlier request.
 func (r *refundRun) provesNoEffect(e *Error) bool {
+	if e.Status == http.StatusForbidden {
+		return r.marker.sentAt.IsZero()
+	}
 	if e.Class() != ClassInvalid || e.Type == "idempotency_error" {
 		return false
 	}

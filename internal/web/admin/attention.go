@@ -96,6 +96,9 @@ func stuckAdvice(reason once.Reason) string {
 	switch reason {
 	case payments.ReasonServerError, payments.ReasonUnexpectedStatus:
 		return "Use Check status to fetch the outcome from Stripe."
+	case payments.ReasonPermissionDenied:
+		return "Grant the API key that permission in Stripe, then retry. Stripe refused the request without " +
+			"running it, so the same idempotency key still works."
 	case payments.ReasonNotPaid:
 		return "Hold the parcel. Ship the order again if it is still authorized, or abandon the shipment."
 	case payments.ReasonOutOfStock:
