@@ -43,11 +43,17 @@ func TestDemo_StartsWithActivity(t *testing.T) {
 	b.click("#demo-sign-in")
 	b.waitForElement("#bar-search")
 
-	for reason, action := range map[string]string{"request_rejected": "retry", "possibly_delivered": "abandon"} {
+	for reason, action := range map[string]string{"permission_denied": "retry", "possibly_delivered": "abandon"} {
 		const stuck = `operations WHERE state = 'stuck' AND reason = $1`
 		d.waitForRow(t, stuck, reason)
 		key := query[struct{ Key string }](t, d, `SELECT op_key FROM `+stuck, reason)[0].Key
+		if action == "retry" {
+			b.click(`.demo-bar a[href="` + d.StripeURL + `"]`)
+			b.click("button[name=id]") // Grant permission
+			b.waitUntil(`document.querySelector("#h-state") && !document.querySelector("button[name=id]")`)
+		}
 		b.open("/admin/operations/" + key)
+		require.Contains(t, b.property(".next", "innerText"), "In this demo")
 		b.click(`a[href$="/actions/` + action + `"]`)
 		b.fill("#reason", "checked")
 		if action == "abandon" {

@@ -228,8 +228,8 @@ func (a *attempt) maySend() bool {
 // markPossiblyDelivered stops automatic retries.
 func (a *attempt) markPossiblyDelivered() error {
 	a.StuckAfter = a.Unconfirmed
-	err := errors.New("the email may have been delivered, and a retry could duplicate it; " +
-		"retry only if it did not arrive")
+	err := errors.New("the email was sent, but the mail server never confirmed it; " +
+		"it may have been delivered, and a retry could duplicate it")
 	return &once.StuckError{Reason: ReasonPossiblyDelivered, Err: err, OutcomeUnknown: true}
 }
 

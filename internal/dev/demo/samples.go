@@ -36,7 +36,7 @@ type sample struct {
 	scenario      string // the checkout form's field
 	shipped       bool
 	refundPercent int64
-	stuckRefund   bool // Stripe rejects the refund once
+	stuckRefund   bool // the API key lacks the permission to refund, until the visitor grants it
 	stuckReceipt  bool // the mail server accepts the receipt twice without confirming it
 }
 
@@ -168,7 +168,7 @@ func (d *demo) refund(ctx context.Context, api *client.Client, s sample, orderID
 
 	if s.stuckRefund {
 		match := stripesim.FaultMatch{Endpoint: "POST /v1/refunds", Order: orderID}
-		fault := stripesim.FaultRule{Kind: "invalid_request", Count: 1, Match: match}
+		fault := stripesim.FaultRule{Kind: "permission_denied", Match: match}
 		if err := postJSON(ctx, d.stripeSim.URL()+"/_sim/faults", fault); err != nil {
 			return err
 		}

@@ -108,7 +108,8 @@ func stuckAdvice(reason once.Reason) string {
 	case payments.ReasonAmountMismatch:
 		return "Compare the payment in Stripe with its order."
 	case receipts.ReasonPossiblyDelivered:
-		return "Check the mail server's log before sending another copy."
+		return "Look for the email in the mail server's log. If it arrived, abandon the operation as canceled. " +
+			"If it did not, retry."
 	}
 	return "Fix the cause, then retry the operation."
 }

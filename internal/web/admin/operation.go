@@ -18,6 +18,7 @@ import (
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/postgres"
 	"shop/internal/platform/telemetry"
+	"shop/internal/receipts"
 	"shop/internal/web/httpx"
 	views "shop/templates/admin"
 )
@@ -67,6 +68,9 @@ func (a *Admin) operation(c *gin.Context) error {
 		Timeline: t.sorted(), Waterfall: t.waterfall(), Actions: forms, JSONURL: jsonURL(operationURL(op.Key)),
 	}
 	v.EventsURL = eventsURL(op)
+	if a.Demo && op.State == once.Stuck {
+		v.Next += demoAdvice[op.Reason]
+	}
 	if span := telemetry.Parse(op.Traceparent); span.IsSampled() {
 		v.TraceID = span.TraceID().String()
 		v.TraceURL = strings.ReplaceAll(a.TraceURL, "{trace_id}", v.TraceID)
@@ -78,6 +82,12 @@ func (a *Admin) operation(c *gin.Context) error {
 		v.Operation.SubjectURL, v.ShopURL = orderURL(t.order.ID), "/orders/"+t.order.PublicID
 	}
 	return httpx.Render(c, http.StatusOK, views.OperationPage(v))
+}
+
+// demoAdvice says where to follow the advice for the demo's stuck samples.
+var demoAdvice = map[once.Reason]string{
+	payments.ReasonPermissionDenied:  " In this demo, open the Stripe simulator and choose Grant permission.",
+	receipts.ReasonPossiblyDelivered: " In this demo, open the Inbox and look for this order's number.",
 }
 
 // eventPayload returns the webhook body of a Stripe event, as text for the page and as a value for JSON.
