@@ -24,6 +24,21 @@ func (v *visitor) noticeAfter(path string, form url.Values, order string) string
 	return v.open(order).Find("main .notice").Text()
 }
 
+func TestCheckout_DemoPrefillsAnEmailPerBrowser(t *testing.T) {
+	t.Parallel()
+	prefilled := func(v *visitor) string {
+		v.checkoutForm()
+		return v.open("/checkout").Find("#email").AttrOr("value", "")
+	}
+	s := newSite(t)
+	v := s.visitor()
+	email := prefilled(v)
+	require.Regexp(t, `^alex\.\w+@example\.com$`, email)
+	require.Equal(t, email, prefilled(v))
+	require.NotEqual(t, email, prefilled(s.visitor()))
+	require.Empty(t, prefilled(newSiteOn(t, v.pool, withoutDemo).visitor()))
+}
+
 func TestCheckout_IgnoresScenarioWithoutLab(t *testing.T) {
 	t.Parallel()
 	v := newSite(t).visitor()
