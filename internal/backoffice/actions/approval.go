@@ -1,7 +1,6 @@
 package actions
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"strconv"
@@ -123,8 +122,11 @@ func (s *Service) Approve(ctx context.Context, tx pgx.Tx, id string, by auth.Act
 
 // Reject rejects a pending action. Any operator may do so, including the requester.
 func (s *Service) Reject(ctx context.Context, tx pgx.Tx, id string, by auth.Actor, reason string) error {
+	if err := by.Require(auth.Operator); err != nil {
+		return err
+	}
 	a, err := lockPendingApproval(ctx, tx, id)
-	if err := cmp.Or(by.Require(auth.Operator), err); err != nil {
+	if err != nil {
 		return err
 	}
 	return decide(ctx, tx, a, ApprovalRejected, by, reason)
@@ -233,8 +235,11 @@ func getApproval(ctx context.Context, db postgres.DB, id, lockClause string) (Ap
 			coalesce(decided_name, '') AS decided_name, decided_at, coalesce(decision, '') AS decision
 		FROM approval_requests
 		WHERE id = $1 `+lockClause, id)
+	if err != nil {
+		return Approval{}, err
+	}
 	if len(found) == 0 {
-		return Approval{}, cmp.Or[error](err, apperr.New(apperr.NotFound, "Approval request not found."))
+		return Approval{}, apperr.New(apperr.NotFound, "Approval request not found.")
 	}
 	return found[0], nil
 }

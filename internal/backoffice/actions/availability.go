@@ -108,19 +108,28 @@ func (s *Service) loadTarget(ctx context.Context, db postgres.DB, op once.Operat
 	case op.Kind == payments.EventKind:
 		t.orphan, err = payments.OpenOrphan(ctx, db, op.SubjectID)
 	case op.Kind == payments.ChargeKind && op.Succeeded():
-		if t.payment, _, err = payments.PaymentByKey(ctx, db, op.Key); err == nil {
-			t.awaitingApproval, err = refundsAwaitingApproval(ctx, db, op.Key)
-		}
-		if err == nil && t.supports(Ship) {
-			t.order, err = orders.Get(ctx, db, t.payment.OrderID)
-		}
-		if err == nil && t.supports(Ship) {
-			var disputes map[int64]payments.Disputes
-			disputes, err = payments.DisputesByOrder(ctx, db, t.order.ID)
-			t.disputes = disputes[t.order.ID]
-		}
+		err = t.loadPayment(ctx, db)
 	}
 	return t, err
+}
+
+// loadPayment reads the payment of a successful charge and, if the charge can ship, its order.
+func (t *target) loadPayment(ctx context.Context, db postgres.DB) (err error) {
+	if t.payment, _, err = payments.PaymentByKey(ctx, db, t.Key); err != nil {
+		return err
+	}
+	if t.awaitingApproval, err = refundsAwaitingApproval(ctx, db, t.Key); err != nil {
+		return err
+	}
+	if !t.supports(Ship) {
+		return nil
+	}
+	if t.order, err = orders.Get(ctx, db, t.payment.OrderID); err != nil {
+		return err
+	}
+	disputes, err := payments.DisputesByOrder(ctx, db, t.order.ID)
+	t.disputes = disputes[t.order.ID]
+	return err
 }
 
 func orphanTarget(intentID string, amount money.Money) target {

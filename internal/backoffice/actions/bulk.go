@@ -1,7 +1,6 @@
 package actions
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -192,8 +191,11 @@ const selectBulk = `
 
 func getBulk(ctx context.Context, db postgres.DB, id, lockClause string) (Bulk, error) {
 	found, err := queryAll[Bulk](ctx, db, "a bulk action", selectBulk+` WHERE id = $1 `+lockClause, id)
+	if err != nil {
+		return Bulk{}, err
+	}
 	if len(found) == 0 {
-		return Bulk{}, cmp.Or[error](err, apperr.New(apperr.NotFound, "Bulk action not found."))
+		return Bulk{}, apperr.New(apperr.NotFound, "Bulk action not found.")
 	}
 	return found[0], nil
 }

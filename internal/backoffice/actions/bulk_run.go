@@ -136,7 +136,7 @@ func (s *Service) finishBulk(ctx context.Context, op *once.Op, b Bulk) (map[stri
 		return summary.ByState, once.Cancel(errBulkStopped)
 	}
 	op.OnCommit(func(ctx context.Context, tx pgx.Tx) error {
-		return updateBulk(ctx, tx, b.ID, `state = 'done', finished_at = clock_timestamp()`)
+		return updateBulk(ctx, tx, b.ID, `state = $2, finished_at = clock_timestamp()`, BulkDone)
 	})
 	return summary.ByState, nil
 }

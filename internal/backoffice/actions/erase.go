@@ -53,9 +53,8 @@ func DescribeErasure(ctx context.Context, pool *pgxpool.Pool, email string) (act
 
 // RequestErasure erases the customer of an order, or submits that for dual approval. It uses r's ID, Actor, Reason and
 // Confirmed. The caller must have reauthenticated the actor.
-func (s *Service) RequestErasure(ctx context.Context, tx pgx.Tx, orderID int64, r Request) (_ Result, err error) {
-	r.Reason, err = audit.ParseReason(r.Reason)
-	if err := cmp.Or(r.Actor.Require(auth.Admin), CheckID(r.ID), err); err != nil {
+func (s *Service) RequestErasure(ctx context.Context, tx pgx.Tx, orderID int64, r Request) (Result, error) {
+	if err := r.normalize(auth.Admin); err != nil {
 		return Result{}, err
 	}
 	o, err := orders.Get(ctx, tx, orderID)
@@ -130,8 +129,11 @@ type customer struct {
 // it before reading its recipient, so nothing that uses the customer's data can start unnoticed.
 func lockCustomer(ctx context.Context, tx pgx.Tx, email string) (c customer, err error) {
 	found, err := orders.LockByEmail(ctx, tx, email)
+	if err != nil {
+		return c, err
+	}
 	if len(found) == 0 {
-		return c, cmp.Or(err, ErrNoCustomer)
+		return c, ErrNoCustomer
 	}
 
 	c.email, c.keys = strings.TrimSpace(email), map[int64][]once.Key{}
@@ -295,7 +297,7 @@ func (c *customer) redactBulkActions(ctx context.Context, tx pgx.Tx, o orders.Or
 func redactResponse(ctx context.Context, tx pgx.Tx, buyer redact.Person, body string) (_ string, err error) {
 	var object map[string]any // numbers in the API are below 2^53, so they stay exact
 	if err := json.Unmarshal([]byte(body), &object); err != nil {
-		return "", err
+		return "", fmt.Errorf("decoding a stored response: %w", err)
 	}
 	if _, isOrder := object["email"]; isOrder {
 		object["email"], object["name"] = "", ""

@@ -44,6 +44,20 @@ type Request struct {
 	approvedBy string // the approver's name
 }
 
+// normalize checks that the actor has the role, and validates the fields that do not depend on the target.
+func (r *Request) normalize(role auth.Role) (err error) {
+	if err := r.Actor.Require(role); err != nil {
+		return err
+	}
+	if err := CheckID(r.ID); err != nil {
+		return err
+	}
+	if r.Reason, err = audit.ParseReason(r.Reason); err != nil {
+		return err
+	}
+	return r.Tracking.Normalize()
+}
+
 // Result is the result of [Service.Perform].
 type Result struct {
 	AuditID int64
@@ -53,9 +67,8 @@ type Result struct {
 
 // Perform performs an action in tx, or submits it for dual approval.
 // It returns a Conflict error if the action is unavailable. The caller must roll tx back after an error.
-func (s *Service) Perform(ctx context.Context, tx pgx.Tx, r Request) (_ Result, err error) {
-	r.Reason, err = audit.ParseReason(r.Reason)
-	if err := cmp.Or(r.Actor.Require(auth.Operator), CheckID(r.ID), err, r.Tracking.Normalize()); err != nil {
+func (s *Service) Perform(ctx context.Context, tx pgx.Tx, r Request) (Result, error) {
+	if err := r.normalize(auth.Operator); err != nil {
 		return Result{}, err
 	}
 	t, err := s.lockTarget(ctx, tx, r)
@@ -158,7 +171,10 @@ func (s *Service) checkNotRefunded(ctx context.Context, tx pgx.Tx, r Request) er
 	if apperr.KindOf(err) == apperr.NotFound {
 		return nil
 	}
-	return cmp.Or(err, conflict("This request already created refund %s for %s.", refund.PublicID, refund.Amount))
+	if err != nil {
+		return err
+	}
+	return conflict("This request already created refund %s for %s.", refund.PublicID, refund.Amount)
 }
 
 // validate checks r against the action and returns the amount that it moves.
