@@ -50,17 +50,18 @@ func (f *orderFeed) run(ctx context.Context) {
 
 func (f *orderFeed) poll(ctx context.Context) error {
 	rows, _ := f.pool.Query(ctx, `
-		SELECT o.id, o.total, o.currency, o.state, coalesce(o.state_reason, ''), o.placed_at,
-			r.sent_at, coalesce(r.recipient, ''),
+		SELECT o.id, o.total, o.currency, o.state, coalesce(o.state_reason, '') AS reason, o.placed_at,
+			r.sent_at, coalesce(r.recipient, '') AS recipient,
 			EXISTS (
 				SELECT FROM operations
-				WHERE subject_type = 'order' AND subject_id = o.id::text AND state = 'waiting' AND reason = $3)
+				WHERE subject_type = 'order' AND subject_id = o.id::text AND state = 'waiting' AND reason = $3
+			) AS authenticating
 		FROM orders o
 		LEFT JOIN receipts r ON r.order_id = o.id AND r.kind = 'paid'
 		WHERE (o.id > $1 OR o.id = ANY($2)) AND o.email NOT LIKE '%' || $4
 		ORDER BY o.id`,
 		f.lastID, slices.Collect(maps.Keys(f.watched)), payments.ReasonRequiresAction, sampleDomain)
-	found, err := pgx.CollectRows(rows, pgx.RowToStructByPos[orderRow])
+	found, err := pgx.CollectRows(rows, pgx.RowToStructByName[orderRow])
 	if err != nil {
 		return fmt.Errorf("polling orders: %w", err)
 	}

@@ -154,10 +154,7 @@ func ship(ctx context.Context, api *client.Client, orderID string) error {
 
 // refund waits for the order's payment and requests a refund through the API.
 func (d *demo) refund(ctx context.Context, api *client.Client, s sample, orderID string) error {
-	order, err := api.Order(ctx, orderID)
-	if err == nil {
-		order, err = client.Poll(ctx, api, order)
-	}
+	order, err := client.Poll(ctx, api, client.Order{Self: "/api/v1/orders/" + orderID})
 	if err != nil {
 		return err
 	}

@@ -138,7 +138,9 @@ func (t *trial) step(actor, kind, format string, args ...any) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if len(t.steps) < maxSteps {
-		t.steps = append(t.steps, Step{time.Since(t.start).Milliseconds(), actor, kind, fmt.Sprintf(format, args...)})
+		t.steps = append(t.steps, Step{
+			AtMS: time.Since(t.start).Milliseconds(), Actor: actor, Kind: kind, Text: fmt.Sprintf(format, args...),
+		})
 	}
 }
 

@@ -112,7 +112,7 @@ func (p *Process) Start(command string, env ...string) {
 func (p *Process) runOnce(ctx context.Context, command string, env []string) error {
 	log, err := os.OpenFile(p.logFile(), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 	if err != nil {
-		return err
+		return fmt.Errorf("opening the log of %s: %w", p.Name, err)
 	}
 	defer log.Close()
 

@@ -60,11 +60,17 @@ func (s *Scenarios) Report(ctx context.Context, order orders.Order) (*views.Repo
 		faults == 0 && time.Since(order.PlacedAt) < faultTimeout {
 		return &r.Report, nil
 	}
-	charges, chargesErr := s.countCharges(ctx, order.PublicID)
-	emails, emailsErr := s.countEmails(ctx, order.Email, r.receipts)
+	charges, err := s.countCharges(ctx, order.PublicID)
+	if err != nil {
+		return nil, err
+	}
+	emails, err := s.countEmails(ctx, order.Email, r.receipts)
+	if err != nil {
+		return nil, err
+	}
 	r.Counts = fmt.Sprintf("%s, %s, %s", ui.CountOf(faults, run.Unit, run.Units),
 		ui.CountOf(charges, "charge", "charges"), ui.CountOf(emails, "receipt", "receipts"))
-	return &r.Report, cmp.Or(chargesErr, emailsErr)
+	return &r.Report, nil
 }
 
 // addOperations adds the timeline of the first payment attempt, and the results of later attempts and the receipt.

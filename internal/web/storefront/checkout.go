@@ -112,8 +112,11 @@ func (s *storefront) retryPayment(c *gin.Context, order orders.Order) error {
 		// Lock the attempt counter before the products, as placeOrder does, or the two could deadlock.
 		limitErr := s.countAttempt(ctx, c, tx, order.PublicID, attempt+1)
 		started, err := payments.RequestRetry(ctx, tx, s.Ops, s.Orders, order, attempt, method)
+		if err != nil {
+			return oncehttp.Response{}, err
+		}
 		if !started {
-			return oncehttp.Response{}, cmp.Or(err, errStaleForm)
+			return oncehttp.Response{}, errStaleForm
 		}
 		return redirectTo(order), limitErr
 	}

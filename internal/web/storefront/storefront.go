@@ -1,6 +1,6 @@
 // Package storefront serves the shopper's pages: the catalog, the cart, checkout and order status.
 //
-// Every form is safe to resubmit. Those that start a payment run through package idempotency.
+// Every form is safe to resubmit. Those that start a payment run through package requests.
 package storefront
 
 import (
