@@ -19,7 +19,6 @@ type ProductView struct {
 	Name        string
 	Summary     string
 	Description []string // paragraphs
-	Facts       []Fact
 	Image       string // see imageURL
 	Price       money.Money
 	Stock       *int // units available; nil if not tracked
@@ -29,9 +28,6 @@ type ProductView struct {
 const lowStock = 5
 
 func (p ProductView) soldOut() bool { return p.Stock != nil && *p.Stock == 0 }
-
-// Fact is a product specification, such as its material or size.
-type Fact struct{ Label, Value string }
 
 // URL returns the path of the product page.
 func (p ProductView) URL() string { return "/products/" + url.PathEscape(p.SKU) }

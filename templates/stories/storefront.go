@@ -31,7 +31,6 @@ func sampleProduct(sku string, cents int64) storefront.ProductView {
 	return storefront.ProductView{
 		SKU: sku, Name: ui.Label(sku), Image: "products/" + sku + ".svg", Price: usd(cents),
 		Summary: "Made to last.", Description: []string{"Every part is replaceable. Includes a lifetime warranty."},
-		Facts: []storefront.Fact{{Label: "Made in", Value: "Portugal"}},
 	}
 }
 
