@@ -81,7 +81,7 @@ func TestSourceRules(t *testing.T) {
 			"platform/postgres", "verify", "once", "examples/billing",
 		}},
 		{"amounts are integers", `\bfloat(32|64)\b`, []string{ // these have rates, durations and coordinates
-			"platform/ratelimit", "payments/stripe/throttle.go", "web/api/api.go", "backoffice/stats",
+			"platform/ratelimit", "payments/stripe/throttle.go", "web/api/api.go",
 			"once", "payments/stripe/pacer.go", "web/admin/waterfall.go", "templates/admin/timeline.go",
 		}},
 	} {

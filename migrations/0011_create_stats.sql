@@ -6,7 +6,6 @@ CREATE TABLE stats_minutes (
     minute timestamptz NOT NULL,
     bucket smallint NOT NULL, -- latency histogram bucket
     count  bigint NOT NULL CHECK (count >= 0),
-    failed bigint NOT NULL DEFAULT 0 CHECK (failed BETWEEN 0 AND count),
     PRIMARY KEY (minute, series, bucket)
 ) WITH (fillfactor = 80);
 CREATE TABLE stats_progress (
@@ -19,7 +18,6 @@ CREATE TABLE stats_hours (
     minute timestamptz NOT NULL, -- start of the hour
     bucket smallint NOT NULL,
     count  bigint NOT NULL CHECK (count >= 0),
-    failed bigint NOT NULL DEFAULT 0 CHECK (failed BETWEEN 0 AND count),
     PRIMARY KEY (minute, series, bucket)
 ) WITH (fillfactor = 80);
 

@@ -147,28 +147,6 @@ func (q Queries) Backlog(ctx context.Context) (b Backlog, err error) {
 	return b, nil
 }
 
-// LagBucket counts the messages dispatched in one minute that had a similar [Entry.Lag].
-type LagBucket struct {
-	Minute time.Time
-	Bucket int // index of the first bound that the lag does not exceed, or the number of bounds
-	Count  int64
-}
-
-// LagHistogram counts the messages dispatched in [from, to).
-// boundsMS are the buckets' upper bounds in milliseconds, ascending.
-func (q Queries) LagHistogram(ctx context.Context, from, to time.Time, boundsMS []int64) ([]LagBucket, error) {
-	rows, _ := q.db.Query(ctx, `
-		SELECT date_trunc('minute', dispatched_at), width_bucket(ms::bigint - 1, $3::bigint[]), count(*)
-		FROM outbox_messages, ceil(extract(epoch FROM dispatched_at - coalesce(republished_at, created_at)) * 1000) ms
-		WHERE dispatched_at >= $1 AND dispatched_at < $2
-		GROUP BY 1, 2`, from, to, boundsMS)
-	buckets, err := pgx.CollectRows(rows, pgx.RowToStructByPos[LagBucket])
-	if err != nil {
-		return nil, fmt.Errorf("measuring the outbox lag: %w", err)
-	}
-	return buckets, nil
-}
-
 // Version returns an opaque value that changes when one of the latest 100 pending messages does.
 func (q Queries) Version(ctx context.Context) (version string, err error) {
 	err = q.db.QueryRow(ctx, `

@@ -113,13 +113,13 @@ func TestDashboardOverview_DrawsCharts(t *testing.T) {
 
 	doc := d.open("/admin?range=24h")
 	require.Regexp(t, `1 order placed.*1 order paid`, doc.Find(".funnel").Text())
-	require.Equal(t, 7, doc.Find("figure.chart").Length())
+	require.Equal(t, 2, doc.Find("figure.chart").Length())
 	throughput := doc.Find("figure.chart").First()
 	require.Equal(t, 5, throughput.Find(".chart-x time[datetime]").Length())
 	require.Equal(t, 24, throughput.Find(`tbody time[datetime]:contains("UTC")`).Length())
 
 	charts := d.json("/admin/api/overview?range=7d")["charts"].(map[string]any)
-	require.Contains(t, pluck(charts["stripe_latency"], "p50_ms"), "15", "12 ms is in the bucket that ends at 15")
+	require.Contains(t, pluck(charts["throughput"], "paid"), "1")
 }
 
 func TestDashboardDetails_NotFound(t *testing.T) {

@@ -6,30 +6,6 @@ import (
 	"time"
 )
 
-// CallBucket counts the provider calls of one minute that had a similar duration.
-type CallBucket struct {
-	Minute time.Time
-	Bucket int // index of the first bound that the duration does not exceed, or the number of bounds
-	Count  int64
-	Failed int64 // calls with no response, status 429 or a server error
-}
-
-// CallHistogram counts the calls that operations of the given kinds made in [from, to).
-// boundsMS are the buckets' upper bounds in milliseconds, ascending.
-func (q Queries) CallHistogram(
-	ctx context.Context, kinds []string, from, to time.Time, boundsMS []int64,
-) ([]CallBucket, error) {
-	return queryAll[CallBucket](ctx, q.db, "counting provider calls", `
-		SELECT date_trunc('minute', e.at) AS minute,
-			width_bucket(coalesce(c.duration_ms, 0) - 1, $4::bigint[]) AS bucket,
-			count(*), count(*) FILTER (WHERE c.status IS NULL OR c.status = 429 OR c.status >= 500) AS failed
-		FROM operation_events e
-		JOIN operations o USING (op_key)
-		CROSS JOIN jsonb_to_record(e.detail) AS c (status int, duration_ms bigint)
-		WHERE e.type = 'provider_call' AND o.kind = ANY($1) AND e.at >= $2 AND e.at < $3
-		GROUP BY 1, 2`, kinds, from, to, boundsMS)
-}
-
 // CountReplaysParams are the parameters of [Queries.CountReplays].
 type CountReplaysParams struct {
 	From, To time.Time // To is exclusive

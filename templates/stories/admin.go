@@ -87,7 +87,7 @@ func overviewStories() []Story {
 		Ranges:     []admin.RangeLink{{Label: "1 hour", Current: true}, {Label: "7 days", URL: "?range=7d"}},
 		Funnel:     []admin.FunnelStep{{Label: "orders placed", Count: 480, Share: 100}},
 		Processes:  admin.Section{Name: "processes", Heading: "Workers", Empty: "No workers."},
-		Charts: []admin.Chart{{ID: "errors", Title: "Error rate", Empty: true}, {
+		Charts: []admin.Chart{{ID: "to-paid", Title: "Time to payment", Empty: true}, {
 			ID: "throughput", Title: "Throughput", YLabels: []string{"400", "300", "200", "100", "0"},
 			XLabels: []admin.ChartTick{{At: storyNow, Text: "18:53"}},
 			Buckets: []admin.ChartBucket{{Width: 1000, At: storyNow, Text: "480 orders"}},

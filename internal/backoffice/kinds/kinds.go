@@ -1,5 +1,5 @@
-// Package kinds lists the shop's operation kinds, with what the dashboard, the statistics and operator actions need to
-// know about each. The package that handles a kind defines its identity, parameters and result.
+// Package kinds lists the shop's operation kinds, with what the dashboard and operator actions need to know about each.
+// The package that handles a kind defines its identity, parameters and result.
 package kinds
 
 import (
@@ -58,12 +58,10 @@ func Get(name string) Kind {
 	return Kind{}
 }
 
-// Names returns the names of the kinds that call one of the providers, or of every kind if none is given.
-func Names(providers ...Provider) (names []string) {
+// Names returns the name of every kind.
+func Names() (names []string) {
 	for _, k := range all {
-		if len(providers) == 0 || slices.Contains(providers, k.Provider) {
-			names = append(names, k.Name)
-		}
+		names = append(names, k.Name)
 	}
 	return names
 }

@@ -1,7 +1,7 @@
 // Package stats computes the throughput, latency and replay statistics that the dashboard shows.
 //
-// An [Aggregator] rolls events up by minute and hour, and [Read] and [Replays] query the rollups. Except for the
-// circuit breaker samples, rollups can be rebuilt from the source tables at any time.
+// An [Aggregator] rolls events up by minute and hour, and [Read] and [Replays] query the rollups. Rollups can be
+// rebuilt from the source tables at any time.
 package stats
 
 import (
@@ -17,15 +17,22 @@ import (
 // Series names a type of event.
 type Series string
 
-// Series, and the latency that each one measures.
+// Series. Only Paid has a latency.
 const (
-	Placed   Series = "placed"   // orders placed; no latency
-	Paid     Series = "paid"     // orders paid; from placed to paid
-	Receipts Series = "receipts" // receipts sent; from paid to sent
-	Messages Series = "messages" // outbox messages dispatched; their lag
-	Calls    Series = "calls"    // Stripe requests; their duration
-	Breaker  Series = "breaker"  // samples of each process's circuit breaker; failed unless closed
+	Placed   Series = "placed"   // orders placed
+	Paid     Series = "paid"     // orders paid, and the time since they were placed
+	Receipts Series = "receipts" // receipts sent
 )
+
+// eventsSQL selects the events of every series. It takes boundsMS as @bounds.
+const eventsSQL = `
+	SELECT 'placed' AS series, placed_at AS at, 0 AS bucket, 1 AS count FROM orders
+	UNION ALL
+	SELECT 'paid', paid_at,
+		width_bucket(ceil(extract(epoch FROM paid_at - placed_at) * 1000)::bigint - 1, @bounds::bigint[]), 1
+	FROM orders
+	UNION ALL
+	SELECT 'receipts', sent_at, 0, 1 FROM (SELECT sent_at FROM receipts WHERE kind = 'paid') sent`
 
 // boundsMS are the upper bounds of the latency buckets. One more bucket holds everything slower.
 var boundsMS = [...]int64{
@@ -36,7 +43,7 @@ var boundsMS = [...]int64{
 // Span is a time range divided into equal steps.
 type Span struct {
 	From  time.Time
-	Step  time.Duration // whole minutes
+	Step  time.Duration // whole minutes, or a divisor of a minute
 	Steps int
 }
 
@@ -44,6 +51,22 @@ type Span struct {
 func NewSpan(now time.Time, length, step time.Duration) Span {
 	end := now.Truncate(step).Add(step)
 	return Span{From: end.Add(-length), Step: step, Steps: int(length / step)}
+}
+
+// Zoom returns a span with steps of a few seconds if the first order is at most ten minutes old, and otherwise s.
+// With steps of a minute, a new shop's orders would be a single point.
+func Zoom(ctx context.Context, db postgres.DB, s Span, now time.Time) (Span, error) {
+	var first *time.Time
+	if err := db.QueryRow(ctx, `SELECT min(placed_at) FROM orders`).Scan(&first); err != nil {
+		return s, fmt.Errorf("finding the first order: %w", err)
+	}
+	const steps = 40
+	for _, step := range []time.Duration{2 * time.Second, 5 * time.Second, 10 * time.Second, 15 * time.Second} {
+		if zoomed := NewSpan(now, steps*step, step); first != nil && !first.Before(zoomed.From) {
+			return zoomed, nil
+		}
+	}
+	return s, nil
 }
 
 // At returns the start of a step.
@@ -59,50 +82,50 @@ type Report struct {
 // Read returns the report for a span.
 func Read(ctx context.Context, db postgres.DB, s Span) (Report, error) {
 	r := Report{Span: s, ByStep: map[Series][]Histogram{}, Total: map[Series]*Histogram{}}
-	all := []Series{Placed, Paid, Receipts, Messages, Calls, Breaker}
-	for _, series := range all {
+	for _, series := range []Series{Placed, Paid, Receipts} {
 		r.ByStep[series], r.Total[series] = make([]Histogram, s.Steps), &Histogram{}
 	}
 
-	table := "stats_minutes"
-	if s.Step%time.Hour == 0 {
-		table = "stats_hours"
+	source := `SELECT series, minute AS at, bucket, count FROM stats_minutes`
+	switch {
+	case s.Step < time.Minute:
+		source = eventsSQL
+	case s.Step%time.Hour == 0:
+		source = `SELECT series, minute AS at, bucket, count FROM stats_hours`
 	}
 	rows, _ := db.Query(ctx, `
-		SELECT series, date_bin($3, minute, $1), bucket, sum(count)::bigint, sum(failed)::bigint
-		FROM `+table+`
-		WHERE minute >= $1 AND minute < $2 AND series = ANY($4)
-		GROUP BY 1, 2, 3`, s.From, s.At(s.Steps), s.Step, all)
-	rollups, err := pgx.CollectRows(rows, pgx.RowToStructByPos[rollup])
+		SELECT series, date_bin(@step, at, @from) AS at, bucket, sum(count)::bigint AS count
+		FROM (`+source+`) events
+		WHERE at >= @from AND at < @to
+		GROUP BY 1, 2, 3`, pgx.NamedArgs{"from": s.From, "to": s.At(s.Steps), "step": s.Step, "bounds": boundsMS[:]})
+	counts, err := pgx.CollectRows(rows, pgx.RowToStructByName[bucketCount])
 	if err != nil {
-		return r, fmt.Errorf("reading %s: %w", table, err)
+		return r, fmt.Errorf("reading statistics: %w", err)
 	}
-	for _, row := range rollups {
-		r.ByStep[row.Series][row.Minute.Sub(s.From)/s.Step].add(row)
-		r.Total[row.Series].add(row)
+	for _, c := range counts {
+		r.ByStep[c.Series][c.At.Sub(s.From)/s.Step].add(c)
+		r.Total[c.Series].add(c)
 	}
 	return r, nil
 }
 
-// rollup is a row of stats_minutes or stats_hours.
-type rollup struct {
-	Series Series    `json:"series"`
-	Minute time.Time `json:"minute"`
-	Bucket int       `json:"bucket"`
-	Count  int64     `json:"count"`
-	Failed int64     `json:"failed"`
+// bucketCount counts the events of the step that starts at At and that have a similar latency.
+type bucketCount struct {
+	Series Series
+	At     time.Time
+	Bucket int
+	Count  int64
 }
 
 // Histogram counts events by latency.
 type Histogram struct {
-	Count, Failed int64
-	buckets       [len(boundsMS) + 1]int64
+	Count   int64
+	buckets [len(boundsMS) + 1]int64
 }
 
-func (h *Histogram) add(r rollup) {
-	h.Count += r.Count
-	h.Failed += r.Failed
-	h.buckets[min(r.Bucket, len(boundsMS))] += r.Count
+func (h *Histogram) add(c bucketCount) {
+	h.Count += c.Count
+	h.buckets[min(c.Bucket, len(boundsMS))] += c.Count
 }
 
 // Percentile estimates a latency percentile by interpolating within its bucket. It returns 0 if h is empty.

@@ -29,8 +29,7 @@ func (f fixture) exec(sql string, args ...any) {
 	require.NoError(f, err)
 }
 
-// addOrders adds a paid order in each of the last n minutes, with a charge, a message and a receipt.
-// Every second charge's Stripe request gets no response.
+// addOrders adds a paid order in each of the last n minutes, with a charge and a receipt.
 func (f fixture) addOrders(n int, latency time.Duration) {
 	f.exec(`
 		WITH o AS (
@@ -43,17 +42,9 @@ func (f fixture) addOrders(n int, latency time.Duration) {
 				state, outcome, finished_at)
 			SELECT key, 'charge', '{}', 'order', id, '{"amount":250,"currency":"usd"}', '', 'done', 'succeeded', paid_at
 			FROM o
-		), messages AS (
-			INSERT INTO outbox_messages (topic, subject_type, subject_id, payload, created_at, dispatched_at)
-			SELECT 'order.placed', 'order', id, '{}', placed_at, paid_at FROM o
-		), emails AS (
-			INSERT INTO receipts (order_id, kind, op_key, message_id, recipient, content_hash,
-				provider_response, sent_at)
-			SELECT id, 'paid', key, key, '', '', '', paid_at FROM o
 		)
-		INSERT INTO operation_events (op_key, at, type, fence, detail)
-		SELECT key, paid_at, 'provider_call', 1, CASE id % 2 WHEN 0 THEN '{"status":402}' ELSE '{}' END::jsonb
-		FROM o`, n, latency)
+		INSERT INTO receipts (order_id, kind, op_key, message_id, recipient, content_hash, provider_response, sent_at)
+		SELECT id, 'paid', key, key, '', '', '', paid_at FROM o`, n, latency)
 }
 
 func (f fixture) aggregate() {
@@ -83,11 +74,10 @@ func TestAggregator_CountsEachEventOnce(t *testing.T) {
 	wg.Wait()
 
 	report := f.read(15 * time.Minute)
-	for _, series := range []stats.Series{stats.Placed, stats.Paid, stats.Receipts, stats.Messages, stats.Calls} {
+	for _, series := range []stats.Series{stats.Placed, stats.Paid, stats.Receipts} {
 		require.EqualValues(t, 120, report.Total[series].Count, series)
 		require.EqualValues(t, 15, report.ByStep[series][report.Steps-4].Count, series)
 	}
-	require.EqualValues(t, 60, report.Total[stats.Calls].Failed)
 	require.Equal(t, report.Total, f.read(4*time.Hour).Total, "hourly rollups must match the minutes")
 }
 
@@ -105,19 +95,25 @@ func TestAggregator_CountsLateCommits(t *testing.T) {
 	require.EqualValues(t, 1, f.read(time.Minute).Total[stats.Placed].Count)
 }
 
-func TestAggregator_KeepsBreakerSamples(t *testing.T) {
+func TestZoom_SeparatesTheOrdersOfANewShop(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
-	f.exec(`
-		INSERT INTO provider_health (owner, breaker, since, calls, failures, seen_at)
-		VALUES ('alive', 'open', now(), 0, 0, now() + '1 hour'), ('dead', 'open', now(), 0, 0, 'yesterday')`)
-	f.aggregate()
-	f.exec(`UPDATE provider_health SET breaker = 'closed'`)
-	f.aggregate()
+	zoom := func() stats.Span {
+		now := time.Now()
+		span, err := stats.Zoom(t.Context(), f.pool, stats.NewSpan(now, 20*time.Minute, time.Minute), now)
+		require.NoError(t, err)
+		return span
+	}
+	require.Equal(t, time.Minute, zoom().Step)
 
-	samples := f.read(time.Minute).Total[stats.Breaker]
-	require.EqualValues(t, 2, samples.Count)
-	require.EqualValues(t, 1, samples.Failed)
+	f.addOrders(2, time.Second)
+	require.Less(t, zoom().Step, time.Minute)
+	report, err := stats.Read(t.Context(), f.pool, zoom())
+	require.NoError(t, err)
+	require.EqualValues(t, 2, report.Total[stats.Receipts].Count, "must not wait for the aggregator")
+
+	f.addOrders(11, time.Second)
+	require.Equal(t, time.Minute, zoom().Step)
 }
 
 func TestHistogram_EstimatesPercentiles(t *testing.T) {
@@ -128,11 +124,9 @@ func TestHistogram_EstimatesPercentiles(t *testing.T) {
 	f.addOrders(50, 90*time.Millisecond)
 	f.addOrders(10, 40*time.Second)
 	f.aggregate()
-	for _, series := range []stats.Series{stats.Paid, stats.Messages} {
-		h := f.read(time.Minute).Total[series]
-		require.Equal(t, 88*time.Millisecond, h.Percentile(50), series)
-		require.Equal(t, 51*time.Second, h.Percentile(95), series)
-	}
+	h := f.read(time.Minute).Total[stats.Paid]
+	require.Equal(t, 88*time.Millisecond, h.Percentile(50))
+	require.Equal(t, 51*time.Second, h.Percentile(95))
 }
 
 func TestReplays_CombinesRollupsAndTimeline(t *testing.T) {

@@ -35,7 +35,6 @@ type chart struct {
 	id, title string
 	format    func(int64) string
 	lines     []chartLine
-	yMax      int64 // 0 fits the axis to the data
 }
 
 type chartLine struct {
@@ -44,35 +43,24 @@ type chartLine struct {
 	value       func(*stats.Histogram) int64
 }
 
-func overviewCharts(r stats.Report) (charts []views.Chart) {
-	count := func(h *stats.Histogram) int64 { return h.Count }
-	for _, c := range []chart{
-		{id: "throughput", title: "Throughput per " + formatDuration(r.Step), format: formatInt, lines: []chartLine{
-			{"placed", "placed", stats.Placed, count},
-			{"paid", "paid", stats.Paid, count},
-			{"receipts", "receipts", stats.Receipts, count},
-		}},
-		latencyChart("to-paid", "Time to payment", stats.Paid),
-		latencyChart("to-receipt", "Time to receipt", stats.Receipts),
-		latencyChart("outbox-lag", "Outbox lag", stats.Messages),
-		{id: "stripe-errors", title: "Stripe error rate", format: formatPercent, lines: []chartLine{
-			{"failed_per_mille", "failed", stats.Calls, failedPerMille},
-		}},
-		latencyChart("stripe-latency", "Stripe latency", stats.Calls),
-		{id: "breaker", title: "Circuit breaker", format: formatPercent, yMax: 1000, lines: []chartLine{
-			{"open_per_mille", "time open", stats.Breaker, failedPerMille},
-		}},
-	} {
-		charts = append(charts, c.draw(r))
-	}
-	return charts
+func overviewCharts(r stats.Report) []views.Chart {
+	return []views.Chart{throughputChart(r.Step).draw(r), timeToPaymentChart().draw(r)}
 }
 
-func latencyChart(id, title string, series stats.Series) chart {
-	c := chart{id: id, title: title, format: formatLatency}
+func throughputChart(step time.Duration) chart {
+	c := chart{id: "throughput", title: "Throughput per " + formatDuration(step), format: formatInt}
+	count := func(h *stats.Histogram) int64 { return h.Count }
+	for _, series := range []stats.Series{stats.Placed, stats.Paid, stats.Receipts} {
+		c.lines = append(c.lines, chartLine{string(series), string(series), series, count})
+	}
+	return c
+}
+
+func timeToPaymentChart() chart {
+	c := chart{id: "to-paid", title: "Time to payment", format: formatLatency}
 	for _, percent := range percentiles {
 		label := fmt.Sprintf("p%d", percent)
-		c.lines = append(c.lines, chartLine{label + "_ms", label, series, func(h *stats.Histogram) int64 {
+		c.lines = append(c.lines, chartLine{label + "_ms", label, stats.Paid, func(h *stats.Histogram) int64 {
 			if h.Count == 0 {
 				return noData
 			}
@@ -82,20 +70,17 @@ func latencyChart(id, title string, series stats.Series) chart {
 	return c
 }
 
-func failedPerMille(h *stats.Histogram) int64 {
-	if h.Count == 0 {
-		return noData
-	}
-	return h.Failed * 1000 / h.Count
-}
-
 func (c chart) draw(r stats.Report) views.Chart {
 	v := views.Chart{ID: c.id, Title: c.title, Empty: true}
 	values := make([][]int64, len(c.lines))
 	var largest int64
+	clock := "15:04"
+	if r.Step < time.Minute {
+		clock = "15:04:05"
+	}
 	for step := range r.Steps {
 		at := r.At(step)
-		tooltip := at.UTC().Format("Jan 2 15:04 UTC")
+		tooltip := at.UTC().Format("Jan 2 " + clock + " UTC")
 		row := make([]cell, len(c.lines)+1)
 		row[0] = cell{Value: at, Text: tooltip, Time: at}
 		for i, line := range c.lines {
@@ -110,13 +95,11 @@ func (c chart) draw(r stats.Report) views.Chart {
 		v.Buckets = append(v.Buckets, views.ChartBucket{X: left, Width: right - left, At: at, Text: tooltip})
 		v.Table.Rows = append(v.Table.Rows, row)
 	}
-	if c.yMax == 0 {
-		c.yMax = axisMax(largest)
-	}
+	yMax := axisMax(largest)
 
 	v.Table.Columns = []views.Column{{Name: "from", Label: "Time"}}
 	for i, line := range c.lines {
-		drawn := drawLine(values[i], c.yMax)
+		drawn := drawLine(values[i], yMax)
 		drawn.Name, drawn.Summary = line.label, "–"
 		if total := r.Total[line.series]; total.Count > 0 {
 			drawn.Summary, v.Empty = c.format(line.value(total)), false
@@ -125,14 +108,13 @@ func (c chart) draw(r stats.Report) views.Chart {
 		v.Table.Columns = append(v.Table.Columns, views.Column{Name: line.name, Label: line.label, Number: true})
 	}
 
-	layout := "15:04"
 	if r.Step > time.Hour {
-		layout = "Mon 15:04"
+		clock = "Mon " + clock
 	}
 	for i := range 5 {
 		at := r.At(i * r.Steps / 4)
-		v.XLabels = append(v.XLabels, views.ChartTick{At: at, Text: at.UTC().Format(layout)})
-		v.YLabels = append(v.YLabels, c.format(c.yMax*int64(4-i)/4))
+		v.XLabels = append(v.XLabels, views.ChartTick{At: at, Text: at.UTC().Format(clock)})
+		v.YLabels = append(v.YLabels, c.format(yMax*int64(4-i)/4))
 	}
 	return v
 }

@@ -102,7 +102,13 @@ func (a *Admin) readOverview(ctx context.Context, r chartRange) (o overviewData,
 	if o.invariants, err = verify.LoadStatus(ctx, a.Pool); err != nil {
 		return o, err
 	}
-	o.report, err = stats.Read(ctx, a.Pool, stats.NewSpan(o.now, r.length, r.step))
+	span := stats.NewSpan(o.now, r.length, r.step)
+	if r == chartRanges[0] {
+		if span, err = stats.Zoom(ctx, a.Pool, span, o.now); err != nil {
+			return o, err
+		}
+	}
+	o.report, err = stats.Read(ctx, a.Pool, span)
 	return o, err
 }
 
@@ -142,11 +148,11 @@ func (o overviewData) object() object {
 	}
 	totals := map[stats.Series]object{}
 	for series, h := range o.report.Total {
-		total := object{{"count", h.Count}, {"failed", h.Failed}}
-		for _, percent := range percentiles {
-			total = append(total, member{fmt.Sprintf("p%d_ms", percent), h.Percentile(percent).Milliseconds()})
-		}
-		totals[series] = total
+		totals[series] = object{{"count", h.Count}}
+	}
+	for _, percent := range percentiles {
+		latency := o.report.Total[stats.Paid].Percentile(percent)
+		totals[stats.Paid] = append(totals[stats.Paid], member{fmt.Sprintf("p%d_ms", percent), latency.Milliseconds()})
 	}
 
 	banner, b := o.banner(), o.backlog
