@@ -22,12 +22,9 @@ CREATE TABLE stats_hours (
 ) WITH (fillfactor = 80);
 
 CREATE TABLE stats_replays (
-    minute    timestamptz NOT NULL,
-    kind      text NOT NULL,
-    source    text NOT NULL,
-    currency  text NOT NULL,
-    count     bigint NOT NULL CHECK (count > 0),
-    prevented bigint NOT NULL CHECK (prevented BETWEEN 0 AND count), -- replays of a successful operation
-    amount    bigint NOT NULL,
-    PRIMARY KEY (minute, kind, source, currency)
+    minute timestamptz NOT NULL,
+    kind   text NOT NULL,
+    source text NOT NULL,
+    count  bigint NOT NULL CHECK (count > 0),
+    PRIMARY KEY (minute, kind, source)
 ) WITH (fillfactor = 80);

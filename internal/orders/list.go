@@ -19,6 +19,7 @@ type Condition string
 // Filter selects orders. Empty fields match every order.
 type Filter struct {
 	IDs       []int64
+	PublicIDs []string
 	Merchant  string
 	State     State
 	Email     string // case-insensitive
@@ -32,6 +33,9 @@ func (f Filter) where() (string, pgx.NamedArgs) {
 	where := "true"
 	if f.IDs != nil {
 		where += " AND id = ANY(@ids)"
+	}
+	if f.PublicIDs != nil {
+		where += " AND public_id = ANY(@public_ids)"
 	}
 	if f.Merchant != "" {
 		where += " AND merchant = @merchant"
@@ -64,7 +68,7 @@ func (f Filter) where() (string, pgx.NamedArgs) {
 	}
 	return where, pgx.NamedArgs{
 		"merchant": f.Merchant, "state": f.State, "email": f.Email, "number": number, "text": text,
-		"ids": f.IDs, "after": f.After, "limit": f.Limit,
+		"ids": f.IDs, "public_ids": f.PublicIDs, "after": f.After, "limit": f.Limit,
 	}
 }
 

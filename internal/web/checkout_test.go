@@ -75,7 +75,7 @@ func TestCheckout_ReplaysDuplicateSubmissions(t *testing.T) {
 	require.Equal(t, []string{"1"}, v.quantities(), "a replay must not touch the new cart")
 	require.Equal(t, 1, v.countRows(`operations WHERE kind = 'form-submission' AND replays = 20`))
 	require.Zero(t, v.countRows(`operations o, carts WHERE strpos(o::text, carts.id) > 0`), "stored the cart cookie")
-	require.NotZero(t, v.operator().open("/admin/replays").Find(`tbody a[href^="/admin/orders?q=ord_"]`).Length())
+	require.NotZero(t, v.operator().open("/admin/replays").Find(`tbody a[href="/admin/orders/1001"]`).Length())
 }
 
 func TestCheckout_LeadsToTheOrderAfterItsSubmissionIsPurged(t *testing.T) {

@@ -3,15 +3,17 @@ package web_test
 import (
 	"fmt"
 	"net/url"
-	"slices"
+	"path"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"once"
+	"shop/internal/orders"
 	"shop/internal/payments"
 	"shop/internal/payments/stripe"
+	"shop/internal/platform/money"
 )
 
 func TestDashboardLists_ExportEveryTable(t *testing.T) {
@@ -161,6 +163,7 @@ func TestDashboardLists_PaginateAcrossTies(t *testing.T) {
 	d := newDashboard(t).withSampleData()
 	d.addStuckOperations(60)
 	d.exec(`
+		UPDATE operations SET replays = 0 WHERE kind = 'charge';
 		DELETE FROM operation_events;
 		DELETE FROM outbox_messages;
 		CREATE TABLE sample AS
@@ -168,7 +171,7 @@ func TestDashboardLists_PaginateAcrossTies(t *testing.T) {
 			FROM operations o, payments p
 			WHERE o.kind = 'void';
 		INSERT INTO operation_events (op_key, at, type, fence)
-			SELECT key, now(), unnest(ARRAY['taken_over', 'fenced_off', 'lease_expired', 'replayed']), 1 FROM sample;
+			SELECT key, now(), unnest(ARRAY['taken_over', 'fenced_off', 'lease_expired']), 1 FROM sample;
 		INSERT INTO outbox_messages (topic, subject_type, subject_id, payload)
 			SELECT 'order.paid', 'order', order_id, '{}' FROM sample;
 		INSERT INTO payment_reviews (provider_ref, order_id, op_key, expected, expected_currency,
@@ -240,12 +243,54 @@ func TestDashboardLists_FilterStripeEventsByStatus(t *testing.T) {
 	}
 }
 
-func TestDashboardLists_ShowPreventedDuplicates(t *testing.T) {
+func TestDashboardReplays_ShowEachAmountOnce(t *testing.T) {
 	t.Parallel()
-	d := newDashboard(t).withSampleData()
-	require.Equal(t, slices.Repeat([]string{"3600"}, 5), d.column("replays", "amount"))
-	require.Equal(t, map[string]any{"charge": 5.0}, d.json("/admin/api/replays")["summary"])
-	require.Regexp(t, `5 duplicates prevented\s*\$180\.00`, d.open("/admin/replays").Find(".stats").Text())
+	d := newDashboard(t)
+	checkOutThreeTimes := func() orders.Order {
+		form := d.checkoutForm()
+		d.post("/checkout", form)
+		d.post("/checkout", form)
+		order, err := d.orders.Order(t.Context(), path.Base(d.location(d.post("/checkout", form))))
+		require.NoError(t, err)
+		return order
+	}
+	replay := func(key once.Key) {
+		_, err := d.ops.Run(t.Context(), key, nil)
+		require.NoError(t, err)
+	}
+	rows := func() (rows []string) {
+		_, records := d.csv("/admin/replays.csv")
+		for _, r := range records {
+			rows = append(rows, strings.Join(append(r[:1], r[2:7]...), ","))
+		}
+		return rows
+	}
+
+	charge := d.planOrderCharge(checkOutThreeTimes())
+	require.Equal(t, []string{"form-submission,1001,2,0,,"}, rows(), "nothing has been charged yet")
+	d.finish(charge, nil)
+	require.Equal(t, []string{"form-submission,1001,2,3600,usd,charge"}, rows())
+
+	declined := d.planOrderCharge(checkOutThreeTimes())
+	d.finish(declined, once.Fail(nil))
+	refund := d.plan(payments.RefundKind, "order", "1001", once.ID{"n": 1}, money.Money{Amount: 500, Currency: "usd"})
+	d.finish(refund, nil)
+	event := d.planEvent(stripe.Event{ID: "evt_1", Operation: charge})
+	d.finish(event, nil)
+	for _, key := range []once.Key{charge, charge, declined, refund, event} {
+		replay(key)
+	}
+	require.Equal(t, []string{
+		payments.EventKind + ",1001,1,0,,",
+		"refund,1001,1,500,usd,refund",
+		"charge,1002,1,0,,",
+		"form-submission,1002,2,0,,",
+		"charge,1001,2,3600,usd,charge",
+		"form-submission,1001,2,0,,",
+	}, rows())
+	require.Equal(t, []string{"0", "500", "0", "0", "3600", "0"}, d.column("replays?limit=1", "amount"))
+	page := d.open("/admin/replays").Text()
+	require.Regexp(t, `(?s)\$5\.00\s*refunded only once.*\$36\.00\s*charged only once`, page)
 }
 
 func TestDashboardLists_MarkRefundedOrders(t *testing.T) {

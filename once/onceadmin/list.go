@@ -33,6 +33,7 @@ type Filter struct {
 	State       once.State
 	Open        bool // pending, running or waiting
 	Overdue     bool // past DueAt
+	Replayed    bool // at least once
 	Kind        string
 	Kinds       []string
 	Reason      once.Reason
@@ -191,6 +192,7 @@ func (f Filter) from() (string, pgx.NamedArgs) {
 	addIf(f.unfinished(), "state <> 'done'")
 	addIf(f.Open, "state <> 'stuck'")
 	addIf(f.Overdue, "due_at < (SELECT clock_timestamp())")
+	addIf(f.Replayed, "replays > 0")
 	addIf(f.NeedsAttention, needsAttention)
 	addIf(f.CancelRequested, "cancel_requested")
 	addIf(f.DoneWithin > 0, "state = 'done' AND finished_at >= (SELECT clock_timestamp() - @done_within::interval)")

@@ -123,8 +123,6 @@ type ListedEvent struct {
 	Kind        string
 	SubjectType string
 	SubjectID   string
-	Params      json.RawMessage
-	Result      json.RawMessage
 	Outcome     once.Outcome
 }
 
@@ -145,8 +143,7 @@ func (q Queries) ListEvents(ctx context.Context, f EventFilter) ([]ListedEvent, 
 			WHERE expiry.type = 'lease_expired' AND expiry.at >= @since AND claim.type = 'claimed'`
 	}
 	return queryAll[ListedEvent](ctx, q.db, "listing events", `
-		SELECT `+eventColumns+`, o.kind, o.subject_type, o.subject_id, o.params, o.result,
-			coalesce(o.outcome, '') AS outcome
+		SELECT `+eventColumns+`, o.kind, o.subject_type, o.subject_id, coalesce(o.outcome, '') AS outcome
 		FROM (`+events+`) e
 		JOIN operations o USING (op_key)
 		WHERE e.at >= @since AND (e.at, e.id) < (@at, @id)

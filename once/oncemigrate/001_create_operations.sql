@@ -58,6 +58,7 @@ CREATE INDEX operations_unfinished ON operations (due_at) WHERE state <> 'done';
 CREATE INDEX operations_unsuccessful ON operations (outcome, kind, finished_at) WHERE outcome <> 'succeeded';
 CREATE INDEX operations_cancel_requested ON operations (finished_at) WHERE cancel_requested;
 CREATE INDEX operations_created_at ON operations (created_at);
+CREATE INDEX operations_replayed ON operations (created_at) WHERE replays > 0;
 CREATE INDEX operations_kind ON operations (kind, created_at);
 CREATE INDEX operations_subject ON operations (subject_type, subject_id, created_at);
 CREATE INDEX operations_provider_ref ON operations (provider_ref) WHERE provider_ref IS NOT NULL;

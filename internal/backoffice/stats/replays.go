@@ -11,14 +11,11 @@ import (
 	"shop/internal/platform/postgres"
 )
 
-// ReplayTotal counts the replays that have the same kind, source and currency.
+// ReplayTotal counts the replays that have the same kind and source.
 type ReplayTotal struct {
-	Kind      string
-	Source    string
-	Currency  string // empty if the operations have no amount
-	Count     int64
-	Prevented int64 // replays of a successful operation, each of which prevented a duplicate effect
-	Amount    int64 // total of the prevented duplicates, in minor units
+	Kind   string
+	Source string
+	Count  int64
 }
 
 // Replays returns the totals from the minute that contains since until now, largest first.
@@ -32,37 +29,23 @@ func Replays(ctx context.Context, db postgres.DB, since time.Time) ([]ReplayTota
 	if err != nil {
 		return nil, fmt.Errorf("reading the aggregator's progress: %w", err)
 	}
-	recent, err := countReplays(ctx, db, final, now)
+	recent, err := onceadmin.NewQueries(db).CountReplays(ctx, final, now)
 	if err != nil {
 		return nil, err
 	}
 
 	rows, _ := db.Query(ctx, `
-		SELECT kind, source, currency, sum(count)::bigint, sum(prevented)::bigint, sum(amount)::bigint
+		SELECT kind, source, sum(count)::bigint AS count
 		FROM (
 			SELECT * FROM stats_replays WHERE minute >= $1 AND minute < $2
 			UNION ALL
 			SELECT * FROM jsonb_populate_recordset(NULL::stats_replays, $3)
 		) minutes
-		GROUP BY 1, 2, 3
-		ORDER BY 4 DESC, 1, 2, 3`, since, final, recent)
-	totals, err := pgx.CollectRows(rows, pgx.RowToStructByPos[ReplayTotal])
+		GROUP BY 1, 2
+		ORDER BY 3 DESC, 1, 2`, since, final, recent)
+	totals, err := pgx.CollectRows(rows, pgx.RowToStructByName[ReplayTotal])
 	if err != nil {
 		return nil, fmt.Errorf("totaling replays: %w", err)
 	}
 	return totals, nil
-}
-
-// countReplays returns the rows of stats_replays for [from, to).
-func countReplays(ctx context.Context, db postgres.DB, from, to time.Time) ([]map[string]any, error) {
-	counts, err := onceadmin.NewQueries(db).CountReplays(ctx,
-		onceadmin.CountReplaysParams{From: from, To: to, GroupBy: "currency", Sum: "amount"})
-	records := make([]map[string]any, len(counts))
-	for i, c := range counts {
-		records[i] = map[string]any{
-			"minute": c.Minute, "kind": c.Kind, "source": c.Source, "currency": c.Group,
-			"count": c.Count, "prevented": c.Succeeded, "amount": c.Sum,
-		}
-	}
-	return records, err
 }

@@ -133,7 +133,6 @@ func TestReplays_CombinesRollupsAndTimeline(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
 	f.addOrders(90, time.Second)
-	f.exec(`UPDATE operations SET outcome = 'declined' WHERE subject_id = '1001'`)
 	replayThreeCharges := func(ago time.Duration) {
 		f.exec(`
 			INSERT INTO operation_events (op_key, at, type, fence, source)
@@ -143,9 +142,7 @@ func TestReplays_CombinesRollupsAndTimeline(t *testing.T) {
 		t.Helper()
 		totals, err := stats.Replays(t.Context(), f.pool, time.Now().Add(-window))
 		require.NoError(t, err)
-		require.Equal(t, []stats.ReplayTotal{
-			{Kind: "charge", Source: "http", Currency: "usd", Count: 3 * n, Prevented: 2 * n, Amount: 500 * n},
-		}, totals)
+		require.Equal(t, []stats.ReplayTotal{{Kind: "charge", Source: "http", Count: 3 * n}}, totals)
 	}
 
 	replayThreeCharges(time.Hour)

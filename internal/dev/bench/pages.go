@@ -31,7 +31,7 @@ var queries = map[string]string{
 	"outgoing": "state=done state=stuck endpoint=we_00000000000000000000000001 after={time}",
 	"audit":    "action=refund action=void actor=usr_seed3 subject=user+usr_seed3 subject=order+{order}",
 	"leases":   "",
-	"replays":  "",
+	"replays":  "after={time}",
 
 	"operations/{charge-key}":  "",
 	"operations/{receipt-key}": "",

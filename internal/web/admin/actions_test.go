@@ -68,7 +68,7 @@ func TestActionForms_DeduplicateDoubleClicks(t *testing.T) {
 		require.Equal(t, 1, f.audited(action), action)
 	}
 
-	require.Len(t, ada.json("/admin/replays")["data"], 3*len(paths))
+	require.Len(t, ada.json("/admin/replays")["data"], len(paths))
 	require.Equal(t, 1, f.Count(`SELECT count(*) FROM outbox_messages WHERE id = 1 AND dispatched_at IS NULL`))
 	ada.post(paths["return_payment"], newForm()).want(409)
 	ada.post(paths["abandon"], newForm("outcome", "failed")).want(409)

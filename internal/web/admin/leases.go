@@ -14,7 +14,7 @@ import (
 	"shop/templates/ui"
 )
 
-// eventWindow is how far back the lists of lease events and replays go.
+// eventWindow is how far back lease events, replay totals and API version mismatches go.
 const eventWindow = 24 * time.Hour
 
 func (a *Admin) leasesList() listing {
@@ -110,7 +110,7 @@ func (a *Admin) readHolders(ctx context.Context, _ query) (listResult, error) {
 
 func (a *Admin) leaseEventLists() []listing {
 	list := func(name, eventType, title, lead string, scenario ui.Link) listing {
-		read := a.eventReader(name, eventType, leaseEventFields)
+		read := a.eventReader(name, eventType)
 		return listing{path: "leases/" + name, title: title, lead: lead, read: read, scenario: scenario}
 	}
 	return []listing{
@@ -136,9 +136,7 @@ func leaseEventFields(e onceadmin.ListedEvent) []field {
 }
 
 // eventReader returns the read function of a list of recent timeline events.
-func (a *Admin) eventReader(
-	name, eventType string, row func(onceadmin.ListedEvent) []field,
-) func(context.Context, query) (listResult, error) {
+func (a *Admin) eventReader(name, eventType string) func(context.Context, query) (listResult, error) {
 	return func(ctx context.Context, q query) (listResult, error) {
 		at, id := q.timeCursor()
 		events, err := onceadmin.NewQueries(a.Pool).ListEvents(ctx, onceadmin.EventFilter{
@@ -148,7 +146,7 @@ func (a *Admin) eventReader(
 		events, next := paginate(events, q.limit, func(e onceadmin.ListedEvent) string {
 			return formatTimeCursor(e.At, strconv.FormatInt(e.ID, 10))
 		})
-		sections := oneSection(name, tableOf(events, row), "None in the last 24 hours.")
+		sections := oneSection(name, tableOf(events, leaseEventFields), "None in the last 24 hours.")
 		return listResult{next: next, sections: sections}, err
 	}
 }

@@ -1,29 +1,28 @@
 package admin
 
 import (
+	"cmp"
 	"context"
-	"maps"
+	"path"
+	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"once"
 	"once/onceadmin"
 	"once/oncehttp"
-	"shop/internal/backoffice/kinds"
 	"shop/internal/backoffice/stats"
 	"shop/internal/orders"
-	"shop/internal/platform/money"
-	views "shop/templates/admin"
-	"shop/templates/ui"
+	"shop/internal/payments"
+	"shop/internal/payments/stripe"
 )
 
 func (a *Admin) replaysList() listing {
 	return listing{
-		path: "replays", title: "Replays", scenario: duplicateSubmit,
-		lead: "Duplicate requests, form submissions and messages served from a stored result in the last 24 hours.",
-		read: a.eventReader("replays", onceadmin.EventReplayed, replayFields),
+		path: "replays", title: "Replays", scenario: duplicateSubmit, read: a.readReplays,
+		lead: "Operations that arrived more than once. Each duplicate got the stored result, and nothing ran again.",
 		extend: func(ctx context.Context, q query, r *listResult) error {
-			r.sections[0].Heading = "Recent replays"
 			err := r.embed(ctx, q, a.replaySourcesList())
 			hideIfEmpty(r.sections[1:])
 			return err
@@ -31,34 +30,175 @@ func (a *Admin) replaysList() listing {
 	}
 }
 
-func replayFields(e onceadmin.ListedEvent) []field {
-	var amount money.Money
-	if e.Outcome == once.Succeeded {
-		amount = amountOf(e.Params)
+func (a *Admin) readReplays(ctx context.Context, q query) (listResult, error) {
+	ops, next, err := a.listOperations(ctx, onceadmin.Filter{Replayed: true, After: q.cursor()}, q.limit)
+	if err != nil {
+		return listResult{}, err
+	}
+	rows := make([]replayRow, len(ops))
+	for i, op := range ops {
+		rows[i] = newReplayRow(op)
+	}
+	if err := a.findReplayOrders(ctx, rows); err != nil {
+		return listResult{}, err
+	}
+	if err := a.findReplayTransfers(ctx, rows); err != nil {
+		return listResult{}, err
+	}
+	return listResult{next: next, sections: oneSection("replays", tableOf(rows, replayFields), "No replays yet.")}, nil
+}
+
+// replayRow is a replayed operation, with the order and the money that it is about.
+type replayRow struct {
+	once.Operation
+	order    int64          // 0 if it has none
+	transfer once.Operation // the charge, capture or refund that was not repeated; zero if none
+
+	// How a request or Stripe event, whose subject is not an order, refers to one. Each may be empty.
+	orderID        string
+	related        once.Key // the operation that it is about
+	started        once.Key // the operation that it started
+	startedAttempt int      // the attempt at the initial charge that it started
+}
+
+var (
+	orderIDPattern = regexp.MustCompile(`ord_[0-9a-z]{26}`)
+	keyPattern     = regexp.MustCompile(`[0-9a-f]{64}`)
+)
+
+func newReplayRow(op once.Operation) replayRow {
+	r := replayRow{Operation: op}
+	switch {
+	case op.SubjectType == orders.SubjectType:
+		r.order = parseOrderNumber(op.SubjectID)
+	case op.Kind == payments.EventKind:
+		event := decodeOrZero[stripe.Event](op.Params)
+		r.orderID, r.related = event.Order, event.Operation
+	case storesRequest(op):
+		request, response := decodeOrZero[oncehttp.Identity](op.Identity), decodeOrZero[oncehttp.Response](op.Result)
+		body := decodeOrZero[struct{ Order, Operation string }]([]byte(response.Body))
+		r.orderID = orderIDPattern.FindString(cmp.Or(body.Order, response.Location, op.Location, request.Endpoint))
+		r.related = once.Key(keyPattern.FindString(request.Endpoint))
+		if op.Succeeded() {
+			r.started, r.startedAttempt = once.Key(path.Base(body.Operation)), attemptStartedBy(request)
+		}
+	}
+	return r
+}
+
+// attemptStartedBy returns the attempt at an order's initial charge that a request starts, or 0.
+func attemptStartedBy(request oncehttp.Identity) int {
+	switch {
+	case request.Endpoint == "POST /checkout", request.Endpoint == "POST /api/v1/orders":
+		return 1
+	case strings.HasSuffix(request.Endpoint, "/pay"):
+		failed, _ := strconv.Atoi(request.Key) // the form's key is the attempt that failed
+		return failed + 1
+	}
+	return 0
+}
+
+// findReplayOrders sets the order of the rows that refer to one by its public ID or through another operation.
+func (a *Admin) findReplayOrders(ctx context.Context, rows []replayRow) error {
+	ids, keys := make([]string, len(rows)), make([]once.Key, len(rows))
+	for i, r := range rows {
+		ids[i], keys[i] = r.orderID, r.related
+	}
+	list, err := a.Orders.List(ctx, orders.Filter{PublicIDs: ids, Limit: len(ids)})
+	if err != nil {
+		return err
+	}
+	related, err := onceadmin.NewQueries(a.Pool).List(ctx, onceadmin.Filter{Keys: keys})
+	if err != nil {
+		return err
 	}
 
-	// A checkout form's subject is the merchant, but its stored redirect names the order.
-	subject := subjectCell(e.SubjectType, e.SubjectID)
-	if id, ok := strings.CutPrefix(decodeOrZero[oncehttp.Response](e.Result).Location, "/orders/"); ok {
-		subject = subjectCell(orders.SubjectType, id)
-		subject.URL = "/admin/orders?q=" + id
+	for i, r := range rows {
+		if j := slices.IndexFunc(list, func(o orders.Order) bool { return o.PublicID == r.orderID }); j >= 0 {
+			rows[i].order = list[j].ID
+		}
+		j := slices.IndexFunc(related, func(op once.Operation) bool { return op.Key == r.related })
+		if j >= 0 && related[j].SubjectType == orders.SubjectType {
+			rows[i].order = parseOrderNumber(related[j].SubjectID)
+		}
 	}
+	return nil
+}
+
+// findReplayTransfers assigns each transfer to one row, so that the amounts can be added up: to its own row if it was
+// replayed, and otherwise to the request that started it.
+func (a *Admin) findReplayTransfers(ctx context.Context, rows []replayRow) error {
+	numbers := []string{}
+	for _, r := range rows {
+		if storesRequest(r.Operation) {
+			numbers = append(numbers, strconv.FormatInt(r.order, 10))
+		}
+	}
+	ops, err := onceadmin.NewQueries(a.Pool).List(ctx,
+		onceadmin.Filter{SubjectType: orders.SubjectType, SubjectIDs: numbers})
+	if err != nil {
+		return err
+	}
+
+	for i, r := range rows {
+		op := r.Operation
+		if j := slices.IndexFunc(ops, r.hasStarted); j >= 0 && ops[j].Replays == 0 {
+			op = ops[j]
+		}
+		if transferType(op) != "" {
+			rows[i].transfer = op
+		}
+	}
+	return nil
+}
+
+func (r replayRow) hasStarted(op once.Operation) bool {
+	return op.Key == r.started ||
+		r.startedAttempt > 0 && parseOrderNumber(op.SubjectID) == r.order && payments.AttemptOf(op) == r.startedAttempt
+}
+
+// transferType returns "charge" if op has taken a customer's money, "refund" if it has returned some, and otherwise "".
+// An authorization moves no money; its capture does.
+func transferType(op once.Operation) string {
+	switch {
+	case !op.Succeeded():
+		return ""
+	case op.Kind == payments.RefundKind:
+		return "refund"
+	case op.Kind == payments.CaptureKind,
+		op.Kind == payments.ChargeKind && payments.CaptureMethodOf(op) == payments.CaptureAutomatic:
+		return "charge"
+	}
+	return ""
+}
+
+var preventedNotes = map[string]string{"charge": "charged only once", "refund": "refunded only once"}
+
+func replayFields(r replayRow) []field {
+	name := operationCell(r.Kind, r.Key)
+	name.Text = operationLabel(r.Operation)
+	var order cell
+	if r.order != 0 {
+		order = orderCell(r.order)
+	}
+	amount, prevented := amountOf(r.transfer.Params), transferType(r.transfer)
 	return []field{
-		col("kind", "Operation", operationCell(e.Kind, e.Key)),
-		data("key", e.Key),
-		col("subject", "Subject", subject),
-		col("source", "Source", textCell(string(e.Source))),
-		col("outcome", "Stored outcome", badgeCell(string(e.Outcome))),
-		num("amount", "Amount", optionalMoneyCell(amount)),
+		col("kind", "Operation", name),
+		data("key", r.Key),
+		col("order", "Order", order),
+		num("duplicates", "Duplicates", numberCell(r.Replays)),
+		num("amount", "Amount", withNote(optionalMoneyCell(amount), preventedNotes[prevented])),
 		data("currency", amount.Currency),
-		num("at", "Age", ageCell(e.At)),
+		data("prevented", prevented),
+		data("outcome", r.Outcome),
+		num("created_at", "Age", ageCell(r.CreatedAt)),
 	}
 }
 
 func (a *Admin) replaySourcesList() listing {
 	return listing{
-		path: "replays/sources", title: "Replays by source", read: a.readReplaySources,
-		lead: "A replay counts as a prevented duplicate if the original operation succeeded.",
+		path: "replays/sources", title: "Replays by source", lead: "Totals for the last 24 hours.",
+		read: a.readReplaySources,
 	}
 }
 
@@ -68,41 +208,8 @@ func (a *Admin) readReplaySources(ctx context.Context, q query) (listResult, err
 		return []field{
 			col("source", "Source", textCell(t.Source)),
 			col("kind", "Kind", cell{Value: t.Kind, Text: kindLabel(t.Kind)}),
-			num("count", "Replays", numberCell(t.Count)),
-			num("prevented", "Duplicates prevented", numberCell(t.Prevented)),
-			num("amount", "Amount", optionalMoneyCell(money.Money{Amount: t.Amount, Currency: t.Currency})),
-			data("currency", t.Currency),
+			num("count", "Duplicates", numberCell(t.Count)),
 		}
 	})
-	return listResult{stats: preventedStats(totals), sections: oneSection("sources", table, "No replays.")}, err
-}
-
-// preventedStats returns the number and total amount of prevented duplicates for each kind that has any.
-func preventedStats(totals []stats.ReplayTotal) (all []views.Stat) {
-	for _, kind := range kinds.Names() {
-		var prevented int64
-		byCurrency := map[string]int64{}
-		for _, t := range totals {
-			if t.Kind == kind {
-				prevented += t.Prevented
-				byCurrency[t.Currency] += t.Amount
-			}
-		}
-		if prevented == 0 {
-			continue
-		}
-
-		var amounts []string
-		for _, currency := range slices.Sorted(maps.Keys(byCurrency)) {
-			if amount := byCurrency[currency]; currency != "" && amount > 0 {
-				amounts = append(amounts, money.Money{Amount: amount, Currency: currency}.Format())
-			}
-		}
-		all = append(all, views.Stat{
-			Name: kind, Label: kindLabel(kind), Value: prevented, Tone: ui.NoticeOK,
-			Text: ui.CountOf(prevented, "duplicate", "duplicates") + " prevented",
-			Note: strings.Join(amounts, " and "),
-		})
-	}
-	return all
+	return listResult{sections: oneSection("sources", table, "No replays.")}, err
 }
