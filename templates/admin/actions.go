@@ -150,7 +150,6 @@ type Approval struct {
 	State        string // pending, approved or rejected
 	Expired      bool
 	DecidedBy    string
-	DecidedAt    time.Time
 	Decision     string
 }
 

@@ -3,7 +3,6 @@ package admin
 import (
 	"slices"
 	"strconv"
-	"time"
 
 	"shop/templates/ui"
 )
@@ -65,7 +64,6 @@ type BulkChoice struct{ Name, Label, Description string }
 // BulkView is the data of BulkPage.
 type BulkView struct {
 	Shell
-	Now          time.Time
 	ID           string
 	Action       string
 	State        string
@@ -91,8 +89,8 @@ type BulkView struct {
 	Errors           []ui.FieldError
 }
 
-// Percent returns the share of items that have been processed.
-func (v BulkView) Percent() int {
+// percent returns the share of items that have been processed.
+func (v BulkView) percent() int {
 	if v.Items == 0 {
 		return 0
 	}
@@ -101,7 +99,6 @@ func (v BulkView) Percent() int {
 
 // BulkRow is an item of a bulk action.
 type BulkRow struct {
-	Position int
 	Key      string
 	Subject  string
 	Plan     string

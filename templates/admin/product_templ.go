@@ -181,7 +181,7 @@ func ProductPage(v ProductView) templ.Component {
 				return templ_7745c5c3_Err
 			}
 			if v.CanEdit {
-				templ_7745c5c3_Err = reasonField("reason", v.Reason, nil).Render(ctx, templ_7745c5c3_Buffer)
+				templ_7745c5c3_Err = reasonField(v.Reason, nil).Render(ctx, templ_7745c5c3_Buffer)
 				if templ_7745c5c3_Err != nil {
 					return templ_7745c5c3_Err
 				}

@@ -161,7 +161,7 @@ func operationStories() []Story {
 			Shell: adminShell, Now: storyNow, Operation: op, DueAt: op.LeaseUntil, Timeline: sampleTimeline,
 			Waterfall:   sampleWaterfall,
 			Explanation: "The charge is " + op.State + ".", Next: "Duplicates use the same key.",
-			Identity: identity, Params: `{"amount":23700}`, Fingerprint: op.Key, ProviderRef: "pi_1",
+			Identity: identity, Params: `{"amount": 23700}`, Fingerprint: op.Key, ProviderRef: "pi_1",
 			OutcomeUnknown: op.State == "waiting", Actions: []admin.ActionForm{unavailableForm},
 		}
 		if op.State == "done" {

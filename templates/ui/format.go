@@ -1,8 +1,6 @@
 package ui
 
 import (
-	"bytes"
-	"encoding/json"
 	"strconv"
 	"strings"
 	"time"
@@ -101,23 +99,6 @@ func Date(t time.Time) string { return t.UTC().Format("Monday, January 2, 2006")
 
 // Number formats n without separators.
 func Number(n int64) string { return strconv.FormatInt(n, 10) }
-
-// DetailJSON is IndentJSON, except that short values stay on one line.
-func DetailJSON(text string) string {
-	if len(text) <= 120 {
-		return text
-	}
-	return IndentJSON(text)
-}
-
-// IndentJSON pretty-prints JSON. Other text is returned unchanged.
-func IndentJSON(text string) string {
-	var out bytes.Buffer
-	if err := json.Indent(&out, []byte(text), "", "  "); err != nil {
-		return text
-	}
-	return out.String()
-}
 
 // Slug converts s to lowercase words joined by hyphens.
 func Slug(s string) string {

@@ -31,8 +31,3 @@ func TestLabel(t *testing.T) {
 		require.Equal(t, want, Label(name))
 	}
 }
-
-func TestIndentJSON_KeepsInvalidInput(t *testing.T) {
-	t.Parallel()
-	require.Equal(t, "not json", IndentJSON("not json"))
-}

@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"cmp"
 	"context"
 	"net/http"
 	"strings"
@@ -52,8 +51,10 @@ func (a *Admin) createKey(c *gin.Context) error {
 		}
 		access = "read-write"
 	}
-	_, err := audit.ParseReason(form.Get("reason"))
-	if err := cmp.Or(err, auth.CheckMerchant(p.Merchant)); err != nil {
+	if _, err := audit.ParseReason(form.Get("reason")); err != nil {
+		return a.rejectKeyForm(c, p, err)
+	}
+	if err := auth.CheckMerchant(p.Merchant); err != nil {
 		return a.rejectKeyForm(c, p, err)
 	}
 	return a.reauthenticated(c, "Create a", access+" API key for "+p.Merchant, func() error {
@@ -106,7 +107,10 @@ func (a *Admin) rejectKeyForm(c *gin.Context, p auth.KeyParams, err error) error
 func (a *Admin) renderKeys(c *gin.Context, status int, v views.APIKeysView) error {
 	q := newQuery(c.Request.URL.Query(), pageSize)
 	keys, next, err := a.listKeys(c.Request.Context(), q)
-	if err := cmp.Or(err, q.validate(nil)); err != nil {
+	if err != nil {
+		return err
+	}
+	if err := q.validate(nil); err != nil {
 		return err
 	}
 

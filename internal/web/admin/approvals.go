@@ -117,7 +117,7 @@ func (a *Admin) renderApproval(c *gin.Context, submitErr error) error {
 			ID: r.ID, URL: approvalURL(r.ID), Action: r.Action.Label(), Amount: r.String(), Reason: r.Reason,
 			Subject: r.SubjectType + " " + r.SubjectID, OperationURL: returnURL(r.SubjectID),
 			RequestedBy: r.RequestedName, RequestedAt: r.RequestedAt, State: r.State, Expired: r.Expired,
-			DecidedBy: r.DecidedName, DecidedAt: deref(r.DecidedAt), Decision: r.Decision,
+			DecidedBy: r.DecidedName, Decision: r.Decision,
 		},
 	}
 	if r.IsErasure() {

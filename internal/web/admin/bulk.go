@@ -194,7 +194,7 @@ func describePlan(summary actions.Summary) (lines []string) {
 
 func bulkRow(item actions.BulkItem) views.BulkRow {
 	row := views.BulkRow{
-		Position: item.Position, Key: string(item.OpKey), Subject: item.Subject,
+		Key: string(item.OpKey), Subject: item.Subject,
 		Plan: planLabels[item.Plan], State: item.State, Note: item.Note,
 	}
 	if item.Amount > 0 {

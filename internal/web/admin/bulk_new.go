@@ -128,7 +128,10 @@ func (a *Admin) parseBulkFilter(ctx context.Context, rawQuery, after string) (on
 		q.reject("limit", "A bulk action cannot have a limit. Narrow the filter instead.")
 	}
 	filter, fields, err := a.operationFilter(ctx, q)
-	return filter, cmp.Or(err, q.validate(fields))
+	if err != nil {
+		return filter, err
+	}
+	return filter, q.validate(fields)
 }
 
 func (a *Admin) renderNewBulk(c *gin.Context, form url.Values, problem formError) error {

@@ -48,7 +48,7 @@ func overviewCharts(r stats.Report) []views.Chart {
 }
 
 func throughputChart(step time.Duration) chart {
-	c := chart{id: "throughput", title: "Throughput per " + formatDuration(step), format: formatInt}
+	c := chart{id: "throughput", title: "Throughput per " + formatDuration(step), format: ui.Thousands}
 	count := func(h *stats.Histogram) int64 { return h.Count }
 	for _, series := range []stats.Series{stats.Placed, stats.Paid, stats.Receipts} {
 		c.lines = append(c.lines, chartLine{string(series), string(series), series, count})

@@ -25,7 +25,7 @@ func eraseForm(o orders.Order, by auth.Actor) views.ActionForm {
 	} else if o.Erased() {
 		action.Unavailable = "The customer has already been erased."
 	}
-	return actionForm("/admin/orders/"+o.SubjectID(), action)
+	return actionForm(orderURL(o.ID), action)
 }
 
 func (a *Admin) loadEraseAction(c *gin.Context) (page actionPage, err error) {
@@ -36,7 +36,7 @@ func (a *Admin) loadEraseAction(c *gin.Context) (page actionPage, err error) {
 
 	page.List, page.ListURL, page.target = "Orders", "/admin/orders", member{"order", o.ID}
 	page.Operation = views.OperationRow{
-		Kind: "order", Subject: o.SubjectID(), URL: "/admin/orders/" + o.SubjectID(), State: string(o.State),
+		Kind: "order", Subject: o.SubjectID(), URL: orderURL(o.ID), State: string(o.State),
 	}
 	page.perform = func(ctx context.Context, tx pgx.Tx) (actions.Result, error) {
 		form := formOf(c)

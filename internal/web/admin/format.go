@@ -14,30 +14,20 @@ import (
 	"shop/templates/ui"
 )
 
-// formatInt formats n with thousands separators.
-func formatInt(n int64) string { return strings.TrimSpace(ui.CountOf(n, "", "")) }
-
 // formatCount formats a row count, which may be the query planner's estimate.
 func formatCount(n int64, exact bool, one, many string) string {
 	if !exact {
-		return "about " + formatInt(n) + " " + many
+		return "about " + ui.Thousands(n) + " " + many
 	}
 	return ui.CountOf(n, one, many)
 }
 
-// formatDuration formats d in its largest whole unit.
+// formatDuration is like ui.Duration, but shows milliseconds below one second.
 func formatDuration(d time.Duration) string {
-	switch {
-	case d < time.Second:
+	if d < time.Second {
 		return fmt.Sprintf("%d ms", max(d, 0).Milliseconds())
-	case d < time.Minute:
-		return fmt.Sprintf("%d s", d/time.Second)
-	case d < time.Hour:
-		return fmt.Sprintf("%d min", d/time.Minute)
-	case d < 48*time.Hour:
-		return fmt.Sprintf("%d h", d/time.Hour)
 	}
-	return fmt.Sprintf("%d d", d/(24*time.Hour))
+	return ui.Duration(d)
 }
 
 // formatLatency is like formatDuration, but shows tenths of a second below ten seconds.
@@ -50,13 +40,6 @@ func formatLatency(ms int64) string {
 
 func formatPercent(perMille int64) string {
 	return strings.TrimSuffix(fmt.Sprintf("%d.%d", perMille/10, perMille%10), ".0") + "%"
-}
-
-func shortKey(key string) string {
-	if len(key) <= 12 {
-		return key
-	}
-	return key[:12] + "…"
 }
 
 // indent pretty-prints JSON. A large or deeply nested value is left as it is, and truncated above 64 KiB.

@@ -154,19 +154,19 @@ func providerName(kind string) string { return cmp.Or(string(kinds.Get(kind).Pro
 
 // summarizeCall describes a call's result, such as "Stripe returned 502; outcome unknown".
 func summarizeCall(kind string, call once.CallInfo) string {
-	provider := providerName(kind)
-	isStripeWrite := provider == "Stripe" && call.Key != ""
+	isStripe := kinds.Get(kind).Provider == kinds.Stripe
+	isStripeWrite := isStripe && call.Key != ""
 
 	var text string
 	switch {
-	case call.Error == "" && provider != "Stripe":
+	case call.Error == "" && !isStripe:
 		text = "accepted"
 	case call.Error == "" && call.Name == "create":
 		text = "OK" // a new PaymentIntent's status, requires_payment_method, would read as a failure
 	case call.Error == "" || call.Result != "":
 		text = cmp.Or(strings.ReplaceAll(call.Result, "_", " "), "OK")
 	case call.Status != 0:
-		text = fmt.Sprintf("%s returned %d", provider, call.Status)
+		text = fmt.Sprintf("%s returned %d", providerName(kind), call.Status)
 	case call.Lost || isStripeWrite:
 		text = "no response"
 	default:

@@ -57,7 +57,7 @@ func (a *Admin) addLeaseHistory(ctx context.Context, q query, r *listResult) err
 }
 
 func countStat(name, label string, n int64) views.Stat {
-	return views.Stat{Name: name, Label: label, Value: n, Text: formatInt(n)}
+	return views.Stat{Name: name, Label: label, Value: n, Text: ui.Thousands(n)}
 }
 
 func (a *Admin) holdersList() listing {

@@ -19,6 +19,7 @@ type listing struct {
 	path        string // relative to /admin/
 	title, lead string
 	scenario    ui.Link // demo scenario to offer if the list is empty; optional
+	bulk        bool    // offer operators a bulk action on the filtered list
 	read        func(ctx context.Context, q query) (listResult, error)
 	// extend optionally adds summaries and related lists to the first page.
 	extend func(ctx context.Context, q query, r *listResult) error
@@ -91,7 +92,7 @@ func (a *Admin) listPage(c *gin.Context, l listing) error {
 	}
 	foot := l.foot(active, result.next)
 	foot.Total = result.total
-	if l.path == "operations" && actorOf(c).Role.Covers(auth.Operator) {
+	if l.bulk && actorOf(c).Role.Covers(auth.Operator) {
 		foot.BulkURL = withQuery("/admin/bulk/new", active)
 	}
 	if q.after() != "" {

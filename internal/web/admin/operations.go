@@ -47,6 +47,7 @@ var (
 func (a *Admin) operationsList() listing {
 	return listing{
 		path: "operations", title: "Operations", read: a.readOperations, tabs: a.stateTabs, scenario: lostResponse,
+		bulk: true,
 		lead: "Charges, refunds, emails and other effects, each with its own idempotency key. " +
 			"Handled Stripe events are hidden by default.",
 	}
@@ -103,7 +104,7 @@ func (a *Admin) stateCounts(ctx context.Context) (map[string]string, error) {
 	}
 	counts := map[string]string{}
 	for _, state := range operationStates {
-		counts[state] = formatInt(unfinished[once.State(state)])
+		counts[state] = ui.Thousands(unfinished[once.State(state)])
 	}
 
 	for state, f := range map[string]onceadmin.Filter{
@@ -115,7 +116,7 @@ func (a *Admin) stateCounts(ctx context.Context) (map[string]string, error) {
 		if err != nil {
 			return nil, err
 		}
-		if counts[state] = formatInt(n); !exact {
+		if counts[state] = ui.Thousands(n); !exact {
 			counts[state] = "~" + counts[state]
 		}
 	}

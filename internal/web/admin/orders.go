@@ -17,6 +17,7 @@ import (
 	"shop/internal/orders"
 	"shop/internal/payments"
 	views "shop/templates/admin"
+	"shop/templates/ui"
 )
 
 func (a *Admin) ordersList() listing {
@@ -75,7 +76,7 @@ func (a *Admin) orderReturns(ctx context.Context, list ...orders.Order) (r order
 
 func orderFields(o orders.Order, returns orderReturns) []field {
 	number, state := orderCell(o.ID), orderStateCell(o, returns)
-	number.Code, number.Copy = shortKey(o.PublicID), o.PublicID
+	number.Code, number.Copy = ui.ShortKey(o.PublicID), o.PublicID
 	return []field{
 		col("number", "Order", number),
 		data("id", o.PublicID),

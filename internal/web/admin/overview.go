@@ -216,14 +216,14 @@ func (o overviewData) figures() []views.Stat {
 	}
 	return []views.Stat{
 		{
-			Label: "Overdue", Text: formatInt(o.overdue), Note: "not claimed",
+			Label: "Overdue", Text: ui.Thousands(o.overdue), Note: "not claimed",
 			Tone: warnIf(o.overdue > 0), URL: "/admin/operations?due=overdue&sort=due",
 		},
 		inState(once.Waiting, "retry scheduled"),
 		inState(once.Running, "lease held"),
 		inState(once.Pending, "queued"),
 		{
-			Label: "Outbox", Text: formatInt(o.backlog.Pending), Note: formatDuration(o.backlog.Lag) + " lag",
+			Label: "Outbox", Text: ui.Thousands(o.backlog.Pending), Note: formatDuration(o.backlog.Lag) + " lag",
 			Tone: warnIf(o.backlog.Lag > highLag), URL: "/admin/outbox?status=pending",
 		},
 		{
@@ -256,7 +256,7 @@ func (a *Admin) invariantRows(report verify.Report) (rows []views.InvariantView)
 	}
 	for _, r := range report.Results {
 		v := views.InvariantView{ID: r.ID, Title: r.Title, State: "holds"}
-		v.Checked = formatInt(r.Checked) + " checked"
+		v.Checked = ui.Thousands(r.Checked) + " checked"
 		total, items := r.Failed, r.Violations
 		if !r.OK {
 			v.State = "broken"
@@ -269,7 +269,7 @@ func (a *Admin) invariantRows(report verify.Report) (rows []views.InvariantView)
 				views.Violation{Subject: item.Subject, Detail: item.Detail, URL: a.violationURL(item.Subject)})
 		}
 		if more := total - int64(len(v.Violations)); more > 0 {
-			v.More = "and " + formatInt(more) + " more"
+			v.More = "and " + ui.Thousands(more) + " more"
 		}
 		rows = append(rows, v)
 	}

@@ -84,7 +84,7 @@ func idCell(id, url string) cell { return cell{Value: orNil(id), Code: id, Copy:
 
 // shortIDCell abbreviates an ID. The button copies all of it.
 func shortIDCell(id, url string) cell {
-	return cell{Value: orNil(id), Code: shortKey(id), Copy: id, URL: url}
+	return cell{Value: orNil(id), Code: ui.ShortKey(id), Copy: id, URL: url}
 }
 
 func keyCell(key once.Key) cell { return shortIDCell(string(key), operationURL(key)) }
@@ -108,7 +108,7 @@ func subjectCell(subjectType, id string) cell {
 		return cell{}
 	}
 	c := linkCell(subjectType+" "+id, subjectURL(subjectType, id))
-	if short := shortKey(id); short != id {
+	if short := ui.ShortKey(id); short != id {
 		c.Text, c.Code = ui.Humanize(subjectType), short
 	}
 	return c

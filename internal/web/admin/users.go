@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"cmp"
 	"context"
 	"net/http"
 	"slices"
@@ -69,9 +68,12 @@ func (a *Admin) addUser(c *gin.Context) error {
 
 func (a *Admin) updateUser(c *gin.Context) error {
 	form := formOf(c)
-	reason, reasonErr := audit.ParseReason(form.Get("reason"))
 	user, err := a.Auth.User(c.Request.Context(), c.Param("id"))
-	if err := cmp.Or(err, reasonErr); err != nil {
+	if err != nil {
+		return a.rejectUserForm(c, err)
+	}
+	reason, err := audit.ParseReason(form.Get("reason"))
+	if err != nil {
 		return a.rejectUserForm(c, err)
 	}
 	role, target := auth.Role(form.Get("role")), user.Name+", "+user.Email

@@ -59,8 +59,8 @@ func readAll(fsys fs.FS) (map[string]file, error) {
 		if err != nil {
 			return err
 		}
-		m[name], err = newFile(name, content)
-		return err
+		m[name] = newFile(name, content)
+		return nil
 	})
 	if err != nil {
 		return nil, fmt.Errorf("reading embedded assets: %w", err)
@@ -68,25 +68,18 @@ func readAll(fsys fs.FS) (map[string]file, error) {
 	return m, nil
 }
 
-func newFile(name string, content []byte) (file, error) {
+func newFile(name string, content []byte) file {
 	sum := sha256.Sum256(content)
 	f := file{contentType: contentTypes[path.Ext(name)], version: hex.EncodeToString(sum[:])[:10], plain: content}
 
 	var zipped bytes.Buffer
-	w, err := gzip.NewWriterLevel(&zipped, gzip.BestCompression)
-	if err != nil {
-		return file{}, fmt.Errorf("compressing %s: %w", name, err)
-	}
-	if _, err := w.Write(content); err != nil {
-		return file{}, fmt.Errorf("compressing %s: %w", name, err)
-	}
-	if err := w.Close(); err != nil {
-		return file{}, fmt.Errorf("compressing %s: %w", name, err)
-	}
+	w, _ := gzip.NewWriterLevel(&zipped, gzip.BestCompression) // the level is valid
+	_, _ = w.Write(content)                                    // writing to a buffer cannot fail
+	_ = w.Close()
 	if zipped.Len() < len(content) {
 		f.gzipped = zipped.Bytes()
 	}
-	return f, nil
+	return f
 }
 
 // Handler serves /assets/. Responses are cacheable for a year if the URL has the current version, and must be
@@ -94,11 +87,6 @@ func newFile(name string, content []byte) (file, error) {
 func Handler() http.Handler { return http.HandlerFunc(serve) }
 
 func serve(w http.ResponseWriter, r *http.Request) {
-	if r.Method != http.MethodGet && r.Method != http.MethodHead {
-		w.Header().Set("Allow", "GET, HEAD")
-		http.Error(w, "method not allowed", http.StatusMethodNotAllowed)
-		return
-	}
 	f, ok := byName[strings.TrimPrefix(r.URL.Path, "/assets/")]
 	if !ok {
 		w.Header().Set("Cache-Control", "no-cache")

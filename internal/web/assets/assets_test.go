@@ -29,11 +29,7 @@ func TestURL_IncludesContentHash(t *testing.T) {
 	require.Regexp(t, `^/assets/products/enamel-mug\.svg\?v=[0-9a-f]{10}$`, URL("products/enamel-mug.svg"))
 	require.Equal(t, "/assets/no-such.css", URL("no-such.css"))
 
-	one, err := newFile("a.css", []byte("a{}"))
-	require.NoError(t, err)
-	two, err := newFile("a.css", []byte("b{}"))
-	require.NoError(t, err)
-	require.NotEqual(t, one.version, two.version)
+	require.NotEqual(t, newFile("a.css", []byte("a{}")).version, newFile("a.css", []byte("b{}")).version)
 }
 
 func TestHandler_CachesOnlyCurrentVersion(t *testing.T) {
@@ -90,7 +86,7 @@ func TestHandler_NegotiatesGzip(t *testing.T) {
 	require.Empty(t, get(t, URL("app.css"), "Accept-Encoding", "gzip;q=0, br").Header.Get("Content-Encoding"))
 }
 
-func TestHandler_RejectsUnknownPathsAndMethods(t *testing.T) {
+func TestHandler_RejectsUnknownPaths(t *testing.T) {
 	t.Parallel()
 	for _, target := range []string{
 		"/assets/", "/assets/none.css", "/assets/products", "/assets/../assets.go", "/assets/assets.go",
@@ -98,18 +94,6 @@ func TestHandler_RejectsUnknownPathsAndMethods(t *testing.T) {
 	} {
 		require.Equal(t, http.StatusNotFound, get(t, target).StatusCode, target)
 	}
-	w := httptest.NewRecorder()
-	Handler().ServeHTTP(w, httptest.NewRequest(http.MethodPost, URL("app.css"), nil))
-	require.Equal(t, http.StatusMethodNotAllowed, w.Code)
-	require.Equal(t, "GET, HEAD", w.Header().Get("Allow"))
-}
-
-func TestHandler_HeadHasNoBody(t *testing.T) {
-	t.Parallel()
-	w := httptest.NewRecorder()
-	Handler().ServeHTTP(w, httptest.NewRequest(http.MethodHead, URL("app.css"), nil))
-	require.Equal(t, http.StatusOK, w.Code)
-	require.Zero(t, w.Body.Len())
 }
 
 func TestStylesheet_SmallAndSelfContained(t *testing.T) {
