@@ -58,7 +58,7 @@ func TestErase_RemovesTheCustomerFromBackups(t *testing.T) {
 		checkOut(http.StatusOK)
 		s.run("resend", paid, "--reason", reason)
 		return []string{
-			order("a", "pm_card_visa"), order("b-"+email, "pm_card_chargeDeclined"),
+			order("a", "pm_card_visa"), order("b-"+email, "pm_card_visa_chargeDeclined"),
 			s.post("r", refunds, fmt.Sprintf(`{"amount":500,"reason":%q}`, reason)),
 		}
 	}
