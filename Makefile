@@ -50,7 +50,7 @@ generate: ## Regenerate templates and docs/config.md
 	$(GO) tool templ generate -log-level error -path templates
 	$(GO) run ./cmd/shop config > docs/config.md
 
-verify: ## Check generated files, formatting and go.mod
+verify: ## Check generated files, formatting, go.mod and that migrations are append-only
 	@sh scripts/verify.sh
 
 bench: ## Run the Go benchmarks

@@ -2,6 +2,8 @@
 //
 // Versions 1 and 2 are the schemas of the once and outbox packages, which keep their SQL beside their code.
 // The shop's own tables start at version 3. River's migrations run last.
+//
+// Migrations are append-only: SHA256SUMS lists them, and make verify checks it.
 package migrations
 
 import (

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Checks formatting, go.mod files, the library's portability, generated files and file length.
+# Checks formatting, go.mod files, the library's portability, migrations, generated files and file length.
 set -eu
 GO=${GO:-go}
 fail() {
@@ -19,6 +19,8 @@ for os in darwin windows; do
 	GOOS=$os $GO -C once build ./... || fail "once does not build for $os"
 done
 cmp -s LICENSE once/LICENSE || fail "once/LICENSE differs from LICENSE"
+
+sh scripts/check-migrations.sh
 
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT

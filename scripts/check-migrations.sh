@@ -1,0 +1,26 @@
+#!/bin/sh
+# Checks that migrations are append-only. migrations/SHA256SUMS lists every migration, and may only gain lines.
+set -eu
+sums=migrations/SHA256SUMS
+
+fail() {
+	echo "verify: $1" >&2
+	exit 1
+}
+
+sha256() { if command -v sha256sum >/dev/null; then sha256sum "$@"; else shasum -a 256 "$@"; fi; }
+
+actual=$(sha256 once/oncemigrate/*.sql internal/outbox/*.sql migrations/*.sql)
+while read -r line; do
+	echo "$actual" | grep -qxF "$line" ||
+		fail "${line##* } was changed or removed; undo that, and put the change in a new migration"
+done <$sums
+
+new=$(echo "$actual" | grep -vxFf $sums) && fail "a migration is not listed; append this to $sums:
+$new"
+
+# A shallow clone checks only the history that it has.
+removed=$({ git log -p --format= -- $sums && git diff HEAD -- $sums; } | sed -n 's/^-\([0-9a-f]\{64\} \)/\1/p' |
+	grep -vxFf $sums) && fail "$sums is append-only; restore these lines and their migrations:
+$removed"
+exit 0
