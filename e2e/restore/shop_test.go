@@ -1,6 +1,6 @@
 // Package restore tests that no effect is repeated after the database loses commits. Each test runs the shop
 // binary, restores its database with pg_dump and pg_restore, and checks the simulators, which keep their state.
-// The erasure tests use the same setup to search a backup for personal data.
+// The erasure and upgrade tests use the same setup, to search a backup for personal data and to load an old one.
 package restore
 
 import (
@@ -56,11 +56,19 @@ type shop struct {
 	browser                               *http.Client
 }
 
+// newShop starts a shop with a worker, the sample catalog and a movable clock.
 func newShop(t *testing.T) *shop {
 	t.Parallel()
-	s := &shop{t: t, stripeURL: simtest.Stripe(t), dumpFile: filepath.Join(t.TempDir(), "dump")}
-	s.pool, s.databaseURL = dbtest.Open(t)
+	s := newStoppedShop(t, simtest.Stripe(t))
 	require.NoError(t, postgres.MakeClockMovable(t.Context(), s.pool))
+	s.run("migrate", "--seed")
+	s.start("--with-worker")
+	return s
+}
+
+func newStoppedShop(t *testing.T, stripeURL string) *shop {
+	s := &shop{t: t, stripeURL: stripeURL, dumpFile: filepath.Join(t.TempDir(), "dump")}
+	s.pool, s.databaseURL = dbtest.Open(t)
 	jar, err := cookiejar.New(nil)
 	require.NoError(t, err)
 	s.browser = &http.Client{Jar: jar, Timeout: time.Minute, Transport: &http.Transport{DisableKeepAlives: true}}
@@ -80,8 +88,6 @@ func newShop(t *testing.T) *shop {
 		"STRIPE_SECRET_KEY=sk_test_restore", "STRIPE_PUBLISHABLE_KEY=pk_test_restore",
 		"SHOP_ADDR=fd:3", "SHOP_URL=" + s.url, "SHOP_API_KEY=" + apiKey, "SHOP_DEMO=true", "SHOP_DB_CONNS=6",
 	}
-	s.run("migrate", "--seed")
-	s.start("--with-worker")
 	return s
 }
 

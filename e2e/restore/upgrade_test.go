@@ -1,0 +1,149 @@
+package restore
+
+import (
+	"flag"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"once/stripesim"
+	"shop/internal/platform/fault"
+	"shop/internal/platform/postgres"
+)
+
+var recordRelease = flag.String("record-release", "", "first record the upgrade fixture of this version")
+
+// Each directory in testdata holds the database of one release and the Stripe simulator's state at the same moment.
+// They are never edited: if this test fails, a change has broken the upgrade from that release.
+func TestUpgrade_FinishesTheWorkOfEachRelease(t *testing.T) {
+	t.Parallel()
+	if *recordRelease != "" {
+		recordFixture(t, filepath.Join("testdata", *recordRelease))
+	}
+	releases, err := os.ReadDir("testdata")
+	require.NoError(t, err)
+	require.NotEmpty(t, releases)
+
+	for _, release := range releases {
+		t.Run(release.Name(), func(t *testing.T) {
+			dir := t.TempDir()
+			require.NoError(t, os.CopyFS(dir, os.DirFS(filepath.Join("testdata", release.Name()))))
+			s := newStoppedShop(t, startStripe(t, dir))
+			dump, err := os.ReadFile(filepath.Join(dir, "database.sql"))
+			require.NoError(t, err)
+			s.exec(`DROP SCHEMA public CASCADE; CREATE SCHEMA public;` + string(dump))
+			s.pool.Reset() // the dump changes search_path
+
+			s.run("migrate")
+			s.setClocksAfterLastOperation(10 * time.Minute)
+			s.start("--with-worker")
+			want := totals{
+				captured: 4*price + 1000 + 300, // four orders, a capture and a tip
+				refunded: 500 + 200,
+				emails:   5 + 1 + 2 + 2 + 1 + 1, // orders, the tip, refunds, confirmations, a cancellation, a shipment
+			}
+			s.requireTotals(want)
+
+			// The keys that the old release accepted still lead to the same objects.
+			paid := s.order("paid", "automatic")
+			s.post("crashed", "/charges/"+s.payment(paid, "public_id")+"/refunds", `{"amount":500}`)
+			s.requireTotals(want)
+		})
+	}
+}
+
+// recordFixture writes a fixture in which workers have crashed after Stripe charged a card and made a refund, the
+// mail server is down, and other requests are still queued.
+func recordFixture(t *testing.T, dir string) {
+	require.NoError(t, os.Mkdir(dir, 0o755))
+	s := newStoppedShop(t, startStripe(t, dir))
+	faultsDir := t.TempDir()
+	faults, err := fault.OpenDir(faultsDir, "test")
+	require.NoError(t, err)
+	s.env = append(s.env, "SHOP_FAULTS_DIR="+faultsDir, "SHOP_LEASE=50s", "SMTP_URL=smtp://127.0.0.1:1")
+	s.run("migrate", "--seed")
+	s.start("--with-worker")
+
+	paid, unshipped := s.order("paid", "automatic"), s.order("unshipped", "automatic")
+	toCapture, toVoid := s.order("capture", "manual"), s.order("void", "manual")
+	require.EventuallyWithT(t, func(c *assert.CollectT) {
+		assert.Equal(c, "4", s.query(`SELECT count(*) FROM operations WHERE state = 'waiting'`))
+	}, time.Minute, 25*time.Millisecond)
+	charge := func(order string) string {
+		return "/charges/" + s.query(`
+			SELECT p.public_id FROM payments p JOIN orders o ON o.id = order_id WHERE o.public_id = $1`, order)
+	}
+
+	crashAt := func(point string, request func()) {
+		s.start()
+		request()
+		require.NoError(t, faults.Arm(fault.Fault{Point: point, Mode: fault.Exit}))
+		require.ErrorContains(t, s.command("worker").Run(), "killed")
+	}
+	crashAt("charge.confirm.after", func() { s.order("crashed", "automatic") })
+	crashAt("refund.refund.after", func() { s.post("crashed", charge(paid)+"/refunds", `{"amount":500}`) })
+
+	s.order("queued", "automatic")
+	s.post("queued", charge(unshipped)+"/refunds", `{"amount":200}`)
+	s.post("queued", charge(toCapture)+"/captures", `{"amount":1000}`)
+	s.post("queued", charge(toVoid)+"/voids", `{}`)
+	s.post("queued", "/orders/"+unshipped+"/shipments", `{}`)
+	s.post("queued", "/orders/"+paid+"/charges", `{"purpose":"tip","amount":300,"payment_method":"pm_card_visa"}`)
+	s.kill()
+	require.Equal(t, "{charge,refund}", s.query(`
+		SELECT array_agg(kind ORDER BY kind) FROM operations WHERE state = 'running' AND kind <> 'receipt-email'`))
+
+	s.runPostgresTool("pg_dump", "--inserts", "--no-owner", "--no-privileges", "--file", s.dumpFile, s.databaseURL)
+	dump, err := os.ReadFile(s.dumpFile)
+	require.NoError(t, err)
+	// Drop blank lines, comments and psql commands, and the host name in worker IDs.
+	sql := regexp.MustCompile(`(?m)^(--.*|\\.*)?\n`).ReplaceAllString(string(dump), "")
+	host, err := os.Hostname()
+	require.NoError(t, err)
+	sql = regexp.MustCompile(`\b`+regexp.QuoteMeta(host)+`\b`).ReplaceAllString(sql, "host")
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "database.sql"), []byte(sql), 0o644))
+}
+
+// startStripe starts a Stripe simulator that keeps its state in dir, and returns its URL.
+func startStripe(t *testing.T, dir string) string {
+	sim, err := stripesim.New(stripesim.Config{
+		Journal: filepath.Join(dir, "stripe.journal"), Logger: slog.New(slog.DiscardHandler),
+	})
+	require.NoError(t, err)
+	server := httptest.NewServer(sim.Handler())
+	t.Cleanup(func() { server.Close(); require.NoError(t, sim.Close()) })
+	return server.URL
+}
+
+// setClocksAfterLastOperation makes the test independent of the fixture's age.
+func (s *shop) setClocksAfterLastOperation(downtime time.Duration) {
+	ctx := s.t.Context()
+	var last time.Time
+	require.NoError(s.t, s.pool.QueryRow(ctx, `SELECT max(created_at) FROM operations`).Scan(&last))
+	now := last.Add(downtime)
+
+	require.NoError(s.t, postgres.MakeClockMovable(ctx, s.pool))
+	require.NoError(s.t, postgres.MoveClock(ctx, s.pool, time.Until(now)))
+	set := strings.NewReader(fmt.Sprintf(`{"set":%q}`, now.Format(time.RFC3339)))
+	s.body(http.Post(s.stripeURL+"/_sim/clock", "application/json", set))
+	// River reads the real clock.
+	s.exec(`
+		DELETE FROM river_leader;
+		UPDATE river_job SET scheduled_at = now(), attempted_at = now() - interval '1 day'`)
+}
+
+func (s *shop) exec(sql string) {
+	s.t.Helper()
+	_, err := s.pool.Exec(s.t.Context(), sql)
+	require.NoError(s.t, err)
+}
