@@ -39,6 +39,7 @@ func TestRun_RunsOnceUnderContention(t *testing.T) {
 	}
 }
 
+// https://github.com/TryGhost/Ghost/issues/12065
 func TestRun_ClaimRules(t *testing.T) {
 	f := optest.New(t).Handling(optest.Succeed)
 	finish := func(cause error) func(*once.Op) error {

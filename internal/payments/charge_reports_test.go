@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"once"
@@ -69,38 +68,6 @@ func TestCharge_RetryIgnoresOrderAndCatalogChanges(t *testing.T) {
 
 	f.Succeed(key)
 	require.True(t, f.Requests()[1].Replayed, "Stripe replays only identical parameters")
-	f.RequirePaidOnce(order, key)
-}
-
-// https://github.com/stripe/stripe-ruby/issues/431
-func TestCharge_ConflictAfterLostResponseIsNotFailure(t *testing.T) {
-	t.Parallel()
-	f := paymentstest.New(t)
-	order, key := f.Place(paymentstest.Visa)
-	f.LoseResponse(key, paymentstest.ConfirmIntent)
-
-	f.Fault("conflict", paymentstest.RetrieveIntent, 1)
-	require.True(t, f.Run(key).OutcomeUnknown)
-	require.Equal(t, orders.Placed, f.Order(order).State)
-
-	f.Succeed(key)
-	f.RequirePaidOnce(order, key)
-}
-
-// https://github.com/TryGhost/Ghost/issues/12065
-func TestCharge_SecondWorkerSendsNothing(t *testing.T) {
-	t.Parallel()
-	f := paymentstest.New(t)
-	order, key := f.Place(paymentstest.Visa)
-	afterNextResponse(f, http.MethodPost, func() {
-		other := once.NewClient(f.Pool, &once.Config{Owner: "worker/2"})
-		f.Service.Register(other)
-		_, err := other.Run(t.Context(), key, &once.RunOptions{Early: true})
-		assert.ErrorIs(t, err, once.ErrLeaseHeld)
-	})
-
-	f.Succeed(key)
-	require.Len(t, f.Requests(), 2, "create and confirm")
 	f.RequirePaidOnce(order, key)
 }
 

@@ -212,26 +212,6 @@ func TestCharge_RejectedRequestIsStuckThenFails(t *testing.T) {
 	}
 }
 
-func TestCharge_WrongAmountNeverPaysTheOrder(t *testing.T) {
-	t.Parallel()
-	f := pt.New(t)
-	order, key := f.Place(pt.Visa)
-	intent := createUnderKey(f, key, 3601)
-	confirmInStripe(f, intent)
-
-	require.Equal(t, payments.ReasonAmountMismatch, f.Run(key).Reason)
-	require.Equal(t, orders.NeedsReview, f.Order(order).State)
-	require.Equal(t, 1, f.Count(`SELECT count(*) FROM payment_reviews WHERE expected = 3600 AND received = 3601`))
-
-	f.RefundInStripe(intent, 1)
-	require.Equal(t, once.Stuck, f.Retry(key).State)
-	f.RefundInStripe(intent, 3600)
-	require.Equal(t, once.Canceled, f.Retry(key).Outcome)
-	require.Equal(t, 1, f.Messages(orders.TopicNeedsReview))
-	require.Zero(t, f.Count(`SELECT count(*) FROM payments`))
-	f.Succeed(f.RequestRetry(order, 1, pt.Visa))
-}
-
 // createUnderKey creates a PaymentIntent with the charge's first create key but other parameters.
 func createUnderKey(f *pt.Fixture, key once.Key, amount int64) string {
 	params := f.Params(key).Payment()

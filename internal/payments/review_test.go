@@ -23,7 +23,7 @@ func chargeWrongAmount(f *paymentstest.Fixture, key once.Key, amount money.Money
 	_, _, err = requests.ConfirmIntent(f.T.Context(), key.Call("confirm"), intent.ID, p.Payment())
 	require.NoError(f.T, err)
 
-	f.Run(key)
+	require.Equal(f.T, payments.ReasonAmountMismatch, f.Run(key).Reason)
 	return intent.ID
 }
 
@@ -58,12 +58,13 @@ func TestReview_FullRefundAllowsNewAttempt(t *testing.T) {
 
 	f.RefundInStripe(intent, 10)
 	require.Equal(t, once.Stuck, f.Retry(key).State, "a partial refund is not enough")
-	require.Equal(t, 1, f.Messages(orders.TopicNeedsReview))
 	require.Len(t, f.Reviews(), 1)
 	review := f.Reviews()[0]
 
 	f.RefundInStripe(intent, 3600)
 	require.Equal(t, once.Canceled, f.Retry(key).Outcome)
+	require.Equal(t, 1, f.Messages(orders.TopicNeedsReview))
+	require.Zero(t, f.Count(`SELECT count(*) FROM payments`))
 	_, err = payments.NewComparer(f.Pool, f.Ops, f.Gateway, f.Log).RecheckReview(t.Context(), review)
 	require.NoError(t, err)
 	require.Empty(t, f.Reviews())

@@ -19,6 +19,7 @@ import (
 
 // Each fault hits each write. The operation must wait rather than guess, and then take effect exactly once.
 // https://github.com/stripe/stripe-php/issues/637, https://github.com/beam-community/stripity-stripe/issues/564
+// https://github.com/stripe/stripe-ruby/issues/431
 func TestService_SurvivesEveryFault(t *testing.T) {
 	t.Parallel()
 	faults := []string{
