@@ -49,6 +49,8 @@ func TestSyncJob_AlertsWhenFailingOrDropped(t *testing.T) {
 		return f.alertText()
 	}
 
+	f.call("POST", f.stripeURL+"/_sim/faults", `{"kind":"html_502","count":1}`, nil)
+	require.Empty(t, fail(1))
 	f.call("POST", f.stripeURL+"/_sim/faults", `{"kind":"unauthorized","count":3}`, nil)
 	require.Empty(t, fail(1))
 	require.Regexp(t, `keeps failing: .*Stripe rejected the API key`, fail(syncAlertAttempts))

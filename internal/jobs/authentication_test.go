@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
 	"shop/internal/orders"
@@ -50,15 +49,6 @@ func (f *fixture) timeOutAuthentication() {
 	f.sweep()
 }
 
-func (f *fixture) retryWith(order orders.Order, failedAttempt int, card string) {
-	f.requireRows(1, `orders WHERE state = 'payment_failed'`)
-	f.inTx(func(tx pgx.Tx) error {
-		method := payments.Method{PaymentMethod: card, ShopURL: "http://shop.example"}
-		_, err := payments.RequestRetry(f.ctx, tx, f.ops, f.orders, order, failedAttempt, method)
-		return err
-	})
-}
-
 func (f *fixture) requirePaidOnce() {
 	f.t.Helper()
 	f.drain()
@@ -90,47 +80,4 @@ func TestAuthentication_CompletesWithoutRedirect(t *testing.T) {
 			f.requirePaidOnce()
 		})
 	}
-}
-
-// https://github.com/woocommerce/woocommerce-gateway-stripe/pull/3037
-func TestAuthentication_ApprovalRacesWithCancel(t *testing.T) {
-	f := newFixture(t)
-	pi := f.challenge(f.place(threeDSCard))
-	require.NoError(t, Cleanup(f.ctx, f.pool, Config{OrderTTL: time.Nanosecond}, f.queue.log))
-	f.requireRows(1, `orders WHERE state = 'placed'`)
-
-	f.timeOutAuthentication()
-	require.NoError(t, f.runJobs(f.at("charge.retrieve.after", func() error {
-		f.authenticate(pi, "approve")
-		return nil
-	})))
-	f.requireRows(1, `operation_events WHERE detail @> '{"call":"cancel","status":400}'`)
-
-	f.exec(makeOverdue)
-	f.sweep()
-	f.requirePaidOnce()
-}
-
-// https://github.com/woocommerce/woocommerce-gateway-stripe/issues/2660,
-// https://github.com/stripe/stripe-ios/issues/1897
-func TestAuthentication_RetryAfterFailureAndTimeout(t *testing.T) {
-	f := newFixture(t)
-	order := f.place(threeDSCard)
-
-	failed := f.challenge(order)
-	f.authenticate(failed, "fail")
-	require.NoError(t, f.services.Events.Receive(f.ctx, stripeEvent("payment_intent.payment_failed", failed.ID)))
-	f.drain()
-	f.retryWith(order, 1, threeDSCard)
-
-	abandoned := f.challenge(order)
-	f.timeOutAuthentication()
-	f.drain()
-	f.authenticate(abandoned, "approve") // too late
-	f.requireEffects(effects{})
-
-	f.retryWith(order, 2, visa)
-	f.requirePaidOnce()
-	require.Equal(t, stripe.StatusCanceled, f.intent(failed.ID).Status)
-	require.Equal(t, stripe.StatusCanceled, f.intent(abandoned.ID).Status)
 }

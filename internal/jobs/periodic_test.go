@@ -34,6 +34,7 @@ func TestCleanup_DeletesOnlyExpiredData(t *testing.T) {
 		SELECT 'old', '', '', '{}', now() - interval '31 days' FROM generate_series(1, $1)`, batchSize+1)
 	expired := f.placeUnpaid(time.Now().Add(-73 * time.Hour))
 	f.placeUnpaid(time.Now().Add(-71 * time.Hour))
+	f.exec(`UPDATE orders SET placed_at = now() - interval '73 hours' WHERE id = $1`, f.place(visa).ID)
 
 	// A step that fails must not stop the later ones.
 	f.exec(`ALTER TABLE carts RENAME TO missing`)
@@ -43,9 +44,10 @@ func TestCleanup_DeletesOnlyExpiredData(t *testing.T) {
 	f.requireRows(1, `operations WHERE kind = 'form-submission'`)
 	f.requireRows(2, `operations WHERE kind = 'charge'`)
 	f.requireRows(0, `outbox_messages WHERE topic = 'old'`)
-	f.requireRows(2, `outbox_messages WHERE topic = 'order.placed'`)
+	f.requireRows(3, `outbox_messages WHERE topic = 'order.placed'`)
 	f.requireRows(1, `orders WHERE state = 'expired' AND id = $1`, expired.ID)
 	f.requireRows(1, `orders WHERE state = 'payment_failed'`)
+	f.requireRows(1, `orders WHERE state = 'placed'`) // its charge may still succeed
 }
 
 func (f *fixture) placeUnpaid(at time.Time) orders.Order {

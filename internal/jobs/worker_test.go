@@ -3,7 +3,6 @@ package jobs
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"net/http/httptest"
 	"slices"
 	"strings"
@@ -11,7 +10,6 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/riverqueue/river"
 	"github.com/stretchr/testify/require"
 
 	"once"
@@ -87,23 +85,6 @@ func TestWorker_ShutdownFinishesRunningJobs(t *testing.T) {
 
 	f.requireRows(1, `orders WHERE state = 'paid'`)
 	f.requireRows(1, `operations WHERE kind = 'charge' AND claims = 1`)
-}
-
-func TestSyncJob_RetriesOnlyTransientErrors(t *testing.T) {
-	f := newFixture(t)
-	order := f.placeWith(payments.Method{PaymentMethod: visa, Capture: payments.CaptureManual})
-	f.drain()
-	f.exec(`UPDATE payments SET provider_ref = 'pi_missing' WHERE order_id = $1`, order.ID)
-	isCanceled := func() bool {
-		f.publish(payments.TopicSyncAuthorization, payments.SyncRequest{PaymentIntent: "pi_missing"})
-		err := f.runJobs(f.ctx)
-		require.Error(t, err)
-		return errors.As(err, new(*river.JobCancelError))
-	}
-
-	require.True(t, isCanceled())
-	f.call("POST", f.stripeURL+"/_sim/faults", `{"kind":"html_502_with_effect","count":0}`, nil)
-	require.False(t, isCanceled())
 }
 
 func TestSyncJob_ReversedRefundSendsOneEmail(t *testing.T) {

@@ -149,6 +149,7 @@ func TestCharge_Stored500DelaysThePayment(t *testing.T) {
 }
 
 // https://github.com/bigcommerce/checkout-js/pull/1488
+// https://github.com/woocommerce/woocommerce-gateway-stripe/pull/3037
 func TestCharge_RecordsAPaymentThatWinsARace(t *testing.T) {
 	t.Parallel()
 	for call, fault := range map[string]string{"confirm": "html_502", "cancel": "error_500_without_effect"} {

@@ -290,6 +290,7 @@ func TestEvents_ConcurrentContradictoryEvents(t *testing.T) {
 }
 
 // https://github.com/tzConnectBerlin/kanvas/pull/197
+// https://github.com/woocommerce/woocommerce-gateway-stripe/issues/2660
 func TestEvents_PaymentFailedIsNotFinal(t *testing.T) {
 	t.Parallel()
 	for _, paidBy := range []string{"same PaymentIntent", "next attempt"} {
@@ -302,6 +303,7 @@ func TestEvents_PaymentFailedIsNotFinal(t *testing.T) {
 
 			if paidBy == "next attempt" {
 				require.Equal(t, once.Declined, f.Run(key).Outcome)
+				require.Equal(t, stripe.StatusCanceled, f.Intent(intent).Status)
 				key = f.Succeed(f.RequestRetry(order, 1, paymentstest.Visa)).Key
 			} else {
 				form := url.Values{"payment_method": {paymentstest.Visa}}
