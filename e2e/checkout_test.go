@@ -8,8 +8,6 @@ import (
 	"net"
 	"net/http"
 	"os"
-	"slices"
-	"strings"
 	"sync"
 	"testing"
 
@@ -246,45 +244,6 @@ func TestOrderPage_LiveUpdateDoesNotCancelAClick(t *testing.T) {
 
 	b.click("#sim-3ds-approve")
 	b.waitForElement(receiptSent)
-}
-
-// https://github.com/getdokan/dokan/issues/2994
-// https://github.com/woocommerce/woocommerce-gateway-stripe/issues/1302
-func TestThreeDSecure_ConcurrentReturnsAndWebhooksSendOneReceipt(t *testing.T) {
-	t.Parallel()
-	d := sharedDemo(t)
-	o := d.placeOrder(t, "oak-stool", method3DS)
-	returnURL := d.authenticate(t, o)
-	intent := d.charge(t, o).ProviderRef
-
-	type event struct {
-		ID   string
-		Data struct{ Object struct{ ID string } }
-	}
-	list := d.callStripe(t, http.MethodGet, "/v1/events?type=payment_intent.succeeded&limit=100", "")
-	events := decode[struct{ Data []event }](t, list).Data
-	index := slices.IndexFunc(events, func(e event) bool { return e.Data.Object.ID == intent })
-	require.NotEqual(t, -1, index)
-	account := strings.TrimPrefix(d.stripeKey(t), "sk_test_")
-	resendURL := d.StripeURL + "/_sim/events/" + account + "/" + events[index].ID + "/resend"
-
-	c := d.client(t)
-	responses := concurrently(t, 200, func(i int) (*http.Response, error) {
-		if i%2 == 0 {
-			return c.http.Get(returnURL)
-		}
-		return c.http.Post(resendURL, "application/json", strings.NewReader("{}"))
-	})
-	for i, r := range responses {
-		require.Equal(t, []int{http.StatusSeeOther, http.StatusOK}[i%2], r.status)
-	}
-
-	waitFor(t, "the event to be acknowledged", func() bool {
-		body := d.callStripe(t, http.MethodGet, "/v1/events/"+events[index].ID, "")
-		return decode[map[string]any](t, body)["pending_webhooks"] == 0.0
-	})
-	d.requirePaidOnce(t, o)
-	d.onlyEmail(t, o)
 }
 
 // waitForEvent waits until the shop has processed a Stripe event about a PaymentIntent.

@@ -57,6 +57,8 @@ func (f *fixture) requirePaidOnce() {
 }
 
 // https://github.com/Payum/PayumBundle/issues/575, https://github.com/makerspace/makeradmin/issues/666
+// https://github.com/getdokan/dokan/issues/2994
+// https://github.com/woocommerce/woocommerce-gateway-stripe/issues/1302
 func TestAuthentication_CompletesWithoutRedirect(t *testing.T) {
 	t.Parallel()
 	for name, notify := range map[string]func(f *fixture, intent string){

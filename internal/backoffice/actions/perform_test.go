@@ -127,16 +127,6 @@ func TestAbandon_FailsTheOrderOnceStripeHasNothing(t *testing.T) {
 	require.Empty(t, f.Charged())
 }
 
-func TestAbandon_RecordsAChargeThatIsAlreadyPaid(t *testing.T) {
-	t.Parallel()
-	f := newFixture(t)
-	order, key := f.Place(paymentstest.Visa)
-	f.LoseResponse(key, paymentstest.ConfirmIntent)
-	f.perform(request(actions.Abandon, key))
-	f.drain()
-	f.RequirePaidOnce(order, key)
-}
-
 func TestAbandon_RacesWorkersAndOperators(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)

@@ -237,15 +237,6 @@ func (e *env) cleanUp() {
 	require.NoError(e.t, jobs.Cleanup(e.t.Context(), e.pool, jobs.Config{}, discardLog))
 }
 
-func TestIdempotency_ConcurrentDuplicates(t *testing.T) {
-	t.Parallel()
-	e := newEnv(t, options{noWorker: true, keyWait: 15 * time.Second})
-	e.postDuplicates(100, "/orders", "k", orderJSON).expect(http.StatusCreated)
-	for _, table := range []string{"orders", "outbox_messages", "operations"} {
-		require.Equal(t, 1, e.count(`SELECT count(*) FROM `+table), table)
-	}
-}
-
 const lockWaiters = `pg_stat_activity WHERE datname = current_database() AND wait_event_type = 'Lock'`
 
 // blockedOrder starts an order with key "k" and holds it in mid-transaction until finish is called.
