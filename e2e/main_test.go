@@ -34,8 +34,7 @@ var shared struct {
 }
 
 func TestMain(m *testing.M) {
-	os.Exit(binarytest.With(func(path string) int {
-		binary = path
+	os.Exit(binarytest.With(&binary, func() int {
 		code := m.Run()
 		browsertest.Close()
 

@@ -37,12 +37,7 @@ var (
 	client = &http.Client{Timeout: time.Minute, Transport: &http.Transport{DisableKeepAlives: true}}
 )
 
-func TestMain(m *testing.M) {
-	os.Exit(binarytest.With(func(path string) int {
-		binary = path
-		return m.Run()
-	}))
-}
+func TestMain(m *testing.M) { os.Exit(binarytest.With(&binary, m.Run)) }
 
 type server struct {
 	*localpg.Cluster

@@ -33,12 +33,7 @@ const (
 
 var binary string
 
-func TestMain(m *testing.M) {
-	os.Exit(binarytest.With(func(path string) int {
-		binary = path
-		return m.Run()
-	}))
-}
+func TestMain(m *testing.M) { os.Exit(binarytest.With(&binary, m.Run)) }
 
 type shop struct {
 	pool        *pgxpool.Pool

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/http"
-	"net/url"
 	"strings"
 	"sync"
 	"testing"
@@ -27,13 +26,6 @@ func succeededEvent(f *paymentstest.Fixture, orderID string) stripe.Event {
 		PaymentIntent: "pi_1", Installation: f.Installation.ID, Order: orderID, Payment: orderID,
 		Body: []byte(`{"client_secret":"pi_1_secret_x"}`),
 	}
-}
-
-func runParkedEvent(f *paymentstest.Fixture, key once.Key) once.Operation {
-	f.T.Helper()
-	op, err := f.Ops.Run(f.T.Context(), key, &once.RunOptions{Early: true})
-	require.NoError(f.T, err)
-	return op
 }
 
 // https://github.com/Pinelab-studio/pinelab-vendure-plugins/issues/620
@@ -106,9 +98,7 @@ func TestEvents_WakesChargeThatReadOlderStatus(t *testing.T) {
 		assert.NoError(t, f.Events().Receive(t.Context(), event))
 	})
 
-	op, err := f.Ops.Run(t.Context(), key, &once.RunOptions{Early: true})
-	require.NoError(t, err)
-	require.Equal(t, payments.ReasonRequiresAction, op.Reason)
+	require.Equal(t, payments.ReasonRequiresAction, f.Run(key).Reason)
 	f.RunSyncs()
 	f.RequirePaidOnce(order, key)
 }
@@ -174,11 +164,11 @@ func TestEvents_ParksEventUntilChargeExists(t *testing.T) {
 	event := succeededEvent(f, orderID)
 	parked := f.Receive(event).Key
 	require.Equal(t, once.Pending, f.Receive(event).State)
-	require.Equal(t, payments.ReasonUnmatchedEvent, runParkedEvent(f, parked).Reason)
+	require.Equal(t, payments.ReasonUnmatchedEvent, f.Run(parked).Reason)
 	require.Equal(t, once.Waiting, f.Receive(event).State)
 
 	order, key := f.PlaceWith(orderID, payments.Method{PaymentMethod: paymentstest.Visa})
-	require.True(t, runParkedEvent(f, parked).Succeeded())
+	require.True(t, f.Run(parked).Succeeded())
 	f.RunSyncs()
 	f.RequirePaidOnce(order, key)
 }
@@ -192,7 +182,7 @@ func TestEvents_UnmatchedEventBecomesOrphan(t *testing.T) {
 	parked := f.Receive(event).Key
 	f.Advance(11 * time.Minute)
 
-	op := runParkedEvent(f, parked)
+	op := f.Run(parked)
 	require.Equal(t, once.Failed, op.Outcome)
 	require.JSONEq(t, `{"orphan":true}`, string(op.Result))
 
@@ -306,8 +296,7 @@ func TestEvents_PaymentFailedIsNotFinal(t *testing.T) {
 				require.Equal(t, stripe.StatusCanceled, f.Intent(intent).Status)
 				key = f.Succeed(f.RequestRetry(order, 1, paymentstest.Visa)).Key
 			} else {
-				form := url.Values{"payment_method": {paymentstest.Visa}}
-				f.API(http.MethodPost, "/v1/payment_intents/"+intent+"/confirm", form, nil)
+				confirmInStripe(f, intent)
 			}
 			f.Notify("payment_intent.payment_failed", intent)
 			f.RequirePaidOnce(order, key)

@@ -90,9 +90,7 @@ func TestSyncRefunds_ReversesFailedRefund(t *testing.T) {
 				f.RefundInStripe(intent, 3600)
 				f.Notify("charge.refunded", intent)
 			}
-			_, _, err := paymentstest.Submit(f, payments.RequestRefund,
-				payments.RefundRequest{ID: "rfd_2", OrderID: order.ID, Reason: "damaged", Actor: "ada"})
-			require.Equal(t, apperr.Invalid, apperr.KindOf(err), "already refunded in full")
+			require.Equal(t, apperr.Invalid, apperr.KindOf(tryRefund(f, order, "rfd_2", 0)), "already refunded in full")
 
 			f.Advance(time.Minute)
 			f.Notify("charge.refund.updated", intent)
@@ -132,9 +130,7 @@ func TestSyncAuthorization_RecordsExpiry(t *testing.T) {
 			}
 			require.Equal(t, orders.Canceled, f.Order(order).State)
 
-			_, _, err := paymentstest.Submit(f, payments.RequestCapture,
-				payments.CaptureRequest{ID: "cap_1", OrderID: order.ID, Reason: "shipped", Actor: "ada"})
-			require.Equal(t, apperr.Conflict, apperr.KindOf(err))
+			require.Equal(t, apperr.Conflict, apperr.KindOf(tryCapture(f, order, "cap_1", 0)))
 			require.Empty(t, f.Charged())
 			f.RequireInvariants()
 		})

@@ -19,12 +19,7 @@ import (
 
 var binary string
 
-func TestMain(m *testing.M) {
-	os.Exit(binarytest.With(func(path string) int {
-		binary = path
-		return m.Run()
-	}))
-}
+func TestMain(m *testing.M) { os.Exit(binarytest.With(&binary, m.Run)) }
 
 func TestCheckout_MeasuresAndVerifiesOrders(t *testing.T) {
 	t.Parallel()

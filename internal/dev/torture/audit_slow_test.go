@@ -25,12 +25,7 @@ const waitTimeout = 3 * time.Minute
 
 var binary string
 
-func TestMain(m *testing.M) {
-	os.Exit(binarytest.With(func(path string) int {
-		binary = path
-		return m.Run()
-	}))
-}
+func TestMain(m *testing.M) { os.Exit(binarytest.With(&binary, m.Run)) }
 
 // fixture is a run without random faults.
 type fixture struct {

@@ -8,11 +8,11 @@ import (
 	"path/filepath"
 )
 
-// With calls run with the path of the binary and returns its exit code, for use in TestMain. It uses
+// With sets *binary to the path of the binary, calls run and returns its exit code, for use in TestMain. It uses
 // SHOP_TEST_BINARY, which `make test` sets, or builds a temporary binary. It returns 1 if the build fails.
-func With(run func(binary string) int) int {
-	if built := os.Getenv("SHOP_TEST_BINARY"); built != "" {
-		return run(built)
+func With(binary *string, run func() int) int {
+	if *binary = os.Getenv("SHOP_TEST_BINARY"); *binary != "" {
+		return run()
 	}
 	dir, err := os.MkdirTemp("", "shop-test-bin-")
 	if err != nil {
@@ -20,12 +20,12 @@ func With(run func(binary string) int) int {
 		return 1
 	}
 	defer os.RemoveAll(dir)
-	binary := filepath.Join(dir, "shop")
-	build := exec.Command("go", "build", "-o", binary, "shop/cmd/shop")
+	*binary = filepath.Join(dir, "shop")
+	build := exec.Command("go", "build", "-o", *binary, "shop/cmd/shop")
 	build.Stdout, build.Stderr = os.Stderr, os.Stderr
 	if err := build.Run(); err != nil {
 		fmt.Fprintln(os.Stderr, "building the shop:", err)
 		return 1
 	}
-	return run(binary)
+	return run()
 }
