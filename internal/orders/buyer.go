@@ -92,7 +92,7 @@ func (o Order) Erased() bool { return o.Email == "" }
 func ChangeEmail(ctx context.Context, tx pgx.Tx, id int64, email string) (before, after string, err error) {
 	email, problem := normalizeEmail(email)
 	if problem != "" {
-		return "", "", invalidField("recipient", problem)
+		return "", "", apperr.InvalidField("recipient", "%s", problem)
 	}
 	order, err := Lock(ctx, tx, id)
 	switch {
@@ -128,7 +128,7 @@ func ForgetEmail(ctx context.Context, tx pgx.Tx, id int64, email string) error {
 func LockByEmail(ctx context.Context, tx pgx.Tx, email string) ([]Order, error) {
 	email, problem := normalizeEmail(email)
 	if problem != "" {
-		return nil, invalidField("email", problem)
+		return nil, apperr.InvalidField("email", "%s", problem)
 	}
 	rows, _ := tx.Query(ctx, `
 		SELECT `+columnsWithoutLines+`

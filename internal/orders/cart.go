@@ -24,7 +24,7 @@ func CheckQuantity(n int) error { return checkQuantity("quantity", n) }
 
 func checkQuantity(field string, n int) error {
 	if n < 1 || n > MaxQuantity {
-		return invalidField(field, fmt.Sprintf("Choose a quantity from 1 to %d.", MaxQuantity))
+		return apperr.InvalidField(field, "Choose a quantity from 1 to %d.", MaxQuantity)
 	}
 	return nil
 }

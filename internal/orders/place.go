@@ -101,7 +101,7 @@ func (s *Store) PlaceCart(ctx context.Context, tx pgx.Tx, c Checkout) (Order, er
 // priceLines validates lines and returns them as an unsaved cart.
 func priceLines(ctx context.Context, tx pgx.Tx, lines []RequestLine) (cart Cart, err error) {
 	if len(lines) == 0 || len(lines) > maxLines {
-		return cart, invalidField("lines", fmt.Sprintf("Provide 1 to %d lines.", maxLines))
+		return cart, apperr.InvalidField("lines", "Provide 1 to %d lines.", maxLines)
 	}
 
 	skus := make([]string, len(lines))
@@ -120,13 +120,13 @@ func priceLines(ctx context.Context, tx pgx.Tx, lines []RequestLine) (cart Cart,
 			return cart, err
 		}
 		if seen[line.SKU] {
-			return cart, invalidField(field+".sku", "This product is already in another line.")
+			return cart, apperr.InvalidField(field+".sku", "This product is already in another line.")
 		}
 		seen[line.SKU] = true
 
 		at := slices.IndexFunc(products, func(p Product) bool { return p.SKU == line.SKU })
 		if at < 0 {
-			return cart, invalidField(field+".sku", "There is no such product.")
+			return cart, apperr.InvalidField(field+".sku", "There is no such product.")
 		}
 		if err := cart.add(products[at], line.Quantity); err != nil {
 			return cart, err
@@ -213,8 +213,4 @@ func insertOrder(ctx context.Context, tx pgx.Tx, r Request, cart Cart) (Order, e
 	order, err := pgx.CollectExactlyOneRow(rows, scanOrder)
 	order.Lines = lines
 	return order, err
-}
-
-func invalidField(name, problem string) error {
-	return apperr.InvalidFields(apperr.Field{Name: name, Problem: problem})
 }

@@ -31,7 +31,7 @@ const MaxStock = 1_000_000_000
 // with them.
 func SetStock(ctx context.Context, tx pgx.Tx, sku string, stock *int) error {
 	if stock != nil && (*stock < 0 || *stock > MaxStock) {
-		return invalidField("stock", fmt.Sprintf("Enter a stock from 0 to %d.", MaxStock))
+		return apperr.InvalidField("stock", "Enter a stock from 0 to %d.", MaxStock)
 	}
 	var batch pgx.Batch
 	batch.Queue(`

@@ -164,7 +164,7 @@ func checkCapturable(ctx context.Context, tx pgx.Tx, pay Payment, amount int64) 
 	case found:
 		return apperr.New(apperr.Conflict, "Another capture or void is already in progress: %s.", other.ID)
 	case amount > pay.Authorized.Amount:
-		return invalidField("amount", "Only %s is authorized.", pay.Authorized)
+		return apperr.InvalidField("amount", "Only %s is authorized.", pay.Authorized)
 	}
 	return validateStep(amount, pay.Amount.Currency)
 }

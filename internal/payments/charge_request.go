@@ -132,7 +132,8 @@ func RequestCharge(
 	}
 
 	if r.Amount != 0 && r.Amount != order.Total.Amount {
-		return "", invalidField("amount", "The order is unpaid. Omit the amount or use its total, %s.", order.Total)
+		return "", apperr.InvalidField("amount",
+			"The order is unpaid. Omit the amount or use its total, %s.", order.Total)
 	}
 	last, found, err := LastCharge(ctx, tx, order.ID)
 	if err != nil {
@@ -202,7 +203,7 @@ func (r ChargeRequest) checkedAmount(ctx context.Context, tx pgx.Tx, order order
 	// After a restore, this may be a retry of the request that made the initial payment with another card.
 	initial, _, err := LastCharge(ctx, tx, order.ID)
 	if resultOf(initial).Adopted {
-		return 0, invalidField("amount",
+		return 0, apperr.InvalidField("amount",
 			"The order's payment was recovered from Stripe. To charge the remaining %s, specify the amount.", balance)
 	}
 	return balance.Amount, err
@@ -251,11 +252,11 @@ func createAdditionalCharge(
 func (r ChargeRequest) validate() error {
 	switch {
 	case !r.Purpose.valid():
-		return invalidField("purpose", "Use balance, partial or tip.")
+		return apperr.InvalidField("purpose", "Use balance, partial or tip.")
 	case r.Amount == 0 && r.Purpose != Balance:
-		return invalidField("amount", "The amount must be positive.")
+		return apperr.InvalidField("amount", "The amount must be positive.")
 	case !IsPaymentMethodID(r.Method.PaymentMethod + r.Method.ConfirmationToken):
-		return invalidField("payment_method", "Use a payment method ID, such as pm_card_visa.")
+		return apperr.InvalidField("payment_method", "Use a payment method ID, such as pm_card_visa.")
 	case r.Method.Capture == CaptureManual:
 		return apperr.New(apperr.Invalid, "Only an order's initial charge supports manual capture.")
 	}
@@ -267,13 +268,13 @@ func (r ChargeRequest) validateAmount(balance money.Money) error {
 	maximum := money.Money{Amount: money.MaxAmount, Currency: balance.Currency}
 	switch {
 	case r.Purpose != Tip && (balance.Amount == 0 || r.Amount > balance.Amount):
-		return invalidField("amount", "Only %s is left to charge.", balance)
+		return apperr.InvalidField("amount", "Only %s is left to charge.", balance)
 	case r.Amount == 0:
 		return nil
 	case r.Purpose == Balance && r.Amount != balance.Amount:
-		return invalidField("amount", "The balance is %s. To charge less, use the purpose partial.", balance)
+		return apperr.InvalidField("amount", "The balance is %s. To charge less, use the purpose partial.", balance)
 	case r.Amount < minimum.Amount || r.Amount > maximum.Amount:
-		return invalidField("amount", "The amount must be at least %s and at most %s.", minimum, maximum)
+		return apperr.InvalidField("amount", "The amount must be at least %s and at most %s.", minimum, maximum)
 	}
 	return validateStep(r.Amount, balance.Currency)
 }

@@ -187,7 +187,7 @@ func lockRequestedPayment(ctx context.Context, tx pgx.Tx, orderID int64, publicI
 		}
 	}
 	if len(candidates) > 1 {
-		return Payment{}, invalidField("payment",
+		return Payment{}, apperr.InvalidField("payment",
 			"The order has several payments. Specify one of: %s.", strings.Join(candidates, ", "))
 	}
 	// The payment may have been recorded after the caller's lockOrderPayments, which then did not lock it.

@@ -93,11 +93,12 @@ func isPublicID(id, prefix string) bool {
 func validateRequest(id, prefix, actor string, amount int64) error {
 	switch {
 	case !isPublicID(id, prefix):
-		return invalidField("id", "Use %s_ followed by at most 60 letters, digits, hyphens and underscores.", prefix)
+		return apperr.InvalidField("id",
+			"Use %s_ followed by at most 60 letters, digits, hyphens and underscores.", prefix)
 	case actor == "":
 		return apperr.New(apperr.Invalid, "An actor is required.")
 	case amount < 0:
-		return invalidField("amount", "The amount must be positive.")
+		return apperr.InvalidField("amount", "The amount must be positive.")
 	}
 	return nil
 }
@@ -111,11 +112,11 @@ func validateAdjustment(id, prefix, actor, reason string, amount int64) error {
 	isControl := func(r rune) bool { return unicode.IsControl(r) && !strings.ContainsRune("\n\r\t", r) }
 	switch {
 	case strings.TrimSpace(reason) == "":
-		return invalidField("reason", "A reason is required.")
+		return apperr.InvalidField("reason", "A reason is required.")
 	case utf8.RuneCountInString(reason) > maxLength:
-		return invalidField("reason", "Use at most %d characters.", maxLength)
+		return apperr.InvalidField("reason", "Use at most %d characters.", maxLength)
 	case !utf8.ValidString(reason) || strings.ContainsFunc(reason, isControl):
-		return invalidField("reason", "Control characters are not allowed.")
+		return apperr.InvalidField("reason", "Control characters are not allowed.")
 	}
 	return nil
 }
@@ -123,13 +124,9 @@ func validateAdjustment(id, prefix, actor, reason string, amount int64) error {
 // validateStep rejects an amount that is finer than Stripe supports for the currency.
 func validateStep(amount int64, currency string) error {
 	if step := (money.Money{Amount: money.Step(currency), Currency: currency}); amount%step.Amount != 0 {
-		return invalidField("amount", "The amount must be a multiple of %s.", step)
+		return apperr.InvalidField("amount", "The amount must be a multiple of %s.", step)
 	}
 	return nil
-}
-
-func invalidField(name, format string, args ...any) error {
-	return apperr.InvalidFields(apperr.Field{Name: name, Problem: fmt.Sprintf(format, args...)})
 }
 
 func idConflict(id string) error {

@@ -67,19 +67,15 @@ func (r Registration) validate(g Guard) error {
 	}
 	for i, name := range r.Types {
 		if !slices.Contains(Types, name) {
-			return invalidField(fmt.Sprintf("types[%d]", i), "Unknown event type. See /api#events.")
+			return apperr.InvalidField(fmt.Sprintf("types[%d]", i), "Unknown event type. See /api#events.")
 		}
 	}
 	if r.Contact != "" {
 		if a, err := mail.ParseAddress(r.Contact); err != nil || a.Address != r.Contact || len(r.Contact) > 254 {
-			return invalidField("contact", "Must be an email address, such as ada@example.com.")
+			return apperr.InvalidField("contact", "Must be an email address, such as ada@example.com.")
 		}
 	}
 	return nil
-}
-
-func invalidField(name, problem string) error {
-	return apperr.InvalidFields(apperr.Field{Name: name, Problem: problem})
 }
 
 // Register creates an endpoint with a random signing secret. It returns apperr.Invalid for an invalid field, and

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"code.dny.dev/ssrf"
+
+	"shop/internal/platform/apperr"
 )
 
 const requestTimeout = 8 * time.Second
@@ -46,16 +48,16 @@ func (g Guard) checkURL(raw string) error {
 	u, err := url.Parse(raw)
 	switch {
 	case err != nil || u.Hostname() == "" || len(raw) > 2000:
-		return invalidField("url", "Must be a URL, such as https://example.com/webhooks.")
+		return apperr.InvalidField("url", "Must be a URL, such as https://example.com/webhooks.")
 	case u.User != nil || u.Fragment != "":
-		return invalidField("url", "Must not contain credentials or a fragment.")
+		return apperr.InvalidField("url", "Must not contain credentials or a fragment.")
 	case u.Scheme != "https" && (u.Scheme != "http" || !g.development):
-		return invalidField("url", "Must begin with https://.")
+		return apperr.InvalidField("url", "Must begin with https://.")
 	case !g.development && !slices.Contains([]string{"", "443", "8443"}, u.Port()):
-		return invalidField("url", "The port must be 443 or 8443.")
+		return apperr.InvalidField("url", "The port must be 443 or 8443.")
 	}
 	if ip, err := netip.ParseAddr(u.Hostname()); err == nil && g.guardian.SafeAddr(ip.Unmap()) != nil {
-		return invalidField("url", "Must be a public address.")
+		return apperr.InvalidField("url", "Must be a public address.")
 	}
 	return nil
 }

@@ -180,7 +180,7 @@ func (s *Service) checkNotRefunded(ctx context.Context, tx pgx.Tx, r Request) er
 // validate checks r against the action and returns the amount that it moves.
 func (a Action) validate(r Request) (money.Money, error) {
 	invalid := func(field, problem string) (money.Money, error) {
-		return money.Money{}, apperr.InvalidFields(apperr.Field{Name: field, Problem: problem})
+		return money.Money{}, apperr.InvalidField(field, "%s", problem)
 	}
 	switch {
 	case a.Unavailable != "":

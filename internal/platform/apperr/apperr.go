@@ -82,6 +82,11 @@ func InvalidFields(fields ...Field) *Error {
 	return &Error{Kind: Invalid, Message: "Some fields are invalid.", Fields: fields}
 }
 
+// InvalidField returns an Invalid error for one field, with a formatted problem.
+func InvalidField(name, format string, args ...any) error {
+	return InvalidFields(Field{Name: name, Problem: fmt.Sprintf(format, args...)})
+}
+
 // KindOf returns the kind of the first Error in err's chain, or Internal if there is none.
 func KindOf(err error) Kind {
 	if e, ok := errors.AsType[*Error](err); ok {

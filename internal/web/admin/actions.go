@@ -179,7 +179,7 @@ func (a *Admin) performAction(
 		amount, err := money.Parse(form.Get("amount"), action.Amount.Currency)
 		if err != nil || amount.Amount <= 0 {
 			problem := "Enter a positive amount, such as " + action.Amount.Decimal() + "."
-			return actions.Result{}, apperr.InvalidFields(apperr.Field{Name: "amount", Problem: problem})
+			return actions.Result{}, apperr.InvalidField("amount", "%s", problem)
 		}
 		r.Amount = amount.Amount
 	}

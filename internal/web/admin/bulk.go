@@ -99,7 +99,7 @@ func (a *Admin) loadBulk(c *gin.Context, limit int) (b bulkDetail, err error) {
 	ctx := c.Request.Context()
 	after, err := strconv.ParseUint(cmp.Or(c.Query("after"), "0"), 10, 31)
 	if err != nil {
-		return b, apperr.InvalidFields(apperr.Field{Name: "after", Problem: invalidCursor})
+		return b, apperr.InvalidField("after", invalidCursor)
 	}
 	if b.Bulk, err = a.Actions.Bulk(ctx, c.Param("id")); err != nil {
 		return b, err

@@ -16,6 +16,7 @@ import (
 	"once/oncehttp"
 	"shop/internal/backoffice/auth"
 	"shop/internal/payments"
+	"shop/internal/platform/apperr"
 	"shop/internal/web/live"
 )
 
@@ -53,7 +54,7 @@ func (a *API) adjustCharge(
 		var req adjustment
 		apply := func(ctx context.Context, tx pgx.Tx, _ once.Key) (none oncehttp.Response, _ error) {
 			if utf8.RuneCountInString(req.Reason) > 500 {
-				return none, invalidField("reason", "Must be at most 500 characters.")
+				return none, apperr.InvalidField("reason", "Must be at most 500 characters.")
 			}
 			req.Reason = cmp.Or(strings.TrimSpace(req.Reason), "requested through the API")
 			seed, err := adjustmentSeed(c, cred.Merchant, orderID, charge)
@@ -108,7 +109,8 @@ func (a *API) requestCapture(ctx context.Context, tx pgx.Tx, r adjustment) (adju
 
 func (a *API) requestVoid(ctx context.Context, tx pgx.Tx, r adjustment) (adjustmentBody, error) {
 	if r.Amount != 0 {
-		return adjustmentBody{}, invalidField("amount", "A void cancels the whole authorization. Omit the amount.")
+		return adjustmentBody{}, apperr.InvalidField("amount",
+			"A void cancels the whole authorization. Omit the amount.")
 	}
 	void, _, err := payments.RequestVoid(ctx, tx, a.Ops, payments.VoidRequest{
 		ID: a.deriveID("void", r.seed), OrderID: r.charge.OrderID, Payment: r.charge.ID,

@@ -40,10 +40,10 @@ func decode(body []byte, into any) error {
 	case !ok:
 		return err
 	case errors.Is(err, jsonv2.ErrUnknownName) || mismatch.GoType == nil:
-		return invalidField(fieldName(mismatch.JSONPointer), "Unknown field.")
+		return apperr.InvalidField(fieldName(mismatch.JSONPointer), "Unknown field.")
 	}
 	expected := cmp.Or(typeNames[mismatch.GoType.Kind()], "of a different type")
-	return invalidField(fieldName(mismatch.JSONPointer), "Must be "+expected+".")
+	return apperr.InvalidField(fieldName(mismatch.JSONPointer), "Must be %s.", expected)
 }
 
 // fieldName converts /lines/0/quantity to lines[0].quantity.
@@ -58,10 +58,6 @@ func fieldName(pointer jsontext.Pointer) (name string) {
 	return strings.TrimPrefix(name, ".")
 }
 
-func invalidField(name, problem string) error {
-	return apperr.InvalidFields(apperr.Field{Name: name, Problem: problem})
-}
-
 // amount is a requested amount in minor units. Omitting it means the full amount, so an explicit 0 or null is
 // rejected: a client's arithmetic error must not refund or capture everything.
 type amount int64
@@ -70,7 +66,7 @@ type amount int64
 func (a *amount) UnmarshalJSON(text []byte) error {
 	n, err := strconv.ParseInt(string(text), 10, 64)
 	if err != nil || n < 1 || n > 1<<53-1 {
-		return invalidField("amount", "Must be a positive integer in minor units. Omit it for the full amount.")
+		return apperr.InvalidField("amount", "Must be a positive integer in minor units. Omit it for the full amount.")
 	}
 	*a = amount(n)
 	return nil
@@ -118,7 +114,7 @@ type page struct {
 func pageSize(c *gin.Context) (int, error) {
 	n, err := strconv.Atoi(c.DefaultQuery("limit", "20"))
 	if err != nil || n < 1 || n > 100 {
-		return 0, invalidField("limit", "Must be an integer from 1 to 100.")
+		return 0, apperr.InvalidField("limit", "Must be an integer from 1 to 100.")
 	}
 	return n, nil
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"shop/internal/backoffice/auth"
+	"shop/internal/platform/apperr"
 	"shop/internal/web/httpx"
 	"shop/internal/web/live"
 )
@@ -98,7 +99,7 @@ func preferredWait(c *gin.Context) (time.Duration, error) {
 		}
 		wait, err := time.ParseDuration(text)
 		if err != nil || wait < 0 {
-			return 0, invalidField("wait", "Must be a duration such as 5s. The maximum is 30s.")
+			return 0, apperr.InvalidField("wait", "Must be a duration such as 5s. The maximum is 30s.")
 		}
 		return min(wait, maxWait), nil
 	}

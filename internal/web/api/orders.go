@@ -83,7 +83,7 @@ func (a *API) createOrder(c *gin.Context, cred auth.Credential) error {
 		}
 		var ok bool
 		if method.Capture, ok = payments.ParseCaptureMethod(req.CaptureMethod); !ok {
-			return none, invalidField("capture_method", "Must be automatic or manual.")
+			return none, apperr.InvalidField("capture_method", "Must be automatic or manual.")
 		}
 		payment, err := json.Marshal(method)
 		if err != nil {
@@ -109,7 +109,8 @@ func (a *API) createOrder(c *gin.Context, cred auth.Credential) error {
 
 func (a *API) paymentMethod(id string) (payments.Method, error) {
 	if !strings.HasPrefix(id, "pm_") || !payments.IsPaymentMethodID(id) {
-		return payments.Method{}, invalidField("payment_method", "Must be a payment method ID, such as pm_card_visa.")
+		return payments.Method{}, apperr.InvalidField("payment_method",
+			"Must be a payment method ID, such as pm_card_visa.")
 	}
 	return payments.Method{PaymentMethod: id, ShopURL: a.ShopURL}, nil
 }
@@ -145,12 +146,12 @@ func (a *API) listOrders(c *gin.Context, cred auth.Credential) error {
 		Limit: limit + 1,
 	}
 	if filter.State != "" && !slices.Contains(orderStates, filter.State) {
-		return invalidField("state", "Unknown state.")
+		return apperr.InvalidField("state", "Unknown state.")
 	}
 	if after := c.Query("after"); after != "" {
 		last, err := a.Orders.MerchantOrder(ctx, cred.Merchant, after)
 		if err != nil {
-			return replaceNotFound(err, invalidField("after", "Unknown order ID."))
+			return replaceNotFound(err, apperr.InvalidField("after", "Unknown order ID."))
 		}
 		filter.After = last.ID
 	}

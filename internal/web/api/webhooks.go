@@ -26,7 +26,7 @@ func (a *API) listEvents(c *gin.Context, cred auth.Credential) error {
 	cursor := c.Query("after")
 	events, err := webhooks.Events(c.Request.Context(), a.Pool, cred.Merchant, cursor, limit+1)
 	if err != nil {
-		return replaceNotFound(err, invalidField("after", "Unknown event ID."))
+		return replaceNotFound(err, apperr.InvalidField("after", "Unknown event ID."))
 	}
 	data := []json.RawMessage{}
 	for _, e := range events[:min(limit, len(events))] {
@@ -156,7 +156,7 @@ func (a *API) createRedelivery(c *gin.Context, cred auth.Credential) error {
 		r := webhooks.Redelivery{ID: a.deriveID("rdl", key), Endpoint: endpoint.ID, Event: req.Event}
 		delivery, err := webhooks.RequestRedelivery(ctx, tx, a.Ops, onceadmin.SourceHTTP, r)
 		if err != nil {
-			return oncehttp.Response{}, replaceNotFound(err, invalidField("event", "Unknown event ID."))
+			return oncehttp.Response{}, replaceNotFound(err, apperr.InvalidField("event", "Unknown event ID."))
 		}
 		body := redeliveryBody(r, delivery, once.Pending)
 		return jsonResponse(http.StatusAccepted, operationPath(delivery), body)

@@ -210,7 +210,7 @@ func (s *storefront) parseMethod(form url.Values) (payments.Method, error) {
 	if token == "" {
 		problem = "Enter a card to pay with."
 	}
-	return method, apperr.InvalidFields(apperr.Field{Name: "payment", Problem: problem})
+	return method, apperr.InvalidField("payment", "%s", problem)
 }
 
 func (s *storefront) showCheckout(c *gin.Context) error {
