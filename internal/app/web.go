@@ -230,7 +230,6 @@ func (p *process) webConfig(c WebConfig) web.Config {
 		TraceURL:        c.TraceURL,
 		Capture:         payments.CaptureMethod(c.Capture),
 		StripeJS:        c.stripeJS(),
-		StripeAPI:       c.simulatorOrigin(),
 		StripeURL:       c.simulatorOrigin(),
 		StripeAccount:   c.simulator().Account,
 		PublishableKey:  c.StripePublishableKey,
@@ -272,8 +271,7 @@ func (p *process) webDeps(c WebConfig, experiments weblab.Experiments) (web.Deps
 	// The lab lets unauthenticated visitors kill processes, so fault injection alone must not enable it.
 	if c.Demo && p.faults != nil {
 		deps.Lab = &weblab.Deps{
-			Experiments: experiments, Faults: p.faults, Ops: p.ops, Pool: p.Pool,
-			StripeURL: c.simulatorOrigin(), Demo: c.Demo,
+			Experiments: experiments, Faults: p.faults, Ops: p.ops, Pool: p.Pool, StripeURL: c.simulatorOrigin(),
 		}
 	}
 	return deps, nil

@@ -145,7 +145,7 @@ func TestDashboardOperation_ExplainsStateAndTimeline(t *testing.T) {
 
 	doc := d.open(operationPath(d.charge))
 	require.Contains(t, doc.Find(".next").Text(), "replayed 5 times")
-	requireLink(t, doc.Find(".facts"), "https://dashboard.stripe.com/test/payments/pi_known")
+	requireLink(t, doc.Find(".facts"), "http://stripe.example/_sim/objects/acct/pi_known")
 	requireLink(t, doc.Find(".facts"), "/admin/orders/1001")
 	requireLink(t, doc.Find(".facts"), "/orders/"+d.order.PublicID)
 

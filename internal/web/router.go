@@ -53,8 +53,7 @@ type Config struct {
 	TraceURL       string // link to a trace, with the placeholder {trace_id}; optional
 
 	StripeJS       string // URL of Stripe.js or the simulator's substitute
-	StripeAPI      string // the simulator's API origin; empty for real Stripe
-	StripeURL      string // the simulator's dashboard; empty for real Stripe
+	StripeURL      string // origin of the simulator; empty for real Stripe
 	StripeAccount  string // account name in the simulator's dashboard
 	PublishableKey string
 	TestCards      bool                   // Stripe is in test mode
@@ -215,8 +214,8 @@ func (c Config) csp() string {
 	if u, err := url.Parse(c.StripeJS); err == nil && u.Host != "" {
 		script = " " + u.Scheme + "://" + u.Host
 	}
-	if c.StripeAPI != "" {
-		connect, style = " "+c.StripeAPI, script // the simulator's form has a stylesheet instead of frames
+	if c.StripeURL != "" {
+		connect, style = " "+c.StripeURL, script // the simulator's form has a stylesheet instead of frames
 	} else {
 		script += " https://*.js.stripe.com"
 		connect = " https://api.stripe.com"

@@ -105,7 +105,7 @@ func newSiteOn(t *testing.T, pool *pgxpool.Pool, options ...func(*web.Config)) *
 
 	config := web.Config{
 		Installation: inst, ShopURL: s.url, Demo: true, Dev: true, TestCards: true,
-		StripeJS: "http://stripe.example/_sim/js/v3/", StripeAPI: "http://stripe.example",
+		StripeJS: "http://stripe.example/_sim/js/v3/", StripeURL: "http://stripe.example", StripeAccount: "acct",
 		PublishableKey: "pk_test_x", WebhookSecrets: []string{"whsec_a", "whsec_b"},
 	}
 	for _, option := range options {

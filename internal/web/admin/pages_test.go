@@ -51,6 +51,9 @@ func TestViolationURL_LinksEverySubject(t *testing.T) {
 		require.Equal(t, want, new(Admin).violationURL(subject))
 	}
 
+	testMode := &Admin{Config: Config{TestMode: true}}
+	require.Equal(t, "https://dashboard.stripe.com/test/payments/pi_1", testMode.violationURL("pi_1"))
+
 	simulated := &Admin{Config: Config{StripeURL: "http://sim.example", StripeAccount: "acct"}}
 	require.Equal(t, "http://sim.example/_sim/objects/acct/pi_1", simulated.violationURL("pi_1"))
 	require.Equal(t, "http://sim.example/_sim/requests?account=acct", simulated.violationURL("req_1"))

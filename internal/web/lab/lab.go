@@ -40,7 +40,6 @@ type Deps struct {
 	Ops         *once.Client
 	Pool        *pgxpool.Pool
 	StripeURL   string // origin of the Stripe simulator; empty when using Stripe itself
-	Demo        bool
 }
 
 type lab struct {
@@ -64,7 +63,7 @@ func Register(r gin.IRouter, k *httpx.Kit, d Deps) {
 	r.POST("/lab/break/stripe", k.Page(l.armStripeFault))
 }
 
-func (l *lab) shell() ui.Shell { return ui.Shell{Demo: l.Demo, Section: ui.DemoLab} }
+func (l *lab) shell() ui.Shell { return ui.Shell{Demo: true, Section: ui.DemoLab} }
 
 func (l *lab) indexPage(c *gin.Context) error {
 	return httpx.Render(c, http.StatusOK, views.IndexPage(l.shell(), l.list()))
