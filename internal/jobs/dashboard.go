@@ -21,7 +21,6 @@ import (
 	"riverqueue.com/riverui"
 
 	"once"
-	"once/onceriver"
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/postgres"
 )
@@ -29,13 +28,11 @@ import (
 // Job is one delivery of an operation. River deletes it about a day after it completes.
 type Job struct {
 	ID          int64
-	Kind        string // the operation's kind
 	Queue       string
 	State       string // River's state, such as "available" or "completed"
 	Attempt     int
 	MaxAttempts int
 	CreatedAt   time.Time
-	ScheduledAt time.Time
 	AttemptedAt *time.Time // start of the latest attempt
 	FinalizedAt *time.Time
 	AttemptedBy []string // River client IDs, oldest first
@@ -62,15 +59,10 @@ func (q *Queue) Jobs(ctx context.Context, key once.Key) ([]Job, error) {
 
 	var jobs []Job
 	for _, row := range slices.Backward(list.Jobs) {
-		var args onceriver.Args
-		if err := json.Unmarshal(row.EncodedArgs, &args); err != nil {
-			return nil, fmt.Errorf("decoding job %d: %w", row.ID, err)
-		}
 		job := Job{
-			ID: row.ID, Kind: args.OpKind, Queue: row.Queue, State: string(row.State),
+			ID: row.ID, Queue: row.Queue, State: string(row.State),
 			Attempt: row.Attempt, MaxAttempts: row.MaxAttempts, AttemptedBy: row.AttemptedBy,
-			CreatedAt: row.CreatedAt, ScheduledAt: row.ScheduledAt,
-			AttemptedAt: row.AttemptedAt, FinalizedAt: row.FinalizedAt,
+			CreatedAt: row.CreatedAt, AttemptedAt: row.AttemptedAt, FinalizedAt: row.FinalizedAt,
 		}
 		for _, e := range row.Errors {
 			job.Errors = append(job.Errors, JobError{At: e.At, Attempt: e.Attempt, Error: e.Error})

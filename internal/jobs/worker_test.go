@@ -52,7 +52,7 @@ func TestWorker_RetriedJobsAreReplays(t *testing.T) {
 
 	history, err := f.queue.Jobs(f.ctx, f.lastCharge(order).Key)
 	require.NoError(t, err)
-	require.True(t, slices.ContainsFunc(history, func(j Job) bool { return j.Kind == "charge" && j.Attempt == 2 }))
+	require.True(t, slices.ContainsFunc(history, func(j Job) bool { return j.Attempt == 2 }))
 }
 
 // https://github.com/riverqueue/river/issues/658

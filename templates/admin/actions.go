@@ -137,7 +137,6 @@ type AuditChange struct{ Name, Before, After string }
 
 // Approval is a request for a second operator to approve an action.
 type Approval struct {
-	ID           string
 	URL          string
 	Action       string
 	Amount       string // optional

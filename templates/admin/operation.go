@@ -49,7 +49,6 @@ func (r OperationRow) Tone() ui.NoticeKind {
 // OperationView is the data of OperationPage.
 type OperationView struct {
 	Shell
-	Now            time.Time
 	Operation      OperationRow
 	Explanation    string // of the current state
 	Next           string // the next automatic step

@@ -58,7 +58,7 @@ func (v OverviewView) invariantSummary() string {
 
 // InvariantView is the result of checking an invariant.
 type InvariantView struct {
-	ID, Title  string
+	Title      string
 	State      string // holds, pending, broken or unknown
 	Checked    string // such as "120 checked"
 	Violations []Violation

@@ -33,7 +33,6 @@ const (
 // OrderView is the data of OrderPage and OrderStatus.
 type OrderView struct {
 	ui.Shell
-	PublicID string // ord_…
 	Number   string
 	PlacedAt time.Time
 	Name     string

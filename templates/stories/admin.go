@@ -158,7 +158,7 @@ func operationStories() []Story {
 	}
 	for _, op := range sampleOperations {
 		v := admin.OperationView{
-			Shell: adminShell, Now: storyNow, Operation: op, DueAt: op.LeaseUntil, Timeline: sampleTimeline,
+			Shell: adminShell, Operation: op, DueAt: op.LeaseUntil, Timeline: sampleTimeline,
 			Waterfall:   sampleWaterfall,
 			Explanation: "The charge is " + op.State + ".", Next: "Duplicates use the same key.",
 			Identity: identity, Params: `{"amount": 23700}`, Fingerprint: op.Key, ProviderRef: "pi_1",

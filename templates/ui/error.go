@@ -6,7 +6,6 @@ import "cmp"
 type ErrorView struct {
 	Shell
 	Status    int
-	Title     string // defaults to a title for Status
 	Text      string // defaults to advice for Status
 	RequestID string
 	BackURL   string // defaults to the catalog
@@ -27,9 +26,9 @@ var errorTexts = map[int]struct{ title, text string }{
 	503: {"Temporarily unavailable", "Try again in a moment."},
 }
 
-// Heading returns Title or its default.
+// Heading returns the title for Status.
 func (v ErrorView) Heading() string {
-	return cmp.Or(v.Title, errorTexts[v.Status].title, "Request failed")
+	return cmp.Or(errorTexts[v.Status].title, "Request failed")
 }
 
 func (v ErrorView) text() string {

@@ -114,7 +114,7 @@ func (a *Admin) renderApproval(c *gin.Context, submitErr error) error {
 		Shell: a.shell(c), CannotApprove: approvalBlocker(c, r),
 		ReasonInput: formOf(c).Get("reason"), Errors: problem.forField("reason"),
 		Row: views.Approval{
-			ID: r.ID, URL: approvalURL(r.ID), Action: r.Action.Label(), Amount: r.String(), Reason: r.Reason,
+			URL: approvalURL(r.ID), Action: r.Action.Label(), Amount: r.String(), Reason: r.Reason,
 			Subject: r.SubjectType + " " + r.SubjectID, OperationURL: returnURL(r.SubjectID),
 			RequestedBy: r.RequestedName, RequestedAt: r.RequestedAt, State: r.State, Expired: r.Expired,
 			DecidedBy: r.DecidedName, Decision: r.Decision,

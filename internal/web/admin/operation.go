@@ -59,7 +59,7 @@ func (a *Admin) operation(c *gin.Context) error {
 
 	unknownExplained := op.State == once.Stuck || currentReason(op) == payments.ReasonOutcomeUnknown
 	v := views.OperationView{
-		Shell: a.shell(c), Now: now, Operation: operationSummary(op),
+		Shell: a.shell(c), Operation: operationSummary(op),
 		Explanation: explanation, Next: explainNextStep(op, now),
 		OutcomeUnknown: op.OutcomeUnknown && !unknownExplained, TooLate: tooLateToAbandon(op),
 		Identity: indent(op.Identity), Params: indent(op.Params), Result: indent(op.Result), Event: eventText,

@@ -251,11 +251,11 @@ func healthFields(p payments.ProcessHealth) []field {
 func (a *Admin) invariantRows(report verify.Report) (rows []views.InvariantView) {
 	if len(report.Results) == 0 {
 		for _, i := range verify.Invariants() {
-			rows = append(rows, views.InvariantView{ID: i.ID, Title: i.Title, State: "unknown"})
+			rows = append(rows, views.InvariantView{Title: i.Title, State: "unknown"})
 		}
 	}
 	for _, r := range report.Results {
-		v := views.InvariantView{ID: r.ID, Title: r.Title, State: "holds"}
+		v := views.InvariantView{Title: r.Title, State: "holds"}
 		v.Checked = ui.Thousands(r.Checked) + " checked"
 		total, items := r.Failed, r.Violations
 		if !r.OK {

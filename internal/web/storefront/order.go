@@ -164,7 +164,7 @@ func (s *storefront) orderView(ctx context.Context, order orders.Order) (views.O
 	url := orderURL(order.PublicID)
 	view := views.OrderView{
 		Shell: ui.Shell{Demo: s.Demo}, InboxURL: s.InboxURL, EventsURL: url + "/events",
-		PublicID: order.PublicID, Number: order.SubjectID(), PlacedAt: order.PlacedAt,
+		Number: order.SubjectID(), PlacedAt: order.PlacedAt,
 		Name: order.Name, Email: order.Email, Total: order.Total, Captured: order.AmountCaptured,
 		Attempt: max(1, payments.AttemptOf(charge)),
 		Card:    s.cardView(order.Total, payments.CaptureMethodOf(charge), url+"/return"),
