@@ -47,16 +47,16 @@ type Step struct {
 	Text  string
 }
 
-// delayClass returns the class in lab.css that delays a step's animation. All variants share one time scale.
+// delayClass returns the classes in lab.css that delay a step's animation. All variants share one time scale.
 func (r Result) delayClass(step Step) string {
-	const ticks = 60
 	end := time.Nanosecond
 	for _, v := range r.Variants {
 		for _, s := range v.Steps {
 			end = max(end, s.At)
 		}
 	}
-	return fmt.Sprintf("tick-%d", ticks*step.At/end)
+	tenths := 60 * step.At / end // a timeline plays over six seconds
+	return fmt.Sprintf("seconds-%d tenths-%d", tenths/10, tenths%10)
 }
 
 // CrashView is the data for [CrashPage].
