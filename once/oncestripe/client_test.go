@@ -98,10 +98,7 @@ func TestVoid_ReleasesTheAuthorization(t *testing.T) {
 
 func TestRefund_RefundsOnce(t *testing.T) {
 	oncetest.Run(t, func(t *testing.T, env *oncetest.Env) {
-		sim, _ := perform(t, env, paid, func(ctx context.Context, c *Client, op *once.Op, id string) error {
-			_, err := c.Refund(ctx, op, RefundParams{PaymentIntent: id, Amount: 500})
-			return err
-		})
+		sim, _ := perform(t, env, paid, refund500)
 		require.Len(t, sim.Refunds(), 1)
 	})
 }
@@ -126,7 +123,7 @@ func start(t *testing.T, intent *stripe.PaymentIntentParams, act action) *scenar
 
 func (s *scenario) run() once.Operation {
 	s.t.Helper()
-	op, err := s.Client.Run(s.t.Context(), s.key, &once.RunOptions{Force: true})
+	op, err := s.Client.Run(s.t.Context(), s.key, &once.RunOptions{Force: true, Early: true})
 	require.NoError(s.t, err)
 	return op
 }
@@ -158,14 +155,36 @@ func TestCapture_ContinuesOnceTheCardIsAuthorized(t *testing.T) {
 	require.True(t, s.run().Succeeded())
 }
 
+func refund500(ctx context.Context, c *Client, op *once.Op, id string) error {
+	_, err := c.Refund(ctx, op, RefundParams{PaymentIntent: id, Amount: 500})
+	return err
+}
+
 func TestRefund_OutcomeIsUnknownIfTheSDKRetried(t *testing.T) {
-	s := start(t, paid, func(ctx context.Context, c *Client, op *once.Op, id string) error {
-		_, err := c.Refund(ctx, op, RefundParams{PaymentIntent: id, Amount: 500})
-		return err
+	for _, lastTry := range []string{"rate_limit", "permission_denied"} {
+		s := start(t, paid, refund500)
+		s.sim.API.Refunds.B.SetMaxNetworkRetries(1)
+		s.sim.FailNext("POST /v1/refunds", "drop_before") // to the client, this request may still be on its way
+		s.sim.FailNext("POST /v1/refunds", lastTry)
+		require.True(t, s.run().OutcomeUnknown, lastTry)
+
+		s.sim.Advance(48 * time.Hour)
+		require.Equal(t, ReasonServerError, s.run().Reason, "the marker must stay")
+	}
+}
+
+// After an upgrade, only these keep a refund that Stripe may still create from being sent twice.
+func TestRefund_KeyAndMarkerNeverChange(t *testing.T) {
+	s := start(t, paid, refund500)
+	s.sim.FailNext("POST /v1/refunds", "error_500_without_effect")
+	s.run()
+
+	intents := s.sim.API.PaymentIntents.List(nil)
+	require.True(t, intents.Next())
+	intent, key := intents.PaymentIntent(), string(s.key)
+	require.Regexp(t, `^\d{10} `+key+`$`, intent.Metadata["refund_sent_"+key[:24]])
+	_, err := s.sim.API.Refunds.New(&stripe.RefundParams{
+		Params: stripe.Params{IdempotencyKey: stripe.String(key + ":refund")}, PaymentIntent: &intent.ID,
 	})
-	s.sim.API.Refunds.B.SetMaxNetworkRetries(1)
-	s.sim.FailNext("POST /v1/refunds", "drop_after")
-	s.sim.FailNext("POST /v1/refunds", "rate_limit")
-	require.True(t, s.run().OutcomeUnknown)
-	require.Len(t, s.sim.Refunds(), 1)
+	require.ErrorContains(t, err, "idempotency_error")
 }

@@ -158,7 +158,7 @@ func (r *refundRun) send(ctx context.Context, call *once.CallInfo) (none refundR
 	}
 	if e.Status == http.StatusForbidden { // the key has just read the payment, so it is valid but restricted
 		err := fmt.Errorf("the API key is not allowed to create refunds; Stripe returned 403: %s", e.Message)
-		return none, &once.StuckError{Reason: ReasonPermissionDenied, Err: err}
+		return none, &once.StuckError{Reason: ReasonPermissionDenied, Err: err, OutcomeUnknown: e.Lost}
 	}
 	if f := refusal(e); f != nil {
 		return none, Decide(r.op, f)

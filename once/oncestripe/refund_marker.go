@@ -80,7 +80,7 @@ func (r *refundRun) writeMarker(ctx context.Context, value string) (once.CallInf
 // requests before it looks up their key, which says nothing about an earlier request.
 func (r *refundRun) provesNoEffect(e *Error) bool {
 	if e.Status == http.StatusForbidden {
-		return r.marker.sentAt.IsZero()
+		return r.marker.sentAt.IsZero() && !e.Lost
 	}
 	if e.Class() != ClassInvalid || e.Type == "idempotency_error" {
 		return false
