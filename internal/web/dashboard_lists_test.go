@@ -291,6 +291,9 @@ func TestDashboardReplays_ShowEachAmountOnce(t *testing.T) {
 	require.Equal(t, []string{"0", "500", "0", "0", "3600", "0"}, d.column("replays?limit=1", "amount"))
 	page := d.open("/admin/replays").Text()
 	require.Regexp(t, `(?s)\$5\.00\s*refunded only once.*\$36\.00\s*charged only once`, page)
+
+	d.exec(`UPDATE operations SET result = '{"amount": 400, "currency": "usd"}' WHERE kind = 'refund'`)
+	require.Contains(t, rows(), "refund,1001,1,400,usd,refund", "the amount that Stripe refunded")
 }
 
 func TestDashboardLists_MarkRefundedOrders(t *testing.T) {

@@ -181,7 +181,8 @@ func replayFields(r replayRow) []field {
 	if r.order != 0 {
 		order = orderCell(r.order)
 	}
-	amount, prevented := amountOf(r.transfer.Params), transferType(r.transfer)
+	// After a restore, a refund can adopt one whose amount differs from the request's.
+	amount, prevented := cmp.Or(amountOf(r.transfer.Result), amountOf(r.transfer.Params)), transferType(r.transfer)
 	return []field{
 		col("kind", "Operation", name),
 		data("key", r.Key),
