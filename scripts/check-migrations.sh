@@ -19,8 +19,13 @@ done <$sums
 new=$(echo "$actual" | grep -vxFf $sums) && fail "a migration is not listed; append this to $sums:
 $new"
 
+for file in once/oncemigrate/*.sql; do
+	grep -qF "\"${file##*/}\"" migrations/migrations.go || fail "the shop never applies $file; add it to packageSchemas"
+done
+
 # A shallow clone checks only the history that it has.
-removed=$({ git log -p --format= -- $sums && git diff HEAD -- $sums; } | sed -n 's/^-\([0-9a-f]\{64\} \)/\1/p' |
-	grep -vxFf $sums) && fail "$sums is append-only; restore these lines and their migrations:
+removed=$({ git log -p --no-color --format= -- $sums && git diff --no-color HEAD -- $sums; } |
+	sed -n 's/^-\([0-9a-f]\{64\} \)/\1/p' | grep -vxFf $sums) &&
+	fail "$sums is append-only; restore these lines and their migrations:
 $removed"
 exit 0
