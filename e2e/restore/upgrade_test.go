@@ -38,7 +38,10 @@ func TestUpgrade_FinishesTheWorkOfEachRelease(t *testing.T) {
 		t.Run(release.Name(), func(t *testing.T) {
 			dir := t.TempDir()
 			require.NoError(t, os.CopyFS(dir, os.DirFS(filepath.Join("testdata", release.Name()))))
-			s := newStoppedShop(t, startStripe(t, dir))
+			// Stripe starts in 1970. At today's date, it would expire the fixture's authorizations.
+			started := time.Now()
+			now := func() time.Time { return time.Unix(0, 0).Add(time.Since(started)) }
+			s := newStoppedShop(t, startStripe(t, dir, now))
 			dump, err := os.ReadFile(filepath.Join(dir, "database.sql"))
 			require.NoError(t, err)
 			s.exec(`DROP SCHEMA public CASCADE; CREATE SCHEMA public;` + string(dump))
@@ -66,7 +69,7 @@ func TestUpgrade_FinishesTheWorkOfEachRelease(t *testing.T) {
 // mail server is down, and other requests are still queued.
 func recordFixture(t *testing.T, dir string) {
 	require.NoError(t, os.Mkdir(dir, 0o755))
-	s := newStoppedShop(t, startStripe(t, dir))
+	s := newStoppedShop(t, startStripe(t, dir, time.Now))
 	faultsDir := t.TempDir()
 	faults, err := fault.OpenDir(faultsDir, "test")
 	require.NoError(t, err)
@@ -115,9 +118,9 @@ func recordFixture(t *testing.T, dir string) {
 }
 
 // startStripe starts a Stripe simulator that keeps its state in dir, and returns its URL.
-func startStripe(t *testing.T, dir string) string {
+func startStripe(t *testing.T, dir string, now func() time.Time) string {
 	sim, err := stripesim.New(stripesim.Config{
-		Journal: filepath.Join(dir, "stripe.journal"), Logger: slog.New(slog.DiscardHandler),
+		Journal: filepath.Join(dir, "stripe.journal"), Now: now, Logger: slog.New(slog.DiscardHandler),
 	})
 	require.NoError(t, err)
 	server := httptest.NewServer(sim.Handler())
