@@ -48,7 +48,7 @@ func TestRefund_WithoutPermissionIsStuckUntilRetried(t *testing.T) {
 	deny(key)
 	require.False(t, f.Op(key).OutcomeUnknown)
 
-	f.Advance(48 * time.Hour)
+	f.Advance(time.Hour)
 	require.True(t, f.Retry(key).Succeeded())
 
 	// A 403 says nothing about an earlier request.
@@ -57,6 +57,12 @@ func TestRefund_WithoutPermissionIsStuckUntilRetried(t *testing.T) {
 	f.Advance(time.Hour)
 	deny(key)
 	require.True(t, f.Op(key).OutcomeUnknown)
+	f.Advance(48 * time.Hour)
+	require.Equal(t, payments.ReasonServerError, f.Retry(key).Reason)
+
+	// Nor about one that another worker sends meanwhile, so the marker stays.
+	key = f.RequestRefund(order, "rfd_3", 200)
+	deny(key)
 	f.Advance(48 * time.Hour)
 	require.Equal(t, payments.ReasonServerError, f.Retry(key).Reason)
 	require.Equal(t, []int64{1000}, f.Refunded())

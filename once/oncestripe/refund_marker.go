@@ -77,11 +77,9 @@ func (r *refundRun) writeMarker(ctx context.Context, value string) (once.CallInf
 }
 
 // provesNoEffect reports whether e shows that no request with the refund's key can take effect. Stripe rejects some
-// requests before it looks up their key, which says nothing about an earlier request.
+// requests before it looks up their key, which says nothing about an earlier request. A 403 proves nothing either:
+// the permission may have been granted since, and a worker that took over may have sent the refund again.
 func (r *refundRun) provesNoEffect(e *Error) bool {
-	if e.Status == http.StatusForbidden {
-		return r.marker.sentAt.IsZero() && !e.Lost
-	}
 	if e.Class() != ClassInvalid || e.Type == "idempotency_error" {
 		return false
 	}
