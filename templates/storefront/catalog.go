@@ -19,7 +19,7 @@ type ProductView struct {
 	Name        string
 	Summary     string
 	Description []string // paragraphs
-	Image       string // see imageURL
+	Image       string   // see imageURL
 	Price       money.Money
 	Stock       *int // units available; nil if not tracked
 }
