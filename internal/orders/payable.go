@@ -70,7 +70,7 @@ func (o laterOrder) replaces() bool {
 }
 
 // laterOrders returns the buyer's later orders that are paid or being paid. An order is later if its payment
-// started after this one was placed or, in the same browser, had not yet succeeded then.
+// started after this one was placed or, for the same browser and total, had not yet succeeded then.
 func laterOrders(ctx context.Context, db postgres.DB, orderID int64) ([]laterOrder, error) {
 	rows, _ := db.Query(ctx, `
 		SELECT items.has_all_items,
@@ -90,7 +90,8 @@ func laterOrders(ctx context.Context, db postgres.DB, orderID int64) ([]laterOrd
 		WHERE this.id = $1 AND other.id <> this.id AND other.merchant = this.merchant AND items.shared > 0
 			AND other.state NOT IN ('payment_failed', 'expired', 'canceled')
 			AND (other.attempted_at > this.placed_at
-				OR other.cart = this.cart AND (other.state = 'placed' OR other.paid_at > this.placed_at))`, orderID)
+				OR other.cart = this.cart AND other.total = this.total
+					AND (other.state = 'placed' OR other.paid_at > this.placed_at))`, orderID)
 	others, err := pgx.CollectRows(rows, pgx.RowToStructByName[laterOrder])
 	if err != nil {
 		return nil, fmt.Errorf("looking for a replacement of order %d: %w", orderID, err)

@@ -39,6 +39,7 @@ func TestCheckPayable(t *testing.T) {
 		"corrected address":     {inBoston + movedTo("2 Oak St", "10001"), again, true},
 		"other browser, street": {phone + movedTo("11 Elm St", "02110"), again, true},
 		"other browser, ZIP":    {phone + movedTo("1 Elm St", "02111"), again, true},
+		"other cart meanwhile":  {other(`attempted_at = '2000-01-01', total = total * 2`), "", false},
 		"paid meanwhile":        {other(`attempted_at = '2000-01-01'`), again, true},
 		"other browser":         {other(`cart = 'phone'`), again, true},
 		"API, then a browser":   {api + other(`cart = 'phone'`), again, true},
