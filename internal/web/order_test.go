@@ -109,7 +109,7 @@ func TestOrderPage_ShowsReceiptStatus(t *testing.T) {
 	v.finish(receipt, &once.SnoozeError{Reason: receipts.ReasonMailConfiguration, Err: errors.New("504")})
 	requireStatus("waiting", "delayed")
 	v.finish(receipt, once.Fail(nil))
-	requireStatus("failed", "could not be delivered")
+	requireStatus("failed", "could not confirm")
 
 	resend := v.plan(receipts.Kind, "order", fmt.Sprint(id), once.ID{"template": "resend"},
 		map[string]any{"order_id": id, "receipt": "paid", "resend_id": "rsd_1", "original": receipt})

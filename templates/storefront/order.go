@@ -143,7 +143,7 @@ var stepTexts = map[OrderStep]struct {
 	StepReceiptDelayed: {ui.NoticeOK, "Payment received",
 		"Your receipt email is delayed. You can save this page as your receipt."},
 	StepReceiptFailed: {ui.NoticeOK, "Payment received",
-		"Your receipt email could not be delivered. Save this page as your receipt."},
+		"We could not confirm that your receipt email arrived. Save this page as your receipt."},
 	StepNeedsReview: {ui.NoticeWarn, "Order under review",
 		"We are reviewing this payment and will email you. You will not be charged twice."},
 	StepAuthorized: {ui.NoticeOK, "Order confirmed", "Your card will be charged when the order ships."},
@@ -192,7 +192,7 @@ var receiptMilestones = map[OrderStep]milestone{
 	StepPaid:           {"Sending receipt", "current"},
 	StepReceiptSent:    {"Receipt sent", "done"},
 	StepReceiptDelayed: {"Receipt delayed", "paused"},
-	StepReceiptFailed:  {"Receipt not sent", "failed"},
+	StepReceiptFailed:  {"Receipt unconfirmed", "failed"},
 }
 
 func (v OrderView) milestones() []milestone {

@@ -87,7 +87,7 @@ func (a *Admin) operation(c *gin.Context) error {
 // demoAdvice says where to follow the advice for the demo's stuck samples.
 var demoAdvice = map[once.Reason]string{
 	payments.ReasonPermissionDenied:  " In this demo, open the Stripe simulator and choose Grant permission.",
-	receipts.ReasonPossiblyDelivered: " In this demo, open the Inbox and look for this order's number.",
+	receipts.ReasonPossiblyDelivered: " In this demo, open the Inbox and find this order's receipt, near the bottom.",
 }
 
 // eventPayload returns the webhook body of a Stripe event, as text for the page and as a value for JSON.
