@@ -149,11 +149,33 @@ func (m *machine) finish() {
 		m.do("reconcile")
 		m.do("work")
 		if len(m.tasks()) == 0 {
+			m.retryPaidTips()
 			m.checkRecords()
 			return
 		}
 	}
 	m.expect(false, "never finished: %s", m.tasks()[0].Name)
+}
+
+// retryPaidTips is the one step of recovery that needs an operator: unlike an order, a stuck tip is not adopted by
+// reconciliation when Stripe holds its money.
+func (m *machine) retryPaidTips() {
+	for _, tip := range query[record](m, `
+		SELECT c.amount, c.state
+		FROM additional_charges c
+		JOIN operations o USING (op_key)
+		WHERE o.state = 'stuck'`) {
+		isPaid := slices.ContainsFunc(m.stripe.intents(), func(i intent) bool {
+			return i.Amount == tip.Amount && i.holdsMoney()
+		})
+		if isPaid {
+			for range len(query[record](m, `SELECT 0::bigint, state FROM operations WHERE state = 'stuck'`)) {
+				m.do("retry")
+			}
+			m.do("work")
+			return
+		}
+	}
 }
 
 type record struct {
