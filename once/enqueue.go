@@ -170,14 +170,14 @@ func (c *Client) insert(ctx context.Context, db store.DB, requests []Request) (m
 		sweepAfter = c.config.LeaseTTL // in case the delivery is lost
 	}
 	rows, _ := db.Query(ctx, `
-		INSERT INTO operations (op_key, kind, identity, subject_type, subject_id, params, fingerprint, traceparent,
-			created_at, state, reason, due_at)
+		INSERT INTO /* schema */operations (op_key, kind, identity, subject_type, subject_id, params, fingerprint,
+			traceparent, created_at, state, reason, due_at)
 		SELECT op_key, kind, identity, subject_type, subject_id, coalesce(params, 'null'), fingerprint,
 			nullif(traceparent, ''), coalesce(created_at, clock_timestamp()),
 			CASE WHEN created_at > now THEN 'waiting' ELSE 'pending' END,
 			CASE WHEN created_at > now THEN 'scheduled' END,
 			CASE WHEN created_at > now THEN created_at ELSE now + $2::interval END
-		FROM jsonb_populate_recordset(NULL::operations, $1::text::jsonb), clock_timestamp() now
+		FROM jsonb_populate_recordset(NULL::/* schema */operations, $1::text::jsonb), clock_timestamp() now
 		ON CONFLICT (op_key) DO NOTHING
 		RETURNING op_key, state`, string(encoded), sweepAfter)
 	var (

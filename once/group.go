@@ -31,7 +31,7 @@ type group struct {
 //
 // The planner expects an equality to keep one row, and so uses the primary key. With EXISTS or ANY, a plan cached while
 // the table was small would scan all of it.
-const whereLocked = `WHERE key = (SELECT op_key FROM operations WHERE op_key = key ` + skipLocked + `)`
+const whereLocked = `WHERE key = (SELECT op_key FROM /* schema */operations WHERE op_key = key ` + skipLocked + `)`
 
 const skipLocked = `FOR NO KEY UPDATE SKIP LOCKED`
 

@@ -99,7 +99,7 @@ func (op *Op) Save(ctx context.Context) error {
 func (op *Op) Renew(ctx context.Context) error {
 	start := time.Now()
 	tag, err := op.client.db.Exec(ctx, `
-		UPDATE operations
+		UPDATE /* schema */operations
 		SET `+setRenewed+`
 		FROM (SELECT $1::text, $2::bigint, $3::timestamptz, $4::interval) w (key, token, claimed, ttl)
 		WHERE `+leaseHeld, op.Key, op.Fence, op.ClaimedAt, op.client.config.LeaseTTL)

@@ -111,7 +111,7 @@ const claimSQL = `
 				trace text, source text, early boolean, force boolean)
 		` + whereLocked + `
 	), claimed AS (
-		UPDATE operations
+		UPDATE /* schema */operations
 		SET state = 'running', owner = w.holder, fence = fence + 1, claims = claims + 1,
 			(claimed_at, updated_at, due_at) = (SELECT t, t, t + w.ttl FROM clock_timestamp() t),
 			deadline_at = least(` + store.DeadlineAt + `, clock_timestamp() + ` + store.GracePeriod + `),
@@ -126,12 +126,12 @@ const claimSQL = `
 		END
 		RETURNING ` + store.Columns + `
 	), events AS (
-		INSERT INTO operation_events (op_key, type, at, fence, owner, source, detail)
+		INSERT INTO /* schema */operation_events (op_key, type, at, fence, owner, source, detail)
 		SELECT op_key, CASE WHEN previous IS NULL THEN 'claimed' ELSE 'taken_over' END, claimed_at, fence, owner,
 			nullif(w.source, ''), CASE WHEN previous IS NOT NULL THEN jsonb_build_object('from', previous) END
 		FROM claimed
 		JOIN writes w ON w.key = op_key,
-			LATERAL (SELECT owner AS previous FROM operations WHERE op_key = w.key LIMIT 1) before_this_statement
+			LATERAL (SELECT owner AS previous FROM /* schema */operations WHERE op_key = w.key LIMIT 1) before
 	)
 	SELECT * FROM claimed`
 

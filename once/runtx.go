@@ -175,7 +175,7 @@ func (c *Client) lockKey(ctx context.Context, tx pgx.Tx, key Key) (k keyState, e
 	var batch pgx.Batch
 	batch.Queue(`SELECT pg_try_advisory_xact_lock(hashtextextended($1, 0))`, key).
 		QueryRow(func(row pgx.Row) error { return row.Scan(&k.locked) })
-	batch.Queue(c.schema.Qualify(`SELECT `+store.Columns+` FROM operations WHERE op_key = $1`), key).
+	batch.Queue(c.schema.Qualify(`SELECT `+store.Columns+` FROM /* schema */operations WHERE op_key = $1`), key).
 		Query(func(rows pgx.Rows) (err error) {
 			if k.exists = rows.Next(); k.exists {
 				k.stored, err = pgx.RowToStructByName[Operation](rows)
@@ -191,9 +191,9 @@ func (c *Client) lockKey(ctx context.Context, tx pgx.Tx, key Key) (k keyState, e
 func deleteOperation(ctx context.Context, db store.DB, key Key) error {
 	_, err := db.Exec(ctx, `
 		WITH deleted AS (
-			DELETE FROM operations WHERE op_key = $1 RETURNING op_key
+			DELETE FROM /* schema */operations WHERE op_key = $1 RETURNING op_key
 		)
-		DELETE FROM operation_events WHERE op_key IN (SELECT op_key FROM deleted)`, key)
+		DELETE FROM /* schema */operation_events WHERE op_key IN (SELECT op_key FROM deleted)`, key)
 	if err != nil {
 		return fmt.Errorf("deleting expired operation %s: %w", key, err)
 	}
@@ -206,7 +206,7 @@ func (r *localRun) insertDone(ctx context.Context, db store.DB) (Operation, erro
 	op := r.op
 	done, err := store.QueryOne[Operation](ctx, db, `
 		WITH done AS (
-			INSERT INTO operations (op_key, kind, identity, subject_type, subject_id, params, fingerprint,
+			INSERT INTO /* schema */operations (op_key, kind, identity, subject_type, subject_id, params, fingerprint,
 				state, fence, claims, outcome, result, location, error, traceparent,
 				created_at, finished_at, expires_at)
 			VALUES (@key, @kind, @identity::text::jsonb, @subject_type, @subject_id,
@@ -217,7 +217,7 @@ func (r *localRun) insertDone(ctx context.Context, db store.DB) (Operation, erro
 			ON CONFLICT (op_key) DO NOTHING
 			RETURNING `+store.Columns+`
 		), event AS (
-			INSERT INTO operation_events (op_key, type, at, fence, owner, source, detail)
+			INSERT INTO /* schema */operation_events (op_key, type, at, fence, owner, source, detail)
 			SELECT op_key, 'completed', finished_at, fence, @owner, nullif(@source, ''), jsonb_strip_nulls(
 				jsonb_build_object('outcome', outcome, 'request_id', nullif(@request_id, '')))
 			FROM done

@@ -64,7 +64,7 @@ func (s *sweeper) untilDue(ctx context.Context) (wait time.Duration, err error) 
 	defer cancel()
 	err = s.db.QueryRow(ctx, `
 		SELECT least(min(due_at) - clock_timestamp(), $1)
-		FROM operations
+		FROM /* schema */operations
 		WHERE state <> 'done' AND array_position($2::text[], kind) IS NOT NULL`,
 		maxSweepInterval, s.kinds()).Scan(&wait)
 	return wait, err
@@ -128,14 +128,14 @@ func (s *sweeper) resetOverdue(ctx context.Context, tx pgx.Tx) ([]Delivery, erro
 		WITH overdue AS (
 			SELECT op_key AS key, state AS previous_state, updated_at AS previous_updated_at,
 				due_at AS previous_due_at, owner AS previous_owner
-			FROM operations
+			FROM /* schema */operations
 			WHERE state <> 'done' AND array_position(@kinds::text[], kind) IS NOT NULL
 				AND due_at <= (SELECT clock_timestamp()) -- a subquery is evaluated once, so the index applies
 			ORDER BY due_at
 			LIMIT @limit
 			FOR NO KEY UPDATE SKIP LOCKED
 		), swept AS (
-			UPDATE operations
+			UPDATE /* schema */operations
 			SET state = 'pending', owner = NULL, updated_at = clock_timestamp(),
 				due_at = clock_timestamp() + greatest(@ttl::interval,
 					CASE state WHEN 'pending' THEN least(2 * (due_at - updated_at), '10 minutes') END),
@@ -144,7 +144,7 @@ func (s *sweeper) resetOverdue(ctx context.Context, tx pgx.Tx) ([]Delivery, erro
 			WHERE op_key = overdue.key
 			RETURNING *
 		), events AS (
-			INSERT INTO operation_events (op_key, type, fence, owner, source, detail)
+			INSERT INTO /* schema */operation_events (op_key, type, fence, owner, source, detail)
 			SELECT op_key, CASE previous_state WHEN 'running' THEN 'lease_expired' ELSE 'swept' END,
 				fence, previous_owner, 'sweeper',
 				CASE previous_state WHEN 'running' THEN jsonb_build_object('lease_until', previous_due_at) END

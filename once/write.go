@@ -77,13 +77,13 @@ func writeSQL(changes, set string) string {
 		WITH writes AS (
 			SELECT * FROM ` + changes + `
 		), updated AS (
-			UPDATE operations
+			UPDATE /* schema */operations
 			SET updated_at = clock_timestamp(), provider_ref = coalesce(w.ref, provider_ref), ` + set + `
 			FROM writes w
 			WHERE ` + leaseHeld + `
 			RETURNING ` + store.Columns + `
 		), timeline AS (
-			INSERT INTO operation_events (op_key, type, at, fence, owner, detail)
+			INSERT INTO /* schema */operation_events (op_key, type, at, fence, owner, detail)
 			SELECT op_key, e.type, least(claimed_at + e.offset_us * interval '1 microsecond', updated_at),
 				w.token, w.holder, e.detail
 			FROM updated
@@ -192,7 +192,7 @@ func (op *Op) writeFailed(ctx context.Context, action string, err error) error {
 		// The event is informational, so a failure to insert it must not hide ErrLeaseLost.
 		detail, _ := store.Marshal(map[string]any{"refused": action, "calls": calls})
 		_, _ = op.client.db.Exec(ctx, `
-			INSERT INTO operation_events (op_key, type, fence, owner, detail)
+			INSERT INTO /* schema */operation_events (op_key, type, fence, owner, detail)
 			VALUES ($1, 'fenced_off', $2, $3, jsonb_strip_nulls($4::text::jsonb))`,
 			op.Key, op.Fence, op.client.config.Owner, string(detail))
 	}

@@ -81,7 +81,7 @@ func (q Queries) SumAttention(ctx context.Context, member, unit string) ([]Atten
 	return queryAll[AttentionSum](ctx, q.db, "totaling operations that need attention", `
 		SELECT kind, coalesce(reason, '') AS reason, state = 'stuck' AS stuck, params ->> $2::text AS unit,
 			sum((params ->> $1::text)::bigint)::bigint
-		FROM operations
+		FROM /* schema */operations
 		WHERE `+needsAttention+` AND params ->> $1 ~ '^[0-9]{1,12}$' AND params ->> $2 <> ''
 		GROUP BY 1, 2, 3, 4
 		ORDER BY unit`, member, unit)

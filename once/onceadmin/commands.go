@@ -31,7 +31,7 @@ func (c Commands) InSchema(schema string) Commands {
 // Lock reads an operation and locks its row until the transaction ends. It returns ErrNotFound for an unknown key.
 func (c Commands) Lock(ctx context.Context, key once.Key) (once.Operation, error) {
 	op, err := store.QueryOne[once.Operation](ctx, c.db,
-		`SELECT `+store.Columns+` FROM operations WHERE op_key = $1 FOR NO KEY UPDATE`, key)
+		`SELECT `+store.Columns+` FROM /* schema */operations WHERE op_key = $1 FOR NO KEY UPDATE`, key)
 	if err != nil {
 		return op, fmt.Errorf("locking operation %s: %w", key, err)
 	}
@@ -53,7 +53,7 @@ func (c Commands) Abandon(ctx context.Context, op once.Operation) error {
 
 func (c Commands) makeDue(ctx context.Context, op once.Operation, cancel bool) error {
 	tag, err := c.db.Exec(ctx, `
-		UPDATE operations
+		UPDATE /* schema */operations
 		SET state = 'pending', owner = NULL, due_at = clock_timestamp(), updated_at = clock_timestamp(),
 			cancel_requested = cancel_requested OR $4, `+store.SetExpired+`
 		WHERE op_key = $1 AND fence = $2 AND state = $3
@@ -73,7 +73,7 @@ func (c Commands) makeDue(ctx context.Context, op once.Operation, cancel bool) e
 // Call it in a transaction. It returns ErrStateChanged if op is running or done, or was claimed since it was read.
 func (c Commands) Resolve(ctx context.Context, op once.Operation, outcome once.Outcome, note string) error {
 	tag, err := c.db.Exec(ctx, `
-		UPDATE operations
+		UPDATE /* schema */operations
 		SET state = 'done', outcome = $3, error = $4, result = 'null', fence = fence + 1,
 			due_at = NULL, reason = NULL, checkpoint = NULL, outcome_unknown = false,
 			finished_at = clock_timestamp(), updated_at = clock_timestamp()
@@ -99,11 +99,11 @@ type RescheduleParams struct {
 // It returns the number of operations changed.
 func (c Commands) Reschedule(ctx context.Context, p RescheduleParams) (int, error) {
 	tag, err := c.db.Exec(ctx, `
-		UPDATE operations
+		UPDATE /* schema */operations
 		SET due_at = clock_timestamp() + random() * @within::interval
 		WHERE op_key IN (
 			SELECT op_key
-			FROM operations
+			FROM /* schema */operations
 			WHERE state = 'waiting' AND reason = ANY(@reasons)
 				AND (@type = '' OR subject_type = @type AND subject_id = @id)
 				AND due_at > (SELECT clock_timestamp() + @within::interval)
@@ -152,7 +152,7 @@ func (c Commands) SwapResult(ctx context.Context, key once.Key, old, replacement
 		return once.Operation{}, err
 	}
 	op, err := store.QueryOne[once.Operation](ctx, c.db, `
-		UPDATE operations
+		UPDATE /* schema */operations
 		SET result = CASE WHEN result = $2::jsonb THEN $3::jsonb ELSE result END
 		WHERE op_key = $1 AND state = 'done'
 		RETURNING `+store.Columns, key, from, to)
@@ -171,20 +171,20 @@ func (c Commands) PurgeExpired(ctx context.Context, age time.Duration, limit int
 	err = c.db.QueryRow(ctx, `
 		WITH expired AS (
 			SELECT op_key, location IS NOT NULL AS bound
-			FROM operations
+			FROM /* schema */operations
 			WHERE expires_at < (SELECT clock_timestamp()) AND result IS NOT NULL
 				AND finished_at < clock_timestamp() - $1::interval
 			ORDER BY expires_at
 			LIMIT $2
 			FOR UPDATE SKIP LOCKED
 		), cleared AS (
-			UPDATE operations
+			UPDATE /* schema */operations
 			SET result = NULL, params = $3, fingerprint = $4
 			WHERE op_key IN (SELECT op_key FROM expired WHERE bound)
 		), deleted AS (
-			DELETE FROM operations WHERE op_key IN (SELECT op_key FROM expired WHERE NOT bound)
+			DELETE FROM /* schema */operations WHERE op_key IN (SELECT op_key FROM expired WHERE NOT bound)
 		), events AS (
-			DELETE FROM operation_events WHERE op_key IN (SELECT op_key FROM expired WHERE NOT bound)
+			DELETE FROM /* schema */operation_events WHERE op_key IN (SELECT op_key FROM expired WHERE NOT bound)
 		)
 		SELECT count(*) FROM expired`, age, limit, noParams, fingerprint).Scan(&n)
 	if err != nil {
@@ -200,7 +200,7 @@ func (c Commands) Purge(ctx context.Context, kind string, age time.Duration, lim
 	tag, err := c.db.Exec(ctx, `
 		WITH purged AS (
 			SELECT op_key
-			FROM operations
+			FROM /* schema */operations
 			WHERE kind = ANY(ARRAY[$1]) -- with plain equality, the planner may scan every kind by created_at
 				AND state = 'done' AND finished_at < (SELECT clock_timestamp() - $2::interval)
 				AND created_at < (SELECT clock_timestamp() - $2::interval) -- bounds the index scan
@@ -209,9 +209,9 @@ func (c Commands) Purge(ctx context.Context, kind string, age time.Duration, lim
 			LIMIT $3
 			FOR UPDATE SKIP LOCKED
 		), events AS (
-			DELETE FROM operation_events WHERE op_key IN (SELECT op_key FROM purged)
+			DELETE FROM /* schema */operation_events WHERE op_key IN (SELECT op_key FROM purged)
 		)
-		DELETE FROM operations WHERE op_key IN (SELECT op_key FROM purged)`, kind, age, limit)
+		DELETE FROM /* schema */operations WHERE op_key IN (SELECT op_key FROM purged)`, kind, age, limit)
 	if err != nil {
 		return 0, fmt.Errorf("purging %s operations: %w", kind, err)
 	}
@@ -222,9 +222,11 @@ func (c Commands) Purge(ctx context.Context, kind string, age time.Duration, lim
 func (c Commands) Delete(ctx context.Context, key once.Key) error {
 	_, err := c.db.Exec(ctx, `
 		WITH deleted AS (
-			DELETE FROM operations WHERE op_key = $1 AND state = 'done' AND location IS NULL RETURNING op_key
+			DELETE FROM /* schema */operations
+			WHERE op_key = $1 AND state = 'done' AND location IS NULL
+			RETURNING op_key
 		)
-		DELETE FROM operation_events WHERE op_key IN (SELECT op_key FROM deleted)`, key)
+		DELETE FROM /* schema */operation_events WHERE op_key IN (SELECT op_key FROM deleted)`, key)
 	if err != nil {
 		return fmt.Errorf("deleting operation %s: %w", key, err)
 	}
@@ -242,12 +244,12 @@ type RedactParams struct {
 // parameters, so keep personal data out of them.
 func (c Commands) Redact(ctx context.Context, p RedactParams) error {
 	const replaceMember = `
-		UPDATE operation_events
+		UPDATE /* schema */operation_events
 		SET detail = jsonb_set(detail, '{%[1]s}', to_jsonb(regexp_replace(detail ->> '%[1]s', @pattern, @with, 'g')))
 		WHERE %[2]s AND detail ->> '%[1]s' ~ @pattern`
 	const own, action = `op_key = ANY(@keys)`, `type = 'operator_action'` // in other events, the reason is a code
 	for _, sql := range []string{
-		`UPDATE operations SET error = regexp_replace(error, @pattern, @with, 'g')
+		`UPDATE /* schema */operations SET error = regexp_replace(error, @pattern, @with, 'g')
 		WHERE ` + own + ` AND error ~ @pattern`,
 		fmt.Sprintf(replaceMember, "error", own),
 		fmt.Sprintf(replaceMember, "reason", own+" AND "+action),
@@ -265,7 +267,7 @@ func (c Commands) Redact(ctx context.Context, p RedactParams) error {
 func (c Commands) LockResults(ctx context.Context, kinds, texts []string) ([]once.Operation, error) {
 	return queryAll[once.Operation](ctx, c.db, "searching results", `
 		SELECT `+store.Columns+`
-		FROM operations
+		FROM /* schema */operations
 		WHERE kind = ANY($1) AND result IS NOT NULL
 			AND EXISTS (SELECT FROM unnest($2::text[]) t WHERE strpos(result::text, t) > 0)
 		FOR NO KEY UPDATE`, kinds, texts)
@@ -283,7 +285,7 @@ func (c Commands) ReplaceParams(ctx context.Context, key once.Key, params any) e
 		return err
 	}
 	_, err = c.db.Exec(ctx, `
-		UPDATE operations
+		UPDATE /* schema */operations
 		SET params = $2, fingerprint = $3
 		WHERE op_key = $1 AND state = 'done'`, key, encoded, fingerprint)
 	if err != nil {

@@ -220,5 +220,5 @@ func (f Filter) from() (string, pgx.NamedArgs) {
 		addIf(order.descending, "("+order.column+", op_key) < (@at, @key)")
 		addIf(!order.descending, "("+order.column+", op_key) > (@at, @key)")
 	}
-	return " FROM operations WHERE " + strings.Join(conditions, " AND "), args
+	return " FROM /* schema */operations WHERE " + strings.Join(conditions, " AND "), args
 }

@@ -49,7 +49,7 @@ func (q Queries) Get(ctx context.Context, key once.Key) (once.Operation, error) 
 func (q Queries) Find(ctx context.Context, kind string, key once.Key, ref string) (once.Operation, error) {
 	op, err := store.QueryOne[once.Operation](ctx, q.db, `
 		SELECT `+store.Columns+`
-		FROM operations o
+		FROM /* schema */operations o
 		WHERE kind = $1 AND (op_key = $2 OR o.provider_ref = $3)
 		ORDER BY o.provider_ref = $3 DESC NULLS LAST
 		LIMIT 1`, kind, key, ref)
@@ -62,7 +62,7 @@ func (q Queries) Find(ctx context.Context, kind string, key once.Key, ref string
 // Existing returns the subset of keys that have an operation.
 func (q Queries) Existing(ctx context.Context, keys []once.Key) (map[once.Key]bool, error) {
 	return queryMap[once.Key, bool](ctx, q.db, "looking up keys",
-		`SELECT op_key, true FROM operations WHERE op_key = ANY($1)`, texts(keys))
+		`SELECT op_key, true FROM /* schema */operations WHERE op_key = ANY($1)`, texts(keys))
 }
 
 // BySubject returns a subject's latest 500 operations, oldest first.
@@ -71,7 +71,7 @@ func (q Queries) BySubject(ctx context.Context, subjectType, subjectID string) (
 		SELECT *
 		FROM (
 			SELECT `+store.Columns+`
-			FROM operations
+			FROM /* schema */operations
 			WHERE subject_type = $1 AND subject_id = $2
 			ORDER BY created_at DESC, op_key DESC
 			LIMIT 500
@@ -89,7 +89,7 @@ func (q Queries) OfKind(ctx context.Context, kind, subjectType, subjectID string
 func (q Queries) SubjectVersions(ctx context.Context, subjectType string, ids []string) (map[string]string, error) {
 	return queryMap[string, string](ctx, q.db, "reading subject versions", `
 		SELECT subject_id, sum(extract(epoch FROM updated_at))::text
-		FROM operations
+		FROM /* schema */operations
 		WHERE subject_type = $1 AND subject_id = ANY($2)
 		GROUP BY subject_id`, subjectType, ids)
 }
@@ -97,7 +97,7 @@ func (q Queries) SubjectVersions(ctx context.Context, subjectType string, ids []
 // CountUnfinished returns the number of operations in each state other than Done.
 func (q Queries) CountUnfinished(ctx context.Context) (map[once.State]int64, error) {
 	return queryMap[once.State, int64](ctx, q.db, "counting unfinished operations",
-		`SELECT state, count(*) FROM operations WHERE state <> 'done' GROUP BY state`)
+		`SELECT state, count(*) FROM /* schema */operations WHERE state <> 'done' GROUP BY state`)
 }
 
 // KindCount is the number of operations of one kind in one state.
@@ -110,7 +110,7 @@ type KindCount struct {
 // CountUnfinishedByKind is [Queries.CountUnfinished] for each kind.
 func (q Queries) CountUnfinishedByKind(ctx context.Context) ([]KindCount, error) {
 	return queryAll[KindCount](ctx, q.db, "counting unfinished operations",
-		`SELECT kind, state, count(*) FROM operations WHERE state <> 'done' GROUP BY kind, state`)
+		`SELECT kind, state, count(*) FROM /* schema */operations WHERE state <> 'done' GROUP BY kind, state`)
 }
 
 // Holder summarizes the leases of one process.
@@ -127,7 +127,7 @@ func (q Queries) Holders(ctx context.Context) ([]Holder, error) {
 	return queryAll[Holder](ctx, q.db, "listing lease holders", `
 		SELECT owner, count(*) AS leases, count(*) FILTER (WHERE due_at <= clock_timestamp()) AS expired,
 			min(due_at) AS next_expiry, max(updated_at) AS last_write
-		FROM operations
+		FROM /* schema */operations
 		WHERE state = 'running'
 		GROUP BY owner
 		ORDER BY owner`)

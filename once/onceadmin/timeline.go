@@ -79,9 +79,9 @@ func insertEvent(ctx context.Context, db DB, key once.Key, eventType string, sou
 		return err
 	}
 	tag, err := db.Exec(ctx, `
-		INSERT INTO operation_events (op_key, type, fence, source, detail)
+		INSERT INTO /* schema */operation_events (op_key, type, fence, source, detail)
 		SELECT op_key, $2, fence, $3, $4::text::jsonb
-		FROM operations
+		FROM /* schema */operations
 		WHERE op_key = $1`, key, eventType, source, string(encoded))
 	if err == nil && tag.RowsAffected() == 0 {
 		err = once.ErrNotFound
@@ -99,7 +99,13 @@ const eventColumns = `e.id, e.op_key, e.at, e.type, e.fence, coalesce(e.owner, '
 func (q Queries) Timeline(ctx context.Context, key once.Key) ([]Event, error) {
 	return queryAll[Event](ctx, q.db, "reading a timeline", `
 		SELECT *
-		FROM (SELECT `+eventColumns+` FROM operation_events e WHERE op_key = $1 ORDER BY id DESC LIMIT 1000) latest
+		FROM (
+			SELECT `+eventColumns+`
+			FROM /* schema */operation_events e
+			WHERE op_key = $1
+			ORDER BY id DESC
+			LIMIT 1000
+		) latest
 		ORDER BY id`, key)
 }
 
@@ -133,19 +139,19 @@ func (q Queries) ListEvents(ctx context.Context, f EventFilter) ([]ListedEvent, 
 	if !f.After.At.IsZero() {
 		args["at"] = f.After.At
 	}
-	events := `SELECT * FROM operation_events WHERE type = @type`
+	events := `SELECT * FROM /* schema */operation_events WHERE type = @type`
 	if f.Type == EventTakenOver {
 		events += `
 			UNION ALL
 			SELECT claim.*
-			FROM operation_events expiry
-			JOIN operation_events claim ON claim.op_key = expiry.op_key AND claim.fence = expiry.fence + 1
+			FROM /* schema */operation_events expiry
+			JOIN /* schema */operation_events claim ON claim.op_key = expiry.op_key AND claim.fence = expiry.fence + 1
 			WHERE expiry.type = 'lease_expired' AND expiry.at >= @since AND claim.type = 'claimed'`
 	}
 	return queryAll[ListedEvent](ctx, q.db, "listing events", `
 		SELECT `+eventColumns+`, o.kind, o.subject_type, o.subject_id, coalesce(o.outcome, '') AS outcome
 		FROM (`+events+`) e
-		JOIN operations o USING (op_key)
+		JOIN /* schema */operations o USING (op_key)
 		WHERE e.at >= @since AND (e.at, e.id) < (@at, @id)
 		ORDER BY e.at DESC, e.id DESC
 		LIMIT @limit`, args)
@@ -155,7 +161,7 @@ func (q Queries) ListEvents(ctx context.Context, f EventFilter) ([]ListedEvent, 
 func (q Queries) LastEventIDs(ctx context.Context, keys []once.Key) (map[once.Key]int64, error) {
 	return queryMap[once.Key, int64](ctx, q.db, "reading the latest events", `
 		SELECT op_key, max(id)
-		FROM operation_events
+		FROM /* schema */operation_events
 		WHERE op_key = ANY($1)
 		GROUP BY op_key`, texts(keys))
 }
@@ -164,8 +170,10 @@ func (q Queries) LastEventIDs(ctx context.Context, keys []once.Key) (map[once.Ke
 // The slice is not nil.
 func (q Queries) KeysByRequestID(ctx context.Context, requestID string) ([]once.Key, error) {
 	// No LIMIT: with one, the planner may prefer a scan in key order to the request ID index.
-	rows, _ := q.db.Query(ctx, `SELECT DISTINCT op_key FROM operation_events WHERE detail ->> 'request_id' = $1`,
-		requestID)
+	rows, _ := q.db.Query(ctx, `
+		SELECT DISTINCT op_key
+		FROM /* schema */operation_events
+		WHERE detail ->> 'request_id' = $1`, requestID)
 	keys, err := pgx.AppendRows([]once.Key{}, rows, pgx.RowTo[once.Key])
 	if err != nil {
 		return nil, fmt.Errorf("finding request %q: %w", requestID, err)

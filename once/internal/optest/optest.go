@@ -13,7 +13,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"once"
-	"once/internal/store"
 	"once/internal/testdb"
 	"once/onceadmin"
 	"once/oncemigrate"
@@ -37,7 +36,7 @@ type Fixture struct {
 	*once.Client
 	T        *testing.T
 	Pool     *pgxpool.Pool
-	DB       store.DB // Pool, in Schema
+	DB       *pgxpool.Pool // for the test's own statements, with Schema in search_path
 	Queries  onceadmin.Queries
 	Commands onceadmin.Commands
 }
@@ -51,17 +50,22 @@ const movableClock = `
 // New returns a fixture and makes the test parallel. The options change the pool's connections.
 func New(t *testing.T, options ...func(*pgx.ConnConfig)) Fixture {
 	t.Parallel()
-	config := testdb.New(t).Config()
-	config.ConnConfig.RuntimeParams["search_path"] = "public, pg_catalog"
-	for _, option := range options {
-		option(config.ConnConfig)
+	database := testdb.New(t)
+	connect := func(searchPath string, options ...func(*pgx.ConnConfig)) *pgxpool.Pool {
+		config := database.Config()
+		config.ConnConfig.RuntimeParams["search_path"] = searchPath
+		for _, option := range options {
+			option(config.ConnConfig)
+		}
+		pool, err := pgxpool.NewWithConfig(context.Background(), config)
+		require.NoError(t, err)
+		t.Cleanup(pool.Close)
+		return pool
 	}
-	pool, err := pgxpool.NewWithConfig(context.Background(), config)
-	require.NoError(t, err)
-	t.Cleanup(pool.Close)
+	pool := connect("public, pg_catalog", options...)
 
 	f := Fixture{
-		T: t, Pool: pool, DB: store.Schema(Schema).On(pool),
+		T: t, Pool: pool, DB: connect(`public, "` + Schema + `", pg_catalog`),
 		Queries: onceadmin.NewQueries(pool).InSchema(Schema), Commands: onceadmin.NewCommands(pool).InSchema(Schema),
 	}
 	f.Exec(movableClock)

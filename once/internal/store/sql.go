@@ -48,12 +48,12 @@ var replays = NewCounter("replays", "Duplicates served from a stored result.")
 func RecordReplay[K ~string](ctx context.Context, db DB, key K, source, requestID string) error {
 	_, err := db.Exec(ctx, `
 		WITH replayed AS (
-			UPDATE operations
+			UPDATE /* schema */operations
 			SET replays = replays + 1
 			WHERE op_key = $1 AND state = 'done'
 			RETURNING op_key, fence
 		)
-		INSERT INTO operation_events (op_key, type, fence, source, detail)
+		INSERT INTO /* schema */operation_events (op_key, type, fence, source, detail)
 		SELECT op_key, 'replayed', fence, nullif($2, ''),
 			CASE WHEN $3 <> '' THEN jsonb_build_object('request_id', $3::text) END
 		FROM replayed`, key, source, requestID)

@@ -6,9 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"regexp"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -26,25 +24,16 @@ type DB interface {
 // Schema is the PostgreSQL schema that has the library's tables. If it is empty, search_path decides.
 type Schema string
 
-var (
-	tableName = regexp.MustCompile(`((?:FROM|JOIN|UPDATE|INTO) |NULL::)(operations|operation_events)\b`)
-	qualified sync.Map // by schema and statement, of which there is a bounded number
-)
+// placeholder precedes each table name in the library's statements. It is a comment, so they run in psql as written.
+const placeholder = "/* schema */"
 
-// Qualify adds the schema to the table names in a statement. Unlike search_path, that works behind a transaction
+// Qualify puts the schema in place of a statement's placeholders. Unlike search_path, that works behind a transaction
 // pooler and leaves the caller's transaction alone.
 func (s Schema) Qualify(sql string) string {
 	if s == "" {
 		return sql
 	}
-	key := [2]string{string(s), sql}
-	if cached, ok := qualified.Load(key); ok {
-		return cached.(string)
-	}
-	name := strings.ReplaceAll(pgx.Identifier{string(s)}.Sanitize(), "$", "$$")
-	sql = tableName.ReplaceAllString(sql, "${1}"+name+".${2}")
-	qualified.Store(key, sql)
-	return sql
+	return strings.ReplaceAll(sql, placeholder, pgx.Identifier{string(s)}.Sanitize()+".")
 }
 
 // On returns a DB that qualifies every statement.
@@ -82,7 +71,7 @@ func QueryOne[T any](ctx context.Context, db DB, sql string, args ...any) (T, er
 
 // Get reads the operation with the given key into a T.
 func Get[T any, K ~string](ctx context.Context, db DB, key K) (T, error) {
-	op, err := QueryOne[T](ctx, db, `SELECT `+Columns+` FROM operations WHERE op_key = $1`, key)
+	op, err := QueryOne[T](ctx, db, `SELECT `+Columns+` FROM /* schema */operations WHERE op_key = $1`, key)
 	if err != nil {
 		return op, fmt.Errorf("reading operation %s: %w", key, err)
 	}
