@@ -103,7 +103,13 @@ func (q Queue) DeliverTx(ctx context.Context, tx pgx.Tx, deliveries []once.Deliv
 	if len(jobs) == 0 {
 		return nil
 	}
-	if _, err := q.Client.InsertManyFastTx(ctx, tx, jobs); err != nil {
+	const minCopyJobs = 20 // COPY is faster than INSERT from about this many jobs
+	if len(jobs) < minCopyJobs {
+		_, err = q.Client.InsertManyTx(ctx, tx, jobs)
+	} else {
+		_, err = q.Client.InsertManyFastTx(ctx, tx, jobs)
+	}
+	if err != nil {
 		return fmt.Errorf("inserting %d jobs: %w", len(jobs), err)
 	}
 	return nil
