@@ -43,118 +43,160 @@ type TxResult[R any] struct {
 func (k Kind[P, R]) RunTx(
 	ctx context.Context, c *Client, params P, opts *TxOptions,
 	fn func(ctx context.Context, tx pgx.Tx, key Key) (R, error),
-) (result TxResult[R], _ error) {
+) (TxResult[R], error) {
 	op, err := k.encode(params)
 	if err != nil {
-		return result, err
+		return TxResult[R]{}, err
 	}
-	var refused bool // op holds a refusal whose changes have been rolled back
-	run := localRun{client: c, opts: orZero(opts), op: &op, effect: func(ctx context.Context, tx pgx.Tx) error {
-		if refused {
-			return nil
-		}
+	local := localRun{client: c, opts: orZero(opts), op: op}
+	last, runErr := local.run(context.WithValue(ctx, contextKey{}, op.Key), k.effectOf(fn))
+	value, err := k.Result(last.op)
+	return TxResult[R]{Operation: last.op, Value: value, Replayed: last.status == txReplayed}, cmp.Or(runErr, err)
+}
+
+// localEffect makes a change in tx, and returns op with its outcome and result.
+type localEffect func(ctx context.Context, tx pgx.Tx, op Operation) (Operation, error)
+
+func (k Kind[P, R]) effectOf(fn func(context.Context, pgx.Tx, Key) (R, error)) localEffect {
+	return func(ctx context.Context, tx pgx.Tx, op Operation) (_ Operation, err error) {
 		value, cause := fn(ctx, tx, op.Key)
 		final, isFinal := decide[*FinalError](cause)
 		if cause != nil && !isFinal {
-			return cause
+			return op, cause
 		}
 		if op.Result, err = store.Marshal(value); err != nil {
-			return fmt.Errorf("encoding the result of %s %s: %w", op.Kind, op.Key, err)
+			return op, fmt.Errorf("encoding the result of %s %s: %w", op.Kind, op.Key, err)
 		}
 		if isFinal {
-			op.Outcome, op.Error, op.Location, refused = final.Outcome, store.CleanText(cause.Error()), "", true
-			return errRollback
+			op.Outcome, op.Error = final.Outcome, store.CleanText(cause.Error())
+			return op, nil
 		}
-		if op.Outcome = Succeeded; k.location != nil {
+		op.Outcome = Succeeded
+		if k.location != nil {
 			op.Location = k.location(value)
 		}
-		return nil
-	}}
-
-	runErr := run.poll(context.WithValue(ctx, contextKey{}, op.Key))
-	result.Operation, result.Replayed = run.stored, run.replayed
-	result.Value, err = k.Result(run.stored)
-	if runErr != nil {
-		return result, runErr
+		return op, nil
 	}
-	return result, err
 }
-
-var errRollback = errors.New("the effect was refused")
 
 // localRun is one call of RunTx.
 type localRun struct {
 	client *Client
 	opts   TxOptions
-	op     *Operation                          // what to store
-	effect func(context.Context, pgx.Tx) error // makes the change and sets op's outcome
-
-	stored   Operation
-	replayed bool
+	op     Operation // the fields that never change
 }
 
-// poll retries instead of blocking on the key's lock, so that duplicates of a slow request cannot exhaust the pool.
-func (r *localRun) poll(ctx context.Context) error {
-	deadline := time.Now().Add(cmp.Or(r.opts.MaxWait, 2*time.Second))
-	for retries := 0; ; retries++ {
-		var existing Operation
-		err := r.client.inTx(ctx, func(tx pgx.Tx) (err error) {
-			existing, err = r.try(ctx, tx)
-			return err
+// txAttempt is what one of RunTx's transactions did.
+type txAttempt struct {
+	status txStatus
+	op     Operation
+}
+
+type txStatus int
+
+const (
+	txFailed   txStatus = iota // an error rolled the transaction back
+	txStored                   // op was stored
+	txReplayed                 // op was already done
+	txRejected                 // op exists and cannot be replayed; the error says why
+	txBusy                     // a duplicate is running
+	txRefused                  // the effect was rolled back after a FinalError; op is not stored yet
+)
+
+// run performs or replays the operation.
+func (r localRun) run(ctx context.Context, effect localEffect) (txAttempt, error) {
+	last, err := r.poll(ctx, func(tx pgx.Tx, op Operation) (txAttempt, error) {
+		return r.perform(ctx, tx, op, effect)
+	})
+	if last.status == txRefused { // if a duplicate gets in before the second transaction, its result wins
+		refusal := last.op
+		last, err = r.poll(ctx, func(tx pgx.Tx, _ Operation) (txAttempt, error) {
+			return r.insertDone(ctx, tx, refusal)
 		})
-		switch {
-		case err == nil:
-			if !r.replayed {
-				countRun(ctx, r.stored)
-			}
-			return r.client.hook(ctx, r.op.Kind, "commit.after")
-		case errors.Is(err, errRollback):
-			continue // store the refusal in a new transaction; if a duplicate gets in between, its result wins
-		case !errors.Is(err, errLocked) || time.Now().After(deadline):
-			r.stored = existing
-			return err
-		}
-		if err := store.Sleep(ctx, store.Backoff(10*time.Millisecond, 200*time.Millisecond, retries)); err != nil {
-			return err
-		}
 	}
-}
-
-var errLocked = fmt.Errorf("a duplicate is running: %w", ErrInFlight)
-
-// try replays or performs the operation. It returns the existing operation if that is the reason for an error.
-func (r *localRun) try(ctx context.Context, tx pgx.Tx) (existing Operation, _ error) {
-	op, db := r.op, r.client.schema.On(tx)
-	state, err := r.client.lockKey(ctx, tx, op.Key)
-	live := state.exists && !state.expired()
-	switch {
-	case err != nil:
-	case live && state.stored.Fingerprint != op.Fingerprint:
-		err = ErrFingerprint
-	case live && state.stored.State != Done:
-		err = ErrInFlight
-	case live:
-		r.stored, r.replayed = state.stored, true
-		return existing, store.RecordReplay(ctx, db, op.Key, r.opts.Source, r.opts.RequestID)
-	case state.stored.Location != "":
-		err = ErrExpired
-	case !state.locked:
-		state.stored, err = existing, errLocked
-	case state.exists:
-		err = deleteOperation(ctx, db, op.Key)
+	if last.status == txRejected {
+		return last, err
 	}
 	if err != nil {
-		return state.stored, fmt.Errorf("claiming %s %s: %w", op.Kind, op.Key, err)
+		return txAttempt{}, err
 	}
 
+	if last.status == txStored {
+		countRun(ctx, last.op)
+	} else if err := store.RecordReplay(ctx, r.client.db, r.op.Key, r.opts.Source, r.opts.RequestID); err != nil {
+		r.client.config.Logger.WarnContext(ctx, "replay not counted", "error", err)
+	}
+	return last, r.client.hook(ctx, r.op.Kind, "commit.after")
+}
+
+// txWrite stores a new operation in a transaction that holds its key's lock.
+type txWrite func(tx pgx.Tx, op Operation) (txAttempt, error)
+
+// poll retries instead of blocking on the key's lock, so that duplicates of a slow request cannot exhaust the pool.
+func (r localRun) poll(ctx context.Context, write txWrite) (txAttempt, error) {
+	deadline := time.Now().Add(cmp.Or(r.opts.MaxWait, 2*time.Second))
+	for retries := 0; ; retries++ {
+		attempt, err := r.transact(ctx, write)
+		if attempt.status != txBusy || time.Now().After(deadline) {
+			return attempt, err
+		}
+		if err := store.Sleep(ctx, store.Backoff(10*time.Millisecond, 200*time.Millisecond, retries)); err != nil {
+			return txAttempt{}, err
+		}
+	}
+}
+
+// transact calls try in a transaction, which commits unless there is an error.
+func (r localRun) transact(ctx context.Context, write txWrite) (attempt txAttempt, err error) {
+	err = r.client.inTx(ctx, func(tx pgx.Tx) (err error) {
+		attempt, err = r.try(ctx, tx, write)
+		return err
+	})
+	return attempt, err
+}
+
+// try calls write if the key is free, and otherwise returns what holds it.
+func (r localRun) try(ctx context.Context, tx pgx.Tx, write txWrite) (txAttempt, error) {
+	op := r.op
+	claiming := func(err error) error { return fmt.Errorf("claiming %s %s: %w", op.Kind, op.Key, err) }
+	state, err := r.client.lockKey(ctx, tx, op.Key)
+	if err != nil {
+		return txAttempt{}, claiming(err)
+	}
+
+	live := state.exists && !state.expired()
+	switch {
+	case live && state.stored.Fingerprint != op.Fingerprint:
+		return txAttempt{txRejected, state.stored}, claiming(ErrFingerprint)
+	case live && state.stored.State != Done:
+		return txAttempt{txRejected, state.stored}, claiming(ErrInFlight)
+	case live:
+		return txAttempt{txReplayed, state.stored}, nil
+	case state.stored.Location != "":
+		return txAttempt{txRejected, state.stored}, claiming(ErrExpired)
+	case !state.locked:
+		return txAttempt{status: txBusy}, claiming(ErrInFlight)
+	}
+
+	if state.exists {
+		if err := deleteOperation(ctx, r.client.schema.On(tx), op.Key); err != nil {
+			return txAttempt{}, err
+		}
+	}
 	op.CreatedAt = state.now
-	if err := r.effect(ctx, tx); err != nil {
-		return existing, err
+	return write(tx, op)
+}
+
+// perform runs the effect and stores its success. A refusal is returned with an error, which rolls tx back.
+func (r localRun) perform(ctx context.Context, tx pgx.Tx, op Operation, effect localEffect) (txAttempt, error) {
+	done, err := effect(ctx, tx, op)
+	if err != nil {
+		return txAttempt{}, err
 	}
-	if r.stored, err = r.insertDone(ctx, db); err != nil {
-		return existing, fmt.Errorf("completing %s %s: %w", op.Kind, op.Key, err)
+	if !done.Succeeded() {
+		return txAttempt{txRefused, done}, errors.New(done.Error)
 	}
-	return existing, r.client.hook(ctx, op.Kind, "commit.before")
+	return r.insertDone(ctx, tx, done)
 }
 
 // keyState is what RunTx finds under a key.
@@ -201,10 +243,11 @@ func deleteOperation(ctx context.Context, db store.DB, key Key) error {
 }
 
 // insertDone writes the finished operation. The primary key is what guarantees a single effect; the advisory lock
-// only avoids wasted work. On a conflict insertDone returns errLocked, which rolls the effect back.
-func (r *localRun) insertDone(ctx context.Context, db store.DB) (Operation, error) {
-	op := r.op
-	done, err := store.QueryOne[Operation](ctx, db, `
+// only avoids wasted work. On a conflict insertDone returns an error, which rolls the effect back.
+func (r localRun) insertDone(ctx context.Context, tx pgx.Tx, op Operation) (txAttempt, error) {
+	op.State, op.Fence, op.Claims, op.Traceparent = Done, 1, 1, traceparent(ctx)
+	// The JSON is read back because jsonb normalizes it, and a replay must return the same bytes.
+	err := r.client.schema.On(tx).QueryRow(ctx, `
 		WITH done AS (
 			INSERT INTO /* schema */operations (op_key, kind, identity, subject_type, subject_id, params, fingerprint,
 				state, fence, claims, outcome, result, location, error, traceparent,
@@ -215,23 +258,27 @@ func (r *localRun) insertDone(ctx context.Context, db store.DB) (Operation, erro
 				nullif(@error, ''), nullif(@traceparent, ''),
 				@created_at, clock_timestamp(), clock_timestamp() + nullif(@ttl::interval, '0'))
 			ON CONFLICT (op_key) DO NOTHING
-			RETURNING `+store.Columns+`
+			RETURNING *
 		), event AS (
 			INSERT INTO /* schema */operation_events (op_key, type, at, fence, owner, source, detail)
 			SELECT op_key, 'completed', finished_at, fence, @owner, nullif(@source, ''), jsonb_strip_nulls(
 				jsonb_build_object('outcome', outcome, 'request_id', nullif(@request_id, '')))
 			FROM done
 		)
-		SELECT * FROM done`,
+		SELECT identity, params, result, created_at + interval '30 minutes', updated_at, finished_at, expires_at
+		FROM done`,
 		pgx.NamedArgs{
 			"key": op.Key, "kind": op.Kind, "identity": string(op.Identity), "params": string(op.Params),
 			"subject_type": op.SubjectType, "subject_id": op.SubjectID, "fingerprint": op.Fingerprint,
 			"outcome": op.Outcome, "result": string(op.Result), "error": op.Error, "location": op.Location,
 			"created_at": op.CreatedAt, "ttl": r.opts.TTL, "owner": r.client.config.Owner, "source": r.opts.Source,
-			"request_id": r.opts.RequestID, "traceparent": traceparent(ctx),
-		})
-	if errors.Is(err, ErrNotFound) {
-		return done, errLocked
+			"request_id": r.opts.RequestID, "traceparent": op.Traceparent,
+		}).Scan(&op.Identity, &op.Params, &op.Result, &op.DeadlineAt, &op.UpdatedAt, &op.FinishedAt, &op.ExpiresAt)
+	if errors.Is(err, pgx.ErrNoRows) {
+		return txAttempt{status: txBusy}, fmt.Errorf("completing %s %s: %w", op.Kind, op.Key, ErrInFlight)
 	}
-	return done, err
+	if err != nil {
+		return txAttempt{}, fmt.Errorf("completing %s %s: %w", op.Kind, op.Key, err)
+	}
+	return txAttempt{txStored, op}, r.client.hook(ctx, op.Kind, "commit.before")
 }

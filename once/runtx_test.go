@@ -136,3 +136,13 @@ func TestRunTx_StoresARefusalWithoutItsChanges(t *testing.T) {
 	}
 	require.Zero(t, f.Count(`effects`))
 }
+
+func TestRunTx_ReplaysEvenIfTheReplayCannotBeCounted(t *testing.T) {
+	f := newEffectsFixture(t)
+	f.Exec(`ALTER TABLE operations ADD CHECK (replays = 0)`)
+	for _, replayed := range []bool{false, true} {
+		result, err := transfer.RunTx(ctx, f.Client, params(1, 100), nil, insertEffect)
+		require.NoError(t, err)
+		require.Equal(t, replayed, result.Replayed)
+	}
+}
