@@ -68,7 +68,7 @@ func (k Kind[P, R]) effectOf(fn func(context.Context, pgx.Tx, Key) (R, error)) l
 			return op, fmt.Errorf("encoding the result of %s %s: %w", op.Kind, op.Key, err)
 		}
 		if isFinal {
-			op.Outcome, op.Error = final.Outcome, store.CleanText(cause.Error())
+			op.Outcome, op.Error = final.outcome(), store.CleanText(cause.Error())
 			return op, nil
 		}
 		op.Outcome = Succeeded

@@ -146,3 +146,13 @@ func TestRunTx_ReplaysEvenIfTheReplayCannotBeCounted(t *testing.T) {
 		require.Equal(t, replayed, result.Replayed)
 	}
 }
+
+func TestRunTx_StoresAnInvalidOutcomeAsFailed(t *testing.T) {
+	f := newEffectsFixture(t)
+	for _, outcome := range []once.Outcome{"", once.Succeeded, "other"} {
+		result, err := transfer.RunTx(ctx, f.Client, params(outcome+"1", 100), nil,
+			func(context.Context, pgx.Tx, once.Key) (string, error) { return "", &once.FinalError{Outcome: outcome} })
+		require.NoError(t, err)
+		require.Equal(t, once.Failed, result.Outcome)
+	}
+}
