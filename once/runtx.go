@@ -37,9 +37,12 @@ type TxResult[R any] struct {
 // If fn returns a [FinalError], its changes are rolled back, and its result is stored with that outcome. RunTx then
 // returns no error, so check Outcome. After any other error or a crash, nothing is stored and a retry starts over.
 //
-// RunTx returns ErrInFlight if a duplicate is still running after MaxWait, or, with the stored operation, if that was
-// enqueued and is unfinished. It also returns the stored operation with ErrFingerprint if the parameters differ, and
-// with ErrExpired after the TTL of a bound key.
+// RunTx ends the transaction itself. tx.Commit returns an error and does nothing, and success after tx.Rollback is an
+// error. A COMMIT or ROLLBACK statement makes the operation stuck. Savepoints from tx.Begin work as usual.
+//
+// RunTx returns ErrInFlight if a duplicate is still running after MaxWait, or, with the stored operation, if that is
+// unfinished. It also returns the stored operation with ErrFingerprint if the parameters differ, and with ErrExpired
+// after the TTL of a bound key.
 func (k Kind[P, R]) RunTx(
 	ctx context.Context, c *Client, params P, opts *TxOptions,
 	fn func(ctx context.Context, tx pgx.Tx, key Key) (R, error),
@@ -189,12 +192,20 @@ func (r localRun) try(ctx context.Context, tx pgx.Tx, write txWrite) (txAttempt,
 
 // perform runs the effect and stores its success. A refusal is returned with an error, which rolls tx back.
 func (r localRun) perform(ctx context.Context, tx pgx.Tx, op Operation, effect localEffect) (txAttempt, error) {
-	done, err := effect(ctx, tx, op)
+	lent := &watchedTx{Tx: tx}
+	done, err := effect(ctx, managedTx{lent}, op)
+	if lent.endedBySQL() {
+		return txAttempt{}, r.insertStuck(context.WithoutCancel(ctx), tx, op)
+	}
 	if err != nil {
 		return txAttempt{}, err
 	}
 	if !done.Succeeded() {
 		return txAttempt{txRefused, done}, errors.New(done.Error)
+	}
+	if lent.rolledBack {
+		return txAttempt{}, fmt.Errorf("completing %s %s: the function called Rollback but reported success",
+			op.Kind, op.Key)
 	}
 	return r.insertDone(ctx, tx, done)
 }
@@ -281,4 +292,18 @@ func (r localRun) insertDone(ctx context.Context, tx pgx.Tx, op Operation) (txAt
 		return txAttempt{}, fmt.Errorf("completing %s %s: %w", op.Kind, op.Key, err)
 	}
 	return txAttempt{txStored, op}, r.client.hook(ctx, op.Kind, "commit.before")
+}
+
+// insertStuck keeps a retry from repeating changes that may have committed without a result. It returns the reason.
+// The transaction has ended, so the statement commits by itself.
+func (r localRun) insertStuck(ctx context.Context, tx pgx.Tx, op Operation) error {
+	cause := errors.New("the function sent COMMIT or ROLLBACK; check for its changes and resolve the operation")
+	_, err := r.client.schema.On(tx).Exec(ctx, `
+		INSERT INTO /* schema */operations (op_key, kind, identity, subject_type, subject_id, params, fingerprint,
+			state, outcome_unknown, error)
+		VALUES ($1, $2, $3::text::jsonb, $4, $5, $6::text::jsonb, $7, 'stuck', true, $8)
+		ON CONFLICT (op_key) DO NOTHING`,
+		op.Key, op.Kind, string(op.Identity), op.SubjectType, op.SubjectID, string(op.Params), op.Fingerprint,
+		cause.Error())
+	return fmt.Errorf("completing %s %s: %w", op.Kind, op.Key, errors.Join(cause, err))
 }

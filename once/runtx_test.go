@@ -156,3 +156,45 @@ func TestRunTx_StoresAnInvalidOutcomeAsFailed(t *testing.T) {
 		require.Equal(t, once.Failed, result.Outcome)
 	}
 }
+
+func TestRunTx_KeepsTheTransactionFromItsFunction(t *testing.T) {
+	commit := func(tx pgx.Tx) error { return tx.Commit(ctx) }
+	exec := func(sql string) func(pgx.Tx) error {
+		return func(tx pgx.Tx) error { _, err := tx.Exec(ctx, sql); return err }
+	}
+	for name, c := range map[string]struct {
+		end     func(pgx.Tx) error
+		err     string
+		effects int
+		state   once.State
+	}{
+		"commit":         {end: commit, err: "must not call Commit"},
+		"ignored commit": {func(tx pgx.Tx) error { _ = commit(tx); return nil }, "", 1, once.Done},
+		"ignored commit and deferred rollback": {
+			end: func(tx pgx.Tx) error { defer tx.Rollback(ctx); _ = commit(tx); return nil }, err: "called Rollback",
+		},
+		"rollback and refusal": {func(tx pgx.Tx) error { return once.Decline(tx.Rollback(ctx)) }, "", 0, once.Done},
+		"savepoint": {
+			func(tx pgx.Tx) error { return pgx.BeginFunc(ctx, tx, exec(`SELECT 1`)) }, "", 1, once.Done,
+		},
+		"COMMIT statement":   {exec(`COMMIT`), "COMMIT or ROLLBACK", 1, once.Stuck},
+		"ROLLBACK statement": {exec(`ROLLBACK`), "COMMIT or ROLLBACK", 0, once.Stuck},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := newEffectsFixture(t)
+			fn := func(ctx context.Context, tx pgx.Tx, key once.Key) (string, error) {
+				_, err := insertEffect(ctx, tx, key)
+				require.NoError(t, err)
+				return "ok", c.end(tx)
+			}
+			if _, err := transfer.RunTx(ctx, f.Client, params(1, 100), nil, fn); c.err == "" {
+				require.NoError(t, err)
+			} else {
+				require.ErrorContains(t, err, c.err)
+			}
+			retry, _ := transfer.RunTx(ctx, f.Client, params(1, 100), nil, fn)
+			require.Equal(t, c.state, retry.State)
+			require.Equal(t, c.effects, f.Count(`effects`))
+		})
+	}
+}
