@@ -21,6 +21,9 @@ type TxOptions struct {
 	TTL time.Duration
 	// MaxWait is how long to wait for a concurrent duplicate to finish; default 2 seconds.
 	MaxWait time.Duration
+	// Fingerprint, if set, is stored and compared instead of the fingerprint of the parameters. They can then leave
+	// out what must not be stored.
+	Fingerprint string
 }
 
 // TxResult is the finished operation that RunTx returns.
@@ -52,6 +55,7 @@ func (k Kind[P, R]) RunTx(
 		return TxResult[R]{}, err
 	}
 	local := localRun{client: c, opts: orZero(opts), op: op}
+	local.op.Fingerprint = cmp.Or(local.opts.Fingerprint, op.Fingerprint)
 	last, runErr := local.run(context.WithValue(ctx, contextKey{}, op.Key), k.effectOf(fn))
 	value, err := k.Result(last.op)
 	return TxResult[R]{Operation: last.op, Value: value, Replayed: last.status == txReplayed}, cmp.Or(runErr, err)

@@ -3,10 +3,8 @@ package main
 import (
 	"context"
 	"crypto/rand"
-	"crypto/sha256"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"log/slog"
 	"net/http"
 	"time"
@@ -59,7 +57,7 @@ func (s *Backend) Run(
 		return result, err
 	}
 	key := "idempotency:" + string(result.Operation)
-	claim := record{Owner: rand.Text(), Fingerprint: fmt.Sprintf("%x", sha256.Sum256(e.Params))}
+	claim := record{Owner: rand.Text(), Fingerprint: e.Fingerprint}
 
 	// A client that disconnects must not interrupt the request between its two commits.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), s.ClaimTTL)

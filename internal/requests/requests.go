@@ -4,6 +4,7 @@
 package requests
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net/http"
@@ -29,7 +30,9 @@ type Store struct {
 
 // NewStore returns a Store. privateFields names the top-level members of bodies that are stored only as hashes.
 func NewStore(ops *once.Client, i installation.Installation, opts *oncehttp.Options, privateFields ...string) *Store {
-	return &Store{keys: oncehttp.NewStore(ops, opts), installation: i, privateFields: privateFields}
+	withBody := *cmp.Or(opts, &oncehttp.Options{})
+	withBody.StoreBody = true // to report the fields that differ, and to recognize a retry after erasure
+	return &Store{keys: oncehttp.NewStore(ops, &withBody), installation: i, privateFields: privateFields}
 }
 
 // Request is a request to run once.

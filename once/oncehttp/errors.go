@@ -25,7 +25,7 @@ type Error struct {
 
 	Location        string          // with CodeKeyExpired: the object that the key has created
 	OriginalRequest string          // with CodeKeyReused: the original's Request.ID
-	OriginalParams  json.RawMessage // with CodeKeyReused: the original's Entry.Params, if the backend keeps them
+	OriginalParams  json.RawMessage // with CodeKeyReused: what Options.StoreBody stored, or else JSON null
 }
 
 func (e *Error) Error() string {

@@ -2,7 +2,9 @@ package oncehttp_test
 
 import (
 	"context"
+	"crypto/sha256"
 	"errors"
+	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -226,4 +228,56 @@ func TestDo_StoresNothingAfterAnError(t *testing.T) {
 		require.EqualError(t, err, cause.Error())
 	}
 	require.Equal(t, http.StatusCreated, s.post("/", "k", "").Code)
+}
+
+func TestMiddleware_StoresOnlyAFingerprintByDefault(t *testing.T) {
+	s := newService(t, nil)
+	for i, target := range []string{"/", "/", "/?token=secret"} {
+		require.Equal(t, http.StatusCreated, s.post(target, strconv.Itoa(i/2), `{"password":"secret"}`).Code)
+	}
+	var stored string
+	require.NoError(t, s.pool.QueryRow(t.Context(), `
+		SELECT string_agg(o::text || e::text, '')
+		FROM operations o JOIN operation_events e USING (op_key)`).Scan(&stored))
+	require.NotContains(t, stored, "secret")
+}
+
+type backendFunc func(oncehttp.Entry, oncehttp.Handler) (oncehttp.Response, error)
+
+func (b backendFunc) Run(_ context.Context, e oncehttp.Entry, handler oncehttp.Handler) (oncehttp.Result, error) {
+	response, err := b(e, handler)
+	return oncehttp.Result{Response: response}, err
+}
+
+func TestDo_GivesABackendOnlyAFingerprint(t *testing.T) {
+	body := []byte(`{"password":"secret"}`)
+	store := oncehttp.NewCustomStore(backendFunc(func(e oncehttp.Entry, _ oncehttp.Handler) (oncehttp.Response, error) {
+		require.NotContains(t, fmt.Sprintf("%s", e), "secret")
+		require.Contains(t, fmt.Sprintf("%s", e), fmt.Sprintf("%x", sha256.Sum256(body)))
+		return oncehttp.Response{}, nil
+	}))
+	request := oncehttp.Request{Identity: oncehttp.Identity{Scope: "a", Key: "k"}, Body: body}
+	_, err := store.Do(t.Context(), request, nil)
+	require.NoError(t, err)
+}
+
+// Version 0.1.0 stored what StoreBody stores: the canonical body and its SHA-256.
+func TestMiddleware_RecognizesDuplicatesAfterStoreBodyChanges(t *testing.T) {
+	s := newService(t, nil)
+	const body, canonical = `{"b": "<é>", "a": 1.0}`, `{"a":1,"b":"<é>"}`
+	for first, params := range map[bool]string{true: canonical, false: `null`} {
+		key := strconv.FormatBool(first)
+		for _, storeBody := range []bool{first, !first} {
+			s.store = oncehttp.NewStore(once.NewClient(s.pool, nil), &oncehttp.Options{StoreBody: storeBody})
+			require.Equal(t, http.StatusCreated, s.post("/", key, body).Code)
+			require.Equal(t, http.StatusUnprocessableEntity, s.post("/", key, `{}`).Code)
+		}
+		var stored, fingerprint string
+		require.NoError(t, s.pool.QueryRow(t.Context(),
+			`SELECT params::text, fingerprint FROM operations WHERE identity ->> 'key' = $1`, key,
+		).Scan(&stored, &fingerprint))
+		require.JSONEq(t, params, stored)
+		require.Equal(t, fmt.Sprintf("%x", sha256.Sum256([]byte(canonical))), fingerprint)
+	}
+	require.Equal(t, 2, s.effects())
 }

@@ -31,7 +31,7 @@ type Request struct {
 	// Query is the URL's raw query. Its encoding and the order of different parameters do not matter.
 	Query string
 	// Body is compared in canonical form if [CanonicalBody] accepts it, and otherwise byte for byte.
-	// A JSON object may be stored as it is, so hash or leave out passwords. Of other bodies, only a hash is stored.
+	// Only a fingerprint is stored, unless Options.StoreBody is set.
 	Body []byte
 	// ID is the server's request ID, if any.
 	ID string
@@ -50,8 +50,9 @@ func NewRequest(r *http.Request, scope, key string, body []byte) Request {
 	return Request{Identity: Identity{Scope: scope, Endpoint: endpoint, Key: key}, Query: r.URL.RawQuery, Body: body}
 }
 
-// params returns Entry.Params. A hash is a JSON string, so it cannot be mistaken for a body.
-func (r Request) params() json.RawMessage {
+// canonical returns the same bytes for equivalent requests: the canonical body if that is a JSON object and there is
+// no query, and otherwise a JSON string with a hash of both. Stored fingerprints depend on it, so it must not change.
+func (r Request) canonical() json.RawMessage {
 	query, body := r.Query, r.Body
 	if values, err := url.ParseQuery(query); err == nil { // after an error, values lacks some parameters
 		query = values.Encode()

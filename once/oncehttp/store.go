@@ -7,11 +7,16 @@
 //
 // Requests are stored as operations; the package has no tables of its own. Call PurgeExpired in package onceadmin
 // from time to time to delete the expired ones.
+//
+// By default, a request's query and body are stored only as a fingerprint. That is a plain SHA-256, against which
+// someone who can read it can test guesses. The scope, method, path and key are stored as they are. So is the
+// response, because it has to be replayed.
 package oncehttp
 
 import (
 	"cmp"
 	"context"
+	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -39,19 +44,26 @@ type Options struct {
 	// BindKeys keeps a key that created an object from being reused after the TTL. A request has created an object
 	// if its response has status 201 or 202 and a Location.
 	BindKeys bool
+	// StoreBody also stores the body, in plain text, if it is a JSON object and the request has no query. Hash or leave
+	// out passwords first. Changing it does not affect which requests are duplicates.
+	StoreBody bool
 }
 
 // Store runs requests and keeps their responses.
-type Store struct{ backend Backend }
+type Store struct {
+	backend   Backend
+	storeBody bool
+}
 
 // NewStore returns a Store that records requests as the client's operations. opts may be nil.
 func NewStore(client *once.Client, opts *Options) *Store {
-	return NewCustomStore(newOperations(client, *cmp.Or(opts, &Options{})))
+	opts = cmp.Or(opts, &Options{})
+	return &Store{backend: newOperations(client, *opts), storeBody: opts.StoreBody}
 }
 
 // NewCustomStore returns a Store that keeps its keys elsewhere. Unless they commit together with the handler's
 // changes, a crash can repeat a request.
-func NewCustomStore(backend Backend) *Store { return &Store{backend} }
+func NewCustomStore(backend Backend) *Store { return &Store{backend: backend} }
 
 // A Handler performs a request in tx. It should derive the IDs of new objects from key.
 type Handler func(ctx context.Context, tx pgx.Tx, key once.Key) (Response, error)
@@ -89,7 +101,7 @@ func (s *Store) Do(ctx context.Context, r Request, handler Handler) (Result, err
 		}
 		return response.replayable(), nil
 	}
-	result, err := s.backend.Run(ctx, Entry{Identity: r.Identity, Params: r.params(), RequestID: r.ID}, run)
+	result, err := s.backend.Run(ctx, s.entry(r), run)
 	switch {
 	case errors.Is(err, errInvitesRetry):
 		return Result{Response: response}, nil
@@ -99,6 +111,15 @@ func (s *Store) Do(ctx context.Context, r Request, handler Handler) (Result, err
 		result.Header = response.Header
 	}
 	return result, nil
+}
+
+func (s *Store) entry(r Request) Entry {
+	canonical := r.canonical()
+	e := Entry{Identity: r.Identity, Fingerprint: fmt.Sprintf("%x", sha256.Sum256(canonical)), RequestID: r.ID}
+	if s.storeBody {
+		e.body = canonical
+	}
+	return e
 }
 
 // A Backend keeps a Store's keys and responses. The Store decides what is the same request and what may be stored.
@@ -111,11 +132,11 @@ type Backend interface {
 
 // Entry is a request as a Backend sees it.
 type Entry struct {
-	Identity Identity
-	// Params is the same for equivalent requests, byte for byte. It is the canonical body if that is a JSON object and
-	// there is no query, and otherwise a string with a hash of both.
-	Params    json.RawMessage
-	RequestID string
+	Identity    Identity
+	Fingerprint string // a SHA-256 in hex, which is the same for requests with an equivalent query and body
+	RequestID   string
+
+	body json.RawMessage // nil without Options.StoreBody
 }
 
 // operations is the Backend that stores a request as an operation.
@@ -125,10 +146,10 @@ type operations struct {
 	opts   Options
 }
 
-// params stores only Entry.Params, because the request ID differs between duplicates.
+// params stores only the body, or null.
 type params Entry
 
-func (p params) MarshalJSON() ([]byte, error) { return p.Params, nil }
+func (p params) MarshalJSON() ([]byte, error) { return p.body.MarshalJSON() }
 
 func newOperations(client *once.Client, opts Options) *operations {
 	opts.TTL = max(0, cmp.Or(opts.TTL, 24*time.Hour)) // for RunTx, 0 means forever
@@ -145,7 +166,9 @@ func newOperations(client *once.Client, opts Options) *operations {
 }
 
 func (o *operations) Run(ctx context.Context, e Entry, handler Handler) (Result, error) {
-	opts := &once.TxOptions{Source: "http", RequestID: e.RequestID, TTL: o.opts.TTL, MaxWait: o.opts.MaxWait}
+	opts := &once.TxOptions{
+		Source: "http", RequestID: e.RequestID, TTL: o.opts.TTL, MaxWait: o.opts.MaxWait, Fingerprint: e.Fingerprint,
+	}
 	run, err := o.kind.RunTx(ctx, o.client, params(e), opts,
 		func(ctx context.Context, tx pgx.Tx, key once.Key) (Response, error) {
 			response, err := handler(ctx, tx, key)
