@@ -17,7 +17,7 @@ const maxBodyBytes = 1 << 20
 
 // A TxHandler is an HTTP handler that makes its changes in tx. It should derive the IDs of new objects from key, so
 // that a retry after a database restore gets the same ones. Set Options.BindKeys, or the TTL to Forever, so that the
-// key cannot run a second time.
+// key cannot run a second time. Like a [Handler], it cannot commit tx.
 type TxHandler func(w http.ResponseWriter, r *http.Request, tx pgx.Tx, key once.Key)
 
 // Middleware returns a handler that calls next once per Idempotency-Key, scope, method and path. scope returns the

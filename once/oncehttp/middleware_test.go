@@ -281,3 +281,25 @@ func TestMiddleware_RecognizesDuplicatesAfterStoreBodyChanges(t *testing.T) {
 	}
 	require.Equal(t, 2, s.effects())
 }
+
+func TestDo_RefusesACommitByTheHandler(t *testing.T) {
+	s := newService(t, nil)
+	custom := backendFunc(func(_ oncehttp.Entry, handler oncehttp.Handler) (response oncehttp.Response, err error) {
+		err = pgx.BeginFunc(t.Context(), s.pool, func(tx pgx.Tx) error {
+			response, err = handler(t.Context(), tx, "")
+			return err
+		})
+		return response, err
+	})
+	for _, store := range []*oncehttp.Store{s.store, oncehttp.NewCustomStore(custom)} {
+		_, err := store.Do(t.Context(), oncehttp.Request{Identity: oncehttp.Identity{Scope: "a", Key: "k"}},
+			func(ctx context.Context, tx pgx.Tx, key once.Key) (oncehttp.Response, error) {
+				defer tx.Rollback(ctx)
+				_, err := tx.Exec(ctx, `INSERT INTO notes VALUES ($1)`, key)
+				require.NoError(t, err)
+				return oncehttp.Response{}, tx.Commit(ctx)
+			})
+		require.ErrorContains(t, err, "must not call Commit")
+		require.Zero(t, s.effects())
+	}
+}

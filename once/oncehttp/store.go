@@ -20,6 +20,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net/http"
 	"time"
 
@@ -66,7 +67,18 @@ func NewStore(client *once.Client, opts *Options) *Store {
 func NewCustomStore(backend Backend) *Store { return &Store{backend: backend} }
 
 // A Handler performs a request in tx. It should derive the IDs of new objects from key.
+// The Store ends the transaction: tx.Commit returns an error, and success after tx.Rollback fails the request.
 type Handler func(ctx context.Context, tx pgx.Tx, key once.Key) (Response, error)
+
+// managedTx keeps a handler from committing the transaction of any Backend.
+type managedTx struct{ pgx.Tx }
+
+// Commit also logs its error, which a TxHandler has no way to return.
+func (managedTx) Commit(ctx context.Context) error {
+	err := errors.New("oncehttp commits this transaction after the handler returns; the handler must not call Commit")
+	slog.ErrorContext(ctx, "commit refused", "error", err)
+	return err
+}
 
 var (
 	errNoScope      = errors.New("the request has no scope; use a constant if all callers may share their keys")
@@ -92,7 +104,7 @@ func (s *Store) Do(ctx context.Context, r Request, handler Handler) (Result, err
 
 	var response Response
 	run := func(ctx context.Context, tx pgx.Tx, key once.Key) (_ Response, err error) {
-		if response, err = handler(ctx, tx, key); err != nil {
+		if response, err = handler(ctx, managedTx{tx}, key); err != nil {
 			return Response{}, err
 		}
 		response.RequestID = r.ID
