@@ -1,7 +1,7 @@
 // Package migrations creates and upgrades the database schema.
 //
-// Versions 1 and 2 are the schemas of the once and outbox packages, which keep their SQL beside their code.
-// The shop's own tables start at version 3. River's migrations run last.
+// The once and outbox packages keep their SQL beside their code, and packageSchemas gives it versions in the same
+// sequence as the files here. River's migrations run last.
 //
 // Migrations are append-only: SHA256SUMS lists them, and make verify checks it.
 package migrations
@@ -72,11 +72,15 @@ func Up(ctx context.Context, pool *pgxpool.Pool) (applied int, err error) {
 
 // packageSchemas returns the migrations that other packages own, by version.
 func packageSchemas() (map[int64]string, error) {
-	operations, err := oncemigrate.Files.ReadFile("001_create_operations.sql")
-	if err != nil {
-		return nil, fmt.Errorf("loading the library's migrations: %w", err)
+	schemas := map[int64]string{2: outbox.Schema}
+	for version, name := range map[int64]string{1: "001_create_operations.sql", 13: "002_add_errors_and_consent.sql"} {
+		statements, err := oncemigrate.Files.ReadFile(name)
+		if err != nil {
+			return nil, fmt.Errorf("loading the library's migrations: %w", err)
+		}
+		schemas[version] = string(statements)
 	}
-	return map[int64]string{1: string(operations), 2: outbox.Schema}, nil
+	return schemas, nil
 }
 
 func apply(ctx context.Context, pool *pgxpool.Pool) (int, error) {
