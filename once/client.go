@@ -14,7 +14,8 @@
 //
 // [Client.RunSweeper] delivers operations that are due, including those whose worker has died. Each claim increments
 // a fencing token on which every later write depends, so a worker that has lost its lease cannot change anything.
-// Lease times come from the database clock. Package oncemigrate creates the tables.
+// Lease times come from the database clock. A lease is renewed for as long as its handler runs, and every run has a
+// timeout. Package oncemigrate creates the tables.
 package once
 
 import (
@@ -40,29 +41,48 @@ type Config struct {
 	LeaseTTL time.Duration // how long a lease lasts without renewal; default 15 seconds
 	Logger   *slog.Logger  // default slog.Default()
 
-	// Concurrency is how many handlers the sweeper runs at once if the client has no Queue. The default is 16.
+	// Timeout limits each run of a handler, unless [Kind.WithTimeout] says otherwise. The default is one minute.
+	Timeout time.Duration
+
+	// Concurrency is how many handlers the sweeper runs at once if the client has no Queue. The default is 256.
+	// If the client has several kinds, one kind gets about three quarters of that at most.
 	Concurrency int
+	// ShutdownGrace is how long those handlers may run on after the sweeper's context is done; default 10 seconds.
+	ShutdownGrace time.Duration
 
 	// InTx replaces how the client runs a transaction on its pool. The isolation level must be READ COMMITTED.
 	InTx func(ctx context.Context, pool *pgxpool.Pool, fn func(pgx.Tx) error) error
 
 	// Hook is for fault injection. It is called between the steps of an operation, with a point such as
-	// "invoice.claim.after", and an error acts like a crash at that point. Package oncetest uses it.
+	// "invoice.claim.after", and an error acts like a crash at that point. The lease is not renewed during the call,
+	// so blocking acts like a frozen process. Package oncetest uses it.
 	Hook func(ctx context.Context, point string) error
 }
 
 // Client enqueues and runs operations. Any number of processes can share a database.
 //
 // Register handlers and the queue first. After that, a Client is safe for concurrent use.
+//
+// Besides those of its pool, a Client opens one connection while it has leases to renew, and one while its sweeper runs
+// without a Queue.
 type Client struct {
 	config   Config
 	pool     *pgxpool.Pool
 	schema   store.Schema
 	db       store.DB // pool, in schema
 	queue    Queue
-	handlers map[string]func(context.Context, *Op) (any, error)
+	handlers map[string]handler
 
 	claims, checkpoints group
+	heartbeat           heartbeat
+	// commits has a slot for all but one of the pool's connections, so that OnCommit functions that use the pool cannot
+	// all wait for each other's.
+	commits chan struct{}
+}
+
+type handler struct {
+	run     func(context.Context, *Op) (any, error)
+	timeout time.Duration // 0 means Config.Timeout
 }
 
 // NewClient returns a Client that uses pool. config may be nil.
@@ -72,7 +92,9 @@ func NewClient(pool *pgxpool.Pool, config *Config) *Client {
 	c.Owner = cmp.Or(c.Owner, fmt.Sprint(host, "/", os.Getpid()))
 	c.LeaseTTL = cmp.Or(c.LeaseTTL, 15*time.Second)
 	c.Logger = cmp.Or(c.Logger, slog.Default())
-	c.Concurrency = cmp.Or(c.Concurrency, 16)
+	c.Timeout = cmp.Or(c.Timeout, time.Minute)
+	c.Concurrency = cmp.Or(c.Concurrency, 256)
+	c.ShutdownGrace = cmp.Or(c.ShutdownGrace, 10*time.Second)
 	if c.InTx == nil {
 		c.InTx = store.InTx
 	}
@@ -81,8 +103,9 @@ func NewClient(pool *pgxpool.Pool, config *Config) *Client {
 	schema := store.Schema(c.Schema)
 	client := &Client{
 		config: c, pool: pool, schema: schema, db: schema.On(pool),
-		handlers: map[string]func(context.Context, *Op) (any, error){},
+		handlers: map[string]handler{}, commits: make(chan struct{}, max(pool.Config().MaxConns-1, 1)),
 	}
+	client.heartbeat = heartbeat{client: client, leases: map[*lease]context.CancelCauseFunc{}}
 	client.claims = group{client: client, sql: claimSQL}
 	client.checkpoints = group{client: client, sql: checkpointSQL}
 	return client
@@ -90,6 +113,11 @@ func NewClient(pool *pgxpool.Pool, config *Config) *Client {
 
 // Config returns the client's configuration, with the defaults filled in.
 func (c *Client) Config() Config { return c.config }
+
+// Timeout returns the limit on each run of a kind's handler.
+func (c *Client) Timeout(kind string) time.Duration {
+	return cmp.Or(c.handlers[kind].timeout, c.config.Timeout)
+}
 
 // Queue delivers operations to [Client.Run], normally through a job queue. Package onceriver provides one.
 type Queue interface {
@@ -124,12 +152,26 @@ func (c *Client) inTx(ctx context.Context, fn func(pgx.Tx) error) error {
 	return c.config.InTx(ctx, c.pool, fn)
 }
 
+// dedicatedPool returns a pool of one connection, which is opened on first use in the same way as the client's others.
+func (c *Client) dedicatedPool() (*pgxpool.Pool, error) {
+	config := c.pool.Config()
+	config.MaxConns, config.MinConns, config.MinIdleConns = 1, 0, 0
+	return pgxpool.NewWithConfig(context.Background(), config)
+}
+
 // hook reports the point "<kind>.<step>".
 func (c *Client) hook(ctx context.Context, kind, step string) error {
 	if c.config.Hook == nil {
 		return nil
 	}
 	return c.config.Hook(ctx, kind+"."+step)
+}
+
+// withGrace returns a context that is done grace after ctx is.
+func withGrace(ctx context.Context, grace time.Duration) (context.Context, context.CancelFunc) {
+	extended, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	stop := context.AfterFunc(ctx, func() { time.AfterFunc(grace, cancel) })
+	return extended, func() { stop(); cancel() }
 }
 
 func orZero[T any](options *T) (value T) {

@@ -13,9 +13,9 @@ import (
 
 // Options configures how an operation is enqueued. They have no effect on one that already exists.
 type Options struct {
-	// RunAt is when the operation is due; the default is now. It also becomes the operation's CreatedAt, so pass the
-	// time that the schedule or the message gives, even if it is in the past. The operation's age then covers an
-	// earlier run that a database restore has erased.
+	// RunAt is when the operation is due, and its effect never happens earlier. The default is now. It also becomes the
+	// operation's CreatedAt, so pass the time that the schedule or the message gives, even if it is in the past. The
+	// age of its idempotency keys then covers an earlier run that a database restore has erased.
 	RunAt time.Time
 	// Source labels where the request came from, such as "http". It appears on the timeline if it is a replay.
 	Source string
@@ -55,7 +55,7 @@ type Request struct {
 func (k Kind[P, R]) Request(params P, opts *Options) Request {
 	op, err := k.encode(params)
 	if err == nil {
-		err = k.checkRoundTrip(op)
+		err = k.checkRoundTrip(params, op)
 	}
 	return Request{Options: orZero(opts), op: op, err: err}
 }
@@ -63,15 +63,15 @@ func (k Kind[P, R]) Request(params P, opts *Options) Request {
 // Key returns the key of the requested operation, or the reason why the request is invalid.
 func (r Request) Key() (Key, error) { return r.op.Key, r.err }
 
-// checkRoundTrip refuses parameters that would not reach the handler as the same operation.
-func (k Kind[P, R]) checkRoundTrip(op Operation) error {
+// checkRoundTrip refuses parameters that would reach the handler changed, or as another operation.
+func (k Kind[P, R]) checkRoundTrip(params P, op Operation) error {
 	decoded, err := k.Params(op)
 	if err != nil {
 		return err
 	}
 	if key, err := k.Key(decoded); err != nil || key != op.Key {
-		return fmt.Errorf("the identity of a %q operation depends on a parameter that JSON does not keep, "+
-			"such as an unexported field", k.name)
+		return fmt.Errorf("the identity of a %q operation depends on something that its parameters' JSON does not keep",
+			k.name)
 	}
 	return nil
 }
@@ -115,7 +115,10 @@ func (c *Client) EnqueueManyTx(ctx context.Context, tx pgx.Tx, requests ...Reque
 			})
 		}
 	}
-	if c.queue == nil || len(deliveries) == 0 {
+	switch {
+	case len(deliveries) == 0:
+		return results, nil
+	case c.queue == nil:
 		return results, nil
 	}
 	return results, c.queue.DeliverTx(ctx, tx, deliveries)
@@ -171,9 +174,10 @@ func (c *Client) insert(ctx context.Context, db store.DB, requests []Request) (m
 	}
 	rows, _ := db.Query(ctx, `
 		INSERT INTO /* schema */operations (op_key, kind, identity, subject_type, subject_id, params, fingerprint,
-			traceparent, created_at, state, reason, due_at)
+			traceparent, created_at, deadline_at, state, reason, due_at)
 		SELECT op_key, kind, identity, subject_type, subject_id, coalesce(params, 'null'), fingerprint,
 			nullif(traceparent, ''), coalesce(created_at, clock_timestamp()),
+			greatest(created_at, now) + interval '30 minutes',
 			CASE WHEN created_at > now THEN 'waiting' ELSE 'pending' END,
 			CASE WHEN created_at > now THEN 'scheduled' END,
 			CASE WHEN created_at > now THEN created_at ELSE now + $2::interval END

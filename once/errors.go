@@ -17,11 +17,11 @@ var (
 	ErrFingerprint = errors.New("operation exists with different parameters; a new attempt needs a new identity")
 	// ErrUnknownKind means that the client has no handler for the operation. It is left to other workers.
 	ErrUnknownKind = errors.New("no handler is registered for the operation's kind")
-	// ErrLeaseHeld means that another worker holds a live lease.
+	// ErrLeaseHeld means that another worker holds a live lease, or that another transaction has locked the operation.
 	ErrLeaseHeld = errors.New("another worker holds the lease")
 	// ErrLeaseLost means that the lease expired or was taken over. The write was rejected.
 	ErrLeaseLost = errors.New("lease lost")
-	// ErrNotDue means that the operation is waiting for its retry time or, if it is stuck, for an operator.
+	// ErrNotDue means that the operation is waiting for its RunAt, for its retry time or, if stuck, for an operator.
 	ErrNotDue = errors.New("operation is not due")
 	// ErrInFlight means that RunTx found the operation unfinished.
 	ErrInFlight = errors.New("operation is in flight")
@@ -55,12 +55,20 @@ func MarkStuck(cause error) error { return &StuckError{Err: cause} }
 //
 // The text of this and every other error that a handler returns is stored, so it must not contain secrets.
 type FinalError struct {
-	Outcome Outcome // Declined, Failed or Canceled
+	Outcome Outcome // Declined, Failed or Canceled; anything else means Failed
 	Err     error
 }
 
 func (e *FinalError) Error() string { return textOf(e.Err, string(e.Outcome)) }
 func (e *FinalError) Unwrap() error { return e.Err }
+
+// outcome returns the outcome to store. A FinalError never means success.
+func (e *FinalError) outcome() Outcome {
+	if e.Outcome == Declined || e.Outcome == Canceled {
+		return e.Outcome
+	}
+	return Failed
+}
 
 // SnoozeError releases the lease and schedules a retry.
 type SnoozeError struct {

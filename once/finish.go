@@ -25,15 +25,13 @@ const (
 //   - Without an error, the operation succeeds. Its result and the OnCommit changes commit together.
 //   - A [FinalError] ends it with that outcome. Its result and the OnFailure changes commit together.
 //   - A [SnoozeError] schedules a retry, and a [StuckError] waits for an operator.
-//   - Any other error makes the outcome unknown, and schedules a retry with a delay that grows from one second to
-//     five minutes. After 30 minutes, the operation also needs attention.
+//   - Any other error makes the outcome unknown, and schedules a retry. The delay doubles with each consecutive error,
+//     from one second to five minutes. After 30 minutes, the operation also needs attention.
 //
 // Finish returns nil once it has recorded one of these. Otherwise the lease expires, and the operation runs again.
 func (op *Op) Finish(ctx context.Context, result any, cause error) error {
-	finishCtx, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	ctx, cancel := withGrace(ctx, finishGrace)
 	defer cancel()
-	defer context.AfterFunc(ctx, func() { time.AfterFunc(finishGrace, cancel) })()
-	ctx = finishCtx
 
 	// A change that fails to commit replaces the handler's error, so each step falls through to the next.
 	if cause == nil {
@@ -42,15 +40,9 @@ func (op *Op) Finish(ctx context.Context, result any, cause error) error {
 		}
 	}
 	if final, ok := decide[*FinalError](cause); ok {
-		if cause = op.complete(ctx, result, cmp.Or(final.Outcome, Failed), cause); cause == nil {
+		if cause = op.complete(ctx, result, final.outcome(), cause); cause == nil {
 			return nil
 		}
-	}
-	if op.crash != nil {
-		return op.crash
-	}
-	if errors.Is(cause, ErrLeaseLost) {
-		return cause
 	}
 	err := op.release(ctx, cause)
 	if unstorable, ok := decide[*StuckError](err); ok { // a stored value cannot be encoded, and has been dropped
@@ -59,30 +51,12 @@ func (op *Op) Finish(ctx context.Context, result any, cause error) error {
 	return err
 }
 
-// release ends the lease of an unfinished operation.
-func (op *Op) release(ctx context.Context, cause error) error {
-	if stuck, ok := decide[*StuckError](cause); ok {
-		return op.markStuck(ctx, stuck)
-	}
-	snooze, ok := decide[*SnoozeError](cause)
-	if !ok {
-		delay := store.Backoff(minRetryDelay, maxRetryDelay, int(op.Claims-1))
-		snooze = &SnoozeError{After: delay, Reason: ReasonOutcomeUnknown, Err: cause, OutcomeUnknown: true}
-	}
-	return op.wait(ctx, snooze)
-}
-
 // decide returns err's outermost decision, if that is a T.
 func decide[T decision](err error) (T, bool) {
 	outermost, _ := errors.AsType[decision](err)
 	d, ok := outermost.(T)
 	return d, ok
 }
-
-const setReleased = `
-	owner = NULL, failures = 0, error = w.new_error,
-	attempts = attempts + w.called::int,
-	first_sent_at = coalesce(first_sent_at, CASE WHEN w.called THEN claimed_at END)`
 
 // detail is the detail of an event that ends a lease.
 type detail struct {
@@ -100,25 +74,16 @@ func (op *Op) complete(ctx context.Context, result any, outcome Outcome, cause e
 	if err != nil {
 		return unstorable(err)
 	}
-	var changeErr error
-	apply := func(tx pgx.Tx) error {
-		if changeErr = op.applyChanges(ctx, tx, cause); changeErr != nil {
-			return changeErr
+	err = op.end(ctx, "completing", completeSQL, change{
+		Outcome: outcome, Result: string(encoded), Error: store.CleanText(textOf(cause, "")),
+		Events: []event{{Type: "completed", Detail: detail{Outcome: outcome}}},
+	}, func(tx pgx.Tx, updated Operation) error {
+		if err := op.applyChanges(ctx, tx, cause); err != nil {
+			return err
 		}
 		return op.hook(ctx, "complete.before")
-	}
-	err = op.update(ctx, setReleased+`,
-		state = 'done', outcome = w.new_outcome, result = w.new_result::jsonb, finished_at = clock_timestamp(),
-		due_at = NULL, reason = NULL, checkpoint = NULL, outcome_unknown = false`,
-		change{
-			Outcome: outcome, Result: string(encoded), Error: store.CleanText(textOf(cause, "")),
-			Events: []event{{Type: "completed", Detail: detail{Outcome: outcome}}},
-		}, apply)
+	})
 	if err != nil {
-		err = op.writeFailed(ctx, "completing", err)
-		if changeErr != nil {
-			return changeErr // as if the handler had returned it
-		}
 		return err
 	}
 	return op.hook(ctx, "complete.after")
@@ -141,32 +106,42 @@ func (op *Op) applyChanges(ctx context.Context, tx pgx.Tx, cause error) error {
 	return nil
 }
 
-func (op *Op) wait(ctx context.Context, e *SnoozeError) error {
-	op.OutcomeUnknown = op.OutcomeUnknown || e.OutcomeUnknown
-	d := detail{
-		Reason: cmp.Or(e.Reason, "snoozed"), Error: store.CleanText(textOf(e.Err, "")),
-		Unknown: op.OutcomeUnknown, AfterMS: e.After.Milliseconds(),
+// release ends the lease of an unfinished operation.
+func (op *Op) release(ctx context.Context, cause error) error {
+	if stuck, ok := decide[*StuckError](cause); ok {
+		return op.markStuck(ctx, stuck)
 	}
-	err := op.update(ctx, setReleased+`, `+setCheckpoint+`,
-		state = 'waiting', due_at = clock_timestamp() + w.delay, reason = w.new_reason,
-		deadline_at = greatest(deadline_at,
-			least(w.until, clock_timestamp() + w.delay) + `+store.GracePeriod+`)`,
-		change{
-			Delay: interval(e.After), Until: e.ExpectedUntil, Reason: d.Reason, Error: d.Error,
-			Events: []event{{Type: "waiting", Detail: d}},
-		}, nil)
-	return op.writeFailed(ctx, "rescheduling", err)
+	snooze, ok := decide[*SnoozeError](cause)
+	if !ok {
+		delay := store.Backoff(minRetryDelay, maxRetryDelay, op.Errors)
+		snooze = &SnoozeError{After: delay, Reason: ReasonOutcomeUnknown, Err: cause, OutcomeUnknown: true}
+	}
+
+	op.OutcomeUnknown = op.OutcomeUnknown || snooze.OutcomeUnknown
+	c := change{
+		Delay: interval(snooze.After), Until: snooze.ExpectedUntil,
+		Reason: cmp.Or(snooze.Reason, "snoozed"), Error: store.CleanText(textOf(snooze.Err, "")),
+	}
+	if snooze.Err != nil {
+		c.Errors = op.Errors + 1
+	}
+	return op.wait(ctx, c)
+}
+
+func (op *Op) wait(ctx context.Context, c change) error {
+	c.State, c.Events = Waiting, []event{{Type: "waiting", Detail: detail{
+		Reason: c.Reason, Error: c.Error, Unknown: op.OutcomeUnknown, AfterMS: time.Duration(c.Delay).Milliseconds(),
+	}}}
+	return op.end(ctx, "rescheduling", releaseSQL, c, nil)
 }
 
 func (op *Op) markStuck(ctx context.Context, e *StuckError) error {
 	op.OutcomeUnknown = op.OutcomeUnknown || e.OutcomeUnknown
 	d := detail{Reason: e.Reason, Error: cmp.Or(store.CleanText(e.Error()), "marked stuck"), Unknown: op.OutcomeUnknown}
-	var apply func(pgx.Tx) error
+	var apply func(pgx.Tx, Operation) error
 	if e.OnCommit != nil {
-		apply = func(tx pgx.Tx) error { return e.OnCommit(ctx, tx) }
+		apply = func(tx pgx.Tx, _ Operation) error { return e.OnCommit(ctx, tx) }
 	}
-	err := op.update(ctx, setReleased+`, `+setCheckpoint+`,
-		state = 'stuck', due_at = NULL, reason = w.new_reason`,
-		change{Reason: d.Reason, Error: d.Error, Events: []event{{Type: "stuck", Detail: d}}}, apply)
-	return op.writeFailed(ctx, "marking stuck", err)
+	c := change{State: Stuck, Reason: d.Reason, Error: d.Error, Events: []event{{Type: "stuck", Detail: d}}}
+	return op.end(ctx, "marking stuck", releaseSQL, c, apply)
 }

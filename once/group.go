@@ -18,22 +18,17 @@ import (
 // that arrive while one statement runs are sent together in the next. A lone write is sent at once.
 type group struct {
 	client *Client
-	// sql takes a JSON array of writes as $1. It filters them with whereLocked, checks each write's own
-	// conditions, and returns the operations that it has updated.
+	// sql takes a JSON array of writes as $1, checks each write's own conditions, and returns the operations that it has
+	// updated. Unless $2 is true, it first drops the writes whose operation another transaction has locked.
+	//
+	// That filter is an equality, which the planner expects to keep one row, and so it uses the primary key. With EXISTS
+	// or ANY, a plan cached while the table was small would scan all of it.
 	sql string
 
 	mu      sync.Mutex
 	queue   []*write
 	sending bool
 }
-
-// whereLocked filters a group's writes. It locks their operations, and drops those that another transaction has locked.
-//
-// The planner expects an equality to keep one row, and so uses the primary key. With EXISTS or ANY, a plan cached while
-// the table was small would scan all of it.
-const whereLocked = `WHERE key = (SELECT op_key FROM /* schema */operations WHERE op_key = key ` + skipLocked + `)`
-
-const skipLocked = `FOR NO KEY UPDATE SKIP LOCKED`
 
 const maxGroupSize = 64
 
@@ -50,8 +45,9 @@ type write struct {
 // do performs one write and returns the updated operation, or ErrNotFound if the write's conditions do not hold.
 //
 // A write that its group has skipped, or whose group the database has rejected, is sent again on its own. A locked row
-// or an invalid value therefore affects no other operation.
-func (g *group) do(ctx context.Context, key Key, fields any) (Operation, error) {
+// or an invalid value therefore affects no other operation. If the row stays locked for lockWait, the error satisfies
+// store.IsLocked.
+func (g *group) do(ctx context.Context, key Key, fields any, lockWait time.Duration) (Operation, error) {
 	encoded, err := store.Marshal(fields)
 	if err != nil {
 		return Operation{}, err
@@ -72,10 +68,28 @@ func (g *group) do(ctx context.Context, key Key, fields any) (Operation, error) 
 	case <-w.done:
 	}
 	if errors.Is(w.err, ErrNotFound) || rolledBack(w.err) {
-		// Without the locking clause, the write waits for a locked row only if its conditions hold.
-		g.send(ctx, strings.Replace(g.sql, skipLocked, "", 1), w)
+		return store.RetryLocked(ctx, lockWait, func() (Operation, error) { return g.sendAlone(ctx, w) })
 	}
 	return w.updated, w.err
+}
+
+// sendAlone sends one write, which waits briefly for a locked row if its conditions hold. A batch is one transaction.
+func (g *group) sendAlone(ctx context.Context, w *write) (updated Operation, _ error) {
+	var batch pgx.Batch
+	batch.Queue(`SELECT set_config('lock_timeout', '20ms', true)`)
+	batch.Queue(g.client.schema.Qualify(g.sql), "["+w.json+"]", true).Query(func(rows pgx.Rows) (err error) {
+		if rows.Next() {
+			updated, err = pgx.RowToStructByNameLax[Operation](rows)
+		}
+		return err
+	})
+	if err := g.client.pool.SendBatch(ctx, &batch).Close(); err != nil {
+		return Operation{}, err
+	}
+	if updated.Key == "" {
+		return Operation{}, ErrNotFound
+	}
+	return updated, nil
 }
 
 // rolledBack reports whether the database has rejected a statement. A fatal error or a pooler's connection error
@@ -114,7 +128,7 @@ func (g *group) sendGroup(writes []*write) {
 		}
 		cancel()
 	}()
-	g.send(ctx, g.sql, writes...)
+	g.send(ctx, writes)
 }
 
 // take removes the next group from the queue. A statement updates a row only once, so a group's keys are distinct.
@@ -136,14 +150,14 @@ func (g *group) take() (writes []*write) {
 	return writes
 }
 
-// send runs sql and sets the result of each write.
-func (g *group) send(ctx context.Context, sql string, writes ...*write) {
+// send runs the statement and sets the result of each write.
+func (g *group) send(ctx context.Context, writes []*write) {
 	encoded := make([]string, len(writes))
 	for i, w := range writes {
 		encoded[i] = w.json
 	}
-	rows, _ := g.client.db.Query(ctx, sql, "["+strings.Join(encoded, ",")+"]")
-	updated, err := pgx.CollectRows(rows, pgx.RowToStructByName[Operation])
+	rows, _ := g.client.db.Query(ctx, g.sql, "["+strings.Join(encoded, ",")+"]", false)
+	updated, err := pgx.CollectRows(rows, pgx.RowToStructByNameLax[Operation])
 
 	for _, w := range writes {
 		switch i := slices.IndexFunc(updated, func(op Operation) bool { return op.Key == w.key }); {

@@ -80,16 +80,12 @@ func TestGroup_AnInvalidWriteFailsAlone(t *testing.T) {
 func TestGroup_ALockedRowBlocksOnlyItsOwnWrite(t *testing.T) {
 	f := optest.New(t)
 	locked, free := f.Enqueue(1), f.Enqueue(2)
-	tx, err := f.Pool.Begin(ctx)
-	require.NoError(t, err)
-	defer tx.Rollback(ctx)
-	_, err = tx.Exec(ctx, `SELECT FROM "`+optest.Schema+`".operations WHERE op_key = $1 FOR UPDATE`, locked)
-	require.NoError(t, err)
+	unlock := f.Lock(locked)
 
 	results := together(f, claim(f, locked), claim(f, free))
 	require.NoError(t, <-results[1])
 	require.NoError(t, claim(f, f.Enqueue(3))(ctx))
-	require.NoError(t, tx.Rollback(ctx))
+	unlock()
 	require.NoError(t, <-results[0])
 }
 

@@ -17,6 +17,7 @@ type Kind[P, R any] struct {
 	identity func(P) ID
 	subject  func(P) (subjectType, id string)
 	location func(R) string
+	timeout  time.Duration
 }
 
 // NewKind defines a kind. Its name and the result of identity determine an operation's key, so changing either makes
@@ -36,6 +37,12 @@ func (k Kind[P, R]) WithSubject(subject func(P) (subjectType, id string)) Kind[P
 // where that object is, or "" if there is none. See TxOptions.TTL.
 func (k Kind[P, R]) WithLocation(location func(R) string) Kind[P, R] {
 	k.location = location
+	return k
+}
+
+// WithTimeout returns a copy of k whose handler may run for d instead of Config.Timeout.
+func (k Kind[P, R]) WithTimeout(d time.Duration) Kind[P, R] {
+	k.timeout = d
 	return k
 }
 
@@ -68,24 +75,28 @@ func (k Kind[P, R]) Result(op Operation) (result R, err error) {
 //
 // The handler runs under a lease with no transaction open. It may run again, from the start, after an error or a
 // crash, so it must reach its provider through [Call] or an adapter such as package oncestripe. See [Op.Finish] for
-// what its result means. A panic is treated like a crash. An operation whose parameters have a field that P lacks
-// waits for a worker that knows it.
-func (k Kind[P, R]) Handle(c *Client, handler func(ctx context.Context, op *Op, params P) (R, error)) {
-	if c.handlers[k.name] != nil {
+// what its result means. A panic is treated like a crash.
+//
+// The handler's context is canceled when the run times out, the lease is lost, or an operator abandons the operation.
+// An operation whose parameters have a field that P lacks waits for a worker that knows it.
+func (k Kind[P, R]) Handle(c *Client, fn func(ctx context.Context, op *Op, params P) (R, error)) {
+	if _, exists := c.handlers[k.name]; exists {
 		panic(fmt.Sprintf("once: kind %q already has a handler", k.name))
 	}
-	c.handlers[k.name] = func(ctx context.Context, op *Op) (any, error) {
+	c.handlers[k.name] = handler{timeout: k.timeout, run: func(ctx context.Context, op *Op) (any, error) {
 		params, err := k.Params(op.Operation)
 		if err != nil {
 			return nil, &StuckError{Reason: ReasonInvalidParams, Err: err}
 		}
+		// During a rollout, a newer worker will know the field. An abandoned operation sends nothing, so it needs none.
 		strict := json.NewDecoder(bytes.NewReader(op.Params))
 		strict.DisallowUnknownFields()
-		if err := strict.Decode(new(P)); err != nil { // during a rollout, a newer worker will know the field
-			return nil, &SnoozeError{After: max(op.Age()/4, 5*time.Second), Reason: "unknown_params", Err: err}
+		if err := strict.Decode(new(P)); err != nil && !op.CancelRequested {
+			after := store.Backoff(5*time.Second, time.Minute, op.Errors)
+			return nil, &SnoozeError{After: after, Reason: ReasonUnknownParams, Err: err}
 		}
-		return handler(ctx, op, params)
-	}
+		return fn(ctx, op, params)
+	}}
 }
 
 // encode returns an Operation with the immutable fields set.

@@ -17,15 +17,18 @@ type Op struct {
 	Operation      // as of the claim or the latest write
 	Early     bool // claimed with RunOptions.Early
 
-	client *Client
-	// deadline is the expiry on the local monotonic clock. It is measured from before the claim or renewal was
-	// sent, so it is never later than the expiry in the database.
-	deadline time.Time
-	started  time.Time // when the claim returned, on the local clock
-	forced   bool      // claimed with RunOptions.Force
-	called   bool      // the provider was called under this lease
-	steps    []string  // the steps that Call has returned a result for
-	crash    error     // from Config.Hook; nothing is sent or written after it
+	client  *Client
+	lease   *lease
+	started time.Time // when the claim returned, on the local clock
+	held    bool      // the heartbeat is renewing the lease
+	called  bool      // the provider was called under this lease
+	steps   []string  // the steps that Call has returned a result for
+	ended   error     // a crash from Config.Hook, or ErrLeaseLost; nothing is sent or written after it
+
+	// These decide how an abandoned operation ends. See abandon.go.
+	accepted    bool // the handler has called AcceptAbandon
+	reachedStep bool // it has called Call
+	tracked     bool // it has called Track
 
 	onCommit  []func(context.Context, pgx.Tx) error
 	onFailure []func(context.Context, pgx.Tx, error) error
@@ -47,7 +50,10 @@ type event struct {
 func (op *Op) Age() time.Duration { return op.UpdatedAt.Sub(op.CreatedAt) }
 
 // OnCommit adds a change that commits together with the operation's result if the handler succeeds. An error from fn
-// rolls both back, and is treated as if the handler had returned it. fn may run again if the transaction is retried.
+// rolls both back, and is treated as if the handler had returned it.
+//
+// fn may run again, because the transaction is retried after a deadlock or half a second's wait for a lock. PostgreSQL
+// ends the transaction if it is idle for Config.LeaseTTL. tx.Commit returns an error.
 func (op *Op) OnCommit(fn func(ctx context.Context, tx pgx.Tx) error) {
 	op.onCommit = append(op.onCommit, fn)
 }
@@ -85,37 +91,28 @@ func (op *Op) SetProviderRef(id string) { op.providerRef = store.CleanText(id) }
 
 // Save writes the checkpoint, so that it survives a crash, and renews the lease.
 func (op *Op) Save(ctx context.Context) error {
-	start := time.Now()
-	if err := op.write(change{}, func(c change) (Operation, error) {
-		return op.explain(op.client.checkpoints.do(ctx, op.Key, c))
-	}); err != nil {
+	stored, err := op.encodeValues()
+	if err != nil {
+		return err
+	}
+	if err := op.checkpoint(ctx, change{Stored: stored}); err != nil {
 		return op.writeFailed(ctx, "checkpointing", err)
 	}
-	op.deadline = start.Add(op.client.config.LeaseTTL)
+	op.values = nil
 	return op.hook(ctx, "checkpoint.after")
 }
 
-// Renew extends the lease by a full TTL. It is needed only during long work that neither calls a provider nor saves.
+// Renew extends the lease by a full TTL. A handler never needs it, because its lease is renewed for as long as it runs.
+// It is for long work after [Client.Claim].
 func (op *Op) Renew(ctx context.Context) error {
-	start := time.Now()
-	tag, err := op.client.db.Exec(ctx, `
-		UPDATE /* schema */operations
-		SET `+setRenewed+`
-		FROM (SELECT $1::text, $2::bigint, $3::timestamptz, $4::interval) w (key, token, claimed, ttl)
-		WHERE `+leaseHeld, op.Key, op.Fence, op.ClaimedAt, op.client.config.LeaseTTL)
-	if err == nil && tag.RowsAffected() == 0 {
-		err = ErrLeaseLost
-	}
-	if err != nil {
-		return op.writeFailed(ctx, "renewing", err)
-	}
-	op.deadline = start.Add(op.client.config.LeaseTTL)
-	return nil
+	return op.writeFailed(ctx, "renewing", op.checkpoint(ctx, change{}))
 }
 
 func (op *Op) hook(ctx context.Context, step string) error {
-	if op.crash == nil {
-		op.crash = op.client.hook(ctx, op.Kind, step)
+	if op.ended == nil && op.client.config.Hook != nil {
+		op.lease.frozen.Store(true)
+		defer op.lease.frozen.Store(false)
+		op.ended = op.client.hook(ctx, op.Kind, step)
 	}
-	return op.crash
+	return op.ended
 }

@@ -26,17 +26,19 @@ func TestLease_RejectsStaleWrites(t *testing.T) {
 		"save":       func(op *once.Op) error { op.SetProviderRef("ref"); return op.Save(ctx) },
 		"mark stuck": func(op *once.Op) error { return op.Finish(ctx, nil, &once.StuckError{OnCommit: mustNotRun}) },
 	} {
-		key := f.Enqueue(name)
-		stale := f.Lease(key)
-		f.MakeDue(key)
-		expired := f.Read(key)
-		require.ErrorIs(t, write(stale), once.ErrLeaseLost, name)
-		require.Equal(t, expired, f.Read(key), name)
+		expired := f.Lease(f.Enqueue(name + " after expiry"))
+		f.MakeDue(expired.Key)
+		before := f.Read(expired.Key)
+		require.ErrorIs(t, write(expired), once.ErrLeaseLost, name)
+		require.Equal(t, before, f.Read(expired.Key), name)
+		require.Equal(t, []string{"claimed", "fenced_off"}, f.EventTypes(expired.Key))
 
-		successor := f.Lease(key)
+		stale := f.Lease(f.Enqueue(name + " after takeover"))
+		f.MakeDue(stale.Key)
+		successor := f.Lease(stale.Key)
 		require.ErrorIs(t, write(stale), once.ErrLeaseLost, name)
-		require.Equal(t, successor.Operation, f.Read(key), name)
-		require.Equal(t, []string{"claimed", "fenced_off", "taken_over", "fenced_off"}, f.EventTypes(key))
+		require.Equal(t, successor.Operation, f.Read(stale.Key), name)
+		require.Equal(t, []string{"claimed", "taken_over", "fenced_off"}, f.EventTypes(stale.Key))
 	}
 }
 
@@ -105,7 +107,7 @@ func TestTrack_IsCanceledWhenTheLeaseCannotBeRenewed(t *testing.T) {
 	f := optest.New(t).With(once.Config{LeaseTTL: time.Second})
 	lease := f.Lease(f.Enqueue(1))
 	require.Error(t, lease.Track(ctx, func(ctx context.Context) (once.CallInfo, error) {
-		f.Pool.Close()
+		f.Exec(`ALTER TABLE operations RENAME TO unreachable`)
 		return once.CallInfo{Name: "send"}, store.Sleep(ctx, time.Minute)
 	}))
 }

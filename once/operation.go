@@ -31,15 +31,17 @@ const (
 // Reason is a snake_case code for why an operation is waiting or stuck. Handlers define their own.
 type Reason string
 
-// Reasons that this package sets. It also uses "scheduled", "snoozed", "unknown_params" (see [Kind.Handle]),
-// "invalid_result" for a result or checkpoint that JSON cannot represent, and "too_many_failures" after 50 consecutive
-// expired leases.
+// Reasons that this package sets. It also uses "scheduled", "snoozed", "invalid_result" for a result or checkpoint that
+// JSON cannot represent, "isolated" for an operation that waits its turn after three consecutive expired leases, and
+// "too_many_failures" after 50.
 const (
-	ReasonOutcomeUnknown Reason = "outcome_unknown" // waiting: the handler returned a plain error
+	ReasonOutcomeUnknown Reason = "outcome_unknown" // waiting: the handler returned a plain error or timed out
+	ReasonUnknownParams  Reason = "unknown_params"  // waiting: see Kind.Handle
 	ReasonKeyExpired     Reason = "key_expired"     // stuck: see Call
 	ReasonInvalidParams  Reason = "invalid_params"  // stuck: the parameters cannot be decoded
 
 	reasonInvalidResult Reason = "invalid_result"
+	reasonIsolated      Reason = "isolated"
 )
 
 // Operation is a snapshot of an operation's row. Unset strings are empty and unset times are nil.
@@ -51,7 +53,7 @@ type Operation struct {
 	SubjectType string
 	SubjectID   string
 	Params      json.RawMessage
-	Fingerprint string // SHA-256 of the canonical Params, in hex
+	Fingerprint string // SHA-256 of the canonical Params in hex, or TxOptions.Fingerprint
 
 	State          State
 	DueAt          *time.Time      // when the sweeper redelivers it; nil if done or stuck
@@ -68,15 +70,17 @@ type Operation struct {
 	Location       string // see Kind.WithLocation; outlives Result
 	Traceparent    string // from the Options, or else the first traced claim
 
-	CancelRequested bool // an operator has asked to abandon it; stays set if that came too late
+	CancelRequested bool       // an operator has asked to abandon it; stays set if that came too late
+	ConsentedAt     *time.Time // when an operator retried it despite ReasonKeyExpired; nil once it is stuck again
 
 	Claims      int64 // leases granted
 	Attempts    int   // ended leases that called the provider, or expired and so may have
 	Expirations int   // leases that expired
 	Failures    int   // leases that expired since it last waited or was stuck
+	Errors      int   // consecutive runs that ended in a plain error, or in a SnoozeError with an Err
 	Replays     int64 // duplicates served from Result
 
-	CreatedAt   time.Time // or Options.RunAt
+	CreatedAt   time.Time // or Options.RunAt; the effect never happens earlier
 	UpdatedAt   time.Time
 	ClaimedAt   *time.Time // start of the latest lease
 	FirstSentAt *time.Time // start of the first lease in Attempts; nil proves nothing after a restore

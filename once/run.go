@@ -10,14 +10,19 @@ import (
 	"once/internal/store"
 )
 
-// maxFailures is the number of consecutive expired leases after which an operation is marked stuck.
-const maxFailures = 50
+const (
+	// maxFailures is the number of consecutive expired leases after which an operation is marked stuck.
+	maxFailures = 50
 
-// RunOptions controls how an operation is claimed.
+	// stopGrace is how long a handler has to return after its context is canceled.
+	stopGrace = 3 * time.Second
+)
+
+// RunOptions controls how an operation is claimed. No option claims it before its RunAt.
 type RunOptions struct {
 	Source string // labels the delivery on the timeline, such as "queue"
-	// Early requests a status check, for example after a webhook. It also claims an operation that is not due yet
-	// or is stuck with an unknown outcome, and it never counts as a replay.
+	// Early requests a status check, for example after a webhook. It also claims an operation whose retry is not due yet
+	// or that is stuck with an unknown outcome, and it never counts as a replay.
 	Early bool
 	// Force also claims any stuck operation. Use it when the provider shows that the effect has happened.
 	Force bool
@@ -25,6 +30,9 @@ type RunOptions struct {
 
 // Run claims the operation identified by key, calls its handler and records what that returns. It returns the
 // operation in its new state. If the operation is already done, Run counts a replay and returns it. opts may be nil.
+//
+// If the handler has not returned three seconds after its context is canceled, Run records an unknown outcome and
+// returns without it. Whatever the handler writes or sends through its Op after that is refused.
 //
 // Run returns ErrNotFound, ErrUnknownKind, ErrLeaseHeld or ErrNotDue without calling the handler. It returns
 // ErrLeaseLost if the lease expired while the handler ran; in that case the result is not stored. See [IsSkipped].
@@ -39,9 +47,50 @@ func (c *Client) Run(ctx context.Context, key Key, opts *RunOptions) (Operation,
 	}
 
 	ctx, end := op.observe(context.WithValue(ctx, contextKey{}, key))
-	err = c.handle(ctx, op)
-	end(err)
+	op, err = c.admit(ctx, op)
+	end(op, err)
 	return op.Operation, err
+}
+
+// admit runs a claimed operation, unless its earlier runs have kept crashing. It returns the Op that ended the lease.
+func (c *Client) admit(ctx context.Context, op *Op) (*Op, error) {
+	if op.Failures >= maxFailures {
+		cause := fmt.Errorf("%d consecutive attempts crashed or outlasted their lease", op.Failures)
+		if op.Error != "" {
+			cause = fmt.Errorf("%w; last error: %s", cause, op.Error)
+		}
+		return op, op.Finish(ctx, nil, &StuckError{Reason: "too_many_failures", Err: cause})
+	}
+	return c.supervise(ctx, op)
+}
+
+// supervise renews the lease while the handler runs, and leaves a handler behind that ignores its context. It returns
+// the Op that ended the lease.
+func (c *Client) supervise(ctx context.Context, op *Op) (*Op, error) {
+	ctx, release := op.hold(ctx)
+	defer release()
+	spare := *op // op belongs to the handler's goroutine until that ends
+
+	done := make(chan error, 1)
+	go func() {
+		err := errors.New("the handler's goroutine has exited")
+		defer func() { done <- err }()
+		err = c.handle(ctx, op)
+	}()
+	patience, cancel := withGrace(ctx, stopGrace)
+	defer cancel()
+	select {
+	case err := <-done:
+		return op, err
+	case <-patience.Done():
+	}
+
+	cause := fmt.Errorf("%w, and the handler has not returned", context.Cause(ctx))
+	if errors.Is(cause, ErrLeaseLost) {
+		return &spare, cause
+	}
+	spare.called = true
+	return &spare, spare.Finish(ctx, nil, cause)
 }
 
 // handle calls the handler and ends the lease. After a panic, the lease is left to expire.
@@ -51,109 +100,44 @@ func (c *Client) handle(ctx context.Context, op *Op) (err error) {
 			c.config.Logger.ErrorContext(ctx, "handler panicked", "op_key", op.Key, "stack", string(debug.Stack()))
 			err = fmt.Errorf("running %s %s: panic: %v", op.Kind, op.Key, cause)
 			// Show the error to operators if possible. Recovery does not depend on this write.
-			_ = op.update(ctx, `error = w.new_error`, change{Error: store.CleanText(err.Error())}, nil)
+			_ = op.checkpoint(ctx, change{Error: store.CleanText(err.Error())})
 		}
 	}()
 	if err := op.hook(ctx, "claim.after"); err != nil {
 		return err
 	}
-	if op.Failures >= maxFailures {
-		cause := fmt.Errorf("%d consecutive attempts crashed or outlasted their lease", op.Failures)
-		if op.Error != "" {
-			cause = fmt.Errorf("%w; last error: %s", cause, op.Error)
-		}
-		return op.Finish(ctx, nil, &StuckError{Reason: "too_many_failures", Err: cause})
+	result, err := c.handlers[op.Kind].run(ctx, op)
+	if err != nil && ctx.Err() != nil {
+		err = op.interrupted(context.Cause(ctx), err)
 	}
-	result, err := c.handlers[op.Kind](ctx, op)
 	return op.Finish(ctx, result, err)
 }
 
-// Claim leases an operation without calling a handler, for example to send several operations in one request. The
-// caller must call [Op.Finish]; otherwise the lease expires, as after a crash. opts may be nil.
-//
-// Claim returns ErrNotFound, ErrLeaseHeld or ErrNotDue. An operation that is done is not due.
-func (c *Client) Claim(ctx context.Context, key Key, opts *RunOptions) (*Op, error) {
-	op, err := c.claim(ctx, key, orZero(opts), nil)
-	if !errors.Is(err, ErrNotFound) {
-		return op, err
+// interrupted replaces the error of a handler whose context was canceled. The error may be no more than a reaction to
+// that, so it cannot end the operation.
+func (op *Op) interrupted(cause, err error) error {
+	op.OutcomeUnknown = op.OutcomeUnknown || errors.Is(cause, errTimeout)
+	_, snoozed := decide[*SnoozeError](err)
+	_, stuck := decide[*StuckError](err)
+	if snoozed || stuck || errors.Is(err, cause) && !errors.As(err, new(*FinalError)) {
+		return err
 	}
-	existing, err := c.Get(ctx, key)
-	if err != nil {
-		return nil, err
-	}
-	return nil, whyUnclaimed(existing, orZero(opts))
+	return fmt.Errorf("%w: %v", cause, err)
 }
-
-// claim takes the lease and the next fencing token in one conditional statement, so only one of several concurrent
-// callers succeeds. It returns ErrNotFound if no row is claimable. If kinds is nil, every kind is.
-//
-// A crash after the claim leaves a lease that expires. The next delivery takes it over with this same statement.
-func (c *Client) claim(ctx context.Context, key Key, opts RunOptions, kinds []string) (*Op, error) {
-	start := time.Now()
-	claimed, err := c.claims.do(ctx, key, map[string]any{
-		"key": key, "kinds": kinds, "holder": c.config.Owner, "ttl": interval(c.config.LeaseTTL),
-		"trace": traceparent(ctx), "source": opts.Source, "early": opts.Early, "force": opts.Force,
-	})
-	if err != nil {
-		return nil, fmt.Errorf("claiming operation %s: %w", key, err)
-	}
-	return &Op{
-		Operation: claimed, Early: opts.Early, forced: opts.Force,
-		client: c, started: time.Now(), deadline: start.Add(c.config.LeaseTTL),
-	}, nil
-}
-
-const claimSQL = `
-	WITH writes AS (
-		SELECT *
-		FROM jsonb_to_recordset($1::text::jsonb)
-			AS (key text, kinds text[], holder text, ttl interval,
-				trace text, source text, early boolean, force boolean)
-		` + whereLocked + `
-	), claimed AS (
-		UPDATE /* schema */operations
-		SET state = 'running', owner = w.holder, fence = fence + 1, claims = claims + 1,
-			(claimed_at, updated_at, due_at) = (SELECT t, t, t + w.ttl FROM clock_timestamp() t),
-			deadline_at = least(` + store.DeadlineAt + `, clock_timestamp() + ` + store.GracePeriod + `),
-			traceparent = coalesce(traceparent, nullif(w.trace, '')),
-			` + store.SetExpired + `
-		FROM writes w
-		WHERE op_key = w.key AND (kind = ANY (w.kinds) OR w.kinds IS NULL) AND CASE state
-			WHEN 'pending' THEN true
-			WHEN 'running' THEN due_at <= clock_timestamp()
-			WHEN 'waiting' THEN due_at <= clock_timestamp() OR w.early AND claims > 0
-			WHEN 'stuck' THEN (w.early AND outcome_unknown) OR w.force
-		END
-		RETURNING ` + store.Columns + `
-	), events AS (
-		INSERT INTO /* schema */operation_events (op_key, type, at, fence, owner, source, detail)
-		SELECT op_key, CASE WHEN previous IS NULL THEN 'claimed' ELSE 'taken_over' END, claimed_at, fence, owner,
-			nullif(w.source, ''), CASE WHEN previous IS NOT NULL THEN jsonb_build_object('from', previous) END
-		FROM claimed
-		JOIN writes w ON w.key = op_key,
-			LATERAL (SELECT owner AS previous FROM /* schema */operations WHERE op_key = w.key LIMIT 1) before
-	)
-	SELECT * FROM claimed`
 
 // replayOrReject handles an operation that Run could not claim.
 func (c *Client) replayOrReject(ctx context.Context, key Key, opts RunOptions) (Operation, error) {
 	op, err := c.Get(ctx, key)
-	switch {
-	case err != nil, op.State == Done && opts.Early:
+	if err != nil {
 		return op, err
+	}
+	switch {
+	case op.State == Done && opts.Early:
+		return op, nil
 	case op.State == Done:
 		return op, store.RecordReplay(ctx, c.db, key, opts.Source, "")
-	case c.handlers[op.Kind] == nil:
+	case c.handlers[op.Kind].run == nil:
 		return op, fmt.Errorf("claiming %s %s: %w", op.Kind, key, ErrUnknownKind)
 	}
 	return op, whyUnclaimed(op, opts)
-}
-
-// whyUnclaimed explains a failed claim from a later read, before which a lease may have ended.
-func whyUnclaimed(op Operation, opts RunOptions) error {
-	err := ErrNotDue
-	if op.State == Running || op.State == Pending || op.State == Waiting && opts.Early && op.Claims > 0 {
-		err = ErrLeaseHeld
-	}
-	return fmt.Errorf("claiming %s %s, which is %s: %w", op.Kind, op.Key, op.State, err)
 }

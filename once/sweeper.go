@@ -19,21 +19,20 @@ const (
 )
 
 // RunSweeper delivers operations as they become due, until ctx is done: scheduled ones, retries, and those whose worker
-// or delivery was lost. It hands them to the client's Queue or, without one, runs them itself. It logs errors and
-// retries, and it returns after the handlers that it has started.
+// or delivery was lost. It logs errors and retries. Run it in every process that has handlers. It leaves other kinds to
+// other processes.
 //
-// Run it in every process that has handlers. It leaves other kinds to other processes.
+// It hands the operations to the client's Queue. Without one, it runs them itself, and shares them with the sweepers of
+// other processes. When ctx is done it starts no more, and returns after the running handlers, whose contexts it cancels
+// after Config.ShutdownGrace.
 func (c *Client) RunSweeper(ctx context.Context) {
-	s := c.newSweeper()
-	defer s.running.Wait()
 	for {
-		wait, err := s.untilDue(ctx)
+		wait, err := c.untilDue(ctx, c.kinds())
 		if err == nil && wait <= 0 {
-			_, err = s.sweep(ctx)
+			_, err = c.Sweep(ctx)
 		}
-		if err != nil && ctx.Err() == nil {
-			c.config.Logger.ErrorContext(ctx, "sweep failed", "error", err)
-			wait = maxSweepInterval
+		if err != nil {
+			wait = c.sweepFailed(ctx, err)
 		}
 		if store.Sleep(ctx, max(wait, minSweepInterval)) != nil {
 			return
@@ -41,44 +40,24 @@ func (c *Client) RunSweeper(ctx context.Context) {
 	}
 }
 
-// Sweep is one round of [Client.RunSweeper]. It returns the number of operations that were due.
-func (c *Client) Sweep(ctx context.Context) (int, error) {
-	s := c.newSweeper()
-	defer s.running.Wait()
-	return s.sweep(ctx)
+// sweepFailed logs err and returns the delay before the next sweep.
+func (c *Client) sweepFailed(ctx context.Context, err error) time.Duration {
+	if ctx.Err() == nil {
+		c.config.Logger.ErrorContext(ctx, "sweep failed", "error", err)
+	}
+	return maxSweepInterval
 }
 
-type sweeper struct {
-	*Client
-	slots   chan struct{} // one per running handler
-	running sync.WaitGroup
-}
-
-func (c *Client) newSweeper() *sweeper {
-	return &sweeper{Client: c, slots: make(chan struct{}, c.config.Concurrency)}
-}
-
-// untilDue returns the time until the next operation is due, at most maxSweepInterval.
-func (s *sweeper) untilDue(ctx context.Context) (wait time.Duration, err error) {
-	ctx, cancel := context.WithTimeout(ctx, sweepTimeout)
-	defer cancel()
-	err = s.db.QueryRow(ctx, `
-		SELECT least(min(due_at) - clock_timestamp(), $1)
-		FROM /* schema */operations
-		WHERE state <> 'done' AND array_position($2::text[], kind) IS NOT NULL`,
-		maxSweepInterval, s.kinds()).Scan(&wait)
-	return wait, err
-}
-
-// sweep delivers everything that is due. A crash leaves the current batch for the next sweep.
-func (s *sweeper) sweep(ctx context.Context) (total int, _ error) {
+// Sweep is one round of [Client.RunSweeper]. It returns the number of operations that were due. A crash leaves the
+// current batch for a later round.
+func (c *Client) Sweep(ctx context.Context) (total int, _ error) {
 	for {
-		due, err := s.sweepBatch(ctx)
+		due, err := c.sweepBatch(ctx, c.kinds(), sweepBatchSize)
 		if err != nil {
-			return total, fmt.Errorf("sweeping operations: %w", err)
+			return total, err
 		}
-		if s.queue == nil {
-			s.runAll(ctx, due)
+		if c.queue == nil {
+			c.runAll(ctx, due)
 		}
 		if total += len(due); len(due) < sweepBatchSize {
 			return total, nil
@@ -86,77 +65,115 @@ func (s *sweeper) sweep(ctx context.Context) (total int, _ error) {
 	}
 }
 
-func (s *sweeper) runAll(ctx context.Context, due []Delivery) {
+// runAll runs a batch in order, and waits for it.
+func (c *Client) runAll(ctx context.Context, due []Delivery) {
+	handlerCtx, cancel := withGrace(ctx, c.config.ShutdownGrace)
+	defer cancel()
+	var running sync.WaitGroup
+	defer running.Wait()
+	slots := make(chan struct{}, c.config.Concurrency)
 	for _, d := range due {
-		select {
-		case s.slots <- struct{}{}:
-		case <-ctx.Done():
+		if slots <- struct{}{}; ctx.Err() != nil {
 			return
 		}
-		s.running.Go(func() {
-			defer func() { <-s.slots }()
-			if _, err := s.Run(ctx, d.Key, &RunOptions{Source: "sweeper"}); err != nil && !IsSkipped(err) {
-				s.config.Logger.ErrorContext(ctx, "operation failed to run", "op_key", d.Key, "error", err)
-			}
+		running.Go(func() {
+			defer func() { <-slots }()
+			c.runDelivery(handlerCtx, d)
 		})
 	}
 }
 
-func (s *sweeper) sweepBatch(ctx context.Context) (due []Delivery, err error) {
-	ctx, cancel := context.WithTimeout(ctx, sweepTimeout)
-	defer cancel()
-	err = s.inTx(ctx, func(tx pgx.Tx) (err error) {
-		// This releases the row locks of a frozen sweeper.
-		if _, err := tx.Exec(ctx, `SET LOCAL idle_in_transaction_session_timeout = '2s'`); err != nil {
-			return err
-		}
-		if due, err = s.resetOverdue(ctx, tx); err != nil || len(due) == 0 || s.queue == nil {
-			return err
-		}
-		return s.queue.DeliverTx(ctx, tx, due)
-	})
-	return due, err
+func (c *Client) runDelivery(ctx context.Context, d Delivery) {
+	if _, err := c.Run(ctx, d.Key, &RunOptions{Source: "sweeper"}); err != nil && !IsSkipped(err) {
+		c.config.Logger.ErrorContext(ctx, "operation failed to run", "op_key", d.Key, "error", err)
+	}
 }
 
-// resetOverdue makes a batch of overdue operations pending, and due again after a lease TTL in case this delivery is
-// lost. An operation that was already pending is probably in a backlog, where sweeping it only adds load. Its interval
-// doubles, up to 10 minutes, and it gets no timeline event.
+// untilDue returns the time until the next operation of the given kinds is due, at most maxSweepInterval.
+func (c *Client) untilDue(ctx context.Context, kinds []string) (wait time.Duration, err error) {
+	ctx, cancel := context.WithTimeout(ctx, sweepTimeout)
+	defer cancel()
+	err = c.db.QueryRow(ctx, `
+		SELECT least(min(due_at) - clock_timestamp(), $1)
+		FROM /* schema */operations
+		WHERE state <> 'done' AND array_position($2::text[], kind) IS NOT NULL`,
+		maxSweepInterval, kinds).Scan(&wait)
+	if err != nil {
+		return 0, fmt.Errorf("finding the next operation that is due: %w", err)
+	}
+	return wait, nil
+}
+
+// sweepBatch takes up to limit overdue operations of the given kinds, and hands them to the queue if there is one.
+func (c *Client) sweepBatch(ctx context.Context, kinds []string, limit int) (due []Delivery, err error) {
+	ctx, cancel := context.WithTimeout(ctx, sweepTimeout)
+	defer cancel()
+	take := func(db store.DB) ([]Delivery, error) {
+		rows, _ := db.Query(ctx, sweepSQL, kinds, limit, c.config.LeaseTTL)
+		return pgx.CollectRows(rows, pgx.RowToStructByName[Delivery])
+	}
+	if c.queue == nil {
+		due, err = take(c.db)
+	} else {
+		err = c.inTx(ctx, func(tx pgx.Tx) (err error) {
+			// This releases the row locks of a frozen sweeper.
+			if _, err := tx.Exec(ctx, `SET LOCAL idle_in_transaction_session_timeout = '2s'`); err != nil {
+				return err
+			}
+			if due, err = take(c.schema.On(tx)); err != nil {
+				return err
+			}
+			if len(due) == 0 {
+				return nil
+			}
+			return c.queue.DeliverTx(ctx, tx, due)
+		})
+	}
+	if err != nil {
+		return nil, fmt.Errorf("sweeping operations: %w", err)
+	}
+	return due, nil
+}
+
+// sweepSQL makes up to $2 overdue operations of the kinds $1 pending, and due again after the lease TTL $3 in case this
+// delivery is lost. An operation that was already pending is probably in a backlog, where sweeping it only adds load.
+// Its interval doubles, up to 10 minutes, and it gets no timeline event. It ends an expired lease as claimSQL does.
 //
 // Kinds are matched with array_position, so that the planner keeps to the index of unfinished operations.
-func (s *sweeper) resetOverdue(ctx context.Context, tx pgx.Tx) ([]Delivery, error) {
-	rows, _ := s.schema.On(tx).Query(ctx, `
-		WITH overdue AS (
-			SELECT op_key AS key, state AS previous_state, updated_at AS previous_updated_at,
-				due_at AS previous_due_at, owner AS previous_owner
-			FROM /* schema */operations
-			WHERE state <> 'done' AND array_position(@kinds::text[], kind) IS NOT NULL
-				AND due_at <= (SELECT clock_timestamp()) -- a subquery is evaluated once, so the index applies
-			ORDER BY due_at
-			LIMIT @limit
-			FOR NO KEY UPDATE SKIP LOCKED
-		), swept AS (
-			UPDATE /* schema */operations
-			SET state = 'pending', owner = NULL, updated_at = clock_timestamp(),
-				due_at = clock_timestamp() + greatest(@ttl::interval,
-					CASE state WHEN 'pending' THEN least(2 * (due_at - updated_at), '10 minutes') END),
-				`+store.SetExpired+`
-			FROM overdue
-			WHERE op_key = overdue.key
-			RETURNING *
-		), events AS (
-			INSERT INTO /* schema */operation_events (op_key, type, fence, owner, source, detail)
-			SELECT op_key, CASE previous_state WHEN 'running' THEN 'lease_expired' ELSE 'swept' END,
-				fence, previous_owner, 'sweeper',
-				CASE previous_state WHEN 'running' THEN jsonb_build_object('lease_until', previous_due_at) END
-			FROM swept
-			WHERE previous_state <> 'pending'
-		)
-		SELECT op_key AS key, kind, coalesce(traceparent, '') AS traceparent, failures > 0 AS recovery,
-			-- An operation that was due at once, such as a retried one, has not been delivered yet.
-			CASE WHEN previous_state = 'pending' AND previous_due_at - previous_updated_at > @ttl::interval / 2
-				THEN updated_at - previous_updated_at ELSE '0' END AS unclaimed
+const sweepSQL = `
+	WITH overdue AS (
+		SELECT op_key AS key, state AS previous_state, updated_at AS previous_updated_at,
+			due_at AS previous_due_at, owner AS previous_owner
+		FROM /* schema */operations
+		WHERE state <> 'done' AND array_position($1::text[], kind) IS NOT NULL
+			AND due_at <= (SELECT clock_timestamp()) -- a subquery is evaluated once, so the index applies
+		ORDER BY due_at
+		LIMIT $2
+		FOR NO KEY UPDATE SKIP LOCKED
+	), swept AS (
+		UPDATE /* schema */operations
+		SET state = 'pending', owner = NULL, updated_at = clock_timestamp(),
+			due_at = clock_timestamp() + greatest($3::interval,
+				CASE state WHEN 'pending' THEN least(2 * (due_at - updated_at), '10 minutes') END),
+			outcome_unknown = outcome_unknown OR state = 'running',
+			attempts = attempts + (state = 'running')::int,
+			expirations = expirations + (state = 'running')::int,
+			failures = failures + (state = 'running')::int,
+			first_sent_at = coalesce(first_sent_at, CASE WHEN state = 'running' THEN claimed_at END)
+		FROM overdue
+		WHERE op_key = overdue.key
+		RETURNING *
+	), events AS (
+		INSERT INTO /* schema */operation_events (op_key, type, fence, owner, source, detail)
+		SELECT op_key, CASE previous_state WHEN 'running' THEN 'lease_expired' ELSE 'swept' END,
+			fence, previous_owner, 'sweeper',
+			CASE previous_state WHEN 'running' THEN jsonb_build_object('lease_until', previous_due_at) END
 		FROM swept
-		ORDER BY previous_due_at`,
-		pgx.NamedArgs{"kinds": s.kinds(), "limit": sweepBatchSize, "ttl": s.config.LeaseTTL})
-	return pgx.CollectRows(rows, pgx.RowToStructByName[Delivery])
-}
+		WHERE previous_state <> 'pending'
+	)
+	SELECT op_key AS key, kind, coalesce(traceparent, '') AS traceparent, failures > 0 AS recovery,
+		-- An operation that was due at once, such as a retried one, has not been delivered yet.
+		CASE WHEN previous_state = 'pending' AND previous_due_at - previous_updated_at > $3::interval / 2
+			THEN updated_at - previous_updated_at ELSE '0' END AS unclaimed
+	FROM swept
+	ORDER BY previous_due_at`

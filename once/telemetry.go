@@ -42,8 +42,8 @@ func traceparent(ctx context.Context) string {
 }
 
 // observe starts the lease's span in the operation's own trace. If something else prompted the claim, such as a
-// webhook, the span links to that trace.
-func (op *Op) observe(ctx context.Context) (_ context.Context, end func(error)) {
+// webhook, the span links to that trace. end takes the Op that has ended the lease.
+func (op *Op) observe(ctx context.Context) (_ context.Context, end func(*Op, error)) {
 	if op.Failures > 0 {
 		takeovers.Add(ctx, 1)
 	}
@@ -56,7 +56,7 @@ func (op *Op) observe(ctx context.Context) (_ context.Context, end func(error)) 
 	ctx, span := tracer.Start(ctx, "operation "+op.Kind, trace.WithLinks(links...), trace.WithAttributes(
 		attribute.String("operation.key", string(op.Key)), attribute.Int64("operation.fence", op.Fence)))
 
-	return ctx, func(err error) {
+	return ctx, func(op *Op, err error) {
 		defer span.End()
 		countRun(ctx, op.Operation)
 		span.SetAttributes(attribute.String("operation.state", string(op.State)),

@@ -37,11 +37,3 @@ func (tx *watchedTx) endedBySQL() bool {
 	const idle = 'I'
 	return !tx.rolledBack && tx.Conn().PgConn().TxStatus() == idle
 }
-
-// outcome returns the outcome to store. A FinalError never means success.
-func (e *FinalError) outcome() Outcome {
-	if e.Outcome == Declined || e.Outcome == Canceled {
-		return e.Outcome
-	}
-	return Failed
-}

@@ -1,6 +1,7 @@
 package once
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -9,37 +10,37 @@ import (
 	"strings"
 	"time"
 
-	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"once/internal/store"
 )
 
-// change is one write under a lease. Statements receive it as JSON, and see it as the row w.
+// change is one write under a lease. Statements receive it as JSON, and see the fields that they need as the row w.
 type change struct {
-	Key     Key        `json:"key"`
-	Token   int64      `json:"token"`
-	Claimed *time.Time `json:"claimed"`
-	Holder  string     `json:"holder"`
-	TTL     interval   `json:"ttl"`
-	Called  bool       `json:"called"`
-	Unknown bool       `json:"unknown"`
-	Ref     string     `json:"ref,omitzero"`
-	Stored  string     `json:"stored"` // JSON object
-	Events  []event    `json:"events,omitzero"`
+	// Op.withLease sets these.
+	Key       Key       `json:"key"`
+	Token     int64     `json:"token"`
+	Claimed   time.Time `json:"claimed"`
+	Holder    string    `json:"holder"`
+	TTL       interval  `json:"ttl"`
+	Abandoned bool      `json:"abandoned"` // CancelRequested, as of the claim
+	Called    bool      `json:"called"`
+	Unknown   bool      `json:"unknown"`
+	Ref       string    `json:"ref,omitzero"`
 
-	// Op.write sets the fields above, and its caller sets those that its statement needs.
-	Outcome Outcome   `json:"new_outcome,omitzero"`
-	Result  string    `json:"new_result,omitzero"` // JSON
-	Reason  Reason    `json:"new_reason,omitzero"`
-	Error   string    `json:"new_error,omitzero"`
-	Delay   interval  `json:"delay"`
-	Until   time.Time `json:"until"`
+	Events   []event   `json:"events,omitzero"`
+	Stored   string    `json:"stored"` // JSON object, merged into the checkpoint
+	Forget   string    `json:"forget"` // a value to remove from the checkpoint
+	State    State     `json:"new_state,omitzero"`
+	Outcome  Outcome   `json:"new_outcome,omitzero"`
+	Result   string    `json:"new_result,omitzero"` // JSON
+	Reason   Reason    `json:"new_reason,omitzero"`
+	Error    string    `json:"new_error,omitzero"`
+	Errors   int       `json:"new_errors"`
+	Failures int       `json:"new_failures"`
+	Delay    interval  `json:"delay"`
+	Until    time.Time `json:"until"`
 }
-
-const changeColumns = `key text, token bigint, claimed timestamptz, holder text, ttl interval, called boolean,
-	unknown boolean, ref text, stored text, events jsonb,
-	new_outcome text, new_result text, new_reason text, new_error text, delay interval, until timestamptz`
 
 type interval time.Duration
 
@@ -47,108 +48,88 @@ func (i interval) MarshalText() ([]byte, error) {
 	return fmt.Appendf(nil, "%f seconds", time.Duration(i).Seconds()), nil
 }
 
-const (
-	// leaseHeld guards every write. The fencing token rejects a worker whose lease was taken over. The expiry
-	// rejects one whose lease has expired but has not been taken over yet. The claim time tells two leases apart
-	// when a failover has lost a claim and the same token is issued again.
-	//
-	// Only a running operation has an owner. With state = 'running', a plan cached while operations_unfinished was
-	// nearly empty could scan that whole index instead of using the primary key.
-	leaseHeld = `op_key = w.key AND fence = w.token AND claimed_at = w.claimed
-		AND owner IS NOT NULL AND due_at > clock_timestamp()`
-
-	setRenewed    = `due_at = clock_timestamp() + w.ttl`
-	setCheckpoint = `
-		checkpoint = nullif(coalesce(checkpoint, '{}') || w.stored::jsonb, '{}'),
-		outcome_unknown = outcome_unknown OR w.unknown`
-)
-
-const (
-	oneChange    = `jsonb_to_record($1::text::jsonb) AS (` + changeColumns + `)`
-	groupChanges = `jsonb_to_recordset($1::text::jsonb) AS (` + changeColumns + `) ` + whereLocked
-)
-
-var checkpointSQL = writeSQL(groupChanges, setRenewed+`, `+setCheckpoint)
-
-// writeSQL returns a statement that applies changes and adds their events to the timeline. Events carry the
-// writer's token rather than the row's, so that verification would detect a stale write.
-func writeSQL(changes, set string) string {
-	return `
-		WITH writes AS (
-			SELECT * FROM ` + changes + `
-		), updated AS (
-			UPDATE /* schema */operations
-			SET updated_at = clock_timestamp(), provider_ref = coalesce(w.ref, provider_ref), ` + set + `
-			FROM writes w
-			WHERE ` + leaseHeld + `
-			RETURNING ` + store.Columns + `
-		), timeline AS (
-			INSERT INTO /* schema */operation_events (op_key, type, at, fence, owner, detail)
-			SELECT op_key, e.type, least(claimed_at + e.offset_us * interval '1 microsecond', updated_at),
-				w.token, w.holder, e.detail
-			FROM updated
-			JOIN writes w ON w.key = op_key,
-				jsonb_to_recordset(w.events) AS e (type text, offset_us bigint, detail jsonb)
-		)
-		SELECT * FROM updated`
-}
-
-// update applies the SET clause in a statement of its own. If fn is not nil, it runs next, in the same transaction.
-func (op *Op) update(ctx context.Context, set string, c change, fn func(pgx.Tx) error) error {
-	sql := writeSQL(oneChange, set)
-	return op.write(c, func(c change) (updated Operation, _ error) {
-		encoded, err := store.Marshal(c)
-		if err != nil {
-			return updated, err
-		}
-		if fn == nil {
-			return op.explain(store.QueryOne[Operation](ctx, op.client.db, sql, string(encoded)))
-		}
-		err = op.client.inTx(ctx, func(tx pgx.Tx) (err error) {
-			updated, err = op.explain(store.QueryOne[Operation](ctx, op.client.schema.On(tx), sql, string(encoded)))
-			if err != nil {
-				return err
-			}
-			return fn(tx)
-		})
-		return updated, err
-	})
-}
-
-// write passes c to send, together with the lease and everything that the Op has buffered.
-func (op *Op) write(c change, send func(change) (Operation, error)) (err error) {
-	if op.crash != nil {
-		return op.crash
-	}
-	c.Key, c.Token, c.Claimed, c.Holder = op.Key, op.Fence, op.ClaimedAt, op.client.config.Owner
-	c.TTL = interval(op.client.config.LeaseTTL)
+// withLease adds the lease and the unwritten provider calls to c.
+func (op *Op) withLease(c change) change {
+	c.Key, c.Token, c.Claimed, c.Abandoned = op.lease.key, op.lease.token, op.lease.claimedAt, op.lease.abandoned
+	c.Holder, c.TTL = op.client.config.Owner, interval(op.client.config.LeaseTTL)
 	c.Called, c.Unknown, c.Ref = op.called, op.OutcomeUnknown, op.providerRef
-	c.Events = slices.Concat(op.calls, c.Events)
-	if c.Stored, err = op.takeValues(); err != nil {
-		return err
+	c.Events, c.Stored = slices.Concat(op.calls, c.Events), cmp.Or(c.Stored, "{}")
+	return c
+}
+
+// checkpoint writes c and renews the lease.
+func (op *Op) checkpoint(ctx context.Context, c change) error {
+	if op.ended != nil {
+		return op.ended
 	}
-	updated, err := send(c)
-	if err == nil {
-		op.Operation, op.calls, op.values = updated, nil, nil
+	start, ttl := time.Now(), op.client.config.LeaseTTL
+	updated, err := op.client.checkpoints.do(ctx, op.Key, op.withLease(c), ttl)
+	if err != nil {
+		return op.explain(err)
+	}
+	op.lease.extend(start.Add(ttl))
+	op.UpdatedAt, op.DueAt, op.CancelRequested = updated.UpdatedAt, updated.DueAt, updated.CancelRequested
+	op.Checkpoint, op.ProviderRef, op.Error, op.calls = updated.Checkpoint, updated.ProviderRef, updated.Error, nil
+	return nil
+}
+
+// checkpointSQL has the fence that guards every write under a lease:
+//
+//   - The fencing token rejects a worker whose lease was taken over.
+//   - The claim time tells two leases apart when a failover has lost a claim and the same token is issued again.
+//   - Only a running operation has an owner. With state = 'running', a plan cached while operations_unfinished was
+//     nearly empty could scan that whole index instead of using the primary key.
+//   - The expiry rejects a worker whose lease has expired but has not been taken over yet.
+//
+// Events carry the writer's token rather than the row's, so that verification would detect a stale write.
+const checkpointSQL = `
+	WITH writes AS (
+		SELECT *
+		FROM jsonb_to_recordset($1::text::jsonb)
+			AS (key text, token bigint, claimed timestamptz, holder text, ttl interval,
+				unknown boolean, ref text, events jsonb, stored text, forget text, new_error text)
+		WHERE key = CASE WHEN $2 THEN key ELSE
+			(SELECT op_key FROM /* schema */operations WHERE op_key = key FOR NO KEY UPDATE SKIP LOCKED) END
+	), updated AS (
+		UPDATE /* schema */operations
+		SET updated_at = clock_timestamp(), due_at = clock_timestamp() + w.ttl,
+			checkpoint = nullif((coalesce(checkpoint, '{}') - w.forget) || w.stored::jsonb, '{}'),
+			outcome_unknown = outcome_unknown OR w.unknown,
+			provider_ref = coalesce(w.ref, provider_ref),
+			error = coalesce(w.new_error, error)
+		FROM writes w
+		WHERE op_key = w.key
+			AND fence = w.token AND claimed_at = w.claimed AND owner IS NOT NULL AND due_at > clock_timestamp()
+		RETURNING op_key, updated_at, due_at, checkpoint, cancel_requested,
+			coalesce(provider_ref, '') AS provider_ref, coalesce(error, '') AS error
+	), timeline AS (
+		INSERT INTO /* schema */operation_events (op_key, type, at, fence, owner, detail)
+		SELECT op_key, e.type, least(w.claimed + e.offset_us * interval '1 microsecond', updated_at),
+			w.token, w.holder, e.detail
+		FROM updated
+		JOIN writes w ON w.key = op_key,
+			jsonb_to_recordset(w.events) AS e (type text, offset_us bigint, detail jsonb)
+	)
+	SELECT * FROM updated`
+
+// explain converts the error of a write's statement.
+func (op *Op) explain(err error) error {
+	const dataException = "22" // the SQLSTATE class of JSON that jsonb refuses, such as half of a surrogate pair
+	if pgErr, ok := errors.AsType[*pgconn.PgError](err); ok && strings.HasPrefix(pgErr.Code, dataException) {
+		op.values = nil
+		return unstorable(err)
+	}
+	if errors.Is(err, ErrNotFound) {
+		return errFenced
 	}
 	return err
 }
 
-// explain converts the error of a write's statement.
-func (op *Op) explain(updated Operation, err error) (Operation, error) {
-	const dataException = "22" // the SQLSTATE class of JSON that jsonb refuses, such as half of a surrogate pair
-	if pgErr, ok := errors.AsType[*pgconn.PgError](err); ok && strings.HasPrefix(pgErr.Code, dataException) {
-		op.values = nil
-		return updated, unstorable(err)
-	}
-	if errors.Is(err, ErrNotFound) {
-		return updated, ErrLeaseLost
-	}
-	return updated, err
-}
+// errFenced is the ErrLeaseLost of a write that the database has just rejected.
+var errFenced = fmt.Errorf("%w", ErrLeaseLost)
 
-// takeValues encodes the unwritten values. If that fails it drops them, so that the operation can be marked stuck.
-func (op *Op) takeValues() (string, error) {
+// encodeValues encodes the unwritten values. If that fails it drops them, so that the operation can be marked stuck.
+func (op *Op) encodeValues() (string, error) {
 	if op.values == nil {
 		return "{}", nil
 	}
@@ -173,28 +154,34 @@ func (op *Op) writeFailed(ctx context.Context, action string, err error) error {
 	if err == nil {
 		return nil
 	}
-	if errors.Is(err, ErrLeaseLost) {
-		fencedWrites.Add(ctx, 1)
-		op.client.config.Logger.WarnContext(ctx, "lease lost", "kind", op.Kind, "op_key", op.Key, "fence", op.Fence)
-
-		// The rejected write did not store the buffered provider calls, so record them in the fenced_off event.
-		type timedCall struct {
-			CallInfo
-			At time.Time `json:"at"`
-		}
-		var calls []timedCall
-		for _, e := range op.calls {
-			at := op.ClaimedAt.Add(time.Duration(e.OffsetUS) * time.Microsecond)
-			calls = append(calls, timedCall{e.Detail.(CallInfo), at})
-		}
-		op.calls = nil
-
-		// The event is informational, so a failure to insert it must not hide ErrLeaseLost.
-		detail, _ := store.Marshal(map[string]any{"refused": action, "calls": calls})
-		_, _ = op.client.db.Exec(ctx, `
-			INSERT INTO /* schema */operation_events (op_key, type, fence, owner, detail)
-			VALUES ($1, 'fenced_off', $2, $3, jsonb_strip_nulls($4::text::jsonb))`,
-			op.Key, op.Fence, op.client.config.Owner, string(detail))
+	if errors.Is(err, errFenced) {
+		err, op.ended = ErrLeaseLost, ErrLeaseLost
+		op.recordFenced(ctx, action)
 	}
 	return fmt.Errorf("%s %s %s with fencing token %d: %w", action, op.Kind, op.Key, op.Fence, err)
+}
+
+// recordFenced records a rejected write, with the provider calls that it would have stored.
+func (op *Op) recordFenced(ctx context.Context, action string) {
+	fencedWrites.Add(ctx, 1)
+	op.client.config.Logger.WarnContext(ctx, "lease lost", "kind", op.Kind, "op_key", op.Key, "fence", op.Fence)
+
+	type timedCall struct {
+		CallInfo
+		At time.Time `json:"at"`
+	}
+	var calls []timedCall
+	for _, e := range op.calls {
+		at := op.ClaimedAt.Add(time.Duration(e.OffsetUS) * time.Microsecond)
+		calls = append(calls, timedCall{e.Detail.(CallInfo), at})
+	}
+
+	// The event is informational, so a failure to insert it must not hide ErrLeaseLost.
+	ctx, cancel := withGrace(ctx, stopGrace)
+	defer cancel()
+	detail, _ := store.Marshal(map[string]any{"refused": action, "calls": calls})
+	_, _ = op.client.db.Exec(ctx, `
+		INSERT INTO /* schema */operation_events (op_key, type, fence, owner, detail)
+		VALUES ($1, 'fenced_off', $2, $3, jsonb_strip_nulls($4::text::jsonb))`,
+		op.Key, op.Fence, op.client.config.Owner, string(detail))
 }

@@ -49,8 +49,10 @@ type Worker struct {
 // NewWorker returns a Worker for the handlers of client.
 func NewWorker(client *once.Client) *Worker { return &Worker{client: client} }
 
-// Timeout implements river.Worker. Jobs have none, because each request has its own and a search can take many.
-func (*Worker) Timeout(*river.Job[Args]) time.Duration { return -1 }
+// Timeout implements river.Worker. It is a backstop that leaves time to record that the kind's own timeout has passed.
+func (w *Worker) Timeout(job *river.Job[Args]) time.Duration {
+	return w.client.Timeout(job.Args.OpKind) + 30*time.Second
+}
 
 // Work implements river.Worker.
 func (w *Worker) Work(ctx context.Context, job *river.Job[Args]) error {

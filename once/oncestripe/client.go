@@ -115,7 +115,7 @@ const minRetryDelay, maxRetryDelay = time.Second, time.Minute
 
 func retryLater(op *once.Op, e *Error) error {
 	snooze := &once.SnoozeError{
-		After: store.Backoff(minRetryDelay, maxRetryDelay, op.Attempts), Reason: ReasonProviderBusy, Err: e,
+		After: store.Backoff(minRetryDelay, maxRetryDelay, op.Errors), Reason: ReasonProviderBusy, Err: e,
 	}
 	switch {
 	case e.Throttled:

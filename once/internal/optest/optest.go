@@ -95,9 +95,30 @@ func Succeed(context.Context, *once.Op, Params) (string, error) { return "ok", n
 // Enqueue enqueues a Transfer of 100.
 func (f Fixture) Enqueue(id any) once.Key {
 	f.T.Helper()
-	key, err := Transfer.Enqueue(f.T.Context(), f.Client, Params{ID: fmt.Sprint(id), Amount: 100}, nil)
+	return f.EnqueueAt(id, time.Time{})
+}
+
+// EnqueueAt is Enqueue with a RunAt.
+func (f Fixture) EnqueueAt(id any, runAt time.Time) once.Key {
+	f.T.Helper()
+	params := Params{ID: fmt.Sprint(id), Amount: 100}
+	key, err := Transfer.Enqueue(f.T.Context(), f.Client, params, &once.Options{RunAt: runAt})
 	require.NoError(f.T, err)
 	return key
+}
+
+// Lock locks operations from another session, until unlock is called or the test ends.
+func (f Fixture) Lock(keys ...once.Key) (unlock func()) {
+	f.T.Helper()
+	tx, err := f.DB.Begin(f.T.Context())
+	require.NoError(f.T, err)
+	unlock = func() { _ = tx.Rollback(context.Background()) }
+	f.T.Cleanup(unlock)
+	for _, key := range keys {
+		_, err = tx.Exec(f.T.Context(), `SELECT FROM operations WHERE op_key = $1 FOR UPDATE`, key)
+		require.NoError(f.T, err)
+	}
+	return unlock
 }
 
 // Lease claims an operation, even before it is due.

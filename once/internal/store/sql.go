@@ -2,6 +2,7 @@ package store
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"go.opentelemetry.io/otel"
@@ -9,29 +10,15 @@ import (
 	"go.opentelemetry.io/otel/metric"
 )
 
-const (
-	// GracePeriod is how long an operation may take, from its creation or the end of an expected wait.
-	GracePeriod = `interval '30 minutes'`
-	// DeadlineAt is when an unfinished operation starts to need attention.
-	DeadlineAt = `coalesce(deadline_at, created_at + ` + GracePeriod + `)`
-)
-
-// Columns selects a once.Operation.
+// Columns selects a once.Operation. Statements name their columns, because a prepared SELECT * fails when a later
+// release adds one.
 const Columns = `op_key, kind, identity, subject_type, subject_id, params, fingerprint, state, due_at, fence,
+	coalesce(deadline_at, created_at + interval '30 minutes') AS deadline_at,
 	coalesce(owner, '') AS owner, coalesce(reason, '') AS reason, coalesce(error, '') AS error, outcome_unknown,
 	coalesce(provider_ref, '') AS provider_ref, checkpoint, coalesce(outcome, '') AS outcome, result,
-	cancel_requested, claims, attempts, expirations, failures, replays, ` + DeadlineAt + ` AS deadline_at,
+	cancel_requested, consented_at, claims, attempts, expirations, failures, errors, replays,
 	created_at, updated_at, claimed_at, first_sent_at, finished_at, expires_at,
 	coalesce(location, '') AS location, coalesce(traceparent, '') AS traceparent`
-
-// SetExpired is part of every UPDATE that can end an expired lease. The lease holder may have reached the provider,
-// so the outcome becomes unknown. It changes nothing in a row that is not running.
-const SetExpired = `
-	outcome_unknown = outcome_unknown OR state = 'running',
-	attempts = attempts + (state = 'running')::int,
-	expirations = expirations + (state = 'running')::int,
-	failures = failures + (state = 'running')::int,
-	first_sent_at = coalesce(first_sent_at, CASE WHEN state = 'running' THEN claimed_at END)`
 
 // Meter delegates to the global provider.
 var Meter = otel.Meter("once")
@@ -44,22 +31,55 @@ func NewCounter(name, help string) metric.Int64Counter {
 
 var replays = NewCounter("replays", "Duplicates served from a stored result.")
 
-// RecordReplay counts a duplicate of a finished operation. It does nothing for any other operation.
+// RecordReplay counts a duplicate of a finished operation. It does nothing for any other operation, or for one that
+// stays locked for LockWait: the count is not worth failing the duplicate.
 func RecordReplay[K ~string](ctx context.Context, db DB, key K, source, requestID string) error {
-	_, err := db.Exec(ctx, `
-		WITH replayed AS (
-			UPDATE /* schema */operations
-			SET replays = replays + 1
-			WHERE op_key = $1 AND state = 'done'
-			RETURNING op_key, fence
-		)
-		INSERT INTO /* schema */operation_events (op_key, type, fence, source, detail)
-		SELECT op_key, 'replayed', fence, nullif($2, ''),
-			CASE WHEN $3 <> '' THEN jsonb_build_object('request_id', $3::text) END
-		FROM replayed`, key, source, requestID)
-	if err != nil {
+	_, err := RetryLocked(ctx, LockWait, func() (locked bool, err error) {
+		if err = db.QueryRow(ctx, replaySQL, key, source, requestID).Scan(&locked); locked {
+			err = ErrLocked
+		}
+		return locked, err
+	})
+	if err != nil && !errors.Is(err, ErrLocked) {
 		return fmt.Errorf("recording a replay of operation %s: %w", key, err)
 	}
 	replays.Add(ctx, 1, metric.WithAttributes(attribute.String("source", source)))
 	return nil
 }
+
+// replaySQL returns whether it has skipped the operation because that is locked.
+const replaySQL = `
+	WITH replayed AS (
+		UPDATE /* schema */operations
+		SET replays = replays + 1
+		WHERE op_key = (
+			SELECT op_key
+			FROM /* schema */operations
+			WHERE op_key = $1 AND state = 'done'
+			FOR NO KEY UPDATE SKIP LOCKED
+		)
+		RETURNING op_key, fence
+	), event AS (
+		INSERT INTO /* schema */operation_events (op_key, type, fence, source, detail)
+		SELECT op_key, 'replayed', fence, nullif($2, ''),
+			CASE WHEN $3 <> '' THEN jsonb_build_object('request_id', $3::text) END
+		FROM replayed
+	)
+	SELECT NOT EXISTS (SELECT FROM replayed)
+		AND EXISTS (SELECT FROM /* schema */operations WHERE op_key = $1 AND state = 'done')`
+
+const (
+	// GracePeriod is how long an operation may take, from its creation or the end of an expected wait.
+	GracePeriod = `interval '30 minutes'`
+	// DeadlineAt is when an unfinished operation starts to need attention.
+	DeadlineAt = `coalesce(deadline_at, created_at + ` + GracePeriod + `)`
+)
+
+// SetExpired is part of every UPDATE that can end an expired lease. The lease holder may have reached the provider,
+// so the outcome becomes unknown. It changes nothing in a row that is not running.
+const SetExpired = `
+	outcome_unknown = outcome_unknown OR state = 'running',
+	attempts = attempts + (state = 'running')::int,
+	expirations = expirations + (state = 'running')::int,
+	failures = failures + (state = 'running')::int,
+	first_sent_at = coalesce(first_sent_at, CASE WHEN state = 'running' THEN claimed_at END)`

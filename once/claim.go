@@ -1,0 +1,107 @@
+package once
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"once/internal/store"
+)
+
+// Claim leases an operation without calling a handler, for example to send several operations in one request. The
+// caller must call [Op.Finish]; otherwise the lease expires, as after a crash. The lease is renewed only during
+// [Op.Track], and by [Op.Save] and [Op.Renew]. opts may be nil.
+//
+// Claim returns ErrNotFound, ErrLeaseHeld or ErrNotDue. An operation that is done is not due.
+func (c *Client) Claim(ctx context.Context, key Key, opts *RunOptions) (*Op, error) {
+	op, err := c.claim(ctx, key, orZero(opts), nil)
+	if !errors.Is(err, ErrNotFound) {
+		return op, err
+	}
+	existing, err := c.Get(ctx, key)
+	if err != nil {
+		return nil, err
+	}
+	return nil, whyUnclaimed(existing, orZero(opts))
+}
+
+// claim takes the lease and the next fencing token in one conditional statement, so only one of several concurrent
+// callers succeeds. It returns ErrNotFound if no row is claimable. If kinds is nil, every kind is.
+//
+// A crash after the claim leaves a lease that expires. The next delivery takes it over with this same statement.
+func (c *Client) claim(ctx context.Context, key Key, opts RunOptions, kinds []string) (*Op, error) {
+	start := time.Now()
+	claimed, err := c.claims.do(ctx, key, map[string]any{
+		"key": key, "kinds": kinds, "holder": c.config.Owner, "ttl": interval(c.config.LeaseTTL),
+		"trace": traceparent(ctx), "source": opts.Source, "early": opts.Early, "force": opts.Force,
+	}, store.LockWait)
+	if store.IsLocked(err) {
+		err = fmt.Errorf("%w: %w", store.ErrLocked, ErrLeaseHeld)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("claiming operation %s: %w", key, err)
+	}
+	return &Op{
+		Operation: claimed, Early: opts.Early,
+		client: c, started: time.Now(), lease: newLease(claimed, start.Add(c.config.LeaseTTL)),
+	}, nil
+}
+
+// claimSQL is the only way to a lease, so its last condition is what keeps every effect from happening before RunAt.
+//
+// If it takes over an expired lease, whose holder may have reached the provider, the outcome becomes unknown.
+const claimSQL = `
+	WITH writes AS (
+		SELECT *
+		FROM jsonb_to_recordset($1::text::jsonb)
+			AS (key text, kinds text[], holder text, ttl interval,
+				trace text, source text, early boolean, force boolean)
+		WHERE key = CASE WHEN $2 THEN key ELSE
+			(SELECT op_key FROM /* schema */operations WHERE op_key = key FOR NO KEY UPDATE SKIP LOCKED) END
+	), claimed AS (
+		UPDATE /* schema */operations
+		SET state = 'running', owner = w.holder, fence = fence + 1, claims = claims + 1,
+			(claimed_at, updated_at, due_at) = (SELECT t, t, t + w.ttl FROM clock_timestamp() t),
+			deadline_at = least(coalesce(deadline_at, created_at + interval '30 minutes'),
+				clock_timestamp() + interval '30 minutes'),
+			traceparent = coalesce(traceparent, nullif(w.trace, '')),
+			outcome_unknown = outcome_unknown OR state = 'running',
+			attempts = attempts + (state = 'running')::int,
+			expirations = expirations + (state = 'running')::int,
+			failures = failures + (state = 'running')::int,
+			first_sent_at = coalesce(first_sent_at, CASE WHEN state = 'running' THEN claimed_at END)
+		FROM writes w
+		WHERE op_key = w.key
+			AND (kind = ANY (w.kinds) OR w.kinds IS NULL)
+			AND CASE state
+				WHEN 'pending' THEN true
+				WHEN 'running' THEN due_at <= clock_timestamp()
+				WHEN 'waiting' THEN due_at <= clock_timestamp() OR w.early AND claims > 0
+				WHEN 'stuck' THEN (w.early AND outcome_unknown) OR w.force
+			END
+			AND (created_at <= clock_timestamp() OR cancel_requested)
+		RETURNING op_key, kind, identity, subject_type, subject_id, params, fingerprint,
+			state, due_at, deadline_at, fence, owner, outcome_unknown, checkpoint, cancel_requested, consented_at,
+			coalesce(reason, '') AS reason, coalesce(error, '') AS error,
+			coalesce(provider_ref, '') AS provider_ref, coalesce(traceparent, '') AS traceparent,
+			claims, attempts, expirations, failures, errors, created_at, updated_at, claimed_at, first_sent_at
+	), events AS (
+		INSERT INTO /* schema */operation_events (op_key, type, at, fence, owner, source, detail)
+		SELECT op_key, CASE WHEN previous IS NULL THEN 'claimed' ELSE 'taken_over' END, claimed_at, fence, owner,
+			nullif(w.source, ''), CASE WHEN previous IS NOT NULL THEN jsonb_build_object('from', previous) END
+		FROM claimed
+		JOIN writes w ON w.key = op_key,
+			LATERAL (SELECT owner AS previous FROM /* schema */operations WHERE op_key = w.key LIMIT 1) before
+	)
+	SELECT * FROM claimed`
+
+// whyUnclaimed explains a failed claim from a later read, before which a lease may have ended.
+func whyUnclaimed(op Operation, opts RunOptions) error {
+	wasClaimable := op.State == Pending || op.State == Waiting && opts.Early && op.Claims > 0
+	err := ErrNotDue
+	if op.State == Running || wasClaimable && !op.CreatedAt.After(op.UpdatedAt) {
+		err = ErrLeaseHeld
+	}
+	return fmt.Errorf("claiming %s %s, which is %s: %w", op.Kind, op.Key, op.State, err)
+}

@@ -1,0 +1,170 @@
+package once
+
+import (
+	"context"
+	"errors"
+	"strconv"
+
+	"github.com/jackc/pgx/v5"
+
+	"once/internal/store"
+)
+
+// changeError is the error of a function that ran in the transaction that ends a lease.
+type changeError struct{ error }
+
+func (e changeError) Unwrap() error { return e.error }
+
+// end ends the lease with completeSQL or releaseSQL. If fn is not nil, it runs next, in the same transaction, and end
+// returns its error as it is. action describes the write in other errors.
+//
+// If a lock is not granted, the transaction is rolled back and retried for as long as the lease and ctx last.
+func (op *Op) end(ctx context.Context, action, sql string, c change, fn func(pgx.Tx, Operation) error) (err error) {
+	if op.ended != nil {
+		return op.ended
+	}
+	if c.Stored, err = op.encodeValues(); err != nil {
+		return err
+	}
+	encoded, err := store.Marshal(op.withLease(c))
+	if err != nil {
+		return err
+	}
+
+	updated, err := store.RetryLocked(ctx, op.client.Timeout(op.Kind), func() (Operation, error) {
+		if fn == nil {
+			return op.sendEnd(ctx, op.client.pool, sql, string(encoded))
+		}
+		return op.endInTx(ctx, sql, string(encoded), fn)
+	})
+	if failed, ok := errors.AsType[changeError](err); ok {
+		return failed.error
+	}
+	if err != nil {
+		return op.writeFailed(ctx, action, err)
+	}
+	op.Operation, op.calls, op.values = updated, nil, nil
+	return nil
+}
+
+func (op *Op) endInTx(
+	ctx context.Context, sql, encoded string, fn func(pgx.Tx, Operation) error,
+) (updated Operation, err error) {
+	select {
+	case op.client.commits <- struct{}{}:
+		defer func() { <-op.client.commits }()
+	case <-ctx.Done():
+		return updated, ctx.Err()
+	}
+	err = op.client.inTx(ctx, func(tx pgx.Tx) (err error) {
+		if updated, err = op.sendEnd(ctx, tx, sql, encoded); err != nil {
+			return err
+		}
+		if err := fn(managedTx{tx}, updated); err != nil {
+			return changeError{err}
+		}
+		return nil
+	})
+	return updated, err
+}
+
+// batcher is a pool or a transaction. On a pool, a batch is a transaction of its own.
+type batcher interface {
+	SendBatch(context.Context, *pgx.Batch) pgx.BatchResults
+}
+
+// sendEnd sends the statement, and returns the operation as that has left it. The idle timeout releases the row if the
+// transaction hangs or the process freezes, so that another worker can take over.
+func (op *Op) sendEnd(ctx context.Context, db batcher, sql, encoded string) (Operation, error) {
+	var batch pgx.Batch
+	batch.Queue(`
+		SELECT set_config('lock_timeout', '500ms', true), set_config('idle_in_transaction_session_timeout', $1, true)`,
+		strconv.FormatInt(op.client.config.LeaseTTL.Milliseconds(), 10))
+
+	o := op.Operation
+	batch.Queue(op.client.schema.Qualify(sql), encoded).Query(func(rows pgx.Rows) error {
+		if !rows.Next() {
+			return nil
+		}
+		o.Owner = ""
+		return rows.Scan(&o.State, &o.DueAt, &o.DeadlineAt, &o.Reason, &o.Error, &o.OutcomeUnknown, &o.ProviderRef,
+			(*[]byte)(&o.Checkpoint), &o.Outcome, (*[]byte)(&o.Result), &o.CancelRequested, &o.ConsentedAt,
+			&o.Attempts, &o.Failures, &o.Errors, &o.UpdatedAt, &o.FirstSentAt, &o.FinishedAt)
+	})
+	if err := db.SendBatch(ctx, &batch).Close(); err != nil {
+		return o, op.explain(err)
+	}
+	if o.State == op.State { // no row was returned
+		return o, errFenced
+	}
+	return o, nil
+}
+
+// completeSQL stores a final outcome. See checkpointSQL for the fence.
+const completeSQL = `
+	WITH w AS (
+		SELECT *
+		FROM jsonb_to_record($1::text::jsonb)
+			AS (key text, token bigint, claimed timestamptz, holder text, called boolean, ref text, events jsonb,
+				new_outcome text, new_result text, new_error text)
+	), updated AS (
+		UPDATE /* schema */operations
+		SET state = 'done', outcome = w.new_outcome, result = w.new_result::jsonb, error = w.new_error,
+			updated_at = clock_timestamp(), finished_at = clock_timestamp(),
+			owner = NULL, due_at = NULL, reason = NULL, checkpoint = NULL, outcome_unknown = false,
+			failures = 0, errors = 0, attempts = attempts + w.called::int,
+			first_sent_at = coalesce(first_sent_at, CASE WHEN w.called THEN claimed_at END),
+			provider_ref = coalesce(w.ref, provider_ref)
+		FROM w
+		WHERE op_key = w.key
+			AND fence = w.token AND claimed_at = w.claimed AND owner IS NOT NULL AND due_at > clock_timestamp()
+		RETURNING *
+	), timeline AS (
+		INSERT INTO /* schema */operation_events (op_key, type, at, fence, owner, detail)
+		SELECT op_key, e.type, least(claimed_at + e.offset_us * interval '1 microsecond', updated_at),
+			token, holder, e.detail
+		FROM updated, jsonb_to_recordset(events) AS e (type text, offset_us bigint, detail jsonb)
+	)
+	SELECT state, due_at, deadline_at, '', coalesce(error, ''), outcome_unknown, coalesce(provider_ref, ''),
+		checkpoint, outcome, result, cancel_requested, consented_at,
+		attempts, failures, errors, updated_at, first_sent_at, finished_at
+	FROM updated`
+
+// releaseSQL makes an operation wait or marks it stuck. If an operator has abandoned it since the claim, it becomes
+// pending instead, so that the next run carries that out at once. See checkpointSQL for the fence.
+const releaseSQL = `
+	WITH w AS (
+		SELECT *
+		FROM jsonb_to_record($1::text::jsonb)
+			AS (key text, token bigint, claimed timestamptz, holder text, called boolean, ref text, events jsonb,
+				abandoned boolean, unknown boolean, stored text, delay interval, until timestamptz,
+				new_state text, new_reason text, new_error text, new_errors int, new_failures int)
+	), updated AS (
+		UPDATE /* schema */operations
+		SET state = CASE WHEN cancel_requested = w.abandoned THEN w.new_state ELSE 'pending' END,
+			due_at = CASE
+				WHEN cancel_requested <> w.abandoned THEN clock_timestamp()
+				WHEN w.new_state = 'waiting' THEN clock_timestamp() + w.delay
+			END,
+			deadline_at = greatest(deadline_at, least(w.until, clock_timestamp() + w.delay) + interval '30 minutes'),
+			consented_at = CASE WHEN w.new_state = 'waiting' THEN consented_at END,
+			owner = NULL, reason = w.new_reason, error = w.new_error, updated_at = clock_timestamp(),
+			checkpoint = nullif(coalesce(checkpoint, '{}') || w.stored::jsonb, '{}'),
+			outcome_unknown = outcome_unknown OR w.unknown,
+			failures = w.new_failures, errors = w.new_errors, attempts = attempts + w.called::int,
+			first_sent_at = coalesce(first_sent_at, CASE WHEN w.called THEN claimed_at END),
+			provider_ref = coalesce(w.ref, provider_ref)
+		FROM w
+		WHERE op_key = w.key
+			AND fence = w.token AND claimed_at = w.claimed AND owner IS NOT NULL AND due_at > clock_timestamp()
+		RETURNING *
+	), timeline AS (
+		INSERT INTO /* schema */operation_events (op_key, type, at, fence, owner, detail)
+		SELECT op_key, e.type, least(claimed_at + e.offset_us * interval '1 microsecond', updated_at),
+			token, holder, e.detail
+		FROM updated, jsonb_to_recordset(events) AS e (type text, offset_us bigint, detail jsonb)
+	)
+	SELECT state, due_at, deadline_at, coalesce(reason, ''), coalesce(error, ''), outcome_unknown,
+		coalesce(provider_ref, ''), checkpoint, '', result, cancel_requested, consented_at,
+		attempts, failures, errors, updated_at, first_sent_at, finished_at
+	FROM updated`

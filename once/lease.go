@@ -1,0 +1,208 @@
+package once
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"once/internal/store"
+)
+
+// lease is the part of an Op that it shares with the heartbeat.
+type lease struct {
+	key       Key
+	token     int64
+	claimedAt time.Time
+	abandoned bool // CancelRequested, as of the claim
+
+	// expiry is on the local clock. It is measured from before the claim or renewal was sent, so it is never later
+	// than the expiry in the database.
+	expiry atomic.Pointer[time.Time]
+	frozen atomic.Bool // Config.Hook is running
+}
+
+func newLease(claimed Operation, expiry time.Time) *lease {
+	l := &lease{
+		key: claimed.Key, token: claimed.Fence, claimedAt: *claimed.ClaimedAt, abandoned: claimed.CancelRequested,
+	}
+	l.extend(expiry)
+	return l
+}
+
+func (l *lease) extend(expiry time.Time) { l.expiry.Store(&expiry) }
+
+// remaining also checks the wall clock, because the monotonic clock stops while the host is suspended.
+func (l *lease) remaining() time.Duration {
+	expiry := *l.expiry.Load()
+	return min(time.Until(expiry), time.Until(expiry.Round(0)))
+}
+
+var errTimeout = errors.New("the run timed out")
+
+// hold has the lease renewed until release is called. The returned context is canceled when the kind's timeout passes,
+// the lease is lost, or an operator abandons the operation.
+func (op *Op) hold(ctx context.Context) (_ context.Context, release func()) {
+	timeout := op.client.Timeout(op.Kind)
+	ctx, stop := context.WithTimeoutCause(ctx, timeout, fmt.Errorf("%w after %s", errTimeout, timeout))
+	ctx, interrupt := context.WithCancelCause(ctx)
+	heartbeat, l := &op.client.heartbeat, op.lease
+	heartbeat.add(l, interrupt)
+	op.held = true
+	return ctx, func() {
+		heartbeat.remove(l)
+		stop()
+	}
+}
+
+// heartbeat renews all of a client's leases with one statement, on a connection that handlers cannot take. It runs only
+// while there are leases.
+type heartbeat struct {
+	client *Client
+
+	mu      sync.Mutex
+	leases  map[*lease]context.CancelCauseFunc // each with the function that interrupts its handler
+	running bool
+}
+
+func (h *heartbeat) add(l *lease, interrupt context.CancelCauseFunc) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.leases[l] = interrupt
+	if !h.running {
+		h.running = true
+		go h.run()
+	}
+}
+
+func (h *heartbeat) remove(l *lease) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	delete(h.leases, l)
+}
+
+// current returns the leases. If there are none, the caller must stop.
+func (h *heartbeat) current() map[*lease]context.CancelCauseFunc {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.running = len(h.leases) > 0
+	return maps.Clone(h.leases)
+}
+
+func (h *heartbeat) run() {
+	c := h.client
+	// The shared pool is the fallback, for example if the server has no connection to spare.
+	pools := []store.DB{c.db}
+	if own, err := c.dedicatedPool(); err == nil {
+		defer own.Close()
+		pools = []store.DB{c.schema.On(own), c.db}
+	}
+
+	var previous map[*lease]context.CancelCauseFunc
+	ticker := time.NewTicker(max(min(c.config.LeaseTTL/6, 400*time.Millisecond), time.Millisecond))
+	defer ticker.Stop()
+	for range ticker.C {
+		leases := h.current()
+		if len(leases) == 0 {
+			return
+		}
+		// Most leases end within one interval, and cost nothing.
+		lasting := maps.Clone(leases)
+		maps.DeleteFunc(lasting, func(l *lease, _ context.CancelCauseFunc) bool {
+			return previous[l] == nil || l.frozen.Load()
+		})
+		if previous = leases; len(lasting) > 0 {
+			h.beat(pools, lasting)
+		}
+	}
+}
+
+// beat renews leases. It interrupts the handlers of those that are lost, abandoned, or about to expire regardless.
+func (h *heartbeat) beat(pools []store.DB, leases map[*lease]context.CancelCauseFunc) {
+	config := h.client.config
+	for _, db := range pools {
+		err := h.renew(db, leases)
+		if err == nil {
+			break
+		}
+		config.Logger.Debug("renewing leases failed", "leases", len(leases), "error", err)
+	}
+	for l, interrupt := range leases {
+		if l.remaining() <= config.LeaseTTL/10 {
+			interrupt(fmt.Errorf("%w: it could not be renewed", ErrLeaseLost))
+		}
+	}
+}
+
+// renew renews the leases of which a third has elapsed, and checks them all.
+func (h *heartbeat) renew(db store.DB, leases map[*lease]context.CancelCauseFunc) error {
+	start, ttl := time.Now(), h.client.config.LeaseTTL
+	ctx, cancel := context.WithTimeout(context.Background(), ttl/5)
+	defer cancel()
+
+	var (
+		ordered []*lease
+		records []map[string]any
+	)
+	for l := range leases {
+		records = append(records, map[string]any{
+			"n": len(ordered), "key": l.key, "token": l.token, "claimed": l.claimedAt, "renew": l.remaining() < ttl*2/3,
+		})
+		ordered = append(ordered, l)
+	}
+	encoded, err := store.Marshal(records)
+	if err != nil {
+		return err
+	}
+	rows, _ := db.Query(ctx, heartbeatSQL, string(encoded), ttl)
+	states, err := pgx.CollectRows(rows, pgx.RowToStructByName[struct {
+		N                              int
+		Held, Renewed, CancelRequested bool
+	}])
+
+	for _, state := range states {
+		l := ordered[state.N]
+		if state.Renewed {
+			l.extend(start.Add(ttl))
+		}
+		if !state.Held {
+			leases[l](ErrLeaseLost)
+		} else if state.CancelRequested && !l.abandoned {
+			leases[l](errAbandoned)
+		}
+	}
+	return err
+}
+
+// heartbeatSQL skips locked operations, which the next heartbeat tries again. See checkpointSQL for the fence.
+const heartbeatSQL = `
+	WITH leases AS (
+		SELECT *
+		FROM jsonb_to_recordset($1::text::jsonb) AS (n int, key text, token bigint, claimed timestamptz, renew boolean)
+	), unlocked AS (
+		SELECT *
+		FROM leases
+		WHERE key = (SELECT op_key FROM /* schema */operations WHERE op_key = key AND renew FOR NO KEY UPDATE SKIP LOCKED)
+	), renewed AS (
+		UPDATE /* schema */operations
+		SET due_at = clock_timestamp() + $2::interval
+		FROM unlocked w
+		WHERE op_key = w.key
+			AND fence = w.token AND claimed_at = w.claimed AND owner IS NOT NULL AND due_at > clock_timestamp()
+		RETURNING w.n
+	)
+	SELECT n, n IN (SELECT n FROM renewed) AS renewed, o.cancel_requested IS TRUE AS cancel_requested,
+		n IN (SELECT n FROM renewed) OR o.cancel_requested IS NOT NULL AS held
+	FROM leases w
+	LEFT JOIN LATERAL (
+		SELECT cancel_requested
+		FROM /* schema */operations
+		WHERE op_key = w.key
+			AND fence = w.token AND claimed_at = w.claimed AND owner IS NOT NULL AND due_at > clock_timestamp()
+		LIMIT 1
+	) o ON true`
