@@ -26,6 +26,7 @@ import (
 	"maps"
 	"os"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -78,6 +79,8 @@ type Client struct {
 	// commits has a slot for all but one of the pool's connections, so that OnCommit functions that use the pool cannot
 	// all wait for each other's.
 	commits chan struct{}
+	// isolated is held while an operation runs that may be crashing the process.
+	isolated sync.Mutex
 }
 
 type handler struct {

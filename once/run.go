@@ -11,6 +11,9 @@ import (
 )
 
 const (
+	// isolateAfter is the number of consecutive expired leases after which an operation may be what crashes the process.
+	// A process runs such operations one at a time, so that the others finish.
+	isolateAfter = 3
 	// maxFailures is the number of consecutive expired leases after which an operation is marked stuck.
 	maxFailures = 50
 
@@ -60,6 +63,12 @@ func (c *Client) admit(ctx context.Context, op *Op) (*Op, error) {
 			cause = fmt.Errorf("%w; last error: %s", cause, op.Error)
 		}
 		return op, op.Finish(ctx, nil, &StuckError{Reason: "too_many_failures", Err: cause})
+	}
+	if op.Failures >= isolateAfter {
+		if !c.isolated.TryLock() {
+			return op, op.postpone(ctx)
+		}
+		defer c.isolated.Unlock()
 	}
 	return c.supervise(ctx, op)
 }
