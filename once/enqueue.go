@@ -119,7 +119,7 @@ func (c *Client) EnqueueManyTx(ctx context.Context, tx pgx.Tx, requests ...Reque
 	case len(deliveries) == 0:
 		return results, nil
 	case c.queue == nil:
-		return results, nil
+		return results, notify(ctx, tx)
 	}
 	return results, c.queue.DeliverTx(ctx, tx, deliveries)
 }

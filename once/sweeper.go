@@ -26,6 +26,10 @@ const (
 // other processes. When ctx is done it starts no more, and returns after the running handlers, whose contexts it cancels
 // after Config.ShutdownGrace.
 func (c *Client) RunSweeper(ctx context.Context) {
+	if c.queue == nil {
+		c.runWorkers(ctx)
+		return
+	}
 	for {
 		wait, err := c.untilDue(ctx, c.kinds())
 		if err == nil && wait <= 0 {
