@@ -153,6 +153,9 @@ func (s Step[T]) save(ctx context.Context, op *Op, result T) (saved savedStep[T]
 	if err == nil {
 		err = json.Unmarshal(encoded, &decoded)
 	}
+	if err == nil {
+		err = checkLossless(result, decoded)
+	}
 	if err != nil {
 		return saved, unstorable(fmt.Errorf("the step %q has taken effect, but %w", s.Name, err))
 	}

@@ -69,6 +69,9 @@ func (k Kind[P, R]) checkRoundTrip(params P, op Operation) error {
 	if err != nil {
 		return err
 	}
+	if err := checkLossless(params, decoded); err != nil {
+		return fmt.Errorf("encoding the parameters of a %q operation: %w", k.name, err)
+	}
 	if key, err := k.Key(decoded); err != nil || key != op.Key {
 		return fmt.Errorf("the identity of a %q operation depends on something that its parameters' JSON does not keep",
 			k.name)
