@@ -17,6 +17,37 @@ const settledAtName = "settled_at"
 
 var errAbandoned = errors.New("abandoned by an operator")
 
+// AcceptAbandon declares that the handler carries out CancelRequested itself: it then causes no effect, and succeeds
+// only if the effect has already happened. It is for adapters with a protocol of their own, such as package oncestripe.
+// Without it, [Op.Track] sends nothing for an abandoned operation.
+func (op *Op) AcceptAbandon() { op.accepted = true }
+
+// neverDue reports whether the operation's RunAt has yet to come. Its effect then cannot have happened, whatever a
+// restore has erased. Only an abandoned operation is claimed that early.
+func (op *Op) neverDue() bool { return op.CancelRequested && op.Age() < 0 }
+
+// hasEffect reports whether a handler's success stands for an external effect, and not just for its OnCommit changes.
+func (op *Op) hasEffect() bool {
+	return !op.neverDue() && (len(op.steps) > 0 || op.tracked || op.accepted || op.ProviderRef != "")
+}
+
+// whenAbandoned replaces the error of an abandoned operation's handler.
+func (op *Op) whenAbandoned(cause error) error {
+	_, final := decide[*FinalError](cause)
+	_, stuck := decide[*StuckError](cause)
+	_, snoozed := decide[*SnoozeError](cause)
+	switch {
+	case final:
+		return cause
+	case op.neverDue():
+		return Cancel(errAbandoned)
+	case stuck, op.accepted, op.reachedStep:
+		return cause
+	}
+	return &StuckError{OutcomeUnknown: !snoozed, Err: fmt.Errorf(
+		"abandoned, but the handler stopped before it could ask the provider; abandon it again or resolve it: %w", cause)}
+}
+
 // abandonStep returns the error for a step of an abandoned operation whose effect has not been found.
 func (op *Op) abandonStep(step string, lookedUp bool) error {
 	if len(op.steps) > 0 || op.ProviderRef != "" {

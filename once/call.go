@@ -61,6 +61,8 @@ func Call[T any](ctx context.Context, op *Op, step Step[T]) (none T, _ error) {
 		return none, MarkStuck(errors.New("a step needs a Name and a Send function"))
 	case slices.Contains(op.steps, step.Name):
 		return none, MarkStuck(fmt.Errorf("the step %q is repeated; use another name or operation", step.Name))
+	case op.neverDue():
+		return none, Cancel(errAbandoned)
 	}
 	op.reachedStep = true
 

@@ -28,6 +28,9 @@ const (
 //   - Any other error makes the outcome unknown, and schedules a retry. The delay doubles with each consecutive error,
 //     from one second to five minutes. After 30 minutes, the operation also needs attention.
 //
+// If an operator has abandoned the operation, it succeeds only if an effect has already happened through [Call] or
+// [Op.Track]. Otherwise it is canceled, or is stuck if the handler has failed before it could ask its provider.
+//
 // Finish returns nil once it has recorded one of these. Otherwise the lease expires, and the operation runs again.
 func (op *Op) Finish(ctx context.Context, result any, cause error) error {
 	ctx, cancel := withGrace(ctx, finishGrace)
@@ -38,6 +41,11 @@ func (op *Op) Finish(ctx context.Context, result any, cause error) error {
 		if cause = op.complete(ctx, result, Succeeded, nil); cause == nil {
 			return nil
 		}
+		if errors.Is(cause, errAbandoned) {
+			result = nil
+		}
+	} else if op.CancelRequested {
+		cause = op.whenAbandoned(cause)
 	}
 	if final, ok := decide[*FinalError](cause); ok {
 		if cause = op.complete(ctx, result, final.outcome(), cause); cause == nil {
@@ -78,6 +86,10 @@ func (op *Op) complete(ctx context.Context, result any, outcome Outcome, cause e
 		Outcome: outcome, Result: string(encoded), Error: store.CleanText(textOf(cause, "")),
 		Events: []event{{Type: "completed", Detail: detail{Outcome: outcome}}},
 	}, func(tx pgx.Tx, updated Operation) error {
+		// The row is locked now, so a request to abandon either shows here or finds the operation done.
+		if outcome == Succeeded && updated.CancelRequested && !op.hasEffect() {
+			return Cancel(errAbandoned)
+		}
 		if err := op.applyChanges(ctx, tx, cause); err != nil {
 			return err
 		}

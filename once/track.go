@@ -26,8 +26,15 @@ type CallInfo struct {
 // repeat, such as reads, and for adapters with a protocol of their own. Otherwise use [Call].
 //
 // The returned CallInfo is added to the timeline with the next write, and makes the outcome unknown if it is Lost.
-// Track returns an error without calling fn if the lease is lost.
+// Track returns an error without calling fn if the lease is lost, or if the operation is abandoned and the handler has
+// not called [Op.AcceptAbandon].
 func (op *Op) Track(ctx context.Context, fn func(ctx context.Context) (CallInfo, error)) error {
+	if op.neverDue() {
+		return Cancel(errAbandoned)
+	}
+	if op.CancelRequested && !op.accepted {
+		return errCannotAsk
+	}
 	op.tracked = true
 	return op.track(ctx, fn)
 }

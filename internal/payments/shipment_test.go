@@ -85,7 +85,8 @@ func TestShipment_IsStuckWithoutItsPayment(t *testing.T) {
 	requireStuck(expired, func() { f.Advance(8 * 24 * time.Hour); f.Run(latestCapture(f, expired)) })
 	require.ErrorContains(t, tryShip(f, expired), "expired")
 	stuck := f.Op(payments.ShipmentKey(expired.PublicID))
-	require.NoError(t, onceadmin.NewCommands(f.Pool).Resolve(t.Context(), stuck, once.Canceled, "expired"))
+	abandoned := onceadmin.Resolution{Outcome: once.Canceled, Note: "expired"}
+	require.NoError(t, onceadmin.NewCommands(f.Pool).Resolve(t.Context(), stuck, abandoned))
 	require.ErrorContains(t, tryShip(f, expired), "abandoned")
 	require.Equal(t, 1, f.Messages(orders.TopicShipped))
 	f.RequireInvariants()

@@ -2,7 +2,6 @@ package onceadmin
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
@@ -12,11 +11,8 @@ import (
 	"once/internal/store"
 )
 
-// ErrStateChanged means that the operation's current state does not allow the command.
-var ErrStateChanged = errors.New("operation state has changed")
-
 // Commands changes operations without holding a lease, for operators and maintenance jobs.
-// No command overrides a live lease.
+// No command ends a live lease.
 type Commands struct{ db DB }
 
 // NewCommands returns Commands that run on db. Pass a transaction to commit them with other changes, such as an
@@ -38,56 +34,6 @@ func (c Commands) Lock(ctx context.Context, key once.Key) (once.Operation, error
 	return op, nil
 }
 
-// Retry makes op due immediately, with the same key and parameters. The sweeper then delivers it.
-// Retry returns ErrStateChanged if op is done, has a live lease, or has changed since it was read.
-func (c Commands) Retry(ctx context.Context, op once.Operation) error {
-	return c.makeDue(ctx, op, false)
-}
-
-// Abandon asks a worker to cancel op. Our own records cannot show that its effect has not happened, because a database
-// restore may have erased an attempt. The handler therefore asks the provider, through once.Call or an adapter, and the
-// operation ends as canceled or, if it is too late, as succeeded. Abandon returns the errors of [Commands.Retry].
-func (c Commands) Abandon(ctx context.Context, op once.Operation) error {
-	return c.makeDue(ctx, op, true)
-}
-
-func (c Commands) makeDue(ctx context.Context, op once.Operation, cancel bool) error {
-	tag, err := c.db.Exec(ctx, `
-		UPDATE /* schema */operations
-		SET state = 'pending', owner = NULL, due_at = clock_timestamp(), updated_at = clock_timestamp(),
-			cancel_requested = cancel_requested OR $4, `+store.SetExpired+`
-		WHERE op_key = $1 AND fence = $2 AND state = $3
-			AND state <> 'done' AND (state <> 'running' OR due_at <= clock_timestamp())`,
-		op.Key, op.Fence, op.State, cancel)
-	if err == nil && tag.RowsAffected() == 0 {
-		err = ErrStateChanged
-	}
-	if err != nil {
-		return fmt.Errorf("retrying %s %s: %w", op.Kind, op.Key, err)
-	}
-	return nil
-}
-
-// Resolve finishes op with an outcome that an operator has established, without running its handler or its OnCommit and
-// OnFailure changes. Use it after checking with the provider, or if the outcome does not matter, as for an email.
-// Call it in a transaction. It returns ErrStateChanged if op is running or done, or was claimed since it was read.
-func (c Commands) Resolve(ctx context.Context, op once.Operation, outcome once.Outcome, note string) error {
-	tag, err := c.db.Exec(ctx, `
-		UPDATE /* schema */operations
-		SET state = 'done', outcome = $3, error = $4, result = 'null', fence = fence + 1,
-			due_at = NULL, reason = NULL, checkpoint = NULL, outcome_unknown = false,
-			finished_at = clock_timestamp(), updated_at = clock_timestamp()
-		WHERE op_key = $1 AND fence = $2 AND state IN ('pending', 'waiting', 'stuck')`,
-		op.Key, op.Fence, outcome, store.CleanText(note))
-	if err == nil && tag.RowsAffected() == 0 {
-		err = ErrStateChanged
-	}
-	if err != nil {
-		return fmt.Errorf("resolving %s %s: %w", op.Kind, op.Key, err)
-	}
-	return insertEvent(ctx, c.db, op.Key, EventCompleted, SourceOperator, EventDetail{Outcome: outcome})
-}
-
 // RescheduleParams are the parameters of [Commands.Reschedule].
 type RescheduleParams struct {
 	Reasons                []once.Reason // selects operations waiting for one of these
@@ -96,7 +42,7 @@ type RescheduleParams struct {
 }
 
 // Reschedule moves the retries of waiting operations forward, for example when a provider has recovered.
-// It returns the number of operations changed.
+// It returns the number of operations changed, which never include one whose RunAt has yet to come.
 func (c Commands) Reschedule(ctx context.Context, p RescheduleParams) (int, error) {
 	tag, err := c.db.Exec(ctx, `
 		UPDATE /* schema */operations
@@ -104,7 +50,7 @@ func (c Commands) Reschedule(ctx context.Context, p RescheduleParams) (int, erro
 		WHERE op_key IN (
 			SELECT op_key
 			FROM /* schema */operations
-			WHERE state = 'waiting' AND reason = ANY(@reasons)
+			WHERE state = 'waiting' AND reason = ANY(@reasons) AND created_at <= clock_timestamp()
 				AND (@type = '' OR subject_type = @type AND subject_id = @id)
 				AND due_at > (SELECT clock_timestamp() + @within::interval)
 			FOR NO KEY UPDATE SKIP LOCKED

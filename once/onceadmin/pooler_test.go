@@ -56,6 +56,10 @@ func runLifecycle(f optest.Fixture) once.Key {
 	require.JSONEq(t, `"it's \\ $1"`, string(f.Read(f.Enqueue(1)).Result))
 	require.Subset(t, f.EventTypes(key), []string{"fenced_off", "lease_expired", "replayed"})
 
+	unwanted := f.Enqueue(2)
+	require.NoError(t, f.Commands.Abandon(ctx, f.Read(unwanted)))
+	require.NoError(t, f.Commands.Resolve(ctx, f.Read(unwanted), unneeded))
+
 	for _, replayed := range []bool{false, true, false} {
 		result, err := optest.Transfer.RunTx(ctx, f.Client, optest.Params{ID: "local"}, &once.TxOptions{TTL: time.Hour},
 			func(context.Context, pgx.Tx, once.Key) (string, error) { return "ok", nil })
@@ -93,6 +97,8 @@ func fill(v reflect.Value, key once.Key) {
 	switch {
 	case v.Type() == reflect.TypeFor[time.Time]():
 		v.Set(reflect.ValueOf(time.Now()))
+	case v.Type() == reflect.TypeFor[once.Outcome]():
+		v.Set(reflect.ValueOf(once.Succeeded))
 	case v.Kind() == reflect.String, v.Kind() == reflect.Interface:
 		v.Set(reflect.ValueOf(key).Convert(v.Type()))
 	case v.CanInt():

@@ -1,7 +1,7 @@
 // Package onceadmin has the queries and commands that a dashboard, an operator or a maintenance job needs.
 //
 // [Queries] reads operations and their timelines. Alert on [Queries.Attention], which reports those that are stuck or
-// taking too long. [Commands] retries, abandons and purges operations, and never overrides a live lease.
+// taking too long. [Commands] retries, abandons, resolves and purges operations.
 package onceadmin
 
 import (

@@ -66,6 +66,7 @@ func (c *Client) endAuthorization(
 	ctx context.Context, op *once.Op, name, id string,
 	send func(context.Context) (*stripe.PaymentIntent, once.CallInfo, error),
 ) (intent *stripe.PaymentIntent, _ error) {
+	op.AcceptAbandon()
 	if id == "" {
 		return nil, invalidParams("a PaymentIntent ID is required")
 	}

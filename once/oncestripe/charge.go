@@ -71,6 +71,7 @@ type Charged struct {
 // Two restores within a day that both lose a payment's history, combined with a stored 500 on its create request, can
 // still charge twice.
 func (c *Client) Charge(ctx context.Context, op *once.Op, p Payment) (Charged, error) {
+	op.AcceptAbandon()
 	if p.ID == "" || p.Customer == "" && p.Since.IsZero() && p.Lookup == nil {
 		return Charged{}, invalidParams("a payment needs an ID, and a Customer or Since")
 	}

@@ -21,7 +21,6 @@ type RefundParams struct {
 	Metadata      map[string]string
 	// BeforeSend, if not nil, receives the payment's other refunds. It can return an error instead of sending this one.
 	// A refund that was sent but is not listed has only Status, Created and MetadataOperation, and no ID.
-	// The restrictions of a once.Step apply to BeforeSend.
 	BeforeSend func(ctx context.Context, others []*stripe.Refund) error
 }
 
@@ -39,6 +38,7 @@ type Refunded struct {
 // It also marks the PaymentIntent's metadata before sending, so that a refund that Stripe may still create after a 500
 // is neither abandoned nor sent under an expired key. Such an operation is stuck with ReasonServerError.
 func (c *Client) Refund(ctx context.Context, op *once.Op, p RefundParams) (Refunded, error) {
+	op.AcceptAbandon()
 	if p.PaymentIntent == "" {
 		return Refunded{}, invalidParams("a PaymentIntent ID is required")
 	}

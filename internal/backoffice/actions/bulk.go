@@ -141,7 +141,8 @@ func (s *Service) StopBulk(ctx context.Context, tx pgx.Tx, id string, by auth.Ac
 	// A worker normally finishes the operation, but none will claim a stuck one.
 	ops, err := onceadmin.NewQueries(tx).OfKind(ctx, BulkKind, BulkSubjectType, id)
 	if len(ops) > 0 && ops[0].State == once.Stuck {
-		err = onceadmin.NewCommands(tx).Resolve(ctx, ops[0], once.Canceled, errBulkStopped.Error())
+		stopped := onceadmin.Resolution{Outcome: once.Canceled, Note: errBulkStopped.Error()}
+		err = onceadmin.NewCommands(tx).Resolve(ctx, ops[0], stopped)
 	}
 	if err != nil {
 		return err

@@ -213,7 +213,8 @@ func (s *Service) apply(ctx context.Context, tx pgx.Tx, r Request, t target) (on
 		if t.movesMoney() {
 			return "", commands.Abandon(ctx, t.Operation)
 		}
-		err := commands.Resolve(ctx, t.Operation, r.Outcome, payments.AbandonedMessage)
+		abandoned := onceadmin.Resolution{Outcome: r.Outcome, Note: payments.AbandonedMessage}
+		err := commands.Resolve(ctx, t.Operation, abandoned)
 		if err != nil || t.Kind != payments.ShipmentKind {
 			return "", err
 		}

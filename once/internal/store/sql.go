@@ -67,19 +67,3 @@ const replaySQL = `
 	)
 	SELECT NOT EXISTS (SELECT FROM replayed)
 		AND EXISTS (SELECT FROM /* schema */operations WHERE op_key = $1 AND state = 'done')`
-
-const (
-	// GracePeriod is how long an operation may take, from its creation or the end of an expected wait.
-	GracePeriod = `interval '30 minutes'`
-	// DeadlineAt is when an unfinished operation starts to need attention.
-	DeadlineAt = `coalesce(deadline_at, created_at + ` + GracePeriod + `)`
-)
-
-// SetExpired is part of every UPDATE that can end an expired lease. The lease holder may have reached the provider,
-// so the outcome becomes unknown. It changes nothing in a row that is not running.
-const SetExpired = `
-	outcome_unknown = outcome_unknown OR state = 'running',
-	attempts = attempts + (state = 'running')::int,
-	expirations = expirations + (state = 'running')::int,
-	failures = failures + (state = 'running')::int,
-	first_sent_at = coalesce(first_sent_at, CASE WHEN state = 'running' THEN claimed_at END)`
