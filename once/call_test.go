@@ -92,15 +92,19 @@ func TestCall_WithoutLookupStopsBeforeTheKeyExpires(t *testing.T) {
 	require.Len(t, p.keys, 1)
 }
 
-func TestCall_OperatorsRetryDoesNotOutliveACrash(t *testing.T) {
-	p := &provider{}
+func TestCall_OperatorsRetryLastsForOneKeyWindow(t *testing.T) {
+	p := &provider{dropRequest: true}
 	f := optest.New(t).Handling(p.handle)
 	key := f.Enqueue(1)
 	f.Advance(21 * time.Hour)
 	require.NoError(t, f.Commands.Retry(ctx, f.MustRun(key)))
+	for range 2 {
+		f.Advance(9 * time.Hour)
+		require.Equal(t, once.Waiting, f.MustRun(key).State)
+	}
 
-	f.Lease(key) // the worker may have sent the request before it crashed
-	f.Advance(25 * time.Hour)
+	p.dropRequest = false
+	f.Advance(3 * time.Hour)
 	require.Equal(t, once.Stuck, f.MustRun(key).State)
 	require.Empty(t, p.keys)
 }

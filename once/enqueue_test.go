@@ -89,7 +89,9 @@ func TestEnqueue_AgeStartsAtRunAt(t *testing.T) {
 	f := optest.New(t)
 	key, err := transfer.Enqueue(ctx, f.Client, params(1, 100), &once.Options{RunAt: time.Now().Add(-25 * time.Hour)})
 	require.NoError(t, err)
-	require.Greater(t, f.Lease(key).Age(), 24*time.Hour)
+	op := f.Lease(key)
+	require.Greater(t, op.Age(), 24*time.Hour)
+	require.WithinDuration(t, op.UpdatedAt.Add(30*time.Minute), op.DeadlineAt, time.Minute, "the deadline does not")
 }
 
 func TestEnqueue_NothingRunsBeforeRunAt(t *testing.T) {
@@ -104,6 +106,10 @@ func TestEnqueue_NothingRunsBeforeRunAt(t *testing.T) {
 	require.Empty(t, delivered)
 	_, err = f.Run(ctx, key, &once.RunOptions{Early: true})
 	require.ErrorIs(t, err, once.ErrNotDue)
+	f.Exec(`UPDATE operations SET state = 'pending'`) // as a retry by the previous release does
+	_, err = f.Run(ctx, key, &once.RunOptions{Early: true, Force: true})
+	require.ErrorIs(t, err, once.ErrNotDue)
+	f.Exec(`UPDATE operations SET state = 'waiting'`)
 	attention, err := f.Queries.Attention(ctx)
 	require.NoError(t, err)
 	require.Empty(t, attention)

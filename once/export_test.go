@@ -22,3 +22,6 @@ func (c *Client) HoldGroups() (queued func() int, release func()) {
 		}
 	}
 }
+
+// WritesUnderALease holds the statements that only a lease holder may apply.
+var WritesUnderALease = []string{checkpointSQL, heartbeatSQL, completeSQL, releaseSQL}

@@ -36,6 +36,10 @@ func TestFinish_OnlyAFinalResultClearsAnUnknownOutcome(t *testing.T) {
 func TestFinish_PlainErrorRetriesWithBackoff(t *testing.T) {
 	f := optest.New(t)
 	key := f.Enqueue(1)
+	f.Finish(key, io.EOF)
+	for range 10 { // the backoff counts only consecutive errors
+		f.Finish(key, once.Snooze(time.Minute))
+	}
 	for _, limit := range []time.Duration{time.Second, 2 * time.Second, 4 * time.Second, 8 * time.Second} {
 		op := f.Finish(key, io.EOF)
 		require.Equal(t, []any{once.Waiting, once.ReasonOutcomeUnknown, "EOF"}, []any{op.State, op.Reason, op.Error})

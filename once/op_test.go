@@ -3,6 +3,7 @@ package once_test
 import (
 	"context"
 	"errors"
+	"strings"
 	"testing"
 	"time"
 
@@ -11,7 +12,6 @@ import (
 
 	"once"
 	"once/internal/optest"
-	"once/internal/store"
 	"once/onceadmin"
 )
 
@@ -39,6 +39,16 @@ func TestLease_RejectsStaleWrites(t *testing.T) {
 		require.ErrorIs(t, write(stale), once.ErrLeaseLost, name)
 		require.Equal(t, successor.Operation, f.Read(stale.Key), name)
 		require.Equal(t, []string{"claimed", "taken_over", "fenced_off"}, f.EventTypes(stale.Key))
+	}
+}
+
+func TestLease_EveryWriteHasTheWholeFence(t *testing.T) {
+	const fence = `WHERE op_key = w.key AND fence = w.token AND claimed_at = w.claimed ` +
+		`AND owner IS NOT NULL AND due_at > clock_timestamp() RETURNING`
+	for _, sql := range once.WritesUnderALease {
+		sql = strings.Join(strings.Fields(sql), " ")
+		require.Equal(t, 1, strings.Count(sql, "UPDATE /* schema */operations"), sql)
+		require.Contains(t, sql, fence)
 	}
 }
 
@@ -106,10 +116,11 @@ func TestTrack_RenewsTheLease(t *testing.T) {
 func TestTrack_IsCanceledWhenTheLeaseCannotBeRenewed(t *testing.T) {
 	f := optest.New(t).With(once.Config{LeaseTTL: time.Second})
 	lease := f.Lease(f.Enqueue(1))
-	require.Error(t, lease.Track(ctx, func(ctx context.Context) (once.CallInfo, error) {
+	require.ErrorIs(t, lease.Track(ctx, func(ctx context.Context) (once.CallInfo, error) {
 		f.Exec(`ALTER TABLE operations RENAME TO unreachable`)
-		return once.CallInfo{Name: "send"}, store.Sleep(ctx, time.Minute)
-	}))
+		<-ctx.Done()
+		return once.CallInfo{Name: "send"}, context.Cause(ctx)
+	}), once.ErrLeaseLost)
 }
 
 func TestTrack_IsCanceledWhileSaveHangs(t *testing.T) {

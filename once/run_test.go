@@ -128,6 +128,30 @@ func TestRun_MarksStuckAfterConsecutiveFailures(t *testing.T) {
 	require.True(t, op.Succeeded())
 }
 
+func TestRun_IsolatesOperationsThatKeepCrashing(t *testing.T) {
+	f := optest.New(t)
+	crash := func(id, times int) once.Key {
+		key := f.Enqueue(id)
+		for range times {
+			f.Lease(key)
+			f.MakeDue(key)
+		}
+		return key
+	}
+	first, second, takenOver := crash(1, 3), crash(2, 3), crash(3, 1)
+	transfer.Handle(f.Client, func(_ context.Context, op *once.Op, _ optest.Params) (string, error) {
+		if op.Key == first {
+			postponed := f.MustRun(second)
+			assert.Equal(t, []any{once.Waiting, 3}, []any{postponed.State, postponed.Failures})
+			assert.True(t, f.MustRun(takenOver).Succeeded())
+		}
+		return "ok", nil
+	})
+	require.True(t, f.MustRun(first).Succeeded())
+	f.Advance(time.Second)
+	require.True(t, f.MustRun(second).Succeeded())
+}
+
 func TestRun_MarksStuckOnInvalidParams(t *testing.T) {
 	f := optest.New(t).Handling(optest.Succeed)
 	key := f.Enqueue(1)
@@ -159,7 +183,11 @@ func TestRun_LeavesANewParameterToNewerWorkers(t *testing.T) {
 	f := optest.New(t).Handling(func(context.Context, *once.Op, optest.Params) (string, error) { return "", nil })
 	key := f.Enqueue(1)
 	f.Exec(`UPDATE operations SET params = params || '{"discount": 5}'`)
-	op := f.MustRun(key)
-	require.Equal(t, once.Waiting, op.State)
-	require.Contains(t, op.Error, "discount")
+	for range 10 {
+		f.Advance(48 * time.Hour)
+		op := f.MustRun(key)
+		require.Equal(t, once.Waiting, op.State)
+		require.Contains(t, op.Error, "discount")
+		require.WithinDuration(t, op.UpdatedAt, *op.DueAt, time.Minute+time.Second)
+	}
 }

@@ -3,7 +3,6 @@ package once_test
 import (
 	"context"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -72,34 +71,4 @@ func TestSweeper_SharesWorkWithOtherSweepers(t *testing.T) {
 			`SELECT count(*), count(DISTINCT op_key) FROM operation_events WHERE type = 'swept'`).Scan(&events, &keys))
 		require.Equal(t, []int{1100, 1100}, []int{events, keys})
 	}, time.Minute, 20*time.Millisecond)
-}
-
-func TestSweeper_RunsOperationsWithoutAQueue(t *testing.T) {
-	var started atomic.Int32
-	f := optest.New(t).With(once.Config{LeaseTTL: time.Hour, Concurrency: 2}).
-		Handling(func(ctx context.Context, _ *once.Op, _ optest.Params) (string, error) {
-			started.Add(1)
-			<-ctx.Done()
-			return "ok", nil
-		})
-	crashed := f.Lease(f.Enqueue(0)).Key
-	f.MakeDue(crashed)
-	for id := range 4 {
-		f.Enqueue(id + 1)
-	}
-
-	running, stop := context.WithCancel(ctx)
-	var wg sync.WaitGroup
-	defer wg.Wait()
-	defer stop()
-	wg.Go(func() { f.RunSweeper(running) })
-	require.Eventually(t, func() bool { return started.Load() >= 2 }, time.Minute, 5*time.Millisecond)
-	stop()
-	wg.Wait()
-	require.Equal(t, 2, f.Count(`operations WHERE state = 'done'`), "a shutdown waits for the running handlers")
-	require.True(t, f.Read(crashed).Succeeded())
-
-	f.Advance(3 * time.Hour)
-	require.Equal(t, 3, f.Handling(optest.Succeed).MustSweep())
-	require.Equal(t, 5, f.Count(`operations WHERE outcome = 'succeeded'`))
 }

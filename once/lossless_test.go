@@ -1,0 +1,77 @@
+package once_test
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"math/big"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"once"
+	"once/internal/optest"
+)
+
+// stepReturns performs a step that returns value, and returns what each of two runs sees, or the first run's error.
+func stepReturns[T any](f optest.Fixture, value T) (first, second T, err error) {
+	key := f.Enqueue(fmt.Sprintf("%T %#v", value, value))
+	step := once.Step[T]{Name: "get", Send: func(context.Context, *once.CallInfo) (T, error) { return value, nil }}
+	if first, err = once.Call(ctx, f.Lease(key), step); err != nil {
+		return first, second, err
+	}
+	f.MakeDue(key)
+	second, err = once.Call(ctx, f.Lease(key), step)
+	return first, second, err
+}
+
+// https://github.com/aws/aws-durable-execution-sdk-python/issues/407
+func TestCall_ReturnsTheSameValueInEveryRun(t *testing.T) {
+	type embedded struct{ Name string }
+	type value struct {
+		embedded
+		At      time.Time
+		Raw     json.RawMessage
+		Big     *big.Int
+		Decoded map[string]any
+		Empty   []string `json:",omitempty"`
+		Omitted string   `json:"-"`
+		unused  int
+	}
+	first, second, err := stepReturns(optest.New(t), &value{
+		embedded: embedded{"a"}, At: time.Now(), Raw: []byte(`{"b":1e3,"a":2}`), Big: big.NewInt(7),
+		Decoded: map[string]any{"n": 1.5, "list": []any{"x", nil}}, Empty: []string{}, Omitted: "secret", unused: 0,
+	})
+	require.NoError(t, err)
+	require.Equal(t, first, second)
+	require.Equal(t, []any{"a", int64(7), ""}, []any{first.Name, first.Big.Int64(), first.Omitted})
+}
+
+func TestCall_RefusesAResultThatJSONLoses(t *testing.T) {
+	f := optest.New(t)
+	type price struct{ cents int }
+	refused := func(want string) func(_, _ any, err error) {
+		return func(_, _ any, err error) {
+			t.Helper()
+			require.ErrorAs(t, err, new(*once.StuckError))
+			require.ErrorContains(t, err, want)
+		}
+	}
+	refused("unexported field value.cents")(stepReturns(f, price{1250}))
+	refused("unexported field value[].cents")(stepReturns(f, []*price{{1250}}))
+	refused("type int of value[]")(stepReturns(f, map[string]any{"account": 12345678}))
+	refused("type once_test.price")(stepReturns[any](f, price{}))
+	refused("[]byte")(stepReturns(f, "\xff\x00"))
+}
+
+func TestEnqueue_RefusesParametersThatJSONLoses(t *testing.T) {
+	f := optest.New(t)
+	type bill struct {
+		ID    string
+		cents int
+	}
+	kind := once.NewKind[bill, string]("bill", func(b bill) once.ID { return once.ID{"id": b.ID} })
+	_, err := kind.Enqueue(ctx, f.Client, bill{"b_1", 1250}, nil)
+	require.ErrorContains(t, err, "cents")
+}
