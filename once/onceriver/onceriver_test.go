@@ -108,6 +108,13 @@ func TestQueue_Redelivery(t *testing.T) {
 	require.Equal(t, 3, f.Count(`river_job WHERE priority = 1`))
 }
 
+func TestWorker_OutlastsTheKindsTimeout(t *testing.T) {
+	f := optest.New(t)
+	optest.Transfer.WithTimeout(time.Hour).Handle(f.Client, optest.Succeed)
+	job := &river.Job[onceriver.Args]{Args: onceriver.Args{OpKind: optest.Transfer.Name()}}
+	require.InDelta(t, time.Hour+30*time.Second, onceriver.NewWorker(f.Client).Timeout(job), float64(29*time.Second))
+}
+
 // River can rescue a job that is still running. https://github.com/riverqueue/river/issues/1302
 func TestWorker_SnoozesOnlyJobsThatAreStillNeeded(t *testing.T) {
 	f := optest.New(t)
