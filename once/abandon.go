@@ -45,7 +45,7 @@ func (op *Op) whenAbandoned(cause error) error {
 		return cause
 	}
 	return &StuckError{OutcomeUnknown: !snoozed, Err: fmt.Errorf(
-		"abandoned, but the handler stopped before it could ask the provider; abandon it again or resolve it: %w", cause)}
+		"abandoned, but the handler stopped before it asked the provider; abandon it again or resolve it: %w", cause)}
 }
 
 // abandonStep returns the error for a step of an abandoned operation whose effect has not been found.

@@ -90,7 +90,8 @@ func (s Step[T]) perform(ctx context.Context, op *Op) (result T, err error) {
 	key := op.Key.Call(s.Name)
 	if s.Lookup != nil {
 		var found bool
-		err := op.trackCall(ctx, CallInfo{Name: "find", Key: key}, func(ctx context.Context, call *CallInfo) (err error) {
+		find := CallInfo{Name: "find", Key: key}
+		err := op.trackCall(ctx, find, func(ctx context.Context, call *CallInfo) (err error) {
 			result, found, err = s.Lookup(ctx, call)
 			call.Key = "" // a read has no idempotency key
 			return err

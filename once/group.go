@@ -18,11 +18,11 @@ import (
 // that arrive while one statement runs are sent together in the next. A lone write is sent at once.
 type group struct {
 	client *Client
-	// sql takes a JSON array of writes as $1, checks each write's own conditions, and returns the operations that it has
-	// updated. Unless $2 is true, it first drops the writes whose operation another transaction has locked.
+	// sql takes a JSON array of writes as $1, checks each write's own conditions, and returns the operations that it
+	// has updated. Unless $2 is true, it first drops the writes whose operation another transaction has locked.
 	//
-	// That filter is an equality, which the planner expects to keep one row, and so it uses the primary key. With EXISTS
-	// or ANY, a plan cached while the table was small would scan all of it.
+	// That filter is an equality, which the planner expects to keep one row, and so it uses the primary key. With
+	// EXISTS or ANY, a plan cached while the table was small would scan all of it.
 	sql string
 
 	mu      sync.Mutex

@@ -187,7 +187,8 @@ const heartbeatSQL = `
 	), unlocked AS (
 		SELECT *
 		FROM leases
-		WHERE key = (SELECT op_key FROM /* schema */operations WHERE op_key = key AND renew FOR NO KEY UPDATE SKIP LOCKED)
+		WHERE renew
+			AND key = (SELECT op_key FROM /* schema */operations WHERE op_key = key FOR NO KEY UPDATE SKIP LOCKED)
 	), renewed AS (
 		UPDATE /* schema */operations
 		SET due_at = clock_timestamp() + $2::interval

@@ -11,8 +11,8 @@ import (
 )
 
 const (
-	// isolateAfter is the number of consecutive expired leases after which an operation may be what crashes the process.
-	// A process runs such operations one at a time, so that the others finish.
+	// isolateAfter is the number of consecutive expired leases after which an operation may be what crashes the
+	// process. A process runs such operations one at a time, so that the others finish.
 	isolateAfter = 3
 	// maxFailures is the number of consecutive expired leases after which an operation is marked stuck.
 	maxFailures = 50
@@ -24,8 +24,8 @@ const (
 // RunOptions controls how an operation is claimed. No option claims it before its RunAt.
 type RunOptions struct {
 	Source string // labels the delivery on the timeline, such as "queue"
-	// Early requests a status check, for example after a webhook. It also claims an operation whose retry is not due yet
-	// or that is stuck with an unknown outcome, and it never counts as a replay.
+	// Early requests a status check, for example after a webhook. It also claims an operation whose retry is not due
+	// yet or that is stuck with an unknown outcome, and it never counts as a replay.
 	Early bool
 	// Force also claims any stuck operation. Use it when the provider shows that the effect has happened.
 	Force bool

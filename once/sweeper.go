@@ -23,8 +23,8 @@ const (
 // other processes.
 //
 // It hands the operations to the client's Queue. Without one, it runs them itself, and shares them with the sweepers of
-// other processes. When ctx is done it starts no more, and returns after the running handlers, whose contexts it cancels
-// after Config.ShutdownGrace.
+// other processes. When ctx is done it starts no more, and returns after the running handlers, whose contexts it
+// cancels after Config.ShutdownGrace.
 func (c *Client) RunSweeper(ctx context.Context) {
 	if c.queue == nil {
 		c.runWorkers(ctx)

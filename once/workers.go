@@ -15,8 +15,8 @@ import (
 )
 
 const (
-	// The number of running handlers grows by at most rampStep per rampInterval, so that other processes get their share
-	// of a burst.
+	// The number of running handlers grows by at most rampStep per rampInterval, so that other processes get their
+	// share of a burst.
 	rampStep     = 16
 	rampInterval = 40 * time.Millisecond
 
@@ -91,8 +91,8 @@ func (w *workers) fill(ctx, handlerCtx context.Context) (time.Duration, error) {
 	return minSweepInterval, nil
 }
 
-// room returns the kinds of which more may run, and how many operations to take next. It keeps part of the capacity from
-// a kind that would use all of it, so that handlers that hang or are slow do not stop the other kinds.
+// room returns the kinds of which more may run, and how many operations to take next. It keeps part of the capacity
+// from a kind that would use all of it, so that handlers that hang or are slow do not stop the other kinds.
 func (w *workers) room() (kinds []string, n int) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
