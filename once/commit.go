@@ -18,7 +18,8 @@ func (e changeError) Unwrap() error { return e.error }
 // end ends the lease with completeSQL or releaseSQL. If fn is not nil, it runs next, in the same transaction, and end
 // returns its error as it is. action describes the write in other errors.
 //
-// If a lock is not granted, the transaction is rolled back and retried for as long as the lease and ctx last.
+// If a lock is not granted, the transaction is rolled back and retried, until the lease is lost, ctx is done or the
+// kind's timeout has passed again.
 func (op *Op) end(ctx context.Context, action, sql string, c change, fn func(pgx.Tx, Operation) error) (err error) {
 	if op.ended != nil {
 		return op.ended
@@ -43,6 +44,7 @@ func (op *Op) end(ctx context.Context, action, sql string, c change, fn func(pgx
 	if err != nil {
 		return op.writeFailed(ctx, action, err)
 	}
+	op.lease.expire()
 	op.Operation, op.calls, op.values = updated, nil, nil
 	return nil
 }

@@ -52,6 +52,9 @@ func (op *Op) Finish(ctx context.Context, result any, cause error) error {
 			return nil
 		}
 	}
+
+	ctx, cancelRelease := withGrace(ctx, stopGrace) // a change that hung may have used up the time
+	defer cancelRelease()
 	err := op.release(ctx, cause)
 	if unstorable, ok := decide[*StuckError](err); ok { // a stored value cannot be encoded, and has been dropped
 		return op.markStuck(ctx, unstorable)
@@ -140,7 +143,7 @@ func (op *Op) release(ctx context.Context, cause error) error {
 	return op.wait(ctx, c)
 }
 
-// postpone ends the lease of an operation that has not run, and keeps the record of its earlier runs.
+// postpone ends the lease of an operation that has not run, and keeps its counts of errors and expired leases.
 func (op *Op) postpone(ctx context.Context) error {
 	return op.wait(ctx, change{
 		Delay:  interval(store.Backoff(time.Second, time.Second, 0)),

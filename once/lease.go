@@ -37,6 +37,9 @@ func newLease(claimed Operation, expiry time.Time) *lease {
 
 func (l *lease) extend(expiry time.Time) { l.expiry.Store(&expiry) }
 
+// expire makes the next request check with the database first.
+func (l *lease) expire() { l.extend(time.Time{}) }
+
 // remaining also checks the wall clock, because the monotonic clock stops while the host is suspended.
 func (l *lease) remaining() time.Duration {
 	expiry := *l.expiry.Load()

@@ -96,7 +96,7 @@ func TestRun_LeavesAHandlerBehindThatIgnoresItsTimeout(t *testing.T) {
 	f := optest.New(t).With(once.Config{LeaseTTL: time.Hour, Timeout: 50 * time.Millisecond}).
 		Handling(func(_ context.Context, op *once.Op, _ optest.Params) (string, error) {
 			<-resume
-			_, err := sendStep(ctx, op, func(context.Context) error { t.Error("it was sent"); return nil })
+			err := op.Track(ctx, func(context.Context) (once.CallInfo, error) { return send(ctx) })
 			returned <- err
 			return "", err
 		})
@@ -106,6 +106,21 @@ func TestRun_LeavesAHandlerBehindThatIgnoresItsTimeout(t *testing.T) {
 
 	close(resume)
 	require.ErrorIs(t, <-returned, once.ErrLeaseLost)
+}
+
+func TestRun_WaitsForASlowCommitAfterAnInterruption(t *testing.T) {
+	running, stop := context.WithCancel(ctx)
+	f := optest.New(t).Handling(func(_ context.Context, op *once.Op, _ optest.Params) (string, error) {
+		stop()
+		op.OnCommit(func(ctx context.Context, tx pgx.Tx) error {
+			_, err := tx.Exec(ctx, `SELECT pg_sleep(3.5)`)
+			return err
+		})
+		return "ok", nil
+	})
+	op, err := f.Run(running, f.Enqueue(1), nil)
+	require.NoError(t, err)
+	require.True(t, op.Succeeded())
 }
 
 func TestOnCommit_CanUseThePool(t *testing.T) {

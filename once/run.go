@@ -80,30 +80,43 @@ func (c *Client) supervise(ctx context.Context, op *Op) (*Op, error) {
 	defer release()
 	spare := *op // op belongs to the handler's goroutine until that ends
 
-	done := make(chan error, 1)
+	returned, done := make(chan struct{}), make(chan error, 1)
 	go func() {
 		err := errors.New("the handler's goroutine has exited")
 		defer func() { done <- err }()
-		err = c.handle(ctx, op)
+		err = c.handle(ctx, op, returned)
 	}()
-	patience, cancel := withGrace(ctx, stopGrace)
-	defer cancel()
 	select {
 	case err := <-done:
 		return op, err
-	case <-patience.Done():
+	case <-ctx.Done():
+	}
+	select {
+	case err := <-done:
+		return op, err
+	case <-time.After(stopGrace):
+	}
+	select {
+	case <-returned: // Finish may be storing a known result, so it gets all of its time
+		select {
+		case err := <-done:
+			return op, err
+		case <-time.After(finishGrace + stopGrace):
+		}
+	default:
 	}
 
 	cause := fmt.Errorf("%w, and the handler has not returned", context.Cause(ctx))
 	if errors.Is(cause, ErrLeaseLost) {
+		spare.lease.expire()
 		return &spare, cause
 	}
 	spare.called = true
 	return &spare, spare.Finish(ctx, nil, cause)
 }
 
-// handle calls the handler and ends the lease. After a panic, the lease is left to expire.
-func (c *Client) handle(ctx context.Context, op *Op) (err error) {
+// handle calls the handler, closes returned, and ends the lease. After a panic, the lease is left to expire.
+func (c *Client) handle(ctx context.Context, op *Op, returned chan<- struct{}) (err error) {
 	defer func() {
 		if cause := recover(); cause != nil {
 			c.config.Logger.ErrorContext(ctx, "handler panicked", "op_key", op.Key, "stack", string(debug.Stack()))
@@ -116,6 +129,7 @@ func (c *Client) handle(ctx context.Context, op *Op) (err error) {
 		return err
 	}
 	result, err := c.handlers[op.Kind].run(ctx, op)
+	close(returned)
 	if err != nil && ctx.Err() != nil {
 		err = op.interrupted(context.Cause(ctx), err)
 	}

@@ -30,7 +30,7 @@ func RetryLocked[T any](ctx context.Context, limit time.Duration, fn func() (T, 
 		if !IsLocked(err) || time.Since(start) >= limit {
 			return result, err
 		}
-		if Sleep(ctx, Backoff(5*time.Millisecond, limit/8, retries)) != nil {
+		if Sleep(ctx, Backoff(5*time.Millisecond, min(limit/8, 2*time.Second), retries)) != nil {
 			return result, err
 		}
 	}
