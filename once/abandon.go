@@ -26,9 +26,19 @@ func (op *Op) AcceptAbandon() { op.accepted = true }
 // restore has erased. Only an abandoned operation is claimed that early.
 func (op *Op) neverDue() bool { return op.CancelRequested && op.Age() < 0 }
 
-// hasEffect reports whether a handler's success stands for an external effect, and not just for its OnCommit changes.
-func (op *Op) hasEffect() bool {
-	return !op.neverDue() && (len(op.steps) > 0 || op.tracked || op.accepted || op.ProviderRef != "")
+// abandonedSuccess returns nil if the success of an abandoned operation's handler stands for an external effect.
+// Otherwise the success would cause the effect, through OnCommit, so it returns the error that replaces it.
+func (op *Op) abandonedSuccess() error {
+	earlierRunSent := op.Attempts > op.Expirations || op.Expirations > 0 && op.Checkpoint != nil
+	switch {
+	case op.neverDue():
+		return Cancel(errAbandoned)
+	case len(op.steps) > 0, op.tracked, op.accepted, op.ProviderRef != "":
+		return nil
+	case earlierRunSent:
+		return errCannotAsk
+	}
+	return Cancel(errAbandoned)
 }
 
 // whenAbandoned replaces the error of an abandoned operation's handler.

@@ -59,6 +59,15 @@ func TestAbandon_NeverCausesAnEffect(t *testing.T) {
 	}
 }
 
+func TestAbandon_DoesNotCancelWhatAnEarlierRunMayHaveSent(t *testing.T) {
+	f := optest.New(t).Handling(optest.Succeed)
+	earlier := f.Lease(f.Enqueue(1))
+	require.NoError(t, earlier.Track(ctx, send))
+	require.NoError(t, earlier.Finish(ctx, nil, io.EOF))
+	abandon(f, earlier.Key)
+	require.Equal(t, once.Stuck, f.MustRun(earlier.Key).State)
+}
+
 func TestAbandon_InterruptsAHandler(t *testing.T) {
 	base := optest.New(t)
 	f := base.Handling(func(ctx context.Context, op *once.Op, _ optest.Params) (string, error) {

@@ -29,7 +29,7 @@ const (
 //     from one second to five minutes. After 30 minutes, the operation also needs attention.
 //
 // If an operator has abandoned the operation, it succeeds only if an effect has already happened through [Call] or
-// [Op.Track]. Otherwise it is canceled, or is stuck if the handler has failed before it could ask its provider.
+// [Op.Track]. Otherwise it is canceled, or is stuck if the handler has not asked its provider and may have to.
 //
 // Finish returns nil once it has recorded one of these. Otherwise the lease expires, and the operation runs again.
 func (op *Op) Finish(ctx context.Context, result any, cause error) error {
@@ -90,8 +90,10 @@ func (op *Op) complete(ctx context.Context, result any, outcome Outcome, cause e
 		Events: []event{{Type: "completed", Detail: detail{Outcome: outcome}}},
 	}, func(tx pgx.Tx, updated Operation) error {
 		// The row is locked now, so a request to abandon either shows here or finds the operation done.
-		if outcome == Succeeded && updated.CancelRequested && !op.hasEffect() {
-			return Cancel(errAbandoned)
+		if outcome == Succeeded && updated.CancelRequested {
+			if err := op.abandonedSuccess(); err != nil {
+				return err
+			}
 		}
 		if err := op.applyChanges(ctx, tx, cause); err != nil {
 			return err
@@ -163,7 +165,12 @@ func (op *Op) markStuck(ctx context.Context, e *StuckError) error {
 	d := detail{Reason: e.Reason, Error: cmp.Or(store.CleanText(e.Error()), "marked stuck"), Unknown: op.OutcomeUnknown}
 	var apply func(pgx.Tx, Operation) error
 	if e.OnCommit != nil {
-		apply = func(tx pgx.Tx, _ Operation) error { return e.OnCommit(ctx, tx) }
+		apply = func(tx pgx.Tx, updated Operation) error {
+			if updated.State != Stuck { // see releaseSQL
+				return nil
+			}
+			return e.OnCommit(ctx, tx)
+		}
 	}
 	c := change{State: Stuck, Reason: d.Reason, Error: d.Error, Events: []event{{Type: "stuck", Detail: d}}}
 	return op.end(ctx, "marking stuck", releaseSQL, c, apply)
