@@ -9,6 +9,7 @@ import (
 	"embed"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
@@ -34,7 +35,9 @@ var ErrIncompatible = errors.New("the tables were created by a version of once w
 // If nothing is missing, Up needs only USAGE on the schema and SELECT on its table once_migrations.
 func Up(ctx context.Context, pool *pgxpool.Pool, schema string) error {
 	const insufficientPrivilege = "42501"
-	err := store.InTx(ctx, pool, func(tx pgx.Tx) error { return up(ctx, tx, schema) })
+	_, err := store.RetryLocked(ctx, time.Minute, func() (none struct{}, _ error) {
+		return none, store.InTx(ctx, pool, func(tx pgx.Tx) error { return up(ctx, tx, schema) })
+	})
 	if pgErr, ok := errors.AsType[*pgconn.PgError](err); ok && pgErr.Code == insufficientPrivilege {
 		return fmt.Errorf("migrating the operations schema: %w; run it as the schema's owner, after which other "+
 			"roles need only USAGE on the schema and SELECT on once_migrations", err)
@@ -109,7 +112,8 @@ func apply(ctx context.Context, tx pgx.Tx, name string) error {
 		return fmt.Errorf("checking %s: %w", name, ErrIncompatible)
 	}
 
-	if _, err := tx.Exec(ctx, string(sql)); err != nil {
+	// DDL that waits for a table lock blocks every later statement on that table, including lease renewals.
+	if _, err := tx.Exec(ctx, "SET LOCAL lock_timeout = '500ms';\n"+string(sql)); err != nil {
 		return fmt.Errorf("applying %s: %w", name, err)
 	}
 	_, err = tx.Exec(ctx, `INSERT INTO once_migrations (name, checksum) VALUES ($1, $2)`, name, checksum)
