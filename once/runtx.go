@@ -304,8 +304,8 @@ func (r localRun) insertStuck(ctx context.Context, tx pgx.Tx, op Operation) erro
 	cause := errors.New("the function sent COMMIT or ROLLBACK; check for its changes and resolve the operation")
 	_, err := r.client.schema.On(tx).Exec(ctx, `
 		INSERT INTO /* schema */operations (op_key, kind, identity, subject_type, subject_id, params, fingerprint,
-			state, outcome_unknown, error)
-		VALUES ($1, $2, $3::text::jsonb, $4, $5, $6::text::jsonb, $7, 'stuck', true, $8)
+			state, reason, outcome_unknown, error)
+		VALUES ($1, $2, $3::text::jsonb, $4, $5, $6::text::jsonb, $7, 'stuck', 'transaction_ended', true, $8)
 		ON CONFLICT (op_key) DO NOTHING`,
 		op.Key, op.Kind, string(op.Identity), op.SubjectType, op.SubjectID, string(op.Params), op.Fingerprint,
 		cause.Error())

@@ -1,9 +1,11 @@
 package onceadmin_test
 
 import (
+	"context"
 	"testing"
 	"time"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
 	"once"
@@ -73,6 +75,20 @@ func TestCommands_AfterAParameterIsRemoved(t *testing.T) {
 	require.ErrorIs(t, f.Commands.Retry(ctx, waiting), onceadmin.ErrUnknownParams)
 	require.NoError(t, f.Commands.Abandon(ctx, waiting))
 	require.Equal(t, once.Canceled, f.MustRun(key).Outcome)
+}
+
+func TestCommands_LeaveALocalEffectToResolve(t *testing.T) {
+	f, params := optest.New(t), optest.Params{ID: "1"}
+	_, err := optest.Transfer.RunTx(ctx, f.Client, params, nil,
+		func(ctx context.Context, tx pgx.Tx, _ once.Key) (string, error) {
+			_, err := tx.Exec(ctx, `COMMIT`)
+			return "", err
+		})
+	require.Error(t, err)
+	key, _ := optest.Transfer.Key(params)
+	require.ErrorContains(t, f.Commands.Retry(ctx, f.Read(key)), "no handler")
+	require.ErrorContains(t, f.Commands.Abandon(ctx, f.Read(key)), "no handler")
+	require.NoError(t, f.Commands.Resolve(ctx, f.Read(key), unneeded))
 }
 
 func TestResolve_StoresTheResultOfASuccess(t *testing.T) {

@@ -48,6 +48,9 @@ func (c Commands) Retry(ctx context.Context, op once.Operation) error {
 }
 
 func refuseRetry(op once.Operation, now time.Time) error {
+	if err := refuseWithoutHandler(op, now); err != nil {
+		return err
+	}
 	switch {
 	case op.CancelRequested:
 	case op.CreatedAt.After(now):
@@ -56,6 +59,14 @@ func refuseRetry(op once.Operation, now time.Time) error {
 		return ErrUnknownParams
 	}
 	return refuseLiveLease(op, now)
+}
+
+// refuseWithoutHandler refuses an operation that RunTx has left stuck, which no worker would ever run.
+func refuseWithoutHandler(op once.Operation, _ time.Time) error {
+	if op.Reason == "transaction_ended" {
+		return fmt.Errorf("%w: it has no handler, so it can only be resolved", ErrStateChanged)
+	}
+	return nil
 }
 
 func refuseLiveLease(op once.Operation, now time.Time) error {
@@ -75,7 +86,7 @@ func refuseLiveLease(op once.Operation, now time.Time) error {
 // Abandon returns ErrStateChanged, ErrLocked or once.ErrNotFound.
 func (c Commands) Abandon(ctx context.Context, op once.Operation) error {
 	// A lease, even an expired one, is left to its holder or the sweeper to end.
-	return c.command(ctx, "abandoning", op, func(once.Operation, time.Time) error { return nil }, `
+	return c.command(ctx, "abandoning", op, refuseWithoutHandler, `
 		UPDATE /* schema */operations
 		SET cancel_requested = true, consented_at = NULL, updated_at = clock_timestamp(),
 			state = CASE state WHEN 'running' THEN state ELSE 'pending' END,
