@@ -37,6 +37,13 @@ func compareDecoded(original, decoded reflect.Value, path string) error {
 }
 
 func encodesItself(t reflect.Type) bool {
+	if t.Kind() == reflect.Struct && t.NumField() > 1 {
+		for field := range t.Fields() {
+			if field.Anonymous && encodesItself(field.Type) {
+				return false // the methods may be promoted, and then encode only that field
+			}
+		}
+	}
 	implements := func(method reflect.Type) bool { return reflect.PointerTo(t).Implements(method) }
 	return implements(reflect.TypeFor[json.Marshaler]()) && implements(reflect.TypeFor[json.Unmarshaler]()) ||
 		implements(reflect.TypeFor[encoding.TextMarshaler]()) && implements(reflect.TypeFor[encoding.TextUnmarshaler]())

@@ -62,6 +62,11 @@ func TestCall_RefusesAResultThatJSONLoses(t *testing.T) {
 	refused("unexported field value[].cents")(stepReturns(f, []*price{{1250}}))
 	refused("type int of value[]")(stepReturns(f, map[string]any{"account": 12345678}))
 	refused("type once_test.price")(stepReturns[any](f, price{}))
+	type stamped struct {
+		time.Time
+		Cents int
+	}
+	refused("value.Cents")(stepReturns(f, stamped{time.Now(), 1250}))
 	refused("[]byte")(stepReturns(f, "\xff\x00"))
 }
 
