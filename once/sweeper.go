@@ -98,9 +98,10 @@ func (c *Client) untilDue(ctx context.Context, kinds []string) (wait time.Durati
 	ctx, cancel := context.WithTimeout(ctx, sweepTimeout)
 	defer cancel()
 	err = c.db.QueryRow(ctx, `
-		SELECT least(min(due_at) - clock_timestamp(), $1)
+		SELECT least(min(due_at) - clock_timestamp(), $1::interval)
 		FROM /* schema */operations
-		WHERE state <> 'done' AND array_position($2::text[], kind) IS NOT NULL`,
+		WHERE state <> 'done' AND array_position($2::text[], kind) IS NOT NULL
+			AND due_at < (SELECT clock_timestamp() + $1::interval)`,
 		maxSweepInterval, kinds).Scan(&wait)
 	if err != nil {
 		return 0, fmt.Errorf("finding the next operation that is due: %w", err)
