@@ -62,7 +62,7 @@ func (op *Op) endInTx(
 		if updated, err = op.sendEnd(ctx, tx, sql, encoded); err != nil {
 			return err
 		}
-		if err := fn(managedTx{tx}, updated); err != nil {
+		if err := fn(store.ManagedTx{Tx: tx}, updated); err != nil {
 			return changeError{err}
 		}
 		return nil

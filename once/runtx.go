@@ -197,7 +197,7 @@ func (r localRun) try(ctx context.Context, tx pgx.Tx, write txWrite) (txAttempt,
 // perform runs the effect and stores its success. A refusal is returned with an error, which rolls tx back.
 func (r localRun) perform(ctx context.Context, tx pgx.Tx, op Operation, effect localEffect) (txAttempt, error) {
 	lent := &watchedTx{Tx: tx}
-	done, err := effect(ctx, managedTx{lent}, op)
+	done, err := effect(ctx, store.ManagedTx{Tx: lent}, op)
 	if lent.endedBySQL() {
 		return txAttempt{}, r.insertStuck(context.WithoutCancel(ctx), tx, op)
 	}

@@ -20,13 +20,13 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"log/slog"
 	"net/http"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 
 	"once"
+	"once/internal/store"
 )
 
 const (
@@ -70,16 +70,6 @@ func NewCustomStore(backend Backend) *Store { return &Store{backend: backend} }
 // The Store ends the transaction: tx.Commit returns an error, and success after tx.Rollback fails the request.
 type Handler func(ctx context.Context, tx pgx.Tx, key once.Key) (Response, error)
 
-// managedTx keeps a handler from committing the transaction of any Backend.
-type managedTx struct{ pgx.Tx }
-
-// Commit also logs its error, which a TxHandler has no way to return.
-func (managedTx) Commit(ctx context.Context) error {
-	err := errors.New("oncehttp commits this transaction after the handler returns; the handler must not call Commit")
-	slog.ErrorContext(ctx, "commit refused", "error", err)
-	return err
-}
-
 var (
 	errNoScope      = errors.New("the request has no scope; use a constant if all callers may share their keys")
 	errInvitesRetry = errors.New("the response invites a retry")
@@ -104,7 +94,7 @@ func (s *Store) Do(ctx context.Context, r Request, handler Handler) (Result, err
 
 	var response Response
 	run := func(ctx context.Context, tx pgx.Tx, key once.Key) (_ Response, err error) {
-		if response, err = handler(ctx, managedTx{tx}, key); err != nil {
+		if response, err = handler(ctx, store.ManagedTx{Tx: tx}, key); err != nil {
 			return Response{}, err
 		}
 		response.RequestID = r.ID

@@ -1,0 +1,22 @@
+package store
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+
+	"github.com/jackc/pgx/v5"
+)
+
+// ManagedTx is a transaction that the library lends to a function and then commits itself.
+//
+// Rollback is left as it is. It closes the transaction, so no result can commit without the function's changes.
+type ManagedTx struct{ pgx.Tx }
+
+// Commit refuses, because the changes would commit without their result and be repeated by a retry. It also logs the
+// error, which an HTTP handler has no way to return.
+func (ManagedTx) Commit(ctx context.Context) error {
+	err := errors.New("once commits this transaction together with the result; the function must not call Commit")
+	slog.ErrorContext(ctx, "commit refused", "error", err)
+	return err
+}
