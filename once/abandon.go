@@ -54,15 +54,15 @@ func (op *Op) whenAbandoned(cause error) error {
 	case stuck, op.accepted, op.reachedStep:
 		return cause
 	}
-	return &StuckError{OutcomeUnknown: !snoozed, Err: fmt.Errorf(
+	return &StuckError{Reason: reasonAbandoned, OutcomeUnknown: !snoozed, Err: fmt.Errorf(
 		"abandoned, but the handler stopped before it asked the provider; abandon it again or resolve it: %w", cause)}
 }
 
 // abandonStep returns the error for a step of an abandoned operation whose effect has not been found.
 func (op *Op) abandonStep(step string, lookedUp bool) error {
 	if len(op.steps) > 0 || op.ProviderRef != "" {
-		return MarkStuck(fmt.Errorf("abandoned before the step %q, but an earlier one has happened; "+
-			"resolve it, or retry it to continue", step))
+		return &StuckError{Reason: reasonAbandoned, Err: fmt.Errorf(
+			"abandoned before the step %q, but an earlier one has happened; resolve it, or retry it to continue", step)}
 	}
 	if !lookedUp {
 		return errCannotAsk
@@ -80,5 +80,5 @@ func (op *Op) abandonStep(step string, lookedUp bool) error {
 	return &SnoozeError{After: settledAt.Sub(op.UpdatedAt), Reason: ReasonOutcomeUnknown, ExpectedUntil: settledAt}
 }
 
-var errCannotAsk = MarkStuck(errors.New("abandoned, but only the provider can confirm that nothing happened; " +
-	"check there and resolve it, or retry it to continue"))
+var errCannotAsk = &StuckError{Reason: reasonAbandoned, Err: errors.New(
+	"abandoned, but only the provider can confirm that nothing happened; check there and resolve it, or retry it")}

@@ -58,9 +58,9 @@ const expiredStepName = "expired_step"
 func Call[T any](ctx context.Context, op *Op, step Step[T]) (none T, _ error) {
 	switch {
 	case step.Name == "" || step.Send == nil:
-		return none, MarkStuck(errors.New("a step needs a Name and a Send function"))
+		return none, invalidStep("a step needs a Name and a Send function")
 	case slices.Contains(op.steps, step.Name):
-		return none, MarkStuck(fmt.Errorf("the step %q is repeated; use another name or operation", step.Name))
+		return none, invalidStep("the step %q is repeated; use another name or operation", step.Name)
 	case op.neverDue():
 		return none, Cancel(errAbandoned)
 	}
@@ -81,6 +81,10 @@ func Call[T any](ctx context.Context, op *Op, step Step[T]) (none T, _ error) {
 	}
 	op.steps = append(op.steps, step.Name)
 	return saved.Result, nil
+}
+
+func invalidStep(format string, args ...any) error {
+	return &StuckError{Reason: "invalid_step", Err: fmt.Errorf(format, args...)}
 }
 
 func (s Step[T]) checkpointName() string { return "step:" + s.Name }

@@ -31,15 +31,21 @@ const (
 // Reason is a snake_case code for why an operation is waiting or stuck. Handlers define their own.
 type Reason string
 
-// Reasons that this package sets. It also uses "scheduled", "snoozed", "invalid_result" for a result or checkpoint that
-// JSON cannot represent, "isolated" for an operation that waits its turn after three consecutive expired leases, and
-// "too_many_failures" after 50.
+// Reasons that this package sets. An operation can also be waiting as "scheduled" or "snoozed", or as "isolated" for
+// its turn after three consecutive expired leases. It can be stuck as:
+//
+//   - "abandoned", if the handler cannot tell whether the effect has happened
+//   - "invalid_step", for a mistake in a call of [Call]
+//   - "invalid_result", for a result or checkpoint that JSON cannot represent
+//   - "too_many_failures", after 50 consecutive expired leases
+//   - "transaction_ended", if the function of RunTx has sent COMMIT or ROLLBACK
 const (
 	ReasonOutcomeUnknown Reason = "outcome_unknown" // waiting: the handler returned a plain error or timed out
 	ReasonUnknownParams  Reason = "unknown_params"  // waiting: see Kind.Handle
 	ReasonKeyExpired     Reason = "key_expired"     // stuck: see Call
 	ReasonInvalidParams  Reason = "invalid_params"  // stuck: the parameters cannot be decoded
 
+	reasonAbandoned     Reason = "abandoned"
 	reasonInvalidResult Reason = "invalid_result"
 	reasonIsolated      Reason = "isolated"
 )

@@ -99,6 +99,7 @@ func (c Commands) Abandon(ctx context.Context, op once.Operation) error {
 type Resolution struct {
 	Outcome once.Outcome
 	// Result is what the handler would have returned, and is stored as JSON. It is required for once.Succeeded.
+	// Its type cannot be checked here, so pass the result type of the operation's Kind.
 	Result any
 	// Note says how the outcome was established. It becomes Operation.Error.
 	Note string
