@@ -52,22 +52,34 @@ func (op *Op) end(ctx context.Context, action, sql string, c change, fn func(pgx
 func (op *Op) endInTx(
 	ctx context.Context, sql, encoded string, fn func(pgx.Tx, Operation) error,
 ) (updated Operation, err error) {
-	select {
-	case op.client.commits <- struct{}{}:
-		defer func() { <-op.client.commits }()
-	case <-ctx.Done():
-		return updated, ctx.Err()
+	if len(op.onCommit)+len(op.onFailure) > 0 {
+		select {
+		case op.client.commits <- struct{}{}:
+			defer func() { <-op.client.commits }()
+		case <-ctx.Done():
+			return updated, ctx.Err()
+		}
 	}
 	err = op.client.inTx(ctx, func(tx pgx.Tx) (err error) {
 		if updated, err = op.sendEnd(ctx, tx, sql, encoded); err != nil {
 			return err
 		}
+		defer op.lease.pause()()
 		if err := fn(store.ManagedTx{Tx: tx}, updated); err != nil {
 			return changeError{err}
 		}
 		return nil
 	})
 	return updated, err
+}
+
+// runChange calls a function that the handler has registered. If that ignores ctx, runChange closes the transaction's
+// connection and returns without it, so that the pool gets the connection's place back.
+func runChange(ctx context.Context, tx pgx.Tx, change func() error) error {
+	socket := tx.Conn().PgConn().Conn()
+	defer context.AfterFunc(ctx, func() { _ = socket.Close() })() // ends a statement that has another context
+	_, err := await(ctx, stopGrace/3, func() (any, error) { return nil, change() })
+	return err
 }
 
 // batcher is a pool or a transaction. On a pool, a batch is a transaction of its own.

@@ -95,7 +95,7 @@ func (op *Op) complete(ctx context.Context, result any, outcome Outcome, cause e
 				return err
 			}
 		}
-		if err := op.applyChanges(ctx, tx, cause); err != nil {
+		if err := runChange(ctx, tx, func() error { return op.applyChanges(ctx, tx, cause) }); err != nil {
 			return err
 		}
 		return op.hook(ctx, "complete.before")
@@ -169,7 +169,7 @@ func (op *Op) markStuck(ctx context.Context, e *StuckError) error {
 			if updated.State != Stuck { // see releaseSQL
 				return nil
 			}
-			return e.OnCommit(ctx, tx)
+			return runChange(ctx, tx, func() error { return e.OnCommit(ctx, tx) })
 		}
 	}
 	c := change{State: Stuck, Reason: d.Reason, Error: d.Error, Events: []event{{Type: "stuck", Detail: d}}}

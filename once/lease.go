@@ -24,7 +24,9 @@ type lease struct {
 	// expiry is on the local clock. It is measured from before the claim or renewal was sent, so it is never later
 	// than the expiry in the database.
 	expiry atomic.Pointer[time.Time]
-	frozen atomic.Bool // Config.Hook is running
+	// pauses counts the reasons for the heartbeat to leave the lease alone: Config.Hook is running, or the transaction
+	// that ends the lease has locked the operation.
+	pauses atomic.Int32
 }
 
 func newLease(claimed Operation, expiry time.Time) *lease {
@@ -36,6 +38,11 @@ func newLease(claimed Operation, expiry time.Time) *lease {
 }
 
 func (l *lease) extend(expiry time.Time) { l.expiry.Store(&expiry) }
+
+func (l *lease) pause() (resume func()) {
+	l.pauses.Add(1)
+	return func() { l.pauses.Add(-1) }
+}
 
 // expire makes the next request check with the database first.
 func (l *lease) expire() { l.extend(time.Time{}) }
@@ -117,7 +124,7 @@ func (h *heartbeat) run() {
 		// Most leases end within one interval, and cost nothing.
 		lasting := maps.Clone(leases)
 		maps.DeleteFunc(lasting, func(l *lease, _ context.CancelCauseFunc) bool {
-			return previous[l] == nil || l.frozen.Load()
+			return previous[l] == nil || l.pauses.Load() > 0
 		})
 		if previous = leases; len(lasting) > 0 {
 			h.beat(pools, lasting)

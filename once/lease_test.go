@@ -2,6 +2,7 @@ package once_test
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"testing"
 	"time"
@@ -158,6 +159,28 @@ func TestOnCommit_ThatHangsIsTakenOver(t *testing.T) {
 		return nil
 	})
 	require.ErrorIs(t, complete(hung), once.ErrLeaseLost)
+}
+
+func TestOnCommit_ThatIgnoresItsTimeoutGivesUpItsConnection(t *testing.T) {
+	f := optest.New(t).With(once.Config{LeaseTTL: time.Hour, Timeout: time.Second}).
+		Handling(func(_ context.Context, op *once.Op, _ optest.Params) (string, error) {
+			op.OnCommit(func(context.Context, pgx.Tx) error { <-t.Context().Done(); return nil })
+			return "ok", nil
+		})
+	require.Equal(t, once.Waiting, f.MustRun(f.Enqueue(1)).State)
+	eventually(t, func() bool { return f.Pool.Stat().AcquiredConns() == 0 })
+}
+
+func TestOnCommit_MayOutlastTheLeaseTTL(t *testing.T) {
+	f := optest.New(t).With(once.Config{LeaseTTL: 2 * time.Second}).
+		Handling(func(running context.Context, op *once.Op, _ optest.Params) (string, error) {
+			op.OnCommit(func(ctx context.Context, tx pgx.Tx) error {
+				_, err := tx.Exec(ctx, `SELECT pg_sleep(2.5)`)
+				return errors.Join(err, running.Err())
+			})
+			return "ok", nil
+		})
+	require.True(t, f.MustRun(f.Enqueue(1)).Succeeded())
 }
 
 func TestOnCommit_CannotCommit(t *testing.T) {

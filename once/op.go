@@ -110,8 +110,7 @@ func (op *Op) Renew(ctx context.Context) error {
 
 func (op *Op) hook(ctx context.Context, step string) error {
 	if op.ended == nil && op.client.config.Hook != nil {
-		op.lease.frozen.Store(true)
-		defer op.lease.frozen.Store(false)
+		defer op.lease.pause()()
 		op.ended = op.client.hook(ctx, op.Kind, step)
 	}
 	return op.ended

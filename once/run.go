@@ -73,67 +73,42 @@ func (c *Client) admit(ctx context.Context, op *Op) (*Op, error) {
 	return c.supervise(ctx, op)
 }
 
-// supervise renews the lease while the handler runs, and leaves a handler behind that ignores its context. It returns
-// the Op that ended the lease.
-func (c *Client) supervise(ctx context.Context, op *Op) (*Op, error) {
+// supervise calls the handler, while the heartbeat renews the lease, and then ends the lease. It returns the Op that
+// has done so. After a panic, the lease is left to expire.
+func (c *Client) supervise(ctx context.Context, op *Op) (ended *Op, err error) {
 	ctx, release := op.hold(ctx)
 	defer release()
-	spare := *op // op belongs to the handler's goroutine until that ends
-
-	returned, done := make(chan struct{}), make(chan error, 1)
-	go func() {
-		err := errors.New("the handler's goroutine has exited")
-		defer func() { done <- err }()
-		err = c.handle(ctx, op, returned)
-	}()
-	select {
-	case err := <-done:
-		return op, err
-	case <-ctx.Done():
-	}
-	select {
-	case err := <-done:
-		return op, err
-	case <-time.After(stopGrace):
-	}
-	select {
-	case <-returned: // Finish may be storing a known result, so it gets all of its time
-		select {
-		case err := <-done:
-			return op, err
-		case <-time.After(finishGrace + stopGrace):
-		}
-	default:
-	}
-
-	cause := fmt.Errorf("%w, and the handler has not returned", context.Cause(ctx))
-	if errors.Is(cause, ErrLeaseLost) {
-		spare.lease.expire()
-		return &spare, cause
-	}
-	spare.called = true
-	return &spare, spare.Finish(ctx, nil, cause)
-}
-
-// handle calls the handler, closes returned, and ends the lease. After a panic, the lease is left to expire.
-func (c *Client) handle(ctx context.Context, op *Op, returned chan<- struct{}) (err error) {
 	defer func() {
 		if cause := recover(); cause != nil {
-			c.config.Logger.ErrorContext(ctx, "handler panicked", "op_key", op.Key, "stack", string(debug.Stack()))
-			err = fmt.Errorf("running %s %s: panic: %v", op.Kind, op.Key, cause)
-			// Show the error to operators if possible. Recovery does not depend on this write.
-			_ = op.checkpoint(ctx, change{Error: store.CleanText(err.Error())})
+			ended, err = op, op.panicked(ctx, cause)
 		}
 	}()
 	if err := op.hook(ctx, "claim.after"); err != nil {
-		return err
+		return op, err
 	}
-	result, err := c.handlers[op.Kind].run(ctx, op)
-	close(returned)
+
+	spare := *op // a handler that is left behind keeps op
+	result, err := await(ctx, stopGrace, func() (any, error) { return c.handlers[op.Kind].run(ctx, op) })
+	if errors.Is(err, errLeftBehind) {
+		op, spare.called = &spare, true
+	}
 	if err != nil && ctx.Err() != nil {
 		err = op.interrupted(context.Cause(ctx), err)
 	}
-	return op.Finish(ctx, result, err)
+	return op, op.Finish(ctx, result, err)
+}
+
+// panicked logs a panic and returns it as an error.
+func (op *Op) panicked(ctx context.Context, cause any) error {
+	p, ok := cause.(awaitedPanic)
+	if !ok {
+		p = awaitedPanic{cause, debug.Stack()}
+	}
+	op.client.config.Logger.ErrorContext(ctx, "handler panicked", "op_key", op.Key, "stack", string(p.stack))
+	err := fmt.Errorf("running %s %s: panic: %v", op.Kind, op.Key, p.value)
+	// Show the error to operators if possible. Recovery does not depend on this write.
+	_ = op.checkpoint(ctx, change{Error: store.CleanText(err.Error())})
+	return err
 }
 
 // interrupted replaces the error of a handler whose context was canceled. The error may be no more than a reaction to
