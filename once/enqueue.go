@@ -65,12 +65,12 @@ func (r Request) Key() (Key, error) { return r.op.Key, r.err }
 
 // checkRoundTrip refuses parameters that would reach the handler changed, or as another operation.
 func (k Kind[P, R]) checkRoundTrip(params P, op Operation) error {
-	decoded, err := k.Params(op)
+	decoded, err := k.checkParams(params, op)
 	if err != nil {
 		return err
 	}
-	if err := checkLossless(params, decoded); err != nil {
-		return fmt.Errorf("encoding the parameters of a %q operation: %w", k.name, err)
+	if err := k.checkFields(op); err != nil {
+		return fmt.Errorf("decoding the parameters of a %q operation: %w", k.name, err)
 	}
 	if key, err := k.Key(decoded); err != nil || key != op.Key {
 		return fmt.Errorf("the identity of a %q operation depends on something that its parameters' JSON does not keep",

@@ -88,15 +88,32 @@ func (k Kind[P, R]) Handle(c *Client, fn func(ctx context.Context, op *Op, param
 		if err != nil {
 			return nil, &StuckError{Reason: ReasonInvalidParams, Err: err}
 		}
-		// During a rollout, a newer worker will know the field. An abandoned operation sends nothing, so it needs none.
-		strict := json.NewDecoder(bytes.NewReader(op.Params))
-		strict.DisallowUnknownFields()
-		if err := strict.Decode(new(P)); err != nil && !op.CancelRequested {
+		// During a rollout, a newer worker will know the field. Even a lookup may need it.
+		if err := k.checkFields(op.Operation); err != nil && !op.neverDue() {
 			after := store.Backoff(5*time.Second, time.Minute, op.Errors)
 			return nil, &SnoozeError{After: after, Reason: ReasonUnknownParams, Err: err}
 		}
 		return fn(ctx, op, params)
 	}}
+}
+
+// checkFields returns an error if op's parameters have a field that P lacks.
+func (k Kind[P, R]) checkFields(op Operation) error {
+	strict := json.NewDecoder(bytes.NewReader(op.Params))
+	strict.DisallowUnknownFields()
+	return strict.Decode(new(P))
+}
+
+// checkParams returns the parameters as they are decoded from op, or an error if that has changed them.
+func (k Kind[P, R]) checkParams(params P, op Operation) (P, error) {
+	decoded, err := k.Params(op)
+	if err != nil {
+		return decoded, err
+	}
+	if err := checkLossless(params, decoded); err != nil {
+		return decoded, fmt.Errorf("encoding the parameters of a %q operation: %w", k.name, err)
+	}
+	return decoded, nil
 }
 
 // encode returns an Operation with the immutable fields set.

@@ -37,16 +37,23 @@ func compareDecoded(original, decoded reflect.Value, path string) error {
 }
 
 func encodesItself(t reflect.Type) bool {
-	if t.Kind() == reflect.Struct && t.NumField() > 1 {
-		for field := range t.Fields() {
-			if field.Anonymous && encodesItself(field.Type) {
+	named := t
+	if t.Kind() == reflect.Pointer {
+		named = t.Elem()
+	}
+	if named.Kind() == reflect.Struct && named.NumField() > 1 {
+		for field := range named.Fields() {
+			if field.Anonymous && field.Type != t && encodesItself(field.Type) {
 				return false // the methods may be promoted, and then encode only that field
 			}
 		}
 	}
-	implements := func(method reflect.Type) bool { return reflect.PointerTo(t).Implements(method) }
-	return implements(reflect.TypeFor[json.Marshaler]()) && implements(reflect.TypeFor[json.Unmarshaler]()) ||
-		implements(reflect.TypeFor[encoding.TextMarshaler]()) && implements(reflect.TypeFor[encoding.TextUnmarshaler]())
+	// encoding/json does not always find a method with a pointer receiver when it encodes a value.
+	both := func(encoder, decoder reflect.Type) bool {
+		return t.Implements(encoder) && (t.Implements(decoder) || reflect.PointerTo(t).Implements(decoder))
+	}
+	return both(reflect.TypeFor[json.Marshaler](), reflect.TypeFor[json.Unmarshaler]()) ||
+		both(reflect.TypeFor[encoding.TextMarshaler](), reflect.TypeFor[encoding.TextUnmarshaler]())
 }
 
 // compareDynamic compares the values in two interfaces.
@@ -84,16 +91,13 @@ func compareElements(original, decoded reflect.Value, path string) error {
 	path += "[]"
 	for index, element := range original.Seq2() {
 		var other reflect.Value
-		switch {
-		case original.Kind() != reflect.Map:
-			other = decoded.Index(int(index.Int()))
-		case encodesItself(index.Type()):
-			continue // an equal key, such as a time.Time, need not be identical
-		default:
+		if original.Kind() == reflect.Map {
 			other = decoded.MapIndex(index)
+		} else {
+			other = decoded.Index(int(index.Int()))
 		}
 		if !other.IsValid() {
-			return fmt.Errorf("JSON does not keep the keys of %s", path)
+			return fmt.Errorf("JSON does not keep the keys of %s; use strings or integers", path)
 		}
 		if err := compareDecoded(element, other, path); err != nil {
 			return err

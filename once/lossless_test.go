@@ -48,6 +48,15 @@ func TestCall_ReturnsTheSameValueInEveryRun(t *testing.T) {
 	require.Equal(t, []any{"a", int64(7), ""}, []any{first.Name, first.Big.Int64(), first.Omitted})
 }
 
+// money has methods that encoding/json does not use for a value.
+type money struct{ cents int }
+
+func (m *money) MarshalJSON() ([]byte, error) { return json.Marshal(m.cents) }
+func (m *money) UnmarshalJSON(data []byte) error {
+	_ = json.Unmarshal(data, &m.cents)
+	return nil
+}
+
 func TestCall_RefusesAResultThatJSONLoses(t *testing.T) {
 	f := optest.New(t)
 	type price struct{ cents int }
@@ -67,6 +76,7 @@ func TestCall_RefusesAResultThatJSONLoses(t *testing.T) {
 		Cents int
 	}
 	refused("value.Cents")(stepReturns(f, stamped{time.Now(), 1250}))
+	refused("value.cents")(stepReturns(f, money{1250}))
 	refused("[]byte")(stepReturns(f, "\xff\x00"))
 }
 
@@ -78,5 +88,7 @@ func TestEnqueue_RefusesParametersThatJSONLoses(t *testing.T) {
 	}
 	kind := once.NewKind[bill, string]("bill", func(b bill) once.ID { return once.ID{"id": b.ID} })
 	_, err := kind.Enqueue(ctx, f.Client, bill{"b_1", 1250}, nil)
+	require.ErrorContains(t, err, "cents")
+	_, err = kind.RunTx(ctx, f.Client, bill{"b_1", 1250}, nil, nil)
 	require.ErrorContains(t, err, "cents")
 }

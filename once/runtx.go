@@ -51,6 +51,9 @@ func (k Kind[P, R]) RunTx(
 	fn func(ctx context.Context, tx pgx.Tx, key Key) (R, error),
 ) (TxResult[R], error) {
 	op, err := k.encode(params)
+	if err == nil && orZero(opts).Fingerprint == "" { // or requests that differ could have the same fingerprint
+		_, err = k.checkParams(params, op)
+	}
 	if err != nil {
 		return TxResult[R]{}, err
 	}

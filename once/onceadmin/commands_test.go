@@ -74,7 +74,7 @@ func TestCommands_AfterAParameterIsRemoved(t *testing.T) {
 	waiting := f.MustRun(key)
 	require.ErrorIs(t, f.Commands.Retry(ctx, waiting), onceadmin.ErrUnknownParams)
 	require.NoError(t, f.Commands.Abandon(ctx, waiting))
-	require.Equal(t, once.Canceled, f.MustRun(key).Outcome)
+	require.Equal(t, once.Stuck, f.MustRun(key).State, "a lookup without the field proves nothing")
 }
 
 func TestCommands_LeaveALocalEffectToResolve(t *testing.T) {

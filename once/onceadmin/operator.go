@@ -16,7 +16,7 @@ var (
 	ErrStateChanged = errors.New("operation state has changed")
 	// ErrUnknownParams means that the operation is waiting for a worker that knows all of its parameters.
 	ErrUnknownParams = errors.New("the handler lacks a field of the operation's parameters; it runs within a minute " +
-		"of a deployment that has the field. Otherwise abandon or resolve it")
+		"of a deployment that has the field. Otherwise resolve it")
 	// ErrLocked means that another transaction has kept the operation locked for two seconds.
 	ErrLocked = store.ErrLocked
 )
