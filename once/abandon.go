@@ -43,11 +43,13 @@ func (op *Op) abandonedSuccess() error {
 
 // whenAbandoned replaces the error of an abandoned operation's handler.
 func (op *Op) whenAbandoned(cause error) error {
-	_, final := decide[*FinalError](cause)
+	final, isFinal := decide[*FinalError](cause)
 	_, stuck := decide[*StuckError](cause)
 	_, snoozed := decide[*SnoozeError](cause)
 	switch {
-	case final:
+	case isFinal && final.Outcome == Canceled && len(op.steps) > 0:
+		return errPartlyDone
+	case isFinal:
 		return cause
 	case op.neverDue():
 		return Cancel(errAbandoned)
@@ -59,10 +61,9 @@ func (op *Op) whenAbandoned(cause error) error {
 }
 
 // abandonStep returns the error for a step of an abandoned operation whose effect has not been found.
-func (op *Op) abandonStep(step string, lookedUp bool) error {
+func (op *Op) abandonStep(lookedUp bool) error {
 	if len(op.steps) > 0 || op.ProviderRef != "" {
-		return &StuckError{Reason: reasonAbandoned, Err: fmt.Errorf(
-			"abandoned before the step %q, but an earlier one has happened; resolve it, or retry it to continue", step)}
+		return errPartlyDone
 	}
 	if !lookedUp {
 		return errCannotAsk
@@ -82,3 +83,6 @@ func (op *Op) abandonStep(step string, lookedUp bool) error {
 
 var errCannotAsk = &StuckError{Reason: reasonAbandoned, Err: errors.New(
 	"abandoned, but only the provider can confirm that nothing happened; check there and resolve it, or retry it")}
+
+var errPartlyDone = &StuckError{Reason: reasonAbandoned, Err: errors.New(
+	"abandoned, but an earlier step has happened; resolve it, or retry it to continue")}

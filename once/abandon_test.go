@@ -68,6 +68,20 @@ func TestAbandon_DoesNotCancelWhatAnEarlierRunMayHaveSent(t *testing.T) {
 	require.Equal(t, once.Stuck, f.MustRun(earlier.Key).State)
 }
 
+func TestAbandon_DoesNotLetAnAdapterCancelAfterAStep(t *testing.T) {
+	base := optest.New(t)
+	f := base.Handling(func(ctx context.Context, op *once.Op, _ optest.Params) (string, error) {
+		if _, err := sendStep(ctx, op, func(context.Context) error { abandon(base, op.Key); return nil }); err != nil {
+			return "", err
+		}
+		op.AcceptAbandon()
+		return "", once.Cancel(nil)
+	})
+	key := f.Enqueue(1)
+	f.MustRun(key)
+	require.Equal(t, once.Stuck, f.MustRun(key).State)
+}
+
 func TestAbandon_InterruptsAHandler(t *testing.T) {
 	base := optest.New(t)
 	f := base.Handling(func(ctx context.Context, op *once.Op, _ optest.Params) (string, error) {

@@ -129,7 +129,7 @@ func (s Step[T]) checkSend(ctx context.Context, op *Op) error {
 		}
 	}
 	if op.CancelRequested {
-		return op.abandonStep(s.Name, s.Lookup != nil)
+		return op.abandonStep(s.Lookup != nil)
 	}
 	if s.Lookup != nil {
 		return nil
