@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"once"
@@ -132,16 +133,14 @@ func (c Commands) Resolve(ctx context.Context, op once.Operation, r Resolution) 
 }
 
 func (r Resolution) encodeResult() ([]byte, error) {
-	switch r.Outcome {
-	case once.Succeeded:
-		if r.Result == nil {
-			return nil, errors.New("a success needs the Result that the handler would have returned")
-		}
-	case once.Declined, once.Failed, once.Canceled:
-	default:
+	if !slices.Contains([]once.Outcome{once.Succeeded, once.Declined, once.Failed, once.Canceled}, r.Outcome) {
 		return nil, fmt.Errorf("the outcome %q is not succeeded, declined, failed or canceled", r.Outcome)
 	}
-	return store.Marshal(r.Result)
+	result, err := store.Marshal(r.Result)
+	if r.Outcome == once.Succeeded && string(result) == "null" {
+		return nil, errors.New("a success needs the Result that the handler would have returned, or else struct{}{}")
+	}
+	return result, err
 }
 
 // command runs an operator's command, unless op has changed or refuse returns an error for it. sql takes op's key,
