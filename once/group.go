@@ -117,7 +117,7 @@ func (g *group) drain() {
 // sendGroup sends writes in one statement, which joins the first write's trace. It is canceled only when every caller
 // has given up, so that it neither keeps a connection nor takes leases that nobody would use.
 func (g *group) sendGroup(writes []*write) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(writes[0].ctx), g.client.config.LeaseTTL)
+	ctx, cancel := context.WithCancel(context.WithoutCancel(writes[0].ctx))
 	defer cancel()
 	go func() {
 		for _, w := range writes {
@@ -156,8 +156,7 @@ func (g *group) send(ctx context.Context, writes []*write) {
 	for i, w := range writes {
 		encoded[i] = w.json
 	}
-	rows, _ := g.client.db.Query(ctx, g.sql, "["+strings.Join(encoded, ",")+"]", false)
-	updated, err := pgx.CollectRows(rows, pgx.RowToStructByNameLax[Operation])
+	updated, err := g.query(ctx, "["+strings.Join(encoded, ",")+"]")
 
 	for _, w := range writes {
 		switch i := slices.IndexFunc(updated, func(op Operation) bool { return op.Key == w.key }); {
@@ -169,4 +168,17 @@ func (g *group) send(ctx context.Context, writes []*write) {
 			w.updated, w.err = updated[i], nil
 		}
 	}
+}
+
+// query limits the statement's time, but not the wait for a connection, during which the heartbeat keeps the leases.
+func (g *group) query(ctx context.Context, writes string) ([]Operation, error) {
+	conn, err := g.client.pool.Acquire(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer conn.Release()
+	ctx, cancel := context.WithTimeout(ctx, g.client.config.LeaseTTL)
+	defer cancel()
+	rows, _ := conn.Query(ctx, g.client.schema.Qualify(g.sql), writes, false)
+	return pgx.CollectRows(rows, pgx.RowToStructByNameLax[Operation])
 }

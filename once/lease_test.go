@@ -41,16 +41,19 @@ func sendStep(ctx context.Context, op *once.Op, send func(context.Context) error
 // https://github.com/hibiken/asynq/issues/1030, https://github.com/riverqueue/river/issues/695
 func TestHeartbeat_RenewsWhileHandlersHoldEveryConnection(t *testing.T) {
 	const ttl = 3 * time.Second
+	const sleeping = `pg_stat_activity WHERE datname = current_database() AND wait_event = 'PgSleep'`
 	f := optest.New(t).With(once.Config{LeaseTTL: ttl})
-	handlers := int(f.Pool.Config().MaxConns)
+	handlers := int(f.Pool.Config().MaxConns) + 1 // the first only waits for a connection
 	var connected sync.WaitGroup
 	connected.Add(handlers)
-	transfer.Handle(f.Client, func(ctx context.Context, op *once.Op, _ optest.Params) (string, error) {
+	transfer.Handle(f.Client, func(ctx context.Context, op *once.Op, p optest.Params) (string, error) {
 		if op.Claims == 1 {
 			connected.Done()
 			connected.Wait() // for the other claims, which need a connection
 		}
-		if _, err := f.Pool.Exec(ctx, `SELECT pg_sleep($1)`, 1.5*ttl.Seconds()); err != nil {
+		if p.ID == "0" {
+			assert.Eventually(t, func() bool { return f.Count(sleeping) == handlers-1 }, time.Minute, ttl/100)
+		} else if _, err := f.Pool.Exec(ctx, `SELECT pg_sleep($1)`, 1.5*ttl.Seconds()); err != nil {
 			return "", err
 		}
 		return sendStep(ctx, op, func(context.Context) error { return nil })
