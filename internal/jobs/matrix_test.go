@@ -173,7 +173,7 @@ func (s *scenario) payOrders(ctx context.Context) error {
 	for i, label := range []string{"refunded", "declined", "captured", "voided"} {
 		kind := []string{requests.FormKind, requests.RequestKind}[i%2]
 		identity := oncehttp.Identity{Scope: "store", Endpoint: "POST /orders", Key: s.name + label}
-		_, err := oncehttp.NewStore(s.ops, &oncehttp.Options{Kind: kind}).Do(ctx,
+		_, err := oncehttp.NewStore(s.ops, &oncehttp.Options{Kind: kind, StoreBody: true}).Do(ctx,
 			oncehttp.Request{Identity: identity},
 			func(ctx context.Context, tx pgx.Tx, _ once.Key) (oncehttp.Response, error) {
 				_, err := s.orders.Place(ctx, tx, s.requests[label])

@@ -128,9 +128,11 @@ func requireLink(t *testing.T, within *goquery.Selection, href string) {
 
 func (s *site) plan(name, subjectType, subjectID string, id once.ID, params any) once.Key {
 	s.t.Helper()
-	kind := once.NewKind[any, any](name, func(any) once.ID { return id }).
-		WithSubject(func(any) (string, string) { return subjectType, subjectID })
-	return s.enqueue(kind.Request(params, nil), nil)
+	encoded, err := json.Marshal(params)
+	require.NoError(s.t, err)
+	kind := once.NewKind[json.RawMessage, any](name, func(json.RawMessage) once.ID { return id }).
+		WithSubject(func(json.RawMessage) (string, string) { return subjectType, subjectID })
+	return s.enqueue(kind.Request(encoded, nil), nil)
 }
 
 // enqueue takes the results of a function that builds a request from a message.

@@ -3,6 +3,7 @@ package actions_test
 import (
 	"context"
 	"crypto/rand"
+	"encoding/json"
 	"sync"
 	"testing"
 
@@ -87,9 +88,11 @@ func (f *fixture) expireLeases() {
 // plan enqueues a new operation with arbitrary parameters.
 func (f *fixture) plan(name string, params any) once.Key {
 	id := once.ID{"id": rand.Text()}
-	key, err := once.NewKind[any, any](name, func(any) once.ID { return id }).
-		WithSubject(func(any) (string, string) { return "order", "1" }).
-		Enqueue(f.T.Context(), f.Ops, params, nil)
+	encoded, err := json.Marshal(params)
+	require.NoError(f.T, err)
+	key, err := once.NewKind[json.RawMessage, any](name, func(json.RawMessage) once.ID { return id }).
+		WithSubject(func(json.RawMessage) (string, string) { return "order", "1" }).
+		Enqueue(f.T.Context(), f.Ops, encoded, nil)
 	require.NoError(f.T, err)
 	return key
 }
