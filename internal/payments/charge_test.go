@@ -158,7 +158,7 @@ func TestCharge_RefusedCancelBacksOff(t *testing.T) {
 	f.Advance(time.Hour)
 	freezeReads(f, stripe.StatusRequiresAction)
 
-	for range 4 {
+	for range 5 { // the wait for authentication was not an error, so it does not count
 		require.Equal(t, []string{pt.CancelIntent}, writesDuring(f, func() { f.Run(key) }))
 	}
 	op := f.Op(key)
