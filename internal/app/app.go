@@ -121,7 +121,8 @@ func newProcess(ctx context.Context, c Config, role string, log *slog.Logger) (_
 	if err = c.waitForDatabase(ctx, role, log); err != nil {
 		return nil, err
 	}
-	if p.DB, err = open(ctx, c.DatabaseConfig, role, once.Config{LeaseTTL: c.Lease, Logger: log}); err != nil {
+	opts := once.Config{LeaseTTL: c.Lease, Timeout: c.JobTimeout, Logger: log}
+	if p.DB, err = open(ctx, c.DatabaseConfig, role, opts); err != nil {
 		return nil, err
 	}
 	if p.stopMonitor, err = p.connector.startMonitor(ctx); err != nil {

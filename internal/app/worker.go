@@ -91,7 +91,7 @@ func (p *process) newWorker(ctx context.Context) (task, error) {
 		Actions: p.actions,
 	}
 	worker, err := jobs.NewWorker(p.queue, services, jobs.Config{
-		Workers: c.Workers, JobTimeout: c.JobTimeout, VerifyInterval: c.VerifyInterval, Wake: p.relay.Wake,
+		Workers: c.Workers, VerifyInterval: c.VerifyInterval, Wake: p.relay.Wake,
 		Zone: p.zone, OrderTTL: c.UnpaidOrderTTL, ResponseRetention: c.ResponseRetention, SessionPool: sessions,
 	})
 	if err != nil {

@@ -18,7 +18,6 @@ import (
 	"shop/internal/outbox"
 	"shop/internal/payments"
 	"shop/internal/platform/backoff"
-	"shop/internal/platform/mail"
 )
 
 const (
@@ -34,9 +33,8 @@ const (
 
 // Config configures a Worker. Zero fields take their defaults.
 type Config struct {
-	Workers    int           // concurrent payment jobs; default 200
-	JobTimeout time.Duration // does not apply to email; default 1 minute
-	Wake       func()        // called after a job, which may have appended to the outbox
+	Workers int    // concurrent payment jobs; default 200
+	Wake    func() // called after a job, which may have appended to the outbox
 
 	// SessionPool is where River listens for, fetches and completes jobs. It must not lead to a transaction pooler.
 	// River opens one connection beyond the pool's size. The default is the queue's pool.
@@ -51,7 +49,6 @@ type Config struct {
 
 func (c Config) withDefaults() Config {
 	c.Workers = cmp.Or(c.Workers, 200)
-	c.JobTimeout = cmp.Or(c.JobTimeout, time.Minute)
 	c.Zone = cmp.Or(c.Zone, time.UTC)
 	c.OrderTTL = cmp.Or(c.OrderTTL, 72*time.Hour)
 	c.ResponseRetention = cmp.Or(c.ResponseRetention, 25*time.Hour)
@@ -80,6 +77,7 @@ func NewWorker(q *Queue, services Services, config Config) (*Worker, error) {
 	river.AddWorker(workers, river.WorkFunc(w.watchSync))
 	river.AddWorker(workers, &periodicWorker{worker: w})
 
+	timeout := q.ops.Config().Timeout // for sync jobs; the others have their own
 	var err error
 	w.client, err = river.NewClient(riverpgxv5.New(cmp.Or(config.SessionPool, q.pool)), &river.Config{
 		Logger:  q.log,
@@ -92,9 +90,9 @@ func NewWorker(q *Queue, services Services, config Config) (*Worker, error) {
 		},
 		FetchCooldown:     fetchCooldown,
 		FetchPollInterval: 2 * time.Second, // a fallback: inserts notify the workers
-		JobTimeout:        w.config.JobTimeout,
+		JobTimeout:        timeout,
 		// Only River's rescuer recovers a dead worker's sync jobs, so use the minimum that River allows.
-		RescueStuckJobsAfter: w.config.JobTimeout,
+		RescueStuckJobsAfter: timeout,
 		RetryPolicy:          retryPolicy{},
 		SoftStopTimeout:      shutdownGrace,
 		PeriodicJobs:         w.periodicJobs(),
@@ -133,15 +131,6 @@ func (retryPolicy) NextRetry(job *rivertype.JobRow) time.Time {
 type operationWorker struct {
 	*onceriver.Worker
 	wake func()
-}
-
-// Timeout lets an email wait for a slow mail server. Its lease is renewed meanwhile, so recovery from a crash takes
-// no longer. River's rescuer also honors this timeout.
-func (operationWorker) Timeout(job *river.Job[onceriver.Args]) time.Duration {
-	if queues[job.Args.OpKind] == queueEmail {
-		return mail.MaxSendDuration
-	}
-	return 0 // Config.JobTimeout
 }
 
 func (o operationWorker) Work(ctx context.Context, job *river.Job[onceriver.Args]) error {

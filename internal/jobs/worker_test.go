@@ -16,6 +16,7 @@ import (
 	"shop/internal/dev/testutil/simtest"
 	"shop/internal/payments"
 	"shop/internal/platform/fault"
+	"shop/internal/platform/mail"
 )
 
 func TestWorker_RetriedJobsAreReplays(t *testing.T) {
@@ -116,11 +117,22 @@ func TestWorker_JobTimeoutDoesNotApplyToEmail(t *testing.T) {
 
 	_, err := f.pool.Exec(f.ctx, makeOverdue)
 	require.NoError(t, err)
-	queue, err := NewQueue(f.pool, once.NewClient(f.pool, new(f.ops.Config())), f.queue.log)
+	config := f.ops.Config()
+	config.Timeout = time.Nanosecond
+	queue, err := NewQueue(f.pool, once.NewClient(f.pool, &config), f.queue.log)
 	require.NoError(t, err)
-	f.Worker, err = NewWorker(queue, f.services, Config{JobTimeout: time.Nanosecond, DisablePeriodic: true})
+	f.Worker, err = NewWorker(queue, f.services, Config{DisablePeriodic: true})
 	require.NoError(t, err)
 	f.start(f.ctx)
 	f.awaitRows(1, `receipts`)
 	f.requireEffects(effects{charges: 1, emails: 1})
+}
+
+func TestEmailKinds_OutlastTheTransportsTimeouts(t *testing.T) {
+	f := newFixture(t)
+	for kind, queue := range queues {
+		if queue == queueEmail {
+			require.Equal(t, mail.MaxSendDuration, f.ops.Timeout(kind), kind)
+		}
+	}
 }

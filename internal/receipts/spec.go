@@ -10,13 +10,15 @@ import (
 	"once"
 	"once/onceadmin"
 	"shop/internal/orders"
+	"shop/internal/platform/mail"
 )
 
 // Kind is the kind of operation that sends an email to a customer.
 const Kind = "receipt-email"
 
 var emailKind = once.NewKind[params, *Result](Kind, params.identity).
-	WithSubject(func(p params) (string, string) { return orders.SubjectType, fmt.Sprint(p.OrderID) })
+	WithSubject(func(p params) (string, string) { return orders.SubjectType, fmt.Sprint(p.OrderID) }).
+	WithTimeout(mail.MaxSendDuration)
 
 // Templates. They are part of an email's identity, and are stored in receipts.kind.
 const (

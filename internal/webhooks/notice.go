@@ -33,7 +33,8 @@ type notice struct {
 
 var noticeKind = once.NewKind[notice, *receipts.Result](NoticeKind, func(n notice) once.ID {
 	return once.ID{"endpoint": n.Endpoint, "times": n.Times}
-}).WithSubject(func(n notice) (string, string) { return EndpointSubject, n.Endpoint })
+}).WithSubject(func(n notice) (string, string) { return EndpointSubject, n.Endpoint }).
+	WithTimeout(mail.MaxSendDuration)
 
 // NoticeRequestFor returns the notice for a TopicDisabled message.
 func NoticeRequestFor(payload []byte) (once.Request, error) {

@@ -173,7 +173,7 @@ func TestRunBulk_ResumesAfterACrash(t *testing.T) {
 	require.ErrorIs(t, <-stalled, once.ErrLeaseLost)
 	<-successor //nolint:errcheck // only waits for the goroutine
 
-	f.expireLeases()
+	f.Exec(`UPDATE operations SET due_at = now() WHERE state = 'waiting'`) // if the successor was the slower one
 	f.requireRun(id, states{"done": 3})
 	for _, key := range keys {
 		require.EqualValues(t, 1, f.Op(key).Replays)
