@@ -38,8 +38,7 @@ func (s *Service) Register(client *once.Client) { bulkKind.Handle(client, s.runB
 // runBulk commits each item's action together with the item's new state, so after a crash the next lease holder
 // continues with the first pending item.
 func (s *Service) runBulk(ctx context.Context, op *once.Op, run bulkRun) (map[string]int, error) {
-	start := time.Now()
-	for renewed := start; time.Since(start) < bulkTimeSlice; {
+	for start := time.Now(); time.Since(start) < bulkTimeSlice; {
 		b, err := s.Bulk(ctx, run.ID)
 		if err != nil {
 			return nil, err
@@ -59,12 +58,6 @@ func (s *Service) runBulk(ctx context.Context, op *once.Op, run bulkRun) (map[st
 
 		if err := s.runItem(ctx, b, next[0]); err != nil {
 			return nil, err
-		}
-		if time.Since(renewed) > s.config.Ops.Config().LeaseTTL/3 {
-			renewed = time.Now()
-			if err := op.Renew(ctx); err != nil {
-				return nil, err
-			}
 		}
 	}
 
