@@ -239,6 +239,6 @@ func (a *attempt) retry(reason once.Reason, cause error) error {
 		err := fmt.Errorf("sending failed after %d attempts: %w", a.op.Claims, masked)
 		return &once.StuckError{Reason: ReasonMailRetriesExhausted, Err: err, OutcomeUnknown: unknown}
 	}
-	delay := mail.RetryAfter(cause) + retryBackoff.Delay(int(a.op.Claims-1))
+	delay := mail.RetryAfter(cause) + retryBackoff.Delay(a.op.Errors)
 	return &once.SnoozeError{After: delay, Reason: reason, Err: masked, OutcomeUnknown: unknown}
 }
