@@ -25,7 +25,7 @@ func moveToFile(t *testing.T, name string) {
 
 // newDoctorFixture asks for few connections, because doctor fails if other tests leave too few free.
 func newDoctorFixture(t *testing.T) fixture {
-	t.Setenv("SHOP_DB_CONNS", "4")
+	t.Setenv("SHOP_DB_CONNS", "5")
 	return newFixture(t)
 }
 

@@ -87,7 +87,7 @@ func TestConnectionLimit_FitsSmallServer(t *testing.T) {
 	workerLog := s.start(s.command("worker"))
 	s.env = append(s.env, "DATABASE_URL="+s.directURL+execMode)
 	webLog := s.startWeb()
-	require.Contains(t, webLog(), "SHOP_DB_CONNS is 12")
+	require.Contains(t, webLog(), "SHOP_DB_CONNS is 13")
 
 	s.placeOrders(200)
 	require.NotContains(t, webLog()+workerLog(), "53300", "the server refused a connection")

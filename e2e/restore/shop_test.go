@@ -81,7 +81,7 @@ func newStoppedShop(t *testing.T, stripeURL string) *shop {
 	s.env = []string{
 		"DATABASE_URL=" + s.databaseURL, "SMTP_URL=smtp://" + smtp, "STRIPE_API_BASE=" + s.stripeURL,
 		"STRIPE_SECRET_KEY=sk_test_restore", "STRIPE_PUBLISHABLE_KEY=pk_test_restore",
-		"SHOP_ADDR=fd:3", "SHOP_URL=" + s.url, "SHOP_API_KEY=" + apiKey, "SHOP_DEMO=true", "SHOP_DB_CONNS=6",
+		"SHOP_ADDR=fd:3", "SHOP_URL=" + s.url, "SHOP_API_KEY=" + apiKey, "SHOP_DEMO=true", "SHOP_DB_CONNS=7",
 	}
 	return s
 }

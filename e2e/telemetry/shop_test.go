@@ -55,7 +55,7 @@ func startShop(t *testing.T, env ...string) *shop {
 		"DATABASE_URL="+databaseURL, "SMTP_URL=smtp://"+smtp, "STRIPE_API_BASE="+stripeURL,
 		"STRIPE_SECRET_KEY=sk_test_telemetry", "STRIPE_PUBLISHABLE_KEY=pk_test_telemetry",
 		"SHOP_ADDR=fd:3", "SHOP_INTERNAL_ADDR=fd:4", "SHOP_WORKER_ADDR=fd:3", "SHOP_URL="+s.web.URL(),
-		"SHOP_API_KEY="+apiKey, "SHOP_SIGN_IN_TOKEN="+signInToken, "SHOP_DEMO=true", "SHOP_DB_CONNS=6")
+		"SHOP_API_KEY="+apiKey, "SHOP_SIGN_IN_TOKEN="+signInToken, "SHOP_DEMO=true", "SHOP_DB_CONNS=7")
 	for _, p := range []*supervisor.Process{s.web, s.worker} {
 		p.Start(p.Name, env...)
 		require.NoError(t, p.WaitReady(t.Context(), timeout))

@@ -25,11 +25,11 @@ import (
 // DatabaseConfig locates PostgreSQL.
 type DatabaseConfig struct {
 	DatabaseURL string `env:"DATABASE_URL" required:"" placeholder:"URL" group:"Database" help:"PostgreSQL URL."`
-	DBConns     int    `env:"SHOP_DB_CONNS" default:"12" group:"Database" help:"Maximum connections per process."`
+	DBConns     int    `env:"SHOP_DB_CONNS" default:"13" group:"Database" help:"Maximum connections per process."`
 
 	DatabaseDirectURL string `env:"DATABASE_DIRECT_URL" placeholder:"URL" group:"Database" help:"URL of PostgreSQL itself if DATABASE_URL is a pooler. Used by migrate, verify and workers."`
 
-	runsJobs bool              // part of DBConns is reserved for River
+	runsJobs bool              // part of DBConns is reserved for River and for renewing leases
 	monitor  *postgres.Monitor // nil in one-off commands
 }
 

@@ -14,11 +14,12 @@ import (
 )
 
 const (
-	minPoolConns  = 2
-	listenerConns = 1 // River takes this connection out of its pool for LISTEN
-	monitorConns  = 1 // for the probes of postgres.Monitor
-	directConns   = 2 // the size of the pool that bypasses a pooler
-	spareConns    = 2 // left on the server for commands such as migrate
+	minPoolConns   = 2
+	listenerConns  = 1 // River takes this connection out of its pool for LISTEN
+	heartbeatConns = 1 // once.Client opens this one, outside its pool, to renew leases
+	monitorConns   = 1 // for the probes of postgres.Monitor
+	directConns    = 2 // the size of the pool that bypasses a pooler
+	spareConns     = 2 // left on the server for commands such as migrate
 )
 
 var errNoDirectURL = errors.New("DATABASE_URL leads to a connection pooler, but migrate, verify and workers need " +
@@ -52,7 +53,8 @@ func (c connector) limit() int {
 	if c.server.Pooler {
 		return c.DBConns
 	}
-	return min(c.DBConns, max((c.server.MaxConns-spareConns)/2, minPoolConns+monitorConns+listenerConns))
+	const minWorkerConns = minPoolConns + monitorConns + listenerConns + heartbeatConns
+	return min(c.DBConns, max((c.server.MaxConns-spareConns)/2, minWorkerConns))
 }
 
 // diagnose returns a problem that does not prevent startup but would show under load.
@@ -97,7 +99,7 @@ func (c connector) openMain(ctx context.Context) (*pgxpool.Pool, error) {
 		reserved += monitorConns
 	}
 	if c.runsJobs {
-		reserved += listenerConns
+		reserved += listenerConns + heartbeatConns
 		if c.server.Pooler {
 			reserved += directConns
 		}

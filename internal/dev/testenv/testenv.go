@@ -203,7 +203,7 @@ func (e *Env) shopEnv(databaseURL string, addrs map[string]string) []string {
 		env = append(env, "SHOP_VERIFY_INTERVAL=24h")
 	} else {
 		env = append(env, "SHOP_VERIFY_INTERVAL=1m", "SHOP_VERIFY_WINDOW=2m",
-			"SHOP_DB_CONNS=6", "SHOP_WORKERS=10", "SHOP_FAULTS_DIR="+filepath.Join(e.Dir, "faults"))
+			"SHOP_DB_CONNS=7", "SHOP_WORKERS=10", "SHOP_FAULTS_DIR="+filepath.Join(e.Dir, "faults"))
 	}
 	if e.AuthenticationTimeout > 0 {
 		env = append(env, "SHOP_AUTHENTICATION_TIMEOUT="+e.AuthenticationTimeout.String())
