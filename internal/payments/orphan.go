@@ -195,6 +195,7 @@ func checkReturnable(ctx context.Context, tx pgx.Tx, intent string, key once.Key
 
 // returnOrphan voids or refunds a PaymentIntent. If Stripe refuses, the operation fails and the orphan stays open.
 func (s *Service) returnOrphan(ctx context.Context, op *once.Op, p returnParams) (any, error) {
+	op.AcceptAbandon() // the first request only reads, and Void or Refund does the rest
 	op.OnCommit(func(ctx context.Context, tx pgx.Tx) error { return resolveOrphan(ctx, tx, p.PaymentIntent) })
 	intent, err := track(ctx, op, func(ctx context.Context) (stripe.PaymentIntent, once.CallInfo, error) {
 		return s.gateway.RetrieveIntent(ctx, p.PaymentIntent)

@@ -87,11 +87,13 @@ func (s *Service) Register(client *once.Client) {
 	shipments.Handle(client, s.ship)
 }
 
-// withRetryBudget delays the retry of a failed call while too many retries are failing.
+// withRetryBudget delays the retry of a failed call while too many retries are failing. The handler must carry out
+// a request to abandon, which waits for the budget like any other retry.
 func withRetryBudget[P, R any](
 	s *Service, handler func(context.Context, *once.Op, P) (R, error),
 ) func(context.Context, *once.Op, P) (R, error) {
 	return func(ctx context.Context, op *once.Op, params P) (none R, _ error) {
+		op.AcceptAbandon()
 		failed := op.Reason == ReasonProviderBusy || op.Reason == ReasonOutcomeUnknown ||
 			op.Reason == ReasonProviderUnavailable
 		if failed && !op.Early && op.Attempts > 0 {
