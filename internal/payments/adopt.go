@@ -91,12 +91,16 @@ func (c *Comparer) importAdditionalCharge(
 }
 
 // wake requests a status check of an unfinished charge. A stuck one is retried if Stripe has its money, unless the
-// amount is wrong.
+// amount is wrong. A request to abandon it is kept.
 func (c *Comparer) wake(ctx context.Context, charge once.Operation, pi stripe.PaymentIntent) error {
 	return postgres.InTx(ctx, c.pool, func(tx pgx.Tx) error {
 		if charge.State == once.Stuck && pi.Funded() && charge.Reason != ReasonAmountMismatch {
-			err := onceadmin.NewCommands(tx).Retry(ctx, charge)
-			if err != nil && !errors.Is(err, onceadmin.ErrStateChanged) {
+			commands := onceadmin.NewCommands(tx)
+			resume := commands.Retry
+			if charge.CancelRequested {
+				resume = commands.Abandon // Retry would withdraw the request
+			}
+			if err := resume(ctx, charge); err != nil && !errors.Is(err, onceadmin.ErrStateChanged) {
 				return err
 			}
 		}

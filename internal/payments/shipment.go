@@ -83,7 +83,7 @@ func RequestShipment(
 		Carrier: cmp.Or(r.Tracking.Carrier, stored.Carrier), Number: cmp.Or(r.Tracking.Number, stored.Number),
 	}
 	switch {
-	case op.State == once.Done && !op.Succeeded():
+	case (op.State == once.Done || op.CancelRequested) && !op.Succeeded():
 		err = apperr.New(apperr.Conflict, "The order's shipment was abandoned by an operator.")
 	case op.State == once.Stuck:
 		err = onceadmin.NewCommands(tx).Retry(ctx, op)
