@@ -80,6 +80,7 @@ type target struct {
 	once.Operation
 	amount       money.Money // what the operation itself moves
 	leaseExpired bool
+	inBulk       bool // it is an item of a bulk action
 
 	payment          payments.Payment  // made by a successful charge
 	order            orders.Order      // of the payment
@@ -145,6 +146,14 @@ func (t target) inProgress() bool { return t.State != once.Done && t.State != on
 
 func (t target) mayHaveHappened() bool { return t.OutcomeUnknown || t.State == once.Running }
 
+func (t target) beingAbandoned() bool { return t.CancelRequested && t.State != once.Done }
+
+// withdrawsAbandon reports whether an action overrides a request to abandon. That takes a decision about this one
+// operation, so every other way of running it again keeps the request.
+func (t target) withdrawsAbandon(name Name) bool {
+	return t.beingAbandoned() && name == Retry && !t.inBulk
+}
+
 func (t target) refunded() int64 { return t.payment.Amount.Amount - t.payment.Refundable().Amount }
 
 // countedAmount returns the amount to compare with the dual approval limit.
@@ -200,6 +209,8 @@ func (t target) describe(name Name) Action {
 		return unavailable("%s has already been returned, or belongs to an order.", t.SubjectID)
 	case !t.supports(name):
 		return unavailable("This action does not apply to the operation in its current state.")
+	case name == Abandon && t.movesMoney(): // a worker carries it out, so it needs no free lease
+		return t.describeCancellation()
 	case t.State == once.Running && !t.leaseExpired:
 		return unavailable("%s holds the lease until %s.", t.Owner, t.DueAt.UTC().Format("15:04:05 UTC"))
 	case t.leaseExpired && name != ReleaseLease:
@@ -214,6 +225,9 @@ func (t target) describe(name Name) Action {
 	case CheckStatus:
 		return t.describeCheckStatus()
 	case ReleaseLease:
+		if t.beingAbandoned() {
+			return Action{Description: "Ends the expired lease of " + t.Owner + " and tries again to cancel."}
+		}
 		return t.describeNextAttempt("Ends the expired lease of " + t.Owner + " and retries the operation.")
 	case Abandon:
 		return t.describeAbandon()
@@ -254,7 +268,13 @@ func (t target) describeRetry() Action {
 		return unavailable("A bulk action can be retried only when it is stuck. See its page for progress.")
 	case t.State == once.Done:
 		return Action{Description: "The operation is done, so a retry only replays its stored result. Nothing is sent."}
-	case t.CancelRequested:
+	case t.withdrawsAbandon(Retry):
+		action := t.describeNextAttempt("Withdraws the request to abandon the operation, and runs it again with the " +
+			"same idempotency key.")
+		// The confirmation also rejects a form that was opened before the operation was abandoned.
+		action.Irreversible = true
+		return action
+	case t.beingAbandoned():
 		return Action{Description: "Tries again to cancel the operation."}
 	}
 	return t.describeNextAttempt("Runs the operation again, with the same idempotency key.")
@@ -264,6 +284,8 @@ func (t target) describeCheckStatus() Action {
 	switch {
 	case t.State == once.Done:
 		return unavailable("The operation is done. See its stored result.")
+	case t.beingAbandoned():
+		return Action{Description: "Fetches the outcome from Stripe, and tries again to cancel the operation."}
 	case t.Attempts == 0 && !t.OutcomeUnknown:
 		return unavailable("No request to Stripe has been recorded. Retry the operation instead.")
 	}
@@ -284,9 +306,6 @@ func (t target) describeNextAttempt(description string) Action {
 }
 
 func (t target) describeAbandon() Action {
-	if t.movesMoney() {
-		return t.describeCancellation()
-	}
 	if t.inProgress() && t.Kind != payments.EventKind && (t.Attempts > 0 || t.Kind == webhooks.DeliveryKind) {
 		return unavailable("The operation is still being retried.")
 	}
@@ -304,7 +323,7 @@ func (t target) describeAbandon() Action {
 
 // describeCancellation describes Abandon for a payment operation, which a worker carries out against Stripe.
 func (t target) describeCancellation() Action {
-	if t.CancelRequested {
+	if t.CancelRequested && t.State != once.Stuck {
 		return unavailable("Cancellation has already been requested.")
 	}
 
@@ -312,8 +331,12 @@ func (t target) describeCancellation() Action {
 	if payments.IsInitialCharge(t.Operation) {
 		consequence = "the customer can try another card."
 	}
-	return Action{Irreversible: true, Description: "Asks a worker to cancel the operation. If Stripe has already " +
-		"executed it, the worker records it as succeeded. Otherwise it is canceled, and " + consequence}
+	request := "Asks a worker to cancel the operation."
+	if t.State == once.Running {
+		request = "Interrupts the running attempt and asks a worker to cancel the operation."
+	}
+	return Action{Irreversible: true, Description: request + " If Stripe has already executed it, the worker " +
+		"records it as succeeded. Otherwise it is canceled, and " + consequence}
 }
 
 func (t target) describeRefund() Action {

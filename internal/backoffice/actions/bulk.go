@@ -142,7 +142,7 @@ func (s *Service) StopBulk(ctx context.Context, tx pgx.Tx, id string, by auth.Ac
 	ops, err := onceadmin.NewQueries(tx).OfKind(ctx, BulkKind, BulkSubjectType, id)
 	if len(ops) > 0 && ops[0].State == once.Stuck {
 		stopped := onceadmin.Resolution{Outcome: once.Canceled, Note: errBulkStopped.Error()}
-		err = onceadmin.NewCommands(tx).Resolve(ctx, ops[0], stopped)
+		err = explainRefusal(onceadmin.NewCommands(tx).Resolve(ctx, ops[0], stopped))
 	}
 	if err != nil {
 		return err

@@ -147,6 +147,7 @@ func (s *Service) insertItems(ctx context.Context, tx pgx.Tx, b Bulk, ops []once
 }
 
 func planItem(t target, name Name) BulkItem {
+	t.inBulk = true
 	action := t.describe(name)
 	item := BulkItem{
 		OpKey: t.Key, Subject: t.SubjectType + " " + t.SubjectID, Plan: PlanSend, State: ItemPending,
@@ -159,7 +160,7 @@ func planItem(t target, name Name) BulkItem {
 		item.Plan = PlanStored
 	case t.isMessage() && t.mayHaveHappened():
 		item.Plan = PlanResend
-	case name == CheckStatus, t.movesMoney() && t.mayHaveHappened():
+	case name == CheckStatus, t.beingAbandoned(), t.movesMoney() && t.mayHaveHappened():
 		item.Plan = PlanCheck
 	}
 	return item

@@ -79,6 +79,7 @@ func (s *Service) Perform(ctx context.Context, tx pgx.Tx, r Request) (Result, er
 		return Result{}, err
 	}
 
+	t.inBulk = r.bulkID != ""
 	if r.approvedBy != "" {
 		t.awaitingApproval = 0 // among competing refunds, the first one approved wins
 	}
@@ -96,7 +97,7 @@ func (s *Service) Perform(ctx context.Context, tx pgx.Tx, r Request) (Result, er
 	r.Amount = amount.Amount
 	created, err := s.apply(ctx, tx, r, t)
 	if err != nil {
-		return Result{}, err
+		return Result{}, explainRefusal(err)
 	}
 	auditID, err := record(ctx, tx, r, t.Operation, created, amount)
 	return Result{AuditID: auditID}, err
@@ -207,6 +208,9 @@ func (s *Service) apply(ctx context.Context, tx pgx.Tx, r Request, t target) (on
 		if t.State == once.Done {
 			return "", commands.RecordReplay(ctx, t.Key, source)
 		}
+		if t.beingAbandoned() && !t.withdrawsAbandon(r.Name) {
+			return "", retryAbandon(ctx, tx, t.Operation)
+		}
 		return "", commands.Retry(ctx, t.Operation)
 
 	case Abandon:
@@ -274,6 +278,34 @@ func (s *Service) apply(ctx context.Context, tx pgx.Tx, r Request, t target) (on
 		return "", err
 	}
 	return "", fmt.Errorf("unknown action %q", r.Name)
+}
+
+// retryAbandon makes an abandoned operation due. Only Retry ends an expired lease, and it withdraws the request, so the
+// request is made again in the same transaction.
+func retryAbandon(ctx context.Context, tx pgx.Tx, op once.Operation) (err error) {
+	commands := onceadmin.NewCommands(tx)
+	if op.State == once.Running {
+		if err := commands.Retry(ctx, op); err != nil {
+			return err
+		}
+		if op, err = commands.Lock(ctx, op.Key); err != nil {
+			return err
+		}
+	}
+	return commands.Abandon(ctx, op)
+}
+
+// explainRefusal returns a Conflict error if err is the refusal of an onceadmin command, and otherwise err.
+func explainRefusal(err error) error {
+	for _, refusal := range []error{
+		once.ErrNotDue, onceadmin.ErrUnknownParams, onceadmin.ErrLocked, onceadmin.ErrStateChanged,
+	} {
+		if errors.Is(err, refusal) {
+			// The outermost error only adds the operation's kind and key.
+			return conflict("Nothing was changed: %s.", cmp.Or(errors.Unwrap(err), err))
+		}
+	}
+	return err
 }
 
 // record adds an action to the operation's timeline and to the audit log, and returns the audit entry's ID.

@@ -95,7 +95,9 @@ func TestReleaseLease_RequiresExpiryAndFencesTheHolder(t *testing.T) {
 	f := newFixture(t)
 	lease := f.claim(f.pendingCharge())
 	for _, name := range actions.All {
-		requireKind(t, apperr.Conflict, f.try(request(name, lease.Key)))
+		if name != actions.Abandon { // see TestAbandon_AppliesToARunningPayment
+			requireKind(t, apperr.Conflict, f.try(request(name, lease.Key)))
+		}
 	}
 
 	f.expireLeases()
@@ -134,7 +136,7 @@ func TestAbandon_RacesWorkersAndOperators(t *testing.T) {
 	for range 5 {
 		pending, stuck := f.pendingCharge(), f.stuckCharge()
 		for key, rival := range map[once.Key]func() error{
-			stuck: func() error { return f.try(request(actions.Retry, stuck)) },
+			stuck: func() error { return f.try(request(actions.CheckStatus, stuck)) },
 			pending: func() error {
 				_, err := f.Ops.Run(t.Context(), pending, nil)
 				return err
@@ -147,12 +149,20 @@ func TestAbandon_RacesWorkersAndOperators(t *testing.T) {
 				return f.try(request(actions.Abandon, key))
 			})
 			require.NotEmpty(t, winners)
-			want := once.Canceled
-			if !slices.Contains(winners, 1) {
-				want = once.Succeeded
+			op := f.Run(key)
+			require.Equal(t, slices.Contains(winners, 1), op.CancelRequested)
+
+			want := []once.Outcome{once.Canceled}
+			switch {
+			case !op.CancelRequested:
+				want = []once.Outcome{once.Succeeded}
+			case f.audited(`op_key = $1 AND action = 'abandon' AND before ->> 'state' = 'running'`, key) > 0:
+				want = append(want, once.Succeeded) // the request may have come too late
+			}
+			require.Contains(t, want, op.Outcome, "it is either charged or abandoned")
+			if op.Succeeded() {
 				charged++
 			}
-			require.Equal(t, want, f.Run(key).Outcome, "it is either charged or abandoned")
 		}
 	}
 	f.drain()

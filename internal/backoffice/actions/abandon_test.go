@@ -1,0 +1,93 @@
+package actions_test
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"once"
+	"shop/internal/backoffice/actions"
+	"shop/internal/platform/apperr"
+)
+
+// abandonedCharge is stuck with an unfinished request to abandon it.
+func (f *fixture) abandonedCharge() once.Key {
+	key := f.stuckCharge()
+	f.perform(request(actions.Abandon, key))
+	return f.markStuck(key)
+}
+
+func TestRetry_WithdrawsARequestToAbandon(t *testing.T) {
+	t.Parallel()
+	f := newFixtureWithLimits(t, map[string]int64{"usd": 500})
+	key := f.abandonedCharge()
+	require.EqualValues(t, 3600, f.describe(actions.Retry, key).Amount.Amount)
+
+	r := request(actions.Retry, key)
+	r.Confirmed = false // as on a form that was opened before the request
+	requireKind(t, apperr.Invalid, f.try(r))
+	r.Confirmed = true
+	require.True(t, f.perform(r).AwaitingApproval)
+	require.True(t, f.Op(key).CancelRequested)
+
+	require.NoError(t, f.step(f.approve, r.ID, bob))
+	require.False(t, f.Succeed(key).CancelRequested)
+	require.Equal(t, []int64{3600}, f.Charged())
+}
+
+func TestOtherActions_KeepARequestToAbandon(t *testing.T) {
+	t.Parallel()
+	for name, act := range map[string]func(*fixture, once.Key){
+		"abandon":      func(f *fixture, key once.Key) { f.perform(request(actions.Abandon, key)) },
+		"check status": func(f *fixture, key once.Key) { f.perform(request(actions.CheckStatus, key)) },
+		"release lease": func(f *fixture, key once.Key) {
+			f.claim(key)
+			f.expireLeases()
+			f.perform(request(actions.ReleaseLease, key))
+		},
+		"bulk retry": func(f *fixture, key once.Key) {
+			id := f.startBulk(actions.Retry, key)
+			require.Empty(f.T, f.summary(id).Amounts)
+			require.Equal(f.T, 1, f.summary(id).ByPlan[actions.PlanCheck].Items)
+			f.requireRun(id, states{actions.ItemDone: 1})
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			f := newFixture(t)
+			key := f.abandonedCharge()
+			act(f, key)
+			require.Equal(t, once.Pending, f.Op(key).State)
+			require.Equal(t, once.Canceled, f.Run(key).Outcome)
+			require.Empty(t, f.Charged())
+		})
+	}
+}
+
+func TestAbandon_AppliesToARunningPayment(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	key := f.claim(f.pendingCharge()).Key
+	f.perform(request(actions.Abandon, key))
+	require.Equal(t, once.Running, f.Op(key).State, "the lease is left to its holder")
+	requireKind(t, apperr.Conflict, f.try(request(actions.Abandon, key)))
+	requireKind(t, apperr.Conflict, f.try(request(actions.Abandon, f.claim(f.stuckReceipt()).Key)))
+
+	f.expireLeases()
+	require.Equal(t, once.Canceled, f.Run(key).Outcome)
+}
+
+func TestRetry_ExplainsARefusal(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	for change, explanation := range map[string]string{
+		`reason = 'unknown_params'`:                           "lacks a field",
+		`reason = 'scheduled', created_at = now() + '1 hour'`: once.ErrNotDue.Error(),
+	} {
+		key := f.pendingCharge()
+		f.Exec(`UPDATE operations SET state = 'waiting', due_at = now() + '1 hour', `+change+` WHERE op_key = $1`, key)
+		err := f.try(request(actions.Retry, key))
+		requireKind(t, apperr.Conflict, err)
+		require.ErrorContains(t, err, explanation)
+	}
+}
