@@ -39,6 +39,11 @@ var reasonTexts = map[once.Reason]struct{ label, explanation string }{
 	webhooks.ReasonAwaitingProbe:   {"Endpoint paused", "Another delivery is testing whether the endpoint is back."},
 	webhooks.ReasonEndpointSlow:    {"Endpoint slow", "The merchant has reached its limit of concurrent deliveries."},
 
+	once.ReasonUnknownParams: {"Unknown parameters",
+		"The parameters have a field that this version lacks. It runs once a worker that knows the field is deployed."},
+	"isolated": {"Waiting its turn",
+		"Its last three attempts crashed or outlasted their lease. Each worker runs such operations one at a time."},
+
 	// A stuck operation is explained by its error message.
 	payments.ReasonRequestRejected: {label: "Rejected by Stripe"},
 	payments.ReasonServerError:     {label: "Error at Stripe"},
