@@ -41,7 +41,8 @@ type Fault struct {
 	Mode  Mode          `json:"mode"`
 	For   time.Duration `json:"for,omitempty"` // length of a delay or freeze
 	// Operation, if set, limits the fault to the operation with this key. Freeze and Exit still affect the whole
-	// process. To freeze only the operation, use a Delay longer than the lease, which is not renewed meanwhile.
+	// process. To freeze only the operation, use a Delay longer than the lease, which is not renewed during [Hook] as
+	// once.Config.Hook. It is renewed while a handler calls [At].
 	Operation string `json:"operation,omitempty"`
 	// Do replaces the mode's behavior, so that a test can stop one goroutine instead of the process.
 	Do func() error `json:"-"`
