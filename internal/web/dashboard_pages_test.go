@@ -65,7 +65,7 @@ func TestDashboardOverview_ShowsLateOperationsAndAlerts(t *testing.T) {
 	t.Parallel()
 	d := newDashboard(t)
 	late := d.planOrderCharge(orders.Order{ID: 1, PublicID: "ord_late"})
-	d.exec(`UPDATE operations SET created_at = now() - interval '1 hour'`)
+	d.exec(`UPDATE operations SET deadline_at = now() - interval '30 minutes'`)
 	d.planOrderCharge(orders.Order{ID: 2, PublicID: "ord_new"})
 
 	doc := d.open("/admin")
@@ -76,7 +76,7 @@ func TestDashboardOverview_ShowsLateOperationsAndAlerts(t *testing.T) {
 	require.Equal(t, []once.Key{late}, d.keys("state=needs_attention"))
 	require.Contains(t, d.open(operationPath(late)).Text(), "past its deadline")
 
-	d.exec(`UPDATE operations SET created_at = now()`)
+	d.exec(`UPDATE operations SET deadline_at = now() + interval '30 minutes'`)
 	require.NoError(t, alerts.Raise(t.Context(), d.pool, alerts.Alert{Code: "test", Message: "The disk is full"}))
 	require.Contains(t, d.open("/admin").Find("#tasks").Text(), "The disk is full.")
 }
