@@ -41,6 +41,23 @@ func TestNotifier_StopsAfterTheKeyWindowOrTheLastAttempt(t *testing.T) {
 	require.Equal(t, 2, f.count(`operations WHERE state = 'stuck'`))
 }
 
+func TestNotifier_RetrySendsAfterTheKeyHasExpired(t *testing.T) {
+	f := newFixture(t, broker{})
+	var calls atomic.Int64
+	provider := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { calls.Add(1) }))
+	defer provider.Close()
+	n := newNotifier(f.pool, provider.URL)
+	body, err := json.Marshal(envelope{ID: "old", CreatedAt: time.Now().Add(-keyLifetime)})
+	require.NoError(t, err)
+	require.NoError(t, n.handle(t.Context(), body))
+	require.Equal(t, 1, f.count(`operations WHERE reason = 'key_expired'`))
+
+	for range 2 {
+		require.NoError(t, n.retry(t.Context(), "old"))
+	}
+	require.EqualValues(t, 1, calls.Load())
+}
+
 func TestRelay_DoesNotMistakeAnOversizedMessageForAnOutage(t *testing.T) {
 	payload := []byte(`"` + strings.Repeat("x", maxMessageSize) + `"`)
 	err := new(publisher).dispatch(t.Context(), nil, []outbox.Message{{Payload: payload}})

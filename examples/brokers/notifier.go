@@ -133,7 +133,13 @@ func (n *notifier) retry(ctx context.Context, id string) error {
 	if err != nil {
 		return err
 	}
-	op, err := n.ops.Run(ctx, key, &once.RunOptions{Force: true})
+	op, err := n.ops.Get(ctx, key)
+	if err == nil && op.State == once.Stuck {
+		err = onceadmin.NewCommands(n.pool).Retry(ctx, op) // also the consent to send under an expired key
+	}
+	if err == nil {
+		op, err = n.ops.Run(ctx, key, &once.RunOptions{Early: true})
+	}
 	switch {
 	case err != nil:
 		return fmt.Errorf("retrying notification %s: %w", id, err)
