@@ -47,7 +47,9 @@ func run(ctx context.Context) error {
 	}
 	defer pool.Close()
 
-	ops := once.NewClient(pool, &once.Config{Owner: fmt.Sprint("apiverve/", os.Getpid())})
+	ops := once.NewClient(pool, &once.Config{
+		Owner: fmt.Sprint("apiverve/", os.Getpid()), Timeout: 2 * httpClient.Timeout,
+	})
 	return (&job{pool: pool, ops: ops, api: api}).run(ctx, items, *batchSize, os.Stdout)
 }
 
