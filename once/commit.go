@@ -34,7 +34,7 @@ func (op *Op) end(ctx context.Context, action, sql string, c change, fn func(pgx
 
 	updated, err := store.RetryLocked(ctx, op.client.Timeout(op.Kind), func() (Operation, error) {
 		if fn == nil {
-			return op.sendEnd(ctx, op.client.pool, sql, string(encoded))
+			return op.sendEnd(ctx, op.client.db, sql, string(encoded))
 		}
 		return op.endInTx(ctx, sql, string(encoded), fn)
 	})
@@ -61,7 +61,7 @@ func (op *Op) endInTx(
 		}
 	}
 	err = op.client.inTx(ctx, func(tx pgx.Tx) (err error) {
-		if updated, err = op.sendEnd(ctx, tx, sql, encoded); err != nil {
+		if updated, err = op.sendEnd(ctx, op.client.schema.On(tx), sql, encoded); err != nil {
 			return err
 		}
 		defer op.lease.pause()()
@@ -82,42 +82,28 @@ func runChange(ctx context.Context, tx pgx.Tx, change func() error) error {
 	return err
 }
 
-// batcher is a pool or a transaction. On a pool, a batch is a transaction of its own.
-type batcher interface {
-	SendBatch(context.Context, *pgx.Batch) pgx.BatchResults
-}
-
-// sendEnd sends the statement, and returns the operation as that has left it. The idle timeout releases the row if the
-// transaction hangs or the process freezes, so that another worker can take over.
-func (op *Op) sendEnd(ctx context.Context, db batcher, sql, encoded string) (Operation, error) {
-	var batch pgx.Batch
-	batch.Queue(`
-		SELECT set_config('lock_timeout', '500ms', true), set_config('idle_in_transaction_session_timeout', $1, true)`,
-		strconv.FormatInt(op.client.config.LeaseTTL.Milliseconds(), 10))
-
+// sendEnd sends the statement, and returns the operation as that has left it.
+func (op *Op) sendEnd(ctx context.Context, db store.DB, sql, encoded string) (Operation, error) {
 	o := op.Operation
-	batch.Queue(op.client.schema.Qualify(sql), encoded).Query(func(rows pgx.Rows) error {
-		if !rows.Next() {
-			return nil
-		}
-		o.Owner = ""
-		return rows.Scan(&o.State, &o.DueAt, &o.DeadlineAt, &o.Reason, &o.Error, &o.OutcomeUnknown, &o.ProviderRef,
-			(*[]byte)(&o.Checkpoint), &o.Outcome, (*[]byte)(&o.Result), &o.CancelRequested, &o.ConsentedAt,
-			&o.Attempts, &o.Failures, &o.Errors, &o.UpdatedAt, &o.FirstSentAt, &o.FinishedAt)
-	})
-	if err := db.SendBatch(ctx, &batch).Close(); err != nil {
-		return o, op.explain(err)
-	}
-	if o.State == op.State { // no row was returned
+	o.Owner = ""
+	idleTimeout := strconv.FormatInt(op.client.config.LeaseTTL.Milliseconds(), 10)
+	err := db.QueryRow(ctx, sql, encoded, idleTimeout).Scan(
+		&o.State, &o.DueAt, &o.DeadlineAt, &o.Reason, &o.Error, &o.OutcomeUnknown, &o.ProviderRef,
+		(*[]byte)(&o.Checkpoint), &o.Outcome, (*[]byte)(&o.Result), &o.CancelRequested, &o.ConsentedAt,
+		&o.Attempts, &o.Failures, &o.Errors, &o.UpdatedAt, &o.FirstSentAt, &o.FinishedAt)
+	if errors.Is(err, pgx.ErrNoRows) {
 		return o, errFenced
 	}
-	return o, nil
+	return o, op.explain(err)
 }
 
 // completeSQL stores a final outcome. See checkpointSQL for the fence.
+//
+// Before it locks the row, it sets two timeouts for the rest of the transaction. The idle timeout releases the row if
+// the transaction hangs or the process freezes, so that another worker can take over.
 const completeSQL = `
 	WITH w AS (
-		SELECT *
+		SELECT *, set_config('lock_timeout', '500ms', true), set_config('idle_in_transaction_session_timeout', $2, true)
 		FROM jsonb_to_record($1::text::jsonb)
 			AS (key text, token bigint, claimed timestamptz, holder text, called boolean, ref text, events jsonb,
 				new_outcome text, new_result text, new_error text)
@@ -145,10 +131,10 @@ const completeSQL = `
 	FROM updated`
 
 // releaseSQL makes an operation wait or marks it stuck. If an operator has abandoned it since the claim, it becomes
-// pending instead, so that the next run carries that out at once. See checkpointSQL for the fence.
+// pending instead, so that the next run carries that out at once. Its fence and timeouts are those of completeSQL.
 const releaseSQL = `
 	WITH w AS (
-		SELECT *
+		SELECT *, set_config('lock_timeout', '500ms', true), set_config('idle_in_transaction_session_timeout', $2, true)
 		FROM jsonb_to_record($1::text::jsonb)
 			AS (key text, token bigint, claimed timestamptz, holder text, called boolean, ref text, events jsonb,
 				abandoned boolean, unknown boolean, stored text, delay interval, until timestamptz,
