@@ -45,7 +45,7 @@ type Config struct {
 	// Timeout limits each run of a handler, unless [Kind.WithTimeout] says otherwise. The default is one minute.
 	Timeout time.Duration
 
-	// Concurrency is how many handlers the sweeper runs at once if the client has no Queue. The default is 256.
+	// Concurrency is how many handlers the sweeper runs at once if the client has no Queue. The default is 500.
 	// If the client has several kinds, one kind gets about three quarters of that at most.
 	Concurrency int
 	// ShutdownGrace is how long those handlers may run on after the sweeper's context is done; default 10 seconds.
@@ -96,7 +96,7 @@ func NewClient(pool *pgxpool.Pool, config *Config) *Client {
 	c.LeaseTTL = cmp.Or(c.LeaseTTL, 15*time.Second)
 	c.Logger = cmp.Or(c.Logger, slog.Default())
 	c.Timeout = cmp.Or(c.Timeout, time.Minute)
-	c.Concurrency = cmp.Or(c.Concurrency, 256)
+	c.Concurrency = cmp.Or(c.Concurrency, 500)
 	c.ShutdownGrace = cmp.Or(c.ShutdownGrace, 10*time.Second)
 	if c.InTx == nil {
 		c.InTx = store.InTx
