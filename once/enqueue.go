@@ -37,6 +37,9 @@ func (k Kind[P, R]) EnqueueTx(ctx context.Context, c *Client, tx pgx.Tx, params 
 
 // Enqueue is EnqueueTx in a transaction of its own.
 func (k Kind[P, R]) Enqueue(ctx context.Context, c *Client, params P, opts *Options) (key Key, err error) {
+	if err := c.hook(ctx, k.name, "enqueue.before"); err != nil {
+		return "", err
+	}
 	err = c.inTx(ctx, func(tx pgx.Tx) (err error) {
 		key, err = k.EnqueueTx(ctx, c, tx, params, opts)
 		return err

@@ -173,6 +173,7 @@ func (h *history) enqueueNew() {
 // enqueue passes the same RunAt every time, as a schedule or a redelivered message does.
 func (h *history) enqueue(m *modelOp) {
 	h.t.Logf("%s: enqueue", m)
+	h.faults = faults{} // those of an earlier run
 	key, err := modelKind.Enqueue(ctx, h.f.Client, m.id, &once.Options{RunAt: m.runAt})
 	require.NoError(h.t, err)
 	h.reach("enqueue after a restore erased an effect's operation", !m.exists && m.stepsDone() > 0)
