@@ -1,6 +1,6 @@
 // Package oncetest tests that handlers make their effects happen once.
 //
-// [Run] repeats a test with a crash at every step, with every provider response lost, and across database restores.
+// [Run] repeats a test with a crash at every step, with every request failing in several ways, and across restores.
 // [New] returns the same environment without faults, for a test that tells one particular story.
 //
 // Both need TEST_DATABASE_URL to name a PostgreSQL server on which they may create databases. Nothing sleeps: the
@@ -8,9 +8,7 @@
 package oncetest
 
 import (
-	"fmt"
 	"log/slog"
-	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -35,20 +33,33 @@ type Env struct {
 	Client *once.Client
 	// KeyLifetime is how long Run waits for the providers' idempotency keys to expire. It starts at 24 hours.
 	KeyLifetime time.Duration
+	// IgnoreTables names the tables that a fault may rightly change, such as a log of attempts. [Run] expects the
+	// others to end with the same number of rows, and the same totals in their numeric columns, as without faults.
+	IgnoreTables []string
 
 	t         testing.TB
 	ahead     atomic.Int64 // of the real time, in nanoseconds
 	providers []Provider
-	trial     trial
+	servers   []*Server
+
+	trial         trial
+	outageRetries int
+	beforeRestore string // the timelines that the latest restore has replaced
 }
 
 // New returns an environment that is removed when the test ends.
 func New(t testing.TB) *Env {
 	t.Helper()
-	e := &Env{t: t, Pool: testdb.New(t), KeyLifetime: 24 * time.Hour}
+	return newEnv(t, scenario{})
+}
+
+func newEnv(t testing.TB, s scenario) *Env {
+	t.Helper()
+	e := &Env{t: t, Pool: testdb.New(t), KeyLifetime: 24 * time.Hour, trial: trial{scenario: s}}
 	e.Exec(clockSQL)
+	e.Advance(s.skew)
 	e.useClock() // before any table exists, because a column default is bound to a function when it is defined
-	e.check(oncemigrate.Up(t.Context(), e.Pool, ""))
+	e.must(oncemigrate.Up(t.Context(), e.Pool, ""))
 	e.Client = once.NewClient(e.Pool, &once.Config{
 		Concurrency: 1, Hook: e.trial.hook, Logger: slog.New(slog.NewTextHandler(t.Output(), nil)),
 	})
@@ -59,13 +70,14 @@ func New(t testing.TB) *Env {
 func (e *Env) Exec(sql string, args ...any) {
 	e.t.Helper()
 	_, err := e.Pool.Exec(e.t.Context(), sql, args...)
-	e.check(err)
+	e.must(err)
 }
 
 // Now returns the time in the environment. Use it as the clock of your service and of a fake provider.
 func (e *Env) Now() time.Time { return time.Now().Add(time.Duration(e.ahead.Load())) }
 
-// Advance moves Now, the connected providers and the database's clock_timestamp() forward. SQL's now() does not move.
+// Advance moves Now, the connected providers, and the database's clock_timestamp() and now() forward.
+// CURRENT_TIMESTAMP does not move.
 func (e *Env) Advance(d time.Duration) {
 	e.t.Helper()
 	e.ahead.Add(int64(d))
@@ -80,36 +92,40 @@ func (e *Env) Advance(d time.Duration) {
 func (e *Env) Drain() {
 	e.t.Helper()
 	for range maxSweeps {
-		var wait *time.Duration
-		e.check(e.Pool.QueryRow(e.t.Context(), `SELECT min(due_at) - clock_timestamp() FROM operations`).Scan(&wait))
-		if wait == nil {
+		if !e.sweepNext() {
 			return
 		}
-		if *wait > 0 {
-			e.Advance(*wait)
-		}
-		_, err := e.Client.Sweep(e.t.Context())
-		e.check(err)
 	}
-	e.t.Fatalf("oncetest: operations are unfinished after %d sweeps; does each kind have a handler that can succeed?%s",
-		maxSweeps, e.describe())
+	e.t.Fatalf("oncetest: operations are unfinished after %d sweeps; can each kind's handler succeed?\n%s",
+		maxSweeps, e.timelines())
 }
 
-// describe lists the operations, one per line.
-func (e *Env) describe() string {
-	ops, err := onceadmin.NewQueries(e.Pool).List(e.t.Context(), onceadmin.Filter{})
-	if err != nil {
-		return "\n" + err.Error()
+// sweepNext advances the clock until an operation is due, and runs those that are. It reports whether there were any.
+func (e *Env) sweepNext() bool {
+	e.t.Helper()
+	e.beforeSweep()
+	var wait *time.Duration
+	e.must(e.Pool.QueryRow(e.t.Context(), `SELECT min(due_at) - clock_timestamp() FROM operations`).Scan(&wait))
+	if wait == nil {
+		return false
 	}
-	var b strings.Builder
-	for _, op := range ops {
-		fmt.Fprintf(&b, "\n%s %s: state=%s outcome=%s reason=%s claims=%d error=%q",
-			op.Kind, op.Identity, op.State, op.Outcome, op.Reason, op.Claims, op.Error)
+	if *wait > 0 {
+		e.Advance(*wait)
 	}
-	return b.String()
+	_, err := e.Client.Sweep(e.t.Context())
+	e.must(err)
+	return true
 }
 
-func (e *Env) check(err error) {
+// operations returns every operation, oldest first.
+func (e *Env) operations() []once.Operation {
+	e.t.Helper()
+	ops, err := onceadmin.NewQueries(e.Pool).List(e.t.Context(), onceadmin.Filter{Sort: onceadmin.Oldest})
+	e.must(err)
+	return ops
+}
+
+func (e *Env) must(err error) {
 	e.t.Helper()
 	if err != nil {
 		e.t.Fatalf("oncetest: %v", err)

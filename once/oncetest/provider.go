@@ -2,22 +2,24 @@ package oncetest
 
 import (
 	"cmp"
+	"fmt"
 	"io"
 	"net/http"
+	"net/http/httptest"
 	"strings"
 	"time"
 )
 
 // Provider is a simulated provider with an HTTP client and a clock of its own, such as the result of stripesim.Start.
-// A fake that you write yourself can instead use [Env.HTTPClient] or [Env.Response], and [Env.Now].
+// For any other provider, use [Env.NewServer], or a fake of your own with [Env.HTTPClient] or [Env.Response].
 type Provider interface {
 	// HTTPClient returns the client that handlers use to reach the provider. Connect wraps its Transport.
 	HTTPClient() *http.Client
-	// Advance moves the provider's clock forward.
+	// Advance moves the provider's clock. Only in the call from Connect can d be negative.
 	Advance(d time.Duration)
 }
 
-// Connect lets the environment lose a provider's responses and move its clock.
+// Connect lets the environment fail a provider's requests and move its clock.
 func (e *Env) Connect(p Provider) {
 	client := p.HTTPClient()
 	client.Transport = transport{e, cmp.Or(client.Transport, http.DefaultTransport)}
@@ -25,14 +27,15 @@ func (e *Env) Connect(p Provider) {
 	e.providers = append(e.providers, p)
 }
 
-// HTTPClient returns a client whose responses [Run] can lose. Give it to the code under test.
+// HTTPClient returns a client whose requests [Run] can fail. Give it to the code under test.
 func (e *Env) HTTPClient() *http.Client {
 	return &http.Client{Transport: transport{e, http.DefaultTransport}, Timeout: time.Minute}
 }
 
 // Response is for a fake provider that does not use HTTP. Call it after executing the named request. If it returns an
-// error, [Run] is losing this response, so return that error instead.
-func (e *Env) Response(request string) error { return e.trial.reach(losePrefix + request) }
+// error, [Run] is losing this response, so return that error instead. Run cannot drop such a request or give it an
+// error status.
+func (e *Env) Response(request string) error { return e.trial.reach(responsePoint, request).err }
 
 type transport struct {
 	env  *Env
@@ -40,17 +43,38 @@ type transport struct {
 }
 
 func (t transport) RoundTrip(r *http.Request) (*http.Response, error) {
-	response, err := t.base.RoundTrip(r)
-	if err != nil {
-		return nil, err
+	kind := writePoint
+	if isRead(r) {
+		kind = readPoint
 	}
-	if err := t.env.Response(requestName(r)); err != nil {
+	f := t.env.trial.reach(kind, requestName(r))
+	if f == (fault{}) {
+		return t.base.RoundTrip(r)
+	}
+
+	if f.executed {
+		response, err := t.base.RoundTrip(r)
+		if err != nil {
+			return nil, err
+		}
 		_, _ = io.Copy(io.Discard, response.Body) // lets the provider finish
 		_ = response.Body.Close()
-		return nil, err
+	} else if r.Body != nil {
+		_ = r.Body.Close()
 	}
+	if f.err != nil {
+		return nil, f.err
+	}
+	recorder := httptest.NewRecorder()
+	recorder.Header().Set("Content-Type", "application/json")
+	recorder.WriteHeader(f.status)
+	fmt.Fprintf(recorder, `{"error":{"type":"api_error","message":"oncetest: injected status %d"}}`, f.status)
+	response := recorder.Result()
+	response.Request = r
 	return response, nil
 }
+
+func isRead(r *http.Request) bool { return r.Method == http.MethodGet || r.Method == http.MethodHead }
 
 // requestName returns a name such as "POST payment_intents confirm". It omits path segments that look like an ID or a
 // version, so that a subtest has the same name every time.

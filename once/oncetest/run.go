@@ -2,58 +2,70 @@ package oncetest
 
 import (
 	"context"
-	"errors"
-	"slices"
-	"strings"
-	"sync"
 	"testing"
 	"time"
-)
 
-const (
-	crashPrefix = "crash at "
-	losePrefix  = "lose response to "
+	"once"
+	"once/onceadmin"
 )
 
 // Run calls test many times, each in a subtest with a new environment. test sets up a provider and the handlers, passes
-// the work to [Env.Do], and then asserts what the provider has done.
+// the work to [Env.Do], and then asserts what the provider has done. It must take the same steps every time, and take
+// every time of day from [Env.Now].
 //
-// The first call has no faults, and discovers the steps and the provider's responses. If it passes, these follow:
+// The first call has no faults, and discovers the steps and the provider's requests. If it passes, these follow:
 //
-//   - "crash at <step>", for every step. The operation is taken over when its lease expires.
-//   - "lose response to <request>", for every response. The provider has executed the request.
+//   - "clock days ahead" and "clock days behind": the environment's clock is far from time.Now.
 //   - "duplicate": the work is requested again after it has finished.
 //   - "restore before work" and "restore after enqueue": the work finishes, the database returns to that point, and
 //     the work is requested again. Each also runs "with expired keys", an hour after Env.KeyLifetime.
+//   - "restore after unrelated work": the same, but the database's sequences have moved on.
+//   - "crash at <step>", for every step. The operation is taken over when its lease expires.
+//   - "drop <request>" and "<status> instead of <request>", with 401, 429 and 500: the provider does not get it.
+//   - "lose response to <request>" and "<status> after <request>": the provider has executed it.
+//   - A lost response or a crash "with expired keys": a restore makes the retry come after Env.KeyLifetime.
+//   - "outage after <request>": the last response is lost, and the provider is down until its keys have expired.
+//   - "expired keys then <fault>": a request fails while the work is repeated after a restore.
 //
-// test must take the same steps every time. An operation may end up stuck, which is safe; assert on your own tables if
-// it must also finish.
+// Besides test's own assertions, Run compares each subtest with the first. A [Server] must have the same number of
+// effects. Unless the database was restored, the operations must have the same outcomes, and your tables the same
+// numbers of rows and the same totals; see Env.IgnoreTables.
+//
+// If a fault makes an operation stuck, Run retries it as an operator would. It never retries one whose key has expired.
+// That is safe, so assert on your own tables if the operation must also finish.
 func Run(t *testing.T, test func(t *testing.T, env *Env)) {
 	t.Helper()
-	try := func(t *testing.T, p plan) []string {
-		env := New(t)
-		env.trial.plan = p
+	var baseline *summary
+	try := func(t *testing.T, s scenario) summary {
+		env := newEnv(t, s)
 		defer env.report()
 		test(t, env)
-		env.checkTrial()
-		return env.trial.reached
+		return env.check(baseline)
 	}
-	run := func(name string, p plan) { t.Run(name, func(t *testing.T) { try(t, p) }) }
+	// discover runs a scenario whose result others need, even if go test -run skips its subtest.
+	discover := func(s scenario) (result summary, ok bool) {
+		var ran bool
+		ok = t.Run(s.name, func(t *testing.T) { ran, result = true, try(t, s) })
+		if ok && !ran && !t.Failed() {
+			result = try(t, s)
+		}
+		return result, ok
+	}
+	runAll := func(scenarios []scenario) {
+		for _, s := range scenarios {
+			t.Run(s.name, func(t *testing.T) { try(t, s) })
+		}
+	}
 
-	var points []string
-	if !t.Run("no faults", func(t *testing.T) { points = try(t, plan{}) }) {
+	first, ok := discover(scenario{name: "no faults", cause: causeOwnCode})
+	if !ok {
 		return
 	}
-	if points == nil { // go test -run has skipped that subtest, but the others still need their steps
-		points = try(t, plan{})
-	}
-	for i, point := range points {
-		run(point, plan{failAt: i + 1})
-	}
-	run("duplicate", plan{repeat: true})
-	for _, backup := range []backupPoint{beforeWork, afterEnqueue} {
-		run("restore "+string(backup), plan{repeat: true, backup: backup})
-		run("restore "+string(backup)+" with expired keys", plan{repeat: true, backup: backup, expireKeys: true})
+	baseline = &first
+	runAll(scenariosWithoutFaults())
+	runAll(faultScenarios(first.points))
+	if expired, ok := discover(restoreWithExpiredKeys); ok {
+		runAll(lookupScenarios(expired.points))
 	}
 }
 
@@ -64,123 +76,94 @@ func Run(t *testing.T, test func(t *testing.T, env *Env)) {
 // whatever the duplicate would repeat, such as the billing month, outside work.
 func (e *Env) Do(work func(ctx context.Context) error) {
 	e.t.Helper()
-	e.trial.setActive(true)
-	defer e.trial.setActive(false)
-	p := e.trial.plan
+	e.trial.update(func(s *trialState) { *s = trialState{inDo: true} })
+	defer e.trial.update(func(s *trialState) { *s = trialState{} })
+	s := e.trial.scenario
 
 	var backup Backup
-	if p.backup == beforeWork {
-		backup = e.Backup()
+	backUpAt := func(now backupPoint) {
+		if s.backup == now && backup == (Backup{}) {
+			backup = e.Backup()
+		}
 	}
+	backUpAt(beforeWork)
+	firedBefore := e.trial.fired()
 	e.request(work)
-	if p.backup == afterEnqueue {
-		backup = e.Backup()
+	backUpAt(afterEnqueue)
+	for !firedBefore && s.backup == afterFault && !e.trial.fired() && e.sweepNext() {
 	}
-	e.Drain()
+	if !firedBefore && e.trial.fired() {
+		backUpAt(afterFault)
+	}
+	e.finish()
 
-	if p.backup != "" {
+	if backup != (Backup{}) {
 		e.Restore(backup)
+		e.trial.update(func(s *trialState) { s.restored = true })
+		if s.unrelatedWork {
+			e.advanceSequences()
+		}
+		if s.expireKeys {
+			e.Advance(e.KeyLifetime + time.Hour)
+		}
+	} else if s.backup != "" {
+		return // the fault belongs to another call of Do
 	}
-	if p.expireKeys {
-		e.Advance(e.KeyLifetime + time.Hour)
-	}
-	if p.repeat {
+	if s.repeat {
 		e.request(work)
-		e.Drain()
+		e.finish()
 	}
 }
 
 // request calls work, and retries it if the injected fault has made it fail.
 func (e *Env) request(work func(context.Context) error) {
 	e.t.Helper()
+	call := func() error {
+		e.trial.update(func(s *trialState) { s.inWork = true })
+		defer e.trial.update(func(s *trialState) { s.inWork = false })
+		return work(e.t.Context())
+	}
 	firedBefore := e.trial.fired()
-	err := work(e.t.Context())
+	err := call()
 	if err != nil && !firedBefore && e.trial.fired() {
 		e.Drain()
-		err = work(e.t.Context())
+		err = call()
 	}
-	e.check(err)
+	e.must(err)
 }
 
-// checkTrial fails a test that has passed without testing anything.
-func (e *Env) checkTrial() {
+// finish drains the operations, and retries those that the fault has made stuck.
+func (e *Env) finish() {
 	e.t.Helper()
-	var called bool
-	e.check(e.Pool.QueryRow(e.t.Context(),
-		`SELECT EXISTS (SELECT FROM operation_events WHERE type = 'provider_call')`).Scan(&called))
-	isResponse := func(point string) bool { return strings.HasPrefix(point, losePrefix) }
-	switch {
-	case len(e.trial.reached) == 0:
-		e.t.Error("oncetest: no operation ran; pass the work to Env.Do, and register the handlers on Env.Client")
-	case called && !slices.ContainsFunc(e.trial.reached, isResponse):
-		e.t.Error("oncetest: cannot lose the provider's responses; use Env.Connect, Env.HTTPClient or Env.Response")
-	case e.trial.failAt > 0 && !e.trial.fired():
-		e.t.Error("oncetest: the step was not reached; the test must take the same steps every time")
+	e.Drain()
+	if !e.trial.fired() {
+		return
 	}
-}
-
-// report explains a failed subtest.
-func (e *Env) report() {
-	if e.t.Failed() {
-		e.t.Logf("oncetest: the operations ended as:%s", e.describe())
+	e.trial.update(func(s *trialState) { s.outage = false })
+	for _, op := range e.operations() {
+		if op.State == once.Stuck && op.Reason != once.ReasonKeyExpired && !isMistake(op.Reason) {
+			e.must(onceadmin.NewCommands(e.Pool).Retry(e.t.Context(), op))
+		}
 	}
+	e.Drain()
 }
 
-// plan is what goes wrong in one subtest.
-type plan struct {
-	failAt     int // the position of the point that fails, from 1
-	backup     backupPoint
-	expireKeys bool
-	repeat     bool
-}
-
-type backupPoint string
-
-const (
-	beforeWork   backupPoint = "before work"
-	afterEnqueue backupPoint = "after enqueue"
-)
-
-var (
-	errCrash = errors.New("oncetest: injected crash")
-	errLost  = errors.New("oncetest: the response was lost")
-)
-
-// trial records the points at which a fault is possible, and fails the planned one.
-type trial struct {
-	plan
-
-	mu      sync.Mutex
-	active  bool // inside Do
-	reached []string
-}
-
-func (t *trial) hook(_ context.Context, point string) error { return t.reach(crashPrefix + point) }
-
-func (t *trial) reach(point string) error {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if !t.active {
-		return nil
+// beforeSweep moves time as the scenario requires.
+func (e *Env) beforeSweep() {
+	e.t.Helper()
+	if e.trial.inOutage() {
+		const retries = 25 // enough to exhaust a usual limit on attempts
+		e.Advance((e.KeyLifetime + time.Hour) / retries)
+		if e.outageRetries++; e.outageRetries > retries {
+			e.trial.update(func(s *trialState) { s.outage = false })
+		}
 	}
-	t.reached = append(t.reached, point)
-	switch {
-	case len(t.reached) != t.failAt:
-		return nil
-	case strings.HasPrefix(point, losePrefix):
-		return errLost
+	// Waiting for a RunAt that comes from the real clock would end the skew, and hide a Since that comes from it too.
+	if skew := e.trial.skew; skew < 0 {
+		e.Exec(`
+			UPDATE operations
+			SET created_at = created_at + $1::interval, due_at = due_at + $1::interval
+			WHERE claims = 0 AND state = 'waiting'
+				AND abs(extract(epoch FROM created_at - pg_catalog.clock_timestamp())) < 600`, skew)
 	}
-	return errCrash
-}
-
-func (t *trial) fired() bool {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return t.failAt > 0 && len(t.reached) >= t.failAt
-}
-
-func (t *trial) setActive(active bool) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.active = active
 }

@@ -1,0 +1,162 @@
+package oncetest
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"once"
+	"once/onceadmin"
+)
+
+// summary is how a subtest has ended, in terms that do not depend on IDs or times.
+type summary struct {
+	points   []point
+	outcomes map[string]int // finished operations, by kind and outcome
+	stuck    int
+	effects  int               // at every Server
+	totals   map[string]string // see tableTotals
+}
+
+// isMistake reports whether an operation is stuck because of its handler's code, which no operator can fix.
+func isMistake(reason once.Reason) bool { return strings.HasPrefix(string(reason), "invalid_") }
+
+// check fails a subtest that has tested nothing, or that has ended differently from baseline, if that is not nil.
+func (e *Env) check(baseline *summary) summary {
+	e.t.Helper()
+	got := summary{points: e.trial.points(), outcomes: map[string]int{}, totals: e.tableTotals()}
+	for _, op := range e.operations() {
+		if op.State == once.Done {
+			got.outcomes[fmt.Sprint(op.Kind, " ", op.Outcome)]++
+			continue
+		}
+		got.stuck++
+		if isMistake(op.Reason) {
+			e.t.Errorf("oncetest: a %s operation cannot run: %s", op.Kind, op.Error)
+		}
+	}
+	for _, server := range e.servers {
+		got.effects += len(server.Effects())
+		// After a restore, a request may differ in ways that no handler can avoid, such as by an order number.
+		if key := server.reusedKey(); key != "" && e.trial.backup == "" {
+			e.t.Errorf("oncetest: two different requests had the idempotency key %s", key)
+		}
+	}
+
+	e.checkFault(got.points)
+	if baseline != nil {
+		e.compare(got, *baseline)
+	}
+	return got
+}
+
+// checkFault fails a subtest whose faults were impossible, missed or ignored.
+func (e *Env) checkFault(points []point) {
+	e.t.Helper()
+	var calls, failedCalls int
+	e.must(e.Pool.QueryRow(e.t.Context(), `
+		SELECT count(*), count(detail -> 'error')
+		FROM operation_events
+		WHERE type = 'provider_call'`).Scan(&calls, &failedCalls))
+	isRequest := func(p point) bool { return p.kind != stepPoint }
+
+	switch at := e.trial.at; {
+	case len(points) == 0:
+		e.t.Error("oncetest: no operation ran; pass the work to Env.Do, and register the handlers on Env.Client")
+	case calls > 0 && !slices.ContainsFunc(points, isRequest):
+		e.t.Error("oncetest: cannot fail the provider's requests; use Env.Connect, Env.HTTPClient or Env.Response")
+	case at > len(points):
+		e.t.Error("oncetest: the step was not reached; the test must take the same steps every time")
+	case at > 0 && points[at-1].kind == responsePoint && !points[at-1].inWork && e.trial.backup == "":
+		// Such a request cannot be dropped, so an ignored error would not show as a missing effect.
+		if failedCalls == 0 && !slices.ContainsFunc(points[at:], isRequest) {
+			e.t.Error("oncetest: the handler has ignored the error from Env.Response")
+		}
+	}
+}
+
+func (e *Env) compare(got, want summary) {
+	e.t.Helper()
+	s := e.trial.scenario
+	if got.effects != want.effects {
+		e.t.Errorf("oncetest: the provider has %d effects, but %d without faults", got.effects, want.effects)
+	}
+	if s.backup != "" { // the repeated work may rightly find something else, such as a voided payment
+		return
+	}
+
+	// Only an outage may leave an operation to an operator, who would then finish the rest.
+	unfinished := s.fault.outage && got.stuck > want.stuck
+	same := maps.Equal(got.outcomes, want.outcomes)
+	if unfinished {
+		same = true
+		for outcome, n := range got.outcomes {
+			same = same && n <= want.outcomes[outcome]
+		}
+	}
+	if !same {
+		e.t.Errorf("oncetest: the finished operations are %v, but %v without faults", got.outcomes, want.outcomes)
+	}
+	if !same || unfinished || s.repeat {
+		return
+	}
+	for _, name := range slices.Sorted(maps.Keys(want.totals)) {
+		if total, ok := got.totals[name]; ok && total != want.totals[name] {
+			e.t.Errorf("oncetest: %s is %s, but %s without faults; if that is intended, set Env.IgnoreTables",
+				name, total, want.totals[name])
+		}
+	}
+}
+
+// maxEvents limits the timeline of each operation in a report.
+const maxEvents = 30
+
+// report explains a failed subtest.
+func (e *Env) report() {
+	if !e.t.Failed() {
+		return
+	}
+	e.t.Logf("oncetest: the scenario %q failed.\nUsual cause: %s\n%s", e.trial.name, e.trial.cause, e.describe())
+}
+
+// describe lists the operations with their timelines.
+func (e *Env) describe() string {
+	var b strings.Builder
+	if e.trial.backup != "" {
+		b.WriteString("\nBefore the restore:\n" + e.beforeRestore + "\nAfter the restore:\n")
+	}
+	return b.String() + e.timelines()
+}
+
+func (e *Env) timelines() string {
+	var b strings.Builder
+	for _, op := range e.operations() {
+		fmt.Fprintf(&b, "%s %s is %s\n", op.Kind, op.Identity,
+			strings.Join(strings.Fields(fmt.Sprintln(op.State, op.Outcome, op.Reason, op.Error)), " "))
+		events, err := onceadmin.NewQueries(e.Pool).Timeline(e.t.Context(), op.Key)
+		e.must(err)
+		for i, event := range events {
+			if i == maxEvents/2 && len(events) > maxEvents {
+				b.WriteString("  ...\n")
+			}
+			if i < maxEvents/2 || i >= len(events)-maxEvents/2 {
+				fmt.Fprintf(&b, "  %s %s\n", event.At.UTC().Format("Jan _2 15:04:05"), describeEvent(event))
+			}
+		}
+	}
+	return b.String()
+}
+
+func describeEvent(event onceadmin.Event) string {
+	words := fmt.Sprintln(event.Type)
+	var call once.CallInfo
+	var detail onceadmin.EventDetail
+	if event.Type == onceadmin.EventProviderCall && json.Unmarshal(event.Detail, &call) == nil {
+		words = fmt.Sprintln("request", call.Name, call.Result, call.Error)
+	} else if json.Unmarshal(event.Detail, &detail) == nil {
+		words = fmt.Sprintln(event.Type, detail.Outcome, detail.Reason, detail.Error)
+	}
+	return strings.Join(strings.Fields(words), " ")
+}

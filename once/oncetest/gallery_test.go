@@ -1,0 +1,236 @@
+package oncetest_test
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"net/http"
+	"os"
+	"os/exec"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/stretchr/testify/require"
+
+	"once"
+	"once/oncestripe"
+	"once/oncetest"
+)
+
+// mistake is a wrong service or test, with a scenario that catches it and a part of the explanation that it gets.
+type mistake struct {
+	name, scenario, explanation string
+	make                        func(s *service)
+}
+
+var mistakesInRequests = []mistake{
+	{"random key", "lose response to POST payouts", "lacks call.Key", func(s *service) {
+		s.step.Send = func(ctx context.Context, _ *once.CallInfo) (string, error) {
+			return "", requireOK(s.post(ctx, rand.Text(), "100"))
+		}
+	}},
+	{"time in the request", "crash at payout.send.after", "two different requests", func(s *service) {
+		s.step.Send = func(ctx context.Context, call *once.CallInfo) (string, error) {
+			return "", requireOK(s.post(ctx, call.Key, time.Now().String()))
+		}
+	}},
+	{"request outside Call", "restore before work with expired keys", "bypasses Call", func(s *service) {
+		s.handle = func(ctx context.Context, op *once.Op, _ payout) (string, error) {
+			return "", requireOK(s.post(ctx, op.Key.Call("send"), "100"))
+		}
+	}},
+	{"KeyLifetime longer than the provider's", "outage after POST payouts", "has 2 effects", func(s *service) {
+		s.step.KeyLifetime, s.assert = 7*24*time.Hour, func() {}
+	}},
+	{"Lookup by the wrong reference", "restore before work with expired keys", "Lookup misses", func(s *service) {
+		s.step.Lookup = func(ctx context.Context, _ *once.CallInfo) (string, bool, error) {
+			return s.lookup(ctx, &once.CallInfo{Key: "inv_1"})
+		}
+	}},
+	{"Lookup ignores its error", "expired keys then drop GET payouts", "not found", func(s *service) {
+		s.step.Lookup = func(ctx context.Context, call *once.CallInfo) (string, bool, error) {
+			id, found, err := s.lookup(ctx, call)
+			return id, found && err == nil, nil
+		}
+	}},
+	{"result that JSON loses", "no faults", "unexported field", func(s *service) {
+		type receipt struct{ cents int }
+		s.handle = func(ctx context.Context, op *once.Op, _ payout) (string, error) {
+			send := func(ctx context.Context, call *once.CallInfo) (receipt, error) {
+				return receipt{100}, requireOK(s.post(ctx, call.Key, "100"))
+			}
+			_, err := once.Call(ctx, op, once.Step[receipt]{Name: "send", Send: send})
+			return "", err
+		}
+	}},
+}
+
+var mistakesInErrors = []mistake{
+	{"Send ignores its error", "drop POST payouts", "ignores an error", func(s *service) {
+		s.respond = func(int, error) error { return nil }
+	}},
+	{"Send ignores the status", "429 instead of POST payouts", "as success", func(s *service) {
+		s.respond = func(_ int, err error) error { return err }
+	}},
+	{"Send ignores the error of a fake", "lose response to pay", "has ignored the error", func(s *service) {
+		s.step.Send = func(context.Context, *once.CallInfo) (string, error) {
+			_ = s.env.Response("pay")
+			return "", nil
+		}
+		s.assert = func() {}
+	}},
+	{"Decline on any status but 200", "500 after POST payouts", "payout declined", func(s *service) {
+		s.respond = func(status int, err error) error {
+			if err == nil && status != http.StatusOK {
+				return once.Decline(nil)
+			}
+			return err
+		}
+	}},
+	{"Fail on a timeout", "lose response to POST payouts", "payout failed", func(s *service) {
+		s.respond = func(status int, err error) error {
+			if errors.Is(err, context.DeadlineExceeded) {
+				return once.Fail(err)
+			}
+			return requireOK(status, err)
+		}
+	}},
+	{"Fail after ten attempts", "outage after POST payouts", "gives up", func(s *service) {
+		s.handle = func(ctx context.Context, op *once.Op, p payout) (string, error) {
+			if op.Attempts >= 10 {
+				return "", once.Fail(nil)
+			}
+			return s.pay(ctx, op, p)
+		}
+	}},
+}
+
+var mistakesInTime = []mistake{
+	{"no RunAt", "restore before work with expired keys", "RunAt or Since is missing", func(s *service) {
+		s.due = time.Time{}
+	}},
+	{"RunAt from the real clock", "clock days ahead", "comes from time.Now", func(s *service) {
+		s.request = func(ctx context.Context) error { return s.enqueue(ctx, "inv_1", time.Now()) }
+	}},
+	{"RunAt from a row that a restore erases", "restore before work with expired keys", "survive", func(s *service) {
+		s.request = func(ctx context.Context) error {
+			var issued time.Time
+			err := s.env.Pool.QueryRow(ctx, upsertInvoice+` RETURNING issued_at`).Scan(&issued)
+			return errors.Join(err, s.enqueue(ctx, "inv_1", issued))
+		}
+	}},
+	{"follow-up without RunAt", "crash at payout.complete.before with expired keys", "follow-up", func(s *service) {
+		s.notifyAfterward(func() time.Time { return time.Time{} })
+	}},
+	{"Since from the real clock", "clock days behind", "comes from time.Now", func(s *service) {
+		s.chargeInstead(func(p *oncestripe.Payment) { p.Since = time.Now() })
+	}},
+	{"RunAt and Since from the real clock", "clock days behind", "comes from time.Now", func(s *service) {
+		s.request = func(ctx context.Context) error { return s.enqueue(ctx, "inv_1", time.Now()) }
+		s.chargeInstead(func(p *oncestripe.Payment) { p.Since = time.Now() })
+	}},
+}
+
+const upsertInvoice = `INSERT INTO invoices (name) VALUES ('inv_1') ON CONFLICT (name) DO UPDATE SET name = 'inv_1'`
+
+var mistakesInIdentities = []mistake{
+	{"sequence number", "restore after unrelated work", "sequence number", func(s *service) {
+		s.request = func(ctx context.Context) error {
+			var id int
+			err := s.env.Pool.QueryRow(ctx, upsertInvoice+` RETURNING id`).Scan(&id)
+			return errors.Join(err, s.enqueue(ctx, fmt.Sprint(id), s.due))
+		}
+	}},
+	{"random ID", "duplicate", "random ID", func(s *service) {
+		s.request = func(ctx context.Context) error { return s.enqueue(ctx, rand.Text(), s.due) }
+	}},
+	{"random ID that is stored", "restore before work", "is random", func(s *service) {
+		s.request = func(ctx context.Context) error {
+			random := func(context.Context, pgx.Tx, once.Key) (string, error) { return rand.Text(), nil }
+			id, err := notices.RunTx(ctx, s.env.Client, payout{"request"}, nil, random)
+			if err != nil {
+				return err
+			}
+			return s.enqueue(ctx, id.Value, s.due)
+		}
+	}},
+	{"random Payment.ID", "restore after enqueue", "is random", func(s *service) {
+		s.chargeInstead(func(p *oncestripe.Payment) { p.ID = rand.Text() })
+	}},
+}
+
+var mistakesInTransactions = []mistake{
+	{"change outside OnCommit", "crash at payout.complete.before", "accounts.balance is 800", func(s *service) {
+		s.handle = func(ctx context.Context, op *once.Op, _ payout) (string, error) {
+			if _, err := once.Call(ctx, op, s.step); err != nil {
+				return "", err
+			}
+			_, err := s.env.Pool.Exec(ctx, debit)
+			return "", err
+		}
+	}},
+	{"request inside OnCommit", "crash at payout.complete.before", "OnCommit calls the provider", func(s *service) {
+		s.handle = func(_ context.Context, op *once.Op, _ payout) (string, error) {
+			op.OnCommit(func(ctx context.Context, _ pgx.Tx) error { return requireOK(s.post(ctx, "", "100")) })
+			return "", nil
+		}
+	}},
+	{"Enqueue after the commit", "crash at payout.enqueue.before", "EnqueueTx", func(s *service) {
+		s.request = func(ctx context.Context) error {
+			tag, err := s.env.Pool.Exec(ctx, `INSERT INTO invoices (name) VALUES ('inv_1') ON CONFLICT DO NOTHING`)
+			if err != nil || tag.RowsAffected() == 0 {
+				return err
+			}
+			return s.enqueue(ctx, "inv_1", s.due)
+		}
+	}},
+}
+
+var mistakesInTests = []mistake{
+	{"unconnected provider", "no faults", "Env.Connect", func(s *service) {
+		s.step.Send = func(context.Context, *once.CallInfo) (string, error) { return "", nil }
+		s.assert = func() {}
+	}},
+	{"no work", "no faults", "no operation ran", func(s *service) {
+		s.request, s.assert = func(context.Context) error { return nil }, func() {}
+	}},
+	{"endless retries", "no faults", "unfinished after", func(s *service) {
+		s.respond = func(int, error) error { return once.Snooze(time.Second) }
+	}},
+}
+
+const mistakeVariable = "ONCETEST_MISTAKE"
+
+// Each mistake must fail a test, so the test runs itself in another process, with only the scenario that should fail.
+func TestRun_CatchesEveryMistake(t *testing.T) {
+	chosen := os.Getenv(mistakeVariable)
+	for _, m := range slices.Concat(mistakesInRequests, mistakesInErrors, mistakesInTime, mistakesInIdentities,
+		mistakesInTransactions, mistakesInTests) {
+		if m.name == chosen {
+			oncetest.Run(t, testService(m.make))
+		}
+		if chosen != "" {
+			continue
+		}
+
+		subtest := t.Name() + "/" + strings.ReplaceAll(m.scenario, " ", "_")
+		t.Run(m.name, func(t *testing.T) {
+			t.Parallel()
+			cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run="+regexp.QuoteMeta(subtest)+"$")
+			cmd.Env = append(os.Environ(), mistakeVariable+"="+m.name)
+			output, _ := cmd.CombinedOutput()
+			_, report, failed := strings.Cut(string(output), "--- FAIL: "+subtest+" ")
+			require.True(t, failed, "%s", output)
+			require.Contains(t, report, fmt.Sprintf("the scenario %q failed", m.scenario))
+			require.Contains(t, report, m.explanation)
+			if m.scenario != "no faults" && m.name != "Enqueue after the commit" {
+				require.Regexp(t, `\d\d:\d\d:\d\d claimed`, report, "the timeline")
+			}
+		})
+	}
+}

@@ -1,0 +1,160 @@
+package oncetest
+
+import (
+	"fmt"
+	"net/http"
+	"strings"
+	"time"
+)
+
+// scenario is what goes wrong in one subtest.
+type scenario struct {
+	name  string
+	cause string // the mistakes that usually make it fail
+
+	skew  time.Duration // of the environment's clock, from the start
+	at    int           // the position of the point that fails, from 1
+	fault fault
+
+	backup        backupPoint // if set, the database returns to that point after the work has finished
+	unrelatedWork bool        // sequences advance after the restore
+	expireKeys    bool        // the providers' keys expire after the restore
+	repeat        bool        // the work is requested again
+}
+
+type backupPoint string
+
+const (
+	beforeWork   backupPoint = "before work"
+	afterEnqueue backupPoint = "after enqueue"
+	afterFault   backupPoint = "after the fault"
+)
+
+// clockSkew is longer than a key's usual lifetime, and unlike any delay that a test would schedule.
+const clockSkew = 3*24*time.Hour + 7*time.Hour + 13*time.Minute
+
+const (
+	causeOwnCode = "The handler or the test is wrong even without a fault."
+	causeClock   = "RunAt or Since comes from time.Now, so it would be later after a restore and hide the first " +
+		"attempt. Use the time that the schedule or message gives. In the test itself, use Env.Now."
+	causeCrash = "The request lacks call.Key or changes between runs; the handler changes the database outside " +
+		"OnCommit; OnCommit calls the provider; or Enqueue follows a commit where EnqueueTx belongs inside it."
+	causeLost = "The handler treats a timeout as final or as success, or its request lacks call.Key or changes " +
+		"between runs. Return the error as it is."
+	causeDropped = "The handler ignores an error or treats it as final. Return the error as it is."
+	causeStatus  = "The handler treats this status as final or as success. It says nothing about the effect, so " +
+		"return a plain error."
+	causeOutage = "The handler gives up after some time or number of attempts, although the effect has happened. " +
+		"Keep returning the error, or use MarkStuck."
+	causeDuplicate = "The identity or the parameters differ between two requests for the same thing, such as by a " +
+		"random ID or the current time."
+	causeRestore = "An ID in the identity or the request is random, so it differs after a restore. Derive it from a " +
+		"business fact or the request's idempotency key."
+	causeSequence = "The identity contains a sequence number, which a restore gives to something else. Use a " +
+		"business fact or an ID derived from the request's idempotency key."
+	causeExpired = "RunAt or Since is missing or does not survive a restore, also in a follow-up operation; " +
+		"KeyLifetime is longer than the provider's; Lookup misses the effect; or a request bypasses Call."
+	causeLookup = "Lookup reports an error as \"not found\". Return the error instead."
+)
+
+// restoreWithExpiredKeys is the scenario in which a Lookup matters most.
+var restoreWithExpiredKeys = scenario{
+	name: "restore before work with expired keys", cause: causeExpired,
+	backup: beforeWork, expireKeys: true, repeat: true,
+}
+
+// scenariosWithoutFaults returns the scenarios that do not depend on the test's steps.
+func scenariosWithoutFaults() []scenario {
+	return []scenario{
+		{name: "clock days ahead", cause: causeClock, skew: clockSkew},
+		{name: "clock days behind", cause: causeClock, skew: -clockSkew},
+		{name: "duplicate", cause: causeDuplicate, repeat: true},
+		{name: "restore before work", cause: causeRestore, backup: beforeWork, repeat: true},
+		{name: "restore after enqueue", cause: causeRestore, backup: afterEnqueue, repeat: true},
+		{
+			name: "restore after unrelated work", cause: causeSequence,
+			backup: beforeWork, unrelatedWork: true, repeat: true,
+		},
+		{
+			name: "restore after enqueue with expired keys", cause: causeExpired,
+			backup: afterEnqueue, expireKeys: true, repeat: true,
+		},
+	}
+}
+
+// faultScenarios returns the scenarios for the points of a run without faults.
+func faultScenarios(points []point) (all []scenario) {
+	lastWrite := 0
+	for i, p := range points {
+		for _, s := range p.scenarios() {
+			s.at = i + 1
+			all = append(all, s)
+		}
+		if p.mayHaveEffect() && !p.inWork {
+			lastWrite = i + 1
+		}
+	}
+	// An outage outlasts the keys, after which a correct handler may send nothing more. So it follows the last effect.
+	if lastWrite > 0 {
+		all = append(all, scenario{
+			name: "outage after " + points[lastWrite-1].name, cause: causeOutage,
+			at: lastWrite, fault: fault{executed: true, err: errTimeout, outage: true},
+		})
+	}
+	return all
+}
+
+// scenarios returns the ways in which p can fail.
+func (p point) scenarios() (all []scenario) {
+	add := func(name, cause string, f fault) { all = append(all, scenario{name: name, cause: cause, fault: f}) }
+	// The work finishes before the restore, so that the test's assertions hold even if it then stops for an operator.
+	addLateRetry := func() {
+		late := all[len(all)-1]
+		late.name, late.cause = late.name+" with expired keys", causeExpired
+		late.backup, late.expireKeys, late.repeat = afterFault, true, true
+		all = append(all, late)
+	}
+
+	if p.kind == stepPoint {
+		add("crash at "+p.name, causeCrash, fault{err: errCrash})
+		if strings.HasSuffix(p.name, ".complete.before") {
+			addLateRetry()
+		}
+		return all
+	}
+	if p.mayHaveEffect() {
+		add("lose response to "+p.name, causeLost, fault{executed: true, err: errTimeout})
+		addLateRetry()
+	}
+	if p.kind == responsePoint {
+		return all
+	}
+	add("drop "+p.name, causeDropped, fault{err: errDropped})
+	for _, status := range []int{http.StatusUnauthorized, http.StatusTooManyRequests, http.StatusInternalServerError} {
+		add(fmt.Sprint(status, " instead of ", p.name), causeStatus, fault{status: status})
+		if p.mayHaveEffect() { // a proxy or an SDK has retried it
+			add(fmt.Sprint(status, " after ", p.name), causeStatus, fault{executed: true, status: status})
+		}
+	}
+	return all
+}
+
+// lookupScenarios returns the scenarios in which a request fails after the keys have expired. points are those of
+// restoreWithExpiredKeys.
+func lookupScenarios(points []point) (all []scenario) {
+	for i, p := range points {
+		if !p.afterRestore || p.kind == stepPoint {
+			continue
+		}
+		for _, failure := range p.scenarios() {
+			status := failure.fault.status
+			if failure.backup != "" || status != 0 && status != http.StatusInternalServerError {
+				continue
+			}
+			s := restoreWithExpiredKeys
+			s.name, s.cause, s.at, s.fault = "expired keys then "+failure.name, causeLookup, i+1, failure.fault
+			all = append(all, s)
+		}
+	}
+	return all
+}
