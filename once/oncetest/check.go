@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"once"
 	"once/onceadmin"
@@ -16,18 +17,21 @@ type summary struct {
 	points   []point
 	outcomes map[string]int // finished operations, by kind and outcome
 	stuck    int
-	effects  int               // at every Server
+	calls    int               // of Do
+	horizon  time.Duration     // from the start to the latest RunAt
+	effects  int               // with an idempotency key, at every Server
 	totals   map[string]string // see tableTotals
 }
 
 // isMistake reports whether an operation is stuck because of its handler's code, which no operator can fix.
 func isMistake(reason once.Reason) bool { return strings.HasPrefix(string(reason), "invalid_") }
 
-// check fails a subtest that has tested nothing, or that has ended differently from baseline, if that is not nil.
-func (e *Env) check(baseline *summary) summary {
+// check fails a subtest that has tested nothing, or that has ended differently from the first.
+func (e *Env) check() summary {
 	e.t.Helper()
-	got := summary{points: e.trial.points(), outcomes: map[string]int{}, totals: e.tableTotals()}
+	got := summary{points: e.trial.points(), outcomes: map[string]int{}, totals: e.tableTotals(), calls: e.calls}
 	for _, op := range e.operations() {
+		got.horizon = max(got.horizon, time.Until(op.CreatedAt))
 		if op.State == once.Done {
 			got.outcomes[fmt.Sprint(op.Kind, " ", op.Outcome)]++
 			continue
@@ -38,7 +42,8 @@ func (e *Env) check(baseline *summary) summary {
 		}
 	}
 	for _, server := range e.servers {
-		got.effects += len(server.Effects())
+		// A request without a key may be harmless to repeat, such as one for an access token.
+		got.effects += len(slices.DeleteFunc(server.Effects(), func(e Effect) bool { return e.Key == "" }))
 		// After a restore, a request may differ in ways that no handler can avoid, such as by an order number.
 		if key := server.reusedKey(); key != "" && e.trial.backup == "" {
 			e.t.Errorf("oncetest: two different requests had the idempotency key %s", key)
@@ -46,8 +51,8 @@ func (e *Env) check(baseline *summary) summary {
 	}
 
 	e.checkFault(got.points)
-	if baseline != nil {
-		e.compare(got, *baseline)
+	if e.baseline != nil {
+		e.compare(got, *e.baseline)
 	}
 	return got
 }
@@ -62,16 +67,17 @@ func (e *Env) checkFault(points []point) {
 		WHERE type = 'provider_call'`).Scan(&calls, &failedCalls))
 	isRequest := func(p point) bool { return p.kind != stepPoint }
 
+	later, fired := e.trial.afterFault()
 	switch at := e.trial.at; {
 	case len(points) == 0:
 		e.t.Error("oncetest: no operation ran; pass the work to Env.Do, and register the handlers on Env.Client")
 	case calls > 0 && !slices.ContainsFunc(points, isRequest):
 		e.t.Error("oncetest: cannot fail the provider's requests; use Env.Connect, Env.HTTPClient or Env.Response")
-	case at > len(points):
+	case at != (point{}) && !fired:
 		e.t.Error("oncetest: the step was not reached; the test must take the same steps every time")
-	case at > 0 && points[at-1].kind == responsePoint && !points[at-1].inWork && e.trial.backup == "":
+	case at.kind == responsePoint && !at.inWork && e.trial.backup == "":
 		// Such a request cannot be dropped, so an ignored error would not show as a missing effect.
-		if failedCalls == 0 && !slices.ContainsFunc(points[at:], isRequest) {
+		if failedCalls == 0 && !slices.ContainsFunc(later, func(p point) bool { return p.name == at.name }) {
 			e.t.Error("oncetest: the handler has ignored the error from Env.Response")
 		}
 	}
@@ -99,7 +105,7 @@ func (e *Env) compare(got, want summary) {
 	if !same {
 		e.t.Errorf("oncetest: the finished operations are %v, but %v without faults", got.outcomes, want.outcomes)
 	}
-	if !same || unfinished || s.repeat {
+	if !same || unfinished {
 		return
 	}
 	for _, name := range slices.Sorted(maps.Keys(want.totals)) {
@@ -127,7 +133,13 @@ func (e *Env) describe() string {
 	if e.trial.backup != "" {
 		b.WriteString("\nBefore the restore:\n" + e.beforeRestore + "\nAfter the restore:\n")
 	}
-	return b.String() + e.timelines()
+	b.WriteString(e.timelines())
+	for _, server := range e.servers {
+		for _, effect := range server.Effects() {
+			fmt.Fprintf(&b, "\nThe provider executed %s %s with the key %q.", effect.Method, effect.Path, effect.Key)
+		}
+	}
+	return b.String()
 }
 
 func (e *Env) timelines() string {

@@ -33,6 +33,12 @@ func TestRun_PassesCorrectVariants(t *testing.T) {
 			}
 			s.assert = func() { require.Len(s.t, s.provider.Effects(), 2) }
 		},
+		"two requests": func(s *service) {
+			s.assert = func() {
+				s.env.Do(func(ctx context.Context) error { return s.enqueue(ctx, "inv_2", s.due) })
+				require.Len(s.t, s.provider.Effects(), 2)
+			}
+		},
 		"stops for an operator": func(s *service) {
 			s.respond = func(status int, err error) error {
 				if err := requireOK(status, err); err != nil {

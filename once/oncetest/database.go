@@ -83,10 +83,14 @@ const totalsSQL = `
 	FROM tables
 	UNION ALL
 	SELECT format('the total of %s.%s', oid::regclass, attname),
-		format('SELECT coalesce(sum(%I), 0)::text FROM %s WHERE abs(%1$I) < 1e9', attname, oid::regclass)
+		format('SELECT coalesce(sum(n), 0)::text FROM (SELECT %I::numeric AS n FROM %s) t
+			WHERE NOT EXISTS (
+				SELECT FROM unnest(ARRAY[1, 1e3, 1e6, 1e9]) unit
+				WHERE abs(n / unit / extract(epoch FROM now()) - 1) < 0.02
+			)', attname, oid::regclass)
 	FROM tables
 	JOIN pg_attribute ON attrelid = oid
-	WHERE atttypid = ANY ('{smallint, integer, bigint, numeric}'::regtype[])
+	WHERE atttypid = ANY ('{smallint, integer, bigint, numeric, real, double precision, money}'::regtype[])
 		AND attname !~ '(^|_)id$'
 		AND pg_get_serial_sequence(oid::regclass::text, attname) IS NULL
 		AND NOT EXISTS (

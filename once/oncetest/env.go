@@ -8,6 +8,7 @@
 package oncetest
 
 import (
+	"context"
 	"log/slog"
 	"sync/atomic"
 	"testing"
@@ -34,7 +35,8 @@ type Env struct {
 	// KeyLifetime is how long Run waits for the providers' idempotency keys to expire. It starts at 24 hours.
 	KeyLifetime time.Duration
 	// IgnoreTables names the tables that a fault may rightly change, such as a log of attempts. [Run] expects the
-	// others to end with the same number of rows, and the same totals in their numeric columns, as without faults.
+	// others to end with the same number of rows, and the same totals in their numeric columns, as without faults. It
+	// leaves out keys, and values that look like the current Unix time.
 	IgnoreTables []string
 
 	t         testing.TB
@@ -42,7 +44,12 @@ type Env struct {
 	providers []Provider
 	servers   []*Server
 
+	// These are for Run.
 	trial         trial
+	baseline      *summary // of the subtest without faults
+	calls         int      // of Do
+	backup        Backup
+	toRepeat      []func(context.Context) error
 	outageRetries int
 	beforeRestore string // the timelines that the latest restore has replaced
 }

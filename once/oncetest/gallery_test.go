@@ -58,6 +58,15 @@ var mistakesInRequests = []mistake{
 			return id, found && err == nil, nil
 		}
 	}},
+	{"Lookup takes any 4xx for a 404", "expired keys then 429 instead of GET payouts", "not found", func(s *service) {
+		s.step.Lookup = func(ctx context.Context, call *once.CallInfo) (string, bool, error) {
+			status, err := s.send(ctx, http.MethodGet, "/payouts?idempotency_key="+call.Key, "", "")
+			if status/100 == 4 {
+				return "", false, nil
+			}
+			return "found", true, requireOK(status, err)
+		}
+	}},
 	{"result that JSON loses", "no faults", "unexported field", func(s *service) {
 		type receipt struct{ cents int }
 		s.handle = func(ctx context.Context, op *once.Op, _ payout) (string, error) {
@@ -117,6 +126,9 @@ var mistakesInTime = []mistake{
 	{"RunAt from the real clock", "clock days ahead", "comes from time.Now", func(s *service) {
 		s.request = func(ctx context.Context) error { return s.enqueue(ctx, "inv_1", time.Now()) }
 	}},
+	{"RunAt a week after the real clock", "clock days ahead", "comes from time.Now", func(s *service) {
+		s.request = func(ctx context.Context) error { return s.enqueue(ctx, "inv_1", time.Now().AddDate(0, 0, 7)) }
+	}},
 	{"RunAt from a row that a restore erases", "restore before work with expired keys", "survive", func(s *service) {
 		s.request = func(ctx context.Context) error {
 			var issued time.Time
@@ -172,6 +184,12 @@ var mistakesInTransactions = []mistake{
 			}
 			_, err := s.env.Pool.Exec(ctx, debit)
 			return "", err
+		}
+	}},
+	{"change beside a duplicate Enqueue", "duplicate", "accounts.balance is 700", func(s *service) {
+		s.request = func(ctx context.Context) error {
+			_, err := s.env.Pool.Exec(ctx, debit)
+			return errors.Join(err, s.enqueue(ctx, "inv_1", s.due))
 		}
 	}},
 	{"request inside OnCommit", "crash at payout.complete.before", "OnCommit calls the provider", func(s *service) {

@@ -22,7 +22,8 @@ import (
 //   - "restore after unrelated work": the same, but the database's sequences have moved on.
 //   - "crash at <step>", for every step. The operation is taken over when its lease expires.
 //   - "drop <request>" and "<status> instead of <request>", with 401, 429 and 500: the provider does not get it.
-//   - "lose response to <request>" and "<status> after <request>": the provider has executed it.
+//   - "lose response to <request>" and "<status> after <request>", also with 503 and 504: the provider has
+//     executed it.
 //   - A lost response or a crash "with expired keys": a restore makes the retry come after Env.KeyLifetime.
 //   - "outage after <request>": the last response is lost, and the provider is down until its keys have expired.
 //   - "expired keys then <fault>": a request fails while the work is repeated after a restore.
@@ -38,9 +39,10 @@ func Run(t *testing.T, test func(t *testing.T, env *Env)) {
 	var baseline *summary
 	try := func(t *testing.T, s scenario) summary {
 		env := newEnv(t, s)
+		env.baseline = baseline
 		defer env.report()
 		test(t, env)
-		return env.check(baseline)
+		return env.check()
 	}
 	// discover runs a scenario whose result others need, even if go test -run skips its subtest.
 	discover := func(s scenario) (result summary, ok bool) {
@@ -62,7 +64,7 @@ func Run(t *testing.T, test func(t *testing.T, env *Env)) {
 		return
 	}
 	baseline = &first
-	runAll(scenariosWithoutFaults())
+	runAll(scenariosWithoutFaults(first.horizon))
 	runAll(faultScenarios(first.points))
 	if expired, ok := discover(restoreWithExpiredKeys); ok {
 		runAll(lookupScenarios(expired.points))
@@ -73,50 +75,63 @@ func Run(t *testing.T, test func(t *testing.T, env *Env)) {
 // test if work returns an error of its own.
 //
 // Under [Run], faults occur only inside Do, and it may call work again, as a client or a scheduler would. Compute
-// whatever the duplicate would repeat, such as the billing month, outside work.
+// whatever the duplicate would repeat, such as the billing month, outside work. If a test calls Do several times, the
+// duplicates and the restore come at the end of the last call.
 func (e *Env) Do(work func(ctx context.Context) error) {
 	e.t.Helper()
-	e.trial.update(func(s *trialState) { *s = trialState{inDo: true} })
-	defer e.trial.update(func(s *trialState) { *s = trialState{} })
-	s := e.trial.scenario
+	e.trial.update(func(s *trialState) { s.inDo = true })
+	defer e.trial.update(func(s *trialState) { s.inDo = false })
 
-	var backup Backup
-	backUpAt := func(now backupPoint) {
-		if s.backup == now && backup == (Backup{}) {
-			backup = e.Backup()
-		}
+	e.backUpAt(beforeWork)
+	e.must(e.request(work))
+	e.backUpAt(afterEnqueue)
+	for e.trial.backup == afterFault && !e.trial.fired() && e.sweepNext() {
 	}
-	backUpAt(beforeWork)
-	firedBefore := e.trial.fired()
-	e.request(work)
-	backUpAt(afterEnqueue)
-	for !firedBefore && s.backup == afterFault && !e.trial.fired() && e.sweepNext() {
-	}
-	if !firedBefore && e.trial.fired() {
-		backUpAt(afterFault)
+	if e.trial.fired() {
+		e.backUpAt(afterFault)
 	}
 	e.finish()
 
-	if backup != (Backup{}) {
-		e.Restore(backup)
-		e.trial.update(func(s *trialState) { s.restored = true })
-		if s.unrelatedWork {
-			e.advanceSequences()
-		}
-		if s.expireKeys {
-			e.Advance(e.KeyLifetime + time.Hour)
-		}
-	} else if s.backup != "" {
-		return // the fault belongs to another call of Do
+	if e.trial.backup == "" || e.backup != (Backup{}) {
+		e.toRepeat = append(e.toRepeat, work)
 	}
-	if s.repeat {
-		e.request(work)
+	if e.calls++; e.trial.repeat && e.calls == e.baseline.calls {
+		e.repeat()
+	}
+}
+
+// backUpAt takes the scenario's backup, if this is the first time that its point is reached.
+func (e *Env) backUpAt(now backupPoint) {
+	e.t.Helper()
+	if e.trial.backup == now && e.backup == (Backup{}) {
+		e.backup = e.Backup()
+	}
+}
+
+// repeat restores the scenario's backup, if any, and requests the work since then again.
+func (e *Env) repeat() {
+	e.t.Helper()
+	if e.backup != (Backup{}) {
+		e.Restore(e.backup)
+		e.trial.update(func(s *trialState) { s.restored = true })
+	}
+	if e.trial.unrelatedWork {
+		e.advanceSequences()
+	}
+	if e.trial.expireKeys {
+		e.Advance(e.KeyLifetime + time.Hour)
+	}
+	for i, work := range e.toRepeat {
+		// Later work may be refused because the earlier has stopped for an operator.
+		if err := e.request(work); i == 0 || !e.trial.expireKeys {
+			e.must(err)
+		}
 		e.finish()
 	}
 }
 
 // request calls work, and retries it if the injected fault has made it fail.
-func (e *Env) request(work func(context.Context) error) {
+func (e *Env) request(work func(context.Context) error) error {
 	e.t.Helper()
 	call := func() error {
 		e.trial.update(func(s *trialState) { s.inWork = true })
@@ -129,7 +144,7 @@ func (e *Env) request(work func(context.Context) error) {
 		e.Drain()
 		err = call()
 	}
-	e.must(err)
+	return err
 }
 
 // finish drains the operations, and retries those that the fault has made stuck.

@@ -2,7 +2,6 @@ package oncetest
 
 import (
 	"fmt"
-	"net/http"
 	"strings"
 	"time"
 )
@@ -13,7 +12,7 @@ type scenario struct {
 	cause string // the mistakes that usually make it fail
 
 	skew  time.Duration // of the environment's clock, from the start
-	at    int           // the position of the point that fails, from 1
+	at    point         // where the fault occurs, if anywhere
 	fault fault
 
 	backup        backupPoint // if set, the database returns to that point after the work has finished
@@ -47,9 +46,9 @@ const (
 	causeOutage = "The handler gives up after some time or number of attempts, although the effect has happened. " +
 		"Keep returning the error, or use MarkStuck."
 	causeDuplicate = "The identity or the parameters differ between two requests for the same thing, such as by a " +
-		"random ID or the current time."
-	causeRestore = "An ID in the identity or the request is random, so it differs after a restore. Derive it from a " +
-		"business fact or the request's idempotency key."
+		"random ID or the current time, or the request changes the database every time."
+	causeRestore = "The request lacks call.Key, or an ID in the identity or Payment.ID is random and so differs " +
+		"after a restore. Derive it from a business fact or the client's idempotency key."
 	causeSequence = "The identity contains a sequence number, which a restore gives to something else. Use a " +
 		"business fact or an ID derived from the request's idempotency key."
 	causeExpired = "RunAt or Since is missing or does not survive a restore, also in a follow-up operation; " +
@@ -63,10 +62,11 @@ var restoreWithExpiredKeys = scenario{
 	backup: beforeWork, expireKeys: true, repeat: true,
 }
 
-// scenariosWithoutFaults returns the scenarios that do not depend on the test's steps.
-func scenariosWithoutFaults() []scenario {
+// scenariosWithoutFaults returns the scenarios that do not depend on the test's steps. The clock goes further ahead
+// than horizon, the latest time for which the test schedules anything.
+func scenariosWithoutFaults(horizon time.Duration) []scenario {
 	return []scenario{
-		{name: "clock days ahead", cause: causeClock, skew: clockSkew},
+		{name: "clock days ahead", cause: causeClock, skew: horizon + clockSkew},
 		{name: "clock days behind", cause: causeClock, skew: -clockSkew},
 		{name: "duplicate", cause: causeDuplicate, repeat: true},
 		{name: "restore before work", cause: causeRestore, backup: beforeWork, repeat: true},
@@ -84,20 +84,17 @@ func scenariosWithoutFaults() []scenario {
 
 // faultScenarios returns the scenarios for the points of a run without faults.
 func faultScenarios(points []point) (all []scenario) {
-	lastWrite := 0
-	for i, p := range points {
-		for _, s := range p.scenarios() {
-			s.at = i + 1
-			all = append(all, s)
-		}
+	var lastWrite point
+	for _, p := range points {
+		all = append(all, p.scenarios()...)
 		if p.mayHaveEffect() && !p.inWork {
-			lastWrite = i + 1
+			lastWrite = p
 		}
 	}
 	// An outage outlasts the keys, after which a correct handler may send nothing more. So it follows the last effect.
-	if lastWrite > 0 {
+	if lastWrite != (point{}) {
 		all = append(all, scenario{
-			name: "outage after " + points[lastWrite-1].name, cause: causeOutage,
+			name: "outage after " + lastWrite.name, cause: causeOutage,
 			at: lastWrite, fault: fault{executed: true, err: errTimeout, outage: true},
 		})
 	}
@@ -106,7 +103,9 @@ func faultScenarios(points []point) (all []scenario) {
 
 // scenarios returns the ways in which p can fail.
 func (p point) scenarios() (all []scenario) {
-	add := func(name, cause string, f fault) { all = append(all, scenario{name: name, cause: cause, fault: f}) }
+	add := func(name, cause string, f fault) {
+		all = append(all, scenario{name: name, cause: cause, at: p, fault: f})
+	}
 	// The work finishes before the restore, so that the test's assertions hold even if it then stops for an operator.
 	addLateRetry := func() {
 		late := all[len(all)-1]
@@ -130,9 +129,11 @@ func (p point) scenarios() (all []scenario) {
 		return all
 	}
 	add("drop "+p.name, causeDropped, fault{err: errDropped})
-	for _, status := range []int{http.StatusUnauthorized, http.StatusTooManyRequests, http.StatusInternalServerError} {
+	for _, status := range []int{401, 429, 500} {
 		add(fmt.Sprint(status, " instead of ", p.name), causeStatus, fault{status: status})
-		if p.mayHaveEffect() { // a proxy or an SDK has retried it
+	}
+	if p.mayHaveEffect() {
+		for _, status := range []int{401, 429, 500, 503, 504} { // the first two answer a retry by a proxy or an SDK
 			add(fmt.Sprint(status, " after ", p.name), causeStatus, fault{executed: true, status: status})
 		}
 	}
@@ -142,17 +143,16 @@ func (p point) scenarios() (all []scenario) {
 // lookupScenarios returns the scenarios in which a request fails after the keys have expired. points are those of
 // restoreWithExpiredKeys.
 func lookupScenarios(points []point) (all []scenario) {
-	for i, p := range points {
+	for _, p := range points {
 		if !p.afterRestore || p.kind == stepPoint {
 			continue
 		}
 		for _, failure := range p.scenarios() {
-			status := failure.fault.status
-			if failure.backup != "" || status != 0 && status != http.StatusInternalServerError {
+			if failure.backup != "" || p.mayHaveEffect() && failure.fault.status != 0 {
 				continue
 			}
 			s := restoreWithExpiredKeys
-			s.name, s.cause, s.at, s.fault = "expired keys then "+failure.name, causeLookup, i+1, failure.fault
+			s.name, s.cause, s.at, s.fault = "expired keys then "+failure.name, causeLookup, p, failure.fault
 			all = append(all, s)
 		}
 	}

@@ -23,8 +23,10 @@ type Server struct {
 	env     *Env
 	handler http.Handler
 
-	mu      sync.Mutex
+	serving sync.Mutex          // held for a whole request
 	keys    map[string]exchange // the latest request that was executed with each key
+
+	mu      sync.Mutex // also held to change these, so that the handler can call Effects
 	effects []exchange
 	reused  string // a live key that came with another request
 }
@@ -71,8 +73,8 @@ func (s *Server) reusedKey() string {
 }
 
 func (s *Server) serve(w http.ResponseWriter, r *http.Request) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	s.serving.Lock()
+	defer s.serving.Unlock()
 	switch query := r.URL.Query(); {
 	case !isRead(r):
 		s.execute(w, r)
@@ -103,11 +105,15 @@ func (s *Server) execute(w http.ResponseWriter, r *http.Request) {
 		s.handler.ServeHTTP(x.response, r)
 		s.keys[request.Key] = x
 		if x.response.Code < http.StatusBadRequest {
+			s.mu.Lock()
 			s.effects = append(s.effects, x)
+			s.mu.Unlock()
 		}
 	}
 	if x.Effect != request {
+		s.mu.Lock()
 		s.reused = request.Key
+		s.mu.Unlock()
 	}
 	x.respond(w, x.response.Code)
 }
@@ -118,7 +124,7 @@ func (x exchange) respond(w http.ResponseWriter, status int) {
 	_, _ = w.Write(x.response.Body.Bytes())
 }
 
-// create is the default handler. The caller holds s.mu.
+// create is the default handler.
 func (s *Server) create(w http.ResponseWriter, r *http.Request) {
 	if isRead(r) {
 		http.NotFound(w, r)

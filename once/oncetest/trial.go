@@ -13,6 +13,7 @@ import (
 type point struct {
 	kind pointKind
 	name string
+	nth  int // how many earlier points have the same name
 
 	inWork       bool // the function passed to Do was running
 	afterRestore bool
@@ -58,11 +59,12 @@ type trial struct {
 	mu      sync.Mutex
 	state   trialState
 	reached []point
+	firedAt int // the length of reached when the fault occurred, or 0
 }
 
 type trialState struct {
 	inDo, inWork bool
-	restored     bool // during this call of Do
+	restored     bool
 	outage       bool
 }
 
@@ -74,9 +76,16 @@ func (t *trial) reach(kind pointKind, name string) fault {
 	if !t.state.inDo {
 		return fault{}
 	}
-	t.reached = append(t.reached, point{kind, name, t.state.inWork, t.state.restored})
+	p := point{kind: kind, name: name, inWork: t.state.inWork, afterRestore: t.state.restored}
+	for _, earlier := range t.reached {
+		if earlier.name == name {
+			p.nth++
+		}
+	}
+	t.reached = append(t.reached, p)
 	switch {
-	case len(t.reached) == t.at:
+	case p.name == t.at.name && p.nth == t.at.nth:
+		t.firedAt = len(t.reached)
 		t.state.outage = t.fault.outage
 		return t.fault
 	case t.state.outage && kind != stepPoint:
@@ -103,4 +112,14 @@ func (t *trial) points() []point {
 	return slices.Clone(t.reached)
 }
 
-func (t *trial) fired() bool { return t.at > 0 && len(t.points()) >= t.at }
+// afterFault returns the points that were reached after the fault, and whether that has occurred.
+func (t *trial) afterFault() (_ []point, fired bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return slices.Clone(t.reached[t.firedAt:]), t.firedAt > 0
+}
+
+func (t *trial) fired() bool {
+	_, fired := t.afterFault()
+	return fired
+}
