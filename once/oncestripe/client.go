@@ -14,6 +14,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"net/http"
 	"time"
 
 	"github.com/stripe/stripe-go/v76"
@@ -34,7 +35,7 @@ const (
 // Reasons for which an operation is stuck.
 const (
 	ReasonRequestRejected  once.Reason = "request_rejected"  // the request is invalid
-	ReasonPermissionDenied once.Reason = "permission_denied" // the API key may not create refunds
+	ReasonPermissionDenied once.Reason = "permission_denied" // the API key is restricted
 	ReasonAmountMismatch   once.Reason = "amount_mismatch"   // see ErrAmountMismatch
 	ReasonUnexpectedStatus once.Reason = "unexpected_status" // the PaymentIntent's status has no handler
 	ReasonServerError      once.Reason = "server_error"      // Stripe may still create a refund that was sent
@@ -103,6 +104,10 @@ func Decide(op *once.Op, err error) error {
 	case *Failure:
 		return &once.FinalError{Outcome: e.Outcome, Err: e}
 	case *Error:
+		if e.Status == http.StatusForbidden {
+			err := fmt.Errorf("the API key lacks a permission; grant it and retry. Stripe returned 403: %s", e.Message)
+			return &once.StuckError{Reason: ReasonPermissionDenied, Err: err, OutcomeUnknown: e.Lost}
+		}
 		if IsRetryable(e) {
 			return retryLater(op, e)
 		}

@@ -28,7 +28,10 @@ type Error struct {
 	DeclineCode string
 	Param       string
 	Replayed    bool // this is the stored response to an earlier request with the same key
-	RequestID   string
+	// Executed means that Stripe ran the request and refused it, so that it has had no effect and never will under its
+	// key. Stripe shows that with "Stripe-Should-Retry: false" on a 400 or 402 other than a key conflict.
+	Executed  bool
+	RequestID string
 }
 
 // AsError returns the *Error in err's chain. It converts any other error, and returns nil for nil.
@@ -40,11 +43,17 @@ func AsError(err error) *Error {
 		return &Error{
 			Message: Redact(e.Msg), Responded: true, Status: e.HTTPStatusCode,
 			Type: string(e.Type), Code: string(e.Code), DeclineCode: string(e.DeclineCode), Param: e.Param,
-			Replayed: isReplay(e.LastResponse), RequestID: e.RequestID,
+			Replayed: isReplay(e.LastResponse), Executed: wasExecuted(e), RequestID: e.RequestID,
 		}
 	}
 	text := htmlResponse.ReplaceAllString(Redact(err.Error()), "HTTP $1 with an HTML body")
 	return &Error{Message: "no valid response from Stripe: " + text}
+}
+
+func wasExecuted(e *stripe.Error) bool {
+	refused := e.HTTPStatusCode == http.StatusBadRequest || e.HTTPStatusCode == http.StatusPaymentRequired
+	return refused && e.Type != stripe.ErrorTypeIdempotency &&
+		e.LastResponse != nil && e.LastResponse.Header.Get("Stripe-Should-Retry") == "false"
 }
 
 // htmlResponse matches stripe-go's untyped error for a proxy's error page, which quotes the markup.
