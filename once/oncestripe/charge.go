@@ -179,9 +179,9 @@ func (a *attempt) create(ctx context.Context) error {
 // pay takes the PaymentIntent to a final status, or to one that the attempt must wait for.
 func (a *attempt) pay(ctx context.Context) (err error) {
 	for range maxSteps {
-		switch {
-		case a.mustCancel():
-			err = a.cancel(ctx)
+		switch failure := a.reasonToCancel(); {
+		case isUnpaid(a.intent) && (failure != nil || a.saved.Replacing):
+			err = a.cancel(ctx, failure)
 		case isFunded(a.intent):
 			return a.checkAmount()
 		case a.intent.Status == stripe.PaymentIntentStatusRequiresAction:
@@ -210,18 +210,18 @@ func (a *attempt) pay(ctx context.Context) (err error) {
 // A crash after the call leaves a payment that only Stripe knows about. The next lease holder retrieves the
 // checkpointed PaymentIntent.
 func (a *attempt) confirm(ctx context.Context) error {
-	switch rival, err := a.hasRival(ctx); {
-	case err != nil:
+	rival, err := a.hasRival(ctx)
+	if err != nil {
 		return err
-	case rival:
-		a.saved.Replacing, a.saved.Created = true, time.Time{}
-		return nil // the next step cancels this PaymentIntent, and the next lookup deals with the other
+	}
+	if rival {
+		a.saved.Created = time.Time{}
+		return a.cancel(ctx, nil) // the next generation's lookup deals with the other PaymentIntent
 	}
 	if a.payment.BeforeConfirm != nil {
 		err := a.payment.BeforeConfirm(ctx)
 		if f, failed := errors.AsType[*Failure](err); failed {
-			a.saved.Failure = f
-			return nil // the next step cancels it
+			return a.cancel(ctx, f)
 		}
 		if err != nil {
 			return err

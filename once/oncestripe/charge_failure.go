@@ -68,7 +68,7 @@ func (a *attempt) failureOf(e *Error) *Failure {
 }
 
 // recoverConfirm handles a confirm request that did not return the PaymentIntent's current state. If it returns nil,
-// the next step acts on that state or cancels the PaymentIntent.
+// a.intent has a new state.
 func (a *attempt) recoverConfirm(ctx context.Context, cause error) error {
 	if needsRetrieve(cause) {
 		// An earlier confirm decides the outcome. After a restore, it may even have used another card.
@@ -83,24 +83,18 @@ func (a *attempt) recoverConfirm(ctx context.Context, cause error) error {
 	case !ok:
 		return cause
 	case e.keyConflict(), e.Replayed && e.Status >= http.StatusInternalServerError:
-		a.saved.Replacing = true // Stripe repeats the error for as long as it keeps the key
-		return nil
+		return a.cancel(ctx, nil) // Stripe repeats the error for as long as it keeps the key
 	}
-	if a.saved.Failure = a.failureOf(e); a.saved.Failure == nil {
-		return cause
+	if f := a.failureOf(e); f != nil {
+		return a.cancel(ctx, f)
 	}
-	return nil
+	return cause
 }
 
 // isUnconfirmed reports whether no card has been tried on a PaymentIntent that is still open.
 func isUnconfirmed(intent *stripe.PaymentIntent) bool {
 	return isUnpaid(intent) && intent.Status != stripe.PaymentIntentStatusRequiresAction &&
 		intent.LastPaymentError == nil
-}
-
-// mustCancel reports whether the PaymentIntent is unpaid and must not be confirmed or waited for.
-func (a *attempt) mustCancel() bool {
-	return isUnpaid(a.intent) && (a.saved.Replacing || a.reasonToCancel() != nil)
 }
 
 // reasonToCancel returns why an attempt with an unpaid PaymentIntent must end, or nil.
@@ -126,13 +120,15 @@ func (a *attempt) reasonToCancel() *Failure {
 }
 
 // cancel cancels the PaymentIntent, which could otherwise still succeed after the customer has paid with another.
-// If it has succeeded already, Stripe refuses and the next step returns the payment.
+// The attempt ends with f or, if that is nil, goes on to the next generation. If the PaymentIntent has succeeded
+// already, Stripe refuses and a.intent becomes the payment.
 //
 // A crash after the call leaves a canceled PaymentIntent that does not say why, so the reason is checkpointed first.
-func (a *attempt) cancel(ctx context.Context) error {
-	reason := stripe.PaymentIntentCancellationReasonDuplicate
-	if f := a.reasonToCancel(); f != nil {
-		a.saved.Failure, a.saved.Replacing, reason = f, false, stripe.PaymentIntentCancellationReasonAbandoned
+func (a *attempt) cancel(ctx context.Context, f *Failure) error {
+	a.saved.Failure, a.saved.Replacing = f, f == nil
+	reason := stripe.PaymentIntentCancellationReasonAbandoned
+	if a.saved.Replacing {
+		reason = stripe.PaymentIntentCancellationReasonDuplicate
 	}
 	if err := a.save(ctx); err != nil {
 		return err
