@@ -3,6 +3,7 @@ package oncestripe
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strings"
 	"time"
 
@@ -118,6 +119,7 @@ type checkpoint struct {
 	Created        time.Time `json:"created,omitzero"`         // of the latest one
 	Generation     int       `json:"generation"`               // the one to create, once Intent cannot be paid
 	Adopted        bool      `json:"adopted,omitzero"`         // see Charged
+	SpentKeys      int       `json:"spent_keys,omitzero"`      // confirm keys that can no longer pay Intent
 	Failure        *Failure  `json:"failure,omitzero"`         // why Intent is being canceled
 	Replacing      bool      `json:"replacing,omitzero"`       // Intent is being canceled, but the attempt goes on
 	AuthenticateBy time.Time `json:"authenticate_by,omitzero"` // 3D Secure deadline
@@ -125,7 +127,7 @@ type checkpoint struct {
 
 const (
 	maxGenerationsPerLease = 25
-	maxSteps               = 3 // confirm, cancel after a decline, return
+	maxSteps               = 10 // more than enough, unless a restore has erased many confirm keys
 )
 
 // errNextGeneration means that Stripe has shown that the current generation cannot be paid, and the attempt goes on.
@@ -228,13 +230,20 @@ func (a *attempt) confirm(ctx context.Context) error {
 		}
 	}
 	intent, err := track(ctx, a.op, func(ctx context.Context) (*stripe.PaymentIntent, once.CallInfo, error) {
-		return a.requests.ConfirmIntent(ctx, a.op.Key.Call("confirm-"+a.intent.ID), a.intent.ID, a.payment)
+		return a.requests.ConfirmIntent(ctx, a.confirmKey(), a.intent.ID, a.payment)
 	})
 	if err != nil {
 		return a.recoverConfirm(ctx, err)
 	}
 	a.intent = intent
 	return nil
+}
+
+func (a *attempt) confirmKey() string {
+	if a.saved.SpentKeys == 0 {
+		return a.op.Key.Call("confirm-" + a.intent.ID)
+	}
+	return a.op.Key.Call(fmt.Sprintf("confirm-%s-%d", a.intent.ID, a.saved.SpentKeys+1))
 }
 
 // checkAmount returns an error unless the PaymentIntent has captured, or with ManualCapture authorized, the amount.

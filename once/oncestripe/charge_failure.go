@@ -68,7 +68,7 @@ func (a *attempt) failureOf(e *Error) *Failure {
 }
 
 // recoverConfirm handles a confirm request that did not return the PaymentIntent's current state. If it returns nil,
-// a.intent has a new state.
+// a.intent has a new state or the attempt has a new key.
 func (a *attempt) recoverConfirm(ctx context.Context, cause error) error {
 	if needsRetrieve(cause) {
 		// An earlier confirm decides the outcome. After a restore, it may even have used another card.
@@ -83,7 +83,11 @@ func (a *attempt) recoverConfirm(ctx context.Context, cause error) error {
 	case !ok:
 		return cause
 	case e.keyConflict(), e.Replayed && e.Status >= http.StatusInternalServerError:
-		return a.cancel(ctx, nil) // Stripe repeats the error for as long as it keeps the key
+		// Stripe repeats the error for as long as it keeps the key, and may still complete the request behind it
+		// (https://docs.stripe.com/error-low-level#server-errors). Only this PaymentIntent is then sure to succeed at
+		// most once, so it is confirmed again under a new key. The retry's backoff has already passed.
+		a.saved.SpentKeys++
+		return a.save(ctx)
 	}
 	if f := a.failureOf(e); f != nil {
 		return a.cancel(ctx, f)
