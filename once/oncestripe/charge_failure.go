@@ -59,6 +59,8 @@ func (a *attempt) failureOf(e *Error) *Failure {
 		return failureAbandoned
 	case e.Code == "amount_too_small" || e.Code == "amount_too_large":
 		f.Code, f.Message = e.Code, "This amount cannot be charged to a card."
+	case class == ClassInvalid && e.Executed:
+		f.Code = cmp.Or(e.Code, string(ReasonRequestRejected))
 	case class == ClassInvalid && a.op.Reason == ReasonRequestRejected:
 		f.Code = string(ReasonRequestRejected) // rejected again after an operator's retry
 	default:

@@ -111,7 +111,11 @@ func Decide(op *once.Op, err error) error {
 		if IsRetryable(e) {
 			return retryLater(op, e)
 		}
-		return &once.StuckError{Reason: ReasonRequestRejected, Err: fmt.Errorf("the request was rejected: %w", e)}
+		err := fmt.Errorf("the request was rejected: %w", e)
+		if e.Code == "resource_missing" {
+			err = fmt.Errorf("%w; check that the secret and publishable keys belong to the same account and mode", err)
+		}
+		return &once.StuckError{Reason: ReasonRequestRejected, Err: err}
 	}
 	return err
 }

@@ -95,8 +95,11 @@ func (e *Error) Unauthorized() bool {
 	return e.Status == http.StatusUnauthorized || e.Status == http.StatusForbidden
 }
 
-// invalidPaymentMethod reports whether the customer's payment method or token is unknown, expired or already used.
+// invalidPaymentMethod reports whether the customer's payment method or token has expired or is already used.
 func (e *Error) invalidPaymentMethod() bool {
+	if e.Code == "resource_missing" {
+		return false // it probably belongs to another account, which the customer cannot fix
+	}
 	if e.Code == "" && e.Param == "" {
 		// Stripe sends no code with "The provided PaymentMethod was previously used …".
 		return strings.Contains(e.Message, "PaymentMethod")

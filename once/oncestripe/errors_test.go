@@ -38,11 +38,9 @@ func TestError_Class(t *testing.T) {
 
 	for want, handlers := range map[Class]map[string]http.HandlerFunc{
 		ClassDeclined: {
-			"card error":    respond(402, declined),
-			"used card":     respond(400, usedCard),
-			"used token":    invalid(400, "payment_intent_confirmation_token_invalid", ""),
-			"unknown token": invalid(404, "resource_missing", "confirmation_token"),
-			"unknown card":  invalid(400, "resource_missing", "payment_method"),
+			"card error": respond(402, declined),
+			"used card":  respond(400, usedCard),
+			"used token": invalid(400, "payment_intent_confirmation_token_invalid", ""),
 		},
 		ClassUnexpectedState: {"state": invalid(400, "payment_intent_unexpected_state", "")},
 		ClassRetryable: {
@@ -56,6 +54,8 @@ func TestError_Class(t *testing.T) {
 			"key reused":        respond(400, `{"error":{"type":"idempotency_error"}}`),
 			"unknown parameter": invalid(400, "parameter_unknown", "x"),
 			"amount too small":  invalid(400, "amount_too_small", "amount"),
+			"unknown token":     invalid(404, "resource_missing", "confirmation_token"),
+			"unknown card":      invalid(400, "resource_missing", "payment_method"),
 			"unknown intent":    invalid(404, "resource_missing", "intent"),
 		},
 		ClassUnknown: {
