@@ -39,6 +39,8 @@ type Op struct {
 	providerRef string
 }
 
+func init() { store.DBOf = func(op any) store.DB { return op.(*Op).client.db } }
+
 // event is a timeline entry that an Op has yet to write. Package onceadmin documents the types and details.
 type event struct {
 	Type     string `json:"type"`

@@ -37,7 +37,11 @@ func (s *Service) charge(ctx context.Context, op *once.Op, p ChargeParams) (Char
 		}
 		return alertOnDeclines(ctx, tx)
 	})
-	charged, err := s.stripe.Charge(ctx, op, s.payment(op, p))
+	payment, err := s.payment(ctx, op, p)
+	if err != nil {
+		return ChargeResult{}, err
+	}
+	charged, err := s.stripe.Charge(ctx, op, payment)
 	intent := stripe.ConvertIntent(charged.PaymentIntent)
 	switch {
 	case errors.Is(err, oncestripe.ErrAmountMismatch):
@@ -80,15 +84,13 @@ func (s *Service) charge(ctx context.Context, op *once.Op, p ChargeParams) (Char
 	return result, err
 }
 
-// payment adds the shop's own lookups to the frozen parameters.
-func (s *Service) payment(op *once.Op, p ChargeParams) oncestripe.Payment {
-	payment := p.Payment()
+// payment adds to the frozen parameters what is not sent to Stripe.
+func (s *Service) payment(ctx context.Context, op *once.Op, p ChargeParams) (payment oncestripe.Payment, err error) {
+	payment = p.Payment()
+	payment.Since = cmp.Or(p.PlacedAt, op.CreatedAt)
 	payment.Timeout = s.stripe.Config().KeyWindow // after which the customer no longer expects the charge
-	payment.Lookup = (&lookup{Service: s, op: op, params: p}).find
-	if p.isAdditional() {
-		payment.BeforeConfirm = func(ctx context.Context) error { return s.checkChargeNotReplaced(ctx, op, p) }
-	}
-	return payment
+	payment.Known, err = unclaimedIntents(ctx, s.pool, payment.ID)
+	return payment, err
 }
 
 func (s *Service) recordChargeFailure(ctx context.Context, tx pgx.Tx, op *once.Op, p ChargeParams, cause error) error {

@@ -3,9 +3,7 @@ package payments_test
 import (
 	"fmt"
 	"net/http"
-	"net/url"
 	"path"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -83,9 +81,10 @@ func TestCharge_UnknownOutcomeAcrossTheKeyWindow(t *testing.T) {
 	}{
 		{lost, create, 19, once.Succeeded, []string{create, confirm}},
 		{lost, create, 21, once.Canceled, nil},
-		{applied, create, 19, once.Succeeded, []string{create, confirm}},
+		{applied, create, 1, once.Succeeded, []string{create, confirm}},
+		{applied, create, 19, once.Succeeded, []string{cancel, create, confirm}}, // the scan has found it
 		{applied, create, 25, once.Canceled, []string{cancel}},
-		{stored500, create, 19, once.Succeeded, []string{create, create, confirm}},
+		{stored500, create, 1, once.Succeeded, []string{create, create, confirm}},
 		{stored500, create, 25, once.Canceled, []string{cancel}},
 		{lost, confirm, 19, once.Succeeded, []string{confirm}},
 		{lost, confirm, 25, once.Canceled, []string{cancel}},
@@ -188,28 +187,4 @@ func TestCharge_IdempotencyErrorIsNotADecline(t *testing.T) {
 	require.Error(t, err)
 	require.Equal(t, replaced, f.Succeed(key).ProviderRef, "the other request may still complete")
 	require.Equal(t, []int64{3600, 3600}, f.Charged())
-}
-
-func TestCharge_SearchResumesAfterErrors(t *testing.T) {
-	t.Parallel()
-	f := pt.New(t)
-	_, key := f.Place(pt.Visa)
-	intent := createUnderKey(f, key, 3600)
-	confirmInStripe(f, intent)
-	for range 110 {
-		f.API(http.MethodPost, "/v1/payment_intents", url.Values{"amount": {"100"}, "currency": {"usd"}}, nil)
-	}
-	f.Advance(30 * time.Hour)
-
-	var pages atomic.Int64
-	f.Intercept(func(w http.ResponseWriter, r *http.Request) bool {
-		fail := r.URL.Path == "/v1/payment_intents" && pages.Add(1) == 2
-		if fail {
-			w.WriteHeader(http.StatusBadGateway)
-		}
-		return fail
-	})
-	require.Equal(t, once.Waiting, f.Run(key).State)
-	require.Equal(t, intent, f.Succeed(key).ProviderRef)
-	require.EqualValues(t, 4, pages.Load(), "the first page, the second twice, and what has been created since")
 }

@@ -53,29 +53,3 @@ func (s *Service) checkRefundNotReplaced(ctx context.Context, op *once.Op, other
 	}
 	return nil
 }
-
-// checkChargeNotReplaced returns an error if the order has a later additional charge that a restore has erased.
-func (s *Service) checkChargeNotReplaced(ctx context.Context, op *once.Op, p ChargeParams) error {
-	params := stripe.FindParams{Order: p.OrderPublicID, Since: requestedAt(op)}
-	for {
-		page, err := s.findIntents(ctx, op, params)
-		if err != nil {
-			return err
-		}
-		for _, other := range page.Intents {
-			if !other.Funded() || other.Payment == p.PaymentID || other.Payment == p.OrderPublicID {
-				continue
-			}
-			sender, err := chargeOf(ctx, s.pool, other.ID, p.OrderPublicID, other.Payment)
-			if err != nil && !errors.Is(err, once.ErrNotFound) {
-				return err
-			}
-			if sender.ProviderRef != other.ID || resultOf(sender).Adopted { // a charge checkpoints before it confirms
-				return possiblyReplaced(other.Payment)
-			}
-		}
-		if params.Cursor = page.Next; params.Cursor == "" {
-			return nil
-		}
-	}
-}

@@ -383,27 +383,23 @@ func TestRestore_CancelsARefundThatMayHaveBeenReplaced(t *testing.T) {
 	}
 }
 
-func TestRestore_CancelsAChargeThatMayHaveBeenReplaced(t *testing.T) {
+func TestRestore_AbandonedChargeStaysEndedAndAnUnrelatedOneIsMade(t *testing.T) {
 	t.Parallel()
 	acrossKeyExpiry(t, func(t *testing.T, f *pt.Fixture, backup func() func()) {
 		order := f.Authorized()
 		f.Succeed(f.RequestCapture(order, "cap_1", 1000))
-		key := f.RequestCharge(order, "pay_1", payments.Balance, 2600)
+		abandoned := f.RequestCharge(order, "pay_1", payments.Balance, 2600)
+		tip := f.RequestCharge(order, "pay_2", payments.Tip, 100)
 		restore := backup()
-		f.Fault("invalid_request", pt.CreateIntent, 1) // leaves no trace of pay_1 at Stripe
-		f.Abandon(key)
-		replacement := f.Succeed(f.RequestCharge(order, "pay_2", payments.Balance, 2600)).Key
+		f.Abandon(abandoned)
+		replacement := f.Succeed(f.RequestCharge(order, "pay_3", payments.Balance, 2600)).Key
 		restore()
 
-		require.Equal(t, once.Canceled, f.Run(key).Outcome)
+		require.Equal(t, once.Canceled, f.Run(abandoned).Outcome)
+		f.Succeed(tip)
 		runReconciliation(f)
 		f.Succeed(replacement)
-		require.ElementsMatch(t, []int64{1000, 2600}, f.Charged())
-
-		// Without a restore, a later charge does not affect an earlier one.
-		earlier := f.RequestCharge(order, "pay_3", payments.Tip, 100)
-		f.Succeed(f.RequestCharge(order, "pay_4", payments.Tip, 200))
-		f.Succeed(earlier)
+		require.ElementsMatch(t, []int64{1000, 2600, 100}, f.Charged())
 		f.RequireInvariants()
 	})
 }
@@ -563,16 +559,6 @@ func TestRestore_RetriedOrderAdoptsThePaymentOfASecondCard(t *testing.T) {
 		order, key := retry()
 		requireAdopted(f, order, key)
 	})
-}
-
-func TestCharge_DoesNotSearchWhatIsReconciled(t *testing.T) {
-	t.Parallel()
-	f := pt.New(t)
-	f.Advance(72 * time.Hour)
-	runReconciliation(f)
-	f.Fault("html_502", pt.ListIntents, 0)
-	_, key := f.Place(pt.Visa)
-	f.Succeed(key)
 }
 
 func TestRestore_LostOrderRecoversItsDispute(t *testing.T) {

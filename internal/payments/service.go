@@ -47,6 +47,7 @@ const (
 	ReasonPermissionDenied    = oncestripe.ReasonPermissionDenied
 	ReasonAmountMismatch      = oncestripe.ReasonAmountMismatch
 	ReasonUnexpectedStatus    = oncestripe.ReasonUnexpectedStatus
+	ReasonSearching           = oncestripe.ReasonSearching
 	ReasonServerError         = oncestripe.ReasonServerError
 )
 

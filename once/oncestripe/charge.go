@@ -27,8 +27,8 @@ type Payment struct {
 	ManualCapture bool     // only authorize; see Client.Capture
 
 	// Set Customer or Since, so that the payment can be found after its idempotency keys have expired. Both must be the
-	// same in every attempt, even after a restore. Since is the earliest time at which any attempt could have run, such
-	// as an invoice's issue date.
+	// same in every attempt. Since is the earliest time at which any attempt could have run, such as an invoice's issue
+	// date. If a restore can erase the customer, set only Since.
 	Customer string
 	Since    time.Time
 
@@ -47,10 +47,10 @@ type Payment struct {
 	SingleAttempt bool
 	// Timeout cancels an attempt that is still unpaid this long after it first reached Stripe.
 	Timeout time.Duration
-	// Lookup replaces the search for the payment's PaymentIntents, and returns their IDs. See [LookupParams].
-	Lookup func(ctx context.Context, p LookupParams) ([]string, error)
-	// BeforeConfirm is called before the card is charged. It can return a *Failure to end the attempt.
-	BeforeConfirm func(ctx context.Context) error
+	// Known lists PaymentIntents of the payment that the caller has seen, for example in a webhook. They are adopted or
+	// canceled like those that the search finds, unless a finished operation has them as its provider reference and
+	// they are below Generation.
+	Known []string
 }
 
 // Charged is the result of [Client.Charge]. With an error, the PaymentIntent may be nil.
@@ -73,13 +73,16 @@ type Charged struct {
 // still charge twice.
 func (c *Client) Charge(ctx context.Context, op *once.Op, p Payment) (Charged, error) {
 	op.AcceptAbandon()
-	if p.ID == "" || p.Customer == "" && p.Since.IsZero() && p.Lookup == nil {
+	if p.ID == "" || p.Customer == "" && p.Since.IsZero() {
 		return Charged{}, invalidParams("a payment needs an ID, and a Customer or Since")
 	}
 	if p.Since.After(op.UpdatedAt.Add(clockMargin)) {
 		return Charged{}, invalidParams("Since is in the future, so a later attempt would not find this payment")
 	}
-	a := &attempt{Client: c, op: op, payment: p, saved: checkpoint{Payment: p.ID, Generation: max(p.Generation, 1)}}
+	a := &attempt{
+		Client: c, op: op, payment: p, seenCanceled: map[string]bool{},
+		saved: checkpoint{Payment: p.ID, Generation: max(p.Generation, 1)},
+	}
 	if err := op.Load(checkpointName, &a.saved); err != nil {
 		return Charged{}, err
 	}
@@ -108,6 +111,9 @@ type attempt struct {
 	intent    *stripe.PaymentIntent // the latest state of the current PaymentIntent
 	retrieved bool                  // see Charged
 	canceled  bool                  // this lease has canceled it to end the attempt
+
+	seenCanceled map[string]bool // the other PaymentIntents that this lease has found canceled
+	neededPass   int64           // see awaitPass
 }
 
 const checkpointName = "charge"
@@ -116,7 +122,6 @@ const checkpointName = "charge"
 type checkpoint struct {
 	Payment        string    `json:"payment"`
 	Intent         string    `json:"payment_intent,omitzero"`  // the current PaymentIntent, if any
-	Created        time.Time `json:"created,omitzero"`         // of the latest one
 	Generation     int       `json:"generation"`               // the one to create, once Intent cannot be paid
 	Adopted        bool      `json:"adopted,omitzero"`         // see Charged
 	SpentKeys      int       `json:"spent_keys,omitzero"`      // confirm keys that can no longer pay Intent
@@ -142,7 +147,7 @@ func (a *attempt) run(ctx context.Context) error {
 		if !errors.Is(err, errNextGeneration) {
 			return err
 		}
-		a.saved = checkpoint{Payment: a.saved.Payment, Generation: a.saved.Generation, Created: a.saved.Created}
+		a.saved = checkpoint{Payment: a.saved.Payment, Generation: a.saved.Generation}
 		if err := a.save(ctx); err != nil {
 			return err
 		}
@@ -158,7 +163,7 @@ func (a *attempt) create(ctx context.Context) error {
 	if a.saved.Intent != "" {
 		return a.refresh(ctx, a.saved.Intent)
 	}
-	if found, err := a.lookUp(ctx, LookupParams{}); err != nil || found {
+	if found, err := a.lookUp(ctx, expiredKeys); err != nil || found {
 		return err
 	}
 	switch {
@@ -217,17 +222,7 @@ func (a *attempt) confirm(ctx context.Context) error {
 		return err
 	}
 	if rival {
-		a.saved.Created = time.Time{}
 		return a.cancel(ctx, nil) // the next generation's lookup deals with the other PaymentIntent
-	}
-	if a.payment.BeforeConfirm != nil {
-		err := a.payment.BeforeConfirm(ctx)
-		if f, failed := errors.AsType[*Failure](err); failed {
-			return a.cancel(ctx, f)
-		}
-		if err != nil {
-			return err
-		}
 	}
 	intent, err := track(ctx, a.op, func(ctx context.Context) (*stripe.PaymentIntent, once.CallInfo, error) {
 		return a.requests.ConfirmIntent(ctx, a.confirmKey(), a.intent.ID, a.payment)
@@ -278,7 +273,7 @@ func (a *attempt) waitForAuthentication() error {
 
 // checkpoint makes a.intent the attempt's own PaymentIntent.
 func (a *attempt) checkpoint(ctx context.Context) error {
-	a.saved.Intent, a.saved.Created = a.intent.ID, time.Unix(a.intent.Created, 0)
+	a.saved.Intent = a.intent.ID
 	a.advancePast(generationOf(a.intent))
 	a.op.SetProviderRef(a.intent.ID)
 	return a.save(ctx)

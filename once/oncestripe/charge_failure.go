@@ -173,7 +173,7 @@ func (a *attempt) whyCanceled(intent *stripe.PaymentIntent) *Failure {
 // failUnlessPaid returns f, unless Stripe has a payment from a later attempt that a restore has erased. It is not
 // needed right after canceling the PaymentIntent, because one that was still open has no successor.
 func (a *attempt) failUnlessPaid(ctx context.Context, f *Failure) error {
-	found, err := a.lookUp(ctx, LookupParams{Complete: true})
+	found, err := a.lookUp(ctx, complete)
 	if _, alsoFailed := err.(*Failure); alsoFailed || err == nil && !found {
 		return f
 	}

@@ -3,118 +3,42 @@ package oncestripe
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strconv"
-	"time"
 
 	"github.com/stripe/stripe-go/v76"
 
 	"once"
 )
 
-// LookupParams are the parameters of Payment.Lookup.
-//
-// A lookup must return every PaymentIntent of the payment whose create key may have expired. It may omit the others,
-// because the create request replays them, but only if none of the payment's keys has expired. It must not use Stripe's
-// Search API, whose results lag and so cannot prove that an object does not exist. A caller that supplies a lookup must
-// also ensure that a payment has at most one unfinished attempt.
-type LookupParams struct {
-	Complete bool      // no create request follows, so nothing may be omitted
-	After    time.Time // if not zero, PaymentIntents created before it have been dealt with
-
-	keyConflict bool // a create key has been used with other parameters
-}
-
-// clockMargin covers the skew between the database's clock and Stripe's.
-const clockMargin = time.Hour
-
-// maxKeyAge is a generous bound on how long Stripe keeps a key. It documents only the minimum of 24 hours.
-const maxKeyAge = 7 * 24 * time.Hour
-
-// find calls Payment.Lookup or its default.
-func (a *attempt) find(ctx context.Context, p LookupParams) (ids []string, _ error) {
-	if a.payment.Lookup != nil {
-		return a.payment.Lookup(ctx, p)
-	}
-	intents, err := a.list(ctx, p)
-	for _, intent := range intents {
-		ids = append(ids, intent.ID)
-	}
-	return ids, err
-}
-
-// list returns the payment's PaymentIntents. A customer's list is short, so it is always read. The account's is read
-// only if the payment is old enough for a key to have expired, or if a key may have been used for another customer.
-func (a *attempt) list(ctx context.Context, p LookupParams) (intents []*stripe.PaymentIntent, _ error) {
-	payment := a.payment
-	if payment.Customer == "" && !p.Complete && a.op.UpdatedAt.Sub(payment.Since) <= a.config.KeyWindow {
-		return nil, nil
-	}
-	since := max(payment.Since.Add(-clockMargin).Unix(), p.After.Unix())
-	if p.keyConflict {
-		payment.Customer, since = "", max(since, a.op.UpdatedAt.Add(-maxKeyAge).Unix())
-	}
-	params := &stripe.PaymentIntentListParams{Customer: optional(payment.Customer)}
-	if since > 0 {
-		params.CreatedRange = &stripe.RangeQueryParams{GreaterThanOrEqual: since}
-	}
-
-	for cursor := ""; ; {
-		page, err := track(ctx, a.op, func(ctx context.Context) (Page[*stripe.PaymentIntent], once.CallInfo, error) {
-			return ListPage(ctx, a.requests, &params.ListParams, cursor,
-				func() *stripe.Iter { return a.requests.api.PaymentIntents.List(params).Iter },
-				func(intent *stripe.PaymentIntent) string { return intent.ID })
-		})
-		if err != nil {
-			return nil, err
-		}
-		for _, intent := range page.Items {
-			ours := intent.Metadata[MetadataPayment] == payment.ID &&
-				intent.Metadata[MetadataInstallation] == a.config.Installation
-			if ours && generationOf(intent) >= payment.Generation {
-				intents = append(intents, intent)
-			}
-		}
-		if cursor = page.Next; cursor == "" {
-			return intents, nil
-		}
-	}
-}
-
-// hasRival reports whether another of the payment's PaymentIntents can be paid, or has been. After a key has expired,
-// overlapping attempts can each create one. Both list between creating and confirming, so at least one sees the other.
-func (a *attempt) hasRival(ctx context.Context) (bool, error) {
-	if a.payment.Lookup != nil {
-		return false, nil
-	}
-	intents, err := a.list(ctx, LookupParams{})
-	return slices.ContainsFunc(intents, func(other *stripe.PaymentIntent) bool {
-		return other.ID != a.intent.ID && other.Status != stripe.PaymentIntentStatusCanceled
-	}), err
-}
-
 // lookUp cancels the payment's unpaid PaymentIntents, and moves above their generations. If one is paid, authorized or
 // processing, it makes that a.intent and reports true.
 //
 // It never leaves one to be confirmed. Its create key may have expired, and after a restore the same key would then
 // create a second PaymentIntent.
-func (a *attempt) lookUp(ctx context.Context, p LookupParams) (found bool, _ error) {
-	p.After = a.saved.Created
-	ids, err := a.find(ctx, p)
+func (a *attempt) lookUp(ctx context.Context, d depth) (found bool, _ error) {
+	ids, err := a.search(ctx, d)
 	if err != nil {
 		return false, err
 	}
 
 	var intents []*stripe.PaymentIntent
-	for _, id := range slices.DeleteFunc(ids, func(id string) bool { return id == a.saved.Intent }) {
+	for _, id := range ids {
+		if id == a.saved.Intent || a.seenCanceled[id] {
+			continue
+		}
 		intent, err := a.retrieve(ctx, a.op, id)
+		if err == nil {
+			err = a.checkCustomer(intent)
+		}
 		if err == nil {
 			intent, err = a.retire(ctx, intent)
 		}
 		if err != nil {
 			return false, err
 		}
-		intents = append(intents, intent)
+		intents, a.seenCanceled[id] = append(intents, intent), intent.Status == stripe.PaymentIntentStatusCanceled
 	}
 	slices.SortFunc(intents, func(x, y *stripe.PaymentIntent) int { return generationOf(y) - generationOf(x) })
 
@@ -134,6 +58,21 @@ func (a *attempt) lookUp(ctx context.Context, p LookupParams) (found bool, _ err
 		}
 	}
 	return false, nil
+}
+
+// checkCustomer returns an error if a PaymentIntent that is not canceled belongs to another customer. Adopting it would
+// let one customer pay for both, and canceling it would disturb the other.
+func (a *attempt) checkCustomer(intent *stripe.PaymentIntent) error {
+	var customer string
+	if intent.Customer != nil {
+		customer = intent.Customer.ID
+	}
+	if customer == a.payment.Customer || intent.Status == stripe.PaymentIntentStatusCanceled {
+		return nil
+	}
+	return &once.StuckError{Reason: ReasonCustomerMismatch, Err: fmt.Errorf(
+		"%s has the same Payment.ID, %q, but the customer %q instead of %q; each payment needs its own ID",
+		intent.ID, a.payment.ID, customer, a.payment.Customer)}
 }
 
 // retire cancels a PaymentIntent that this attempt will not confirm, unless it is paid, and returns its new state.
@@ -187,7 +126,7 @@ func (a *attempt) recoverCreate(ctx context.Context, replayed *stripe.PaymentInt
 		return cause
 	case e.keyConflict():
 		// The key was used with other parameters, and the response does not say what that created.
-		if found, err := a.lookUp(ctx, LookupParams{Complete: true, keyConflict: true}); err != nil || found {
+		if found, err := a.lookUp(ctx, anyCustomer); err != nil || found {
 			return err
 		}
 		fallthrough
@@ -207,6 +146,9 @@ func (a *attempt) recoverCreate(ctx context.Context, replayed *stripe.PaymentInt
 // belongs to an earlier attempt.
 func (a *attempt) resumeReplayed(ctx context.Context, id string) error {
 	if err := a.refresh(ctx, id); err != nil {
+		return err
+	}
+	if err := a.record(ctx); err != nil { // see scanner.started
 		return err
 	}
 	if a.intent.LastPaymentError != nil && a.intent.Status != stripe.PaymentIntentStatusRequiresAction {

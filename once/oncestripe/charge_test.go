@@ -63,11 +63,25 @@ func (in *invoice) newCustomer() string {
 	return customer.ID
 }
 
-func TestCharge_FindsAPaymentOfAnotherCustomerWhileItsKeyIsLive(t *testing.T) {
+func TestCharge_IsStuckIfAnotherCustomerHasItsID(t *testing.T) {
+	for _, delay := range []time.Duration{0, 25 * time.Hour} {
+		in := newInvoice(t)
+		require.True(t, in.try(card{PaymentMethod: "pm_card_visa", Customer: in.newCustomer()}).Succeeded())
+		in.Advance(delay)
+		second := in.try(card{PaymentMethod: "pm_card_mastercard", Customer: in.newCustomer()})
+		require.Equal(t, []any{once.Stuck, ReasonCustomerMismatch}, []any{second.State, second.Reason}, delay)
+		require.Len(t, in.sim.Charges(), 1)
+	}
+}
+
+func TestCharge_IsStuckOnAConfigurationError(t *testing.T) {
 	in := newInvoice(t)
-	require.True(t, in.try(card{PaymentMethod: "pm_card_visa", Customer: in.newCustomer()}).Succeeded())
-	require.True(t, in.try(card{PaymentMethod: "pm_card_mastercard", Customer: in.newCustomer()}).Succeeded())
-	require.Len(t, in.sim.Charges(), 1)
+	in.sim.FailNext("POST /v1/payment_intents", "permission_denied")
+	require.Equal(t, ReasonPermissionDenied, in.try(card{PaymentMethod: "pm_card_visa", Since: in.Now()}).Reason)
+
+	op := in.try(card{PaymentMethod: "pm_ofanotheraccount", Since: in.Now()})
+	require.Equal(t, once.Stuck, op.State)
+	require.Contains(t, op.Error, "same account")
 }
 
 func TestCharge_RefusesASinceInTheFuture(t *testing.T) {

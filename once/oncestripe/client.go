@@ -11,6 +11,8 @@ package oncestripe
 import (
 	"cmp"
 	"context"
+	"crypto/sha256"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -28,6 +30,7 @@ import (
 const (
 	ReasonRequiresAction      once.Reason = "requires_action"      // the customer must complete 3D Secure
 	ReasonProcessing          once.Reason = "processing"           // Stripe has no result yet
+	ReasonSearching           once.Reason = "searching"            // the account's list is still being read
 	ReasonProviderBusy        once.Reason = "provider_busy"        // Stripe did not execute the request
 	ReasonProviderUnavailable once.Reason = "provider_unavailable" // Config.Around did not send the request
 )
@@ -37,6 +40,7 @@ const (
 	ReasonRequestRejected  once.Reason = "request_rejected"  // the request is invalid
 	ReasonPermissionDenied once.Reason = "permission_denied" // the API key is restricted
 	ReasonAmountMismatch   once.Reason = "amount_mismatch"   // see ErrAmountMismatch
+	ReasonCustomerMismatch once.Reason = "customer_mismatch" // another customer's payment has the same Payment.ID
 	ReasonUnexpectedStatus once.Reason = "unexpected_status" // the PaymentIntent's status has no handler
 	ReasonServerError      once.Reason = "server_error"      // Stripe may still create a refund that was sent
 )
@@ -50,6 +54,10 @@ type Config struct {
 	// Installation distinguishes the services and databases that share a Stripe account. It prefixes every idempotency
 	// key and is sent as metadata. Changing it hides all earlier payments.
 	Installation string
+	// Account is a name of your choice for the API key's account and mode. Charges without a Customer share a scan of
+	// that account's PaymentIntents, which starts over if the name changes. The default is derived from the key, so set
+	// it if you rotate keys. Clients of different accounts that share a database must not have the same name.
+	Account string
 	// Timeout limits each request. The default is 10 seconds.
 	Timeout time.Duration
 	// KeyWindow is how long an idempotency key is relied on. The default is 20 hours; Stripe keeps keys for at
@@ -66,6 +74,8 @@ type Config struct {
 type Client struct {
 	requests Requests
 	config   Config
+	scope    string // of the scan
+	scanning gate
 }
 
 // New returns a Client that sends requests through api. config may be nil.
@@ -77,7 +87,9 @@ func New(api *client.API, config *Config) *Client {
 	c.Timeout = cmp.Or(c.Timeout, 10*time.Second)
 	c.KeyWindow = cmp.Or(c.KeyWindow, 20*time.Hour)
 	c.AuthenticationTimeout = cmp.Or(c.AuthenticationTimeout, 15*time.Minute)
-	return &Client{requests: Requests{api: api, config: c}, config: c}
+	account := cmp.Or(c.Account, api.PaymentIntents.Key)
+	scope := sha256.Sum256(fmt.Appendf(nil, "%q%q", c.Installation, account))
+	return &Client{requests: Requests{api: api, config: c}, config: c, scope: hex.EncodeToString(scope[:8])}
 }
 
 // Config returns the client's configuration, with the defaults filled in.

@@ -71,7 +71,6 @@ func gatewayExchanges(t *testing.T) []exchange {
 	require.NoError(t, err)
 
 	period := stripe.Range{Since: time.Now().Add(-time.Hour), Until: time.Now().Add(time.Hour)}
-	check(g.FindIntents(ctx, stripe.FindParams{Order: "ord_1", Since: period.Since, Cursor: authorized}))
 	require.NoError(t, g.PaymentIntents(ctx, period, discard))
 	require.NoError(t, g.Refunds(ctx, period, discard))
 	require.NoError(t, g.Disputes(ctx, period, discard))

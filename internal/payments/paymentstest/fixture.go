@@ -114,7 +114,7 @@ func (f *Fixture) Backup() (restore func()) {
 	for _, table := range []string{
 		"operations", "operation_events", "outbox_messages", "orders", "order_lines", "payments",
 		"additional_charges", "captures", "refunds", "disputes", "orphan_payments", "payment_reviews",
-		"unclaimed_intents", "reconciliation_cursors",
+		"unclaimed_intents", "reconciliation_cursors", "once_stripe_intents", "once_stripe_scans",
 	} {
 		save += "CREATE TABLE backup_" + table + " AS TABLE " + table + ";"
 		remove = "DELETE FROM " + table + ";" + remove

@@ -27,10 +27,10 @@ import (
 
 // Names in reconciliation_cursors.
 const (
-	cursorCompleted = payments.ReconciledCursor // start time of the last complete scan
-	cursorStarted   = "stripe-scan-started"     // start time of the unfinished scan
-	cursorPosition  = "stripe-scan-position"    // creation time up to which that scan has compared objects
-	cursorEvents    = "stripe-events"           // creation time up to which events have been fetched
+	cursorCompleted = "stripe"               // start time of the last complete scan
+	cursorStarted   = "stripe-scan-started"  // start time of the unfinished scan
+	cursorPosition  = "stripe-scan-position" // creation time up to which that scan has compared objects
+	cursorEvents    = "stripe-events"        // creation time up to which events have been fetched
 )
 
 const (

@@ -87,7 +87,8 @@ func NewGateway(c Config) *Gateway {
 	}
 	g.client = oncestripe.New(g.api, &oncestripe.Config{
 		Installation: c.Installation, Timeout: c.Timeout, AuthenticationTimeout: c.AuthenticationTimeout,
-		Around: g.sendUnlessLocked,
+		Around:  g.sendUnlessLocked,
+		Account: "shop", // an installation refuses the keys of any other account
 	})
 	g.locked.Store(c.Locked)
 	g.unlocked = oncestripe.New(g.api, &oncestripe.Config{Timeout: c.Timeout, Around: g.send}).Requests()

@@ -77,42 +77,12 @@ func TestGateway_IsolatesInstallations(t *testing.T) {
 	first := createIntent(t, a, "ord_1")
 	createIntent(t, newTestGateway(simulator, ""), "ord_1") // another application's
 
-	found, _, err := b.FindIntents(t.Context(), FindParams{Order: "ord_1"})
-	require.NoError(t, err)
-	require.Zero(t, found)
+	require.Empty(t, listIntents(t, b))
 
 	second := createIntent(t, b, "ord_1")
 	require.NotEqual(t, first, second)
 	require.Equal(t, []string{first}, listIntents(t, a))
 	require.Equal(t, []string{second}, listIntents(t, b))
-}
-
-func TestFindIntents_ResumesFromCursor(t *testing.T) {
-	simulator := simtest.Stripe(t)
-	g := newTestGateway(simulator, "")
-	oldest := createIntent(t, g, "ord_1")
-	for _, payment := range []string{"a", "b", "c"} {
-		createIntent(t, g, payment)
-	}
-	newest, _, err := g.requests.CreateIntent(t.Context(), testIntent("ord_1"), 2)
-	require.NoError(t, err)
-	require.Len(t, listIntents(t, g), 5)
-
-	for payment, want := range map[string][]string{"ord_1": {newest.ID, oldest}, "missing": nil} {
-		var result FindResult
-		var found []string
-		for page := range 3 {
-			require.Equal(t, page > 0, result.Next != "")
-			restarted := newTestGateway(simulator, "")
-			result, _, err = restarted.FindIntents(t.Context(), FindParams{Order: payment, Cursor: result.Next})
-			require.NoError(t, err)
-			for _, pi := range result.Intents {
-				found = append(found, pi.ID)
-			}
-		}
-		require.Empty(t, result.Next)
-		require.Equal(t, want, found)
-	}
 }
 
 // https://github.com/stripe/stripe-node/issues/877

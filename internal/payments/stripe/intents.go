@@ -2,7 +2,6 @@ package stripe
 
 import (
 	"context"
-	"fmt"
 	"strconv"
 	"time"
 
@@ -63,37 +62,6 @@ func (g *Gateway) PaymentIntents(ctx context.Context, r Range, fn func(PaymentIn
 		return nil
 	})
 	return err
-}
-
-// FindParams are the parameters of [Gateway.FindIntents].
-type FindParams struct {
-	Order  string    // public ID
-	Since  time.Time // as in Range
-	Cursor string    // the previous FindResult.Next; empty for the first page
-}
-
-// FindResult is one page of the result of [Gateway.FindIntents].
-type FindResult struct {
-	Intents []PaymentIntent // may be empty even if there is a next page
-	Next    string          // the next page's cursor, which does not expire; empty on the last page
-}
-
-// FindIntents looks for an order's PaymentIntents on one page of the account's list, newest first.
-// It does not use Stripe's Search API, whose results lag and so cannot prove that an object does not exist.
-func (g *Gateway) FindIntents(ctx context.Context, p FindParams) (FindResult, once.CallInfo, error) {
-	params := &sdk.PaymentIntentListParams{CreatedRange: Range{Since: p.Since}.params()}
-	page, call, err := g.intentPager(params).page(ctx, p.Cursor)
-	if err != nil {
-		return FindResult{}, call, err
-	}
-	result := FindResult{Next: page.Next}
-	for _, pi := range page.Items {
-		if intent := ConvertIntent(pi); intent.Metadata[MetadataOrder] == p.Order && !g.IsForeign(intent) {
-			result.Intents = append(result.Intents, intent)
-		}
-	}
-	call.Result = fmt.Sprintf("%d found", len(result.Intents))
-	return result, call, nil
 }
 
 // Probe sends one cheap request, which closes a half-open circuit breaker if Stripe has recovered.

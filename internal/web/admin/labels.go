@@ -28,6 +28,8 @@ var reasonTexts = map[once.Reason]struct{ label, explanation string }{
 		"The last request may or may not have taken effect. Retries use the same key and parameters."},
 	payments.ReasonProviderUnavailable: {"Stripe unavailable",
 		"Requests to Stripe are paused after repeated errors, or slowed by its rate limit. They resume automatically."},
+	payments.ReasonSearching: {"Searching Stripe",
+		"Stripe's recent payments are being read, in case this one has already been made."},
 	payments.ReasonAwaitingCapture: {"Awaiting capture", "The order is marked shipped once its payment is captured."},
 	payments.ReasonUnmatchedEvent: {"No matching payment",
 		"The event may have arrived before its payment was recorded, so it will be retried."},

@@ -1,0 +1,235 @@
+package oncestripe
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/stripe/stripe-go/v76"
+
+	"once"
+	"once/internal/store"
+)
+
+// A search must return every PaymentIntent of a payment whose create key may have expired. It may omit the others,
+// because the create request replays them, but only if none of the payment's keys has expired.
+//
+// A customer's list is short, so it is read every time. Without a customer, only the account's list will do. All
+// charges share one scan of it, and look their payment up in what that has recorded.
+
+// depth is how much a search must find.
+type depth int
+
+const (
+	expiredKeys depth = iota // a create request follows, which finds the rest
+	complete                 // no create request follows
+	anyCustomer              // also complete; a create key has been used with other parameters
+)
+
+const (
+	// clockMargin covers the skew between the database's clock and Stripe's.
+	clockMargin = time.Hour
+	// maxKeyAge is a generous bound on how long Stripe keeps a key. It documents only the minimum of 24 hours.
+	maxKeyAge = 7 * 24 * time.Hour
+	// maxScanWait is how long a charge works on the scan, or waits for it, before it gives up its worker.
+	maxScanWait = 20 * time.Second
+)
+
+// search returns the IDs of the payment's PaymentIntents.
+func (a *attempt) search(ctx context.Context, d depth) ([]string, error) {
+	if a.payment.Customer != "" && d != anyCustomer {
+		return a.listCustomer(ctx)
+	}
+	state, err := a.scanner().load(ctx)
+	if err != nil {
+		return nil, err
+	}
+
+	// Our records cannot prove that nothing was sent, because a restore may have erased it, along with the payment's
+	// true age. But whatever a restore has erased is newer than the scan. So if both the payment and the scan are
+	// within the key window, then so is every key that the scan has not seen.
+	window := a.config.KeyWindow
+	switch age := state.Now.Sub(state.CurrentAt); {
+	case d != expiredKeys || a.isOld():
+		err = a.awaitPass(ctx, state, d)
+	case age > window:
+		err = a.awaitScan(ctx, math.MaxInt64, func(s scan) bool { return s.Now.Sub(s.CurrentAt) <= window })
+	case age > window/4:
+		a.helpScan(ctx, state)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return a.recorded(ctx)
+}
+
+// isOld reports whether one of the payment's keys may have expired.
+func (a *attempt) isOld() bool { return a.op.UpdatedAt.Sub(a.payment.Since) > a.config.KeyWindow }
+
+func (a *attempt) scanner() scanner { return scanner{a.Client, a.op, store.DBOf(a.op)} }
+
+func (a *attempt) listCustomer(ctx context.Context) ([]string, error) {
+	params := &stripe.PaymentIntentListParams{Customer: &a.payment.Customer}
+	if since := a.payment.Since.Add(-clockMargin).Unix(); since > 0 {
+		params.CreatedRange = &stripe.RangeQueryParams{GreaterThanOrEqual: since}
+	}
+	ids := slices.Clone(a.payment.Known)
+	for cursor := ""; ; {
+		page, err := a.listIntents(ctx, a.op, params, cursor)
+		if err != nil {
+			return nil, err
+		}
+		for _, intent := range page.Items {
+			if a.paymentOf(intent) == a.payment.ID && generationOf(intent) >= a.payment.Generation {
+				ids = append(ids, intent.ID)
+			}
+		}
+		if cursor = page.Next; cursor == "" {
+			return ids, nil
+		}
+	}
+}
+
+// awaitPass waits until the scan covers the whole life of the payment. That takes a pass which starts after the claim,
+// because only such a pass is sure to follow any restore. state was read after the claim.
+func (a *attempt) awaitPass(ctx context.Context, state scan, d depth) error {
+	if a.neededPass == 0 || d != expiredKeys { // a complete answer also covers what others have done since the claim
+		a.neededPass = state.PassesStarted + 1
+	}
+	since := a.payment.Since
+	if oldest := state.Now.Add(-maxKeyAge); a.payment.Customer != "" && since.Before(oldest) {
+		since = oldest // the customer's list has the rest
+	}
+	from := max(since.Add(-clockMargin).Unix(), 0)
+	return a.awaitScan(ctx, from, func(s scan) bool { return s.PassesFinished >= a.neededPass && s.ReadFrom <= from })
+}
+
+// awaitScan waits until the scan is done enough. One of a process's charges advances it, as far back as from, while the
+// others wait.
+func (a *attempt) awaitScan(ctx context.Context, from int64, enough func(scan) bool) error {
+	limit, cancel := context.WithTimeout(ctx, maxScanWait)
+	defer cancel()
+	var leave func()
+	for limit.Err() == nil {
+		state, err := a.scanner().load(ctx)
+		if err != nil {
+			return err
+		}
+		if enough(state) {
+			return nil
+		}
+		if leave == nil {
+			var left <-chan struct{}
+			if leave, left = a.scanning.enter(); leave == nil {
+				select {
+				case <-left:
+				case <-limit.Done():
+				}
+				continue
+			}
+			defer leave()
+		}
+		if err := a.scanner().advance(ctx, state, from); err != nil {
+			return err
+		}
+	}
+	return &once.SnoozeError{After: store.Backoff(2*time.Second, 2*time.Second, 0), Reason: ReasonSearching}
+}
+
+// helpScan reads one page, unless another charge is doing so. A page has a hundred PaymentIntents and a charge adds
+// one, so a busy service keeps its scan current without ever waiting for it.
+func (a *attempt) helpScan(ctx context.Context, state scan) {
+	if leave, _ := a.scanning.enter(); leave != nil {
+		defer leave()
+		_ = a.scanner().advance(ctx, state, math.MaxInt64) // this charge does not depend on it
+	}
+}
+
+// recorded returns the payment's PaymentIntents that the scan or the caller knows of. It leaves out those below
+// Payment.Generation that a finished attempt has dealt with, even if that meant returning their money.
+func (a *attempt) recorded(ctx context.Context) ([]string, error) {
+	rows, _ := store.DBOf(a.op).Query(ctx, `
+		SELECT DISTINCT intent_id
+		FROM (
+			SELECT intent_id, generation
+			FROM /* schema */once_stripe_intents
+			WHERE scope = $1 AND payment_id = $2
+			UNION ALL
+			SELECT unnest($3::text[]), 0
+		) known
+		WHERE generation >= $4
+			OR (SELECT state FROM /* schema */operations WHERE provider_ref = intent_id COLLATE "default" LIMIT 1)
+				IS DISTINCT FROM 'done'`,
+		a.scope, a.payment.ID, a.payment.Known, a.payment.Generation)
+	ids, err := pgx.CollectRows(rows, pgx.RowTo[string])
+	if err != nil {
+		return nil, fmt.Errorf("reading the PaymentIntents of payment %s: %w", a.payment.ID, err)
+	}
+	return ids, nil
+}
+
+// record adds the attempt's PaymentIntent to those that the scan has recorded.
+func (a *attempt) record(ctx context.Context) error {
+	_, err := store.DBOf(a.op).Exec(ctx, `
+		INSERT INTO /* schema */once_stripe_intents (scope, payment_id, intent_id, generation)
+		VALUES ($1, $2, $3, $4)
+		ON CONFLICT DO NOTHING`, a.scope, a.payment.ID, a.intent.ID, generationOf(a.intent))
+	if err != nil {
+		return fmt.Errorf("recording PaymentIntent %s: %w", a.intent.ID, err)
+	}
+	return nil
+}
+
+// hasRival reports whether another of the payment's PaymentIntents can be paid, or has been. After a key has expired,
+// overlapping attempts can each create one. Each records its own before it looks, so at least one sees the other.
+func (a *attempt) hasRival(ctx context.Context) (bool, error) {
+	if !a.isOld() {
+		return false, nil
+	}
+	if err := a.record(ctx); err != nil {
+		return false, err
+	}
+	ids, err := a.recorded(ctx)
+	if err != nil {
+		return false, err
+	}
+	for _, id := range ids {
+		if id == a.intent.ID || a.seenCanceled[id] {
+			continue
+		}
+		other, err := a.retrieve(ctx, a.op, id)
+		if err != nil {
+			return false, err
+		}
+		if other.Status != stripe.PaymentIntentStatusCanceled {
+			return true, a.checkCustomer(other)
+		}
+	}
+	return false, nil
+}
+
+// gate admits one goroutine at a time, and lets the others wait for it to leave.
+type gate struct {
+	mu   sync.Mutex
+	left chan struct{} // nil while nobody is inside
+}
+
+// enter returns the function with which to leave or, if someone is inside, a channel that is closed when they leave.
+func (g *gate) enter() (leave func(), left <-chan struct{}) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.left != nil {
+		return nil, g.left
+	}
+	g.left = make(chan struct{})
+	return func() {
+		g.mu.Lock()
+		defer g.mu.Unlock()
+		close(g.left)
+		g.left = nil
+	}, nil
+}

@@ -1,0 +1,197 @@
+package oncestripe
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"github.com/stripe/stripe-go/v76"
+
+	"once"
+	"once/oncetest"
+	"once/stripesim"
+)
+
+type bill struct {
+	ID    string
+	Since time.Time
+}
+
+var bills = once.NewKind[bill, string]("bill", func(b bill) once.ID { return once.ID{"id": b.ID} })
+
+// account is a service that charges without a customer.
+type account struct {
+	*oncetest.Env
+	t   *testing.T
+	sim *stripesim.Sim
+	ops *once.Client // unlike Env.Client, it runs handlers concurrently
+
+	requests, lists atomic.Int64
+	afterList       func(n int64) *Error // replaces the error of the nth list request
+}
+
+func newAccount(t *testing.T) *account {
+	t.Parallel()
+	a := &account{Env: oncetest.New(t), t: t, sim: stripesim.Start(t)}
+	a.Connect(a.sim)
+	a.ops = once.NewClient(a.Pool, &once.Config{
+		Concurrency: 40, LeaseTTL: time.Hour, Logger: slog.New(slog.DiscardHandler),
+	})
+	client := New(a.sim.API, &Config{Around: a.around})
+	bills.Handle(a.ops, func(ctx context.Context, op *once.Op, b bill) (string, error) {
+		_, err := client.Charge(ctx, op, Payment{
+			ID: b.ID, Since: b.Since, Amount: 900, Currency: "usd", PaymentMethod: "pm_card_visa",
+		})
+		return "", err
+	})
+	return a
+}
+
+func (a *account) around(_ context.Context, send func() (once.CallInfo, *Error)) *Error {
+	a.requests.Add(1)
+	call, err := send()
+	if call.Name != "find" {
+		return err
+	}
+	if n := a.lists.Add(1); a.afterList != nil {
+		return a.afterList(n)
+	}
+	return err
+}
+
+func (a *account) enqueue(id any, since time.Time) once.Key {
+	key, err := bills.Enqueue(a.t.Context(), a.ops, bill{fmt.Sprint(id), since}, nil)
+	require.NoError(a.t, err)
+	return key
+}
+
+func (a *account) charge(id any, since time.Time) once.Operation {
+	op, err := a.ops.Run(a.t.Context(), a.enqueue(id, since), &once.RunOptions{Early: true})
+	require.NoError(a.t, err)
+	return op
+}
+
+// addPage adds a page of other PaymentIntents.
+func (a *account) addPage() {
+	for range 100 {
+		_, err := a.sim.API.PaymentIntents.New(&stripe.PaymentIntentParams{
+			Amount: stripe.Int64(100), Currency: stripe.String("usd"),
+		})
+		require.NoError(a.t, err)
+	}
+}
+
+func TestSearch_IsSharedByAnOldBacklog(t *testing.T) {
+	const backlog = 200
+	a := newAccount(t)
+	for id := range backlog {
+		a.enqueue(id, a.Now())
+	}
+	a.Advance(21 * time.Hour)
+	_, err := a.ops.Sweep(t.Context())
+	require.NoError(t, err)
+	require.Len(t, a.sim.Charges(), backlog)
+	require.EqualValues(t, 2*backlog, a.requests.Load()-a.lists.Load())
+	require.Less(t, a.lists.Load(), int64(backlog/2))
+}
+
+func TestSearch_KeepsUpWithoutMakingNewPaymentsWait(t *testing.T) {
+	a := newAccount(t)
+	require.True(t, a.charge("first", a.Now()).Succeeded())
+	require.EqualValues(t, 2, a.requests.Load())
+
+	// Each of these takes one page or none, although the scan is several pages behind.
+	for hour := range 30 {
+		if hour == 3 {
+			a.addPage()
+			a.addPage()
+		}
+		a.Advance(time.Hour)
+		before := a.lists.Load()
+		require.True(t, a.charge(hour, a.Now()).Succeeded())
+		require.LessOrEqual(t, a.lists.Load()-before, int64(1), "hour %d", hour)
+	}
+	require.Less(t, a.lists.Load(), int64(12))
+}
+
+// The restore erases the order itself, so its retry looks like a new payment.
+func TestSearch_FindsAPaymentWhoseAgeARestoreHasErased(t *testing.T) {
+	a := newAccount(t)
+	backup := a.Backup()
+	a.charge("lost", a.Now())
+	a.Restore(backup)
+	a.Advance(25 * time.Hour)
+	require.True(t, a.charge("lost", a.Now()).Succeeded())
+	require.Len(t, a.sim.Charges(), 1)
+}
+
+func TestSearch_ReachesBackBeforeTheTablesExisted(t *testing.T) {
+	a := newAccount(t)
+	since := a.Now()
+	a.charge("old", since)
+	a.Advance(72 * time.Hour)
+	a.Exec(`
+		DELETE FROM operations;
+		UPDATE once_stripe_scans
+		SET read_from = extract(epoch FROM now()), read_to = extract(epoch FROM now()), current_at = now()`)
+	require.True(t, a.charge("old", since).Succeeded())
+	require.Len(t, a.sim.Charges(), 1)
+}
+
+// lose pays a bill, buries it under a page of others, erases it from the database and lets its keys expire.
+func (a *account) lose(id string) (since time.Time) {
+	since = a.Now()
+	a.charge(id, since)
+	a.Exec(`DELETE FROM operations`)
+	a.Advance(time.Hour)
+	a.addPage()
+	a.Advance(25 * time.Hour)
+	return since
+}
+
+func TestSearch_ResumesAfterAnError(t *testing.T) {
+	a := newAccount(t)
+	since := a.lose("lost")
+	a.afterList = func(n int64) *Error {
+		if n == 2 {
+			return &Error{Message: "timeout"}
+		}
+		return nil
+	}
+	require.Equal(t, once.Waiting, a.charge("lost", since).State)
+	require.True(t, a.charge("lost", since).Succeeded())
+	require.Len(t, a.sim.Charges(), 1)
+	require.EqualValues(t, 4, a.lists.Load(), "the first page, the second twice, and a pass after the second claim")
+}
+
+func TestSearch_DropsAPageThatWasReadBeforeARestore(t *testing.T) {
+	a := newAccount(t)
+	since := a.Now()
+	a.addPage()
+	a.charge("lost", since) // on the first page
+	a.Exec(`DELETE FROM operations`)
+	a.Advance(25 * time.Hour)
+	a.afterList = func(n int64) *Error {
+		if n == 2 {
+			a.Exec(`DELETE FROM once_stripe_intents; DELETE FROM once_stripe_scans WHERE scope <> ''`)
+		}
+		return nil
+	}
+	require.True(t, a.charge("lost", since).Succeeded())
+	require.Len(t, a.sim.Charges(), 1)
+}
+
+func TestSearch_IsSeparateForEachAccount(t *testing.T) {
+	sim := stripesim.Start(t)
+	scopeOf := func(key string, config Config) string {
+		sim.API.PaymentIntents.Key = key
+		return New(sim.API, &config).scope
+	}
+	require.NotEqual(t, scopeOf("sk_test_a", Config{}), scopeOf("sk_test_b", Config{}))
+	require.NotEqual(t, scopeOf("sk_test_a", Config{}), scopeOf("sk_test_a", Config{Installation: "other"}))
+	require.Equal(t, scopeOf("sk_test_a", Config{Account: "live"}), scopeOf("sk_test_b", Config{Account: "live"}))
+}
