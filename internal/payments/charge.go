@@ -48,6 +48,8 @@ func (s *Service) charge(ctx context.Context, op *once.Op, p ChargeParams) (Char
 		err = s.handleMismatch(ctx, op, p, intent)
 	case err == nil && charged.Adopted && p.isAdditional():
 		err = s.awaitInitialPayment(ctx, op, p)
+	case !p.isAdditional():
+		releaseStockIfCardIsUnknown(err, p.OrderID)
 	}
 
 	op.OnCommit(func(ctx context.Context, tx pgx.Tx) error {
@@ -59,14 +61,10 @@ func (s *Service) charge(ctx context.Context, op *once.Op, p ChargeParams) (Char
 				return err
 			}
 		}
-		switch {
-		case p.isAdditional():
+		if p.isAdditional() {
 			return s.recordAdditionalCharge(ctx, tx, op.Key, p)
-		case p.Capture == CaptureManual:
-			return s.orders.MarkAuthorized(ctx, tx, p.OrderID)
-		default:
-			return s.orders.MarkPaid(ctx, tx, p.OrderID, p.Amount)
 		}
+		return s.recordInitialCharge(ctx, tx, op, p)
 	})
 
 	result := ChargeResult{
@@ -91,6 +89,21 @@ func (s *Service) payment(ctx context.Context, op *once.Op, p ChargeParams) (pay
 	payment.Timeout = s.stripe.Config().KeyWindow // after which the customer no longer expects the charge
 	payment.Known, err = unclaimedIntents(ctx, s.pool, payment.ID)
 	return payment, err
+}
+
+func (s *Service) recordInitialCharge(ctx context.Context, tx pgx.Tx, op *once.Op, p ChargeParams) (err error) {
+	if p.Capture == CaptureManual {
+		err = s.orders.MarkAuthorized(ctx, tx, p.OrderID)
+	} else {
+		err = s.orders.MarkPaid(ctx, tx, p.OrderID, p.Amount)
+	}
+	if err != nil {
+		return err
+	}
+	if op.Claims == 1 {
+		return nil
+	}
+	return orders.RestoreStock(ctx, tx, p.OrderID) // see releaseStockIfCardIsUnknown
 }
 
 func (s *Service) recordChargeFailure(ctx context.Context, tx pgx.Tx, op *once.Op, p ChargeParams, cause error) error {

@@ -108,7 +108,10 @@ func TestCharge_DeclinesAUsedPaymentMethod(t *testing.T) {
 func TestCharge_KeepsTheDeclineReasonWhenCancelFails(t *testing.T) {
 	t.Parallel()
 	f := pt.New(t)
-	for card, message := range map[string]string{pt.Declined: "declined", "pm_unknown": "enter them again"} {
+	var paid map[string]any
+	f.API(http.MethodGet, "/v1/payment_intents/"+f.IntentID(f.Paid()), nil, &paid)
+	used := paid["payment_method"].(string)
+	for card, message := range map[string]string{pt.Declined: "declined", used: "enter them again"} {
 		for _, fault := range []string{
 			"drop_before", "drop_after", "error_500_with_effect", "error_500_without_effect", "rate_limit", "conflict",
 		} {

@@ -36,7 +36,10 @@ func TestStock_FailedPaymentHoldsNothing(t *testing.T) {
 	f := stocked(t)
 	for _, m := range []payments.Method{{PaymentMethod: "pm_invented"}, {ConfirmationToken: "ctoken_invented"}} {
 		_, key := f.PlaceWith("", m)
-		require.Equal(t, once.Declined, f.Run(key).Outcome)
+		require.Equal(t, once.Stuck, f.Run(key).State, "the API keys may belong to different accounts")
+		requireMugs(f, 2)
+		f.RequireInvariants()
+		require.Equal(t, once.Failed, f.Retry(key).Outcome)
 		requireMugs(f, 2)
 	}
 
@@ -48,6 +51,15 @@ func TestStock_FailedPaymentHoldsNothing(t *testing.T) {
 	f.Succeed(f.RequestRetry(order, 2, pt.Visa))
 	requireMugs(f, 0)
 	f.RequireInvariants()
+}
+
+func TestStock_IsReservedAgainIfAnUnknownCardPays(t *testing.T) {
+	f := stocked(t)
+	_, key := f.Place("pm_invented")
+	f.Run(key)
+	f.Exec(`UPDATE operations SET params = jsonb_set(params, '{method,payment_method}', '"pm_card_visa"')`) // new keys
+	require.True(t, f.Retry(key).Succeeded())
+	requireMugs(f, 0)
 }
 
 func TestStock_UnansweredAuthenticationDoesNotHoldWithoutLimit(t *testing.T) {

@@ -41,6 +41,12 @@ const wrongAllocations = `
 	recentLines + ` AND CASE
 		WHEN o.state IN ('payment_failed', 'expired', 'canceled') THEN allocation = 'reserved'
 		WHEN allocation IS NULL THEN false
+		WHEN o.state = 'placed' AND EXISTS ( -- a charge with an unknown card releases its stock when it gets stuck
+			SELECT
+			FROM operations
+			JOIN operation_events e USING (op_key)
+			WHERE subject_type = 'order' AND subject_id = o.id::text AND e.type = 'stuck'
+		) THEN false
 		WHEN o.state = 'paid' AND o.shipped_at IS NULL AND NOT EXISTS (
 			SELECT
 			FROM payments p
