@@ -107,9 +107,7 @@ func (c *call) consumeToken(pi *intent, conf confirmation) (*method, *apiError) 
 	t := c.acct.tokens.get(conf.token)
 	switch {
 	case t == nil:
-		e := noSuchParam("confirmation_token", conf.token, "confirmation_token")
-		e.status = 404
-		return nil, e
+		return nil, noSuchToken(conf.token)
 	case t.PaymentIntent != nil:
 		return nil, executionError("payment_intent_confirmation_token_invalid", "", "The ConfirmationToken "+t.ID+
 			" has already been used to confirm a PaymentIntent. Create a new ConfirmationToken.")
@@ -142,9 +140,7 @@ func (c *call) consumeToken(pi *intent, conf confirmation) (*method, *apiError) 
 func (c *call) retrieveToken() (any, *apiError) {
 	t := c.acct.tokens.get(c.id)
 	if t == nil {
-		e := noSuch("confirmation_token", c.id)
-		e.Param = "confirmation_token"
-		return nil, e
+		return nil, noSuchToken(c.id)
 	}
 	return &t.apiConfirmationToken, nil
 }

@@ -19,6 +19,9 @@ import (
 func (x *exchange) execute() response {
 	a := x.acct
 	a.mu.Lock()
+	if err := x.checkReferences(); err != nil {
+		return x.replayResponse(nil, err)
+	}
 	if x.key != "" {
 		digest := fingerprint(x.ep.method, x.r.URL.Path, x.reader.p)
 		stored, err := a.reserve(x.key, digest, x.ep.method+" "+x.r.URL.Path, x.requestID, x.now)

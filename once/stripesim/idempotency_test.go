@@ -163,3 +163,38 @@ func TestIdempotency_LocksKeyAndObjectDuringRequest(t *testing.T) {
 	s.withKey("other").post(refunds, form).want(200, nil)
 	s.wantNet(2300)
 }
+
+func TestIdempotency_ReportsMissingObjectBeforeComparingKey(t *testing.T) {
+	t.Parallel()
+	s := start(t, stripesim.Config{})
+	id := s.create(createForm)
+	s = s.withKey("k")
+	first := s.post(intents, createForm)
+
+	missing := fields{"error.code": "resource_missing"}
+	s.post(refunds, "payment_intent=pi_x").want(404, missing)
+	s.post(refunds, "charge=ch_x").want(404, missing)
+	s.post(intents+"/pi_x", "metadata[a]=b").want(404, missing)
+	s.post(intents, createForm+"&customer=cus_x").want(400, missing)
+	s.confirm(id, "payment_method=pm_x").want(400, missing)
+	s.confirm(id, "confirmation_token=ctoken_x").want(404, missing)
+	s.post(intents, createForm).wantReplayOf(first)
+}
+
+func TestIdempotency_RefundAndUpdateCannotShareKey(t *testing.T) {
+	t.Parallel()
+	s := start(t, stripesim.Config{})
+	id := s.create(payForm)
+	refund := func(key string) response { return s.withKey(key).post(refunds, "amount=100&payment_intent="+id) }
+	update := func(key string) response { return s.withKey(key).post(intents+"/"+id, "metadata[a]="+key) }
+
+	update("updated").want(200, nil)
+	refund("updated").want(400, keyReused)
+
+	s.failNext("error_500_without_effect")
+	refund("failed").want(500, nil)
+	update("failed").want(400, keyReused)
+
+	s.intent(id).want(200, fields{"metadata.a": "updated"})
+	s.wantNet(2500)
+}

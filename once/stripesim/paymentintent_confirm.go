@@ -1,9 +1,6 @@
 package stripesim
 
-import (
-	"net/url"
-	"strings"
-)
+import "net/url"
 
 var confirmIntentSchema = accepts(
 	"capture_method", "client_secret", "confirmation_token", "error_on_requires_action", "mandate",
@@ -216,11 +213,7 @@ func (c *call) methodByName(name, param string) (*method, *apiError) {
 
 	m := c.acct.methods.get(name)
 	if m == nil {
-		noun := "PaymentMethod"
-		if strings.HasPrefix(name, "pm_card_") {
-			noun = "PaymentMethod test token"
-		}
-		return nil, noSuchParam(noun, name, param)
+		return nil, noSuchMethod(name, param)
 	}
 	if m.Sim.Detached || m.Sim.Spent && m.Customer == nil {
 		return nil, executionError("", "", "The provided PaymentMethod was previously used with a PaymentIntent "+
