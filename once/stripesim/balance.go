@@ -264,11 +264,11 @@ func (r *reader) checkAmount(n int64, currency string) {
 	case n == 0:
 		r.fail(badInteger("amount", "This value must be greater than or equal to 1."))
 	case n > maxAmount:
-		r.fail(invalid("amount", "Amount must be no more than "+formatMoney(maxAmount, currency)).
-			withCode("amount_too_large"))
+		r.fail(executionError("amount_too_large", "amount",
+			"Amount must be no more than "+formatMoney(maxAmount, currency)))
 	case n < least:
-		r.fail(invalid("amount", "Amount must be at least "+formatMoney(least, currency)+" "+currency).
-			withCode("amount_too_small"))
+		r.fail(executionError("amount_too_small", "amount",
+			"Amount must be at least "+formatMoney(least, currency)+" "+currency))
 	case slices.Contains(threeDecimal, currency) && n%10 != 0:
 		r.fail(invalid("amount", "Invalid amount: the last digit of an amount in "+currency+" must be 0."))
 	}

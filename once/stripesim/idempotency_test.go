@@ -151,7 +151,8 @@ func TestIdempotency_LocksKeyAndObjectDuringRequest(t *testing.T) {
 
 	keyed.post(refunds, form).wantInvalid(409, "idempotency_key_in_use", "", "another in-progress request")
 	keyed.post(refunds, form+"&reason=duplicate").want(400, keyReused)
-	s.withKey("other").post(refunds, form).wantInvalid(429, "lock_timeout", "", "cannot be accessed right now")
+	locked := s.withKey("other").post(refunds, form).wantInvalid(429, "lock_timeout", "", "cannot be accessed")
+	require.Empty(t, locked.header.Get("Stripe-Should-Retry"))
 
 	// Reads and other objects are not blocked.
 	s.intent(pi.id()).want(200, nil)
@@ -197,4 +198,28 @@ func TestIdempotency_RefundAndUpdateCannotShareKey(t *testing.T) {
 
 	s.intent(id).want(200, fields{"metadata.a": "updated"})
 	s.wantNet(2500)
+}
+
+func TestIdempotency_StoresAndMarksOnlyExecutionErrors(t *testing.T) {
+	t.Parallel()
+	s := start(t, stripesim.Config{})
+	unpaid := s.create(createForm)
+	for _, tc := range []struct {
+		path, form string
+		status     int
+		executed   bool
+	}{
+		{intents, declineForm, 402, true},
+		{intents, "amount=49&currency=usd", 400, true},
+		{refunds, "payment_intent=" + unpaid, 400, true},
+		{intents, "amount=x&currency=usd", 400, false},
+		{refunds, "payment_intent=pi_x", 404, false},
+	} {
+		want := map[bool]string{true: "false"}[tc.executed]
+		for _, replayed := range []bool{false, tc.executed} {
+			r := s.withKey(tc.form).post(tc.path, tc.form).want(tc.status, nil)
+			require.Equal(t, want, r.header.Get("Stripe-Should-Retry"), tc.form)
+			require.Equal(t, replayed, r.replayed(), tc.form)
+		}
+	}
 }

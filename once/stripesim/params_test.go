@@ -154,7 +154,11 @@ func TestParams_InvalidRequestsHaveNoEffect(t *testing.T) {
 			"&payment_method_data[card][exp_year]=2040", 402, "", "", "generally unsafe"},
 	} {
 		method, path, _ := strings.Cut(f.fill(tc.request), " ")
-		s.do(method, path, f.fill(tc.form)).wantInvalid(tc.status, tc.code, tc.param, f.fill(tc.text))
+		client := s
+		if strings.HasPrefix(tc.code, "amount_too_") {
+			client = s.withKey("") // an execution error would use up the key
+		}
+		client.do(method, path, f.fill(tc.form)).wantInvalid(tc.status, tc.code, tc.param, f.fill(tc.text))
 	}
 
 	require.Equal(t, before, s.snapshot())

@@ -154,6 +154,8 @@ func (x *exchange) write(resp response) {
 	}
 	if resp.retry != "" {
 		h.Set("Stripe-Should-Retry", resp.retry)
+	} else if resp.status/100 == 4 && (resp.executed || resp.replayed) {
+		h.Set("Stripe-Should-Retry", "false")
 	}
 	if resp.status == http.StatusUnauthorized {
 		h.Set("WWW-Authenticate", `Basic realm="Stripe"`)
