@@ -62,6 +62,7 @@ const (
 	refundImmediate refundBehavior = iota // succeeded
 	refundSucceeds                        // pending, then succeeded
 	refundFails                           // succeeded, then failed
+	refundRefused                         // charge_not_refundable
 )
 
 // testCards matches recordings of Stripe's test mode. Third-party lists disagree on several numbers.
@@ -118,6 +119,8 @@ var testCards = []testCard{
 	{token: "pm_card_createDispute", number: "4000000000000259", brand: "visa", dispute: "fraudulent"},
 	{token: "pm_card_pendingRefund", number: "4000000000007726", brand: "visa", refund: refundSucceeds},
 	{token: "pm_card_refundFail", number: "4000000000005126", brand: "visa", refund: refundFails},
+	// Stripe has no such test card.
+	{token: "pm_card_chargeNotRefundable", number: "4242424242424242", brand: "visa", refund: refundRefused},
 	{token: "pm_card_threeDSecure2Required", number: "4000000000003220", brand: "visa", auth: authAlways},
 	{token: "pm_card_threeDSecureRequired", number: "4000002760003184", brand: "visa", auth: authAlways},
 	{token: "pm_card_authenticationRequiredOnSetup", number: "4000002500003155", brand: "visa", auth: authUnlessSetUp},

@@ -70,6 +70,7 @@ func (c *call) createRefund() (any, *apiError) {
 		return nil, err
 	}
 
+	behavior := c.acct.methods.get(stored.PaymentMethod).card().refund
 	left := stored.Amount - stored.AmountRefunded // AmountRefunded includes any released authorization
 	switch {
 	case !stored.Paid || !stored.Captured && !stored.Refunded:
@@ -80,6 +81,8 @@ func (c *call) createRefund() (any, *apiError) {
 	case stored.Disputed:
 		return nil, executionError("charge_disputed", "",
 			"Charge "+stored.ID+" has been charged back; cannot issue a refund.")
+	case behavior == refundRefused:
+		return nil, executionError("charge_not_refundable", "", "Charge "+stored.ID+" cannot be refunded.")
 	case amount > left:
 		return nil, executionError("", "amount", "Refund amount ("+formatMoney(amount, stored.Currency)+
 			") is greater than unrefunded amount on charge ("+formatMoney(left, stored.Currency)+")")
@@ -90,7 +93,7 @@ func (c *call) createRefund() (any, *apiError) {
 	ch := *stored
 	f := c.newRefund(&ch, amount, reason)
 	f.Metadata = metadata
-	f.schedule(c.acct.methods.get(ch.PaymentMethod).card().refund, c.now)
+	f.schedule(behavior, c.now)
 	f.BalanceTransaction = c.recordTransaction(-amount, ch.Currency, "refund", f.ID, 0)
 	c.put(f)
 	c.put(&ch)

@@ -32,18 +32,21 @@ func TestRefund_StoresRejections(t *testing.T) {
 	s := start(t, stripesim.Config{})
 	f := s.seed()
 	f["failed"] = s.post(intents, declineForm).str("error.charge")
+	f["final"] = s.create(payWith + "pm_card_chargeNotRefundable")
 	s.post(refunds, "charge="+f["charge"])
 	before := s.snapshot()
 
 	for form, code := range map[string]string{
 		"payment_intent={authorized}":             "",
 		"payment_intent={intent}":                 "",
+		"payment_intent={final}":                  "charge_not_refundable",
 		"charge={failed}":                         "",
 		"charge={disputed}&payment_intent={paid}": "",
 		"charge={disputed}":                       "charge_disputed",
 		"charge={charge}":                         "charge_already_refunded",
 	} {
 		first := s.withKey(form).post(refunds, f.fill(form)).wantInvalid(400, code, "", "")
+		require.Equal(t, "false", first.header.Get("Stripe-Should-Retry"))
 		s.withKey(form).post(refunds, f.fill(form)).wantReplayOf(first)
 	}
 	require.Equal(t, before, s.snapshot())
