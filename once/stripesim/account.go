@@ -29,6 +29,7 @@ type account struct {
 	idem      map[string]*idempotencyRecord
 	claims    int                      // number of keys reserved; triggers pruning
 	locked    map[string]chan struct{} // objects locked by a slow_inside fault
+	late      []lateRequest            // requests deferred by an error_500_with_late_effect fault
 	last      uint64                   // sequence number of the latest journal record
 	reads     rateWindow
 	writes    rateWindow

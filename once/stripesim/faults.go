@@ -1,6 +1,7 @@
 package stripesim
 
 import (
+	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"net/http"
@@ -28,6 +29,7 @@ var faultKinds = []faultKind{
 	{"html_502_with_effect", "executes, then returns an HTML 502"},
 	{"error_500_with_effect", "executes, then stores and returns a 500"},
 	{"error_500_without_effect", "stores and returns a 500 without executing"},
+	{"error_500_with_late_effect", "stores and returns a 500, then executes after delay_ms (default one minute)"},
 	{"rate_limit", "returns 429 without executing"},
 	{"conflict", "returns 409 idempotency_key_in_use without executing"},
 	{"unavailable", "returns 503 with Stripe-Should-Retry: true without executing"},
@@ -243,6 +245,13 @@ func (h *faultHit) inside(x *exchange) (any, *apiError) {
 			return nil, err
 		}
 		return nil, internalError()
+	case "error_500_with_late_effect":
+		if err := x.ep.params.check(x.reader.p); err != nil {
+			return nil, err
+		}
+		due := x.srv.clock.now().Add(cmp.Or(h.delay, time.Minute))
+		x.acct.late = append(x.acct.late, lateRequest{call: x.call, due: due})
+		return nil, internalError()
 	case "slow_inside":
 		id := x.lockID()
 		released := make(chan struct{})
@@ -254,6 +263,29 @@ func (h *faultHit) inside(x *exchange) (any, *apiError) {
 		close(released)
 	}
 	return x.run()
+}
+
+// lateRequest is a request that returned a 500 and has yet to execute. It does not survive a restart.
+type lateRequest struct {
+	call call
+	due  time.Time
+}
+
+// completeLateRequests executes the late requests that are due, in order of arrival. Their responses are discarded,
+// so one that its object's state no longer allows has no effect.
+func (c *call) completeLateRequests() {
+	var waiting []lateRequest
+	for _, late := range c.acct.late {
+		if late.due.After(c.srv.clock.now()) {
+			waiting = append(waiting, late)
+			continue
+		}
+		request := late.call
+		request.now, request.versions, request.events = c.now, c.versions, c.events
+		_, _ = request.ep.run(&request)
+		c.versions, c.events = request.versions, request.events
+	}
+	c.acct.late = waiting
 }
 
 // after injects faults that follow execution and reports whether it wrote a response.

@@ -33,6 +33,7 @@ var faults = []struct {
 	{kind: "html_502_with_effect", status: 502, charged: 2500, replayed: true},
 	{kind: "error_500_with_effect", status: 500, charged: 2500, replayed: true},
 	{kind: "error_500_without_effect", status: 500, replayed: true},
+	{kind: "error_500_with_late_effect", status: 500, replayed: true},
 	{kind: "rate_limit", status: 429, code: "rate_limit"},
 	{kind: "conflict", status: 409, code: "idempotency_key_in_use"},
 	{kind: "unavailable", status: 503},
@@ -170,4 +171,40 @@ func TestRateLimit_CountsReadsAndWritesPerAccount(t *testing.T) {
 
 	s.elapse(time.Second)
 	s.withKey("a").post(intents, createForm).wantReplayOf(first)
+}
+
+func TestFaults_LateEffectCompletesRequestOnce(t *testing.T) {
+	t.Parallel()
+	s := start(t, stripesim.Config{})
+	id := s.create(createForm)
+	s.inject(stripesim.FaultRule{Kind: "error_500_with_late_effect", Count: 1})
+	first := s.withKey("pay").confirm(id, visa).want(500, nil)
+	s.advance("59s")
+	s.wantNet(0)
+	s.advance("1s")
+	s.wantNet(2500)
+	s.withKey("pay").confirm(id, visa).wantReplayOf(first)
+	s.get("/v1/events?type=payment_intent.succeeded").want(200, fields{"data.*.request.idempotency_key": []any{"pay"}})
+
+	s.inject(stripesim.FaultRule{Kind: "error_500_with_late_effect", Count: 1, DelayMS: 3_600_000})
+	s.withKey("refund").post(refunds, "amount=100&payment_intent="+id).want(500, nil)
+	s.advance("59m")
+	s.wantNet(2500)
+	s.advance("1m")
+	s.advance("1h")
+	s.wantNet(2400)
+}
+
+func TestFaults_LateEffectRespectsObjectState(t *testing.T) {
+	t.Parallel()
+	s := start(t, stripesim.Config{})
+	paid, canceled := s.create(createForm), s.create(createForm)
+	s.inject(stripesim.FaultRule{Kind: "error_500_with_late_effect", Count: 2})
+	s.confirm(paid, visa).want(500, nil)
+	s.confirm(canceled, visa).want(500, nil)
+	s.confirm(paid, visa).want(200, nil)
+	s.cancel(canceled, "").want(200, nil)
+
+	s.advance("1m")
+	s.get("/v1/charges").want(200, fields{"data.#": 1})
 }

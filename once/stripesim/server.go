@@ -281,10 +281,11 @@ func (s *Server) tick() {
 	}
 }
 
-// runScheduled expires authorizations and finalizes refunds that are due.
+// runScheduled completes late requests, expires authorizations and finalizes refunds that are due.
 func (s *Server) runScheduled() error {
 	for _, a := range s.allAccounts() {
 		err := s.mutate(a, s.cfg.PublicURL, func(c *call) {
+			c.completeLateRequests()
 			c.expireAuthorizations()
 			c.finalizeRefunds()
 		})
