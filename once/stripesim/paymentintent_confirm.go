@@ -137,6 +137,7 @@ func (c *call) chargeIntent(pi *intent, m *method) (any, *apiError) {
 		pi.Status, pi.PaymentMethod, pi.NextAction = needsMethod, nil, nil
 		pi.Sim.Authenticated = ""
 		pi.LastPaymentError = lastError(out, ch, m)
+		c.spendMethod(m)
 		c.put(ch)
 		c.put(pi)
 		c.emit("charge.failed", ch)
@@ -240,15 +241,21 @@ func (c *call) useMethod(pi *intent, m *method) (*method, *apiError) {
 // markMethodUsed updates m after a successful payment. With a customer and setup_future_usage, m is saved.
 // Otherwise an unattached m cannot be reused.
 func (c *call) markMethodUsed(pi *intent, m *method) {
-	next := *m
-	switch {
-	case pi.Customer != nil && pi.SetupFutureUsage != nil:
-		next.Customer = pi.Customer
-		next.Sim.SetUp = next.Sim.SetUp || *pi.SetupFutureUsage == "off_session"
-	case m.Customer == nil:
-		next.Sim.Spent = true
-	default:
+	if pi.Customer == nil || pi.SetupFutureUsage == nil {
+		c.spendMethod(m)
 		return
 	}
+	next := *m
+	next.Customer = pi.Customer
+	next.Sim.SetUp = next.Sim.SetUp || *pi.SetupFutureUsage == "off_session"
 	c.put(&next)
+}
+
+// spendMethod prevents the reuse of m unless it is attached to a customer.
+func (c *call) spendMethod(m *method) {
+	if m.Customer == nil {
+		next := *m
+		next.Sim.Spent = true
+		c.put(&next)
+	}
 }

@@ -142,6 +142,22 @@ func TestPaymentMethod_IsReusableOnlyByItsCustomer(t *testing.T) {
 	post("{unattached}/attach", "customer={other}").want(400, nil)
 }
 
+func TestPaymentMethod_IsSpentByDeclineUnlessAttached(t *testing.T) {
+	t.Parallel()
+	s := start(t, stripesim.Config{})
+	newMethod := func() string {
+		return s.post("/v1/payment_methods", "type=card&card[token]=tok_chargeCustomerFail").id()
+	}
+	unattached, attached, customer := newMethod(), newMethod(), "customer="+s.post(customers, "").id()
+	s.post("/v1/payment_methods/"+attached+"/attach", customer).want(200, nil)
+
+	s.post(intents, payWith+unattached).want(402, nil)
+	s.post(intents, payWith+unattached).wantInvalid(400, "", "", "was previously used")
+	for range 2 {
+		s.post(intents, payWith+attached+"&"+customer).want(402, nil)
+	}
+}
+
 func TestCustomer_DeleteDetachesPaymentMethods(t *testing.T) {
 	t.Parallel()
 	s := start(t, stripesim.Config{})
