@@ -202,7 +202,7 @@ func (c *call) listIntents() (any, *apiError) {
 var updateIntentSchema = accepts(intentFields...)
 
 // updateIntent updates a PaymentIntent. Payment details are frozen once it is authorized or canceled; metadata and
-// description can always change.
+// description can always change. Any update clears last_payment_error.
 func (c *call) updateIntent() (any, *apiError) {
 	stored, err := c.findIntent()
 	if err != nil {
@@ -210,6 +210,7 @@ func (c *call) updateIntent() (any, *apiError) {
 	}
 
 	pi := stored.edit()
+	pi.LastPaymentError = nil
 	c.readIntentFields(pi)
 	if c.reader.err != nil {
 		return nil, c.reader.err

@@ -256,3 +256,12 @@ func TestThreeDSecure_DependsOnCardAndOptions(t *testing.T) {
 		s.post(intents, payWith+"pm_card_"+card).want(200, fields{"status": status, "amount_capturable": 0})
 	}
 }
+
+func TestPaymentIntent_UpdateClearsLastPaymentError(t *testing.T) {
+	t.Parallel()
+	s := start(t, stripesim.Config{})
+	id := s.post(intents, declineForm).str("error.payment_intent.id")
+	s.intent(id).want(200, fields{"last_payment_error.code": "card_declined"})
+	s.post(intents+"/"+id, "metadata[a]=b").want(200, fields{"last_payment_error": nil})
+	s.cancel(id, "").want(200, fields{"status": "canceled"})
+}
