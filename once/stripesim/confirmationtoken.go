@@ -37,7 +37,8 @@ type confirmationToken struct {
 }
 
 type tokenSim struct {
-	Method *method `json:"method"` // stored when the token is used
+	Method        *method `json:"method"`                   // stored when the token is used
+	CaptureMethod string  `json:"capture_method,omitempty"` // Elements' captureMethod; empty without Elements
 }
 
 func (t *confirmationToken) id() string       { return t.ID }
@@ -57,6 +58,7 @@ func (c *call) createToken() (any, *apiError) {
 	conf := c.readConfirmation()
 	conf.sdk = conf.sdk || !r.p.has("use_stripe_sdk") // the documented default is true
 	usage := r.oneOf("setup_future_usage", "on_session", "off_session")
+	capture := r.oneOf("client_context[capture_method]", "automatic", "automatic_async", "manual")
 	if r.err != nil {
 		return nil, r.err
 	}
@@ -78,7 +80,7 @@ func (c *call) createToken() (any, *apiError) {
 			SetupFutureUsage: optional(usage),
 			UseStripeSDK:     conf.sdk,
 		},
-		Sim: tokenSim{Method: m},
+		Sim: tokenSim{Method: m, CaptureMethod: capture},
 	}
 	if r.p.has("shipping") {
 		t.Shipping = r.readShipping()
@@ -114,10 +116,14 @@ func (c *call) consumeToken(pi *intent, conf confirmation) (*method, *apiError) 
 	case *t.ExpiresAt <= c.now:
 		return nil, executionError("payment_intent_confirmation_token_invalid", "",
 			"The ConfirmationToken "+t.ID+" has expired. Create a new ConfirmationToken.")
-	case deref(t.SetupFutureUsage) != deref(pi.SetupFutureUsage) && t.SetupFutureUsage != nil:
+	case deref(t.SetupFutureUsage) != deref(pi.SetupFutureUsage):
 		return nil, executionError("", "setup_future_usage",
 			"The provided setup_future_usage ("+cmp.Or(deref(pi.SetupFutureUsage), "none")+
-				") does not match the setup_future_usage from the ConfirmationToken ("+*t.SetupFutureUsage+").")
+				") does not match the setup_future_usage from the ConfirmationToken ("+
+				cmp.Or(deref(t.SetupFutureUsage), "none")+").")
+	case t.Sim.CaptureMethod != "" && (t.Sim.CaptureMethod == "manual") != (pi.CaptureMethod == "manual"):
+		return nil, executionError("", "capture_method", "The provided capture_method ("+pi.CaptureMethod+
+			") does not match the expected capture_method ("+t.Sim.CaptureMethod+") from Stripe Elements.")
 	}
 
 	m, err := c.useMethod(pi, t.Sim.Method)

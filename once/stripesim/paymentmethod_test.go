@@ -186,8 +186,30 @@ func TestConfirmationToken_IsSingleUseAndExpires(t *testing.T) {
 	pay(first).wantInvalid(400, code, "", "")
 	s.advance("1m")
 	pay(second).wantInvalid(400, code, "", "")
-	pay(s.post(tokens, visa+"&setup_future_usage=off_session").id()).want(400, nil)
 	s.wantNet(2500)
+}
+
+func TestConfirmationToken_MustMatchPaymentIntent(t *testing.T) {
+	t.Parallel()
+	s := start(t, stripesim.Config{})
+	const manual, save = "&capture_method=manual", "&setup_future_usage=off_session"
+	for _, tc := range []struct{ token, intent, rejected string }{
+		{"&client_context[capture_method]=automatic", manual, "capture_method"},
+		{"&client_context[capture_method]=manual", "", "capture_method"},
+		{"&client_context[capture_method]=manual", manual, ""},
+		{"&client_context[capture_method]=automatic_async", "", ""},
+		{"", manual, ""}, // not created by Elements
+		{save, "", "setup_future_usage"},
+		{"", save, "setup_future_usage"},
+		{save, save, ""},
+	} {
+		r := s.confirm(s.create(createForm+tc.intent), "confirmation_token="+s.post(tokens, visa+tc.token).id())
+		if tc.rejected == "" {
+			r.want(200, nil)
+		} else {
+			r.wantInvalid(400, "", tc.rejected, "does not match")
+		}
+	}
 }
 
 func TestConfirmationToken_SuppliesDefaults(t *testing.T) {

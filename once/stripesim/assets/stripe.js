@@ -395,7 +395,15 @@
       const notReady = elements.notReady('stripe.createConfirmationToken()');
       if (notReady) return { error: notReady };
       const { payment_method_data: given = {}, ...rest } = params;
-      const body = { ...rest, payment_method_data: { ...elements.form.methodData(given.billing_details) } };
+      const body = {
+        ...rest,
+        payment_method_data: elements.form.methodData(given.billing_details),
+        setup_future_usage: elements.options.setupFutureUsage,
+      };
+      // Elements that were created with a client secret have no mode, and no capture method of their own.
+      if (elements.options.mode) {
+        body.client_context = { capture_method: elements.options.captureMethod || 'automatic' };
+      }
       const { value, error } = await request(this.key, 'POST', '/v1/confirmation_tokens', body);
       return error ? { error } : { confirmationToken: value };
     }
