@@ -95,6 +95,27 @@ func TestCheckout_RetryAfterDeclineUsesNewToken(t *testing.T) {
 		WHERE kind = 'charge' AND subject_id = $1`, o.Number), 2)
 }
 
+// Stripe rejects a token whose capture method differs from the PaymentIntent's. Both card forms must declare it.
+func TestCheckout_ManualCapture(t *testing.T) {
+	t.Parallel()
+	d := sharedDemo(t)
+	b := d.tab(t)
+	b.base = d.startWebServer(t, "--capture", "manual")
+
+	email := b.startCheckout("oak-stool", 1)
+	b.fillCard(cardDeclined)
+	b.click("#pay")
+	b.waitForElement(paymentDeclined)
+	o := d.onlyOrder(t, email)
+
+	// This server's default is automatic, but the order keeps its capture method.
+	b.open(d.ShopURL + o.path())
+	b.fillCard(cardVisa)
+	b.click("#pay")
+	d.waitForRow(t, `orders WHERE id::text = $1 AND state = 'authorized'`, o.Number)
+	require.Empty(t, d.ledger(t)[o.PublicID], "captured before shipping")
+}
+
 // https://github.com/OriginProtocol/dshop/issues/573
 // https://github.com/sharetribe/ftw-daily/pull/796
 func TestCheckout_ReloadAndBackCannotPayAgain(t *testing.T) {
@@ -267,7 +288,7 @@ func concurrently(t *testing.T, n int, send func(i int) (*http.Response, error))
 }
 
 // startWebServer runs another web server on the demo's database and returns its origin.
-func (d *demo) startWebServer(t *testing.T) string {
+func (d *demo) startWebServer(t *testing.T, flags ...string) string {
 	t.Helper()
 	listener, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
 	require.NoError(t, err)
@@ -277,6 +298,7 @@ func (d *demo) startWebServer(t *testing.T) string {
 	defer socket.Close()
 
 	cmd := d.command(t, "web", "--addr", "fd:3")
+	cmd.Args = append(cmd.Args, flags...)
 	cmd.Env = append(os.Environ(), "SHOP_EXIT_ON_EOF=stdin", "SHOP_DEMO=true")
 	cmd.ExtraFiles, cmd.Stderr = []*os.File{socket}, t.Output()
 	_, err = cmd.StdinPipe()

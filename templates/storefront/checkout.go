@@ -78,6 +78,14 @@ type CardView struct {
 	ManualCapture  bool // authorize now and capture when the order ships
 }
 
+// captureMethod must match the PaymentIntent's, or Stripe rejects the ConfirmationToken.
+func (c CardView) captureMethod() string {
+	if c.ManualCapture {
+		return "manual"
+	}
+	return "automatic"
+}
+
 func (c CardView) buttonLabel() string {
 	if c.ManualCapture {
 		return "Authorize " + c.Amount.Format()

@@ -60,6 +60,7 @@
       mode: "payment",
       amount: Number(container.dataset.amount),
       currency: container.dataset.currency,
+      captureMethod: container.dataset.captureMethod,
       paymentMethodTypes: ["card"],
       appearance: appearance(),
     });
