@@ -64,7 +64,11 @@
       paymentMethodTypes: ["card"],
       appearance: appearance(),
     });
-    elements.create("payment", { fields: { billingDetails: { name: "never", email: "never" } } }).mount("#payment");
+    elements.create("payment", {
+      fields: { billingDetails: { name: "never", email: "never" } },
+      // Our Content-Security-Policy and Cross-Origin-Opener-Policy do not support Link or wallet popups.
+      wallets: { applePay: "never", googlePay: "never", link: "never" },
+    }).mount("#payment");
     reset();
 
     // A page restored from the back/forward cache still has a disabled button and a used token.
