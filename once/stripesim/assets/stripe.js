@@ -306,9 +306,14 @@
       this.submitted = -1; // revision of the form that submit() accepted
     }
 
-    create(type) {
+    create(type, { wallets = {} } = {}) {
       if (type !== 'payment' && type !== 'card') throw new Error(`Unsupported element ${type}; use payment or card.`);
       if (this.form) throw new Error('An element already exists; use getElement.');
+      const offered = ['applePay', 'googlePay', 'link'].filter((name) => wallets[name] !== 'never');
+      if (type === 'payment' && offered.length) {
+        console.warn(`Stripe may also offer ${offered.join(', ')} here. Set these wallets options to 'never' ` +
+          'unless your Content-Security-Policy and Cross-Origin-Opener-Policy allow them.');
+      }
       this.form = new CardForm();
       return this.form;
     }
