@@ -1,0 +1,106 @@
+package bench
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"net/http/httptest"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"github.com/stripe/stripe-go/v76"
+	"github.com/stripe/stripe-go/v76/client"
+
+	"once"
+	"once/oncestripe"
+	"once/stripesim"
+)
+
+var (
+	payments  = flag.Int("payments", 1000, "number of payments in BenchmarkOldBacklog")
+	rateLimit = flag.Int("rate-limit", 100, "Stripe's limit on reads and on writes per second; 0 is unlimited")
+)
+
+// BenchmarkOldBacklog compares a backlog of fresh payments with one that is older than the key window. The payments
+// have no customer, so an old one must be looked for in the account's list.
+func BenchmarkOldBacklog(b *testing.B) {
+	for b.Loop() {
+		fresh, old := chargeBacklog(b, 0), chargeBacklog(b, 21*time.Hour)
+		for name, cost := range map[string]backlogCost{"fresh": fresh, "old": old} {
+			b.ReportMetric(cost.elapsed.Seconds(), name+"-s")
+			b.ReportMetric(float64(cost.requests), name+"-requests")
+			b.ReportMetric(float64(cost.lists), name+"-lists")
+		}
+		b.ReportMetric(float64(old.requests)/float64(fresh.requests), "ratio-requests")
+		b.ReportMetric(old.elapsed.Seconds()/fresh.elapsed.Seconds(), "ratio-time")
+	}
+	b.ReportMetric(0, "ns/op")
+}
+
+// backlogCost counts only the requests within the rate limit.
+type backlogCost struct {
+	elapsed         time.Duration
+	requests, lists int64
+}
+
+// chargeBacklog has two clients charge payments that became due age ago.
+func chargeBacklog(b *testing.B, age time.Duration) backlogCost {
+	db, sim := newDatabase(b), newStripe(b)
+	enqueue(b, db, charge, *payments)
+
+	start := time.Now()
+	for range 2 {
+		worker := once.NewClient(newPool(b, db, nil), &once.Config{Logger: slog.New(slog.DiscardHandler)})
+		charges := oncestripe.New(sim.api, nil)
+		charge.Handle(worker, func(ctx context.Context, op *once.Op, order int) (string, error) {
+			_, err := charges.Charge(ctx, op, oncestripe.Payment{
+				ID: fmt.Sprint(order), Since: start.Add(-age),
+				Amount: 1800, Currency: "usd", PaymentMethod: "pm_card_visa",
+			})
+			return "", err
+		})
+		defer startSweeper(b, worker)()
+	}
+	elapsed := waitForSuccess(b, db, *payments).Sub(start)
+	return backlogCost{elapsed: elapsed, requests: sim.requests.Load(), lists: sim.lists.Load()}
+}
+
+// countedStripe is a simulator, and a transport that counts the requests that it accepts.
+type countedStripe struct {
+	api             *client.API
+	transport       http.Transport
+	requests, lists atomic.Int64
+}
+
+func newStripe(b *testing.B) *countedStripe {
+	sim, err := stripesim.New(stripesim.Config{RateLimit: *rateLimit, Logger: slog.New(slog.DiscardHandler)})
+	require.NoError(b, err)
+	server := httptest.NewServer(sim.Handler())
+	b.Cleanup(func() {
+		server.Close()
+		require.NoError(b, sim.Close())
+	})
+
+	s := &countedStripe{transport: http.Transport{MaxIdleConnsPerHost: 1000}}
+	s.api = client.New("sk_test_bench", stripe.NewBackendsWithConfig(&stripe.BackendConfig{
+		URL: &server.URL, HTTPClient: &http.Client{Transport: s}, MaxNetworkRetries: stripe.Int64(0),
+		LeveledLogger: &stripe.LeveledLogger{Level: stripe.LevelNull},
+	}))
+	return s
+}
+
+func (s *countedStripe) RoundTrip(r *http.Request) (*http.Response, error) {
+	response, err := s.transport.RoundTrip(r)
+	if err != nil || response.StatusCode == http.StatusTooManyRequests {
+		return response, err
+	}
+	s.requests.Add(1)
+	if r.Method == http.MethodGet && r.URL.Path == "/v1/payment_intents" {
+		s.lists.Add(1)
+	}
+	return response, nil
+}
