@@ -124,6 +124,8 @@ type benchCheckoutCmd struct {
 	StripeLatency   time.Duration `placeholder:"DURATION" help:"Delay each Stripe request."`
 	StripeRateLimit int           `placeholder:"N" help:"Limit Stripe to N reads and N writes per second."`
 
+	Backlog *time.Duration `placeholder:"AGE" help:"Measure a backlog of this age, such as 0s or 21h. Needs --workers."`
+
 	Idle    time.Duration `placeholder:"DURATION" help:"Also count the statements of the idle shop for this long."`
 	Pgbench bool          `help:"Also run pgbench on the same server, and report the ratio."`
 	Profile bool          `help:"List the top statements and the growth of each table and index."`
@@ -133,6 +135,10 @@ type benchCheckoutCmd struct {
 }
 
 func (c *benchCheckoutCmd) Validate() error {
+	if c.Backlog != nil && (*c.Backlog < 0 || c.Workers == 0 || c.Idle > 0 || c.Pgbench || c.Profile) {
+		return errors.New("--backlog needs --workers and an age of at least 0s, and excludes --idle, --pgbench and " +
+			"--profile")
+	}
 	return errors.Join(
 		app.CheckRange("--orders", c.Orders, 1, 100_000),
 		app.CheckRange("--clients", c.Clients, 1, 500),
@@ -150,7 +156,7 @@ func (c *benchCheckoutCmd) Run(ctx context.Context, e *env) error {
 		Executable: cmp.Or(c.Binary, e.executable), Simulators: e.executable, PGBin: c.PGBin,
 		Orders: c.Orders, Clients: c.Clients, Rate: c.Rate, Workers: c.Workers, History: c.History,
 		Webhooks: c.Webhooks, Stock: c.Stock, StripeLatency: c.StripeLatency, StripeRateLimit: c.StripeRateLimit,
-		Idle: c.Idle, Pgbench: c.Pgbench, Profile: c.Profile, Out: e.stderr,
+		BacklogAge: c.Backlog, Idle: c.Idle, Pgbench: c.Pgbench, Profile: c.Profile, Out: e.stderr,
 	})
 	if report != nil {
 		err = errors.Join(err, c.print(e, report))

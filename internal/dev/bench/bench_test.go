@@ -44,6 +44,20 @@ func TestCheckout_MeasuresAndVerifiesOrders(t *testing.T) {
 	require.NoError(t, r.Print(t.Output()))
 }
 
+func TestCheckout_MeasuresAnOldBacklog(t *testing.T) {
+	t.Parallel()
+	const orders = 10
+	r, err := Checkout(t.Context(), CheckoutConfig{
+		Executable: binary, Simulators: binary, Orders: orders, Clients: 4, Workers: 1,
+		BacklogAge: new(21 * time.Hour), Out: t.Output(),
+	})
+	require.NoError(t, err)
+	require.True(t, r.Verified)
+	require.Positive(t, r.Backlog.Lists, "an old order must be looked for at Stripe")
+	require.GreaterOrEqual(t, r.Backlog.Requests, 2*orders+r.Backlog.Lists)
+	require.NoError(t, r.Print(t.Output()))
+}
+
 func TestDashboard_MeasuresEveryPageAndKeepsDatabase(t *testing.T) {
 	t.Parallel()
 	var out strings.Builder

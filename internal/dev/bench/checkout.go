@@ -41,6 +41,9 @@ type CheckoutConfig struct {
 	StripeLatency   time.Duration `json:"stripe_latency_ns"`
 	StripeRateLimit int           `json:"stripe_rate_limit"` // requests per second; 0 is unlimited
 
+	// BacklogAge, if not nil, measures a backlog of that age instead of new orders. It requires Workers.
+	BacklogAge *time.Duration `json:"backlog_age_ns,omitempty"`
+
 	Idle    time.Duration `json:"idle_ns"` // how long to observe the idle shop
 	Pgbench bool          `json:"-"`
 	Profile bool          `json:"-"`
@@ -85,7 +88,12 @@ func Checkout(ctx context.Context, config CheckoutConfig) (r *CheckoutReport, er
 		return nil, fmt.Errorf("warming up: %w", err)
 	}
 	fmt.Fprintf(c.Out, "Placing %d orders.\n", c.Orders)
-	if r, err = c.measure(ctx, c.Orders); err != nil {
+	if c.BacklogAge != nil {
+		r, err = c.measureBacklog(ctx)
+	} else {
+		r, err = c.measure(ctx, c.Orders)
+	}
+	if err != nil {
 		return nil, err
 	}
 	if c.Idle > 0 {
@@ -119,6 +127,7 @@ func (c *checkout) prepare(ctx context.Context) error {
 	fmt.Fprintln(c.Out, "Starting PostgreSQL, the simulators and the shop.")
 	err := c.open(ctx, testenv.Config{
 		Executable: c.Executable, Simulators: c.Simulators, PGBin: c.PGBin, Workers: c.Workers, Settings: settings,
+		MovableClock: c.BacklogAge != nil,
 	})
 	if err != nil {
 		return err

@@ -30,31 +30,11 @@ func (c *checkout) process(ctx context.Context, n, lastOrder int) (time.Duration
 	start := time.Now()
 	g, groupCtx := errgroup.WithContext(ctx)
 	g.Go(func() error { return c.place(groupCtx, n) })
-	g.Go(func() error {
-		return c.drain(groupCtx, "orders", func() (int, error) {
-			finished, err := c.countFinished(groupCtx, lastOrder)
-			return n - finished, err
-		})
-	})
+	g.Go(func() error { return c.drainOrders(groupCtx, n, lastOrder) })
 	if err := g.Wait(); err != nil {
 		return 0, err
 	}
-
-	err := c.drain(ctx, "webhooks", func() (int, error) {
-		stats, err := c.stripeStats(ctx)
-		return stats.Undelivered, err
-	})
-	if err != nil {
-		return 0, err
-	}
-	err = c.drain(ctx, "operations and outbox messages", func() (open int, err error) {
-		err = c.db.QueryRow(ctx, `
-			SELECT (SELECT count(*) FROM operations WHERE state <> 'done' AND created_at >= $1) +
-				(SELECT count(*) FROM outbox_messages WHERE dispatched_at IS NULL AND created_at >= $1)`,
-			c.since).Scan(&open)
-		return open, err
-	})
-	if err != nil {
+	if err := c.drainEffects(ctx); err != nil {
 		return 0, err
 	}
 	elapsed := time.Since(start)
@@ -62,6 +42,32 @@ func (c *checkout) process(ctx context.Context, n, lastOrder int) (time.Duration
 	// River records completions in delayed batches. They are part of an order's cost, but not of its duration.
 	return elapsed, c.drain(ctx, "jobs", func() (open int, err error) {
 		err = c.db.QueryRow(ctx, `SELECT count(*) FROM river_job WHERE state IN ('available', 'running')`).Scan(&open)
+		return open, err
+	})
+}
+
+// drainOrders waits until n orders after lastOrder have a receipt.
+func (c *checkout) drainOrders(ctx context.Context, n, lastOrder int) error {
+	return c.drain(ctx, "orders", func() (int, error) {
+		finished, err := c.countFinished(ctx, lastOrder)
+		return n - finished, err
+	})
+}
+
+// drainEffects waits until every webhook, operation and outbox message is processed.
+func (c *checkout) drainEffects(ctx context.Context) error {
+	err := c.drain(ctx, "webhooks", func() (int, error) {
+		stats, err := c.stripeStats(ctx)
+		return stats.Undelivered, err
+	})
+	if err != nil {
+		return err
+	}
+	return c.drain(ctx, "operations and outbox messages", func() (open int, err error) {
+		err = c.db.QueryRow(ctx, `
+			SELECT (SELECT count(*) FROM operations WHERE state <> 'done' AND created_at >= $1) +
+				(SELECT count(*) FROM outbox_messages WHERE dispatched_at IS NULL AND created_at >= $1)`,
+			c.since).Scan(&open)
 		return open, err
 	})
 }

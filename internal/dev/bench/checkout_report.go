@@ -27,6 +27,9 @@ type CheckoutReport struct {
 	StripeRateLimited       int64   `json:"stripe_rate_limited"`
 	WebhooksDelivered       int     `json:"webhooks_delivered"`
 
+	// Backlog replaces the measurements above, except StripeRateLimited, if Config.BacklogAge is set.
+	Backlog BacklogCost `json:"backlog,omitzero"`
+
 	IdleStatements Statements `json:"idle_statements_per_second,omitzero"`
 	PgbenchTPS     float64    `json:"pgbench_tps,omitzero"`
 	PgbenchRatio   float64    `json:"pgbench_ratio,omitzero"` // OrdersPerSecond / PgbenchTPS
@@ -81,6 +84,15 @@ type Statement struct {
 // Print writes the report as text.
 func (r *CheckoutReport) Print(w io.Writer) error {
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
+	if age := r.Config.BacklogAge; age != nil {
+		fmt.Fprintf(t, "Backlog\t%d orders, %s old, paid in %.1f s\n",
+			r.Config.Orders, age, r.Backlog.Elapsed.Seconds())
+		fmt.Fprintf(t, "Stripe requests\t%d accepted, of which %d list PaymentIntents; %d rejected with 429\n",
+			r.Backlog.Requests, r.Backlog.Lists, r.StripeRateLimited)
+		fmt.Fprintf(t, "Verified\t%t\n", r.Verified)
+		return t.Flush()
+	}
+
 	cost := r.PerOrder
 	fmt.Fprintf(t, "Throughput\t%.1f orders/s (%d orders in %.1f s, %d CPUs)\n",
 		r.OrdersPerSecond, r.Config.Orders, r.Elapsed.Seconds(), r.CPUs)

@@ -41,6 +41,8 @@ type Process struct {
 	sockets []*os.File
 	addrs   []string
 
+	command    string
+	env        []string
 	readyPath  string
 	cancel     context.CancelFunc
 	supervisor sync.WaitGroup
@@ -81,6 +83,7 @@ func (p *Process) Listen(addr string) error {
 
 // Start runs a shop command in the background until [Stop]. It adds env to [CleanEnv].
 func (p *Process) Start(command string, env ...string) {
+	p.command, p.env = command, env
 	p.readyPath = "/healthz" // the simulators have no dependencies
 	if command == "web" || command == "worker" {
 		p.readyPath = "/readyz"
@@ -192,8 +195,8 @@ func (p *Process) WaitReady(ctx context.Context, timeout time.Duration) error {
 	return fmt.Errorf("waiting for %s to become healthy (see %s): %w", p.Name, p.logFile(), err)
 }
 
-// Stop stops the processes concurrently, waits for them and releases their addresses. It is idempotent.
-func Stop(processes ...*Process) {
+// Suspend stops the processes concurrently and waits for them. They keep their addresses until resume restarts them.
+func Suspend(processes ...*Process) (resume func()) {
 	for _, p := range processes {
 		if p.cancel != nil {
 			p.cancel()
@@ -201,6 +204,18 @@ func Stop(processes ...*Process) {
 	}
 	for _, p := range processes {
 		p.supervisor.Wait()
+	}
+	return func() {
+		for _, p := range processes {
+			p.Start(p.command, p.env...)
+		}
+	}
+}
+
+// Stop stops the processes concurrently, waits for them and releases their addresses. It is idempotent.
+func Stop(processes ...*Process) {
+	Suspend(processes...)
+	for _, p := range processes {
 		for _, socket := range p.sockets {
 			_ = socket.Close()
 		}
