@@ -84,6 +84,31 @@ func TestCharge_IsStuckOnAConfigurationError(t *testing.T) {
 	require.Contains(t, op.Error, "same account")
 }
 
+// https://docs.stripe.com/error-low-level#server-errors
+func TestCharge_KeepsItsPaymentIntentAfterA500(t *testing.T) {
+	for _, lateBy := range []time.Duration{time.Millisecond, time.Hour} { // before or after the second confirm
+		in := newInvoice(t)
+		in.sim.Inject(stripesim.FaultRule{
+			Kind: "error_500_with_late_effect", Count: 1, DelayMS: lateBy.Milliseconds(),
+			Match: stripesim.FaultMatch{Endpoint: "POST /v1/payment_intents/{id}/confirm"},
+		})
+		first := in.try(card{PaymentMethod: "pm_card_visa", Since: in.Now()})
+		require.True(t, first.OutcomeUnknown)
+		in.Drain()
+		in.Advance(2 * time.Hour)
+		require.Len(t, in.sim.Charges(), 1)
+		require.Equal(t, first.ProviderRef, in.sim.Charges()[0].PaymentIntent)
+	}
+}
+
+func TestCharge_FailsOnAnExecutedError(t *testing.T) {
+	a := &attempt{op: &once.Op{}}
+	refusal := &Error{Responded: true, Status: 400, Type: "invalid_request_error", Code: "charge_exceeds_source_limit"}
+	require.Nil(t, a.failureOf(refusal), "a validation error is for an operator")
+	refusal.Executed = true
+	require.Equal(t, once.Failed, a.failureOf(refusal).Outcome)
+}
+
 func TestCharge_RefusesASinceInTheFuture(t *testing.T) {
 	in := newInvoice(t)
 	op := in.try(card{PaymentMethod: "pm_card_visa", Since: in.Now().AddDate(0, 0, 14)})
