@@ -38,6 +38,7 @@ func newAccount(t *testing.T) *account {
 	t.Parallel()
 	a := &account{Env: oncetest.New(t), t: t, sim: stripesim.Start(t)}
 	a.Connect(a.sim)
+	a.Advance(time.Minute) // so that no payment is as old as the tables
 	a.ops = once.NewClient(a.Pool, &once.Config{
 		Concurrency: 40, LeaseTTL: time.Hour, Logger: slog.New(slog.DiscardHandler),
 	})
@@ -124,6 +125,7 @@ func TestSearch_FindsAPaymentWhoseAgeARestoreHasErased(t *testing.T) {
 	backup := a.Backup()
 	a.charge("lost", a.Now())
 	a.Restore(backup)
+	a.addPage()
 	a.Advance(25 * time.Hour)
 	require.True(t, a.charge("lost", a.Now()).Succeeded())
 	require.Len(t, a.sim.Charges(), 1)
