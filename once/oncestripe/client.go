@@ -72,10 +72,11 @@ type Config struct {
 
 // Client runs payment operations. It is safe for concurrent use.
 type Client struct {
-	requests Requests
-	config   Config
-	scope    string // of the scan
-	scanning gate
+	requests  Requests
+	config    Config
+	scope     string // of the scan
+	scanning  gate
+	restUntil time.Time // guarded by scanning; see restPerPage
 }
 
 // New returns a Client that sends requests through api. config may be nil.

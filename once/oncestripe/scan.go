@@ -43,6 +43,10 @@ type indexed struct {
 	Generation int    `json:"generation"`
 }
 
+// Every pass rereads the end of the previous one, which in a backlog is several pages. A process rests after such a
+// pass, so that the next serves more charges.
+const restPerPage, maxRest = 500 * time.Millisecond, 4 * time.Second
+
 // scanner advances the scan under one operation's lease. Any number may do so at once: each step applies only to the
 // version that it has read.
 type scanner struct {
@@ -87,6 +91,10 @@ func (s scanner) advance(ctx context.Context, state scan, from int64) error {
 	page, err := s.listIntents(ctx, s.op, &stripe.PaymentIntentListParams{CreatedRange: created}, state.Pass.Cursor)
 	if err != nil {
 		return err
+	}
+	if page.Next != "" {
+		rest := max(time.Until(s.restUntil), 0) + restPerPage
+		s.restUntil = time.Now().Add(min(rest, maxRest))
 	}
 	var found []indexed
 	for _, intent := range page.Items {

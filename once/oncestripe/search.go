@@ -133,6 +133,10 @@ func (a *attempt) awaitScan(ctx context.Context, from int64, enough func(scan) b
 			}
 			defer leave()
 		}
+		if rest := time.Until(a.restUntil); state.Pass == nil && rest > 0 {
+			_ = store.Sleep(limit, rest)
+			continue
+		}
 		if err := a.scanner().advance(ctx, state, from); err != nil {
 			return err
 		}
