@@ -170,8 +170,8 @@ func TestReturnOrphan_CanBeAbandoned(t *testing.T) {
 		require.NoError(t, f.Service.SyncRefunds(t.Context(), intent))
 		key, err := requestReturn(f, intent, "act_1")
 		require.NoError(t, err)
-		require.Empty(t, writesDuring(f, func() { f.Abandon(key) }))
-		require.Equal(t, once.Canceled, f.Op(key).Outcome)
+		require.Equal(t, once.Canceled, f.Abandon(key).Outcome)
+		require.Zero(t, f.Intent(intent).Refunded)
 	}
 	require.Len(t, f.Orphans(), 2)
 }

@@ -18,7 +18,6 @@ type RefundResult struct {
 	Refund   string `json:"refund"` // Stripe's ID; empty if Stripe did not create it
 	Amount   int64  `json:"amount"` // minor units
 	Currency string `json:"currency"`
-	Adopted  bool   `json:"adopted,omitzero"` // see oncestripe.Refunded
 }
 
 // refund sends a refund. Its result, the refund's state and the outbox message commit together.
@@ -26,12 +25,9 @@ func (s *Service) refund(ctx context.Context, op *once.Op, p RefundParams) (Refu
 	refunded, err := s.stripe.Refund(ctx, op, oncestripe.RefundParams{
 		PaymentIntent: p.PaymentIntent, Amount: p.Amount,
 		Metadata: map[string]string{stripe.MetadataOrder: p.OrderPublicID, stripe.MetadataRefund: p.RefundID},
-		BeforeSend: func(ctx context.Context, others []*sdk.Refund) error {
-			return s.checkRefundNotReplaced(ctx, op, others)
-		},
 	})
-	result := RefundResult{Amount: p.Amount, Currency: p.Currency, Adopted: refunded.Adopted}
-	if refunded.Refund != nil {
+	result := RefundResult{Amount: p.Amount, Currency: p.Currency}
+	if refunded != nil {
 		result.Refund = refunded.ID
 	}
 	if errors.Is(err, oncestripe.ErrAmountMismatch) {

@@ -8,7 +8,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"once"
 	"shop/internal/payments"
 	pt "shop/internal/payments/paymentstest"
 	"shop/internal/payments/stripe"
@@ -29,7 +28,7 @@ func TestRefund_RejectedRetryDoesNotHideAnEarlier500(t *testing.T) {
 
 	require.Equal(t, payments.ReasonServerError, f.Abandon(abandoned).Reason)
 	f.Advance(25 * time.Hour)
-	require.Equal(t, payments.ReasonServerError, f.Retry(retried).Reason)
+	require.Equal(t, payments.ReasonRefundUnconfirmed, f.Retry(retried).Reason)
 	require.Empty(t, f.Refunded())
 }
 
@@ -55,20 +54,4 @@ func TestRefund_AppearsAndLosesItsMarkerDuringTheLookup(t *testing.T) {
 	f.Run(key)
 	require.Equal(t, []int64{900}, f.Refunded())
 	f.Succeed(key)
-}
-
-func TestRestore_CancelsARefundWhoseReplacementGotA500(t *testing.T) {
-	t.Parallel()
-	f := pt.New(t)
-	order := f.Paid()
-	replaced, unrelated := f.RequestRefund(order, "rfd_1", 500), f.RequestRefund(order, "rfd_2", 100)
-	runWithFault(f, f.RequestRefund(order, "rfd_3", 200), "rate_limit", pt.CreateRefund)
-	f.Succeed(unrelated) // the marker of rfd_3 is one that the database knows about
-
-	restore := f.Backup()
-	f.Abandon(replaced)
-	runWithFault(f, f.RequestRefund(order, "rfd_4", 500), "error_500_without_effect", pt.CreateRefund)
-	restore()
-	require.Equal(t, once.Canceled, f.Run(replaced).Outcome)
-	require.Equal(t, []int64{100}, f.Refunded())
 }

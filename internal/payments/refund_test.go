@@ -58,13 +58,13 @@ func TestRefund_WithoutPermissionIsStuckUntilRetried(t *testing.T) {
 	deny(key)
 	require.True(t, f.Op(key).OutcomeUnknown)
 	f.Advance(48 * time.Hour)
-	require.Equal(t, payments.ReasonServerError, f.Retry(key).Reason)
+	require.Equal(t, payments.ReasonRefundUnconfirmed, f.Retry(key).Reason)
 
 	// Nor about one that another worker sends meanwhile, so the marker stays.
 	key = f.RequestRefund(order, "rfd_3", 200)
 	deny(key)
 	f.Advance(48 * time.Hour)
-	require.Equal(t, payments.ReasonServerError, f.Retry(key).Reason)
+	require.Equal(t, payments.ReasonRefundUnconfirmed, f.Retry(key).Reason)
 	require.Equal(t, []int64{1000}, f.Refunded())
 }
 
@@ -129,7 +129,7 @@ func TestRefund_MarkersDoNotAccumulate(t *testing.T) {
 	f.Succeed(f.RequestRefund(order, "rfd_2", 100))
 	rejectWrites(f, "/refunds", "Insufficient funds in your Stripe balance to refund this amount.")
 	require.Equal(t, once.Failed, f.Run(f.RequestRefund(order, "rfd_3", 100)).Outcome)
-	require.Len(t, f.Intent(f.IntentID(order)).Metadata, before)
+	require.Len(t, f.Intent(f.IntentID(order)).Metadata, before+1, "only the ended marker of rfd_3 stays")
 }
 
 func TestRefund_RefusalReleasesTheAmount(t *testing.T) {

@@ -204,7 +204,7 @@ func TestRestore_RefundWithAnErased500IsNeitherAbandonedNorSentAgain(t *testing.
 	f.Advance(25 * time.Hour)
 	resent := f.RequestRefund(order, "rfd_3", 300)
 	for _, key := range []once.Key{abandoned, pending, resent} {
-		require.Equal(t, payments.ReasonServerError, f.Run(key).Reason)
+		require.Equal(t, payments.ReasonRefundUnconfirmed, f.Run(key).Reason)
 	}
 	require.Empty(t, f.Refunded())
 }
@@ -355,32 +355,22 @@ func TestRestore_FailedAdditionalChargeIsNotTriedAgain(t *testing.T) {
 	})
 }
 
-func TestRestore_CancelsARefundThatMayHaveBeenReplaced(t *testing.T) {
+func TestRestore_PaysAnEarlierRefundUnlessItWasAbandoned(t *testing.T) {
 	t.Parallel()
-	for name, recoverReplacement := range map[string]func(*pt.Fixture, orders.Order){
-		"unknown":  func(*pt.Fixture, orders.Order) {},
-		"imported": func(f *pt.Fixture, o orders.Order) { f.Notify("charge.refunded", f.IntentID(o)) },
-		"resent":   func(f *pt.Fixture, o orders.Order) { f.RequestRefund(o, "rfd_2", 500) },
-		"adopted":  func(f *pt.Fixture, o orders.Order) { f.Succeed(f.RequestRefund(o, "rfd_2", 500)) },
-	} {
-		f := pt.New(t)
+	acrossKeyExpiry(t, func(t *testing.T, f *pt.Fixture, backup func() func()) {
 		order := f.Paid()
-		key := f.RequestRefund(order, "rfd_1", 500)
-		restore := f.Backup()
-		f.Abandon(key)
-		f.Succeed(f.RequestRefund(order, "rfd_2", 500))
+		replaced, unrelated := f.RequestRefund(order, "rfd_1", 300), f.RequestRefund(order, "rfd_2", 500)
+		restore := backup()
+		f.Abandon(replaced)
+		f.Succeed(f.RequestRefund(order, "rfd_3", 300))
 		restore()
-		recoverReplacement(f, order)
 
-		require.Equal(t, once.Canceled, f.Run(key).Outcome, name)
-		require.Equal(t, []int64{500}, f.Refunded(), name)
-
-		// Without a restore, a later refund does not affect an earlier one.
-		f.Advance(time.Minute)
-		earlier := f.RequestRefund(order, "rfd_3", 100)
-		f.Succeed(f.RequestRefund(order, "rfd_4", 200))
-		f.Succeed(earlier)
-	}
+		require.Equal(t, once.Canceled, f.Run(replaced).Outcome)
+		f.Succeed(unrelated)
+		f.Succeed(f.RequestRefund(order, "rfd_3", 300))
+		require.ElementsMatch(t, []int64{300, 500}, f.Refunded())
+		f.RequireInvariants()
+	})
 }
 
 func TestRestore_AbandonedChargeStaysEndedAndAnUnrelatedOneIsMade(t *testing.T) {

@@ -49,6 +49,7 @@ const (
 	ReasonUnexpectedStatus    = oncestripe.ReasonUnexpectedStatus
 	ReasonSearching           = oncestripe.ReasonSearching
 	ReasonServerError         = oncestripe.ReasonServerError
+	ReasonRefundUnconfirmed   = oncestripe.ReasonRefundUnconfirmed
 )
 
 // Config holds the dependencies of a Service. Log is optional.

@@ -86,7 +86,7 @@ const requestsWithWrongKey = `
 	WHERE NOT coalesce(CASE
 		WHEN r.endpoint ~ '/payment_intents$' THEN i.id IS NULL OR r.key LIKE '%:create-' || i.generation
 			AND used_key = encode(sha256(format('payment:{"paymentId":"%s"}', i.payment)::bytea), 'hex')
-		WHEN r.key LIKE '%:mark-%' THEN used_key IS NOT NULL
+		WHEN r.key LIKE '%:mark-%' OR op.kind = @charge AND r.key LIKE '%:refund' THEN used_key IS NOT NULL
 		WHEN r.endpoint ~ '/(capture|cancel)$' THEN used_key IS NOT NULL OR NOT EXISTS (
 			SELECT
 			FROM payments p

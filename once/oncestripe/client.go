@@ -42,7 +42,9 @@ const (
 	ReasonAmountMismatch   once.Reason = "amount_mismatch"   // see ErrAmountMismatch
 	ReasonCustomerMismatch once.Reason = "customer_mismatch" // another customer's payment has the same Payment.ID
 	ReasonUnexpectedStatus once.Reason = "unexpected_status" // the PaymentIntent's status has no handler
-	ReasonServerError      once.Reason = "server_error"      // Stripe may still create a refund that was sent
+	ReasonServerError      once.Reason = "server_error"      // an abandoned refund got a 500, so Stripe may create it
+
+	ReasonRefundUnconfirmed once.Reason = "refund_unconfirmed" // a refund was sent, and its key may have expired
 )
 
 // ErrAmountMismatch means that money has moved, but not the requested amount or currency. It marks the operation stuck,

@@ -3,7 +3,6 @@ package oncestripe
 import (
 	"context"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 	"github.com/stripe/stripe-go/v76"
@@ -43,17 +42,19 @@ func newKind(env *oncetest.Env, sim *stripesim.Sim, act action) once.Kind[string
 // scenario is one operation in an environment without generated faults.
 type scenario struct {
 	*oncetest.Env
-	t   *testing.T
-	sim *stripesim.Sim
-	key once.Key
+	t      *testing.T
+	sim    *stripesim.Sim
+	intent string
+	key    once.Key
 }
 
 func start(t *testing.T, intent *stripe.PaymentIntentParams, act action) *scenario {
 	s := &scenario{Env: oncetest.New(t), t: t, sim: stripesim.Start(t)}
 	s.Connect(s.sim)
 	kind := newKind(s.Env, s.sim, act)
+	s.intent = createIntent(t, s.sim, intent).ID
 	var err error
-	s.key, err = kind.Enqueue(t.Context(), s.Client, createIntent(t, s.sim, intent).ID, nil)
+	s.key, err = kind.Enqueue(t.Context(), s.Client, s.intent, nil)
 	require.NoError(t, err)
 	return s
 }
@@ -90,38 +91,4 @@ func TestCapture_ContinuesOnceTheCardIsAuthorized(t *testing.T) {
 	_, err := s.sim.API.PaymentIntents.Confirm(intent, nil)
 	require.NoError(t, err)
 	require.True(t, s.run().Succeeded())
-}
-
-func refund500(ctx context.Context, c *Client, op *once.Op, id string) error {
-	_, err := c.Refund(ctx, op, RefundParams{PaymentIntent: id, Amount: 500})
-	return err
-}
-
-func TestRefund_OutcomeIsUnknownIfTheSDKRetried(t *testing.T) {
-	for _, lastTry := range []string{"rate_limit", "permission_denied"} {
-		s := start(t, paid, refund500)
-		s.sim.API.Refunds.B.SetMaxNetworkRetries(1)
-		s.sim.FailNext("POST /v1/refunds", "drop_before") // to the client, this request may still be on its way
-		s.sim.FailNext("POST /v1/refunds", lastTry)
-		require.True(t, s.run().OutcomeUnknown, lastTry)
-
-		s.sim.Advance(48 * time.Hour)
-		require.Equal(t, ReasonServerError, s.run().Reason, "the marker must stay")
-	}
-}
-
-// After an upgrade, only these keep a refund that Stripe may still create from being sent twice.
-func TestRefund_KeyAndMarkerNeverChange(t *testing.T) {
-	s := start(t, paid, refund500)
-	s.sim.FailNext("POST /v1/refunds", "error_500_without_effect")
-	s.run()
-
-	intents := s.sim.API.PaymentIntents.List(nil)
-	require.True(t, intents.Next())
-	intent, key := intents.PaymentIntent(), string(s.key)
-	require.Regexp(t, `^\d{10} `+key+`$`, intent.Metadata["refund_sent_"+key[:24]])
-	_, err := s.sim.API.Refunds.New(&stripe.RefundParams{
-		Params: stripe.Params{IdempotencyKey: stripe.String(key + ":refund")}, PaymentIntent: &intent.ID,
-	})
-	require.ErrorContains(t, err, "idempotency_error")
 }

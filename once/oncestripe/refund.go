@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
-	"strings"
 
 	"github.com/stripe/stripe-go/v76"
 
@@ -19,169 +18,191 @@ type RefundParams struct {
 	Amount        int64
 	Remainder     bool // refund whatever is left, instead of Amount
 	Metadata      map[string]string
-	// BeforeSend, if not nil, receives the payment's other refunds. It can return an error instead of sending this one.
-	// A refund that was sent but is not listed has only Status, Created and MetadataOperation, and no ID.
-	BeforeSend func(ctx context.Context, others []*stripe.Refund) error
 }
 
-// Refunded is the result of [Client.Refund]. With an error, the Refund may be nil.
-type Refunded struct {
-	*stripe.Refund
-	Adopted bool // a run that a restore has erased created it
-}
-
-// Refund refunds a payment, and returns without an error once the refund has succeeded. If Stripe refuses it or it
-// fails, the error wraps a [*Failure].
+// Refund refunds a payment, and returns without an error once the refund has succeeded. If Stripe refuses it, it fails
+// or it is abandoned, the error wraps a [*Failure]. With an error, the refund may be nil.
 //
 // Unlike a charge, a refund moves money in a single call and cannot be canceled. Refund therefore lists the payment's
 // refunds before it sends or abandons one, which finds one left by a crash or a restore even after its key has expired.
-// It also marks the PaymentIntent's metadata before sending, so that a refund that Stripe may still create after a 500
-// is neither abandoned nor sent under an expired key. Such an operation is stuck with ReasonServerError.
-func (c *Client) Refund(ctx context.Context, op *once.Op, p RefundParams) (Refunded, error) {
+// It also keeps a marker in the PaymentIntent's metadata, so that a refund that Stripe may still create after a 500 is
+// neither abandoned nor sent under an expired key, and so that a restore cannot revive one that has ended.
+func (c *Client) Refund(ctx context.Context, op *once.Op, p RefundParams) (*stripe.Refund, error) {
 	op.AcceptAbandon()
 	if p.PaymentIntent == "" {
-		return Refunded{}, invalidParams("a PaymentIntent ID is required")
+		return nil, invalidParams("a PaymentIntent ID is required")
 	}
-	r := &refundRun{Client: c, op: op, params: p}
-	ref, err := once.Call(ctx, op, once.Step[refundRef]{Name: "refund", Lookup: r.find, Send: r.send})
-	if err == nil && r.refund == nil {
-		r.refund, err = track(ctx, op, func(ctx context.Context) (*stripe.Refund, once.CallInfo, error) {
-			return c.requests.RetrieveRefund(ctx, ref.ID)
-		})
-	}
+	refund, err := refundRun{Client: c, op: op, params: p}.run(ctx)
 	if err != nil {
-		return Refunded{}, Decide(op, err)
+		return nil, Decide(op, err)
 	}
 
-	op.SetProviderRef(ref.ID)
-	result := Refunded{Refund: r.refund, Adopted: ref.Adopted}
+	op.Store(refundCheckpointName, refundCheckpoint{Done: true, Result: refundRef{refund.ID}})
+	op.SetProviderRef(refund.ID)
 	switch {
-	case result.Status == stripe.RefundStatusFailed, result.Status == stripe.RefundStatusCanceled:
-		return result, Decide(op, &Failure{
+	case refund.Status == stripe.RefundStatusFailed, refund.Status == stripe.RefundStatusCanceled:
+		return refund, Decide(op, &Failure{
 			Outcome: once.Failed, Code: "refund_failed", Detail: "the card issuer did not accept the refund",
 		})
-	case !p.Remainder && result.Amount != p.Amount:
-		return result, amountMismatch(ref.ID, result.Amount, result.Currency, p.Amount)
-	case result.Status == stripe.RefundStatusSucceeded:
-		return result, nil
+	case !p.Remainder && refund.Amount != p.Amount:
+		return refund, amountMismatch(refund.ID, refund.Amount, refund.Currency, p.Amount)
+	case refund.Status == stripe.RefundStatusSucceeded:
+		return refund, nil
 	}
-	return result, pollLater(op)
+	return refund, pollLater(op)
 }
 
-// refundRef is the checkpoint of a refund that exists at Stripe.
+const refundCheckpointName = "step:refund"
+
+// refundCheckpoint names a refund that exists at Stripe, so that polling it takes one request. It has the format of
+// once.Call, which version 0.1.0 used.
+type refundCheckpoint struct {
+	Done   bool      `json:"done"`
+	Result refundRef `json:"result"`
+}
+
 type refundRef struct {
-	ID      string `json:"id"`
-	Adopted bool   `json:"adopted,omitzero"`
+	ID string `json:"id"`
 }
 
-// refundRun is the state of a refund during one lease.
+// refundRun is a refund during one lease.
 type refundRun struct {
 	*Client
 	op     *once.Op
 	params RefundParams
-	refund *stripe.Refund // its current state, if this lease has read it
-	marker marker
 }
 
-func (r *refundRun) find(ctx context.Context, call *once.CallInfo) (none refundRef, found bool, err error) {
-	key := call.Key
-	// Read the marker before the list, because another refund can remove it as soon as this one is listed.
-	intent, retrieved, err := r.requests.RetrieveIntent(ctx, r.params.PaymentIntent)
-	if err != nil {
-		*call = retrieved
-		return none, false, Decide(r.op, err)
+// key returns the refund's idempotency key.
+func (r refundRun) key() string { return r.op.Key.Call("refund") }
+
+// run finds, sends or abandons the refund. It returns the refund's current state, or an error if there is none.
+func (r refundRun) run(ctx context.Context) (*stripe.Refund, error) {
+	var saved refundCheckpoint
+	if err := r.op.Load(refundCheckpointName, &saved); err != nil {
+		return nil, err
+	}
+	if saved.Done {
+		return r.retrieveRefund(ctx, saved.Result.ID)
 	}
 
+	// Read the marker before the list, because another refund can remove it as soon as this one is listed.
+	intent, err := r.retrieve(ctx, r.op, r.params.PaymentIntent)
+	if err != nil {
+		return nil, err
+	}
+	listed, err := r.list(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for _, refund := range slices.Backward(listed) { // oldest first, in case the metadata was copied
+		if refund.Metadata[MetadataOperation] == string(r.op.Key) {
+			return refund, nil
+		}
+	}
+	// This write shows that the lease is still held, and reads any request to abandon.
+	if err := r.op.Renew(ctx); err != nil {
+		return nil, err
+	}
+
+	m := r.readMarkers(intent, listed)
+	switch {
+	case m.own.state == markerEnded:
+		return nil, r.failure(m.own.refusal)
+	case m.own.state == markerSent && m.now.Sub(m.own.sentAt) > r.config.KeyWindow:
+		return nil, r.mayStillBeCreated(ReasonRefundUnconfirmed,
+			"this refund was sent too long ago to send it again, and nothing proves that Stripe will not create it")
+	case r.op.CancelRequested:
+		return r.abandon(ctx)
+	case m.own.state == markerAbsent:
+		if err := r.markSent(ctx, m); err != nil {
+			return nil, err
+		}
+	}
+	return r.send(ctx)
+}
+
+// list returns the payment's refunds, newest first.
+func (r refundRun) list(ctx context.Context) ([]*stripe.Refund, error) {
 	var all []*stripe.Refund
 	params := &stripe.RefundListParams{PaymentIntent: &r.params.PaymentIntent}
-	for page := (Page[*stripe.Refund]{}); ; {
-		page, *call, err = ListPage(ctx, r.requests, &params.ListParams, page.Next,
-			func() *stripe.Iter { return r.requests.api.Refunds.List(params).Iter },
-			func(refund *stripe.Refund) string { return refund.ID })
+	for cursor := ""; ; {
+		page, err := track(ctx, r.op, func(ctx context.Context) (Page[*stripe.Refund], once.CallInfo, error) {
+			page, call, err := ListPage(ctx, r.requests, &params.ListParams, cursor,
+				func() *stripe.Iter { return r.requests.api.Refunds.List(params).Iter },
+				func(refund *stripe.Refund) string { return refund.ID })
+			if err == nil {
+				call.Result = fmt.Sprintf("%d listed", len(page.Items))
+			}
+			return page, call, err
+		})
 		if err != nil {
-			return none, false, Decide(r.op, err)
+			return nil, err
 		}
-		if all = append(all, page.Items...); page.Next == "" {
-			break
-		}
-	}
-	call.Result = fmt.Sprintf("%d listed", len(all))
-
-	for _, refund := range slices.Backward(all) { // oldest first, in case the metadata was copied
-		if refund.Metadata[MetadataOperation] == string(r.op.Key) {
-			r.refund = refund
-			return refundRef{ID: refund.ID, Adopted: !r.op.OutcomeUnknown}, true, nil
+		all = append(all, page.Items...)
+		if cursor = page.Next; cursor == "" {
+			return all, nil
 		}
 	}
-	r.marker = r.parseMarker(intent, all)
-	return none, false, r.checkUnlisted(ctx, key, append(all, r.marker.others...))
 }
 
-// checkUnlisted returns an error unless a refund that Stripe does not list can be sent or, on request, abandoned.
-func (r *refundRun) checkUnlisted(ctx context.Context, key string, others []*stripe.Refund) (err error) {
-	sent := !r.marker.sentAt.IsZero()
-	if sent && r.marker.now.Sub(r.marker.sentAt) > r.config.KeyWindow {
-		return r.mayStillBeCreated()
-	}
-	if r.params.BeforeSend != nil && !r.op.CancelRequested {
-		err = Decide(r.op, r.params.BeforeSend(ctx, others))
-	}
-	if _, final := errors.AsType[*once.FinalError](err); sent && (final || r.op.CancelRequested) {
-		if err := r.requireUnusedKey(ctx, key); err != nil {
-			return err
-		}
-	}
-	return err
+func (r refundRun) retrieveRefund(ctx context.Context, id string) (*stripe.Refund, error) {
+	return track(ctx, r.op, func(ctx context.Context) (*stripe.Refund, once.CallInfo, error) {
+		return r.requests.RetrieveRefund(ctx, id)
+	})
 }
 
-func (r *refundRun) send(ctx context.Context, call *once.CallInfo) (none refundRef, err error) {
-	key := call.Key
-	if r.marker.sentAt.IsZero() {
-		if *call, err = r.writeMarker(ctx, fmt.Sprintf("%d %s", r.marker.now.Unix(), r.op.Key)); err != nil {
-			return none, Decide(r.op, err)
-		}
+// send sends the refund. A crash after the request leaves the sent marker, and perhaps a refund for the next list.
+func (r refundRun) send(ctx context.Context) (*stripe.Refund, error) {
+	refund, err := track(ctx, r.op, func(ctx context.Context) (*stripe.Refund, once.CallInfo, error) {
+		return r.requests.CreateRefund(ctx, r.key(), r.op.Key, r.params)
+	})
+	if errors.Is(err, errReplayed) {
+		return r.retrieveRefund(ctx, refund.ID)
 	}
-	refund, sent, err := r.requests.CreateRefund(ctx, key, r.op.Key, r.params)
-	*call = sent
-	if err == nil {
-		if !sent.Replayed {
-			r.refund = refund
-		}
-		return refundRef{ID: refund.ID}, nil
+	if e, ok := errors.AsType[*Error](err); ok {
+		return nil, r.sendFailed(ctx, e)
 	}
-
-	e := AsError(err)
-	if r.provesNoEffect(e) {
-		if _, err := r.writeMarker(ctx, ""); err != nil {
-			return none, Decide(r.op, err)
-		}
-	}
-	if e.Status == http.StatusForbidden { // the key has just read the payment, so it is valid but restricted
-		err := fmt.Errorf("the API key is not allowed to create refunds; Stripe returned 403: %s", e.Message)
-		return none, &once.StuckError{Reason: ReasonPermissionDenied, Err: err, OutcomeUnknown: e.Lost}
-	}
-	if f := refusal(e); f != nil {
-		return none, Decide(r.op, f)
-	}
-	return none, Decide(r.op, e)
+	return refund, err
 }
 
-// refusal returns a Failure if e is a definite refusal of a refund, and otherwise nil.
-func refusal(e *Error) *Failure {
-	f := &Failure{Outcome: once.Failed, Code: e.Code}
+// sendFailed returns the error for a refund that Stripe has responded to with e.
+func (r refundRun) sendFailed(ctx context.Context, e *Error) error {
 	switch {
-	case e.Class() != ClassInvalid:
-		return nil
-	case e.Code == "balance_insufficient" || strings.Contains(e.Message, "Stripe balance"): // may have no code
-		f.Detail = "the Stripe balance is too low; add funds and request the refund again"
-	case e.Code == "charge_disputed" || e.Code == "refund_disputed_payment":
-		f.Detail = "the payment is disputed and cannot be refunded"
-	case e.Code == "charge_already_refunded":
-		f.Detail = "the payment has already been refunded in full"
-	case e.Param == "amount":
-		f.Detail = "Stripe cannot refund this amount"
-	default:
-		return nil
+	case e.Type == "idempotency_error": // a request to abandon has taken the key, but may not have written its marker
+		return retryLater(r.op, e)
+	case r.op.CancelRequested && e.Replayed && e.Status >= http.StatusInternalServerError:
+		return r.mayStillBeCreated(ReasonServerError,
+			"Stripe responded to this refund with a server error, and may still create it")
 	}
-	return f
+	code := refusalCode(e)
+	if code == "" {
+		return e
+	}
+	return r.end(ctx, code)
+}
+
+// abandon ends the refund unless it has been sent, in which case Stripe's stored response decides.
+func (r refundRun) abandon(ctx context.Context) (*stripe.Refund, error) {
+	err := r.takeKey(ctx)
+	if errors.Is(err, errKeyUsed) {
+		return r.send(ctx) // only a replay, so it has no effect
+	}
+	if err != nil {
+		return nil, err
+	}
+	return nil, r.failure("")
+}
+
+// end records a refusal at Stripe, and only then returns its Failure.
+func (r refundRun) end(ctx context.Context, refusal string) error {
+	if err := r.markEnded(ctx, refusal); err != nil {
+		return err
+	}
+	return r.failure(refusal)
+}
+
+func (r refundRun) mayStillBeCreated(reason once.Reason, why string) error {
+	return &once.StuckError{Reason: reason, OutcomeUnknown: true, Err: fmt.Errorf(
+		"%s; if Stripe support confirms that it will not, delete the metadata %s from %s, "+
+			"and then retry or abandon this operation", why, markerName(string(r.op.Key)), r.params.PaymentIntent)}
 }

@@ -3,9 +3,9 @@ package oncestripe
 import (
 	"context"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"net/http"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -17,92 +17,128 @@ import (
 
 // After a 500, Stripe may create a refund at any later time (https://docs.stripe.com/error-low-level#server-errors).
 // Until then the refund is in no list, and a crash, a timeout or a restore can erase our knowledge of the response.
-// So the record that a refund was sent is kept at Stripe: a marker in the PaymentIntent's metadata, written before the
-// request, whose value is the Unix time on Stripe's clock and the operation's key.
+// So a refund's state is kept at Stripe, in a marker in the PaymentIntent's metadata. Its value is one of:
+//
+//	<Unix time on Stripe's clock> <operation key>   sent; written before the request, and removable once it is listed
+//	ended                                           abandoned; never removed
+//	ended <code>                                    refused; never removed
+//
+// Version 0.1.0 knows only the first. It reads the others as sent long ago, and marks the operation stuck.
 
 // markerName returns the metadata key of an operation's marker. Stripe allows 40 characters.
 func markerName(operation string) string {
 	return fmt.Sprintf("%s%.24s", metadataRefundSent, operation)
 }
 
+type markerState int
+
+const (
+	markerAbsent markerState = iota
+	markerSent
+	markerEnded
+)
+
+const endedValue = "ended"
+
 // marker is what Stripe knows about a refund that it does not list.
 type marker struct {
-	sentAt time.Time        // zero if the refund was never sent, or was refused
-	now    time.Time        // Stripe's clock, or the database's if a proxy has dropped the Date header
-	stale  []string         // names of the markers of other refunds that Stripe now lists
-	others []*stripe.Refund // other refunds that are marked but not listed
+	state   markerState
+	sentAt  time.Time // if sent
+	refusal string    // if ended: the refusal's code, or empty if it was abandoned
 }
 
-func (r *refundRun) parseMarker(intent *stripe.PaymentIntent, listed []*stripe.Refund) (m marker) {
-	var err error
-	if m.now, err = http.ParseTime(intent.LastResponse.Header.Get("Date")); err != nil {
-		m.now = r.op.UpdatedAt
+func parseMarker(value string) marker {
+	first, rest, _ := strings.Cut(value, " ")
+	if first == endedValue {
+		return marker{state: markerEnded, refusal: rest}
 	}
+	seconds, _ := strconv.ParseInt(first, 10, 64) // an invalid value counts as old
+	return marker{state: markerSent, sentAt: time.Unix(seconds, 0)}
+}
+
+// markers describes a PaymentIntent's metadata to one of its refunds.
+type markers struct {
+	own   marker
+	now   time.Time // Stripe's clock, or the database's if a proxy has dropped the Date header
+	stale []string  // names of the sent markers of other refunds that Stripe now lists
+}
+
+func (r refundRun) readMarkers(intent *stripe.PaymentIntent, listed []*stripe.Refund) markers {
+	now, err := http.ParseTime(intent.LastResponse.Header.Get("Date"))
+	if err != nil {
+		now = r.op.UpdatedAt
+	}
+	isListed := map[string]bool{}
+	for _, refund := range listed {
+		isListed[markerName(refund.Metadata[MetadataOperation])] = true
+	}
+
+	m := markers{now: now}
 	for name, value := range intent.Metadata {
 		if !strings.HasPrefix(name, metadataRefundSent) {
 			continue
 		}
-		sentAt, operation, _ := strings.Cut(value, " ")
-		seconds, _ := strconv.ParseInt(sentAt, 10, 64) // an invalid value counts as old
-		isListed := func(refund *stripe.Refund) bool { return markerName(refund.Metadata[MetadataOperation]) == name }
-		switch {
+		switch found := parseMarker(value); {
 		case name == markerName(string(r.op.Key)):
-			m.sentAt = time.Unix(seconds, 0)
-		case slices.ContainsFunc(listed, isListed):
+			m.own = found
+		case found.state == markerSent && isListed[name]:
 			m.stale = append(m.stale, name)
-		default:
-			m.others = append(m.others, &stripe.Refund{
-				Status: stripe.RefundStatusPending, Created: seconds,
-				Metadata: map[string]string{MetadataOperation: operation},
-			})
 		}
 	}
 	return m
 }
 
-// writeMarker sets the marker, or removes it if value is empty. It also removes the stale ones, because Stripe allows
-// 50 metadata keys. The request is safe to repeat and must never be replayed, so its key has a random part.
-func (r *refundRun) writeMarker(ctx context.Context, value string) (once.CallInfo, error) {
-	params := &stripe.PaymentIntentParams{
-		Params:   r.requests.keyed(r.op.Key.Call("mark-" + rand.Text())),
-		Metadata: map[string]string{markerName(string(r.op.Key)): value},
+// markSent writes the sent marker. It also removes the stale ones, because Stripe allows 50 metadata keys.
+func (r refundRun) markSent(ctx context.Context, m markers) error {
+	metadata := m.removeStale()
+	metadata[markerName(string(r.op.Key))] = fmt.Sprintf("%d %s", m.now.Unix(), r.op.Key)
+	return r.updateMetadata(ctx, r.freshKey(), metadata)
+}
+
+// removeStale returns the metadata of an update that removes the stale markers.
+func (m markers) removeStale() map[string]string {
+	metadata := map[string]string{}
+	for _, name := range m.stale {
+		metadata[name] = ""
 	}
-	for _, name := range r.marker.stale {
-		params.Metadata[name] = ""
+	return metadata
+}
+
+// markEnded writes the ended marker of a refund that is known to have had no effect.
+func (r refundRun) markEnded(ctx context.Context, refusal string) error {
+	value := strings.TrimSpace(endedValue + " " + refusal)
+	return r.updateMetadata(ctx, r.freshKey(), map[string]string{markerName(string(r.op.Key)): value})
+}
+
+var errKeyUsed = errors.New("the refund has used its idempotency key")
+
+// takeKey writes the ended marker under the refund's own idempotency key. Success proves that no refund has used the
+// key, and makes Stripe reject one that is still on its way. Otherwise it returns errKeyUsed, or an error to retry.
+//
+// The request must be the same every time, or a conflict with an earlier one would be mistaken for the refund.
+func (r refundRun) takeKey(ctx context.Context) error {
+	err := r.updateMetadata(ctx, r.key(), map[string]string{markerName(string(r.op.Key)): endedValue})
+	if errors.Is(err, errReplayed) { // nothing was written, and a worker without a lease may have written sent since
+		return r.markEnded(ctx, "")
 	}
-	_, call, err := r.requests.sendIntent(ctx, "mark", &params.Params, func() (*stripe.PaymentIntent, error) {
-		return r.requests.api.PaymentIntents.Update(r.params.PaymentIntent, params)
+	if e, ok := errors.AsType[*Error](err); ok && e.Type == "idempotency_error" {
+		if e.keyConflict() {
+			return errKeyUsed
+		}
+		return retryLater(r.op, e)
+	}
+	return err
+}
+
+// freshKey returns the key of an update that is safe to repeat and must never be replayed.
+func (r refundRun) freshKey() string { return r.op.Key.Call("mark-" + rand.Text()) }
+
+func (r refundRun) updateMetadata(ctx context.Context, key string, metadata map[string]string) error {
+	params := &stripe.PaymentIntentParams{Params: r.requests.keyed(key), Metadata: metadata}
+	_, err := track(ctx, r.op, func(ctx context.Context) (*stripe.PaymentIntent, once.CallInfo, error) {
+		return r.requests.sendIntent(ctx, "mark", &params.Params, func() (*stripe.PaymentIntent, error) {
+			return r.requests.api.PaymentIntents.Update(r.params.PaymentIntent, params)
+		})
 	})
-	return call, err
-}
-
-// provesNoEffect reports whether e shows that no request with the refund's key can take effect. Stripe rejects some
-// requests before it looks up their key, which says nothing about an earlier request. A 403 proves nothing either:
-// the permission may have been granted since, and a worker that took over may have sent the refund again.
-func (r *refundRun) provesNoEffect(e *Error) bool {
-	if e.Class() != ClassInvalid || e.Type == "idempotency_error" {
-		return false
-	}
-	return r.marker.sentAt.IsZero() || e.Replayed || refusal(e) != nil
-}
-
-// requireUnusedKey returns an error unless Stripe has no response stored under the refund's key. It asks by refunding
-// a PaymentIntent that does not exist: Stripe reports that, or else that the key was used with other parameters.
-func (r *refundRun) requireUnusedKey(ctx context.Context, key string) error {
-	_, _, err := r.requests.CreateRefund(ctx, key, r.op.Key, RefundParams{PaymentIntent: "pi_probe", Remainder: true})
-	switch e := AsError(err); {
-	case e == nil, e.keyConflict():
-		return r.mayStillBeCreated()
-	case e.Code == "resource_missing":
-		return nil
-	default:
-		return Decide(r.op, e)
-	}
-}
-
-func (r *refundRun) mayStillBeCreated() error {
-	return &once.StuckError{Reason: ReasonServerError, OutcomeUnknown: true, Err: fmt.Errorf(
-		"this refund was sent without a final response, so Stripe may still create it; if Stripe support confirms "+
-			"that it will not, delete the metadata %s from %s, and then retry or abandon this operation",
-		markerName(string(r.op.Key)), r.params.PaymentIntent)}
+	return err
 }

@@ -94,7 +94,7 @@ const adviceRetrying = "Fix the cause. Retries continue automatically."
 // stuckAdvice returns the recommended action for an operation that is stuck for the given reason.
 func stuckAdvice(reason once.Reason) string {
 	switch reason {
-	case payments.ReasonServerError, payments.ReasonUnexpectedStatus:
+	case payments.ReasonServerError, payments.ReasonRefundUnconfirmed, payments.ReasonUnexpectedStatus:
 		return "Use Check status to fetch the outcome from Stripe."
 	case payments.ReasonPermissionDenied:
 		return "Grant the API key that permission in Stripe, then retry. Stripe refused the request without " +

@@ -47,9 +47,10 @@ var reasonTexts = map[once.Reason]struct{ label, explanation string }{
 		"Its last three attempts crashed or outlasted their lease. Each worker runs such operations one at a time."},
 
 	// A stuck operation is explained by its error message.
-	payments.ReasonRequestRejected: {label: "Rejected by Stripe"},
-	payments.ReasonServerError:     {label: "Error at Stripe"},
-	once.ReasonInvalidParams:       {label: "Invalid parameters"},
+	payments.ReasonRequestRejected:   {label: "Rejected by Stripe"},
+	payments.ReasonServerError:       {label: "Error at Stripe"},
+	payments.ReasonRefundUnconfirmed: {label: "Refund not confirmed"},
+	once.ReasonInvalidParams:         {label: "Invalid parameters"},
 }
 
 // reasonLabel falls back to the humanized code, such as "Too many failures".

@@ -1,0 +1,158 @@
+package oncestripe
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"github.com/stripe/stripe-go/v76"
+
+	"once"
+	"once/onceadmin"
+)
+
+const createRefund, updateIntent = "POST /v1/refunds", "POST /v1/payment_intents/{id}"
+
+func (s *scenario) abandon() once.Operation {
+	s.t.Helper()
+	op, err := s.Client.Get(s.t.Context(), s.key)
+	require.NoError(s.t, err)
+	require.NoError(s.t, onceadmin.NewCommands(s.Pool).Abandon(s.t.Context(), op))
+	return s.run()
+}
+
+func (s *scenario) metadata() map[string]string {
+	s.t.Helper()
+	intent, err := s.sim.API.PaymentIntents.Get(s.intent, nil)
+	require.NoError(s.t, err)
+	return intent.Metadata
+}
+
+func (s *scenario) setMetadata(metadata map[string]string) {
+	s.t.Helper()
+	_, err := s.sim.API.PaymentIntents.Update(s.intent, &stripe.PaymentIntentParams{Metadata: metadata})
+	require.NoError(s.t, err)
+}
+
+func (s *scenario) marker() string { return s.metadata()[markerName(string(s.key))] }
+
+func refund500(ctx context.Context, c *Client, op *once.Op, id string) error {
+	_, err := c.Refund(ctx, op, RefundParams{PaymentIntent: id, Amount: 500})
+	return err
+}
+
+func TestRefund_OutcomeIsUnknownIfTheSDKRetried(t *testing.T) {
+	for _, lastTry := range []string{"rate_limit", "permission_denied"} {
+		s := start(t, paid, refund500)
+		s.sim.API.Refunds.B.SetMaxNetworkRetries(1)
+		s.sim.FailNext(createRefund, "drop_before") // to the client, this request may still be on its way
+		s.sim.FailNext(createRefund, lastTry)
+		require.True(t, s.run().OutcomeUnknown, lastTry)
+
+		s.sim.Advance(48 * time.Hour)
+		require.Equal(t, ReasonRefundUnconfirmed, s.run().Reason, "the marker must stay")
+	}
+}
+
+// After an upgrade, only these keep a refund that Stripe may still create from being sent twice.
+func TestRefund_KeyAndMarkerNeverChange(t *testing.T) {
+	s := start(t, paid, refund500)
+	s.sim.FailNext(createRefund, "error_500_without_effect")
+	s.run()
+
+	intents := s.sim.API.PaymentIntents.List(nil)
+	require.True(t, intents.Next())
+	intent, key := intents.PaymentIntent(), string(s.key)
+	require.Regexp(t, `^\d{10} `+key+`$`, intent.Metadata["refund_sent_"+key[:24]])
+	_, err := s.sim.API.Refunds.New(&stripe.RefundParams{
+		Params: stripe.Params{IdempotencyKey: stripe.String(key + ":refund")}, PaymentIntent: &intent.ID,
+	})
+	require.ErrorContains(t, err, "idempotency_error")
+}
+
+func TestRefund_ReadsTheCheckpointOfVersion010(t *testing.T) {
+	s := start(t, paid, refund500)
+	refund, err := s.sim.API.Refunds.New(&stripe.RefundParams{PaymentIntent: &s.intent, Amount: stripe.Int64(500)})
+	require.NoError(t, err)
+	s.Exec(`UPDATE operations SET checkpoint = $1`,
+		`{"step:refund": {"done": true, "result": {"id": "`+refund.ID+`", "adopted": true}}}`)
+
+	require.Equal(t, refund.ID, s.run().ProviderRef)
+	require.Len(t, s.sim.Refunds(), 1)
+}
+
+func TestRefund_AbandonBlocksARequestThatIsOnItsWay(t *testing.T) {
+	s := start(t, paid, refund500)
+	s.sim.FailNext(createRefund, "html_502")
+	require.True(t, s.run().OutcomeUnknown)
+	require.Equal(t, once.Canceled, s.abandon().Outcome, "it does not wait for that request")
+
+	late := RefundParams{PaymentIntent: s.intent, Amount: 500}
+	_, _, err := New(s.sim.API, nil).Requests().CreateRefund(t.Context(), s.key.Call("refund"), s.key, late)
+	require.ErrorContains(t, err, "idempotency_error")
+}
+
+func TestRefund_IsNotAbandonedAfterA500(t *testing.T) {
+	s := start(t, paid, refund500)
+	s.sim.FailNext(createRefund, "error_500_without_effect")
+	s.run()
+	require.Equal(t, ReasonServerError, s.abandon().Reason)
+}
+
+func TestRefund_StaysAbandonedAfterARestore(t *testing.T) {
+	s := start(t, paid, refund500)
+	backup := s.Backup()
+	s.abandon()
+	require.Equal(t, "ended", s.marker(), "version 0.1.0 must not find a time here, so that it sends nothing")
+
+	s.Restore(backup)
+	s.Advance(48 * time.Hour)
+	require.Equal(t, once.Canceled, s.run().Outcome)
+	require.Empty(t, s.sim.Refunds())
+}
+
+// A worker that has lost its lease can overwrite the ended marker.
+func TestRefund_RetriesAfterAKeyConflict(t *testing.T) {
+	s := start(t, paid, refund500)
+	backup := s.Backup()
+	s.sim.FailNext(createRefund, "rate_limit")
+	s.run()
+	sent := s.marker()
+	s.abandon()
+	s.setMetadata(map[string]string{markerName(string(s.key)): sent})
+	s.Restore(backup)
+
+	require.Equal(t, once.Waiting, s.run().State)
+	require.Equal(t, once.Canceled, s.abandon().Outcome)
+	require.Equal(t, "ended", s.marker(), "a replayed update changes nothing, so it must be written again")
+}
+
+func TestRefund_StaysRefusedAfterARestore(t *testing.T) {
+	s := start(t, paid, func(ctx context.Context, c *Client, op *once.Op, id string) error {
+		_, err := c.Refund(ctx, op, RefundParams{PaymentIntent: id, Amount: 1801})
+		return err
+	})
+	backup := s.Backup()
+	s.sim.FailNext(createRefund, "rate_limit")
+	s.run()
+	s.sim.FailNext(updateIntent, "rate_limit")
+	require.Equal(t, once.Waiting, s.run().State, "the marker comes before the failure")
+	refused := s.run()
+	require.Equal(t, once.Failed, refused.Outcome)
+
+	s.Restore(backup)
+	s.Advance(48 * time.Hour)
+	s.sim.FailNext(createRefund, "rate_limit")
+	again := s.run()
+	require.Equal(t, once.Failed, again.Outcome)
+	require.Equal(t, refused.Error, again.Error)
+}
+
+func TestRefund_OldMarkerDoesNotBlameAServerError(t *testing.T) {
+	s := start(t, paid, refund500)
+	s.sim.FailNext(createRefund, "rate_limit")
+	s.run()
+	s.Advance(21 * time.Hour)
+	require.Equal(t, ReasonRefundUnconfirmed, s.run().Reason)
+}
