@@ -1,6 +1,7 @@
 package oncestripe
 
 import (
+	"cmp"
 	"context"
 	"testing"
 
@@ -23,7 +24,8 @@ var (
 func createIntent(t *testing.T, sim *stripesim.Sim, base *stripe.PaymentIntentParams) *stripe.PaymentIntent {
 	t.Helper()
 	p := *base
-	p.Amount, p.Currency, p.PaymentMethod = stripe.Int64(1800), stripe.String("usd"), stripe.String("pm_card_visa")
+	p.Amount, p.Currency = stripe.Int64(1800), stripe.String("usd")
+	p.PaymentMethod = cmp.Or(p.PaymentMethod, stripe.String("pm_card_visa"))
 	p.PaymentMethodTypes = stripe.StringSlice([]string{"card"})
 	intent, err := sim.API.PaymentIntents.New(&p)
 	require.NoError(t, err)

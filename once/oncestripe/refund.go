@@ -112,13 +112,13 @@ func (r refundRun) run(ctx context.Context) (*stripe.Refund, error) {
 		return nil, r.mayStillBeCreated(ReasonRefundUnconfirmed,
 			"this refund was sent too long ago to send it again, and nothing proves that Stripe will not create it")
 	case r.op.CancelRequested:
-		return r.abandon(ctx)
+		return r.abandon(ctx, intent)
 	case m.own.state == markerAbsent:
 		if err := r.markSent(ctx, m); err != nil {
 			return nil, err
 		}
 	}
-	return r.send(ctx)
+	return r.send(ctx, intent)
 }
 
 // list returns the payment's refunds, newest first.
@@ -152,7 +152,7 @@ func (r refundRun) retrieveRefund(ctx context.Context, id string) (*stripe.Refun
 }
 
 // send sends the refund. A crash after the request leaves the sent marker, and perhaps a refund for the next list.
-func (r refundRun) send(ctx context.Context) (*stripe.Refund, error) {
+func (r refundRun) send(ctx context.Context, intent *stripe.PaymentIntent) (*stripe.Refund, error) {
 	refund, err := track(ctx, r.op, func(ctx context.Context) (*stripe.Refund, once.CallInfo, error) {
 		return r.requests.CreateRefund(ctx, r.key(), r.op.Key, r.params)
 	})
@@ -160,13 +160,13 @@ func (r refundRun) send(ctx context.Context) (*stripe.Refund, error) {
 		return r.retrieveRefund(ctx, refund.ID)
 	}
 	if e, ok := errors.AsType[*Error](err); ok {
-		return nil, r.sendFailed(ctx, e)
+		return nil, r.sendFailed(ctx, intent, e)
 	}
 	return refund, err
 }
 
 // sendFailed returns the error for a refund that Stripe has responded to with e.
-func (r refundRun) sendFailed(ctx context.Context, e *Error) error {
+func (r refundRun) sendFailed(ctx context.Context, intent *stripe.PaymentIntent, e *Error) error {
 	switch {
 	case e.Type == "idempotency_error": // a request to abandon has taken the key, but may not have written its marker
 		return retryLater(r.op, e)
@@ -174,18 +174,28 @@ func (r refundRun) sendFailed(ctx context.Context, e *Error) error {
 		return r.mayStillBeCreated(ReasonServerError,
 			"Stripe responded to this refund with a server error, and may still create it")
 	}
-	code := refusalCode(e)
+	code := refusalCode(e, intent.Status)
 	if code == "" {
 		return e
+	}
+	if !e.Executed && !e.Replayed {
+		// Stripe may not have looked up the key, so this says nothing about another request with it.
+		err := r.takeKey(ctx)
+		if errors.Is(err, errKeyUsed) {
+			return retryLater(r.op, e)
+		}
+		if err != nil {
+			return err
+		}
 	}
 	return r.end(ctx, code)
 }
 
 // abandon ends the refund unless it has been sent, in which case Stripe's stored response decides.
-func (r refundRun) abandon(ctx context.Context) (*stripe.Refund, error) {
+func (r refundRun) abandon(ctx context.Context, intent *stripe.PaymentIntent) (*stripe.Refund, error) {
 	err := r.takeKey(ctx)
 	if errors.Is(err, errKeyUsed) {
-		return r.send(ctx) // only a replay, so it has no effect
+		return r.send(ctx, intent) // only a replay, so it has no effect
 	}
 	if err != nil {
 		return nil, err

@@ -2,7 +2,10 @@ package oncestripe
 
 import (
 	"cmp"
+	"net/http"
 	"strings"
+
+	"github.com/stripe/stripe-go/v76"
 
 	"once"
 )
@@ -13,20 +16,26 @@ var refusalDetails = map[string]string{
 	"charge_already_refunded": "the payment has already been refunded in full",
 	"charge_disputed":         "the payment is disputed and cannot be refunded",
 	"refund_disputed_payment": "the payment is disputed and cannot be refunded",
+	"charge_not_refundable":   "Stripe does not allow this payment to be refunded",
+	"payment_not_captured":    "the payment has not been paid or captured",
 	"invalid_amount":          "Stripe cannot refund this amount",
 }
 
-// refusalCode returns the code of the refusal that e is, or "" if it is another error.
-func refusalCode(e *Error) string {
+// refusalCode returns the code of the refusal that e is, or "" if it is another error. status is the PaymentIntent's.
+func refusalCode(e *Error, status stripe.PaymentIntentStatus) string {
 	switch {
-	case e.Class() != ClassInvalid:
+	case e.Status != http.StatusBadRequest && e.Status != http.StatusPaymentRequired:
 		return ""
 	case refusalDetails[e.Code] != "":
 		return e.Code
+	case status != stripe.PaymentIntentStatusSucceeded: // Stripe sends no code
+		return "payment_not_captured"
 	case strings.Contains(e.Message, "Stripe balance"): // may have no code
 		return "balance_insufficient"
 	case e.Param == "amount":
 		return "invalid_amount"
+	case e.Executed, e.Replayed:
+		return cmp.Or(e.Code, "refund_refused")
 	}
 	return ""
 }

@@ -2,6 +2,7 @@ package oncestripe
 
 import (
 	"context"
+	"net/http"
 	"testing"
 	"time"
 
@@ -155,4 +156,58 @@ func TestRefund_OldMarkerDoesNotBlameAServerError(t *testing.T) {
 	s.run()
 	s.Advance(21 * time.Hour)
 	require.Equal(t, ReasonRefundUnconfirmed, s.run().Reason)
+}
+
+func TestRefund_FailsAfterADefiniteRefusal(t *testing.T) {
+	notRefundable := *paid
+	notRefundable.PaymentMethod = stripe.String("pm_card_chargeNotRefundable")
+	for message, intent := range map[string]*stripe.PaymentIntentParams{
+		"does not allow": &notRefundable,
+		"or captured":    held,
+		"not been paid":  {},
+	} {
+		op := start(t, intent, refund500).run()
+		require.Equal(t, once.Failed, op.Outcome, op.Error)
+		require.Contains(t, op.Error, message)
+	}
+}
+
+// rejectRefunds returns an action whose refunds get e instead of reaching Stripe, for as long as e has a status.
+func rejectRefunds(e *Error) action {
+	return func(ctx context.Context, c *Client, op *once.Op, id string) error {
+		api := *c.requests.api
+		refunds := *api.Refunds
+		refunds.B = rejectingBackend{refunds.B, e}
+		api.Refunds = &refunds
+		return refund500(ctx, New(&api, nil), op, id)
+	}
+}
+
+type rejectingBackend struct {
+	stripe.Backend
+	err *Error
+}
+
+func (b rejectingBackend) Call(method, path, key string, p stripe.ParamsContainer, v stripe.LastResponseSetter) error {
+	if b.err.Status != 0 {
+		return b.err
+	}
+	return b.Backend.Call(method, path, key, p, v)
+}
+
+func TestRefund_FailsAfterAnyExecutedError(t *testing.T) {
+	e := &Error{Responded: true, Status: http.StatusPaymentRequired, Type: "card_error", Code: "new", Executed: true}
+	require.Equal(t, once.Failed, start(t, paid, rejectRefunds(e)).run().Outcome)
+}
+
+// Stripe can reject a request before it looks up the key: https://docs.stripe.com/error-low-level
+func TestRefund_UnexecutedRefusalDoesNotHideAnEarlier500(t *testing.T) {
+	for fault, want := range map[string]once.State{"rate_limit": once.Done, "error_500_without_effect": once.Waiting} {
+		e := &Error{Responded: true, Code: "charge_not_refundable"}
+		s := start(t, paid, rejectRefunds(e))
+		s.sim.FailNext(createRefund, fault)
+		s.run()
+		e.Status = http.StatusBadRequest
+		require.Equal(t, want, s.run().State, fault)
+	}
 }
