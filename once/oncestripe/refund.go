@@ -108,6 +108,8 @@ func (r refundRun) run(ctx context.Context) (*stripe.Refund, error) {
 	switch {
 	case m.own.state == markerEnded:
 		return nil, r.failure(m.own.refusal)
+	case m.own.state == markerSent && fullyRefunded(intent, listed):
+		return nil, r.end(ctx, "charge_already_refunded")
 	case m.own.state == markerSent && m.now.Sub(m.own.sentAt) > r.config.KeyWindow:
 		return nil, r.mayStillBeCreated(ReasonRefundUnconfirmed,
 			"this refund was sent too long ago to send it again, and nothing proves that Stripe will not create it")
@@ -119,6 +121,19 @@ func (r refundRun) run(ctx context.Context) (*stripe.Refund, error) {
 		}
 	}
 	return r.send(ctx, intent)
+}
+
+// fullyRefunded reports whether other refunds have left nothing for Stripe to refund later. Pending ones do not count,
+// because they may fail. Stripe lists the released part of an authorization as a refund, so the total is compared with
+// the authorized amount.
+func fullyRefunded(intent *stripe.PaymentIntent, listed []*stripe.Refund) bool {
+	var total int64
+	for _, refund := range listed {
+		if refund.Status == stripe.RefundStatusSucceeded {
+			total += refund.Amount
+		}
+	}
+	return total >= max(intent.Amount, intent.AmountReceived)
 }
 
 // list returns the payment's refunds, newest first.

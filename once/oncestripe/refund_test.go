@@ -211,3 +211,34 @@ func TestRefund_UnexecutedRefusalDoesNotHideAnEarlier500(t *testing.T) {
 		require.Equal(t, want, s.run().State, fault)
 	}
 }
+
+func TestRefund_EndsOnceNothingIsLeftToRefund(t *testing.T) {
+	pending := *paid
+	pending.PaymentMethod = stripe.String("pm_card_pendingRefund")
+	s := start(t, &pending, refund500)
+	s.sim.FailNext(createRefund, "error_500_without_effect")
+	s.run()
+	s.Advance(25 * time.Hour)
+
+	_, err := s.sim.API.Refunds.New(&stripe.RefundParams{PaymentIntent: &s.intent})
+	require.NoError(t, err)
+	require.Equal(t, once.Stuck, s.abandon().State, "a pending refund may still fail")
+
+	s.Advance(time.Minute)
+	require.Equal(t, once.Canceled, s.abandon().Outcome)
+	require.Equal(t, "ended charge_already_refunded", s.marker())
+}
+
+// Stripe lists the released part of an authorization as a refund too.
+func TestRefund_ReleasedAmountIsNotCountedAsRefunded(t *testing.T) {
+	s := start(t, held, refund500)
+	_, err := s.sim.API.PaymentIntents.Capture(s.intent,
+		&stripe.PaymentIntentCaptureParams{AmountToCapture: stripe.Int64(600)})
+	require.NoError(t, err)
+	s.sim.FailNext(createRefund, "error_500_with_late_effect")
+	s.run()
+	require.Equal(t, once.Waiting, s.run().State)
+
+	s.Advance(2 * time.Minute)
+	require.True(t, s.run().Succeeded())
+}
