@@ -45,6 +45,7 @@ const (
 	ReasonServerError      once.Reason = "server_error"      // an abandoned refund got a 500, so Stripe may create it
 
 	ReasonRefundUnconfirmed once.Reason = "refund_unconfirmed" // a refund was sent, and its key may have expired
+	ReasonMetadataFull      once.Reason = "metadata_full"      // the PaymentIntent has no room for a refund's marker
 )
 
 // ErrAmountMismatch means that money has moved, but not the requested amount or currency. It marks the operation stuck,

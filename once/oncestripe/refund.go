@@ -113,9 +113,15 @@ func (r refundRun) run(ctx context.Context) (*stripe.Refund, error) {
 	case m.own.state == markerSent && m.now.Sub(m.own.sentAt) > r.config.KeyWindow:
 		return nil, r.mayStillBeCreated(ReasonRefundUnconfirmed,
 			"this refund was sent too long ago to send it again, and nothing proves that Stripe will not create it")
-	case r.op.CancelRequested:
+	}
+
+	if err := r.makeRoom(ctx, m); err != nil {
+		return nil, err
+	}
+	if r.op.CancelRequested {
 		return r.abandon(ctx, intent)
-	case m.own.state == markerAbsent:
+	}
+	if m.own.state == markerAbsent {
 		if err := r.markSent(ctx, m); err != nil {
 			return nil, err
 		}

@@ -40,6 +40,9 @@ const (
 
 const endedValue = "ended"
 
+// maxMetadataKeys is Stripe's limit: https://docs.stripe.com/metadata
+const maxMetadataKeys = 50
+
 // marker is what Stripe knows about a refund that it does not list.
 type marker struct {
 	state   markerState
@@ -61,6 +64,8 @@ type markers struct {
 	own   marker
 	now   time.Time // Stripe's clock, or the database's if a proxy has dropped the Date header
 	stale []string  // names of the sent markers of other refunds that Stripe now lists
+	full  bool      // the metadata has no room for another key
+	busy  bool      // another refund is being sent, so its marker should become stale
 }
 
 func (r refundRun) readMarkers(intent *stripe.PaymentIntent, listed []*stripe.Refund) markers {
@@ -73,7 +78,7 @@ func (r refundRun) readMarkers(intent *stripe.PaymentIntent, listed []*stripe.Re
 		isListed[markerName(refund.Metadata[MetadataOperation])] = true
 	}
 
-	m := markers{now: now}
+	m := markers{now: now, full: len(intent.Metadata) >= maxMetadataKeys}
 	for name, value := range intent.Metadata {
 		if !strings.HasPrefix(name, metadataRefundSent) {
 			continue
@@ -83,12 +88,29 @@ func (r refundRun) readMarkers(intent *stripe.PaymentIntent, listed []*stripe.Re
 			m.own = found
 		case found.state == markerSent && isListed[name]:
 			m.stale = append(m.stale, name)
+		case found.state == markerSent && now.Sub(found.sentAt) <= r.config.KeyWindow:
+			m.busy = true
 		}
 	}
 	return m
 }
 
-// markSent writes the sent marker. It also removes the stale ones, because Stripe allows 50 metadata keys.
+// makeRoom returns an error unless the refund has a marker, or there is room to add one.
+func (r refundRun) makeRoom(ctx context.Context, m markers) error {
+	switch {
+	case m.own.state != markerAbsent, !m.full:
+		return nil
+	case len(m.stale) > 0:
+		return r.updateMetadata(ctx, r.freshKey(), m.removeStale())
+	case m.busy:
+		return retryLater(r.op, &Error{Message: "other refunds of this payment are using all of its metadata keys"})
+	}
+	return &once.StuckError{Reason: ReasonMetadataFull, Err: fmt.Errorf(
+		"%s has %d metadata keys, which leaves no room for this refund's marker; delete one that is no longer "+
+			"needed, and then retry or abandon this operation", r.params.PaymentIntent, maxMetadataKeys)}
+}
+
+// markSent writes the sent marker, and removes the stale ones so that they do not accumulate.
 func (r refundRun) markSent(ctx context.Context, m markers) error {
 	metadata := m.removeStale()
 	metadata[markerName(string(r.op.Key))] = fmt.Sprintf("%d %s", m.now.Unix(), r.op.Key)
@@ -140,5 +162,8 @@ func (r refundRun) updateMetadata(ctx context.Context, key string, metadata map[
 			return r.requests.api.PaymentIntents.Update(r.params.PaymentIntent, params)
 		})
 	})
+	if e, ok := errors.AsType[*Error](err); ok && strings.HasPrefix(e.Param, "metadata") {
+		return retryLater(r.op, e) // another refund has taken the last key since we read the metadata
+	}
 	return err
 }

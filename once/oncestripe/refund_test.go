@@ -2,6 +2,7 @@ package oncestripe
 
 import (
 	"context"
+	"fmt"
 	"net/http"
 	"testing"
 	"time"
@@ -11,6 +12,8 @@ import (
 
 	"once"
 	"once/onceadmin"
+	"once/oncetest"
+	"once/stripesim"
 )
 
 const createRefund, updateIntent = "POST /v1/refunds", "POST /v1/payment_intents/{id}"
@@ -241,4 +244,54 @@ func TestRefund_ReleasedAmountIsNotCountedAsRefunded(t *testing.T) {
 
 	s.Advance(2 * time.Minute)
 	require.True(t, s.run().Succeeded())
+}
+
+// Stripe allows 50 metadata keys. Here every refund has tried to write its marker before the first one is created.
+func TestRefund_WaitsForRoomInTheMetadata(t *testing.T) {
+	env, sim := oncetest.New(t), stripesim.Start(t)
+	env.Connect(sim)
+	client, intent := New(sim.API, nil), createIntent(t, sim, paid)
+	kind := once.NewKind[int, any]("refund", func(n int) once.ID { return once.ID{"n": n} })
+	kind.Handle(env.Client, func(ctx context.Context, op *once.Op, _ int) (any, error) {
+		_, err := client.Refund(ctx, op, RefundParams{PaymentIntent: intent.ID, Amount: 10})
+		return nil, err
+	})
+	sim.Inject(stripesim.FaultRule{Kind: "rate_limit", Match: stripesim.FaultMatch{Endpoint: createRefund}})
+	for n := range 60 {
+		key, err := kind.Enqueue(t.Context(), env.Client, n, nil)
+		require.NoError(t, err)
+		_, err = env.Client.Run(t.Context(), key, nil)
+		require.NoError(t, err)
+	}
+
+	sim.ClearFaults()
+	env.Drain()
+	require.Len(t, sim.Refunds(), 60)
+}
+
+// addMarkers adds n markers of other refunds.
+func (s *scenario) addMarkers(n int, value string) {
+	metadata := map[string]string{}
+	for i := range n {
+		metadata[markerName(fmt.Sprint(i))] = value
+	}
+	s.setMetadata(metadata)
+}
+
+func TestRefund_IsStuckIfEndedMarkersFillTheMetadata(t *testing.T) {
+	s := start(t, paid, refund500)
+	s.addMarkers(50, "ended")
+	require.Equal(t, ReasonMetadataFull, s.run().Reason)
+	require.Equal(t, ReasonMetadataFull, s.abandon().Reason)
+}
+
+func TestRefund_AbandonMakesRoomInTheMetadata(t *testing.T) {
+	s := start(t, paid, refund500)
+	s.addMarkers(49, "ended")
+	s.setMetadata(map[string]string{markerName("listed"): "1700000000 listed"})
+	_, _, err := New(s.sim.API, nil).Requests().CreateRefund(t.Context(), "other", "listed",
+		RefundParams{PaymentIntent: s.intent, Amount: 100})
+	require.NoError(t, err)
+
+	require.Equal(t, once.Canceled, s.abandon().Outcome)
 }
