@@ -35,7 +35,7 @@ type Payment struct {
 	State         string
 	Authorized    money.Money
 	Amount        money.Money // captured
-	Refunded      money.Money // includes RefundPending
+	Refunded      money.Money // includes RefundPending; at most Amount
 	RefundPending money.Money
 	CreatedAt     time.Time
 	FinalizedAt   *time.Time // nil while authorized
@@ -97,15 +97,18 @@ func PaymentByIntent(ctx context.Context, db postgres.DB, intentID string) (p Pa
 	return firstRow(queryPayments(ctx, db, "p.provider_ref = $1", intentID))
 }
 
+// selectPayments limits the refund totals to the payment, because a refund made in Stripe can take an amount that one
+// of our requests has reserved.
 const selectPayments = `
 	SELECT p.id, p.public_id, p.order_id, (SELECT public_id FROM orders WHERE id = p.order_id) AS order_public_id,
 		p.op_key, p.provider_ref, p.purpose, p.state, p.created_at, p.finalized_at,
 		(p.authorized, p.currency) AS authorized, (p.amount, p.currency) AS amount,
-		(r.refunded::bigint, p.currency) AS refunded, (r.pending::bigint, p.currency) AS refund_pending
+		(r.refunded::bigint, p.currency) AS refunded,
+		((r.refunded - r.succeeded)::bigint, p.currency) AS refund_pending
 	FROM payments p
 	CROSS JOIN LATERAL (
-		SELECT coalesce(sum(amount), 0) AS refunded,
-			coalesce(sum(amount) FILTER (WHERE state = 'requested'), 0) AS pending
+		SELECT least(p.amount, coalesce(sum(amount), 0)) AS refunded,
+			least(p.amount, coalesce(sum(amount) FILTER (WHERE state = 'succeeded'), 0)) AS succeeded
 		FROM refunds
 		WHERE order_id = p.order_id AND payment_id = p.id AND state <> 'failed'
 	) r

@@ -222,3 +222,23 @@ func refundWithMetadata(f *pt.Fixture, order orders.Order, key once.Key, amount 
 	form.Set("metadata["+stripe.MetadataOperation+"]", string(key))
 	f.API(http.MethodPost, "/v1/refunds", form, nil)
 }
+
+func TestRefund_TotalsNeverExceedThePayment(t *testing.T) {
+	t.Parallel()
+	f := pt.New(t)
+	order := f.Paid()
+	key, intent := f.RequestRefund(order, "rfd_1", 0), f.IntentID(order)
+	runWithFault(f, key, "error_500_without_effect", pt.CreateRefund)
+	for _, step := range []struct{ inStripe, pending int64 }{{1000, 2600}, {2600, 0}} {
+		f.RefundInStripe(intent, step.inStripe)
+		require.NoError(t, f.Service.SyncRefunds(t.Context(), intent))
+		payment, _, err := payments.PaymentByIntent(t.Context(), f.Pool, intent)
+		require.NoError(t, err)
+		require.EqualValues(t, 3600, payment.Refunded.Amount)
+		require.Equal(t, step.pending, payment.RefundPending.Amount)
+	}
+
+	f.Advance(25 * time.Hour)
+	require.Equal(t, once.Canceled, f.Abandon(key).Outcome)
+	f.RequireInvariants()
+}
