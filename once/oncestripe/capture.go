@@ -2,8 +2,10 @@ package oncestripe
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
+	"time"
 
 	"github.com/stripe/stripe-go/v76"
 
@@ -27,7 +29,7 @@ func (c *Client) Capture(ctx context.Context, op *once.Op, p CaptureParams) (*st
 	maps.Copy(metadata, p.Metadata)
 	metadata[metadataCapture], p.Metadata = string(op.Key), metadata
 
-	intent, err := c.endAuthorization(ctx, op, "capture", p.PaymentIntent,
+	intent, err := c.endAuthorization(ctx, op, p.PaymentIntent,
 		func(ctx context.Context) (*stripe.PaymentIntent, once.CallInfo, error) {
 			intent, call, err := c.requests.CaptureIntent(ctx, leaseKey(op, "capture"), p)
 			if e := AsError(err); e != nil && (e.Code == "amount_too_large" || e.Code == "charge_expired_for_capture") {
@@ -49,7 +51,7 @@ func (c *Client) Capture(ctx context.Context, op *once.Op, p CaptureParams) (*st
 // Void cancels an authorization. If that has been captured, Void returns the PaymentIntent together with an error that
 // wraps a [*Failure].
 func (c *Client) Void(ctx context.Context, op *once.Op, paymentIntent string) (*stripe.PaymentIntent, error) {
-	intent, err := c.endAuthorization(ctx, op, "cancel", paymentIntent,
+	intent, err := c.endAuthorization(ctx, op, paymentIntent,
 		func(ctx context.Context) (*stripe.PaymentIntent, once.CallInfo, error) {
 			const reason = stripe.PaymentIntentCancellationReasonAbandoned
 			return c.requests.CancelIntent(ctx, leaseKey(op, "cancel"), paymentIntent, reason)
@@ -63,45 +65,70 @@ func (c *Client) Void(ctx context.Context, op *once.Op, paymentIntent string) (*
 // endAuthorization sends a capture or void unless the authorization has ended. It returns a PaymentIntent that has
 // succeeded or is canceled, or an error.
 func (c *Client) endAuthorization(
-	ctx context.Context, op *once.Op, name, id string,
+	ctx context.Context, op *once.Op, id string,
 	send func(context.Context) (*stripe.PaymentIntent, once.CallInfo, error),
-) (intent *stripe.PaymentIntent, _ error) {
+) (*stripe.PaymentIntent, error) {
 	op.AcceptAbandon()
 	if id == "" {
 		return nil, invalidParams("a PaymentIntent ID is required")
 	}
-	var stale bool // another request got there first
-	_, err := once.Call(ctx, op, once.Step[struct{}]{
-		Name: name,
-		Lookup: func(ctx context.Context, call *once.CallInfo) (none struct{}, ended bool, err error) {
-			if intent, *call, err = c.requests.RetrieveIntent(ctx, id); err != nil {
-				return none, false, Decide(op, err)
-			}
-			if intent.Status == stripe.PaymentIntentStatusRequiresCapture {
-				return none, false, nil
-			}
-			return none, true, checkEnded(op, intent)
-		},
-		Send: func(ctx context.Context, call *once.CallInfo) (none struct{}, err error) {
-			intent, *call, err = send(ctx)
-			if stale = call.Replayed || needsRetrieve(err); stale {
-				err = errNoProgress
-			} else if err == nil {
-				err = checkEnded(op, intent)
-			}
-			return none, Decide(op, err)
-		},
-	})
-	if stale || err == nil && intent == nil {
-		intent, err = c.retrieve(ctx, op, id)
-	}
+	intent, err := c.retrieve(ctx, op, id)
 	if err != nil {
 		return nil, Decide(op, err)
+	}
+	if intent.Status == stripe.PaymentIntentStatusRequiresCapture {
+		if err := checkStillWanted(ctx, op); err != nil {
+			return nil, err
+		}
+		intent, err = track(ctx, op, send)
+		if needsRetrieve(err) {
+			intent, err = c.retrieve(ctx, op, id)
+		}
+		if err != nil {
+			return nil, Decide(op, err)
+		}
 	}
 	if err := checkEnded(op, intent); err != nil {
 		return nil, err
 	}
 	return intent, nil
+}
+
+// settleTime is how long a capture or void whose response was lost may still take effect.
+const settleTime = 10 * time.Minute
+
+// settledAtName is the checkpoint value that holds the end of that time, once the operation is abandoned.
+const settledAtName = "settled_at"
+
+// checkStillWanted returns an error if an operator has abandoned a capture or void. It cancels the operation once no
+// earlier request can still be on its way.
+func checkStillWanted(ctx context.Context, op *once.Op) error {
+	// This write shows that the lease is still held, and reads any request to abandon.
+	if err := op.Renew(ctx); err != nil {
+		return err
+	}
+	var settledAt time.Time
+	if err := op.Load(settledAtName, &settledAt); err != nil {
+		return err
+	}
+	if !op.CancelRequested {
+		if settledAt.IsZero() {
+			return nil
+		}
+		op.Store(settledAtName, nil) // the request to abandon was withdrawn, so another one must wait again
+		return op.Save(ctx)
+	}
+
+	if settledAt.IsZero() {
+		settledAt = op.UpdatedAt.Add(settleTime)
+	}
+	if !op.OutcomeUnknown || !op.UpdatedAt.Before(settledAt) {
+		return once.Cancel(errors.New("abandoned by an operator"))
+	}
+	op.Store(settledAtName, settledAt)
+	return &once.SnoozeError{
+		After: settledAt.Sub(op.UpdatedAt), Reason: once.ReasonOutcomeUnknown, ExpectedUntil: settledAt,
+	}
 }
 
 // checkEnded returns an error unless a PaymentIntent is in a final status.

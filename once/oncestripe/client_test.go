@@ -4,11 +4,13 @@ import (
 	"cmp"
 	"context"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 	"github.com/stripe/stripe-go/v76"
 
 	"once"
+	"once/onceadmin"
 	"once/oncetest"
 	"once/stripesim"
 )
@@ -93,4 +95,20 @@ func TestCapture_ContinuesOnceTheCardIsAuthorized(t *testing.T) {
 	_, err := s.sim.API.PaymentIntents.Confirm(intent, nil)
 	require.NoError(t, err)
 	require.True(t, s.run().Succeeded())
+}
+
+func TestCapture_AbandonWaitsForARequestThatMayBeOnItsWay(t *testing.T) {
+	s := start(t, held, func(ctx context.Context, c *Client, op *once.Op, id string) error {
+		_, err := c.Capture(ctx, op, CaptureParams{PaymentIntent: id, Amount: 1800})
+		return err
+	})
+	for range 2 { // a retry withdraws the request to abandon, so the wait starts again
+		s.sim.FailNext("POST /v1/payment_intents/{id}/capture", "html_502")
+		s.run()
+		waiting := s.abandon()
+		require.Equal(t, once.Waiting, waiting.State)
+		s.Advance(11 * time.Minute)
+		require.NoError(t, onceadmin.NewCommands(s.Pool).Retry(t.Context(), waiting))
+	}
+	require.Equal(t, once.Canceled, s.abandon().Outcome)
 }
