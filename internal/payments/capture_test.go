@@ -114,3 +114,18 @@ func TestCapture_InStripeIsRecordedOnce(t *testing.T) {
 	require.Equal(t, 4, f.Count(`SELECT count(*) FROM captures WHERE state = 'succeeded' AND op_key IS NULL`))
 	f.RequireInvariants()
 }
+
+func TestCapture_OfTheSameAmountInStripeSucceeds(t *testing.T) {
+	t.Parallel()
+	f := pt.New(t)
+	order := f.Authorized()
+	key := f.RequestCapture(order, "cap_1", 900)
+	f.CaptureInStripe(f.IntentID(order), 900)
+
+	f.Succeed(key)
+	require.NoError(t, f.Service.SyncAuthorization(t.Context(), f.IntentID(order)))
+	require.Equal(t, 1, f.Count(`SELECT count(*) FROM captures`))
+	require.Equal(t, 1, f.Messages(payments.TopicCaptured))
+	require.EqualValues(t, 900, f.Order(order).AmountCaptured.Amount)
+	f.RequireInvariants()
+}

@@ -75,7 +75,8 @@ const intentsMissingAtStripe = `
 // requestsWithWrongKey examines the requests that changed the PaymentIntent or refund of an operation. Their keys
 // must be "<installation>.<derived key>:<call>". A create key is derived from the payment and ends with the generation.
 // A confirm may come from any attempt at the payment, and a capture, cancellation or refund marker from any
-// operation, even one that a restore has erased. A capture or cancellation made in Stripe's dashboard may have any key.
+// operation, even one that a restore has erased. A capture or cancellation made in Stripe's dashboard may have any key,
+// and is recognized by its absence from our timelines.
 const requestsWithWrongKey = `
 	SELECT r.id, format('%s for %s used the idempotency key %L, which is not derived from its operation',
 		r.endpoint, r.object, r.key), false
@@ -91,7 +92,8 @@ const requestsWithWrongKey = `
 			SELECT
 			FROM payments p
 			JOIN captures c ON c.payment_id = p.id
-			WHERE p.provider_ref = r.object AND c.op_key IS NOT NULL AND c.state = 'succeeded'
+			JOIN operation_events e ON e.op_key = c.op_key
+			WHERE p.provider_ref = r.object AND e.detail ->> 'request_id' = r.id
 		)
 		ELSE used_key = op.op_key OR used_key IN (
 			SELECT encode(sha256(format('charge:{"attempt":%s,"orderId":"%s"}', n, i.payment)::bytea), 'hex')

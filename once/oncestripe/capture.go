@@ -19,8 +19,9 @@ type CaptureParams struct {
 	Metadata      map[string]string // merged into the PaymentIntent's
 }
 
-// Capture captures an authorization. If that has ended in another way, such as by expiring, Capture returns an error
-// that wraps a [*Failure], together with the PaymentIntent if it was read in its final status.
+// Capture captures an authorization. It also succeeds if the same amount has already been captured elsewhere, so make
+// OnCommit idempotent per PaymentIntent. If the authorization has ended in another way, such as by expiring, Capture
+// returns an error that wraps a [*Failure], together with the PaymentIntent if it was read in its final status.
 //
 // Stripe captures or cancels a PaymentIntent at most once, whatever the idempotency key, and the PaymentIntent shows
 // which happened. Capture and Void read it first, so they recover from a crash or a restore at any later time.
@@ -40,12 +41,14 @@ func (c *Client) Capture(ctx context.Context, op *once.Op, p CaptureParams) (*st
 	switch {
 	case err != nil:
 		return nil, err
-	case intent.Status != stripe.PaymentIntentStatusSucceeded || intent.Metadata[metadataCapture] != string(op.Key):
+	case intent.Status != stripe.PaymentIntentStatusSucceeded:
 		return intent, endedOtherwise(op, intent)
-	case intent.AmountReceived != p.Amount:
+	case intent.AmountReceived == p.Amount:
+		return intent, nil
+	case intent.Metadata[metadataCapture] == string(op.Key):
 		return intent, amountMismatch(intent.ID, intent.AmountReceived, intent.Currency, p.Amount)
 	}
-	return intent, nil
+	return intent, endedOtherwise(op, intent)
 }
 
 // Void cancels an authorization. If that has been captured, Void returns the PaymentIntent together with an error that
