@@ -82,6 +82,8 @@ var allActions = []action{
 	{"crash", 8, (*machine).armCrash},
 	{"delay create", 1, func(m *machine) bool { return m.stripe.delay("/payment_intents") }},
 	{"delay confirm", 3, func(m *machine) bool { return m.stripe.delay("/confirm") }},
+	{"delay refund", 2, func(m *machine) bool { return m.stripe.delay("/refunds") }},
+	{"late refund", 2, inject("error_500_with_late_effect", pt.CreateRefund)},
 	{"deliver delayed", 8, func(m *machine) bool { return m.stripe.deliverDelayed() }},
 	{"clear faults", 0, func(m *machine) bool { m.crashAt = ""; return m.stripe.clearFaults() }},
 }
@@ -284,6 +286,7 @@ func (m *machine) restore() bool {
 
 func wait(d time.Duration) func(*machine) bool {
 	return func(m *machine) bool {
+		m.stripe.dropDelayedRefunds()
 		m.advance(d)
 		return true
 	}

@@ -43,11 +43,16 @@ var knownHistories = map[string]string{
 		"resend all, work, deliver delayed",
 	"a listed PaymentIntent is not confirmed": "500 after create, order, step, back up, reconcile, work, " +
 		"restore, work",
-	"a paid charge is abandoned":   "order, relay, back up, work, restore, abandon, work, another card, work",
-	"a sent refund is abandoned":   "order, work, refund, back up, work, restore, abandon, work",
-	"a paid tip is abandoned":      "order, work, tip, back up, work, restore, abandon, work",
-	"a sent capture is abandoned":  "authorize, work, capture, back up, work, restore, abandon, work",
-	"the second card is forgotten": "order declined, work, back up, another card, work, restore",
+	"a paid charge is abandoned":      "order, relay, back up, work, restore, abandon, work, another card, work",
+	"a sent refund is abandoned":      "order, work, refund, back up, work, restore, abandon, work",
+	"a paid tip is abandoned":         "order, work, tip, back up, work, restore, abandon, work",
+	"a sent capture is abandoned":     "authorize, work, capture, back up, work, restore, abandon, work",
+	"the second card is forgotten":    "order declined, work, back up, another card, work, restore",
+	"an abandoned refund stays ended": "order, work, refund, back up, abandon, work, refund, work, restore, work",
+	"a delayed refund finds its key taken": "order, work, delay refund, refund, step, abandon, work, " +
+		"deliver delayed",
+	"a refund appears after its 500": "order, work, late refund, refund, back up, step, restore, abandon, step, " +
+		"wait 20m",
 	"expired requests are resent": "order, work, refund, work, back up, order, work, wait 25h, " +
 		"restore, resend all, work",
 }
@@ -131,9 +136,13 @@ func (m *machine) checkNothingMovedTwice() {
 			m.expect(paid[intent.Amount] == 1, "charged twice: the request for %d", intent.Amount)
 		}
 	}
+	for _, refund := range query[record](m, `SELECT amount, state FROM refunds WHERE state = 'failed'`) {
+		m.endedRefunds[refund.Amount] = true
+	}
 	for _, refund := range m.stripe.refunds() {
 		refunded[refund.Amount]++
 		m.expect(refunded[refund.Amount] == 1, "refunded twice: the request for %d", refund.Amount)
+		m.expect(!m.endedRefunds[refund.Amount], "refunded after it had ended: the request for %d", refund.Amount)
 	}
 }
 

@@ -152,11 +152,13 @@ type machine struct {
 	placed   int // orders
 	restored bool
 	crashAt  string // suffix of the fault point at which a worker will crash
+
+	endedRefunds map[int64]bool // amounts of the refunds ever reported as failed, even if a restore has erased that
 }
 
 // start begins a history with an empty shop and a new Stripe account.
 func (s *shop) start(t tester, choose func(n int) int) *machine {
-	m := &machine{shop: s, t: t, choose: choose}
+	m := &machine{shop: s, t: t, choose: choose, endedRefunds: map[int64]bool{}}
 	m.stripe = newSimulator(m)
 	m.exec(`CALL empty.load()`)
 	m.exec(`UPDATE movable_clock.ahead SET by = '0'`)

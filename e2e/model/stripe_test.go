@@ -73,6 +73,13 @@ func (s *simulator) deliverDelayed() bool {
 	return true
 }
 
+// dropDelayedRefunds loses the refund requests that are on their way. Nothing could stop one that outlived its key.
+func (s *simulator) dropDelayedRefunds() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.delayed = slices.DeleteFunc(s.delayed, func(r *http.Request) bool { return r.URL.Path == "/v1/refunds" })
+}
+
 // inject arms a fault for the shop's next request to an endpoint.
 func (s *simulator) inject(kind, endpoint string) bool {
 	rule := fmt.Sprintf(`{"kind": %q, "count": 1, "match": {"endpoint": %q}}`, kind, endpoint)
