@@ -72,7 +72,7 @@ func (c *healthCmd) listenAddr(ctx context.Context) string {
 
 // doctorCmd does not embed the settings, because the parser would stop at the first invalid one.
 type doctorCmd struct {
-	Smoke   bool          `help:"Also make and refund test payments. Requires a test key."`
+	Smoke   bool          `help:"Also run the payment protocol with test cards. Requires a test key."`
 	Timeout time.Duration `default:"30s" help:"Time limit for checking each service."`
 }
 

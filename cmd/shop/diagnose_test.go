@@ -170,10 +170,10 @@ func TestDoctor_DiagnosesCredentials(t *testing.T) {
 func TestDoctorSmoke_LeavesRecordsConsistent(t *testing.T) {
 	f := newDoctorFixture(t)
 	for range 2 {
-		require.Equal(t, 6, strings.Count(shop(t, exitOK, "doctor --smoke"), "ok    Smoke test"))
+		require.Equal(t, 19, strings.Count(shop(t, exitOK, "doctor --smoke"), "ok    Smoke test"))
 	}
 	intents := intentsAtStripe(t)
-	require.Len(t, intents, 12)
+	require.Len(t, intents, 2*20)
 	for _, pi := range intents {
 		require.True(t, pi.Status == stripe.StatusCanceled || pi.Refunded == pi.Amount, "not returned: %+v", pi)
 	}
@@ -184,6 +184,8 @@ func TestDoctorSmoke_LeavesRecordsConsistent(t *testing.T) {
 
 	shop(t, exitOK, "reconcile")
 	shop(t, exitOK, "verify")
+	require.Zero(t, f.count(`pg_namespace WHERE nspname LIKE 'smoke%'`))
+	require.Zero(t, f.count(`operations WHERE kind LIKE 'smoke%'`))
 	require.Zero(t, f.count(`orphan_payments`))
 	require.Zero(t, f.count(`operations WHERE outcome IS DISTINCT FROM 'succeeded'`))
 }

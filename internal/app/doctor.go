@@ -30,7 +30,7 @@ type DoctorParams struct {
 }
 
 // Doctor checks a deployment, writes each result to out, and returns an error if any check failed. It skips a service
-// whose settings are invalid. It does not write to the database or send email.
+// whose settings are invalid. It sends no email, and only the smoke test writes to the database.
 func Doctor(ctx context.Context, p DoctorParams, out io.Writer) error {
 	d := &doctor{config: p.Config, out: out}
 	withTimeout := func(run func(context.Context)) {
@@ -169,17 +169,21 @@ func (d *doctor) checkMail(ctx context.Context) {
 }
 
 func (d *doctor) smoke(ctx context.Context) {
-	results, err := stripe.Smoke(ctx, d.gatewayConfig())
-	switch {
+	switch err := stripe.CheckTestKey(d.config.StripeSecretKey); {
 	case err != nil:
 		d.report("Smoke test", err, "Set STRIPE_SECRET_KEY to an sk_test_ or rk_test_ key, or omit --smoke.")
-	case !d.stripeOK:
-		d.skip("Smoke test", "the Stripe check did not pass")
-	default:
-		for name, err := range results {
-			d.report("Smoke test: "+name, err, "Check that the key has write access, and see "+
-				"https://dashboard.stripe.com/test/logs. If the failure persists, report it with this output.")
-		}
+		return
+	case !d.stripeOK || d.pool == nil:
+		d.skip("Smoke test", "the Stripe or database connection check did not pass")
+		return
+	}
+
+	err := stripe.Smoke(ctx, d.gatewayConfig(), d.pool, func(check string, err error) {
+		d.report("Smoke test: "+check, err, "Check that the key has write access, and see "+
+			"https://dashboard.stripe.com/test/logs. If the failure persists, report it with this output.")
+	})
+	if err != nil {
+		d.report("Smoke test", err, "Check that the role in DATABASE_URL has the CREATE privilege on the database.")
 	}
 }
 

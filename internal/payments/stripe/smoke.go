@@ -5,202 +5,171 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"iter"
+	"log/slog"
 	"net/http"
+	"net/url"
 	"strings"
 	"time"
 
+	"github.com/jackc/pgx/v5/pgxpool"
+	sdk "github.com/stripe/stripe-go/v76"
+
 	"once"
-	"once/oncestripe"
+	"once/onceadmin"
+	"once/oncemigrate"
 )
 
 const (
 	// smokeInstallation is not the ID of any shop, so every shop on the account ignores the smoke test's objects.
 	smokeInstallation = "smoke-test"
+	smokeDescription  = "shop doctor --smoke"
 	smokeAmount       = 2000
 	smokePartAmount   = 1200
+
+	// Test cards (https://docs.stripe.com/testing).
+	cardValid    = "pm_card_visa"
+	cardDeclined = "pm_card_visa_chargeDeclinedInsufficientFunds"
+	card3DSecure = "pm_card_threeDSecure2Required"
 )
 
-// ErrNotTestKey means that [Smoke] refused to run.
+var smokeChecks = []struct {
+	name string
+	run  func(*smokeCheck, context.Context) error
+}{
+	{"Charge with a ConfirmationToken", (*smokeCheck).chargeToken},
+	{"Decline, then a second card", (*smokeCheck).chargeSecondCard},
+	{"Another attempt at a paid payment", (*smokeCheck).chargePaidPayment},
+	{"3D Secure, then abandon", (*smokeCheck).abandon3DSecure},
+	{"Partial capture", (*smokeCheck).capture},
+	{"Void", (*smokeCheck).void},
+	{"Refund", (*smokeCheck).refund},
+	{"Abandoned refund", (*smokeCheck).abandonRefund},
+
+	{"A key replays its response", (*smokeCheck).replayResponse},
+	{"A key replays its error", (*smokeCheck).replayError},
+	{"A key is refused with other parameters", (*smokeCheck).reuseKeyWithOtherParams},
+	{"A key is refused on another endpoint", (*smokeCheck).reuseKeyOnOtherEndpoint},
+	{"Only executed errors have Stripe-Should-Retry: false", (*smokeCheck).markExecutedErrors},
+	{"A paid PaymentIntent cannot be confirmed or canceled", (*smokeCheck).changePaidIntent},
+	{"A canceled PaymentIntent cannot be confirmed", (*smokeCheck).confirmCanceledIntent},
+	{"A new PaymentIntent is listed at once", (*smokeCheck).listNewIntent},
+	{"A new refund is listed at once", (*smokeCheck).listNewRefund},
+	{"Metadata can be updated after payment", (*smokeCheck).updateMetadata},
+	{"The Date header shows Stripe's clock", (*smokeCheck).readDate},
+}
+
+// ErrNotTestKey means that [Smoke] refuses to run.
 var ErrNotTestKey = errors.New("the smoke test requires a test key")
 
-// CheckAccess returns an error unless the API key can list every type of object that the shop reads.
-func (g *Gateway) CheckAccess(ctx context.Context) error {
-	now := Range{Since: time.Now()}
-	err := g.PaymentIntents(ctx, now, func(PaymentIntent) error { return nil })
-	if err != nil && oncestripe.AsError(err).Status != http.StatusForbidden {
-		return err // not a missing permission, so the other requests would fail in the same way
-	}
-	return errors.Join(err,
-		g.Refunds(ctx, now, func(Refund) error { return nil }),
-		g.Disputes(ctx, now, func(Dispute) error { return nil }),
-		g.Events(ctx, now, func(Event) error { return nil }),
-	)
-}
-
-// Smoke tests the shop's assumptions about Stripe with test cards (https://docs.stripe.com/testing). The sequence runs
-// independent scenarios and yields the name and result of each. It needs no database and ignores c.Installation.
-func Smoke(ctx context.Context, c Config) (iter.Seq2[string, error], error) {
-	if !strings.HasPrefix(c.SecretKey, "sk_test_") && !strings.HasPrefix(c.SecretKey, "rk_test_") {
-		return nil, ErrNotTestKey
-	}
-	c.Installation = smokeInstallation
-	gateway := NewGateway(c)
-
-	return func(yield func(string, error) bool) {
-		for _, scenario := range []struct {
-			name string
-			run  func(*smokePayment, context.Context) error
-		}{
-			{"Charge", (*smokePayment).charge},
-			{"Replay", (*smokePayment).replay},
-			{"Decline", (*smokePayment).decline},
-			{"3D Secure redirect", (*smokePayment).redirect},
-			{"Partial capture", (*smokePayment).capture},
-			{"Refund", (*smokePayment).refund},
-		} {
-			payment := &smokePayment{gateway: gateway, key: once.Key(rand.Text())}
-			err := scenario.run(payment, ctx)
-			if !yield(scenario.name, errors.Join(err, payment.cleanUp(ctx))) {
-				return
-			}
-		}
-	}, nil
-}
-
-// smokePayment is the state of one scenario.
-type smokePayment struct {
-	gateway       *Gateway
-	key           once.Key
-	manualCapture bool
-
-	id        string        // empty until the PaymentIntent is created
-	confirmed PaymentIntent // the response to the last confirmation
-	replayed  bool          // Stripe replayed both requests of the last call to pay
-}
-
-// pay creates and confirms a PaymentIntent. A second call uses the same idempotency keys.
-func (p *smokePayment) pay(ctx context.Context, card, wantStatus string) error {
-	payment := oncestripe.Payment{
-		ID: string(p.key), Amount: smokeAmount, Currency: "usd", Description: "shop doctor --smoke",
-		ManualCapture: p.manualCapture, PaymentMethod: card, ReturnURL: "https://example.com/return",
-	}
-	created, create, err := p.gateway.requests.CreateIntent(ctx, payment, 1)
-	if err != nil {
-		return fmt.Errorf("creating a PaymentIntent: %w", err)
-	}
-	p.id = created.ID
-
-	confirmed, confirm, err := p.gateway.requests.ConfirmIntent(ctx, p.key.Call("confirm"), p.id, payment)
-	if err != nil {
-		return fmt.Errorf("confirming %s: %w", p.id, err)
-	}
-	p.confirmed, p.replayed = ConvertIntent(confirmed), create.Replayed && confirm.Replayed
-	return p.expect("status", p.confirmed.Status, wantStatus)
-}
-
-func (p *smokePayment) charge(ctx context.Context) error {
-	if err := p.pay(ctx, "pm_card_visa", StatusSucceeded); err != nil {
-		return err
-	}
-	return p.expect("amount_received", p.confirmed.Received, int64(smokeAmount))
-}
-
-func (p *smokePayment) replay(ctx context.Context) error {
-	if err := p.charge(ctx); err != nil {
-		return err
-	}
-	first := p.confirmed
-	if err := p.charge(ctx); err != nil {
-		return err
-	}
-	return errors.Join(
-		p.expect("latest_charge", p.confirmed.Charge, first.Charge),
-		p.expect("Idempotent-Replayed", p.replayed, true),
-	)
-}
-
-func (p *smokePayment) decline(ctx context.Context) error {
-	err := p.pay(ctx, "pm_card_visa_chargeDeclinedInsufficientFunds", StatusRequiresPaymentMethod)
-	switch {
-	case err == nil:
-		return fmt.Errorf("confirming %s returned no card error", p.id)
-	case oncestripe.AsError(err).Class() != oncestripe.ClassDeclined:
-		return err
-	}
-	return p.expect("decline_code", oncestripe.AsError(err).DeclineCode, "insufficient_funds")
-}
-
-func (p *smokePayment) redirect(ctx context.Context) error {
-	err := p.pay(ctx, "pm_card_threeDSecure2Required", StatusRequiresAction)
-	if err == nil && p.confirmed.ActionURL == "" {
-		return fmt.Errorf("%s has no redirect URL", p.id)
-	}
-	return err
-}
-
-// capture also checks that the released remainder is not mistaken for a refund.
-func (p *smokePayment) capture(ctx context.Context) error {
-	p.manualCapture = true
-	if err := p.pay(ctx, "pm_card_visa", StatusRequiresCapture); err != nil {
-		return err
-	}
-	pi, _, err := p.gateway.requests.CaptureIntent(ctx, p.key.Call("capture"),
-		oncestripe.CaptureParams{PaymentIntent: p.id, Amount: smokePartAmount})
-	if err != nil {
-		return fmt.Errorf("capturing %s: %w", p.id, err)
-	}
-	return errors.Join(
-		p.expect("status", string(pi.Status), StatusSucceeded),
-		p.expect("amount_received", pi.AmountReceived, int64(smokePartAmount)),
-		p.expectRefunded(ctx, 0),
-	)
-}
-
-// refund sends a partial refund twice. The payment is large enough for both, so only the key prevents a duplicate.
-func (p *smokePayment) refund(ctx context.Context) error {
-	if err := p.charge(ctx); err != nil {
-		return err
-	}
-	params := oncestripe.RefundParams{PaymentIntent: p.id, Amount: smokeAmount / 4}
-	for range 2 {
-		if _, _, err := p.gateway.requests.CreateRefund(ctx, p.key.Call("refund"), p.key, params); err != nil {
-			return fmt.Errorf("refunding %s: %w", p.id, err)
-		}
-	}
-	return p.expectRefunded(ctx, params.Amount)
-}
-
-// cleanUp refunds or cancels the payment. A crash before it leaves a test payment that no shop reads.
-func (p *smokePayment) cleanUp(ctx context.Context) error {
-	if p.id == "" {
-		return nil
-	}
-	pi, _, err := p.gateway.RetrieveIntent(ctx, p.id)
-	switch {
-	case pi.Status == StatusSucceeded:
-		rest := oncestripe.RefundParams{PaymentIntent: p.id, Remainder: true}
-		_, _, err = p.gateway.requests.CreateRefund(ctx, p.key.Call("refund-rest"), p.key, rest)
-	case err == nil:
-		_, _, err = p.gateway.requests.CancelIntent(ctx, p.key.Call("cancel"), p.id, "abandoned")
-	}
-	if err != nil {
-		return fmt.Errorf("cleaning up %s: %w", p.id, err)
+// CheckTestKey returns ErrNotTestKey unless key is a secret or restricted key in test mode.
+func CheckTestKey(key string) error {
+	if !strings.HasPrefix(key, "sk_test_") && !strings.HasPrefix(key, "rk_test_") {
+		return ErrNotTestKey
 	}
 	return nil
 }
 
-func (p *smokePayment) expectRefunded(ctx context.Context, want int64) error {
-	refunds, _, err := p.gateway.RefundsOf(ctx, p.id)
-	if err != nil {
-		return fmt.Errorf("listing the refunds of %s: %w", p.id, err)
+// Smoke runs the payment protocol with test cards, and tests each behavior of Stripe on which its safety depends. It
+// passes the result of each check to report. Its own error means that it could not start or clean up the database.
+//
+// The operations are kept in a temporary schema, and c.Installation is ignored, so the shop's records are unaffected.
+func Smoke(ctx context.Context, c Config, pool *pgxpool.Pool, report func(check string, err error)) (err error) {
+	if err := CheckTestKey(c.SecretKey); err != nil {
+		return err
 	}
-	return p.expect("refund total", TotalRefunded(refunds), want)
+	schema := "smoke_test_" + strings.ToLower(rand.Text())
+	if err := oncemigrate.Up(ctx, pool, schema); err != nil {
+		return fmt.Errorf("creating schema %s: %w", schema, err)
+	}
+	defer func() { err = errors.Join(err, dropSchema(context.WithoutCancel(ctx), pool, schema)) }()
+
+	c.Installation = smokeInstallation
+	gateway := NewGateway(c)
+	ops := once.NewClient(pool, &once.Config{Schema: schema, Logger: slog.New(slog.DiscardHandler)})
+	handleSmokeKinds(ops, gateway.Client())
+
+	for _, check := range smokeChecks {
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+		s := &smokeCheck{
+			gateway: gateway, ops: ops, commands: onceadmin.NewCommands(pool).InSchema(schema),
+			payment: rand.Text(), since: time.Now(), intents: map[string]bool{},
+		}
+		err := check.run(s, ctx)
+		report(check.name, errors.Join(err, s.cleanUp(context.WithoutCancel(ctx))))
+	}
+	return nil
 }
 
-func (p *smokePayment) expect(field string, got, want any) error {
+func dropSchema(ctx context.Context, pool *pgxpool.Pool, schema string) error {
+	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
+	defer cancel()
+	if _, err := pool.Exec(ctx, `DROP SCHEMA `+schema+` CASCADE`); err != nil {
+		return fmt.Errorf("dropping schema %s: %w", schema, err)
+	}
+	return nil
+}
+
+// smokeCheck is the state of one check.
+type smokeCheck struct {
+	gateway  *Gateway
+	ops      *once.Client
+	commands onceadmin.Commands
+
+	payment string          // the ID of the check's payment
+	since   time.Time       // when the check began
+	intents map[string]bool // the IDs of the PaymentIntents to clean up
+}
+
+// smokeObject is any object that Stripe returns.
+type smokeObject struct {
+	sdk.APIResource
+	ID       string `json:"id"`
+	Object   string `json:"object"`
+	Created  int64  `json:"created"`
+	replayed bool
+}
+
+// post sends one request without the protocol's safeguards. It prefixes key with the installation, as they do.
+func (s *smokeCheck) post(ctx context.Context, key, path string, form url.Values) (object smokeObject, _ error) {
+	params := sdk.Params{IdempotencyKey: new(smokeInstallation + "." + key), Extra: &sdk.ExtraValues{Values: form}}
+	call, err := s.gateway.requests.Send(ctx, "smoke", &params, func() (*sdk.APIResponse, error) {
+		client := s.gateway.api.PaymentIntents
+		err := client.B.Call(http.MethodPost, path, client.Key, &params, &object)
+		return object.LastResponse, err
+	})
+	if err != nil {
+		return object, fmt.Errorf("POST %s: %w", path, err)
+	}
+	if object.Object == "payment_intent" {
+		s.intents[object.ID] = true
+	}
+	object.replayed = call.Replayed
+	return object, nil
+}
+
+// cleanUp refunds or cancels the check's PaymentIntents. A crash before it leaves test payments that no shop reads.
+func (s *smokeCheck) cleanUp(ctx context.Context) (all error) {
+	for id := range s.intents {
+		pi, _, err := s.gateway.RetrieveIntent(ctx, id)
+		switch {
+		case err != nil, pi.Status == StatusCanceled:
+		case pi.Status != StatusSucceeded:
+			_, err = s.post(ctx, rand.Text(), intentPath(id)+"/cancel", nil)
+		case pi.Refunded < pi.Amount:
+			_, err = s.post(ctx, rand.Text(), refundsPath, url.Values{"payment_intent": {id}})
+		}
+		if err != nil {
+			all = errors.Join(all, fmt.Errorf("cleaning up %s: %w", id, err))
+		}
+	}
+	return all
+}
+
+func expect[T comparable](what string, got, want T) error {
 	if got != want {
-		return fmt.Errorf("%s: %s is %v, expected %v", p.id, field, got, want)
+		return fmt.Errorf("%s is %v, expected %v", what, got, want)
 	}
 	return nil
 }
