@@ -169,6 +169,7 @@ func (s *smokeCheck) refund(ctx context.Context) error {
 	return s.expectRefunded(ctx, id, smokePartAmount)
 }
 
+// abandonRefund ends with the request of a worker that has run on after losing its lease.
 func (s *smokeCheck) abandonRefund(ctx context.Context) error {
 	id, err := s.charge(ctx)
 	if err != nil {
@@ -181,7 +182,11 @@ func (s *smokeCheck) abandonRefund(ctx context.Context) error {
 	if err := s.abandon(ctx, op); err != nil {
 		return err
 	}
-	return s.expectRefunded(ctx, id, 0)
+	late := s.createRefund(ctx, op.Key.Call("refund"), id, smokePartAmount)
+	return errors.Join(
+		expectError("a refund with the abandoned one's key", late, errorKeyConflict),
+		s.expectRefunded(ctx, id, 0),
+	)
 }
 
 // createToken stands in for the Payment Element.

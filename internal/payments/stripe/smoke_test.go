@@ -32,7 +32,8 @@ func TestSmoke_FailsWhenStripeMisbehaves(t *testing.T) {
 		"ignores keys": {
 			request: func(r *http.Request) { r.Header.Set("Idempotency-Key", rand.Text()) },
 			failed: []string{
-				"Another attempt at a paid payment", "A key replays its response", "A key replays its error",
+				"Another attempt at a paid payment", "Abandoned refund",
+				"A key replays its response", "A key replays its error",
 				"A key is refused with other parameters", "A key is refused on another endpoint",
 			},
 		},
@@ -40,7 +41,7 @@ func TestSmoke_FailsWhenStripeMisbehaves(t *testing.T) {
 			request: func(r *http.Request) {
 				r.Header.Set("Idempotency-Key", r.Header.Get("Idempotency-Key")+r.URL.Path)
 			},
-			failed: []string{"A key is refused on another endpoint"},
+			failed: []string{"Abandoned refund", "A key is refused on another endpoint"},
 		},
 		"lists late": {
 			response: func(r *http.Response) {
