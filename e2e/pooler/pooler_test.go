@@ -28,8 +28,9 @@ func TestPgBouncer_RunsEveryCommand(t *testing.T) {
 	s.run("refund 1001 --all --reason damaged")
 	s.waitFor(1, `SELECT count(*) FROM refunds WHERE state = 'succeeded'`)
 	for _, line := range []string{
-		"verify --wait 2m", "verify", "reconcile", "apikey add --merchant acme", "apikey list", "doctor",
+		"verify --wait 2m", "verify", "reconcile", "apikey add --merchant acme", "apikey list",
 		"user add ada@example.com --name Ada", "user disable ada@example.com --reason left", "user list",
+		"doctor --smoke",
 	} {
 		s.run(line)
 	}
