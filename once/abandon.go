@@ -51,9 +51,11 @@ func (op *Op) whenAbandoned(cause error) error {
 		return errPartlyDone
 	case isFinal:
 		return cause
+	case op.accepted && !stuck: // it may be recording the request at its provider, which no restore can erase
+		return cause
 	case op.neverDue():
 		return Cancel(errAbandoned)
-	case stuck, op.accepted, op.reachedStep:
+	case stuck, op.reachedStep:
 		return cause
 	}
 	return &StuckError{Reason: reasonAbandoned, OutcomeUnknown: !snoozed, Err: fmt.Errorf(

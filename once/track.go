@@ -29,7 +29,7 @@ type CallInfo struct {
 // Track returns an error without calling fn if the lease is lost, or if the operation is abandoned and the handler has
 // not called [Op.AcceptAbandon].
 func (op *Op) Track(ctx context.Context, fn func(ctx context.Context) (CallInfo, error)) error {
-	if op.neverDue() {
+	if op.neverDue() && !op.accepted {
 		return Cancel(errAbandoned)
 	}
 	if op.CancelRequested && !op.accepted {

@@ -112,3 +112,21 @@ func TestCapture_AbandonWaitsForARequestThatMayBeOnItsWay(t *testing.T) {
 	}
 	require.Equal(t, once.Canceled, s.abandon().Outcome)
 }
+
+func TestRefund_AbandonedBeforeItIsDueStaysEndedAfterARestore(t *testing.T) {
+	env, sim := oncetest.New(t), stripesim.Start(t)
+	env.Connect(sim)
+	kind := newKind(env, sim, refund500)
+	due := &once.Options{RunAt: env.Now().AddDate(0, 0, 7)}
+	key, err := kind.Enqueue(t.Context(), env.Client, createIntent(t, sim, paid).ID, due)
+	require.NoError(t, err)
+	backup := env.Backup()
+
+	op, err := env.Client.Get(t.Context(), key)
+	require.NoError(t, err)
+	require.NoError(t, onceadmin.NewCommands(env.Pool).Abandon(t.Context(), op))
+	env.Drain()
+	env.Restore(backup)
+	env.Drain()
+	require.Empty(t, sim.Refunds())
+}
