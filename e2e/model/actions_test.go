@@ -83,6 +83,7 @@ var allActions = []action{
 	{"delay create", 1, func(m *machine) bool { return m.stripe.delay("/payment_intents") }},
 	{"delay confirm", 3, func(m *machine) bool { return m.stripe.delay("/confirm") }},
 	{"delay refund", 2, func(m *machine) bool { return m.stripe.delay("/refunds") }},
+	{"late confirm", 2, inject("error_500_with_late_effect", pt.ConfirmIntent)},
 	{"late refund", 2, inject("error_500_with_late_effect", pt.CreateRefund)},
 	{"deliver delayed", 8, func(m *machine) bool { return m.stripe.deliverDelayed() }},
 	{"clear faults", 0, func(m *machine) bool { m.crashAt = ""; return m.stripe.clearFaults() }},
