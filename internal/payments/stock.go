@@ -52,7 +52,11 @@ func syncStock(ctx context.Context, tx pgx.Tx, orderID int64) error {
 // stock. The API keys may be wrong, but anyone can also invent a card, and must not hold stock with it.
 func releaseStockIfCardIsUnknown(cause error, orderID int64) {
 	stuck, isStuck := errors.AsType[*once.StuckError](cause)
-	if !isStuck || oncestripe.AsError(cause).Code != "resource_missing" {
+	if !isStuck {
+		return
+	}
+	e := oncestripe.AsError(cause)
+	if e.Code != "resource_missing" || e.Param != "payment_method" && e.Param != "confirmation_token" {
 		return
 	}
 	stuck.OnCommit = func(ctx context.Context, tx pgx.Tx) error {

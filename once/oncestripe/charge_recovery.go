@@ -148,10 +148,11 @@ func (a *attempt) resumeReplayed(ctx context.Context, id string) error {
 	if err := a.refresh(ctx, id); err != nil {
 		return err
 	}
-	if err := a.record(ctx); err != nil { // see scanner.started
+	missed, err := a.wasMissed(ctx)
+	if err != nil {
 		return err
 	}
-	if a.intent.LastPaymentError != nil && a.intent.Status != stripe.PaymentIntentStatusRequiresAction {
+	if missed || a.intent.LastPaymentError != nil && a.intent.Status != stripe.PaymentIntentStatusRequiresAction {
 		intent, err := a.retire(ctx, a.intent)
 		if err != nil {
 			return err

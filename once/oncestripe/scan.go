@@ -2,7 +2,9 @@ package oncestripe
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"math"
 	"time"
 
 	"github.com/stripe/stripe-go/v76"
@@ -14,7 +16,7 @@ import (
 // scan is how far an account's list of PaymentIntents has been read into once_stripe_intents. A restore rewinds both
 // together. Its integer times are Unix seconds on Stripe's clock.
 type scan struct {
-	// Version is random, so that a write which was prepared before a restore cannot apply after it.
+	// Version is random, so that a write applies only to the state for which it was prepared, even after a restore.
 	Version string
 
 	ReadFrom, ReadTo int64     // the creation times that have been read
@@ -27,7 +29,7 @@ type scan struct {
 }
 
 // pass is one reading of a range of the list, newest first. A forward pass reads up to the present, and a backward pass
-// extends the range that has been read into the past.
+// extends the range that has been read into the past. That takes one page at a time, so it never delays a forward pass.
 type pass struct {
 	From      int64     `json:"from"`
 	Before    int64     `json:"before,omitzero"` // set only for a backward pass
@@ -89,10 +91,14 @@ func (s scanner) advance(ctx context.Context, state scan, from int64) error {
 
 	created := &stripe.RangeQueryParams{GreaterThanOrEqual: state.Pass.From, LesserThan: state.Pass.Before}
 	page, err := s.listIntents(ctx, s.op, &stripe.PaymentIntentListParams{CreatedRange: created}, state.Pass.Cursor)
+	if e, ok := errors.AsType[*Error](err); ok && e.Class() == ClassInvalid && state.Pass.Cursor != "" {
+		state.Pass.Cursor = "" // its PaymentIntent is gone, as after deleting test data
+		return s.save(ctx, state.Version, state, nil)
+	}
 	if err != nil {
 		return err
 	}
-	if page.Next != "" {
+	if page.Next != "" && state.Pass.Before == 0 {
 		rest := max(time.Until(s.restUntil), 0) + restPerPage
 		s.restUntil = time.Now().Add(min(rest, maxRest))
 	}
@@ -112,21 +118,24 @@ func (s scanner) started(state scan, from int64) scan {
 		state.Pass = &pass{From: max(from-from%day, 0), Before: state.ReadFrom, StartedAt: state.Now}
 		return state
 	}
-	// A PaymentIntent is listed once its request has finished, but its creation time may be as early as the request.
-	// One that took longer than the timeout is learned of through a replay, and attempt.resumeReplayed records it.
-	overlap := int64((s.config.Timeout + 2*time.Second).Seconds())
-	state.Pass = &pass{From: state.ReadTo - overlap, StartedAt: state.Now}
+	state.Pass = &pass{From: state.ReadTo - s.overlap(), StartedAt: state.Now}
 	state.PassesStarted++
 	return state
 }
 
+// overlap returns how many seconds a pass rereads. A PaymentIntent is listed once its request has finished, but its
+// creation time may be as early as the request. For one that outlasts the timeout, see attempt.wasMissed.
+func (c *Client) overlap() int64 { return int64((c.config.Timeout + 2*time.Second).Seconds()) }
+
 // after returns the scan as it is after the next page of its pass.
 func (state scan) after(page Page[*stripe.PaymentIntent]) scan {
-	p := *state.Pass
+	p, oldest := *state.Pass, int64(math.MaxInt64-1)
 	for _, intent := range page.Items {
-		p.Newest = max(p.Newest, intent.Created)
+		p.Newest, oldest = max(p.Newest, intent.Created), min(oldest, intent.Created)
 	}
 	switch p.Cursor, state.Pass = page.Next, nil; {
+	case p.Cursor != "" && oldest+1 < p.Before: // the next page may have more from the oldest one's second
+		state.ReadFrom = oldest + 1
 	case p.Cursor != "":
 		state.Pass = &p
 	case p.Before != 0:

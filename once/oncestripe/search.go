@@ -77,7 +77,10 @@ func (a *attempt) listCustomer(ctx context.Context) ([]string, error) {
 	if since := a.payment.Since.Add(-clockMargin).Unix(); since > 0 {
 		params.CreatedRange = &stripe.RangeQueryParams{GreaterThanOrEqual: since}
 	}
-	ids := slices.Clone(a.payment.Known)
+	ids, err := a.recorded(ctx)
+	if err != nil {
+		return nil, err
+	}
 	for cursor := ""; ; {
 		page, err := a.listIntents(ctx, a.op, params, cursor)
 		if err != nil {
@@ -89,7 +92,7 @@ func (a *attempt) listCustomer(ctx context.Context) ([]string, error) {
 			}
 		}
 		if cursor = page.Next; cursor == "" {
-			return ids, nil
+			return slices.Compact(slices.Sorted(slices.Values(ids))), nil
 		}
 	}
 }
@@ -105,47 +108,67 @@ func (a *attempt) awaitPass(ctx context.Context, state scan, d depth) error {
 		since = oldest // the customer's list has the rest
 	}
 	from := max(since.Add(-clockMargin).Unix(), 0)
-	return a.awaitScan(ctx, from, func(s scan) bool { return s.PassesFinished >= a.neededPass && s.ReadFrom <= from })
+	err := a.awaitScan(ctx, math.MaxInt64, func(s scan) bool { return s.PassesFinished >= a.neededPass })
+	if err != nil {
+		return err
+	}
+	if state.ReadFrom <= from {
+		return nil
+	}
+	return a.awaitScan(ctx, from, func(s scan) bool { return s.ReadFrom <= from })
 }
 
-// awaitScan waits until the scan is done enough. One of a process's charges advances it, as far back as from, while the
-// others wait.
+// awaitScan waits until the scan is done enough. One of a process's charges at a time advances it by a pass, as far
+// back as from, while the others wait.
 func (a *attempt) awaitScan(ctx context.Context, from int64, enough func(scan) bool) error {
 	limit, cancel := context.WithTimeout(ctx, maxScanWait)
 	defer cancel()
-	var leave func()
-	for limit.Err() == nil {
+	for {
+		state, err := a.scanner().load(ctx)
+		switch {
+		case err != nil:
+			return err
+		case enough(state):
+			return nil
+		case limit.Err() != nil:
+			return &once.SnoozeError{After: store.Backoff(5*time.Second, 5*time.Second, 0), Reason: ReasonSearching}
+		}
+
+		leave, left := a.scanning.enter()
+		if leave == nil {
+			select {
+			case <-left:
+			case <-limit.Done():
+			}
+			continue
+		}
+		if err := a.readPass(ctx, limit, from, enough, leave); err != nil {
+			return err
+		}
+	}
+}
+
+// readPass finishes or runs one pass, unless limit ends or another process makes it unnecessary, and then calls leave.
+func (a *attempt) readPass(ctx, limit context.Context, from int64, enough func(scan) bool, leave func()) error {
+	defer leave()
+	_ = store.Sleep(limit, time.Until(a.restUntil))
+	for started := false; limit.Err() == nil; started = true {
 		state, err := a.scanner().load(ctx)
 		if err != nil {
 			return err
 		}
-		if enough(state) {
+		if enough(state) || started && state.Pass == nil {
 			return nil
-		}
-		if leave == nil {
-			var left <-chan struct{}
-			if leave, left = a.scanning.enter(); leave == nil {
-				select {
-				case <-left:
-				case <-limit.Done():
-				}
-				continue
-			}
-			defer leave()
-		}
-		if rest := time.Until(a.restUntil); state.Pass == nil && rest > 0 {
-			_ = store.Sleep(limit, rest)
-			continue
 		}
 		if err := a.scanner().advance(ctx, state, from); err != nil {
 			return err
 		}
 	}
-	return &once.SnoozeError{After: store.Backoff(2*time.Second, 2*time.Second, 0), Reason: ReasonSearching}
+	return nil
 }
 
-// helpScan reads one page, unless another charge is doing so. A page has a hundred PaymentIntents and a charge adds
-// one, so a busy service keeps its scan current without ever waiting for it.
+// helpScan reads one page, unless another charge is doing so. A page has a hundred PaymentIntents, so a service that
+// creates over 1% of its account's keeps the scan current without ever waiting for it.
 func (a *attempt) helpScan(ctx context.Context, state scan) {
 	if leave, _ := a.scanning.enter(); leave != nil {
 		defer leave()
@@ -176,16 +199,34 @@ func (a *attempt) recorded(ctx context.Context) ([]string, error) {
 	return ids, nil
 }
 
-// record adds the attempt's PaymentIntent to those that the scan has recorded.
-func (a *attempt) record(ctx context.Context) error {
-	_, err := store.DBOf(a.op).Exec(ctx, `
+// record adds the attempt's PaymentIntent to those that the scan has recorded, and reports whether it was missing.
+func (a *attempt) record(ctx context.Context) (added bool, _ error) {
+	tag, err := store.DBOf(a.op).Exec(ctx, `
 		INSERT INTO /* schema */once_stripe_intents (scope, payment_id, intent_id, generation)
 		VALUES ($1, $2, $3, $4)
 		ON CONFLICT DO NOTHING`, a.scope, a.payment.ID, a.intent.ID, generationOf(a.intent))
 	if err != nil {
-		return fmt.Errorf("recording PaymentIntent %s: %w", a.intent.ID, err)
+		return false, fmt.Errorf("recording PaymentIntent %s: %w", a.intent.ID, err)
 	}
-	return nil
+	return tag.RowsAffected() > 0, nil
+}
+
+// wasMissed reports whether the scan has passed the attempt's PaymentIntent without seeing it, because its create
+// request was still running. Recording it now is not enough to confirm it: a restore could erase that, but not rewind
+// the scan.
+func (a *attempt) wasMissed(ctx context.Context) (bool, error) {
+	if a.payment.Customer != "" {
+		return false, nil
+	}
+	added, err := a.record(ctx)
+	if err != nil {
+		return false, err
+	}
+	state, err := a.scanner().load(ctx)
+	if state.Pass != nil {
+		state.ReadTo = max(state.ReadTo, state.Pass.Newest)
+	}
+	return added && a.intent.Created < state.ReadTo-a.overlap(), err
 }
 
 // hasRival reports whether another of the payment's PaymentIntents can be paid, or has been. After a key has expired,
@@ -194,10 +235,14 @@ func (a *attempt) hasRival(ctx context.Context) (bool, error) {
 	if !a.isOld() {
 		return false, nil
 	}
-	if err := a.record(ctx); err != nil {
+	if _, err := a.record(ctx); err != nil {
 		return false, err
 	}
-	ids, err := a.recorded(ctx)
+	list := a.recorded
+	if a.payment.Customer != "" {
+		list = a.listCustomer // also has what an older version, or a client with another Config.Account, has created
+	}
+	ids, err := list(ctx)
 	if err != nil {
 		return false, err
 	}

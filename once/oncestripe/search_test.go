@@ -135,6 +135,10 @@ func TestSearch_ReachesBackBeforeTheTablesExisted(t *testing.T) {
 	a := newAccount(t)
 	since := a.Now()
 	a.charge("old", since)
+	for range 2 {
+		a.Advance(time.Hour)
+		a.addPage()
+	}
 	a.Advance(72 * time.Hour)
 	a.Exec(`
 		DELETE FROM operations;
@@ -196,4 +200,29 @@ func TestSearch_IsSeparateForEachAccount(t *testing.T) {
 	require.NotEqual(t, scopeOf("sk_test_a", Config{}), scopeOf("sk_test_b", Config{}))
 	require.NotEqual(t, scopeOf("sk_test_a", Config{}), scopeOf("sk_test_a", Config{Installation: "other"}))
 	require.Equal(t, scopeOf("sk_test_a", Config{Account: "live"}), scopeOf("sk_test_b", Config{Account: "live"}))
+}
+
+func TestSearch_StartsOverIfItsCursorIsGone(t *testing.T) {
+	a := newAccount(t)
+	since := a.lose("lost")
+	a.Exec(`UPDATE once_stripe_scans SET pass = '{"from": 1, "cursor": "pi_deleted"}'`)
+	require.True(t, a.charge("lost", since).Succeeded())
+	require.Len(t, a.sim.Charges(), 1)
+}
+
+func TestSearch_NeverPaysAPaymentIntentThatItHasMissed(t *testing.T) {
+	a := newAccount(t)
+	since := a.Now()
+	a.sim.FailNext("POST /v1/payment_intents", "drop_after")
+	a.charge("slow", since)
+	a.Advance(time.Minute)
+	a.Exec(`UPDATE once_stripe_scans SET read_to = extract(epoch FROM now())`) // while the request was running
+	a.Advance(time.Minute)
+
+	backup := a.Backup()
+	require.True(t, a.charge("slow", since).Succeeded())
+	a.Restore(backup)
+	a.Advance(25 * time.Hour)
+	require.True(t, a.charge("slow", since).Succeeded())
+	require.Len(t, a.sim.Charges(), 1)
 }
