@@ -48,8 +48,7 @@ type Payment struct {
 	// Timeout cancels an attempt that is still unpaid this long after it first reached Stripe.
 	Timeout time.Duration
 	// Known lists PaymentIntents of the payment that the caller has seen, for example in a webhook. They are adopted or
-	// canceled like those that the search finds, unless a finished operation has them as its provider reference and
-	// they are below Generation.
+	// canceled like those that the search finds. If Generation is set, those of finished operations are skipped.
 	Known []string
 }
 

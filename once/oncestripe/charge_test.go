@@ -140,3 +140,14 @@ func TestCharge_OverlappingAttemptsPayOnce(t *testing.T) {
 		require.Len(t, in.sim.Charges(), 1, "the second attempt ran before request %d", overlapAt)
 	}
 }
+
+func TestCharge_FindsACustomersPaymentWhateverItsSince(t *testing.T) {
+	in := newInvoice(t)
+	customer := in.newCustomer()
+	backup := in.Backup()
+	in.try(card{PaymentMethod: "pm_card_visa", Customer: customer, Since: in.Now()})
+	in.Restore(backup)
+	in.Advance(25 * time.Hour)
+	require.True(t, in.try(card{PaymentMethod: "pm_card_visa", Customer: customer, Since: in.Now()}).Succeeded())
+	require.Len(t, in.sim.Charges(), 1)
+}

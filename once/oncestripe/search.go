@@ -74,9 +74,6 @@ func (a *attempt) scanner() scanner { return scanner{a.Client, a.op, store.DBOf(
 
 func (a *attempt) listCustomer(ctx context.Context) ([]string, error) {
 	params := &stripe.PaymentIntentListParams{Customer: &a.payment.Customer}
-	if since := a.payment.Since.Add(-clockMargin).Unix(); since > 0 {
-		params.CreatedRange = &stripe.RangeQueryParams{GreaterThanOrEqual: since}
-	}
 	ids, err := a.recorded(ctx)
 	if err != nil {
 		return nil, err
@@ -176,21 +173,18 @@ func (a *attempt) helpScan(ctx context.Context, state scan) {
 	}
 }
 
-// recorded returns the payment's PaymentIntents that the scan or the caller knows of. It leaves out those below
-// Payment.Generation that a finished attempt has dealt with, even if that meant returning their money.
+// recorded returns the payment's PaymentIntents that the scan or the caller knows of. It leaves out those that an
+// earlier attempt has dealt with, even if that meant returning their money.
 func (a *attempt) recorded(ctx context.Context) ([]string, error) {
 	rows, _ := store.DBOf(a.op).Query(ctx, `
-		SELECT DISTINCT intent_id
-		FROM (
-			SELECT intent_id, generation
-			FROM /* schema */once_stripe_intents
-			WHERE scope = $1 AND payment_id = $2
-			UNION ALL
-			SELECT unnest($3::text[]), 0
-		) known
-		WHERE generation >= $4
-			OR (SELECT state FROM /* schema */operations WHERE provider_ref = intent_id COLLATE "default" LIMIT 1)
-				IS DISTINCT FROM 'done'`,
+		SELECT intent_id COLLATE "default"
+		FROM /* schema */once_stripe_intents
+		WHERE scope = $1 AND payment_id = $2 AND generation >= $4
+		UNION
+		SELECT id
+		FROM unnest($3::text[]) id
+		WHERE $4 = 0
+			OR (SELECT state FROM /* schema */operations WHERE provider_ref = id LIMIT 1) IS DISTINCT FROM 'done'`,
 		a.scope, a.payment.ID, a.payment.Known, a.payment.Generation)
 	ids, err := pgx.CollectRows(rows, pgx.RowTo[string])
 	if err != nil {
@@ -232,7 +226,7 @@ func (a *attempt) wasMissed(ctx context.Context) (bool, error) {
 // hasRival reports whether another of the payment's PaymentIntents can be paid, or has been. After a key has expired,
 // overlapping attempts can each create one. Each records its own before it looks, so at least one sees the other.
 func (a *attempt) hasRival(ctx context.Context) (bool, error) {
-	if !a.isOld() {
+	if a.payment.Customer == "" && !a.isOld() {
 		return false, nil
 	}
 	if _, err := a.record(ctx); err != nil {
