@@ -29,7 +29,7 @@ const (
 var stripeFaultKinds = []string{
 	"drop_before", "drop_after", "slow", "slow_inside", "slow_after", "truncate", "broken_json", "reset",
 	"html_502", "html_502_with_effect", "error_500_with_effect", "error_500_without_effect",
-	"rate_limit", "conflict", "unavailable", "unauthorized", "duplicate_webhooks",
+	"error_500_with_late_effect", "rate_limit", "conflict", "unavailable", "unauthorized", "duplicate_webhooks",
 }
 
 func (c Config) mailFaultKinds() []string {
@@ -57,6 +57,10 @@ func (r *run) disruptStripe(ctx context.Context, rnd *rand.Rand) {
 	if kind == "error_500_without_effect" {
 		// Stripe replays this error until the key expires, so a refund's outcome would stay unknown for a day.
 		endpoint = pick(rnd, "GET", createEndpoint, confirmEndpoint, captureEndpoint)
+	}
+	if kind == "error_500_with_late_effect" {
+		// A restart of the simulator drops the effect, which would leave a refund unknown in the same way.
+		endpoint = pick(rnd, createEndpoint, confirmEndpoint)
 	}
 	rule := object{"kind": kind, "count": 1 + rnd.IntN(4)}
 	if strings.HasPrefix(kind, "slow") {
