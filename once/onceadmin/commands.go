@@ -189,16 +189,17 @@ type RedactParams struct {
 // Redact removes text, such as a person's name, from operations and their timelines. It leaves identities and
 // parameters, so keep personal data out of them.
 func (c Commands) Redact(ctx context.Context, p RedactParams) error {
-	const replaceMember = `
+	for _, sql := range []string{`
+		UPDATE /* schema */operations
+		SET error = regexp_replace(error, @pattern, @with, 'g')
+		WHERE op_key = ANY(@keys) AND error ~ @pattern`, `
 		UPDATE /* schema */operation_events
-		SET detail = jsonb_set(detail, '{%[1]s}', to_jsonb(regexp_replace(detail ->> '%[1]s', @pattern, @with, 'g')))
-		WHERE %[2]s AND detail ->> '%[1]s' ~ @pattern`
-	const own, action = `op_key = ANY(@keys)`, `type = 'operator_action'` // in other events, the reason is a code
-	for _, sql := range []string{
-		`UPDATE /* schema */operations SET error = regexp_replace(error, @pattern, @with, 'g')
-		WHERE ` + own + ` AND error ~ @pattern`,
-		fmt.Sprintf(replaceMember, "error", own),
-		fmt.Sprintf(replaceMember, "reason", own+" AND "+action),
+		SET detail = jsonb_set(detail, '{error}', to_jsonb(regexp_replace(detail ->> 'error', @pattern, @with, 'g')))
+		WHERE op_key = ANY(@keys) AND detail ->> 'error' ~ @pattern`, `
+		UPDATE /* schema */operation_events
+		SET detail = jsonb_set(detail, '{reason}', to_jsonb(regexp_replace(detail ->> 'reason', @pattern, @with, 'g')))
+		WHERE op_key = ANY(@keys) AND detail ->> 'reason' ~ @pattern
+			AND type = 'operator_action' -- in other events, the reason is a code`,
 	} {
 		args := pgx.NamedArgs{"keys": texts(p.Keys), "pattern": p.Pattern, "with": p.Replacement}
 		if _, err := c.db.Exec(ctx, sql, args); err != nil {
