@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"math/rand/v2"
 	"slices"
 	"sync"
 	"time"
@@ -105,14 +106,18 @@ func (a *attempt) awaitPass(ctx context.Context, state scan, d depth) error {
 		since = oldest // the customer's list has the rest
 	}
 	from := max(since.Add(-clockMargin).Unix(), 0)
+	start := time.Now()
 	err := a.awaitScan(ctx, math.MaxInt64, func(s scan) bool { return s.PassesFinished >= a.neededPass })
 	if err != nil {
 		return err
 	}
-	if state.ReadFrom <= from {
-		return nil
+	if state.ReadFrom > from {
+		return a.awaitScan(ctx, from, func(s scan) bool { return s.ReadFrom <= from })
 	}
-	return a.awaitScan(ctx, from, func(s scan) bool { return s.ReadFrom <= from })
+	if a.op.Errors > 0 { // the wait has bunched up retries that their backoff had spread, so spread them again
+		return store.Sleep(ctx, rand.N(min(time.Since(start), maxRest)+1))
+	}
+	return nil
 }
 
 // awaitScan waits until the scan is done enough. One of a process's charges at a time advances it by a pass, as far
