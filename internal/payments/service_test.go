@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -170,5 +171,6 @@ func freezeReads(f *pt.Fixture, status string) {
 }
 
 func writeIntent(w http.ResponseWriter, id, status string) {
-	fmt.Fprintf(w, `{"id": %q, "status": %q, "amount": 3600, "currency": "usd"}`, id, status)
+	fmt.Fprintf(w, `{"id": %q, "status": %q, "amount": 3600, "currency": "usd", "created": %d}`,
+		id, status, time.Now().Unix())
 }
