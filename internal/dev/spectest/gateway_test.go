@@ -132,7 +132,6 @@ func TestGateway_SendsExpectedParameters(t *testing.T) {
 		"GET /v1/events created limit types",
 		"GET /v1/payment_intents created expand limit",
 		"GET /v1/payment_intents created limit",
-		"GET /v1/payment_intents created limit starting_after",
 		"GET /v1/payment_intents/{id} expand",
 		"GET /v1/refunds created expand limit",
 		"GET /v1/refunds expand limit payment_intent",
