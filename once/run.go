@@ -78,24 +78,25 @@ func (c *Client) admit(ctx context.Context, op *Op) (*Op, error) {
 func (c *Client) supervise(ctx context.Context, op *Op) (ended *Op, err error) {
 	ctx, release := op.hold(ctx)
 	defer release()
+	ended = op
 	defer func() {
 		if cause := recover(); cause != nil {
-			ended, err = op, op.panicked(ctx, cause)
+			err = ended.panicked(ctx, cause)
 		}
 	}()
 	if err := op.hook(ctx, "claim.after"); err != nil {
 		return op, err
 	}
 
-	spare := *op // a handler that is left behind keeps op
+	spare := *op // a handler that is left behind keeps op, so the lease is ended through a copy
 	result, err := await(ctx, stopGrace, func() (any, error) { return c.handlers[op.Kind].run(ctx, op) })
 	if errors.Is(err, errLeftBehind) {
-		op, spare.called = &spare, true
+		ended, spare.called = &spare, true
 	}
 	if err != nil && ctx.Err() != nil {
-		err = op.interrupted(context.Cause(ctx), err)
+		err = ended.interrupted(context.Cause(ctx), err)
 	}
-	return op, op.Finish(ctx, result, err)
+	return ended, ended.Finish(ctx, result, err)
 }
 
 // panicked logs a panic and returns it as an error.
