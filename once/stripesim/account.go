@@ -4,14 +4,16 @@ import (
 	"encoding/json"
 	"fmt"
 	"math/rand/v2"
+	"strings"
 	"sync"
 )
 
-// account holds the objects of one key pair (sk_test_x and pk_test_x). mu is held while an endpoint executes, but
-// not during journal writes, injected delays or network I/O.
+// account holds the objects of one key pair (sk_test_x and pk_test_x), or of one of its connected accounts. mu is
+// held while an endpoint executes, but not during journal writes, injected delays or network I/O.
 type account struct {
-	name string // the part of the key after sk_test_
-	acct string // acct_…
+	name      string // the part of the key after sk_test_; see also connectedSeparator
+	acct      string // acct_…
+	connected string // equals acct in a connected account, and is otherwise empty
 
 	mu        sync.Mutex
 	intents   table[*intent]
@@ -41,6 +43,9 @@ func newAccount(name string) *account {
 		acct:   accountID(name),
 		idem:   map[string]*idempotencyRecord{},
 		locked: map[string]chan struct{}{},
+	}
+	if _, id, ok := strings.Cut(name, connectedSeparator); ok {
+		a.acct, a.connected = id, id
 	}
 	a.tables = map[string]anyTable{
 		kindIntent: &a.intents, kindCharge: &a.charges, kindMethod: &a.methods, kindToken: &a.tokens,

@@ -157,6 +157,10 @@ type LedgerCharge struct {
 	Currency      string            `json:"currency"`
 	Metadata      map[string]string `json:"metadata"`
 	Created       int64             `json:"created"`
+
+	Account     string `json:"account,omitempty"`     // the connected account of a direct charge
+	Destination string `json:"destination,omitempty"` // the connected account of a destination charge
+	Fee         int64  `json:"fee,omitempty"`         // the application fee, before any refund
 }
 
 // LedgerRefund is a refund that has not failed.
@@ -168,6 +172,10 @@ type LedgerRefund struct {
 	Currency      string            `json:"currency"`
 	Metadata      map[string]string `json:"metadata"`
 	Created       int64             `json:"created"`
+
+	Account          string `json:"account,omitempty"`           // the connected account of a direct charge
+	TransferReversed bool   `json:"transfer_reversed,omitempty"` // reverse_transfer was set
+	FeeRefunded      bool   `json:"fee_refunded,omitempty"`      // refund_application_fee was set
 }
 
 // ledger lists captured charges and refunds in order of creation.
@@ -197,7 +205,7 @@ func (a *account) ledger() ledgerAccount {
 		t.Net += ch.AmountCaptured
 		l.Charges = append(l.Charges, LedgerCharge{
 			ch.ID, ch.PaymentIntent, ch.AmountCaptured, ch.CapturedAmountRefunded(), ch.Currency, ch.Metadata,
-			ch.Created,
+			ch.Created, a.connected, ch.destination(), ch.fee(),
 		})
 	}
 
@@ -210,6 +218,7 @@ func (a *account) ledger() ledgerAccount {
 		t.Net -= f.Amount
 		l.Refunds = append(l.Refunds, LedgerRefund{
 			f.ID, f.Charge, deref(f.PaymentIntent), f.Amount, f.Currency, f.Metadata, f.Created,
+			a.connected, f.TransferReversal != nil, f.Sim.FeeRefunded,
 		})
 	}
 	return l

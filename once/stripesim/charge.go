@@ -43,7 +43,7 @@ type apiCharge struct {
 	StatementDescriptor           *string              `json:"statement_descriptor"`
 	StatementDescriptorSuffix     *string              `json:"statement_descriptor_suffix"`
 	Status                        string               `json:"status"`
-	TransferData                  *struct{}            `json:"transfer_data"`
+	TransferData                  *transferData        `json:"transfer_data"`
 	TransferGroup                 *string              `json:"transfer_group"`
 }
 
@@ -136,6 +136,10 @@ func (c *call) authorize(pi *intent, m *method) (*charge, outcome) {
 		Shipping:                  pi.Shipping,
 		StatementDescriptor:       pi.StatementDescriptor,
 		StatementDescriptorSuffix: pi.StatementDescriptorSuffix,
+		ApplicationFeeAmount:      pi.ApplicationFeeAmount,
+		OnBehalfOf:                pi.OnBehalfOf,
+		TransferData:              pi.TransferData,
+		TransferGroup:             pi.TransferGroup,
 		Outcome: chargeOutcome{
 			NetworkStatus: "approved_by_network",
 			RiskLevel:     "normal",

@@ -20,6 +20,7 @@ type event struct {
 	To      []string     `json:"to,omitempty"` // webhook endpoint IDs
 
 	subject object
+	account string       // the ID of a connected account, or empty
 	pending atomic.Int32 // deliveries not yet acknowledged
 }
 
@@ -32,6 +33,7 @@ type eventRequest struct {
 type apiEvent struct {
 	ID              string       `json:"id"`
 	Object          string       `json:"object"`
+	Account         string       `json:"account,omitempty"`
 	APIVersion      string       `json:"api_version"`
 	Created         int64        `json:"created"`
 	Data            eventData    `json:"data"`
@@ -53,6 +55,7 @@ func (e *event) wire() any {
 	return &apiEvent{
 		ID:              e.ID,
 		Object:          "event",
+		Account:         e.account,
 		APIVersion:      apiVersion,
 		Created:         e.Created,
 		Data:            eventData{Object: e.subject.wire()},
@@ -87,6 +90,7 @@ func (c *call) emit(kind string, subject object) {
 			Created: c.now,
 			Version: version,
 			subject: subject,
+			account: c.acct.connected,
 			Request: eventRequest{ID: optional(c.requestID), IdempotencyKey: optional(c.key)},
 			To:      c.srv.hooks.endpointsFor(c.acct, kind),
 		}

@@ -279,7 +279,7 @@ func (r *record) apply(s *Server, a *account) error {
 		if e.subject == nil {
 			return fmt.Errorf("event %s references missing object %d of %d %s", e.ID, e.Version, len(versions), e.Of)
 		}
-		e.Of = ""
+		e.Of, e.account = "", a.connected
 		a.events.put(e)
 		s.hooks.expect(a, e)
 	}

@@ -49,7 +49,7 @@ type apiPaymentIntent struct {
 	StatementDescriptor       *string           `json:"statement_descriptor"`
 	StatementDescriptorSuffix *string           `json:"statement_descriptor_suffix"`
 	Status                    string            `json:"status"`
-	TransferData              *struct{}         `json:"transfer_data"`
+	TransferData              *transferData     `json:"transfer_data"`
 	TransferGroup             *string           `json:"transfer_group"`
 }
 

@@ -17,7 +17,8 @@ var intentFields = []string{
 var createIntentSchema = accepts(intentFields...).and(
 	"automatic_payment_methods[enabled]", "automatic_payment_methods[allow_redirects]", "confirmation_method",
 	"confirm", "confirmation_token", "error_on_requires_action", "mandate", "mandate_data[*]", "off_session",
-	"radar_options[*]", "return_url", "use_stripe_sdk")
+	"radar_options[*]", "return_url", "use_stripe_sdk",
+	"application_fee_amount", "on_behalf_of", "transfer_data[amount]", "transfer_data[destination]", "transfer_group")
 
 // createIntent creates a PaymentIntent, and confirms it if confirm=true.
 func (c *call) createIntent() (any, *apiError) {
@@ -37,8 +38,10 @@ func (c *call) createIntent() (any, *apiError) {
 
 	c.readMethodTypes(pi)
 	c.readIntentFields(pi)
+	c.readConnectFields(pi)
 	confirm := r.bool("confirm")
 	conf := c.readConfirmation()
+	r.fail(conf.checkFutureUsage(pi))
 	if !confirm && r.err == nil {
 		confirmOnly := []string{
 			"return_url", "off_session", "error_on_requires_action", "mandate", "mandate_data", "confirmation_token",
@@ -241,6 +244,7 @@ func (c *call) updateIntent() (any, *apiError) {
 
 var captureIntentSchema = accepts(
 	"amount_to_capture", "metadata[*]", "statement_descriptor", "statement_descriptor_suffix", "final_capture",
+	"application_fee_amount", "transfer_data[amount]",
 )
 
 // captureIntent captures all or part of an authorization and releases the remainder.
@@ -256,6 +260,7 @@ func (c *call) captureIntent() (any, *apiError) {
 	pi.Metadata = r.metadata(pi.Metadata)
 	r.setDescriptor("statement_descriptor", &pi.StatementDescriptor)
 	r.setDescriptor("statement_descriptor_suffix", &pi.StatementDescriptorSuffix)
+	c.readConnectFields(pi)
 	if r.err != nil {
 		return nil, r.err
 	}
@@ -276,6 +281,8 @@ func (c *call) captureIntent() (any, *apiError) {
 
 	ch := *c.acct.charges.get(*pi.LatestCharge)
 	ch.Captured, ch.AmountCaptured = true, amount
+	ch.ApplicationFeeAmount, ch.TransferData = pi.ApplicationFeeAmount, pi.TransferData
+	ch.StatementDescriptor, ch.StatementDescriptorSuffix = pi.StatementDescriptor, pi.StatementDescriptorSuffix
 	ch.PaymentMethodDetails.Card.CaptureBefore = nil
 	pi.Status, pi.AmountReceived, pi.AmountCapturable = succeeded, amount, 0
 	m := c.acct.methods.get(ch.PaymentMethod)

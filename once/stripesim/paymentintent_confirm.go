@@ -54,6 +54,15 @@ func (c *call) readConfirmation() confirmation {
 	return conf
 }
 
+// checkFutureUsage refuses to save a payment method while the customer is away.
+func (conf confirmation) checkFutureUsage(pi *intent) *apiError {
+	if conf.offSession && pi.SetupFutureUsage != nil {
+		return invalid("setup_future_usage", "You cannot confirm with `off_session=true` when "+
+			"`setup_future_usage` is also set. The customer must be present to save a payment method.")
+	}
+	return nil
+}
+
 // confirmEndpoint handles POST /v1/payment_intents/{id}/confirm.
 func (c *call) confirmEndpoint() (any, *apiError) {
 	stored, err := c.findIntent()
@@ -64,6 +73,7 @@ func (c *call) confirmEndpoint() (any, *apiError) {
 	conf := c.readConfirmation()
 	pi := stored.edit()
 	c.readConfirmFields(pi)
+	c.reader.fail(conf.checkFutureUsage(pi))
 	if c.reader.err != nil {
 		return nil, c.reader.err
 	}

@@ -42,6 +42,8 @@ type refundSim struct {
 	NextStatus string `json:"next_status,omitempty"` // scheduled next status
 	At         int64  `json:"at,omitempty"`          // when that status applies, in Unix seconds
 	Released   bool   `json:"released,omitempty"`    // releases an uncaptured amount
+
+	FeeRefunded bool `json:"fee_refunded,omitempty"` // refund_application_fee was set
 }
 
 func (f *refund) id() string       { return f.ID }
@@ -49,7 +51,10 @@ func (f *refund) createdAt() int64 { return f.Created }
 func (f *refund) kind() string     { return kindRefund }
 func (f *refund) wire() any        { return &f.apiRefund }
 
-var createRefundSchema = accepts("amount", "charge", "payment_intent", "metadata[*]", "reason", "instructions_email")
+var createRefundSchema = accepts(
+	"amount", "charge", "payment_intent", "metadata[*]", "reason", "instructions_email", "refund_application_fee",
+	"reverse_transfer",
+)
 
 // createRefund refunds a charge. The remaining amount is checked and updated under one lock, so concurrent refunds
 // cannot exceed it.
@@ -58,6 +63,7 @@ func (c *call) createRefund() (any, *apiError) {
 	amount, sent := r.int("amount")
 	reason := r.oneOf("reason", "duplicate", "fraudulent", "requested_by_customer")
 	metadata := r.metadata(nil)
+	refundFee, reverseTransfer := r.bool("refund_application_fee"), r.bool("reverse_transfer")
 	if sent && r.err == nil && amount < 1 {
 		r.fail(badInteger("amount", "Invalid positive integer"))
 	}
@@ -86,6 +92,11 @@ func (c *call) createRefund() (any, *apiError) {
 	case amount > left:
 		return nil, executionError("", "amount", "Refund amount ("+formatMoney(amount, stored.Currency)+
 			") is greater than unrefunded amount on charge ("+formatMoney(left, stored.Currency)+")")
+	case reverseTransfer && stored.destination() == "":
+		return nil, executionError("", "reverse_transfer", "Charge "+stored.ID+" has no transfer to reverse.")
+	case refundFee && stored.fee() == 0:
+		return nil, executionError("", "refund_application_fee",
+			"Charge "+stored.ID+" has no application fee to refund.")
 	case !sent:
 		amount = left
 	}
@@ -94,6 +105,10 @@ func (c *call) createRefund() (any, *apiError) {
 	f := c.newRefund(&ch, amount, reason)
 	f.Metadata = metadata
 	f.schedule(behavior, c.now)
+	f.Sim.FeeRefunded = refundFee
+	if reverseTransfer {
+		f.TransferReversal = new(newID("trr_1", 23))
+	}
 	f.BalanceTransaction = c.recordTransaction(-amount, ch.Currency, "refund", f.ID, 0)
 	c.put(f)
 	c.put(&ch)
@@ -219,7 +234,7 @@ func (c *call) finalizeRefunds() {
 
 func (c *call) finalizeRefund(stored *refund) {
 	f := *stored
-	f.Status, f.Sim = stored.Sim.NextStatus, refundSim{}
+	f.Status, f.Sim.NextStatus, f.Sim.At = stored.Sim.NextStatus, "", 0
 	if f.Status == "failed" {
 		// The funds return to the merchant's balance and can be refunded again.
 		ch := *c.acct.charges.get(f.Charge)

@@ -218,7 +218,7 @@ const keyMissing = "You did not provide an API key. You need to provide your API
 
 // credential is a valid API key.
 type credential struct {
-	account     string // shared by sk_test_x, rk_test_x and pk_test_x
+	account     string // shared by sk_test_x, rk_test_x and pk_test_x; Stripe-Account selects another
 	publishable bool
 	restricted  bool
 }
@@ -246,7 +246,8 @@ func authenticate(r *http.Request, p params) (credential, *apiError) {
 	case !ok || !validName(rest) || kind != "sk" && kind != "rk" && kind != "pk":
 		return credential{}, unauthorized("Invalid API Key provided: " + maskKey(key))
 	}
-	return credential{account: rest, publishable: kind == "pk", restricted: kind == "rk"}, nil
+	name, err := actingAccount(r, rest)
+	return credential{account: name, publishable: kind == "pk", restricted: kind == "rk"}, err
 }
 
 func validName(s string) bool {

@@ -4,6 +4,8 @@ import (
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/stripe/stripe-go/v76"
@@ -61,11 +63,32 @@ func Start(t TB) *Sim {
 // HTTPClient returns the client through which API sends its requests.
 func (s *Sim) HTTPClient() *http.Client { return s.client }
 
-// Charges returns the captured payments, oldest first. Declines and open authorizations are not among them.
-func (s *Sim) Charges() []LedgerCharge { return s.server.account(testAccount).ledger().Charges }
+// Charges returns the captured payments, oldest first, followed by those of each connected account. Declines and open
+// authorizations are not among them.
+func (s *Sim) Charges() []LedgerCharge {
+	charges := []LedgerCharge{}
+	for _, a := range s.accounts() {
+		charges = append(charges, a.ledger().Charges...)
+	}
+	return charges
+}
 
-// Refunds returns the refunds that have not failed, oldest first.
-func (s *Sim) Refunds() []LedgerRefund { return s.server.account(testAccount).ledger().Refunds }
+// Refunds returns the refunds that have not failed, in the same order as Charges.
+func (s *Sim) Refunds() []LedgerRefund {
+	refunds := []LedgerRefund{}
+	for _, a := range s.accounts() {
+		refunds = append(refunds, a.ledger().Refunds...)
+	}
+	return refunds
+}
+
+// accounts returns the account of Key, and then its connected accounts by ID.
+func (s *Sim) accounts() []*account {
+	return slices.DeleteFunc(s.server.allAccounts(), func(a *account) bool {
+		platform, _, _ := strings.Cut(a.name, connectedSeparator)
+		return platform != testAccount
+	})
+}
 
 // Inject adds a fault rule. If several rules match a request, the oldest that has hits left applies.
 func (s *Sim) Inject(rule FaultRule) {
