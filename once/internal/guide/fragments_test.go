@@ -1,0 +1,119 @@
+package guide
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"testing"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/riverqueue/river"
+	"github.com/riverqueue/river/riverdriver/riverpgxv5"
+	"github.com/stretchr/testify/require"
+	stripeclient "github.com/stripe/stripe-go/v76/client"
+
+	"once"
+	"once/onceadmin"
+	"once/oncehttp"
+	"once/onceriver"
+	"once/oncestripe"
+	"once/oncetest"
+	"once/stripesim"
+)
+
+// Each function below holds one fragment of the guide, and takes the variables that it assumes. None of them runs.
+
+func use(...any) {}
+
+func _(op *once.Op, r struct{ Appointment string }) {
+	op.OnCommit(func(ctx context.Context, tx pgx.Tx) error {
+		_, err := tx.Exec(ctx, `UPDATE appointments SET reminded = true WHERE id = $1`, r.Appointment)
+		return err
+	})
+}
+
+func _(provider interface {
+	FindByReference(context.Context, string) (string, bool, error)
+}) once.Step[string] {
+	return once.Step[string]{
+		Lookup: func(ctx context.Context, call *once.CallInfo) (id string, found bool, err error) {
+			return provider.FindByReference(ctx, call.Key)
+		},
+	}
+}
+
+type invoice struct {
+	Subscription, Month, Customer, Card string
+	Amount                              int64
+}
+
+func _(ctx context.Context, op *once.Op, api *stripeclient.API, in invoice) (string, error) {
+	payments := oncestripe.New(api, nil)
+
+	paid, err := payments.Charge(ctx, op, oncestripe.Payment{
+		ID:       in.Subscription + "/" + in.Month, // the same for every card tried
+		Customer: in.Customer, PaymentMethod: in.Card, Amount: in.Amount, Currency: "usd", OffSession: true,
+	})
+	if err != nil {
+		return "", err
+	}
+	return paid.ID, nil
+}
+
+func _(ctx context.Context, op *once.Op, payments *oncestripe.Client, id string, amount int64) {
+	intent, err := payments.Capture(ctx, op, oncestripe.CaptureParams{PaymentIntent: id, Amount: amount})
+	intent, err = payments.Void(ctx, op, id)
+	refund, err := payments.Refund(ctx, op, oncestripe.RefundParams{PaymentIntent: id, Amount: amount})
+	use(intent, refund, err)
+}
+
+func _(
+	ctx context.Context, client *once.Client, pool *pgxpool.Pool,
+	workers *river.Workers, queues map[string]river.QueueConfig,
+) error {
+	river.AddWorker(workers, onceriver.NewWorker(client))
+	riverClient, err := river.NewClient(riverpgxv5.New(pool), &river.Config{Workers: workers, Queues: queues})
+	if err != nil {
+		return err
+	}
+	client.SetQueue(onceriver.Queue{Client: riverClient})
+	go client.RunSweeper(ctx) // still needed: it delivers retries and replaces lost jobs
+	return nil
+}
+
+func _(client *once.Client, mux *http.ServeMux, account func(*http.Request) string) {
+	store := oncehttp.NewStore(client, &oncehttp.Options{TTL: oncehttp.Forever})
+	mux.Handle("POST /bookings", oncehttp.Middleware(store, account,
+		func(w http.ResponseWriter, r *http.Request, tx pgx.Tx, key once.Key) {
+			id := "bk_" + string(key[:24]) // the same after a restore
+			// Insert the booking and call EnqueueTx in tx.
+			fmt.Fprintln(w, id)
+		}))
+}
+
+type biller interface {
+	bill(ctx context.Context, month string) error
+}
+
+func _(
+	t *testing.T, env *oncetest.Env, schema, month string,
+	newService func(*pgxpool.Pool, *once.Client, *stripeclient.API) biller,
+) {
+	sim := stripesim.Start(t)
+	env.Connect(sim) // shares the clock, and lets requests fail
+	env.Exec(schema) // your own tables
+	service := newService(env.Pool, env.Client, sim.API)
+	env.Do(func(ctx context.Context) error { return service.bill(ctx, month) })
+	require.Len(t, sim.Charges(), 1)
+}
+
+func _(ctx context.Context, pool *pgxpool.Pool) {
+	queries, commands := onceadmin.NewQueries(pool), onceadmin.NewCommands(pool)
+	groups, err := queries.Attention(ctx)                                 // a summary by kind and cause
+	ops, err := queries.List(ctx, onceadmin.Filter{NeedsAttention: true}) // the operations
+	events, err := queries.Timeline(ctx, ops[0].Key)                      // claims, requests and errors
+	err = commands.Retry(ctx, ops[0])
+	err = commands.Resolve(ctx, ops[0], onceadmin.Resolution{Outcome: once.Succeeded, Result: "msg_1"})
+	use(groups, events, err)
+}

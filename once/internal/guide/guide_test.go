@@ -1,0 +1,74 @@
+// Package guide checks that the Go code in the library's README.md compiles.
+package guide
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// blocks returns the guide's Go code: whole files, which have a package clause, and fragments.
+func blocks(t *testing.T) (files, fragments []string) {
+	guide, err := os.ReadFile("../../README.md")
+	require.NoError(t, err)
+	for _, match := range regexp.MustCompile("(?s)```go\\b.*?\n(.*?)```").FindAllStringSubmatch(string(guide), -1) {
+		if code := match[1]; strings.Contains(normalize(code), "\npackage ") {
+			files = append(files, code)
+		} else {
+			fragments = append(fragments, code)
+		}
+	}
+	return files, fragments
+}
+
+// normalize removes blank lines, indentation and alignment. Every line is between two newlines.
+func normalize(code string) string {
+	var normal strings.Builder
+	for line := range strings.Lines(code) {
+		if words := strings.Fields(line); len(words) > 0 {
+			normal.WriteString("\n" + strings.Join(words, " "))
+		}
+	}
+	return normal.String() + "\n"
+}
+
+func TestGuide_FilesCompileAsOnePackage(t *testing.T) {
+	files, _ := blocks(t)
+	require.NotEmpty(t, files)
+	dir, args := t.TempDir(), []string{"list", "-export", "-test"} // compiles without linking
+	for i, code := range files {
+		path := filepath.Join(dir, fmt.Sprintf("file%d_test.go", i+1))
+		require.NoError(t, os.WriteFile(path, []byte(code), 0o600))
+		args = append(args, path)
+	}
+	output, err := exec.CommandContext(t.Context(), "go", args...).CombinedOutput()
+	require.NoError(t, err, "compiling the whole files in README.md:\n%s", output)
+}
+
+func TestGuide_FragmentsAreInCompiledFiles(t *testing.T) {
+	var compiled string
+	for _, pattern := range []string{"fragments_test.go", "../../example*_test.go", "../../*/example*_test.go"} {
+		paths, err := filepath.Glob(pattern)
+		require.NoError(t, err)
+		for _, path := range paths {
+			code, err := os.ReadFile(path)
+			require.NoError(t, err)
+			compiled += normalize(string(code))
+		}
+	}
+
+	_, fragments := blocks(t)
+	require.NotEmpty(t, fragments)
+	for _, fragment := range fragments {
+		if !strings.Contains(compiled, normalize(fragment)) {
+			t.Errorf("No test compiles this block of README.md. Put the same lines, with their comments, in "+
+				"internal/guide/fragments_test.go or in a package's example_test.go:\n\n%s", fragment)
+		}
+	}
+}
