@@ -1,0 +1,233 @@
+// Command once lets an operator see and fix operations without writing Go. Run "once --help" for its commands.
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"os"
+	"os/user"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"once"
+	"once/onceadmin"
+)
+
+const usage = `Usage: once COMMAND [KEY] [FLAGS]
+
+  migrate       Create or upgrade the tables.
+  attention     Summarize the operations that are stuck or past their deadline.
+  list          List operations, newest first.
+                  --kind KIND, --state STATE, --attention, --limit N (default 50; 0 lists all)
+  show KEY      Print an operation and its timeline.
+  retry KEY     Run an operation again now, and withdraw an unfinished abandon.
+                  --resend: consent to send a request whose idempotency key may have expired
+  abandon KEY   Ask a worker to cancel an operation, unless its effect has happened.
+  resolve KEY   Record an outcome that you have established. OnCommit and OnFailure do not run.
+                  --outcome succeeded|declined|failed|canceled
+                  --result JSON: for a success, what the handler would have returned
+
+retry, abandon and resolve record --reason TEXT (required) and --by NAME (default: your user name) on the timeline.
+
+Every command takes --database-url URL (default: $DATABASE_URL), --schema NAME and --json.
+
+Exit codes: 0 success, 1 error or refusal, 2 wrong usage, 3 operations need attention.
+`
+
+const (
+	exitError     = 1
+	exitUsage     = 2
+	exitAttention = 3
+)
+
+var errAttention = errors.New("operations need attention")
+
+type command struct {
+	run      func(*cli, context.Context) error
+	takesKey bool
+	flags    []string // besides commonFlags
+}
+
+var (
+	commonFlags = []string{"database-url", "schema", "json"}
+	commands    = map[string]command{
+		"migrate":   {run: (*cli).migrate},
+		"attention": {run: (*cli).attention},
+		"list":      {run: (*cli).list, flags: []string{"kind", "state", "attention", "limit"}},
+		"show":      {run: (*cli).show, takesKey: true},
+		"retry":     {run: (*cli).retry, takesKey: true, flags: []string{"reason", "by", "resend"}},
+		"abandon":   {run: (*cli).abandon, takesKey: true, flags: []string{"reason", "by"}},
+		"resolve":   {run: (*cli).resolve, takesKey: true, flags: []string{"reason", "by", "outcome", "result"}},
+	}
+)
+
+// cli is one invocation: its arguments, its output and its database.
+type cli struct {
+	databaseURL, schema string
+	json, resend        bool
+	key                 once.Key
+	filter              onceadmin.Filter
+	action              onceadmin.Action // its Name is the command's
+	outcome, result     string
+
+	stdout, stderr io.Writer
+	pool           *pgxpool.Pool
+	queries        onceadmin.Queries
+}
+
+func main() { os.Exit(run(context.Background(), os.Args[1:], os.Stdout, os.Stderr)) }
+
+// run runs a command line and returns its exit code.
+func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
+	c := &cli{stdout: stdout, stderr: stderr}
+	cmd, err := c.parse(args)
+	if errors.Is(err, flag.ErrHelp) {
+		fmt.Fprint(stdout, usage)
+		return 0
+	}
+	if err != nil {
+		fmt.Fprintf(stderr, "once: %s\nRun \"once --help\" for usage.\n", escape(err.Error()))
+		return exitUsage
+	}
+
+	if err = c.connect(ctx); err == nil {
+		defer c.pool.Close()
+		err = cmd.run(c, ctx)
+	}
+	if errors.Is(err, errAttention) {
+		return exitAttention
+	}
+	if err != nil {
+		fmt.Fprintf(stderr, "once: %s\n", escape(c.explain(err)))
+		return exitError
+	}
+	return 0
+}
+
+// parse reads flags in any position. Its errors quote no positional argument, which could be a misplaced URL.
+func (c *cli) parse(args []string) (cmd command, err error) {
+	flags := flag.NewFlagSet("once", flag.ContinueOnError)
+	flags.SetOutput(io.Discard)
+	flags.StringVar(&c.databaseURL, "database-url", os.Getenv("DATABASE_URL"), "")
+	flags.StringVar(&c.schema, "schema", "", "")
+	flags.BoolVar(&c.json, "json", false, "")
+	flags.StringVar(&c.filter.Kind, "kind", "", "")
+	flags.StringVar((*string)(&c.filter.State), "state", "", "")
+	flags.BoolVar(&c.filter.NeedsAttention, "attention", false, "")
+	flags.IntVar(&c.filter.Limit, "limit", 50, "")
+	flags.StringVar(&c.action.Reason, "reason", "", "")
+	flags.StringVar(&c.action.Actor, "by", userName(), "")
+	flags.BoolVar(&c.resend, "resend", false, "")
+	flags.StringVar(&c.outcome, "outcome", "", "")
+	flags.StringVar(&c.result, "result", "", "")
+
+	var words []string
+	for err = flags.Parse(args); err == nil && flags.NArg() > 0; err = flags.Parse(flags.Args()[1:]) {
+		words = append(words, flags.Arg(0))
+	}
+	if err != nil {
+		return cmd, err
+	}
+	if len(words) == 0 || commands[words[0]].run == nil {
+		return cmd, errors.New("expected a command: migrate, attention, list, show, retry, abandon or resolve")
+	}
+	name, operands := words[0], words[1:]
+	cmd, c.action.Name = commands[name], name
+
+	if cmd.takesKey {
+		if len(operands) == 0 || len(operands[0]) != 64 || strings.Trim(operands[0], "0123456789abcdef") != "" {
+			return cmd, fmt.Errorf(`%s needs an operation's key: the 64 hexadecimal digits that "once list" prints`, name)
+		}
+		c.key, operands = once.Key(operands[0]), operands[1:]
+	}
+	if len(operands) > 0 {
+		return cmd, fmt.Errorf("too many arguments for %s; quote a value that has spaces", name)
+	}
+	flags.Visit(func(f *flag.Flag) {
+		if !slices.Contains(commonFlags, f.Name) && !slices.Contains(cmd.flags, f.Name) {
+			err = fmt.Errorf("%s does not take --%s", name, f.Name)
+		}
+	})
+	return cmd, cmp.Or(err, c.validate(cmd))
+}
+
+func (c *cli) validate(cmd command) error {
+	states := []once.State{"", once.Pending, once.Running, once.Waiting, once.Stuck, once.Done}
+	recorded := slices.Contains(cmd.flags, "reason")
+	switch {
+	case c.databaseURL == "":
+		return errors.New("set DATABASE_URL or pass --database-url")
+	case !slices.Contains(states, c.filter.State):
+		return errors.New("--state must be pending, running, waiting, stuck or done")
+	case c.filter.Limit < 0:
+		return errors.New("--limit must not be negative")
+	case recorded && strings.TrimSpace(c.action.Reason) == "":
+		return errors.New("say why with --reason, which is recorded on the timeline")
+	case recorded && strings.TrimSpace(c.action.Actor) == "":
+		return errors.New("give your name with --by, which is recorded on the timeline")
+	case c.action.Name == "resolve":
+		return c.validateResolution()
+	}
+	return nil
+}
+
+func userName() string {
+	if current, err := user.Current(); err == nil {
+		return current.Username
+	}
+	return ""
+}
+
+// connect opens c.pool. It omits the parts of pgx's errors that quote the URL, because pgx cannot find the password in
+// a malformed one.
+func (c *cli) connect(ctx context.Context) (err error) {
+	if c.pool, err = pgxpool.New(ctx, c.databaseURL); err != nil {
+		return errors.New("the database URL is invalid; expected postgres://USER:PASSWORD@HOST:PORT/DATABASE, with " +
+			"special characters percent-encoded, valid parameters and readable certificate files")
+	}
+	c.queries = onceadmin.NewQueries(c.pool).InSchema(c.schema)
+
+	ctx, cancel := context.WithTimeout(ctx, cmp.Or(c.pool.Config().ConnConfig.ConnectTimeout, 10*time.Second))
+	defer cancel()
+	if err = c.pool.Ping(ctx); err == nil {
+		return nil
+	}
+	c.pool.Close()
+	if connectErr, ok := errors.AsType[*pgconn.ConnectError](err); ok {
+		err = connectErr.Unwrap()
+	}
+	return fmt.Errorf("connecting to the database: %s", strings.Join(strings.Fields(err.Error()), " "))
+}
+
+// explain adds what to do about an error.
+func (c *cli) explain(err error) string {
+	const undefinedTable, undefinedSchema, undefinedColumn, duplicateTable = "42P01", "3F000", "42703", "42P07"
+	if errors.Is(err, once.ErrNotFound) {
+		return fmt.Sprintf("%s has no operation with the key %s", c.schemaName(), c.key)
+	}
+	if pgErr, ok := errors.AsType[*pgconn.PgError](err); ok {
+		switch pgErr.Code {
+		case undefinedTable, undefinedSchema, undefinedColumn:
+			return fmt.Sprintf(`the tables in %s are missing or out of date (%s); check the database URL and `+
+				`--schema, or run "once migrate"`, c.schemaName(), pgErr.Message)
+		case duplicateTable:
+			return fmt.Sprintf("%v; if your own migrations created the tables, upgrade them that way", err)
+		}
+	}
+	return err.Error()
+}
+
+func (c *cli) schemaName() string {
+	if c.schema == "" {
+		return "the default schema"
+	}
+	return fmt.Sprintf("the schema %q", c.schema)
+}
