@@ -75,6 +75,7 @@ func packageSchemas() (map[int64]string, error) {
 	schemas := map[int64]string{2: outbox.Schema}
 	for version, name := range map[int64]string{
 		1: "001_create_operations.sql", 13: "002_add_errors_and_consent.sql", 14: "003_create_stripe_search.sql",
+		16: "004_add_woken_fence.sql",
 	} {
 		statements, err := oncemigrate.Files.ReadFile(name)
 		if err != nil {

@@ -43,8 +43,8 @@ func (c *Client) claim(ctx context.Context, key Key, opts RunOptions, kinds []st
 		return nil, fmt.Errorf("claiming operation %s: %w", key, err)
 	}
 	return &Op{
-		Operation: claimed, Early: opts.Early,
-		client: c, started: time.Now(), lease: newLease(claimed, start.Add(c.config.LeaseTTL)),
+		Operation: claimed.Operation, Early: opts.Early || claimed.Woken,
+		client: c, started: time.Now(), lease: newLease(claimed.Operation, start.Add(c.config.LeaseTTL)),
 	}, nil
 }
 
@@ -85,7 +85,8 @@ const claimSQL = `
 			state, due_at, deadline_at, fence, owner, outcome_unknown, checkpoint, cancel_requested, consented_at,
 			coalesce(reason, '') AS reason, coalesce(error, '') AS error,
 			coalesce(provider_ref, '') AS provider_ref, coalesce(traceparent, '') AS traceparent,
-			claims, attempts, expirations, failures, errors, created_at, updated_at, claimed_at, first_sent_at
+			claims, attempts, expirations, failures, errors, created_at, updated_at, claimed_at, first_sent_at,
+			woken_fence IS NOT NULL AS woken
 	), events AS (
 		INSERT INTO /* schema */operation_events (op_key, type, at, fence, owner, source, detail)
 		SELECT op_key, CASE WHEN previous IS NULL THEN 'claimed' ELSE 'taken_over' END, claimed_at, fence, owner,

@@ -130,8 +130,11 @@ const completeSQL = `
 		attempts, failures, errors, updated_at, first_sent_at, finished_at
 	FROM updated`
 
-// releaseSQL makes an operation wait or marks it stuck. If an operator has abandoned it since the claim, it becomes
-// pending instead, so that the next run carries that out at once. Its fence and timeouts are those of completeSQL.
+// releaseSQL makes an operation wait or marks it stuck. Its fence and timeouts are those of completeSQL.
+//
+// If the operation has been abandoned or woken since the claim, it becomes pending instead, so that the next run carries
+// that out at once. A wake-up has the conditions of wakeSQL. An earlier one has now been served, unless the run was
+// postponed, which alone keeps its failures.
 const releaseSQL = `
 	WITH w AS (
 		SELECT *, set_config('lock_timeout', '500ms', true), set_config('idle_in_transaction_session_timeout', $2, true)
@@ -141,14 +144,22 @@ const releaseSQL = `
 				new_state text, new_reason text, new_error text, new_errors int, new_failures int)
 	), updated AS (
 		UPDATE /* schema */operations
-		SET state = CASE WHEN cancel_requested = w.abandoned THEN w.new_state ELSE 'pending' END,
-			due_at = CASE
-				WHEN cancel_requested <> w.abandoned THEN clock_timestamp()
-				WHEN w.new_state = 'waiting' THEN clock_timestamp() + w.delay
-			END,
+		SET (state, due_at, reason) = (
+				SELECT CASE WHEN abandoned OR woken THEN 'pending' ELSE w.new_state END,
+					CASE
+						WHEN abandoned OR woken THEN clock_timestamp()
+						WHEN w.new_state = 'waiting' THEN clock_timestamp() + w.delay
+					END,
+					CASE WHEN woken AND w.new_state = 'stuck' THEN NULL ELSE w.new_reason END
+				FROM (
+					SELECT cancel_requested <> w.abandoned AS abandoned,
+						woken_fence = fence AND (w.new_state = 'waiting' OR outcome_unknown OR w.unknown) AS woken
+				) since_claim
+			),
+			woken_fence = CASE WHEN woken_fence = fence OR w.new_failures > 0 THEN woken_fence END,
 			deadline_at = greatest(deadline_at, least(w.until, clock_timestamp() + w.delay) + interval '30 minutes'),
 			consented_at = CASE WHEN w.new_state = 'waiting' THEN consented_at END,
-			owner = NULL, reason = w.new_reason, error = w.new_error, updated_at = clock_timestamp(),
+			owner = NULL, error = w.new_error, updated_at = clock_timestamp(),
 			checkpoint = nullif(coalesce(checkpoint, '{}') || w.stored::jsonb, '{}'),
 			outcome_unknown = outcome_unknown OR w.unknown,
 			failures = w.new_failures, errors = w.new_errors, attempts = attempts + w.called::int,

@@ -121,13 +121,26 @@ func (c *Client) EnqueueManyTx(ctx context.Context, tx pgx.Tx, requests ...Reque
 			})
 		}
 	}
+	return results, c.deliver(ctx, tx, deliveries)
+}
+
+// deliver has pending operations run when tx commits.
+func (c *Client) deliver(ctx context.Context, tx pgx.Tx, deliveries []Delivery) error {
 	switch {
 	case len(deliveries) == 0:
-		return results, nil
+		return nil
 	case c.queue == nil:
-		return results, notify(ctx, tx)
+		return notify(ctx, tx)
 	}
-	return results, c.queue.DeliverTx(ctx, tx, deliveries)
+	return c.queue.DeliverTx(ctx, tx, deliveries)
+}
+
+// sweepAfter returns how long after deliver an operation is due for the sweeper.
+func (c *Client) sweepAfter() time.Duration {
+	if c.queue == nil {
+		return 0
+	}
+	return c.config.LeaseTTL // in case the delivery is lost
 }
 
 // duplicate fills in the result for a request whose operation exists, and returns that operation's state.
@@ -174,10 +187,6 @@ func (c *Client) insert(ctx context.Context, db store.DB, requests []Request) (m
 		return nil, err
 	}
 
-	var sweepAfter time.Duration
-	if c.queue != nil {
-		sweepAfter = c.config.LeaseTTL // in case the delivery is lost
-	}
 	rows, _ := db.Query(ctx, `
 		INSERT INTO /* schema */operations (op_key, kind, identity, subject_type, subject_id, params, fingerprint,
 			traceparent, created_at, deadline_at, state, reason, due_at)
@@ -189,7 +198,7 @@ func (c *Client) insert(ctx context.Context, db store.DB, requests []Request) (m
 			CASE WHEN created_at > now THEN created_at ELSE now + $2::interval END
 		FROM jsonb_populate_recordset(NULL::/* schema */operations, $1::text::jsonb), clock_timestamp() now
 		ON CONFLICT (op_key) DO NOTHING
-		RETURNING op_key, state`, string(encoded), sweepAfter)
+		RETURNING op_key, state`, string(encoded), c.sweepAfter())
 	var (
 		key     Key
 		state   State

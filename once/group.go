@@ -32,13 +32,19 @@ type group struct {
 
 const maxGroupSize = 64
 
+// writtenRow holds the columns that a group's statement returns.
+type writtenRow struct {
+	Operation
+	Woken bool // only from claimSQL: the run is for a call of Wake
+}
+
 type write struct {
 	ctx  context.Context
 	key  Key
 	json string
 
 	done    chan struct{}
-	updated Operation
+	updated writtenRow
 	err     error
 }
 
@@ -47,10 +53,10 @@ type write struct {
 // A write that its group has skipped, or whose group the database has rejected, is sent again on its own. A locked row
 // or an invalid value therefore affects no other operation. If the row stays locked for lockWait, the error satisfies
 // store.IsLocked.
-func (g *group) do(ctx context.Context, key Key, fields any, lockWait time.Duration) (Operation, error) {
+func (g *group) do(ctx context.Context, key Key, fields any, lockWait time.Duration) (writtenRow, error) {
 	encoded, err := store.Marshal(fields)
 	if err != nil {
-		return Operation{}, err
+		return writtenRow{}, err
 	}
 	w := &write{ctx: ctx, key: key, json: string(encoded), done: make(chan struct{})}
 
@@ -64,30 +70,30 @@ func (g *group) do(ctx context.Context, key Key, fields any, lockWait time.Durat
 
 	select {
 	case <-ctx.Done():
-		return Operation{}, ctx.Err()
+		return writtenRow{}, ctx.Err()
 	case <-w.done:
 	}
 	if errors.Is(w.err, ErrNotFound) || rolledBack(w.err) {
-		return store.RetryLocked(ctx, lockWait, func() (Operation, error) { return g.sendAlone(ctx, w) })
+		return store.RetryLocked(ctx, lockWait, func() (writtenRow, error) { return g.sendAlone(ctx, w) })
 	}
 	return w.updated, w.err
 }
 
 // sendAlone sends one write, which waits briefly for a locked row if its conditions hold. A batch is one transaction.
-func (g *group) sendAlone(ctx context.Context, w *write) (updated Operation, _ error) {
+func (g *group) sendAlone(ctx context.Context, w *write) (updated writtenRow, _ error) {
 	var batch pgx.Batch
 	batch.Queue(`SELECT set_config('lock_timeout', '20ms', true)`)
 	batch.Queue(g.client.schema.Qualify(g.sql), "["+w.json+"]", true).Query(func(rows pgx.Rows) (err error) {
 		if rows.Next() {
-			updated, err = pgx.RowToStructByNameLax[Operation](rows)
+			updated, err = pgx.RowToStructByNameLax[writtenRow](rows)
 		}
 		return err
 	})
 	if err := g.client.pool.SendBatch(ctx, &batch).Close(); err != nil {
-		return Operation{}, err
+		return writtenRow{}, err
 	}
 	if updated.Key == "" {
-		return Operation{}, ErrNotFound
+		return writtenRow{}, ErrNotFound
 	}
 	return updated, nil
 }
@@ -159,7 +165,7 @@ func (g *group) send(ctx context.Context, writes []*write) {
 	updated, err := g.query(ctx, "["+strings.Join(encoded, ",")+"]")
 
 	for _, w := range writes {
-		switch i := slices.IndexFunc(updated, func(op Operation) bool { return op.Key == w.key }); {
+		switch i := slices.IndexFunc(updated, func(op writtenRow) bool { return op.Key == w.key }); {
 		case err != nil:
 			w.err = err
 		case i < 0:
@@ -171,7 +177,7 @@ func (g *group) send(ctx context.Context, writes []*write) {
 }
 
 // query limits the statement's time, but not the wait for a connection, during which the heartbeat keeps the leases.
-func (g *group) query(ctx context.Context, writes string) ([]Operation, error) {
+func (g *group) query(ctx context.Context, writes string) ([]writtenRow, error) {
 	conn, err := g.client.pool.Acquire(ctx)
 	if err != nil {
 		return nil, err
@@ -180,5 +186,5 @@ func (g *group) query(ctx context.Context, writes string) ([]Operation, error) {
 	ctx, cancel := context.WithTimeout(ctx, g.client.config.LeaseTTL)
 	defer cancel()
 	rows, _ := conn.Query(ctx, g.client.schema.Qualify(g.sql), writes, false)
-	return pgx.CollectRows(rows, pgx.RowToStructByNameLax[Operation])
+	return pgx.CollectRows(rows, pgx.RowToStructByNameLax[writtenRow])
 }

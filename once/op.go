@@ -15,7 +15,7 @@ import (
 // every write returns ErrLeaseLost and changes nothing. An Op is not safe for concurrent use.
 type Op struct {
 	Operation      // as of the claim or the latest write
-	Early     bool // claimed with RunOptions.Early
+	Early     bool // the run is a status check, after Client.Wake or with RunOptions.Early
 
 	client  *Client
 	lease   *lease

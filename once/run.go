@@ -24,8 +24,8 @@ const (
 // RunOptions controls how an operation is claimed. No option claims it before its RunAt.
 type RunOptions struct {
 	Source string // labels the delivery on the timeline, such as "queue"
-	// Early requests a status check, for example after a webhook. It also claims an operation whose retry is not due
-	// yet or that is stuck with an unknown outcome, and it never counts as a replay.
+	// Early runs a status check in this call, whereas [Client.Wake] stores a request for one. It also claims an
+	// operation whose retry is not due yet or that is stuck with an unknown outcome, and it never counts as a replay.
 	Early bool
 	// Force also claims any stuck operation. Use it when the provider shows that the effect has happened.
 	Force bool

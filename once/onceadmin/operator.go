@@ -36,6 +36,7 @@ func (c Commands) Retry(ctx context.Context, op once.Operation) error {
 			reason = CASE WHEN created_at > now THEN 'scheduled' ELSE reason END,
 			deadline_at = greatest(deadline_at, created_at + interval '30 minutes'),
 			due_at = greatest(created_at, now), updated_at = now, owner = NULL, cancel_requested = false,
+			woken_fence = NULL,
 			consented_at = CASE WHEN state = 'stuck' AND reason = 'key_expired' THEN now ELSE consented_at END,
 			outcome_unknown = outcome_unknown OR state = 'running',
 			attempts = attempts + (state = 'running')::int,

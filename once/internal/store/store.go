@@ -111,6 +111,23 @@ func Sleep(ctx context.Context, d time.Duration) error {
 	}
 }
 
+// Poll calls check until it is done or fails, at intervals that grow from about 20 to 500 milliseconds. It returns
+// check's error, or ctx.Err() if ctx is done first.
+func Poll(ctx context.Context, check func() (done bool, err error)) error {
+	for retries := 0; ; retries++ {
+		done, err := check()
+		if err != nil {
+			return err
+		}
+		if done {
+			return nil
+		}
+		if err := Sleep(ctx, Backoff(20*time.Millisecond, 500*time.Millisecond, retries)); err != nil {
+			return err
+		}
+	}
+}
+
 // DBOf returns the database of a *once.Op, in its client's schema. Package once sets it, so that the library's adapters
 // can reach their own tables without an exported method.
 var DBOf func(op any) DB
