@@ -1,11 +1,15 @@
 package stripesim
 
 import (
+	"context"
+	"fmt"
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
+	"path"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/stripe/stripe-go/v76"
@@ -23,13 +27,15 @@ type TB interface {
 
 // Sim is a simulator that runs for one test. Its methods fail the test instead of returning errors.
 type Sim struct {
-	URL string      // replaces https://api.stripe.com
-	Key string      // the secret key of the account that API, Charges and Refunds use
-	API *client.API // does not retry, so every fault reaches its caller
+	URL           string      // replaces https://api.stripe.com
+	Key           string      // the secret key of the account that API and the methods use
+	WebhookSecret string      // signs the events of DeliverWebhooks
+	API           *client.API // a stripe-go v76 client that does not retry, so every fault reaches its caller
 
-	t      TB
-	server *Server
-	client *http.Client
+	t         TB
+	server    *Server
+	client    *http.Client
+	delivered sync.Map // IDs of the events that DeliverWebhooks has sent
 }
 
 // Start runs an empty simulator on a loopback port until the test ends.
@@ -57,10 +63,13 @@ func Start(t TB) *Sim {
 		MaxNetworkRetries: stripe.Int64(0),
 		LeveledLogger:     &stripe.LeveledLogger{Level: stripe.LevelNull},
 	}))
-	return &Sim{URL: web.URL, Key: key, API: api, t: t, server: server, client: httpClient}
+	return &Sim{
+		URL: web.URL, Key: key, WebhookSecret: "whsec_" + testAccount, API: api, t: t, server: server, client: httpClient,
+	}
 }
 
-// HTTPClient returns the client through which API sends its requests.
+// HTTPClient returns the client through which API sends its requests. With URL and Key, it configures any other client,
+// such as another version of stripe-go.
 func (s *Sim) HTTPClient() *http.Client { return s.client }
 
 // Charges returns the captured payments, oldest first, followed by those of each connected account. Declines and open
@@ -88,6 +97,65 @@ func (s *Sim) accounts() []*account {
 		platform, _, _ := strings.Cut(a.name, connectedSeparator)
 		return platform != testAccount
 	})
+}
+
+// Approve passes 3D Secure as the customer would. payment is the PaymentIntent's ID or the URL to which its next action
+// redirects. The test fails if the PaymentIntent does not require an action.
+func (s *Sim) Approve(payment string) {
+	s.t.Helper()
+	s.authenticate(payment, func(c *call, pi *intent) { c.finishChallenge(pi, true) })
+}
+
+// Reject is like Approve, but the customer fails 3D Secure.
+func (s *Sim) Reject(payment string) {
+	s.t.Helper()
+	s.authenticate(payment, func(c *call, pi *intent) { c.finishChallenge(pi, false) })
+}
+
+func (s *Sim) authenticate(payment string, finish func(*call, *intent)) {
+	s.t.Helper()
+	page, _, _ := strings.Cut(payment, "?")
+	status := "unknown to the simulator"
+	for _, a := range s.accounts() {
+		err := s.server.mutate(a, s.URL, func(c *call) {
+			if pi := a.intents.get(path.Base(page)); pi != nil {
+				if status = pi.Status; status == needsAction {
+					finish(c, pi)
+				}
+			}
+		})
+		if err != nil {
+			s.t.Fatal(err)
+		}
+	}
+	if status != needsAction {
+		s.t.Fatal(fmt.Sprintf("stripesim: payment %q is %s, so it is not waiting for 3D Secure", payment, status))
+	}
+}
+
+// DeliverWebhooks posts the events since its last call to handler at target, such as "/webhooks/stripe". It signs them
+// with WebhookSecret, and returns when all are handled. The test fails unless each gets a 2xx response.
+func (s *Sim) DeliverWebhooks(handler http.Handler, target string) {
+	s.t.Helper()
+	for _, a := range s.accounts() {
+		a.mu.Lock()
+		events := slices.Clone(a.events.rows)
+		a.mu.Unlock()
+		for _, e := range events {
+			if _, sent := s.delivered.LoadOrStore(e.ID, true); sent {
+				continue
+			}
+			r, err := e.webhookRequest(context.Background(), target, []string{s.WebhookSecret}, time.Now())
+			if err != nil {
+				s.t.Fatal(err)
+			}
+			w := httptest.NewRecorder()
+			handler.ServeHTTP(w, r)
+			if w.Code/100 != 2 {
+				s.t.Fatal(fmt.Sprintf("stripesim: the %s webhook got status %d: %s", e.Type, w.Code, w.Body))
+			}
+		}
+	}
 }
 
 // Inject adds a fault rule. If several rules match a request, the oldest that has hits left applies.

@@ -278,22 +278,30 @@ func (d *dispatcher) backoff(attempt int) time.Duration {
 	return min(wait, time.Minute)
 }
 
-func (d *dispatcher) post(job *delivery, url string, secrets []string) (int, error) {
-	body, err := json.MarshalIndent(job.event.wire(), "", "  ")
+// webhookRequest returns the signed request that delivers the event.
+func (e *event) webhookRequest(ctx context.Context, url string, secrets []string, now time.Time) (*http.Request, error) {
+	body, err := json.MarshalIndent(e.wire(), "", "  ")
 	if err != nil {
-		return 0, fmt.Errorf("rendering event %s: %w", job.event.ID, err)
+		return nil, fmt.Errorf("rendering event %s: %w", e.ID, err)
 	}
-
-	ctx, cancel := context.WithTimeout(d.srv.running, d.srv.cfg.WebhookTimeout)
-	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, url, bytes.NewReader(body))
 	if err != nil {
-		return 0, fmt.Errorf("building request to %s: %w", url, err)
+		return nil, fmt.Errorf("building request to %s: %w", url, err)
 	}
 
 	req.Header.Set("Content-Type", "application/json; charset=utf-8")
 	req.Header.Set("User-Agent", "Stripe/1.0 (+https://stripe.com/docs/webhooks)")
-	req.Header.Set("Stripe-Signature", signatureHeader(body, secrets, d.srv.cfg.Now().Unix()))
+	req.Header.Set("Stripe-Signature", signatureHeader(body, secrets, now.Unix()))
+	return req, nil
+}
+
+func (d *dispatcher) post(job *delivery, url string, secrets []string) (int, error) {
+	ctx, cancel := context.WithTimeout(d.srv.running, d.srv.cfg.WebhookTimeout)
+	defer cancel()
+	req, err := job.event.webhookRequest(ctx, url, secrets, d.srv.cfg.Now())
+	if err != nil {
+		return 0, err
+	}
 	resp, err := d.srv.client.Do(req)
 	if err != nil {
 		return 0, err
