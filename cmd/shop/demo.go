@@ -62,12 +62,12 @@ func (c *stripeSimCmd) Validate() error {
 func (c *stripeSimCmd) Run(ctx context.Context, e *env) error {
 	sim, err := stripesim.New(stripesim.Config{
 		Journal: c.Journal, PublicURL: c.PublicURL, WebhookURL: c.Webhook, WebhookSecret: c.WebhookSecret,
-		SearchLag: c.SearchLag, RateLimit: c.RateLimit, DemoBar: c.DemoBar, Logger: e.log,
+		SearchLag: c.SearchLag, RateLimit: c.RateLimit, Logger: e.log,
 	})
 	if err != nil {
 		return err
 	}
-	return errors.Join(app.Serve(ctx, c.Addr, demo.WithBarStyles(sim.Handler()), e.log), sim.Close())
+	return errors.Join(app.Serve(ctx, c.Addr, demo.WithStripeBar(sim.Handler(), c.DemoBar), e.log), sim.Close())
 }
 
 type mailSimCmd struct {

@@ -50,7 +50,6 @@ func (s *Server) render(w http.ResponseWriter, name string, data any) {
 
 // overview is the data for overview.html.
 type overview struct {
-	DemoBar       template.HTML
 	Now           time.Time
 	Ahead         time.Duration
 	Accounts      []accountView
@@ -79,7 +78,6 @@ const pageRows = 25 // rows per table
 
 func (s *Server) serveOverview(w http.ResponseWriter, _ *http.Request) {
 	v := overview{
-		DemoBar:       s.cfg.DemoBar,
 		Now:           s.clock.now(),
 		Ahead:         time.Duration(s.clock.offset.Load()).Round(time.Second),
 		Attempts:      s.hooks.attempts(pageRows),
@@ -154,7 +152,6 @@ func (s *Server) serveObject(w http.ResponseWriter, r *http.Request) {
 	requests := s.log.newest(pageRows, func(e *requestEntry) bool { return e.Object == id })
 	s.respondAfterFlush(w, func() {
 		s.render(w, "object.html", map[string]any{
-			"DemoBar":  s.cfg.DemoBar,
 			"ID":       id,
 			"Account":  a.name,
 			"Body":     string(body),

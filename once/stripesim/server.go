@@ -12,7 +12,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"html/template"
 	"log/slog"
 	"net/http"
 	"slices"
@@ -29,7 +28,6 @@ type Config struct {
 	PublicURL     string           // origin for browser URLs; defaults to the request's Host
 	WebhookURL    string           // optional endpoint that receives every account's events
 	WebhookSecret string           // signing secret (whsec_…) for WebhookURL
-	DemoBar       template.HTML    // optional navigation above the overview and object pages
 	Now           func() time.Time // defaults to time.Now
 	Logger        *slog.Logger     // defaults to slog.Default()
 

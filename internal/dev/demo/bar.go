@@ -2,7 +2,11 @@ package demo
 
 import (
 	"context"
+	"html/template"
+	"io"
+	"maps"
 	"net/http"
+	"net/http/httptest"
 	"strings"
 
 	"shop/internal/web/assets"
@@ -29,4 +33,19 @@ func WithBarStyles(simulator http.Handler) http.Handler {
 			simulator.ServeHTTP(w, r)
 		}
 	})
+}
+
+// WithStripeBar adds bar and its stylesheet to the Stripe simulator's overview and object pages.
+func WithStripeBar(simulator http.Handler, bar template.HTML) http.Handler {
+	return WithBarStyles(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path != "/" && !strings.HasPrefix(r.URL.Path, "/_sim/objects/") {
+			simulator.ServeHTTP(w, r)
+			return
+		}
+		page := httptest.NewRecorder()
+		simulator.ServeHTTP(page, r)
+		maps.Copy(w.Header(), page.Header())
+		w.WriteHeader(page.Code)
+		_, _ = io.WriteString(w, strings.Replace(page.Body.String(), "<body>", "<body>"+string(bar), 1))
+	}))
 }
