@@ -105,8 +105,8 @@ func writeJSON(w http.ResponseWriter, v any) {
 	_ = enc.Encode(v) // fails only if the client disconnected
 }
 
-// Stats is the response of GET /_sim/stats. It covers all accounts.
-type Stats struct {
+// serverStats is the response of GET /_sim/stats. It covers all accounts.
+type serverStats struct {
 	Accepted    int64 `json:"accepted"`     // API requests within Config.RateLimit, since startup
 	RateLimited int64 `json:"rate_limited"` // API requests above it
 	Delivered   int   `json:"delivered"`    // webhooks acknowledged by their endpoint
@@ -114,7 +114,7 @@ type Stats struct {
 }
 
 func (s *Server) serveStats(w http.ResponseWriter, _ *http.Request) {
-	stats := Stats{Accepted: s.accepted.Load(), RateLimited: s.rateLimited.Load()}
+	stats := serverStats{Accepted: s.accepted.Load(), RateLimited: s.rateLimited.Load()}
 	for _, a := range s.allAccounts() {
 		a.mu.Lock()
 		for _, e := range a.events.rows {

@@ -86,7 +86,7 @@ func TestRequestLog_FiltersAndPaginates(t *testing.T) {
 
 func TestRequestLog_IsBounded(t *testing.T) {
 	t.Parallel()
-	s := start(t, stripesim.Config{KeepRequests: 10})
+	s := start(t, stripesim.Config{}.With(stripesim.Limits{KeepRequests: 10}))
 	for range 99 {
 		s.get("/v1/balance")
 	}

@@ -45,7 +45,9 @@ func serveForever(journal string) error {
 
 // compactForever alternates between compacting the journal and padding it enough to need compaction again.
 func compactForever(journal string) error {
-	cfg := stripesim.Config{Journal: journal, CompactAt: 1, KeepRequests: 50, Logger: slog.New(slog.DiscardHandler)}
+	cfg := stripesim.Config{Journal: journal, Logger: slog.New(slog.DiscardHandler)}.With(stripesim.Limits{
+		CompactAt: 1, KeepRequests: 50,
+	})
 	for {
 		server, err := stripesim.New(cfg)
 		if err != nil {

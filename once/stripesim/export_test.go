@@ -24,3 +24,15 @@ func (s *Server) PauseJournal() (resume func()) {
 func (s *Server) LoggedRequests() int {
 	return len(s.log.newest(100, func(*requestEntry) bool { return true }))
 }
+
+// Limits are the unexported settings of a Config.
+type Limits = limits
+
+// With returns c with other limits.
+func (c Config) With(l Limits) Config {
+	c.limits = l
+	return c
+}
+
+// Limits returns the limits of c.
+func (c Config) Limits() Limits { return c.limits }

@@ -301,7 +301,7 @@ func (r *record) apply(s *Server, a *account) error {
 // journal.
 func (s *Server) compact() error {
 	j := s.journal
-	if j.file == nil || s.replayed < s.cfg.CompactAt || s.replayed < 2*s.compacted {
+	if j.file == nil || s.replayed < s.cfg.limits.CompactAt || s.replayed < 2*s.compacted {
 		return nil
 	}
 
@@ -336,7 +336,7 @@ func (s *Server) writeCompact(f *os.File, path string) error {
 	}
 	offset := s.clock.offset.Load()
 	put(outRecord{Clock: &offset})
-	for _, e := range s.log.newest(s.cfg.KeepRequests, func(*requestEntry) bool { return true }) {
+	for _, e := range s.log.newest(s.cfg.limits.KeepRequests, func(*requestEntry) bool { return true }) {
 		put(outRecord{Request: &e})
 	}
 

@@ -23,7 +23,9 @@ func TestJournal_RestoresAllState(t *testing.T) {
 	t.Parallel()
 	for name, compactAt := range map[string]int64{"appended": 0, "compacted": 1} {
 		t.Run(name, func(t *testing.T) {
-			s := start(t, stripesim.Config{Journal: tempJournal(t), CompactAt: compactAt})
+			s := start(t, stripesim.Config{Journal: tempJournal(t)}.With(stripesim.Limits{
+				CompactAt: compactAt,
+			}))
 			f := s.seed()
 			s.delete(customers + "/" + s.post(customers, "").id())
 			challenged := s.post(intents, challengeForm)
@@ -142,7 +144,7 @@ func TestCompact_PurgesExpiredKeysAndEvents(t *testing.T) {
 	s.restart()
 	require.Contains(t, s.readJournal(), event, "compacted below the threshold")
 
-	s.cfg.CompactAt = 1
+	s.cfg = s.cfg.With(stripesim.Limits{CompactAt: 1})
 	s.restart()
 	require.NotContains(t, s.readJournal(), event)
 	require.NotContains(t, s.readJournal(), `"key":"old"`)
@@ -155,7 +157,7 @@ func TestCompact_SurvivesUnusableTemporaryFile(t *testing.T) {
 		func(path string) error { return os.WriteFile(path, []byte(`{"a":"sh`), 0o600) }, // left by a crash
 		func(path string) error { return os.Mkdir(path, 0o700) },                         // makes compaction fail
 	} {
-		s := start(t, stripesim.Config{Journal: tempJournal(t), CompactAt: 1})
+		s := start(t, stripesim.Config{Journal: tempJournal(t)}.With(stripesim.Limits{CompactAt: 1}))
 		require.NoError(t, obstruct(s.cfg.Journal+".compact"))
 		for range 2 {
 			s.create(payForm)
@@ -185,7 +187,7 @@ func BenchmarkCreateConfirm(b *testing.B) {
 
 // BenchmarkReplay measures startup from a journal of 5,000 payments.
 func BenchmarkReplay(b *testing.B) {
-	s := start(b, stripesim.Config{Journal: tempJournal(b), CompactAt: 1 << 40})
+	s := start(b, stripesim.Config{Journal: tempJournal(b)}.With(stripesim.Limits{CompactAt: 1 << 40}))
 	for i := range 5000 {
 		id := s.withKey(fmt.Sprint(i)).create(createForm)
 		s.withKey(id).confirm(id, visa)

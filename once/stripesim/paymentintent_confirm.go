@@ -122,7 +122,7 @@ func (c *call) confirmIntent(pi *intent, m *method, conf confirmation) (any, *ap
 	pi.Sim.ReturnURL = conf.returnURL
 	pi.NextAction, pi.LastPaymentError = nil, nil
 	pi.Sim.Confirmations++
-	if pi.Sim.Confirmations > c.srv.cfg.MaxConfirmations {
+	if pi.Sim.Confirmations > c.srv.cfg.limits.MaxConfirmations {
 		c.cancelIntent(pi, reasonAutomatic)
 		return c.show(pi), nil
 	}

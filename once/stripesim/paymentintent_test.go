@@ -83,7 +83,7 @@ func TestPaymentIntent_NeedsReturnURLIfRedirectsAreAllowed(t *testing.T) {
 
 func TestPaymentIntent_CancelsAfterTooManyConfirmations(t *testing.T) {
 	t.Parallel()
-	s := start(t, stripesim.Config{MaxConfirmations: 2})
+	s := start(t, stripesim.Config{}.With(stripesim.Limits{MaxConfirmations: 2}))
 	id := s.create(createForm)
 	for range 2 {
 		s.confirm(id, "payment_method=pm_card_visa_chargeDeclined").want(402, nil)

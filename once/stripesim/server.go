@@ -31,29 +31,35 @@ type Config struct {
 	Now           func() time.Time // defaults to time.Now
 	Logger        *slog.Logger     // defaults to slog.Default()
 
-	LockWait         time.Duration // wait for an object lock before 429 lock_timeout; default 2s
+	LockWait   time.Duration // wait for an object lock before 429 lock_timeout; default 2s
+	SearchLag  time.Duration // search indexing delay; default 20s, negative for none
+	SearchFlap float64       // probability that a search omits an indexed object
+	RateLimit  int           // requests per second per account, for reads and writes each; 0 is unlimited
+
+	limits limits
+}
+
+// limits are the settings that only this package's tests change.
+type limits struct {
 	MaxConfirmations int           // confirmations after which a PaymentIntent is canceled; default 50
-	SearchLag        time.Duration // search indexing delay; default 20s, negative for none
-	SearchFlap       float64       // probability that a search omits an indexed object
 	WebhookAttempts  int           // delivery attempts before giving up; default 20
 	WebhookBackoff   time.Duration // first retry delay, doubled on each attempt; default 500ms
 	WebhookTimeout   time.Duration // per attempt; default 10s
 	WebhookWorkers   int           // concurrent deliveries; default 4
 	KeepRequests     int           // request log entries to retain; default 100,000
-	RateLimit        int           // requests per second per account, for reads and writes each; 0 is unlimited
 	CompactAt        int64         // journal size in bytes that triggers compaction at startup; default 32 MiB
 }
 
 func (c *Config) fill() {
 	c.LockWait = cmp.Or(c.LockWait, 2*time.Second)
-	c.MaxConfirmations = cmp.Or(c.MaxConfirmations, 50)
+	c.limits.MaxConfirmations = cmp.Or(c.limits.MaxConfirmations, 50)
 	c.SearchLag = cmp.Or(c.SearchLag, 20*time.Second)
-	c.WebhookAttempts = cmp.Or(c.WebhookAttempts, 20)
-	c.WebhookBackoff = cmp.Or(c.WebhookBackoff, 500*time.Millisecond)
-	c.WebhookTimeout = cmp.Or(c.WebhookTimeout, 10*time.Second)
-	c.WebhookWorkers = cmp.Or(c.WebhookWorkers, 4)
-	c.KeepRequests = cmp.Or(c.KeepRequests, 100_000)
-	c.CompactAt = cmp.Or(c.CompactAt, 32<<20)
+	c.limits.WebhookAttempts = cmp.Or(c.limits.WebhookAttempts, 20)
+	c.limits.WebhookBackoff = cmp.Or(c.limits.WebhookBackoff, 500*time.Millisecond)
+	c.limits.WebhookTimeout = cmp.Or(c.limits.WebhookTimeout, 10*time.Second)
+	c.limits.WebhookWorkers = cmp.Or(c.limits.WebhookWorkers, 4)
+	c.limits.KeepRequests = cmp.Or(c.limits.KeepRequests, 100_000)
+	c.limits.CompactAt = cmp.Or(c.limits.CompactAt, 32<<20)
 	if c.Now == nil {
 		c.Now = time.Now
 	}
@@ -76,7 +82,7 @@ type Server struct {
 	mu       sync.RWMutex
 	accounts map[string]*account
 
-	accepted, rateLimited atomic.Int64 // see Stats
+	accepted, rateLimited atomic.Int64 // see serverStats
 
 	replayed  int64 // journal bytes read at startup
 	compacted int64 // size of the journal's compacted prefix, in bytes
@@ -99,7 +105,7 @@ func New(cfg Config) (*Server, error) {
 			CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 		},
 	}
-	s.clock.base, s.log.keep, s.log.limit = cfg.Now, cfg.KeepRequests, maxLoggedBytes
+	s.clock.base, s.log.keep, s.log.limit = cfg.Now, cfg.limits.KeepRequests, maxLoggedBytes
 	s.running, s.stop = context.WithCancel(context.Background())
 	s.hooks = newDispatcher(s)
 	var err error

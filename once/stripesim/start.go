@@ -145,7 +145,7 @@ func (s *Sim) DeliverWebhooks(handler http.Handler, target string) {
 			if _, sent := s.delivered.LoadOrStore(e.ID, true); sent {
 				continue
 			}
-			r, err := e.webhookRequest(context.Background(), target, []string{s.WebhookSecret}, time.Now())
+			r, err := e.request(context.Background(), target, []string{s.WebhookSecret}, time.Now())
 			if err != nil {
 				s.t.Fatal(err)
 			}

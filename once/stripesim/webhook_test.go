@@ -61,9 +61,10 @@ func (r *receiver) next() response {
 // startWithReceiver starts a simulator that delivers all events to a new receiver, one at a time.
 func startWithReceiver(t *testing.T, cfg stripesim.Config, statuses ...int) (*sim, *receiver) {
 	in := newReceiver(t, statuses...)
-	cfg.WebhookURL, cfg.WebhookSecret, cfg.WebhookWorkers = in.url, webhookSecret, 1
-	cfg.WebhookBackoff = cmp.Or(cfg.WebhookBackoff, time.Millisecond)
-	return start(t, cfg), in
+	cfg.WebhookURL, cfg.WebhookSecret = in.url, webhookSecret
+	limits := cfg.Limits()
+	limits.WebhookWorkers, limits.WebhookBackoff = 1, cmp.Or(limits.WebhookBackoff, time.Millisecond)
+	return start(t, cfg.With(limits)), in
 }
 
 func (r response) signedWith(secret string) bool {
@@ -109,19 +110,18 @@ func TestWebhook_RetriesAfterTimeout(t *testing.T) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0") // never responds
 	require.NoError(t, err)
 	defer listener.Close()
-	s := start(t, stripesim.Config{
-		WebhookURL:      "http://" + listener.Addr().String(),
-		WebhookTimeout:  10 * time.Millisecond,
-		WebhookBackoff:  time.Millisecond,
-		WebhookAttempts: 2,
-	})
+	s := start(t, stripesim.Config{WebhookURL: "http://" + listener.Addr().String()}.With(stripesim.Limits{
+		WebhookTimeout: 10 * time.Millisecond, WebhookBackoff: time.Millisecond, WebhookAttempts: 2,
+	}))
 	s.create(createForm)
 	s.await("/_sim/deliveries", "deliveries.*.status", []int{0, 0})
 }
 
 func TestWebhook_StopsAfterMaxAttempts(t *testing.T) {
 	t.Parallel()
-	s, in := startWithReceiver(t, stripesim.Config{WebhookAttempts: 2, Journal: tempJournal(t), CompactAt: 1}, 500, 500)
+	s, in := startWithReceiver(t, stripesim.Config{Journal: tempJournal(t)}.With(stripesim.Limits{
+		WebhookAttempts: 2, CompactAt: 1,
+	}), 500, 500)
 	s.create(createForm)
 	s.await("/_sim/deliveries", "deliveries.#", 2)
 	require.Equal(t, in.next().id(), in.next().id())
@@ -135,7 +135,9 @@ func TestWebhook_StopsAfterMaxAttempts(t *testing.T) {
 
 func TestWebhook_ResumesPendingDeliveriesAfterRestart(t *testing.T) {
 	t.Parallel()
-	cfg := stripesim.Config{WebhookBackoff: time.Hour, Journal: tempJournal(t), CompactAt: 1}
+	cfg := stripesim.Config{Journal: tempJournal(t)}.With(stripesim.Limits{
+		WebhookBackoff: time.Hour, CompactAt: 1,
+	})
 	s, in := startWithReceiver(t, cfg, 500, 500)
 	s.create(createForm)
 	id := in.next().id()

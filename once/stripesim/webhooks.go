@@ -102,7 +102,7 @@ func (d *dispatcher) start() {
 		d.queue = append(d.queue, p)
 	}
 	d.pending = nil
-	for range d.srv.cfg.WebhookWorkers {
+	for range d.srv.cfg.limits.WebhookWorkers {
 		d.workers.Go(d.work)
 	}
 }
@@ -142,7 +142,7 @@ func (d *dispatcher) enqueue(a *account, events []*event) {
 		select {
 		case <-done:
 		case <-d.srv.running.Done():
-		case <-time.After(d.srv.cfg.WebhookTimeout):
+		case <-time.After(d.srv.cfg.limits.WebhookTimeout):
 		}
 	}
 }
@@ -263,7 +263,7 @@ func (d *dispatcher) try(job *delivery) {
 	case ok:
 		job.event.pending.Add(-1)
 		d.end(job, deliverySucceeded)
-	case job.attempt >= d.srv.cfg.WebhookAttempts:
+	case job.attempt >= d.srv.cfg.limits.WebhookAttempts:
 		d.srv.logger.Warn("webhook delivery abandoned", "event", job.event.ID, "type", job.event.Type, "attempts",
 			job.attempt)
 		d.end(job, deliveryAbandoned)
@@ -274,12 +274,12 @@ func (d *dispatcher) try(job *delivery) {
 
 // backoff doubles from the configured base up to a minute.
 func (d *dispatcher) backoff(attempt int) time.Duration {
-	wait := d.srv.cfg.WebhookBackoff << min(attempt-1, 16)
+	wait := d.srv.cfg.limits.WebhookBackoff << min(attempt-1, 16)
 	return min(wait, time.Minute)
 }
 
-// webhookRequest returns the signed request that delivers the event.
-func (e *event) webhookRequest(ctx context.Context, url string, secrets []string, now time.Time) (*http.Request, error) {
+// request returns the signed request that delivers the event.
+func (e *event) request(ctx context.Context, url string, secrets []string, now time.Time) (*http.Request, error) {
 	body, err := json.MarshalIndent(e.wire(), "", "  ")
 	if err != nil {
 		return nil, fmt.Errorf("rendering event %s: %w", e.ID, err)
@@ -296,9 +296,9 @@ func (e *event) webhookRequest(ctx context.Context, url string, secrets []string
 }
 
 func (d *dispatcher) post(job *delivery, url string, secrets []string) (int, error) {
-	ctx, cancel := context.WithTimeout(d.srv.running, d.srv.cfg.WebhookTimeout)
+	ctx, cancel := context.WithTimeout(d.srv.running, d.srv.cfg.limits.WebhookTimeout)
 	defer cancel()
-	req, err := job.event.webhookRequest(ctx, url, secrets, d.srv.cfg.Now())
+	req, err := job.event.request(ctx, url, secrets, d.srv.cfg.Now())
 	if err != nil {
 		return 0, err
 	}

@@ -9,18 +9,24 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/prometheus/procfs"
-
-	"once/stripesim"
 )
 
 const topStatements = 30
+
+// stripeStats is the response of the simulator's GET /_sim/stats.
+type stripeStats struct {
+	Accepted    int64 `json:"accepted"`
+	RateLimited int64 `json:"rate_limited"`
+	Delivered   int   `json:"delivered"`
+	Undelivered int   `json:"undelivered"`
+}
 
 // counters holds running totals. The cost of a run is the difference between two readings.
 type counters struct {
 	lastOrder              int
 	transactions, walBytes float64
 	relationBytes          map[string]float64
-	stripe                 stripesim.Stats
+	stripe                 stripeStats
 
 	postgresCPU, shopCPU, stripeSimCPU, mailSimCPU float64 // milliseconds
 	peakRSS                                        uint64
@@ -73,7 +79,7 @@ func (c *checkout) readProcesses(n *counters, backend int) {
 	}
 }
 
-func (c *checkout) stripeStats(ctx context.Context) (stats stripesim.Stats, err error) {
+func (c *checkout) stripeStats(ctx context.Context) (stats stripeStats, err error) {
 	err = c.call(ctx, http.MethodGet, c.env.StripeSim.URL()+"/_sim/stats", "", &stats)
 	return stats, err
 }
