@@ -25,7 +25,7 @@ type TB interface {
 	Fatal(args ...any)
 }
 
-// Sim is a simulator that runs for one test. Its methods fail the test instead of returning errors.
+// Sim is a simulator that runs for one test. A method that returns no error fails the test instead.
 type Sim struct {
 	URL           string      // replaces https://api.stripe.com
 	Key           string      // the secret key of the account that API and the methods use
@@ -134,28 +134,30 @@ func (s *Sim) authenticate(payment string, finish func(*call, *intent)) {
 }
 
 // DeliverWebhooks posts the events since its last call to handler at target, such as "/webhooks/stripe". It signs them
-// with WebhookSecret, and returns when all are handled. The test fails unless each gets a 2xx response.
-func (s *Sim) DeliverWebhooks(handler http.Handler, target string) {
-	s.t.Helper()
+// with WebhookSecret, and returns when all are handled. A response other than a 2xx is an error, and the next call starts
+// with that event again.
+func (s *Sim) DeliverWebhooks(handler http.Handler, target string) error {
 	for _, a := range s.accounts() {
 		a.mu.Lock()
 		events := slices.Clone(a.events.rows)
 		a.mu.Unlock()
 		for _, e := range events {
-			if _, sent := s.delivered.LoadOrStore(e.ID, true); sent {
+			if _, sent := s.delivered.Load(e.ID); sent {
 				continue
 			}
 			r, err := e.request(context.Background(), target, []string{s.WebhookSecret}, time.Now())
 			if err != nil {
-				s.t.Fatal(err)
+				return err
 			}
 			w := httptest.NewRecorder()
 			handler.ServeHTTP(w, r)
 			if w.Code/100 != 2 {
-				s.t.Fatal(fmt.Sprintf("stripesim: the %s webhook got status %d: %s", e.Type, w.Code, w.Body))
+				return fmt.Errorf("delivering %s to %s: status %d: %s", e.Type, target, w.Code, w.Body)
 			}
+			s.delivered.Store(e.ID, true)
 		}
 	}
+	return nil
 }
 
 // Inject adds a fault rule. If several rules match a request, the oldest that has hits left applies.

@@ -64,10 +64,11 @@ func TestStartFinishes3DSecureAndDeliversEachEventOnce(t *testing.T) {
 			require.NoError(t, err)
 			events = append(events, event.Account+" "+string(event.Type))
 		})
-		s.DeliverWebhooks(mux, "/hook")
+		require.NoError(t, s.DeliverWebhooks(mux, "/hook"))
 		return events
 	}
 	first, second := challenge("acct_a"), challenge("acct_b")
+	require.ErrorContains(t, s.DeliverWebhooks(http.NotFoundHandler(), "/hook"), "status 404")
 	require.Len(t, deliver(), 4)
 
 	s.Reject(first.ID)
