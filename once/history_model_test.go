@@ -39,7 +39,8 @@ type recorded struct {
 	row         once.Operation // as of the end of the previous action
 	abandoned   bool           // Abandon was accepted, and no Retry since
 	resolved    bool
-	expiredStep int // the step that last reported an expired key
+	expiredStep int   // the step that last reported an expired key
+	wokenFence  int64 // the token of the latest run during which Wake was called
 }
 
 // modelStep is one external effect. A restore does not change it.
@@ -89,6 +90,7 @@ type faults struct {
 	AbandonAt int // steps about to start, where a handler without steps counts as one
 	Request   int // requests to the provider
 	Provider  providerFault
+	Wake      bool // during the next run
 }
 
 type providerFault string
@@ -114,7 +116,7 @@ func (h *history) hook(_ context.Context, point string) error {
 	return errInjectedCrash
 }
 
-// handle is an ordinary handler, except that an operator may abandon the operation while it runs.
+// handle is an ordinary handler, except that the operation may be woken or abandoned while it runs.
 func (h *history) handle(ctx context.Context, op *once.Op, id int) (string, error) {
 	m := h.ops[id]
 	const insert = `INSERT INTO ledger (op_key, succeeded) VALUES ($1, $2)`
@@ -126,6 +128,12 @@ func (h *history) handle(ctx context.Context, op *once.Op, id int) (string, erro
 		_, err := tx.Exec(ctx, insert, m.key, false)
 		return err
 	})
+	if h.faults.Wake {
+		h.faults.Wake, m.wokenFence = false, op.Fence
+		h.t.Logf("  %s: Wake while it runs", m)
+		h.reach("Wake while it runs", true)
+		h.expect(h.f.Wake(ctx, m.key) == nil, "%s: Wake failed while it ran", m)
+	}
 	if len(m.steps) == 0 {
 		h.maybeAbandon(m, "in a handler without steps")
 	}
@@ -261,6 +269,8 @@ func (h *history) checkOperation(m *modelOp, op once.Operation) {
 	if m.row.State != once.Done {
 		h.checkOutcome(m, op)
 	}
+	ranWoken := op.Fence == m.wokenFence && op.Fence > m.row.Fence && !h.now().Before(m.runAt)
+	h.expect(!ranWoken || !awaitsCheck(op), "%s: a Wake during its run was lost", m)
 	m.row = op
 	h.reach("stuck as key_expired after an effect", op.Reason == once.ReasonKeyExpired && m.stepsDone() > 0)
 	h.reach("abandoned, then stuck", m.abandoned && op.State == once.Stuck)

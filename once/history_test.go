@@ -99,7 +99,7 @@ func (h *history) act() {
 
 	actions := slices.Concat(
 		slices.Repeat([]string{"run", "advance", "retry", "run", "sweep"}, 3),
-		slices.Repeat([]string{"abandon", "back up", "restore", "read"}, 2),
+		slices.Repeat([]string{"abandon", "back up", "restore", "read", "wake"}, 2),
 		[]string{"resolve", "reschedule", "enqueue again", "enqueue", "advance"},
 	)
 	switch action := pick(h, "action", actions...); {
@@ -121,6 +121,8 @@ func (h *history) act() {
 	case action == "run":
 		options := pick(h, "options", once.RunOptions{}, once.RunOptions{Early: true}, once.RunOptions{Force: true})
 		h.run(m, options, h.drawFaults())
+	case action == "wake":
+		h.wake(m)
 	case action == "read":
 		h.t.Logf("%s: the operator reads it", m)
 		m.earlier = new(m.look())
@@ -140,7 +142,7 @@ func pick[T any](h *history, label string, values ...T) T {
 }
 
 func (h *history) drawFaults() (f faults) {
-	switch pick(h, "fault", "none", "provider", "crash", "provider", "abandon", "provider", "crash") {
+	switch pick(h, "fault", "none", "provider", "crash", "provider", "abandon", "provider", "crash", "wake") {
 	case "provider":
 		f.Provider = pick(h, "provider fault", loseResponse, loseResponse, failRequest, loseResponse, snooze, decline)
 		f.Request = pick(h, "request", 1, 1, 2)
@@ -148,6 +150,9 @@ func (h *history) drawFaults() (f faults) {
 		f.CrashAt = pick(h, "hook", 2, 3, 1, 4, 5, 6, 7, 8, 9)
 	case "abandon":
 		f.AbandonAt = pick(h, "step", 1, 2)
+	case "wake":
+		f.Wake, f.Request = true, 1
+		f.Provider = pick(h, "provider fault", loseResponse, snooze)
 	}
 	return f
 }
@@ -199,6 +204,25 @@ func (h *history) sweep(f faults) {
 	h.faults = f
 	_, err := h.f.Sweep(ctx)
 	require.NoError(h.t, err)
+}
+
+// wake gives no consent, so the model does not change.
+func (h *history) wake(m *modelOp) {
+	h.t.Logf("%s: Wake", m)
+	require.NoError(h.t, h.f.Wake(ctx, m.key))
+	op := h.f.Read(m.key)
+	if h.now().Before(m.runAt) && !m.abandoned {
+		h.reach("Wake before RunAt", true)
+		require.Equal(h.t, m.row, op, "Wake changed the operation before RunAt")
+		return
+	}
+	h.reach("Wake after key_expired", m.row.State == once.Stuck && m.row.Reason == once.ReasonKeyExpired)
+	h.expect(!awaitsCheck(op), "%s: Wake left it %s", m, op.State)
+}
+
+// awaitsCheck reports whether Wake applies to an operation that is not running.
+func awaitsCheck(op once.Operation) bool {
+	return op.State == once.Waiting || op.State == once.Stuck && op.OutcomeUnknown
 }
 
 // retry expects a refusal before RunAt, unless there is an Abandon to withdraw.
