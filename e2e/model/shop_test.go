@@ -284,8 +284,12 @@ func (m *machine) run(t task) {
 
 func (m *machine) runOperation(t task) {
 	m.expect(t.Key != "", "no handler for %s", t.Name)
-	opts := once.RunOptions{Source: onceadmin.SourceQueue, Early: t.JobID != 0}
-	op, err := m.ops.Run(fault.With(m.ctx, m), t.Key, &opts)
+	if t.JobID != 0 {
+		m.must(m.ops.Wake(m.ctx, t.Key))
+		m.note("%s %.6s: woken", t.Name, t.Key)
+		return
+	}
+	op, err := m.ops.Run(fault.With(m.ctx, m), t.Key, &once.RunOptions{Source: onceadmin.SourceQueue})
 	if err != nil {
 		m.note("%s %.6s: %v", t.Name, t.Key, err) // an error that persists fails the drain
 		return

@@ -3,9 +3,9 @@
 // [Queue.Dispatch] turns outbox messages into operations and jobs, and a [Worker] runs the jobs. registry.go has the
 // route of each topic and the queue of each operation kind.
 //
-// There are three types of job. An operation job only wakes an operation, so a duplicate is harmless and the sweeper
-// replaces a lost one. A sync job fetches an object's current state from Stripe. A periodic job runs a maintenance
-// task. All three are idempotent.
+// There are three types of job. An operation job only delivers or wakes an operation, so a duplicate is harmless and
+// the sweeper replaces a lost one. A sync job fetches an object's current state from Stripe. A periodic job runs a
+// maintenance task. All three are idempotent.
 package jobs
 
 import (

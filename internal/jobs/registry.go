@@ -89,7 +89,8 @@ var jobRoutes = map[outbox.Topic]func(outbox.Message) (river.JobArgs, error){
 	payments.TopicSyncDispute:       syncFromStripe,
 }
 
-// checkCharge wakes a charge before its retry is due.
+// checkCharge returns a job that calls once.Client.Wake. The relay does not call it, because a locked charge would
+// hold up other messages.
 func checkCharge(m outbox.Message) (river.JobArgs, error) {
 	var check payments.Check
 	err := json.Unmarshal(m.Payload, &check)

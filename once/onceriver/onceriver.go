@@ -1,7 +1,7 @@
 // Package onceriver delivers operations through the River job queue (https://riverqueue.com).
 //
 // Add a [Worker] to your River client, give the once.Client a [Queue] for that River client, and run its sweeper.
-// A job only wakes an operation. Everything else is in the operation's row, so a duplicate job is harmless and the
+// A job only delivers an operation. Everything else is in the operation's row, so a duplicate job is harmless and the
 // sweeper replaces a lost one.
 package onceriver
 
@@ -17,6 +17,7 @@ import (
 	"github.com/riverqueue/river/rivertype"
 
 	"once"
+	"once/internal/store"
 )
 
 // PriorityNormal is the River priority of a first delivery or a retry. Lower numbers run first.
@@ -28,7 +29,7 @@ const priorityRecovery = 1
 type Args struct {
 	Key         once.Key `json:"op_key"`
 	OpKind      string   `json:"kind"`
-	Early       bool     `json:"early,omitempty"` // see once.RunOptions
+	Early       bool     `json:"early,omitempty"` // call once.Client.Wake instead of running the operation
 	Traceparent string   `json:"traceparent,omitempty"`
 }
 
@@ -56,11 +57,16 @@ func (w *Worker) Timeout(job *river.Job[Args]) time.Duration {
 
 // Work implements river.Worker.
 func (w *Worker) Work(ctx context.Context, job *river.Job[Args]) error {
-	_, err := w.client.Run(ctx, job.Args.Key, &once.RunOptions{Source: "queue", Early: job.Args.Early})
+	if job.Args.Early {
+		err := w.client.Wake(ctx, job.Args.Key)
+		if store.IsLocked(err) {
+			return river.JobSnooze(time.Second)
+		}
+		return err
+	}
+
+	_, err := w.client.Run(ctx, job.Args.Key, &once.RunOptions{Source: "queue"})
 	switch {
-	case job.Args.Early && errors.Is(err, once.ErrLeaseHeld):
-		// The lease holder may have read the status before it changed, so check again after it finishes.
-		return river.JobSnooze(time.Second)
 	case errors.Is(err, once.ErrUnknownKind):
 		return river.JobSnooze(5 * time.Second) // during a rollout, a newer worker will fetch it
 	case once.IsSkipped(err):

@@ -125,7 +125,13 @@ func TestWorker_SnoozesOnlyJobsThatAreStillNeeded(t *testing.T) {
 	require.ErrorAs(t, work(f, onceriver.Args{Key: key}), snoozed, "an unknown kind")
 
 	f = f.Handling(optest.Succeed)
-	f.Lease(key)
+	op := f.Lease(key)
 	require.NoError(t, work(f, onceriver.Args{Key: key}), "a duplicate")
-	require.ErrorAs(t, work(f, onceriver.Args{Key: key, Early: true}), snoozed, "a status check")
+
+	unlock := f.Lock(key)
+	require.ErrorAs(t, work(f, onceriver.Args{Key: key, Early: true}), snoozed, "a wake-up that cannot be stored")
+	unlock()
+	require.NoError(t, work(f, onceriver.Args{Key: key, Early: true}), "a wake-up during a lease")
+	require.NoError(t, op.Finish(t.Context(), nil, once.Snooze(time.Hour)))
+	require.Equal(t, once.Pending, op.State)
 }

@@ -59,9 +59,8 @@ func (f *Fixture) RunSyncs() {
 		}
 		switch topic {
 		case payments.TopicCheck:
-			_, err = f.Ops.Run(ctx, check.OpKey, &once.RunOptions{Early: true})
-			if once.IsSkipped(err) {
-				continue
+			if err = f.Ops.Wake(ctx, check.OpKey); err == nil && f.Op(check.OpKey).State == once.Pending {
+				_, err = f.Ops.Run(ctx, check.OpKey, nil)
 			}
 		case payments.TopicSyncRefunds:
 			err = f.Service.SyncRefunds(ctx, request.PaymentIntent)
