@@ -1,10 +1,12 @@
 package once_test
 
 import (
+	"context"
 	"errors"
 	"testing"
 	"time"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
 	"once"
@@ -74,7 +76,15 @@ func TestWake_LeavesOtherOperationsAlone(t *testing.T) {
 	scheduled := f.EnqueueAt("scheduled", time.Now().Add(time.Hour))
 	done := f.Finish(f.Enqueue("done"), nil).Key
 	stuck := f.Finish(f.Enqueue("stuck"), once.MarkStuck(errors.New("rejected"))).Key
-	for _, key := range []once.Key{scheduled, done, stuck} {
+	_, err := transfer.RunTx(ctx, f.Client, params("no handler", 1), nil,
+		func(ctx context.Context, tx pgx.Tx, _ once.Key) (string, error) {
+			_, err := tx.Exec(ctx, `COMMIT`)
+			return "", err
+		})
+	require.ErrorContains(t, err, "sent COMMIT")
+	withoutHandler, err := transfer.Key(params("no handler", 1))
+	require.NoError(t, err)
+	for _, key := range []once.Key{scheduled, done, stuck, withoutHandler} {
 		before := f.Read(key)
 		require.NoError(t, f.Wake(ctx, key))
 		require.Equal(t, before, f.Read(key))
