@@ -24,8 +24,14 @@ const (
 //
 // It hands the operations to the client's Queue. Without one, it runs them itself, and shares them with the sweepers of
 // other processes. When ctx is done it starts no more, and returns after the running handlers, whose contexts it
-// cancels after Config.ShutdownGrace.
+// cancels after Config.ShutdownGrace. It also runs [Client.ReportAttention].
 func (c *Client) RunSweeper(ctx context.Context) {
+	var gauge sync.WaitGroup
+	defer gauge.Wait()
+	reporting, stop := context.WithCancel(ctx)
+	defer stop()
+	gauge.Go(func() { c.ReportAttention(reporting) })
+
 	if c.queue == nil {
 		c.runWorkers(ctx)
 		return

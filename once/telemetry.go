@@ -26,7 +26,47 @@ var (
 	callDuration, _ = store.Meter.Float64Histogram("provider_call_duration",
 		metric.WithDescription("Provider calls made under a lease."), metric.WithUnit("s"),
 		metric.WithExplicitBucketBoundaries(.005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10, 30))
+
+	attention, _ = store.Meter.Int64ObservableGauge("attention_operations",
+		metric.WithDescription("Operations that are stuck or past their deadline."))
 )
+
+// attentionTimeout is shorter than a Prometheus scrape's, so that a database outage does not hide the other metrics.
+const attentionTimeout = 3 * time.Second
+
+// ReportAttention exports the OpenTelemetry gauge attention_operations until ctx is done. It counts the operations of
+// every kind that are stuck or past their deadline, as onceadmin's Attention does, and has the attribute "schema" if
+// Config.Schema is set. Each collection runs one query. If that fails, the error is logged and the gauge has no value.
+//
+// [Client.RunSweeper] calls it. Call it in a process without a sweeper to keep the gauge while the workers are down.
+func (c *Client) ReportAttention(ctx context.Context) {
+	var attributes []attribute.KeyValue
+	if c.schema != "" {
+		attributes = append(attributes, attribute.String("schema", c.config.Schema))
+	}
+	registration, err := store.Meter.RegisterCallback(func(_ context.Context, o metric.Observer) error {
+		ctx, cancel := context.WithTimeout(ctx, attentionTimeout)
+		defer cancel()
+		var count int64
+		err := c.db.QueryRow(ctx, `
+			SELECT count(*)
+			FROM /* schema */operations
+			WHERE `+store.NeedsAttention).Scan(&count)
+		if err != nil {
+			c.config.Logger.WarnContext(ctx, "counting operations that need attention failed", "error", err)
+			return nil // after an error, a periodic reader would export none of the program's metrics
+		}
+		o.ObserveInt64(attention, count, metric.WithAttributes(attributes...))
+		return nil
+	}, attention)
+	if err == nil {
+		<-ctx.Done()
+		err = registration.Unregister()
+	}
+	if err != nil {
+		otel.Handle(err)
+	}
+}
 
 // initCounters exports the counters of rare events as zero. Otherwise a rate would miss the first event.
 func initCounters() {

@@ -119,7 +119,6 @@ func (p *process) stateMetrics() task {
 		up         = g.count("database_up", "1 if this scrape could read the database.")
 		diskFull   = g.count("database_disk_full", "1 if the database server is out of disk space.")
 		unfinished = g.count("operations", "Unfinished operations.")
-		attention  = g.count("attention_operations", "Operations that are stuck or past their deadline.")
 		oldest     = g.seconds("attention_oldest_age", "Age of the oldest operation that needs attention.")
 		messages   = g.count("outbox_messages", "Messages that have not been dispatched.")
 		lag        = g.seconds("outbox_lag", "Age of the oldest pending message that is not parked.")
@@ -145,12 +144,10 @@ func (p *process) stateMetrics() task {
 		for _, c := range counts {
 			o.ObserveInt64(unfinished, c.Count, telemetry.Labels("kind", c.Kind, "state", string(c.State)))
 		}
-		var total int64
 		var longest time.Duration
 		for _, group := range groups {
-			total, longest = total+group.Count, max(longest, time.Since(group.Oldest))
+			longest = max(longest, time.Since(group.Oldest))
 		}
-		o.ObserveInt64(attention, total)
 		o.ObserveFloat64(oldest, longest.Seconds())
 
 		o.ObserveInt64(messages, backlog.Pending-backlog.Parked, telemetry.Labels("status", outbox.StatusPending))

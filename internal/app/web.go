@@ -200,6 +200,7 @@ func RunWeb(ctx context.Context, c WebConfig, experiments weblab.Experiments, lo
 		loop(stats.NewAggregator(p.Pool, log).Run),
 		p.poolMetrics(),
 		p.stateMetrics(),
+		loop(p.ops.ReportAttention), // in a worker, the sweeper does this
 	}
 	if c.InternalAddr != "" {
 		mux := http.NewServeMux()

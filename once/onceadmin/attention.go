@@ -7,11 +7,10 @@ import (
 	"time"
 
 	"once"
+	"once/internal/store"
 )
 
-// needsAttention is evaluated on read, so it holds even if no worker or sweeper is running.
-const needsAttention = `state <> 'done' AND (state = 'stuck'
-	OR coalesce(deadline_at, created_at + interval '30 minutes') <= (SELECT clock_timestamp()))`
+const needsAttention = store.NeedsAttention
 
 // AttentionGroup summarizes the operations of one kind that need attention for the same reason.
 type AttentionGroup struct {

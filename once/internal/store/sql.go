@@ -20,6 +20,11 @@ const Columns = `op_key, kind, identity, subject_type, subject_id, params, finge
 	created_at, updated_at, claimed_at, first_sent_at, finished_at, expires_at,
 	coalesce(location, '') AS location, coalesce(traceparent, '') AS traceparent`
 
+// NeedsAttention is the condition for an operation that is stuck or past its deadline. It is evaluated on read, so it
+// holds even if no worker or sweeper is running.
+const NeedsAttention = `state <> 'done' AND (state = 'stuck'
+	OR coalesce(deadline_at, created_at + interval '30 minutes') <= (SELECT clock_timestamp()))`
+
 // Meter delegates to the global provider.
 var Meter = otel.Meter("once")
 
