@@ -14,7 +14,6 @@ import (
 	stripeclient "github.com/stripe/stripe-go/v76/client"
 
 	"once"
-	"once/onceadmin"
 	"once/oncehttp"
 	"once/onceriver"
 	"once/oncestripe"
@@ -106,14 +105,4 @@ func _(
 	service := newService(env.Pool, env.Client, sim.API)
 	env.Do(func(ctx context.Context) error { return service.bill(ctx, month) })
 	require.Len(t, sim.Charges(), 1)
-}
-
-func _(ctx context.Context, pool *pgxpool.Pool) {
-	queries, commands := onceadmin.NewQueries(pool), onceadmin.NewCommands(pool)
-	groups, err := queries.Attention(ctx)                                 // a summary by kind and cause
-	ops, err := queries.List(ctx, onceadmin.Filter{NeedsAttention: true}) // the operations
-	events, err := queries.Timeline(ctx, ops[0].Key)                      // claims, requests and errors
-	err = commands.Retry(ctx, ops[0])
-	err = commands.Resolve(ctx, ops[0], onceadmin.Resolution{Outcome: once.Succeeded, Result: "msg_1"})
-	use(groups, events, err)
 }
