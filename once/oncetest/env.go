@@ -9,11 +9,13 @@ package oncetest
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"once"
@@ -24,6 +26,9 @@ import (
 
 // maxSweeps bounds Drain. At the longest backoff, it allows several hours of retries.
 const maxSweeps = 200
+
+// reasonRequiresAction is oncestripe.ReasonRequiresAction. Importing it would make every test depend on stripe-go.
+const reasonRequiresAction = "requires_action"
 
 // Env is a database and a client for one test. Its methods fail the test instead of returning errors, so call them
 // from the test's goroutine. Now, HTTPClient and Response are the exceptions.
@@ -96,6 +101,9 @@ func (e *Env) Advance(d time.Duration) {
 
 // Drain runs operations until each is done or stuck. Whenever none is due, it advances the clock to the next retry,
 // lease expiry or scheduled time. It fails the test if they do not finish. For a single round, call Client.Sweep.
+//
+// Drain also returns rather than advance the clock to the deadline of a charge that waits for 3D Secure. The test can
+// then act as the customer, or call Advance to let the time run out.
 func (e *Env) Drain() {
 	e.t.Helper()
 	for range maxSweeps {
@@ -111,15 +119,25 @@ func (e *Env) Drain() {
 func (e *Env) sweepNext() bool {
 	e.t.Helper()
 	e.beforeSweep()
-	var wait *time.Duration
-	e.must(e.Pool.QueryRow(e.t.Context(), `SELECT min(due_at) - clock_timestamp() FROM operations`).Scan(&wait))
-	if wait == nil {
+	var wait time.Duration
+	var forCustomer bool
+	err := e.Pool.QueryRow(e.t.Context(), `
+		SELECT due_at - clock_timestamp(), state = 'waiting' AND reason IS NOT DISTINCT FROM $1
+		FROM operations
+		WHERE due_at IS NOT NULL
+		ORDER BY due_at
+		LIMIT 1`, reasonRequiresAction).Scan(&wait, &forCustomer)
+	if errors.Is(err, pgx.ErrNoRows) {
 		return false
 	}
-	if *wait > 0 {
-		e.Advance(*wait)
+	e.must(err)
+	if wait > 0 {
+		if forCustomer {
+			return false
+		}
+		e.Advance(wait)
 	}
-	_, err := e.Client.Sweep(e.t.Context())
+	_, err = e.Client.Sweep(e.t.Context())
 	e.must(err)
 	return true
 }

@@ -76,7 +76,8 @@ func Run(t *testing.T, test func(t *testing.T, env *Env)) {
 //
 // Under [Run], faults occur only inside Do, and it may call work again, as a client or a scheduler would. Compute
 // whatever the duplicate would repeat, such as the billing month, outside work. If a test calls Do several times, the
-// duplicates and the restore come at the end of the last call.
+// duplicates and the restore come at the end of the last call. For 3D Secure, call Do to start the charge, then act
+// as the customer, and then call Do to deliver the webhooks.
 func (e *Env) Do(work func(ctx context.Context) error) {
 	e.t.Helper()
 	e.trial.update(func(s *trialState) { s.inDo = true })

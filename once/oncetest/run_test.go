@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"once"
+	"once/oncestripe"
 	"once/oncetest"
 )
 
@@ -51,4 +52,23 @@ func TestRestore_RewindsTablesAndSequencesButNotTheClock(t *testing.T) {
 	require.NoError(t, env.Pool.QueryRow(t.Context(), `INSERT INTO notes DEFAULT VALUES RETURNING *`).Scan(&id, &at))
 	require.Equal(t, 1, id)
 	require.WithinDuration(t, time.Now().Add(48*time.Hour), at, time.Minute)
+}
+
+func TestDrain_DoesNotRunOutACustomersTime(t *testing.T) {
+	t.Parallel()
+	env := oncetest.New(t)
+	runs := 0
+	payouts.Handle(env.Client, func(context.Context, *once.Op, payout) (string, error) {
+		runs++
+		return "", &once.SnoozeError{After: time.Hour, Reason: oncestripe.ReasonRequiresAction}
+	})
+	env.Do(func(ctx context.Context) error {
+		_, err := payouts.Enqueue(ctx, env.Client, payout{"inv_1"}, nil)
+		return err
+	})
+	require.Equal(t, 1, runs)
+
+	env.Advance(time.Hour)
+	env.Drain()
+	require.Equal(t, 2, runs)
 }
