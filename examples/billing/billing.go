@@ -7,7 +7,6 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
-	"github.com/stripe/stripe-go/v76/client"
 
 	"once"
 	"once/oncestripe"
@@ -38,8 +37,8 @@ type service struct {
 	stripe *oncestripe.Client
 }
 
-func newService(pool *pgxpool.Pool, ops *once.Client, api *client.API) *service {
-	s := &service{pool: pool, ops: ops, stripe: oncestripe.New(api, nil)}
+func newService(pool *pgxpool.Pool, ops *once.Client, stripe *oncestripe.Client) *service {
+	s := &service{pool: pool, ops: ops, stripe: stripe}
 	collect.Handle(ops, s.charge)
 	return s
 }

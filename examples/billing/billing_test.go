@@ -10,6 +10,7 @@ import (
 
 	"once"
 	"once/onceadmin"
+	"once/oncestripe"
 	"once/oncetest"
 	"once/stripesim"
 )
@@ -104,7 +105,8 @@ func setUp(t *testing.T, env *oncetest.Env) *fixture {
 	start := time.Date(now.Year(), now.Month()+1, 1, 0, 0, 0, 0, time.UTC)
 	env.Advance(start.Sub(now))
 
-	f := &fixture{t, env, sim, newService(env.Pool, env.Client, sim.API), start.Format("2006-01")}
+	payments := oncestripe.New(sim.Key, &oncestripe.Config{URL: sim.URL, HTTPClient: sim.HTTPClient()})
+	f := &fixture{t, env, sim, newService(env.Pool, env.Client, payments), start.Format("2006-01")}
 	f.subscribe("ada", "pm_card_visa")
 	return f
 }

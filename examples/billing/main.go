@@ -2,7 +2,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"log"
 	"os"
@@ -12,11 +11,10 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5/pgxpool"
-	"github.com/stripe/stripe-go/v76"
-	"github.com/stripe/stripe-go/v76/client"
 
 	"once"
 	"once/oncemigrate"
+	"once/oncestripe"
 )
 
 func main() {
@@ -40,10 +38,8 @@ func run() error {
 		return err
 	}
 
-	api := client.New(os.Getenv("STRIPE_SECRET_KEY"), stripe.NewBackendsWithConfig(&stripe.BackendConfig{
-		URL: stripe.String(cmp.Or(os.Getenv("STRIPE_API_BASE"), stripe.APIURL)),
-	}))
-	s := newService(pool, once.NewClient(pool, nil), api)
+	stripe := oncestripe.New(os.Getenv("STRIPE_SECRET_KEY"), &oncestripe.Config{URL: os.Getenv("STRIPE_API_BASE")})
+	s := newService(pool, once.NewClient(pool, nil), stripe)
 	var sweeper sync.WaitGroup
 	sweeper.Go(func() { s.ops.RunSweeper(ctx) })
 	defer sweeper.Wait()

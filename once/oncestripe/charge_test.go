@@ -33,7 +33,7 @@ func newInvoice(t *testing.T) *invoice {
 	in.kind = once.NewKind[card, any]("charge", func(c card) once.ID { return once.ID{"card": c.PaymentMethod} })
 	in.kind.Handle(in.Client, func(ctx context.Context, op *once.Op, c card) (any, error) {
 		requests := 0
-		client := New(in.sim.API, &Config{Around: func(_ context.Context, send func() (once.CallInfo, *Error)) *Error {
+		client := newClient(in.sim, Config{Around: func(_ context.Context, send func() (once.CallInfo, *Error)) *Error {
 			requests++
 			in.before(requests)
 			_, err := send()

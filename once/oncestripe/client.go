@@ -20,7 +20,6 @@ import (
 	"time"
 
 	"github.com/stripe/stripe-go/v76"
-	"github.com/stripe/stripe-go/v76/client"
 
 	"once"
 	"once/internal/store"
@@ -61,6 +60,10 @@ type Config struct {
 	// that account's PaymentIntents, which starts over if the name changes. The default is derived from the key, so set
 	// it if you rotate keys. Clients of different accounts that share a database must not have the same name.
 	Account string
+	// URL replaces https://api.stripe.com, for example with a simulator's.
+	URL string
+	// HTTPClient sends the requests. It must not retry them.
+	HTTPClient *http.Client
 	// Timeout limits each request. The default is 10 seconds.
 	Timeout time.Duration
 	// KeyWindow is how long an idempotency key is relied on. The default is 20 hours; Stripe keeps keys for at
@@ -82,8 +85,11 @@ type Client struct {
 	restUntil time.Time // guarded by scanning; see restPerPage
 }
 
-// New returns a Client that sends requests through api. config may be nil.
-func New(api *client.API, config *Config) *Client {
+// New returns a Client for a secret or restricted API key. config may be nil.
+//
+// Its requests use API version 2023-10-16, whatever version of stripe-go your service has. A request therefore stays
+// the same under its idempotency key when you upgrade.
+func New(secretKey string, config *Config) *Client {
 	var c Config
 	if config != nil {
 		c = *config
@@ -91,9 +97,10 @@ func New(api *client.API, config *Config) *Client {
 	c.Timeout = cmp.Or(c.Timeout, 10*time.Second)
 	c.KeyWindow = cmp.Or(c.KeyWindow, 20*time.Hour)
 	c.AuthenticationTimeout = cmp.Or(c.AuthenticationTimeout, 15*time.Minute)
-	account := cmp.Or(c.Account, api.PaymentIntents.Key)
+	account := cmp.Or(c.Account, secretKey)
 	scope := sha256.Sum256(fmt.Appendf(nil, "%q%q", c.Installation, account))
-	return &Client{requests: Requests{api: api, config: c}, config: c, scope: hex.EncodeToString(scope[:8])}
+	requests := Requests{api: newAPI(secretKey, c), config: c}
+	return &Client{requests: requests, config: c, scope: hex.EncodeToString(scope[:8])}
 }
 
 // Config returns the client's configuration, with the defaults filled in.

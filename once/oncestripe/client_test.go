@@ -34,8 +34,13 @@ func createIntent(t *testing.T, sim *stripesim.Sim, base *stripe.PaymentIntentPa
 	return intent
 }
 
+func newClient(sim *stripesim.Sim, config Config) *Client {
+	config.URL, config.HTTPClient = sim.URL, cmp.Or(config.HTTPClient, sim.HTTPClient())
+	return New(sim.Key, &config)
+}
+
 func newKind(env *oncetest.Env, sim *stripesim.Sim, act action) once.Kind[string, any] {
-	client := New(sim.API, nil)
+	client := newClient(sim, Config{})
 	kind := once.NewKind[string, any]("test", func(intent string) once.ID { return once.ID{"intent": intent} })
 	kind.Handle(env.Client, func(ctx context.Context, op *once.Op, intent string) (any, error) {
 		return nil, act(ctx, client, op, intent)

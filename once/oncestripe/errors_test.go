@@ -10,7 +10,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"github.com/stripe/stripe-go/v76"
-	"github.com/stripe/stripe-go/v76/client"
 )
 
 func serve(t *testing.T, handler http.HandlerFunc) string {
@@ -80,15 +79,11 @@ func TestError_Class(t *testing.T) {
 	} {
 		for name, handler := range handlers {
 			t.Run(name, func(t *testing.T) {
-				backend := stripe.GetBackendWithConfig(stripe.APIBackend, &stripe.BackendConfig{
-					URL: stripe.String(serve(t, handler)), MaxNetworkRetries: stripe.Int64(0),
-					LeveledLogger: &stripe.LeveledLogger{Level: stripe.LevelNull},
-				})
-				var config Config
+				config := Config{URL: serve(t, handler)}
 				if name == "timeout" {
 					config.Timeout = 50 * time.Millisecond
 				}
-				requests := New(client.New("sk_test_gateway", &stripe.Backends{API: backend}), &config).Requests()
+				requests := New("sk_test_gateway", &config).Requests()
 				_, call, err := requests.ConfirmIntent(t.Context(), "key", "pi_1", Payment{})
 				require.EqualError(t, err, call.Error)
 				require.Equal(t, "confirm", call.Name)

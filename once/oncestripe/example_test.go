@@ -7,9 +7,6 @@ import (
 	"net/http/httptest"
 	"time"
 
-	"github.com/stripe/stripe-go/v76"
-	"github.com/stripe/stripe-go/v76/client"
-
 	"once"
 	"once/internal/testdb"
 	"once/oncemigrate"
@@ -45,9 +42,9 @@ func ExampleClient_Charge() {
 	defer sim.Close()
 	server := httptest.NewServer(sim.Handler())
 	defer server.Close()
-	api := client.New("sk_test_example", stripe.NewBackendsWithConfig(&stripe.BackendConfig{URL: &server.URL}))
 
-	ops, payments := once.NewClient(pool, nil), oncestripe.New(api, nil)
+	ops := once.NewClient(pool, nil)
+	payments := oncestripe.New("sk_test_example", &oncestripe.Config{URL: server.URL})
 	charge.Handle(ops, func(ctx context.Context, op *once.Op, a Attempt) (string, error) {
 		paid, err := payments.Charge(ctx, op, oncestripe.Payment{
 			ID: a.Invoice, Since: a.Due, Amount: 1800, Currency: "usd", PaymentMethod: a.Card, OffSession: true,

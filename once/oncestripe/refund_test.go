@@ -93,7 +93,7 @@ func TestRefund_AbandonBlocksARequestThatIsOnItsWay(t *testing.T) {
 	require.Equal(t, once.Canceled, s.abandon().Outcome, "it does not wait for that request")
 
 	late := RefundParams{PaymentIntent: s.intent, Amount: 500}
-	_, _, err := New(s.sim.API, nil).Requests().CreateRefund(t.Context(), s.key.Call("refund"), s.key, late)
+	_, _, err := newClient(s.sim, Config{}).Requests().CreateRefund(t.Context(), s.key.Call("refund"), s.key, late)
 	require.ErrorContains(t, err, "idempotency_error")
 }
 
@@ -178,11 +178,9 @@ func TestRefund_FailsAfterADefiniteRefusal(t *testing.T) {
 // rejectRefunds returns an action whose refunds get e instead of reaching Stripe, for as long as e has a status.
 func rejectRefunds(e *Error) action {
 	return func(ctx context.Context, c *Client, op *once.Op, id string) error {
-		api := *c.requests.api
-		refunds := *api.Refunds
-		refunds.B = rejectingBackend{refunds.B, e}
-		api.Refunds = &refunds
-		return refund500(ctx, New(&api, nil), op, id)
+		rejecting := New(c.requests.api.Refunds.Key, &c.config)
+		rejecting.requests.api.Refunds.B = rejectingBackend{c.requests.api.Refunds.B, e}
+		return refund500(ctx, rejecting, op, id)
 	}
 }
 
@@ -250,7 +248,7 @@ func TestRefund_ReleasedAmountIsNotCountedAsRefunded(t *testing.T) {
 func TestRefund_WaitsForRoomInTheMetadata(t *testing.T) {
 	env, sim := oncetest.New(t), stripesim.Start(t)
 	env.Connect(sim)
-	client, intent := New(sim.API, nil), createIntent(t, sim, paid)
+	client, intent := newClient(sim, Config{}), createIntent(t, sim, paid)
 	kind := once.NewKind[int, any]("refund", func(n int) once.ID { return once.ID{"n": n} })
 	kind.Handle(env.Client, func(ctx context.Context, op *once.Op, _ int) (any, error) {
 		_, err := client.Refund(ctx, op, RefundParams{PaymentIntent: intent.ID, Amount: 10})
@@ -289,7 +287,7 @@ func TestRefund_AbandonMakesRoomInTheMetadata(t *testing.T) {
 	s := start(t, paid, refund500)
 	s.addMarkers(49, "ended")
 	s.setMetadata(map[string]string{markerName("listed"): "1700000000 listed"})
-	_, _, err := New(s.sim.API, nil).Requests().CreateRefund(t.Context(), "other", "listed",
+	_, _, err := newClient(s.sim, Config{}).Requests().CreateRefund(t.Context(), "other", "listed",
 		RefundParams{PaymentIntent: s.intent, Amount: 100})
 	require.NoError(t, err)
 

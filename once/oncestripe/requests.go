@@ -53,7 +53,7 @@ func (r Requests) Send(
 			call.RequestID, call.Status, call.Replayed = response.RequestID, response.StatusCode, isReplay(response)
 			return call, nil
 		}
-		e.Lost = call.Key != "" && (e.Class() == ClassUnknown || r.retries() && IsRetryable(e))
+		e.Lost = call.Key != "" && e.Class() == ClassUnknown
 		call.RequestID, call.Status, call.Replayed = e.RequestID, e.Status, e.Replayed
 		call.Error, call.Lost = e.Error(), e.Lost
 		return call, e
@@ -69,13 +69,6 @@ func (r Requests) Send(
 		return call, failure
 	}
 	return call, nil
-}
-
-// retries reports whether stripe-go may retry a request, as it does by default. It returns only the last error, so an
-// earlier try may have been executed.
-func (r Requests) retries() bool {
-	backend, ok := r.api.PaymentIntents.B.(*stripe.BackendImplementation)
-	return !ok || backend.MaxNetworkRetries > 0
 }
 
 func isReplay(r *stripe.APIResponse) bool {

@@ -42,7 +42,7 @@ func newAccount(t *testing.T) *account {
 	a.ops = once.NewClient(a.Pool, &once.Config{
 		Concurrency: 40, LeaseTTL: time.Hour, Logger: slog.New(slog.DiscardHandler),
 	})
-	client := New(a.sim.API, &Config{Around: a.around})
+	client := newClient(a.sim, Config{Around: a.around})
 	bills.Handle(a.ops, func(ctx context.Context, op *once.Op, b bill) (string, error) {
 		_, err := client.Charge(ctx, op, Payment{
 			ID: b.ID, Since: b.Since, Amount: 900, Currency: "usd", PaymentMethod: "pm_card_visa",
@@ -192,11 +192,7 @@ func TestSearch_DropsAPageThatWasReadBeforeARestore(t *testing.T) {
 }
 
 func TestSearch_IsSeparateForEachAccount(t *testing.T) {
-	sim := stripesim.Start(t)
-	scopeOf := func(key string, config Config) string {
-		sim.API.PaymentIntents.Key = key
-		return New(sim.API, &config).scope
-	}
+	scopeOf := func(key string, config Config) string { return New(key, &config).scope }
 	require.NotEqual(t, scopeOf("sk_test_a", Config{}), scopeOf("sk_test_b", Config{}))
 	require.NotEqual(t, scopeOf("sk_test_a", Config{}), scopeOf("sk_test_a", Config{Installation: "other"}))
 	require.Equal(t, scopeOf("sk_test_a", Config{Account: "live"}), scopeOf("sk_test_b", Config{Account: "live"}))

@@ -10,7 +10,6 @@ package stripe
 import (
 	"cmp"
 	"context"
-	"errors"
 	"net/http"
 	"strconv"
 	"sync/atomic"
@@ -56,7 +55,7 @@ type Config struct {
 
 // Gateway calls the Stripe API. It is safe for concurrent use.
 type Gateway struct {
-	api          *client.API
+	api          *client.API // only reads
 	client       *oncestripe.Client
 	requests     oncestripe.Requests
 	unlocked     oncestripe.Requests // ignores locked
@@ -67,13 +66,13 @@ type Gateway struct {
 	pacer        *pacer
 }
 
-// NewGateway returns a Gateway with its own connections and circuit breaker.
+// NewGateway returns a Gateway with its own circuit breaker.
 func NewGateway(c Config) *Gateway {
 	transport := http.DefaultTransport.(*http.Transport).Clone()
 	transport.MaxIdleConnsPerHost = 200
 	backend := sdk.GetBackendWithConfig(sdk.APIBackend, &sdk.BackendConfig{
 		URL:               sdk.String(cmp.Or(c.BaseURL, sdk.APIURL)),
-		HTTPClient:        &http.Client{Transport: keyedTransport{transport}},
+		HTTPClient:        &http.Client{Transport: transport},
 		MaxNetworkRetries: sdk.Int64(0), // operations schedule their own retries
 		EnableTelemetry:   sdk.Bool(false),
 		LeveledLogger:     &sdk.LeveledLogger{Level: sdk.LevelNull}, // it would log client secrets
@@ -85,13 +84,13 @@ func NewGateway(c Config) *Gateway {
 		throttle:     newThrottle(),
 		pacer:        &pacer{turn: make(chan struct{}, 1)},
 	}
-	g.client = oncestripe.New(g.api, &oncestripe.Config{
-		Installation: c.Installation, Timeout: c.Timeout, AuthenticationTimeout: c.AuthenticationTimeout,
+	g.client = oncestripe.New(c.SecretKey, &oncestripe.Config{
+		URL: c.BaseURL, Installation: c.Installation, Timeout: c.Timeout, AuthenticationTimeout: c.AuthenticationTimeout,
 		Around:  g.sendUnlessLocked,
 		Account: "shop", // an installation refuses the keys of any other account
 	})
 	g.locked.Store(c.Locked)
-	g.unlocked = oncestripe.New(g.api, &oncestripe.Config{Timeout: c.Timeout, Around: g.send}).Requests()
+	g.unlocked = oncestripe.New(c.SecretKey, &oncestripe.Config{URL: c.BaseURL, Timeout: c.Timeout, Around: g.send}).Requests()
 	g.requests = g.client.Requests()
 	return g
 }
@@ -128,24 +127,6 @@ func (g *Gateway) send(ctx context.Context, request func() (once.CallInfo, *once
 		requestTimer.Since(ctx, start, "call", call.Name, "status", strconv.Itoa(call.Status))
 		return failure
 	})
-}
-
-var errNoKey = errors.New("refusing to send a POST to Stripe without an Idempotency-Key")
-
-// keyedTransport refuses a POST without an idempotency key, which stripe-go sends if its parameters are nil.
-//
-// net/http resends a keyed request if a reused connection breaks. That is safe: the key and body are the same.
-type keyedTransport struct{ base http.RoundTripper }
-
-func (t keyedTransport) RoundTrip(r *http.Request) (*http.Response, error) {
-	if r.Method == http.MethodPost && r.Header.Get("Idempotency-Key") == "" {
-		return nil, errNoKey
-	}
-	// Timers stop while a machine is suspended, but Stripe's keys still expire, so check the wall clock too.
-	if deadline, ok := r.Context().Deadline(); ok && time.Now().After(deadline.Round(0)) {
-		return nil, context.DeadlineExceeded
-	}
-	return t.base.RoundTrip(r)
 }
 
 // Range selects objects created at or after Since and before Until, in whole seconds. A zero time is unbounded.

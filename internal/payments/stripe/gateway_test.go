@@ -1,13 +1,11 @@
 package stripe
 
 import (
-	"context"
 	"crypto/sha256"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -83,23 +81,4 @@ func TestGateway_IsolatesInstallations(t *testing.T) {
 	require.NotEqual(t, first, second)
 	require.Equal(t, []string{first}, listIntents(t, a))
 	require.Equal(t, []string{second}, listIntents(t, b))
-}
-
-// https://github.com/stripe/stripe-node/issues/877
-func TestTransport_RefusesPostWithoutKey(t *testing.T) {
-	g := newTestGateway(serve(t, func(http.ResponseWriter, *http.Request) { t.Error("request was sent") }), "")
-	_, err := g.api.PaymentIntents.Confirm("pi_1", nil)
-	require.ErrorIs(t, err, errNoKey)
-}
-
-// suspended is a context whose deadline passed without its timer firing.
-type suspended struct{ context.Context }
-
-func (suspended) Deadline() (time.Time, bool) { return time.Now().Add(-25 * time.Hour), true }
-
-func TestTransport_RefusesRequestAfterSuspension(t *testing.T) {
-	request := httptest.NewRequestWithContext(suspended{t.Context()}, http.MethodPost, "/v1/refunds", nil)
-	request.Header.Set("Idempotency-Key", "op:refund")
-	_, err := keyedTransport{}.RoundTrip(request)
-	require.ErrorIs(t, err, context.DeadlineExceeded)
 }

@@ -12,8 +12,6 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
-	"github.com/stripe/stripe-go/v76"
-	"github.com/stripe/stripe-go/v76/client"
 
 	"once"
 	"once/oncestripe"
@@ -55,7 +53,7 @@ func chargeBacklog(b *testing.B, age time.Duration) backlogCost {
 	start := time.Now()
 	for range 2 {
 		worker := once.NewClient(newPool(b, db, nil), &once.Config{Logger: slog.New(slog.DiscardHandler)})
-		charges := oncestripe.New(sim.api, nil)
+		charges := oncestripe.New("sk_test_bench", &oncestripe.Config{URL: sim.url, HTTPClient: &http.Client{Transport: sim}})
 		charge.Handle(worker, func(ctx context.Context, op *once.Op, order int) (string, error) {
 			_, err := charges.Charge(ctx, op, oncestripe.Payment{
 				ID: fmt.Sprint(order), Since: start.Add(-age),
@@ -71,7 +69,7 @@ func chargeBacklog(b *testing.B, age time.Duration) backlogCost {
 
 // countedStripe is a simulator, and a transport that counts the requests that it accepts.
 type countedStripe struct {
-	api             *client.API
+	url             string
 	transport       http.Transport
 	requests, lists atomic.Int64
 }
@@ -85,12 +83,7 @@ func newStripe(b *testing.B) *countedStripe {
 		require.NoError(b, sim.Close())
 	})
 
-	s := &countedStripe{transport: http.Transport{MaxIdleConnsPerHost: 1000}}
-	s.api = client.New("sk_test_bench", stripe.NewBackendsWithConfig(&stripe.BackendConfig{
-		URL: &server.URL, HTTPClient: &http.Client{Transport: s}, MaxNetworkRetries: stripe.Int64(0),
-		LeveledLogger: &stripe.LeveledLogger{Level: stripe.LevelNull},
-	}))
-	return s
+	return &countedStripe{url: server.URL, transport: http.Transport{MaxIdleConnsPerHost: 1000}}
 }
 
 func (s *countedStripe) RoundTrip(r *http.Request) (*http.Response, error) {

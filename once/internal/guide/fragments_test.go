@@ -11,7 +11,6 @@ import (
 	"github.com/riverqueue/river"
 	"github.com/riverqueue/river/riverdriver/riverpgxv5"
 	"github.com/stretchr/testify/require"
-	stripeclient "github.com/stripe/stripe-go/v76/client"
 
 	"once"
 	"once/oncehttp"
@@ -47,8 +46,8 @@ type invoice struct {
 	Amount                              int64
 }
 
-func _(ctx context.Context, op *once.Op, api *stripeclient.API, in invoice) (string, error) {
-	payments := oncestripe.New(api, nil)
+func _(ctx context.Context, op *once.Op, secretKey string, in invoice) (string, error) {
+	payments := oncestripe.New(secretKey, nil)
 
 	paid, err := payments.Charge(ctx, op, oncestripe.Payment{
 		ID:       in.Subscription + "/" + in.Month, // the same for every card tried
@@ -97,12 +96,13 @@ type biller interface {
 
 func _(
 	t *testing.T, env *oncetest.Env, schema, month string,
-	newService func(*pgxpool.Pool, *once.Client, *stripeclient.API) biller,
+	newService func(*pgxpool.Pool, *once.Client, *oncestripe.Client) biller,
 ) {
 	sim := stripesim.Start(t)
 	env.Connect(sim) // shares the clock, and lets requests fail
 	env.Exec(schema) // your own tables
-	service := newService(env.Pool, env.Client, sim.API)
+	payments := oncestripe.New(sim.Key, &oncestripe.Config{URL: sim.URL, HTTPClient: sim.HTTPClient()})
+	service := newService(env.Pool, env.Client, payments)
 	env.Do(func(ctx context.Context) error { return service.bill(ctx, month) })
 	require.Len(t, sim.Charges(), 1)
 }

@@ -1,0 +1,43 @@
+package oncestripe
+
+import (
+	"cmp"
+	"context"
+	"net"
+	"net/http"
+	"time"
+
+	"github.com/stripe/stripe-go/v76"
+	"github.com/stripe/stripe-go/v76/client"
+)
+
+// newAPI returns a stripe-go client that sends each request once. Operations schedule their own retries.
+func newAPI(secretKey string, c Config) *client.API {
+	backend := stripe.GetBackendWithConfig(stripe.APIBackend, &stripe.BackendConfig{
+		URL:               stripe.String(cmp.Or(c.URL, stripe.APIURL)),
+		HTTPClient:        cmp.Or(c.HTTPClient, defaultHTTPClient),
+		MaxNetworkRetries: stripe.Int64(0),
+		EnableTelemetry:   stripe.Bool(false),
+		LeveledLogger:     &stripe.LeveledLogger{Level: stripe.LevelNull}, // it would log client secrets
+	})
+	return client.New(secretKey, &stripe.Backends{API: backend, Uploads: backend, Connect: backend})
+}
+
+// net/http resends a request with an idempotency key if a reused connection breaks. That is safe, because the key and
+// the body are the same.
+var defaultHTTPClient = &http.Client{Transport: wallClockTransport{&http.Transport{
+	Proxy: http.ProxyFromEnvironment, DialContext: (&net.Dialer{Timeout: 30 * time.Second}).DialContext,
+	ForceAttemptHTTP2: true, TLSHandshakeTimeout: 10 * time.Second,
+	MaxIdleConnsPerHost: 200, IdleConnTimeout: 90 * time.Second,
+}}}
+
+// wallClockTransport refuses a request whose deadline has passed on the wall clock. Timers stop while a machine is
+// suspended, but Stripe's keys still expire.
+type wallClockTransport struct{ base http.RoundTripper }
+
+func (t wallClockTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+	if deadline, ok := r.Context().Deadline(); ok && time.Now().After(deadline.Round(0)) {
+		return nil, context.DeadlineExceeded
+	}
+	return t.base.RoundTrip(r)
+}
