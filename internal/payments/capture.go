@@ -26,12 +26,12 @@ func (s *Service) capture(ctx context.Context, op *once.Op, p CaptureParams) (Ca
 	intent, err := s.stripe.Capture(ctx, op, oncestripe.CaptureParams{
 		PaymentIntent: p.PaymentIntent, Amount: p.Amount, Metadata: map[string]string{stripe.MetadataCapture: p.ID},
 	})
-	return s.recordCapture(op, p, stripe.ConvertIntent(intent), err)
+	return s.recordCapture(op, p, stripe.IntentOf(intent), err)
 }
 
 func (s *Service) void(ctx context.Context, op *once.Op, p CaptureParams) (CaptureResult, error) {
 	intent, err := s.stripe.Void(ctx, op, p.PaymentIntent)
-	return s.recordCapture(op, p, stripe.ConvertIntent(intent), err)
+	return s.recordCapture(op, p, stripe.IntentOf(intent), err)
 }
 
 // recordCapture completes a capture or void. If the authorization has ended in another way than requested, the request

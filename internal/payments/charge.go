@@ -42,7 +42,7 @@ func (s *Service) charge(ctx context.Context, op *once.Op, p ChargeParams) (Char
 		return ChargeResult{}, err
 	}
 	charged, err := s.stripe.Charge(ctx, op, payment)
-	intent := stripe.ConvertIntent(charged.PaymentIntent)
+	intent := stripe.IntentOf(charged.Object)
 	switch {
 	case errors.Is(err, oncestripe.ErrAmountMismatch):
 		err = s.handleMismatch(ctx, op, p, intent)

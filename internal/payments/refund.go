@@ -2,6 +2,7 @@ package payments
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 
@@ -26,16 +27,15 @@ func (s *Service) refund(ctx context.Context, op *once.Op, p RefundParams) (Refu
 		PaymentIntent: p.PaymentIntent, Amount: p.Amount,
 		Metadata: map[string]string{stripe.MetadataOrder: p.OrderPublicID, stripe.MetadataRefund: p.RefundID},
 	})
-	result := RefundResult{Amount: p.Amount, Currency: p.Currency}
-	if refunded != nil {
-		result.Refund = refunded.ID
-	}
+	result := RefundResult{Refund: refunded.ID, Amount: p.Amount, Currency: p.Currency}
 	if errors.Is(err, oncestripe.ErrAmountMismatch) {
 		// After a restore, a request for the remaining amount can come out differently than it did the first time.
 		err = &once.StuckError{Reason: ReasonAmountMismatch, Err: fmt.Errorf(
 			"%s; abandon this operation to record Stripe's amount", err.Error())}
-		if op.CancelRequested && refunded.Status == sdk.RefundStatusSucceeded {
-			result.Amount, err = refunded.Amount, nil
+		if op.CancelRequested && refunded.Status == stripe.StatusSucceeded {
+			var actual sdk.Refund
+			err = json.Unmarshal(refunded.JSON, &actual)
+			result.Amount = actual.Amount
 		}
 	}
 

@@ -25,7 +25,7 @@ type CaptureParams struct {
 //
 // Stripe captures or cancels a PaymentIntent at most once, whatever the idempotency key, and the PaymentIntent shows
 // which happened. Capture and Void read it first, so they recover from a crash or a restore at any later time.
-func (c *Client) Capture(ctx context.Context, op *once.Op, p CaptureParams) (*stripe.PaymentIntent, error) {
+func (c *Client) Capture(ctx context.Context, op *once.Op, p CaptureParams) (Object, error) {
 	metadata := map[string]string{}
 	maps.Copy(metadata, p.Metadata)
 	metadata[metadataCapture], p.Metadata = string(op.Key), metadata
@@ -38,22 +38,28 @@ func (c *Client) Capture(ctx context.Context, op *once.Op, p CaptureParams) (*st
 			}
 			return intent, call, err
 		})
-	switch {
-	case err != nil:
-		return nil, err
-	case intent.Status != stripe.PaymentIntentStatusSucceeded:
-		return intent, endedOtherwise(op, intent)
-	case intent.AmountReceived == p.Amount:
-		return intent, nil
-	case intent.Metadata[metadataCapture] == string(op.Key):
-		return intent, amountMismatch(intent.ID, intent.AmountReceived, intent.Currency, p.Amount)
+	if err != nil {
+		return Object{}, err
 	}
-	return intent, endedOtherwise(op, intent)
+	return intentObject(intent), checkCaptured(op, intent, p.Amount)
+}
+
+// checkCaptured returns an error unless an authorization has ended with a capture of the amount.
+func checkCaptured(op *once.Op, intent *stripe.PaymentIntent, amount int64) error {
+	switch {
+	case intent.Status != stripe.PaymentIntentStatusSucceeded:
+		return endedOtherwise(op, intent)
+	case intent.AmountReceived == amount:
+		return nil
+	case intent.Metadata[metadataCapture] == string(op.Key):
+		return amountMismatch(intent.ID, intent.AmountReceived, intent.Currency, amount)
+	}
+	return endedOtherwise(op, intent)
 }
 
 // Void cancels an authorization. If that has been captured, Void returns the PaymentIntent together with an error that
 // wraps a [*Failure].
-func (c *Client) Void(ctx context.Context, op *once.Op, paymentIntent string) (*stripe.PaymentIntent, error) {
+func (c *Client) Void(ctx context.Context, op *once.Op, paymentIntent string) (Object, error) {
 	intent, err := c.endAuthorization(ctx, op, paymentIntent,
 		func(ctx context.Context) (*stripe.PaymentIntent, once.CallInfo, error) {
 			const reason = stripe.PaymentIntentCancellationReasonAbandoned
@@ -62,7 +68,7 @@ func (c *Client) Void(ctx context.Context, op *once.Op, paymentIntent string) (*
 	if err == nil && intent.Status != stripe.PaymentIntentStatusCanceled {
 		err = endedOtherwise(op, intent)
 	}
-	return intent, err
+	return intentObject(intent), err
 }
 
 // endAuthorization sends a capture or void unless the authorization has ended. It returns a PaymentIntent that has

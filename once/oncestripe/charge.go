@@ -52,9 +52,9 @@ type Payment struct {
 	Known []string
 }
 
-// Charged is the result of [Client.Charge]. With an error, the PaymentIntent may be nil.
+// Charged is the result of [Client.Charge]. Its Object is the PaymentIntent.
 type Charged struct {
-	*stripe.PaymentIntent
+	Object
 	Adopted        bool // another attempt confirmed it, possibly one that a restore has erased
 	Retrieved      bool // it was read back rather than just confirmed, so it may have been refunded or disputed
 	NextGeneration int  // see Payment.Generation
@@ -96,7 +96,8 @@ func (c *Client) Charge(ctx context.Context, op *once.Op, p Payment) (Charged, e
 		err = a.failUnlessPaid(ctx, f)
 	}
 	return Charged{
-		PaymentIntent: a.intent, Adopted: a.saved.Adopted, Retrieved: a.retrieved, NextGeneration: a.saved.Generation,
+		Object: intentObject(a.intent), Adopted: a.saved.Adopted, Retrieved: a.retrieved,
+		NextGeneration: a.saved.Generation,
 	}, Decide(op, err)
 }
 

@@ -21,35 +21,36 @@ type RefundParams struct {
 }
 
 // Refund refunds a payment, and returns without an error once the refund has succeeded. If Stripe refuses it, it fails
-// or it is abandoned, the error wraps a [*Failure]. With an error, the refund may be nil.
+// or it is abandoned, the error wraps a [*Failure].
 //
 // Unlike a charge, a refund moves money in a single call and cannot be canceled. Refund therefore lists the payment's
 // refunds before it sends or abandons one, which finds one left by a crash or a restore even after its key has expired.
 // It also keeps a marker in the PaymentIntent's metadata, so that a refund that Stripe may still create after a 500 is
 // neither abandoned nor sent under an expired key, and so that a restore cannot revive one that has ended.
-func (c *Client) Refund(ctx context.Context, op *once.Op, p RefundParams) (*stripe.Refund, error) {
+func (c *Client) Refund(ctx context.Context, op *once.Op, p RefundParams) (Object, error) {
 	op.AcceptAbandon()
 	if p.PaymentIntent == "" {
-		return nil, invalidParams("a PaymentIntent ID is required")
+		return Object{}, invalidParams("a PaymentIntent ID is required")
 	}
 	refund, err := refundRun{Client: c, op: op, params: p}.run(ctx)
 	if err != nil {
-		return nil, Decide(op, err)
+		return Object{}, Decide(op, err)
 	}
 
 	op.Store(refundCheckpointName, refundCheckpoint{Done: true, Result: refundRef{refund.ID}})
 	op.SetProviderRef(refund.ID)
+	object := refundObject(refund)
 	switch {
 	case refund.Status == stripe.RefundStatusFailed, refund.Status == stripe.RefundStatusCanceled:
-		return refund, Decide(op, &Failure{
+		return object, Decide(op, &Failure{
 			Outcome: once.Failed, Code: "refund_failed", Detail: "the card issuer did not accept the refund",
 		})
 	case !p.Remainder && refund.Amount != p.Amount:
-		return refund, amountMismatch(refund.ID, refund.Amount, refund.Currency, p.Amount)
+		return object, amountMismatch(refund.ID, refund.Amount, refund.Currency, p.Amount)
 	case refund.Status == stripe.RefundStatusSucceeded:
-		return refund, nil
+		return object, nil
 	}
-	return refund, pollLater(op)
+	return object, pollLater(op)
 }
 
 const refundCheckpointName = "step:refund"
@@ -96,7 +97,7 @@ func (r refundRun) run(ctx context.Context) (*stripe.Refund, error) {
 	}
 	for _, refund := range slices.Backward(listed) { // oldest first, in case the metadata was copied
 		if refund.Metadata[MetadataOperation] == string(r.op.Key) {
-			return refund, nil
+			return r.retrieveRefund(ctx, refund.ID) // a list does not keep the JSON of its items
 		}
 	}
 	// This write shows that the lease is still held, and reads any request to abandon.

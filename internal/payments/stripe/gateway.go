@@ -85,12 +85,14 @@ func NewGateway(c Config) *Gateway {
 		pacer:        &pacer{turn: make(chan struct{}, 1)},
 	}
 	g.client = oncestripe.New(c.SecretKey, &oncestripe.Config{
-		URL: c.BaseURL, Installation: c.Installation, Timeout: c.Timeout, AuthenticationTimeout: c.AuthenticationTimeout,
-		Around:  g.sendUnlessLocked,
+		URL: c.BaseURL, Installation: c.Installation, Timeout: c.Timeout,
+		AuthenticationTimeout: c.AuthenticationTimeout, Around: g.sendUnlessLocked,
 		Account: "shop", // an installation refuses the keys of any other account
 	})
 	g.locked.Store(c.Locked)
-	g.unlocked = oncestripe.New(c.SecretKey, &oncestripe.Config{URL: c.BaseURL, Timeout: c.Timeout, Around: g.send}).Requests()
+	g.unlocked = oncestripe.New(c.SecretKey, &oncestripe.Config{
+		URL: c.BaseURL, Timeout: c.Timeout, Around: g.send,
+	}).Requests()
 	g.requests = g.client.Requests()
 	return g
 }

@@ -2,12 +2,14 @@ package stripe
 
 import (
 	"context"
+	"encoding/json"
 	"strconv"
 	"time"
 
 	sdk "github.com/stripe/stripe-go/v76"
 
 	"once"
+	"once/oncestripe"
 )
 
 // Statuses of PaymentIntents and refunds.
@@ -76,6 +78,13 @@ func (g *Gateway) intentPager(params *sdk.PaymentIntentListParams) pager[*sdk.Pa
 		list: func() *sdk.Iter { return g.api.PaymentIntents.List(params).Iter },
 		id:   func(pi *sdk.PaymentIntent) string { return pi.ID },
 	}
+}
+
+// IntentOf decodes the PaymentIntent that oncestripe has returned. It returns the zero value if there is none.
+func IntentOf(object oncestripe.Object) PaymentIntent {
+	var pi *sdk.PaymentIntent
+	_ = json.Unmarshal(object.JSON, &pi) // oncestripe has already decoded it into the same type
+	return ConvertIntent(pi)
 }
 
 // ConvertIntent converts stripe-go's type. It returns the zero value for nil.

@@ -53,7 +53,9 @@ func chargeBacklog(b *testing.B, age time.Duration) backlogCost {
 	start := time.Now()
 	for range 2 {
 		worker := once.NewClient(newPool(b, db, nil), &once.Config{Logger: slog.New(slog.DiscardHandler)})
-		charges := oncestripe.New("sk_test_bench", &oncestripe.Config{URL: sim.url, HTTPClient: &http.Client{Transport: sim}})
+		charges := oncestripe.New("sk_test_bench", &oncestripe.Config{
+			URL: sim.url, HTTPClient: &http.Client{Transport: sim},
+		})
 		charge.Handle(worker, func(ctx context.Context, op *once.Op, order int) (string, error) {
 			_, err := charges.Charge(ctx, op, oncestripe.Payment{
 				ID: fmt.Sprint(order), Since: start.Add(-age),
