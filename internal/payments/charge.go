@@ -117,7 +117,7 @@ func (s *Service) recordChargeFailure(ctx context.Context, tx pgx.Tx, op *once.O
 	if !ok {
 		return fmt.Errorf("the charge has no message for the customer: %v", cause)
 	}
-	return s.orders.MarkPaymentFailed(ctx, tx, p.OrderID, f.Message)
+	return s.orders.MarkPaymentFailed(ctx, tx, p.OrderID, customerMessage(f))
 }
 
 // awaitInitialPayment delays the adoption of an additional charge until its order is paid, which after a restore may
@@ -171,9 +171,8 @@ func (s *Service) handleMismatch(ctx context.Context, op *once.Op, p ChargeParam
 	}
 	if returned {
 		return once.Cancel(&oncestripe.Failure{
-			Code:    "amount_mismatch",
-			Detail:  "the payment had a different amount or currency and was refunded in Stripe",
-			Message: "The payment did not match your order and was refunded in full.",
+			Outcome: once.Canceled, Code: "amount_mismatch",
+			Detail: "the payment had a different amount or currency and was refunded in Stripe",
 		})
 	}
 

@@ -9,8 +9,41 @@ import (
 
 	"once"
 	"once/onceadmin"
+	"once/oncestripe"
 	"shop/internal/platform/alerts"
 )
+
+// customerMessage explains a failed charge to the shopper. It does not reveal that a card is reported lost or stolen.
+func customerMessage(f *oncestripe.Failure) string {
+	switch message, known := failureMessages[f.Code]; {
+	case f.Code == "amount_mismatch" && f.Outcome == once.Canceled: // see handleMismatch
+		return "The payment did not match your order and was refunded in full."
+	case known:
+		return message
+	case f.Outcome != once.Declined:
+		return "The payment could not be made."
+	case f.Type == "invalid_request_error":
+		return "Your card details are no longer valid. Please enter them again."
+	}
+	return "Your card was declined."
+}
+
+var failureMessages = map[string]string{
+	"insufficient_funds":                    "Your card has insufficient funds.",
+	"expired_card":                          "Your card has expired.",
+	"incorrect_cvc":                         "Your card's security code is incorrect.",
+	"invalid_cvc":                           "Your card's security code is incorrect.",
+	"processing_error":                      "An error occurred while processing your card.",
+	"authentication_required":               "Your bank could not authenticate the payment.",
+	"payment_intent_authentication_failure": "Your bank could not authenticate the payment.",
+	"authentication_abandoned":              "The payment was not confirmed with the bank in time.",
+	"amount_too_small":                      "This amount cannot be charged to a card.",
+	"amount_too_large":                      "This amount cannot be charged to a card.",
+	"abandoned":                             "The payment was canceled.",
+	"canceled":                              "The payment was canceled.",
+	"provider_unavailable":                  "The payment could not be made in time.",
+	"payment_returned":                      "Your earlier payment was refunded. Please pay again.",
+}
 
 // A run of declines is declineRun of the latest declineSample charges, within declineWindow. It need not be unbroken,
 // because a card tester finds valid cards too. One storefront address is throttled before it can cause one.

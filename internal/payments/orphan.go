@@ -126,7 +126,6 @@ func adoptOrphan(ctx context.Context, tx pgx.Tx, intent string) error {
 	case resolved[0]:
 		return once.Cancel(&oncestripe.Failure{
 			Code: "payment_returned", Detail: "an operator returned the payment while it had no order",
-			Message: "Your earlier payment was refunded. Please pay again.",
 		})
 	}
 	return resolveOrphan(ctx, tx, intent)

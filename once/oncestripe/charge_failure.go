@@ -12,53 +12,41 @@ import (
 	"once"
 )
 
-// messageNotMade is shown to the customer when the card is not at fault.
-const messageNotMade = "The payment could not be made."
-
 var (
-	failureAbandoned = &Failure{
-		Outcome: once.Canceled, Code: "abandoned",
-		Detail: "abandoned by an operator", Message: "The payment was canceled.",
-	}
-	failureCanceled = &Failure{
-		Outcome: once.Canceled, Code: "canceled",
-		Detail: "the PaymentIntent was canceled", Message: "The payment was canceled.",
-	}
+	failureAbandoned = &Failure{Outcome: once.Canceled, Code: "abandoned", Detail: "abandoned by an operator"}
+	failureCanceled  = &Failure{Outcome: once.Canceled, Code: "canceled", Detail: "the PaymentIntent was canceled"}
+
 	failureAuthenticationTimeout = &Failure{
 		Outcome: once.Canceled, Code: "authentication_abandoned",
-		Detail:  "the customer did not complete 3D Secure in time",
-		Message: "The payment was not confirmed with the bank in time.",
+		Detail: "the customer did not complete 3D Secure in time",
 	}
 	failureTimeout = &Failure{
-		Outcome: once.Canceled, Code: "provider_unavailable",
-		Detail: "the PaymentIntent could not be confirmed in time", Message: "The payment could not be made in time.",
+		Outcome: once.Canceled, Code: "provider_unavailable", Detail: "the PaymentIntent could not be confirmed in time",
 	}
 	failureWrongAmount = &Failure{
 		Outcome: once.Failed, Code: "amount_mismatch",
-		Detail: "the PaymentIntent was created with a different amount or currency", Message: messageNotMade,
+		Detail: "the PaymentIntent was created with a different amount or currency",
 	}
 	failureNothingToAdopt = &Failure{
 		Outcome: once.Failed, Code: "payment_missing",
-		Detail: "the attempt has no payment method, and Stripe has no payment to adopt", Message: messageNotMade,
+		Detail: "the attempt has no payment method, and Stripe has no payment to adopt",
 	}
 )
 
 func declineFailure(e *Error) *Failure {
-	return &Failure{
-		Outcome: once.Declined, Code: cmp.Or(e.DeclineCode, e.Code), Detail: e.Error(), Message: e.customerMessage(),
-	}
+	return &Failure{Outcome: once.Declined, Type: e.Type, Code: cmp.Or(e.DeclineCode, e.Code), Detail: e.Error()}
 }
 
 // failureOf returns a Failure if retrying the create or confirm request that returned e cannot succeed.
 func (a *attempt) failureOf(e *Error) *Failure {
-	f := &Failure{Outcome: once.Failed, Detail: e.Error(), Message: messageNotMade}
+	f := &Failure{Outcome: once.Failed, Type: e.Type, Detail: e.Error()}
 	switch class := e.Class(); {
 	case class == ClassDeclined:
 		return declineFailure(e)
 	case class == ClassInvalid && a.op.CancelRequested:
 		return failureAbandoned
 	case e.Code == "amount_too_small" || e.Code == "amount_too_large":
-		f.Code, f.Message = e.Code, "This amount cannot be charged to a card."
+		f.Code = e.Code
 	case class == ClassInvalid && e.Executed:
 		f.Code = cmp.Or(e.Code, string(ReasonRequestRejected))
 	case class == ClassInvalid && a.op.Reason == ReasonRequestRejected:

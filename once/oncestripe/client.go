@@ -109,13 +109,18 @@ func (c *Client) Config() Config { return c.config }
 // Requests returns the single requests from which the client's methods are built.
 func (c *Client) Requests() Requests { return c.requests }
 
-// Failure is why an operation has ended without moving money. It is wrapped in a once.FinalError.
+// Failure is why an operation has ended without moving money. It is wrapped in a once.FinalError. A charge's Failure
+// is about that attempt only: after a restore, another may have paid.
 type Failure struct {
 	Outcome once.Outcome `json:"outcome"`
-	Code    string       `json:"code"`   // Stripe's decline or error code, or one of ours, such as "abandoned"
-	Detail  string       `json:"detail"` // for operators
-	// Message is for the customer of a charge. It is about this attempt only: after a restore, another may have paid.
-	Message string `json:"message"`
+	// Type is that of Stripe's error, if it has ended a charge. A decline is a "card_error", or an
+	// "invalid_request_error" if the payment method or token can no longer be used.
+	Type string `json:"type,omitzero"`
+	// Code is Stripe's decline or error code (https://docs.stripe.com/declines/codes), or one of ours, such as
+	// "abandoned", or "authentication_abandoned" after Config.AuthenticationTimeout. Do not tell a customer that a card
+	// is reported lost or stolen.
+	Code   string `json:"code"`
+	Detail string `json:"detail"` // for operators
 }
 
 func (f *Failure) Error() string { return f.Detail }

@@ -1,7 +1,6 @@
 package oncestripe
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"net/http"
@@ -106,26 +105,6 @@ func (e *Error) invalidPaymentMethod() bool {
 	}
 	return e.Code == "payment_intent_confirmation_token_invalid" ||
 		e.Param == "confirmation_token" || e.Param == "payment_method"
-}
-
-// customerMessage explains a decline to the customer. It does not reveal that a card is reported lost or stolen.
-func (e *Error) customerMessage() string {
-	switch cmp.Or(e.DeclineCode, e.Code) {
-	case "insufficient_funds":
-		return "Your card has insufficient funds."
-	case "expired_card":
-		return "Your card has expired."
-	case "incorrect_cvc", "invalid_cvc":
-		return "Your card's security code is incorrect."
-	case "processing_error":
-		return "An error occurred while processing your card."
-	case "authentication_required", "payment_intent_authentication_failure":
-		return "Your bank could not authenticate the payment."
-	}
-	if e.Type != "card_error" {
-		return "Your card details are no longer valid. Please enter them again."
-	}
-	return "Your card was declined."
 }
 
 // Class says what a failed request means for its operation.

@@ -43,7 +43,7 @@ func refusalCode(e *Error, status stripe.PaymentIntentStatus) string {
 // failure describes a refund that has ended with a refusal's code or, if that is empty, by being abandoned.
 func (r refundRun) failure(refusal string) *Failure {
 	if refusal == "" {
-		return &Failure{Outcome: once.Canceled, Code: "abandoned", Detail: "abandoned by an operator"}
+		return failureAbandoned
 	}
 	f := &Failure{
 		Outcome: once.Failed, Code: refusal,
