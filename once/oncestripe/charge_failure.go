@@ -40,16 +40,16 @@ func declineFailure(e *Error) *Failure {
 // failureOf returns a Failure if retrying the create or confirm request that returned e cannot succeed.
 func (a *attempt) failureOf(e *Error) *Failure {
 	f := &Failure{Outcome: once.Failed, Type: e.Type, Detail: e.Error()}
-	switch class := e.Class(); {
-	case class == ClassDeclined:
+	switch class := e.class(); {
+	case class == classDeclined:
 		return declineFailure(e)
-	case class == ClassInvalid && a.op.CancelRequested:
+	case class == classInvalid && a.op.CancelRequested:
 		return failureAbandoned
 	case e.Code == "amount_too_small" || e.Code == "amount_too_large":
 		f.Code = e.Code
-	case class == ClassInvalid && e.Executed:
+	case class == classInvalid && e.Executed:
 		f.Code = cmp.Or(e.Code, string(ReasonRequestRejected))
-	case class == ClassInvalid && a.op.Reason == ReasonRequestRejected:
+	case class == classInvalid && a.op.Reason == ReasonRequestRejected:
 		f.Code = string(ReasonRequestRejected) // rejected again after an operator's retry
 	default:
 		return nil
@@ -68,7 +68,7 @@ func (a *attempt) recoverConfirm(ctx context.Context, cause error) error {
 	}
 	e, ok := errors.AsType[*Error](cause)
 	switch {
-	case errors.Is(cause, errReplayed), ok && e.Class() == ClassUnexpectedState:
+	case errors.Is(cause, errReplayed), ok && e.class() == classUnexpectedState:
 		return errNoProgress
 	case !ok:
 		return cause

@@ -217,7 +217,7 @@ func track[T any](
 // needsRetrieve reports whether an error from a write shows that another request got there first.
 func needsRetrieve(err error) bool {
 	if e, ok := errors.AsType[*Error](err); ok {
-		return e.Replayed || e.keyConflict() || e.Class() == ClassUnexpectedState
+		return e.Replayed || e.keyConflict() || e.class() == classUnexpectedState
 	}
 	return errors.Is(err, errReplayed)
 }

@@ -89,6 +89,9 @@ func (e *Error) RateLimited() bool {
 	return e.Status == http.StatusTooManyRequests && e.Code != "lock_timeout"
 }
 
+// Unavailable reports whether Stripe gave no usable answer: no valid response, a conflict or a server error.
+func (e *Error) Unavailable() bool { return e.class() == classUnknown }
+
 // Unauthorized reports whether Stripe rejected the API key.
 func (e *Error) Unauthorized() bool {
 	return e.Status == http.StatusUnauthorized || e.Status == http.StatusForbidden
@@ -107,41 +110,40 @@ func (e *Error) invalidPaymentMethod() bool {
 		e.Param == "confirmation_token" || e.Param == "payment_method"
 }
 
-// Class says what a failed request means for its operation.
-type Class string
+// errorClass says what a failed request means for its operation.
+type errorClass string
 
-// Error classes.
 const (
-	ClassDeclined        Class = "declined"         // definitely refused; a new attempt may use another card
-	ClassRetryable       Class = "retryable"        // had no effect; retry with the same key
-	ClassUnknown         Class = "unknown"          // may have taken effect; retry with the same key
-	ClassUnexpectedState Class = "unexpected_state" // the object's status forbids it; retrieve the object
-	ClassThrottled       Class = "throttled"        // not sent; says nothing about earlier attempts
-	ClassInvalid         Class = "invalid"          // our request is wrong; needs an operator
+	classDeclined        errorClass = "declined"         // definitely refused; a new attempt may use another card
+	classRetryable       errorClass = "retryable"        // had no effect; retry with the same key
+	classUnknown         errorClass = "unknown"          // may have taken effect; retry with the same key
+	classUnexpectedState errorClass = "unexpected_state" // the object's status forbids it; retrieve the object
+	classThrottled       errorClass = "throttled"        // not sent; says nothing about earlier attempts
+	classInvalid         errorClass = "invalid"          // our request is wrong; needs an operator
 )
 
-// Class returns the error's class. It describes this request only: a 401 or a 429 says nothing about an earlier one
-// with the same key. See https://docs.stripe.com/error-low-level.
-func (e *Error) Class() Class {
+// class describes this request only: a 401 or a 429 says nothing about an earlier one with the same key. See
+// https://docs.stripe.com/error-low-level.
+func (e *Error) class() errorClass {
 	switch {
 	case e.Throttled:
-		return ClassThrottled
+		return classThrottled
 	case !e.Responded:
-		return ClassUnknown
+		return classUnknown
 	case e.Code == "payment_intent_unexpected_state":
-		return ClassUnexpectedState
+		return classUnexpectedState
 	case e.Type == "card_error":
-		return ClassDeclined
+		return classDeclined
 	case e.Type == "idempotency_error":
-		return ClassInvalid
+		return classInvalid
 	case e.Status == http.StatusTooManyRequests, e.Unauthorized():
-		return ClassRetryable
+		return classRetryable
 	case e.Status == http.StatusConflict, e.Status == http.StatusFailedDependency, e.Status >= 500:
-		return ClassUnknown
+		return classUnknown
 	case e.invalidPaymentMethod():
-		return ClassDeclined
+		return classDeclined
 	}
-	return ClassInvalid
+	return classInvalid
 }
 
 // keyConflict reports whether the idempotency key was first used with other parameters.
@@ -154,8 +156,8 @@ func IsRetryable(err error) bool {
 	if err == nil {
 		return false
 	}
-	class := AsError(err).Class()
-	return class == ClassRetryable || class == ClassUnknown || class == ClassThrottled
+	class := AsError(err).class()
+	return class == classRetryable || class == classUnknown || class == classThrottled
 }
 
 // IsNotFound reports whether the object does not exist, for example because test data was deleted.

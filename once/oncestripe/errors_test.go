@@ -35,21 +35,21 @@ func TestError_Class(t *testing.T) {
 		usedCard = `{"error":{"type":"invalid_request_error","message":"The provided PaymentMethod was used"}}`
 	)
 
-	for want, handlers := range map[Class]map[string]http.HandlerFunc{
-		ClassDeclined: {
+	for want, handlers := range map[errorClass]map[string]http.HandlerFunc{
+		classDeclined: {
 			"card error": respond(402, declined),
 			"used card":  respond(400, usedCard),
 			"used token": invalid(400, "payment_intent_confirmation_token_invalid", ""),
 		},
-		ClassUnexpectedState: {"state": invalid(400, "payment_intent_unexpected_state", "")},
-		ClassRetryable: {
+		classUnexpectedState: {"state": invalid(400, "payment_intent_unexpected_state", "")},
+		classRetryable: {
 			"rate limit":   invalid(429, "rate_limit", ""),
 			"bare 429":     invalid(429, "", ""),
 			"lock timeout": invalid(429, "lock_timeout", ""),
 			"bad API key":  invalid(401, "", ""),
 			"forbidden":    invalid(403, "", ""),
 		},
-		ClassInvalid: {
+		classInvalid: {
 			"key reused":        respond(400, `{"error":{"type":"idempotency_error"}}`),
 			"unknown parameter": invalid(400, "parameter_unknown", "x"),
 			"amount too small":  invalid(400, "amount_too_small", "amount"),
@@ -57,7 +57,7 @@ func TestError_Class(t *testing.T) {
 			"unknown card":      invalid(400, "resource_missing", "payment_method"),
 			"unknown intent":    invalid(404, "resource_missing", "intent"),
 		},
-		ClassUnknown: {
+		classUnknown: {
 			"key in use":  invalid(409, "idempotency_key_in_use", ""),
 			"424":         respond(424, apiError),
 			"500":         respond(500, apiError),
@@ -87,8 +87,8 @@ func TestError_Class(t *testing.T) {
 				_, call, err := requests.ConfirmIntent(t.Context(), "key", "pi_1", Payment{})
 				require.EqualError(t, err, call.Error)
 				require.Equal(t, "confirm", call.Name)
-				require.Equal(t, want, AsError(err).Class())
-				require.Equal(t, want == ClassUnknown, call.Lost)
+				require.Equal(t, want, AsError(err).class())
+				require.Equal(t, want == classUnknown, call.Lost)
 				require.NotRegexp(t, "_secret_x|sk_test_gateway", fmt.Sprintf("%#v", err))
 
 				params := &stripe.RefundListParams{}

@@ -53,7 +53,7 @@ func (r Requests) Send(
 			call.RequestID, call.Status, call.Replayed = response.RequestID, response.StatusCode, isReplay(response)
 			return call, nil
 		}
-		e.Lost = call.Key != "" && e.Class() == ClassUnknown
+		e.Lost = call.Key != "" && e.class() == classUnknown
 		call.RequestID, call.Status, call.Replayed = e.RequestID, e.Status, e.Replayed
 		call.Error, call.Lost = e.Error(), e.Lost
 		return call, e

@@ -91,7 +91,7 @@ func (s scanner) advance(ctx context.Context, state scan, from int64) error {
 
 	created := &stripe.RangeQueryParams{GreaterThanOrEqual: state.Pass.From, LesserThan: state.Pass.Before}
 	page, err := s.listIntents(ctx, s.op, &stripe.PaymentIntentListParams{CreatedRange: created}, state.Pass.Cursor)
-	if e, ok := errors.AsType[*Error](err); ok && e.Class() == ClassInvalid && state.Pass.Cursor != "" {
+	if e, ok := errors.AsType[*Error](err); ok && e.class() == classInvalid && state.Pass.Cursor != "" {
 		state.Pass.Cursor = "" // its PaymentIntent is gone, as after deleting test data
 		return s.save(ctx, state.Version, state, nil)
 	}

@@ -70,7 +70,7 @@ func TestPacer_TimesOutAndRecovers(t *testing.T) {
 		g.pacer.turn <- struct{}{}
 
 		_, call, err := g.RetrieveIntent(t.Context(), "pi_1")
-		require.Equal(t, oncestripe.ClassThrottled, oncestripe.AsError(err).Class())
+		require.True(t, oncestripe.AsError(err).Throttled)
 		require.Zero(t, call)
 
 		time.Sleep(pacingPeriod)

@@ -93,7 +93,7 @@ func (t *throttle) do(request func() *oncestripe.Error) (failure *oncestripe.Err
 	return request()
 }
 
-func isOutage(e *oncestripe.Error) bool { return e != nil && e.Class() == oncestripe.ClassUnknown }
+func isOutage(e *oncestripe.Error) bool { return e != nil && e.Unavailable() }
 
 // record updates the statistics and the retry budget. failure is nil after a success.
 func (t *throttle) record(failure *oncestripe.Error) {

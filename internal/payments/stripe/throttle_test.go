@@ -32,7 +32,7 @@ func TestBreaker_OpensAndRecovers(t *testing.T) {
 		require.Equal(t, BreakerOpen, g.Breaker())
 
 		_, call, err := g.RetrieveIntent(t.Context(), "pi_1")
-		require.Equal(t, oncestripe.ClassThrottled, oncestripe.AsError(err).Class())
+		require.True(t, oncestripe.AsError(err).Throttled)
 		require.ErrorContains(t, err, "because "+errOutage.Cause())
 		require.Zero(t, call)
 
@@ -59,7 +59,7 @@ func TestRetryBudget_LimitsOnlyRetries(t *testing.T) {
 			"time":      func() { time.Sleep(time.Second) },
 		} {
 			require.Equal(t, 5, simulate(g, 5, unauthorized), "first attempts are still sent")
-			require.Equal(t, oncestripe.ClassThrottled, oncestripe.AsError(g.AllowRetry()).Class())
+			require.True(t, oncestripe.AsError(g.AllowRetry()).Throttled)
 			require.ErrorContains(t, g.AllowRetry(), "because Stripe rejected the API key")
 			refill()
 			require.NoError(t, g.AllowRetry(), name)
