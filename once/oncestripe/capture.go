@@ -17,6 +17,7 @@ type CaptureParams struct {
 	PaymentIntent string
 	Amount        int64             // at most the authorized amount; Stripe releases the rest
 	Metadata      map[string]string // merged into the PaymentIntent's
+	Extra         Params            // such as application_fee_amount or transfer_data[amount]
 }
 
 // Capture captures an authorization. It also succeeds if the same amount has already been captured elsewhere, so make
@@ -26,6 +27,9 @@ type CaptureParams struct {
 // Stripe captures or cancels a PaymentIntent at most once, whatever the idempotency key, and the PaymentIntent shows
 // which happened. Capture and Void read it first, so they recover from a crash or a restore at any later time.
 func (c *Client) Capture(ctx context.Context, op *once.Op, p CaptureParams) (Object, error) {
+	if err := p.Extra.check("capture"); err != nil {
+		return Object{}, err
+	}
 	metadata := map[string]string{}
 	maps.Copy(metadata, p.Metadata)
 	metadata[metadataCapture], p.Metadata = string(op.Key), metadata
@@ -80,6 +84,9 @@ func (c *Client) endAuthorization(
 	op.AcceptAbandon()
 	if id == "" {
 		return nil, invalidParams("a PaymentIntent ID is required")
+	}
+	if err := c.checkAccount(); err != nil {
+		return nil, err
 	}
 	intent, err := c.retrieve(ctx, op, id)
 	if err != nil {

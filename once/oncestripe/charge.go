@@ -1,6 +1,7 @@
 package oncestripe
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -25,6 +26,7 @@ type Payment struct {
 	Metadata      map[string]string
 	MethodTypes   []string // default "card"
 	ManualCapture bool     // only authorize; see Client.Capture
+	CreateParams  Params   // such as application_fee_amount, transfer_data[destination] or on_behalf_of
 
 	// Set Customer or Since, so that the payment can be found after its idempotency keys have expired. Both must be the
 	// same in every attempt. Since is the earliest time at which any attempt could have run, such as an invoice's issue
@@ -37,6 +39,7 @@ type Payment struct {
 	ConfirmationToken string
 	OffSession        bool   // the customer is not present, so a request for 3D Secure is a decline
 	ReturnURL         string // where the customer returns after 3D Secure
+	ConfirmParams     Params // whatever a customer can edit, such as receipt_email, shipping or setup_future_usage
 
 	// The remaining fields are optional.
 
@@ -78,9 +81,13 @@ func (c *Client) Charge(ctx context.Context, op *once.Op, p Payment) (Charged, e
 	if p.Since.After(op.UpdatedAt.Add(clockMargin)) {
 		return Charged{}, invalidParams("Since is in the future, so a later attempt would not find this payment")
 	}
+	err := cmp.Or(c.checkAccount(), p.CreateParams.check("create"), p.ConfirmParams.check("confirm"))
+	if err != nil {
+		return Charged{}, err
+	}
 	a := &attempt{
 		Client: c, op: op, payment: p, seenCanceled: map[string]bool{},
-		saved: checkpoint{Payment: p.ID, Generation: max(p.Generation, 1)},
+		saved: checkpoint{Payment: p.ID, Account: c.requests.account, Generation: max(p.Generation, 1)},
 	}
 	if err := op.Load(checkpointName, &a.saved); err != nil {
 		return Charged{}, err
@@ -91,7 +98,7 @@ func (c *Client) Charge(ctx context.Context, op *once.Op, p Payment) (Charged, e
 			"; use one operation for each payment")
 	}
 
-	err := a.run(ctx)
+	err = a.run(ctx)
 	if f, failed := err.(*Failure); failed && !a.canceled {
 		err = a.failUnlessPaid(ctx, f)
 	}
@@ -121,6 +128,7 @@ const checkpointName = "charge"
 // checkpoint is the state that a charge keeps between leases.
 type checkpoint struct {
 	Payment        string    `json:"payment"`
+	Account        *string   `json:"account,omitzero"`         // see Client.Connected
 	Intent         string    `json:"payment_intent,omitzero"`  // the current PaymentIntent, if any
 	Generation     int       `json:"generation"`               // the one to create, once Intent cannot be paid
 	Adopted        bool      `json:"adopted,omitzero"`         // see Charged
@@ -147,7 +155,7 @@ func (a *attempt) run(ctx context.Context) error {
 		if !errors.Is(err, errNextGeneration) {
 			return err
 		}
-		a.saved = checkpoint{Payment: a.saved.Payment, Generation: a.saved.Generation}
+		a.saved = checkpoint{Payment: a.saved.Payment, Account: a.saved.Account, Generation: a.saved.Generation}
 		if err := a.save(ctx); err != nil {
 			return err
 		}

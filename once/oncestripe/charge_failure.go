@@ -21,7 +21,8 @@ var (
 		Detail: "the customer did not complete 3D Secure in time",
 	}
 	failureTimeout = &Failure{
-		Outcome: once.Canceled, Code: "provider_unavailable", Detail: "the PaymentIntent could not be confirmed in time",
+		Outcome: once.Canceled, Code: "provider_unavailable",
+		Detail: "the PaymentIntent could not be confirmed in time",
 	}
 	failureWrongAmount = &Failure{
 		Outcome: once.Failed, Code: "amount_mismatch",

@@ -17,6 +17,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/http"
+	"sync"
 	"time"
 
 	"github.com/stripe/stripe-go/v76"
@@ -78,11 +79,15 @@ type Config struct {
 
 // Client runs payment operations. It is safe for concurrent use.
 type Client struct {
-	requests  Requests
-	config    Config
+	requests Requests
+	config   Config
+
 	scope     string // of the scan
 	scanning  gate
 	restUntil time.Time // guarded by scanning; see restPerPage
+
+	platformScope string    // the scope of the client that New returned
+	connected     *sync.Map // its connected clients, by account ID
 }
 
 // New returns a Client for a secret or restricted API key. config may be nil.
@@ -98,9 +103,12 @@ func New(secretKey string, config *Config) *Client {
 	c.KeyWindow = cmp.Or(c.KeyWindow, 20*time.Hour)
 	c.AuthenticationTimeout = cmp.Or(c.AuthenticationTimeout, 15*time.Minute)
 	account := cmp.Or(c.Account, secretKey)
-	scope := sha256.Sum256(fmt.Appendf(nil, "%q%q", c.Installation, account))
-	requests := Requests{api: newAPI(secretKey, c), config: c}
-	return &Client{requests: requests, config: c, scope: hex.EncodeToString(scope[:8])}
+	sum := sha256.Sum256(fmt.Appendf(nil, "%q%q", c.Installation, account))
+	scope := hex.EncodeToString(sum[:8])
+	return &Client{
+		requests: Requests{api: newAPI(secretKey, c), config: c}, config: c,
+		scope: scope, platformScope: scope, connected: &sync.Map{},
+	}
 }
 
 // Config returns the client's configuration, with the defaults filled in.

@@ -1,6 +1,7 @@
 package oncestripe
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -18,6 +19,7 @@ type RefundParams struct {
 	Amount        int64
 	Remainder     bool // refund whatever is left, instead of Amount
 	Metadata      map[string]string
+	Extra         Params // such as reason, reverse_transfer or refund_application_fee
 }
 
 // Refund refunds a payment, and returns without an error once the refund has succeeded. If Stripe refuses it, it fails
@@ -31,6 +33,9 @@ func (c *Client) Refund(ctx context.Context, op *once.Op, p RefundParams) (Objec
 	op.AcceptAbandon()
 	if p.PaymentIntent == "" {
 		return Object{}, invalidParams("a PaymentIntent ID is required")
+	}
+	if err := cmp.Or(c.checkAccount(), p.Extra.check("refund")); err != nil {
+		return Object{}, err
 	}
 	refund, err := refundRun{Client: c, op: op, params: p}.run(ctx)
 	if err != nil {

@@ -30,18 +30,20 @@ const (
 //
 // Each method also returns a description of the request for once.Op.Track, and fails with an [*Error].
 type Requests struct {
-	api    *client.API
-	config Config
+	api     *client.API
+	config  Config
+	account *string // see Client.Connected
 }
 
-// Send sets params.Context and calls request, which must send one request with params. name labels it on the timeline.
+// Send sets the context and the account in params, and calls request, which must send one request with them. name
+// labels it on the timeline.
 func (r Requests) Send(
 	ctx context.Context, name string, params *stripe.Params, request func() (*stripe.APIResponse, error),
 ) (call once.CallInfo, _ error) {
 	send := func() (once.CallInfo, *Error) {
 		ctx, cancel := context.WithTimeout(ctx, r.config.Timeout)
 		defer cancel()
-		params.Context = ctx
+		params.Context, params.StripeAccount = ctx, r.account
 
 		start := time.Now()
 		response, err := request()
@@ -123,6 +125,7 @@ func (r Requests) CreateIntent(
 	if p.ManualCapture {
 		params.CaptureMethod = stripe.String("manual")
 	}
+	p.CreateParams.addTo(&params.Params)
 	return r.sendIntent(ctx, "create", &params.Params, func() (*stripe.PaymentIntent, error) {
 		return r.api.PaymentIntents.New(params)
 	})
@@ -135,13 +138,16 @@ func (r Requests) ConfirmIntent(
 	params := &stripe.PaymentIntentConfirmParams{Params: r.keyed(key), ReturnURL: optional(p.ReturnURL)}
 	if p.ConfirmationToken != "" {
 		params.ConfirmationToken = &p.ConfirmationToken
-		params.UseStripeSDK = stripe.Bool(false) // tokens default to true, which yields no 3D Secure redirect URL
+		if _, chosen := p.ConfirmParams["use_stripe_sdk"]; !chosen {
+			params.UseStripeSDK = stripe.Bool(false) // tokens default to true, which yields no 3D Secure redirect URL
+		}
 	} else {
 		params.PaymentMethod = &p.PaymentMethod
 	}
 	if p.OffSession {
 		params.OffSession = &p.OffSession
 	}
+	p.ConfirmParams.addTo(&params.Params)
 	return r.sendIntent(ctx, "confirm", &params.Params, func() (*stripe.PaymentIntent, error) {
 		return r.api.PaymentIntents.Confirm(id, params)
 	})
@@ -162,6 +168,7 @@ func (r Requests) CaptureIntent(
 	ctx context.Context, key string, p CaptureParams,
 ) (*stripe.PaymentIntent, once.CallInfo, error) {
 	params := &stripe.PaymentIntentCaptureParams{Params: r.keyed(key), AmountToCapture: &p.Amount, Metadata: p.Metadata}
+	p.Extra.addTo(&params.Params)
 	return r.sendIntent(ctx, "capture", &params.Params, func() (*stripe.PaymentIntent, error) {
 		return r.api.PaymentIntents.Capture(p.PaymentIntent, params)
 	})
@@ -204,6 +211,7 @@ func (r Requests) CreateRefund(
 	if !p.Remainder {
 		params.Amount = &p.Amount
 	}
+	p.Extra.addTo(&params.Params)
 	return r.sendRefund(ctx, "refund", &params.Params, func() (*stripe.Refund, error) {
 		return r.api.Refunds.New(params)
 	})
@@ -252,7 +260,7 @@ func ListPage[T any](
 	}
 	var common stripe.Params
 	call, err := r.Send(ctx, "find", &common, func() (*stripe.APIResponse, error) {
-		params.Context = common.Context
+		params.Context, params.StripeAccount = common.Context, common.StripeAccount
 		iter := list()
 		for iter.Next() {
 			item, ok := iter.Current().(T)

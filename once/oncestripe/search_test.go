@@ -195,6 +195,9 @@ func TestSearch_IsSeparateForEachAccount(t *testing.T) {
 	scopeOf := func(key string, config Config) string { return New(key, &config).scope }
 	require.NotEqual(t, scopeOf("sk_test_a", Config{}), scopeOf("sk_test_b", Config{}))
 	require.NotEqual(t, scopeOf("sk_test_a", Config{}), scopeOf("sk_test_a", Config{Installation: "other"}))
+	platform := New("sk_test_a", nil)
+	require.NotEqual(t, platform.scope, platform.Connected("acct_1").scope)
+	require.NotEqual(t, platform.Connected("acct_2").scope, platform.Connected("acct_1").scope)
 	require.Equal(t, scopeOf("sk_test_a", Config{Account: "live"}), scopeOf("sk_test_b", Config{Account: "live"}))
 }
 
