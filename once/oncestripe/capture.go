@@ -104,7 +104,7 @@ func (c *Client) endAuthorization(
 			return nil, Decide(op, err)
 		}
 	}
-	if err := checkEnded(op, intent); err != nil {
+	if err := c.checkEnded(op, intent); err != nil {
 		return nil, err
 	}
 	return intent, nil
@@ -148,14 +148,14 @@ func checkStillWanted(ctx context.Context, op *once.Op) error {
 }
 
 // checkEnded returns an error unless a PaymentIntent is in a final status.
-func checkEnded(op *once.Op, intent *stripe.PaymentIntent) error {
+func (c *Client) checkEnded(op *once.Op, intent *stripe.PaymentIntent) error {
 	switch intent.Status {
 	case stripe.PaymentIntentStatusSucceeded, stripe.PaymentIntentStatusCanceled:
 		return nil
 	case stripe.PaymentIntentStatusRequiresCapture:
 		return Decide(op, errNoProgress)
 	case stripe.PaymentIntentStatusProcessing:
-		return pollLater(op)
+		return c.pollLater(op)
 	}
 	return unexpectedStatus(intent)
 }

@@ -204,7 +204,7 @@ func (a *attempt) pay(ctx context.Context) (err error) {
 		case isUnpaid(a.intent):
 			err = a.confirm(ctx)
 		case a.intent.Status == stripe.PaymentIntentStatusProcessing:
-			return pollLater(a.op)
+			return a.pollLater(a.op)
 		case a.intent.Status == stripe.PaymentIntentStatusCanceled && a.saved.Replacing:
 			return errNextGeneration
 		case a.intent.Status == stripe.PaymentIntentStatusCanceled:

@@ -72,6 +72,10 @@ type Config struct {
 	KeyWindow time.Duration
 	// AuthenticationTimeout is how long a customer has to complete 3D Secure. The default is 15 minutes.
 	AuthenticationTimeout time.Duration
+	// ProcessingTime is how long after it was due a payment or refund may be pending at Stripe before it needs
+	// attention. It is still polled after that. The default is 24 hours, which suits cards; a bank debit can take two
+	// weeks.
+	ProcessingTime time.Duration
 	// Around wraps every request, for a circuit breaker or metrics. It returns the result of send, or an Error with
 	// Throttled set if it does not call send.
 	Around func(ctx context.Context, send func() (once.CallInfo, *Error)) *Error
@@ -102,6 +106,7 @@ func New(secretKey string, config *Config) *Client {
 	c.Timeout = cmp.Or(c.Timeout, 10*time.Second)
 	c.KeyWindow = cmp.Or(c.KeyWindow, 20*time.Hour)
 	c.AuthenticationTimeout = cmp.Or(c.AuthenticationTimeout, 15*time.Minute)
+	c.ProcessingTime = cmp.Or(c.ProcessingTime, 24*time.Hour)
 	account := cmp.Or(c.Account, secretKey)
 	sum := sha256.Sum256(fmt.Appendf(nil, "%q%q", c.Installation, account))
 	scope := hex.EncodeToString(sum[:8])
@@ -177,15 +182,12 @@ func retryLater(op *once.Op, e *Error) error {
 // so this is handled like a lost response.
 var errNoProgress = &Error{Message: "the PaymentIntent's status has not changed yet", Lost: true}
 
-// expectedProcessing is how long a card payment or refund may be pending at Stripe before it needs attention.
-const expectedProcessing = 24 * time.Hour
-
 // pollLater waits for Stripe to finish processing, which can take weeks. The interval grows with the operation's
 // age; a status check after a webhook normally ends the wait sooner.
-func pollLater(op *once.Op) error {
+func (c *Client) pollLater(op *once.Op) error {
 	return &once.SnoozeError{
 		After:  min(max(op.Age()/4, 5*time.Second), time.Hour),
-		Reason: ReasonProcessing, ExpectedUntil: op.CreatedAt.Add(expectedProcessing),
+		Reason: ReasonProcessing, ExpectedUntil: op.CreatedAt.Add(c.config.ProcessingTime),
 	}
 }
 

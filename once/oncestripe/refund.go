@@ -55,7 +55,7 @@ func (c *Client) Refund(ctx context.Context, op *once.Op, p RefundParams) (Objec
 	case refund.Status == stripe.RefundStatusSucceeded:
 		return object, nil
 	}
-	return object, pollLater(op)
+	return object, c.pollLater(op)
 }
 
 const refundCheckpointName = "step:refund"
