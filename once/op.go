@@ -39,7 +39,14 @@ type Op struct {
 	providerRef string
 }
 
-func init() { store.DBOf = func(op any) store.DB { return op.(*Op).client.db } }
+func init() {
+	store.DBOf = func(owner any) store.DB {
+		if op, ok := owner.(*Op); ok {
+			return op.client.db
+		}
+		return owner.(*Client).db
+	}
+}
 
 // event is a timeline entry that an Op has yet to write. Package onceadmin documents the types and details.
 type event struct {

@@ -2,9 +2,11 @@ package oncestripe_test
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"log"
-	"net/http/httptest"
+	"slices"
+	"sync"
 	"time"
 
 	"once"
@@ -27,24 +29,9 @@ var charge = once.NewKind[Attempt, string]("charge", func(a Attempt) once.ID {
 // The first card is declined, and the second pays the invoice.
 func ExampleClient_Charge() {
 	ctx := context.Background()
-	pool, drop, err := testdb.Create(ctx) // use your own pool
-	if err != nil {
-		log.Fatal(err)
-	}
-	defer drop()
-	if err := oncemigrate.Up(ctx, pool, ""); err != nil {
-		log.Fatal(err)
-	}
-	sim, err := stripesim.New(stripesim.Config{})
-	if err != nil {
-		log.Fatal(err)
-	}
-	defer sim.Close()
-	server := httptest.NewServer(sim.Handler())
-	defer server.Close()
-
-	ops := once.NewClient(pool, nil)
-	payments := oncestripe.New("sk_test_example", &oncestripe.Config{URL: server.URL})
+	ops, sim, stop := startExample()
+	defer stop()
+	payments := oncestripe.New(sim.Key, &oncestripe.Config{URL: sim.URL})
 	charge.Handle(ops, func(ctx context.Context, op *once.Op, a Attempt) (string, error) {
 		paid, err := payments.Charge(ctx, op, oncestripe.Payment{
 			ID: a.Invoice, Since: a.Due, Amount: 1800, Currency: "usd", PaymentMethod: a.Card, OffSession: true,
@@ -70,4 +57,106 @@ func ExampleClient_Charge() {
 	// Output:
 	// declined
 	// succeeded
+}
+
+// A marketplace makes a destination charge, for which the customer has to pass 3D Secure.
+func ExampleClient_NextAction() {
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	ops, sim, stop := startExample()
+	defer stop()
+	payments := oncestripe.New(sim.Key, &oncestripe.Config{URL: sim.URL})
+	charge.Handle(ops, func(ctx context.Context, op *once.Op, a Attempt) (string, error) {
+		paid, err := payments.Charge(ctx, op, oncestripe.Payment{
+			ID: a.Invoice, Since: a.Due, Amount: 1800, Currency: "usd",
+			CreateParams:  oncestripe.Params{"transfer_data[destination]": "acct_1", "application_fee_amount": "180"},
+			PaymentMethod: a.Card, ReturnURL: "https://example.com/return",
+		})
+		return paid.Status, err
+	})
+	var sweeper sync.WaitGroup
+	sweeper.Go(func() { ops.RunSweeper(ctx) })
+	defer sweeper.Wait()
+	defer cancel()
+
+	attempt := Attempt{Invoice: "inv_1", Card: "pm_card_threeDSecure2Required", Due: time.Now()}
+	key, err := charge.Enqueue(ctx, ops, attempt, nil)
+	if err != nil {
+		log.Fatal(err)
+	}
+	action, err := payments.NextAction(ctx, ops, key)
+	if err != nil {
+		log.Fatal(err)
+	}
+	sim.Approve(action.RedirectURL) // a service redirects the customer there
+
+	// Stripe's event wakes the charge, even if the customer never returns.
+	if err := sim.DeliverWebhooks(payments.Webhook(ops, sim.WebhookSecret), "/"); err != nil {
+		log.Fatal(err)
+	}
+	fmt.Println(charge.Wait(ctx, ops, key))
+	fmt.Println(sim.Charges()[0].Destination, sim.Charges()[0].Fee)
+	// Output:
+	// succeeded <nil>
+	// acct_1 180
+}
+
+// A direct charge belongs to the connected account. The handler reads a field from Stripe's JSON.
+func ExampleClient_Connected() {
+	ctx := context.Background()
+	ops, sim, stop := startExample()
+	defer stop()
+	payments := oncestripe.New(sim.Key, &oncestripe.Config{URL: sim.URL})
+	charge.Handle(ops, func(ctx context.Context, op *once.Op, a Attempt) (string, error) {
+		paid, err := payments.Connected("acct_1").Charge(ctx, op, oncestripe.Payment{
+			ID: a.Invoice, Since: a.Due, Amount: 1800, Currency: "usd", PaymentMethod: a.Card,
+			ConfirmParams: oncestripe.Params{"receipt_email": "ada@example.com"},
+		})
+		if err != nil {
+			return "", err
+		}
+		var intent struct { // or your stripe-go's PaymentIntent
+			ReceiptEmail string `json:"receipt_email"`
+		}
+		err = json.Unmarshal(paid.JSON, &intent)
+		return intent.ReceiptEmail, err
+	})
+
+	key, err := charge.Enqueue(ctx, ops, Attempt{Invoice: "inv_1", Card: "pm_card_visa", Due: time.Now()}, nil)
+	if err != nil {
+		log.Fatal(err)
+	}
+	if _, err := ops.Sweep(ctx); err != nil { // a service runs ops.RunSweeper instead
+		log.Fatal(err)
+	}
+	fmt.Println(charge.Wait(ctx, ops, key))
+	fmt.Println(sim.Charges()[0].Account)
+	// Output:
+	// ada@example.com <nil>
+	// acct_1
+}
+
+// startExample returns a client on a new database, and a simulator. A test uses oncetest.New and stripesim.Start.
+func startExample() (_ *once.Client, _ *stripesim.Sim, stop func()) {
+	pool, drop, err := testdb.Create(context.Background())
+	if err != nil {
+		log.Fatal(err)
+	}
+	if err := oncemigrate.Up(context.Background(), pool, ""); err != nil {
+		log.Fatal(err)
+	}
+	tb := &exampleTB{cleanups: []func(){func() { _ = drop() }}}
+	return once.NewClient(pool, nil), stripesim.Start(tb), tb.stop
+}
+
+// exampleTB stands in for the testing.T that an example lacks.
+type exampleTB struct{ cleanups []func() }
+
+func (*exampleTB) Helper()              {}
+func (*exampleTB) Fatal(args ...any)    { log.Fatal(args...) }
+func (tb *exampleTB) Cleanup(fn func()) { tb.cleanups = append(tb.cleanups, fn) }
+
+func (tb *exampleTB) stop() {
+	for _, fn := range slices.Backward(tb.cleanups) {
+		fn()
+	}
 }

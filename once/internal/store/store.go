@@ -128,6 +128,6 @@ func Poll(ctx context.Context, check func() (done bool, err error)) error {
 	}
 }
 
-// DBOf returns the database of a *once.Op, in its client's schema. Package once sets it, so that the library's adapters
-// can reach their own tables without an exported method.
-var DBOf func(op any) DB
+// DBOf returns the database of a *once.Op or a *once.Client, in the client's schema. Package once sets it, so that the
+// library's adapters can reach their own tables without an exported method.
+var DBOf func(owner any) DB
