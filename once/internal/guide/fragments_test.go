@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"testing"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
@@ -64,6 +65,34 @@ func _(ctx context.Context, op *once.Op, payments *oncestripe.Client, id string,
 	intent, err = payments.Void(ctx, op, id)
 	refund, err := payments.Refund(ctx, op, oncestripe.RefundParams{PaymentIntent: id, Amount: amount})
 	use(intent, refund, err)
+}
+
+func _(payment *oncestripe.Payment, refund *oncestripe.RefundParams, host, email string) {
+	payment.CreateParams = oncestripe.Params{"transfer_data[destination]": host, "application_fee_amount": "180"}
+	payment.ConfirmParams = oncestripe.Params{"receipt_email": email} // may differ between cards, unlike CreateParams
+	refund.Extra = oncestripe.Params{"reverse_transfer": "true"}      // a capture has Extra too
+}
+
+var Pay once.Kind[invoice, string]
+
+func _(w http.ResponseWriter, r *http.Request, client *once.Client, payments *oncestripe.Client, key once.Key) error {
+	ctx, cancel := context.WithTimeout(r.Context(), 20*time.Second) // the charge goes on after that
+	defer cancel()
+	action, err := payments.NextAction(ctx, client, key)
+	if err != nil {
+		return err
+	}
+	if action != nil { // 3D Secure
+		http.Redirect(w, r, action.RedirectURL, http.StatusSeeOther)
+		return nil
+	}
+	id, err := Pay.Wait(ctx, client, key) // a decline is a *once.FinalError
+	use(id)
+	return err
+}
+
+func _(mux *http.ServeMux, client *once.Client, payments *oncestripe.Client, signingSecret string) {
+	mux.Handle("POST /webhooks/stripe", payments.Webhook(client, signingSecret))
 }
 
 func _(
