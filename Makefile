@@ -44,7 +44,9 @@ test-examples: ## Test the examples with their brokers (ARGS=./brokers runs one 
 
 lint: ## Run golangci-lint
 	lint="$$($(GO) -C tools tool -n golangci-lint)" && \
-		for module in . once examples examples/billing; do (cd $$module && "$$lint" run) || exit; done
+		for module in . once examples examples/billing examples/marketplace; do \
+			(cd $$module && "$$lint" run) || exit; \
+		done
 
 generate: ## Regenerate templates and docs/config.md
 	$(GO) tool templ generate -log-level error -path templates

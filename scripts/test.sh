@@ -46,7 +46,14 @@ slow)
 examples)
 	shift
 	cd examples
-	if [ $# = 0 ]; then run ./...; else $go test -v -count=1 -timeout 15m -parallel 4 "$@"; fi
+	if [ $# != 0 ]; then
+		$go test -v -count=1 -timeout 15m -parallel 4 "$@"
+		exit
+	fi
+	failed=0
+	run ./... || failed=1
+	(cd marketplace && run ./...) || failed=1
+	exit $failed
 	;;
 *)
 	echo "usage: test.sh fast | slow | examples" >&2
