@@ -64,7 +64,8 @@ func Start(t TB) *Sim {
 		LeveledLogger:     &stripe.LeveledLogger{Level: stripe.LevelNull},
 	}))
 	return &Sim{
-		URL: web.URL, Key: key, WebhookSecret: "whsec_" + testAccount, API: api, t: t, server: server, client: httpClient,
+		URL: web.URL, Key: key, WebhookSecret: "whsec_" + testAccount, API: api,
+		t: t, server: server, client: httpClient,
 	}
 }
 
@@ -134,8 +135,8 @@ func (s *Sim) authenticate(payment string, finish func(*call, *intent)) {
 }
 
 // DeliverWebhooks posts the events since its last call to handler at target, such as "/webhooks/stripe". It signs them
-// with WebhookSecret, and returns when all are handled. A response other than a 2xx is an error, and the next call starts
-// with that event again.
+// with WebhookSecret, and returns when all are handled. A response other than a 2xx is an error, and the next call
+// starts with that event again.
 func (s *Sim) DeliverWebhooks(handler http.Handler, target string) error {
 	for _, a := range s.accounts() {
 		a.mu.Lock()
