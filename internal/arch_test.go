@@ -74,7 +74,11 @@ func TestSourceRules(t *testing.T) {
 		allowed         []string
 	}{
 		// Verification audits the core's tables, so it must not depend on the core's own queries.
-		{"use onceadmin.Queries", statement + `operation(s|_events)\b`, []string{"once", "verify"}},
+		{"use onceadmin.Queries or opstore.Queries", statement + `operation(s|_events)\b`, []string{
+			"once", "verify", "platform/opstore", "requests/privacy.go", "backoffice/stats/replays.go",
+			"web/live/versions.go",
+		}},
+		{"use onceadmin.Commands", `(DELETE\s+FROM|UPDATE|INTO)\s+operation(s|_events)\b`, []string{"once"}},
 		{"use outbox.Queries", statement + `outbox_messages`, []string{"outbox", "verify"}},
 		{"use River's API", statement + `river_`, nil},
 		{"use postgres.InTx", `pgx\.Begin(Tx)?Func\(ctx, \S*[pP]ool`, []string{

@@ -12,8 +12,17 @@ import (
 	"pgregory.net/rapid"
 
 	"once"
-	"once/onceadmin"
+	"once/internal/store"
 )
+
+// deriveKey returns the key for an identity in JSON, and the identity's canonical form.
+func deriveKey(kind string, identity []byte) (key once.Key, canonical []byte, err error) {
+	if canonical, err = store.Canonical(identity); err != nil {
+		return "", nil, err
+	}
+	hash, err := store.Key(kind, identity)
+	return once.Key(hash), canonical, err
+}
 
 // The vectors were computed independently with Node.js.
 func TestDeriveKey_MatchesVectors(t *testing.T) {
@@ -31,7 +40,7 @@ func TestDeriveKey_MatchesVectors(t *testing.T) {
 	require.NoError(t, json.Unmarshal(raw, &file))
 	require.Greater(t, len(file.Vectors), 30)
 	for _, v := range file.Vectors {
-		key, canonical, err := onceadmin.DeriveKey(v.Kind, []byte(v.IdentityJSON))
+		key, canonical, err := deriveKey(v.Kind, []byte(v.IdentityJSON))
 		require.NoError(t, err, v.IdentityJSON)
 		require.Equal(t, v.Canonical, string(canonical))
 		require.Equal(t, v.OpKey, string(key), v.IdentityJSON)
@@ -61,9 +70,9 @@ func TestDeriveKey_IgnoresFormatting(t *testing.T) {
 		require.NoError(t, err)
 		indented, err := json.MarshalIndent(m, " ", "\t")
 		require.NoError(t, err)
-		a, _, err := onceadmin.DeriveKey("k", compact)
+		a, _, err := deriveKey("k", compact)
 		require.NoError(t, err)
-		b, _, err := onceadmin.DeriveKey("k", indented)
+		b, _, err := deriveKey("k", indented)
 		require.NoError(t, err)
 		require.Equal(t, a, b)
 
@@ -85,11 +94,11 @@ func FuzzDeriveKey(f *testing.F) {
 	f.Add("charge", []byte(`{"orderId":1042}`))
 	f.Add("", []byte(`[1e21,-0,"\u20ac"]`))
 	f.Fuzz(func(t *testing.T, kind string, identity []byte) {
-		key, canonical, err := onceadmin.DeriveKey(kind, identity)
+		key, canonical, err := deriveKey(kind, identity)
 		if err != nil {
 			return
 		}
-		again, canonicalAgain, err := onceadmin.DeriveKey(kind, canonical)
+		again, canonicalAgain, err := deriveKey(kind, canonical)
 		require.NoError(t, err)
 		require.Equal(t, key, again)
 		require.Equal(t, canonical, canonicalAgain)
@@ -133,7 +142,7 @@ func TestID_RejectsAmbiguousValues(t *testing.T) {
 func TestDeriveKey_RejectsAmbiguousJSON(t *testing.T) {
 	t.Parallel()
 	for _, identity := range []string{"\"caf\xe9\"", `"\ud800"`, `{"a":1,"a":2}`, `{orderId:1}`, `1 2`, ``} {
-		_, _, err := onceadmin.DeriveKey("charge", []byte(identity))
+		_, _, err := deriveKey("charge", []byte(identity))
 		require.Error(t, err, identity)
 	}
 }

@@ -17,7 +17,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"once"
-	"once/onceadmin"
 	"shop/internal/app"
 	"shop/internal/backoffice/actions"
 	"shop/internal/backoffice/auth"
@@ -28,6 +27,7 @@ import (
 	"shop/internal/outbox"
 	"shop/internal/payments"
 	"shop/internal/platform/fault"
+	"shop/internal/platform/opstore"
 	"shop/internal/platform/postgres"
 	"shop/migrations"
 )
@@ -146,7 +146,7 @@ func TestWorker_AppliesDualApprovalToBulkItems(t *testing.T) {
 	service := actions.NewService(actions.Config{Pool: f.pool, Ops: ops, Log: log})
 	bulk := actions.BulkParams{
 		ID: actions.NewBulkID(), Action: actions.Retry, Selection: "stuck operations",
-		Filter: onceadmin.Filter{State: once.Stuck},
+		Filter: opstore.Filter{State: once.Stuck},
 		Actor:  auth.Actor{ID: "usr_ada", Name: "Ada", Role: auth.Operator},
 	}
 	f.inTx(func(tx pgx.Tx) error { return service.CreateBulk(ctx, tx, bulk) })

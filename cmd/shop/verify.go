@@ -5,9 +5,9 @@ import (
 	"errors"
 	"fmt"
 
-	"once/onceadmin"
 	"shop/internal/app"
 	"shop/internal/platform/jsonbody"
+	"shop/internal/platform/opstore"
 )
 
 type verifyCmd struct {
@@ -65,7 +65,7 @@ type opkeyCmd struct {
 }
 
 func (c *opkeyCmd) Run(e *env) error {
-	key, canonical, err := onceadmin.DeriveKey(c.Kind, jsonbody.TrimBOM([]byte(c.Identity)))
+	key, canonical, err := opstore.DeriveKey(c.Kind, jsonbody.TrimBOM([]byte(c.Identity)))
 	if err != nil {
 		return err
 	}

@@ -16,7 +16,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"once"
-	"once/onceadmin"
 	"once/oncestripe"
 	"shop/internal/backoffice/actions"
 	"shop/internal/backoffice/auth"
@@ -29,6 +28,7 @@ import (
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/fault"
 	"shop/internal/platform/installation"
+	"shop/internal/platform/opstore"
 	"shop/internal/platform/postgres"
 	"shop/internal/web"
 	"shop/internal/web/live"
@@ -120,7 +120,7 @@ func newShop(t *testing.T) *shop {
 	keys := auth.NewStore(pool)
 	s.handler, err = web.Handler(web.Config{ShopURL: shopURL, Installation: inst}, web.Deps{
 		Pool: pool, Orders: s.orders, Ops: s.ops, Auth: keys, Events: s.events, Wake: func() {}, Log: discardLog,
-		Feed: live.NewHub(onceadmin.NewQueries(s.pool), live.Options{Log: discardLog}),
+		Feed: live.NewHub(s.pool, live.Options{Log: discardLog}),
 	})
 	require.NoError(t, err)
 	require.NoError(t, keys.AddKey(ctx, apiKey, orders.DefaultMerchant))
@@ -289,7 +289,7 @@ func (m *machine) runOperation(t task) {
 		m.note("%s %.6s: woken", t.Name, t.Key)
 		return
 	}
-	op, err := m.ops.Run(fault.With(m.ctx, m), t.Key, &once.RunOptions{Source: onceadmin.SourceQueue})
+	op, err := m.ops.Run(fault.With(m.ctx, m), t.Key, &once.RunOptions{Source: opstore.SourceQueue})
 	if err != nil {
 		m.note("%s %.6s: %v", t.Name, t.Key, err) // an error that persists fails the drain
 		return

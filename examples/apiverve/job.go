@@ -17,6 +17,7 @@ import (
 	"once"
 	"once/onceadmin"
 	"shop/internal/platform/backoff"
+	"shop/internal/platform/opstore"
 	"shop/internal/platform/postgres"
 )
 
@@ -114,11 +115,11 @@ func (j *job) enqueue(ctx context.Context, items []item) (keys []once.Key, err e
 	var requests []once.Request
 	for _, it := range items {
 		encoded, _ := json.Marshal(it) // strings always encode
-		hash, _, err := onceadmin.DeriveKey(j.api.endpoint, encoded)
+		hash, _, err := opstore.DeriveKey(j.api.endpoint, encoded)
 		if err != nil {
 			return nil, err
 		}
-		requests = append(requests, enrichment.Request(hash, &once.Options{Source: onceadmin.SourceSchedule}))
+		requests = append(requests, enrichment.Request(hash, &once.Options{Source: "schedule"}))
 	}
 
 	var results []once.Enqueued
@@ -145,7 +146,7 @@ func (j *job) attempt(ctx context.Context, keys []once.Key, items []item) error 
 		claimed []item
 	)
 	for i, key := range keys {
-		op, err := j.ops.Claim(ctx, key, &once.RunOptions{Source: onceadmin.SourceSchedule})
+		op, err := j.ops.Claim(ctx, key, &once.RunOptions{Source: "schedule"})
 		if once.IsSkipped(err) {
 			continue
 		}

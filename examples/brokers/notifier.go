@@ -68,7 +68,7 @@ func (n *notifier) handle(ctx context.Context, body []byte) error {
 
 	// Unlike Enqueue, EnqueueManyTx tells a request that can never succeed from a database error.
 	request := notify.Request(notification{e.ID, e.Payload},
-		&once.Options{RunAt: e.CreatedAt, Source: onceadmin.SourceQueue})
+		&once.Options{RunAt: e.CreatedAt, Source: "queue"})
 	var enqueued []once.Enqueued
 	err = postgres.InTx(ctx, n.pool, func(tx pgx.Tx) (err error) {
 		enqueued, err = n.ops.EnqueueManyTx(ctx, tx, request)
@@ -86,7 +86,7 @@ func (n *notifier) handle(ctx context.Context, body []byte) error {
 		return nil
 	}
 
-	op, err := n.ops.Run(ctx, enqueued[0].Key, &once.RunOptions{Source: onceadmin.SourceQueue})
+	op, err := n.ops.Run(ctx, enqueued[0].Key, &once.RunOptions{Source: "queue"})
 	switch op.State {
 	case once.Done:
 		slog.Info("done", "id", e.ID)

@@ -11,7 +11,6 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"once/onceadmin"
 	"shop/internal/backoffice/actions"
 	"shop/internal/backoffice/audit"
 	"shop/internal/backoffice/auth"
@@ -19,6 +18,7 @@ import (
 	"shop/internal/payments"
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/money"
+	"shop/internal/platform/opstore"
 	"shop/internal/platform/postgres"
 	"shop/internal/receipts"
 )
@@ -63,7 +63,7 @@ func (db *DB) Refund(ctx context.Context, r OrderRequest) (OrderResult, error) {
 	return db.submit(ctx, r, "refund", "rfd", func(tx pgx.Tx, t target) (OrderResult, error) {
 		refund, duplicate, err := payments.RequestRefund(ctx, tx, db.ops, payments.RefundRequest{
 			ID: t.id, OrderID: t.order.ID, Payment: r.Payment, Amount: t.amount,
-			Reason: r.Reason, Actor: Operator().Name, Source: onceadmin.SourceOperator,
+			Reason: r.Reason, Actor: Operator().Name, Source: opstore.SourceOperator,
 		})
 		if err == nil && duplicate && r.Amount == nil {
 			err = checkFullyRefunded(ctx, tx, refund)
@@ -87,7 +87,7 @@ func (db *DB) Capture(ctx context.Context, r OrderRequest) (OrderResult, error) 
 	return db.submit(ctx, r, "capture", "cap", func(tx pgx.Tx, t target) (OrderResult, error) {
 		capture, duplicate, err := payments.RequestCapture(ctx, tx, db.ops, payments.CaptureRequest{
 			ID: t.id, OrderID: t.order.ID, Payment: r.Payment, Amount: t.amount,
-			Reason: r.Reason, Actor: Operator().Name, Source: onceadmin.SourceOperator,
+			Reason: r.Reason, Actor: Operator().Name, Source: opstore.SourceOperator,
 		})
 		return OrderResult{Amount: capture.Amount, State: capture.State, Duplicate: duplicate}, err
 	})
@@ -98,7 +98,7 @@ func (db *DB) Void(ctx context.Context, r OrderRequest) (OrderResult, error) {
 	return db.submit(ctx, r, "void", "void", func(tx pgx.Tx, t target) (OrderResult, error) {
 		void, duplicate, err := payments.RequestVoid(ctx, tx, db.ops, payments.VoidRequest{
 			ID: t.id, OrderID: t.order.ID, Payment: r.Payment,
-			Reason: r.Reason, Actor: Operator().Name, Source: onceadmin.SourceOperator,
+			Reason: r.Reason, Actor: Operator().Name, Source: opstore.SourceOperator,
 		})
 		return OrderResult{State: void.State, Duplicate: duplicate}, err
 	})
@@ -109,7 +109,7 @@ func (db *DB) Charge(ctx context.Context, r OrderRequest) (OrderResult, error) {
 	return db.submit(ctx, r, "charge", "pay", func(tx pgx.Tx, t target) (OrderResult, error) {
 		charge, duplicate, err := payments.RequestAdditionalCharge(ctx, tx, db.ops, payments.ChargeRequest{
 			ID: t.id, OrderID: t.order.ID, Purpose: r.Purpose, Amount: t.amount,
-			Method: r.Method, Actor: Operator().Name, Source: onceadmin.SourceOperator,
+			Method: r.Method, Actor: Operator().Name, Source: opstore.SourceOperator,
 		})
 		return OrderResult{Amount: charge.Amount, State: string(charge.State), Duplicate: duplicate}, err
 	})

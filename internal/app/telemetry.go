@@ -15,6 +15,7 @@ import (
 	"shop/internal/outbox"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/alerts"
+	"shop/internal/platform/opstore"
 	"shop/internal/platform/postgres"
 	"shop/internal/platform/telemetry"
 	"shop/internal/verify"
@@ -129,7 +130,7 @@ func (p *process) stateMetrics() task {
 	)
 	return g.report(func(ctx context.Context, o metric.Observer) {
 		o.ObserveInt64(diskFull, oneIf(errors.Is(p.connector.monitor.Err(), postgres.ErrDiskFull)))
-		counts, countErr := onceadmin.NewQueries(p.Pool).CountUnfinishedByKind(ctx)
+		counts, countErr := opstore.NewQueries(p.Pool).CountUnfinishedByKind(ctx)
 		groups, attentionErr := onceadmin.NewQueries(p.Pool).Attention(ctx)
 		backlog, backlogErr := outbox.NewQueries(p.Pool).Backlog(ctx)
 		active, alertsErr := alerts.Active(ctx, p.Pool)

@@ -15,7 +15,6 @@ import (
 
 	"golang.org/x/time/rate"
 
-	"once/onceadmin"
 	"shop/internal/backoffice/auth"
 	"shop/internal/backoffice/stats"
 	"shop/internal/jobs"
@@ -263,7 +262,7 @@ func (p *process) webDeps(c WebConfig, experiments weblab.Experiments) (web.Deps
 		Receipts:  p.newReceipts(nil), // previews only
 		Jobs:      p.queue,
 		JobsUI:    jobsUI,
-		Feed:      live.NewHub(onceadmin.NewQueries(p.Pool), live.Options{Log: p.log}),
+		Feed:      live.NewHub(p.Pool, live.Options{Log: p.log}),
 		AdminFeed: admin.NewFeed(p.Pool, p.log),
 		Wake:      p.relay.Wake,
 		Log:       p.log,

@@ -16,6 +16,7 @@ import (
 	"shop/internal/orders"
 	"shop/internal/outbox"
 	"shop/internal/payments"
+	"shop/internal/platform/opstore"
 	"shop/internal/platform/postgres"
 	"shop/internal/receipts"
 	"shop/internal/requests"
@@ -141,7 +142,7 @@ func (w *Worker) planReminderBatch(ctx context.Context, tx pgx.Tx, unpaid []orde
 	}
 
 	// Planning a reminder again would be harmless, but would count as a replay on every run.
-	existing, err := onceadmin.NewQueries(tx).Existing(ctx, keys)
+	existing, err := opstore.NewQueries(tx).Existing(ctx, keys)
 	if err != nil {
 		return err
 	}

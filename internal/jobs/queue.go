@@ -20,9 +20,9 @@ import (
 	"github.com/riverqueue/river/riverdriver/riverpgxv5"
 
 	"once"
-	"once/onceadmin"
 	"once/onceriver"
 	"shop/internal/outbox"
+	"shop/internal/platform/opstore"
 	"shop/internal/receipts"
 	"shop/internal/webhooks"
 )
@@ -74,7 +74,7 @@ func (b *batch) add(m outbox.Message) error {
 		return nil
 	}
 	// The operation's age counts from the message, because a restore may have erased an earlier dispatch.
-	request.Options = once.Options{RunAt: m.CreatedAt, Source: onceadmin.SourceRelay, Traceparent: m.Traceparent}
+	request.Options = once.Options{RunAt: m.CreatedAt, Source: opstore.SourceRelay, Traceparent: m.Traceparent}
 	b.requests = append(b.requests, request)
 	return err
 }

@@ -12,6 +12,7 @@ import (
 	"shop/internal/orders"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/apperr"
+	"shop/internal/platform/opstore"
 	"shop/internal/platform/postgres"
 )
 
@@ -67,7 +68,7 @@ func (c *Comparer) startAdoption(
 	if _, err := c.orders.ReopenForPayment(ctx, tx, order.ID); err != nil {
 		return "", err
 	}
-	return "", submitAttempt(ctx, tx, c.ops, onceadmin.SourceReconcile, order, charge, Method{})
+	return "", submitAttempt(ctx, tx, c.ops, opstore.SourceReconcile, order, charge, Method{})
 }
 
 // importAdditionalCharge recreates a request that a restore has erased, under its original ID. The client's retry is
@@ -86,7 +87,7 @@ func (c *Comparer) importAdditionalCharge(
 		return "it exceeds the order's balance", nil
 	}
 	return "", createAdditionalCharge(ctx, tx, c.ops, order, ChargeRequest{
-		ID: pi.Payment, Purpose: purpose, Amount: pi.Amount, Actor: actorRecovery, Source: onceadmin.SourceReconcile,
+		ID: pi.Payment, Purpose: purpose, Amount: pi.Amount, Actor: actorRecovery, Source: opstore.SourceReconcile,
 	})
 }
 

@@ -9,10 +9,10 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"once"
-	"once/onceadmin"
 	"once/oncestripe"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/money"
+	"shop/internal/platform/opstore"
 )
 
 // CaptureResult is the stored result of a capture or void.
@@ -97,7 +97,7 @@ func (s *Service) importCapture(ctx context.Context, tx pgx.Tx, pay Payment, int
 		if !found {
 			return createCapture(ctx, tx, s.ops, pay, captureAction, CaptureRequest{
 				ID: id, Amount: intent.Received,
-				Reason: reasonRecovered, Actor: actorRecovery, Source: onceadmin.SourceReconcile,
+				Reason: reasonRecovered, Actor: actorRecovery, Source: opstore.SourceReconcile,
 			})
 		}
 	}

@@ -17,6 +17,7 @@ import (
 	"shop/internal/orders"
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/money"
+	"shop/internal/platform/opstore"
 	"shop/internal/platform/postgres"
 )
 
@@ -132,8 +133,8 @@ func findCharge(ctx context.Context, db postgres.DB, id string) (Charge, bool, e
 	c, found, err := firstRow(queryAdditionalCharges(ctx, db, "public_id = $1", id))
 	if prefix := strings.TrimPrefix(id, "pay_"); err == nil && !found && len(prefix) == paymentIDLength {
 		var op once.Operation
-		filter := onceadmin.Filter{Kind: ChargeKind, KeyPrefix: prefix}
-		op, found, err = firstRow(onceadmin.NewQueries(db).List(ctx, filter))
+		filter := opstore.Filter{Kind: ChargeKind, KeyPrefix: prefix}
+		op, found, err = firstRow(opstore.NewQueries(db).List(ctx, filter))
 		c.OrderID = orderIDOf(op)
 	}
 	if !found {
@@ -144,7 +145,7 @@ func findCharge(ctx context.Context, db postgres.DB, id string) (Charge, bool, e
 }
 
 func chargeOperations(ctx context.Context, db postgres.DB, orderID int64) ([]once.Operation, error) {
-	return onceadmin.NewQueries(db).OfKind(ctx, ChargeKind, orders.SubjectType, fmt.Sprint(orderID))
+	return opstore.NewQueries(db).OfKind(ctx, ChargeKind, orders.SubjectType, fmt.Sprint(orderID))
 }
 
 // LastCharge returns the latest attempt at an order's initial charge.
@@ -180,7 +181,7 @@ func OrdersRequiringAction(ctx context.Context, db postgres.DB, orderIDs ...int6
 	for i, id := range orderIDs {
 		subjects[i] = fmt.Sprint(id)
 	}
-	ops, err := onceadmin.NewQueries(db).List(ctx, onceadmin.Filter{
+	ops, err := opstore.NewQueries(db).List(ctx, opstore.Filter{
 		Kind: ChargeKind, State: once.Waiting, Reason: ReasonRequiresAction,
 		SubjectType: orders.SubjectType, SubjectIDs: subjects,
 	})
@@ -224,11 +225,11 @@ func resultOf(op once.Operation) ChargeResult {
 // chargeOf returns the charge that has checkpointed a PaymentIntent or, failing that, the latest attempt at the payment
 // in its metadata. It returns once.ErrNotFound if there is neither.
 func chargeOf(ctx context.Context, db postgres.DB, intent, orderID, payment string) (once.Operation, error) {
-	queries := onceadmin.NewQueries(db)
-	charge, err := queries.Find(ctx, ChargeKind, "", intent)
+	charge, err := opstore.NewQueries(db).ByProviderRef(ctx, ChargeKind, intent)
 	if !errors.Is(err, once.ErrNotFound) || payment == "" {
 		return charge, err
 	}
+	queries := onceadmin.NewQueries(db)
 	if payment != orderID {
 		key, err := charges.Key(ChargeParams{OrderPublicID: orderID, PaymentID: payment})
 		if err != nil {

@@ -8,11 +8,11 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"once"
-	"once/onceadmin"
 	"shop/internal/orders"
 	"shop/internal/outbox"
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/money"
+	"shop/internal/platform/opstore"
 	"shop/internal/platform/postgres"
 )
 
@@ -79,7 +79,7 @@ func RequestRetry(
 	if _, err := store.Reopen(ctx, tx, order.ID); err != nil {
 		return false, err
 	}
-	err = submitAttempt(ctx, tx, ops, onceadmin.SourceHTTP, order, last, m)
+	err = submitAttempt(ctx, tx, ops, opstore.SourceHTTP, order, last, m)
 	return err == nil, err
 }
 

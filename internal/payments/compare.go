@@ -16,6 +16,7 @@ import (
 	"shop/internal/orders"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/money"
+	"shop/internal/platform/opstore"
 	"shop/internal/platform/postgres"
 )
 
@@ -47,7 +48,7 @@ func NewComparer(pool *pgxpool.Pool, ops *once.Client, gateway *stripe.Gateway, 
 
 // CompareIntent compares a PaymentIntent with its charge and payment. If they are behind, it requests a sync.
 func (c *Comparer) CompareIntent(ctx context.Context, pi stripe.PaymentIntent) (Finding, error) {
-	charge, err := onceadmin.NewQueries(c.pool).Find(ctx, ChargeKind, "", pi.ID)
+	charge, err := opstore.NewQueries(c.pool).ByProviderRef(ctx, ChargeKind, pi.ID)
 	switch {
 	case errors.Is(err, once.ErrNotFound):
 		return c.compareUnclaimed(ctx, pi)

@@ -8,9 +8,9 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"once"
-	"once/onceadmin"
 	"once/oncestripe"
 	"shop/internal/platform/alerts"
+	"shop/internal/platform/opstore"
 )
 
 // customerMessage explains a failed charge to the shopper. It does not reveal that a card is reported lost or stolen.
@@ -55,8 +55,8 @@ const (
 
 // alertOnDeclines raises an alert if the latest charges, from any source, are a run of declines.
 func alertOnDeclines(ctx context.Context, tx pgx.Tx) error {
-	latest, err := onceadmin.NewQueries(tx).List(ctx,
-		onceadmin.Filter{Kind: ChargeKind, State: once.Done, Limit: declineSample})
+	latest, err := opstore.NewQueries(tx).List(ctx,
+		opstore.Filter{Kind: ChargeKind, State: once.Done, Limit: declineSample})
 	if err != nil {
 		return err
 	}

@@ -11,10 +11,10 @@ import (
 	"github.com/jackc/pgx/v5/pgtype/zeronull"
 
 	"once"
-	"once/onceadmin"
 	"shop/internal/outbox"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/money"
+	"shop/internal/platform/opstore"
 	"shop/internal/platform/postgres"
 )
 
@@ -102,7 +102,7 @@ func (s *Service) SyncDispute(ctx context.Context, r SyncRequest) error {
 }
 
 func (s *Service) unmatchedDispute(ctx context.Context, r SyncRequest) error {
-	charge, err := onceadmin.NewQueries(s.pool).Find(ctx, ChargeKind, "", r.PaymentIntent)
+	charge, err := opstore.NewQueries(s.pool).ByProviderRef(ctx, ChargeKind, r.PaymentIntent)
 	if err != nil && !errors.Is(err, once.ErrNotFound) {
 		return err
 	}

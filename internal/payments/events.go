@@ -15,13 +15,13 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"once"
-	"once/onceadmin"
 	"once/oncestripe"
 	"shop/internal/outbox"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/backoff"
 	"shop/internal/platform/installation"
+	"shop/internal/platform/opstore"
 	"shop/internal/platform/postgres"
 )
 
@@ -77,7 +77,7 @@ func (s *Events) Register(client *once.Client) { events.Handle(client, s.handleP
 // Receive handles a webhook delivery once. If it returns nil, the event is stored or redundant, and can be
 // acknowledged. An error or crash stores nothing, so Stripe's redelivery starts over.
 func (s *Events) Receive(ctx context.Context, e stripe.Event) error {
-	_, err := s.ReceiveFrom(ctx, onceadmin.SourceWebhook, e)
+	_, err := s.ReceiveFrom(ctx, opstore.SourceWebhook, e)
 	return err
 }
 
@@ -111,7 +111,7 @@ func (s *Events) isRedundant(ctx context.Context, e stripe.Event) (bool, error) 
 // reason to drop the event: its holder may have read an older status and be about to wait for this very event.
 func (s *Events) awaitRecorded(ctx context.Context, e stripe.Event) (bool, error) {
 	for delay := minRunningDelay; ; delay *= 2 {
-		charge, err := onceadmin.NewQueries(s.pool).Find(ctx, ChargeKind, "", e.PaymentIntent)
+		charge, err := opstore.NewQueries(s.pool).ByProviderRef(ctx, ChargeKind, e.PaymentIntent)
 		switch {
 		case errors.Is(err, once.ErrNotFound):
 			return false, nil

@@ -9,11 +9,11 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"once"
-	"once/onceadmin"
 	"once/oncestripe"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/money"
+	"shop/internal/platform/opstore"
 	"shop/internal/platform/postgres"
 )
 
@@ -133,7 +133,7 @@ func adoptOrphan(ctx context.Context, tx pgx.Tx, intent string) error {
 
 // unfinishedReturn returns the key of the orphan's return that is not done, or "".
 func unfinishedReturn(ctx context.Context, tx pgx.Tx, intent string) (once.Key, error) {
-	all, err := onceadmin.NewQueries(tx).OfKind(ctx, ReturnKind, SubjectPaymentIntent, intent)
+	all, err := opstore.NewQueries(tx).OfKind(ctx, ReturnKind, SubjectPaymentIntent, intent)
 	for _, op := range all {
 		if op.State != once.Done {
 			return op.Key, nil
@@ -162,7 +162,7 @@ func RequestReturn(ctx context.Context, tx pgx.Tx, ops *once.Client, intent, id 
 	if err := checkReturnable(ctx, tx, intent, key); err != nil {
 		return "", err
 	}
-	return returns.EnqueueTx(ctx, ops, tx, returnParams{intent, id}, &once.Options{Source: onceadmin.SourceOperator})
+	return returns.EnqueueTx(ctx, ops, tx, returnParams{intent, id}, &once.Options{Source: opstore.SourceOperator})
 }
 
 // checkReturnable locks an orphan and checks that the return with the given key may start.

@@ -9,11 +9,11 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"once"
-	"once/onceadmin"
 	"shop/internal/outbox"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/money"
+	"shop/internal/platform/opstore"
 	"shop/internal/platform/postgres"
 )
 
@@ -180,7 +180,7 @@ func (s *Service) importRefund(ctx context.Context, tx pgx.Tx, pay Payment, r st
 		if !found {
 			return createRefund(ctx, tx, s.ops, pay, RefundRequest{
 				ID: id, Amount: r.Amount,
-				Reason: reasonRecovered, Actor: actorRecovery, Source: onceadmin.SourceReconcile,
+				Reason: reasonRecovered, Actor: actorRecovery, Source: opstore.SourceReconcile,
 			})
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"once/onceadmin"
 	"shop/internal/orders"
 	"shop/internal/platform/apperr"
+	"shop/internal/platform/opstore"
 )
 
 // ShipmentKind is the operation that marks an order shipped once its payment is captured. Its identity is only the
@@ -120,7 +121,7 @@ func lockShipment(
 	if err != nil {
 		return op, err
 	}
-	return onceadmin.NewCommands(tx).Lock(ctx, key)
+	return opstore.Lock(ctx, tx, key)
 }
 
 // captureForShipment requests a full capture, unless the order is paid or a capture is in progress.

@@ -15,11 +15,12 @@ import (
 	"shop/internal/payments"
 	pt "shop/internal/payments/paymentstest"
 	"shop/internal/platform/apperr"
+	"shop/internal/platform/opstore"
 )
 
 func tryShip(f *pt.Fixture, order orders.Order) error {
 	_, _, err := pt.Submit(f, payments.RequestShipment,
-		payments.ShipmentRequest{OrderID: order.ID, Actor: "ada", Source: onceadmin.SourceHTTP})
+		payments.ShipmentRequest{OrderID: order.ID, Actor: "ada", Source: opstore.SourceHTTP})
 	return err
 }
 

@@ -15,6 +15,7 @@ import (
 	"shop/internal/outbox"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/money"
+	"shop/internal/platform/opstore"
 	"shop/internal/platform/postgres"
 )
 
@@ -137,7 +138,7 @@ func amountOf(r stripe.Refund) money.Money {
 // checkNow runs an unfinished operation ahead of schedule. It returns ErrLeaseHeld so that the sync is retried:
 // the lease holder may have read Stripe's state before the change.
 func (s *Service) checkNow(ctx context.Context, key once.Key, opts once.RunOptions) error {
-	opts.Source, opts.Early = onceadmin.SourceWebhook, true
+	opts.Source, opts.Early = opstore.SourceWebhook, true
 	_, err := s.ops.Run(ctx, key, &opts)
 	if once.IsSkipped(err) && !errors.Is(err, once.ErrLeaseHeld) {
 		return nil
@@ -180,7 +181,7 @@ func (s *Service) reverseRefund(ctx context.Context, tx pgx.Tx, payment Payment,
 	s.log.ErrorContext(ctx, "refund reversed", "order", refund.OrderID, "refund", refund.PublicID)
 	if refund.OpKey != "" {
 		check := once.CallInfo{Name: "retrieve", Result: remote.Status, Error: message}
-		err := onceadmin.NewCommands(tx).RecordCall(ctx, refund.OpKey, onceadmin.SourceWebhook, check)
+		err := onceadmin.NewCommands(tx).RecordCall(ctx, refund.OpKey, opstore.SourceWebhook, check)
 		if err != nil {
 			return err
 		}

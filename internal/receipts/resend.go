@@ -12,6 +12,7 @@ import (
 	"once/onceadmin"
 	"shop/internal/orders"
 	"shop/internal/platform/apperr"
+	"shop/internal/platform/opstore"
 )
 
 // ResendRequest is the input of [RequestResend]. All fields are required.
@@ -38,7 +39,7 @@ func RequestResend(
 	}
 
 	commands := onceadmin.NewCommands(tx)
-	original, err := commands.Lock(ctx, r.Receipt)
+	original, err := opstore.Lock(ctx, tx, r.Receipt)
 	if errors.Is(err, once.ErrNotFound) || err == nil && !IsReceipt(original) {
 		err = apperr.New(apperr.NotFound, "Receipt not found.")
 	}
@@ -47,7 +48,7 @@ func RequestResend(
 	}
 	p := paramsOf(original)
 	p.ResendID, p.Original = r.ID, r.Receipt
-	enqueued, err := ops.EnqueueManyTx(ctx, tx, emailKind.Request(p, &once.Options{Source: onceadmin.SourceOperator}))
+	enqueued, err := ops.EnqueueManyTx(ctx, tx, emailKind.Request(p, &once.Options{Source: opstore.SourceOperator}))
 	if err != nil {
 		return "", false, err
 	}

@@ -16,6 +16,7 @@ import (
 	"once"
 	"once/onceadmin"
 	"shop/internal/platform/apperr"
+	"shop/internal/platform/opstore"
 	"shop/internal/platform/postgres"
 	"shop/internal/receipts"
 )
@@ -115,7 +116,7 @@ func TestRequestResend_SendsOneCopyPerID(t *testing.T) {
 	wg.Wait()
 	require.EqualValues(t, 6, duplicates.Load())
 
-	copies, err := onceadmin.NewQueries(f.pool).List(ctx, onceadmin.Filter{Open: true})
+	copies, err := opstore.NewQueries(f.pool).List(ctx, opstore.Filter{Open: true})
 	require.NoError(t, err)
 	for _, op := range copies {
 		require.Equal(t, "Receipt resend", receipts.Label(op))
@@ -128,8 +129,8 @@ func TestRequestResend_SendsOneCopyPerID(t *testing.T) {
 	require.NotEqual(t, emails[0].MessageID, emails[2].MessageID)
 	require.Equal(t, "resend", f.records()[0].Kind)
 
-	actions, err := onceadmin.NewQueries(f.pool).ListEvents(ctx,
-		onceadmin.EventFilter{Type: onceadmin.EventOperatorAction, Limit: 10})
+	actions, err := opstore.NewQueries(f.pool).ListEvents(ctx,
+		opstore.EventFilter{Type: onceadmin.EventOperatorAction, Limit: 10})
 	require.NoError(t, err)
 	require.Len(t, actions, 4, "each request appears on the original and on the copy")
 }

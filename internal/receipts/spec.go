@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"once"
-	"once/onceadmin"
 	"shop/internal/orders"
 	"shop/internal/platform/mail"
+	"shop/internal/platform/opstore"
 )
 
 // Kind is the kind of operation that sends an email to a customer.
@@ -188,7 +188,7 @@ func FailureRequestFor(payload []byte) (once.Request, error) {
 func ReminderRequest(orderID int64, orderPublicID, date string, expiresAt time.Time) once.Request {
 	return emailKind.Request(params{
 		OrderID: orderID, OrderPublicID: orderPublicID, Type: typeReminder, Reference: date, At: expiresAt.UTC(),
-	}, &once.Options{Source: onceadmin.SourceSchedule})
+	}, &once.Options{Source: opstore.SourceSchedule})
 }
 
 // ReceiptKey returns the key of a refund's receipt or, if refundID is empty, of the order's payment receipt. An order

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"once"
-	"once/onceadmin"
 	"shop/internal/orders"
+	"shop/internal/platform/opstore"
 )
 
 const (
@@ -19,16 +19,16 @@ const (
 // Undelivered returns up to 1,000 emails that failed in the last week and have not been resent successfully since,
 // newest first. A receipt and its copies count once. otherKinds are the kinds of other packages that use a [Sender].
 func (r *Reader) Undelivered(ctx context.Context, otherKinds ...string) ([]once.Operation, error) {
-	ops := onceadmin.NewQueries(r.db)
-	failed, err := ops.List(ctx, onceadmin.Filter{
+	ops := opstore.NewQueries(r.db)
+	failed, err := ops.List(ctx, opstore.Filter{
 		Kinds: append([]string{Kind}, otherKinds...), Outcome: once.Failed,
 		DoneWithin: undeliveredWindow, Limit: maxUndelivered,
 	})
 	if err != nil || len(failed) == 0 {
 		return nil, err
 	}
-	sentFilter := onceadmin.Filter{
-		Kind: Kind, Outcome: once.Succeeded, SubjectType: orders.SubjectType, Sort: onceadmin.Oldest,
+	sentFilter := opstore.Filter{
+		Kind: Kind, Outcome: once.Succeeded, SubjectType: orders.SubjectType, Sort: opstore.Oldest,
 	}
 	for _, op := range failed {
 		sentFilter.SubjectIDs = append(sentFilter.SubjectIDs, op.SubjectID)

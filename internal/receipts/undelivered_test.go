@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"once"
-	"once/onceadmin"
+	"shop/internal/platform/opstore"
 	"shop/internal/receipts"
 )
 
@@ -21,7 +21,7 @@ func TestUndelivered_ListsFailuresUntilResentOrOld(t *testing.T) {
 	resend := func(id string) {
 		_, err := f.resend(receipts.ResendRequest{ID: id, Receipt: f.receipt, Actor: "ada", Reason: "test"})
 		require.NoError(t, err)
-		open, err := onceadmin.NewQueries(f.pool).List(ctx, onceadmin.Filter{Open: true})
+		open, err := opstore.NewQueries(f.pool).List(ctx, opstore.Filter{Open: true})
 		require.NoError(t, err)
 		f.send(open[0].Key)
 	}

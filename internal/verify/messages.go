@@ -9,10 +9,10 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"once"
-	"once/onceadmin"
 	"shop/internal/orders"
 	"shop/internal/outbox"
 	"shop/internal/payments"
+	"shop/internal/platform/opstore"
 	"shop/internal/receipts"
 	"shop/internal/webhooks"
 )
@@ -112,7 +112,7 @@ func (s *snapshot) checkDispatched(ctx context.Context, r *Result) error {
 				r.addViolation(Violation{fmt.Sprint("message ", m.ID), err.Error()})
 			}
 		}
-		exists, err := onceadmin.NewQueries(s.tx).Existing(ctx, keys)
+		exists, err := opstore.NewQueries(s.tx).Existing(ctx, keys)
 		if err != nil {
 			return err
 		}

@@ -17,11 +17,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"once"
-	"once/onceadmin"
 	"shop/internal/backoffice/auth"
 	"shop/internal/orders"
 	"shop/internal/payments"
 	"shop/internal/payments/stripe"
+	"shop/internal/platform/opstore"
 	"shop/internal/platform/postgres"
 	"shop/internal/receipts"
 	"shop/internal/webhooks"
@@ -139,7 +139,7 @@ func (s *site) plan(name, subjectType, subjectID string, id once.ID, params any)
 func (s *site) enqueue(r once.Request, err error) once.Key {
 	s.t.Helper()
 	require.NoError(s.t, err)
-	r.Source = onceadmin.SourceRelay
+	r.Source = opstore.SourceRelay
 	var results []once.Enqueued
 	require.NoError(s.t, postgres.InTx(s.t.Context(), s.pool, func(tx pgx.Tx) (err error) {
 		results, err = s.ops.EnqueueManyTx(s.t.Context(), tx, r)
@@ -228,7 +228,7 @@ func (d *dashboard) withSampleData() *dashboard {
 		})
 	})
 	for range 5 {
-		_, err := d.ops.Run(d.t.Context(), d.charge, &once.RunOptions{Source: onceadmin.SourceQueue})
+		_, err := d.ops.Run(d.t.Context(), d.charge, &once.RunOptions{Source: opstore.SourceQueue})
 		require.NoError(d.t, err)
 	}
 	d.exec(`

@@ -8,10 +8,10 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"once/onceadmin"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/alerts"
 	"shop/internal/platform/apperr"
+	"shop/internal/platform/opstore"
 	"shop/internal/web/httpx"
 	"shop/templates/stories"
 )
@@ -43,7 +43,7 @@ func stripeWebhook(secrets []string, installationID string, d Deps) httpx.Handle
 			return apperr.New(apperr.Malformed, "The body must be a JSON object.").WithCause(err)
 		}
 
-		stored, err := d.Events.ReceiveFrom(c.Request.Context(), onceadmin.SourceWebhook, event)
+		stored, err := d.Events.ReceiveFrom(c.Request.Context(), opstore.SourceWebhook, event)
 		if err != nil {
 			return err
 		}

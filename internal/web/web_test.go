@@ -24,7 +24,6 @@ import (
 	"github.com/stripe/stripe-go/v76/webhook"
 
 	"once"
-	"once/onceadmin"
 	"shop/internal/backoffice/actions"
 	"shop/internal/backoffice/auth"
 	"shop/internal/backoffice/stats"
@@ -35,6 +34,7 @@ import (
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/fault"
 	"shop/internal/platform/installation"
+	"shop/internal/platform/opstore"
 	"shop/internal/platform/postgres"
 	"shop/internal/receipts"
 	"shop/internal/verify"
@@ -96,7 +96,7 @@ func newSiteOn(t *testing.T, pool *pgxpool.Pool, options ...func(*web.Config)) *
 	queue, err := jobs.NewQueue(pool, ops, log)
 	require.NoError(t, err)
 
-	feed := live.NewHub(onceadmin.NewQueries(pool), live.Options{Log: log})
+	feed := live.NewHub(pool, live.Options{Log: log})
 	s.adminFeed = admin.NewFeed(pool, log)
 	var wg sync.WaitGroup
 	wg.Go(func() { feed.Run(ctx) })
@@ -160,7 +160,7 @@ func (s *site) planCharge() once.Key {
 func (s *site) run(key once.Key, handler func(context.Context, *once.Op) error) {
 	s.t.Helper()
 	ctx := s.t.Context()
-	op, err := s.ops.Claim(ctx, key, &once.RunOptions{Source: onceadmin.SourceQueue, Force: true})
+	op, err := s.ops.Claim(ctx, key, &once.RunOptions{Source: opstore.SourceQueue, Force: true})
 	require.NoError(s.t, err)
 	require.NoError(s.t, op.Finish(ctx, nil, handler(ctx, op)))
 }

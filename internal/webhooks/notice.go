@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"once"
-	"once/onceadmin"
 	"shop/internal/outbox"
 	"shop/internal/platform/mail"
+	"shop/internal/platform/opstore"
 	"shop/internal/receipts"
 )
 
@@ -71,13 +71,13 @@ func (s *Service) noticeLimitReached(ctx context.Context, merchant string, now t
 	if err != nil {
 		return false, err
 	}
-	filter := onceadmin.Filter{
+	filter := opstore.Filter{
 		Kind: NoticeKind, Outcome: once.Succeeded, SubjectType: EndpointSubject, Limit: maxDailyNotices,
 	}
 	for _, e := range endpoints {
 		filter.SubjectIDs = append(filter.SubjectIDs, e.ID)
 	}
-	latest, err := onceadmin.NewQueries(s.pool).List(ctx, filter)
+	latest, err := opstore.NewQueries(s.pool).List(ctx, filter)
 	return len(latest) == maxDailyNotices && now.Sub(*latest[maxDailyNotices-1].FinishedAt) < 24*time.Hour, err
 }
 

@@ -20,9 +20,9 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"once"
-	"once/onceadmin"
 	"shop/internal/orders"
 	"shop/internal/outbox"
+	"shop/internal/platform/opstore"
 )
 
 // Types lists the outbox topics that are published to merchants.
@@ -61,7 +61,7 @@ func Publish(ctx context.Context, tx pgx.Tx, messages []outbox.Message) ([]once.
 	for _, event := range events {
 		for _, endpoint := range endpoints {
 			if endpoint.subscribesTo(event) {
-				opts := &once.Options{Source: onceadmin.SourceRelay, Traceparent: traceparents[event.PublicID]}
+				opts := &once.Options{Source: opstore.SourceRelay, Traceparent: traceparents[event.PublicID]}
 				d := delivery{Endpoint: endpoint.ID, Event: event.PublicID}
 				requests = append(requests, deliveryKind.Request(d, opts))
 			}

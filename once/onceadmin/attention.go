@@ -10,8 +10,6 @@ import (
 	"once/internal/store"
 )
 
-const needsAttention = store.NeedsAttention
-
 // AttentionGroup summarizes the operations of one kind that need attention for the same reason.
 type AttentionGroup struct {
 	Kind      string      `json:"kind"`
@@ -53,35 +51,14 @@ func (g AttentionGroup) String() string {
 // Attention summarizes the operations that match Filter.NeedsAttention, oldest group first.
 // Without kinds, it covers every kind.
 func (q Queries) Attention(ctx context.Context, kinds ...string) ([]AttentionGroup, error) {
-	from, args := Filter{NeedsAttention: true, Kinds: kinds}.from()
 	return queryAll[AttentionGroup](ctx, q.db, "summarizing operations that need attention", `
 		SELECT kind, coalesce(reason, '') AS reason, state = 'stuck' AS stuck, count(*), min(created_at) AS oldest,
 			(array_agg(op_key ORDER BY created_at))[1] AS oldest_key,
 			coalesce((array_agg(error ORDER BY updated_at DESC) FILTER (WHERE error <> ''))[1], '') AS error,
 			bool_or(state <> 'stuck' AND (claims = 0 OR due_at < clock_timestamp() - interval '1 minute')) AS unclaimed
-		`+from+`
-		GROUP BY 1, 2, 3
-		ORDER BY oldest, 1, 2, 3`, args)
-}
-
-// AttentionSum is a subtotal of the AttentionGroup with the same Kind, Reason and Stuck.
-type AttentionSum struct {
-	Kind   string
-	Reason once.Reason
-	Stuck  bool
-	Unit   string
-	Sum    int64
-}
-
-// SumAttention totals a JSON member of Operation.Params, such as "amount", over the operations that need attention.
-// Each value of the unit member, such as "currency", has its own sum. It skips operations without a unit,
-// and values that are not nonnegative integers of at most 12 digits.
-func (q Queries) SumAttention(ctx context.Context, member, unit string) ([]AttentionSum, error) {
-	return queryAll[AttentionSum](ctx, q.db, "totaling operations that need attention", `
-		SELECT kind, coalesce(reason, '') AS reason, state = 'stuck' AS stuck, params ->> $2::text AS unit,
-			sum((params ->> $1::text)::bigint)::bigint
 		FROM /* schema */operations
-		WHERE `+needsAttention+` AND params ->> $1 ~ '^[0-9]{1,12}$' AND params ->> $2 <> ''
-		GROUP BY 1, 2, 3, 4
-		ORDER BY unit`, member, unit)
+		WHERE `+store.NeedsAttention+`
+			AND ($1::text[] IS NULL OR kind = ANY($1))
+		GROUP BY 1, 2, 3
+		ORDER BY oldest, 1, 2, 3`, kinds)
 }

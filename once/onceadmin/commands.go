@@ -24,16 +24,6 @@ func (c Commands) InSchema(schema string) Commands {
 	return Commands{db: store.Schema(schema).On(c.db)}
 }
 
-// Lock reads an operation and locks its row until the transaction ends. It returns ErrNotFound for an unknown key.
-func (c Commands) Lock(ctx context.Context, key once.Key) (once.Operation, error) {
-	op, err := store.QueryOne[once.Operation](ctx, c.db,
-		`SELECT `+store.Columns+` FROM /* schema */operations WHERE op_key = $1 FOR NO KEY UPDATE`, key)
-	if err != nil {
-		return op, fmt.Errorf("locking operation %s: %w", key, err)
-	}
-	return op, nil
-}
-
 // RescheduleParams are the parameters of [Commands.Reschedule].
 type RescheduleParams struct {
 	Reasons                []once.Reason // selects operations waiting for one of these
@@ -72,7 +62,7 @@ type Action struct {
 
 // RecordAction adds an operator's action to the timeline. It returns ErrNotFound for an unknown key.
 func (c Commands) RecordAction(ctx context.Context, key once.Key, a Action) error {
-	return insertEvent(ctx, c.db, key, EventOperatorAction, SourceOperator, a)
+	return insertEvent(ctx, c.db, key, EventOperatorAction, "operator", a)
 }
 
 // RecordCall adds a provider call made without a lease, such as a later status check, to the timeline.
@@ -207,17 +197,6 @@ func (c Commands) Redact(ctx context.Context, p RedactParams) error {
 		}
 	}
 	return nil
-}
-
-// LockResults locks and returns the operations of the given kinds whose stored result contains one of texts.
-// It reads every such result that has not been purged.
-func (c Commands) LockResults(ctx context.Context, kinds, texts []string) ([]once.Operation, error) {
-	return queryAll[once.Operation](ctx, c.db, "searching results", `
-		SELECT `+store.Columns+`
-		FROM /* schema */operations
-		WHERE kind = ANY($1) AND result IS NOT NULL
-			AND EXISTS (SELECT FROM unnest($2::text[]) t WHERE strpos(result::text, t) > 0)
-		FOR NO KEY UPDATE`, kinds, texts)
 }
 
 // ReplaceParams overwrites the parameters and fingerprint of an operation, if it is done. A duplicate with the original

@@ -111,10 +111,8 @@ func TestCommands_RescheduleSelectsByReason(t *testing.T) {
 	}
 	_, err := f.Commands.Reschedule(ctx, onceadmin.RescheduleParams{Reasons: []once.Reason{"outage"}})
 	require.NoError(t, err)
-	due, err := f.Queries.List(ctx, onceadmin.Filter{Overdue: true})
-	require.NoError(t, err)
-	require.Len(t, due, 1)
-	require.EqualValues(t, "outage", due[0].Reason)
+	require.Equal(t, 1, f.Count(`operations WHERE due_at < clock_timestamp()`))
+	require.Equal(t, 1, f.Count(`operations WHERE due_at < clock_timestamp() AND reason = 'outage'`))
 }
 
 func TestCommands_FirstSwapResultWins(t *testing.T) {

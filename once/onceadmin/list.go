@@ -2,10 +2,6 @@ package onceadmin
 
 import (
 	"context"
-	"encoding/json"
-	"fmt"
-	"strings"
-	"time"
 
 	"github.com/jackc/pgx/v5"
 
@@ -13,212 +9,47 @@ import (
 	"once/internal/store"
 )
 
-// Sort is the order of a list of operations.
-type Sort string
-
-// Sort orders. An unknown value means Newest.
-const (
-	Newest      Sort = ""
-	Oldest      Sort = "oldest"
-	DueFirst    Sort = "due"     // omits done and stuck operations
-	MostClaims  Sort = "claims"  // omits operations claimed at most once
-	MostReplays Sort = "replays" // omits operations that were never replayed
-)
-
-// Filter selects operations. Zero fields match everything; an empty but non-nil slice matches nothing.
-//
-// No index supports Error, MinClaims, or sorting by MostClaims or MostReplays. They may read every operation that the
-// other fields select. So may DoneWithin, unless Outcome is an unsuccessful one or CancelRequested is set.
+// Filter selects operations. Zero fields match everything. For any other condition or order, query the tables in SQL.
 type Filter struct {
-	State       once.State
-	Open        bool // pending, running or waiting
-	Overdue     bool // past DueAt
-	Replayed    bool // at least once
 	Kind        string
-	Kinds       []string
-	Reason      once.Reason
+	State       once.State
+	Reason      once.Reason // matches only operations that are not done
 	Outcome     once.Outcome
-	InState     time.Duration // not done, and in its current state for at least this long
-	DoneWithin  time.Duration // finished at most this long ago
-	MinClaims   int64
-	SubjectType string
-	SubjectIDs  []string
-	Keys        []once.Key
+	Keys        []once.Key // an empty but non-nil slice matches nothing
 	KeyPrefix   string
 	ProviderRef string
-	// RefSubjectType widens ProviderRef to also match subjects of this type that have the reference as their ID.
-	RefSubjectType string
 
 	// NeedsAttention matches operations that are stuck, or unfinished past Operation.DeadlineAt.
 	NeedsAttention bool
 
-	// CancelRequested matches operations that an operator has asked to abandon. If one succeeded, that came too late.
-	CancelRequested bool
-
-	// OmitSucceeded is a kind whose successful operations are left out.
-	OmitSucceeded string
-
-	// Error matches a case-insensitive substring of the error message.
-	Error string
-
-	Sort  Sort
-	After *Cursor // last operation of the previous page
-	Limit int     // 0 means no limit
+	Limit int // 0 means no limit
 }
 
-// Cursor is a position for keyset pagination.
-type Cursor struct {
-	At  int64 // the sort value: Unix microseconds or a count
-	Key once.Key
-}
+// listSQL must be planned with its arguments, so that PostgreSQL drops the unused conditions and chooses an index.
+const listSQL = `
+	SELECT ` + store.Columns + `
+	FROM /* schema */operations
+	WHERE (@kind = '' OR kind = @kind)
+		AND (@state = '' OR state = @state)
+		AND (@reason = '' OR reason = @reason)
+		AND (@outcome = '' OR outcome = @outcome)
+		AND (@keys::text[] IS NULL OR op_key = ANY(@keys))
+		AND (@prefix = '' OR op_key >= @prefix AND op_key < @prefix || 'g') -- 'g' sorts after every hex digit
+		AND (@ref = '' OR provider_ref = @ref)
+		AND (NOT @attention OR ` + store.NeedsAttention + `)
+		AND (NOT @unfinished OR state <> 'done')
+	-- The addition hides the index on created_at. With it, PostgreSQL may walk the whole history, assuming that
+	-- unfinished operations are spread evenly.
+	ORDER BY CASE WHEN @unfinished THEN created_at + interval '0' ELSE created_at END DESC, op_key DESC
+	LIMIT nullif(@limit::bigint, 0)`
 
-// CursorOf returns the position of op in a list sorted by s.
-func CursorOf(op once.Operation, s Sort) Cursor {
-	c := Cursor{At: op.CreatedAt.UnixMicro(), Key: op.Key}
-	switch {
-	case s == DueFirst && op.DueAt != nil:
-		c.At = op.DueAt.UnixMicro()
-	case s == MostClaims:
-		c.At = op.Claims
-	case s == MostReplays:
-		c.At = op.Replays
-	}
-	return c
-}
-
-// List returns the operations that match f.
+// List returns the operations that match f, newest first.
 func (q Queries) List(ctx context.Context, f Filter) ([]once.Operation, error) {
-	from, args := f.from()
-	order := f.ordering().clause()
-	if f.unfinished() && f.Sort != DueFirst {
-		// OFFSET 0 makes PostgreSQL filter before it sorts. Otherwise it may walk the whole history in creation
-		// order, assuming that unfinished operations are spread evenly.
-		from = " FROM (SELECT *" + from + " OFFSET 0) unfinished"
-	}
-	if f.Limit > 0 {
-		order += " LIMIT @limit"
-	}
-	return queryAll[once.Operation](ctx, q.db, "listing operations", "SELECT "+store.Columns+from+order, args)
-}
-
-// Count returns how many operations match f, ignoring pagination. Above 10,000, it returns the query planner's
-// estimate and exact is false.
-func (q Queries) Count(ctx context.Context, f Filter) (n int64, exact bool, err error) {
-	f.After = nil
-	from, args := f.from()
-	n, exact, err = countUpTo(ctx, q.db, "SELECT"+from, args)
-	if err != nil {
-		return 0, false, fmt.Errorf("counting operations: %w", err)
-	}
-	return n, exact, nil
-}
-
-// countUpTo bounds an exact count, because counting a million rows takes about a second.
-func countUpTo(ctx context.Context, db DB, sql string, args pgx.NamedArgs) (n int64, exact bool, err error) {
-	const limit = 10_000
-	var (
-		text  []byte
-		plans [1]struct {
-			Plan struct {
-				Rows int64 `json:"Plan Rows"`
-			}
-		}
-	)
-	if err := db.QueryRow(ctx, "EXPLAIN (FORMAT JSON) "+sql, args).Scan(&text); err != nil {
-		return 0, false, err
-	}
-	if err := json.Unmarshal(text, &plans); err != nil || plans[0].Plan.Rows > limit {
-		return plans[0].Plan.Rows, false, err
-	}
-	err = db.QueryRow(ctx, fmt.Sprintf(`SELECT count(*) FROM (%s LIMIT %d) counted`, sql, limit+1), args).Scan(&n)
-	return n, n <= limit, err
-}
-
-// ordering is the SQL for a Sort.
-type ordering struct {
-	column     string
-	isTime     bool
-	descending bool
-	predicate  string // selects the operations that the order applies to
-}
-
-func (f Filter) ordering() ordering {
-	switch f.Sort {
-	case Oldest:
-		return ordering{column: "created_at", isTime: true, predicate: "true"}
-	case DueFirst:
-		return ordering{column: "due_at", isTime: true, predicate: "due_at IS NOT NULL"}
-	case MostClaims:
-		return ordering{column: "claims", descending: true, predicate: "claims > 1"}
-	case MostReplays:
-		return ordering{column: "replays", descending: true, predicate: "replays > 0"}
-	}
-	return ordering{column: "created_at", isTime: true, descending: true, predicate: "true"}
-}
-
-func (o ordering) clause() string {
-	if o.descending {
-		return " ORDER BY " + o.column + " DESC, op_key DESC"
-	}
-	return " ORDER BY " + o.column + ", op_key"
-}
-
-// unfinished reports whether f excludes operations that are done.
-func (f Filter) unfinished() bool {
-	return f.State != "" && f.State != once.Done ||
-		f.Open || f.Overdue || f.NeedsAttention || f.Reason != "" || f.InState > 0 || f.Sort == DueFirst
-}
-
-var likeEscaper = strings.NewReplacer(`\`, `\\`, `%`, `\%`, `_`, `\_`)
-
-// from returns the FROM and WHERE clauses. Conditions that look redundant repeat the predicate of a partial index,
-// so that a generic plan can use it.
-func (f Filter) from() (string, pgx.NamedArgs) {
 	args := pgx.NamedArgs{
-		"state": f.State, "kind": f.Kind, "reason": f.Reason, "outcome": f.Outcome, "age": f.InState,
-		"claims": f.MinClaims, "subject_type": f.SubjectType, "subjects": f.SubjectIDs, "keys": texts(f.Keys),
-		"prefix": f.KeyPrefix, "ref": f.ProviderRef, "ref_type": f.RefSubjectType,
-		"kinds": f.Kinds, "done_within": f.DoneWithin, "omit": f.OmitSucceeded,
-		"error": "%" + likeEscaper.Replace(f.Error) + "%", "limit": f.Limit,
+		"kind": f.Kind, "state": f.State, "reason": f.Reason, "outcome": f.Outcome, "keys": texts(f.Keys),
+		"prefix": f.KeyPrefix, "ref": f.ProviderRef, "attention": f.NeedsAttention, "limit": max(f.Limit, 0),
+		"unfinished": f.NeedsAttention || f.Reason != "" || f.State != "" && f.State != once.Done,
 	}
-	order := f.ordering()
-	conditions := []string{order.predicate}
-	addIf := func(set bool, condition string) {
-		if set {
-			conditions = append(conditions, condition)
-		}
-	}
-	addIf(f.State != "", "state = @state")
-	addIf(f.unfinished(), "state <> 'done'")
-	addIf(f.Open, "state <> 'stuck'")
-	addIf(f.Overdue, "due_at < (SELECT clock_timestamp())")
-	addIf(f.Replayed, "replays > 0")
-	addIf(f.NeedsAttention, needsAttention)
-	addIf(f.CancelRequested, "cancel_requested")
-	addIf(f.DoneWithin > 0, "state = 'done' AND finished_at >= (SELECT clock_timestamp() - @done_within::interval)")
-	addIf(f.Kinds != nil, "kind = ANY(@kinds)")
-	addIf(f.Kind != "", "kind = @kind")
-	addIf(f.OmitSucceeded != "", "(kind = @omit AND outcome = 'succeeded') IS NOT TRUE")
-	addIf(f.Reason != "", "reason = @reason")
-	addIf(f.Outcome != "", "outcome = @outcome")
-	addIf(f.Outcome != "" && f.Outcome != once.Succeeded, "outcome <> 'succeeded'")
-	addIf(f.InState > 0, `(SELECT clock_timestamp()) - @age::interval >=
-		CASE state WHEN 'running' THEN coalesce(claimed_at, updated_at) ELSE updated_at END`)
-	addIf(f.MinClaims > 0, "claims >= @claims")
-	addIf(f.SubjectType != "", "subject_type = @subject_type")
-	addIf(len(f.SubjectIDs) == 1, "subject_id = (@subjects::text[])[1]") // equality lets the index supply the order
-	addIf(len(f.SubjectIDs) != 1 && f.SubjectIDs != nil, "subject_id = ANY(@subjects)")
-	addIf(f.Keys != nil, "op_key = ANY(@keys)")
-	addIf(f.KeyPrefix != "", "op_key >= @prefix AND op_key < @prefix || 'g'") // 'g' sorts after every hex digit
-	addIf(f.ProviderRef != "", "(provider_ref = @ref OR subject_type = @ref_type AND subject_id = @ref)")
-	addIf(f.Error != "", "error ILIKE @error")
-	if f.After != nil {
-		args["at"], args["key"] = f.After.At, f.After.Key
-		if order.isTime {
-			args["at"] = time.UnixMicro(f.After.At)
-		}
-		addIf(order.descending, "("+order.column+", op_key) < (@at, @key)")
-		addIf(!order.descending, "("+order.column+", op_key) > (@at, @key)")
-	}
-	return " FROM /* schema */operations WHERE " + strings.Join(conditions, " AND "), args
+	// This mode does not prepare the statement, so no generic plan is cached.
+	return queryAll[once.Operation](ctx, q.db, "listing operations", listSQL, pgx.QueryExecModeExec, args)
 }

@@ -3,7 +3,6 @@ package onceadmin_test
 import (
 	"errors"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -12,13 +11,13 @@ import (
 	"once/onceadmin"
 )
 
-func TestList_FiltersAndPaginates(t *testing.T) {
+func TestList_FiltersNewestFirst(t *testing.T) {
 	f := optest.New(t)
 	done, waiting, pending := f.Enqueue(1), f.Enqueue(2), f.Enqueue(3)
 	op := f.Lease(done)
 	op.SetProviderRef("ref_1")
-	require.NoError(t, op.Finish(ctx, nil, once.Decline(errors.New("100% Declined"))))
-	f.Finish(waiting, &once.SnoozeError{Reason: "busy", Err: errors.New("1000 declined")})
+	require.NoError(t, op.Finish(ctx, nil, once.Decline(errors.New("declined"))))
+	f.Finish(waiting, &once.SnoozeError{Reason: "busy"})
 
 	type keys = []once.Key
 	for _, tc := range []struct {
@@ -26,15 +25,16 @@ func TestList_FiltersAndPaginates(t *testing.T) {
 		want   keys
 	}{
 		{onceadmin.Filter{Limit: 2}, keys{pending, waiting}},
-		{onceadmin.Filter{After: new(onceadmin.CursorOf(f.Read(waiting), onceadmin.Newest))}, keys{done}},
-		{onceadmin.Filter{Open: true, Sort: onceadmin.Oldest}, keys{waiting, pending}},
-		{onceadmin.Filter{Overdue: true, Sort: onceadmin.DueFirst}, keys{pending, waiting}},
-		{onceadmin.Filter{Reason: "busy", SubjectType: "account", SubjectIDs: []string{"a1"}}, keys{waiting}},
-		{onceadmin.Filter{SubjectIDs: []string{}}, nil},
-		{onceadmin.Filter{InState: time.Hour}, nil},
+		{onceadmin.Filter{Kind: "transfer"}, keys{pending, waiting, done}},
+		{onceadmin.Filter{Kind: "other"}, nil},
+		{onceadmin.Filter{State: once.Pending}, keys{pending}},
+		{onceadmin.Filter{State: once.Done}, keys{done}},
+		{onceadmin.Filter{Reason: "busy"}, keys{waiting}},
+		{onceadmin.Filter{Outcome: once.Declined}, keys{done}},
+		{onceadmin.Filter{Keys: keys{done, pending}}, keys{pending, done}},
+		{onceadmin.Filter{Keys: keys{}}, nil},
 		{onceadmin.Filter{KeyPrefix: string(pending[:8])}, keys{pending}},
 		{onceadmin.Filter{ProviderRef: "ref_1"}, keys{done}},
-		{onceadmin.Filter{Error: "100% declined"}, keys{done}},
 	} {
 		ops, err := f.Queries.List(ctx, tc.filter)
 		require.NoError(t, err)

@@ -6,22 +6,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/jackc/pgx/v5"
-
 	"once"
 	"once/internal/store"
-)
-
-// Common values of Event.Source, which labels where a delivery came from.
-const (
-	SourceQueue     = "queue"
-	SourceHTTP      = "http"
-	SourceWebhook   = "webhook"
-	SourceOperator  = "operator"
-	SourceRelay     = "relay"
-	SourceSweeper   = "sweeper"
-	SourceReconcile = "reconcile"
-	SourceSchedule  = "schedule"
 )
 
 // Timeline event types. Enqueueing has no event; see Operation.CreatedAt. RunTx records no EventClaimed.
@@ -47,7 +33,7 @@ type Event struct {
 	Type   string
 	Fence  int64
 	Owner  string
-	Source string
+	Source string // where the delivery came from, such as "queue", "sweeper", "http" or "operator"
 	// Detail is a once.CallInfo for EventProviderCall, an Action for EventOperatorAction, and otherwise an
 	// EventDetail or nil.
 	Detail json.RawMessage
@@ -92,91 +78,16 @@ func insertEvent(ctx context.Context, db DB, key once.Key, eventType string, sou
 	return nil
 }
 
-const eventColumns = `e.id, e.op_key, e.at, e.type, e.fence, coalesce(e.owner, '') AS owner,
-	coalesce(e.source, '') AS source, e.detail`
-
 // Timeline returns an operation's latest 1,000 events, oldest first.
 func (q Queries) Timeline(ctx context.Context, key once.Key) ([]Event, error) {
 	return queryAll[Event](ctx, q.db, "reading a timeline", `
 		SELECT *
 		FROM (
-			SELECT `+eventColumns+`
-			FROM /* schema */operation_events e
+			SELECT id, op_key, at, type, fence, coalesce(owner, '') AS owner, coalesce(source, '') AS source, detail
+			FROM /* schema */operation_events
 			WHERE op_key = $1
 			ORDER BY id DESC
 			LIMIT 1000
 		) latest
 		ORDER BY id`, key)
-}
-
-// EventFilter selects events of one type across operations.
-type EventFilter struct {
-	Type  string // efficient for frequent types and those in the operation_events_type index
-	Since time.Time
-	After EventCursor
-	Limit int
-}
-
-// EventCursor is the last event of the previous page. The zero value starts at the newest event.
-type EventCursor struct {
-	At time.Time
-	ID int64
-}
-
-// ListedEvent is an event with a summary of its operation.
-type ListedEvent struct {
-	Event
-	Kind        string
-	SubjectType string
-	SubjectID   string
-	Outcome     once.Outcome
-}
-
-// ListEvents returns the events that match f, newest first. EventTakenOver also matches the claim that follows
-// an EventLeaseExpired, because most takeovers go through the sweeper.
-func (q Queries) ListEvents(ctx context.Context, f EventFilter) ([]ListedEvent, error) {
-	args := pgx.NamedArgs{"type": f.Type, "since": f.Since, "at": "infinity", "id": f.After.ID, "limit": f.Limit}
-	if !f.After.At.IsZero() {
-		args["at"] = f.After.At
-	}
-	events := `SELECT * FROM /* schema */operation_events WHERE type = @type`
-	if f.Type == EventTakenOver {
-		events += `
-			UNION ALL
-			SELECT claim.*
-			FROM /* schema */operation_events expiry
-			JOIN /* schema */operation_events claim ON claim.op_key = expiry.op_key AND claim.fence = expiry.fence + 1
-			WHERE expiry.type = 'lease_expired' AND expiry.at >= @since AND claim.type = 'claimed'`
-	}
-	return queryAll[ListedEvent](ctx, q.db, "listing events", `
-		SELECT `+eventColumns+`, o.kind, o.subject_type, o.subject_id, coalesce(o.outcome, '') AS outcome
-		FROM (`+events+`) e
-		JOIN /* schema */operations o USING (op_key)
-		WHERE e.at >= @since AND (e.at, e.id) < (@at, @id)
-		ORDER BY e.at DESC, e.id DESC
-		LIMIT @limit`, args)
-}
-
-// LastEventIDs returns the ID of each operation's latest event. Poll it to detect changes.
-func (q Queries) LastEventIDs(ctx context.Context, keys []once.Key) (map[once.Key]int64, error) {
-	return queryMap[once.Key, int64](ctx, q.db, "reading the latest events", `
-		SELECT op_key, max(id)
-		FROM /* schema */operation_events
-		WHERE op_key = ANY($1)
-		GROUP BY op_key`, texts(keys))
-}
-
-// KeysByRequestID returns the operations whose timeline has the given CallInfo.RequestID or TxOptions.RequestID.
-// The slice is not nil.
-func (q Queries) KeysByRequestID(ctx context.Context, requestID string) ([]once.Key, error) {
-	// No LIMIT: with one, the planner may prefer a scan in key order to the request ID index.
-	rows, _ := q.db.Query(ctx, `
-		SELECT DISTINCT op_key
-		FROM /* schema */operation_events
-		WHERE detail ->> 'request_id' = $1`, requestID)
-	keys, err := pgx.AppendRows([]once.Key{}, rows, pgx.RowTo[once.Key])
-	if err != nil {
-		return nil, fmt.Errorf("finding request %q: %w", requestID, err)
-	}
-	return keys, nil
 }

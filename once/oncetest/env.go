@@ -11,6 +11,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -145,8 +146,9 @@ func (e *Env) sweepNext() bool {
 // operations returns every operation, oldest first.
 func (e *Env) operations() []once.Operation {
 	e.t.Helper()
-	ops, err := onceadmin.NewQueries(e.Pool).List(e.t.Context(), onceadmin.Filter{Sort: onceadmin.Oldest})
+	ops, err := onceadmin.NewQueries(e.Pool).List(e.t.Context(), onceadmin.Filter{})
 	e.must(err)
+	slices.Reverse(ops)
 	return ops
 }
 

@@ -14,6 +14,7 @@ import (
 	"shop/internal/backoffice/auth"
 	"shop/internal/backoffice/kinds"
 	"shop/internal/platform/apperr"
+	"shop/internal/platform/opstore"
 	"shop/internal/platform/postgres"
 )
 
@@ -37,8 +38,8 @@ const (
 type Bulk struct {
 	ID          string // blk_…
 	Action      Name
-	Selection   string            // describes the filter, for display
-	Filter      *onceadmin.Filter // selects the operations not yet planned; nil after BulkPlanning
+	Selection   string          // describes the filter, for display
+	Filter      *opstore.Filter // selects the operations not yet planned; nil after BulkPlanning
 	State       string
 	CreatedName string
 	CreatedAt   time.Time
@@ -139,7 +140,7 @@ func (s *Service) StopBulk(ctx context.Context, tx pgx.Tx, id string, by auth.Ac
 	}
 
 	// A worker normally finishes the operation, but none will claim a stuck one.
-	ops, err := onceadmin.NewQueries(tx).OfKind(ctx, BulkKind, BulkSubjectType, id)
+	ops, err := opstore.NewQueries(tx).OfKind(ctx, BulkKind, BulkSubjectType, id)
 	if len(ops) > 0 && ops[0].State == once.Stuck {
 		stopped := onceadmin.Resolution{Outcome: once.Canceled, Note: errBulkStopped.Error()}
 		err = explainRefusal(onceadmin.NewCommands(tx).Resolve(ctx, ops[0], stopped))
@@ -151,7 +152,7 @@ func (s *Service) StopBulk(ctx context.Context, tx pgx.Tx, id string, by auth.Ac
 }
 
 func (s *Service) enqueueBulk(ctx context.Context, tx pgx.Tx, b Bulk) error {
-	opts := &once.Options{Source: onceadmin.SourceOperator}
+	opts := &once.Options{Source: opstore.SourceOperator}
 	_, err := bulkKind.EnqueueTx(ctx, s.config.Ops, tx, bulkRun{ID: b.ID, Action: b.Action}, opts)
 	return err
 }

@@ -10,10 +10,10 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"once"
-	"once/onceadmin"
 	"shop/internal/backoffice/auth"
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/money"
+	"shop/internal/platform/opstore"
 	"shop/internal/platform/postgres"
 )
 
@@ -56,7 +56,7 @@ type BulkParams struct {
 	ID        string // from NewBulkID
 	Action    Name   // Retry, CheckStatus, ReleaseLease, Recheck or ResendReceipt
 	Selection string // describes Filter, for display
-	Filter    onceadmin.Filter
+	Filter    opstore.Filter
 	Actor     auth.Actor
 }
 
@@ -106,7 +106,7 @@ func (s *Service) planBatch(ctx context.Context, tx pgx.Tx, id string) (complete
 	}
 	filter := *b.Filter
 	filter.Limit = planBatchSize
-	ops, err := onceadmin.NewQueries(tx).List(ctx, filter)
+	ops, err := opstore.NewQueries(tx).List(ctx, filter)
 	if err != nil {
 		return false, err
 	}
@@ -117,7 +117,7 @@ func (s *Service) planBatch(ctx context.Context, tx pgx.Tx, id string) (complete
 	if len(ops) < planBatchSize {
 		return true, updateBulk(ctx, tx, id, `state = 'planned', filter = NULL`)
 	}
-	filter.After = new(onceadmin.CursorOf(ops[len(ops)-1], filter.Sort))
+	filter.After = new(opstore.CursorOf(ops[len(ops)-1], filter.Sort))
 	return false, updateBulk(ctx, tx, id, `filter = $2`, filter)
 }
 

@@ -9,18 +9,18 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"once"
-	"once/onceadmin"
 	"shop/internal/backoffice/actions"
 	"shop/internal/backoffice/auth"
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/money"
+	"shop/internal/platform/opstore"
 	"shop/internal/platform/postgres"
 	"shop/internal/receipts"
 )
 
 type states = map[string]int
 
-func (f *fixture) createBulk(name actions.Name, filter onceadmin.Filter) string {
+func (f *fixture) createBulk(name actions.Name, filter opstore.Filter) string {
 	p := actions.BulkParams{ID: actions.NewBulkID(), Action: name, Filter: filter, Actor: ada}
 	f.InTx(func(tx pgx.Tx) error { return f.actions.CreateBulk(f.T.Context(), tx, p) })
 	require.NoError(f.T, f.actions.PlanBulk(f.T.Context(), p.ID, time.Time{})) // one batch
@@ -28,7 +28,7 @@ func (f *fixture) createBulk(name actions.Name, filter onceadmin.Filter) string 
 }
 
 func (f *fixture) planBulk(name actions.Name, keys ...once.Key) string {
-	return f.createBulk(name, onceadmin.Filter{Keys: keys, Sort: onceadmin.Oldest})
+	return f.createBulk(name, opstore.Filter{Keys: keys, Sort: opstore.Oldest})
 }
 
 func (f *fixture) startBulk(name actions.Name, keys ...once.Key) string {
@@ -67,7 +67,7 @@ func (f *fixture) lock(key once.Key) (unlock func()) {
 	unlock = func() { _ = tx.Rollback(ctx) }
 	f.T.Cleanup(unlock)
 	require.NoError(f.T, postgres.SetIdleTimeout(ctx, tx, 0))
-	_, err = onceadmin.NewCommands(tx).Lock(ctx, key)
+	_, err = opstore.Lock(ctx, tx, key)
 	require.NoError(f.T, err)
 	return unlock
 }
@@ -126,7 +126,7 @@ func TestCreateBulk_ValidatesParams(t *testing.T) {
 
 	// An empty selection must not turn into an absent filter when it is stored.
 	f.pendingCharge()
-	for _, filter := range []onceadmin.Filter{{Keys: []once.Key{}}, {SubjectIDs: []string{}}} {
+	for _, filter := range []opstore.Filter{{Keys: []once.Key{}}, {SubjectIDs: []string{}}} {
 		id := f.createBulk(actions.Retry, filter)
 		require.Zero(t, f.summary(id).Items)
 		requireKind(t, apperr.Conflict, f.step(f.actions.StartBulk, id, ada))
@@ -143,7 +143,7 @@ func TestPlanBulk_ResumesFromItsCursor(t *testing.T) {
 		SELECT lpad(n::text, 64, '0'), 'charge', '{}', 'order', n, '{"amount":100,"currency":"usd"}', repeat('0', 64),
 			'stuck', CASE WHEN n <= 2000 OR n > 2100 THEN 'bank closed' ELSE 'other' END, now() - n * interval '1s'
 		FROM generate_series(1, 2200) n`)
-	id := f.createBulk(actions.Retry, onceadmin.Filter{Error: "Bank"})
+	id := f.createBulk(actions.Retry, opstore.Filter{Error: "Bank"})
 	require.Equal(t, 1000, f.summary(id).Items)
 	requireKind(t, apperr.Conflict, f.step(f.actions.StartBulk, id, ada))
 

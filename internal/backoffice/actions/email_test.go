@@ -8,12 +8,12 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"once"
-	"once/onceadmin"
 	"shop/internal/backoffice/actions"
 	"shop/internal/dev/testutil/dbtest"
 	"shop/internal/dev/testutil/simtest"
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/mail"
+	"shop/internal/platform/opstore"
 	"shop/internal/receipts"
 )
 
@@ -57,7 +57,7 @@ func TestResendReceipt_CorrectsTheAddress(t *testing.T) {
 			require.Equal(t, 1, f.audited(
 				`action = 'change_email' AND before ->> 'email' = $1 AND after ->> 'email' = $2`, typo, corrected))
 
-			copies, err := onceadmin.NewQueries(f.Pool).List(ctx, onceadmin.Filter{Open: true})
+			copies, err := opstore.NewQueries(f.Pool).List(ctx, opstore.Filter{Open: true})
 			require.NoError(t, err)
 			require.Len(t, copies, 1)
 			f.Succeed(copies[0].Key)

@@ -20,6 +20,7 @@ import (
 	"shop/internal/orders"
 	"shop/internal/outbox"
 	"shop/internal/payments"
+	"shop/internal/platform/opstore"
 	"shop/internal/platform/postgres"
 	"shop/internal/platform/redact"
 	"shop/internal/receipts"
@@ -195,8 +196,8 @@ func (c *customer) addWork(ctx context.Context, tx pgx.Tx, o orders.Order) error
 		}
 	}
 
-	ops, err := onceadmin.NewQueries(tx).List(ctx,
-		onceadmin.Filter{SubjectType: orders.SubjectType, SubjectIDs: []string{o.SubjectID()}})
+	ops, err := opstore.NewQueries(tx).List(ctx,
+		opstore.Filter{SubjectType: orders.SubjectType, SubjectIDs: []string{o.SubjectID()}})
 	for _, op := range ops {
 		c.keys[o.ID] = append(c.keys[o.ID], op.Key)
 		if op.State != once.Done {

@@ -19,6 +19,7 @@ import (
 	"shop/internal/payments"
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/money"
+	"shop/internal/platform/opstore"
 	"shop/internal/receipts"
 	"shop/internal/webhooks"
 )
@@ -148,7 +149,7 @@ func (s *Service) lockTarget(ctx context.Context, tx pgx.Tx, r Request) (target,
 		amount, err := payments.LockOrphan(ctx, tx, r.PaymentIntent)
 		return orphanTarget(r.PaymentIntent, amount), err
 	}
-	op, err := onceadmin.NewCommands(tx).Lock(ctx, r.Key)
+	op, err := opstore.Lock(ctx, tx, r.Key)
 	if errors.Is(err, once.ErrNotFound) {
 		err = apperr.New(apperr.NotFound, "Operation not found.")
 	}
@@ -200,7 +201,7 @@ func (a Action) validate(r Request) (money.Money, error) {
 
 // apply makes the action's change. It returns the key of the operation that it planned, if any.
 func (s *Service) apply(ctx context.Context, tx pgx.Tx, r Request, t target) (once.Key, error) {
-	const source = onceadmin.SourceOperator
+	const source = opstore.SourceOperator
 	ops, commands := s.config.Ops, onceadmin.NewCommands(tx)
 
 	switch r.Name {
@@ -288,7 +289,7 @@ func retryAbandon(ctx context.Context, tx pgx.Tx, op once.Operation) (err error)
 		if err := commands.Retry(ctx, op); err != nil {
 			return err
 		}
-		if op, err = commands.Lock(ctx, op.Key); err != nil {
+		if op, err = opstore.Lock(ctx, tx, op.Key); err != nil {
 			return err
 		}
 	}

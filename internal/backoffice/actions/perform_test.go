@@ -9,7 +9,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"once"
-	"once/onceadmin"
 	"shop/internal/backoffice/actions"
 	"shop/internal/backoffice/audit"
 	"shop/internal/orders"
@@ -18,6 +17,7 @@ import (
 	"shop/internal/payments/paymentstest"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/apperr"
+	"shop/internal/platform/opstore"
 	"shop/internal/receipts"
 	"shop/internal/requests"
 	"shop/internal/webhooks"
@@ -240,8 +240,8 @@ func TestReturnPayment_ReturnsAnOrphanOnce(t *testing.T) {
 		}
 
 		require.NoError(t, requestAndApprove())
-		open := onceadmin.Filter{Kind: payments.ReturnKind, Open: true}
-		returns, err := onceadmin.NewQueries(f.Pool).List(t.Context(), open)
+		open := opstore.Filter{Kind: payments.ReturnKind, Open: true}
+		returns, err := opstore.NewQueries(f.Pool).List(t.Context(), open)
 		require.NoError(t, err)
 		f.LoseResponse(returns[0].Key, endpoint)
 		requireKind(t, apperr.Conflict, requestAndApprove())

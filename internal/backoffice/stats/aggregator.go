@@ -9,7 +9,6 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"once/onceadmin"
 	"shop/internal/platform/backoff"
 	"shop/internal/platform/postgres"
 )
@@ -79,7 +78,7 @@ func (a *Aggregator) RunOnce(ctx context.Context) (more bool, err error) {
 
 // aggregate replaces the rollups of [from, to), records the progress and purges expired rollups.
 func aggregate(ctx context.Context, tx pgx.Tx, from, to time.Time) error {
-	replays, err := onceadmin.NewQueries(tx).CountReplays(ctx, from, to)
+	replays, err := countReplays(ctx, tx, from, to)
 	if err != nil {
 		return err
 	}

@@ -26,6 +26,7 @@ import (
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/fault"
 	"shop/internal/platform/installation"
+	"shop/internal/platform/opstore"
 	"shop/internal/platform/postgres"
 )
 
@@ -299,7 +300,7 @@ func (f *Fixture) RequestVoid(order orders.Order, id string) once.Key {
 func (f *Fixture) RequestShipment(order orders.Order) once.Key {
 	f.T.Helper()
 	_, _, err := Submit(f, payments.RequestShipment,
-		payments.ShipmentRequest{OrderID: order.ID, Actor: "ada", Source: onceadmin.SourceHTTP})
+		payments.ShipmentRequest{OrderID: order.ID, Actor: "ada", Source: opstore.SourceHTTP})
 	require.NoError(f.T, err)
 	return payments.ShipmentKey(order.PublicID)
 }

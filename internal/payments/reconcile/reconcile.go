@@ -22,6 +22,7 @@ import (
 	"shop/internal/payments"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/installation"
+	"shop/internal/platform/opstore"
 	"shop/internal/platform/postgres"
 )
 
@@ -210,7 +211,7 @@ func (s *scan) fetchEvents(ctx context.Context, from, now time.Time) error {
 
 // receiveMissed receives the unknown events in batch, and empties it.
 func (s *scan) receiveMissed(ctx context.Context, batch map[once.Key]stripe.Event) error {
-	known, err := s.ops.Existing(ctx, slices.Collect(maps.Keys(batch)))
+	known, err := opstore.NewQueries(s.pool).Existing(ctx, slices.Collect(maps.Keys(batch)))
 	if err != nil {
 		return err
 	}
@@ -219,7 +220,7 @@ func (s *scan) receiveMissed(ctx context.Context, batch map[once.Key]stripe.Even
 		if known[key] {
 			continue
 		}
-		stored, err := s.events.ReceiveFrom(ctx, onceadmin.SourceReconcile, e)
+		stored, err := s.events.ReceiveFrom(ctx, opstore.SourceReconcile, e)
 		if err != nil {
 			return err
 		}

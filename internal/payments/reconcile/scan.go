@@ -108,12 +108,16 @@ func (s *scan) checkDuplicate(ctx context.Context, key once.Key, id string) erro
 	if key == "" {
 		return nil
 	}
-	op, err := s.ops.Find(ctx, payments.RefundKind, key, "")
+	op, err := s.ops.Get(ctx, key)
 	if err != nil && !errors.Is(err, once.ErrNotFound) {
 		return err
 	}
+	var stored string
+	if op.Kind == payments.RefundKind {
+		stored = op.ProviderRef
+	}
 
-	first := cmp.Or(s.objects[key], op.ProviderRef, id)
+	first := cmp.Or(s.objects[key], stored, id)
 	s.objects[key] = first
 	if first != id {
 		duplicate := Duplicate{Operation: key, Objects: []string{first, id}}

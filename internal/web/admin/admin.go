@@ -14,12 +14,12 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"once"
-	"once/onceadmin"
 	"once/oncehttp"
 	"shop/internal/backoffice/actions"
 	"shop/internal/backoffice/auth"
 	"shop/internal/orders"
 	"shop/internal/platform/installation"
+	"shop/internal/platform/opstore"
 	"shop/internal/receipts"
 	"shop/internal/requests"
 	"shop/internal/web/httpx"
@@ -115,7 +115,7 @@ func (a *Admin) shell(c *gin.Context) views.Shell {
 
 	ctx := c.Request.Context()
 	approvals, approvalsErr := a.Actions.CountPendingApprovals(ctx, 100)
-	attention, _, attentionErr := onceadmin.NewQueries(a.Pool).Count(ctx, onceadmin.Filter{NeedsAttention: true})
+	attention, _, attentionErr := opstore.NewQueries(a.Pool).Count(ctx, opstore.Filter{NeedsAttention: true})
 	if err := errors.Join(approvalsErr, attentionErr); err != nil { // render the page without the badge
 		a.Log.WarnContext(ctx, "counting for the navigation failed", "error", err)
 	}

@@ -16,10 +16,10 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"once"
-	"once/onceadmin"
 	"once/oncehttp"
 	"shop/internal/backoffice/actions"
 	"shop/internal/platform/apperr"
+	"shop/internal/platform/opstore"
 	"shop/internal/web/httpx"
 	views "shop/templates/admin"
 	"shop/templates/ui"
@@ -101,12 +101,12 @@ func (a *Admin) bulkSelection(ctx context.Context, form url.Values) (p actions.B
 	return p, err
 }
 
-func selectedFilter(form url.Values) onceadmin.Filter {
+func selectedFilter(form url.Values) opstore.Filter {
 	keys := []once.Key{} // a nil slice would match everything
 	for _, key := range form["key"] {
 		keys = append(keys, once.Key(key))
 	}
-	return onceadmin.Filter{Keys: keys}
+	return opstore.Filter{Keys: keys}
 }
 
 func selectionLimitText(selected int) string {
@@ -115,11 +115,11 @@ func selectionLimitText(selected int) string {
 
 // parseBulkFilter parses a query string of the operations list. It rejects anything it does not understand,
 // because ignoring a condition would widen the action.
-func (a *Admin) parseBulkFilter(ctx context.Context, rawQuery, after string) (onceadmin.Filter, error) {
+func (a *Admin) parseBulkFilter(ctx context.Context, rawQuery, after string) (opstore.Filter, error) {
 	values, err := url.ParseQuery(rawQuery)
 	decoded, _ := url.QueryUnescape(rawQuery)
 	if err != nil || !utf8.ValidString(decoded) || strings.ContainsRune(decoded, 0) {
-		return onceadmin.Filter{}, apperr.New(apperr.Malformed, "The filter is invalid. Start again from the list.")
+		return opstore.Filter{}, apperr.New(apperr.Malformed, "The filter is invalid. Start again from the list.")
 	}
 
 	values.Set("after", after)
@@ -140,7 +140,7 @@ func (a *Admin) renderNewBulk(c *gin.Context, form url.Values, problem formError
 	if err != nil {
 		return err
 	}
-	total, exact, err := onceadmin.NewQueries(a.Pool).Count(ctx, filter)
+	total, exact, err := opstore.NewQueries(a.Pool).Count(ctx, filter)
 	if err != nil {
 		return err
 	}
@@ -148,7 +148,7 @@ func (a *Admin) renderNewBulk(c *gin.Context, form url.Values, problem formError
 	if err != nil {
 		return err
 	}
-	selected, err := onceadmin.NewQueries(a.Pool).List(ctx, selectedFilter(form))
+	selected, err := opstore.NewQueries(a.Pool).List(ctx, selectedFilter(form))
 	if err != nil {
 		return err
 	}

@@ -12,7 +12,6 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"once"
-	"once/onceadmin"
 	"shop/internal/backoffice/actions"
 	"shop/internal/backoffice/audit"
 	"shop/internal/orders"
@@ -20,6 +19,7 @@ import (
 	"shop/internal/payments"
 	"shop/internal/platform/alerts"
 	"shop/internal/platform/apperr"
+	"shop/internal/platform/opstore"
 	"shop/internal/platform/postgres"
 	"shop/internal/verify"
 	"shop/internal/web/live"
@@ -39,7 +39,7 @@ func NewFeed(db postgres.DB, log *slog.Logger) *live.Hub {
 			return approvals, err
 		},
 	}
-	return live.NewHub(onceadmin.NewQueries(db), live.Options{Interval: time.Second, Sources: sources, Log: log})
+	return live.NewHub(db, live.Options{Interval: time.Second, Sources: sources, Log: log})
 }
 
 // dashboardVersion returns a value that changes when anything on the dashboard does.
@@ -48,12 +48,12 @@ func dashboardVersion(ctx context.Context, db postgres.DB) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	events, eventsErr := onceadmin.NewQueries(db).Version(ctx)
+	events, eventsErr := opstore.NewQueries(db).Version(ctx)
 	messages, messagesErr := outbox.NewQueries(db).Version(ctx)
 	entries, auditErr := audit.Version(ctx, db)
 	approvals, bulkActions, actionsErr := actions.Versions(ctx, db)
 	health, healthErr := payments.Health(ctx, db)
-	attention, _, attentionErr := onceadmin.NewQueries(db).Count(ctx, onceadmin.Filter{NeedsAttention: true})
+	attention, _, attentionErr := opstore.NewQueries(db).Count(ctx, opstore.Filter{NeedsAttention: true})
 	raised, alertsErr := alerts.Active(ctx, db)
 
 	parts := []any{events, messages, entries, approvals, bulkActions, attention}

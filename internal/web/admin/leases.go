@@ -10,6 +10,7 @@ import (
 	"once"
 	"once/onceadmin"
 	"shop/internal/payments"
+	"shop/internal/platform/opstore"
 	views "shop/templates/admin"
 	"shop/templates/ui"
 )
@@ -25,7 +26,7 @@ func (a *Admin) leasesList() listing {
 }
 
 func (a *Admin) readLeases(ctx context.Context, q query) (listResult, error) {
-	f := onceadmin.Filter{State: once.Running, Sort: onceadmin.DueFirst, After: q.cursor()}
+	f := opstore.Filter{State: once.Running, Sort: opstore.DueFirst, After: q.cursor()}
 	ops, next, err := a.listOperations(ctx, f, q.limit)
 	table := tableOf(ops, func(op once.Operation) []field {
 		return append(identifyOperation(op),
@@ -65,7 +66,7 @@ func (a *Admin) holdersList() listing {
 }
 
 func (a *Admin) readHolders(ctx context.Context, _ query) (listResult, error) {
-	holders, err := onceadmin.NewQueries(a.Pool).Holders(ctx)
+	holders, err := opstore.NewQueries(a.Pool).Holders(ctx)
 	if err != nil {
 		return listResult{}, err
 	}
@@ -75,13 +76,13 @@ func (a *Admin) readHolders(ctx context.Context, _ query) (listResult, error) {
 	seenAt := map[string]time.Time{}
 	for _, p := range health.Processes {
 		seenAt[p.Owner] = p.SeenAt
-		if !slices.ContainsFunc(holders, func(h onceadmin.Holder) bool { return h.Owner == p.Owner }) {
-			holders = append(holders, onceadmin.Holder{Owner: p.Owner})
+		if !slices.ContainsFunc(holders, func(h opstore.Holder) bool { return h.Owner == p.Owner }) {
+			holders = append(holders, opstore.Holder{Owner: p.Owner})
 		}
 	}
-	slices.SortFunc(holders, func(a, b onceadmin.Holder) int { return cmp.Compare(a.Owner, b.Owner) })
+	slices.SortFunc(holders, func(a, b opstore.Holder) int { return cmp.Compare(a.Owner, b.Owner) })
 
-	table := tableOf(holders, func(h onceadmin.Holder) []field {
+	table := tableOf(holders, func(h opstore.Holder) []field {
 		var expiry cell
 		if h.Leases > 0 {
 			expiry = countdownCell(&h.NextExpiry)
@@ -124,7 +125,7 @@ func (a *Admin) leaseEventLists() []listing {
 	}
 }
 
-func leaseEventFields(e onceadmin.ListedEvent) []field {
+func leaseEventFields(e opstore.ListedEvent) []field {
 	op := once.Operation{Kind: e.Kind, Key: e.Key, SubjectType: e.SubjectType, SubjectID: e.SubjectID}
 	return append(identifyOperation(op),
 		col("owner", "Worker", textCell(e.Owner)),
@@ -139,11 +140,11 @@ func leaseEventFields(e onceadmin.ListedEvent) []field {
 func (a *Admin) eventReader(name, eventType string) func(context.Context, query) (listResult, error) {
 	return func(ctx context.Context, q query) (listResult, error) {
 		at, id := q.timeCursor()
-		events, err := onceadmin.NewQueries(a.Pool).ListEvents(ctx, onceadmin.EventFilter{
+		events, err := opstore.NewQueries(a.Pool).ListEvents(ctx, opstore.EventFilter{
 			Type: eventType, Since: q.now.Add(-eventWindow),
-			After: onceadmin.EventCursor{At: at, ID: q.cursorNumber(id)}, Limit: q.limit + 1,
+			After: opstore.EventCursor{At: at, ID: q.cursorNumber(id)}, Limit: q.limit + 1,
 		})
-		events, next := paginate(events, q.limit, func(e onceadmin.ListedEvent) string {
+		events, next := paginate(events, q.limit, func(e opstore.ListedEvent) string {
 			return formatTimeCursor(e.At, strconv.FormatInt(e.ID, 10))
 		})
 		sections := oneSection(name, tableOf(events, leaseEventFields), "None in the last 24 hours.")

@@ -18,12 +18,13 @@ import (
 	"shop/internal/outbox"
 	"shop/internal/payments"
 	"shop/internal/platform/money"
+	"shop/internal/platform/opstore"
 	"shop/internal/webhooks"
 	views "shop/templates/admin"
 	"shop/templates/ui"
 )
 
-// stateNeedsAttention is the option of the state filter that selects onceadmin.Filter.NeedsAttention.
+// stateNeedsAttention is the option of the state filter that selects opstore.Filter.NeedsAttention.
 const stateNeedsAttention = "needs_attention"
 
 var (
@@ -64,7 +65,7 @@ func (a *Admin) readOperations(ctx context.Context, q query) (r listResult, err 
 	}
 
 	r = listResult{fields: fields, next: next, sections: []views.Section{operationsSection("", ops)}}
-	err = r.setTotal(q, "operation", func() (int64, bool, error) { return onceadmin.NewQueries(a.Pool).Count(ctx, f) })
+	err = r.setTotal(q, "operation", func() (int64, bool, error) { return opstore.NewQueries(a.Pool).Count(ctx, f) })
 	return r, err
 }
 
@@ -98,7 +99,7 @@ func (a *Admin) stateTabs(ctx context.Context, active url.Values) (tabs []views.
 
 // stateCounts returns a formatted count for each value of the state filter. Estimates start with a tilde.
 func (a *Admin) stateCounts(ctx context.Context) (map[string]string, error) {
-	unfinished, err := onceadmin.NewQueries(a.Pool).CountUnfinished(ctx)
+	unfinished, err := opstore.NewQueries(a.Pool).CountUnfinished(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -107,12 +108,12 @@ func (a *Admin) stateCounts(ctx context.Context) (map[string]string, error) {
 		counts[state] = ui.Thousands(unfinished[once.State(state)])
 	}
 
-	for state, f := range map[string]onceadmin.Filter{
+	for state, f := range map[string]opstore.Filter{
 		"":                  {OmitSucceeded: payments.EventKind},
 		"done":              {OmitSucceeded: payments.EventKind, State: once.Done},
 		stateNeedsAttention: {NeedsAttention: true},
 	} {
-		n, exact, err := onceadmin.NewQueries(a.Pool).Count(ctx, f)
+		n, exact, err := opstore.NewQueries(a.Pool).Count(ctx, f)
 		if err != nil {
 			return nil, err
 		}
@@ -125,18 +126,18 @@ func (a *Admin) stateCounts(ctx context.Context) (map[string]string, error) {
 
 // listOperations returns one page of operations and the cursor of the next, if there is one.
 func (a *Admin) listOperations(
-	ctx context.Context, f onceadmin.Filter, limit int,
+	ctx context.Context, f opstore.Filter, limit int,
 ) ([]once.Operation, string, error) {
 	f.Limit = limit + 1
-	ops, err := onceadmin.NewQueries(a.Pool).List(ctx, f)
+	ops, err := opstore.NewQueries(a.Pool).List(ctx, f)
 	ops, next := paginate(ops, limit, func(last once.Operation) string {
-		return formatCursor(onceadmin.CursorOf(last, f.Sort))
+		return formatCursor(opstore.CursorOf(last, f.Sort))
 	})
 	return ops, next, err
 }
 
 // operationFilter parses the filters of the operations list.
-func (a *Admin) operationFilter(ctx context.Context, q query) (onceadmin.Filter, []views.FilterField, error) {
+func (a *Admin) operationFilter(ctx context.Context, q query) (opstore.Filter, []views.FilterField, error) {
 	var (
 		search  = textField(q, "q", "Search", "Order, email, key, pi_… or req_…")
 		state   = stateField(q, append([]string{stateNeedsAttention}, operationStates...)...)
@@ -154,9 +155,9 @@ func (a *Admin) operationFilter(ctx context.Context, q query) (onceadmin.Filter,
 	)
 	state.Hidden = true                  // set by the tabs
 	abandon.Hidden = abandon.Value == "" // set by a link on the overview
-	f := onceadmin.Filter{
+	f := opstore.Filter{
 		State: once.State(state.Value), Kind: kind.Value, Outcome: once.Outcome(outcome.Value),
-		Error: message.Value, Overdue: due.Value != "", Sort: onceadmin.Sort(sort.Value), After: q.cursor(),
+		Error: message.Value, Overdue: due.Value != "", Sort: opstore.Sort(sort.Value), After: q.cursor(),
 		Reason: once.Reason(reason.Value),
 	}
 	if cmp.Or(events.Value, search.Value, subject.Value, kind.Value) == "" {
@@ -185,7 +186,7 @@ func (a *Admin) operationFilter(ctx context.Context, q query) (onceadmin.Filter,
 }
 
 // applySearch narrows f by an order number or ID, email address, request ID, key prefix or provider reference.
-func (a *Admin) applySearch(ctx context.Context, text string, f *onceadmin.Filter) (err error) {
+func (a *Admin) applySearch(ctx context.Context, text string, f *opstore.Filter) (err error) {
 	text = strings.TrimSpace(text)
 	switch number := parseOrderNumber(text); {
 	case text == "":
@@ -211,7 +212,7 @@ func (a *Admin) applySearch(ctx context.Context, text string, f *onceadmin.Filte
 
 // requestKeys returns the operations recorded under requestID, and those of any order that the request changed.
 func (a *Admin) requestKeys(ctx context.Context, requestID string) ([]once.Key, error) {
-	keys, err := onceadmin.NewQueries(a.Pool).KeysByRequestID(ctx, requestID)
+	keys, err := opstore.NewQueries(a.Pool).KeysByRequestID(ctx, requestID)
 	if err != nil {
 		return nil, err
 	}
@@ -248,7 +249,7 @@ func parseSubject(text string) (subjectType, id string, ok bool) {
 }
 
 // restrictSubjects intersects f's subjects with the given ones.
-func restrictSubjects(f *onceadmin.Filter, subjectType string, ids ...string) {
+func restrictSubjects(f *opstore.Filter, subjectType string, ids ...string) {
 	both := []string{} // nil would match every subject
 	for _, id := range ids {
 		if f.SubjectType == "" || f.SubjectType == subjectType && slices.Contains(f.SubjectIDs, id) {

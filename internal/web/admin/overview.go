@@ -20,6 +20,7 @@ import (
 	"shop/internal/payments"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/alerts"
+	"shop/internal/platform/opstore"
 	"shop/internal/platform/postgres"
 	"shop/internal/receipts"
 	"shop/internal/verify"
@@ -45,7 +46,7 @@ type overviewData struct {
 	overdue     int64
 	tooLate     int64
 	attention   []onceadmin.AttentionGroup
-	amounts     []onceadmin.AttentionSum
+	amounts     []opstore.AttentionSum
 	undelivered []once.Operation
 	raised      []alerts.Record
 	backlog     outbox.Backlog
@@ -58,21 +59,21 @@ type overviewData struct {
 }
 
 func (a *Admin) readOverview(ctx context.Context, r chartRange) (o overviewData, err error) {
-	ops := onceadmin.NewQueries(a.Pool)
+	ops := opstore.NewQueries(a.Pool)
 	if o.now, err = postgres.Now(ctx, a.Pool); err != nil {
 		return o, err
 	}
 	if o.unfinished, err = ops.CountUnfinished(ctx); err != nil {
 		return o, err
 	}
-	if o.overdue, _, err = ops.Count(ctx, onceadmin.Filter{Overdue: true}); err != nil {
+	if o.overdue, _, err = ops.Count(ctx, opstore.Filter{Overdue: true}); err != nil {
 		return o, err
 	}
-	tooLate := onceadmin.Filter{CancelRequested: true, Outcome: once.Succeeded, DoneWithin: tooLateWindow}
+	tooLate := opstore.Filter{CancelRequested: true, Outcome: once.Succeeded, DoneWithin: tooLateWindow}
 	if o.tooLate, _, err = ops.Count(ctx, tooLate); err != nil {
 		return o, err
 	}
-	if o.attention, err = ops.Attention(ctx); err != nil {
+	if o.attention, err = onceadmin.NewQueries(a.Pool).Attention(ctx); err != nil {
 		return o, err
 	}
 	if o.amounts, err = ops.SumAttention(ctx, "amount", "currency"); err != nil {

@@ -11,8 +11,8 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"once"
-	"once/onceadmin"
 	"shop/internal/platform/apperr"
+	"shop/internal/platform/opstore"
 	"shop/internal/platform/postgres"
 	views "shop/templates/admin"
 	"shop/templates/ui"
@@ -135,12 +135,12 @@ func (q query) after() string { return q.Get("after") }
 func (q query) afterID() int64 { return q.cursorNumber(q.after()) }
 
 // cursor parses a cursor from formatCursor. It returns nil on the first page.
-func (q query) cursor() *onceadmin.Cursor {
+func (q query) cursor() *opstore.Cursor {
 	if q.after() == "" {
 		return nil
 	}
 	at, key, _ := strings.Cut(q.after(), ".")
-	return &onceadmin.Cursor{At: q.cursorNumber(at), Key: once.Key(key)}
+	return &opstore.Cursor{At: q.cursorNumber(at), Key: once.Key(key)}
 }
 
 // timeCursor parses a cursor from formatTimeCursor. It returns zero values on the first page.
@@ -161,7 +161,7 @@ func (q query) cursorNumber(text string) int64 {
 	return n
 }
 
-func formatCursor(c onceadmin.Cursor) string { return fmt.Sprintf("%d.%s", c.At, c.Key) }
+func formatCursor(c opstore.Cursor) string { return fmt.Sprintf("%d.%s", c.At, c.Key) }
 
 func formatTimeCursor(at time.Time, id string) string {
 	return fmt.Sprintf("%d.%s", at.UnixMicro(), id)

@@ -10,12 +10,12 @@ import (
 	"strings"
 
 	"once"
-	"once/onceadmin"
 	"once/oncehttp"
 	"shop/internal/backoffice/stats"
 	"shop/internal/orders"
 	"shop/internal/payments"
 	"shop/internal/payments/stripe"
+	"shop/internal/platform/opstore"
 )
 
 func (a *Admin) replaysList() listing {
@@ -31,7 +31,7 @@ func (a *Admin) replaysList() listing {
 }
 
 func (a *Admin) readReplays(ctx context.Context, q query) (listResult, error) {
-	ops, next, err := a.listOperations(ctx, onceadmin.Filter{Replayed: true, After: q.cursor()}, q.limit)
+	ops, next, err := a.listOperations(ctx, opstore.Filter{Replayed: true, After: q.cursor()}, q.limit)
 	if err != nil {
 		return listResult{}, err
 	}
@@ -108,7 +108,7 @@ func (a *Admin) findReplayOrders(ctx context.Context, rows []replayRow) error {
 	if err != nil {
 		return err
 	}
-	related, err := onceadmin.NewQueries(a.Pool).List(ctx, onceadmin.Filter{Keys: keys})
+	related, err := opstore.NewQueries(a.Pool).List(ctx, opstore.Filter{Keys: keys})
 	if err != nil {
 		return err
 	}
@@ -134,8 +134,8 @@ func (a *Admin) findReplayTransfers(ctx context.Context, rows []replayRow) error
 			numbers = append(numbers, strconv.FormatInt(r.order, 10))
 		}
 	}
-	ops, err := onceadmin.NewQueries(a.Pool).List(ctx,
-		onceadmin.Filter{SubjectType: orders.SubjectType, SubjectIDs: numbers})
+	ops, err := opstore.NewQueries(a.Pool).List(ctx,
+		opstore.Filter{SubjectType: orders.SubjectType, SubjectIDs: numbers})
 	if err != nil {
 		return err
 	}

@@ -18,6 +18,7 @@ import (
 	"shop/internal/payments"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/apperr"
+	"shop/internal/platform/opstore"
 	"shop/internal/receipts"
 	"shop/internal/requests"
 	views "shop/templates/admin"
@@ -198,11 +199,11 @@ func storesRequest(op once.Operation) bool {
 
 // addRequest adds the HTTP request that created a message, with a link to its stored response.
 func (t *timeline) addRequest(ctx context.Context, m outbox.Entry) error {
-	keys, err := onceadmin.NewQueries(t.Pool).KeysByRequestID(ctx, m.RequestID)
+	keys, err := opstore.NewQueries(t.Pool).KeysByRequestID(ctx, m.RequestID)
 	if err != nil {
 		return err
 	}
-	ops, err := onceadmin.NewQueries(t.Pool).List(ctx, onceadmin.Filter{Keys: keys})
+	ops, err := opstore.NewQueries(t.Pool).List(ctx, opstore.Filter{Keys: keys})
 
 	e := timelineEntry{
 		At: m.CreatedAt, Category: "request", Type: "http_request", Ref: m.RequestID, RefURL: searchURL(m.RequestID),

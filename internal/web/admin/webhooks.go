@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"once"
-	"once/onceadmin"
 	"shop/internal/payments"
 	"shop/internal/payments/stripe"
+	"shop/internal/platform/opstore"
 	"shop/internal/webhooks"
 )
 
@@ -22,7 +22,7 @@ func (a *Admin) stripeEventsList() listing {
 }
 
 // stripeEventFilters is the inverse of stripeEventStatus.
-var stripeEventFilters = map[string]onceadmin.Filter{
+var stripeEventFilters = map[string]opstore.Filter{
 	"handled":  {Outcome: once.Succeeded},
 	"canceled": {Outcome: once.Canceled},
 	"orphan":   {Outcome: once.Failed},
@@ -100,7 +100,7 @@ func (a *Admin) deliveriesList() listing {
 
 func (a *Admin) readDeliveries(ctx context.Context, q query) (listResult, error) {
 	endpoint, state := textField(q, "endpoint", "Endpoint", "we_…"), stateField(q, operationStates...)
-	f := onceadmin.Filter{Kind: webhooks.DeliveryKind, State: once.State(state.Value), After: q.cursor()}
+	f := opstore.Filter{Kind: webhooks.DeliveryKind, State: once.State(state.Value), After: q.cursor()}
 	if endpoint.Value != "" {
 		restrictSubjects(&f, webhooks.EndpointSubject, endpoint.Value)
 	}

@@ -12,11 +12,11 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"once"
-	"once/onceadmin"
 	"once/oncehttp"
 	"shop/internal/backoffice/auth"
 	"shop/internal/payments"
 	"shop/internal/platform/apperr"
+	"shop/internal/platform/opstore"
 	"shop/internal/web/live"
 )
 
@@ -94,7 +94,7 @@ func adjustmentSeed(c *gin.Context, merchant, orderID string, charge payments.Ch
 func (a *API) requestRefund(ctx context.Context, tx pgx.Tx, r adjustment) (adjustmentBody, error) {
 	refund, _, err := payments.RequestRefund(ctx, tx, a.Ops, payments.RefundRequest{
 		ID: a.deriveID("rfd", r.seed), OrderID: r.charge.OrderID, Payment: r.charge.ID, Amount: int64(r.Amount),
-		Reason: r.Reason, Actor: r.actor, Source: onceadmin.SourceHTTP,
+		Reason: r.Reason, Actor: r.actor, Source: opstore.SourceHTTP,
 	})
 	return refundBody(refund), err
 }
@@ -102,7 +102,7 @@ func (a *API) requestRefund(ctx context.Context, tx pgx.Tx, r adjustment) (adjus
 func (a *API) requestCapture(ctx context.Context, tx pgx.Tx, r adjustment) (adjustmentBody, error) {
 	capture, _, err := payments.RequestCapture(ctx, tx, a.Ops, payments.CaptureRequest{
 		ID: a.deriveID("cap", r.seed), OrderID: r.charge.OrderID, Payment: r.charge.ID, Amount: int64(r.Amount),
-		Reason: r.Reason, Actor: r.actor, Source: onceadmin.SourceHTTP,
+		Reason: r.Reason, Actor: r.actor, Source: opstore.SourceHTTP,
 	})
 	return captureBody(capture), err
 }
@@ -114,7 +114,7 @@ func (a *API) requestVoid(ctx context.Context, tx pgx.Tx, r adjustment) (adjustm
 	}
 	void, _, err := payments.RequestVoid(ctx, tx, a.Ops, payments.VoidRequest{
 		ID: a.deriveID("void", r.seed), OrderID: r.charge.OrderID, Payment: r.charge.ID,
-		Reason: r.Reason, Actor: r.actor, Source: onceadmin.SourceHTTP,
+		Reason: r.Reason, Actor: r.actor, Source: opstore.SourceHTTP,
 	})
 	return captureBody(void), err
 }

@@ -97,7 +97,7 @@ func TestLongPoll_WakesWhenOperationCompletes(t *testing.T) {
 	poll := e.background(1, func(int) response { return e.get("/operations/" + string(key) + "?wait=30s") })
 	// Deliver only after the poll has read the pending operation.
 	e.waitFor(func() bool {
-		return strings.Contains(strings.Join(queries.RoundTrips(), ";"), "operation_events e")
+		return strings.Contains(strings.Join(queries.RoundTrips(), ";"), "AS source, detail") // the timeline query
 	})
 	e.deliver(key)
 	r := <-poll

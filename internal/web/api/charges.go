@@ -10,10 +10,10 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"once"
-	"once/onceadmin"
 	"once/oncehttp"
 	"shop/internal/backoffice/auth"
 	"shop/internal/payments"
+	"shop/internal/platform/opstore"
 	"shop/internal/web/live"
 )
 
@@ -92,7 +92,7 @@ func (a *API) createCharge(c *gin.Context, cred auth.Credential) error {
 		}
 		id, err := payments.RequestCharge(ctx, tx, a.Ops, a.Orders, payments.ChargeRequest{
 			ID: a.deriveID("pay", key), OrderID: order.ID, Purpose: req.Purpose, Amount: int64(req.Amount),
-			Method: method, Actor: actorPrefix + cred.ID, Source: onceadmin.SourceHTTP,
+			Method: method, Actor: actorPrefix + cred.ID, Source: opstore.SourceHTTP,
 		})
 		if err != nil {
 			return none, err

@@ -15,7 +15,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"once"
-	"once/onceadmin"
 	"shop/internal/backoffice/auth"
 	"shop/internal/dev/testutil/dbtest"
 	"shop/internal/dev/testutil/simtest"
@@ -120,7 +119,7 @@ func newEnv(t *testing.T, o options) *env {
 func (e *env) serve() {
 	e.t.Helper()
 	o := e.options
-	feed := live.NewHub(onceadmin.NewQueries(e.pool), live.Options{Log: discardLog})
+	feed := live.NewHub(e.pool, live.Options{Log: discardLog})
 	ctx, cancel := context.WithCancel(context.Background())
 	var wg sync.WaitGroup
 	wg.Go(func() { feed.Run(ctx) })

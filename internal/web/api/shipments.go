@@ -9,11 +9,11 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"once"
-	"once/onceadmin"
 	"once/oncehttp"
 	"shop/internal/backoffice/auth"
 	"shop/internal/orders"
 	"shop/internal/payments"
+	"shop/internal/platform/opstore"
 	"shop/internal/web/live"
 )
 
@@ -40,7 +40,7 @@ func newShipmentBody(o orders.Order) *shipmentBody {
 
 func (a *API) shipOrder(c *gin.Context, cred auth.Credential) error {
 	order, lookupErr := a.Orders.MerchantOrder(c.Request.Context(), cred.Merchant, c.Param("id"))
-	req := payments.ShipmentRequest{OrderID: order.ID, Actor: actorPrefix + cred.ID, Source: onceadmin.SourceHTTP}
+	req := payments.ShipmentRequest{OrderID: order.ID, Actor: actorPrefix + cred.ID, Source: opstore.SourceHTTP}
 	apply := func(ctx context.Context, tx pgx.Tx, _ once.Key) (none oncehttp.Response, _ error) {
 		updated, _, err := payments.RequestShipment(ctx, tx, a.Ops, req)
 		if err != nil {

@@ -10,10 +10,10 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"once"
-	"once/onceadmin"
 	"once/oncehttp"
 	"shop/internal/backoffice/auth"
 	"shop/internal/platform/apperr"
+	"shop/internal/platform/opstore"
 	"shop/internal/webhooks"
 )
 
@@ -154,7 +154,7 @@ func (a *API) createRedelivery(c *gin.Context, cred auth.Credential) error {
 	}
 	apply := func(ctx context.Context, tx pgx.Tx, key once.Key) (oncehttp.Response, error) {
 		r := webhooks.Redelivery{ID: a.deriveID("rdl", key), Endpoint: endpoint.ID, Event: req.Event}
-		delivery, err := webhooks.RequestRedelivery(ctx, tx, a.Ops, onceadmin.SourceHTTP, r)
+		delivery, err := webhooks.RequestRedelivery(ctx, tx, a.Ops, opstore.SourceHTTP, r)
 		if err != nil {
 			return oncehttp.Response{}, replaceNotFound(err, apperr.InvalidField("event", "Unknown event ID."))
 		}

@@ -11,6 +11,7 @@ import (
 
 	"once"
 	"once/onceadmin"
+	"shop/internal/platform/opstore"
 	views "shop/templates/lab"
 	"shop/templates/ui"
 )
@@ -25,7 +26,7 @@ const (
 
 // recoveries returns the timelines of the operations affected by a fault, then those of other interrupted operations.
 func (l *lab) recoveries(ctx context.Context, affected []once.Operation) ([]views.Recovery, error) {
-	retried, err := onceadmin.NewQueries(l.Pool).List(ctx, onceadmin.Filter{MinClaims: 2, Limit: maxCandidates})
+	retried, err := opstore.NewQueries(l.Pool).List(ctx, opstore.Filter{MinClaims: 2, Limit: maxCandidates})
 	if err != nil {
 		return nil, err
 	}
@@ -132,7 +133,7 @@ func callOutcome(c once.CallInfo) string {
 
 // actor shortens a lease owner such as "worker/host/4711" to "worker 4711".
 func actor(e onceadmin.Event) string {
-	if e.Owner == "" || e.Source == onceadmin.SourceSweeper {
+	if e.Owner == "" || e.Source == opstore.SourceSweeper {
 		return string(e.Source)
 	}
 	parts := strings.Split(e.Owner, "/")

@@ -10,8 +10,8 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"once"
-	"once/onceadmin"
 	"shop/internal/platform/fault"
+	"shop/internal/platform/opstore"
 	"shop/internal/verify"
 	"shop/internal/web/httpx"
 	views "shop/templates/lab"
@@ -70,7 +70,7 @@ func (l *lab) triggeredFaults(ctx context.Context) ([]views.TriggeredFault, []on
 	for _, f := range recent {
 		keys = append(keys, once.Key(f.Operation))
 	}
-	affected, err := onceadmin.NewQueries(l.Pool).List(ctx, onceadmin.Filter{Keys: keys, Limit: len(keys)})
+	affected, err := opstore.NewQueries(l.Pool).List(ctx, opstore.Filter{Keys: keys, Limit: len(keys)})
 	if err != nil {
 		return nil, nil, err
 	}

@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"once"
-	"once/onceadmin"
 	"shop/internal/orders"
+	"shop/internal/platform/postgres"
 )
 
 // Subject identifies what to watch: a key of Options.Sources, one operation, or all operations of an object such as
@@ -44,7 +44,7 @@ type Options struct {
 
 // Hub polls the subjects that are being watched. It sends no queries while there are none.
 type Hub struct {
-	ops  onceadmin.Queries
+	db   postgres.DB
 	opts Options
 
 	mu      sync.Mutex
@@ -57,10 +57,10 @@ type subscription struct {
 }
 
 // NewHub returns a Hub. Call Run to start polling.
-func NewHub(ops onceadmin.Queries, opts Options) *Hub {
+func NewHub(db postgres.DB, opts Options) *Hub {
 	opts.Interval = cmp.Or(opts.Interval, 150*time.Millisecond)
 	opts.Log = cmp.Or(opts.Log, slog.Default())
-	return &Hub{ops: ops, opts: opts, watched: map[Subject]*subscription{}}
+	return &Hub{db: db, opts: opts, watched: map[Subject]*subscription{}}
 }
 
 // Watch returns a channel that receives a value after any of the subjects changes. Notifications are coalesced, and
@@ -125,7 +125,6 @@ func (h *Hub) Poll(ctx context.Context) error {
 	subjects := slices.Collect(maps.Keys(h.watched))
 	h.mu.Unlock()
 
-	var keys []once.Key
 	idsByType := map[string][]string{}
 	for _, subject := range subjects {
 		switch source := h.opts.Sources[subject]; {
@@ -135,31 +134,17 @@ func (h *Hub) Poll(ctx context.Context) error {
 				return err
 			}
 			h.update(subject, version)
-		case subject.Type == OperationType:
-			keys = append(keys, once.Key(subject.ID))
 		case subject.ID != "":
 			idsByType[subject.Type] = append(idsByType[subject.Type], subject.ID)
 		}
 	}
 
 	for subjectType, ids := range idsByType {
-		versions, err := h.ops.SubjectVersions(ctx, subjectType, ids)
-		if err != nil {
+		if err := h.pollType(ctx, subjectType, ids); err != nil {
 			return err
 		}
-		for id, version := range versions {
-			h.update(Subject{subjectType, id}, version)
-		}
 	}
-
-	if len(keys) == 0 {
-		return nil
-	}
-	eventIDs, err := h.ops.LastEventIDs(ctx, keys)
-	for key, id := range eventIDs {
-		h.update(Operation(key), id)
-	}
-	return err
+	return nil
 }
 
 func (h *Hub) update(subject Subject, version any) {

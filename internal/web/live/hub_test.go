@@ -7,7 +7,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"once"
-	"once/onceadmin"
 	"shop/internal/dev/testutil/dbtest"
 	"shop/internal/platform/fault"
 	"shop/internal/platform/postgres"
@@ -19,7 +18,7 @@ func TestHub_NotifiesOnlyWatchersOfChangedSubjects(t *testing.T) {
 	pool := dbtest.New(t)
 	ops := once.NewClient(pool, &once.Config{InTx: postgres.InTx, Hook: fault.Hook})
 	custom, version := live.Subject{Type: "custom"}, 0
-	hub := live.NewHub(onceadmin.NewQueries(pool), live.Options{Sources: map[live.Subject]live.Source{
+	hub := live.NewHub(pool, live.Options{Sources: map[live.Subject]live.Source{
 		custom: func(context.Context) (any, error) { return version, nil },
 	}})
 	kind := once.NewKind[int, bool]("test", func(n int) once.ID { return once.ID{"n": n} }).

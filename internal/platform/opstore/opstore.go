@@ -1,0 +1,121 @@
+// Package opstore has the shop's own queries on the tables of the once library, for what package onceadmin does not
+// offer. It never changes them: only the library may, through onceadmin.Commands.
+package opstore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/jackc/pgx/v5"
+
+	"once"
+	"shop/internal/platform/postgres"
+)
+
+// Sources label where a delivery came from, on an operation's timeline.
+const (
+	SourceQueue     = "queue"
+	SourceHTTP      = "http"
+	SourceWebhook   = "webhook"
+	SourceOperator  = "operator"
+	SourceRelay     = "relay"
+	SourceSweeper   = "sweeper"
+	SourceReconcile = "reconcile"
+	SourceSchedule  = "schedule"
+)
+
+// columns selects a once.Operation. A scan fails if the library adds a field that is missing here.
+const columns = `op_key, kind, identity, subject_type, subject_id, params, fingerprint, state, due_at, fence,
+	coalesce(deadline_at, created_at + interval '30 minutes') AS deadline_at,
+	coalesce(owner, '') AS owner, coalesce(reason, '') AS reason, coalesce(error, '') AS error, outcome_unknown,
+	coalesce(provider_ref, '') AS provider_ref, checkpoint, coalesce(outcome, '') AS outcome, result,
+	cancel_requested, consented_at, claims, attempts, expirations, failures, errors, replays,
+	created_at, updated_at, claimed_at, first_sent_at, finished_at, expires_at,
+	coalesce(location, '') AS location, coalesce(traceparent, '') AS traceparent`
+
+// needsAttention selects the operations that onceadmin.Queries.Attention reports.
+const needsAttention = `state <> 'done' AND (state = 'stuck'
+	OR coalesce(deadline_at, created_at + interval '30 minutes') <= (SELECT clock_timestamp()))`
+
+// Queries reads operations and their timelines.
+type Queries struct{ db postgres.DB }
+
+// NewQueries returns Queries that run on db, a pool or a transaction.
+func NewQueries(db postgres.DB) Queries { return Queries{db: db} }
+
+// Lock reads an operation and locks its row until the transaction ends. It returns once.ErrNotFound for an unknown key.
+func Lock(ctx context.Context, tx pgx.Tx, key once.Key) (once.Operation, error) {
+	op, err := queryOperation(ctx, tx, `SELECT `+columns+` FROM operations WHERE op_key = $1 FOR NO KEY UPDATE`, key)
+	if err != nil {
+		return op, fmt.Errorf("locking operation %s: %w", key, err)
+	}
+	return op, nil
+}
+
+// ByProviderRef returns the operation of a kind that has the provider reference ref, or once.ErrNotFound.
+func (q Queries) ByProviderRef(ctx context.Context, kind, ref string) (once.Operation, error) {
+	op, err := queryOperation(ctx, q.db, `
+		SELECT `+columns+`
+		FROM operations
+		WHERE kind = $1 AND provider_ref = $2`, kind, ref)
+	if err != nil {
+		return op, fmt.Errorf("finding the %s for %q: %w", kind, ref, err)
+	}
+	return op, nil
+}
+
+// Existing returns the subset of keys that have an operation.
+func (q Queries) Existing(ctx context.Context, keys []once.Key) (map[once.Key]bool, error) {
+	return queryMap[once.Key, bool](ctx, q.db, "looking up keys",
+		`SELECT op_key, true FROM operations WHERE op_key = ANY($1)`, texts(keys))
+}
+
+// queryOperation returns the first row, or once.ErrNotFound.
+func queryOperation(ctx context.Context, db postgres.DB, sql string, args ...any) (once.Operation, error) {
+	rows, _ := db.Query(ctx, sql, args...)
+	op, err := pgx.CollectOneRow(rows, pgx.RowToStructByName[once.Operation])
+	if errors.Is(err, pgx.ErrNoRows) {
+		return op, once.ErrNotFound
+	}
+	return op, err
+}
+
+// texts converts a slice for use as a parameter, keeping nil. Without prepared statements, as behind PgBouncer, pgx
+// cannot encode a slice of a named type.
+func texts[S ~string](values []S) []string {
+	if values == nil {
+		return nil
+	}
+	converted := make([]string, len(values))
+	for i, v := range values {
+		converted[i] = string(v)
+	}
+	return converted
+}
+
+// queryAll scans every row into a T by column name. action describes the query in errors.
+func queryAll[T any](ctx context.Context, db postgres.DB, action, sql string, args ...any) ([]T, error) {
+	rows, _ := db.Query(ctx, sql, args...)
+	all, err := pgx.CollectRows(rows, pgx.RowToStructByName[T])
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", action, err)
+	}
+	return all, nil
+}
+
+// queryMap scans rows of two columns into a map.
+func queryMap[K comparable, V any](
+	ctx context.Context, db postgres.DB, action, sql string, args ...any,
+) (map[K]V, error) {
+	var (
+		key   K
+		value V
+		all   = map[K]V{}
+	)
+	rows, _ := db.Query(ctx, sql, args...)
+	if _, err := pgx.ForEachRow(rows, []any{&key, &value}, func() error { all[key] = value; return nil }); err != nil {
+		return nil, fmt.Errorf("%s: %w", action, err)
+	}
+	return all, nil
+}
