@@ -102,16 +102,14 @@ func Erase(ctx context.Context, tx pgx.Tx, ids []string, rewrite func(id, body s
 		}
 
 		params := hashedValue.ReplaceAll(op.Params, []byte("${1}"+erasedValue))
-		if err := commands.ReplaceParams(ctx, op.Key, json.RawMessage(params)); err != nil {
-			return err
+		erased := onceadmin.RewriteParams{Params: json.RawMessage(params)}
+		if op.Succeeded() {
+			if response.Body, err = rewrite(id, response.Body); err != nil {
+				return fmt.Errorf("rewriting the stored response of %s: %w", op.Key, err)
+			}
+			erased.Result = response
 		}
-		if !op.Succeeded() {
-			continue
-		}
-		if response.Body, err = rewrite(id, response.Body); err != nil {
-			return fmt.Errorf("rewriting the stored response of %s: %w", op.Key, err)
-		}
-		if _, err := commands.SwapResult(ctx, op.Key, op.Result, response); err != nil {
+		if err := commands.Rewrite(ctx, op.Key, erased); err != nil {
 			return err
 		}
 	}

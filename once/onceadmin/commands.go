@@ -76,28 +76,6 @@ func (c Commands) RecordReplay(ctx context.Context, key once.Key, source string)
 	return store.RecordReplay(ctx, c.db, key, source, "")
 }
 
-// SwapResult replaces a finished operation's result if it still equals old. It returns the operation with the
-// result now stored, so concurrent callers all get the first caller's value.
-func (c Commands) SwapResult(ctx context.Context, key once.Key, old, replacement any) (once.Operation, error) {
-	from, err := store.Marshal(old)
-	if err != nil {
-		return once.Operation{}, err
-	}
-	to, err := store.Marshal(replacement)
-	if err != nil {
-		return once.Operation{}, err
-	}
-	op, err := store.QueryOne[once.Operation](ctx, c.db, `
-		UPDATE /* schema */operations
-		SET result = CASE WHEN result = $2::jsonb THEN $3::jsonb ELSE result END
-		WHERE op_key = $1 AND state = 'done'
-		RETURNING `+store.Columns, key, from, to)
-	if err != nil {
-		return op, fmt.Errorf("replacing the result of operation %s: %w", key, err)
-	}
-	return op, nil
-}
-
 // PurgeExpired purges up to limit operations that finished more than age ago and whose TTL has ended, and returns
 // their number. An operation with a Location loses its parameters and result, but remains to keep its key bound.
 // Any other is deleted with its timeline.
@@ -165,57 +143,6 @@ func (c Commands) Delete(ctx context.Context, key once.Key) error {
 		DELETE FROM /* schema */operation_events WHERE op_key IN (SELECT op_key FROM deleted)`, key)
 	if err != nil {
 		return fmt.Errorf("deleting operation %s: %w", key, err)
-	}
-	return nil
-}
-
-// RedactParams are the parameters of [Commands.Redact]. Pattern is a PostgreSQL regular expression.
-type RedactParams struct {
-	Keys        []once.Key
-	Pattern     string // replaced in the errors of those operations, and in the reasons for actions on them
-	Replacement string
-}
-
-// Redact removes text, such as a person's name, from operations and their timelines. It leaves identities and
-// parameters, so keep personal data out of them.
-func (c Commands) Redact(ctx context.Context, p RedactParams) error {
-	for _, sql := range []string{`
-		UPDATE /* schema */operations
-		SET error = regexp_replace(error, @pattern, @with, 'g')
-		WHERE op_key = ANY(@keys) AND error ~ @pattern`, `
-		UPDATE /* schema */operation_events
-		SET detail = jsonb_set(detail, '{error}', to_jsonb(regexp_replace(detail ->> 'error', @pattern, @with, 'g')))
-		WHERE op_key = ANY(@keys) AND detail ->> 'error' ~ @pattern`, `
-		UPDATE /* schema */operation_events
-		SET detail = jsonb_set(detail, '{reason}', to_jsonb(regexp_replace(detail ->> 'reason', @pattern, @with, 'g')))
-		WHERE op_key = ANY(@keys) AND detail ->> 'reason' ~ @pattern
-			AND type = 'operator_action' -- in other events, the reason is a code`,
-	} {
-		args := pgx.NamedArgs{"keys": texts(p.Keys), "pattern": p.Pattern, "with": p.Replacement}
-		if _, err := c.db.Exec(ctx, sql, args); err != nil {
-			return fmt.Errorf("redacting operations: %w", err)
-		}
-	}
-	return nil
-}
-
-// ReplaceParams overwrites the parameters and fingerprint of an operation, if it is done. A duplicate with the original
-// parameters then fails with ErrFingerprint.
-func (c Commands) ReplaceParams(ctx context.Context, key once.Key, params any) error {
-	encoded, err := store.Marshal(params)
-	if err != nil {
-		return err
-	}
-	fingerprint, err := store.Fingerprint(encoded)
-	if err != nil {
-		return err
-	}
-	_, err = c.db.Exec(ctx, `
-		UPDATE /* schema */operations
-		SET params = $2, fingerprint = $3
-		WHERE op_key = $1 AND state = 'done'`, key, encoded, fingerprint)
-	if err != nil {
-		return fmt.Errorf("replacing the parameters of %s: %w", key, err)
 	}
 	return nil
 }

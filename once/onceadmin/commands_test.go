@@ -114,14 +114,3 @@ func TestCommands_RescheduleSelectsByReason(t *testing.T) {
 	require.Equal(t, 1, f.Count(`operations WHERE due_at < clock_timestamp()`))
 	require.Equal(t, 1, f.Count(`operations WHERE due_at < clock_timestamp() AND reason = 'outage'`))
 }
-
-func TestCommands_FirstSwapResultWins(t *testing.T) {
-	f := optest.New(t)
-	key := f.Enqueue(1)
-	f.Finish(key, nil)
-	for _, replacement := range []string{"first", "second"} {
-		op, err := f.Commands.SwapResult(ctx, key, "ok", replacement)
-		require.NoError(t, err)
-		require.JSONEq(t, `"first"`, string(op.Result))
-	}
-}

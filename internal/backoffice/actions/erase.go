@@ -255,9 +255,11 @@ func (c *customer) redactOrder(ctx context.Context, tx pgx.Tx, o orders.Order) e
 	if err := payments.Erase(ctx, tx, buyer, o.ID); err != nil {
 		return err
 	}
-	mentions := onceadmin.RedactParams{Keys: c.keys[o.ID], Pattern: buyer.Pattern(), Replacement: "[erased]"}
-	if err := onceadmin.NewCommands(tx).Redact(ctx, mentions); err != nil {
-		return err
+	mentions := onceadmin.RewriteParams{Pattern: buyer.Pattern(), Replacement: "[erased]"}
+	for _, key := range c.keys[o.ID] {
+		if err := onceadmin.NewCommands(tx).Rewrite(ctx, key, mentions); err != nil {
+			return err
+		}
 	}
 	err := buyer.Update(ctx, tx, []any{o.SubjectID()}, redact.Table{
 		Name: "approval_requests", Columns: []string{"reason", "decision"},

@@ -137,7 +137,16 @@ func (a *API) finalize(
 		final.Body = string(body)
 	}
 
-	op, err := onceadmin.NewCommands(a.Pool).SwapResult(c.Request.Context(), result.Operation, result.Response, final)
+	ctx, replacement := c.Request.Context(), onceadmin.RewriteParams{OldResult: result.Response, Result: final}
+	err = onceadmin.NewCommands(a.Pool).Rewrite(ctx, result.Operation, replacement)
+	if err == nil {
+		return final, nil
+	}
+	if !errors.Is(err, onceadmin.ErrStateChanged) {
+		return stored, err
+	}
+
+	op, err := a.Ops.Get(ctx, result.Operation) // another request has replaced it
 	if err != nil {
 		return stored, err
 	}
