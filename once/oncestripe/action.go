@@ -44,7 +44,7 @@ func (c *Client) NextAction(ctx context.Context, ops *once.Client, key once.Key)
 		return nil, err
 	}
 	requests := c.requests
-	requests.account = saved.Account
+	requests.account = optional(saved.Account)
 	intent, _, err := requests.RetrieveIntent(ctx, saved.Intent)
 	if err != nil {
 		return nil, fmt.Errorf("retrieving the next action of operation %s: %w", key, err)

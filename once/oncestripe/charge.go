@@ -85,9 +85,10 @@ func (c *Client) Charge(ctx context.Context, op *once.Op, p Payment) (Charged, e
 	if err != nil {
 		return Charged{}, err
 	}
+	account := stripe.StringValue(c.requests.account)
 	a := &attempt{
 		Client: c, op: op, payment: p, seenCanceled: map[string]bool{},
-		saved: checkpoint{Payment: p.ID, Account: c.requests.account, Generation: max(p.Generation, 1)},
+		saved: checkpoint{Payment: p.ID, Account: account, Generation: max(p.Generation, 1)},
 	}
 	if err := op.Load(checkpointName, &a.saved); err != nil {
 		return Charged{}, err
@@ -96,6 +97,10 @@ func (c *Client) Charge(ctx context.Context, op *once.Op, p Payment) (Charged, e
 	if a.saved.Payment != p.ID {
 		return Charged{}, invalidParams("the operation has already started payment " + a.saved.Payment +
 			"; use one operation for each payment")
+	}
+	if a.saved.Account != account {
+		return Charged{}, invalidParams(fmt.Sprintf("the payment was started on the connected account %q, not on %q; "+
+			"take the account from the operation's parameters", a.saved.Account, account))
 	}
 
 	err = a.run(ctx)
@@ -128,7 +133,7 @@ const checkpointName = "charge"
 // checkpoint is the state that a charge keeps between leases.
 type checkpoint struct {
 	Payment        string    `json:"payment"`
-	Account        *string   `json:"account,omitzero"`         // see Client.Connected
+	Account        string    `json:"account"`                  // see Client.Connected; empty for the platform's
 	Intent         string    `json:"payment_intent,omitzero"`  // the current PaymentIntent, if any
 	Generation     int       `json:"generation"`               // the one to create, once Intent cannot be paid
 	Adopted        bool      `json:"adopted,omitzero"`         // see Charged

@@ -150,3 +150,18 @@ func TestConnected_NeverFallsBackToThePlatform(t *testing.T) {
 	})
 	require.Equal(t, once.ReasonInvalidParams, s.run().Reason)
 }
+
+func TestConnected_RefusesToMoveAChargeToAnotherAccount(t *testing.T) {
+	account := "acct_first"
+	s := start(t, paid, func(ctx context.Context, c *Client, op *once.Op, _ string) error {
+		_, err := c.Connected(account).Charge(ctx, op, booking())
+		return err
+	})
+	s.sim.FailNext("POST /v1/payment_intents/{id}/confirm", "drop_after")
+	require.Equal(t, once.Waiting, s.run().State)
+
+	account = "acct_second"
+	require.Equal(t, once.ReasonInvalidParams, s.run().Reason)
+	account = "acct_first"
+	require.True(t, s.run().Succeeded())
+}
