@@ -13,9 +13,12 @@ import (
 
 // newAPI returns a stripe-go client that sends each request once. Operations schedule their own retries.
 func newAPI(secretKey string, c Config) *client.API {
+	base := cmp.Or(c.HTTPClient, defaultHTTPClient)
+	guarded := *base
+	guarded.Transport = wallClockTransport{base}
 	backend := stripe.GetBackendWithConfig(stripe.APIBackend, &stripe.BackendConfig{
 		URL:               stripe.String(cmp.Or(c.URL, stripe.APIURL)),
-		HTTPClient:        cmp.Or(c.HTTPClient, defaultHTTPClient),
+		HTTPClient:        &guarded,
 		MaxNetworkRetries: stripe.Int64(0),
 		EnableTelemetry:   stripe.Bool(false),
 		LeveledLogger:     &stripe.LeveledLogger{Level: stripe.LevelNull}, // it would log client secrets
@@ -25,19 +28,24 @@ func newAPI(secretKey string, c Config) *client.API {
 
 // net/http resends a request with an idempotency key if a reused connection breaks. That is safe, because the key and
 // the body are the same.
-var defaultHTTPClient = &http.Client{Transport: wallClockTransport{&http.Transport{
+var defaultHTTPClient = &http.Client{Transport: &http.Transport{
 	Proxy: http.ProxyFromEnvironment, DialContext: (&net.Dialer{Timeout: 30 * time.Second}).DialContext,
 	ForceAttemptHTTP2: true, TLSHandshakeTimeout: 10 * time.Second,
 	MaxIdleConnsPerHost: 200, IdleConnTimeout: 90 * time.Second,
-}}}
+}}
 
 // wallClockTransport refuses a request whose deadline has passed on the wall clock. Timers stop while a machine is
 // suspended, but Stripe's keys still expire.
-type wallClockTransport struct{ base http.RoundTripper }
+type wallClockTransport struct {
+	base *http.Client // its transport is read for each request, because oncetest replaces it
+}
 
 func (t wallClockTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	if deadline, ok := r.Context().Deadline(); ok && time.Now().After(deadline.Round(0)) {
 		return nil, context.DeadlineExceeded
 	}
-	return t.base.RoundTrip(r)
+	if t.base.Transport == nil {
+		return http.DefaultTransport.RoundTrip(r)
+	}
+	return t.base.Transport.RoundTrip(r)
 }

@@ -3,11 +3,11 @@ package oncestripe
 import (
 	"context"
 	"net/http"
-	"net/http/httptest"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"github.com/stripe/stripe-go/v76"
 )
 
 // suspended is a context whose deadline passed without its timer firing.
@@ -16,7 +16,10 @@ type suspended struct{ context.Context }
 func (suspended) Deadline() (time.Time, bool) { return time.Now().Add(-25 * time.Hour), true }
 
 func TestTransport_RefusesRequestAfterSuspension(t *testing.T) {
-	request := httptest.NewRequestWithContext(suspended{t.Context()}, http.MethodPost, "/v1/refunds", nil)
-	_, err := wallClockTransport{}.RoundTrip(request)
-	require.ErrorIs(t, err, context.DeadlineExceeded)
+	url := serve(t, func(http.ResponseWriter, *http.Request) { t.Error("the request was sent") })
+	for _, client := range []*http.Client{nil, {}} {
+		_, err := newAPI("sk_test_a", Config{URL: url, HTTPClient: client}).Refunds.New(
+			&stripe.RefundParams{Params: stripe.Params{Context: suspended{t.Context()}}})
+		require.ErrorIs(t, err, context.DeadlineExceeded)
+	}
 }
