@@ -66,7 +66,7 @@ func (s *service) register(webhookSecret string) http.Handler {
 	post("/bookings/{id}/decline", s.change(void, decideSQL))
 	post("/bookings/{id}/refunds", s.change(refund, refundSQL))
 	mux.HandleFunc("GET /bookings/{id}/payment", s.awaitPayment)
-	mux.Handle("POST /webhooks/stripe", s.stripe.Webhook(s.ops, webhookSecret))
+	mux.Handle("POST /webhooks/stripe", oncestripe.Webhook(s.ops, webhookSecret))
 	return mux
 }
 

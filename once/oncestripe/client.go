@@ -57,10 +57,11 @@ type Config struct {
 	// Installation distinguishes the services and databases that share a Stripe account. It prefixes every idempotency
 	// key and is sent as metadata. Changing it hides all earlier payments.
 	Installation string
-	// Account is a name of your choice for the API key's account and mode. Charges without a Customer share a scan of
-	// that account's PaymentIntents, which starts over if the name changes. The default is derived from the key, so set
-	// it if you rotate keys. Clients of different accounts that share a database must not have the same name.
-	Account string
+	// ScanName is a name of your choice for the API key's account and mode. It is not sent to Stripe. Charges without a
+	// Customer share a scan of that account's PaymentIntents, which starts over if the name changes. The default is
+	// derived from the key, so set it if you rotate keys. Clients of different accounts that share a database must not
+	// have the same name.
+	ScanName string
 	// URL replaces https://api.stripe.com, for example with a simulator's.
 	URL string
 	// HTTPClient sends the requests. It must not retry them.
@@ -107,7 +108,7 @@ func New(secretKey string, config *Config) *Client {
 	c.KeyWindow = cmp.Or(c.KeyWindow, 20*time.Hour)
 	c.AuthenticationTimeout = cmp.Or(c.AuthenticationTimeout, 15*time.Minute)
 	c.ProcessingTime = cmp.Or(c.ProcessingTime, 24*time.Hour)
-	account := cmp.Or(c.Account, secretKey)
+	account := cmp.Or(c.ScanName, secretKey)
 	sum := sha256.Sum256(fmt.Appendf(nil, "%q%q", c.Installation, account))
 	scope := hex.EncodeToString(sum[:8])
 	return &Client{

@@ -90,7 +90,7 @@ func ExampleClient_NextAction() {
 	sim.Approve(action.RedirectURL) // a service redirects the customer there
 
 	// Stripe's event wakes the charge, even if the customer never returns.
-	if err := sim.DeliverWebhooks(payments.Webhook(ops, sim.WebhookSecret), "/"); err != nil {
+	if err := sim.DeliverWebhooks(oncestripe.Webhook(ops, sim.WebhookSecret), "/"); err != nil {
 		log.Fatal(err)
 	}
 	fmt.Println(charge.Wait(ctx, ops, key))

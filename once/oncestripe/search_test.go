@@ -198,7 +198,7 @@ func TestSearch_IsSeparateForEachAccount(t *testing.T) {
 	platform := New("sk_test_a", nil)
 	require.NotEqual(t, platform.scope, platform.Connected("acct_1").scope)
 	require.NotEqual(t, platform.Connected("acct_2").scope, platform.Connected("acct_1").scope)
-	require.Equal(t, scopeOf("sk_test_a", Config{Account: "live"}), scopeOf("sk_test_b", Config{Account: "live"}))
+	require.Equal(t, scopeOf("sk_test_a", Config{ScanName: "live"}), scopeOf("sk_test_b", Config{ScanName: "live"}))
 }
 
 func TestSearch_StartsOverIfItsCursorIsGone(t *testing.T) {

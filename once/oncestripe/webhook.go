@@ -26,7 +26,7 @@ const maxEventSize = 4 << 20
 //
 // It responds with 200 once the wake-up is stored, with 400 if the signature matches no secret or is over five minutes
 // old, and with 500, which Stripe retries, if the database fails or no secret is set.
-func (c *Client) Webhook(ops *once.Client, secrets ...string) http.Handler {
+func Webhook(ops *once.Client, secrets ...string) http.Handler {
 	// Anyone can sign with an empty secret, as from a variable that is not set.
 	secrets = slices.DeleteFunc(slices.Clone(secrets), func(secret string) bool { return secret == "" })
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

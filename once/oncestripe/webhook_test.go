@@ -57,7 +57,7 @@ func TestNextAction_WakesTheChargeOnceTheCustomerHasActed(t *testing.T) {
 }
 
 func TestWebhook_WakesOnlyForASignedEventAboutTheOperation(t *testing.T) {
-	s, c := authenticating(t)
+	s, _ := authenticating(t)
 	event := `{"data":{"object":{"id":"` + s.get().ProviderRef + `"}}}`
 	post := func(handler http.Handler, body, secret string, age time.Duration) int {
 		signed := webhook.GenerateTestSignedPayload(&webhook.UnsignedPayload{
@@ -68,11 +68,11 @@ func TestWebhook_WakesOnlyForASignedEventAboutTheOperation(t *testing.T) {
 		handler.ServeHTTP(w, r)
 		return w.Code
 	}
-	handler := c.Webhook(s.Client, "", "whsec_old", s.sim.WebhookSecret)
+	handler := Webhook(s.Client, "", "whsec_old", s.sim.WebhookSecret)
 	require.Equal(t, 400, post(handler, event, "whsec_other", 0))
 	require.Equal(t, 400, post(handler, event, "", 0))
 	require.Equal(t, 400, post(handler, event, "whsec_old", time.Hour))
-	require.Equal(t, 500, post(c.Webhook(s.Client, ""), event, "", 0))
+	require.Equal(t, 500, post(Webhook(s.Client, ""), event, "", 0))
 	require.Equal(t, 200, post(handler, `{"data":{"object":{"id":"pi_other"}}}`, "whsec_old", 0))
 	require.Equal(t, 200, post(handler, `{"object":"v2.core.event","data":[]}`, "whsec_old", 0))
 	require.Equal(t, once.Waiting, s.get().State)
@@ -86,7 +86,7 @@ func TestWebhook_WakesARefundWhoseResponseHasNotArrived(t *testing.T) {
 	pending := *paid
 	pending.PaymentMethod = stripe.String("pm_card_pendingRefund")
 	s := start(t, &pending, refund500)
-	handler := newClient(s.sim, Config{}).Webhook(s.Client, s.sim.WebhookSecret)
+	handler := Webhook(s.Client, s.sim.WebhookSecret)
 	s.intercept(func(r *http.Request, next http.RoundTripper) (*http.Response, error) {
 		response, err := next.RoundTrip(r)
 		require.NoError(t, s.sim.DeliverWebhooks(handler, "/"))

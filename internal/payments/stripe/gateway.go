@@ -87,7 +87,7 @@ func NewGateway(c Config) *Gateway {
 	g.client = oncestripe.New(c.SecretKey, &oncestripe.Config{
 		URL: c.BaseURL, Installation: c.Installation, Timeout: c.Timeout,
 		AuthenticationTimeout: c.AuthenticationTimeout, Around: g.sendUnlessLocked,
-		Account: "shop", // an installation refuses the keys of any other account
+		ScanName: "shop", // an installation refuses the keys of any other account
 	})
 	g.locked.Store(c.Locked)
 	g.unlocked = oncestripe.New(c.SecretKey, &oncestripe.Config{

@@ -91,8 +91,8 @@ func _(w http.ResponseWriter, r *http.Request, client *once.Client, payments *on
 	return err
 }
 
-func _(mux *http.ServeMux, client *once.Client, payments *oncestripe.Client, signingSecret string) {
-	mux.Handle("POST /webhooks/stripe", payments.Webhook(client, signingSecret))
+func _(mux *http.ServeMux, client *once.Client, signingSecret string) {
+	mux.Handle("POST /webhooks/stripe", oncestripe.Webhook(client, signingSecret))
 }
 
 func _(
