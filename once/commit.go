@@ -132,9 +132,9 @@ const completeSQL = `
 
 // releaseSQL makes an operation wait or marks it stuck. Its fence and timeouts are those of completeSQL.
 //
-// If the operation has been abandoned or woken since the claim, it becomes pending instead, so that the next run carries
-// that out at once. A wake-up has the conditions of wakeSQL. An earlier one has now been served, unless the run was
-// postponed, which alone keeps its failures.
+// If the operation has been abandoned or woken since the claim, it becomes pending instead, so that the next run
+// carries that out at once. A wake-up has the conditions of wakeSQL. An earlier one has now been served, unless the run
+// was postponed without calling its handler.
 const releaseSQL = `
 	WITH w AS (
 		SELECT *, set_config('lock_timeout', '500ms', true), set_config('idle_in_transaction_session_timeout', $2, true)
@@ -156,7 +156,7 @@ const releaseSQL = `
 						woken_fence = fence AND (w.new_state = 'waiting' OR outcome_unknown OR w.unknown) AS woken
 				) since_claim
 			),
-			woken_fence = CASE WHEN woken_fence = fence OR w.new_failures > 0 THEN woken_fence END,
+			woken_fence = CASE WHEN woken_fence = fence OR w.new_reason = 'isolated' THEN woken_fence END,
 			deadline_at = greatest(deadline_at, least(w.until, clock_timestamp() + w.delay) + interval '30 minutes'),
 			consented_at = CASE WHEN w.new_state = 'waiting' THEN consented_at END,
 			owner = NULL, error = w.new_error, updated_at = clock_timestamp(),
