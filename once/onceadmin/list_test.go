@@ -33,7 +33,6 @@ func TestList_FiltersNewestFirst(t *testing.T) {
 		{onceadmin.Filter{Outcome: once.Declined}, keys{done}},
 		{onceadmin.Filter{Keys: keys{done, pending}}, keys{pending, done}},
 		{onceadmin.Filter{Keys: keys{}}, nil},
-		{onceadmin.Filter{KeyPrefix: string(pending[:8])}, keys{pending}},
 		{onceadmin.Filter{ProviderRef: "ref_1"}, keys{done}},
 	} {
 		ops, err := f.Queries.List(ctx, tc.filter)

@@ -1,7 +1,7 @@
 // Package onceadmin has the queries and commands that a dashboard, an operator or a maintenance job needs.
 //
-// [Queries] reads operations and their timelines. Alert on [Queries.Attention], which reports those that are stuck or
-// taking too long. [Commands] retries, abandons, resolves, redacts and purges operations.
+// [Queries] reads operations and their timelines. [Queries.Attention] reports those that are stuck or taking too
+// long. [Commands] retries, abandons, resolves, redacts and purges operations.
 package onceadmin
 
 import (

@@ -30,7 +30,8 @@ type RewriteParams struct {
 // identity or the subject, so keep personal data out of them.
 //
 // With Params or Result, Rewrite returns ErrStateChanged and changes nothing unless the operation exists, is done, has
-// not been purged and matches any OldResult.
+// not been purged and matches any OldResult. A Pattern that matches nothing is not an error. It is applied by a second
+// statement, so use a transaction to combine it with the others.
 func (c Commands) Rewrite(ctx context.Context, key once.Key, p RewriteParams) error {
 	if p.Params != nil || p.Result != nil {
 		if err := c.replaceValues(ctx, key, p); err != nil {
