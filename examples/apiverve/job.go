@@ -17,7 +17,6 @@ import (
 	"once"
 	"once/onceadmin"
 	"shop/internal/platform/backoff"
-	"shop/internal/platform/opstore"
 	"shop/internal/platform/postgres"
 )
 
@@ -114,8 +113,11 @@ func (j *job) enrich(ctx context.Context, items []item) ([]once.Operation, error
 func (j *job) enqueue(ctx context.Context, items []item) (keys []once.Key, err error) {
 	var requests []once.Request
 	for _, it := range items {
-		encoded, _ := json.Marshal(it) // strings always encode
-		hash, _, err := opstore.DeriveKey(j.api.endpoint, encoded)
+		id := once.ID{}
+		for name, value := range it {
+			id[name] = value
+		}
+		hash, err := id.Key(j.api.endpoint)
 		if err != nil {
 			return nil, err
 		}
