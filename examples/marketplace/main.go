@@ -10,6 +10,7 @@ import (
 	"os/signal"
 	"strconv"
 	"syscall"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
@@ -40,8 +41,10 @@ func main() {
 	payments := oncestripe.New(os.Getenv("STRIPE_SECRET_KEY"), &oncestripe.Config{URL: os.Getenv("STRIPE_API_BASE")})
 	s := &service{ops: once.NewClient(pool, nil), stripe: payments, url: "http://127.0.0.1:8090"}
 	routes := s.register(os.Getenv("STRIPE_WEBHOOK_SECRET"))
-	go func() { log.Fatal(http.ListenAndServe("127.0.0.1:8090", routes)) }()
+	server := &http.Server{Addr: "127.0.0.1:8090", Handler: routes}
+	go func() { log.Print(server.ListenAndServe()); stop() }()
 	s.ops.RunSweeper(ctx)
+	_ = server.Shutdown(context.Background()) // waits for the requests in flight
 }
 
 type service struct {
@@ -92,14 +95,16 @@ func (s *service) book(w http.ResponseWriter, r *http.Request, tx pgx.Tx, key on
 
 // awaitPayment sends the guest to 3D Secure if the card needs it, and otherwise waits for the authorization.
 func (s *service) awaitPayment(w http.ResponseWriter, r *http.Request) {
+	ctx, cancel := context.WithTimeout(r.Context(), 20*time.Second)
+	defer cancel()
 	key, keyErr := authorize.Key(booking{ID: r.PathValue("id"), Guest: account(r)})
-	action, err := s.stripe.NextAction(r.Context(), s.ops, key)
+	action, err := s.stripe.NextAction(ctx, s.ops, key)
 	if action != nil {
 		http.Redirect(w, r, action.RedirectURL, http.StatusSeeOther)
 		return
 	}
 	if err = errors.Join(keyErr, err); err == nil {
-		_, err = authorize.Wait(r.Context(), s.ops, key)
+		_, err = authorize.Wait(ctx, s.ops, key)
 	}
 	respond(w, http.StatusOK, err)
 }
