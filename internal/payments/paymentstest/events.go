@@ -69,7 +69,9 @@ func (f *Fixture) RunSyncs() {
 		case payments.TopicSyncDispute:
 			err = f.Service.SyncDispute(ctx, request)
 		}
-		require.NoError(f.T, err)
+		if !once.IsSkipped(err) { // a concurrent call may have claimed the check
+			require.NoError(f.T, err)
+		}
 	}
 }
 
