@@ -59,7 +59,8 @@ const replaceTextSQL = `
 		'error', regexp_replace(detail ->> 'error', @pattern, @with, 'g'),
 		'reason', CASE type WHEN 'operator_action' THEN regexp_replace(detail ->> 'reason', @pattern, @with, 'g') END
 	))
-	WHERE op_key = @key AND (detail ->> 'error' ~ @pattern OR type = 'operator_action' AND detail ->> 'reason' ~ @pattern)`
+	WHERE op_key = @key
+		AND (detail ->> 'error' ~ @pattern OR type = 'operator_action' AND detail ->> 'reason' ~ @pattern)`
 
 func (c Commands) replaceValues(ctx context.Context, key once.Key, p RewriteParams) error {
 	args := pgx.NamedArgs{"key": key} // a missing argument is NULL
