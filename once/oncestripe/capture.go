@@ -85,9 +85,6 @@ func (c *Client) endAuthorization(
 	if id == "" {
 		return nil, invalidParams("a PaymentIntent ID is required")
 	}
-	if err := c.checkAccount(); err != nil {
-		return nil, err
-	}
 	intent, err := c.retrieve(ctx, op, id)
 	if err != nil {
 		return nil, Decide(op, err)

@@ -81,7 +81,7 @@ func (c *Client) Charge(ctx context.Context, op *once.Op, p Payment) (Charged, e
 	if p.Since.After(op.UpdatedAt.Add(clockMargin)) {
 		return Charged{}, invalidParams("Since is in the future, so a later attempt would not find this payment")
 	}
-	err := cmp.Or(c.checkAccount(), p.CreateParams.check("create"), p.ConfirmParams.check("confirm"))
+	err := cmp.Or(c.requests.checkAccount(), p.CreateParams.check("create"), p.ConfirmParams.check("confirm"))
 	if err != nil {
 		return Charged{}, err
 	}

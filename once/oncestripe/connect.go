@@ -29,8 +29,8 @@ func (c *Client) Connected(account string) *Client {
 var accountID = regexp.MustCompile(`^acct_\w+$`)
 
 // checkAccount keeps a missing account ID from charging on the platform's own account.
-func (c *Client) checkAccount() error {
-	if id := c.requests.account; id != nil && !accountID.MatchString(*id) {
+func (r Requests) checkAccount() error {
+	if id := r.account; id != nil && !accountID.MatchString(*id) {
 		return invalidParams(fmt.Sprintf("%q is not the ID of a connected account, such as acct_1", *id))
 	}
 	return nil

@@ -1,7 +1,6 @@
 package oncestripe
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -34,7 +33,7 @@ func (c *Client) Refund(ctx context.Context, op *once.Op, p RefundParams) (Objec
 	if p.PaymentIntent == "" {
 		return Object{}, invalidParams("a PaymentIntent ID is required")
 	}
-	if err := cmp.Or(c.checkAccount(), p.Extra.check("refund")); err != nil {
+	if err := p.Extra.check("refund"); err != nil {
 		return Object{}, err
 	}
 	refund, err := refundRun{Client: c, op: op, params: p}.run(ctx)

@@ -1,6 +1,7 @@
 package oncestripe
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -28,7 +29,7 @@ const (
 // Requests sends single requests, without the safeguards of [Client]. Use its reads for reconciliation, and its writes
 // only in tests of Stripe's behavior.
 //
-// Each method also returns a description of the request for once.Op.Track, and fails with an [*Error].
+// Each method also returns a description of the request for once.Op.Track. A failed request is an [*Error].
 type Requests struct {
 	api     *client.API
 	config  Config
@@ -40,10 +41,13 @@ type Requests struct {
 func (r Requests) Send(
 	ctx context.Context, name string, params *stripe.Params, request func() (*stripe.APIResponse, error),
 ) (call once.CallInfo, _ error) {
+	if err := r.checkAccount(); err != nil {
+		return call, err
+	}
 	send := func() (once.CallInfo, *Error) {
 		ctx, cancel := context.WithTimeout(ctx, r.config.Timeout)
 		defer cancel()
-		params.Context, params.StripeAccount = ctx, r.account
+		params.Context, params.StripeAccount = ctx, cmp.Or(r.account, params.StripeAccount)
 
 		start := time.Now()
 		response, err := request()
@@ -258,7 +262,7 @@ func ListPage[T any](
 	if params.Limit == nil {
 		params.Limit = stripe.Int64(100)
 	}
-	var common stripe.Params
+	common := stripe.Params{StripeAccount: params.StripeAccount}
 	call, err := r.Send(ctx, "find", &common, func() (*stripe.APIResponse, error) {
 		params.Context, params.StripeAccount = common.Context, common.StripeAccount
 		iter := list()
