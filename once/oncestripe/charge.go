@@ -39,7 +39,7 @@ type Payment struct {
 	ConfirmationToken string
 	OffSession        bool   // the customer is not present, so a request for 3D Secure is a decline
 	ReturnURL         string // where the customer returns after 3D Secure
-	ConfirmParams     Params // whatever a customer can edit, such as receipt_email, shipping or setup_future_usage
+	ConfirmParams     Params // such as receipt_email or shipping; a value that Stripe refuses fails the attempt
 
 	// The remaining fields are optional.
 

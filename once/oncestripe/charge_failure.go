@@ -48,7 +48,9 @@ func (a *attempt) failureOf(e *Error) *Failure {
 		return failureAbandoned
 	case e.Code == "amount_too_small" || e.Code == "amount_too_large":
 		f.Code = e.Code
-	case class == classInvalid && e.Executed:
+	case class == classInvalid && e.Executed,
+		// A customer's input is refused, such as an email address. An unknown name is the service's own mistake.
+		class == classInvalid && e.Code != "parameter_unknown" && a.payment.ConfirmParams.has(e.Param):
 		f.Code = cmp.Or(e.Code, string(ReasonRequestRejected))
 	case class == classInvalid && a.op.Reason == ReasonRequestRejected:
 		f.Code = string(ReasonRequestRejected) // rejected again after an operator's retry

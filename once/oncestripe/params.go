@@ -12,10 +12,10 @@ import (
 
 // Params are further parameters of a request, in Stripe's form notation for API version 2023-10-16:
 //
-//	Params{"statement_descriptor_suffix": "ROOM 7", "transfer_data[destination]": "acct_1", "expand[0]": "customer"}
+//	Params{"statement_descriptor_suffix": "ROOM 7", "transfer_data[destination]": "acct_1"}
 //
 // A parameter that has a field of its own, or that would bypass the protocol, is refused: the operation is stuck as
-// once.ReasonInvalidParams, and nothing is sent.
+// once.ReasonInvalidParams, and nothing is sent. So is expand, because a result may come from a later retrieve.
 type Params map[string]string
 
 // ownedParams are the top-level parameters that a caller may not add to each request.
@@ -44,12 +44,24 @@ func (p Params) check(request string) error {
 				"the %s parameter %q is not in Stripe's form notation, such as a[b] or a[0]", request, name))
 		}
 		// payment_method_options can set the capture method too.
-		if slices.Contains(ownedParams[request], parts[1]) || strings.Contains(name, "[capture_method]") {
+		owned := slices.Contains(ownedParams[request], parts[1]) || strings.Contains(name, "[capture_method]")
+		if owned || parts[1] == "expand" {
 			return invalidParams(fmt.Sprintf("the %s parameter %q belongs to the protocol; "+
-				"remove it, and use its field if it has one", request, name))
+				"use its field if it has one, and then retry the operation, or else resolve it", request, name))
 		}
 	}
 	return nil
+}
+
+// has reports whether the parameter that one of Stripe's errors names, or another part of it, is among p.
+func (p Params) has(param string) bool {
+	top, _, _ := strings.Cut(param, "[")
+	for name := range p {
+		if name == top || strings.HasPrefix(name, top+"[") {
+			return true
+		}
+	}
+	return false
 }
 
 func (p Params) addTo(params *stripe.Params) {

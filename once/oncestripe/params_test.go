@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"net/http"
+	"strings"
 	"testing"
 	"time"
 
@@ -86,7 +87,7 @@ func TestParams_ThatTheProtocolOwnsAreRefused(t *testing.T) {
 		"create":  {"confirm", "metadata[payment_id]", "payment_method_options[card][capture_method]", "[confirm]"},
 		"confirm": {"payment_method_data[type]", "capture_method", "receipt_email&amount"},
 		"capture": {"final_capture", "amount_to_capture"},
-		"refund":  {"charge", "amount", " amount"},
+		"refund":  {"expand[0]", "charge", "amount", " amount"},
 	} {
 		for _, name := range names {
 			extra := map[string]Params{request: {name: "1"}}
@@ -166,4 +167,18 @@ func TestConnected_RefusesToMoveAChargeToAnotherAccount(t *testing.T) {
 	require.Equal(t, once.ReasonInvalidParams, s.run().Reason)
 	account = "acct_first"
 	require.True(t, s.run().Succeeded())
+}
+
+func TestParams_ACustomersInvalidValueFailsTheAttempt(t *testing.T) {
+	for name, want := range map[string]once.State{"receipt_email": once.Done, "receipt_mail": once.Stuck} {
+		s := start(t, paid, func(ctx context.Context, c *Client, op *once.Op, _ string) error {
+			p := booking()
+			p.ConfirmParams = Params{name: strings.Repeat("a", 1000)}
+			_, err := c.Charge(ctx, op, p)
+			return err
+		})
+		op := s.run()
+		require.Equal(t, want, op.State, op.Error)
+		require.False(t, op.Succeeded())
+	}
 }
