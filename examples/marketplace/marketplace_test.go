@@ -67,6 +67,17 @@ func TestFailing3DSecureLeavesTheBookingUnpaid(t *testing.T) {
 	require.Equal(t, http.StatusPaymentRequired, f.send("GET", f.guest, booking+"/payment", "").Code)
 }
 
+func TestDecliningFindsACaptureThatARestoreHasErased(t *testing.T) {
+	f := setUp(t, oncetest.New(t))
+	booking := f.book("pm_card_visa")
+	backup := f.env.Backup()
+	f.post(host, booking+"/accept", "")
+	f.env.Restore(backup)
+	f.post(host, booking+"/decline", "")
+	f.post(host, booking+"/refunds", "amount=10000")
+	require.Len(t, f.sim.Refunds(), 1)
+}
+
 func TestRefusesWhatTheBookingDoesNotAllow(t *testing.T) {
 	f := setUp(t, oncetest.New(t))
 	booking := f.book("pm_card_visa")

@@ -48,10 +48,16 @@ func (s *service) authorize(ctx context.Context, op *once.Op, b booking) (string
 	return paid.ID, err
 }
 
+// followSQL records the PaymentIntent's status $2 after a capture or void has failed or was abandoned.
+const followSQL = `
+	UPDATE bookings
+	SET status = CASE $2 WHEN 'succeeded' THEN 'paid' WHEN 'canceled' THEN 'unpaid' ELSE 'authorized' END
+	WHERE id = $1`
+
 func (s *service) capture(ctx context.Context, op *once.Op, c change) (string, error) {
-	onFailure(op, `UPDATE bookings SET status = 'unpaid' WHERE id = $1`, c.Booking) // the authorization has expired
 	params := oncestripe.CaptureParams{PaymentIntent: c.PaymentIntent, Amount: c.Amount}
 	captured, err := s.stripe.Capture(ctx, op, params)
+	onFailure(op, followSQL, c.Booking, captured.Status)
 	if err != nil {
 		return "", err
 	}
@@ -66,6 +72,7 @@ func (s *service) capture(ctx context.Context, op *once.Op, c change) (string, e
 func (s *service) void(ctx context.Context, op *once.Op, c change) (string, error) {
 	onCommit(op, `UPDATE bookings SET status = 'voided' WHERE id = $1`, c.Booking)
 	voided, err := s.stripe.Void(ctx, op, c.PaymentIntent)
+	onFailure(op, followSQL, c.Booking, voided.Status)
 	return voided.ID, err
 }
 
