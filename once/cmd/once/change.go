@@ -26,12 +26,14 @@ func (c *cli) migrate(ctx context.Context) error {
 func (c *cli) retry(ctx context.Context) error {
 	return c.change(ctx, func(admin onceadmin.Commands, op once.Operation) (string, error) {
 		message := "A worker will run it when it is due."
-		if op.State == once.Stuck && op.Reason == once.ReasonKeyExpired {
-			if !c.resend {
-				return "", errors.New("the operation's idempotency key may have expired, so a retry could repeat its " +
-					"effect. Check at the provider. If the effect has happened, resolve it; if not, retry with --resend")
-			}
+		switch expired := op.State == once.Stuck && op.Reason == once.ReasonKeyExpired; {
+		case expired && !c.resend:
+			return "", errors.New("the operation's idempotency key may have expired, so a retry could repeat its " +
+				"effect. Check at the provider. If the effect has happened, resolve it; if not, retry with --resend")
+		case expired:
 			message += " You have consented to send its request, although the key may have expired."
+		case c.resend:
+			return "", errors.New("--resend applies only while the operation is stuck as key_expired")
 		}
 		if op.CancelRequested {
 			message += " The request to abandon it is withdrawn."

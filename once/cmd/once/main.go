@@ -134,6 +134,9 @@ func (c *cli) parse(args []string) (cmd command, err error) {
 		words = append(words, flags.Arg(0))
 	}
 	if err != nil {
+		if text, _, quotesURL := strings.Cut(err.Error(), "://"); quotesURL { // it may have a password
+			err = errors.New(text + "://…")
+		}
 		return cmd, err
 	}
 	if len(words) == 0 || commands[words[0]].run == nil {

@@ -104,6 +104,7 @@ func TestCommands_ChangeTheOperationAndRecordWhoAndWhy(t *testing.T) {
 	require.Equal(t, once.Stuck, read().State)
 	require.Contains(t, f.run(0, "retry", "--resend", key, "--reason=not sent", "--by=ada"), "consented")
 	require.NotNil(t, read().ConsentedAt)
+	require.Contains(t, f.run(exitError, "retry", "--resend", key, "--reason=again", "--by=ada"), "only while")
 
 	f.run(0, "abandon", "--reason=mistake", "--by=bob", key)
 	require.True(t, read().CancelRequested)
@@ -167,6 +168,7 @@ func TestBadInput_IsExplainedWithoutThePassword(t *testing.T) {
 		{"list --database-url=postgres://127.0.0.1:1/secret@host/db", exitError, "connecting to the database"},
 		{"list --state=stuk", exitUsage, "--state must be"},
 		{"list --limit=-1", exitUsage, "--limit must"},
+		{"list --limit postgres://ada:secret@db", exitUsage, "invalid value"},
 		{"list --resend", exitUsage, "list does not take --resend"},
 		{"show", exitUsage, "needs an operation's key"},
 		{"show abc", exitUsage, "needs an operation's key"},
