@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 
@@ -55,6 +56,11 @@ func (c *cli) resolve(ctx context.Context) error {
 		resolution.Result = json.RawMessage(c.result)
 	}
 	return c.change(ctx, func(admin onceadmin.Commands, op once.Operation) (string, error) {
+		// A charge that waits for its customer, for example, could still be paid.
+		if op.State != once.Done && op.State != once.Stuck && time.Now().Before(op.DeadlineAt) {
+			return "", fmt.Errorf("the operation is %s and needs no attention, so its effect may still happen; "+
+				"abandon it instead, and resolve it if it becomes stuck", op.State)
+		}
 		return fmt.Sprintf("It is resolved as %s. OnCommit and OnFailure do not run, so update your own tables.",
 			c.outcome), admin.Resolve(ctx, op, resolution)
 	})

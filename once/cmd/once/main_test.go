@@ -111,6 +111,8 @@ func TestCommands_ChangeTheOperationAndRecordWhoAndWhy(t *testing.T) {
 	require.Contains(t, f.run(0, "retry", key, "--reason=wanted", "--by=bob"), "withdrawn")
 
 	resolve := []string{"resolve", key, "--outcome=succeeded", `--result="msg_1"`, "--reason=sent", "--by=cy", "--json"}
+	require.Contains(t, f.run(exitError, resolve...), "abandon it instead")
+	f.Finish(once.Key(key), &once.StuckError{Reason: "denied"})
 	require.Contains(t, decode[object](t, f.run(0, resolve...))["message"], "OnCommit and OnFailure do not run")
 	require.Contains(t, f.run(exitError, resolve...), "it is done, with the outcome succeeded")
 

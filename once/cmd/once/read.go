@@ -20,7 +20,7 @@ func (c *cli) attention(ctx context.Context) error {
 		return err
 	}
 	var count int64
-	rows := table{{"KIND", "COUNT", "STATUS", "REASON", "OLDEST", "CAUSE"}}
+	rows := table{{"KIND", "COUNT", "STATUS", "REASON", "OLDEST", "LATEST CAUSE"}}
 	for _, g := range groups {
 		status := "past deadline"
 		if g.Stuck {
