@@ -155,7 +155,8 @@ func Decide(op *once.Op, err error) error {
 		}
 		err := fmt.Errorf("the request was rejected: %w", e)
 		if e.Code == "resource_missing" {
-			err = fmt.Errorf("%w; check that the secret and publishable keys belong to the same account and mode", err)
+			err = fmt.Errorf("%w; check that the secret and publishable keys belong to the same account and mode, "+
+				"and that any connected account is the payment's", err)
 		}
 		return &once.StuckError{Reason: ReasonRequestRejected, Err: err}
 	}

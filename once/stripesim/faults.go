@@ -39,7 +39,8 @@ var faultKinds = []faultKind{
 	{"invalid_request", "returns 400 without executing"},
 }
 
-// FaultRule injects a fault into matching requests. GET /_sim/faults lists the values of Kind.
+// FaultRule injects a fault into matching requests. Kind is, for example, "drop_after" for a lost response or
+// "unavailable" for a 503. The simulator's reference and GET /_sim/faults list every kind.
 type FaultRule struct {
 	ID          string     `json:"id"`
 	Kind        string     `json:"kind"`
