@@ -261,8 +261,8 @@ func (m *machine) run(t task) {
 	*m.payments = *m.services().Payments
 	var err error
 	switch outbox.Topic(t.Name) {
-	case payments.TopicSyncRefunds:
-		err = m.payments.SyncRefunds(m.ctx, t.Request.PaymentIntent)
+	case payments.TopicSyncIntent:
+		err = m.payments.SyncIntent(m.ctx, t.Request.PaymentIntent)
 	case payments.TopicSyncAuthorization:
 		err = m.payments.SyncAuthorization(m.ctx, t.Request.PaymentIntent)
 	default:

@@ -74,7 +74,7 @@ func newScenario(f *fixture, name string) *scenario {
 		require.NoError(f.t, err)
 		_, _, err = requests.ConfirmIntent(f.ctx, payment.ID, pi.ID, payment)
 		require.NoError(f.t, err)
-		require.NoError(f.t, f.services.Payments.SyncRefunds(f.ctx, pi.ID)) // records the orphan
+		require.NoError(f.t, f.services.Payments.SyncIntent(f.ctx, pi.ID)) // records the orphan
 		s.orphans = append(s.orphans, pi.ID)
 	}
 	return s

@@ -84,7 +84,7 @@ var routes = map[outbox.Topic]route{
 // jobRoutes lists the topics that call for a job but no new operation.
 var jobRoutes = map[outbox.Topic]func(outbox.Message) (river.JobArgs, error){
 	payments.TopicCheck:             checkCharge,
-	payments.TopicSyncRefunds:       syncFromStripe,
+	payments.TopicSyncIntent:        syncFromStripe,
 	payments.TopicSyncAuthorization: syncFromStripe,
 	payments.TopicSyncDispute:       syncFromStripe,
 }

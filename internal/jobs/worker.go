@@ -159,8 +159,8 @@ func (w *Worker) runSync(ctx context.Context, job *river.Job[syncArgs]) error {
 
 	var err error
 	switch request := job.Args.Request; job.Args.Topic {
-	case payments.TopicSyncRefunds:
-		err = w.services.Payments.SyncRefunds(ctx, request.PaymentIntent)
+	case payments.TopicSyncIntent:
+		err = w.services.Payments.SyncIntent(ctx, request.PaymentIntent)
 	case payments.TopicSyncAuthorization:
 		err = w.services.Payments.SyncAuthorization(ctx, request.PaymentIntent)
 	case payments.TopicSyncDispute:

@@ -97,7 +97,7 @@ func TestSyncJob_ReversedRefundSendsOneEmail(t *testing.T) {
 	f.drain()
 
 	f.call("POST", f.stripeURL+"/_sim/clock", `{"advance":"1m"}`, nil)
-	f.publish(payments.TopicSyncRefunds, payments.SyncRequest{PaymentIntent: f.lastCharge(order).ProviderRef})
+	f.publish(payments.TopicSyncIntent, payments.SyncRequest{PaymentIntent: f.lastCharge(order).ProviderRef})
 	f.drain()
 	f.exec(`UPDATE outbox_messages SET dispatched_at = NULL`)
 	f.drain()

@@ -33,7 +33,7 @@ func TestCapture_PartialCaptureReleasesTheRest(t *testing.T) {
 
 	// Stripe lists the released 1600 as a refund too. Only the real refund may be imported.
 	f.RefundInStripe(intent, 1600)
-	require.NoError(t, f.Service.SyncRefunds(t.Context(), intent))
+	require.NoError(t, f.Service.SyncIntent(t.Context(), intent))
 	require.Equal(t, 1600, f.Count(`SELECT sum(amount) FROM refunds`))
 	f.Succeed(f.RequestRefund(order, "rfd_1", 0))
 	require.ElementsMatch(t, []int64{1600, 400}, f.Refunded())
@@ -50,7 +50,7 @@ func TestVoid_CancelsTheOrder(t *testing.T) {
 	require.Equal(t, stripe.StatusCanceled, f.Intent(intent).Status)
 	require.Equal(t, 1, f.Messages(payments.TopicVoided))
 
-	require.NoError(t, f.Service.SyncRefunds(t.Context(), intent))
+	require.NoError(t, f.Service.SyncIntent(t.Context(), intent))
 	require.Zero(t, f.Count(`SELECT count(*) FROM refunds`))
 	require.Equal(t, apperr.Conflict, apperr.KindOf(tryCapture(f, order, "cap_1", 0)))
 	require.Equal(t, apperr.Conflict, apperr.KindOf(tryVoid(f, order, "void_2")))

@@ -129,7 +129,7 @@ func (s *Service) awaitInitialPayment(ctx context.Context, op *once.Op, p Charge
 		return err
 	case op.CancelRequested:
 		op.OnFailure(func(ctx context.Context, tx pgx.Tx, _ error) error {
-			return RequestSync(ctx, tx, TopicSyncRefunds, SyncRequest{PaymentIntent: op.ProviderRef})
+			return RequestSync(ctx, tx, TopicSyncIntent, SyncRequest{PaymentIntent: op.ProviderRef})
 		})
 		return once.Cancel(errors.New("it was paid, but its order was not; return the orphan payment"))
 	}

@@ -97,7 +97,7 @@ func (c *Comparer) comparePayment(ctx context.Context, pi stripe.PaymentIntent) 
 }
 
 // CompareRefund compares a Stripe refund with our record of it, which it also returns.
-// After FindingStale, the caller requests TopicSyncRefunds.
+// After FindingStale, the caller requests TopicSyncIntent.
 func (c *Comparer) CompareRefund(ctx context.Context, remote stripe.Refund) (Finding, Refund, error) {
 	payment, found, err := PaymentByIntent(ctx, c.pool, remote.PaymentIntent)
 	if err != nil || !found {

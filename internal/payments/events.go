@@ -180,10 +180,10 @@ func routeEvent(ctx context.Context, tx pgx.Tx, e stripe.Event, charge once.Oper
 	case strings.HasPrefix(e.Type, "charge.dispute."):
 		topic, request.Dispute = TopicSyncDispute, e.Object
 	case strings.Contains(e.Type, "refund"):
-		topic = TopicSyncRefunds
+		topic = TopicSyncIntent
 	case charge.State == once.Stuck,
 		charge.ProviderRef != e.PaymentIntent && (charge.ProviderRef != "" || charge.State == once.Done):
-		topic = TopicSyncRefunds // a status check would not read this PaymentIntent
+		topic = TopicSyncIntent // a status check would not read this PaymentIntent
 	case charge.Succeeded() && CaptureMethodOf(charge) == CaptureManual:
 		topic = TopicSyncAuthorization
 	default:
@@ -218,7 +218,7 @@ func (s *Events) handleParked(ctx context.Context, op *once.Op, e stripe.Event) 
 
 	s.log.ErrorContext(ctx, "Stripe event matches no order", "event", e.ID, "payment_intent", e.PaymentIntent)
 	op.OnFailure(func(ctx context.Context, tx pgx.Tx, _ error) error {
-		return RequestSync(ctx, tx, TopicSyncRefunds, SyncRequest{PaymentIntent: e.PaymentIntent})
+		return RequestSync(ctx, tx, TopicSyncIntent, SyncRequest{PaymentIntent: e.PaymentIntent})
 	})
 	return EventResult{Orphan: true}, once.Fail(errors.New("no order matches " + e.PaymentIntent))
 }

@@ -49,7 +49,7 @@ func TestOrphan_AdoptedByRetriedOrder(t *testing.T) {
 	t.Parallel()
 	f := paymentstest.New(t)
 	intent := losePaidOrder(f)
-	require.NoError(t, f.Service.SyncRefunds(t.Context(), intent))
+	require.NoError(t, f.Service.SyncIntent(t.Context(), intent))
 
 	order, key := placeLostOrder(f)
 	require.Equal(t, order.PublicID, f.Orphans()[0].OrderPublicID)
@@ -74,7 +74,7 @@ func TestOrphan_ChargeWaitsForItsReturn(t *testing.T) {
 	for _, returned := range []bool{true, false} {
 		f := paymentstest.New(t)
 		intent := losePaidOrder(f)
-		require.NoError(t, f.Service.SyncRefunds(t.Context(), intent))
+		require.NoError(t, f.Service.SyncIntent(t.Context(), intent))
 		returnKey, err := requestReturn(f, intent, "act_1")
 		require.NoError(t, err)
 		order, key := placeLostOrder(f)
@@ -136,7 +136,7 @@ func TestReturnOrphan_RefundsOnceAcrossRestores(t *testing.T) {
 	t.Parallel()
 	f := paymentstest.New(t)
 	intent := f.PayInStripe("")
-	require.NoError(t, f.Service.SyncRefunds(t.Context(), intent))
+	require.NoError(t, f.Service.SyncIntent(t.Context(), intent))
 	restore := f.Backup()
 
 	for _, id := range []string{"act_1", "act_1", "act_2"} {
@@ -154,7 +154,7 @@ func TestReturnOrphan_RefusalKeepsOrphanOpen(t *testing.T) {
 	t.Parallel()
 	f := paymentstest.New(t)
 	intent := f.PayInStripe("payment_method=pm_card_createDispute")
-	require.NoError(t, f.Service.SyncRefunds(t.Context(), intent))
+	require.NoError(t, f.Service.SyncIntent(t.Context(), intent))
 
 	key, err := requestReturn(f, intent, "act_1")
 	require.NoError(t, err)
@@ -167,7 +167,7 @@ func TestReturnOrphan_CanBeAbandoned(t *testing.T) {
 	f := paymentstest.New(t)
 	for _, capture := range []string{"automatic", "manual"} {
 		intent := f.PayInStripe("capture_method=" + capture)
-		require.NoError(t, f.Service.SyncRefunds(t.Context(), intent))
+		require.NoError(t, f.Service.SyncIntent(t.Context(), intent))
 		key, err := requestReturn(f, intent, "act_1")
 		require.NoError(t, err)
 		require.Equal(t, once.Canceled, f.Abandon(key).Outcome)

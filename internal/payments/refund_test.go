@@ -84,7 +84,7 @@ func TestRefund_Replayed500StaysUnknown(t *testing.T) {
 	require.Empty(t, f.Refunded())
 
 	refundWithMetadata(f, order, key, 3600)
-	require.NoError(t, f.Service.SyncRefunds(t.Context(), f.IntentID(order)))
+	require.NoError(t, f.Service.SyncIntent(t.Context(), f.IntentID(order)))
 	require.True(t, f.Op(key).Succeeded())
 	require.Equal(t, []int64{3600}, f.Refunded())
 }
@@ -176,7 +176,7 @@ func TestRefund_SyncRecordsEachRefundOnce(t *testing.T) {
 	order := f.Paid()
 	requireSynced := func(count, total int) {
 		for range 2 {
-			require.NoError(t, f.Service.SyncRefunds(t.Context(), f.IntentID(order)))
+			require.NoError(t, f.Service.SyncIntent(t.Context(), f.IntentID(order)))
 		}
 		require.Equal(t, total, f.Count(`SELECT sum(amount) FROM refunds WHERE state = 'succeeded'`))
 		require.Equal(t, count, f.Messages(payments.TopicRefunded))
@@ -209,9 +209,9 @@ func TestRefund_ImportWaitsForTheCapture(t *testing.T) {
 	f.CaptureInStripe(intent, 3600)
 	f.RefundInStripe(intent, 100)
 
-	require.ErrorIs(t, f.Service.SyncRefunds(t.Context(), intent), payments.ErrNotRecorded)
+	require.ErrorIs(t, f.Service.SyncIntent(t.Context(), intent), payments.ErrNotRecorded)
 	require.NoError(t, f.Service.SyncAuthorization(t.Context(), intent))
-	require.NoError(t, f.Service.SyncRefunds(t.Context(), intent))
+	require.NoError(t, f.Service.SyncIntent(t.Context(), intent))
 	require.Equal(t, 3500, f.Count(`SELECT sum((payload ->> 'net')::int) FROM outbox_messages`))
 	f.RequireInvariants()
 }
@@ -231,7 +231,7 @@ func TestRefund_TotalsNeverExceedThePayment(t *testing.T) {
 	runWithFault(f, key, "error_500_without_effect", pt.CreateRefund)
 	for _, step := range []struct{ inStripe, pending int64 }{{1000, 2600}, {2600, 0}} {
 		f.RefundInStripe(intent, step.inStripe)
-		require.NoError(t, f.Service.SyncRefunds(t.Context(), intent))
+		require.NoError(t, f.Service.SyncIntent(t.Context(), intent))
 		payment, _, err := payments.PaymentByIntent(t.Context(), f.Pool, intent)
 		require.NoError(t, err)
 		require.EqualValues(t, 3600, payment.Refunded.Amount)

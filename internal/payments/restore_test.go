@@ -139,7 +139,7 @@ func TestRestore_RetriedRequestsResolveToTheirEffects(t *testing.T) {
 		for syncs := range 3 {
 			restore()
 			for range syncs {
-				require.NoError(t, f.Service.SyncRefunds(t.Context(), f.IntentID(paid)))
+				require.NoError(t, f.Service.SyncIntent(t.Context(), f.IntentID(paid)))
 				require.NoError(t, f.Service.SyncAuthorization(t.Context(), f.IntentID(captured)))
 				require.NoError(t, f.Service.SyncAuthorization(t.Context(), f.IntentID(voided)))
 			}

@@ -21,7 +21,7 @@ import (
 
 // Topics that request a sync with Stripe's current state. Their payload is a SyncRequest.
 const (
-	TopicSyncRefunds       outbox.Topic = "refund.sync_requested"        // for Service.SyncRefunds
+	TopicSyncIntent        outbox.Topic = "refund.sync_requested"        // for Service.SyncIntent
 	TopicSyncAuthorization outbox.Topic = "authorization.sync_requested" // for Service.SyncAuthorization
 	TopicSyncDispute       outbox.Topic = "dispute.sync_requested"       // for Service.SyncDispute
 )
@@ -47,19 +47,19 @@ func requestRefundSync(ctx context.Context, tx pgx.Tx, orderID int64, pi stripe.
 	if pi.Refunded == 0 {
 		return nil
 	}
-	return publish(ctx, tx, TopicSyncRefunds, orderID, SyncRequest{PaymentIntent: pi.ID})
+	return publish(ctx, tx, TopicSyncIntent, orderID, SyncRequest{PaymentIntent: pi.ID})
 }
 
 func requestAuthorizationSync(ctx context.Context, tx pgx.Tx, orderID int64, intent string) error {
 	return publish(ctx, tx, TopicSyncAuthorization, orderID, SyncRequest{PaymentIntent: intent})
 }
 
-// SyncRefunds brings a PaymentIntent's refunds up to date: it advances our unfinished refunds, imports unknown
-// ones, and reverses those that failed after succeeding. A PaymentIntent that has no payment is passed to
-// [Comparer.CompareIntent] instead.
+// SyncIntent brings our records of a PaymentIntent up to date. If it has a payment, SyncIntent advances our unfinished
+// refunds, imports unknown ones, and reverses those that failed after succeeding. Otherwise [Comparer.CompareIntent]
+// has it adopted or recorded as an orphan.
 //
 // Retry after ErrNotRecorded or once.ErrLeaseHeld.
-func (s *Service) SyncRefunds(ctx context.Context, intent string) error {
+func (s *Service) SyncIntent(ctx context.Context, intent string) error {
 	payment, found, err := PaymentByIntent(ctx, s.pool, intent)
 	if err != nil {
 		return err

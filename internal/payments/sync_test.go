@@ -37,13 +37,13 @@ func afterNextResponse(f *paymentstest.Fixture, route string, fn func()) {
 }
 
 // https://github.com/antiwork/gumroad/pull/6193
-func TestSyncRefunds_BeforeOurCommit(t *testing.T) {
+func TestSyncIntent_BeforeOurCommit(t *testing.T) {
 	t.Parallel()
 	f := paymentstest.New(t)
 	order := f.Paid()
 	intent := f.IntentID(order)
 	afterNextResponse(f, "POST /v1/refunds", func() {
-		assert.ErrorIs(t, f.Service.SyncRefunds(t.Context(), intent), once.ErrLeaseHeld)
+		assert.ErrorIs(t, f.Service.SyncIntent(t.Context(), intent), once.ErrLeaseHeld)
 	})
 
 	f.Succeed(f.RequestRefund(order, "rfd_1", 500))
@@ -55,7 +55,7 @@ func TestSyncRefunds_BeforeOurCommit(t *testing.T) {
 	f.RequireInvariants()
 }
 
-func TestSyncRefunds_BeforePaymentIsRecorded(t *testing.T) {
+func TestSyncIntent_BeforePaymentIsRecorded(t *testing.T) {
 	t.Parallel()
 	for _, capture := range []payments.CaptureMethod{payments.CaptureAutomatic, payments.CaptureManual} {
 		t.Run(string(capture), func(t *testing.T) {
@@ -76,7 +76,7 @@ func TestSyncRefunds_BeforePaymentIsRecorded(t *testing.T) {
 	}
 }
 
-func TestSyncRefunds_ReversesFailedRefund(t *testing.T) {
+func TestSyncIntent_ReversesFailedRefund(t *testing.T) {
 	t.Parallel()
 	for _, origin := range []string{"shop", "Stripe"} {
 		t.Run(origin, func(t *testing.T) {
@@ -188,13 +188,13 @@ func TestSyncDispute_WaitsOnlyForUnfinishedCharge(t *testing.T) {
 	require.Contains(t, f.Logs.String(), "pi_unknown")
 }
 
-func TestSyncRefunds_ResolvesOrphanRefundedInStripe(t *testing.T) {
+func TestSyncIntent_ResolvesOrphanRefundedInStripe(t *testing.T) {
 	t.Parallel()
 	f := paymentstest.New(t)
 	intent := f.PayInStripe("")
 	for _, step := range []struct{ refund, orphans int }{{700, 1}, {76, 1}, {1, 0}} {
 		f.RefundInStripe(intent, int64(step.refund))
-		require.NoError(t, f.Service.SyncRefunds(t.Context(), intent))
+		require.NoError(t, f.Service.SyncIntent(t.Context(), intent))
 		require.Len(t, f.Orphans(), step.orphans)
 	}
 }

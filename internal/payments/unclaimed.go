@@ -39,7 +39,7 @@ func syncOtherIntents(ctx context.Context, tx pgx.Tx, recorded stripe.PaymentInt
 		if id == recorded.ID {
 			continue
 		}
-		if err := RequestSync(ctx, tx, TopicSyncRefunds, SyncRequest{PaymentIntent: id}); err != nil {
+		if err := RequestSync(ctx, tx, TopicSyncIntent, SyncRequest{PaymentIntent: id}); err != nil {
 			return err
 		}
 	}

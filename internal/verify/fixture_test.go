@@ -179,8 +179,8 @@ func (f *fixture) plantRefund(order orders.Order, key once.Key) string {
 	})
 }
 
-func (f *fixture) syncRefunds(order orders.Order) {
-	require.NoError(f.T, f.Service.SyncRefunds(f.T.Context(), f.IntentID(order)))
+func (f *fixture) syncIntent(order orders.Order) {
+	require.NoError(f.T, f.Service.SyncIntent(f.T.Context(), f.IntentID(order)))
 	f.drain()
 }
 

@@ -135,7 +135,7 @@ func TestRefunds_DuplicateIsReportedEvenAfterImport(t *testing.T) {
 			want := findings{verify.RefundsMatchStripe: {f.plantRefund(order, key)}}
 			f.requireViolations(want)
 
-			f.syncRefunds(order)
+			f.syncIntent(order)
 			require.Equal(t, 2, f.Count(`SELECT count(*) FROM refunds WHERE state = 'succeeded'`))
 			f.requireViolations(want)
 		})
@@ -149,7 +149,7 @@ func TestRefunds_CreatedInStripeMustBeImported(t *testing.T) {
 	f.requirePending(want)
 	f.Advance(time.Hour)
 	f.requireViolations(want)
-	f.syncRefunds(order)
+	f.syncIntent(order)
 	f.requireClean()
 }
 
@@ -174,7 +174,7 @@ func TestRefunds_FailedAfterSucceeding(t *testing.T) {
 	f.requirePending(want)
 	f.Advance(time.Hour)
 	f.requireViolations(want)
-	f.syncRefunds(order)
+	f.syncIntent(order)
 	f.requireClean()
 }
 

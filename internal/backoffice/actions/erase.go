@@ -176,7 +176,7 @@ func buyerOf(o orders.Order) redact.Person {
 
 // syncTopics do not hold up an erasure. Stripe's events cause them at any time, and they use no personal data.
 var syncTopics = []outbox.Topic{
-	payments.TopicCheck, payments.TopicSyncRefunds, payments.TopicSyncAuthorization, payments.TopicSyncDispute,
+	payments.TopicCheck, payments.TopicSyncIntent, payments.TopicSyncAuthorization, payments.TopicSyncDispute,
 }
 
 // addWork reads messages before operations, because the relay turns one into the other without the order's lock.

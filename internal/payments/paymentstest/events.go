@@ -62,8 +62,8 @@ func (f *Fixture) RunSyncs() {
 			if err = f.Ops.Wake(ctx, check.OpKey); err == nil && f.Op(check.OpKey).State == once.Pending {
 				_, err = f.Ops.Run(ctx, check.OpKey, nil)
 			}
-		case payments.TopicSyncRefunds:
-			err = f.Service.SyncRefunds(ctx, request.PaymentIntent)
+		case payments.TopicSyncIntent:
+			err = f.Service.SyncIntent(ctx, request.PaymentIntent)
 		case payments.TopicSyncAuthorization:
 			err = f.Service.SyncAuthorization(ctx, request.PaymentIntent)
 		case payments.TopicSyncDispute:

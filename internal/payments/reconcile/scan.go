@@ -83,7 +83,7 @@ func (s *scan) compareRefund(ctx context.Context, remote stripe.Refund) error {
 		})
 	case finding == payments.FindingStale && !slices.Contains(s.report.Refunds, remote.PaymentIntent):
 		s.report.Refunds = append(s.report.Refunds, remote.PaymentIntent)
-		return s.requestSync(ctx, payments.TopicSyncRefunds, payments.SyncRequest{PaymentIntent: remote.PaymentIntent})
+		return s.requestSync(ctx, payments.TopicSyncIntent, payments.SyncRequest{PaymentIntent: remote.PaymentIntent})
 	}
 	return nil
 }

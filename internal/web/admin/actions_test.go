@@ -109,7 +109,7 @@ func TestRefundForm_RefundsOnceAcrossARestore(t *testing.T) {
 			}
 
 			// This time the refund is imported from Stripe before the form arrives.
-			require.NoError(t, f.Service.SyncRefunds(t.Context(), f.IntentID(order)))
+			require.NoError(t, f.Service.SyncIntent(t.Context(), f.IntentID(order)))
 			ada.post(refundURL(order), form).want(409, "already created refund")
 		})
 	}
