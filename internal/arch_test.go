@@ -33,7 +33,9 @@ var layers = [][]string{
 
 // importers restricts libraries to the directories that adapt them.
 var importers = map[string][]string{
-	"github.com/stripe/stripe-go":  {"internal/payments", "once/oncestripe", "once/stripesim", "examples"},
+	"github.com/stripe/stripe-go": {
+		"internal/payments", "internal/verify", "once/oncestripe", "once/stripesim", "examples",
+	},
 	"github.com/riverqueue/river":  {"internal/jobs", "migrations", "once/onceriver", "examples/billing"},
 	"riverqueue.com/riverui":       {"internal/jobs"},
 	"github.com/gin-gonic/gin":     {"internal/web"},

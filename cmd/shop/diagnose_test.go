@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+	sdk "github.com/stripe/stripe-go/v76"
 
 	"shop/internal/dev/testutil/simtest"
 	"shop/internal/payments/stripe"
@@ -37,11 +38,11 @@ func addStripeFault(t *testing.T, rule string) {
 }
 
 // intentsAtStripe returns the PaymentIntents of all installations.
-func intentsAtStripe(t *testing.T) (all []stripe.PaymentIntent) {
+func intentsAtStripe(t *testing.T) (all []*sdk.PaymentIntent) {
 	gateway := stripe.NewGateway(stripe.Config{
 		SecretKey: os.Getenv("STRIPE_SECRET_KEY"), BaseURL: os.Getenv("STRIPE_API_BASE"),
 	})
-	require.NoError(t, gateway.PaymentIntents(t.Context(), stripe.Range{}, func(pi stripe.PaymentIntent) error {
+	require.NoError(t, gateway.PaymentIntents(t.Context(), stripe.Range{}, func(pi *sdk.PaymentIntent) error {
 		all = append(all, pi)
 		return nil
 	}))
@@ -175,7 +176,8 @@ func TestDoctorSmoke_LeavesRecordsConsistent(t *testing.T) {
 	intents := intentsAtStripe(t)
 	require.Len(t, intents, 2*20)
 	for _, pi := range intents {
-		require.True(t, pi.Status == stripe.StatusCanceled || pi.Refunded == pi.Amount, "not returned: %+v", pi)
+		refunded := stripe.LatestCharge(pi).AmountRefunded
+		require.True(t, pi.Status == sdk.PaymentIntentStatusCanceled || refunded == pi.Amount, "not returned: %s", pi.ID)
 	}
 
 	// A run that cannot clean up leaves payments behind.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	sdk "github.com/stripe/stripe-go/v76"
 
 	"shop/internal/orders"
 	"shop/internal/payments"
@@ -16,22 +17,22 @@ import (
 )
 
 // challenge runs jobs until the order's charge needs 3D Secure, and returns its PaymentIntent.
-func (f *fixture) challenge(order orders.Order) stripe.PaymentIntent {
+func (f *fixture) challenge(order orders.Order) *sdk.PaymentIntent {
 	f.drain()
 	charge := f.lastCharge(order)
 	require.True(f.t, payments.RequiresAction(charge))
 	return f.intent(charge.ProviderRef)
 }
 
-func (f *fixture) intent(id string) stripe.PaymentIntent {
+func (f *fixture) intent(id string) *sdk.PaymentIntent {
 	pi, _, err := f.gateway.RetrieveIntent(f.ctx, id)
 	require.NoError(f.t, err)
 	return pi
 }
 
 // authenticate answers the challenge with "approve" or "fail", without returning to the shop.
-func (f *fixture) authenticate(pi stripe.PaymentIntent, result string) {
-	resp, err := http.PostForm(pi.ActionURL, url.Values{"result": {result}, "stay": {"1"}})
+func (f *fixture) authenticate(pi *sdk.PaymentIntent, result string) {
+	resp, err := http.PostForm(stripe.ActionURL(pi), url.Values{"result": {result}, "stay": {"1"}})
 	require.NoError(f.t, err)
 	require.NoError(f.t, resp.Body.Close())
 }

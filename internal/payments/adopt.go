@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/jackc/pgx/v5"
+	sdk "github.com/stripe/stripe-go/v76"
 
 	"once"
 	"once/onceadmin"
@@ -19,7 +20,7 @@ import (
 // requestAdoption arranges for a charge to record a paid or authorized PaymentIntent, which the caller has saved in
 // unclaimed_intents. If the order has no unfinished charge for it, it starts one without a card.
 // If no order can take the payment, orphanNote says why.
-func (c *Comparer) requestAdoption(ctx context.Context, pi stripe.PaymentIntent) (orphanNote string, err error) {
+func (c *Comparer) requestAdoption(ctx context.Context, pi *sdk.PaymentIntent) (orphanNote string, err error) {
 	order, err := c.orders.Order(ctx, pi.Metadata[stripe.MetadataOrder])
 	if apperr.KindOf(err) == apperr.NotFound {
 		return "its order is missing, possibly after a database restore", nil
@@ -34,7 +35,7 @@ func (c *Comparer) requestAdoption(ctx context.Context, pi stripe.PaymentIntent)
 		if err != nil {
 			return err
 		}
-		charge, err = chargeOf(ctx, tx, pi.ID, order.PublicID, pi.Payment)
+		charge, err = chargeOf(ctx, tx, pi.ID, order.PublicID, pi.Metadata[stripe.MetadataPayment])
 		if err != nil && !errors.Is(err, once.ErrNotFound) {
 			return err
 		}
@@ -49,9 +50,9 @@ func (c *Comparer) requestAdoption(ctx context.Context, pi stripe.PaymentIntent)
 
 // startAdoption enqueues a new charge if one is needed. charge is the result of chargeOf, or the zero value.
 func (c *Comparer) startAdoption(
-	ctx context.Context, tx pgx.Tx, order orders.Order, charge once.Operation, pi stripe.PaymentIntent,
+	ctx context.Context, tx pgx.Tx, order orders.Order, charge once.Operation, pi *sdk.PaymentIntent,
 ) (orphanNote string, _ error) {
-	initial := pi.Payment == order.PublicID
+	initial := pi.Metadata[stripe.MetadataPayment] == order.PublicID
 	switch {
 	case charge.Key == "" && !initial:
 		return c.importAdditionalCharge(ctx, tx, order, pi)
@@ -74,28 +75,28 @@ func (c *Comparer) startAdoption(
 // importAdditionalCharge recreates a request that a restore has erased, under its original ID. The client's retry is
 // then an ordinary duplicate.
 func (c *Comparer) importAdditionalCharge(
-	ctx context.Context, tx pgx.Tx, order orders.Order, pi stripe.PaymentIntent,
+	ctx context.Context, tx pgx.Tx, order orders.Order, pi *sdk.PaymentIntent,
 ) (orphanNote string, _ error) {
-	purpose := Purpose(pi.Metadata[stripe.MetadataPurpose])
+	payment, purpose := pi.Metadata[stripe.MetadataPayment], Purpose(pi.Metadata[stripe.MetadataPurpose])
 	balance, err := openBalance(ctx, tx, order)
 	switch {
 	case err != nil:
 		return "", err
-	case !purpose.valid() || !isPublicID(pi.Payment, "pay"):
+	case !purpose.valid() || !isPublicID(payment, "pay"):
 		return "its metadata names no payment", nil
 	case purpose != Tip && pi.Amount > balance.Amount:
 		return "it exceeds the order's balance", nil
 	}
 	return "", createAdditionalCharge(ctx, tx, c.ops, order, ChargeRequest{
-		ID: pi.Payment, Purpose: purpose, Amount: pi.Amount, Actor: actorRecovery, Source: opstore.SourceReconcile,
+		ID: payment, Purpose: purpose, Amount: pi.Amount, Actor: actorRecovery, Source: opstore.SourceReconcile,
 	})
 }
 
 // wake requests a status check of an unfinished charge. A stuck one is retried if Stripe has its money, unless the
 // amount is wrong. A request to abandon it is kept.
-func (c *Comparer) wake(ctx context.Context, charge once.Operation, pi stripe.PaymentIntent) error {
+func (c *Comparer) wake(ctx context.Context, charge once.Operation, pi *sdk.PaymentIntent) error {
 	return postgres.InTx(ctx, c.pool, func(tx pgx.Tx) error {
-		if charge.State == once.Stuck && pi.Funded() && charge.Reason != ReasonAmountMismatch {
+		if charge.State == once.Stuck && stripe.Funded(pi) && charge.Reason != ReasonAmountMismatch {
 			commands := onceadmin.NewCommands(tx)
 			resume := commands.Retry
 			if charge.CancelRequested {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 
 	"github.com/jackc/pgx/v5"
+	sdk "github.com/stripe/stripe-go/v76"
 
 	"once"
 	"once/oncestripe"
@@ -37,7 +38,7 @@ func (s *Service) void(ctx context.Context, op *once.Op, p CaptureParams) (Captu
 // recordCapture completes a capture or void. If the authorization has ended in another way than requested, the request
 // fails and the actual outcome is recorded in the same transaction.
 func (s *Service) recordCapture(
-	op *once.Op, p CaptureParams, intent stripe.PaymentIntent, err error,
+	op *once.Op, p CaptureParams, intent *sdk.PaymentIntent, err error,
 ) (CaptureResult, error) {
 	finalize := func(ctx context.Context, tx pgx.Tx, cause error) error {
 		pay, err := lockPaymentByIntent(ctx, tx, p.PaymentIntent)
@@ -72,31 +73,31 @@ func (s *Service) recordCapture(
 // finalizeAuthorization updates a payment and its order from a captured or canceled PaymentIntent.
 // The customer sees cancelMessage if nothing was captured.
 func (s *Service) finalizeAuthorization(
-	ctx context.Context, tx pgx.Tx, pay Payment, intent stripe.PaymentIntent, cancelMessage string,
+	ctx context.Context, tx pgx.Tx, pay Payment, intent *sdk.PaymentIntent, cancelMessage string,
 ) error {
-	if err := finalizePayment(ctx, tx, pay.ID, intent.Received); err != nil {
+	if err := finalizePayment(ctx, tx, pay.ID, intent.AmountReceived); err != nil {
 		return err
 	}
-	if intent.Received == 0 {
+	if intent.AmountReceived == 0 {
 		return s.orders.MarkCanceled(ctx, tx, pay.OrderID, cancelMessage)
 	}
 	if err := requestRefundSync(ctx, tx, pay.OrderID, intent); err != nil {
 		return err
 	}
-	return s.orders.MarkPaid(ctx, tx, pay.OrderID, intent.Received)
+	return s.orders.MarkPaid(ctx, tx, pay.OrderID, intent.AmountReceived)
 }
 
 // importCapture records an authorization that was captured or canceled without an open request. The caller has
 // locked the payment. Like importRefund, it recreates a capture request that a restore erased.
-func (s *Service) importCapture(ctx context.Context, tx pgx.Tx, pay Payment, intent stripe.PaymentIntent) error {
-	if id := intent.Metadata[stripe.MetadataCapture]; intent.Received > 0 && isPublicID(id, "cap") {
+func (s *Service) importCapture(ctx context.Context, tx pgx.Tx, pay Payment, intent *sdk.PaymentIntent) error {
+	if id := intent.Metadata[stripe.MetadataCapture]; intent.AmountReceived > 0 && isPublicID(id, "cap") {
 		_, found, err := queryCapture(ctx, tx, "c.public_id = $1", id)
 		if err != nil {
 			return err
 		}
 		if !found {
 			return createCapture(ctx, tx, s.ops, pay, captureAction, CaptureRequest{
-				ID: id, Amount: intent.Received,
+				ID: id, Amount: intent.AmountReceived,
 				Reason: reasonRecovered, Actor: actorRecovery, Source: opstore.SourceReconcile,
 			})
 		}
@@ -104,7 +105,7 @@ func (s *Service) importCapture(ctx context.Context, tx pgx.Tx, pay Payment, int
 
 	kind, actor, message := VoidKind, actorProvider, "The hold on your card was released."
 	switch {
-	case intent.Received > 0:
+	case intent.AmountReceived > 0:
 		kind = CaptureKind
 	case authorizationExpired(intent):
 		message = "The hold on your card expired. Nothing was charged."
@@ -115,24 +116,26 @@ func (s *Service) importCapture(ctx context.Context, tx pgx.Tx, pay Payment, int
 		INSERT INTO captures
 			(public_id, order_id, payment_id, action, amount, currency, reason, requested_by, state, finalized_at)
 		VALUES ($1, $2, $3, $4, $5, $6, $7, $8, 'succeeded', clock_timestamp())`,
-		intent.ID, pay.OrderID, pay.ID, kind, intent.Received, intent.Currency, describeAuthorization(intent), actor)
+		intent.ID, pay.OrderID, pay.ID, kind, intent.AmountReceived, intent.Currency,
+		describeAuthorization(intent), actor)
 	if err != nil {
 		return fmt.Errorf("importing the %s of %s: %w", kind, intent.ID, err)
 	}
 	return s.finalizeAuthorization(ctx, tx, pay, intent, message)
 }
 
-func authorizationExpired(intent stripe.PaymentIntent) bool {
+func authorizationExpired(intent *sdk.PaymentIntent) bool {
 	return intent.CancellationReason == "automatic" || intent.CancellationReason == "expired"
 }
 
 // describeAuthorization tells operators how an authorization ended at Stripe.
-func describeAuthorization(intent stripe.PaymentIntent) string {
+func describeAuthorization(intent *sdk.PaymentIntent) string {
 	switch {
-	case intent.Received > 0:
-		return money.Money{Amount: intent.Received, Currency: intent.Currency}.String() + " was captured in Stripe"
+	case intent.AmountReceived > 0:
+		received := money.Money{Amount: intent.AmountReceived, Currency: string(intent.Currency)}
+		return received.String() + " was captured in Stripe"
 	case authorizationExpired(intent):
 		return "the authorization expired"
 	}
-	return "the authorization was canceled in Stripe: " + cmp.Or(intent.CancellationReason, "no reason given")
+	return "the authorization was canceled in Stripe: " + string(cmp.Or(intent.CancellationReason, "no reason given"))
 }

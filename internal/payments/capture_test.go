@@ -6,12 +6,12 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	sdk "github.com/stripe/stripe-go/v76"
 
 	"once"
 	"shop/internal/orders"
 	"shop/internal/payments"
 	pt "shop/internal/payments/paymentstest"
-	"shop/internal/payments/stripe"
 	"shop/internal/platform/apperr"
 )
 
@@ -28,7 +28,7 @@ func TestCapture_PartialCaptureReleasesTheRest(t *testing.T) {
 	require.EqualValues(t, 2000, f.Order(order).AmountCaptured.Amount)
 	require.Equal(t, 1, f.Messages(orders.TopicPaid))
 	require.Equal(t, 1, f.Messages(payments.TopicCaptured))
-	require.Zero(t, f.Intent(intent).Capturable)
+	require.Zero(t, f.Intent(intent).AmountCapturable)
 	require.Equal(t, apperr.Invalid, apperr.KindOf(tryRefund(f, order, "rfd_1", 2001)))
 
 	// Stripe lists the released 1600 as a refund too. Only the real refund may be imported.
@@ -47,7 +47,7 @@ func TestVoid_CancelsTheOrder(t *testing.T) {
 	intent := f.Succeed(f.RequestVoid(order, "void_1")).ProviderRef
 	require.Empty(t, f.Charged())
 	require.Equal(t, orders.Canceled, f.Order(order).State)
-	require.Equal(t, stripe.StatusCanceled, f.Intent(intent).Status)
+	require.Equal(t, sdk.PaymentIntentStatusCanceled, f.Intent(intent).Status)
 	require.Equal(t, 1, f.Messages(payments.TopicVoided))
 
 	require.NoError(t, f.Service.SyncIntent(t.Context(), intent))

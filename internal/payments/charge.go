@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	sdk "github.com/stripe/stripe-go/v76"
 
 	"once"
 	"once/oncestripe"
@@ -75,7 +76,7 @@ func (s *Service) charge(ctx context.Context, op *once.Op, p ChargeParams) (Char
 		result.DeclineCode = f.Code
 		return result, err
 	}
-	result.Charge = intent.Charge
+	result.Charge = stripe.LatestCharge(intent).ID
 	if p.Capture == CaptureManual {
 		result.Status = PaymentAuthorized
 	}
@@ -141,7 +142,7 @@ func (s *Service) awaitInitialPayment(ctx context.Context, op *once.Op, p Charge
 
 // catchUp accounts for what happened to a PaymentIntent while it had no payment record: reconciliation may have
 // flagged it, and it may have been captured, refunded or disputed.
-func catchUp(ctx context.Context, tx pgx.Tx, p ChargeParams, intent stripe.PaymentIntent) error {
+func catchUp(ctx context.Context, tx pgx.Tx, p ChargeParams, intent *sdk.PaymentIntent) error {
 	if err := adoptOrphan(ctx, tx, intent.ID); err != nil {
 		return err
 	}
@@ -151,12 +152,12 @@ func catchUp(ctx context.Context, tx pgx.Tx, p ChargeParams, intent stripe.Payme
 	if err := syncOtherIntents(ctx, tx, intent); err != nil {
 		return err
 	}
-	if intent.Disputed {
+	if stripe.LatestCharge(intent).Disputed {
 		if err := RequestSync(ctx, tx, TopicSyncDispute, SyncRequest{PaymentIntent: intent.ID}); err != nil {
 			return err
 		}
 	}
-	if p.Capture == CaptureManual && intent.Status == stripe.StatusSucceeded {
+	if p.Capture == CaptureManual && intent.Status == sdk.PaymentIntentStatusSucceeded {
 		return requestAuthorizationSync(ctx, tx, p.OrderID, intent.ID)
 	}
 	return requestRefundSync(ctx, tx, p.OrderID, intent)
@@ -164,7 +165,7 @@ func catchUp(ctx context.Context, tx pgx.Tx, p ChargeParams, intent stripe.Payme
 
 // handleMismatch opens a review for a PaymentIntent that captured or authorized the wrong amount. It never pays the
 // order. Once all of it has been refunded in Stripe, a retry of the operation ends the attempt.
-func (s *Service) handleMismatch(ctx context.Context, op *once.Op, p ChargeParams, intent stripe.PaymentIntent) error {
+func (s *Service) handleMismatch(ctx context.Context, op *once.Op, p ChargeParams, intent *sdk.PaymentIntent) error {
 	returned, err := s.fullyReturned(ctx, op, intent)
 	if err != nil {
 		return err
@@ -176,10 +177,11 @@ func (s *Service) handleMismatch(ctx context.Context, op *once.Op, p ChargeParam
 		})
 	}
 
+	received := cmp.Or(intent.AmountReceived, intent.AmountCapturable)
 	review := Review{
 		Intent: intent.ID, OrderID: p.OrderID, OpKey: op.Key,
 		Expected: money.Money{Amount: p.Amount, Currency: p.Currency},
-		Received: money.Money{Amount: cmp.Or(intent.Received, intent.Capturable), Currency: intent.Currency},
+		Received: money.Money{Amount: received, Currency: string(intent.Currency)},
 	}
 	review.Note = fmt.Sprintf("Stripe reports %s for %s, but %s was requested",
 		review.Received, intent.ID, review.Expected)
@@ -195,21 +197,21 @@ func (s *Service) handleMismatch(ctx context.Context, op *once.Op, p ChargeParam
 }
 
 // fullyReturned reports whether refunds and lost disputes have returned everything that intent captured.
-func (s *Service) fullyReturned(ctx context.Context, op *once.Op, intent stripe.PaymentIntent) (bool, error) {
-	if intent.Received == 0 {
+func (s *Service) fullyReturned(ctx context.Context, op *once.Op, intent *sdk.PaymentIntent) (bool, error) {
+	if intent.AmountReceived == 0 {
 		return false, nil
 	}
-	refunds, err := track(ctx, op, func(ctx context.Context) ([]stripe.Refund, once.CallInfo, error) {
+	refunds, err := track(ctx, op, func(ctx context.Context) ([]*sdk.Refund, once.CallInfo, error) {
 		return s.gateway.RefundsOf(ctx, intent.ID)
 	})
 	if err != nil {
 		return false, err
 	}
-	returned, err := s.gateway.AmountLost(ctx, intent.ID, intent.Received)
+	returned, err := s.gateway.AmountLost(ctx, intent.ID, intent.AmountReceived)
 	for _, r := range refunds {
-		if r.Status == stripe.StatusSucceeded {
+		if r.Status == sdk.RefundStatusSucceeded {
 			returned += r.Amount
 		}
 	}
-	return returned >= intent.Received, oncestripe.Decide(op, err)
+	return returned >= intent.AmountReceived, oncestripe.Decide(op, err)
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	sdk "github.com/stripe/stripe-go/v76"
 
 	"once"
 	"once/oncestripe"
@@ -141,7 +142,7 @@ func TestCharge_Stored500DelaysThePayment(t *testing.T) {
 			require.Greater(t, op.DueAt.Sub(op.UpdatedAt), delay, "it backs off")
 			delay = op.DueAt.Sub(op.UpdatedAt)
 		}
-		require.Equal(t, generation, f.Intent(f.Succeed(key).ProviderRef).Generation)
+		require.Equal(t, generation, stripe.Generation(f.Intent(f.Succeed(key).ProviderRef)))
 		f.RequirePaidOnce(order, key)
 		f.RequireInvariants()
 	}
@@ -176,7 +177,7 @@ func TestCharge_IdempotencyErrorIsNotADecline(t *testing.T) {
 	replaced := createUnderKey(f, key, 77)
 	runWithFault(f, key, "rate_limit", pt.ListIntents)
 	require.NotEqual(t, replaced, f.Succeed(key).ProviderRef)
-	require.Equal(t, stripe.StatusCanceled, f.Intent(replaced).Status)
+	require.Equal(t, sdk.PaymentIntentStatusCanceled, f.Intent(replaced).Status)
 
 	// The confirm key was used with another card, which Stripe did not try.
 	_, key = f.Place(pt.Visa)

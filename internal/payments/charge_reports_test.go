@@ -8,6 +8,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
+	sdk "github.com/stripe/stripe-go/v76"
 
 	"once"
 	"shop/internal/orders"
@@ -104,7 +105,7 @@ func TestCharge_NewAttemptAfterCanceledIntent(t *testing.T) {
 				f.API(http.MethodPost, "/v1/payment_intents/"+intent+"/cancel", nil, nil)
 			}
 			require.Equal(t, once.Canceled, f.Run(first).Outcome)
-			require.Equal(t, stripe.StatusCanceled, f.Intent(intent).Status)
+			require.Equal(t, sdk.PaymentIntentStatusCanceled, f.Intent(intent).Status)
 
 			f.RequirePaidOnce(order, f.Succeed(f.RequestRetry(order, 1, paymentstest.Visa)).Key)
 			f.RequireInvariants()

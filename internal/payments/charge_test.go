@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	sdk "github.com/stripe/stripe-go/v76"
 
 	"once"
 	"shop/internal/dev/testutil/dbtest"
@@ -83,7 +84,7 @@ func TestCharge_DeclineCancelsTheIntentAndAllowsRetry(t *testing.T) {
 	require.Equal(t, once.Declined, op.Outcome)
 	require.Equal(t, orders.PaymentFailed, f.Order(order).State)
 	require.Contains(t, f.Order(order).Reason, "insufficient funds")
-	require.Equal(t, stripe.StatusCanceled, f.Intent(op.ProviderRef).Status)
+	require.Equal(t, sdk.PaymentIntentStatusCanceled, f.Intent(op.ProviderRef).Status)
 	require.Empty(t, f.Charged())
 
 	require.Equal(t, once.Declined, f.Run(f.RequestRetry(order, 1, pt.Declined)).Outcome)
@@ -122,7 +123,7 @@ func TestCharge_KeepsTheDeclineReasonWhenCancelFails(t *testing.T) {
 			op := f.Run(key)
 			require.Equal(t, once.Declined, op.Outcome, fault)
 			require.Contains(t, f.Order(order).Reason, message, fault)
-			require.Equal(t, stripe.StatusCanceled, f.Intent(op.ProviderRef).Status, fault)
+			require.Equal(t, sdk.PaymentIntentStatusCanceled, f.Intent(op.ProviderRef).Status, fault)
 		}
 	}
 }
@@ -149,7 +150,7 @@ func TestCharge_WaitsFor3DSecure(t *testing.T) {
 	f.Run(approvedKey)
 	require.Equal(t, once.Canceled, f.Run(abandonedKey).Outcome)
 	require.Equal(t, orders.PaymentFailed, f.Order(abandoned).State)
-	require.Equal(t, stripe.StatusCanceled, f.Intent(f.IntentID(abandoned)).Status)
+	require.Equal(t, sdk.PaymentIntentStatusCanceled, f.Intent(f.IntentID(abandoned)).Status)
 	f.RequirePaidOnce(approved, approvedKey)
 }
 
@@ -159,7 +160,7 @@ func TestCharge_RefusedCancelBacksOff(t *testing.T) {
 	order, key := f.Place(pt.ThreeDSecure)
 	f.Authenticate(f.Run(key).ProviderRef, "approve")
 	f.Advance(time.Hour)
-	freezeReads(f, stripe.StatusRequiresAction)
+	freezeReads(f, "requires_action")
 
 	for range 5 { // the wait for authentication was not an error, so it does not count
 		require.Equal(t, []string{pt.CancelIntent}, writesDuring(f, func() { f.Run(key) }))
@@ -210,7 +211,7 @@ func TestCharge_RejectedRequestIsStuckThenFails(t *testing.T) {
 		require.Equal(t, once.Failed, f.Retry(key).Outcome)
 		require.Equal(t, orders.PaymentFailed, f.Order(order).State)
 		if suffix == "/confirm" {
-			require.Equal(t, stripe.StatusCanceled, f.Intent(op.ProviderRef).Status)
+			require.Equal(t, sdk.PaymentIntentStatusCanceled, f.Intent(op.ProviderRef).Status)
 		}
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
+	sdk "github.com/stripe/stripe-go/v76"
 
 	"once"
 	"once/onceadmin"
@@ -47,12 +48,12 @@ func NewComparer(pool *pgxpool.Pool, ops *once.Client, gateway *stripe.Gateway, 
 }
 
 // CompareIntent compares a PaymentIntent with its charge and payment. If they are behind, it requests a sync.
-func (c *Comparer) CompareIntent(ctx context.Context, pi stripe.PaymentIntent) (Finding, error) {
+func (c *Comparer) CompareIntent(ctx context.Context, pi *sdk.PaymentIntent) (Finding, error) {
 	charge, err := opstore.NewQueries(c.pool).ByProviderRef(ctx, ChargeKind, pi.ID)
 	switch {
 	case errors.Is(err, once.ErrNotFound):
 		return c.compareUnclaimed(ctx, pi)
-	case err != nil, !isFinal(pi) && !pi.Funded():
+	case err != nil, !isFinal(pi) && !stripe.Funded(pi):
 		return FindingNone, err
 	case charge.Succeeded():
 		return c.comparePayment(ctx, pi)
@@ -65,8 +66,8 @@ func (c *Comparer) CompareIntent(ctx context.Context, pi stripe.PaymentIntent) (
 }
 
 // compareUnclaimed handles a PaymentIntent that no charge has checkpointed, typically because of a restore.
-func (c *Comparer) compareUnclaimed(ctx context.Context, pi stripe.PaymentIntent) (Finding, error) {
-	if err := saveUnclaimed(ctx, c.pool, pi); err != nil || !pi.Funded() {
+func (c *Comparer) compareUnclaimed(ctx context.Context, pi *sdk.PaymentIntent) (Finding, error) {
+	if err := saveUnclaimed(ctx, c.pool, pi); err != nil || !stripe.Funded(pi) {
 		return FindingNone, err
 	}
 	orphanNote, err := c.requestAdoption(ctx, pi)
@@ -76,9 +77,9 @@ func (c *Comparer) compareUnclaimed(ctx context.Context, pi stripe.PaymentIntent
 	return c.recordOrphan(ctx, pi, orphanNote)
 }
 
-func (c *Comparer) comparePayment(ctx context.Context, pi stripe.PaymentIntent) (Finding, error) {
+func (c *Comparer) comparePayment(ctx context.Context, pi *sdk.PaymentIntent) (Finding, error) {
 	payment, found, err := PaymentByIntent(ctx, c.pool, pi.ID)
-	received := money.Money{Amount: pi.Received, Currency: pi.Currency}
+	received := money.Money{Amount: pi.AmountReceived, Currency: string(pi.Currency)}
 	switch {
 	case err != nil || !found || !isFinal(pi):
 		return FindingNone, err
@@ -98,18 +99,18 @@ func (c *Comparer) comparePayment(ctx context.Context, pi stripe.PaymentIntent) 
 
 // CompareRefund compares a Stripe refund with our record of it, which it also returns.
 // After FindingStale, the caller requests TopicSyncIntent.
-func (c *Comparer) CompareRefund(ctx context.Context, remote stripe.Refund) (Finding, Refund, error) {
-	payment, found, err := PaymentByIntent(ctx, c.pool, remote.PaymentIntent)
+func (c *Comparer) CompareRefund(ctx context.Context, remote *sdk.Refund) (Finding, Refund, error) {
+	payment, found, err := PaymentByIntent(ctx, c.pool, stripe.IntentID(remote.PaymentIntent))
 	if err != nil || !found {
 		return FindingNone, Refund{}, err
 	}
 	local, found, err := matchRefund(ctx, c.pool, payment, remote)
 	switch {
-	case err != nil, remote.Unsuccessful() && local.State == StateFailed:
+	case err != nil, stripe.Unsuccessful(remote) && local.State == StateFailed:
 		return FindingNone, local, err
-	case !found, remote.Unsuccessful():
+	case !found, stripe.Unsuccessful(remote):
 		return FindingStale, local, nil
-	case local.Amount != amountOf(remote), local.State == StateFailed && remote.Status == stripe.StatusSucceeded:
+	case local.Amount != amountOf(remote), local.State == StateFailed && remote.Status == sdk.RefundStatusSucceeded:
 		return FindingMismatch, local, c.openReview(ctx, Review{
 			Intent: remote.ID, OrderID: local.OrderID, OpKey: cmp.Or(local.OpKey, payment.OpKey),
 			Expected: local.Amount, Received: amountOf(remote),
@@ -124,12 +125,12 @@ func (c *Comparer) CompareRefund(ctx context.Context, remote stripe.Refund) (Fin
 
 // CompareDispute compares a Stripe dispute with our record of it. It ignores disputes of unrecorded payments.
 // After FindingStale, the caller requests TopicSyncDispute.
-func (c *Comparer) CompareDispute(ctx context.Context, d stripe.Dispute) (Finding, error) {
+func (c *Comparer) CompareDispute(ctx context.Context, d *sdk.Dispute) (Finding, error) {
 	var stale bool
 	err := c.pool.QueryRow(ctx, `
 		SELECT EXISTS (SELECT FROM payments WHERE provider_ref = $1)
 			AND NOT EXISTS (SELECT FROM disputes WHERE provider_ref = $2 AND state = $3)`,
-		d.PaymentIntent, d.ID, d.Status).Scan(&stale)
+		stripe.IntentID(d.PaymentIntent), d.ID, d.Status).Scan(&stale)
 	if err != nil {
 		return FindingNone, fmt.Errorf("comparing dispute %s: %w", d.ID, err)
 	}
@@ -166,11 +167,11 @@ func (c *Comparer) RecheckReview(ctx context.Context, r Review) (resolved bool, 
 	return true, resolveReview(ctx, c.pool, r.Intent)
 }
 
-func (c *Comparer) recordOrphan(ctx context.Context, pi stripe.PaymentIntent, note string) (Finding, error) {
+func (c *Comparer) recordOrphan(ctx context.Context, pi *sdk.PaymentIntent, note string) (Finding, error) {
 	if funded, err := c.hasFunds(ctx, pi); err != nil || !funded {
 		return FindingNone, err
 	}
-	if pi.Status == stripe.StatusRequiresCapture {
+	if pi.Status == sdk.PaymentIntentStatusRequiresCapture {
 		note += " (uncaptured)"
 	}
 	c.log.ErrorContext(ctx, "orphan payment", "payment_intent", pi.ID, "note", note)
@@ -207,15 +208,15 @@ func (c *Comparer) RecheckOrphan(ctx context.Context, intent string) (resolved b
 }
 
 // hasFunds reports whether a PaymentIntent is authorized, or has captured more than was refunded or charged back.
-func (c *Comparer) hasFunds(ctx context.Context, pi stripe.PaymentIntent) (bool, error) {
-	if pi.Status != stripe.StatusSucceeded {
-		return pi.Status == stripe.StatusRequiresCapture, nil
+func (c *Comparer) hasFunds(ctx context.Context, pi *sdk.PaymentIntent) (bool, error) {
+	if pi.Status != sdk.PaymentIntentStatusSucceeded {
+		return pi.Status == sdk.PaymentIntentStatusRequiresCapture, nil
 	}
-	refunds, _, err := c.gateway.RefundsOf(ctx, pi.ID) // pi.Refunded would include authorization reversals
-	remaining := pi.Received - stripe.TotalRefunded(refunds)
+	refunds, _, err := c.gateway.RefundsOf(ctx, pi.ID) // the charge's total would include authorization reversals
+	remaining := pi.AmountReceived - stripe.TotalRefunded(refunds)
 	if err != nil || remaining <= 0 {
 		return false, err
 	}
-	lost, err := c.gateway.AmountLost(ctx, pi.ID, pi.Received)
+	lost, err := c.gateway.AmountLost(ctx, pi.ID, pi.AmountReceived)
 	return remaining > lost, err
 }

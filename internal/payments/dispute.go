@@ -9,6 +9,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype/zeronull"
+	sdk "github.com/stripe/stripe-go/v76"
 
 	"once"
 	"shop/internal/outbox"
@@ -75,7 +76,7 @@ type DisputeChanged struct {
 // still in progress.
 func (s *Service) SyncDispute(ctx context.Context, r SyncRequest) error {
 	if r.Dispute == "" {
-		return s.gateway.DisputesOf(ctx, r.PaymentIntent, func(d stripe.Dispute) error {
+		return s.gateway.DisputesOf(ctx, r.PaymentIntent, func(d *sdk.Dispute) error {
 			return s.SyncDispute(ctx, SyncRequest{PaymentIntent: r.PaymentIntent, Dispute: d.ID})
 		})
 	}
@@ -115,7 +116,7 @@ func (s *Service) unmatchedDispute(ctx context.Context, r SyncRequest) error {
 
 // recordDispute stores d unless a later fetch has been stored already, and publishes a change of status.
 func (s *Service) recordDispute(
-	ctx context.Context, tx pgx.Tx, payment Payment, d stripe.Dispute, fetchedAt time.Time,
+	ctx context.Context, tx pgx.Tx, payment Payment, d *sdk.Dispute, fetchedAt time.Time,
 ) error {
 	if err := lockOrderPayments(ctx, tx, payment.OrderID); err != nil {
 		return err
@@ -136,20 +137,20 @@ func (s *Service) recordDispute(
 			cardinality(array_positions(past_states, state))`,
 		pgx.NamedArgs{
 			"id": d.ID, "order": payment.OrderID, "payment": payment.ID, "reason": d.Reason, "state": d.Status,
-			"amount": d.Amount.Amount, "currency": d.Amount.Currency, "due": zeronull.Timestamptz(d.EvidenceDue),
-			"opened": d.Created, "fetched": fetchedAt, "closed": d.Closed(),
+			"amount": d.Amount, "currency": d.Currency, "due": zeronull.Timestamptz(stripe.EvidenceDue(d)),
+			"opened": time.Unix(d.Created, 0), "fetched": fetchedAt, "closed": stripe.Closed(d),
 		}).Scan(&previous, &transition)
 	if err != nil && !errors.Is(err, pgx.ErrNoRows) {
 		return fmt.Errorf("recording dispute %s: %w", d.ID, err)
 	}
-	if errors.Is(err, pgx.ErrNoRows) || previous == d.Status {
+	if errors.Is(err, pgx.ErrNoRows) || previous == string(d.Status) {
 		return nil
 	}
 
 	s.log.WarnContext(ctx, "payment disputed", "order", payment.OrderID, "dispute", d.ID, "state", d.Status)
 	change := DisputeChanged{
 		Dispute: d.ID, OrderID: payment.OrderID, OrderPublicID: payment.OrderPublicID, Payment: payment.PublicID,
-		Amount: d.Amount.Amount, Currency: d.Amount.Currency, Reason: d.Reason, State: d.Status,
+		Amount: d.Amount, Currency: string(d.Currency), Reason: string(d.Reason), State: string(d.Status),
 		Transition: transition,
 	}
 	if previous == "" {
@@ -158,7 +159,7 @@ func (s *Service) recordDispute(
 		}
 	}
 	switch {
-	case d.Closed():
+	case stripe.Closed(d):
 		return publish(ctx, tx, TopicDisputeClosed, payment.OrderID, change)
 	case previous != "":
 		return publish(ctx, tx, TopicDisputeUpdated, payment.OrderID, change)

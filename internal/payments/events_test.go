@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	sdk "github.com/stripe/stripe-go/v76"
 
 	"once"
 	"shop/internal/orders"
@@ -293,7 +294,7 @@ func TestEvents_PaymentFailedIsNotFinal(t *testing.T) {
 
 			if paidBy == "next attempt" {
 				require.Equal(t, once.Declined, f.Run(key).Outcome)
-				require.Equal(t, stripe.StatusCanceled, f.Intent(intent).Status)
+				require.Equal(t, sdk.PaymentIntentStatusCanceled, f.Intent(intent).Status)
 				key = f.Succeed(f.RequestRetry(order, 1, paymentstest.Visa)).Key
 			} else {
 				confirmInStripe(f, intent)

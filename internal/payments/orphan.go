@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	sdk "github.com/stripe/stripe-go/v76"
 
 	"once"
 	"once/oncestripe"
@@ -82,13 +83,14 @@ func FindLostOrder(ctx context.Context, db postgres.DB, orderPublicID string) (_
 }
 
 // upsertOrphan records an orphan, or reopens one whose refund has failed.
-func upsertOrphan(ctx context.Context, db postgres.DB, pi stripe.PaymentIntent, note string) error {
+func upsertOrphan(ctx context.Context, db postgres.DB, pi *sdk.PaymentIntent, note string) error {
 	_, err := db.Exec(ctx, `
 		INSERT INTO orphan_payments (provider_ref, payment, order_public_id, amount, currency, note, created_at)
 		VALUES ($1, $2, $3, $4, $5, $6, $7)
 		ON CONFLICT (provider_ref) DO UPDATE SET amount = $4, note = $6, finalized_at = NULL`,
-		pi.ID, postgres.CleanText(pi.Payment), postgres.CleanText(pi.Metadata[stripe.MetadataOrder]),
-		pi.Received+pi.Capturable, pi.Currency, note, pi.Created)
+		pi.ID, postgres.CleanText(pi.Metadata[stripe.MetadataPayment]),
+		postgres.CleanText(pi.Metadata[stripe.MetadataOrder]),
+		pi.AmountReceived+pi.AmountCapturable, pi.Currency, note, time.Unix(pi.Created, 0))
 	if err != nil {
 		return fmt.Errorf("recording orphan %s: %w", pi.ID, err)
 	}
@@ -196,13 +198,13 @@ func checkReturnable(ctx context.Context, tx pgx.Tx, intent string, key once.Key
 func (s *Service) returnOrphan(ctx context.Context, op *once.Op, p returnParams) (any, error) {
 	op.AcceptAbandon() // the first request only reads, and Void or Refund does the rest
 	op.OnCommit(func(ctx context.Context, tx pgx.Tx) error { return resolveOrphan(ctx, tx, p.PaymentIntent) })
-	intent, err := track(ctx, op, func(ctx context.Context) (stripe.PaymentIntent, once.CallInfo, error) {
+	intent, err := track(ctx, op, func(ctx context.Context) (*sdk.PaymentIntent, once.CallInfo, error) {
 		return s.gateway.RetrieveIntent(ctx, p.PaymentIntent)
 	})
 	if err != nil {
 		return nil, oncestripe.Decide(op, err)
 	}
-	if intent.Status != stripe.StatusSucceeded {
+	if intent.Status != sdk.PaymentIntentStatusSucceeded {
 		_, err := s.stripe.Void(ctx, op, p.PaymentIntent)
 		return nil, err
 	}

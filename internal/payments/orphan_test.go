@@ -125,7 +125,7 @@ func TestReturnOrphan_ReturnsDuplicatePayment(t *testing.T) {
 
 			f.Succeed(key)
 			require.Empty(t, f.Orphans())
-			require.EqualValues(t, 777, f.Intent(duplicate).Refunded)
+			require.EqualValues(t, 777, stripe.LatestCharge(f.Intent(duplicate)).AmountRefunded)
 			require.Equal(t, 1, f.Count(`SELECT count(*) FROM payments`))
 			f.RequireInvariants()
 		})
@@ -171,7 +171,7 @@ func TestReturnOrphan_CanBeAbandoned(t *testing.T) {
 		key, err := requestReturn(f, intent, "act_1")
 		require.NoError(t, err)
 		require.Equal(t, once.Canceled, f.Abandon(key).Outcome)
-		require.Zero(t, f.Intent(intent).Refunded)
+		require.Zero(t, stripe.LatestCharge(f.Intent(intent)).AmountRefunded)
 	}
 	require.Len(t, f.Orphans(), 2)
 }

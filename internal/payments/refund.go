@@ -32,7 +32,7 @@ func (s *Service) refund(ctx context.Context, op *once.Op, p RefundParams) (Refu
 		// After a restore, a request for the remaining amount can come out differently than it did the first time.
 		err = &once.StuckError{Reason: ReasonAmountMismatch, Err: fmt.Errorf(
 			"%s; abandon this operation to record Stripe's amount", err.Error())}
-		if op.CancelRequested && refunded.Status == stripe.StatusSucceeded {
+		if op.CancelRequested && refunded.Status == string(sdk.RefundStatusSucceeded) {
 			var actual sdk.Refund
 			err = json.Unmarshal(refunded.JSON, &actual)
 			result.Amount = actual.Amount

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	sdk "github.com/stripe/stripe-go/v76"
 
 	"once"
 	"shop/internal/outbox"
@@ -163,7 +164,7 @@ func createRefund(ctx context.Context, tx pgx.Tx, ops *once.Client, pay Payment,
 //
 // If the refund is ours but a restore erased the request, importRefund recreates the request under its original ID.
 // The operation then finds the refund at Stripe, and the client's retry is an ordinary duplicate.
-func (s *Service) importRefund(ctx context.Context, tx pgx.Tx, pay Payment, r stripe.Refund) error {
+func (s *Service) importRefund(ctx context.Context, tx pgx.Tx, pay Payment, r *sdk.Refund) error {
 	if err := lockOrderPayments(ctx, tx, pay.OrderID); err != nil {
 		return err
 	}
@@ -172,7 +173,7 @@ func (s *Service) importRefund(ctx context.Context, tx pgx.Tx, pay Payment, r st
 	}
 
 	id := r.Metadata[stripe.MetadataRefund]
-	if key, err := refunds.Key(pay.refundParams(id, r.Amount)); err == nil && key == r.Operation {
+	if key, err := refunds.Key(pay.refundParams(id, r.Amount)); err == nil && key == stripe.OperationOf(r) {
 		existing, found, err := queryRefund(ctx, tx, "r.public_id = $1", id)
 		if err != nil || existing.OpKey == key && existing.State == StateRequested {
 			return err // its operation will record it
@@ -187,9 +188,9 @@ func (s *Service) importRefund(ctx context.Context, tx pgx.Tx, pay Payment, r st
 
 	var state string
 	switch r.Status {
-	case stripe.StatusSucceeded:
+	case sdk.RefundStatusSucceeded:
 		state = StateSucceeded
-	case stripe.StatusFailed, stripe.StatusCanceled:
+	case sdk.RefundStatusFailed, sdk.RefundStatusCanceled:
 		state = StateFailed
 	default:
 		return nil // Stripe sends another event when it is final

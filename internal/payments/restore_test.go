@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	sdk "github.com/stripe/stripe-go/v76"
 
 	"once"
 	"shop/internal/orders"
@@ -515,8 +516,8 @@ func TestRestore_ListedIntentIsCanceledAndReplaced(t *testing.T) {
 		intent := f.Run(key).ProviderRef
 
 		order, _ := retry()
-		require.Equal(f.T, 2, f.Intent(f.Run(key).ProviderRef).Generation)
-		require.Equal(f.T, stripe.StatusCanceled, f.Intent(intent).Status)
+		require.Equal(f.T, 2, stripe.Generation(f.Intent(f.Run(key).ProviderRef)))
+		require.Equal(f.T, sdk.PaymentIntentStatusCanceled, f.Intent(intent).Status)
 		f.RequirePaidOnce(order, key)
 	})
 }

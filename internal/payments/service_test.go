@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	sdk "github.com/stripe/stripe-go/v76"
 
 	"once"
 	"shop/internal/orders"
@@ -104,7 +105,7 @@ func TestAbandon_ReleasesTheAmount(t *testing.T) {
 	_, key = f.Place(pt.ThreeDSecure)
 	intent := f.Run(key).ProviderRef
 	abandon(key)
-	require.Equal(t, stripe.StatusCanceled, f.Intent(intent).Status)
+	require.Equal(t, sdk.PaymentIntentStatusCanceled, f.Intent(intent).Status)
 	require.Empty(t, f.Charged())
 
 	order = f.Authorized()

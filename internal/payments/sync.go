@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	sdk "github.com/stripe/stripe-go/v76"
 
 	"once"
 	"once/onceadmin"
@@ -43,8 +44,8 @@ func RequestSync(ctx context.Context, tx pgx.Tx, topic outbox.Topic, r SyncReque
 }
 
 // requestRefundSync picks up refunds made before the payment was recorded, whose events found nothing to update.
-func requestRefundSync(ctx context.Context, tx pgx.Tx, orderID int64, pi stripe.PaymentIntent) error {
-	if pi.Refunded == 0 {
+func requestRefundSync(ctx context.Context, tx pgx.Tx, orderID int64, pi *sdk.PaymentIntent) error {
+	if stripe.LatestCharge(pi).AmountRefunded == 0 {
 		return nil
 	}
 	return publish(ctx, tx, TopicSyncIntent, orderID, SyncRequest{PaymentIntent: pi.ID})
@@ -104,7 +105,7 @@ func (s *Service) compareUnrecorded(ctx context.Context, intent string) error {
 	return err
 }
 
-func (s *Service) syncRefund(ctx context.Context, payment Payment, remote stripe.Refund) error {
+func (s *Service) syncRefund(ctx context.Context, payment Payment, remote *sdk.Refund) error {
 	local, found, err := matchRefund(ctx, s.pool, payment, remote)
 	switch {
 	case err != nil:
@@ -114,7 +115,7 @@ func (s *Service) syncRefund(ctx context.Context, payment Payment, remote stripe
 	case local.State == StateRequested:
 		err = s.checkNow(ctx, local.OpKey, once.RunOptions{Force: local.Amount == amountOf(remote)})
 	}
-	if err != nil || !remote.Unsuccessful() {
+	if err != nil || !stripe.Unsuccessful(remote) {
 		return err
 	}
 	return postgres.InTx(ctx, s.pool, func(tx pgx.Tx) error { return s.reverseRefund(ctx, tx, payment, remote) })
@@ -122,17 +123,17 @@ func (s *Service) syncRefund(ctx context.Context, payment Payment, remote stripe
 
 // matchRefund returns our record of a Stripe refund. Metadata can be copied, so the operation key matches only an
 // unfinished refund of the same payment.
-func matchRefund(ctx context.Context, db postgres.DB, payment Payment, remote stripe.Refund) (Refund, bool, error) {
+func matchRefund(ctx context.Context, db postgres.DB, payment Payment, remote *sdk.Refund) (Refund, bool, error) {
 	// Look up the key first. If the refund finishes between the two statements, the second finds it.
-	local, found, err := queryRefund(ctx, db, `r.op_key = $1 AND r.state = 'requested'`, remote.Operation)
+	local, found, err := queryRefund(ctx, db, `r.op_key = $1 AND r.state = 'requested'`, stripe.OperationOf(remote))
 	if err != nil || found && local.PaymentID == payment.ID {
 		return local, found, err
 	}
 	return queryRefund(ctx, db, `r.provider_ref = $1`, remote.ID)
 }
 
-func amountOf(r stripe.Refund) money.Money {
-	return money.Money{Amount: r.Amount, Currency: r.Currency}
+func amountOf(r *sdk.Refund) money.Money {
+	return money.Money{Amount: r.Amount, Currency: string(r.Currency)}
 }
 
 // checkNow runs an unfinished operation ahead of schedule. It returns ErrLeaseHeld so that the sync is retried:
@@ -154,7 +155,7 @@ type RefundReversed struct {
 
 // reverseRefund marks a succeeded refund as failed, which makes its amount refundable again. Its operation keeps
 // its outcome. See https://docs.stripe.com/refunds#failed-refunds.
-func (s *Service) reverseRefund(ctx context.Context, tx pgx.Tx, payment Payment, remote stripe.Refund) error {
+func (s *Service) reverseRefund(ctx context.Context, tx pgx.Tx, payment Payment, remote *sdk.Refund) error {
 	const message = "the refund failed after it had succeeded, so the customer did not receive it"
 	if err := lockOrderPayments(ctx, tx, payment.OrderID); err != nil {
 		return err
@@ -180,7 +181,7 @@ func (s *Service) reverseRefund(ctx context.Context, tx pgx.Tx, payment Payment,
 
 	s.log.ErrorContext(ctx, "refund reversed", "order", refund.OrderID, "refund", refund.PublicID)
 	if refund.OpKey != "" {
-		check := once.CallInfo{Name: "retrieve", Result: remote.Status, Error: message}
+		check := once.CallInfo{Name: "retrieve", Result: string(remote.Status), Error: message}
 		err := onceadmin.NewCommands(tx).RecordCall(ctx, refund.OpKey, opstore.SourceWebhook, check)
 		if err != nil {
 			return err
@@ -220,8 +221,8 @@ func (s *Service) SyncAuthorization(ctx context.Context, intent string) error {
 }
 
 // isFinal reports whether a PaymentIntent's status can no longer change.
-func isFinal(pi stripe.PaymentIntent) bool {
-	return pi.Status == stripe.StatusSucceeded || pi.Status == stripe.StatusCanceled
+func isFinal(pi *sdk.PaymentIntent) bool {
+	return pi.Status == sdk.PaymentIntentStatusSucceeded || pi.Status == sdk.PaymentIntentStatusCanceled
 }
 
 // ScheduleAuthorizationSyncs requests a sync for up to limit authorizations last synced over six hours ago, and

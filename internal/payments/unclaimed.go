@@ -5,17 +5,18 @@ import (
 	"fmt"
 
 	"github.com/jackc/pgx/v5"
+	sdk "github.com/stripe/stripe-go/v76"
 
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/postgres"
 )
 
 // saveUnclaimed records a PaymentIntent for the payment in its metadata.
-func saveUnclaimed(ctx context.Context, db postgres.DB, pi stripe.PaymentIntent) error {
+func saveUnclaimed(ctx context.Context, db postgres.DB, pi *sdk.PaymentIntent) error {
 	_, err := db.Exec(ctx, `
 		INSERT INTO unclaimed_intents (payment, provider_ref)
 		VALUES ($1, $2)
-		ON CONFLICT DO NOTHING`, postgres.CleanText(pi.Payment), pi.ID)
+		ON CONFLICT DO NOTHING`, postgres.CleanText(pi.Metadata[stripe.MetadataPayment]), pi.ID)
 	if err != nil {
 		return fmt.Errorf("recording unclaimed PaymentIntent %s: %w", pi.ID, err)
 	}
@@ -30,8 +31,8 @@ func unclaimedIntents(ctx context.Context, db postgres.DB, payment string) ([]st
 
 // syncOtherIntents requests a sync of the other PaymentIntents of a payment that is being recorded. Reconciliation has
 // left them to the charge, and one that has funds is now an orphan.
-func syncOtherIntents(ctx context.Context, tx pgx.Tx, recorded stripe.PaymentIntent) error {
-	intents, err := unclaimedIntents(ctx, tx, recorded.Payment)
+func syncOtherIntents(ctx context.Context, tx pgx.Tx, recorded *sdk.PaymentIntent) error {
+	intents, err := unclaimedIntents(ctx, tx, recorded.Metadata[stripe.MetadataPayment])
 	if err != nil {
 		return err
 	}

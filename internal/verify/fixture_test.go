@@ -13,6 +13,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
+	sdk "github.com/stripe/stripe-go/v76"
 
 	"once"
 	"once/onceadmin"
@@ -195,12 +196,12 @@ func (f *fixture) returnOrphan(intentID string) {
 // editedIntents calls edit for each listed PaymentIntent.
 type editedIntents struct {
 	verify.Provider
-	edit func(*stripe.PaymentIntent)
+	edit func(*sdk.PaymentIntent)
 }
 
-func (e editedIntents) PaymentIntents(ctx context.Context, r stripe.Range, fn func(stripe.PaymentIntent) error) error {
-	return e.Provider.PaymentIntents(ctx, r, func(pi stripe.PaymentIntent) error {
-		e.edit(&pi)
+func (e editedIntents) PaymentIntents(ctx context.Context, r stripe.Range, fn func(*sdk.PaymentIntent) error) error {
+	return e.Provider.PaymentIntents(ctx, r, func(pi *sdk.PaymentIntent) error {
+		e.edit(pi)
 		return fn(pi)
 	})
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
+	sdk "github.com/stripe/stripe-go/v76"
 
 	"once"
 	"shop/internal/payments/stripe"
@@ -25,11 +26,11 @@ const (
 
 // Provider reads a Stripe account. It is implemented by *stripe.Gateway.
 type Provider interface {
-	PaymentIntents(ctx context.Context, r stripe.Range, each func(stripe.PaymentIntent) error) error
-	Refunds(ctx context.Context, r stripe.Range, each func(stripe.Refund) error) error
-	Disputes(ctx context.Context, r stripe.Range, each func(stripe.Dispute) error) error
-	RetrieveIntent(ctx context.Context, id string) (stripe.PaymentIntent, once.CallInfo, error)
-	RetrieveRefund(ctx context.Context, id string) (stripe.Refund, once.CallInfo, error)
+	PaymentIntents(ctx context.Context, r stripe.Range, each func(*sdk.PaymentIntent) error) error
+	Refunds(ctx context.Context, r stripe.Range, each func(*sdk.Refund) error) error
+	Disputes(ctx context.Context, r stripe.Range, each func(*sdk.Dispute) error) error
+	RetrieveIntent(ctx context.Context, id string) (*sdk.PaymentIntent, once.CallInfo, error)
+	RetrieveRefund(ctx context.Context, id string) (*sdk.Refund, once.CallInfo, error)
 }
 
 // Sources are the systems to compare.
@@ -123,11 +124,12 @@ func (l *loader) flush(ctx context.Context) error {
 }
 
 func (l *loader) intents(ctx context.Context) error {
-	insert := func(pi stripe.PaymentIntent) error {
+	insert := func(pi *sdk.PaymentIntent) error {
 		*l.cost++
 		return l.insert(ctx, `INSERT INTO stripe_intents VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11)`,
-			pi.ID, pi.Status, pi.Amount, pi.Received, pi.Refunded, pi.Currency, pi.Payment,
-			pi.Metadata[stripe.MetadataOrder], pi.Generation, pi.Created, pi.Canceled)
+			pi.ID, pi.Status, pi.Amount, pi.AmountReceived, stripe.LatestCharge(pi).AmountRefunded, pi.Currency,
+			pi.Metadata[stripe.MetadataPayment], pi.Metadata[stripe.MetadataOrder], stripe.Generation(pi),
+			time.Unix(pi.Created, 0), time.Unix(pi.CanceledAt, 0))
 	}
 	if err := l.Provider.PaymentIntents(ctx, l.created, insert); err != nil {
 		return err
@@ -141,10 +143,11 @@ func (l *loader) intents(ctx context.Context) error {
 }
 
 func (l *loader) refunds(ctx context.Context) error {
-	insert := func(r stripe.Refund) error {
+	insert := func(r *sdk.Refund) error {
 		*l.cost++
 		return l.insert(ctx, `INSERT INTO stripe_refunds VALUES ($1, $2, $3, $4, $5, $6, $7, $8)`,
-			r.ID, r.Status, r.PaymentIntent, r.Amount, r.Currency, r.Operation, r.Created, r.Failed)
+			r.ID, r.Status, stripe.IntentID(r.PaymentIntent), r.Amount, r.Currency, stripe.OperationOf(r),
+			time.Unix(r.Created, 0), stripe.FailedAt(r))
 	}
 	if err := l.Provider.Refunds(ctx, l.created, insert); err != nil {
 		return err
@@ -197,12 +200,13 @@ func (l *loader) disputes(ctx context.Context) error {
 	if err != nil || !unrecorded {
 		return err
 	}
-	return l.Provider.Disputes(ctx, l.created, func(d stripe.Dispute) error {
+	return l.Provider.Disputes(ctx, l.created, func(d *sdk.Dispute) error {
 		*l.cost++
-		if d.Status != "lost" {
+		if d.Status != sdk.DisputeStatusLost {
 			return nil
 		}
-		return l.insert(ctx, `INSERT INTO stripe_lost_disputes VALUES ($1, $2)`, d.PaymentIntent, d.Amount.Amount)
+		return l.insert(ctx, `INSERT INTO stripe_lost_disputes VALUES ($1, $2)`,
+			stripe.IntentID(d.PaymentIntent), d.Amount)
 	})
 }
 

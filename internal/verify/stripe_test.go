@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	sdk "github.com/stripe/stripe-go/v76"
 
 	"shop/internal/payments"
 	"shop/internal/payments/paymentstest"
@@ -82,7 +83,7 @@ func TestCharges_OrphanIsReportedUntilFullyReturned(t *testing.T) {
 
 	disputed := f.plantCharge("", "payment_method", "pm_card_createDispute")
 	f.requireViolations(unrecorded(disputed))
-	require.NoError(t, f.Gateway.Disputes(t.Context(), stripe.Range{}, func(d stripe.Dispute) error {
+	require.NoError(t, f.Gateway.Disputes(t.Context(), stripe.Range{}, func(d *sdk.Dispute) error {
 		f.post("/v1/disputes/"+d.ID+"/close", "", nil)
 		return nil
 	}))
@@ -181,7 +182,9 @@ func TestRefunds_FailedAfterSucceeding(t *testing.T) {
 func TestRefunds_ExceedAmountReceived(t *testing.T) {
 	f := newFixture(t)
 	intent := f.IntentID(f.paid())
-	f.sources.Provider = editedIntents{f.Gateway, func(pi *stripe.PaymentIntent) { pi.Refunded = pi.Received + 1 }}
+	f.sources.Provider = editedIntents{f.Gateway, func(pi *sdk.PaymentIntent) {
+		pi.LatestCharge.AmountRefunded = pi.AmountReceived + 1
+	}}
 	f.requireViolations(findings{verify.RefundsMatchStripe: {intent}})
 }
 

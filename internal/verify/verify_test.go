@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	sdk "github.com/stripe/stripe-go/v76"
 
 	"shop/internal/dev/testutil/simtest"
 	"shop/internal/orders"
@@ -50,7 +51,7 @@ func TestRun_PassesForHealthyShop(t *testing.T) {
 func TestRun_ConcurrentPaymentIsPending(t *testing.T) {
 	f := newFixture(t)
 	f.paid()
-	f.sources.Provider = editedIntents{f.Gateway, func(*stripe.PaymentIntent) { f.paid() }}
+	f.sources.Provider = editedIntents{f.Gateway, func(*sdk.PaymentIntent) { f.paid() }}
 	f.requirePending(findings{verify.NoDuplicateCharges: {"order 1002"}, verify.KeysMatchOperations: {"operation "}})
 }
 

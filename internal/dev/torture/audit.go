@@ -108,7 +108,7 @@ func (a *auditor) load(ctx context.Context) (err error) {
 
 	intents, err := a.listStripe(ctx, "/v1/payment_intents")
 	for _, pi := range intents {
-		if pi.Status == stripe.StatusRequiresCapture {
+		if pi.Status == "requires_capture" {
 			b := a.balances[pi.Metadata[stripe.MetadataOrder]]
 			b.authorized += pi.Capturable
 			a.balances[pi.Metadata[stripe.MetadataOrder]] = b

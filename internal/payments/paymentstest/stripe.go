@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	sdk "github.com/stripe/stripe-go/v76"
 
 	"once"
 	"shop/internal/orders"
@@ -128,7 +129,7 @@ func (f *Fixture) CaptureInStripe(intentID string, amount int64) {
 }
 
 // Intent retrieves a PaymentIntent.
-func (f *Fixture) Intent(id string) stripe.PaymentIntent {
+func (f *Fixture) Intent(id string) *sdk.PaymentIntent {
 	f.T.Helper()
 	intent, _, err := f.Gateway.RetrieveIntent(f.T.Context(), id)
 	require.NoError(f.T, err)
@@ -138,7 +139,7 @@ func (f *Fixture) Intent(id string) stripe.PaymentIntent {
 // Authenticate submits the 3D Secure page with a result such as "approve".
 func (f *Fixture) Authenticate(intentID, result string) {
 	f.T.Helper()
-	resp, err := http.PostForm(f.Intent(intentID).ActionURL, url.Values{"result": {result}, "stay": {"1"}})
+	resp, err := http.PostForm(stripe.ActionURL(f.Intent(intentID)), url.Values{"result": {result}, "stay": {"1"}})
 	require.NoError(f.T, err)
 	require.NoError(f.T, resp.Body.Close())
 }
@@ -187,8 +188,8 @@ func (f *Fixture) RequirePaidOnce(order orders.Order, key once.Key) {
 	require.True(f.T, op.Succeeded(), "the charge is %s %s: %s", op.State, op.Outcome, op.Error)
 	require.Equal(f.T, []int64{order.Total.Amount}, f.Charged())
 	intent := f.Intent(op.ProviderRef)
-	require.Equal(f.T, order.Total.Amount, intent.Received)
-	require.Equal(f.T, order.Total.Currency, intent.Currency)
+	require.Equal(f.T, order.Total.Amount, intent.AmountReceived)
+	require.Equal(f.T, order.Total.Currency, string(intent.Currency))
 
 	require.Equal(f.T, orders.Paid, f.Order(order).State)
 	require.Equal(f.T, 1, f.Count(`SELECT count(*) FROM payments`))

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	sdk "github.com/stripe/stripe-go/v76"
 
 	"once"
 	"once/oncestripe"
@@ -51,7 +52,7 @@ func counted[T any](ctx context.Context, s *scan, compare func(context.Context, 
 	}
 }
 
-func (s *scan) compareIntent(ctx context.Context, pi stripe.PaymentIntent) error {
+func (s *scan) compareIntent(ctx context.Context, pi *sdk.PaymentIntent) error {
 	switch finding, err := s.comparer.CompareIntent(ctx, pi); {
 	case err != nil:
 		return err
@@ -63,38 +64,39 @@ func (s *scan) compareIntent(ctx context.Context, pi stripe.PaymentIntent) error
 	return nil
 }
 
-func (s *scan) compareRefund(ctx context.Context, remote stripe.Refund) error {
+func (s *scan) compareRefund(ctx context.Context, remote *sdk.Refund) error {
 	// Another installation's operations are not ours to check, although its refund may concern one of our payments.
 	owner := cmp.Or(remote.Metadata[stripe.MetadataInstallation], s.installation)
-	if owner == s.installation && !remote.Unsuccessful() {
-		if err := s.checkDuplicate(ctx, remote.Operation, remote.ID); err != nil {
+	if owner == s.installation && !stripe.Unsuccessful(remote) {
+		if err := s.checkDuplicate(ctx, stripe.OperationOf(remote), remote.ID); err != nil {
 			return err
 		}
 	}
+	intent := stripe.IntentID(remote.PaymentIntent)
 	switch finding, local, err := s.comparer.CompareRefund(ctx, remote); {
 	case err != nil:
 		return err
 	case finding == payments.FindingMismatch:
 		s.report.RefundMismatches = append(s.report.RefundMismatches, RefundMismatch{
-			Refund: local.PublicID, OrderID: local.OrderID, PaymentIntent: remote.PaymentIntent,
+			Refund: local.PublicID, OrderID: local.OrderID, PaymentIntent: intent,
 			Amount: local.Amount.Amount, Currency: local.Amount.Currency, State: local.State,
-			ProviderRefund: remote.ID, ProviderStatus: remote.Status,
-			ProviderAmount: remote.Amount, ProviderCurrency: remote.Currency,
+			ProviderRefund: remote.ID, ProviderStatus: string(remote.Status),
+			ProviderAmount: remote.Amount, ProviderCurrency: string(remote.Currency),
 		})
-	case finding == payments.FindingStale && !slices.Contains(s.report.Refunds, remote.PaymentIntent):
-		s.report.Refunds = append(s.report.Refunds, remote.PaymentIntent)
-		return s.requestSync(ctx, payments.TopicSyncIntent, payments.SyncRequest{PaymentIntent: remote.PaymentIntent})
+	case finding == payments.FindingStale && !slices.Contains(s.report.Refunds, intent):
+		s.report.Refunds = append(s.report.Refunds, intent)
+		return s.requestSync(ctx, payments.TopicSyncIntent, payments.SyncRequest{PaymentIntent: intent})
 	}
 	return nil
 }
 
-func (s *scan) compareDispute(ctx context.Context, d stripe.Dispute) error {
+func (s *scan) compareDispute(ctx context.Context, d *sdk.Dispute) error {
 	finding, err := s.comparer.CompareDispute(ctx, d)
 	if finding != payments.FindingStale || slices.Contains(s.report.Disputes, d.ID) {
 		return err
 	}
 	s.report.Disputes = append(s.report.Disputes, d.ID)
-	request := payments.SyncRequest{PaymentIntent: d.PaymentIntent, Dispute: d.ID}
+	request := payments.SyncRequest{PaymentIntent: stripe.IntentID(d.PaymentIntent), Dispute: d.ID}
 	return s.requestSync(ctx, payments.TopicSyncDispute, request)
 }
 

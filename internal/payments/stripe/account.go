@@ -52,13 +52,13 @@ func (g *Gateway) HasIntent(ctx context.Context, id string) (bool, error) {
 // CheckAccess returns an error unless the API key can list every type of object that the shop reads.
 func (g *Gateway) CheckAccess(ctx context.Context) error {
 	now := Range{Since: time.Now()}
-	err := g.PaymentIntents(ctx, now, func(PaymentIntent) error { return nil })
+	err := g.PaymentIntents(ctx, now, func(*sdk.PaymentIntent) error { return nil })
 	if err != nil && oncestripe.AsError(err).Status != http.StatusForbidden {
 		return err // not a missing permission, so the other requests would fail in the same way
 	}
 	return errors.Join(err,
-		g.Refunds(ctx, now, func(Refund) error { return nil }),
-		g.Disputes(ctx, now, func(Dispute) error { return nil }),
+		g.Refunds(ctx, now, func(*sdk.Refund) error { return nil }),
+		g.Disputes(ctx, now, func(*sdk.Dispute) error { return nil }),
 		g.Events(ctx, now, func(Event) error { return nil }),
 	)
 }

@@ -4,6 +4,9 @@
 // money. Both send each request once, with a timeout and behind a circuit breaker, and fail with an
 // [*oncestripe.Error]. [VerifySignature] authenticates webhooks.
 //
+// PaymentIntents, refunds and disputes are stripe-go's types. They hold client secrets and personal data, so log and
+// store single fields, never a whole object.
+//
 // Methods that return a [once.CallInfo] describe the request for the timeline. All amounts are in minor units.
 package stripe
 
@@ -101,7 +104,7 @@ func NewGateway(c Config) *Gateway {
 func (g *Gateway) Client() *oncestripe.Client { return g.client }
 
 // IsForeign reports whether a PaymentIntent was created by another installation or application.
-func (g *Gateway) IsForeign(pi PaymentIntent) bool {
+func (g *Gateway) IsForeign(pi *sdk.PaymentIntent) bool {
 	return g.installation != "" && pi.Metadata[MetadataInstallation] != g.installation
 }
 

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+	sdk "github.com/stripe/stripe-go/v76"
 
 	"once/oncestripe"
 	"shop/internal/dev/testutil/simtest"
@@ -38,7 +39,7 @@ func createIntent(t *testing.T, g *Gateway, payment string) string {
 
 func listIntents(t *testing.T, g *Gateway) (ids []string) {
 	t.Helper()
-	require.NoError(t, g.PaymentIntents(t.Context(), Range{}, func(pi PaymentIntent) error {
+	require.NoError(t, g.PaymentIntents(t.Context(), Range{}, func(pi *sdk.PaymentIntent) error {
 		ids = append(ids, pi.ID)
 		return nil
 	}))
@@ -65,8 +66,8 @@ func TestCreateIntent_ReplaysOnlyIdenticalRequests(t *testing.T) {
 	next, _, err := g.requests.CreateIntent(t.Context(), testIntent("ord_1"), 2)
 	require.NoError(t, err)
 	require.NotEqual(t, id, next.ID)
-	require.Equal(t, "ord_1", ConvertIntent(next).Payment)
-	require.Equal(t, 2, ConvertIntent(next).Generation)
+	require.Equal(t, "ord_1", next.Metadata[MetadataPayment])
+	require.Equal(t, 2, Generation(next))
 }
 
 func TestGateway_IsolatesInstallations(t *testing.T) {

@@ -1,6 +1,7 @@
 package stripe
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"strconv"
@@ -12,56 +13,51 @@ import (
 	"once/oncestripe"
 )
 
-// Statuses of PaymentIntents and refunds.
-const (
-	StatusRequiresPaymentMethod = "requires_payment_method"
-	StatusRequiresAction        = "requires_action"
-	StatusRequiresCapture       = "requires_capture"
-	StatusSucceeded             = "succeeded"
-	StatusCanceled              = "canceled"
-	StatusFailed                = "failed" // refunds only
-)
-
-// PaymentIntent is a subset of https://docs.stripe.com/api/payment_intents/object.
-type PaymentIntent struct {
-	ID                 string
-	Status             string
-	Amount             int64
-	Received           int64
-	Capturable         int64
-	Refunded           int64 // includes authorization reversals; set only when retrieved or listed
-	Disputed           bool  // set only when retrieved or listed
-	Currency           string
-	Charge             string // ID of the latest charge, if any
-	ActionURL          string // 3D Secure redirect, if any
-	CancellationReason string
-	Payment            string // from the metadata; see oncestripe.Payment
-	Generation         int    // likewise
-	Metadata           map[string]string
-	Created            time.Time
-	Canceled           time.Time // meaningful only with StatusCanceled
+// Funded reports whether a PaymentIntent is paid or authorized. It disregards refunds.
+func Funded(pi *sdk.PaymentIntent) bool {
+	return pi.Status == sdk.PaymentIntentStatusSucceeded || pi.Status == sdk.PaymentIntentStatusRequiresCapture
 }
 
-// Funded reports whether the PaymentIntent is paid or authorized. It disregards refunds.
-func (pi PaymentIntent) Funded() bool {
-	return pi.Status == StatusSucceeded || pi.Status == StatusRequiresCapture
+// LatestCharge returns a PaymentIntent's latest charge, or an empty one. It has only an ID unless the PaymentIntent
+// was retrieved or listed. Its AmountRefunded includes authorization reversals.
+func LatestCharge(pi *sdk.PaymentIntent) *sdk.Charge { return cmp.Or(pi.LatestCharge, &sdk.Charge{}) }
+
+// ActionURL returns a PaymentIntent's 3D Secure redirect, or "". It is a secret for the customer alone.
+func ActionURL(pi *sdk.PaymentIntent) string {
+	if pi.NextAction == nil || pi.NextAction.RedirectToURL == nil {
+		return ""
+	}
+	return pi.NextAction.RedirectToURL.URL
+}
+
+// Generation returns a PaymentIntent's position in its payment's sequence, or 0 if the shop did not create it.
+func Generation(pi *sdk.PaymentIntent) int {
+	generation, _ := strconv.Atoi(pi.Metadata[MetadataGeneration])
+	return generation
+}
+
+// IntentID returns the ID of the PaymentIntent of a refund or dispute, or "" if it has none.
+func IntentID(pi *sdk.PaymentIntent) string {
+	if pi == nil {
+		return ""
+	}
+	return pi.ID
 }
 
 // RetrieveIntent returns a PaymentIntent's current state.
-func (g *Gateway) RetrieveIntent(ctx context.Context, id string) (PaymentIntent, once.CallInfo, error) {
-	pi, call, err := g.requests.RetrieveIntent(ctx, id)
-	return ConvertIntent(pi), call, err
+func (g *Gateway) RetrieveIntent(ctx context.Context, id string) (*sdk.PaymentIntent, once.CallInfo, error) {
+	return g.requests.RetrieveIntent(ctx, id)
 }
 
 // PaymentIntents calls fn for each PaymentIntent created in r, newest first. It stops at the first error.
-func (g *Gateway) PaymentIntents(ctx context.Context, r Range, fn func(PaymentIntent) error) error {
+func (g *Gateway) PaymentIntents(ctx context.Context, r Range, fn func(*sdk.PaymentIntent) error) error {
 	params := &sdk.PaymentIntentListParams{CreatedRange: r.params()}
 	params.AddExpand("data.latest_charge")
 	_, err := g.intentPager(params).each(ctx, func(pi *sdk.PaymentIntent) error {
-		if intent := ConvertIntent(pi); !g.IsForeign(intent) {
-			return fn(intent)
+		if g.IsForeign(pi) {
+			return nil
 		}
-		return nil
+		return fn(pi)
 	})
 	return err
 }
@@ -80,31 +76,9 @@ func (g *Gateway) intentPager(params *sdk.PaymentIntentListParams) pager[*sdk.Pa
 	}
 }
 
-// IntentOf decodes the PaymentIntent that oncestripe has returned. It returns the zero value if there is none.
-func IntentOf(object oncestripe.Object) PaymentIntent {
-	var pi *sdk.PaymentIntent
+// IntentOf decodes the PaymentIntent that oncestripe has returned. It returns an empty one if there is none.
+func IntentOf(object oncestripe.Object) *sdk.PaymentIntent {
+	var pi sdk.PaymentIntent
 	_ = json.Unmarshal(object.JSON, &pi) // oncestripe has already decoded it into the same type
-	return ConvertIntent(pi)
-}
-
-// ConvertIntent converts stripe-go's type. It returns the zero value for nil.
-func ConvertIntent(pi *sdk.PaymentIntent) PaymentIntent {
-	if pi == nil {
-		return PaymentIntent{}
-	}
-	out := PaymentIntent{
-		ID: pi.ID, Status: string(pi.Status), CancellationReason: string(pi.CancellationReason),
-		Amount: pi.Amount, Received: pi.AmountReceived, Capturable: pi.AmountCapturable, Currency: string(pi.Currency),
-		Payment: pi.Metadata[MetadataPayment], Metadata: pi.Metadata,
-		Created: time.Unix(pi.Created, 0), Canceled: time.Unix(pi.CanceledAt, 0),
-	}
-	out.Generation, _ = strconv.Atoi(pi.Metadata[MetadataGeneration]) // 0 if the shop did not create it
-	if pi.LatestCharge != nil {
-		out.Charge, out.Refunded = pi.LatestCharge.ID, pi.LatestCharge.AmountRefunded
-		out.Disputed = pi.LatestCharge.Disputed
-	}
-	if pi.NextAction != nil && pi.NextAction.RedirectToURL != nil {
-		out.ActionURL = pi.NextAction.RedirectToURL.URL
-	}
-	return out
+	return &pi
 }

@@ -10,26 +10,26 @@ import (
 	"once"
 )
 
-// Refund is a subset of https://docs.stripe.com/api/refunds/object.
-type Refund struct {
-	ID            string
-	Status        string
-	Amount        int64
-	Currency      string
-	PaymentIntent string
-	Operation     once.Key // from the metadata; empty if the shop did not create it
-	Metadata      map[string]string
-	Created       time.Time
-	Failed        time.Time // when a failed refund's funds returned to the balance; set only in lists
+// Unsuccessful reports whether a refund failed or was canceled. This can happen after it has succeeded.
+func Unsuccessful(r *sdk.Refund) bool {
+	return r.Status == sdk.RefundStatusFailed || r.Status == sdk.RefundStatusCanceled
 }
 
-// Unsuccessful reports whether the refund failed or was canceled. This can happen after it has succeeded.
-func (r Refund) Unsuccessful() bool { return r.Status == StatusFailed || r.Status == StatusCanceled }
+// OperationOf returns the key in a refund's metadata, or "" if the shop did not create it.
+func OperationOf(r *sdk.Refund) once.Key { return once.Key(r.Metadata[MetadataOperation]) }
+
+// FailedAt returns when a failed refund's funds returned to the balance. It is zero unless the refund was listed.
+func FailedAt(r *sdk.Refund) time.Time {
+	if r.FailureBalanceTransaction == nil || r.FailureBalanceTransaction.Created == 0 {
+		return time.Time{}
+	}
+	return time.Unix(r.FailureBalanceTransaction.Created, 0)
+}
 
 // TotalRefunded returns the sum of the refunds that have succeeded or are in progress.
-func TotalRefunded(refunds []Refund) (total int64) {
+func TotalRefunded(refunds []*sdk.Refund) (total int64) {
 	for _, r := range refunds {
-		if !r.Unsuccessful() {
+		if !Unsuccessful(r) {
 			total += r.Amount
 		}
 	}
@@ -37,23 +37,20 @@ func TotalRefunded(refunds []Refund) (total int64) {
 }
 
 // RetrieveRefund returns a refund's current state.
-func (g *Gateway) RetrieveRefund(ctx context.Context, id string) (Refund, once.CallInfo, error) {
-	r, call, err := g.requests.RetrieveRefund(ctx, id)
-	if err != nil {
-		return Refund{}, call, err
-	}
-	return ConvertRefund(r), call, nil
+func (g *Gateway) RetrieveRefund(ctx context.Context, id string) (*sdk.Refund, once.CallInfo, error) {
+	return g.requests.RetrieveRefund(ctx, id)
 }
 
 // Refunds calls fn for each refund created in r, newest first. It omits authorization reversals.
-func (g *Gateway) Refunds(ctx context.Context, r Range, fn func(Refund) error) error {
+func (g *Gateway) Refunds(ctx context.Context, r Range, fn func(*sdk.Refund) error) error {
 	_, err := g.listRefunds(ctx, &sdk.RefundListParams{CreatedRange: r.params()}, fn)
 	return err
 }
 
 // RefundsOf returns all refunds of a PaymentIntent, newest first. It omits authorization reversals.
-func (g *Gateway) RefundsOf(ctx context.Context, intent string) (refunds []Refund, call once.CallInfo, err error) {
-	call, err = g.listRefunds(ctx, &sdk.RefundListParams{PaymentIntent: &intent}, func(r Refund) error {
+func (g *Gateway) RefundsOf(ctx context.Context, intent string) ([]*sdk.Refund, once.CallInfo, error) {
+	var refunds []*sdk.Refund
+	call, err := g.listRefunds(ctx, &sdk.RefundListParams{PaymentIntent: &intent}, func(r *sdk.Refund) error {
 		refunds = append(refunds, r)
 		return nil
 	})
@@ -65,7 +62,7 @@ func (g *Gateway) RefundsOf(ctx context.Context, intent string) (refunds []Refun
 }
 
 func (g *Gateway) listRefunds(
-	ctx context.Context, params *sdk.RefundListParams, fn func(Refund) error,
+	ctx context.Context, params *sdk.RefundListParams, fn func(*sdk.Refund) error,
 ) (once.CallInfo, error) {
 	params.AddExpand("data.charge")
 	params.AddExpand("data.balance_transaction")
@@ -78,7 +75,7 @@ func (g *Gateway) listRefunds(
 		if isAuthorizationReversal(r) {
 			return nil
 		}
-		return fn(ConvertRefund(r))
+		return fn(r)
 	})
 }
 
@@ -94,20 +91,4 @@ func isAuthorizationReversal(r *sdk.Refund) bool {
 	}
 	// Guess from the amount. A real refund mistaken here gets a balance transaction when it succeeds.
 	return r.Amount == r.Charge.Amount-r.Charge.AmountCaptured && r.Metadata[MetadataOperation] == ""
-}
-
-// ConvertRefund converts stripe-go's type.
-func ConvertRefund(r *sdk.Refund) Refund {
-	out := Refund{
-		ID: r.ID, Status: string(r.Status), Amount: r.Amount, Currency: string(r.Currency),
-		Operation: once.Key(r.Metadata[MetadataOperation]), Metadata: r.Metadata,
-		Created: time.Unix(r.Created, 0),
-	}
-	if r.PaymentIntent != nil {
-		out.PaymentIntent = r.PaymentIntent.ID
-	}
-	if failure := r.FailureBalanceTransaction; failure != nil && failure.Created != 0 {
-		out.Failed = time.Unix(failure.Created, 0)
-	}
-	return out
 }

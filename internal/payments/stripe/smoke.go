@@ -154,10 +154,10 @@ func (s *smokeCheck) cleanUp(ctx context.Context) (all error) {
 	for id := range s.intents {
 		pi, _, err := s.gateway.RetrieveIntent(ctx, id)
 		switch {
-		case err != nil, pi.Status == StatusCanceled:
-		case pi.Status != StatusSucceeded:
+		case err != nil, pi.Status == sdk.PaymentIntentStatusCanceled:
+		case pi.Status != sdk.PaymentIntentStatusSucceeded:
 			_, err = s.post(ctx, rand.Text(), intentPath(id)+"/cancel", nil)
-		case pi.Refunded < pi.Amount:
+		case LatestCharge(pi).AmountRefunded < pi.Amount:
 			_, err = s.post(ctx, rand.Text(), refundsPath, url.Values{"payment_intent": {id}})
 		}
 		if err != nil {

@@ -10,6 +10,8 @@ import (
 	"strconv"
 	"time"
 
+	sdk "github.com/stripe/stripe-go/v76"
+
 	"once/oncestripe"
 )
 
@@ -147,7 +149,7 @@ func (s *smokeCheck) listNewIntent(ctx context.Context) error {
 		return err
 	}
 	listed := false
-	err = s.gateway.PaymentIntents(ctx, Range{Since: time.Unix(intent.Created, 0)}, func(pi PaymentIntent) error {
+	err = s.gateway.PaymentIntents(ctx, Range{Since: time.Unix(intent.Created, 0)}, func(pi *sdk.PaymentIntent) error {
 		listed = listed || pi.ID == intent.ID
 		return nil
 	})

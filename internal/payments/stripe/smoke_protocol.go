@@ -74,7 +74,7 @@ func (s *smokeCheck) chargeToken(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return s.expectStatus(ctx, op.ProviderRef, StatusSucceeded)
+	return s.expectStatus(ctx, op.ProviderRef, sdk.PaymentIntentStatusSucceeded)
 }
 
 func (s *smokeCheck) chargeSecondCard(ctx context.Context) error {
@@ -87,8 +87,8 @@ func (s *smokeCheck) chargeSecondCard(ctx context.Context) error {
 		return err
 	}
 	return errors.Join(
-		s.expectStatus(ctx, first.ProviderRef, StatusCanceled),
-		s.expectStatus(ctx, second, StatusSucceeded),
+		s.expectStatus(ctx, first.ProviderRef, sdk.PaymentIntentStatusCanceled),
+		s.expectStatus(ctx, second, sdk.PaymentIntentStatusSucceeded),
 	)
 }
 
@@ -125,14 +125,14 @@ func (s *smokeCheck) abandon3DSecure(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("retrieving %s: %w", op.ProviderRef, err)
 	}
-	if pi.ActionURL == "" {
+	if ActionURL(pi) == "" {
 		return fmt.Errorf("%s has no redirect URL", pi.ID)
 	}
 
 	if err := s.abandon(ctx, op); err != nil {
 		return err
 	}
-	return s.expectStatus(ctx, pi.ID, StatusCanceled)
+	return s.expectStatus(ctx, pi.ID, sdk.PaymentIntentStatusCanceled)
 }
 
 // capture also checks that the released remainder is not mistaken for a refund.
@@ -144,7 +144,7 @@ func (s *smokeCheck) capture(ctx context.Context) error {
 	if _, err := s.perform(ctx, smokeCapture, smokeParams{PaymentIntent: id}, once.Succeeded); err != nil {
 		return err
 	}
-	return errors.Join(s.expectStatus(ctx, id, StatusSucceeded), s.expectRefunded(ctx, id, 0))
+	return errors.Join(s.expectStatus(ctx, id, sdk.PaymentIntentStatusSucceeded), s.expectRefunded(ctx, id, 0))
 }
 
 func (s *smokeCheck) void(ctx context.Context) error {
@@ -155,7 +155,7 @@ func (s *smokeCheck) void(ctx context.Context) error {
 	if _, err := s.perform(ctx, smokeVoid, smokeParams{PaymentIntent: id}, once.Succeeded); err != nil {
 		return err
 	}
-	return s.expectStatus(ctx, id, StatusCanceled)
+	return s.expectStatus(ctx, id, sdk.PaymentIntentStatusCanceled)
 }
 
 func (s *smokeCheck) refund(ctx context.Context) error {
@@ -215,7 +215,7 @@ func (s *smokeCheck) authorize(ctx context.Context) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return op.ProviderRef, s.expectStatus(ctx, op.ProviderRef, StatusRequiresCapture)
+	return op.ProviderRef, s.expectStatus(ctx, op.ProviderRef, sdk.PaymentIntentStatusRequiresCapture)
 }
 
 // perform enqueues and runs an operation, and returns an error unless it ends with the given outcome.
@@ -267,7 +267,7 @@ func unexpectedState(op once.Operation, want string) error {
 	return fmt.Errorf("%s is %s (%s%s), expected %s: %s", op.Kind, op.State, op.Outcome, op.Reason, want, op.Error)
 }
 
-func (s *smokeCheck) expectStatus(ctx context.Context, id, want string) error {
+func (s *smokeCheck) expectStatus(ctx context.Context, id string, want sdk.PaymentIntentStatus) error {
 	pi, _, err := s.gateway.RetrieveIntent(ctx, id)
 	if err != nil {
 		return fmt.Errorf("retrieving %s: %w", id, err)

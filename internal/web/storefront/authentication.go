@@ -11,6 +11,7 @@ import (
 
 	"shop/internal/orders"
 	"shop/internal/payments"
+	"shop/internal/payments/stripe"
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/postgres"
 	"shop/internal/web/httpx"
@@ -30,7 +31,10 @@ func (s *storefront) startAuthentication(c *gin.Context, order orders.Order) err
 	intentID := charges[0].ProviderRef
 	actionURL, err := s.actionURLs.get(intentID, func() (string, error) {
 		intent, _, err := s.Gateway.RetrieveIntent(context.WithoutCancel(ctx), intentID) // other requests share it
-		return intent.ActionURL, err
+		if err != nil {
+			return "", err
+		}
+		return stripe.ActionURL(intent), nil
 	})
 	if err != nil {
 		return apperr.New(apperr.Unavailable, "3D Secure is unavailable.").WithCause(err)
