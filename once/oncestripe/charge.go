@@ -3,7 +3,6 @@ package oncestripe
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -148,17 +147,21 @@ const (
 	maxSteps               = 10 // more than enough, unless a restore has erased many confirm keys
 )
 
-// errNextGeneration means that Stripe has shown that the current generation cannot be paid, and the attempt goes on.
-var errNextGeneration = errors.New("the PaymentIntent must be replaced")
-
+// run pays the current generation's PaymentIntent, and moves to the next whenever Stripe shows that it cannot be paid.
 func (a *attempt) run(ctx context.Context) error {
 	for range maxGenerationsPerLease {
-		err := a.create(ctx)
-		if err == nil {
-			err = a.pay(ctx)
-		}
-		if !errors.Is(err, errNextGeneration) {
+		found, err := a.create(ctx)
+		if err != nil {
 			return err
+		}
+		if found {
+			if err := a.pay(ctx); err != nil {
+				return err
+			}
+			replaced := a.saved.Replacing && a.intent.Status == stripe.PaymentIntentStatusCanceled
+			if !replaced {
+				return a.outcome()
+			}
 		}
 		a.saved = checkpoint{Payment: a.saved.Payment, Account: a.saved.Account, Generation: a.saved.Generation}
 		if err := a.save(ctx); err != nil {
@@ -168,22 +171,23 @@ func (a *attempt) run(ctx context.Context) error {
 	return errNoProgress
 }
 
-// create sets a.intent to the attempt's PaymentIntent, or to an earlier one that is paid or processing.
+// create sets a.intent to the attempt's PaymentIntent, or to an earlier one that is paid or processing. It reports
+// false if the current generation has none that can be paid.
 //
 // An abandoned attempt creates one too, and then cancels it: only the create key shows whether a restore has erased a
 // payment. A crash before the checkpoint leaves an unconfirmed PaymentIntent, which the same key returns.
-func (a *attempt) create(ctx context.Context) error {
+func (a *attempt) create(ctx context.Context) (found bool, _ error) {
 	if a.saved.Intent != "" {
-		return a.refresh(ctx, a.saved.Intent)
+		return true, a.refresh(ctx, a.saved.Intent)
 	}
 	if found, err := a.lookUp(ctx, expiredKeys); err != nil || found {
-		return err
+		return found, err
 	}
 	switch {
 	case a.payment.PaymentMethod == "" && a.payment.ConfirmationToken == "":
-		return failureNothingToAdopt
+		return false, failureNothingToAdopt
 	case a.timedOut():
-		return failureTimeout
+		return false, failureTimeout
 	}
 
 	intent, err := track(ctx, a.op, func(ctx context.Context) (*stripe.PaymentIntent, once.CallInfo, error) {
@@ -193,35 +197,42 @@ func (a *attempt) create(ctx context.Context) error {
 		return a.recoverCreate(ctx, intent, err)
 	}
 	a.intent, a.retrieved = intent, false
-	return a.checkpoint(ctx)
+	return true, a.checkpoint(ctx)
 }
 
 // pay takes the PaymentIntent to a final status, or to one that the attempt must wait for.
 func (a *attempt) pay(ctx context.Context) (err error) {
 	for range maxSteps {
 		switch failure := a.reasonToCancel(); {
-		case isUnpaid(a.intent) && (failure != nil || a.saved.Replacing):
+		case !isUnpaid(a.intent):
+			return nil // paid, authorized, processing or canceled
+		case failure != nil || a.saved.Replacing:
 			err = a.cancel(ctx, failure)
-		case isFunded(a.intent):
-			return a.checkAmount()
 		case a.intent.Status == stripe.PaymentIntentStatusRequiresAction:
-			return a.waitForAuthentication()
-		case isUnpaid(a.intent):
-			err = a.confirm(ctx)
-		case a.intent.Status == stripe.PaymentIntentStatusProcessing:
-			return a.pollLater(a.op)
-		case a.intent.Status == stripe.PaymentIntentStatusCanceled && a.saved.Replacing:
-			return errNextGeneration
-		case a.intent.Status == stripe.PaymentIntentStatusCanceled:
-			return a.whyCanceled(a.intent)
+			return nil // the customer must act
 		default:
-			return unexpectedStatus(a.intent)
+			err = a.confirm(ctx)
 		}
 		if err != nil {
 			return err
 		}
 	}
 	return errNoProgress
+}
+
+// outcome returns the error, if any, for the status that the PaymentIntent has reached.
+func (a *attempt) outcome() error {
+	switch a.intent.Status {
+	case stripe.PaymentIntentStatusSucceeded, stripe.PaymentIntentStatusRequiresCapture:
+		return a.checkAmount()
+	case stripe.PaymentIntentStatusRequiresAction:
+		return a.waitForAuthentication()
+	case stripe.PaymentIntentStatusProcessing:
+		return a.pollLater(a.op)
+	case stripe.PaymentIntentStatusCanceled:
+		return a.whyCanceled(a.intent)
+	}
+	return unexpectedStatus(a.intent)
 }
 
 // confirm charges the card. Only confirming moves money, and a PaymentIntent can succeed only once, even after Stripe

@@ -171,5 +171,5 @@ func (a *attempt) failUnlessPaid(ctx context.Context, f *Failure) error {
 	if err != nil {
 		return err
 	}
-	return a.pay(ctx) // sends nothing, because the PaymentIntent is paid or processing
+	return a.outcome() // the PaymentIntent is paid or processing
 }

@@ -115,58 +115,60 @@ func (a *attempt) refresh(ctx context.Context, id string) error {
 }
 
 // recoverCreate handles a create request that did not return a new PaymentIntent. Should Stripe create one after
-// returning an error, it is never confirmed and so moves no money.
-func (a *attempt) recoverCreate(ctx context.Context, replayed *stripe.PaymentIntent, cause error) error {
+// returning an error, it is never confirmed and so moves no money. Its results are those of create.
+func (a *attempt) recoverCreate(
+	ctx context.Context, replayed *stripe.PaymentIntent, cause error,
+) (found bool, _ error) {
 	generation := a.saved.Generation
 	e, ok := errors.AsType[*Error](cause)
 	switch {
 	case errors.Is(cause, errReplayed):
 		return a.resumeReplayed(ctx, replayed.ID)
 	case !ok:
-		return cause
+		return false, cause
 	case e.keyConflict():
 		// The key was used with other parameters, and the response does not say what that created.
 		if found, err := a.lookUp(ctx, anyCustomer); err != nil || found {
-			return err
+			return found, err
 		}
 		fallthrough
 	case e.Replayed:
 		a.advancePast(generation) // this key will never return a PaymentIntent that can be paid
-		return errNextGeneration
+		return false, nil
 	}
 
 	// An error that Stripe has not replayed may not be stored, so the generation stays.
 	if f := a.failureOf(e); f != nil {
-		return f
+		return false, f
 	}
-	return cause
+	return false, cause
 }
 
 // resumeReplayed continues with the PaymentIntent of a replayed create request. If its card has already failed, it
-// belongs to an earlier attempt.
-func (a *attempt) resumeReplayed(ctx context.Context, id string) error {
+// belongs to an earlier attempt. Its results are those of create.
+func (a *attempt) resumeReplayed(ctx context.Context, id string) (found bool, _ error) {
 	if err := a.refresh(ctx, id); err != nil {
-		return err
+		return false, err
 	}
 	missed, err := a.wasMissed(ctx)
 	if err != nil {
-		return err
+		return false, err
 	}
 	if missed || a.intent.LastPaymentError != nil && a.intent.Status != stripe.PaymentIntentStatusRequiresAction {
 		intent, err := a.retire(ctx, a.intent)
 		if err != nil {
-			return err
+			return false, err
 		}
 		a.intent = intent
 	}
 	if a.intent.Status != stripe.PaymentIntentStatusCanceled {
 		a.saved.Adopted = !isUnconfirmed(a.intent)
-		return a.checkpoint(ctx)
+		return true, a.checkpoint(ctx)
 	}
 	if a.advancePast(a.saved.Generation); a.endedBy(a.intent) {
-		return a.whyCanceled(a.intent)
+		return false, a.whyCanceled(a.intent)
 	}
-	return errNextGeneration
+	return false, nil
 }
 
 // generationOf returns 0 for a PaymentIntent that this package did not create.
