@@ -65,8 +65,11 @@ func (a *attempt) failureOf(e *Error) *Failure {
 func (a *attempt) recoverConfirm(ctx context.Context, cause error) error {
 	if needsRetrieve(cause) {
 		// An earlier confirm decides the outcome. After a restore, it may even have used another card.
-		if err := a.refresh(ctx, a.intent.ID); err != nil || !isUnconfirmed(a.intent) {
+		if err := a.refresh(ctx, a.intent.ID); err != nil {
 			return err
+		}
+		if !isUnconfirmed(a.intent) {
+			return nil
 		}
 	}
 	e, ok := errors.AsType[*Error](cause)
@@ -137,10 +140,13 @@ func (a *attempt) cancel(ctx context.Context, f *Failure) error {
 	if !needsRetrieve(err) {
 		return err
 	}
-	if err := a.refresh(ctx, a.intent.ID); err != nil || !isUnpaid(a.intent) {
+	if err := a.refresh(ctx, a.intent.ID); err != nil {
 		return err
 	}
-	return errNoProgress
+	if isUnpaid(a.intent) {
+		return errNoProgress
+	}
+	return nil
 }
 
 func (a *attempt) sendCancel(
