@@ -62,12 +62,12 @@ func (op *Op) whenAbandoned(cause error) error {
 		"abandoned, but the handler stopped before it asked the provider; abandon it again or resolve it: %w", cause)}
 }
 
-// abandonStep returns the error for a step of an abandoned operation whose effect has not been found.
-func (op *Op) abandonStep(lookedUp bool) error {
+// abandon returns the error for a step of an abandoned operation whose effect has not been found.
+func (s Step[T]) abandon(op *Op) error {
 	if len(op.steps) > 0 || op.ProviderRef != "" {
 		return errPartlyDone
 	}
-	if !lookedUp {
+	if s.Lookup == nil {
 		return errCannotAsk
 	}
 

@@ -129,7 +129,7 @@ func (s Step[T]) checkSend(ctx context.Context, op *Op) error {
 		}
 	}
 	if op.CancelRequested {
-		return op.abandonStep(s.Lookup != nil)
+		return s.abandon(op)
 	}
 	if s.Lookup != nil {
 		return nil
