@@ -19,15 +19,15 @@ import (
 // Wait returns ErrNotFound for an unknown key, ErrExpired if the result has been purged, and ctx's error if that is
 // done first. The operation continues regardless.
 func (k Kind[P, R]) Wait(ctx context.Context, c *Client, key Key) (none R, _ error) {
-	var op Operation
-	err := store.Poll(ctx, func() (done bool, err error) {
-		if op, err = c.Get(ctx, key); err != nil {
-			return false, err
+	op, err := store.Poll(ctx, func() (_ Operation, done bool, _ error) {
+		op, err := c.Get(ctx, key)
+		if err != nil {
+			return op, false, err
 		}
 		if op.Kind != k.name {
-			return false, fmt.Errorf("its kind is %q; call that kind's Wait", op.Kind)
+			return op, false, fmt.Errorf("its kind is %q; call that kind's Wait", op.Kind)
 		}
-		return op.State == Done || op.State == Stuck, nil
+		return op, op.State == Done || op.State == Stuck, nil
 	})
 	if err == nil && op.Result == nil && op.Location != "" {
 		err = ErrExpired

@@ -25,17 +25,15 @@ type Action struct {
 // It sends at most one request to Stripe, and returns an [*Error] if that fails. It returns once.ErrNotFound for an
 // unknown key, and ctx's error if that is done first, so give ctx a deadline.
 func (c *Client) NextAction(ctx context.Context, ops *once.Client, key once.Key) (*Action, error) {
-	var op once.Operation
-	waitsFor := func(reason once.Reason) bool { return op.State == once.Waiting && op.Reason == reason }
-	err := store.Poll(ctx, func() (done bool, err error) {
-		op, err = ops.Get(ctx, key)
+	op, err := store.Poll(ctx, func() (_ once.Operation, done bool, _ error) {
+		op, err := ops.Get(ctx, key)
 		ended := op.State == once.Done || op.State == once.Stuck
-		return ended || waitsFor(ReasonRequiresAction) || waitsFor(ReasonProcessing), err
+		return op, ended || waitsFor(op, ReasonRequiresAction) || waitsFor(op, ReasonProcessing), err
 	})
 	if err != nil {
 		return nil, fmt.Errorf("waiting for the next action of operation %s: %w", key, err)
 	}
-	if !waitsFor(ReasonRequiresAction) {
+	if !waitsFor(op, ReasonRequiresAction) {
 		return nil, nil
 	}
 
@@ -58,4 +56,8 @@ func (c *Client) NextAction(ctx context.Context, ops *once.Client, key once.Key)
 		action.RedirectURL = next.RedirectToURL.URL
 	}
 	return action, nil
+}
+
+func waitsFor(op once.Operation, reason once.Reason) bool {
+	return op.State == once.Waiting && op.Reason == reason
 }

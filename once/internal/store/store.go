@@ -112,18 +112,18 @@ func Sleep(ctx context.Context, d time.Duration) error {
 }
 
 // Poll calls check until it is done or fails, at intervals that grow from about 20 to 500 milliseconds. It returns
-// check's error, or ctx.Err() if ctx is done first.
-func Poll(ctx context.Context, check func() (done bool, err error)) error {
+// check's last result, or ctx.Err() if ctx is done first.
+func Poll[T any](ctx context.Context, check func() (_ T, done bool, _ error)) (T, error) {
 	for retries := 0; ; retries++ {
-		done, err := check()
+		value, done, err := check()
 		if err != nil {
-			return err
+			return value, err
 		}
 		if done {
-			return nil
+			return value, nil
 		}
 		if err := Sleep(ctx, Backoff(20*time.Millisecond, 500*time.Millisecond, retries)); err != nil {
-			return err
+			return value, err
 		}
 	}
 }
