@@ -45,9 +45,12 @@ func (s *Service) recordCapture(
 		if err != nil {
 			return err
 		}
-		switch err := finalizeCapture(ctx, tx, op.Key, cause); {
-		case err != nil, intent.ID == "", pay.State != PaymentAuthorized: // for the last, see adoptVoid
+		if err := finalizeCapture(ctx, tx, op.Key, cause); err != nil {
 			return err
+		}
+		switch {
+		case intent.ID == "", pay.State != PaymentAuthorized: // for the last, see adoptVoid
+			return nil
 		case cause != nil:
 			return s.importCapture(ctx, tx, pay, intent)
 		}

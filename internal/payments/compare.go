@@ -81,8 +81,10 @@ func (c *Comparer) comparePayment(ctx context.Context, pi *sdk.PaymentIntent) (F
 	payment, found, err := PaymentByIntent(ctx, c.pool, pi.ID)
 	received := money.Money{Amount: pi.AmountReceived, Currency: string(pi.Currency)}
 	switch {
-	case err != nil || !found || !isFinal(pi):
+	case err != nil:
 		return FindingNone, err
+	case !found, !isFinal(pi):
+		return FindingNone, nil
 	case payment.State == PaymentAuthorized:
 		return FindingStale, postgres.InTx(ctx, c.pool, func(tx pgx.Tx) error {
 			return requestAuthorizationSync(ctx, tx, payment.OrderID, pi.ID)
@@ -106,8 +108,10 @@ func (c *Comparer) CompareRefund(ctx context.Context, remote *sdk.Refund) (Findi
 	}
 	local, found, err := matchRefund(ctx, c.pool, payment, remote)
 	switch {
-	case err != nil, stripe.Unsuccessful(remote) && local.State == StateFailed:
+	case err != nil:
 		return FindingNone, local, err
+	case stripe.Unsuccessful(remote) && local.State == StateFailed:
+		return FindingNone, local, nil
 	case !found, stripe.Unsuccessful(remote):
 		return FindingStale, local, nil
 	case local.Amount != amountOf(remote), local.State == StateFailed && remote.Status == sdk.RefundStatusSucceeded:

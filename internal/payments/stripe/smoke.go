@@ -154,7 +154,8 @@ func (s *smokeCheck) cleanUp(ctx context.Context) (all error) {
 	for id := range s.intents {
 		pi, _, err := s.gateway.RetrieveIntent(ctx, id)
 		switch {
-		case err != nil, pi.Status == sdk.PaymentIntentStatusCanceled:
+		case err != nil: // reported below
+		case pi.Status == sdk.PaymentIntentStatusCanceled: // nothing to return
 		case pi.Status != sdk.PaymentIntentStatusSucceeded:
 			_, err = s.post(ctx, rand.Text(), intentPath(id)+"/cancel", nil)
 		case LatestCharge(pi).AmountRefunded < pi.Amount:
