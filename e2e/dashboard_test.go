@@ -17,7 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// An operator finds a stuck charge, retries it alone and in bulk, and refunds half of it.
+// An operator finds a stuck charge, retries it, and refunds half of it.
 func TestDashboard_RetryAndRefund(t *testing.T) {
 	t.Parallel()
 	d := sharedDemo(t)
@@ -53,14 +53,6 @@ func TestDashboard_RetryAndRefund(t *testing.T) {
 	b.waitForPath("/admin/audit/")
 	require.Contains(t, b.property("main", "innerText"), "ticket 4711")
 
-	markStuck()
-	b.open("/admin/operations?state=stuck&q=" + o.Email)
-	b.click(`a[href^="/admin/bulk/new"]`)
-	b.click("[name=action][value=retry]")
-	b.click("button[name=scope]")
-	b.fill("#reason", "ticket 4712")
-	b.click("button[value=start]")
-	d.waitForRow(t, `bulk_items WHERE op_key = $1 AND state = 'done'`, charge.Key)
 	d.authenticate(t, o)
 	d.requirePaidOnce(t, o)
 

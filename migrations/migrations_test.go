@@ -5,6 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"once"
 	"shop/internal/dev/testutil/dbtest"
 	"shop/migrations"
 )
@@ -51,4 +52,25 @@ func TestUp_AcceptsChangeToMigrationThatNeverRan(t *testing.T) {
 	_, err = migrations.Up(t.Context(), pool)
 	require.NoError(t, err)
 	require.NoError(t, migrations.CheckApplied(t.Context(), pool))
+}
+
+// A job for an unfinished operation of an unknown kind would be snoozed forever.
+func TestDropBulkActions_EndsTheirJobs(t *testing.T) {
+	t.Parallel()
+	ctx, pool := t.Context(), dbtest.New(t)
+	client := once.NewClient(pool, nil)
+	key, err := once.NewKind[string, any]("bulk-action", func(id string) once.ID { return once.ID{"bulkId": id} }).
+		Enqueue(ctx, client, "blk_1", nil)
+	require.NoError(t, err)
+	migration, err := migrations.Files.ReadFile("0018_drop_bulk_actions.sql")
+	require.NoError(t, err)
+	_, err = pool.Exec(ctx, `
+		CREATE TABLE bulk_actions ();
+		CREATE TABLE bulk_items ();
+		CREATE INDEX audit_entries_bulk ON audit_entries (bulk_id);`+string(migration))
+	require.NoError(t, err)
+
+	op, err := client.Run(ctx, key, nil)
+	require.NoError(t, err)
+	require.Equal(t, once.Canceled, op.Outcome)
 }

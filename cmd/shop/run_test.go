@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"io"
-	"log/slog"
 	"net/http"
 	"strings"
 	"sync"
@@ -16,18 +15,11 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"once"
 	"shop/internal/app"
-	"shop/internal/backoffice/actions"
-	"shop/internal/backoffice/auth"
 	"shop/internal/dev/testutil/dbtest"
 	"shop/internal/dev/testutil/simtest"
-	"shop/internal/jobs"
 	"shop/internal/orders"
-	"shop/internal/outbox"
 	"shop/internal/payments"
-	"shop/internal/platform/fault"
-	"shop/internal/platform/opstore"
 	"shop/internal/platform/postgres"
 	"shop/migrations"
 )
@@ -129,33 +121,6 @@ func TestWorker_RejectsMovableClockWithLiveKey(t *testing.T) {
 	}
 	setLiveEnv(t)
 	require.Contains(t, shop(t, exitFailed, "worker"), "movable test clock")
-}
-
-// The bulk action starts without a threshold, so only the worker's own setting can reject its item.
-func TestWorker_AppliesDualApprovalToBulkItems(t *testing.T) {
-	f, ctx, log := newFixture(t), t.Context(), slog.New(slog.DiscardHandler)
-	f.place(payments.CaptureAutomatic)
-	ops := once.NewClient(f.pool, &once.Config{InTx: postgres.InTx, Hook: fault.Hook, Owner: "test"})
-	queue, err := jobs.NewQueue(f.pool, ops, log)
-	require.NoError(t, err)
-	_, err = outbox.NewRelay(f.pool, queue.Dispatch, outbox.RelayOptions{}).RunOnce(ctx)
-	require.NoError(t, err)
-	f.exec(`UPDATE operations SET state = 'stuck', due_at = NULL, error = 'test'`)
-	f.exec(`INSERT INTO users (id, email, name, role) VALUES ('usr_ada', 'ada@example.com', 'Ada', 'operator')`)
-
-	service := actions.NewService(actions.Config{Pool: f.pool, Ops: ops, Log: log})
-	bulk := actions.BulkParams{
-		ID: actions.NewBulkID(), Action: actions.Retry, Selection: "stuck operations",
-		Filter: opstore.Filter{State: once.Stuck},
-		Actor:  auth.Actor{ID: "usr_ada", Name: "Ada", Role: auth.Operator},
-	}
-	f.inTx(func(tx pgx.Tx) error { return service.CreateBulk(ctx, tx, bulk) })
-	require.NoError(t, service.PlanBulk(ctx, bulk.ID, time.Now().Add(time.Minute)))
-	f.inTx(func(tx pgx.Tx) error { return service.StartBulk(ctx, tx, bulk.ID, bulk.Actor, "test") })
-
-	f.start("worker --dual-approval-above=usd=1.00")
-	f.awaitRows(1, `bulk_actions WHERE state = 'done'`)
-	require.Equal(t, 1, f.count(`bulk_items WHERE state = 'rejected' AND note ILIKE '%approv%'`))
 }
 
 func TestWeb_ServesLabOnlyInDemoWithFaults(t *testing.T) {

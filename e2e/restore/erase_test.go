@@ -70,11 +70,6 @@ func TestErase_RemovesTheCustomerFromBackups(t *testing.T) {
 
 	s.form("/admin/sign-in", url.Values{"email": {email}, "password": {"guess"}})(http.StatusUnauthorized)
 	s.signIn("admin")
-	bulk := actions.NewBulkID()
-	s.body(s.browser.PostForm(s.url+"/admin/bulk", url.Values{
-		"bulk_id": {bulk}, "action": {"retry"}, "filter": {"q=" + url.QueryEscape(email)},
-	}))
-	s.form("/admin/bulk/"+bulk, url.Values{"command": {"start"}, "reason": {reason}, "confirm": {"yes"}})(http.StatusOK)
 	_, err := s.pool.Exec(t.Context(), `
 		WITH attempt AS (INSERT INTO card_attempts VALUES ('k', $1, '203.0.113.9', '203.0.113.9'))
 		INSERT INTO approval_requests (id, action, op_key, subject_type, subject_id, amount, currency, reason,

@@ -88,7 +88,6 @@ func (p *process) newWorker(ctx context.Context) (task, error) {
 		Webhooks: webhooks.NewService(p.Pool, webhooks.Config{
 			Guard: webhooks.NewGuard(c.WebhookAllow), Box: p.box, Sender: sender, Log: p.log,
 		}),
-		Actions: p.actions,
 	}
 	worker, err := jobs.NewWorker(p.queue, services, jobs.Config{
 		Workers: c.Workers, VerifyInterval: c.VerifyInterval, Wake: p.relay.Wake,

@@ -7,7 +7,6 @@ import (
 
 	"once"
 	"once/onceriver"
-	"shop/internal/backoffice/actions"
 	"shop/internal/orders"
 	"shop/internal/outbox"
 	"shop/internal/payments"
@@ -33,7 +32,6 @@ type Services struct {
 	Monitor    *verify.Monitor
 	Receipts   *receipts.Service
 	Webhooks   *webhooks.Service
-	Actions    *actions.Service
 }
 
 // queues lists the operation kinds that do not run on queuePayments.
@@ -41,7 +39,6 @@ var queues = map[string]string{
 	receipts.Kind:         queueEmail,
 	webhooks.NoticeKind:   queueEmail,
 	webhooks.DeliveryKind: queueWebhooks,
-	actions.BulkKind:      queueMaintenance,
 }
 
 func (s Services) register(client *once.Client) {
@@ -49,7 +46,6 @@ func (s Services) register(client *once.Client) {
 	s.Events.Register(client)
 	s.Receipts.Register(client)
 	s.Webhooks.Register(client)
-	s.Actions.Register(client)
 }
 
 // A route returns the operation that a message's payload calls for.

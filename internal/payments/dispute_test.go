@@ -58,7 +58,7 @@ func TestDispute_BlocksShipmentUntilWon(t *testing.T) {
 	require.Equal(t, orders.ShipmentFailed, f.Order(order).Shipment.State)
 	for _, status := range []string{"warning_needs_response", "under_review", "lost"} {
 		requireRefused(status)
-		require.Equal(t, once.Stuck, f.Retry(queued).State, "a retry, alone or in bulk, must not ship it")
+		require.Equal(t, once.Stuck, f.Retry(queued).State, "a retry must not ship it")
 	}
 	require.Zero(t, f.Messages(orders.TopicShipped))
 	unshipped, err := f.Orders.List(t.Context(), orders.Filter{Condition: payments.Unshipped, Limit: 1})

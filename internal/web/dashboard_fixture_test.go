@@ -266,11 +266,6 @@ func (d *dashboard) withEveryTable() *dashboard {
 			SELECT 'du_1', order_id, id, 100, 'usd', @text, 'lost', now() FROM payments;
 		INSERT INTO orphan_payments (provider_ref, order_public_id, amount, currency, note, created_at)
 			VALUES ('pi_orphan', @text, 100, 'usd', @text, now());
-		INSERT INTO bulk_actions (id, action, selection, created_by, created_name, state, reason,
-				started_by, started_name, started_at)
-			VALUES ('blk' || @id, 'retry', @text, @text, @text, 'awaiting_approval', @text, @text, @text, now());
-		INSERT INTO bulk_items (bulk_id, position, op_key, subject, plan, state, note)
-			VALUES ('blk' || @id, 1, @key, @text, 'send', 'failed', @text);
 		INSERT INTO approval_requests (id, action, op_key, subject_type, subject_id, amount, currency, reason,
 				requested_by, requested_name)
 			VALUES ('act' || @id, 'refund', @key, 'order', @text, 100, 'usd', @text, @text, @text);

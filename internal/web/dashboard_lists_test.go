@@ -23,7 +23,7 @@ func TestDashboardLists_ExportEveryTable(t *testing.T) {
 	for _, list := range dashboardLists {
 		doc := d.open("/admin/" + list)
 		require.Equal(t, "page", doc.Find(`.side li a[href="/admin/`+list+`"]`).AttrOr("aria-current", ""), list)
-		require.Contains(t, doc.Find(`nav.side [data-live="waiting"]`).Text(), "2 pending", list)
+		require.Contains(t, doc.Find(`nav.side [data-live="waiting"]`).Text(), "1 pending", list)
 
 		for _, section := range doc.Find("section.list:has(tbody tr)").EachIter() {
 			link := section.Find("a[download]")
@@ -59,17 +59,15 @@ func TestDashboardLists_CopyFullIDs(t *testing.T) {
 	d := newDashboard(t).withEveryTable()
 	key := string(d.charge)
 	for path, ids := range map[string][]string{
-		"operations":          {key},
-		"operations/" + key:   {key, "pi_known", "req_known"},
-		"replays":             {key},
-		"orders":              {d.order.PublicID},
-		"orders/1001":         {d.order.PublicID, "pi_known", "pay" + idSuffix, "rfd" + idSuffix, "cap" + idSuffix},
-		"webhooks":            {"evt_1", "pi_known"},
-		"outgoing":            {"evt" + idSuffix, "we" + idSuffix},
-		"bulk":                {"blk" + idSuffix},
-		"bulk/blk" + idSuffix: {key},
-		"api-keys":            {"key_" + strings.Repeat("a", 24)},
-		"audit/100":           {key, "req_audited"},
+		"operations":        {key},
+		"operations/" + key: {key, "pi_known", "req_known"},
+		"replays":           {key},
+		"orders":            {d.order.PublicID},
+		"orders/1001":       {d.order.PublicID, "pi_known", "pay" + idSuffix, "rfd" + idSuffix, "cap" + idSuffix},
+		"webhooks":          {"evt_1", "pi_known"},
+		"outgoing":          {"evt" + idSuffix, "we" + idSuffix},
+		"api-keys":          {"key_" + strings.Repeat("a", 24)},
+		"audit/100":         {key, "req_audited"},
 	} {
 		doc := d.open("/admin/" + path)
 		for _, id := range ids {

@@ -64,8 +64,8 @@ func (d *dashboard) crawl(queue []string, visit func(path, body string, doc *goq
 		}
 	}
 
-	want := []string{"account", "inspector", "bulk/new", "receipts/1/preview"}
-	for _, list := range append([]string{"audit", "approvals", "bulk", "users", "api-keys"}, dashboardLists...) {
+	want := []string{"account", "inspector", "receipts/1/preview"}
+	for _, list := range append([]string{"audit", "approvals", "users", "api-keys"}, dashboardLists...) {
 		want = append(want, list, list+".csv", "api/"+list)
 	}
 	for _, path := range want {
@@ -155,7 +155,7 @@ func TestDashboard_EscapesCSVFormulas(t *testing.T) {
 	require.Contains(t, rows[0], `'=HYPERLINK("http://x")`)
 }
 
-// An ignored filter would make an export or bulk action apply to everything.
+// An ignored filter would make an export include everything.
 func TestDashboard_RejectsInvalidFilters(t *testing.T) {
 	t.Parallel()
 	d := newDashboard(t).withSampleData()
@@ -175,7 +175,7 @@ func TestDashboard_RejectsInvalidFilters(t *testing.T) {
 		resp, doc := d.get("/admin/" + list)
 		require.Equal(t, http.StatusUnprocessableEntity, resp.StatusCode, list)
 		require.Contains(t, doc.Find(".notice").Text(), "Invalid filter", list)
-		require.Zero(t, doc.Find(`tbody tr, a[href^="/admin/bulk/new"]`).Length(), list)
+		require.Zero(t, doc.Find("tbody tr").Length(), list)
 		resp, _ = d.read("/admin/" + strings.Replace(list, "?", ".csv?", 1))
 		require.Equal(t, http.StatusUnprocessableEntity, resp.StatusCode, list)
 	}
@@ -185,18 +185,4 @@ func TestDashboard_RejectsInvalidFilters(t *testing.T) {
 		resp, _ := d.read("/admin/" + path)
 		require.Equal(t, http.StatusBadRequest, resp.StatusCode, path)
 	}
-
-	resp, _ := d.get("/admin/bulk/new?state=bogus")
-	require.Equal(t, http.StatusUnprocessableEntity, resp.StatusCode)
-	const bulk = "blk" + idSuffix
-	for _, filter := range []string{"state=bogus", "limit=9999999", "q=%00", "q=%ff", "%"} {
-		resp, _ = d.post("/admin/bulk", url.Values{"bulk_id": {bulk}, "action": {"retry"}, "filter": {filter}})
-		require.Contains(t, []int{http.StatusBadRequest, http.StatusUnprocessableEntity}, resp.StatusCode, filter)
-		resp, _ = d.get("/admin/bulk/" + bulk)
-		require.Equal(t, http.StatusNotFound, resp.StatusCode, filter)
-	}
-	resp, _ = d.post("/admin/bulk", url.Values{
-		"bulk_id": {bulk}, "action": {"retry"}, "scope": {"selected"}, "key": {string(d.charge), string(d.charge)},
-	})
-	require.Equal(t, http.StatusSeeOther, resp.StatusCode, "a key may be selected twice")
 }

@@ -29,8 +29,6 @@ func ActionTitle(action string) string {
 var actionTitles = map[string]string{
 	"abandon":                  "Abandon requested",
 	"alert.dismiss":            "Alert dismissed",
-	"bulk":                     "Bulk action started",
-	"bulk.stop":                "Bulk action stopped",
 	"capture":                  "Capture requested",
 	"change_email":             "Email address changed",
 	"charge":                   "Additional charge requested",
@@ -70,6 +68,10 @@ var actionTitles = map[string]string{
 	"reauthentication.throttled":      "Reauthentication rate limited",
 	"reauthentication.wrong_code":     "Reauthentication code rejected",
 	"reauthentication.wrong_password": "Reauthentication failed",
+
+	// Only version 0.1.0 wrote these.
+	"bulk":      "Bulk action started",
+	"bulk.stop": "Bulk action stopped",
 }
 
 // ActionForm describes an operator action.

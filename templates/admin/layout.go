@@ -45,7 +45,6 @@ var navigation = []navGroup{
 		{"/admin/account", "Your account"},
 	}},
 	{"Tools", []navLink{
-		{"/admin/bulk", "Bulk actions"},
 		{"/admin/inspector", "Key inspector"},
 		{"/admin/jobs", "Jobs"},
 	}},

@@ -117,7 +117,6 @@ type Section struct {
 // ListFooter holds a table's export and pagination links.
 type ListFooter struct {
 	Total    string // formatted, possibly an estimate
-	BulkURL  string // empty if bulk actions do not apply
 	CSVURL   string
 	JSONURL  string
 	FirstURL string // empty on the first page

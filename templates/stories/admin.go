@@ -211,34 +211,6 @@ func actionStories() []Story {
 	return stories
 }
 
-func bulkStories() []Story {
-	selection := admin.BulkNewView{
-		Shell: adminShell, Total: "37 operations", MaxSelected: 100, After: "1", Next: "2",
-		Rows: sampleOperations[1:], Elsewhere: sampleOperations[:1], Selected: []string{sampleOperations[0].Key},
-		Actions: []admin.BulkChoice{{Name: "retry", Label: "Retry", Description: "Retries with the same key."}},
-	}
-	stories := []Story{
-		{"new", "Bulk action", admin.BulkNewPage(selection)},
-		{"no matches", "Bulk action", admin.BulkNewPage(admin.BulkNewView{Shell: adminShell})},
-	}
-	for _, state := range []string{"planning", "planned", "awaiting_approval", "running", "stuck", "done"} {
-		row := admin.BulkRow{Key: sampleOperations[2].Key, Subject: "order 1042", Plan: "Retry", State: "pending"}
-		v := admin.BulkView{
-			Shell: adminShell, ID: "blk_1", Action: "Retry", State: state, By: "Ada Lovelace", CanAct: true,
-			Plan: []string{"1 will be retried"}, Items: 1, Pending: 1, MaxAmount: "$237.00", RequiresApproval: true,
-		}
-		switch state {
-		case "stuck":
-			v.State, v.Stuck = "running", "invalid parameters"
-		case "done":
-			v.Pending, v.Done, v.Reason, row.State = 0, 1, hostileText, "done"
-		}
-		v.Rows = []admin.BulkRow{row}
-		stories = append(stories, Story{ui.Humanize(state), "Bulk action", admin.BulkPage(v)})
-	}
-	return stories
-}
-
 func accessStories() []Story {
 	signIn := func(state admin.SignInState) templ.Component {
 		return admin.SignInPage(admin.SignInView{Shell: admin.Shell{Demo: true}, State: state, DemoSignIn: true})

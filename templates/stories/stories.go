@@ -31,7 +31,7 @@ func All(stripeJS, publishableKey string) []Story {
 	card := sampleCard(stripeJS, publishableKey)
 	return slices.Concat(
 		catalogStories(), checkoutStories(card), orderStories(card), emailStories(), referenceStories(),
-		overviewStories(), operationStories(), actionStories(), bulkStories(), accessStories(), labStories(),
+		overviewStories(), operationStories(), actionStories(), accessStories(), labStories(),
 	)
 }
 

@@ -45,12 +45,6 @@ func TestOtherActions_KeepARequestToAbandon(t *testing.T) {
 			f.expireLeases()
 			f.perform(request(actions.ReleaseLease, key))
 		},
-		"bulk retry": func(f *fixture, key once.Key) {
-			id := f.startBulk(actions.Retry, key)
-			require.Empty(f.T, f.summary(id).Amounts)
-			require.Equal(f.T, 1, f.summary(id).ByPlan[actions.PlanCheck].Items)
-			f.requireRun(id, states{actions.ItemDone: 1})
-		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -1,4 +1,4 @@
-// Package actions implements what operators can do: single and bulk actions, and dual approval.
+// Package actions implements what operators can do: actions, and their dual approval.
 //
 // No action calls a provider. It retries or abandons an operation, or plans a new one for a worker. Availability is
 // checked again under the operation's row lock, and the change commits together with its audit entry.
@@ -92,12 +92,8 @@ func (s *Service) WakeRelay() {
 // NewID returns a form token, for use as Request.ID.
 func NewID() string { return "act_" + strings.ToLower(rand.Text()) }
 
-// NewBulkID returns a form token, for use as BulkParams.ID.
-func NewBulkID() string { return "blk_" + strings.ToLower(rand.Text()) }
-
 var (
-	idPattern     = regexp.MustCompile(`^act_[a-z2-7]{26}$`)
-	bulkIDPattern = regexp.MustCompile(`^blk_[a-z2-7]{26}$`)
+	idPattern = regexp.MustCompile(`^act_[a-z2-7]{26}$`)
 
 	errInvalidToken = apperr.New(apperr.Malformed, "The form token is missing or invalid. Reload the page.")
 )
@@ -111,23 +107,6 @@ func CheckID(id string) error {
 		return errInvalidToken
 	}
 	return nil
-}
-
-// Versions returns opaque values that change with the pending approvals and with the latest bulk actions.
-func Versions(ctx context.Context, db postgres.DB) (approvals, bulks string, err error) {
-	err = db.QueryRow(ctx, `
-		SELECT ARRAY(SELECT id || state FROM `+pendingApprovals+` ORDER BY requested_at DESC LIMIT 100)::text,
-			ARRAY(
-				SELECT concat(id, state, filter,
-					(SELECT min(position) FROM bulk_items WHERE bulk_id = b.id AND state = 'pending'))
-				FROM bulk_actions b
-				ORDER BY created_at DESC, id DESC
-				LIMIT 10
-			)::text`).Scan(&approvals, &bulks)
-	if err != nil {
-		return "", "", fmt.Errorf("reading the versions of approvals and bulk actions: %w", err)
-	}
-	return approvals, bulks, nil
 }
 
 // queryAll scans every row into a T by column name. what names the rows in errors.

@@ -26,16 +26,16 @@ const (
 	ApprovalRejected = "rejected"
 )
 
-// Approval is a request for a second operator to approve an action or a bulk action.
+// Approval is a request for a second operator to approve an action.
 type Approval struct {
-	ID          string // Request.ID or Bulk.ID
+	ID          string // Request.ID
 	Action      Name
-	OpKey       once.Key // empty for ReturnPayment and bulk actions
+	OpKey       once.Key // empty for ReturnPayment
 	SubjectType string
 	SubjectID   string
-	money.Money // zero for a bulk action; see Service.BulkSummary
-	Reason      string
-	Tracking    orders.Tracking // for Ship; not set in lists
+	money.Money
+	Reason   string
+	Tracking orders.Tracking // for Ship; not set in lists
 
 	RequestedBy   string // user ID
 	RequestedName string
@@ -65,23 +65,10 @@ func (a Approval) OrderID() int64 {
 	return id
 }
 
-// IsBulk reports whether the approval is for a bulk action.
-func (a Approval) IsBulk() bool { return a.SubjectType == BulkSubjectType }
-
 const (
 	approvalCutoff  = `clock_timestamp() - interval '24 hours'`
 	approvalColumns = `id, action, op_key, subject_type, subject_id, amount, currency, reason, requested_by,
 		requested_name, requested_at, state, state = 'pending' AND requested_at <= ` + approvalCutoff + ` AS expired`
-	pendingApprovals = `(
-		SELECT ` + approvalColumns + `
-		FROM approval_requests
-		WHERE state = 'pending'
-		UNION ALL
-		SELECT id, action, '', 'bulk', id, 0, '', reason, started_by,
-			started_name, started_at, 'pending', started_at <= ` + approvalCutoff + `
-		FROM bulk_actions
-		WHERE state = 'awaiting_approval'
-	) pending`
 )
 
 // DualApprovalEnabled reports whether any action can require approval.
@@ -146,7 +133,7 @@ func CheckApprover(a Approval, by auth.Actor) error {
 	return nil
 }
 
-// Approval returns the approval request for a single action, or a NotFound error.
+// Approval returns the approval request with the given ID, or a NotFound error.
 func (s *Service) Approval(ctx context.Context, id string) (Approval, error) {
 	return getApproval(ctx, s.config.Pool, id, "")
 }
@@ -161,9 +148,9 @@ type ApprovalCursor struct {
 // not go unnoticed.
 func (s *Service) PendingApprovals(ctx context.Context, after ApprovalCursor, limit int) ([]Approval, error) {
 	return queryAll[Approval](ctx, s.config.Pool, "pending approvals", `
-		SELECT *
-		FROM `+pendingApprovals+`
-		WHERE (requested_at, id) > ($1, $2)
+		SELECT `+approvalColumns+`
+		FROM approval_requests
+		WHERE state = 'pending' AND (requested_at, id) > ($1, $2)
 		ORDER BY requested_at, id
 		LIMIT $3`, after.RequestedAt, after.ID, limit)
 }
@@ -172,12 +159,32 @@ func (s *Service) PendingApprovals(ctx context.Context, after ApprovalCursor, li
 func (s *Service) CountPendingApprovals(ctx context.Context, limit int) (n int, err error) {
 	err = s.config.Pool.QueryRow(ctx, `
 		SELECT count(*)
-		FROM (SELECT FROM `+pendingApprovals+` WHERE NOT expired LIMIT $1) counted`,
-		limit).Scan(&n)
+		FROM (
+			SELECT
+			FROM approval_requests
+			WHERE state = 'pending' AND requested_at > `+approvalCutoff+`
+			LIMIT $1
+		) counted`, limit).Scan(&n)
 	if err != nil {
 		return 0, fmt.Errorf("counting pending approvals: %w", err)
 	}
 	return n, nil
+}
+
+// ApprovalsVersion returns an opaque value that changes with the pending approvals.
+func ApprovalsVersion(ctx context.Context, db postgres.DB) (version string, err error) {
+	err = db.QueryRow(ctx, `
+		SELECT ARRAY(
+			SELECT id
+			FROM approval_requests
+			WHERE state = 'pending'
+			ORDER BY requested_at DESC
+			LIMIT 100
+		)::text`).Scan(&version)
+	if err != nil {
+		return "", fmt.Errorf("reading the version of the pending approvals: %w", err)
+	}
+	return version, nil
 }
 
 func requestApproval(ctx context.Context, tx pgx.Tx, a Approval, by auth.Actor) (Result, error) {
@@ -261,8 +268,11 @@ func refundsAwaitingApproval(ctx context.Context, db postgres.DB, charge once.Ke
 func checkNoErasurePending(ctx context.Context, tx pgx.Tx, orderID int64) error {
 	var pending bool
 	err := tx.QueryRow(ctx, `
-		SELECT EXISTS (SELECT FROM `+pendingApprovals+` WHERE action = $1 AND subject_id = $2 AND NOT expired)`,
-		EraseCustomer, fmt.Sprint(orderID)).Scan(&pending)
+		SELECT EXISTS (
+			SELECT
+			FROM approval_requests
+			WHERE action = $1 AND subject_id = $2 AND state = 'pending' AND requested_at > `+approvalCutoff+`
+		)`, EraseCustomer, fmt.Sprint(orderID)).Scan(&pending)
 	if err != nil {
 		return fmt.Errorf("finding the erasure requests of order %d: %w", orderID, err)
 	}

@@ -59,16 +59,12 @@ func TestDualApproval_CoversPartialCapturesAndUnlistedCurrencies(t *testing.T) {
 func TestApprove_RequiresAnIndependentOperator(t *testing.T) {
 	t.Parallel()
 	f := newFixtureWithLimits(t, tenDollars)
-	for id, steps := range map[string]struct{ approve, reject stepFunc }{
-		f.requestRefundApproval(f.paidCharge(), 1500): {f.approve, f.actions.Reject},
-		f.startBulk(actions.Retry, f.stuckCharge()):   {f.actions.ApproveBulk, f.actions.RejectBulk},
-	} {
-		for _, approver := range []auth.Actor{ada, vic} {
-			requireKind(t, apperr.Forbidden, f.step(steps.approve, id, approver))
-		}
-		requireKind(t, apperr.Forbidden, f.step(steps.reject, id, vic))
-		require.NoError(t, f.step(steps.approve, id, bob))
+	id := f.requestRefundApproval(f.paidCharge(), 1500)
+	for _, approver := range []auth.Actor{ada, vic} {
+		requireKind(t, apperr.Forbidden, f.step(f.approve, id, approver))
 	}
+	requireKind(t, apperr.Forbidden, f.step(f.actions.Reject, id, vic))
+	require.NoError(t, f.step(f.approve, id, bob))
 }
 
 func TestApprove_DecidesOnce(t *testing.T) {
@@ -103,31 +99,28 @@ func TestApprove_RechecksAvailability(t *testing.T) {
 	require.Equal(t, []int64{3600}, f.Refunded())
 }
 
-func TestDeferredActions_UseTheRequestersCurrentRole(t *testing.T) {
+func TestApprove_UsesTheRequestersCurrentRole(t *testing.T) {
 	t.Parallel()
 	f := newFixtureWithLimits(t, tenDollars)
 	key := f.paidCharge()
 	id := f.requestRefundApproval(key, 1500)
 	for _, change := range []string{`role = 'viewer'`, `role = 'admin', disabled_at = now()`} {
-		bulkID := f.startBulk(actions.Retry, key)
 		f.Exec(`UPDATE users SET ` + change + ` WHERE id = 'usr_ada'`)
 		requireKind(t, apperr.Forbidden, f.step(f.approve, id, bob))
-		f.requireRun(bulkID, states{"rejected": 1})
 	}
-	require.Zero(t, f.Count(`SELECT count(*) FROM refunds`)+f.audited(`action = 'retry'`))
+	require.Zero(t, f.Count(`SELECT count(*) FROM refunds`))
 
 	f.Exec(`UPDATE users SET disabled_at = NULL`)
 	require.NoError(t, f.step(f.approve, id, bob))
-	f.requireRun(f.startBulk(actions.Retry, key), states{"done": 1})
-	require.Equal(t, 2, f.audited(`actor_id = 'usr_ada' AND actor_role = 'admin'`))
+	require.Equal(t, 1, f.audited(`actor_id = 'usr_ada' AND actor_role = 'admin'`))
 }
 
 func TestPendingApprovals_ExpireButStayListed(t *testing.T) {
 	t.Parallel()
 	f := newFixtureWithLimits(t, tenDollars)
-	ids := []string{f.startBulk(actions.Retry, f.stuckCharge()), f.requestRefundApproval(f.paidCharge(), 0)}
+	ids := []string{f.requestRefundApproval(f.paidCharge(), 0), f.requestRefundApproval(f.paidCharge(), 0)}
 	f.Advance(25 * time.Hour)
-	ids = append(ids, f.startBulk(actions.Retry, f.stuckCharge()))
+	ids = append(ids, f.requestRefundApproval(f.paidCharge(), 0))
 
 	var cursor actions.ApprovalCursor
 	for i, id := range ids {
@@ -141,10 +134,8 @@ func TestPendingApprovals_ExpireButStayListed(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, 1, count)
 
-	require.ErrorContains(t, f.step(f.actions.ApproveBulk, ids[0], bob), "expired")
 	require.ErrorContains(t, f.step(f.approve, ids[1], bob), "expired")
-	require.NoError(t, f.step(f.actions.RejectBulk, ids[0], bob))
-	require.ErrorIs(t, f.runBulk(ids[0]), once.ErrNotFound)
+	require.NoError(t, f.step(f.actions.Reject, ids[0], bob))
 }
 
 func TestDualApproval_CoversTheCaptureOfAShipment(t *testing.T) {

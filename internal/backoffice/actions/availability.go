@@ -80,7 +80,6 @@ type target struct {
 	once.Operation
 	amount       money.Money // what the operation itself moves
 	leaseExpired bool
-	inBulk       bool // it is an item of a bulk action
 
 	payment          payments.Payment  // made by a successful charge
 	order            orders.Order      // of the payment
@@ -89,7 +88,7 @@ type target struct {
 	orphan           money.Money       // the payment that an event is about, if it has no order
 }
 
-// newTarget builds a target without querying the database, which is sufficient for bulk actions.
+// newTarget builds a target without querying the database.
 func (s *Service) newTarget(op once.Operation, now time.Time) target {
 	amount, _ := payments.OperationAmount(op) // an operation with invalid parameters cannot move money
 	return target{
@@ -150,9 +149,7 @@ func (t target) beingAbandoned() bool { return t.CancelRequested && t.State != o
 
 // withdrawsAbandon reports whether an action overrides a request to abandon. That takes a decision about this one
 // operation, so every other way of running it again keeps the request.
-func (t target) withdrawsAbandon(name Name) bool {
-	return t.beingAbandoned() && name == Retry && !t.inBulk
-}
+func (t target) withdrawsAbandon(name Name) bool { return t.beingAbandoned() && name == Retry }
 
 func (t target) refunded() int64 { return t.payment.Amount.Amount - t.payment.Refundable().Amount }
 
@@ -264,8 +261,6 @@ func (t target) describeRetry() Action {
 	switch {
 	case t.Kind == requests.RequestKind || t.Kind == requests.FormKind:
 		return unavailable("Only the client can retry a request, with the same Idempotency-Key or form token.")
-	case t.Kind == BulkKind && t.State != once.Stuck:
-		return unavailable("A bulk action can be retried only when it is stuck. See its page for progress.")
 	case t.State == once.Done:
 		return Action{Description: "The operation is done, so a retry only replays its stored result. Nothing is sent."}
 	case t.withdrawsAbandon(Retry):
@@ -274,8 +269,6 @@ func (t target) describeRetry() Action {
 		// The confirmation also rejects a form that was opened before the operation was abandoned.
 		action.Irreversible = true
 		return action
-	case t.beingAbandoned():
-		return Action{Description: "Tries again to cancel the operation."}
 	}
 	return t.describeNextAttempt("Runs the operation again, with the same idempotency key.")
 }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -268,32 +267,7 @@ func (c *customer) redactOrder(ctx context.Context, tx pgx.Tx, o orders.Order) e
 	if err != nil {
 		return err
 	}
-	if err := audit.Redact(ctx, tx, buyer, orders.SubjectType, o.SubjectID()); err != nil {
-		return err
-	}
-	return c.redactBulkActions(ctx, tx, o)
-}
-
-// redactBulkActions covers the bulk actions that include o and consist only of the customer's operations.
-func (c *customer) redactBulkActions(ctx context.Context, tx pgx.Tx, o orders.Order) error {
-	var ids []string
-	err := tx.QueryRow(ctx, `
-		SELECT ARRAY(
-			SELECT id
-			FROM bulk_actions b
-			WHERE EXISTS (SELECT FROM bulk_items WHERE bulk_id = b.id AND op_key = ANY($1))
-				AND NOT EXISTS (SELECT FROM bulk_items WHERE bulk_id = b.id AND op_key <> ALL($2))
-		)`, c.keys[o.ID], slices.Concat(slices.Collect(maps.Values(c.keys))...)).Scan(&ids)
-	if err != nil {
-		return fmt.Errorf("finding the bulk actions of order %d: %w", o.ID, err)
-	}
-	err = buyerOf(o).Update(ctx, tx, []any{ids}, redact.Table{
-		Name: "bulk_actions", Columns: []string{"reason", "selection", "filter.Error"}, Where: `id = ANY($1)`,
-	})
-	if err != nil {
-		return err
-	}
-	return audit.Redact(ctx, tx, buyerOf(o), BulkSubjectType, ids...)
+	return audit.Redact(ctx, tx, buyer, orders.SubjectType, o.SubjectID())
 }
 
 // redactResponse changes a stored API response about one of buyer's orders to match the erased records.

@@ -41,10 +41,10 @@ func TestErase_CannotBlankTextThatAnAddressQuotes(t *testing.T) {
 	f.Exec(`UPDATE orders SET email = 'other@example.com' WHERE id = $1`, other.ID)
 
 	f.perform(request(actions.Retry, chargeOf(earlier)))
+	f.perform(request(actions.Retry, chargeOf(planted)))
 	mention := request(actions.Retry, chargeOf(other))
 	mention.Reason = planted.Email
 	f.perform(mention)
-	f.requireRun(f.startBulk(actions.Retry, chargeOf(planted), chargeOf(other)), states{"done": 2})
 	f.Exec(`UPDATE outbox_messages SET dispatched_at = now()`)
 
 	f.InTx(func(tx pgx.Tx) error {
@@ -54,5 +54,4 @@ func TestErase_CannotBlankTextThatAnAddressQuotes(t *testing.T) {
 	})
 	require.Equal(t, 1, f.audited(`reason = '[erased]' AND subject_id = $1`, planted.SubjectID()))
 	require.Equal(t, 1, f.audited(`reason ~ 'erased'`))
-	require.Zero(t, f.Count(`SELECT count(*) FROM bulk_actions WHERE reason ~ 'erased'`))
 }

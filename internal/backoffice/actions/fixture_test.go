@@ -42,7 +42,6 @@ func newFixtureWithLimits(t *testing.T, dualApprovalAbove map[string]int64) *fix
 		Pool: f.Pool, Ops: f.Ops, Installation: f.Installation, Log: f.Log,
 		DualApprovalAbove: dualApprovalAbove,
 	})
-	f.actions.Register(f.Ops)
 	for _, a := range []auth.Actor{ada, bob, vic} {
 		f.Exec(`INSERT INTO users (id, email, name, role) VALUES ($1, $1, $2, $3)`, a.ID, a.Name, a.Role)
 	}
@@ -149,7 +148,7 @@ func (f *fixture) perform(r actions.Request) (result actions.Result) {
 
 type stepFunc func(ctx context.Context, tx pgx.Tx, id string, by auth.Actor, reason string) error
 
-// step calls a method such as StartBulk in its own transaction.
+// step calls a method such as Reject in its own transaction.
 func (f *fixture) step(fn stepFunc, id string, by auth.Actor) error {
 	return postgres.InTx(f.T.Context(), f.Pool, func(tx pgx.Tx) error { return fn(f.T.Context(), tx, id, by, "ok") })
 }

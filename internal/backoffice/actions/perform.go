@@ -41,7 +41,6 @@ type Request struct {
 	Recipient string          // for ResendReceipt; if not empty, it becomes the order's email address
 	Confirmed bool            // the actor acknowledged that the action is irreversible
 
-	bulkID     string
 	approvedBy string // the approver's name
 }
 
@@ -80,7 +79,6 @@ func (s *Service) Perform(ctx context.Context, tx pgx.Tx, r Request) (Result, er
 		return Result{}, err
 	}
 
-	t.inBulk = r.bulkID != ""
 	if r.approvedBy != "" {
 		t.awaitingApproval = 0 // among competing refunds, the first one approved wins
 	}
@@ -337,7 +335,7 @@ func record(
 	}
 	return r.Actor.Audit(ctx, tx, audit.Entry{
 		Action: string(r.Name), Reason: r.Reason, SubjectType: before.SubjectType, SubjectID: before.SubjectID,
-		OpKey: string(key), BulkID: r.bulkID, Before: snapshot(before), After: after,
+		OpKey: string(key), Before: snapshot(before), After: after,
 	})
 }
 

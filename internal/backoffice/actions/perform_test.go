@@ -85,7 +85,7 @@ func TestRetry_ReplaysAFinishedOperation(t *testing.T) {
 	require.EqualValues(t, 3, f.Op(key).Replays)
 	require.Len(t, f.Charged(), 1)
 
-	for _, kind := range []string{requests.RequestKind, requests.FormKind, actions.BulkKind} {
+	for _, kind := range []string{requests.RequestKind, requests.FormKind} {
 		requireKind(t, apperr.Conflict, f.try(request(actions.Retry, f.plan(kind, nil))))
 	}
 }
@@ -187,11 +187,9 @@ func TestActions_ResolveEveryStuckKind(t *testing.T) {
 	for _, kind := range []string{receipts.Kind, webhooks.DeliveryKind, webhooks.NoticeKind} {
 		key := stuck(kind)
 		require.Contains(t, f.describe(actions.Retry, key).Description, "may receive a duplicate")
-		require.Equal(t, 1, f.summary(f.planBulk(actions.Retry, key)).ByPlan[actions.PlanResend].Items)
 		f.perform(request(actions.Abandon, key))
 	}
 	f.perform(request(actions.Abandon, stuck(payments.EventKind)))
-	f.perform(request(actions.Retry, stuck(actions.BulkKind)))
 }
 
 func TestRefund_NeverExceedsThePayment(t *testing.T) {

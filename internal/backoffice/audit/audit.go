@@ -33,7 +33,7 @@ type Entry struct {
 	SubjectType string
 	SubjectID   string
 	OpKey       string // the operation acted on, if any
-	BulkID      string // the enclosing bulk action, if any
+	BulkID      string // only in entries that a bulk action of version 0.1.0 wrote
 	RequestID   string
 	Before      Fields
 	After       Fields
@@ -67,26 +67,26 @@ func Append(ctx context.Context, tx pgx.Tx, e Entry) (id int64, err error) {
 	}
 	err = tx.QueryRow(ctx, `
 		INSERT INTO audit_entries (action, actor_id, actor_name, actor_role, reason, subject_type, subject_id,
-			op_key, bulk_id, request_id, before, after)
+			op_key, request_id, before, after)
 		VALUES ($1, $2, $3, $4, $5, $6, $7,
-			nullif($8, ''), nullif($9, ''), $10, coalesce($11::jsonb, '{}'), coalesce($12::jsonb, '{}'))
+			nullif($8, ''), $9, coalesce($10::jsonb, '{}'), coalesce($11::jsonb, '{}'))
 		RETURNING id`,
 		e.Action, e.ActorID, e.ActorName, e.ActorRole, e.Reason, e.SubjectType, e.SubjectID,
-		e.OpKey, e.BulkID, e.RequestID, e.Before, e.After).Scan(&id)
+		e.OpKey, e.RequestID, e.Before, e.After).Scan(&id)
 	if err != nil {
 		return 0, fmt.Errorf("auditing %s by %s: %w", e.Action, e.ActorID, err)
 	}
 	return id, nil
 }
 
-// Redact removes a person from the free text and email fields of the entries about the given subjects. The table's
+// Redact removes a person from the free text and email fields of the entries about a subject. The table's
 // trigger rejects changes to anything else.
-func Redact(ctx context.Context, tx pgx.Tx, p redact.Person, subjectType string, subjectIDs ...string) error {
+func Redact(ctx context.Context, tx pgx.Tx, p redact.Person, subjectType, subjectID string) error {
 	if _, err := tx.Exec(ctx, `SET LOCAL shop.redacting = on`); err != nil {
 		return fmt.Errorf("redacting the audit log: %w", err)
 	}
-	return p.Update(ctx, tx, []any{subjectType, subjectIDs}, redact.Table{
-		Name: "audit_entries", Where: `subject_type = $1 AND subject_id = ANY($2)`,
+	return p.Update(ctx, tx, []any{subjectType, subjectID}, redact.Table{
+		Name: "audit_entries", Where: `subject_type = $1 AND subject_id = $2`,
 		Columns: []string{"reason", "before.error", "after.error", "before.email", "after.email"},
 	})
 }
@@ -108,7 +108,6 @@ type Filter struct {
 	ActorID                string
 	Action                 string
 	OpKey                  string
-	BulkID                 string
 	SubjectType, SubjectID string
 	Before                 int64 // ID of the last entry on the previous page
 	Limit                  int   // required
@@ -125,11 +124,10 @@ func List(ctx context.Context, db postgres.DB, f Filter) ([]Entry, error) {
 	addIf(f.ActorID != "", "actor_id = @actor")
 	addIf(f.Action != "", "action = @action")
 	addIf(f.OpKey != "", "op_key = @op_key")
-	addIf(f.BulkID != "", "bulk_id = @bulk")
 	addIf(f.SubjectType != "", "subject_type = @subject_type AND subject_id = @subject_id")
 	addIf(f.Before > 0, "id < @before")
 	return query(ctx, db, where+` ORDER BY id DESC LIMIT @limit`, pgx.NamedArgs{
-		"actor": f.ActorID, "action": f.Action, "op_key": f.OpKey, "bulk": f.BulkID,
+		"actor": f.ActorID, "action": f.Action, "op_key": f.OpKey,
 		"subject_type": f.SubjectType, "subject_id": f.SubjectID, "before": f.Before, "limit": f.Limit,
 	})
 }

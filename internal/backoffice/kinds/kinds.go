@@ -11,9 +11,6 @@ import (
 	"shop/internal/webhooks"
 )
 
-// BulkKind is the kind of operation that runs a bulk action.
-const BulkKind = "bulk-action"
-
 // Provider is the display name of an external service.
 type Provider string
 
@@ -46,7 +43,6 @@ var all = []Kind{
 	{Name: requests.FormKind},
 	{Name: webhooks.DeliveryKind, Provider: Endpoint},
 	{Name: webhooks.NoticeKind, Provider: Mail},
-	{Name: BulkKind},
 	{Name: receipts.Kind, Provider: Mail},
 }
 

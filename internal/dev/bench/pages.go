@@ -50,8 +50,8 @@ var unindexedPages = []string{
 func pages() []string {
 	all := []string{
 		"/admin", "/admin?range=1h", "/admin?range=24h", "/admin?range=7d", "/admin/api/overview?range=7d",
-		"/admin/leases/takeovers", "/admin/audit/{entry}", "/admin/approvals", "/admin/bulk", "/admin/users",
-		"/admin/api-keys", "/admin/bulk/new?state=stuck",
+		"/admin/leases/takeovers", "/admin/audit/{entry}", "/admin/approvals", "/admin/users",
+		"/admin/api-keys",
 	}
 	all = append(all, unindexedPages...)
 	for path, list := range queries {

@@ -324,12 +324,7 @@ func (a *auditor) checkReceipts(ctx context.Context) error {
 func (a *auditor) checkUnfinished(ctx context.Context) error {
 	rows, _ := a.pool.Query(ctx, `
 		SELECT state, format('%s %s is %s: %s', kind, op_key, state, concat_ws(': ', reason, error))
-		FROM (`+unfinished+`) op
-		UNION ALL
-		SELECT state, format('bulk action %s is %s and has not finished its items', id, state)
-		FROM bulk_actions b
-		WHERE started_at IS NOT NULL
-			AND (state <> 'done' OR EXISTS (SELECT FROM bulk_items WHERE bulk_id = b.id AND state = 'pending'))`)
+		FROM (`+unfinished+`) op`)
 	var state, description string
 	_, err := pgx.ForEachRow(rows, []any{&state, &description}, func() error {
 		count := &a.report.Unfinished

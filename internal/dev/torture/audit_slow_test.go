@@ -229,7 +229,7 @@ func TestWorkload_ReachesChallengesAndDashboardActions(t *testing.T) {
 	}
 	require.NoError(t, f.drain(ctx))
 
-	missing := []string{"retry", "recheck", "redeliver", "refund", "resend_receipt", "republish", "bulk"}
+	missing := []string{"retry", "recheck", "redeliver", "refund", "resend_receipt", "republish"}
 	for c, i := f.newClient(streamDashboard), 0; len(missing) > 0 && i < 2000; i++ {
 		c.randomAction(ctx)
 		done := f.history.faults.all()

@@ -19,12 +19,12 @@ const (
 )
 
 var (
-	// bulkActions have no effect that a customer could see.
-	bulkActions = []string{"retry", "check_status", "release_lease", "recheck"}
+	// quietActions have no effect that a customer could see.
+	quietActions = []string{"retry", "check_status", "release_lease", "recheck"}
 	// rareActions change an order's outcome or contact its customer.
 	rareActions      = []string{"abandon", "refund", "resend_receipt"}
-	operationActions = slices.Concat(bulkActions, rareActions, []string{"redeliver"})
-	allActions       = slices.Concat(operationActions, []string{"republish", "return_payment", "bulk", "CLI refund"})
+	operationActions = slices.Concat(quietActions, rareActions, []string{"redeliver"})
+	allActions       = slices.Concat(operationActions, []string{"republish", "return_payment", "CLI refund"})
 )
 
 func (r *run) operatorPassword() string { return "pass-" + r.env.APIKey }
@@ -63,8 +63,6 @@ func (c *client) randomAction(ctx context.Context) {
 		if links := c.orphanLinks(ctx); len(links) > 0 {
 			c.submitAction(ctx, pick(c.rnd, links...), "")
 		}
-	case 2:
-		c.runBulkAction(ctx)
 	default:
 		// Usually prefer unfinished operations, especially expired leases, because those states are short-lived.
 		kind := pick(c.rnd, "charge", "refund", "receipt-email", "stripe-event", "webhook-delivery")
@@ -165,28 +163,6 @@ func (c *client) click(ctx context.Context, action string, fields url.Values) bo
 func (c *client) countAction(name string) {
 	c.history.actions.Add(1)
 	c.countFault(prefixOperator + name)
-}
-
-// runBulkAction applies an action to half of the newest operations in a random state.
-func (c *client) runBulkAction(ctx context.Context) {
-	page := c.adminPage(ctx, "/admin/bulk/new?state="+pick(c.rnd, "pending", "running", "waiting", "done"))
-	fields := page.form("/admin/bulk")
-	fields.Set("action", pick(c.rnd, bulkActions...))
-	fields.Set("scope", "selected")
-	for _, key := range page.attrs(`input[name="key"]`, "value") {
-		if c.rnd.IntN(2) == 0 {
-			fields.Add("key", key)
-		}
-	}
-	if !fields.Has("key") || !c.click(ctx, "/admin/bulk", fields) {
-		return
-	}
-
-	preview := "/admin/bulk/" + fields.Get("bulk_id")
-	startable := c.adminPage(ctx, preview).find(`button[value="start"]`).Length() > 0
-	if startable && c.click(ctx, preview, url.Values{"command": {"start"}, "reason": {"torture"}}) {
-		c.countAction("bulk")
-	}
 }
 
 // refundFromCLI refunds part of random paid orders until ctx is done. Each command is retried until it succeeds,

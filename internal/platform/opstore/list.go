@@ -25,7 +25,6 @@ const (
 )
 
 // Filter selects operations. Zero fields match everything; an empty but non-nil slice matches nothing.
-// Bulk actions store it as JSON, so its fields must keep their names.
 //
 // No index supports Error, MinClaims, or sorting by MostClaims or MostReplays. They may read every operation that the
 // other fields select. So may DoneWithin, unless Outcome is an unsuccessful one or CancelRequested is set.

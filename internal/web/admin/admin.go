@@ -70,7 +70,7 @@ type Admin struct {
 func Register(r gin.IRouter, k *httpx.Kit, c Config, d Deps) {
 	forms := requests.NewStore(d.Ops, c.Installation, &oncehttp.Options{
 		Kind: requests.FormKind, ScopeType: "user", TTL: oncehttp.Forever, MaxWait: 10 * time.Second,
-	}, "filter") // a filter may search for a customer's email
+	})
 	a := &Admin{Config: c, Deps: d, sessions: newSessions(c, d.Pool), forms: forms}
 	a.routes(r, k)
 }

@@ -10,10 +10,8 @@ import (
 	"once/oncehttp"
 	"shop/internal/backoffice/actions"
 	"shop/internal/platform/apperr"
-	"shop/internal/platform/money"
 	"shop/internal/web/httpx"
 	views "shop/templates/admin"
-	"shop/templates/ui"
 )
 
 func approvalURL(id string) string { return "/admin/approvals/" + id }
@@ -27,41 +25,24 @@ func (a *Admin) readApprovals(ctx context.Context, q query) (result listResult, 
 	pending, result.next = paginate(pending, q.limit, func(r actions.Approval) string {
 		return formatTimeCursor(r.RequestedAt, r.ID)
 	})
-
-	summaries := map[string]actions.Summary{}
-	for _, r := range pending {
-		if !r.IsBulk() {
-			continue
-		}
-		if summaries[r.ID], err = a.Actions.BulkSummary(ctx, r.ID); err != nil {
-			return result, err
-		}
-	}
-	table := tableOf(pending, func(r actions.Approval) []field { return approvalFields(r, summaries[r.ID]) })
-	result.sections = oneSection("approvals", table, "No pending approvals.")
+	result.sections = oneSection("approvals", tableOf(pending, approvalFields), "No pending approvals.")
 	return result, nil
 }
 
-// approvalFields uses summary only if the request is for a bulk action.
-func approvalFields(r actions.Approval, summary actions.Summary) []field {
+func approvalFields(r actions.Approval) []field {
 	action := cell{Value: r.Action, Text: r.Action.Label(), URL: approvalURL(r.ID)}
 	if r.Expired {
 		action.Note = "expired"
 	}
-	subject, amounts, count := subjectCell(r.SubjectType, r.SubjectID), []money.Money{r.Money}, 1
-	if r.IsBulk() {
-		action.URL, amounts, count = bulkURL(r.ID), summary.Amounts, summary.ByState[actions.ItemPending]
-		subject.Note = ui.CountOf(int64(count), "operation", "operations")
-	}
+	amount := cell{Value: []any{moneyJSON(r.Money)}, Text: r.String()}
 	if r.IsErasure() {
-		amounts, count = nil, 0
+		amount = cell{Value: []any{}}
 	}
 	return []field{
 		col("action", "Action", action),
 		data("request", r.ID),
-		num("amounts", "Amount", cell{Value: amountsJSON(amounts), Text: joinAmounts(amounts)}),
-		data("operations", count),
-		col("subject", "Subject", subject),
+		num("amounts", "Amount", amount),
+		col("subject", "Subject", subjectCell(r.SubjectType, r.SubjectID)),
 		data("operation", r.OpKey),
 		col("requested_by", "Requested by", textCell(r.RequestedName)),
 		col("reason", "Reason", textCell(r.Reason)),
@@ -140,7 +121,7 @@ func (a *Admin) approvalJSON(c *gin.Context) error {
 	if err != nil {
 		return err
 	}
-	return writeJSON(c, fieldsObject(append(approvalFields(r, actions.Summary{}),
+	return writeJSON(c, fieldsObject(append(approvalFields(r),
 		data("state", r.State), data("approval_blocker", approvalBlocker(c, r)),
 		data("decided_by", r.DecidedName), data("decided_at", r.DecidedAt), data("decision", r.Decision),
 	)))

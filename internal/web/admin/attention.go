@@ -122,7 +122,7 @@ func tooLateAdvice(kind string) string {
 	return "Do not request it again. The customer has the money back, and that cannot be undone."
 }
 
-// operationTask links to the group's only operation, or to a list from which to start a bulk action.
+// operationTask links to the group's only operation, or to a list of them.
 func (o overviewData) operationTask(g onceadmin.AttentionGroup) views.Task {
 	state, status, advice := stateNeedsAttention, "past the deadline", adviceRetrying
 	if g.Stuck {

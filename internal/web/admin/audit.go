@@ -35,9 +35,9 @@ func auditActionOptions() (options []views.FilterOption) {
 		for _, name := range actions.All {
 			add(step + string(name))
 		}
-		add(step+"bulk", step+string(actions.EraseCustomer))
+		add(step + string(actions.EraseCustomer))
 	}
-	add("bulk.stop", "charge", string(actions.Republish), string(actions.ChangeEmail))
+	add("charge", string(actions.Republish), string(actions.ChangeEmail))
 	add("product.update", "product.import", "alert.dismiss")
 	add("job.retry", "job.cancel", "job.delete", "queue.pause", "queue.resume")
 	add("sign_in")
@@ -55,11 +55,10 @@ func (a *Admin) readAudit(ctx context.Context, q query) (result listResult, err 
 		textField(q, "subject", "Subject", "order 1042"),
 		collapsed(textField(q, "actor", "User ID", "usr_…")),
 		collapsed(textField(q, "operation", "Operation key", "")),
-		collapsed(textField(q, "bulk", "Bulk action", "blk_…")),
 	)
 	value := func(name string) string { return strings.TrimSpace(q.Get(name)) }
 	filter := audit.Filter{
-		Action: value("action"), ActorID: value("actor"), OpKey: value("operation"), BulkID: value("bulk"),
+		Action: value("action"), ActorID: value("actor"), OpKey: value("operation"),
 		Before: q.afterID(), Limit: q.limit + 1,
 	}
 	if subjectType, id, ok := parseSubject(value("subject")); ok {
@@ -101,7 +100,7 @@ func auditSubjectURL(e audit.Entry) string {
 		return keysPath
 	case e.SubjectType == "user":
 		return usersPath
-	case e.SubjectType == actions.BulkSubjectType || e.SubjectType == orders.SubjectType || e.OpKey != "":
+	case e.SubjectType == orders.SubjectType || e.OpKey != "":
 		return subjectURL(e.SubjectType, e.SubjectID)
 	case e.SubjectType == payments.SubjectPaymentIntent:
 		return returnURL(e.SubjectID)

@@ -187,14 +187,6 @@ func moneyJSON(m money.Money) any {
 	return object{{"amount", m.Amount}, {"currency", m.Currency}}
 }
 
-func amountsJSON(amounts []money.Money) []any {
-	all := make([]any, len(amounts))
-	for i, m := range amounts {
-		all[i] = moneyJSON(m)
-	}
-	return all
-}
-
 func actionsJSON(forms []views.ActionForm) []object {
 	all := make([]object, len(forms))
 	for i, f := range forms {

@@ -33,11 +33,8 @@ var (
 // NewFeed returns the hub for Deps.Feed. The caller must run it.
 func NewFeed(db postgres.DB, log *slog.Logger) *live.Hub {
 	sources := map[live.Subject]live.Source{
-		anyChange: func(ctx context.Context) (any, error) { return dashboardVersion(ctx, db) },
-		approvalChange: func(ctx context.Context) (any, error) {
-			approvals, _, err := actions.Versions(ctx, db)
-			return approvals, err
-		},
+		anyChange:      func(ctx context.Context) (any, error) { return dashboardVersion(ctx, db) },
+		approvalChange: func(ctx context.Context) (any, error) { return actions.ApprovalsVersion(ctx, db) },
 	}
 	return live.NewHub(db, live.Options{Interval: time.Second, Sources: sources, Log: log})
 }
@@ -51,12 +48,12 @@ func dashboardVersion(ctx context.Context, db postgres.DB) (string, error) {
 	events, eventsErr := opstore.NewQueries(db).Version(ctx)
 	messages, messagesErr := outbox.NewQueries(db).Version(ctx)
 	entries, auditErr := audit.Version(ctx, db)
-	approvals, bulkActions, actionsErr := actions.Versions(ctx, db)
+	approvals, approvalsErr := actions.ApprovalsVersion(ctx, db)
 	health, healthErr := payments.Health(ctx, db)
 	attention, _, attentionErr := opstore.NewQueries(db).Count(ctx, opstore.Filter{NeedsAttention: true})
 	raised, alertsErr := alerts.Active(ctx, db)
 
-	parts := []any{events, messages, entries, approvals, bulkActions, attention}
+	parts := []any{events, messages, entries, approvals, attention}
 	for _, r := range raised {
 		parts = append(parts, r.Code)
 	}
@@ -65,7 +62,7 @@ func dashboardVersion(ctx context.Context, db postgres.DB) (string, error) {
 	}
 	parts = append(parts, invariants.AttemptedAt)
 	return fmt.Sprintln(parts...),
-		errors.Join(eventsErr, messagesErr, auditErr, actionsErr, healthErr, attentionErr, alertsErr)
+		errors.Join(eventsErr, messagesErr, auditErr, approvalsErr, healthErr, attentionErr, alertsErr)
 }
 
 // eventsURL returns the event stream for an operation's page, which also shows related operations and webhooks.

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"once"
-	"shop/internal/backoffice/actions"
 	"shop/internal/orders"
 	"shop/templates/ui"
 )
@@ -87,11 +86,8 @@ func operationURL(key once.Key) string {
 }
 
 func subjectURL(subjectType, id string) string {
-	switch subjectType {
-	case orders.SubjectType:
+	if subjectType == orders.SubjectType {
 		return "/admin/orders/" + url.PathEscape(id)
-	case actions.BulkSubjectType:
-		return "/admin/bulk/" + url.PathEscape(id)
 	}
 	return withQuery("/admin/operations", url.Values{"subject": {subjectType + " " + id}})
 }

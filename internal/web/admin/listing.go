@@ -8,7 +8,6 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"shop/internal/backoffice/auth"
 	"shop/internal/web/httpx"
 	views "shop/templates/admin"
 	"shop/templates/ui"
@@ -19,7 +18,6 @@ type listing struct {
 	path        string // relative to /admin/
 	title, lead string
 	scenario    ui.Link // demo scenario to offer if the list is empty; optional
-	bulk        bool    // offer operators a bulk action on the filtered list
 	read        func(ctx context.Context, q query) (listResult, error)
 	// extend optionally adds summaries and related lists to the first page.
 	extend func(ctx context.Context, q query, r *listResult) error
@@ -92,9 +90,6 @@ func (a *Admin) listPage(c *gin.Context, l listing) error {
 	}
 	foot := l.foot(active, result.next)
 	foot.Total = result.total
-	if l.bulk && actorOf(c).Role.Covers(auth.Operator) {
-		foot.BulkURL = withQuery("/admin/bulk/new", active)
-	}
 	if q.after() != "" {
 		foot.FirstURL = withQuery(v.Path, active)
 	}

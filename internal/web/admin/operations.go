@@ -48,7 +48,6 @@ var (
 func (a *Admin) operationsList() listing {
 	return listing{
 		path: "operations", title: "Operations", read: a.readOperations, tabs: a.stateTabs, scenario: lostResponse,
-		bulk: true,
 		lead: "Charges, refunds, emails and other effects, each with its own idempotency key. " +
 			"Handled Stripe events are hidden by default.",
 	}

@@ -154,10 +154,10 @@ func TestFeed_NotifiesAffectedPages(t *testing.T) {
 		INSERT INTO audit_entries (action, actor_id, actor_name, actor_role, reason, subject_type, subject_id,
 			before, after)
 		VALUES ('refund', 'usr_1', 'Ada', 'operator', 'damaged', 'order', '1', '{}', '{}')`)
-	expect("list", `
-		INSERT INTO bulk_actions (id, action, selection, created_by, created_name)
-		VALUES ('blk_' || repeat('a', 26), 'retry', 'all', 'usr_1', 'Ada')`)
-	expect("list charge form", `UPDATE bulk_actions SET state = 'awaiting_approval', reason = 'x', started_at = now()`)
+	expect("list charge form", `
+		INSERT INTO approval_requests (id, action, op_key, subject_type, subject_id, amount, currency, reason,
+			requested_by, requested_name)
+		VALUES ('act_1', 'refund', '', 'order', '1', 100, 'usd', 'damaged', 'usr_1', 'Ada')`)
 
 	// An event that commits late has a lower ID than the latest one.
 	late, err := pool.Begin(ctx)

@@ -26,7 +26,7 @@ const (
 )
 
 // query holds the filters and cursor of a list request. Invalid parameters are collected and reported by validate.
-// They are never ignored, because an export or bulk action would then apply to everything.
+// They are never ignored, because an export would then apply to everything.
 type query struct {
 	url.Values
 	now     time.Time // on the database clock

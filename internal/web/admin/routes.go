@@ -66,16 +66,6 @@ func (a *Admin) routes(public gin.IRouter, k *httpx.Kit) {
 	r.POST("/products/:sku", k.Page(a.updateProduct))
 
 	a.listRoutes(r, k, listing{
-		path: "bulk", title: "Bulk actions", read: a.readBulkActions,
-		lead: "Start a bulk action from the operations list.",
-	})
-	r.GET("/bulk/new", k.Page(a.newBulkPage))
-	r.POST("/bulk", k.Page(a.createBulk))
-	r.GET("/bulk/:id", k.Page(func(c *gin.Context) error { return a.renderBulk(c, nil) }))
-	r.GET("/api/bulk/:id", k.JSON(a.bulkJSON))
-	r.POST("/bulk/:id", k.Page(a.updateBulk))
-
-	a.listRoutes(r, k, listing{
 		path: "audit", title: "Audit log", read: a.readAudit,
 		lead: "Who changed what, and why. Entries are permanent, except for the details of erased customers.",
 	})

@@ -10,7 +10,6 @@ import (
 	"github.com/gin-gonic/gin"
 	"github.com/stretchr/testify/require"
 
-	"shop/internal/backoffice/actions"
 	"shop/internal/backoffice/auth"
 	"shop/internal/platform/alerts"
 )
@@ -70,7 +69,7 @@ func TestRoutes_PagesHaveJSONAndLiveUpdates(t *testing.T) {
 	f := newFixture(t)
 	ada, routes := f.newUser("ada", auth.Admin), f.router.Routes()
 	exempt := regexp.MustCompile(
-		`^/admin($|/api/|/sign-in|/events|/bulk/new|/jobs|/users/|/alerts/|/receipts/:id/)|\.csv$`)
+		`^/admin($|/api/|/sign-in|/events|/jobs|/users/|/alerts/|/receipts/:id/)|\.csv$`)
 	for _, route := range routes {
 		if route.Method != http.MethodGet || exempt.MatchString(route.Path) {
 			continue
@@ -90,7 +89,6 @@ func TestRoutes_EveryFormIsReachable(t *testing.T) {
 	f.addOrphan()
 	require.NoError(t, alerts.Raise(t.Context(), f.Pool, alerts.Alert{Code: "test"}))
 	root.post(refundURL(f.Paid()), newForm("amount", "15")).want(303)
-	root.post("/admin/bulk", newForm("bulk_id", actions.NewBulkID(), "action", "retry")).want(303)
 	root.post("/admin/api-keys", newForm("merchant", "acme", "read_only", "yes", "password", password)).want(200)
 	f.Exec(`UPDATE outbox_messages SET dispatched_at = now()`)
 
@@ -136,11 +134,11 @@ func TestLists_PaginateAndExport(t *testing.T) {
 		CREATE VIEW ids AS SELECT translate(left(md5(n::text), 26), '0189', 'wxyz') AS id FROM generate_series(1, 57) n;
 		INSERT INTO users (id, email, name, role) SELECT 'usr_' || id, id, id, 'viewer' FROM ids LIMIT 56;
 		INSERT INTO api_keys (key_hash, merchant) SELECT id, 'acme' FROM ids;
-		INSERT INTO bulk_actions (id, action, selection, created_by, created_name, state, reason,
-			started_by, started_name, started_at)
-		SELECT 'blk_' || id, 'retry', '', '', '', 'awaiting_approval', 'x', '', '', now() FROM ids`)
+		INSERT INTO approval_requests (id, action, op_key, subject_type, subject_id, amount, currency, reason,
+			requested_by, requested_name)
+		SELECT 'act_' || id, 'refund', '', 'order', '1', 100, 'usd', 'x', '', '' FROM ids`)
 
-	for _, path := range []string{"/admin/users", "/admin/api-keys", "/admin/bulk", "/admin/approvals"} {
+	for _, path := range []string{"/admin/users", "/admin/api-keys", "/admin/approvals"} {
 		first := ada.json(path + "?limit=50")
 		require.Len(t, ada.json(path + "?after=" + first["next"].(string))["data"], 7, path)
 		require.Equal(t, 58, strings.Count(ada.get(path+".csv").raw, "\n"), path)

@@ -151,8 +151,6 @@ func resumeURL(c *gin.Context) string {
 	switch {
 	case strings.Contains(path, "/actions/"):
 		fields = pickFields(formOf(c), tokenField, "amount", "outcome")
-	case path == "/admin/bulk":
-		path, fields = "/admin/bulk/new", pickFields(formOf(c), "filter", "action")
 	case strings.HasPrefix(path, accountPath):
 		path = accountPath
 	case strings.HasPrefix(path, keysPath):

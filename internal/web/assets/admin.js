@@ -82,13 +82,6 @@
     if (event.persisted) document.querySelectorAll("form[data-submitted]").forEach(unlock);
   });
 
-  for (const all of document.querySelectorAll("input[data-select-all]")) {
-    all.parentElement.hidden = false;
-    all.addEventListener("change", () => {
-      for (const box of all.closest(".table-box").querySelectorAll("input[name=key]")) box.checked = all.checked;
-    });
-  }
-
   const showCopyButtons = (root) => {
     if (!navigator.clipboard) return;
     for (const button of root.querySelectorAll("button[data-copy]")) button.hidden = false;

@@ -37,10 +37,10 @@ type dashboardServer struct {
 
 func startDashboard(t *testing.T) *dashboardServer {
 	d := &dashboardServer{changed: make(chan struct{}), posts: make(chan url.Values, 10), release: make(chan struct{})}
-	d.state.Store("planned")
+	d.state.Store("pending")
 	mux := http.NewServeMux()
 	mux.Handle("GET /assets/", assets.Handler())
-	mux.HandleFunc("GET /admin/bulk/blk_1", func(w http.ResponseWriter, r *http.Request) {
+	mux.HandleFunc("GET /admin/approvals/act_1", func(w http.ResponseWriter, r *http.Request) {
 		if r.Header.Get("X-Background") == "" {
 			d.userRequests.Add(1)
 		} else {
@@ -58,20 +58,13 @@ func startDashboard(t *testing.T) *dashboardServer {
 			<-r.Context().Done()
 			return
 		}
-		v := admin.BulkView{Shell: admin.Shell{SignedIn: true, EventsURL: "/events"},
-			ID: "blk_1", State: d.state.Load().(string), Action: "Retry", Items: 1, Pending: 1, CanAct: true}
+		v := admin.ApprovalView{Shell: admin.Shell{SignedIn: true, EventsURL: "/events"},
+			Row: admin.Approval{URL: r.URL.Path, State: d.state.Load().(string), Action: "Refund", DecidedBy: "Bob"}}
 		// Simulate a validation error.
 		if r.URL.Query().Has("invalid") && r.Header.Get("X-Background") == "" {
 			v.ReasonInput, v.Errors = "x", []ui.FieldError{{Field: "reason", Message: "Too short."}}
 		}
-		writePage(w, func(b *bytes.Buffer) error { return admin.BulkPage(v).Render(r.Context(), b) })
-	})
-	mux.HandleFunc("GET /admin/bulk/new", func(w http.ResponseWriter, r *http.Request) {
-		writePage(w, func(b *bytes.Buffer) error {
-			return admin.BulkNewPage(admin.BulkNewView{Shell: admin.Shell{SignedIn: true},
-				Rows: []admin.OperationRow{{Key: "a"}, {Key: "b"}}, Elsewhere: []admin.OperationRow{{Key: "c"}},
-				Selected: []string{"a", "c"}}).Render(r.Context(), b)
-		})
+		writePage(w, func(b *bytes.Buffer) error { return admin.ApprovalPage(v).Render(r.Context(), b) })
 	})
 	mux.HandleFunc("GET /admin/orders/1", func(w http.ResponseWriter, r *http.Request) {
 		writePage(w, func(b *bytes.Buffer) error {
@@ -124,12 +117,12 @@ func startDashboard(t *testing.T) *dashboardServer {
 func TestDashboard_ShowsSessionExpiry(t *testing.T) {
 	t.Parallel()
 	d := startDashboard(t)
-	ctx := open(t, d.URL+"/admin/bulk/blk_1")
+	ctx := open(t, d.URL+"/admin/approvals/act_1")
 	fill(t, ctx, "#reason", "half a sentence")
 	d.signedOut.Store(true)
-	d.change(t, "planned")
+	d.change(t, "pending")
 	waitFor(t, ctx, `document.querySelector("main .notice")?.textContent.includes("You are signed out")`)
-	require.Equal(t, d.URL+"/admin/bulk/blk_1", eval(t, ctx, `document.querySelector("main a.button-main").href`))
+	require.Equal(t, d.URL+"/admin/approvals/act_1", eval(t, ctx, `document.querySelector("main a.button-main").href`))
 	require.Equal(t, "half a sentence", eval(t, ctx, `document.querySelector("#reason").value`))
 	require.EqualValues(t, 1, d.userRequests.Load(), "refreshes must send X-Background")
 }
@@ -159,14 +152,14 @@ func TestDashboard_UpdatesHeader(t *testing.T) {
 func TestDashboard_ShowsStaleNotice(t *testing.T) {
 	t.Parallel()
 	d := startDashboard(t)
-	ctx := open(t, d.URL+"/admin/bulk/blk_1")
+	ctx := open(t, d.URL+"/admin/approvals/act_1")
 	const notice, title = `document.querySelector("main > .notice")`,
-		`document.querySelector("#plan-heading").textContent`
+		`document.querySelector("[data-live=decision] .notice-title").textContent`
 	const showsTime = notice + `?.textContent.match(/\d\d:\d\d:\d\d UTC/)`
 	eval(t, ctx, `document.querySelector("main").dataset.staleAfter = 0`)
 	for _, tc := range []struct {
 		fault, state, title string
-	}{{"down", "running", "Running"}, {"selected", "done", "Done"}} {
+	}{{"down", "approved", "Approved by Bob"}, {"selected", "rejected", "Rejected by Bob"}} {
 		if d.fault.Store(tc.fault); tc.fault == "selected" {
 			eval(t, ctx, `getSelection().selectAllChildren(document.querySelector("h1"))`)
 		}
@@ -179,24 +172,20 @@ func TestDashboard_ShowsStaleNotice(t *testing.T) {
 	}
 	d.fault.Store("hang")
 	eval(t, ctx, `AbortSignal.timeout = ((limit) => () => limit.call(AbortSignal, 100))(AbortSignal.timeout)`)
-	d.change(t, "running")
+	d.change(t, "approved")
 	waitFor(t, ctx, showsTime)
 }
 
 func TestDashboard_UpdatesFormsWithoutInput(t *testing.T) {
 	t.Parallel()
-	const buttons, title = `[...document.querySelectorAll("main form button")].map((b) => b.value).join()`,
-		`document.querySelector("#plan-heading").textContent`
-	for page, want := range map[string][2]string{"": {"stop", ""}, "?invalid": {"approve,reject", "approve,reject"}} {
+	const buttons = `[...document.querySelectorAll("main form button")].map((b) => b.value).join()`
+	for page, want := range map[string]string{"": "", "?invalid": "approve,reject"} {
 		d := startDashboard(t)
-		d.state.Store("awaiting_approval")
-		ctx := open(t, d.URL+"/admin/bulk/blk_1"+page)
+		ctx := open(t, d.URL+"/admin/approvals/act_1"+page)
 		require.Equal(t, "approve,reject", eval(t, ctx, buttons))
-		for i, state := range []string{"running", "done"} {
-			d.change(t, state)
-			waitFor(t, ctx, title+fmt.Sprintf(` === %q`, []string{"Running", "Done"}[i]))
-			require.Equal(t, want[i], eval(t, ctx, buttons), page)
-		}
+		d.change(t, "approved")
+		waitFor(t, ctx, `document.querySelector("[data-live=decision]").textContent.includes("Approved by Bob")`)
+		require.Equal(t, want, eval(t, ctx, buttons), page)
 	}
 }
 
@@ -261,17 +250,17 @@ func TestDashboard_DisablesSingleKeyShortcuts(t *testing.T) {
 func TestDashboard_DoubleClickSubmitsOnce(t *testing.T) {
 	t.Parallel()
 	d := startDashboard(t)
-	ctx := open(t, d.URL+"/admin/bulk/blk_1")
-	const start = `document.querySelector("button[value=start]")`
-	eval(t, ctx, start+".click()") // failed validation must not lock the form
+	ctx := open(t, d.URL+"/admin/approvals/act_1")
+	const approve = `document.querySelector("button[value=approve]")`
+	eval(t, ctx, approve+".click()") // failed validation must not lock the form
 	fill(t, ctx, "#reason", "all that expired")
 	// Evaluation can hang during navigation, so record the button's state for the next page.
-	eval(t, ctx, `new MutationObserver(() => sessionStorage.setItem("locked", `+start+`.disabled))
-		.observe(`+start+`, { attributes: true }), ""`)
-	eval(t, ctx, start+".click(), "+start+".click(), "+start+".form.requestSubmit()")
+	eval(t, ctx, `new MutationObserver(() => sessionStorage.setItem("locked", `+approve+`.disabled))
+		.observe(`+approve+`, { attributes: true }), ""`)
+	eval(t, ctx, approve+".click(), "+approve+".click(), "+approve+".form.requestSubmit()")
 	select {
 	case form := <-d.posts:
-		require.Equal(t, url.Values{"command": {"start"}, "reason": {"all that expired"}}, form,
+		require.Equal(t, url.Values{"decision": {"approve"}, "reason": {"all that expired"}}, form,
 			"the form must include the clicked button")
 	case <-time.After(time.Minute):
 		t.Fatal("timed out waiting for a form submission")
@@ -282,22 +271,10 @@ func TestDashboard_DoubleClickSubmitsOnce(t *testing.T) {
 	waitFor(t, ctx, `sessionStorage.getItem("locked") === "true"`)
 }
 
-func TestDashboard_SelectAll(t *testing.T) {
-	t.Parallel()
-	ctx := open(t, startDashboard(t).URL+"/admin/bulk/new")
-	const selected = `[...document.querySelectorAll("input[name=key]:checked")].map((box) => box.value).join()`
-	require.Equal(t, "c,a", eval(t, ctx, selected))
-	const all = `document.querySelector("fieldset > .bulk-pick input[data-select-all]")`
-	eval(t, ctx, all+".click(), ''")
-	require.Equal(t, "c,a,b", eval(t, ctx, selected))
-	eval(t, ctx, all+".click(), ''")
-	require.Equal(t, "c", eval(t, ctx, selected), "selections on other pages must be kept")
-}
-
 func TestDashboard_HiddenTabDisconnects(t *testing.T) {
 	t.Parallel()
 	d := startDashboard(t)
-	ctx := open(t, d.URL+"/admin/bulk/blk_1")
+	ctx := open(t, d.URL+"/admin/approvals/act_1")
 	streams := func(n int32) {
 		t.Helper()
 		require.Eventually(t, func() bool { return d.openStreams.Load() == n }, time.Minute, 10*time.Millisecond)
@@ -319,7 +296,7 @@ func TestDashboard_HiddenTabDisconnects(t *testing.T) {
 
 func TestDashboard_UpdatesAges(t *testing.T) {
 	t.Parallel()
-	ctx := open(t, startDashboard(t).URL+"/admin/bulk/blk_1")
+	ctx := open(t, startDashboard(t).URL+"/admin/approvals/act_1")
 	for id, age := range map[string][3]string{
 		"a": {"59", "59 s", "1 min"}, "b": {"3599", "59 min", "1 h"}, "c": {"172799", "47 h", "2 d"},
 	} {
