@@ -93,7 +93,7 @@ func TestDashboardOverview_TotalsEachCauseByCurrency(t *testing.T) {
 
 	task := d.open("/admin").Find(`#tasks li:contains("Error at Stripe")`)
 	require.Regexp(t, `4 operations are stuck.*Check status.*€10\.00\s*\$20\.00\s*\d+ \w+\s+old`, task.Text())
-	require.Equal(t, 4, d.open(task.Find("a").AttrOr("href", "")).Find("tbody tr").Length())
+	require.Equal(t, 4, d.open(task.Find("a:contains(Review)").AttrOr("href", "")).Find("tbody tr").Length())
 }
 
 // A version mismatch must not go unnoticed: https://github.com/openmeterio/openmeter/pull/2080

@@ -50,6 +50,7 @@ var actionTitles = map[string]string{
 	"republish":                "Republish requested",
 	"resend_receipt":           "Receipt resend requested",
 	"retry":                    "Retry requested",
+	"retry_all":                "Retry requested for a group",
 	"return_payment":           "Payment return requested",
 	"ship":                     "Shipment requested",
 	"sign_in":                  "Signed in",
@@ -83,6 +84,7 @@ type ActionForm struct {
 	Warning           string
 	Unavailable       string // reason; empty if the action is available
 	ActionID          string
+	AsOf              string // when a group of operations was counted, in RFC 3339; otherwise empty
 	Amount            string // decimal, such as "12.50"; empty hides the field
 	MaxAmount         money.Money
 	Outcomes          []string // options, if the action takes an outcome

@@ -15,7 +15,7 @@ type OverviewView struct {
 	Health      ui.Notice
 	Stats       []Stat
 	Tasks       []Task
-	CanDismiss  bool
+	CanAct      bool    // the current user is an operator
 	Undelivered Section // hidden if empty
 	Invariants  []InvariantView
 	CheckedAt   time.Time // zero until the first invariant check finishes
@@ -37,7 +37,8 @@ type Task struct {
 	Amounts []money.Money `json:"amounts,omitempty"` // one total per currency
 	URL     string        `json:"url,omitempty"`
 
-	DismissURL string `json:"-"` // set for alerts
+	RetryAllURL string `json:"-"` // set for a group of operations that can be retried together
+	DismissURL  string `json:"-"` // set for alerts
 }
 
 // invariantSummary describes the invariants that are not broken, which the page collapses.

@@ -100,12 +100,13 @@ func overviewStories() []Story {
 	unhealthy := healthy
 	unhealthy.Health = ui.Notice{Kind: ui.NoticeDanger, Title: "Needs attention"}
 	unhealthy.NeedsAttention, unhealthy.Tasks = "37", []admin.Task{{
-		Title: "Charge: 37 operations are stuck", Reason: "Idempotency key expired", Cause: hostileText,
-		Advice: "Check the status.", Since: storyNow, Amounts: []money.Money{usd(23700)}, URL: "/admin/operations",
+		Title: "Charge: 37 operations are stuck", Reason: "Permission denied", Cause: hostileText,
+		RetryAllURL: "/admin/groups/charge/stuck/permission_denied/actions/retry_all",
+		Advice:      "Fix the API key.", Since: storyNow, Amounts: []money.Money{usd(23700)}, URL: "/admin/operations",
 	}, {
 		Title: "Many declines", Advice: "Review recent orders.", Since: storyNow, DismissURL: "/admin/alerts/declines",
 	}}
-	unhealthy.CanDismiss = true
+	unhealthy.CanAct = true
 	unhealthy.Invariants = []admin.InvariantView{{
 		Title: invariant, State: "broken", More: "and 3 more",
 		Violations: []admin.Violation{{Subject: "order 1042", URL: "/admin/orders/1042", Detail: hostileText}},

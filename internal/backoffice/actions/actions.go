@@ -43,6 +43,7 @@ const (
 	Redeliver     Name = "redeliver"    // send a merchant webhook again
 	Republish     Name = "republish"    // dispatch an outbox message again
 	ChangeEmail   Name = "change_email" // part of ResendReceipt, if it has a recipient
+	RetryAll      Name = "retry_all"    // retry a Group of operations
 	EraseCustomer Name = "erase_customer"
 )
 

@@ -88,7 +88,7 @@ type target struct {
 	orphan           money.Money       // the payment that an event is about, if it has no order
 }
 
-// newTarget builds a target without querying the database.
+// newTarget builds a target without querying the database, which is sufficient for Retry.
 func (s *Service) newTarget(op once.Operation, now time.Time) target {
 	amount, _ := payments.OperationAmount(op) // an operation with invalid parameters cannot move money
 	return target{

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/jackc/pgx/v5"
 
@@ -51,6 +52,21 @@ func Lock(ctx context.Context, tx pgx.Tx, key once.Key) (once.Operation, error) 
 		return op, fmt.Errorf("locking operation %s: %w", key, err)
 	}
 	return op, nil
+}
+
+// LockAvailable locks the operations that no other transaction has locked, and returns those elements of ops.
+// It does not read them again.
+func LockAvailable(ctx context.Context, tx pgx.Tx, ops []once.Operation) ([]once.Operation, error) {
+	keys := make([]string, len(ops))
+	for i, op := range ops {
+		keys[i] = string(op.Key)
+	}
+	locked, err := queryMap[once.Key, bool](ctx, tx, "locking operations", `
+		SELECT op_key, true
+		FROM operations
+		WHERE op_key = ANY($1)
+		FOR NO KEY UPDATE SKIP LOCKED`, keys)
+	return slices.DeleteFunc(slices.Clone(ops), func(op once.Operation) bool { return !locked[op.Key] }), err
 }
 
 // ByProviderRef returns the operation of a kind that has the provider reference ref, or once.ErrNotFound.

@@ -24,7 +24,8 @@ import (
 	views "shop/templates/admin"
 )
 
-// actionPage is the confirmation form for an action on an operation, an order, an outbox message or an orphan payment.
+// actionPage is the confirmation form for an action on an operation, a group of them, an order, an outbox message or an
+// orphan payment.
 type actionPage struct {
 	views.ActionView
 	target  member // identifies the target in JSON

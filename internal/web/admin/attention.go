@@ -10,6 +10,7 @@ import (
 
 	"once"
 	"once/onceadmin"
+	"shop/internal/backoffice/actions"
 	"shop/internal/backoffice/kinds"
 	"shop/internal/payments"
 	"shop/internal/payments/stripe"
@@ -124,9 +125,9 @@ func tooLateAdvice(kind string) string {
 
 // operationTask links to the group's only operation, or to a list of them.
 func (o overviewData) operationTask(g onceadmin.AttentionGroup) views.Task {
-	state, status, advice := stateNeedsAttention, "past the deadline", adviceRetrying
+	status, advice := "past the deadline", adviceRetrying
 	if g.Stuck {
-		state, status, advice = string(once.Stuck), "stuck", stuckAdvice(g.Reason)
+		status, advice = "stuck", stuckAdvice(g.Reason)
 	}
 	t := views.Task{
 		Title:  kindLabel(g.Kind) + ": " + ui.CountOf(g.Count, "operation is ", "operations are ") + status,
@@ -134,8 +135,11 @@ func (o overviewData) operationTask(g onceadmin.AttentionGroup) views.Task {
 		URL: operationURL(g.OldestKey),
 	}
 	if g.Count > 1 && slices.Contains(kinds.Names(), g.Kind) { // the list rejects unknown kinds
-		t.URL = withQuery("/admin/operations",
-			url.Values{"state": {state}, "kind": {g.Kind}, "reason": {string(g.Reason)}, "sort": {"oldest"}})
+		group := actions.Group{Kind: g.Kind, Reason: g.Reason, Stuck: g.Stuck}
+		t.URL = groupListURL(group)
+		if group.AllowsRetryAll() {
+			t.RetryAllURL = groupURL(group) + "/actions/" + string(actions.RetryAll)
+		}
 	}
 	for _, s := range o.amounts {
 		if s.Kind == g.Kind && s.Reason == g.Reason && s.Stuck == g.Stuck {

@@ -37,7 +37,7 @@ func auditActionOptions() (options []views.FilterOption) {
 		}
 		add(step + string(actions.EraseCustomer))
 	}
-	add("charge", string(actions.Republish), string(actions.ChangeEmail))
+	add("charge", string(actions.RetryAll), string(actions.Republish), string(actions.ChangeEmail))
 	add("product.update", "product.import", "alert.dismiss")
 	add("job.retry", "job.cancel", "job.delete", "queue.pause", "queue.resume")
 	add("sign_in")
@@ -150,6 +150,9 @@ func nextStepText(e audit.Entry) string {
 	switch name := actions.Name(e.Action); {
 	case name == actions.Retry && e.Before["state"] == string(once.Done):
 		return "The stored result was returned. Nothing was sent."
+	case name == actions.RetryAll:
+		return fmt.Sprintf("Retried %v and skipped %v. Any that still need attention are on the overview.",
+			e.After["retried"], e.After["skipped"])
 	case name == actions.EraseCustomer:
 		return "The customer's name, email and address were removed."
 	case name == actions.Abandon && e.After["state"] == string(once.Done):

@@ -126,7 +126,7 @@ func (a *Admin) overview(c *gin.Context) error {
 	}
 	v := views.OverviewView{
 		Shell: a.shell(c), Now: o.now, Health: o.banner(), Stats: o.figures(),
-		Tasks: o.tasks(), CanDismiss: actorOf(c).Role.Covers(auth.Operator), Undelivered: o.emailSection(),
+		Tasks: o.tasks(), CanAct: actorOf(c).Role.Covers(auth.Operator), Undelivered: o.emailSection(),
 		CheckedAt: o.invariants.Report.CheckedAt, CheckNote: invariantsNote(o.invariants),
 		Invariants: a.invariantRows(o.invariants.Report), Charts: overviewCharts(o.report), Funnel: funnel(o.report),
 		Processes: views.Section{

@@ -43,6 +43,7 @@ func (a *Admin) routes(public gin.IRouter, k *httpx.Kit) {
 	a.pageRoutes(r, k)
 	a.jobRoutes(r, k)
 	a.actionRoutes(r, k, "/operations/:key/actions/:action", a.loadOperationAction, a.submitAction)
+	a.actionRoutes(r, k, "/groups/:kind/:state/:reason/actions/retry_all", a.loadRetryAllAction, a.submitAction)
 	a.actionRoutes(r, k, "/outbox/:id/actions/republish", a.loadRepublishAction, a.submitAction)
 	a.actionRoutes(r, k, "/orphans/:intent/actions/return_payment", a.loadReturnAction, a.submitAction)
 	a.actionRoutes(r, k, "/orders/:number/actions/erase_customer", a.loadEraseAction, a.submitErasure) // admins only

@@ -87,6 +87,7 @@ func TestRoutes_EveryFormIsReachable(t *testing.T) {
 	f := newFixture(t)
 	root := f.newUser("root", auth.Admin)
 	f.addOrphan()
+	f.addStuckCharges(1, 2, "permission_denied")
 	require.NoError(t, alerts.Raise(t.Context(), f.Pool, alerts.Alert{Code: "test"}))
 	root.post(refundURL(f.Paid()), newForm("amount", "15")).want(303)
 	root.post("/admin/api-keys", newForm("merchant", "acme", "read_only", "yes", "password", password)).want(200)
