@@ -65,6 +65,14 @@ func (l navLink) current(path string) string {
 	return "false"
 }
 
+// visibleLinks omits Approvals if dual approval is off, unless a request is still pending or that page is open.
+func (g navGroup) visibleLinks(s Shell) []navLink {
+	return slices.DeleteFunc(slices.Clone(g.Links), func(l navLink) bool {
+		return l.Path == "/admin/approvals" && !s.DualApproval && s.PendingApprovals == "" &&
+			l.current(s.Path) == "false"
+	})
+}
+
 // parentLink returns the navigation entry above path, or the zero value for a top-level page.
 func parentLink(path string) navLink {
 	for _, group := range navigation {
@@ -86,6 +94,7 @@ type Shell struct {
 	Name             string // of the current user
 	Role             string // viewer, operator or admin
 	Path             string // of the current page
+	DualApproval     bool   // it is turned on
 	PendingApprovals string // such as "3" or "99+"; empty if there are none
 	NeedsAttention   string // number of operations, in the same format
 	EventsURL        string // server-sent change notifications; empty disables live updates

@@ -107,7 +107,7 @@ func (a *Admin) shell(c *gin.Context) views.Shell {
 	actor := actorOf(c)
 	shell := views.Shell{
 		Demo: a.Demo, SignedIn: actor.ID != "", Name: actor.Name, Role: string(actor.Role),
-		Path: c.Request.URL.Path, EventsURL: "/admin/events",
+		Path: c.Request.URL.Path, EventsURL: "/admin/events", DualApproval: a.Actions.DualApprovalEnabled(),
 	}
 	if !shell.SignedIn {
 		return shell

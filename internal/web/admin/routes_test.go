@@ -150,3 +150,18 @@ func TestLists_PaginateAndExport(t *testing.T) {
 	}
 	require.Contains(t, ada.get("/admin/audit").Find("nav.side a[href='/admin/approvals']").Text(), "57")
 }
+
+func TestNavigation_ShowsApprovalsOnlyIfInUse(t *testing.T) {
+	t.Parallel()
+	const link = "nav.side a[href='/admin/approvals']"
+	require.Equal(t, 1, newFixture(t).newUser("ada", auth.Viewer).get("/admin/audit").count(link))
+
+	f := newFixtureWithoutApproval(t)
+	ada := f.newUser("ada", auth.Viewer)
+	require.Zero(t, ada.get("/admin/audit").count(link))
+	f.Exec(`
+		INSERT INTO approval_requests (id, action, op_key, subject_type, subject_id, amount, currency, reason,
+			requested_by, requested_name)
+		VALUES ('act_1', 'refund', '', 'order', '1', 100, 'usd', 'damaged', 'usr_1', 'Bob')`)
+	require.Equal(t, 1, ada.get("/admin/audit").count(link))
+}
