@@ -53,7 +53,7 @@ func TestAccessibility_Storefront(t *testing.T) {
 	t.Parallel()
 	b := sharedDemo(t).tab(t)
 	b.ignoreErrors(`status of 422`)
-	b.auditPages("/", "/api", "/lab", "/lab/retries", "/lab/break")
+	b.auditPages("/", "/api", "/lab", "/lab/retries")
 
 	// Stories cannot show the states that scripts produce.
 	b.startCheckout("cast-iron-pan", 20)

@@ -5,7 +5,6 @@ package e2e
 import (
 	"context"
 	"net/http"
-	"net/url"
 	"os"
 	"slices"
 	"sync"
@@ -94,43 +93,6 @@ func TestKill_EveryProcessUnderTraffic(t *testing.T) {
 	require.Equal(t, len(orders), d.count(t, "orders"))
 	require.Equal(t, len(orders), d.count(t, "payments"))
 	require.Len(t, d.ledger(t), len(orders))
-	d.requireInvariants(t)
-}
-
-func TestLab_InjectedFaultsAreRecovered(t *testing.T) {
-	t.Parallel()
-	d := startDemo(t)
-	c := d.client(t)
-	arm := func(point, mode string) response {
-		return c.post("/lab/break", url.Values{"point": {point}, "mode": {mode}})
-	}
-	require.Equal(t, http.StatusUnprocessableEntity, arm("unknown", "exit").status)
-
-	for _, mode := range []string{"exit", "freeze"} {
-		c.location(arm("charge.confirm.after", mode))
-		o := d.placeOrder(t, "moka-pot", methodVisa)
-		d.requireRecovered(t, o)
-		require.Contains(t, c.get("/lab/break/live").body, d.charge(t, o).path())
-	}
-	d.waitForRow(t, `operation_events WHERE type = 'fenced_off'`) // the frozen worker has resumed
-
-	// The web server dies between commit and response.
-	c.location(arm("http-request.commit.after", "exit"))
-	email := newEmail()
-	waitFor(t, "the retry to succeed", func() bool {
-		r, err := d.postOrder(t.Context(), email, "moka-pot", methodVisa)
-		if err != nil {
-			return false
-		}
-		require.Equal(t, "true", r.header.Get("Idempotent-Replayed"), r.body)
-		return true
-	})
-	d.requirePaidOnce(t, d.onlyOrder(t, email))
-
-	// Stripe charges the card, but a proxy responds with 502.
-	require.Less(t, c.post("/lab/break/stripe", url.Values{"kind": {"html_502_with_effect"}}).status, 400)
-	d.waitForRow(t, `operation_events WHERE op_key = $1 AND detail ->> 'reason' = 'outcome_unknown'`,
-		d.charge(t, d.paidOrder(t)).Key)
 	d.requireInvariants(t)
 }
 

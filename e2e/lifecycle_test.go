@@ -57,7 +57,7 @@ func TestDemo_RestartKeepsDataUnlessFresh(t *testing.T) {
 	require.Zero(t, d.count(t, "orders"))
 	require.Empty(t, d.ledger(t))
 	require.Empty(t, simtest.Emails(t, d.InboxURL, o.Email))
-	require.Equal(t, http.StatusNotFound, d.client(t).get("/lab/break").status)
+	require.Equal(t, http.StatusNotFound, d.client(t).get("/lab").status)
 	d.paidOrder(t)
 }
 

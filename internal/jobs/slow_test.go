@@ -16,10 +16,10 @@ import (
 func TestFaultMatrix_Full(t *testing.T) {
 	t.Parallel()
 	for _, point := range fault.Points {
-		t.Run(point.Name, func(t *testing.T) { testFaultPoint(t, faultCase{point: point.Name}) })
-		if strings.HasPrefix(point.Name, "charge.") && point.Name != "charge.cancel.after" {
-			t.Run("tip "+point.Name, func(t *testing.T) {
-				testFaultPoint(t, faultCase{point: point.Name, onTip: true})
+		t.Run(point, func(t *testing.T) { testFaultPoint(t, faultCase{point: point}) })
+		if strings.HasPrefix(point, "charge.") && point != "charge.cancel.after" {
+			t.Run("tip "+point, func(t *testing.T) {
+				testFaultPoint(t, faultCase{point: point, onTip: true})
 			})
 		}
 	}

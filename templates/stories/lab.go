@@ -16,18 +16,12 @@ func labStories() []Story {
 	retries, benchmark := retriesExperiment(), benchmarkExperiment()
 	notRun := lab.Experiment{Name: "claim", Title: "Concurrent claims", Question: "How many workers succeed?"}
 
-	violated := recoveringStatus()
-	violated.Invariants[0].OK, violated.Invariants[0].Failed, violated.InvariantsStale = false, 1, true
-
 	return []Story{
 		{"experiments", "Lab", lab.IndexPage(labShell, []lab.Experiment{retries, notRun, benchmark})},
 		{"not run yet", "Lab", page(notRun)},
 		{"result", "Lab", page(retries)},
 		{"benchmark", "Lab", page(benchmark)},
 		{"busy", "Lab", lab.ExperimentPage(labShell, notRun, lab.BusyNotice)},
-		{"no faults", "Crash lab", crashPage(lab.Status{Invariants: recoveringStatus().Invariants})},
-		{"recovering", "Crash lab", crashPage(recoveringStatus())},
-		{"invariant violated", "Crash lab", crashPage(violated)},
 	}
 }
 
@@ -68,38 +62,10 @@ func benchmarkExperiment() lab.Experiment {
 	}
 }
 
-func crashPage(status lab.Status) templ.Component {
-	return lab.CrashPage(lab.CrashView{
-		Shell: labShell, Status: status, Lease: 15 * time.Second, StripeURL: "http://127.0.0.1:8081",
-		StripeFaults: []lab.StripeFault{{Kind: "html_502_with_effect", Label: "Charge, then return 502"}},
-		Groups: []lab.FaultGroup{{
-			Title: "API request", Instructions: "Create an order through the API.",
-			Command: `curl "$SHOP_URL/api/v1/orders" -H "Authorization: Bearer $SHOP_API_KEY"`,
-			Points: []lab.FaultPoint{{
-				Name: "http-request.commit.after", When: "after an API request commits",
-				Recovery: "A retry gets the stored response.", InWebServer: true,
-			}},
-		}},
-	})
-}
-
-func recoveringStatus() lab.Status {
-	return lab.Status{
-		Active: true,
-		Armed:  []lab.Fault{{Mode: "freeze", When: "after the charge is claimed"}},
-		Triggered: []lab.TriggeredFault{{
-			Fault: lab.Fault{Mode: "exit", When: "after the card is charged"}, At: storyNow, Process: "worker 14630",
-			Recovery:  "The next worker retrieves the PaymentIntent and records the payment.",
-			Operation: "Charge for order 1001", OperationURL: "/admin/operations/9030bc76",
-		}},
-		Recoveries: []lab.Recovery{{Title: "Charge for order 1001", State: "done", Steps: []lab.Step{
-			{Actor: "worker 14630", Text: "claims the operation with fence 1"},
-			{At: 15 * time.Second, Actor: "sweeper", Kind: "bad", Text: "detects the expired lease"},
-			{At: 16 * time.Second, Actor: "worker 15190", Kind: "good", Text: "takes over with fence 2"},
-		}}},
-		Invariants: []lab.Invariant{
-			{Title: "No duplicate charges", OK: true, Checked: 12},
-			{Title: "No unrecorded charges", OK: true, Checked: 12, Pending: 1},
-		},
+func takeoverSteps() []lab.Step {
+	return []lab.Step{
+		{Actor: "worker 14630", Text: "claims the operation with fence 1"},
+		{At: 15 * time.Second, Actor: "sweeper", Kind: "bad", Text: "detects the expired lease"},
+		{At: 16 * time.Second, Actor: "worker 15190", Kind: "good", Text: "takes over with fence 2"},
 	}
 }

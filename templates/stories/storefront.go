@@ -115,7 +115,7 @@ func orderStories(card storefront.CardView) (stories []Story) {
 	recovered := sampleOrder(storefront.StepReceiptSent, card)
 	scenario, _ := lab.FindScenario(lab.KillWorker)
 	recovered.TimelineURL, recovered.Scenario = "/admin/operations/9030bc76", &lab.Report{
-		Scenario: scenario, Steps: recoveringStatus().Recoveries[0].Steps,
+		Scenario: scenario, Steps: takeoverSteps(),
 		Counts: "1 killed worker, 1 charge, 1 receipt",
 	}
 	stories = append(stories, Story{"scenario", "Order", storefront.OrderPage(recovered)})

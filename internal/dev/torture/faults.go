@@ -105,7 +105,7 @@ func (r *run) kills() (all []supervisor.Lifetime) {
 // randomPoint skips the points of orphan returns, which are reached too rarely.
 func randomPoint(rnd *rand.Rand) string {
 	for {
-		if name := pick(rnd, fault.Points...).Name; !strings.HasPrefix(name, "orphan-return.") {
+		if name := pick(rnd, fault.Points...); !strings.HasPrefix(name, "orphan-return.") {
 			return name
 		}
 	}

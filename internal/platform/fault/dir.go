@@ -139,9 +139,3 @@ func (d *Dir) Triggered() ([]Trigger, error) {
 	}
 	return all, nil
 }
-
-// Recent returns the latest 200 triggered faults, oldest first.
-func (d *Dir) Recent() ([]Trigger, error) {
-	all, err := d.Triggered()
-	return all[max(0, len(all)-200):], err
-}

@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"slices"
 	"strconv"
 	"sync/atomic"
 	"syscall"
@@ -50,7 +51,7 @@ type Fault struct {
 
 // Validate checks the point, mode and duration.
 func (f Fault) Validate() error {
-	if _, ok := Find(f.Point); !ok {
+	if !slices.Contains(Points, f.Point) {
 		return fmt.Errorf("%q is not a fault point", f.Point)
 	}
 	switch f.Mode {

@@ -46,7 +46,7 @@ func newDir(t *testing.T, faults ...Fault) *Dir {
 }
 
 func requireOneTrigger(t *testing.T, d *Dir) Trigger {
-	triggers, err := d.Recent()
+	triggers, err := d.Triggered()
 	require.NoError(t, err)
 	require.Len(t, triggers, 1)
 	return triggers[0]

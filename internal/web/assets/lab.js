@@ -1,4 +1,4 @@
-// Polls the crash lab's status or a scenario's progress while the page is visible, until it is final.
+// Polls a scenario's progress while the page is visible, until it is final.
 (() => {
   "use strict";
 
@@ -17,7 +17,7 @@
       next.innerHTML = html;
       container.replaceChildren(next.content);
     } catch {
-      // The server may have just been killed. The next poll retries.
+      // The server may be restarting. The next poll retries.
     }
   }
 

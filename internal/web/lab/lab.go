@@ -1,5 +1,4 @@
-// Package lab serves the experiments and the crash lab, which injects faults into the running shop.
-// [Scenarios] injects them into a single order at checkout.
+// Package lab serves the experiments. [Scenarios] injects a fault into a single order at checkout.
 //
 // The pages are unauthenticated. Register them only in demo mode with fault injection enabled, which the
 // configuration rejects for a live Stripe key.
@@ -54,13 +53,6 @@ func Register(r gin.IRouter, k *httpx.Kit, d Deps) {
 	r.GET("/lab", k.Page(l.indexPage))
 	r.GET("/lab/:name", k.Page(l.experimentPage))
 	r.POST("/lab/:name", k.Page(l.runExperiment))
-
-	// The crash lab cannot use /lab/crash, which is an experiment.
-	r.GET("/lab/break", k.Page(func(c *gin.Context) error { return l.renderCrashPage(c, ui.Notice{}) }))
-	r.POST("/lab/break", k.Page(l.arm))
-	r.GET("/lab/break/live", k.Page(l.statusFragment))
-	r.POST("/lab/break/disarm", k.Page(l.disarm))
-	r.POST("/lab/break/stripe", k.Page(l.armStripeFault))
 }
 
 func (l *lab) shell() ui.Shell { return ui.Shell{Demo: true, Section: ui.DemoLab} }

@@ -9,16 +9,6 @@ import (
 	"once/onceadmin"
 )
 
-func TestFaultGroups_DescribeEveryPoint(t *testing.T) {
-	t.Parallel()
-	groups := faultGroups()
-	require.Len(t, groups, len(groupsByPrefix), "each prefix must form exactly one group")
-	for _, g := range groups {
-		require.NotEmpty(t, g.Title, g.Points[0].Name)
-		require.NotEmpty(t, g.Instructions, g.Points[0].Name)
-	}
-}
-
 func TestSteps_ShowTakeoverAndShortenLongTimelines(t *testing.T) {
 	t.Parallel()
 	events := []onceadmin.Event{

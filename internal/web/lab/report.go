@@ -16,7 +16,7 @@ import (
 	"shop/templates/ui"
 )
 
-// faultTimeout limits how long a report waits for a fault that is never triggered, such as a disarmed one.
+// faultTimeout limits how long a report waits for a fault that is never triggered.
 const faultTimeout = time.Minute
 
 // report collects what has happened to an order.

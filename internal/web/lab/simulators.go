@@ -37,11 +37,11 @@ func callSimulator(ctx context.Context, method, address, body string, v any) err
 	return json.NewDecoder(resp.Body).Decode(v)
 }
 
-// failConfirm injects a fault into the order's next PaymentIntent confirmation. An empty orderID matches any order.
-func (d Deps) failConfirm(ctx context.Context, kind, orderID string) error {
-	rule := fmt.Sprintf(`{"kind": %q, "count": 1, "delay_ms": 12000,
+// failConfirm injects a fault into the order's next PaymentIntent confirmation.
+func (s *Scenarios) failConfirm(ctx context.Context, kind, orderID string) error {
+	rule := fmt.Sprintf(`{"kind": %q, "count": 1,
 		"match": {"endpoint": "POST /v1/payment_intents/{id}/confirm", "order": %q}}`, kind, orderID)
-	return callSimulator(ctx, http.MethodPost, d.StripeURL+"/_sim/faults", rule, &struct{}{})
+	return callSimulator(ctx, http.MethodPost, s.StripeURL+"/_sim/faults", rule, &struct{}{})
 }
 
 // countCharges returns the number of times that Stripe has charged for an order.

@@ -2,7 +2,6 @@ package lab
 
 import (
 	"cmp"
-	"context"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -16,55 +15,8 @@ import (
 	"shop/templates/ui"
 )
 
-const (
-	maxRecoveries = 4
-	maxCandidates = 40 // recently retried operations to inspect
-
-	// A long timeline is shortened to its first and last steps.
-	headSteps, tailSteps = 8, 16
-)
-
-// recoveries returns the timelines of the operations affected by a fault, then those of other interrupted operations.
-func (l *lab) recoveries(ctx context.Context, affected []once.Operation) ([]views.Recovery, error) {
-	retried, err := opstore.NewQueries(l.Pool).List(ctx, opstore.Filter{MinClaims: 2, Limit: maxCandidates})
-	if err != nil {
-		return nil, err
-	}
-
-	var list []views.Recovery
-	seen := map[once.Key]bool{}
-	for i, op := range slices.Concat(affected, retried) {
-		if seen[op.Key] || len(list) == maxRecoveries {
-			continue
-		}
-		seen[op.Key] = true
-
-		events, err := onceadmin.NewQueries(l.Pool).Timeline(ctx, op.Key)
-		if err != nil {
-			return nil, err
-		}
-		if i < len(affected) || slices.ContainsFunc(events, isInterruption) {
-			list = append(list, views.Recovery{Title: title(op), State: string(op.State), Steps: steps(events)})
-		}
-	}
-	return list, nil
-}
-
-func title(op once.Operation) string {
-	if op.SubjectID == "" {
-		return ui.Label(op.Kind)
-	}
-	return fmt.Sprintf("%s for %s %s", ui.Label(op.Kind), op.SubjectType, op.SubjectID)
-}
-
-// isInterruption distinguishes lost leases and errors from routine waits, such as for 3D Secure.
-func isInterruption(e onceadmin.Event) bool {
-	switch e.Type {
-	case onceadmin.EventTakenOver, onceadmin.EventLeaseExpired, onceadmin.EventFencedOff:
-		return true
-	}
-	return e.Type == onceadmin.EventWaiting && detail[onceadmin.EventDetail](e).Error != ""
-}
+// A long timeline is shortened to its first and last steps.
+const headSteps, tailSteps = 8, 16
 
 func detail[T any](e onceadmin.Event) (d T) {
 	_ = json.Unmarshal(e.Detail, &d) // a missing detail is the zero value
