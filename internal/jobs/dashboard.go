@@ -9,7 +9,6 @@ import (
 	"io"
 	"maps"
 	"net/http"
-	"net/http/httptest"
 	"slices"
 	"strconv"
 	"strings"
@@ -112,7 +111,7 @@ func (ui *UI) Change(pool *pgxpool.Pool, w http.ResponseWriter, r *http.Request,
 		return fmt.Errorf("reading the request body: %w", err)
 	}
 
-	var response *httptest.ResponseRecorder // buffers the response until the commit
+	var response *bufferedResponse
 	err = postgres.InTx(ctx, pool, func(tx pgx.Tx) error {
 		before, err := ui.snapshot(ctx, tx, r.URL.Path, body)
 		if err != nil {
@@ -123,8 +122,9 @@ func (ui *UI) Change(pool *pgxpool.Pool, w http.ResponseWriter, r *http.Request,
 			return err
 		}
 
-		response, r.Body = httptest.NewRecorder(), io.NopCloser(bytes.NewReader(body))
-		if handler.ServeHTTP(response, r); response.Code >= http.StatusBadRequest {
+		response = &bufferedResponse{header: http.Header{}, status: http.StatusOK}
+		r.Body = io.NopCloser(bytes.NewReader(body))
+		if handler.ServeHTTP(response, r); response.status >= http.StatusBadRequest {
 			return errRejected
 		}
 
@@ -139,10 +139,21 @@ func (ui *UI) Change(pool *pgxpool.Pool, w http.ResponseWriter, r *http.Request,
 	}
 
 	maps.Copy(w.Header(), response.Header())
-	w.WriteHeader(response.Code)
-	_, _ = response.Body.WriteTo(w)
+	w.WriteHeader(response.status)
+	_, _ = response.body.WriteTo(w)
 	return nil
 }
+
+// bufferedResponse holds a response back until its transaction has committed.
+type bufferedResponse struct {
+	header http.Header
+	status int
+	body   bytes.Buffer
+}
+
+func (b *bufferedResponse) Header() http.Header         { return b.header }
+func (b *bufferedResponse) WriteHeader(status int)      { b.status = status }
+func (b *bufferedResponse) Write(p []byte) (int, error) { return b.body.Write(p) }
 
 // snapshot describes the queue named in a request's path, or the jobs named in its body.
 func (ui *UI) snapshot(ctx context.Context, tx pgx.Tx, path string, body []byte) (json.RawMessage, error) {

@@ -15,6 +15,8 @@ import (
 	"shop/internal/backoffice/auth"
 )
 
+func init() { auth.UseMinimumHashCost() }
+
 func TestDashboard_RequiresSignIn(t *testing.T) {
 	t.Parallel()
 	d := newDashboard(t).withSampleData()

@@ -16,6 +16,8 @@ import (
 	"shop/internal/dev/testutil/dbtest"
 )
 
+func init() { auth.UseMinimumHashCost() }
+
 const password = "correct horse battery"
 
 var (

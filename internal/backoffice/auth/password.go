@@ -4,7 +4,6 @@ import (
 	"context"
 	"slices"
 	"strings"
-	"testing"
 	"time"
 	"unicode"
 	"unicode/utf8"
@@ -108,13 +107,11 @@ func isGuessable(password string) bool {
 // productionParams follows the OWASP Password Storage Cheat Sheet (2025): 19 MiB, two passes, one thread.
 var productionParams = &argon2id.Params{Memory: 19 * 1024, Iterations: 2, Parallelism: 1, SaltLength: 16, KeyLength: 32}
 
-// hashParams returns productionParams, except in binaries built by go test, which use the minimum cost.
-// No runtime setting can select that cost.
-func hashParams() *argon2id.Params {
-	if testing.Testing() {
-		return &argon2id.Params{Memory: 8, Iterations: 1, Parallelism: 1, SaltLength: 16, KeyLength: 32}
-	}
-	return productionParams
+var hashParams = productionParams
+
+// UseMinimumHashCost makes new password hashes cheap and insecure. Only tests call it, from an init function.
+func UseMinimumHashCost() {
+	hashParams = &argon2id.Params{Memory: 8, Iterations: 1, Parallelism: 1, SaltLength: 16, KeyLength: 32}
 }
 
 // hashSlots limits concurrent hashing, so that a flood of sign-ins cannot exhaust memory.
@@ -141,7 +138,7 @@ func hashPassword(ctx context.Context, password string) (string, error) {
 		return "", err
 	}
 	defer hashSlots.release()
-	return argon2id.CreateHash(password, hashParams())
+	return argon2id.CreateHash(password, hashParams)
 }
 
 // comparePassword reports whether password matches hash. An empty hash matches nothing but takes as long, so that

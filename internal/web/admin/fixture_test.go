@@ -32,6 +32,8 @@ import (
 	"shop/internal/web/httpx"
 )
 
+func init() { auth.UseMinimumHashCost() }
+
 func init() { gin.SetMode(gin.ReleaseMode) }
 
 const (
