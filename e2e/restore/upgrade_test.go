@@ -17,7 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"once/stripesim"
-	"shop/internal/platform/fault"
+	"shop/internal/dev/fault"
 	"shop/internal/platform/postgres"
 )
 

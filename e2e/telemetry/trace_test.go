@@ -17,8 +17,8 @@ import (
 	otlp "go.opentelemetry.io/proto/otlp/trace/v1"
 	"google.golang.org/protobuf/proto"
 
+	"shop/internal/dev/fault"
 	"shop/internal/dev/supervisor"
-	"shop/internal/platform/fault"
 )
 
 // collector receives OTLP over HTTP.

@@ -18,11 +18,11 @@ import (
 
 	"once"
 	"shop/internal/backoffice/actions"
+	"shop/internal/dev/fault"
 	"shop/internal/jobs"
 	"shop/internal/orders"
 	"shop/internal/outbox"
 	"shop/internal/payments"
-	"shop/internal/platform/fault"
 	"shop/internal/platform/installation"
 	"shop/internal/platform/postgres"
 	"shop/internal/platform/secrets"

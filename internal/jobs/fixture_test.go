@@ -20,6 +20,7 @@ import (
 
 	"once"
 	"once/onceriver"
+	"shop/internal/dev/fault"
 	"shop/internal/dev/testutil/dbtest"
 	"shop/internal/dev/testutil/simtest"
 	"shop/internal/orders"
@@ -27,7 +28,6 @@ import (
 	"shop/internal/payments"
 	"shop/internal/payments/reconcile"
 	"shop/internal/payments/stripe"
-	"shop/internal/platform/fault"
 	"shop/internal/platform/installation"
 	"shop/internal/platform/mail"
 	"shop/internal/platform/postgres"

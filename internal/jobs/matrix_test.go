@@ -17,10 +17,10 @@ import (
 	"once"
 	"once/oncehttp"
 	"once/oncestripe"
+	"shop/internal/dev/fault"
 	"shop/internal/orders"
 	"shop/internal/payments"
 	"shop/internal/platform/apperr"
-	"shop/internal/platform/fault"
 	"shop/internal/platform/postgres"
 	"shop/internal/requests"
 )

@@ -9,8 +9,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"shop/internal/dev/fault"
 	"shop/internal/payments"
-	"shop/internal/platform/fault"
 )
 
 func TestFaultMatrix_Full(t *testing.T) {

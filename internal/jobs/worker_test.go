@@ -13,9 +13,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"once"
+	"shop/internal/dev/fault"
 	"shop/internal/dev/testutil/simtest"
 	"shop/internal/payments"
-	"shop/internal/platform/fault"
 	"shop/internal/platform/mail"
 )
 

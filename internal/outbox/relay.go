@@ -13,7 +13,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"shop/internal/platform/backoff"
-	"shop/internal/platform/fault"
+	"shop/internal/platform/faultpoint"
 	"shop/internal/platform/postgres"
 	"shop/internal/platform/telemetry"
 )
@@ -160,10 +160,10 @@ func (r *Relay) dispatchPending(ctx context.Context, onlyID int64) (messages []M
 		if err := r.dispatchTraced(ctx, tx, messages); err != nil {
 			return err
 		}
-		return fault.At(ctx, "relay", "commit", "before")
+		return faultpoint.At(ctx, "relay.commit.before")
 	})
 	if err == nil && len(messages) > 0 {
-		err = fault.At(ctx, "relay", "commit", "after")
+		err = faultpoint.At(ctx, "relay.commit.after")
 	}
 	return messages, err
 }

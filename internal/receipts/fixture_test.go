@@ -12,10 +12,10 @@ import (
 
 	"once"
 	"once/onceadmin"
+	"shop/internal/dev/fault"
 	"shop/internal/dev/testutil/dbtest"
 	"shop/internal/dev/testutil/simtest"
 	"shop/internal/orders"
-	"shop/internal/platform/fault"
 	"shop/internal/platform/installation"
 	"shop/internal/platform/mail"
 	"shop/internal/platform/postgres"

@@ -13,7 +13,7 @@ import (
 
 	"once"
 	"shop/internal/platform/backoff"
-	"shop/internal/platform/fault"
+	"shop/internal/platform/faultpoint"
 	"shop/internal/platform/installation"
 	"shop/internal/platform/mail"
 	"shop/internal/platform/postgres"
@@ -133,14 +133,14 @@ func (s *Sender) Send(ctx context.Context, op *once.Op, render func() (Email, er
 		return nil, a.markPossiblyDelivered()
 	}
 
-	if err := fault.At(ctx, op.Kind, "smtp", "before"); err != nil {
+	if err := faultpoint.At(ctx, op.Kind+".smtp.before"); err != nil {
 		return a.handleFailure(err)
 	}
 	if err := op.Track(ctx, a.submit); err != nil {
 		return a.handleFailure(err)
 	}
 	if s.transport.Name() != "smtp" {
-		err = fault.At(ctx, op.Kind, "smtp", "after") // Track names its own fault point after the transport
+		err = faultpoint.At(ctx, op.Kind+".smtp.after") // Track names its own fault point after the transport
 	}
 	return a.succeed(), err
 }

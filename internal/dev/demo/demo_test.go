@@ -11,10 +11,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"once"
+	"shop/internal/dev/fault"
 	"shop/internal/dev/testutil/dbtest"
 	"shop/internal/orders"
 	"shop/internal/payments"
-	"shop/internal/platform/fault"
 	"shop/internal/platform/postgres"
 )
 

@@ -18,9 +18,9 @@ import (
 	"strings"
 	"time"
 
+	"shop/internal/dev/fault"
 	"shop/internal/dev/localpg"
 	"shop/internal/dev/supervisor"
-	"shop/internal/platform/fault"
 )
 
 const startTimeout = time.Minute

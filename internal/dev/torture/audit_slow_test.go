@@ -16,9 +16,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"shop/internal/dev/fault"
 	"shop/internal/dev/testutil/binarytest"
 	"shop/internal/payments/stripe"
-	"shop/internal/platform/fault"
 )
 
 const waitTimeout = 3 * time.Minute

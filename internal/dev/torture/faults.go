@@ -11,9 +11,9 @@ import (
 	"syscall"
 	"time"
 
+	"shop/internal/dev/fault"
 	"shop/internal/dev/supervisor"
 	"shop/internal/dev/testenv"
-	"shop/internal/platform/fault"
 )
 
 // Names and name prefixes in Report.Faults.

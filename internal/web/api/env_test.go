@@ -16,6 +16,7 @@ import (
 
 	"once"
 	"shop/internal/backoffice/auth"
+	"shop/internal/dev/fault"
 	"shop/internal/dev/testutil/dbtest"
 	"shop/internal/dev/testutil/simtest"
 	"shop/internal/jobs"
@@ -23,7 +24,6 @@ import (
 	"shop/internal/outbox"
 	"shop/internal/payments"
 	"shop/internal/payments/stripe"
-	"shop/internal/platform/fault"
 	"shop/internal/platform/installation"
 	"shop/internal/platform/mail"
 	"shop/internal/platform/postgres"

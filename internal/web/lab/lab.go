@@ -14,8 +14,8 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"once"
+	"shop/internal/dev/fault"
 	"shop/internal/platform/apperr"
-	"shop/internal/platform/fault"
 	"shop/internal/web/httpx"
 	views "shop/templates/lab"
 	"shop/templates/ui"

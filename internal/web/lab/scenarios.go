@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"once"
+	"shop/internal/dev/fault"
 	"shop/internal/payments"
-	"shop/internal/platform/fault"
 	views "shop/templates/lab"
 )
 

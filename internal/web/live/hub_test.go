@@ -7,8 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"once"
+	"shop/internal/dev/fault"
 	"shop/internal/dev/testutil/dbtest"
-	"shop/internal/platform/fault"
 	"shop/internal/platform/postgres"
 	"shop/internal/web/live"
 )

@@ -1,7 +1,7 @@
 // Package fault injects failures at named points, for tests, torture runs and the lab.
 //
-// Each call of [At] is a fault point. Until [Enable] is called, it costs one atomic load. [Points] lists the points,
-// and a [Dir] arms them across processes.
+// Each call of [faultpoint.At] is a fault point, once [Enable] has been called. [Points] lists the points, and a [Dir]
+// arms them across processes.
 package fault
 
 import (
@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"once"
+	"shop/internal/platform/faultpoint"
 )
 
 // Mode is a type of failure.
@@ -24,8 +25,8 @@ type Mode string
 
 // Failure modes.
 const (
-	Error  Mode = "error"  // At returns ErrInjected
-	Delay  Mode = "delay"  // At blocks
+	Error  Mode = "error"  // the point returns ErrInjected
+	Delay  Mode = "delay"  // the point blocks
 	Freeze Mode = "freeze" // the process is suspended with SIGSTOP and resumed later
 	Exit   Mode = "exit"   // the process is killed with SIGKILL
 )
@@ -43,7 +44,7 @@ type Fault struct {
 	For   time.Duration `json:"for,omitempty"` // length of a delay or freeze
 	// Operation, if set, limits the fault to the operation with this key. Freeze and Exit still affect the whole
 	// process. To freeze only the operation, use a Delay longer than the lease, which is not renewed during [Hook] as
-	// once.Config.Hook. It is renewed while a handler calls [At].
+	// once.Config.Hook. It is renewed while a handler calls [faultpoint.At].
 	Operation string `json:"operation,omitempty"`
 	// Do replaces the mode's behavior, so that a test can stop one goroutine instead of the process.
 	Do func() error `json:"-"`
@@ -75,7 +76,10 @@ type Source interface {
 var enabled atomic.Pointer[Source]
 
 // Enable turns fault injection on for this process. If s is nil, only sources set by [With] apply.
-func Enable(s Source) { enabled.Store(&s) }
+func Enable(s Source) {
+	enabled.Store(&s)
+	faultpoint.SetHook(Hook)
+}
 
 type (
 	sourceKey    struct{}
@@ -92,12 +96,7 @@ func withOperation(ctx context.Context, operation string) context.Context {
 	return context.WithValue(ctx, operationKey{}, operation)
 }
 
-// At triggers the fault armed at "<component>.<step>.<phase>", if any. The phase is "before" or "after".
-func At(ctx context.Context, component, step, phase string) error {
-	return Hook(ctx, component+"."+step+"."+phase)
-}
-
-// Hook is At for a point's full name. Use it as once.Config.Hook.
+// Hook triggers the fault armed at point, if any. Tests use it as once.Config.Hook.
 func Hook(ctx context.Context, point string) error {
 	global := enabled.Load()
 	if global == nil {

@@ -11,11 +11,13 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"shop/internal/platform/faultpoint"
 )
 
 const point = "charge.claim.after"
 
-func hit(ctx context.Context) error { return At(ctx, "charge", "claim", "after") }
+func hit(ctx context.Context) error { return faultpoint.At(ctx, "charge.claim.after") }
 
 func TestMain(m *testing.M) {
 	if path := os.Getenv("FAULT_TEST_DIR"); path != "" {
