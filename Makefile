@@ -9,19 +9,21 @@ export GOTOOLCHAIN ?= local
 export GOFLAGS += -tags=nomsgpack
 
 .DEFAULT_GOAL := help
-.PHONY: help demo build test test-slow test-all test-examples lint generate verify bench fuzz clean
+.PHONY: help demo build bin/shop bin/shopdev test test-slow test-all test-examples lint generate verify bench fuzz clean
 
 help: ## List the commands
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-14s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
 demo: ## Run the shop locally with simulators (ARGS=--fresh resets its data)
 	@sh scripts/setup.sh demo
-	@$(MAKE) --no-print-directory build
-	@exec bin/shop demo $(ARGS)
+	@$(MAKE) --no-print-directory bin/shopdev
+	@exec bin/shopdev demo $(ARGS)
 
-build: ## Build bin/shop
-	@[ -x bin/shop ] || echo "Building bin/shop; the first time takes a few minutes."
-	@$(GO) build -o bin/shop ./cmd/shop
+build: bin/shop bin/shopdev ## Build bin/shop (production) and bin/shopdev (with the demo, simulators and test tools)
+
+bin/shop bin/shopdev:
+	@[ -x $@ ] || echo "Building $@; the first time takes a few minutes."
+	@$(GO) build -o $@ ./cmd/$(@F)
 
 test: ## Run the fast tests
 	@sh scripts/setup.sh test
@@ -32,7 +34,7 @@ test-slow: ## Run the race detector, the tests tagged slow and a short torture r
 	@sh scripts/setup.sh test-all
 	@$(MAKE) --no-print-directory build
 	@GO='$(GO)' $(GO) run ./internal/dev/localpg/withpg -- sh scripts/test.sh slow
-	bin/shop torture --orders 100000 --kills 10000 --duration 45s --drain 5m --seed "$${TORTURE_SEED:-$$(date +%s)}"
+	bin/shopdev torture --orders 100000 --kills 10000 --duration 45s --drain 5m --seed "$${TORTURE_SEED:-$$(date +%s)}"
 
 test-all: test ## Run test, then test-slow
 	@$(MAKE) --no-print-directory test-slow
@@ -48,9 +50,10 @@ lint: ## Run golangci-lint
 			(cd $$module && "$$lint" run) || exit; \
 		done
 
-generate: ## Regenerate templates and docs/config.md
+generate: ## Regenerate templates and the configuration references
 	$(GO) tool templ generate -log-level error -path templates
 	$(GO) run ./cmd/shop config > docs/config.md
+	$(GO) run ./cmd/shopdev config > docs/config-dev.md
 
 verify: ## Check generated files, formatting, go.mod and that migrations are append-only
 	@sh scripts/verify.sh

@@ -25,6 +25,7 @@
 
 name: shop
 
+# Every container runs shopdev, because the demo notice and the link to the inbox are development features.
 # Containers reach the simulator at stripe-sim:8081; browsers use the published port.
 x-shop: &shop
   image: shop-dev
@@ -69,7 +70,7 @@ services:
   migrate:
     <<: *shop
     # Builds the image for every service. Without BuildKit, each service with a build would compile it again.
-    build: .
+    build: {context: ., target: dev}
     command: [migrate]
     restart: on-failure
     healthcheck: {disable: true}
@@ -81,7 +82,7 @@ services:
 
   web:
     <<: *shop
-    # Pages link to the published inbox. Commands in this container, such as shop verify, use SHOP_INBOX_URL.
+    # Pages link to the published inbox. Commands in this container, such as shopdev verify, use SHOP_INBOX_URL.
     command: [web, "--inbox-url=http://localhost:8082"]
     environment:
       <<: *settings

@@ -30,7 +30,7 @@ type ready struct {
 	DatabaseURL   string `json:"database_url"`
 }
 
-// demo controls a `shop demo` process. It can be restarted on the same data.
+// demo controls a `shopdev demo` process. It can be restarted on the same data.
 type demo struct {
 	dir, data, addr string
 	samples         bool // omit --empty

@@ -25,7 +25,7 @@ func findSecret(source, text string, literals ...string) error {
 		return fmt.Errorf("%s leaks a secret: %s", source, text[max(0, at[0]-60):at[1]])
 	}
 	for _, literal := range literals {
-		if strings.Contains(text, literal) {
+		if literal != "" && strings.Contains(text, literal) {
 			return fmt.Errorf("%s leaks the secret that starts with %.8q", source, literal)
 		}
 	}

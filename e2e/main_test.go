@@ -1,7 +1,8 @@
-// Package e2e tests the built binary from the outside. It runs `shop demo`, drives it with Chromium and HTTP, and
+// Package e2e tests the built programs from the outside. It runs `shopdev demo`, drives it with Chromium and HTTP, and
 // checks the database, the inbox and the Stripe simulator's ledger.
 //
-// Only smoke_test.go runs by default; the other tests need -tags slow. Set SHOP_TEST_BINARY to skip the build.
+// Only smoke_test.go, which tests the production binary, runs by default; the other tests need -tags slow. Set
+// SHOP_TEST_BINARY (shopdev) and SHOP_TEST_PRODUCTION_BINARY (shop) to skip the builds.
 // Tests select elements by ID, name, URL or data attribute, so that rewording a page does not break them.
 package e2e
 
@@ -24,51 +25,62 @@ const (
 	pollInterval = 50 * time.Millisecond
 )
 
-// binary is the path of the program under test.
-var binary string
+// The paths of shopdev and shop.
+var binary, productionBinary string
 
-var shared struct {
+// lazyDemo is a demo that the first test to need it starts. It is scanned for leaked secrets after the last test.
+type lazyDemo struct {
 	once sync.Once
 	demo *demo
 	err  error
 }
 
+var shared, production lazyDemo
+
 func TestMain(m *testing.M) {
-	os.Exit(binarytest.With(&binary, func() int {
+	run := func() int {
 		code := m.Run()
 		browsertest.Close()
-
-		d := shared.demo
-		if d == nil {
-			return code
-		}
-		err := shared.err
-		if err == nil {
-			err = d.scanForSecrets()
-		}
-		if err = errors.Join(err, d.stop()); err == nil && code == 0 {
-			err = d.remove()
-		} else {
-			fmt.Fprintln(os.Stderr, "shared demo: data and logs kept in", d.dir)
-		}
-		if err != nil {
+		if err := errors.Join(shared.finish(code), production.finish(code)); err != nil {
 			fmt.Fprintln(os.Stderr, "shared demo:", err)
 			return 1
 		}
 		return code
-	}))
+	}
+	os.Exit(binarytest.With(&binary, func() int { return binarytest.WithProduction(&productionBinary, run) }))
 }
 
-// sharedDemo returns the demo that most tests use. It is scanned for leaked secrets after the last test.
-func sharedDemo(t *testing.T) *demo {
+// sharedDemo returns the demo that most tests use.
+func sharedDemo(t *testing.T) *demo { return shared.get(t, "--dev") }
+
+// productionDemo returns a demo whose web server and workers run the production binary.
+func productionDemo(t *testing.T) *demo { return production.get(t, "--binary", productionBinary) }
+
+func (l *lazyDemo) get(t *testing.T, flags ...string) *demo {
 	t.Helper()
-	shared.once.Do(func() {
-		if shared.demo, shared.err = prepareDemo(); shared.err == nil {
-			shared.err = shared.demo.start("--dev")
+	l.once.Do(func() {
+		if l.demo, l.err = prepareDemo(); l.err == nil {
+			l.err = l.demo.start(flags...)
 		}
 	})
-	require.NoError(t, shared.err, "starting the shared demo")
-	return shared.demo
+	require.NoError(t, l.err, "starting the shared demo")
+	return l.demo
+}
+
+// finish stops the demo, if it was started. It keeps the files after an error or a nonzero exit code.
+func (l *lazyDemo) finish(code int) error {
+	d, err := l.demo, l.err
+	if d == nil {
+		return nil
+	}
+	if err == nil {
+		err = d.scanForSecrets()
+	}
+	if err = errors.Join(err, d.stop()); err != nil || code != 0 {
+		fmt.Fprintln(os.Stderr, "shared demo: data and logs kept in", d.dir)
+		return err
+	}
+	return d.remove()
 }
 
 // poll reports whether condition became true before the timeout.

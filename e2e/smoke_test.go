@@ -2,6 +2,8 @@ package e2e
 
 import (
 	"fmt"
+	"net/http"
+	"strings"
 	"syscall"
 	"testing"
 
@@ -13,10 +15,15 @@ import (
 // https://github.com/adyen-examples/adyen-magento2-hyva/issues/60
 func TestPurchase_FromProductToDashboard(t *testing.T) {
 	t.Parallel()
-	d := sharedDemo(t)
+	d := productionDemo(t)
 	b := d.tab(t)
 
 	email := b.startCheckout("fountain-pen", 7)
+	b.exec(element("#country") + `.value = "US"`)
+	b.fill("#line1", "27 Harbor Street")
+	b.fill("#city", "Portland")
+	b.fill("#state", "OR")
+	b.fill("#postal_code", "97205")
 	b.fillCard(cardVisa)
 	require.Contains(t, b.property("#pay", "innerText"), "$448.00")
 	release := d.faultConfirm(t, "slow_inside", 44800)
@@ -42,15 +49,31 @@ func TestPurchase_FromProductToDashboard(t *testing.T) {
 	}
 
 	charge := d.charge(t, o)
-	b.open(d.signInURL(t))
+	b.signInAsNewUser(d)
 	b.open(charge.path())
 	require.Contains(t, b.property("main", "innerText"), charge.ProviderRef)
+}
+
+func (b *tab) signInAsNewUser(d *demo) {
+	b.t.Helper()
+	const email, password = "grace@example.com", "plum ladder violin 81 quartz"
+	add := d.command(b.t, "user", "add", email, "--name=Grace", "--role=viewer", "--password-file=-")
+	add.Stdin = strings.NewReader(password)
+	out, err := add.CombinedOutput()
+	require.NoError(b.t, err, "%s", out)
+
+	b.open("/admin/sign-in")
+	b.fill("#email", email)
+	b.fill("#password", password)
+	b.click(`form[action="/admin/sign-in"] [type=submit]`)
+	b.waitForElement(`a[href="/admin/operations"]`)
 }
 
 // The worker dies after Stripe has charged the card and before the result is stored.
 // This test is not parallel, because it kills a worker of the shared demo.
 func TestKill_WorkerDuringChargeChargesOnce(t *testing.T) {
-	d := sharedDemo(t)
+	d := productionDemo(t)
+	require.Equal(t, http.StatusNotFound, d.client(t).get("/lab").status, "this must be the production binary")
 	o := d.orderInFlight(t)
 
 	kill(t, d.charge(t, o).OwnerPID)

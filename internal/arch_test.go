@@ -6,6 +6,7 @@ import (
 	"go/token"
 	"io/fs"
 	"os"
+	"os/exec"
 	"path"
 	"regexp"
 	"slices"
@@ -27,18 +28,20 @@ var layers = [][]string{
 	{"internal/backoffice", "internal/verify"},
 	{"internal/web", "internal/jobs"},
 	{"internal/app"},
+	{"internal/cli"},
 	{"internal/dev", "client"},
 	{"cmd"},
 }
 
-// importers restricts libraries to the directories that adapt them.
+// importers restricts packages to the directories that may import them, apart from tests.
 var importers = map[string][]string{
 	"github.com/stripe/stripe-go": {
 		"internal/payments", "internal/verify", "once/oncestripe", "once/stripesim", "examples",
 	},
 	"github.com/riverqueue/river":  {"internal/jobs", "migrations", "once/onceriver", "examples/billing"},
 	"riverqueue.com/riverui":       {"internal/jobs"},
-	"github.com/gin-gonic/gin":     {"internal/web"},
+	"github.com/gin-gonic/gin":     {"internal/web", "internal/dev/devweb"},
+	"shop/internal/dev":            {"internal/dev", "cmd/shopdev"},
 	"go.opentelemetry.io/otel/sdk": {"internal/platform/telemetry/export"},
 }
 
@@ -67,6 +70,22 @@ func TestImports(t *testing.T) {
 	}
 }
 
+func TestProductionProgram_HasNoDevelopmentTools(t *testing.T) {
+	t.Parallel()
+	output, err := exec.CommandContext(t.Context(), "go", "list", "-deps", "shop/cmd/shop").Output()
+	require.NoError(t, err)
+	packages := strings.Fields(string(output))
+	require.Contains(t, packages, "shop/internal/app")
+
+	for _, name := range packages {
+		assert.False(t, within(name,
+			"shop/internal/dev", "shop/templates/lab", "shop/templates/stories", "once/stripesim", "once/oncetest",
+			"testing", "net/http/httptest", "github.com/stretchr/testify", "github.com/Shopify/toxiproxy",
+			"github.com/fergusstrange/embedded-postgres", "github.com/emersion/go-smtp",
+		), "cmd/shop imports %s", name)
+	}
+}
+
 func TestSourceRules(t *testing.T) {
 	t.Parallel()
 	const statement = `(FROM|JOIN|UPDATE|INTO)\s+`
@@ -82,6 +101,8 @@ func TestSourceRules(t *testing.T) {
 		}},
 		{"use onceadmin.Commands", `(DELETE\s+FROM|UPDATE|INTO)\s+operation(s|_events)\b`, []string{"once"}},
 		{"use outbox.Queries", statement + `outbox_messages`, []string{"outbox", "verify"}},
+		{"only shopdev may inject faults or signal processes", `faultpoint\.SetHook|syscall\.Kill`, nil},
+		{"only tests may weaken password hashes", `\.UseMinimumHashCost`, nil},
 		{"use River's API", statement + `river_`, nil},
 		{"use postgres.InTx", `pgx\.Begin(Tx)?Func\(ctx, \S*[pP]ool`, []string{
 			"platform/postgres", "verify", "once", "examples/billing",

@@ -28,8 +28,9 @@ func TestDockerContext_Builds(t *testing.T) {
 	overlayFile := filepath.Join(t.TempDir(), "overlay.json")
 	require.NoError(t, os.WriteFile(overlayFile, overlay, 0o600))
 
-	build := exec.CommandContext(t.Context(), "go", "build",
-		"-overlay", overlayFile, "-buildvcs=false", "-ldflags=-s -w", "-o", os.DevNull, "./cmd/shop")
+	// This compiles both programs without the cost of linking them.
+	build := exec.CommandContext(t.Context(), "go", "list", "-export",
+		"-overlay", overlayFile, "-buildvcs=false", "./cmd/shop", "./cmd/shopdev")
 	build.Dir = ".."
 	output, err := build.CombinedOutput()
 	require.NoError(t, err, "%s", output)

@@ -10,7 +10,7 @@
 # Uses apt-get (as root or with passwordless sudo) or Homebrew. Otherwise prints instructions and exits with 1.
 #
 # SHOP_PG_BIN          directory that contains the PostgreSQL server binaries
-# SHOP_PG_DOWNLOAD=1   skip PostgreSQL; `shop demo` downloads it
+# SHOP_PG_DOWNLOAD=1   skip PostgreSQL; `shopdev demo` downloads it
 # SETUP_ROOT           prefix for system paths, used by setup_test.go
 
 set -eu

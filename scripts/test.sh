@@ -1,6 +1,6 @@
 #!/bin/sh
 # Runs one test tier: test.sh fast | slow | examples [go test arguments].
-# The Makefile builds bin/shop and starts a shared PostgreSQL first.
+# The Makefile builds both programs and starts a shared PostgreSQL first.
 # shellcheck disable=SC2046,SC2086 # package lists are split on purpose
 set -eu
 go=${GO:-go}
@@ -9,8 +9,8 @@ race_packages='/(outbox|payments|stripe|receipts|jobs|httpx|live|ratelimit|web)$
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 trap 'exit 1' INT TERM
-cp bin/shop "$work/shop" # A concurrent build may replace bin/shop.
-export SHOP_TEST_BINARY="$work/shop"
+cp bin/shop bin/shopdev "$work" # A concurrent build may replace them.
+export SHOP_TEST_BINARY="$work/shopdev" SHOP_TEST_PRODUCTION_BINARY="$work/shop"
 gotestsum=$($go -C tools tool -n gotestsum)
 
 # Tests mostly wait on PostgreSQL and timers, so run more of them than there are cores.

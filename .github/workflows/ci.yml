@@ -37,6 +37,7 @@ jobs:
         with:
           persist-credentials: false
       - run: kubectl kustomize deploy/kubernetes
+      - run: docker build .
       - run: docker compose up --build --wait
       - if: failure()
         run: docker compose logs

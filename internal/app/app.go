@@ -18,11 +18,11 @@ import (
 
 	"once"
 	"shop/internal/backoffice/actions"
-	"shop/internal/dev/fault"
 	"shop/internal/jobs"
 	"shop/internal/orders"
 	"shop/internal/outbox"
 	"shop/internal/payments"
+	"shop/internal/platform/faultpoint"
 	"shop/internal/platform/installation"
 	"shop/internal/platform/postgres"
 	"shop/internal/platform/secrets"
@@ -59,7 +59,7 @@ func open(ctx context.Context, c DatabaseConfig, role string, opts once.Config) 
 	if err != nil {
 		return nil, err
 	}
-	opts.InTx, opts.Hook = postgres.InTx, fault.Hook
+	opts.InTx, opts.Hook = postgres.InTx, faultpoint.At
 	db := &DB{
 		Pool: pool, connector: connector, log: opts.Logger,
 		orders: orders.NewStore(pool), ops: once.NewClient(pool, &opts),
@@ -90,7 +90,6 @@ type process struct {
 	zone    *time.Location
 	box     *secrets.Box
 	stripe  payments.AccountKey
-	faults  *fault.Dir // nil unless fault injection is enabled
 	queue   *jobs.Queue
 	relay   *outbox.Relay
 	events  *payments.Events
@@ -109,12 +108,6 @@ func newProcess(ctx context.Context, c Config, role string, log *slog.Logger) (_
 	}
 	if p.box == nil {
 		log.Warn("SHOP_SECRETS_KEY is not set: webhook and TOTP secrets are stored in plain text")
-	}
-	if c.FaultsDir != "" {
-		if p.faults, err = fault.OpenDir(c.FaultsDir, role); err != nil {
-			return nil, err
-		}
-		fault.Enable(p.faults)
 	}
 
 	c.monitor = postgres.NewMonitor()

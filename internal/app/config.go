@@ -60,7 +60,7 @@ type StripeConfig struct {
 func (c StripeConfig) Validate() error {
 	return errors.Join(
 		checkKey("STRIPE_SECRET_KEY", c.StripeSecretKey, "sk_test_", "sk_live_", "rk_test_", "rk_live_"),
-		checkOptionalOrigin("STRIPE_API_BASE", c.StripeAPIBase),
+		CheckOptionalOrigin("STRIPE_API_BASE", c.StripeAPIBase),
 		check(c.StripeAPIBase == "" || !c.live(), "STRIPE_API_BASE", c.StripeAPIBase, testModeOnly),
 		CheckRange("STRIPE_TIMEOUT", c.StripeTimeout, time.Millisecond, 90*time.Second),
 	)
@@ -218,14 +218,6 @@ func (c SecurityConfig) box() (*secrets.Box, error) {
 	return secrets.NewBox(keys...)
 }
 
-// InboxConfig locates the mail simulator.
-type InboxConfig struct {
-	InboxURL string `env:"SHOP_INBOX_URL" placeholder:"URL" group:"Development" help:"Origin of the mail simulator."`
-}
-
-// Validate checks the settings.
-func (c InboxConfig) Validate() error { return checkOptionalOrigin("SHOP_INBOX_URL", c.InboxURL) }
-
 // Config holds the settings that web and worker processes share.
 type Config struct {
 	DatabaseConfig
@@ -241,9 +233,9 @@ type Config struct {
 
 	ResponseRetention time.Duration `env:"SHOP_RESPONSE_RETENTION" default:"25h" group:"API" help:"How long the bodies of API requests and responses are kept. Responses are replayed for 24h."`
 
-	InboxConfig
-	Demo      bool   `name:"demo-notice" env:"SHOP_DEMO" group:"Development" help:"Mark pages and emails as a demo, and exempt private addresses from storefront limits."`
-	FaultsDir string `env:"SHOP_FAULTS_DIR" placeholder:"DIR" group:"Development" help:"Inject the faults armed here."`
+	// Only shopdev sets these.
+	Demo     bool   `kong:"-"` // mark pages and emails as a demo, and exempt private addresses from storefront limits
+	InboxURL string `kong:"-"` // origin of the mail simulator
 }
 
 // Validate checks the settings.

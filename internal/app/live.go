@@ -31,9 +31,6 @@ func (c Config) validateLive() error {
 	return errors.Join(
 		check(isPublicHTTPS(c.ShopURL), "SHOP_URL", redactURL(c.ShopURL),
 			"must be the shop's public https:// origin with a live key"),
-		check(!c.Demo, "SHOP_DEMO", c.Demo, testModeOnly),
-		checkUnset("SHOP_FAULTS_DIR", c.FaultsDir),
-		checkUnset("SHOP_INBOX_URL", c.InboxURL),
 		check(len(c.WebhookAllow) == 0, "SHOP_WEBHOOK_ALLOW", c.WebhookAllow, testModeOnly),
 		check(len(c.SecretsKey) > 0, "SHOP_SECRETS_KEY", "", liveRequires+"generate one with openssl rand -base64 32"),
 		checkUnpublished("SHOP_SECRETS_KEY", c.SecretsKey),
@@ -60,10 +57,7 @@ func (c WebConfig) validateLiveWeb() error {
 		return nil
 	}
 	return errors.Join(
-		check(!c.Dev, "SHOP_DEV", c.Dev, testModeOnly),
-		check(!c.LocalDemo, "SHOP_LOCAL_DEMO", c.LocalDemo, testModeOnly),
-		checkUnset("SHOP_SIGN_IN_TOKEN", mask(c.SignInToken)),
-		checkUnset("STRIPE_PUBLIC_URL", c.StripePublicURL),
+		check(c.StripePublicURL == "", "STRIPE_PUBLIC_URL", c.StripePublicURL, testModeOnly),
 		check(c.StripeJSURL == "" || strings.HasPrefix(c.StripeJSURL, "https://js.stripe.com/"),
 			"STRIPE_JS_URL", c.StripeJSURL, "must start with https://js.stripe.com/ with a live key"),
 		checkUnpublished("STRIPE_WEBHOOK_SECRET", c.StripeWebhookSecret),
@@ -89,8 +83,6 @@ func (c MigrateConfig) validateMode(live bool) error {
 		check(!live || !c.MovableClock, "--movable-clock", c.MovableClock, problem),
 	)
 }
-
-func checkUnset(name, value string) error { return check(value == "", name, value, testModeOnly) }
 
 func checkLiveMax[T int | time.Duration](name string, value, high T) error {
 	return check(value <= high, name, value, fmt.Sprintf("must be at most %v with a live key", high))

@@ -29,7 +29,7 @@ type MigrateConfig struct {
 	Wait time.Duration `env:"SHOP_MIGRATE_WAIT" default:"30s" group:"Database" help:"Connect timeout of migrate."`
 
 	Seed         bool `env:"SHOP_SEED" group:"Store" help:"Load the sample catalog after migrating."`
-	MovableClock bool `help:"Install a test clock. Move it with: UPDATE movable_clock.ahead SET by = '25 hours'."`
+	MovableClock bool `kong:"-"` // install a test clock; only shopdev sets it
 
 	StripeSecretKey string `env:"STRIPE_SECRET_KEY" hidden:""` // optional; only its mode matters
 }
@@ -107,7 +107,7 @@ func (db *DB) ImportProducts(ctx context.Context, file string, p orders.ImportPa
 // VerifyConfig configures [DB.Verify].
 type VerifyConfig struct {
 	StripeConfig `group:"Stripe"`
-	InboxConfig
+	InboxURL     string `kong:"-"` // origin of the mail simulator; only shopdev sets it
 
 	StripeSim string `placeholder:"URL" help:"Simulator whose request log to check. Defaults to STRIPE_API_BASE."`
 	Strict    bool   `help:"Treat a duplicate email as a violation, although SMTP cannot prevent one."`
@@ -119,9 +119,8 @@ type VerifyConfig struct {
 // Validate checks the settings.
 func (c VerifyConfig) Validate() error {
 	return errors.Join(
-		checkOptionalOrigin("--stripe-sim", c.StripeSim),
+		CheckOptionalOrigin("--stripe-sim", c.StripeSim),
 		check(c.StripeSim == "" || !c.live(), "--stripe-sim", c.StripeSim, testModeOnly),
-		check(c.InboxURL == "" || !c.live(), "SHOP_INBOX_URL", c.InboxURL, testModeOnly),
 	)
 }
 

@@ -64,7 +64,8 @@ func checkOrigin(name, origin string) error {
 	return check(valid, name, origin, expectOrigin)
 }
 
-func checkOptionalOrigin(name, origin string) error {
+// CheckOptionalOrigin returns a *ConfigError unless origin is empty or a URL without a path.
+func CheckOptionalOrigin(name, origin string) error {
 	if origin == "" {
 		return nil
 	}

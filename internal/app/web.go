@@ -25,7 +25,6 @@ import (
 	"shop/internal/web"
 	"shop/internal/web/admin"
 	"shop/internal/web/api"
-	weblab "shop/internal/web/lab"
 	"shop/internal/web/live"
 	"shop/internal/webhooks"
 )
@@ -45,9 +44,8 @@ type WebConfig struct {
 
 	Capture string `env:"SHOP_CAPTURE" default:"automatic" enum:"automatic,manual" group:"Store" help:"Capture method of storefront orders: automatic or manual."`
 
-	Dev         bool   `env:"SHOP_DEV" group:"Development" help:"Serve page previews at /dev/stories."`
-	SignInToken string `env:"SHOP_SIGN_IN_TOKEN" placeholder:"TOKEN" group:"Development" help:"Token of the demo's one-time sign-in link."`
-	LocalDemo   bool   `env:"SHOP_LOCAL_DEMO" hidden:"" help:"Show the demo bar and let local browsers sign in. Set by shop demo."`
+	// Extend, which only shopdev sets, can change the HTTP handler's configuration before it is built.
+	Extend func(context.Context, *web.Config, *web.Deps) error `kong:"-"`
 }
 
 // Validate checks the settings.
@@ -55,15 +53,13 @@ func (c WebConfig) Validate() error {
 	script, err := url.Parse(c.stripeJS())
 	errs := []error{
 		checkKey("STRIPE_PUBLISHABLE_KEY", c.StripePublishableKey, "pk_test_", "pk_live_"),
-		checkOptionalOrigin("STRIPE_PUBLIC_URL", c.StripePublicURL),
+		CheckOptionalOrigin("STRIPE_PUBLIC_URL", c.StripePublicURL),
 		check(!strings.HasPrefix(c.StripePublishableKey, "pk_") || c.StripeSecretKey == "" ||
 			strings.HasPrefix(c.StripePublishableKey, "pk_live_") == c.live(),
 			"STRIPE_PUBLISHABLE_KEY", mask(c.StripePublishableKey),
 			"must be in the same mode (test or live) as STRIPE_SECRET_KEY"),
 		check(c.StripeJSURL == "" || err == nil && script.Host != "",
 			"STRIPE_JS_URL", c.StripeJSURL, "expected an absolute URL"),
-		check(c.SignInToken == "" || c.Demo,
-			"SHOP_SIGN_IN_TOKEN", mask(c.SignInToken), "allowed only in a demo; create a user with shop user add"),
 		c.validateLiveWeb(),
 	}
 	for _, secret := range c.StripeWebhookSecret {
@@ -156,8 +152,7 @@ func (c DashboardConfig) Validate() error {
 }
 
 // RunWeb serves the storefront, dashboard and API, and runs an outbox relay, until ctx is done.
-// experiments is used only in a demo with fault injection.
-func RunWeb(ctx context.Context, c WebConfig, experiments weblab.Experiments, log *slog.Logger) error {
+func RunWeb(ctx context.Context, c WebConfig, log *slog.Logger) error {
 	if len(c.TrustedProxies) == 0 {
 		log.Warn("SHOP_TRUSTED_PROXIES is not set: behind a proxy, all clients share one rate limit; " + expectProxies)
 	}
@@ -174,17 +169,26 @@ func RunWeb(ctx context.Context, c WebConfig, experiments weblab.Experiments, lo
 	}
 	defer p.Close()
 
-	deps, err := p.webDeps(c, experiments)
+	deps, err := p.webDeps()
 	if err != nil {
 		return err
 	}
 	if err := p.reencryptSecrets(ctx, deps.Auth); err != nil {
 		return err
 	}
-	if err := c.addCredentials(ctx, deps.Auth); err != nil {
-		return err
+	if c.APIKey != "" {
+		if err := deps.Auth.AddKey(ctx, c.APIKey, orders.DefaultMerchant); err != nil {
+			return err
+		}
 	}
-	handler, err := web.Handler(p.webConfig(c), deps)
+
+	config := p.webConfig(c)
+	if c.Extend != nil {
+		if err := c.Extend(ctx, &config, &deps); err != nil {
+			return err
+		}
+	}
+	handler, err := web.Handler(config, deps)
 	if err != nil {
 		return err
 	}
@@ -224,8 +228,6 @@ func (p *process) webConfig(c WebConfig) web.Config {
 		Installation:    p.installation,
 		ShopURL:         c.ShopURL,
 		Demo:            c.Demo,
-		DemoUser:        c.demoUser(),
-		Dev:             c.Dev,
 		InboxURL:        c.InboxURL,
 		TraceURL:        c.TraceURL,
 		Capture:         payments.CaptureMethod(c.Capture),
@@ -245,13 +247,13 @@ func (p *process) webConfig(c WebConfig) web.Config {
 	}
 }
 
-func (p *process) webDeps(c WebConfig, experiments weblab.Experiments) (web.Deps, error) {
+func (p *process) webDeps() (web.Deps, error) {
 	jobsUI, err := jobs.NewUI(p.queue, "/admin/jobs")
 	if err != nil {
 		return web.Deps{}, err
 	}
 
-	deps := web.Deps{
+	return web.Deps{
 		Pool:      p.Pool,
 		Orders:    p.orders,
 		Ops:       p.ops,
@@ -266,15 +268,7 @@ func (p *process) webDeps(c WebConfig, experiments weblab.Experiments) (web.Deps
 		AdminFeed: admin.NewFeed(p.Pool, p.log),
 		Wake:      p.relay.Wake,
 		Log:       p.log,
-	}
-
-	// The lab lets unauthenticated visitors kill processes, so fault injection alone must not enable it.
-	if c.Demo && p.faults != nil {
-		deps.Lab = &weblab.Deps{
-			Experiments: experiments, Faults: p.faults, Ops: p.ops, Pool: p.Pool, StripeURL: c.simulatorOrigin(),
-		}
-	}
-	return deps, nil
+	}, nil
 }
 
 // reencryptSecrets encrypts all stored secrets with the current key. It fails if one cannot be decrypted.
@@ -292,33 +286,4 @@ func (p *process) reencryptSecrets(ctx context.Context, users *auth.Store) error
 		p.log.Info("re-encrypted secrets", "totp", totp, "webhook_endpoints", endpoints)
 	}
 	return installation.RecordSecretsKey(ctx, p.Pool, p.box)
-}
-
-const demoEmail = "demo@once.example"
-
-// demoUser returns the email of the user that local browsers may sign in as, or "" outside shop demo. Elsewhere, a
-// reverse proxy on the same host could make every client look local.
-func (c WebConfig) demoUser() string {
-	if !c.LocalDemo {
-		return ""
-	}
-	return demoEmail
-}
-
-// addCredentials registers the configured API key and the demo's sign-in link.
-func (c WebConfig) addCredentials(ctx context.Context, users *auth.Store) error {
-	if c.APIKey != "" {
-		if err := users.AddKey(ctx, c.APIKey, orders.DefaultMerchant); err != nil {
-			return err
-		}
-	}
-	if c.SignInToken == "" {
-		return nil
-	}
-
-	operator, err := users.AddDemoUser(ctx, demoEmail, "Demo operator", auth.Admin)
-	if err != nil {
-		return err
-	}
-	return users.AddLink(ctx, c.SignInToken, operator, 12*time.Hour)
 }

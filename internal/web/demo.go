@@ -7,10 +7,7 @@ import (
 )
 
 // markDemo returns middleware that makes pages render as part of the demo.
-func markDemo(config Config, d Deps) gin.HandlerFunc {
-	demo := ui.Demo{InboxURL: config.InboxURL, StripeURL: config.StripeURL}
-	if d.Lab != nil {
-		demo.LabURL = "/lab"
-	}
+func markDemo(config Config) gin.HandlerFunc {
+	demo := ui.Demo{LabURL: config.LabURL, InboxURL: config.InboxURL, StripeURL: config.StripeURL}
 	return func(c *gin.Context) { c.Request = c.Request.WithContext(ui.WithDemo(c.Request.Context(), demo)) }
 }

@@ -13,7 +13,6 @@ import (
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/opstore"
 	"shop/internal/web/httpx"
-	"shop/templates/stories"
 )
 
 // signatureAlert is not cleared by a valid event, because only one endpoint or web process may be misconfigured.
@@ -52,26 +51,5 @@ func stripeWebhook(secrets []string, installationID string, d Deps) httpx.Handle
 		}
 		c.JSON(http.StatusOK, gin.H{"received": event.ID})
 		return nil
-	}
-}
-
-// emailCSP allows inline styles and nothing else, as an email client does.
-const emailCSP = "default-src 'none'; style-src 'unsafe-inline'; base-uri 'none'; form-action 'none'; " +
-	"frame-ancestors 'self'"
-
-// registerStories serves every page in every state, with sample data.
-func registerStories(r gin.IRouter, k *httpx.Kit, config Config) {
-	all := stories.All(config.StripeJS, config.PublishableKey)
-	r.GET("/dev/stories", k.Page(func(c *gin.Context) error {
-		return httpx.Render(c, http.StatusOK, stories.IndexPage(all))
-	}))
-	for _, story := range all {
-		r.GET(story.Path(), k.Page(func(c *gin.Context) error {
-			if story.IsEmail() {
-				c.Header("Content-Security-Policy", emailCSP)
-				c.Writer.Header().Del("Cross-Origin-Opener-Policy") // incompatible with a sandboxed frame
-			}
-			return httpx.Render(c, http.StatusOK, story.Component)
-		}))
 	}
 }

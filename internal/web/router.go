@@ -28,7 +28,6 @@ import (
 	"shop/internal/web/api"
 	"shop/internal/web/assets"
 	"shop/internal/web/httpx"
-	"shop/internal/web/lab"
 	"shop/internal/web/live"
 	"shop/internal/web/storefront"
 	"shop/internal/webhooks"
@@ -46,11 +45,7 @@ type Config struct {
 	Installation   installation.Installation
 	ShopURL        string   // public origin, such as https://shop.example
 	TrustedProxies []string // IP addresses or CIDR ranges allowed to set X-Forwarded-For
-	Demo           bool
-	DemoUser       string // set only by shop demo; see admin.Config
-	Dev            bool   // serve /dev/stories
-	InboxURL       string // the mail simulator's inbox, if any
-	TraceURL       string // link to a trace, with the placeholder {trace_id}; optional
+	TraceURL       string   // link to a trace, with the placeholder {trace_id}; optional
 
 	StripeJS       string // URL of Stripe.js or the simulator's substitute
 	StripeURL      string // origin of the simulator; empty for real Stripe
@@ -59,6 +54,12 @@ type Config struct {
 	TestCards      bool                   // Stripe is in test mode
 	Capture        payments.CaptureMethod // for storefront orders
 	WebhookSecrets []string               // Stripe signing secrets; none disables the endpoint
+
+	// Only shopdev sets these.
+	Demo     bool
+	DemoUser string // see admin.Config
+	InboxURL string // the mail simulator's inbox, if any
+	LabURL   string // for the demo bar, if there is a lab
 
 	APILimits       api.Limits
 	IdempotencyWait time.Duration  // how long an API retry waits for the original request
@@ -86,7 +87,8 @@ type Deps struct {
 	AdminFeed *live.Hub
 	Jobs      admin.Jobs
 	JobsUI    admin.JobsUI
-	Lab       *lab.Deps
+	Scenarios storefront.Scenarios
+	MorePages []func(gin.IRouter, *httpx.Kit) // each registers routes
 }
 
 const (
@@ -102,7 +104,6 @@ const (
 //	/api, /api/openapi.json, /api/problems    API reference
 //	/webhooks/stripe                          Stripe events, with a signature
 //	/assets                                   static files
-//	/lab, /dev/stories                        demo and development only
 func Handler(c Config, d Deps) (http.Handler, error) {
 	origin, err := url.Parse(c.ShopURL)
 	if err != nil || origin.Host == "" {
@@ -120,7 +121,7 @@ func Handler(c Config, d Deps) (http.Handler, error) {
 	}
 	r.Use(httpx.AssignRequestID, httpx.Observe(d.Log), httpx.LimitDatabaseWaits)
 	if c.Demo && c.DemoUser != "" {
-		r.Use(markDemo(c, d))
+		r.Use(markDemo(c))
 	}
 	r.Use(httpx.SecurityHeaders(c.csp(), secure), k.Recover, k.ValidateURL)
 	r.NoRoute(k.NotFound)
@@ -141,17 +142,13 @@ func Handler(c Config, d Deps) (http.Handler, error) {
 	}
 	pages := r.Group("", k.LimitBody(maxBodyBytes), k.SameOrigin(csrf))
 
-	var scenarios *lab.Scenarios
-	if d.Lab != nil && d.Lab.StripeURL != "" && c.InboxURL != "" {
-		scenarios = &lab.Scenarios{Deps: *d.Lab, ShopURL: c.ShopURL, InboxURL: c.InboxURL}
-	}
 	storefront.Register(pages, k, storefront.Config{
 		Installation: c.Installation, ShopURL: c.ShopURL, Secure: secure,
 		StripeJS: c.StripeJS, PublishableKey: c.PublishableKey, Capture: c.Capture, TestCards: c.TestCards,
 		Demo: c.Demo, InboxURL: c.InboxURL,
 	}, storefront.Deps{
 		Pool: d.Pool, Orders: d.Orders, Ops: d.Ops, Gateway: d.Gateway, Feed: d.Feed, Wake: d.Wake,
-		Scenarios: scenarios,
+		Scenarios: d.Scenarios,
 	})
 
 	admin.Register(pages.Group("/admin"), k, admin.Config{
@@ -173,11 +170,8 @@ func Handler(c Config, d Deps) (http.Handler, error) {
 		return nil, err
 	}
 
-	if d.Lab != nil {
-		lab.Register(pages, k, *d.Lab)
-	}
-	if c.Dev {
-		registerStories(r, k, c)
+	for _, register := range d.MorePages {
+		register(pages, k)
 	}
 	return withGzipAndHead(r)
 }

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/PuerkitoBio/goquery"
+	"github.com/gin-gonic/gin"
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
@@ -27,6 +28,7 @@ import (
 	"shop/internal/backoffice/actions"
 	"shop/internal/backoffice/auth"
 	"shop/internal/backoffice/stats"
+	"shop/internal/dev/devweb"
 	"shop/internal/dev/fault"
 	"shop/internal/dev/testutil/dbtest"
 	"shop/internal/jobs"
@@ -41,6 +43,7 @@ import (
 	"shop/internal/web"
 	"shop/internal/web/admin"
 	"shop/internal/web/api/apitest"
+	"shop/internal/web/httpx"
 	"shop/internal/web/live"
 )
 
@@ -104,7 +107,7 @@ func newSiteOn(t *testing.T, pool *pgxpool.Pool, options ...func(*web.Config)) *
 	t.Cleanup(wg.Wait)
 
 	config := web.Config{
-		Installation: inst, ShopURL: s.url, Demo: true, Dev: true, TestCards: true,
+		Installation: inst, ShopURL: s.url, Demo: true, TestCards: true,
 		StripeJS: "http://stripe.example/_sim/js/v3/", StripeURL: "http://stripe.example", StripeAccount: "acct",
 		PublishableKey: "pk_test_x", WebhookSecrets: []string{"whsec_a", "whsec_b"},
 	}
@@ -118,7 +121,8 @@ func newSiteOn(t *testing.T, pool *pgxpool.Pool, options ...func(*web.Config)) *
 		Actions: actions.NewService(actions.Config{
 			Pool: pool, Ops: ops, Installation: inst, Log: log,
 		}),
-		Wake: func() { s.woken <- struct{}{} },
+		Wake:      func() { s.woken <- struct{}{} },
+		MorePages: []func(gin.IRouter, *httpx.Kit){devweb.Stories(config.StripeJS, config.PublishableKey)},
 	})
 	require.NoError(t, err)
 	server.Config.Handler = apitest.ValidateResponses(t, handler)

@@ -1,5 +1,7 @@
 package lab
 
+import "shop/templates/storefront"
+
 // Values of the checkout form's "scenario" field.
 const (
 	DuplicateSubmit  = "duplicate-submit"
@@ -64,5 +66,17 @@ type Report struct {
 	Counts string // such as "6 requests, 1 charge, 1 receipt"; empty while the scenario runs
 }
 
-// Running reports whether more steps are expected. It is false for a nil Report.
-func (r *Report) Running() bool { return r != nil && r.Counts == "" }
+func (r *Report) running() bool { return r.Counts == "" }
+
+// ChoicePanel offers the scenarios at checkout, with the named one selected. An unknown name selects none.
+func ChoicePanel(name string) *storefront.Panel {
+	selected, _ := FindScenario(name)
+	return &storefront.Panel{Content: scenarioField(selected), Styles: styles}
+}
+
+// ReportPanel shows r on the order page.
+func ReportPanel(r *Report) *storefront.Panel {
+	return &storefront.Panel{
+		Content: reportSection(r), Styles: styles, Scripts: []string{"lab.js"}, Changing: r.running(),
+	}
+}

@@ -11,8 +11,8 @@ import templruntime "github.com/a-h/templ/runtime"
 
 import "fmt"
 
-// ScenarioField lets the visitor choose a scenario at checkout. The zero Scenario selects none.
-func ScenarioField(selected Scenario) templ.Component {
+// scenarioField lets the visitor choose a scenario at checkout. The zero Scenario selects none.
+func scenarioField(selected Scenario) templ.Component {
 	return templruntime.GeneratedTemplate(func(templ_7745c5c3_Input templruntime.GeneratedComponentInput) (templ_7745c5c3_Err error) {
 		templ_7745c5c3_W, ctx := templ_7745c5c3_Input.Writer, templ_7745c5c3_Input.Context
 		if templ_7745c5c3_CtxErr := ctx.Err(); templ_7745c5c3_CtxErr != nil {
@@ -125,8 +125,8 @@ func scenarioChoice(s, selected Scenario) templ.Component {
 	})
 }
 
-// ReportPanel shows a scenario on the order page.
-func ReportPanel(r *Report) templ.Component {
+// reportSection shows a scenario on the order page.
+func reportSection(r *Report) templ.Component {
 	return templruntime.GeneratedTemplate(func(templ_7745c5c3_Input templruntime.GeneratedComponentInput) (templ_7745c5c3_Err error) {
 		templ_7745c5c3_W, ctx := templ_7745c5c3_Input.Writer, templ_7745c5c3_Input.Context
 		if templ_7745c5c3_CtxErr := ctx.Err(); templ_7745c5c3_CtxErr != nil {
@@ -249,7 +249,7 @@ func ReportPanel(r *Report) templ.Component {
 	})
 }
 
-// ReportProgress is the fragment of ReportPanel that lab.js refreshes.
+// ReportProgress is the fragment of [ReportPanel] that lab.js refreshes.
 func ReportProgress(r *Report) templ.Component {
 	return templruntime.GeneratedTemplate(func(templ_7745c5c3_Input templruntime.GeneratedComponentInput) (templ_7745c5c3_Err error) {
 		templ_7745c5c3_W, ctx := templ_7745c5c3_Input.Writer, templ_7745c5c3_Input.Context
@@ -271,7 +271,7 @@ func ReportProgress(r *Report) templ.Component {
 		if templ_7745c5c3_Err != nil {
 			return templ_7745c5c3_Err
 		}
-		if r.Running() {
+		if r.running() {
 			templ_7745c5c3_Err = templruntime.WriteString(templ_7745c5c3_Buffer, 20, "<p class=\"scenario-counts muted\">In progress…</p>")
 			if templ_7745c5c3_Err != nil {
 				return templ_7745c5c3_Err

@@ -5,8 +5,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/a-h/templ"
+
 	"shop/internal/platform/money"
-	"shop/templates/lab"
 	"shop/templates/ui"
 )
 
@@ -23,7 +24,14 @@ type CheckoutView struct {
 	Errors        []ui.FieldError   // for an input's ID, "payment" or "cart"
 	Notice        ui.Notice
 	Card          CardView
-	Scenario      *lab.Scenario // the selected scenario; nil hides the choice
+	Scenario      *Panel // lets a visitor to the demo choose a fault; optional
+}
+
+// Panel is a section that the demo adds to a page.
+type Panel struct {
+	Content         templ.Component
+	Styles, Scripts []string // names of assets
+	Changing        bool     // browsers without JavaScript should reload the page
 }
 
 // Address holds the values of the shipping address inputs.
@@ -60,7 +68,7 @@ func (v CheckoutView) head() ui.Head {
 		StripeJS: v.Card.StripeJS, Scripts: []string{"checkout.js"},
 	}
 	if v.Scenario != nil {
-		h.Styles = []string{"lab.css"}
+		h.Styles = v.Scenario.Styles
 	}
 	return h
 }

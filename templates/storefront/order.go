@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"shop/internal/platform/money"
-	"shop/templates/lab"
 	"shop/templates/ui"
 )
 
@@ -59,8 +58,8 @@ type OrderView struct {
 	InboxURL      string // demo only
 	Notice        ui.Notice
 
-	TimelineURL string      // the charge in the dashboard; demo only
-	Scenario    *lab.Report // nil unless one was chosen at checkout
+	TimelineURL string // the charge in the dashboard; demo only
+	Scenario    *Panel // nil unless one was chosen at checkout
 
 	RetryURL string // action of the retry form; empty hides it
 	Attempt  int    // posted back to deduplicate retries
@@ -112,10 +111,10 @@ func (v OrderView) head() ui.Head {
 	h := ui.Head{
 		Title:       "Order " + v.Number,
 		Description: "Track your order.",
-		Refresh:     (!v.Final || v.Scenario.Running()) && !v.needsInput(),
+		Refresh:     (!v.Final || v.Scenario != nil && v.Scenario.Changing) && !v.needsInput(),
 	}
 	if v.Scenario != nil {
-		h.Styles, h.Scripts = []string{"lab.css"}, []string{"lab.js"}
+		h.Styles, h.Scripts = v.Scenario.Styles, v.Scenario.Scripts
 	}
 	if !v.Final && v.EventsURL != "" {
 		h.Scripts = append(h.Scripts, "order.js")

@@ -85,7 +85,7 @@ func checkoutStories(card storefront.CardView) []Story {
 	}
 	live.Demo, live.Card.TestCards = false, nil
 	manual.Card.ManualCapture = true
-	v.Scenario = &lab.Scenario{Name: lab.KillWorker}
+	v.Scenario = lab.ChoicePanel(lab.KillWorker)
 
 	return []Story{
 		{"default", "Checkout", storefront.CheckoutPage(v)},
@@ -114,10 +114,9 @@ func sampleOrder(step storefront.OrderStep, card storefront.CardView) storefront
 func orderStories(card storefront.CardView) (stories []Story) {
 	recovered := sampleOrder(storefront.StepReceiptSent, card)
 	scenario, _ := lab.FindScenario(lab.KillWorker)
-	recovered.TimelineURL, recovered.Scenario = "/admin/operations/9030bc76", &lab.Report{
-		Scenario: scenario, Steps: takeoverSteps(),
-		Counts: "1 killed worker, 1 charge, 1 receipt",
-	}
+	recovered.TimelineURL, recovered.Scenario = "/admin/operations/9030bc76", lab.ReportPanel(&lab.Report{
+		Scenario: scenario, Steps: takeoverSteps(), Counts: "1 killed worker, 1 charge, 1 receipt",
+	})
 	stories = append(stories, Story{"scenario", "Order", storefront.OrderPage(recovered)})
 
 	for _, step := range orderSteps {

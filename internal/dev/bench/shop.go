@@ -94,7 +94,7 @@ func (s *shop) seed(ctx context.Context, out io.Writer) error {
 	start := time.Now()
 	output, err := s.env.Command(ctx, "seed", "--operations", strconv.Itoa(s.operations)).CombinedOutput()
 	if err != nil {
-		return fmt.Errorf("running shop seed: %w\n%s", err, output)
+		return fmt.Errorf("running shopdev seed: %w\n%s", err, output)
 	}
 	fmt.Fprintf(out, "Seeded %d operations in %.1f s.\n", s.operations, time.Since(start).Seconds())
 	return nil

@@ -23,7 +23,8 @@ import (
 
 // Config configures a demo.
 type Config struct {
-	Executable string    // the shop binary
+	Executable string    // the shopdev binary
+	Production string    // optional shop binary for migrate, web and the workers; implies Empty and no Faults
 	DataDir    string    // for the database, journals, keys and logs
 	Addr       string    // of the web server; other processes use the next free ports, or random ones for port 0
 	Currency   string    // of the catalog
@@ -47,6 +48,9 @@ type demo struct {
 
 // Run runs the demo until ctx is canceled and then stops every process. Cancellation is not an error.
 func Run(ctx context.Context, c Config) (err error) {
+	if c.Production != "" {
+		c.Empty, c.Faults = true, false
+	}
 	d := &demo{Config: c}
 	if err := d.prepareDataDir(); err != nil {
 		return err
@@ -78,7 +82,8 @@ func (d *demo) serve(ctx context.Context) error {
 	}
 	defer feed.close()
 
-	if err := writeEnvFile(d.path("env"), append(d.connectionEnv(), "SHOP_API_KEY="+d.keys.API)); err != nil {
+	env := append(d.connectionEnv(), "SHOP_INBOX_URL="+d.mailSim.URL(), "SHOP_API_KEY="+d.keys.API)
+	if err := writeEnvFile(d.path("env"), env); err != nil {
 		return err
 	}
 	d.printBanner()
@@ -118,13 +123,19 @@ func (d *demo) printBanner() {
 	if !strings.HasPrefix(d.postgres.Dir(), d.DataDir+string(filepath.Separator)) {
 		fmt.Fprintf(d.Out, "  Database    %s\n", d.postgres.Dir())
 	}
-	fmt.Fprintf(d.Out, "\n  To use other shop commands with this demo, run:  . %s\n", shellQuote(d.path("env")))
+	fmt.Fprintf(d.Out, "\n  To use other commands with this demo, run:  . %s\n", shellQuote(d.path("env")))
 	fmt.Fprint(d.Out, "  Press Ctrl-C to stop.\n\n")
 }
 
 func (d *demo) path(name string) string { return filepath.Join(d.DataDir, name) }
 func (d *demo) databaseURL() string     { return d.postgres.URL() + "&connect_timeout=30" }
-func (d *demo) signInURL() string       { return d.web.URL() + "/admin/sign-in?token=" + d.keys.SignIn }
+
+func (d *demo) signInURL() string {
+	if d.Production != "" {
+		return d.web.URL() + "/admin/sign-in"
+	}
+	return d.web.URL() + "/admin/sign-in?token=" + d.keys.SignIn
+}
 
 // unlessCanceled discards err if the user interrupted the demo.
 func unlessCanceled(ctx context.Context, err error) error {

@@ -28,6 +28,7 @@ const (
 func (d *demo) startProcesses(ctx context.Context) error {
 	d.web, d.worker, d.worker2 = d.newProcess("web"), d.newProcess("worker"), d.newProcess("worker-2")
 	d.stripeSim, d.mailSim = d.newProcess("stripe-sim"), d.newProcess("mail-sim")
+	d.stripeSim.Executable, d.mailSim.Executable = d.Executable, d.Executable
 	// The mail simulator has two ports: HTTP and SMTP.
 	if err := d.reservePorts(d.web, d.stripeSim, d.mailSim, d.mailSim, d.worker, d.worker2); err != nil {
 		return err
@@ -45,7 +46,7 @@ func (d *demo) startProcesses(ctx context.Context) error {
 
 	d.web.Start("web", append(d.shopEnv(), "SHOP_ADDR=fd:3", "SHOP_API_KEY="+d.keys.API, webhookSecret,
 		"SHOP_TRUSTED_PROXIES=127.0.0.1,::1", // so that visitors through a local tunnel are rate limited
-		"SHOP_SIGN_IN_TOKEN="+d.keys.SignIn, "SHOP_DEV="+strconv.FormatBool(d.Dev))...)
+	)...)
 	workerEnv := append(d.shopEnv(), "SHOP_WORKER_ADDR=fd:3")
 	d.worker.Start("worker", workerEnv...)
 	for _, p := range []*supervisor.Process{d.web, d.worker, d.stripeSim, d.mailSim} {
@@ -64,9 +65,11 @@ func (d *demo) stopProcesses() {
 	supervisor.Stop(d.worker, d.worker2, d.stripeSim, d.mailSim)
 }
 
+func (d *demo) shopBinary() string { return cmp.Or(d.Production, d.Executable) }
+
 func (d *demo) newProcess(name string) *supervisor.Process {
 	return &supervisor.Process{
-		Name: name, Executable: d.Executable, LogDir: d.path("logs"),
+		Name: name, Executable: d.shopBinary(), LogDir: d.path("logs"),
 		StopTimeout: 2 * time.Second, MaxRestartDelay: 5 * time.Second,
 		OnExit: func(err error) {
 			fmt.Fprintf(d.Out, "  %s exited (%v); restarting\n", name, cmp.Or(err, errors.New("exit status 0")))
@@ -101,7 +104,7 @@ func (d *demo) reservePorts(processes ...*supervisor.Process) error {
 }
 
 func (d *demo) migrate(ctx context.Context) error {
-	cmd := exec.CommandContext(ctx, d.Executable, "migrate", "--seed")
+	cmd := exec.CommandContext(ctx, d.shopBinary(), "migrate", "--seed")
 	cmd.Env = append(supervisor.CleanEnv(),
 		"DATABASE_URL="+d.databaseURL(), "SHOP_CURRENCY="+d.Currency, "SHOP_EXIT_ON_EOF=stdin")
 	// The pipe closes if the demo is killed, which stops the command.
@@ -111,7 +114,7 @@ func (d *demo) migrate(ctx context.Context) error {
 	if out, err := cmd.CombinedOutput(); err != nil {
 		if d.hasIncompatibleSchema(ctx) {
 			return fmt.Errorf("the demo's data in %s is from a version with a different schema and cannot be "+
-				"upgraded. To delete it and start over, run make demo ARGS=--fresh (or shop demo --fresh)", d.DataDir)
+				"upgraded. To delete it and start over, run make demo ARGS=--fresh (or shopdev demo --fresh)", d.DataDir)
 		}
 		return fmt.Errorf("running shop migrate: %w\n%s", err, out)
 	}
@@ -136,15 +139,17 @@ func (d *demo) connectionEnv() []string {
 		"STRIPE_API_BASE=" + d.stripeSim.URL(),
 		"SMTP_URL=smtp://" + d.mailSim.Addr(1),
 		"SHOP_URL=" + d.web.URL(),
-		"SHOP_INBOX_URL=" + d.mailSim.URL(),
 		"SHOP_SECRETS_KEY=" + d.keys.Secrets,
 	}
 }
 
 // shopEnv returns the settings that the web server and workers share.
 func (d *demo) shopEnv() []string {
-	env := append(d.connectionEnv(), "SHOP_DEMO=true", "SHOP_LOCAL_DEMO=true",
-		"SHOP_WEBHOOK_ALLOW=127.0.0.0/8,::1/128")
+	env := append(d.connectionEnv(), "SHOP_WEBHOOK_ALLOW=127.0.0.0/8,::1/128")
+	if d.Production == "" {
+		env = append(env, "SHOP_DEMO=true", "SHOP_LOCAL_DEMO=true", "SHOP_INBOX_URL="+d.mailSim.URL(),
+			"SHOP_SIGN_IN_TOKEN="+d.keys.SignIn, "SHOP_DEV="+strconv.FormatBool(d.Dev))
+	}
 	env = append(env, "SHOP_VERIFY_INTERVAL=15s") // the simulator has no read allocation
 	if d.Faults {
 		env = append(env, "SHOP_FAULTS_DIR="+d.path("faults"))

@@ -18,7 +18,7 @@ import (
 
 // Experiment compares several solutions to one problem.
 type Experiment struct {
-	Name        string   `json:"name"` // as in `shop lab NAME`
+	Name        string   `json:"name"` // as in `shopdev lab NAME`
 	Title       string   `json:"title"`
 	Question    string   `json:"question"`
 	Columns     []string `json:"columns"` // the counters to report

@@ -46,7 +46,7 @@ func withSchema(ctx context.Context, c Config, fn func(*pgxpool.Pool) error) err
 	schema := "lab_" + strings.ToLower(rand.Text())
 	config.MaxConns = contenders
 	config.ConnConfig.RuntimeParams["search_path"] = schema
-	config.ConnConfig.RuntimeParams["application_name"] = "shop lab"
+	config.ConnConfig.RuntimeParams["application_name"] = "shopdev lab"
 	pool, err := pgxpool.NewWithConfig(ctx, config)
 	if err != nil {
 		return fmt.Errorf("opening the database: %w", err)

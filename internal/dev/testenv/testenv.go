@@ -27,7 +27,7 @@ const startTimeout = time.Minute
 
 // Config configures an Env.
 type Config struct {
-	Executable    string // the shop binary
+	Executable    string // the shopdev binary
 	Simulators    string // the binary that runs the simulators; defaults to Executable
 	Dir           string // for the database, journals and logs; created if missing
 	PGBin         string // directory of the PostgreSQL binaries; found automatically if empty

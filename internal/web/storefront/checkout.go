@@ -23,7 +23,6 @@ import (
 	"shop/internal/platform/money"
 	"shop/internal/requests"
 	"shop/internal/web/httpx"
-	"shop/internal/web/lab"
 	views "shop/templates/storefront"
 	"shop/templates/ui"
 )
@@ -53,7 +52,7 @@ func (s *storefront) placeOrder(c *gin.Context) error {
 		order, err := s.Orders.PlaceCart(ctx, tx, checkout)
 		if err == nil && s.Scenarios != nil {
 			err = s.Scenarios.Start(ctx,
-				lab.Checkout{OrderID: order.PublicID, Operation: key, Form: form, Cookie: c.GetHeader("Cookie")})
+				Submission{OrderID: order.PublicID, Operation: key, Form: form, Cookie: c.GetHeader("Cookie")})
 		}
 		return redirectTo(order), err
 	}

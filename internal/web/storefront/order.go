@@ -76,7 +76,7 @@ func (s *storefront) renderOrder(c *gin.Context, status int, order orders.Order,
 		view.TimelineURL = "/admin/operations/" + string(payments.InitialChargeKey(order.PublicID, view.Attempt))
 	}
 	if s.Scenarios != nil {
-		if view.Scenario, err = s.Scenarios.Report(c.Request.Context(), order); err != nil {
+		if view.Scenario, err = s.Scenarios.ReportPanel(c.Request.Context(), order); err != nil {
 			return err
 		}
 	}

@@ -1,57 +1,64 @@
 package storefront
 
 import (
-	"net/http"
+	"context"
+	"net/url"
 
 	"github.com/gin-gonic/gin"
 
+	"once"
 	"shop/internal/orders"
-	"shop/internal/platform/apperr"
 	"shop/internal/web/httpx"
-	labviews "shop/templates/lab"
+	views "shop/templates/storefront"
 )
 
-// tryScenario redirects to checkout with a scenario selected. It adds a product if the cart is empty.
-func (s *storefront) tryScenario(c *gin.Context) error {
-	scenario, ok := labviews.FindScenario(c.Param("name"))
-	if !ok {
-		return apperr.New(apperr.NotFound, "Scenario not found.")
+// Scenarios is how the demo lets a visitor choose a fault for an order. The production program has no implementation.
+type Scenarios interface {
+	// Register adds the scenarios' own routes.
+	Register(r gin.IRouter, k *httpx.Kit, fill FillCart)
+	// ChoicePanel returns a section for the checkout form, with the named scenario selected.
+	ChoicePanel(name string) *views.Panel
+	// Start is called before the order commits.
+	Start(ctx context.Context, c Submission) error
+	// ReportPanel returns a section for the order's page, or nil if the order has no scenario.
+	ReportPanel(ctx context.Context, order orders.Order) (*views.Panel, error)
+}
+
+// Submission is a checkout form that is placing an order.
+type Submission struct {
+	OrderID   string // public ID
+	Operation once.Key
+	Form      url.Values
+	Cookie    string // the request's Cookie header
+}
+
+// FillCart adds a product to the visitor's cart if that is empty. It counts against the limit on forms.
+type FillCart func(c *gin.Context, sku string) error
+
+func (s *storefront) fillCart(c *gin.Context, sku string) error {
+	if err := s.limitForms(c); err != nil {
+		return err
 	}
 	cart, err := s.cart(c)
 	if err != nil {
 		return err
 	}
-
-	if len(cart.Lines) == 0 {
-		id, err := s.Orders.AddToCart(c.Request.Context(), cartCookie.get(c), orders.NewToken(), "enamel-mug", 1)
-		if apperr.KindOf(err) == apperr.NotFound {
-			return apperr.New(apperr.NotFound, "The sample product is inactive. Add a product to your cart first.")
-		}
-		if err != nil {
-			return err
-		}
-		s.setCookie(c, cartCookie, id)
+	if len(cart.Lines) > 0 {
+		return nil
 	}
-	return httpx.SeeOther(c, "/checkout?scenario="+scenario.Name)
-}
 
-// showScenario serves the part of the order page that lab.js polls.
-func (s *storefront) showScenario(c *gin.Context, order orders.Order) error {
-	report, err := s.Scenarios.Report(c.Request.Context(), order)
+	id, err := s.Orders.AddToCart(c.Request.Context(), cartCookie.get(c), orders.NewToken(), sku, 1)
 	if err != nil {
 		return err
 	}
-	if report == nil {
-		return apperr.New(apperr.NotFound, "This order has no scenario.")
-	}
-	return httpx.Render(c, http.StatusOK, labviews.ReportProgress(report))
+	s.setCookie(c, cartCookie, id)
+	return nil
 }
 
-// scenarioChoice returns the scenario to select at checkout, or nil outside the demo.
-func (s *storefront) scenarioChoice(name string) *labviews.Scenario {
+// scenarioChoice returns nil outside the demo.
+func (s *storefront) scenarioChoice(name string) *views.Panel {
 	if s.Scenarios == nil {
 		return nil
 	}
-	scenario, _ := labviews.FindScenario(name)
-	return &scenario
+	return s.Scenarios.ChoicePanel(name)
 }

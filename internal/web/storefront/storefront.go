@@ -25,7 +25,6 @@ import (
 	"shop/internal/platform/ratelimit"
 	"shop/internal/requests"
 	"shop/internal/web/httpx"
-	"shop/internal/web/lab"
 	"shop/internal/web/live"
 	"shop/templates/ui"
 )
@@ -52,7 +51,7 @@ type Deps struct {
 	Feed    *live.Hub
 	Wake    func() // wakes the outbox relay
 
-	Scenarios *lab.Scenarios // nil outside the demo
+	Scenarios Scenarios // nil outside the demo
 }
 
 type storefront struct {
@@ -96,8 +95,7 @@ func Register(r gin.IRouter, k *httpx.Kit, config Config, deps Deps) {
 	forms.POST("/orders/:id/pay", k.Page(s.withOrder(s.retryPayment)))
 
 	if s.Scenarios != nil {
-		forms.GET("/lab/try/:name", k.Page(s.tryScenario))
-		r.GET("/lab/orders/:id", k.Page(s.withOrder(s.showScenario)))
+		s.Scenarios.Register(r, k, s.fillCart)
 	}
 
 	// A validation error leaves the form's URL in the address bar.

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"shop/internal/app"
+	"shop/internal/cli"
 	"shop/internal/dev/bench"
 	"shop/internal/dev/seed"
 	"shop/internal/dev/torture"
@@ -31,7 +32,7 @@ type tortureCmd struct {
 	Dir    string `placeholder:"DIR" help:"Empty directory for the database and logs. Temporary by default."`
 	Keep   bool   `help:"Keep the directory after a successful run."`
 	Strict bool   `help:"Fail if recovery from an isolated kill takes longer than the lease plus a second."`
-	formatFlag
+	cli.FormatFlag
 	pgBinFlag
 }
 
@@ -48,21 +49,21 @@ func (c *tortureCmd) Validate() error {
 	)
 }
 
-func (c *tortureCmd) Run(ctx context.Context, e *env) error {
+func (c *tortureCmd) Run(ctx context.Context, e *cli.Env) error {
 	seed := cmp.Or(c.Seed, uint64(time.Now().UnixMicro()%1_000_000+1))
-	progress := e.stdout
+	progress := e.Stdout
 	if c.JSON {
-		progress = e.stderr
+		progress = e.Stderr
 	}
 
 	report, err := torture.Run(ctx, torture.Config{
-		Executable: e.executable, Dir: c.Dir, PGBin: c.PGBin, Seed: seed,
+		Executable: e.Executable, Dir: c.Dir, PGBin: c.PGBin, Seed: seed,
 		Orders: c.Orders, Kills: c.Kills, IsolatedKills: c.IsolatedKills, Clients: c.Clients,
 		Duration: c.Duration, FaultInterval: c.Every, DrainTimeout: c.Drain, Lease: c.Lease,
 		Resend: c.Mail == "resend", Strict: c.Strict, Keep: c.Keep, Terminal: isTerminal(progress), Out: progress,
 	})
 	if report != nil { // an aborted run can still have a partial report
-		err = errors.Join(err, c.print(e, report))
+		err = errors.Join(err, c.Print(e, report))
 	}
 	if err == nil && !report.Passed {
 		err = fmt.Errorf("torture failed; the database and logs are in %s; to reproduce, rerun with --seed %d",
@@ -94,14 +95,14 @@ func (c *seedCmd) Validate() error {
 	return app.CheckRange("--operations", c.Operations, 1, maxOperations)
 }
 
-func (c *seedCmd) Run(ctx context.Context, e *env) error {
-	return e.withDB(ctx, c.DatabaseConfig, func(db *app.DB) error {
+func (c *seedCmd) Run(ctx context.Context, e *cli.Env) error {
+	return e.WithDB(ctx, c.DatabaseConfig, func(db *app.DB) error {
 		start := time.Now()
 		err := seed.Run(ctx, db.Pool, seed.Size{Operations: c.Operations, Timelines: true}, func(done int) {
-			fmt.Fprintf(e.stdout, "%9d operations, %s\n", done, time.Since(start).Round(time.Second))
+			fmt.Fprintf(e.Stdout, "%9d operations, %s\n", done, time.Since(start).Round(time.Second))
 		})
 		if err == nil {
-			fmt.Fprintln(e.stdout, "Done. These payments do not exist at Stripe, so shop verify will report them.")
+			fmt.Fprintln(e.Stdout, "Done. These payments do not exist at Stripe, so shop verify will report them.")
 		}
 		return err
 	})
@@ -129,8 +130,8 @@ type benchCheckoutCmd struct {
 	Idle    time.Duration `placeholder:"DURATION" help:"Also count the statements of the idle shop for this long."`
 	Pgbench bool          `help:"Also run pgbench on the same server, and report the ratio."`
 	Profile bool          `help:"List the top statements and the growth of each table and index."`
-	Binary  string        `type:"existingfile" placeholder:"PATH" help:"Shop binary to measure. Defaults to this one."`
-	formatFlag
+	Binary  string        `type:"existingfile" placeholder:"PATH" help:"Another build of shopdev to measure."`
+	cli.FormatFlag
 	pgBinFlag
 }
 
@@ -151,15 +152,15 @@ func (c *benchCheckoutCmd) Validate() error {
 	)
 }
 
-func (c *benchCheckoutCmd) Run(ctx context.Context, e *env) error {
+func (c *benchCheckoutCmd) Run(ctx context.Context, e *cli.Env) error {
 	report, err := bench.Checkout(ctx, bench.CheckoutConfig{
-		Executable: cmp.Or(c.Binary, e.executable), Simulators: e.executable, PGBin: c.PGBin,
+		Executable: cmp.Or(c.Binary, e.Executable), Simulators: e.Executable, PGBin: c.PGBin,
 		Orders: c.Orders, Clients: c.Clients, Rate: c.Rate, Workers: c.Workers, History: c.History,
 		Webhooks: c.Webhooks, Stock: c.Stock, StripeLatency: c.StripeLatency, StripeRateLimit: c.StripeRateLimit,
-		BacklogAge: c.Backlog, Idle: c.Idle, Pgbench: c.Pgbench, Profile: c.Profile, Out: e.stderr,
+		BacklogAge: c.Backlog, Idle: c.Idle, Pgbench: c.Pgbench, Profile: c.Profile, Out: e.Stderr,
 	})
 	if report != nil {
-		err = errors.Join(err, c.print(e, report))
+		err = errors.Join(err, c.Print(e, report))
 	}
 	return err
 }
@@ -169,7 +170,7 @@ type benchDashboardCmd struct {
 	Rounds     int    `default:"60" help:"Requests per page."`
 	Only       string `placeholder:"TEXT" help:"Measure only pages whose URL contains this text."`
 	Dir        string `placeholder:"DIR" help:"Keep the database here for reuse (4 GB per million operations)."`
-	formatFlag
+	cli.FormatFlag
 	pgBinFlag
 }
 
@@ -180,10 +181,10 @@ func (c *benchDashboardCmd) Validate() error {
 	)
 }
 
-func (c *benchDashboardCmd) Run(ctx context.Context, e *env) error {
+func (c *benchDashboardCmd) Run(ctx context.Context, e *cli.Env) error {
 	report, err := bench.Dashboard(ctx, bench.DashboardConfig{
-		Executable: e.executable, Dir: c.Dir, PGBin: c.PGBin,
-		Operations: c.Operations, Rounds: c.Rounds, Only: c.Only, Out: e.stderr,
+		Executable: e.Executable, Dir: c.Dir, PGBin: c.PGBin,
+		Operations: c.Operations, Rounds: c.Rounds, Only: c.Only, Out: e.Stderr,
 	})
 	if err != nil {
 		return err
@@ -191,5 +192,5 @@ func (c *benchDashboardCmd) Run(ctx context.Context, e *env) error {
 	if failed := report.Failed(); len(failed) > 0 {
 		err = fmt.Errorf("pages that missed their target: %d, including %s", len(failed), failed[0].Page)
 	}
-	return errors.Join(c.print(e, report), err)
+	return errors.Join(c.Print(e, report), err)
 }

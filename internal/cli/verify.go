@@ -1,4 +1,4 @@
-package main
+package cli
 
 import (
 	"context"
@@ -10,27 +10,30 @@ import (
 	"shop/internal/platform/opstore"
 )
 
-type verifyCmd struct {
-	formatFlag
+// VerifyCmd is the verify command.
+type VerifyCmd struct {
+	FormatFlag
 	app.DatabaseConfig
 	app.VerifyConfig
 }
 
-func (*verifyCmd) Help() string { return "Exits with code 1 if an invariant is violated." }
+// Help returns the details for --help.
+func (*VerifyCmd) Help() string { return "Exits with code 1 if an invariant is violated." }
 
-func (c *verifyCmd) Run(ctx context.Context, e *env) error {
-	return e.withDB(ctx, c.DatabaseConfig, func(db *app.DB) error {
+// Run checks the invariants and prints the report.
+func (c *VerifyCmd) Run(ctx context.Context, e *Env) error {
+	return e.WithDB(ctx, c.DatabaseConfig, func(db *app.DB) error {
 		report, err := db.Verify(ctx, c.VerifyConfig)
 		if err != nil {
 			return err
 		}
-		return errors.Join(c.print(e, report), report.Err())
+		return errors.Join(c.Print(e, report), report.Err())
 	})
 }
 
 type reconcileCmd struct {
 	All bool `help:"Compare the full history instead of continuing from the last run."`
-	formatFlag
+	FormatFlag
 	app.DatabaseConfig
 	app.StripeConfig `group:"Stripe"`
 }
@@ -39,8 +42,8 @@ func (*reconcileCmd) Help() string {
 	return "Schedules a sync for each outdated record. Exits with code 1 if a payment needs attention."
 }
 
-func (c *reconcileCmd) Run(ctx context.Context, e *env) error {
-	return e.withDB(ctx, c.DatabaseConfig, func(db *app.DB) error {
+func (c *reconcileCmd) Run(ctx context.Context, e *Env) error {
+	return e.WithDB(ctx, c.DatabaseConfig, func(db *app.DB) error {
 		reconciler, err := db.Reconciler(ctx, c.StripeConfig)
 		if err != nil {
 			return err
@@ -54,7 +57,7 @@ func (c *reconcileCmd) Run(ctx context.Context, e *env) error {
 		if err != nil {
 			return err
 		}
-		return errors.Join(c.print(e, report), report.Err())
+		return errors.Join(c.Print(e, report), report.Err())
 	})
 }
 
@@ -64,14 +67,14 @@ type opkeyCmd struct {
 	Canonical bool   `help:"Also print the canonical JSON."`
 }
 
-func (c *opkeyCmd) Run(e *env) error {
+func (c *opkeyCmd) Run(e *Env) error {
 	key, canonical, err := opstore.DeriveKey(c.Kind, jsonbody.TrimBOM([]byte(c.Identity)))
 	if err != nil {
 		return err
 	}
-	fmt.Fprintln(e.stdout, key)
+	fmt.Fprintln(e.Stdout, key)
 	if c.Canonical {
-		fmt.Fprintln(e.stdout, string(canonical))
+		fmt.Fprintln(e.Stdout, string(canonical))
 	}
 	return nil
 }

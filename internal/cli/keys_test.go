@@ -1,4 +1,4 @@
-package main
+package cli
 
 import (
 	"io"
@@ -44,7 +44,7 @@ func TestWorker_SendsNothingUntilAccountIsConfirmed(t *testing.T) {
 	addStripeFault(t, `{"kind":"rate_limit","match":{"endpoint":"GET /v1/account"}}`)
 	t.Setenv("STRIPE_SECRET_KEY", "sk_test_other")
 	exit := make(chan int, 1)
-	go func() { exit <- run(t.Context(), []string{"worker"}, io.Discard, io.Discard) }()
+	go func() { exit <- Shop.Run(t.Context(), []string{"worker"}, io.Discard, io.Discard) }()
 	f.awaitRows(1, `operations WHERE reason = 'provider_unavailable'`)
 	clearStripeFaults(t)
 	require.Equal(t, exitFailed, <-exit)

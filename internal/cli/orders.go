@@ -1,4 +1,4 @@
-package main
+package cli
 
 import (
 	"bytes"
@@ -36,9 +36,9 @@ func (orderArgs) Help() string {
 
 type orderAction func(*app.DB, context.Context, app.OrderRequest) (app.OrderResult, error)
 
-func (a orderArgs) submit(ctx context.Context, e *env, action orderAction, r app.OrderRequest) error {
+func (a orderArgs) submit(ctx context.Context, e *Env, action orderAction, r app.OrderRequest) error {
 	r.Order, r.ID = a.Order, string(a.ID)
-	return e.withDB(ctx, a.DatabaseConfig, func(db *app.DB) error {
+	return e.WithDB(ctx, a.DatabaseConfig, func(db *app.DB) error {
 		result, err := action(db, ctx, r)
 		if err != nil {
 			return err
@@ -49,10 +49,10 @@ func (a orderArgs) submit(ctx context.Context, e *env, action orderAction, r app
 			subject += " of " + result.Amount.String()
 		}
 		if result.Duplicate {
-			fmt.Fprintf(e.stdout, "The %s for order %d already exists (%s). To make another, pass a new --id.\n",
+			fmt.Fprintf(e.Stdout, "The %s for order %d already exists (%s). To make another, pass a new --id.\n",
 				subject, result.Order.ID, cmp.Or(result.State, "requested"))
 		} else {
-			fmt.Fprintf(e.stdout, "Queued %s for order %d.\n", subject, result.Order.ID)
+			fmt.Fprintf(e.Stdout, "Queued %s for order %d.\n", subject, result.Order.ID)
 		}
 		return nil
 	})
@@ -85,7 +85,7 @@ func (a amountArgs) Validate() error {
 
 type refundCmd struct{ amountArgs }
 
-func (c *refundCmd) Run(ctx context.Context, e *env) error {
+func (c *refundCmd) Run(ctx context.Context, e *Env) error {
 	return c.submit(ctx, e, (*app.DB).Refund, c.request(c.Amount))
 }
 
@@ -95,13 +95,13 @@ func (c *captureCmd) Help() string {
 	return "A partial capture releases the rest of the authorization. " + c.orderArgs.Help()
 }
 
-func (c *captureCmd) Run(ctx context.Context, e *env) error {
+func (c *captureCmd) Run(ctx context.Context, e *Env) error {
 	return c.submit(ctx, e, (*app.DB).Capture, c.request(c.Amount))
 }
 
 type voidCmd struct{ paymentArgs }
 
-func (c *voidCmd) Run(ctx context.Context, e *env) error {
+func (c *voidCmd) Run(ctx context.Context, e *Env) error {
 	return c.submit(ctx, e, (*app.DB).Void, c.request(nil))
 }
 
@@ -121,7 +121,7 @@ func (c *chargeCmd) Validate() error {
 	return c.DatabaseConfig.Validate()
 }
 
-func (c *chargeCmd) Run(ctx context.Context, e *env) error {
+func (c *chargeCmd) Run(ctx context.Context, e *Env) error {
 	method := payments.Method{PaymentMethod: c.PaymentMethod, ShopURL: c.ShopURL}
 	return c.submit(ctx, e, (*app.DB).Charge, app.OrderRequest{Amount: c.Amount, Purpose: c.Purpose, Method: method})
 }
@@ -133,7 +133,7 @@ type resendCmd struct {
 	orderArgs
 }
 
-func (c *resendCmd) Run(ctx context.Context, e *env) error {
+func (c *resendCmd) Run(ctx context.Context, e *Env) error {
 	r := app.OrderRequest{Reason: c.Reason, Refund: string(c.Refund), Email: c.Email}
 	return c.submit(ctx, e, (*app.DB).Resend, r)
 }

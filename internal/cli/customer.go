@@ -1,4 +1,4 @@
-package main
+package cli
 
 import (
 	"cmp"
@@ -25,13 +25,13 @@ type customerEraseCmd struct {
 	app.DatabaseConfig
 }
 
-func (c *customerEraseCmd) Run(ctx context.Context, e *env) error {
-	err := e.withDB(ctx, c.DatabaseConfig, func(db *app.DB) error {
+func (c *customerEraseCmd) Run(ctx context.Context, e *Env) error {
+	err := e.WithDB(ctx, c.DatabaseConfig, func(db *app.DB) error {
 		action, err := actions.DescribeErasure(ctx, db.Pool, c.Email)
 		if err != nil {
 			return err
 		}
-		fmt.Fprintln(e.stdout, strings.TrimSpace(action.Description+"\n"+action.Warning))
+		fmt.Fprintln(e.Stdout, strings.TrimSpace(action.Description+"\n"+action.Warning))
 		if !c.Yes {
 			return errors.New(cmp.Or(action.Unavailable, "nothing was erased; pass --yes to confirm"))
 		}
@@ -43,10 +43,10 @@ func (c *customerEraseCmd) Run(ctx context.Context, e *env) error {
 	})
 	switch {
 	case errors.Is(err, actions.ErrNoCustomer):
-		fmt.Fprintln(e.stdout, err)
+		fmt.Fprintln(e.Stdout, err)
 		return nil
 	case err == nil:
-		fmt.Fprintln(e.stdout, "Erased. Copies at Stripe, at the mail provider and in backups remain.")
+		fmt.Fprintln(e.Stdout, "Erased. Copies at Stripe, at the mail provider and in backups remain.")
 	}
 	return err
 }

@@ -1,4 +1,4 @@
-package main
+package cli
 
 import (
 	"context"
@@ -25,21 +25,21 @@ func (*productsImportCmd) Help() string {
 		"Optional columns: currency, tagline, description, image (an https:// URL), stock, active."
 }
 
-func (c *productsImportCmd) Run(ctx context.Context, e *env) error {
+func (c *productsImportCmd) Run(ctx context.Context, e *Env) error {
 	data, err := os.ReadFile(c.File)
 	if err != nil {
 		return err
 	}
-	return e.withDB(ctx, c.DatabaseConfig, func(db *app.DB) error {
+	return e.WithDB(ctx, c.DatabaseConfig, func(db *app.DB) error {
 		params := orders.ImportParams{CSV: data, Currency: c.Currency, ResetStock: c.ResetStock}
 		r, err := db.ImportProducts(ctx, c.File, params)
 		if err != nil {
 			return err
 		}
 
-		fmt.Fprintf(e.stdout, "Products: %d created, %d updated, %d unchanged.\n", r.Created, r.Updated, r.Unchanged)
+		fmt.Fprintf(e.Stdout, "Products: %d created, %d updated, %d unchanged.\n", r.Created, r.Updated, r.Unchanged)
 		if r.StockKept > 0 {
-			fmt.Fprintf(e.stdout, "Kept the current stock of %d of them, which was sold or edited since these values "+
+			fmt.Fprintf(e.Stdout, "Kept the current stock of %d of them, which was sold or edited since these values "+
 				"were imported. To overwrite it, pass --reset-stock.\n", r.StockKept)
 		}
 		return nil

@@ -1,4 +1,4 @@
-package lab
+package devweb
 
 import (
 	"cmp"
@@ -33,8 +33,8 @@ func (r *report) add(at time.Time, actor, kind, text string) {
 	r.Steps = append(r.Steps, views.Step{At: max(0, at.Sub(r.order.PlacedAt)), Actor: actor, Kind: kind, Text: text})
 }
 
-// Report returns the progress of an order's scenario, or nil if it has none.
-func (s *Scenarios) Report(ctx context.Context, order orders.Order) (*views.Report, error) {
+// report returns the progress of an order's scenario, or nil if it has none.
+func (s *Scenarios) report(ctx context.Context, order orders.Order) (*views.Report, error) {
 	stored, _ := s.runs.Load(order.PublicID)
 	run, ok := stored.(*scenarioRun)
 	if !ok {

@@ -1,4 +1,4 @@
-package main
+package cli
 
 import (
 	"io"
@@ -100,8 +100,7 @@ func TestHealth_ReportsReadiness(t *testing.T) {
 }
 
 func TestDoctor_PassesWithoutSideEffects(t *testing.T) {
-	newDoctorFixture(t)
-	inbox := os.Getenv("SHOP_INBOX_URL")
+	inbox := newDoctorFixture(t).inboxURL
 	t.Setenv("RESEND_API_KEY", "re_cli")
 	t.Setenv("RESEND_BASE_URL", inbox)
 	for _, provider := range []string{"smtp", "resend"} {

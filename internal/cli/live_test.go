@@ -1,4 +1,4 @@
-package main
+package cli
 
 import (
 	"fmt"
@@ -14,7 +14,7 @@ import (
 func setLiveEnv(t *testing.T) {
 	for name, value := range map[string]string{
 		"STRIPE_SECRET_KEY": "rk_live_x", "STRIPE_PUBLISHABLE_KEY": "pk_live_x", "STRIPE_API_BASE": "",
-		"SHOP_URL": "https://shop.example.com", "MAIL_FROM": "orders@example.com", "SHOP_INBOX_URL": "",
+		"SHOP_URL": "https://shop.example.com", "MAIL_FROM": "orders@example.com",
 	} {
 		t.Setenv(name, value)
 	}
@@ -26,8 +26,7 @@ func TestLiveKey_ReportsEveryUnsafeSettingOnce(t *testing.T) {
 	const local = "http://127.0.0.1:1"
 	unsafe := map[string]string{
 		"SHOP_URL": "http://shop.example.com", "SHOP_TRUSTED_PROXIES": "0.0.0.0/0", "SHOP_WEBHOOK_ALLOW": "10.0.0.0/8",
-		"SHOP_DEMO": "true", "SHOP_LOCAL_DEMO": "true", "SHOP_DEV": "true", "SHOP_FAULTS_DIR": t.TempDir(),
-		"SHOP_SIGN_IN_TOKEN": "hunter2", "SHOP_INBOX_URL": local, "RESEND_BASE_URL": local,
+		"RESEND_BASE_URL": local,
 		"STRIPE_API_BASE": local, "STRIPE_PUBLIC_URL": local, "STRIPE_JS_URL": "http://js.stripe.com/v3/",
 		"STRIPE_PUBLISHABLE_KEY": "pk_test_x", "STRIPE_WEBHOOK_SECRET": "whsec_hunter2,whsec_compose",
 		"SHOP_API_RATE": "1000000", "SHOP_API_BURST": "1000000",
@@ -49,7 +48,7 @@ func TestLiveKey_ReportsEveryUnsafeSettingOnce(t *testing.T) {
 		}
 		require.NotContains(t, output, "hunter2")
 	}
-	require.Regexp(t, `(?s)MAIL_FROM.*SHOP_URL.*SHOP_DEMO.*STRIPE_API_BASE`, shop(t, exitUsage, "worker"))
+	require.Regexp(t, `(?s)MAIL_FROM.*SHOP_URL.*STRIPE_API_BASE`, shop(t, exitUsage, "worker"))
 }
 
 func TestLiveKey_RefusesEquivalentValues(t *testing.T) {
@@ -74,8 +73,8 @@ func TestLiveKey_RefusesEquivalentValues(t *testing.T) {
 	}
 }
 
-func TestMigrate_RefusesDevelopmentFlagsOnLiveDatabase(t *testing.T) {
+func TestMigrate_RefusesSampleCatalogOnLiveDatabase(t *testing.T) {
 	newFixture(t).exec(`UPDATE installation SET stripe_live = true`)
-	require.Regexp(t, `(?s)SHOP_SEED.*--movable-clock`, shop(t, exitFailed, "migrate --seed --movable-clock"))
+	require.Contains(t, shop(t, exitFailed, "migrate --seed"), "SHOP_SEED")
 	shop(t, exitOK, "migrate")
 }

@@ -1,10 +1,9 @@
-package main
+package cli
 
 import (
 	"context"
 	"encoding/json"
 	"io"
-	"net/http"
 	"strings"
 	"sync"
 	"testing"
@@ -15,7 +14,6 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"shop/internal/app"
 	"shop/internal/dev/testutil/dbtest"
 	"shop/internal/dev/testutil/simtest"
 	"shop/internal/orders"
@@ -26,8 +24,9 @@ import (
 
 // fixture points the environment at a new database and new simulators.
 type fixture struct {
-	t    *testing.T
-	pool *pgxpool.Pool
+	t        *testing.T
+	pool     *pgxpool.Pool
+	inboxURL string
 }
 
 func newFixture(t *testing.T) fixture {
@@ -37,16 +36,15 @@ func newFixture(t *testing.T) fixture {
 	t.Setenv("DATABASE_URL", databaseURL)
 	t.Setenv("STRIPE_API_BASE", simtest.Stripe(t))
 	t.Setenv("SMTP_URL", "smtp://"+smtpAddr)
-	t.Setenv("SHOP_INBOX_URL", inboxURL)
 	require.NoError(t, orders.NewStore(pool).Seed(t.Context(), "usd"))
-	return fixture{t, pool}
+	return fixture{t, pool, inboxURL}
 }
 
 // start runs a long-running command until stop is called.
 func (f fixture) start(line string) (stop func()) {
 	ctx, cancel := context.WithCancel(f.t.Context())
 	var wg sync.WaitGroup
-	wg.Go(func() { assert.Equal(f.t, exitOK, run(ctx, strings.Fields(line), io.Discard, f.t.Output())) })
+	wg.Go(func() { assert.Equal(f.t, exitOK, Shop.Run(ctx, strings.Fields(line), io.Discard, f.t.Output())) })
 	f.t.Cleanup(wg.Wait)
 	return func() { cancel(); wg.Wait() }
 }
@@ -99,7 +97,7 @@ func (f fixture) awaitRows(want int, from string) {
 func TestCommands_RejectChangedMigrations(t *testing.T) {
 	newFixture(t).exec(`DROP TABLE migration_checksums; DROP TABLE installation`)
 	for _, line := range []string{
-		"migrate", "web", "worker", "verify", "reconcile", "seed", "user list", "apikey list", "void 1 --reason=r",
+		"migrate", "web", "worker", "verify", "reconcile", "user list", "apikey list", "void 1 --reason=r",
 	} {
 		require.Contains(t, shop(t, exitFailed, line), migrations.ErrIncompatible.Error())
 	}
@@ -115,34 +113,10 @@ func TestStartup_RejectsUnchargeablePrice(t *testing.T) {
 }
 
 func TestWorker_RejectsMovableClockWithLiveKey(t *testing.T) {
-	newFixture(t)
+	f := newFixture(t)
 	for range 2 {
-		shop(t, exitOK, "migrate --movable-clock")
+		require.NoError(t, postgres.MakeClockMovable(t.Context(), f.pool))
 	}
 	setLiveEnv(t)
 	require.Contains(t, shop(t, exitFailed, "worker"), "movable test clock")
-}
-
-func TestWeb_ServesLabOnlyInDemoWithFaults(t *testing.T) {
-	f := newFixture(t)
-	faults := " --faults-dir=" + t.TempDir()
-	for flags, want := range map[string]int{
-		" --demo-notice" + faults: http.StatusOK,
-		" --demo-notice":          http.StatusNotFound,
-		" --with-worker" + faults: http.StatusNotFound,
-	} {
-		unused, err := app.Listen("127.0.0.1:0")
-		require.NoError(t, err)
-		require.NoError(t, unused.Close())
-		stop := f.start("web --addr=" + unused.Addr().String() + flags)
-
-		var resp *http.Response
-		require.Eventually(t, func() bool {
-			resp, err = http.Get("http://" + unused.Addr().String() + "/lab")
-			return err == nil
-		}, time.Minute, 20*time.Millisecond)
-		require.NoError(t, resp.Body.Close())
-		require.Equal(t, want, resp.StatusCode, flags)
-		stop()
-	}
 }

@@ -1,4 +1,4 @@
-package main
+package cli
 
 import (
 	"cmp"
@@ -27,7 +27,7 @@ func (*healthCmd) Help() string {
 		"a connection."
 }
 
-func (c *healthCmd) Run(ctx context.Context, e *env) error {
+func (c *healthCmd) Run(ctx context.Context, e *Env) error {
 	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
 	defer cancel()
 	if c.URL == "" {
@@ -48,7 +48,7 @@ func (c *healthCmd) Run(ctx context.Context, e *env) error {
 		body, _ := io.ReadAll(io.LimitReader(resp.Body, 200))
 		return fmt.Errorf("%s returned %s: %s", req.URL.Redacted(), resp.Status, strings.TrimSpace(string(body)))
 	}
-	fmt.Fprintln(e.stdout, "ok")
+	fmt.Fprintln(e.Stdout, "ok")
 	return nil
 }
 
@@ -80,8 +80,8 @@ func (*doctorCmd) Help() string {
 	return "Reads the environment variables of web and worker. Sends no email. Exits with code 1 if a check fails."
 }
 
-func (c *doctorCmd) Run(ctx context.Context, e *env) error {
+func (c *doctorCmd) Run(ctx context.Context, e *Env) error {
 	params := app.DoctorParams{Timeout: c.Timeout, Smoke: c.Smoke}
 	params.ConfigErr = errors.Join(loadSettings(&params.Config), loadSettings(&app.WorkerConfig{}))
-	return app.Doctor(ctx, params, e.stdout)
+	return app.Doctor(ctx, params, e.Stdout)
 }

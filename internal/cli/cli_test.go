@@ -1,4 +1,4 @@
-package main
+package cli
 
 import (
 	"bytes"
@@ -9,14 +9,17 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"shop/internal/app"
+	"shop/internal/backoffice/auth"
 	"shop/internal/web/api"
 )
+
+func init() { auth.UseMinimumHashCost() }
 
 // shop runs a command line, split at spaces, and requires an exit code. It returns stdout followed by stderr.
 func shop(t *testing.T, wantCode int, line string) string {
 	t.Helper()
 	var stdout, stderr bytes.Buffer
-	code := run(t.Context(), strings.Fields(line), &stdout, &stderr)
+	code := Shop.Run(t.Context(), strings.Fields(line), &stdout, &stderr)
 	output := stdout.String() + stderr.String()
 	require.Equal(t, wantCode, code, "shop %s\n%s", line, output)
 	return output
@@ -33,7 +36,7 @@ func setValidEnv(t *testing.T) {
 }
 
 func TestHelp_GroupsCommands(t *testing.T) {
-	require.Regexp(t, `(?s)\nRun\n +web.*\nOperate\n +refund.*\nDevelop\n +demo`, shop(t, exitOK, "--help"))
+	require.Regexp(t, `(?s)\nRun\n +web.*\nOperate\n +refund`, shop(t, exitOK, "--help"))
 	require.Contains(t, shop(t, exitUsage, ""), "Usage:")
 	require.Contains(t, shop(t, exitOK, "refund --help"), "--amount")
 }
@@ -91,8 +94,6 @@ func TestSettings_RejectInvalidValues(t *testing.T) {
 		"migrate SHOP_CURRENCY=USD",
 		"migrate SHOP_SEED=true" + live,
 		"reconcile STRIPE_API_BASE=http://127.0.0.1:1" + live,
-		"stripe-sim STRIPE_SIM_RATE_LIMIT=-1",
-		"verify SHOP_INBOX_URL=http://127.0.0.1:1" + live,
 		"verify STRIPE_API_BASE=http://127.0.0.1:1" + live,
 		"web SHOP_ADDR=127.0.0.1:99999",
 		"web SHOP_API_KEY=sk_test_hunter2",
@@ -103,7 +104,6 @@ func TestSettings_RejectInvalidValues(t *testing.T) {
 		"web SHOP_IDEMPOTENCY_WAIT=21s",
 		"web SHOP_SECRETS_KEY=aHVudGVyMg==",
 		"web SHOP_SESSION_IDLE=100h",
-		"web SHOP_SIGN_IN_TOKEN=hunter2",
 		"web SHOP_TIME_ZONE=Berlin",
 		"web SHOP_TRUSTED_PROXIES=none,10.0.0.1",
 		"web SHOP_TRUSTED_PROXIES=proxy",

@@ -1,8 +1,6 @@
-// Package lab serves the experiments. [Scenarios] injects a fault into a single order at checkout.
-//
-// The pages are unauthenticated. Register them only in demo mode with fault injection enabled, which the
-// configuration rejects for a live Stripe key.
-package lab
+// Package devweb has the pages that shopdev adds to the shop: the lab's experiments ([Lab]), the checkout's
+// [Scenarios] and the previews ([Stories]). They are unauthenticated, and a scenario can kill a worker.
+package devweb
 
 import (
 	"context"
@@ -11,10 +9,8 @@ import (
 	"time"
 
 	"github.com/gin-gonic/gin"
-	"github.com/jackc/pgx/v5/pgxpool"
 
-	"once"
-	"shop/internal/dev/fault"
+	"shop/internal/dev/lab"
 	"shop/internal/platform/apperr"
 	"shop/internal/web/httpx"
 	views "shop/templates/lab"
@@ -24,44 +20,29 @@ import (
 // experimentWriteTimeout replaces the server's write timeout, which the benchmark can exceed.
 const experimentWriteTimeout = 5 * time.Minute
 
-// Experiments lists and runs experiments.
-type Experiments interface {
-	// List returns the experiments in display order.
-	List() []views.Experiment
-	// Run runs the named experiment and waits for its result.
-	Run(ctx context.Context, name string) (views.Result, error)
-}
-
-// Deps are the lab's dependencies.
-type Deps struct {
-	Experiments Experiments
-	Faults      *fault.Dir
-	Ops         *once.Client
-	Pool        *pgxpool.Pool
-	StripeURL   string // origin of the Stripe simulator; empty when using Stripe itself
-}
-
-type lab struct {
-	Deps
+type labPages struct {
+	config  lab.Config
 	running sync.Mutex // held while an experiment runs
 	results sync.Map   // latest *views.Result by experiment name
 }
 
-// Register adds the lab's routes to r.
-func Register(r gin.IRouter, k *httpx.Kit, d Deps) {
-	l := &lab{Deps: d}
-	r.GET("/lab", k.Page(l.indexPage))
-	r.GET("/lab/:name", k.Page(l.experimentPage))
-	r.POST("/lab/:name", k.Page(l.runExperiment))
+// Lab returns the routes of the experiments, which run with the given configuration.
+func Lab(config lab.Config) func(gin.IRouter, *httpx.Kit) {
+	l := &labPages{config: config}
+	return func(r gin.IRouter, k *httpx.Kit) {
+		r.GET("/lab", k.Page(l.indexPage))
+		r.GET("/lab/:name", k.Page(l.experimentPage))
+		r.POST("/lab/:name", k.Page(l.runExperiment))
+	}
 }
 
-func (l *lab) shell() ui.Shell { return ui.Shell{Demo: true, Section: ui.DemoLab} }
+func (l *labPages) shell() ui.Shell { return ui.Shell{Demo: true, Section: ui.DemoLab} }
 
-func (l *lab) indexPage(c *gin.Context) error {
+func (l *labPages) indexPage(c *gin.Context) error {
 	return httpx.Render(c, http.StatusOK, views.IndexPage(l.shell(), l.list()))
 }
 
-func (l *lab) experimentPage(c *gin.Context) error {
+func (l *labPages) experimentPage(c *gin.Context) error {
 	e, err := l.find(c.Param("name"))
 	if err != nil {
 		return err
@@ -69,7 +50,7 @@ func (l *lab) experimentPage(c *gin.Context) error {
 	return httpx.Render(c, http.StatusOK, views.ExperimentPage(l.shell(), e, ui.Notice{}))
 }
 
-func (l *lab) runExperiment(c *gin.Context) error {
+func (l *labPages) runExperiment(c *gin.Context) error {
 	e, err := l.find(c.Param("name"))
 	if err != nil {
 		return err
@@ -91,7 +72,7 @@ func (l *lab) runExperiment(c *gin.Context) error {
 		}
 	}()
 
-	result, err := l.Experiments.Run(ctx, e.Name)
+	result, err := l.run(ctx, e.Name)
 	if err != nil {
 		return err
 	}
@@ -100,8 +81,8 @@ func (l *lab) runExperiment(c *gin.Context) error {
 }
 
 // list returns the experiments with their latest results.
-func (l *lab) list() (all []views.Experiment) {
-	for _, e := range l.Experiments.List() {
+func (l *labPages) list() (all []views.Experiment) {
+	for _, e := range Experiments() {
 		result, _ := l.results.Load(e.Name)
 		e.Result, _ = result.(*views.Result)
 		all = append(all, e)
@@ -109,7 +90,7 @@ func (l *lab) list() (all []views.Experiment) {
 	return all
 }
 
-func (l *lab) find(name string) (views.Experiment, error) {
+func (l *labPages) find(name string) (views.Experiment, error) {
 	for _, e := range l.list() {
 		if e.Name == name {
 			return e, nil

@@ -8,6 +8,7 @@ import (
 
 	"once/stripesim"
 	"shop/internal/app"
+	"shop/internal/cli"
 	"shop/internal/dev/demo"
 	"shop/internal/dev/mailsim"
 )
@@ -17,7 +18,7 @@ type pgBinFlag struct {
 }
 
 type demoBarFlag struct {
-	DemoBar template.HTML `env:"SHOP_DEMO_BAR" hidden:"" help:"HTML of the demo bar. Set by shop demo."`
+	DemoBar template.HTML `env:"SHOP_DEMO_BAR" hidden:"" help:"HTML of the demo bar. Set by shopdev demo."`
 }
 
 type demoCmd struct {
@@ -28,15 +29,16 @@ type demoCmd struct {
 	ReadyFile string `type:"path" placeholder:"PATH" help:"Write the demo's URLs here, as JSON, once it is ready."`
 	Faults    bool   `env:"SHOP_FAULTS" default:"true" negatable:"" group:"Development" help:"Enable the demo's /lab."`
 	Dev       bool   `help:"Serve page previews at /dev/stories."`
+	Binary    string `type:"existingfile" placeholder:"PATH" help:"Run web and the workers from this production binary: no lab, sample orders or demo user."`
 	pgBinFlag
 	app.CatalogConfig
 }
 
-func (c *demoCmd) Run(ctx context.Context, e *env) error {
+func (c *demoCmd) Run(ctx context.Context, e *cli.Env) error {
 	return demo.Run(ctx, demo.Config{
-		Executable: e.executable, DataDir: c.Data, Addr: c.Addr, Currency: c.Currency, PGBin: c.PGBin,
+		Executable: e.Executable, DataDir: c.Data, Addr: c.Addr, Currency: c.Currency, PGBin: c.PGBin,
 		ReadyFile: c.ReadyFile, Fresh: c.Fresh, Empty: c.Empty, Dev: c.Dev, Faults: c.Faults,
-		Out: e.stdout,
+		Production: c.Binary, Out: e.Stdout,
 	})
 }
 
@@ -59,15 +61,15 @@ func (c *stripeSimCmd) Validate() error {
 	)
 }
 
-func (c *stripeSimCmd) Run(ctx context.Context, e *env) error {
+func (c *stripeSimCmd) Run(ctx context.Context, e *cli.Env) error {
 	sim, err := stripesim.New(stripesim.Config{
 		Journal: c.Journal, PublicURL: c.PublicURL, WebhookURL: c.Webhook, WebhookSecret: c.WebhookSecret,
-		SearchLag: c.SearchLag, RateLimit: c.RateLimit, Logger: e.log,
+		SearchLag: c.SearchLag, RateLimit: c.RateLimit, Logger: e.Log,
 	})
 	if err != nil {
 		return err
 	}
-	return errors.Join(app.Serve(ctx, c.Addr, demo.WithStripeBar(sim.Handler(), c.DemoBar), e.log), sim.Close())
+	return errors.Join(app.Serve(ctx, c.Addr, demo.WithStripeBar(sim.Handler(), c.DemoBar), e.Log), sim.Close())
 }
 
 type mailSimCmd struct {
@@ -78,7 +80,7 @@ type mailSimCmd struct {
 	demoBarFlag
 }
 
-func (c *mailSimCmd) Run(ctx context.Context, e *env) error {
+func (c *mailSimCmd) Run(ctx context.Context, e *cli.Env) error {
 	listener, err := app.Listen(c.SMTPAddr)
 	if err != nil {
 		return err
@@ -86,15 +88,15 @@ func (c *mailSimCmd) Run(ctx context.Context, e *env) error {
 	defer listener.Close()
 
 	sim, err := mailsim.New(mailsim.Config{
-		Journal: c.Journal, PublicURL: c.PublicURL, DemoBar: c.DemoBar, Logger: e.log,
+		Journal: c.Journal, PublicURL: c.PublicURL, DemoBar: c.DemoBar, Logger: e.Log,
 	})
 	if err != nil {
 		return err
 	}
 	go func() {
 		if err := sim.ServeSMTP(listener); err != nil && ctx.Err() == nil {
-			e.log.Error("SMTP server failed", "error", err)
+			e.Log.Error("SMTP server failed", "error", err)
 		}
 	}()
-	return errors.Join(app.Serve(ctx, c.Addr, demo.WithBarStyles(sim.Handler()), e.log), sim.Close())
+	return errors.Join(app.Serve(ctx, c.Addr, demo.WithBarStyles(sim.Handler()), e.Log), sim.Close())
 }

@@ -1,4 +1,4 @@
-package main
+package cli
 
 import (
 	"context"
@@ -14,8 +14,8 @@ import (
 	"shop/internal/backoffice/auth"
 )
 
-func (e *env) withAuth(ctx context.Context, c app.DatabaseConfig, fn func(*auth.Store) error) error {
-	return e.withDB(ctx, c, func(db *app.DB) error { return fn(auth.NewStore(db.Pool)) })
+func (e *Env) withAuth(ctx context.Context, c app.DatabaseConfig, fn func(*auth.Store) error) error {
+	return e.WithDB(ctx, c, func(db *app.DB) error { return fn(auth.NewStore(db.Pool)) })
 }
 
 type userCmd struct {
@@ -32,7 +32,7 @@ type passwordFlag struct {
 }
 
 // withPassword calls save with the first line of the file, or with a generated password, which it then prints.
-func (f passwordFlag) withPassword(e *env, save func(password string) error) (err error) {
+func (f passwordFlag) withPassword(e *Env, save func(password string) error) (err error) {
 	var raw []byte
 	switch f.PasswordFile {
 	case "":
@@ -51,7 +51,7 @@ func (f passwordFlag) withPassword(e *env, save func(password string) error) (er
 		return err
 	}
 	if f.PasswordFile == "" {
-		fmt.Fprintf(e.stdout, "Password (shown only once): %s\n", password)
+		fmt.Fprintf(e.Stdout, "Password (shown only once): %s\n", password)
 	}
 	return nil
 }
@@ -65,13 +65,13 @@ type userAddCmd struct {
 	app.DatabaseConfig
 }
 
-func (c *userAddCmd) Run(ctx context.Context, e *env) error {
+func (c *userAddCmd) Run(ctx context.Context, e *Env) error {
 	return e.withAuth(ctx, c.DatabaseConfig, func(store *auth.Store) error {
 		return c.withPassword(e, func(password string) error {
 			params := auth.NewUser{Email: c.Email, Name: c.Name, Role: c.Role, Password: password}
 			u, err := store.AddUser(ctx, app.Operator(), c.Reason, params)
 			if err == nil {
-				fmt.Fprintf(e.stdout, "Created %s %s. Sign in at /admin/sign-in.\n", u.Role, u.Email)
+				fmt.Fprintf(e.Stdout, "Created %s %s. Sign in at /admin/sign-in.\n", u.Role, u.Email)
 			}
 			return err
 		})
@@ -79,17 +79,17 @@ func (c *userAddCmd) Run(ctx context.Context, e *env) error {
 }
 
 type userListCmd struct {
-	formatFlag
+	FormatFlag
 	app.DatabaseConfig
 }
 
-func (c *userListCmd) Run(ctx context.Context, e *env) error {
+func (c *userListCmd) Run(ctx context.Context, e *Env) error {
 	return e.withAuth(ctx, c.DatabaseConfig, func(store *auth.Store) error {
 		users, err := store.Users(ctx)
 		if err != nil {
 			return err
 		}
-		return c.print(e, userList(users))
+		return c.Print(e, userList(users))
 	})
 }
 
@@ -119,7 +119,7 @@ type userArgs struct {
 
 // update calls change with the user's ID, and prints confirmation if it succeeds.
 func (a userArgs) update(
-	ctx context.Context, e *env, confirmation string, change func(store *auth.Store, id string) error,
+	ctx context.Context, e *Env, confirmation string, change func(store *auth.Store, id string) error,
 ) error {
 	return e.withAuth(ctx, a.DatabaseConfig, func(store *auth.Store) error {
 		u, err := store.UserByEmail(ctx, a.Email)
@@ -133,7 +133,7 @@ func (a userArgs) update(
 		if err := change(store, u.ID); err != nil {
 			return err
 		}
-		fmt.Fprintf(e.stdout, "%s: %s.\n", u.Email, confirmation)
+		fmt.Fprintf(e.Stdout, "%s: %s.\n", u.Email, confirmation)
 		return nil
 	})
 }
@@ -143,7 +143,7 @@ type userRoleCmd struct {
 	Role auth.Role `arg:"" enum:"viewer,operator,admin" help:"viewer, operator or admin."`
 }
 
-func (c *userRoleCmd) Run(ctx context.Context, e *env) error {
+func (c *userRoleCmd) Run(ctx context.Context, e *Env) error {
 	return c.update(ctx, e, "role changed, sessions revoked", func(store *auth.Store, id string) error {
 		return store.SetRole(ctx, app.Operator(), c.Reason, id, c.Role)
 	})
@@ -151,7 +151,7 @@ func (c *userRoleCmd) Run(ctx context.Context, e *env) error {
 
 type userDisableCmd struct{ userArgs }
 
-func (c *userDisableCmd) Run(ctx context.Context, e *env) error {
+func (c *userDisableCmd) Run(ctx context.Context, e *Env) error {
 	return c.update(ctx, e, "disabled, sessions revoked", func(store *auth.Store, id string) error {
 		return store.Disable(ctx, app.Operator(), c.Reason, id)
 	})
@@ -159,7 +159,7 @@ func (c *userDisableCmd) Run(ctx context.Context, e *env) error {
 
 type userEnableCmd struct{ userArgs }
 
-func (c *userEnableCmd) Run(ctx context.Context, e *env) error {
+func (c *userEnableCmd) Run(ctx context.Context, e *Env) error {
 	return c.update(ctx, e, "enabled", func(store *auth.Store, id string) error {
 		return store.Enable(ctx, app.Operator(), c.Reason, id)
 	})
@@ -171,7 +171,7 @@ type userResetCmd struct {
 	ResetTOTP bool `help:"Also remove the user's authenticator app."`
 }
 
-func (c *userResetCmd) Run(ctx context.Context, e *env) error {
+func (c *userResetCmd) Run(ctx context.Context, e *Env) error {
 	return c.update(ctx, e, "password reset, sessions revoked", func(store *auth.Store, id string) error {
 		return c.withPassword(e, func(password string) error {
 			params := auth.PasswordParams{Password: password, ResetTOTP: c.ResetTOTP}
@@ -194,15 +194,15 @@ type apiKeyAddCmd struct {
 }
 
 // Run prints only the secret to stdout, so that a script can capture it.
-func (c *apiKeyAddCmd) Run(ctx context.Context, e *env) error {
+func (c *apiKeyAddCmd) Run(ctx context.Context, e *Env) error {
 	return e.withAuth(ctx, c.DatabaseConfig, func(store *auth.Store) error {
 		params := auth.KeyParams{Merchant: c.Merchant, ReadOnly: c.ReadOnly}
 		secret, key, err := store.CreateKey(ctx, app.Operator(), c.Reason, params)
 		if err != nil {
 			return err
 		}
-		fmt.Fprintln(e.stdout, secret)
-		fmt.Fprintf(e.stderr, "Created %s for %s. Save the key now; it cannot be shown again.\n", key.ID, key.Merchant)
+		fmt.Fprintln(e.Stdout, secret)
+		fmt.Fprintf(e.Stderr, "Created %s for %s. Save the key now; it cannot be shown again.\n", key.ID, key.Merchant)
 		return nil
 	})
 }
@@ -212,14 +212,14 @@ type apiKeyListCmd struct {
 	app.DatabaseConfig
 }
 
-func (c *apiKeyListCmd) Run(ctx context.Context, e *env) error {
+func (c *apiKeyListCmd) Run(ctx context.Context, e *Env) error {
 	return e.withAuth(ctx, c.DatabaseConfig, func(store *auth.Store) error {
 		keys, err := store.Keys(ctx, c.Merchant)
 		if err != nil {
 			return err
 		}
 
-		table := tabwriter.NewWriter(e.stdout, 0, 0, 2, ' ', 0)
+		table := tabwriter.NewWriter(e.Stdout, 0, 0, 2, ' ', 0)
 		fmt.Fprintln(table, "ID\tMERCHANT\tLAST 4\tREAD-ONLY\tCREATED\tLAST USED\tREVOKED")
 		for _, k := range keys {
 			fmt.Fprintf(table, "%s\t%s\t%s\t%t\t%s\t%s\t%s\n", k.ID, k.Merchant, k.Hint, k.ReadOnly,
@@ -235,11 +235,11 @@ type apiKeyRevokeCmd struct {
 	app.DatabaseConfig
 }
 
-func (c *apiKeyRevokeCmd) Run(ctx context.Context, e *env) error {
+func (c *apiKeyRevokeCmd) Run(ctx context.Context, e *Env) error {
 	return e.withAuth(ctx, c.DatabaseConfig, func(store *auth.Store) error {
 		key, err := store.RevokeKey(ctx, app.Operator(), c.Reason, c.ID)
 		if err == nil {
-			fmt.Fprintf(e.stdout, "Revoked %s for %s at %s.\n", key.ID, key.Merchant, formatTime(key.RevokedAt))
+			fmt.Fprintf(e.Stdout, "Revoked %s for %s at %s.\n", key.ID, key.Merchant, formatTime(key.RevokedAt))
 		}
 		return err
 	})
