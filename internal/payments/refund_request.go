@@ -270,8 +270,8 @@ func ListRefunds(ctx context.Context, db postgres.DB, f ListFilter) ([]Refund, e
 // everything captured for the order, including tips, has been refunded.
 func RefundedOrders(ctx context.Context, db postgres.DB, orderIDs []int64) (map[int64]bool, error) {
 	rows, _ := db.Query(ctx, `
-		SELECT order_id, sum(amount) >= (SELECT sum(p.amount) FROM payments p WHERE p.order_id = r.order_id)
-		FROM refunds r
+		SELECT order_id, `+fullyRefunded("refunds.order_id", refundScope{tips: true})+`
+		FROM refunds
 		WHERE order_id = ANY($1) AND state = 'succeeded'
 		GROUP BY order_id`, orderIDs)
 	var (

@@ -163,7 +163,7 @@ func checkPaid(ctx context.Context, tx pgx.Tx, orderID int64) error {
 
 	switch order.State {
 	case orders.Paid:
-		if refunded, err := orderMatches(ctx, tx, orderID, beingRefundedInFull); err != nil || !refunded {
+		if refunded, err := isFullyRefunded(ctx, tx, orderID, refundScope{pending: true}); err != nil || !refunded {
 			return err
 		}
 		return apperr.New(apperr.Conflict, "The order cannot ship because it is fully refunded.")

@@ -12,24 +12,37 @@ import (
 	"shop/internal/orders"
 )
 
-// Conditions on a paid order: refunds cover all its payments other than tips.
-const (
-	refundedInFull      = paymentsCoveredBy + `r.state = 'succeeded'))`
-	beingRefundedInFull = paymentsCoveredBy + `r.state <> 'failed'))` // also counts pending refunds
+// refundScope is what counts when deciding whether an order is fully refunded.
+type refundScope struct {
+	tips    bool // tips must be refunded too
+	pending bool // a pending refund counts like one that has succeeded
+}
 
-	paymentsCoveredBy = `NOT EXISTS (
+// fullyRefunded returns the SQL condition that refunds cover each payment of a paid order. orderID is an expression.
+func fullyRefunded(orderID string, scope refundScope) string {
+	return fmt.Sprintf(`NOT EXISTS (
 		SELECT
 		FROM payments p
-		WHERE p.order_id = orders.id AND p.purpose <> 'tip' AND p.amount > (
+		WHERE p.order_id = %s AND (p.purpose <> 'tip' OR %t) AND p.amount > (
 			SELECT coalesce(sum(r.amount), 0)
 			FROM refunds r
-			WHERE r.order_id = p.order_id AND r.payment_id = p.id AND `
-)
+			WHERE r.order_id = p.order_id AND r.payment_id = p.id
+				AND (r.state = 'succeeded' OR r.state = 'requested' AND %t)
+		)
+	)`, orderID, scope.tips, scope.pending)
+}
+
+func isFullyRefunded(ctx context.Context, tx pgx.Tx, orderID int64, scope refundScope) (refunded bool, err error) {
+	if err := tx.QueryRow(ctx, `SELECT `+fullyRefunded("$1", scope), orderID).Scan(&refunded); err != nil {
+		return false, fmt.Errorf("checking the refunds of order %d: %w", orderID, err)
+	}
+	return refunded, nil
+}
 
 // Unshipped selects the orders that are authorized or paid, and not shipped, fully refunded or lost in a dispute.
-const Unshipped orders.Condition = `shipped_at IS NULL AND state IN ('authorized', 'paid')
-	AND (state = 'authorized' OR NOT ` + beingRefundedInFull + `)
-	AND NOT EXISTS (SELECT FROM disputes d WHERE d.order_id = orders.id AND d.state = 'lost')`
+var Unshipped = orders.Condition(`shipped_at IS NULL AND state IN ('authorized', 'paid')
+	AND (state = 'authorized' OR NOT ` + fullyRefunded("orders.id", refundScope{pending: true}) + `)
+	AND NOT EXISTS (SELECT FROM disputes d WHERE d.order_id = orders.id AND d.state = 'lost')`)
 
 // syncStock makes a paid order that has not shipped hold its stock unless it is fully refunded. Call it after each
 // change to its payments or refunds.
@@ -38,7 +51,7 @@ func syncStock(ctx context.Context, tx pgx.Tx, orderID int64) error {
 	if err != nil || order.State != orders.Paid || order.Shipment.State == orders.Shipped {
 		return err
 	}
-	refunded, err := orderMatches(ctx, tx, orderID, refundedInFull)
+	refunded, err := isFullyRefunded(ctx, tx, orderID, refundScope{})
 	if err != nil {
 		return err
 	}
@@ -69,11 +82,4 @@ func releaseStockIfCardIsUnknown(cause error, orderID int64) {
 		}
 		return orders.ReleaseStock(ctx, tx, orderID)
 	}
-}
-
-func orderMatches(ctx context.Context, tx pgx.Tx, orderID int64, c orders.Condition) (ok bool, err error) {
-	if err := tx.QueryRow(ctx, `SELECT `+string(c)+` FROM orders WHERE id = $1`, orderID).Scan(&ok); err != nil {
-		return false, fmt.Errorf("checking the refunds of order %d: %w", orderID, err)
-	}
-	return ok, nil
 }

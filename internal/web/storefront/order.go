@@ -270,10 +270,8 @@ func (s *storefront) addChargesAndRefunds(ctx context.Context, v *views.OrderVie
 		return err
 	}
 
-	var captured int64
 	v.Refunded.Currency, v.RefundPending.Currency = order.Total.Currency, order.Total.Currency
 	for _, charge := range charges {
-		captured += charge.Captured.Amount
 		v.Refunded.Amount += charge.Refunded.Amount - charge.RefundPending.Amount
 		v.RefundPending.Amount += charge.RefundPending.Amount
 		if charge.Purpose == "" {
@@ -286,6 +284,10 @@ func (s *storefront) addChargesAndRefunds(ctx context.Context, v *views.OrderVie
 		}
 		v.AdditionalCharges = append(v.AdditionalCharges, row)
 	}
-	v.FullyRefunded = captured > 0 && v.Refunded.Amount == captured
-	return nil
+	if v.Refunded.Amount == 0 {
+		return nil
+	}
+	fully, err := payments.RefundedOrders(ctx, s.Pool, []int64{order.ID})
+	v.FullyRefunded = fully[order.ID]
+	return err
 }
