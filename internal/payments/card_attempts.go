@@ -7,6 +7,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"shop/internal/orders"
 	"shop/internal/platform/postgres"
 	"shop/internal/platform/ratelimit"
 )
@@ -66,21 +67,26 @@ func CountCardAttempt(ctx context.Context, tx pgx.Tx, a CardAttempt) error {
 func (a CardAttempt) checkLimit(ctx context.Context, tx pgx.Tx, site, network string, limit int) error {
 	var count int
 	var throttled ThrottledError
+	var others []string // public IDs of orders
 	err := tx.QueryRow(ctx, `
 		SELECT count(*), greatest(min(a.created_at) + $3::interval - clock_timestamp(), '1s'),
-			coalesce(bool_or(o.state = 'placed' AND o.public_id <> $4), false)
+			coalesce(array_agg(a.order_public_id) FILTER (WHERE a.order_public_id <> $4), '{}')
 		FROM card_attempts a
-		LEFT JOIN orders o ON o.public_id = a.order_public_id
 		WHERE a.site = $1 AND $2 IN ('', a.network) AND a.created_at > (SELECT clock_timestamp() - $3)
 			AND NOT EXISTS (SELECT FROM payments p WHERE p.op_key = a.op_key)`,
-		site, network, cardAttemptWindow, a.OrderPublicID).Scan(&count, &throttled.RetryAfter, &throttled.Pending)
+		site, network, cardAttemptWindow, a.OrderPublicID).Scan(&count, &throttled.RetryAfter, &others)
 	if err != nil {
 		return fmt.Errorf("counting card attempts: %w", err)
 	}
-	if count >= limit {
-		return &throttled
+	if count < limit {
+		return nil
 	}
-	return nil
+	pending, err := orders.Numbers(ctx, tx, orders.Filter{PublicIDs: others, State: orders.Placed, Limit: 1})
+	if err != nil {
+		return err
+	}
+	throttled.Pending = len(pending) > 0
+	return &throttled
 }
 
 // PurgeCardAttempts deletes up to limit attempts that are too old to count, and returns the number deleted.

@@ -9,6 +9,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 	"github.com/jackc/pgx/v5"
 
+	"shop/internal/orders"
 	"shop/internal/platform/redact"
 )
 
@@ -42,9 +43,11 @@ func withoutPersonalData(body []byte) []byte {
 
 // Erase removes the buyer of an order from its free text, and deletes the IP addresses of its card attempts.
 func Erase(ctx context.Context, tx pgx.Tx, buyer redact.Person, orderID int64) error {
-	_, err := tx.Exec(ctx, `
-		DELETE FROM card_attempts
-		WHERE order_public_id = (SELECT public_id FROM orders WHERE id = $1)`, orderID)
+	order, err := orders.Get(ctx, tx, orderID)
+	if err != nil {
+		return err
+	}
+	_, err = tx.Exec(ctx, `DELETE FROM card_attempts WHERE order_public_id = $1`, order.PublicID)
 	if err != nil {
 		return fmt.Errorf("deleting the card attempts of order %d: %w", orderID, err)
 	}
