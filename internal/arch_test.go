@@ -97,7 +97,7 @@ func TestSourceRules(t *testing.T) {
 		// Verification audits the core's tables, so it must not depend on the core's own queries.
 		{"use onceadmin.Queries or opstore.Queries", statement + `operation(s|_events)\b`, []string{
 			"once", "verify", "platform/opstore", "requests/privacy.go", "backoffice/stats/replays.go",
-			"web/live/versions.go",
+			"web/live/versions.go", "payments/charge_queries.go",
 		}},
 		{"use onceadmin.Commands", `(DELETE\s+FROM|UPDATE|INTO)\s+operation(s|_events)\b`, []string{"once"}},
 		{"use outbox.Queries", statement + `outbox_messages`, []string{"outbox", "verify"}},
@@ -117,6 +117,29 @@ func TestSourceRules(t *testing.T) {
 			if !within(strings.TrimPrefix(file, "internal/"), append(rule.allowed, "dev")...) {
 				assert.Empty(t, pattern.FindString(source), "%s: %s", file, rule.advice)
 			}
+		}
+	}
+}
+
+// A table's SQL stays in its package. The join with operations, for a charge's live status, is the one exception.
+func TestPaymentsQueriesOnlyItsOwnTables(t *testing.T) {
+	t.Parallel()
+	own := strings.Fields(`charges payments captures refunds disputes payment_reviews unclaimed_intents card_attempts
+		event_bodies provider_health reconciliation_cursors operations`)
+	var others []string
+	for _, source := range readFiles(t, ".sql") {
+		for _, m := range regexp.MustCompile(`CREATE TABLE (\w+)`).FindAllStringSubmatch(source, -1) {
+			if !slices.Contains(own, m[1]) {
+				others = append(others, m[1])
+			}
+		}
+	}
+	require.Contains(t, others, "orders")
+
+	pattern := regexp.MustCompile(`(FROM|JOIN|UPDATE|INTO)\s+(` + strings.Join(others, "|") + `)\b`)
+	for file, source := range productionSources(t) {
+		if within(file, "internal/payments") {
+			assert.Empty(t, pattern.FindString(source), "%s: call the package that owns the table", file)
 		}
 	}
 }

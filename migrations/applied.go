@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/jackc/pgerrcode"
 	"github.com/jackc/pgx/v5"
@@ -55,7 +56,7 @@ func Checksums() (map[int64]string, error) {
 }
 
 // CheckApplied returns ErrIncompatible if an applied migration has changed, and ErrPending if Up has work to do. It
-// accepts a newer schema, so that old processes keep running during an upgrade. It never writes.
+// accepts a newer schema, so that old processes can keep running during an upgrade. It never writes.
 func CheckApplied(ctx context.Context, pool *pgxpool.Pool) error {
 	pending, err := pendingChecksums(ctx, pool)
 	if err != nil {
@@ -107,7 +108,8 @@ func pendingChecksums(ctx context.Context, db postgres.DB) (map[int64]string, er
 		if recorded[version] == "" {
 			return nil, fmt.Errorf("migration %d has no checksum: %w", version, ErrIncompatible)
 		}
-		if recorded[version] != pending[version] {
+		// A migration locks out the releases that cannot run on its schema by adding a suffix that they do not know.
+		if strings.TrimSuffix(recorded[version], " superseded") != pending[version] {
 			return nil, fmt.Errorf("migration %d has changed since it was applied: %w", version, ErrIncompatible)
 		}
 		delete(pending, version)

@@ -17,6 +17,17 @@ func TestUp_DoesNothingWhenCurrent(t *testing.T) {
 	require.Zero(t, applied)
 }
 
+// 0.1.0 refuses a database unless each recorded checksum equals its own.
+func TestUp_LocksOutTheFirstRelease(t *testing.T) {
+	t.Parallel()
+	checksums, err := migrations.Checksums()
+	require.NoError(t, err)
+	var recorded string
+	row := dbtest.New(t).QueryRow(t.Context(), `SELECT checksum FROM migration_checksums WHERE version = 5`)
+	require.NoError(t, row.Scan(&recorded))
+	require.NotEqual(t, checksums[5], recorded)
+}
+
 func TestUp_RefusesChangedMigrations(t *testing.T) {
 	t.Parallel()
 	pool := dbtest.New(t)

@@ -171,9 +171,9 @@ func (m *machine) finish() {
 func (m *machine) retryPaidTips() {
 	for _, tip := range query[record](m, `
 		SELECT c.amount, c.state
-		FROM additional_charges c
+		FROM charges c
 		JOIN operations o USING (op_key)
-		WHERE o.state = 'stuck'`) {
+		WHERE c.purpose = 'tip' AND o.state = 'stuck'`) {
 		isPaid := slices.ContainsFunc(m.stripe.intents(), func(i intent) bool {
 			return i.Amount == tip.Amount && i.holdsMoney()
 		})
@@ -204,7 +204,7 @@ func (m *machine) checkRecords() {
 		m.expect(status[order.Amount] == statusOf[orders.State(order.State)],
 			"wrong order state: %s in the shop, %q at Stripe", order.State, status[order.Amount])
 	}
-	for _, tip := range query[record](m, `SELECT amount, state FROM additional_charges ORDER BY id`) {
+	for _, tip := range query[record](m, `SELECT amount, state FROM charges WHERE purpose = 'tip' ORDER BY created_at`) {
 		m.expect((tip.State == "succeeded") == (status[tip.Amount] != ""),
 			"wrong tip state: %s in the shop, %q at Stripe", tip.State, status[tip.Amount])
 	}

@@ -187,7 +187,7 @@ func TestDoctorSmoke_LeavesRecordsConsistent(t *testing.T) {
 	shop(t, exitOK, "verify")
 	require.Zero(t, f.count(`pg_namespace WHERE nspname LIKE 'smoke%'`))
 	require.Zero(t, f.count(`operations WHERE kind LIKE 'smoke%'`))
-	require.Zero(t, f.count(`orphan_payments`))
+	require.Zero(t, f.count(`unclaimed_intents WHERE note IS NOT NULL`))
 	require.Zero(t, f.count(`operations WHERE outcome IS DISTINCT FROM 'succeeded'`))
 }
 

@@ -66,7 +66,7 @@ func TestOrderCommands_AreIdempotent(t *testing.T) {
 	}
 
 	require.Equal(t, 3, f.count(`refunds`))
-	require.Equal(t, 1, f.count(`additional_charges`))
+	require.Equal(t, 1, f.count(`charges WHERE purpose <> 'order'`))
 	require.Equal(t, len(commands), f.count(`operations WHERE outcome = 'succeeded'
 		AND (kind IN ('refund', 'capture', 'void') OR identity ->> 'template' = 'resend'
 			OR kind = 'charge' AND NOT identity ? 'attempt')`))

@@ -197,9 +197,10 @@ func request[R, T any](
 }
 
 func (f *fixture) lastCharge(order orders.Order) once.Operation {
-	op, found, err := payments.LastCharge(f.ctx, f.pool, order.ID)
+	last, _, err := payments.LastCharge(f.ctx, f.pool, order.ID)
 	require.NoError(f.t, err)
-	require.True(f.t, found)
+	op, err := f.ops.Get(f.ctx, last.OpKey)
+	require.NoError(f.t, err)
 	return op
 }
 

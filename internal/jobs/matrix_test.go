@@ -243,9 +243,9 @@ func (s *scenario) requireComplete() {
 	}
 
 	s.requireRows(1, `refunds WHERE public_id = $1 AND state = 'succeeded'`, "rfd_"+s.name)
-	s.requireRows(1, `additional_charges WHERE public_id = $1 AND state = 'succeeded'`, "pay_"+s.name)
+	s.requireRows(1, `charges WHERE public_id = $1 AND state = 'succeeded'`, "pay_"+s.name)
 	s.requireRows(1, `payments WHERE order_id = $1 AND purpose = 'tip' AND amount = 300`, s.order("refunded").ID)
 	s.requireRows(2, `operations WHERE identity ->> 'eventId' LIKE $1 AND result ? 'charge'`, "%_"+s.name)
 	s.requireRows(2, `operations WHERE subject_id = ANY($1) AND outcome = 'succeeded'`, s.orphans)
-	s.requireRows(2, `orphan_payments WHERE provider_ref = ANY($1) AND finalized_at IS NOT NULL`, s.orphans)
+	s.requireRows(2, `unclaimed_intents WHERE provider_ref = ANY($1) AND finalized_at IS NOT NULL`, s.orphans)
 }

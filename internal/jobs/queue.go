@@ -22,6 +22,7 @@ import (
 	"once"
 	"once/onceriver"
 	"shop/internal/outbox"
+	"shop/internal/payments"
 	"shop/internal/platform/opstore"
 	"shop/internal/receipts"
 	"shop/internal/webhooks"
@@ -79,8 +80,8 @@ func (b *batch) add(m outbox.Message) error {
 	return err
 }
 
-// Dispatch is the shop's outbox.Dispatch. The operations and jobs that the messages call for commit together with
-// the relay's transaction, so a crash leaves either all of them or pending messages.
+// Dispatch is the shop's outbox.Dispatch. The operations, charges and jobs that the messages call for commit together
+// with the relay's transaction, so a crash leaves either all of them or pending messages.
 func (q *Queue) Dispatch(ctx context.Context, tx pgx.Tx, messages []outbox.Message) error {
 	var b batch
 	for _, m := range messages {
@@ -89,6 +90,9 @@ func (q *Queue) Dispatch(ctx context.Context, tx pgx.Tx, messages []outbox.Messa
 		}
 	}
 	if err := q.enqueue(ctx, tx, b.requests); err != nil {
+		return err
+	}
+	if err := payments.InsertFirstAttempts(ctx, tx, messages); err != nil {
 		return err
 	}
 	if err := q.insert(ctx, tx, b.jobs); err != nil {

@@ -114,7 +114,7 @@ func TestDispatch_FailureParksMessage(t *testing.T) {
 	f.requireRows(0, `operations`)
 	f.requireRows(2, `outbox_messages WHERE dispatched_at IS NULL AND attempts = 1`)
 
-	f.exec(`ALTER TABLE river_job DROP CONSTRAINT reject_all; UPDATE outbox_messages SET not_before = '-infinity'`)
+	f.exec(`ALTER TABLE river_job DROP CONSTRAINT reject_all; UPDATE outbox_messages SET retry_at = '-infinity'`)
 	f.drain()
 	f.requireRows(1, `orders WHERE state = 'paid'`)
 	f.requireRows(1, `outbox_messages WHERE dispatched_at IS NULL AND last_error LIKE '%no route%order.teleported%'`)

@@ -103,7 +103,7 @@ func Lock(ctx context.Context, tx pgx.Tx, id int64) (Order, error) {
 const (
 	columnsWithoutLines = `id, public_id, merchant, email, former_emails, name, shipping_address AS address,
 		(total, currency) AS total, (amount_captured, currency) AS amount_captured,
-		state, coalesce(state_reason, '') AS reason, placed_at, paid_at,
+		state, coalesce(state_message, '') AS reason, placed_at, paid_at,
 		(coalesce(shipment_state, ''), coalesce(tracking, '{}'), shipped_at) AS shipment`
 	columnsWithLines = columnsWithoutLines + `,
 		(SELECT json_agg(l ORDER BY line) FROM (

@@ -74,7 +74,7 @@ func addCaptured(ctx context.Context, tx pgx.Tx, orderID, amount int64, from ...
 	var tracked bool
 	err := tx.QueryRow(ctx, `
 		UPDATE orders
-		SET state = 'paid', state_reason = NULL, paid_at = coalesce(paid_at, clock_timestamp()),
+		SET state = 'paid', state_message = NULL, paid_at = coalesce(paid_at, clock_timestamp()),
 			amount_captured = amount_captured + $2
 		FROM (SELECT state AS previous FROM orders WHERE id = $1 FOR NO KEY UPDATE) locked
 		WHERE id = $1 AND previous = ANY($3)
@@ -162,7 +162,7 @@ func (t transition) apply(ctx context.Context, tx pgx.Tx, orderID int64) (change
 	var tracked bool
 	err = tx.QueryRow(ctx, `
 		UPDATE orders
-		SET state = @to, state_reason = nullif(@reason, ''), transitions = transitions + 1,
+		SET state = @to, state_message = nullif(@reason, ''), transitions = transitions + 1,
 			attempts = attempts + CASE WHEN @retry THEN 1 ELSE 0 END,
 			attempted_at = CASE WHEN @retry THEN clock_timestamp() ELSE attempted_at END,
 			attempt_time = attempt_time + CASE WHEN @failure THEN clock_timestamp() - attempted_at ELSE '0' END

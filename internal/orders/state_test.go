@@ -26,7 +26,7 @@ func TestMarkPaid_IsFinal(t *testing.T) {
 	}))
 	require.Error(t, f.inTx(func(tx pgx.Tx) error { return f.AddCaptured(ctx, tx, id, 4001) }), "exceeds the total")
 
-	require.Equal(t, "paid 6000", f.text(`SELECT concat_ws(' ', state, amount_captured, state_reason) FROM orders`))
+	require.Equal(t, "paid 6000", f.text(`SELECT concat_ws(' ', state, amount_captured, state_message) FROM orders`))
 	require.Equal(t, "order.placed 10000, order.paid 6000",
 		f.text(`SELECT string_agg(concat(topic, ' ', payload -> 'amount'), ', ' ORDER BY id) FROM outbox_messages`))
 }

@@ -76,7 +76,7 @@ func Republish(ctx context.Context, tx pgx.Tx, id int64) (Entry, error) {
 	}
 	_, err = tx.Exec(ctx, `
 		UPDATE outbox_messages
-		SET dispatched_at = NULL, republished_at = clock_timestamp(), not_before = '-infinity', attempts = 0
+		SET dispatched_at = NULL, republished_at = clock_timestamp(), retry_at = '-infinity', attempts = 0
 		WHERE id = $1`, id)
 	if err != nil {
 		return previous, fmt.Errorf("republishing message %d: %w", id, err)

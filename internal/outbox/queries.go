@@ -33,7 +33,7 @@ type Entry struct {
 	RequestID     string // see WithRequestID
 }
 
-const entryColumns = messageColumns + `, dispatched_at, nullif(not_before, '-infinity') AS not_before, republished_at,
+const entryColumns = messageColumns + `, dispatched_at, nullif(retry_at, '-infinity') AS not_before, republished_at,
 	coalesce(last_error, '') AS last_error, coalesce(request_id, '') AS request_id`
 
 // Status returns StatusPending, StatusParked or StatusPublished.

@@ -112,7 +112,7 @@ func (r *Relay) isEmpty(ctx context.Context) (empty bool) {
 	err := r.pool.QueryRow(ctx, `
 		SELECT min(id) IS NULL
 		FROM outbox_messages
-		WHERE dispatched_at IS NULL AND not_before <= (SELECT clock_timestamp())`).Scan(&empty)
+		WHERE dispatched_at IS NULL AND retry_at <= (SELECT clock_timestamp())`).Scan(&empty)
 	return err == nil && empty
 }
 
@@ -190,7 +190,7 @@ func markDispatched(ctx context.Context, tx pgx.Tx, onlyID int64) ([]Message, er
 			WHERE id = ANY (ARRAY(
 				SELECT id
 				FROM outbox_messages
-				WHERE dispatched_at IS NULL AND not_before <= clock_timestamp() AND $1::bigint IN (0, id)
+				WHERE dispatched_at IS NULL AND retry_at <= clock_timestamp() AND $1::bigint IN (0, id)
 				ORDER BY id
 				LIMIT $2
 				FOR UPDATE SKIP LOCKED
@@ -213,7 +213,7 @@ func (r *Relay) park(ctx context.Context, m Message, cause error) error {
 	text := strings.ReplaceAll(strings.ToValidUTF8(cause.Error(), "\uFFFD"), "\x00", "") // PostgreSQL rejects both
 	_, err := r.pool.Exec(ctx, `
 		UPDATE outbox_messages
-		SET attempts = attempts + 1, last_error = $2, not_before = clock_timestamp() + $3::interval
+		SET attempts = attempts + 1, last_error = $2, retry_at = clock_timestamp() + $3::interval
 		WHERE id = $1 AND dispatched_at IS NULL`, m.ID, text, delay)
 	if err != nil {
 		return fmt.Errorf("parking message %d: %w", m.ID, err)

@@ -117,7 +117,7 @@ func TestRelay_ParksPoisonMessage(t *testing.T) {
 
 	f.poison = nil
 	require.Equal(t, []string{"a", "b"}, f.runOnce())
-	f.exec(`UPDATE outbox_messages SET not_before = clock_timestamp()`)
+	f.exec(`UPDATE outbox_messages SET retry_at = clock_timestamp()`)
 	require.Equal(t, []string{"a", "b", "poison"}, f.runOnce())
 }
 

@@ -29,20 +29,20 @@ func (c *Comparer) requestAdoption(ctx context.Context, pi *sdk.PaymentIntent) (
 		return "", err
 	}
 
-	var charge once.Operation
+	var charge Charge
 	err = postgres.InTx(ctx, c.pool, func(tx pgx.Tx) error {
 		order, err := orders.Lock(ctx, tx, order.ID)
 		if err != nil {
 			return err
 		}
-		charge, err = chargeOf(ctx, tx, pi.ID, order.PublicID, pi.Metadata[stripe.MetadataPayment])
-		if err != nil && !errors.Is(err, once.ErrNotFound) {
+		charge, _, err = chargeOf(ctx, tx, pi.ID, order.PublicID, pi.Metadata[stripe.MetadataPayment])
+		if err != nil {
 			return err
 		}
 		orphanNote, err = c.startAdoption(ctx, tx, order, charge, pi)
 		return err
 	})
-	if err != nil || charge.Key == "" {
+	if err != nil || charge.OpKey == "" {
 		return orphanNote, err
 	}
 	return orphanNote, c.wake(ctx, charge, pi)
@@ -50,19 +50,19 @@ func (c *Comparer) requestAdoption(ctx context.Context, pi *sdk.PaymentIntent) (
 
 // startAdoption enqueues a new charge if one is needed. charge is the result of chargeOf, or the zero value.
 func (c *Comparer) startAdoption(
-	ctx context.Context, tx pgx.Tx, order orders.Order, charge once.Operation, pi *sdk.PaymentIntent,
+	ctx context.Context, tx pgx.Tx, order orders.Order, charge Charge, pi *sdk.PaymentIntent,
 ) (orphanNote string, _ error) {
 	initial := pi.Metadata[stripe.MetadataPayment] == order.PublicID
 	switch {
-	case charge.Key == "" && !initial:
+	case charge.OpKey == "" && !initial:
 		return c.importAdditionalCharge(ctx, tx, order, pi)
-	case charge.Key == "":
+	case charge.OpKey == "":
 		return "", nil // the relay has yet to enqueue the first attempt
-	case charge.State != once.Done, charge.Succeeded() && charge.ProviderRef == pi.ID:
+	case charge.Outcome == "", charge.Outcome == once.Succeeded && charge.PaymentIntent == pi.ID:
 		return "", nil // a charge is in progress, or has just recorded it
-	case charge.Succeeded():
-		return "duplicate of " + charge.ProviderRef, nil
-	case !initial, charge.ProviderRef == pi.ID:
+	case charge.Outcome == once.Succeeded:
+		return "duplicate of " + charge.PaymentIntent, nil
+	case !initial, charge.PaymentIntent == pi.ID:
 		return fmt.Sprintf("its charge is recorded as %s", charge.Outcome), nil
 	}
 
@@ -94,15 +94,19 @@ func (c *Comparer) importAdditionalCharge(
 
 // wake requests a status check of an unfinished charge. A stuck one is retried if Stripe has its money, unless the
 // amount is wrong. A request to abandon it is kept.
-func (c *Comparer) wake(ctx context.Context, charge once.Operation, pi *sdk.PaymentIntent) error {
+func (c *Comparer) wake(ctx context.Context, charge Charge, pi *sdk.PaymentIntent) error {
 	return postgres.InTx(ctx, c.pool, func(tx pgx.Tx) error {
-		if charge.State == once.Stuck && stripe.Funded(pi) && charge.Reason != ReasonAmountMismatch {
+		op, err := onceadmin.NewQueries(tx).Get(ctx, charge.OpKey)
+		if err != nil {
+			return err
+		}
+		if op.State == once.Stuck && stripe.Funded(pi) && op.Reason != ReasonAmountMismatch {
 			commands := onceadmin.NewCommands(tx)
 			resume := commands.Retry
-			if charge.CancelRequested {
+			if op.CancelRequested {
 				resume = commands.Abandon // Retry would withdraw the request
 			}
-			if err := resume(ctx, charge); err != nil && !errors.Is(err, onceadmin.ErrStateChanged) {
+			if err := resume(ctx, op); err != nil && !errors.Is(err, onceadmin.ErrStateChanged) {
 				return err
 			}
 		}

@@ -3,45 +3,92 @@ package payments
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"time"
 
 	"github.com/jackc/pgx/v5"
-	sdk "github.com/stripe/stripe-go/v76"
 
 	"once"
 	"once/oncestripe"
 	"shop/internal/orders"
+	"shop/internal/outbox"
 	"shop/internal/payments/stripe"
-	"shop/internal/platform/money"
+	"shop/internal/platform/postgres"
 )
 
-// ChargeResult is the stored result of a charge.
-type ChargeResult struct {
-	PaymentIntent  string `json:"payment_intent"`
-	Charge         string `json:"charge,omitempty"`
-	Amount         int64  `json:"amount"` // minor units
-	Currency       string `json:"currency"`
-	Status         string `json:"status,omitempty"`       // PaymentAuthorized after an authorization, otherwise empty
-	DeclineCode    string `json:"decline_code,omitempty"` // why the attempt failed
-	Adopted        bool   `json:"adopted,omitzero"`       // see oncestripe.Charged
-	NextGeneration int    `json:"next_generation"`        // likewise
+// This file follows a charge from the outbox to the commit. charge_request.go starts the later attempts and additional
+// charges, and charge_recovery.go has what only a restore or a wrong amount calls for.
+
+// ChargeRequestFor returns the operation of an order's first attempt, given the payload of orders.TopicPlaced.
+func ChargeRequestFor(payload []byte) (once.Request, error) {
+	p, err := firstAttempt(payload)
+	return charges.Request(p, nil), err
 }
 
-// charge makes one attempt at a payment. Its result, the payment, the order's new state and the outbox message commit
-// in one transaction, under the fencing token.
-func (s *Service) charge(ctx context.Context, op *once.Op, p ChargeParams) (ChargeResult, error) {
-	op.OnFailure(func(ctx context.Context, tx pgx.Tx, cause error) error {
-		if err := s.recordChargeFailure(ctx, tx, op, p, cause); err != nil {
+// InsertFirstAttempts inserts the charge of each orders.TopicPlaced among messages, unless it exists. The relay calls
+// it in the transaction that enqueues their operations.
+func InsertFirstAttempts(ctx context.Context, tx pgx.Tx, messages []outbox.Message) error {
+	var rows []newCharge
+	for _, m := range messages {
+		if m.Topic != orders.TopicPlaced {
+			continue
+		}
+		p, err := firstAttempt(m.Payload)
+		if err != nil {
 			return err
 		}
-		return alertOnDeclines(ctx, tx)
-	})
-	payment, err := s.payment(ctx, op, p)
+		rows = append(rows, newCharge{ChargeParams: p, Key: InitialChargeKey(p.OrderPublicID, 1), At: m.CreatedAt})
+	}
+	if len(rows) == 0 {
+		return nil
+	}
+	if err := insertCharges(ctx, tx, rows...); err != nil {
+		return fmt.Errorf("inserting %d charges: %w", len(rows), err)
+	}
+	return nil
+}
+
+// newCharge is the input of insertCharges.
+type newCharge struct {
+	ChargeParams
+	Key         once.Key  `json:"op_key"`
+	PublicID    string    `json:"public_id"` // set by insertCharges
+	RequestedBy string    `json:"requested_by"`
+	At          time.Time `json:"created_at,omitzero"` // default now
+}
+
+func insertCharges(ctx context.Context, tx pgx.Tx, rows ...newCharge) error {
+	for i, r := range rows {
+		rows[i].PublicID = cmp.Or(r.AdditionalID, InitialChargeID(r.Key))
+	}
+	encoded, err := json.Marshal(rows)
 	if err != nil {
+		return err
+	}
+	_, err = tx.Exec(ctx, `
+		INSERT INTO charges (op_key, public_id, order_id, order_public_id, purpose, sequence, attempt,
+			amount, currency, capture_method, requested_by, created_at)
+		SELECT op_key, public_id, order_id, order_public_id, coalesce(purpose, 'order'), coalesce(sequence, 0),
+			coalesce(attempt, 0), amount, currency, coalesce(capture_method, 'automatic'), requested_by,
+			coalesce(created_at, clock_timestamp())
+		FROM jsonb_populate_recordset(NULL::charges, $1::text::jsonb)
+		ON CONFLICT (op_key) DO NOTHING`, string(encoded))
+	return err
+}
+
+// charge makes one attempt at a payment. The operation's result, the charge's row, the payment, the order's new state
+// and the outbox message commit in one transaction, under the fencing token.
+func (s *Service) charge(ctx context.Context, op *once.Op, p ChargeParams) (_ ChargeResult, err error) {
+	payment := p.Payment()
+	payment.Since = cmp.Or(p.PlacedAt, op.CreatedAt)
+	payment.Timeout = s.stripe.Config().KeyWindow // after which the customer no longer expects the charge
+	if payment.Known, err = unclaimedIntents(ctx, s.pool, payment.ID); err != nil {
 		return ChargeResult{}, err
 	}
+
+	// Create a PaymentIntent, checkpoint its ID and confirm it. After a crash, this continues from the checkpoint.
 	charged, err := s.stripe.Charge(ctx, op, payment)
 	intent := stripe.IntentOf(charged.Object)
 	switch {
@@ -53,8 +100,13 @@ func (s *Service) charge(ctx context.Context, op *once.Op, p ChargeParams) (Char
 		releaseStockIfCardIsUnknown(err, p.OrderID)
 	}
 
+	result := ChargeResult{
+		PaymentIntent: intent.ID, Amount: p.Amount, Currency: p.Currency,
+		Adopted: charged.Adopted, NextGeneration: charged.NextGeneration,
+	}
 	op.OnCommit(func(ctx context.Context, tx pgx.Tx) error {
-		if err := insertPayment(ctx, tx, op.Key, p, intent.ID); err != nil {
+		paidAt, err := insertPayment(ctx, tx, op.Key, result)
+		if err != nil {
 			return err
 		}
 		if charged.Retrieved {
@@ -63,15 +115,20 @@ func (s *Service) charge(ctx context.Context, op *once.Op, p ChargeParams) (Char
 			}
 		}
 		if p.isAdditional() {
-			return s.recordAdditionalCharge(ctx, tx, op.Key, p)
+			return s.recordAdditionalCharge(ctx, tx, p, paidAt)
 		}
 		return s.recordInitialCharge(ctx, tx, op, p)
 	})
+	op.OnFailure(func(ctx context.Context, tx pgx.Tx, cause error) error {
+		if err := failCharge(ctx, tx, op, result, cause); err != nil {
+			return err
+		}
+		if err := s.recordChargeFailure(ctx, tx, p, cause); err != nil {
+			return err
+		}
+		return alertOnDeclines(ctx, tx)
+	})
 
-	result := ChargeResult{
-		PaymentIntent: intent.ID, Amount: p.Amount, Currency: p.Currency,
-		Adopted: charged.Adopted, NextGeneration: charged.NextGeneration,
-	}
 	if f, ok := errors.AsType[*oncestripe.Failure](err); ok {
 		result.DeclineCode = f.Code
 		return result, err
@@ -83,13 +140,28 @@ func (s *Service) charge(ctx context.Context, op *once.Op, p ChargeParams) (Char
 	return result, err
 }
 
-// payment adds to the frozen parameters what is not sent to Stripe.
-func (s *Service) payment(ctx context.Context, op *once.Op, p ChargeParams) (payment oncestripe.Payment, err error) {
-	payment = p.Payment()
-	payment.Since = cmp.Or(p.PlacedAt, op.CreatedAt)
-	payment.Timeout = s.stripe.Config().KeyWindow // after which the customer no longer expects the charge
-	payment.Known, err = unclaimedIntents(ctx, s.pool, payment.ID)
-	return payment, err
+// insertPayment marks a charge as succeeded and inserts its payment. It returns the time of both.
+func insertPayment(ctx context.Context, tx pgx.Tx, key once.Key, r ChargeResult) (at time.Time, err error) {
+	err = tx.QueryRow(ctx, `
+		WITH charge AS (
+			UPDATE charges
+			SET state = 'succeeded', provider_ref = $2, adopted = $3, next_generation = $4,
+				finalized_at = clock_timestamp()
+			WHERE op_key = $1 AND state = 'requested'
+			RETURNING *, capture_method = 'automatic' AS captured
+		)
+		INSERT INTO payments (public_id, order_id, op_key, provider_ref, purpose, sequence, authorized, currency,
+			created_at, state, amount, finalized_at)
+		SELECT public_id, order_id, op_key, provider_ref, purpose, sequence, amount, currency, finalized_at,
+			CASE WHEN captured THEN 'captured' ELSE 'authorized' END,
+			CASE WHEN captured THEN amount ELSE 0 END,
+			CASE WHEN captured THEN finalized_at END
+		FROM charge
+		RETURNING created_at`, key, r.PaymentIntent, r.Adopted, r.NextGeneration).Scan(&at)
+	if err != nil {
+		return at, fmt.Errorf("recording the payment of charge %s: %w", key, err)
+	}
+	return at, nil
 }
 
 func (s *Service) recordInitialCharge(ctx context.Context, tx pgx.Tx, op *once.Op, p ChargeParams) (err error) {
@@ -107,9 +179,44 @@ func (s *Service) recordInitialCharge(ctx context.Context, tx pgx.Tx, op *once.O
 	return orders.RestoreStock(ctx, tx, p.OrderID) // see releaseStockIfCardIsUnknown
 }
 
-func (s *Service) recordChargeFailure(ctx context.Context, tx pgx.Tx, op *once.Op, p ChargeParams, cause error) error {
+func (s *Service) recordAdditionalCharge(ctx context.Context, tx pgx.Tx, p ChargeParams, paidAt time.Time) error {
+	if p.Purpose != Tip {
+		if err := s.orders.AddCaptured(ctx, tx, p.OrderID, p.Amount); err != nil {
+			return err
+		}
+		if err := syncStock(ctx, tx, p.OrderID); err != nil {
+			return err
+		}
+	}
+	return publish(ctx, tx, TopicCharged, p.OrderID, p.event(paidAt))
+}
+
+// failCharge gives a charge the outcome with which cause ends its operation.
+func failCharge(ctx context.Context, tx pgx.Tx, op *once.Op, r ChargeResult, cause error) error {
+	outcome, code := once.Failed, ""
+	if final, ok := errors.AsType[*once.FinalError](cause); ok {
+		outcome = cmp.Or(final.Outcome, outcome)
+	}
+	if f, ok := errors.AsType[*oncestripe.Failure](cause); ok {
+		code = f.Code
+	}
+	// r.PaymentIntent can be an earlier attempt's, which this one has only read.
+	err := tx.QueryRow(ctx, `
+		UPDATE charges
+		SET state = $2, failure_code = nullif($3, ''), provider_ref = nullif($4, ''), adopted = $5,
+			next_generation = $6, finalized_at = clock_timestamp()
+		WHERE op_key = $1 AND state = 'requested'
+		RETURNING op_key`,
+		op.Key, outcome, postgres.CleanText(code), op.ProviderRef, r.Adopted, r.NextGeneration).Scan(nil)
+	if err != nil {
+		return fmt.Errorf("recording the failure of charge %s: %w", op.Key, err)
+	}
+	return nil
+}
+
+func (s *Service) recordChargeFailure(ctx context.Context, tx pgx.Tx, p ChargeParams, cause error) error {
 	if p.isAdditional() {
-		return finalizeAdditionalCharge(ctx, tx, op.Key, cause)
+		return publish(ctx, tx, TopicChargeFailed, p.OrderID, p.event(time.Time{}))
 	}
 	if err := s.orders.EndReview(ctx, tx, p.OrderID); err != nil {
 		return err
@@ -119,99 +226,4 @@ func (s *Service) recordChargeFailure(ctx context.Context, tx pgx.Tx, op *once.O
 		return fmt.Errorf("the charge has no message for the customer: %v", cause)
 	}
 	return s.orders.MarkPaymentFailed(ctx, tx, p.OrderID, customerMessage(f))
-}
-
-// awaitInitialPayment delays the adoption of an additional charge until its order is paid, which after a restore may
-// take another adoption. If an operator gives up on that, the payment becomes an orphan.
-func (s *Service) awaitInitialPayment(ctx context.Context, op *once.Op, p ChargeParams) error {
-	order, err := orders.Get(ctx, s.pool, p.OrderID)
-	switch {
-	case err != nil, order.State == orders.Paid:
-		return err
-	case op.CancelRequested:
-		op.OnFailure(func(ctx context.Context, tx pgx.Tx, _ error) error {
-			return RequestSync(ctx, tx, TopicSyncIntent, SyncRequest{PaymentIntent: op.ProviderRef})
-		})
-		return once.Cancel(errors.New("it was paid, but its order was not; return the orphan payment"))
-	}
-	return &once.SnoozeError{
-		After: min(max(op.Age()/4, time.Second), time.Hour), Reason: ReasonProcessing,
-		Err: errors.New("the order's initial payment is not recorded; abandon this charge if it never will be"),
-	}
-}
-
-// catchUp accounts for what happened to a PaymentIntent while it had no payment record: reconciliation may have
-// flagged it, and it may have been captured, refunded or disputed.
-func catchUp(ctx context.Context, tx pgx.Tx, p ChargeParams, intent *sdk.PaymentIntent) error {
-	if err := adoptOrphan(ctx, tx, intent.ID); err != nil {
-		return err
-	}
-	if err := resolveReview(ctx, tx, intent.ID); err != nil {
-		return err
-	}
-	if err := syncOtherIntents(ctx, tx, intent); err != nil {
-		return err
-	}
-	if stripe.LatestCharge(intent).Disputed {
-		if err := RequestSync(ctx, tx, TopicSyncDispute, SyncRequest{PaymentIntent: intent.ID}); err != nil {
-			return err
-		}
-	}
-	if p.Capture == CaptureManual && intent.Status == sdk.PaymentIntentStatusSucceeded {
-		return requestAuthorizationSync(ctx, tx, p.OrderID, intent.ID)
-	}
-	return requestRefundSync(ctx, tx, p.OrderID, intent)
-}
-
-// handleMismatch opens a review for a PaymentIntent that captured or authorized the wrong amount. It never pays the
-// order. Once all of it has been refunded in Stripe, a retry of the operation ends the attempt.
-func (s *Service) handleMismatch(ctx context.Context, op *once.Op, p ChargeParams, intent *sdk.PaymentIntent) error {
-	returned, err := s.fullyReturned(ctx, op, intent)
-	if err != nil {
-		return err
-	}
-	if returned {
-		return once.Cancel(&oncestripe.Failure{
-			Outcome: once.Canceled, Code: "amount_mismatch",
-			Detail: "the payment had a different amount or currency and was refunded in Stripe",
-		})
-	}
-
-	received := cmp.Or(intent.AmountReceived, intent.AmountCapturable)
-	review := Review{
-		Intent: intent.ID, OrderID: p.OrderID, OpKey: op.Key,
-		Expected: money.Money{Amount: p.Amount, Currency: p.Currency},
-		Received: money.Money{Amount: received, Currency: string(intent.Currency)},
-	}
-	review.Note = fmt.Sprintf("Stripe reports %s for %s, but %s was requested",
-		review.Received, intent.ID, review.Expected)
-	return &once.StuckError{
-		Reason: ReasonAmountMismatch, Err: errors.New(review.Note),
-		OnCommit: func(ctx context.Context, tx pgx.Tx) error {
-			if err := insertReview(ctx, tx, review); err != nil {
-				return err
-			}
-			return s.orders.MarkNeedsReview(ctx, tx, p.OrderID)
-		},
-	}
-}
-
-// fullyReturned reports whether refunds and lost disputes have returned everything that intent captured.
-func (s *Service) fullyReturned(ctx context.Context, op *once.Op, intent *sdk.PaymentIntent) (bool, error) {
-	if intent.AmountReceived == 0 {
-		return false, nil
-	}
-	refunds, err := track(ctx, op, func(ctx context.Context) ([]*sdk.Refund, once.CallInfo, error) {
-		return s.gateway.RefundsOf(ctx, intent.ID)
-	})
-	if err != nil {
-		return false, err
-	}
-	returned, err := s.gateway.AmountLost(ctx, intent.ID, intent.AmountReceived)
-	for _, r := range refunds {
-		if r.Status == sdk.RefundStatusSucceeded {
-			returned += r.Amount
-		}
-	}
-	return returned >= intent.AmountReceived, oncestripe.Decide(op, err)
 }

@@ -46,7 +46,7 @@ type ChargeParams struct {
 	OrderID       int64   `json:"order_id"`
 	OrderPublicID string  `json:"order_public_id"`
 	Attempt       int     `json:"attempt,omitzero"`     // initial charge only, from 1
-	PaymentID     string  `json:"payment_id,omitempty"` // additional charge only
+	AdditionalID  string  `json:"payment_id,omitempty"` // additional charge only: its public ID
 	Purpose       Purpose `json:"purpose,omitempty"`    // additional charge only
 	Sequence      int     `json:"sequence,omitzero"`    // additional charge only, from 1 within the purpose
 
@@ -68,19 +68,25 @@ type ChargeParams struct {
 	ReturnURL string `json:"return_url,omitempty"`
 }
 
+// ChargeResult is the stored result of a charge.
+type ChargeResult struct {
+	PaymentIntent  string `json:"payment_intent"`
+	Charge         string `json:"charge,omitempty"`
+	Amount         int64  `json:"amount"` // minor units
+	Currency       string `json:"currency"`
+	Status         string `json:"status,omitempty"`       // PaymentAuthorized after an authorization, otherwise empty
+	DeclineCode    string `json:"decline_code,omitempty"` // why the attempt failed
+	Adopted        bool   `json:"adopted,omitzero"`       // see oncestripe.Charged
+	NextGeneration int    `json:"next_generation"`        // likewise
+}
+
 // charges are identified by their order and either an attempt at its initial payment or an additional charge's ID.
 var charges = once.NewKind[ChargeParams, ChargeResult](ChargeKind, func(p ChargeParams) once.ID {
-	if p.PaymentID != "" {
-		return once.ID{"orderId": p.OrderPublicID, "paymentId": p.PaymentID}
+	if p.AdditionalID != "" {
+		return once.ID{"orderId": p.OrderPublicID, "paymentId": p.AdditionalID}
 	}
 	return once.ID{"orderId": p.OrderPublicID, "attempt": p.Attempt}
 }).WithSubject(func(p ChargeParams) (string, string) { return orderSubject(p.OrderID) })
-
-// ChargeRequestFor returns the initial charge for an orders.TopicPlaced payload.
-func ChargeRequestFor(payload []byte) (once.Request, error) {
-	p, err := firstAttempt(payload)
-	return charges.Request(p, nil), err
-}
 
 // InitialChargeKey returns the operation key of an attempt at an order's initial charge.
 func InitialChargeKey(orderPublicID string, attempt int) once.Key {
@@ -88,11 +94,8 @@ func InitialChargeKey(orderPublicID string, attempt int) once.Key {
 	return key
 }
 
-// paymentIDLength is the number of characters of the operation key that PaymentID uses.
-const paymentIDLength = 26
-
-// PaymentID returns the public ID of an initial charge, and of its payment if it succeeds.
-func PaymentID(key once.Key) string { return "pay_" + string(key)[:paymentIDLength] }
+// InitialChargeID returns the public ID of the attempt at an initial charge that has an operation key.
+func InitialChargeID(key once.Key) string { return "pay_" + string(key)[:26] }
 
 func firstAttempt(payload []byte) (ChargeParams, error) {
 	var order orders.Placement
@@ -128,13 +131,12 @@ func (p ChargeParams) freeze() ChargeParams {
 
 func (p ChargeParams) isAdditional() bool { return p.Purpose != "" }
 
-// paymentID returns the public ID that all attempts at the payment share. For an initial payment, that is the order's.
-func (p ChargeParams) paymentID() string { return cmp.Or(p.PaymentID, p.OrderPublicID) }
-
-// Payment returns what is sent to Stripe.
+// Payment returns what is sent to Stripe. All attempts at a payment share its ID, which for an initial payment is the
+// order's.
 func (p ChargeParams) Payment() oncestripe.Payment {
 	return oncestripe.Payment{
-		ID: p.paymentID(), Amount: p.Amount, Currency: p.Currency, Description: p.Description, Metadata: p.Metadata,
+		ID:     cmp.Or(p.AdditionalID, p.OrderPublicID),
+		Amount: p.Amount, Currency: p.Currency, Description: p.Description, Metadata: p.Metadata,
 		MethodTypes: p.MethodTypes, ManualCapture: p.Capture == CaptureManual,
 		PaymentMethod: p.Method.PaymentMethod, ConfirmationToken: p.Method.ConfirmationToken, ReturnURL: p.ReturnURL,
 		Generation: p.Generation, SingleAttempt: p.isAdditional(),

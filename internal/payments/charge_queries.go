@@ -1,27 +1,18 @@
 package payments
 
 import (
-	"cmp"
 	"context"
-	"encoding/json"
-	"errors"
-	"fmt"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 
 	"once"
-	"once/onceadmin"
-	"shop/internal/orders"
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/money"
-	"shop/internal/platform/opstore"
 	"shop/internal/platform/postgres"
 )
 
-// ChargeState is the combined state of a charge's operation and payment.
+// ChargeState is the state that users see. It also covers what has become of an authorization.
 type ChargeState string
 
 // Charge states.
@@ -37,87 +28,78 @@ const (
 
 // Charge is an attempt at an order's initial charge, or an additional charge.
 type Charge struct {
-	ID             string // pay_…; also the ID of its payment
-	OrderID        int64
-	Attempt        int     // initial charge only, from 1
-	Purpose        Purpose // additional charge only
-	Sequence       int     // additional charge only, from 1 within the purpose
-	RequestedBy    string  // additional charge only
-	OpKey          once.Key
-	PaymentIntent  string // empty until it is created
-	State          ChargeState
+	ID            string // pay_…; also the ID of its Payment
+	OrderID       int64
+	Attempt       int     // initial charge only, from 1
+	Purpose       Purpose // additional charge only
+	Sequence      int     // additional charge only, from 1 within the purpose
+	RequestedBy   string  // additional charge only
+	OpKey         once.Key
+	Amount        money.Money // requested
+	Capture       CaptureMethod
+	PaymentIntent string // empty until it is created
+	State         ChargeState
+	CreatedAt     time.Time
+	FinalizedAt   *time.Time // nil while it is unfinished or authorized
+
+	// Set when the attempt ends.
+	Outcome        once.Outcome
+	Adopted        bool // see oncestripe.Charged
+	NextGeneration int  // likewise
+
+	// From its payment.
+	Captured      money.Money
+	Refunded      money.Money // includes RefundPending
+	RefundPending money.Money
+	Disputes      Disputes `db:"-"` // set only by Charges and FindCharge
+
+	// From its operation.
+	Running        bool
+	Reason         once.Reason // why it waits or is stuck
 	RequiresAction bool        // waiting for 3D Secure
-	Amount         money.Money // requested
-	Captured       money.Money
-	Refunded       money.Money // includes RefundPending
-	RefundPending  money.Money
-	Disputes       Disputes
-	FailureMessage string // the operation's latest error
-	CreatedAt      time.Time
-	FinalizedAt    *time.Time
+	FailureMessage string      // the latest error
+}
+
+// selectCharges reads the operation only for what changes while a charge runs.
+const selectCharges = `
+	SELECT c.public_id AS id, c.order_id, c.attempt, c.sequence, c.requested_by, c.op_key, c.created_at,
+		CASE c.purpose WHEN 'order' THEN '' ELSE c.purpose END AS purpose,
+		(c.amount, c.currency) AS amount, c.capture_method AS capture, c.adopted, c.next_generation,
+		coalesce(c.provider_ref, op.provider_ref, '') AS payment_intent,
+		CASE c.state WHEN 'requested' THEN '' ELSE c.state END AS outcome,
+		CASE WHEN op.state = 'stuck' THEN 'stuck' WHEN p.state <> 'captured' THEN p.state ELSE c.state END AS state,
+		CASE WHEN p.id IS NULL THEN c.finalized_at ELSE p.finalized_at END AS finalized_at,
+		coalesce(p.amount, (0::bigint, c.currency)) AS captured,
+		coalesce(p.refunded, (0::bigint, c.currency)) AS refunded,
+		coalesce(p.refund_pending, (0::bigint, c.currency)) AS refund_pending,
+		op.state = 'running' AS running, coalesce(op.reason, '') AS reason,
+		op.state = 'waiting' AND op.reason = 'requires_action' AS requires_action,
+		coalesce(op.error, '') AS failure_message
+	FROM charges c
+	JOIN operations op USING (op_key)
+	LEFT JOIN LATERAL (` + selectPayments + `p.op_key = c.op_key) p ON true
+	WHERE `
+
+func queryCharges(ctx context.Context, db postgres.DB, where string, args ...any) ([]Charge, error) {
+	return collectRows(ctx, db, "reading charges", pgx.RowToStructByName[Charge], selectCharges+where, args...)
+}
+
+// queryChargesWithDisputes is queryCharges for the charges of one order.
+func queryChargesWithDisputes(ctx context.Context, db postgres.DB, where string, arg any) ([]Charge, error) {
+	all, err := queryCharges(ctx, db, where, arg)
+	if err != nil || len(all) == 0 {
+		return nil, err
+	}
+	disputes, err := DisputesByOrder(ctx, db, all[0].OrderID)
+	for i, c := range all {
+		all[i].Disputes = disputes[c.OrderID].Of(c.ID)
+	}
+	return all, err
 }
 
 // Charges returns an order's charges, oldest first.
 func Charges(ctx context.Context, db postgres.DB, orderID int64) ([]Charge, error) {
-	ops, err := chargeOperations(ctx, db, orderID)
-	if err != nil {
-		return nil, err
-	}
-	additional, err := queryAdditionalCharges(ctx, db, "order_id = $1", orderID)
-	if err != nil {
-		return nil, err
-	}
-	paid, err := queryPayments(ctx, db, "p.order_id = $1", orderID)
-	if err != nil {
-		return nil, err
-	}
-	disputes, err := DisputesByOrder(ctx, db, orderID)
-	if err != nil {
-		return nil, err
-	}
-
-	all := make([]Charge, len(ops))
-	for i, op := range ops {
-		c := Charge{ID: PaymentID(op.Key), OrderID: orderID, OpKey: op.Key, Attempt: AttemptOf(op)}
-		if at := slices.IndexFunc(additional, func(a Charge) bool { return a.OpKey == op.Key }); at >= 0 {
-			c = additional[at]
-		} else if c.Amount, err = OperationAmount(op); err != nil {
-			return nil, err
-		}
-		c.applyOperation(op)
-		if at := slices.IndexFunc(paid, func(p Payment) bool { return p.OpKey == op.Key }); at >= 0 {
-			c.applyPayment(paid[at])
-			c.Disputes = disputes[orderID].Of(paid[at].PublicID)
-		}
-		all[i] = c
-	}
-	return all, nil
-}
-
-func (c *Charge) applyOperation(op once.Operation) {
-	zero := money.Money{Currency: c.Amount.Currency}
-	c.Captured, c.Refunded, c.RefundPending = zero, zero, zero
-	c.PaymentIntent, c.FailureMessage, c.RequiresAction = op.ProviderRef, op.Error, RequiresAction(op)
-	c.CreatedAt, c.FinalizedAt = op.CreatedAt, op.FinishedAt
-	c.State = cmp.Or(ChargeState(op.Outcome), ChargeRequested)
-	if op.State == once.Stuck {
-		c.State = ChargeStuck
-	}
-}
-
-func (c *Charge) applyPayment(p Payment) {
-	c.Captured, c.Refunded, c.RefundPending, c.FinalizedAt = p.Amount, p.Refunded, p.RefundPending, p.FinalizedAt
-	c.State = ChargeState(p.State)
-	if p.State == PaymentCaptured {
-		c.State = ChargeSucceeded
-	}
-}
-
-func queryAdditionalCharges(ctx context.Context, db postgres.DB, where string, arg any) ([]Charge, error) {
-	return collectRows(ctx, db, "reading additional charges", pgx.RowToStructByNameLax[Charge], `
-		SELECT public_id AS id, order_id, purpose, sequence, op_key, (amount, currency) AS amount, requested_by
-		FROM additional_charges
-		WHERE `+where, arg)
+	return queryChargesWithDisputes(ctx, db, `c.order_id = $1 ORDER BY c.created_at, c.op_key`, orderID)
 }
 
 // FindCharge returns the charge with a public ID, or a NotFound error.
@@ -130,64 +112,41 @@ func FindCharge(ctx context.Context, db postgres.DB, id string) (Charge, error) 
 }
 
 func findCharge(ctx context.Context, db postgres.DB, id string) (Charge, bool, error) {
-	c, found, err := firstRow(queryAdditionalCharges(ctx, db, "public_id = $1", id))
-	if prefix := strings.TrimPrefix(id, "pay_"); err == nil && !found && len(prefix) == paymentIDLength {
-		var op once.Operation
-		filter := opstore.Filter{Kind: ChargeKind, KeyPrefix: prefix}
-		op, found, err = firstRow(opstore.NewQueries(db).List(ctx, filter))
-		c.OrderID = orderIDOf(op)
-	}
-	if !found {
-		return Charge{}, false, err
-	}
-	all, err := Charges(ctx, db, c.OrderID)
-	return firstRow(slices.DeleteFunc(all, func(c Charge) bool { return c.ID != id }), err)
+	return firstRow(queryChargesWithDisputes(ctx, db, `c.public_id = $1`, postgres.CleanText(id)))
 }
 
-func chargeOperations(ctx context.Context, db postgres.DB, orderID int64) ([]once.Operation, error) {
-	return opstore.NewQueries(db).OfKind(ctx, ChargeKind, orders.SubjectType, fmt.Sprint(orderID))
+// ChargesByKey returns the charges that have these operations. It omits other keys.
+func ChargesByKey(ctx context.Context, db postgres.DB, keys ...once.Key) (map[once.Key]Charge, error) {
+	all, err := queryCharges(ctx, db, `c.op_key = ANY($1)`, keys)
+	byKey := map[once.Key]Charge{}
+	for _, c := range all {
+		byKey[c.OpKey] = c
+	}
+	return byKey, err
 }
 
 // LastCharge returns the latest attempt at an order's initial charge.
-func LastCharge(ctx context.Context, db postgres.DB, orderID int64) (last once.Operation, found bool, err error) {
-	ops, err := chargeOperations(ctx, db, orderID)
-	for _, op := range ops {
-		if AttemptOf(op) > AttemptOf(last) {
-			last, found = op, true
-		}
-	}
-	return last, found, err
+func LastCharge(ctx context.Context, db postgres.DB, orderID int64) (last Charge, found bool, err error) {
+	return firstRow(queryCharges(ctx, db,
+		`c.order_id = $1 AND c.purpose = 'order' ORDER BY c.attempt DESC LIMIT 1`, orderID))
 }
 
 // OpenCharges returns an order's charges that are in progress and have a PaymentIntent. Those waiting for 3D Secure
 // come first.
-func OpenCharges(ctx context.Context, db postgres.DB, orderID int64) ([]once.Operation, error) {
-	ops, err := chargeOperations(ctx, db, orderID)
-	var authenticating, others []once.Operation
-	for _, op := range ops {
-		switch {
-		case RequiresAction(op):
-			authenticating = append(authenticating, op)
-		case op.ProviderRef != "" && op.State != once.Done && op.State != once.Stuck:
-			others = append(others, op)
-		}
-	}
-	return append(authenticating, others...), err
+func OpenCharges(ctx context.Context, db postgres.DB, orderID int64) ([]Charge, error) {
+	return queryCharges(ctx, db, `
+		c.order_id = $1 AND c.state = 'requested' AND op.state <> 'stuck' AND op.provider_ref IS NOT NULL
+		ORDER BY requires_action DESC, c.created_at`, orderID)
 }
 
 // OrdersRequiringAction returns the subset of orders that have a charge waiting for 3D Secure.
 func OrdersRequiringAction(ctx context.Context, db postgres.DB, orderIDs ...int64) (map[int64]bool, error) {
-	subjects := make([]string, len(orderIDs))
-	for i, id := range orderIDs {
-		subjects[i] = fmt.Sprint(id)
-	}
-	ops, err := opstore.NewQueries(db).List(ctx, opstore.Filter{
-		Kind: ChargeKind, State: once.Waiting, Reason: ReasonRequiresAction,
-		SubjectType: orders.SubjectType, SubjectIDs: subjects,
-	})
+	open, err := queryCharges(ctx, db, `c.order_id = ANY($1) AND c.state = 'requested'`, orderIDs)
 	waiting := map[int64]bool{}
-	for _, op := range ops {
-		waiting[orderIDOf(op)] = true
+	for _, c := range open {
+		if c.RequiresAction {
+			waiting[c.OrderID] = true
+		}
 	}
 	return waiting, err
 }
@@ -197,50 +156,36 @@ func RequiresAction(op once.Operation) bool {
 	return op.State == once.Waiting && op.Reason == ReasonRequiresAction
 }
 
-// IsInitialCharge reports whether op is an attempt at an order's initial charge.
-func IsInitialCharge(op once.Operation) bool { return AttemptOf(op) > 0 }
+// chargeByIntent returns the charge that has checkpointed a PaymentIntent.
+func chargeByIntent(ctx context.Context, db postgres.DB, intent string) (Charge, bool, error) {
+	return firstRow(queryCharges(ctx, db, `op.provider_ref = $1 ORDER BY c.created_at`, intent))
+}
 
-// AttemptOf returns the attempt number of an initial charge, and 0 for any other operation.
-func AttemptOf(op once.Operation) int {
-	var id struct{ Attempt int }
-	if op.Kind != ChargeKind || json.Unmarshal(op.Identity, &id) != nil {
-		return 0
+type chargeProgress struct{ Running, Succeeded bool }
+
+// automaticChargeProgress is a cheaper chargeByIntent, for the events of every payment. It returns the zero value
+// unless the PaymentIntent has a charge with automatic capture.
+func automaticChargeProgress(ctx context.Context, db postgres.DB, intent string) (chargeProgress, error) {
+	progress, _, err := firstRow(collectRows(ctx, db, "reading a charge", pgx.RowToStructByPos[chargeProgress], `
+		SELECT op.state = 'running', c.state = 'succeeded'
+		FROM charges c
+		JOIN operations op USING (op_key)
+		WHERE op.provider_ref = $1 AND c.capture_method = 'automatic'`, intent))
+	return progress, err
+}
+
+// chargeOf is chargeByIntent, but falls back to the latest attempt at the payment in the PaymentIntent's metadata.
+func chargeOf(ctx context.Context, db postgres.DB, intent, orderID, payment string) (Charge, bool, error) {
+	charge, found, err := chargeByIntent(ctx, db, intent)
+	if err != nil || found || payment == "" {
+		return charge, found, err
 	}
-	return id.Attempt
-}
-
-// CaptureMethodOf returns the capture method of a charge.
-func CaptureMethodOf(op once.Operation) CaptureMethod {
-	var p ChargeParams
-	_ = json.Unmarshal(op.Params, &p) // a corrupt field does not stop the others from being decoded
-	return cmp.Or(p.Capture, CaptureAutomatic)
-}
-
-// resultOf returns the stored result of a charge, or the zero value if it has none.
-func resultOf(op once.Operation) ChargeResult {
-	result, _ := charges.Result(op)
-	return result
-}
-
-// chargeOf returns the charge that has checkpointed a PaymentIntent or, failing that, the latest attempt at the payment
-// in its metadata. It returns once.ErrNotFound if there is neither.
-func chargeOf(ctx context.Context, db postgres.DB, intent, orderID, payment string) (once.Operation, error) {
-	charge, err := opstore.NewQueries(db).ByProviderRef(ctx, ChargeKind, intent)
-	if !errors.Is(err, once.ErrNotFound) || payment == "" {
-		return charge, err
-	}
-	queries := onceadmin.NewQueries(db)
 	if payment != orderID {
-		key, err := charges.Key(ChargeParams{OrderPublicID: orderID, PaymentID: payment})
-		if err != nil {
-			return charge, err
-		}
-		return queries.Get(ctx, key)
+		return firstRow(queryCharges(ctx, db, `c.public_id = $1 AND c.order_public_id = $2 AND c.purpose <> 'order'`,
+			postgres.CleanText(payment), postgres.CleanText(orderID)))
 	}
-
-	if charge, err = queries.Get(ctx, InitialChargeKey(orderID, 1)); err != nil {
-		return charge, err
-	}
-	charge, _, err = LastCharge(ctx, db, orderIDOf(charge))
-	return charge, err
+	return firstRow(queryCharges(ctx, db, `
+		c.order_id = (SELECT order_id FROM charges WHERE op_key = $1) AND c.purpose = 'order'
+		ORDER BY c.attempt DESC
+		LIMIT 1`, InitialChargeKey(orderID, 1)))
 }

@@ -61,7 +61,9 @@ func TestCharge_NeverRecordsAPaymentTwice(t *testing.T) {
 	f.Exec(`
 		UPDATE operations
 		SET state = 'pending', due_at = now(), outcome = NULL, finished_at = NULL, provider_ref = NULL`)
+	require.Contains(t, f.Run(key).Error, "no rows")
 
+	f.Exec(`UPDATE charges SET state = 'requested', finalized_at = NULL`)
 	require.Contains(t, f.Run(key).Error, "duplicate key")
 	require.Equal(t, 1, f.Count(`SELECT count(*) FROM payments`))
 	require.Len(t, f.Charged(), 1)

@@ -24,14 +24,14 @@ func TestSchema_AllowsOneLiveChargePerOrder(t *testing.T) {
 	t.Parallel()
 	f := paymentstest.New(t)
 	planSecondAttempt := func(order orders.Order) error {
-		kind := once.NewKind[int, any](payments.ChargeKind, func(attempt int) once.ID {
-			return once.ID{"orderId": order.PublicID, "attempt": attempt}
-		}).WithSubject(func(int) (string, string) { return orders.SubjectType, order.SubjectID() })
-		_, err := kind.Enqueue(t.Context(), f.Ops, 2, nil)
+		_, err := f.Pool.Exec(t.Context(), `
+			INSERT INTO charges (op_key, public_id, order_id, order_public_id, purpose, sequence, attempt,
+				amount, currency)
+			VALUES ('key', 'pay_2', $1, $2, 'order', 0, 2, 3600, 'usd')`, order.ID, order.PublicID)
 		return err
 	}
 
-	const constraint = "operations_one_live_charge"
+	const constraint = "charges_one_live_attempt"
 	order, key := f.Place(paymentstest.Visa)
 	require.ErrorContains(t, planSecondAttempt(order), constraint)
 	f.LoseResponse(key, paymentstest.ConfirmIntent)
@@ -51,8 +51,8 @@ func TestSchema_AllowsOneChargePerIntent(t *testing.T) {
 	f := paymentstest.New(t)
 	used := f.IntentID(f.Paid())
 	order, key := f.Place(paymentstest.Visa)
-	_, err := f.Pool.Exec(t.Context(), `UPDATE operations SET provider_ref = $2 WHERE op_key = $1`, key, used)
-	require.ErrorContains(t, err, "operations_one_charge_per_intent")
+	_, err := f.Pool.Exec(t.Context(), `UPDATE charges SET provider_ref = $2 WHERE op_key = $1`, key, used)
+	require.ErrorContains(t, err, "charges_one_per_intent")
 
 	intent := f.Intent(f.Succeed(key).ProviderRef)
 	require.Equal(t, order.PublicID, intent.Metadata[stripe.MetadataOrder])

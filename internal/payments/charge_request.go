@@ -52,12 +52,12 @@ type Check struct {
 	OpKey once.Key `json:"op_key"`
 }
 
-// RequestCheck requests an immediate status check of a charge, unless it is done.
-func RequestCheck(ctx context.Context, tx pgx.Tx, op once.Operation) error {
-	if op.State == once.Done {
+// RequestCheck requests an immediate status check of a charge, unless it has ended.
+func RequestCheck(ctx context.Context, tx pgx.Tx, c Charge) error {
+	if c.Outcome != "" {
 		return nil
 	}
-	return outbox.Append(ctx, tx, TopicCheck, op.SubjectType, op.SubjectID, Check{OpKey: op.Key})
+	return publish(ctx, tx, TopicCheck, c.OrderID, Check{OpKey: c.OpKey})
 }
 
 // RequestRetry starts the attempt after failedAttempt at an order's initial charge. It does nothing if the order is
@@ -72,7 +72,7 @@ func RequestRetry(
 		return false, err
 	}
 	last, found, err := LastCharge(ctx, tx, order.ID)
-	if err != nil || !found || AttemptOf(last) != failedAttempt {
+	if err != nil || !found || last.Attempt != failedAttempt {
 		return false, err
 	}
 
@@ -86,13 +86,24 @@ func RequestRetry(
 // submitAttempt enqueues the attempt that follows last. The caller has locked and reopened the order.
 func submitAttempt(
 	ctx context.Context, tx pgx.Tx, ops *once.Client, source string,
-	order orders.Order, last once.Operation, m Method,
+	order orders.Order, last Charge, m Method,
 ) error {
-	m.Capture = CaptureMethodOf(last)
+	m.Capture = last.Capture
 	p := laterChargeParams(order, m)
-	p.Attempt, p.Generation, p.PlacedAt = AttemptOf(last)+1, resultOf(last).NextGeneration, order.PlacedAt.UTC()
-	_, err := charges.EnqueueTx(ctx, ops, tx, p.freeze(), &once.Options{Source: source})
-	return err
+	p.Attempt, p.Generation, p.PlacedAt = last.Attempt+1, last.NextGeneration, order.PlacedAt.UTC()
+	if err := enqueueCharge(ctx, tx, ops, p.freeze(), source, ""); err != nil {
+		return fmt.Errorf("starting attempt %d of order %d: %w", p.Attempt, order.ID, err)
+	}
+	return nil
+}
+
+// enqueueCharge records a charge's operation and its row.
+func enqueueCharge(ctx context.Context, tx pgx.Tx, ops *once.Client, p ChargeParams, source, actor string) error {
+	key, err := charges.EnqueueTx(ctx, ops, tx, p, &once.Options{Source: source})
+	if err != nil {
+		return err
+	}
+	return insertCharges(ctx, tx, newCharge{ChargeParams: p, Key: key, RequestedBy: actor})
 }
 
 func laterChargeParams(order orders.Order, m Method) ChargeParams {
@@ -142,10 +153,10 @@ func RequestCharge(
 	if !found {
 		return "", fmt.Errorf("order %d failed without a charge", order.ID)
 	}
-	if _, err := RequestRetry(ctx, tx, ops, store, order, AttemptOf(last), r.Method); err != nil {
+	if _, err := RequestRetry(ctx, tx, ops, store, order, last.Attempt, r.Method); err != nil {
 		return "", err
 	}
-	return PaymentID(InitialChargeKey(order.PublicID, AttemptOf(last)+1)), nil
+	return InitialChargeID(InitialChargeKey(order.PublicID, last.Attempt+1)), nil
 }
 
 // RequestAdditionalCharge requests another charge for a paid order. It reserves the amount under a lock, so
@@ -202,7 +213,7 @@ func (r ChargeRequest) checkedAmount(ctx context.Context, tx pgx.Tx, order order
 
 	// After a restore, this may be a retry of the request that made the initial payment with another card.
 	initial, _, err := LastCharge(ctx, tx, order.ID)
-	if resultOf(initial).Adopted {
+	if initial.Adopted {
 		return 0, apperr.InvalidField("amount",
 			"The order's payment was recovered from Stripe. To charge the remaining %s, specify the amount.", balance)
 	}
@@ -214,8 +225,8 @@ func openBalance(ctx context.Context, db postgres.DB, order orders.Order) (money
 	var reserved int64
 	err := db.QueryRow(ctx, `
 		SELECT coalesce(sum(amount), 0)
-		FROM additional_charges
-		WHERE order_id = $1 AND state = 'requested' AND purpose <> 'tip'`, order.ID).Scan(&reserved)
+		FROM charges
+		WHERE order_id = $1 AND state = 'requested' AND purpose IN ('balance', 'partial')`, order.ID).Scan(&reserved)
 	if err != nil {
 		return money.Money{}, fmt.Errorf("summing the additional charges of order %d: %w", order.ID, err)
 	}
@@ -228,25 +239,15 @@ func createAdditionalCharge(
 	ctx context.Context, tx pgx.Tx, ops *once.Client, order orders.Order, r ChargeRequest,
 ) error {
 	p := laterChargeParams(order, r.Method)
-	p.PaymentID, p.Purpose, p.Amount = r.ID, r.Purpose, r.Amount
+	p.AdditionalID, p.Purpose, p.Amount = r.ID, r.Purpose, r.Amount
 	err := tx.QueryRow(ctx, `
 		SELECT coalesce(max(sequence), 0) + 1
-		FROM additional_charges
+		FROM charges
 		WHERE order_id = $1 AND purpose = $2`, order.ID, r.Purpose).Scan(&p.Sequence)
 	if err != nil {
 		return fmt.Errorf("numbering the additional charges of order %d: %w", order.ID, err)
 	}
-
-	key, err := charges.EnqueueTx(ctx, ops, tx, p.freeze(), &once.Options{Source: r.Source})
-	if err != nil {
-		return err
-	}
-	_, err = tx.Exec(ctx, `
-		INSERT INTO additional_charges
-			(public_id, order_id, purpose, sequence, op_key, amount, currency, requested_by, state)
-		VALUES ($1, $2, $3, $4, $5, $6, $7, $8, 'requested')`,
-		r.ID, order.ID, p.Purpose, p.Sequence, key, p.Amount, p.Currency, r.Actor)
-	return insertError(r.ID, err)
+	return insertError(r.ID, enqueueCharge(ctx, tx, ops, p.freeze(), r.Source, r.Actor))
 }
 
 func (r ChargeRequest) validate() error {
@@ -291,37 +292,9 @@ type AdditionalChargeEvent struct {
 	ChargedAt     time.Time `json:"charged_at,omitzero"` // zero if the charge failed
 }
 
-func (s *Service) recordAdditionalCharge(ctx context.Context, tx pgx.Tx, key once.Key, p ChargeParams) error {
-	if p.Purpose != Tip {
-		if err := s.orders.AddCaptured(ctx, tx, p.OrderID, p.Amount); err != nil {
-			return err
-		}
-		if err := syncStock(ctx, tx, p.OrderID); err != nil {
-			return err
-		}
+func (p ChargeParams) event(chargedAt time.Time) AdditionalChargeEvent {
+	return AdditionalChargeEvent{
+		ID: p.AdditionalID, OrderID: p.OrderID, OrderPublicID: p.OrderPublicID, Purpose: p.Purpose,
+		Sequence: p.Sequence, Amount: p.Amount, Currency: p.Currency, ChargedAt: chargedAt,
 	}
-	return finalizeAdditionalCharge(ctx, tx, key, nil)
-}
-
-// finalizeAdditionalCharge ends the request and publishes its result. cause is the handler's error.
-func finalizeAdditionalCharge(ctx context.Context, tx pgx.Tx, key once.Key, cause error) error {
-	state, topic := StateSucceeded, TopicCharged
-	if cause != nil {
-		state, topic = StateFailed, TopicChargeFailed
-	}
-	rows, _ := tx.Query(ctx, `
-		UPDATE additional_charges c
-		SET state = @state, finalized_at = clock_timestamp()
-		FROM orders o
-		WHERE c.op_key = @key AND c.state = 'requested' AND o.id = c.order_id
-		RETURNING c.public_id, o.id, o.public_id, c.purpose, c.sequence, c.amount, c.currency, c.finalized_at`,
-		pgx.NamedArgs{"key": key, "state": state})
-	event, err := pgx.CollectExactlyOneRow(rows, pgx.RowToStructByPos[AdditionalChargeEvent])
-	if err != nil {
-		return fmt.Errorf("finalizing additional charge %s: %w", key, err)
-	}
-	if cause != nil {
-		event.ChargedAt = time.Time{}
-	}
-	return publish(ctx, tx, topic, event.OrderID, event)
 }

@@ -3,7 +3,6 @@ package payments
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 
@@ -12,12 +11,10 @@ import (
 	sdk "github.com/stripe/stripe-go/v76"
 
 	"once"
-	"once/onceadmin"
 	"once/oncestripe"
 	"shop/internal/orders"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/money"
-	"shop/internal/platform/opstore"
 	"shop/internal/platform/postgres"
 )
 
@@ -49,17 +46,20 @@ func NewComparer(pool *pgxpool.Pool, ops *once.Client, gateway *stripe.Gateway, 
 
 // CompareIntent compares a PaymentIntent with its charge and payment. If they are behind, it requests a sync.
 func (c *Comparer) CompareIntent(ctx context.Context, pi *sdk.PaymentIntent) (Finding, error) {
-	charge, err := opstore.NewQueries(c.pool).ByProviderRef(ctx, ChargeKind, pi.ID)
-	switch {
-	case errors.Is(err, once.ErrNotFound):
-		return c.compareUnclaimed(ctx, pi)
-	case err != nil, !isFinal(pi) && !stripe.Funded(pi):
+	charge, found, err := chargeByIntent(ctx, c.pool, pi.ID)
+	if err != nil {
 		return FindingNone, err
-	case charge.Succeeded():
+	}
+	switch {
+	case !found:
+		return c.compareUnclaimed(ctx, pi)
+	case !isFinal(pi) && !stripe.Funded(pi):
+		return FindingNone, nil
+	case charge.Outcome == once.Succeeded:
 		return c.comparePayment(ctx, pi)
-	case charge.State == once.Done:
+	case charge.Outcome != "":
 		return c.recordOrphan(ctx, pi, fmt.Sprintf("its charge is recorded as %s", charge.Outcome))
-	case charge.State == once.Running, charge.Reason == ReasonAmountMismatch:
+	case charge.Running, charge.Reason == ReasonAmountMismatch:
 		return FindingNone, nil
 	}
 	return FindingStale, c.wake(ctx, charge, pi)
@@ -151,21 +151,15 @@ func (c *Comparer) openReview(ctx context.Context, r Review) error {
 
 // RecheckReview resolves a review if our records now match Stripe's, or if its charge ended without a payment.
 func (c *Comparer) RecheckReview(ctx context.Context, r Review) (resolved bool, err error) {
-	op, err := onceadmin.NewQueries(c.pool).Get(ctx, r.OpKey)
-	if err != nil {
-		return false, err
-	}
-	unpaid := op.Kind == ChargeKind && op.ProviderRef == r.Intent && op.State == once.Done && !op.Succeeded()
-
-	var matches bool
 	err = c.pool.QueryRow(ctx, `
 		SELECT EXISTS (SELECT FROM payments WHERE (provider_ref, amount, currency) = ($1, $2, $3))
-			OR EXISTS (SELECT FROM refunds WHERE (provider_ref, amount, currency, state) = ($1, $2, $3, 'succeeded'))`,
-		r.Intent, r.Received.Amount, r.Received.Currency).Scan(&matches)
+			OR EXISTS (SELECT FROM refunds WHERE (provider_ref, amount, currency, state) = ($1, $2, $3, 'succeeded'))
+			OR EXISTS (SELECT FROM charges WHERE provider_ref = $1 AND state <> 'succeeded')`,
+		r.Intent, r.Received.Amount, r.Received.Currency).Scan(&resolved)
 	if err != nil {
 		return false, fmt.Errorf("rechecking the review of %s: %w", r.Intent, err)
 	}
-	if !unpaid && !matches {
+	if !resolved {
 		return false, nil
 	}
 	return true, resolveReview(ctx, c.pool, r.Intent)

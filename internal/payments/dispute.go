@@ -15,7 +15,6 @@ import (
 	"shop/internal/outbox"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/money"
-	"shop/internal/platform/opstore"
 	"shop/internal/platform/postgres"
 )
 
@@ -103,11 +102,11 @@ func (s *Service) SyncDispute(ctx context.Context, r SyncRequest) error {
 }
 
 func (s *Service) unmatchedDispute(ctx context.Context, r SyncRequest) error {
-	charge, err := opstore.NewQueries(s.pool).ByProviderRef(ctx, ChargeKind, r.PaymentIntent)
-	if err != nil && !errors.Is(err, once.ErrNotFound) {
+	charge, _, err := chargeByIntent(ctx, s.pool, r.PaymentIntent)
+	if err != nil {
 		return err
 	}
-	if charge.DueAt != nil || charge.Succeeded() { // in progress, or finished since the payment was read
+	if charge.State == ChargeRequested || charge.Outcome == once.Succeeded { // it may have only just succeeded
 		return fmt.Errorf("syncing dispute %s: %w", r.Dispute, ErrNotRecorded)
 	}
 	s.log.ErrorContext(ctx, "dispute matches no payment", "dispute", r.Dispute, "payment_intent", r.PaymentIntent)

@@ -111,14 +111,12 @@ func (s *Events) isRedundant(ctx context.Context, e stripe.Event) (bool, error) 
 // reason to drop the event: its holder may have read an older status and be about to wait for this very event.
 func (s *Events) awaitRecorded(ctx context.Context, e stripe.Event) (bool, error) {
 	for delay := minRunningDelay; ; delay *= 2 {
-		charge, err := opstore.NewQueries(s.pool).ByProviderRef(ctx, ChargeKind, e.PaymentIntent)
-		switch {
-		case errors.Is(err, once.ErrNotFound):
-			return false, nil
-		case err != nil, CaptureMethodOf(charge) == CaptureManual:
+		progress, err := automaticChargeProgress(ctx, s.pool, e.PaymentIntent)
+		if err != nil {
 			return false, err
-		case charge.State != once.Running, delay > maxRunningDelay:
-			return charge.Succeeded(), nil
+		}
+		if !progress.Running || delay > maxRunningDelay {
+			return progress.Succeeded, nil
 		}
 		if err := backoff.Sleep(ctx, delay); err != nil {
 			return false, err
@@ -162,18 +160,20 @@ func (s *Events) apply(ctx context.Context, tx pgx.Tx, e stripe.Event) (EventRes
 		return EventResult{Ignored: true, Installation: e.Installation}, nil
 	}
 
-	charge, err := chargeOf(ctx, tx, e.PaymentIntent, e.Order, e.Payment)
-	if errors.Is(err, once.ErrNotFound) && e.Installation == "" {
-		return EventResult{Ignored: true}, nil // another application uses the account
-	}
-	if err != nil {
+	charge, found, err := chargeOf(ctx, tx, e.PaymentIntent, e.Order, e.Payment)
+	switch {
+	case err != nil:
 		return EventResult{}, err
+	case !found && e.Installation == "":
+		return EventResult{Ignored: true}, nil // another application uses the account
+	case !found:
+		return EventResult{}, once.ErrNotFound
 	}
-	return EventResult{Charge: charge.Key}, routeEvent(ctx, tx, e, charge)
+	return EventResult{Charge: charge.OpKey}, routeEvent(ctx, tx, e, charge)
 }
 
 // routeEvent requests a sync of the part of charge that e is about.
-func routeEvent(ctx context.Context, tx pgx.Tx, e stripe.Event, charge once.Operation) error {
+func routeEvent(ctx context.Context, tx pgx.Tx, e stripe.Event, charge Charge) error {
 	var topic outbox.Topic
 	request := SyncRequest{PaymentIntent: e.PaymentIntent}
 	switch {
@@ -181,15 +181,15 @@ func routeEvent(ctx context.Context, tx pgx.Tx, e stripe.Event, charge once.Oper
 		topic, request.Dispute = TopicSyncDispute, e.Object
 	case strings.Contains(e.Type, "refund"):
 		topic = TopicSyncIntent
-	case charge.State == once.Stuck,
-		charge.ProviderRef != e.PaymentIntent && (charge.ProviderRef != "" || charge.State == once.Done):
+	case charge.State == ChargeStuck,
+		charge.PaymentIntent != e.PaymentIntent && (charge.PaymentIntent != "" || charge.Outcome != ""):
 		topic = TopicSyncIntent // a status check would not read this PaymentIntent
-	case charge.Succeeded() && CaptureMethodOf(charge) == CaptureManual:
+	case charge.Outcome == once.Succeeded && charge.Capture == CaptureManual:
 		topic = TopicSyncAuthorization
 	default:
 		return RequestCheck(ctx, tx, charge)
 	}
-	return outbox.Append(ctx, tx, topic, charge.SubjectType, charge.SubjectID, request)
+	return publish(ctx, tx, topic, charge.OrderID, request)
 }
 
 // park stores an event whose order is missing, in case it is placed again.
@@ -206,10 +206,13 @@ func (s *Events) park(ctx context.Context, source string, e stripe.Event) error 
 // handleParked matches an event again. If it still matches no charge after ten minutes, it fails and its PaymentIntent
 // is checked for being an orphan.
 func (s *Events) handleParked(ctx context.Context, op *once.Op, e stripe.Event) (EventResult, error) {
-	charge, err := chargeOf(ctx, s.pool, e.PaymentIntent, e.Order, e.Payment)
-	if !errors.Is(err, once.ErrNotFound) {
+	charge, found, err := chargeOf(ctx, s.pool, e.PaymentIntent, e.Order, e.Payment)
+	if err != nil {
+		return EventResult{}, err
+	}
+	if found {
 		op.OnCommit(func(ctx context.Context, tx pgx.Tx) error { return routeEvent(ctx, tx, e, charge) })
-		return EventResult{Charge: charge.Key}, err
+		return EventResult{Charge: charge.OpKey}, nil
 	}
 	if age := op.Age(); age < parkedEventTimeout {
 		delay := max(minParkedDelay, min(age, parkedEventTimeout-age)) // doubles, with a last try at the timeout

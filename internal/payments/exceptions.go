@@ -56,7 +56,7 @@ func OpenExceptions(ctx context.Context, db postgres.DB) (Exceptions, error) {
 		)
 		SELECT (SELECT count(*) FROM actionable_disputes),
 			(SELECT count(*) FROM payment_reviews WHERE finalized_at IS NULL),
-			(SELECT count(*) FROM orphan_payments WHERE finalized_at IS NULL),
+			(SELECT count(*) FROM unclaimed_intents WHERE note IS NOT NULL AND finalized_at IS NULL),
 			(SELECT count(*) FROM owed),
 			(SELECT count(*) FROM expiring),
 			(SELECT coalesce(max(id) + 1, 0) FROM expiring)`)

@@ -24,6 +24,8 @@ const ReturnKind = "orphan-return"
 // OrphanPayment is a payment or authorization at Stripe that no order can take, for example because a database
 // restore lost its order. It is resolved when the funds are returned, or when the order is retried and its charge
 // adopts the payment. A lock on the orphan's row keeps both from happening.
+//
+// It is stored as a row of unclaimed_intents that has a note.
 type OrphanPayment struct {
 	Intent        string // PaymentIntent ID
 	Payment       string // public ID from the metadata, if any; the payment may not exist
@@ -36,8 +38,8 @@ type OrphanPayment struct {
 
 const selectOpenOrphans = `
 	SELECT provider_ref, payment, order_public_id, (amount, currency), note, created_at, seen_at
-	FROM orphan_payments
-	WHERE finalized_at IS NULL `
+	FROM unclaimed_intents
+	WHERE note IS NOT NULL AND finalized_at IS NULL `
 
 // OrphanPayments returns the unresolved orphans, newest first by SeenAt. It ignores f.OrderID.
 func OrphanPayments(ctx context.Context, db postgres.DB, f ExceptionFilter) ([]OrphanPayment, error) {
@@ -76,8 +78,8 @@ type LostOrder struct {
 func FindLostOrder(ctx context.Context, db postgres.DB, orderPublicID string) (_ LostOrder, found bool, _ error) {
 	return firstRow(collectRows(ctx, db, "finding the orphans of "+orderPublicID, pgx.RowToStructByPos[LostOrder], `
 		SELECT (sum(amount)::bigint, currency), finalized_at IS NOT NULL AS returned
-		FROM orphan_payments
-		WHERE order_public_id = $1
+		FROM unclaimed_intents
+		WHERE order_public_id = $1 AND note IS NOT NULL
 		GROUP BY returned, currency
 		ORDER BY returned`, orderPublicID))
 }
@@ -85,9 +87,11 @@ func FindLostOrder(ctx context.Context, db postgres.DB, orderPublicID string) (_
 // upsertOrphan records an orphan, or reopens one whose refund has failed.
 func upsertOrphan(ctx context.Context, db postgres.DB, pi *sdk.PaymentIntent, note string) error {
 	_, err := db.Exec(ctx, `
-		INSERT INTO orphan_payments (provider_ref, payment, order_public_id, amount, currency, note, created_at)
+		INSERT INTO unclaimed_intents AS u (provider_ref, payment, order_public_id, amount, currency, note, created_at)
 		VALUES ($1, $2, $3, $4, $5, $6, $7)
-		ON CONFLICT (provider_ref) DO UPDATE SET amount = $4, note = $6, finalized_at = NULL`,
+		ON CONFLICT (provider_ref) DO UPDATE
+		SET (order_public_id, amount, currency, note, created_at) = ($3, $4, $5, $6, $7), finalized_at = NULL,
+			seen_at = CASE WHEN u.note IS NULL THEN excluded.seen_at ELSE u.seen_at END`,
 		pi.ID, postgres.CleanText(pi.Metadata[stripe.MetadataPayment]),
 		postgres.CleanText(pi.Metadata[stripe.MetadataOrder]),
 		pi.AmountReceived+pi.AmountCapturable, pi.Currency, note, time.Unix(pi.Created, 0))
@@ -99,9 +103,9 @@ func upsertOrphan(ctx context.Context, db postgres.DB, pi *sdk.PaymentIntent, no
 
 func resolveOrphan(ctx context.Context, db postgres.DB, intent string) error {
 	_, err := db.Exec(ctx, `
-		UPDATE orphan_payments
+		UPDATE unclaimed_intents
 		SET finalized_at = clock_timestamp()
-		WHERE provider_ref = $1 AND finalized_at IS NULL`, intent)
+		WHERE provider_ref = $1 AND note IS NOT NULL AND finalized_at IS NULL`, intent)
 	if err != nil {
 		return fmt.Errorf("resolving orphan %s: %w", intent, err)
 	}
@@ -111,8 +115,11 @@ func resolveOrphan(ctx context.Context, db postgres.DB, intent string) error {
 // adoptOrphan resolves a PaymentIntent's orphan, if it has one, in the transaction that records its payment.
 // Its error makes the charge wait for a return that is in progress, and fail after one that has succeeded.
 func adoptOrphan(ctx context.Context, tx pgx.Tx, intent string) error {
-	resolved, err := collectRows(ctx, tx, "locking orphan "+intent, pgx.RowTo[bool],
-		`SELECT finalized_at IS NOT NULL FROM orphan_payments WHERE provider_ref = $1 FOR UPDATE`, intent)
+	resolved, err := collectRows(ctx, tx, "locking orphan "+intent, pgx.RowTo[bool], `
+		SELECT finalized_at IS NOT NULL
+		FROM unclaimed_intents
+		WHERE provider_ref = $1 AND note IS NOT NULL
+		FOR UPDATE`, intent)
 	if len(resolved) == 0 {
 		return err
 	}
@@ -179,11 +186,11 @@ func checkReturnable(ctx context.Context, tx pgx.Tx, intent string, key once.Key
 
 	// The orphan may have been recorded while its order was being retried. A charge that is not visible here has
 	// yet to call adoptOrphan, which will see this return.
-	charge, err := chargeOf(ctx, tx, intent, orphan.OrderPublicID, orphan.Payment)
-	if err != nil && !errors.Is(err, once.ErrNotFound) {
+	charge, found, err := chargeOf(ctx, tx, intent, orphan.OrderPublicID, orphan.Payment)
+	if err != nil {
 		return err
 	}
-	if err == nil && (charge.State != once.Done || charge.Succeeded() && charge.ProviderRef == intent) {
+	if found && (charge.Outcome == "" || charge.Outcome == once.Succeeded && charge.PaymentIntent == intent) {
 		return apperr.New(apperr.Conflict, "Payment %s now belongs to an order.", intent)
 	}
 

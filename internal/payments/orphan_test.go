@@ -62,7 +62,7 @@ func TestOrphan_AdoptedByRetriedOrder(t *testing.T) {
 	f.RequireInvariants()
 
 	// A comparison that raced with the charge records the orphan again.
-	f.Exec(`UPDATE orphan_payments SET finalized_at = NULL`)
+	f.Exec(`UPDATE unclaimed_intents SET finalized_at = NULL`)
 	requireNotReturnable(f, intent)
 	_, err := payments.NewComparer(f.Pool, f.Ops, f.Gateway, f.Log).RecheckOrphan(t.Context(), intent)
 	require.NoError(t, err)

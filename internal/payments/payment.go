@@ -1,7 +1,6 @@
 package payments
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -40,6 +39,9 @@ type Payment struct {
 	CreatedAt     time.Time
 	FinalizedAt   *time.Time // nil while authorized
 }
+
+// IsInitial reports whether p is an order's initial payment.
+func (p Payment) IsInitial() bool { return p.Purpose == "order" }
 
 // Refundable returns the captured amount that is neither refunded nor reserved for a refund.
 func (p Payment) Refundable() money.Money {
@@ -100,8 +102,8 @@ func PaymentByIntent(ctx context.Context, db postgres.DB, intentID string) (p Pa
 // selectPayments limits the refund totals to the payment, because a refund made in Stripe can take an amount that one
 // of our requests has reserved.
 const selectPayments = `
-	SELECT p.id, p.public_id, p.order_id, (SELECT public_id FROM orders WHERE id = p.order_id) AS order_public_id,
-		p.op_key, p.provider_ref, p.purpose, p.state, p.created_at, p.finalized_at,
+	SELECT p.id, p.public_id, p.order_id, p.op_key, p.provider_ref, p.purpose, p.state, p.created_at, p.finalized_at,
+		(SELECT order_public_id FROM charges WHERE op_key = p.op_key) AS order_public_id,
 		(p.authorized, p.currency) AS authorized, (p.amount, p.currency) AS amount,
 		(r.refunded::bigint, p.currency) AS refunded,
 		((r.refunded - r.succeeded)::bigint, p.currency) AS refund_pending
@@ -116,23 +118,6 @@ const selectPayments = `
 
 func queryPayments(ctx context.Context, db postgres.DB, where string, args ...any) ([]Payment, error) {
 	return collectRows(ctx, db, "reading payments", pgx.RowToStructByName[Payment], selectPayments+where, args...)
-}
-
-func insertPayment(ctx context.Context, tx pgx.Tx, key once.Key, p ChargeParams, intentID string) error {
-	state, captured := PaymentCaptured, p.Amount
-	if p.Capture == CaptureManual {
-		state, captured = PaymentAuthorized, 0
-	}
-	_, err := tx.Exec(ctx, `
-		INSERT INTO payments (public_id, order_id, op_key, provider_ref, purpose, sequence,
-			state, authorized, amount, currency, finalized_at)
-		VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, CASE WHEN $7 = 'captured' THEN clock_timestamp() END)`,
-		cmp.Or(p.PaymentID, PaymentID(key)), p.OrderID, key, intentID, cmp.Or(p.Purpose, "order"), p.Sequence,
-		state, p.Amount, captured, p.Currency)
-	if err != nil {
-		return fmt.Errorf("recording the payment of order %d: %w", p.OrderID, err)
-	}
-	return nil
 }
 
 // finalizePayment ends an authorization. A captured amount of 0 cancels it.

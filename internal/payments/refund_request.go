@@ -286,7 +286,8 @@ func RefundedOrders(ctx context.Context, db postgres.DB, orderIDs []int64) (map[
 }
 
 const selectRefunds = `
-	SELECT r.id, r.public_id, r.order_id, (SELECT public_id FROM orders WHERE id = r.order_id) AS order_public_id,
+	SELECT r.id, r.public_id, r.order_id,
+		(SELECT order_public_id FROM charges WHERE op_key = p.op_key) AS order_public_id,
 		r.payment_id, p.public_id AS payment, p.provider_ref AS payment_intent,
 		coalesce(r.op_key, '') AS op_key, coalesce(r.provider_ref, '') AS provider_ref,
 		(r.amount, r.currency) AS amount, r.state, r.reason, r.requested_by,

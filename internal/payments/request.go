@@ -21,7 +21,7 @@ import (
 	"shop/internal/platform/postgres"
 )
 
-// States of a refund, capture, void or additional charge.
+// States of a refund, capture or void.
 const (
 	StateRequested = "requested" // the amount is reserved
 	StateSucceeded = "succeeded"

@@ -167,7 +167,7 @@ func TestRequests_RejectInvalidInput(t *testing.T) {
 			tryTip(f, paid, payments.Method{PaymentMethod: pt.Visa, Capture: payments.CaptureManual}),
 		},
 		apperr.Conflict: {
-			refund(unpaid, payments.PaymentID(pending), "damaged", "ada"),
+			refund(unpaid, payments.InitialChargeID(pending), "damaged", "ada"),
 			tryRefund(f, unpaid, "rfd_1", 100),
 			tryRefund(f, paid, "rfd_used", 200),
 			tryRefund(f, authorized, "rfd_used", 100),
@@ -177,11 +177,11 @@ func TestRequests_RejectInvalidInput(t *testing.T) {
 			tryCharge(f, unpaid, "pay_1", payments.Tip, 100),
 			tryCharge(f, authorized, "pay_1", payments.Tip, 100),
 			tryCharge(f, paid, "pay_used", payments.Tip, 200),
-			tryCharge(f, paid, payments.PaymentID(pending), payments.Tip, 100),
-			tryCharge(f, paid, payments.PaymentID(recorded), payments.Tip, 100),
+			tryCharge(f, paid, payments.InitialChargeID(pending), payments.Tip, 100),
+			tryCharge(f, paid, payments.InitialChargeID(recorded), payments.Tip, 100),
 		},
 		apperr.NotFound: {
-			refund(authorized, payments.PaymentID(recorded), "damaged", "ada"),
+			refund(authorized, payments.InitialChargeID(recorded), "damaged", "ada"),
 			tryCharge(f, orders.Order{ID: 1}, "pay_1", payments.Tip, 100),
 		},
 	} {
@@ -221,7 +221,7 @@ func TestRequestRetry_LimitsAttempts(t *testing.T) {
 	for failed := 1; failed < orders.MaxAttempts; failed++ {
 		op := f.Run(f.RequestRetry(order, failed, pt.Declined))
 		require.Equal(t, once.Declined, op.Outcome)
-		require.Equal(t, payments.CaptureManual, payments.CaptureMethodOf(op))
+		require.Equal(t, payments.CaptureManual, f.Params(op.Key).Capture)
 	}
 	require.ErrorIs(t, tryRetry(f, order, 1), errDuplicateRequest)
 	require.Equal(t, apperr.Conflict, apperr.KindOf(tryRetry(f, order, orders.MaxAttempts)))

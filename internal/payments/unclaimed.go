@@ -16,7 +16,9 @@ func saveUnclaimed(ctx context.Context, db postgres.DB, pi *sdk.PaymentIntent) e
 	_, err := db.Exec(ctx, `
 		INSERT INTO unclaimed_intents (payment, provider_ref)
 		VALUES ($1, $2)
-		ON CONFLICT DO NOTHING`, postgres.CleanText(pi.Metadata[stripe.MetadataPayment]), pi.ID)
+		ON CONFLICT (provider_ref) DO UPDATE
+		SET payment = $1
+		WHERE unclaimed_intents.payment <> $1`, postgres.CleanText(pi.Metadata[stripe.MetadataPayment]), pi.ID)
 	if err != nil {
 		return fmt.Errorf("recording unclaimed PaymentIntent %s: %w", pi.ID, err)
 	}

@@ -32,11 +32,11 @@ var unrecordedChargesCheck = check{
 
 var ordersCheck = check{
 	Invariant: Invariant{OrdersMatchPayments, "Orders match payments",
-		"Orders, payments, captures and their operations agree on state and amount."},
+		"Orders, charges, payments, captures and their operations agree on state and amount."},
 	count: `SELECT count(*) FROM orders WHERE placed_at >= @since`,
 	queries: []string{
-		inconsistentOrders, chargesWithoutOrder, inconsistentAdditionalCharges, unrequestedPayments,
-		inconsistentAuthorizations, inconsistentCaptures,
+		inconsistentOrders, inconsistentCharges, operationsWithoutCharge, inconsistentAdditionalCharges,
+		unrequestedPayments, inconsistentAuthorizations, inconsistentCaptures,
 	},
 }
 
@@ -52,7 +52,7 @@ const withIntents = `
 				AS in_progress
 		FROM stripe_intents i
 		LEFT JOIN orders o ON o.public_id = i.order_public_id
-		LEFT JOIN additional_charges a ON a.public_id = i.payment
+		LEFT JOIN charges a ON a.public_id = i.payment AND a.purpose <> 'order'
 		LEFT JOIN LATERAL (
 			SELECT *
 			FROM operations
@@ -83,8 +83,8 @@ const wrongCharges = withIntents + `, received AS (
 		WHERE o.state = 'paid' AND o.placed_at >= @since
 		UNION ALL
 		SELECT order_id, op_key, format('%s %s: ', purpose, sequence), amount, currency, finalized_at, op_key
-		FROM additional_charges
-		WHERE state = 'succeeded' AND created_at >= @since
+		FROM charges
+		WHERE purpose <> 'order' AND state = 'succeeded' AND created_at >= @since
 	)
 	SELECT 'order ' || d.order_id,
 		d.label || CASE
@@ -177,32 +177,42 @@ const inconsistentOrders = `
 		OR o.amount_captured > o.total
 	)`
 
-const chargesWithoutOrder = `
-	SELECT 'order ' || subject_id, format('charge %s succeeded, but the order does not exist', op_key), false
-	FROM operations
-	WHERE kind = @charge AND outcome = 'succeeded' AND created_at >= @since
-		AND NOT EXISTS (SELECT FROM orders o WHERE o.id::text = subject_id)`
+// inconsistentCharges compares what each charge records with its operation's parameters and result.
+const inconsistentCharges = `
+	SELECT 'order ' || c.order_id,
+		format('charge %s records %s, but operation %s has %s', c.public_id, recorded, op_key, expected), false
+	FROM charges c
+	JOIN operations op USING (op_key),
+		concat_ws(' ', c.order_id, c.order_public_id, c.purpose, c.sequence, c.attempt, c.amount, c.currency,
+			c.capture_method, c.state, c.provider_ref, c.adopted, c.next_generation) recorded,
+		concat_ws(' ', op.subject_id, op.params ->> 'order_public_id', coalesce(op.params ->> 'purpose', 'order'),
+			coalesce(op.params ->> 'sequence', '0'), coalesce(op.params ->> 'attempt', '0'), op.params ->> 'amount',
+			op.params ->> 'currency', coalesce(op.params ->> 'capture_method', 'automatic'),
+			coalesce(op.outcome, 'requested'), CASE op.state WHEN 'done' THEN op.provider_ref END,
+			op.result ->> 'adopted' IS NOT DISTINCT FROM 'true', coalesce(op.result ->> 'next_generation', '0')) expected
+	WHERE greatest(c.created_at, c.finalized_at) >= @since AND recorded <> expected`
 
 const inconsistentAdditionalCharges = `
-	SELECT 'order ' || a.order_id,
-		format('%s %s is %s, but its operation is %s and its payment is %s', a.purpose, a.sequence, a.state,
-			coalesce(op.outcome, op.state, 'missing'), coalesce(p.amount || ' ' || p.currency, 'not recorded')),
+	SELECT 'order ' || c.order_id,
+		format('%s %s is %s, but its payment is %s', c.purpose, c.sequence, c.state,
+			coalesce(p.amount || ' ' || p.currency, 'not recorded')),
 		false
-	FROM additional_charges a
-	LEFT JOIN operations op USING (op_key)
+	FROM charges c
 	LEFT JOIN payments p USING (op_key)
-	WHERE greatest(a.created_at, a.finalized_at) >= @since AND (
-		(a.state = 'succeeded') <> (op.outcome IS NOT DISTINCT FROM 'succeeded')
-		OR (a.state = 'succeeded') <> (p.id IS NOT NULL)
-		OR (a.state = 'requested') <> (op.outcome IS NULL)
-		OR (p.amount, p.currency, p.purpose, p.sequence) <> (a.amount, a.currency, a.purpose, a.sequence)
+	WHERE c.purpose <> 'order' AND greatest(c.created_at, c.finalized_at) >= @since AND (
+		(c.state = 'succeeded') <> (p.id IS NOT NULL)
+		OR (p.amount, p.currency, p.purpose, p.sequence) <> (c.amount, c.currency, c.purpose, c.sequence)
 	)`
+
+const operationsWithoutCharge = `
+	SELECT 'order ' || subject_id, format('operation %s has no row in charges', op_key), false
+	FROM operations op
+	WHERE kind = @charge AND created_at >= @since AND NOT EXISTS (SELECT FROM charges c WHERE c.op_key = op.op_key)`
 
 const unrequestedPayments = `
 	SELECT 'order ' || order_id, format('payment %s (%s) was never requested', public_id, purpose), false
 	FROM payments p
-	WHERE created_at >= @since AND purpose <> 'order'
-		AND NOT EXISTS (SELECT FROM additional_charges a WHERE a.op_key = p.op_key)`
+	WHERE created_at >= @since AND NOT EXISTS (SELECT FROM charges c WHERE c.op_key = p.op_key)`
 
 // inconsistentAuthorizations requires exactly one capture or void, for the recorded amount, to end an authorization.
 const inconsistentAuthorizations = `

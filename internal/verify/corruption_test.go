@@ -15,6 +15,7 @@ func TestRun_DetectsCorruptRecords(t *testing.T) {
 		tipped, refunded     = (*fixture).tipped, (*fixture).refunded
 
 		order     = []string{firstOrder}
+		twice     = []string{firstOrder, firstOrder}
 		operation = []string{"operation "}
 		message   = []string{"message "}
 	)
@@ -48,7 +49,8 @@ func TestRun_DetectsCorruptRecords(t *testing.T) {
 			`UPDATE captures SET amount = 1001; UPDATE payments SET amount = 1001;
 			UPDATE orders SET amount_captured = 1001`,
 			findings{verify.NoDuplicateCharges: order}},
-		{"tip differs from Stripe", tipped, underrecordTip, findings{verify.NoDuplicateCharges: order}},
+		{"tip differs from Stripe", tipped, underrecordTip,
+			findings{verify.NoDuplicateCharges: order, verify.OrdersMatchPayments: order}},
 		{"void never reached Stripe", authorized,
 			`INSERT INTO captures
 				(public_id, order_id, payment_id, action, amount, currency, state, reason, requested_by, finalized_at)
@@ -69,25 +71,31 @@ func TestRun_DetectsCorruptRecords(t *testing.T) {
 			findings{verify.OrdersMatchPayments: order}},
 		{"successful charge for an unpaid order", declined,
 			`UPDATE operations SET outcome = 'succeeded'`,
-			findings{verify.OrdersMatchPayments: order}},
+			findings{verify.OrdersMatchPayments: twice}},
 		{"amount captured differs from the payments", captured,
 			`UPDATE orders SET amount_captured = 999`,
 			findings{verify.OrdersMatchPayments: order}},
 		{"capture contradicts its operation", captured,
 			`UPDATE operations SET outcome = 'failed' WHERE kind = 'capture'`,
 			findings{verify.OrdersMatchPayments: order}},
+		{"charge contradicts its operation", declined, `UPDATE charges SET state = 'canceled'`,
+			findings{verify.OrdersMatchPayments: order}},
+		{"charge skips a generation", declined, `UPDATE charges SET next_generation = 9`,
+			findings{verify.OrdersMatchPayments: order}},
+		{"charge missing", declined, `DELETE FROM charges`, findings{verify.OrdersMatchPayments: order}},
 		{"paid tip marked failed", tipped,
-			`UPDATE additional_charges SET state = 'failed'`,
-			findings{verify.OrdersMatchPayments: order, verify.NoDuplicateEmails: order}},
+			`UPDATE charges SET state = 'failed' WHERE purpose = 'tip'`,
+			findings{verify.OrdersMatchPayments: twice, verify.NoDuplicateEmails: order}},
 
 		{"purged messages are not lost", paid, `DELETE FROM outbox_messages`, nil},
 		{"order.placed never written", declined,
-			`DELETE FROM operations; DELETE FROM outbox_messages`,
+			`DELETE FROM charges; DELETE FROM operations; DELETE FROM outbox_messages`,
 			findings{verify.NoLostMessages: order}},
 		{"order.paid never written", paid,
 			`DELETE FROM receipts; DELETE FROM operations WHERE kind = 'receipt-email'; DELETE FROM outbox_messages`,
 			findings{verify.NoLostMessages: order}},
-		{"charge never planned", declined, `DELETE FROM operations`, findings{verify.NoLostMessages: message}},
+		{"charge never planned", declined, `DELETE FROM charges; DELETE FROM operations`,
+			findings{verify.NoLostMessages: message}},
 		{"receipts never planned", tipped,
 			`DELETE FROM receipts; DELETE FROM operations WHERE kind <> 'charge'`,
 			findings{verify.NoLostMessages: {"message ", "message "}}},
@@ -137,10 +145,10 @@ func TestRun_DetectsCorruptRecords(t *testing.T) {
 			findings{verify.KeysMatchOperations: operation}},
 		{"parameters changed", declined,
 			`UPDATE operations SET params = params || '{"amount": 1}'`,
-			findings{verify.KeysMatchOperations: operation}},
+			findings{verify.KeysMatchOperations: operation, verify.OrdersMatchPayments: order}},
 		{"operation has another PaymentIntent", paid,
 			`UPDATE operations SET provider_ref = 'pi_other' WHERE kind = 'charge'`,
-			findings{verify.KeysMatchOperations: {"pi_", "operation "}, verify.OrdersMatchPayments: order}},
+			findings{verify.KeysMatchOperations: {"pi_", "operation "}, verify.OrdersMatchPayments: twice}},
 
 		{"refund amount differs", refunded,
 			`UPDATE refunds SET amount = 1001`,
@@ -175,5 +183,5 @@ func TestRun_DetectsCorruptRecords(t *testing.T) {
 }
 
 const underrecordTip = `
-	UPDATE additional_charges SET amount = 299;
+	UPDATE charges SET amount = 299 WHERE purpose = 'tip';
 	UPDATE payments SET amount = 299, authorized = 299 WHERE purpose = 'tip'`

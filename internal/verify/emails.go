@@ -31,7 +31,7 @@ const unfoundedEmails = `
 	JOIN orders o ON o.id = r.order_id
 	LEFT JOIN operations op ON op.op_key = r.op_key AND op.kind = @email
 	LEFT JOIN refunds f ON f.public_id = r.reference AND f.order_id = o.id
-	LEFT JOIN additional_charges a ON a.public_id = r.reference AND a.order_id = o.id,
+	LEFT JOIN charges a ON a.public_id = r.reference AND a.order_id = o.id,
 	LATERAL (
 		SELECT CASE
 			WHEN op.outcome IS DISTINCT FROM 'succeeded' THEN 'its operation did not succeed'

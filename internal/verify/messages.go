@@ -53,7 +53,7 @@ const requestsWithoutOperation = `
 		UNION ALL
 		SELECT public_id, order_id, op_key, created_at FROM captures
 		UNION ALL
-		SELECT public_id, order_id, op_key, created_at FROM additional_charges
+		SELECT public_id, order_id, op_key, created_at FROM charges
 	) r
 	WHERE created_at >= @since AND op_key IS NOT NULL AND NOT EXISTS (SELECT FROM operations WHERE op_key = r.op_key)`
 
@@ -64,7 +64,9 @@ const resultsWithoutMessage = `
 		UNION ALL
 		SELECT public_id, order_id, reversed_at, @refund_failed, 'refund_id' FROM refunds
 		UNION ALL
-		SELECT public_id, order_id, finalized_at, @charged, 'id' FROM additional_charges WHERE state = 'succeeded'
+		SELECT public_id, order_id, finalized_at, @charged, 'id'
+		FROM charges
+		WHERE purpose <> 'order' AND state = 'succeeded'
 	) r (public_id, order_id, at, topic, field)
 	WHERE at >= @since AND at >= @retained AND NOT EXISTS (
 		SELECT

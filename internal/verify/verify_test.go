@@ -104,7 +104,7 @@ func TestRun_SinceIncludesRecentChangesToOldOrders(t *testing.T) {
 	f.Exec(`INSERT INTO operation_events (op_key, type, fence) VALUES ($1, 'completed', 1)`, charge)
 	want := unrecorded(f.plantCharge(order.PublicID))
 	want[verify.NoDuplicateCharges] = []string{firstOrder}
-	want[verify.OrdersMatchPayments] = []string{firstOrder}
+	want[verify.OrdersMatchPayments] = []string{firstOrder, firstOrder}
 	want[verify.NoStaleWrites] = []string{"operation " + string(charge)}
 	f.requireViolations(want)
 }

@@ -111,6 +111,7 @@ func TestCheckout_AfterRestore(t *testing.T) {
 	v.exec(`CREATE TABLE backup_carts AS TABLE carts; CREATE TABLE backup_lines AS TABLE cart_lines`)
 	restore := func() {
 		v.exec(`
+			DELETE FROM charges;
 			DELETE FROM operations;
 			DELETE FROM outbox_messages;
 			DELETE FROM order_lines;

@@ -232,8 +232,14 @@ func (d *dashboard) withSampleData() *dashboard {
 		require.NoError(d.t, err)
 	}
 	d.exec(`
+		WITH charge AS (
+			INSERT INTO charges (public_id, order_id, op_key, order_public_id, purpose, sequence, attempt,
+				amount, currency, state, provider_ref, finalized_at)
+			VALUES ($1, $2, $3, $4, 'order', 0, 1, 3600, 'usd', 'succeeded', 'pi_known', now())
+		)
 		INSERT INTO payments (public_id, order_id, op_key, provider_ref, authorized, amount, currency, finalized_at)
-		VALUES ($1, $2, $3, 'pi_known', 3600, 3600, 'usd', now())`, "pay"+idSuffix, d.order.ID, d.charge)
+		VALUES ($1, $2, $3, 'pi_known', 3600, 3600, 'usd', now())`,
+		"pay"+idSuffix, d.order.ID, d.charge, d.order.PublicID)
 	d.planEvent(stripe.Event{ID: "evt_1", Type: "payment_intent.succeeded", Created: time.Now().Unix()})
 
 	d.stuck = d.planOrderCharge(orders.Order{ID: 999, PublicID: "ord_missing"})
@@ -264,7 +270,7 @@ func (d *dashboard) withEveryTable() *dashboard {
 			SELECT 'cap' || @id, order_id, id, 'capture', 100, 'usd', 'requested', @text, @text FROM payments;
 		INSERT INTO disputes (provider_ref, order_id, payment_id, amount, currency, reason, state, opened_at)
 			SELECT 'du_1', order_id, id, 100, 'usd', @text, 'lost', now() FROM payments;
-		INSERT INTO orphan_payments (provider_ref, order_public_id, amount, currency, note, created_at)
+		INSERT INTO unclaimed_intents (provider_ref, order_public_id, amount, currency, note, created_at)
 			VALUES ('pi_orphan', @text, 100, 'usd', @text, now());
 		INSERT INTO approval_requests (id, action, op_key, subject_type, subject_id, amount, currency, reason,
 				requested_by, requested_name)

@@ -177,12 +177,14 @@ func TestDashboardLists_PaginateAcrossTies(t *testing.T) {
 			SELECT n, order_id, key, 2, 'usd', 1, 'usd', '', now() FROM sample;
 		INSERT INTO disputes (provider_ref, order_id, payment_id, amount, currency, reason, state, opened_at)
 			SELECT n, order_id, id, 1, 'usd', '', 'needs_response', now() FROM sample;
-		INSERT INTO orphan_payments (provider_ref, amount, currency, note, created_at, seen_at)
+		INSERT INTO unclaimed_intents (provider_ref, amount, currency, note, created_at, seen_at)
 			SELECT n, 1, 'usd', '', now(), now() FROM sample;
 		INSERT INTO refunds (public_id, order_id, payment_id, amount, currency, state, reason, requested_by)
 			SELECT n, order_id, id, 1, 'usd', 'requested', '', '' FROM sample;
 		INSERT INTO receipts (order_id, kind, reference, op_key, message_id, recipient, content_hash, provider_response)
 			SELECT order_id, 'resend', n, key, n, '', '', '' FROM sample;
+		INSERT INTO charges (public_id, order_id, op_key, order_public_id, purpose, sequence, attempt, amount, currency)
+			SELECT n, order_id, key, '', 'tip', n, 0, 1, 'usd' FROM sample WHERE n < 60;
 		INSERT INTO payments (public_id, order_id, op_key, provider_ref, purpose, sequence, authorized, amount,
 				currency, finalized_at)
 			SELECT n, order_id, key, n, 'tip', n, 1, 1, 'usd', now() FROM sample WHERE n < 60`)
@@ -264,7 +266,8 @@ func TestDashboardReplays_ShowEachAmountOnce(t *testing.T) {
 		return rows
 	}
 
-	charge := d.planOrderCharge(checkOutThreeTimes())
+	checkOutThreeTimes()
+	charge := d.planCharge()
 	require.Equal(t, []string{"form-submission,1001,2,0,,"}, rows(), "nothing has been charged yet")
 	d.finish(charge, nil)
 	require.Equal(t, []string{"form-submission,1001,2,3600,usd,charge"}, rows())

@@ -31,7 +31,7 @@ func TestDashboardOverview_ShowsWhatNeedsAttention(t *testing.T) {
 
 	// One dispute can still be answered. Of the reversed refunds, one was reissued and one is over a week old.
 	d.withSampleData().exec(`
-		INSERT INTO orphan_payments (provider_ref, amount, currency, note, created_at, seen_at, finalized_at)
+		INSERT INTO unclaimed_intents (provider_ref, amount, currency, note, created_at, seen_at, finalized_at)
 			SELECT id, 777, 'usd', '', now() - interval '8 days', now() - interval '8 days', finalized_at
 			FROM (VALUES ('pi_open', NULL), ('pi_returned', now())) o (id, finalized_at);
 		INSERT INTO disputes (provider_ref, order_id, payment_id, amount, currency, reason, state, evidence_due_at,

@@ -25,7 +25,7 @@ func TestLostOrder_TellsTheShopperNotToPayAgain(t *testing.T) {
 	require.Contains(t, doc.Find("main").Text(), "If you have already paid, do not pay again.")
 
 	v.exec(`
-		INSERT INTO orphan_payments (provider_ref, order_public_id, amount, currency, note, created_at)
+		INSERT INTO unclaimed_intents (provider_ref, order_public_id, amount, currency, note, created_at)
 		VALUES ('pi_1', $1, 3600, 'usd', '', now())`, path.Base(order))
 	for _, suffix := range []string{"", "/return", "/authenticate"} {
 		require.Regexp(t, `We have your payment of \$36\.00.*Do not pay again.*`+path.Base(order),
@@ -35,7 +35,7 @@ func TestLostOrder_TellsTheShopperNotToPayAgain(t *testing.T) {
 	resp, _ = v.get("/orders/ord_aaaaaaaaaaaaaaaaaaaaaaaaaa")
 	require.Equal(t, http.StatusNotFound, resp.StatusCode)
 
-	v.exec(`UPDATE orphan_payments SET finalized_at = now()`)
+	v.exec(`UPDATE unclaimed_intents SET finalized_at = now()`)
 	text := v.open(order).Find("main").Text()
 	require.Contains(t, text, "Your payment of $36.00 was returned")
 	require.NotContains(t, text, "Do not pay again")

@@ -132,7 +132,7 @@ func TestOrderPage_ManualCapture(t *testing.T) {
 
 	v.exec(`UPDATE orders SET state = 'authorized'`)
 	require.Contains(t, v.open(order).Find("#order-status").Text(), "will be charged when the order ships")
-	v.exec(`UPDATE orders SET state = 'canceled', state_reason = 'The authorization expired.'`)
+	v.exec(`UPDATE orders SET state = 'canceled', state_message = 'The authorization expired.'`)
 	require.Regexp(t, "The authorization expired.*Any hold on your card", v.open(order).Find("#order-status").Text())
 }
 

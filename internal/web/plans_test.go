@@ -18,7 +18,7 @@ import (
 // largeTables grow with the number of orders.
 var largeTables = []string{
 	"operations", "operation_events", "orders", "order_lines", "payments", "receipts", "refunds", "outbox_messages",
-	"audit_entries", "river_job",
+	"audit_entries", "river_job", "charges",
 }
 
 // Default lists, searches, detail pages and the live feed must use indexes. Other filters and sort orders may scan.

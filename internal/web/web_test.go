@@ -33,6 +33,7 @@ import (
 	"shop/internal/dev/testutil/dbtest"
 	"shop/internal/jobs"
 	"shop/internal/orders"
+	"shop/internal/outbox"
 	"shop/internal/payments"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/installation"
@@ -157,6 +158,9 @@ func (s *site) planCharge() once.Key {
 	var payload []byte
 	row := s.pool.QueryRow(ctx, `SELECT payload FROM outbox_messages WHERE topic = 'order.placed' ORDER BY id DESC`)
 	require.NoError(s.t, row.Scan(&payload))
+	require.NoError(s.t, postgres.InTx(ctx, s.pool, func(tx pgx.Tx) error {
+		return payments.InsertFirstAttempts(ctx, tx, []outbox.Message{{Topic: orders.TopicPlaced, Payload: payload}})
+	}))
 	return s.enqueue(payments.ChargeRequestFor(payload))
 }
 
@@ -185,6 +189,8 @@ func (s *site) declineCharge(key once.Key, orderID int64, reason string) {
 	s.t.Helper()
 	s.run(key, func(_ context.Context, op *once.Op) error {
 		op.OnFailure(func(ctx context.Context, tx pgx.Tx, _ error) error {
+			_, err := tx.Exec(ctx, `UPDATE charges SET state = 'declined', finalized_at = now() WHERE op_key = $1`, key)
+			require.NoError(s.t, err)
 			return s.orders.MarkPaymentFailed(ctx, tx, orderID, reason)
 		})
 		return once.Decline(errors.New(reason))

@@ -81,6 +81,7 @@ type target struct {
 	amount       money.Money // what the operation itself moves
 	leaseExpired bool
 
+	charge           payments.Charge   // unless it has succeeded
 	payment          payments.Payment  // made by a successful charge
 	order            orders.Order      // of the payment
 	disputes         payments.Disputes // of order
@@ -109,6 +110,10 @@ func (s *Service) loadTarget(ctx context.Context, db postgres.DB, op once.Operat
 		t.orphan, err = payments.OpenOrphan(ctx, db, op.SubjectID)
 	case op.Kind == payments.ChargeKind && op.Succeeded():
 		err = t.loadPayment(ctx, db)
+	case op.Kind == payments.ChargeKind:
+		var charges map[once.Key]payments.Charge
+		charges, err = payments.ChargesByKey(ctx, db, op.Key)
+		t.charge = charges[op.Key]
 	}
 	return t, err
 }
@@ -178,7 +183,7 @@ func (t target) supports(name Name) bool {
 		}
 		return t.State != once.Done && (t.movesMoney() || t.isMessage() || t.Kind == payments.EventKind)
 	case Ship:
-		return t.payment.ID != 0 && payments.IsInitialCharge(t.Operation)
+		return t.payment.IsInitial()
 	case Capture, Void:
 		return t.payment.Capturable().Amount > 0
 	case Refund:
@@ -321,7 +326,7 @@ func (t target) describeCancellation() Action {
 	}
 
 	consequence := "the amount can be requested again."
-	if payments.IsInitialCharge(t.Operation) {
+	if t.charge.Attempt > 0 {
 		consequence = "the customer can try another card."
 	}
 	request := "Asks a worker to cancel the operation."

@@ -253,7 +253,7 @@ func TestReturnPayment_ReturnsAnOrphanOnce(t *testing.T) {
 func (f *fixture) orphan(overrides string) string {
 	intentID := f.PayInStripe(overrides)
 	f.Exec(`
-		INSERT INTO orphan_payments (provider_ref, amount, currency, created_at, note)
+		INSERT INTO unclaimed_intents (provider_ref, amount, currency, created_at, note)
 		VALUES ($1, 777, 'usd', now(), 'no order')`, intentID)
 	return intentID
 }

@@ -50,7 +50,7 @@ func (f *orderFeed) run(ctx context.Context) {
 
 func (f *orderFeed) poll(ctx context.Context) error {
 	rows, _ := f.pool.Query(ctx, `
-		SELECT o.id, o.total, o.currency, o.state, coalesce(o.state_reason, '') AS reason, o.placed_at,
+		SELECT o.id, o.total, o.currency, o.state, coalesce(o.state_message, '') AS reason, o.placed_at,
 			r.sent_at, coalesce(r.recipient, '') AS recipient,
 			EXISTS (
 				SELECT FROM operations

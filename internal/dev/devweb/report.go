@@ -79,9 +79,17 @@ func (s *Scenarios) addOperations(ctx context.Context, r *report) error {
 	if err != nil {
 		return err
 	}
+	charges, err := payments.Charges(ctx, s.Pool, r.order.ID)
+	if err != nil {
+		return err
+	}
+	attempts := map[once.Key]int{}
+	for _, c := range charges {
+		attempts[c.OpKey] = c.Attempt
+	}
 	for _, op := range ops {
 		chargeID, refundID, isReceipt := receipts.References(op)
-		switch attempt := payments.AttemptOf(op); {
+		switch attempt := attempts[op.Key]; {
 		case attempt == 1:
 			r.charge = op
 		case op.State != once.Done:

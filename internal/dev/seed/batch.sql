@@ -47,7 +47,8 @@ INSERT INTO operations (op_key, kind, identity, subject_type, subject_id, params
     owner, due_at, reason, outcome_unknown, provider_ref, result, error, claims, attempts, replays,
     created_at, updated_at, claimed_at, first_sent_at, finished_at)
 SELECT charge, 'charge', jsonb_build_object('orderId', order_ref, 'attempt', 1), 'order', number,
-    jsonb_build_object('order_id', number, 'order_public_id', order_ref, 'amount', 3600, 'currency', 'usd'),
+    jsonb_build_object('order_id', number, 'order_public_id', order_ref, 'attempt', 1, 'amount', 3600,
+        'currency', 'usd'),
     charge, state, outcome,
     CASE state WHEN 'pending' THEN 0 ELSE 1 + i % 3 END,
     CASE state WHEN 'running' THEN 'worker/seed/' || i % 4 END,
@@ -57,6 +58,12 @@ SELECT charge, 'charge', jsonb_build_object('orderId', order_ref, 'attempt', 1),
     CASE WHEN state = 'stuck' THEN 'no response from Stripe'
         WHEN outcome = 'declined' THEN '402 card_error card_declined' END,
     1 + (i % 40 = 0)::int, 1, 2 * (i % 10 = 0)::int, at, at, at, at, CASE state WHEN 'done' THEN at END
+FROM batch;
+
+INSERT INTO charges (op_key, public_id, order_id, order_public_id, purpose, sequence, attempt, amount, currency,
+    created_at, state, provider_ref, finalized_at)
+SELECT charge, 'pay_' || left(charge, 26), number, order_ref, 'order', 0, 1, 3600, 'usd',
+    at, coalesce(outcome, 'requested'), CASE state WHEN 'done' THEN intent END, CASE state WHEN 'done' THEN at END
 FROM batch;
 
 -- All other operations. A NULL outcome means waiting.
@@ -120,7 +127,7 @@ INSERT INTO outbox_messages (topic, subject_type, subject_id, payload, created_a
 SELECT topic, 'order', number, jsonb_build_object('order_id', number), at, at + interval '20 milliseconds'
 FROM batch, unnest(ARRAY['order.placed', 'order.paid']) topic;
 
-INSERT INTO outbox_messages (topic, subject_type, subject_id, payload, created_at, attempts, not_before, last_error)
+INSERT INTO outbox_messages (topic, subject_type, subject_id, payload, created_at, attempts, retry_at, last_error)
 SELECT 'order.expired', 'order', number, jsonb_build_object('order_id', number), at, 3, tomorrow, 'the queue is full'
 FROM batch
 WHERE i % 1999 = 0;

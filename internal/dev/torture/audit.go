@@ -243,7 +243,8 @@ func (a *auditor) checkRefunds(ctx context.Context) error {
 func (a *auditor) checkOrphans(ctx context.Context) error {
 	b := a.balances[""]
 	a.report.Orphans = Orphans{Payments: b.charges, Unreturned: b.captured - b.refunded + b.authorized}
-	open, err := a.queryStrings(ctx, `SELECT provider_ref FROM orphan_payments WHERE finalized_at IS NULL`)
+	open, err := a.queryStrings(ctx,
+		`SELECT provider_ref FROM unclaimed_intents WHERE note IS NOT NULL AND finalized_at IS NULL`)
 	if a.report.Orphans.Unreturned != 0 || len(open) > 0 {
 		a.report.problem("orphaned payments of %d were not returned; open: %v", a.report.Orphans.Unreturned, open)
 	}

@@ -114,7 +114,7 @@ func (f *Fixture) Backup() (restore func()) {
 	var save, remove, load string
 	for _, table := range []string{
 		"operations", "operation_events", "outbox_messages", "orders", "order_lines", "payments",
-		"additional_charges", "captures", "refunds", "disputes", "orphan_payments", "payment_reviews",
+		"charges", "captures", "refunds", "disputes", "payment_reviews",
 		"unclaimed_intents", "reconciliation_cursors", "once_stripe_intents", "once_stripe_scans",
 	} {
 		save += "CREATE TABLE backup_" + table + " AS TABLE " + table + ";"
@@ -151,7 +151,8 @@ func (f *Fixture) PlaceWith(publicID string, m payments.Method) (order orders.Or
 		require.NoError(f.T, err)
 		results, err := f.Ops.EnqueueManyTx(ctx, tx, request)
 		require.NoError(f.T, err)
-		return results[0].Err
+		require.NoError(f.T, results[0].Err)
+		return payments.InsertFirstAttempts(ctx, tx, []outbox.Message{messages[0].Message})
 	})
 	return order, payments.InitialChargeKey(order.PublicID, 1)
 }
@@ -199,9 +200,9 @@ func (f *Fixture) Params(key once.Key) (p payments.ChargeParams) {
 // IntentID returns the PaymentIntent ID of the latest attempt at an order's initial charge.
 func (f *Fixture) IntentID(order orders.Order) string {
 	f.T.Helper()
-	op, _, err := payments.LastCharge(f.T.Context(), f.Pool, order.ID)
+	last, _, err := payments.LastCharge(f.T.Context(), f.Pool, order.ID)
 	require.NoError(f.T, err)
-	return op.ProviderRef
+	return last.PaymentIntent
 }
 
 // Run delivers an operation once, even if it is not due yet.

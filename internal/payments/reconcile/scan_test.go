@@ -109,7 +109,7 @@ func TestReconcile_ReportsOrphansUntilFundsAreReturned(t *testing.T) {
 	}
 
 	require.ErrorContains(t, compareAll(f).Err(), paid)
-	require.Equal(t, 3*777, f.Count(`SELECT sum(amount) FROM orphan_payments`))
+	require.Equal(t, 3*777, f.Count(`SELECT sum(amount) FROM unclaimed_intents`))
 	require.Zero(t, f.Count(`SELECT count(*) FROM payments`))
 
 	f.API(http.MethodPost, "/v1/payment_intents/"+authorized+"/cancel", nil, nil)

@@ -69,18 +69,6 @@ func LockAvailable(ctx context.Context, tx pgx.Tx, ops []once.Operation) ([]once
 	return slices.DeleteFunc(slices.Clone(ops), func(op once.Operation) bool { return !locked[op.Key] }), err
 }
 
-// ByProviderRef returns the operation of a kind that has the provider reference ref, or once.ErrNotFound.
-func (q Queries) ByProviderRef(ctx context.Context, kind, ref string) (once.Operation, error) {
-	op, err := queryOperation(ctx, q.db, `
-		SELECT `+columns+`
-		FROM operations
-		WHERE kind = $1 AND provider_ref = $2`, kind, ref)
-	if err != nil {
-		return op, fmt.Errorf("finding the %s for %q: %w", kind, ref, err)
-	}
-	return op, nil
-}
-
 // Existing returns the subset of keys that have an operation.
 func (q Queries) Existing(ctx context.Context, keys []once.Key) (map[once.Key]bool, error) {
 	return queryMap[once.Key, bool](ctx, q.db, "looking up keys",

@@ -99,7 +99,7 @@ func refundURL(order orders.Order) string {
 
 func (f *fixture) addOrphan() {
 	f.Exec(`
-		INSERT INTO orphan_payments (provider_ref, amount, currency, created_at, note)
+		INSERT INTO unclaimed_intents (provider_ref, amount, currency, created_at, note)
 		VALUES ('pi_orphan', 777, 'usd', now(), 'no order')`)
 }
 

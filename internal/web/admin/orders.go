@@ -210,8 +210,12 @@ func lineFields(l orders.Line) []field {
 
 // shipForms returns the Ship action of the order's successful charge, until the order has shipped.
 func (a *Admin) shipForms(c *gin.Context, o orders.Order, ops []once.Operation) ([]views.ActionForm, error) {
+	last, _, err := payments.LastCharge(c.Request.Context(), a.Pool, o.ID)
+	if err != nil {
+		return nil, err
+	}
 	for _, op := range ops {
-		if payments.AttemptOf(op) > 0 && op.Succeeded() && o.Shipment.State != orders.Shipped {
+		if op.Key == last.OpKey && op.Succeeded() && o.Shipment.State != orders.Shipped {
 			action, err := a.Actions.Describe(c.Request.Context(), op, actions.Ship, actorOf(c))
 			return []views.ActionForm{actionForm(operationURL(op.Key), action)}, err
 		}

@@ -140,33 +140,45 @@ func (a *Admin) findReplayTransfers(ctx context.Context, rows []replayRow) error
 		return err
 	}
 
+	var keys []once.Key
+	for _, op := range ops {
+		keys = append(keys, op.Key)
+	}
+	for _, r := range rows {
+		keys = append(keys, r.Key)
+	}
+	charges, err := payments.ChargesByKey(ctx, a.Pool, keys...)
+	if err != nil {
+		return err
+	}
+
 	for i, r := range rows {
 		op := r.Operation
-		if j := slices.IndexFunc(ops, r.hasStarted); j >= 0 && ops[j].Replays == 0 {
+		j := slices.IndexFunc(ops, func(op once.Operation) bool { return r.hasStarted(op, charges[op.Key]) })
+		if j >= 0 && ops[j].Replays == 0 {
 			op = ops[j]
 		}
-		if transferType(op) != "" {
+		// An authorization moves no money; its capture does.
+		if transferType(op) != "" && charges[op.Key].Capture != payments.CaptureManual {
 			rows[i].transfer = op
 		}
 	}
 	return nil
 }
 
-func (r replayRow) hasStarted(op once.Operation) bool {
-	return op.Key == r.started ||
-		r.startedAttempt > 0 && parseOrderNumber(op.SubjectID) == r.order && payments.AttemptOf(op) == r.startedAttempt
+// hasStarted reports whether r has started op. charge is op's, or the zero value.
+func (r replayRow) hasStarted(op once.Operation, charge payments.Charge) bool {
+	return op.Key == r.started || charge.Attempt > 0 && charge.OrderID == r.order && charge.Attempt == r.startedAttempt
 }
 
-// transferType returns "charge" if op has taken a customer's money, "refund" if it has returned some, and otherwise "".
-// An authorization moves no money; its capture does.
+// transferType returns "charge" for a successful charge or capture, "refund" for a successful refund, and otherwise "".
 func transferType(op once.Operation) string {
 	switch {
 	case !op.Succeeded():
 		return ""
 	case op.Kind == payments.RefundKind:
 		return "refund"
-	case op.Kind == payments.CaptureKind,
-		op.Kind == payments.ChargeKind && payments.CaptureMethodOf(op) == payments.CaptureAutomatic:
+	case op.Kind == payments.CaptureKind, op.Kind == payments.ChargeKind:
 		return "charge"
 	}
 	return ""

@@ -28,7 +28,7 @@ func (s *storefront) startAuthentication(c *gin.Context, order orders.Order) err
 		return httpx.SeeOther(c, orderURL(order.PublicID))
 	}
 
-	intentID := charges[0].ProviderRef
+	intentID := charges[0].PaymentIntent
 	actionURL, err := s.actionURLs.get(intentID, func() (string, error) {
 		intent, _, err := s.Gateway.RetrieveIntent(context.WithoutCancel(ctx), intentID) // other requests share it
 		if err != nil {
@@ -56,7 +56,7 @@ func (s *storefront) finishAuthentication(c *gin.Context, order orders.Order) er
 		return err
 	}
 	for _, charge := range charges {
-		if !payments.RequiresAction(charge) || !s.checkLimit.Allow(string(charge.Key)) {
+		if !charge.RequiresAction || !s.checkLimit.Allow(string(charge.OpKey)) {
 			continue
 		}
 		err := postgres.InTx(ctx, s.Pool, func(tx pgx.Tx) error { return payments.RequestCheck(ctx, tx, charge) })

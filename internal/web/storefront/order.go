@@ -1,6 +1,7 @@
 package storefront
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"strings"
@@ -147,6 +148,10 @@ func (s *storefront) renderStatus(ctx context.Context, publicID string) (html st
 }
 
 func (s *storefront) orderView(ctx context.Context, order orders.Order) (views.OrderView, error) {
+	last, _, err := payments.LastCharge(ctx, s.Pool, order.ID)
+	if err != nil {
+		return views.OrderView{}, err
+	}
 	ops, err := onceadmin.NewQueries(s.Pool).BySubject(ctx, orders.SubjectType, order.SubjectID())
 	if err != nil {
 		return views.OrderView{}, err
@@ -154,7 +159,7 @@ func (s *storefront) orderView(ctx context.Context, order orders.Order) (views.O
 	var charge, receipt once.Operation // zero until planned
 	for _, op := range ops {
 		switch {
-		case payments.AttemptOf(op) > payments.AttemptOf(charge): // 0 unless it is an initial charge
+		case op.Key == last.OpKey:
 			charge = op
 		case isPaymentReceipt(op) && !receipt.Succeeded(): // a resend supersedes an undelivered receipt
 			receipt = op
@@ -166,8 +171,8 @@ func (s *storefront) orderView(ctx context.Context, order orders.Order) (views.O
 		Shell: ui.Shell{Demo: s.Demo}, InboxURL: s.InboxURL, EventsURL: url + "/events",
 		Number: order.SubjectID(), PlacedAt: order.PlacedAt,
 		Name: order.Name, Email: order.Email, Total: order.Total, Captured: order.AmountCaptured,
-		Attempt: max(1, payments.AttemptOf(charge)),
-		Card:    s.cardView(order.Total, payments.CaptureMethodOf(charge), url+"/return"),
+		Attempt: max(1, last.Attempt),
+		Card:    s.cardView(order.Total, cmp.Or(last.Capture, payments.CaptureAutomatic), url+"/return"),
 	}
 	view.Address, view.ShippedAt = order.Address.Lines(), order.Shipment.ShippedAt
 	view.Tracking = order.Shipment.Tracking.String()

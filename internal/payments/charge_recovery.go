@@ -1,0 +1,113 @@
+package payments
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	sdk "github.com/stripe/stripe-go/v76"
+
+	"once"
+	"once/oncestripe"
+	"shop/internal/orders"
+	"shop/internal/payments/stripe"
+	"shop/internal/platform/money"
+)
+
+// awaitInitialPayment delays the adoption of an additional charge until its order is paid, which after a restore may
+// take another adoption. If an operator gives up on that, the payment becomes an orphan.
+func (s *Service) awaitInitialPayment(ctx context.Context, op *once.Op, p ChargeParams) error {
+	order, err := orders.Get(ctx, s.pool, p.OrderID)
+	switch {
+	case err != nil, order.State == orders.Paid:
+		return err
+	case op.CancelRequested:
+		op.OnFailure(func(ctx context.Context, tx pgx.Tx, _ error) error {
+			return RequestSync(ctx, tx, TopicSyncIntent, SyncRequest{PaymentIntent: op.ProviderRef})
+		})
+		return once.Cancel(errors.New("it was paid, but its order was not; return the orphan payment"))
+	}
+	return &once.SnoozeError{
+		After: min(max(op.Age()/4, time.Second), time.Hour), Reason: ReasonProcessing,
+		Err: errors.New("the order's initial payment is not recorded; abandon this charge if it never will be"),
+	}
+}
+
+// catchUp accounts for what happened to a PaymentIntent while it had no payment record: reconciliation may have
+// flagged it, and it may have been captured, refunded or disputed.
+func catchUp(ctx context.Context, tx pgx.Tx, p ChargeParams, intent *sdk.PaymentIntent) error {
+	if err := adoptOrphan(ctx, tx, intent.ID); err != nil {
+		return err
+	}
+	if err := resolveReview(ctx, tx, intent.ID); err != nil {
+		return err
+	}
+	if err := syncOtherIntents(ctx, tx, intent); err != nil {
+		return err
+	}
+	if stripe.LatestCharge(intent).Disputed {
+		if err := RequestSync(ctx, tx, TopicSyncDispute, SyncRequest{PaymentIntent: intent.ID}); err != nil {
+			return err
+		}
+	}
+	if p.Capture == CaptureManual && intent.Status == sdk.PaymentIntentStatusSucceeded {
+		return requestAuthorizationSync(ctx, tx, p.OrderID, intent.ID)
+	}
+	return requestRefundSync(ctx, tx, p.OrderID, intent)
+}
+
+// handleMismatch opens a review for a PaymentIntent that captured or authorized the wrong amount. It never pays the
+// order. Once all of it has been refunded in Stripe, a retry of the operation ends the attempt.
+func (s *Service) handleMismatch(ctx context.Context, op *once.Op, p ChargeParams, intent *sdk.PaymentIntent) error {
+	returned, err := s.fullyReturned(ctx, op, intent)
+	if err != nil {
+		return err
+	}
+	if returned {
+		return once.Cancel(&oncestripe.Failure{
+			Outcome: once.Canceled, Code: "amount_mismatch",
+			Detail: "the payment had a different amount or currency and was refunded in Stripe",
+		})
+	}
+
+	received := cmp.Or(intent.AmountReceived, intent.AmountCapturable)
+	review := Review{
+		Intent: intent.ID, OrderID: p.OrderID, OpKey: op.Key,
+		Expected: money.Money{Amount: p.Amount, Currency: p.Currency},
+		Received: money.Money{Amount: received, Currency: string(intent.Currency)},
+	}
+	review.Note = fmt.Sprintf("Stripe reports %s for %s, but %s was requested",
+		review.Received, intent.ID, review.Expected)
+	return &once.StuckError{
+		Reason: ReasonAmountMismatch, Err: errors.New(review.Note),
+		OnCommit: func(ctx context.Context, tx pgx.Tx) error {
+			if err := insertReview(ctx, tx, review); err != nil {
+				return err
+			}
+			return s.orders.MarkNeedsReview(ctx, tx, p.OrderID)
+		},
+	}
+}
+
+// fullyReturned reports whether refunds and lost disputes have returned everything that intent captured.
+func (s *Service) fullyReturned(ctx context.Context, op *once.Op, intent *sdk.PaymentIntent) (bool, error) {
+	if intent.AmountReceived == 0 {
+		return false, nil
+	}
+	refunds, err := track(ctx, op, func(ctx context.Context) ([]*sdk.Refund, once.CallInfo, error) {
+		return s.gateway.RefundsOf(ctx, intent.ID)
+	})
+	if err != nil {
+		return false, err
+	}
+	returned, err := s.gateway.AmountLost(ctx, intent.ID, intent.AmountReceived)
+	for _, r := range refunds {
+		if r.Status == sdk.RefundStatusSucceeded {
+			returned += r.Amount
+		}
+	}
+	return returned >= intent.AmountReceived, oncestripe.Decide(op, err)
+}
