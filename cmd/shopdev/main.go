@@ -12,7 +12,7 @@ import (
 )
 
 type commands struct {
-	cli.Commands[webCmd, workerCmd, migrateCmd, verifyCmd]
+	Shop cli.Commands[webCmd, workerCmd, migrateCmd, verifyCmd] `embed:""`
 
 	Demo      demoCmd      `cmd:"" group:"Develop" help:"Run the shop locally, with PostgreSQL and simulators."`
 	StripeSim stripeSimCmd `cmd:"" group:"Develop" help:"Run the Stripe simulator."`

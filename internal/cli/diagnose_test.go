@@ -176,7 +176,8 @@ func TestDoctorSmoke_LeavesRecordsConsistent(t *testing.T) {
 	require.Len(t, intents, 2*20)
 	for _, pi := range intents {
 		refunded := stripe.LatestCharge(pi).AmountRefunded
-		require.True(t, pi.Status == sdk.PaymentIntentStatusCanceled || refunded == pi.Amount, "not returned: %s", pi.ID)
+		require.True(t, pi.Status == sdk.PaymentIntentStatusCanceled || refunded == pi.Amount,
+			"not returned: %s", pi.ID)
 	}
 
 	// A run that cannot clean up leaves payments behind.

@@ -114,7 +114,8 @@ func (d *demo) migrate(ctx context.Context) error {
 	if out, err := cmd.CombinedOutput(); err != nil {
 		if d.hasIncompatibleSchema(ctx) {
 			return fmt.Errorf("the demo's data in %s is from a version with a different schema and cannot be "+
-				"upgraded. To delete it and start over, run make demo ARGS=--fresh (or shopdev demo --fresh)", d.DataDir)
+				"upgraded. To delete it and start over, run make demo ARGS=--fresh (or shopdev demo --fresh)",
+				d.DataDir)
 		}
 		return fmt.Errorf("running shop migrate: %w\n%s", err, out)
 	}
