@@ -105,7 +105,9 @@ func (a *attempt) awaitPass(ctx context.Context, state scan, d depth) error {
 	if oldest := state.Now.Add(-maxKeyAge); a.payment.Customer != "" && since.Before(oldest) {
 		since = oldest // the customer's list has the rest
 	}
-	from := max(since.Add(-clockMargin).Unix(), 0)
+	// This rounds up, because a new scan starts at the nearest second. Otherwise the fraction would decide whether a
+	// payment of that second needs another request, and oncetest.Run could not repeat a test.
+	from := max(since.Add(-clockMargin).Unix()+1, 0)
 	start := time.Now()
 	err := a.awaitScan(ctx, math.MaxInt64, func(s scan) bool { return s.PassesFinished >= a.neededPass })
 	if err != nil {

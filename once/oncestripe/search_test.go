@@ -225,3 +225,12 @@ func TestSearch_NeverPaysAPaymentIntentThatItHasMissed(t *testing.T) {
 	require.True(t, a.charge("slow", since).Succeeded())
 	require.Len(t, a.sim.Charges(), 1)
 }
+
+func TestSearch_NeedsNoOlderPageForAPaymentAsOldAsTheTables(t *testing.T) {
+	a := newAccount(t)
+	since := a.Now().Truncate(time.Second).Add(-100 * time.Millisecond)
+	a.Exec(`UPDATE once_stripe_scans SET read_from = extract(epoch FROM $1::timestamptz) - 3600`, since) // as migrated
+	a.Advance(21 * time.Hour)
+	require.True(t, a.charge("first", since).Succeeded())
+	require.EqualValues(t, 1, a.lists.Load())
+}
