@@ -72,7 +72,7 @@ func Up(ctx context.Context, pool *pgxpool.Pool) (applied int, err error) {
 
 // packageSchemas returns the migrations that other packages own, by version.
 func packageSchemas() (map[int64]string, error) {
-	schemas := map[int64]string{2: outbox.Schema}
+	schemas := map[int64]string{2: outbox.FirstMigration}
 	for version, name := range map[int64]string{
 		1: "001_create_operations.sql", 13: "002_add_errors_and_consent.sql", 14: "003_create_stripe_search.sql",
 		16: "004_add_woken_fence.sql",

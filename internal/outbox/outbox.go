@@ -20,10 +20,13 @@ import (
 	"shop/internal/platform/telemetry"
 )
 
-// Schema is the SQL migration that creates this package's table.
+// FirstMigration is the SQL that created this package's table in 0.1.0. Like every migration, it cannot change.
 //
 //go:embed schema.sql
-var Schema string
+var FirstMigration string
+
+// Schema is the SQL that creates this package's table as it is now, for a service without the shop's migrations.
+var Schema = FirstMigration + "ALTER TABLE outbox_messages RENAME not_before TO retry_at;\n"
 
 // Topic is the type of a message, such as "order.placed".
 type Topic string
