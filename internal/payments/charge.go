@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	sdk "github.com/stripe/stripe-go/v76"
 
 	"once"
 	"once/oncestripe"
@@ -50,7 +51,7 @@ func InsertFirstAttempts(ctx context.Context, tx pgx.Tx, messages []outbox.Messa
 	return nil
 }
 
-// newCharge is the input of insertCharges.
+// newCharge is the input of insertCharges, which reads its JSON members as columns.
 type newCharge struct {
 	ChargeParams
 	Key         once.Key  `json:"op_key"`
@@ -85,7 +86,7 @@ func (s *Service) charge(ctx context.Context, op *once.Op, p ChargeParams) (_ Ch
 	payment.Since = cmp.Or(p.PlacedAt, op.CreatedAt)
 	payment.Timeout = s.stripe.Config().KeyWindow // after which the customer no longer expects the charge
 	if payment.Known, err = unclaimedIntents(ctx, s.pool, payment.ID); err != nil {
-		return ChargeResult{}, err
+		return ChargeResult{}, err // never final, so it needs no OnFailure
 	}
 
 	// Create a PaymentIntent, checkpoint its ID and confirm it. After a crash, this continues from the checkpoint.
@@ -100,12 +101,9 @@ func (s *Service) charge(ctx context.Context, op *once.Op, p ChargeParams) (_ Ch
 		releaseStockIfCardIsUnknown(err, p.OrderID)
 	}
 
-	result := ChargeResult{
-		PaymentIntent: intent.ID, Amount: p.Amount, Currency: p.Currency,
-		Adopted: charged.Adopted, NextGeneration: charged.NextGeneration,
-	}
+	result := chargeResult(p, charged, intent, err)
 	op.OnCommit(func(ctx context.Context, tx pgx.Tx) error {
-		paidAt, err := insertPayment(ctx, tx, op.Key, result)
+		paidAt, err := succeedCharge(ctx, tx, op.Key, result)
 		if err != nil {
 			return err
 		}
@@ -129,19 +127,28 @@ func (s *Service) charge(ctx context.Context, op *once.Op, p ChargeParams) (_ Ch
 		return alertOnDeclines(ctx, tx)
 	})
 
+	return result, err
+}
+
+// chargeResult describes an attempt that has ended with err.
+func chargeResult(p ChargeParams, charged oncestripe.Charged, intent *sdk.PaymentIntent, err error) ChargeResult {
+	result := ChargeResult{
+		PaymentIntent: intent.ID, Amount: p.Amount, Currency: p.Currency,
+		Adopted: charged.Adopted, NextGeneration: charged.NextGeneration,
+	}
 	if f, ok := errors.AsType[*oncestripe.Failure](err); ok {
 		result.DeclineCode = f.Code
-		return result, err
+		return result
 	}
 	result.Charge = stripe.LatestCharge(intent).ID
 	if p.Capture == CaptureManual {
 		result.Status = PaymentAuthorized
 	}
-	return result, err
+	return result
 }
 
-// insertPayment marks a charge as succeeded and inserts its payment. It returns the time of both.
-func insertPayment(ctx context.Context, tx pgx.Tx, key once.Key, r ChargeResult) (at time.Time, err error) {
+// succeedCharge marks a charge as succeeded and inserts its payment. It returns the time of both.
+func succeedCharge(ctx context.Context, tx pgx.Tx, key once.Key, r ChargeResult) (at time.Time, err error) {
 	err = tx.QueryRow(ctx, `
 		WITH charge AS (
 			UPDATE charges

@@ -22,8 +22,10 @@ import (
 func (s *Service) awaitInitialPayment(ctx context.Context, op *once.Op, p ChargeParams) error {
 	order, err := orders.Get(ctx, s.pool, p.OrderID)
 	switch {
-	case err != nil, order.State == orders.Paid:
+	case err != nil:
 		return err
+	case order.State == orders.Paid:
+		return nil
 	case op.CancelRequested:
 		op.OnFailure(func(ctx context.Context, tx pgx.Tx, _ error) error {
 			return RequestSync(ctx, tx, TopicSyncIntent, SyncRequest{PaymentIntent: op.ProviderRef})

@@ -177,10 +177,12 @@ func RequestAdditionalCharge(
 
 	c, found, err := findCharge(ctx, tx, r.ID)
 	switch {
+	case err != nil:
+		return c, false, err
 	case found && (c.OrderID != r.OrderID || c.Purpose != r.Purpose || r.Amount != 0 && c.Amount.Amount != r.Amount):
 		return Charge{}, false, idConflict(r.ID)
-	case found || err != nil:
-		return c, found, err
+	case found:
+		return c, true, nil
 	case order.State == orders.Authorized, order.State == orders.Placed && r.Purpose != Balance:
 		return c, false, pendingError("The order has not been paid yet. Only a paid order can have additional charges.")
 	case order.State == orders.Placed:
