@@ -145,6 +145,7 @@ func TestWeb_ServesDevelopmentPagesOnlyOnRequest(t *testing.T) {
 	} {
 		assert.Equal(t, want, statuses(t, flags, "/lab", "/dev/stories", "/admin/sign-in/demo"), flags)
 	}
+	assert.Equal(t, []int{ok, ok, ok}, statuses(t, "--dev", "/assets/lab.css", "/assets/lab.js", "/assets/demo.css"))
 }
 
 // statuses runs shopdev web with the given flags and requests each path.

@@ -9,6 +9,7 @@ import (
 	"net/http/httptest"
 	"strings"
 
+	_ "shop/internal/dev/devassets" // demo.css
 	"shop/internal/web/assets"
 	"shop/templates/ui"
 )

@@ -10,6 +10,7 @@ import (
 
 	"github.com/gin-gonic/gin"
 
+	_ "shop/internal/dev/devassets" // lab.css, lab.js and demo.css
 	"shop/internal/dev/lab"
 	"shop/internal/platform/apperr"
 	"shop/internal/web/httpx"

@@ -9,6 +9,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"io/fs"
+	"maps"
 	"net/http"
 	"path"
 	"strings"
@@ -31,13 +32,18 @@ var contentTypes = map[string]string{
 	".svg": "image/svg+xml",
 }
 
-var byName = func() map[string]file {
-	m, err := readAll(files)
+var byName = map[string]file{}
+
+func init() { MustAdd(files) }
+
+// MustAdd adds the files of fsys to the assets, and panics if it cannot read them. Call it only from an init function.
+func MustAdd(fsys fs.FS) {
+	m, err := readAll(fsys)
 	if err != nil {
 		panic(err)
 	}
-	return m
-}()
+	maps.Copy(byName, m)
+}
 
 // URL returns an asset's path with a cache-busting version, such as "/assets/app.css?v=…". An unknown name gets no
 // version.
