@@ -9,10 +9,12 @@ import (
 	"shop/internal/app"
 	"shop/internal/backoffice/auth"
 	"shop/internal/cli"
+	"shop/internal/dev/demouser"
 	"shop/internal/dev/devweb"
 	"shop/internal/dev/fault"
 	"shop/internal/dev/lab"
 	"shop/internal/web"
+	"shop/templates/ui"
 )
 
 // This file has the commands of shop to which shopdev adds flags.
@@ -69,18 +71,24 @@ func (c *webCmd) Run(ctx context.Context, e *cli.Env) error {
 		if c.Dev {
 			deps.MorePages = append(deps.MorePages, devweb.Stories(config.StripeJS, config.PublishableKey))
 		}
+		links := ui.Demo{InboxURL: config.InboxURL, StripeURL: config.StripeURL}
 		// The lab lets unauthenticated visitors kill processes, so fault injection alone must not enable it.
 		if c.DemoNotice && faults != nil {
 			c.addLab(config, deps, faults)
+			links.LabURL = "/lab"
 		}
-		return c.addDemoUser(ctx, config, deps.Auth)
+		// Outside shopdev demo, a reverse proxy on the same host could make every client look local.
+		if c.DemoNotice && c.LocalDemo {
+			config.Middleware = devweb.MarkDemo(links)
+			deps.MorePages = append(deps.MorePages, devweb.DemoSignIn(deps.Auth, demoEmail))
+		}
+		return c.addDemoUser(ctx, deps)
 	}
 	return app.RunWeb(ctx, c.WebConfig, c.NewLogger(e.Stderr))
 }
 
 // addLab adds the experiments, and the checkout's scenarios if both simulators are in use.
 func (c *webCmd) addLab(config *web.Config, deps *web.Deps, faults *fault.Dir) {
-	config.LabURL = "/lab"
 	experiments := lab.Config{DatabaseURL: cmp.Or(c.DatabaseDirectURL, c.DatabaseURL)}
 	deps.MorePages = append(deps.MorePages, devweb.Lab(experiments))
 
@@ -94,21 +102,17 @@ func (c *webCmd) addLab(config *web.Config, deps *web.Deps, faults *fault.Dir) {
 
 const demoEmail = "demo@once.example"
 
-// addDemoUser registers the demo's user and its sign-in link. Local browsers may sign in without the link only under
-// shopdev demo. Elsewhere, a reverse proxy on the same host could make every client look local.
-func (c *webCmd) addDemoUser(ctx context.Context, config *web.Config, users *auth.Store) error {
-	if c.LocalDemo {
-		config.DemoUser = demoEmail
-	}
+// addDemoUser registers the demo's user and its sign-in link.
+func (c *webCmd) addDemoUser(ctx context.Context, deps *web.Deps) error {
 	if c.SignInToken == "" {
 		return nil
 	}
 
-	operator, err := users.AddDemoUser(ctx, demoEmail, "Demo operator", auth.Admin)
+	operator, err := demouser.Add(ctx, deps.Pool, demoEmail, "Demo operator", auth.Admin)
 	if err != nil {
 		return err
 	}
-	return users.AddLink(ctx, c.SignInToken, operator, 12*time.Hour)
+	return deps.Auth.AddLink(ctx, c.SignInToken, operator, 12*time.Hour)
 }
 
 type workerCmd struct {

@@ -18,6 +18,7 @@ import (
 
 	"once"
 	"shop/internal/backoffice/auth"
+	"shop/internal/dev/demouser"
 	"shop/internal/orders"
 	"shop/internal/payments"
 	"shop/internal/payments/stripe"
@@ -56,7 +57,7 @@ func (s *site) operator() *visitor { return s.signInAs(auth.Operator) }
 func (s *site) signInAs(role auth.Role) *visitor {
 	s.t.Helper()
 	token := "link-for-" + string(role)
-	user, err := s.auth.AddDemoUser(s.t.Context(), string(role)+"@example.com", "Olga", role)
+	user, err := demouser.Add(s.t.Context(), s.pool, string(role)+"@example.com", "Olga", role)
 	require.NoError(s.t, err)
 	require.NoError(s.t, s.auth.AddLink(s.t.Context(), token, user, time.Hour))
 

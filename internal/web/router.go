@@ -56,10 +56,9 @@ type Config struct {
 	WebhookSecrets []string               // Stripe signing secrets; none disables the endpoint
 
 	// Only shopdev sets these.
-	Demo     bool
-	DemoUser string // see admin.Config
-	InboxURL string // the mail simulator's inbox, if any
-	LabURL   string // for the demo bar, if there is a lab
+	Demo       bool
+	InboxURL   string          // the mail simulator's inbox, if any
+	Middleware gin.HandlerFunc // runs before every handler
 
 	APILimits       api.Limits
 	IdempotencyWait time.Duration  // how long an API retry waits for the original request
@@ -120,8 +119,8 @@ func Handler(c Config, d Deps) (http.Handler, error) {
 		return nil, fmt.Errorf("setting the trusted proxies: %w", err)
 	}
 	r.Use(httpx.AssignRequestID, httpx.Observe(d.Log), httpx.LimitDatabaseWaits)
-	if c.Demo && c.DemoUser != "" {
-		r.Use(markDemo(c))
+	if c.Middleware != nil {
+		r.Use(c.Middleware)
 	}
 	r.Use(httpx.SecurityHeaders(c.csp(), secure), k.Recover, k.ValidateURL)
 	r.NoRoute(k.NotFound)
@@ -152,7 +151,7 @@ func Handler(c Config, d Deps) (http.Handler, error) {
 	})
 
 	admin.Register(pages.Group("/admin"), k, admin.Config{
-		Installation: c.Installation, Secure: secure, Demo: c.Demo, DemoUser: c.DemoUser, TraceURL: c.TraceURL,
+		Installation: c.Installation, Secure: secure, Demo: c.Demo, TraceURL: c.TraceURL,
 		StripeURL: c.StripeURL, StripeAccount: c.StripeAccount, TestMode: c.TestCards,
 		SessionIdleTimeout: c.SessionIdle, SessionLifetime: c.SessionMax,
 	}, admin.Deps{

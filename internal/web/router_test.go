@@ -11,8 +11,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"shop/internal/backoffice/auth"
+	"shop/internal/dev/demouser"
+	"shop/internal/dev/devweb"
 	"shop/internal/payments"
 	"shop/internal/web"
+	"shop/templates/ui"
 )
 
 func TestHandler_SetsSecurityHeaders(t *testing.T) {
@@ -88,7 +91,7 @@ func TestHandler_FormatsErrorsByPath(t *testing.T) {
 func TestHandler_SignInLinkWorksOnce(t *testing.T) {
 	t.Parallel()
 	v := newSite(t).visitor()
-	user, err := v.auth.AddDemoUser(t.Context(), "olga@example.com", "Olga", auth.Operator)
+	user, err := demouser.Add(t.Context(), v.pool, "olga@example.com", "Olga", auth.Operator)
 	require.NoError(t, err)
 	require.NoError(t, v.auth.AddLink(t.Context(), "valid", user, time.Hour))
 	require.NoError(t, v.auth.AddLink(t.Context(), "expired", user, 0))
@@ -217,19 +220,23 @@ func TestStories_OnlyEmailsAllowInlineStyles(t *testing.T) {
 	require.Equal(t, "pk_test_x", doc.Find("[data-publishable-key]").AttrOr("data-publishable-key", ""))
 }
 
+func withDemoBar(c *web.Config) { c.Middleware = devweb.MarkDemo(ui.Demo{}) }
+
 func TestDemoBar_AppearsOnlyInDemo(t *testing.T) {
 	t.Parallel()
-	for user, demo := range map[string]bool{"demo@example.com": true, "": false} {
-		v := newSite(t, func(c *web.Config) { c.DemoUser = user }).visitor()
+	for demo, s := range map[bool]*site{true: newSite(t, withDemoBar), false: newSite(t)} {
+		v := s.visitor()
 		for _, path := range []string{"/", "/admin", "/missing"} {
 			_, page := v.get(path)
 			require.Equal(t, demo, page.Find(".demo-bar").Length() == 1, path)
 		}
+		_, page := v.get("/admin")
+		require.Equal(t, demo, page.Find("#demo-sign-in").Length() == 1)
 	}
 }
 
 func TestDemo_OmitsScenarioLinksWithoutLab(t *testing.T) {
 	t.Parallel()
-	v := newSite(t, func(c *web.Config) { c.DemoUser = "demo@example.com" }).operator()
+	v := newSite(t, withDemoBar).operator()
 	require.Zero(t, v.open("/admin/operations").Find(`a[href^="/lab"]`).Length())
 }

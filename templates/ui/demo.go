@@ -6,6 +6,7 @@ import "context"
 type Demo struct {
 	ShopURL                     string // empty on the shop's own pages
 	LabURL, InboxURL, StripeURL string // optional
+	SignIn                      bool   // offer to sign in as the demo user
 }
 
 // DemoSection is the label of a link in the demo bar.
@@ -25,6 +26,12 @@ type demoKey struct{}
 // WithDemo returns a context in which pages render as part of the demo.
 func WithDemo(ctx context.Context, d Demo) context.Context {
 	return context.WithValue(ctx, demoKey{}, d)
+}
+
+// HasDemoSignIn reports whether the page is part of a demo that lets this browser sign in as the demo user.
+func HasDemoSignIn(ctx context.Context) bool {
+	d, _ := ctx.Value(demoKey{}).(Demo)
+	return d.SignIn
 }
 
 // HasLab reports whether the page is part of a demo that serves the lab and its scenarios.

@@ -117,19 +117,6 @@ func (s *Store) UseLink(ctx context.Context, token string) (User, error) {
 	return u, s.recordSignIn(ctx, u, "a one-time link", Client{})
 }
 
-// SignInDemoUser signs in a user from AddDemoUser. The caller must have authorized the client.
-// It returns a Forbidden error if the user is disabled or has credentials.
-func (s *Store) SignInDemoUser(ctx context.Context, email string) (User, error) {
-	u, err := s.UserByEmail(ctx, email)
-	if err != nil {
-		return User{}, err
-	}
-	if !u.Active() || u.HasPassword || u.HasTOTP {
-		return User{}, apperr.New(apperr.Forbidden, "The demo user is disabled or must sign in with credentials.")
-	}
-	return u, s.recordSignIn(ctx, u, "the demo button", Client{})
-}
-
 func (s *Store) checkPassword(ctx context.Context, email, password string) (User, error) {
 	if len(password) > utf8.UTFMax*maxPasswordLength {
 		return User{}, ErrWrongPassword

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"shop/internal/backoffice/auth"
+	"shop/internal/dev/demouser"
 	"shop/internal/dev/testutil/dbtest"
 )
 
@@ -123,9 +124,9 @@ func TestSignIn_KnownBrowserCannotBeLockedOut(t *testing.T) {
 func TestUseLink_WorksOnceForAnActiveUser(t *testing.T) {
 	t.Parallel()
 	f, ctx := newFixture(t)
-	id, err := f.AddDemoUser(ctx, "demo@example.com", "Demo", auth.Viewer)
+	id, err := demouser.Add(ctx, f.pool, "demo@example.com", "Demo", auth.Viewer)
 	require.NoError(t, err)
-	sameID, err := f.AddDemoUser(ctx, "demo@example.com", "Demo", auth.Admin)
+	sameID, err := demouser.Add(ctx, f.pool, "demo@example.com", "Demo", auth.Admin)
 	require.NoError(t, err)
 	require.Equal(t, id, sameID)
 	require.ErrorIs(t, f.signIn("demo@example.com", "", office), auth.ErrWrongPassword)

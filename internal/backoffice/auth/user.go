@@ -139,20 +139,6 @@ func (s *Store) AddUser(ctx context.Context, by Actor, reason string, n NewUser)
 	return u, err
 }
 
-// AddDemoUser creates a user who has no password and signs in by link, and returns the ID.
-// An existing user is left unchanged.
-func (s *Store) AddDemoUser(ctx context.Context, email, name string, role Role) (string, error) {
-	_, err := s.db.Exec(ctx, `
-		INSERT INTO users (id, email, name, role)
-		VALUES ($1, $2, $3, $4)
-		ON CONFLICT (email) DO NOTHING`, "usr_"+randomText(), email, name, role)
-	if err != nil {
-		return "", fmt.Errorf("adding user %s: %w", email, err)
-	}
-	u, err := s.UserByEmail(ctx, email)
-	return u.ID, err
-}
-
 // SetRole changes a user's role. It returns a Conflict error if that would remove the last admin.
 func (s *Store) SetRole(ctx context.Context, by Actor, reason, id string, role Role) error {
 	if err := validateRole(role); err != nil {

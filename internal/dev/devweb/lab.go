@@ -1,5 +1,5 @@
 // Package devweb has the pages that shopdev adds to the shop: the lab's experiments ([Lab]), the checkout's
-// [Scenarios] and the previews ([Stories]). They are unauthenticated, and a scenario can kill a worker.
+// [Scenarios], the previews ([Stories]) and [DemoSignIn]. They are unauthenticated, and a scenario can kill a worker.
 package devweb
 
 import (

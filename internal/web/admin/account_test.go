@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"shop/internal/backoffice/auth"
+	"shop/internal/dev/demouser"
 	"shop/internal/dev/testutil/dbtest"
 )
 
@@ -168,11 +169,11 @@ func TestTOTP_IsRequiredToSignInAndToRemoveIt(t *testing.T) {
 func TestDemoUser_IsNotAskedForAPassword(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
-	id, err := f.auth.AddDemoUser(t.Context(), "demo@example.com", "Demo", auth.Admin)
+	id, err := demouser.Add(t.Context(), f.Pool, "demo@example.com", "Demo", auth.Admin)
 	require.NoError(t, err)
 	require.NoError(t, f.auth.AddLink(t.Context(), "token", id, time.Hour))
 	b := f.browser()
-	b.get("/admin/sign-in?token=token").want(303)
+	require.Equal(t, "/admin/leases", b.get("/admin/sign-in?token=token&next=/admin/leases").redirect())
 
 	require.Equal(t, 1, b.post("/admin/api-keys", newForm("merchant", "acme", "read_only", "yes")).count("#new-key"))
 	page := b.post(confirmPath, b.enroll())

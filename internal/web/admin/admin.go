@@ -32,7 +32,6 @@ type Config struct {
 	Installation  installation.Installation
 	Secure        bool // the origin uses HTTPS
 	Demo          bool
-	DemoUser      string // email of the user that local browsers may sign in as; requires Demo
 	StripeURL     string // base URL of the Stripe simulator; empty for real Stripe
 	StripeAccount string // account name in links to the simulator
 	TestMode      bool   // link to the test mode of the Stripe Dashboard

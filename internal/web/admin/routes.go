@@ -23,9 +23,6 @@ func (a *Admin) routes(public gin.IRouter, k *httpx.Kit) {
 	public.GET("/sign-in", k.Page(a.signInPage))
 	public.POST("/sign-in", k.Page(a.signIn))
 	public.POST("/sign-in/code", k.Page(a.signInCode))
-	if a.hasDemoUser() {
-		public.POST("/sign-in/demo", k.Page(a.signInDemo))
-	}
 
 	// Every user manages their own account.
 	self := public.Group("", k.Middleware(a.requireSignIn))

@@ -32,7 +32,7 @@ func (a *Admin) signInPage(c *gin.Context) error {
 	user, err := a.Auth.UseLink(ctx, c.Query("token"))
 	switch {
 	case err == nil:
-		return a.completeSignIn(c, user)
+		return a.completeSignIn(c, user, v.Next)
 	case errors.Is(err, auth.ErrLinkUsed):
 		v.State = views.SignInLinkUsed
 	case errors.Is(err, auth.ErrLinkExpired):
@@ -54,7 +54,7 @@ func (a *Admin) signIn(c *gin.Context) error {
 		return a.rejectSignIn(c, v, err)
 	}
 	if !user.HasTOTP {
-		return a.completeSignIn(c, user)
+		return a.completeSignIn(c, user, v.Next)
 	}
 
 	err = a.startSession(c, map[string]any{
@@ -77,7 +77,7 @@ func (a *Admin) signInCode(c *gin.Context) error {
 	userID, epoch := a.sessions.GetString(ctx, sessionPendingUser), a.sessions.GetInt64(ctx, sessionEpoch)
 	user, err := a.Auth.CheckCode(ctx, userID, epoch, form.Get("code"), clientOf(c))
 	if err == nil {
-		return a.completeSignIn(c, user)
+		return a.completeSignIn(c, user, v.Next)
 	}
 	if !errors.Is(err, auth.ErrSessionRevoked) {
 		v.State = views.SignInCode
@@ -94,14 +94,14 @@ func (a *Admin) signOut(c *gin.Context) error {
 	return httpx.SeeOther(c, "/admin/sign-in")
 }
 
-func (a *Admin) completeSignIn(c *gin.Context, user auth.User) error {
+func (a *Admin) completeSignIn(c *gin.Context, user auth.User, next string) error {
 	if err := a.rememberBrowser(c, user); err != nil {
 		return err
 	}
 	if err := a.startSession(c, map[string]any{sessionUser: user.ID, sessionEpoch: user.Epoch}); err != nil {
 		return err
 	}
-	return httpx.SeeOther(c, safeNext(formOf(c).Get("next")))
+	return httpx.SeeOther(c, safeNext(next))
 }
 
 func (a *Admin) rememberBrowser(c *gin.Context, user auth.User) error {
@@ -138,6 +138,6 @@ func (a *Admin) rejectSignIn(c *gin.Context, v views.SignInView, err error) erro
 
 func (a *Admin) renderSignIn(c *gin.Context, status int, v views.SignInView) error {
 	v.Shell, v.Next = views.Shell{Demo: a.Demo}, safeNext(v.Next)
-	v.DemoSignIn = a.hasDemoUser() && isLocal(c.Request)
+	v.DemoSignIn = ui.HasDemoSignIn(c.Request.Context())
 	return httpx.Render(c, status, views.SignInPage(v))
 }

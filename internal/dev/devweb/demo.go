@@ -1,0 +1,72 @@
+package devweb
+
+import (
+	"crypto/rand"
+	"net"
+	"net/http"
+	"net/url"
+	"time"
+
+	"github.com/gin-gonic/gin"
+
+	"shop/internal/backoffice/auth"
+	"shop/internal/platform/apperr"
+	"shop/internal/web/httpx"
+	"shop/templates/ui"
+)
+
+// MarkDemo returns middleware that adds the demo bar to pages, and offers [DemoSignIn] to browsers on this machine.
+func MarkDemo(links ui.Demo) gin.HandlerFunc {
+	return func(c *gin.Context) {
+		demo := links
+		demo.SignIn = isLocal(c.Request)
+		c.Request = c.Request.WithContext(ui.WithDemo(c.Request.Context(), demo))
+	}
+}
+
+// DemoSignIn returns a route that redirects a browser on this machine to a new one-time sign-in link for the user
+// with the given address. It refuses if that user is disabled or has credentials.
+func DemoSignIn(users *auth.Store, email string) func(gin.IRouter, *httpx.Kit) {
+	return func(r gin.IRouter, k *httpx.Kit) {
+		r.POST("/admin/sign-in/demo", k.Page(func(c *gin.Context) error { return signInDemo(c, users, email) }))
+	}
+}
+
+func signInDemo(c *gin.Context, users *auth.Store, email string) error {
+	// The Origin check rejects other websites, and browsers behind a proxy that rewrites Host.
+	if !isLocal(c.Request) || c.GetHeader("Origin") != "http://"+c.Request.Host {
+		return apperr.New(apperr.Forbidden, "Demo sign-in works only on the machine that runs the demo.")
+	}
+	form, err := httpx.Form(c)
+	if err != nil {
+		return err
+	}
+	user, err := users.UserByEmail(c.Request.Context(), email)
+	if err != nil {
+		return err
+	}
+	if !user.Active() || user.HasPassword || user.HasTOTP {
+		return apperr.New(apperr.Forbidden, "The demo user is disabled or must sign in with credentials.")
+	}
+
+	token := rand.Text()
+	if err := users.AddLink(c.Request.Context(), token, user.ID, time.Minute); err != nil {
+		return err
+	}
+	return httpx.SeeOther(c, "/admin/sign-in?"+url.Values{"token": {token}, "next": {form.Get("next")}}.Encode())
+}
+
+// isLocal reports whether r comes directly from this machine. Checking Host prevents DNS rebinding.
+func isLocal(r *http.Request) bool {
+	for _, name := range []string{"Forwarded", "X-Forwarded-For", "X-Forwarded-Host", "X-Real-IP", "Via"} {
+		if len(r.Header.Values(name)) > 0 {
+			return false
+		}
+	}
+	return isLoopback(r.RemoteAddr) && isLoopback(r.Host)
+}
+
+func isLoopback(hostPort string) bool {
+	host := (&url.URL{Host: hostPort}).Hostname()
+	return host == "localhost" || net.ParseIP(host).IsLoopback()
+}
