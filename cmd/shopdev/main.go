@@ -32,7 +32,7 @@ var shopdev = cli.Program{
 
 func main() { shopdev.Main() }
 
-var liveKey = regexp.MustCompile(`^(--[a-z-]+=)?\s*[prs]k_live_`)
+var liveKey = regexp.MustCompile(`[prs]k_live_`)
 
 // refuseLiveKeys looks at every source of a key, even if the command would not read it.
 func refuseLiveKeys(args []string, _ io.Writer) error {

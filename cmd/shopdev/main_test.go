@@ -89,7 +89,7 @@ func TestShop_PointsToShopdevForEveryAddition(t *testing.T) {
 
 func TestCommands_RefuseLiveKeys(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "key")
-	require.NoError(t, os.WriteFile(file, []byte("\nrk_live_hunter2\n"), 0o600))
+	require.NoError(t, os.WriteFile(file, []byte("\u00a0rk_live_hunter2\n"), 0o600))
 	for name, value := range map[string]string{
 		"STRIPE_SECRET_KEY": "sk_live_hunter2", "STRIPE_PUBLISHABLE_KEY": "pk_live_x", "STRIPE_SECRET_KEY_FILE": file,
 	} {
