@@ -16,6 +16,18 @@
 // a fencing token on which every later write depends, so a worker that has lost its lease cannot change anything.
 // Lease times come from the database clock. A lease is renewed for as long as its handler runs, and every run has a
 // timeout. Package oncemigrate creates the tables.
+//
+// # Connections
+//
+// Leases are renewed on one connection outside the pool, and a sweeper without a Queue listens for notifications on
+// another. Behind PgBouncer, the sweeper polls instead, and renewals share PgBouncer's pool. Make that larger than the
+// sum of your processes' pools.
+//
+// Inside [Kind.RunTx] and the HTTP middleware, use only tx. Functions that also use the pool can all wait for each
+// other's connections, as in any transaction.
+//
+// A frozen process keeps the locks of your transactions and of RunTx. Set idle_in_transaction_session_timeout on your
+// connections.
 package once
 
 import (
