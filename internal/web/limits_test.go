@@ -86,6 +86,25 @@ func TestCardTesting_IgnoresXRealIP(t *testing.T) {
 	require.Equal(t, 1, v.countRows(`card_attempts WHERE network = '127.0.0.1'`))
 }
 
+// https://github.com/goauthentik/authentik/issues/25679
+func TestCardTesting_CountsShoppersBehindAProxyThatAddsPorts(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, func(c *web.Config) { c.Demo, c.TrustedProxies = false, []string{"127.0.0.1"} })
+	for _, forwarded := range []string{"203.0.113.7:50000", "203.0.113.7:50001", "[2001:db8::7]:50000"} {
+		v := s.visitor()
+		v.location(v.do(http.MethodPost, "/checkout", v.checkoutForm(), http.Header{"X-Forwarded-For": {forwarded}}))
+	}
+	v := s.visitor()
+	require.Equal(t, 2, v.countRows(`card_attempts WHERE network = '203.0.113.7'`))
+	require.Equal(t, 1, v.countRows(`card_attempts WHERE network = '2001:db8::/64'`))
+	require.Zero(t, v.countRows(`alerts`))
+
+	for range 2 {
+		v.do(http.MethodGet, "/", nil, http.Header{"X-Forwarded-For": {"unknown"}})
+	}
+	require.Equal(t, 1, v.countRows(`alerts WHERE code = 'unreadable_forwarded_for' AND count = 1`))
+}
+
 func TestOrder_HidesCardFormAfterLastAttempt(t *testing.T) {
 	t.Parallel()
 	v := newSite(t).visitor()

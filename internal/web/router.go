@@ -114,11 +114,12 @@ func Handler(c Config, d Deps) (http.Handler, error) {
 	r := gin.New()
 	r.HandleMethodNotAllowed = true
 	r.ContextWithFallback = true
-	r.RemoteIPHeaders = []string{"X-Forwarded-For"} // gin also trusts X-Real-IP, which many proxies pass through
-	if err := r.SetTrustedProxies(c.TrustedProxies); err != nil {
-		return nil, fmt.Errorf("setting the trusted proxies: %w", err)
+	r.ForwardedByClientIP = false // gin cannot read an entry with a port, and also trusts X-Real-IP
+	proxies, err := httpx.ParseProxies(c.TrustedProxies)
+	if err != nil {
+		return nil, err
 	}
-	r.Use(httpx.AssignRequestID, httpx.Observe(d.Log), httpx.LimitDatabaseWaits)
+	r.Use(httpx.AssignRequestID, httpx.Observe(d.Log), httpx.LimitDatabaseWaits, proxies.ResolveClient(d.Pool, d.Log))
 	if c.Middleware != nil {
 		r.Use(c.Middleware)
 	}
