@@ -13,6 +13,8 @@ import (
 
 	"golang.org/x/text/language"
 	"golang.org/x/text/language/display"
+	"golang.org/x/text/unicode/norm"
+	"golang.org/x/text/width"
 
 	"shop/internal/platform/apperr"
 )
@@ -70,9 +72,11 @@ var addressRules = sync.OnceValue(func() (rules map[string]addressRule) {
 	return rules
 })
 
-// normalize trims the address in place and returns its invalid fields.
+// normalize trims the address in place and returns its invalid fields. It converts the country, and a postal code that
+// must match a pattern, to ASCII. Free text stays as it was typed.
 func (a *Address) normalize() (invalid []apperr.Field) {
-	if a.Country = strings.ToUpper(strings.TrimSpace(a.Country)); Countries()[a.Country] == "" {
+	a.Country = strings.ToUpper(strings.TrimSpace(width.Fold.String(a.Country)))
+	if Countries()[a.Country] == "" {
 		invalid = []apperr.Field{{Name: AddressFieldPrefix + "country", Problem: "Select a valid country."}}
 	}
 	rule, ok := addressRules()[a.Country]
@@ -98,12 +102,31 @@ func (a *Address) normalize() (invalid []apperr.Field) {
 	if rule.Zip == "" {
 		return append(invalid, normalizeText(AddressFieldPrefix, textField{"postal_code", &a.PostalCode, ""})...)
 	}
-	a.PostalCode = strings.ToUpper(strings.Join(strings.Fields(a.PostalCode), " "))
+	a.PostalCode = normalizePostalCode(a.PostalCode)
 	if !regexp.MustCompile(`^(?:` + rule.Zip + `)$`).MatchString(a.PostalCode) {
 		problem := fmt.Sprintf("Enter a postal code such as %s.", rule.Example)
 		invalid = append(invalid, apperr.Field{Name: AddressFieldPrefix + "postal_code", Problem: problem})
 	}
 	return invalid
+}
+
+// normalizePostalCode converts what other keyboards produce, such as 〒６００ー００００, to the ASCII of the patterns.
+func normalizePostalCode(code string) string {
+	code = strings.TrimPrefix(strings.TrimSpace(norm.NFKC.String(code)), "〒")
+	code = strings.Map(func(r rune) rune {
+		switch {
+		case unicode.Is(unicode.Dash, r), r == 'ー': // the hyphen key types this long vowel mark in Japanese
+			return '-'
+		case unicode.IsDigit(r):
+			zero := r
+			for unicode.IsDigit(zero - 1) { // Unicode encodes each script's digits in order
+				zero--
+			}
+			return '0' + (r-zero)%10
+		}
+		return r
+	}, code)
+	return strings.ToUpper(strings.Join(strings.Fields(code), " "))
 }
 
 // textField is one line of input.

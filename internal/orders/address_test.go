@@ -16,6 +16,7 @@ func TestAddress_RequiresTheFieldsOfItsCountry(t *testing.T) {
 		{Country: "US", City: "Portland", State: "OR", PostalCode: "97205-1234"}: "",
 		{Country: "DE", City: "Berlin"}:                                          "postal_code",
 		{Country: "GB", City: "London", PostalCode: " sw1a  1aa"}:                "",
+		{Country: "GB", City: "London", PostalCode: "ｓｗ１ａ　１ａａ"}:                  "",
 		{Country: "SG", PostalCode: "546080"}:                                    "",
 		{Country: "IE", City: "Dublin"}:                                          "",
 		{Country: "AO"}:                                                          "city",
@@ -40,5 +41,21 @@ func TestAddress_AcceptsTheExampleOfEveryCountry(t *testing.T) {
 		require.Equal(t, strings.Contains(rule.Require, "Z"), rule.Zip != "", country)
 		address := Address{Line1: "1 Main Street", City: "C", State: "S", PostalCode: rule.Example, Country: country}
 		require.Empty(t, address.normalize(), country)
+	}
+}
+
+func TestBuyer_NormalizesOnlyStrictFields(t *testing.T) {
+	t.Parallel()
+	for _, code := range []string{
+		"６００-００００", "６００－００００", "600ー0000", "600ｰ0000", "600−0000", "600‐0000", "〒　６００–００００　", "۶۰۰-۰۰۰۰",
+	} {
+		typed := Address{Line1: "烏丸通１ー２", Line2: "タワー３", City: "京都市", State: "京都府", PostalCode: code, Country: "ｊｐ"}
+		got, err := Buyer{Email: "ａｄａ＠ｅｘａｍｐｌｅ．ｊｐ", Name: "Ａｄａ　ルー", Address: &typed}.normalize()
+		require.NoError(t, err, code)
+		require.Equal(t, code, typed.PostalCode, "the request keeps its fingerprint")
+
+		want := typed
+		want.PostalCode, want.Country = "600-0000", "JP"
+		require.Equal(t, Buyer{Email: "ada@example.jp", Name: "Ａｄａ　ルー", Address: &want}, got)
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"golang.org/x/net/idna"
+	"golang.org/x/text/width"
 
 	"shop/internal/platform/apperr"
 )
@@ -59,10 +60,11 @@ func normalizeName(name string) (normalized, problem string) {
 	return name, ""
 }
 
-// normalizeEmail accepts only addresses that every SMTP server supports. It converts the domain to Punycode.
+// normalizeEmail accepts only addresses that every SMTP server supports. It converts full-width characters to
+// ASCII, and the domain to Punycode.
 func normalizeEmail(email string) (normalized, problem string) {
 	const invalid = "Enter an email address like ada@example.com."
-	local, domain, ok := strings.Cut(strings.TrimSpace(email), "@")
+	local, domain, ok := strings.Cut(strings.TrimSpace(width.Fold.String(email)), "@")
 	if !ok {
 		return "", invalid
 	}

@@ -13,6 +13,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/jackc/pgx/v5"
+	"golang.org/x/text/width"
 
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/money"
@@ -132,13 +133,13 @@ func (p *Product) set(name, text string) (problem string) {
 		return p.setPrice(text)
 	case "unit_amount":
 		var err error
-		p.Price.Amount, err = strconv.ParseInt(text, 10, 64)
+		p.Price.Amount, err = strconv.ParseInt(width.Fold.String(text), 10, 64)
 		if err != nil || checkPrice(p.Price) != nil || p.Price.Amount > money.MaxAmount {
 			return fmt.Sprintf("Use minor units, such as cents: a positive multiple of %d up to %d.",
 				money.Step(p.Price.Currency), money.MaxAmount)
 		}
 	case "stock":
-		n, err := strconv.Atoi(text)
+		n, err := strconv.Atoi(width.Fold.String(text))
 		p.Stock = &n
 		if text == "" {
 			p.Stock = nil
@@ -165,6 +166,7 @@ func (p *Product) setPrice(text string) (problem string) {
 	if err != nil {
 		return fmt.Sprintf("The currency %q is not supported.", currency)
 	}
+	text = width.Fold.String(text)
 	if decimalComma.MatchString(text) {
 		text = strings.Replace(text, ",", ".", 1)
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"golang.org/x/text/width"
 
 	"shop/internal/platform/money"
 	"shop/internal/platform/postgres"
@@ -56,7 +57,7 @@ func (f Filter) where() (string, pgx.NamedArgs) {
 		where += " AND id < @after"
 	}
 
-	text := strings.TrimSpace(f.Text)
+	text := strings.TrimSpace(width.Fold.String(f.Text))
 	number, err := strconv.ParseInt(strings.TrimPrefix(text, "#"), 10, 64)
 	switch {
 	case err == nil:

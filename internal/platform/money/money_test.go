@@ -148,3 +148,13 @@ func TestArithmetic_RejectsMixedCurrenciesAndOverflow(t *testing.T) {
 	_, err = money.Money{Amount: math.MaxInt64 / 2, Currency: "usd"}.Times(3)
 	require.Error(t, err)
 }
+
+func TestParse_AcceptsFullWidthDigits(t *testing.T) {
+	t.Parallel()
+	m, err := money.Parse("１９．９９", "usd")
+	require.NoError(t, err)
+	require.EqualValues(t, 1999, m.Amount)
+
+	_, err = money.Parse("10²", "usd")
+	require.Error(t, err)
+}

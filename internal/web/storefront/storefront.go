@@ -14,6 +14,7 @@ import (
 
 	"github.com/gin-gonic/gin"
 	"github.com/jackc/pgx/v5/pgxpool"
+	"golang.org/x/text/width"
 	"golang.org/x/time/rate"
 
 	"once"
@@ -161,7 +162,7 @@ func allowProductImages(c *gin.Context) {
 
 // parseInt returns -1 if text is not an integer. No form field accepts -1.
 func parseInt(text string) int {
-	n, err := strconv.Atoi(text)
+	n, err := strconv.Atoi(width.Fold.String(text))
 	if err != nil {
 		return -1
 	}
