@@ -50,11 +50,13 @@ func (r *run) audit(ctx context.Context) (_ *Report, err error) {
 	r.setStatus("auditing")
 	ctx, cancel := context.WithTimeout(ctx, auditTimeout)
 	defer cancel()
+	kills := slices.DeleteFunc(r.kills(), r.isIsolatedKill)
 	report := &Report{
 		Seed: r.Seed, Clients: r.Clients, Lease: r.Lease.Seconds(), Dir: r.Dir, Machine: describeMachine(),
 		Finished: time.Now().UTC().Truncate(time.Second), Actions: int(r.history.actions.Load()),
 		Requests: Requests{Retried: r.history.retries.Load(), Duplicated: r.history.duplicates.Load()},
-		Kills:    len(slices.DeleteFunc(r.kills(), r.isIsolatedKill)), Problems: r.history.problems.all(),
+		Kills:    len(kills), KillsByTenth: killsByTenth(kills, r.history.orderStarts.all()),
+		Problems: r.history.problems.all(),
 	}
 	report.IsolatedKills = len(r.kills()) - report.Kills
 

@@ -81,7 +81,7 @@ func (r *run) countFault(name string) {
 // killProcesses kills web servers and workers, half of them at fault points and half at random moments.
 func (r *run) killProcesses(ctx context.Context) {
 	rnd := r.rand(streamKills)
-	for sleep(ctx, between(rnd, r.FaultInterval/2, r.FaultInterval*3/2)) && len(r.kills()) < r.Kills {
+	for sleep(ctx, between(rnd, r.FaultInterval/2, r.FaultInterval*3/2)) && r.waitForOrders(ctx) {
 		if rnd.IntN(2) == 0 {
 			r.arm(fault.Fault{Point: randomPoint(rnd), Mode: fault.Exit})
 			continue

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 )
 
 // history records what clients and operators sent and received. The audit compares the shop against it.
@@ -20,6 +21,8 @@ type history struct {
 	problems  list[string]
 
 	shipmentsSent, shipmentsAccepted counter // requests, by order public ID
+
+	orderStarts list[time.Time] // of the workload's purchases
 
 	lastNumber      atomic.Int64 // of a purchase
 	confirmed       atomic.Int64 // purchases that received an order ID or were out of stock

@@ -32,7 +32,8 @@ type Report struct {
 	Machine       string    `json:"machine"`
 	Clients       int       `json:"clients"`
 	Lease         float64   `json:"lease_seconds"`
-	Kills         int       `json:"kills"` // during the workload
+	Kills         int       `json:"kills"`          // during the workload
+	KillsByTenth  [10]int   `json:"kills_by_tenth"` // Kills in each tenth of the orders
 	IsolatedKills int       `json:"isolated_kills"`
 	Actions       int       `json:"dashboard_actions"`
 
@@ -193,6 +194,7 @@ func (r *Report) Print(w io.Writer) error {
 	row("orders", "%d (%d paid, %d declined, %d with manual capture, %d unconfirmed)",
 		r.Orders.Placed, r.Orders.Paid, r.Orders.Declined, r.Orders.ManualCapture, r.Orders.Unconfirmed)
 	row("processes killed", "%d, then %d one at a time", r.Kills, r.IsolatedKills)
+	row("kills in each tenth of the orders", "%s", strings.Trim(fmt.Sprint(r.KillsByTenth), "[]"))
 	row("dashboard actions", "%d", r.Actions)
 	row("requests", "%d retried, %d deliberately duplicated", r.Requests.Retried, r.Requests.Duplicated)
 	row("throughput", "%.1f orders/s", r.Throughput)

@@ -55,7 +55,7 @@ type Config struct {
 	IsolatedKills int // SIGKILLs afterward, with no other fault
 	Seed          uint64
 	Duration      time.Duration // stop placing orders after this long; 0 means no limit
-	FaultInterval time.Duration // mean time between kills; default 600 ms
+	FaultInterval time.Duration // mean time between kills, unless they wait for orders; default 600 ms
 	DrainTimeout  time.Duration // how long the shop may take to finish its work; default 10 minutes
 	Lease         time.Duration // default MinLease
 
@@ -206,21 +206,13 @@ func (r *run) runWorkload(ctx context.Context) {
 
 	r.inParallel(func() {
 		for n := r.nextNumber(); n <= r.Orders && r.waitForKills(phase, r.killsBefore(n)); n = r.nextNumber() {
+			r.history.orderStarts.add(time.Now())
 			p := r.randomPurchase(n)
 			r.history.purchases.add(p)
 			r.buy(ctx, p)
 		}
 	})
 	r.waitForKills(phase, r.Kills)
-}
-
-// killsBefore returns how many kills must precede the nth order, so that the orders cannot outrun the kills.
-func (r *run) killsBefore(n int) int { return (n - r.Clients) * r.Kills / r.Orders }
-
-func (r *run) waitForKills(ctx context.Context, n int) bool {
-	for len(r.kills()) < n && sleep(ctx, 100*time.Millisecond) {
-	}
-	return ctx.Err() == nil
 }
 
 // waitForStall returns when ctx is done or the workload has stopped making progress.
