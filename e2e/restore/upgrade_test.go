@@ -1,6 +1,7 @@
 package restore
 
 import (
+	"encoding/json"
 	"flag"
 	"fmt"
 	"log/slog"
@@ -16,6 +17,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"once"
+	"once/oncestripe"
 	"once/stripesim"
 	"shop/internal/dev/fault"
 	"shop/internal/platform/postgres"
@@ -42,12 +45,16 @@ func TestUpgrade_FinishesTheWorkOfEachRelease(t *testing.T) {
 			started := time.Now()
 			now := func() time.Time { return time.Unix(0, 0).Add(time.Since(started)) }
 			s := newStoppedShop(t, startStripe(t, dir, now))
-			dump, err := os.ReadFile(filepath.Join(dir, "database.sql"))
-			require.NoError(t, err)
-			s.exec(`DROP SCHEMA public CASCADE; CREATE SCHEMA public;` + string(dump))
-			s.pool.Reset() // the dump changes search_path
+			s.loadFixture(dir)
 
+			charges := s.query(`SELECT count(*) FROM operations WHERE kind = 'charge'`)
 			s.run("migrate")
+			require.Equal(t, charges, s.query(`SELECT count(*) FROM charges`))
+			require.Equal(t, "1", s.query(`
+				SELECT count(*)
+				FROM once_stripe_scans
+				WHERE scope = '' AND to_timestamp(read_from) < (SELECT max(created_at) FROM operations)`),
+				"the search for PaymentIntents starts from the database's last activity, not from the upgrade")
 			s.setClocksAfterLastOperation(10 * time.Minute)
 			s.start("--with-worker")
 			want := totals{
@@ -63,6 +70,61 @@ func TestUpgrade_FinishesTheWorkOfEachRelease(t *testing.T) {
 			s.requireTotals(want)
 		})
 	}
+}
+
+// A fixture cannot show that a checkpoint is still read, because a lookup at Stripe usually reaches the same result.
+// This test stores a value of the wrong type under each name that a release writes, which only a reader would reject.
+// Never remove a name: operations in flight have it.
+func TestUpgrade_ReadsTheCheckpointsOfEachRelease(t *testing.T) {
+	t.Parallel()
+	client := oncestripe.New("sk_test_unused", nil)
+	for _, path := range []string{
+		// 0.1.0
+		"charge.payment", "charge.payment_intent", "charge.generation", "charge.adopted", "charge.replacing",
+		"charge.authenticate_by", "charge.failure.outcome", "charge.failure.type", "charge.failure.code",
+		"charge.failure.detail", "step:refund.done", "step:refund.result.id",
+		// 0.2.0
+		"charge.account", "charge.spent_keys",
+	} {
+		names := strings.Split(path, ".")
+		checkpoint := `{"` + strings.Join(names, `":{"`) + `":[]` + strings.Repeat("}", len(names))
+		op := &once.Op{Operation: once.Operation{Checkpoint: json.RawMessage(checkpoint)}}
+
+		var err error
+		assert.NotPanics(t, func() { // op has no lease, so a run that gets past the checkpoint cannot go on
+			if names[0] == "charge" {
+				_, err = client.Charge(t.Context(), op, oncestripe.Payment{ID: "pay_1", Customer: "cus_1"})
+			} else {
+				_, err = client.Refund(t.Context(), op, oncestripe.RefundParams{PaymentIntent: "pi_1"})
+			}
+		}, "%s is no longer read", path)
+		assert.ErrorContains(t, err, "decoding the checkpoint", "%s is no longer read", path)
+	}
+}
+
+// The 0.1.0 fixture has no unclaimed PaymentIntents, so this test adds some before their two tables are merged.
+func TestUpgrade_KeepsUnclaimedIntents(t *testing.T) {
+	t.Parallel()
+	s := newStoppedShop(t, startStripe(t, t.TempDir(), time.Now))
+	s.loadFixture(filepath.Join("testdata", "0.1.0"))
+	s.exec(`
+		INSERT INTO orphan_payments (provider_ref, payment, amount, currency, note, created_at)
+		VALUES ('pi_orphan', 'ord_1', 500, 'usd', 'lost', now());
+		INSERT INTO unclaimed_intents (provider_ref, payment)
+		VALUES ('pi_orphan', 'ord_1'), ('pi_unpaid', 'ord_2')`)
+
+	s.run("migrate")
+	require.Equal(t, "pi_orphan ord_1 500 lost, pi_unpaid ord_2", s.query(`
+		SELECT string_agg(concat_ws(' ', provider_ref, payment, amount, note), ', ' ORDER BY provider_ref)
+		FROM unclaimed_intents`))
+}
+
+// loadFixture replaces the database with the one in dir.
+func (s *shop) loadFixture(dir string) {
+	dump, err := os.ReadFile(filepath.Join(dir, "database.sql"))
+	require.NoError(s.t, err)
+	s.exec(`DROP SCHEMA public CASCADE; CREATE SCHEMA public;` + string(dump))
+	s.pool.Reset() // the dump changes search_path
 }
 
 // recordFixture writes a fixture in which workers have crashed after Stripe charged a card and made a refund, the
