@@ -23,15 +23,17 @@ import (
 const (
 	ReasonMailUnavailable      once.Reason = "mail_unavailable"       // waiting: the send failed
 	ReasonMailConfiguration    once.Reason = "mail_configuration"     // waiting: see mail.ErrConfiguration
+	ReasonRecipientUnavailable once.Reason = "recipient_unavailable"  // waiting: see mail.ErrRecipientUnavailable
 	ReasonRenderFailed         once.Reason = "render_failed"          // waiting: nothing was sent
 	ReasonPossiblyDelivered    once.Reason = "possibly_delivered"     // stuck: a retry could add a copy
 	ReasonMailRetriesExhausted once.Reason = "mail_retries_exhausted" // stuck
 )
 
 const (
-	maxCopies    = 2                   // unconfirmed attempts allowed on a transport without idempotency keys
-	retryPeriod  = 30 * 24 * time.Hour // long enough for an operator to fix the mail server
-	keyTTLMargin = 4 * time.Hour       // stop relying on an idempotency key this long before it expires
+	maxCopies            = 2                   // unconfirmed attempts allowed on a transport without idempotency keys
+	retryPeriod          = 30 * 24 * time.Hour // long enough for an operator to fix the mail server
+	recipientRetryPeriod = 3 * 24 * time.Hour  // long enough for a recipient to empty their mailbox
+	keyTTLMargin         = 4 * time.Hour       // stop relying on an idempotency key this long before it expires
 )
 
 var retryBackoff = backoff.Policy{Base: time.Second, Max: 30 * time.Minute}
@@ -81,6 +83,8 @@ type checkpoint struct {
 	FirstLostAt *time.Time `json:"first_lost_at,omitzero"` // start of the first of them
 	StuckAfter  int        `json:"stuck_after,omitzero"`   // Unconfirmed when it was last marked stuck
 	Accepted    *Result    `json:"accepted,omitzero"`      // the email was sent, but completing the operation failed
+
+	FirstDeferredAt *time.Time `json:"first_deferred_at,omitzero"` // first mail.ErrRecipientUnavailable
 }
 
 // loadCheckpoint counts the first attempt as unconfirmed if it ended without saving a checkpoint.
@@ -201,8 +205,9 @@ func (a *attempt) handleFailure(cause error) (*Result, error) {
 	case errors.Is(cause, mail.ErrConfiguration):
 		return nil, a.retry(ReasonMailConfiguration, cause)
 	case errors.Is(cause, mail.ErrBadRecipient):
-		result := &Result{MessageID: a.email.MessageID, DuplicatePossible: a.Unconfirmed > 0}
-		return result, once.Fail(errors.New(a.mask(cause.Error())))
+		return a.fail(cause)
+	case errors.Is(cause, mail.ErrRecipientUnavailable):
+		return a.awaitRecipient(cause)
 	case errors.Is(cause, mail.ErrOutcomeUnknown):
 		a.checkpoint = a.withUnconfirmed(a.op.ClaimedAt)
 		if !a.maySend() {
@@ -210,6 +215,30 @@ func (a *attempt) handleFailure(cause error) (*Result, error) {
 		}
 	}
 	return nil, a.retry(ReasonMailUnavailable, cause)
+}
+
+// fail ends the email as undeliverable.
+func (a *attempt) fail(cause error) (*Result, error) {
+	result := &Result{MessageID: a.email.MessageID, DuplicatePossible: a.Unconfirmed > 0}
+	return result, once.Fail(errors.New(a.mask(cause.Error())))
+}
+
+// awaitRecipient retries for recipientRetryPeriod. An operator cannot help, so the wait needs no attention.
+func (a *attempt) awaitRecipient(cause error) (*Result, error) {
+	a.FirstDeferredAt = cmp.Or(a.FirstDeferredAt, a.op.ClaimedAt)
+	until := a.FirstDeferredAt.Add(recipientRetryPeriod)
+	if a.op.UpdatedAt.After(until) {
+		return a.fail(cause)
+	}
+	return nil, &once.SnoozeError{
+		After: retryBackoff.Delay(a.op.Errors), ExpectedUntil: until, Reason: ReasonRecipientUnavailable,
+		Err: errors.New(a.mask(cause.Error())), OutcomeUnknown: a.Unconfirmed > 0,
+	}
+}
+
+// AwaitsRecipient reports whether op is an email that is between attempts because of its recipient's mailbox.
+func AwaitsRecipient(op once.Operation) bool {
+	return op.Reason == ReasonRecipientUnavailable && (op.State == once.Waiting || op.State == once.Pending)
 }
 
 // maySend reports whether another attempt stays within the limit on duplicates.

@@ -52,6 +52,27 @@ func TestSender_RejectedRecipientFailsImmediately(t *testing.T) {
 	})
 }
 
+func TestSender_FullMailboxEndsAsUndelivered(t *testing.T) {
+	f := newFixture(t)
+	_, full := f.place("full@example.com")
+	f.fail("mailbox_full", 1)
+	require.Equal(t, once.Failed, f.send(full).Outcome)
+
+	f.exec(`UPDATE operations SET created_at = now() - interval '10 days'`) // an earlier outage does not count
+	f.fail("mailbox_tempfail", 3)
+	for range 2 {
+		op, err := f.do(ctx, f.receipt)
+		require.NoError(t, err)
+		require.Equal(t, receipts.ReasonRecipientUnavailable, op.Reason)
+		require.True(t, op.DeadlineAt.After(*op.DueAt), "it needs no attention")
+		require.NotContains(t, op.Error, f.order.Email)
+	}
+	f.exec(`
+		UPDATE operations
+		SET checkpoint = jsonb_set(checkpoint, '{email,first_deferred_at}', to_jsonb(now() - interval '73 hours'))`)
+	require.Equal(t, once.Failed, f.send(f.receipt).Outcome)
+}
+
 // Report: https://github.com/deltachat/deltachat-core/issues/223
 func TestSender_RecoversDaysAfterConfigurationError(t *testing.T) {
 	eachTransport(t, func(t *testing.T, f *fixture) {

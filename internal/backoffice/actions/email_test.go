@@ -3,6 +3,7 @@ package actions_test
 import (
 	"fmt"
 	"testing"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
@@ -11,42 +12,85 @@ import (
 	"shop/internal/backoffice/actions"
 	"shop/internal/dev/testutil/dbtest"
 	"shop/internal/dev/testutil/simtest"
+	"shop/internal/orders"
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/mail"
 	"shop/internal/platform/opstore"
 	"shop/internal/receipts"
 )
 
+const from = "orders@once.example"
+
+// startMail makes f.Ops send emails over SMTP, and returns the URL of their inbox.
+func (f *fixture) startMail() string {
+	inbox, addr := simtest.Inbox(f.T)
+	transport, err := mail.NewSMTP(mail.SMTPConfig{URL: "smtp://" + addr, From: from})
+	require.NoError(f.T, err)
+	sender := receipts.NewSender(transport, from, f.Installation)
+	receipts.NewService(f.Pool, f.Orders, sender, receipts.Config{}).Register(f.Ops)
+	return inbox
+}
+
+// send plans an email about order and makes one attempt.
+func (f *fixture) send(order orders.Order, requestFor func([]byte) (once.Request, error)) once.Operation {
+	r, err := requestFor(fmt.Appendf(nil, `{"order_id":%d,"public_id":%q}`, order.ID, order.PublicID))
+	require.NoError(f.T, err)
+	var planned []once.Enqueued
+	f.InTx(func(tx pgx.Tx) (err error) {
+		planned, err = f.Ops.EnqueueManyTx(f.T.Context(), tx, r)
+		return err
+	})
+	return f.runNow(planned[0].Key)
+}
+
+func (f *fixture) runNow(key once.Key) once.Operation {
+	op, err := f.Ops.Run(f.T.Context(), key, &once.RunOptions{Early: true})
+	require.NoError(f.T, err)
+	return op
+}
+
+func TestErase_DoesNotWaitForAFullMailbox(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	inbox, order := f.startMail(), f.Paid()
+	simtest.MailFault(t, inbox, "mailbox_tempfail", 1)
+	receipt := f.send(order, receipts.PaymentRequestFor)
+	f.Exec(`UPDATE outbox_messages SET dispatched_at = now()`)
+
+	retried := make(chan error, 1)
+	f.InTx(func(tx pgx.Tx) error {
+		_, err := actions.Erase(t.Context(), tx,
+			actions.Erasure{Email: order.Email, Actor: root, Reason: "asked", Confirmed: true})
+		require.NoError(t, err)
+		go func() {
+			_, err := f.Ops.Run(t.Context(), receipt.Key, &once.RunOptions{Early: true})
+			retried <- err
+		}()
+		require.Eventually(t, func() bool {
+			return f.Count(`
+				SELECT count(*)
+				FROM pg_stat_activity
+				WHERE datname = current_database() AND wait_event_type = 'Lock'`) > 0
+		}, 20*time.Second, 10*time.Millisecond, "a retry must wait for the erasure")
+		return nil
+	})
+	require.NoError(t, <-retried)
+	require.Equal(t, once.Canceled, f.Op(receipt.Key).Outcome)
+	require.NotContains(t, dbtest.Dump(t, f.Pool), order.Email)
+}
+
 // Report: https://github.com/saleor/saleor-dashboard/issues/4015
 func TestResendReceipt_CorrectsTheAddress(t *testing.T) {
 	t.Parallel()
-	const typo, corrected, from = "Grace@exmaple.com", "grace@example.com", "orders@once.example"
+	const typo, corrected = "Grace@exmaple.com", "grace@example.com"
 	for _, erased := range []string{typo, corrected} {
 		t.Run("then erasing "+erased, func(t *testing.T) {
 			t.Parallel()
 			f, ctx := newFixture(t), t.Context()
-			inbox, addr := simtest.Inbox(t)
-			transport, err := mail.NewSMTP(mail.SMTPConfig{URL: "smtp://" + addr, From: from})
-			require.NoError(t, err)
-			sender := receipts.NewSender(transport, from, f.Installation)
-			receipts.NewService(f.Pool, f.Orders, sender, receipts.Config{}).Register(f.Ops)
-
-			order := f.Paid()
+			inbox, order := f.startMail(), f.Paid()
 			f.Exec(`UPDATE orders SET email = $1`, typo)
-			send := func(requestFor func([]byte) (once.Request, error)) once.Operation {
-				r, err := requestFor(fmt.Appendf(nil, `{"order_id":%d,"public_id":%q}`, order.ID, order.PublicID))
-				require.NoError(t, err)
-				var planned []once.Enqueued
-				f.InTx(func(tx pgx.Tx) (err error) {
-					planned, err = f.Ops.EnqueueManyTx(ctx, tx, r)
-					return err
-				})
-				op, err := f.Ops.Run(ctx, planned[0].Key, nil)
-				require.NoError(t, err)
-				return op
-			}
 			simtest.MailFault(t, inbox, "reject_rcpt", 1)
-			bounced := send(receipts.PaymentRequestFor)
+			bounced := f.send(order, receipts.PaymentRequestFor)
 			require.Equal(t, once.Failed, bounced.Outcome)
 
 			resend := request(actions.ResendReceipt, bounced.Key)
@@ -61,7 +105,7 @@ func TestResendReceipt_CorrectsTheAddress(t *testing.T) {
 			require.NoError(t, err)
 			require.Len(t, copies, 1)
 			f.Succeed(copies[0].Key)
-			send(receipts.ShipmentRequestFor)
+			f.send(order, receipts.ShipmentRequestFor)
 			require.Len(t, simtest.Emails(t, inbox, corrected), 2)
 
 			action, err := actions.DescribeErasure(ctx, f.Pool, erased)

@@ -199,7 +199,7 @@ func (c *customer) addWork(ctx context.Context, tx pgx.Tx, o orders.Order) error
 		opstore.Filter{SubjectType: orders.SubjectType, SubjectIDs: []string{o.SubjectID()}})
 	for _, op := range ops {
 		c.keys[o.ID] = append(c.keys[o.ID], op.Key)
-		if op.State != once.Done {
+		if op.State != once.Done && !receipts.AwaitsRecipient(op) { // its next attempt cancels that email
 			c.inFlight = append(c.inFlight, fmt.Sprintf("order %d has a %s %s operation", o.ID, op.State, op.Kind))
 		}
 	}

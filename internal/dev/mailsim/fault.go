@@ -10,6 +10,8 @@ import (
 const (
 	faultAcceptThenDrop  = "accept_then_drop"  // store the message, then disconnect without responding
 	faultRejectRcpt      = "reject_rcpt"       // SMTP 550 or HTTP 422
+	faultMailboxFull     = "mailbox_full"      // SMTP 552
+	faultMailboxTempfail = "mailbox_tempfail"  // SMTP 452
 	faultRejectSender    = "reject_sender"     // SMTP 504 or HTTP 403
 	faultTempfail        = "tempfail"          // SMTP 451 or HTTP 500
 	faultHang            = "hang"              // block until faults are cleared or the client disconnects
@@ -19,8 +21,8 @@ const (
 )
 
 var faultKinds = []string{
-	faultAcceptThenDrop, faultRejectRcpt, faultRejectSender, faultTempfail, faultHang,
-	faultRefuse, faultRateLimit, faultErrorWithEffect,
+	faultAcceptThenDrop, faultRejectRcpt, faultMailboxFull, faultMailboxTempfail, faultRejectSender, faultTempfail,
+	faultHang, faultRefuse, faultRateLimit, faultErrorWithEffect,
 }
 
 // Fault is an injected failure. It is the request body of POST /api/faults.

@@ -52,6 +52,14 @@ func (s *session) Rcpt(to string, _ *smtp.RcptOptions) error {
 			Message: "<" + to + ">: No such mailbox (injected fault)",
 		}
 	}
+	if s.server.faults.trigger(faultMailboxFull, to) {
+		s.server.log.Info("injected fault", "kind", faultMailboxFull, "to", to)
+		return mailboxFullError(552, to)
+	}
+	if s.server.faults.trigger(faultMailboxTempfail, to) {
+		s.server.log.Info("injected fault", "kind", faultMailboxTempfail, "to", to)
+		return mailboxFullError(452, to)
+	}
 	if s.server.faults.trigger(faultRejectSender, s.from, to) {
 		s.server.log.Info("injected fault", "kind", faultRejectSender, "to", to)
 		return &smtp.SMTPError{
@@ -96,6 +104,13 @@ func (s *session) Data(r io.Reader) error {
 		_ = s.conn.Conn().Close()
 	}
 	return nil
+}
+
+func mailboxFullError(code int, to string) error {
+	return &smtp.SMTPError{
+		Code: code, EnhancedCode: smtp.EnhancedCode{code / 100, 2, 2},
+		Message: "<" + to + ">: Mailbox full (injected fault)",
+	}
 }
 
 func temporaryError(message string) error {

@@ -59,8 +59,12 @@ type Transport interface {
 var (
 	// ErrOutcomeUnknown means that the provider may have accepted the message.
 	ErrOutcomeUnknown = errors.New("delivery unconfirmed")
-	// ErrBadRecipient means that the recipient's address is invalid or does not exist. A retry cannot succeed.
+	// ErrBadRecipient means that the recipient's address or mailbox was refused permanently: for example, it is
+	// invalid, unknown, disabled or full.
 	ErrBadRecipient = errors.New("recipient rejected")
+	// ErrRecipientUnavailable is like ErrBadRecipient, except that the refusal is temporary. Resend never returns it,
+	// because it accepts a message before it tries the mailbox.
+	ErrRecipientUnavailable = errors.New("recipient temporarily unavailable")
 	// ErrConfiguration means that a setting or policy, ours or the provider's, blocked the message: for example the
 	// EHLO name, TLS, credentials, the sender address or a spam filter. A retry succeeds once that is fixed.
 	ErrConfiguration = errors.New("mail configuration or policy error")

@@ -41,7 +41,9 @@ func newResend(t *testing.T, url string) mail.Transport {
 func requireClass(t *testing.T, want, err error) {
 	t.Helper()
 	require.Error(t, err)
-	for _, class := range []error{mail.ErrOutcomeUnknown, mail.ErrBadRecipient, mail.ErrConfiguration} {
+	for _, class := range []error{
+		mail.ErrOutcomeUnknown, mail.ErrBadRecipient, mail.ErrRecipientUnavailable, mail.ErrConfiguration,
+	} {
 		require.Equal(t, errors.Is(want, class), errors.Is(err, class), err)
 	}
 }

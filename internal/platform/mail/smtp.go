@@ -87,7 +87,7 @@ func (s *SMTP) Send(ctx context.Context, m Message) (string, error) {
 		return "", err
 	}
 	err = session.run(ctx,
-		step{"RCPT TO", stepTimeout, session.rcptTo, classifyRecipient},
+		step{"RCPT TO", stepTimeout, session.rcptTo, classifyRcptTo},
 		step{"DATA", stepTimeout, session.writeData, classifyRecipient},
 		step{"before the end of data", stepTimeout, m.beforeCommit, func(err error) error { return err }},
 		step{"end of data", messageTimeout, session.endData, classifyEndOfData},

@@ -28,10 +28,23 @@ func classifySetup(err error) error {
 // classifyRecipient classifies an error from RCPT TO onward. The step does not identify the cause: by default, Postfix
 // also reports a rejected EHLO name or sender there. See https://www.postfix.org/postconf.5.html#smtpd_delay_reject.
 func classifyRecipient(err error) error {
-	if reply, ok := errors.AsType[*textproto.Error](err); ok && reply.Code >= 500 && blamesRecipient(reply.Msg) {
+	if reply, ok := errors.AsType[*textproto.Error](err); ok && blamesRecipient(reply.Msg) {
+		if reply.Code < 500 {
+			return fmt.Errorf("%w: %w", ErrRecipientUnavailable, err)
+		}
 		return fmt.Errorf("%w: %w", ErrBadRecipient, err)
 	}
 	return classifySetup(err)
+}
+
+// classifyRcptTo also knows that a 552 which names no other cause means a full mailbox (RFC 5321, section 4.2.2).
+// At a later step, it can mean that the message is too large.
+func classifyRcptTo(err error) error {
+	reply, ok := errors.AsType[*textproto.Error](err)
+	if ok && reply.Code == 552 && !anyStatus.MatchString(reply.Msg) && !blamesSender(reply.Msg) {
+		return fmt.Errorf("%w: %w", ErrBadRecipient, err)
+	}
+	return classifyRecipient(err)
 }
 
 // classifyEndOfData treats anything but a refusal as a possible delivery.
@@ -43,26 +56,29 @@ func classifyEndOfData(err error) error {
 }
 
 var (
-	// Enhanced status codes (RFC 3463, RFC 7505): an unknown, malformed, moved or disabled destination.
-	recipientStatus = regexp.MustCompile(`^5\.(1\.(1|2|3|6|10)|2\.1)\b`)
-	// A bad sender address, or a security or policy decision.
-	senderStatus = regexp.MustCompile(`^5\.(1\.[78]|7\.\d+)\b`)
+	anyStatus = regexp.MustCompile(`^[45]\.\d+\.\d+\b`)
+	// Enhanced status codes (RFC 3463, RFC 7505): an unknown, malformed, ambiguous or moved address, or a mailbox that
+	// is disabled, full or a broken list. Servers also use X.1.0 and X.2.0 for the sender, so those decide nothing.
+	recipientStatus = regexp.MustCompile(`^[45]\.(1\.(1|2|3|4|6|10)|2\.[124])\b`)
+	// A bad sender address, a message that is too large, or a security or policy decision.
+	senderStatus = regexp.MustCompile(`^[45]\.(1\.[78]|2\.3|3\.4|7\.\d+)\b`)
 
-	// Some servers, such as Exim, send no enhanced codes, and others use 5.1.1 for an unknown sender too.
+	// Some servers, such as Exim, send no enhanced codes, and others use the recipient's codes for the sender too.
 	recipientText = regexp.MustCompile(`(?i)(no such|unknown|invalid) (user|mailbox|recipient)\b|` +
-		`(user|mailbox|recipient) +(unknown|not found|does not exist)`)
-	senderText = regexp.MustCompile(
-		`(?i)\b(sender|from address|mail from|helo|ehlo|authenticat|relaying|relay (access|denied|not))`)
+		`(user|mailbox|recipient) +(is )?(unknown|not found|does not exist|full|over quota)`)
+	senderText = regexp.MustCompile(`(?i)\b(sender|from address|mail from|helo|ehlo|authenticat|submission|` +
+		`relaying|relay (access|denied|not)|message (size|too))`)
 
 	quotedAddress = regexp.MustCompile(`\S+@\S+`)
 )
 
-// blamesRecipient reports whether a reply definitely means a bad address. An ambiguous reply does not count, because
-// a needless retry costs less than a lost email.
+// blamesRecipient reports whether a reply is definitely about the recipient's address or mailbox. An ambiguous reply
+// does not count, because a needless retry costs less than a lost email.
 func blamesRecipient(reply string) bool {
 	reply = quotedAddress.ReplaceAllString(reply, "")
-	if senderStatus.MatchString(reply) || senderText.MatchString(reply) {
-		return false
-	}
-	return recipientStatus.MatchString(reply) || recipientText.MatchString(reply)
+	return !blamesSender(reply) && (recipientStatus.MatchString(reply) || recipientText.MatchString(reply))
+}
+
+func blamesSender(reply string) bool {
+	return senderStatus.MatchString(reply) || senderText.MatchString(quotedAddress.ReplaceAllString(reply, ""))
 }

@@ -94,6 +94,17 @@ func TestSMTP_ClassifiesReplies(t *testing.T) {
 			"RCPT 556 5.1.10 Null MX",
 			"RCPT 550 No such user here",
 			". 550 5.2.1 Mailbox disabled",
+			"RCPT 552 5.2.2 Over quota",
+			". 552 5.2.2 Over quota",
+			"RCPT 553 5.1.4 Ambiguous address",
+			"RCPT 552 Requested mail action aborted: exceeded storage allocation",
+			". 550 Mailbox is full",
+		},
+		mail.ErrRecipientUnavailable: {
+			"RCPT 452 4.2.2 Over quota",
+			". 452 4.2.2 Over quota",
+			"RCPT 450 4.2.1 Receiving mail too quickly",
+			"RCPT 450 4.1.1 User unknown",
 		},
 		mail.ErrConfiguration: {
 			"greeting 554 No service",
@@ -108,9 +119,19 @@ func TestSMTP_ClassifiesReplies(t *testing.T) {
 			"RCPT 550 Rejected",
 			"DATA 554 Transaction failed",
 			". 550 5.7.26 DMARC check failed",
+			"MAIL 552 5.2.2 Mailbox full",
+			". 554 5.2.2 mailbox full; STOREDRV.Submission.Exception:QuotaExceededException",
+			"RCPT 552 5.3.4 Too big",
+			"RCPT 552 Message size exceeds the limit",
+			". 552 5.2.3 Message too large",
+			". 552 Requested mail action aborted: exceeded storage allocation",
+			"RCPT 550 5.4.5 Daily sending quota exceeded",
 		},
 		mail.ErrOutcomeUnknown: {". garbage"},
-		nil:                    {"greeting 421 Busy", "RCPT 450 4.1.1 User unknown", ". 451 Try again"},
+		nil: {
+			"greeting 421 Busy", "RCPT 452 4.3.1 Insufficient system storage", "RCPT 450 4.1.8 Domain not found",
+			". 451 Try again",
+		},
 	} {
 		for _, c := range cases {
 			step, reply, _ := strings.Cut(c, " ")
