@@ -105,6 +105,8 @@ type Resolution struct {
 	Result any
 	// Note says how the outcome was established. It becomes Operation.Error.
 	Note string
+	// ProviderRef, if not empty, replaces Operation.ProviderRef.
+	ProviderRef string
 }
 
 // Resolve finishes op without running its handler or its OnCommit and OnFailure changes. Use it after checking with the
@@ -122,6 +124,7 @@ func (c Commands) Resolve(ctx context.Context, op once.Operation, r Resolution) 
 			UPDATE /* schema */operations
 			SET state = 'done', outcome = $4, result = $5::text::jsonb, error = $6, fence = fence + 1,
 				owner = NULL, due_at = NULL, reason = NULL, checkpoint = NULL, outcome_unknown = false,
+				provider_ref = coalesce(nullif($7, ''), provider_ref),
 				finished_at = clock_timestamp(), updated_at = clock_timestamp()
 			WHERE op_key = (SELECT op_key FROM /* schema */operations WHERE op_key = $1 FOR NO KEY UPDATE SKIP LOCKED)
 				AND fence = $2 AND state = $3
@@ -130,7 +133,7 @@ func (c Commands) Resolve(ctx context.Context, op once.Operation, r Resolution) 
 		)
 		INSERT INTO /* schema */operation_events (op_key, type, fence, source, detail)
 		SELECT op_key, 'completed', fence, 'operator', jsonb_build_object('outcome', outcome)
-		FROM resolved`, r.Outcome, string(result), store.CleanText(r.Note))
+		FROM resolved`, r.Outcome, string(result), store.CleanText(r.Note), store.CleanText(r.ProviderRef))
 }
 
 func (r Resolution) encodeResult() ([]byte, error) {
