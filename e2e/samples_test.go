@@ -43,7 +43,8 @@ func TestDemo_StartsWithActivity(t *testing.T) {
 	b.click("#demo-sign-in")
 	b.waitForElement("#bar-search")
 
-	for reason, action := range map[string]string{"permission_denied": "retry", "possibly_delivered": "abandon"} {
+	remedies := map[string]string{"permission_denied": "retry", "possibly_delivered": "mark_as_delivered"}
+	for reason, action := range remedies {
 		const stuck = `operations WHERE state = 'stuck' AND reason = $1`
 		d.waitForRow(t, stuck, reason)
 		key := query[struct{ Key string }](t, d, `SELECT op_key FROM `+stuck, reason)[0].Key
@@ -56,8 +57,7 @@ func TestDemo_StartsWithActivity(t *testing.T) {
 		require.Contains(t, b.property(".next", "innerText"), "In this demo")
 		b.click(`a[href$="/actions/` + action + `"]`)
 		b.fill("#reason", "checked")
-		if action == "abandon" {
-			b.click("[name=outcome][value=canceled]")
+		if action == "mark_as_delivered" {
 			b.click("[name=confirm]")
 		}
 		b.click("form:has(#reason) [type=submit]")

@@ -136,6 +136,7 @@ func newProcess(ctx context.Context, c Config, role string, log *slog.Logger) (_
 	p.events = payments.NewEvents(p.Pool, p.ops, p.installation, log)
 	p.actions = actions.NewService(actions.Config{
 		Pool: p.Pool, Ops: p.ops, Installation: p.installation,
+		Emails:            p.newReceipts(receipts.NewSender(nil, c.MailFrom, p.installation)),
 		DualApprovalAbove: c.DualApprovalAbove, Wake: p.relay.Wake, Log: log,
 	})
 	return p, nil

@@ -55,12 +55,15 @@ type Sender struct {
 }
 
 // NewSender returns a Sender that uses t. from is t's sender address, such as "Once <orders@once.example>".
+// t may be nil if Send is not used.
 func NewSender(t mail.Transport, from string, inst installation.Installation) *Sender {
 	domain := strings.TrimRight(from[strings.LastIndex(from, "@")+1:], "> ")
 	// Customers must not learn inst.ID, which tells Stripe's webhooks from forgeries when the signing secret is wrong.
 	label := strings.TrimPrefix(inst.DeriveID("mail", ""), "mail_")[:12]
 	return &Sender{transport: t, domain: label + "." + domain}
 }
+
+func (s *Sender) messageID(key once.Key) string { return string(key) + "@" + s.domain }
 
 // Email is what an operation wants to send.
 type Email struct {
@@ -124,7 +127,7 @@ func (s *Sender) Send(ctx context.Context, op *once.Op, render func() (Email, er
 	}
 	op.Store("email", &a.checkpoint) // encoded when the lease ends
 	a.email, err = render()
-	a.email.Key, a.email.MessageID = op.Key.Call("email"), string(op.Key)+"@"+s.domain
+	a.email.Key, a.email.MessageID = op.Key.Call("email"), s.messageID(op.Key)
 
 	switch {
 	case err != nil:

@@ -39,6 +39,7 @@ var actionTitles = map[string]string{
 	"job.retry":                "Job retry requested",
 	"key.add":                  "API key created",
 	"key.revoke":               "API key revoked",
+	"mark_as_delivered":        "Marked as delivered",
 	"product.import":           "Products imported",
 	"product.update":           "Product updated",
 	"queue.pause":              "Queue paused",

@@ -1,6 +1,6 @@
 // Package actions implements what operators can do: actions, and their dual approval.
 //
-// No action calls a provider. It retries or abandons an operation, or plans a new one for a worker. Availability is
+// No action calls a provider. It retries or ends an operation, or plans a new one for a worker. Availability is
 // checked again under the operation's row lock, and the change commits together with its audit entry.
 //
 // Methods that take a transaction do not deduplicate requests. Run them in an oncehttp.Handler.
@@ -22,6 +22,7 @@ import (
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/installation"
 	"shop/internal/platform/postgres"
+	"shop/internal/receipts"
 )
 
 // Name identifies an action in URLs, forms and the audit log.
@@ -29,11 +30,12 @@ type Name string
 
 // Actions.
 const (
-	Retry         Name = "retry"         // run an operation again; if it is done, replay its result
-	CheckStatus   Name = "check_status"  // retry an operation to fetch its outcome from Stripe
-	ReleaseLease  Name = "release_lease" // retry an operation whose lease has expired
-	Abandon       Name = "abandon"       // finish an operation without its effect; for a payment, ask a worker to
-	Ship          Name = "ship"          // capture an order's payment if necessary, and mark it shipped
+	Retry         Name = "retry"             // run an operation again; if it is done, replay its result
+	CheckStatus   Name = "check_status"      // retry an operation to fetch its outcome from Stripe
+	ReleaseLease  Name = "release_lease"     // retry an operation whose lease has expired
+	Abandon       Name = "abandon"           // finish an operation without its effect; for a payment, ask a worker to
+	MarkDelivered Name = "mark_as_delivered" // finish an unconfirmed email as succeeded, without sending it
+	Ship          Name = "ship"              // capture an order's payment if necessary, and mark it shipped
 	Capture       Name = "capture"
 	Void          Name = "void"
 	Refund        Name = "refund"
@@ -49,7 +51,7 @@ const (
 
 // All lists the actions on operations, in display order.
 var All = []Name{
-	Retry, CheckStatus, ReleaseLease, Abandon,
+	Retry, CheckStatus, ReleaseLease, MarkDelivered, Abandon,
 	Ship, Capture, Void, Refund, ReturnPayment, ResendReceipt, Recheck, Redeliver,
 }
 
@@ -66,6 +68,7 @@ type Config struct {
 	Pool         *pgxpool.Pool
 	Ops          *once.Client
 	Installation installation.Installation
+	Emails       *receipts.Service // for MarkDelivered
 
 	// DualApprovalAbove is the most that one operator may move without approval, in minor units by currency.
 	// An empty map turns dual approval off. Otherwise a currency that is not listed always requires approval.

@@ -80,6 +80,7 @@ type target struct {
 	once.Operation
 	amount       money.Money // what the operation itself moves
 	leaseExpired bool
+	pastDeadline bool
 
 	charge           payments.Charge   // unless it has succeeded
 	payment          payments.Payment  // made by a successful charge
@@ -96,6 +97,7 @@ func (s *Service) newTarget(op once.Operation, now time.Time) target {
 		Operation:    op,
 		amount:       amount,
 		leaseExpired: op.State == once.Running && !op.DueAt.After(now),
+		pastDeadline: !op.DeadlineAt.After(now),
 	}
 }
 
@@ -177,6 +179,8 @@ func (t target) supports(name Name) bool {
 		return t.movesMoney()
 	case ReleaseLease:
 		return t.State == once.Running
+	case MarkDelivered:
+		return kinds.Get(t.Kind).Provider == kinds.Mail && t.State != once.Done && t.OutcomeUnknown
 	case Abandon:
 		if t.Kind == payments.ShipmentKind {
 			return t.State == once.Stuck
@@ -231,6 +235,8 @@ func (t target) describe(name Name) Action {
 			return Action{Description: "Ends the expired lease of " + t.Owner + " and tries again to cancel."}
 		}
 		return t.describeNextAttempt("Ends the expired lease of " + t.Owner + " and retries the operation.")
+	case MarkDelivered:
+		return t.describeMarkDelivered()
 	case Abandon:
 		return t.describeAbandon()
 	case Refund:
@@ -301,6 +307,14 @@ func (t target) describeNextAttempt(description string) Action {
 		description += " Over SMTP, the recipient may receive a duplicate with the same Message-ID."
 	}
 	return Action{Description: description, Amount: t.amount}
+}
+
+func (t target) describeMarkDelivered() Action {
+	if t.inProgress() && !t.pastDeadline || receipts.AwaitsRecipient(t.Operation) {
+		return unavailable("The email is still being retried.")
+	}
+	return Action{Irreversible: true, Description: "Records the email as sent, without sending it again. " +
+		"First check in the mail server's log that it arrived."}
 }
 
 func (t target) describeAbandon() Action {

@@ -17,6 +17,7 @@ import (
 	"shop/internal/platform/mail"
 	"shop/internal/platform/opstore"
 	"shop/internal/receipts"
+	"shop/internal/webhooks"
 )
 
 const from = "orders@once.example"
@@ -47,6 +48,46 @@ func (f *fixture) runNow(key once.Key) once.Operation {
 	op, err := f.Ops.Run(f.T.Context(), key, &once.RunOptions{Early: true})
 	require.NoError(f.T, err)
 	return op
+}
+
+func TestMarkDelivered_RecordsASuccessWithoutSending(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	inbox, order := f.startMail(), f.Paid()
+	simtest.MailFault(t, inbox, "accept_then_drop", 2)
+	key := f.send(order, receipts.PaymentRequestFor).Key
+	mark := request(actions.MarkDelivered, key)
+	requireKind(t, apperr.Conflict, f.try(mark)) // it is still being retried
+	require.Equal(t, once.Stuck, f.runNow(key).State)
+
+	unconfirmed := mark
+	unconfirmed.Confirmed = false
+	requireKind(t, apperr.Invalid, f.try(unconfirmed))
+	require.Len(t, race(t, 3, func(int) error { return f.try(mark) }), 1)
+	require.Equal(t, 1, f.audited(`action = 'mark_as_delivered' AND after ->> 'outcome' = 'succeeded'`))
+
+	emails := simtest.Emails(t, inbox, order.Email)
+	require.Len(t, emails, 2)
+	require.Equal(t, emails[0].MessageID, f.Op(key).ProviderRef)
+	_, hash, err := receipts.NewService(f.Pool, f.Orders, nil, receipts.Config{}).Preview(t.Context(), key)
+	require.NoError(t, err)
+	require.Equal(t, 1, f.Count(
+		`SELECT count(*) FROM receipts WHERE (message_id, recipient, content_hash) = ($1, $2, $3)`,
+		emails[0].MessageID, order.Email, hash))
+	f.RequireInvariants()
+}
+
+func TestMarkDelivered_AppliesOnlyToUnconfirmedEmails(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	notice, delivery := f.plan(webhooks.NoticeKind, struct{}{}), f.plan(webhooks.DeliveryKind, struct{}{})
+	f.Exec(`UPDATE operations SET deadline_at = now()`)
+	requireKind(t, apperr.Conflict, f.try(request(actions.MarkDelivered, notice)))
+
+	f.Exec(`UPDATE operations SET outcome_unknown = true`)
+	requireKind(t, apperr.Conflict, f.try(request(actions.MarkDelivered, delivery)))
+	f.perform(request(actions.MarkDelivered, notice))
+	require.True(t, f.Op(notice).Succeeded())
 }
 
 func TestErase_DoesNotWaitForAFullMailbox(t *testing.T) {

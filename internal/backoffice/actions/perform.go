@@ -212,6 +212,9 @@ func (s *Service) apply(ctx context.Context, tx pgx.Tx, r Request, t target) (on
 		}
 		return "", commands.Retry(ctx, t.Operation)
 
+	case MarkDelivered:
+		return "", s.config.Emails.MarkDelivered(ctx, tx, t.Operation)
+
 	case Abandon:
 		if t.movesMoney() {
 			return "", commands.Abandon(ctx, t.Operation)

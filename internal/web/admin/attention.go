@@ -109,8 +109,7 @@ func stuckAdvice(reason once.Reason) string {
 	case payments.ReasonAmountMismatch:
 		return "Compare the payment in Stripe with its order."
 	case receipts.ReasonPossiblyDelivered:
-		return "Look for the email in the mail server's log. If it arrived, abandon the operation as canceled. " +
-			"If it did not, retry."
+		return "Look for the email in the mail server's log. If it arrived, mark it as delivered. If it did not, retry."
 	}
 	return "Fix the cause, then retry the operation."
 }

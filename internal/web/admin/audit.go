@@ -155,6 +155,8 @@ func nextStepText(e audit.Entry) string {
 			e.After["retried"], e.After["skipped"])
 	case name == actions.EraseCustomer:
 		return "The customer's name, email and address were removed."
+	case name == actions.MarkDelivered:
+		return "The email is recorded as sent. Nothing was sent again."
 	case name == actions.Abandon && e.After["state"] == string(once.Done):
 		return "The operation has ended and will not be retried."
 	case name == actions.Abandon:
