@@ -121,6 +121,8 @@ func (c *Comparer) CompareRefund(ctx context.Context, remote *sdk.Refund) (Findi
 			Note: fmt.Sprintf("Stripe refunded %s (%s), but refund %s is recorded as %s (%s)",
 				amountOf(remote), remote.Status, local.PublicID, local.Amount, local.State),
 		})
+	case local.pendingInStripe() && refundState(remote) == StateRequested:
+		return FindingNone, local, nil
 	case local.State == StateRequested:
 		return FindingStale, local, nil
 	}

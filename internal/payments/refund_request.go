@@ -45,7 +45,7 @@ type Refund struct {
 	Payment        string // pay_…
 	PaymentIntent  string
 	OpKey          once.Key // empty if it was created in Stripe
-	ProviderRef    string   // Stripe's ID, once finalized
+	ProviderRef    string   // Stripe's ID; for one that the shop requested, only once finalized
 	Amount         money.Money
 	State          string // StateRequested, StateSucceeded or StateFailed
 	Reason         string
@@ -55,6 +55,9 @@ type Refund struct {
 	FinalizedAt    *time.Time
 	ReversedAt     *time.Time // set if it failed after it had succeeded
 }
+
+// pendingInStripe reports whether r was created in Stripe and has not ended. No operation follows it, so a sync must.
+func (r Refund) pendingInStripe() bool { return r.State == StateRequested && r.OpKey == "" }
 
 // RefundParams are the frozen parameters of a refund, and the payload of TopicRefundFailed.
 type RefundParams struct {
@@ -160,7 +163,7 @@ func createRefund(ctx context.Context, tx pgx.Tx, ops *once.Client, pay Payment,
 	return insertError(r.ID, err)
 }
 
-// importRefund records a refund found at Stripe, unless it is recorded already.
+// importRefund records a refund found at Stripe, or the outcome of one that it has recorded as pending.
 //
 // If the refund is ours but a restore erased the request, importRefund recreates the request under its original ID.
 // The operation then finds the refund at Stripe, and the client's retry is an ordinary duplicate.
@@ -168,8 +171,12 @@ func (s *Service) importRefund(ctx context.Context, tx pgx.Tx, pay Payment, r *s
 	if err := lockOrderPayments(ctx, tx, pay.OrderID); err != nil {
 		return err
 	}
-	if _, found, err := queryRefund(ctx, tx, "r.provider_ref = $1", r.ID); found || err != nil {
+	recorded, found, err := queryRefund(ctx, tx, "r.provider_ref = $1", r.ID)
+	if err != nil {
 		return err
+	}
+	if found {
+		return finalizeImportedRefund(ctx, tx, recorded, r)
 	}
 
 	id := r.Metadata[stripe.MetadataRefund]
@@ -186,24 +193,51 @@ func (s *Service) importRefund(ctx context.Context, tx pgx.Tx, pay Payment, r *s
 		}
 	}
 
-	var state string
-	switch r.Status {
-	case sdk.RefundStatusSucceeded:
-		state = StateSucceeded
-	case sdk.RefundStatusFailed, sdk.RefundStatusCanceled:
-		state = StateFailed
-	default:
-		return nil // Stripe sends another event when it is final
-	}
-	_, err := tx.Exec(ctx, `
+	state := refundState(r)
+	_, err = tx.Exec(ctx, `
 		INSERT INTO refunds (public_id, provider_ref, order_id, payment_id, amount, currency, state, requested_by,
 			reason, finalized_at)
-		VALUES ($1, $1, $2, $3, $4, $5, $6, $7, 'created in Stripe', clock_timestamp())`,
+		VALUES ($1, $1, $2, $3, $4, $5, $6, $7, 'created in Stripe',
+			CASE WHEN $6 <> 'requested' THEN clock_timestamp() END)`,
 		r.ID, pay.OrderID, pay.ID, r.Amount, r.Currency, state, actorProvider)
-	if err != nil || state == StateFailed {
+	if err != nil || state != StateSucceeded {
 		return insertError(r.ID, err)
 	}
 	return recordRefunded(ctx, tx, pay.refundParams(r.ID, r.Amount))
+}
+
+// refundState returns the state that corresponds to a Stripe refund's status.
+func refundState(r *sdk.Refund) string {
+	switch {
+	case r.Status == sdk.RefundStatusSucceeded:
+		return StateSucceeded
+	case stripe.Unsuccessful(r):
+		return StateFailed
+	}
+	return StateRequested
+}
+
+// finalizeImportedRefund records and publishes the outcome of a refund that was imported while pending, if it has one.
+// The caller has locked the order's payments.
+func finalizeImportedRefund(ctx context.Context, tx pgx.Tx, local Refund, remote *sdk.Refund) error {
+	if !local.pendingInStripe() || refundState(remote) == StateRequested {
+		return nil
+	}
+	var failure *string
+	if stripe.Unsuccessful(remote) {
+		failure = new("the refund ended in Stripe with the status " + string(remote.Status))
+	}
+	_, err := tx.Exec(ctx, `
+		UPDATE refunds
+		SET `+setFinalized+`
+		WHERE id = @id`, pgx.NamedArgs{"id": local.ID, "failure": failure})
+	if err != nil {
+		return fmt.Errorf("finalizing refund %s: %w", local.PublicID, err)
+	}
+	if failure != nil {
+		return publish(ctx, tx, TopicRefundFailed, local.OrderID, local.params())
+	}
+	return recordRefunded(ctx, tx, local.params())
 }
 
 // finalizeRefund ends the request and publishes its result. cause is the handler's error.
@@ -264,6 +298,16 @@ func FindRefund(ctx context.Context, db postgres.DB, id string) (Refund, error) 
 func ListRefunds(ctx context.Context, db postgres.DB, f ListFilter) ([]Refund, error) {
 	where, args := f.clauses("r")
 	return queryRefunds(ctx, db, where, args)
+}
+
+// SamplePendingRefunds returns Stripe's IDs of up to limit pending refunds that were created there, chosen at random.
+func SamplePendingRefunds(ctx context.Context, db postgres.DB, limit int) ([]string, error) {
+	return collectRows(ctx, db, "sampling pending refunds", pgx.RowTo[string], `
+		SELECT provider_ref
+		FROM refunds
+		WHERE state = 'requested' AND op_key IS NULL
+		ORDER BY random()
+		LIMIT $1`, limit)
 }
 
 // RefundedOrders returns an entry for each of the orders that has a successful refund. The value is true if

@@ -110,7 +110,7 @@ func (s *Service) syncRefund(ctx context.Context, payment Payment, remote *sdk.R
 	switch {
 	case err != nil:
 		return err
-	case !found:
+	case !found, local.pendingInStripe():
 		err = postgres.InTx(ctx, s.pool, func(tx pgx.Tx) error { return s.importRefund(ctx, tx, payment, remote) })
 	case local.State == StateRequested:
 		err = s.checkNow(ctx, local.OpKey, once.RunOptions{Force: local.Amount == amountOf(remote)})

@@ -1,6 +1,7 @@
 package payments_test
 
 import (
+	"fmt"
 	"net/http"
 	"net/http/httputil"
 	"net/url"
@@ -196,5 +197,35 @@ func TestSyncIntent_ResolvesOrphanRefundedInStripe(t *testing.T) {
 		f.RefundInStripe(intent, int64(step.refund))
 		require.NoError(t, f.Service.SyncIntent(t.Context(), intent))
 		require.Len(t, f.Orphans(), step.orphans)
+	}
+}
+
+// https://github.com/Automattic/woocommerce-payments/issues/1195
+func TestSyncIntent_FollowsAPendingRefund(t *testing.T) {
+	t.Parallel()
+	for status, refunded := range map[string]int{payments.StateSucceeded: 1, payments.StateFailed: 0} {
+		t.Run(status, func(t *testing.T) {
+			t.Parallel()
+			f := paymentstest.New(t)
+			order, charge := f.Place("pm_card_pendingRefund")
+			intent := f.Succeed(charge).ProviderRef
+			id := f.RefundInStripe(intent, 3600)
+			f.Notify("charge.refunded", intent)
+			f.Notify("refund.created", intent)
+			require.Equal(t, 1, f.Count(`SELECT count(*) FROM refunds WHERE state = 'requested'`))
+			require.Equal(t, apperr.Invalid, apperr.KindOf(tryRefund(f, order, "rfd_1", 1)))
+			f.RequireInvariants()
+
+			f.Intercept(func(w http.ResponseWriter, _ *http.Request) bool {
+				fmt.Fprintf(w, `{"data": [{"id": %q, "amount": 3600, "currency": "usd", "status": %q}]}`, id, status)
+				return true
+			})
+			f.Notify("refund.updated", intent)
+			f.Notify("charge.refund.updated", intent)
+			require.Equal(t, 1, f.Count(`SELECT count(*) FROM refunds WHERE state = $1`, status))
+			require.Equal(t, refunded, f.Messages(payments.TopicRefunded))
+			require.Equal(t, 1-refunded, f.Messages(payments.TopicRefundFailed))
+			require.Zero(t, f.Exceptions())
+		})
 	}
 }

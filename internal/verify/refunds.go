@@ -19,12 +19,15 @@ var refundsCheck = check{
 // Refunds of unrecorded payments are left out: such a payment is itself a violation until it is refunded in full.
 const unexpectedRefunds = `
 	WITH findings AS (
-		SELECT s.*, r.id AS recorded, op.state, op.due_at,
+		SELECT s.*, op.state, op.due_at,
+			r.id IS NULL OR r.state = 'requested' AND r.op_key IS NULL AS awaits_sync, r.id AS recorded,
 			op.provider_ref <> s.id
 				OR op.provider_ref IS NULL AND s.op_key <> '' AND count(*) OVER (PARTITION BY s.op_key) > 1
 				AS duplicate,
 			s.op_key <> '' AND op.op_key IS NULL AS lacks_operation,
-			(r.amount, r.currency, r.state) IS DISTINCT FROM (s.amount, s.currency, 'succeeded') AS differs,
+			(r.amount, r.currency, r.state) IS DISTINCT FROM (s.amount, s.currency,
+				CASE WHEN s.status <> 'succeeded' AND r.op_key IS NULL THEN 'requested' ELSE 'succeeded' END)
+				AS differs,
 			concat_ws(' ', r.public_id, r.amount, r.currency, r.state) AS record
 		FROM live_refunds s
 		JOIN payments p ON p.provider_ref = s.intent
@@ -39,7 +42,7 @@ const unexpectedRefunds = `
 			WHEN recorded IS NULL THEN 'is not recorded; run shop reconcile'
 			ELSE 'is recorded as ' || record
 		END,
-		duplicate IS NOT TRUE AND recorded IS NULL AND (
+		duplicate IS NOT TRUE AND awaits_sync AND (
 			due_at IS NOT NULL
 			OR op_key = '' AND (status <> 'succeeded' OR created > @start::timestamptz - interval '30 minutes')
 		)

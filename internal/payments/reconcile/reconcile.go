@@ -53,7 +53,7 @@ type Reconciler struct {
 	events       *payments.Events
 	installation string
 	installedAt  time.Time
-	maxRechecks  int // open orphans, and open disputes, that one run retrieves from Stripe
+	maxRechecks  int // how many open orphans, pending refunds and open disputes one run retrieves, of each
 	log          *slog.Logger
 }
 
@@ -68,7 +68,8 @@ func New(
 	}
 }
 
-// WithMaxRechecks returns a copy of r whose runs retrieve at most n open orphans and n open disputes, instead of 100.
+// WithMaxRechecks returns a copy of r whose runs retrieve at most n each of the open orphans, pending refunds and open
+// disputes, instead of 100.
 func (r *Reconciler) WithMaxRechecks(n int) *Reconciler {
 	limited := *r
 	limited.maxRechecks = n

@@ -131,7 +131,10 @@ func (s *scan) checkDuplicate(ctx context.Context, key once.Key, id string) erro
 
 // recheckOpen rechecks and reports what is still unresolved, however old it is.
 func (s *scan) recheckOpen(ctx context.Context) error {
-	return errors.Join(s.recheckOrphans(ctx), s.recheckDisputes(ctx), s.recheckReviews(ctx), s.listAttention(ctx))
+	return errors.Join(
+		s.recheckOrphans(ctx), s.recheckRefunds(ctx), s.recheckDisputes(ctx), s.recheckReviews(ctx),
+		s.listAttention(ctx),
+	)
 }
 
 func (s *scan) recheckOrphans(ctx context.Context) error {
@@ -152,6 +155,23 @@ func (s *scan) recheckOrphans(ctx context.Context) error {
 		}
 		if !resolved {
 			s.report.Orphans = append(s.report.Orphans, orphans[i].Intent)
+		}
+	}
+	return nil
+}
+
+func (s *scan) recheckRefunds(ctx context.Context) error {
+	pending, err := payments.SamplePendingRefunds(ctx, s.pool, s.maxRechecks)
+	if err != nil {
+		return err
+	}
+	for _, id := range pending {
+		refund, _, err := s.gateway.RetrieveRefund(ctx, id)
+		if err == nil {
+			err = s.compareRefund(ctx, refund)
+		}
+		if err != nil && !oncestripe.IsNotFound(err) {
+			return err
 		}
 	}
 	return nil

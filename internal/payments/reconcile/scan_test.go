@@ -60,6 +60,24 @@ func TestReconcile_SyncsCapture(t *testing.T) {
 	require.Empty(t, report.Refunds, "the released remainder is not a refund")
 }
 
+// https://github.com/Automattic/woocommerce-payments/issues/1195
+func TestReconcile_FollowsAPendingRefundOfAnyAge(t *testing.T) {
+	t.Parallel()
+	f := paymentstest.New(t)
+	_, key := f.Place("pm_card_pendingRefund")
+	intent := f.Succeed(key).ProviderRef
+	f.RefundInStripe(intent, 100)
+	require.Equal(t, []string{intent}, compareAll(f).Refunds)
+	f.RunSyncs()
+	require.Empty(t, compareAll(f).Refunds)
+
+	f.Advance(time.Minute)
+	require.Equal(t, []string{intent}, recheck(f).Refunds)
+	f.RunSyncs()
+	require.Equal(t, 1, f.Messages(payments.TopicRefunded))
+	f.RequireInvariants()
+}
+
 func TestReconcile_SyncsNewAndFailedRefunds(t *testing.T) {
 	t.Parallel()
 	f := paymentstest.New(t)
