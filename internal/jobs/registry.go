@@ -1,6 +1,7 @@
 package jobs
 
 import (
+	"cmp"
 	"encoding/json"
 
 	"github.com/riverqueue/river"
@@ -79,18 +80,19 @@ var routes = map[outbox.Topic]route{
 
 // jobRoutes lists the topics that call for a job but no new operation.
 var jobRoutes = map[outbox.Topic]func(outbox.Message) (river.JobArgs, error){
-	payments.TopicCheck:             checkCharge,
+	payments.TopicCheck:             checkOperation,
 	payments.TopicSyncIntent:        syncFromStripe,
 	payments.TopicSyncAuthorization: syncFromStripe,
 	payments.TopicSyncDispute:       syncFromStripe,
 }
 
-// checkCharge returns a job that calls once.Client.Wake. The relay does not call it, because a locked charge would
-// hold up other messages.
-func checkCharge(m outbox.Message) (river.JobArgs, error) {
+// checkOperation returns a job that calls once.Client.Wake. The relay does not call it, because a locked operation
+// would hold up other messages.
+func checkOperation(m outbox.Message) (river.JobArgs, error) {
 	var check payments.Check
 	err := json.Unmarshal(m.Payload, &check)
-	return onceriver.Args{Key: check.OpKey, OpKind: payments.ChargeKind, Early: true, Traceparent: m.Traceparent}, err
+	kind := cmp.Or(check.Kind, payments.ChargeKind)
+	return onceriver.Args{Key: check.OpKey, OpKind: kind, Early: true, Traceparent: m.Traceparent}, err
 }
 
 func syncFromStripe(m outbox.Message) (river.JobArgs, error) {

@@ -87,6 +87,9 @@ func (s *Service) finalizeAuthorization(
 	if err := requestRefundSync(ctx, tx, pay.OrderID, intent); err != nil {
 		return err
 	}
+	if err := wakeAdditionalCharges(ctx, tx, pay.OrderID); err != nil {
+		return err
+	}
 	return s.orders.MarkPaid(ctx, tx, pay.OrderID, intent.AmountReceived)
 }
 

@@ -38,8 +38,25 @@ func (s *Service) awaitInitialPayment(ctx context.Context, op *once.Op, p Charge
 	}
 }
 
+// wakeAdditionalCharges ends the wait in awaitInitialPayment. Call it when an order becomes paid.
+func wakeAdditionalCharges(ctx context.Context, tx pgx.Tx, orderID int64) error {
+	keys, err := collectRows(ctx, tx, "finding unfinished charges", pgx.RowTo[once.Key], `
+		SELECT op_key
+		FROM charges
+		WHERE order_id = $1 AND purpose <> 'order' AND state = 'requested'`, orderID)
+	if err != nil {
+		return err
+	}
+	for _, key := range keys {
+		if err := publish(ctx, tx, TopicCheck, orderID, Check{OpKey: key}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // catchUp accounts for what happened to a PaymentIntent while it had no payment record: reconciliation may have
-// flagged it, and it may have been captured, refunded or disputed.
+// flagged it, and it may have been captured, refunded or disputed, and additional charges may be waiting for it.
 func catchUp(ctx context.Context, tx pgx.Tx, p ChargeParams, intent *sdk.PaymentIntent) error {
 	if err := adoptOrphan(ctx, tx, intent.ID); err != nil {
 		return err
@@ -49,6 +66,11 @@ func catchUp(ctx context.Context, tx pgx.Tx, p ChargeParams, intent *sdk.Payment
 	}
 	if err := syncOtherIntents(ctx, tx, intent); err != nil {
 		return err
+	}
+	if !p.isAdditional() {
+		if err := wakeAdditionalCharges(ctx, tx, p.OrderID); err != nil {
+			return err
+		}
 	}
 	if stripe.LatestCharge(intent).Disputed {
 		if err := RequestSync(ctx, tx, TopicSyncDispute, SyncRequest{PaymentIntent: intent.ID}); err != nil {

@@ -50,6 +50,7 @@ func (p Purpose) valid() bool { return p == Balance || p == Partial || p == Tip 
 // Check is the payload of TopicCheck.
 type Check struct {
 	OpKey once.Key `json:"op_key"`
+	Kind  string   `json:"kind,omitempty"` // empty means ChargeKind
 }
 
 // RequestCheck requests an immediate status check of a charge, unless it has ended.

@@ -259,11 +259,14 @@ func AbandonShipment(ctx context.Context, tx pgx.Tx, op once.Operation) error {
 	return orders.MarkShipmentFailed(ctx, tx, orderIDOf(op))
 }
 
-// wakeShipment makes an order's shipment due if it is waiting for a capture.
+// wakeShipment requests a run of an order's shipment, if one is in progress. Call it when a capture ends.
 func wakeShipment(ctx context.Context, tx pgx.Tx, orderID int64) error {
-	_, err := onceadmin.NewCommands(tx).Reschedule(ctx, onceadmin.RescheduleParams{
-		Reasons:     []once.Reason{ReasonAwaitingCapture},
-		SubjectType: orders.SubjectType, SubjectID: fmt.Sprint(orderID),
-	})
-	return err
+	order, err := orders.Get(ctx, tx, orderID)
+	if err != nil {
+		return err
+	}
+	if order.Shipment.State != orders.ShipmentRequested {
+		return nil
+	}
+	return publish(ctx, tx, TopicCheck, orderID, Check{OpKey: ShipmentKey(order.PublicID), Kind: ShipmentKind})
 }

@@ -135,3 +135,19 @@ func TestShipment_RefusesAnErasedOrder(t *testing.T) {
 	require.NoError(t, tryShip(f, shipped), "a duplicate is still recognized")
 	require.ErrorContains(t, tryShip(f, unshipped), "erased")
 }
+
+func TestShipment_ContinuesWhenItsCaptureEndsDuringARun(t *testing.T) {
+	t.Parallel()
+	f := pt.New(t)
+	order := f.Authorized()
+	key := f.RequestShipment(order)
+	f.Advance(time.Hour) // an outage, after which the shipment retries every five minutes
+	run, err := f.Ops.Claim(t.Context(), key, nil)
+	require.NoError(t, err)
+
+	f.Succeed(latestCapture(f, order))
+	f.RunSyncs()
+	waiting := &once.SnoozeError{After: 5 * time.Minute, Reason: payments.ReasonAwaitingCapture}
+	require.NoError(t, run.Finish(t.Context(), nil, waiting))
+	require.Equal(t, once.Pending, f.Op(key).State)
+}
