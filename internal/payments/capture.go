@@ -90,7 +90,10 @@ func (s *Service) finalizeAuthorization(
 	if err := wakeAdditionalCharges(ctx, tx, pay.OrderID); err != nil {
 		return err
 	}
-	return s.orders.MarkPaid(ctx, tx, pay.OrderID, intent.AmountReceived)
+	if err := s.orders.MarkPaid(ctx, tx, pay.OrderID, intent.AmountReceived); err != nil {
+		return err
+	}
+	return syncStock(ctx, tx, pay.OrderID) // after a restore, a lost dispute can be recorded before the capture
 }
 
 // importCapture records an authorization that was captured or canceled without an open request. The caller has

@@ -130,12 +130,21 @@ func (c *Comparer) CompareRefund(ctx context.Context, remote *sdk.Refund) (Findi
 }
 
 // CompareDispute compares a Stripe dispute with our record of it. It ignores disputes of unrecorded payments.
+// A lost dispute is also stale if its unshipped order holds stock, as 0.1.0 left it.
 // After FindingStale, the caller requests TopicSyncDispute.
 func (c *Comparer) CompareDispute(ctx context.Context, d *sdk.Dispute) (Finding, error) {
 	var stale bool
 	err := c.pool.QueryRow(ctx, `
 		SELECT EXISTS (SELECT FROM payments WHERE provider_ref = $1)
-			AND NOT EXISTS (SELECT FROM disputes WHERE provider_ref = $2 AND state = $3)`,
+			AND NOT EXISTS (SELECT FROM disputes WHERE provider_ref = $2 AND state = $3)
+			OR EXISTS (
+				SELECT
+				FROM disputes d
+				JOIN orders o ON o.id = d.order_id
+				JOIN order_lines l ON l.order_id = o.id
+				WHERE d.provider_ref = $2 AND d.state = 'lost'
+					AND o.state = 'paid' AND o.shipped_at IS NULL AND l.allocation <> 'released'
+			)`,
 		stripe.IntentID(d.PaymentIntent), d.ID, d.Status).Scan(&stale)
 	if err != nil {
 		return FindingNone, fmt.Errorf("comparing dispute %s: %w", d.ID, err)

@@ -142,7 +142,13 @@ func (s *Service) recordDispute(
 	if err != nil && !errors.Is(err, pgx.ErrNoRows) {
 		return fmt.Errorf("recording dispute %s: %w", d.ID, err)
 	}
-	if errors.Is(err, pgx.ErrNoRows) || previous == string(d.Status) {
+	if errors.Is(err, pgx.ErrNoRows) {
+		return nil
+	}
+	if err := syncStock(ctx, tx, payment.OrderID); err != nil {
+		return err
+	}
+	if previous == string(d.Status) {
 		return nil
 	}
 

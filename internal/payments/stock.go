@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/jackc/pgx/v5"
 
@@ -44,8 +45,8 @@ var Unshipped = orders.Condition(`shipped_at IS NULL AND state IN ('authorized',
 	AND (state = 'authorized' OR NOT ` + fullyRefunded("orders.id", refundScope{pending: true}) + `)
 	AND NOT EXISTS (SELECT FROM disputes d WHERE d.order_id = orders.id AND d.state = 'lost')`)
 
-// syncStock makes a paid order that has not shipped hold its stock unless it is fully refunded. Call it after each
-// change to its payments or refunds.
+// syncStock makes a paid order that has not shipped hold its stock unless it is fully refunded or has lost a dispute.
+// Call it after each change to its payments, refunds or disputes.
 func syncStock(ctx context.Context, tx pgx.Tx, orderID int64) error {
 	order, err := orders.Lock(ctx, tx, orderID)
 	if err != nil || order.State != orders.Paid || order.Shipment.State == orders.Shipped {
@@ -55,7 +56,11 @@ func syncStock(ctx context.Context, tx pgx.Tx, orderID int64) error {
 	if err != nil {
 		return err
 	}
-	if refunded {
+	disputes, err := DisputesByOrder(ctx, tx, orderID)
+	if err != nil {
+		return err
+	}
+	if refunded || slices.ContainsFunc(disputes[orderID], func(d Dispute) bool { return d.State == "lost" }) {
 		return orders.ReleaseStock(ctx, tx, orderID)
 	}
 	return orders.RestoreStock(ctx, tx, orderID)

@@ -122,3 +122,17 @@ func TestStock_IsTakenAgainIfTheRefundFails(t *testing.T) {
 		})
 	}
 }
+
+func TestStock_IsReleasedByALostDispute(t *testing.T) {
+	f := stocked(t)
+	_, charge := f.Place(disputedCard)
+	intent := f.Succeed(charge).ProviderRef
+	syncDisputeAs(f, intent, "under_review")
+	requireMugs(f, 0)
+	syncDisputeAs(f, intent, "lost")
+	requireMugs(f, 2)
+	f.RequireInvariants()
+	syncDisputeAs(f, intent, "won") // an issuer can reverse its decision
+	requireMugs(f, 0)
+	f.RequireInvariants()
+}

@@ -47,6 +47,8 @@ const wrongAllocations = `
 			JOIN operation_events e USING (op_key)
 			WHERE subject_type = 'order' AND subject_id = o.id::text AND e.type = 'stuck'
 		) THEN false
+		WHEN o.state = 'paid' AND o.shipped_at IS NULL
+			AND EXISTS (SELECT FROM disputes WHERE order_id = o.id AND state = 'lost') THEN allocation <> 'released'
 		WHEN o.state = 'paid' AND o.shipped_at IS NULL AND NOT EXISTS (
 			SELECT
 			FROM payments p

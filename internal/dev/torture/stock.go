@@ -38,7 +38,7 @@ func (r response) outOfStock() bool {
 }
 
 // checkStock requires that the units gone from stock are those of the purchases that succeeded or are in progress,
-// unless they were fully refunded before shipping.
+// unless they were fully refunded, or lost a dispute, before shipping.
 func (a *auditor) checkStock(ctx context.Context) error {
 	var stock map[string]int
 	var holders map[string]bool // by email address
@@ -46,7 +46,7 @@ func (a *auditor) checkStock(ctx context.Context) error {
 		SELECT (SELECT json_object_agg(sku, stock) FROM products), json_object_agg(email, true)
 		FROM orders o
 		WHERE state IN ('placed', 'authorized', 'needs_review') OR shipped_at IS NOT NULL
-			OR amount_captured > (
+			OR NOT EXISTS (SELECT FROM disputes WHERE order_id = o.id AND state = 'lost') AND amount_captured > (
 				SELECT coalesce(sum(r.amount), 0)
 				FROM refunds r
 				JOIN payments p ON p.id = r.payment_id
