@@ -26,6 +26,7 @@ const (
 	ReasonNotPaid         once.Reason = "not_paid"         // stuck: the capture failed, or a refund came first
 	ReasonOutOfStock      once.Reason = "out_of_stock"     // stuck: the order's units were released and sold
 	ReasonDisputed        once.Reason = "disputed"         // stuck: see Dispute.BlocksShipment
+	ReasonPaymentInDoubt  once.Reason = "payment_in_doubt" // stuck: an operator may request the shipment again
 )
 
 var (
@@ -58,7 +59,7 @@ func ShipmentKey(orderPublicID string) once.Key {
 // erased or out of stock. The caller must roll tx back on error.
 //
 // A request for an order that has shipped, or is about to, is a duplicate, or a Conflict if it has other tracking
-// details. A request for a stuck shipment retries it.
+// details. A request for a stuck shipment retries it, and accepts the doubts for which it was held.
 func RequestShipment(
 	ctx context.Context, tx pgx.Tx, ops *once.Client, r ShipmentRequest,
 ) (order orders.Order, duplicate bool, err error) {
@@ -194,31 +195,15 @@ func checkUndisputed(ctx context.Context, tx pgx.Tx, orderID int64) error {
 	return disputes[orderID].CheckShipment()
 }
 
-// syncOrderDisputes fetches the disputes of an order's captured payments, whose events may be late or still queued.
-// It reports whether it skipped a payment that is only authorized.
-func (s *Service) syncOrderDisputes(ctx context.Context, orderID int64) (skipped bool, err error) {
-	all, err := queryPayments(ctx, s.pool, "p.order_id = $1", orderID)
-	if err != nil {
-		return false, err
-	}
-	for _, p := range all {
-		switch p.State {
-		case PaymentAuthorized:
-			skipped = true
-		case PaymentCaptured:
-			if err := s.SyncDispute(ctx, SyncRequest{PaymentIntent: p.ProviderRef}); err != nil {
-				return false, fmt.Errorf("checking payment %s for disputes: %w", p.PublicID, err)
-			}
-		}
-	}
-	return skipped, nil
-}
-
 // ship marks an order shipped. The payment check, the shipment and the message that causes the email and the webhook
 // commit together. It never requests a capture, so retrying it cannot avoid dual approval.
 func (s *Service) ship(ctx context.Context, op *once.Op, c orders.StateChange) (any, error) {
 	retryAfter := min(max(op.Age()/4, time.Second), 5*time.Minute)
-	skipped, err := s.syncOrderDisputes(ctx, c.OrderID)
+	shown, err := loadShownDoubts(op)
+	if err != nil {
+		return nil, err
+	}
+	doubts, skipped, err := s.inspectPayments(ctx, c.OrderID)
 	if err != nil {
 		return nil, &once.SnoozeError{After: retryAfter, Reason: ReasonProviderUnavailable, Err: err}
 	}
@@ -226,7 +211,10 @@ func (s *Service) ship(ctx context.Context, op *once.Op, c orders.StateChange) (
 	op.OnCommit(func(ctx context.Context, tx pgx.Tx) error {
 		err := checkPaid(ctx, tx, c.OrderID)
 		if err == nil && skipped {
-			err = errCapturing // it was captured just now, so its disputes have not been fetched
+			err = errCapturing // it was captured just now, so it has not been inspected
+		}
+		if err == nil {
+			err = holdForDoubts(ctx, tx, op, c.OrderID, doubts, shown)
 		}
 		if err == nil {
 			err = orders.MarkShipped(ctx, tx, c.OrderID)
@@ -239,6 +227,8 @@ func (s *Service) ship(ctx context.Context, op *once.Op, c orders.StateChange) (
 			reason := ReasonNotPaid
 			if errors.Is(err, errDisputed) {
 				reason = ReasonDisputed
+			} else if refusal.Type == typeInDoubt {
+				reason = ReasonPaymentInDoubt
 			} else if refusal.Type == orders.TypeOutOfStock {
 				reason = ReasonOutOfStock
 			}

@@ -38,8 +38,8 @@ func (g Group) AllowsRetryAll() bool {
 	switch g.Reason {
 	case once.ReasonKeyExpired, receipts.ReasonPossiblyDelivered: // a retry is consent to a possible duplicate
 		return false
-	case payments.ReasonNotPaid, payments.ReasonOutOfStock, payments.ReasonDisputed: // the parcel is on hold
-		return false
+	case payments.ReasonNotPaid, payments.ReasonOutOfStock, payments.ReasonDisputed, payments.ReasonPaymentInDoubt:
+		return false // the parcel is on hold
 	}
 	return g.Stuck || g.Reason != "" // otherwise they have never waited, and are already due
 }

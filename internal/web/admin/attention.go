@@ -106,6 +106,8 @@ func stuckAdvice(reason once.Reason) string {
 		return "Hold the parcel. Restock and ship the order again, or refund it and abandon the shipment."
 	case payments.ReasonDisputed:
 		return "Hold the parcel. Ship the order again if the dispute is won, or abandon the shipment if it is lost."
+	case payments.ReasonPaymentInDoubt:
+		return "Hold the parcel and check the payment in Stripe. To send it anyway, ship the order again."
 	case payments.ReasonAmountMismatch:
 		return "Compare the payment in Stripe with its order."
 	case receipts.ReasonPossiblyDelivered:

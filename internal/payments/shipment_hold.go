@@ -1,0 +1,154 @@
+package payments
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/jackc/pgx/v5"
+
+	"once"
+	"once/oncestripe"
+	"shop/internal/orders"
+	"shop/internal/payments/stripe"
+	"shop/internal/platform/apperr"
+	"shop/internal/platform/money"
+)
+
+const (
+	typeInDoubt      = "payment-in-doubt" // the type of holdForDoubts' Conflict
+	checkpointDoubts = "doubts"           // the IDs of the doubts for which a shipment was last held
+)
+
+// A doubt is a fact about an order's money that holds its shipment until an operator accepts it. Facts that nobody can
+// accept, such as a dispute, are left to checkPaid.
+type doubt struct {
+	id   string // the same for the same fact
+	text string // a sentence for the operator
+}
+
+// inspectPayments asks Stripe about an order's captured payments, whose events may be late or lost. It reports whether
+// it skipped a payment that is only authorized: its capture finds out whether the authorization still stands.
+func (s *Service) inspectPayments(ctx context.Context, orderID int64) (doubts []doubt, skipped bool, err error) {
+	all, err := queryPayments(ctx, s.pool, "p.order_id = $1 ORDER BY p.id", orderID)
+	if err != nil {
+		return nil, false, err
+	}
+	for _, p := range all {
+		switch p.State {
+		case PaymentAuthorized:
+			skipped = true
+		case PaymentCaptured:
+			found, err := s.inspectPayment(ctx, p)
+			if err != nil {
+				return nil, false, fmt.Errorf("checking payment %s: %w", p.PublicID, err)
+			}
+			doubts = append(doubts, found...)
+		}
+	}
+	return doubts, skipped, nil
+}
+
+// inspectPayment records a payment's disputes and refunds, and returns the doubts that its PaymentIntent raises.
+// It makes one request if the payment has neither.
+func (s *Service) inspectPayment(ctx context.Context, p Payment) (doubts []doubt, err error) {
+	pi, _, err := s.gateway.RetrieveIntent(ctx, p.ProviderRef)
+	if oncestripe.IsNotFound(err) {
+		return []doubt{{p.ProviderRef, fmt.Sprintf("Stripe cannot find %s.", p.ProviderRef)}}, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+
+	charge := stripe.LatestCharge(pi)
+	if charge.Disputed {
+		if err := s.SyncDispute(ctx, SyncRequest{PaymentIntent: p.ProviderRef}); err != nil {
+			return nil, err
+		}
+	}
+	if charge.AmountRefunded > 0 || p.Refunded.Amount > 0 {
+		if err := s.syncRefundsForShipment(ctx, p); err != nil {
+			return nil, err
+		}
+	}
+
+	if received := (money.Money{Amount: pi.AmountReceived, Currency: string(pi.Currency)}); received != p.Amount {
+		doubts = append(doubts, doubt{
+			fmt.Sprintf("%s %d %s", p.ProviderRef, received.Amount, received.Currency),
+			fmt.Sprintf("Stripe captured %s for %s, but %s is recorded.", received, p.ProviderRef, p.Amount),
+		})
+	}
+	if pi.Review != nil {
+		text := fmt.Sprintf("Radar placed %s in review (%s).", p.ProviderRef, pi.Review.ID)
+		doubts = append(doubts, doubt{pi.Review.ID, text})
+	}
+	return doubts, nil
+}
+
+// syncRefundsForShipment syncs a payment's refunds, except those whose operation is unfinished. They already count
+// against the shipment, which need not wait for their lease.
+func (s *Service) syncRefundsForShipment(ctx context.Context, p Payment) error {
+	listed, _, err := s.gateway.RefundsOf(ctx, p.ProviderRef)
+	if err != nil {
+		return err
+	}
+	for _, remote := range slices.Backward(listed) {
+		local, _, err := matchRefund(ctx, s.pool, p, remote)
+		if err != nil {
+			return err
+		}
+		if local.State == StateRequested && !local.pendingInStripe() {
+			continue
+		}
+		if err := s.syncRefund(ctx, p, remote); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// loadShownDoubts returns the IDs of the doubts for which a shipment was last held. A status check forgets them,
+// because a wake-up may have kept the previous run from getting stuck, and so from showing them to anyone.
+func loadShownDoubts(op *once.Op) (ids []string, err error) {
+	if op.Early {
+		op.Store(checkpointDoubts, ids)
+		return nil, nil
+	}
+	err = op.Load(checkpointDoubts, &ids)
+	return ids, err
+}
+
+// holdForDoubts returns a Conflict of typeInDoubt unless an operator has accepted every doubt, by requesting the
+// shipment again after it was shown. To the given doubts, it adds each refund made in Stripe that was recorded after the
+// first request. The caller has locked the order's payments.
+func holdForDoubts(ctx context.Context, tx pgx.Tx, op *once.Op, orderID int64, doubts []doubt, shown []string) error {
+	imported, err := queryRefunds(ctx, tx,
+		"r.order_id = $1 AND r.op_key IS NULL AND r.state <> 'failed' AND r.created_at >= $2 ORDER BY r.id",
+		orderID, op.CreatedAt)
+	if err != nil {
+		return err
+	}
+	for _, r := range imported {
+		doubts = append(doubts, doubt{r.PublicID, fmt.Sprintf("%s was refunded in Stripe (%s).", r.Amount, r.PublicID)})
+	}
+	if len(doubts) == 0 {
+		return nil
+	}
+
+	order, err := orders.Get(ctx, tx, orderID)
+	if err != nil {
+		return err
+	}
+	accepted := order.Shipment.State == orders.ShipmentRequested // a hold fails it, and a mere retry leaves it failed
+	var ids, texts []string
+	for _, d := range doubts {
+		accepted = accepted && slices.Contains(shown, d.id)
+		ids, texts = append(ids, d.id), append(texts, d.text)
+	}
+	if accepted {
+		return nil
+	}
+	op.Store(checkpointDoubts, ids)
+	return apperr.New(apperr.Conflict, "The order is on hold. %s", strings.Join(texts, " ")).WithType(typeInDoubt)
+}

@@ -1,0 +1,98 @@
+package payments_test
+
+import (
+	"net/http"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"once"
+	"once/onceadmin"
+	"shop/internal/orders"
+	"shop/internal/payments"
+	pt "shop/internal/payments/paymentstest"
+)
+
+// shipAgain requests a shipment and runs it as a worker would, which is not a status check.
+func shipAgain(f *pt.Fixture, order orders.Order) once.Operation {
+	op, err := f.Ops.Run(f.T.Context(), f.RequestShipment(order), nil)
+	require.NoError(f.T, err)
+	return op
+}
+
+// https://github.com/Automattic/woocommerce-payments/issues/1195
+func TestShipment_IsRefusedAfterAPendingRefundInStripe(t *testing.T) {
+	t.Parallel()
+	f := pt.New(t)
+	order, charge := f.Place("pm_card_pendingRefund")
+	f.RefundInStripe(f.Succeed(charge).ProviderRef, 3600)
+
+	op := f.Run(f.RequestShipment(order)) // no event has arrived
+	require.Equal(t, payments.ReasonNotPaid, op.Reason)
+	require.Contains(t, op.Error, "fully refunded")
+	require.ErrorContains(t, tryShip(f, order), "fully refunded")
+	require.Zero(t, f.Messages(orders.TopicShipped))
+	f.RequireInvariants()
+}
+
+func TestShipment_IsHeldOnceForEachNewRefundInStripe(t *testing.T) {
+	t.Parallel()
+	f := pt.New(t)
+	order := f.Paid()
+	intent := f.IntentID(order)
+	f.RefundInStripe(intent, 100)
+	f.Notify("charge.refunded", intent) // known before the request
+
+	key := f.RequestShipment(order)
+	first := f.RefundInStripe(intent, 200)
+	op := f.Run(key)
+	require.Equal(t, payments.ReasonPaymentInDoubt, op.Reason)
+	require.Contains(t, op.Error, first)
+	require.NoError(t, onceadmin.NewCommands(f.Pool).Retry(t.Context(), op))
+	op, err := f.Ops.Run(t.Context(), key, nil)
+	require.NoError(t, err)
+	require.Equal(t, once.Stuck, op.State, "only a new request accepts it")
+
+	second := f.RefundInStripe(intent, 300)
+	f.Notify("charge.refunded", intent)
+	require.Contains(t, shipAgain(f, order).Error, second)
+
+	f.Succeed(f.RequestRefund(order, "rfd_1", 400))
+	require.True(t, shipAgain(f, order).Succeeded())
+	f.RequireInvariants()
+}
+
+func TestShipment_IsHeldForADoubtfulPaymentIntent(t *testing.T) {
+	t.Parallel()
+	f := pt.New(t)
+	for reason, response := range map[string]struct {
+		status int
+		body   string
+	}{
+		"35.00":    {200, `{"id": "pi_1", "amount_received": 3500, "currency": "usd"}`},
+		"prv_1":    {200, `{"id": "pi_1", "amount_received": 3600, "currency": "usd", "review": "prv_1"}`},
+		"not find": {404, `{"error": {"type": "invalid_request_error", "code": "resource_missing"}}`},
+	} {
+		f.Intercept(func(http.ResponseWriter, *http.Request) bool { return false })
+		order := f.Paid()
+		f.Intercept(func(w http.ResponseWriter, _ *http.Request) bool {
+			w.Header().Set("Request-Id", "req_1")
+			w.WriteHeader(response.status)
+			_, _ = w.Write([]byte(response.body))
+			return true
+		})
+		op := f.Run(f.RequestShipment(order))
+		require.Equal(t, payments.ReasonPaymentInDoubt, op.Reason, op.Error)
+		require.Contains(t, op.Error, reason)
+		require.True(t, shipAgain(f, order).Succeeded())
+	}
+}
+
+func TestShipment_MakesOneRequest(t *testing.T) {
+	t.Parallel()
+	f := pt.New(t)
+	key := f.RequestShipment(f.Paid())
+	before := len(f.Requests())
+	f.Succeed(key)
+	require.Len(t, f.Requests(), before+1)
+}
