@@ -191,3 +191,19 @@ func TestCharge_IdempotencyErrorIsNotADecline(t *testing.T) {
 	require.Equal(t, replaced, f.Succeed(key).ProviderRef, "the other request may still complete")
 	require.Equal(t, []int64{3600, 3600}, f.Charged())
 }
+
+func TestAdoptedTip_ContinuesOnceItsOrderIsPaid(t *testing.T) {
+	t.Parallel()
+	f := pt.New(t)
+	order, initial := f.Place(pt.Visa)
+	f.PayInStripe("metadata[payment_id]=pay_1&metadata[purpose]=tip&metadata[order_id]=" + order.PublicID)
+	runReconciliation(f)
+	tip, err := payments.FindCharge(t.Context(), f.Pool, "pay_1")
+	require.NoError(t, err)
+	f.LoseResponse(initial, pt.ConfirmIntent)
+	require.Equal(t, once.Waiting, f.Run(tip.OpKey).State)
+
+	f.Succeed(initial)
+	f.RunSyncs()
+	require.True(t, f.Op(tip.OpKey).Succeeded())
+}
