@@ -306,6 +306,10 @@ func TestDashboardLists_MarkRefundedOrders(t *testing.T) {
 	require.Equal(t, []string{"partially refunded"}, d.column("orders", "note"))
 
 	d.addRefund("rfd_2", "re_2", 3000)
+	d.exec(`UPDATE refunds SET state = 'requested', finalized_at = NULL WHERE public_id = 'rfd_2'`)
+	require.Equal(t, []string{"refund pending"}, d.column("orders", "note"))
+
+	d.exec(`UPDATE refunds SET state = 'succeeded', finalized_at = now() WHERE public_id = 'rfd_2'`)
 	require.Equal(t, []string{"refunded"}, d.column("orders", "note"))
 	require.Contains(t, d.open("/admin/orders/1001").Find(".admin-head").Text(), "refunded")
 	require.Equal(t, "Order refunded", d.open("/orders/"+d.order.PublicID).Find("#status-heading").Text())

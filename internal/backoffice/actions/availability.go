@@ -387,6 +387,8 @@ func (t target) describeShip() Action {
 		return unavailable("The authorization was voided or has expired.")
 	case capturable.Amount > 0:
 		description = fmt.Sprintf("Captures %s, then marks the order shipped and emails the customer.", capturable)
+	case t.order.Shipment.State == orders.ShipmentFailed:
+		description += " If the payment is in doubt, this accepts the reasons that the shipment shows."
 	}
 	return Action{Description: description, Amount: capturable, Irreversible: capturable.Amount > 0}
 }

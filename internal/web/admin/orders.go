@@ -58,8 +58,9 @@ func (a *Admin) readOrders(ctx context.Context, q query) (r listResult, err erro
 
 // orderReturns holds the refunds and disputes of some orders, by order number.
 type orderReturns struct {
-	refunded map[int64]bool // see payments.RefundedOrders
-	disputes map[int64]payments.Disputes
+	refunding []int64        // orders with a pending refund
+	refunded  map[int64]bool // see payments.RefundedOrders
+	disputes  map[int64]payments.Disputes
 }
 
 func (a *Admin) orderReturns(ctx context.Context, list ...orders.Order) (r orderReturns, err error) {
@@ -68,6 +69,9 @@ func (a *Admin) orderReturns(ctx context.Context, list ...orders.Order) (r order
 		numbers[i] = o.ID
 	}
 	if r.refunded, err = payments.RefundedOrders(ctx, a.Pool, numbers); err != nil {
+		return r, err
+	}
+	if r.refunding, err = payments.OrdersWithPendingRefunds(ctx, a.Pool, numbers); err != nil {
 		return r, err
 	}
 	r.disputes, err = payments.DisputesByOrder(ctx, a.Pool, numbers...)
@@ -98,6 +102,8 @@ func orderStateCell(o orders.Order, returns orderReturns) cell {
 	note := o.Reason
 	if fully, ok := returns.refunded[o.ID]; fully {
 		note = "refunded"
+	} else if slices.Contains(returns.refunding, o.ID) {
+		note = "refund pending"
 	} else if ok {
 		note = "partially refunded"
 	}
