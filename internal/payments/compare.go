@@ -136,15 +136,7 @@ func (c *Comparer) CompareDispute(ctx context.Context, d *sdk.Dispute) (Finding,
 	var stale bool
 	err := c.pool.QueryRow(ctx, `
 		SELECT EXISTS (SELECT FROM payments WHERE provider_ref = $1)
-			AND NOT EXISTS (SELECT FROM disputes WHERE provider_ref = $2 AND state = $3)
-			OR EXISTS (
-				SELECT
-				FROM disputes d
-				JOIN orders o ON o.id = d.order_id
-				JOIN order_lines l ON l.order_id = o.id
-				WHERE d.provider_ref = $2 AND d.state = 'lost'
-					AND o.state = 'paid' AND o.shipped_at IS NULL AND l.allocation <> 'released'
-			)`,
+			AND NOT EXISTS (SELECT FROM disputes WHERE provider_ref = $2 AND state = $3)`,
 		stripe.IntentID(d.PaymentIntent), d.ID, d.Status).Scan(&stale)
 	if err != nil {
 		return FindingNone, fmt.Errorf("comparing dispute %s: %w", d.ID, err)
@@ -152,7 +144,18 @@ func (c *Comparer) CompareDispute(ctx context.Context, d *sdk.Dispute) (Finding,
 	if stale {
 		return FindingStale, nil
 	}
-	return FindingNone, nil
+	if d.Status != sdk.DisputeStatusLost {
+		return FindingNone, nil
+	}
+
+	payment, found, err := PaymentByIntent(ctx, c.pool, stripe.IntentID(d.PaymentIntent))
+	if err != nil || !found {
+		return FindingNone, err
+	}
+	if held, err := orders.HoldsStockForShipment(ctx, c.pool, payment.OrderID); err != nil || !held {
+		return FindingNone, err
+	}
+	return FindingStale, nil
 }
 
 func (c *Comparer) openReview(ctx context.Context, r Review) error {
