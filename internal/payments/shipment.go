@@ -42,6 +42,8 @@ type ShipmentRequest struct {
 	Tracking orders.Tracking
 	Actor    string
 	Source   string
+	// AcceptDoubts lets an order that is held as ReasonPaymentInDoubt ship. Only an operator sets it.
+	AcceptDoubts bool
 }
 
 var shipments = once.NewKind[orders.StateChange, any](ShipmentKind, func(c orders.StateChange) once.ID {
@@ -59,7 +61,8 @@ func ShipmentKey(orderPublicID string) once.Key {
 // erased or out of stock. The caller must roll tx back on error.
 //
 // A request for an order that has shipped, or is about to, is a duplicate, or a Conflict if it has other tracking
-// details. A request for a stuck shipment retries it, and accepts the doubts for which it was held.
+// details. A request for a stuck shipment retries it, or is a Conflict if that is held for doubts which
+// the request does not accept.
 func RequestShipment(
 	ctx context.Context, tx pgx.Tx, ops *once.Client, r ShipmentRequest,
 ) (order orders.Order, duplicate bool, err error) {
@@ -87,6 +90,9 @@ func RequestShipment(
 	switch {
 	case (op.State == once.Done || op.CancelRequested) && !op.Succeeded():
 		err = apperr.New(apperr.Conflict, "The order's shipment was abandoned by an operator.")
+	case op.Reason == ReasonPaymentInDoubt && order.Shipment.State != orders.ShipmentRequested && !r.AcceptDoubts:
+		err = apperr.New(apperr.Conflict, "The order is on hold, because Stripe puts its payment in doubt. "+
+			"An operator can ship it from the dashboard.").WithType(typeInDoubt)
 	case op.State == once.Stuck:
 		err = onceadmin.NewCommands(tx).Retry(ctx, op)
 	case order.Shipment.State == "": // the first request

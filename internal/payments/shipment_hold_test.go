@@ -84,6 +84,7 @@ func TestShipment_IsHeldForADoubtfulPaymentIntent(t *testing.T) {
 		op := f.Run(f.RequestShipment(order))
 		require.Equal(t, payments.ReasonPaymentInDoubt, op.Reason, op.Error)
 		require.Contains(t, op.Error, reason)
+		require.ErrorContains(t, tryShip(f, order), "on hold", "a client's retry does not accept the doubt")
 		require.True(t, shipAgain(f, order).Succeeded())
 	}
 }

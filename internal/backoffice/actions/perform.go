@@ -235,7 +235,7 @@ func (s *Service) apply(ctx context.Context, tx pgx.Tx, r Request, t target) (on
 
 	case Ship:
 		_, _, err := payments.RequestShipment(ctx, tx, ops, payments.ShipmentRequest{
-			OrderID: t.payment.OrderID, Tracking: r.Tracking, Actor: r.Actor.Name, Source: source,
+			OrderID: t.payment.OrderID, Tracking: r.Tracking, Actor: r.Actor.Name, Source: source, AcceptDoubts: true,
 		})
 		return payments.ShipmentKey(t.payment.OrderPublicID), err
 

@@ -297,11 +297,11 @@ func (f *Fixture) RequestVoid(order orders.Order, id string) once.Key {
 	return void.OpKey
 }
 
-// RequestShipment requests a shipment.
+// RequestShipment requests a shipment as an operator would.
 func (f *Fixture) RequestShipment(order orders.Order) once.Key {
 	f.T.Helper()
 	_, _, err := Submit(f, payments.RequestShipment,
-		payments.ShipmentRequest{OrderID: order.ID, Actor: "ada", Source: opstore.SourceHTTP})
+		payments.ShipmentRequest{OrderID: order.ID, Actor: "ada", Source: opstore.SourceHTTP, AcceptDoubts: true})
 	require.NoError(f.T, err)
 	return payments.ShipmentKey(order.PublicID)
 }
