@@ -20,7 +20,8 @@ var refundsCheck = check{
 const unexpectedRefunds = `
 	WITH findings AS (
 		SELECT s.*, op.state, op.due_at,
-			r.id IS NULL OR r.state = 'requested' AND r.op_key IS NULL AS awaits_sync, r.id AS recorded,
+			r.id IS NULL OR r.op_key IS NULL AND (r.state = 'requested' OR r.finalized_at >= @start) AS awaits_sync,
+			r.id AS recorded,
 			op.provider_ref <> s.id
 				OR op.provider_ref IS NULL AND s.op_key <> '' AND count(*) OVER (PARTITION BY s.op_key) > 1
 				AS duplicate,
@@ -40,7 +41,7 @@ const unexpectedRefunds = `
 			WHEN lacks_operation THEN format('names operation %s, which does not exist; '
 				'after a restore, retry the request or run shop reconcile', op_key)
 			WHEN recorded IS NULL THEN 'is not recorded; run shop reconcile'
-			ELSE 'is recorded as ' || record
+			ELSE 'is recorded as ' || record || CASE WHEN awaits_sync THEN '; run shop reconcile' ELSE '' END
 		END,
 		duplicate IS NOT TRUE AND awaits_sync AND (
 			due_at IS NOT NULL
@@ -49,15 +50,16 @@ const unexpectedRefunds = `
 	FROM findings
 	WHERE created >= @since AND (duplicate OR lacks_operation OR differs)`
 
-// refundsMissingAtStripe allows 30 minutes to record that a refund failed after it had succeeded.
+// refundsMissingAtStripe allows 30 minutes to record that a refund failed after it had succeeded or was imported.
 const refundsMissingAtStripe = `
 	SELECT 'order ' || r.order_id,
-		format('refund %s of %s %s succeeded, but %s is %s at Stripe', r.public_id, r.amount, r.currency,
-			r.provider_ref, coalesce(s.status, 'missing')),
-		r.finalized_at >= @start OR s.failed > @start::timestamptz - interval '30 minutes'
+		format('refund %s of %s %s is recorded as %s, but %s is %s at Stripe', r.public_id, r.amount, r.currency,
+			r.state, r.provider_ref, coalesce(s.status, 'missing')),
+		coalesce(r.finalized_at, r.created_at) >= @start OR s.failed > @start::timestamptz - interval '30 minutes'
 	FROM refunds r
 	LEFT JOIN stripe_refunds s ON s.id = r.provider_ref
-	WHERE r.state = 'succeeded' AND r.created_at >= @since AND (s.id IS NULL OR s.status IN ('failed', 'canceled'))`
+	WHERE (r.state = 'succeeded' OR r.state = 'requested' AND r.op_key IS NULL) AND r.created_at >= @since
+		AND (s.id IS NULL OR s.status IN ('failed', 'canceled'))`
 
 const inconsistentRefunds = `
 	SELECT 'order ' || r.order_id,

@@ -179,6 +179,19 @@ func TestRefunds_FailedAfterSucceeding(t *testing.T) {
 	f.requireClean()
 }
 
+func TestRefunds_ImportedAsPendingAndThenFailed(t *testing.T) {
+	f := newFixture(t)
+	order := f.order("pm_card_refundFail")
+	f.RefundInStripe(f.IntentID(order), 100)
+	f.syncIntent(order)
+	_, err := f.Pool.Exec(t.Context(), `UPDATE refunds SET state = 'requested', finalized_at = NULL`)
+	require.NoError(t, err)
+	f.Advance(time.Hour)
+	f.requireViolations(findings{verify.RefundsMatchStripe: {firstOrder}})
+	f.syncIntent(order)
+	f.requireClean()
+}
+
 func TestRefunds_ExceedAmountReceived(t *testing.T) {
 	f := newFixture(t)
 	intent := f.IntentID(f.paid())
