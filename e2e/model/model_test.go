@@ -204,7 +204,8 @@ func (m *machine) checkRecords() {
 		m.expect(status[order.Amount] == statusOf[orders.State(order.State)],
 			"wrong order state: %s in the shop, %q at Stripe", order.State, status[order.Amount])
 	}
-	for _, tip := range query[record](m, `SELECT amount, state FROM charges WHERE purpose = 'tip' ORDER BY created_at`) {
+	tips := query[record](m, `SELECT amount, state FROM charges WHERE purpose = 'tip' ORDER BY created_at`)
+	for _, tip := range tips {
 		m.expect((tip.State == "succeeded") == (status[tip.Amount] != ""),
 			"wrong tip state: %s in the shop, %q at Stripe", tip.State, status[tip.Amount])
 	}

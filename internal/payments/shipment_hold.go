@@ -120,8 +120,8 @@ func loadShownDoubts(op *once.Op) (ids []string, err error) {
 }
 
 // holdForDoubts returns a Conflict of typeInDoubt unless an operator has accepted every doubt, by requesting the
-// shipment again after it was shown. To the given doubts, it adds each refund made in Stripe that was recorded after the
-// first request. The caller has locked the order's payments.
+// shipment again after it was shown. To the given doubts, it adds each refund made in Stripe that was recorded after
+// the first request. The caller has locked the order's payments.
 func holdForDoubts(ctx context.Context, tx pgx.Tx, op *once.Op, orderID int64, doubts []doubt, shown []string) error {
 	imported, err := queryRefunds(ctx, tx,
 		"r.order_id = $1 AND r.op_key IS NULL AND r.state <> 'failed' AND r.created_at >= $2 ORDER BY r.id",

@@ -189,7 +189,8 @@ const inconsistentCharges = `
 			coalesce(op.params ->> 'sequence', '0'), coalesce(op.params ->> 'attempt', '0'), op.params ->> 'amount',
 			op.params ->> 'currency', coalesce(op.params ->> 'capture_method', 'automatic'),
 			coalesce(op.outcome, 'requested'), CASE op.state WHEN 'done' THEN op.provider_ref END,
-			op.result ->> 'adopted' IS NOT DISTINCT FROM 'true', coalesce(op.result ->> 'next_generation', '0')) expected
+			op.result ->> 'adopted' IS NOT DISTINCT FROM 'true',
+			coalesce(op.result ->> 'next_generation', '0')) expected
 	WHERE greatest(c.created_at, c.finalized_at) >= @since AND recorded <> expected`
 
 const inconsistentAdditionalCharges = `

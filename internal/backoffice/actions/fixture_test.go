@@ -40,7 +40,8 @@ func newFixtureWithLimits(t *testing.T, dualApprovalAbove map[string]int64) *fix
 	f := &fixture{Fixture: paymentstest.New(t)}
 	f.actions = actions.NewService(actions.Config{
 		Pool: f.Pool, Ops: f.Ops, Installation: f.Installation, Log: f.Log,
-		Emails:            receipts.NewService(f.Pool, f.Orders, receipts.NewSender(nil, from, f.Installation), receipts.Config{}),
+		Emails: receipts.NewService(f.Pool, f.Orders,
+			receipts.NewSender(nil, from, f.Installation), receipts.Config{}),
 		DualApprovalAbove: dualApprovalAbove,
 	})
 	for _, a := range []auth.Actor{ada, bob, vic} {

@@ -11,7 +11,9 @@ import (
 
 func TestPacing_KillsStayJustAheadOfOrders(t *testing.T) {
 	t.Parallel()
-	for _, c := range []Config{{Orders: 10_000, Kills: 1000, Clients: 12}, {Orders: 3, Kills: 50}, {Orders: 99, Kills: 1}} {
+	for _, c := range []Config{
+		{Orders: 10_000, Kills: 1000, Clients: 12}, {Orders: 3, Kills: 50}, {Orders: 99, Kills: 1},
+	} {
 		r := newRun(c)
 		for started := range c.Orders {
 			require.Greater(t, r.killsAllowed(started), r.killsBefore(started+1), "the next order would wait: %+v", c)

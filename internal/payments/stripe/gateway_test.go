@@ -3,8 +3,6 @@ package stripe
 import (
 	"crypto/sha256"
 	"fmt"
-	"net/http"
-	"net/http/httptest"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -22,12 +20,6 @@ func testIntent(order string) oncestripe.Payment {
 
 func newTestGateway(baseURL, installation string) *Gateway {
 	return NewGateway(Config{SecretKey: "sk_test_gateway", BaseURL: baseURL, Installation: installation, PageSize: 2})
-}
-
-func serve(t *testing.T, handler http.HandlerFunc) string {
-	server := httptest.NewServer(handler)
-	t.Cleanup(server.Close)
-	return server.URL
 }
 
 func createIntent(t *testing.T, g *Gateway, payment string) string {

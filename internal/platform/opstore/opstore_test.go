@@ -59,7 +59,10 @@ func TestList_FiltersAndPaginates(t *testing.T) {
 		want   keys
 	}{
 		{opstore.Filter{Limit: 2}, keys{late, pending}},
-		{opstore.Filter{After: new(opstore.CursorOf(attention[0], opstore.Newest))}, keys{pending, waiting, stuck, done}},
+		{
+			opstore.Filter{After: new(opstore.CursorOf(attention[0], opstore.Newest))},
+			keys{pending, waiting, stuck, done},
+		},
 		{opstore.Filter{Open: true, Sort: opstore.Oldest}, keys{waiting, pending, late}},
 		{opstore.Filter{Sort: opstore.DueFirst, Keys: keys{done, waiting, late}}, keys{late, waiting}},
 		{opstore.Filter{Overdue: true, Keys: keys{waiting, late}}, keys{late}},

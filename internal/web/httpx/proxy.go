@@ -59,10 +59,12 @@ func (p Proxies) ResolveClient(pool *pgxpool.Pool, log *slog.Logger) gin.Handler
 		// The header is left out, because it may identify a shopper.
 		alert := alerts.Alert{
 			Code: "unreadable_forwarded_for",
-			Message: fmt.Sprintf("The proxy at %s sent an X-Forwarded-For entry that is not an IP address, so its clients "+
-				"share one limit for sign-ins, forms and declined cards. Make it append the client's address.", client),
+			Message: fmt.Sprintf("The proxy at %s sent an X-Forwarded-For entry that is not an IP address, so its "+
+				"clients share one limit for sign-ins, forms and declined cards. Make it append the client's address.",
+				client),
 		}
-		log.WarnContext(ctx, "unreadable X-Forwarded-For: the proxy must append the client's IP address", "proxy", client)
+		log.WarnContext(ctx, "unreadable X-Forwarded-For: the proxy must append the client's IP address",
+			"proxy", client)
 		if err := postgres.InTx(ctx, pool, func(tx pgx.Tx) error { return alerts.Raise(ctx, tx, alert) }); err != nil {
 			log.WarnContext(ctx, "reporting an unreadable X-Forwarded-For", "error", err)
 		}
