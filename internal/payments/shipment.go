@@ -92,7 +92,7 @@ func RequestShipment(
 		err = apperr.New(apperr.Conflict, "The order's shipment was abandoned by an operator.")
 	case op.Reason == ReasonPaymentInDoubt && order.Shipment.State != orders.ShipmentRequested && !r.AcceptDoubts:
 		err = apperr.New(apperr.Conflict, "The order is on hold, because Stripe puts its payment in doubt. "+
-			"An operator can ship it from the dashboard.").WithType(typeInDoubt)
+			"An operator can ship it from the dashboard.")
 	case op.State == once.Stuck:
 		err = onceadmin.NewCommands(tx).Retry(ctx, op)
 	case order.Shipment.State == "": // the first request

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 
@@ -79,6 +80,9 @@ func (s *Service) inspectPayment(ctx context.Context, p Payment) (doubts []doubt
 			fmt.Sprintf("Stripe captured %s for %s, but %s is recorded.", received, p.ProviderRef, p.Amount),
 		})
 	}
+	if f := charge.FraudDetails; f != nil && (f.UserReport == "fraudulent" || f.StripeReport == "fraudulent") {
+		doubts = append(doubts, doubt{"fraud " + charge.ID, fmt.Sprintf("%s is reported as fraudulent.", charge.ID)})
+	}
 	if pi.Review != nil {
 		text := fmt.Sprintf("Radar placed %s in review (%s).", p.ProviderRef, pi.Review.ID)
 		doubts = append(doubts, doubt{pi.Review.ID, text})
@@ -119,27 +123,42 @@ func loadShownDoubts(op *once.Op) (ids []string, err error) {
 	return ids, err
 }
 
-// holdForDoubts returns a Conflict of typeInDoubt unless an operator has accepted every doubt, by requesting the
-// shipment again after it was shown. To the given doubts, it adds each refund made in Stripe that was recorded after
-// the first request. The caller has locked the order's payments.
-func holdForDoubts(ctx context.Context, tx pgx.Tx, op *once.Op, orderID int64, doubts []doubt, shown []string) error {
-	imported, err := queryRefunds(ctx, tx,
-		"r.order_id = $1 AND r.op_key IS NULL AND r.state <> 'failed' AND r.created_at >= $2 ORDER BY r.id",
-		orderID, op.CreatedAt)
+// recordedDoubts returns the doubts that an order's own records raise: a capture in Stripe that has left part of it
+// unpaid, and each refund that nobody knew of when its shipment was first requested.
+func recordedDoubts(ctx context.Context, tx pgx.Tx, order orders.Order, since time.Time) (doubts []doubt, _ error) {
+	capture, found, err := queryCapture(ctx, tx, "c.order_id = $1 AND c.op_key IS NULL AND c.amount > 0", order.ID)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	for _, r := range imported {
-		doubts = append(doubts, doubt{r.PublicID, fmt.Sprintf("%s was refunded in Stripe (%s).", r.Amount, r.PublicID)})
-	}
-	if len(doubts) == 0 {
-		return nil
+	if found && order.AmountCaptured.Amount < order.Total.Amount {
+		text := fmt.Sprintf("Only %s of %s was captured in Stripe.", capture.Amount, order.Total)
+		doubts = append(doubts, doubt{"capture " + capture.ID, text})
 	}
 
+	refunds, err := queryRefunds(ctx, tx, `
+		r.order_id = $1 AND (r.op_key IS NULL OR r.requested_by = $3) AND r.state <> 'failed' AND r.created_at >= $2
+		ORDER BY r.id`, order.ID, since, actorRecovery)
+	for _, r := range refunds {
+		doubts = append(doubts, doubt{r.PublicID, fmt.Sprintf("%s was refunded in Stripe (%s).", r.Amount, r.PublicID)})
+	}
+	return doubts, err
+}
+
+// holdForDoubts returns a Conflict of typeInDoubt unless an operator has accepted the given and the recorded doubts, by
+// requesting the shipment again after they were shown. The caller has locked the order's payments.
+func holdForDoubts(ctx context.Context, tx pgx.Tx, op *once.Op, orderID int64, doubts []doubt, shown []string) error {
 	order, err := orders.Get(ctx, tx, orderID)
 	if err != nil {
 		return err
 	}
+	recorded, err := recordedDoubts(ctx, tx, order, op.CreatedAt)
+	if err != nil {
+		return err
+	}
+	if doubts = append(doubts, recorded...); len(doubts) == 0 {
+		return nil
+	}
+
 	accepted := order.Shipment.State == orders.ShipmentRequested // a hold fails it, and a mere retry leaves it failed
 	var ids, texts []string
 	for _, d := range doubts {

@@ -69,8 +69,10 @@ func TestShipment_IsHeldForADoubtfulPaymentIntent(t *testing.T) {
 		status int
 		body   string
 	}{
-		"35.00":    {200, `{"id": "pi_1", "amount_received": 3500, "currency": "usd"}`},
-		"prv_1":    {200, `{"id": "pi_1", "amount_received": 3600, "currency": "usd", "review": "prv_1"}`},
+		"35.00": {200, `{"id": "pi_1", "amount_received": 3500, "currency": "usd"}`},
+		"prv_1": {200, `{"id": "pi_1", "amount_received": 3600, "currency": "usd", "review": "prv_1"}`},
+		"fraudulent": {200, `{"id": "pi_1", "amount_received": 3600, "currency": "usd",
+			"latest_charge": {"id": "ch_1", "fraud_details": {"user_report": "fraudulent"}}}`},
 		"not find": {404, `{"error": {"type": "invalid_request_error", "code": "resource_missing"}}`},
 	} {
 		f.Intercept(func(http.ResponseWriter, *http.Request) bool { return false })
@@ -96,4 +98,32 @@ func TestShipment_MakesOneRequest(t *testing.T) {
 	before := len(f.Requests())
 	f.Succeed(key)
 	require.Len(t, f.Requests(), before+1)
+}
+
+func TestShipment_IsHeldIfLessWasCapturedInStripe(t *testing.T) {
+	t.Parallel()
+	f := pt.New(t)
+	order := f.Authorized()
+	key := f.RequestShipment(order)
+	f.CaptureInStripe(f.IntentID(order), 100)
+	f.Run(latestCapture(f, order))
+
+	op := f.Run(key)
+	require.Equal(t, payments.ReasonPaymentInDoubt, op.Reason, op.Error)
+	require.Contains(t, op.Error, "Only $1.00 of $36.00")
+	require.True(t, shipAgain(f, order).Succeeded())
+}
+
+func TestShipment_IsHeldForARefundThatARestoreErased(t *testing.T) {
+	t.Parallel()
+	f := pt.New(t)
+	order := f.Paid()
+	key := f.RequestShipment(order)
+	restore := f.Backup()
+	f.Succeed(f.RequestRefund(order, "rfd_1", 3500))
+	restore()
+
+	op := f.Run(key)
+	require.Equal(t, payments.ReasonPaymentInDoubt, op.Reason, op.Error)
+	require.Contains(t, op.Error, "$35.00")
 }
