@@ -186,8 +186,11 @@ func TestRefunds_ImportedAsPendingAndThenFailed(t *testing.T) {
 	f.syncIntent(order)
 	_, err := f.Pool.Exec(t.Context(), `UPDATE refunds SET state = 'requested', finalized_at = NULL`)
 	require.NoError(t, err)
+	want := findings{verify.RefundsMatchStripe: {firstOrder}}
+	f.Advance(time.Minute)
+	f.requirePending(want)
 	f.Advance(time.Hour)
-	f.requireViolations(findings{verify.RefundsMatchStripe: {firstOrder}})
+	f.requireViolations(want)
 	f.syncIntent(order)
 	f.requireClean()
 }
