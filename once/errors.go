@@ -25,7 +25,8 @@ var (
 	ErrNotDue = errors.New("operation is not due")
 	// ErrInFlight means that RunTx found the operation unfinished.
 	ErrInFlight = errors.New("operation is in flight")
-	// ErrExpired means that RunTx or Wait found a key whose TTL has ended, but which is bound to the object that it created.
+	// ErrExpired means that RunTx or Wait found a key whose TTL has ended, but which is bound to the object that it
+	// created.
 	ErrExpired = errors.New("operation has expired and its key is bound")
 )
 

@@ -27,7 +27,7 @@ func startClient(handler func(context.Context, *once.Op, Payout) (string, error)
 	payout.Handle(client, handler)
 	var sweeper sync.WaitGroup
 	sweeper.Go(func() { client.RunSweeper(ctx) })
-	return client, func() { cancel(); sweeper.Wait(); drop() }
+	return client, func() { cancel(); sweeper.Wait(); _ = drop() }
 }
 
 // A request waits for the operation that it has enqueued.

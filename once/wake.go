@@ -48,8 +48,9 @@ func (c *Client) wake(ctx context.Context, tx pgx.Tx, key Key) error {
 	})
 }
 
-// wakeSQL records a wake-up of the operation $1 under its current fencing token, by which releaseSQL tells whether a run
-// began before or after it. The sweeper takes over after $2. The idle timeout releases the row if the process freezes.
+// wakeSQL records a wake-up of the operation $1 under its current fencing token, by which releaseSQL tells whether a
+// run began before or after it. The sweeper takes over after $2. The idle timeout releases the row if the process
+// freezes.
 //
 // A pending operation is left alone, because it has yet to read the status and may stand for an operator's retry. A
 // stuck one loses its reason, from which a handler could infer such a retry. If RunTx has left it stuck, it has no

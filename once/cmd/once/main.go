@@ -147,7 +147,8 @@ func (c *cli) parse(args []string) (cmd command, err error) {
 
 	if cmd.takesKey {
 		if len(operands) == 0 || len(operands[0]) != 64 || strings.Trim(operands[0], "0123456789abcdef") != "" {
-			return cmd, fmt.Errorf(`%s needs an operation's key: the 64 hexadecimal digits that "once list" prints`, name)
+			return cmd, fmt.Errorf(
+				`%s needs an operation's key: the 64 hexadecimal digits that "once list" prints`, name)
 		}
 		c.key, operands = once.Key(operands[0]), operands[1:]
 	}

@@ -60,6 +60,7 @@ func _(ctx context.Context, op *once.Op, secretKey string, in invoice) (string, 
 	return paid.ID, nil
 }
 
+//nolint:ineffassign,staticcheck // the guide lists these calls side by side
 func _(ctx context.Context, op *once.Op, payments *oncestripe.Client, id string, amount int64) {
 	intent, err := payments.Capture(ctx, op, oncestripe.CaptureParams{PaymentIntent: id, Amount: amount})
 	intent, err = payments.Void(ctx, op, id)
