@@ -58,8 +58,8 @@ const refundsMissingAtStripe = `
 		coalesce(r.finalized_at, r.created_at) >= @start OR s.failed > @start::timestamptz - interval '30 minutes'
 	FROM refunds r
 	LEFT JOIN stripe_refunds s ON s.id = r.provider_ref
-	WHERE (r.state = 'succeeded' OR r.state = 'requested' AND r.op_key IS NULL) AND r.created_at >= @since
-		AND (s.id IS NULL OR s.status IN ('failed', 'canceled'))`
+	WHERE (r.state = 'succeeded' OR r.state = 'requested' AND r.op_key IS NULL) AND r.provider_ref IS NOT NULL
+		AND r.created_at >= @since AND (s.id IS NULL OR s.status IN ('failed', 'canceled'))`
 
 const inconsistentRefunds = `
 	SELECT 'order ' || r.order_id,

@@ -155,7 +155,7 @@ func (l *loader) refunds(ctx context.Context) error {
 	return loadOlder(ctx, l, l.Provider.RetrieveRefund, insert, `
 		SELECT provider_ref
 		FROM refunds
-		WHERE (state = 'succeeded' OR state = 'requested' AND op_key IS NULL)
+		WHERE (state = 'succeeded' OR state = 'requested' AND op_key IS NULL) AND provider_ref IS NOT NULL
 			AND created_at >= @since AND coalesce(finalized_at, created_at) < @start
 		EXCEPT
 		SELECT id FROM stripe_refunds`)
