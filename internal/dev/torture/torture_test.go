@@ -77,6 +77,7 @@ func TestFaultKinds_CoverTheSimulators(t *testing.T) {
 	err := call(t.Context(), inbox, postJSON("/api/faults", object{"kind": "", "count": 1}), nil)
 	require.ErrorContains(t, err, rejectRecipient)
 	used := slices.Concat(Config{}.mailFaultKinds(), Config{Resend: true}.mailFaultKinds(), []string{rejectRecipient})
+	used = append(used, "mailbox_full", "mailbox_tempfail") // by design, these fail or hold back the recipient's email
 	for _, quoted := range regexp.MustCompile(`\\"([a-z_]+)\\"`).FindAllStringSubmatch(err.Error(), -1) {
 		require.Contains(t, used, quoted[1])
 	}
