@@ -150,17 +150,14 @@ func cacheDir() (string, error) {
 }
 
 // download installs PostgreSQL in target. The library downloads only as part of starting a server, so it gets
-// a stub data directory that makes it skip initdb and fail right after unpacking.
+// a stub data directory that makes it skip initdb and fail right after unpacking. It first checks that its port is
+// free, which is always true of port 0.
 func download(repository string, version embedded.PostgresVersion, target string) error {
 	staging, err := os.MkdirTemp(filepath.Dir(target), "download-")
 	if err != nil {
 		return err
 	}
 	defer os.RemoveAll(staging)
-	port, err := availablePort(0)
-	if err != nil {
-		return err
-	}
 	major := fmt.Appendln(nil, firstNumber(string(version)))
 	if err := os.WriteFile(filepath.Join(staging, "PG_VERSION"), major, 0o600); err != nil {
 		return err
@@ -168,7 +165,7 @@ func download(repository string, version embedded.PostgresVersion, target string
 
 	unpacked := filepath.Join(staging, "unpacked")
 	err = embedded.NewDatabase(embedded.DefaultConfig().
-		BinaryRepositoryURL(repository).Version(version).Port(uint32(port)).Logger(io.Discard).
+		BinaryRepositoryURL(repository).Version(version).Port(0).Logger(io.Discard).
 		CachePath(filepath.Join(staging, "archive")).RuntimePath(filepath.Join(staging, "runtime")).
 		DataPath(staging).BinariesPath(unpacked)).Start()
 	// The library has no typed errors.
