@@ -30,7 +30,8 @@ type Payment struct {
 
 	// Set Customer or Since, so that the payment can be found after its idempotency keys have expired. Both must be the
 	// same in every attempt. Since is the earliest time at which any attempt could have run, such as an invoice's issue
-	// date. If a restore can erase the customer, set only Since.
+	// date. If the customer can differ, as after a guest signs up or a restore erases the customer's ID, always set
+	// Since: an attempt for another customer is then stuck as ReasonCustomerMismatch, instead of charging again.
 	Customer string
 	Since    time.Time
 

@@ -79,6 +79,24 @@ func TestCharge_IsStuckIfAGuestHasPaidBeforeBecomingACustomer(t *testing.T) {
 	require.Len(t, in.sim.Charges(), 1)
 }
 
+// The restore erases every sign of the first attempt, and that the service needs the scan.
+func TestCharge_FindsAnErasedAttemptByItsSinceWhateverItsCustomer(t *testing.T) {
+	for _, hasCustomer := range []bool{false, true} {
+		in := newInvoice(t)
+		first, backup := card{PaymentMethod: goodCard, Since: in.Now()}, in.Backup()
+		if hasCustomer {
+			first.Customer = in.newCustomer()
+		}
+		require.True(t, in.try(first).Succeeded())
+		in.Restore(backup)
+		in.Advance(25 * time.Hour)
+
+		op := in.try(card{PaymentMethod: goodCard, Customer: in.newCustomer(), Since: first.Since})
+		require.Len(t, in.sim.Charges(), 1)
+		require.Equal(t, []any{once.Stuck, ReasonCustomerMismatch}, []any{op.State, op.Reason})
+	}
+}
+
 func TestCharge_IsStuckIfAnotherCustomerHasItsID(t *testing.T) {
 	for _, delay := range []time.Duration{0, 25 * time.Hour} {
 		in := newInvoice(t)

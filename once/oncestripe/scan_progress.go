@@ -18,7 +18,7 @@ const (
 )
 
 // ScanInBackground has the sweepers of ops keep the scan of the account's PaymentIntents current. Call it before
-// RunSweeper if any Payment has no Customer. Without it such charges are safe, but one that comes more than
+// RunSweeper if any Payment has a Since. Without it such charges are safe, but one that comes more than
 // Config.KeyWindow after the last scan must wait while every PaymentIntent since then is read.
 //
 // It costs one request every two hours, plus one for each hundred PaymentIntents, however many processes call it. So

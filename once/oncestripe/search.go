@@ -48,12 +48,14 @@ func (a *attempt) search(ctx context.Context, d depth) ([]string, error) {
 	return a.recorded(ctx)
 }
 
-// awaitGuests makes sure that a customer's payment is found if it was first tried without the customer. It is then
-// either recorded, or its create key is still in use. A service that has never had a guest does not need the scan.
+// awaitGuests makes sure that a customer's payment is found if it was first tried without that customer. It is then
+// either recorded, or its create key is still in use. A service that never sets Since has no guests, and needs no scan.
+// The stored state alone cannot say that, because a restore may have erased the first guest.
 func (a *attempt) awaitGuests(ctx context.Context) error {
 	s, current := a.scanner(), goal{maxAge: a.config.KeyWindow}
 	state, err := s.load(ctx)
-	if err != nil || current.isMet(state) || !state.InUse && !a.needsScan.Load() {
+	mayHaveGuests := !a.payment.Since.IsZero() || state.InUse || a.needsScan.Load()
+	if err != nil || current.isMet(state) || !mayHaveGuests {
 		return err
 	}
 	return s.await(ctx, current)
