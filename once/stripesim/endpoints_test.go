@@ -23,6 +23,7 @@ type route struct {
 var routes = []route{
 	{"POST", "/v1/payment_intents", "", "amount=2500&currency=usd", "payment_intent", "", ""},
 	{"GET", "/v1/payment_intents", "", "limit=3", "list", "", ""},
+	{"GET", "/v1/customers/search", "", "query=metadata['a']:'b'", "search_result", "", ""},
 	{"GET", "/v1/payment_intents/search", "", "query=currency:'usd'", "search_result", "", ""},
 	{"GET", "/v1/payment_intents/{id}", "intent", "", "payment_intent", "payment_intent",
 		"client_secret={intent_secret}"},

@@ -117,6 +117,7 @@ var endpoints = []endpoint{
 
 	route("POST", "/v1/customers", (*call).createCustomer, customerSchema),
 	route("GET", "/v1/customers", (*call).listCustomers, datedListSchema.and("email")),
+	route("GET", "/v1/customers/search", (*call).searchCustomers, accepts("query", "limit", "page")),
 	route("GET", "/v1/customers/{id}", retrieve(kindCustomer, "customer"), accepts()),
 	route("POST", "/v1/customers/{id}", (*call).updateCustomer, customerSchema),
 	route("DELETE", "/v1/customers/{id}", (*call).deleteCustomer, accepts()),

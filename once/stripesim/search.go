@@ -1,6 +1,7 @@
 package stripesim
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -20,9 +21,24 @@ type clause struct {
 	negated          bool
 }
 
-// searchIntents finds intents by metadata, status, amount, currency, customer or created. The index lags: objects
-// younger than Config.SearchLag are not in it yet.
+// searchable is an object that a search can find.
+type searchable interface {
+	object
+	matches(cl *clause) bool
+}
+
 func (c *call) searchIntents() (any, *apiError) {
+	return search(c, c.acct.intents.rows, "payment_intents", "amount", "created", "currency", "customer", "status")
+}
+
+func (c *call) searchCustomers() (any, *apiError) {
+	live := slices.DeleteFunc(slices.Clone(c.acct.customers.rows), func(u *customer) bool { return u.Sim.Deleted })
+	return search(c, live, "customers")
+}
+
+// search finds objects by their metadata and the given fields. The index lags: objects younger than Config.SearchLag
+// are not in it yet.
+func search[T searchable](c *call, rows []T, resource string, fields ...string) (any, *apiError) {
 	r := &c.reader
 	query := r.required("query")
 	limit, sent := r.int("limit")
@@ -41,7 +57,7 @@ func (c *call) searchIntents() (any, *apiError) {
 		return nil, r.err
 	}
 
-	clauses, matchAny, bad := parseQuery(query)
+	clauses, matchAny, bad := parseQuery(query, resource, fields)
 	if bad != nil {
 		return nil, bad
 	}
@@ -49,9 +65,8 @@ func (c *call) searchIntents() (any, *apiError) {
 	indexed := c.now - int64(max(c.srv.cfg.SearchLag, 0).Seconds())
 	out := searchResult{Object: "search_result", Data: []any{}, URL: c.ep.path}
 	skip := page
-	for i := len(c.acct.intents.rows) - 1; i >= 0; i-- {
-		pi := c.acct.intents.rows[i]
-		if pi.Created > indexed || !pi.matches(clauses, matchAny) || chance(c.srv.cfg.SearchFlap) {
+	for _, o := range slices.Backward(rows) {
+		if o.createdAt() > indexed || !matchesQuery(o, clauses, matchAny) || chance(c.srv.cfg.SearchFlap) {
 			continue
 		}
 		if skip > 0 {
@@ -63,14 +78,14 @@ func (c *call) searchIntents() (any, *apiError) {
 			out.NextPage = new(strconv.Itoa(page + int(limit)))
 			break
 		}
-		out.Data = append(out.Data, &pi.apiPaymentIntent)
+		out.Data = append(out.Data, o.wire())
 	}
 	return &out, nil
 }
 
 // parseQuery parses a query such as "metadata['k']:'v' AND amount>100". matchAny is true if the clauses are joined
 // by OR. Like Stripe, it rejects a mix of AND and OR.
-func parseQuery(query string) (clauses []clause, matchAny bool, bad *apiError) {
+func parseQuery(query, resource string, fields []string) (clauses []clause, matchAny bool, bad *apiError) {
 	malformed := invalid("", "We were unable to parse your search query. Try using the following format: "+
 		"metadata[\"key\"]:\"value\" AND status:\"succeeded\".")
 	rest := strings.TrimSpace(query)
@@ -91,10 +106,10 @@ func parseQuery(query string) (clauses []clause, matchAny bool, bad *apiError) {
 		if cl.value, rest, ok = cutValue(strings.TrimSpace(rest)); !ok {
 			return nil, false, malformed
 		}
-		if !searchable(&cl) {
-			return nil, false, invalid("", "Field `"+cl.field+"` is an unsupported search field for resource "+
-				"`payment_intents`. See https://stripe.com/docs/search#query-fields-for-payment-intents for a list "+
-				"of supported fields.")
+		if !slices.Contains(fields, cl.field) && !normalizeMetadata(&cl) {
+			return nil, false, invalid("", "Field `"+cl.field+"` is an unsupported search field for resource `"+
+				resource+"`. See https://stripe.com/docs/search#query-fields-for-"+
+				strings.ReplaceAll(resource, "_", "-")+" for a list of supported fields.")
 		}
 		clauses = append(clauses, cl)
 		rest = strings.TrimSpace(rest)
@@ -134,12 +149,8 @@ func cutValue(s string) (value, rest string, ok bool) {
 	return value, rest, true
 }
 
-// searchable reports whether the clause's field is supported, and normalizes metadata['k'] to metadata.k.
-func searchable(cl *clause) bool {
-	switch cl.field {
-	case "amount", "created", "currency", "customer", "status":
-		return true
-	}
+// normalizeMetadata changes the field metadata['k'] to metadata.k, and reports whether the clause has that form.
+func normalizeMetadata(cl *clause) bool {
 	key, ok := strings.CutPrefix(cl.field, "metadata[")
 	key, closed := strings.CutSuffix(key, "]")
 	if !ok || !closed || len(key) < 2 {
@@ -149,52 +160,59 @@ func searchable(cl *clause) bool {
 	return true
 }
 
-func (pi *intent) matches(clauses []clause, matchAny bool) bool {
+func matchesQuery(o searchable, clauses []clause, matchAny bool) bool {
 	for i := range clauses {
-		if hit := pi.matchesOne(&clauses[i]) != clauses[i].negated; hit == matchAny {
+		if hit := o.matches(&clauses[i]) != clauses[i].negated; hit == matchAny {
 			return matchAny
 		}
 	}
 	return !matchAny
 }
 
-func (pi *intent) matchesOne(cl *clause) bool {
-	number := func(n int64) bool {
-		want, err := strconv.ParseInt(cl.value, 10, 64)
-		if err != nil {
-			return false
-		}
-		switch cl.op {
-		case ">":
-			return n > want
-		case ">=":
-			return n >= want
-		case "<":
-			return n < want
-		case "<=":
-			return n <= want
-		}
-		return n == want
-	}
-	text := func(s string) bool {
-		if cl.op == "~" {
-			return strings.Contains(strings.ToLower(s), strings.ToLower(cl.value))
-		}
-		return cl.op == ":" && strings.EqualFold(s, cl.value)
-	}
+func (pi *intent) matches(cl *clause) bool {
 	switch cl.field {
 	case "amount":
-		return number(pi.Amount)
+		return cl.matchesNumber(pi.Amount)
 	case "created":
-		return number(pi.Created)
+		return cl.matchesNumber(pi.Created)
 	case "currency":
-		return text(pi.Currency)
+		return cl.matchesText(pi.Currency)
 	case "customer":
-		return text(deref(pi.Customer))
+		return cl.matchesText(deref(pi.Customer))
 	case "status":
-		return text(pi.Status)
+		return cl.matchesText(pi.Status)
 	}
+	return cl.matchesMetadata(pi.Metadata)
+}
 
-	v, has := pi.Metadata[strings.TrimPrefix(cl.field, "metadata.")]
-	return has && text(v)
+func (u *customer) matches(cl *clause) bool { return cl.matchesMetadata(u.Metadata) }
+
+func (cl *clause) matchesNumber(n int64) bool {
+	want, err := strconv.ParseInt(cl.value, 10, 64)
+	if err != nil {
+		return false
+	}
+	switch cl.op {
+	case ">":
+		return n > want
+	case ">=":
+		return n >= want
+	case "<":
+		return n < want
+	case "<=":
+		return n <= want
+	}
+	return n == want
+}
+
+func (cl *clause) matchesText(s string) bool {
+	if cl.op == "~" {
+		return strings.Contains(strings.ToLower(s), strings.ToLower(cl.value))
+	}
+	return cl.op == ":" && strings.EqualFold(s, cl.value)
+}
+
+func (cl *clause) matchesMetadata(metadata map[string]string) bool {
+	v, has := metadata[strings.TrimPrefix(cl.field, "metadata.")]
+	return has && cl.matchesText(v)
 }
