@@ -25,8 +25,8 @@ type CreateParams struct {
 	Metadata map[string]string // see MetadataPayment for the reserved keys
 
 	// ListBy names the one of Params by which to filter the list, such as "customer" or "transfer_group". Few objects
-	// should have its value, and that must not change later. A list that belongs to another object, such as
-	// "/v1/customers/cus_1/balance_transactions", needs no filter.
+	// should have its value, and apart from a customer's email, that must not change later. A list that belongs to
+	// another object, such as "/v1/customers/cus_1/balance_transactions", needs no filter.
 	ListBy string
 
 	// Name tells apart the creates of one operation, and is part of the idempotency key. The default is Path without
@@ -38,9 +38,12 @@ type CreateParams struct {
 // metadata and a list. A handler can make several, each with its own Name. When it runs again, it gets the same IDs,
 // with the objects' current state.
 //
-// Before each request, Create looks in the list for the object's [MetadataReference], so it is safe after a restore
-// unless the object has been deleted. It never uses the Search API, whose results lag. If a request's outcome is still
-// unknown after Config.KeyWindow, the operation is stuck as once.ReasonKeyExpired.
+// Before each request, Create looks in the list for the object's [MetadataReference], so it is safe after a restore.
+// It replaces an object that has been deleted since. If a request's outcome is still unknown after Config.KeyWindow,
+// the operation is stuck as once.ReasonKeyExpired.
+//
+// A customer's email can change. If the operation is older than Config.KeyWindow and the list has no such customer,
+// Create therefore also asks the Search API. That needs the operation's RunAt, and is not available in India.
 //
 // If Stripe refuses the request, the operation is stuck as [ReasonRequestRejected], and an operator's retry sends a new
 // one. To decide for yourself, find the [*Error] in the chain. If it is Executed, as for the Code
@@ -125,8 +128,8 @@ type keyState struct {
 
 func (cr *creation) checkpointName() string { return "create:" + cr.Name }
 
-// find looks for the object in the list.
-func (cr *creation) find(ctx context.Context, call *once.CallInfo) (id string, found bool, _ error) {
+// find looks for the object.
+func (cr *creation) find(ctx context.Context, call *once.CallInfo) (id string, found bool, err error) {
 	filter := Params{}
 	if cr.ListBy != "" {
 		filter[cr.ListBy] = cr.Params[cr.ListBy]
@@ -134,21 +137,42 @@ func (cr *creation) find(ctx context.Context, call *once.CallInfo) (id string, f
 	if cr.Path == "/v1/subscriptions" {
 		filter["status"] = "all" // by default, the list omits canceled ones
 	}
+	found, err = cr.findIn(ctx, call, cr.Path, filter)
+	if err == nil && !found && cr.Path == "/v1/customers" && cr.op.Age() > cr.config.KeyWindow {
+		found, err = cr.searchCustomers(ctx, call)
+	}
+	return cr.object.ID, found, Decide(cr.op, err)
+}
+
+// searchCustomers finds a customer whose email has changed since a restore erased its ID. Results lag by up to an hour
+// (https://docs.stripe.com/search), so this cannot replace the list, but a customer that new still has its key.
+func (cr *creation) searchCustomers(ctx context.Context, call *once.CallInfo) (found bool, _ error) {
+	reference := strings.NewReplacer(`\`, `\\`, `'`, `\'`).Replace(cr.reference)
+	query := fmt.Sprintf("metadata['%s']:'%s'", MetadataReference, reference)
+	found, err := cr.findIn(ctx, call, cr.Path+"/search", Params{"query": query})
+	if e, ok := errors.AsType[*Error](err); ok && e.class() == classInvalid {
+		return false, nil // the account cannot search
+	}
+	return found, err
+}
+
+// findIn reads a list until it has set cr.object.
+func (cr *creation) findIn(ctx context.Context, call *once.CallInfo, path string, filter Params) (bool, error) {
 	for cursor := ""; ; {
-		page, info, err := cr.requests.rawPage(ctx, cr.Path, filter, cursor)
+		page, info, err := cr.requests.rawPage(ctx, path, filter, cursor)
 		if *call = info; err != nil {
-			return "", false, Decide(cr.op, err)
+			return false, err
 		}
 		for _, item := range page.Items {
 			o := decodeObject(item)
 			isOurs := o.metadata[MetadataInstallation] == cr.config.Installation
 			if isOurs && o.metadata[MetadataReference] == cr.reference {
 				cr.object = o.Object
-				return o.ID, true, nil
+				return true, nil
 			}
 		}
 		if cursor = page.Next; cursor == "" {
-			return "", false, nil
+			return false, nil
 		}
 	}
 }

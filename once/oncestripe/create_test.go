@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"github.com/stripe/stripe-go/v76"
 
 	"once"
 	"once/onceadmin"
@@ -91,6 +92,41 @@ func TestCreate_NeedsNoConsentAfterAMissingPermission(t *testing.T) {
 	require.Equal(t, ReasonPermissionDenied, s.run().Reason)
 	s.Advance(72 * time.Hour)
 	require.True(t, s.retryAll(nil).Succeeded())
+}
+
+func TestCreate_FindsAnErasedCustomerWhoseEmailHasChanged(t *testing.T) {
+	s := creating(t, CreateParams{Path: "/v1/customers", Params: Params{"email": "ada@example.com"}, ListBy: "email"})
+	backup := s.Backup()
+	id := s.run().ProviderRef
+	_, err := s.sim.API.Customers.Update(id, &stripe.CustomerParams{Email: new("lovelace@example.com")})
+	require.NoError(t, err)
+	s.Restore(backup)
+	s.Advance(72 * time.Hour)
+
+	s.sim.FailNext("GET /v1/customers/search", "drop_before")
+	require.Equal(t, once.Waiting, s.run().State)
+	op := s.run()
+	require.True(t, op.Succeeded())
+	require.Equal(t, id, op.ProviderRef)
+}
+
+func TestCreate_MakesALateCustomerThatSearchDoesNotFind(t *testing.T) {
+	for _, fault := range []string{"", "invalid_request"} { // Stripe refuses a search in India
+		t.Run(fault, func(t *testing.T) {
+			s := creating(t, CreateParams{Path: "/v1/customers", Params: Params{"email": "a@b.example"}, ListBy: "email"})
+			other, err := s.sim.API.Customers.New(&stripe.CustomerParams{Metadata: map[string]string{
+				MetadataReference: s.get().Key.Call("customers"), MetadataInstallation: "staging",
+			}})
+			require.NoError(t, err)
+			s.Advance(72 * time.Hour)
+			if fault != "" {
+				s.sim.FailNext("GET /v1/customers/search", fault)
+			}
+			op := s.run()
+			require.True(t, op.Succeeded())
+			require.NotEqual(t, other.ID, op.ProviderRef)
+		})
+	}
 }
 
 func TestCreate_AbandonAsksStripe(t *testing.T) {

@@ -66,7 +66,7 @@ func (r Requests) rawObject(ctx context.Context, q rawRequest) (Object, once.Cal
 	return object, call, nil
 }
 
-// rawPage returns the page after cursor of the list at path.
+// rawPage returns the page after cursor of the list at path. A search must fit on one page.
 func (r Requests) rawPage(
 	ctx context.Context, path string, filter Params, cursor string,
 ) (page Page[json.RawMessage], _ once.CallInfo, _ error) {
@@ -83,7 +83,7 @@ func (r Requests) rawPage(
 		Data    []json.RawMessage `json:"data"`
 		HasMore bool              `json:"has_more"`
 	}
-	if json.Unmarshal(body, &list) != nil || list.Object != "list" {
+	if json.Unmarshal(body, &list) != nil || list.Object != "list" && list.Object != "search_result" {
 		return page, call, invalidParams(path + " is not a list")
 	}
 	if page.Items = list.Data; list.HasMore && len(list.Data) > 0 {
