@@ -34,7 +34,7 @@ type Route struct {
 	// once.MarkStuck makes the event need attention.
 	Handle func(ctx context.Context, e Event) error
 
-	enqueue func(ctx context.Context, ops *once.Client, e Event) error // replaces Handle
+	operation func(e Event) (*eventOperation, error) // replaces Handle; nil if e calls for nothing
 }
 
 // Event is one of Stripe's events (https://docs.stripe.com/api/events/object).
@@ -46,6 +46,8 @@ type Event struct {
 	Object  json.RawMessage // data.object, in the API version of the endpoint or, if Fetched, of the account
 	JSON    json.RawMessage // the whole event
 	Fetched bool            // it was read from the API, not delivered
+
+	inOrder bool // every earlier event has been routed
 }
 
 // RouteTo returns a route that enqueues an operation for the object of each event of the given types.
@@ -58,9 +60,9 @@ type Event struct {
 // An event is delivered in the endpoint's API version, and fetched in the account's. Keep those the same, or read only
 // fields that are the same in both.
 //
-// After a restore, a later event for the object can arrive before the first is fetched, and RunAt is then too late for
-// a once.Step without a Lookup. Keep the kind's finished operations for as long as their objects can have events, and
-// for at least 30 days.
+// After a restore, a later event for the object can arrive before the first is fetched again. RunAt is then at most an
+// hour after the first one's time, which a once.Step without a Lookup allows for if its KeyLifetime is at least six
+// hours. Keep the kind's finished operations for as long as their objects can have events, and for at least 30 days.
 //
 // If the object cannot be decoded, params returns an error, or the operation exists with other parameters, the event
 // needs attention as [ReasonUnroutedEvent]. Events of another account than the Client's are ignored, as are objects
@@ -68,43 +70,30 @@ type Event struct {
 func RouteTo[T, P, R any](
 	kind once.Kind[P, R], params func(object T) (p P, ok bool, err error), types ...string,
 ) Route {
-	return Route{Name: kind.Name(), Types: types, enqueue: func(ctx context.Context, ops *once.Client, e Event) error {
+	return Route{Name: kind.Name(), Types: types, operation: func(e Event) (_ *eventOperation, err error) {
+		defer recoverRoute(&err)
 		var object T
 		if !strings.HasPrefix(string(e.Object), "{") {
-			return once.MarkStuck(errors.New("the event has no data.object"))
+			return nil, once.MarkStuck(errors.New("the event has no data.object"))
 		}
 		if err := json.Unmarshal(e.Object, &object); err != nil {
-			return once.MarkStuck(fmt.Errorf("decoding the object: %w", err))
+			return nil, once.MarkStuck(fmt.Errorf("decoding the object: %w", err))
 		}
 		p, ok, err := params(object)
 		if err != nil {
-			return once.MarkStuck(err)
+			return nil, once.MarkStuck(err)
 		}
 		if !ok {
-			return nil
+			return nil, nil
 		}
 		key, err := kind.Request(p, nil).Key()
 		if err != nil {
-			return once.MarkStuck(err)
+			return nil, once.MarkStuck(err)
 		}
-		if e.Fetched && isEnqueued(ctx, ops, key, p) {
-			return nil // enqueueing it would count a replay for every event
-		}
-		_, err = kind.Enqueue(ctx, ops, p, &once.Options{RunAt: e.Created, Source: eventSource})
-		if errors.Is(err, once.ErrFingerprint) {
-			return once.MarkStuck(err)
-		}
-		return err
+		return &eventOperation{key, p, func(ctx context.Context, ops *once.Client, o *once.Options) (once.Key, error) {
+			return kind.Enqueue(ctx, ops, p, o)
+		}}, nil
 	}}
-}
-
-const eventSource = "stripe_event"
-
-func isEnqueued(ctx context.Context, ops *once.Client, key once.Key, params any) bool {
-	op, err := ops.Get(ctx, key)
-	encoded, _ := store.Marshal(params)
-	fingerprint, _ := store.Fingerprint(encoded)
-	return err == nil && op.Fingerprint == fingerprint
 }
 
 // Events passes Stripe's events to routes. It is safe for concurrent use.
@@ -153,7 +142,7 @@ func checkRoutes(routes []Route) error {
 	}
 	seen := map[[2]string]bool{}
 	for _, r := range routes {
-		if r.Name == "" || len(r.Types) == 0 || (r.Handle == nil) == (r.enqueue == nil) {
+		if r.Name == "" || len(r.Types) == 0 || (r.Handle == nil) == (r.operation == nil) {
 			return fmt.Errorf("the route %q needs a name, event types, and either RouteTo or Handle", r.Name)
 		}
 		for _, t := range r.Types {
@@ -185,20 +174,23 @@ func (ev *Events) Webhook(secrets ...string) http.Handler {
 
 // route passes e to r, if it is one of its events.
 func (ev *Events) route(ctx context.Context, r Route, e Event) (err error) {
-	defer func() {
-		if cause := recover(); cause != nil {
-			err = once.MarkStuck(fmt.Errorf("the route panicked: %v", cause))
-		}
-	}()
+	defer recoverRoute(&err)
 	switch {
 	case !slices.Contains(r.Types, e.Type):
 		return nil
-	case r.enqueue == nil:
+	case r.operation == nil:
 		return r.Handle(ctx, e)
 	case ev.isForeign(e):
 		return nil
 	}
-	return r.enqueue(ctx, ev.ops, e)
+	return ev.enqueue(ctx, r, e)
+}
+
+// recoverRoute, when deferred, turns a panic into an error that needs attention.
+func recoverRoute(err *error) {
+	if cause := recover(); cause != nil {
+		*err = once.MarkStuck(fmt.Errorf("the route panicked: %v", cause))
+	}
 }
 
 // isForeign reports whether e concerns another account or installation. A connected account writes its own objects, so

@@ -53,11 +53,7 @@ func (ev *Events) start(ctx context.Context) error {
 	if !needsStart {
 		return nil
 	}
-	rows, _ := store.DBOf(ev.ops).Query(ctx, `
-		SELECT route, event_type, read_to, earlier, since
-		FROM /* schema */once_stripe_cursors
-		WHERE scope = $1`, ev.scope)
-	stored, err := pgx.CollectRows(rows, pgx.RowToStructByPos[cursor])
+	stored, err := ev.storedCursors(ctx)
 	if err != nil {
 		return err
 	}
@@ -82,6 +78,29 @@ func (ev *Events) start(ctx context.Context) error {
 		_, err = ev.takeCursors(ctx, "")
 	}
 	return err
+}
+
+func (ev *Events) storedCursors(ctx context.Context) ([]cursor, error) {
+	rows, _ := store.DBOf(ev.ops).Query(ctx, `
+		SELECT route, event_type, read_to, earlier, since
+		FROM /* schema */once_stripe_cursors
+		WHERE scope = $1`, ev.scope)
+	return pgx.CollectRows(rows, pgx.RowToStructByPos[cursor])
+}
+
+// position returns the time before which a route has no events left to fetch.
+func (ev *Events) position(ctx context.Context, route string) (time.Time, error) {
+	stored, err := ev.storedCursors(ctx)
+	var positions []int64
+	for _, c := range ev.starts {
+		if at := slices.IndexFunc(stored, func(s cursor) bool { return s.isFor(c.Route, c.EventType) }); at >= 0 {
+			c = stored[at]
+		}
+		if c.Route == route {
+			positions = append(positions, c.ReadTo)
+		}
+	}
+	return time.Unix(slices.Min(positions), 0).UTC(), err
 }
 
 // endOfList returns the position after the newest event. A time alone cannot say that: Stripe's has whole seconds, and
@@ -196,6 +215,7 @@ func (ev *Events) types() (types []string) {
 // routeAll passes each event, oldest first, to the routes whose cursors have not passed it.
 func (ev *Events) routeAll(ctx context.Context, events []Event, cursors []cursor) error {
 	for _, e := range slices.Backward(events) {
+		e.inOrder = true
 		for _, r := range ev.routes {
 			isNew := slices.ContainsFunc(cursors, func(c cursor) bool {
 				return c.isFor(r.Name, e.Type) && e.Created.Unix() >= c.ReadTo && !slices.Contains(c.Earlier, e.ID)

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
-	"slices"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -111,13 +110,11 @@ func (ev *Events) retry(ctx context.Context, op *once.Op, u unrouted) (any, erro
 	}
 	e := decodeEvent(object.JSON)
 	e.Account, e.Fetched = u.Account, true
-	i := slices.IndexFunc(ev.routes, func(r Route) bool {
-		return r.Name == u.Route && slices.Contains(r.Types, e.Type)
-	})
-	if i < 0 { // during a rollout, a newer process has it
+	r, isRouted := ev.routeFor(u.Route, e.Type)
+	if !isRouted { // during a rollout, a newer process has it
 		return nil, fmt.Errorf("the route %q does not have the type %q", u.Route, e.Type)
 	}
-	err = ev.route(ctx, ev.routes[i], e)
+	err = ev.route(ctx, r, e)
 	if _, stuck := errors.AsType[*once.StuckError](err); stuck {
 		return nil, unroutedEvent(u, err)
 	}

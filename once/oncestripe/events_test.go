@@ -144,6 +144,55 @@ func TestEvents_AreFetchedAfterARestoreWithTheirFirstTime(t *testing.T) {
 	require.Equal(t, 1, s.lists-before)
 }
 
+// With the later event's time, a step would rely on an idempotency key that has expired.
+func TestEvents_DeliveredAheadOfTheFetchKeepTheirObjectsAge(t *testing.T) {
+	for name, c := range map[string]struct {
+		fault  string
+		others int
+		age    time.Duration
+	}{
+		"the first event's":                     {age: 48 * time.Hour},
+		"the cursor's if the list is forbidden": {fault: "permission_denied", age: 53 * time.Hour},
+		"the cursor's if the list is long":      {others: 2 * maxBatch, age: 53 * time.Hour},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newSeller(t)
+			s.start(completed, paidLater)
+			backup := s.Backup()
+			s.Advance(5 * time.Hour)
+			s.pay(completed, "cs_1")
+			s.Advance(time.Hour)
+			for range c.others {
+				s.sim.Emit(completed, session{})
+			}
+			require.NoError(t, s.sim.DeliverWebhooks(Webhook(s.Client, s.sim.WebhookSecret), "/"))
+			s.Restore(backup)
+			s.Advance(47 * time.Hour)
+
+			if c.fault != "" {
+				s.sim.Inject(stripesim.FaultRule{Kind: c.fault})
+			}
+			s.pay(paidLater, "cs_1")
+			s.deliver()
+			require.Equal(t, []string{"cs_1"}, s.granted())
+			require.WithinDuration(t, s.Now().Add(-c.age), s.list("grant")[0].CreatedAt, 15*time.Minute)
+		})
+	}
+}
+
+func TestEvents_DeliveryCostsNoRequestWhileFetchingIsCurrent(t *testing.T) {
+	s := newSeller(t)
+	s.start(completed)
+	s.Advance(48 * time.Hour)
+	s.fetch()
+	s.Advance(fetchInterval)
+	before := s.lists
+	s.pay(completed, "cs_1")
+	s.deliver()
+	require.Equal(t, before, s.lists)
+	require.WithinDuration(t, s.Now(), s.list("grant")[0].CreatedAt, 5*time.Minute)
+}
+
 func TestEvents_BeforeARoutesFirstStartAreNotFetched(t *testing.T) {
 	s := newSeller(t)
 	s.pay(completed, "an hour before")
