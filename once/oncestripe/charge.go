@@ -28,10 +28,11 @@ type Payment struct {
 	ManualCapture bool              // only authorize; see Client.Capture
 	CreateParams  Params            // such as application_fee_amount, transfer_data[destination] or on_behalf_of
 
-	// Set Customer or Since, so that the payment can be found after its idempotency keys have expired. Both must be the
-	// same in every attempt. Since is the earliest time at which any attempt could have run, such as an invoice's issue
-	// date. If the customer can differ, as after a guest signs up or a restore erases the customer's ID, always set
-	// Since: an attempt for another customer is then stuck as ReasonCustomerMismatch, instead of charging again.
+	// Set Customer or Since, so that the payment can be found after its idempotency keys have expired. Since is the
+	// earliest time at which any attempt could have run, such as an invoice's issue date.
+	//
+	// Without Since, Customer must be the same in every attempt. With it, an attempt whose Customer differs from the
+	// first one's is stuck as ReasonCustomerMismatch. Set only Since if that is expected, as when a guest signs up.
 	Customer string
 	Since    time.Time
 

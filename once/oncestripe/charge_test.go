@@ -97,6 +97,21 @@ func TestCharge_FindsAnErasedAttemptByItsSinceWhateverItsCustomer(t *testing.T) 
 	}
 }
 
+func TestCharge_FindsAGuestsAttemptFromBeforeTheScanExisted(t *testing.T) {
+	in := newInvoice(t)
+	since := in.Now()
+	require.True(t, in.try(card{PaymentMethod: goodCard, Since: since}).Succeeded())
+	in.Advance(48 * time.Hour)
+	in.Exec(`DELETE FROM operations;
+		DELETE FROM once_stripe_intents;
+		UPDATE once_stripe_scans
+		SET read_from = extract(epoch FROM now()), read_to = extract(epoch FROM now()), current_at = now()`)
+
+	op := in.try(card{PaymentMethod: goodCard, Customer: in.newCustomer(), Since: since})
+	require.Len(t, in.sim.Charges(), 1)
+	require.Equal(t, ReasonCustomerMismatch, op.Reason)
+}
+
 func TestCharge_IsStuckIfAnotherCustomerHasItsID(t *testing.T) {
 	for _, delay := range []time.Duration{0, 25 * time.Hour} {
 		in := newInvoice(t)

@@ -18,8 +18,8 @@ const (
 )
 
 // ScanInBackground has the sweepers of ops keep the scan of the account's PaymentIntents current. Call it before
-// RunSweeper if any Payment has a Since. Without it such charges are safe, but one that comes more than
-// Config.KeyWindow after the last scan must wait while every PaymentIntent since then is read.
+// RunSweeper if any Payment has a Since. Without it charges are safe, but any that comes more than Config.KeyWindow
+// after the last scan must wait while every PaymentIntent since then is read.
 //
 // It costs one request every two hours, plus one for each hundred PaymentIntents, however many processes call it. So
 // does each connected account for which this process has had such a Payment.
@@ -65,7 +65,7 @@ func (s scanner) await(ctx context.Context, g goal) error {
 func (s scanner) reach(ctx, limit context.Context, g goal) error {
 	state, err := s.load(ctx)
 	if err == nil && !state.InUse {
-		err = s.save(ctx, state.Version, state, nil) // for awaitGuests
+		err = s.save(ctx, state.Version, state, nil) // for awaitOtherCustomers
 	}
 	for err == nil && !g.isMet(state) {
 		select {

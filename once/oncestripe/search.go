@@ -37,7 +37,7 @@ const (
 // search returns the IDs of the payment's PaymentIntents.
 func (a *attempt) search(ctx context.Context, d depth) ([]string, error) {
 	if a.payment.Customer != "" && d != anyCustomer {
-		if err := a.awaitGuests(ctx); err != nil {
+		if err := a.awaitOtherCustomers(ctx); err != nil {
 			return nil, err
 		}
 		return a.listCustomer(ctx)
@@ -48,17 +48,19 @@ func (a *attempt) search(ctx context.Context, d depth) ([]string, error) {
 	return a.recorded(ctx)
 }
 
-// awaitGuests makes sure that a customer's payment is found if it was first tried without that customer. It is then
-// either recorded, or its create key is still in use. A service that never sets Since has no guests, and needs no scan.
-// The stored state alone cannot say that, because a restore may have erased the first guest.
-func (a *attempt) awaitGuests(ctx context.Context) error {
-	s, current := a.scanner(), goal{maxAge: a.config.KeyWindow}
+// awaitOtherCustomers makes sure that a payment is found if it was first tried as a guest, or with another customer.
+// It is then either recorded, or its create key is still in use. A service that never sets Since needs no scan. The
+// stored state alone cannot show that, because a restore may have erased the first use.
+func (a *attempt) awaitOtherCustomers(ctx context.Context) error {
+	s, needed, hasSince := a.scanner(), goal{maxAge: a.config.KeyWindow}, !a.payment.Since.IsZero()
+	if hasSince && a.isOld() {
+		needed.from = scanFrom(a.payment.Since)
+	}
 	state, err := s.load(ctx)
-	mayHaveGuests := !a.payment.Since.IsZero() || state.InUse || a.needsScan.Load()
-	if err != nil || current.isMet(state) || !mayHaveGuests {
+	if err != nil || needed.isMet(state) || !hasSince && !state.InUse && !a.needsScan.Load() {
 		return err
 	}
-	return s.await(ctx, current)
+	return s.await(ctx, needed)
 }
 
 // awaitScan waits until the scan is complete for the payment.
@@ -83,10 +85,15 @@ func (a *attempt) awaitScan(ctx context.Context, d depth) error {
 	if oldest := a.op.UpdatedAt.Add(-maxKeyAge); a.payment.Customer != "" && since.Before(oldest) {
 		since = oldest // the customer's list has the rest
 	}
-	// This rounds up, because a new scan starts at the nearest second. Otherwise the fraction would decide whether a
-	// payment of that second needs another request, and oncetest.Run could not repeat a test.
-	from := max(since.Add(-clockMargin).Unix()+1, 1) // 0 would ask for nothing
-	return s.await(ctx, goal{pass: a.neededPass, from: from})
+	return s.await(ctx, goal{pass: a.neededPass, from: scanFrom(since)})
+}
+
+// scanFrom returns the earliest creation time of a PaymentIntent whose payment dates from since.
+//
+// It rounds up, because a new scan starts at the nearest second. Otherwise the fraction would decide whether a payment
+// of that second needs another request, and oncetest.Run could not repeat a test.
+func scanFrom(since time.Time) int64 {
+	return max(since.Add(-clockMargin).Unix()+1, 1) // 0 would ask for nothing
 }
 
 // isOld reports whether one of the payment's keys may have expired.
