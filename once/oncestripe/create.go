@@ -43,7 +43,8 @@ type CreateParams struct {
 // the operation is stuck as once.ReasonKeyExpired.
 //
 // A customer's email can change. If the operation is older than Config.KeyWindow and the list has no such customer,
-// Create therefore also asks the Search API. That needs the operation's RunAt, and is not available in India.
+// Create therefore also asks the Search API. If Stripe refuses that, as in India, it needs an operator's consent.
+// Set the operation's RunAt, so that a restore does not erase its age.
 //
 // If Stripe refuses the request, the operation is stuck as [ReasonRequestRejected], and an operator's retry sends a new
 // one. To decide for yourself, find the [*Error] in the chain. If it is Executed, as for the Code
@@ -150,10 +151,15 @@ func (cr *creation) searchCustomers(ctx context.Context, call *once.CallInfo) (f
 	reference := strings.NewReplacer(`\`, `\\`, `'`, `\'`).Replace(cr.reference)
 	query := fmt.Sprintf("metadata['%s']:'%s'", MetadataReference, reference)
 	found, err := cr.findIn(ctx, call, cr.Path+"/search", Params{"query": query})
-	if e, ok := errors.AsType[*Error](err); ok && e.class() == classInvalid {
-		return false, nil // the account cannot search
+	switch e, failed := errors.AsType[*Error](err); {
+	case !failed || e.class() != classInvalid:
+		return found, err
+	case cr.hasConsent():
+		return false, nil
 	}
-	return found, err
+	return false, &once.StuckError{Reason: once.ReasonKeyExpired, OutcomeUnknown: true, Err: fmt.Errorf(
+		"no customer has this email, and Stripe refused to search for one whose email has changed: %v; "+
+			"check that no customer has the %s %s before retrying", err, MetadataReference, cr.reference)}
 }
 
 // findIn reads a list until it has set cr.object.
@@ -229,14 +235,17 @@ func (cr *creation) prepare(ctx context.Context, state keyState) error {
 			return once.Snooze(0) // the next run carries that out
 		}
 	}
-	consented := op.ConsentedAt != nil && op.UpdatedAt.Sub(*op.ConsentedAt) <= cr.config.KeyWindow
-	if op.UpdatedAt.Sub(state.SentAt) <= cr.config.KeyWindow || consented {
+	if op.UpdatedAt.Sub(state.SentAt) <= cr.config.KeyWindow || cr.hasConsent() {
 		return nil
 	}
 	return &once.StuckError{Reason: once.ReasonKeyExpired, OutcomeUnknown: true, Err: fmt.Errorf(
 		"%s has no object with the %s %s, but the request of %s may still create it, and its key may have expired; "+
 			"check that request in Stripe's logs before retrying",
 		cr.Path, MetadataReference, cr.reference, state.SentAt.UTC().Format(time.RFC3339))}
+}
+
+func (cr *creation) hasConsent() bool {
+	return cr.op.ConsentedAt != nil && cr.op.UpdatedAt.Sub(*cr.op.ConsentedAt) <= cr.config.KeyWindow
 }
 
 // isStoredRefusal reports whether the request's idempotency key can never create anything while it lasts.

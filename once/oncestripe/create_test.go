@@ -17,6 +17,8 @@ import (
 
 const createTransfer = "POST /v1/transfers"
 
+var customer = CreateParams{Path: "/v1/customers", Params: Params{"email": "ada@example.com"}, ListBy: "email"}
+
 func transferOf(amount int) CreateParams {
 	return CreateParams{Path: "/v1/transfers", ListBy: "transfer_group", Params: Params{
 		"amount": fmt.Sprint(amount), "currency": "usd", "destination": "acct_1", "transfer_group": "order_1",
@@ -95,7 +97,7 @@ func TestCreate_NeedsNoConsentAfterAMissingPermission(t *testing.T) {
 }
 
 func TestCreate_FindsAnErasedCustomerWhoseEmailHasChanged(t *testing.T) {
-	s := creating(t, CreateParams{Path: "/v1/customers", Params: Params{"email": "ada@example.com"}, ListBy: "email"})
+	s := creating(t, customer)
 	backup := s.Backup()
 	id := s.run().ProviderRef
 	_, err := s.sim.API.Customers.Update(id, &stripe.CustomerParams{Email: new("lovelace@example.com")})
@@ -111,22 +113,35 @@ func TestCreate_FindsAnErasedCustomerWhoseEmailHasChanged(t *testing.T) {
 }
 
 func TestCreate_MakesALateCustomerThatSearchDoesNotFind(t *testing.T) {
-	for _, fault := range []string{"", "invalid_request"} { // Stripe refuses a search in India
-		t.Run(fault, func(t *testing.T) {
-			s := creating(t, CreateParams{Path: "/v1/customers", Params: Params{"email": "a@b.example"}, ListBy: "email"})
-			other, err := s.sim.API.Customers.New(&stripe.CustomerParams{Metadata: map[string]string{
-				MetadataReference: s.get().Key.Call("customers"), MetadataInstallation: "staging",
-			}})
-			require.NoError(t, err)
-			s.Advance(72 * time.Hour)
-			if fault != "" {
-				s.sim.FailNext("GET /v1/customers/search", fault)
-			}
-			op := s.run()
-			require.True(t, op.Succeeded())
-			require.NotEqual(t, other.ID, op.ProviderRef)
-		})
-	}
+	s := creating(t, customer)
+	other, err := s.sim.API.Customers.New(&stripe.CustomerParams{Metadata: map[string]string{
+		MetadataReference: s.get().Key.Call("customers"), MetadataInstallation: "staging",
+	}})
+	require.NoError(t, err)
+	s.Advance(72 * time.Hour)
+	op := s.run()
+	require.True(t, op.Succeeded())
+	require.NotEqual(t, other.ID, op.ProviderRef)
+}
+
+// Stripe's search is not available in India.
+func TestCreate_NeedsConsentForALateCustomerIfSearchIsRefused(t *testing.T) {
+	s := creating(t, customer)
+	s.Advance(72 * time.Hour)
+	s.intercept(func(r *http.Request, next http.RoundTripper) (*http.Response, error) {
+		if r.URL.Path == "/v1/customers/search" {
+			s.sim.FailNext("", "invalid_request")
+		}
+		return next.RoundTrip(r)
+	})
+	require.Equal(t, once.ReasonKeyExpired, s.run().Reason)
+	stuck := s.Backup()
+	require.NoError(t, onceadmin.NewCommands(s.Pool).Abandon(t.Context(), s.get(), consent))
+	s.Drain()
+	require.Equal(t, once.Canceled, s.get().Outcome)
+
+	s.Restore(stuck)
+	require.True(t, s.retryAll(consent).Succeeded())
 }
 
 func TestCreate_AbandonAsksStripe(t *testing.T) {
@@ -204,7 +219,7 @@ func TestCreate_ListsByItsFilter(t *testing.T) {
 }
 
 func TestCreate_KeepsItsFilterOutOfErrors(t *testing.T) {
-	s := creating(t, CreateParams{Path: "/v1/customers", Params: Params{"email": "ada@example.com"}, ListBy: "email"})
+	s := creating(t, customer)
 	s.sim.FailNext("", "drop_before")
 	message := s.run().Error
 	require.Contains(t, message, "/v1/customers")
