@@ -47,7 +47,7 @@ type Event struct {
 	JSON    json.RawMessage // the whole event
 	Fetched bool            // it was read from the API, not delivered
 
-	inOrder bool // every earlier event has been routed
+	inOrder bool // every earlier event has been routed or set aside
 }
 
 // RouteTo returns a route that enqueues an operation for the object of each event of the given types.
@@ -60,9 +60,12 @@ type Event struct {
 // An event is delivered in the endpoint's API version, and fetched in the account's. Keep those the same, or read only
 // fields that are the same in both.
 //
-// After a restore, a later event for the object can arrive before the first is fetched again. RunAt is then at most an
-// hour after the first one's time, which a once.Step without a Lookup allows for if its KeyLifetime is at least six
-// hours. Keep the kind's finished operations for as long as their objects can have events, and for at least 30 days.
+// After a restore, a later event for the object can arrive before the first is fetched again. While fetching is over an
+// hour behind, a delivery therefore reads one page of earlier events for its RunAt, and is left to the fetch if that
+// fails or is not enough. RunAt can still be an hour late, which is safe for a once.Step whose KeyLifetime is six hours
+// or more. If the API key may not read events, RunAt is the time of the last fetch.
+//
+// Keep the kind's finished operations for as long as their objects can have events, and for at least 30 days.
 //
 // If the object cannot be decoded, params returns an error, or the operation exists with other parameters, the event
 // needs attention as [ReasonUnroutedEvent]. Events of another account than the Client's are ignored, as are objects

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"slices"
 	"time"
 
@@ -17,7 +18,7 @@ const (
 	// maxCursorLag is how far an event may be ahead of the fetch, and still give its operation's RunAt. It is twice the
 	// lag of a fetch that keeps up.
 	maxCursorLag = time.Hour
-	// lookBackTimeout limits the requests that delay a delivery's acknowledgment.
+	// lookBackTimeout limits the request that delays a delivery's acknowledgment.
 	lookBackTimeout = 5 * time.Second
 )
 
@@ -35,13 +36,12 @@ func (ev *Events) enqueue(ctx context.Context, r Route, e Event) error {
 		return err
 	}
 	runAt := e.Created
-	switch exists := ev.isEnqueued(ctx, o); {
-	case exists && e.Fetched:
-		return nil // enqueueing it would count a replay for every event
-	case !exists && !e.inOrder:
+	if !ev.isEnqueued(ctx, o) {
 		if runAt, err = ev.firstEventTime(ctx, r.Name, o.key, e); err != nil {
-			return err
+			return fmt.Errorf("looking for events before %s: %w", e.ID, err)
 		}
+	} else if e.Fetched {
+		return nil // enqueueing it would count a replay for every event
 	}
 	_, err = o.enqueue(ctx, ev.ops, &once.Options{RunAt: runAt, Source: eventSource})
 	if errors.Is(err, once.ErrFingerprint) {
@@ -60,22 +60,44 @@ func (ev *Events) isEnqueued(ctx context.Context, o *eventOperation) bool {
 // firstEventTime returns the RunAt for an operation that e calls for and that does not exist.
 //
 // A restore may have erased the operation of an earlier event, together with the age of its idempotency keys. That
-// event is then still ahead of the route's cursors, which the restore has rewound too. If the events in between cannot
-// be read, the cursors give a time that is too early, which can stop a step for an operator but never repeat it.
+// event has then been set aside, or is still ahead of the route's cursors, which the restore has rewound too.
 func (ev *Events) firstEventTime(ctx context.Context, route string, key once.Key, e Event) (time.Time, error) {
-	from, err := ev.position(ctx, route)
-	if err != nil {
-		return time.Time{}, fmt.Errorf("reading the cursors of the route %q: %w", route, err)
+	first := e.Created
+	if !e.inOrder {
+		var err error
+		if first, err = ev.lookBack(ctx, route, key, e.Created); err != nil {
+			return first, err
+		}
 	}
-	if e.Created.Sub(from) <= maxCursorLag {
-		return e.Created, nil
+	err := store.DBOf(ev.ops).QueryRow(ctx, `
+		SELECT least($3::timestamptz, min((params ->> 'created')::timestamptz))
+		FROM /* schema */operations
+		WHERE kind || '' = $1 AND outcome IS NULL AND params ->> 'object' = $2`,
+		ev.retries(route).Name(), objectID(e), first).Scan(&first)
+	return first, err
+}
+
+// lookBack returns the time of the first event for an operation that is yet to be fetched, or else created. After an
+// error, Stripe delivers the event again, and the fetch routes it too.
+func (ev *Events) lookBack(ctx context.Context, route string, key once.Key, created time.Time) (time.Time, error) {
+	from, err := ev.position(ctx, route)
+	until := created.Add(-maxCursorLag)
+	if err != nil || !from.Before(until) {
+		return created, err
 	}
 
 	ctx, cancel := context.WithTimeout(ctx, lookBackTimeout)
 	defer cancel()
-	events, complete, err := ev.list(ctx, from.Unix(), e.Created.Unix())
-	if err != nil || !complete {
+	events, next, err := ev.listPage(ctx, from.Unix(), until.Unix(), "")
+	if e, ok := errors.AsType[*Error](err); ok && e.Status == http.StatusForbidden {
+		// Fetching fails too, until an operator acts. A time that is too early can stop a step, but never repeat it.
 		return from, nil
+	}
+	if err != nil {
+		return created, err
+	}
+	if next != "" {
+		return created, errors.New("too many are yet to be fetched")
 	}
 	for _, earlier := range slices.Backward(events) {
 		r, isRouted := ev.routeFor(route, earlier.Type)
@@ -86,8 +108,10 @@ func (ev *Events) firstEventTime(ctx context.Context, route string, key once.Key
 			return earlier.Created, nil
 		}
 	}
-	return e.Created, nil
+	return created, nil
 }
+
+func objectID(e Event) string { return store.CleanText(decodeObject(e.Object).ID) }
 
 // routeFor returns the route that has a name and an event type. Several can share the name.
 func (ev *Events) routeFor(name, eventType string) (Route, bool) {

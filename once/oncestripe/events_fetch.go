@@ -91,6 +91,9 @@ func (ev *Events) storedCursors(ctx context.Context) ([]cursor, error) {
 // position returns the time before which a route has no events left to fetch.
 func (ev *Events) position(ctx context.Context, route string) (time.Time, error) {
 	stored, err := ev.storedCursors(ctx)
+	if err != nil {
+		return time.Time{}, err
+	}
 	var positions []int64
 	for _, c := range ev.starts {
 		if at := slices.IndexFunc(stored, func(s cursor) bool { return s.isFor(c.Route, c.EventType) }); at >= 0 {
@@ -100,7 +103,7 @@ func (ev *Events) position(ctx context.Context, route string) (time.Time, error)
 			positions = append(positions, c.ReadTo)
 		}
 	}
-	return time.Unix(slices.Min(positions), 0).UTC(), err
+	return time.Unix(slices.Min(positions), 0).UTC(), nil
 }
 
 // endOfList returns the position after the newest event. A time alone cannot say that: Stripe's has whole seconds, and
@@ -180,6 +183,19 @@ const present = math.MaxInt64
 // list returns the routes' events from one second to before another, newest first. It stops after maxBatch events,
 // unless it has reached the first second.
 func (ev *Events) list(ctx context.Context, from, until int64) (events []Event, complete bool, _ error) {
+	for next := ""; ; {
+		page, after, err := ev.listPage(ctx, from, until, next)
+		if err != nil {
+			return nil, false, err
+		}
+		events = append(events, page...)
+		if next = after; next == "" || len(events) >= maxBatch && events[len(events)-1].Created.Unix() > from {
+			return events, next == "", nil
+		}
+	}
+}
+
+func (ev *Events) listPage(ctx context.Context, from, until int64, after string) (_ []Event, next string, _ error) {
 	filter := Params{"created[gte]": strconv.FormatInt(from, 10)}
 	if until != present {
 		filter["created[lt]"] = strconv.FormatInt(until, 10)
@@ -189,20 +205,13 @@ func (ev *Events) list(ctx context.Context, from, until int64) (events []Event, 
 			filter[fmt.Sprintf("types[%d]", i)] = t
 		}
 	}
-	for next := ""; ; {
-		page, _, err := ev.client.requests.rawPage(ctx, "/v1/events", filter, next)
-		if err != nil {
-			return nil, false, err
-		}
-		for _, item := range page.Items {
-			e := decodeEvent(item)
-			e.Account, e.Fetched = stripe.StringValue(ev.client.requests.account), true
-			events = append(events, e)
-		}
-		if next = page.Next; next == "" || len(events) >= maxBatch && events[len(events)-1].Created.Unix() > from {
-			return events, next == "", nil
-		}
+	page, _, err := ev.client.requests.rawPage(ctx, "/v1/events", filter, after)
+	events := make([]Event, len(page.Items))
+	for i, item := range page.Items {
+		events[i] = decodeEvent(item)
+		events[i].Account, events[i].Fetched = stripe.StringValue(ev.client.requests.account), true
 	}
+	return events, page.Next, err
 }
 
 func (ev *Events) types() (types []string) {

@@ -14,7 +14,7 @@ import (
 )
 
 // An event that a route cannot take becomes an operation, so that it needs attention and does not block the others.
-// Only its ID is stored. A retry reads it from Stripe again.
+// Only its ID, time and object's ID are stored. A retry reads it from Stripe again.
 
 // EventRetryKind is the prefix of those operations' kinds. A colon and the route's name follow it.
 const EventRetryKind = "stripe-event-retry"
@@ -24,6 +24,8 @@ type unrouted struct {
 	Route       string    `json:"route"`
 	Event       string    `json:"event,omitzero"`
 	Account     string    `json:"account,omitzero"`
+	Object      string    `json:"object,omitzero"` // with Created, for firstEventTime
+	Created     time.Time `json:"created,omitzero"`
 	StalledAt   time.Time `json:"stalled_at,omitzero"`   // fetching from this position has failed
 	MissedSince time.Time `json:"missed_since,omitzero"` // Stripe has dropped the events at this position
 }
@@ -50,6 +52,9 @@ func (ev *Events) setAside(ctx context.Context, r Route, e Event, cause error) e
 	ev.ops.Config().Logger.WarnContext(ctx, "routing a Stripe event failed",
 		"event", e.ID, "route", r.Name, "error", Redact(cause.Error()))
 	u := unrouted{Route: r.Name, Event: e.ID, Account: e.Account}
+	if r.operation != nil {
+		u.Object, u.Created = objectID(e), e.Created
+	}
 	_, err := ev.retries(r.Name).Enqueue(ctx, ev.ops, u, &once.Options{Source: eventSource})
 	if errors.Is(err, once.ErrFingerprint) { // a connected account's own list does not name it
 		return nil

@@ -144,40 +144,78 @@ func TestEvents_AreFetchedAfterARestoreWithTheirFirstTime(t *testing.T) {
 	require.Equal(t, 1, s.lists-before)
 }
 
-// With the later event's time, a step would rely on an idempotency key that has expired.
-func TestEvents_DeliveredAheadOfTheFetchKeepTheirObjectsAge(t *testing.T) {
-	for name, c := range map[string]struct {
-		fault  string
-		others int
-		age    time.Duration
-	}{
-		"the first event's":                     {age: 48 * time.Hour},
-		"the cursor's if the list is forbidden": {fault: "permission_denied", age: 53 * time.Hour},
-		"the cursor's if the list is long":      {others: 2 * maxBatch, age: 53 * time.Hour},
-	} {
-		t.Run(name, func(t *testing.T) {
-			s := newSeller(t)
-			s.start(completed, paidLater)
-			backup := s.Backup()
-			s.Advance(5 * time.Hour)
-			s.pay(completed, "cs_1")
-			s.Advance(time.Hour)
-			for range c.others {
-				s.sim.Emit(completed, session{})
-			}
-			require.NoError(t, s.sim.DeliverWebhooks(Webhook(s.Client, s.sim.WebhookSecret), "/"))
-			s.Restore(backup)
-			s.Advance(47 * time.Hour)
-
-			if c.fault != "" {
-				s.sim.Inject(stripesim.FaultRule{Kind: c.fault})
-			}
-			s.pay(paidLater, "cs_1")
-			s.deliver()
-			require.Equal(t, []string{"cs_1"}, s.granted())
-			require.WithinDuration(t, s.Now().Add(-c.age), s.list("grant")[0].CreatedAt, 15*time.Minute)
-		})
+// erase pays a session and restores a backup from five hours before, two days later. It returns when that was paid.
+func (s *seller) erase(id string, otherEvents int) (paidAt time.Time) {
+	s.start(completed, paidLater)
+	backup := s.Backup()
+	s.Advance(5 * time.Hour)
+	paidAt = s.Now()
+	s.pay(completed, id)
+	for range otherEvents {
+		s.sim.Emit(completed, session{})
 	}
+	require.NoError(s.t, s.sim.DeliverWebhooks(Webhook(s.Client, s.sim.WebhookSecret), "/"))
+	s.Restore(backup)
+	s.Advance(48 * time.Hour)
+	return paidAt
+}
+
+func (s *seller) requireGrantDueAt(want time.Time) {
+	s.t.Helper()
+	require.Len(s.t, s.list("grant"), 1)
+	require.WithinDuration(s.t, want, s.list("grant")[0].CreatedAt, 15*time.Minute)
+}
+
+// With the later event's time, a step would rely on an idempotency key that has expired.
+func TestEvents_DeliveredAheadOfTheFetchGetTheirObjectsFirstTime(t *testing.T) {
+	s := newSeller(t)
+	paidAt := s.erase("cs_1", 50)
+	s.pay(paidLater, "cs_1")
+	s.deliver()
+	s.requireGrantDueAt(paidAt)
+}
+
+func TestEvents_DeliveredAheadOfTheFetchKeepANewObjectsTime(t *testing.T) {
+	s := newSeller(t)
+	s.erase("cs_1", 0)
+	s.pay(paidLater, "cs_2")
+	s.sim.FailNext("GET /v1/events", "drop_before")
+	require.Error(t, s.sim.DeliverWebhooks(s.events.Webhook(s.sim.WebhookSecret), "/"))
+	require.Empty(t, s.granted())
+	s.deliver()
+	s.requireGrantDueAt(s.Now())
+}
+
+func TestEvents_DeliveredFarAheadOfTheFetchAreLeftToIt(t *testing.T) {
+	s := newSeller(t)
+	paidAt := s.erase("cs_1", 300)
+	s.pay(paidLater, "cs_1")
+	before := s.lists
+	require.Error(t, s.sim.DeliverWebhooks(s.events.Webhook(s.sim.WebhookSecret), "/"))
+	require.Equal(t, 1, s.lists-before)
+	s.fetch()
+	s.deliver()
+	s.requireGrantDueAt(paidAt)
+}
+
+func TestEvents_GetTheCursorsTimeIfTheyMayNotBeFetched(t *testing.T) {
+	s := newSeller(t)
+	paidAt := s.erase("cs_1", 0)
+	s.sim.Inject(stripesim.FaultRule{Kind: "permission_denied"})
+	s.pay(paidLater, "cs_1")
+	s.deliver()
+	s.requireGrantDueAt(paidAt.Add(-5 * time.Hour))
+}
+
+func TestEvents_GetTheTimeOfTheirObjectsEventThatWasSetAside(t *testing.T) {
+	s := newSeller(t)
+	paidAt := s.erase("cs_1", 0)
+	s.fix = func(session) error { return errors.New("the restore has erased the user") }
+	s.fetch()
+	s.fix = func(session) error { return nil }
+	s.pay(paidLater, "cs_1")
+	s.fetch()
+	s.requireGrantDueAt(paidAt)
 }
 
 func TestEvents_DeliveryCostsNoRequestWhileFetchingIsCurrent(t *testing.T) {
