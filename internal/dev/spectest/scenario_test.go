@@ -126,6 +126,7 @@ func (r *recorder) customers() {
 	r.get("/v1/payment_intents?customer=" + id(c))
 	r.post("/v1/payment_methods/"+id(m)+"/detach", "")
 	r.get("/v1/customers?email=ada@example.com")
+	require.Len(r.t, r.get("/v1/customers/search?query=metadata['a']:'b'")["data"], 1)
 	r.get("/v1/customers/" + id(c))
 	r.delete("/v1/customers/" + id(c))
 	r.get("/v1/customers/" + id(c))
