@@ -29,7 +29,7 @@ run_slow() {
 case ${1:-} in
 fast)
 	failed=0
-	for module in once examples/billing .; do
+	for module in once .; do
 		(cd $module && run ./...) || failed=1
 	done
 	exit $failed
@@ -52,7 +52,7 @@ examples)
 	fi
 	failed=0
 	run ./... || failed=1
-	for module in credits databasesql marketplace; do
+	for module in billing credits databasesql marketplace; do
 		(cd $module && run ./...) || failed=1
 	done
 	exit $failed
