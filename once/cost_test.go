@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"os"
 	"regexp"
 	"slices"
 	"strconv"
@@ -118,6 +119,7 @@ type costMeter struct {
 
 func newCostMeter(t *testing.T, db *pgxpool.Pool) *costMeter {
 	if _, err := db.Exec(t.Context(), `LOAD 'auto_explain'`); err != nil {
+		require.Empty(t, os.Getenv("CI"), "auto_explain is required in CI: %v", err)
 		t.Skipf("this test needs a superuser and PostgreSQL's auto_explain module: %v", err)
 	}
 	m := &costMeter{}
