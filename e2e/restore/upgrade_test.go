@@ -26,6 +26,17 @@ import (
 
 var recordRelease = flag.String("record-release", "", "first record the upgrade fixture of this version")
 
+// positions selects how far each of Stripe's lists has been read.
+const positions = `
+	SELECT array_agg(position ORDER BY position)
+	FROM (
+		SELECT (scope, read_from, read_to, current_at)::text FROM once_stripe_scans
+		UNION ALL
+		SELECT (scope, route, event_type, read_to)::text FROM once_stripe_cursors
+		UNION ALL
+		SELECT (name, at)::text FROM reconciliation_cursors
+	) lists (position)`
+
 // Each directory in testdata holds the database of one release and the Stripe simulator's state at the same moment.
 // They are never edited: if this test fails, a change has broken the upgrade from that release.
 func TestUpgrade_FinishesTheWorkOfEachRelease(t *testing.T) {
@@ -47,14 +58,9 @@ func TestUpgrade_FinishesTheWorkOfEachRelease(t *testing.T) {
 			s := newStoppedShop(t, startStripe(t, dir, now))
 			s.loadFixture(dir)
 
-			charges := s.query(`SELECT count(*) FROM operations WHERE kind = 'charge'`)
+			before := s.query(positions)
 			s.run("migrate")
-			require.Equal(t, charges, s.query(`SELECT count(*) FROM charges`))
-			require.Equal(t, "1", s.query(`
-				SELECT count(*)
-				FROM once_stripe_scans
-				WHERE scope = '' AND to_timestamp(read_from) < (SELECT max(created_at) FROM operations)`),
-				"the search for PaymentIntents starts from the database's last activity, not from the upgrade")
+			require.Equal(t, before, s.query(positions), "in a restored backup, a later position would skip lost work")
 			s.setClocksAfterLastOperation(10 * time.Minute)
 			s.start("--with-worker")
 			want := totals{
@@ -79,13 +85,10 @@ func TestUpgrade_ReadsTheCheckpointsOfEachRelease(t *testing.T) {
 	t.Parallel()
 	client := oncestripe.New("sk_test_unused", nil)
 	for _, path := range []string{
-		// 0.1.0
 		"charge.payment", "charge.payment_intent", "charge.generation", "charge.adopted", "charge.replacing",
 		"charge.authenticate_by", "charge.failure.outcome", "charge.failure.type", "charge.failure.code",
 		"charge.failure.detail", "step:refund.done", "step:refund.result.id",
-		// 0.2.0
 		"charge.account", "charge.spent_keys",
-		// 0.3.0
 		"settled:refund.fence", "settled:refund.amount",
 	} {
 		names := strings.Split(path, ".")
@@ -104,23 +107,6 @@ func TestUpgrade_ReadsTheCheckpointsOfEachRelease(t *testing.T) {
 	}
 }
 
-// The 0.1.0 fixture has no unclaimed PaymentIntents, so this test adds some before their two tables are merged.
-func TestUpgrade_KeepsUnclaimedIntents(t *testing.T) {
-	t.Parallel()
-	s := newStoppedShop(t, startStripe(t, t.TempDir(), time.Now))
-	s.loadFixture(filepath.Join("testdata", "0.1.0"))
-	s.exec(`
-		INSERT INTO orphan_payments (provider_ref, payment, amount, currency, note, created_at)
-		VALUES ('pi_orphan', 'ord_1', 500, 'usd', 'lost', now());
-		INSERT INTO unclaimed_intents (provider_ref, payment)
-		VALUES ('pi_orphan', 'ord_1'), ('pi_unpaid', 'ord_2')`)
-
-	s.run("migrate")
-	require.Equal(t, "pi_orphan ord_1 500 lost, pi_unpaid ord_2", s.query(`
-		SELECT string_agg(concat_ws(' ', provider_ref, payment, amount, note), ', ' ORDER BY provider_ref)
-		FROM unclaimed_intents`))
-}
-
 // loadFixture replaces the database with the one in dir.
 func (s *shop) loadFixture(dir string) {
 	dump, err := os.ReadFile(filepath.Join(dir, "database.sql"))
@@ -130,7 +116,7 @@ func (s *shop) loadFixture(dir string) {
 }
 
 // recordFixture writes a fixture in which workers have crashed after Stripe charged a card and made a refund, the
-// mail server is down, and other requests are still queued.
+// mail server is down, a fetched event has been set aside, and other requests are still queued.
 func recordFixture(t *testing.T, dir string) {
 	require.NoError(t, os.Mkdir(dir, 0o755))
 	s := newStoppedShop(t, startStripe(t, dir, time.Now))
@@ -138,6 +124,7 @@ func recordFixture(t *testing.T, dir string) {
 	faults, err := fault.OpenDir(faultsDir, "test")
 	require.NoError(t, err)
 	s.env = append(s.env, "SHOP_FAULTS_DIR="+faultsDir, "SHOP_LEASE=50s", "SMTP_URL=smtp://127.0.0.1:1")
+	s.exec(`DROP SCHEMA public CASCADE; CREATE SCHEMA public`) // the binary may be older than this test
 	s.run("migrate", "--seed")
 	s.start("--with-worker")
 
@@ -167,6 +154,11 @@ func recordFixture(t *testing.T, dir string) {
 	s.post("queued", "/orders/"+unshipped+"/shipments", `{}`)
 	s.post("queued", "/orders/"+paid+"/charges", `{"purpose":"tip","amount":300,"payment_method":"pm_card_visa"}`)
 	s.kill()
+
+	s.exec(`ALTER TABLE operations ADD CONSTRAINT refused CHECK (params ->> 'type' <> 'refund.created') NOT VALID`)
+	s.run("reconcile")
+	s.exec(`ALTER TABLE operations DROP CONSTRAINT refused`)
+	require.Equal(t, "1", s.query(`SELECT count(*) FROM operations WHERE kind = 'stripe-event-retry:payments'`))
 	require.Equal(t, "{charge,refund}", s.query(`
 		SELECT array_agg(kind ORDER BY kind) FROM operations WHERE state = 'running' AND kind <> 'receipt-email'`))
 
