@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/jackc/pgerrcode"
 	"github.com/jackc/pgx/v5"
@@ -28,9 +27,16 @@ var (
 		"and cannot be upgraded; nothing was changed. Run that version or use an empty database. If you edited a " +
 		"migration, undo the edit and put the change in a new one")
 
+	// ErrBeforeBaseline means that the database has only some of the migrations that the baseline replaced.
+	ErrBeforeBaseline = errors.New("the database is from a version of the shop before 0.3.0; nothing was changed. " +
+		"Upgrade to 0.3.0 first: run its shop migrate, and then this version's")
+
 	// ErrTooOld means that a later version has changed the schema in a way that this binary cannot use.
 	ErrTooOld = errors.New("this version of the shop is too old for the database")
 )
+
+// replacedChecksum is what a database that 0.3.0 has migrated records for baselineVersion.
+const replacedChecksum = "cb83b3b2eac81052ff290317891b9c53f933f0e0e32264f368cf86ea3e2af4de"
 
 // Checksums returns the SHA-256 of each migration, except River's, by version.
 func Checksums() (map[int64]string, error) {
@@ -38,13 +44,13 @@ func Checksums() (map[int64]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	files, err := Files.ReadDir(".")
+	entries, err := files.ReadDir(".")
 	if err != nil {
 		return nil, fmt.Errorf("loading migrations: %w", err)
 	}
-	for _, file := range files {
+	for _, file := range entries {
 		version, versionErr := goose.NumericComponent(file.Name())
-		content, readErr := Files.ReadFile(file.Name())
+		content, readErr := files.ReadFile(file.Name())
 		if err := errors.Join(versionErr, readErr); err != nil {
 			return nil, fmt.Errorf("loading migration %s: %w", file.Name(), err)
 		}
@@ -129,12 +135,18 @@ func pendingChecksums(ctx context.Context, db postgres.DB) (map[int64]string, er
 		return nil, fmt.Errorf("reading the migrations' checksums: %w", err)
 	}
 
-	for _, version := range applied {
+	baseline := slices.Index(applied, baselineVersion)
+	if baseline < 0 && len(applied) > 0 {
+		return nil, ErrBeforeBaseline
+	}
+	if recorded[baselineVersion] == replacedChecksum {
+		recorded[baselineVersion] = pending[baselineVersion]
+	}
+	for _, version := range applied[max(baseline, 0):] {
 		if recorded[version] == "" {
 			return nil, fmt.Errorf("migration %d has no checksum: %w", version, ErrIncompatible)
 		}
-		// Migration 17 locks out 0.1.0 by adding a suffix that it does not know.
-		if strings.TrimSuffix(recorded[version], " superseded") != pending[version] {
+		if recorded[version] != pending[version] {
 			return nil, fmt.Errorf("migration %d has changed since it was applied: %w", version, ErrIncompatible)
 		}
 		delete(pending, version)

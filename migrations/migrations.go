@@ -1,7 +1,8 @@
 // Package migrations creates and upgrades the database schema.
 //
-// The once and outbox packages keep their SQL beside their code, and packageSchemas gives it versions in the same
-// sequence as the files here. River's migrations run last.
+// The first migration is the baseline: the library's tables, the outbox's, and then the files in the directory
+// baseline. Later ones are the numbered files here and those of the library, to which packageSchemas gives versions in
+// the same sequence. River's migrations run last.
 //
 // Migrations are append-only: SHA256SUMS lists them, and make verify checks it.
 package migrations
@@ -28,16 +29,22 @@ import (
 	"shop/internal/platform/postgres"
 )
 
-// Files holds the shop's SQL migrations.
+// files holds the shop's migrations after the baseline.
 //
 //go:embed *.sql
-var Files embed.FS
+var files embed.FS
+
+//go:embed baseline/*.sql
+var baselineFiles embed.FS
+
+// baselineVersion is also the last migration of 0.3.0, whose databases therefore count the baseline as applied.
+const baselineVersion = 29
 
 // lockID is the advisory lock that serializes concurrent calls to Up.
 const lockID = 0x5409
 
 // Up applies all pending migrations and returns their number. Each runs in its own transaction, so Up can be
-// called again after a crash. It changes nothing if it returns ErrIncompatible or ErrTooOld.
+// called again after a crash. It changes nothing if it returns ErrIncompatible, ErrBeforeBaseline or ErrTooOld.
 //
 // Up also analyzes the tables that have no statistics, as after pg_restore, even if no migration is pending.
 func Up(ctx context.Context, pool *pgxpool.Pool) (applied int, err error) {
@@ -98,20 +105,30 @@ func analyze(ctx context.Context, conn *pgx.Conn) error {
 	return nil
 }
 
-// packageSchemas returns the migrations that other packages own, by version.
+// packageSchemas returns the baseline and the later migrations that other packages own, by version.
 func packageSchemas() (map[int64]string, error) {
-	schemas := map[int64]string{2: outbox.FirstMigration}
+	schemas := map[int64]string{}
 	for version, name := range map[int64]string{
-		1: "001_create_operations.sql", 13: "002_add_errors_and_consent.sql", 14: "003_create_stripe_search.sql",
-		16: "004_add_woken_fence.sql", 19: "005_correct_stripe_search_start.sql", 21: "006_index_leases.sql",
-		22: "007_index_due_and_attention.sql", 24: "008_create_tasks.sql", 25: "009_create_stripe_cursors.sql",
-		29: "010_bound_stripe_search_start.sql",
+		baselineVersion: "010_baseline.up.sql",
 	} {
 		statements, err := oncemigrate.Files.ReadFile(name)
 		if err != nil {
 			return nil, fmt.Errorf("loading the library's migrations: %w", err)
 		}
 		schemas[version] = string(statements)
+	}
+
+	schemas[baselineVersion] += outbox.Schema
+	topics, err := baselineFiles.ReadDir("baseline")
+	if err != nil {
+		return nil, fmt.Errorf("loading the baseline: %w", err)
+	}
+	for _, topic := range topics {
+		statements, err := baselineFiles.ReadFile("baseline/" + topic.Name())
+		if err != nil {
+			return nil, fmt.Errorf("loading the baseline: %w", err)
+		}
+		schemas[baselineVersion] += string(statements)
 	}
 	return schemas, nil
 }
@@ -127,7 +144,7 @@ func apply(ctx context.Context, pool *pgxpool.Pool) (int, error) {
 	}
 	db := stdlib.OpenDBFromPool(pool)
 	defer db.Close()
-	provider, err := goose.NewProvider(goose.DialectPostgres, db, Files, goose.WithGoMigrations(external...))
+	provider, err := goose.NewProvider(goose.DialectPostgres, db, files, goose.WithGoMigrations(external...))
 	if err != nil {
 		return 0, fmt.Errorf("loading migrations: %w", err)
 	}

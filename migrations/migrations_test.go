@@ -5,7 +5,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"once"
 	"shop/internal/dev/testutil/dbtest"
 	"shop/migrations"
 )
@@ -37,15 +36,19 @@ func TestUp_AnalyzesLargeTablesWithoutStatistics(t *testing.T) {
 	require.True(t, emptyUntouched)
 }
 
-// 0.1.0 refuses a database unless each recorded checksum equals its own.
-func TestUp_LocksOutTheFirstRelease(t *testing.T) {
+func TestUp_RefusesADatabaseFromBeforeTheBaseline(t *testing.T) {
 	t.Parallel()
-	checksums, err := migrations.Checksums()
+	pool := dbtest.New(t)
+	_, err := pool.Exec(t.Context(), `
+		TRUNCATE goose_db_version, migration_checksums;
+		INSERT INTO goose_db_version (version_id, is_applied) SELECT generate_series(0, 28), true`)
 	require.NoError(t, err)
-	var recorded string
-	row := dbtest.New(t).QueryRow(t.Context(), `SELECT checksum FROM migration_checksums WHERE version = 5`)
-	require.NoError(t, row.Scan(&recorded))
-	require.NotEqual(t, checksums[5], recorded)
+	before := dbtest.Dump(t, pool)
+
+	_, err = migrations.Up(t.Context(), pool)
+	require.ErrorContains(t, err, "Upgrade to 0.3.0 first")
+	require.ErrorIs(t, migrations.CheckApplied(t.Context(), pool), migrations.ErrBeforeBaseline)
+	require.Equal(t, before, dbtest.Dump(t, pool))
 }
 
 func TestUp_RefusesChangedMigrations(t *testing.T) {
@@ -54,9 +57,8 @@ func TestUp_RefusesChangedMigrations(t *testing.T) {
 	// Each change adds to the previous ones. The last migration is pending, and must stay so.
 	for _, change := range []struct{ sql, want string }{
 		{`DELETE FROM goose_db_version WHERE version_id = (SELECT max(version_id) FROM goose_db_version);
-		  UPDATE migration_checksums SET checksum = 'other' WHERE version = 4`, "migration 4 has changed"},
-		{`UPDATE migration_checksums SET checksum = 'other' WHERE version = 1`, "migration 1 has changed"},
-		{`DROP TABLE migration_checksums`, "migration 1 has no checksum"},
+		  UPDATE migration_checksums SET checksum = 'other' WHERE version = 29`, "migration 29 has changed"},
+		{`DROP TABLE migration_checksums`, "migration 29 has no checksum"},
 	} {
 		_, err := pool.Exec(t.Context(), change.sql)
 		require.NoError(t, err)
@@ -77,54 +79,10 @@ func TestUp_AcceptsChangeToMigrationThatNeverRan(t *testing.T) {
 		DROP SCHEMA public CASCADE;
 		CREATE SCHEMA public;
 		CREATE TABLE migration_checksums (version bigint PRIMARY KEY, checksum text NOT NULL);
-		INSERT INTO migration_checksums VALUES (3, 'other')`)
+		INSERT INTO migration_checksums VALUES (29, 'other')`)
 	require.NoError(t, err)
 
 	_, err = migrations.Up(t.Context(), pool)
 	require.NoError(t, err)
 	require.NoError(t, migrations.CheckApplied(t.Context(), pool))
-}
-
-// A job for an unfinished operation of an unknown kind would be snoozed forever.
-func TestDropBulkActions_EndsTheirJobs(t *testing.T) {
-	t.Parallel()
-	ctx, pool := t.Context(), dbtest.New(t)
-	client := once.NewClient(pool, nil)
-	key, err := once.NewKind[string, any]("bulk-action", func(id string) once.ID { return once.ID{"bulkId": id} }).
-		Enqueue(ctx, client, "blk_1", nil)
-	require.NoError(t, err)
-	migration, err := migrations.Files.ReadFile("0018_drop_bulk_actions.sql")
-	require.NoError(t, err)
-	_, err = pool.Exec(ctx, `
-		CREATE TABLE bulk_actions ();
-		CREATE TABLE bulk_items ();
-		CREATE INDEX audit_entries_bulk ON audit_entries (bulk_id);`+string(migration))
-	require.NoError(t, err)
-
-	op, err := client.Run(ctx, key, nil)
-	require.NoError(t, err)
-	require.Equal(t, once.Canceled, op.Outcome)
-}
-
-func TestStartScan_RewindsItOnlyWithoutOperations(t *testing.T) {
-	t.Parallel()
-	migration, err := migrations.Files.ReadFile("0027_start_scan_at_installation.sql")
-	require.NoError(t, err)
-	for _, empty := range []bool{true, false} {
-		ctx, pool := t.Context(), dbtest.New(t)
-		if !empty {
-			kind := once.NewKind[string, any]("test", func(id string) once.ID { return once.ID{"id": id} })
-			_, err := kind.Enqueue(ctx, once.NewClient(pool, nil), "1", nil)
-			require.NoError(t, err)
-		}
-		_, err = pool.Exec(ctx,
-			`UPDATE installation SET created_at = created_at - interval '5 days';`+string(migration))
-		require.NoError(t, err)
-
-		var rewound bool
-		require.NoError(t, pool.QueryRow(ctx, `
-			SELECT current_at = created_at AND to_timestamp(greatest(read_from, read_to)) < created_at
-			FROM once_stripe_scans, installation`).Scan(&rewound))
-		require.Equal(t, empty, rewound)
-	}
 }

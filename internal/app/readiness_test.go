@@ -65,8 +65,8 @@ func TestReadiness_RequiresMigrations(t *testing.T) {
 	for sql, ready := range map[string]bool{
 		`INSERT INTO goose_db_version (version_id, is_applied) VALUES (9999, true)`: true,
 
-		`DELETE FROM goose_db_version WHERE version_id > 3`: false,
-		`DELETE FROM river_migration WHERE version > 5`:     false,
+		`DELETE FROM goose_db_version WHERE version_id > 29`: false,
+		`DELETE FROM river_migration WHERE version > 5`:      false,
 	} {
 		pool := dbtest.New(t)
 		_, err := pool.Exec(t.Context(), sql)

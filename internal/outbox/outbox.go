@@ -20,13 +20,10 @@ import (
 	"shop/internal/platform/telemetry"
 )
 
-// FirstMigration is the SQL that created this package's table in 0.1.0. Like every migration, it cannot change.
+// Schema is the SQL that creates this package's table. It is part of the baseline migration, so it cannot change.
 //
 //go:embed schema.sql
-var FirstMigration string
-
-// Schema is the SQL that creates this package's table as it is now, for a service without the shop's migrations.
-var Schema = FirstMigration + "ALTER TABLE outbox_messages RENAME not_before TO retry_at;\n"
+var Schema string
 
 // Topic is the type of a message, such as "order.placed".
 type Topic string

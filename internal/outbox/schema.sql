@@ -10,7 +10,7 @@ CREATE TABLE outbox_messages (
     traceparent    text,
     attempts       integer NOT NULL DEFAULT 0,
     last_error     text,
-    not_before     timestamptz NOT NULL DEFAULT '-infinity',
+    retry_at       timestamptz NOT NULL DEFAULT '-infinity',
     created_at     timestamptz NOT NULL DEFAULT clock_timestamp(),
     dispatched_at  timestamptz,
     republished_at timestamptz

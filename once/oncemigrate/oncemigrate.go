@@ -1,6 +1,6 @@
 // Package oncemigrate creates and upgrades the library's tables.
 //
-// Call [Up], or add the SQL in [Files] to your own migrations. Use one or the other for a given database.
+// Call [Up], or apply [Files] with your own migration tool. Use one or the other for a given database.
 package oncemigrate
 
 import (
@@ -9,6 +9,7 @@ import (
 	"embed"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -18,8 +19,10 @@ import (
 	"once/internal/store"
 )
 
-// Files holds the migrations, named "NNN_description.sql" and applied in that order. Their table names are
-// unqualified, so set search_path to choose a schema.
+// Files holds the migrations, named "NNN_description.up.sql" and applied in that order. golang-migrate and goose can
+// read them as they are. Their table names are unqualified, so set search_path to choose a schema.
+//
+// The first has the number 10, because it replaces the ten migrations of version 0.3.0. Skip it if you have those.
 //
 //go:embed *.sql
 var Files embed.FS
@@ -28,9 +31,16 @@ var Files embed.FS
 var ErrIncompatible = errors.New("the tables were created by a version of once with different migrations; " +
 	"nothing was changed. Use that version, or an empty schema")
 
+// ErrBeforeBaseline means that the tables are too old for [Up] to upgrade.
+var ErrBeforeBaseline = errors.New("the tables are from a version of once before 0.3.0; nothing was changed. " +
+	"Upgrade to 0.3.0 first: call its Up, and then this version's")
+
+const baseline = "010_baseline.up.sql"
+
 // Up applies the migrations that are missing from a schema, which it creates if necessary. An empty schema means
 // the first in search_path. Up runs in one transaction, so it is safe to interrupt, repeat and run concurrently.
-// It stores the checksum of each migration, and returns [ErrIncompatible] if an applied one has changed.
+// It stores the checksum of each migration, and returns [ErrIncompatible] if an applied one has changed. It returns
+// [ErrBeforeBaseline] if the tables are from a version before 0.3.0.
 //
 // If nothing is missing, Up needs only USAGE on the schema and SELECT on its table once_migrations.
 func Up(ctx context.Context, pool *pgxpool.Pool, schema string) error {
@@ -67,6 +77,9 @@ func up(ctx context.Context, tx pgx.Tx, schema string) error {
 	if err != nil {
 		return err
 	}
+	if err := adoptBaseline(ctx, tx); err != nil {
+		return err
+	}
 
 	files, err := Files.ReadDir(".")
 	if err != nil {
@@ -78,6 +91,30 @@ func up(ctx context.Context, tx pgx.Tx, schema string) error {
 		}
 	}
 	return nil
+}
+
+// adoptBaseline records the baseline as applied if the schema has the ten migrations that it replaces. It also clears
+// their checksums, so that the Up of a version that has them returns ErrIncompatible.
+func adoptBaseline(ctx context.Context, tx pgx.Tx) error {
+	var applied []string
+	if err := tx.QueryRow(ctx, `SELECT array_agg(name) FROM once_migrations`).Scan(&applied); err != nil {
+		return err
+	}
+	if len(applied) == 0 || slices.Contains(applied, baseline) {
+		return nil
+	}
+	if !slices.Contains(applied, "010_bound_stripe_search_start.sql") {
+		return ErrBeforeBaseline
+	}
+
+	_, checksum, err := read(baseline)
+	if err != nil {
+		return err
+	}
+	_, err = tx.Exec(ctx, `
+		WITH replaced AS (UPDATE once_migrations SET checksum = 'replaced')
+		INSERT INTO once_migrations (name, checksum) VALUES ($1, $2)`, baseline, checksum)
+	return err
 }
 
 // createUnless runs create unless query finds a row. IF NOT EXISTS would need the right to create in either case.
@@ -93,12 +130,16 @@ func createUnless(ctx context.Context, tx pgx.Tx, create, query string, args ...
 	return err
 }
 
+func read(name string) (sql, checksum string, _ error) {
+	content, err := Files.ReadFile(name)
+	return string(content), fmt.Sprintf("%x", sha256.Sum256(content)), err
+}
+
 func apply(ctx context.Context, tx pgx.Tx, name string) error {
-	sql, err := Files.ReadFile(name)
+	sql, checksum, err := read(name)
 	if err != nil {
 		return err
 	}
-	checksum := fmt.Sprintf("%x", sha256.Sum256(sql))
 
 	var recorded string
 	err = tx.QueryRow(ctx, `SELECT checksum FROM once_migrations WHERE name = $1`, name).Scan(&recorded)
@@ -113,7 +154,7 @@ func apply(ctx context.Context, tx pgx.Tx, name string) error {
 	}
 
 	// DDL that waits for a table lock blocks every later statement on that table, including lease renewals.
-	if _, err := tx.Exec(ctx, "SET LOCAL lock_timeout = '500ms';\n"+string(sql)); err != nil {
+	if _, err := tx.Exec(ctx, "SET LOCAL lock_timeout = '500ms';\n"+sql); err != nil {
 		return fmt.Errorf("applying %s: %w", name, err)
 	}
 	_, err = tx.Exec(ctx, `INSERT INTO once_migrations (name, checksum) VALUES ($1, $2)`, name, checksum)

@@ -40,6 +40,47 @@ func TestUp_RefusesChangedMigration(t *testing.T) {
 	require.ErrorIs(t, oncemigrate.Up(ctx, pool, ""), oncemigrate.ErrIncompatible)
 }
 
+func TestUp_UpgradesOnlyFromTheMigrationsThatTheBaselineReplaces(t *testing.T) {
+	pool, ctx := testdb.New(t), t.Context()
+	exec := func(sql string) {
+		_, err := pool.Exec(ctx, sql)
+		require.NoError(t, err)
+	}
+	query := func(sql string) (value string) {
+		require.NoError(t, pool.QueryRow(ctx, `SELECT (`+sql+`)::text`).Scan(&value))
+		return value
+	}
+	baseline, err := oncemigrate.Files.ReadFile("010_baseline.up.sql")
+	require.NoError(t, err)
+	exec(string(baseline) + `
+		UPDATE once_stripe_scans SET read_from = 1, read_to = 2;
+		CREATE TABLE once_migrations (name text PRIMARY KEY, checksum text NOT NULL);
+		INSERT INTO once_migrations VALUES ('001_create_operations.sql', 'first')`)
+
+	require.ErrorIs(t, oncemigrate.Up(ctx, pool, ""), oncemigrate.ErrBeforeBaseline)
+	require.Equal(t, "{first}", query(`SELECT array_agg(checksum) FROM once_migrations`))
+
+	exec(`INSERT INTO once_migrations VALUES ('010_bound_stripe_search_start.sql', 'last')`)
+	for range 2 {
+		require.NoError(t, oncemigrate.Up(ctx, pool, ""))
+	}
+	require.Equal(t, "(1,2)", query(`SELECT (read_from, read_to) FROM once_stripe_scans`))
+	require.Equal(t, "0", query(`SELECT count(*) FROM once_migrations WHERE checksum = 'first'`),
+		"the previous version must refuse the tables")
+}
+
+// golang-migrate needs the suffix, and goose the annotation.
+func TestFiles_SuitOtherMigrationTools(t *testing.T) {
+	files, err := oncemigrate.Files.ReadDir(".")
+	require.NoError(t, err)
+	for _, file := range files {
+		require.Regexp(t, `^\d{3}_\w+\.up\.sql$`, file.Name())
+		sql, err := oncemigrate.Files.ReadFile(file.Name())
+		require.NoError(t, err)
+		require.True(t, strings.HasPrefix(string(sql), "-- +goose Up\n"), "%s lacks -- +goose Up", file.Name())
+	}
+}
+
 // https://github.com/timgit/pg-boss/issues/605
 func TestUp_NeedsOnlyTheRightsThatItUses(t *testing.T) {
 	ownerRole, appRole := newRole(t), newRole(t)

@@ -12,7 +12,6 @@ import (
 	"github.com/stripe/stripe-go/v76"
 
 	"once"
-	"once/oncemigrate"
 	"once/oncetest"
 	"once/stripesim"
 )
@@ -241,36 +240,4 @@ func TestSearch_NeedsNoOlderPageForAPaymentAsOldAsTheTables(t *testing.T) {
 	a.Advance(21 * time.Hour)
 	require.True(t, a.charge("first", since).Succeeded())
 	require.EqualValues(t, 1, a.lists.Load())
-}
-
-// A backup of version 0.1.0 has no scan, which is started when the backup is migrated.
-func TestSearch_StartsBeforeAScheduledOperation(t *testing.T) {
-	a := newAccount(t)
-	_, err := bills.Enqueue(t.Context(), a.ops, bill{"later", a.Now()},
-		&once.Options{RunAt: a.Now().Add(20 * time.Hour)})
-	require.NoError(t, err)
-	backup := a.Backup()
-	a.Advance(time.Hour)
-	a.charge("lost", a.Now())
-
-	a.Restore(backup)
-	a.Exec(`DROP TABLE once_stripe_intents, once_stripe_scans;
-		DELETE FROM once_migrations WHERE name ~ 'stripe_search'`)
-	a.Advance(25 * time.Hour)
-	require.NoError(t, oncemigrate.Up(t.Context(), a.Pool, ""))
-	require.True(t, a.charge("lost", a.Now()).Succeeded())
-	require.Len(t, a.sim.Charges(), 1)
-}
-
-// An empty backup does not show when it was taken.
-func TestSearch_StartsBeforeAnEmptyBackup(t *testing.T) {
-	a := newAccount(t)
-	a.charge("lost", a.Now())
-	a.Exec(`DELETE FROM operations;
-		DROP TABLE once_stripe_intents, once_stripe_scans;
-		DELETE FROM once_migrations WHERE name ~ 'stripe_search'`)
-	a.Advance(25 * time.Hour)
-	require.NoError(t, oncemigrate.Up(t.Context(), a.Pool, ""))
-	require.True(t, a.charge("lost", a.Now()).Succeeded())
-	require.Len(t, a.sim.Charges(), 1)
 }

@@ -128,7 +128,8 @@ func (d *demo) hasIncompatibleSchema(ctx context.Context) bool {
 		return false
 	}
 	defer pool.Close()
-	return errors.Is(migrations.CheckApplied(ctx, pool), migrations.ErrIncompatible)
+	err = migrations.CheckApplied(ctx, pool)
+	return errors.Is(err, migrations.ErrIncompatible) || errors.Is(err, migrations.ErrBeforeBaseline)
 }
 
 // connectionEnv returns the settings that connect any shop command to the demo.

@@ -1,33 +1,26 @@
--- +goose Up
-
 -- How far each of Stripe's lists has been reconciled.
 CREATE TABLE reconciliation_cursors (
     name text PRIMARY KEY,
     at   timestamptz NOT NULL
 );
 
--- Payments at Stripe that match no order. An operator returns them, or a charge adopts one when an order that was
+-- PaymentIntents, in any status, that were seen at Stripe without a charge to record them. A row with a note is an
+-- orphan: it had funds that no order could take. An operator returns it, or a charge adopts it when an order that was
 -- lost in a restore is retried.
-CREATE TABLE orphan_payments (
+CREATE TABLE unclaimed_intents (
     provider_ref    text PRIMARY KEY,
     payment         text NOT NULL DEFAULT '', -- public ID from the metadata; the payment may not exist
     order_public_id text NOT NULL DEFAULT '', -- likewise
-    amount          bigint NOT NULL,
-    currency        text NOT NULL,
-    note            text NOT NULL,
-    created_at      timestamptz NOT NULL,
+    amount          bigint,
+    currency        text,
+    note            text,
+    created_at      timestamptz,
     seen_at         timestamptz NOT NULL DEFAULT clock_timestamp(),
-    finalized_at    timestamptz
+    finalized_at    timestamptz,
+    CONSTRAINT orphan_has_details CHECK (num_nulls(amount, currency, note, created_at) IN (0, 4))
 );
-CREATE INDEX orphan_payments_order_public_id ON orphan_payments (order_public_id);
-
--- PaymentIntents, in any status, that were listed at Stripe and that no charge may have recorded. A charge that runs
--- after a restore finds its payment's earlier PaymentIntents here once Stripe has dropped their idempotency keys.
-CREATE TABLE unclaimed_intents (
-    payment      text NOT NULL, -- public ID from the metadata; the payment may not exist
-    provider_ref text NOT NULL,
-    PRIMARY KEY (payment, provider_ref)
-);
+CREATE INDEX unclaimed_intents_payment ON unclaimed_intents (payment);
+CREATE INDEX unclaimed_intents_orphans ON unclaimed_intents (order_public_id) WHERE note IS NOT NULL;
 
 -- Payments for which Stripe reports a different amount or currency than expected.
 CREATE TABLE payment_reviews (

@@ -1,5 +1,3 @@
--- +goose Up
-
 -- Amounts in every table are in the currency's minor unit.
 CREATE TABLE products (
     sku            text PRIMARY KEY CHECK (sku ~ '^[A-Za-z0-9][A-Za-z0-9._-]*$'),
@@ -55,7 +53,7 @@ CREATE TABLE orders (
     amount_captured bigint NOT NULL DEFAULT 0,
     state           text NOT NULL DEFAULT 'placed' CHECK (state IN
                         ('placed', 'authorized', 'paid', 'payment_failed', 'expired', 'canceled', 'needs_review')),
-    state_reason    text,
+    state_message   text,
     transitions     integer NOT NULL DEFAULT 0, -- changes to states other than paid
     placed_at       timestamptz NOT NULL DEFAULT clock_timestamp(),
     attempts        integer NOT NULL DEFAULT 1,                     -- at the initial charge

@@ -1,14 +1,36 @@
--- +goose Up
+-- One row per attempt at a payment. It is inserted with its operation, and updated once, in the transaction that ends
+-- that operation. As in payments, the order, purpose and sequence identify the payment.
+CREATE TABLE charges (
+    op_key          text COLLATE "C" PRIMARY KEY,
+    public_id       text NOT NULL UNIQUE CHECK (public_id <> ''), -- also that of its row in payments
+    order_id        bigint NOT NULL REFERENCES orders,
+    order_public_id text NOT NULL,
+    purpose         text NOT NULL CHECK (purpose IN ('order', 'balance', 'partial', 'tip')),
+    sequence        integer NOT NULL CHECK (sequence >= 0), -- of an additional charge, from 1 within the purpose
+    attempt         integer NOT NULL CHECK (attempt >= 0),  -- at the initial payment, from 1
+    amount          bigint NOT NULL CHECK (amount > 0),
+    currency        text NOT NULL CHECK (currency ~ '^[a-z]{3}$'),
+    capture_method  text NOT NULL DEFAULT 'automatic' CHECK (capture_method IN ('automatic', 'manual')),
+    requested_by    text NOT NULL DEFAULT '', -- additional charges only
+    created_at      timestamptz NOT NULL DEFAULT clock_timestamp(),
 
--- At most one attempt at an order's initial charge is unfinished or successful.
-CREATE UNIQUE INDEX operations_one_live_charge ON operations (subject_id)
-    WHERE kind = 'charge' AND identity ? 'attempt' AND (state <> 'done' OR outcome = 'succeeded');
+    state           text NOT NULL DEFAULT 'requested'
+                        CHECK (state IN ('requested', 'succeeded', 'declined', 'failed', 'canceled')),
+    provider_ref    text, -- the PaymentIntent with which it ended
+    failure_code    text,
+    adopted         boolean NOT NULL DEFAULT false, -- another attempt confirmed the PaymentIntent
+    next_generation integer NOT NULL DEFAULT 0,     -- where the next attempt starts
+    finalized_at    timestamptz,
 
--- No two charges share a PaymentIntent. For other kinds the second column is NULL, which never conflicts. They are
--- included so that this index can replace the general one on provider_ref.
-CREATE UNIQUE INDEX operations_one_charge_per_intent ON operations (provider_ref, nullif(kind = 'charge', false))
-    WHERE provider_ref IS NOT NULL;
-DROP INDEX operations_provider_ref;
+    CONSTRAINT initial_has_attempt CHECK ((purpose = 'order') = (attempt > 0)),
+    CONSTRAINT initial_has_no_sequence CHECK ((purpose = 'order') = (sequence = 0)),
+    CONSTRAINT open_is_not_finalized CHECK ((state = 'requested') = (finalized_at IS NULL)),
+    CONSTRAINT charges_order UNIQUE (order_id, purpose, sequence, attempt)
+);
+-- At most one attempt at an initial payment is unfinished or successful. An additional charge has only one attempt.
+CREATE UNIQUE INDEX charges_one_live_attempt ON charges (order_id)
+    WHERE purpose = 'order' AND state IN ('requested', 'succeeded');
+CREATE UNIQUE INDEX charges_one_per_intent ON charges (provider_ref) WHERE provider_ref IS NOT NULL;
 
 -- One row per successful charge, inserted in the transaction that completes its operation.
 CREATE TABLE payments (
@@ -34,27 +56,10 @@ CREATE TABLE payments (
 CREATE UNIQUE INDEX payments_one_per_purpose ON payments (order_id, purpose, sequence);
 CREATE INDEX payments_authorized ON payments (last_synced_at) WHERE state = 'authorized';
 
--- Rows in additional_charges, captures and refunds are inserted under a lock before Stripe is called. This
--- reserves the amount, so concurrent requests cannot exceed what is available. A NULL op_key means that the
--- change was made directly in Stripe.
-CREATE TABLE additional_charges (
-    id              bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
-    public_id       text NOT NULL UNIQUE CHECK (public_id <> ''),
-    order_id        bigint NOT NULL REFERENCES orders,
-    purpose         text NOT NULL CHECK (purpose IN ('balance', 'partial', 'tip')),
-    sequence        integer NOT NULL CHECK (sequence > 0),
-    op_key          text COLLATE "C" NOT NULL UNIQUE,
-    amount          bigint NOT NULL CHECK (amount > 0),
-    currency        text NOT NULL CHECK (currency ~ '^[a-z]{3}$'),
-    state           text NOT NULL CHECK (state IN ('requested', 'succeeded', 'failed')),
-    requested_by    text NOT NULL,
-    created_at      timestamptz NOT NULL DEFAULT clock_timestamp(),
-    finalized_at    timestamptz,
-    CONSTRAINT open_is_not_finalized CHECK ((state = 'requested') = (finalized_at IS NULL)),
-    UNIQUE (order_id, purpose, sequence)
-);
-
 -- Captures and voids of an authorization.
+--
+-- Rows in charges, captures and refunds are inserted under a lock before Stripe is called. This reserves the amount, so
+-- concurrent requests cannot exceed what is available. A NULL op_key means that the change was made directly in Stripe.
 CREATE TABLE captures (
     id              bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
     public_id       text NOT NULL UNIQUE CHECK (public_id <> ''),

@@ -1,5 +1,3 @@
--- +goose Up
-
 -- The append-only audit log. An entry commits together with the change it describes.
 CREATE TABLE audit_entries (
     id           bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
@@ -12,7 +10,7 @@ CREATE TABLE audit_entries (
     subject_type text NOT NULL,
     subject_id   text NOT NULL,
     op_key       text COLLATE "C",
-    bulk_id      text,
+    bulk_id      text, -- no longer written; kept because the log is append-only
     request_id   text NOT NULL DEFAULT '',
     before       jsonb NOT NULL,
     after        jsonb NOT NULL
@@ -21,14 +19,12 @@ CREATE INDEX audit_entries_subject ON audit_entries (subject_type, subject_id, i
 CREATE INDEX audit_entries_op_key ON audit_entries (op_key, id) WHERE op_key IS NOT NULL;
 CREATE INDEX audit_entries_actor ON audit_entries (actor_id, id);
 CREATE INDEX audit_entries_action ON audit_entries (action, id);
-CREATE INDEX audit_entries_bulk ON audit_entries (bulk_id, id) WHERE bulk_id IS NOT NULL;
 
 -- Reports whether redacted is original with zero or more passages replaced by "[erased]".
 CREATE FUNCTION is_redaction(original text, redacted text) RETURNS boolean LANGUAGE sql IMMUTABLE
 RETURN original IS NOT DISTINCT FROM redacted
     OR original LIKE replace(regexp_replace(redacted, '[%_\\]', '\\\&', 'g'), '[erased]', '_%');
 
--- +goose StatementBegin
 CREATE FUNCTION reject_audit_change() RETURNS trigger LANGUAGE plpgsql AS $$
 BEGIN
     -- Erasing a customer may remove passages from free text and email addresses, and change nothing else.
@@ -45,7 +41,6 @@ BEGIN
     END IF;
     RAISE EXCEPTION 'the audit log is append-only';
 END $$;
--- +goose StatementEnd
 CREATE TRIGGER audit_entries_append_only BEFORE UPDATE OR DELETE ON audit_entries
     FOR EACH ROW EXECUTE FUNCTION reject_audit_change();
 CREATE TRIGGER audit_entries_no_truncate BEFORE TRUNCATE ON audit_entries
@@ -70,51 +65,11 @@ CREATE TABLE approval_requests (
     decided_name   text,
     decided_at     timestamptz,
     decision       text,
+    -- The requester's consent to a retry, which only covers the operation as they saw it. Empty if they gave none.
+    consent        text NOT NULL DEFAULT '',
     CONSTRAINT has_amount CHECK (action = 'erase_customer' OR amount > 0 AND currency ~ '^[a-z]{3}$'),
     CONSTRAINT pending_is_undecided CHECK ((state = 'pending') = (decided_by IS NULL)),
     CONSTRAINT no_self_approval CHECK (state <> 'approved' OR decided_by <> requested_by)
 );
 CREATE INDEX approval_requests_pending ON approval_requests (requested_at) WHERE state = 'pending';
 CREATE INDEX approval_requests_op_key ON approval_requests (op_key);
-
--- One action applied to many operations. The plan is stored, so exactly the previewed items are run.
-CREATE TABLE bulk_actions (
-    id            text PRIMARY KEY CHECK (id ~ '^blk_[a-z2-7]{26}$'),
-    action        text NOT NULL CHECK (action <> ''),
-    selection     text NOT NULL, -- describes the filter, for display
-    filter        jsonb, -- filter and cursor, while planning
-    created_by    text NOT NULL,
-    created_name  text NOT NULL,
-    created_at    timestamptz NOT NULL DEFAULT clock_timestamp(),
-    state         text NOT NULL DEFAULT 'planned'
-                  CHECK (state IN ('planning', 'planned', 'awaiting_approval', 'running', 'done', 'stopped')),
-    reason        text,
-    started_by    text,
-    started_name  text,
-    started_at    timestamptz,
-    approved_by   text,
-    approved_name text,
-    finished_at   timestamptz,
-    CONSTRAINT planning_has_filter CHECK ((state = 'planning') = (filter IS NOT NULL)),
-    CONSTRAINT started_has_reason CHECK ((state IN ('planning', 'planned')) = (reason IS NULL)),
-    CONSTRAINT no_self_approval CHECK (approved_by IS NULL OR approved_by <> started_by)
-);
-CREATE INDEX bulk_actions_created_at ON bulk_actions (created_at, id);
-CREATE INDEX bulk_actions_awaiting_approval ON bulk_actions (started_at, id) WHERE state = 'awaiting_approval';
-
-CREATE TABLE bulk_items (
-    bulk_id     text NOT NULL REFERENCES bulk_actions,
-    position    integer NOT NULL,
-    op_key      text COLLATE "C" NOT NULL,
-    subject     text NOT NULL,
-    plan        text NOT NULL CHECK (plan IN ('stored', 'check', 'send', 'resend', 'rejected')),
-    amount      bigint NOT NULL DEFAULT 0 CHECK (amount >= 0),
-    currency    text NOT NULL DEFAULT '',
-    state       text NOT NULL DEFAULT 'pending' CHECK (state IN ('pending', 'done', 'rejected', 'failed')),
-    note        text NOT NULL DEFAULT '',
-    audit_entry bigint,
-    at          timestamptz,
-    PRIMARY KEY (bulk_id, position),
-    UNIQUE (bulk_id, op_key)
-);
-CREATE INDEX bulk_items_pending ON bulk_items (bulk_id, position) WHERE state = 'pending';

@@ -1,5 +1,3 @@
--- +goose Up
-
 -- A single row that identifies this database. It survives a restore, so IDs derived from it do too.
 CREATE TABLE installation (
     singleton  boolean PRIMARY KEY DEFAULT true CHECK (singleton),
@@ -19,3 +17,20 @@ CREATE TABLE installation (
 
 INSERT INTO installation (id, id_secret)
 VALUES (right(gen_random_uuid()::text, 12), uuid_send(gen_random_uuid()) || uuid_send(gen_random_uuid()));
+
+-- The library's scan for PaymentIntents starts when the installation was created. The hours cover the clock skew.
+UPDATE once_stripe_scans
+SET read_from = extract(epoch FROM i.created_at - interval '2 hours'),
+    read_to = extract(epoch FROM i.created_at - interval '1 hour'),
+    current_at = i.created_at
+FROM installation i
+WHERE scope = '';
+
+-- The oldest version of the shop that may use this schema. A program whose last migration is below last_migration
+-- exits, and names the version to run.
+CREATE TABLE oldest_version (
+    only_row       boolean PRIMARY KEY DEFAULT true CHECK (only_row),
+    version        text NOT NULL,
+    last_migration bigint NOT NULL
+);
+INSERT INTO oldest_version (version, last_migration) VALUES ('0.3.0', 29);

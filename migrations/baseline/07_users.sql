@@ -1,5 +1,3 @@
--- +goose Up
-
 -- Dashboard users.
 CREATE TABLE users (
     id                text PRIMARY KEY CHECK (id ~ '^usr_[a-z2-7]+$'),

@@ -1,5 +1,3 @@
--- +goose Up
-
 -- Events published to merchants. seq is assigned under a lock held until commit, so a
 -- client that pages by seq misses no event.
 CREATE TABLE merchant_events (

@@ -1,5 +1,3 @@
--- +goose Up
-
 -- Every email sent to a customer.
 CREATE TABLE receipts (
     id                bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
