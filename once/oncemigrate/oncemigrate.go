@@ -44,13 +44,17 @@ const baseline = "010_baseline.up.sql"
 //
 // If nothing is missing, Up needs only USAGE on the schema and SELECT on its table once_migrations.
 func Up(ctx context.Context, pool *pgxpool.Pool, schema string) error {
-	const insufficientPrivilege = "42501"
+	const insufficientPrivilege, duplicateTable = "42501", "42P07"
 	_, err := store.RetryLocked(ctx, time.Minute, func() (none struct{}, _ error) {
 		return none, store.InTx(ctx, pool, func(tx pgx.Tx) error { return up(ctx, tx, schema) })
 	})
 	if pgErr, ok := errors.AsType[*pgconn.PgError](err); ok && pgErr.Code == insufficientPrivilege {
 		return fmt.Errorf("migrating the operations schema: %w; run it as the schema's owner, after which other "+
 			"roles need only USAGE on the schema and SELECT on once_migrations", err)
+	}
+	if pgErr, ok := errors.AsType[*pgconn.PgError](err); ok && pgErr.Code == duplicateTable {
+		return fmt.Errorf("migrating the operations schema: %w; if your service has taken that name, use a "+
+			"separate schema for these tables. If your own migrations created them, upgrade them that way", err)
 	}
 	if err != nil {
 		return fmt.Errorf("migrating the operations schema: %w", err)

@@ -69,6 +69,14 @@ func TestUp_UpgradesOnlyFromTheMigrationsThatTheBaselineReplaces(t *testing.T) {
 		"the previous version must refuse the tables")
 }
 
+func TestUp_SuggestsASchemaIfATableNameIsTaken(t *testing.T) {
+	pool, ctx := testdb.New(t), t.Context()
+	_, err := pool.Exec(ctx, `CREATE TABLE operations (id bigint)`)
+	require.NoError(t, err)
+	require.ErrorContains(t, oncemigrate.Up(ctx, pool, ""), "use a separate schema")
+	require.NoError(t, oncemigrate.Up(ctx, pool, "once"))
+}
+
 // golang-migrate needs the suffix, and goose the annotation.
 func TestFiles_SuitOtherMigrationTools(t *testing.T) {
 	files, err := oncemigrate.Files.ReadDir(".")

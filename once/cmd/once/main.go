@@ -238,7 +238,7 @@ func (c *cli) connect(ctx context.Context) (err error) {
 
 // explain adds what to do about an error.
 func (c *cli) explain(err error) string {
-	const undefinedTable, undefinedSchema, undefinedColumn, duplicateTable = "42P01", "3F000", "42703", "42P07"
+	const undefinedTable, undefinedSchema, undefinedColumn = "42P01", "3F000", "42703"
 	if errors.Is(err, once.ErrNotFound) {
 		return fmt.Sprintf("%s has no operation with the key or prefix %s", c.schemaName(), c.key)
 	}
@@ -251,8 +251,6 @@ func (c *cli) explain(err error) string {
 		case undefinedTable, undefinedSchema, undefinedColumn:
 			return fmt.Sprintf(`the tables in %s are missing or out of date (%s); check the database URL and `+
 				`--schema, or run "once migrate"`, c.schemaName(), pgErr.Message)
-		case duplicateTable:
-			return fmt.Sprintf("%v; if your own migrations created the tables, upgrade them that way", err)
 		}
 	}
 	return err.Error()
