@@ -87,9 +87,8 @@ func TestUpgrade_ReadsTheCheckpointsOfEachRelease(t *testing.T) {
 	for _, path := range []string{
 		"charge.payment", "charge.payment_intent", "charge.generation", "charge.adopted", "charge.replacing",
 		"charge.authenticate_by", "charge.failure.outcome", "charge.failure.type", "charge.failure.code",
-		"charge.failure.detail", "step:refund.done", "step:refund.result.id",
-		"charge.account", "charge.spent_keys",
-		"settled:refund.fence", "settled:refund.amount",
+		"charge.failure.detail", "charge.account", "charge.spent_keys",
+		"settled:refund.fence", "settled:refund.amount", "oncestripe:refund",
 	} {
 		names := strings.Split(path, ".")
 		checkpoint := `{"` + strings.Join(names, `":{"`) + `":[]` + strings.Repeat("}", len(names))

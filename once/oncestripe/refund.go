@@ -46,7 +46,7 @@ func (c *Client) Refund(ctx context.Context, op *once.Op, p RefundParams) (_ Obj
 		return Object{}, Decide(op, err)
 	}
 
-	op.Store(refundCheckpointName, refundCheckpoint{Done: true, Result: refundRef{refund.ID}})
+	op.Store(refundCheckpointName, refund.ID)
 	op.SetProviderRef(refund.ID)
 	object := refundObject(refund)
 	switch {
@@ -62,18 +62,9 @@ func (c *Client) Refund(ctx context.Context, op *once.Op, p RefundParams) (_ Obj
 	return object, c.pollLater(op)
 }
 
-const refundCheckpointName = "step:refund"
-
-// refundCheckpoint names a refund that exists at Stripe, so that polling it takes one request. It has the format of
-// once.Call, which version 0.1.0 used.
-type refundCheckpoint struct {
-	Done   bool      `json:"done"`
-	Result refundRef `json:"result"`
-}
-
-type refundRef struct {
-	ID string `json:"id"`
-}
+// refundCheckpointName names the ID of a refund that exists at Stripe, so that polling it takes one request. Without
+// it, a run finds the refund in the payment's list.
+const refundCheckpointName = "oncestripe:refund"
 
 // refundRun is a refund during one lease.
 type refundRun struct {
@@ -106,12 +97,12 @@ func (r refundRun) runOnce(ctx context.Context) (*stripe.Refund, error) {
 
 // run finds, sends or abandons the refund. It returns the refund's current state, or an error if there is none.
 func (r refundRun) run(ctx context.Context) (*stripe.Refund, error) {
-	var saved refundCheckpoint
-	if err := r.op.Load(refundCheckpointName, &saved); err != nil {
+	var id string
+	if err := r.op.Load(refundCheckpointName, &id); err != nil {
 		return nil, err
 	}
-	if saved.Done {
-		return r.retrieveRefund(ctx, saved.Result.ID)
+	if id != "" {
+		return r.retrieveRefund(ctx, id)
 	}
 
 	// Read the marker before the list, because another refund can remove it as soon as this one is listed.

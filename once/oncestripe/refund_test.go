@@ -85,14 +85,40 @@ func TestRefund_KeyAndMarkerNeverChange(t *testing.T) {
 	require.ErrorContains(t, err, "idempotency_error")
 }
 
-func TestRefund_ReadsTheCheckpointOfVersion010(t *testing.T) {
-	s := start(t, paid, refund500)
-	refund, err := s.sim.API.Refunds.New(&stripe.RefundParams{PaymentIntent: &s.intent, Amount: stripe.Int64(500)})
-	require.NoError(t, err)
-	s.Exec(`UPDATE operations SET checkpoint = $1`,
-		`{"step:refund": {"done": true, "result": {"id": "`+refund.ID+`", "adopted": true}}}`)
+func TestRefund_DoesNotShareACheckpointWithAStepNamedRefund(t *testing.T) {
+	s := start(t, paid, func(ctx context.Context, c *Client, op *once.Op, id string) error {
+		_, err := once.Call(ctx, op, once.Step[map[string]string]{
+			Name: "refund",
+			Send: func(context.Context, *once.CallInfo) (map[string]string, error) {
+				return map[string]string{"id": "credit_1"}, nil
+			},
+		})
+		if err != nil {
+			return err
+		}
+		return refund500(ctx, c, op, id)
+	})
+	require.True(t, s.run().Succeeded())
+	require.Len(t, s.sim.Refunds(), 1)
+}
 
-	require.Equal(t, refund.ID, s.run().ProviderRef)
+// Version 0.3.0 stored the refund's ID under another name.
+func TestRefund_IsFoundWithoutItsCheckpointAfterItsKeyHasExpired(t *testing.T) {
+	runs := 0
+	s := start(t, paid, func(ctx context.Context, c *Client, op *once.Op, id string) error {
+		err := refund500(ctx, c, op, id)
+		if runs++; runs == 1 {
+			return c.pollLater(op)
+		}
+		return err
+	})
+	id := s.run().ProviderRef
+	require.NotEmpty(t, id)
+	s.Exec(`UPDATE operations SET checkpoint = checkpoint - $1::text || $2`,
+		refundCheckpointName, `{"step:refund": {"done": true, "result": {"id": "`+id+`"}}}`)
+	s.Advance(48 * time.Hour)
+
+	require.True(t, s.run().Succeeded())
 	require.Len(t, s.sim.Refunds(), 1)
 }
 

@@ -100,7 +100,8 @@ var (
 		{"customer_mismatch", "charge", paidByACustomer, "Check status", once.Succeeded, paid, nil},
 
 		{"invalid_params", "refund", damaged(`params = '"?"'`), "Retry", once.Succeeded, paid, five},
-		{"invalid_result", "refund", damaged(`checkpoint = '{"step:refund": 1}'`), "Abandon", once.Canceled, paid, nil},
+		{"invalid_result", "refund", damaged(`checkpoint = '{"oncestripe:refund": 1}'`), "Abandon", once.Canceled,
+			paid, nil},
 		{"too_many_failures", "refund", damaged(`failures = 50`), "Retry", once.Succeeded, paid, five},
 		{"abandoned", "refund", damaged(`params = params || '{"new": 1}', cancel_requested = true`), "Abandon",
 			once.Canceled, paid, nil},
