@@ -106,7 +106,7 @@ func TestEnqueue_NothingRunsBeforeRunAt(t *testing.T) {
 	require.Empty(t, delivered)
 	_, err = f.Run(ctx, key, &once.RunOptions{Early: true})
 	require.ErrorIs(t, err, once.ErrNotDue)
-	f.Exec(`UPDATE operations SET state = 'pending'`) // as a retry by the previous release does
+	f.Exec(`UPDATE operations SET state = 'pending'`) // in any state
 	_, err = f.Run(ctx, key, &once.RunOptions{Early: true, Force: true})
 	require.ErrorIs(t, err, once.ErrNotDue)
 	f.Exec(`UPDATE operations SET state = 'waiting'`)

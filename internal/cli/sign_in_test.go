@@ -76,7 +76,7 @@ func TestWeb_RefusesSessionsThatALinkCreated(t *testing.T) {
 	origin := f.startWeb()
 
 	for _, c := range []struct{ name, sql string }{
-		{"a session of 0.2.0, which has no mark", `UPDATE sessions
+		{"a session without a mark", `UPDATE sessions
 			SET data = decode(replace(encode(data, 'escape'), 'by_hook', 'unknown'), 'escape')`},
 		{"a user who has a password", `UPDATE users SET password_hash = 'hash'`},
 	} {

@@ -16,7 +16,6 @@ import (
 	"shop/internal/orders"
 	"shop/internal/outbox"
 	"shop/internal/payments"
-	"shop/internal/platform/alerts"
 	"shop/internal/platform/opstore"
 	"shop/internal/platform/postgres"
 	"shop/internal/receipts"
@@ -53,10 +52,8 @@ func (w *Worker) periodicTasks() map[string]periodicTask {
 		}},
 		"verify": {interval: w.config.VerifyInterval, run: w.services.Monitor.RunOnce},
 		"reconcile": {interval: 6 * time.Hour, run: func(ctx context.Context) error {
-			if _, err := w.services.Reconciler.WithMaxRechecks(maxRechecks).Run(ctx); err != nil {
-				return err
-			}
-			return alerts.Clear(ctx, w.queue.pool, "periodic_fetch_events") // version 0.2.0 may have left it
+			_, err := w.services.Reconciler.WithMaxRechecks(maxRechecks).Run(ctx)
+			return err
 		}},
 		"sync_authorizations": {interval: 6 * time.Hour, run: func(ctx context.Context) error {
 			_, err := w.services.Payments.ScheduleAuthorizationSyncs(ctx, maxRechecks)

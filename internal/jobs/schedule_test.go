@@ -123,12 +123,9 @@ func TestPeriodic_RetriesAndAlertsUntilTaskSucceeds(t *testing.T) {
 	}
 }
 
-func TestPeriodic_IgnoresTheFetchJobOfAnEarlierVersion(t *testing.T) {
+func TestPeriodic_IgnoresATaskOfAnotherVersion(t *testing.T) {
 	f := newFixture(t)
-	require.NoError(t, alerts.Raise(f.ctx, f.pool, alerts.Alert{Code: "periodic_fetch_events", Message: "failing"}))
-	require.NoError(t, f.runPeriodic(f.ctx, "fetch_events"))
-	require.NoError(t, f.runPeriodic(f.ctx, "reconcile"))
-	require.Empty(t, f.alertText())
+	require.NoError(t, f.runPeriodic(f.ctx, "unknown"))
 }
 
 func TestWorker_FetchesMissedEventsAndReportsGaps(t *testing.T) {

@@ -10,7 +10,6 @@ import (
 
 	"shop/internal/platform/alerts"
 	"shop/internal/platform/apperr"
-	"shop/internal/platform/postgres"
 )
 
 // TypeOutOfStock is the problem type of the apperr.Conflict for ordering more than is available.
@@ -194,21 +193,6 @@ func RestoreStock(ctx context.Context, tx pgx.Tx, orderID int64) error {
 		return err
 	}
 	return acceptShortage(ctx, tx, orderID, reserve(ctx, tx, orderID))
-}
-
-// HoldsStockForShipment reports whether an order is paid, has not shipped, and has stock that it has not released.
-func HoldsStockForShipment(ctx context.Context, db postgres.DB, orderID int64) (held bool, err error) {
-	err = db.QueryRow(ctx, `
-		SELECT EXISTS (
-			SELECT
-			FROM orders o
-			JOIN order_lines l ON l.order_id = o.id
-			WHERE o.id = $1 AND o.state = 'paid' AND o.shipped_at IS NULL AND l.allocation <> 'released'
-		)`, orderID).Scan(&held)
-	if err != nil {
-		return false, fmt.Errorf("checking the stock of order %d: %w", orderID, err)
-	}
-	return held, nil
 }
 
 // hasAllocation reports whether one of an order's lines has the given allocation.

@@ -188,7 +188,7 @@ func (s *Service) recordInitialCharge(ctx context.Context, tx pgx.Tx, op *once.O
 	if op.Claims == 1 {
 		return nil
 	}
-	return orders.RestoreStock(ctx, tx, p.OrderID) // 0.2.0 released it if the charge got stuck on an unknown card
+	return orders.RestoreStock(ctx, tx, p.OrderID) // an order whose charge was stuck may have released it
 }
 
 func (s *Service) recordAdditionalCharge(ctx context.Context, tx pgx.Tx, p ChargeParams, paidAt time.Time) error {

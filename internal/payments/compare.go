@@ -130,7 +130,6 @@ func (c *Comparer) CompareRefund(ctx context.Context, remote *sdk.Refund) (Findi
 }
 
 // CompareDispute compares a Stripe dispute with our record of it. It ignores disputes of unrecorded payments.
-// A lost dispute is also stale if its unshipped order holds stock, as 0.1.0 left it.
 // After FindingStale, the caller requests TopicSyncDispute.
 func (c *Comparer) CompareDispute(ctx context.Context, d *sdk.Dispute) (Finding, error) {
 	var stale bool
@@ -144,18 +143,7 @@ func (c *Comparer) CompareDispute(ctx context.Context, d *sdk.Dispute) (Finding,
 	if stale {
 		return FindingStale, nil
 	}
-	if d.Status != sdk.DisputeStatusLost {
-		return FindingNone, nil
-	}
-
-	payment, found, err := PaymentByIntent(ctx, c.pool, stripe.IntentID(d.PaymentIntent))
-	if err != nil || !found {
-		return FindingNone, err
-	}
-	if held, err := orders.HoldsStockForShipment(ctx, c.pool, payment.OrderID); err != nil || !held {
-		return FindingNone, err
-	}
-	return FindingStale, nil
+	return FindingNone, nil
 }
 
 func (c *Comparer) openReview(ctx context.Context, r Review) error {

@@ -6,7 +6,6 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
-	sdk "github.com/stripe/stripe-go/v76"
 
 	"once"
 	"shop/internal/orders"
@@ -52,7 +51,7 @@ func TestStock_IsReservedAgainIfAChargeThatReleasedItPays(t *testing.T) {
 	rejectWrites(f, "/confirm", "Refused.")
 	require.Equal(t, once.Stuck, f.Run(key).State)
 	f.Configure(stripe.Config{})
-	f.InTx(func(tx pgx.Tx) error { return orders.ReleaseStock(t.Context(), tx, order.ID) }) // as 0.2.0 left it
+	f.InTx(func(tx pgx.Tx) error { return orders.ReleaseStock(t.Context(), tx, order.ID) })
 	requireMugs(f, 2)
 	f.RequireInvariants()
 	require.True(t, f.Retry(key).Succeeded())
@@ -126,16 +125,7 @@ func TestStock_IsReleasedByALostDispute(t *testing.T) {
 	intent := f.Succeed(charge).ProviderRef
 	syncDisputeAs(f, intent, "under_review")
 	requireMugs(f, 0)
-	f.Exec(`UPDATE disputes SET state = 'lost'`) // as 0.1.0 left it
-	lost := &sdk.Dispute{ID: f.DisputeID(intent), Status: "lost", PaymentIntent: &sdk.PaymentIntent{ID: intent}}
-	requireFinding := func(want payments.Finding) {
-		got, err := payments.NewComparer(f.Pool, f.Ops, f.Gateway, f.Log).CompareDispute(t.Context(), lost)
-		require.NoError(t, err)
-		require.Equal(t, want, got)
-	}
-	requireFinding(payments.FindingStale)
 	syncDisputeAs(f, intent, "lost")
-	requireFinding(payments.FindingNone)
 	requireMugs(f, 2)
 	f.RequireInvariants()
 	syncDisputeAs(f, intent, "won") // an issuer can reverse its decision

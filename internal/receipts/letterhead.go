@@ -8,14 +8,13 @@ import (
 	"once"
 )
 
-// formerName is the name in every email that 0.2.0 renders.
-const formerName = "Once"
+// defaultName is the shop's name in an email whose parameters have none.
+const defaultName = "Once"
 
 // Letterhead holds the settings that an email shows. They are frozen in its parameters when it is queued, so a later
 // change cannot alter the email under its idempotency key.
 //
-// The zero value is what 0.2.0 renders, and adds no parameters. A 0.2.0 worker leaves an email with any other
-// letterhead to a newer worker, because it does not know the fields.
+// The zero value means defaultName and UTC. It adds no parameters, and stored fingerprints depend on that.
 type Letterhead struct {
 	ShopName string `json:"shop_name,omitempty"`
 	Zone     string `json:"time_zone,omitempty"` // IANA name
@@ -23,7 +22,7 @@ type Letterhead struct {
 
 // NewLetterhead returns the letterhead of a shop.
 func NewLetterhead(name string, zone *time.Location) (h Letterhead) {
-	if name != formerName {
+	if name != defaultName {
 		h.ShopName = name
 	}
 	if zone != time.UTC {

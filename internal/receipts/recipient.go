@@ -28,7 +28,7 @@ func savedCheckpoint(op once.Operation) checkpoint {
 // reach a checkpoint. The audit log is the only record of when an address changed.
 func lastRecipient(ctx context.Context, db postgres.DB, op once.Operation, order orders.Order) (string, error) {
 	saved := savedCheckpoint(op)
-	sentAt := cmp.Or(saved.LastSentAt, saved.FirstLostAt, op.FirstSentAt, op.ClaimedAt) // 0.2.0 has no LastSentAt
+	sentAt := cmp.Or(saved.LastSentAt, saved.FirstLostAt, op.FirstSentAt, op.ClaimedAt) // any of them may be missing
 	var former string
 	err := db.QueryRow(ctx, `
 		SELECT before ->> 'email'

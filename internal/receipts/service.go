@@ -164,7 +164,7 @@ func (s *Service) render(ctx context.Context, p params, o orders.Order) (mail.Me
 	}, nil
 }
 
-// zone returns the time zone of an email's dates. 0.2.0 stores none: its reminders use the shop's, the rest UTC.
+// zone returns the time zone of an email's dates. If none is stored, a reminder uses the shop's, and the rest UTC.
 func (s *Service) zone(p params) (*time.Location, error) {
 	if p.Zone == "" && p.Type == typeReminder {
 		return s.config.Zone, nil
@@ -176,7 +176,7 @@ func (s *Service) template(p params, o orders.Order, zone *time.Location) views.
 	base := views.Order{
 		Number: fmt.Sprint(o.ID), PublicID: o.PublicID, Name: o.Name,
 		OrderURL: s.config.ShopURL + "/orders/" + o.PublicID, FooterNote: s.config.FooterNote,
-		ShopName: cmp.Or(p.ShopName, formerName), Zone: zone,
+		ShopName: cmp.Or(p.ShopName, defaultName), Zone: zone,
 	}
 	amount := func(n int64) money.Money { return money.Money{Amount: n, Currency: o.Total.Currency} }
 	var lines []ui.LineItem

@@ -41,7 +41,7 @@ const wrongAllocations = `
 	recentLines + ` AND CASE
 		WHEN o.state IN ('payment_failed', 'expired', 'canceled') THEN allocation = 'reserved'
 		WHEN allocation IS NULL THEN false
-		WHEN o.state = 'placed' AND EXISTS ( -- 0.2.0 released the stock of a charge that got stuck on an unknown card
+		WHEN o.state = 'placed' AND EXISTS ( -- an order whose charge was stuck may have released its stock
 			SELECT
 			FROM operations
 			JOIN operation_events e USING (op_key)

@@ -261,7 +261,6 @@ func TestDo_GivesABackendOnlyAFingerprint(t *testing.T) {
 	require.NoError(t, err)
 }
 
-// Version 0.1.0 stored what StoreBody stores: the canonical body and its SHA-256.
 func TestMiddleware_RecognizesDuplicatesAfterStoreBodyChanges(t *testing.T) {
 	s := newService(t, nil)
 	const body, canonical = `{"b": "<é>", "a": 1.0}`, `{"a":1,"b":"<é>"}`

@@ -72,7 +72,7 @@ func (a *attempt) hasRival(ctx context.Context) (bool, error) {
 	}
 	list := a.recorded
 	if a.payment.Customer != "" {
-		list = a.listCustomer // also has what an older version, or a client with another Config.ScanName, has created
+		list = a.listCustomer // also has what a client with another Config.ScanName has created
 	}
 	ids, err := list(ctx)
 	if err != nil {

@@ -22,8 +22,6 @@ import (
 //	<Unix time on Stripe's clock> <operation key>   sent; written before the request, and removable once it is listed
 //	ended                                           abandoned; never removed
 //	ended <code>                                    refused; never removed
-//
-// Version 0.1.0 knows only the first. It reads the others as sent long ago, and marks the operation stuck.
 
 // markerName returns the metadata key of an operation's marker. Stripe allows 40 characters.
 func markerName(operation string) string {

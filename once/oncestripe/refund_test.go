@@ -145,7 +145,7 @@ func TestRefund_StaysAbandonedAfterARestore(t *testing.T) {
 	s := start(t, paid, refund500)
 	backup := s.Backup()
 	s.abandon()
-	require.Equal(t, "ended", s.marker(), "version 0.1.0 must not find a time here, so that it sends nothing")
+	require.Equal(t, "ended", s.marker())
 
 	s.Restore(backup)
 	s.Advance(48 * time.Hour)

@@ -70,10 +70,6 @@ var actionTitles = map[string]string{
 	"reauthentication.throttled":      "Reauthentication rate limited",
 	"reauthentication.wrong_code":     "Reauthentication code rejected",
 	"reauthentication.wrong_password": "Reauthentication failed",
-
-	// Only version 0.1.0 wrote these.
-	"bulk":      "Bulk action started",
-	"bulk.stop": "Bulk action stopped",
 }
 
 // ActionForm describes an operator action.
@@ -128,7 +124,6 @@ type AuditRow struct {
 	Subject    string
 	SubjectURL string
 	OpKey      string
-	BulkID     string
 	RequestID  string
 }
 

@@ -25,8 +25,8 @@ func TestMarkDelivered_RecordsTheAddressOfTheLastAttempt(t *testing.T) {
 	f := newFixture(t)
 	inbox := f.startMail()
 	for name, test := range map[string]struct{ sql, want string }{
-		"this release": {`SELECT $1::text`, second},
-		"0.2.0, which stored only the first attempt's time": {
+		"a complete checkpoint": {`SELECT $1::text`, second},
+		"a checkpoint with only the first attempt's time": {
 			`UPDATE operations SET checkpoint = checkpoint #- '{email,last_sent_at}' WHERE op_key = $1`, first,
 		},
 		"a crash before any checkpoint": {`UPDATE operations SET checkpoint = NULL WHERE op_key = $1`, first},

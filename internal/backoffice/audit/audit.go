@@ -33,7 +33,6 @@ type Entry struct {
 	SubjectType string
 	SubjectID   string
 	OpKey       string // the operation acted on, if any
-	BulkID      string // only in entries that a bulk action of version 0.1.0 wrote
 	RequestID   string
 	Before      Fields
 	After       Fields
@@ -148,7 +147,7 @@ func Version(ctx context.Context, db postgres.DB) (version string, err error) {
 func query(ctx context.Context, db postgres.DB, where string, arg any) ([]Entry, error) {
 	rows, _ := db.Query(ctx, `
 		SELECT id, at, action, actor_id, actor_name, actor_role, reason, subject_type, subject_id,
-			coalesce(op_key, '') AS op_key, coalesce(bulk_id, '') AS bulk_id, request_id, before, after
+			coalesce(op_key, '') AS op_key, request_id, before, after
 		FROM audit_entries
 		WHERE `+where, arg)
 	entries, err := pgx.CollectRows(rows, pgx.RowToStructByName[Entry])

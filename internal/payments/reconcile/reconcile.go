@@ -23,7 +23,7 @@ import (
 	"shop/internal/platform/postgres"
 )
 
-// Names in reconciliation_cursors. Version 0.2.0 also uses "stripe-events".
+// Names in reconciliation_cursors.
 const (
 	cursorCompleted = "stripe"               // start time of the last complete scan
 	cursorStarted   = "stripe-scan-started"  // start time of the unfinished scan

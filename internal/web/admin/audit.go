@@ -83,7 +83,7 @@ func auditFields(e audit.Entry) []field {
 		col("actor", "User", withNote(actor, e.ActorRole)),
 		data("actor_id", e.ActorID), data("role", e.ActorRole),
 		col("subject", "Subject", subject),
-		data("operation", e.OpKey), data("bulk", e.BulkID),
+		data("operation", e.OpKey),
 		col("reason", "Reason", textCell(e.Reason)),
 		data("request", e.RequestID), data("before", e.Before), data("after", e.After),
 		num("at", "Age", ageCell(e.At)),
@@ -134,7 +134,7 @@ func (a *Admin) auditEntryPage(c *gin.Context) error {
 		Row: views.AuditRow{
 			ID: e.ID, At: e.At, Actor: e.ActorName, Role: e.ActorRole, Action: e.Action, Reason: e.Reason,
 			Subject: e.SubjectType + " " + e.SubjectID, SubjectURL: auditSubjectURL(e),
-			OpKey: e.OpKey, BulkID: e.BulkID, RequestID: e.RequestID,
+			OpKey: e.OpKey, RequestID: e.RequestID,
 		},
 	}
 	switch "?" + c.Request.URL.RawQuery {

@@ -44,7 +44,7 @@ func (a *Admin) signInByHook(c *gin.Context) error {
 }
 
 // admits reports whether this program could have started the user's session. Without a SignIn hook, it refuses those
-// that shopdev started on the same database. Version 0.2.0 did not mark them, but their user has no password.
+// that shopdev started on the same database. Such a session has a mark, or else a user without a password.
 func (a *Admin) admits(ctx context.Context, user auth.User) bool {
 	return a.Hooks.SignIn != nil || user.HasPassword && !a.sessions.GetBool(ctx, sessionByHook)
 }
