@@ -5,6 +5,7 @@ FROM golang:1.26-trixie AS build
 WORKDIR /src
 COPY go.mod go.sum ./
 COPY once/go.mod once/go.sum once/
+COPY once/onceriver/go.mod once/onceriver/go.sum once/onceriver/
 RUN go mod download
 COPY . .
 RUN CGO_ENABLED=0 go build -tags nomsgpack -trimpath -ldflags="-s -w" -o /out/shop ./cmd/shop && mkdir /out/data

@@ -46,8 +46,8 @@ test-examples: ## Test the examples with their brokers (ARGS=./brokers runs one 
 
 lint: ## Run golangci-lint
 	lint="$$($(GO) -C tools tool -n golangci-lint)" && \
-		for module in . once examples examples/billing examples/credits examples/databasesql examples/marketplace; do \
-			(cd $$module && "$$lint" run) || exit; \
+		for module in go.mod $$(find once examples -name go.mod); do \
+			(cd $$(dirname $$module) && "$$lint" run) || exit; \
 		done
 
 generate: ## Regenerate templates and the configuration reference
@@ -60,6 +60,7 @@ verify: ## Check generated files, formatting, go.mod and that migrations are app
 bench: ## Run the Go benchmarks
 	$(GO) run ./internal/dev/localpg/withpg -- $(GO) test -run '^$$' -bench . -benchtime 2s ./...
 	$(GO) run ./internal/dev/localpg/withpg -- $(GO) -C once test -run '^$$' -bench . -benchtime 2s ./...
+	$(GO) run ./internal/dev/localpg/withpg -- $(GO) -C once/onceriver test -run '^$$' -bench . -benchtime 2s ./...
 
 fuzz: ## Fuzz the request parsers for 30 seconds each
 	$(GO) -C once test ./oncehttp -run '^$$' -fuzz FuzzParseKey -fuzztime 30s

@@ -145,6 +145,9 @@ tool github.com/a-h/templ/cmd/templ
 require (
 	github.com/ccojocar/zxcvbn-go v1.0.4
 	once v0.0.0
+	once/onceriver v0.0.0
 )
 
 replace once => ./once
+
+replace once/onceriver => ./once/onceriver

@@ -7,10 +7,10 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestImports_LeaveRiverAndStripeToTheirAdapters(t *testing.T) {
+func TestImports_LeaveStripeToItsAdapter(t *testing.T) {
 	t.Parallel()
 	deps, err := exec.CommandContext(t.Context(), "go", "list", "-deps", ".", "./onceadmin", "./oncemigrate").Output()
 	require.NoError(t, err)
 	require.Contains(t, string(deps), "github.com/jackc/pgx")
-	require.NotRegexp(t, `riverqueue|stripe|testify`, string(deps))
+	require.NotRegexp(t, `stripe|testify`, string(deps))
 }

@@ -29,7 +29,7 @@ run_slow() {
 case ${1:-} in
 fast)
 	failed=0
-	for module in once .; do
+	for module in once once/onceriver .; do
 		(cd $module && run ./...) || failed=1
 	done
 	exit $failed
@@ -37,6 +37,7 @@ fast)
 slow)
 	failed=0
 	(cd once && run -race $($go list ./... | grep -v '/stripesim$')) || failed=1
+	(cd once/onceriver && run -race .) || failed=1
 	(cd once && run_slow) || failed=1
 	run -race $($go list ./... | grep -E "$race_packages") || failed=1
 	run_slow || failed=1

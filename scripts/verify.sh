@@ -10,16 +10,16 @@ fail() {
 unformatted=$(git ls-files '*.go' | xargs gofmt -l)
 [ -z "$unformatted" ] || fail "not formatted; run gofmt -w on: $unformatted"
 
-for module in . once examples examples/billing examples/credits examples/databasesql examples/marketplace \
-	internal/dev/spectest; do
-	[ -d $module ] || continue
-	$GO -C $module mod tidy -diff >/dev/null || fail "$module/go.mod is not tidy; run go mod tidy there"
+for file in $(git ls-files '*go.mod' ':!tools'); do
+	$GO -C "$(dirname "$file")" mod tidy -diff >/dev/null || fail "$file is not tidy; run go mod tidy there"
 done
 
 for os in darwin windows; do
 	GOOS=$os $GO -C once build ./... || fail "once does not build for $os"
 done
-cmp -s LICENSE once/LICENSE || fail "once/LICENSE differs from LICENSE"
+for copy in once/LICENSE once/onceriver/LICENSE; do
+	cmp -s LICENSE $copy || fail "$copy differs from LICENSE"
+done
 
 sh scripts/check-migrations.sh
 

@@ -48,3 +48,5 @@ replace shop => ../../..
 require once v0.0.0
 
 replace once => ../../../once
+
+replace once/onceriver => ../../../once/onceriver

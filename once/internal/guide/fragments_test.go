@@ -9,13 +9,10 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
-	"github.com/riverqueue/river"
-	"github.com/riverqueue/river/riverdriver/riverpgxv5"
 	"github.com/stretchr/testify/require"
 
 	"once"
 	"once/oncehttp"
-	"once/onceriver"
 	"once/oncestripe"
 	"once/oncetest"
 	"once/stripesim"
@@ -94,20 +91,6 @@ func _(w http.ResponseWriter, r *http.Request, client *once.Client, payments *on
 
 func _(mux *http.ServeMux, client *once.Client, signingSecret string) {
 	mux.Handle("POST /webhooks/stripe", oncestripe.Webhook(client, signingSecret))
-}
-
-func _(
-	ctx context.Context, client *once.Client, pool *pgxpool.Pool,
-	workers *river.Workers, queues map[string]river.QueueConfig,
-) error {
-	river.AddWorker(workers, onceriver.NewWorker(client))
-	riverClient, err := river.NewClient(riverpgxv5.New(pool), &river.Config{Workers: workers, Queues: queues})
-	if err != nil {
-		return err
-	}
-	client.SetQueue(onceriver.Queue{Client: riverClient})
-	go client.RunSweeper(ctx) // still needed: it delivers retries and replaces lost jobs
-	return nil
 }
 
 func _(client *once.Client, mux *http.ServeMux, account func(*http.Request) string) {
