@@ -2,11 +2,12 @@ package stripesim_test
 
 import (
 	"fmt"
+	"html"
 	"net/url"
+	"regexp"
 	"strings"
 	"testing"
 
-	"github.com/PuerkitoBio/goquery"
 	"github.com/stretchr/testify/require"
 
 	"once/stripesim"
@@ -123,10 +124,8 @@ func TestDashboard_ShowsObjectsSafely(t *testing.T) {
 		r := s.get(path).want(200, nil)
 		require.Contains(t, r.header.Get("Content-Security-Policy"), "default-src 'none'")
 		require.NotContains(t, r.body, "whsec_")
-		doc, err := goquery.NewDocumentFromReader(strings.NewReader(r.body))
-		require.NoError(t, err)
-		require.Zero(t, doc.Find("script, [style], [onclick]").Length())
-		return doc.Text()
+		require.NotRegexp(t, `(?i)<script|<[^>]*\s(style|onclick)\s*=`, r.body)
+		return html.UnescapeString(regexp.MustCompile(`<[^>]*>`).ReplaceAllString(r.body, ""))
 	}
 
 	home := pageText("/")
