@@ -41,6 +41,6 @@ func isTransient(err error) bool {
 			return strings.HasPrefix(pgErr.Code, code)
 		})
 	}
-	return errors.As(err, new(net.Error)) || errors.Is(err, pgconn.ErrConnClosed) ||
+	return errors.As(err, new(net.Error)) || pgconn.SafeToRetry(err) ||
 		errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)
 }
