@@ -67,8 +67,8 @@ func TestSweeper_SharesWorkWithOtherSweepers(t *testing.T) {
 	}
 	require.EventuallyWithT(t, func(t *assert.CollectT) {
 		var events, keys int
-		require.NoError(t, f.DB.QueryRow(ctx,
+		assert.NoError(t, f.DB.QueryRow(ctx,
 			`SELECT count(*), count(DISTINCT op_key) FROM operation_events WHERE type = 'swept'`).Scan(&events, &keys))
-		require.Equal(t, []int{1100, 1100}, []int{events, keys})
+		assert.Equal(t, []int{1100, 1100}, []int{events, keys})
 	}, time.Minute, 20*time.Millisecond)
 }

@@ -123,15 +123,15 @@ func TestWorker_SnoozesOnlyJobsThatAreStillNeeded(t *testing.T) {
 	work := func(f optest.Fixture, args onceriver.Args) error {
 		return onceriver.NewWorker(f.Client).Work(t.Context(), &river.Job[onceriver.Args]{Args: args})
 	}
-	key, snoozed := f.Enqueue(1), new(*river.JobSnoozeError)
-	require.ErrorAs(t, work(f, onceriver.Args{Key: key}), snoozed, "an unknown kind")
+	key, snoozed := f.Enqueue(1), river.JobSnooze(0) // matches any duration
+	require.ErrorIs(t, work(f, onceriver.Args{Key: key}), snoozed, "an unknown kind")
 
 	f = f.Handling(optest.Succeed)
 	op := f.Lease(key)
 	require.NoError(t, work(f, onceriver.Args{Key: key}), "a duplicate")
 
 	unlock := f.Lock(key)
-	require.ErrorAs(t, work(f, onceriver.Args{Key: key, Early: true}), snoozed, "a wake-up that cannot be stored")
+	require.ErrorIs(t, work(f, onceriver.Args{Key: key, Early: true}), snoozed, "a wake-up that cannot be stored")
 	unlock()
 	require.NoError(t, work(f, onceriver.Args{Key: key, Early: true}), "a wake-up during a lease")
 	require.NoError(t, op.Finish(t.Context(), nil, once.Snooze(time.Hour)))
