@@ -9,7 +9,8 @@ export GOTOOLCHAIN ?= local
 export GOFLAGS += -tags=nomsgpack
 
 .DEFAULT_GOAL := help
-.PHONY: help demo build bin/shop bin/shopdev test test-slow test-all test-examples lint generate verify bench fuzz clean
+.PHONY: help demo build bin/shop bin/shopdev test test-slow test-all test-examples lint generate verify bench fuzz
+.PHONY: rename clean
 
 help: ## List the commands
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-14s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -65,6 +66,9 @@ bench: ## Run the Go benchmarks
 fuzz: ## Fuzz the request parsers for 30 seconds each
 	$(GO) -C once test ./oncehttp -run '^$$' -fuzz FuzzParseKey -fuzztime 30s
 	$(GO) -C once test ./oncehttp -run '^$$' -fuzz FuzzCanonicalBody -fuzztime 30s
+
+rename: ## Give the modules a public path (MODULE=github.com/acme/shop)
+	@GO='$(GO)' sh scripts/rename.sh "$$MODULE"
 
 clean: ## Remove build output, keeping the demo's data
 	rm -rf bin
