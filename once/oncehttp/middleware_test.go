@@ -20,7 +20,6 @@ import (
 	"once"
 	"once/internal/testdb"
 	"once/oncehttp"
-	"once/oncemigrate"
 )
 
 // service inserts a row for each request that runs, and then calls respond.
@@ -34,8 +33,7 @@ type service struct {
 
 func newService(t *testing.T, opts *oncehttp.Options) *service {
 	t.Parallel()
-	pool := testdb.New(t)
-	require.NoError(t, oncemigrate.Up(t.Context(), pool, ""))
+	pool := testdb.Template{}.Clone(t).Pool
 	_, err := pool.Exec(t.Context(), `CREATE TABLE notes (id text)`)
 	require.NoError(t, err)
 	store := oncehttp.NewStore(once.NewClient(pool, nil), opts)

@@ -1,8 +1,6 @@
 package oncetest
 
 import (
-	"crypto/rand"
-	"strings"
 	"time"
 
 	"once/internal/testdb"
@@ -18,12 +16,9 @@ const clockSQL = `
 	CREATE FUNCTION oncetest.now() RETURNS timestamptz LANGUAGE sql STABLE
 		AS 'SELECT pg_catalog.now() + (SELECT ahead FROM oncetest.clock)'`
 
-// useClock makes the movable clock shadow the built-in one.
-func (e *Env) useClock() {
-	e.t.Helper()
-	e.Exec(`ALTER DATABASE ` + e.database() + ` SET search_path = public, oncetest, pg_catalog`)
-	e.Pool.Reset()
-}
+// template makes the movable clock shadow the built-in one. The clock exists before any table does, because a column
+// default is bound to a function when it is defined.
+var template = testdb.Template{SearchPath: "public, oncetest, pg_catalog", Before: clockSQL}
 
 func (e *Env) setClock() {
 	e.t.Helper()
@@ -37,31 +32,25 @@ type Backup struct{ database string }
 // transaction may be open.
 func (e *Env) Backup() Backup {
 	e.t.Helper()
-	b := Backup{"once_test_backup_" + strings.ToLower(rand.Text()[:12])}
-	e.Pool.Reset()
-	e.must(testdb.ExecOnServer(
-		`SELECT pg_terminate_backend(pid) FROM pg_stat_activity
-		WHERE datname = '`+e.database()+`' AND backend_type = 'client backend'`,
-		`CREATE DATABASE `+b.database+` TEMPLATE `+e.database()))
-	e.t.Cleanup(func() { e.must(testdb.ExecOnServer(`DROP DATABASE ` + b.database)) })
-	return b
+	name, err := e.database.Backup()
+	e.must(err)
+	return Backup{name}
 }
 
 // Restore replaces the database with a backup. Pool reconnects. The clock and the providers do not go back, and
 // a provider does not resend the events that it has delivered. The tasks of Client.Every become due.
 func (e *Env) Restore(b Backup) {
 	e.t.Helper()
+	e.restore(b, e.database.Restore)
+}
+
+func (e *Env) restore(b Backup, replace func(backup string) error) {
+	e.t.Helper()
 	e.beforeRestore = e.timelines()
-	e.Pool.Reset()
-	e.must(testdb.ExecOnServer(
-		`DROP DATABASE `+e.database()+` WITH (FORCE)`,
-		`CREATE DATABASE `+e.database()+` TEMPLATE `+b.database))
-	e.useClock()
+	e.must(replace(b.database))
 	e.setClock()
 	e.makeTasksDue()
 }
-
-func (e *Env) database() string { return e.Pool.Config().ConnConfig.Database }
 
 // advanceSequences uses up some values of every sequence, as other work would.
 func (e *Env) advanceSequences() {

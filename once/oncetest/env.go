@@ -22,7 +22,6 @@ import (
 	"once"
 	"once/internal/testdb"
 	"once/onceadmin"
-	"once/oncemigrate"
 )
 
 // Env is a database and a client for one test. Its methods fail the test instead of returning errors, so call them
@@ -41,6 +40,7 @@ type Env struct {
 	IgnoreTables []string
 
 	t            testing.TB
+	database     *testdb.Database
 	ahead        atomic.Int64 // of the real time, in nanoseconds
 	providers    []Provider
 	eventSources []eventSource // those providers that send webhooks
@@ -66,13 +66,12 @@ func New(t testing.TB) *Env {
 
 func newEnv(t testing.TB, s scenario) *Env {
 	t.Helper()
-	e := &Env{t: t, Pool: testdb.New(t), KeyLifetime: 24 * time.Hour, trial: trial{scenario: s}}
+	database := template.Clone(t)
+	e := &Env{t: t, database: database, Pool: database.Pool, KeyLifetime: 24 * time.Hour, trial: trial{scenario: s}}
 	e.DB = stdlib.OpenDBFromPool(e.Pool)
 	t.Cleanup(func() { e.must(e.DB.Close()) })
-	e.Exec(clockSQL)
 	e.Advance(s.skew)
-	e.useClock() // before any table exists, because a column default is bound to a function when it is defined
-	e.must(oncemigrate.Up(t.Context(), e.Pool, ""))
+	e.Exec(testdb.StartScansNow)
 	e.Client = once.NewClient(e.Pool, &once.Config{
 		Concurrency: 1, Hook: e.trial.hook, Logger: slog.New(slog.NewTextHandler(t.Output(), nil)),
 	})

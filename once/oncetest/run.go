@@ -146,7 +146,7 @@ func (e *Env) backUpAt(now backupPoint) {
 func (e *Env) repeat() {
 	e.t.Helper()
 	if e.backup != (Backup{}) {
-		e.Restore(e.backup)
+		e.restore(e.backup, e.database.RestoreAndDiscard)
 		e.trial.update(func(s *trialState) { s.restored = true })
 	}
 	if e.trial.unrelatedWork {

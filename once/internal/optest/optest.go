@@ -15,7 +15,6 @@ import (
 	"once"
 	"once/internal/testdb"
 	"once/onceadmin"
-	"once/oncemigrate"
 )
 
 // Schema is not in search_path and needs quoting, so any statement with an unqualified table fails.
@@ -47,10 +46,17 @@ const movableClock = `
 	CREATE FUNCTION public.clock_timestamp() RETURNS timestamptz LANGUAGE sql
 		AS 'SELECT pg_catalog.clock_timestamp() + ahead FROM public.clock'`
 
+// Up sets its own search_path, so the defaults that it creates use the built-in clock.
+var template = testdb.Template{
+	Schema: Schema,
+	Before: movableClock,
+	After:  `ALTER TABLE "` + Schema + `".operations ALTER updated_at SET DEFAULT public.clock_timestamp()`,
+}
+
 // New returns a fixture and makes the test parallel. The options change the pool's connections.
 func New(t *testing.T, options ...func(*pgx.ConnConfig)) Fixture {
 	t.Parallel()
-	database := testdb.New(t)
+	database := template.Clone(t).Pool
 	connect := func(searchPath string, options ...func(*pgx.ConnConfig)) *pgxpool.Pool {
 		config := database.Config()
 		config.ConnConfig.RuntimeParams["search_path"] = searchPath
@@ -68,10 +74,7 @@ func New(t *testing.T, options ...func(*pgx.ConnConfig)) Fixture {
 		T: t, Pool: pool, DB: connect(`public, "` + Schema + `", pg_catalog`),
 		Queries: onceadmin.NewQueries(pool).InSchema(Schema), Commands: onceadmin.NewCommands(pool).InSchema(Schema),
 	}
-	f.Exec(movableClock)
-	require.NoError(t, oncemigrate.Up(t.Context(), pool, Schema))
-	// Up sets its own search_path, so the defaults that it creates use the built-in clock.
-	f.Exec(`ALTER TABLE "` + Schema + `".operations ALTER updated_at SET DEFAULT clock_timestamp()`)
+	f.Exec(testdb.StartScansNow)
 	return f.With(once.Config{LeaseTTL: time.Hour})
 }
 

@@ -1,4 +1,6 @@
-// Package testdb creates PostgreSQL databases for tests.
+// Package testdb creates PostgreSQL databases for tests, on the server at TEST_DATABASE_URL.
+//
+// Every test has a database of its own. [New] returns an empty one, and [Template.Clone] one that is migrated.
 package testdb
 
 import (
@@ -6,71 +8,115 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"os"
 	"strings"
 	"testing"
 
-	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 )
 
 // New returns a pool on an empty database, which is dropped when the test ends.
 func New(t testing.TB) *pgxpool.Pool {
 	t.Helper()
-	pool, drop, err := Create(context.Background())
+	return forTest(t, (*Database).createEmpty).Pool
+}
+
+// Create creates an empty database. drop closes the pool and removes the database.
+func Create(ctx context.Context) (pool *pgxpool.Pool, drop func() error, err error) {
+	d, err := open(ctx, (*Database).createEmpty)
+	if err != nil {
+		return nil, nil, err
+	}
+	return d.Pool, d.close, nil
+}
+
+// Database is one test's database.
+type Database struct {
+	Pool *pgxpool.Pool
+
+	server     *server
+	name       string
+	searchPath string // if it is not the server's default
+	backups    []string
+}
+
+func forTest(t testing.TB, create func(*Database) error) *Database {
+	t.Helper()
+	d, err := open(context.Background(), create)
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
-		if err := drop(); err != nil {
+		if err := d.close(); err != nil {
 			t.Error(err)
 		}
 	})
-	return pool
+	return d
 }
 
-// Create creates an empty database on the server at TEST_DATABASE_URL. drop closes the pool and removes the database.
-func Create(ctx context.Context) (pool *pgxpool.Pool, drop func() error, err error) {
-	server := os.Getenv("TEST_DATABASE_URL")
-	if server == "" {
-		return nil, nil, errors.New("set TEST_DATABASE_URL to a PostgreSQL server on which tests may create " +
-			"databases, such as postgres://postgres@localhost/postgres")
+// open chooses a name for a database and calls create.
+func open(ctx context.Context, create func(*Database) error) (_ *Database, err error) {
+	d := &Database{name: newName()}
+	if d.server, err = currentServer(); err != nil {
+		return nil, err
 	}
-	config, err := pgxpool.ParseConfig(server)
-	if err != nil {
-		return nil, nil, fmt.Errorf("reading TEST_DATABASE_URL: %w", err)
+	config := d.server.config.Copy()
+	config.ConnConfig.Database, config.MaxConns = d.name, max(config.MaxConns, 10)
+	if d.Pool, err = pgxpool.NewWithConfig(ctx, config); err != nil {
+		return nil, err
 	}
-
-	name := "once_test_" + strings.ToLower(rand.Text()[:12])
-	if err := ExecOnServer(`CREATE DATABASE ` + name); err != nil {
-		return nil, nil, fmt.Errorf("creating a test database: %w", err)
+	if err := create(d); err != nil {
+		_ = d.close()
+		return nil, fmt.Errorf("creating a test database: %w", err)
 	}
-	config.ConnConfig.Database, config.MaxConns = name, max(config.MaxConns, 10)
-	if pool, err = pgxpool.NewWithConfig(ctx, config); err != nil {
-		return nil, nil, err
-	}
-	return pool, func() error {
-		pool.Close()
-		return ExecOnServer(`DROP DATABASE ` + name + ` WITH (FORCE)`)
-	}, nil
+	return d, nil
 }
 
-// ExecOnServer runs statements from outside any test's database. It also works during a test's cleanup.
-func ExecOnServer(statements ...string) error {
-	ctx := context.Background()
-	config, err := pgxpool.ParseConfig(os.Getenv("TEST_DATABASE_URL")) // unlike pgx, it knows pool_max_conns
-	if err != nil {
-		return fmt.Errorf("reading TEST_DATABASE_URL: %w", err)
+func newName() string { return "once_test_" + strings.ToLower(rand.Text()[:12]) }
+
+func (d *Database) createEmpty() error { return d.copy("template1", d.name) }
+
+// Backup copies the database and returns the copy's name. It closes all connections to the database.
+func (d *Database) Backup() (string, error) {
+	backup := newName()
+	d.backups = append(d.backups, backup)
+	d.Pool.Reset()
+	if err := d.server.disconnect(d.name); err != nil {
+		return "", err
 	}
-	conn, err := pgx.ConnectConfig(ctx, config.ConnConfig)
-	if err != nil {
-		return fmt.Errorf("connecting to TEST_DATABASE_URL: %w", err)
+	return backup, d.copy(d.name, backup)
+}
+
+// Restore replaces the database with a copy of a backup.
+func (d *Database) Restore(backup string) error {
+	d.Pool.Reset()
+	if err := d.server.drop(d.name); err != nil {
+		return err
 	}
-	defer conn.Close(ctx)
-	for _, sql := range statements {
-		if _, err := conn.Exec(ctx, sql); err != nil {
-			return fmt.Errorf("running %s: %w", sql, err)
-		}
+	return d.copy(backup, d.name)
+}
+
+// RestoreAndDiscard replaces the database with the backup itself, which saves a copy.
+func (d *Database) RestoreAndDiscard(backup string) error {
+	d.Pool.Reset()
+	if err := d.server.drop(d.name); err != nil {
+		return err
 	}
-	return nil
+	return d.server.exec(`ALTER DATABASE ` + backup + ` RENAME TO ` + d.name)
+}
+
+func (d *Database) copy(from, to string) error {
+	if err := d.server.copy(from, to, ""); err != nil || d.searchPath == "" {
+		return err
+	}
+	return d.server.exec(`ALTER DATABASE ` + to + ` SET search_path = ` + d.searchPath) // settings are not copied
+}
+
+// close drops the database and its backups.
+func (d *Database) close() error {
+	d.Pool.Close()
+	err := d.server.drop(d.name)
+	for _, backup := range d.backups {
+		err = errors.Join(err, d.server.drop(backup))
+	}
+	return err
 }

@@ -1,0 +1,117 @@
+package testdb
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io/fs"
+	"slices"
+	"testing"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"once/oncemigrate"
+)
+
+// maxTemplates is how many templates a role keeps. That is enough for several versions of the library at once.
+const maxTemplates = 10
+
+// StartScansNow is for a new copy of a template. The migrations record their own time as the start of the search for
+// PaymentIntents, and this moves it to the present.
+const StartScansNow = `
+	UPDATE once_stripe_scans
+	SET read_from = read_from + extract(epoch FROM present - current_at),
+		read_to = read_to + extract(epoch FROM present - current_at),
+		current_at = present
+	FROM clock_timestamp() present`
+
+// Template describes a migrated database. It is built on first use and stays on the server, where all test binaries
+// share it. It can be dropped at any time.
+type Template struct {
+	Schema        string // for oncemigrate.Up
+	SearchPath    string // of every session, if set
+	Before, After string // SQL that runs before and after the migrations
+}
+
+// Clone returns a copy of the template, which is dropped when the test ends.
+func (tp Template) Clone(t testing.TB) *Database {
+	t.Helper()
+	return forTest(t, func(d *Database) error {
+		const noSuchDatabase = "3D000"
+		d.searchPath = tp.SearchPath
+		name, err := tp.name(d.server.config.ConnConfig.User)
+		if err != nil {
+			return err
+		}
+		if err := d.copy(name, d.name); !hasCode(err, noSuchDatabase) {
+			return err
+		}
+		if err := tp.build(t.Context(), d); err != nil {
+			return fmt.Errorf("building the template %s: %w", name, err)
+		}
+		return d.saveAsTemplate(name)
+	})
+}
+
+// name depends on everything that is in the template, and on its owner, because only that role may copy it.
+func (tp Template) name(owner string) (string, error) {
+	hash := sha256.New()
+	fmt.Fprintf(hash, "%q %q", owner, tp)
+	err := fs.WalkDir(oncemigrate.Files, ".", func(path string, file fs.DirEntry, err error) error {
+		if err != nil || file.IsDir() {
+			return err
+		}
+		sql, err := fs.ReadFile(oncemigrate.Files, path)
+		fmt.Fprintln(hash, path, string(sql))
+		return err
+	})
+	return fmt.Sprintf("once_template_%x", hash.Sum(nil)[:8]), err
+}
+
+// build creates d with the template's contents.
+func (tp Template) build(ctx context.Context, d *Database) error {
+	if err := d.createEmpty(); err != nil {
+		return err
+	}
+	if _, err := d.Pool.Exec(ctx, tp.Before); err != nil {
+		return err
+	}
+	if err := oncemigrate.Up(ctx, d.Pool, tp.Schema); err != nil {
+		return err
+	}
+	if _, err := d.Pool.Exec(ctx, tp.After); err != nil {
+		return err
+	}
+	d.Pool.Reset()
+	return d.Pool.Ping(ctx) // a new session writes the catalog's cache file, which the copies inherit
+}
+
+// saveAsTemplate copies d, unless another test has just done the same, and drops the oldest templates. A copy is
+// atomic, so a crash cannot leave an incomplete template.
+func (d *Database) saveAsTemplate(name string) error {
+	const duplicateDatabase, uniqueViolation = "42P04", "23505"
+	d.Pool.Reset()
+	if err := d.server.disconnect(d.name); err != nil {
+		return err
+	}
+	err := d.server.copy(d.name, name, "ALLOW_CONNECTIONS false") // a session in it would block every copy
+	if err != nil && !hasCode(err, duplicateDatabase, uniqueViolation) {
+		return err
+	}
+	drops, err := d.server.query(`
+		SELECT format('DROP DATABASE IF EXISTS %I', datname)
+		FROM pg_database
+		WHERE datname ~ '^once_template_[0-9a-f]{16}$' AND pg_get_userbyid(datdba) = current_user
+		ORDER BY oid DESC
+		OFFSET ` + fmt.Sprint(maxTemplates))
+	if err != nil {
+		return err
+	}
+	return d.server.exec(drops...)
+}
+
+func hasCode(err error, codes ...string) bool {
+	pgErr, ok := errors.AsType[*pgconn.PgError](err)
+	return ok && slices.Contains(codes, pgErr.Code)
+}
