@@ -61,12 +61,11 @@ type Env struct {
 // New returns an environment that is removed when the test ends.
 func New(t testing.TB) *Env {
 	t.Helper()
-	return newEnv(t, scenario{})
+	return newEnv(t, template.Clone(t), scenario{})
 }
 
-func newEnv(t testing.TB, s scenario) *Env {
+func newEnv(t testing.TB, database *testdb.Database, s scenario) *Env {
 	t.Helper()
-	database := template.Clone(t)
 	e := &Env{t: t, database: database, Pool: database.Pool, KeyLifetime: 24 * time.Hour, trial: trial{scenario: s}}
 	e.DB = stdlib.OpenDBFromPool(e.Pool)
 	t.Cleanup(func() { e.must(e.DB.Close()) })

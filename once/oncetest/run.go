@@ -51,8 +51,9 @@ func Run(t *testing.T, test func(t *testing.T, env *Env)) {
 	t.Helper()
 	var baseline *summary
 	var samples []state
+	newDatabase := template.Series(t)
 	try := func(t *testing.T, s scenario) summary {
-		env := newEnv(t, s)
+		env := newEnv(t, newDatabase(t), s)
 		env.baseline, env.samples = baseline, samples
 		defer env.report()
 		test(t, env)

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io/fs"
 	"slices"
+	"sync"
 	"testing"
 
 	"github.com/jackc/pgx/v5/pgconn"
@@ -37,21 +38,62 @@ type Template struct {
 // Clone returns a copy of the template, which is dropped when the test ends.
 func (tp Template) Clone(t testing.TB) *Database {
 	t.Helper()
-	return forTest(t, func(d *Database) error {
-		const noSuchDatabase = "3D000"
-		d.searchPath = tp.SearchPath
-		name, err := tp.name(d.server.config.ConnConfig.User)
-		if err != nil {
-			return err
+	return forTest(t, tp.create)
+}
+
+// Series returns a function like Clone for t's subtests, which must run one at a time. While one runs, the previous
+// database is dropped and the next is created.
+func (tp Template) Series(t testing.TB) func(subtest testing.TB) *Database {
+	var (
+		preparing, dropping sync.WaitGroup
+		next                *Database
+		nextErr             error
+	)
+	prepare := func() {
+		if next, nextErr = open(context.Background(), tp.create); nextErr == nil {
+			nextErr = next.Pool.Ping(context.Background())
 		}
-		if err := d.copy(name, d.name); !hasCode(err, noSuchDatabase) {
-			return err
+	}
+	preparing.Go(prepare)
+	t.Cleanup(func() {
+		preparing.Wait()
+		dropping.Wait()
+		if next != nil {
+			next.closeFor(t)
 		}
-		if err := tp.build(t.Context(), d); err != nil {
-			return fmt.Errorf("building the template %s: %w", name, err)
-		}
-		return d.saveAsTemplate(name)
 	})
+	return func(subtest testing.TB) *Database {
+		subtest.Helper()
+		preparing.Wait()
+		if nextErr != nil {
+			subtest.Fatal(nextErr)
+		}
+		d := next
+		preparing.Go(prepare)
+		subtest.Cleanup(func() {
+			d.Pool.Close()
+			dropping.Wait()
+			dropping.Go(func() { d.closeFor(t) })
+		})
+		return d
+	}
+}
+
+// create copies the template to d. If the template is missing, it builds d and saves that as the template.
+func (tp Template) create(d *Database) error {
+	const noSuchDatabase = "3D000"
+	d.searchPath = tp.SearchPath
+	name, err := tp.name(d.server.config.ConnConfig.User)
+	if err != nil {
+		return err
+	}
+	if err := d.copy(name, d.name); !hasCode(err, noSuchDatabase) {
+		return err
+	}
+	if err := tp.build(context.Background(), d); err != nil {
+		return fmt.Errorf("building the template %s: %w", name, err)
+	}
+	return d.saveAsTemplate(name)
 }
 
 // name depends on everything that is in the template, and on its owner, because only that role may copy it.

@@ -45,11 +45,7 @@ func forTest(t testing.TB, create func(*Database) error) *Database {
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() {
-		if err := d.close(); err != nil {
-			t.Error(err)
-		}
-	})
+	t.Cleanup(func() { d.closeFor(t) })
 	return d
 }
 
@@ -109,6 +105,12 @@ func (d *Database) copy(from, to string) error {
 		return err
 	}
 	return d.server.exec(`ALTER DATABASE ` + to + ` SET search_path = ` + d.searchPath) // settings are not copied
+}
+
+func (d *Database) closeFor(t testing.TB) {
+	if err := d.close(); err != nil {
+		t.Error(err)
+	}
 }
 
 // close drops the database and its backups.

@@ -62,6 +62,20 @@ func TestClone_IsolatesTestsAndLeavesOnlyTheTemplate(t *testing.T) {
 	require.True(t, strings.HasPrefix(left[0], "once_template_"), left[0])
 }
 
+func TestSeries_IsolatesSubtestsAndLeavesOnlyTheTemplate(t *testing.T) {
+	databases := useNewRole(t)
+	t.Run("series", func(t *testing.T) {
+		clone := Template{}.Series(t)
+		for i := range 3 {
+			t.Run(fmt.Sprint(i), func(t *testing.T) {
+				_, err := clone(t).Pool.Exec(t.Context(), `CREATE TABLE notes (LIKE operations)`)
+				require.NoError(t, err)
+			})
+		}
+	})
+	require.Len(t, databases(), 1)
+}
+
 func TestClone_DropsTheOldestTemplates(t *testing.T) {
 	databases := useNewRole(t)
 	var old []string
