@@ -66,6 +66,7 @@ func (in *invoice) newCustomer() string {
 }
 
 func TestCharge_IsStuckIfAGuestHasPaidBeforeBecomingACustomer(t *testing.T) {
+	t.Parallel()
 	in := newInvoice(t)
 	require.Equal(t, once.Declined, in.try(card{PaymentMethod: declinedCard, Since: in.Now()}).Outcome)
 	backup := in.Backup()
@@ -81,6 +82,7 @@ func TestCharge_IsStuckIfAGuestHasPaidBeforeBecomingACustomer(t *testing.T) {
 
 // The restore erases every sign of the first attempt, and that the service needs the scan.
 func TestCharge_FindsAnErasedAttemptByItsSinceWhateverItsCustomer(t *testing.T) {
+	t.Parallel()
 	for _, hasCustomer := range []bool{false, true} {
 		in := newInvoice(t)
 		first, backup := card{PaymentMethod: goodCard, Since: in.Now()}, in.Backup()
@@ -98,6 +100,7 @@ func TestCharge_FindsAnErasedAttemptByItsSinceWhateverItsCustomer(t *testing.T) 
 }
 
 func TestCharge_FindsAGuestsAttemptFromBeforeTheScanExisted(t *testing.T) {
+	t.Parallel()
 	in := newInvoice(t)
 	since := in.Now()
 	require.True(t, in.try(card{PaymentMethod: goodCard, Since: since}).Succeeded())
@@ -113,6 +116,7 @@ func TestCharge_FindsAGuestsAttemptFromBeforeTheScanExisted(t *testing.T) {
 }
 
 func TestCharge_IsStuckIfAnotherCustomerHasItsID(t *testing.T) {
+	t.Parallel()
 	for _, delay := range []time.Duration{0, 25 * time.Hour} {
 		in := newInvoice(t)
 		require.True(t, in.try(card{PaymentMethod: "pm_card_visa", Customer: in.newCustomer()}).Succeeded())
@@ -132,6 +136,7 @@ func TestCharge_IsStuckIfAnotherCustomerHasItsID(t *testing.T) {
 }
 
 func TestCharge_IsStuckOnAConfigurationError(t *testing.T) {
+	t.Parallel()
 	in := newInvoice(t)
 	in.sim.FailNext("POST /v1/payment_intents", "permission_denied")
 	require.Equal(t, ReasonPermissionDenied, in.try(card{PaymentMethod: "pm_card_visa", Since: in.Now()}).Reason)
@@ -164,6 +169,7 @@ func TestCharge_BlamesOnlyACardThatWasJustEntered(t *testing.T) {
 
 // https://docs.stripe.com/error-low-level#server-errors
 func TestCharge_KeepsItsPaymentIntentAfterA500(t *testing.T) {
+	t.Parallel()
 	for _, lateBy := range []time.Duration{time.Millisecond, time.Hour} { // before or after the second confirm
 		in := newInvoice(t)
 		in.sim.Inject(stripesim.FaultRule{
@@ -188,6 +194,7 @@ func TestCharge_FailsOnAnExecutedError(t *testing.T) {
 }
 
 func TestCharge_RefusesASinceInTheFuture(t *testing.T) {
+	t.Parallel()
 	in := newInvoice(t)
 	op := in.try(card{PaymentMethod: "pm_card_visa", Since: in.Now().AddDate(0, 0, 14)})
 	require.Equal(t, once.ReasonInvalidParams, op.Reason)
@@ -196,6 +203,7 @@ func TestCharge_RefusesASinceInTheFuture(t *testing.T) {
 
 // The first attempt has passed a generation whose key has since expired, so the second can create it again.
 func TestCharge_OverlappingAttemptsPayOnce(t *testing.T) {
+	t.Parallel()
 	for overlapAt := 1; overlapAt <= 4; overlapAt++ {
 		in := newInvoice(t)
 		first := card{PaymentMethod: "pm_card_visa", Since: in.Now()}
@@ -220,6 +228,7 @@ func TestCharge_OverlappingAttemptsPayOnce(t *testing.T) {
 }
 
 func TestCharge_FindsACustomersPaymentWhateverItsSince(t *testing.T) {
+	t.Parallel()
 	in := newInvoice(t)
 	customer := in.newCustomer()
 	backup := in.Backup()
@@ -231,6 +240,7 @@ func TestCharge_FindsACustomersPaymentWhateverItsSince(t *testing.T) {
 }
 
 func TestCharge_NextGenerationDoesNotSkipAPayment(t *testing.T) {
+	t.Parallel()
 	next := 0
 	s := start(t, held, func(ctx context.Context, c *Client, op *once.Op, _ string) error {
 		charged, err := c.Charge(ctx, op, Payment{

@@ -76,6 +76,7 @@ func (s *scenario) run() once.Operation {
 }
 
 func TestCharge_RefusesASecondPayment(t *testing.T) {
+	t.Parallel()
 	s := start(t, held, func(ctx context.Context, c *Client, op *once.Op, _ string) (err error) {
 		for _, id := range []string{"inv_1", "inv_2"} {
 			_, err = c.Charge(ctx, op, Payment{
@@ -88,6 +89,7 @@ func TestCharge_RefusesASecondPayment(t *testing.T) {
 }
 
 func TestCapture_ContinuesOnceTheCardIsAuthorized(t *testing.T) {
+	t.Parallel()
 	var intent string
 	unconfirmed := &stripe.PaymentIntentParams{CaptureMethod: stripe.String("manual")}
 	s := start(t, unconfirmed, func(ctx context.Context, c *Client, op *once.Op, id string) error {
@@ -103,6 +105,7 @@ func TestCapture_ContinuesOnceTheCardIsAuthorized(t *testing.T) {
 }
 
 func TestCapture_AbandonWaitsForARequestThatMayBeOnItsWay(t *testing.T) {
+	t.Parallel()
 	s := start(t, held, func(ctx context.Context, c *Client, op *once.Op, id string) error {
 		_, err := c.Capture(ctx, op, CaptureParams{PaymentIntent: id, Amount: 1800})
 		return err
@@ -119,6 +122,7 @@ func TestCapture_AbandonWaitsForARequestThatMayBeOnItsWay(t *testing.T) {
 }
 
 func TestRefund_AbandonedBeforeItIsDueStaysEndedAfterARestore(t *testing.T) {
+	t.Parallel()
 	env, sim := oncetest.New(t), stripesim.Start(t)
 	env.Connect(sim)
 	kind := newKind(env, sim, refund500)
@@ -137,6 +141,7 @@ func TestRefund_AbandonedBeforeItIsDueStaysEndedAfterARestore(t *testing.T) {
 }
 
 func TestClient_RefusesASecondCallThatWouldGetTheFirstResult(t *testing.T) {
+	t.Parallel()
 	charge := func(ctx context.Context, c *Client, op *once.Op, card string) error {
 		_, err := c.Charge(ctx, op, Payment{
 			ID: "inv_1", Amount: 500, Currency: "usd", PaymentMethod: card, Since: op.CreatedAt,

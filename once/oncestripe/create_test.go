@@ -61,6 +61,7 @@ func TestCreate_RetryAfterATopUpIsNotAReplay(t *testing.T) {
 }
 
 func TestCreate_LetsTheHandlerDecideAfterARefusal(t *testing.T) {
+	t.Parallel()
 	s := start(t, held, func(ctx context.Context, c *Client, op *once.Op, _ string) error {
 		_, err := c.Create(ctx, op, transferOf(500))
 		if e, ok := errors.AsType[*Error](err); ok && e.Executed && e.Code == "balance_insufficient" {
@@ -160,6 +161,7 @@ func TestCreate_AbandonAsksStripe(t *testing.T) {
 }
 
 func TestCreate_RefusesWhatItCannotMakeSafe(t *testing.T) {
+	t.Parallel()
 	var p CreateParams
 	s := start(t, held, func(ctx context.Context, c *Client, op *once.Op, _ string) error {
 		_, err := c.Create(ctx, op, p)
@@ -193,6 +195,7 @@ func TestCreate_RefusesWhatItCannotMakeSafe(t *testing.T) {
 }
 
 func TestCreate_NeedsANameForASecondObjectOfOneType(t *testing.T) {
+	t.Parallel()
 	second := transferOf(200)
 	s := start(t, held, func(ctx context.Context, c *Client, op *once.Op, _ string) (err error) {
 		if _, err = c.Create(ctx, op, transferOf(100)); err == nil {

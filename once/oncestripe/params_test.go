@@ -49,6 +49,7 @@ func booking() Payment {
 }
 
 func TestParams_ReachEachRequest(t *testing.T) {
+	t.Parallel()
 	s := start(t, paid, nil)
 	c, p := newClient(s.sim, Config{}), booking()
 	p.CreateParams = Params{"transfer_data[destination]": "acct_host", "application_fee_amount": "900"}
@@ -77,6 +78,7 @@ func TestParams_ReachEachRequest(t *testing.T) {
 }
 
 func TestParams_ThatTheProtocolOwnsAreRefused(t *testing.T) {
+	t.Parallel()
 	var try func(context.Context, *Client, *once.Op) error
 	s := start(t, held, func(ctx context.Context, c *Client, op *once.Op, _ string) error { return try(ctx, c, op) })
 	s.intercept(func(r *http.Request, next http.RoundTripper) (*http.Response, error) {
@@ -112,6 +114,7 @@ func TestParams_ThatTheProtocolOwnsAreRefused(t *testing.T) {
 }
 
 func TestConnected_KeepsEveryRequestAndSearchInItsAccount(t *testing.T) {
+	t.Parallel()
 	s := start(t, paid, nil)
 	platform := newClient(s.sim, Config{})
 	charge := func(c *Client) func(context.Context, *once.Op) (Object, error) {
@@ -145,6 +148,7 @@ func TestConnected_KeepsEveryRequestAndSearchInItsAccount(t *testing.T) {
 }
 
 func TestConnected_NeverFallsBackToThePlatform(t *testing.T) {
+	t.Parallel()
 	s := start(t, paid, func(ctx context.Context, c *Client, op *once.Op, _ string) error {
 		_, err := c.Connected("").Charge(ctx, op, booking())
 		return err
@@ -155,6 +159,7 @@ func TestConnected_NeverFallsBackToThePlatform(t *testing.T) {
 }
 
 func TestConnected_RefusesToMoveAChargeToAnotherAccount(t *testing.T) {
+	t.Parallel()
 	account := "acct_first"
 	s := start(t, paid, func(ctx context.Context, c *Client, op *once.Op, _ string) error {
 		_, err := c.Connected(account).Charge(ctx, op, booking())
@@ -170,6 +175,7 @@ func TestConnected_RefusesToMoveAChargeToAnotherAccount(t *testing.T) {
 }
 
 func TestParams_ACustomersInvalidValueFailsTheAttempt(t *testing.T) {
+	t.Parallel()
 	for name, want := range map[string]once.State{"receipt_email": once.Done, "receipt_mail": once.Stuck} {
 		s := start(t, paid, func(ctx context.Context, c *Client, op *once.Op, _ string) error {
 			p := booking()

@@ -57,6 +57,7 @@ func refund500(ctx context.Context, c *Client, op *once.Op, id string) error {
 }
 
 func TestRefund_OutcomeIsUnknownIfTheSDKRetried(t *testing.T) {
+	t.Parallel()
 	for _, lastTry := range []string{"rate_limit", "permission_denied"} {
 		s := start(t, paid, refund500)
 		s.sim.API.Refunds.B.SetMaxNetworkRetries(1)
@@ -71,6 +72,7 @@ func TestRefund_OutcomeIsUnknownIfTheSDKRetried(t *testing.T) {
 
 // After an upgrade, only these keep a refund that Stripe may still create from being sent twice.
 func TestRefund_KeyAndMarkerNeverChange(t *testing.T) {
+	t.Parallel()
 	s := start(t, paid, refund500)
 	s.sim.FailNext(createRefund, "error_500_without_effect")
 	s.run()
@@ -86,6 +88,7 @@ func TestRefund_KeyAndMarkerNeverChange(t *testing.T) {
 }
 
 func TestRefund_DoesNotShareACheckpointWithAStepNamedRefund(t *testing.T) {
+	t.Parallel()
 	s := start(t, paid, func(ctx context.Context, c *Client, op *once.Op, id string) error {
 		_, err := once.Call(ctx, op, once.Step[map[string]string]{
 			Name: "refund",
@@ -104,6 +107,7 @@ func TestRefund_DoesNotShareACheckpointWithAStepNamedRefund(t *testing.T) {
 
 // Version 0.3.0 stored the refund's ID under another name.
 func TestRefund_IsFoundWithoutItsCheckpointAfterItsKeyHasExpired(t *testing.T) {
+	t.Parallel()
 	runs := 0
 	s := start(t, paid, func(ctx context.Context, c *Client, op *once.Op, id string) error {
 		err := refund500(ctx, c, op, id)
@@ -123,6 +127,7 @@ func TestRefund_IsFoundWithoutItsCheckpointAfterItsKeyHasExpired(t *testing.T) {
 }
 
 func TestRefund_AbandonBlocksARequestThatIsOnItsWay(t *testing.T) {
+	t.Parallel()
 	s := start(t, paid, refund500)
 	s.sim.FailNext(createRefund, "html_502")
 	require.True(t, s.run().OutcomeUnknown)
@@ -134,6 +139,7 @@ func TestRefund_AbandonBlocksARequestThatIsOnItsWay(t *testing.T) {
 }
 
 func TestRefund_IsNotAbandonedAfterA500(t *testing.T) {
+	t.Parallel()
 	s := start(t, paid, refund500)
 	s.sim.FailNext(createRefund, "error_500_without_effect")
 	s.run()
@@ -142,6 +148,7 @@ func TestRefund_IsNotAbandonedAfterA500(t *testing.T) {
 }
 
 func TestRefund_StaysAbandonedAfterARestore(t *testing.T) {
+	t.Parallel()
 	s := start(t, paid, refund500)
 	backup := s.Backup()
 	s.abandon()
@@ -155,6 +162,7 @@ func TestRefund_StaysAbandonedAfterARestore(t *testing.T) {
 
 // A worker that has lost its lease can overwrite the ended marker.
 func TestRefund_RetriesAfterAKeyConflict(t *testing.T) {
+	t.Parallel()
 	s := start(t, paid, refund500)
 	backup := s.Backup()
 	s.sim.FailNext(createRefund, "rate_limit")
@@ -170,6 +178,7 @@ func TestRefund_RetriesAfterAKeyConflict(t *testing.T) {
 }
 
 func TestRefund_StaysRefusedAfterARestore(t *testing.T) {
+	t.Parallel()
 	s := start(t, paid, func(ctx context.Context, c *Client, op *once.Op, id string) error {
 		_, err := c.Refund(ctx, op, RefundParams{PaymentIntent: id, Amount: 1801})
 		return err
@@ -191,6 +200,7 @@ func TestRefund_StaysRefusedAfterARestore(t *testing.T) {
 }
 
 func TestRefund_OldMarkerDoesNotBlameAServerError(t *testing.T) {
+	t.Parallel()
 	s := start(t, paid, refund500)
 	s.sim.FailNext(createRefund, "rate_limit")
 	s.run()
@@ -240,6 +250,7 @@ func TestRefund_IsLookedUpDespiteConsent(t *testing.T) {
 }
 
 func TestRefund_FailsAfterADefiniteRefusal(t *testing.T) {
+	t.Parallel()
 	notRefundable := *paid
 	notRefundable.PaymentMethod = stripe.String("pm_card_chargeNotRefundable")
 	for message, intent := range map[string]*stripe.PaymentIntentParams{
@@ -275,12 +286,14 @@ func (b rejectingBackend) Call(method, path, key string, p stripe.ParamsContaine
 }
 
 func TestRefund_FailsAfterAnyExecutedError(t *testing.T) {
+	t.Parallel()
 	e := &Error{Responded: true, Status: http.StatusPaymentRequired, Type: "card_error", Code: "new", Executed: true}
 	require.Equal(t, once.Failed, start(t, paid, rejectRefunds(e)).run().Outcome)
 }
 
 // Stripe can reject a request before it looks up the key: https://docs.stripe.com/error-low-level
 func TestRefund_UnexecutedRefusalDoesNotHideAnEarlier500(t *testing.T) {
+	t.Parallel()
 	for fault, want := range map[string]once.State{"rate_limit": once.Done, "error_500_without_effect": once.Waiting} {
 		e := &Error{Responded: true, Code: "charge_not_refundable"}
 		s := start(t, paid, rejectRefunds(e))
@@ -292,6 +305,7 @@ func TestRefund_UnexecutedRefusalDoesNotHideAnEarlier500(t *testing.T) {
 }
 
 func TestRefund_EndsOnceNothingIsLeftToRefund(t *testing.T) {
+	t.Parallel()
 	pending := *paid
 	pending.PaymentMethod = stripe.String("pm_card_pendingRefund")
 	s := start(t, &pending, refund500)
@@ -310,6 +324,7 @@ func TestRefund_EndsOnceNothingIsLeftToRefund(t *testing.T) {
 
 // Stripe lists the released part of an authorization as a refund too.
 func TestRefund_ReleasedAmountIsNotCountedAsRefunded(t *testing.T) {
+	t.Parallel()
 	s := start(t, held, refund500)
 	_, err := s.sim.API.PaymentIntents.Capture(s.intent,
 		&stripe.PaymentIntentCaptureParams{AmountToCapture: stripe.Int64(600)})
@@ -324,6 +339,7 @@ func TestRefund_ReleasedAmountIsNotCountedAsRefunded(t *testing.T) {
 
 // Stripe allows 50 metadata keys. Here every refund has tried to write its marker before the first one is created.
 func TestRefund_WaitsForRoomInTheMetadata(t *testing.T) {
+	t.Parallel()
 	env, sim := oncetest.New(t), stripesim.Start(t)
 	env.Connect(sim)
 	client, intent := newClient(sim, Config{}), createIntent(t, sim, paid)
@@ -355,6 +371,7 @@ func (s *scenario) addMarkers(n int, value string) {
 }
 
 func TestRefund_IsStuckIfEndedMarkersFillTheMetadata(t *testing.T) {
+	t.Parallel()
 	s := start(t, paid, refund500)
 	s.addMarkers(50, "ended")
 	require.Equal(t, ReasonMetadataFull, s.run().Reason)
@@ -362,6 +379,7 @@ func TestRefund_IsStuckIfEndedMarkersFillTheMetadata(t *testing.T) {
 }
 
 func TestRefund_AbandonMakesRoomInTheMetadata(t *testing.T) {
+	t.Parallel()
 	s := start(t, paid, refund500)
 	s.addMarkers(49, "ended")
 	s.setMetadata(map[string]string{markerName("listed"): "1700000000 listed"})

@@ -83,6 +83,7 @@ func TestWebhook_WakesOnlyForASignedEventAboutTheOperation(t *testing.T) {
 }
 
 func TestWebhook_WakesARefundWhoseResponseHasNotArrived(t *testing.T) {
+	t.Parallel()
 	pending := *paid
 	pending.PaymentMethod = stripe.String("pm_card_pendingRefund")
 	s := start(t, &pending, refund500)
@@ -96,6 +97,7 @@ func TestWebhook_WakesARefundWhoseResponseHasNotArrived(t *testing.T) {
 }
 
 func TestCharge_NeedsAttentionAfterItsProcessingTime(t *testing.T) {
+	t.Parallel()
 	const day = 24 * time.Hour
 	var c *Client
 	s := start(t, paid, func(ctx context.Context, _ *Client, op *once.Op, _ string) error {
