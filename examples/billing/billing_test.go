@@ -18,6 +18,7 @@ import (
 const confirm = "POST /v1/payment_intents/{id}/confirm"
 
 func TestChargesOnceWhateverFails(t *testing.T) {
+	t.Parallel()
 	oncetest.Run(t, func(t *testing.T, env *oncetest.Env) {
 		f := setUp(t, env)
 		env.Do(f.billMonth)
@@ -27,6 +28,7 @@ func TestChargesOnceWhateverFails(t *testing.T) {
 }
 
 func TestBillingAgainAfterARestoreDoesNotChargeAgain(t *testing.T) {
+	t.Parallel()
 	f := setUp(t, oncetest.New(t))
 	backup := f.env.Backup()
 	f.env.Do(f.billMonth)
@@ -38,6 +40,7 @@ func TestBillingAgainAfterARestoreDoesNotChargeAgain(t *testing.T) {
 }
 
 func TestA500AfterChargingPaysTheInvoice(t *testing.T) {
+	t.Parallel()
 	f := setUp(t, oncetest.New(t))
 	f.sim.FailNext(confirm, "error_500_with_effect")
 	f.env.Do(f.billMonth)
@@ -47,6 +50,7 @@ func TestA500AfterChargingPaysTheInvoice(t *testing.T) {
 }
 
 func TestAnotherCardPaysADeclinedInvoice(t *testing.T) {
+	t.Parallel()
 	f := setUp(t, oncetest.New(t))
 	f.subscribe("bob", "pm_card_chargeCustomerFail")
 	f.env.Do(f.billMonth)
@@ -61,6 +65,7 @@ func TestAnotherCardPaysADeclinedInvoice(t *testing.T) {
 }
 
 func TestAChargedInvoiceCannotBeAbandoned(t *testing.T) {
+	t.Parallel()
 	f := setUp(t, oncetest.New(t))
 	f.sim.FailNext(confirm, "drop_after")
 	f.sim.Inject(stripesim.FaultRule{

@@ -221,6 +221,7 @@ func TestCases(t *testing.T) {
 }
 
 func TestGORM_SurvivesCrashesAndRestores(t *testing.T) {
+	t.Parallel()
 	oncetest.Run(t, func(t *testing.T, env *oncetest.Env) {
 		env.Exec(schema)
 		s := service{withGORM(false)(t, env.DB), t, env, env.Client}

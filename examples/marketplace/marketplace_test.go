@@ -59,6 +59,7 @@ func TestDecliningReleasesTheAuthorizationWhateverFails(t *testing.T) {
 }
 
 func TestFailing3DSecureLeavesTheBookingUnpaid(t *testing.T) {
+	t.Parallel()
 	f := setUp(t, oncetest.New(t))
 	booking := f.book(secureCard)
 	f.sim.Reject(f.challenge(booking))
@@ -68,6 +69,7 @@ func TestFailing3DSecureLeavesTheBookingUnpaid(t *testing.T) {
 }
 
 func TestDecliningFindsACaptureThatARestoreHasErased(t *testing.T) {
+	t.Parallel()
 	f := setUp(t, oncetest.New(t))
 	booking := f.book("pm_card_visa")
 	backup := f.env.Backup()
@@ -79,6 +81,7 @@ func TestDecliningFindsACaptureThatARestoreHasErased(t *testing.T) {
 }
 
 func TestRefusesWhatTheBookingDoesNotAllow(t *testing.T) {
+	t.Parallel()
 	f := setUp(t, oncetest.New(t))
 	booking := f.book("pm_card_visa")
 	refused := func(method, account, path, form string) {
