@@ -2,10 +2,12 @@ package onceadmin_test
 
 import (
 	"context"
+	"sync"
 	"testing"
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"once"
@@ -38,6 +40,8 @@ func TestCommands_ExplainARefusal(t *testing.T) {
 	done, locked := f.Finish(f.Enqueue("done"), nil), f.Finish(f.Enqueue("locked"), once.MarkStuck(nil))
 	f.Lock(locked.Key)
 
+	var waiting sync.WaitGroup // each command waits for the lock for two seconds
+	defer waiting.Wait()
 	for name, command := range map[string]func(once.Operation) error{
 		"retry":   func(op once.Operation) error { return f.Commands.Retry(ctx, op, nil) },
 		"resume":  func(op once.Operation) error { return f.Commands.Resume(ctx, op) },
@@ -46,7 +50,7 @@ func TestCommands_ExplainARefusal(t *testing.T) {
 	} {
 		require.ErrorContains(t, command(outdated), "it is now stuck", name)
 		require.ErrorContains(t, command(done), "it is done", name)
-		require.ErrorIs(t, command(locked), onceadmin.ErrLocked, name)
+		waiting.Go(func() { assert.ErrorIs(t, command(locked), onceadmin.ErrLocked, name) })
 		require.ErrorIs(t, command(once.Operation{Key: "missing"}), once.ErrNotFound, name)
 	}
 }
