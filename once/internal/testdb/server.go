@@ -87,15 +87,20 @@ func (s *server) acquire(ctx context.Context) (*pgx.Conn, error) {
 	return pgx.ConnectConfig(ctx, s.config.ConnConfig.Copy())
 }
 
-// copy creates a database from another. Copying the files is the faster way, unless each must be synced.
+// copiesFiles reports whether to copy a database file by file. That is the faster way, unless each file must be synced.
+// The answer affects only speed, so an error means no.
+func (s *server) copiesFiles() bool {
+	found, _ := s.query(`
+		SELECT 'yes'
+		WHERE current_setting('fsync') = 'off' AND current_setting('server_version_num')::int >= 150000`)
+	return len(found) > 0
+}
+
 func (s *server) copy(from, to, options string) error {
-	strategy, err := s.query(`
-		SELECT CASE WHEN current_setting('server_version_num')::int >= 150000 AND NOT current_setting('fsync')::boolean
-			THEN 'STRATEGY file_copy' ELSE '' END`)
-	if err != nil {
-		return err
+	if s.copiesFiles() {
+		options += " STRATEGY file_copy"
 	}
-	return s.exec(fmt.Sprintf(`CREATE DATABASE %s TEMPLATE %s %s %s`, to, from, strategy[0], options))
+	return s.exec(`CREATE DATABASE ` + to + ` TEMPLATE ` + from + ` ` + options)
 }
 
 // disconnect ends a database's sessions and waits until they are gone. CREATE DATABASE and DROP DATABASE would wait

@@ -44,6 +44,9 @@ func (tp Template) Clone(t testing.TB) *Database {
 // Series returns a function like Clone for t's subtests, which must run one at a time. While one runs, the previous
 // database is dropped and the next is created.
 func (tp Template) Series(t testing.TB) func(subtest testing.TB) *Database {
+	if s, err := currentServer(); err != nil || !s.copiesFiles() {
+		return tp.Clone // with fsync on, every drop would sync the next database's files
+	}
 	var (
 		preparing, dropping sync.WaitGroup
 		next                *Database
