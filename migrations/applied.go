@@ -29,7 +29,7 @@ var (
 
 	// ErrBeforeBaseline means that the database has only some of the migrations that the baseline replaced.
 	ErrBeforeBaseline = errors.New("the database is from a version of the shop before 0.3.0; nothing was changed. " +
-		"Upgrade to 0.3.0 first: run its shop migrate, and then this version's")
+		"Upgrade to 0.3.0 first: run its shop migrate and shop reconcile --all, and then migrate with this version")
 
 	// ErrTooOld means that a later version has changed the schema in a way that this binary cannot use.
 	ErrTooOld = errors.New("this version of the shop is too old for the database")
@@ -135,14 +135,14 @@ func pendingChecksums(ctx context.Context, db postgres.DB) (map[int64]string, er
 		return nil, fmt.Errorf("reading the migrations' checksums: %w", err)
 	}
 
-	baseline := slices.Index(applied, baselineVersion)
-	if baseline < 0 && len(applied) > 0 {
+	first := slices.Index(applied, baselineVersion)
+	if first < 0 && len(applied) > 0 {
 		return nil, ErrBeforeBaseline
 	}
 	if recorded[baselineVersion] == replacedChecksum {
 		recorded[baselineVersion] = pending[baselineVersion]
 	}
-	for _, version := range applied[max(baseline, 0):] {
+	for _, version := range applied[max(first, 0):] {
 		if recorded[version] == "" {
 			return nil, fmt.Errorf("migration %d has no checksum: %w", version, ErrIncompatible)
 		}

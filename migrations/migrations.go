@@ -1,8 +1,8 @@
 // Package migrations creates and upgrades the database schema.
 //
 // The first migration is the baseline: the library's tables, the outbox's, and then the files in the directory
-// baseline. Later ones are the numbered files here and those of the library, to which packageSchemas gives versions in
-// the same sequence. River's migrations run last.
+// baseline. Later ones are the numbered files here and those of the library, to which libraryMigrations gives versions
+// in the same sequence. River's migrations run last.
 //
 // Migrations are append-only: SHA256SUMS lists them, and make verify checks it.
 package migrations
@@ -105,32 +105,45 @@ func analyze(ctx context.Context, conn *pgx.Conn) error {
 	return nil
 }
 
-// packageSchemas returns the baseline and the later migrations that other packages own, by version.
+// libraryMigrations gives the library's migrations after its baseline a version in the shop's sequence.
+var libraryMigrations = map[int64]string{}
+
+// packageSchemas returns the baseline and the library's later migrations, by version.
 func packageSchemas() (map[int64]string, error) {
-	schemas := map[int64]string{}
-	for version, name := range map[int64]string{
-		baselineVersion: "010_baseline.up.sql",
-	} {
+	first, err := baseline()
+	if err != nil {
+		return nil, fmt.Errorf("loading the baseline: %w", err)
+	}
+	schemas := map[int64]string{baselineVersion: first}
+	for version, name := range libraryMigrations {
 		statements, err := oncemigrate.Files.ReadFile(name)
 		if err != nil {
 			return nil, fmt.Errorf("loading the library's migrations: %w", err)
 		}
 		schemas[version] = string(statements)
 	}
+	return schemas, nil
+}
 
-	schemas[baselineVersion] += outbox.Schema
+// baseline returns the SQL of the first migration.
+func baseline() (string, error) {
+	library, err := oncemigrate.Files.ReadFile("010_baseline.up.sql")
+	if err != nil {
+		return "", err
+	}
 	topics, err := baselineFiles.ReadDir("baseline")
 	if err != nil {
-		return nil, fmt.Errorf("loading the baseline: %w", err)
+		return "", err
 	}
+	all := string(library) + outbox.Schema
 	for _, topic := range topics {
 		statements, err := baselineFiles.ReadFile("baseline/" + topic.Name())
 		if err != nil {
-			return nil, fmt.Errorf("loading the baseline: %w", err)
+			return "", err
 		}
-		schemas[baselineVersion] += string(statements)
+		all += string(statements)
 	}
-	return schemas, nil
+	return all, nil
 }
 
 func apply(ctx context.Context, pool *pgxpool.Pool) (int, error) {

@@ -20,7 +20,8 @@ new=$(echo "$actual" | grep -vxFf $sums) && fail "a migration is not listed; app
 $new"
 
 for file in once/oncemigrate/*.sql; do
-	grep -qF "\"${file##*/}\"" migrations/migrations.go || fail "the shop never applies $file; add it to packageSchemas"
+	grep -qF "\"${file##*/}\"" migrations/migrations.go ||
+		fail "the shop never applies $file; add it to libraryMigrations"
 done
 
 # The history starts at the commit that added the baseline. A shallow clone checks only the part that it has.

@@ -103,7 +103,7 @@ func (d *doctor) checkDatabase(ctx context.Context) {
 	if errors.Is(err, migrations.ErrIncompatible) {
 		fix = "Run the version that migrated this database, or point DATABASE_URL at an empty one."
 	} else if errors.Is(err, migrations.ErrBeforeBaseline) {
-		fix = "Run `shop migrate` with version 0.3.0, and then with this version."
+		fix = "Run `shop migrate` and `shop reconcile --all` with version 0.3.0, and then migrate with this version."
 	} else if errors.Is(err, migrations.ErrTooOld) {
 		fix = "Deploy the version named above. To go back instead, restore a backup from before the upgrade."
 	}
