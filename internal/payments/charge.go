@@ -188,7 +188,7 @@ func (s *Service) recordInitialCharge(ctx context.Context, tx pgx.Tx, op *once.O
 	if op.Claims == 1 {
 		return nil
 	}
-	return orders.RestoreStock(ctx, tx, p.OrderID) // an order whose charge was stuck may have released it
+	return orders.RestoreStock(ctx, tx, p.OrderID) // before 0.3.0, a stuck charge released its order's stock
 }
 
 func (s *Service) recordAdditionalCharge(ctx context.Context, tx pgx.Tx, p ChargeParams, paidAt time.Time) error {

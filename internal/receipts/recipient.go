@@ -28,7 +28,7 @@ func savedCheckpoint(op once.Operation) checkpoint {
 // reach a checkpoint. The audit log is the only record of when an address changed.
 func lastRecipient(ctx context.Context, db postgres.DB, op once.Operation, order orders.Order) (string, error) {
 	saved := savedCheckpoint(op)
-	sentAt := cmp.Or(saved.LastSentAt, saved.FirstLostAt, op.FirstSentAt, op.ClaimedAt) // any of them may be missing
+	sentAt := cmp.Or(saved.LastSentAt, saved.FirstLostAt, op.FirstSentAt, op.ClaimedAt) // LastSentAt is new in 0.3.0
 	var former string
 	err := db.QueryRow(ctx, `
 		SELECT before ->> 'email'

@@ -41,7 +41,7 @@ const wrongAllocations = `
 	recentLines + ` AND CASE
 		WHEN o.state IN ('payment_failed', 'expired', 'canceled') THEN allocation = 'reserved'
 		WHEN allocation IS NULL THEN false
-		WHEN o.state = 'placed' AND EXISTS ( -- an order whose charge was stuck may have released its stock
+		WHEN o.state = 'placed' AND EXISTS ( -- before 0.3.0, a stuck charge released its order's stock
 			SELECT
 			FROM operations
 			JOIN operation_events e USING (op_key)

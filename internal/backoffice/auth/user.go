@@ -218,7 +218,7 @@ func (s *Store) changeUser(ctx context.Context, by Actor, action, reason, id str
 func isActiveAdmin(u User) bool { return u.Role == Admin && u.Active() }
 
 // storedEmail returns the form in which an address is stored, or would be for a new user: in lowercase, with its domain
-// in Punycode, as some browsers send it. An existing user may have the domain in Unicode instead.
+// in Punycode, as some browsers send it. A user added before 0.3.0 may have the domain in Unicode instead.
 func (s *Store) storedEmail(ctx context.Context, email string) (string, error) {
 	email = strings.ToLower(strings.TrimSpace(email))
 	local, domain, _ := strings.Cut(width.Fold.String(email), "@")

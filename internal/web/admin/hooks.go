@@ -44,7 +44,7 @@ func (a *Admin) signInByHook(c *gin.Context) error {
 }
 
 // admits reports whether this program could have started the user's session. Without a SignIn hook, it refuses those
-// that shopdev started on the same database. Such a session has a mark, or else a user without a password.
+// that shopdev started on the same database. One from before 0.3.0 has no mark, but its user has no password.
 func (a *Admin) admits(ctx context.Context, user auth.User) bool {
 	return a.Hooks.SignIn != nil || user.HasPassword && !a.sessions.GetBool(ctx, sessionByHook)
 }
