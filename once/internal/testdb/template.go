@@ -99,7 +99,7 @@ func (tp Template) create(d *Database) error {
 	return d.saveAsTemplate(name)
 }
 
-// name depends on everything that is in the template, and on its owner, because only that role may copy it.
+// name depends on the SQL that builds the template, and on its owner, because only that role may copy it.
 func (tp Template) name(owner string) (string, error) {
 	hash := sha256.New()
 	fmt.Fprintf(hash, "%q %q", owner, tp)
