@@ -106,7 +106,9 @@ func analyze(ctx context.Context, conn *pgx.Conn) error {
 }
 
 // libraryMigrations gives the library's migrations after its baseline a version in the shop's sequence.
-var libraryMigrations = map[int64]string{}
+var libraryMigrations = map[int64]string{
+	31: "011_copy_refund_checkpoint.up.sql",
+}
 
 // packageSchemas returns the baseline and the library's later migrations, by version.
 func packageSchemas() (map[int64]string, error) {

@@ -80,7 +80,7 @@ func TestUpgrade_FinishesTheWorkOfEachRelease(t *testing.T) {
 
 // A fixture cannot show that a checkpoint is still read, because a lookup at Stripe usually reaches the same result.
 // This test stores a value of the wrong type under each name that a release writes, which only a reader would reject.
-// Never remove a name: operations in flight have it.
+// Never remove a name, unless a migration converts it: operations in flight have it.
 func TestUpgrade_ReadsTheCheckpointsOfEachRelease(t *testing.T) {
 	t.Parallel()
 	client := oncestripe.New("sk_test_unused", nil)

@@ -12,6 +12,7 @@ import (
 
 	"once"
 	"once/onceadmin"
+	"once/oncemigrate"
 	"once/oncetest"
 	"once/stripesim"
 )
@@ -105,24 +106,18 @@ func TestRefund_DoesNotShareACheckpointWithAStepNamedRefund(t *testing.T) {
 	require.Len(t, s.sim.Refunds(), 1)
 }
 
-// Version 0.3.0 stored the refund's ID under another name.
-func TestRefund_IsFoundWithoutItsCheckpointAfterItsKeyHasExpired(t *testing.T) {
+func TestRefund_KeepsTheCheckpointOfVersion030(t *testing.T) {
 	t.Parallel()
-	runs := 0
-	s := start(t, paid, func(ctx context.Context, c *Client, op *once.Op, id string) error {
-		err := refund500(ctx, c, op, id)
-		if runs++; runs == 1 {
-			return c.pollLater(op)
-		}
-		return err
-	})
-	id := s.run().ProviderRef
-	require.NotEmpty(t, id)
-	s.Exec(`UPDATE operations SET checkpoint = checkpoint - $1::text || $2`,
-		refundCheckpointName, `{"step:refund": {"done": true, "result": {"id": "`+id+`"}}}`)
-	s.Advance(48 * time.Hour)
+	s := start(t, paid, refund500)
+	refund, err := s.sim.API.Refunds.New(&stripe.RefundParams{PaymentIntent: &s.intent, Amount: stripe.Int64(500)})
+	require.NoError(t, err)
+	s.Exec(`UPDATE operations SET checkpoint = $1`,
+		`{"step:refund": {"done": true, "result": {"id": "`+refund.ID+`"}}}`)
+	migration, err := oncemigrate.Files.ReadFile("011_copy_refund_checkpoint.up.sql")
+	require.NoError(t, err)
+	s.Exec(string(migration))
 
-	require.True(t, s.run().Succeeded())
+	require.Equal(t, refund.ID, s.run().ProviderRef)
 	require.Len(t, s.sim.Refunds(), 1)
 }
 
