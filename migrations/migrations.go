@@ -108,6 +108,7 @@ func analyze(ctx context.Context, conn *pgx.Conn) error {
 // libraryMigrations gives the library's migrations after its baseline a version in the shop's sequence.
 var libraryMigrations = map[int64]string{
 	31: "011_copy_refund_checkpoint.up.sql",
+	32: "012_record_stripe_events.up.sql",
 }
 
 // packageSchemas returns the baseline and the library's later migrations, by version.

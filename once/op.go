@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
 
 	"once/internal/store"
 )
@@ -47,6 +48,7 @@ func init() {
 		}
 		return owner.(*Client).db
 	}
+	store.PoolOf = func(client any) *pgxpool.Pool { return client.(*Client).pool }
 }
 
 // event is a timeline entry that an Op has yet to write. Package onceadmin documents the types and details.

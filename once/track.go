@@ -40,6 +40,9 @@ func (op *Op) Track(ctx context.Context, fn func(ctx context.Context) (CallInfo,
 }
 
 func (op *Op) track(ctx context.Context, fn func(ctx context.Context) (CallInfo, error)) error {
+	if store.IsWithoutEffects(ctx) {
+		return invalidStep("a Sync handler must read with your own SDK, and enqueue an operation for any effect")
+	}
 	if err := op.checkLease(ctx); err != nil {
 		return err
 	}

@@ -70,19 +70,22 @@ func check(err error) {
 	}
 }
 
+var since = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
+
 func (s *service) register(ctx context.Context, signingSecret string) (http.Handler, error) {
 	reward.Handle(s.ops, s.reward)
 	fee.Handle(s.ops, s.fee)
 	mux := http.NewServeMux()
 	mux.HandleFunc("POST /checkout", s.checkout)
 	grant.Handle(s.ops, s.grant)
-	events, err := s.payments.ReceiveEvents(ctx, s.ops, oncestripe.RouteTo(grant, paidSession,
+	events, err := s.payments.ReceiveEvents(ctx, s.ops, oncestripe.RouteTo(grant, since, paidSession,
 		"checkout.session.completed", "checkout.session.async_payment_succeeded"))
 	if err != nil {
 		return nil, err
 	}
-	mux.Handle("POST /webhooks/stripe", events.Webhook(signingSecret))
-	return mux, nil
+	webhook, err := events.Webhook(signingSecret)
+	mux.Handle("POST /webhooks/stripe", webhook)
+	return mux, err
 }
 
 // checkout needs no operation, because a session that nobody pays has no effect.

@@ -40,7 +40,10 @@ func main() {
 	}
 	payments := oncestripe.New(os.Getenv("STRIPE_SECRET_KEY"), &oncestripe.Config{URL: os.Getenv("STRIPE_API_BASE")})
 	s := &service{ops: once.NewClient(pool, nil), stripe: payments, url: "http://127.0.0.1:8090"}
-	routes := s.register(os.Getenv("STRIPE_WEBHOOK_SECRET"))
+	routes, err := s.register(ctx, os.Getenv("STRIPE_WEBHOOK_SECRET"))
+	if err != nil {
+		log.Fatal(err)
+	}
 	server := &http.Server{Addr: "127.0.0.1:8090", Handler: routes}
 	go func() { log.Print(server.ListenAndServe()); stop() }()
 	s.ops.RunSweeper(ctx)
@@ -54,11 +57,19 @@ type service struct {
 }
 
 // register adds the operations' handlers to the client, and returns the routes.
-func (s *service) register(webhookSecret string) http.Handler {
+func (s *service) register(ctx context.Context, webhookSecret string) (http.Handler, error) {
 	authorize.Handle(s.ops, s.authorize)
 	capture.Handle(s.ops, s.capture)
 	void.Handle(s.ops, s.void)
 	refund.Handle(s.ops, s.refund)
+	events, err := s.stripe.ReceiveEvents(ctx, s.ops) // without routes, events only wake operations
+	if err != nil {
+		return nil, err
+	}
+	webhook, err := events.Webhook(webhookSecret)
+	if err != nil {
+		return nil, err
+	}
 
 	mux, keys := http.NewServeMux(), oncehttp.NewStore(s.ops, &oncehttp.Options{TTL: oncehttp.Forever})
 	post := func(path string, h oncehttp.TxHandler) {
@@ -69,8 +80,8 @@ func (s *service) register(webhookSecret string) http.Handler {
 	post("/bookings/{id}/decline", s.change(void, decideSQL))
 	post("/bookings/{id}/refunds", s.change(refund, refundSQL))
 	mux.HandleFunc("GET /bookings/{id}/payment", s.awaitPayment)
-	mux.Handle("POST /webhooks/stripe", oncestripe.Webhook(s.ops, webhookSecret))
-	return mux
+	mux.Handle("POST /webhooks/stripe", webhook)
+	return mux, nil
 }
 
 // account stands in for authentication. It returns a guest's customer ID or a host's account ID.

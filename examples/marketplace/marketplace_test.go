@@ -124,7 +124,9 @@ func setUp(t *testing.T, env *oncetest.Env) *fixture {
 
 	payments := oncestripe.New(sim.Key, &oncestripe.Config{URL: sim.URL, HTTPClient: sim.HTTPClient()})
 	s := &service{ops: env.Client, stripe: payments, url: "https://stay.example"}
-	return &fixture{t, env, sim, client, s.register(sim.WebhookSecret), guest.ID}
+	routes, err := s.register(t.Context(), sim.WebhookSecret)
+	require.NoError(t, err)
+	return &fixture{t, env, sim, client, routes, guest.ID}
 }
 
 // send makes a request. Repeating it repeats its idempotency key.

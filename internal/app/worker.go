@@ -89,7 +89,7 @@ func (p *process) newWorker(ctx context.Context) (task, error) {
 			Guard: webhooks.NewGuard(c.WebhookAllow), Box: p.box, Sender: sender, Log: p.log,
 		}),
 	}
-	worker, err := jobs.NewWorker(p.queue, services, jobs.Config{
+	worker, err := jobs.NewWorker(ctx, p.queue, services, jobs.Config{
 		Workers: c.Workers, VerifyInterval: c.VerifyInterval, Wake: p.relay.Wake,
 		Zone: p.zone, OrderTTL: c.UnpaidOrderTTL, ResponseRetention: c.ResponseRetention, SessionPool: sessions,
 	})

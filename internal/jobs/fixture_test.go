@@ -89,7 +89,7 @@ func newFixture(t *testing.T) *fixture {
 	queue, err := NewQueue(pool, f.ops, log)
 	require.NoError(t, err)
 	f.relay = outbox.NewRelay(pool, queue.Dispatch, outbox.RelayOptions{Log: log})
-	f.Worker, err = NewWorker(queue, Services{
+	f.Worker, err = NewWorker(f.ctx, queue, Services{
 		Payments: payments.NewService(payments.Config{
 			Pool: pool, Ops: f.ops, Orders: f.orders, Gateway: f.gateway, Log: log,
 		}),

@@ -133,7 +133,7 @@ func TestWorker_FetchesMissedEventsAndReportsGaps(t *testing.T) {
 	f.skipAhead(31 * 24 * time.Hour)
 	f.runTick()
 	// Reconciliation is not due, so the sweeper fetches.
-	f.exec(`DELETE FROM once_stripe_cursors; DELETE FROM operations`)
+	f.exec(`UPDATE once_stripe_cursors SET read_to = added_at; DELETE FROM operations`)
 	f.place(declinedCard)
 	f.drain()
 

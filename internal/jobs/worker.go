@@ -68,12 +68,12 @@ type Worker struct {
 }
 
 // NewWorker returns a Worker for every type of job. It registers the services' handlers, so call it once per Queue.
-func NewWorker(q *Queue, services Services, config Config) (*Worker, error) {
+func NewWorker(ctx context.Context, q *Queue, services Services, config Config) (*Worker, error) {
 	w := &Worker{queue: q, services: services, config: config.withDefaults()}
 	services.register(q.ops)
 	if !config.DisablePeriodic {
 		services.Payments.ScanInBackground()
-		if err := services.Reconciler.FetchInBackground(q.ops); err != nil {
+		if err := services.Reconciler.FetchInBackground(ctx, q.ops); err != nil {
 			return nil, err
 		}
 	}

@@ -121,7 +121,7 @@ func TestWorker_JobTimeoutDoesNotApplyToEmail(t *testing.T) {
 	config.Timeout = time.Nanosecond
 	queue, err := NewQueue(f.pool, once.NewClient(f.pool, &config), f.queue.log)
 	require.NoError(t, err)
-	f.Worker, err = NewWorker(queue, f.services, Config{DisablePeriodic: true})
+	f.Worker, err = NewWorker(f.ctx, queue, f.services, Config{DisablePeriodic: true})
 	require.NoError(t, err)
 	f.start(f.ctx)
 	f.awaitRows(1, `receipts`)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"once"
@@ -94,6 +95,11 @@ func (c *Consent) time() *time.Time {
 // Abandon returns ErrNeedsConsent, ErrStateChanged, ErrLocked or once.ErrNotFound.
 func (c Commands) Abandon(ctx context.Context, op once.Operation, consent *Consent) error {
 	allow := func(a Availability) error { return a.Abandon.check(consent) }
+	// An event's record has no provider to ask, and no process may have its route any more.
+	if strings.HasPrefix(op.Kind, store.EventRecordPrefix) && op.State != once.Running {
+		return c.command(ctx, "abandoning", op, allow, resolveSQL,
+			once.Canceled, "null", "abandoned by an operator", "")
+	}
 	// A lease, even an expired one, is left to its holder or the sweeper to end.
 	return c.command(ctx, "abandoning", op, allow, `
 		WITH changed AS (
@@ -132,22 +138,25 @@ func (c Commands) Resolve(ctx context.Context, op once.Operation, r Resolution) 
 		return fmt.Errorf("resolving %s %s: %w", op.Kind, op.Key, err)
 	}
 	allow := func(a Availability) error { return a.Resolve.Err }
-	return c.command(ctx, "resolving", op, allow, `
-		WITH resolved AS (
-			UPDATE /* schema */operations
-			SET state = 'done', outcome = $5, result = $6::text::jsonb, error = $7, fence = fence + 1,
-				owner = NULL, due_at = NULL, reason = NULL, checkpoint = NULL, outcome_unknown = false,
-				provider_ref = coalesce(nullif($8, ''), provider_ref),
-				finished_at = now, updated_at = now
-			FROM clock_timestamp() now
-			WHERE `+unchanged+`
-				AND (state <> 'running' OR due_at <= now)
-			RETURNING op_key, fence, outcome
-		)
-		INSERT INTO /* schema */operation_events (op_key, type, fence, source, detail)
-		SELECT op_key, 'completed', fence, 'operator', jsonb_build_object('outcome', outcome)
-		FROM resolved`, r.Outcome, string(result), store.CleanText(r.Note), store.CleanText(r.ProviderRef))
+	return c.command(ctx, "resolving", op, allow, resolveSQL,
+		r.Outcome, string(result), store.CleanText(r.Note), store.CleanText(r.ProviderRef))
 }
+
+const resolveSQL = `
+	WITH resolved AS (
+		UPDATE /* schema */operations
+		SET state = 'done', outcome = $5, result = $6::text::jsonb, error = $7, fence = fence + 1,
+			owner = NULL, due_at = NULL, reason = NULL, checkpoint = NULL, outcome_unknown = false,
+			provider_ref = coalesce(nullif($8, ''), provider_ref),
+			finished_at = now, updated_at = now
+		FROM clock_timestamp() now
+		WHERE ` + unchanged + `
+			AND (state <> 'running' OR due_at <= now)
+		RETURNING op_key, fence, outcome
+	)
+	INSERT INTO /* schema */operation_events (op_key, type, fence, source, detail)
+	SELECT op_key, 'completed', fence, 'operator', jsonb_build_object('outcome', outcome)
+	FROM resolved`
 
 func (r Resolution) encodeResult() ([]byte, error) {
 	if !slices.Contains([]once.Outcome{once.Succeeded, once.Declined, once.Failed, once.Canceled}, r.Outcome) {

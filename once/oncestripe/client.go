@@ -1,8 +1,11 @@
 // Package oncestripe makes effects that involve Stripe happen once, despite crashes, lost responses, stored errors,
 // expired idempotency keys and database restores.
 //
-// [Client.ReceiveEvents] turns Stripe's events into operations. In a handler, [Client.Create] makes an object such as a
-// transfer. [Client.Charge], [Client.Capture], [Client.Void] and [Client.Refund] move a payment, each at most once per
+// [Client.ReceiveEvents] takes Stripe's events. [RouteTo] turns them into operations, and [Sync] keeps a copy of state
+// that changes.
+//
+// In a handler, [Client.Create] makes an object such as a transfer.
+// [Client.Charge], [Client.Capture], [Client.Void] and [Client.Refund] move a payment, each at most once per
 // operation. Return their errors from the handler: these already say whether to retry, wait, decline or ask for an
 // operator, and contain no secrets. Each method also carries out an operator's request to abandon the operation.
 //
@@ -49,8 +52,10 @@ const (
 	ReasonRefundUnconfirmed once.Reason = "refund_unconfirmed" // a refund was sent, and its key may have expired
 	ReasonMetadataFull      once.Reason = "metadata_full"      // the PaymentIntent has no room for a refund's marker
 
-	ReasonUnroutedEvent once.Reason = "unrouted_event" // a route cannot decode or take an event
-	ReasonEventsExpired once.Reason = "events_expired" // Stripe has dropped events before they were fetched
+	ReasonUnroutedEvent    once.Reason = "unrouted_event"    // a route cannot decode or take an event
+	ReasonConflictingEvent once.Reason = "conflicting_event" // another event of its object has had a different result
+	ReasonEventsExpired    once.Reason = "events_expired"    // Stripe has dropped events before they were fetched
+	ReasonSinceTooLate     once.Reason = "since_too_late"    // a route's since is later than its cursor
 )
 
 // ErrAmountMismatch means that money has moved, but not the requested amount or currency. It marks the operation stuck,

@@ -2,8 +2,8 @@ package oncestripe
 
 import (
 	"context"
-	"crypto/rand"
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -11,149 +11,86 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/stripe/stripe-go/v76"
 
-	"once"
-	"once/internal/store"
+	"once/onceadmin"
 )
 
 const (
 	// fetchInterval costs 2,160 requests in 30 days, of at least 10,000 (https://docs.stripe.com/rate-limits).
 	fetchInterval = 20 * time.Minute
 
-	eventOverlap   = 10 * 60           // seconds that a fetch rereads, for clock skew and events that are listed late
-	eventRetention = 30 * 24 * 60 * 60 // seconds (https://docs.stripe.com/api/events/list)
-	maxEventTypes  = 20                // that a list request accepts
-	maxBatch       = 1000              // events that a fetch holds at once
+	eventOverlap  = 10 * time.Minute // that a fetch rereads, for clock skew and events that are listed late
+	maxEventTypes = 20               // that a list request accepts
+	maxListed     = 1000             // events that a fetch holds at once
+	batchSize     = 100              // events in a transaction, unless more share a second
+
+	recordRetention = eventRetention + 5*24*time.Hour // Stripe retries a delivery for three days
 )
 
-// cursor is a row of once_stripe_cursors.
-type cursor struct {
-	Route     string   `json:"route"`
-	EventType string   `json:"event_type"`
-	ReadTo    int64    `json:"read_to"`
-	Earlier   []string `json:"earlier"`
-	Since     int64    `json:"since"`
-}
-
-func (c cursor) isFor(route, eventType string) bool {
-	return c.Route == route && c.EventType == eventType
-}
-
-// start stores where new routes start. That precedes their first acknowledgment, so every later backup has it.
-func (ev *Events) start(ctx context.Context) error {
-	var needsStart bool
-	for _, r := range ev.routes {
-		for _, t := range r.Types {
-			since := max(r.Since.Unix(), 0)
-			ev.starts = append(ev.starts, cursor{r.Name, t, since, []string{}, since})
-		}
-		needsStart = needsStart || r.Since.IsZero()
-	}
-	if !needsStart {
-		return nil
-	}
-	stored, err := ev.storedCursors(ctx)
-	if err != nil {
-		return err
-	}
-
-	var end cursor
-	for i, c := range ev.starts {
-		if c.Since != 0 {
-			continue
-		}
-		if at := slices.IndexFunc(stored, func(s cursor) bool { return s.isFor(c.Route, c.EventType) }); at >= 0 {
-			ev.starts[i].ReadTo, ev.starts[i].Earlier = stored[at].ReadTo, stored[at].Earlier
-			continue
-		}
-		if end.ReadTo == 0 {
-			if end, err = ev.endOfList(ctx); err != nil {
-				return err
-			}
-		}
-		ev.starts[i].ReadTo, ev.starts[i].Earlier = end.ReadTo, end.Earlier
-	}
-	if end.ReadTo != 0 {
-		_, err = ev.takeCursors(ctx, "")
-	}
-	return err
-}
-
-func (ev *Events) storedCursors(ctx context.Context) ([]cursor, error) {
-	rows, _ := store.DBOf(ev.ops).Query(ctx, `
-		SELECT route, event_type, read_to, earlier, since
-		FROM /* schema */once_stripe_cursors
-		WHERE scope = $1`, ev.scope)
-	return pgx.CollectRows(rows, pgx.RowToStructByPos[cursor])
-}
-
-// position returns the time before which a route has no events left to fetch.
-func (ev *Events) position(ctx context.Context, route string) (time.Time, error) {
-	stored, err := ev.storedCursors(ctx)
-	if err != nil {
-		return time.Time{}, err
-	}
-	var positions []int64
-	for _, c := range ev.starts {
-		if at := slices.IndexFunc(stored, func(s cursor) bool { return s.isFor(c.Route, c.EventType) }); at >= 0 {
-			c = stored[at]
-		}
-		if c.Route == route {
-			positions = append(positions, c.ReadTo)
-		}
-	}
-	return time.Unix(slices.Min(positions), 0).UTC(), nil
-}
-
-// endOfList returns the position after the newest event. A time alone cannot say that: Stripe's has whole seconds, and
-// comes from another clock.
-func (ev *Events) endOfList(ctx context.Context) (cursor, error) {
-	now, err := ev.now(ctx)
-	if err != nil {
-		return cursor{}, err
-	}
-	end := cursor{ReadTo: now - eventOverlap, Earlier: []string{}}
-	events, _, err := ev.list(ctx, end.ReadTo, present)
-	for _, e := range events {
-		if e.Created.Equal(events[0].Created) {
-			end.ReadTo, end.Earlier = e.Created.Unix(), append(end.Earlier, e.ID)
-		}
-	}
-	return end, err
-}
-
-// Fetch routes the events since the cursors, oldest first, so that an operation gets the time of its object's first
-// event. The sweepers call it, so you need it only to catch up at once. It is safe to interrupt and to overlap.
+// Fetch routes the events since the cursors, oldest first. The sweepers call it, so you need it only to catch up at
+// once. It is safe to interrupt and to overlap.
 func (ev *Events) Fetch(ctx context.Context) error {
-	if err := ev.fetch(ctx); err != nil {
+	failure := ev.fetch(ctx)
+	if failure == nil {
+		return ev.purge(ctx)
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*time.Second) // the fetch may have timed out
+	defer cancel()
+	cursors, err := ev.loadCursors(ctx)
+	if err == nil {
+		err = ev.inTx(ctx, func(tx pgx.Tx) error { return ev.catchUp(ctx, tx, cursors) })
+	}
+	return errors.Join(failure, err)
+}
+
+func (ev *Events) fetch(ctx context.Context) (err error) {
+	for range 3 {
+		if err = ev.fetchOnce(ctx); !errors.Is(err, errCursorMoved) {
+			break
+		}
+	}
+	if err != nil {
 		return fmt.Errorf("fetching Stripe events: %w", err)
 	}
 	return nil
 }
 
-func (ev *Events) fetch(ctx context.Context) error {
-	now, err := ev.now(ctx)
+func (ev *Events) fetchOnce(ctx context.Context) error {
+	cursors, err := ev.checkCursors(ctx)
 	if err != nil {
 		return err
 	}
-	reader := rand.Text()
-	cursors, err := ev.takeCursors(ctx, reader)
-	if err != nil {
-		return err
-	}
-	from := now
+	f := fetchRun{Events: ev}
 	for _, c := range cursors {
-		if err := ev.reportGap(ctx, c, now); err != nil {
-			return err
+		if c.held() {
+			f.held = append(f.held, c)
+		} else {
+			f.cursors = append(f.cursors, c)
 		}
-		from = min(from, max(c.ReadTo, now-eventRetention))
 	}
+	if len(f.cursors) == 0 {
+		return nil
+	}
+	first := slices.MinFunc(f.cursors, func(a, b cursor) int { return a.readTo.Compare(b.readTo) })
+	f.limit = first.now.Add(-eventOverlap).Unix()
+	return f.read(ctx, max(first.readTo.Unix(), first.now.Add(-eventRetention).Unix()))
+}
 
-	// Stripe lists newest first, so a period that is too long to reverse is split. ends is a stack.
-	for ends := []int64{present}; len(ends) > 0; {
+// fetchRun is one reading of the event list. Its times are Unix seconds.
+type fetchRun struct {
+	*Events
+	cursors, held []cursor
+	limit         int64 // of the cursors' advance
+}
+
+// present is the end of a period that has none, because Stripe's clock may be ahead.
+const present = math.MaxInt64
+
+// read routes the events from a second on. Stripe lists newest first, so a period that is too long to reverse is split.
+func (f fetchRun) read(ctx context.Context, from int64) error {
+	for ends := []int64{present}; len(ends) > 0; { // a stack
 		until := ends[len(ends)-1]
-		events, complete, err := ev.list(ctx, from, until)
+		events, complete, err := f.list(ctx, from, until)
 		if err != nil {
 			return err
 		}
@@ -166,10 +103,8 @@ func (ev *Events) fetch(ctx context.Context) error {
 			ends = append(ends, split)
 			continue
 		}
-		if err := ev.routeAll(ctx, events, cursors); err != nil {
-			return err
-		}
-		if err := ev.advance(ctx, reader, min(until, now-eventOverlap)); err != nil {
+
+		if err := f.route(ctx, events, until); err != nil {
 			return err
 		}
 		from, ends = until, ends[:len(ends)-1]
@@ -177,136 +112,104 @@ func (ev *Events) fetch(ctx context.Context) error {
 	return nil
 }
 
-// present is the end of a period that has none, because Stripe's clock may be ahead.
-const present = math.MaxInt64
-
-// list returns the routes' events from one second to before another, newest first. It stops after maxBatch events,
+// list returns the routes' events from one second to before another, newest first. It stops after maxListed events,
 // unless it has reached the first second.
-func (ev *Events) list(ctx context.Context, from, until int64) (events []Event, complete bool, _ error) {
+func (f fetchRun) list(ctx context.Context, from, until int64) (events []event, complete bool, _ error) {
+	filter := Params{"created[gte]": strconv.FormatInt(from, 10)}
+	if until != present {
+		filter["created[lt]"] = strconv.FormatInt(until, 10)
+	}
+	if types := f.types(); len(types) <= maxEventTypes {
+		for i, t := range types {
+			filter[fmt.Sprintf("types[%d]", i)] = t
+		}
+	}
 	for next := ""; ; {
-		page, after, err := ev.listPage(ctx, from, until, next)
+		page, _, err := f.client.requests.rawPage(ctx, "/v1/events", filter, next)
 		if err != nil {
 			return nil, false, err
 		}
-		events = append(events, page...)
-		if next = after; next == "" || len(events) >= maxBatch && events[len(events)-1].Created.Unix() > from {
+		for _, item := range page.Items {
+			events = append(events, f.decodeFetched(item))
+		}
+		if next = page.Next; next == "" || len(events) >= maxListed && events[len(events)-1].Created.Unix() > from {
 			return events, next == "", nil
 		}
 	}
 }
 
-func (ev *Events) listPage(ctx context.Context, from, until int64, after string) (_ []Event, next string, _ error) {
-	filter := Params{"created[gte]": strconv.FormatInt(from, 10)}
-	if until != present {
-		filter["created[lt]"] = strconv.FormatInt(until, 10)
-	}
-	if types := ev.types(); len(types) <= maxEventTypes {
-		for i, t := range types {
-			filter[fmt.Sprintf("types[%d]", i)] = t
+// route commits a period's events in batches, oldest first, so that an operation gets the time of its object's first
+// event. A batch has whole seconds, because a cursor cannot show that a restore has erased part of one.
+func (f fetchRun) route(ctx context.Context, events []event, until int64) error {
+	slices.Reverse(events)
+	for n := batchSize; n < len(events); n++ {
+		if next := events[n].Created; next.After(events[n-1].Created) {
+			if err := f.commit(ctx, events[:n], next.Unix()); err != nil {
+				return err
+			}
+			events, n = events[n:], batchSize-1
 		}
 	}
-	page, _, err := ev.client.requests.rawPage(ctx, "/v1/events", filter, after)
-	events := make([]Event, len(page.Items))
-	for i, item := range page.Items {
-		events[i] = decodeEvent(item)
-		events[i].Account, events[i].Fetched = stripe.StringValue(ev.client.requests.account), true
-	}
-	return events, page.Next, err
+	return f.commit(ctx, events, until)
 }
 
-func (ev *Events) types() (types []string) {
-	for _, r := range ev.routes {
-		types = append(types, r.Types...)
-	}
-	return slices.Compact(slices.Sorted(slices.Values(types)))
-}
-
-// routeAll passes each event, oldest first, to the routes whose cursors have not passed it.
-func (ev *Events) routeAll(ctx context.Context, events []Event, cursors []cursor) error {
-	for _, e := range slices.Backward(events) {
-		e.inOrder = true
-		for _, r := range ev.routes {
-			isNew := slices.ContainsFunc(cursors, func(c cursor) bool {
-				return c.isFor(r.Name, e.Type) && e.Created.Unix() >= c.ReadTo && !slices.Contains(c.Earlier, e.ID)
-			})
-			if !isNew {
-				continue
+// commit stores a batch's records and advances the cursors, in one transaction and only if they are where the batch
+// began. A crash or a restore therefore cannot leave a cursor past an event without its work.
+func (f fetchRun) commit(ctx context.Context, batch []event, until int64) error {
+	to := time.Unix(min(until, f.limit), 0).UTC()
+	err := f.inTx(ctx, func(tx pgx.Tx) error {
+		for _, c := range f.cursors {
+			if err := f.advance(ctx, tx, c, to); err != nil {
+				return err
 			}
-			if err := ev.route(ctx, r, e); err != nil {
-				if err := ev.setAside(ctx, r, e, err); err != nil {
-					return err
+		}
+		for _, e := range batch {
+			for _, c := range f.cursors {
+				if c.eventType != e.Type || e.Created.Before(c.readTo) {
+					continue
 				}
+				if err := f.record(ctx, tx, c.route, e, earliest(f.held, c.route.Name, e.Created)); err != nil {
+					return fmt.Errorf("recording %s: %w", e.ID, err)
+				}
+			}
+		}
+		return nil
+	})
+	for i, c := range f.cursors {
+		if err == nil && to.After(c.readTo) {
+			f.cursors[i].readTo = to
+		}
+	}
+	return err
+}
+
+// purge deletes the finished records whose events Stripe can no longer send or list.
+func (ev *Events) purge(ctx context.Context) error {
+	const limit = 1000
+	commands := onceadmin.NewCommands(ev.db)
+	for _, name := range ev.routeNames() {
+		for n := limit; n == limit; {
+			var err error
+			if n, err = commands.Purge(ctx, ev.records(name).Name(), recordRetention, limit); err != nil {
+				return err
 			}
 		}
 	}
 	return nil
 }
 
-// reportGap enqueues an operation that needs attention if Stripe may have dropped events that c has not read.
-func (ev *Events) reportGap(ctx context.Context, c cursor, now int64) error {
-	if c.ReadTo >= now-eventRetention {
-		return nil
+func (ev *Events) types() (types []string) {
+	for _, r := range ev.routes {
+		types = append(types, r.types...)
 	}
-	gap := unrouted{Route: c.Route, MissedSince: time.Unix(c.ReadTo, 0).UTC()}
-	_, err := ev.retries(c.Route).Enqueue(ctx, ev.ops, gap, &once.Options{Source: eventSource})
-	return err
-}
-
-// takeCursors returns the routes' cursors, after adding those that are missing. Only reader can then advance them. A
-// restore undoes that, so a fetch that it has interrupted cannot skip the events whose operations it has erased.
-func (ev *Events) takeCursors(ctx context.Context, reader string) ([]cursor, error) {
-	encoded, err := store.Marshal(ev.starts)
-	if err != nil {
-		return nil, err
-	}
-	db := store.DBOf(ev.ops)
-	// A Since takes effect once. A type that is added under the same Since starts at the present.
-	_, err = db.Exec(ctx, `
-		INSERT INTO /* schema */once_stripe_cursors AS c (scope, route, event_type, read_to, earlier, since)
-		SELECT $1, route, event_type, greatest(read_to, (
-			SELECT ceil(extract(epoch FROM clock_timestamp()))
-			FROM /* schema */once_stripe_cursors other
-			WHERE other.scope = $1 AND other.route = s.route AND other.since = s.since AND s.since <> 0
-			LIMIT 1
-		)), earlier, since
-		FROM jsonb_to_recordset($2::text::jsonb)
-			AS s (route text, event_type text, read_to bigint, earlier jsonb, since bigint)
-		ORDER BY route, event_type
-		ON CONFLICT (scope, route, event_type) DO UPDATE
-		SET read_to = excluded.since, earlier = '[]', since = excluded.since, reader = NULL
-		WHERE excluded.since NOT IN (0, c.since)`, ev.scope, string(encoded))
-	if err != nil {
-		return nil, err
-	}
-	rows, _ := db.Query(ctx, `
-		UPDATE /* schema */once_stripe_cursors c
-		SET reader = $3
-		FROM jsonb_to_recordset($2::text::jsonb) AS s (route text, event_type text)
-		WHERE (c.scope, c.route, c.event_type) = ($1, s.route, s.event_type)
-		RETURNING c.route, c.event_type, read_to, earlier, since`, ev.scope, string(encoded), reader)
-	return pgx.CollectRows(rows, pgx.RowToStructByPos[cursor])
-}
-
-func (ev *Events) advance(ctx context.Context, reader string, to int64) error {
-	_, err := store.DBOf(ev.ops).Exec(ctx, `
-		UPDATE /* schema */once_stripe_cursors
-		SET read_to = greatest(read_to, $3)
-		WHERE scope = $1 AND reader = $2`, ev.scope, reader, to)
-	return err
-}
-
-// now returns the database's time in Unix seconds.
-func (ev *Events) now(ctx context.Context) (int64, error) {
-	var now time.Time
-	err := store.DBOf(ev.ops).QueryRow(ctx, `SELECT clock_timestamp()`).Scan(&now)
-	return now.Unix(), err
+	return slices.Compact(slices.Sorted(slices.Values(types)))
 }
 
 // taskName differs for each set of routes, so that every service and every release in a rollout gets its turn.
 func (ev *Events) taskName() string {
 	hash := sha256.New()
 	for _, r := range ev.routes {
-		fmt.Fprintf(hash, "%q%q", r.Name, r.Types)
+		fmt.Fprintf(hash, "%q%q%d", r.Name, r.types, r.since.Unix())
 	}
 	return fmt.Sprintf("stripe-events:%s:%.4x", ev.scope, hash.Sum(nil))
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"net/http/httptest"
 	"strings"
 	"testing"
 	"time"
@@ -14,6 +13,7 @@ import (
 	"github.com/stripe/stripe-go/v76/webhook"
 
 	"once"
+	"once/internal/store"
 	"once/onceadmin"
 	"once/oncetest"
 	"once/stripesim"
@@ -22,15 +22,15 @@ import (
 const completed, paidLater = "checkout.session.completed", "checkout.session.async_payment_succeeded"
 
 type session struct {
-	ID            string            `json:"id"`
-	PaymentStatus string            `json:"payment_status"`
-	Amount        int               `json:"amount_total"`
-	Metadata      map[string]string `json:"metadata"`
+	ID            string `json:"id"`
+	PaymentStatus string `json:"payment_status"`
+	Amount        int    `json:"amount_total"`
 }
 
 type grant struct {
 	Session string
 	Credits int
+	Plan    string `json:",omitzero"`
 }
 
 var grants = once.NewKind[grant, any]("grant", func(g grant) once.ID { return once.ID{"session": g.Session} })
@@ -38,19 +38,22 @@ var grants = once.NewKind[grant, any]("grant", func(g grant) once.ID { return on
 // seller is a service that grants credits for paid sessions.
 type seller struct {
 	*oncetest.Env
-	t      *testing.T
-	sim    *stripesim.Sim
-	config Config
-	since  time.Time
-	events *Events
-	fix    func(session) error // called first by the route
-	lists  int
+	t       *testing.T
+	sim     *stripesim.Sim
+	config  Config
+	since   time.Time
+	plan    string              // of every grant
+	fix     func(session) error // called first by the route
+	events  *Events
+	webhook *Webhook
+	lists   int // requests to Stripe
 }
 
 func newSeller(t *testing.T) *seller {
 	t.Parallel()
-	s := &seller{Env: oncetest.New(t), t: t, sim: stripesim.Start(t), fix: func(session) error { return nil }}
+	s := &seller{Env: oncetest.New(t), t: t, sim: stripesim.Start(t)}
 	s.Connect(s.sim)
+	s.since = s.Now().Add(-time.Minute)
 	s.config.Around = func(_ context.Context, send func() (once.CallInfo, *Error)) *Error {
 		s.lists++
 		_, err := send()
@@ -59,25 +62,38 @@ func newSeller(t *testing.T) *seller {
 	return s
 }
 
-// start starts a new process.
-func (s *seller) start(types ...string) {
+// start starts a new process that grants for the given types.
+func (s *seller) start(types ...string) { s.startWith(s.route(types...)) }
+
+func (s *seller) route(types ...string) Route {
+	return RouteTo(grants, s.since, func(o session) (_ grant, _ bool, err error) {
+		if s.fix != nil {
+			err = s.fix(o)
+		}
+		return grant{o.ID, o.Amount, s.plan}, o.PaymentStatus == "paid", err
+	}, types...)
+}
+
+func (s *seller) startWith(routes ...Route) {
+	s.t.Helper()
 	s.Client = once.NewClient(s.Pool, new(s.Client.Config()))
 	grants.Handle(s.Client, func(context.Context, *once.Op, grant) (any, error) { return nil, nil })
-	route := RouteTo(grants, func(o session) (grant, bool, error) {
-		return grant{o.ID, o.Amount}, o.PaymentStatus == "paid", s.fix(o)
-	}, types...)
-	route.Since = s.since
 	var err error
-	s.events, err = newClient(s.sim, s.config).ReceiveEvents(s.t.Context(), s.Client, route)
+	s.events, err = newClient(s.sim, s.config).ReceiveEvents(s.t.Context(), s.Client, routes...)
+	require.NoError(s.t, err)
+	s.webhook, err = s.events.Webhook(s.sim.WebhookSecret)
 	require.NoError(s.t, err)
 }
 
-func (s *seller) pay(eventType, id string) {
-	s.sim.Emit(eventType, session{ID: id, PaymentStatus: "paid", Amount: 100})
+func (s *seller) pay(eventType, id string) (eventID string) {
+	return s.sim.Emit(eventType, session{ID: id, PaymentStatus: "paid", Amount: 100})
 }
 
-func (s *seller) deliver() {
-	require.NoError(s.t, s.sim.DeliverWebhooks(s.events.Webhook(s.sim.WebhookSecret), "/"))
+func (s *seller) deliver() { require.NoError(s.t, s.sim.DeliverWebhooks(s.webhook, "/")) }
+
+// lose acknowledges the events that have not been delivered, without routing them.
+func (s *seller) lose() {
+	require.NoError(s.t, s.sim.DeliverWebhooks(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}), "/"))
 }
 
 func (s *seller) fetch() { require.NoError(s.t, s.events.Fetch(s.t.Context())) }
@@ -103,190 +119,90 @@ func (s *seller) granted() (sessions []string) {
 	return sessions
 }
 
+// requireAlerts returns the operations that need attention, which must have the given reasons.
+func (s *seller) requireAlerts(want ...once.Reason) []once.Operation {
+	s.t.Helper()
+	ops, err := onceadmin.NewQueries(s.Pool).List(s.t.Context(), onceadmin.Filter{NeedsAttention: true})
+	require.NoError(s.t, err)
+	var got []once.Reason
+	for _, op := range ops {
+		got = append(got, op.Reason)
+	}
+	require.ElementsMatch(s.t, want, got, "%+v", ops)
+	return ops
+}
+
+func (s *seller) retry(op once.Operation) {
+	require.NoError(s.t, onceadmin.NewCommands(s.Pool).Retry(s.t.Context(), op, nil))
+	s.Drain()
+}
+
+func (s *seller) abandon(op once.Operation) {
+	require.NoError(s.t, onceadmin.NewCommands(s.Pool).Abandon(s.t.Context(), op, nil))
+}
+
+func broken(session) error { return errors.New("no plan") }
+
 func TestEvents_AreKeyedByTheObjectOnceItIsPaid(t *testing.T) {
 	s := newSeller(t)
 	s.start(completed, paidLater)
 	s.sim.Emit(completed, session{ID: "cs_1", PaymentStatus: "unpaid", Amount: 100})
 	s.pay("invoice.paid", "in_1")
 	s.deliver()
-	require.Empty(t, s.granted())
+	require.Empty(t, s.list(""), "an event that calls for nothing needs no record")
 
 	s.pay(paidLater, "cs_1")
 	s.pay(paidLater, "cs_1")
 	s.deliver()
 	require.Equal(t, []string{"cs_1"}, s.granted())
-	s.Drain()
-	s.fetch()
-	require.Zero(t, s.list("grant")[0].Replays, "reading the list is not a duplicate")
+	require.Zero(t, s.lists, "neither startup nor a delivery asks Stripe")
 }
 
-func TestEvents_AreFetchedAfterARestoreWithTheirFirstTime(t *testing.T) {
-	s := newSeller(t)
-	s.start(completed, paidLater)
-	backup, paidAt := s.Backup(), s.Now()
-	s.pay(completed, "cs_1")
-	s.Advance(48 * time.Hour)
-	s.pay(paidLater, "cs_1")
-	s.deliver()
-	s.fetch()
-
-	s.Restore(backup)
-	s.Advance(24 * time.Hour)
-	s.config.ScanName = "set while rotating keys"
-	s.start(completed, paidLater)
-	before := s.lists
-	for range 3 {
-		_, err := s.Client.Sweep(t.Context())
-		require.NoError(t, err)
-	}
-	require.Equal(t, []string{"cs_1"}, s.granted())
-	require.WithinDuration(t, paidAt, s.list("grant")[0].CreatedAt, time.Hour)
-	require.Equal(t, 1, s.lists-before)
-}
-
-// erase pays a session and restores a backup from five hours before, two days later. It returns when that was paid.
-func (s *seller) erase(id string, otherEvents int) (paidAt time.Time) {
-	s.start(completed, paidLater)
-	backup := s.Backup()
-	s.Advance(5 * time.Hour)
-	paidAt = s.Now()
-	s.pay(completed, id)
-	for range otherEvents {
-		s.sim.Emit(completed, session{})
-	}
-	require.NoError(s.t, s.sim.DeliverWebhooks(Webhook(s.Client, s.sim.WebhookSecret), "/"))
-	s.Restore(backup)
-	s.Advance(48 * time.Hour)
-	return paidAt
-}
-
-func (s *seller) requireGrantDueAt(want time.Time) {
-	s.t.Helper()
-	require.Len(s.t, s.list("grant"), 1)
-	require.WithinDuration(s.t, want, s.list("grant")[0].CreatedAt, 15*time.Minute)
-}
-
-// With the later event's time, a step would rely on an idempotency key that has expired.
-func TestEvents_DeliveredAheadOfTheFetchGetTheirObjectsFirstTime(t *testing.T) {
-	s := newSeller(t)
-	paidAt := s.erase("cs_1", 50)
-	s.pay(paidLater, "cs_1")
-	s.deliver()
-	s.requireGrantDueAt(paidAt)
-}
-
-func TestEvents_DeliveredAheadOfTheFetchKeepANewObjectsTime(t *testing.T) {
-	s := newSeller(t)
-	s.erase("cs_1", 0)
-	s.pay(paidLater, "cs_2")
-	s.sim.FailNext("GET /v1/events", "drop_before")
-	require.Error(t, s.sim.DeliverWebhooks(s.events.Webhook(s.sim.WebhookSecret), "/"))
-	require.Empty(t, s.granted())
-	s.deliver()
-	s.requireGrantDueAt(s.Now())
-}
-
-func TestEvents_DeliveredFarAheadOfTheFetchAreLeftToIt(t *testing.T) {
-	s := newSeller(t)
-	paidAt := s.erase("cs_1", 300)
-	s.pay(paidLater, "cs_1")
-	before := s.lists
-	require.Error(t, s.sim.DeliverWebhooks(s.events.Webhook(s.sim.WebhookSecret), "/"))
-	require.Equal(t, 1, s.lists-before)
-	s.fetch()
-	s.deliver()
-	s.requireGrantDueAt(paidAt)
-}
-
-func TestEvents_GetTheCursorsTimeIfTheyMayNotBeFetched(t *testing.T) {
-	s := newSeller(t)
-	paidAt := s.erase("cs_1", 0)
-	s.sim.Inject(stripesim.FaultRule{Kind: "permission_denied"})
-	s.pay(paidLater, "cs_1")
-	s.deliver()
-	s.requireGrantDueAt(paidAt.Add(-5 * time.Hour))
-}
-
-func TestEvents_GetTheTimeOfTheirObjectsEventThatWasSetAside(t *testing.T) {
-	s := newSeller(t)
-	paidAt := s.erase("cs_1", 0)
-	s.fix = func(session) error { return errors.New("the restore has erased the user") }
-	s.fetch()
-	s.fix = func(session) error { return nil }
-	s.pay(paidLater, "cs_1")
-	s.fetch()
-	s.requireGrantDueAt(paidAt)
-}
-
-func TestEvents_DeliveryCostsNoRequestWhileFetchingIsCurrent(t *testing.T) {
+func TestEvents_AreRoutedOnceByAnyRelease(t *testing.T) {
 	s := newSeller(t)
 	s.start(completed)
-	s.Advance(48 * time.Hour)
-	s.fetch()
-	s.Advance(fetchInterval)
-	before := s.lists
 	s.pay(completed, "cs_1")
 	s.deliver()
-	require.Equal(t, before, s.lists)
-	require.WithinDuration(t, s.Now(), s.list("grant")[0].CreatedAt, 5*time.Minute)
+	s.fix = broken
+	s.start(completed)
+	s.fetch()
+	s.requireAlerts()
 }
 
-func TestEvents_BeforeARoutesFirstStartAreNotFetched(t *testing.T) {
+func TestEvents_AreStoredWithTheirWorkOrNotAtAll(t *testing.T) {
 	s := newSeller(t)
-	s.pay(completed, "an hour before")
+	s.start(completed)
+	s.Exec(`ALTER TABLE operations ADD CONSTRAINT broken CHECK (kind = 'grant')`)
+	s.pay(completed, "cs_1")
+	require.ErrorContains(t, s.sim.DeliverWebhooks(s.webhook, "/"), "status 500")
 	s.Advance(time.Hour)
-	s.pay(completed, "just before")
-	s.start(completed)
-	s.pay(completed, "just after")
-	s.pay(paidLater, "before its type")
-	s.start(completed, paidLater)
-	s.pay(paidLater, "after its type")
-	s.fetch()
-	require.ElementsMatch(t, []string{"just after", "after its type"}, s.granted())
-}
+	require.Error(t, s.events.Fetch(t.Context()))
+	require.Empty(t, s.list(""))
 
-func TestEvents_AreFetchedFromSince(t *testing.T) {
-	s := newSeller(t)
-	first := s.Now().Add(-time.Minute)
-	s.pay(completed, "old")
-	s.since = s.Now().Add(time.Hour)
-	s.start(completed)
+	s.Exec(`ALTER TABLE operations DROP CONSTRAINT broken`)
 	s.fetch()
-	s.pay(completed, "during the rollout")
-	s.Advance(2 * time.Hour)
-	s.pay(completed, "new")
-	s.pay(paidLater, "before its type")
-	s.Advance(time.Minute)
-	s.start(completed, paidLater)
-	s.fetch()
-	require.Equal(t, []string{"new"}, s.granted())
-
-	s.since = first
-	s.start(completed)
-	s.fetch()
-	require.ElementsMatch(t, []string{"new", "during the rollout", "old"}, s.granted())
-}
-
-func TestEvents_NeedAttentionIfFetchingKeepsFailing(t *testing.T) {
-	s := newSeller(t)
-	s.start(completed)
-	s.pay(completed, "cs_1")
-	s.sim.Inject(stripesim.FaultRule{Kind: "permission_denied"})
-	for _, want := range []int{0, 0, 0, 1} {
-		s.Advance(50 * time.Minute)
-		_, err := s.Client.Sweep(t.Context())
-		require.NoError(t, err)
-		groups, err := onceadmin.NewQueries(s.Pool).Attention(t.Context())
-		require.NoError(t, err)
-		require.Len(t, groups, want)
-	}
-	s.sim.ClearFaults()
-	s.Drain()
 	require.Equal(t, []string{"cs_1"}, s.granted())
-	require.True(t, s.list(EventRetryKind)[0].Succeeded())
 }
 
-func TestEvents_ThatCannotBeRoutedNeedAttention(t *testing.T) {
+func TestEvents_ConflictOnlyIfAParameterDiffers(t *testing.T) {
+	s := newSeller(t)
+	s.start(completed, paidLater)
+	s.pay(completed, "cs_1")
+	s.deliver()
+	s.Drain()
+	s.plan = "added by a release"
+	s.pay(paidLater, "cs_1")
+	s.deliver()
+	s.requireAlerts()
+
+	s.sim.Emit(paidLater, session{ID: "cs_1", PaymentStatus: "paid", Amount: 200})
+	s.deliver()
+	s.retry(s.requireAlerts(ReasonConflictingEvent)[0])
+	alert := s.requireAlerts(ReasonConflictingEvent)[0]
+	require.Contains(t, alert.Error, fmt.Sprintf("grant %.12s, which has already succeeded", s.list("grant")[0].Key))
+}
+
+func TestEvents_ThatCannotBeRoutedAreStuckUntilARetry(t *testing.T) {
 	s := newSeller(t)
 	s.start(completed)
 	s.fix = func(o session) error {
@@ -296,164 +212,141 @@ func TestEvents_ThatCannotBeRoutedNeedAttention(t *testing.T) {
 		return map[string]error{"unknown plan": errors.New("no plan")}[o.ID]
 	}
 	s.pay(completed, "unknown plan")
-	s.pay(completed, "panics")
 	s.sim.Emit(completed, map[string]any{"id": "cs_0", "amount_total": "ada@example.com"})
-	s.pay(completed, "cs_1")
-	s.sim.Emit(completed, session{ID: "cs_1", PaymentStatus: "paid", Amount: 200})
 	s.deliver()
-	s.pay(completed, "cs_2")
+	s.pay(completed, "panics")
+	s.pay(completed, "cs_1")
 	s.fetch()
-	s.Drain()
-	require.ElementsMatch(t, []string{"cs_1", "cs_2"}, s.granted())
-	require.Len(t, s.list(EventRetryKind), 4)
 
-	s.fix = func(session) error { return nil }
-	commands := onceadmin.NewCommands(s.Pool)
-	for _, op := range s.list(EventRetryKind) {
-		require.Equal(t, ReasonUnroutedEvent, op.Reason)
+	s.fix = nil
+	s.fetch()
+	require.Equal(t, []string{"cs_1"}, s.granted())
+	for _, op := range s.requireAlerts(ReasonUnroutedEvent, ReasonUnroutedEvent, ReasonUnroutedEvent) {
 		require.NotContains(t, op.Error+string(op.Params), "ada@")
-		require.NoError(t, commands.Retry(t.Context(), op, nil))
+		s.retry(op)
 	}
-	s.Drain()
-	require.ElementsMatch(t, []string{"cs_1", "cs_2", "unknown plan", "panics"}, s.granted())
-
-	for _, op := range s.list(EventRetryKind) {
-		if op.State == once.Stuck {
-			require.NoError(t, commands.Abandon(t.Context(), op, nil))
-		}
-	}
-	s.Drain()
-	outcomes := map[once.Outcome]int{}
-	for _, op := range s.list(EventRetryKind) {
-		outcomes[op.Outcome]++
-	}
-	require.Equal(t, map[once.Outcome]int{once.Succeeded: 2, once.Canceled: 2}, outcomes)
+	require.ElementsMatch(t, []string{"cs_1", "unknown plan", "panics"}, s.granted())
+	s.requireAlerts(ReasonUnroutedEvent)
 }
 
-func TestEvents_SetAsideWaitForAReleaseThatHasTheirType(t *testing.T) {
+func TestEvents_DoNotRepeatWorkThatAnOperatorMayHaveDone(t *testing.T) {
+	resolve := func(s *seller, op once.Operation) {
+		done := onceadmin.Resolution{Outcome: once.Succeeded, Result: struct{}{}}
+		require.NoError(s.t, onceadmin.NewCommands(s.Pool).Resolve(s.t.Context(), op, done))
+	}
+	for name, end := range map[string]func(*seller, once.Operation){"abandon": (*seller).abandon, "resolve": resolve} {
+		t.Run(name, func(t *testing.T) {
+			s := newSeller(t)
+			s.fix = broken
+			s.start(completed, paidLater)
+			s.pay(completed, "cs_1")
+			s.deliver()
+			end(s, s.requireAlerts(ReasonUnroutedEvent)[0])
+			s.fix = nil
+			s.fetch()
+			s.requireAlerts()
+
+			s.pay(paidLater, "cs_1")
+			s.deliver()
+			require.Empty(t, s.granted())
+			s.retry(s.requireAlerts(ReasonConflictingEvent)[0])
+			require.Equal(t, []string{"cs_1"}, s.granted())
+		})
+	}
+}
+
+func TestEvents_CanBeAbandonedAfterTheirRouteIsGone(t *testing.T) {
 	s := newSeller(t)
+	s.fix = broken
+	s.start(completed)
+	s.pay(completed, "cs_1")
+	s.deliver()
+	s.startWith()
+	s.abandon(s.requireAlerts(ReasonUnroutedEvent)[0])
+	require.Equal(t, once.Canceled, s.list("")[0].Outcome)
+}
+
+func TestEvents_RetryWaitsForAReleaseThatHasTheirType(t *testing.T) {
+	s := newSeller(t)
+	s.fix = broken
 	s.start(completed, paidLater)
-	s.fix = func(session) error { return errors.New("no plan") }
 	s.pay(paidLater, "cs_1")
 	s.deliver()
 	s.start(completed)
-	_, err := s.Client.Sweep(t.Context())
+	stuck := s.requireAlerts(ReasonUnroutedEvent)[0]
+	require.NoError(t, onceadmin.NewCommands(s.Pool).Retry(t.Context(), stuck, nil))
+	op, err := s.Client.Run(t.Context(), stuck.Key, nil)
 	require.NoError(t, err)
-	require.Equal(t, once.Waiting, s.list(EventRetryKind)[0].State)
+	require.Equal(t, once.Waiting, op.State)
 }
 
-func TestEvents_NeedAttentionAfterAGapOfOver30Days(t *testing.T) {
-	s := newSeller(t)
-	s.start(completed, paidLater)
-	s.pay(completed, "dropped")
-	s.Advance(31 * 24 * time.Hour)
-	s.pay(completed, "kept")
-	s.fetch()
-	s.fetch()
-	s.Drain()
-	require.Equal(t, []string{"kept"}, s.granted())
-	require.Len(t, s.list(EventRetryKind), 1)
-	require.Equal(t, ReasonEventsExpired, s.list(EventRetryKind)[0].Reason)
-}
-
-func TestEvents_IgnoreOtherAccountsAndInstallations(t *testing.T) {
-	s := newSeller(t)
-	post := func(id, account, metadata string, at time.Time) int {
-		body := fmt.Sprintf(`{"id":"evt_1","type":%q,"account":%q,"created":%d,
-			"data":{"object":{"id":%q,"payment_status":"paid","metadata":{%s}}}}`,
-			completed, account, at.Unix(), id, metadata)
-		signed := webhook.GenerateTestSignedPayload(&webhook.UnsignedPayload{
-			Payload: []byte(body), Secret: "whsec_1", Timestamp: at,
-		})
-		r, w := httptest.NewRequest(http.MethodPost, "/", strings.NewReader(body)), httptest.NewRecorder()
-		r.Header.Set("Stripe-Signature", signed.Header)
-		s.events.Webhook("whsec_1").ServeHTTP(w, r)
-		return w.Code
-	}
-	s.start(completed)
-	require.Equal(t, 400, post("postdated", "", "", time.Now().Add(time.Hour)))
-	require.Equal(t, 200, post("connected", "acct_1", "", time.Now()))
-	require.Equal(t, 200, post("the service's own key", "", `"installation":"48213"`, time.Now()))
-	require.Equal(t, 200, post("staging", "", `"installation":"staging","create_reference":"x"`, time.Now()))
-	s.config.Installation = "prod"
-	s.start(completed)
-	require.Equal(t, 200, post("other", "", `"installation":"staging"`, time.Now()))
-	require.Equal(t, 200, post("prod", "", `"installation":"prod"`, time.Now()))
-	require.ElementsMatch(t, []string{"the service's own key", "prod"}, s.granted())
-}
-
-func TestEvents_AreNotSkippedByAFetchThatARestoreInterrupts(t *testing.T) {
+func TestEvents_FinishedRecordsExpireAfterTheirEvents(t *testing.T) {
 	s := newSeller(t)
 	s.start(completed)
-	backup := s.Backup()
 	s.pay(completed, "cs_1")
-	s.sim.Emit(completed, session{ID: "last"})
-	s.Advance(time.Hour)
-	s.fix = func(o session) error {
-		if o.ID == "last" {
-			s.Restore(backup)
-			s.fix = func(session) error { return nil }
+	s.sim.Emit(completed, map[string]any{"id": 1})
+	for _, want := range []int{2, 2, 1} { // after 16, 33 and 49 days
+		s.deliver()
+		s.Advance(16*24*time.Hour + 12*time.Hour)
+		s.fetch()
+		records := 0
+		for _, op := range s.list(store.EventRecordPrefix) {
+			records += strings.Count(string(op.Identity), "eventId")
 		}
-		return nil
+		require.Equal(t, want, records)
 	}
-	s.fetch()
-	require.Empty(t, s.granted())
-	s.fetch()
 	require.Equal(t, []string{"cs_1"}, s.granted())
 }
 
-func TestEvents_ABacklogIsFetchedInOrder(t *testing.T) {
+// https://github.com/pay-rails/pay/issues/999
+func TestEvents_IgnoreOtherModesAccountsAndInstallations(t *testing.T) {
 	s := newSeller(t)
-	var want, got []string
-	events, err := newClient(s.sim, s.config).ReceiveEvents(t.Context(), s.Client, Route{
-		Name: "sync", Types: []string{completed},
-		Handle: func(_ context.Context, e Event) error { got = append(got, e.ID); return nil },
-	})
-	require.NoError(t, err)
-	for _, burst := range []int{300, maxBatch + 150, 5, 2500, 1200, 1200, 600} {
-		for range burst {
-			want = append(want, s.sim.Emit(completed, session{}))
-		}
-		s.Advance(20 * time.Hour)
+	post := func(id, eventFields, objectFields string) {
+		body := fmt.Sprintf(`{%s "id":%q,"type":%q,"created":%d,"data":{"object":{%s "id":%[2]q,"payment_status":"paid"}}}`,
+			eventFields, id, completed, s.Now().Unix(), objectFields)
+		signed := webhook.GenerateTestSignedPayload(&webhook.UnsignedPayload{
+			Payload: []byte(body), Secret: s.sim.WebhookSecret,
+		})
+		require.NoError(t, s.webhook.Receive(t.Context(), signed.Payload, signed.Header))
 	}
-	require.NoError(t, events.Fetch(t.Context()))
-	require.Equal(t, want, got)
-	require.Less(t, s.lists, 5*len(want)/100, "each page of 100 is read only a few times")
-}
+	const staging, prod = `"metadata":{"installation":"staging"}`, `"metadata":{"installation":"prod"}`
+	s.start(completed)
+	post("live", `"livemode":true,`, "")
+	post("connected", `"account":"acct_1",`, "")
+	post("the service's own key", "", `"metadata":{"installation":"48213"},`)
+	post("created by staging", "", `"metadata":{"installation":"staging","create_reference":"x"},`)
 
-func TestEvents_AFetchEndsWhileEventsKeepArriving(t *testing.T) {
-	s := newSeller(t)
-	handled := 0
-	emit := func() {
-		s.sim.Emit(completed, session{})
-		s.sim.Advance(time.Second)
-	}
-	events, err := newClient(s.sim, s.config).ReceiveEvents(t.Context(), s.Client, Route{
-		Name: "sync", Types: []string{completed},
-		Handle: func(context.Context, Event) error {
-			if handled++; handled < 5*maxBatch {
-				emit()
-			}
-			return nil
-		},
-	})
-	require.NoError(t, err)
-	for range 2 * maxBatch {
-		emit()
-	}
-	require.NoError(t, events.Fetch(t.Context()))
-	require.Equal(t, 2*maxBatch, handled)
+	s.config.Installation, s.sim.Key = "prod", "rk_live_1"
+	s.start(completed)
+	const live = `"livemode":true,`
+	post("test", "", prod+",")
+	post("staging", live, staging+",")
+	post("staging's invoice", live, `"subscription_details":{`+staging+`},`)
+	post("staging's newer invoice", live, `"parent":{"subscription_details":{`+staging+`}},`)
+	post("our invoice", live, `"parent":{"subscription_details":{`+prod+`}},`)
+	post("unmarked", live, `"parent":"sku_1","subscription_details":null,`)
+	require.ElementsMatch(t, []string{"the service's own key", "our invoice", "unmarked"}, s.granted())
 }
 
 func TestReceiveEvents_RefusesInvalidRoutes(t *testing.T) {
-	route := func(types ...string) Route {
-		return RouteTo(grants, func(session) (g grant, ok bool, _ error) { return g, ok, nil }, types...)
+	s := &seller{since: time.Now()}
+	sync := func(name string, handler SyncFunc, types ...string) Route {
+		return Sync(name, s.since, customerOf, handler, types...)
 	}
-	for _, routes := range [][]Route{
-		nil, {route()}, {route("invoice.*")}, {route(completed), route(completed)},
-		{{Name: "a", Types: []string{completed}}},
+	one := func(context.Context, *once.Op, string) error { return nil }
+	other := func(context.Context, *once.Op, string) error { return errors.ErrUnsupported }
+	for want, routes := range map[string][]Route{
+		"needs a name and event types": {s.route()},
+		"get it from RouteTo":          {{Name: "a"}},
+		"needs a since":                {(&seller{}).route(completed)},
+		"is not an event type":         {s.route("invoice.*")},
+		"is a thin event":              {s.route("v1.billing.meter.no_meter_found")},
+		"is repeated":                  {s.route(completed), s.route(completed)},
+		`"plan" have different`:        {sync("plan", one, completed), sync("plan", other, paidLater)},
+		`"grant" have different`:       {s.route(completed), sync("grant", one, paidLater)},
+		"a live or a test API key":     {s.route(completed)},
 	} {
-		_, err := New("sk_test_1", nil).ReceiveEvents(t.Context(), nil, routes...)
-		require.ErrorContains(t, err, "route")
+		_, err := New("", nil).ReceiveEvents(t.Context(), nil, routes...)
+		require.ErrorContains(t, err, want)
 	}
 }

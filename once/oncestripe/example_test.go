@@ -74,6 +74,14 @@ func ExampleClient_NextAction() {
 		return paid.Status, err
 	})
 	payments.ScanInBackground(ops) // because the payment has no Customer
+	events, err := payments.ReceiveEvents(ctx, ops)
+	if err != nil {
+		log.Fatal(err)
+	}
+	webhook, err := events.Webhook(sim.WebhookSecret)
+	if err != nil {
+		log.Fatal(err)
+	}
 	var sweeper sync.WaitGroup
 	sweeper.Go(func() { ops.RunSweeper(ctx) })
 	defer sweeper.Wait()
@@ -91,7 +99,7 @@ func ExampleClient_NextAction() {
 	sim.Approve(action.RedirectURL) // a service redirects the customer there
 
 	// Stripe's event wakes the charge, even if the customer never returns.
-	if err := sim.DeliverWebhooks(oncestripe.Webhook(ops, sim.WebhookSecret), "/"); err != nil {
+	if err := sim.DeliverWebhooks(webhook, "/"); err != nil {
 		log.Fatal(err)
 	}
 	fmt.Println(charge.Wait(ctx, ops, key))

@@ -282,7 +282,7 @@ func (w *world) authenticate(answer string) {
 	if intent := w.challenge(); intent != "" {
 		map[string]func(string){"approve": w.sim.Approve, "reject": w.sim.Reject}[answer](intent)
 	}
-	require.NoError(w.t, w.sim.DeliverWebhooks(Webhook(w.Client, w.sim.WebhookSecret), "/"))
+	require.NoError(w.t, w.sim.DeliverWebhooks(wakingWebhook(w.t, w.Client, w.sim.WebhookSecret), "/"))
 	w.work(0)
 }
 

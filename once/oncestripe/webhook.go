@@ -20,49 +20,72 @@ import (
 
 const maxEventSize = 4 << 20
 
-// Webhook returns a handler for a Stripe webhook endpoint with the given signing secrets. Pass several while you rotate
-// them, or to serve the endpoints of both your own and connected accounts. Subscribe it to the payment_intent.* events
-// and to charge.refund.updated or refund.updated, in any API version.
-//
-// An event only wakes the operations that concern its object, which then read that from Stripe. Events may therefore
-// be duplicated, late or lost, and those about other objects are ignored. To act on those, see [Client.ReceiveEvents].
-//
-// It responds with 200 once the wake-up is stored, with 400 if the signature matches no secret or is over five minutes
-// off, and with 500, which Stripe retries, if the database fails or no secret is set.
-func Webhook(ops *once.Client, secrets ...string) http.Handler {
-	return webhookHandler(ops, secrets, func(ctx context.Context, e Event) error { return wakeFor(ctx, ops, e) })
+// ErrSignature means that a delivery's signature matches no secret, or is over five minutes off.
+var ErrSignature = errors.New("the signature is invalid or expired; check the signing secret")
+
+// Webhook is a Stripe webhook endpoint. It is safe for concurrent use.
+type Webhook struct {
+	events  *Events
+	secrets []string
 }
 
-func webhookHandler(ops *once.Client, secrets []string, handle func(context.Context, Event) error) http.Handler {
-	secrets = slices.DeleteFunc(slices.Clone(secrets), func(secret string) bool { return secret == "" })
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if len(secrets) == 0 {
-			http.Error(w, "no signing secret is set; pass the endpoint's to Webhook", http.StatusInternalServerError)
-			return
+// Webhook returns the endpoint that has the given signing secrets. Pass several while you rotate them, or to serve the
+// endpoints of both your own and connected accounts. It returns an error if all of them are blank.
+//
+// Subscribe the endpoint to the routes' types. If you use [Client.Charge] or [Client.Refund], add the payment_intent.*
+// events and refund.updated, in any API version. They wake the operations that wait for those objects.
+func (ev *Events) Webhook(secrets ...string) (*Webhook, error) {
+	w := &Webhook{events: ev}
+	for _, secret := range secrets {
+		if secret = strings.TrimSpace(secret); secret != "" {
+			w.secrets = append(w.secrets, secret)
 		}
-		body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxEventSize))
-		if err != nil {
-			http.Error(w, "reading the event: "+err.Error(), http.StatusBadRequest)
-			return
-		}
-		if err := VerifySignature(body, r.Header.Get("Stripe-Signature"), secrets...); err != nil {
-			http.Error(w, err.Error(), http.StatusBadRequest)
-			return
-		}
-		if err := handle(r.Context(), decodeEvent(body)); err != nil {
-			ops.Config().Logger.ErrorContext(r.Context(), "handling a Stripe event failed", "error", err)
-			http.Error(w, "the event was not stored; send it again", http.StatusInternalServerError)
-		}
-	})
+	}
+	if len(w.secrets) == 0 {
+		return nil, errors.New("the webhook has no signing secret; pass the endpoint's, such as whsec_…")
+	}
+	return w, nil
 }
 
-// VerifySignature returns an error unless a Stripe-Signature header matches the unmodified body and one of the secrets,
-// and is within five minutes of the present (https://docs.stripe.com/webhooks#verify-manually). [Webhook] does this
-// itself.
+// ServeHTTP calls [Webhook.Receive]. It responds with 200, with 400 for [ErrSignature], or with 500.
+func (w *Webhook) ServeHTTP(response http.ResponseWriter, r *http.Request) {
+	body, err := io.ReadAll(http.MaxBytesReader(response, r.Body, maxEventSize))
+	if err != nil {
+		http.Error(response, "reading the event: "+err.Error(), http.StatusBadRequest)
+		return
+	}
+	switch err := w.Receive(r.Context(), body, r.Header.Get("Stripe-Signature")); {
+	case errors.Is(err, ErrSignature):
+		http.Error(response, err.Error(), http.StatusBadRequest)
+	case err != nil:
+		http.Error(response, "the event was not stored; send it again", http.StatusInternalServerError)
+	}
+}
+
+// Receive takes a delivery, for a router that has already read it: the unmodified body, and the Stripe-Signature
+// header. It returns nil once the event's work is stored. Otherwise it logs and returns [ErrSignature] or the
+// database's error. Respond to any error with a status other than 2xx, so that Stripe sends the event again.
+func (w *Webhook) Receive(ctx context.Context, body []byte, signature string) error {
+	logger := w.events.ops.Config().Logger
+	if err := VerifySignature(body, signature, w.secrets...); err != nil {
+		logger.WarnContext(ctx, "Stripe webhook refused", "error", err) // not an error, because anyone can send one
+		return err
+	}
+	e := decodeEvent(body)
+	if err := w.events.receive(ctx, e); err != nil {
+		logger.ErrorContext(ctx, "storing a Stripe event failed", "event", e.ID, "error", err)
+		return fmt.Errorf("storing the Stripe event %s: %w", e.ID, err)
+	}
+	return nil
+}
+
+// VerifySignature returns [ErrSignature] unless a Stripe-Signature header matches the unmodified body and one of the
+// secrets, and is within five minutes of the present (https://docs.stripe.com/webhooks#verify-manually). [Webhook] does
+// this itself.
 func VerifySignature(body []byte, header string, secrets ...string) error {
 	signed := slices.ContainsFunc(secrets, func(secret string) bool {
-		// Anyone can sign with an empty secret, as from a variable that is not set.
-		return secret != "" && webhook.ValidatePayload(body, header, secret) == nil
+		// Anyone can sign with a blank secret, as from a variable that is not set.
+		return strings.TrimSpace(secret) != "" && webhook.ValidatePayload(body, header, secret) == nil
 	})
 	// stripe-go checks only the past.
 	postdated := slices.ContainsFunc(strings.Split(header, ","), func(part string) bool {
@@ -71,14 +94,14 @@ func VerifySignature(body []byte, header string, secrets ...string) error {
 		return isTimestamp && (err != nil || seconds > time.Now().Add(webhook.DefaultTolerance).Unix())
 	})
 	if !signed || postdated {
-		return errors.New("the signature is invalid or expired; check the signing secret")
+		return ErrSignature
 	}
 	return nil
 }
 
 // wakeFor wakes the unfinished operations of an event's object. A charge stores its PaymentIntent's ID before it
 // confirms that. An event can precede the response to a refund or a capture, so these are found by their metadata.
-func wakeFor(ctx context.Context, ops *once.Client, e Event) error {
+func wakeFor(ctx context.Context, ops *once.Client, e event) error {
 	object := decodeObject(e.Object)
 
 	// With OR, a plan cached while the table was small would scan all of it.

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"io"
+	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -16,7 +17,17 @@ import (
 
 	"once"
 	"once/onceadmin"
+	"once/oncetest"
 )
+
+// wakingWebhook returns the webhook of a service without routes.
+func wakingWebhook(t require.TestingT, ops *once.Client, secrets ...string) *Webhook {
+	events, err := New("sk_test_unused", nil).ReceiveEvents(context.Background(), ops)
+	require.NoError(t, err)
+	webhook, err := events.Webhook(secrets...)
+	require.NoError(t, err)
+	return webhook
+}
 
 // authenticating returns a direct charge that waits for 3D Secure, and the platform's client.
 func authenticating(t *testing.T) (*scenario, *Client) {
@@ -68,11 +79,11 @@ func TestWebhook_WakesOnlyForASignedEventAboutTheOperation(t *testing.T) {
 		handler.ServeHTTP(w, r)
 		return w.Code
 	}
-	handler := Webhook(s.Client, "", "whsec_old", s.sim.WebhookSecret)
+	handler := wakingWebhook(t, s.Client, "", "whsec_old", s.sim.WebhookSecret)
 	require.Equal(t, 400, post(handler, event, "whsec_other", 0))
 	require.Equal(t, 400, post(handler, event, "", 0))
 	require.Equal(t, 400, post(handler, event, "whsec_old", time.Hour))
-	require.Equal(t, 500, post(Webhook(s.Client, ""), event, "", 0))
+	require.Equal(t, 400, post(handler, event, "whsec_old", -time.Hour))
 	require.Equal(t, 200, post(handler, `{"data":{"object":{"id":"pi_other"}}}`, "whsec_old", 0))
 	require.Equal(t, 200, post(handler, `{"object":"v2.core.event","data":[]}`, "whsec_old", 0))
 	require.Equal(t, once.Waiting, s.get().State)
@@ -82,12 +93,30 @@ func TestWebhook_WakesOnlyForASignedEventAboutTheOperation(t *testing.T) {
 	require.Equal(t, once.Pending, s.get().State)
 }
 
+func TestWebhook_RefusesBlankSecretsAndLogsWrongOnes(t *testing.T) {
+	t.Parallel()
+	var log bytes.Buffer
+	ops := once.NewClient(oncetest.New(t).Pool, &once.Config{Logger: slog.New(slog.NewTextHandler(&log, nil))})
+	handler := wakingWebhook(t, ops, "\n", "whsec_1\n")
+	_, err := handler.events.Webhook("", "\n")
+	require.ErrorContains(t, err, "no signing secret")
+
+	receive := func(secret string) error {
+		signed := webhook.GenerateTestSignedPayload(&webhook.UnsignedPayload{Payload: []byte("{}"), Secret: secret})
+		return handler.Receive(t.Context(), signed.Payload, signed.Header)
+	}
+	require.NoError(t, receive("whsec_1"))
+	require.Empty(t, log.String())
+	require.ErrorIs(t, receive("\n"), ErrSignature)
+	require.Contains(t, log.String(), "check the signing secret")
+}
+
 func TestWebhook_WakesARefundWhoseResponseHasNotArrived(t *testing.T) {
 	t.Parallel()
 	pending := *paid
 	pending.PaymentMethod = stripe.String("pm_card_pendingRefund")
 	s := start(t, &pending, refund500)
-	handler := Webhook(s.Client, s.sim.WebhookSecret)
+	handler := wakingWebhook(t, s.Client, s.sim.WebhookSecret)
 	s.intercept(func(r *http.Request, next http.RoundTripper) (*http.Response, error) {
 		response, err := next.RoundTrip(r)
 		require.NoError(t, s.sim.DeliverWebhooks(handler, "/"))

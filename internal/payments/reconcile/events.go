@@ -5,6 +5,7 @@ import (
 
 	"once"
 	"once/oncestripe"
+	"once/oncestripe/stripeshared"
 	"shop/internal/payments"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/opstore"
@@ -15,8 +16,8 @@ const eventRoute = "payments"
 
 // FetchInBackground makes client's sweeper fetch missed events every 20 minutes, and adds the handler for those that
 // could not be stored. Call it once per client.
-func (r *Reconciler) FetchInBackground(client *once.Client) error {
-	_, err := r.receiveEvents(context.Background(), client, func(string, bool) {}) // it does no I/O
+func (r *Reconciler) FetchInBackground(ctx context.Context, client *once.Client) error {
+	_, err := r.receiveEvents(ctx, client, func(string, bool) {})
 	return err
 }
 
@@ -40,23 +41,22 @@ func (r *Reconciler) FetchEvents(ctx context.Context, report *Report) error {
 func (r *Reconciler) receiveEvents(
 	ctx context.Context, client *once.Client, observe func(id string, missed bool),
 ) (*oncestripe.Events, error) {
-	return r.gateway.Client().ReceiveEvents(ctx, client, oncestripe.Route{
-		Name: eventRoute, Types: stripe.EventTypes, Since: r.installedAt,
-		Handle: func(ctx context.Context, e oncestripe.Event) error {
-			missed, err := r.receiveIfMissed(ctx, e)
-			observe(e.ID, missed)
-			return err
-		},
-	})
+	receive := func(ctx context.Context, body []byte) error {
+		e, err := stripe.ParseListedEvent(body)
+		if err != nil {
+			return once.MarkStuck(err)
+		}
+		missed, err := r.receiveIfMissed(ctx, e)
+		observe(e.ID, missed)
+		return err
+	}
+	route := stripeshared.Route(eventRoute, r.installedAt, receive, stripe.EventTypes...)
+	return r.gateway.Client().ReceiveEvents(ctx, client, route)
 }
 
 // receiveIfMissed stores an event unless it is redundant or has an operation, on which it would count a replay.
 // A webhook that arrives later is a duplicate.
-func (r *Reconciler) receiveIfMissed(ctx context.Context, listed oncestripe.Event) (stored bool, _ error) {
-	e, err := stripe.ParseListedEvent(listed.JSON)
-	if err != nil {
-		return false, once.MarkStuck(err)
-	}
+func (r *Reconciler) receiveIfMissed(ctx context.Context, e stripe.Event) (stored bool, _ error) {
 	key, err := payments.EventKey(e.ID)
 	if err != nil {
 		return false, err

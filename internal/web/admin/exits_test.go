@@ -36,12 +36,14 @@ import (
 	"shop/internal/webhooks"
 )
 
-// waitReasons are the declared reasons with which no operation is ever stuck.
+// waitReasons are the declared reasons with which no operation is ever stuck. The last line has those of routes that
+// the shop lacks: Sync, RouteTo, and one whose since can change.
 var waitReasons = strings.Fields(`
 	outcome_unknown unknown_params
 	requires_action processing searching provider_busy provider_unavailable
 	awaiting_capture unmatched_event endpoint_slow endpoint_failing awaiting_probe
-	mail_unavailable mail_configuration mail_refused recipient_unavailable render_failed`)
+	mail_unavailable mail_configuration mail_refused recipient_unavailable render_failed
+	syncing conflicting_event since_too_late`)
 
 // An exit is one way out of one stuck state.
 type exit struct {
@@ -436,7 +438,7 @@ func refundedInStripe(f *fixture) (once.Key, func()) {
 // fetchEvents returns the operations that a fetch has set aside.
 func fetchEvents(f *fixture) []once.Operation {
 	r := reconcile.New(f.Pool, f.Ops, f.Gateway, f.Installation, f.Log)
-	require.NoError(f.T, r.FetchInBackground(f.Ops))
+	require.NoError(f.T, r.FetchInBackground(f.T.Context(), f.Ops))
 	require.NoError(f.T, r.FetchEvents(f.T.Context(), new(reconcile.Report)))
 	ops, err := onceadmin.NewQueries(f.Pool).List(f.T.Context(), onceadmin.Filter{Kind: payments.EventRetryKind})
 	require.NoError(f.T, err)
@@ -461,6 +463,8 @@ func unroutedEvent(f *fixture) (once.Key, func()) {
 }
 
 func expiredEvents(f *fixture) (once.Key, func()) {
+	r := reconcile.New(f.Pool, f.Ops, f.Gateway, f.Installation, f.Log)
+	require.NoError(f.T, r.FetchEvents(f.T.Context(), new(reconcile.Report)))
 	f.Advance(31 * day)
-	return f.Run(fetchEvents(f)[0].Key).Key, nil
+	return fetchEvents(f)[0].Key, nil
 }

@@ -146,7 +146,7 @@ func (e *env) startWorker(queue *jobs.Queue) {
 	transport, err := mail.NewSMTP(mail.SMTPConfig{URL: "smtp://" + smtpAddr, From: from})
 	require.NoError(e.t, err)
 	sender := receipts.NewSender(transport, from, e.inst)
-	worker, err := jobs.NewWorker(queue, jobs.Services{
+	worker, err := jobs.NewWorker(e.t.Context(), queue, jobs.Services{
 		Payments: payments.NewService(
 			payments.Config{Pool: e.pool, Ops: e.ops, Orders: e.orders, Gateway: e.gateway, Log: discardLog}),
 		Receipts: receipts.NewService(e.pool, e.orders, sender, receipts.Config{ShopURL: e.url}),

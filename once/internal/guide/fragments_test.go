@@ -89,8 +89,19 @@ func _(w http.ResponseWriter, r *http.Request, client *once.Client, payments *on
 	return err
 }
 
-func _(mux *http.ServeMux, client *once.Client, signingSecret string) {
-	mux.Handle("POST /webhooks/stripe", oncestripe.Webhook(client, signingSecret))
+func _(
+	ctx context.Context, payments *oncestripe.Client, client *once.Client, mux *http.ServeMux, signingSecret string,
+) error {
+	events, err := payments.ReceiveEvents(ctx, client) // and your routes, if any
+	if err != nil {
+		return err
+	}
+	webhook, err := events.Webhook(signingSecret)
+	if err != nil {
+		return err
+	}
+	mux.Handle("POST /webhooks/stripe", webhook)
+	return nil
 }
 
 func _(client *once.Client, mux *http.ServeMux, account func(*http.Request) string) {

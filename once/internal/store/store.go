@@ -110,7 +110,3 @@ func Sleep(ctx context.Context, d time.Duration) error {
 		return ctx.Err()
 	}
 }
-
-// DBOf returns the database of a *once.Op or a *once.Client, in the client's schema. Package once sets it, so that the
-// library's adapters can reach their own tables without an exported method.
-var DBOf func(owner any) DB

@@ -1,0 +1,32 @@
+package store
+
+import (
+	"context"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgxpool"
+)
+
+// The packages that own these set them, so that the library's others need no exported name.
+var (
+	// DBOf returns the database of a *once.Op or a *once.Client, in the client's schema.
+	DBOf func(owner any) DB
+	// PoolOf returns the pool of a *once.Client.
+	PoolOf func(client any) *pgxpool.Pool
+	// CustomRoute returns an oncestripe.Route. See stripeshared.Route.
+	CustomRoute func(name string, since time.Time, handle func(context.Context, []byte) error, types []string) any
+)
+
+// EventRecordPrefix precedes a route's name in the kind of its records of Stripe's events. It is part of their keys,
+// and dates from when only the events that needed a retry were recorded.
+const EventRecordPrefix = "stripe-event-retry:"
+
+type withoutEffects struct{}
+
+// WithoutEffects returns a context under which an Op refuses to send requests.
+func WithoutEffects(ctx context.Context) context.Context {
+	return context.WithValue(ctx, withoutEffects{}, true)
+}
+
+// IsWithoutEffects reports whether ctx comes from [WithoutEffects].
+func IsWithoutEffects(ctx context.Context) bool { return ctx.Value(withoutEffects{}) != nil }

@@ -1,0 +1,298 @@
+package oncestripe
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/url"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"once"
+	"once/internal/store"
+)
+
+const (
+	eventSource = "stripe_event"
+	subjectType = "stripe_object" // of a record
+)
+
+// record is the parameters of a route's own operations. Most stand for an event, whose payload is not stored. The
+// others report a cursor's trouble, and have one of the last three times.
+type record struct {
+	Route    string    `json:"route"`
+	Event    string    `json:"event,omitzero"`
+	Object   string    `json:"object,omitzero"`
+	Subject  string    `json:"subject,omitzero"`  // for Sync
+	Recorded time.Time `json:"recorded,omitzero"` // for Sync; the database's clock, unlike CreatedAt
+
+	Type        string    `json:"type,omitzero"`
+	Since       time.Time `json:"since,omitzero"`        // with HeldAt
+	StalledAt   time.Time `json:"stalled_at,omitzero"`   // the cursor is far behind
+	MissedSince time.Time `json:"missed_since,omitzero"` // Stripe has dropped the events at the cursor
+	HeldAt      time.Time `json:"held_at,omitzero"`      // the cursor is before Since
+}
+
+func (r record) identity() once.ID {
+	switch {
+	case !r.StalledAt.IsZero():
+		return once.ID{"stalledAt": r.StalledAt.Format(time.RFC3339), "type": r.Type}
+	case !r.HeldAt.IsZero():
+		return once.ID{"heldAt": r.HeldAt.Format(time.RFC3339), "type": r.Type}
+	case !r.MissedSince.IsZero():
+		return once.ID{"missedSince": r.MissedSince.Format(time.RFC3339)}
+	}
+	return once.ID{"eventId": r.Event}
+}
+
+func (r record) subject() (typ, id string) {
+	if r.Object == "" {
+		return "", ""
+	}
+	return subjectType, r.Object
+}
+
+// records returns the kind of a route's records. Each has its own, so that only a process with that route runs them.
+func (ev *Events) records(route string) once.Kind[record, any] {
+	name := store.EventRecordPrefix + route
+	if account := ev.client.requests.account; account != nil {
+		name += "/" + *account
+	}
+	return once.NewKind[record, any](name, record.identity).WithSubject(record.subject)
+}
+
+// find returns the operation of a record. Its Key is empty if there is none.
+func (ev *Events) find(ctx context.Context, tx pgx.Tx, rec record) (once.Operation, error) {
+	key, err := ev.records(rec.Route).Key(rec)
+	if err != nil {
+		return once.Operation{}, err
+	}
+	op, err := store.Get[once.Operation](ctx, ev.schema.On(tx), key)
+	if errors.Is(err, once.ErrNotFound) {
+		return op, nil
+	}
+	return op, err
+}
+
+// record gives e to r unless r has recorded it, and stores the record and the work in tx. The work's RunAt is no later
+// than runAt. An event that calls for nothing leaves no record.
+func (ev *Events) record(ctx context.Context, tx pgx.Tx, r Route, e event, runAt time.Time) error {
+	rec := record{Route: r.Name, Event: e.ID, Object: cmp.Or(store.CleanText(decodeObject(e.Object).ID), e.ID)}
+	if existing, err := ev.find(ctx, tx, rec); err != nil || existing.Key != "" {
+		return err
+	}
+	w, err := ev.plan(ctx, r, e, rec)
+	if err == nil && w.operation != nil {
+		err = ev.enqueueWork(ctx, tx, rec, w, runAt, "")
+	}
+	stuck, isStuck := errors.AsType[*once.StuckError](err)
+	switch {
+	case isStuck:
+		return ev.insert(ctx, tx, rec, runAt, stuck)
+	case err != nil && r.custom != nil: // the record's handler tries again
+		return ev.enqueue(ctx, tx, rec, runAt)
+	case err != nil:
+		return err
+	case w.operation != nil:
+		return ev.insert(ctx, tx, rec, runAt, nil)
+	case w.subject != "":
+		if err := tx.QueryRow(ctx, `SELECT clock_timestamp()`).Scan(&rec.Recorded); err != nil {
+			return err
+		}
+		rec.Subject, rec.Recorded = w.subject, rec.Recorded.UTC()
+		return ev.enqueue(ctx, tx, rec, runAt)
+	}
+	return nil
+}
+
+// plan returns what e calls for, or a StuckError if r cannot tell. A custom route does its work here.
+func (ev *Events) plan(ctx context.Context, r Route, e event, rec record) (w work, err error) {
+	switch {
+	case r.custom != nil:
+		if err = r.custom(ctx, e.JSON); !errors.As(err, new(*once.StuckError)) {
+			return w, err
+		}
+	case ev.client.owns(e):
+		w, err = r.plan(e.Object)
+	}
+	if err != nil {
+		return w, rec.stuck(ReasonUnroutedEvent, "%s; fix the route and retry", Redact(err.Error()))
+	}
+	return w, nil
+}
+
+func (r record) stuck(reason once.Reason, format string, args ...any) *once.StuckError {
+	return &once.StuckError{Reason: reason, Err: fmt.Errorf("routing %s: %s", r.Event, fmt.Sprintf(format, args...))}
+}
+
+// enqueueWork enqueues the operation of w, unless that exists. It returns a StuckError, and changes nothing, if that
+// may lose or repeat an effect. retried is the reason for which an operator has just retried rec, if any.
+func (ev *Events) enqueueWork(
+	ctx context.Context, tx pgx.Tx, rec record, w work, runAt time.Time, retried once.Reason,
+) error {
+	// A stuck event may stand for an operation that a restore has erased, together with the age of its keys. One that
+	// an operator has abandoned, or resolved with a result, may stand for work that was done by hand. IS TRUE hides the
+	// index on kind.
+	var ended string
+	request := *w.operation
+	err := ev.schema.On(tx).QueryRow(ctx, `
+		SELECT least($4::timestamptz, min(created_at) FILTER (WHERE state <> 'done')),
+			coalesce(min(params ->> 'event') FILTER (WHERE outcome <> 'succeeded' OR result <> 'null'), '')
+		FROM /* schema */operations
+		WHERE subject_type = $1 AND subject_id = $2 AND (kind = $3) IS TRUE`,
+		subjectType, rec.Object, ev.records(rec.Route).Name(), runAt).Scan(&request.RunAt, &ended)
+	if err != nil {
+		return err
+	}
+
+	key, _ := request.Key()
+	existing, err := store.Get[once.Operation](ctx, ev.schema.On(tx), key)
+	switch {
+	case err == nil && conflicts(existing.Params, w.params):
+		return rec.stuck(ReasonConflictingEvent, "it has other parameters than %s %.12s, which %s. Compare that "+
+			"with %s at Stripe, correct only a difference, and then abandon this operation",
+			existing.Kind, key, progress(existing), rec.Object)
+	case !errors.Is(err, once.ErrNotFound):
+		return err
+	case ended != "" && retried != ReasonConflictingEvent:
+		return rec.stuck(ReasonConflictingEvent, "an operator has ended %s, which is also about %s. If its work was "+
+			"done by hand, abandon this operation; otherwise retry it", ended, rec.Object)
+	}
+
+	results, err := ev.ops.EnqueueManyTx(ctx, tx, request)
+	if err != nil {
+		return err
+	}
+	return results[0].Err // from a race with another event, so the next try finds its operation
+}
+
+// conflicts reports whether params differ from those that are stored. A field that only one of them has does not count,
+// because a release has added it.
+func conflicts(stored json.RawMessage, params any) bool {
+	encoded, _ := store.Marshal(params) // the request has checked that this works
+	var a, b map[string]json.RawMessage
+	if json.Unmarshal(stored, &a) != nil || json.Unmarshal(encoded, &b) != nil {
+		a, b = map[string]json.RawMessage{"": stored}, map[string]json.RawMessage{"": encoded}
+	}
+	for name := range a {
+		x, _ := store.Canonical(a[name])
+		y, _ := store.Canonical(b[name])
+		if b[name] != nil && !bytes.Equal(x, y) {
+			return true
+		}
+	}
+	return false
+}
+
+func progress(op once.Operation) string {
+	switch {
+	case op.Succeeded():
+		return "has already succeeded"
+	case op.State == once.Done:
+		return "has ended as " + string(op.Outcome)
+	}
+	return "is " + string(op.State) + " and may still succeed"
+}
+
+// enqueue stores a record for its handler to run, unless it exists.
+func (ev *Events) enqueue(ctx context.Context, tx pgx.Tx, rec record, runAt time.Time) error {
+	_, err := ev.records(rec.Route).EnqueueTx(ctx, ev.ops, tx, rec, &once.Options{RunAt: runAt, Source: eventSource})
+	if errors.Is(err, once.ErrFingerprint) { // a duplicate was recorded at another time
+		return nil
+	}
+	return err
+}
+
+// insert stores a record that has succeeded, or else is stuck, unless it exists.
+func (ev *Events) insert(ctx context.Context, tx pgx.Tx, rec record, runAt time.Time, stuck *once.StuckError) error {
+	kind := ev.records(rec.Route)
+	key, keyErr := kind.Key(rec)
+	identity, identityErr := store.Marshal(rec.identity())
+	params, paramsErr := store.Marshal(rec)
+	fingerprint, err := store.Fingerprint(params)
+	if err := cmp.Or(keyErr, identityErr, paramsErr, err); err != nil {
+		return err
+	}
+	subjectType, subjectID := rec.subject()
+	state, reason, message := once.Done, once.Reason(""), ""
+	if stuck != nil {
+		state, reason, message = once.Stuck, stuck.Reason, store.CleanText(stuck.Error())
+	}
+	_, err = ev.schema.On(tx).Exec(ctx, `
+		WITH inserted AS (
+			INSERT INTO /* schema */operations (op_key, kind, identity, subject_type, subject_id, params, fingerprint,
+				state, reason, error, outcome, result, created_at, updated_at, deadline_at, finished_at)
+			SELECT $1, $2, $3::text::jsonb, $4, $5, $6::text::jsonb, $7, $8, nullif($9, ''), nullif($10, ''),
+				CASE $8 WHEN 'done' THEN 'succeeded' END, CASE $8 WHEN 'done' THEN 'null'::jsonb END,
+				least($11, now), now, now + interval '30 minutes', CASE $8 WHEN 'done' THEN now END
+			FROM clock_timestamp() now
+			ON CONFLICT (op_key) DO NOTHING
+			RETURNING *
+		)
+		INSERT INTO /* schema */operation_events (op_key, type, fence, source, detail)
+		SELECT op_key, CASE state WHEN 'done' THEN 'completed' ELSE 'stuck' END, fence, $12,
+			jsonb_strip_nulls(jsonb_build_object('outcome', outcome, 'reason', reason, 'error', error))
+		FROM inserted`,
+		key, kind.Name(), string(identity), subjectType, subjectID, string(params), fingerprint,
+		state, reason, message, runAt, eventSource)
+	return err
+}
+
+// run is the handler of a route's records.
+func (ev *Events) run(ctx context.Context, op *once.Op, rec record) (any, error) {
+	switch {
+	case op.CancelRequested:
+		return nil, once.Cancel(errors.New("abandoned by an operator"))
+	case rec.Event == "":
+		return nil, ev.runForCursor(ctx, rec)
+	}
+	for _, r := range ev.routes {
+		if r.Name == rec.Route && r.sync != nil && rec.Subject != "" {
+			return nil, ev.sync(ctx, op, r.sync, rec)
+		}
+	}
+	return nil, ev.routeAgain(ctx, op, rec)
+}
+
+// routeAgain reads an event that could not be routed from Stripe, and routes it.
+func (ev *Events) routeAgain(ctx context.Context, op *once.Op, rec record) error {
+	request := rawRequest{name: "retrieve", path: "/v1/events/" + url.PathEscape(rec.Event)}
+	object, err := track(ctx, op, func(ctx context.Context) (Object, once.CallInfo, error) {
+		return ev.client.requests.rawObject(ctx, request)
+	})
+	if IsNotFound(err) {
+		return rec.stuck(ReasonUnroutedEvent, "Stripe no longer has the event, or the API key is for another account. "+
+			"Compare your records with Stripe's, and then abandon this operation")
+	}
+	if err != nil {
+		return Decide(op, err)
+	}
+	e := ev.decodeFetched(object.JSON)
+	cursors, err := ev.loadCursors(ctx)
+	if err != nil {
+		return err
+	}
+	c, found := cursorOf(cursors, rec.Route, e.Type)
+	if !found { // during a rollout, a newer process has it
+		return fmt.Errorf("the route %q does not have the type %q", rec.Route, e.Type)
+	}
+
+	w, err := ev.plan(ctx, c.route, e, rec)
+	switch {
+	case err != nil:
+		return err
+	case w.subject != "":
+		rec.Subject, rec.Recorded = w.subject, c.now
+		return ev.sync(ctx, op, c.route.sync, rec)
+	case w.operation != nil:
+		runAt, retried := minTime(op.CreatedAt, earliest(cursors, rec.Route, e.Created)), op.Reason
+		op.OnCommit(func(ctx context.Context, tx pgx.Tx) error {
+			return ev.enqueueWork(ctx, tx, rec, w, runAt, retried)
+		})
+	}
+	return nil
+}

@@ -1,0 +1,96 @@
+package oncestripe
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"once"
+	"once/internal/store"
+)
+
+// SyncFunc reads a subject's current state from Stripe, with your own SDK, and writes it in op.OnCommit or
+// oncesql.OnCommit. Its error means what that of any handler does.
+//
+// It runs for any number of events, so once.Call and the methods of [Client] refuse its op. For an effect, such as an
+// email, enqueue an operation in OnCommit.
+type SyncFunc func(ctx context.Context, op *once.Op, subject string) error
+
+// Sync returns a route that keeps a copy of state that changes, such as a subscription's status or plan. Events arrive
+// in any order, so the handler never sees one. An event only names a subject, such as a customer's ID, and the handler
+// reads that from Stripe again.
+//
+// A read commits only if no other read of its subject has committed since it began, and otherwise runs again. The copy
+// therefore never moves backward. One read serves every event that was recorded before it began.
+//
+// subject returns "" if the object calls for nothing. Otherwise it is like the params of [RouteTo], as are since and
+// types. Everything that writes the same copy must have the same name and subject.
+func Sync[T any](
+	name string, since time.Time, subject func(object T) (string, error), handler SyncFunc, types ...string,
+) Route {
+	if handler == nil {
+		panic(fmt.Sprintf("oncestripe: the route %q needs a handler", name))
+	}
+	return Route{Name: name, since: since, types: types, sync: handler, plan: decoding(func(object T) (work, error) {
+		s, err := subject(object)
+		if err == nil && s != store.CleanText(s) {
+			err = errors.New("the subject has control characters or over 500 characters; use an ID")
+		}
+		return work{subject: s}, err
+	})}
+}
+
+const reasonSyncing once.Reason = "syncing" // another run is reading the subject, or has just committed it
+
+// sync is the run of a record that names a subject.
+func (ev *Events) sync(ctx context.Context, op *once.Op, handler SyncFunc, rec record) error {
+	if !ev.takeTurn(ctx, [2]string{rec.Route, rec.Subject}) {
+		return &once.SnoozeError{After: time.Second, Reason: reasonSyncing}
+	}
+	var (
+		previous *time.Time // when the last committed read began
+		began    time.Time
+	)
+	err := ev.db.QueryRow(ctx, `
+		SELECT (
+			SELECT read_at
+			FROM /* schema */once_stripe_syncs
+			WHERE scope = $1 AND route = $2 AND subject = $3
+		), clock_timestamp()`, ev.scope, rec.Route, rec.Subject).Scan(&previous, &began)
+	if err != nil {
+		return fmt.Errorf("reading the last sync of %s: %w", rec.Subject, err)
+	}
+	if previous != nil && rec.Recorded.Before(*previous) {
+		return nil
+	}
+
+	// This comes before the handler's changes, so its lock orders them. A counter would not do in place of the time,
+	// because a restore reissues it.
+	op.OnCommit(func(ctx context.Context, tx pgx.Tx) error {
+		tag, err := ev.schema.On(tx).Exec(ctx, `
+			INSERT INTO /* schema */once_stripe_syncs AS s (scope, route, subject, read_at)
+			VALUES ($1, $2, $3, $4)
+			ON CONFLICT (scope, route, subject) DO UPDATE
+			SET read_at = excluded.read_at
+			WHERE s.read_at = $5`, ev.scope, rec.Route, rec.Subject, began, previous)
+		if err == nil && tag.RowsAffected() == 0 {
+			return &once.SnoozeError{Reason: reasonSyncing}
+		}
+		return err
+	})
+	return handler(store.WithoutEffects(ctx), op, rec.Subject)
+}
+
+// takeTurn reports whether the run with the context ctx is the only one of its subject in this process. That saves
+// reads, and is not needed for safety. The turn ends with the run, which includes its commit.
+func (ev *Events) takeTurn(ctx context.Context, subject [2]string) bool {
+	other, taken := ev.syncing.LoadOrStore(subject, ctx)
+	if taken && (other.(context.Context).Err() == nil || !ev.syncing.CompareAndSwap(subject, other, ctx)) {
+		return false
+	}
+	context.AfterFunc(ctx, func() { ev.syncing.CompareAndDelete(subject, ctx) })
+	return true
+}
