@@ -12,6 +12,7 @@ trap 'rm -rf "$work"' EXIT
 trap 'exit 1' INT TERM
 cp bin/shop bin/shopdev "$work" # A concurrent build may replace them.
 export SHOP_TEST_BINARY="$work/shopdev" SHOP_TEST_PRODUCTION_BINARY="$work/shop"
+export GORACE=atexit_sleep_ms=0
 gotestsum=$($go -C tools tool -n gotestsum)
 
 failed=0
