@@ -70,7 +70,7 @@ func (w *workload) newClient(kind once.Kind[string, string]) *once.Client {
 func (w *workload) steps() map[string]func() {
 	return map[string]func(){
 		"workers": w.runWorkers, "takeover": w.takeOver, "queue": w.sweepBacklog, "heartbeat": w.heartbeat,
-		"payment": w.pay, "transaction": w.runTx, "operator": w.operate,
+		"payment": w.pay, "transaction": w.runTx, "operator": w.operate, "events": w.receiveEvents,
 	}
 }
 
@@ -132,6 +132,28 @@ func (w *workload) heartbeat() {
 	op := w.claim(w.client)
 	require.NoError(w.t, op.Heartbeat())
 	require.NoError(w.t, op.Finish(w.ctx, "ok", nil))
+}
+
+// receiveEvents delivers an event to each sort of route, runs their work, and fetches another.
+func (w *workload) receiveEvents() {
+	type object struct {
+		ID string `json:"id"`
+	}
+	client, since := w.newClient(jobKind), time.Unix(1, 0)
+	stripe := oncestripe.New(w.sim.Key, &oncestripe.Config{URL: w.sim.URL})
+	events, err := stripe.ReceiveEvents(w.ctx, client,
+		oncestripe.RouteTo(jobKind, since, func(o object) (string, bool, error) { return o.ID, true, nil },
+			"invoice.paid"),
+		oncestripe.Sync("plan", since, func(o object) (string, error) { return o.ID, nil },
+			func(context.Context, *once.Op, string) error { return nil }, "invoice.paid"))
+	require.NoError(w.t, err)
+	webhook, err := events.Webhook(w.sim.WebhookSecret)
+	require.NoError(w.t, err)
+	w.sim.Emit("invoice.paid", object{rand.Text()})
+	require.NoError(w.t, w.sim.DeliverWebhooks(webhook, "/"))
+	w.sim.Emit("invoice.paid", object{rand.Text()})
+	require.NoError(w.t, events.Fetch(w.ctx))
+	w.ok(client.Sweep(w.ctx))
 }
 
 // pay replaces a card that waits for 3D Secure with another, and delivers the webhooks.
