@@ -98,18 +98,22 @@ func (ev *Events) receive(ctx context.Context, e event) error {
 	})
 }
 
-// inTx runs fn in a transaction, which PostgreSQL ends if the process freezes.
+// inTx runs fn in a transaction, which PostgreSQL ends if the process freezes. It waits for a locked cursor outside the
+// transaction, because the fetch that holds the lock may need the connection.
 func (ev *Events) inTx(ctx context.Context, fn func(pgx.Tx) error) error {
 	config := ev.ops.Config()
-	return config.InTx(ctx, store.PoolOf(ev.ops), func(tx pgx.Tx) error {
-		if _, err := tx.Exec(ctx, `SET LOCAL idle_in_transaction_session_timeout = '15s'`); err != nil {
-			return err
-		}
-		if err := fn(tx); err != nil || config.Hook == nil {
-			return err
-		}
-		return config.Hook(ctx, "stripe-events.commit.before")
+	_, err := store.RetryLocked(ctx, time.Minute, func() (none struct{}, _ error) {
+		return none, config.InTx(ctx, store.PoolOf(ev.ops), func(tx pgx.Tx) error {
+			if _, err := tx.Exec(ctx, `SET LOCAL idle_in_transaction_session_timeout = '15s'`); err != nil {
+				return err
+			}
+			if err := fn(tx); err != nil || config.Hook == nil {
+				return err
+			}
+			return config.Hook(ctx, "stripe-events.commit.before")
+		})
 	})
+	return err
 }
 
 // event is one of Stripe's events (https://docs.stripe.com/api/events/object).

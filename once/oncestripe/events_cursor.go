@@ -150,7 +150,12 @@ func (ev *Events) advance(ctx context.Context, tx pgx.Tx, c cursor, to time.Time
 		WITH advanced AS (
 			UPDATE /* schema */once_stripe_cursors
 			SET read_to = greatest(read_to, $5)
-			WHERE scope = $1 AND route = $2 AND event_type = $3 AND read_to = $4
+			WHERE scope = $1 AND route = $2 AND event_type = $3 AND $4 = (
+				SELECT read_to
+				FROM /* schema */once_stripe_cursors
+				WHERE scope = $1 AND route = $2 AND event_type = $3
+				FOR UPDATE NOWAIT
+			)
 			RETURNING read_to
 		), released AS (
 			UPDATE /* schema */operations

@@ -12,6 +12,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"once/internal/store"
 	"once/onceadmin"
 )
 
@@ -43,16 +44,18 @@ func (ev *Events) Fetch(ctx context.Context) error {
 	return errors.Join(failure, err)
 }
 
-func (ev *Events) fetch(ctx context.Context) (err error) {
-	for range 3 {
-		if err = ev.fetchOnce(ctx); !errors.Is(err, errCursorMoved) {
-			break
+// fetch starts again if a cursor moves under it. That is another fetch's progress, so it waits longer each time.
+func (ev *Events) fetch(ctx context.Context) error {
+	for retries := 0; ; retries++ {
+		err := ev.fetchOnce(ctx)
+		if err == nil {
+			return nil
+		}
+		delay := store.Backoff(20*time.Millisecond, time.Minute, retries)
+		if !errors.Is(err, errCursorMoved) || store.Sleep(ctx, delay) != nil {
+			return fmt.Errorf("fetching Stripe events: %w", err)
 		}
 	}
-	if err != nil {
-		return fmt.Errorf("fetching Stripe events: %w", err)
-	}
-	return nil
 }
 
 func (ev *Events) fetchOnce(ctx context.Context) error {
