@@ -29,7 +29,8 @@ type account struct {
 	transfers    table[*transfer]
 	invoiceItems table[*invoiceItem]
 	payloads     table[*payload]
-	tables       map[string]anyTable // the tables above, by object kind
+	tables       map[string]anyTable         // the tables above, by object kind
+	emitted      map[string]*table[*payload] // the latest objects from Sim.Emit, by the URL of their list
 	events       table[*event]
 	idem         map[string]*idempotencyRecord
 	claims       int                      // number of keys reserved; triggers pruning
@@ -46,6 +47,8 @@ func newAccount(name string) *account {
 		acct:   accountID(name),
 		idem:   map[string]*idempotencyRecord{},
 		locked: map[string]chan struct{}{},
+		// A service may list these before any is emitted.
+		emitted: map[string]*table[*payload]{subscriptionsURL: {}, "/v1/invoices": {}, "/v1/checkout/sessions": {}},
 	}
 	if _, id, ok := strings.Cut(name, connectedSeparator); ok {
 		a.acct, a.connected = id, id

@@ -2,6 +2,7 @@ package stripesim_test
 
 import (
 	"encoding/json"
+	"net/http"
 	"strings"
 	"testing"
 	"time"
@@ -104,4 +105,47 @@ func TestEmitListsAnyObjectFor30Days(t *testing.T) {
 	s.Advance(31 * 24 * time.Hour)
 	_, err = s.API.Events.Get(first, nil)
 	require.ErrorContains(t, err, "No such event")
+}
+
+func TestEmitServesTheLatestStateOfAnObject(t *testing.T) {
+	s := stripesim.Start(t)
+	list := func(status string) (found []string) {
+		params := &stripe.SubscriptionListParams{Customer: stripe.String("cus_1")}
+		params.Limit = stripe.Int64(1)
+		params.AddExpand("data.latest_invoice")
+		if status != "" {
+			params.Status = &status
+		}
+		subscriptions := s.API.Subscriptions.List(params)
+		for subscriptions.Next() {
+			found = append(found, subscriptions.Subscription().ID+" "+string(subscriptions.Subscription().Status))
+		}
+		require.NoError(t, subscriptions.Err())
+		return found
+	}
+	require.Empty(t, list("all"))
+
+	s.Emit("customer.subscription.created", fields{"id": "sub_1", "customer": "cus_1", "status": "active"})
+	require.NoError(t, s.DeliverWebhooks(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}), "/"))
+	s.Emit("customer.subscription.deleted", fields{"id": "sub_1", "customer": "cus_1", "status": "canceled"})
+	s.Emit("customer.subscription.created", &stripe.Subscription{
+		ID: "sub_2", Customer: &stripe.Customer{ID: "cus_1"}, Status: "active",
+	})
+	s.Emit("customer.subscription.created", fields{"id": "sub_3", "customer": "cus_2", "status": "active"})
+	require.NoError(t, s.RepeatEvents()) // only the first
+
+	require.Equal(t, []string{"sub_2 active", "sub_1 canceled"}, list("all"))
+	require.Equal(t, []string{"sub_2 active"}, list(""))
+	require.Equal(t, []string{"sub_2 active"}, list("active"))
+	require.Equal(t, []string{"sub_1 canceled"}, list("ended"))
+
+	s.Emit("checkout.session.completed", fields{"id": "cs_1", "status": "complete"})
+	session, err := s.API.CheckoutSessions.Get("cs_1", nil)
+	require.NoError(t, err)
+	require.EqualValues(t, "complete", session.Status)
+	s.Emit("charge.refund.updated", fields{"id": "re_1"})
+	_, err = s.API.Refunds.Get("re_1", nil)
+	require.NoError(t, err)
+	_, err = s.API.Invoices.Get("cs_1", nil)
+	require.ErrorContains(t, err, "resource_missing")
 }

@@ -1,17 +1,23 @@
 package stripesim
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
+	"net/http"
+	"path"
 	"slices"
+	"strings"
 	"sync"
 )
 
-// payload is the object of an event from [Sim.Emit]. Its ID is internal, so it never replaces a simulated object.
+// payload is an object from [Sim.Emit]. In an event, its ID is internal, so that each event keeps its own version.
 type payload struct {
 	ID      string          `json:"id"`
 	Created int64           `json:"created"`
 	JSON    json.RawMessage `json:"json"`
+
+	customer, status string // only in account.emitted
 }
 
 func (p *payload) id() string       { return p.ID }
@@ -21,7 +27,10 @@ func (p *payload) wire() any        { return p.JSON }
 
 // Emit creates an event, such as "checkout.session.completed", at the simulator's time. Its data.object is the JSON of
 // object, which may be a map, a struct of any stripe-go version or a json.RawMessage. The API lists the event for
-// 30 days, and DeliverWebhooks sends it. The object itself cannot be retrieved.
+// 30 days, and DeliverWebhooks sends it.
+//
+// The API also serves the object as it was last emitted: by its ID, and in a list that filters by customer and status.
+// It never replaces an object that the simulator has created, and is not in the lists of such objects.
 func (s *Sim) Emit(eventType string, object any) (eventID string) {
 	s.t.Helper()
 	if s.emitPauses.Load() > 0 {
@@ -31,7 +40,77 @@ func (s *Sim) Emit(eventType string, object any) (eventID string) {
 	if err != nil {
 		s.t.Fatal(fmt.Sprintf("stripesim: encoding the object of %s: %v", eventType, err))
 	}
-	return s.emit(s.server.account(testAccount), eventType, data).ID
+	a := s.server.account(testAccount)
+	s.mutate(a, func(c *call) { c.keepEmitted(eventType, data) })
+	return s.emit(a, eventType, data).ID
+}
+
+// keepEmitted makes data the latest state of its object.
+func (c *call) keepEmitted(eventType string, data json.RawMessage) {
+	var o struct {
+		ID, Object, Status string
+		Created            int64
+		Customer           any
+	}
+	if _ = json.Unmarshal(data, &o); o.ID == "" { // a field of another type stays empty
+		return
+	}
+	if expanded, ok := o.Customer.(map[string]any); ok {
+		o.Customer = expanded["id"]
+	}
+	customer, _ := o.Customer.(string)
+
+	// For example, customer.subscription.updated is about a subscription.
+	kind := strings.TrimSuffix(eventType, path.Ext(eventType))
+	kind = cmp.Or(o.Object, strings.TrimPrefix(strings.TrimPrefix(kind, "customer."), "charge."))
+	url := "/v1/" + strings.ReplaceAll(kind, ".", "/") + "s"
+	c.acct.emitted[url] = cmp.Or(c.acct.emitted[url], &table[*payload]{})
+	c.acct.emitted[url].put(&payload{o.ID, cmp.Or(o.Created, c.now), data, customer, o.Status})
+}
+
+// findEmitted returns the emitted object at a URL, such as /v1/invoices/in_1, or nil.
+func (a *account) findEmitted(url string) object {
+	if objects := a.emitted[path.Dir(url)]; objects != nil {
+		return objects.find(path.Base(url))
+	}
+	return nil
+}
+
+const subscriptionsURL = "/v1/subscriptions"
+
+var emittedListSchema = datedListSchema.and("customer", "status")
+
+// listEmitted serves a URL that has no endpoint. It ignores expand[], because the objects are as the test wrote them.
+func (c *call) listEmitted() (any, *apiError) {
+	url := c.ep.path
+	if c.ep.method != http.MethodGet || c.publishable {
+		return c.unknownURL()
+	}
+	if c.acct.emitted[path.Dir(url)] != nil { // exchange.run then looks for the object
+		return nil, noSuch("object", path.Base(url))
+	}
+	if c.acct.emitted[url] == nil {
+		return c.unknownURL()
+	}
+
+	if err := emittedListSchema.check(c.reader.p); err != nil {
+		return nil, err
+	}
+	customer, status := c.reader.str("customer"), c.reader.str("status")
+	return listOf(c, c.acct.emitted[url], "object", func(p *payload) bool {
+		matches := matchesFilter(status, p.status)
+		if url == subscriptionsURL { // https://docs.stripe.com/api/subscriptions/list
+			switch status {
+			case "":
+				matches = p.status != "canceled"
+			case "ended":
+				matches = p.status == "canceled" || p.status == "incomplete_expired"
+			case "all":
+				matches = true
+			}
+		}
+		return matches && matchesFilter(customer, p.customer)
+	})
 }
 
 func (s *Sim) emit(a *account, eventType string, data json.RawMessage) (e *event) {
@@ -59,7 +138,7 @@ func (s *Sim) DeliveredEvents() int {
 
 // RepeatEvents sends each event that DeliverWebhooks has delivered to the same handler again, followed by a second
 // event with the same type and object. That one has a new ID and the current time, and the API lists it too.
-// A response other than a 2xx is an error.
+// It does not change the state that the API serves. A response other than a 2xx is an error.
 func (s *Sim) RepeatEvents() error {
 	s.t.Helper()
 	s.mu.Lock()

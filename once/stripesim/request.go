@@ -201,11 +201,14 @@ func (x *exchange) run() (v any, err *apiError) {
 	if err := x.ep.params.check(x.reader.p); err != nil {
 		return nil, err
 	}
-	if err := x.ep.checkExpand(x.reader.p); err != nil {
+	if err := x.ep.checkExpand(x.reader.p); err != nil && x.ep.params != nil {
 		return nil, err
 	}
 
 	v, err = x.ep.run(&x.call)
+	if o := x.acct.findEmitted(x.r.URL.Path); o != nil && err != nil && x.ep.method == "GET" && !x.publishable {
+		return o.wire(), nil // the simulator has no object of its own with that ID
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -163,7 +163,7 @@ func (s *Server) routes() http.Handler {
 	}
 
 	mux.HandleFunc("/v1/", func(w http.ResponseWriter, r *http.Request) {
-		s.serve(&endpoint{method: r.Method, path: r.URL.Path, public: true, run: (*call).unknownURL}, w, r)
+		s.serve(&endpoint{method: r.Method, path: r.URL.Path, public: true, run: (*call).listEmitted}, w, r)
 	})
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write([]byte("ok\n")) })
 	s.controls(mux)
