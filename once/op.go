@@ -49,6 +49,7 @@ func init() {
 		return owner.(*Client).db
 	}
 	store.PoolOf = func(client any) *pgxpool.Pool { return client.(*Client).pool }
+	store.RunTasks = func(ctx context.Context, client any) { client.(*Client).runTasks(ctx) }
 }
 
 // event is a timeline entry that an Op has yet to write. Package onceadmin documents the types and details.

@@ -65,9 +65,7 @@ func (c *Client) sweepFailed(ctx context.Context, err error) time.Duration {
 // current batch for a later round. It then runs the tasks that are due, and waits for them.
 func (c *Client) Sweep(ctx context.Context) (int, error) {
 	due, err := c.sweep(ctx)
-	for _, t := range c.tasks {
-		c.runTask(ctx, t)
-	}
+	c.runTasks(ctx)
 	return due, err
 }
 

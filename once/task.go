@@ -38,6 +38,12 @@ func (c *Client) repeatTask(ctx context.Context, t task) {
 	}
 }
 
+func (c *Client) runTasks(ctx context.Context) {
+	for _, t := range c.tasks {
+		c.runTask(ctx, t)
+	}
+}
+
 // runTask runs t if it is due. A crash loses the turn.
 func (c *Client) runTask(ctx context.Context, t task) {
 	defer func() {

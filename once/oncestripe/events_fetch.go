@@ -212,7 +212,7 @@ func (ev *Events) types() (types []string) {
 func (ev *Events) taskName() string {
 	hash := sha256.New()
 	for _, r := range ev.routes {
-		fmt.Fprintf(hash, "%q%q%d", r.Name, r.types, r.since.Unix())
+		fmt.Fprintf(hash, "%q%q%d", r.Name, r.types, r.since.UnixNano())
 	}
 	return fmt.Sprintf("stripe-events:%s:%.4x", ev.scope, hash.Sum(nil))
 }

@@ -33,7 +33,7 @@ func (e *Env) check() summary {
 	got := summary{points: e.trial.points(), outcomes: map[string]int{}, state: e.state(), calls: e.calls}
 	got.effects, got.events = len(e.keyedEffects()), e.deliveredEvents()
 	for _, op := range e.operations() {
-		if isEventRetry(op) {
+		if isFinishedRecord(op) {
 			continue
 		}
 		got.horizon = max(got.horizon, time.Until(op.CreatedAt))
@@ -156,7 +156,7 @@ func (e *Env) report() {
 		return
 	}
 	cause := e.trial.cause
-	if e.trial.backup != "" && e.deliveredEvents() > 0 {
+	if e.trial.backup != "" && e.deliveredEvents() > 0 && e.routes == "" {
 		cause += " " + causeLostEvent
 	}
 	e.t.Logf("oncetest: the scenario %q failed.\nUsual cause: %s\n%s", e.trial.name, cause, e.describe())

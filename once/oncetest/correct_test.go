@@ -169,18 +169,20 @@ func TestRun_RepeatsAFetchThatFailed(t *testing.T) {
 	require.NotContains(t, scenarios, "second_event_for_the_same_object")
 }
 
-func TestRun_IgnoresASuccessfulRetryOfAnEvent(t *testing.T) {
-	t.Parallel()
-	retries := once.NewKind[payout, string]("stripe-event-retry:payout", payoutID)
-	oncetest.Run(t, testService(func(s *service) {
-		retries.Handle(s.env.Client, func(context.Context, *once.Op, payout) (string, error) { return "routed", nil })
-		s.handle, s.assert = func(context.Context, *once.Op, payout) (string, error) { return "", nil }, func() {}
-		s.request = func(ctx context.Context) error {
-			err := s.enqueue(ctx, "inv_1", s.due)
-			if err != nil {
-				_, _ = retries.Enqueue(ctx, s.env.Client, payout{"evt_1"}, nil)
-			}
-			return err
-		}
-	}))
+func TestRun_PassesAServiceWithRoutes(t *testing.T) {
+	for name, change := range map[string]func(*subscriptions){
+		"RouteTo and Sync": func(*subscriptions) {},
+		"only Sync":        func(b *subscriptions) { b.routes = b.routes[1:] },
+		"no operation": func(b *subscriptions) {
+			b.routes = []func() oncestripe.Route{func() oncestripe.Route {
+				ignore := func(object) (payout, bool, error) { return payout{}, false, nil }
+				return oncestripe.RouteTo(notices, b.since(), ignore, created)
+			}}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			oncetest.Run(t, testService(func(s *service) { change(s.subscribe()) }))
+		})
+	}
 }

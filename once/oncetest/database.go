@@ -38,10 +38,12 @@ func (e *Env) Backup() Backup {
 }
 
 // Restore replaces the database with a backup. Pool reconnects. The clock and the providers do not go back, and
-// a provider does not resend the events that it has delivered. The tasks of Client.Every become due.
+// a provider does not resend the events that it has delivered. The tasks of Client.Every become due. If you have
+// called [Env.Start], the service starts again, and they run at once.
 func (e *Env) Restore(b Backup) {
 	e.t.Helper()
 	e.restore(b, e.database.Restore)
+	e.restart()
 }
 
 func (e *Env) restore(b Backup, replace func(backup string) error) {
@@ -49,7 +51,6 @@ func (e *Env) restore(b Backup, replace func(backup string) error) {
 	e.beforeRestore = e.timelines()
 	e.must(replace(b.database))
 	e.setClock()
-	e.makeTasksDue()
 }
 
 // advanceSequences uses up some values of every sequence, as other work would.

@@ -20,6 +20,7 @@ import (
 	"github.com/jackc/pgx/v5/stdlib"
 
 	"once"
+	"once/internal/store"
 	"once/internal/testdb"
 	"once/onceadmin"
 )
@@ -32,6 +33,7 @@ type Env struct {
 	// DB is Pool for database/sql. It keeps no connections of its own, so it follows the clock and restores.
 	DB *sql.DB
 	// Client has no queue and runs one handler at a time. Register your handlers on it, and do not run its sweeper.
+	// [Env.Start] replaces it.
 	Client *once.Client
 	// KeyLifetime is how long Run waits for the providers' idempotency keys to expire. It starts at 24 hours.
 	KeyLifetime time.Duration
@@ -45,6 +47,8 @@ type Env struct {
 	providers    []Provider
 	eventSources []eventSource // those providers that send webhooks
 	servers      []*Server
+	start        func() // from Start
+	routes       string // the fetchTasks of the latest start
 
 	// These are for Run.
 	trial          trial
@@ -71,10 +75,40 @@ func newEnv(t testing.TB, database *testdb.Database, s scenario) *Env {
 	t.Cleanup(func() { e.must(e.DB.Close()) })
 	e.Advance(s.skew)
 	e.Exec(testdb.StartScansNow)
-	e.Client = once.NewClient(e.Pool, &once.Config{
-		Concurrency: 1, Hook: e.trial.hook, Logger: slog.New(slog.NewTextHandler(t.Output(), nil)),
-	})
+	e.newClient()
 	return e
+}
+
+func (e *Env) newClient() {
+	e.Client = once.NewClient(e.Pool, &once.Config{
+		Concurrency: 1, Hook: e.trial.hook, Logger: slog.New(slog.NewTextHandler(e.t.Output(), nil)),
+	})
+}
+
+// Start calls start, which builds your service as its main function would. It calls start again after every restore.
+// Each call gets a new Env.Client, so register all handlers and routes inside start. Keep what it builds, such as the
+// webhook handler, in a variable that your work reads when it runs. Create tables and providers before Start.
+//
+// After each start, the tasks of Client.Every get a turn, as they would from a sweeper. [Run] requires Start of a
+// service that has event routes.
+func (e *Env) Start(start func()) {
+	e.t.Helper()
+	e.start = start
+	e.restart()
+}
+
+// restart replaces the service, if Start has been called, and runs its tasks. Otherwise it only makes them due.
+func (e *Env) restart() {
+	e.t.Helper()
+	if e.start == nil {
+		e.makeTasksDue()
+		return
+	}
+	e.newClient()
+	e.start()
+	e.Exec(`DELETE FROM once_tasks`)
+	store.RunTasks(e.t.Context(), e.Client)
+	e.routes = e.fetchTasks()
 }
 
 // Exec runs SQL, such as your schema. Without args, it may have several statements.

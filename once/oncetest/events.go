@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"once"
+	"once/internal/store"
 )
 
 // eventSource is a [Provider] that sends webhooks, as stripesim.Sim does.
@@ -13,10 +14,43 @@ type eventSource interface {
 	PauseEmit() (resume func())
 }
 
-// isEventRetry reports whether op is oncestripe's successful retry of an event that it could not route at first. A
-// fault may rightly leave one behind.
-func isEventRetry(op once.Operation) bool {
-	return strings.HasPrefix(op.Kind, "stripe-event-retry:") && op.Outcome == once.Succeeded
+// isFinishedRecord reports whether op is oncestripe's record of an event or a fetch that has succeeded. Their number
+// may rightly differ between scenarios.
+func isFinishedRecord(op once.Operation) bool {
+	return strings.HasPrefix(op.Kind, store.EventRecordPrefix) && op.Outcome == once.Succeeded
+}
+
+// fetchTasks returns the names of oncestripe's tasks that have run. Each is a hash of the routes, with their since.
+func (e *Env) fetchTasks() (names string) {
+	e.t.Helper()
+	e.must(e.Pool.QueryRow(e.t.Context(), `
+		SELECT coalesce(string_agg(name, ' ' ORDER BY name), '')
+		FROM once_tasks
+		WHERE name LIKE 'stripe-events:%'`).Scan(&names))
+	return names
+}
+
+// requireStart fails a test under Run whose routes would not be set up again after a restore.
+func (e *Env) requireStart() {
+	e.t.Helper()
+	if e.trial.name == "" || e.routes != "" {
+		return
+	}
+	var hasRoutes bool
+	e.must(e.Pool.QueryRow(e.t.Context(), `SELECT EXISTS (SELECT FROM once_stripe_cursors)`).Scan(&hasRoutes))
+	if hasRoutes {
+		e.t.Fatal("oncetest: the service has event routes, so Run must restart it after a restore; " +
+			"register its handlers and call ReceiveEvents inside Env.Start")
+	}
+}
+
+func (e *Env) restartWithSameRoutes() {
+	e.t.Helper()
+	before := e.routes
+	if e.restart(); e.routes != before {
+		e.trial.cause = causeSince
+		e.t.Fatal("oncetest: the routes have changed at a restart")
+	}
 }
 
 func (e *Env) deliveredEvents() (n int) {

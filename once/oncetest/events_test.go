@@ -12,6 +12,7 @@ import (
 	"github.com/stripe/stripe-go/v76"
 
 	"once"
+	"once/oncestripe"
 	"once/oncetest"
 	"once/stripesim"
 )
@@ -70,6 +71,102 @@ func (c *credits) requireOneGrant() {
 	var balance int
 	require.NoError(c.t, c.env.Pool.QueryRow(c.t.Context(), `SELECT balance FROM accounts`).Scan(&balance))
 	require.Equal(c.t, 1100, balance)
+}
+
+// subscriptions is a service with event routes. It grants credits for a session, and keeps a customer's status in
+// bills.note. It is correct, until a test replaces one of its parts.
+type subscriptions struct {
+	*service
+	sim     *stripesim.Sim
+	webhook http.Handler
+	since   func() time.Time
+	routes  []func() oncestripe.Route
+}
+
+type object struct{ ID, Customer, Status string }
+
+const (
+	created = "customer.subscription.created"
+	updated = "customer.subscription.updated"
+	deleted = "customer.subscription.deleted"
+
+	setStatus = `UPDATE bills SET note = $1`
+)
+
+// subscribe makes the service's work a subscription that is paid, and then canceled. It leaves the test with no
+// assertion.
+func (s *service) subscribe() *subscriptions {
+	b := &subscriptions{service: s, sim: stripesim.Start(s.t)}
+	s.env.Connect(b.sim)
+	b.since = func() time.Time { return time.Date(2025, 1, 1, 0, 0, 0, 0, time.UTC) }
+	b.routes = []func() oncestripe.Route{b.grant, b.sync}
+	s.start = b.receiveEvents
+	s.request = func(context.Context) error {
+		b.sim.Emit("checkout.session.completed", map[string]any{"id": "cs_1"})
+		return b.change(created, "active")
+	}
+	s.assert = func() { s.env.Do(func(context.Context) error { return b.change(deleted, "canceled") }) }
+	return b
+}
+
+func (b *subscriptions) change(eventType, status string) error {
+	b.sim.Emit(eventType, map[string]any{"id": "sub_1", "customer": "cus_1", "status": status})
+	return b.sim.DeliverWebhooks(b.webhook, "/")
+}
+
+func (b *subscriptions) receiveEvents() {
+	var routes []oncestripe.Route
+	for _, route := range b.routes {
+		routes = append(routes, route())
+	}
+	client := oncestripe.New(b.sim.Key, &oncestripe.Config{URL: b.sim.URL, HTTPClient: b.sim.HTTPClient()})
+	events, err := client.ReceiveEvents(b.t.Context(), b.env.Client, routes...)
+	require.NoError(b.t, err)
+	b.webhook, err = events.Webhook(b.sim.WebhookSecret)
+	require.NoError(b.t, err)
+}
+
+func (b *subscriptions) grant() oncestripe.Route {
+	notices.Handle(b.env.Client, func(_ context.Context, op *once.Op, _ payout) (string, error) {
+		execOnCommit(op, `UPDATE accounts SET balance = balance + 100`)
+		return "", nil
+	})
+	params := func(o object) (payout, bool, error) { return payout{o.ID}, true, nil }
+	return oncestripe.RouteTo(notices, b.since(), params, "checkout.session.completed")
+}
+
+func (b *subscriptions) sync() oncestripe.Route {
+	read := func(_ context.Context, op *once.Op, customer string) error {
+		list := b.sim.API.Subscriptions.List(&stripe.SubscriptionListParams{Customer: &customer})
+		status := "canceled"
+		if list.Next() {
+			status = string(list.Subscription().Status)
+		}
+		execOnCommit(op, setStatus, status)
+		return list.Err()
+	}
+	customer := func(o object) (string, error) { return o.Customer, nil }
+	return oncestripe.Sync("status", b.since(), customer, read, created, updated, deleted)
+}
+
+func TestRestore_RestartsTheServiceAndRunsOnlyItsTasks(t *testing.T) {
+	t.Parallel()
+	env := oncetest.New(t)
+	var log []string
+	env.Start(func() {
+		log = append(log, "start")
+		env.Client.Every("task", time.Hour, func(context.Context) error { log = append(log, "task"); return nil })
+		payouts.Handle(env.Client, func(context.Context, *once.Op, payout) (string, error) {
+			log = append(log, "payout")
+			return "", nil
+		})
+	})
+	_, err := payouts.Enqueue(t.Context(), env.Client, payout{"inv_1"}, nil)
+	require.NoError(t, err)
+
+	env.Restore(env.Backup())
+	env.Drain()
+	require.Equal(t, []string{"start", "task", "start", "task", "payout"}, log)
 }
 
 func TestDrain_RunsTasksWeeklyOnItsWayToAnOperation(t *testing.T) {

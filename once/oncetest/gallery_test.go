@@ -338,6 +338,12 @@ var mistakesInEvents = []mistake{
 	{"events are not fetched", "restore before work", "must fetch missed events", func(s *service) {
 		s.assert = s.grantCredits(byObject).requireOneGrant
 	}},
+	{"since from the real clock", "restore before work", "since comes from the clock", func(s *service) {
+		s.subscribe().since = time.Now
+	}},
+	{"since from the test's clock", "restore before work", "since comes from the clock", func(s *service) {
+		s.subscribe().since = s.env.Now
+	}},
 }
 
 var mistakesInTests = []mistake{
@@ -353,6 +359,10 @@ var mistakesInTests = []mistake{
 	{"only a task", "no faults", "no operation ran", func(s *service) {
 		s.grantCredits(byObject).fetchInBackground()
 		s.request = func(context.Context) error { return nil }
+	}},
+	{"routes outside Start", "no faults", "inside Env.Start", func(s *service) {
+		s.subscribe().receiveEvents()
+		s.start = nil
 	}},
 	{"no work", "no faults", "no operation ran", func(s *service) {
 		s.request, s.assert = func(context.Context) error { return nil }, func() {}

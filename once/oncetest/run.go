@@ -35,9 +35,9 @@ import (
 //   - "outage after <request>": the last response is lost, and the provider is down until its keys have expired.
 //   - "expired keys then <fault>": a request fails while the work is repeated after a restore.
 //
-// A restore makes the tasks of Client.Every due, as does a fault. Stripe does not resend an acknowledged event, so
-// neither does Run, and Sim.Emit does nothing while the work is repeated. Only a task can recover such an event. The
-// tasks get a last turn after test returns.
+// A restore restarts the service of [Env.Start]. It makes the tasks of Client.Every due, as does a fault. Stripe does
+// not resend an acknowledged event, so neither does Run, and Sim.Emit does nothing while the work is repeated. Only a
+// task can recover such an event. The tasks get a last turn after test returns.
 //
 // Besides test's own assertions, Run compares each subtest with the first. A [Server] must have the same number of
 // effects. Unless the database was restored, they must also be the same requests, the operations must have the same
@@ -107,6 +107,7 @@ func Run(t *testing.T, test func(t *testing.T, env *Env)) {
 // as the customer, and then call Do to deliver the webhooks.
 func (e *Env) Do(work func(ctx context.Context) error) {
 	e.t.Helper()
+	e.requireStart()
 	e.trial.update(func(s *trialState) { s.inDo = true })
 	defer e.trial.update(func(s *trialState) { s.inDo = false })
 
@@ -155,6 +156,9 @@ func (e *Env) repeat() {
 	}
 	if e.trial.expireKeys {
 		e.Advance(e.KeyLifetime + time.Hour)
+	}
+	if e.backup != (Backup{}) {
+		e.restartWithSameRoutes()
 	}
 	for _, source := range e.eventSources {
 		defer source.PauseEmit()()

@@ -70,6 +70,8 @@ const (
 		"every time. One object can have several events, so key the effect by the object's ID rather than the event's."
 	causeLostEvent = "Also, an acknowledged event is not sent again after a restore, so the service must fetch " +
 		"missed events in the background."
+	causeSince = "A route's since comes from the clock, so the events that a restore has erased are before it and " +
+		"are not fetched. Write it as a constant."
 	causeLookup = "Lookup reports an error as \"not found\". Return the error instead."
 )
 

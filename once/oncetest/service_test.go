@@ -34,6 +34,7 @@ type service struct {
 	provider *oncetest.Server
 	due      time.Time
 
+	start   func() // if set, it replaces the handler of payouts, and goes to Env.Start
 	request func(ctx context.Context) error
 	handle  func(ctx context.Context, op *once.Op, p payout) (string, error)
 	step    once.Step[string]
@@ -65,6 +66,9 @@ func testService(change func(*service)) func(*testing.T, *oncetest.Env) {
 		change(s)
 
 		payouts.Handle(env.Client, s.handle)
+		if s.start != nil {
+			env.Start(s.start)
+		}
 		env.Do(s.request)
 		s.assert()
 	}

@@ -26,7 +26,7 @@ func (e *Env) state() state {
 	s := state{}
 	e.addTables(s)
 	for _, op := range e.operations() {
-		if op.Result != nil && !isEventRetry(op) && !slices.Contains(e.IgnoreTables, "operations") {
+		if op.Result != nil && !isFinishedRecord(op) && !slices.Contains(e.IgnoreTables, "operations") {
 			s.addDocument("the result of "+op.Kind, op.Result)
 		}
 	}

@@ -13,6 +13,8 @@ var (
 	DBOf func(owner any) DB
 	// PoolOf returns the pool of a *once.Client.
 	PoolOf func(client any) *pgxpool.Pool
+	// RunTasks runs the tasks of a *once.Client that are due, and no operation.
+	RunTasks func(ctx context.Context, client any)
 	// CustomRoute returns an oncestripe.Route. See stripeshared.Route.
 	CustomRoute func(name string, since time.Time, handle func(context.Context, []byte) error, types []string) any
 )
