@@ -136,6 +136,12 @@ func (s *Sim) DeliveredEvents() int {
 	return len(s.deliveries)
 }
 
+// ReverseEvents forgets which events have been delivered, and makes DeliverWebhooks send the newest first from now on.
+func (s *Sim) ReverseEvents() {
+	s.delivered.Clear()
+	s.reversed.Store(true)
+}
+
 // RepeatEvents sends each event that DeliverWebhooks has delivered to the same handler again, followed by a second
 // event with the same type and object. That one has a new ID and the current time, and the API lists it too.
 // It does not change the state that the API serves. A response other than a 2xx is an error.

@@ -38,6 +38,7 @@ type Sim struct {
 	client     *http.Client
 	delivered  sync.Map // IDs of the events that DeliverWebhooks has sent
 	emitPauses atomic.Int32
+	reversed   atomic.Bool // see ReverseEvents
 
 	mu         sync.Mutex
 	deliveries []webhookDelivery // by DeliverWebhooks, in order
@@ -152,6 +153,9 @@ func (s *Sim) DeliverWebhooks(handler http.Handler, target string) error {
 		a.mu.Lock()
 		events := slices.Clone(a.events.rows)
 		a.mu.Unlock()
+		if s.reversed.Load() {
+			slices.Reverse(events)
+		}
 		for _, e := range events {
 			if _, sent := s.delivered.Load(e.ID); sent {
 				continue
