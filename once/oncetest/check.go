@@ -18,6 +18,7 @@ type summary struct {
 	outcomes map[string]int // finished operations, by kind and outcome
 	stuck    int
 	calls    int           // of Do
+	mostDue  int           // operations in one sweep
 	events   int           // delivered as webhooks
 	horizon  time.Duration // from the start to the latest RunAt
 	effects  int           // with an idempotency key, at every Server
@@ -31,7 +32,7 @@ func isMistake(reason once.Reason) bool { return strings.HasPrefix(string(reason
 func (e *Env) check() summary {
 	e.t.Helper()
 	got := summary{points: e.trial.points(), outcomes: map[string]int{}, state: e.state(), calls: e.calls}
-	got.effects, got.events = len(e.keyedEffects()), e.deliveredEvents()
+	got.effects, got.events, got.mostDue = len(e.keyedEffects()), e.deliveredEvents(), e.mostDue
 	for _, op := range e.operations() {
 		if isFinishedRecord(op) {
 			continue
@@ -114,6 +115,9 @@ func (e *Env) compare(got, want summary) {
 	if got.effects != want.effects {
 		e.t.Errorf("oncetest: the provider has %d effects, but %d without faults", got.effects, want.effects)
 	}
+	if s.reversedEvents && e.routes != "" {
+		e.compareState(got.state, e.samples)
+	}
 	if s.backup != "" { // the repeated work may rightly find something else, such as a voided payment
 		return
 	}
@@ -137,10 +141,15 @@ func (e *Env) compare(got, want summary) {
 	if s.isSample() {
 		samples = append(slices.Clone(samples), got.state)
 	}
+	e.compareState(got.state, samples)
+}
+
+func (e *Env) compareState(got state, samples []state) {
+	e.t.Helper()
 	if len(samples) < 2 { // the other samples have failed, so generated values would look like differences
 		return
 	}
-	if differences := got.state.differences(samples); len(differences) > 0 {
+	if differences := got.differences(samples); len(differences) > 0 {
 		e.t.Errorf("oncetest: %s\nChange your tables only in OnCommit or OnFailure, because an error may not "+
 			"be final. If a fault may rightly change a table, a column or a result, set Env.IgnoreTables.",
 			strings.Join(differences, "\n"))
@@ -156,7 +165,7 @@ func (e *Env) report() {
 		return
 	}
 	cause := e.trial.cause
-	if e.trial.backup != "" && e.deliveredEvents() > 0 && e.routes == "" {
+	if e.trial.backup != "" && e.deliveredEvents() > 0 && e.routes == "" && !e.trial.reversedEvents {
 		cause += " " + causeLostEvent
 	}
 	e.t.Logf("oncetest: the scenario %q failed.\nUsual cause: %s\n%s", e.trial.name, cause, e.describe())

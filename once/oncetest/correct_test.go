@@ -174,7 +174,7 @@ func TestRun_PassesAServiceWithRoutes(t *testing.T) {
 		"RouteTo and Sync": func(*subscriptions) {},
 		"only Sync":        func(b *subscriptions) { b.routes = b.routes[1:] },
 		"no operation": func(b *subscriptions) {
-			b.routes = []func() oncestripe.Route{func() oncestripe.Route {
+			b.routes = []route{func() oncestripe.Route {
 				ignore := func(object) (payout, bool, error) { return payout{}, false, nil }
 				return oncestripe.RouteTo(notices, b.since(), ignore, created)
 			}}

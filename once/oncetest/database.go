@@ -44,6 +44,7 @@ func (e *Env) Restore(b Backup) {
 	e.t.Helper()
 	e.restore(b, e.database.Restore)
 	e.restart()
+	e.startTasks()
 }
 
 func (e *Env) restore(b Backup, replace func(backup string) error) {

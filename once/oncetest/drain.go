@@ -83,8 +83,20 @@ func (e *Env) nextOperation() (wait time.Duration, ok bool) {
 // sweep runs the operations and then the tasks that are due. It returns the number of operations.
 func (e *Env) sweep() int {
 	e.t.Helper()
+	if e.trial.reversedOperations {
+		e.Exec(`
+			UPDATE operations
+			SET due_at = now() - place * interval '1 microsecond'
+			FROM (
+				SELECT op_key AS key, row_number() OVER (ORDER BY due_at) AS place
+				FROM operations
+				WHERE due_at <= now()
+			) due
+			WHERE op_key = key`)
+	}
 	n, err := e.Client.Sweep(e.t.Context())
 	e.must(err)
+	e.mostDue = max(e.mostDue, n)
 	return n
 }
 

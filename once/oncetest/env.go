@@ -55,6 +55,7 @@ type Env struct {
 	baseline       *summary // of the subtest without faults
 	samples        []state  // of that subtest, and of those with other clocks and sequences
 	calls          int      // of Do
+	mostDue        int      // operations in one sweep
 	backup         Backup
 	toRepeat       []func(context.Context) error
 	outageRetries  int
@@ -95,17 +96,24 @@ func (e *Env) Start(start func()) {
 	e.t.Helper()
 	e.start = start
 	e.restart()
+	e.startTasks()
 }
 
-// restart replaces the service, if Start has been called, and runs its tasks. Otherwise it only makes them due.
+// restart replaces the service, if Start has been called.
 func (e *Env) restart() {
+	if e.start != nil {
+		e.newClient()
+		e.start()
+	}
+}
+
+// startTasks runs the tasks of the service that has just started. Without Start, it only makes them due.
+func (e *Env) startTasks() {
 	e.t.Helper()
 	if e.start == nil {
 		e.makeTasksDue()
 		return
 	}
-	e.newClient()
-	e.start()
 	e.Exec(`DELETE FROM once_tasks`)
 	store.RunTasks(e.t.Context(), e.Client)
 	e.routes = e.fetchTasks()

@@ -11,6 +11,7 @@ import (
 type eventSource interface {
 	DeliveredEvents() int
 	RepeatEvents() error
+	ReverseEvents()
 	PauseEmit() (resume func())
 }
 
@@ -44,15 +45,6 @@ func (e *Env) requireStart() {
 	}
 }
 
-func (e *Env) restartWithSameRoutes() {
-	e.t.Helper()
-	before := e.routes
-	if e.restart(); e.routes != before {
-		e.trial.cause = causeSince
-		e.t.Fatal("oncetest: the routes have changed at a restart")
-	}
-}
-
 func (e *Env) deliveredEvents() (n int) {
 	for _, source := range e.eventSources {
 		n += source.DeliveredEvents()
@@ -72,6 +64,16 @@ func (e *Env) repeatEvents() {
 		e.must(source.RepeatEvents())
 	}
 	e.Drain()
+}
+
+// reverseEvents makes the repeated work deliver every event, newest first. It holds back the tasks, because a fetch
+// would put the events in order.
+func (e *Env) reverseEvents() {
+	e.t.Helper()
+	for _, source := range e.eventSources {
+		source.ReverseEvents()
+	}
+	e.Exec(`UPDATE once_tasks SET due_at = 'infinity'`)
 }
 
 // settle follows the test's assertions. It repeats the events that were delivered after the last Do. It also gives the

@@ -80,8 +80,11 @@ type subscriptions struct {
 	sim     *stripesim.Sim
 	webhook http.Handler
 	since   func() time.Time
-	routes  []func() oncestripe.Route
+	routes  []route
 }
+
+// route registers what a route needs, and returns it.
+type route func() oncestripe.Route
 
 type object struct{ ID, Customer, Status string }
 
@@ -99,7 +102,7 @@ func (s *service) subscribe() *subscriptions {
 	b := &subscriptions{service: s, sim: stripesim.Start(s.t)}
 	s.env.Connect(b.sim)
 	b.since = func() time.Time { return time.Date(2025, 1, 1, 0, 0, 0, 0, time.UTC) }
-	b.routes = []func() oncestripe.Route{b.grant, b.sync}
+	b.routes = []route{b.grant, b.sync}
 	s.start = b.receiveEvents
 	s.request = func(context.Context) error {
 		b.sim.Emit("checkout.session.completed", map[string]any{"id": "cs_1"})
@@ -148,6 +151,22 @@ func (b *subscriptions) sync() oncestripe.Route {
 	customer := func(o object) (string, error) { return o.Customer, nil }
 	return oncestripe.Sync("status", b.since(), customer, read, created, updated, deleted)
 }
+
+// copyStatus returns a route that stores the status in an event's payload, once for each identity.
+func (b *subscriptions) copyStatus(name string, identity func(object) once.ID, types ...string) route {
+	kind := once.NewKind[object, string](name, identity)
+	return func() oncestripe.Route {
+		kind.Handle(b.env.Client, func(_ context.Context, op *once.Op, o object) (string, error) {
+			execOnCommit(op, setStatus, o.Status)
+			return "", nil
+		})
+		params := func(o object) (object, bool, error) { return o, true, nil }
+		return oncestripe.RouteTo(kind, b.since(), params, types...)
+	}
+}
+
+func byID(o object) once.ID     { return once.ID{"id": o.ID} }
+func byStatus(o object) once.ID { return once.ID{"id": o.ID, "status": o.Status} }
 
 func TestRestore_RestartsTheServiceAndRunsOnlyItsTasks(t *testing.T) {
 	t.Parallel()

@@ -317,7 +317,10 @@ var mistakesInTransactions = []mistake{
 	}},
 }
 
-const secondEvent = "second event for the same object"
+const (
+	secondEvent    = "second event for the same object"
+	reversedEvents = "events late and in reverse order"
+)
 
 var mistakesInEvents = []mistake{
 	{"keyed by the event", secondEvent, "rather than the event's", func(s *service) {
@@ -337,6 +340,23 @@ var mistakesInEvents = []mistake{
 	}},
 	{"events are not fetched", "restore before work", "must fetch missed events", func(s *service) {
 		s.assert = s.grantCredits(byObject).requireOneGrant
+	}},
+	{"RouteTo for a subscription's start and end", reversedEvents, "use oncestripe.Sync", func(s *service) {
+		b := s.subscribe()
+		b.routes = []route{b.copyStatus("start", byID, created), b.copyStatus("end", byID, deleted)}
+	}},
+	{"RouteTo for each status", reversedEvents, `bills.note is "active", but "canceled"`, func(s *service) {
+		b := s.subscribe()
+		b.routes = []route{b.copyStatus("status", byStatus, created, deleted)}
+	}},
+	// https://github.com/laravel/cashier-stripe/issues/1201
+	{"status from the payload", "operations in reverse order", `is "incomplete", but "active"`, func(s *service) {
+		b := s.subscribe()
+		b.routes = []route{b.copyStatus("status", byStatus, created, updated)}
+		s.request = func(context.Context) error {
+			return errors.Join(b.change(created, "incomplete"), b.change(updated, "active"))
+		}
+		s.assert = func() {}
 	}},
 	{"since from the real clock", "restore before work", "since comes from the clock", func(s *service) {
 		s.subscribe().since = time.Now

@@ -20,6 +20,9 @@ import (
 //   - "duplicate": the work is requested again after it has finished.
 //   - "second event for the same object", if a stripesim.Sim has delivered webhooks: each event arrives again, and so
 //     does one with a new ID and the same object.
+//   - "events late and in reverse order", if it has delivered several: the work finishes, the database is restored,
+//     and the first delivery of the repeated work brings every event, newest first.
+//   - "operations in reverse order", if several were due at once: the newest runs first.
 //   - "restore before work" and "restore after enqueue": the work finishes, the database returns to that point, and
 //     the work is requested again. Each also runs "with expired keys", an hour after Env.KeyLifetime.
 //   - "restore after unrelated work": the same, but the database's sequences have moved on.
@@ -43,7 +46,8 @@ import (
 // effects. Unless the database was restored, they must also be the same requests, the operations must have the same
 // outcomes and results, and every column of your tables must hold the same values, in any order; see Env.IgnoreTables.
 // A time or a generated value only has to be set. A value counts as generated if it differs in the two subtests with
-// another clock, as random IDs and sequence numbers do.
+// another clock, as random IDs and sequence numbers do. If the service has event routes, events in reverse order must
+// also leave the same results and tables. The number of reads, and of oncestripe's records of events, may differ.
 //
 // If a fault makes an operation stuck, Run retries it as an operator would. It never retries one whose key has expired.
 // That is safe, so assert on your own tables if the operation must also finish.
@@ -91,6 +95,12 @@ func Run(t *testing.T, test func(t *testing.T, env *Env)) {
 	runAll(repeatScenarios)
 	if first.events > 0 {
 		runAll([]scenario{secondEvent})
+	}
+	if first.events > 1 {
+		runAll([]scenario{reversedEvents})
+	}
+	if first.mostDue > 1 {
+		runAll([]scenario{reversedOperations})
 	}
 	runAll(faultScenarios(first.points))
 	if expired, ok := discover(restoreWithExpiredKeys); ok {
@@ -158,7 +168,14 @@ func (e *Env) repeat() {
 		e.Advance(e.KeyLifetime + time.Hour)
 	}
 	if e.backup != (Backup{}) {
-		e.restartWithSameRoutes()
+		routes := e.routes
+		e.restart()
+		if e.trial.reversedEvents {
+			e.reverseEvents()
+		} else if e.startTasks(); e.routes != routes {
+			e.trial.cause = causeSince
+			e.t.Fatal("oncetest: the routes have changed at a restart")
+		}
 	}
 	for _, source := range e.eventSources {
 		defer source.PauseEmit()()
@@ -169,6 +186,10 @@ func (e *Env) repeat() {
 			e.must(err)
 		}
 		e.finish()
+	}
+	if e.trial.reversedEvents {
+		e.makeTasksDue()
+		e.Drain()
 	}
 }
 

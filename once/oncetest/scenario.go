@@ -22,6 +22,9 @@ type scenario struct {
 	expireKeys    bool        // the providers' keys expire after the restore
 	repeat        bool        // the work is requested again
 	secondEvents  bool        // each delivered event arrives again, and so does another for its object
+
+	reversedEvents     bool // after the restore, every event is delivered again, newest first
+	reversedOperations bool // of those that are due, the newest runs first
 }
 
 // isSample reports whether the scenario shows which values are generated: it has no faults, but another clock, and
@@ -70,6 +73,8 @@ const (
 		"every time. One object can have several events, so key the effect by the object's ID rather than the event's."
 	causeLostEvent = "Also, an acknowledged event is not sent again after a restore, so the service must fetch " +
 		"missed events in the background."
+	causeOrder = "The result depends on the order of events or operations, which is not guaranteed. For state that " +
+		"changes, such as a subscription's status, use oncestripe.Sync instead of RouteTo or the event's payload."
 	causeSince = "A route's since comes from the clock, so the events that a restore has erased are before it and " +
 		"are not fetched. Write it as a constant."
 	causeLookup = "Lookup reports an error as \"not found\". Return the error instead."
@@ -89,6 +94,14 @@ func clockAhead(horizon time.Duration) scenario {
 var clockBehind = scenario{name: "clock days behind", cause: causeClock, skew: -clockSkew}
 
 var secondEvent = scenario{name: "second event for the same object", cause: causeSecondEvent, secondEvents: true}
+
+// reversedEvents needs a restore, because holding events back would fail a test's assertions between two calls of Do.
+var reversedEvents = scenario{
+	name: "events late and in reverse order", cause: causeOrder,
+	backup: beforeWork, repeat: true, reversedEvents: true,
+}
+
+var reversedOperations = scenario{name: "operations in reverse order", cause: causeOrder, reversedOperations: true}
 
 // repeatScenarios request the work again, without a fault.
 var repeatScenarios = []scenario{
