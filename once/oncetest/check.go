@@ -45,6 +45,12 @@ func (e *Env) check() summary {
 		got.stuck++
 		if isMistake(op.Reason) {
 			e.t.Errorf("oncetest: a %s operation cannot run: %s", op.Kind, op.Error)
+		} else if op.State == once.Stuck && e.baseline == nil && !e.ExpectStuck {
+			e.t.Errorf("oncetest: a %s operation is stuck as %s; if the test intends that, set Env.ExpectStuck",
+				op.Kind, op.Reason)
+			if op.Reason == reasonConflictingEvent {
+				e.trial.cause = causeConflict
+			}
 		}
 	}
 	for _, server := range e.servers {
@@ -133,6 +139,9 @@ func (e *Env) compare(got, want summary) {
 	}
 	if !same {
 		e.t.Errorf("oncetest: the finished operations are %v, but %v without faults", got.outcomes, want.outcomes)
+	}
+	if got.stuck > want.stuck && same && !unfinished {
+		e.t.Errorf("oncetest: %d operations are unfinished, but %d without faults", got.stuck, want.stuck)
 	}
 	if !same || unfinished {
 		return

@@ -5,6 +5,7 @@ package oncetest_test
 import (
 	"context"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"net/http"
 	"path"
@@ -63,6 +64,15 @@ func TestRun_PassesCorrectVariants(t *testing.T) {
 				return requireOK(status, err)
 			}
 			s.assert = func() { require.Empty(s.t, s.provider.Effects()) }
+		},
+		"expects to be stuck": func(s *service) {
+			s.env.ExpectStuck = true
+			s.handle = func(ctx context.Context, op *once.Op, _ payout) (string, error) {
+				if _, err := once.Call(ctx, op, s.step); err != nil {
+					return "", err
+				}
+				return "", once.MarkStuck(errors.New("needs a review"))
+			}
 		},
 		"stores generated values": storeGeneratedValues,
 		"stores a PaymentIntent": func(s *service) {

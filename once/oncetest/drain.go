@@ -13,8 +13,11 @@ const maxSweeps = 200
 // maxTaskGap is the furthest that Drain moves the clock without running the tasks.
 const maxTaskGap = 7 * 24 * time.Hour
 
-// reasonRequiresAction is oncestripe.ReasonRequiresAction. Importing it would make every test depend on stripe-go.
-const reasonRequiresAction = "requires_action"
+// These are oncestripe's. Importing it would make every test depend on stripe-go.
+const (
+	reasonRequiresAction   = "requires_action"
+	reasonConflictingEvent = "conflicting_event"
+)
 
 // Drain runs operations until each is done or stuck. Whenever none is due, it advances the clock to the next retry,
 // lease expiry or scheduled time. It fails the test if they do not finish. For a single round, call Client.Sweep.

@@ -40,6 +40,8 @@ type Env struct {
 	// IgnoreTables names what a fault may rightly change: a table, such as a log of attempts; a column, as
 	// "table.column"; or "operations" for the operations' results. [Run] expects the rest to end as without faults.
 	IgnoreTables []string
+	// ExpectStuck lets the test end with a stuck operation even without a fault, which [Run] otherwise rejects.
+	ExpectStuck bool
 
 	t            testing.TB
 	database     *testdb.Database

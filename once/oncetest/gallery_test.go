@@ -349,6 +349,10 @@ var mistakesInEvents = []mistake{
 		b := s.subscribe()
 		b.routes = []route{b.copyStatus("status", byStatus, created, deleted)}
 	}},
+	{"RouteTo for one subscription's statuses", "no faults", "use oncestripe.Sync", func(s *service) {
+		b := s.subscribe()
+		b.routes = []route{b.copyStatus("status", byID, created, deleted)}
+	}},
 	// https://github.com/laravel/cashier-stripe/issues/1201
 	{"status from the payload", "operations in reverse order", `is "incomplete", but "active"`, func(s *service) {
 		b := s.subscribe()
@@ -386,6 +390,9 @@ var mistakesInTests = []mistake{
 	}},
 	{"no work", "no faults", "no operation ran", func(s *service) {
 		s.request, s.assert = func(context.Context) error { return nil }, func() {}
+	}},
+	{"stuck without a fault", "no faults", "set Env.ExpectStuck", func(s *service) {
+		s.respond = func(int, error) error { return once.MarkStuck(errors.New("needs a review")) }
 	}},
 	{"endless retries", "no faults", "unfinished after", func(s *service) {
 		s.respond = func(int, error) error { return once.Snooze(time.Second) }

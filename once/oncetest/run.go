@@ -13,7 +13,8 @@ import (
 // the work to [Env.Do], and then asserts what the provider has done. It must take the same steps every time, and take
 // every time of day from [Env.Now].
 //
-// The first call has no faults, and discovers the steps and the provider's requests. If it passes, these follow:
+// The first call has no faults, and discovers the steps and the provider's requests. It fails if it leaves an operation
+// stuck, unless Env.ExpectStuck is set. If it passes, these follow:
 //
 //   - "clock days ahead" and "clock days behind": the environment's clock is far from time.Now, and the
 //     database's sequences have moved on.

@@ -75,6 +75,8 @@ const (
 		"missed events in the background."
 	causeOrder = "The result depends on the order of events or operations, which is not guaranteed. For state that " +
 		"changes, such as a subscription's status, use oncestripe.Sync instead of RouteTo or the event's payload."
+	causeConflict = "Two events of one object give RouteTo different parameters. For state that changes, such as a " +
+		"subscription's status, use oncestripe.Sync."
 	causeSince = "A route's since comes from the clock, so the events that a restore has erased are before it and " +
 		"are not fetched. Write it as a constant."
 	causeLookup = "Lookup reports an error as \"not found\". Return the error instead."
