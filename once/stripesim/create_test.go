@@ -43,6 +43,25 @@ func TestTransferReplaysALowBalanceAfterATopUp(t *testing.T) {
 	}, s.Transfers())
 }
 
+// https://github.com/polarsource/polar/issues/2987
+func TestTransferDrawsOnAPendingChargeAndTakesItsGroup(t *testing.T) {
+	s := start(t, stripesim.Config{})
+	sell := func(form string) response {
+		return s.capture(s.post(intents, authorizeForm+form).id(), "amount_to_capture=500")
+	}
+	send := func(sale response, form string) response {
+		return s.post("/v1/transfers",
+			"currency=usd&destination=acct_a&source_transaction="+sale.str("latest_charge")+form)
+	}
+	grouped, plain := sell("&transfer_group=g"), sell("")
+
+	send(grouped, "&amount=300&transfer_group=other").want(400, fields{"error.param": "transfer_group"})
+	send(grouped, "&amount=300").want(200, fields{"transfer_group": "g"})
+	send(grouped, "&amount=300").want(400, fields{"error.param": "amount"})
+	send(plain, "&amount=300&transfer_group=other").want(200, fields{"transfer_group": "group_" + plain.id()})
+	s.get("/v1/balance").want(200, fields{"available.0.amount": 0, "pending.0.amount": 400})
+}
+
 func TestCreatesAreListedAfterAFaultAndARestart(t *testing.T) {
 	for fault, effects := range map[string]int{
 		"error_500_with_effect": 1, "error_500_with_late_effect": 1, "drop_after": 1, "error_500_without_effect": 0,

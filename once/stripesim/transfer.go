@@ -1,6 +1,9 @@
 package stripesim
 
-import "strings"
+import (
+	"cmp"
+	"strings"
+)
 
 // apiTransfer is the API representation of a transfer to a connected account.
 type apiTransfer struct {
@@ -30,9 +33,12 @@ func (t *transfer) createdAt() int64 { return t.Created }
 func (t *transfer) kind() string     { return kindTransfer }
 func (t *transfer) wire() any        { return &t.apiTransfer }
 
-var transferSchema = accepts("amount", "currency", "description", "destination", "metadata[*]", "transfer_group")
+var transferSchema = accepts(
+	"amount", "currency", "description", "destination", "metadata[*]", "source_transaction", "transfer_group",
+)
 
-// createTransfer takes the amount from the available balance. It does not credit the destination.
+// createTransfer takes the amount from the available balance, or from a charge whose funds may be pending. It does not
+// credit the destination.
 func (c *call) createTransfer() (any, *apiError) {
 	r := &c.reader
 	r.required("amount")
@@ -53,20 +59,53 @@ func (c *call) createTransfer() (any, *apiError) {
 		DestinationPayment: newID("py_1", 23),
 		Metadata:           r.metadata(nil),
 		Reversals:          list{Object: "list", Data: []any{}, URL: "/v1/transfers/" + id + "/reversals"},
+		SourceTransaction:  optional(r.str("source_transaction")),
 		SourceType:         "card",
 		TransferGroup:      optional(r.limited("transfer_group", 5000)),
 	}}
 	if r.err != nil {
 		return nil, r.err
 	}
-	if available, _ := c.balances(); amount > available[t.Currency] {
+	var delay int64
+	if t.SourceTransaction != nil {
+		var err *apiError
+		if delay, err = c.drawOnCharge(t); err != nil {
+			return nil, err
+		}
+	} else if available, _ := c.balances(); amount > available[t.Currency] {
 		return nil, executionError("balance_insufficient", "",
 			"You have insufficient available funds in your Stripe account.")
 	}
 
-	t.BalanceTransaction = c.recordTransaction(-amount, t.Currency, "transfer", id, 0)
+	t.BalanceTransaction = c.recordTransaction(-amount, t.Currency, "transfer", id, delay)
 	c.emit("transfer.created", t)
 	return t.wire(), nil
+}
+
+// drawOnCharge gives t the group of its source_transaction, and returns the seconds until those funds are available
+// (https://docs.stripe.com/connect/separate-charges-and-transfers#transfer-availability).
+func (c *call) drawOnCharge(t *transfer) (delay int64, _ *apiError) {
+	ch := c.acct.charges.get(*t.SourceTransaction)
+	if ch == nil {
+		return 0, noSuchParam("charge", *t.SourceTransaction, "source_transaction")
+	}
+	left := ch.AmountCaptured
+	for _, other := range c.acct.transfers.rows {
+		if deref(other.SourceTransaction) == ch.ID {
+			left -= other.Amount
+		}
+	}
+	switch group := deref(ch.TransferGroup); {
+	case t.Amount > left || t.Currency != ch.Currency:
+		return 0, executionError("", "amount", "Transfers using this transaction as a source must not exceed "+
+			"the source amount of "+formatMoney(ch.AmountCaptured, ch.Currency)+".")
+	case group != "" && !matchesFilter(deref(t.TransferGroup), group):
+		return 0, executionError("", "transfer_group",
+			"You cannot use `transfer_group` if the `source_transaction` already has one set.")
+	default:
+		t.TransferGroup = new(cmp.Or(group, "group_"+ch.PaymentIntent))
+	}
+	return c.acct.txns.get(deref(ch.BalanceTransaction)).AvailableOn - c.now, nil
 }
 
 func (c *call) listTransfers() (any, *apiError) {
