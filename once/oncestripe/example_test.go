@@ -9,6 +9,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/stripe/stripe-go/v76"
+
 	"once"
 	"once/internal/testdb"
 	"once/oncemigrate"
@@ -142,6 +144,54 @@ func ExampleClient_Connected() {
 	// Output:
 	// ada@example.com <nil>
 	// acct_1
+}
+
+// Reward is a referrer's share of a sale.
+type Reward struct{ Charge, Referrer string }
+
+var reward = once.NewKind[Reward, string]("reward", func(r Reward) once.ID { return once.ID{"charge": r.Charge} })
+
+// A referrer gets $1 of a sale. The sale's funds are pending for days, and a transfer from the available balance would
+// be refused until then. With source_transaction, Stripe accepts it at once and pays it when the funds arrive.
+func ExampleClient_Create() {
+	ctx := context.Background()
+	ops, sim, stop := startExample()
+	defer stop()
+	payments := oncestripe.New(sim.Key, &oncestripe.Config{URL: sim.URL})
+	reward.Handle(ops, func(ctx context.Context, op *once.Op, r Reward) (string, error) {
+		transfer, err := payments.Create(ctx, op, oncestripe.CreateParams{
+			Path:   "/v1/transfers",
+			ListBy: "destination", // not transfer_group, which Stripe takes from the source_transaction
+			Params: oncestripe.Params{
+				"amount": "100", "currency": "usd", "destination": r.Referrer, "source_transaction": r.Charge,
+			},
+		})
+		return transfer.ID, err
+	})
+
+	sale, err := sim.API.PaymentIntents.New(&stripe.PaymentIntentParams{
+		Amount: stripe.Int64(1800), Currency: stripe.String("usd"), Confirm: stripe.Bool(true),
+		PaymentMethod: stripe.String("pm_card_visa"), PaymentMethodTypes: stripe.StringSlice([]string{"card"}),
+	})
+	if err != nil {
+		log.Fatal(err)
+	}
+	r := Reward{Charge: sale.LatestCharge.ID, Referrer: "acct_1"}
+	key, err := reward.Enqueue(ctx, ops, r, &once.Options{RunAt: time.Unix(sale.Created, 0)})
+	if err != nil {
+		log.Fatal(err)
+	}
+	op, err := ops.Run(ctx, key, nil) // a service runs ops.RunSweeper instead
+	if err != nil {
+		log.Fatal(err)
+	}
+	fmt.Println(op.Outcome)
+	for _, transfer := range sim.Transfers() {
+		fmt.Println(transfer.Destination, transfer.Amount)
+	}
+	// Output:
+	// succeeded
+	// acct_1 100
 }
 
 // startExample returns a client on a new database, and a simulator. A test uses oncetest.New and stripesim.Start.
