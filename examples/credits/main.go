@@ -1,12 +1,13 @@
-// Command credits sells credits through Stripe Checkout. It also rewards referrers and bills a monthly fee.
+// Command credits sells credits through Stripe Checkout, in packs and as a monthly plan.
 package main
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"database/sql"
+	_ "embed"
 	"errors"
-	"fmt"
 	"log"
 	"net/http"
 	"os"
@@ -28,20 +29,14 @@ import (
 	"once/oncestripe"
 )
 
-type account struct {
-	ID, Referrer string // Referrer is a connected account, or empty
-	Customer     string `gorm:"not null;uniqueIndex"`
-	TokenHash    []byte `gorm:"uniqueIndex"`
-	Credits      int64  `gorm:"not null;default:0"`
-	BilledMonth  string `gorm:"not null;default:''"`
-}
+//go:embed schema.sql
+var schema string
 
 type service struct {
 	db       *gorm.DB
 	ops      *once.Client
 	payments *oncestripe.Client
 	sdk      *stripe.Client
-	price    string // of 100 credits
 }
 
 func main() {
@@ -51,13 +46,12 @@ func main() {
 	check(err)
 	db, err := gorm.Open(postgres.New(postgres.Config{Conn: stdlib.OpenDBFromPool(pool)}))
 	check(err)
-	check(errors.Join(db.AutoMigrate(&account{}), oncemigrate.Up(ctx, pool, "")))
+	check(errors.Join(db.Exec(schema).Error, oncemigrate.Up(ctx, pool, "")))
 	secretKey := os.Getenv("STRIPE_SECRET_KEY")
 	payments := oncestripe.New(secretKey, &oncestripe.Config{Installation: os.Getenv("INSTALLATION")})
-	s := &service{db, once.NewClient(pool, nil), payments, stripe.NewClient(secretKey), os.Getenv("STRIPE_PRICE")}
+	s := &service{db, once.NewClient(pool, nil), payments, stripe.NewClient(secretKey)}
 	routes, err := s.register(ctx, os.Getenv("STRIPE_WEBHOOK_SECRET"))
 	check(err)
-	s.ops.Every("monthly-fees", time.Hour, func(ctx context.Context) error { return s.billMonth(ctx, time.Now()) })
 	server := &http.Server{Addr: "127.0.0.1:8090", Handler: routes, ReadTimeout: time.Minute}
 	go func() { log.Print(server.ListenAndServe()); stop() }()
 	s.ops.RunSweeper(ctx)
@@ -70,129 +64,194 @@ func check(err error) {
 	}
 }
 
-var since = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
+var since = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC) // when these routes first ran
 
 func (s *service) register(ctx context.Context, signingSecret string) (http.Handler, error) {
-	reward.Handle(s.ops, s.reward)
-	fee.Handle(s.ops, s.fee)
-	mux := http.NewServeMux()
-	mux.HandleFunc("POST /checkout", s.checkout)
+	customer.Handle(s.ops, s.createCustomer)
 	grant.Handle(s.ops, s.grant)
-	events, err := s.payments.ReceiveEvents(ctx, s.ops, oncestripe.RouteTo(grant, since, paidSession,
-		"checkout.session.completed", "checkout.session.async_payment_succeeded"))
+	takeBack.Handle(s.ops, s.takeBack)
+	events, err := s.payments.ReceiveEvents(ctx, s.ops,
+		oncestripe.RouteTo(grant, since, paidSession,
+			"checkout.session.completed", "checkout.session.async_payment_succeeded"),
+		oncestripe.RouteTo(grant, since, paidInvoice, "invoice.paid"),
+		oncestripe.RouteTo(takeBack, since, refundOfPayment, "refund.created", "refund.updated", "refund.failed"),
+		oncestripe.Sync("plan", since, subscriber, s.syncPlan,
+			"customer.subscription.created", "customer.subscription.updated", "customer.subscription.deleted"),
+	)
 	if err != nil {
 		return nil, err
 	}
 	webhook, err := events.Webhook(signingSecret)
+	mux := http.NewServeMux()
 	mux.Handle("POST /webhooks/stripe", webhook)
+	mux.HandleFunc("POST /checkout", s.checkout)
 	return mux, err
 }
 
-// checkout needs no operation, because a session that nobody pays has no effect.
 func (s *service) checkout(w http.ResponseWriter, r *http.Request) {
-	hash := sha256.Sum256([]byte(strings.TrimPrefix(r.Header.Get("Authorization"), "Bearer ")))
-	a, err := gorm.G[account](s.db).Where("token_hash = ?", hash[:]).Take(r.Context())
-	if errors.Is(err, gorm.ErrRecordNotFound) {
+	token := sha256.Sum256([]byte(strings.TrimPrefix(r.Header.Get("Authorization"), "Bearer ")))
+	opened, err := s.openSession(r.Context(), token[:], r.FormValue("plan") == "pro")
+	switch {
+	case errors.Is(err, gorm.ErrRecordNotFound):
 		http.Error(w, "Send your token as Authorization: Bearer.", http.StatusUnauthorized)
-		return
-	}
-	var session *stripe.CheckoutSession
-	if err == nil {
-		session, err = s.sdk.V1CheckoutSessions.Create(r.Context(), &stripe.CheckoutSessionCreateParams{
-			Mode: new("payment"), Customer: &a.Customer, SuccessURL: new("https://example.com/thanks"),
-			LineItems: []*stripe.CheckoutSessionCreateLineItemParams{{Price: &s.price, Quantity: new(int64(1))}},
-			// Only the server can set metadata. A visitor can set client_reference_id, in the URL of a Payment Link.
-			Metadata: map[string]string{"account": a.ID, "credits": "100", "referrer": a.Referrer,
-				oncestripe.MetadataInstallation: s.payments.Config().Installation},
-		})
-	}
-	if err != nil {
+	case err != nil:
 		log.Print(oncestripe.Redact(err.Error()))
 		http.Error(w, "Try again later.", http.StatusServiceUnavailable)
-		return
+	default:
+		http.Redirect(w, r, opened.URL, http.StatusSeeOther)
 	}
-	http.Redirect(w, r, session.URL, http.StatusSeeOther)
+}
+
+// openSession needs no operation for the session, because one that nobody pays has no effect.
+func (s *service) openSession(ctx context.Context, tokenHash []byte, pro bool) (*stripe.CheckoutSession, error) {
+	a, err := gorm.G[account](s.db).Where("token_hash = ?", tokenHash).Take(ctx)
+	if err != nil {
+		return nil, err
+	}
+	key, err := customer.Enqueue(ctx, s.ops, a, &once.Options{RunAt: time.Unix(a.CreatedAt, 0)})
+	if err != nil && !errors.Is(err, once.ErrFingerprint) { // which only means that the email has changed since
+		return nil, err
+	}
+	customerID, err := customer.Wait(ctx, s.ops, key)
+	if err != nil {
+		return nil, err
+	}
+	// Only the server can set metadata. A visitor can set client_reference_id, in the URL of a Payment Link.
+	metadata := map[string]string{"account": a.ID, "credits": "100", "installation": s.payments.Config().Installation}
+	item := &stripe.CheckoutSessionCreateLineItemParams{Price: new(os.Getenv("PACK_PRICE")), Quantity: new(int64(1))}
+	params := &stripe.CheckoutSessionCreateParams{
+		Mode: new("payment"), Customer: &customerID, SuccessURL: new("https://example.com/thanks"),
+		LineItems: []*stripe.CheckoutSessionCreateLineItemParams{item}, Metadata: metadata,
+	}
+	if pro { // a subscription and its invoices do not inherit the session's metadata
+		params.Mode, item.Price, metadata["credits"] = new("subscription"), new(os.Getenv("PRO_PRICE")), "1000"
+		params.SubscriptionData = &stripe.CheckoutSessionCreateSubscriptionDataParams{Metadata: metadata}
+	}
+	return s.sdk.V1CheckoutSessions.Create(ctx, params)
+}
+
+type account struct {
+	ID, Email string
+	CreatedAt int64
+}
+
+var customer = once.NewKind[account, string]("customer", func(a account) once.ID { return once.ID{"account": a.ID} })
+
+func (s *service) createCustomer(ctx context.Context, op *once.Op, a account) (string, error) {
+	created, err := s.payments.Create(ctx, op, oncestripe.CreateParams{
+		Path: "/v1/customers", ListBy: "email", Params: oncestripe.Params{"email": a.Email},
+	})
+	return created.ID, err
 }
 
 type purchase struct {
-	Session, Account, Referrer string
-	Credits                    int64
+	ID, Account, PaymentIntent string // ID is a session's or an invoice's
+	Amount, Credits            int64
 }
 
-var grant = once.NewKind[purchase, any]("grant", func(p purchase) once.ID { return once.ID{"session": p.Session} })
+var grant = once.NewKind[purchase, any]("grant", func(p purchase) once.ID { return once.ID{"object": p.ID} })
 
-type checkoutSession struct {
-	ID            string            `json:"id"`
-	PaymentStatus string            `json:"payment_status"`
-	Metadata      map[string]string `json:"metadata"`
+type session struct {
+	ID, Mode, Status string
+	PaymentStatus    string `json:"payment_status"`
+	PaymentIntent    string `json:"payment_intent"`
+	AmountTotal      int64  `json:"amount_total"`
+	Metadata         map[string]string
 }
 
-func paidSession(c checkoutSession) (purchase, bool, error) {
-	if c.PaymentStatus != "paid" || c.Metadata["credits"] == "" {
-		return purchase{}, false, nil // not paid yet, or for another product
+func paidSession(c session) (purchase, bool, error) {
+	paid := c.Status == "complete" && (c.PaymentStatus == "paid" || c.PaymentStatus == "no_payment_required")
+	if !paid || c.Mode != "payment" || c.Metadata["credits"] == "" {
+		return purchase{}, false, nil // not paid yet, granted by its invoice, or for another product
 	}
 	credits, err := strconv.ParseInt(c.Metadata["credits"], 10, 64)
-	return purchase{c.ID, c.Metadata["account"], c.Metadata["referrer"], credits}, true, err
+	return purchase{c.ID, c.Metadata["account"], c.PaymentIntent, c.AmountTotal, credits}, true, err
+}
+
+type subscription struct {
+	Customer string
+	Metadata map[string]string
+}
+
+type invoice struct {
+	ID            string
+	BillingReason string        `json:"billing_reason"`
+	Subscription  *subscription `json:"subscription_details"` // before API version 2025-03-31
+	Parent        struct {
+		Subscription *subscription `json:"subscription_details"`
+	}
+}
+
+func paidInvoice(in invoice) (purchase, bool, error) {
+	sub := cmp.Or(in.Parent.Subscription, in.Subscription)
+	startsMonth := in.BillingReason == "subscription_create" || in.BillingReason == "subscription_cycle"
+	if startsMonth && sub == nil {
+		return purchase{}, false, errors.New("the invoice has no subscription_details; check its API version")
+	}
+	if !startsMonth || sub.Metadata["credits"] == "" {
+		return purchase{}, false, nil // a change within the month, or for another product
+	}
+	credits, err := strconv.ParseInt(sub.Metadata["credits"], 10, 64)
+	return purchase{ID: in.ID, Account: sub.Metadata["account"], Credits: credits}, true, err
 }
 
 func (s *service) grant(_ context.Context, op *once.Op, p purchase) (any, error) {
-	oncesql.OnCommit(op, func(ctx context.Context, tx *sql.Tx) error {
-		db := s.db.WithContext(ctx)
-		db.Statement.ConnPool = tx // the credits commit with the operation
-		if err := addCredits(db, p.Account, p.Credits); err != nil || p.Referrer == "" {
-			return err
-		}
-		_, err := oncesql.Enqueue(ctx, reward, s.ops, tx, p, &once.Options{RunAt: op.CreatedAt}) // the event's time
-		return err
-	})
+	s.onCommit(op, func(db *gorm.DB) error { return db.Create(&p).Error })
 	return nil, nil
 }
 
-func addCredits(db *gorm.DB, id string, credits int64) error {
-	result := db.Model(&account{}).Where("id = ?", id).Update("credits", gorm.Expr("credits + ?", credits))
-	if result.Error == nil && result.RowsAffected == 0 {
-		return fmt.Errorf("the account %q does not exist", id)
-	}
-	return result.Error
+type refund struct {
+	ID, Status    string
+	PaymentIntent string `json:"payment_intent"`
+	Amount        int64
 }
 
-var reward = once.NewKind[purchase, string]("reward", func(p purchase) once.ID { return once.ID{"session": p.Session} })
-
-func (s *service) reward(ctx context.Context, op *once.Op, p purchase) (string, error) {
-	transfer, err := s.payments.Create(ctx, op, oncestripe.CreateParams{
-		Path: "/v1/transfers", ListBy: "transfer_group",
-		Params: oncestripe.Params{
-			"amount": "100", "currency": "usd", "destination": p.Referrer, "transfer_group": p.Session,
-		},
-	})
-	return transfer.ID, err
-}
-
-type bill struct{ Customer, Month string }
-
-var fee = once.NewKind[bill, string]("fee", func(b bill) once.ID {
-	return once.ID{"customer": b.Customer, "month": b.Month}
+// A refund can fail even after it has succeeded, so each of its statuses is stored. The view balances subtracts it.
+var takeBack = once.NewKind[refund, any]("take-back", func(r refund) once.ID {
+	return once.ID{"refund": r.ID, "status": r.Status}
 })
 
-func (s *service) billMonth(ctx context.Context, now time.Time) error {
-	start := time.Date(now.UTC().Year(), now.UTC().Month(), 1, 0, 0, 0, 0, time.UTC)
-	month := start.Format("2006-01")
-	return s.db.WithContext(ctx).Transaction(func(db *gorm.DB) error {
-		var due []string
-		err := db.Raw("UPDATE accounts SET billed_month = $1 WHERE billed_month < $1 RETURNING customer", month).
-			Scan(&due).Error
-		tx := db.Statement.ConnPool.(oncesql.Tx)
-		for i := 0; err == nil && i < len(due); i++ {
-			_, err = oncesql.Enqueue(ctx, fee, s.ops, tx, bill{due[i], month}, &once.Options{RunAt: start})
-		}
-		return err
-	})
+func refundOfPayment(r refund) (refund, bool, error) { return r, r.PaymentIntent != "", nil }
+
+func (s *service) takeBack(_ context.Context, op *once.Op, r refund) (any, error) {
+	s.onCommit(op, func(db *gorm.DB) error { return db.Create(&r).Error })
+	return nil, nil
 }
 
-func (s *service) fee(ctx context.Context, op *once.Op, b bill) (string, error) {
-	item, err := s.payments.Create(ctx, op, oncestripe.CreateParams{
-		Path: "/v1/invoiceitems", ListBy: "customer",
-		Params: oncestripe.Params{"customer": b.Customer, "amount": "500", "currency": "usd", "description": b.Month},
+func subscriber(sub subscription) (string, error) {
+	if sub.Metadata["credits"] == "" {
+		return "", nil // for another product
+	}
+	return sub.Customer, nil
+}
+
+type plan struct{ ID, Name string } // ID is the account's
+
+// syncPlan reads all of a customer's subscriptions, because one can end after the next has begun.
+func (s *service) syncPlan(ctx context.Context, op *once.Op, customerID string) error {
+	p := plan{Name: "free"}
+	params := &stripe.SubscriptionListParams{Customer: &customerID, Status: new("all")}
+	for sub, err := range s.sdk.V1Subscriptions.List(ctx, params).All(ctx) {
+		if err != nil {
+			return err
+		}
+		if sub.Metadata["credits"] == "" {
+			continue // for another product
+		}
+		p.ID = sub.Metadata["account"]
+		if sub.Status == "active" || sub.Status == "trialing" || sub.Status == "past_due" {
+			p.Name = "pro"
+		}
+	}
+	s.onCommit(op, func(db *gorm.DB) error { return db.Save(&p).Error })
+	return nil
+}
+
+// onCommit runs fn in the transaction that finishes op.
+func (s *service) onCommit(op *once.Op, fn func(*gorm.DB) error) {
+	oncesql.OnCommit(op, func(ctx context.Context, tx *sql.Tx) error {
+		db := s.db.WithContext(ctx)
+		db.Statement.ConnPool = tx
+		return fn(db)
 	})
-	return item.ID, err
 }
