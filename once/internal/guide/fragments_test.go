@@ -130,3 +130,17 @@ func _(
 	env.Do(func(ctx context.Context) error { return service.bill(ctx, month) })
 	require.Len(t, sim.Charges(), 1)
 }
+
+func _(
+	env *oncetest.Env, sim *stripesim.Sim, payments *oncestripe.Client, subscription func(status string) any,
+	newService func(*pgxpool.Pool, *once.Client, *oncestripe.Client) struct{ webhook http.Handler },
+) {
+	var webhook http.Handler
+	env.Start(func() { webhook = newService(env.Pool, env.Client, payments).webhook })
+	deliver := func(context.Context) error { return sim.DeliverWebhooks(webhook, "/") }
+
+	sim.Emit("customer.subscription.created", subscription("active"))
+	env.Do(deliver)
+	sim.Emit("customer.subscription.deleted", subscription("canceled"))
+	env.Do(deliver)
+}
