@@ -80,11 +80,11 @@ func (ev *Events) receive(ctx context.Context, e event) error {
 	if err := wakeFor(ctx, ev.ops, e); err != nil || !slices.Contains(ev.types(), e.Type) {
 		return err
 	}
-	cursors, err := ev.loadCursors(ctx)
-	if err != nil {
-		return err
-	}
 	return ev.inTx(ctx, func(tx pgx.Tx) error {
+		cursors, err := ev.loadCursors(ctx, ev.schema.On(tx)) // in tx, so that no restore can come in between
+		if err != nil {
+			return err
+		}
 		for _, c := range cursors {
 			if c.eventType != e.Type {
 				continue

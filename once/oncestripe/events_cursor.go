@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"once"
+	"once/internal/store"
 )
 
 const (
@@ -60,7 +61,7 @@ func earliest(cursors []cursor, route string, t time.Time) time.Time {
 func minTime(a, b time.Time) time.Time { return slices.MinFunc([]time.Time{a, b}, time.Time.Compare) }
 
 // loadCursors returns a cursor for each route and type. It stores those that are missing, as after a restore.
-func (ev *Events) loadCursors(ctx context.Context) (cursors []cursor, _ error) {
+func (ev *Events) loadCursors(ctx context.Context, db store.DB) (cursors []cursor, _ error) {
 	var names, types []string
 	var since []int64
 	for _, r := range ev.routes {
@@ -69,7 +70,7 @@ func (ev *Events) loadCursors(ctx context.Context) (cursors []cursor, _ error) {
 			names, types, since = append(names, r.Name), append(types, t), append(since, r.since.Unix())
 		}
 	}
-	rows, _ := ev.db.Query(ctx, `
+	rows, _ := db.Query(ctx, `
 		WITH cursors AS (
 			SELECT n, route, event_type, c.scope IS NULL AS missing, now, coalesce(c.added_at, second) AS added_at,
 				coalesce(c.read_to, greatest(since, second - $5)) AS read_to
@@ -97,7 +98,7 @@ func (ev *Events) loadCursors(ctx context.Context) (cursors []cursor, _ error) {
 
 // checkCursors loads the cursors, and reports those that are held or have missed events.
 func (ev *Events) checkCursors(ctx context.Context) ([]cursor, error) {
-	cursors, err := ev.loadCursors(ctx)
+	cursors, err := ev.loadCursors(ctx, ev.db)
 	for i := 0; err == nil && i < len(cursors); i++ {
 		c, expired := cursors[i], cursors[i].now.Add(-eventRetention)
 		switch {
@@ -189,7 +190,7 @@ func (ev *Events) runForCursor(ctx context.Context, rec record) error {
 	if !rec.MissedSince.IsZero() {
 		return rec.cursorError()
 	}
-	cursors, err := ev.loadCursors(ctx)
+	cursors, err := ev.loadCursors(ctx, ev.db)
 	if err != nil {
 		return err
 	}

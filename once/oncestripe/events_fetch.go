@@ -37,7 +37,7 @@ func (ev *Events) Fetch(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*time.Second) // the fetch may have timed out
 	defer cancel()
-	cursors, err := ev.loadCursors(ctx)
+	cursors, err := ev.loadCursors(ctx, ev.db)
 	if err == nil {
 		err = ev.inTx(ctx, func(tx pgx.Tx) error { return ev.catchUp(ctx, tx, cursors) })
 	}

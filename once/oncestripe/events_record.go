@@ -272,7 +272,7 @@ func (ev *Events) routeAgain(ctx context.Context, op *once.Op, rec record) error
 		return Decide(op, err)
 	}
 	e := ev.decodeFetched(object.JSON)
-	cursors, err := ev.loadCursors(ctx)
+	cursors, err := ev.loadCursors(ctx, ev.db)
 	if err != nil {
 		return err
 	}
