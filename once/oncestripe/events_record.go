@@ -141,7 +141,8 @@ func (ev *Events) enqueueWork(
 	request := *w.operation
 	err := ev.schema.On(tx).QueryRow(ctx, `
 		SELECT least($4::timestamptz, min(created_at) FILTER (WHERE state <> 'done')),
-			coalesce(min(params ->> 'event') FILTER (WHERE outcome <> 'succeeded' OR result <> 'null'), '')
+			coalesce(min(params ->> 'event')
+				FILTER (WHERE cancel_requested OR outcome <> 'succeeded' OR result <> 'null'), '')
 		FROM /* schema */operations
 		WHERE subject_type = $1 AND subject_id = $2 AND (kind = $3) IS TRUE`,
 		subjectType, rec.Object, ev.records(rec.Route).Name(), runAt).Scan(&request.RunAt, &ended)
