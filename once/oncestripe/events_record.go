@@ -261,10 +261,9 @@ func (ev *Events) run(ctx context.Context, op *once.Op, rec record) (any, error)
 
 // routeAgain reads an event that could not be routed from Stripe, and routes it.
 func (ev *Events) routeAgain(ctx context.Context, op *once.Op, rec record) error {
+	// The read is not tracked, because Abandon would take it for an effect and let the run succeed.
 	request := rawRequest{name: "retrieve", path: "/v1/events/" + url.PathEscape(rec.Event)}
-	object, err := track(ctx, op, func(ctx context.Context) (Object, once.CallInfo, error) {
-		return ev.client.requests.rawObject(ctx, request)
-	})
+	object, _, err := ev.client.requests.rawObject(ctx, request)
 	if IsNotFound(err) {
 		return rec.stuck(ReasonUnroutedEvent, "Stripe no longer has the event, or the API key is for another account. "+
 			"Compare your records with Stripe's, and then abandon this operation")
