@@ -75,6 +75,16 @@ func (ev *Events) routeNames() (names []string) {
 	return slices.Compact(slices.Sorted(slices.Values(names)))
 }
 
+// routeFor returns the route that has a name and a type. During a rollout, only a newer process may have it.
+func (ev *Events) routeFor(name, eventType string) (Route, error) {
+	for _, r := range ev.routes {
+		if r.Name == name && slices.Contains(r.types, eventType) {
+			return r, nil
+		}
+	}
+	return Route{}, fmt.Errorf("the route %q does not have the type %q", name, eventType)
+}
+
 // receive stores what a delivered event calls for. After a crash or an error, Stripe delivers it again.
 func (ev *Events) receive(ctx context.Context, e event) error {
 	if err := wakeFor(ctx, ev.ops, e); err != nil || !slices.Contains(ev.types(), e.Type) {

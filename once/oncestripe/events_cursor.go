@@ -36,16 +36,7 @@ func (c cursor) since() time.Time { return c.route.since.Truncate(time.Second).U
 func (c cursor) held() bool { return c.readTo.Before(c.since()) }
 
 func (c cursor) holdRecord() record {
-	return record{Route: c.route.Name, Type: c.eventType, HeldAt: c.readTo, Since: c.since()}
-}
-
-func cursorOf(cursors []cursor, route, eventType string) (cursor, bool) {
-	for _, c := range cursors {
-		if c.route.Name == route && c.eventType == eventType {
-			return c, true
-		}
-	}
-	return cursor{}, false
+	return record{Route: c.route.Name, HeldAt: c.readTo, Since: c.since()}
 }
 
 // earliest returns the position of a route's earliest cursor, or t if that is earlier.
@@ -187,32 +178,33 @@ func (ev *Events) catchUp(ctx context.Context, tx pgx.Tx, cursors []cursor) erro
 
 // runForCursor is the run of a record that reports a cursor's trouble. It succeeds once the cursor has moved.
 func (ev *Events) runForCursor(ctx context.Context, rec record) error {
-	if !rec.MissedSince.IsZero() {
-		return rec.cursorError()
-	}
-	cursors, err := ev.loadCursors(ctx, ev.db)
-	if err != nil {
-		return err
-	}
-	c, found := cursorOf(cursors, rec.Route, rec.Type)
 	switch {
-	case !found && rec.Type != "": // during a rollout, a newer process has it
-		return fmt.Errorf("the route %q does not have the type %q", rec.Route, rec.Type)
-	case !rec.StalledAt.IsZero():
-		return ev.fetch(ctx)
-	case c.readTo.Equal(rec.HeldAt):
+	case !rec.MissedSince.IsZero():
 		return rec.cursorError()
+	case !rec.HeldAt.IsZero():
+		// Every release's cursors count, because a report that has ended lets them skip the gap.
+		held, err := ev.db.Exec(ctx, `
+			SELECT FROM /* schema */once_stripe_cursors
+			WHERE scope = $1 AND route = $2 AND read_to = $3`, ev.scope, rec.Route, rec.HeldAt.Unix())
+		if err == nil && held.RowsAffected() > 0 {
+			return rec.cursorError()
+		}
+		return err
+	case rec.Type != "":
+		if _, err := ev.routeFor(rec.Route, rec.Type); err != nil {
+			return err
+		}
 	}
-	return nil
+	return ev.fetch(ctx)
 }
 
 // cursorError says what an operator must do about a gap.
 func (r record) cursorError() *once.StuckError {
 	if !r.HeldAt.IsZero() {
 		return &once.StuckError{Reason: ReasonSinceTooLate, Err: fmt.Errorf(
-			"%s has been fetched only until %s, but the route's since is %s. since must be a constant, so put the "+
-				"earlier one back. If other code has handled the events in between, abandon this operation to skip them",
-			r.Type, r.HeldAt.Format(time.RFC3339), r.Since.Format(time.RFC3339))}
+			"events have been fetched only until %s, but the route's since is %s. If that is a mistake, deploy the "+
+				"earlier one as a constant. If other code has handled the events in between, abandon this operation",
+			r.HeldAt.Format(time.RFC3339), r.Since.Format(time.RFC3339))}
 	}
 	return &once.StuckError{Reason: ReasonEventsExpired, Err: fmt.Errorf(
 		"events have not been fetched since %s, and Stripe keeps them for only 30 days; compare your records for "+

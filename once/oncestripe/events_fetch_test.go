@@ -13,6 +13,7 @@ import (
 
 	"once"
 	"once/internal/store"
+	"once/onceadmin"
 	"once/oncemigrate"
 	"once/stripesim"
 )
@@ -89,10 +90,10 @@ func TestRunAt_OfARetryIsThatOfTheDelivery(t *testing.T) {
 	s.pay(paidLater, "cs_1")
 	s.deliver()
 	s.fix = nil
-	s.Advance(30 * time.Minute)
-	s.Exec(`UPDATE once_stripe_cursors SET read_to = $1`, s.Now().Unix()) // as if the first event had expired
-	s.Exec(`DELETE FROM operations WHERE state = 'pending'`)
-	s.retry(s.requireAlerts(ReasonUnroutedEvent)[0])
+	stuck := s.requireAlerts(ReasonUnroutedEvent)[0]
+	require.NoError(t, onceadmin.NewCommands(s.Pool).Retry(t.Context(), stuck, nil))
+	_, err := s.Client.Run(t.Context(), stuck.Key, nil)
+	require.NoError(t, err)
 	s.requireGrantDueAt(s.since)
 }
 
@@ -154,12 +155,12 @@ func TestSince_OverThirtyDaysBackIsNotAGap(t *testing.T) {
 
 // hold loses a sale, and restarts with a since from the clock.
 func (s *seller) hold() (constant time.Time) {
-	s.start(completed)
+	s.start(completed, paidLater)
 	s.pay(completed, "in the gap")
 	s.lose()
 	s.Advance(3 * time.Hour)
 	constant, s.since = s.since, s.Now()
-	s.start(completed)
+	s.start(completed, paidLater)
 	s.requireAlerts(ReasonSinceTooLate)
 	s.pay(completed, "delivered")
 	s.deliver()
@@ -174,7 +175,7 @@ func (s *seller) hold() (constant time.Time) {
 func TestSince_ThatIsLaterThanTheCursorHoldsItUntilCorrected(t *testing.T) {
 	s := newSeller(t)
 	s.since = s.hold()
-	s.start(completed)
+	s.start(completed, paidLater)
 	s.Drain()
 	require.ElementsMatch(t, []string{"in the gap", "delivered", "after the gap"}, s.granted())
 	s.requireAlerts()
@@ -186,12 +187,12 @@ func TestSince_SkipsOnlyTheGapThatAnOperatorHasAccepted(t *testing.T) {
 	accepted := s.since
 	s.abandon(s.requireAlerts(ReasonSinceTooLate)[0])
 	s.since = s.Now()
-	s.start(completed)
+	s.start(completed, paidLater)
 	s.fetch()
 	s.requireAlerts(ReasonSinceTooLate)
 
 	s.since = accepted
-	s.start(completed)
+	s.start(completed, paidLater)
 	s.fetch()
 	s.Drain()
 	require.ElementsMatch(t, []string{"delivered", "after the gap"}, s.granted())

@@ -30,7 +30,7 @@ type record struct {
 	Subject  string    `json:"subject,omitzero"`  // for Sync
 	Recorded time.Time `json:"recorded,omitzero"` // for Sync; the database's clock, unlike CreatedAt
 
-	Type        string    `json:"type,omitzero"`
+	Type        string    `json:"type,omitzero"`         // with StalledAt
 	Since       time.Time `json:"since,omitzero"`        // with HeldAt
 	StalledAt   time.Time `json:"stalled_at,omitzero"`   // the cursor is far behind
 	MissedSince time.Time `json:"missed_since,omitzero"` // Stripe has dropped the events at the cursor
@@ -42,7 +42,7 @@ func (r record) identity() once.ID {
 	case !r.StalledAt.IsZero():
 		return once.ID{"stalledAt": r.StalledAt.Format(time.RFC3339), "type": r.Type}
 	case !r.HeldAt.IsZero():
-		return once.ID{"heldAt": r.HeldAt.Format(time.RFC3339), "type": r.Type}
+		return once.ID{"heldAt": r.HeldAt.Format(time.RFC3339)}
 	case !r.MissedSince.IsZero():
 		return once.ID{"missedSince": r.MissedSince.Format(time.RFC3339)}
 	}
@@ -272,26 +272,21 @@ func (ev *Events) routeAgain(ctx context.Context, op *once.Op, rec record) error
 		return Decide(op, err)
 	}
 	e := ev.decodeFetched(object.JSON)
-	cursors, err := ev.loadCursors(ctx, ev.db)
+	r, err := ev.routeFor(rec.Route, e.Type)
 	if err != nil {
 		return err
 	}
-	c, found := cursorOf(cursors, rec.Route, e.Type)
-	if !found { // during a rollout, a newer process has it
-		return fmt.Errorf("the route %q does not have the type %q", rec.Route, e.Type)
-	}
 
-	w, err := ev.plan(ctx, c.route, e, rec)
+	w, err := ev.plan(ctx, r, e, rec)
 	switch {
 	case err != nil:
 		return err
 	case w.subject != "":
-		rec.Subject, rec.Recorded = w.subject, c.now
-		return ev.sync(ctx, op, c.route.sync, rec)
+		rec.Subject, rec.Recorded = w.subject, op.UpdatedAt
+		return ev.sync(ctx, op, r.sync, rec)
 	case w.operation != nil:
-		runAt, retried := minTime(op.CreatedAt, earliest(cursors, rec.Route, e.Created)), op.Reason
 		op.OnCommit(func(ctx context.Context, tx pgx.Tx) error {
-			return ev.enqueueWork(ctx, tx, rec, w, runAt, retried)
+			return ev.enqueueWork(ctx, tx, rec, w, minTime(op.CreatedAt, e.Created), op.Reason)
 		})
 	}
 	return nil
