@@ -8,4 +8,5 @@ func TestStories_Many(t *testing.T) {
 	defaultStories = 100
 	t.Run("charge", TestStories_ChargeAtMostOnce)
 	t.Run("create", TestStories_CreateAtMostOnce)
+	t.Run("events", TestStories_EventsTakeEffectOnce)
 }
