@@ -58,7 +58,7 @@ func (c *Client) ReceiveEvents(ctx context.Context, ops *once.Client, routes ...
 	if len(routes) == 0 {
 		return ev, nil
 	}
-	if _, err := ev.checkCursors(ctx); err != nil && !errors.Is(err, errCursorMoved) {
+	if err := ev.start(ctx); err != nil {
 		return nil, fmt.Errorf("starting to receive Stripe events: %w", err)
 	}
 	for _, name := range ev.routeNames() {
@@ -66,6 +66,24 @@ func (c *Client) ReceiveEvents(ctx context.Context, ops *once.Client, routes ...
 	}
 	ops.Every(ev.taskName(), fetchInterval, ev.Fetch)
 	return ev, nil
+}
+
+// start stores the cursors that are missing. Nothing rewinds a cursor, so it refuses a since that looks mistyped.
+func (ev *Events) start(ctx context.Context) error {
+	var limit time.Time
+	if err := ev.db.QueryRow(ctx, `SELECT clock_timestamp() + interval '7 days'`).Scan(&limit); err != nil {
+		return err
+	}
+	for _, r := range ev.routes {
+		if r.since.After(limit) {
+			return fmt.Errorf("the since of the route %q is over a week away, so no event would be fetched until %s; "+
+				"correct it", r.Name, r.since.Format(time.DateOnly))
+		}
+	}
+	if _, err := ev.checkCursors(ctx); !errors.Is(err, errCursorMoved) {
+		return err
+	}
+	return nil
 }
 
 func (ev *Events) routeNames() (names []string) {

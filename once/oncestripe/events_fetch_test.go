@@ -153,6 +153,19 @@ func TestSince_OverThirtyDaysBackIsNotAGap(t *testing.T) {
 	s.requireAlerts()
 }
 
+func TestSince_FarInTheFutureIsRefusedAndNotStored(t *testing.T) {
+	s := newSeller(t)
+	s.since = s.since.AddDate(1, 0, 0)
+	_, err := newClient(s.sim, Config{}).ReceiveEvents(t.Context(), s.Client, s.route(completed))
+	require.ErrorContains(t, err, "over a week away")
+
+	s.since = s.since.AddDate(-1, 0, -1)
+	s.start(completed)
+	s.pay(completed, "cs_1")
+	s.fetch()
+	require.Equal(t, []string{"cs_1"}, s.granted())
+}
+
 // hold loses a sale, and restarts with a since from the clock.
 func (s *seller) hold() (constant time.Time) {
 	s.start(completed, paidLater)
