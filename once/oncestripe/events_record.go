@@ -208,7 +208,8 @@ func (ev *Events) enqueue(ctx context.Context, tx pgx.Tx, rec record, runAt time
 	return err
 }
 
-// insert stores a record that has succeeded, or else is stuck, unless it exists.
+// insert stores a record that has succeeded, or else is stuck, unless it exists. If a concurrent transaction has just
+// recorded the event, tx must not store its work, so insert returns an error for which inTx starts again.
 func (ev *Events) insert(ctx context.Context, tx pgx.Tx, rec record, runAt time.Time, stuck *once.StuckError) error {
 	kind := ev.records(rec.Route)
 	key, keyErr := kind.Key(rec)
@@ -223,7 +224,7 @@ func (ev *Events) insert(ctx context.Context, tx pgx.Tx, rec record, runAt time.
 	if stuck != nil {
 		state, reason, message = once.Stuck, stuck.Reason, store.CleanText(stuck.Error())
 	}
-	_, err = ev.schema.On(tx).Exec(ctx, `
+	tag, err := ev.schema.On(tx).Exec(ctx, `
 		WITH inserted AS (
 			INSERT INTO /* schema */operations (op_key, kind, identity, subject_type, subject_id, params, fingerprint,
 				state, reason, error, outcome, result, created_at, updated_at, deadline_at, finished_at)
@@ -240,6 +241,9 @@ func (ev *Events) insert(ctx context.Context, tx pgx.Tx, rec record, runAt time.
 		FROM inserted`,
 		key, kind.Name(), string(identity), subjectType, subjectID, string(params), fingerprint,
 		state, reason, message, runAt, eventSource)
+	if err == nil && stuck == nil && tag.RowsAffected() == 0 {
+		return store.ErrLocked
+	}
 	return err
 }
 

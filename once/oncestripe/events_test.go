@@ -169,6 +169,22 @@ func TestEvents_AreRoutedOnceByAnyRelease(t *testing.T) {
 	s.requireAlerts()
 }
 
+func TestEvents_StoreNoWorkIfAnotherProcessRecordsThemFirst(t *testing.T) {
+	s := newSeller(t)
+	s.start(completed)
+	other := s.events
+	s.start(completed)
+	s.fix = func(session) error {
+		s.fix = broken
+		require.NoError(t, other.Fetch(t.Context()))
+		return nil
+	}
+	s.pay(completed, "cs_1")
+	s.deliver()
+	s.requireAlerts(ReasonUnroutedEvent)
+	require.Empty(t, s.granted())
+}
+
 func TestEvents_AreStoredWithTheirWorkOrNotAtAll(t *testing.T) {
 	s := newSeller(t)
 	s.start(completed)
