@@ -83,7 +83,7 @@ func (c *Consent) time() *time.Time {
 }
 
 // Abandon asks a worker to cancel op, and never causes its effect. A handler that is running is interrupted within
-// about a second.
+// about a second. The record of a Stripe event needs no worker, and is canceled at once unless it is running.
 //
 // Once op has been due, our own records cannot show that its effect has not happened, because a database restore may
 // have erased an attempt. The handler therefore asks the provider, through once.Call or an adapter. The operation is

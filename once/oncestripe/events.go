@@ -118,7 +118,7 @@ func (ev *Events) receive(ctx context.Context, e event) error {
 				continue
 			}
 			// A restore may have erased the work of an earlier event for the object, which is then yet to be fetched.
-			if err := ev.record(ctx, tx, c.route, e, earliest(cursors, c.route.Name, e.Created)); err != nil {
+			if err := ev.recordEvent(ctx, tx, c.route, e, earliest(cursors, c.route.Name, e.Created)); err != nil {
 				return err
 			}
 		}

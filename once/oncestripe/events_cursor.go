@@ -25,7 +25,7 @@ type cursor struct {
 	route     Route
 	eventType string
 	readTo    time.Time // every earlier event has been routed
-	addedAt   time.Time // events that had expired by then are not missed
+	addedAt   time.Time // no gap is reported until 30 days later, because it may start that far back
 	now       time.Time // the database's clock when the cursor was loaded
 }
 

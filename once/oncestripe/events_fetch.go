@@ -145,15 +145,19 @@ func (f fetchRun) list(ctx context.Context, from, until int64) (events []event, 
 // event. A batch has whole seconds, because a cursor cannot show that a restore has erased part of one.
 func (f fetchRun) route(ctx context.Context, events []event, until int64) error {
 	slices.Reverse(events)
-	for n := batchSize; n < len(events); n++ {
-		if next := events[n].Created; next.After(events[n-1].Created) {
-			if err := f.commit(ctx, events[:n], next.Unix()); err != nil {
-				return err
-			}
-			events, n = events[n:], batchSize-1
+	for {
+		n := batchSize
+		for n < len(events) && events[n].Created.Equal(events[n-1].Created) {
+			n++
 		}
+		if n >= len(events) {
+			return f.commit(ctx, events, until)
+		}
+		if err := f.commit(ctx, events[:n], events[n].Created.Unix()); err != nil {
+			return err
+		}
+		events = events[n:]
 	}
-	return f.commit(ctx, events, until)
 }
 
 // commit stores a batch's records and advances the cursors, in one transaction and only if they are where the batch
@@ -171,7 +175,7 @@ func (f fetchRun) commit(ctx context.Context, batch []event, until int64) error 
 				if c.eventType != e.Type || e.Created.Before(c.readTo) {
 					continue
 				}
-				if err := f.record(ctx, tx, c.route, e, earliest(f.held, c.route.Name, e.Created)); err != nil {
+				if err := f.recordEvent(ctx, tx, c.route, e, earliest(f.held, c.route.Name, e.Created)); err != nil {
 					return fmt.Errorf("recording %s: %w", e.ID, err)
 				}
 			}

@@ -49,7 +49,7 @@ func (r record) identity() once.ID {
 	return once.ID{"eventId": r.Event}
 }
 
-func (r record) subject() (typ, id string) {
+func (r record) operationSubject() (typ, id string) {
 	if r.Object == "" {
 		return "", ""
 	}
@@ -62,7 +62,7 @@ func (ev *Events) records(route string) once.Kind[record, any] {
 	if account := ev.client.requests.account; account != nil {
 		name += "/" + *account
 	}
-	return once.NewKind[record, any](name, record.identity).WithSubject(record.subject)
+	return once.NewKind[record, any](name, record.identity).WithSubject(record.operationSubject)
 }
 
 // find returns the operation of a record. Its Key is empty if there is none.
@@ -78,9 +78,9 @@ func (ev *Events) find(ctx context.Context, tx pgx.Tx, rec record) (once.Operati
 	return op, err
 }
 
-// record gives e to r unless r has recorded it, and stores the record and the work in tx. The work's RunAt is no later
-// than runAt. An event that calls for nothing leaves no record.
-func (ev *Events) record(ctx context.Context, tx pgx.Tx, r Route, e event, runAt time.Time) error {
+// recordEvent gives e to r unless r has recorded it, and stores the record and the work in tx. The work's RunAt is no
+// later than runAt. An event that calls for nothing leaves no record.
+func (ev *Events) recordEvent(ctx context.Context, tx pgx.Tx, r Route, e event, runAt time.Time) error {
 	rec := record{Route: r.Name, Event: e.ID, Object: cmp.Or(store.CleanText(decodeObject(e.Object).ID), e.ID)}
 	if existing, err := ev.find(ctx, tx, rec); err != nil || existing.Key != "" {
 		return err
@@ -219,7 +219,7 @@ func (ev *Events) insert(ctx context.Context, tx pgx.Tx, rec record, runAt time.
 	if err := cmp.Or(keyErr, identityErr, paramsErr, err); err != nil {
 		return err
 	}
-	subjectType, subjectID := rec.subject()
+	subjectType, subjectID := rec.operationSubject()
 	state, reason, message := once.Done, once.Reason(""), ""
 	if stuck != nil {
 		state, reason, message = once.Stuck, stuck.Reason, store.CleanText(stuck.Error())

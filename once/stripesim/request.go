@@ -206,8 +206,9 @@ func (x *exchange) run() (v any, err *apiError) {
 	}
 
 	v, err = x.ep.run(&x.call)
-	if o := x.acct.findEmitted(x.r.URL.Path); o != nil && err != nil && x.ep.method == "GET" && !x.publishable {
-		return o.wire(), nil // the simulator has no object of its own with that ID
+	notFound := err != nil && err.status == http.StatusNotFound && x.ep.method == "GET" && !x.publishable
+	if o := x.acct.findEmitted(x.r.URL.Path); o != nil && notFound {
+		return o.wire(), nil
 	}
 	if err != nil {
 		return nil, err
