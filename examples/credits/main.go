@@ -243,7 +243,9 @@ func (s *service) syncPlan(ctx context.Context, op *once.Op, customerID string) 
 			p.Name = "pro"
 		}
 	}
-	s.onCommit(op, func(db *gorm.DB) error { return db.Save(&p).Error })
+	if p.ID != "" {
+		s.onCommit(op, func(db *gorm.DB) error { return db.Save(&p).Error })
+	}
 	return nil
 }
 
