@@ -121,7 +121,7 @@ func (e *Env) compare(got, want summary) {
 	if got.effects != want.effects {
 		e.t.Errorf("oncetest: the provider has %d effects, but %d without faults", got.effects, want.effects)
 	}
-	if s.reversedEvents && e.routes != "" {
+	if s.reversedEvents && e.routes != "" && !e.hasStuck(once.ReasonKeyExpired) { // that rightly stops old work
 		e.compareState(got.state, e.samples)
 	}
 	if s.backup != "" { // the repeated work may rightly find something else, such as a voided payment
@@ -165,6 +165,12 @@ func (e *Env) compareState(got state, samples []state) {
 	}
 }
 
+func (e *Env) hasStuck(reason once.Reason) bool {
+	return slices.ContainsFunc(e.operations(), func(op once.Operation) bool {
+		return op.State == once.Stuck && op.Reason == reason
+	})
+}
+
 // maxEvents limits the timeline of each operation in a report.
 const maxEvents = 30
 
@@ -176,6 +182,9 @@ func (e *Env) report() {
 	cause := e.trial.cause
 	if e.trial.backup != "" && e.deliveredEvents() > 0 && e.routes == "" && !e.trial.reversedEvents {
 		cause += " " + causeLostEvent
+	}
+	if e.trial.backup != "" && e.hasStuck(reasonEventsExpired) {
+		cause = causeLongStory
 	}
 	e.t.Logf("oncetest: the scenario %q failed.\nUsual cause: %s\n%s", e.trial.name, cause, e.describe())
 }
@@ -197,7 +206,7 @@ func (e *Env) describe() string {
 
 func (e *Env) timelines() string {
 	var b strings.Builder
-	for _, op := range e.operations() {
+	for _, op := range slices.DeleteFunc(e.operations(), isFinishedRecord) {
 		fmt.Fprintf(&b, "%s %s is %s\n", op.Kind, op.Identity,
 			strings.Join(strings.Fields(fmt.Sprintln(op.State, op.Outcome, op.Reason, op.Error)), " "))
 		events, err := onceadmin.NewQueries(e.Pool).Timeline(e.t.Context(), op.Key)

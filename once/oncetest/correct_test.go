@@ -189,6 +189,19 @@ func TestRun_PassesAServiceWithRoutes(t *testing.T) {
 				return oncestripe.RouteTo(notices, b.since(), ignore, created)
 			}}
 		},
+		"steps without a lookup, days apart": func(b *subscriptions) {
+			b.routes = []route{func() oncestripe.Route {
+				payouts.Handle(b.env.Client, b.pay)
+				params := func(o object) (payout, bool, error) { return payout{o.Status}, true, nil }
+				return oncestripe.RouteTo(payouts, b.since(), params, created, deleted)
+			}}
+			cancel := b.assert
+			b.assert = func() {
+				b.env.Advance(72 * time.Hour)
+				cancel()
+				require.Len(b.t, b.provider.Effects(), 2)
+			}
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

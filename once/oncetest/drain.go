@@ -17,6 +17,7 @@ const maxTaskGap = 7 * 24 * time.Hour
 const (
 	reasonRequiresAction   = "requires_action"
 	reasonConflictingEvent = "conflicting_event"
+	reasonEventsExpired    = "events_expired"
 )
 
 // Drain runs operations until each is done or stuck. Whenever none is due, it advances the clock to the next retry,

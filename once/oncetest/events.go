@@ -31,17 +31,23 @@ func (e *Env) fetchTasks() (names string) {
 	return names
 }
 
-// requireStart fails a test under Run whose routes would not be set up again after a restore.
-func (e *Env) requireStart() {
+// checkRoutes fails a test under Run whose routes could not fetch the events that a restore erases.
+func (e *Env) checkRoutes() {
 	e.t.Helper()
-	if e.trial.name == "" || e.routes != "" {
+	if e.trial.name == "" || e.baseline != nil { // the first subtest stands for all
 		return
 	}
-	var hasRoutes bool
-	e.must(e.Pool.QueryRow(e.t.Context(), `SELECT EXISTS (SELECT FROM once_stripe_cursors)`).Scan(&hasRoutes))
-	if hasRoutes {
+	var hasRoutes, early bool
+	e.must(e.Pool.QueryRow(e.t.Context(), `
+		SELECT count(*) > 0, count(*) FILTER (WHERE to_timestamp(read_to) > clock_timestamp()) > 0
+		FROM once_stripe_cursors`).Scan(&hasRoutes, &early))
+	switch {
+	case hasRoutes && e.routes == "":
 		e.t.Fatal("oncetest: the service has event routes, so Run must restart it after a restore; " +
 			"register its handlers and call ReceiveEvents inside Env.Start")
+	case early:
+		e.t.Fatal("oncetest: a route's since is in the future, so its events cannot be fetched after a restore; " +
+			"pass an earlier one in tests")
 	}
 }
 

@@ -388,6 +388,22 @@ var mistakesInTests = []mistake{
 		s.subscribe().receiveEvents()
 		s.start = nil
 	}},
+	{"since in the future", "no faults", "pass an earlier one", func(s *service) {
+		tomorrow := s.env.Now().Add(24 * time.Hour)
+		s.subscribe().since = func() time.Time { return tomorrow }
+	}},
+	{"story of two months", "restore before work", "lasts over 30 days", func(s *service) {
+		s.subscribe()
+		cancel := s.assert
+		s.assert = func() {
+			for range 2 {
+				s.env.Advance(16 * 24 * time.Hour)
+				s.env.Drain()
+			}
+			cancel()
+			(&credits{service: s}).requireOneGrant()
+		}
+	}},
 	{"no work", "no faults", "no operation ran", func(s *service) {
 		s.request, s.assert = func(context.Context) error { return nil }, func() {}
 	}},

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"once"
+	"once/internal/store"
 	"once/onceadmin"
 )
 
@@ -118,7 +119,10 @@ func Run(t *testing.T, test func(t *testing.T, env *Env)) {
 // as the customer, and then call Do to deliver the webhooks.
 func (e *Env) Do(work func(ctx context.Context) error) {
 	e.t.Helper()
-	e.requireStart()
+	e.checkRoutes()
+	if e.routes != "" { // a sweeper would have fetched while the test advanced the clock
+		store.RunTasks(e.t.Context(), e.Client)
+	}
 	e.trial.update(func(s *trialState) { s.inDo = true })
 	defer e.trial.update(func(s *trialState) { s.inDo = false })
 

@@ -76,9 +76,11 @@ const (
 	causeOrder = "The result depends on the order of events or operations, which is not guaranteed. For state that " +
 		"changes, such as a subscription's status, use oncestripe.Sync instead of RouteTo or the event's payload."
 	causeConflict = "Two events of one object give RouteTo different parameters. For state that changes, such as a " +
-		"subscription's status, use oncestripe.Sync."
+		"subscription's status, use oncestripe.Sync. If both effects are intended, add what differs to the identity."
 	causeSince = "A route's since comes from the clock, so the events that a restore has erased are before it and " +
 		"are not fetched. Write it as a constant."
+	causeLongStory = "The story lasts over 30 days, so Stripe has dropped its first events when a restore erases " +
+		"them. Emit next month's events without advancing the clock, or use New instead of Run."
 	causeLookup = "Lookup reports an error as \"not found\". Return the error instead."
 )
 

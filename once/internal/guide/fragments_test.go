@@ -132,15 +132,17 @@ func _(
 }
 
 func _(
-	env *oncetest.Env, sim *stripesim.Sim, payments *oncestripe.Client, subscription func(status string) any,
+	t *testing.T, env *oncetest.Env, sim *stripesim.Sim, payments *oncestripe.Client, planOf func(string) string,
 	newService func(*pgxpool.Pool, *once.Client, *oncestripe.Client) struct{ webhook http.Handler },
 ) {
 	var webhook http.Handler
 	env.Start(func() { webhook = newService(env.Pool, env.Client, payments).webhook })
 	deliver := func(context.Context) error { return sim.DeliverWebhooks(webhook, "/") }
 
-	sim.Emit("customer.subscription.created", subscription("active"))
+	sim.Emit("customer.subscription.created", map[string]any{"id": "sub_1", "customer": "cus_1", "status": "active"})
 	env.Do(deliver)
-	sim.Emit("customer.subscription.deleted", subscription("canceled"))
+	require.Equal(t, "pro", planOf("cus_1")) // the next event would hide a mistake here
+	sim.Emit("customer.subscription.deleted", map[string]any{"id": "sub_1", "customer": "cus_1", "status": "canceled"})
 	env.Do(deliver)
+	require.Equal(t, "free", planOf("cus_1"))
 }
