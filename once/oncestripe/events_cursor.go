@@ -167,7 +167,8 @@ func (ev *Events) catchUp(ctx context.Context, tx pgx.Tx, cursors []cursor) erro
 		if c.held() || c.now.Sub(c.readTo) < maxCursorLag {
 			continue
 		}
-		rec := record{Route: c.route.Name, Type: c.eventType, StalledAt: c.readTo}
+		day := c.now.UTC().Format(time.DateOnly)
+		rec := record{Route: c.route.Name, Type: c.eventType, StalledAt: c.readTo, Day: day}
 		if existing, err := ev.find(ctx, tx, rec); err != nil || existing.Key != "" {
 			return err
 		}

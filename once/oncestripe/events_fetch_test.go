@@ -237,13 +237,18 @@ func TestCatchUp_NeedsAttentionIfFetchingKeepsFailing(t *testing.T) {
 	s.start(completed)
 	s.pay(completed, "cs_1")
 	s.sim.Inject(stripesim.FaultRule{Kind: "permission_denied"})
-	for range 4 {
-		s.requireAlerts()
-		s.Advance(50 * time.Minute)
+	sweepAfter := func(d time.Duration) {
+		s.Advance(d)
 		_, err := s.Client.Sweep(t.Context())
 		require.NoError(t, err)
 	}
-	s.requireAlerts(once.ReasonOutcomeUnknown)
+	for _, wait := range []time.Duration{3 * time.Hour, 24 * time.Hour} { // abandoning it silences it only for a day
+		sweepAfter(wait)
+		s.requireAlerts()
+		s.Advance(31 * time.Minute)
+		s.abandon(s.requireAlerts("")[0])
+	}
+	sweepAfter(24 * time.Hour)
 	s.sim.ClearFaults()
 	s.Drain()
 	require.Equal(t, []string{"cs_1"}, s.granted())

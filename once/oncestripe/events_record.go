@@ -31,6 +31,7 @@ type record struct {
 	Recorded time.Time `json:"recorded,omitzero"` // for Sync; the database's clock, unlike CreatedAt
 
 	Type        string    `json:"type,omitzero"`         // with StalledAt
+	Day         string    `json:"day,omitzero"`          // likewise, so that abandoning one does not silence the next day's
 	Since       time.Time `json:"since,omitzero"`        // with HeldAt
 	StalledAt   time.Time `json:"stalled_at,omitzero"`   // the cursor is far behind
 	MissedSince time.Time `json:"missed_since,omitzero"` // Stripe has dropped the events at the cursor
@@ -40,7 +41,7 @@ type record struct {
 func (r record) identity() once.ID {
 	switch {
 	case !r.StalledAt.IsZero():
-		return once.ID{"stalledAt": r.StalledAt.Format(time.RFC3339), "type": r.Type}
+		return once.ID{"stalledAt": r.StalledAt.Format(time.RFC3339), "type": r.Type, "day": r.Day}
 	case !r.HeldAt.IsZero():
 		return once.ID{"heldAt": r.HeldAt.Format(time.RFC3339)}
 	case !r.MissedSince.IsZero():
