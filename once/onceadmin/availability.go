@@ -67,9 +67,13 @@ func Available(op once.Operation, now time.Time) Availability {
 
 	stuck, run := op.State == once.Stuck, refuseToRun(op, now)
 	needed := stuck && slices.Contains(unconfirmed, op.Reason)
+	resume := run
+	if stuck && op.Reason == store.ReasonConflictingEvent { // its handler takes a run for an operator's decision
+		resume = refuse(ErrStateChanged, "it needs a decision, so retry or abandon it")
+	}
 	return Availability{
 		Retry:   Verdict{Err: run, NeedsConsent: needed, AcceptsConsent: needed},
-		Resume:  Verdict{Err: run},
+		Resume:  Verdict{Err: resume},
 		Abandon: Verdict{NeedsConsent: needed, AcceptsConsent: needed || stuck && op.CancelRequested},
 		Resolve: Verdict{Err: refuseToResolve(op, now)},
 	}

@@ -161,8 +161,9 @@ func (ev *Events) enqueueWork(
 	case !errors.Is(err, once.ErrNotFound):
 		return err
 	case ended != "" && retried != ReasonConflictingEvent:
-		return rec.stuck(ReasonConflictingEvent, "an operator has ended %s, which is also about %s. If its work was "+
-			"done by hand, abandon this operation; otherwise retry it", ended, rec.Object)
+		return rec.stuck(ReasonConflictingEvent, "an operator has ended %s, which is also about %s. Abandon this "+
+			"operation if exactly this work was done by hand, and otherwise retry it: %s",
+			ended, rec.Object, w.params)
 	}
 
 	results, err := ev.ops.EnqueueManyTx(ctx, tx, request)
@@ -174,11 +175,10 @@ func (ev *Events) enqueueWork(
 
 // conflicts reports whether params differ from those that are stored. A field that only one of them has does not count,
 // because a release has added it.
-func conflicts(stored json.RawMessage, params any) bool {
-	encoded, _ := store.Marshal(params) // the request has checked that this works
+func conflicts(stored, params json.RawMessage) bool {
 	var a, b map[string]json.RawMessage
-	if json.Unmarshal(stored, &a) != nil || json.Unmarshal(encoded, &b) != nil {
-		a, b = map[string]json.RawMessage{"": stored}, map[string]json.RawMessage{"": encoded}
+	if json.Unmarshal(stored, &a) != nil || json.Unmarshal(params, &b) != nil {
+		a, b = map[string]json.RawMessage{"": stored}, map[string]json.RawMessage{"": params}
 	}
 	for name := range a {
 		x, _ := store.Canonical(a[name])

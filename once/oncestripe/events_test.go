@@ -265,7 +265,10 @@ func TestEvents_DoNotRepeatWorkThatAnOperatorMayHaveDone(t *testing.T) {
 			s.pay(paidLater, "cs_1")
 			s.deliver()
 			require.Empty(t, s.granted())
-			s.retry(s.requireAlerts(ReasonConflictingEvent)[0])
+			alert := s.requireAlerts(ReasonConflictingEvent)[0]
+			require.Contains(t, alert.Error, `"Session":"cs_1"`)
+			require.ErrorIs(t, onceadmin.NewCommands(s.Pool).Resume(t.Context(), alert), onceadmin.ErrStateChanged)
+			s.retry(alert)
 			require.Equal(t, []string{"cs_1"}, s.granted())
 		})
 	}

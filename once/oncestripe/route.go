@@ -31,7 +31,7 @@ type Route struct {
 // work is what an event calls for: an operation, a sync, or nothing.
 type work struct {
 	operation *once.Request
-	params    any // of operation
+	params    json.RawMessage // of operation
 	subject   string
 }
 
@@ -62,8 +62,9 @@ func RouteTo[T, P, R any](
 			return work{}, err
 		}
 		request := kind.Request(p, &once.Options{Source: eventSource})
+		encoded, _ := store.Marshal(p) // the request has any error
 		_, err = request.Key()
-		return work{operation: &request, params: p}, err
+		return work{operation: &request, params: encoded}, err
 	})}
 }
 

@@ -27,7 +27,8 @@ type SyncFunc func(ctx context.Context, op *once.Op, subject string) error
 // therefore never moves backward. One read serves every event that was recorded before it began.
 //
 // subject returns "" if the object calls for nothing. Otherwise it is like the params of [RouteTo], as are since and
-// types. Everything that writes the same copy must have the same name and subject.
+// types. Everything that writes the same copy must have the same name and subject. Routes that share a
+// name use the first one's handler.
 func Sync[T any](
 	name string, since time.Time, subject func(object T) (string, error), handler SyncFunc, types ...string,
 ) Route {

@@ -23,6 +23,9 @@ var (
 // and dates from when only the events that needed a retry were recorded.
 const EventRecordPrefix = "stripe-event-retry:"
 
+// ReasonConflictingEvent is oncestripe.ReasonConflictingEvent.
+const ReasonConflictingEvent = "conflicting_event"
+
 type withoutEffects struct{}
 
 // WithoutEffects returns a context under which an Op refuses to send requests.
