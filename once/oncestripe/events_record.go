@@ -30,8 +30,12 @@ type record struct {
 	Subject  string    `json:"subject,omitzero"`  // for Sync
 	Recorded time.Time `json:"recorded,omitzero"` // for Sync; the database's clock, unlike CreatedAt
 
+	// Only 0.3.0 wrote these. An operation with a field that is missing here would never run.
+	Created string `json:"created,omitzero"`
+	Account string `json:"account,omitzero"`
+
 	Type        string    `json:"type,omitzero"`         // with StalledAt
-	Day         string    `json:"day,omitzero"`          // likewise, so that abandoning one does not silence the next day's
+	Day         string    `json:"day,omitzero"`          // likewise, so that abandoning it lasts only a day
 	Since       time.Time `json:"since,omitzero"`        // with HeldAt
 	StalledAt   time.Time `json:"stalled_at,omitzero"`   // the cursor is far behind
 	MissedSince time.Time `json:"missed_since,omitzero"` // Stripe has dropped the events at the cursor
