@@ -84,14 +84,18 @@ func TestGrantsOnlyTheInvoicesThatStartAMonth(t *testing.T) {
 	).Credits)
 }
 
-func TestReadsAnInvoiceOfAnEarlierAPIVersion(t *testing.T) {
-	in := bill("in_1", "subscription_cycle", nil).with("subscription_details", object{"metadata": metadata("1000")})
-	delete(in, "parent")
-	require.Equal(t, 1000, newFixture(t).after("invoice.paid", in).Credits)
+func TestTakesBackARefundOfAnInvoice(t *testing.T) {
+	f := newFixture(t)
+	f.after("invoice.paid", bill("in_1", "subscription_cycle", metadata("1000")).with("amount_paid", 2000))
+	f.after("refund.created", refundOf("1", "re_1", 500, "succeeded"))
+	require.Equal(t, 750, f.after("invoice_payment.paid",
+		object{"id": "inpay_1", "invoice": "in_1", "payment": object{"payment_intent": "pi_1"}},
+		object{"id": "inpay_2", "invoice": "in_2", "payment": object{"payment_record": "pr_1"}},
+	).Credits)
 }
 
-func TestRefusesAnInvoiceOfAnUnknownAPIVersion(t *testing.T) {
-	_, _, err := paidInvoice(invoice{BillingReason: "subscription_cycle"})
+func TestRefusesAnInvoiceOfAnEarlierAPIVersion(t *testing.T) {
+	_, _, err := paidInvoice(stripe.Invoice{BillingReason: "subscription_cycle"})
 	require.ErrorContains(t, err, "API version")
 }
 
@@ -126,7 +130,7 @@ func TestTakesNothingBackForAnotherPayment(t *testing.T) {
 	f.after("invoice.paid", bill("in_1", "subscription_cycle", metadata("1000")))
 	require.Equal(t, 1100, f.after("refund.created",
 		refundOf("2", "re_1", 1000, "succeeded"),
-		refundOf("of_the_invoice", "re_2", 1000, "succeeded"),
+		refundOf("of_another_invoice", "re_2", 1000, "succeeded"),
 		refundOf("", "re_3", 1000, "succeeded").with("payment_intent", nil),
 	).Credits)
 }

@@ -68,12 +68,14 @@ var since = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC) // when these routes fir
 
 func (s *service) register(ctx context.Context, signingSecret string) (http.Handler, error) {
 	customer.Handle(s.ops, s.createCustomer)
-	grant.Handle(s.ops, s.grant)
-	takeBack.Handle(s.ops, s.takeBack)
+	grant.Handle(s.ops, insert[purchase](s))
+	link.Handle(s.ops, insert[payment](s))
+	takeBack.Handle(s.ops, insert[refund](s))
 	events, err := s.payments.ReceiveEvents(ctx, s.ops,
 		oncestripe.RouteTo(grant, since, paidSession,
 			"checkout.session.completed", "checkout.session.async_payment_succeeded"),
 		oncestripe.RouteTo(grant, since, paidInvoice, "invoice.paid"),
+		oncestripe.RouteTo(link, since, paymentOfInvoice, "invoice_payment.paid"),
 		oncestripe.RouteTo(takeBack, since, refundOfPayment, "refund.created", "refund.updated", "refund.failed"),
 		oncestripe.Sync("plan", since, subscriber, s.syncPlan,
 			"customer.subscription.created", "customer.subscription.updated", "customer.subscription.deleted"),
@@ -168,36 +170,28 @@ func paidSession(c session) (purchase, bool, error) {
 	return purchase{c.ID, c.Metadata["account"], c.PaymentIntent, c.AmountTotal, credits}, true, err
 }
 
-type subscription struct {
-	Customer string
-	Metadata map[string]string
+func paidInvoice(in stripe.Invoice) (purchase, bool, error) {
+	if in.BillingReason != "subscription_create" && in.BillingReason != "subscription_cycle" {
+		return purchase{}, false, nil // a change within the month, or not for a subscription
+	}
+	if in.Parent == nil || in.Parent.SubscriptionDetails == nil {
+		return purchase{}, false, errors.New("the invoice has no parent; use API version 2025-05-28 or later")
+	}
+	metadata := in.Parent.SubscriptionDetails.Metadata
+	credits, err := strconv.ParseInt(cmp.Or(metadata["credits"], "0"), 10, 64) // another product has none
+	return purchase{in.ID, metadata["account"], "", in.AmountPaid, credits}, credits > 0, err
 }
 
-type invoice struct {
-	ID            string
-	BillingReason string        `json:"billing_reason"`
-	Subscription  *subscription `json:"subscription_details"` // before API version 2025-03-31
-	Parent        struct {
-		Subscription *subscription `json:"subscription_details"`
-	}
-}
+// A refund names only its PaymentIntent, and an invoice does not, so a payment links the two.
+type payment struct{ ID, Invoice, PaymentIntent string }
 
-func paidInvoice(in invoice) (purchase, bool, error) {
-	sub := cmp.Or(in.Parent.Subscription, in.Subscription)
-	startsMonth := in.BillingReason == "subscription_create" || in.BillingReason == "subscription_cycle"
-	if startsMonth && sub == nil {
-		return purchase{}, false, errors.New("the invoice has no subscription_details; check its API version")
-	}
-	if !startsMonth || sub.Metadata["credits"] == "" {
-		return purchase{}, false, nil // a change within the month, or for another product
-	}
-	credits, err := strconv.ParseInt(sub.Metadata["credits"], 10, 64)
-	return purchase{ID: in.ID, Account: sub.Metadata["account"], Credits: credits}, true, err
-}
+var link = once.NewKind[payment, any]("link", func(p payment) once.ID { return once.ID{"payment": p.ID} })
 
-func (s *service) grant(_ context.Context, op *once.Op, p purchase) (any, error) {
-	s.onCommit(op, func(db *gorm.DB) error { return db.Create(&p).Error })
-	return nil, nil
+func paymentOfInvoice(p stripe.InvoicePayment) (payment, bool, error) {
+	if p.Payment.PaymentIntent == nil {
+		return payment{}, false, nil // paid outside Stripe
+	}
+	return payment{p.ID, p.Invoice.ID, p.Payment.PaymentIntent.ID}, true, nil
 }
 
 type refund struct {
@@ -213,17 +207,15 @@ var takeBack = once.NewKind[refund, any]("take-back", func(r refund) once.ID {
 
 func refundOfPayment(r refund) (refund, bool, error) { return r, r.PaymentIntent != "", nil }
 
-func (s *service) takeBack(_ context.Context, op *once.Op, r refund) (any, error) {
-	s.onCommit(op, func(db *gorm.DB) error { return db.Create(&r).Error })
-	return nil, nil
+// insert returns a handler that stores its parameters as a row.
+func insert[T any](s *service) func(context.Context, *once.Op, T) (any, error) {
+	return func(_ context.Context, op *once.Op, row T) (any, error) {
+		s.onCommit(op, func(db *gorm.DB) error { return db.Create(&row).Error })
+		return nil, nil
+	}
 }
 
-func subscriber(sub subscription) (string, error) {
-	if sub.Metadata["credits"] == "" {
-		return "", nil // for another product
-	}
-	return sub.Customer, nil
-}
+func subscriber(sub stripe.Subscription) (string, error) { return sub.Customer.ID, nil }
 
 type plan struct{ ID, Name string } // ID is the account's
 

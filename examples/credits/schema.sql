@@ -20,6 +20,13 @@ CREATE TABLE IF NOT EXISTS purchases (
 );
 CREATE INDEX IF NOT EXISTS purchases_account ON purchases (account);
 
+CREATE TABLE IF NOT EXISTS payments (
+    id             text PRIMARY KEY,
+    invoice        text NOT NULL,
+    payment_intent text NOT NULL
+);
+CREATE INDEX IF NOT EXISTS payments_invoice ON payments (invoice);
+
 -- A refund has a row for each status that it has had. It does not reference its purchase, which may be granted later
 -- or never.
 CREATE TABLE IF NOT EXISTS refunds (
@@ -45,7 +52,9 @@ SELECT accounts.id AS account, coalesce(plans.name, 'free') AS plan, (
     FROM purchases p, LATERAL (
         SELECT coalesce(sum(r.amount), 0)::bigint AS refunded
         FROM standing_refunds r
-        WHERE r.payment_intent = p.payment_intent
+        WHERE r.payment_intent IN (
+            SELECT p.payment_intent UNION SELECT payment_intent FROM payments WHERE invoice = p.id
+        )
     ) total
     WHERE p.account = accounts.id
 ) AS credits
