@@ -109,6 +109,7 @@ func analyze(ctx context.Context, conn *pgx.Conn) error {
 var libraryMigrations = map[int64]string{
 	31: "011_copy_refund_checkpoint.up.sql",
 	32: "012_record_stripe_events.up.sql",
+	33: "013_store_consent_and_steps.up.sql",
 }
 
 // packageSchemas returns the baseline and the library's later migrations, by version.

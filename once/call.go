@@ -151,7 +151,7 @@ func (s Step[T]) checkSend(ctx context.Context, op *Op) error {
 		return nil
 	}
 	op.Store(expiredStepName, s.Name)
-	return &StuckError{Reason: ReasonKeyExpired, OutcomeUnknown: true, Err: fmt.Errorf(
+	return &StuckError{Reason: ReasonKeyExpired, OutcomeUnknown: true, NeedsConsent: true, Err: fmt.Errorf(
 		"the provider may have dropped the key of the step %q, which lasts %s; check there before retrying",
 		s.Name, lifetime)}
 }

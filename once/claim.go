@@ -90,7 +90,7 @@ const claimSQL = `
 			AND (created_at <= now OR cancel_requested)
 		RETURNING op_key, kind, identity, subject_type, subject_id, params, fingerprint,
 			state, due_at, deadline_at, fence, owner, outcome_unknown, checkpoint, cancel_requested, consented_at,
-			coalesce(reason, '') AS reason, coalesce(error, '') AS error,
+			needs_consent, coalesce(reason, '') AS reason, coalesce(error, '') AS error,
 			coalesce(provider_ref, '') AS provider_ref, coalesce(traceparent, '') AS traceparent,
 			claims, attempts, expirations, failures, errors, created_at, updated_at, claimed_at, first_sent_at,
 			woken_fence IS NOT NULL AS woken

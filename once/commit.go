@@ -131,8 +131,8 @@ func (e ending) send(ctx context.Context, db store.DB, lockWait time.Duration) (
 	idleTimeout := strconv.FormatInt(op.client.config.LeaseTTL.Milliseconds(), 10)
 	err := db.QueryRow(ctx, e.sql, e.encoded, idleTimeout, strconv.FormatInt(lockWait.Milliseconds(), 10)).Scan(
 		&o.State, &o.DueAt, &o.DeadlineAt, &o.Reason, &o.Error, &o.OutcomeUnknown, &o.ProviderRef,
-		(*[]byte)(&o.Checkpoint), &o.Outcome, (*[]byte)(&o.Result), &o.CancelRequested, &o.ConsentedAt,
-		&o.Attempts, &o.Failures, &o.Errors, &o.UpdatedAt, &o.FirstSentAt, &o.FinishedAt)
+		(*[]byte)(&o.Checkpoint), &o.Outcome, (*[]byte)(&o.Result), &o.CancelRequested, &o.NeedsConsent,
+		&o.ConsentedAt, &o.Attempts, &o.Failures, &o.Errors, &o.UpdatedAt, &o.FirstSentAt, &o.FinishedAt)
 	if errors.Is(err, pgx.ErrNoRows) {
 		return o, errFenced
 	}
@@ -169,7 +169,7 @@ const completeSQL = `
 		FROM updated, jsonb_to_recordset(events) AS e (type text, offset_us bigint, detail jsonb)
 	)
 	SELECT state, due_at, deadline_at, '', coalesce(error, ''), outcome_unknown, coalesce(provider_ref, ''),
-		checkpoint, outcome, result, cancel_requested, consented_at,
+		checkpoint, outcome, result, cancel_requested, needs_consent, consented_at,
 		attempts, failures, errors, updated_at, first_sent_at, finished_at
 	FROM updated`
 
@@ -184,7 +184,7 @@ const releaseSQL = `
 		FROM jsonb_to_record($1::text::jsonb)
 			AS (key text, token bigint, claimed timestamptz, holder text, called boolean, ref text, events jsonb,
 				abandoned boolean, unknown boolean, stored text, delay interval, until timestamptz,
-				new_state text, new_reason text, new_error text, new_errors int)
+				new_state text, new_reason text, new_error text, new_errors int, new_needs_consent boolean)
 	), updated AS (
 		UPDATE /* schema */operations
 		SET (state, due_at, reason) = (
@@ -202,6 +202,7 @@ const releaseSQL = `
 			woken_fence = CASE WHEN woken_fence = fence THEN woken_fence END,
 			deadline_at = greatest(deadline_at, least(w.until, now + w.delay) + interval '30 minutes'),
 			consented_at = CASE WHEN w.new_state = 'waiting' THEN consented_at END,
+			needs_consent = w.new_needs_consent,
 			owner = NULL, error = w.new_error, updated_at = now,
 			checkpoint = nullif(coalesce(checkpoint, '{}') || w.stored::jsonb, '{}'),
 			outcome_unknown = outcome_unknown OR w.unknown,
@@ -219,6 +220,6 @@ const releaseSQL = `
 		FROM updated, jsonb_to_recordset(events) AS e (type text, offset_us bigint, detail jsonb)
 	)
 	SELECT state, due_at, deadline_at, coalesce(reason, ''), coalesce(error, ''), outcome_unknown,
-		coalesce(provider_ref, ''), checkpoint, '', result, cancel_requested, consented_at,
+		coalesce(provider_ref, ''), checkpoint, '', result, cancel_requested, needs_consent, consented_at,
 		attempts, failures, errors, updated_at, first_sent_at, finished_at
 	FROM updated`

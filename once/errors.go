@@ -91,6 +91,9 @@ type StuckError struct {
 	Reason         Reason // optional
 	Err            error  // tells the operator what happened and what to do
 	OutcomeUnknown bool   // as in SnoozeError
+	// NeedsConsent means that only a person can find out what an earlier request has done, as after an email without a
+	// response. An operator must then give consent to retry or abandon the operation, which sets Op.ConsentedAt.
+	NeedsConsent bool
 	// OnCommit, if not nil, runs in the transaction that marks the operation stuck.
 	OnCommit func(ctx context.Context, tx pgx.Tx) error
 }

@@ -166,6 +166,9 @@ func (op *Op) markStuck(ctx context.Context, e *StuckError) error {
 			return runChange(ctx, tx, func() error { return e.OnCommit(ctx, tx) })
 		}
 	}
-	c := change{State: Stuck, Reason: d.Reason, Error: d.Error, Events: []event{{Type: "stuck", Detail: d}}}
+	c := change{
+		State: Stuck, Reason: d.Reason, Error: d.Error, NeedsConsent: e.NeedsConsent,
+		Events: []event{{Type: "stuck", Detail: d}},
+	}
 	return op.end(ctx, "marking stuck", releaseSQL, c, apply)
 }

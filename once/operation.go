@@ -47,10 +47,6 @@ const (
 	ReasonInvalidResult    Reason = "invalid_result"    // JSON cannot represent a result or a checkpoint
 	ReasonTooManyFailures  Reason = "too_many_failures" // 50 consecutive leases have expired
 	ReasonTransactionEnded Reason = "transaction_ended" // the function of RunTx has sent COMMIT or ROLLBACK
-
-	// ReasonPossiblyDelivered is for a handler whose provider has no idempotency keys, such as an SMTP server. Mark the
-	// operation stuck with it after a request without a response, and send again only if ConsentedAt is set.
-	ReasonPossiblyDelivered Reason = "possibly_delivered"
 )
 
 // Operation is a snapshot of an operation's row. Unset strings are empty and unset times are nil.
@@ -80,6 +76,7 @@ type Operation struct {
 	Traceparent    string // from the Options, or else the first traced claim
 
 	CancelRequested bool       // an operator has asked to abandon it; stays set if that came too late
+	NeedsConsent    bool       // see StuckError.NeedsConsent; it has no meaning unless the operation is stuck
 	ConsentedAt     *time.Time // see onceadmin.Consent; nil once it has ended
 
 	Claims      int64 // leases granted

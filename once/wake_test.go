@@ -16,7 +16,7 @@ import (
 
 var (
 	errUnavailable = &once.SnoozeError{After: time.Hour, Reason: "unavailable", Err: errors.New("503")}
-	errKeyExpired  = &once.StuckError{Reason: once.ReasonKeyExpired, OutcomeUnknown: true}
+	errKeyExpired  = &once.StuckError{Reason: once.ReasonKeyExpired, OutcomeUnknown: true, NeedsConsent: true}
 )
 
 // claimDue claims an operation as a delivery does.

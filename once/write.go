@@ -39,6 +39,8 @@ type change struct {
 	Errors  int       `json:"new_errors"`
 	Delay   interval  `json:"delay"`
 	Until   time.Time `json:"until"`
+
+	NeedsConsent bool `json:"new_needs_consent"`
 }
 
 type interval time.Duration

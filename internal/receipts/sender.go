@@ -28,7 +28,7 @@ const (
 	ReasonRenderFailed         once.Reason = "render_failed"          // waiting: nothing was sent
 	ReasonMailRetriesExhausted once.Reason = "mail_retries_exhausted" // stuck
 
-	ReasonPossiblyDelivered = once.ReasonPossiblyDelivered // stuck: a retry could add a copy
+	ReasonPossiblyDelivered once.Reason = "possibly_delivered" // stuck: a retry could add a copy
 )
 
 const (
@@ -268,7 +268,7 @@ func (a *attempt) maySend() bool {
 func (a *attempt) markPossiblyDelivered() error {
 	a.StuckAfter = a.Unconfirmed
 	err := errors.New("the email was sent, but the mail server never confirmed it, so it may have been delivered")
-	return &once.StuckError{Reason: ReasonPossiblyDelivered, Err: err, OutcomeUnknown: true}
+	return &once.StuckError{Reason: ReasonPossiblyDelivered, Err: err, OutcomeUnknown: true, NeedsConsent: true}
 }
 
 func (a *attempt) retry(reason once.Reason, cause error) error {

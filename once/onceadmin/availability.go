@@ -3,7 +3,6 @@ package onceadmin
 import (
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"once"
@@ -47,12 +46,6 @@ type Verdict struct {
 // Availability has the verdict on each command.
 type Availability struct{ Retry, Resume, Abandon, Resolve Verdict }
 
-// unconfirmed has the reasons for which a handler has stopped because only a person can find out what happened.
-// The last two are package oncestripe's.
-var unconfirmed = []once.Reason{
-	once.ReasonKeyExpired, once.ReasonPossiblyDelivered, "refund_unconfirmed", "server_error",
-}
-
 // Available says which commands apply to op at the time now, which should come from the database's clock. [Commands]
 // enforces exactly these rules, so use it to decide what to offer an operator.
 func Available(op once.Operation, now time.Time) Availability {
@@ -66,7 +59,7 @@ func Available(op once.Operation, now time.Time) Availability {
 	}
 
 	stuck, run := op.State == once.Stuck, refuseToRun(op, now)
-	needed := stuck && slices.Contains(unconfirmed, op.Reason)
+	needed := stuck && op.NeedsConsent
 	resume := run
 	if stuck && op.Reason == store.ReasonConflictingEvent { // its handler takes a run for an operator's decision
 		resume = refuse(ErrStateChanged, "it needs a decision, so retry or abandon it")

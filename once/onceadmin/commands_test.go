@@ -73,7 +73,7 @@ func TestConsent_IsExplicitAndEndsWithTheNextCommand(t *testing.T) {
 	}
 	for i, give := range []command{f.Commands.Retry, f.Commands.Abandon} {
 		for j, next := range []command{f.Commands.Retry, f.Commands.Abandon, resume} {
-			op := f.Finish(f.Enqueue([]int{i, j}), &once.StuckError{Reason: once.ReasonKeyExpired})
+			op := f.Finish(f.Enqueue([]int{i, j}), &once.StuckError{Reason: "unconfirmed_fax", NeedsConsent: true})
 			require.ErrorIs(t, give(ctx, op, nil), onceadmin.ErrNeedsConsent)
 			require.ErrorContains(t, give(ctx, op, &onceadmin.Consent{}), "name")
 			require.NoError(t, give(ctx, op, ada))

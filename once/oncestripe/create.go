@@ -157,9 +157,13 @@ func (cr *creation) searchCustomers(ctx context.Context, call *once.CallInfo) (f
 	case cr.hasConsent():
 		return false, nil
 	}
-	return false, &once.StuckError{Reason: once.ReasonKeyExpired, OutcomeUnknown: true, Err: fmt.Errorf(
+	return false, keyExpired(fmt.Errorf(
 		"no customer has this email, and Stripe refused to search for one whose email has changed: %v; "+
-			"check that no customer has the %s %s before retrying", err, MetadataReference, cr.reference)}
+			"check that no customer has the %s %s before retrying", err, MetadataReference, cr.reference))
+}
+
+func keyExpired(advice error) error {
+	return &once.StuckError{Reason: once.ReasonKeyExpired, OutcomeUnknown: true, NeedsConsent: true, Err: advice}
 }
 
 // findIn reads a list until it has set cr.object.
@@ -238,10 +242,10 @@ func (cr *creation) prepare(ctx context.Context, state keyState) error {
 	if op.UpdatedAt.Sub(state.SentAt) <= cr.config.KeyWindow || cr.hasConsent() {
 		return nil
 	}
-	return &once.StuckError{Reason: once.ReasonKeyExpired, OutcomeUnknown: true, Err: fmt.Errorf(
+	return keyExpired(fmt.Errorf(
 		"%s has no object with the %s %s, but the request of %s may still create it, and its key may have expired; "+
 			"check that request in Stripe's logs before retrying",
-		cr.Path, MetadataReference, cr.reference, state.SentAt.UTC().Format(time.RFC3339))}
+		cr.Path, MetadataReference, cr.reference, state.SentAt.UTC().Format(time.RFC3339)))
 }
 
 func (cr *creation) hasConsent() bool {

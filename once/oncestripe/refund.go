@@ -259,5 +259,5 @@ func (r refundRun) end(ctx context.Context, refusal string) error {
 
 // mayStillBeCreated stops a refund for an operator's consent.
 func mayStillBeCreated(reason once.Reason, why string) error {
-	return &once.StuckError{Reason: reason, OutcomeUnknown: true, Err: errors.New(why)}
+	return &once.StuckError{Reason: reason, OutcomeUnknown: true, NeedsConsent: true, Err: errors.New(why)}
 }

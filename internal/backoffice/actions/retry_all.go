@@ -17,6 +17,7 @@ import (
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/opstore"
 	"shop/internal/platform/postgres"
+	"shop/internal/receipts"
 	"shop/templates/ui"
 )
 
@@ -34,10 +35,10 @@ type Group struct {
 
 // AllowsRetryAll reports false if retrying an operation of g takes a decision about that one operation.
 func (g Group) AllowsRetryAll() bool {
-	if onceadmin.Available(once.Operation{State: once.Stuck, Reason: g.Reason}, time.Now()).Retry.NeedsConsent {
-		return false
-	}
 	switch g.Reason {
+	case once.ReasonKeyExpired, payments.ReasonServerError, payments.ReasonRefundUnconfirmed,
+		receipts.ReasonPossiblyDelivered:
+		return false // each needs consent
 	case payments.ReasonNotPaid, payments.ReasonOutOfStock, payments.ReasonDisputed, payments.ReasonPaymentInDoubt:
 		return false // the parcel is on hold
 	}

@@ -16,7 +16,7 @@ const Columns = `op_key, kind, identity, subject_type, subject_id, params, finge
 	coalesce(deadline_at, created_at + interval '30 minutes') AS deadline_at,
 	coalesce(owner, '') AS owner, coalesce(reason, '') AS reason, coalesce(error, '') AS error, outcome_unknown,
 	coalesce(provider_ref, '') AS provider_ref, checkpoint, coalesce(outcome, '') AS outcome, result,
-	cancel_requested, consented_at, claims, attempts, expirations, failures, errors, replays,
+	cancel_requested, needs_consent, consented_at, claims, attempts, expirations, failures, errors, replays,
 	created_at, updated_at, claimed_at, first_sent_at, finished_at, expires_at,
 	coalesce(location, '') AS location, coalesce(traceparent, '') AS traceparent`
 
