@@ -2,22 +2,16 @@ package once
 
 import (
 	"cmp"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"strings"
-	"time"
 )
 
 // An abandoned operation's handler still runs, because only its steps can ask the provider whether the effect has
 // happened, and because it registers the OnFailure changes. The functions here keep that run from having an effect.
 
-// settleTime is how long a request whose response was lost may still take effect at its provider.
-const settleTime = 10 * time.Minute
-
 // Names of checkpoint values.
 const (
-	settledAtName   = "settled_at"   // the end of settleTime
+	effectName      = "once:effect"  // a step or an adapter has had its effect
 	pausedAfterName = "paused_after" // see notePause
 )
 
@@ -36,6 +30,7 @@ func (op *Op) AcceptAbandon() (finished func()) {
 	return func() {
 		if !nested {
 			op.accepted, op.steps = false, append(op.steps, "")
+			op.Store(effectName, true)
 		}
 	}
 }
@@ -54,15 +49,9 @@ func (op *Op) notePause(cause error) {
 }
 
 // hasEffect reports whether this run or an earlier one has seen part of the effect happen.
-func (op *Op) hasEffect() bool {
-	var values map[string]json.RawMessage
-	_ = json.Unmarshal(op.Checkpoint, &values) // there may be none
-	for name := range values {
-		if name == pausedAfterName || strings.HasPrefix(name, stepPrefix) {
-			return true
-		}
-	}
-	return len(op.steps) > 0 || op.ProviderRef != ""
+func (op *Op) hasEffect() (stored bool) {
+	return op.Load(effectName, &stored) != nil || stored || len(op.steps) > 0 ||
+		cmp.Or(op.providerRef, op.ProviderRef) != ""
 }
 
 // abandonedSuccess returns nil if the success of an abandoned operation's handler stands for an external effect.
@@ -115,22 +104,13 @@ func (op *Op) whenAbandoned(cause error) error {
 		"abandoned, but the handler stopped before it asked the provider; abandon it again or resolve it: %w", cause)}
 }
 
-// abandon returns the error for a step of an abandoned operation whose effect has not been found.
-func (s Step[T]) abandon(op *Op) error {
-	if op.hasEffect() || s.Lookup == nil || op.ConsentedAt != nil {
+// abandon returns the error for a step of an abandoned operation whose effect has not been found. A lookup shows that
+// it has not happened yet, but an earlier request can still take effect, as after a 500.
+func (s Step[T]) abandon(op *Op, recorded bool) error {
+	if s.Lookup == nil || recorded || op.OutcomeUnknown || op.hasEffect() {
 		return op.cannotAsk()
 	}
-
-	// Cancel once no earlier request can still be in flight.
-	settledAt := op.UpdatedAt.Add(settleTime)
-	if err := op.Load(settledAtName, &settledAt); err != nil {
-		return err
-	}
-	if !op.OutcomeUnknown || !op.UpdatedAt.Before(settledAt) {
-		return Cancel(errAbandoned)
-	}
-	op.Store(settledAtName, settledAt)
-	return &SnoozeError{After: settledAt.Sub(op.UpdatedAt), Reason: ReasonOutcomeUnknown, ExpectedUntil: settledAt}
+	return Cancel(errAbandoned)
 }
 
 // cannotAsk returns the error for an abandoned operation whose provider has not said that nothing happened.
@@ -141,8 +121,9 @@ func (op *Op) cannotAsk() error {
 	case op.ConsentedAt != nil:
 		return Cancel(errAbandoned)
 	}
-	return &StuckError{Reason: ReasonAbandoned, Err: errors.New("abandoned, but only the provider can confirm that " +
-		"nothing happened; check there, and then abandon it with consent, resolve it or retry it")}
+	return &StuckError{Reason: ReasonAbandoned, NeedsConsent: true, Err: errors.New(
+		"abandoned, but an earlier request may have taken effect, or still can; check at the provider, and then " +
+			"abandon it with consent, resolve it or retry it")}
 }
 
 var errPartlyDone = &StuckError{Reason: ReasonAbandoned, Err: errors.New(

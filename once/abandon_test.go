@@ -2,6 +2,7 @@ package once_test
 
 import (
 	"context"
+	"errors"
 	"io"
 	"testing"
 	"time"
@@ -139,15 +140,14 @@ func TestAbandon_IsWithdrawnByRetry(t *testing.T) {
 	require.Len(t, p.keys, 1)
 }
 
-func TestAbandon_WaitsAgainForARequestSentAfterAWithdrawal(t *testing.T) {
-	f := optest.New(t).Handling((&provider{lookup: true, dropRequest: true}).handle)
+func TestAbandon_TakesConsentInPlaceOfALookupThatIsRefused(t *testing.T) {
+	p := &provider{lookup: true, lookupErr: once.MarkStuck(errors.New("status 400"))}
+	f := optest.New(t).Handling(p.handle)
 	key := f.Enqueue(1)
-	for range 2 {
-		require.NoError(t, f.Commands.Abandon(ctx, f.MustRun(key), nil))
-		require.Equal(t, once.Waiting, f.MustRun(key).State)
-		f.Advance(time.Hour)
-		require.NoError(t, f.Commands.Retry(ctx, f.Read(key), nil))
-	}
+	abandon(f, key)
+	require.Equal(t, once.Stuck, f.MustRun(key).State)
+	require.NoError(t, f.Commands.Abandon(ctx, f.Read(key), consent))
+	require.Equal(t, once.Canceled, f.MustRun(key).Outcome)
 }
 
 func TestAbandon_StopsAHandlerThatWaitsAfterAnEffect(t *testing.T) {

@@ -6,7 +6,9 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"once/internal/store"
@@ -34,17 +36,20 @@ type Step[T any] struct {
 	KeyLifetime time.Duration
 }
 
-// savedStep is the checkpoint of a step.
+// savedStep is the checkpoint of a step. It is stored before the step is sent, and again with its result.
 type savedStep[T any] struct {
 	Done   bool `json:"done"`
-	Result T    `json:"result"`
+	Result T    `json:"result,omitzero"`
 }
 
-// stepPrefix precedes a step's name in the checkpoint.
-const stepPrefix = "step:"
-
-// expiredStepName is the checkpoint value that names the step for which the operation was last ReasonKeyExpired.
-const expiredStepName = "expired_step"
+// Names of checkpoint values.
+const (
+	stepPrefix   = "step:"   // and the step's name
+	waivedPrefix = "waived:" // likewise, if runs need not reach that step
+	// consentForName holds what the operation last asked consent for: the name of a step whose key has expired, or the
+	// value's name that would waive a step.
+	consentForName = "expired_step"
+)
 
 // Call performs a step and checkpoints its result, which later runs of the handler get without a request. Every run
 // gets the result as it is decoded from the checkpoint. If JSON would lose part of it, Call marks the operation stuck.
@@ -55,9 +60,12 @@ const expiredStepName = "expired_step"
 // Call relies on the key alone. When the operation's age nears KeyLifetime, it marks the operation stuck instead of
 // risking a duplicate. An operator's consent then lets it send that step's request for as long again.
 //
-// If an operator has asked to abandon the operation, Call sends nothing. It returns the result if Lookup finds one,
-// and otherwise cancels the operation. It marks the operation stuck if an earlier step has taken effect, or if the
-// operation has been due, the step has no Lookup and the operator has not given consent.
+// A handler must repeat its steps in order. Once a step has been sent, and not definitely refused, no other is sent and
+// the operation does not finish until the run has reached that step. Otherwise, as after a release that renames it, the
+// operation is stuck as [ReasonStepSkipped].
+//
+// If an operator has asked to abandon the operation, Call sends nothing. It returns the result if Lookup finds one. It
+// cancels the operation if no request can have taken effect or still can, and otherwise needs the operator's consent.
 func Call[T any](ctx context.Context, op *Op, step Step[T]) (none T, _ error) {
 	switch {
 	case step.Name == "" || step.Send == nil:
@@ -67,14 +75,14 @@ func Call[T any](ctx context.Context, op *Op, step Step[T]) (none T, _ error) {
 	case op.neverDue():
 		return none, Cancel(errAbandoned)
 	}
-	op.inStep = true
+	op.inStep, op.reached = true, append(op.reached, step.Name)
 
-	var saved savedStep[T]
+	var saved *savedStep[T]
 	if err := op.Load(step.checkpointName(), &saved); err != nil {
 		return none, err
 	}
-	if !saved.Done {
-		result, err := step.perform(ctx, op)
+	if saved == nil || !saved.Done {
+		result, err := step.perform(ctx, op, saved != nil)
 		if err != nil {
 			return none, err
 		}
@@ -92,72 +100,110 @@ func invalidStep(format string, args ...any) error {
 
 func (s Step[T]) checkpointName() string { return stepPrefix + s.Name }
 
-// perform finds the step's effect or sends its request.
-func (s Step[T]) perform(ctx context.Context, op *Op) (result T, err error) {
-	key := op.Key.Call(s.Name)
+// perform finds the step's effect or sends its request. recorded means that an earlier request may have been sent.
+func (s Step[T]) perform(ctx context.Context, op *Op, recorded bool) (result T, err error) {
 	if s.Lookup != nil {
 		var found bool
-		find := CallInfo{Name: "find", Key: key}
+		find := CallInfo{Name: "find", Key: op.Key.Call(s.Name)}
 		err := op.trackCall(ctx, find, func(ctx context.Context, call *CallInfo) (err error) {
 			result, found, err = s.Lookup(ctx, call)
 			call.Key = "" // a read has no idempotency key
 			return err
 		})
-		if err != nil {
+		if _, refused := decide[*StuckError](err); refused && op.CancelRequested && op.ConsentedAt != nil {
+			return result, op.cannotAsk() // the operator has answered in the provider's place
+		}
+		if err != nil || found {
 			return result, err
-		}
-		if found {
-			return result, nil
-		}
-	}
-
-	if err := s.checkSend(ctx, op); err != nil {
-		return result, err
-	}
-	// A crash after the request leaves an effect that only the provider knows about.
-	err = op.trackCall(ctx, CallInfo{Name: s.Name, Key: key}, func(ctx context.Context, call *CallInfo) (err error) {
-		result, err = s.Send(ctx, call)
-		return err
-	})
-	return result, err
-}
-
-// checkSend returns an error if the step must not be sent.
-func (s Step[T]) checkSend(ctx context.Context, op *Op) error {
-	if !op.CancelRequested {
-		// This write shows that the lease is still held, and reads the time and any request to abandon. It also forgets
-		// the settling time of a request to abandon that was withdrawn.
-		if err := op.checkpoint(ctx, change{Forget: settledAtName}); err != nil {
-			return op.writeFailed(ctx, "renewing", err)
 		}
 	}
 	if op.CancelRequested {
-		return s.abandon(op)
+		return result, s.abandon(op, recorded)
 	}
+	if !recorded {
+		if err := op.checkReached(); err != nil {
+			return result, err
+		}
+	}
+	return s.send(ctx, op, recorded)
+}
+
+// send records the step and sends its request. A crash after that leaves an effect that only the provider knows about.
+func (s Step[T]) send(ctx context.Context, op *Op, recorded bool) (result T, err error) {
+	// This write also shows that the lease is still held, and reads the time and any request to abandon.
+	op.Store(s.checkpointName(), savedStep[any]{})
+	if err := op.write(ctx); err != nil {
+		return result, err
+	}
+
+	if op.CancelRequested {
+		err = s.abandon(op, recorded)
+	} else if err = s.checkKey(op); err == nil {
+		info := CallInfo{Name: s.Name, Key: op.Key.Call(s.Name)}
+		err = op.trackCall(ctx, info, func(ctx context.Context, call *CallInfo) (err error) {
+			result, err = s.Send(ctx, call)
+			return err
+		})
+		// The error of an interrupted request may be no more than a reaction to that.
+		d, decided := errors.AsType[decision](err)
+		recorded = recorded || !decided || d.unknown() || ctx.Err() != nil
+	}
+	if !recorded {
+		op.Store(s.checkpointName(), nil)
+	}
+	return result, err
+}
+
+// checkReached returns an error if this run has passed over a step that an earlier one has recorded. Going on could
+// repeat that step's effect under another name.
+func (op *Op) checkReached() error {
+	var values map[string]json.RawMessage
+	_ = json.Unmarshal(op.Checkpoint, &values) // there may be none
+	for _, key := range slices.Sorted(maps.Keys(values)) {
+		name, isStep := strings.CutPrefix(key, stepPrefix)
+		waiver := waivedPrefix + name
+		if !isStep || string(values[key]) == "null" || slices.Contains(op.reached, name) || values[waiver] != nil {
+			continue
+		}
+		if op.consentFor(waiver) != nil {
+			op.Store(waiver, true)
+			continue
+		}
+		op.Store(consentForName, waiver)
+		return &StuckError{Reason: ReasonStepSkipped, NeedsConsent: true, Err: fmt.Errorf(
+			"an earlier run sent the step %q, but this one has not reached it; if a release has renamed or moved it, "+
+				"undo that. Otherwise check at the provider that going on without it repeats nothing", name)}
+	}
+	return nil
+}
+
+// consentFor returns the time of an operator's consent, if that answers what the operation last asked about.
+func (op *Op) consentFor(subject string) *time.Time {
+	var asked string
+	if op.Load(consentForName, &asked) != nil || asked != subject {
+		return nil
+	}
+	return op.ConsentedAt
+}
+
+// checkKey returns an error if the step relies on a key that may have expired.
+func (s Step[T]) checkKey(op *Op) error {
 	if s.Lookup != nil {
 		return nil
 	}
-
-	var expired string
-	if err := op.Load(expiredStepName, &expired); err != nil {
-		return err
-	}
-	unusedUntil := op.CreatedAt // no request can have taken effect before this time
-	if op.ConsentedAt != nil && expired == s.Name {
-		unusedUntil = *op.ConsentedAt
-	}
+	unusedUntil := *cmp.Or(op.consentFor(s.Name), &op.CreatedAt) // no request can have taken effect before this time
 	lifetime := cmp.Or(s.KeyLifetime, 24*time.Hour)
 	if op.UpdatedAt.Sub(unusedUntil) <= lifetime-lifetime/6 {
 		return nil
 	}
-	op.Store(expiredStepName, s.Name)
+	op.Store(consentForName, s.Name)
 	return &StuckError{Reason: ReasonKeyExpired, OutcomeUnknown: true, NeedsConsent: true, Err: fmt.Errorf(
 		"the provider may have dropped the key of the step %q, which lasts %s; check there before retrying",
 		s.Name, lifetime)}
 }
 
 // save checkpoints the step's result, and returns it as a later run will see it.
-func (s Step[T]) save(ctx context.Context, op *Op, result T) (saved savedStep[T], _ error) {
+func (s Step[T]) save(ctx context.Context, op *Op, result T) (saved *savedStep[T], _ error) {
 	var decoded T
 	encoded, err := store.Marshal(result)
 	if err == nil {
@@ -171,6 +217,7 @@ func (s Step[T]) save(ctx context.Context, op *Op, result T) (saved savedStep[T]
 	}
 
 	op.Store(s.checkpointName(), savedStep[json.RawMessage]{Done: true, Result: encoded})
+	op.Store(effectName, true)
 	// The effect has happened, so record it even if the run is being interrupted.
 	ctx, cancel := withGrace(ctx, stopGrace)
 	defer cancel()

@@ -3,6 +3,7 @@ package once_test
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"io"
 	"math"
 	"slices"
@@ -134,24 +135,20 @@ func TestCall_SendsNothingOnceAbandoned(t *testing.T) {
 	}
 }
 
-func TestCall_AbandonWaitsForALostRequestToSettle(t *testing.T) {
+func TestCall_AbandonNeedsConsentAfterALostRequest(t *testing.T) {
 	base := optest.New(t)
 	for _, want := range []once.Outcome{once.Canceled, once.Succeeded} {
 		p := &provider{lookup: true, dropRequest: true}
 		f := base.Handling(p.handle)
 		key := f.Enqueue(want)
 		require.NoError(t, f.Commands.Abandon(ctx, f.MustRun(key), nil))
-		require.Equal(t, once.Waiting, f.MustRun(key).State)
-
-		f.Advance(8 * time.Minute)
-		op, err := f.Run(ctx, key, &once.RunOptions{Early: true})
-		require.NoError(t, err)
-		require.Equal(t, once.Waiting, op.State)
+		f.Advance(48 * time.Hour) // waiting proves nothing
+		require.ErrorIs(t, f.Commands.Abandon(ctx, f.MustRun(key), nil), onceadmin.ErrNeedsConsent)
 
 		if want == once.Succeeded {
-			p.keys = []string{key.Call("send")} // the request arrives late
+			p.keys = []string{key.Call("send")} // the request takes effect late
 		}
-		f.Advance(3 * time.Minute)
+		require.NoError(t, f.Commands.Abandon(ctx, f.Read(key), consent))
 		require.Equal(t, want, f.MustRun(key).Outcome)
 	}
 }
@@ -210,6 +207,54 @@ func TestCall_DoesNotCancelAfterAnEarlierStep(t *testing.T) {
 	require.NoError(t, f.Commands.Abandon(ctx, f.Read(key), nil))
 	require.Equal(t, once.Stuck, f.MustRun(key).State)
 	require.Len(t, sent, 1)
+}
+
+// sendOnce runs an operation whose only step, "pay", returns err.
+func sendOnce(f optest.Fixture, id any, err error) once.Key {
+	key := f.Enqueue(id)
+	f.Handling(func(ctx context.Context, op *once.Op, _ optest.Params) (string, error) {
+		_, _ = once.Call(ctx, op, once.Step[any]{
+			Name: "pay", Send: func(context.Context, *once.CallInfo) (any, error) { return nil, err },
+		})
+		return "", once.Snooze(0)
+	}).MustRun(key)
+	return key
+}
+
+func TestCall_DoesNotPassOverAStepThatWasSent(t *testing.T) {
+	base := optest.New(t)
+	for _, first := range []error{nil, io.EOF} {
+		for _, release := range [][]string{{"pay-seller", "pay-referrer"}, {"reserve", "pay"}, {}} {
+			var sent []string
+			key := sendOnce(base, []any{first, release}, first)
+			f := base.Handling(steps(&sent, true, release...))
+			op := f.MustRun(key)
+			require.Equal(t, once.ReasonStepSkipped, op.Reason, release)
+			require.Contains(t, op.Error, `"pay"`)
+			require.ErrorIs(t, f.Commands.Retry(ctx, op, nil), onceadmin.ErrNeedsConsent)
+			require.Empty(t, sent)
+
+			require.NoError(t, f.Commands.Retry(ctx, op, consent))
+			require.True(t, f.MustRun(key).Succeeded())
+			require.Equal(t, len(release) > 0 && (first != nil || release[1] != "pay"), len(sent) == 2, sent)
+		}
+	}
+}
+
+func TestCall_DoesNotLetAHandlerFailBeforeAStepThatWasSent(t *testing.T) {
+	f := optest.New(t).Handling(func(context.Context, *once.Op, optest.Params) (string, error) {
+		return "", once.Fail(errors.New("the order has been canceled"))
+	})
+	op := f.MustRun(sendOnce(f, 1, io.EOF))
+	require.Equal(t, once.ReasonStepSkipped, op.Reason)
+	require.NoError(t, f.Commands.Abandon(ctx, op, consent))
+	require.Equal(t, once.Failed, f.MustRun(op.Key).Outcome)
+}
+
+func TestCall_ForgetsAStepThatWasRefused(t *testing.T) {
+	var sent []string
+	f := optest.New(t).Handling(steps(&sent, false, "pay-seller"))
+	require.True(t, f.MustRun(sendOnce(f, 1, once.Snooze(time.Hour))).Succeeded())
 }
 
 func TestCall_RefusesARepeatedName(t *testing.T) {

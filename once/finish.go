@@ -82,6 +82,12 @@ type detail struct {
 // complete stores the result. A crash before the commit stores nothing, and the next lease holder starts over from the
 // checkpoint.
 func (op *Op) complete(ctx context.Context, result any, outcome Outcome, cause error) error {
+	// Consent to abandon covers every step, including those that the run has not reached.
+	if !op.CancelRequested || op.ConsentedAt == nil || outcome == Succeeded {
+		if err := op.checkReached(); err != nil {
+			return err
+		}
+	}
 	encoded, err := store.Marshal(result)
 	if err != nil {
 		return unstorable(err)

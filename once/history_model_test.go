@@ -32,6 +32,7 @@ type modelOp struct {
 	// givenUp means that an operator has abandoned it with consent. A restore can bring that back after a later retry.
 	givenUp  bool
 	restored bool
+	renamed  bool // a release has renamed a step
 
 	recorded
 	backup  recorded
@@ -44,30 +45,44 @@ type recorded struct {
 	row         once.Operation // as of the end of the previous action
 	abandoned   bool           // Abandon was accepted, and no Retry since
 	resolved    bool
-	expiredStep int   // the step that last reported an expired key
-	wokenFence  int64 // the token of the latest run during which Wake was called
+	unconfirmed bool   // a request has failed in a way that does not show whether it can still take effect
+	expiredStep string // the ID of the step that last reported an expired key
+	wokenFence  int64  // the token of the latest run during which Wake was called
 }
 
 // modelStep is one external effect. A restore does not change it.
 type modelStep struct {
 	Lookup    bool
+	id        string
+	name      string // the ID, and a mark for each release that has renamed it
 	effects   int
-	consented bool // an operator has retried this step after key_expired, and it has had no effect since
+	effectOf  string // its name at the latest effect
+	consented bool   // an operator has retried this step with consent, and it has had no effect since
 }
 
 // view is what an operator knows when they decide on a command.
 type view struct {
 	row         once.Operation
 	outcome     once.Outcome // the true one, from the provider
-	expiredStep int
+	expiredStep string
 }
 
 func (m *modelOp) String() string  { return fmt.Sprint("operation ", m.id) }
 func (s modelStep) String() string { return fmt.Sprintf("{Lookup: %t}", s.Lookup) }
 func (v view) String() string      { return describeRow(v.row) }
 
-func (v view) expired() bool {
-	return v.row.State == once.Stuck && v.row.Reason == once.ReasonKeyExpired
+// needsConsentToRetry reports whether the operation is stuck on a step.
+func (v view) needsConsentToRetry() bool {
+	return v.row.State == once.Stuck &&
+		(v.row.Reason == once.ReasonKeyExpired || v.row.Reason == once.ReasonStepSkipped)
+}
+
+// names reports whether the operation is stuck on s.
+func (v view) names(s modelStep) bool {
+	if v.row.Reason == once.ReasonStepSkipped {
+		return strings.Contains(v.row.Error, `the step "`+s.id)
+	}
+	return s.id == v.expiredStep
 }
 
 func describeRow(op once.Operation) string {
@@ -150,7 +165,7 @@ func (h *history) handle(ctx context.Context, op *once.Op, id int) (string, erro
 		h.maybeAbandon(m, fmt.Sprint("before step ", i))
 		if _, err := once.Call(ctx, op, h.step(m, i)); err != nil {
 			if stuck, ok := errors.AsType[*once.StuckError](err); ok && stuck.Reason == once.ReasonKeyExpired {
-				m.expiredStep = i
+				m.expiredStep = m.steps[i].id
 			}
 			return "", err
 		}
@@ -174,13 +189,14 @@ func (h *history) maybeAbandon(m *modelOp, where string) {
 
 func (h *history) step(m *modelOp, i int) once.Step[string] {
 	step := once.Step[string]{
-		Name: fmt.Sprint("step", i),
+		Name: m.steps[i].name,
 		Send: func(_ context.Context, call *once.CallInfo) (string, error) { return "sent", h.send(m, i, call.Key) },
 	}
 	if m.steps[i].Lookup {
 		step.Lookup = func(context.Context, *once.CallInfo) (string, bool, error) {
-			h.reach("Lookup finds an effect", m.steps[i].effects > 0)
-			return "sent", m.steps[i].effects > 0, nil
+			found := m.steps[i].effectOf == m.steps[i].name
+			h.reach("Lookup finds an effect", found)
+			return "sent", found, nil
 		}
 	}
 	return step
@@ -202,6 +218,7 @@ func (h *history) send(m *modelOp, i int, key string) error {
 	}
 	switch fault {
 	case failRequest:
+		m.unconfirmed = true
 		return errors.New("service unavailable")
 	case snooze:
 		return once.Snooze(time.Hour)
@@ -231,12 +248,13 @@ func (h *history) takeEffect(m *modelOp, i int, now time.Time) {
 	step := &m.steps[i]
 	h.t.Logf("  %s: step %d takes effect", m, i)
 	h.reach("second effect with consent", step.effects > 0)
-	h.expect(step.effects == 0 || step.consented, "%s: step %d took effect again without consent", m, i)
+	erased := m.restored && m.renamed // nothing is left that could show the step's earlier name
+	h.expect(step.effects == 0 || step.consented || erased, "%s: step %d took effect again without consent", m, i)
 	h.expect(!now.Before(m.runAt), "%s: step %d took effect before RunAt", m, i)
 	h.expect(!m.abandoned, "%s: step %d took effect after Abandon", m, i)
 	h.expect(m.row.State != once.Done, "%s: step %d took effect after it was done", m, i)
 	step.effects++
-	step.consented = false
+	step.effectOf, step.consented = step.name, false
 }
 
 // checkRefusal checks that a command had a reason to return err, and that it changed nothing.
@@ -283,6 +301,7 @@ func (h *history) checkOperation(m *modelOp, op once.Operation) {
 	h.expect(!ranWoken || !awaitsCheck(op), "%s: a Wake during its run was lost", m)
 	m.row = op
 	h.reach("stuck as key_expired after an effect", op.Reason == once.ReasonKeyExpired && m.stepsDone() > 0)
+	h.reach("stuck as step_skipped", op.Reason == once.ReasonStepSkipped)
 	h.reach("abandoned, then stuck", m.abandoned && op.State == once.Stuck)
 	h.reach("abandoned, then "+string(op.Outcome), m.abandoned && op.State == once.Done && !m.resolved)
 }
@@ -295,7 +314,8 @@ func (h *history) checkOutcome(m *modelOp, op once.Operation) {
 		result, err := modelKind.Result(op)
 		h.expect(err == nil && result == modelResult, "%s: succeeded with the result %q", m, result)
 	case once.Canceled:
-		h.expect(m.stepsDone() == 0 || m.givenUp && m.restored, "%s: canceled after an effect", m)
+		h.expect(m.stepsDone() == 0 || m.restored && (m.givenUp || m.renamed), "%s: canceled after an effect", m)
+		h.expect(!m.unconfirmed || m.givenUp || m.resolved, "%s: canceled without consent after a failed request", m)
 		h.expect(m.abandoned || m.resolved, "%s: canceled although it is not abandoned", m)
 	}
 }

@@ -99,7 +99,7 @@ func (h *history) act() {
 
 	actions := slices.Concat(
 		slices.Repeat([]string{"run", "advance", "retry", "run", "sweep"}, 3),
-		slices.Repeat([]string{"abandon", "back up", "restore", "read", "wake"}, 2),
+		slices.Repeat([]string{"abandon", "back up", "restore", "read", "wake", "release"}, 2),
 		[]string{"resolve", "reschedule", "enqueue again", "enqueue", "advance"},
 	)
 	switch action := pick(h, "action", actions...); {
@@ -114,6 +114,8 @@ func (h *history) act() {
 		h.reschedule()
 	case action == "back up":
 		h.backUp()
+	case action == "release":
+		h.release(m)
 	case action == "restore":
 		h.restore()
 	case action == "enqueue again" || !m.exists:
@@ -170,9 +172,29 @@ func (h *history) enqueueNew() {
 		[]modelStep{{Lookup: true}, {Lookup: true}}, []modelStep{{Lookup: true}, {}}, []modelStep{{}, {Lookup: true}})
 	delay := pick(h, "RunAt", 0, 7*day, -time.Hour, 0, time.Hour, -19*time.Hour, -3*day, 30*day)
 	m := &modelOp{id: len(h.ops), steps: steps, runAt: h.now().Add(delay).Truncate(time.Microsecond)}
+	for i := range steps {
+		steps[i].id = fmt.Sprintf("step%d.", i)
+		steps[i].name = steps[i].id
+	}
 	h.ops = append(h.ops, m)
 	h.t.Logf("%s: has the steps %v and is due in %s", m, steps, delay)
 	h.enqueue(m)
+}
+
+// release renames one of the handler's steps, or adds one before it.
+func (h *history) release(m *modelOp) {
+	if len(m.steps) == 0 || len(m.steps) > 3 || m.row.State == once.Done {
+		return
+	}
+	i := rapid.IntRange(0, len(m.steps)-1).Draw(h.t, "step")
+	if m.earlier = nil; pick(h, "rename", true, false) {
+		m.steps[i].name, m.renamed = m.steps[i].name+"'", true
+		h.t.Logf("%s: a release renames step %d", m, i)
+		return
+	}
+	id := fmt.Sprintf("step%d.", len(m.steps))
+	m.steps = slices.Insert(m.steps, i, modelStep{Lookup: pick(h, "lookup", true, false), id: id, name: id})
+	h.t.Logf("%s: a release adds step %d", m, i)
 }
 
 // enqueue passes the same RunAt every time, as a schedule or a redelivered message does.
@@ -228,7 +250,7 @@ func awaitsCheck(op once.Operation) bool {
 // retry expects a refusal before RunAt, unless there is an Abandon to withdraw.
 func (h *history) retry(m *modelOp, v view) {
 	var given *onceadmin.Consent
-	if v.expired() {
+	if v.needsConsentToRetry() {
 		given = consent
 	}
 	err := h.f.Commands.Retry(ctx, v.row, given)
@@ -243,9 +265,11 @@ func (h *history) retry(m *modelOp, v view) {
 	h.reach("Retry withdraws an Abandon", m.abandoned)
 	h.expect(!early || m.abandoned, "%s: Retry was accepted before RunAt", m)
 	m.abandoned = false
-	if v.expired() {
-		h.reach("consent", true)
-		m.steps[v.expiredStep].consented = true
+	for i, s := range m.steps {
+		if given != nil && v.names(s) {
+			h.reach("consent after "+string(v.row.Reason), true)
+			m.steps[i].consented = true
+		}
 	}
 
 	op := h.f.Read(m.key)
@@ -261,13 +285,14 @@ func (h *history) retry(m *modelOp, v view) {
 // abandon gives consent where that is accepted and true.
 func (h *history) abandon(m *modelOp, v view) {
 	var given *onceadmin.Consent
-	if v.outcome != once.Succeeded && m.stepsDone() == 0 && (v.expired() || v.row.State == once.Stuck && m.abandoned) {
+	stuck := v.row.State == once.Stuck
+	if v.outcome != once.Succeeded && m.stepsDone() == 0 && stuck && (v.row.NeedsConsent || m.abandoned) {
 		given = consent
 	}
 	err := h.f.Commands.Abandon(ctx, v.row, given)
 	h.t.Logf("%s: Abandon as %s: %v", m, v, err)
 	if err != nil {
-		h.checkRefusal(m, v, err, v.expired() && given == nil)
+		h.checkRefusal(m, v, err, stuck && v.row.NeedsConsent && given == nil)
 		return
 	}
 	h.reach("Abandon with consent", given != nil)

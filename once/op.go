@@ -24,6 +24,7 @@ type Op struct {
 	held    bool      // the heartbeat is renewing the lease
 	called  bool      // the provider was called under this lease
 	steps   []string  // the steps that Call has returned a result for, and "" for each effect of an adapter
+	reached []string  // the steps for which Call has been called
 	ended   error     // a crash from Config.Hook, or ErrLeaseLost; nothing is sent or written after it
 
 	// These decide how an abandoned operation ends. See abandon.go.
@@ -104,6 +105,13 @@ func (op *Op) SetProviderRef(id string) { op.providerRef = store.CleanText(id) }
 
 // Save writes the checkpoint, so that it survives a crash, and renews the lease.
 func (op *Op) Save(ctx context.Context) error {
+	if err := op.write(ctx); err != nil {
+		return err
+	}
+	return op.hook(ctx, "checkpoint.after")
+}
+
+func (op *Op) write(ctx context.Context) error {
 	stored, err := op.encodeValues()
 	if err != nil {
 		return err
@@ -112,7 +120,7 @@ func (op *Op) Save(ctx context.Context) error {
 		return op.writeFailed(ctx, "checkpointing", err)
 	}
 	op.values = nil
-	return op.hook(ctx, "checkpoint.after")
+	return nil
 }
 
 // Renew extends the lease by a full TTL. A handler never needs it, because its lease is renewed for as long as it runs.

@@ -41,6 +41,7 @@ const (
 // Reasons for which an operation is stuck.
 const (
 	ReasonKeyExpired       Reason = "key_expired"       // see Call
+	ReasonStepSkipped      Reason = "step_skipped"      // see Call
 	ReasonAbandoned        Reason = "abandoned"         // the handler cannot tell that nothing has happened
 	ReasonInvalidParams    Reason = "invalid_params"    // the parameters cannot be decoded
 	ReasonInvalidStep      Reason = "invalid_step"      // a call of Call has a mistake

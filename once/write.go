@@ -30,7 +30,6 @@ type change struct {
 
 	Events  []event   `json:"events,omitzero"`
 	Stored  string    `json:"stored"` // JSON object, merged into the checkpoint
-	Forget  string    `json:"forget"` // a value to remove from the checkpoint
 	State   State     `json:"new_state,omitzero"`
 	Outcome Outcome   `json:"new_outcome,omitzero"`
 	Result  string    `json:"new_result,omitzero"` // JSON
@@ -106,13 +105,13 @@ const checkpointSQL = `
 		SELECT *, clock_timestamp() AS now
 		FROM jsonb_to_recordset($1::text::jsonb)
 			AS (key text, token bigint, claimed timestamptz, holder text, ttl interval,
-				unknown boolean, ref text, events jsonb, stored text, forget text, new_error text)
+				unknown boolean, ref text, events jsonb, stored text, new_error text)
 		WHERE key = CASE WHEN $2 THEN key ELSE
 			(SELECT op_key FROM /* schema */operations WHERE op_key = key FOR NO KEY UPDATE SKIP LOCKED) END
 	), updated AS (
 		UPDATE /* schema */operations
 		SET updated_at = now, due_at = now + w.ttl,
-			checkpoint = nullif((coalesce(checkpoint, '{}') - w.forget) || w.stored::jsonb, '{}'),
+			checkpoint = nullif(coalesce(checkpoint, '{}') || w.stored::jsonb, '{}'),
 			outcome_unknown = outcome_unknown OR w.unknown,
 			provider_ref = coalesce(w.ref, provider_ref),
 			error = coalesce(w.new_error, error)

@@ -60,12 +60,13 @@ func Available(op once.Operation, now time.Time) Availability {
 
 	stuck, run := op.State == once.Stuck, refuseToRun(op, now)
 	needed := stuck && op.NeedsConsent
+	toRetry := needed && op.Reason != once.ReasonAbandoned // that only withdraws the Abandon
 	resume := run
 	if stuck && op.Reason == store.ReasonConflictingEvent { // its handler takes a run for an operator's decision
 		resume = refuse(ErrStateChanged, "it needs a decision, so retry or abandon it")
 	}
 	return Availability{
-		Retry:   Verdict{Err: run, NeedsConsent: needed, AcceptsConsent: needed},
+		Retry:   Verdict{Err: run, NeedsConsent: toRetry, AcceptsConsent: toRetry},
 		Resume:  Verdict{Err: resume},
 		Abandon: Verdict{NeedsConsent: needed, AcceptsConsent: needed || stuck && op.CancelRequested},
 		Resolve: Verdict{Err: refuseToResolve(op, now)},

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"time"
 
 	"github.com/stripe/stripe-go/v76"
 
@@ -115,41 +114,19 @@ func (c *Client) endAuthorization(
 	return intent, nil
 }
 
-// settleTime is how long a capture or void whose response was lost may still take effect.
-const settleTime = 10 * time.Minute
-
-// settledAtName is the checkpoint value that holds the end of that time, once the operation is abandoned.
-const settledAtName = "settled_at"
-
-// checkStillWanted returns an error if an operator has abandoned a capture or void. It cancels the operation once no
-// earlier request can still be on its way.
+// checkStillWanted returns an error if an operator has abandoned a capture or void. If an earlier request may still
+// take effect, canceling the operation needs their consent.
 func checkStillWanted(ctx context.Context, op *once.Op) error {
 	// This write shows that the lease is still held, and reads any request to abandon.
-	if err := op.Renew(ctx); err != nil {
+	if err := op.Renew(ctx); err != nil || !op.CancelRequested {
 		return err
 	}
-	var settledAt time.Time
-	if err := op.Load(settledAtName, &settledAt); err != nil {
-		return err
-	}
-	if !op.CancelRequested {
-		if settledAt.IsZero() {
-			return nil
-		}
-		op.Store(settledAtName, nil) // the request to abandon was withdrawn, so another one must wait again
-		return op.Save(ctx)
-	}
-
-	if settledAt.IsZero() {
-		settledAt = op.UpdatedAt.Add(settleTime)
-	}
-	if !op.OutcomeUnknown || op.ConsentedAt != nil || !op.UpdatedAt.Before(settledAt) {
+	if !op.OutcomeUnknown || op.ConsentedAt != nil {
 		return once.Cancel(errors.New("abandoned by an operator"))
 	}
-	op.Store(settledAtName, settledAt)
-	return &once.SnoozeError{
-		After: settledAt.Sub(op.UpdatedAt), Reason: once.ReasonOutcomeUnknown, ExpectedUntil: settledAt,
-	}
+	return &once.StuckError{Reason: once.ReasonAbandoned, NeedsConsent: true, Err: errors.New(
+		"abandoned, but Stripe may still carry out an earlier request; check its log, and then abandon it with " +
+			"consent or retry it")}
 }
 
 // checkEnded returns an error unless a PaymentIntent is in a final status.

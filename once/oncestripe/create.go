@@ -220,7 +220,7 @@ func (cr *creation) send(ctx context.Context, call *once.CallInfo) (id string, _
 		if e.Replayed { // it says nothing about the present, so the next run lists again and goes on
 			return "", &once.SnoozeError{Reason: ReasonProviderBusy, Err: errors.New("replayed: " + e.Error())}
 		}
-	case isFirst && (e.Throttled || e.Status == http.StatusForbidden || e.class() == classInvalid && !e.keyConflict()):
+	case isFirst && !e.Lost && e.Type != "idempotency_error" && e.Status != http.StatusConflict:
 		cr.op.Store(cr.checkpointName(), state) // the key is still unused, so a retry next week needs no consent
 	}
 	return "", Decide(cr.op, e)

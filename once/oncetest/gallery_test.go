@@ -114,10 +114,11 @@ var mistakesInErrors = []mistake{
 	}},
 	{"Fail after ten attempts", "outage after POST payouts", "gives up", func(s *service) {
 		s.handle = func(ctx context.Context, op *once.Op, p payout) (string, error) {
-			if op.Attempts >= 10 {
-				return "", once.Fail(nil)
+			id, err := s.pay(ctx, op, p)
+			if err != nil && op.Attempts >= 10 {
+				return "", once.Fail(err)
 			}
-			return s.pay(ctx, op, p)
+			return id, err
 		}
 	}},
 }
