@@ -12,12 +12,9 @@ import (
 
 	"once"
 	"once/internal/optest"
-	"once/onceadmin"
 )
 
 type handlerFunc = func(context.Context, *once.Op, optest.Params) (string, error)
-
-var consent = &onceadmin.Consent{By: "ada"}
 
 func abandon(f optest.Fixture, key once.Key) {
 	f.T.Helper()
@@ -58,7 +55,7 @@ func TestAbandon_NeverCausesAnEffect(t *testing.T) {
 			op := worker.MustRun(key)
 			require.Equal(t, want, op.State, "%s at %s", name, runAt)
 			if want == once.Stuck {
-				require.NoError(t, f.Commands.Abandon(ctx, op, consent))
+				require.NoError(t, f.Commands.Abandon(ctx, op, f.Consent(key)))
 				op = worker.MustRun(key)
 			}
 			if want == once.Stuck && name == "error" {
@@ -146,7 +143,7 @@ func TestAbandon_TakesConsentInPlaceOfALookupThatIsRefused(t *testing.T) {
 	key := f.Enqueue(1)
 	abandon(f, key)
 	require.Equal(t, once.Stuck, f.MustRun(key).State)
-	require.NoError(t, f.Commands.Abandon(ctx, f.Read(key), consent))
+	require.NoError(t, f.Commands.Abandon(ctx, f.Read(key), f.Consent(key)))
 	require.Equal(t, once.Canceled, f.MustRun(key).Outcome)
 }
 
@@ -192,7 +189,7 @@ func TestAbandon_StopsAHandlerThatWaitsAfterAnEffect(t *testing.T) {
 			require.Equal(t, once.Stuck, f.MustRun(key).State, name)
 
 			f.Advance(4 * day)
-			require.NoError(t, f.Commands.Abandon(ctx, f.Read(key), consent))
+			require.NoError(t, f.Commands.Abandon(ctx, f.Read(key), f.Consent(key)))
 			require.Equal(t, []any{once.Stuck, 0}, []any{f.MustRun(key).State, credits}, name)
 			require.NoError(t, f.Commands.Retry(ctx, f.Read(key), nil))
 			require.Equal(t, []any{once.Succeeded, 1}, []any{f.MustRun(key).Outcome, credits}, name)
@@ -209,7 +206,7 @@ func TestAbandon_WithdrawsConsentFromARunningHandler(t *testing.T) {
 		return sendStep(context.WithoutCancel(ctx), op, func(context.Context) error { return nil })
 	})
 	key := f.EnqueueAt(1, time.Now().AddDate(0, 0, -2))
-	require.NoError(t, f.Commands.Retry(ctx, f.MustRun(key), consent))
+	require.NoError(t, f.Commands.Retry(ctx, f.MustRun(key), f.Consent(key)))
 	f.MustRun(key)
 	require.Equal(t, once.Stuck, f.MustRun(key).State)
 }
@@ -219,6 +216,6 @@ func TestAbandon_NeedsAHandlerThatCanRun(t *testing.T) {
 	key := f.Enqueue(1)
 	f.Exec(`UPDATE operations SET params = '"junk"'`)
 	abandon(f, key)
-	require.NoError(t, f.Commands.Abandon(ctx, f.MustRun(key), consent))
+	require.NoError(t, f.Commands.Abandon(ctx, f.MustRun(key), f.Consent(key)))
 	require.Equal(t, once.Stuck, f.MustRun(key).State, "its OnFailure would not run")
 }

@@ -91,7 +91,7 @@ func TestCall_WithoutLookupStopsBeforeTheKeyExpires(t *testing.T) {
 
 	require.NoError(t, f.Commands.Resume(ctx, f.Read(key)))
 	require.ErrorIs(t, f.Commands.Retry(ctx, f.MustRun(key), nil), onceadmin.ErrNeedsConsent)
-	require.NoError(t, f.Commands.Retry(ctx, f.Read(key), consent))
+	require.NoError(t, f.Commands.Retry(ctx, f.Read(key), f.Consent(key)))
 	require.True(t, f.MustRun(key).Succeeded())
 	require.Len(t, p.keys, 1)
 }
@@ -101,7 +101,7 @@ func TestCall_ConsentLastsForOneKeyWindow(t *testing.T) {
 	f := optest.New(t).Handling(p.handle)
 	key := f.Enqueue(1)
 	f.Advance(21 * time.Hour)
-	require.NoError(t, f.Commands.Retry(ctx, f.MustRun(key), consent))
+	require.NoError(t, f.Commands.Retry(ctx, f.MustRun(key), f.Consent(key)))
 	for range 2 {
 		f.Advance(9 * time.Hour)
 		require.Equal(t, once.Waiting, f.MustRun(key).State)
@@ -148,7 +148,7 @@ func TestCall_AbandonNeedsConsentAfterALostRequest(t *testing.T) {
 		if want == once.Succeeded {
 			p.keys = []string{key.Call("send")} // the request takes effect late
 		}
-		require.NoError(t, f.Commands.Abandon(ctx, f.Read(key), consent))
+		require.NoError(t, f.Commands.Abandon(ctx, f.Read(key), f.Consent(key)))
 		require.Equal(t, want, f.MustRun(key).Outcome)
 	}
 }
@@ -191,12 +191,12 @@ func TestCall_ConsentCoversOneStep(t *testing.T) {
 	f := optest.New(t).Handling(steps(&sent, false, "reserve", "ship"))
 	key := f.Enqueue(1)
 	f.Advance(25 * time.Hour)
-	require.NoError(t, f.Commands.Retry(ctx, f.MustRun(key), consent))
+	require.NoError(t, f.Commands.Retry(ctx, f.MustRun(key), f.Consent(key)))
 
 	op := f.MustRun(key)
 	require.Equal(t, []string{"reserve"}, sent)
 	require.Contains(t, op.Error, `"ship"`)
-	require.NoError(t, f.Commands.Retry(ctx, op, consent))
+	require.NoError(t, f.Commands.Retry(ctx, op, f.Consent(key)))
 	require.True(t, f.MustRun(key).Succeeded())
 }
 
@@ -234,7 +234,7 @@ func TestCall_DoesNotPassOverAStepThatWasSent(t *testing.T) {
 			require.ErrorIs(t, f.Commands.Retry(ctx, op, nil), onceadmin.ErrNeedsConsent)
 			require.Empty(t, sent)
 
-			require.NoError(t, f.Commands.Retry(ctx, op, consent))
+			require.NoError(t, f.Commands.Retry(ctx, op, f.Consent(op.Key)))
 			require.True(t, f.MustRun(key).Succeeded())
 			require.Equal(t, len(release) > 0 && (first != nil || release[1] != "pay"), len(sent) == 2, sent)
 		}
@@ -247,7 +247,7 @@ func TestCall_DoesNotLetAHandlerFailBeforeAStepThatWasSent(t *testing.T) {
 	})
 	op := f.MustRun(sendOnce(f, 1, io.EOF))
 	require.Equal(t, once.ReasonStepSkipped, op.Reason)
-	require.NoError(t, f.Commands.Abandon(ctx, op, consent))
+	require.NoError(t, f.Commands.Abandon(ctx, op, f.Consent(op.Key)))
 	require.Equal(t, once.Failed, f.MustRun(op.Key).Outcome)
 }
 

@@ -247,11 +247,15 @@ func awaitsCheck(op once.Operation) bool {
 	return op.State == once.Waiting || op.State == once.Stuck && op.OutcomeUnknown
 }
 
+func (h *history) consent(v view) *onceadmin.Consent {
+	return &onceadmin.Consent{By: "ada", Token: onceadmin.Available(v.row, h.now()).Abandon.ConsentToken}
+}
+
 // retry expects a refusal before RunAt, unless there is an Abandon to withdraw.
 func (h *history) retry(m *modelOp, v view) {
 	var given *onceadmin.Consent
 	if v.needsConsentToRetry() {
-		given = consent
+		given = h.consent(v)
 	}
 	err := h.f.Commands.Retry(ctx, v.row, given)
 	h.t.Logf("%s: Retry as %s: %v", m, v, err)
@@ -287,7 +291,7 @@ func (h *history) abandon(m *modelOp, v view) {
 	var given *onceadmin.Consent
 	stuck := v.row.State == once.Stuck
 	if v.outcome != once.Succeeded && m.stepsDone() == 0 && stuck && (v.row.NeedsConsent || m.abandoned) {
-		given = consent
+		given = h.consent(v)
 	}
 	err := h.f.Commands.Abandon(ctx, v.row, given)
 	h.t.Logf("%s: Abandon as %s: %v", m, v, err)

@@ -137,8 +137,8 @@ func (n *notifier) retry(ctx context.Context, id string) error {
 	op, err := n.ops.Get(ctx, key)
 	if err == nil && op.State == once.Stuck {
 		var consent *onceadmin.Consent
-		if onceadmin.Available(op, time.Now()).Retry.NeedsConsent {
-			consent = &onceadmin.Consent{By: "operator"}
+		if v := onceadmin.Available(op, time.Now()).Retry; v.NeedsConsent {
+			consent = &onceadmin.Consent{By: "operator", Token: v.ConsentToken}
 		}
 		err = onceadmin.NewCommands(n.pool).Retry(ctx, op, consent)
 	}

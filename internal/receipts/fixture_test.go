@@ -136,7 +136,9 @@ func (f *fixture) crash() {
 func (f *fixture) retry(op once.Operation) {
 	var consent *onceadmin.Consent
 	if op.Reason == receipts.ReasonPossiblyDelivered {
-		consent = &onceadmin.Consent{By: "ada"}
+		now, err := postgres.Now(ctx, f.pool)
+		require.NoError(f.t, err)
+		consent = &onceadmin.Consent{By: "ada", Token: onceadmin.Available(op, now).Retry.ConsentToken}
 	}
 	require.NoError(f.t, onceadmin.NewCommands(f.pool).Retry(ctx, op, consent))
 }

@@ -16,31 +16,21 @@ var (
 	// ErrUnknownParams means that the operation is waiting for a worker that knows all of its parameters.
 	ErrUnknownParams = errors.New("the handler lacks a field of the operation's parameters; it runs within a minute " +
 		"of a deployment that has the field")
-	// ErrNeedsConsent means that the command was given no [Consent], and cannot do what it says without one.
+	// ErrNeedsConsent means that the command cannot do what it says without a new [Consent]: it was given none, or one
+	// that is out of date. The error's message says which.
 	ErrNeedsConsent = errors.New("an earlier request may have taken effect, so the command needs consent; " +
 		"check at the provider first")
 	// ErrLocked means that another transaction has kept the operation locked for two seconds.
 	ErrLocked = store.ErrLocked
 )
 
-// Consent is an operator's statement, after checking at the provider, that no earlier request of an operation has taken
-// effect or still can. If that is false, a retry can repeat the effect, and a canceled operation can still have it.
-//
-// Consent ends with the next command, or when the operation becomes stuck again. Consent to send a request under an
-// idempotency key also expires with that key's window, which is 20 hours by default. A handler that can look the effect
-// up still does.
-type Consent struct {
-	By string // the operator's name, which is stored on the timeline; required
-	// At is when they made the statement; the default is now. Set it if the command comes later, as after an approval.
-	// A restore could otherwise let the same statement cover a request that was sent after it.
-	At time.Time
-}
-
 // Verdict says whether a command applies to an operation.
 type Verdict struct {
 	Err            error // why it does not, or nil
 	NeedsConsent   bool  // it is refused without a Consent
 	AcceptsConsent bool  // otherwise it is refused with one
+	// ConsentToken identifies the operation's version and the time at which it is shown. See [Consent.Token].
+	ConsentToken string
 }
 
 // Availability has the verdict on each command.
@@ -65,10 +55,12 @@ func Available(op once.Operation, now time.Time) Availability {
 	if stuck && op.Reason == store.ReasonConflictingEvent { // its handler takes a run for an operator's decision
 		resume = refuse(ErrStateChanged, "it needs a decision, so retry or abandon it")
 	}
+	abandonStuck := stuck && op.CancelRequested
+	token := consentToken{shownAt: now, updatedAt: op.UpdatedAt}.String()
 	return Availability{
-		Retry:   Verdict{Err: run, NeedsConsent: toRetry, AcceptsConsent: toRetry},
+		Retry:   Verdict{Err: run, NeedsConsent: toRetry, AcceptsConsent: toRetry, ConsentToken: token},
 		Resume:  Verdict{Err: resume},
-		Abandon: Verdict{NeedsConsent: needed, AcceptsConsent: needed || stuck && op.CancelRequested},
+		Abandon: Verdict{NeedsConsent: needed, AcceptsConsent: needed || abandonStuck, ConsentToken: token},
 		Resolve: Verdict{Err: refuseToResolve(op, now)},
 	}
 }
@@ -99,17 +91,33 @@ func refuseLiveLease(op once.Operation, now time.Time) error {
 	return refuse(ErrStateChanged, "%s holds the lease until %s", op.Owner, op.DueAt.UTC().Format("15:04:05 UTC"))
 }
 
-// check returns the reason, if any, why the command is refused with the given consent, which may be nil.
-func (v Verdict) check(consent *Consent) error {
+// Check returns the reason, if any, why the command is refused with the given consent, which may be nil.
+func (v Verdict) Check(consent *Consent) error {
 	switch {
 	case v.Err != nil:
 		return v.Err
 	case consent == nil && v.NeedsConsent:
 		return ErrNeedsConsent
-	case consent != nil && !v.AcceptsConsent:
+	case consent == nil:
+		return nil
+	case !v.AcceptsConsent:
 		return refuse(ErrStateChanged, "consent applies only while the operation is stuck for the lack of it")
-	case consent != nil && consent.By == "":
+	case consent.By == "":
 		return errors.New("consent needs the name of the operator who gives it")
+	}
+
+	const again = "; look at the operation again, and check at the provider"
+	given, ok := parseConsentToken(consent.Token)
+	current, _ := parseConsentToken(v.ConsentToken)
+	switch {
+	case !ok:
+		return refuse(ErrNeedsConsent, "the consent's token is missing, malformed or from an earlier release"+again)
+	case current.shownAt.Sub(given.shownAt) > consentLifetime:
+		return refuse(ErrNeedsConsent, "the consent has expired, because the operation was shown over %g hours ago"+
+			again, consentLifetime.Hours())
+	case !current.updatedAt.Equal(given.updatedAt):
+		return refuse(ErrNeedsConsent, "the operation has run or changed since it was shown, so the consent may not "+
+			"cover its latest request"+again)
 	}
 	return nil
 }

@@ -66,7 +66,7 @@ func TestResolve_IsRefusedUntilTheOperationNeedsAttention(t *testing.T) {
 }
 
 func TestConsent_IsExplicitAndEndsWithTheNextCommand(t *testing.T) {
-	f, ada := optest.New(t), &onceadmin.Consent{By: "ada"}
+	f := optest.New(t)
 	type command func(context.Context, once.Operation, *onceadmin.Consent) error
 	resume := func(ctx context.Context, op once.Operation, _ *onceadmin.Consent) error {
 		return f.Commands.Resume(ctx, op)
@@ -76,6 +76,7 @@ func TestConsent_IsExplicitAndEndsWithTheNextCommand(t *testing.T) {
 			op := f.Finish(f.Enqueue([]int{i, j}), &once.StuckError{Reason: "unconfirmed_fax", NeedsConsent: true})
 			require.ErrorIs(t, give(ctx, op, nil), onceadmin.ErrNeedsConsent)
 			require.ErrorContains(t, give(ctx, op, &onceadmin.Consent{}), "name")
+			ada := f.Consent(op.Key)
 			require.NoError(t, give(ctx, op, ada))
 			require.NotNil(t, f.Read(op.Key).ConsentedAt)
 
@@ -85,6 +86,38 @@ func TestConsent_IsExplicitAndEndsWithTheNextCommand(t *testing.T) {
 		}
 	}
 	require.Equal(t, 6, f.Count(`operation_events WHERE detail @> '{"action": "consent", "by": "ada"}'`))
+}
+
+func TestConsent_DatesFromWhenTheOperationWasShown(t *testing.T) {
+	f := optest.New(t)
+	unconfirmed := &once.StuckError{NeedsConsent: true}
+	key := f.Finish(f.Enqueue(1), unconfirmed).Key
+	refused := func(consent *onceadmin.Consent, reason string) {
+		op := f.Read(key)
+		for _, err := range []error{f.Commands.Retry(ctx, op, consent), f.Commands.Abandon(ctx, op, consent)} {
+			require.ErrorIs(t, err, onceadmin.ErrNeedsConsent)
+			require.ErrorContains(t, err, reason)
+		}
+		require.Equal(t, op, f.Read(key))
+	}
+	refused(&onceadmin.Consent{By: "ada"}, "missing")
+	refused(&onceadmin.Consent{By: "ada", Token: "1"}, "earlier release")
+
+	shown := f.Consent(key)
+	require.NoError(t, f.Commands.Resume(ctx, f.Read(key)))
+	f.Finish(key, unconfirmed)
+	refused(shown, "has run or changed")
+	f.Exec(`UPDATE operations SET fence = 1`) // after a restore, another run gets the same fencing token
+	refused(shown, "has run or changed")
+
+	shown = f.Consent(key)
+	f.Advance(2 * time.Hour)
+	later := f.Consent(key)
+	f.Advance(19 * time.Hour)
+	refused(shown, "expired")
+	require.NoError(t, f.Commands.Retry(ctx, f.Read(key), later))
+	op := f.Read(key)
+	require.WithinDuration(t, op.UpdatedAt.Add(-19*time.Hour), *op.ConsentedAt, time.Minute)
 }
 
 func TestResume_KeepsARequestToAbandon(t *testing.T) {

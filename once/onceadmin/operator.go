@@ -21,7 +21,7 @@ import (
 // Retry returns once.ErrNotDue for any other operation before its RunAt, and ErrNeedsConsent, ErrUnknownParams,
 // ErrStateChanged, ErrLocked or once.ErrNotFound.
 func (c Commands) Retry(ctx context.Context, op once.Operation, consent *Consent) error {
-	allow := func(a Availability) error { return a.Retry.check(consent) }
+	allow := func(a Availability) error { return a.Retry.Check(consent) }
 	return c.command(ctx, "retrying", op, allow, runAgainSQL, consent.name(), consent.time(), false)
 }
 
@@ -68,20 +68,6 @@ const recordConsent = `, consent AS (
 	)
 	SELECT FROM changed`
 
-func (c *Consent) name() string {
-	if c == nil {
-		return ""
-	}
-	return store.CleanText(c.By)
-}
-
-func (c *Consent) time() *time.Time {
-	if c == nil || c.At.IsZero() {
-		return nil
-	}
-	return &c.At
-}
-
 // Abandon asks a worker to cancel op, and never causes its effect. A handler that is running is interrupted within
 // about a second. The record of a Stripe event needs no worker, and is canceled at once unless it is running.
 //
@@ -94,7 +80,7 @@ func (c *Consent) time() *time.Time {
 //
 // Abandon returns ErrNeedsConsent, ErrStateChanged, ErrLocked or once.ErrNotFound.
 func (c Commands) Abandon(ctx context.Context, op once.Operation, consent *Consent) error {
-	allow := func(a Availability) error { return a.Abandon.check(consent) }
+	allow := func(a Availability) error { return a.Abandon.Check(consent) }
 	// An event's record has no provider to ask, and no process may have its route any more.
 	if strings.HasPrefix(op.Kind, store.EventRecordPrefix) && op.State != once.Running {
 		return c.command(ctx, "abandoning", op, allow, resolveSQL,

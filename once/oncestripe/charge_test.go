@@ -10,6 +10,7 @@ import (
 	"github.com/stripe/stripe-go/v76"
 
 	"once"
+	"once/internal/optest"
 	"once/onceadmin"
 	"once/oncetest"
 	"once/stripesim"
@@ -124,11 +125,13 @@ func TestCharge_IsStuckIfAnotherCustomerHasItsID(t *testing.T) {
 		second := in.try(card{PaymentMethod: "pm_card_mastercard", Customer: in.newCustomer()})
 		require.Equal(t, []any{once.Stuck, ReasonCustomerMismatch}, []any{second.State, second.Reason}, delay)
 
-		for _, given := range []*onceadmin.Consent{nil, consent} {
+		var given *onceadmin.Consent // only the second time
+		for range 2 {
 			err := onceadmin.NewCommands(in.Pool).Abandon(t.Context(), second, given)
 			require.NoError(t, err)
 			second, err = in.Client.Run(t.Context(), second.Key, nil)
 			require.NoError(t, err)
+			given = optest.Consent(t, in.Pool, second)
 		}
 		require.Equal(t, once.Canceled, second.Outcome)
 		require.Len(t, in.sim.Charges(), 1)

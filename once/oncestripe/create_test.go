@@ -84,7 +84,7 @@ func TestCreate_NeedsConsentOnceAnUnknownRequestsKeyMayHaveExpired(t *testing.T)
 	require.Equal(t, once.ReasonKeyExpired, s.run().Reason)
 	require.Empty(t, s.sim.Transfers())
 
-	require.True(t, s.retryAll(consent).Succeeded())
+	require.True(t, s.retryAll(s.consent()).Succeeded())
 	require.Len(t, s.sim.Transfers(), 1)
 }
 
@@ -137,12 +137,12 @@ func TestCreate_NeedsConsentForALateCustomerIfSearchIsRefused(t *testing.T) {
 	})
 	require.Equal(t, once.ReasonKeyExpired, s.run().Reason)
 	stuck := s.Backup()
-	require.NoError(t, onceadmin.NewCommands(s.Pool).Abandon(t.Context(), s.get(), consent))
+	require.NoError(t, onceadmin.NewCommands(s.Pool).Abandon(t.Context(), s.get(), s.consent()))
 	s.Drain()
 	require.Equal(t, once.Canceled, s.get().Outcome)
 
 	s.Restore(stuck)
-	require.True(t, s.retryAll(consent).Succeeded())
+	require.True(t, s.retryAll(s.consent()).Succeeded())
 }
 
 func TestCreate_AbandonAsksStripe(t *testing.T) {

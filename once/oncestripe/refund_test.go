@@ -11,6 +11,7 @@ import (
 	"github.com/stripe/stripe-go/v76"
 
 	"once"
+	"once/internal/optest"
 	"once/onceadmin"
 	"once/oncemigrate"
 	"once/oncetest"
@@ -19,7 +20,7 @@ import (
 
 const createRefund, updateIntent = "POST /v1/refunds", "POST /v1/payment_intents/{id}"
 
-var consent = &onceadmin.Consent{By: "ada"}
+func (s *scenario) consent() *onceadmin.Consent { return optest.Consent(s.t, s.Pool, s.get()) }
 
 type command = func(onceadmin.Commands, context.Context, once.Operation, *onceadmin.Consent) error
 
@@ -139,7 +140,7 @@ func TestRefund_IsNotAbandonedAfterA500(t *testing.T) {
 	s.sim.FailNext(createRefund, "error_500_without_effect")
 	s.run()
 	require.Equal(t, ReasonServerError, s.abandon().Reason)
-	require.Equal(t, once.Canceled, s.operate(onceadmin.Commands.Abandon, consent).Outcome)
+	require.Equal(t, once.Canceled, s.operate(onceadmin.Commands.Abandon, s.consent()).Outcome)
 }
 
 func TestRefund_StaysAbandonedAfterARestore(t *testing.T) {
@@ -216,20 +217,20 @@ func unconfirmed(t *testing.T, fault string) *scenario {
 func TestRefund_IsSentWithConsentForOneKeyWindow(t *testing.T) {
 	s := unconfirmed(t, "permission_denied")
 	s.sim.FailNext(createRefund, "error_500_without_effect")
-	require.Equal(t, once.Waiting, s.operate(onceadmin.Commands.Retry, consent).State)
+	require.Equal(t, once.Waiting, s.operate(onceadmin.Commands.Retry, s.consent()).State)
 	s.Advance(25 * time.Hour)
 	require.Equal(t, ReasonRefundUnconfirmed, s.run().Reason, "the consent does not cover the new 500")
 
-	require.True(t, s.operate(onceadmin.Commands.Retry, consent).Succeeded())
+	require.True(t, s.operate(onceadmin.Commands.Retry, s.consent()).Succeeded())
 	require.Len(t, s.sim.Refunds(), 1)
 }
 
 func TestRefund_IsEndedWithConsent(t *testing.T) {
 	s := unconfirmed(t, "error_500_without_effect")
 	backup := s.Backup()
-	require.Equal(t, once.Canceled, s.operate(onceadmin.Commands.Abandon, consent).Outcome)
+	require.Equal(t, once.Canceled, s.operate(onceadmin.Commands.Abandon, s.consent()).Outcome)
 	s.Restore(backup)
-	require.Equal(t, once.Canceled, s.operate(onceadmin.Commands.Retry, consent).Outcome)
+	require.Equal(t, once.Canceled, s.operate(onceadmin.Commands.Retry, s.consent()).Outcome)
 	require.Empty(t, s.sim.Refunds())
 }
 
@@ -239,7 +240,7 @@ func TestRefund_IsLookedUpDespiteConsent(t *testing.T) {
 		late := RefundParams{PaymentIntent: s.intent, Amount: 500}
 		_, _, err := newClient(s.sim, Config{}).Requests().CreateRefund(t.Context(), "late", s.key, late)
 		require.NoError(t, err)
-		require.True(t, s.operate(give, consent).Succeeded())
+		require.True(t, s.operate(give, s.consent()).Succeeded())
 		require.Len(t, s.sim.Refunds(), 1)
 	}
 }

@@ -124,8 +124,8 @@ func (w *creationWorld) consent() {
 	if op := w.Read(w.requests[0].key); op.State == once.Stuck {
 		w.advance(lateEffects)
 		var given *onceadmin.Consent
-		if onceadmin.Available(op, w.now()).Retry.NeedsConsent {
-			given, w.reached["consent"] = consent, true
+		if v := onceadmin.Available(op, w.now()).Retry; v.NeedsConsent {
+			given, w.reached["consent"] = &onceadmin.Consent{By: "ada", Token: v.ConsentToken}, true
 		}
 		require.NoError(w.t, w.Commands.Retry(context.Background(), op, given))
 	}

@@ -1,6 +1,7 @@
 package actions_test
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
@@ -89,35 +90,79 @@ func TestRetry_ExplainsARefusal(t *testing.T) {
 	}
 }
 
-func TestConsent_IsRequiredStoredAndCoversOnlyWhatWasSeen(t *testing.T) {
-	t.Parallel()
-	f := newFixtureWithLimits(t, map[string]int64{"usd": 100})
+func (f *fixture) unconfirmedRefund() once.Key {
 	key := f.RequestRefund(f.Paid(), "rfd_1", 500)
 	f.Fault("rate_limit", paymentstest.CreateRefund, 1)
 	f.Run(key)
 	f.Advance(72 * time.Hour)
-	require.Equal(t, payments.ReasonRefundUnconfirmed, f.Run(key).Reason)
+	require.Equal(f.T, payments.ReasonRefundUnconfirmed, f.Run(key).Reason)
+	return key
+}
 
-	consenting := func() actions.Request {
-		r := request(actions.Retry, key)
-		requireKind(t, apperr.Invalid, f.try(r))
-		r.Consent = f.describe(actions.Retry, key).Consent
+// consenting opens an action's form and ticks the statement.
+func (f *fixture) consenting(name actions.Name, key once.Key) actions.Request {
+	r := request(name, key)
+	r.Consent = f.describe(name, key).Consent
+	return r
+}
+
+func TestConsent_IsRequiredStoredAndCoversOnlyWhatWasSeen(t *testing.T) {
+	t.Parallel()
+	f := newFixtureWithLimits(t, map[string]int64{"usd": 100})
+	key := f.unconfirmedRefund()
+	requireKind(t, apperr.Invalid, f.try(request(actions.Retry, key)))
+
+	submit := func(r actions.Request) string {
 		require.True(t, f.perform(r).AwaitingApproval)
-		return r
+		return r.ID
 	}
-	stale := consenting()
+	refused := func(id, reason string) {
+		before, err := f.Op(key), f.step(f.approve, id, bob)
+		requireKind(t, apperr.Conflict, err)
+		require.ErrorContains(t, err, reason)
+		require.ErrorContains(t, err, "Reject this request")
+		require.Equal(t, before, f.Op(key))
+	}
+	form := f.consenting(actions.Retry, key)
+	f.Advance(11 * time.Hour)
+	late := submit(form)
+	f.Advance(10 * time.Hour)
+	refused(late, "expired")
+	requireKind(t, apperr.Conflict, f.try(form))
+
+	stale := submit(f.consenting(actions.Retry, key))
 	f.Run(key)
-	requireKind(t, apperr.Conflict, f.step(f.approve, stale.ID, bob))
+	refused(stale, "has run or changed")
 
-	late := consenting()
-	f.Advance(21 * time.Hour) // a restore may have erased a request that was sent meanwhile
-	require.NoError(t, f.step(f.approve, late.ID, bob))
-	require.Equal(t, payments.ReasonRefundUnconfirmed, f.Run(key).Reason)
+	old := submit(f.consenting(actions.Retry, key))
+	f.Exec(`UPDATE approval_requests SET consent = $1 WHERE id = $2`, fmt.Sprint(f.Op(key).Fence), old) // as in 0.3.0
+	refused(old, "earlier release")
 
-	require.NoError(t, f.step(f.approve, consenting().ID, bob))
+	require.NoError(t, f.step(f.approve, submit(f.consenting(actions.Retry, key)), bob))
 	f.drain()
 	require.Equal(t, []int64{500}, f.Refunded())
-	require.Equal(t, 2, f.audited(`actor_id = 'usr_ada' AND after ->> 'consent' = $1`, actions.ConsentStatement))
+	require.Equal(t, 1, f.audited(`actor_id = 'usr_ada' AND after ->> 'consent' = $1`, actions.ConsentStatement))
 	const statement = `{"action": "consent", "by": "Ada"}`
-	require.Equal(t, 2, f.Count(`SELECT count(*) FROM operation_events WHERE detail @> $1`, statement))
+	require.Equal(t, 1, f.Count(`SELECT count(*) FROM operation_events WHERE detail @> $1`, statement))
+}
+
+func TestConsent_FromBeforeARestoreExpires(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	key := f.unconfirmedRefund()
+	restore := f.Backup()
+	retry, abandon := f.consenting(actions.Retry, key), f.consenting(actions.Abandon, key)
+	f.perform(retry)
+	f.Fault("rate_limit", paymentstest.CreateRefund, 1)
+	f.Run(key)
+	restore()
+	f.Advance(25 * time.Hour)
+
+	before := f.Op(key)
+	for _, form := range []actions.Request{retry, abandon} {
+		err := f.try(form)
+		requireKind(t, apperr.Conflict, err)
+		require.ErrorContains(t, err, "expired")
+	}
+	require.Equal(t, before, f.Op(key))
 }

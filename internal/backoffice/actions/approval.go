@@ -101,7 +101,7 @@ func (s *Service) Approve(ctx context.Context, tx pgx.Tx, id string, by auth.Act
 	r := Request{
 		ID: a.ID, Name: a.Action, Key: a.OpKey, PaymentIntent: a.SubjectID, Actor: requester, Reason: a.Reason,
 		Amount: a.Amount, Tracking: a.Tracking, Consent: a.Consent, Confirmed: true,
-		approvedBy: by.Name, requestedAt: a.RequestedAt,
+		approvedBy: by.Name,
 	}
 	if a.IsErasure() {
 		return s.RequestErasure(ctx, tx, a.OrderID(), r)

@@ -26,15 +26,16 @@ type Action struct {
 	Outcomes     []once.Outcome // the choices for Request.Outcome, if any
 	Irreversible bool           // it requires Request.Confirmed
 
-	// Consent, if not empty, is the Request.Consent with which the actor makes the ConsentStatement. It changes
-	// whenever the operation runs, so a statement never covers a request that the actor could not have seen.
+	// Consent, if not empty, is the Request.Consent with which the actor makes the ConsentStatement. It records
+	// what the actor was shown, and when. See onceadmin.Consent.
 	Consent      string
 	NeedsConsent bool // otherwise it is optional
 
 	RequiresApproval  bool        // the full Amount requires dual approval
 	ApprovalThreshold money.Money // the largest partial amount that needs no approval
 
-	used int64 // how much of the dual approval limit earlier actions have used, in minor units
+	used    int64             // how much of the dual approval limit earlier actions have used, in minor units
+	verdict onceadmin.Verdict // on the command that carries it out, if any
 }
 
 // ConsentStatement is what an operator states by giving consent. See onceadmin.Consent.
@@ -148,12 +149,13 @@ func unavailable(format string, args ...any) Action {
 }
 
 // under applies the library's verdict on the command that carries out a.
-func (t target) under(v onceadmin.Verdict, a Action) Action {
+func under(v onceadmin.Verdict, a Action) Action {
 	if v.Err != nil {
 		return unavailable("Not possible now: %s.", v.Err)
 	}
+	a.verdict = v
 	if v.AcceptsConsent {
-		a.Consent, a.NeedsConsent = fmt.Sprint(t.Fence), v.NeedsConsent
+		a.Consent, a.NeedsConsent = v.ConsentToken, v.NeedsConsent
 	}
 	return a
 }
@@ -163,5 +165,5 @@ func (r Request) consent() *onceadmin.Consent {
 	if r.Consent == "" {
 		return nil
 	}
-	return &onceadmin.Consent{By: r.Actor.Name, At: r.requestedAt}
+	return &onceadmin.Consent{By: r.Actor.Name, Token: r.Consent}
 }

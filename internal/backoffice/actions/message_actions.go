@@ -22,7 +22,7 @@ var markDelivered = definition{
 		if receipts.AwaitsRecipient(t.Operation) {
 			return unavailable("The email is still being retried.")
 		}
-		return t.under(t.commands.Resolve, Action{
+		return under(t.commands.Resolve, Action{
 			Irreversible: true,
 			Description:  "Records the email as sent, without sending it again.",
 			Warning:      "Check in the mail server's log that it arrived.",

@@ -36,7 +36,7 @@ var retry = definition{
 			// The confirmation also rejects a form that was opened before the operation was abandoned.
 			a.Description, a.Irreversible = "Withdraws the request to abandon the operation. "+a.Description, true
 		}
-		return t.under(t.commands.Retry, a)
+		return under(t.commands.Retry, a)
 	},
 	perform: func(ctx context.Context, c change) (once.Key, error) {
 		if c.target.State == once.Done {
@@ -59,7 +59,7 @@ var checkStatus = definition{
 		case t.Attempts == 0 && !t.OutcomeUnknown:
 			a = unavailable("No request to Stripe has been recorded. Retry the operation instead.")
 		}
-		return t.under(t.commands.Resume, a)
+		return under(t.commands.Resume, a)
 	},
 	perform: resume,
 }
@@ -72,7 +72,7 @@ var releaseLease = definition{
 		if t.beingAbandoned() {
 			a = Action{Description: "Ends the expired lease of " + t.Owner + " and tries again to cancel."}
 		}
-		return t.under(t.commands.Resume, a)
+		return under(t.commands.Resume, a)
 	},
 	perform: resume,
 }
@@ -101,7 +101,7 @@ var abandon = definition{
 		case t.isMessage() && t.OutcomeUnknown:
 			a.Description += " An earlier attempt may have been delivered."
 		}
-		return t.under(t.commands.Resolve, a)
+		return under(t.commands.Resolve, a)
 	},
 	perform: func(ctx context.Context, c change) (once.Key, error) {
 		op := c.target.Operation
@@ -133,7 +133,7 @@ func (t target) describeCancellation() Action {
 	if t.commands.Abandon.AcceptsConsent {
 		a.Warning = "If an earlier request takes effect later, money moves for a canceled operation. " + t.whatToCheck()
 	}
-	return t.under(t.commands.Abandon, a)
+	return under(t.commands.Abandon, a)
 }
 
 // nextAttempt adds the consequences of running the operation again.

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/jackc/pgx/v5"
 
@@ -39,9 +38,7 @@ type Request struct {
 	Confirmed bool            // the actor acknowledged that the action is irreversible
 	Consent   string          // Action.Consent, if the actor makes the ConsentStatement
 
-	// These are set after dual approval.
-	approvedBy  string // the approver's name
-	requestedAt time.Time
+	approvedBy string // the approver's name, after dual approval
 }
 
 // normalize checks that the actor has the role, and validates the fields that do not depend on the target.
@@ -167,11 +164,14 @@ func (a Action) validate(r Request) (money.Money, error) {
 	invalid := func(field, problem string) (money.Money, error) {
 		return money.Money{}, apperr.InvalidField(field, "%s", problem)
 	}
+	refusal := a.verdict.Check(r.consent())
 	switch {
 	case a.Unavailable != "":
 		return money.Money{}, conflict("%s", a.Unavailable)
-	case r.Consent != "" && r.Consent != a.Consent:
-		return money.Money{}, conflict("The operation has changed since the consent was given. Review it again.")
+	case r.Consent != "" && refusal != nil && r.approvedBy != "":
+		return money.Money{}, conflict("Nothing was changed: %s. Reject this request, and submit a new one.", refusal)
+	case r.Consent != "" && refusal != nil:
+		return money.Money{}, conflict("Nothing was changed: %s.", refusal)
 	case a.NeedsConsent && r.Consent == "":
 		return invalid("consent", "Check the earlier requests, and confirm that none has taken effect.")
 	case a.Irreversible && !r.Confirmed:

@@ -17,6 +17,7 @@ import (
 	"once/onceadmin"
 	"shop/internal/dev/supervisor"
 	"shop/internal/payments"
+	"shop/internal/platform/postgres"
 	"shop/internal/receipts"
 )
 
@@ -112,9 +113,14 @@ func (r *run) retryStuckEmails(ctx context.Context) error {
 		return nil
 	}
 	filter := onceadmin.Filter{State: once.Stuck, Reason: receipts.ReasonPossiblyDelivered}
+	now, err := postgres.Now(ctx, r.pool)
+	if err != nil {
+		return err
+	}
 	stuck, err := onceadmin.NewQueries(r.pool).List(ctx, filter)
 	for _, op := range stuck {
-		if err := onceadmin.NewCommands(r.pool).Retry(ctx, op, &onceadmin.Consent{By: "torture"}); err != nil {
+		consent := &onceadmin.Consent{By: "torture", Token: onceadmin.Available(op, now).Retry.ConsentToken}
+		if err := onceadmin.NewCommands(r.pool).Retry(ctx, op, consent); err != nil {
 			return err
 		}
 		r.history.faults.add(manualEmail, 1)

@@ -79,11 +79,12 @@ func TestResume_KeepsEveryFieldOfEveryForm(t *testing.T) {
 				action, typed := form.AttrOr("action", ""), fillIn(form)
 				next := b.signInAfter(action, typed)
 				require.NotContains(t, next, "private")
-				require.Equal(t, typed, fieldsOf(b.get(next).want(200).Find("form[action='"+action+"']")), action)
-				require.Zero(t, b.Count(`SELECT count(*) FROM sessions WHERE expiry > now() AND data LIKE '%private%'`))
 				for name := range typed {
 					seen[name] = true
 				}
+				typed.Del("consent") // it dates from when the page is shown, so only the operator may give it again
+				require.Equal(t, typed, fieldsOf(b.get(next).want(200).Find("form[action='"+action+"']")), action)
+				require.Zero(t, b.Count(`SELECT count(*) FROM sessions WHERE expiry > now() AND data LIKE '%private%'`))
 			}
 		}
 	}

@@ -26,7 +26,7 @@ func (c *cli) migrate(ctx context.Context) error {
 func (c *cli) retry(ctx context.Context) error {
 	return c.change(ctx, func(admin onceadmin.Commands, op once.Operation) (string, error) {
 		message := "A worker will run it when it is due."
-		if c.consent {
+		if c.consent != "" {
 			message += " You have consented to send its request again."
 		}
 		if op.CancelRequested {
@@ -44,10 +44,10 @@ func (c *cli) abandon(ctx context.Context) error {
 }
 
 func (c *cli) givenConsent() *onceadmin.Consent {
-	if !c.consent {
+	if c.consent == "" {
 		return nil
 	}
-	return &onceadmin.Consent{By: c.action.Actor}
+	return &onceadmin.Consent{By: c.action.Actor, Token: c.consent}
 }
 
 func (c *cli) resolve(ctx context.Context) error {

@@ -39,8 +39,9 @@ KEY is an operation's key, or a prefix of at least 4 digits that no other key ha
 
 retry, abandon and resolve record --reason TEXT (required) and --by NAME (default: your user name) on the timeline.
 
-Where an earlier request is unconfirmed, retry and abandon need --consent. It states that you have checked at the
-provider, and that no earlier request has taken effect or still can. For retry, --resend means the same.
+Where an earlier request is unconfirmed, retry and abandon need --consent TOKEN, with the consent_token that show
+prints. It states that you have since checked at the provider, and that no earlier request has taken effect or still
+can. It is refused after 20 hours, or if the operation has run again. For retry, --resend means the same.
 
 Every command takes --database-url URL (default: $DATABASE_URL), --schema NAME and --json.
 
@@ -80,7 +81,8 @@ var (
 // cli is one invocation: its arguments, its output and its database.
 type cli struct {
 	databaseURL, schema string
-	json, consent       bool
+	json                bool
+	consent             string // a token
 	key                 once.Key
 	filter              onceadmin.Filter
 	action              onceadmin.Action // its Name is the command's
@@ -135,8 +137,8 @@ func (c *cli) parse(args []string) (cmd command, err error) {
 	flags.IntVar(&c.filter.Limit, "limit", 50, "")
 	flags.StringVar(&c.action.Reason, "reason", "", "")
 	flags.StringVar(&c.action.Actor, "by", userName(), "")
-	flags.BoolVar(&c.consent, "consent", false, "")
-	flags.BoolVar(&c.consent, "resend", false, "")
+	flags.StringVar(&c.consent, "consent", "", "")
+	flags.StringVar(&c.consent, "resend", "", "")
 	flags.StringVar(&c.outcome, "outcome", "", "")
 	flags.StringVar(&c.result, "result", "", "")
 
@@ -149,6 +151,9 @@ func (c *cli) parse(args []string) (cmd command, err error) {
 			err = errors.New(text + "://…")
 		}
 		return cmd, err
+	}
+	if strings.HasPrefix(c.consent, "-") || keyPattern.MatchString(c.consent) { // it has taken the next argument
+		return cmd, errors.New(`--consent needs the consent_token that "once show" prints`)
 	}
 	if len(words) == 0 || commands[words[0]].run == nil {
 		return cmd, errors.New("expected a command: migrate, attention, list, show, retry, abandon or resolve")
@@ -243,8 +248,9 @@ func (c *cli) explain(err error) string {
 		return fmt.Sprintf("%s has no operation with the key or prefix %s", c.schemaName(), c.key)
 	}
 	if errors.Is(err, onceadmin.ErrNeedsConsent) {
-		return err.Error() + ". If none has and none still can, add --consent. If a Stripe refund exists, " +
-			"do the same, and it is found. Otherwise resolve the operation, which skips OnCommit"
+		return err.Error() + ". If no request has taken effect or still can, add --consent with the " +
+			`consent_token that "once show" prints. If a Stripe refund exists, do the same, and it is found. ` +
+			"Otherwise resolve the operation, which skips OnCommit"
 	}
 	if pgErr, ok := errors.AsType[*pgconn.PgError](err); ok {
 		switch pgErr.Code {

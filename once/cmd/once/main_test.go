@@ -6,6 +6,7 @@ import (
 	"net/url"
 	"os"
 	"os/exec"
+	"slices"
 	"strings"
 	"testing"
 
@@ -52,6 +53,10 @@ func (f fixture) stuck(id string, reason once.Reason) string {
 	key := f.Enqueue(id)
 	f.Finish(key, &once.StuckError{NeedsConsent: reason == once.ReasonKeyExpired, Reason: reason, Err: errors.New("status 403")})
 	return string(key)
+}
+
+func (f fixture) consentToken(key string) string {
+	return decode[struct{ Operation object }](f.T, f.run(0, "show", key, "--json")).Operation["consent_token"].(string)
 }
 
 func decode[T any](t *testing.T, text string) (value T) {
@@ -132,9 +137,10 @@ func TestCommands_ChangeTheOperationAndRecordWhoAndWhy(t *testing.T) {
 	require.Contains(t, f.run(exitError, "retry", key, "--reason=refused", "--by=ada"), "--consent")
 	require.Contains(t, f.run(exitError, "abandon", key, "--reason=refused", "--by=ada"), "--consent")
 	require.Equal(t, once.Stuck, read().State)
-	require.Contains(t, f.run(0, "retry", "--resend", key, "--reason=not sent", "--by=ada"), "consented")
+	resend := "--resend=" + f.consentToken(key)
+	require.Contains(t, f.run(0, "retry", resend, key, "--reason=not sent", "--by=ada"), "consented")
 	require.NotNil(t, read().ConsentedAt)
-	require.Contains(t, f.run(exitError, "retry", "--resend", key, "--reason=again", "--by=ada"), "only while")
+	require.Contains(t, f.run(exitError, "retry", resend, key, "--reason=again", "--by=ada"), "only while")
 
 	f.run(0, "abandon", "--reason=mistake", "--by=bob", key)
 	require.True(t, read().CancelRequested)
@@ -163,7 +169,21 @@ func TestCommands_ChangeTheOperationAndRecordWhoAndWhy(t *testing.T) {
 		"ada consent: No earlier request has taken effect, or still can.", "ada retry: not sent",
 		"bob abandon: mistake", "bob retry: wanted", "cy resolve: sent",
 	}, actions)
-	f.run(0, "abandon", f.stuck("c", once.ReasonKeyExpired), "--consent", "--reason=not sent", "--by=ada")
+}
+
+func TestConsent_CoversOnlyWhatWasShown(t *testing.T) {
+	f := newFixture(t)
+	key := f.stuck("a", once.ReasonKeyExpired)
+	abandon := func(code int, consent ...string) string {
+		return f.run(code, slices.Concat([]string{"abandon", key}, consent, []string{"--reason=x", "--by=ada"})...)
+	}
+	require.Contains(t, abandon(exitUsage, "--consent"), "once show")
+
+	shown := f.consentToken(key)
+	f.run(0, "retry", key, "--consent", shown, "--reason=x", "--by=bob")
+	f.Finish(once.Key(key), &once.StuckError{NeedsConsent: true})
+	require.Regexp(t, "has run or changed.*once show", abandon(exitError, "--consent", shown))
+	abandon(0, "--consent", f.consentToken(key))
 
 	other := f.stuck("b", "denied")
 	f.Exec(`ALTER TABLE operation_events ADD CHECK (detail ->> 'by' <> 'nobody')`)
@@ -205,7 +225,7 @@ func TestBadInput_IsExplainedWithoutThePassword(t *testing.T) {
 		{"list --state=stuk", exitUsage, "--state must be"},
 		{"list --limit=-1", exitUsage, "--limit must"},
 		{"list --limit postgres://ada:secret@db", exitUsage, "invalid value"},
-		{"list --resend", exitUsage, "list does not take --resend"},
+		{"list --resend=x", exitUsage, "list does not take --resend"},
 		{"show", exitUsage, "needs an operation's key"},
 		{"show abc", exitUsage, "needs an operation's key"},
 		{"show KEY", exitError, "has no operation with the key"},

@@ -94,7 +94,14 @@ func (c *cli) show(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	var now time.Time
+	if err := c.pool.QueryRow(ctx, `SELECT clock_timestamp()`).Scan(&now); err != nil {
+		return err
+	}
 	described, fields := describe(op)
+	if v := onceadmin.Available(op, now).Abandon; v.AcceptsConsent { // as it does whenever Retry does
+		described["consent_token"], fields = v.ConsentToken, append(fields, []any{"consent_token", v.ConsentToken})
+	}
 	timeline, rows := []object{}, table{{"TIME", "EVENT", "FENCE", "SOURCE", "OWNER", "DETAIL"}}
 	for _, e := range events {
 		timeline = append(timeline, object{

@@ -163,6 +163,20 @@ func (f Fixture) Read(key once.Key) once.Operation {
 	return op
 }
 
+// Consent returns the consent of an operator who is shown op now.
+func Consent(t *testing.T, db onceadmin.DB, op once.Operation) *onceadmin.Consent {
+	t.Helper()
+	var now time.Time
+	require.NoError(t, db.QueryRow(t.Context(), `SELECT clock_timestamp()`).Scan(&now))
+	return &onceadmin.Consent{By: "ada", Token: onceadmin.Available(op, now).Abandon.ConsentToken}
+}
+
+// Consent returns the consent of an operator who is shown the stored operation now.
+func (f Fixture) Consent(key once.Key) *onceadmin.Consent {
+	f.T.Helper()
+	return Consent(f.T, f.Pool, f.Read(key))
+}
+
 // Exec runs a statement.
 func (f Fixture) Exec(sql string, args ...any) {
 	f.T.Helper()
