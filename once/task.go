@@ -14,20 +14,28 @@ const taskPollInterval = 5 * time.Second
 
 type task struct {
 	name     string
+	row      string // its name in once_tasks
 	interval time.Duration
 	run      func(context.Context) error
 }
 
 // Every registers background work, such as reading a provider's list from a cursor. One of the sweepers that have a
-// task of that name starts it once per interval, and cancels it after that long. An error is logged, and the task waits
-// for its next turn. Call Every before RunSweeper. It panics unless interval is positive.
+// task of that name and interval starts it once per interval, and cancels it after that long. An error is logged, and
+// the task waits for its next turn. Each call of Every on a client adds a task with turns of its own. Call Every before
+// RunSweeper. It panics unless interval is positive.
 //
 // A task has no lease, so it must be safe to interrupt and to overlap. For an effect, have it enqueue an operation.
 func (c *Client) Every(name string, interval time.Duration, run func(ctx context.Context) error) {
 	if interval <= 0 {
 		panic(fmt.Sprintf("once: task %q needs a positive interval", name))
 	}
-	c.tasks = append(c.tasks, task{name, interval, run})
+	position := 1
+	for _, t := range c.tasks {
+		if t.name == name && t.interval == interval {
+			position++
+		}
+	}
+	c.tasks = append(c.tasks, task{name, fmt.Sprintf("%s/%s/%d", name, interval, position), interval, run})
 }
 
 // repeatTask runs t whenever it is due, until ctx is done.
@@ -66,7 +74,7 @@ func (c *Client) runTask(ctx context.Context, t task) {
 			WHERE name = $1 AND due_at <= clock_timestamp()
 			RETURNING name
 		)
-		TABLE added UNION ALL TABLE moved`, t.name, t.interval)
+		TABLE added UNION ALL TABLE moved`, t.row, t.interval)
 	if err == nil && due.RowsAffected() > 0 {
 		err = t.run(limited)
 	}

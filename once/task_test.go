@@ -32,3 +32,25 @@ func TestEvery_IsRunAndStoppedByTheSweeper(t *testing.T) {
 	f.RunSweeper(running)
 	require.True(t, stopped)
 }
+
+func TestEvery_UsesAShorterIntervalAtOnce(t *testing.T) {
+	f, runs := optest.New(t), 0
+	for _, interval := range []time.Duration{24 * time.Hour, time.Hour} {
+		release := f.With(f.Config())
+		release.Every("scan", interval, func(context.Context) error { runs++; return nil })
+		release.MustSweep()
+		f.Advance(time.Hour)
+	}
+	require.Equal(t, 2, runs)
+}
+
+func TestEvery_GivesTasksOfTheSameNameTheirOwnTurns(t *testing.T) {
+	f, runs := optest.New(t), [3]int{}
+	for _, p := range []optest.Fixture{f.With(f.Config()), f.With(f.Config())} {
+		for i := range runs {
+			p.Every("scan", time.Hour, func(context.Context) error { runs[i]++; return nil })
+		}
+		p.MustSweep()
+	}
+	require.Equal(t, [3]int{1, 1, 1}, runs)
+}
