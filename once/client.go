@@ -96,8 +96,8 @@ type Client struct {
 	// all wait for each other's.
 	commits chan struct{}
 	line    line
-	// isolated is held while an operation runs that may be crashing the process.
-	isolated sync.Mutex
+	// isolated has the kinds of which an operation is running that may be crashing the process.
+	isolated sync.Map
 }
 
 type handler struct {

@@ -10,7 +10,7 @@ import (
 )
 
 // isolateAfter is the number of consecutive expired leases after which an operation may be what crashes the process.
-// A process runs such operations one at a time, so that the others finish.
+// A process runs one such operation of each kind at a time, so that the others finish, even if one kind hangs.
 const isolateAfter = 3
 
 // needsIsolation counts a running operation's lease, since that must expire before the operation can be claimed.
@@ -18,13 +18,13 @@ func needsIsolation(op Operation) bool {
 	return op.Failures >= isolateAfter || op.State == Running && op.Failures+1 >= isolateAfter
 }
 
-// runIsolated runs op if no other isolated operation is running, and otherwise postpones it. While it waits it has no
-// lease, so another's crash does not count against it, and it takes no worker.
+// runIsolated runs op if no other isolated operation of its kind is running, and otherwise postpones it. While it waits
+// it has no lease, so another's crash does not count against it, and it takes no worker.
 func (c *Client) runIsolated(ctx context.Context, op Operation, opts RunOptions) (Operation, error) {
-	if !c.isolated.TryLock() {
+	if _, taken := c.isolated.LoadOrStore(op.Kind, nil); taken {
 		return c.postpone(ctx, op, opts)
 	}
-	defer c.isolated.Unlock()
+	defer c.isolated.Delete(op.Kind)
 	claimed, err := c.claim(ctx, op.Key, opts, claimScope{kinds: c.kinds()})
 	if errors.Is(err, ErrNotFound) {
 		return op, whyUnclaimed(op, opts)

@@ -160,6 +160,21 @@ func TestRun_IsolatesOperationsThatKeepCrashing(t *testing.T) {
 	require.True(t, f.MustRun(second).Succeeded())
 }
 
+func TestRun_IsolatesEachKindByItself(t *testing.T) {
+	f := optest.New(t)
+	email := once.NewKind[optest.Params, string]("email", func(p optest.Params) once.ID { return once.ID{"id": p.ID} })
+	hung, err := email.Enqueue(ctx, f.Client, params(1, 1), nil)
+	require.NoError(t, err)
+	charge := f.Enqueue(1)
+	f.Exec(`UPDATE operations SET failures = 3`)
+	transfer.Handle(f.Client, optest.Succeed)
+	email.Handle(f.Client, func(context.Context, *once.Op, optest.Params) (string, error) {
+		assert.True(t, f.MustRun(charge).Succeeded())
+		return "ok", nil
+	})
+	require.True(t, f.MustRun(hung).Succeeded())
+}
+
 func TestRun_MarksStuckOnInvalidParams(t *testing.T) {
 	f := optest.New(t).Handling(optest.Succeed)
 	key := f.Enqueue(1)
