@@ -72,11 +72,7 @@ const claimSQL = `
 			claimed_at = now, updated_at = now, due_at = now + w.ttl,
 			deadline_at = least(coalesce(deadline_at, created_at + interval '30 minutes'), now + interval '30 minutes'),
 			traceparent = coalesce(traceparent, nullif(w.trace, '')),
-			outcome_unknown = outcome_unknown OR state = 'running',
-			attempts = attempts + (state = 'running')::int,
-			expirations = expirations + (state = 'running')::int,
-			failures = failures + (state = 'running')::int,
-			first_sent_at = coalesce(first_sent_at, CASE WHEN state = 'running' THEN claimed_at END)
+			` + store.CountExpiredLease + `
 		FROM writes w
 		WHERE op_key = w.key
 			AND (kind = ANY (w.kinds) OR w.kinds IS NULL)

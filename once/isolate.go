@@ -58,11 +58,7 @@ const postponeSQL = `
 	), postponed AS (
 		UPDATE /* schema */operations
 		SET state = 'waiting', reason = 'isolated', owner = NULL, updated_at = now, due_at = now + $3::interval,
-			outcome_unknown = outcome_unknown OR state = 'running',
-			attempts = attempts + (state = 'running')::int,
-			expirations = expirations + (state = 'running')::int,
-			failures = failures + (state = 'running')::int,
-			first_sent_at = coalesce(first_sent_at, CASE WHEN state = 'running' THEN claimed_at END)
+			` + store.CountExpiredLease + `
 		FROM unlocked
 		WHERE op_key = key AND fence = $2 AND CASE state WHEN 'pending' THEN true ELSE due_at <= now END
 		RETURNING *

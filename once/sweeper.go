@@ -205,11 +205,7 @@ const sweepSQL = `
 		SET state = 'pending', owner = NULL, updated_at = now,
 			due_at = now + greatest($3::interval,
 				CASE state WHEN 'pending' THEN least(2 * (due_at - updated_at), '10 minutes') END),
-			outcome_unknown = outcome_unknown OR state = 'running',
-			attempts = attempts + (state = 'running')::int,
-			expirations = expirations + (state = 'running')::int,
-			failures = failures + (state = 'running')::int,
-			first_sent_at = coalesce(first_sent_at, CASE WHEN state = 'running' THEN claimed_at END)
+			` + store.CountExpiredLease + `
 		FROM overdue
 		WHERE op_key = overdue.key
 		RETURNING *

@@ -42,11 +42,7 @@ const runAgainSQL = `
 			due_at = CASE WHEN $7 THEN now ELSE greatest(created_at, now) END,
 			updated_at = now, owner = NULL, woken_fence = NULL,
 			cancel_requested = $7, consented_at = CASE WHEN $5 <> '' THEN least($6, now) END,
-			outcome_unknown = outcome_unknown OR state = 'running',
-			attempts = attempts + (state = 'running')::int,
-			expirations = expirations + (state = 'running')::int,
-			failures = failures + (state = 'running')::int,
-			first_sent_at = coalesce(first_sent_at, CASE WHEN state = 'running' THEN claimed_at END)
+			` + store.CountExpiredLease + `
 		FROM clock_timestamp() now
 		WHERE ` + unchanged + `
 			AND (state <> 'running' OR due_at <= now)

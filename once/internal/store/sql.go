@@ -20,6 +20,14 @@ const Columns = `op_key, kind, identity, subject_type, subject_id, params, finge
 	created_at, updated_at, claimed_at, first_sent_at, finished_at, expires_at,
 	coalesce(location, '') AS location, coalesce(traceparent, '') AS traceparent`
 
+// CountExpiredLease has the assignments for an UPDATE that may end an expired lease, whose holder may have reached the
+// provider. They change nothing unless the operation is running.
+const CountExpiredLease = `outcome_unknown = outcome_unknown OR state = 'running',
+	attempts = attempts + (state = 'running')::int,
+	expirations = expirations + (state = 'running')::int,
+	failures = failures + (state = 'running')::int,
+	first_sent_at = coalesce(first_sent_at, CASE WHEN state = 'running' THEN claimed_at END)`
+
 // NeedsAttention is the condition for an operation that is stuck or past its deadline. It is evaluated on read, so it
 // holds even if no worker or sweeper is running.
 //
