@@ -114,15 +114,6 @@ func (e ending) apply(ctx context.Context, tx pgx.Tx, lockWait time.Duration) (O
 	return updated, nil
 }
 
-// runChange calls a function that the handler has registered. If that ignores ctx, runChange closes the transaction's
-// connection and returns without it, so that the pool gets the connection's place back.
-func runChange(ctx context.Context, tx pgx.Tx, change func() error) error {
-	socket := tx.Conn().PgConn().Conn()
-	defer context.AfterFunc(ctx, func() { _ = socket.Close() })() // ends a statement that has another context
-	_, err := await(ctx, stopGrace/3, func() (any, error) { return nil, change() })
-	return err
-}
-
 // send sends the statement, and returns the operation as that has left it.
 func (e ending) send(ctx context.Context, db store.DB, lockWait time.Duration) (Operation, error) {
 	op := e.op

@@ -102,7 +102,7 @@ func (op *Op) complete(ctx context.Context, result any, outcome Outcome, cause e
 				return err
 			}
 		}
-		if err := runChange(ctx, tx, func() error { return op.applyChanges(ctx, tx, cause) }); err != nil {
+		if err := runChange(ctx, tx, func(tx pgx.Tx) error { return op.applyChanges(ctx, tx, cause) }); err != nil {
 			return err
 		}
 		return op.hook(ctx, "complete.before")
@@ -169,7 +169,7 @@ func (op *Op) markStuck(ctx context.Context, e *StuckError) error {
 			if updated.State != Stuck { // see releaseSQL
 				return nil
 			}
-			return runChange(ctx, tx, func() error { return e.OnCommit(ctx, tx) })
+			return runChange(ctx, tx, func(tx pgx.Tx) error { return e.OnCommit(ctx, tx) })
 		}
 	}
 	c := change{

@@ -2,6 +2,7 @@ package once
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -74,6 +75,9 @@ func (l *line) wait(ctx context.Context, e ending) (updated Operation, _ error) 
 		updated, err = e.apply(ctx, tx, lineLockWait)
 		return err
 	})
+	if errors.Is(err, errTxEnded) { // a retry could repeat changes
+		return updated, err
+	}
 	if err != nil && (displaced || !connected) { // the server may have no connection to spare
 		return updated, fmt.Errorf("%w: %v", store.ErrLocked, err)
 	}

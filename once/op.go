@@ -67,7 +67,8 @@ func (op *Op) Age() time.Duration { return op.UpdatedAt.Sub(op.CreatedAt) }
 // rolls both back, and is treated as if the handler had returned it.
 //
 // fn may run again, because the transaction is retried after a deadlock, or if it does not get a lock at once.
-// PostgreSQL ends the transaction if it is idle for Config.LeaseTTL. tx.Commit returns an error.
+// PostgreSQL ends the transaction if it is idle for Config.LeaseTTL. tx.Commit returns an error, and a
+// COMMIT or ROLLBACK statement makes the operation stuck, unless it has already committed the result.
 func (op *Op) OnCommit(fn func(ctx context.Context, tx pgx.Tx) error) {
 	op.onCommit = append(op.onCommit, fn)
 }

@@ -47,7 +47,7 @@ const (
 	ReasonInvalidStep      Reason = "invalid_step"      // a call of Call has a mistake
 	ReasonInvalidResult    Reason = "invalid_result"    // JSON cannot represent a result or a checkpoint
 	ReasonTooManyFailures  Reason = "too_many_failures" // 50 consecutive leases have expired
-	ReasonTransactionEnded Reason = "transaction_ended" // the function of RunTx has sent COMMIT or ROLLBACK
+	ReasonTransactionEnded Reason = "transaction_ended" // RunTx or OnCommit code has sent COMMIT or ROLLBACK
 )
 
 // Operation is a snapshot of an operation's row. Unset strings are empty and unset times are nil.

@@ -55,8 +55,12 @@ func (c *Client) runClaimed(ctx context.Context, op *Op) (Operation, error) {
 	return op.Operation, err
 }
 
-// admit runs a claimed operation, unless its earlier runs have kept crashing. It returns the Op that ended the lease.
+// admit runs a claimed operation, unless its earlier runs have kept crashing or may have committed changes. It returns
+// the Op that ended the lease.
 func (c *Client) admit(ctx context.Context, op *Op) (*Op, error) {
+	if op.Reason == ReasonTransactionEnded { // a status check has claimed it
+		return op, op.markStuck(ctx, errTxEnded)
+	}
 	if op.Failures >= maxFailures {
 		cause := fmt.Errorf("%d consecutive attempts crashed or outlasted their lease", op.Failures)
 		if op.Error != "" {

@@ -44,8 +44,8 @@ func Available(op once.Operation, now time.Time) Availability {
 		return Availability{done, done, done, done}
 	}
 	if op.Reason == once.ReasonTransactionEnded {
-		noHandler := Verdict{Err: refuse(ErrStateChanged, "it has no handler, so it can only be resolved")}
-		return Availability{Retry: noHandler, Resume: noHandler, Abandon: noHandler}
+		refused := Verdict{Err: refuse(ErrStateChanged, "its changes may have committed, so it can only be resolved")}
+		return Availability{Retry: refused, Resume: refused, Abandon: refused}
 	}
 
 	stuck, run := op.State == once.Stuck, refuseToRun(op, now)

@@ -165,8 +165,8 @@ func TestCommands_LeaveALocalEffectToResolve(t *testing.T) {
 		})
 	require.Error(t, err)
 	key, _ := optest.Transfer.Key(params)
-	require.ErrorContains(t, f.Commands.Retry(ctx, f.Read(key), nil), "no handler")
-	require.ErrorContains(t, f.Commands.Abandon(ctx, f.Read(key), nil), "no handler")
+	require.ErrorContains(t, f.Commands.Retry(ctx, f.Read(key), nil), "can only be resolved")
+	require.ErrorContains(t, f.Commands.Abandon(ctx, f.Read(key), nil), "can only be resolved")
 	require.NoError(t, f.Commands.Resolve(ctx, f.Read(key), unneeded))
 }
 

@@ -165,7 +165,7 @@ func (c *conn) PrepareContext(ctx context.Context, query string) (s driver.Stmt,
 	ctx, release := c.bound(ctx)
 	defer release()
 	err = c.use(func() error {
-		described, err := c.tx.Conn().PgConn().Prepare(ctx, "", query, nil)
+		described, err := c.tx.Prepare(ctx, "", query)
 		if err == nil {
 			s = stmt{c, query, len(described.ParamOIDs)}
 		}

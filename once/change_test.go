@@ -1,0 +1,114 @@
+package once_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"once"
+	"once/internal/optest"
+	"once/onceadmin"
+)
+
+func TestOnCommit_GetsABusyLockHoweverItReportsTheTimeout(t *testing.T) {
+	const update = `UPDATE accounts SET balance = balance + 1 WHERE id = 1 RETURNING id`
+	exec := func(tx pgx.Tx) error { _, err := tx.Exec(ctx, update); return err }
+	flatten := func(err error) error { return errors.New(err.Error()) }
+	for name, c := range map[string]struct {
+		send   func(pgx.Tx) error
+		report func(error) error
+	}{
+		"Exec":      {exec, flatten},
+		"snoozed":   {exec, func(error) error { return once.Snooze(time.Hour) }},
+		"ignored":   {exec, func(error) error { return nil }},
+		"savepoint": {func(tx pgx.Tx) error { return pgx.BeginFunc(ctx, tx, exec) }, flatten},
+		"QueryRow":  {func(tx pgx.Tx) error { return tx.QueryRow(ctx, update).Scan(new(int)) }, flatten},
+		"Query": {func(tx pgx.Tx) error {
+			rows, _ := tx.Query(ctx, update)
+			_, err := pgx.CollectRows(rows, pgx.RowTo[int])
+			return err
+		}, flatten},
+		"SendBatch": {func(tx pgx.Tx) error {
+			var batch pgx.Batch
+			batch.Queue(update)
+			return tx.SendBatch(ctx, &batch).Close()
+		}, flatten},
+	} {
+		t.Run(name, func(t *testing.T) {
+			a := newAccounts(t, 2, time.Hour)
+			release := a.hold(1)
+			f := a.With(a.Config()).Handling(func(_ context.Context, op *once.Op, _ optest.Params) (string, error) {
+				op.OnCommit(func(_ context.Context, tx pgx.Tx) error {
+					if err := c.send(tx); err != nil {
+						release()
+						return c.report(err)
+					}
+					return nil
+				})
+				return "ok", nil
+			})
+			op := f.MustRun(f.Enqueue(1))
+			require.True(t, op.Succeeded(), op.Error)
+			require.Equal(t, 1, f.Count(`accounts WHERE balance = 1`))
+		})
+	}
+}
+
+func TestChanges_DoNotRepeatAfterAStatementEndsTheTransaction(t *testing.T) {
+	const insert = `INSERT INTO changes DEFAULT VALUES`
+	type change = func(context.Context, pgx.Tx) error
+	for name, register := range map[string]func(*once.Op, change) error{
+		"OnCommit": func(op *once.Op, fn change) error { op.OnCommit(fn); return nil },
+		"OnFailure": func(op *once.Op, fn change) error {
+			op.OnFailure(func(ctx context.Context, tx pgx.Tx, _ error) error { return fn(ctx, tx) })
+			return once.Decline(errors.New("no funds"))
+		},
+		"StuckError": func(_ *once.Op, fn change) error { return &once.StuckError{OnCommit: fn} },
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := optest.New(t)
+			f.Exec(`CREATE TABLE changes ()`)
+			run := func(statements ...string) (optest.Fixture, once.Operation) {
+				f := f.With(f.Config()).Handling(func(_ context.Context, op *once.Op, _ optest.Params) (string, error) {
+					return "", register(op, func(ctx context.Context, tx pgx.Tx) error {
+						for _, sql := range statements {
+							_, _ = tx.Exec(ctx, sql)
+						}
+						return nil
+					})
+				})
+				key := f.Enqueue(fmt.Sprint(statements))
+				_, _ = f.Run(ctx, key, nil)
+				return f, f.Read(key)
+			}
+
+			for _, sql := range []string{"ROLLBACK", " commit;", "END", "ABORT WORK", "ROLLBACK AND CHAIN"} {
+				_, op := run(insert, sql, insert)
+				assert.Equal(t, once.Stuck, op.State, sql)
+				assert.NoError(t, onceadmin.Available(op, op.UpdatedAt).Retry.Err, sql)
+				require.Zero(t, f.Count(`changes`), sql)
+			}
+
+			worker, op := run("SELECT; ROLLBACK", insert, "BEGIN")
+			require.Equal(t, once.ReasonTransactionEnded, op.Reason)
+			require.NoError(t, onceadmin.Available(op, op.UpdatedAt).Resolve.Err)
+			op, err := worker.Run(ctx, op.Key, &once.RunOptions{Force: true})
+			require.NoError(t, err)
+			require.Equal(t, once.Stuck, op.State)
+			require.Equal(t, 1, f.Count(`changes`))
+
+			_, op = run("SELECT; COMMIT", insert)
+			require.NotEqual(t, once.Running, op.State)
+			require.Equal(t, 2, f.Count(`changes`))
+
+			run("SAVEPOINT a", insert, "ROLLBACK TO a", insert)
+			require.Equal(t, 3, f.Count(`changes`))
+		})
+	}
+}
