@@ -6,8 +6,6 @@ import (
 	"database/sql"
 	"database/sql/driver"
 	"errors"
-	"fmt"
-	"strconv"
 	"sync"
 
 	"github.com/jackc/pgx/v5"
@@ -22,6 +20,9 @@ var (
 // Lend calls fn with tx as a *sql.Tx, which works until fn returns or ctx is done. Results and errors are those of
 // pgx's database/sql driver, even if the rest of the service uses lib/pq. Savepoints and Prepare work, but Tx.Stmt
 // refuses a statement that was prepared on your *sql.DB. The library's transactions are READ COMMITTED.
+//
+// An argument is stored as pgx's driver or lib/pq would store it. If they would store different values, the statement
+// returns an error. Times are truncated to microseconds.
 //
 // Commit returns an error. If fn calls Commit or Rollback, or returns with rows open or a statement running, Lend
 // rolls tx back and returns an error: fn's own, if it has one.
@@ -43,7 +44,7 @@ func abort(ctx context.Context, tx pgx.Tx) {
 
 // lend is Lend, but only reports whether fn has misused tx.
 func lend(ctx context.Context, tx pgx.Tx, fn func(tx *sql.Tx) error) (misuse bool, err error) {
-	c := &conn{tx: tx, mode: tx.Conn().Config().DefaultQueryExecMode}
+	c := &conn{tx: tx, mode: tx.Conn().Config().DefaultQueryExecMode, params: map[string][]uint32{}}
 	if c.mode == pgx.QueryExecModeExec || c.mode == pgx.QueryExecModeSimpleProtocol {
 		// These modes guess a parameter's type, and would send JSON in a []byte as bytea. Asking for the type is safe
 		// behind a pooler, because a transaction keeps its server connection.
@@ -72,8 +73,9 @@ type conn struct {
 
 	mu     sync.Mutex // held during every use of tx
 	tx     pgx.Tx
-	open   *rows // not closed yet
-	misuse error // why tx must not commit
+	open   *rows               // not closed yet
+	misuse error               // why tx must not commit
+	params map[string][]uint32 // the types of each statement's parameters
 }
 
 // end ends the loan, and returns why tx must not commit. Nothing uses tx afterwards. It does not wait for database/sql,
@@ -123,26 +125,18 @@ func (c *conn) Rollback() error {
 	return c.use(func() error { c.misuse = errRollback; return nil })
 }
 
-// CheckNamedValue sends numbers and booleans as text, as lib/pq does, because pgx refuses them for a text parameter.
-// It leaves every other argument to pgx, including one with its own text form, such as a time.Duration.
-func (c *conn) CheckNamedValue(arg *driver.NamedValue) error {
-	if _, ok := arg.Value.(fmt.Stringer); ok {
-		return nil
-	}
-	switch v, _ := driver.DefaultParameterConverter.ConvertValue(arg.Value); v := v.(type) {
-	case int64, bool:
-		arg.Value = fmt.Sprint(v)
-	case float64:
-		arg.Value = strconv.FormatFloat(v, 'f', -1, 64)
-	}
-	return nil
-}
+// CheckNamedValue accepts every argument. See conn.arguments.
+func (c *conn) CheckNamedValue(*driver.NamedValue) error { return nil }
 
 func (c *conn) ExecContext(ctx context.Context, query string, args []driver.NamedValue) (r driver.Result, err error) {
 	ctx, release := c.bound(ctx)
 	defer release()
 	err = c.use(func() error {
-		tag, err := c.tx.Exec(ctx, query, appendValues([]any{c.mode}, args)...)
+		values, err := c.arguments(ctx, query, args)
+		if err != nil {
+			return err
+		}
+		tag, err := c.tx.Exec(ctx, query, append([]any{c.mode}, values...)...)
 		r = driver.RowsAffected(tag.RowsAffected())
 		return err
 	})
@@ -172,13 +166,6 @@ func (c *conn) PrepareContext(ctx context.Context, query string) (s driver.Stmt,
 		return err
 	})
 	return s, err
-}
-
-func appendValues(values []any, args []driver.NamedValue) []any {
-	for _, arg := range args {
-		values = append(values, arg.Value)
-	}
-	return values
 }
 
 type stmt struct {

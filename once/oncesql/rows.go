@@ -47,8 +47,11 @@ type rows struct {
 func (c *conn) query(ctx context.Context, query string, args []driver.NamedValue) (driver.Rows, error) {
 	r := &rows{conn: c}
 	ctx, r.release = c.bound(ctx)
-	var err error
-	if r.rows, err = c.tx.Query(ctx, query, appendValues([]any{c.mode, binaryFormats}, args)...); err != nil {
+	values, err := c.arguments(ctx, query, args)
+	if err == nil {
+		r.rows, err = c.tx.Query(ctx, query, append([]any{c.mode, binaryFormats}, values...)...)
+	}
+	if err != nil {
 		r.release()
 		return nil, err
 	}
