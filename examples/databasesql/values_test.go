@@ -1,6 +1,7 @@
 package databasesql
 
 import (
+	"context"
 	"crypto/rand"
 	"database/sql"
 	"database/sql/driver"
@@ -18,6 +19,8 @@ import (
 	"github.com/lib/pq"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	"gorm.io/driver/postgres"
+	"gorm.io/gorm"
 
 	"once/oncesql"
 	"once/oncetest"
@@ -114,5 +117,42 @@ func TestLend_StoresWhatEitherDriverWouldOrFails(t *testing.T) {
 		require.Equal(t, "'10.0.0.1/32'", stored(t, tx, "inet", net.IP{10, 0, 0, 1}), "only pgx can store it")
 		require.Equal(t, "'1'", stored(t, tx, "amount", plan(1)), "only lib/pq can store it")
 		require.Empty(t, stored(t, tx, "int8", sql.NullFloat64{Float64: 1.5, Valid: true}), "pgx would truncate it")
+	})
+}
+
+func TestGORM_ReadsATimestampInItsTimeZone(t *testing.T) {
+	t.Parallel()
+	env := oncetest.New(t)
+	db, err := gorm.Open(postgres.Open(direct(t, env)["pgx"] + " TimeZone=Asia/Shanghai"))
+	require.NoError(t, err)
+	own, err := db.DB()
+	require.NoError(t, err)
+	defer own.Close()
+	zone, err := time.LoadLocation("Asia/Shanghai")
+	require.NoError(t, err)
+	config, err := pgxpool.ParseConfig(direct(t, env)["pgx"])
+	require.NoError(t, err)
+
+	config.ConnConfig.RuntimeParams["timezone"] = zone.String()
+	config.AfterConnect = func(_ context.Context, conn *pgx.Conn) error {
+		codec := &pgtype.TimestampCodec{ScanLocation: zone}
+		conn.TypeMap().RegisterType(&pgtype.Type{Name: "timestamp", OID: pgtype.TimestampOID, Codec: codec})
+		return nil
+	}
+
+	pool, err := pgxpool.NewWithConfig(t.Context(), config)
+	require.NoError(t, err)
+	defer pool.Close()
+	lend(t, pool, func(tx *sql.Tx) {
+		gtx := db.WithContext(t.Context())
+		gtx.Statement.ConnPool = tx
+		at := time.Unix(1e9, 0).In(zone)
+		for _, db := range []*gorm.DB{db, gtx} {
+			var got struct{ Sent, Converted time.Time }
+			err := db.Raw(`SELECT ?::timestamp AS sent, to_timestamp(1e9)::timestamp AS converted`, at).Scan(&got).Error
+			require.NoError(t, err)
+			require.WithinDuration(t, at, got.Sent, 0)
+			require.WithinDuration(t, at, got.Converted, 0)
+		}
 	})
 }
