@@ -50,7 +50,8 @@ func newWorkload(t *testing.T, pool, setup *pgxpool.Pool) *workload {
 		queries: onceadmin.NewQueries(pool), commands: onceadmin.NewCommands(pool),
 	}
 	w.client = w.newClient(jobKind)
-	stripe := oncestripe.New("sk_test_cost", &oncestripe.Config{URL: w.sim.URL})
+	stripe, err := oncestripe.New("sk_test_cost", "test", &oncestripe.Config{URL: w.sim.URL})
+	require.NoError(w.t, err)
 	paymentKind.Handle(w.client, func(ctx context.Context, op *once.Op, p oncestripe.Payment) (any, error) {
 		return stripe.Connected("acct_"+p.ID).Charge(ctx, op, p) // a page of its list has one payment
 	})
@@ -140,7 +141,8 @@ func (w *workload) receiveEvents() {
 		ID string `json:"id"`
 	}
 	client, since := w.newClient(jobKind), time.Unix(1, 0)
-	stripe := oncestripe.New(w.sim.Key, &oncestripe.Config{URL: w.sim.URL})
+	stripe, err := oncestripe.New(w.sim.Key, "test", &oncestripe.Config{URL: w.sim.URL})
+	require.NoError(w.t, err)
 	events, err := stripe.ReceiveEvents(w.ctx, client,
 		oncestripe.RouteTo(jobKind, since, func(o object) (string, bool, error) { return o.ID, true, nil },
 			"invoice.paid"),
@@ -172,7 +174,9 @@ func (w *workload) pay() {
 	require.Equal(w.t, oncestripe.ReasonRequiresAction, first.Reason)
 	second := try("pm_card_visa")
 	require.True(w.t, second.Succeeded())
-	events, err := oncestripe.New(w.sim.Key, nil).ReceiveEvents(w.ctx, w.client)
+	stripe, err := oncestripe.New(w.sim.Key, "test", nil)
+	require.NoError(w.t, err)
+	events, err := stripe.ReceiveEvents(w.ctx, w.client)
 	require.NoError(w.t, err)
 	webhook, err := events.Webhook(w.sim.WebhookSecret)
 	require.NoError(w.t, err)

@@ -83,7 +83,8 @@ func TestUpgrade_FinishesTheWorkOfEachRelease(t *testing.T) {
 // Never remove a name, unless a migration converts it: operations in flight have it.
 func TestUpgrade_ReadsTheCheckpointsOfEachRelease(t *testing.T) {
 	t.Parallel()
-	client := oncestripe.New("sk_test_unused", nil)
+	client, err := oncestripe.New("sk_test_unused", "test", nil)
+	require.NoError(t, err)
 	for _, path := range []string{
 		"charge.payment", "charge.payment_intent", "charge.generation", "charge.adopted", "charge.replacing",
 		"charge.authenticate_by", "charge.failure.outcome", "charge.failure.type", "charge.failure.code",

@@ -110,7 +110,9 @@ func setUp(t *testing.T, env *oncetest.Env) *fixture {
 	start := time.Date(now.Year(), now.Month()+1, 1, 0, 0, 0, 0, time.UTC)
 	env.Advance(start.Sub(now))
 
-	payments := oncestripe.New(sim.Key, &oncestripe.Config{URL: sim.URL, HTTPClient: sim.HTTPClient()})
+	payments, err := oncestripe.New(sim.Key, "test",
+		&oncestripe.Config{URL: sim.URL, HTTPClient: sim.HTTPClient()})
+	require.NoError(t, err)
 	f := &fixture{t, env, sim, newService(env.Pool, env.Client, payments), start.Format("2006-01")}
 	f.subscribe("ada", "pm_card_visa")
 	return f

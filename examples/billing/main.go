@@ -38,7 +38,11 @@ func run() error {
 		return err
 	}
 
-	stripe := oncestripe.New(os.Getenv("STRIPE_SECRET_KEY"), &oncestripe.Config{URL: os.Getenv("STRIPE_API_BASE")})
+	stripe, err := oncestripe.New(os.Getenv("STRIPE_SECRET_KEY"), os.Getenv("INSTALLATION"),
+		&oncestripe.Config{URL: os.Getenv("STRIPE_API_BASE")})
+	if err != nil {
+		return err
+	}
 	s := newService(pool, once.NewClient(pool, nil), stripe)
 	var sweeper sync.WaitGroup
 	sweeper.Go(func() { s.ops.RunSweeper(ctx) })

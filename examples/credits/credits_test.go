@@ -248,10 +248,12 @@ func setUp(t *testing.T, env *oncetest.Env) *fixture {
 	require.NoError(t, err)
 
 	f := &fixture{t: t, env: env, sim: sim}
-	config := &oncestripe.Config{Installation: "test", URL: sim.URL, HTTPClient: sim.HTTPClient()}
+	config := &oncestripe.Config{URL: sim.URL, HTTPClient: sim.HTTPClient()}
 	sdk := newSDK(sim.Key, sim.URL, sim.HTTPClient())
 	env.Start(func() {
-		f.service = &service{db, env.Client, oncestripe.New(sim.Key, config), sdk}
+		payments, err := oncestripe.New(sim.Key, "test", config)
+		require.NoError(t, err)
+		f.service = &service{db, env.Client, payments, sdk}
 		f.routes, err = f.register(t.Context(), sim.WebhookSecret)
 		require.NoError(t, err)
 	})

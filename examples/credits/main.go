@@ -48,7 +48,8 @@ func main() {
 	check(err)
 	check(errors.Join(db.Exec(schema).Error, oncemigrate.Up(ctx, pool, "")))
 	secretKey := os.Getenv("STRIPE_SECRET_KEY")
-	payments := oncestripe.New(secretKey, &oncestripe.Config{Installation: os.Getenv("INSTALLATION")})
+	payments, err := oncestripe.New(secretKey, os.Getenv("INSTALLATION"), nil)
+	check(err)
 	s := &service{db, once.NewClient(pool, nil), payments, stripe.NewClient(secretKey)}
 	routes, err := s.register(ctx, os.Getenv("STRIPE_WEBHOOK_SECRET"))
 	check(err)
@@ -119,7 +120,7 @@ func (s *service) openSession(ctx context.Context, tokenHash []byte, pro bool) (
 		return nil, err
 	}
 	// Only the server can set metadata. A visitor can set client_reference_id, in the URL of a Payment Link.
-	metadata := map[string]string{"account": a.ID, "credits": "100", "installation": s.payments.Config().Installation}
+	metadata := map[string]string{"account": a.ID, "credits": "100", "installation": s.payments.Installation()}
 	item := &stripe.CheckoutSessionCreateLineItemParams{Price: new(os.Getenv("PACK_PRICE")), Quantity: new(int64(1))}
 	params := &stripe.CheckoutSessionCreateParams{
 		Mode: new("payment"), Customer: &customerID, SuccessURL: new("https://example.com/thanks"),

@@ -38,7 +38,11 @@ func main() {
 	if err := errors.Join(err, oncemigrate.Up(ctx, pool, "")); err != nil {
 		log.Fatal(err)
 	}
-	payments := oncestripe.New(os.Getenv("STRIPE_SECRET_KEY"), &oncestripe.Config{URL: os.Getenv("STRIPE_API_BASE")})
+	payments, err := oncestripe.New(os.Getenv("STRIPE_SECRET_KEY"), os.Getenv("INSTALLATION"),
+		&oncestripe.Config{URL: os.Getenv("STRIPE_API_BASE")})
+	if err != nil {
+		log.Fatal(err)
+	}
 	s := &service{ops: once.NewClient(pool, nil), stripe: payments, url: "http://127.0.0.1:8090"}
 	routes, err := s.register(ctx, os.Getenv("STRIPE_WEBHOOK_SECRET"))
 	if err != nil {

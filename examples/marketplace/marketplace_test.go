@@ -122,7 +122,9 @@ func setUp(t *testing.T, env *oncetest.Env) *fixture {
 	guest, err := client.V1Customers.Create(t.Context(), &stripe.CustomerCreateParams{})
 	require.NoError(t, err)
 
-	payments := oncestripe.New(sim.Key, &oncestripe.Config{URL: sim.URL, HTTPClient: sim.HTTPClient()})
+	payments, err := oncestripe.New(sim.Key, "test",
+		&oncestripe.Config{URL: sim.URL, HTTPClient: sim.HTTPClient()})
+	require.NoError(t, err)
 	s := &service{ops: env.Client, stripe: payments, url: "https://stay.example"}
 	routes, err := s.register(t.Context(), sim.WebhookSecret)
 	require.NoError(t, err)

@@ -64,10 +64,6 @@ var ErrAmountMismatch = errors.New("amount mismatch")
 
 // Config configures a Client. Every field is optional.
 type Config struct {
-	// Installation distinguishes the services and databases that share a Stripe account. It prefixes every idempotency
-	// key and is sent as metadata. Changing it hides all earlier payments. Without it, a charge adopts any
-	// PaymentIntent whose metadata has the same payment_id and no installation, even another program's.
-	Installation string
 	// ScanName is a name of your choice for the API key's account and mode. It is not sent to Stripe. Charges without a
 	// Customer share a scan of that account's PaymentIntents, which starts over if the name changes. The default is
 	// derived from the key, so set it if you rotate keys. Clients of different accounts that share a database must not
@@ -108,11 +104,28 @@ type Client struct {
 	connected     *sync.Map // its connected clients, by account ID
 }
 
+// NoInstallation is the installation of a service that had none in version 0.3.0, and must keep its objects. Its
+// charges adopt any PaymentIntent that has the same payment_id and no installation, even another program's, and its
+// routes take the sessions and invoices of every installation.
+const NoInstallation = "(none)"
+
 // New returns a Client for a secret or restricted API key. config may be nil.
+//
+// installation, such as "billing-prod", distinguishes the services and databases that share a Stripe account. It
+// prefixes every idempotency key and is sent as metadata. Changing it hides all earlier objects.
 //
 // Its requests use API version 2023-10-16, whatever version of stripe-go your service has. A request therefore stays
 // the same under its idempotency key when you upgrade.
-func New(secretKey string, config *Config) *Client {
+func New(secretKey, installation string, config *Config) (*Client, error) {
+	switch {
+	case installation == "":
+		return nil, errors.New(`oncestripe: the installation is empty; name this service and its database, such as ` +
+			`"billing-prod", or pass NoInstallation if it has already used version 0.3.0 without one`)
+	case Redact(installation) != installation:
+		return nil, errors.New("oncestripe: the installation is a secret; pass the API key first")
+	case installation == NoInstallation:
+		installation = ""
+	}
 	var c Config
 	if config != nil {
 		c = *config
@@ -122,13 +135,19 @@ func New(secretKey string, config *Config) *Client {
 	c.AuthenticationTimeout = cmp.Or(c.AuthenticationTimeout, 15*time.Minute)
 	c.ProcessingTime = cmp.Or(c.ProcessingTime, 24*time.Hour)
 	account := cmp.Or(c.ScanName, secretKey)
-	sum := sha256.Sum256(fmt.Appendf(nil, "%q%q", c.Installation, account))
+	sum := sha256.Sum256(fmt.Appendf(nil, "%q%q", installation, account))
 	scope := hex.EncodeToString(sum[:8])
 	return &Client{
-		requests: Requests{api: newAPI(secretKey, c), config: c, reads: newPacer(), writes: newPacer()},
-		config:   c, scope: scope, platformScope: scope, connected: &sync.Map{}, scanning: make(chan struct{}, 1),
-	}
+		requests: Requests{
+			api: newAPI(secretKey, c), config: c, installation: installation, reads: newPacer(), writes: newPacer(),
+		},
+		config: c, scope: scope, platformScope: scope, connected: &sync.Map{}, scanning: make(chan struct{}, 1),
+	}, nil
 }
+
+// Installation returns the value of [MetadataInstallation] for the objects that you create yourself, such as Checkout
+// Sessions. It is empty for [NoInstallation].
+func (c *Client) Installation() string { return c.requests.installation }
 
 // Config returns the client's configuration, with the defaults filled in.
 func (c *Client) Config() Config { return c.config }

@@ -36,7 +36,15 @@ func createIntent(t *testing.T, sim *stripesim.Sim, base *stripe.PaymentIntentPa
 
 func newClient(sim *stripesim.Sim, config Config) *Client {
 	config.URL, config.HTTPClient = sim.URL, cmp.Or(config.HTTPClient, sim.HTTPClient())
-	return New(sim.Key, &config)
+	return mustNew(sim.Key, NoInstallation, &config)
+}
+
+func mustNew(secretKey, installation string, config *Config) *Client {
+	client, err := New(secretKey, installation, config)
+	if err != nil {
+		panic(err)
+	}
+	return client
 }
 
 func newKind(env *oncetest.Env, sim *stripesim.Sim, act action) once.Kind[string, any] {
@@ -170,4 +178,25 @@ func TestClient_RefusesASecondCallThatWouldGetTheFirstResult(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, once.ReasonInvalidParams, op.Reason, name)
 	}
+}
+
+func TestNew_RequiresAnInstallation(t *testing.T) {
+	_, err := New("sk_test_a", "", nil)
+	require.ErrorContains(t, err, "NoInstallation")
+	_, err = New("prod", "sk_test_a", nil)
+	require.ErrorContains(t, err, "pass the API key first")
+}
+
+// The values are those of version 0.3.0.
+func TestNew_KeepsTheKeysMetadataAndScanOfAnInstallation(t *testing.T) {
+	none := mustNew("sk_test_a", NoInstallation, nil)
+	require.Equal(t, "k", *none.requests.keyed("k").IdempotencyKey)
+	require.Empty(t, none.requests.metadata(nil, nil))
+	require.Empty(t, none.Installation(), "the scope of its cursors")
+	require.Equal(t, "63841a27f798f656", none.scope)
+
+	prod := mustNew("sk_test_a", "prod", nil)
+	require.Equal(t, "prod.k", *prod.requests.keyed("k").IdempotencyKey)
+	require.Equal(t, map[string]string{"installation": "prod"}, prod.Connected("acct_1").requests.metadata(nil, nil))
+	require.Equal(t, "d7642852fcefb5ef", prod.scope)
 }

@@ -175,7 +175,7 @@ func (cr *creation) findIn(ctx context.Context, call *once.CallInfo, path string
 		}
 		for _, item := range page.Items {
 			o := decodeObject(item)
-			isOurs := o.metadata[MetadataInstallation] == cr.config.Installation
+			isOurs := o.metadata[MetadataInstallation] == cr.Installation()
 			if isOurs && o.metadata[MetadataReference] == cr.reference {
 				cr.object = o.Object
 				return true, nil

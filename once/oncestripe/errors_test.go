@@ -83,7 +83,7 @@ func TestError_Class(t *testing.T) {
 				if name == "timeout" {
 					config.Timeout = 50 * time.Millisecond
 				}
-				requests := New("sk_test_gateway", &config).Requests()
+				requests := mustNew("sk_test_gateway", NoInstallation, &config).Requests()
 				_, call, err := requests.ConfirmIntent(t.Context(), "key", "pi_1", Payment{})
 				require.EqualError(t, err, call.Error)
 				require.Equal(t, "confirm", call.Name)

@@ -35,7 +35,7 @@ type Events struct {
 // a payment or a refund.
 //
 // Each route records an event once, in the transaction that stores its work. It does not get the events of the other
-// mode, of another account than the Client's, or of objects whose metadata names another Config.Installation.
+// mode, of another account than the Client's, or of objects whose metadata names another installation.
 //
 // Stripe does not resend an event that was acknowledged, even if a restore has erased its record. One of the sweepers
 // therefore also reads the event list every 20 minutes, so the API key must be allowed to read events. It reads from a
@@ -53,7 +53,7 @@ func (c *Client) ReceiveEvents(ctx context.Context, ops *once.Client, routes ...
 	ev := &Events{
 		client: c, ops: ops, db: store.DBOf(ops), schema: store.Schema(ops.Config().Schema),
 		// Unlike the scan's scope, this depends on neither the API key nor ScanName, so that cursors outlive them.
-		scope: c.config.Installation + "/" + stripe.StringValue(c.requests.account), routes: slices.Clone(routes),
+		scope: c.Installation() + "/" + stripe.StringValue(c.requests.account), routes: slices.Clone(routes),
 	}
 	if len(routes) == 0 {
 		return ev, nil
@@ -197,7 +197,7 @@ func (c *Client) owns(e event) bool {
 	}
 	_ = json.Unmarshal(e.Object, &object)
 
-	ours := c.config.Installation
+	ours := c.Installation()
 	for _, h := range []holder{object.holder, object.Subscription, object.Parent.Subscription} {
 		// A service without an installation may use that key for something else, except on the library's objects.
 		counts := ours != "" || h.Metadata[MetadataReference] != "" || h.Metadata[MetadataGeneration] != ""

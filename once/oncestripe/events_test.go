@@ -1,6 +1,7 @@
 package oncestripe
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -41,6 +42,7 @@ type seller struct {
 	t       *testing.T
 	sim     *stripesim.Sim
 	config  Config
+	name    string // of the installation
 	since   time.Time
 	plan    string              // of every grant
 	fix     func(session) error // called first by the route
@@ -79,7 +81,8 @@ func (s *seller) startWith(routes ...Route) {
 	s.Client = once.NewClient(s.Pool, new(s.Client.Config()))
 	grants.Handle(s.Client, func(context.Context, *once.Op, grant) (any, error) { return nil, nil })
 	var err error
-	s.events, err = newClient(s.sim, s.config).ReceiveEvents(s.t.Context(), s.Client, routes...)
+	client := mustNew(s.sim.Key, cmp.Or(s.name, NoInstallation), &newClient(s.sim, s.config).config)
+	s.events, err = client.ReceiveEvents(s.t.Context(), s.Client, routes...)
 	require.NoError(s.t, err)
 	s.webhook, err = s.events.Webhook(s.sim.WebhookSecret)
 	require.NoError(s.t, err)
@@ -335,7 +338,7 @@ func TestEvents_IgnoreOtherModesAccountsAndInstallations(t *testing.T) {
 	post("the service's own key", "", `"metadata":{"installation":"48213"},`)
 	post("created by staging", "", `"metadata":{"installation":"staging","create_reference":"x"},`)
 
-	s.config.Installation, s.sim.Key = "prod", "rk_live_1"
+	s.name, s.sim.Key = "prod", "rk_live_1"
 	s.start(completed)
 	const live = `"livemode":true,`
 	post("test", "", prod+",")
@@ -365,7 +368,7 @@ func TestReceiveEvents_RefusesInvalidRoutes(t *testing.T) {
 		`"grant" have different`:       {s.route(completed), sync("grant", one, paidLater)},
 		"a live or a test API key":     {s.route(completed)},
 	} {
-		_, err := New("", nil).ReceiveEvents(t.Context(), nil, routes...)
+		_, err := mustNew("", NoInstallation, nil).ReceiveEvents(t.Context(), nil, routes...)
 		require.ErrorContains(t, err, want)
 	}
 }

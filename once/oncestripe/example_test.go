@@ -33,7 +33,10 @@ func ExampleClient_Charge() {
 	ctx := context.Background()
 	ops, sim, stop := startExample()
 	defer stop()
-	payments := oncestripe.New(sim.Key, &oncestripe.Config{URL: sim.URL})
+	payments, err := oncestripe.New(sim.Key, "example", &oncestripe.Config{URL: sim.URL})
+	if err != nil {
+		log.Fatal(err)
+	}
 	charge.Handle(ops, func(ctx context.Context, op *once.Op, a Attempt) (string, error) {
 		paid, err := payments.Charge(ctx, op, oncestripe.Payment{
 			ID: a.Invoice, Since: a.Due, Amount: 1800, Currency: "usd", PaymentMethod: a.Card, OffSession: true,
@@ -66,7 +69,10 @@ func ExampleClient_NextAction() {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	ops, sim, stop := startExample()
 	defer stop()
-	payments := oncestripe.New(sim.Key, &oncestripe.Config{URL: sim.URL})
+	payments, err := oncestripe.New(sim.Key, "example", &oncestripe.Config{URL: sim.URL})
+	if err != nil {
+		log.Fatal(err)
+	}
 	charge.Handle(ops, func(ctx context.Context, op *once.Op, a Attempt) (string, error) {
 		paid, err := payments.Charge(ctx, op, oncestripe.Payment{
 			ID: a.Invoice, Since: a.Due, Amount: 1800, Currency: "usd",
@@ -116,7 +122,10 @@ func ExampleClient_Connected() {
 	ctx := context.Background()
 	ops, sim, stop := startExample()
 	defer stop()
-	payments := oncestripe.New(sim.Key, &oncestripe.Config{URL: sim.URL})
+	payments, err := oncestripe.New(sim.Key, "example", &oncestripe.Config{URL: sim.URL})
+	if err != nil {
+		log.Fatal(err)
+	}
 	charge.Handle(ops, func(ctx context.Context, op *once.Op, a Attempt) (string, error) {
 		paid, err := payments.Connected("acct_1").Charge(ctx, op, oncestripe.Payment{
 			ID: a.Invoice, Since: a.Due, Amount: 1800, Currency: "usd", PaymentMethod: a.Card,
@@ -157,7 +166,10 @@ func ExampleClient_Create() {
 	ctx := context.Background()
 	ops, sim, stop := startExample()
 	defer stop()
-	payments := oncestripe.New(sim.Key, &oncestripe.Config{URL: sim.URL})
+	payments, err := oncestripe.New(sim.Key, "example", &oncestripe.Config{URL: sim.URL})
+	if err != nil {
+		log.Fatal(err)
+	}
 	reward.Handle(ops, func(ctx context.Context, op *once.Op, r Reward) (string, error) {
 		transfer, err := payments.Create(ctx, op, oncestripe.CreateParams{
 			Path:   "/v1/transfers",

@@ -263,7 +263,7 @@ func TestRefund_FailsAfterADefiniteRefusal(t *testing.T) {
 // rejectRefunds returns an action whose refunds get e instead of reaching Stripe, for as long as e has a status.
 func rejectRefunds(e *Error) action {
 	return func(ctx context.Context, c *Client, op *once.Op, id string) error {
-		rejecting := New(c.requests.api.Refunds.Key, &c.config)
+		rejecting := mustNew(c.requests.api.Refunds.Key, NoInstallation, &c.config)
 		rejecting.requests.api.Refunds.B = rejectingBackend{c.requests.api.Refunds.B, e}
 		return refund500(ctx, rejecting, op, id)
 	}

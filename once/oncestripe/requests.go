@@ -20,7 +20,7 @@ import (
 // has one, other than the payment's own ID or installation, the operation is stuck as once.ReasonInvalidParams before
 // it changes anything at Stripe.
 const (
-	MetadataInstallation = "installation"     // Config.Installation, if set
+	MetadataInstallation = "installation"     // see New
 	MetadataPayment      = "payment_id"       // on a PaymentIntent: Payment.ID
 	MetadataGeneration   = "generation"       // on a PaymentIntent: its position in the payment's sequence, from 1
 	MetadataOperation    = "operation"        // on a refund: the key of the operation that created it
@@ -41,6 +41,8 @@ type Requests struct {
 	api     *client.API
 	config  Config
 	account *string // see Client.Connected
+
+	installation string // empty for NoInstallation
 
 	reads, writes *pacer // Stripe may limit them separately
 }
@@ -97,8 +99,8 @@ func isReplay(r *stripe.APIResponse) bool {
 
 // keyed returns the common parameters of a write.
 func (r Requests) keyed(key string) stripe.Params {
-	if r.config.Installation != "" {
-		key = r.config.Installation + "." + key
+	if r.installation != "" {
+		key = r.installation + "." + key
 	}
 	return stripe.Params{IdempotencyKey: &key}
 }
@@ -108,8 +110,8 @@ func (r Requests) metadata(callers, ours map[string]string) map[string]string {
 	all := map[string]string{}
 	maps.Copy(all, callers)
 	maps.Copy(all, ours)
-	if r.config.Installation != "" {
-		all[MetadataInstallation] = r.config.Installation
+	if r.installation != "" {
+		all[MetadataInstallation] = r.installation
 	}
 	return all
 }

@@ -200,7 +200,7 @@ func (c *Client) listIntents(
 
 // paymentOf returns the Payment.ID of a PaymentIntent, or "" if it is not this installation's.
 func (c *Client) paymentOf(intent *stripe.PaymentIntent) string {
-	if intent.Metadata[MetadataInstallation] != c.config.Installation {
+	if intent.Metadata[MetadataInstallation] != c.Installation() {
 		return ""
 	}
 	return intent.Metadata[MetadataPayment]

@@ -199,10 +199,10 @@ func TestSearch_DropsAPageThatWasReadBeforeARestore(t *testing.T) {
 }
 
 func TestSearch_IsSeparateForEachAccount(t *testing.T) {
-	scopeOf := func(key string, config Config) string { return New(key, &config).scope }
+	scopeOf := func(key string, config Config) string { return mustNew(key, "prod", &config).scope }
 	require.NotEqual(t, scopeOf("sk_test_a", Config{}), scopeOf("sk_test_b", Config{}))
-	require.NotEqual(t, scopeOf("sk_test_a", Config{}), scopeOf("sk_test_a", Config{Installation: "other"}))
-	platform := New("sk_test_a", nil)
+	require.NotEqual(t, scopeOf("sk_test_a", Config{}), mustNew("sk_test_a", "other", nil).scope)
+	platform := mustNew("sk_test_a", NoInstallation, nil)
 	require.NotEqual(t, platform.scope, platform.Connected("acct_1").scope)
 	require.NotEqual(t, platform.Connected("acct_2").scope, platform.Connected("acct_1").scope)
 	require.Equal(t, scopeOf("sk_test_a", Config{ScanName: "live"}), scopeOf("sk_test_b", Config{ScanName: "live"}))

@@ -145,7 +145,8 @@ type eventGrantWithPlan struct {
 // deploy starts a process.
 func (w *eventWorld) deploy(release eventRelease) eventWorker {
 	ops := w.With(once.Config{LeaseTTL: eventLease, Timeout: time.Hour, Hook: eventPoint, InTx: eventInTx}).Client
-	client := New("sk_test_story", &Config{HTTPClient: &http.Client{Transport: w}, Timeout: time.Hour})
+	client := mustNew("sk_test_story", NoInstallation,
+		&Config{HTTPClient: &http.Client{Transport: w}, Timeout: time.Hour})
 	var failure error
 	if release.Broken {
 		failure, w.wasBroken = errors.New("the route is broken"), true

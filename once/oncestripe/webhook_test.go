@@ -22,7 +22,7 @@ import (
 
 // wakingWebhook returns the webhook of a service without routes.
 func wakingWebhook(t require.TestingT, ops *once.Client, secrets ...string) *Webhook {
-	events, err := New("sk_test_unused", nil).ReceiveEvents(context.Background(), ops)
+	events, err := mustNew("sk_test_unused", NoInstallation, nil).ReceiveEvents(context.Background(), ops)
 	require.NoError(t, err)
 	webhook, err := events.Webhook(secrets...)
 	require.NoError(t, err)

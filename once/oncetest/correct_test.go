@@ -78,7 +78,9 @@ func TestRun_PassesCorrectVariants(t *testing.T) {
 		"stores a PaymentIntent": func(s *service) {
 			sim := stripesim.Start(s.t)
 			s.env.Connect(sim)
-			stripe := oncestripe.New(sim.Key, &oncestripe.Config{URL: sim.URL, HTTPClient: sim.HTTPClient()})
+			stripe, err := oncestripe.New(sim.Key, "test",
+				&oncestripe.Config{URL: sim.URL, HTTPClient: sim.HTTPClient()})
+			require.NoError(s.t, err)
 			s.handle = func(ctx context.Context, op *once.Op, p payout) (string, error) {
 				paid, err := stripe.Charge(ctx, op, oncestripe.Payment{
 					ID: p.Invoice, Since: s.due, Amount: 900, Currency: "usd", PaymentMethod: "pm_card_visa",

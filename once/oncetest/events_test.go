@@ -122,7 +122,9 @@ func (b *subscriptions) receiveEvents() {
 	for _, route := range b.routes {
 		routes = append(routes, route())
 	}
-	client := oncestripe.New(b.sim.Key, &oncestripe.Config{URL: b.sim.URL, HTTPClient: b.sim.HTTPClient()})
+	client, err := oncestripe.New(b.sim.Key, "test",
+		&oncestripe.Config{URL: b.sim.URL, HTTPClient: b.sim.HTTPClient()})
+	require.NoError(b.t, err)
 	events, err := client.ReceiveEvents(b.t.Context(), b.env.Client, routes...)
 	require.NoError(b.t, err)
 	b.webhook, err = events.Webhook(b.sim.WebhookSecret)

@@ -167,7 +167,8 @@ func (s *service) notifyAfterward(runAt func() time.Time) {
 func (s *service) chargeInstead(change func(*oncestripe.Payment)) {
 	sim := stripesim.Start(s.t)
 	s.env.Connect(sim)
-	stripe := oncestripe.New(sim.Key, &oncestripe.Config{URL: sim.URL, HTTPClient: sim.HTTPClient()})
+	stripe, err := oncestripe.New(sim.Key, "test", &oncestripe.Config{URL: sim.URL, HTTPClient: sim.HTTPClient()})
+	require.NoError(s.t, err)
 	s.handle = func(ctx context.Context, op *once.Op, p payout) (string, error) {
 		payment := oncestripe.Payment{
 			ID: p.Invoice, Since: s.due, Amount: 900, Currency: "usd", PaymentMethod: "pm_card_visa",

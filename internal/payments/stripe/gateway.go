@@ -85,17 +85,24 @@ func NewGateway(c Config) *Gateway {
 		installation: c.Installation,
 		throttle:     newThrottle(),
 	}
-	g.client = oncestripe.New(c.SecretKey, &oncestripe.Config{
-		URL: c.BaseURL, Installation: c.Installation, Timeout: c.Timeout,
+	g.client = newClient(c, &oncestripe.Config{
+		URL: c.BaseURL, Timeout: c.Timeout,
 		AuthenticationTimeout: c.AuthenticationTimeout, Around: g.sendUnlessLocked,
 		ScanName: "shop", // an installation refuses the keys of any other account
 	})
 	g.locked.Store(c.Locked)
-	g.unlocked = oncestripe.New(c.SecretKey, &oncestripe.Config{
-		URL: c.BaseURL, Timeout: c.Timeout, Around: g.send,
-	}).Requests()
+	g.unlocked = newClient(c, &oncestripe.Config{URL: c.BaseURL, Timeout: c.Timeout, Around: g.send}).Requests()
 	g.requests = g.client.Requests()
 	return g
+}
+
+func newClient(c Config, config *oncestripe.Config) *oncestripe.Client {
+	// Only a check of the API key has no installation.
+	payments, err := oncestripe.New(c.SecretKey, cmp.Or(c.Installation, oncestripe.NoInstallation), config)
+	if err != nil {
+		panic(err) // an installation's ID is generated, and always valid
+	}
+	return payments
 }
 
 // Client returns the client for charges, captures, voids and refunds.

@@ -45,7 +45,10 @@ type invoice struct {
 }
 
 func _(ctx context.Context, op *once.Op, secretKey string, in invoice) (string, error) {
-	payments := oncestripe.New(secretKey, &oncestripe.Config{Installation: "billing-prod"})
+	payments, err := oncestripe.New(secretKey, "billing-prod", nil)
+	if err != nil {
+		return "", err
+	}
 
 	paid, err := payments.Charge(ctx, op, oncestripe.Payment{
 		ID:       in.Subscription + "/" + in.Month, // the same for every card tried
@@ -125,7 +128,8 @@ func _(
 	sim := stripesim.Start(t)
 	env.Connect(sim) // shares the clock, and lets requests fail
 	env.Exec(schema) // your own tables
-	payments := oncestripe.New(sim.Key, &oncestripe.Config{URL: sim.URL, HTTPClient: sim.HTTPClient()})
+	payments, err := oncestripe.New(sim.Key, "test", &oncestripe.Config{URL: sim.URL, HTTPClient: sim.HTTPClient()})
+	require.NoError(t, err)
 	service := newService(env.Pool, env.Client, payments)
 	env.Do(func(ctx context.Context) error { return service.bill(ctx, month) })
 	require.Len(t, sim.Charges(), 1)

@@ -56,9 +56,10 @@ func chargeBacklog(b *testing.B, age time.Duration) backlogCost {
 	start := time.Now()
 	for range 2 {
 		worker := once.NewClient(newPool(b, db, nil), &once.Config{Logger: slog.New(slog.DiscardHandler)})
-		charges := oncestripe.New("sk_test_bench", &oncestripe.Config{
+		charges, err := oncestripe.New("sk_test_bench", "bench", &oncestripe.Config{
 			URL: sim.url, HTTPClient: &http.Client{Transport: sim},
 		})
+		require.NoError(b, err)
 		charge.Handle(worker, func(ctx context.Context, op *once.Op, order int) (string, error) {
 			_, err := charges.Charge(ctx, op, oncestripe.Payment{
 				ID: fmt.Sprint(order), Since: start.Add(-age),
