@@ -114,8 +114,8 @@ const NoInstallation = "(none)"
 // installation, such as "billing-prod", distinguishes the services and databases that share a Stripe account. It
 // prefixes every idempotency key and is sent as metadata. Changing it hides all earlier objects.
 //
-// Its requests use API version 2023-10-16, whatever version of stripe-go your service has. A request therefore stays
-// the same under its idempotency key when you upgrade.
+// Apart from those of [Client.Create], its requests use API version 2023-10-16, whatever version of stripe-go your
+// service has. A request therefore stays the same under its idempotency key when you upgrade.
 func New(secretKey, installation string, config *Config) (*Client, error) {
 	switch {
 	case installation == "":

@@ -19,6 +19,13 @@ import (
 // CreateParams describes an object for [Client.Create]. Build it only from the operation's parameters and from the IDs
 // of earlier steps, so that it is the same in every run.
 type CreateParams struct {
+	// Name identifies the object within its operation, such as "payout". It is required, and is part of the idempotency
+	// key and of the object's [MetadataReference], so never change it.
+	Name string
+	// APIVersion is the version of Params and of the result, such as your SDK's "2026-05-27.dahlia". It is required,
+	// because Stripe's defaults depend on it. Write it out, so that an upgrade of the SDK changes no request in flight.
+	APIVersion string
+
 	// Path is where a POST creates the object and a GET lists it, such as "/v1/transfers".
 	Path     string
 	Params   Params
@@ -28,10 +35,6 @@ type CreateParams struct {
 	// should have its value, and apart from a customer's email, that must not change later. A list that belongs to
 	// another object, such as "/v1/customers/cus_1/balance_transactions", needs no filter.
 	ListBy string
-
-	// Name tells apart the creates of one operation, and is part of the idempotency key. The default is Path without
-	// "/v1/".
-	Name string
 }
 
 // Create makes one object, such as a transfer, an invoice item, a customer or a subscription. The object must have
@@ -57,12 +60,12 @@ type CreateParams struct {
 // A restore while a request is in flight, or while a 500 may still take effect, can create the object twice if a key
 // has also expired.
 func (c *Client) Create(ctx context.Context, op *once.Op, p CreateParams) (Object, error) {
-	p.Name = cmp.Or(p.Name, strings.TrimPrefix(p.Path, "/v1/"))
 	err := cmp.Or(c.requests.checkAccount(), p.check(), p.Params.check("object"), c.checkMetadata(p.Metadata, nil))
 	if err != nil {
 		return Object{}, err
 	}
-	cr := &creation{Client: c, op: op, CreateParams: p, reference: op.Key.Call(p.Name)}
+	cr := &creation{Client: c, op: op, CreateParams: p, reference: op.Key.Call(p.Name), requests: c.requests}
+	cr.requests.version = p.APIVersion
 	id, err := once.Call(ctx, op, once.Step[string]{Name: p.Name, Lookup: cr.find, Send: cr.send})
 	if err != nil {
 		return Object{}, err
@@ -98,6 +101,10 @@ func (p CreateParams) check() error {
 		return invalidParams(p.Path + " needs a protocol of its own; use Charge or Refund")
 	case isNested && segments[3] == "subscriptions":
 		return invalidParams(p.Path + " omits canceled subscriptions; use /v1/subscriptions")
+	case p.Name == "" || p.APIVersion == "":
+		return invalidParams(fmt.Sprintf("CreateParams needs a Name and an APIVersion; a call that has run under "+
+			"version 0.3.0 must keep the Name %q and the APIVersion %q, or it can create its object again",
+			cmp.Or(p.Name, strings.TrimPrefix(p.Path, "/v1/")), "2023-10-16"))
 	case !createName.MatchString(p.Name):
 		return invalidParams(fmt.Sprintf("the Name %q must be at most 120 ASCII characters, without spaces", p.Name))
 	case p.ListBy == "" && isNested:
@@ -116,8 +123,9 @@ type creation struct {
 	*Client
 	CreateParams
 	op        *once.Op
-	reference string // the same under every key
-	object    Object // set if this run has seen its current state
+	requests  Requests // the client's, in APIVersion
+	reference string   // the same under every key
+	object    Object   // set if this run has seen its current state
 }
 
 // keyState is the checkpoint of a creation. Each generation has its own idempotency key. It advances only when Stripe

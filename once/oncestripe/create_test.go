@@ -1,6 +1,7 @@
 package oncestripe
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,14 +16,20 @@ import (
 	"once/onceadmin"
 )
 
-const createTransfer = "POST /v1/transfers"
+const createTransfer, version = "POST /v1/transfers", "2026-05-27.dahlia"
 
-var customer = CreateParams{Path: "/v1/customers", Params: Params{"email": "ada@example.com"}, ListBy: "email"}
+var customer = CreateParams{
+	Name: "customers", APIVersion: version,
+	Path: "/v1/customers", Params: Params{"email": "ada@example.com"}, ListBy: "email",
+}
 
 func transferOf(amount int) CreateParams {
-	return CreateParams{Path: "/v1/transfers", ListBy: "transfer_group", Params: Params{
-		"amount": fmt.Sprint(amount), "currency": "usd", "destination": "acct_1", "transfer_group": "order_1",
-	}}
+	return CreateParams{
+		Name: "transfers", APIVersion: version, Path: "/v1/transfers", ListBy: "transfer_group",
+		Params: Params{
+			"amount": fmt.Sprint(amount), "currency": "usd", "destination": "acct_1", "transfer_group": "order_1",
+		},
+	}
 }
 
 func creating(t *testing.T, p CreateParams) *scenario {
@@ -183,6 +190,8 @@ func TestCreate_RefusesWhatItCannotMakeSafe(t *testing.T) {
 		func() { p.ListBy = "currency" },
 		func() { p.Path, p.ListBy = "/v1/topups", "amount" },
 		func() { p.Path, p.ListBy = "/v1/customers/cus_1/subscriptions", "" },
+		func() { p.Name = "" },
+		func() { p.APIVersion = "" },
 		func() { p.Name = "two\nlines" },
 		func() { p.Params["metadata["+MetadataReference+"]"] = "x" },
 		func() { p.Metadata = map[string]string{MetadataReference: "x"} },
@@ -211,7 +220,10 @@ func TestCreate_NeedsANameForASecondObjectOfOneType(t *testing.T) {
 }
 
 func TestCreate_ListsByItsFilter(t *testing.T) {
-	s := creating(t, CreateParams{Path: "/v1/subscriptions", Params: Params{"customer": "cus_1"}, ListBy: "customer"})
+	s := creating(t, CreateParams{
+		Name: "plan", APIVersion: version,
+		Path: "/v1/subscriptions", Params: Params{"customer": "cus_1"}, ListBy: "customer",
+	})
 	var requests []string
 	s.intercept(func(r *http.Request, next http.RoundTripper) (*http.Response, error) {
 		requests = append(requests, r.Method+" "+r.URL.RequestURI())
@@ -227,4 +239,46 @@ func TestCreate_KeepsItsFilterOutOfErrors(t *testing.T) {
 	message := s.run().Error
 	require.Contains(t, message, "/v1/customers")
 	require.NotContains(t, message, "ada")
+}
+
+func TestCreate_SendsItsVersionWithEveryRequest(t *testing.T) {
+	t.Parallel()
+	s := start(t, held, func(ctx context.Context, c *Client, op *once.Op, _ string) error {
+		_, err := c.Create(ctx, op, customer)
+		return cmp.Or(err, once.Snooze(time.Hour))
+	})
+	var versions []string
+	s.intercept(func(r *http.Request, next http.RoundTripper) (*http.Response, error) {
+		versions = append(versions, r.Header.Values("Stripe-Version")...)
+		return next.RoundTrip(r)
+	})
+	s.run()
+	s.run()
+	require.Equal(t, []string{version, version, version}, versions, "the list, the create and the retrieve")
+}
+
+func TestCreate_KeepsAnEarlierReleasesRequestWithTheOldDefaults(t *testing.T) {
+	t.Parallel()
+	p := transferOf(500)
+	p.Name, p.APIVersion = "", ""
+	s := start(t, held, func(ctx context.Context, c *Client, op *once.Op, _ string) error {
+		_, err := c.Create(ctx, op, p)
+		return err
+	})
+	s.sim.TopUp(2000, "usd")
+	s.Exec(`
+		UPDATE operations
+		SET checkpoint = jsonb_build_object('create:transfers', jsonb_build_object('generation', 2, 'sent_at', now()))`)
+	require.Contains(t, s.run().Error, `the Name "transfers" and the APIVersion "2023-10-16"`)
+
+	p.Name, p.APIVersion = "transfers", "2023-10-16"
+	var sent http.Header
+	s.intercept(func(r *http.Request, next http.RoundTripper) (*http.Response, error) {
+		sent = r.Header
+		return next.RoundTrip(r)
+	})
+	require.True(t, s.retryAll(nil).Succeeded())
+	require.Equal(t, s.key.Call("transfers")+"-2", sent.Get("Idempotency-Key"))
+	require.Equal(t, "2023-10-16", sent.Get("Stripe-Version"))
+	require.Equal(t, map[string]string{"create_reference": s.key.Call("transfers")}, s.sim.Transfers()[0].Metadata)
 }

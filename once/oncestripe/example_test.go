@@ -172,6 +172,7 @@ func ExampleClient_Create() {
 	}
 	reward.Handle(ops, func(ctx context.Context, op *once.Op, r Reward) (string, error) {
 		transfer, err := payments.Create(ctx, op, oncestripe.CreateParams{
+			Name: "reward", APIVersion: "2026-05-27.dahlia",
 			Path:   "/v1/transfers",
 			ListBy: "destination", // not transfer_group, which Stripe takes from the source_transaction
 			Params: oncestripe.Params{

@@ -11,8 +11,9 @@ import (
 type Object struct {
 	ID     string
 	Status string // such as "succeeded" or "requires_capture"; empty if its type has none
-	// JSON is Stripe's response in API version 2023-10-16. Decode it with json.Unmarshal into your own SDK's type. It
-	// can have a client secret and the customer's details, so store only the fields that you need.
+	// JSON is Stripe's response, in CreateParams.APIVersion or else in 2023-10-16. Decode it with json.Unmarshal into
+	// your own SDK's type. It can have a client secret and the customer's details, so store only the fields that you
+	// need.
 	JSON json.RawMessage
 }
 

@@ -13,7 +13,7 @@ import (
 	"once"
 )
 
-// Params are further parameters of a request, in Stripe's form notation for API version 2023-10-16:
+// Params are further parameters of a request, in Stripe's form notation for its API version (see [New]):
 //
 //	Params{"statement_descriptor_suffix": "ROOM 7", "transfer_data[destination]": "acct_1"}
 //

@@ -31,6 +31,9 @@ func (r Requests) sendRaw(ctx context.Context, q rawRequest) (body json.RawMessa
 	if q.key != "" {
 		method, params = http.MethodPost, r.keyed(q.key)
 	}
+	if r.version != "" {
+		params.Headers = http.Header{"Stripe-Version": {r.version}}
+	}
 	for _, name := range slices.Sorted(maps.Keys(q.params)) {
 		values.Add(name, q.params[name])
 	}

@@ -43,6 +43,7 @@ type Requests struct {
 	account *string // see Client.Connected
 
 	installation string // empty for NoInstallation
+	version      string // of raw requests, if not stripe-go's
 
 	reads, writes *pacer // Stripe may limit them separately
 }

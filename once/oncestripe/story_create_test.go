@@ -34,13 +34,12 @@ func TestStories_CreateAtMostOnce(t *testing.T) {
 type creationWorld struct{ *world }
 
 func (w *creationWorld) handle(ctx context.Context, op *once.Op, _ int) (string, error) {
-	customer, err := w.client.Create(ctx, op,
-		CreateParams{Path: "/v1/customers", Params: Params{"email": "ada@example.com"}, ListBy: "email"})
+	customer, err := w.client.Create(ctx, op, customer)
 	if err != nil {
 		return "", err
 	}
 	_, err = w.client.Create(ctx, op, CreateParams{
-		Path: "/v1/invoiceitems", ListBy: "customer",
+		Name: "item", APIVersion: version, Path: "/v1/invoiceitems", ListBy: "customer",
 		Params: Params{"customer": customer.ID, "amount": "900", "currency": "usd"},
 	})
 	if err != nil {

@@ -69,7 +69,7 @@ func handleSmokeKinds(ops *once.Client, client *oncestripe.Client) {
 	})
 	smokeCreate.Handle(ops, func(ctx context.Context, op *once.Op, p smokeParams) (any, error) {
 		_, err := client.Create(ctx, op, oncestripe.CreateParams{
-			Path: "/v1/customers", ListBy: "email",
+			Name: "customer", APIVersion: sdk.APIVersion, Path: "/v1/customers", ListBy: "email",
 			Params: oncestripe.Params{
 				"email": strings.ToLower(p.Payment) + "@example.com", "description": p.Description,
 			},
