@@ -52,6 +52,8 @@ const (
 	ReasonRefundUnconfirmed once.Reason = "refund_unconfirmed" // a refund was sent, and its key may have expired
 	ReasonMetadataFull      once.Reason = "metadata_full"      // the PaymentIntent has no room for a refund's marker
 
+	ReasonUnlistedObject once.Reason = "unlisted_object" // Client.Create could not find its new object again
+
 	ReasonUnroutedEvent    once.Reason = "unrouted_event"    // a route cannot decode or take an event
 	ReasonConflictingEvent once.Reason = "conflicting_event" // another event of its object has had a different result
 	ReasonEventsExpired    once.Reason = "events_expired"    // Stripe has dropped events before they were fetched

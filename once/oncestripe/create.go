@@ -45,6 +45,9 @@ type CreateParams struct {
 // It replaces an object that has been deleted since. If a request's outcome is still unknown after Config.KeyWindow,
 // the operation is stuck as once.ReasonKeyExpired.
 //
+// An object that it finds with another amount or currency marks the operation stuck as [ReasonAmountMismatch]. A new
+// one that the list would not show again does so as [ReasonUnlistedObject].
+//
 // A customer's email can change. If the operation is older than Config.KeyWindow and the list has no such customer,
 // Create therefore also asks the Search API. If Stripe refuses that, as in India, it needs an operator's consent.
 // Set the operation's RunAt, so that a restore does not erase its age.
@@ -73,10 +76,13 @@ func (c *Client) Create(ctx context.Context, op *once.Op, p CreateParams) (Objec
 	if op.ProviderRef == "" {
 		op.SetProviderRef(id)
 	}
-	if cr.object.ID == id {
-		return cr.object, nil
+	object := cr.object
+	if object.ID != id {
+		if object, err = cr.reread(ctx, id); err != nil {
+			return object, err
+		}
 	}
-	return cr.reread(ctx, id)
+	return object, cr.checkListed(object)
 }
 
 var (
@@ -107,6 +113,9 @@ func (p CreateParams) check() error {
 			cmp.Or(p.Name, strings.TrimPrefix(p.Path, "/v1/")), "2023-10-16"))
 	case !createName.MatchString(p.Name):
 		return invalidParams(fmt.Sprintf("the Name %q must be at most 120 ASCII characters, without spaces", p.Name))
+	case p.ListBy == "transfer_group" && p.Params["source_transaction"] != "":
+		return invalidParams(`Stripe may replace the transfer_group of a transfer that has a source_transaction; ` +
+			`set ListBy to "destination", which also finds earlier transfers`)
 	case p.ListBy == "" && isNested:
 		return nil
 	case p.ListBy != "" && p.Params[p.ListBy] == "":
@@ -149,6 +158,9 @@ func (cr *creation) find(ctx context.Context, call *once.CallInfo) (id string, f
 	found, err = cr.findIn(ctx, call, cr.Path, filter)
 	if err == nil && !found && cr.Path == "/v1/customers" && cr.op.Age() > cr.config.KeyWindow {
 		found, err = cr.searchCustomers(ctx, call)
+	}
+	if found {
+		err = cr.checkAmount()
 	}
 	return cr.object.ID, found, Decide(cr.op, err)
 }

@@ -5,7 +5,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
+	"strings"
 	"testing"
 	"time"
 
@@ -190,6 +192,7 @@ func TestCreate_RefusesWhatItCannotMakeSafe(t *testing.T) {
 		func() { p.ListBy = "currency" },
 		func() { p.Path, p.ListBy = "/v1/topups", "amount" },
 		func() { p.Path, p.ListBy = "/v1/customers/cus_1/subscriptions", "" },
+		func() { p.Params["source_transaction"] = "ch_1" },
 		func() { p.Name = "" },
 		func() { p.APIVersion = "" },
 		func() { p.Name = "two\nlines" },
@@ -281,4 +284,54 @@ func TestCreate_KeepsAnEarlierReleasesRequestWithTheOldDefaults(t *testing.T) {
 	require.Equal(t, s.key.Call("transfers")+"-2", sent.Get("Idempotency-Key"))
 	require.Equal(t, "2023-10-16", sent.Get("Stripe-Version"))
 	require.Equal(t, map[string]string{"create_reference": s.key.Call("transfers")}, s.sim.Transfers()[0].Metadata)
+}
+
+func TestCreate_DoesNotAdoptAnotherAmount(t *testing.T) {
+	t.Parallel()
+	p := transferOf(900)
+	p.Params["currency"] = "USD"
+	s := start(t, held, func(ctx context.Context, c *Client, op *once.Op, _ string) error {
+		_, err := c.Create(ctx, op, p)
+		return err
+	})
+	s.sim.TopUp(5000, "usd")
+	backup := s.Backup()
+	s.run()
+	s.Restore(backup)
+	require.True(t, s.run().Succeeded())
+
+	s.Restore(backup)
+	p = transferOf(2500)
+	op := s.run()
+	require.Equal(t, ReasonAmountMismatch, op.Reason)
+	require.Equal(t, s.sim.Transfers()[0].ID, op.ProviderRef)
+	require.Equal(t, ReasonAmountMismatch, s.retryAll(nil).Reason)
+
+	resolution := onceadmin.Resolution{Outcome: once.Failed, Note: "paid the rest by hand"}
+	require.NoError(t, onceadmin.NewCommands(s.Pool).Resolve(t.Context(), s.get(), resolution))
+	require.Len(t, s.sim.Transfers(), 1)
+}
+
+func TestCreate_ReportsAnObjectThatItCouldNotFindAgain(t *testing.T) {
+	for problem, text := range map[string]string{"another transfer_group": "order_1", "lacks": MetadataReference} {
+		t.Run(problem, func(t *testing.T) {
+			s := creating(t, transferOf(500))
+			s.sim.TopUp(2000, "usd")
+			s.intercept(func(r *http.Request, next http.RoundTripper) (*http.Response, error) {
+				if r.Method == http.MethodPost { // Stripe stores something else
+					body, _ := io.ReadAll(r.Body)
+					changed := strings.Replace(string(body), text, strings.ToUpper(text), 1)
+					r.Body = io.NopCloser(strings.NewReader(changed))
+				}
+				return next.RoundTrip(r)
+			})
+			op := s.run()
+			require.Equal(t, ReasonUnlistedObject, op.Reason)
+			require.Contains(t, op.Error, problem)
+
+			s.Advance(72 * time.Hour)
+			require.True(t, s.retryAll(nil).Succeeded())
+			require.Len(t, s.sim.Transfers(), 1)
+		})
+	}
 }

@@ -1,0 +1,80 @@
+package oncestripe
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"once"
+)
+
+// checkAmount returns an error if the object that the list has shown was made for another amount or currency. After a
+// restore, no checkpoint or fingerprint is left to show that the parameters have changed.
+func (cr *creation) checkAmount() error {
+	for _, name := range slices.Sorted(maps.Keys(cr.Params)) {
+		if top, _, _ := strings.Cut(name, "["); top != "amount" && top != "currency" {
+			continue
+		}
+		if actual, ok := cr.object.field(name); ok && !strings.EqualFold(actual, cr.Params[name]) {
+			if cr.op.ProviderRef == "" {
+				cr.op.SetProviderRef(cr.object.ID)
+			}
+			return &once.StuckError{Reason: ReasonAmountMismatch, Err: fmt.Errorf(
+				"%w: this operation has already created %s, whose %s is %q instead of %q; "+
+					"settle the difference separately, and then resolve it",
+				ErrAmountMismatch, cr.object.ID, name, actual, cr.Params[name])}
+		}
+	}
+	return nil
+}
+
+// checkListed reports, once, an object that find would miss after a restore. Its step has finished by then, so a retry
+// goes on without creating another.
+func (cr *creation) checkListed(object Object) error {
+	_, isDeleted := object.field("deleted")
+	if _, isRead := object.field("object"); !isRead || isDeleted || cr.op.CancelRequested { // see reread
+		return nil
+	}
+	var problem string
+	value, ok := object.field(cr.ListBy)
+	switch {
+	case decodeObject(object.JSON).metadata[MetadataReference] != cr.reference:
+		problem = "lacks its " + MetadataReference + " in its metadata"
+	case ok && value != cr.Params[cr.ListBy] && cr.Path != "/v1/customers": // searchCustomers finds a changed email
+		problem = "has another " + cr.ListBy + " than was sent"
+	default:
+		return nil
+	}
+
+	name, reported := "unlisted:"+cr.Name, false
+	if err := cr.op.Load(name, &reported); err != nil || reported {
+		return err
+	}
+	cr.op.Store(name, true)
+	return &once.StuckError{Reason: ReasonUnlistedObject, Err: fmt.Errorf(
+		"%s has been created, but %s, so a restore could create it again; "+
+			"correct the object or the call's ListBy, and retry to go on with this object", object.ID, problem)}
+}
+
+// field returns a simple value as a parameter would have it. name is in form notation. ok is false if the
+// object has no such field, because not every parameter is returned under its own name.
+func (o Object) field(name string) (text string, ok bool) {
+	var value any
+	decoder := json.NewDecoder(bytes.NewReader(o.JSON))
+	decoder.UseNumber()
+	_ = decoder.Decode(&value)
+	for key := range strings.SplitSeq(strings.ReplaceAll(name, "]", ""), "[") {
+		fields, _ := value.(map[string]any)
+		if value, ok = fields[key]; !ok {
+			return "", false
+		}
+	}
+	switch value.(type) {
+	case string, json.Number, bool:
+		return fmt.Sprint(value), true
+	}
+	return "", value == nil
+}
