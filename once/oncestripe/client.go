@@ -188,7 +188,8 @@ func Decide(op *once.Op, err error) error {
 			return retryLater(op, e)
 		}
 		err := fmt.Errorf("the request was rejected: %w", e)
-		if e.Code == "resource_missing" {
+		// Without a parameter or a 404, no ID was wrong: a customer has no card, for example.
+		if e.Code == "resource_missing" && (e.Param != "" || e.Status == http.StatusNotFound) {
 			err = fmt.Errorf("%w; check that the secret and publishable keys belong to the same account and mode, "+
 				"and that any connected account is the payment's", err)
 		}

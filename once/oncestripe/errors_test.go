@@ -105,3 +105,13 @@ func TestRedact(t *testing.T) {
 	require.Equal(t, `"pi_1[redacted]" [redacted] [redacted] [redacted]`,
 		Redact(`"pi_1_secret_Abc123" sk_live_abc whsec_abc+/= rk_test_1`))
 }
+
+func TestDecide_SuspectsTheAPIKeyOnlyIfAnIDIsUnknown(t *testing.T) {
+	e := &Error{
+		Responded: true, Status: http.StatusBadRequest, Type: "invalid_request_error", Code: "resource_missing",
+		Message: "This customer has no attached payment source or default payment method.",
+	}
+	require.NotContains(t, Decide(nil, e).Error(), "keys")
+	e.Param, e.Message = "customer", "No such customer: 'cus_1'"
+	require.Contains(t, Decide(nil, e).Error(), "keys")
+}
