@@ -41,6 +41,8 @@ type CreateParams struct {
 // metadata and a list. A handler can make several, each with its own Name. When it runs again, it gets the same IDs,
 // with the objects' current state.
 //
+// Success means that the object exists, not that it is paid: check the Status of a subscription or an invoice.
+//
 // Before each request, Create looks in the list for the object's [MetadataReference], so it is safe after a restore.
 // It replaces an object that has been deleted since. If a request's outcome is still unknown after Config.KeyWindow,
 // the operation is stuck as once.ReasonKeyExpired.
