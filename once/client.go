@@ -89,6 +89,7 @@ type Client struct {
 	queue    Queue
 	handlers map[string]handler
 	tasks    []task
+	late     lateTasks
 
 	claims, checkpoints group
 	heartbeat           heartbeat
@@ -127,6 +128,7 @@ func NewClient(pool *pgxpool.Pool, config *Config) *Client {
 	}
 	client.heartbeat = heartbeat{client: client, leases: map[*lease]context.CancelCauseFunc{}}
 	client.line = line{client: client, places: make(chan struct{}, linePlaces), retrying: make(chan struct{}, 1)}
+	client.late.added, client.late.markAdded = context.WithCancel(context.Background())
 	client.claims = group{client: client, sql: claimSQL}
 	client.checkpoints = group{client: client, sql: checkpointSQL}
 	return client

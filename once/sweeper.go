@@ -30,6 +30,7 @@ func (c *Client) RunSweeper(ctx context.Context) {
 	defer background.Wait()
 	running, stop := context.WithCancel(ctx)
 	defer stop()
+	defer c.repeatLateTasks(running)()
 	background.Go(func() { c.ReportAttention(running) })
 	for _, t := range c.tasks {
 		background.Go(func() { c.repeatTask(running, t) })
@@ -66,6 +67,7 @@ func (c *Client) sweepFailed(ctx context.Context, err error) time.Duration {
 func (c *Client) Sweep(ctx context.Context) (int, error) {
 	due, err := c.sweep(ctx)
 	c.runTasks(ctx)
+	c.runLateTasks(ctx)
 	return due, err
 }
 

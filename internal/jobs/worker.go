@@ -72,7 +72,6 @@ func NewWorker(ctx context.Context, q *Queue, services Services, config Config) 
 	w := &Worker{queue: q, services: services, config: config.withDefaults()}
 	services.register(q.ops)
 	if !config.DisablePeriodic {
-		services.Payments.ScanInBackground()
 		if err := services.Reconciler.FetchInBackground(ctx, q.ops); err != nil {
 			return nil, err
 		}

@@ -79,9 +79,6 @@ func NewService(c Config) *Service {
 	}
 }
 
-// ScanInBackground keeps the search for earlier payments current, so that no shopper waits for it.
-func (s *Service) ScanInBackground() { s.stripe.ScanInBackground(s.ops) }
-
 // Register adds the service's handlers to client, which must be its Config.Ops.
 func (s *Service) Register(client *once.Client) {
 	charges.Handle(client, endingIfDeleted(withRetryBudget(s, s.charge)))

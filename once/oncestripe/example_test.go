@@ -81,7 +81,6 @@ func ExampleClient_NextAction() {
 		})
 		return paid.Status, err
 	})
-	payments.ScanInBackground(ops) // because the payment has no Customer
 	events, err := payments.ReceiveEvents(ctx, ops)
 	if err != nil {
 		log.Fatal(err)

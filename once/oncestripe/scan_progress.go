@@ -17,23 +17,17 @@ const (
 	scanInterval = 10 * time.Minute
 )
 
-// ScanInBackground has the sweepers of ops keep the scan of the account's PaymentIntents current. Call it before
-// RunSweeper if any Payment has a Since. Without it charges are safe, but any that comes more than Config.KeyWindow
-// after the last scan must wait while every PaymentIntent since then is read.
-//
-// It costs one request every two hours, plus one for each hundred PaymentIntents, however many processes call it. So
-// does each connected account for which this process has had such a Payment.
-func (c *Client) ScanInBackground(ops *once.Client) {
-	ops.Every("stripe-scan:"+c.scope, scanInterval, func(ctx context.Context) error {
-		catchUp := func(account *Client) error {
-			s := scanner{Client: account, db: store.DBOf(ops)}
-			return s.reach(ctx, ctx, goal{maxAge: c.config.KeyWindow / 10})
-		}
-		errs := []error{catchUp(c)}
-		for _, connected := range c.connected.Range {
-			if account := connected.(*Client); account.needsScan.Load() {
-				errs = append(errs, catchUp(account))
-			}
+// keepCurrent has this process's sweeper keep the account's scan current from now on, so that later charges do not wait
+// for it. That costs one request every two hours, plus one for each hundred PaymentIntents, however many processes
+// there are.
+func (s scanner) keepCurrent() {
+	s.scanned.Store(s.Client, nil)
+	c, db := s.Client, s.db // the task must not keep the operation
+	store.AddTask(s.op, "stripe-scan:"+c.platformScope, scanInterval, func(ctx context.Context) error {
+		var errs []error
+		for account := range c.scanned.Range {
+			background := scanner{Client: account.(*Client), db: db}
+			errs = append(errs, background.reach(ctx, ctx, goal{maxAge: c.config.KeyWindow / 10}))
 		}
 		return errors.Join(errs...)
 	})
@@ -55,6 +49,7 @@ func (g goal) isMet(s scan) bool { return g.isCurrent(s) && (g.from == 0 || s.Re
 // await is reach for a charge, which snoozes after maxScanWait.
 func (s scanner) await(ctx context.Context, g goal) error {
 	s.needsScan.Store(true)
+	s.keepCurrent()
 	limit, cancel := context.WithTimeout(ctx, maxScanWait)
 	defer cancel()
 	return s.reach(ctx, limit, g)

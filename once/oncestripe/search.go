@@ -57,8 +57,12 @@ func (a *attempt) awaitOtherCustomers(ctx context.Context) error {
 		needed.from = scanFrom(a.payment.Since)
 	}
 	state, err := s.load(ctx)
-	if err != nil || needed.isMet(state) || !hasSince && !state.InUse && !a.needsScan.Load() {
+	if err != nil || !hasSince && !state.InUse && !a.needsScan.Load() {
 		return err
+	}
+	if needed.isMet(state) {
+		s.keepCurrent()
+		return nil
 	}
 	return s.await(ctx, needed)
 }

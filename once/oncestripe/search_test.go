@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -106,7 +107,6 @@ func TestSearch_KeepsUpWithoutMakingNewPaymentsWait(t *testing.T) {
 	require.True(t, a.charge("first", a.Now()).Succeeded())
 	require.EqualValues(t, 2, a.requests.Load())
 
-	a.client.ScanInBackground(a.ops)
 	platform := a.client
 	a.client = platform.Connected("acct_1") // as an account that joins later
 	require.True(t, a.charge("direct", a.Now()).Succeeded())
@@ -240,4 +240,36 @@ func TestSearch_NeedsNoOlderPageForAPaymentAsOldAsTheTables(t *testing.T) {
 	a.Advance(21 * time.Hour)
 	require.True(t, a.charge("first", since).Succeeded())
 	require.EqualValues(t, 1, a.lists.Load())
+}
+
+func TestSearch_StartsInASweeperThatIsAlreadyRunning(t *testing.T) {
+	a := newAccount(t)
+	ctx, cancel := context.WithCancel(t.Context())
+	var sweeper sync.WaitGroup
+	sweeper.Go(func() { a.ops.RunSweeper(ctx) })
+	defer sweeper.Wait()
+	defer cancel()
+
+	a.Advance(3 * time.Hour)
+	a.enqueue("first", a.Now()) // it is too new to read the list itself
+	require.Eventually(t, func() bool { return a.lists.Load() == 1 }, 20*time.Second, 10*time.Millisecond)
+}
+
+func TestSearch_HasNoTaskWithoutASince(t *testing.T) {
+	t.Parallel()
+	var customer string
+	s := start(t, held, func(ctx context.Context, c *Client, op *once.Op, _ string) error {
+		_, err := c.Charge(ctx, op, Payment{
+			ID: "inv_1", Customer: customer, Amount: 900, Currency: "usd", PaymentMethod: "pm_card_visa",
+		})
+		return err
+	})
+	created, err := s.sim.API.Customers.New(nil)
+	require.NoError(t, err)
+	customer = created.ID
+	s.Drain()
+	require.True(t, s.get().Succeeded())
+	var tasks int
+	require.NoError(t, s.Pool.QueryRow(t.Context(), `SELECT count(*) FROM once_tasks`).Scan(&tasks))
+	require.Zero(t, tasks)
 }

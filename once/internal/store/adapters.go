@@ -15,6 +15,8 @@ var (
 	PoolOf func(client any) *pgxpool.Pool
 	// RunTasks runs the tasks of a *once.Client that are due, and no operation.
 	RunTasks func(ctx context.Context, client any)
+	// AddTask is Client.Every for the client of a *once.Op, and is safe at any time. A repeated name is ignored.
+	AddTask func(op any, name string, interval time.Duration, run func(context.Context) error)
 	// CustomRoute returns an oncestripe.Route. See stripeshared.Route.
 	CustomRoute func(name string, since time.Time, handle func(context.Context, []byte) error, types []string) any
 )

@@ -1,0 +1,49 @@
+package once
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"once/internal/store"
+)
+
+// lateTasks are the tasks that an adapter adds from a handler, when the sweeper may already be running.
+type lateTasks struct {
+	byName    sync.Map
+	added     context.Context // done once there is one
+	markAdded context.CancelFunc
+}
+
+func init() {
+	store.AddTask = func(op any, name string, interval time.Duration, run func(context.Context) error) {
+		late := &op.(*Op).client.late
+		late.byName.LoadOrStore(name, task{name: name, row: name, interval: interval, run: run})
+		late.markAdded()
+	}
+}
+
+func (c *Client) runLateTasks(ctx context.Context) {
+	for _, t := range c.late.byName.Range {
+		c.runTask(ctx, t.(task))
+	}
+}
+
+// repeatLateTasks runs them in the background, from when there is one until stop is called, which waits for them.
+func (c *Client) repeatLateTasks(ctx context.Context) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	done := make(chan struct{})
+	preventStart := context.AfterFunc(c.late.added, func() {
+		defer close(done)
+		for ctx.Err() == nil {
+			c.runLateTasks(ctx)
+			_ = store.Sleep(ctx, taskPollInterval)
+		}
+	})
+	return func() {
+		cancel()
+		if !preventStart() {
+			<-done
+		}
+	}
+}
