@@ -12,6 +12,7 @@ import (
 	"log"
 	"net"
 	"net/http"
+	"net/url"
 	"os"
 	"time"
 
@@ -33,7 +34,7 @@ var (
 	sendSMS = once.NewKind[sms, int]("send-sms", func(m sms) once.ID { return once.ID{"id": m.ID} })
 
 	addr     = flag.String("addr", "127.0.0.1:8090", "listen address")
-	provider = flag.String("provider", "http://127.0.0.1:8091", "URL of a provider that supports Idempotency-Key")
+	provider = flag.String("provider", "http://127.0.0.1:8091", "URL of a provider with idempotency keys and lookups")
 
 	httpClient = http.Client{
 		Timeout: time.Minute,
@@ -56,19 +57,25 @@ func run(ctx context.Context) error {
 		return err
 	}
 	client := once.NewClient(pool, &once.Config{LeaseTTL: 2 * time.Second})
-	sendSMS.Handle(client, send)
+	routes := register(client)
 	go client.RunSweeper(ctx) // step 2: runs new operations, and runs them again after an error or a crash
 
-	// A message's ID is derived from its key, so a key must never be reused.
-	keys := oncehttp.NewStore(client, &oncehttp.Options{TTL: oncehttp.Forever})
-	account := func(*http.Request) string { return "demo" } // a real service authenticates the caller
-	http.Handle("POST /messages", oncehttp.Middleware(keys, account, accept(client)))
 	listener, err := net.Listen("tcp", *addr)
 	if err != nil {
 		return err
 	}
 	fmt.Printf("http://%s\n", listener.Addr())
-	return http.Serve(listener, nil)
+	return http.Serve(listener, routes)
+}
+
+func register(client *once.Client) http.Handler {
+	sendSMS.Handle(client, send)
+	// A message's ID is derived from its key, so a key must never be reused.
+	keys := oncehttp.NewStore(client, &oncehttp.Options{TTL: oncehttp.Forever})
+	account := func(*http.Request) string { return "demo" } // a real service authenticates the caller
+	mux := http.NewServeMux()
+	mux.Handle("POST /messages", oncehttp.Middleware(keys, account, accept(client)))
+	return mux
 }
 
 // accept is step 1. The idempotency key, the operation and the response commit together.
@@ -92,7 +99,26 @@ func accept(client *once.Client) oncehttp.TxHandler {
 
 // send is step 3. If the process crashes here, the lease expires and the next worker retries with the same key.
 func send(ctx context.Context, op *once.Op, m sms) (status int, _ error) {
-	return once.Call(ctx, op, once.Step[int]{Name: "send", Send: m.post})
+	return once.Call(ctx, op, once.Step[int]{Name: "send", Lookup: find, Send: m.post})
+}
+
+// find asks the provider before every send. The key alone is not enough: it expires, and a message that is requested
+// again after a database restore looks new.
+func find(ctx context.Context, call *once.CallInfo) (status int, found bool, _ error) {
+	query := url.Values{"idempotency_key": {call.Key}}
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, *provider+"?"+query.Encode(), nil)
+	if err != nil {
+		return 0, false, err
+	}
+	resp, err := httpClient.Do(req)
+	if err != nil {
+		return 0, false, err
+	}
+	defer resp.Body.Close()
+	if resp.StatusCode != http.StatusOK && resp.StatusCode != http.StatusNotFound {
+		return 0, false, errors.New(resp.Status)
+	}
+	return resp.StatusCode, resp.StatusCode == http.StatusOK, nil
 }
 
 func (m sms) post(ctx context.Context, call *once.CallInfo) (status int, _ error) {

@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"once/onceadmin"
+	"once/oncetest"
 	"shop/internal/dev/testutil/dbtest"
 )
 
@@ -34,7 +35,11 @@ func TestService_SendsOnceWhenKilledMidEffect(t *testing.T) {
 	// The provider sends one SMS per distinct key. It withholds its response until the first process is dead.
 	keys := make(chan string, 100)
 	killed, markKilled := context.WithCancel(t.Context())
-	provider := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+	provider := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodGet { // a request in flight is not found yet
+			http.NotFound(w, r)
+			return
+		}
 		keys <- r.Header.Get("Idempotency-Key")
 		<-killed.Done()
 	}))
@@ -60,6 +65,27 @@ func TestService_SendsOnceWhenKilledMidEffect(t *testing.T) {
 	for range len(keys) {
 		require.Equal(t, first, <-keys, "another key would send another SMS")
 	}
+}
+
+func TestService_SendsOnceAfterARestoreAndAnExpiredKey(t *testing.T) {
+	env := oncetest.New(t)
+	messages := env.NewServer(nil)
+	*provider = messages.URL
+	service := httptest.NewServer(register(env.Client))
+	defer service.Close()
+
+	backup := env.Backup()
+	id := post(t, service.URL)
+	env.Drain()
+	env.Restore(backup)
+	env.Advance(25 * time.Hour)
+	require.Equal(t, id, post(t, service.URL))
+	env.Drain()
+
+	require.Len(t, messages.Effects(), 1)
+	ops, err := onceadmin.NewQueries(env.Pool).List(t.Context(), onceadmin.Filter{Kind: sendSMS.Name()})
+	require.NoError(t, err)
+	require.True(t, ops[0].Succeeded())
 }
 
 func start(t *testing.T, databaseURL string, args ...string) (process *os.Process, url string) {

@@ -1,5 +1,5 @@
 // Command provider stands in for a messaging provider when an example is run by hand. It prints each POST, and
-// whether its Idempotency-Key is new.
+// whether its Idempotency-Key is new. A GET with ?idempotency_key= returns 404 until that key is used.
 package main
 
 import (
@@ -18,6 +18,11 @@ func main() {
 		_, duplicate := keys.LoadOrStore(key, nil)
 		body, _ := io.ReadAll(io.LimitReader(r.Body, 200))
 		log.Printf("key=%s duplicate=%t %s", key, duplicate, body)
+	})
+	http.HandleFunc("GET /", func(w http.ResponseWriter, r *http.Request) {
+		if _, found := keys.Load(r.FormValue("idempotency_key")); !found {
+			http.NotFound(w, r)
+		}
 	})
 	log.Printf("listening on %s", addr)
 	log.Fatal(http.ListenAndServe(addr, nil))
