@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 	"github.com/stripe/stripe-go/v76"
@@ -112,21 +111,34 @@ func TestCapture_ContinuesOnceTheCardIsAuthorized(t *testing.T) {
 	require.True(t, s.run().Succeeded())
 }
 
-func TestCapture_AbandonWaitsForARequestThatMayBeOnItsWay(t *testing.T) {
-	t.Parallel()
-	s := start(t, held, func(ctx context.Context, c *Client, op *once.Op, id string) error {
-		_, err := c.Capture(ctx, op, CaptureParams{PaymentIntent: id, Amount: 1800})
-		return err
-	})
-	for range 2 { // a retry withdraws the request to abandon, so the wait starts again
-		s.sim.FailNext("POST /v1/payment_intents/{id}/capture", "html_502")
-		s.run()
-		waiting := s.abandon()
-		require.Equal(t, once.Waiting, waiting.State)
-		s.Advance(11 * time.Minute)
-		require.NoError(t, onceadmin.NewCommands(s.Pool).Retry(t.Context(), waiting, nil))
+func TestAbandon_NeedsConsentAfterA500(t *testing.T) {
+	for endpoint, act := range map[string]action{
+		"POST /v1/payment_intents/{id}/capture": func(ctx context.Context, c *Client, op *once.Op, id string) error {
+			_, err := c.Capture(ctx, op, CaptureParams{PaymentIntent: id, Amount: 1800})
+			return err
+		},
+		"POST /v1/payment_intents/{id}/cancel": func(ctx context.Context, c *Client, op *once.Op, id string) error {
+			_, err := c.Void(ctx, op, id)
+			return err
+		},
+		"POST /v1/customers": func(ctx context.Context, c *Client, op *once.Op, _ string) error {
+			_, err := c.Create(ctx, op, customer)
+			return err
+		},
+	} {
+		t.Run(endpoint, func(t *testing.T) {
+			t.Parallel()
+			s := start(t, held, act)
+			s.sim.FailNext(endpoint, "error_500_without_effect")
+			s.run()
+			s.abandon()
+			s.Drain()
+			commands := onceadmin.NewCommands(s.Pool)
+			require.ErrorIs(t, commands.Abandon(t.Context(), s.get(), nil), onceadmin.ErrNeedsConsent)
+			require.NoError(t, commands.Abandon(t.Context(), s.get(), s.consent()))
+			require.Equal(t, once.Canceled, s.run().Outcome)
+		})
 	}
-	require.Equal(t, once.Canceled, s.abandon().Outcome)
 }
 
 func TestRefund_AbandonedBeforeItIsDueStaysEndedAfterARestore(t *testing.T) {

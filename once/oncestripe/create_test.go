@@ -16,6 +16,7 @@ import (
 
 	"once"
 	"once/onceadmin"
+	"once/oncemigrate"
 )
 
 const createTransfer, version = "POST /v1/transfers", "2026-05-27.dahlia"
@@ -97,9 +98,11 @@ func TestCreate_NeedsConsentOnceAnUnknownRequestsKeyMayHaveExpired(t *testing.T)
 	require.Len(t, s.sim.Transfers(), 1)
 }
 
-func TestCreate_NeedsNoConsentAfterAMissingPermission(t *testing.T) {
+func TestCreate_NeedsNoConsentAfterRequestsThatWereNotExecuted(t *testing.T) {
 	s := creating(t, transferOf(500))
 	s.sim.TopUp(500, "usd")
+	s.sim.FailNext(createTransfer, "rate_limit")
+	require.Equal(t, once.Waiting, s.run().State)
 	s.sim.FailNext(createTransfer, "permission_denied")
 	require.Equal(t, ReasonPermissionDenied, s.run().Reason)
 	s.Advance(72 * time.Hour)
@@ -155,7 +158,7 @@ func TestCreate_NeedsConsentForALateCustomerIfSearchIsRefused(t *testing.T) {
 }
 
 func TestCreate_AbandonAsksStripe(t *testing.T) {
-	for fault, want := range map[string]once.Outcome{"drop_before": once.Canceled, "drop_after": once.Succeeded} {
+	for fault, want := range map[string]once.Outcome{"rate_limit": once.Canceled, "drop_after": once.Succeeded} {
 		t.Run(fault, func(t *testing.T) {
 			s := creating(t, transferOf(500))
 			s.sim.TopUp(500, "usd")
@@ -166,6 +169,37 @@ func TestCreate_AbandonAsksStripe(t *testing.T) {
 			require.Equal(t, want, s.get().Outcome)
 			require.Equal(t, want == once.Succeeded, len(s.sim.Transfers()) == 1)
 		})
+	}
+}
+
+func TestCreate_IsNotPassedOverByAReleaseThatRenamesIt(t *testing.T) {
+	t.Parallel()
+	for _, upgraded := range []bool{false, true} {
+		p := transferOf(900)
+		s := start(t, held, func(ctx context.Context, c *Client, op *once.Op, _ string) error {
+			_, err := c.Create(ctx, op, p)
+			return err
+		})
+		s.sim.TopUp(2000, "usd")
+		s.sim.FailNext(createTransfer, "drop_after")
+		s.run()
+		if upgraded { // 0.3.0 recorded no step
+			s.Exec(`UPDATE operations SET checkpoint = checkpoint - $1::text`, "step:"+p.Name)
+			s.migrateAgain()
+		}
+		p.Name = "seller"
+		require.Equal(t, once.ReasonStepSkipped, s.run().Reason)
+		require.Len(t, s.sim.Transfers(), 1)
+	}
+}
+
+// migrateAgain converts the checkpoints of 0.3.0.
+func (s *scenario) migrateAgain() {
+	s.Exec(`ALTER TABLE operations DROP needs_consent`)
+	for _, name := range []string{"011_copy_refund_checkpoint", "013_store_consent_and_steps"} {
+		migration, err := oncemigrate.Files.ReadFile(name + ".up.sql")
+		require.NoError(s.t, err)
+		s.Exec(string(migration))
 	}
 }
 

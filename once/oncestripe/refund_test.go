@@ -3,6 +3,7 @@ package oncestripe
 import (
 	"context"
 	"fmt"
+	"io"
 	"net/http"
 	"testing"
 	"time"
@@ -13,7 +14,6 @@ import (
 	"once"
 	"once/internal/optest"
 	"once/onceadmin"
-	"once/oncemigrate"
 	"once/oncetest"
 	"once/stripesim"
 )
@@ -91,19 +91,25 @@ func TestRefund_KeyAndMarkerNeverChange(t *testing.T) {
 
 func TestRefund_DoesNotShareACheckpointWithAStepNamedRefund(t *testing.T) {
 	t.Parallel()
+	sends := 0
 	s := start(t, paid, func(ctx context.Context, c *Client, op *once.Op, id string) error {
+		if err := refund500(ctx, c, op, id); err != nil {
+			return err
+		}
 		_, err := once.Call(ctx, op, once.Step[map[string]string]{
 			Name: "refund",
 			Send: func(context.Context, *once.CallInfo) (map[string]string, error) {
+				if sends++; sends == 1 {
+					return nil, io.EOF
+				}
 				return map[string]string{"id": "credit_1"}, nil
 			},
 		})
-		if err != nil {
-			return err
-		}
-		return refund500(ctx, c, op, id)
+		return err
 	})
-	require.True(t, s.run().Succeeded())
+	s.Drain()
+	require.True(t, s.get().Succeeded())
+	require.Equal(t, 2, sends)
 	require.Len(t, s.sim.Refunds(), 1)
 }
 
@@ -112,13 +118,13 @@ func TestRefund_KeepsTheCheckpointOfVersion030(t *testing.T) {
 	s := start(t, paid, refund500)
 	refund, err := s.sim.API.Refunds.New(&stripe.RefundParams{PaymentIntent: &s.intent, Amount: stripe.Int64(500)})
 	require.NoError(t, err)
-	s.Exec(`UPDATE operations SET checkpoint = $1`,
-		`{"step:refund": {"done": true, "result": {"id": "`+refund.ID+`"}}}`)
-	migration, err := oncemigrate.Files.ReadFile("011_copy_refund_checkpoint.up.sql")
-	require.NoError(t, err)
-	s.Exec(string(migration))
+	s.Exec(`UPDATE operations SET checkpoint = $1`, `{
+		"step:refund": {"done": true, "result": {"id": "`+refund.ID+`"}}, "settled:refund": {"fence": 7, "amount": 500}
+	}`)
+	s.migrateAgain()
 
-	require.Equal(t, refund.ID, s.run().ProviderRef)
+	require.True(t, s.run().Succeeded())
+	require.Equal(t, refund.ID, s.get().ProviderRef)
 	require.Len(t, s.sim.Refunds(), 1)
 }
 

@@ -36,14 +36,14 @@ import (
 	"shop/internal/webhooks"
 )
 
-// waitReasons are the declared reasons with which no operation is ever stuck. The last line has those of routes that
-// the shop lacks: Sync, RouteTo, and one whose since can change. Nor does it call Create.
+// waitReasons are the declared reasons with which no operation is ever stuck. The last line has those of what the
+// shop does not use: Sync, RouteTo, a since that can change, and steps. Nor does it call Create.
 var waitReasons = strings.Fields(`
 	outcome_unknown unknown_params
 	requires_action processing searching provider_busy provider_unavailable
 	awaiting_capture unmatched_event endpoint_slow endpoint_failing awaiting_probe
 	mail_unavailable mail_configuration mail_refused recipient_unavailable render_failed
-	syncing conflicting_event since_too_late unlisted_object`)
+	syncing conflicting_event since_too_late step_skipped unlisted_object`)
 
 // An exit is one way out of one stuck state.
 type exit struct {

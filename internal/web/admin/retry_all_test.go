@@ -14,9 +14,9 @@ const retryAllLink = `a[href$="/actions/retry_all"]`
 func (f *fixture) addStuckCharges(first, last int, reason string) {
 	f.Exec(`
 		INSERT INTO operations (op_key, kind, identity, subject_type, subject_id, fingerprint, state, reason, error,
-			params)
+			params, needs_consent)
 		SELECT lpad(n::text, 64, '0'), 'charge', '{}', 'test', n, repeat('0', 64), 'stuck', $3, 'rejected',
-			'{"amount": 100, "currency": "usd"}'
+			'{"amount": 100, "currency": "usd"}', $3 = 'key_expired'
 		FROM generate_series($1::int, $2::int) n`, first, last, reason)
 }
 
