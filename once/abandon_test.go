@@ -147,6 +147,16 @@ func TestAbandon_TakesConsentInPlaceOfALookupThatIsRefused(t *testing.T) {
 	require.Equal(t, once.Canceled, f.MustRun(key).Outcome)
 }
 
+func TestAbandon_NeedsNewConsentAfterAKeyWindow(t *testing.T) {
+	f := optest.New(t).Handling((&provider{}).handle)
+	key := f.Enqueue(1)
+	abandon(f, key)
+	f.MustRun(key)
+	require.NoError(t, f.Commands.Abandon(ctx, f.Read(key), f.Consent(key)))
+	f.Advance(21 * time.Hour)
+	require.True(t, f.MustRun(key).NeedsConsent)
+}
+
 func TestAbandon_StopsAHandlerThatWaitsAfterAnEffect(t *testing.T) {
 	base, day := optest.New(t), 24*time.Hour
 	effects := map[string]func(context.Context, *once.Op) error{

@@ -58,6 +58,8 @@ func (c *Client) claim(ctx context.Context, key Key, opts RunOptions, scope clai
 //
 // If it takes over an expired lease, whose holder may have reached the provider, the outcome becomes unknown. It reads
 // the clock once for each operation, so a lease never starts before the previous one has expired.
+//
+// It ends an old consent to abandon, because a restore may have brought that back and erased a later request.
 const claimSQL = `
 	WITH writes AS (
 		SELECT *, clock_timestamp() AS now
@@ -72,6 +74,9 @@ const claimSQL = `
 			claimed_at = now, updated_at = now, due_at = now + w.ttl,
 			deadline_at = least(coalesce(deadline_at, created_at + interval '30 minutes'), now + interval '30 minutes'),
 			traceparent = coalesce(traceparent, nullif(w.trace, '')),
+			consented_at = CASE
+				WHEN NOT cancel_requested OR consented_at > now - interval '20 hours' THEN consented_at
+			END,
 			` + store.CountExpiredLease + `
 		FROM writes w
 		WHERE op_key = w.key
