@@ -105,6 +105,8 @@ var (
 		{"invalid_result", "refund", damaged(`checkpoint = '{"oncestripe:refund": 1}'`), "Abandon", once.Canceled,
 			paid, nil},
 		{"too_many_failures", "refund", damaged(`failures = 50`), "Retry", once.Succeeded, paid, five},
+		{"abandoned", "capture, sent", abandonedCapture, "Retry", once.Succeeded, paid, nil},
+		{"abandoned", "capture, ended", abandonedCapture, "Abandon", once.Canceled, nil, nil},
 		{"abandoned", "refund", damaged(`params = params || '{"new": 1}', cancel_requested = true`), "Abandon",
 			once.Canceled, paid, nil},
 		{"invalid_params", "event", undecodable(payments.EventKind), "Abandon", once.Failed, nil, nil},
@@ -258,6 +260,11 @@ func unconfirmed(fault string) reach {
 
 func abandonedAfter500(f *fixture) (once.Key, func()) {
 	key, fix := failing(refund, stored500, pt.CreateRefund)(f)
+	return f.Abandon(key).Key, fix
+}
+
+func abandonedCapture(f *fixture) (once.Key, func()) {
+	key, fix := failing(capture, stored500, pt.CaptureIntent)(f)
 	return f.Abandon(key).Key, fix
 }
 
