@@ -393,7 +393,8 @@ func TestUpgrade_KeepsCursorsAndEventsThatWereSetAside(t *testing.T) {
 		return nil, &once.StuckError{Reason: ReasonUnroutedEvent}
 	})
 	for event, object := range map[string]string{stuck: "stuck", abandoned: "granted by hand"} {
-		params := map[string]any{"route": "grant", "event": event, "object": object, "created": paidAt.Format(time.RFC3339)}
+		params := map[string]any{"route": "grant", "event": event, "object": object}
+		params["created"] = paidAt.Format(time.RFC3339)
 		_, err := setAside.Enqueue(t.Context(), s.Client, params, nil)
 		require.NoError(t, err)
 	}

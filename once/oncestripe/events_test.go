@@ -324,7 +324,8 @@ func TestEvents_FinishedRecordsExpireAfterTheirEvents(t *testing.T) {
 func TestEvents_IgnoreOtherModesAccountsAndInstallations(t *testing.T) {
 	s := newSeller(t)
 	post := func(id, eventFields, objectFields string) {
-		body := fmt.Sprintf(`{%s "id":%q,"type":%q,"created":%d,"data":{"object":{%s "id":%[2]q,"payment_status":"paid"}}}`,
+		body := fmt.Sprintf(`{%s "id":%q,"type":%q,"created":%d,
+			"data":{"object":{%s "id":%[2]q,"payment_status":"paid"}}}`,
 			eventFields, id, completed, s.Now().Unix(), objectFields)
 		signed := webhook.GenerateTestSignedPayload(&webhook.UnsignedPayload{
 			Payload: []byte(body), Secret: s.sim.WebhookSecret,
