@@ -51,7 +51,9 @@ func (f fixture) run(code int, args ...string) string {
 
 func (f fixture) stuck(id string, reason once.Reason) string {
 	key := f.Enqueue(id)
-	f.Finish(key, &once.StuckError{NeedsConsent: reason == once.ReasonKeyExpired, Reason: reason, Err: errors.New("status 403")})
+	f.Finish(key, &once.StuckError{
+		Reason: reason, Err: errors.New("status 403"), NeedsConsent: reason == once.ReasonKeyExpired,
+	})
 	return string(key)
 }
 
