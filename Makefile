@@ -46,10 +46,10 @@ test-examples: ## Test the examples with their brokers (ARGS=./brokers runs one 
 	@GO='$(GO)' $(GO) run ./internal/dev/localpg/withpg -- sh scripts/test.sh examples $(ARGS)
 
 lint: ## Run golangci-lint
-	lint="$$($(GO) -C tools tool -n golangci-lint)" && \
+	@lint="$$($(GO) -C tools tool -n golangci-lint)" && failed=0 && \
 		for module in go.mod $$(find once examples -name go.mod); do \
-			(cd $$(dirname $$module) && "$$lint" run) || exit; \
-		done
+			(cd $$(dirname $$module) && "$$lint" run) || failed=1; \
+		done && exit $$failed
 
 generate: ## Regenerate templates and the configuration reference
 	$(GO) tool templ generate -log-level error -path templates
