@@ -172,7 +172,8 @@ func (op *Op) checkReached() error {
 		op.Store(consentForName, waiver)
 		return &StuckError{Reason: ReasonStepSkipped, NeedsConsent: true, Err: fmt.Errorf(
 			"an earlier run sent the step %q, but this one has not reached it; if a release has renamed or moved it, "+
-				"undo that. Otherwise check at the provider that going on without it repeats nothing", name)}
+				"undo that and retry. Consent to a retry goes on without that step, even if that repeats its effect",
+			name)}
 	}
 	return nil
 }
@@ -184,6 +185,14 @@ func (op *Op) consentFor(subject string) *time.Time {
 		return nil
 	}
 	return op.ConsentedAt
+}
+
+// forgetConsentFor keeps consent from answering an earlier question, unless this run has asked a new one.
+func (op *Op) forgetConsentFor() {
+	var asked string
+	if op.Load(consentForName, &asked) == nil && asked != "" && op.values[consentForName] == nil {
+		op.Store(consentForName, nil)
+	}
 }
 
 // checkKey returns an error if the step relies on a key that may have expired.

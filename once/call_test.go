@@ -231,7 +231,9 @@ func TestCall_DoesNotPassOverAStepThatWasSent(t *testing.T) {
 			op := f.MustRun(key)
 			require.Equal(t, once.ReasonStepSkipped, op.Reason, release)
 			require.Contains(t, op.Error, `"pay"`)
-			require.ErrorIs(t, f.Commands.Retry(ctx, op, nil), onceadmin.ErrNeedsConsent)
+			require.NoError(t, f.Commands.Retry(ctx, op, nil))
+			op = f.MustRun(key)
+			require.Equal(t, once.ReasonStepSkipped, op.Reason)
 			require.Empty(t, sent)
 
 			require.NoError(t, f.Commands.Retry(ctx, op, f.Consent(op.Key)))
@@ -239,6 +241,17 @@ func TestCall_DoesNotPassOverAStepThatWasSent(t *testing.T) {
 			require.Equal(t, len(release) > 0 && (first != nil || release[1] != "pay"), len(sent) == 2, sent)
 		}
 	}
+}
+
+func TestCall_IsNotWaivedByConsentToSomethingElse(t *testing.T) {
+	var sent []string
+	f := optest.New(t).Handling(steps(&sent, false, "pay-seller"))
+	key := sendOnce(f, 1, nil)
+	require.NoError(t, f.Commands.Retry(ctx, f.MustRun(key), nil))
+	op := f.Finish(key, &once.StuckError{Reason: "needs_review", NeedsConsent: true})
+	require.NoError(t, f.Commands.Retry(ctx, op, f.Consent(key)))
+	require.Equal(t, once.ReasonStepSkipped, f.MustRun(key).Reason)
+	require.Empty(t, sent)
 }
 
 func TestCall_DoesNotLetAHandlerFailBeforeAStepThatWasSent(t *testing.T) {

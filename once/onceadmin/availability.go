@@ -50,15 +50,22 @@ func Available(op once.Operation, now time.Time) Availability {
 
 	stuck, run := op.State == once.Stuck, refuseToRun(op, now)
 	needed := stuck && op.NeedsConsent
-	toRetry := needed && op.Reason != once.ReasonAbandoned // that only withdraws the Abandon
+	retry := Verdict{Err: run, NeedsConsent: needed, AcceptsConsent: needed}
+	switch op.Reason {
+	case once.ReasonAbandoned: // a retry only withdraws the Abandon
+		retry.NeedsConsent, retry.AcceptsConsent = false, false
+	case once.ReasonStepSkipped: // without consent, it goes on only if the handler reaches the step again
+		retry.NeedsConsent = false
+	}
 	resume := run
 	if stuck && op.Reason == store.ReasonConflictingEvent { // its handler takes a run for an operator's decision
 		resume = refuse(ErrStateChanged, "it needs a decision, so retry or abandon it")
 	}
 	abandonStuck := stuck && op.CancelRequested
 	token := consentToken{shownAt: now, updatedAt: op.UpdatedAt}.String()
+	retry.ConsentToken = token
 	return Availability{
-		Retry:   Verdict{Err: run, NeedsConsent: toRetry, AcceptsConsent: toRetry, ConsentToken: token},
+		Retry:   retry,
 		Resume:  Verdict{Err: resume},
 		Abandon: Verdict{NeedsConsent: needed, AcceptsConsent: needed || abandonStuck, ConsentToken: token},
 		Resolve: Verdict{Err: refuseToResolve(op, now)},
