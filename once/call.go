@@ -77,6 +77,8 @@ func Call[T any](ctx context.Context, op *Op, step Step[T]) (none T, _ error) {
 	}
 	op.inStep, op.reached = true, append(op.reached, step.Name)
 
+	op.forget(waivedPrefix + step.Name) // a run has reached it again
+
 	var saved *savedStep[T]
 	if err := op.Load(step.checkpointName(), &saved); err != nil {
 		return none, err
@@ -162,11 +164,13 @@ func (op *Op) checkReached() error {
 	for _, key := range slices.Sorted(maps.Keys(values)) {
 		name, isStep := strings.CutPrefix(key, stepPrefix)
 		waiver := waivedPrefix + name
-		if !isStep || string(values[key]) == "null" || slices.Contains(op.reached, name) || values[waiver] != nil {
+		isRecorded, isWaived := isStep && string(values[key]) != "null", string(values[waiver]) == "true"
+		if !isRecorded || isWaived || slices.Contains(op.reached, name) {
 			continue
 		}
 		if op.consentFor(waiver) != nil {
 			op.Store(waiver, true)
+			op.forget(consentForName)
 			continue
 		}
 		op.Store(consentForName, waiver)
@@ -187,11 +191,11 @@ func (op *Op) consentFor(subject string) *time.Time {
 	return op.ConsentedAt
 }
 
-// forgetConsentFor keeps consent from answering an earlier question, unless this run has asked a new one.
-func (op *Op) forgetConsentFor() {
-	var asked string
-	if op.Load(consentForName, &asked) == nil && asked != "" && op.values[consentForName] == nil {
-		op.Store(consentForName, nil)
+// forget removes a value from the checkpoint with the next write, unless that has a new one.
+func (op *Op) forget(name string) {
+	var value any
+	if op.Load(name, &value) == nil && value != nil && op.values[name] == nil {
+		op.Store(name, nil)
 	}
 }
 

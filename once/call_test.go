@@ -1,6 +1,7 @@
 package once_test
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -252,6 +253,22 @@ func TestCall_IsNotWaivedByConsentToSomethingElse(t *testing.T) {
 	require.NoError(t, f.Commands.Retry(ctx, op, f.Consent(key)))
 	require.Equal(t, once.ReasonStepSkipped, f.MustRun(key).Reason)
 	require.Empty(t, sent)
+}
+
+func TestCall_EndsAWaiverWhenItsStepIsReachedAgain(t *testing.T) {
+	var sent []string
+	base := optest.New(t)
+	f := base.Handling(func(ctx context.Context, op *once.Op, p optest.Params) (string, error) {
+		_, err := steps(&sent, false, "reserve", "pay")(ctx, op, p)
+		return "", cmp.Or(err, once.Snooze(0))
+	})
+	key := sendOnce(f, 1, nil)
+	require.NoError(t, f.Commands.Retry(ctx, f.MustRun(key), f.Consent(key)))
+	require.Equal(t, once.Waiting, f.MustRun(key).State)
+
+	renamed := base.Handling(steps(&sent, false, "reserve", "pay-seller"))
+	require.Equal(t, once.ReasonStepSkipped, renamed.MustRun(key).Reason)
+	require.Equal(t, []string{"reserve"}, sent)
 }
 
 func TestCall_DoesNotLetAHandlerFailBeforeAStepThatWasSent(t *testing.T) {

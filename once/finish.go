@@ -162,7 +162,7 @@ func (op *Op) wait(ctx context.Context, c change) error {
 
 func (op *Op) markStuck(ctx context.Context, e *StuckError) error {
 	op.OutcomeUnknown = op.OutcomeUnknown || e.OutcomeUnknown
-	op.forgetConsentFor()
+	op.forget(consentForName) // consent must not answer an earlier question
 	d := detail{Reason: e.Reason, Error: cmp.Or(store.CleanText(e.Error()), "marked stuck"), Unknown: op.OutcomeUnknown}
 	var apply func(pgx.Tx, Operation) error
 	if e.OnCommit != nil {
