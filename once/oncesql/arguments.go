@@ -68,7 +68,10 @@ func (c *conn) parameterTypes(ctx context.Context, query string) ([]uint32, erro
 
 // choose returns arg, to send it as pgx does, or its text, to send it as lib/pq does.
 func (c *conn) choose(ctx context.Context, arg any, oid uint32) (any, error) {
-	text, _ := asText(arg, oid)
+	text, ok := asText(arg, oid)
+	if !ok {
+		return nil, errors.New("its Value method has failed")
+	}
 	if again, _ := asText(arg, oid); again != text { // a Value method that encrypts, for example
 		return text, nil
 	}
