@@ -57,7 +57,7 @@ func (w *changeWatch) result(err error) error {
 	case w.failure == nil || errors.Is(err, w.failure) || !store.IsLocked(w.failure) && w.failure.Code != deadlock:
 		return err
 	case err != nil:
-		return fmt.Errorf("%w (after %w)", err, w.failure)
+		return fmt.Errorf("%w; then: %w", w.failure, err)
 	case !w.root.rolledBack && w.root.Conn().PgConn().TxStatus() == failedTx:
 		return w.failure
 	}
@@ -72,13 +72,15 @@ func (w *changeWatch) check() {
 	w.ended = w.ended || w.root.endedBySQL()
 }
 
-// admit returns an error if sql must not be sent.
-func (w *changeWatch) admit(sql string) error {
-	if w.check(); endsTx.MatchString(sql) {
-		w.refused = true
-		return errEndRefused
+// admit returns the context for a statement. If that must not be sent, the context is done, so pgx refuses it.
+func (w *changeWatch) admit(ctx context.Context, sql string) context.Context {
+	w.check()
+	if w.refused = w.refused || endsTx.MatchString(sql); !w.refused && !w.ended {
+		return ctx
 	}
-	return nil
+	ctx, cancel := context.WithCancel(ctx)
+	cancel()
+	return ctx
 }
 
 // note records err and returns it.
@@ -110,27 +112,24 @@ func (tx changeTx) Rollback(ctx context.Context) error {
 }
 
 func (tx changeTx) Exec(ctx context.Context, sql string, args ...any) (pgconn.CommandTag, error) {
-	if err := tx.watch.admit(sql); err != nil {
-		return pgconn.CommandTag{}, err
-	}
-	tag, err := tx.Tx.Exec(ctx, sql, args...)
+	tag, err := tx.Tx.Exec(tx.watch.admit(ctx, sql), sql, args...)
 	return tag, tx.watch.note(err)
 }
 
 func (tx changeTx) Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error) {
-	tx.watch.check()
-	rows, err := tx.Tx.Query(ctx, sql, args...)
+	rows, err := tx.Tx.Query(tx.watch.admit(ctx, sql), sql, args...)
 	tx.watch.rows = rows
 	return rows, tx.watch.note(err)
 }
 
 func (tx changeTx) QueryRow(ctx context.Context, sql string, args ...any) pgx.Row {
-	tx.watch.check()
-	return changeRow{tx.Tx.QueryRow(ctx, sql, args...), tx.watch}
+	return changeRow{tx.Tx.QueryRow(tx.watch.admit(ctx, sql), sql, args...), tx.watch}
 }
 
 func (tx changeTx) SendBatch(ctx context.Context, batch *pgx.Batch) pgx.BatchResults {
-	tx.watch.check()
+	for _, query := range batch.QueuedQueries {
+		ctx = tx.watch.admit(ctx, query.SQL)
+	}
 	return changeBatch{tx.Tx.SendBatch(ctx, batch), tx.watch}
 }
 
@@ -142,7 +141,7 @@ func (tx changeTx) Prepare(ctx context.Context, name, sql string) (*pgconn.State
 func (tx changeTx) CopyFrom(
 	ctx context.Context, table pgx.Identifier, columns []string, source pgx.CopyFromSource,
 ) (int64, error) {
-	n, err := tx.Tx.CopyFrom(ctx, table, columns, source)
+	n, err := tx.Tx.CopyFrom(tx.watch.admit(ctx, ""), table, columns, source)
 	return n, tx.watch.note(err)
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -28,7 +29,11 @@ func TestOnCommit_GetsABusyLockHoweverItReportsTheTimeout(t *testing.T) {
 		"snoozed":   {exec, func(error) error { return once.Snooze(time.Hour) }},
 		"ignored":   {exec, func(error) error { return nil }},
 		"savepoint": {func(tx pgx.Tx) error { return pgx.BeginFunc(ctx, tx, exec) }, flatten},
-		"QueryRow":  {func(tx pgx.Tx) error { return tx.QueryRow(ctx, update).Scan(new(int)) }, flatten},
+		"next statement": {func(tx pgx.Tx) error {
+			_ = exec(tx)
+			return tx.QueryRow(ctx, `SELECT`).Scan()
+		}, func(err error) error { return err }},
+		"QueryRow": {func(tx pgx.Tx) error { return tx.QueryRow(ctx, update).Scan(new(int)) }, flatten},
 		"Query": {func(tx pgx.Tx) error {
 			rows, _ := tx.Query(ctx, update)
 			_, err := pgx.CollectRows(rows, pgx.RowTo[int])
@@ -78,7 +83,11 @@ func TestChanges_DoNotRepeatAfterAStatementEndsTheTransaction(t *testing.T) {
 				f := f.With(f.Config()).Handling(func(_ context.Context, op *once.Op, _ optest.Params) (string, error) {
 					return "", register(op, func(ctx context.Context, tx pgx.Tx) error {
 						for _, sql := range statements {
-							_, _ = tx.Exec(ctx, sql)
+							if strings.HasSuffix(sql, "CHAIN") {
+								_ = tx.QueryRow(ctx, sql).Scan()
+							} else {
+								_, _ = tx.Exec(ctx, sql)
+							}
 						}
 						return nil
 					})
@@ -101,14 +110,14 @@ func TestChanges_DoNotRepeatAfterAStatementEndsTheTransaction(t *testing.T) {
 			op, err := worker.Run(ctx, op.Key, &once.RunOptions{Force: true})
 			require.NoError(t, err)
 			require.Equal(t, once.Stuck, op.State)
-			require.Equal(t, 1, f.Count(`changes`))
+			require.Zero(t, f.Count(`changes`))
 
 			_, op = run("SELECT; COMMIT", insert)
 			require.NotEqual(t, once.Running, op.State)
-			require.Equal(t, 2, f.Count(`changes`))
+			require.Zero(t, f.Count(`changes`))
 
 			run("SAVEPOINT a", insert, "ROLLBACK TO a", insert)
-			require.Equal(t, 3, f.Count(`changes`))
+			require.Equal(t, 1, f.Count(`changes`))
 		})
 	}
 }

@@ -187,7 +187,8 @@ const releaseSQL = `
 					CASE WHEN woken AND w.new_state = 'stuck' THEN NULL ELSE w.new_reason END
 				FROM (
 					SELECT cancel_requested <> w.abandoned AS abandoned,
-						woken_fence = fence AND (w.new_state = 'waiting' OR outcome_unknown OR w.unknown) AS woken
+						woken_fence = fence AND (w.new_state = 'waiting' OR outcome_unknown OR w.unknown)
+							AND w.new_reason IS DISTINCT FROM 'transaction_ended' AS woken
 				) since_claim
 			),
 			woken_fence = CASE WHEN woken_fence = fence THEN woken_fence END,
