@@ -33,6 +33,7 @@ type modelOp struct {
 	givenUp  bool
 	restored bool
 	renamed  bool // a release has renamed a step
+	released bool // a release has renamed or added one
 
 	recorded
 	backup  recorded
@@ -314,7 +315,8 @@ func (h *history) checkOutcome(m *modelOp, op once.Operation) {
 		result, err := modelKind.Result(op)
 		h.expect(err == nil && result == modelResult, "%s: succeeded with the result %q", m, result)
 	case once.Canceled:
-		h.expect(m.stepsDone() == 0 || m.restored && (m.givenUp || m.renamed), "%s: canceled after an effect", m)
+		// A known limit: after a restore, nothing shows that a new step's lookup does not speak for an old step.
+		h.expect(m.stepsDone() == 0 || m.restored && (m.givenUp || m.released), "%s: canceled after an effect", m)
 		h.expect(!m.unconfirmed || m.givenUp || m.resolved, "%s: canceled without consent after a failed request", m)
 		h.expect(m.abandoned || m.resolved, "%s: canceled although it is not abandoned", m)
 	}

@@ -187,7 +187,7 @@ func (h *history) release(m *modelOp) {
 		return
 	}
 	i := rapid.IntRange(0, len(m.steps)-1).Draw(h.t, "step")
-	if m.earlier = nil; pick(h, "rename", true, false) {
+	if m.earlier, m.released = nil, true; pick(h, "rename", true, false) {
 		m.steps[i].name, m.renamed = m.steps[i].name+"'", true
 		h.t.Logf("%s: a release renames step %d", m, i)
 		return
