@@ -17,20 +17,14 @@ const (
 
 var errAbandoned = errors.New("abandoned by an operator")
 
-// AcceptAbandon declares that the handler carries out CancelRequested itself: it then causes no effect, and succeeds
-// only if the effect has already happened. It is for adapters with a protocol of their own, such as package oncestripe.
-// Without it, [Op.Track] sends nothing for an abandoned operation.
-//
-// An adapter calls finished when it returns with its effect done. That ends its declaration, and the rest of the
-// handler is treated as it is after a step of [Call]. If the handler has made the declaration itself, that stays in
-// force.
-func (op *Op) AcceptAbandon() (finished func()) {
+// acceptAbandon is onceshared.AcceptAbandon.
+func (op *Op) acceptAbandon() (finished func()) {
 	nested := op.accepted
 	op.accepted = true
 	return func() {
 		if !nested {
 			op.accepted, op.steps = false, append(op.steps, "")
-			op.Store(effectName, true)
+			op.store(effectName, true)
 		}
 	}
 }
@@ -44,13 +38,13 @@ func (op *Op) neverDue() bool { return op.CancelRequested && op.Age() < 0 }
 func (op *Op) notePause(cause error) {
 	hasReference := !op.accepted && cmp.Or(op.providerRef, op.ProviderRef) != ""
 	if _, chosen := errors.AsType[decision](cause); chosen && (len(op.steps) > 0 || hasReference) {
-		op.Store(pausedAfterName, len(op.steps))
+		op.store(pausedAfterName, len(op.steps))
 	}
 }
 
 // hasEffect reports whether this run or an earlier one has seen part of the effect happen.
 func (op *Op) hasEffect() (stored bool) {
-	return op.Load(effectName, &stored) != nil || stored || len(op.steps) > 0 ||
+	return op.load(effectName, &stored) != nil || stored || len(op.steps) > 0 ||
 		cmp.Or(op.providerRef, op.ProviderRef) != ""
 }
 
@@ -58,10 +52,11 @@ func (op *Op) hasEffect() (stored bool) {
 // Otherwise the success would cause the effect, through OnCommit, so it returns the error that replaces it.
 func (op *Op) abandonedSuccess() error {
 	pausedAfter := -1
-	if err := op.Load(pausedAfterName, &pausedAfter); err != nil {
+	if err := op.load(pausedAfterName, &pausedAfter); err != nil {
 		return err
 	}
-	earlierRunSent := op.Attempts > op.Expirations || op.Expirations > 0 && op.Checkpoint != nil
+	expired := op.Internal.Expirations
+	earlierRunSent := op.Attempts > expired || expired > 0 && op.Internal.Checkpoint != nil
 	switch {
 	case op.neverDue():
 		return Cancel(errAbandoned)

@@ -12,6 +12,7 @@ import (
 
 	"once"
 	"once/internal/optest"
+	"once/onceshared"
 )
 
 type handlerFunc = func(context.Context, *once.Op, optest.Params) (string, error)
@@ -33,7 +34,7 @@ func TestAbandon_NeverCausesAnEffect(t *testing.T) {
 			return sendStep(ctx, op, effect)
 		}, once.Stuck},
 		"Track": {func(ctx context.Context, op *once.Op, _ optest.Params) (string, error) {
-			return "", op.Track(ctx, func(ctx context.Context) (once.CallInfo, error) {
+			return "", onceshared.Track(ctx, op, func(ctx context.Context) (once.CallInfo, error) {
 				return once.CallInfo{Name: "send"}, effect(ctx)
 			})
 		}, once.Stuck},
@@ -70,7 +71,7 @@ func TestAbandon_NeverCausesAnEffect(t *testing.T) {
 func TestAbandon_DoesNotCancelWhatAnEarlierRunMayHaveSent(t *testing.T) {
 	f := optest.New(t).Handling(optest.Succeed)
 	earlier := f.Lease(f.Enqueue(1))
-	require.NoError(t, earlier.Track(ctx, send))
+	require.NoError(t, onceshared.Track(ctx, earlier.Op, send))
 	require.NoError(t, earlier.Finish(ctx, nil, io.EOF))
 	abandon(f, earlier.Key)
 	require.Equal(t, once.Stuck, f.MustRun(earlier.Key).State)
@@ -82,7 +83,7 @@ func TestAbandon_DoesNotLetAnAdapterCancelAfterAStep(t *testing.T) {
 		if _, err := sendStep(ctx, op, func(context.Context) error { abandon(base, op.Key); return nil }); err != nil {
 			return "", err
 		}
-		op.AcceptAbandon()
+		onceshared.AcceptAbandon(op)
 		return "", once.Cancel(nil)
 	})
 	key := f.Enqueue(1)
@@ -165,7 +166,7 @@ func TestAbandon_StopsAHandlerThatWaitsAfterAnEffect(t *testing.T) {
 			return err
 		},
 		"reference": func(_ context.Context, op *once.Op) error { op.SetProviderRef("tr_1"); return nil },
-		"adapter":   func(_ context.Context, op *once.Op) error { op.AcceptAbandon()(); return nil },
+		"adapter":   func(_ context.Context, op *once.Op) error { onceshared.AcceptAbandon(op)(); return nil },
 	}
 	until := func(err error) func(*once.Op) error {
 		return func(op *once.Op) error {
@@ -178,7 +179,7 @@ func TestAbandon_StopsAHandlerThatWaitsAfterAnEffect(t *testing.T) {
 	waits := map[string]func(*once.Op) error{
 		"snooze": until(once.Snooze(3 * day)), "error": until(io.EOF), "stuck": until(once.MarkStuck(nil)),
 		"one snooze": func(op *once.Op) error {
-			if op.Claims == 1 {
+			if op.Internal.Claims == 1 {
 				return once.Snooze(3 * day)
 			}
 			return nil

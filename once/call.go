@@ -80,7 +80,7 @@ func Call[T any](ctx context.Context, op *Op, step Step[T]) (none T, _ error) {
 	op.forget(waivedPrefix + step.Name) // a run has reached it again
 
 	var saved *savedStep[T]
-	if err := op.Load(step.checkpointName(), &saved); err != nil {
+	if err := op.load(step.checkpointName(), &saved); err != nil {
 		return none, err
 	}
 	if saved == nil || !saved.Done {
@@ -133,7 +133,7 @@ func (s Step[T]) perform(ctx context.Context, op *Op, recorded bool) (result T, 
 // send records the step and sends its request. A crash after that leaves an effect that only the provider knows about.
 func (s Step[T]) send(ctx context.Context, op *Op, recorded bool) (result T, err error) {
 	// This write also shows that the lease is still held, and reads the time and any request to abandon.
-	op.Store(s.checkpointName(), savedStep[any]{})
+	op.store(s.checkpointName(), savedStep[any]{})
 	if err := op.write(ctx); err != nil {
 		return result, err
 	}
@@ -151,7 +151,7 @@ func (s Step[T]) send(ctx context.Context, op *Op, recorded bool) (result T, err
 		recorded = recorded || !decided || d.unknown() || ctx.Err() != nil
 	}
 	if !recorded {
-		op.Store(s.checkpointName(), nil)
+		op.store(s.checkpointName(), nil)
 	}
 	return result, err
 }
@@ -160,7 +160,7 @@ func (s Step[T]) send(ctx context.Context, op *Op, recorded bool) (result T, err
 // repeat that step's effect under another name.
 func (op *Op) checkReached() error {
 	var values map[string]json.RawMessage
-	_ = json.Unmarshal(op.Checkpoint, &values) // there may be none
+	_ = json.Unmarshal(op.Internal.Checkpoint, &values) // there may be none
 	for _, key := range slices.Sorted(maps.Keys(values)) {
 		name, isStep := strings.CutPrefix(key, stepPrefix)
 		waiver := waivedPrefix + name
@@ -169,11 +169,11 @@ func (op *Op) checkReached() error {
 			continue
 		}
 		if op.consentFor(waiver) != nil {
-			op.Store(waiver, true)
+			op.store(waiver, true)
 			op.forget(consentForName)
 			continue
 		}
-		op.Store(consentForName, waiver)
+		op.store(consentForName, waiver)
 		return &StuckError{Reason: ReasonStepSkipped, NeedsConsent: true, Err: fmt.Errorf(
 			"an earlier run sent the step %q, but this one has not reached it; if a release has renamed or moved it, "+
 				"undo that and retry. Consent to a retry goes on without that step, even if that repeats its effect",
@@ -185,7 +185,7 @@ func (op *Op) checkReached() error {
 // consentFor returns the time of an operator's consent, if that answers what the operation last asked about.
 func (op *Op) consentFor(subject string) *time.Time {
 	var asked string
-	if op.Load(consentForName, &asked) != nil || asked != subject {
+	if op.load(consentForName, &asked) != nil || asked != subject {
 		return nil
 	}
 	return op.ConsentedAt
@@ -194,8 +194,8 @@ func (op *Op) consentFor(subject string) *time.Time {
 // forget removes a value from the checkpoint with the next write, unless that has a new one.
 func (op *Op) forget(name string) {
 	var value any
-	if op.Load(name, &value) == nil && value != nil && op.values[name] == nil {
-		op.Store(name, nil)
+	if op.load(name, &value) == nil && value != nil && op.values[name] == nil {
+		op.store(name, nil)
 	}
 }
 
@@ -209,7 +209,7 @@ func (s Step[T]) checkKey(op *Op) error {
 	if op.UpdatedAt.Sub(unusedUntil) <= lifetime-lifetime/6 {
 		return nil
 	}
-	op.Store(consentForName, s.Name)
+	op.store(consentForName, s.Name)
 	return &StuckError{Reason: ReasonKeyExpired, OutcomeUnknown: true, NeedsConsent: true, Err: fmt.Errorf(
 		"the provider may have dropped the key of the step %q, which lasts %s; check there before retrying",
 		s.Name, lifetime)}
@@ -229,15 +229,15 @@ func (s Step[T]) save(ctx context.Context, op *Op, result T) (saved *savedStep[T
 		return saved, unstorable(fmt.Errorf("the step %q has taken effect, but %w", s.Name, err))
 	}
 
-	op.Store(s.checkpointName(), savedStep[json.RawMessage]{Done: true, Result: encoded})
-	op.Store(effectName, true)
+	op.store(s.checkpointName(), savedStep[json.RawMessage]{Done: true, Result: encoded})
+	op.store(effectName, true)
 	// The effect has happened, so record it even if the run is being interrupted.
 	ctx, cancel := withGrace(ctx, stopGrace)
 	defer cancel()
 	if err := op.Save(ctx); err != nil {
 		return saved, err
 	}
-	err = op.Load(s.checkpointName(), &saved)
+	err = op.load(s.checkpointName(), &saved)
 	return saved, err
 }
 

@@ -16,6 +16,7 @@ import (
 	"once"
 	"once/internal/optest"
 	"once/onceadmin"
+	"once/onceshared"
 )
 
 // provider is an external service that has forgotten every idempotency key, so each request takes effect.
@@ -48,7 +49,7 @@ func (p *provider) handle(ctx context.Context, op *once.Op, _ optest.Params) (st
 func TestCall_CheckpointsItsResult(t *testing.T) {
 	f, p := optest.New(t), &provider{}
 	key := f.Enqueue(1)
-	_, err := p.handle(ctx, f.Lease(key), optest.Params{})
+	_, err := p.handle(ctx, f.Lease(key).Op, optest.Params{})
 	require.NoError(t, err)
 
 	f.Advance(48 * time.Hour) // the worker crashed
@@ -84,8 +85,8 @@ func TestCall_WithoutLookupStopsBeforeTheKeyExpires(t *testing.T) {
 	f.Advance(2 * time.Hour)
 	op := f.MustRun(key)
 	require.Equal(t, []any{once.Stuck, once.ReasonKeyExpired, true}, []any{op.State, op.Reason, op.OutcomeUnknown})
-	for _, opts := range []once.RunOptions{{Early: true}, {Force: true}} {
-		_, err := f.Run(ctx, key, &opts)
+	for _, opts := range []onceshared.RunOptions{{Early: true}, {Force: true}} {
+		_, err := onceshared.Run(ctx, f.Client, key, opts)
 		require.NoError(t, err)
 		require.Empty(t, p.keys, "%+v is not an operator's retry", opts)
 	}
@@ -157,7 +158,7 @@ func TestCall_AbandonNeedsConsentAfterALostRequest(t *testing.T) {
 func TestCall_MarksStuckIfItsResultCannotBeStored(t *testing.T) {
 	f := optest.New(t)
 	op := f.Lease(f.Enqueue(1))
-	_, err := once.Call(ctx, op, once.Step[float64]{
+	_, err := once.Call(ctx, op.Op, once.Step[float64]{
 		Name: "send", Send: func(context.Context, *once.CallInfo) (float64, error) { return math.NaN(), nil },
 	})
 	require.NoError(t, op.Finish(ctx, nil, err))

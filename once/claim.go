@@ -9,13 +9,9 @@ import (
 	"once/internal/store"
 )
 
-// Claim leases an operation without calling a handler, for example to send several operations in one request. The
-// caller must call [Op.Finish]; otherwise the lease expires, as after a crash. The lease is renewed only during
-// [Op.Track], and by [Op.Save] and [Op.Renew]. opts may be nil.
-//
-// Claim returns ErrNotFound, ErrLeaseHeld or ErrNotDue. An operation that is done is not due.
-func (c *Client) Claim(ctx context.Context, key Key, opts *RunOptions) (*Op, error) {
-	op, err := c.claim(ctx, key, orZero(opts), claimScope{})
+// claimAny is onceshared.Claim.
+func (c *Client) claimAny(ctx context.Context, key Key, opts store.RunOptions) (*Op, error) {
+	op, err := c.claim(ctx, key, opts, claimScope{})
 	if !errors.Is(err, ErrNotFound) {
 		return op, err
 	}
@@ -23,7 +19,7 @@ func (c *Client) Claim(ctx context.Context, key Key, opts *RunOptions) (*Op, err
 	if err != nil {
 		return nil, err
 	}
-	return nil, whyUnclaimed(existing, orZero(opts))
+	return nil, whyUnclaimed(existing, opts)
 }
 
 // claimScope limits what may be claimed. The zero value allows any operation.
@@ -36,7 +32,7 @@ type claimScope struct {
 // callers succeeds. It returns ErrNotFound if no row is claimable.
 //
 // A crash after the claim leaves a lease that expires. The next delivery takes it over with this same statement.
-func (c *Client) claim(ctx context.Context, key Key, opts RunOptions, scope claimScope) (*Op, error) {
+func (c *Client) claim(ctx context.Context, key Key, opts store.RunOptions, scope claimScope) (*Op, error) {
 	claimed, err := c.claims.do(ctx, key, map[string]any{
 		"key": key, "kinds": scope.kinds, "holder": c.config.Owner, "ttl": interval(c.config.LeaseTTL),
 		"trace": traceparent(ctx), "source": opts.Source, "early": opts.Early, "force": opts.Force,
@@ -48,9 +44,10 @@ func (c *Client) claim(ctx context.Context, key Key, opts RunOptions, scope clai
 	if err != nil {
 		return nil, fmt.Errorf("claiming operation %s: %w", key, err)
 	}
+	op := claimed.operation()
 	return &Op{
-		Operation: claimed.Operation, Early: opts.Early || claimed.Woken,
-		client: c, started: time.Now(), lease: newLease(claimed.Operation, claimed.sentAt.Add(c.config.LeaseTTL)),
+		Operation: op, statusCheck: opts.Early || claimed.Woken,
+		client: c, started: time.Now(), lease: newLease(op, claimed.sentAt.Add(c.config.LeaseTTL)),
 	}, nil
 }
 
@@ -106,8 +103,8 @@ const claimSQL = `
 	SELECT * FROM claimed`
 
 // whyUnclaimed explains a failed claim from a later read, before which a lease may have ended.
-func whyUnclaimed(op Operation, opts RunOptions) error {
-	wasClaimable := op.State == Pending || op.State == Waiting && opts.Early && op.Claims > 0
+func whyUnclaimed(op Operation, opts store.RunOptions) error {
+	wasClaimable := op.State == Pending || op.State == Waiting && opts.Early && op.Internal.Claims > 0
 	err := ErrNotDue
 	if op.State == Running || wasClaimable && !op.CreatedAt.After(op.UpdatedAt) {
 		err = ErrLeaseHeld

@@ -66,13 +66,7 @@ type Config struct {
 	// ShutdownGrace is how long those handlers may run on after the sweeper's context is done; default 10 seconds.
 	ShutdownGrace time.Duration
 
-	// InTx replaces how the client runs a transaction on its pool. The isolation level must be READ COMMITTED.
-	InTx func(ctx context.Context, pool *pgxpool.Pool, fn func(pgx.Tx) error) error
-
-	// Hook is for fault injection. It is called between the steps of an operation, with a point such as
-	// "invoice.claim.after", and an error acts like a crash at that point. The lease is not renewed during the call,
-	// so blocking acts like a frozen process. Package oncetest uses it.
-	Hook func(ctx context.Context, point string) error
+	hooks store.Hooks
 }
 
 // Client enqueues and runs operations. Any number of processes can share a database.
@@ -116,8 +110,8 @@ func NewClient(pool *pgxpool.Pool, config *Config) *Client {
 	c.Timeout = cmp.Or(c.Timeout, time.Minute)
 	c.Concurrency = cmp.Or(c.Concurrency, 500)
 	c.ShutdownGrace = cmp.Or(c.ShutdownGrace, 10*time.Second)
-	if c.InTx == nil {
-		c.InTx = store.InTx
+	if c.hooks.InTx == nil {
+		c.hooks.InTx = store.InTx
 	}
 
 	initCounters()
@@ -172,7 +166,7 @@ func (c *Client) Get(ctx context.Context, key Key) (Operation, error) {
 func (c *Client) kinds() []string { return slices.AppendSeq([]string{}, maps.Keys(c.handlers)) }
 
 func (c *Client) inTx(ctx context.Context, fn func(pgx.Tx) error) error {
-	return c.config.InTx(ctx, c.pool, fn)
+	return c.config.hooks.InTx(ctx, c.pool, fn)
 }
 
 // dedicatedPool returns a pool whose connections are opened on first use, in the same way as the client's others.
@@ -184,10 +178,10 @@ func (c *Client) dedicatedPool(size int32) (*pgxpool.Pool, error) {
 
 // hook reports the point "<kind>.<step>".
 func (c *Client) hook(ctx context.Context, kind, step string) error {
-	if c.config.Hook == nil {
+	if c.config.hooks.Fault == nil {
 		return nil
 	}
-	return c.config.Hook(ctx, kind+"."+step)
+	return c.config.hooks.Fault(ctx, kind+"."+step)
 }
 
 // withGrace returns a context that is done grace after ctx is.

@@ -17,6 +17,7 @@ import (
 	"once"
 	"once/internal/store"
 	"once/onceadmin"
+	"once/onceshared"
 	"once/oncestripe"
 	"once/stripesim"
 )
@@ -63,7 +64,7 @@ func (w *workload) newClient(kind once.Kind[string, string]) *once.Client {
 	kind.Handle(client, func(ctx context.Context, op *once.Op, id string) (string, error) {
 		op.SetProviderRef(id)
 		op.Store("step", 1)
-		return "ok", errors.Join(op.Save(ctx), op.Renew(ctx))
+		return "ok", errors.Join(op.Save(ctx), onceshared.Renew(ctx, op))
 	})
 	return client
 }
@@ -87,8 +88,8 @@ func (w *workload) enqueue() once.Key {
 	return key
 }
 
-func (w *workload) claim(client *once.Client) *once.Op {
-	op, err := client.Claim(w.ctx, w.enqueue(), nil)
+func (w *workload) claim(client *once.Client) onceshared.Lease {
+	op, err := onceshared.Claim(w.ctx, client, w.enqueue(), onceshared.RunOptions{})
 	require.NoError(w.t, err)
 	return op
 }

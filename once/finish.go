@@ -15,25 +15,13 @@ const (
 	minRetryDelay = time.Second
 	maxRetryDelay = 5 * time.Minute
 
-	// finishGrace is how long Finish outlives its context, so that a known outcome is stored during a shutdown.
+	// finishGrace is how long finish outlives its context, so that a known outcome is stored during a shutdown.
 	finishGrace = 10 * time.Second
 )
 
-// Finish ends the lease according to a handler's result and error. [Client.Run] calls it; do so yourself only after
-// [Client.Claim].
-//
-//   - Without an error, the operation succeeds. Its result and the OnCommit changes commit together.
-//   - A [FinalError] ends it with that outcome. Its result and the OnFailure changes commit together.
-//   - A [SnoozeError] schedules a retry, and a [StuckError] waits for an operator.
-//   - Any other error makes the outcome unknown, and schedules a retry. The delay doubles with each consecutive error,
-//     from one second to five minutes. After 30 minutes, the operation also needs attention.
-//
-// If an operator has abandoned the operation, it succeeds only if an effect has already happened through [Call] or
-// [Op.Track], and the handler has not waited since. Otherwise it is canceled, or is stuck if the handler has more to do
-// after an effect, or has not asked its provider and may have to.
-//
-// Finish returns nil once it has recorded one of these. Otherwise the lease expires, and the operation runs again.
-func (op *Op) Finish(ctx context.Context, result any, cause error) error {
+// finish ends the lease according to a handler's result and error, as [Kind.Handle] describes. It returns nil once it
+// has recorded them. Otherwise the lease expires, and the operation runs again.
+func (op *Op) finish(ctx context.Context, result any, cause error) error {
 	ctx, cancel := withGrace(ctx, finishGrace)
 	defer cancel()
 
@@ -138,7 +126,7 @@ func (op *Op) release(ctx context.Context, cause error) error {
 	}
 	snooze, ok := decide[*SnoozeError](cause)
 	if !ok {
-		delay := store.Backoff(minRetryDelay, maxRetryDelay, op.Errors)
+		delay := store.Backoff(minRetryDelay, maxRetryDelay, op.Internal.Errors)
 		snooze = &SnoozeError{After: delay, Reason: ReasonOutcomeUnknown, Err: cause, OutcomeUnknown: true}
 	}
 
@@ -148,7 +136,7 @@ func (op *Op) release(ctx context.Context, cause error) error {
 		Reason: cmp.Or(snooze.Reason, "snoozed"), Error: store.CleanText(textOf(snooze.Err, "")),
 	}
 	if snooze.Err != nil {
-		c.Errors = op.Errors + 1
+		c.Errors = op.Internal.Errors + 1
 	}
 	return op.wait(ctx, c)
 }

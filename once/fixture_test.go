@@ -9,6 +9,7 @@ import (
 
 	"once"
 	"once/internal/optest"
+	"once/onceshared"
 )
 
 var (
@@ -29,7 +30,7 @@ func enqueueMany(f optest.Fixture, requests ...once.Request) (results []once.Enq
 	return results
 }
 
-func complete(op *once.Op) error { return op.Finish(ctx, "ok", nil) }
+func complete(op onceshared.Lease) error { return op.Finish(ctx, "ok", nil) }
 
 func send(context.Context) (once.CallInfo, error) {
 	return once.CallInfo{Name: "send", RequestID: "req_1"}, nil

@@ -14,6 +14,7 @@ import (
 
 	"once"
 	"once/internal/optest"
+	"once/onceshared"
 )
 
 // together starts writes so that they are queued at the same time, in order. Each channel receives one's error.
@@ -31,7 +32,7 @@ func together(f optest.Fixture, writes ...func(context.Context) error) (results 
 
 func claim(f optest.Fixture, key once.Key) func(context.Context) error {
 	return func(ctx context.Context) error {
-		_, err := f.Claim(ctx, key, nil)
+		_, err := onceshared.Claim(ctx, f.Client, key, onceshared.RunOptions{})
 		return err
 	}
 }
@@ -63,8 +64,8 @@ func TestGroup_EachCheckpointHasItsOwnFenceAndValues(t *testing.T) {
 	require.ErrorIs(t, <-results[0], once.ErrLeaseLost)
 	require.NoError(t, <-results[1])
 	require.NoError(t, <-results[2])
-	require.JSONEq(t, `{"by": "current"}`, string(f.Read(stale.Key).Checkpoint))
-	require.JSONEq(t, `{"by": "other"}`, string(other.Checkpoint))
+	require.JSONEq(t, `{"by": "current"}`, string(f.Read(stale.Key).Internal.Checkpoint))
+	require.JSONEq(t, `{"by": "other"}`, string(other.Internal.Checkpoint))
 }
 
 func TestGroup_AnInvalidWriteFailsAlone(t *testing.T) {

@@ -13,6 +13,7 @@ import (
 	"once"
 	"once/internal/optest"
 	"once/onceadmin"
+	"once/onceshared"
 )
 
 const day = 24 * time.Hour
@@ -77,7 +78,8 @@ type history struct {
 // newHistory starts with empty tables and an empty backup.
 func newHistory(t *rapid.T, f optest.Fixture) *history {
 	h := &history{t: t, responses: map[string]storedResponse{}, reached: map[string]bool{"all histories": true}}
-	h.f = f.With(once.Config{LeaseTTL: time.Minute, Concurrency: 1, Hook: h.hook})
+	config := once.Config{LeaseTTL: time.Minute, Concurrency: 1}
+	h.f = f.With(*onceshared.WithHooks(config, onceshared.Hooks{Fault: h.hook}))
 	modelKind.Handle(h.f.Client, h.handle)
 	h.f.Exec(emptyTables + emptyBackup + `UPDATE clock SET ahead = '0'`)
 	return h
@@ -121,7 +123,7 @@ func (h *history) act() {
 	case action == "enqueue again" || !m.exists:
 		h.enqueue(m)
 	case action == "run":
-		options := pick(h, "options", once.RunOptions{}, once.RunOptions{Early: true}, once.RunOptions{Force: true})
+		options := pick(h, "options", []onceshared.RunOptions{{}, {Early: true}, {Force: true}}...)
 		h.run(m, options, h.drawFaults())
 	case action == "wake":
 		h.wake(m)
@@ -212,10 +214,10 @@ func (h *history) advance(d time.Duration) {
 	h.f.Advance(d)
 }
 
-func (h *history) run(m *modelOp, options once.RunOptions, f faults) {
+func (h *history) run(m *modelOp, options onceshared.RunOptions, f faults) {
 	h.t.Logf("%s: run with %+v", m, options)
 	h.faults = f
-	_, err := h.f.Run(ctx, m.key, &options)
+	_, err := onceshared.Run(ctx, h.f.Client, m.key, options)
 	if !once.IsSkipped(err) && err != nil {
 		require.ErrorIs(h.t, err, errInjectedCrash)
 	}
@@ -318,11 +320,11 @@ func (h *history) resolve(m *modelOp, v view) {
 	err := h.f.Commands.Resolve(ctx, v.row, resolution)
 	h.t.Logf("%s: Resolve as %s to %s: %v", m, v, v.outcome, err)
 	if err != nil {
-		needsNoAttention := m.row.State != once.Stuck && before.Before(m.row.DeadlineAt)
+		needsNoAttention := m.row.State != once.Stuck && before.Before(m.row.Internal.DeadlineAt)
 		h.checkRefusal(m, v, err, isLeased(m.row, h.now()) || needsNoAttention)
 		return
 	}
-	h.expect(m.row.State == once.Stuck || h.now().After(m.row.DeadlineAt), "%s: resolved without need", m)
+	h.expect(m.row.State == once.Stuck || h.now().After(m.row.Internal.DeadlineAt), "%s: resolved without need", m)
 	m.resolved = true
 	h.reach("Resolve to "+string(v.outcome), true)
 	h.expect(m.row.State != once.Done, "%s: Resolve was accepted although it is done", m)
@@ -358,7 +360,8 @@ func (h *history) restore() {
 	h.t.Logf("restore")
 	h.f.Exec(restoreTables)
 	for _, m := range h.ops {
-		h.reach("restore erases an attempt", m.stepsDone() > 0 && m.backup.exists && m.backup.row.Fence < m.row.Fence)
+		h.reach("restore erases an attempt",
+			m.stepsDone() > 0 && m.backup.exists && m.backup.row.Internal.Fence < m.row.Internal.Fence)
 		m.recorded, m.earlier, m.restored = m.backup, nil, true
 	}
 }

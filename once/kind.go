@@ -74,8 +74,18 @@ func (k Kind[P, R]) Result(op Operation) (result R, err error) {
 // Handle registers the function that performs the kind's effect. It panics if the kind already has one.
 //
 // The handler runs under a lease with no transaction open. It may run again, from the start, after an error or a
-// crash, so it must reach its provider through [Call] or an adapter such as package oncestripe. See [Op.Finish] for
-// what its result means. A panic is treated like a crash.
+// crash, so it must reach its provider through [Call] or an adapter such as package oncestripe. A panic is treated like
+// a crash.
+//
+//   - Without an error, the operation succeeds. Its result and the OnCommit changes commit together.
+//   - A [FinalError] ends it with that outcome. Its result and the OnFailure changes commit together.
+//   - A [SnoozeError] schedules a retry, and a [StuckError] waits for an operator.
+//   - Any other error makes the outcome unknown, and schedules a retry. The delay doubles with each consecutive error,
+//     from one second to five minutes. After 30 minutes, the operation also needs attention.
+//
+// If an operator has abandoned the operation, it succeeds only if a step has already had its effect, and the handler
+// has not waited since. Otherwise it is canceled, or is stuck if the handler has more to do after an effect, or has not
+// asked its provider and may have to.
 //
 // The handler's context is canceled when the run times out, the lease is lost, or an operator abandons the operation.
 // An operation whose parameters have a field that P lacks waits for a worker that knows it.
@@ -90,7 +100,7 @@ func (k Kind[P, R]) Handle(c *Client, fn func(ctx context.Context, op *Op, param
 		}
 		// During a rollout, a newer worker will know the field. Even a lookup may need it.
 		if err := k.checkFields(op.Operation); err != nil && !op.neverDue() {
-			after := store.Backoff(5*time.Second, time.Minute, op.Errors)
+			after := store.Backoff(5*time.Second, time.Minute, op.Internal.Errors)
 			return nil, &SnoozeError{After: after, Reason: ReasonUnknownParams, Err: err}
 		}
 		op.handled = true
@@ -127,7 +137,7 @@ func (k Kind[P, R]) encode(params P) (op Operation, err error) {
 		op.SubjectType, op.SubjectID = k.subject(params)
 	}
 	if op.Params, err = store.Marshal(params); err == nil {
-		op.Fingerprint, err = store.Fingerprint(op.Params)
+		op.Internal.Fingerprint, err = store.Fingerprint(op.Params)
 	}
 	if err != nil {
 		return op, fmt.Errorf("encoding the parameters of %s %s: %w", k.name, op.Key, err)

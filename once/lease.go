@@ -24,14 +24,15 @@ type lease struct {
 	// expiry is on the local clock. It is measured from before the claim or renewal was sent, so it is never later
 	// than the expiry in the database.
 	expiry atomic.Pointer[time.Time]
-	// pauses counts the reasons for the heartbeat to leave the lease alone: Config.Hook is running, or the transaction
+	// pauses counts the reasons for the heartbeat to leave the lease alone: a hook is running, or the transaction
 	// that ends the lease has locked the operation.
 	pauses atomic.Int32
 }
 
 func newLease(claimed Operation, expiry time.Time) *lease {
 	l := &lease{
-		key: claimed.Key, token: claimed.Fence, claimedAt: *claimed.ClaimedAt, abandoned: claimed.CancelRequested,
+		key: claimed.Key, token: claimed.Internal.Fence, claimedAt: *claimed.Internal.ClaimedAt,
+		abandoned: claimed.CancelRequested,
 	}
 	l.extend(expiry)
 	return l

@@ -18,11 +18,11 @@ import (
 func stepReturns[T any](f optest.Fixture, value T) (first, second T, err error) {
 	key := f.Enqueue(fmt.Sprintf("%T %#v", value, value))
 	step := once.Step[T]{Name: "get", Send: func(context.Context, *once.CallInfo) (T, error) { return value, nil }}
-	if first, err = once.Call(ctx, f.Lease(key), step); err != nil {
+	if first, err = once.Call(ctx, f.Lease(key).Op, step); err != nil {
 		return first, second, err
 	}
 	f.MakeDue(key)
-	second, err = once.Call(ctx, f.Lease(key), step)
+	second, err = once.Call(ctx, f.Lease(key).Op, step)
 	return first, second, err
 }
 

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgxpool"
 
 	"once/internal/store"
 )
@@ -15,8 +14,7 @@ import (
 // Op is an operation under a lease: a worker's exclusive, time-limited right to run it. Once the lease has expired,
 // every write returns ErrLeaseLost and changes nothing. An Op is not safe for concurrent use.
 type Op struct {
-	Operation      // as of the claim or the latest write
-	Early     bool // the run is a status check, after Client.Wake or with RunOptions.Early
+	Operation // as of the claim or the latest write
 
 	client  *Client
 	lease   *lease
@@ -25,7 +23,9 @@ type Op struct {
 	called  bool      // the provider was called under this lease
 	steps   []string  // the steps that Call has returned a result for, and "" for each effect of an adapter
 	reached []string  // the steps for which Call has been called
-	ended   error     // a crash from Config.Hook, or ErrLeaseLost; nothing is sent or written after it
+	ended   error     // a crash from the fault hook, or ErrLeaseLost; nothing is sent or written after it
+
+	statusCheck bool // see onceshared.IsStatusCheck
 
 	// These decide how an abandoned operation ends. See abandon.go.
 	handled  bool // the handler has been called, and so has had the chance to register OnFailure
@@ -40,17 +40,6 @@ type Op struct {
 	calls       []event
 	values      map[string]any
 	providerRef string
-}
-
-func init() {
-	store.DBOf = func(owner any) store.DB {
-		if op, ok := owner.(*Op); ok {
-			return op.client.db
-		}
-		return owner.(*Client).db
-	}
-	store.PoolOf = func(client any) *pgxpool.Pool { return client.(*Client).pool }
-	store.RunTasks = func(ctx context.Context, client any) { client.(*Client).runTasks(ctx) }
 }
 
 // event is a timeline entry that an Op has yet to write. Package onceadmin documents the types and details.
@@ -80,7 +69,9 @@ func (op *Op) OnFailure(fn func(ctx context.Context, tx pgx.Tx, cause error) err
 
 // Store sets a named value in the checkpoint, which later leases can Load until the operation is done. The value is
 // encoded as JSON by the next write: Save, or the end of the lease.
-func (op *Op) Store(name string, value any) {
+func (op *Op) Store(name string, value any) { op.store(name, value) }
+
+func (op *Op) store(name string, value any) {
 	if op.values == nil {
 		op.values = map[string]any{}
 	}
@@ -89,9 +80,11 @@ func (op *Op) Store(name string, value any) {
 
 // Load decodes a named value from the checkpoint, or leaves v unchanged if there is none. It does not see a Store that
 // has yet to be written.
-func (op *Op) Load(name string, v any) error {
+func (op *Op) Load(name string, v any) error { return op.load(name, v) }
+
+func (op *Op) load(name string, v any) error {
 	var values map[string]json.RawMessage
-	if json.Unmarshal(op.Checkpoint, &values) != nil || values[name] == nil {
+	if json.Unmarshal(op.Internal.Checkpoint, &values) != nil || values[name] == nil {
 		return nil
 	}
 	if err := json.Unmarshal(values[name], v); err != nil {
@@ -124,14 +117,13 @@ func (op *Op) write(ctx context.Context) error {
 	return nil
 }
 
-// Renew extends the lease by a full TTL. A handler never needs it, because its lease is renewed for as long as it runs.
-// It is for long work after [Client.Claim].
-func (op *Op) Renew(ctx context.Context) error {
+// renew extends the lease by a full TTL.
+func (op *Op) renew(ctx context.Context) error {
 	return op.writeFailed(ctx, "renewing", op.checkpoint(ctx, change{}))
 }
 
 func (op *Op) hook(ctx context.Context, step string) error {
-	if op.ended == nil && op.client.config.Hook != nil {
+	if op.ended == nil && op.client.config.hooks.Fault != nil {
 		defer op.lease.pause()()
 		op.ended = op.client.hook(ctx, op.Kind, step)
 	}

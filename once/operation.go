@@ -3,6 +3,10 @@ package once
 import (
 	"encoding/json"
 	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"once/internal/store"
 )
 
 // State is an operation's position in its lifecycle.
@@ -50,7 +54,7 @@ const (
 	ReasonTransactionEnded Reason = "transaction_ended" // RunTx or OnCommit code has sent COMMIT or ROLLBACK
 )
 
-// Operation is a snapshot of an operation's row. Unset strings are empty and unset times are nil.
+// Operation is a snapshot of an operation. Unset strings are empty and unset times are nil.
 type Operation struct {
 	// These fields come from the Kind and its parameters, and never change.
 	Key         Key `db:"op_key"`
@@ -59,52 +63,44 @@ type Operation struct {
 	SubjectType string
 	SubjectID   string
 	Params      json.RawMessage
-	Fingerprint string // SHA-256 of the canonical Params in hex, or TxOptions.Fingerprint
 
 	State          State
-	DueAt          *time.Time      // when the sweeper redelivers it; nil if done or stuck
-	DeadlineAt     time.Time       // when it needs attention if still unfinished; retries continue
-	Fence          int64           // fencing token of the latest claim
-	Owner          string          // lease holder, while running
-	Reason         Reason          // why it last waited or was stuck; the next lease holder still sees it
-	Error          string          // latest error message, for display only
-	OutcomeUnknown bool            // an earlier attempt may have taken effect; only a final result clears it
-	ProviderRef    string          // the provider's ID for the effect
-	Checkpoint     json.RawMessage // the values from Op.Store, until done
+	Reason         Reason // why it last waited or was stuck; the next run still sees it
+	Error          string // latest error message, for display only
+	Attempts       int    // ended runs that called the provider, or that crashed and so may have
+	OutcomeUnknown bool   // an earlier attempt may have taken effect; only a final result clears it
+	ProviderRef    string // the provider's ID for the effect
 	Outcome        Outcome
 	Result         json.RawMessage
 	Location       string // see Kind.WithLocation; outlives Result
-	Traceparent    string // from the Options, or else the first traced claim
 
 	CancelRequested bool       // an operator has asked to abandon it; stays set if that came too late
 	NeedsConsent    bool       // see StuckError.NeedsConsent; it has no meaning unless the operation is stuck
 	ConsentedAt     *time.Time // see onceadmin.Consent; nil once it has ended
 
-	Claims      int64 // leases granted
-	Attempts    int   // ended leases that called the provider, or expired and so may have
-	Expirations int   // leases that expired
-	Failures    int   // leases that expired since it last waited or was stuck
-	Errors      int   // consecutive runs that ended in a plain error, or in a SnoozeError with an Err
-	Replays     int64 // duplicates served from Result
+	CreatedAt  time.Time // or Options.RunAt; the effect never happens earlier
+	UpdatedAt  time.Time
+	DueAt      *time.Time // when the sweeper redelivers it; nil if done or stuck
+	FinishedAt *time.Time
 
-	CreatedAt   time.Time // or Options.RunAt; the effect never happens earlier
-	UpdatedAt   time.Time
-	ClaimedAt   *time.Time // start of the latest lease
-	FirstSentAt *time.Time // start of the first lease in Attempts; nil proves nothing after a restore
-	FinishedAt  *time.Time
-	ExpiresAt   *time.Time // end of TxOptions.TTL
+	Internal store.Details `db:"-" json:"-"` // not for services; any release may change it
 }
 
 // Succeeded reports whether the operation is done and its effect happened.
 func (o Operation) Succeeded() bool { return o.Outcome == Succeeded }
 
-// Since returns when the operation entered its current state.
-func (o Operation) Since() time.Time {
-	switch {
-	case o.State == Running && o.ClaimedAt != nil:
-		return *o.ClaimedAt
-	case o.FinishedAt != nil:
-		return *o.FinishedAt
-	}
-	return o.UpdatedAt
+// operationRow is how pgx scans an Operation.
+type operationRow struct {
+	Operation
+	store.Details
+}
+
+func (r operationRow) operation() Operation {
+	r.Internal = r.Details
+	return r.Operation
+}
+
+func rowToOperation(row pgx.CollectableRow) (Operation, error) {
+	r, err := pgx.RowToStructByNameLax[operationRow](row)
+	return r.operation(), err
 }

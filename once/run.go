@@ -18,14 +18,9 @@ const (
 	stopGrace = 3 * time.Second
 )
 
-// RunOptions controls how an operation is claimed. No option claims it before its RunAt.
+// RunOptions are the options of [Client.Run].
 type RunOptions struct {
 	Source string // labels the delivery on the timeline, such as "queue"
-	// Early runs a status check in this call, whereas [Client.Wake] stores a request for one. It also claims an
-	// operation whose retry is not due yet or that is stuck with an unknown outcome, and it never counts as a replay.
-	Early bool
-	// Force also claims any stuck operation. Use it when the provider shows that the effect has happened.
-	Force bool
 }
 
 // Run claims the operation identified by key, calls its handler and records what that returns. It returns the
@@ -37,7 +32,10 @@ type RunOptions struct {
 // Run returns ErrNotFound, ErrUnknownKind, ErrLeaseHeld or ErrNotDue without calling the handler. It returns
 // ErrLeaseLost if the lease expired while the handler ran; in that case the result is not stored. See [IsSkipped].
 func (c *Client) Run(ctx context.Context, key Key, opts *RunOptions) (Operation, error) {
-	o := orZero(opts)
+	return c.run(ctx, key, store.RunOptions{Source: orZero(opts).Source})
+}
+
+func (c *Client) run(ctx context.Context, key Key, o store.RunOptions) (Operation, error) {
 	op, err := c.claim(ctx, key, o, claimScope{kinds: c.kinds(), isolateAfter: isolateAfter})
 	if errors.Is(err, ErrNotFound) {
 		return c.runUnclaimed(ctx, key, o)
@@ -61,12 +59,12 @@ func (c *Client) admit(ctx context.Context, op *Op) (*Op, error) {
 	if op.Reason == ReasonTransactionEnded { // a status check has claimed it
 		return op, op.markStuck(ctx, errTxEnded)
 	}
-	if op.Failures >= maxFailures {
-		cause := fmt.Errorf("%d consecutive attempts crashed or outlasted their lease", op.Failures)
+	if op.Internal.Failures >= maxFailures {
+		cause := fmt.Errorf("%d consecutive attempts crashed or outlasted their lease", op.Internal.Failures)
 		if op.Error != "" {
 			cause = fmt.Errorf("%w; last error: %s", cause, op.Error)
 		}
-		return op, op.Finish(ctx, nil, &StuckError{Reason: ReasonTooManyFailures, Err: cause})
+		return op, op.finish(ctx, nil, &StuckError{Reason: ReasonTooManyFailures, Err: cause})
 	}
 	return c.supervise(ctx, op)
 }
@@ -94,7 +92,7 @@ func (c *Client) supervise(ctx context.Context, op *Op) (ended *Op, err error) {
 	if err != nil && ctx.Err() != nil {
 		err = ended.interrupted(context.Cause(ctx), err)
 	}
-	return ended, ended.Finish(ctx, result, err)
+	return ended, ended.finish(ctx, result, err)
 }
 
 // panicked logs a panic and returns it as an error.
@@ -123,7 +121,7 @@ func (op *Op) interrupted(cause, err error) error {
 }
 
 // runUnclaimed handles an operation that Run could not claim at once.
-func (c *Client) runUnclaimed(ctx context.Context, key Key, opts RunOptions) (Operation, error) {
+func (c *Client) runUnclaimed(ctx context.Context, key Key, opts store.RunOptions) (Operation, error) {
 	op, err := c.Get(ctx, key)
 	if err != nil {
 		return op, err

@@ -22,13 +22,8 @@ type CallInfo struct {
 	Note       string `json:"note,omitempty"`        // explanation for operators
 }
 
-// Track runs fn, which sends one request to a provider, and returns its error. It is for requests that are safe to
-// repeat, such as reads, and for adapters with a protocol of their own. Otherwise use [Call].
-//
-// The returned CallInfo is added to the timeline with the next write, and makes the outcome unknown if it is Lost.
-// Track returns an error without calling fn if the lease is lost, or if the operation is abandoned and the handler has
-// not called [Op.AcceptAbandon].
-func (op *Op) Track(ctx context.Context, fn func(ctx context.Context) (CallInfo, error)) error {
+// trackOutsideStep is onceshared.Track.
+func (op *Op) trackOutsideStep(ctx context.Context, fn func(ctx context.Context) (CallInfo, error)) error {
 	if op.neverDue() && !op.accepted {
 		return Cancel(errAbandoned)
 	}
@@ -80,7 +75,7 @@ func (op *Op) checkLease(ctx context.Context) error {
 	case ctx.Err() != nil:
 		return context.Cause(ctx)
 	case op.lease.remaining() < op.client.config.LeaseTTL/2:
-		return op.Renew(ctx)
+		return op.renew(ctx)
 	}
 	return nil
 }

@@ -14,9 +14,9 @@ import (
 // unknown outcome, becomes pending and is delivered at once. One that is running does so when that run ends in either
 // way, because it may have read the status too soon. The client needs no handlers.
 //
-// The check is not an operator's retry: its handler sees Op.Early, and no Reason if the operation was stuck. Wake gives
-// no consent after ReasonKeyExpired, and keeps Errors and DeadlineAt. It does nothing before the operation's RunAt, or
-// if the operation is pending, done, or stuck with a known outcome.
+// The check is not an operator's retry: its handler sees no Reason if the operation was stuck. Wake gives no consent,
+// and keeps the backoff and the deadline for attention. It does nothing before the operation's RunAt, or if the
+// operation is pending, done, or stuck with a known outcome.
 //
 // Wake returns ErrNotFound for an unknown key. It also fails if another transaction keeps the operation locked for two
 // seconds. It is safe to repeat.

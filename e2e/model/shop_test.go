@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"once"
+	"once/onceshared"
 	"once/oncestripe"
 	"shop/internal/backoffice/actions"
 	"shop/internal/backoffice/auth"
@@ -106,7 +107,7 @@ func newShop(t *testing.T) *shop {
 
 	s := &shop{ctx: ctx, pool: pool, inst: inst, orders: orders.NewStore(pool)}
 	s.ops = once.NewClient(pool,
-		&once.Config{InTx: postgres.InTx, Hook: fault.Hook, LeaseTTL: time.Minute, Logger: discardLog})
+		onceshared.WithHooks(once.Config{LeaseTTL: time.Minute, Logger: discardLog}, fault.Hooks))
 	s.events = payments.NewEvents(pool, s.ops, inst, discardLog)
 	s.payments = new(payments.Service) // replaced for each task
 	s.payments.Register(s.ops)

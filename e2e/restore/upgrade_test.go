@@ -18,6 +18,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"once"
+	"once/onceshared"
 	"once/oncestripe"
 	"once/stripesim"
 	"shop/internal/dev/fault"
@@ -93,7 +94,8 @@ func TestUpgrade_ReadsTheCheckpointsOfEachRelease(t *testing.T) {
 	} {
 		names := strings.Split(path, ".")
 		checkpoint := `{"` + strings.Join(names, `":{"`) + `":[]` + strings.Repeat("}", len(names))
-		op := &once.Op{Operation: once.Operation{Checkpoint: json.RawMessage(checkpoint)}}
+		details := onceshared.Details{Checkpoint: json.RawMessage(checkpoint)}
+		op := &once.Op{Operation: once.Operation{Internal: details}}
 
 		var err error
 		assert.NotPanics(t, func() { // op has no lease, so a run that gets past the checkpoint cannot go on

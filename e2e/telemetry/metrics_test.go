@@ -18,6 +18,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"once"
+	"once/onceshared"
 	"shop/internal/platform/alerts"
 )
 
@@ -57,7 +58,7 @@ func TestMetrics_AnswerDashboardQueries(t *testing.T) {
 	example := once.NewKind[int, any]("example", func(n int) once.ID { return once.ID{"n": n} })
 	key, err := example.Enqueue(t.Context(), ops, 1, nil)
 	require.NoError(t, err)
-	op, err := ops.Claim(t.Context(), key, nil)
+	op, err := onceshared.Claim(t.Context(), ops, key, onceshared.RunOptions{})
 	require.NoError(t, err)
 	require.NoError(t, op.Finish(t.Context(), nil, once.MarkStuck(nil)))
 

@@ -143,7 +143,7 @@ func (n *notifier) retry(ctx context.Context, id string) error {
 		err = onceadmin.NewCommands(n.pool).Retry(ctx, op, consent)
 	}
 	if err == nil {
-		op, err = n.ops.Run(ctx, key, &once.RunOptions{Early: true})
+		op, err = n.ops.Run(ctx, key, nil)
 	}
 	switch {
 	case err != nil:

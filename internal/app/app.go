@@ -17,6 +17,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"once"
+	"once/onceshared"
 	"shop/internal/backoffice/actions"
 	"shop/internal/jobs"
 	"shop/internal/orders"
@@ -59,10 +60,10 @@ func open(ctx context.Context, c DatabaseConfig, role string, opts once.Config) 
 	if err != nil {
 		return nil, err
 	}
-	opts.InTx, opts.Hook = postgres.InTx, faultpoint.At
+	config := onceshared.WithHooks(opts, onceshared.Hooks{InTx: postgres.InTx, Fault: faultpoint.At})
 	db := &DB{
 		Pool: pool, connector: connector, log: opts.Logger,
-		orders: orders.NewStore(pool), ops: once.NewClient(pool, &opts),
+		orders: orders.NewStore(pool), ops: once.NewClient(pool, config),
 	}
 
 	if err = migrations.CheckApplied(ctx, pool); err == nil {

@@ -20,6 +20,7 @@ import (
 
 	"once"
 	"once/onceriver"
+	"once/onceshared"
 	"shop/internal/dev/fault"
 	"shop/internal/dev/testutil/dbtest"
 	"shop/internal/dev/testutil/simtest"
@@ -72,9 +73,9 @@ func newFixture(t *testing.T) *fixture {
 	inst, err := installation.Load(f.ctx, pool)
 	require.NoError(t, err)
 	f.installationID = inst.ID
-	f.ops = once.NewClient(pool, &once.Config{
-		InTx: postgres.InTx, Hook: fault.Hook, Owner: "test", LeaseTTL: time.Minute, Logger: log,
-	})
+	f.ops = once.NewClient(pool, onceshared.WithHooks(once.Config{
+		Owner: "test", LeaseTTL: time.Minute, Logger: log,
+	}, fault.Hooks))
 	f.gateway = stripe.NewGateway(stripe.Config{
 		SecretKey: "sk_test_jobs", BaseURL: f.stripeURL, Timeout: 30 * time.Second, Installation: inst.ID,
 	})

@@ -185,7 +185,7 @@ func (s *Service) recordInitialCharge(ctx context.Context, tx pgx.Tx, op *once.O
 	if err != nil {
 		return err
 	}
-	if op.Claims == 1 {
+	if op.Internal.Claims == 1 {
 		return nil
 	}
 	return orders.RestoreStock(ctx, tx, p.OrderID) // before 0.3.0, a stuck charge released its order's stock

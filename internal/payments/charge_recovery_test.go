@@ -35,7 +35,7 @@ func TestCharge_RecoversFromAFailedCommit(t *testing.T) {
 			require.Equal(t, orders.Placed, f.Order(order).State)
 
 			f.Exec(`DROP TRIGGER fail ON operations; UPDATE operations SET due_at = clock_timestamp()`)
-			require.EqualValues(t, 2, f.Run(key).Fence)
+			require.EqualValues(t, 2, f.Run(key).Internal.Fence)
 			f.RequirePaidOnce(order, key)
 		})
 	}

@@ -14,6 +14,7 @@ import (
 
 	"once"
 	"once/onceadmin"
+	"once/onceshared"
 	"shop/internal/dev/testutil/dbtest"
 	"shop/internal/orders"
 	"shop/internal/payments"
@@ -65,7 +66,7 @@ func TestCharge_ConcurrentDeliveriesChargeOnce(t *testing.T) {
 	var wg sync.WaitGroup
 	for i := range 12 {
 		wg.Go(func() {
-			_, err := f.Ops.Run(t.Context(), key, &once.RunOptions{Early: i%2 == 0})
+			_, err := onceshared.Run(t.Context(), f.Ops, key, onceshared.RunOptions{Early: i%2 == 0})
 			assert.True(t, err == nil || once.IsSkipped(err), err)
 		})
 	}
@@ -186,11 +187,11 @@ func TestCharge_PollsProcessingLessOftenWithAge(t *testing.T) {
 
 	f.Advance(6 * time.Hour)
 	op = f.Run(key)
-	require.Greater(t, op.DeadlineAt, *op.DueAt, "the wait is expected")
+	require.Greater(t, op.Internal.DeadlineAt, *op.DueAt, "the wait is expected")
 
 	f.Advance(90 * time.Hour)
 	op = f.Run(key)
-	require.Less(t, op.DeadlineAt, op.UpdatedAt, "it needs attention")
+	require.Less(t, op.Internal.DeadlineAt, op.UpdatedAt, "it needs attention")
 	require.Equal(t, time.Hour, op.DueAt.Sub(op.UpdatedAt).Round(time.Minute))
 }
 

@@ -23,6 +23,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"once"
+	"once/onceshared"
 	"once/oncestripe"
 	"shop/internal/orders"
 	"shop/internal/payments/stripe"
@@ -107,10 +108,10 @@ func endingIfDeleted[P, R any](run handler[P, R]) handler[P, R] {
 // the budget like any other retry, so all of run must carry it out, including its waits after Stripe's part.
 func withRetryBudget[P, R any](s *Service, run handler[P, R]) handler[P, R] {
 	return func(ctx context.Context, op *once.Op, params P) (none R, _ error) {
-		op.AcceptAbandon()
+		onceshared.AcceptAbandon(op)
 		failed := op.Reason == ReasonProviderBusy || op.Reason == ReasonOutcomeUnknown ||
 			op.Reason == ReasonProviderUnavailable
-		if failed && !op.Early && op.Attempts > 0 {
+		if failed && !onceshared.IsStatusCheck(op) && op.Attempts > 0 {
 			if err := s.gateway.AllowRetry(); err != nil {
 				return none, oncestripe.Decide(op, err)
 			}
@@ -123,7 +124,7 @@ func withRetryBudget[P, R any](s *Service, run handler[P, R]) handler[P, R] {
 func track[T any](
 	ctx context.Context, op *once.Op, fn func(context.Context) (T, once.CallInfo, error),
 ) (result T, err error) {
-	err = op.Track(ctx, func(ctx context.Context) (sent once.CallInfo, err error) {
+	err = onceshared.Track(ctx, op, func(ctx context.Context) (sent once.CallInfo, err error) {
 		result, sent, err = fn(ctx)
 		return sent, err
 	})

@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"once"
+	"once/onceshared"
 	"once/oncestripe"
 	"shop/internal/orders"
 	"shop/internal/payments/stripe"
@@ -115,7 +116,7 @@ func (s *Service) syncRefundsForShipment(ctx context.Context, p Payment) error {
 // loadShownDoubts returns the IDs of the doubts for which a shipment was last held. A status check forgets them,
 // because a wake-up may have kept the previous run from getting stuck, and so from showing them to anyone.
 func loadShownDoubts(op *once.Op) (ids []string, err error) {
-	if op.Early {
+	if onceshared.IsStatusCheck(op) {
 		op.Store(checkpointDoubts, ids)
 		return nil, nil
 	}

@@ -11,6 +11,7 @@ import (
 
 	"once"
 	"once/onceadmin"
+	"once/onceshared"
 	"shop/internal/orders"
 	"shop/internal/payments"
 	pt "shop/internal/payments/paymentstest"
@@ -142,7 +143,7 @@ func TestShipment_ContinuesWhenItsCaptureEndsDuringARun(t *testing.T) {
 	order := f.Authorized()
 	key := f.RequestShipment(order)
 	f.Advance(time.Hour) // an outage, after which the shipment retries every five minutes
-	run, err := f.Ops.Claim(t.Context(), key, nil)
+	run, err := onceshared.Claim(t.Context(), f.Ops, key, onceshared.RunOptions{})
 	require.NoError(t, err)
 
 	f.Succeed(latestCapture(f, order))

@@ -12,6 +12,7 @@ import (
 
 	"once"
 	"once/onceadmin"
+	"once/onceshared"
 	"once/oncestripe"
 	"shop/internal/outbox"
 	"shop/internal/payments/stripe"
@@ -113,7 +114,7 @@ func (s *Service) syncRefund(ctx context.Context, payment Payment, remote *sdk.R
 	case !found, local.pendingInStripe():
 		err = postgres.InTx(ctx, s.pool, func(tx pgx.Tx) error { return s.importRefund(ctx, tx, payment, remote) })
 	case local.State == StateRequested:
-		err = s.checkNow(ctx, local.OpKey, once.RunOptions{Force: local.Amount == amountOf(remote)})
+		err = s.checkNow(ctx, local.OpKey, onceshared.RunOptions{Force: local.Amount == amountOf(remote)})
 	}
 	if err != nil || !stripe.Unsuccessful(remote) {
 		return err
@@ -138,9 +139,9 @@ func amountOf(r *sdk.Refund) money.Money {
 
 // checkNow runs an unfinished operation ahead of schedule. It returns ErrLeaseHeld so that the sync is retried:
 // the lease holder may have read Stripe's state before the change.
-func (s *Service) checkNow(ctx context.Context, key once.Key, opts once.RunOptions) error {
+func (s *Service) checkNow(ctx context.Context, key once.Key, opts onceshared.RunOptions) error {
 	opts.Source, opts.Early = opstore.SourceWebhook, true
-	_, err := s.ops.Run(ctx, key, &opts)
+	_, err := onceshared.Run(ctx, s.ops, key, opts)
 	if once.IsSkipped(err) && !errors.Is(err, once.ErrLeaseHeld) {
 		return nil
 	}
@@ -217,7 +218,7 @@ func (s *Service) SyncAuthorization(ctx context.Context, intent string) error {
 	if err != nil || request.OpKey == "" {
 		return err
 	}
-	return s.checkNow(ctx, request.OpKey, once.RunOptions{Force: true})
+	return s.checkNow(ctx, request.OpKey, onceshared.RunOptions{Force: true})
 }
 
 // isFinal reports whether a PaymentIntent's status can no longer change.

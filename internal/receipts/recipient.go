@@ -18,7 +18,7 @@ import (
 // savedCheckpoint returns the checkpoint that op's earlier attempts have left, or the zero value.
 func savedCheckpoint(op once.Operation) checkpoint {
 	var saved struct{ Email checkpoint }
-	_ = json.Unmarshal(op.Checkpoint, &saved)
+	_ = json.Unmarshal(op.Internal.Checkpoint, &saved)
 	return saved.Email
 }
 
@@ -28,7 +28,8 @@ func savedCheckpoint(op once.Operation) checkpoint {
 // reach a checkpoint. The audit log is the only record of when an address changed.
 func lastRecipient(ctx context.Context, db postgres.DB, op once.Operation, order orders.Order) (string, error) {
 	saved := savedCheckpoint(op)
-	sentAt := cmp.Or(saved.LastSentAt, saved.FirstLostAt, op.FirstSentAt, op.ClaimedAt) // LastSentAt is new in 0.3.0
+	// LastSentAt is new in 0.3.0.
+	sentAt := cmp.Or(saved.LastSentAt, saved.FirstLostAt, op.Internal.FirstSentAt, op.Internal.ClaimedAt)
 	var former string
 	err := db.QueryRow(ctx, `
 		SELECT before ->> 'email'

@@ -25,6 +25,7 @@ import (
 	"github.com/stripe/stripe-go/v76/webhook"
 
 	"once"
+	"once/onceshared"
 	"shop/internal/backoffice/actions"
 	"shop/internal/backoffice/auth"
 	"shop/internal/backoffice/stats"
@@ -84,9 +85,9 @@ func newSiteOn(t *testing.T, pool *pgxpool.Pool, options ...func(*web.Config)) *
 	gateway := stripe.NewGateway(stripe.Config{SecretKey: "sk_test_x", BaseURL: emptyStripe.URL, Timeout: time.Minute})
 
 	server := httptest.NewUnstartedServer(nil)
-	ops := once.NewClient(pool, &once.Config{
-		InTx: postgres.InTx, Hook: fault.Hook, Owner: "web/1", LeaseTTL: time.Minute, Logger: log,
-	})
+	ops := once.NewClient(pool, onceshared.WithHooks(once.Config{
+		Owner: "web/1", LeaseTTL: time.Minute, Logger: log,
+	}, fault.Hooks))
 	s := &site{
 		t: t, url: "http://" + server.Listener.Addr().String(), pool: pool, ops: ops,
 		orders:     orders.NewStore(pool),
@@ -170,9 +171,9 @@ func (s *site) planCharge() once.Key {
 func (s *site) run(key once.Key, handler func(context.Context, *once.Op) error) {
 	s.t.Helper()
 	ctx := s.t.Context()
-	op, err := s.ops.Claim(ctx, key, &once.RunOptions{Source: opstore.SourceQueue, Force: true})
+	op, err := onceshared.Claim(ctx, s.ops, key, onceshared.RunOptions{Source: opstore.SourceQueue, Force: true})
 	require.NoError(s.t, err)
-	require.NoError(s.t, op.Finish(ctx, nil, handler(ctx, op)))
+	require.NoError(s.t, op.Finish(ctx, nil, handler(ctx, op.Op)))
 }
 
 // finish runs an operation as if its handler had returned cause.

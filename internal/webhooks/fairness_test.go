@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"once"
+	"once/onceshared"
 	"shop/internal/dev/testutil/dbtest"
 	"shop/internal/orders"
 	"shop/internal/outbox"
@@ -45,7 +46,7 @@ func TestDeliver_LimitsOnlySlowEndpoints(t *testing.T) {
 		return err
 	}))
 	deliver := func(i int) once.Operation {
-		op, err := client.Run(ctx, deliveries[i].Key, &once.RunOptions{Early: true})
+		op, err := onceshared.Run(ctx, client, deliveries[i].Key, onceshared.RunOptions{Early: true})
 		require.NoError(t, err)
 		return op
 	}

@@ -104,7 +104,7 @@ func acquireProbe(ctx context.Context, db postgres.DB, op *once.Op, id string) e
 		return fmt.Errorf("acquiring the probe of %s: %w", id, err)
 	}
 	if tag.RowsAffected() == 0 {
-		return &once.SnoozeError{After: probeBackoff.Delay(int(op.Claims - 1)), Reason: ReasonAwaitingProbe}
+		return &once.SnoozeError{After: probeBackoff.Delay(int(op.Internal.Claims - 1)), Reason: ReasonAwaitingProbe}
 	}
 	return nil
 }

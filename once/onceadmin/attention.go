@@ -8,6 +8,8 @@ import (
 
 	"once"
 	"once/internal/store"
+
+	"github.com/jackc/pgx/v5"
 )
 
 // AttentionGroup summarizes the operations of one kind that need attention for the same reason.
@@ -51,7 +53,7 @@ func (g AttentionGroup) String() string {
 // Attention summarizes the operations that match Filter.NeedsAttention, oldest group first.
 // Without kinds, it covers every kind.
 func (q Queries) Attention(ctx context.Context, kinds ...string) ([]AttentionGroup, error) {
-	return queryAll[AttentionGroup](ctx, q.db, "summarizing operations that need attention", `
+	return queryAll(ctx, q.db, pgx.RowToStructByName[AttentionGroup], "summarizing operations that need attention", `
 		SELECT kind, coalesce(reason, '') AS reason, state = 'stuck' AS stuck, count(*), min(created_at) AS oldest,
 			(array_agg(op_key ORDER BY created_at))[1] AS oldest_key,
 			coalesce((array_agg(error ORDER BY updated_at DESC) FILTER (WHERE error <> ''))[1], '') AS error,

@@ -84,7 +84,7 @@ func refuseToRun(op once.Operation, now time.Time) error {
 }
 
 func refuseToResolve(op once.Operation, now time.Time) error {
-	if err := refuseLiveLease(op, now); err != nil || op.State == once.Stuck || !op.DeadlineAt.After(now) {
+	if err := refuseLiveLease(op, now); err != nil || op.State == once.Stuck || !op.Internal.DeadlineAt.After(now) {
 		return err
 	}
 	// A charge that waits for its customer, for example, could still be paid.
@@ -95,7 +95,8 @@ func refuseLiveLease(op once.Operation, now time.Time) error {
 	if op.State != once.Running || !op.DueAt.After(now) {
 		return nil
 	}
-	return refuse(ErrStateChanged, "%s holds the lease until %s", op.Owner, op.DueAt.UTC().Format("15:04:05 UTC"))
+	return refuse(ErrStateChanged, "%s holds the lease until %s",
+		op.Internal.Owner, op.DueAt.UTC().Format("15:04:05 UTC"))
 }
 
 // Check returns the reason, if any, why the command is refused with the given consent, which may be nil.

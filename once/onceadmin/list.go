@@ -7,6 +7,7 @@ import (
 
 	"once"
 	"once/internal/store"
+	"once/onceshared"
 )
 
 // Parts of a query on the operations table, for what [Filter] cannot express. Their text can change in any release.
@@ -27,7 +28,7 @@ type Filter struct {
 	KeyPrefix   string
 	ProviderRef string
 
-	// NeedsAttention matches operations that are stuck, or unfinished past Operation.DeadlineAt.
+	// NeedsAttention matches operations that are stuck, or unfinished past their deadline.
 	NeedsAttention bool
 
 	Limit int // 0 means no limit
@@ -64,5 +65,5 @@ func (q Queries) List(ctx context.Context, f Filter) ([]once.Operation, error) {
 		"unfinished": f.Reason != "" || f.State != "" && f.State != once.Done,
 	}
 	// This mode does not prepare the statement, so no generic plan is cached.
-	return queryAll[once.Operation](ctx, q.db, "listing operations", listSQL, pgx.QueryExecModeExec, args)
+	return queryAll(ctx, q.db, onceshared.RowToOperation, "listing operations", listSQL, pgx.QueryExecModeExec, args)
 }

@@ -156,7 +156,7 @@ func (r Resolution) encodeResult() ([]byte, error) {
 func (c Commands) command(
 	ctx context.Context, action string, op once.Operation, allow func(Availability) error, sql string, args ...any,
 ) error {
-	args = append([]any{op.Key, op.Fence, op.State, op.CancelRequested}, args...)
+	args = append([]any{op.Key, op.Internal.Fence, op.State, op.CancelRequested}, args...)
 	_, err := store.RetryLocked(ctx, store.LockWait, func() (none struct{}, _ error) {
 		if err := c.check(ctx, op, allow); err != nil {
 			return none, err
@@ -183,7 +183,8 @@ func (c Commands) check(ctx context.Context, op once.Operation, allow func(Avail
 	if err != nil {
 		return err
 	}
-	changed := current.Fence != op.Fence || current.State != op.State || current.CancelRequested != op.CancelRequested
+	changed := current.Internal.Fence != op.Internal.Fence || current.State != op.State ||
+		current.CancelRequested != op.CancelRequested
 	if changed && current.State != once.Done {
 		return fmt.Errorf("%w since it was read, and it is now %s; read it again", ErrStateChanged, current.State)
 	}

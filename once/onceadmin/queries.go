@@ -13,6 +13,7 @@ import (
 
 	"once"
 	"once/internal/store"
+	"once/onceshared"
 )
 
 // DB runs statements. It is implemented by *pgxpool.Pool, *pgx.Conn and pgx.Tx.
@@ -34,7 +35,7 @@ func (q Queries) Get(ctx context.Context, key once.Key) (once.Operation, error) 
 
 // BySubject returns a subject's latest 500 operations, oldest first.
 func (q Queries) BySubject(ctx context.Context, subjectType, subjectID string) ([]once.Operation, error) {
-	return queryAll[once.Operation](ctx, q.db, "reading a subject's operations", `
+	return queryAll(ctx, q.db, onceshared.RowToOperation, "reading a subject's operations", `
 		SELECT *
 		FROM (
 			SELECT `+store.Columns+`
@@ -59,10 +60,12 @@ func texts[S ~string](values []S) []string {
 	return converted
 }
 
-// queryAll scans every row into a T by column name. action describes the query in errors.
-func queryAll[T any](ctx context.Context, db DB, action, sql string, args ...any) ([]T, error) {
+// queryAll scans every row. action describes the query in errors.
+func queryAll[T any](
+	ctx context.Context, db DB, scan pgx.RowToFunc[T], action, sql string, args ...any,
+) ([]T, error) {
 	rows, _ := db.Query(ctx, sql, args...)
-	all, err := pgx.CollectRows(rows, pgx.RowToStructByName[T])
+	all, err := pgx.CollectRows(rows, scan)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", action, err)
 	}

@@ -8,6 +8,8 @@ import (
 
 	"once"
 	"once/internal/store"
+
+	"github.com/jackc/pgx/v5"
 )
 
 // Timeline event types. Enqueueing has no event; see Operation.CreatedAt. RunTx records no EventClaimed.
@@ -80,7 +82,7 @@ func insertEvent(ctx context.Context, db DB, key once.Key, eventType string, sou
 
 // Timeline returns an operation's latest 1,000 events, oldest first.
 func (q Queries) Timeline(ctx context.Context, key once.Key) ([]Event, error) {
-	return queryAll[Event](ctx, q.db, "reading a timeline", `
+	return queryAll(ctx, q.db, pgx.RowToStructByName[Event], "reading a timeline", `
 		SELECT *
 		FROM (
 			SELECT id, op_key, at, type, fence, coalesce(owner, '') AS owner, coalesce(source, '') AS source, detail

@@ -205,5 +205,7 @@ func (o *operations) Run(ctx context.Context, e Entry, handler Handler) (Result,
 	case !run.Succeeded() && run.Value.Status == 0: // an operator has resolved it, so it has no response
 		run.Value.Status = http.StatusInternalServerError
 	}
-	return Result{Response: run.Value, Operation: run.Key, Replayed: run.Replayed, ExpiresAt: run.ExpiresAt}, nil
+	return Result{
+		Response: run.Value, Operation: run.Key, Replayed: run.Replayed, ExpiresAt: run.Internal.ExpiresAt,
+	}, nil
 }

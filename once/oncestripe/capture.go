@@ -10,6 +10,7 @@ import (
 	"github.com/stripe/stripe-go/v76"
 
 	"once"
+	"once/onceshared"
 )
 
 // CaptureParams are the parameters of [Client.Capture].
@@ -118,7 +119,7 @@ func (c *Client) endAuthorization(
 // take effect, canceling the operation needs their consent.
 func checkStillWanted(ctx context.Context, op *once.Op) error {
 	// This write shows that the lease is still held, and reads any request to abandon.
-	if err := op.Renew(ctx); err != nil || !op.CancelRequested {
+	if err := onceshared.Renew(ctx, op); err != nil || !op.CancelRequested {
 		return err
 	}
 	if !op.OutcomeUnknown || op.ConsentedAt != nil {

@@ -11,6 +11,7 @@ import (
 
 	"once"
 	"once/internal/store"
+	"once/onceshared"
 )
 
 // Payment is an amount to collect once, and the card for one attempt at it.
@@ -108,7 +109,7 @@ func (c *Client) Charge(ctx context.Context, op *once.Op, p Payment) (_ Charged,
 		Client: c, op: op, payment: p, seenCanceled: map[string]bool{},
 		saved: checkpoint{Payment: p.ID, Account: account, Generation: max(p.Generation, 1)},
 	}
-	if err := op.Load(checkpointName, &a.saved); err != nil {
+	if err := onceshared.Load(op, checkpointName, &a.saved); err != nil {
 		return Charged{}, err
 	}
 
@@ -334,7 +335,7 @@ func (a *attempt) checkAmount() error {
 func (a *attempt) waitForAuthentication() error {
 	if a.saved.AuthenticateBy.IsZero() {
 		a.saved.AuthenticateBy = a.op.UpdatedAt.Add(a.config.AuthenticationTimeout)
-		a.op.Store(checkpointName, a.saved)
+		onceshared.Store(a.op, checkpointName, a.saved)
 	}
 	return &once.SnoozeError{
 		After:  a.saved.AuthenticateBy.Sub(a.op.UpdatedAt),
@@ -351,7 +352,7 @@ func (a *attempt) checkpoint(ctx context.Context) error {
 }
 
 func (a *attempt) save(ctx context.Context) error {
-	a.op.Store(checkpointName, a.saved)
+	onceshared.Store(a.op, checkpointName, a.saved)
 	return a.op.Save(ctx)
 }
 

@@ -24,7 +24,7 @@ func (a *attempt) holderOf(ctx context.Context, id string) (holder, error) {
 				AND state <> 'stuck' AND NOT cancel_requested) > 0 AS by_newer
 		FROM /* schema */operations
 		WHERE provider_ref = $1 AND op_key <> $2 AND finished_at IS NULL`,
-		id, a.op.Key, a.op.CreatedAt, cmp.Or(a.op.FirstSentAt, a.op.ClaimedAt))
+		id, a.op.Key, a.op.CreatedAt, cmp.Or(a.op.Internal.FirstSentAt, a.op.Internal.ClaimedAt))
 	if err != nil {
 		return held, fmt.Errorf("finding the attempt that has %s: %w", id, err)
 	}

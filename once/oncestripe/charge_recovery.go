@@ -183,7 +183,7 @@ func (a *attempt) resumeReplayed(ctx context.Context, id string) (found bool, _ 
 		return false, err
 	}
 	// On its first run, the attempt cannot have created it, although whoever did may have yet to checkpoint it.
-	if missed || held.ByAnother || a.op.Claims == 1 || !isUnconfirmed(a.intent) {
+	if missed || held.ByAnother || a.op.Internal.Claims == 1 || !isUnconfirmed(a.intent) {
 		intent, err := a.retire(ctx, a.intent)
 		if err != nil {
 			return false, err

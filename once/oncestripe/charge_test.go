@@ -12,6 +12,7 @@ import (
 	"once"
 	"once/internal/optest"
 	"once/onceadmin"
+	"once/onceshared"
 	"once/oncetest"
 	"once/stripesim"
 )
@@ -55,7 +56,7 @@ func (in *invoice) try(c card) once.Operation {
 	in.t.Helper()
 	key, err := in.kind.Enqueue(in.t.Context(), in.Client, c, nil)
 	require.NoError(in.t, err)
-	op, err := in.Client.Run(in.t.Context(), key, &once.RunOptions{Force: true, Early: true})
+	op, err := onceshared.Run(in.t.Context(), in.Client, key, onceshared.RunOptions{Force: true, Early: true})
 	require.NoError(in.t, err)
 	return op
 }

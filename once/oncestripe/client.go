@@ -29,6 +29,7 @@ import (
 
 	"once"
 	"once/internal/store"
+	"once/onceshared"
 )
 
 // Reasons for which an operation waits, besides once.ReasonOutcomeUnknown.
@@ -202,7 +203,7 @@ func Decide(op *once.Op, err error) error {
 
 // acceptAbandon declares that a method carries out a request to abandon op. Defer the result with the method's error.
 func acceptAbandon(op *once.Op) func(*error) {
-	finished := op.AcceptAbandon()
+	finished := onceshared.AcceptAbandon(op)
 	return func(err *error) {
 		if *err == nil {
 			finished()
@@ -214,7 +215,7 @@ const minRetryDelay, maxRetryDelay = time.Second, time.Minute
 
 func retryLater(op *once.Op, e *Error) error {
 	snooze := &once.SnoozeError{
-		After: store.Backoff(minRetryDelay, maxRetryDelay, op.Errors), Reason: ReasonProviderBusy, Err: e,
+		After: store.Backoff(minRetryDelay, maxRetryDelay, op.Internal.Errors), Reason: ReasonProviderBusy, Err: e,
 	}
 	switch {
 	case e == errPaced: // it has already waited, and a longer backoff would leave the limit unused
@@ -270,7 +271,7 @@ func track[T any](
 		result, _, err = request(ctx)
 		return result, err
 	}
-	err = op.Track(ctx, func(ctx context.Context) (call once.CallInfo, err error) {
+	err = onceshared.Track(ctx, op, func(ctx context.Context) (call once.CallInfo, err error) {
 		if result, call, err = request(ctx); err == nil && call.Replayed {
 			err = errReplayed
 		}
@@ -298,10 +299,10 @@ func (c *Client) retrieve(ctx context.Context, op *once.Op, id string) (*stripe.
 //
 // A restore can reissue a fencing token and with it a key. Stripe then replays the request, which costs one retry.
 func leaseKey(op *once.Op, name string) string {
-	return op.Key.Call(fmt.Sprintf("%s-%d", name, op.Fence))
+	return op.Key.Call(fmt.Sprintf("%s-%d", name, op.Internal.Fence))
 }
 
 // sentBefore reports whether the operation first reached Stripe more than d ago.
 func sentBefore(op *once.Op, d time.Duration) bool {
-	return op.FirstSentAt != nil && op.UpdatedAt.Sub(*op.FirstSentAt) > d
+	return op.Internal.FirstSentAt != nil && op.UpdatedAt.Sub(*op.Internal.FirstSentAt) > d
 }

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"once"
+	"once/onceshared"
 )
 
 // CreateParams describes an object for [Client.Create]. Build it only from the operation's parameters and from the IDs
@@ -213,7 +214,7 @@ func (cr *creation) findIn(ctx context.Context, call *once.CallInfo, path string
 func (cr *creation) send(ctx context.Context, call *once.CallInfo) (id string, _ error) {
 	*call = once.CallInfo{} // nothing has been sent yet
 	state := keyState{Generation: 1}
-	if err := cr.op.Load(cr.checkpointName(), &state); err != nil {
+	if err := onceshared.Load(cr.op, cr.checkpointName(), &state); err != nil {
 		return "", err
 	}
 	isFirst := state.SentAt.IsZero()
@@ -238,12 +239,13 @@ func (cr *creation) send(ctx context.Context, call *once.CallInfo) (id string, _
 		}
 		return object.ID, err
 	case e.isStoredRefusal():
-		cr.op.Store(cr.checkpointName(), keyState{Generation: state.Generation + 1})
+		onceshared.Store(cr.op, cr.checkpointName(), keyState{Generation: state.Generation + 1})
 		if e.Replayed { // it says nothing about the present, so the next run lists again and goes on
 			return "", &once.SnoozeError{Reason: ReasonProviderBusy, Err: errors.New("replayed: " + e.Error())}
 		}
 	case isFirst && !e.Lost && e.Type != "idempotency_error" && e.Status != http.StatusConflict:
-		cr.op.Store(cr.checkpointName(), state) // the key is still unused, so a retry next week needs no consent
+		// The key is still unused, so a retry next week needs no consent.
+		onceshared.Store(cr.op, cr.checkpointName(), state)
 	}
 	return "", Decide(cr.op, e)
 }
@@ -253,7 +255,7 @@ func (cr *creation) prepare(ctx context.Context, state keyState) error {
 	op := cr.op
 	if state.SentAt.IsZero() {
 		state.SentAt = op.UpdatedAt
-		op.Store(cr.checkpointName(), state)
+		onceshared.Store(op, cr.checkpointName(), state)
 		if err := op.Save(ctx); err != nil {
 			return err
 		}

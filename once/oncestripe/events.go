@@ -16,6 +16,7 @@ import (
 
 	"once"
 	"once/internal/store"
+	"once/onceshared"
 )
 
 // Events is the intake for Stripe's events, whether they are delivered or fetched. It is safe for concurrent use.
@@ -130,15 +131,16 @@ func (ev *Events) receive(ctx context.Context, e event) error {
 // transaction, because the fetch that holds the lock may need the connection.
 func (ev *Events) inTx(ctx context.Context, fn func(pgx.Tx) error) error {
 	config := ev.ops.Config()
+	hooks := onceshared.HooksOf(config)
 	_, err := store.RetryLocked(ctx, time.Minute, func() (none struct{}, _ error) {
-		return none, config.InTx(ctx, store.PoolOf(ev.ops), func(tx pgx.Tx) error {
+		return none, hooks.InTx(ctx, store.PoolOf(ev.ops), func(tx pgx.Tx) error {
 			if _, err := tx.Exec(ctx, `SET LOCAL idle_in_transaction_session_timeout = '15s'`); err != nil {
 				return err
 			}
-			if err := fn(tx); err != nil || config.Hook == nil {
+			if err := fn(tx); err != nil || hooks.Fault == nil {
 				return err
 			}
-			return config.Hook(ctx, "stripe-events.commit.before")
+			return hooks.Fault(ctx, "stripe-events.commit.before")
 		})
 	})
 	return err

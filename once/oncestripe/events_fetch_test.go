@@ -421,6 +421,6 @@ func TestUpgrade_KeepsCursorsAndEventsThatWereSetAside(t *testing.T) {
 	for _, op := range s.list(store.EventRecordPrefix) {
 		fingerprint, err := store.Fingerprint(op.Params)
 		require.NoError(t, err)
-		require.Equal(t, fingerprint, op.Fingerprint, string(op.Params))
+		require.Equal(t, fingerprint, op.Internal.Fingerprint, string(op.Params))
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/stripe/stripe-go/v76"
 
 	"once"
+	"once/onceshared"
 )
 
 // Params are further parameters of a request, in Stripe's form notation for its API version (see [New]):
@@ -106,10 +107,10 @@ type settled struct {
 // checkFirstCall returns an error if the method has had a result in this run, or for another amount in any run.
 func checkFirstCall(op *once.Op, method, object string, amount int64) error {
 	var earlier *settled
-	if err := op.Load("settled:"+method+object, &earlier); err != nil || earlier == nil {
+	if err := onceshared.Load(op, "settled:"+method+object, &earlier); err != nil || earlier == nil {
 		return err
 	}
-	if earlier.Fence == op.Fence || earlier.Amount != amount {
+	if earlier.Fence == op.Internal.Fence || earlier.Amount != amount {
 		return invalidParams(fmt.Sprintf("the operation has already made its %s; use one operation for each", method))
 	}
 	return nil
@@ -117,6 +118,6 @@ func checkFirstCall(op *once.Op, method, object string, amount int64) error {
 
 // markSettled is the counterpart of checkFirstCall.
 func markSettled(ctx context.Context, op *once.Op, method, object string, amount int64) error {
-	op.Store("settled:"+method+object, settled{op.Fence, amount})
+	onceshared.Store(op, "settled:"+method+object, settled{op.Internal.Fence, amount})
 	return op.Save(ctx)
 }

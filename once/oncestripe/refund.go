@@ -11,6 +11,7 @@ import (
 	"github.com/stripe/stripe-go/v76"
 
 	"once"
+	"once/onceshared"
 )
 
 // RefundParams are the parameters of [Client.Refund].
@@ -46,7 +47,7 @@ func (c *Client) Refund(ctx context.Context, op *once.Op, p RefundParams) (_ Obj
 		return Object{}, Decide(op, err)
 	}
 
-	op.Store(refundCheckpointName, refund.ID)
+	onceshared.Store(op, refundCheckpointName, refund.ID)
 	op.SetProviderRef(refund.ID)
 	object := refundObject(refund)
 	switch {
@@ -98,7 +99,7 @@ func (r refundRun) runOnce(ctx context.Context) (*stripe.Refund, error) {
 // run finds, sends or abandons the refund. It returns the refund's current state, or an error if there is none.
 func (r refundRun) run(ctx context.Context) (*stripe.Refund, error) {
 	var id string
-	if err := r.op.Load(refundCheckpointName, &id); err != nil {
+	if err := onceshared.Load(r.op, refundCheckpointName, &id); err != nil {
 		return nil, err
 	}
 	if id != "" {
@@ -120,7 +121,7 @@ func (r refundRun) run(ctx context.Context) (*stripe.Refund, error) {
 		}
 	}
 	// This write shows that the lease is still held, and reads any request to abandon.
-	if err := r.op.Renew(ctx); err != nil {
+	if err := onceshared.Renew(ctx, r.op); err != nil {
 		return nil, err
 	}
 

@@ -13,6 +13,7 @@ import (
 	"github.com/stripe/stripe-go/v76"
 
 	"once"
+	"once/onceshared"
 	"once/oncetest"
 	"once/stripesim"
 )
@@ -73,7 +74,7 @@ func (a *account) enqueue(id any, since time.Time) once.Key {
 }
 
 func (a *account) charge(id any, since time.Time) once.Operation {
-	op, err := a.ops.Run(a.t.Context(), a.enqueue(id, since), &once.RunOptions{Early: true})
+	op, err := onceshared.Run(a.t.Context(), a.ops, a.enqueue(id, since), onceshared.RunOptions{Early: true})
 	require.NoError(a.t, err)
 	return op
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"once"
+	"once/onceshared"
 )
 
 // This file has the parties to a story about events: the database, Stripe, the service and its workers' tasks.
@@ -144,7 +145,8 @@ type eventGrantWithPlan struct {
 
 // deploy starts a process.
 func (w *eventWorld) deploy(release eventRelease) eventWorker {
-	ops := w.With(once.Config{LeaseTTL: eventLease, Timeout: time.Hour, Hook: eventPoint, InTx: eventInTx}).Client
+	hooks := onceshared.Hooks{InTx: eventInTx, Fault: eventPoint}
+	ops := w.With(*onceshared.WithHooks(once.Config{LeaseTTL: eventLease, Timeout: time.Hour}, hooks)).Client
 	client := mustNew("sk_test_story", NoInstallation,
 		&Config{HTTPClient: &http.Client{Transport: w}, Timeout: time.Hour})
 	var failure error

@@ -15,6 +15,7 @@ import (
 	"once"
 	"once/internal/optest"
 	"once/onceadmin"
+	"once/onceshared"
 	"once/stripesim"
 )
 
@@ -68,7 +69,7 @@ type world struct {
 
 func newWorld(t *rapid.T, f optest.Fixture) *world {
 	w := &world{t: t, sim: stripesim.Start(t), since: time.Now(), reached: map[string]bool{"all": true}}
-	w.Fixture = f.With(once.Config{LeaseTTL: time.Minute, Hook: w.hook})
+	w.Fixture = f.With(*onceshared.WithHooks(once.Config{LeaseTTL: time.Minute}, onceshared.Hooks{Fault: w.hook}))
 	w.Exec(startOver)
 	return w
 }
@@ -145,7 +146,7 @@ func (w *world) maybeOverlap(ctx context.Context) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, time.Second) // it may wait for a scan that this run is reading
 	defer cancel()
-	op, err := w.Run(ctx, key, &once.RunOptions{Early: true})
+	op, err := onceshared.Run(ctx, w.Client, key, onceshared.RunOptions{Early: true})
 	w.t.Logf("    meanwhile, %s: %v", describe(op), err)
 	w.reach("overlap within a run", err == nil)
 }

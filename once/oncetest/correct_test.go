@@ -96,9 +96,10 @@ func TestRun_PassesCorrectVariants(t *testing.T) {
 		"counts its attempts": func(s *service) {
 			s.env.IgnoreTables = []string{"bills.details", "operations"}
 			s.handle = func(ctx context.Context, op *once.Op, p payout) (string, error) {
-				execOnCommit(op, `UPDATE bills SET details = jsonb_build_object('claims', $1::bigint)`, op.Claims)
+				execOnCommit(op, `UPDATE bills SET details = jsonb_build_object('claims', $1::bigint)`,
+					op.Internal.Claims)
 				_, err := s.pay(ctx, op, p)
-				return fmt.Sprint(op.Claims), err
+				return fmt.Sprint(op.Internal.Claims), err
 			}
 		},
 		"logs its attempts": func(s *service) {

@@ -23,6 +23,7 @@ import (
 	"once/internal/store"
 	"once/internal/testdb"
 	"once/onceadmin"
+	"once/onceshared"
 )
 
 // Env is a database and a client for one test. Its methods fail the test instead of returning errors, so call them
@@ -83,9 +84,9 @@ func newEnv(t testing.TB, database *testdb.Database, s scenario) *Env {
 }
 
 func (e *Env) newClient() {
-	e.Client = once.NewClient(e.Pool, &once.Config{
-		Concurrency: 1, Hook: e.trial.hook, Logger: slog.New(slog.NewTextHandler(e.t.Output(), nil)),
-	})
+	e.Client = once.NewClient(e.Pool, onceshared.WithHooks(once.Config{
+		Concurrency: 1, Logger: slog.New(slog.NewTextHandler(e.t.Output(), nil)),
+	}, onceshared.Hooks{Fault: e.trial.hook}))
 }
 
 // Start calls start, which builds your service as its main function would. It calls start again after every restore.

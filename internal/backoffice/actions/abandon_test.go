@@ -135,7 +135,8 @@ func TestConsent_IsRequiredStoredAndCoversOnlyWhatWasSeen(t *testing.T) {
 	refused(stale, "has run or changed")
 
 	old := submit(f.consenting(actions.Retry, key))
-	f.Exec(`UPDATE approval_requests SET consent = $1 WHERE id = $2`, fmt.Sprint(f.Op(key).Fence), old) // as in 0.3.0
+	fence := fmt.Sprint(f.Op(key).Internal.Fence)
+	f.Exec(`UPDATE approval_requests SET consent = $1 WHERE id = $2`, fence, old) // as in 0.3.0
 	refused(old, "earlier release")
 
 	require.NoError(t, f.step(f.approve, submit(f.consenting(actions.Retry, key)), bob))

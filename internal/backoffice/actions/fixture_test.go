@@ -12,6 +12,7 @@ import (
 
 	"once"
 	"once/onceadmin"
+	"once/onceshared"
 	"shop/internal/backoffice/actions"
 	"shop/internal/backoffice/auth"
 	"shop/internal/orders"
@@ -76,8 +77,8 @@ func (f *fixture) markStuck(key once.Key) once.Key {
 }
 
 // claim leaves an operation running, as a frozen worker would.
-func (f *fixture) claim(key once.Key) *once.Op {
-	op, err := f.Ops.Claim(f.T.Context(), key, &once.RunOptions{Force: true})
+func (f *fixture) claim(key once.Key) onceshared.Lease {
+	op, err := onceshared.Claim(f.T.Context(), f.Ops, key, onceshared.RunOptions{Force: true})
 	require.NoError(f.T, err)
 	return op
 }

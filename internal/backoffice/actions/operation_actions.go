@@ -68,9 +68,9 @@ var releaseLease = definition{
 	name:    ReleaseLease,
 	applies: func(t target) bool { return t.State == once.Running },
 	describe: func(t target) Action {
-		a := t.nextAttempt("Ends the expired lease of " + t.Owner + " and retries the operation.")
+		a := t.nextAttempt("Ends the expired lease of " + t.Internal.Owner + " and retries the operation.")
 		if t.beingAbandoned() {
-			a = Action{Description: "Ends the expired lease of " + t.Owner + " and tries again to cancel."}
+			a = Action{Description: "Ends the expired lease of " + t.Internal.Owner + " and tries again to cancel."}
 		}
 		return under(t.commands.Resume, a)
 	},

@@ -17,7 +17,9 @@ import (
 	"time"
 
 	"once"
+	"once/onceshared"
 	"shop/internal/platform/faultpoint"
+	"shop/internal/platform/postgres"
 )
 
 // Mode is a type of failure.
@@ -44,7 +46,7 @@ type Fault struct {
 	For   time.Duration `json:"for,omitempty"` // length of a delay or freeze
 	// Operation, if set, limits the fault to the operation with this key. Freeze and Exit still affect the whole
 	// process. To freeze only the operation, use a Delay longer than the lease, which is not renewed during [Hook] as
-	// once.Config.Hook. It is renewed while a handler calls [faultpoint.At].
+	// onceshared.Hooks.Fault. It is renewed while a handler calls [faultpoint.At].
 	Operation string `json:"operation,omitempty"`
 	// Do replaces the mode's behavior, so that a test can stop one goroutine instead of the process.
 	Do func() error `json:"-"`
@@ -96,7 +98,10 @@ func withOperation(ctx context.Context, operation string) context.Context {
 	return context.WithValue(ctx, operationKey{}, operation)
 }
 
-// Hook triggers the fault armed at point, if any. Tests use it as once.Config.Hook.
+// Hooks are the shop's hooks for a test's once.Client.
+var Hooks = onceshared.Hooks{InTx: postgres.InTx, Fault: Hook}
+
+// Hook triggers the fault armed at point, if any.
 func Hook(ctx context.Context, point string) error {
 	global := enabled.Load()
 	if global == nil {

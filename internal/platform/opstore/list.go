@@ -10,6 +10,7 @@ import (
 
 	"once"
 	"once/onceadmin"
+	"once/onceshared"
 	"shop/internal/platform/postgres"
 )
 
@@ -49,7 +50,7 @@ type Filter struct {
 	// RefSubjectType widens ProviderRef to also match subjects of this type that have the reference as their ID.
 	RefSubjectType string
 
-	// NeedsAttention matches operations that are stuck, or unfinished past Operation.DeadlineAt.
+	// NeedsAttention matches operations that are stuck, or unfinished past their deadline.
 	NeedsAttention bool
 
 	// CancelRequested matches operations that an operator has asked to abandon. If one succeeded, that came too late.
@@ -79,9 +80,9 @@ func CursorOf(op once.Operation, s Sort) Cursor {
 	case s == DueFirst && op.DueAt != nil:
 		c.At = op.DueAt.UnixMicro()
 	case s == MostClaims:
-		c.At = op.Claims
+		c.At = op.Internal.Claims
 	case s == MostReplays:
-		c.At = op.Replays
+		c.At = op.Internal.Replays
 	}
 	return c
 }
@@ -98,7 +99,12 @@ func (q Queries) List(ctx context.Context, f Filter) ([]once.Operation, error) {
 	if f.Limit > 0 {
 		order += " LIMIT @limit"
 	}
-	return queryAll[once.Operation](ctx, q.db, "listing operations", "SELECT "+onceadmin.ColumnsSQL+from+order, args)
+	rows, _ := q.db.Query(ctx, "SELECT "+onceadmin.ColumnsSQL+from+order, args)
+	ops, err := pgx.CollectRows(rows, onceshared.RowToOperation)
+	if err != nil {
+		return nil, fmt.Errorf("listing operations: %w", err)
+	}
+	return ops, nil
 }
 
 // OfKind returns all of a subject's operations of one kind, oldest first.

@@ -12,6 +12,7 @@ import (
 
 	"once"
 	"once/onceadmin"
+	"once/onceshared"
 	"shop/internal/platform/postgres"
 )
 
@@ -67,7 +68,7 @@ func (q Queries) Existing(ctx context.Context, keys []once.Key) (map[once.Key]bo
 // queryOperation returns the first row, or once.ErrNotFound.
 func queryOperation(ctx context.Context, db postgres.DB, sql string, args ...any) (once.Operation, error) {
 	rows, _ := db.Query(ctx, sql, args...)
-	op, err := pgx.CollectOneRow(rows, pgx.RowToStructByName[once.Operation])
+	op, err := pgx.CollectOneRow(rows, onceshared.RowToOperation)
 	if errors.Is(err, pgx.ErrNoRows) {
 		return op, once.ErrNotFound
 	}

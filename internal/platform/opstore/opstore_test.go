@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"once"
+	"once/onceshared"
 	"shop/internal/dev/testutil/dbtest"
 	"shop/internal/platform/opstore"
 )
@@ -29,7 +30,7 @@ func TestList_FiltersAndPaginates(t *testing.T) {
 	}
 	finish := func(id string, cause error) once.Key {
 		key := enqueue(id)
-		op, err := client.Claim(ctx, key, nil)
+		op, err := onceshared.Claim(ctx, client, key, onceshared.RunOptions{})
 		require.NoError(t, err)
 		op.SetProviderRef("ref_" + id)
 		require.NoError(t, op.Finish(ctx, nil, cause))

@@ -22,6 +22,7 @@ import (
 
 	"once"
 	"once/onceadmin"
+	"once/onceshared"
 	"once/oncestripe"
 	"shop/internal/backoffice/auth"
 	"shop/internal/dev/testutil/simtest"
@@ -217,7 +218,8 @@ func (f *fixture) work() {
 			ops, err := onceadmin.NewQueries(f.Pool).List(f.T.Context(), onceadmin.Filter{State: state})
 			require.NoError(f.T, err)
 			for _, op := range ops {
-				_, err := f.Ops.Run(f.T.Context(), op.Key, &once.RunOptions{Early: state == once.Waiting})
+				opts := onceshared.RunOptions{Early: state == once.Waiting}
+				_, err := onceshared.Run(f.T.Context(), f.Ops, op.Key, opts)
 				require.NoError(f.T, err)
 			}
 		}

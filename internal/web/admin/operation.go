@@ -50,8 +50,9 @@ func (a *Admin) operation(c *gin.Context) error {
 	if isAPI(c) {
 		return writeJSON(c, append(fieldsObject(operationFields(op)), object{
 			{"explanation", explanation}, {"next_step", next},
-			{"identity", op.Identity}, {"params", op.Params}, {"fingerprint", op.Fingerprint}, {"result", op.Result},
-			{"outcome_unknown", op.OutcomeUnknown}, {"first_sent_at", op.FirstSentAt}, {"event", eventValue},
+			{"identity", op.Identity}, {"params", op.Params}, {"fingerprint", op.Internal.Fingerprint},
+			{"result", op.Result},
+			{"outcome_unknown", op.OutcomeUnknown}, {"first_sent_at", op.Internal.FirstSentAt}, {"event", eventValue},
 			{"provider_url", orNil(a.stripeURL(op.ProviderRef))}, {"actions", actionsJSON(forms)},
 			{"timeline", t.sorted()}, {"at", now},
 		}...))
@@ -63,8 +64,8 @@ func (a *Admin) operation(c *gin.Context) error {
 		Explanation: explanation, Next: next,
 		OutcomeUnknown: op.OutcomeUnknown && !unknownExplained, TooLate: tooLateToAbandon(op),
 		Identity: indent(op.Identity), Params: indent(op.Params), Result: indent(op.Result), Event: eventText,
-		Fingerprint: op.Fingerprint, ProviderRef: op.ProviderRef, ProviderURL: a.stripeURL(op.ProviderRef),
-		DueAt: deref(op.DueAt), FirstSentAt: deref(op.FirstSentAt),
+		Fingerprint: op.Internal.Fingerprint, ProviderRef: op.ProviderRef, ProviderURL: a.stripeURL(op.ProviderRef),
+		DueAt: deref(op.DueAt), FirstSentAt: deref(op.Internal.FirstSentAt),
 		Timeline: t.sorted(), Waterfall: t.waterfall(), Actions: forms, JSONURL: jsonURL(operationURL(op.Key)),
 	}
 	v.EventsURL = eventsURL(op)
@@ -72,7 +73,7 @@ func (a *Admin) operation(c *gin.Context) error {
 	if a.Hooks.Operation != nil {
 		a.Hooks.Operation(op, &v)
 	}
-	if span := telemetry.Parse(op.Traceparent); span.IsSampled() {
+	if span := telemetry.Parse(op.Internal.Traceparent); span.IsSampled() {
 		v.TraceID = span.TraceID().String()
 		v.TraceURL = strings.ReplaceAll(a.TraceURL, "{trace_id}", v.TraceID)
 	}
@@ -120,8 +121,9 @@ func operationSummary(op once.Operation) views.OperationRow {
 		Key: string(op.Key), URL: operationURL(op.Key), Kind: operationLabel(op),
 		Subject: op.SubjectType + " " + op.SubjectID,
 		State:   string(op.State), Reason: statusLabel(op), Outcome: string(op.Outcome),
-		Owner: op.Owner, LeaseUntil: deref(dueAtIf(op, once.Running)),
-		Fence: op.Fence, Claims: op.Claims, Replays: op.Replays, LastError: op.Error, CreatedAt: op.CreatedAt,
+		Owner: op.Internal.Owner, LeaseUntil: deref(dueAtIf(op, once.Running)),
+		Fence: op.Internal.Fence, Claims: op.Internal.Claims, Replays: op.Internal.Replays,
+		LastError: op.Error, CreatedAt: op.CreatedAt,
 	}
 }
 

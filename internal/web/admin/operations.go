@@ -277,21 +277,32 @@ func identifyOperation(op once.Operation) []field {
 	}
 }
 
+// stateSince returns when an operation entered its current state.
+func stateSince(op once.Operation) time.Time {
+	switch claimedAt := op.Internal.ClaimedAt; {
+	case op.State == once.Running && claimedAt != nil:
+		return *claimedAt
+	case op.FinishedAt != nil:
+		return *op.FinishedAt
+	}
+	return op.UpdatedAt
+}
+
 func operationFields(op once.Operation) []field {
 	amount := amountOf(op.Params)
 	return append(identifyOperation(op),
 		num("amount", "Amount", optionalMoneyCell(amount)),
 		data("currency", amount.Currency),
 		col("state", "State", stateCell(op)),
-		data("since", op.Since()),
+		data("since", stateSince(op)),
 		data("outcome", op.Outcome),
 		data("reason", currentReason(op)),
 		data("cancel_requested", op.CancelRequested),
-		col("owner", "Worker", withCountdown(textCell(op.Owner), "lease expires", dueAtIf(op, once.Running))),
+		col("owner", "Worker", withCountdown(textCell(op.Internal.Owner), "lease expires", dueAtIf(op, once.Running))),
 		data("due_at", op.DueAt),
-		data("fence", op.Fence),
-		num("claims", "Claims", counterCell(op.Claims, 1)),
-		num("replays", "Replays", counterCell(op.Replays, 0)),
+		data("fence", op.Internal.Fence),
+		num("claims", "Claims", counterCell(op.Internal.Claims, 1)),
+		num("replays", "Replays", counterCell(op.Internal.Replays, 0)),
 		col("error", "Last error", errorCell(op.Error)),
 		data("provider_ref", op.ProviderRef),
 		num("created_at", "Age", ageCell(op.CreatedAt)),
@@ -310,7 +321,7 @@ func stateCell(op once.Operation) cell {
 	c := withCountdown(badgeCell(string(op.State)), "retry", dueAtIf(op, once.Waiting))
 	c.Extra, c.Note = string(op.Outcome), statusLabel(op)
 	if op.State != once.Done {
-		c.At = op.Since()
+		c.At = stateSince(op)
 	}
 	if tooLateToAbandon(op) {
 		c.Tone = ui.NoticeWarn

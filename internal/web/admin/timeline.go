@@ -146,7 +146,7 @@ func (t *timeline) addSubject(ctx context.Context, op once.Operation) error {
 	for _, other := range related {
 		if other.Key != op.Key {
 			t.add(timelineEntry{
-				At: other.Since(), Category: "related", Type: "related", Title: operationLabel(other),
+				At: stateSince(other), Category: "related", Type: "related", Title: operationLabel(other),
 				Note: cmp.Or(string(other.Outcome), string(other.State)), URL: operationURL(other.Key),
 			})
 		}
@@ -227,7 +227,9 @@ func (t *timeline) addRequestResult(ctx context.Context, op once.Operation) erro
 	number, err := t.requestOrder(ctx, requestID)
 	if number != "" {
 		url := subjectURL(orders.SubjectType, number)
-		t.add(timelineEntry{At: op.Since(), Category: "related", Type: "related", Title: "Order " + number, URL: url})
+		t.add(timelineEntry{
+			At: stateSince(op), Category: "related", Type: "related", Title: "Order " + number, URL: url,
+		})
 	}
 	return err
 }

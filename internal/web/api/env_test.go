@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"once"
+	"once/onceshared"
 	"shop/internal/backoffice/auth"
 	"shop/internal/dev/fault"
 	"shop/internal/dev/testutil/dbtest"
@@ -26,7 +27,6 @@ import (
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/installation"
 	"shop/internal/platform/mail"
-	"shop/internal/platform/postgres"
 	"shop/internal/platform/secrets"
 	"shop/internal/receipts"
 	"shop/internal/web"
@@ -91,9 +91,9 @@ func newEnv(t *testing.T, o options) *env {
 	e.box, err = secrets.NewBox(bytes.Repeat([]byte("k"), secrets.KeySize))
 	require.NoError(t, err)
 	e.orders, e.auth = orders.NewStore(e.pool), auth.NewStore(e.pool)
-	e.ops = once.NewClient(e.pool, &once.Config{
-		InTx: postgres.InTx, Hook: fault.Hook, Owner: "web/1", Logger: discardLog, LeaseTTL: 15 * time.Second,
-	})
+	e.ops = once.NewClient(e.pool, onceshared.WithHooks(once.Config{
+		Owner: "web/1", Logger: discardLog, LeaseTTL: 15 * time.Second,
+	}, fault.Hooks))
 	require.NoError(t, e.orders.Seed(ctx, "usd"))
 	require.NoError(t, e.auth.AddKey(ctx, defaultKey, orders.DefaultMerchant))
 	require.NoError(t, e.auth.AddKey(ctx, otherKey, "other"))

@@ -7,16 +7,16 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"once"
+	"once/onceshared"
 	"shop/internal/dev/fault"
 	"shop/internal/dev/testutil/dbtest"
-	"shop/internal/platform/postgres"
 	"shop/internal/web/live"
 )
 
 func TestHub_NotifiesOnlyWatchersOfChangedSubjects(t *testing.T) {
 	t.Parallel()
 	pool := dbtest.New(t)
-	ops := once.NewClient(pool, &once.Config{InTx: postgres.InTx, Hook: fault.Hook})
+	ops := once.NewClient(pool, onceshared.WithHooks(once.Config{}, fault.Hooks))
 	custom, version := live.Subject{Type: "custom"}, 0
 	hub := live.NewHub(pool, live.Options{Sources: map[live.Subject]live.Source{
 		custom: func(context.Context) (any, error) { return version, nil },
@@ -47,7 +47,7 @@ func TestHub_NotifiesOnlyWatchersOfChangedSubjects(t *testing.T) {
 
 	_, err = kind.Enqueue(t.Context(), ops, 1, nil)
 	require.NoError(t, err)
-	_, err = ops.Claim(t.Context(), key, nil)
+	_, err = onceshared.Claim(t.Context(), ops, key, onceshared.RunOptions{})
 	require.NoError(t, err)
 	require.ElementsMatch(t, []live.Subject{live.Order(1), live.Operation(key)}, poll())
 	version++

@@ -15,6 +15,7 @@ import (
 	"once"
 	"once/internal/testdb"
 	"once/onceadmin"
+	"once/onceshared"
 )
 
 // Schema is not in search_path and needs quoting, so any statement with an unqualified table fails.
@@ -125,9 +126,9 @@ func (f Fixture) Lock(keys ...once.Key) (unlock func()) {
 }
 
 // Lease claims an operation, even before it is due.
-func (f Fixture) Lease(key once.Key) *once.Op {
+func (f Fixture) Lease(key once.Key) onceshared.Lease {
 	f.T.Helper()
-	op, err := f.Claim(f.T.Context(), key, &once.RunOptions{Early: true})
+	op, err := onceshared.Claim(f.T.Context(), f.Client, key, onceshared.RunOptions{Early: true})
 	require.NoError(f.T, err)
 	return op
 }
