@@ -16,6 +16,7 @@ import (
 	"once"
 	"once/internal/optest"
 	"once/onceadmin"
+	"once/onceadmin/adminshared"
 	"once/onceshared"
 )
 
@@ -91,7 +92,7 @@ func TestCall_WithoutLookupStopsBeforeTheKeyExpires(t *testing.T) {
 		require.Empty(t, p.keys, "%+v is not an operator's retry", opts)
 	}
 
-	require.NoError(t, f.Commands.Resume(ctx, f.Read(key)))
+	require.NoError(t, adminshared.Resume(ctx, f.DB, f.Read(key)))
 	require.ErrorIs(t, f.Commands.Retry(ctx, f.MustRun(key), nil), onceadmin.ErrNeedsConsent)
 	require.NoError(t, f.Commands.Retry(ctx, f.Read(key), f.Consent(key)))
 	require.True(t, f.MustRun(key).Succeeded())

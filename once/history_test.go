@@ -13,6 +13,7 @@ import (
 	"once"
 	"once/internal/optest"
 	"once/onceadmin"
+	"once/onceadmin/adminshared"
 	"once/onceshared"
 )
 
@@ -334,7 +335,7 @@ func (h *history) resolve(m *modelOp, v view) {
 // reschedule selects every reason for waiting, including a RunAt that has not come.
 func (h *history) reschedule() {
 	reasons := []once.Reason{once.ReasonOutcomeUnknown, "snoozed", "scheduled"}
-	n, err := h.f.Commands.Reschedule(ctx, onceadmin.RescheduleParams{Reasons: reasons})
+	n, err := adminshared.Reschedule(ctx, h.f.DB, adminshared.RescheduleParams{Reasons: reasons})
 	require.NoError(h.t, err)
 	h.t.Logf("Reschedule: %d changed", n)
 	h.reach("Reschedule changes an operation", n > 0)

@@ -12,7 +12,7 @@ import (
 
 	"once"
 	"once/internal/optest"
-	"once/onceadmin"
+	"once/onceadmin/adminshared"
 	"once/onceshared"
 )
 
@@ -151,7 +151,7 @@ func TestLease_RecordsCallsWithARejectedWrite(t *testing.T) {
 	f.MakeDue(stale.Key)
 	require.ErrorIs(t, complete(stale), once.ErrLeaseLost)
 
-	var detail onceadmin.EventDetail
+	var detail adminshared.EventDetail
 	err := f.DB.QueryRow(ctx, `SELECT detail FROM operation_events WHERE type = 'fenced_off'`).Scan(&detail)
 	require.NoError(t, err)
 	require.Len(t, detail.Calls, 1)

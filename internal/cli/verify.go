@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"once/onceadmin"
+	"once/onceadmin/adminshared"
 	"shop/internal/app"
 	"shop/internal/platform/jsonbody"
 )
@@ -68,7 +68,7 @@ type opkeyCmd struct {
 }
 
 func (c *opkeyCmd) Run(e *Env) error {
-	key, canonical, err := onceadmin.DeriveKey(c.Kind, jsonbody.TrimBOM([]byte(c.Identity)))
+	key, canonical, err := adminshared.DeriveKey(c.Kind, jsonbody.TrimBOM([]byte(c.Identity)))
 	if err != nil {
 		return err
 	}

@@ -13,7 +13,7 @@ import (
 	sdk "github.com/stripe/stripe-go/v76"
 
 	"once"
-	"once/onceadmin"
+	"once/onceadmin/adminshared"
 	"once/onceshared"
 	"shop/internal/dev/testutil/dbtest"
 	"shop/internal/orders"
@@ -45,7 +45,7 @@ func TestCharge_CreatesConfirmsAndRecords(t *testing.T) {
 // https://github.com/tempoxyz/pympp/pull/155
 func TestChargeKey_DependsOnlyOnThePublicID(t *testing.T) {
 	t.Parallel()
-	want, _, err := onceadmin.DeriveKey("charge", []byte(`{"orderId": "ord_x", "attempt": 1}`))
+	want, _, err := adminshared.DeriveKey("charge", []byte(`{"orderId": "ord_x", "attempt": 1}`))
 	require.NoError(t, err)
 	for number, card := range map[int]string{1001: "pm_a", 1002: "pm_b"} {
 		request, err := payments.ChargeRequestFor(fmt.Appendf(nil, `{

@@ -11,7 +11,7 @@ import (
 	sdk "github.com/stripe/stripe-go/v76"
 
 	"once"
-	"once/onceadmin"
+	"once/onceadmin/adminshared"
 	"once/onceshared"
 	"once/oncestripe"
 	"shop/internal/outbox"
@@ -183,7 +183,7 @@ func (s *Service) reverseRefund(ctx context.Context, tx pgx.Tx, payment Payment,
 	s.log.ErrorContext(ctx, "refund reversed", "order", refund.OrderID, "refund", refund.PublicID)
 	if refund.OpKey != "" {
 		check := once.CallInfo{Name: "retrieve", Result: string(remote.Status), Error: message}
-		err := onceadmin.NewCommands(tx).RecordCall(ctx, refund.OpKey, opstore.SourceWebhook, check)
+		err := adminshared.RecordCall(ctx, tx, refund.OpKey, opstore.SourceWebhook, check)
 		if err != nil {
 			return err
 		}

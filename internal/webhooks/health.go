@@ -10,7 +10,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"once"
-	"once/onceadmin"
+	"once/onceadmin/adminshared"
 	"shop/internal/outbox"
 	"shop/internal/platform/backoff"
 	"shop/internal/platform/postgres"
@@ -118,7 +118,7 @@ func rescheduleBacklog(ctx context.Context, db postgres.DB, before Endpoint, now
 	if now.Sub(*before.FailingSince) > outageAfter {
 		reasons = append(reasons, ReasonEndpointFailing)
 	}
-	_, err := onceadmin.NewCommands(db).Reschedule(ctx, onceadmin.RescheduleParams{
+	_, err := adminshared.Reschedule(ctx, db, adminshared.RescheduleParams{
 		Reasons: reasons, SubjectType: EndpointSubject, SubjectID: before.ID, Within: 5 * time.Second,
 	})
 	return err

@@ -34,7 +34,11 @@ type Verdict struct {
 }
 
 // Availability has the verdict on each command.
-type Availability struct{ Retry, Resume, Abandon, Resolve Verdict }
+type Availability struct {
+	Retry, Abandon, Resolve Verdict
+
+	resume Verdict
+}
 
 // Available says which commands apply to op at the time now, which should come from the database's clock. [Commands]
 // enforces exactly these rules, so use it to decide what to offer an operator.
@@ -45,7 +49,7 @@ func Available(op once.Operation, now time.Time) Availability {
 	}
 	if op.Reason == once.ReasonTransactionEnded {
 		refused := Verdict{Err: refuse(ErrStateChanged, "its changes may have committed, so it can only be resolved")}
-		return Availability{Retry: refused, Resume: refused, Abandon: refused}
+		return Availability{Retry: refused, resume: refused, Abandon: refused}
 	}
 
 	stuck, run := op.State == once.Stuck, refuseToRun(op, now)
@@ -66,7 +70,7 @@ func Available(op once.Operation, now time.Time) Availability {
 	retry.ConsentToken = token
 	return Availability{
 		Retry:   retry,
-		Resume:  Verdict{Err: resume},
+		resume:  Verdict{Err: resume},
 		Abandon: Verdict{NeedsConsent: needed, AcceptsConsent: needed || abandonStuck, ConsentToken: token},
 		Resolve: Verdict{Err: refuseToResolve(op, now)},
 	}

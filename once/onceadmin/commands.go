@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/jackc/pgx/v5"
-
 	"once"
 	"once/internal/store"
 )
@@ -24,34 +22,6 @@ func (c Commands) InSchema(schema string) Commands {
 	return Commands{db: store.Schema(schema).On(c.db)}
 }
 
-// RescheduleParams are the parameters of [Commands.Reschedule].
-type RescheduleParams struct {
-	Reasons                []once.Reason // selects operations waiting for one of these
-	SubjectType, SubjectID string        // optionally restricts them to one subject
-	Within                 time.Duration // retries are spread randomly over this period
-}
-
-// Reschedule moves the retries of waiting operations forward, for example when a provider has recovered.
-// It returns the number of operations changed, which never include one whose RunAt has yet to come.
-func (c Commands) Reschedule(ctx context.Context, p RescheduleParams) (int, error) {
-	tag, err := c.db.Exec(ctx, `
-		UPDATE /* schema */operations
-		SET due_at = clock_timestamp() + random() * @within::interval
-		WHERE op_key IN (
-			SELECT op_key
-			FROM /* schema */operations
-			WHERE state = 'waiting' AND reason = ANY(@reasons) AND created_at <= clock_timestamp()
-				AND (@type = '' OR subject_type = @type AND subject_id = @id)
-				AND due_at > (SELECT clock_timestamp() + @within::interval)
-			FOR NO KEY UPDATE SKIP LOCKED
-		)`,
-		pgx.NamedArgs{"within": p.Within, "reasons": texts(p.Reasons), "type": p.SubjectType, "id": p.SubjectID})
-	if err != nil {
-		return 0, fmt.Errorf("rescheduling operations waiting for %q: %w", p.Reasons, err)
-	}
-	return int(tag.RowsAffected()), nil
-}
-
 // Action is an operator's action, as shown on the timeline.
 type Action struct {
 	Name   string   `json:"action"` // such as "retry"
@@ -62,18 +32,7 @@ type Action struct {
 
 // RecordAction adds an operator's action to the timeline. It returns ErrNotFound for an unknown key.
 func (c Commands) RecordAction(ctx context.Context, key once.Key, a Action) error {
-	return insertEvent(ctx, c.db, key, EventOperatorAction, "operator", a)
-}
-
-// RecordCall adds a provider call made without a lease, such as a later status check, to the timeline.
-// It returns ErrNotFound for an unknown key.
-func (c Commands) RecordCall(ctx context.Context, key once.Key, source string, call once.CallInfo) error {
-	return insertEvent(ctx, c.db, key, EventProviderCall, source, call)
-}
-
-// RecordReplay counts a duplicate request for a finished operation. It does nothing for any other operation.
-func (c Commands) RecordReplay(ctx context.Context, key once.Key, source string) error {
-	return store.RecordReplay(ctx, c.db, key, source, "")
+	return store.InsertEvent(ctx, c.db, key, EventOperatorAction, "operator", a)
 }
 
 // PurgeExpired purges up to limit operations that finished more than age ago and whose TTL has ended, and returns
@@ -132,7 +91,8 @@ func (c Commands) Purge(ctx context.Context, kind string, age time.Duration, lim
 	return int(tag.RowsAffected()), nil
 }
 
-// Delete deletes a finished operation with its timeline, unless it has a Location. A later duplicate runs again.
+// Delete deletes a finished operation with its timeline, unless it has a Location. Use it to erase what
+// [Commands.Rewrite] cannot change. A later duplicate runs again.
 func (c Commands) Delete(ctx context.Context, key once.Key) error {
 	_, err := c.db.Exec(ctx, `
 		WITH deleted AS (

@@ -10,15 +10,7 @@ import (
 	"once/onceshared"
 )
 
-// Parts of a query on the operations table, for what [Filter] cannot express. Their text can change in any release.
-const (
-	// ColumnsSQL is the select list that pgx.RowToStructByName scans into a once.Operation.
-	ColumnsSQL = store.Columns
-	// NeedsAttentionSQL is the condition of Filter.NeedsAttention. It is NULL for an operation that is done.
-	NeedsAttentionSQL = store.NeedsAttention
-)
-
-// Filter selects operations. Zero fields match everything. For any other condition or order, see [ColumnsSQL].
+// Filter selects operations. Zero fields match everything.
 type Filter struct {
 	Kind        string
 	State       once.State
@@ -59,7 +51,7 @@ const listSQL = `
 // List returns the operations that match f, newest first.
 func (q Queries) List(ctx context.Context, f Filter) ([]once.Operation, error) {
 	args := pgx.NamedArgs{
-		"kind": f.Kind, "state": f.State, "reason": f.Reason, "outcome": f.Outcome, "keys": texts(f.Keys),
+		"kind": f.Kind, "state": f.State, "reason": f.Reason, "outcome": f.Outcome, "keys": store.Texts(f.Keys),
 		"prefix": f.KeyPrefix, "ref": f.ProviderRef, "attention": f.NeedsAttention, "limit": max(f.Limit, 0),
 		"narrow":     f.Keys != nil || f.KeyPrefix != "" || f.ProviderRef != "" || f.NeedsAttention,
 		"unfinished": f.Reason != "" || f.State != "" && f.State != once.Done,

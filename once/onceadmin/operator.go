@@ -25,10 +25,16 @@ func (c Commands) Retry(ctx context.Context, op once.Operation, consent *Consent
 	return c.command(ctx, "retrying", op, allow, runAgainSQL, consent.name(), consent.time(), false)
 }
 
-// Resume is like Retry, but takes no decision: it keeps a request to abandon op, and neither needs nor gives consent.
-// Use it when the provider's state may have changed. The handler becomes stuck again if it has not.
-func (c Commands) Resume(ctx context.Context, op once.Operation) error {
-	allow := func(a Availability) error { return a.Resume.Err }
+func init() {
+	store.Resume = func(ctx context.Context, db store.DB, op any) error {
+		return NewCommands(db).resume(ctx, op.(once.Operation))
+	}
+	store.RefuseToResume = func(op any, now time.Time) error { return Available(op.(once.Operation), now).resume.Err }
+}
+
+// resume is adminshared.Resume.
+func (c Commands) resume(ctx context.Context, op once.Operation) error {
+	allow := func(a Availability) error { return a.resume.Err }
 	return c.command(ctx, "resuming", op, allow, runAgainSQL, "", nil, op.CancelRequested)
 }
 

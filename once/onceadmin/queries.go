@@ -10,6 +10,7 @@ import (
 	"fmt"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 
 	"once"
 	"once/internal/store"
@@ -17,7 +18,11 @@ import (
 )
 
 // DB runs statements. It is implemented by *pgxpool.Pool, *pgx.Conn and pgx.Tx.
-type DB = store.DB
+type DB interface {
+	Exec(ctx context.Context, sql string, args ...any) (pgconn.CommandTag, error)
+	Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error)
+	QueryRow(ctx context.Context, sql string, args ...any) pgx.Row
+}
 
 // Queries reads operations and their timelines.
 type Queries struct{ db DB }
@@ -45,19 +50,6 @@ func (q Queries) BySubject(ctx context.Context, subjectType, subjectID string) (
 			LIMIT 500
 		) latest
 		ORDER BY created_at, op_key`, subjectType, subjectID)
-}
-
-// texts converts a slice for use as a parameter, keeping nil. Without prepared statements, as behind PgBouncer, pgx
-// cannot encode a slice of a named type.
-func texts[S ~string](values []S) []string {
-	if values == nil {
-		return nil
-	}
-	converted := make([]string, len(values))
-	for i, v := range values {
-		converted[i] = string(v)
-	}
-	return converted
 }
 
 // queryAll scans every row. action describes the query in errors.

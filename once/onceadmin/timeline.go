@@ -3,13 +3,11 @@ package onceadmin
 import (
 	"context"
 	"encoding/json"
-	"fmt"
 	"time"
 
-	"once"
-	"once/internal/store"
-
 	"github.com/jackc/pgx/v5"
+
+	"once"
 )
 
 // Timeline event types. Enqueueing has no event; see Operation.CreatedAt. RunTx records no EventClaimed.
@@ -36,48 +34,9 @@ type Event struct {
 	Fence  int64
 	Owner  string
 	Source string // where the delivery came from, such as "queue", "sweeper", "http" or "operator"
-	// Detail is a once.CallInfo for EventProviderCall, an Action for EventOperatorAction, and otherwise an
-	// EventDetail or nil.
+	// Detail is a once.CallInfo for EventProviderCall, an Action for EventOperatorAction, and otherwise nil or a
+	// JSON object for display, whose fields may change.
 	Detail json.RawMessage
-}
-
-// EventDetail is the decoded Event.Detail. The comments name the event types that set each field.
-type EventDetail struct {
-	Outcome    once.Outcome `json:"outcome,omitempty"`    // completed
-	RequestID  string       `json:"request_id,omitempty"` // completed, replayed
-	Reason     once.Reason  `json:"reason,omitempty"`     // waiting, stuck
-	Error      string       `json:"error,omitempty"`      // waiting, stuck
-	Unknown    bool         `json:"unknown,omitempty"`    // waiting, stuck: the outcome is unknown
-	AfterMS    int64        `json:"after_ms,omitempty"`   // waiting: the delay before the retry
-	From       string       `json:"from,omitempty"`       // taken_over: the previous lease holder
-	LeaseUntil time.Time    `json:"lease_until,omitzero"` // lease_expired
-	Refused    string       `json:"refused,omitempty"`    // fenced_off: the rejected write, such as "completing"
-	Calls      []TimedCall  `json:"calls,omitempty"`      // fenced_off: the calls that the write would have recorded
-}
-
-// TimedCall is a provider call and the time at which it returned.
-type TimedCall struct {
-	once.CallInfo
-	At time.Time `json:"at"`
-}
-
-func insertEvent(ctx context.Context, db DB, key once.Key, eventType string, source string, detail any) error {
-	encoded, err := store.Marshal(detail)
-	if err != nil {
-		return err
-	}
-	tag, err := db.Exec(ctx, `
-		INSERT INTO /* schema */operation_events (op_key, type, fence, source, detail)
-		SELECT op_key, $2, fence, $3, $4::text::jsonb
-		FROM /* schema */operations
-		WHERE op_key = $1`, key, eventType, source, string(encoded))
-	if err == nil && tag.RowsAffected() == 0 {
-		err = once.ErrNotFound
-	}
-	if err != nil {
-		return fmt.Errorf("recording %s for operation %s: %w", eventType, key, err)
-	}
-	return nil
 }
 
 // Timeline returns an operation's latest 1,000 events, oldest first.

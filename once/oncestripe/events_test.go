@@ -16,6 +16,7 @@ import (
 	"once"
 	"once/internal/store"
 	"once/onceadmin"
+	"once/onceadmin/adminshared"
 	"once/oncetest"
 	"once/stripesim"
 )
@@ -270,7 +271,7 @@ func TestEvents_DoNotRepeatWorkThatAnOperatorMayHaveDone(t *testing.T) {
 			require.Empty(t, s.granted())
 			alert := s.requireAlerts(ReasonConflictingEvent)[0]
 			require.Contains(t, alert.Error, `"Session":"cs_1"`)
-			require.ErrorIs(t, onceadmin.NewCommands(s.Pool).Resume(t.Context(), alert), onceadmin.ErrStateChanged)
+			require.ErrorIs(t, adminshared.Resume(t.Context(), s.Pool, alert), onceadmin.ErrStateChanged)
 			s.retry(alert)
 			require.Equal(t, []string{"cs_1"}, s.granted())
 		})

@@ -15,6 +15,7 @@ import (
 	"once"
 	"once/internal/optest"
 	"once/onceadmin"
+	"once/onceadmin/adminshared"
 	"once/onceshared"
 	"once/stripesim"
 )
@@ -347,7 +348,7 @@ func (w *world) finish() {
 	for _, period := range []time.Duration{0, lease, lease, lease, 20 * time.Minute, week, time.Hour, time.Hour} {
 		for _, op := range w.unfinished() {
 			if op.Reason == ReasonPermissionDenied && op.State == once.Stuck {
-				require.NoError(w.t, w.Commands.Resume(context.Background(), op))
+				require.NoError(w.t, adminshared.Resume(context.Background(), w.DB, op))
 			}
 		}
 		w.work(period)

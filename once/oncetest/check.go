@@ -10,6 +10,7 @@ import (
 
 	"once"
 	"once/onceadmin"
+	"once/onceadmin/adminshared"
 )
 
 // summary is how a subtest has ended.
@@ -226,7 +227,7 @@ func (e *Env) timelines() string {
 func describeEvent(event onceadmin.Event) string {
 	words := fmt.Sprintln(event.Type)
 	var call once.CallInfo
-	var detail onceadmin.EventDetail
+	var detail adminshared.EventDetail
 	if event.Type == onceadmin.EventProviderCall && json.Unmarshal(event.Detail, &call) == nil {
 		words = fmt.Sprintln("request", call.Name, call.Result, call.Error)
 	} else if json.Unmarshal(event.Detail, &detail) == nil {

@@ -6,6 +6,7 @@ import (
 
 	"once"
 	"once/onceadmin"
+	"once/onceadmin/adminshared"
 	"shop/internal/backoffice/kinds"
 	"shop/internal/payments"
 	"shop/internal/platform/opstore"
@@ -40,7 +41,7 @@ var retry = definition{
 	},
 	perform: func(ctx context.Context, c change) (once.Key, error) {
 		if c.target.State == once.Done {
-			return "", c.admin.RecordReplay(ctx, c.Key, opstore.SourceOperator)
+			return "", adminshared.RecordReplay(ctx, c.tx, c.Key, opstore.SourceOperator)
 		}
 		return "", c.admin.Retry(ctx, c.target.Operation, c.consent())
 	},
@@ -59,7 +60,7 @@ var checkStatus = definition{
 		case t.Attempts == 0 && !t.OutcomeUnknown:
 			a = unavailable("No request to Stripe has been recorded. Retry the operation instead.")
 		}
-		return under(t.commands.Resume, a)
+		return under(t.resume, a)
 	},
 	perform: resume,
 }
@@ -72,13 +73,13 @@ var releaseLease = definition{
 		if t.beingAbandoned() {
 			a = Action{Description: "Ends the expired lease of " + t.Internal.Owner + " and tries again to cancel."}
 		}
-		return under(t.commands.Resume, a)
+		return under(t.resume, a)
 	},
 	perform: resume,
 }
 
 func resume(ctx context.Context, c change) (once.Key, error) {
-	return "", c.admin.Resume(ctx, c.target.Operation)
+	return "", adminshared.Resume(ctx, c.tx, c.target.Operation)
 }
 
 // abandon leaves a payment operation to a worker, which asks Stripe. Any other is resolved at once.

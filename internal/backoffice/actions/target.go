@@ -9,6 +9,7 @@ import (
 
 	"once"
 	"once/onceadmin"
+	"once/onceadmin/adminshared"
 	"shop/internal/backoffice/kinds"
 	"shop/internal/orders"
 	"shop/internal/payments"
@@ -22,6 +23,7 @@ import (
 type target struct {
 	once.Operation
 	commands onceadmin.Availability
+	resume   onceadmin.Verdict
 	amount   money.Money // what the operation itself moves
 
 	charge           payments.Charge   // unless it has succeeded
@@ -35,7 +37,10 @@ type target struct {
 // newTarget builds a target without querying the database, which is sufficient for Retry.
 func newTarget(op once.Operation, now time.Time) target {
 	amount, _ := payments.OperationAmount(op) // an operation with invalid parameters cannot move money
-	return target{Operation: op, commands: onceadmin.Available(op, now), amount: amount}
+	return target{
+		Operation: op, commands: onceadmin.Available(op, now), resume: adminshared.ResumeVerdict(op, now),
+		amount: amount,
+	}
 }
 
 func orphanTarget(intentID string, amount money.Money) target {

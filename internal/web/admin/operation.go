@@ -13,6 +13,7 @@ import (
 
 	"once"
 	"once/onceadmin"
+	"once/onceadmin/adminshared"
 	"shop/internal/backoffice/kinds"
 	"shop/internal/payments"
 	"shop/internal/platform/apperr"
@@ -138,7 +139,7 @@ func (a *Admin) inspector(c *gin.Context) error {
 		return render(http.StatusOK)
 	}
 
-	key, canonical, err := onceadmin.DeriveKey(v.Kind, []byte(v.Identity))
+	key, canonical, err := adminshared.DeriveKey(v.Kind, []byte(v.Identity))
 	if !json.Valid([]byte(v.Identity)) {
 		v.Error = `Enter valid JSON, such as {"orderId":"ord_…","attempt":1}.`
 	} else if err != nil {

@@ -21,6 +21,14 @@ var (
 	CustomRoute func(name string, since time.Time, handle func(context.Context, []byte) error, types []string) any
 )
 
+// Package onceadmin sets these for package adminshared. op is a once.Operation.
+var (
+	// Resume is adminshared.Resume.
+	Resume func(ctx context.Context, db DB, op any) error
+	// RefuseToResume returns the reason, if any, why Resume does not apply to op.
+	RefuseToResume func(op any, now time.Time) error
+)
+
 // EventRecordPrefix precedes a route's name in the kind of its records of Stripe's events. It is part of their keys,
 // and dates from when only the events that needed a retry were recorded.
 const EventRecordPrefix = "stripe-event-retry:"

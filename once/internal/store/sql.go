@@ -84,3 +84,23 @@ const replaySQL = `
 	)
 	SELECT NOT EXISTS (SELECT FROM replayed)
 		AND EXISTS (SELECT FROM /* schema */operations WHERE op_key = $1 AND state = 'done')`
+
+// InsertEvent adds an event to an operation's timeline. It returns ErrNotFound for an unknown key.
+func InsertEvent[K ~string](ctx context.Context, db DB, key K, eventType, source string, detail any) error {
+	encoded, err := Marshal(detail)
+	if err != nil {
+		return err
+	}
+	tag, err := db.Exec(ctx, `
+		INSERT INTO /* schema */operation_events (op_key, type, fence, source, detail)
+		SELECT op_key, $2, fence, $3, $4::text::jsonb
+		FROM /* schema */operations
+		WHERE op_key = $1`, key, eventType, source, string(encoded))
+	if err == nil && tag.RowsAffected() == 0 {
+		err = ErrNotFound
+	}
+	if err != nil {
+		return fmt.Errorf("recording %s for operation %s: %w", eventType, key, err)
+	}
+	return nil
+}

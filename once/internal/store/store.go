@@ -89,6 +89,19 @@ func Get[T any, K ~string](ctx context.Context, db DB, key K) (T, error) {
 	return op, nil
 }
 
+// Texts converts a slice for use as a parameter, keeping nil. Without prepared statements, as behind PgBouncer, pgx
+// cannot encode a slice of a named type.
+func Texts[S ~string](values []S) []string {
+	if values == nil {
+		return nil
+	}
+	converted := make([]string, len(values))
+	for i, v := range values {
+		converted[i] = string(v)
+	}
+	return converted
+}
+
 const maxTxRetries = 3
 
 // InTx runs fn in a READ COMMITTED transaction, and retries it after a deadlock.
