@@ -110,6 +110,7 @@ var libraryMigrations = map[int64]string{
 	31: "011_copy_refund_checkpoint.up.sql",
 	32: "012_record_stripe_events.up.sql",
 	33: "013_store_consent_and_steps.up.sql",
+	34: "014_add_operations_view.up.sql",
 }
 
 // packageSchemas returns the baseline and the library's later migrations, by version.

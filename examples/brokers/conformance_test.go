@@ -129,7 +129,7 @@ func testConformance(t *testing.T, f *fixture) {
 
 	t.Log("the provider rejects a message, which stays stuck until an operator retries it")
 	f.enqueue("rejected", 1)
-	f.waitForRows(1, `operations WHERE state = 'stuck'`)
+	f.waitForRows(1, `once_operations WHERE state = 'stuck'`)
 	exampletest.WaitFor(t, "every acknowledgment", f.drained)
 	f.acceptAll.Store(true)
 	require.NoError(t, newNotifier(f.pool, f.provider).retry(t.Context(), "rejected-0"))

@@ -38,7 +38,7 @@ func TestNotifier_StopsAfterTheKeyWindowOrTheLastAttempt(t *testing.T) {
 	}
 	require.NoError(t, deliver(envelope{ID: "new"}))
 	require.EqualValues(t, maxAttempts, calls.Load())
-	require.Equal(t, 2, f.count(`operations WHERE state = 'stuck'`))
+	require.Equal(t, 2, f.count(`once_operations WHERE state = 'stuck'`))
 }
 
 func TestNotifier_RetrySendsAfterTheKeyHasExpired(t *testing.T) {
@@ -50,7 +50,7 @@ func TestNotifier_RetrySendsAfterTheKeyHasExpired(t *testing.T) {
 	body, err := json.Marshal(envelope{ID: "old", CreatedAt: time.Now().Add(-keyLifetime)})
 	require.NoError(t, err)
 	require.NoError(t, n.handle(t.Context(), body))
-	require.Equal(t, 1, f.count(`operations WHERE reason = 'key_expired'`))
+	require.Equal(t, 1, f.count(`once_operations WHERE reason = 'key_expired'`))
 
 	for range 2 {
 		require.NoError(t, n.retry(t.Context(), "old"))

@@ -115,11 +115,11 @@ func (s service) runTx(id string, fn func(context.Context, *sql.Tx) error) error
 var cases = map[string]func(s service){
 	"enqueue": func(s service) {
 		require.ErrorIs(s, s.enqueue(params{ID: "1"}, errUndo), errUndo)
-		require.Zero(s, s.count("operations"))
+		require.Zero(s, s.count("once_operations"))
 		require.NoError(s, s.enqueue(params{ID: "1"}, nil))
 		require.NoError(s, s.enqueue(params{ID: "1"}, nil))
 		require.ErrorIs(s, s.enqueue(params{ID: "1", Note: "other"}, nil), once.ErrFingerprint)
-		require.Equal(s, 1, s.count("operations WHERE state = 'pending'"))
+		require.Equal(s, 1, s.count("once_operations WHERE state = 'pending'"))
 	},
 	"OnCommit and a replay": func(s service) {
 		s.work(func(op *once.Op) error { oncesql.OnCommit(op, s.saveSample); return nil })
@@ -134,7 +134,7 @@ var cases = map[string]func(s service){
 			return nil
 		})
 		require.Zero(s, s.count("entries"))
-		require.Equal(s, 1, s.count("operations WHERE state = 'waiting' AND error LIKE '%must not call Commit%'"))
+		require.Equal(s, 1, s.count("once_operations WHERE state = 'waiting' AND error LIKE '%must not call Commit%'"))
 	},
 	"OnFailure": func(s service) {
 		s.work(func(op *once.Op) error {
@@ -142,7 +142,7 @@ var cases = map[string]func(s service){
 			return once.Decline(errUndo)
 		})
 		require.Equal(s, 1, s.count("entries"))
-		require.Equal(s, 1, s.count("operations WHERE outcome = 'declined'"))
+		require.Equal(s, 1, s.count("once_operations WHERE outcome = 'declined'"))
 	},
 	"RunTx keeps values and pgx's errors": func(s service) {
 		for range 2 {
@@ -156,7 +156,7 @@ var cases = map[string]func(s service){
 		var pgErr *pgconn.PgError
 		require.ErrorAs(s, s.runTx("2", s.saveSample), &pgErr)
 		require.Equal(s, "23505", pgErr.Code)
-		require.Equal(s, 1, s.count("operations"))
+		require.Equal(s, 1, s.count("once_operations"))
 	},
 	"arguments as lib/pq takes them": func(s service) {
 		type days int
@@ -184,7 +184,7 @@ var cases = map[string]func(s service){
 			require.Equal(s, http.StatusCreated, w.Code)
 		}
 		require.Equal(s, 1, s.count("entries"))
-		require.Equal(s, 1, s.count("operations WHERE kind = 'grant'"))
+		require.Equal(s, 1, s.count("once_operations WHERE kind = 'grant'"))
 	},
 }
 

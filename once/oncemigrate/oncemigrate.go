@@ -1,6 +1,41 @@
 // Package oncemigrate creates and upgrades the library's tables.
 //
 // Call [Up], or apply [Files] with your own migration tool. Use one or the other for a given database.
+//
+// # Querying operations
+//
+// The tables belong to the library, and any release may change their columns. For joins, monitoring and reports, query
+// the read-only view once_operations, which is in the same schema and has one row per operation:
+//
+//	SELECT kind, subject_id, error
+//	FROM once_operations
+//	WHERE needs_attention
+//
+// A release may add columns to the view. These keep their names, types and meanings:
+//
+//	op_key           text         the operation's once.Key
+//	kind             text
+//	subject_type     text         see Kind.WithSubject; empty without one
+//	subject_id       text
+//	params           jsonb
+//	state            text         pending, running, waiting, stuck or done
+//	reason           text         why it last waited or was stuck, or NULL
+//	error            text         the latest error message, or NULL; for display only
+//	outcome          text         succeeded, declined, failed or canceled; NULL until it is done
+//	result           jsonb        NULL until it is done, and once it has been purged
+//	provider_ref     text         the provider's ID for the effect, or NULL
+//	outcome_unknown  boolean      an earlier attempt may have taken effect
+//	needs_consent    boolean      it is stuck, and only a person can find out whether a request has taken effect
+//	needs_attention  boolean      it is stuck, or was unfinished past its deadline when your transaction began
+//	attempts         integer      runs that have called the provider, or may have
+//	created_at       timestamptz  when it was enqueued, or its RunAt
+//	updated_at       timestamptz
+//	due_at           timestamptz  when the sweeper next delivers it; NULL if it is stuck or done
+//	finished_at      timestamptz  NULL until it is done
+//
+// Indexes serve conditions on op_key, kind, subject_type with subject_id, provider_ref, created_at and needs_attention.
+// If you store a key in your own table, declare it as text COLLATE "C", as op_key is, so that a join can use the
+// indexes of both.
 package oncemigrate
 
 import (
