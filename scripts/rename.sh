@@ -37,7 +37,7 @@ rewrite='
 		s{^(\t|module |require |replace )($old)(?=[/\s])}{$1$new{$2}};
 	} elsif (/^import \($/ .. /^\)/ or /^import /) {
 		s{"($old)(?=[/"])}{"$new{$1}};
-	} elsif ($ARGV =~ /\.md$/) {
+	} elsif ($ARGV =~ /(\.md|\/doc\.go)$/) {
 		s{(-require |-replace |go install )($old)(?=[/@=])}{$1$new{$2}}g;
 	} else {
 		s{"\Q$ENV{SHOP}\E/(?="|cmd/|internal/)}{"$ENV{NEW}/}g; # tests that name packages

@@ -1,8 +1,3 @@
-// Package onceadmin has the queries and commands that a dashboard, an operator or a maintenance job needs.
-//
-// [Queries] reads operations and their timelines. [Queries.Attention] reports those that are stuck or taking too
-// long. [Commands] retries, abandons, resolves, redacts and purges operations, and [Available] says which commands
-// apply to one.
 package onceadmin
 
 import (

@@ -26,12 +26,14 @@ func ExampleMiddleware() {
 	if err := oncemigrate.Up(ctx, pool, ""); err != nil {
 		log.Panic(err)
 	}
-	store := oncehttp.NewStore(once.NewClient(pool, nil), nil)
+	store := oncehttp.NewStore(once.NewClient(pool, nil), &oncehttp.Options{TTL: oncehttp.Forever})
 
-	account := func(*http.Request) string { return "acct_1" }
-	create := func(w http.ResponseWriter, _ *http.Request, _ pgx.Tx, _ once.Key) {
-		fmt.Println("creating the transfer") // make the change in the transaction
+	account := func(*http.Request) string { return "acct_1" } // the authenticated account
+	create := func(w http.ResponseWriter, _ *http.Request, _ pgx.Tx, key once.Key) {
+		id := "tr_" + string(key[:24])       // the same after a restore
+		fmt.Println("creating the transfer") // insert it and call EnqueueTx in the transaction
 		w.WriteHeader(http.StatusCreated)
+		fmt.Fprintln(w, id)
 	}
 	handler := oncehttp.Middleware(store, account, create)
 

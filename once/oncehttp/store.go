@@ -1,16 +1,3 @@
-// Package oncehttp runs an HTTP request once per idempotency key and replays its response to every retry.
-//
-// The handler's changes, the key and the response commit in one transaction, so a crash leaves either all three or
-// none. [Middleware] implements the Idempotency-Key header for net/http
-// (https://datatracker.ietf.org/doc/draft-ietf-httpapi-idempotency-key-header/). It is a thin shell over [Store.Do],
-// which suits other routers, other error formats, and keys that come from elsewhere, such as a hidden form field.
-//
-// Requests are stored as operations; the package has no tables of its own. Call PurgeExpired in package onceadmin
-// from time to time to delete the expired ones.
-//
-// By default, a request's query and body are stored only as a fingerprint. That is a plain SHA-256, against which
-// someone who can read it can test guesses. The scope, method, path and key are stored as they are. So is the
-// response, because it has to be replayed.
 package oncehttp
 
 import (

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"log"
 
-	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/riverqueue/river"
 	"github.com/riverqueue/river/riverdriver/riverpgxv5"
 	"github.com/riverqueue/river/rivermigrate"
@@ -60,19 +59,4 @@ func Example() {
 	<-completed
 	check(riverClient.Stop(ctx))
 	// Output: welcoming ada
-}
-
-// This compiles the code in README.md.
-func _(
-	ctx context.Context, client *once.Client, pool *pgxpool.Pool,
-	workers *river.Workers, queues map[string]river.QueueConfig,
-) error {
-	river.AddWorker(workers, onceriver.NewWorker(client))
-	riverClient, err := river.NewClient(riverpgxv5.New(pool), &river.Config{Workers: workers, Queues: queues})
-	if err != nil {
-		return err
-	}
-	client.SetQueue(onceriver.Queue{Client: riverClient})
-	go client.RunSweeper(ctx) // still needed: it delivers retries and replaces lost jobs
-	return nil
 }

@@ -1,8 +1,3 @@
-// Package onceriver delivers operations through the River job queue (https://riverqueue.com).
-//
-// Add a [Worker] to your River client, give the once.Client a [Queue] for that River client, and run its sweeper.
-// A job only delivers an operation. Everything else is in the operation's row, so a duplicate job is harmless and the
-// sweeper replaces a lost one.
 package onceriver
 
 import (

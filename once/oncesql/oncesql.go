@@ -1,8 +1,3 @@
-// Package oncesql connects once to database/sql, and so to GORM, sqlx, ent and sqlc.
-//
-// [Enqueue] records an operation in your transaction, on pgx's driver or on lib/pq. [OnCommit], [OnFailure], [RunTx]
-// and [Handler] give your code the library's transaction as a *sql.Tx, under the rules of [Lend]. The library still
-// needs a pgx pool on the same database for its own statements.
 package oncesql
 
 import (
