@@ -2,7 +2,6 @@ package guide
 
 import (
 	"context"
-	"fmt"
 	"net/http"
 	"testing"
 	"time"
@@ -12,7 +11,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"once"
-	"once/oncehttp"
 	"once/oncestripe"
 	"once/oncetest"
 	"once/stripesim"
@@ -105,16 +103,6 @@ func _(
 	}
 	mux.Handle("POST /webhooks/stripe", webhook)
 	return nil
-}
-
-func _(client *once.Client, mux *http.ServeMux, account func(*http.Request) string) {
-	store := oncehttp.NewStore(client, &oncehttp.Options{TTL: oncehttp.Forever})
-	mux.Handle("POST /bookings", oncehttp.Middleware(store, account,
-		func(w http.ResponseWriter, r *http.Request, tx pgx.Tx, key once.Key) {
-			id := "bk_" + string(key[:24]) // the same after a restore
-			// Insert the booking and call EnqueueTx in tx.
-			fmt.Fprintln(w, id)
-		}))
 }
 
 type biller interface {

@@ -1,4 +1,4 @@
-// Package guide checks that the Go code in the library's READMEs compiles.
+// Package guide checks that the Go code in the library's documentation compiles.
 package guide
 
 import (
@@ -76,9 +76,12 @@ func TestGuide_FragmentsAreInCompiledFiles(t *testing.T) {
 
 	_, fragments := blocks(t)
 	require.NotEmpty(t, fragments)
-	for _, fragment := range fragments {
+	comment := regexp.MustCompile(`(?m)^//`).ReplaceAllString(read(t, "../../oncesql/doc.go"), "")
+	recipes := regexp.MustCompile(`(?m)(^\t.*\n)+`).FindAllString(comment, -1) // no Example can import their ORMs
+	require.NotEmpty(t, recipes)
+	for _, fragment := range append(fragments, recipes...) {
 		if !strings.Contains(compiled, normalize(fragment)) {
-			t.Errorf("No test compiles this block of a README. Put the same lines, with their comments, in "+
+			t.Errorf("No test compiles this block of documentation. Put the same lines, with their comments, in "+
 				"internal/guide/fragments_test.go or in a package's example_test.go:\n\n%s", fragment)
 		}
 	}
