@@ -51,9 +51,10 @@ lint: ## Run golangci-lint
 			(cd $$(dirname $$module) && "$$lint" run) || failed=1; \
 		done && exit $$failed
 
-generate: ## Regenerate templates and the configuration reference
+generate: ## Regenerate templates, the configuration reference and the list of the library's API
 	$(GO) tool templ generate -log-level error -path templates
 	$(GO) run ./cmd/shop config > docs/config.md
+	$(GO) -C once run ./internal/listapi . onceriver > once/api.txt
 
 verify: ## Check generated files, formatting, go.mod and that migrations are append-only
 	@sh scripts/verify.sh

@@ -32,6 +32,9 @@ diff -rq templates "$work/templates" || fail "generated templates are out of dat
 
 $GO run ./cmd/shop config | cmp -s - docs/config.md || fail "docs/config.md is out of date; run make generate"
 
+$GO -C once run ./internal/listapi . onceriver >"$work/api.txt"
+diff once/api.txt "$work/api.txt" || fail "the library's API has changed; if you meant that, run make generate"
+
 long=$(git ls-files '*.go' | grep -v -e '_test\.go$' -e '_templ\.go$' | xargs wc -l |
 	awk '$2 != "total" && $1 > 500 { print $2 }')
 [ -z "$long" ] || fail "longer than 500 lines: $long"
