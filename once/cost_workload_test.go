@@ -19,6 +19,7 @@ import (
 	"once/onceadmin"
 	"once/onceshared"
 	"once/oncestripe"
+	"once/oncestripe/stripeshared"
 	"once/stripesim"
 )
 
@@ -34,13 +35,18 @@ type workload struct {
 	commands onceadmin.Commands
 }
 
+type payment struct {
+	oncestripe.Payment
+	stripeshared.History
+}
+
 func byID(id string) once.ID { return once.ID{"id": id} }
 
 var (
 	jobKind = once.NewKind[string, string]("job", byID).
 		WithSubject(func(id string) (_, _ string) { return "order", id })
 	backlogKind = once.NewKind[string, string]("backlog", byID)
-	paymentKind = once.NewKind[oncestripe.Payment, any]("payment", func(p oncestripe.Payment) once.ID {
+	paymentKind = once.NewKind[payment, any]("payment", func(p payment) once.ID {
 		return once.ID{"id": p.ID, "card": p.PaymentMethod}
 	})
 )
@@ -53,8 +59,9 @@ func newWorkload(t *testing.T, pool, setup *pgxpool.Pool) *workload {
 	w.client = w.newClient(jobKind)
 	stripe, err := oncestripe.New("sk_test_cost", "test", &oncestripe.Config{URL: w.sim.URL})
 	require.NoError(w.t, err)
-	paymentKind.Handle(w.client, func(ctx context.Context, op *once.Op, p oncestripe.Payment) (any, error) {
-		return stripe.Connected("acct_"+p.ID).Charge(ctx, op, p) // a page of its list has one payment
+	paymentKind.Handle(w.client, func(ctx context.Context, op *once.Op, p payment) (any, error) {
+		account := stripe.Connected("acct_" + p.ID) // a page of its list has one payment
+		return stripeshared.Charge(ctx, account, op, p.Payment, p.History)
 	})
 	return w
 }
@@ -161,9 +168,9 @@ func (w *workload) receiveEvents() {
 
 // pay replaces a card that waits for 3D Secure with another, and delivers the webhooks.
 func (w *workload) pay() {
-	p := oncestripe.Payment{
+	p := payment{Payment: oncestripe.Payment{
 		ID: rand.Text(), Amount: 900, Currency: "usd", Since: time.Now(), ReturnURL: "https://example.com/return",
-	}
+	}}
 	try := func(card string) once.Operation {
 		p.PaymentMethod = card
 		key, err := paymentKind.Enqueue(w.ctx, w.client, p, nil)

@@ -17,6 +17,7 @@ import (
 	"once"
 	"once/oncehttp"
 	"once/oncestripe"
+	"once/oncestripe/stripeshared"
 	"shop/internal/dev/fault"
 	"shop/internal/orders"
 	"shop/internal/payments"
@@ -70,7 +71,7 @@ func newScenario(f *fixture, name string) *scenario {
 			ID: fmt.Sprint("orphan-", name, manualCapture), Amount: 777, Currency: "usd", PaymentMethod: visa,
 			ManualCapture: manualCapture,
 		}
-		requests := f.gateway.Client().Requests()
+		requests := stripeshared.RequestsOf(f.gateway.Client())
 		pi, _, err := requests.CreateIntent(f.ctx, payment, 1)
 		require.NoError(f.t, err)
 		_, _, err = requests.ConfirmIntent(f.ctx, payment.ID, pi.ID, payment)

@@ -13,6 +13,7 @@ import (
 
 	"once"
 	"once/oncestripe"
+	"once/oncestripe/stripeshared"
 	"shop/internal/orders"
 	"shop/internal/outbox"
 	"shop/internal/payments/stripe"
@@ -85,13 +86,14 @@ func insertCharges(ctx context.Context, tx pgx.Tx, rows ...newCharge) error {
 func (s *Service) charge(ctx context.Context, op *once.Op, p ChargeParams) (_ ChargeResult, err error) {
 	payment := p.Payment()
 	payment.Since = cmp.Or(p.PlacedAt, op.CreatedAt)
-	payment.Timeout = s.stripe.Config().KeyWindow // after which the customer no longer expects the charge
-	if payment.Known, err = unclaimedIntents(ctx, s.pool, payment.ID); err != nil {
+	payment.Timeout = 20 * time.Hour // after which the customer no longer expects the charge
+	history := stripeshared.History{Generation: p.Generation, SingleAttempt: p.isAdditional()}
+	if history.Known, err = unclaimedIntents(ctx, s.pool, payment.ID); err != nil {
 		return ChargeResult{}, err // never final, so it needs no OnFailure
 	}
 
 	// Create a PaymentIntent, checkpoint its ID and confirm it. After a crash, this continues from the checkpoint.
-	charged, err := s.stripe.Charge(ctx, op, payment)
+	charged, err := stripeshared.Charge(ctx, s.stripe, op, payment, history)
 	intent := stripe.IntentOf(charged.Object)
 	switch {
 	case errors.Is(err, oncestripe.ErrAmountMismatch):
@@ -136,7 +138,7 @@ func (s *Service) charge(ctx context.Context, op *once.Op, p ChargeParams) (_ Ch
 }
 
 // chargeResult describes an attempt that has ended with err.
-func chargeResult(p ChargeParams, charged oncestripe.Charged, intent *sdk.PaymentIntent, err error) ChargeResult {
+func chargeResult(p ChargeParams, charged stripeshared.Charged, intent *sdk.PaymentIntent, err error) ChargeResult {
 	result := ChargeResult{
 		PaymentIntent: intent.ID, Amount: p.Amount, Currency: p.Currency,
 		Adopted: charged.Adopted, NextGeneration: charged.NextGeneration,

@@ -76,7 +76,7 @@ type ChargeResult struct {
 	Currency       string `json:"currency"`
 	Status         string `json:"status,omitempty"`       // PaymentAuthorized after an authorization, otherwise empty
 	DeclineCode    string `json:"decline_code,omitempty"` // why the attempt failed
-	Adopted        bool   `json:"adopted,omitzero"`       // see oncestripe.Charged
+	Adopted        bool   `json:"adopted,omitzero"`       // see stripeshared.Charged
 	NextGeneration int    `json:"next_generation"`        // likewise
 }
 
@@ -139,6 +139,5 @@ func (p ChargeParams) Payment() oncestripe.Payment {
 		Amount: p.Amount, Currency: p.Currency, Description: p.Description, Metadata: p.Metadata,
 		MethodTypes: p.MethodTypes, ManualCapture: p.Capture == CaptureManual,
 		PaymentMethod: p.Method.PaymentMethod, ConfirmationToken: p.Method.ConfirmationToken, ReturnURL: p.ReturnURL,
-		Generation: p.Generation, SingleAttempt: p.isAdditional(),
 	}
 }

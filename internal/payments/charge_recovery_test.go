@@ -12,6 +12,7 @@ import (
 
 	"once"
 	"once/oncestripe"
+	"once/oncestripe/stripeshared"
 	"shop/internal/orders"
 	"shop/internal/payments"
 	pt "shop/internal/payments/paymentstest"
@@ -185,7 +186,8 @@ func TestCharge_IdempotencyErrorIsNotADecline(t *testing.T) {
 	_, key = f.Place(pt.Visa)
 	replaced = runWithFault(f, key, "html_502", pt.ConfirmIntent).ProviderRef
 	f.Fault("error_500_without_effect", pt.ConfirmIntent, 1)
-	_, _, err := f.Gateway.Client().Requests().ConfirmIntent(t.Context(), key.Call("confirm-"+replaced), replaced,
+	requests := stripeshared.RequestsOf(f.Gateway.Client())
+	_, _, err := requests.ConfirmIntent(t.Context(), key.Call("confirm-"+replaced), replaced,
 		oncestripe.Payment{PaymentMethod: pt.Declined})
 	require.Error(t, err)
 	require.Equal(t, replaced, f.Succeed(key).ProviderRef, "the other request may still complete")

@@ -15,6 +15,7 @@ import (
 	"once"
 	"once/onceadmin/adminshared"
 	"once/onceshared"
+	"once/oncestripe/stripeshared"
 	"shop/internal/dev/testutil/dbtest"
 	"shop/internal/orders"
 	"shop/internal/payments"
@@ -221,7 +222,7 @@ func TestCharge_RejectedRequestIsStuckThenFails(t *testing.T) {
 func createUnderKey(f *pt.Fixture, key once.Key, amount int64) string {
 	params := f.Params(key).Payment()
 	params.Amount, params.Description = amount, "another description"
-	intent, _, err := f.Gateway.Client().Requests().CreateIntent(f.T.Context(), params, 1)
+	intent, _, err := stripeshared.RequestsOf(f.Gateway.Client()).CreateIntent(f.T.Context(), params, 1)
 	require.NoError(f.T, err)
 	return intent.ID
 }

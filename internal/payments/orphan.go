@@ -12,6 +12,7 @@ import (
 	"once"
 	"once/onceshared"
 	"once/oncestripe"
+	"once/oncestripe/stripeshared"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/money"
@@ -210,7 +211,7 @@ func (s *Service) returnOrphan(ctx context.Context, op *once.Op, p returnParams)
 		return s.gateway.RetrieveIntent(ctx, p.PaymentIntent)
 	})
 	if err != nil {
-		return nil, oncestripe.Decide(op, err)
+		return nil, stripeshared.Decide(op, err)
 	}
 	if intent.Status != sdk.PaymentIntentStatusSucceeded {
 		_, err := s.stripe.Void(ctx, op, p.PaymentIntent)

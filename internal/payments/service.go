@@ -25,6 +25,7 @@ import (
 	"once"
 	"once/onceshared"
 	"once/oncestripe"
+	"once/oncestripe/stripeshared"
 	"shop/internal/orders"
 	"shop/internal/payments/stripe"
 )
@@ -97,7 +98,7 @@ type handler[P, R any] = func(context.Context, *once.Op, P) (R, error)
 func endingIfDeleted[P, R any](run handler[P, R]) handler[P, R] {
 	return func(ctx context.Context, op *once.Op, params P) (R, error) {
 		result, err := run(ctx, op, params)
-		if op.CancelRequested && op.ConsentedAt != nil && oncestripe.IsNotFound(err) {
+		if op.CancelRequested && op.ConsentedAt != nil && stripeshared.IsNotFound(err) {
 			err = once.Cancel(&oncestripe.Failure{Outcome: once.Canceled, Code: "abandoned", Detail: AbandonedMessage})
 		}
 		return result, err
@@ -113,7 +114,7 @@ func withRetryBudget[P, R any](s *Service, run handler[P, R]) handler[P, R] {
 			op.Reason == ReasonProviderUnavailable
 		if failed && !onceshared.IsStatusCheck(op) && op.Attempts > 0 {
 			if err := s.gateway.AllowRetry(); err != nil {
-				return none, oncestripe.Decide(op, err)
+				return none, stripeshared.Decide(op, err)
 			}
 		}
 		return run(ctx, op, params)
@@ -128,5 +129,5 @@ func track[T any](
 		result, sent, err = fn(ctx)
 		return sent, err
 	})
-	return result, oncestripe.Decide(op, err)
+	return result, stripeshared.Decide(op, err)
 }

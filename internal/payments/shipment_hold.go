@@ -11,7 +11,7 @@ import (
 
 	"once"
 	"once/onceshared"
-	"once/oncestripe"
+	"once/oncestripe/stripeshared"
 	"shop/internal/orders"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/apperr"
@@ -56,7 +56,7 @@ func (s *Service) inspectPayments(ctx context.Context, orderID int64) (doubts []
 // It makes one request if the payment has neither.
 func (s *Service) inspectPayment(ctx context.Context, p Payment) (doubts []doubt, err error) {
 	pi, _, err := s.gateway.RetrieveIntent(ctx, p.ProviderRef)
-	if oncestripe.IsNotFound(err) {
+	if stripeshared.IsNotFound(err) {
 		return []doubt{{p.ProviderRef, fmt.Sprintf("Stripe cannot find %s.", p.ProviderRef)}}, nil
 	}
 	if err != nil {

@@ -13,7 +13,7 @@ import (
 	"once"
 	"once/onceadmin/adminshared"
 	"once/onceshared"
-	"once/oncestripe"
+	"once/oncestripe/stripeshared"
 	"shop/internal/outbox"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/money"
@@ -87,7 +87,7 @@ func (s *Service) SyncIntent(ctx context.Context, intent string) error {
 
 func (s *Service) compareUnrecorded(ctx context.Context, intent string) error {
 	pi, _, err := s.gateway.RetrieveIntent(ctx, intent)
-	if oncestripe.IsNotFound(err) || err == nil && s.gateway.IsForeign(pi) {
+	if stripeshared.IsNotFound(err) || err == nil && s.gateway.IsForeign(pi) {
 		return nil
 	}
 	if err != nil {

@@ -95,7 +95,7 @@ func (c *Client) endAuthorization(
 	}
 	intent, err := c.retrieve(ctx, op, id)
 	if err != nil {
-		return nil, Decide(op, err)
+		return nil, decide(op, err)
 	}
 	if intent.Status == stripe.PaymentIntentStatusRequiresCapture {
 		if err := checkStillWanted(ctx, op); err != nil {
@@ -106,7 +106,7 @@ func (c *Client) endAuthorization(
 			intent, err = c.retrieve(ctx, op, id)
 		}
 		if err != nil {
-			return nil, Decide(op, err)
+			return nil, decide(op, err)
 		}
 	}
 	if err := c.checkEnded(op, intent); err != nil {
@@ -136,7 +136,7 @@ func (c *Client) checkEnded(op *once.Op, intent *stripe.PaymentIntent) error {
 	case stripe.PaymentIntentStatusSucceeded, stripe.PaymentIntentStatusCanceled:
 		return nil
 	case stripe.PaymentIntentStatusRequiresCapture:
-		return Decide(op, errNoProgress)
+		return decide(op, errNoProgress)
 	case stripe.PaymentIntentStatusProcessing:
 		return c.pollLater(op)
 	}
@@ -145,5 +145,5 @@ func (c *Client) checkEnded(op *once.Op, intent *stripe.PaymentIntent) error {
 
 func endedOtherwise(op *once.Op, intent *stripe.PaymentIntent) error {
 	detail := fmt.Sprintf("the authorization has already ended: %s is %s", intent.ID, intent.Status)
-	return Decide(op, &Failure{Outcome: once.Failed, Code: "authorization_ended", Detail: detail})
+	return decide(op, &Failure{Outcome: once.Failed, Code: "authorization_ended", Detail: detail})
 }

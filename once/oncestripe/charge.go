@@ -12,6 +12,7 @@ import (
 	"once"
 	"once/internal/store"
 	"once/onceshared"
+	"once/oncestripe/internal/shared"
 )
 
 // Payment is an amount to collect once, and the card for one attempt at it.
@@ -44,26 +45,17 @@ type Payment struct {
 	ReturnURL         string // where the customer returns after 3D Secure
 	ConfirmParams     Params // such as receipt_email or shipping; a value that Stripe refuses fails the attempt
 
-	// The remaining fields are optional.
-
-	// Generation is Charged.NextGeneration of the previous attempt. It saves requests, and skips a PaymentIntent that
-	// was found to be fully refunded or disputed. It must not come from anywhere else.
-	Generation int
-	// SingleAttempt means that no other card will be tried, so any failed PaymentIntent of the payment is this one's.
-	SingleAttempt bool
-	// Timeout cancels an attempt that is still unpaid this long after it first reached Stripe.
+	// Timeout, if set, cancels an attempt that is still unpaid this long after it first reached Stripe.
 	Timeout time.Duration
-	// Known lists PaymentIntents of the payment that the caller has seen, for example in a webhook. They are adopted or
-	// canceled like those that the search finds. If Generation is set, those of finished operations are skipped.
-	Known []string
+
+	history shared.History // see stripeshared.Charge
 }
 
 // Charged is the result of [Client.Charge]. Its Object is the PaymentIntent.
 type Charged struct {
 	Object
-	Adopted        bool // another attempt confirmed it, possibly one that a restore has erased
-	Retrieved      bool // it was read back rather than just confirmed, so it may have been refunded or disputed
-	NextGeneration int  // see Payment.Generation
+
+	details shared.Details
 }
 
 // Charge makes one attempt at a payment. Without an error, the PaymentIntent is paid or, with ManualCapture,
@@ -99,15 +91,15 @@ func (c *Client) Charge(ctx context.Context, op *once.Op, p Payment) (_ Charged,
 	if err != nil {
 		return Charged{}, err
 	}
-	if op.CancelRequested && op.Age() < 0 && !p.SingleAttempt {
+	if op.CancelRequested && op.Age() < 0 && !p.history.SingleAttempt {
 		// It was never due, so it has sent nothing. With SingleAttempt, it still leaves a canceled PaymentIntent,
 		// which keeps a restore from reviving it.
-		return Charged{NextGeneration: p.Generation}, Decide(op, failureAbandoned)
+		return Charged{details: shared.Details{NextGeneration: p.history.Generation}}, decide(op, failureAbandoned)
 	}
 	account := stripe.StringValue(c.requests.account)
 	a := &attempt{
 		Client: c, op: op, payment: p, seenCanceled: map[string]bool{},
-		saved: checkpoint{Payment: p.ID, Account: account, Generation: max(p.Generation, 1)},
+		saved: checkpoint{Payment: p.ID, Account: account, Generation: max(p.history.Generation, 1)},
 	}
 	if err := onceshared.Load(op, checkpointName, &a.saved); err != nil {
 		return Charged{}, err
@@ -129,10 +121,8 @@ func (c *Client) Charge(ctx context.Context, op *once.Op, p Payment) (_ Charged,
 	if _, failed := err.(*Failure); failed { // another card would get this result without being tried
 		err = cmp.Or(markSettled(ctx, op, "attempt", "", p.Amount), err)
 	}
-	return Charged{
-		Object: intentObject(a.intent), Adopted: a.saved.Adopted, Retrieved: a.retrieved,
-		NextGeneration: a.nextGeneration(err),
-	}, Decide(op, err)
+	details := shared.Details{Adopted: a.saved.Adopted, Retrieved: a.retrieved, NextGeneration: a.nextGeneration(err)}
+	return Charged{Object: intentObject(a.intent), details: details}, decide(op, err)
 }
 
 // nextGeneration stays at a payment that has succeeded, unless its money has gone back, so that it is never skipped.
@@ -154,7 +144,7 @@ type attempt struct {
 	saved   checkpoint
 
 	intent    *stripe.PaymentIntent // the latest state of the current PaymentIntent
-	retrieved bool                  // see Charged
+	retrieved bool                  // see shared.Details
 	created   string                // the PaymentIntent that this lease has created, if any
 	canceled  bool                  // this lease has canceled it to end the attempt
 	failing   bool                  // the attempt will try no card, so it leaves those of others alone
@@ -171,7 +161,7 @@ type checkpoint struct {
 	Account        string    `json:"account"`                  // see Client.Connected; empty for the platform's
 	Intent         string    `json:"payment_intent,omitzero"`  // the current PaymentIntent, if any
 	Generation     int       `json:"generation"`               // the one to create, once Intent cannot be paid
-	Adopted        bool      `json:"adopted,omitzero"`         // see Charged
+	Adopted        bool      `json:"adopted,omitzero"`         // see shared.Details
 	SpentKeys      int       `json:"spent_keys,omitzero"`      // confirm keys that can no longer pay Intent
 	Failure        *Failure  `json:"failure,omitzero"`         // why Intent is being canceled
 	Replacing      bool      `json:"replacing,omitzero"`       // Intent is being canceled, but the attempt goes on

@@ -82,7 +82,7 @@ func (a *attempt) recoverConfirm(ctx context.Context, cause error) error {
 		return errNoProgress
 	case !ok:
 		return cause
-	case e.keyConflict(), e.Replayed && e.Status >= http.StatusInternalServerError:
+	case e.keyConflict(), e.replayed && e.Status >= http.StatusInternalServerError:
 		// Stripe repeats the error for as long as it keeps the key, and may still complete the request behind it
 		// (https://docs.stripe.com/error-low-level#server-errors). Only this PaymentIntent is then sure to succeed at
 		// most once, so it is confirmed again under a new key. The retry's backoff has already passed.

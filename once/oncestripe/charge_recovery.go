@@ -80,7 +80,7 @@ func (a *attempt) checkCustomer(intent *stripe.PaymentIntent) error {
 	switch {
 	case customer == a.payment.Customer, intent.Status == stripe.PaymentIntentStatusCanceled:
 		return nil
-	case a.payment.Customer == "" && slices.Contains(a.payment.Known, intent.ID):
+	case a.payment.Customer == "" && slices.Contains(a.payment.history.Known, intent.ID):
 		return nil // a guest's payment can be given a customer later, in Stripe's Dashboard
 	case a.op.CancelRequested && a.op.ConsentedAt != nil:
 		return failureAbandoned
@@ -123,10 +123,11 @@ func (a *attempt) retire(ctx context.Context, intent *stripe.PaymentIntent) (*st
 func (a *attempt) endedBy(canceled *stripe.PaymentIntent) bool {
 	charge := canceled.LatestCharge
 	if charge != nil && charge.Status == stripe.ChargeStatusSucceeded &&
-		generationOf(canceled) >= a.payment.Generation {
+		generationOf(canceled) >= a.payment.history.Generation {
 		return true
 	}
-	return a.payment.SingleAttempt && canceled.CancellationReason != stripe.PaymentIntentCancellationReasonDuplicate
+	return a.payment.history.SingleAttempt &&
+		canceled.CancellationReason != stripe.PaymentIntentCancellationReasonDuplicate
 }
 
 // refresh sets a.intent to the current state of a PaymentIntent.
@@ -156,7 +157,7 @@ func (a *attempt) recoverCreate(
 			return found, err
 		}
 		fallthrough
-	case e.Replayed:
+	case e.replayed:
 		a.advancePast(generation) // this key will never return a PaymentIntent that can be paid
 		return false, nil
 	}
@@ -202,6 +203,6 @@ func (a *attempt) resumeReplayed(ctx context.Context, id string) (found bool, _ 
 
 // generationOf returns 0 for a PaymentIntent that this package did not create.
 func generationOf(intent *stripe.PaymentIntent) int {
-	generation, _ := strconv.Atoi(intent.Metadata[MetadataGeneration])
+	generation, _ := strconv.Atoi(intent.Metadata[metadataGeneration])
 	return generation
 }

@@ -13,6 +13,7 @@ import (
 	"once/internal/optest"
 	"once/onceadmin"
 	"once/onceshared"
+	"once/oncestripe/internal/shared"
 	"once/oncetest"
 	"once/stripesim"
 )
@@ -37,7 +38,7 @@ func newInvoice(t *testing.T) *invoice {
 	in.kind = once.NewKind[card, any]("charge", func(c card) once.ID { return once.ID{"card": c.PaymentMethod} })
 	in.kind.Handle(in.Client, func(ctx context.Context, op *once.Op, c card) (any, error) {
 		requests := 0
-		client := newClient(in.sim, Config{Around: func(_ context.Context, send func() (once.CallInfo, *Error)) *Error {
+		client := newClient(in.sim, Config{around: func(_ context.Context, send func() (once.CallInfo, *Error)) *Error {
 			requests++
 			in.before(requests)
 			_, err := send()
@@ -166,7 +167,7 @@ func TestCharge_BlamesOnlyACardThatWasJustEntered(t *testing.T) {
 		{token, "resource_missing", "intent", false},
 		{Payment{PaymentMethod: "pm_x", OffSession: true}, "resource_missing", "payment_method", false},
 	} {
-		e := &Error{Responded: true, Status: 400, Type: "invalid_request_error", Code: c.code, Param: c.param}
+		e := &Error{responded: true, Status: 400, Type: "invalid_request_error", Code: c.code, Param: c.param}
 		require.Equal(t, c.want, c.payment.enteredCardCaused(e), "%+v", c)
 	}
 }
@@ -191,7 +192,7 @@ func TestCharge_KeepsItsPaymentIntentAfterA500(t *testing.T) {
 
 func TestCharge_FailsOnAnExecutedError(t *testing.T) {
 	a := &attempt{op: &once.Op{}}
-	refusal := &Error{Responded: true, Status: 400, Type: "invalid_request_error", Code: "charge_exceeds_source_limit"}
+	refusal := &Error{responded: true, Status: 400, Type: "invalid_request_error", Code: "charge_exceeds_source_limit"}
 	require.Nil(t, a.failureOf(refusal), "a validation error is for an operator")
 	refusal.Executed = true
 	require.Equal(t, once.Failed, a.failureOf(refusal).Outcome)
@@ -248,9 +249,10 @@ func TestCharge_NextGenerationDoesNotSkipAPayment(t *testing.T) {
 	next := 0
 	s := start(t, held, func(ctx context.Context, c *Client, op *once.Op, _ string) error {
 		charged, err := c.Charge(ctx, op, Payment{
-			ID: "inv_1", Amount: 500, Currency: "usd", PaymentMethod: goodCard, Since: op.CreatedAt, Generation: next,
+			ID: "inv_1", Amount: 500, Currency: "usd", PaymentMethod: goodCard, Since: op.CreatedAt,
+			history: shared.History{Generation: next},
 		})
-		next = charged.NextGeneration
+		next = charged.details.NextGeneration
 		return cmp.Or(err, once.Snooze(0))
 	})
 	s.run()

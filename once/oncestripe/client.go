@@ -38,7 +38,7 @@ const (
 	ReasonProcessing          once.Reason = "processing"           // Stripe has no result yet
 	ReasonSearching           once.Reason = "searching"            // the account's list is still being read
 	ReasonProviderBusy        once.Reason = "provider_busy"        // Stripe did not execute the request
-	ReasonProviderUnavailable once.Reason = "provider_unavailable" // the request was not sent; see Error.Throttled
+	ReasonProviderUnavailable once.Reason = "provider_unavailable" // the request was not sent, as after a 429
 )
 
 // Reasons for which an operation is stuck.
@@ -87,15 +87,14 @@ type Config struct {
 	// attention. It is still polled after that. The default is 24 hours, which suits cards; a bank debit can take two
 	// weeks.
 	ProcessingTime time.Duration
-	// Around wraps every request, for a circuit breaker or metrics. It returns the result of send, or an Error with
-	// Throttled set if it does not call send. A wait after a 429 comes before it.
-	Around func(ctx context.Context, send func() (once.CallInfo, *Error)) *Error
+
+	around aroundFunc // see stripeshared.WithAround
 }
 
 // Client runs payment operations. It is safe for concurrent use, and a process should have one for each API key: when
 // concurrent requests get a 429, it slows down to the rate that Stripe accepts, together with its connected clients.
 type Client struct {
-	requests Requests
+	requests requester
 	config   Config
 
 	scope     string        // of the scan
@@ -142,7 +141,7 @@ func New(secretKey, installation string, config *Config) (*Client, error) {
 	sum := sha256.Sum256(fmt.Appendf(nil, "%q%q", installation, account))
 	scope := hex.EncodeToString(sum[:8])
 	return &Client{
-		requests: Requests{
+		requests: requester{
 			api: newAPI(secretKey, c), config: c, installation: installation, reads: newPacer(), writes: newPacer(),
 		},
 		config: c, scope: scope, platformScope: scope, connected: &sync.Map{}, scanned: &sync.Map{},
@@ -153,12 +152,6 @@ func New(secretKey, installation string, config *Config) (*Client, error) {
 // Installation returns the value of [MetadataInstallation] for the objects that you create yourself, such as Checkout
 // Sessions. It is empty for [NoInstallation].
 func (c *Client) Installation() string { return c.requests.installation }
-
-// Config returns the client's configuration, with the defaults filled in.
-func (c *Client) Config() Config { return c.config }
-
-// Requests returns the single requests from which the client's methods are built.
-func (c *Client) Requests() Requests { return c.requests }
 
 // Failure is why an operation has ended without moving money. It is wrapped in a once.FinalError. A charge's Failure
 // is about that attempt only: after a restore, another may have paid.
@@ -176,16 +169,16 @@ type Failure struct {
 
 func (f *Failure) Error() string { return f.Detail }
 
-// Decide converts an [*Error] or a [*Failure] into the error that a handler should return, and returns any other error
-// unchanged. The methods of Client apply it themselves. It is for a handler's own requests to Stripe.
-func Decide(op *once.Op, err error) error {
+// decide converts an [*Error] or a [*Failure] into the error that a handler should return, and returns any other error
+// unchanged.
+func decide(op *once.Op, err error) error {
 	switch e := err.(type) {
 	case *Failure:
 		return &once.FinalError{Outcome: e.Outcome, Err: e}
 	case *Error:
 		if e.Status == http.StatusForbidden {
 			err := fmt.Errorf("the API key lacks a permission. Stripe returned 403: %s", e.Message)
-			return &once.StuckError{Reason: ReasonPermissionDenied, Err: err, OutcomeUnknown: e.Lost}
+			return &once.StuckError{Reason: ReasonPermissionDenied, Err: err, OutcomeUnknown: e.lost}
 		}
 		if IsRetryable(e) {
 			return retryLater(op, e)
@@ -220,19 +213,19 @@ func retryLater(op *once.Op, e *Error) error {
 	switch {
 	case e == errPaced: // it has already waited, and a longer backoff would leave the limit unused
 		snooze.After, snooze.Reason = store.Backoff(2*time.Second, 2*time.Second, 0), ReasonProviderUnavailable
-	case e.Throttled:
+	case e.throttled:
 		// Nothing was sent, so Attempts does not grow. Back off by age instead.
-		delay := max(e.RetryAfter, min(op.Age()/8, maxRetryDelay/3))
+		delay := max(e.retryAfter, min(op.Age()/8, maxRetryDelay/3))
 		snooze.After, snooze.Reason = delay+rand.N(2*delay+1), ReasonProviderUnavailable
-	case e.Lost || op.OutcomeUnknown:
-		snooze.Reason, snooze.OutcomeUnknown = once.ReasonOutcomeUnknown, e.Lost
+	case e.lost || op.OutcomeUnknown:
+		snooze.Reason, snooze.OutcomeUnknown = once.ReasonOutcomeUnknown, e.lost
 	}
 	return snooze
 }
 
 // errNoProgress means that a PaymentIntent reads as unchanged after a request to change it. The read may be stale,
 // so this is handled like a lost response.
-var errNoProgress = &Error{Message: "the PaymentIntent's status has not changed yet", Lost: true}
+var errNoProgress = &Error{Message: "the PaymentIntent's status has not changed yet", lost: true}
 
 // pollLater waits for Stripe to finish processing, which can take weeks. The interval grows with the operation's
 // age; a status check after a webhook normally ends the wait sooner.
@@ -283,7 +276,7 @@ func track[T any](
 // needsRetrieve reports whether an error from a write shows that another request got there first.
 func needsRetrieve(err error) bool {
 	if e, ok := errors.AsType[*Error](err); ok {
-		return e.Replayed || e.keyConflict() || e.class() == classUnexpectedState
+		return e.replayed || e.keyConflict() || e.class() == classUnexpectedState
 	}
 	return errors.Is(err, errReplayed)
 }

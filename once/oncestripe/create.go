@@ -135,9 +135,9 @@ type creation struct {
 	*Client
 	CreateParams
 	op        *once.Op
-	requests  Requests // the client's, in APIVersion
-	reference string   // the same under every key
-	object    Object   // set if this run has seen its current state
+	requests  requester // the client's, in APIVersion
+	reference string    // the same under every key
+	object    Object    // set if this run has seen its current state
 }
 
 // keyState is the checkpoint of a creation. Each generation has its own idempotency key. It advances only when Stripe
@@ -165,7 +165,7 @@ func (cr *creation) find(ctx context.Context, call *once.CallInfo) (id string, f
 	if found {
 		err = cr.checkAmount()
 	}
-	return cr.object.ID, found, Decide(cr.op, err)
+	return cr.object.ID, found, decide(cr.op, err)
 }
 
 // searchCustomers finds a customer whose email has changed since a restore erased its ID. Results lag by up to an hour
@@ -240,14 +240,14 @@ func (cr *creation) send(ctx context.Context, call *once.CallInfo) (id string, _
 		return object.ID, err
 	case e.isStoredRefusal():
 		onceshared.Store(cr.op, cr.checkpointName(), keyState{Generation: state.Generation + 1})
-		if e.Replayed { // it says nothing about the present, so the next run lists again and goes on
+		if e.replayed { // it says nothing about the present, so the next run lists again and goes on
 			return "", &once.SnoozeError{Reason: ReasonProviderBusy, Err: errors.New("replayed: " + e.Error())}
 		}
-	case isFirst && !e.Lost && e.Type != "idempotency_error" && e.Status != http.StatusConflict:
+	case isFirst && !e.lost && e.Type != "idempotency_error" && e.Status != http.StatusConflict:
 		// The key is still unused, so a retry next week needs no consent.
 		onceshared.Store(cr.op, cr.checkpointName(), state)
 	}
-	return "", Decide(cr.op, e)
+	return "", decide(cr.op, e)
 }
 
 // prepare records when the generation is first sent, and returns an error if its key cannot be relied on.
@@ -279,7 +279,7 @@ func (cr *creation) hasConsent() bool {
 // isStoredRefusal reports whether the request's idempotency key can never create anything while it lasts.
 func (e *Error) isStoredRefusal() bool {
 	refused := slices.Contains([]int{http.StatusBadRequest, http.StatusPaymentRequired, http.StatusNotFound}, e.Status)
-	return e.Executed || e.Replayed && refused && e.Type != "idempotency_error"
+	return e.Executed || e.replayed && refused && e.Type != "idempotency_error"
 }
 
 // reread retrieves an object that an earlier run has created. The checkpoint has only its ID, because the rest can
@@ -292,8 +292,8 @@ func (cr *creation) reread(ctx context.Context, id string) (Object, error) {
 	object, err := track(ctx, cr.op, func(ctx context.Context) (Object, once.CallInfo, error) {
 		return cr.requests.rawObject(ctx, rawRequest{name: "retrieve", path: cr.Path + "/" + id})
 	})
-	if IsNotFound(err) {
+	if isNotFound(err) {
 		return onlyID, nil
 	}
-	return object, Decide(cr.op, err)
+	return object, decide(cr.op, err)
 }

@@ -12,24 +12,24 @@ import (
 
 // Error is a failed request. Unlike stripe-go's errors, which include the client secret, it is safe to log and store.
 type Error struct {
-	Message    string
-	Lost       bool          // the request was a write that may have taken effect
-	Throttled  bool          // it was not sent, because of Stripe's rate limit or by Config.Around
-	RetryAfter time.Duration // if Throttled, the minimum delay before a retry
+	Message string
 
-	// Responded means that Stripe returned an error object (https://docs.stripe.com/api/errors), which
-	// supplies the remaining fields.
-	Responded   bool
+	// The remaining fields are empty unless Stripe returned an error object (https://docs.stripe.com/api/errors).
 	Status      int
 	Type        string
 	Code        string
 	DeclineCode string
 	Param       string
-	Replayed    bool // this is the stored response to an earlier request with the same key
 	// Executed means that Stripe ran the request and refused it, so that it has had no effect and never will under its
 	// key. Stripe shows that with "Stripe-Should-Retry: false" on a 400 or 402 other than a key conflict.
 	Executed  bool
 	RequestID string
+
+	responded  bool          // Stripe returned an error object
+	replayed   bool          // this is the stored response to an earlier request with the same key
+	lost       bool          // the request was a write that may have taken effect
+	throttled  bool          // it was not sent, because of Stripe's rate limit or by Config.around
+	retryAfter time.Duration // if throttled, the minimum delay before a retry
 }
 
 // AsError returns the *Error in err's chain. It converts any other error, including that of any version of stripe-go,
@@ -67,14 +67,14 @@ func findSDKError(err error) reflect.Value {
 func fromSDKError(sdk reflect.Value) *Error {
 	text := func(field string) string { return sdk.FieldByName(field).String() }
 	e := &Error{
-		Message: Redact(text("Msg")), Responded: true, Status: int(sdk.FieldByName("HTTPStatusCode").Int()),
+		Message: Redact(text("Msg")), responded: true, Status: int(sdk.FieldByName("HTTPStatusCode").Int()),
 		Type: text("Type"), Code: text("Code"), DeclineCode: text("DeclineCode"), Param: text("Param"),
 		RequestID: text("RequestID"),
 	}
 	if response := reflect.Indirect(sdk.FieldByName("LastResponse")); response.IsValid() {
 		header, _ := reflect.TypeAssert[http.Header](response.FieldByName("Header"))
 		refused := e.Status == http.StatusBadRequest || e.Status == http.StatusPaymentRequired
-		e.Replayed = header.Get("Idempotent-Replayed") == "true"
+		e.replayed = header.Get("Idempotent-Replayed") == "true"
 		e.Executed = refused && e.Type != "idempotency_error" && header.Get("Stripe-Should-Retry") == "false"
 	}
 	return e
@@ -84,43 +84,40 @@ func fromSDKError(sdk reflect.Value) *Error {
 var htmlResponse = regexp.MustCompile(`(?s)Couldn't deserialize JSON \(response status: (\d+), body sample: '<.*`)
 
 func (e *Error) Error() string {
-	if !e.Responded {
+	if !e.responded {
 		return e.Message
 	}
 	codes := strings.Fields(fmt.Sprintln(e.Status, e.Type, e.Code, e.DeclineCode, e.Param))
 	text := strings.Join(codes, " ") + ": " + e.Message
-	if e.Unauthorized() || e.RateLimited() || e.Status >= http.StatusInternalServerError {
-		return e.Cause() + ": " + text
+	if e.unauthorized() || e.rateLimited() || e.Status >= http.StatusInternalServerError {
+		return e.cause() + ": " + text
 	}
 	return text
 }
 
-// Cause names a failure in plain words, without details of the request.
-func (e *Error) Cause() string {
+// cause names a failure in plain words, without details of the request.
+func (e *Error) cause() string {
 	switch {
 	case e.Status == http.StatusForbidden:
 		return "the API key lacks a permission"
-	case e.Unauthorized():
+	case e.unauthorized():
 		return "Stripe rejected the API key"
-	case e.RateLimited():
+	case e.rateLimited():
 		return "Stripe's rate limit was exceeded"
-	case e.Responded:
+	case e.responded:
 		return "Stripe could not process the request"
 	}
 	return "Stripe is unreachable or sent an invalid response"
 }
 
-// RateLimited reports whether the account exceeded its rate limit. A lock_timeout is also a 429, but concerns
+// rateLimited reports whether the account exceeded its rate limit. A lock_timeout is also a 429, but concerns
 // only one object.
-func (e *Error) RateLimited() bool {
+func (e *Error) rateLimited() bool {
 	return e.Status == http.StatusTooManyRequests && e.Code != "lock_timeout"
 }
 
-// Unavailable reports whether Stripe gave no usable answer: no valid response, a conflict or a server error.
-func (e *Error) Unavailable() bool { return e.class() == classUnknown }
-
-// Unauthorized reports whether Stripe rejected the API key.
-func (e *Error) Unauthorized() bool {
+// unauthorized reports whether Stripe rejected the API key.
+func (e *Error) unauthorized() bool {
 	return e.Status == http.StatusUnauthorized || e.Status == http.StatusForbidden
 }
 
@@ -153,9 +150,9 @@ const (
 // https://docs.stripe.com/error-low-level.
 func (e *Error) class() errorClass {
 	switch {
-	case e.Throttled:
+	case e.throttled:
 		return classThrottled
-	case !e.Responded:
+	case !e.responded:
 		return classUnknown
 	case e.Code == "payment_intent_unexpected_state":
 		return classUnexpectedState
@@ -163,7 +160,7 @@ func (e *Error) class() errorClass {
 		return classDeclined
 	case e.Type == "idempotency_error":
 		return classInvalid
-	case e.Status == http.StatusTooManyRequests, e.Unauthorized():
+	case e.Status == http.StatusTooManyRequests, e.unauthorized():
 		return classRetryable
 	case e.Status == http.StatusConflict, e.Status == http.StatusFailedDependency, e.Status >= 500:
 		return classUnknown
@@ -187,8 +184,8 @@ func IsRetryable(err error) bool {
 	return class == classRetryable || class == classUnknown || class == classThrottled
 }
 
-// IsNotFound reports whether the object does not exist, for example because test data was deleted.
-func IsNotFound(err error) bool { return err != nil && AsError(err).Status == http.StatusNotFound }
+// isNotFound reports whether the object does not exist, for example because test data was deleted.
+func isNotFound(err error) bool { return err != nil && AsError(err).Status == http.StatusNotFound }
 
 var secretPattern = regexp.MustCompile(`(_secret_|\b(?:sk|rk)_(?:live|test)_|\bwhsec_)[A-Za-z0-9_+/=]+`)
 

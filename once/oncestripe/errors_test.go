@@ -10,6 +10,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"github.com/stripe/stripe-go/v76"
+
+	"once/oncestripe/internal/shared"
 )
 
 func serve(t *testing.T, handler http.HandlerFunc) string {
@@ -83,7 +85,7 @@ func TestError_Class(t *testing.T) {
 				if name == "timeout" {
 					config.Timeout = 50 * time.Millisecond
 				}
-				requests := mustNew("sk_test_gateway", NoInstallation, &config).Requests()
+				requests := mustNew("sk_test_gateway", NoInstallation, &config).requests
 				_, call, err := requests.ConfirmIntent(t.Context(), "key", "pi_1", Payment{})
 				require.EqualError(t, err, call.Error)
 				require.Equal(t, "confirm", call.Name)
@@ -92,7 +94,7 @@ func TestError_Class(t *testing.T) {
 				require.NotRegexp(t, "_secret_x|sk_test_gateway", fmt.Sprintf("%#v", err))
 
 				params := &stripe.RefundListParams{}
-				_, _, err = ListPage(t.Context(), requests, &params.ListParams, "",
+				_, _, err = shared.ListPage(t.Context(), requests, &params.ListParams, "",
 					func() *stripe.Iter { return requests.api.Refunds.List(params).Iter },
 					func(r *stripe.Refund) string { return r.ID })
 				require.Error(t, err, "a failed list must not look empty")
@@ -108,10 +110,10 @@ func TestRedact(t *testing.T) {
 
 func TestDecide_SuspectsTheAPIKeyOnlyIfAnIDIsUnknown(t *testing.T) {
 	e := &Error{
-		Responded: true, Status: http.StatusBadRequest, Type: "invalid_request_error", Code: "resource_missing",
+		responded: true, Status: http.StatusBadRequest, Type: "invalid_request_error", Code: "resource_missing",
 		Message: "This customer has no attached payment source or default payment method.",
 	}
-	require.NotContains(t, Decide(nil, e).Error(), "keys")
+	require.NotContains(t, decide(nil, e).Error(), "keys")
 	e.Param, e.Message = "customer", "No such customer: 'cus_1'"
-	require.Contains(t, Decide(nil, e).Error(), "keys")
+	require.Contains(t, decide(nil, e).Error(), "keys")
 }

@@ -202,7 +202,7 @@ func (c *Client) owns(e event) bool {
 	ours := c.Installation()
 	for _, h := range []holder{object.holder, object.Subscription, object.Parent.Subscription} {
 		// A service without an installation may use that key for something else, except on the library's objects.
-		counts := ours != "" || h.Metadata[MetadataReference] != "" || h.Metadata[MetadataGeneration] != ""
+		counts := ours != "" || h.Metadata[MetadataReference] != "" || h.Metadata[metadataGeneration] != ""
 		if theirs := h.Metadata[MetadataInstallation]; counts && theirs != "" && theirs != ours {
 			return false
 		}

@@ -57,7 +57,7 @@ func newSeller(t *testing.T) *seller {
 	s := &seller{Env: oncetest.New(t), t: t, sim: stripesim.Start(t)}
 	s.Connect(s.sim)
 	s.since = s.Now().Add(-time.Minute)
-	s.config.Around = func(_ context.Context, send func() (once.CallInfo, *Error)) *Error {
+	s.config.around = func(_ context.Context, send func() (once.CallInfo, *Error)) *Error {
 		s.lists++
 		_, err := send()
 		return err

@@ -16,7 +16,7 @@ const (
 )
 
 // errPaced is the error of a request that has given up waiting for its turn.
-var errPaced = &Error{Message: "requests are delayed because of Stripe's rate limit", Throttled: true}
+var errPaced = &Error{Message: "requests are delayed because of Stripe's rate limit", throttled: true}
 
 // pacer spaces requests for a minute after a 429. Like TCP's congestion control, it drops to just below the rate that
 // Stripe accepted and then speeds up, slowly at first. Processes therefore share the account's rate limit without
@@ -51,8 +51,8 @@ func (p *pacer) do(ctx context.Context, starts bool, send func() *Error) *Error 
 		return errPaced
 	}
 	failure := send()
-	if failure == nil || !failure.Throttled {
-		p.record(failure != nil && failure.RateLimited())
+	if failure == nil || !failure.throttled {
+		p.record(failure != nil && failure.rateLimited())
 	}
 	return failure
 }

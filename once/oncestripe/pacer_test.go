@@ -51,7 +51,7 @@ func TestPacer_SharesTheRateLimit(t *testing.T) {
 				time.AfterFunc(seconds*time.Second, cancel)
 				var workers sync.WaitGroup
 				for range processes {
-					requests := mustNew("sk_test_unused", NoInstallation, nil).Requests()
+					requests := mustNew("sk_test_unused", NoInstallation, nil).requests
 					for i := range 200 {
 						workers.Go(func() {
 							time.Sleep(time.Duration(i) * 2 * time.Millisecond) // as the sweeper starts them

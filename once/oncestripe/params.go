@@ -64,7 +64,7 @@ func (p Params) check(request string) error {
 func (c *Client) checkMetadata(callers, ours map[string]string) error {
 	ours = c.requests.metadata(nil, ours)
 	reserved := []string{
-		MetadataInstallation, MetadataPayment, MetadataGeneration, MetadataOperation, MetadataReference,
+		MetadataInstallation, MetadataPayment, metadataGeneration, metadataOperation, MetadataReference,
 		metadataCapture,
 	}
 	for _, name := range slices.Sorted(maps.Keys(callers)) {

@@ -154,7 +154,7 @@ func TestConnected_NeverFallsBackToThePlatform(t *testing.T) {
 		return err
 	})
 	require.Equal(t, once.ReasonInvalidParams, s.run().Reason)
-	_, _, err := newClient(s.sim, Config{}).Connected("").Requests().RetrieveIntent(t.Context(), s.intent)
+	_, _, err := newClient(s.sim, Config{}).Connected("").requests.RetrieveIntent(t.Context(), s.intent)
 	require.ErrorContains(t, err, "not the ID of a connected account")
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/stripe/stripe-go/v76/form"
 
 	"once"
+	"once/oncestripe/internal/shared"
 )
 
 // The requests here return JSON as it is, so they work with objects and API versions that stripe-go v76 does not know.
@@ -26,7 +27,7 @@ type rawRequest struct {
 	key    string
 }
 
-func (r Requests) sendRaw(ctx context.Context, q rawRequest) (body json.RawMessage, _ once.CallInfo, _ error) {
+func (r requester) sendRaw(ctx context.Context, q rawRequest) (body json.RawMessage, _ once.CallInfo, _ error) {
 	method, params, values := http.MethodGet, stripe.Params{}, &form.Values{}
 	if q.key != "" {
 		method, params = http.MethodPost, r.keyed(q.key)
@@ -56,23 +57,23 @@ func (r Requests) sendRaw(ctx context.Context, q rawRequest) (body json.RawMessa
 }
 
 // rawObject returns the object in the response to a request.
-func (r Requests) rawObject(ctx context.Context, q rawRequest) (Object, once.CallInfo, error) {
+func (r requester) rawObject(ctx context.Context, q rawRequest) (Object, once.CallInfo, error) {
 	body, call, err := r.sendRaw(ctx, q)
 	if err != nil {
 		return Object{}, call, err
 	}
 	object := decodeObject(body).Object
 	if object.ID == "" {
-		return object, call, &Error{Message: "the response to " + q.path + " has no ID", Lost: q.key != ""}
+		return object, call, &Error{Message: "the response to " + q.path + " has no ID", lost: q.key != ""}
 	}
 	call.Result = object.Status
 	return object, call, nil
 }
 
 // rawPage returns the page after cursor of the list at path. A search must fit on one page.
-func (r Requests) rawPage(
+func (r requester) rawPage(
 	ctx context.Context, path string, filter Params, cursor string,
-) (page Page[json.RawMessage], _ once.CallInfo, _ error) {
+) (page shared.Page[json.RawMessage], _ once.CallInfo, _ error) {
 	params := Params{"limit": "100"}
 	if maps.Copy(params, filter); cursor != "" {
 		params["starting_after"] = cursor

@@ -12,6 +12,7 @@ import (
 
 	"once"
 	"once/onceshared"
+	"once/oncestripe/internal/shared"
 )
 
 // RefundParams are the parameters of [Client.Refund].
@@ -44,7 +45,7 @@ func (c *Client) Refund(ctx context.Context, op *once.Op, p RefundParams) (_ Obj
 	}
 	refund, err := refundRun{Client: c, op: op, params: p}.runOnce(ctx)
 	if err != nil {
-		return Object{}, Decide(op, err)
+		return Object{}, decide(op, err)
 	}
 
 	onceshared.Store(op, refundCheckpointName, refund.ID)
@@ -52,7 +53,7 @@ func (c *Client) Refund(ctx context.Context, op *once.Op, p RefundParams) (_ Obj
 	object := refundObject(refund)
 	switch {
 	case refund.Status == stripe.RefundStatusFailed, refund.Status == stripe.RefundStatusCanceled:
-		return object, Decide(op, &Failure{
+		return object, decide(op, &Failure{
 			Outcome: once.Failed, Code: "refund_failed", Detail: "the card issuer did not accept the refund",
 		})
 	case !p.Remainder && refund.Amount != p.Amount:
@@ -116,7 +117,7 @@ func (r refundRun) run(ctx context.Context) (*stripe.Refund, error) {
 		return nil, err
 	}
 	for _, refund := range slices.Backward(listed) { // oldest first, in case the metadata was copied
-		if refund.Metadata[MetadataOperation] == string(r.op.Key) {
+		if refund.Metadata[metadataOperation] == string(r.op.Key) {
 			return r.retrieveRefund(ctx, refund.ID) // a list does not keep the JSON of its items
 		}
 	}
@@ -173,8 +174,8 @@ func (r refundRun) list(ctx context.Context) ([]*stripe.Refund, error) {
 	var all []*stripe.Refund
 	params := &stripe.RefundListParams{PaymentIntent: &r.params.PaymentIntent}
 	for cursor := ""; ; {
-		page, err := track(ctx, r.op, func(ctx context.Context) (Page[*stripe.Refund], once.CallInfo, error) {
-			page, call, err := ListPage(ctx, r.requests, &params.ListParams, cursor,
+		page, err := track(ctx, r.op, func(ctx context.Context) (shared.Page[*stripe.Refund], once.CallInfo, error) {
+			page, call, err := shared.ListPage(ctx, r.requests, &params.ListParams, cursor,
 				func() *stripe.Iter { return r.requests.api.Refunds.List(params).Iter },
 				func(refund *stripe.Refund) string { return refund.ID })
 			if err == nil {
@@ -217,7 +218,7 @@ func (r refundRun) sendFailed(ctx context.Context, intent *stripe.PaymentIntent,
 	switch {
 	case e.Type == "idempotency_error": // a request to abandon has taken the key, but may not have written its marker
 		return retryLater(r.op, e)
-	case r.op.CancelRequested && e.Replayed && e.Status >= http.StatusInternalServerError:
+	case r.op.CancelRequested && e.replayed && e.Status >= http.StatusInternalServerError:
 		return mayStillBeCreated(ReasonServerError,
 			"Stripe responded to this refund with a server error, and may still create it")
 	}
@@ -225,7 +226,7 @@ func (r refundRun) sendFailed(ctx context.Context, intent *stripe.PaymentIntent,
 	if code == "" {
 		return e
 	}
-	if !e.Executed && !e.Replayed {
+	if !e.Executed && !e.replayed {
 		// Stripe may not have looked up the key, so this says nothing about another request with it.
 		err := r.takeKey(ctx)
 		if errors.Is(err, errKeyUsed) {

@@ -34,7 +34,7 @@ func refusalCode(e *Error, status stripe.PaymentIntentStatus) string {
 		return "balance_insufficient"
 	case e.Param == "amount":
 		return "invalid_amount"
-	case e.Executed, e.Replayed:
+	case e.Executed, e.replayed:
 		return cmp.Or(e.Code, "refund_refused")
 	}
 	return ""

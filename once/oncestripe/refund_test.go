@@ -136,7 +136,7 @@ func TestRefund_AbandonBlocksARequestThatIsOnItsWay(t *testing.T) {
 	require.Equal(t, once.Canceled, s.abandon().Outcome, "it does not wait for that request")
 
 	late := RefundParams{PaymentIntent: s.intent, Amount: 500}
-	_, _, err := newClient(s.sim, Config{}).Requests().CreateRefund(t.Context(), s.key.Call("refund"), s.key, late)
+	_, _, err := newClient(s.sim, Config{}).requests.CreateRefund(t.Context(), s.key.Call("refund"), s.key, late)
 	require.ErrorContains(t, err, "idempotency_error")
 }
 
@@ -244,7 +244,7 @@ func TestRefund_IsLookedUpDespiteConsent(t *testing.T) {
 	for _, give := range []command{onceadmin.Commands.Retry, onceadmin.Commands.Abandon} {
 		s := unconfirmed(t, "rate_limit")
 		late := RefundParams{PaymentIntent: s.intent, Amount: 500}
-		_, _, err := newClient(s.sim, Config{}).Requests().CreateRefund(t.Context(), "late", s.key, late)
+		_, _, err := newClient(s.sim, Config{}).requests.CreateRefund(t.Context(), "late", s.key, late)
 		require.NoError(t, err)
 		require.True(t, s.operate(give, s.consent()).Succeeded())
 		require.Len(t, s.sim.Refunds(), 1)
@@ -289,7 +289,7 @@ func (b rejectingBackend) Call(method, path, key string, p stripe.ParamsContaine
 
 func TestRefund_FailsAfterAnyExecutedError(t *testing.T) {
 	t.Parallel()
-	e := &Error{Responded: true, Status: http.StatusPaymentRequired, Type: "card_error", Code: "new", Executed: true}
+	e := &Error{responded: true, Status: http.StatusPaymentRequired, Type: "card_error", Code: "new", Executed: true}
 	require.Equal(t, once.Failed, start(t, paid, rejectRefunds(e)).run().Outcome)
 }
 
@@ -297,7 +297,7 @@ func TestRefund_FailsAfterAnyExecutedError(t *testing.T) {
 func TestRefund_UnexecutedRefusalDoesNotHideAnEarlier500(t *testing.T) {
 	t.Parallel()
 	for fault, want := range map[string]once.State{"rate_limit": once.Done, "error_500_without_effect": once.Waiting} {
-		e := &Error{Responded: true, Code: "charge_not_refundable"}
+		e := &Error{responded: true, Code: "charge_not_refundable"}
 		s := start(t, paid, rejectRefunds(e))
 		s.sim.FailNext(createRefund, fault)
 		s.run()
@@ -385,7 +385,7 @@ func TestRefund_AbandonMakesRoomInTheMetadata(t *testing.T) {
 	s := start(t, paid, refund500)
 	s.addMarkers(49, "ended")
 	s.setMetadata(map[string]string{markerName("listed"): "1700000000 listed"})
-	_, _, err := newClient(s.sim, Config{}).Requests().CreateRefund(t.Context(), "other", "listed",
+	_, _, err := newClient(s.sim, Config{}).requests.CreateRefund(t.Context(), "other", "listed",
 		RefundParams{PaymentIntent: s.intent, Amount: 100})
 	require.NoError(t, err)
 

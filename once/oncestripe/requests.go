@@ -3,9 +3,7 @@ package oncestripe
 import (
 	"cmp"
 	"context"
-	"errors"
 	"maps"
-	"net/http"
 	"strconv"
 	"time"
 
@@ -13,19 +11,20 @@ import (
 	"github.com/stripe/stripe-go/v76/client"
 
 	"once"
+	"once/oncestripe/internal/shared"
 )
 
 // Metadata keys that this package sets. They identify an object after a lost response or a database restore.
-// They are reserved in every request, as are "capture_operation" and the prefix "refund_sent_". If a caller's metadata
-// has one, other than the payment's own ID or installation, the operation is stuck as once.ReasonInvalidParams before
-// it changes anything at Stripe.
+// They are reserved in every request, as are "generation", "operation", "capture_operation" and the prefix
+// "refund_sent_". If a caller's metadata has one, other than the payment's own ID or installation, the operation is
+// stuck as once.ReasonInvalidParams before it changes anything at Stripe.
 const (
 	MetadataInstallation = "installation"     // see New
 	MetadataPayment      = "payment_id"       // on a PaymentIntent: Payment.ID
-	MetadataGeneration   = "generation"       // on a PaymentIntent: its position in the payment's sequence, from 1
-	MetadataOperation    = "operation"        // on a refund: the key of the operation that created it
 	MetadataReference    = "create_reference" // on an object from Client.Create: the operation's key and the Name
 
+	metadataGeneration = shared.MetadataGeneration
+	metadataOperation  = shared.MetadataOperation
 	metadataCapture    = "capture_operation" // on a PaymentIntent: the key of the operation that captured it
 	metadataRefundSent = "refund_sent_"      // on a PaymentIntent: prefix of the markers of Client.Refund
 )
@@ -33,11 +32,10 @@ const (
 // createCall is the name of the request that starts a payment, which is paced apart from the others.
 const createCall = "create"
 
-// Requests sends single requests, without the safeguards of [Client]. Use its reads for reconciliation, and its writes
-// only in tests of Stripe's behavior.
+// requester sends single requests, without the safeguards of [Client]. It implements stripeshared.Requests.
 //
 // Each method also returns a description of the request for once.Op.Track. A failed request is an [*Error].
-type Requests struct {
+type requester struct {
 	api     *client.API
 	config  Config
 	account *string // see Client.Connected
@@ -50,7 +48,7 @@ type Requests struct {
 
 // Send sets the context and the account in params, and calls request, which must send one request with them. name
 // labels it on the timeline. After a 429, Send first waits up to 30 seconds for the request's turn.
-func (r Requests) Send(
+func (r requester) Send(
 	ctx context.Context, name string, params *stripe.Params, request func() (*stripe.APIResponse, error),
 ) (call once.CallInfo, _ error) {
 	if err := r.checkAccount(); err != nil {
@@ -71,9 +69,9 @@ func (r Requests) Send(
 			call.RequestID, call.Status, call.Replayed = response.RequestID, response.StatusCode, isReplay(response)
 			return call, nil
 		}
-		e.Lost = call.Key != "" && e.class() == classUnknown
-		call.RequestID, call.Status, call.Replayed = e.RequestID, e.Status, e.Replayed
-		call.Error, call.Lost = e.Error(), e.Lost
+		e.lost = call.Key != "" && e.class() == classUnknown
+		call.RequestID, call.Status, call.Replayed = e.RequestID, e.Status, e.replayed
+		call.Error, call.Lost = e.Error(), e.lost
 		return call, e
 	}
 
@@ -82,8 +80,8 @@ func (r Requests) Send(
 		pacer = r.writes
 	}
 	failure := pacer.do(ctx, name == createCall, func() (e *Error) {
-		if r.config.Around != nil {
-			return r.config.Around(ctx, send)
+		if r.config.around != nil {
+			return r.config.around(ctx, send)
 		}
 		_, e = send()
 		return e
@@ -99,7 +97,7 @@ func isReplay(r *stripe.APIResponse) bool {
 }
 
 // keyed returns the common parameters of a write.
-func (r Requests) keyed(key string) stripe.Params {
+func (r requester) keyed(key string) stripe.Params {
 	if r.installation != "" {
 		key = r.installation + "." + key
 	}
@@ -107,7 +105,7 @@ func (r Requests) keyed(key string) stripe.Params {
 }
 
 // metadata returns the caller's metadata with our own members added.
-func (r Requests) metadata(callers, ours map[string]string) map[string]string {
+func (r requester) metadata(callers, ours map[string]string) map[string]string {
 	all := map[string]string{}
 	maps.Copy(all, callers)
 	maps.Copy(all, ours)
@@ -126,7 +124,7 @@ func optional(s string) *string {
 
 // CreateIntent creates one of a payment's PaymentIntents without confirming it.
 // The key and the parameters do not depend on the card or the attempt.
-func (r Requests) CreateIntent(
+func (r requester) CreateIntent(
 	ctx context.Context, p Payment, generation int,
 ) (*stripe.PaymentIntent, once.CallInfo, error) {
 	key, err := once.ID{"paymentId": p.ID}.Key("payment")
@@ -138,7 +136,7 @@ func (r Requests) CreateIntent(
 		Params: r.keyed(key.Call("create-" + n)), Amount: &p.Amount, Currency: &p.Currency,
 		Description: optional(p.Description), Customer: optional(p.Customer),
 		PaymentMethodTypes: stripe.StringSlice(p.MethodTypes),
-		Metadata:           r.metadata(p.Metadata, map[string]string{MetadataPayment: p.ID, MetadataGeneration: n}),
+		Metadata:           r.metadata(p.Metadata, map[string]string{MetadataPayment: p.ID, metadataGeneration: n}),
 	}
 	if len(p.MethodTypes) == 0 {
 		params.PaymentMethodTypes = stripe.StringSlice([]string{"card"})
@@ -153,7 +151,7 @@ func (r Requests) CreateIntent(
 }
 
 // ConfirmIntent charges or authorizes p's card.
-func (r Requests) ConfirmIntent(
+func (r requester) ConfirmIntent(
 	ctx context.Context, key, id string, p Payment,
 ) (*stripe.PaymentIntent, once.CallInfo, error) {
 	params := &stripe.PaymentIntentConfirmParams{Params: r.keyed(key), ReturnURL: optional(p.ReturnURL)}
@@ -175,7 +173,7 @@ func (r Requests) ConfirmIntent(
 }
 
 // CancelIntent cancels an unpaid PaymentIntent or voids its authorization.
-func (r Requests) CancelIntent(
+func (r requester) CancelIntent(
 	ctx context.Context, key, id string, reason stripe.PaymentIntentCancellationReason,
 ) (*stripe.PaymentIntent, once.CallInfo, error) {
 	params := &stripe.PaymentIntentCancelParams{Params: r.keyed(key), CancellationReason: optional(string(reason))}
@@ -185,7 +183,7 @@ func (r Requests) CancelIntent(
 }
 
 // CaptureIntent captures an authorization.
-func (r Requests) CaptureIntent(
+func (r requester) CaptureIntent(
 	ctx context.Context, key string, p CaptureParams,
 ) (*stripe.PaymentIntent, once.CallInfo, error) {
 	params := &stripe.PaymentIntentCaptureParams{Params: r.keyed(key), AmountToCapture: &p.Amount, Metadata: p.Metadata}
@@ -196,7 +194,7 @@ func (r Requests) CaptureIntent(
 }
 
 // RetrieveIntent returns a PaymentIntent's current state, with its latest charge expanded.
-func (r Requests) RetrieveIntent(ctx context.Context, id string) (*stripe.PaymentIntent, once.CallInfo, error) {
+func (r requester) RetrieveIntent(ctx context.Context, id string) (*stripe.PaymentIntent, once.CallInfo, error) {
 	params := &stripe.PaymentIntentParams{}
 	params.AddExpand("latest_charge")
 	return r.sendIntent(ctx, "retrieve", &params.Params, func() (*stripe.PaymentIntent, error) {
@@ -204,7 +202,7 @@ func (r Requests) RetrieveIntent(ctx context.Context, id string) (*stripe.Paymen
 	})
 }
 
-func (r Requests) sendIntent(
+func (r requester) sendIntent(
 	ctx context.Context, name string, params *stripe.Params, request func() (*stripe.PaymentIntent, error),
 ) (intent *stripe.PaymentIntent, call once.CallInfo, err error) {
 	call, err = r.Send(ctx, name, params, func() (_ *stripe.APIResponse, err error) {
@@ -222,12 +220,12 @@ func (r Requests) sendIntent(
 }
 
 // CreateRefund creates a refund for the operation with the given key.
-func (r Requests) CreateRefund(
+func (r requester) CreateRefund(
 	ctx context.Context, key string, op once.Key, p RefundParams,
 ) (*stripe.Refund, once.CallInfo, error) {
 	params := &stripe.RefundParams{
 		Params: r.keyed(key), PaymentIntent: &p.PaymentIntent,
-		Metadata: r.metadata(p.Metadata, map[string]string{MetadataOperation: string(op)}),
+		Metadata: r.metadata(p.Metadata, map[string]string{metadataOperation: string(op)}),
 	}
 	if !p.Remainder {
 		params.Amount = &p.Amount
@@ -239,14 +237,14 @@ func (r Requests) CreateRefund(
 }
 
 // RetrieveRefund returns a refund's current state.
-func (r Requests) RetrieveRefund(ctx context.Context, id string) (*stripe.Refund, once.CallInfo, error) {
+func (r requester) RetrieveRefund(ctx context.Context, id string) (*stripe.Refund, once.CallInfo, error) {
 	params := &stripe.RefundParams{}
 	return r.sendRefund(ctx, "retrieve", &params.Params, func() (*stripe.Refund, error) {
 		return r.api.Refunds.Get(id, params)
 	})
 }
 
-func (r Requests) sendRefund(
+func (r requester) sendRefund(
 	ctx context.Context, name string, params *stripe.Params, request func() (*stripe.Refund, error),
 ) (refund *stripe.Refund, call once.CallInfo, err error) {
 	call, err = r.Send(ctx, name, params, func() (_ *stripe.APIResponse, err error) {
@@ -261,39 +259,4 @@ func (r Requests) sendRefund(
 	}
 	call.Result = string(refund.Status)
 	return refund, call, nil
-}
-
-// Page is one page of a list, newest first.
-type Page[T any] struct {
-	Items []T
-	Next  string // the next page's cursor, which does not expire; empty on the last page
-}
-
-// ListPage returns the page after cursor of the list that list requests with params. Reading one page at a time gives
-// each request its own timeout. The default page size is 100.
-func ListPage[T any](
-	ctx context.Context, r Requests, params *stripe.ListParams, cursor string,
-	list func() *stripe.Iter, id func(T) string,
-) (page Page[T], _ once.CallInfo, _ error) {
-	params.Single, params.StartingAfter = true, optional(cursor)
-	if params.Limit == nil {
-		params.Limit = stripe.Int64(100)
-	}
-	common := stripe.Params{StripeAccount: params.StripeAccount}
-	call, err := r.Send(ctx, "find", &common, func() (*stripe.APIResponse, error) {
-		params.Context, params.StripeAccount = common.Context, common.StripeAccount
-		iter := list()
-		for iter.Next() {
-			item, ok := iter.Current().(T)
-			if !ok {
-				return nil, errors.New("the list has objects of another type")
-			}
-			page.Items = append(page.Items, item)
-		}
-		if len(page.Items) > 0 && iter.Meta().HasMore {
-			page.Next = id(page.Items[len(page.Items)-1])
-		}
-		return &stripe.APIResponse{StatusCode: http.StatusOK}, iter.Err()
-	})
-	return page, call, err
 }

@@ -45,7 +45,7 @@ func newAccount(t *testing.T) *account {
 	a.ops = once.NewClient(a.Pool, &once.Config{
 		Concurrency: 40, LeaseTTL: time.Hour, Logger: slog.New(slog.DiscardHandler),
 	})
-	a.client = newClient(a.sim, Config{Around: a.around})
+	a.client = newClient(a.sim, Config{around: a.around})
 	bills.Handle(a.ops, func(ctx context.Context, op *once.Op, b bill) (string, error) {
 		_, err := a.client.Charge(ctx, op, Payment{
 			ID: b.ID, Since: b.Since, Amount: 900, Currency: "usd", PaymentMethod: "pm_card_visa",

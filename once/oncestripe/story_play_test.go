@@ -79,7 +79,7 @@ func newWorld(t *rapid.T, f optest.Fixture) *world {
 func play(t *rapid.T, f optest.Fixture, s story, asCustomer bool) *world {
 	t.Logf("with a customer: %t; %+v", asCustomer, story{s.Manual, s.Metadata, s.CreateParams, nil})
 	w := newWorld(t, f)
-	w.story, w.client = s, newClient(w.sim, Config{Around: w.around})
+	w.story, w.client = s, newClient(w.sim, Config{around: w.around})
 	storyKind.Handle(w.Client, w.handle)
 	if asCustomer {
 		customer, err := w.sim.API.Customers.New(&stripe.CustomerParams{})

@@ -23,6 +23,7 @@ import (
 
 	"once"
 	"once/oncestripe"
+	"once/oncestripe/stripeshared"
 	"shop/internal/platform/telemetry"
 )
 
@@ -33,8 +34,8 @@ const APIVersion = sdk.APIVersion
 const (
 	MetadataInstallation = oncestripe.MetadataInstallation
 	MetadataPayment      = oncestripe.MetadataPayment
-	MetadataGeneration   = oncestripe.MetadataGeneration
-	MetadataOperation    = oncestripe.MetadataOperation
+	MetadataGeneration   = stripeshared.MetadataGeneration
+	MetadataOperation    = stripeshared.MetadataOperation
 	MetadataOrder        = "order_id"   // public ID of the order
 	MetadataPurpose      = "purpose"    // of an additional charge
 	MetadataRefund       = "refund_id"  // public ID of the refund
@@ -60,8 +61,8 @@ type Config struct {
 type Gateway struct {
 	api          *client.API // only reads
 	client       *oncestripe.Client
-	requests     oncestripe.Requests
-	unlocked     oncestripe.Requests // ignores locked
+	requests     stripeshared.Requests
+	unlocked     stripeshared.Requests // ignores locked
 	locked       atomic.Bool
 	pageSize     int64
 	installation string
@@ -85,14 +86,14 @@ func NewGateway(c Config) *Gateway {
 		installation: c.Installation,
 		throttle:     newThrottle(),
 	}
-	g.client = newClient(c, &oncestripe.Config{
+	g.client = newClient(c, stripeshared.WithAround(oncestripe.Config{
 		URL: c.BaseURL, Timeout: c.Timeout,
-		AuthenticationTimeout: c.AuthenticationTimeout, Around: g.sendUnlessLocked,
-		ScanName: "shop", // an installation refuses the keys of any other account
-	})
+		AuthenticationTimeout: c.AuthenticationTimeout,
+		ScanName:              "shop", // an installation refuses the keys of any other account
+	}, g.sendUnlessLocked))
 	g.locked.Store(c.Locked)
-	g.unlocked = newClient(c, &oncestripe.Config{URL: c.BaseURL, Timeout: c.Timeout, Around: g.send}).Requests()
-	g.requests = g.client.Requests()
+	unlocked := newClient(c, stripeshared.WithAround(oncestripe.Config{URL: c.BaseURL, Timeout: c.Timeout}, g.send))
+	g.requests, g.unlocked = stripeshared.RequestsOf(g.client), stripeshared.RequestsOf(unlocked)
 	return g
 }
 
@@ -119,7 +120,7 @@ func (g *Gateway) sendUnlessLocked(
 	ctx context.Context, request func() (once.CallInfo, *oncestripe.Error),
 ) *oncestripe.Error {
 	if g.Locked() {
-		return throttled(time.Second, "Stripe has not yet confirmed the account of the API key")
+		return stripeshared.Throttled(time.Second, "Stripe has not yet confirmed the account of the API key")
 	}
 	return g.send(ctx, request)
 }
@@ -150,9 +151,9 @@ type pager[T any] struct {
 }
 
 // page returns the objects after cursor.
-func (p pager[T]) page(ctx context.Context, cursor string) (oncestripe.Page[T], once.CallInfo, error) {
+func (p pager[T]) page(ctx context.Context, cursor string) (stripeshared.Page[T], once.CallInfo, error) {
 	p.params.Limit = &p.gateway.pageSize
-	return oncestripe.ListPage(ctx, p.gateway.requests, p.params, cursor, p.list, p.id)
+	return stripeshared.ListPage(ctx, p.gateway.requests, p.params, cursor, p.list, p.id)
 }
 
 // each calls fn for every object, newest first, and returns the last request that it sent.

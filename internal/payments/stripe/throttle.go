@@ -7,6 +7,7 @@ import (
 	"github.com/sony/gobreaker/v2"
 
 	"once/oncestripe"
+	"once/oncestripe/stripeshared"
 )
 
 // Circuit breaker states.
@@ -67,17 +68,13 @@ func newThrottle() *throttle {
 	return t
 }
 
-func throttled(retryAfter time.Duration, message string) *oncestripe.Error {
-	return &oncestripe.Error{Message: message, Throttled: true, RetryAfter: retryAfter}
-}
-
 // do calls request and records its result, unless the breaker is open.
 func (t *throttle) do(request func() *oncestripe.Error) (failure *oncestripe.Error) {
 	done, err := t.breaker.Allow()
 	if err != nil {
 		t.mu.Lock()
 		defer t.mu.Unlock()
-		return throttled(2*breakerTimeout, "the circuit breaker is open because "+t.lastCause)
+		return stripeshared.Throttled(2*breakerTimeout, "the circuit breaker is open because "+t.lastCause)
 	}
 
 	// Report a panic too. A half-open breaker would wait for its probe forever.
@@ -93,7 +90,7 @@ func (t *throttle) do(request func() *oncestripe.Error) (failure *oncestripe.Err
 	return request()
 }
 
-func isOutage(e *oncestripe.Error) bool { return e != nil && e.Unavailable() }
+func isOutage(e *oncestripe.Error) bool { return e != nil && stripeshared.Diagnose(e).Unavailable }
 
 // record updates the statistics and the retry budget. failure is nil after a success.
 func (t *throttle) record(failure *oncestripe.Error) {
@@ -111,9 +108,9 @@ func (t *throttle) record(failure *oncestripe.Error) {
 		t.addTokens(tokensPerSuccess)
 		return
 	}
-	if isOutage(failure) || failure.RateLimited() || failure.Unauthorized() {
+	if d := stripeshared.Diagnose(failure); d.Unavailable || d.RateLimited || d.Unauthorized {
 		current.failures++
-		t.lastError, t.lastErrorAt, t.lastCause = failure.Error(), now, failure.Cause()
+		t.lastError, t.lastErrorAt, t.lastCause = failure.Error(), now, d.Cause
 		t.addTokens(-1)
 	}
 }
@@ -137,7 +134,7 @@ func (g *Gateway) AllowRetry() error {
 	g.throttle.mu.Lock()
 	defer g.throttle.mu.Unlock()
 	if g.throttle.addTokens(0) < 1 {
-		return throttled(breakerTimeout, "the retry budget is exhausted because "+g.throttle.lastCause)
+		return stripeshared.Throttled(breakerTimeout, "the retry budget is exhausted because "+g.throttle.lastCause)
 	}
 	return nil
 }

@@ -6,8 +6,10 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	sdk "github.com/stripe/stripe-go/v76"
 
 	"once/oncestripe"
+	"once/oncestripe/stripeshared"
 )
 
 // These tests run on synctest's fake clock, so time.Sleep returns immediately.
@@ -31,8 +33,8 @@ func TestBreaker_OpensAndRecovers(t *testing.T) {
 		require.Equal(t, BreakerOpen, g.Breaker())
 
 		_, call, err := g.RetrieveIntent(t.Context(), "pi_1")
-		require.True(t, oncestripe.AsError(err).Throttled)
-		require.ErrorContains(t, err, "because "+errOutage.Cause())
+		require.True(t, stripeshared.Diagnose(err).Throttled)
+		require.ErrorContains(t, err, "because "+stripeshared.Diagnose(errOutage).Cause)
 		require.Zero(t, call)
 
 		time.Sleep(breakerTimeout + 1)
@@ -49,7 +51,7 @@ func TestBreaker_OpensAndRecovers(t *testing.T) {
 func TestRetryBudget_LimitsOnlyRetries(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := NewGateway(Config{})
-		unauthorized := &oncestripe.Error{Responded: true, Status: 401} // does not open the breaker
+		unauthorized := oncestripe.AsError(&sdk.Error{HTTPStatusCode: 401}) // does not open the breaker
 		simulate(g, maxRetryTokens-1, unauthorized)
 		require.NoError(t, g.AllowRetry())
 
@@ -58,7 +60,7 @@ func TestRetryBudget_LimitsOnlyRetries(t *testing.T) {
 			"time":      func() { time.Sleep(time.Second) },
 		} {
 			require.Equal(t, 5, simulate(g, 5, unauthorized), "first attempts are still sent")
-			require.True(t, oncestripe.AsError(g.AllowRetry()).Throttled)
+			require.True(t, stripeshared.Diagnose(g.AllowRetry()).Throttled)
 			require.ErrorContains(t, g.AllowRetry(), "because Stripe rejected the API key")
 			refill()
 			require.NoError(t, g.AllowRetry(), name)
@@ -72,7 +74,7 @@ func TestHealth_CountsRecentFailures(t *testing.T) {
 		for range 7 {
 			time.Sleep(time.Minute)
 			simulate(g, 1, errOutage)
-			simulate(g, 2, &oncestripe.Error{Responded: true, Status: 429, Code: "lock_timeout"}) // not a failure
+			simulate(g, 2, oncestripe.AsError(&sdk.Error{HTTPStatusCode: 429, Code: "lock_timeout"})) // not a failure
 		}
 		want := Health{Breaker: BreakerClosed, BreakerAge: 7 * time.Minute, Calls: 15, Failures: 5, LastError: "EOF"}
 		require.Equal(t, want, g.Health())

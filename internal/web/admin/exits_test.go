@@ -24,6 +24,7 @@ import (
 	"once/onceadmin"
 	"once/onceshared"
 	"once/oncestripe"
+	"once/oncestripe/stripeshared"
 	"shop/internal/backoffice/auth"
 	"shop/internal/dev/testutil/simtest"
 	"shop/internal/orders"
@@ -296,7 +297,7 @@ func missingPayment(request func(*fixture) once.Key) reach {
 // confirmedAs runs a charge whose PaymentIntent has already been confirmed with other parameters.
 func confirmedAs(f *fixture, change func(*oncestripe.Payment)) (_ once.Key, intentID string) {
 	key := charge(f)
-	p, requests := f.Params(key).Payment(), f.Gateway.Client().Requests()
+	p, requests := f.Params(key).Payment(), stripeshared.RequestsOf(f.Gateway.Client())
 	change(&p)
 	intent, _, err := requests.CreateIntent(f.T.Context(), p, 1)
 	require.NoError(f.T, err)
