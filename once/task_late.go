@@ -8,6 +8,9 @@ import (
 	"once/internal/store"
 )
 
+// lateTaskPollInterval is long because there can be a task for each of a platform's connected accounts.
+const lateTaskPollInterval = time.Minute
+
 // lateTasks are the tasks that an adapter adds from a handler, when the sweeper may already be running.
 type lateTasks struct {
 	byName    sync.Map
@@ -37,7 +40,7 @@ func (c *Client) repeatLateTasks(ctx context.Context) (stop func()) {
 		defer close(done)
 		for ctx.Err() == nil {
 			c.runLateTasks(ctx)
-			_ = store.Sleep(ctx, taskPollInterval)
+			_ = store.Sleep(ctx, lateTaskPollInterval)
 		}
 	})
 	return func() {

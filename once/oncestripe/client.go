@@ -104,7 +104,6 @@ type Client struct {
 
 	platformScope string    // the scope of the client that New returned
 	connected     *sync.Map // its connected clients, by account ID
-	scanned       *sync.Map // as keys, those of all these clients whose scan is kept current
 }
 
 // NoInstallation is the installation of a service that had none in version 0.3.0, and must keep its objects. Its
@@ -144,7 +143,7 @@ func New(secretKey, installation string, config *Config) (*Client, error) {
 		requests: requester{
 			api: newAPI(secretKey, c), config: c, installation: installation, reads: newPacer(), writes: newPacer(),
 		},
-		config: c, scope: scope, platformScope: scope, connected: &sync.Map{}, scanned: &sync.Map{},
+		config: c, scope: scope, platformScope: scope, connected: &sync.Map{},
 		scanning: make(chan struct{}, 1),
 	}, nil
 }

@@ -19,7 +19,7 @@ func (c *Client) Connected(account string) *Client {
 	}
 	client := &Client{
 		requests: c.requests, config: c.config, platformScope: c.platformScope, connected: c.connected,
-		scope: c.platformScope + "/" + account, scanned: c.scanned, scanning: make(chan struct{}, 1),
+		scope: c.platformScope + "/" + account, scanning: make(chan struct{}, 1),
 	}
 	client.requests.account = &account
 	cached, _ := c.connected.LoadOrStore(account, client) // an account's charges share one scan

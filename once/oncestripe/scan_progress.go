@@ -2,7 +2,6 @@ package oncestripe
 
 import (
 	"context"
-	"errors"
 	"math"
 	"time"
 
@@ -19,17 +18,11 @@ const (
 
 // keepCurrent has this process's sweeper keep the account's scan current from now on, so that later charges do not wait
 // for it. That costs one request every two hours, plus one for each hundred PaymentIntents, however many processes
-// there are.
+// there are. Each account has its own task, because the process that gets a turn may not know the others' accounts.
 func (s scanner) keepCurrent() {
-	s.scanned.Store(s.Client, nil)
-	c, db := s.Client, s.db // the task must not keep the operation
-	store.AddTask(s.op, "stripe-scan:"+c.platformScope, scanInterval, func(ctx context.Context) error {
-		var errs []error
-		for account := range c.scanned.Range {
-			background := scanner{Client: account.(*Client), db: db}
-			errs = append(errs, background.reach(ctx, ctx, goal{maxAge: c.config.KeyWindow / 10}))
-		}
-		return errors.Join(errs...)
+	background := scanner{Client: s.Client, db: s.db} // the task must not keep the operation
+	store.AddTask(s.op, "stripe-scan:"+s.scope, scanInterval, func(ctx context.Context) error {
+		return background.reach(ctx, ctx, goal{maxAge: background.config.KeyWindow / 10})
 	})
 }
 

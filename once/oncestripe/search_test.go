@@ -46,13 +46,15 @@ func newAccount(t *testing.T) *account {
 		Concurrency: 40, LeaseTTL: time.Hour, Logger: slog.New(slog.DiscardHandler),
 	})
 	a.client = newClient(a.sim, Config{around: a.around})
-	bills.Handle(a.ops, func(ctx context.Context, op *once.Op, b bill) (string, error) {
-		_, err := a.client.Charge(ctx, op, Payment{
-			ID: b.ID, Since: b.Since, Amount: 900, Currency: "usd", PaymentMethod: "pm_card_visa",
-		})
-		return "", err
-	})
+	bills.Handle(a.ops, a.pay)
 	return a
+}
+
+func (a *account) pay(ctx context.Context, op *once.Op, b bill) (string, error) {
+	_, err := a.client.Charge(ctx, op, Payment{
+		ID: b.ID, Since: b.Since, Amount: 900, Currency: "usd", PaymentMethod: "pm_card_visa",
+	})
+	return "", err
 }
 
 func (a *account) around(_ context.Context, send func() (once.CallInfo, *Error)) *Error {
@@ -254,6 +256,25 @@ func TestSearch_StartsInASweeperThatIsAlreadyRunning(t *testing.T) {
 	a.Advance(3 * time.Hour)
 	a.enqueue("first", a.Now()) // it is too new to read the list itself
 	require.Eventually(t, func() bool { return a.lists.Load() == 1 }, 20*time.Second, 10*time.Millisecond)
+}
+
+func TestSearch_IsKeptCurrentForTheAccountsOfEveryProcess(t *testing.T) {
+	a := newAccount(t)
+	var processes []*once.Client
+	for _, id := range []string{"acct_1", "acct_2"} {
+		a.ops = once.NewClient(a.Pool, new(a.ops.Config()))
+		a.client = newClient(a.sim, Config{around: a.around}).Connected(id)
+		bills.Handle(a.ops, a.pay)
+		require.True(t, a.charge(id, a.Now()).Succeeded())
+		processes = append(processes, a.ops)
+	}
+	a.Advance(3 * time.Hour)
+	for _, ops := range processes {
+		before := a.lists.Load()
+		_, err := ops.Sweep(t.Context())
+		require.NoError(t, err)
+		require.Greater(t, a.lists.Load(), before)
+	}
 }
 
 func TestSearch_HasNoTaskWithoutASince(t *testing.T) {
