@@ -34,6 +34,9 @@ $GO run ./cmd/shop config | cmp -s - docs/config.md || fail "docs/config.md is o
 
 $GO -C once run ./internal/listapi . onceriver >"$work/api.txt"
 diff once/api.txt "$work/api.txt" || fail "the library's API has changed; if you meant that, run make generate"
+if grep -E '^(once|oncestripe|onceadmin)\..*/stripe-go/' once/api.txt; then
+	fail "these names expose a stripe-go type, which would tie a service to the library's version of it"
+fi
 
 long=$(git ls-files '*.go' | grep -v -e '_test\.go$' -e '_templ\.go$' | xargs wc -l |
 	awk '$2 != "total" && $1 > 500 { print $2 }')
