@@ -2,7 +2,9 @@ package auth
 
 import (
 	"context"
+	"crypto/rand"
 	"crypto/subtle"
+	"encoding/base32"
 	"fmt"
 	"net/url"
 	"strings"
@@ -20,31 +22,37 @@ import (
 
 const (
 	totpPeriod        = 30 * time.Second // RFC 6238
+	totpSecretSize    = 20               // bytes; RFC 4226
 	recoveryCodeCount = 10
 )
 
 var errNotEnrolling = apperr.New(apperr.Conflict, "No authenticator app is being set up. Start again.")
 
-// totpIssuer returns the name that authenticator apps show. A colon would end it.
-func totpIssuer(ctx context.Context) string {
-	return strings.ReplaceAll(ui.ShopName(ctx), ":", "") + " dashboard"
+// totpKey returns what the QR code holds: https://github.com/google/google-authenticator/wiki/Key-Uri-Format.
+// A colon ends the issuer even if it is escaped, and apps disagree about whether a plus sign is a space.
+func totpKey(ctx context.Context, u User, secret string) (*otp.Key, error) {
+	escape := func(text string) string {
+		text = strings.TrimSpace(strings.ReplaceAll(text, ":", ""))
+		return strings.ReplaceAll(url.QueryEscape(text), "+", "%20")
+	}
+	issuer, account := escape(ui.ShopName(ctx)+" dashboard"), escape(u.Email)
+	return otp.NewKeyFromURL(fmt.Sprintf("otpauth://totp/%s:%s?secret=%s&issuer=%s", issuer, account, secret, issuer))
 }
 
 // EnrollTOTP generates a TOTP secret for u. Sign-in does not require it until [Store.ConfirmTOTP].
 func (s *Store) EnrollTOTP(ctx context.Context, u User) (*otp.Key, error) {
-	key, err := totp.Generate(totp.GenerateOpts{Issuer: totpIssuer(ctx), AccountName: u.Email})
-	if err != nil {
-		return nil, fmt.Errorf("generating a TOTP secret: %w", err)
-	}
+	random := make([]byte, totpSecretSize)
+	_, _ = rand.Read(random) // never fails
+	secret := base32.StdEncoding.EncodeToString(random)
 	tag, err := s.db.Exec(ctx, `UPDATE users SET totp_secret = $2 WHERE id = $1 AND totp_confirmed_at IS NULL`,
-		u.ID, string(s.box.Seal([]byte(key.Secret()), totpLocation(u.ID))))
+		u.ID, string(s.box.Seal([]byte(secret), totpLocation(u.ID))))
 	if err != nil {
 		return nil, fmt.Errorf("storing a TOTP secret: %w", err)
 	}
 	if tag.RowsAffected() == 0 {
 		return nil, apperr.New(apperr.Conflict, "An authenticator app is already set up. Remove it first.")
 	}
-	return key, nil
+	return totpKey(ctx, u, secret)
 }
 
 // PendingTOTP returns the unconfirmed key from EnrollTOTP, or a Conflict error. The caller must already know the
@@ -57,9 +65,7 @@ func (s *Store) PendingTOTP(ctx context.Context, u User, secret string) (*otp.Ke
 	if state.confirmed || secret == "" || subtle.ConstantTimeCompare(state.secret, []byte(secret)) != 1 {
 		return nil, errNotEnrolling
 	}
-	issuer := totpIssuer(ctx)
-	query := url.Values{"secret": {secret}, "issuer": {issuer}}
-	return otp.NewKeyFromURL("otpauth://totp/" + url.PathEscape(issuer+":"+u.Email) + "?" + query.Encode())
+	return totpKey(ctx, u, secret)
 }
 
 // ConfirmTOTP completes the actor's enrollment, or returns ErrWrongCode. It returns the recovery codes, of which

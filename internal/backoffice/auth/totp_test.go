@@ -12,6 +12,7 @@ import (
 	"shop/internal/backoffice/auth"
 	"shop/internal/dev/testutil/dbtest"
 	"shop/internal/platform/secrets"
+	"shop/templates/ui"
 )
 
 func TestTOTP_AcceptsEachCodeOnce(t *testing.T) {
@@ -39,6 +40,28 @@ func TestTOTP_AcceptsEachCodeOnce(t *testing.T) {
 	require.NoError(t, f.SetPassword(ctx, cli, "lost phone", f.ada.ID, reset))
 	require.False(t, f.reload().HasTOTP)
 	require.Zero(t, f.count(`recovery_codes`))
+}
+
+// Report: https://github.com/WordPress/two-factor/issues/192
+func TestTOTP_EscapesTheIssuerAndAccountInEveryKey(t *testing.T) {
+	t.Parallel()
+	f, ctx := newFixture(t)
+	user := f.ada
+	user.Email = "a:d+a&%41@example.com"
+	const account = "ad%2Ba%26%2541%40example.com"
+	for name, escaped := range map[string]string{
+		"Tea & Co": "Tea%20%26%20Co", "A+B=C": "A%2BB%3DC", "100%41": "100%2541", "Re: shop": "Re%20shop",
+		"#1/2?": "%231%2F2%3F", "Zoë;": "Zo%C3%AB%3B",
+	} {
+		ctx, issuer := ui.WithShop(ctx, name, time.UTC), escaped+"%20dashboard"
+		first, err := f.EnrollTOTP(ctx, user)
+		require.NoError(t, err)
+		require.Equal(t, "otpauth://totp/"+issuer+":"+account+"?secret="+first.Secret()+"&issuer="+issuer,
+			first.String())
+		again, err := f.PendingTOTP(ctx, user, first.Secret())
+		require.NoError(t, err)
+		require.Equal(t, first.String(), again.String())
+	}
 }
 
 func TestCheckCode_ThrottlesAndAuditsGuesses(t *testing.T) {
