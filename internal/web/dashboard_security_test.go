@@ -155,6 +155,10 @@ func TestDashboard_EscapesCSVFormulas(t *testing.T) {
 	d.exec(`UPDATE orders SET name = '=HYPERLINK("http://x")'`)
 	_, rows := d.csv("/admin/orders.csv")
 	require.Contains(t, rows[0], `'=HYPERLINK("http://x")`)
+
+	d.exec(`UPDATE orders SET name = 'Ada;=1+1;'`)
+	_, rows = d.csv("/admin/orders.csv")
+	require.Contains(t, rows[0], "Ada;'=1+1;")
 }
 
 // An ignored filter would make an export include everything.

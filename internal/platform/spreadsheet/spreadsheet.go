@@ -8,7 +8,7 @@ import (
 	"encoding/csv"
 	"fmt"
 	"io"
-	"strings"
+	"regexp"
 
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
@@ -39,23 +39,22 @@ func NewWriter(w io.Writer) *csv.Writer {
 	return writer
 }
 
-// Escape prefixes a formula with an apostrophe.
-func Escape(text string) string {
-	if isFormula(text) {
-		return "'" + text
-	}
-	return text
-}
+const (
+	// cellStart matches wherever a cell can begin. A program that expects another separator, as Excel does in many
+	// locales, splits a cell at that separator and at line breaks, whatever the quotes.
+	cellStart = `(^|[,;\t\r\n])`
+	// formula matches the start of a formula, after any quotes that a program may drop. LibreOffice can also drop
+	// spaces, but evaluates only "=". Apostrophes are skipped so that text which looks escaped survives a round trip.
+	formula = `(['"]*[-+@]|['" ]*=)`
+)
+
+var (
+	unescaped = regexp.MustCompile(cellStart + formula)
+	escaped   = regexp.MustCompile(cellStart + `'` + formula)
+)
+
+// Escape puts an apostrophe before a formula at the start of text, or after a separator or line break in it.
+func Escape(text string) string { return unescaped.ReplaceAllString(text, "$1'$2") }
 
 // Unescape reverses Escape.
-func Unescape(cell string) string {
-	if isFormula(cell) {
-		return strings.TrimPrefix(cell, "'")
-	}
-	return cell
-}
-
-// isFormula ignores leading apostrophes, so that text which only looks escaped also survives a round trip.
-func isFormula(text string) bool {
-	return strings.IndexAny(strings.TrimLeft(text, "'"), "=+-@\t\r") == 0
-}
+func Unescape(cell string) string { return escaped.ReplaceAllString(cell, "$1$2") }

@@ -123,11 +123,14 @@ func csvText(value any) string {
 	if t, ok := v.Interface().(time.Time); ok {
 		return t.UTC().Format(time.RFC3339Nano)
 	}
-	if v.Kind() != reflect.String {
-		encoded, _ := json.Marshal(value) // cell values always encode
-		return string(encoded)
+	if v.Kind() == reflect.String {
+		return spreadsheet.Escape(v.String())
 	}
-	return spreadsheet.Escape(v.String())
+	encoded, _ := json.Marshal(value) // cell values always encode
+	if v.CanInt() || v.CanFloat() {
+		return string(encoded) // a negative number is not a formula
+	}
+	return spreadsheet.Escape(string(encoded))
 }
 
 func writeJSON(c *gin.Context, body any) error {
