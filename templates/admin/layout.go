@@ -90,7 +90,7 @@ func orDash(s string) string { return cmp.Or(s, "–") }
 // Shell is the header and navigation data of a dashboard page.
 type Shell struct {
 	SignedIn         bool
-	Name             string // of the current user
+	UserID, Name     string // of the current user
 	Role             string // viewer, operator or admin
 	Path             string // of the current page
 	DualApproval     bool   // it is turned on

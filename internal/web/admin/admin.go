@@ -106,7 +106,7 @@ func (a *Admin) pageRoutes(r gin.IRouter, k *httpx.Kit) {
 func (a *Admin) shell(c *gin.Context) views.Shell {
 	actor := actorOf(c)
 	shell := views.Shell{
-		SignedIn: actor.ID != "", Name: actor.Name, Role: string(actor.Role),
+		SignedIn: actor.ID != "", UserID: actor.ID, Name: actor.Name, Role: string(actor.Role),
 		Path: c.Request.URL.Path, EventsURL: "/admin/events", DualApproval: a.Actions.DualApprovalEnabled(),
 	}
 	if !shell.SignedIn {

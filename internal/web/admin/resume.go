@@ -8,6 +8,7 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"shop/internal/backoffice/actions"
+	"shop/internal/backoffice/auth"
 	"shop/internal/web/httpx"
 )
 
@@ -24,6 +25,17 @@ func interruptedForm(c *gin.Context) string {
 	}
 	fields.Del("password") // see reauthenticated
 	return action + "?" + fields.Encode()
+}
+
+// interruptedFormOf returns the sign-in form's interrupted form if user filled it in, and otherwise "". Nobody may
+// inherit another user's input or confirmation. The form names its author, because the old session may be gone.
+func interruptedFormOf(c *gin.Context, user auth.User) string {
+	form := formOf(c).Get(interruptedField)
+	_, encoded, _ := strings.Cut(form, "?")
+	if fields, _ := url.ParseQuery(encoded); fields.Get("author") != user.ID {
+		return ""
+	}
+	return form
 }
 
 // resumeURL returns the page to open after signing in. An action's URL has its token, so that an action whose response

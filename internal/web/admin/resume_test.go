@@ -131,11 +131,28 @@ func (f *fixture) failedReceipt(order orders.Order) string {
 	return "/admin/operations/" + string(op.Key)
 }
 
+func TestResume_KeepsAFormOnlyForItsAuthor(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	ada, bob := f.newUser("ada", auth.Operator), f.newUser("bob", auth.Operator)
+	path := f.stuckEvent() + "/actions/abandon"
+	typed := fillIn(ada.get(path).Find("main form"))
+	require.True(t, typed.Has("confirm"))
+
+	// Bob has used the browser since Ada opened the form, so its cookies do not say who filled it in.
+	for _, form := range []url.Values{typed, with(typed, "author", "")} {
+		page := bob.get(bob.signInAfter(path, form)).want(200)
+		require.Equal(t, 1, page.count("#confirm"))
+		require.Zero(t, page.count("#confirm[checked]"))
+		require.NotContains(t, page.raw, "private")
+	}
+}
+
 func TestResume_SurvivesAWrongPasswordAndKeepsTheTokenOnReload(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
 	user, path := f.newUser("ada", auth.Operator).user, f.stuckEvent()+"/actions/abandon"
-	b, form := f.browser(), newForm()
+	b, form := f.browser(), newForm("author", user.ID)
 
 	signIn := b.post(path, form).form("/admin/sign-in", "email", user.Email, "password", "typo")
 	rejected := b.post("/admin/sign-in", signIn).want(401)
@@ -148,11 +165,12 @@ func TestResume_SurvivesAWrongPasswordAndKeepsTheTokenOnReload(t *testing.T) {
 func TestResume_WorksWithALinkThatAFormIsRedirectedTo(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
-	b, path, form := f.browser(), f.stuckEvent()+"/actions/abandon", newForm()
+	b, path := f.browser(), f.stuckEvent()+"/actions/abandon"
 	user, err := demouser.Add(t.Context(), f.Pool, "demo@example.com", "Demo", auth.Admin)
 	require.NoError(t, err)
 	require.NoError(t, demouser.AddLink(t.Context(), f.Pool, "token", user, time.Minute))
 
+	form := newForm("author", user)
 	signIn := b.post(path, form).form("/admin/sign-in")
 	link := "/admin/sign-in?" + url.Values{"token": {"token"}, "next": signIn["next"]}.Encode()
 	require.Equal(t, form.Get("reason"), b.get(b.post(link, signIn).redirect()).Find("#reason").Text())

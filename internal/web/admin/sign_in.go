@@ -85,7 +85,7 @@ func (a *Admin) completeSignIn(c *gin.Context, user auth.User, next string) erro
 		return err
 	}
 	err := a.startSession(c, map[string]any{
-		sessionUser: user.ID, sessionEpoch: user.Epoch, sessionInterrupted: formOf(c).Get(interruptedField),
+		sessionUser: user.ID, sessionEpoch: user.Epoch, sessionInterrupted: interruptedFormOf(c, user),
 		sessionByHook: c.GetBool(sessionByHook),
 	})
 	if err != nil {

@@ -260,7 +260,7 @@ func TestDashboard_DoubleClickSubmitsOnce(t *testing.T) {
 	eval(t, ctx, approve+".click(), "+approve+".click(), "+approve+".form.requestSubmit()")
 	select {
 	case form := <-d.posts:
-		require.Equal(t, url.Values{"decision": {"approve"}, "reason": {"all that expired"}}, form,
+		require.Equal(t, url.Values{"author": {""}, "decision": {"approve"}, "reason": {"all that expired"}}, form,
 			"the form must include the clicked button")
 	case <-time.After(time.Minute):
 		t.Fatal("timed out waiting for a form submission")
