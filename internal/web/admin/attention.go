@@ -118,7 +118,8 @@ func stuckAdvice(kind string, reason once.Reason) string {
 	case once.ReasonTooManyFailures:
 		return "Look in the worker logs for what crashes it. Fix that, then retry or abandon it."
 	case once.ReasonAbandoned:
-		return "Fix the cause, then abandon the operation again."
+		return "Fix the cause, then abandon the operation again. If that asks for your consent, an earlier request " +
+			"may still take effect, so check the provider's request log first."
 	case once.ReasonTransactionEnded:
 		return "Check whether the request's changes were saved, then abandon it."
 	case payments.ReasonPermissionDenied:
