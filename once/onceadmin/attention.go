@@ -22,6 +22,8 @@ type AttentionGroup struct {
 	OldestKey once.Key    `json:"oldest_key"`
 	Error     string      `json:"error"`     // the most recent one, if any
 	Unclaimed bool        `json:"unclaimed"` // one was never claimed, or has been due for over a minute
+
+	NeedsConsent bool `json:"needs_consent"` // all of them are stuck with Operation.NeedsConsent
 }
 
 // Cause explains to an operator why the operations have not finished.
@@ -57,7 +59,8 @@ func (q Queries) Attention(ctx context.Context, kinds ...string) ([]AttentionGro
 		SELECT kind, coalesce(reason, '') AS reason, state = 'stuck' AS stuck, count(*), min(created_at) AS oldest,
 			(array_agg(op_key ORDER BY created_at))[1] AS oldest_key,
 			coalesce((array_agg(error ORDER BY updated_at DESC) FILTER (WHERE error <> ''))[1], '') AS error,
-			bool_or(state <> 'stuck' AND (claims = 0 OR due_at < clock_timestamp() - interval '1 minute')) AS unclaimed
+			bool_or(state <> 'stuck' AND (claims = 0 OR due_at < clock_timestamp() - interval '1 minute')) AS unclaimed,
+			bool_and(state = 'stuck' AND needs_consent) AS needs_consent
 		FROM /* schema */operations
 		WHERE `+store.NeedsAttention+`
 			AND ($1::text[] IS NULL OR array_position($1, kind) IS NOT NULL) -- ANY could use the index on kind

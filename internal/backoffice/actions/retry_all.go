@@ -17,7 +17,6 @@ import (
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/opstore"
 	"shop/internal/platform/postgres"
-	"shop/internal/receipts"
 	"shop/templates/ui"
 )
 
@@ -33,12 +32,9 @@ type Group struct {
 	Stuck  bool // otherwise they are past their deadline
 }
 
-// AllowsRetryAll reports false if retrying an operation of g takes a decision about that one operation.
+// AllowsRetryAll reports false if the reason of g rules out retrying its operations together.
 func (g Group) AllowsRetryAll() bool {
 	switch g.Reason {
-	case once.ReasonKeyExpired, payments.ReasonServerError, payments.ReasonRefundUnconfirmed,
-		receipts.ReasonPossiblyDelivered:
-		return false // each needs consent
 	case payments.ReasonNotPaid, payments.ReasonOutOfStock, payments.ReasonDisputed, payments.ReasonPaymentInDoubt:
 		return false // the parcel is on hold
 	}
@@ -55,7 +51,7 @@ func (s *Service) DescribeRetryAll(ctx context.Context, g Group, asOf time.Time,
 		ui.CountOf(len(ops), "operation", "operations"))}
 	if len(ops) < total {
 		a.Warning = fmt.Sprintf("This skips %s. Retry all takes %s at a time, and leaves out any that is queued, "+
-			"running or being abandoned, needs approval, or could duplicate an email.",
+			"running or being abandoned, needs approval or consent, or could duplicate an email.",
 			ui.CountOf(total-len(ops), "operation", "operations"), ui.Thousands(maxRetryAll))
 	}
 	if err := by.Require(auth.Operator); err != nil {
@@ -140,7 +136,7 @@ func (s *Service) isRoutineRetry(t target) bool {
 	switch {
 	case t.State != once.Stuck && t.State != once.Waiting:
 		return false
-	case t.beingAbandoned():
+	case t.beingAbandoned(), t.State == once.Stuck && t.NeedsConsent:
 		return false
 	case t.State == once.Stuck && t.OutcomeUnknown && kinds.Get(t.Kind).Provider == kinds.Mail:
 		return false // it may have been delivered, whatever it is stuck for

@@ -42,6 +42,7 @@ func TestRetryAll_RetriesOnlyRoutineOperations(t *testing.T) {
 		"changed":        f.set(f.stuckCharge(), `updated_at = now() + '1 hour'`),
 		"locked":         f.stuckCharge(),
 		"needs approval": f.set(f.stuckCharge(), `params = params || '{"amount": 3601}'`),
+		"needs consent":  f.set(f.stuckCharge(), `needs_consent = true`),
 		"another reason": f.set(f.stuckCharge(), `reason = 'permission_denied'`),
 		"another kind":   f.markStuck(f.plan(payments.RefundKind, nil)),
 	}
@@ -59,7 +60,7 @@ func TestRetryAll_RetriesOnlyRoutineOperations(t *testing.T) {
 		require.Equal(t, once.Stuck, f.Op(key).State, name)
 	}
 	require.Equal(t, once.Pending, f.Op(routine).State)
-	require.Equal(t, 1, f.audited(`action = 'retry_all' AND after @> '{"retried": 1, "skipped": 4}'`))
+	require.Equal(t, 1, f.audited(`action = 'retry_all' AND after @> '{"retried": 1, "skipped": 5}'`))
 	require.Equal(t, 1, f.Count(`SELECT count(*) FROM operation_events WHERE detail ->> 'action' = 'retry'`))
 }
 
@@ -68,11 +69,13 @@ func TestRetryAll_GivesNoConsent(t *testing.T) {
 	f := newFixture(t)
 	for reason, kind := range map[once.Reason]string{
 		once.ReasonKeyExpired:               payments.ChargeKind,
+		once.ReasonStepSkipped:              payments.ChargeKind,
 		receipts.ReasonPossiblyDelivered:    receipts.Kind,
 		receipts.ReasonMailRetriesExhausted: receipts.Kind,
 		payments.ReasonDisputed:             payments.ShipmentKind,
 	} {
-		key := f.set(f.markStuck(f.plan(kind, nil)), `outcome_unknown = true, reason = '`+string(reason)+`'`)
+		key := f.set(f.markStuck(f.plan(kind, nil)),
+			`outcome_unknown = true, needs_consent = kind = 'charge', reason = '`+string(reason)+`'`)
 		requireKind(t, apperr.Conflict, f.retryAll(actions.Group{Kind: kind, Reason: reason, Stuck: true}, ada))
 		require.Equal(t, once.Stuck, f.Op(key).State, reason)
 	}

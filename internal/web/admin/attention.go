@@ -165,7 +165,7 @@ func (o overviewData) operationTask(g onceadmin.AttentionGroup) views.Task {
 	if g.Count > 1 && slices.Contains(kinds.Names(), g.Kind) { // the list rejects unknown kinds
 		group := actions.Group{Kind: g.Kind, Reason: g.Reason, Stuck: g.Stuck}
 		t.URL = groupListURL(group)
-		if group.AllowsRetryAll() {
+		if group.AllowsRetryAll() && !g.NeedsConsent {
 			t.RetryAllURL = groupURL(group) + "/actions/" + string(actions.RetryAll)
 		}
 	}

@@ -44,3 +44,15 @@ func TestRetryAll_RetriesWhatWasConfirmedOnce(t *testing.T) {
 	f.addStuckCharges(7, 2010, "permission_denied")
 	ada.get(path).want(200, "Runs 2,000 operations again", "This skips 5 operations")
 }
+
+func TestRetryAll_LeavesOutWhatNeedsConsentForAnyReason(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	ada := f.newUser("ada", auth.Operator)
+	f.addStuckCharges(1, 3, "new_reason")
+	f.Exec(`UPDATE operations SET needs_consent = subject_id <> '1' WHERE kind = 'charge'`)
+	ada.get(ada.get("/admin").href(retryAllLink)).want(200, "Runs 1 operation again", "This skips 2 operations")
+
+	f.Exec(`UPDATE operations SET needs_consent = true WHERE kind = 'charge'`)
+	require.Zero(t, ada.get("/admin").count(retryAllLink))
+}
