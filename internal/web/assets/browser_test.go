@@ -237,6 +237,28 @@ func TestCheckout_DoubleClickSubmitsOnce(t *testing.T) {
 	require.Empty(t, s.posts, "duplicate submission")
 }
 
+// Report: https://github.com/bagisto/bagisto/issues/9144
+func TestCheckout_SavesADraftWithoutTheCard(t *testing.T) {
+	t.Parallel()
+	s := startStorefront(t)
+	close(s.release)
+	ctx := open(t, s.URL+"/checkout")
+	fill(t, ctx, "#card-number", "4242", "#name", "Zoë; A&B")
+	saved, found := strings.CutPrefix(eval(t, ctx, "document.cookie"), "checkout_draft=")
+	require.True(t, found)
+	draft, err := url.ParseQuery(saved)
+	require.NoError(t, err)
+	require.Equal(t, "Zoë; A&B", draft.Get("name"))
+	require.Equal(t, "US", draft.Get("country"))
+	require.NotContains(t, saved, "4242")
+	eval(t, ctx, `cookieStore.get("checkout_draft").then((c) => window.saved = c)`)
+	waitFor(t, ctx, `saved.path === "/checkout" && saved.expires && saved.expires <= Date.now() + 3601e3`)
+
+	// Edit cart works although the email is missing, and does not start a payment.
+	require.NoError(t, chromedp.Do(ctx, chromedp.Click("[formaction]")))
+	require.Empty(t, s.posted(t).Get("confirmation_token"))
+}
+
 func TestCheckout_ResetsAfterBackNavigation(t *testing.T) {
 	t.Parallel()
 	s := startStorefront(t)

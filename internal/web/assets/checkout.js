@@ -79,6 +79,7 @@
     const value = (name) => form.elements.namedItem(name)?.value || container.dataset[name] || undefined;
 
     form.addEventListener("submit", async (event) => {
+      if (event.submitter?.formNoValidate) return; // Edit cart
       event.preventDefault();
       if (submitting) return;
       submitting = true;
@@ -112,6 +113,14 @@
       }
     });
   }
+
+  // Keeps the contact details and address however the shopper leaves the page. The cookie must match draft.go's.
+  document.addEventListener("input", (event) => {
+    if (!event.target.matches("[data-draft]")) return;
+    const draft = new URLSearchParams([...document.querySelectorAll("[data-draft]")].map((f) => [f.name, f.value]));
+    const secure = location.protocol === "https:" ? "; Secure" : "";
+    document.cookie = `checkout_draft=${draft}; Path=/checkout; Max-Age=3600; SameSite=Lax${secure}`;
+  });
 
   const mountAll = () => document.querySelectorAll("form[data-card-form]").forEach(mount);
 

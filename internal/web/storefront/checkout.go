@@ -62,6 +62,7 @@ func (s *storefront) placeOrder(c *gin.Context) error {
 	if errors.Is(err, errStaleForm) || apperr.KindOf(err) == apperr.Conflict {
 		switch order, err := s.Orders.OrderByCheckoutToken(c.Request.Context(), checkout.CheckoutToken); {
 		case err == nil:
+			s.deleteDraft(c)
 			return s.redirectStaleForm(c, order)
 		case apperr.KindOf(err) != apperr.NotFound:
 			return err
@@ -73,6 +74,7 @@ func (s *storefront) placeOrder(c *gin.Context) error {
 			return err
 		}
 		if lost {
+			s.deleteDraft(c)
 			return httpx.SeeOther(c, orderURL(checkout.PublicID))
 		}
 	}
@@ -80,6 +82,7 @@ func (s *storefront) placeOrder(c *gin.Context) error {
 		return s.rejectCheckout(c, form, err)
 	}
 
+	s.deleteDraft(c)
 	s.setCookie(c, lastOrderCookie, path.Base(location))
 	return httpx.SeeOther(c, location)
 }
@@ -222,6 +225,7 @@ func (s *storefront) showCheckout(c *gin.Context) error {
 		if s.Hooks.Checkout != nil {
 			s.Hooks.Checkout(cart, &view)
 		}
+		restoreDraft(c, &view)
 		return s.renderCheckout(c, http.StatusOK, cart, view)
 	}
 
@@ -238,6 +242,7 @@ func (s *storefront) showCheckout(c *gin.Context) error {
 
 // rejectCheckout shows the form again if the shopper can correct cause, and otherwise returns cause.
 func (s *storefront) rejectCheckout(c *gin.Context, form url.Values, cause error) error {
+	s.saveDraft(c, form)
 	appErr, ok := errors.AsType[*apperr.Error](cause)
 	if !ok || appErr.Kind != apperr.Invalid && appErr.Kind != apperr.Conflict {
 		return cause

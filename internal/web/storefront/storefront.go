@@ -92,6 +92,7 @@ func Register(r gin.IRouter, k *httpx.Kit, config Config, deps Deps) {
 	forms.POST("/cart/items", k.Page(s.addToCart))
 	forms.POST("/cart/items/update", k.Page(s.updateCart))
 	forms.POST("/checkout", k.Page(s.placeOrder))
+	forms.POST("/checkout/edit-cart", k.Page(s.editCart))
 	forms.POST("/orders/:id/pay", k.Page(s.withOrder(s.retryPayment)))
 
 	if s.Scenarios != nil {
@@ -102,6 +103,7 @@ func Register(r gin.IRouter, k *httpx.Kit, config Config, deps Deps) {
 	toCart := k.Page(func(c *gin.Context) error { return httpx.SeeOther(c, "/cart") })
 	r.GET("/cart/items", toCart)
 	r.GET("/cart/items/update", toCart)
+	r.GET("/checkout/edit-cart", toCart)
 	r.GET("/orders/:id/pay", k.Page(func(c *gin.Context) error { return httpx.SeeOther(c, orderURL(c.Param("id"))) }))
 }
 
