@@ -108,6 +108,15 @@ func (s Step[T]) abandon(op *Op, recorded bool) error {
 	return Cancel(errAbandoned)
 }
 
+// lookupFailed returns err, unless the provider has refused to say whether an abandoned operation has had its effect,
+// and an operator has answered in its place.
+func (op *Op) lookupFailed(err error) error {
+	if _, refused := decide[*StuckError](err); refused && op.CancelRequested && op.ConsentedAt != nil {
+		return op.cannotAsk()
+	}
+	return err
+}
+
 // cannotAsk returns the error for an abandoned operation whose provider has not said that nothing happened.
 func (op *Op) cannotAsk() error {
 	switch {

@@ -112,11 +112,8 @@ func (s Step[T]) perform(ctx context.Context, op *Op, recorded bool) (result T, 
 			call.Key = "" // a read has no idempotency key
 			return err
 		})
-		if _, refused := decide[*StuckError](err); refused && op.CancelRequested && op.ConsentedAt != nil {
-			return result, op.cannotAsk() // the operator has answered in the provider's place
-		}
 		if err != nil || found {
-			return result, err
+			return result, op.lookupFailed(err)
 		}
 	}
 	if op.CancelRequested {

@@ -26,6 +26,7 @@ func init() {
 		}
 		return owner.(*Client).db
 	}
+	store.LookupFailed = func(op any, err error) error { return op.(*Op).lookupFailed(err) }
 	store.PoolOf = func(client any) *pgxpool.Pool { return client.(*Client).pool }
 	store.RunTasks = func(ctx context.Context, client any) { client.(*Client).runTasks(ctx) }
 }

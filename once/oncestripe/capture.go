@@ -10,6 +10,7 @@ import (
 	"github.com/stripe/stripe-go/v76"
 
 	"once"
+	"once/internal/store"
 	"once/onceshared"
 )
 
@@ -95,7 +96,7 @@ func (c *Client) endAuthorization(
 	}
 	intent, err := c.retrieve(ctx, op, id)
 	if err != nil {
-		return nil, decide(op, err)
+		return nil, store.LookupFailed(op, decide(op, err))
 	}
 	if intent.Status == stripe.PaymentIntentStatusRequiresCapture {
 		if err := checkStillWanted(ctx, op); err != nil {

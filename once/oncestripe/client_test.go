@@ -3,6 +3,7 @@ package oncestripe
 import (
 	"cmp"
 	"context"
+	"errors"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -138,6 +139,44 @@ func TestAbandon_NeedsConsentAfterA500(t *testing.T) {
 			require.ErrorIs(t, commands.Abandon(t.Context(), s.get(), nil), onceadmin.ErrNeedsConsent)
 			require.NoError(t, commands.Abandon(t.Context(), s.get(), s.consent()))
 			require.Equal(t, once.Canceled, s.run().Outcome)
+		})
+	}
+}
+
+func TestAbandon_WithConsentEndsACaptureOrVoidWhoseReadIsRefused(t *testing.T) {
+	capture := func(ctx context.Context, c *Client, op *once.Op, id string) error {
+		_, err := c.Capture(ctx, op, CaptureParams{PaymentIntent: id, Amount: 1800})
+		return err
+	}
+	void := func(ctx context.Context, c *Client, op *once.Op, id string) error {
+		_, err := c.Void(ctx, op, id)
+		return err
+	}
+	for name, test := range map[string]struct {
+		act       action
+		hasEffect bool
+	}{"capture": {capture, false}, "void": {void, false}, "captured earlier": {capture, true}} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			deleted := !test.hasEffect
+			s := start(t, held, func(ctx context.Context, c *Client, op *once.Op, id string) error {
+				if deleted {
+					id = "pi_deleted"
+				}
+				deleted = true
+				return cmp.Or(test.act(ctx, c, op, id), errors.New("the handler fails after the effect"))
+			})
+			s.run()
+			s.abandon()
+			s.Drain()
+			require.Equal(t, ReasonRequestRejected, s.get().Reason)
+
+			op := s.operate(onceadmin.Commands.Abandon, s.consent())
+			if test.hasEffect {
+				require.Equal(t, once.Stuck, op.State)
+			} else {
+				require.Equal(t, once.Canceled, op.Outcome)
+			}
 		})
 	}
 }

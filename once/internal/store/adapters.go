@@ -17,6 +17,8 @@ var (
 	RunTasks func(ctx context.Context, client any)
 	// AddTask is Client.Every for the client of a *once.Op, and is safe at any time. A repeated name is ignored.
 	AddTask func(op any, name string, interval time.Duration, run func(context.Context) error)
+	// LookupFailed returns what a once.Step returns for a *once.Op when its Lookup fails with err.
+	LookupFailed func(op any, err error) error
 	// CustomRoute returns an oncestripe.Route. See stripeshared.Route.
 	CustomRoute func(name string, since time.Time, handle func(context.Context, []byte) error, types []string) any
 )
