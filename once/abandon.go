@@ -17,18 +17,6 @@ const (
 
 var errAbandoned = errors.New("abandoned by an operator")
 
-// acceptAbandon is onceshared.AcceptAbandon.
-func (op *Op) acceptAbandon() (finished func()) {
-	nested := op.accepted
-	op.accepted = true
-	return func() {
-		if !nested {
-			op.accepted, op.steps = false, append(op.steps, "")
-			op.store(effectName, true)
-		}
-	}
-}
-
 // neverDue reports whether the operation's RunAt has yet to come. Its effect then cannot have happened, whatever a
 // restore has erased. Only an abandoned operation is claimed that early.
 func (op *Op) neverDue() bool { return op.CancelRequested && op.Age() < 0 }

@@ -166,7 +166,10 @@ func TestAbandon_StopsAHandlerThatWaitsAfterAnEffect(t *testing.T) {
 			return err
 		},
 		"reference": func(_ context.Context, op *once.Op) error { op.SetProviderRef("tr_1"); return nil },
-		"adapter":   func(_ context.Context, op *once.Op) error { onceshared.AcceptAbandon(op)(); return nil },
+		"adapter": func(_ context.Context, op *once.Op) (err error) {
+			onceshared.BeginStep(op, "charge")(&err)
+			return err
+		},
 	}
 	until := func(err error) func(*once.Op) error {
 		return func(op *once.Op) error {

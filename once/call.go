@@ -6,9 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"once/internal/store"
@@ -42,15 +40,6 @@ type savedStep[T any] struct {
 	Result T    `json:"result,omitzero"`
 }
 
-// Names of checkpoint values.
-const (
-	stepPrefix   = "step:"   // and the step's name
-	waivedPrefix = "waived:" // likewise, if runs need not reach that step
-	// consentForName holds what the operation last asked consent for: the name of a step whose key has expired, or the
-	// value's name that would waive a step.
-	consentForName = "expired_step"
-)
-
 // Call performs a step and checkpoints its result, which later runs of the handler get without a request. Every run
 // gets the result as it is decoded from the checkpoint. If JSON would lose part of it, Call marks the operation stuck.
 // The handler should return Call's error.
@@ -75,9 +64,8 @@ func Call[T any](ctx context.Context, op *Op, step Step[T]) (none T, _ error) {
 	case op.neverDue():
 		return none, Cancel(errAbandoned)
 	}
-	op.inStep, op.reached = true, append(op.reached, step.Name)
-
-	op.forget(waivedPrefix + step.Name) // a run has reached it again
+	op.inStep = true
+	op.reach(step.checkpointName())
 
 	var saved *savedStep[T]
 	if err := op.load(step.checkpointName(), &saved); err != nil {
@@ -151,49 +139,6 @@ func (s Step[T]) send(ctx context.Context, op *Op, recorded bool) (result T, err
 		op.store(s.checkpointName(), nil)
 	}
 	return result, err
-}
-
-// checkReached returns an error if this run has passed over a step that an earlier one has recorded. Going on could
-// repeat that step's effect under another name.
-func (op *Op) checkReached() error {
-	var values map[string]json.RawMessage
-	_ = json.Unmarshal(op.Internal.Checkpoint, &values) // there may be none
-	for _, key := range slices.Sorted(maps.Keys(values)) {
-		name, isStep := strings.CutPrefix(key, stepPrefix)
-		waiver := waivedPrefix + name
-		isRecorded, isWaived := isStep && string(values[key]) != "null", string(values[waiver]) == "true"
-		if !isRecorded || isWaived || slices.Contains(op.reached, name) {
-			continue
-		}
-		if op.consentFor(waiver) != nil {
-			op.store(waiver, true)
-			op.forget(consentForName)
-			continue
-		}
-		op.store(consentForName, waiver)
-		return &StuckError{Reason: ReasonStepSkipped, NeedsConsent: true, Err: fmt.Errorf(
-			"an earlier run sent the step %q, but this one has not reached it; if a release has renamed or moved it, "+
-				"undo that and retry. Consent to a retry goes on without that step, even if that repeats its effect",
-			name)}
-	}
-	return nil
-}
-
-// consentFor returns the time of an operator's consent, if that answers what the operation last asked about.
-func (op *Op) consentFor(subject string) *time.Time {
-	var asked string
-	if op.load(consentForName, &asked) != nil || asked != subject {
-		return nil
-	}
-	return op.ConsentedAt
-}
-
-// forget removes a value from the checkpoint with the next write, unless that has a new one.
-func (op *Op) forget(name string) {
-	var value any
-	if op.load(name, &value) == nil && value != nil && op.values[name] == nil {
-		op.store(name, nil)
-	}
 }
 
 // checkKey returns an error if the step relies on a key that may have expired.

@@ -22,14 +22,16 @@ type Op struct {
 	held    bool      // the heartbeat is renewing the lease
 	called  bool      // the provider was called under this lease
 	steps   []string  // the steps that Call has returned a result for, and "" for each effect of an adapter
-	reached []string  // the steps for which Call has been called
 	ended   error     // a crash from the fault hook, or ErrLeaseLost; nothing is sent or written after it
 
-	statusCheck bool // see onceshared.IsStatusCheck
+	reached     []string // the checkpoint's names for the steps that this run has come to
+	adapterStep string   // likewise, for the adapter that is running, if any
+	statusCheck bool     // see onceshared.IsStatusCheck
+	ownProtocol bool     // the handler has called onceshared.AcceptAbandon
 
 	// These decide how an abandoned operation ends. See abandon.go.
 	handled  bool // the handler has been called, and so has had the chance to register OnFailure
-	accepted bool // AcceptAbandon is in force
+	accepted bool // the handler or an adapter carries out a request to abandon
 	inStep   bool // the latest Call has returned an error
 	tracked  bool // the handler has called Track
 
@@ -106,6 +108,9 @@ func (op *Op) Save(ctx context.Context) error {
 }
 
 func (op *Op) write(ctx context.Context) error {
+	if op.adapterStep != "" {
+		op.store(op.adapterStep, true)
+	}
 	stored, err := op.encodeValues()
 	if err != nil {
 		return err
@@ -115,11 +120,6 @@ func (op *Op) write(ctx context.Context) error {
 	}
 	op.values = nil
 	return nil
-}
-
-// renew extends the lease by a full TTL.
-func (op *Op) renew(ctx context.Context) error {
-	return op.writeFailed(ctx, "renewing", op.checkpoint(ctx, change{}))
 }
 
 func (op *Op) hook(ctx context.Context, step string) error {

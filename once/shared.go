@@ -15,8 +15,9 @@ func init() {
 		Hooks: func(config *Config) *store.Hooks { return &config.hooks },
 
 		Run: (*Client).run, Claim: (*Client).claimAny,
-		Finish: (*Op).finish, Renew: (*Op).renew, Track: (*Op).trackOutsideStep, AcceptAbandon: (*Op).acceptAbandon,
-		Load: (*Op).load, Store: (*Op).store,
+		Finish: (*Op).finish, Renew: (*Op).write, Track: (*Op).trackOutsideStep,
+		Load: (*Op).load, Store: (*Op).store, BeginStep: (*Op).beginStep, CheckStep: (*Op).checkStep,
+		AcceptAbandon: func(op *Op) { op.accepted, op.ownProtocol = true, true },
 		IsStatusCheck: func(op *Op) bool { return op.statusCheck },
 	}
 	store.ScanOperation = func(row pgx.CollectableRow) (any, error) { return rowToOperation(row) }

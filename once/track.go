@@ -75,7 +75,7 @@ func (op *Op) checkLease(ctx context.Context) error {
 	case ctx.Err() != nil:
 		return context.Cause(ctx)
 	case op.lease.remaining() < op.client.config.LeaseTTL/2:
-		return op.renew(ctx)
+		return op.writeFailed(ctx, "renewing", op.checkpoint(ctx, change{}))
 	}
 	return nil
 }

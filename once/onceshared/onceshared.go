@@ -64,7 +64,7 @@ func (l Lease) Finish(ctx context.Context, result any, cause error) error {
 	return core.Finish(l.Op, ctx, result, cause)
 }
 
-// Renew extends op's lease by a full TTL, and reads any request to abandon it.
+// Renew is [once.Op.Save] without its fault point. It shows that the lease is held, and reads any request to abandon.
 func Renew(ctx context.Context, op *once.Op) error { return core.Renew(op, ctx) }
 
 // Track runs fn, which sends one request to a provider, and returns its error. Unlike [once.Call], it does nothing to
@@ -77,13 +77,17 @@ func Track(ctx context.Context, op *once.Op, fn func(ctx context.Context) (once.
 	return core.Track(op, ctx, fn)
 }
 
-// AcceptAbandon declares that the handler carries out CancelRequested itself: it then causes no effect, and succeeds
-// only if the effect has already happened.
-//
-// An adapter calls finished when it returns with its effect done. That ends its declaration, and the rest of the
-// handler is treated as it is after a step of [once.Call]. If the handler has made the declaration itself, that stays
-// in force.
-func AcceptAbandon(op *once.Op) (finished func()) { return core.AcceptAbandon(op) }
+// AcceptAbandon declares that the handler has a protocol of its own. It keeps its runs from repeating an effect, and it
+// carries out CancelRequested itself: it then causes no effect, and succeeds only if the effect has already happened.
+func AcceptAbandon(op *once.Op) { core.AcceptAbandon(op) }
+
+// BeginStep makes an adapter's method a step like those of [once.Call], unless the handler has called [AcceptAbandon].
+// Defer end with the method's error. Until then, the method carries out CancelRequested, and every write records the
+// step. Before its request, it must call [CheckStep], and then [once.Op.Save] or [Renew].
+func BeginStep(op *once.Op, name string) (end func(*error)) { return core.BeginStep(op, name) }
+
+// CheckStep returns an error if the current step is new, and this run has passed over one that is recorded.
+func CheckStep(op *once.Op) error { return core.CheckStep(op) }
 
 // Load is [once.Op.Load] for an adapter's values.
 func Load(op *once.Op, name string, v any) error { return core.Load(op, name, v) }

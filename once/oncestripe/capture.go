@@ -29,7 +29,7 @@ type CaptureParams struct {
 // Stripe captures or cancels a PaymentIntent at most once, whatever the idempotency key, and the PaymentIntent shows
 // which happened. Capture and Void read it first, so they recover from a crash or a restore at any later time.
 func (c *Client) Capture(ctx context.Context, op *once.Op, p CaptureParams) (_ Object, err error) {
-	defer acceptAbandon(op)(&err)
+	defer onceshared.BeginStep(op, "capture of "+p.PaymentIntent)(&err)
 	if err := cmp.Or(p.Extra.check("capture"), checkFirstCall(op, "capture", p.PaymentIntent, p.Amount)); err != nil {
 		return Object{}, err
 	}
@@ -73,7 +73,7 @@ func checkCaptured(op *once.Op, intent *stripe.PaymentIntent, amount int64) erro
 // Void cancels an authorization. If that has been captured, Void returns the PaymentIntent together with an error that
 // wraps a [*Failure].
 func (c *Client) Void(ctx context.Context, op *once.Op, paymentIntent string) (_ Object, err error) {
-	defer acceptAbandon(op)(&err)
+	defer onceshared.BeginStep(op, returnStep(paymentIntent))(&err)
 	intent, err := c.endAuthorization(ctx, op, paymentIntent,
 		func(ctx context.Context) (*stripe.PaymentIntent, once.CallInfo, error) {
 			const reason = stripe.PaymentIntentCancellationReasonAbandoned
@@ -119,8 +119,7 @@ func (c *Client) endAuthorization(
 // checkStillWanted returns an error if an operator has abandoned a capture or void. If an earlier request may still
 // take effect, canceling the operation needs their consent.
 func checkStillWanted(ctx context.Context, op *once.Op) error {
-	// This write shows that the lease is still held, and reads any request to abandon.
-	if err := onceshared.Renew(ctx, op); err != nil || !op.CancelRequested {
+	if err := prepareToSend(ctx, op); err != nil || !op.CancelRequested {
 		return err
 	}
 	if !op.OutcomeUnknown || op.ConsentedAt != nil {

@@ -76,7 +76,7 @@ type Charged struct {
 // Two restores within a day that both lose a payment's history, combined with a stored 500 on its create request, can
 // still charge twice.
 func (c *Client) Charge(ctx context.Context, op *once.Op, p Payment) (_ Charged, err error) {
-	defer acceptAbandon(op)(&err)
+	defer onceshared.BeginStep(op, "charge")(&err)
 	if p.ID == "" || p.Customer == "" && p.Since.IsZero() {
 		return Charged{}, invalidParams("a payment needs an ID, and a Customer or Since")
 	}
@@ -112,6 +112,11 @@ func (c *Client) Charge(ctx context.Context, op *once.Op, p Payment) (_ Charged,
 	if a.saved.Account != account {
 		return Charged{}, invalidParams(fmt.Sprintf("the payment was started on the connected account %q, not on %q; "+
 			"take the account from the operation's parameters", a.saved.Account, account))
+	}
+	if a.saved.Intent == "" { // the checkpoint before the confirm records the step
+		if err := onceshared.CheckStep(op); err != nil {
+			return Charged{}, err
+		}
 	}
 
 	err = a.run(ctx)

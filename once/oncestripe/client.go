@@ -193,14 +193,16 @@ func decide(op *once.Op, err error) error {
 	return err
 }
 
-// acceptAbandon declares that a method carries out a request to abandon op. Defer the result with the method's error.
-func acceptAbandon(op *once.Op) func(*error) {
-	finished := onceshared.AcceptAbandon(op)
-	return func(err *error) {
-		if *err == nil {
-			finished()
-		}
+// returnStep names the step of a refund or a void. Stripe allows only one of them for a payment, so a handler may
+// choose between them by its status.
+func returnStep(intent string) string { return "refund or void of " + intent }
+
+// prepareToSend records op's step. That write shows that the lease is still held, and reads any request to abandon.
+func prepareToSend(ctx context.Context, op *once.Op) error {
+	if err := onceshared.CheckStep(op); err != nil {
+		return err
 	}
+	return onceshared.Renew(ctx, op)
 }
 
 const minRetryDelay, maxRetryDelay = time.Second, time.Minute

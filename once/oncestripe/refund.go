@@ -36,7 +36,7 @@ type RefundParams struct {
 // A refund that Stripe has neither created nor refused within Config.KeyWindow is stuck. With an operator's consent, a
 // retry then sends it under the same key, and abandoning it ends it.
 func (c *Client) Refund(ctx context.Context, op *once.Op, p RefundParams) (_ Object, err error) {
-	defer acceptAbandon(op)(&err)
+	defer onceshared.BeginStep(op, returnStep(p.PaymentIntent))(&err)
 	if p.PaymentIntent == "" {
 		return Object{}, invalidParams("a PaymentIntent ID is required")
 	}
@@ -121,8 +121,7 @@ func (r refundRun) run(ctx context.Context) (*stripe.Refund, error) {
 			return r.retrieveRefund(ctx, refund.ID) // a list does not keep the JSON of its items
 		}
 	}
-	// This write shows that the lease is still held, and reads any request to abandon.
-	if err := onceshared.Renew(ctx, r.op); err != nil {
+	if err := prepareToSend(ctx, r.op); err != nil {
 		return nil, err
 	}
 

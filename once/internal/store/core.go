@@ -28,7 +28,9 @@ type Unexported[Client, Op, Operation, Config, Key, CallInfo any] struct {
 	Finish        func(Op, context.Context, any, error) error
 	Renew         func(Op, context.Context) error
 	Track         func(Op, context.Context, func(context.Context) (CallInfo, error)) error
-	AcceptAbandon func(Op) func()
+	AcceptAbandon func(Op)
+	BeginStep     func(Op, string) func(*error)
+	CheckStep     func(Op) error
 	Load          func(Op, string, any) error
 	Store         func(Op, string, any)
 	IsStatusCheck func(Op) bool

@@ -1,0 +1,71 @@
+package oncestripe
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	"github.com/stripe/stripe-go/v76"
+
+	"once"
+)
+
+func TestSteps_AreNotPassedOverByAnotherBranch(t *testing.T) {
+	t.Parallel()
+	type effect struct {
+		endpoint string
+		intent   *stripe.PaymentIntentParams
+		act      action
+	}
+	drop := func(_ any, err error) error { return err }
+	const intents = "POST /v1/payment_intents/{id}/"
+	effects := map[string]effect{
+		"charge": {intents + "confirm", held, func(ctx context.Context, c *Client, op *once.Op, _ string) error {
+			return drop(c.Charge(ctx, op, Payment{
+				ID: "inv_1", Amount: 500, Currency: "usd", PaymentMethod: "pm_card_visa", Since: op.CreatedAt,
+			}))
+		}},
+		"capture": {intents + "capture", held, func(ctx context.Context, c *Client, op *once.Op, id string) error {
+			return drop(c.Capture(ctx, op, CaptureParams{PaymentIntent: id, Amount: 1800}))
+		}},
+		"void": {intents + "cancel", held, func(ctx context.Context, c *Client, op *once.Op, id string) error {
+			return drop(c.Void(ctx, op, id))
+		}},
+		"refund": {createRefund, paid, refund500},
+	}
+	transfer := func(ctx context.Context, c *Client, op *once.Op, _ string) error {
+		return drop(c.Create(ctx, op, transferOf(900)))
+	}
+	nothing := func(context.Context, *Client, *once.Op, string) error { return nil }
+
+	// check loses the response to the first branch's request, and then takes the others.
+	check := func(t *testing.T, intent *stripe.PaymentIntentParams, endpoint string, first action, others ...action) {
+		t.Parallel()
+		branch := first
+		s := start(t, intent, func(ctx context.Context, c *Client, op *once.Op, id string) error {
+			return branch(ctx, c, op, id)
+		})
+		s.sim.TopUp(2000, "usd")
+		s.sim.FailNext(endpoint, "drop_after")
+		require.Equal(t, once.Waiting, s.run().State)
+
+		s.intercept(func(r *http.Request, next http.RoundTripper) (*http.Response, error) {
+			if r.Method == http.MethodPost {
+				t.Errorf("sent %s", r.URL.Path)
+				return nil, errors.ErrUnsupported
+			}
+			return next.RoundTrip(r)
+		})
+		for _, branch = range others {
+			require.Equal(t, once.ReasonStepSkipped, s.run().Reason)
+		}
+		branch = first
+		require.True(t, s.run().Succeeded())
+	}
+	for name, e := range effects {
+		t.Run(name+" first", func(t *testing.T) { check(t, e.intent, e.endpoint, e.act, transfer, nothing) })
+		t.Run(name+" second", func(t *testing.T) { check(t, e.intent, createTransfer, transfer, e.act) })
+	}
+}
