@@ -111,6 +111,7 @@ var libraryMigrations = map[int64]string{
 	32: "012_record_stripe_events.up.sql",
 	33: "013_store_consent_and_steps.up.sql",
 	34: "014_add_operations_view.up.sql",
+	35: "015_separate_handler_values.up.sql",
 }
 
 // packageSchemas returns the baseline and the library's later migrations, by version.

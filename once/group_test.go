@@ -64,8 +64,8 @@ func TestGroup_EachCheckpointHasItsOwnFenceAndValues(t *testing.T) {
 	require.ErrorIs(t, <-results[0], once.ErrLeaseLost)
 	require.NoError(t, <-results[1])
 	require.NoError(t, <-results[2])
-	require.JSONEq(t, `{"by": "current"}`, string(f.Read(stale.Key).Internal.Checkpoint))
-	require.JSONEq(t, `{"by": "other"}`, string(other.Internal.Checkpoint))
+	require.JSONEq(t, `{"handler:by": "current"}`, string(f.Read(stale.Key).Internal.Checkpoint))
+	require.JSONEq(t, `{"handler:by": "other"}`, string(other.Internal.Checkpoint))
 }
 
 func TestGroup_AnInvalidWriteFailsAlone(t *testing.T) {

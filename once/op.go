@@ -69,9 +69,12 @@ func (op *Op) OnFailure(fn func(ctx context.Context, tx pgx.Tx, cause error) err
 	op.onFailure = append(op.onFailure, fn)
 }
 
+// handlerPrefix keeps a handler's values apart from those of steps and adapters.
+const handlerPrefix = "handler:"
+
 // Store sets a named value in the checkpoint, which later leases can Load until the operation is done. The value is
 // encoded as JSON by the next write: Save, or the end of the lease.
-func (op *Op) Store(name string, value any) { op.store(name, value) }
+func (op *Op) Store(name string, value any) { op.store(handlerPrefix+name, value) }
 
 func (op *Op) store(name string, value any) {
 	if op.values == nil {
@@ -82,7 +85,7 @@ func (op *Op) store(name string, value any) {
 
 // Load decodes a named value from the checkpoint, or leaves v unchanged if there is none. It does not see a Store that
 // has yet to be written.
-func (op *Op) Load(name string, v any) error { return op.load(name, v) }
+func (op *Op) Load(name string, v any) error { return op.load(handlerPrefix+name, v) }
 
 func (op *Op) load(name string, v any) error {
 	var values map[string]json.RawMessage

@@ -87,7 +87,7 @@ func TestLease_CheckpointSurvivesTakeover(t *testing.T) {
 
 	next := f.Lease(lease.Key)
 	require.Equal(t, "ref_1", next.ProviderRef)
-	require.JSONEq(t, `{"n": 7, "m": 8}`, string(next.Internal.Checkpoint))
+	require.JSONEq(t, `{"handler:n": 7, "handler:m": 8}`, string(next.Internal.Checkpoint))
 	require.Equal(t, []string{"claimed", "provider_call", "taken_over"}, f.EventTypes(lease.Key))
 }
 

@@ -3,7 +3,6 @@ package receipts
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"strings"
@@ -16,10 +15,9 @@ import (
 )
 
 // savedCheckpoint returns the checkpoint that op's earlier attempts have left, or the zero value.
-func savedCheckpoint(op once.Operation) checkpoint {
-	var saved struct{ Email checkpoint }
-	_ = json.Unmarshal(op.Internal.Checkpoint, &saved)
-	return saved.Email
+func savedCheckpoint(op once.Operation) (saved checkpoint) {
+	_ = (&once.Op{Operation: op}).Load("email", &saved)
+	return saved
 }
 
 // lastRecipient returns the address that order had when op last handed its email over, or "" if that was erased.

@@ -54,6 +54,7 @@ func TestSender_UnexplainedRefusalOnlyWarns(t *testing.T) {
 
 	f.exec(`
 		UPDATE operations
-		SET checkpoint = jsonb_set(checkpoint, '{email,first_deferred_at}', to_jsonb(now() - interval '31 days'))`)
+		SET checkpoint = jsonb_set(checkpoint,
+			'{handler:email,first_deferred_at}', to_jsonb(now() - interval '31 days'))`)
 	require.Equal(t, once.Failed, f.send(f.receipt).Outcome)
 }

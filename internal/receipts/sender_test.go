@@ -70,7 +70,8 @@ func TestSender_FullMailboxEndsAsUndelivered(t *testing.T) {
 	}
 	f.exec(`
 		UPDATE operations
-		SET checkpoint = jsonb_set(checkpoint, '{email,first_deferred_at}', to_jsonb(now() - interval '73 hours'))`)
+		SET checkpoint = jsonb_set(checkpoint,
+			'{handler:email,first_deferred_at}', to_jsonb(now() - interval '73 hours'))`)
 	require.Equal(t, once.Failed, f.send(f.receipt).Outcome)
 }
 
@@ -167,7 +168,7 @@ func TestSender_OnlyRetriesNeedACheckpoint(t *testing.T) {
 		require.NoError(t, err)
 		f.exec(`
 			ALTER TABLE operations
-			ADD CONSTRAINT unsaved CHECK (state <> 'running' OR NOT checkpoint -> 'email' ? 'unconfirmed')`)
+			ADD CONSTRAINT unsaved CHECK (state <> 'running' OR NOT checkpoint -> 'handler:email' ? 'unconfirmed')`)
 
 		op, err := f.do(ctx, f.receipt)
 		require.NoError(t, err)
@@ -280,7 +281,8 @@ func TestSender_ResendKeyAgeCountsFromFirstLostResponse(t *testing.T) {
 	require.NoError(t, err)
 	f.exec(`
 		UPDATE operations
-		SET checkpoint = jsonb_set(checkpoint, '{email,first_lost_at}', to_jsonb(now() - interval '21 hours'))`)
+		SET checkpoint = jsonb_set(checkpoint,
+			'{handler:email,first_lost_at}', to_jsonb(now() - interval '21 hours'))`)
 	requirePossiblyDelivered(t, f.send(f.receipt))
 }
 

@@ -89,7 +89,7 @@ func BeginStep(op *once.Op, name string) (end func(*error)) { return core.BeginS
 // CheckStep returns an error if the current step is new, and this run has passed over one that is recorded.
 func CheckStep(op *once.Op) error { return core.CheckStep(op) }
 
-// Load is [once.Op.Load] for an adapter's values.
+// Load is [once.Op.Load] for an adapter's values, which a handler cannot reach.
 func Load(op *once.Op, name string, v any) error { return core.Load(op, name, v) }
 
 // Store is [once.Op.Store] for an adapter's values.

@@ -196,7 +196,9 @@ func TestCreate_IsNotPassedOverByAReleaseThatRenamesIt(t *testing.T) {
 // migrateAgain converts the checkpoints of 0.3.0.
 func (s *scenario) migrateAgain() {
 	s.Exec(`ALTER TABLE operations DROP needs_consent CASCADE`)
-	for _, name := range []string{"011_copy_refund_checkpoint", "013_store_consent_and_steps"} {
+	for _, name := range []string{
+		"011_copy_refund_checkpoint", "013_store_consent_and_steps", "015_separate_handler_values",
+	} {
 		migration, err := oncemigrate.Files.ReadFile(name + ".up.sql")
 		require.NoError(s.t, err)
 		s.Exec(string(migration))

@@ -1,6 +1,7 @@
 package oncestripe
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net/http"
@@ -68,4 +69,19 @@ func TestSteps_AreNotPassedOverByAnotherBranch(t *testing.T) {
 		t.Run(name+" first", func(t *testing.T) { check(t, e.intent, e.endpoint, e.act, transfer, nothing) })
 		t.Run(name+" second", func(t *testing.T) { check(t, e.intent, createTransfer, transfer, e.act) })
 	}
+}
+
+func TestStore_KeepsAHandlersValuesApartFromTheLibrarys(t *testing.T) {
+	t.Parallel()
+	var loaded string
+	s := start(t, paid, func(ctx context.Context, c *Client, op *once.Op, id string) error {
+		op.Store(refundCheckpointName, "re_other")
+		return cmp.Or(op.Load("note", &loaded), op.Save(ctx), refund500(ctx, c, op, id))
+	})
+	s.Exec(`UPDATE operations SET checkpoint = '{"note": "from 0.3.0"}'`)
+	s.migrateAgain()
+
+	require.True(t, s.run().Succeeded())
+	require.Len(t, s.sim.Refunds(), 1)
+	require.Equal(t, "from 0.3.0", loaded)
 }

@@ -27,7 +27,8 @@ func TestMarkDelivered_RecordsTheAddressOfTheLastAttempt(t *testing.T) {
 	for name, test := range map[string]struct{ sql, want string }{
 		"a complete checkpoint": {`SELECT $1::text`, second},
 		"a checkpoint with only the first attempt's time": {
-			`UPDATE operations SET checkpoint = checkpoint #- '{email,last_sent_at}' WHERE op_key = $1`, first,
+			`UPDATE operations SET checkpoint = checkpoint #- '{handler:email,last_sent_at}' WHERE op_key = $1`,
+			first,
 		},
 		"a crash before any checkpoint": {`UPDATE operations SET checkpoint = NULL WHERE op_key = $1`, first},
 	} {
