@@ -1,10 +1,3 @@
-// Package oncetest tests that handlers make their effects happen once.
-//
-// [Run] repeats a test with a crash at every step, with every request failing in several ways, and across restores.
-// [New] returns the same environment without faults, for a test that tells one particular story.
-//
-// Both need TEST_DATABASE_URL to name a PostgreSQL server on which they may create databases. Nothing sleeps: the
-// environment moves the database's clock instead.
 package oncetest
 
 import (
