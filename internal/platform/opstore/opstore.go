@@ -1,5 +1,5 @@
 // Package opstore has the shop's own queries on the tables of the once library, for what package onceadmin does not
-// offer. It never changes them: only the library may, through onceadmin.Commands.
+// offer. It never changes them: the shop does that through onceadmin.Commands.
 package opstore
 
 import (
