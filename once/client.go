@@ -31,6 +31,9 @@
 //
 // A frozen process keeps the locks of your transactions and of RunTx. Set idle_in_transaction_session_timeout on your
 // connections.
+//
+// A plan that is cached while an analyzed table has only a few pages reads the whole table until autovacuum analyzes it
+// again, usually within a minute. Setting enable_seqscan and jit to off for the pool prevents that.
 package once
 
 import (

@@ -73,8 +73,7 @@ type Charged struct {
 // Attempts may overlap. The one that was due last replaces any that is unpaid, such as one that waits for 3D Secure.
 // An abandoned attempt leaves the others alone.
 //
-// Two restores within a day that both lose a payment's history, combined with a stored 500 on its create request, can
-// still charge twice.
+// The package's README lists the limits.
 func (c *Client) Charge(ctx context.Context, op *once.Op, p Payment) (_ Charged, err error) {
 	defer onceshared.BeginStep(op, "charge")(&err)
 	if p.ID == "" || p.Customer == "" && p.Since.IsZero() {

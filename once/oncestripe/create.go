@@ -63,8 +63,7 @@ type CreateParams struct {
 // PaymentIntents, charges and refunds are refused: use [Client.Charge] and [Client.Refund]. An abandoned operation
 // ends as it does with a once.Step that has a Lookup.
 //
-// A restore while a request is in flight, or while a 500 may still take effect, can create the object twice if a key
-// has also expired.
+// The guide lists the limits.
 func (c *Client) Create(ctx context.Context, op *once.Op, p CreateParams) (Object, error) {
 	err := cmp.Or(c.requests.checkAccount(), p.check(), p.Params.check("object"), c.checkMetadata(p.Metadata, nil))
 	if err != nil {

@@ -105,22 +105,13 @@ func _(
 	return nil
 }
 
-type biller interface {
-	bill(ctx context.Context, month string) error
-}
-
-func _(
-	t *testing.T, env *oncetest.Env, schema, month string,
-	newService func(*pgxpool.Pool, *once.Client, *oncestripe.Client) biller,
-) {
+func _(t *testing.T, env *oncetest.Env, schema string) {
 	sim := stripesim.Start(t)
 	env.Connect(sim) // shares the clock, and lets requests fail
 	env.Exec(schema) // your own tables
 	payments, err := oncestripe.New(sim.Key, "test", &oncestripe.Config{URL: sim.URL, HTTPClient: sim.HTTPClient()})
 	require.NoError(t, err)
-	service := newService(env.Pool, env.Client, payments)
-	env.Do(func(ctx context.Context) error { return service.bill(ctx, month) })
-	require.Len(t, sim.Charges(), 1)
+	use(payments)
 }
 
 func _(

@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// blocks returns the Go code of the guide and of the packages' READMEs: whole files, which have a package clause,
+// blocks returns the Go code of the guide and of oncestripe's README: whole files, which have a package clause,
 // and fragments.
 func blocks(t *testing.T) (files, fragments []string) {
 	guide := read(t, "../../README.md", "../../*/README.md")
