@@ -48,8 +48,11 @@ type Payment struct {
 	// Timeout, if set, cancels an attempt that is still unpaid this long after it first reached Stripe.
 	Timeout time.Duration
 
-	history shared.History // see stripeshared.Charge
+	history // see stripeshared.Charge
 }
+
+// history is embedded in Payment, so that one that is stored as an operation's parameters has the JSON of 0.3.0.
+type history = shared.History
 
 // Charged is the result of [Client.Charge]. Its Object is the PaymentIntent.
 type Charged struct {
@@ -90,15 +93,15 @@ func (c *Client) Charge(ctx context.Context, op *once.Op, p Payment) (_ Charged,
 	if err != nil {
 		return Charged{}, err
 	}
-	if op.CancelRequested && op.Age() < 0 && !p.history.SingleAttempt {
+	if op.CancelRequested && op.Age() < 0 && !p.SingleAttempt {
 		// It was never due, so it has sent nothing. With SingleAttempt, it still leaves a canceled PaymentIntent,
 		// which keeps a restore from reviving it.
-		return Charged{details: shared.Details{NextGeneration: p.history.Generation}}, decide(op, failureAbandoned)
+		return Charged{details: shared.Details{NextGeneration: p.Generation}}, decide(op, failureAbandoned)
 	}
 	account := stripe.StringValue(c.requests.account)
 	a := &attempt{
 		Client: c, op: op, payment: p, seenCanceled: map[string]bool{},
-		saved: checkpoint{Payment: p.ID, Account: account, Generation: max(p.history.Generation, 1)},
+		saved: checkpoint{Payment: p.ID, Account: account, Generation: max(p.Generation, 1)},
 	}
 	if err := onceshared.Load(op, checkpointName, &a.saved); err != nil {
 		return Charged{}, err

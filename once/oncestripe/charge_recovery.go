@@ -80,7 +80,7 @@ func (a *attempt) checkCustomer(intent *stripe.PaymentIntent) error {
 	switch {
 	case customer == a.payment.Customer, intent.Status == stripe.PaymentIntentStatusCanceled:
 		return nil
-	case a.payment.Customer == "" && slices.Contains(a.payment.history.Known, intent.ID):
+	case a.payment.Customer == "" && slices.Contains(a.payment.Known, intent.ID):
 		return nil // a guest's payment can be given a customer later, in Stripe's Dashboard
 	case a.op.CancelRequested && a.op.ConsentedAt != nil:
 		return failureAbandoned
@@ -123,10 +123,10 @@ func (a *attempt) retire(ctx context.Context, intent *stripe.PaymentIntent) (*st
 func (a *attempt) endedBy(canceled *stripe.PaymentIntent) bool {
 	charge := canceled.LatestCharge
 	if charge != nil && charge.Status == stripe.ChargeStatusSucceeded &&
-		generationOf(canceled) >= a.payment.history.Generation {
+		generationOf(canceled) >= a.payment.Generation {
 		return true
 	}
-	return a.payment.history.SingleAttempt &&
+	return a.payment.SingleAttempt &&
 		canceled.CancellationReason != stripe.PaymentIntentCancellationReasonDuplicate
 }
 

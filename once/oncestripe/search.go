@@ -117,7 +117,7 @@ func (a *attempt) listCustomer(ctx context.Context) ([]string, error) {
 			return nil, err
 		}
 		for _, intent := range page.Items {
-			if a.paymentOf(intent) == a.payment.ID && generationOf(intent) >= a.payment.history.Generation {
+			if a.paymentOf(intent) == a.payment.ID && generationOf(intent) >= a.payment.Generation {
 				ids = append(ids, intent.ID)
 			}
 		}
@@ -139,7 +139,7 @@ func (a *attempt) recorded(ctx context.Context) ([]string, error) {
 		FROM unnest($3::text[]) id
 		WHERE $4 = 0
 			OR (SELECT state FROM /* schema */operations WHERE provider_ref = id LIMIT 1) IS DISTINCT FROM 'done'`,
-		a.scope, a.payment.ID, a.payment.history.Known, a.payment.history.Generation)
+		a.scope, a.payment.ID, a.payment.Known, a.payment.Generation)
 	ids, err := pgx.CollectRows(rows, pgx.RowTo[string])
 	if err != nil {
 		return nil, fmt.Errorf("reading the PaymentIntents of payment %s: %w", a.payment.ID, err)
