@@ -3,6 +3,7 @@
 package pooler
 
 import (
+	"regexp"
 	"strings"
 	"testing"
 
@@ -91,7 +92,8 @@ func TestConnectionLimit_FitsSmallServer(t *testing.T) {
 	require.Contains(t, webLog(), "SHOP_DB_CONNS is 13")
 
 	s.placeOrders(200)
-	require.NotContains(t, webLog()+workerLog(), "53300", "the server refused a connection")
+	refusals := regexp.MustCompile(`.*SQLSTATE 53300.*`).FindAllString(webLog()+workerLog(), 5)
+	require.Empty(t, refusals, "the server refused a connection")
 
 	// Idle connections stay open for longer than waitFor waits, so an oversized pool would still show.
 	s.waitFor(0, `
