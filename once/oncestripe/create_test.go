@@ -277,7 +277,7 @@ func TestCreate_KeepsItsFilterOutOfErrors(t *testing.T) {
 	s.sim.FailNext("", "drop_before")
 	message := s.run().Error
 	require.Contains(t, message, "/v1/customers")
-	require.NotContains(t, message, "ada")
+	require.NotContains(t, message, "example.com")
 }
 
 func TestCreate_SendsItsVersionWithEveryRequest(t *testing.T) {
