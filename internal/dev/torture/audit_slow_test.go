@@ -249,7 +249,8 @@ func TestRun_FailsIfIncomplete(t *testing.T) {
 	report, err := f.runPhases(ctx)
 	require.NoError(t, err)
 	require.False(t, report.Passed)
-	require.Contains(t, report.Problems[0], "0 operations, 1 messages and 1 jobs")
+	require.Regexp(t, `unfinished after 5s: 1 sync job scheduled, [^;]*; 1 unrouted in the outbox, [^;]*$`,
+		report.Problems[0])
 
 	f.pool.Close()
 	report, err = f.audit(ctx)

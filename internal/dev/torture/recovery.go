@@ -39,6 +39,7 @@ func (r *run) recoverFromFaults(ctx context.Context) error {
 // retryUnconfirmed retries purchases that never got a response. An API client reuses its key. A shopper starts a new
 // checkout, but only if the order does not exist.
 func (r *run) retryUnconfirmed(ctx context.Context) error {
+	r.setStatus("retrying unconfirmed purchases")
 	ctx, cancel := context.WithTimeout(ctx, r.DrainTimeout)
 	defer cancel()
 	placed, err := r.queryStrings(ctx, `SELECT email FROM orders`)
@@ -64,29 +65,45 @@ const unfinished = `
 		WHERE kind = 'charge' AND (provider_ref = op.subject_id OR identity ->> 'orderId' = op.params ->> 'order')
 	))`
 
-// drain waits until the shop has been idle for three consecutive polls.
+// outstandingSQL describes each group of operations, jobs and messages that the shop has yet to finish, latest first.
 //
 // Operation jobs count only while they are available. Those of a killed worker stay running until River rescues
-// them, and the sweeper does not depend on that.
+// them, and the sweeper does not depend on that. River does not use the movable clock.
+const outstandingSQL = `
+	SELECT format('%s %s, next due in %s s', count(*), what, round(extract(epoch FROM greatest(min(wait), '0'))))
+	FROM (
+		SELECT concat_ws(' ', kind, state, '(' || reason || ')'), due_at - clock_timestamp()
+		FROM (` + unfinished + `) op
+		WHERE state <> 'stuck'
+		UNION ALL
+		SELECT concat_ws(' ', kind, 'job', state), scheduled_at - now()
+		FROM river_job
+		WHERE kind = 'operation' AND state = 'available' OR kind = 'sync' AND finalized_at IS NULL
+		UNION ALL
+		SELECT topic || ' in the outbox', retry_at - clock_timestamp()
+		FROM outbox_messages
+		WHERE dispatched_at IS NULL
+	) work (what, wait)
+	GROUP BY what
+	ORDER BY min(wait) DESC NULLS LAST`
+
+// drain waits until the shop has been idle for three consecutive polls. The progress output shows what it waits for.
 func (r *run) drain(ctx context.Context) error {
-	r.setStatus("draining")
 	ctx, cancel := context.WithTimeout(ctx, r.DrainTimeout)
 	defer cancel()
-	var ops, messages, jobs int
+	var waitingFor string
 	for idle := 0; idle < 3; idle++ {
-		err := errors.Join(r.retryStuckEmails(ctx), r.skipLongWaits(ctx), r.pool.QueryRow(ctx, `
-			SELECT (SELECT count(*) FROM (`+unfinished+`) op WHERE state <> 'stuck'),
-				(SELECT count(*) FROM outbox_messages WHERE dispatched_at IS NULL),
-				count(*)
-			FROM river_job
-			WHERE kind = 'operation' AND state = 'available' OR kind = 'sync' AND finalized_at IS NULL`).
-			Scan(&ops, &messages, &jobs))
-		if err != nil || ops+messages+jobs > 0 {
+		err := errors.Join(r.retryStuckEmails(ctx), r.skipLongWaits(ctx))
+		outstanding, queryErr := r.queryStrings(ctx, outstandingSQL)
+		if queryErr == nil {
+			waitingFor = strings.Join(outstanding, "; ")
+			r.setStatus("draining: %s", cmp.Or(waitingFor, "idle"))
+		}
+		if err = errors.Join(err, queryErr); err != nil || len(outstanding) > 0 {
 			idle = -1
 		}
 		if !sleep(ctx, 300*time.Millisecond) {
-			return errors.Join(fmt.Errorf("%d operations, %d messages and %d jobs were still unfinished after %s",
-				ops, messages, jobs, r.DrainTimeout), err)
+			return errors.Join(fmt.Errorf("work was still unfinished after %s: %s", r.DrainTimeout, waitingFor), err)
 		}
 	}
 	return nil
@@ -131,6 +148,7 @@ func (r *run) retryStuckEmails(ctx context.Context) error {
 // retryFailedPayments pays again where a valid card failed because an operator abandoned its charge. The audit counts
 // any other such failure as a lost order.
 func (r *run) retryFailedPayments(ctx context.Context) error {
+	r.setStatus("retrying failed payments")
 	keys, keysErr := r.abandonedOperations(ctx)
 	rows, _ := r.pool.Query(ctx, selectOrders+`
 		WHERE state = 'payment_failed' AND (
@@ -180,6 +198,7 @@ func (r *run) abandonedOperations(ctx context.Context) ([]string, error) {
 // returnOrphans returns every orphaned payment through the dashboard, one page at a time.
 func (r *run) returnOrphans(ctx context.Context) error {
 	const maxPages = 20
+	r.setStatus("returning orphaned payments")
 	_ = r.env.Command(ctx, "reconcile").Run() // exits with an error if it finds orphans
 	c := r.newClient(streamDashboard)
 	for range maxPages {
