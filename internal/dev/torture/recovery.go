@@ -278,29 +278,35 @@ func hasPID(owner string, pid int) bool { return strings.HasSuffix(owner, fmt.Sp
 type takeover struct {
 	Key, Owner           string
 	ClaimedAt, NextClaim time.Time
+	Isolated             bool // this lease and the two before it expired, so the library isolates the operation
 }
 
 // checkTakeovers detects overlapping leases, and measures the time from each kill to the next claim.
 func (a *auditor) checkTakeovers(ctx context.Context) error {
 	rows, _ := a.pool.Query(ctx, `
-		SELECT op_key, owner, at, next_claim
-		FROM (
-			SELECT *, lead(at) OVER (PARTITION BY op_key ORDER BY fence, id) AS next_claim
-			FROM operation_events
+		WITH claims AS (
+			SELECT *, NOT EXISTS (
+				SELECT
+				FROM operation_events
+				WHERE op_key = claim.op_key AND fence = claim.fence AND type IN ('completed', 'waiting', 'stuck')
+			) AS expired
+			FROM operation_events claim
 			WHERE type IN ('claimed', 'taken_over')
-		) claim
-		WHERE next_claim IS NOT NULL AND NOT EXISTS (
-			SELECT
-			FROM operation_events
-			WHERE op_key = claim.op_key AND fence = claim.fence AND type IN ('completed', 'waiting', 'stuck')
-		)`)
+		), sequences AS (
+			SELECT *, lead(at) OVER w AS next_claim, sum(expired::int) OVER (w ROWS 2 PRECEDING) = 3 AS isolated
+			FROM claims
+			WINDOW w AS (PARTITION BY op_key ORDER BY fence, id)
+		)
+		SELECT op_key, owner, at, next_claim, isolated
+		FROM sequences
+		WHERE expired AND next_claim IS NOT NULL`)
 	takeovers, err := pgx.CollectRows(rows, pgx.RowToStructByPos[takeover])
 	if err != nil {
 		return fmt.Errorf("reading takeovers: %w", err)
 	}
 
 	kills := a.kills()
-	var underFaults, single []recoveryTime
+	var underFaults, single, isolated []recoveryTime
 	for _, t := range takeovers {
 		if gap := t.NextClaim.Sub(t.ClaimedAt); gap < a.Lease {
 			a.fail(&a.report.OverlappingLeases, "operation %s was claimed %s into the lease of %s", t.Key, gap, t.Owner)
@@ -313,11 +319,14 @@ func (a *auditor) checkTakeovers(ctx context.Context) error {
 		case i < 0: // the holder was frozen or disconnected
 		case a.isIsolatedKill(kills[i]):
 			single = append(single, recoveryTime{t.Key, next.Sub(kills[i].End)})
+		case t.Isolated: // it waits for its turn without being claimed
+			isolated = append(isolated, recoveryTime{t.Key, next.Sub(kills[i].End)})
 		default:
 			underFaults = append(underFaults, recoveryTime{t.Key, next.Sub(kills[i].End)})
 		}
 	}
 	a.report.Recovery, a.report.IsolatedKillRecovery = summarize(underFaults), summarize(single)
+	a.report.RecoveryInIsolation = summarize(isolated)
 	return nil
 }
 

@@ -50,7 +50,8 @@ type Report struct {
 	Stuck             int       `json:"stuck"`
 	Unfinished        int       `json:"unfinished"`
 
-	Recovery             Recovery        `json:"recovery"` // during the workload, including outages
+	Recovery             Recovery        `json:"recovery"`              // during the workload, including outages
+	RecoveryInIsolation  Recovery        `json:"recovery_in_isolation"` // after three expired leases in a row
 	IsolatedKillRecovery Recovery        `json:"isolated_kill_recovery"`
 	Throughput           float64         `json:"orders_per_second"`
 	Seconds              Seconds         `json:"seconds"`
@@ -228,6 +229,7 @@ func (r *Report) Print(w io.Writer) error {
 	row("stuck, unfinished", "%d, %d", r.Stuck, r.Unfinished)
 	row("recovery after an isolated kill", "%s; lease %.0f s", r.IsolatedKillRecovery, r.Lease)
 	row("recovery under compound faults", "%s", r.Recovery)
+	row("recovery of isolated operations", "%s", r.RecoveryInIsolation)
 
 	b.WriteString("\nInvariants\n")
 	for _, result := range r.Invariants {
