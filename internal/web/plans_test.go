@@ -49,7 +49,8 @@ func TestDashboard_QueriesUseIndexes(t *testing.T) {
 			}
 		}
 	}
-	covered := regexp.MustCompile(`^[^?]*(\?((q|order|after|range)=[^&]*|state=(stuck|needs_attention)))?$`)
+	covered := regexp.MustCompile(
+		`^[^?]*(\?((q|order|after|range|claims|error)=[^&]*|state=(stuck|needs_attention)))?$`)
 	for _, path := range bench.Paths(3, orderCount, time.Now()) {
 		if covered.MatchString(path) {
 			resp, body := d.read(path)

@@ -41,7 +41,8 @@ var queries = map[string]string{
 	"outbox/{message}":         "",
 }
 
-// unindexedPages use rare filters and sort orders that may read every operation.
+// unindexedPages use rare filters and sort orders. An index narrows them only to the retried, failed or replayed
+// operations, all of which they may read.
 var unindexedPages = []string{
 	"/admin/operations?error=no+match", "/admin/operations?claims=10", "/admin/operations?sort=replays",
 }

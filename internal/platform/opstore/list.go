@@ -28,8 +28,9 @@ const (
 
 // Filter selects operations. Zero fields match everything; an empty but non-nil slice matches nothing.
 //
-// No index supports Error, MinClaims, or sorting by MostClaims or MostReplays. They may read every operation that the
-// other fields select. So may DoneWithin, unless Outcome is an unsuccessful one or CancelRequested is set.
+// Error, MinClaims and MostClaims may read every operation that has an error or was claimed again, and MostReplays
+// every one that was replayed. DoneWithin may read every operation that the other fields select, unless Outcome is an
+// unsuccessful one or CancelRequested is set.
 type Filter struct {
 	State       once.State
 	Open        bool // pending, running or waiting
@@ -199,6 +200,7 @@ func (f Filter) from() (string, pgx.NamedArgs) {
 	addIf(f.Outcome != "" && f.Outcome != once.Succeeded, "outcome <> 'succeeded'")
 	addIf(f.InState > 0, `(SELECT clock_timestamp()) - @age::interval >=
 		CASE state WHEN 'running' THEN coalesce(claimed_at, updated_at) ELSE updated_at END`)
+	addIf(f.MinClaims > 1, "claims > 1")
 	addIf(f.MinClaims > 0, "claims >= @claims")
 	addIf(f.SubjectType != "", "subject_type = @subject_type")
 	addIf(len(f.SubjectIDs) == 1, "subject_id = (@subjects::text[])[1]") // equality lets the index supply the order
@@ -206,7 +208,7 @@ func (f Filter) from() (string, pgx.NamedArgs) {
 	addIf(f.Keys != nil, "op_key = ANY(@keys)")
 	addIf(f.KeyPrefix != "", "op_key >= @prefix AND op_key < @prefix || 'g'") // 'g' sorts after every hex digit
 	addIf(f.ProviderRef != "", "(provider_ref = @ref OR subject_type = @ref_type AND subject_id = @ref)")
-	addIf(f.Error != "", "error ILIKE @error")
+	addIf(f.Error != "", "error <> '' AND error ILIKE @error")
 	if f.After != nil {
 		args["at"], args["key"] = f.After.At, f.After.Key
 		if order.isTime {
