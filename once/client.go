@@ -10,7 +10,8 @@
 //   - For a change to the same database, call [Kind.RunTx]. The change and its result commit together.
 //
 // A handler's error means that the outcome is unknown, and the operation is retried with backoff. [Decline], [Fail],
-// [Cancel], [Snooze] and [MarkStuck] say otherwise.
+// [Cancel], [Snooze] and [MarkStuck] say otherwise. An operation needs attention if it is stuck, or unfinished at its
+// deadline, which is 30 minutes after it could first run.
 //
 // [Client.RunSweeper] delivers operations that are due, including those whose worker has died. Each claim increments
 // a fencing token on which every later write depends, so a worker that has lost its lease cannot change anything.
@@ -75,9 +76,6 @@ type Config struct {
 // Client enqueues and runs operations. Any number of processes can share a database.
 //
 // Register handlers, tasks and the queue first. After that, a Client is safe for concurrent use.
-//
-// Besides those of its pool, a Client opens one connection while it has leases to renew, one while its sweeper runs
-// without a Queue, and, if the pool is small, up to three while commits wait for locks.
 type Client struct {
 	config   Config
 	pool     *pgxpool.Pool

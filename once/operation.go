@@ -83,7 +83,7 @@ type Operation struct {
 	DueAt      *time.Time // when the sweeper redelivers it; nil if done or stuck
 	FinishedAt *time.Time
 
-	Internal store.Details `db:"-" json:"-"` // not for services; any release may change it
+	Internal store.Details `db:"-"` // not for services; any release may change it
 }
 
 // Succeeded reports whether the operation is done and its effect happened.
@@ -101,6 +101,6 @@ func (r operationRow) operation() Operation {
 }
 
 func rowToOperation(row pgx.CollectableRow) (Operation, error) {
-	r, err := pgx.RowToStructByNameLax[operationRow](row)
+	r, err := pgx.RowToStructByName[operationRow](row)
 	return r.operation(), err
 }

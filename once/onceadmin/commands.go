@@ -30,7 +30,7 @@ type Action struct {
 	Effect once.Key `json:"operation,omitempty"` // the operation that the action created, if any
 }
 
-// RecordAction adds an operator's action to the timeline. It returns ErrNotFound for an unknown key.
+// RecordAction adds an operator's action to the timeline. It returns once.ErrNotFound for an unknown key.
 func (c Commands) RecordAction(ctx context.Context, key once.Key, a Action) error {
 	return store.InsertEvent(ctx, c.db, key, EventOperatorAction, "operator", a)
 }

@@ -28,7 +28,7 @@ func NewQueries(db DB) Queries { return Queries{db: db} }
 // InSchema returns a copy of q for a client with that Config.Schema.
 func (q Queries) InSchema(schema string) Queries { return Queries{db: store.Schema(schema).On(q.db)} }
 
-// Get returns the operation with the given key, or ErrNotFound.
+// Get returns the operation with the given key, or once.ErrNotFound.
 func (q Queries) Get(ctx context.Context, key once.Key) (once.Operation, error) {
 	return store.Get[once.Operation](ctx, q.db, key)
 }

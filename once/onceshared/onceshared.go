@@ -22,7 +22,7 @@ type (
 	RunOptions = store.RunOptions
 )
 
-// RowToOperation scans columns of the operations table.
+// RowToOperation scans a row of adminshared.ColumnsSQL.
 func RowToOperation(row pgx.CollectableRow) (once.Operation, error) {
 	op, err := store.ScanOperation(row)
 	return op.(once.Operation), err

@@ -1,8 +1,8 @@
 // Package oncesql connects once to database/sql, and so to GORM, sqlx, ent and sqlc. It works with pgx's driver and
 // with lib/pq.
 //
-// The library still needs a pgx pool on the same database for its own statements. When you size that pool, allow for
-// the client opening up to two more connections.
+// The library still needs a pgx pool on the same database for its own statements. Package once describes the
+// connections that it opens besides, under "Connections".
 //
 // # Enqueueing in your transaction
 //

@@ -41,7 +41,7 @@ func (c *Client) NextAction(ctx context.Context, ops *once.Client, key once.Key)
 	}
 
 	var saved checkpoint
-	if err := onceshared.Load((&once.Op{Operation: op}), checkpointName, &saved); err != nil {
+	if err := onceshared.Load(&once.Op{Operation: op}, checkpointName, &saved); err != nil {
 		return nil, err
 	}
 	requests := c.requests

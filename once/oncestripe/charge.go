@@ -64,6 +64,8 @@ type Charged struct {
 // Charge makes one attempt at a payment. Without an error, the PaymentIntent is paid or, with ManualCapture,
 // authorized. If the attempt has definitely failed, the error wraps a [*Failure], and another card can be tried.
 //
+// If an earlier attempt has paid, Charge returns that PaymentIntent, which may since have been refunded or disputed.
+//
 // A card that Stripe does not know is declined with the code "resource_missing". Monitor that code: it also results
 // from a publishable key of another account. An unknown saved card, which is a PaymentMethod with a Customer or
 // OffSession, marks the operation stuck instead.

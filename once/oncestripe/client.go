@@ -4,10 +4,13 @@
 // [Client.ReceiveEvents] takes Stripe's events. [RouteTo] turns them into operations, and [Sync] keeps a copy of state
 // that changes.
 //
-// In a handler, [Client.Create] makes an object such as a transfer.
-// [Client.Charge], [Client.Capture], [Client.Void] and [Client.Refund] move a payment, each at most once per
-// operation. Return their errors from the handler: these already say whether to retry, wait, decline or ask for an
-// operator, and contain no secrets. Each method also carries out an operator's request to abandon the operation.
+// In a handler, [Client.Create] makes an object such as a transfer. [Client.Charge], [Client.Capture], [Client.Void]
+// and [Client.Refund] move a payment, each at most once per operation. Return their errors from the handler: these
+// already say whether to retry, wait, decline or ask for an operator, and contain no secrets.
+//
+// Each of these methods is a step, as described for [once.Call]: once it may have sent its request, every run must come
+// to it, and it carries out an operator's request to abandon the operation. Void and Refund of one PaymentIntent are
+// the same step, so a handler may choose between them by its status.
 //
 // Amounts are in the currency's minor unit. The package has been tested only against package stripesim.
 package oncestripe

@@ -34,7 +34,7 @@ const createCall = "create"
 
 // requester sends single requests, without the safeguards of [Client]. It implements stripeshared.Requests.
 //
-// Each method also returns a description of the request for once.Op.Track. A failed request is an [*Error].
+// Each method also returns a description of the request for onceshared.Track. A failed request is an [*Error].
 type requester struct {
 	api     *client.API
 	config  Config

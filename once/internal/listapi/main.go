@@ -126,6 +126,9 @@ func fields(t types.Type) (all []*types.Var) {
 	}
 	if s, ok := t.Underlying().(*types.Struct); ok {
 		for field := range s.Fields() {
+			if strings.Contains(field.Pkg().Path(), "/internal/") {
+				continue // it is embedded only for its JSON
+			}
 			if field.Exported() {
 				all = append(all, field)
 			} else if field.Embedded() {

@@ -18,7 +18,7 @@ import (
 
 // Parts of a query on the operations table.
 const (
-	// ColumnsSQL is the select list that pgx.RowToStructByName scans into a once.Operation.
+	// ColumnsSQL is the select list that onceshared.RowToOperation scans.
 	ColumnsSQL = store.Columns
 	// NeedsAttentionSQL is the condition of onceadmin.Filter.NeedsAttention. It is NULL for an operation that is done.
 	NeedsAttentionSQL = store.NeedsAttention
@@ -34,7 +34,7 @@ func DeriveKey(kind string, identity []byte) (key once.Key, canonical []byte, er
 	return once.Key(hash), canonical, err
 }
 
-// Fingerprint returns the Operation.Fingerprint of parameters in JSON.
+// Fingerprint returns the stored fingerprint of parameters in JSON.
 func Fingerprint(params []byte) (string, error) { return store.Fingerprint(params) }
 
 // Resume is like [onceadmin.Commands.Retry], but takes no decision: it keeps a request to abandon op, and neither needs
