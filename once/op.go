@@ -25,7 +25,7 @@ type Op struct {
 	ended   error     // a crash from the fault hook, or ErrLeaseLost; nothing is sent or written after it
 
 	reached     []string // the checkpoint's names for the steps that this run has come to
-	adapterStep string   // likewise, for the adapter that is running, if any
+	adapterStep string   // likewise, for the latest adapter
 	statusCheck bool     // see onceshared.IsStatusCheck
 	ownProtocol bool     // the handler has called onceshared.AcceptAbandon
 
@@ -111,9 +111,6 @@ func (op *Op) Save(ctx context.Context) error {
 }
 
 func (op *Op) write(ctx context.Context) error {
-	if op.adapterStep != "" {
-		op.store(op.adapterStep, true)
-	}
 	stored, err := op.encodeValues()
 	if err != nil {
 		return err

@@ -16,7 +16,7 @@ func init() {
 
 		Run: (*Client).run, Claim: (*Client).claimAny,
 		Finish: (*Op).finish, Renew: (*Op).write, Track: (*Op).trackOutsideStep,
-		Load: (*Op).load, Store: (*Op).store, BeginStep: (*Op).beginStep, CheckStep: (*Op).checkStep,
+		Load: (*Op).load, Store: (*Op).store, BeginStep: (*Op).beginStep, RecordStep: (*Op).recordStep,
 		AcceptAbandon: func(op *Op) { op.accepted, op.ownProtocol = true, true },
 		IsStatusCheck: func(op *Op) bool { return op.statusCheck },
 	}

@@ -78,24 +78,26 @@ func (op *Op) beginStep(name string) (end func(*error)) {
 	op.accepted, op.adapterStep = true, adapterStepPrefix+name
 	op.reach(op.adapterStep)
 	return func(err *error) {
-		if _, isFinal := decide[*FinalError](*err); isFinal || *err == nil {
-			op.store(op.adapterStep, true)
-		}
-		if op.adapterStep = ""; *err == nil {
+		if *err == nil {
 			op.accepted, op.steps = false, append(op.steps, "")
+			op.store(op.adapterStep, true)
 			op.store(effectName, true)
 		}
 	}
 }
 
-// checkStep is onceshared.CheckStep.
-func (op *Op) checkStep() error {
-	if op.adapterStep == "" || op.CancelRequested {
-		return nil
+// recordStep is onceshared.RecordStep.
+func (op *Op) recordStep() (isNew bool, _ error) {
+	if op.ownProtocol || op.CancelRequested {
+		return false, nil
 	}
 	var recorded bool
 	if err := op.load(op.adapterStep, &recorded); err != nil || recorded {
-		return err
+		return false, err
 	}
-	return op.checkReached()
+	if err := op.checkReached(); err != nil {
+		return false, err
+	}
+	op.store(op.adapterStep, true)
+	return true, nil
 }

@@ -82,12 +82,13 @@ func Track(ctx context.Context, op *once.Op, fn func(ctx context.Context) (once.
 func AcceptAbandon(op *once.Op) { core.AcceptAbandon(op) }
 
 // BeginStep makes an adapter's method a step like those of [once.Call], unless the handler has called [AcceptAbandon].
-// Defer end with the method's error. Until then, the method carries out CancelRequested, and every write records the
-// step. Before its request, it must call [CheckStep], and then [once.Op.Save] or [Renew].
+// Defer end with the method's error. The method carries out CancelRequested, and calls [RecordStep] before it sends.
 func BeginStep(op *once.Op, name string) (end func(*error)) { return core.BeginStep(op, name) }
 
-// CheckStep returns an error if the current step is new, and this run has passed over one that is recorded.
-func CheckStep(op *once.Op) error { return core.CheckStep(op) }
+// RecordStep records the current step with the next write, unless the operation is abandoned. If the step is new, the
+// caller must make that write before its effect can happen. It returns an error instead if this run has passed over a
+// step that is recorded.
+func RecordStep(op *once.Op) (isNew bool, _ error) { return core.RecordStep(op) }
 
 // Load is [once.Op.Load] for an adapter's values, which a handler cannot reach.
 func Load(op *once.Op, name string, v any) error { return core.Load(op, name, v) }

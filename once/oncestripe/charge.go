@@ -117,11 +117,6 @@ func (c *Client) Charge(ctx context.Context, op *once.Op, p Payment) (_ Charged,
 		return Charged{}, invalidParams(fmt.Sprintf("the payment was started on the connected account %q, not on %q; "+
 			"take the account from the operation's parameters", a.saved.Account, account))
 	}
-	if a.saved.Intent == "" { // the checkpoint before the confirm records the step
-		if err := onceshared.CheckStep(op); err != nil {
-			return Charged{}, err
-		}
-	}
 
 	err = a.run(ctx)
 	if f, failed := err.(*Failure); failed && !a.canceled {
@@ -236,6 +231,9 @@ func (a *attempt) create(ctx context.Context) (found bool, _ error) {
 	case a.timedOut():
 		return false, failureTimeout
 	}
+	if _, err := onceshared.RecordStep(a.op); err != nil { // with the checkpoint below
+		return false, err
+	}
 
 	intent, err := track(ctx, a.op, func(ctx context.Context) (*stripe.PaymentIntent, once.CallInfo, error) {
 		return a.requests.CreateIntent(ctx, a.payment, a.saved.Generation)
@@ -288,6 +286,13 @@ func (a *attempt) outcome() error {
 // A crash after the call leaves a payment that only Stripe knows about. The next lease holder retrieves the
 // checkpointed PaymentIntent.
 func (a *attempt) confirm(ctx context.Context) error {
+	isNew, err := onceshared.RecordStep(a.op)
+	if isNew { // an abandoned run, or version 0.3.0, has created the PaymentIntent
+		err = a.op.Save(ctx)
+	}
+	if err != nil {
+		return err
+	}
 	rival, err := a.hasRival(ctx)
 	if err != nil {
 		return err

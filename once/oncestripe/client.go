@@ -202,7 +202,7 @@ func returnStep(intent string) string { return "refund or void of " + intent }
 
 // prepareToSend records op's step. That write shows that the lease is still held, and reads any request to abandon.
 func prepareToSend(ctx context.Context, op *once.Op) error {
-	if err := onceshared.CheckStep(op); err != nil {
+	if _, err := onceshared.RecordStep(op); err != nil {
 		return err
 	}
 	return onceshared.Renew(ctx, op)

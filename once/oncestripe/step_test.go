@@ -6,11 +6,13 @@ import (
 	"errors"
 	"net/http"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 	"github.com/stripe/stripe-go/v76"
 
 	"once"
+	"once/onceadmin"
 )
 
 func TestSteps_AreNotPassedOverByAnotherBranch(t *testing.T) {
@@ -69,6 +71,55 @@ func TestSteps_AreNotPassedOverByAnotherBranch(t *testing.T) {
 		t.Run(name+" first", func(t *testing.T) { check(t, e.intent, e.endpoint, e.act, transfer, nothing) })
 		t.Run(name+" second", func(t *testing.T) { check(t, e.intent, createTransfer, transfer, e.act) })
 	}
+}
+
+func TestSteps_AreNotPassedOverAfterAnAbandonIsUndone(t *testing.T) {
+	t.Parallel()
+	var released bool
+	s := start(t, held, func(ctx context.Context, c *Client, op *once.Op, id string) error {
+		_, err := c.Create(ctx, op, transferOf(900))
+		if err == nil && released {
+			_, err = c.Capture(ctx, op, CaptureParams{PaymentIntent: id, Amount: 1800})
+		} else if err == nil {
+			_, err = once.Call(ctx, op, once.Step[bool]{
+				Name: "debit", Send: func(context.Context, *once.CallInfo) (bool, error) { return true, nil },
+			})
+		}
+		return cmp.Or(err, once.Snooze(time.Hour))
+	})
+	s.sim.TopUp(2000, "usd")
+	s.run()
+	released = true
+	require.Equal(t, once.ReasonAbandoned, s.abandon().Reason)
+
+	require.Equal(t, once.ReasonStepSkipped, s.operate(onceadmin.Commands.Retry, nil).Reason)
+	intent, err := s.sim.API.PaymentIntents.Get(s.intent, nil)
+	require.NoError(t, err)
+	require.Zero(t, intent.AmountReceived)
+}
+
+func TestSteps_ACardAddedAfterTheFallbackIsNotCharged(t *testing.T) {
+	t.Parallel()
+	var card string
+	s := start(t, held, func(ctx context.Context, c *Client, op *once.Op, _ string) error {
+		_, err := c.Charge(ctx, op, Payment{
+			ID: "inv_1", Amount: 500, Currency: "usd", PaymentMethod: card, Since: op.CreatedAt,
+		})
+		if errors.Is(err, failureNothingToAdopt) {
+			_, err = c.Create(ctx, op, transferOf(900))
+		}
+		return err
+	})
+	s.sim.TopUp(2000, "usd")
+	s.sim.FailNext(createTransfer, "drop_after")
+	require.Equal(t, once.Waiting, s.run().State)
+
+	card = "pm_card_visa"
+	op := s.run()
+	require.Equal(t, once.ReasonStepSkipped, op.Reason)
+	require.Empty(t, op.ProviderRef, "a PaymentIntent was created")
+	card = ""
+	require.True(t, s.run().Succeeded())
 }
 
 func TestStore_KeepsAHandlersValuesApartFromTheLibrarys(t *testing.T) {

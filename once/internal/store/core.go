@@ -30,7 +30,7 @@ type Unexported[Client, Op, Operation, Config, Key, CallInfo any] struct {
 	Track         func(Op, context.Context, func(context.Context) (CallInfo, error)) error
 	AcceptAbandon func(Op)
 	BeginStep     func(Op, string) func(*error)
-	CheckStep     func(Op) error
+	RecordStep    func(Op) (bool, error)
 	Load          func(Op, string, any) error
 	Store         func(Op, string, any)
 	IsStatusCheck func(Op) bool
