@@ -153,8 +153,8 @@ func (s Step[T]) checkKey(op *Op) error {
 	}
 	op.store(consentForName, s.Name)
 	return &StuckError{Reason: ReasonKeyExpired, OutcomeUnknown: true, NeedsConsent: true, Err: fmt.Errorf(
-		"the provider may have dropped the key of the step %q, which lasts %s; check there before retrying",
-		s.Name, lifetime)}
+		"the provider may have dropped the key of the step %q, which lasts %s; check there for %s before retrying",
+		s.Name, lifetime, op.Key.Call(s.Name))}
 }
 
 // save checkpoints the step's result, and returns it as a later run will see it.

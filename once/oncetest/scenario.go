@@ -74,7 +74,8 @@ const (
 	causeLostEvent = "Also, an acknowledged event is not sent again after a restore, so the service must fetch " +
 		"missed events in the background."
 	causeOrder = "The result depends on the order of events or operations, which is not guaranteed. For state that " +
-		"changes, such as a subscription's status, use oncestripe.Sync instead of RouteTo or the event's payload."
+		"changes, such as a subscription's status, use oncestripe.Sync instead of RouteTo or the event's payload. " +
+		"Sync can miss a state that has passed, so an effect that must happen needs RouteTo."
 	causeConflict = "Two events of one object give RouteTo different parameters. For state that changes, such as a " +
 		"subscription's status, use oncestripe.Sync. If both effects are intended, add what differs to the identity."
 	causeSince = "A route's since comes from the clock, so the events that a restore has erased are before it and " +

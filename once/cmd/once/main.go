@@ -249,8 +249,8 @@ func (c *cli) explain(err error) string {
 	}
 	if errors.Is(err, onceadmin.ErrNeedsConsent) {
 		return err.Error() + ". If no request has taken effect or still can, add --consent with the " +
-			`consent_token that "once show" prints. If a Stripe refund exists, do the same, and it is found. ` +
-			"Otherwise resolve the operation, which skips OnCommit"
+			`consent_token that "once show" prints. If one has, resolve the operation, which skips OnCommit; ` +
+			"but for a step of oncestripe, retry with consent, which finds its object"
 	}
 	if pgErr, ok := errors.AsType[*pgconn.PgError](err); ok {
 		switch pgErr.Code {
