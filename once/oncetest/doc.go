@@ -32,7 +32,8 @@
 //   - A Payment.ID that differs between cards, or an OnCommit that is not idempotent per payment, unless your test
 //     tries a second card. Likewise a missing OnFailure, unless it has a decline.
 //   - A route that grants an unpaid session, or lacks async_payment_succeeded, unless your test emits those events.
-//   - State that depends on the order of events, unless your test changes the object at least twice.
+//   - State that depends on the order of events, unless your test ends in another state than it begins with.
+//   - A Sync handler that writes its copy outside OnCommit, because its reads never overlap.
 //   - An event whose real payload differs from the object that you emit, or a type to which your endpoint is not
 //     subscribed.
 //   - A ListBy that real Stripe treats differently or whose value changes later, or an object that is later deleted.

@@ -122,10 +122,25 @@ func _(
 	env.Start(func() { webhook = newService(env.Pool, env.Client, payments).webhook })
 	deliver := func(context.Context) error { return sim.DeliverWebhooks(webhook, "/") }
 
-	sim.Emit("customer.subscription.created", map[string]any{"id": "sub_1", "customer": "cus_1", "status": "active"})
+	metadata := map[string]any{"account": "ada", "credits": "1000", "installation": "test"}
+	subscription := func(status string) map[string]any {
+		return map[string]any{"id": "sub_1", "customer": "cus_1", "status": status, "metadata": metadata}
+	}
+
+	sim.Emit("customer.subscription.created", subscription("active"))
+	sim.Emit("invoice.paid", map[string]any{
+		"id": "in_1", "customer": "cus_1", "billing_reason": "subscription_create", "amount_paid": 2000,
+		"parent": map[string]any{"subscription_details": map[string]any{"metadata": metadata}},
+	})
 	env.Do(deliver)
-	require.Equal(t, "pro", planOf("cus_1")) // the next event would hide a mistake here
-	sim.Emit("customer.subscription.deleted", map[string]any{"id": "sub_1", "customer": "cus_1", "status": "canceled"})
+	require.Equal(t, "pro", planOf("ada")) // a query of your own table
+	sim.Emit("customer.subscription.deleted", subscription("canceled"))
 	env.Do(deliver)
-	require.Equal(t, "free", planOf("cus_1"))
+	require.Equal(t, "free", planOf("ada"))
+}
+
+func _[P any](ctx context.Context, client *once.Client, tx pgx.Tx, reminder P, due time.Time) {
+	var Remind once.Kind[P, string]
+	key, err := Remind.EnqueueTx(ctx, client, tx, reminder, &once.Options{RunAt: due})
+	use(key, err)
 }
