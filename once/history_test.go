@@ -40,6 +40,15 @@ func TestRandomHistories_KeepTheGuarantees(t *testing.T) {
 	for _, name := range slices.Sorted(maps.Keys(reached)) {
 		t.Logf("%5d %s", reached[name], name)
 	}
+	for _, name := range []string{ // each is in about a fifth of the histories or more
+		"stuck as step_skipped", "stuck as key_expired after an effect", "consent after key_expired",
+		"Abandon with consent", "Abandon after an effect", "abandoned, then canceled", "abandoned, then stuck",
+		"Lookup finds an effect", "restore erases an attempt", "command refused for a stale snapshot",
+	} {
+		if reached[name] == 0 && reached["all histories"] >= 100 {
+			t.Errorf("no history reached %q", name)
+		}
+	}
 }
 
 // historyTables are the table that OnCommit and OnFailure write to, and the backup.
