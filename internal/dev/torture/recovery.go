@@ -55,15 +55,13 @@ func (r *run) retryUnconfirmed(ctx context.Context) error {
 }
 
 // unfinished selects operations that are not done, except events about orphaned payments. Those wait ten minutes
-// for a matching charge.
+// for a matching charge. The subqueries are uncorrelated, because reading every charge for each event takes minutes.
 const unfinished = `
 	SELECT *
-	FROM operations op
-	WHERE state <> 'done' AND (kind <> 'stripe-event' OR EXISTS (
-		SELECT
-		FROM operations
-		WHERE kind = 'charge' AND (provider_ref = op.subject_id OR identity ->> 'orderId' = op.params ->> 'order')
-	))`
+	FROM operations
+	WHERE state <> 'done' AND (kind <> 'stripe-event'
+		OR subject_id IN (SELECT provider_ref FROM operations WHERE kind = 'charge')
+		OR params ->> 'order' IN (SELECT identity ->> 'orderId' FROM operations WHERE kind = 'charge'))`
 
 // outstandingSQL describes each group of operations, jobs and messages that the shop has yet to finish, latest first.
 //
