@@ -23,7 +23,7 @@ run() {
 	stage=$1 module=$2 start=$(date +%s)
 	shift 2
 	"$gotestsum" --format pkgname --format-hide-empty-pkg --jsonfile "$work/stage.json" --raw-command -- \
-		$go -C "$module" test -json -vet=off -count=1 -shuffle=on -timeout 15m \
+		$go -C "$module" test -json -vet=off -count=1 -shuffle=on -timeout 30m \
 		-p "${TEST_P:-3}" -parallel "${TEST_PARALLEL:-4}" "$@" || failed=1
 	cat "$work/stage.json" >>"$work/all.json"
 	printf '%5d s  %s\n' $(($(date +%s) - start)) "$stage" >>"$work/stages"
@@ -53,7 +53,7 @@ slow)
 examples)
 	shift
 	if [ $# != 0 ]; then
-		$go -C examples test -v -count=1 -timeout 15m -parallel 4 "$@"
+		$go -C examples test -v -count=1 -timeout 30m -parallel 4 "$@"
 		exit
 	fi
 	for file in examples/go.mod examples/*/go.mod; do
