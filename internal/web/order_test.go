@@ -169,6 +169,24 @@ func TestAuthenticationReturn_OnlyRequestsStatusCheck(t *testing.T) {
 	require.Equal(t, order+"/events", doc.Find("[data-events]").AttrOr("data-events", ""))
 }
 
+// Stripe's event for 3D Secure wakes the charge just as the shopper reaches for the link.
+func TestOrderPage_KeepsAuthenticationLinkDuringStatusCheck(t *testing.T) {
+	t.Parallel()
+	v := newSite(t).visitor()
+	order := v.buy()
+	key := v.planCharge()
+	links := func() int { return v.open(order).Find(`a[href$="/authenticate"]`).Length() }
+	v.finish(key, &once.SnoozeError{After: time.Hour, Reason: payments.ReasonRequiresAction})
+
+	require.NoError(t, v.ops.Wake(t.Context(), key))
+	require.Equal(t, 1, links(), "the check is due")
+	v.run(key, func(context.Context, *once.Op) error {
+		require.Equal(t, 1, links(), "the check is running")
+		return &once.SnoozeError{Reason: payments.ReasonProcessing}
+	})
+	require.Zero(t, links(), "the shopper has authenticated")
+}
+
 // watchOrder opens an order's event stream. The returned function reads through the next line that contains text.
 func (v *visitor) watchOrder(order string) func(text string) string {
 	v.t.Helper()

@@ -230,7 +230,7 @@ func setStep(v *views.OrderView, order orders.Order, charge, receipt once.Operat
 
 func chargeStep(charge once.Operation) views.OrderStep {
 	switch {
-	case payments.RequiresAction(charge):
+	case charge.Reason == payments.ReasonRequiresAction: // also during a status check, so that the link stays in place
 		return views.StepActionRequired
 	case charge.State == once.Running, charge.State == once.Pending && charge.Internal.Claims > 0:
 		return views.StepCharging
@@ -288,7 +288,7 @@ func (s *storefront) addChargesAndRefunds(ctx context.Context, v *views.OrderVie
 		}
 		row := chargeStateViews[charge.State]
 		row.Label, row.Amount = purposeLabels[charge.Purpose], charge.Amount
-		if charge.RequiresAction {
+		if charge.Reason == payments.ReasonRequiresAction {
 			row.State, row.ActionURL = "Authentication required", orderURL(order.PublicID)+"/authenticate"
 		}
 		v.AdditionalCharges = append(v.AdditionalCharges, row)
