@@ -187,6 +187,26 @@ func TestOrderPage_KeepsAuthenticationLinkDuringStatusCheck(t *testing.T) {
 	require.Zero(t, links(), "the shopper has authenticated")
 }
 
+// The running check may have read the payment before the shopper authenticated.
+func TestAuthenticationReturn_RequestsAnotherCheckDuringOne(t *testing.T) {
+	t.Parallel()
+	v := newSite(t).visitor()
+	order := v.buy()
+	key := v.planCharge()
+	wait := &once.SnoozeError{After: time.Hour, Reason: payments.ReasonRequiresAction}
+	v.run(key, func(_ context.Context, op *once.Op) error {
+		op.SetProviderRef("pi_1")
+		return wait
+	})
+
+	require.NoError(t, v.ops.Wake(t.Context(), key))
+	v.run(key, func(context.Context, *once.Op) error {
+		v.location(v.get(order + "/return"))
+		return wait
+	})
+	require.Equal(t, 1, v.countRows(`outbox_messages WHERE topic = $1`, payments.TopicCheck))
+}
+
 // watchOrder opens an order's event stream. The returned function reads through the next line that contains text.
 func (v *visitor) watchOrder(order string) func(text string) string {
 	v.t.Helper()

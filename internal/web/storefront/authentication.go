@@ -56,7 +56,8 @@ func (s *storefront) finishAuthentication(c *gin.Context, order orders.Order) er
 		return err
 	}
 	for _, charge := range charges {
-		if !charge.RequiresAction || !s.checkLimit.Allow(string(charge.OpKey)) {
+		// Also during a check, which may have read the payment before the shopper authenticated.
+		if charge.Reason != payments.ReasonRequiresAction || !s.checkLimit.Allow(string(charge.OpKey)) {
 			continue
 		}
 		err := postgres.InTx(ctx, s.Pool, func(tx pgx.Tx) error { return payments.RequestCheck(ctx, tx, charge) })
