@@ -48,7 +48,8 @@ func TestCheckout_KeepsADraftUntilTheOrderIsPlaced(t *testing.T) {
 	require.Equal(t, typed, v.draft())
 
 	resp, _ = v.post(editCart, withField(form, "name", strings.Repeat("x", 4000)))
-	require.Empty(t, resp.Cookies(), "a proxy would reject the response")
+	require.Less(t, len(resp.Header.Get("Set-Cookie")), 2048, "a proxy would reject the response")
+	require.Empty(t, v.draft(), "the older address must not come back")
 
 	typed.Set("email", "incomplete@")
 	resp, _ = v.post("/checkout", fillIn())

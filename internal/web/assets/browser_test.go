@@ -254,6 +254,9 @@ func TestCheckout_SavesADraftWithoutTheCard(t *testing.T) {
 	eval(t, ctx, `cookieStore.get("checkout_draft").then((c) => window.saved = c)`)
 	waitFor(t, ctx, `saved.path === "/checkout" && saved.expires && saved.expires <= Date.now() + 3601e3`)
 
+	eval(t, ctx, `line2.value = "x".repeat(5000), line2.dispatchEvent(new Event("input", {bubbles: true}))`)
+	require.Empty(t, eval(t, ctx, "document.cookie"), "a draft that is too large must not leave the older one")
+
 	// Edit cart works although the email is missing, and does not start a payment.
 	require.NoError(t, chromedp.Do(ctx, chromedp.Click("[formaction]")))
 	require.Empty(t, s.posted(t).Get("confirmation_token"))

@@ -119,6 +119,7 @@
     if (!event.target.matches("[data-draft]")) return;
     const draft = new URLSearchParams([...document.querySelectorAll("[data-draft]")].map((f) => [f.name, f.value]));
     const secure = location.protocol === "https:" ? "; Secure" : "";
+    document.cookie = "checkout_draft=; Path=/checkout; Max-Age=0"; // in case the new one is too large to replace it
     document.cookie = `checkout_draft=${draft}; Path=/checkout; Max-Age=3600; SameSite=Lax${secure}`;
   });
 

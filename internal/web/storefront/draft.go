@@ -38,6 +38,8 @@ func (s *storefront) saveDraft(c *gin.Context, form url.Values) {
 	}
 	if encoded := draft.Encode(); len(encoded) <= maxDraftSize {
 		s.setDraftCookie(c, encoded, draftTTL)
+	} else {
+		s.deleteDraft(c) // or an older address would come back
 	}
 }
 
