@@ -78,6 +78,7 @@ func TestResume_KeepsEveryFieldOfEveryForm(t *testing.T) {
 			}
 			for _, form := range page.Find("main form[method=post]:has([name])").EachIter() {
 				action, typed := form.AttrOr("action", ""), fillIn(form)
+				require.True(t, form.Is("[autocomplete=off]"), "Back would fill in %s for the next user", action)
 				next := b.signInAfter(action, typed)
 				require.NotContains(t, next, "private")
 				for name := range typed {
