@@ -9,6 +9,7 @@ import (
 
 	"shop/internal/backoffice/actions"
 	"shop/internal/backoffice/auth"
+	"shop/internal/platform/apperr"
 	"shop/internal/web/httpx"
 )
 
@@ -36,6 +37,14 @@ func interruptedFormOf(c *gin.Context, user auth.User) string {
 		return ""
 	}
 	return form
+}
+
+// checkAuthor refuses a form that was shown to another user, who has since been replaced in the browser's session.
+func checkAuthor(c *gin.Context) error {
+	if author := formOf(c).Get("author"); author != "" && author != userOf(c).ID {
+		return apperr.New(apperr.Conflict, "Another user opened this form. Nothing was changed; open it again.")
+	}
+	return nil
 }
 
 // resumeURL returns the page to open after signing in. An action's URL has its token, so that an action whose response

@@ -149,6 +149,22 @@ func TestResume_KeepsAFormOnlyForItsAuthor(t *testing.T) {
 	}
 }
 
+func TestForm_IsRefusedFromAnotherUser(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	ada, bob := f.newUser("ada", auth.Operator), f.newUser("bob", auth.Operator)
+	path := f.stuckEvent() + "/actions/abandon"
+	typed := fillIn(ada.get(path).Find("main form"))
+
+	// Bob has signed in from another tab, and Ada's is still open.
+	refused := bob.post(path, typed).want(409, "Another user opened this form")
+	require.NotContains(t, refused.raw, "private")
+	require.Zero(t, f.audited("abandon"))
+
+	ada.post(path, typed).redirect()
+	require.Equal(t, 1, f.audited("abandon"))
+}
+
 func TestResume_SurvivesAWrongPasswordAndKeepsTheTokenOnReload(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)

@@ -25,7 +25,7 @@ func (a *Admin) routes(public gin.IRouter, k *httpx.Kit) {
 	public.POST("/sign-in/code", k.Page(a.signInCode))
 
 	// Every user manages their own account.
-	self := public.Group("", k.Middleware(a.requireSignIn), k.Middleware(a.resumeForm))
+	self := public.Group("", k.Middleware(a.requireSignIn), k.Middleware(checkAuthor), k.Middleware(a.resumeForm))
 	self.POST("/sign-out", k.Page(a.signOut))
 	self.GET("/account", k.Page(a.accountPage))
 	self.GET("/api/account", k.JSON(a.accountJSON))
