@@ -100,10 +100,11 @@ func (f fetchRun) read(ctx context.Context, from int64) error {
 		if !complete {
 			ends[len(ends)-1] = min(until, events[0].Created.Unix()+1) // leave later events to the next fetch
 			split := events[len(events)-1].Created.Unix()
-			if len(ends) > 3 { // reading all of a long backlog first could take longer than the task has
-				split = (from + split + 1) / 2
+			ends = append(ends, split) // these events get a period of their own, so they are read only once more
+			// Reading all of a long backlog first could take longer than the task has.
+			if middle := (from + split) / 2; len(ends) > 4 && middle > from {
+				ends = append(ends, middle)
 			}
-			ends = append(ends, split)
 			continue
 		}
 

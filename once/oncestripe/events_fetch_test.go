@@ -338,14 +338,17 @@ func TestFetch_ReadsABacklogInOrder(t *testing.T) {
 	var want, got []string
 	s.startCustom(func(id string) error { got = append(got, id); return nil })
 	for _, burst := range []int{300, maxListed + 150, 5, 2500, 1200, 1200, 600} {
-		for range burst {
+		for i := range burst {
 			want = append(want, s.sim.Emit(completed, session{}))
+			if i%400 == 0 { // so that a burst spans several seconds on any machine
+				s.sim.Advance(time.Second)
+			}
 		}
 		s.Advance(20 * time.Hour)
 	}
 	s.fetch()
 	require.Equal(t, want, got)
-	require.Less(t, s.lists, 5*len(want)/100, "each page of 100 is read only a few times")
+	require.Less(t, s.lists, 3*len(want)/100, "each page of 100 is read only a few times")
 }
 
 func TestFetch_EndsWhileEventsKeepArriving(t *testing.T) {
