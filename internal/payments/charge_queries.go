@@ -77,7 +77,7 @@ const selectCharges = `
 		op.state = 'waiting' AND op.reason = 'requires_action' AS requires_action,
 		coalesce(op.error, '') AS failure_message
 	FROM charges c
-	CROSS JOIN LATERAL (SELECT * FROM operations WHERE op_key = c.op_key OFFSET 0) op
+	CROSS JOIN LATERAL (SELECT * FROM once_operations WHERE op_key = c.op_key OFFSET 0) op
 	LEFT JOIN LATERAL (` + selectPayments + `p.op_key = c.op_key OFFSET 0) p ON true
 	WHERE `
 
@@ -160,7 +160,7 @@ func RequiresAction(op once.Operation) bool {
 // chargeByIntent returns the charge that has checkpointed a PaymentIntent.
 func chargeByIntent(ctx context.Context, db postgres.DB, intent string) (Charge, bool, error) {
 	return firstRow(queryCharges(ctx, db, `
-		c.op_key = ANY(ARRAY(SELECT op_key FROM operations WHERE provider_ref = $1))
+		c.op_key = ANY(ARRAY(SELECT op_key FROM once_operations WHERE provider_ref = $1))
 		ORDER BY c.created_at`, intent))
 }
 
@@ -171,7 +171,7 @@ type chargeProgress struct{ Running, Succeeded bool }
 func automaticChargeProgress(ctx context.Context, db postgres.DB, intent string) (chargeProgress, error) {
 	progress, _, err := firstRow(collectRows(ctx, db, "reading a charge", pgx.RowToStructByPos[chargeProgress], `
 		SELECT op.state = 'running', c.state = 'succeeded'
-		FROM operations op
+		FROM once_operations op
 		CROSS JOIN LATERAL (SELECT * FROM charges WHERE op_key = op.op_key OFFSET 0) c
 		WHERE op.provider_ref = $1 AND c.capture_method = 'automatic'`, intent))
 	return progress, err
