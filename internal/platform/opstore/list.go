@@ -9,7 +9,6 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"once"
-	"once/onceadmin/adminshared"
 	"once/onceshared"
 	"shop/internal/platform/postgres"
 )
@@ -100,7 +99,7 @@ func (q Queries) List(ctx context.Context, f Filter) ([]once.Operation, error) {
 	if f.Limit > 0 {
 		order += " LIMIT @limit"
 	}
-	rows, _ := q.db.Query(ctx, "SELECT "+adminshared.ColumnsSQL+from+order, args)
+	rows, _ := q.db.Query(ctx, "SELECT "+operationColumns+from+order, args)
 	ops, err := pgx.CollectRows(rows, onceshared.RowToOperation)
 	if err != nil {
 		return nil, fmt.Errorf("listing operations: %w", err)
@@ -189,7 +188,7 @@ func (f Filter) from() (string, pgx.NamedArgs) {
 	addIf(f.Open, "state <> 'stuck'")
 	addIf(f.Overdue, "due_at < (SELECT clock_timestamp())")
 	addIf(f.Replayed, "replays > 0")
-	addIf(f.NeedsAttention, adminshared.NeedsAttentionSQL)
+	addIf(f.NeedsAttention, needsAttention)
 	addIf(f.CancelRequested, "cancel_requested")
 	addIf(f.DoneWithin > 0, "state = 'done' AND finished_at >= (SELECT clock_timestamp() - @done_within::interval)")
 	addIf(f.Kinds != nil, "kind = ANY(@kinds)")

@@ -11,7 +11,6 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"once"
-	"once/onceadmin/adminshared"
 	"once/onceshared"
 	"shop/internal/platform/postgres"
 )
@@ -37,7 +36,7 @@ func NewQueries(db postgres.DB) Queries { return Queries{db: db} }
 // Lock reads an operation and locks its row until the transaction ends. It returns once.ErrNotFound for an unknown key.
 func Lock(ctx context.Context, tx pgx.Tx, key once.Key) (once.Operation, error) {
 	op, err := queryOperation(ctx, tx,
-		`SELECT `+adminshared.ColumnsSQL+` FROM operations WHERE op_key = $1 FOR NO KEY UPDATE`, key)
+		`SELECT `+operationColumns+` FROM operations WHERE op_key = $1 FOR NO KEY UPDATE`, key)
 	if err != nil {
 		return op, fmt.Errorf("locking operation %s: %w", key, err)
 	}

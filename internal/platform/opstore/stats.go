@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"once"
-	"once/onceadmin/adminshared"
 )
 
 // CountUnfinished returns the number of operations in each state other than Done.
@@ -64,7 +63,7 @@ func (q Queries) SumAttention(ctx context.Context, member, unit string) ([]Atten
 		SELECT kind, coalesce(reason, '') AS reason, state = 'stuck' AS stuck, params ->> $2::text AS unit,
 			sum((params ->> $1::text)::bigint)::bigint
 		FROM operations
-		WHERE `+adminshared.NeedsAttentionSQL+` AND params ->> $1 ~ '^[0-9]{1,12}$' AND params ->> $2 <> ''
+		WHERE `+needsAttention+` AND params ->> $1 ~ '^[0-9]{1,12}$' AND params ->> $2 <> ''
 		GROUP BY 1, 2, 3, 4
 		ORDER BY unit`, member, unit)
 }
