@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"shop/internal/platform/backoff"
+	"shop/internal/platform/opstore"
 	"shop/internal/platform/postgres"
 )
 
@@ -78,7 +79,7 @@ func (a *Aggregator) RunOnce(ctx context.Context) (more bool, err error) {
 
 // aggregate replaces the rollups of [from, to), records the progress and purges expired rollups.
 func aggregate(ctx context.Context, tx pgx.Tx, from, to time.Time) error {
-	replays, err := countReplays(ctx, tx, from, to)
+	replays, err := opstore.NewQueries(tx).CountReplays(ctx, from, to)
 	if err != nil {
 		return err
 	}

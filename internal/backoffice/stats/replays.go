@@ -7,6 +7,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"shop/internal/platform/opstore"
 	"shop/internal/platform/postgres"
 )
 
@@ -28,7 +29,7 @@ func Replays(ctx context.Context, db postgres.DB, since time.Time) ([]ReplayTota
 	if err != nil {
 		return nil, fmt.Errorf("reading the aggregator's progress: %w", err)
 	}
-	recent, err := countReplays(ctx, db, final, now)
+	recent, err := opstore.NewQueries(db).CountReplays(ctx, final, now)
 	if err != nil {
 		return nil, err
 	}
@@ -47,27 +48,4 @@ func Replays(ctx context.Context, db postgres.DB, since time.Time) ([]ReplayTota
 		return nil, fmt.Errorf("totaling replays: %w", err)
 	}
 	return totals, nil
-}
-
-// replayCount counts the replays of one minute that have the same kind and source. It is a row of stats_replays.
-type replayCount struct {
-	Minute time.Time `json:"minute"`
-	Kind   string    `json:"kind"`
-	Source string    `json:"source"`
-	Count  int64     `json:"count"`
-}
-
-// countReplays returns the number of replays per minute in [from, to).
-func countReplays(ctx context.Context, db postgres.DB, from, to time.Time) ([]replayCount, error) {
-	rows, _ := db.Query(ctx, `
-		SELECT date_trunc('minute', e.at) AS minute, o.kind, coalesce(e.source, '') AS source, count(*)
-		FROM operation_events e
-		JOIN operations o USING (op_key)
-		WHERE e.type = 'replayed' AND e.at >= $1 AND e.at < $2
-		GROUP BY 1, 2, 3`, from, to)
-	counts, err := pgx.CollectRows(rows, pgx.RowToStructByName[replayCount])
-	if err != nil {
-		return nil, fmt.Errorf("counting replays: %w", err)
-	}
-	return counts, nil
 }

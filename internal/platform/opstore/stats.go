@@ -67,3 +67,22 @@ func (q Queries) SumAttention(ctx context.Context, member, unit string) ([]Atten
 		GROUP BY 1, 2, 3, 4
 		ORDER BY unit`, member, unit)
 }
+
+// ReplayCount counts the replays of one minute that have the same kind and source. Package stats stores it as a row of
+// stats_replays, so the JSON names must match that table's columns.
+type ReplayCount struct {
+	Minute time.Time `json:"minute"`
+	Kind   string    `json:"kind"`
+	Source string    `json:"source"`
+	Count  int64     `json:"count"`
+}
+
+// CountReplays returns the number of replays per minute in [from, to).
+func (q Queries) CountReplays(ctx context.Context, from, to time.Time) ([]ReplayCount, error) {
+	return queryAll[ReplayCount](ctx, q.db, "counting replays", `
+		SELECT date_trunc('minute', e.at) AS minute, o.kind, coalesce(e.source, '') AS source, count(*)
+		FROM operation_events e
+		JOIN operations o USING (op_key)
+		WHERE e.type = 'replayed' AND e.at >= $1 AND e.at < $2
+		GROUP BY 1, 2, 3`, from, to)
+}
