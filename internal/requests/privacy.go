@@ -12,9 +12,9 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"once"
 	"once/onceadmin"
 	"once/oncehttp"
+	"shop/internal/platform/opstore"
 )
 
 // erasedValue replaces the hash of a private field, against which guesses could be tested. It matches any value.
@@ -80,7 +80,7 @@ func (s *Store) eraseLike(original, body []byte) (masked []byte, erased bool) {
 //
 // It deletes form submissions, because an order's ID is derived from its checkout's key and the buyer's email.
 func Erase(ctx context.Context, tx pgx.Tx, ids []string, rewrite func(id, body string) (string, error)) error {
-	ops, err := lockMentions(ctx, tx, ids)
+	ops, err := opstore.LockMentions(ctx, tx, []string{RequestKind, FormKind}, ids)
 	if err != nil {
 		return err
 	}
@@ -114,22 +114,6 @@ func Erase(ctx context.Context, tx pgx.Tx, ids []string, rewrite func(id, body s
 		}
 	}
 	return nil
-}
-
-// lockMentions locks the requests and form submissions whose stored response contains one of ids. It reads every
-// response that has not been purged, and sets only the fields that Erase needs.
-func lockMentions(ctx context.Context, tx pgx.Tx, ids []string) ([]once.Operation, error) {
-	rows, _ := tx.Query(ctx, `
-		SELECT op_key, kind, params, outcome, result
-		FROM operations
-		WHERE kind = ANY($1) AND result IS NOT NULL
-			AND EXISTS (SELECT FROM unnest($2::text[]) id WHERE strpos(result::text, id) > 0)
-		FOR NO KEY UPDATE`, []string{RequestKind, FormKind}, ids)
-	ops, err := pgx.CollectRows(rows, pgx.RowToStructByNameLax[once.Operation])
-	if err != nil {
-		return nil, fmt.Errorf("searching stored responses: %w", err)
-	}
-	return ops, nil
 }
 
 // subjectOf returns the ID of the order that a successful response is about, or else that of its object.

@@ -58,6 +58,22 @@ func LockAvailable(ctx context.Context, tx pgx.Tx, ops []once.Operation) ([]once
 	return slices.DeleteFunc(slices.Clone(ops), func(op once.Operation) bool { return !locked[op.Key] }), err
 }
 
+// LockMentions locks the operations of the given kinds whose stored response contains one of ids. It reads every
+// response that has not been purged, and sets only Key, Kind, Params, Outcome and Result.
+func LockMentions(ctx context.Context, tx pgx.Tx, kinds, ids []string) ([]once.Operation, error) {
+	rows, _ := tx.Query(ctx, `
+		SELECT op_key, kind, params, outcome, result
+		FROM operations
+		WHERE kind = ANY($1) AND result IS NOT NULL
+			AND EXISTS (SELECT FROM unnest($2::text[]) id WHERE strpos(result::text, id) > 0)
+		FOR NO KEY UPDATE`, kinds, ids)
+	ops, err := pgx.CollectRows(rows, pgx.RowToStructByNameLax[once.Operation])
+	if err != nil {
+		return nil, fmt.Errorf("searching stored responses: %w", err)
+	}
+	return ops, nil
+}
+
 // Existing returns the subset of keys that have an operation.
 func (q Queries) Existing(ctx context.Context, keys []once.Key) (map[once.Key]bool, error) {
 	return queryMap[once.Key, bool](ctx, q.db, "looking up keys",
