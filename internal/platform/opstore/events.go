@@ -99,3 +99,22 @@ func (q Queries) Version(ctx context.Context) (version string, err error) {
 	}
 	return version, nil
 }
+
+// OperationVersions returns the ID of each operation's latest event, by key. It omits operations without events.
+func (q Queries) OperationVersions(ctx context.Context, keys []string) (map[string]string, error) {
+	return queryMap[string, string](ctx, q.db, "reading operation versions", `
+		SELECT op_key, max(id)::text
+		FROM operation_events
+		WHERE op_key = ANY($1)
+		GROUP BY op_key`, keys)
+}
+
+// SubjectVersions returns, by subject ID, an opaque value that changes when any of the subject's operations changes.
+// It omits subjects without operations.
+func (q Queries) SubjectVersions(ctx context.Context, subjectType string, ids []string) (map[string]string, error) {
+	return queryMap[string, string](ctx, q.db, "reading "+subjectType+" versions", `
+		SELECT subject_id, sum(extract(epoch FROM updated_at))::text
+		FROM operations
+		WHERE subject_type = $1 AND subject_id = ANY($2)
+		GROUP BY subject_id`, subjectType, ids)
+}
