@@ -65,7 +65,7 @@ func (c *checkout) drainEffects(ctx context.Context) error {
 	}
 	return c.drain(ctx, "operations and outbox messages", func() (open int, err error) {
 		err = c.db.QueryRow(ctx, `
-			SELECT (SELECT count(*) FROM operations WHERE state <> 'done' AND created_at >= $1) +
+			SELECT (SELECT count(*) FROM once_operations WHERE state <> 'done' AND created_at >= $1) +
 				(SELECT count(*) FROM outbox_messages WHERE dispatched_at IS NULL AND created_at >= $1)`,
 			c.since).Scan(&open)
 		return open, err

@@ -53,7 +53,7 @@ func (f *orderFeed) poll(ctx context.Context) error {
 		SELECT o.id, o.total, o.currency, o.state, coalesce(o.state_message, '') AS reason, o.placed_at,
 			r.sent_at, coalesce(r.recipient, '') AS recipient,
 			EXISTS (
-				SELECT FROM operations
+				SELECT FROM once_operations
 				WHERE subject_type = 'order' AND subject_id = o.id::text AND state = 'waiting' AND reason = $3
 			) AS authenticating
 		FROM orders o
