@@ -6,6 +6,9 @@
 //
 // A database restore erases operations whose effects remain at Stripe. Those that moved money are violations until
 // the request is retried or the money is returned. The others, such as declined payments and emails, are not.
+//
+// This package reads the once library's private tables on purpose, because an audit must not depend on the queries of
+// the code that it checks. Another service should use onceadmin or the view once_operations instead.
 package verify
 
 import (

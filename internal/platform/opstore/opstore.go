@@ -1,5 +1,9 @@
 // Package opstore has the shop's own queries on the tables of the once library, for what package onceadmin does not
 // offer. It never changes them: the shop does that through onceadmin.Commands.
+//
+// Those tables are private to the library, and any release may change them. This package reads them on purpose: the
+// shop needs leases, timelines and row locks, and it is released and tested together with the library. Another service
+// should use onceadmin or the view once_operations instead, as package payments does.
 package opstore
 
 import (
