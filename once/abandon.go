@@ -43,8 +43,8 @@ func (op *Op) abandonedSuccess() error {
 	if err := op.load(pausedAfterName, &pausedAfter); err != nil {
 		return err
 	}
-	expired := op.Internal.Expirations
-	earlierRunSent := op.Attempts > expired || expired > 0 && op.Internal.Checkpoint != nil
+	expired := op.Expirations
+	earlierRunSent := op.Attempts > expired || expired > 0 && op.Checkpoint != nil
 	switch {
 	case op.neverDue():
 		return Cancel(errAbandoned)

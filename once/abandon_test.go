@@ -12,7 +12,6 @@ import (
 
 	"once"
 	"once/internal/optest"
-	"once/onceshared"
 )
 
 type handlerFunc = func(context.Context, *once.Op, optest.Params) (string, error)
@@ -34,7 +33,7 @@ func TestAbandon_NeverCausesAnEffect(t *testing.T) {
 			return sendStep(ctx, op, effect)
 		}, once.Stuck},
 		"Track": {func(ctx context.Context, op *once.Op, _ optest.Params) (string, error) {
-			return "", onceshared.Track(ctx, op, func(ctx context.Context) (once.CallInfo, error) {
+			return "", op.Adapter().Track(ctx, func(ctx context.Context) (once.CallInfo, error) {
 				return once.CallInfo{Name: "send"}, effect(ctx)
 			})
 		}, once.Stuck},
@@ -71,7 +70,7 @@ func TestAbandon_NeverCausesAnEffect(t *testing.T) {
 func TestAbandon_DoesNotCancelWhatAnEarlierRunMayHaveSent(t *testing.T) {
 	f := optest.New(t).Handling(optest.Succeed)
 	earlier := f.Lease(f.Enqueue(1))
-	require.NoError(t, onceshared.Track(ctx, earlier.Op, send))
+	require.NoError(t, earlier.Adapter().Track(ctx, send))
 	require.NoError(t, earlier.Finish(ctx, nil, io.EOF))
 	abandon(f, earlier.Key)
 	require.Equal(t, once.Stuck, f.MustRun(earlier.Key).State)
@@ -83,7 +82,7 @@ func TestAbandon_DoesNotLetAnAdapterCancelAfterAStep(t *testing.T) {
 		if _, err := sendStep(ctx, op, func(context.Context) error { abandon(base, op.Key); return nil }); err != nil {
 			return "", err
 		}
-		onceshared.AcceptAbandon(op)
+		op.Adapter().AcceptAbandon()
 		return "", once.Cancel(nil)
 	})
 	key := f.Enqueue(1)
@@ -167,7 +166,7 @@ func TestAbandon_StopsAHandlerThatWaitsAfterAnEffect(t *testing.T) {
 		},
 		"reference": func(_ context.Context, op *once.Op) error { op.SetProviderRef("tr_1"); return nil },
 		"adapter": func(_ context.Context, op *once.Op) (err error) {
-			onceshared.BeginStep(op, "charge")(&err)
+			op.Adapter().BeginStep("charge")(&err)
 			return err
 		},
 	}
@@ -182,7 +181,7 @@ func TestAbandon_StopsAHandlerThatWaitsAfterAnEffect(t *testing.T) {
 	waits := map[string]func(*once.Op) error{
 		"snooze": until(once.Snooze(3 * day)), "error": until(io.EOF), "stuck": until(once.MarkStuck(nil)),
 		"one snooze": func(op *once.Op) error {
-			if op.Internal.Claims == 1 {
+			if op.Claims == 1 {
 				return once.Snooze(3 * day)
 			}
 			return nil

@@ -16,8 +16,6 @@ import (
 	"once"
 	"once/internal/optest"
 	"once/onceadmin"
-	"once/onceadmin/adminshared"
-	"once/onceshared"
 )
 
 // provider is an external service that has forgotten every idempotency key, so each request takes effect.
@@ -86,13 +84,13 @@ func TestCall_WithoutLookupStopsBeforeTheKeyExpires(t *testing.T) {
 	f.Advance(2 * time.Hour)
 	op := f.MustRun(key)
 	require.Equal(t, []any{once.Stuck, once.ReasonKeyExpired, true}, []any{op.State, op.Reason, op.OutcomeUnknown})
-	for _, opts := range []onceshared.RunOptions{{Early: true}, {Force: true}} {
-		_, err := onceshared.Run(ctx, f.Client, key, opts)
+	for _, opts := range []optest.RunOptions{{Early: true}, {Force: true}} {
+		_, err := f.RunWith(ctx, key, opts)
 		require.NoError(t, err)
 		require.Empty(t, p.keys, "%+v is not an operator's retry", opts)
 	}
 
-	require.NoError(t, adminshared.Resume(ctx, f.DB, f.Read(key)))
+	require.NoError(t, f.Commands.Resume(ctx, f.Read(key)))
 	require.ErrorIs(t, f.Commands.Retry(ctx, f.MustRun(key), nil), onceadmin.ErrNeedsConsent)
 	require.NoError(t, f.Commands.Retry(ctx, f.Read(key), f.Consent(key)))
 	require.True(t, f.MustRun(key).Succeeded())

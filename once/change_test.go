@@ -15,7 +15,6 @@ import (
 	"once"
 	"once/internal/optest"
 	"once/onceadmin"
-	"once/onceshared"
 )
 
 func TestOnCommit_GetsABusyLockHoweverItReportsTheTimeout(t *testing.T) {
@@ -108,7 +107,7 @@ func TestChanges_DoNotRepeatAfterAStatementEndsTheTransaction(t *testing.T) {
 			worker, op := run("SELECT; ROLLBACK", insert, "BEGIN")
 			require.Equal(t, once.ReasonTransactionEnded, op.Reason)
 			require.NoError(t, onceadmin.Available(op, op.UpdatedAt).Resolve.Err)
-			op, err := onceshared.Run(ctx, worker.Client, op.Key, onceshared.RunOptions{Force: true})
+			op, err := worker.Driver().ForceRun(ctx, op.Key, nil)
 			require.NoError(t, err)
 			require.Equal(t, once.Stuck, op.State)
 			require.Zero(t, f.Count(`changes`))

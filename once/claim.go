@@ -9,17 +9,30 @@ import (
 	"once/internal/store"
 )
 
-// claimAny is onceshared.Claim.
-func (c *Client) claimAny(ctx context.Context, key Key, opts store.RunOptions) (*Op, error) {
-	op, err := c.claim(ctx, key, opts, claimScope{})
+// Lease is an operation that [Client.Claim] has claimed. Pass its Op to [Call] or an adapter, as a handler would.
+type Lease struct{ *Op }
+
+// Claim leases an operation without calling a handler, for example to send several operations in one request. opts may
+// be nil. The caller must call [Lease.Finish]; otherwise the lease expires, as after a crash. The lease is renewed only
+// during a request to the provider, and by [Op.Save].
+//
+// Claim returns ErrNotFound, ErrLeaseHeld or ErrNotDue. An operation that is done is not due.
+func (c *Client) Claim(ctx context.Context, key Key, opts *RunOptions) (Lease, error) {
+	op, err := c.claim(ctx, key, orZero(opts), claimScope{})
 	if !errors.Is(err, ErrNotFound) {
-		return op, err
+		return Lease{op}, err
 	}
 	existing, err := c.Get(ctx, key)
 	if err != nil {
-		return nil, err
+		return Lease{}, err
 	}
-	return nil, whyUnclaimed(existing, opts)
+	return Lease{}, whyUnclaimed(existing, orZero(opts))
+}
+
+// Finish ends the lease as if a handler had returned result and cause; see [Kind.Handle]. It returns nil once it has
+// recorded them. After an error, such as ErrLeaseLost, the lease expires and the operation runs again.
+func (l Lease) Finish(ctx context.Context, result any, cause error) error {
+	return l.finish(ctx, result, cause)
 }
 
 // claimScope limits what may be claimed. The zero value allows any operation.
@@ -32,10 +45,10 @@ type claimScope struct {
 // callers succeeds. It returns ErrNotFound if no row is claimable.
 //
 // A crash after the claim leaves a lease that expires. The next delivery takes it over with this same statement.
-func (c *Client) claim(ctx context.Context, key Key, opts store.RunOptions, scope claimScope) (*Op, error) {
+func (c *Client) claim(ctx context.Context, key Key, opts RunOptions, scope claimScope) (*Op, error) {
 	claimed, err := c.claims.do(ctx, key, map[string]any{
 		"key": key, "kinds": scope.kinds, "holder": c.config.Owner, "ttl": interval(c.config.LeaseTTL),
-		"trace": traceparent(ctx), "source": opts.Source, "early": opts.Early, "force": opts.Force,
+		"trace": traceparent(ctx), "source": opts.Source, "early": opts.Early, "force": opts.force,
 		"isolate_after": scope.isolateAfter,
 	}, store.LockWait)
 	if store.IsLocked(err) {
@@ -44,7 +57,7 @@ func (c *Client) claim(ctx context.Context, key Key, opts store.RunOptions, scop
 	if err != nil {
 		return nil, fmt.Errorf("claiming operation %s: %w", key, err)
 	}
-	op := claimed.operation()
+	op := claimed.Operation
 	return &Op{
 		Operation: op, statusCheck: opts.Early || claimed.Woken,
 		client: c, started: time.Now(), lease: newLease(op, claimed.sentAt.Add(c.config.LeaseTTL)),
@@ -103,8 +116,8 @@ const claimSQL = `
 	SELECT * FROM claimed`
 
 // whyUnclaimed explains a failed claim from a later read, before which a lease may have ended.
-func whyUnclaimed(op Operation, opts store.RunOptions) error {
-	wasClaimable := op.State == Pending || op.State == Waiting && opts.Early && op.Internal.Claims > 0
+func whyUnclaimed(op Operation, opts RunOptions) error {
+	wasClaimable := op.State == Pending || op.State == Waiting && opts.Early && op.Claims > 0
 	err := ErrNotDue
 	if op.State == Running || wasClaimable && !op.CreatedAt.After(op.UpdatedAt) {
 		err = ErrLeaseHeld

@@ -70,7 +70,18 @@ type Config struct {
 	// ShutdownGrace is how long those handlers may run on after the sweeper's context is done; default 10 seconds.
 	ShutdownGrace time.Duration
 
-	hooks store.Hooks
+	// Hooks are for instrumentation and fault injection. Most services leave them unset.
+	Hooks Hooks
+}
+
+// Hooks replace parts of a client. Both are optional.
+type Hooks struct {
+	// InTx runs a transaction on the client's pool. The isolation level must be READ COMMITTED.
+	InTx func(ctx context.Context, pool *pgxpool.Pool, fn func(pgx.Tx) error) error
+
+	// Fault is called between the steps of an operation, with a point such as "invoice.claim.after", and an error acts
+	// like a crash at that point. The lease is not renewed during the call, so blocking acts like a frozen process.
+	Fault func(ctx context.Context, point string) error
 }
 
 // Client enqueues and runs operations. Any number of processes can share a database.
@@ -111,8 +122,8 @@ func NewClient(pool *pgxpool.Pool, config *Config) *Client {
 	c.Timeout = cmp.Or(c.Timeout, time.Minute)
 	c.Concurrency = cmp.Or(c.Concurrency, 500)
 	c.ShutdownGrace = cmp.Or(c.ShutdownGrace, 10*time.Second)
-	if c.hooks.InTx == nil {
-		c.hooks.InTx = store.InTx
+	if c.Hooks.InTx == nil {
+		c.Hooks.InTx = store.InTx
 	}
 
 	initCounters()
@@ -167,7 +178,7 @@ func (c *Client) Get(ctx context.Context, key Key) (Operation, error) {
 func (c *Client) kinds() []string { return slices.AppendSeq([]string{}, maps.Keys(c.handlers)) }
 
 func (c *Client) inTx(ctx context.Context, fn func(pgx.Tx) error) error {
-	return c.config.hooks.InTx(ctx, c.pool, fn)
+	return c.config.Hooks.InTx(ctx, c.pool, fn)
 }
 
 // dedicatedPool returns a pool whose connections are opened on first use, in the same way as the client's others.
@@ -179,10 +190,10 @@ func (c *Client) dedicatedPool(size int32) (*pgxpool.Pool, error) {
 
 // hook reports the point "<kind>.<step>".
 func (c *Client) hook(ctx context.Context, kind, step string) error {
-	if c.config.hooks.Fault == nil {
+	if c.config.Hooks.Fault == nil {
 		return nil
 	}
-	return c.config.hooks.Fault(ctx, kind+"."+step)
+	return c.config.Hooks.Fault(ctx, kind+"."+step)
 }
 
 // withGrace returns a context that is done grace after ctx is.

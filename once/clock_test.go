@@ -10,7 +10,6 @@ import (
 
 	"once"
 	"once/internal/optest"
-	"once/onceshared"
 )
 
 // withJumpingClock returns a fixture whose database clock advances by a minute whenever it is read.
@@ -59,7 +58,7 @@ func TestClock_TheTimesOfOneWriteAgree(t *testing.T) {
 	requireDueIn(0)
 	op := f.Lease(key)
 	requireDueIn(time.Hour)
-	require.NoError(t, onceshared.Renew(ctx, op.Op))
+	require.NoError(t, op.Adapter().Renew(ctx))
 	requireDueIn(time.Hour)
 	require.NoError(t, op.Finish(ctx, nil, once.Snooze(time.Second)))
 	requireDueIn(time.Second)
@@ -71,5 +70,5 @@ func TestClock_TheTimesOfOneWriteAgree(t *testing.T) {
 	local, err := transfer.RunTx(ctx, f.Client, params(2, 1), &once.TxOptions{TTL: time.Hour},
 		func(context.Context, pgx.Tx, once.Key) (string, error) { return "ok", nil })
 	require.NoError(t, err)
-	require.Equal(t, time.Hour, local.Internal.ExpiresAt.Sub(*local.FinishedAt))
+	require.Equal(t, time.Hour, local.ExpiresAt.Sub(*local.FinishedAt))
 }

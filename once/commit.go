@@ -118,13 +118,13 @@ func (e ending) apply(ctx context.Context, tx pgx.Tx, lockWait time.Duration) (O
 func (e ending) send(ctx context.Context, db store.DB, lockWait time.Duration) (Operation, error) {
 	op := e.op
 	o := op.Operation
-	o.Internal.Owner = ""
+	o.Owner = ""
 	idleTimeout := strconv.FormatInt(op.client.config.LeaseTTL.Milliseconds(), 10)
 	err := db.QueryRow(ctx, e.sql, e.encoded, idleTimeout, strconv.FormatInt(lockWait.Milliseconds(), 10)).Scan(
-		&o.State, &o.DueAt, &o.Internal.DeadlineAt, &o.Reason, &o.Error, &o.OutcomeUnknown, &o.ProviderRef,
-		(*[]byte)(&o.Internal.Checkpoint), &o.Outcome, (*[]byte)(&o.Result), &o.CancelRequested, &o.NeedsConsent,
-		&o.ConsentedAt, &o.Attempts, &o.Internal.Failures, &o.Internal.Errors, &o.UpdatedAt,
-		&o.Internal.FirstSentAt, &o.FinishedAt)
+		&o.State, &o.DueAt, &o.DeadlineAt, &o.Reason, &o.Error, &o.OutcomeUnknown, &o.ProviderRef,
+		(*[]byte)(&o.Checkpoint), &o.Outcome, (*[]byte)(&o.Result), &o.CancelRequested, &o.NeedsConsent,
+		&o.ConsentedAt, &o.Attempts, &o.Failures, &o.Errors, &o.UpdatedAt,
+		&o.FirstSentAt, &o.FinishedAt)
 	if errors.Is(err, pgx.ErrNoRows) {
 		return o, errFenced
 	}

@@ -17,9 +17,7 @@ import (
 	"once"
 	"once/internal/store"
 	"once/onceadmin"
-	"once/onceshared"
 	"once/oncestripe"
-	"once/oncestripe/stripeshared"
 	"once/stripesim"
 )
 
@@ -37,7 +35,7 @@ type workload struct {
 
 type payment struct {
 	oncestripe.Payment
-	stripeshared.History
+	oncestripe.History
 }
 
 func byID(id string) once.ID { return once.ID{"id": id} }
@@ -61,7 +59,7 @@ func newWorkload(t *testing.T, pool, setup *pgxpool.Pool) *workload {
 	require.NoError(w.t, err)
 	paymentKind.Handle(w.client, func(ctx context.Context, op *once.Op, p payment) (any, error) {
 		account := stripe.Connected("acct_" + p.ID) // a page of its list has one payment
-		return stripeshared.Charge(ctx, account, op, p.Payment, p.History)
+		return account.Requests().Charge(ctx, op, p.Payment, p.History)
 	})
 	return w
 }
@@ -71,7 +69,7 @@ func (w *workload) newClient(kind once.Kind[string, string]) *once.Client {
 	kind.Handle(client, func(ctx context.Context, op *once.Op, id string) (string, error) {
 		op.SetProviderRef(id)
 		op.Store("step", 1)
-		return "ok", errors.Join(op.Save(ctx), onceshared.Renew(ctx, op))
+		return "ok", errors.Join(op.Save(ctx), op.Adapter().Renew(ctx))
 	})
 	return client
 }
@@ -95,8 +93,8 @@ func (w *workload) enqueue() once.Key {
 	return key
 }
 
-func (w *workload) claim(client *once.Client) onceshared.Lease {
-	op, err := onceshared.Claim(w.ctx, client, w.enqueue(), onceshared.RunOptions{})
+func (w *workload) claim(client *once.Client) once.Lease {
+	op, err := client.Claim(w.ctx, w.enqueue(), nil)
 	require.NoError(w.t, err)
 	return op
 }

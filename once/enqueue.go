@@ -166,7 +166,7 @@ func duplicate(ctx context.Context, db store.DB, r Request, result *Enqueued) (S
 	switch {
 	case err != nil:
 		return "", err
-	case existing.Internal.Fingerprint != r.op.Internal.Fingerprint:
+	case existing.Fingerprint != r.op.Fingerprint:
 		result.Err = fmt.Errorf("enqueueing %s %s: %w", r.op.Kind, r.op.Key, ErrFingerprint)
 		return "", nil
 	case existing.State == Done:
@@ -187,7 +187,7 @@ func (c *Client) insert(
 		}
 		record := map[string]any{
 			"op_key": r.op.Key, "kind": r.op.Kind, "identity": r.op.Identity, "params": r.op.Params,
-			"fingerprint": r.op.Internal.Fingerprint, "subject_type": r.op.SubjectType, "subject_id": r.op.SubjectID,
+			"fingerprint": r.op.Fingerprint, "subject_type": r.op.SubjectType, "subject_id": r.op.SubjectID,
 			"traceparent": cmp.Or(r.Traceparent, traceparent(ctx)),
 		}
 		if !r.RunAt.IsZero() {

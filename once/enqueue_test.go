@@ -11,7 +11,6 @@ import (
 
 	"once"
 	"once/internal/optest"
-	"once/onceshared"
 )
 
 func TestEnqueue_DetectsConcurrentFingerprintConflict(t *testing.T) {
@@ -92,7 +91,7 @@ func TestEnqueue_AgeStartsAtRunAt(t *testing.T) {
 	require.NoError(t, err)
 	op := f.Lease(key)
 	require.Greater(t, op.Age(), 24*time.Hour)
-	require.WithinDuration(t, op.UpdatedAt.Add(30*time.Minute), op.Internal.DeadlineAt, time.Minute,
+	require.WithinDuration(t, op.UpdatedAt.Add(30*time.Minute), op.DeadlineAt, time.Minute,
 		"the deadline does not")
 }
 
@@ -106,10 +105,10 @@ func TestEnqueue_NothingRunsBeforeRunAt(t *testing.T) {
 	f.Enqueue(1)
 	f.MustSweep()
 	require.Empty(t, delivered)
-	_, err = onceshared.Run(ctx, f.Client, key, onceshared.RunOptions{Early: true})
+	_, err = f.Run(ctx, key, &once.RunOptions{Early: true})
 	require.ErrorIs(t, err, once.ErrNotDue)
 	f.Exec(`UPDATE operations SET state = 'pending'`) // in any state
-	_, err = onceshared.Run(ctx, f.Client, key, onceshared.RunOptions{Early: true, Force: true})
+	_, err = f.Driver().ForceRun(ctx, key, &once.RunOptions{Early: true})
 	require.ErrorIs(t, err, once.ErrNotDue)
 	f.Exec(`UPDATE operations SET state = 'waiting'`)
 	attention, err := f.Queries.Attention(ctx)

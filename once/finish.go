@@ -126,7 +126,7 @@ func (op *Op) release(ctx context.Context, cause error) error {
 	}
 	snooze, ok := decide[*SnoozeError](cause)
 	if !ok {
-		delay := store.Backoff(minRetryDelay, maxRetryDelay, op.Internal.Errors)
+		delay := store.Backoff(minRetryDelay, maxRetryDelay, op.Errors)
 		snooze = &SnoozeError{After: delay, Reason: ReasonOutcomeUnknown, Err: cause, OutcomeUnknown: true}
 	}
 
@@ -136,7 +136,7 @@ func (op *Op) release(ctx context.Context, cause error) error {
 		Reason: cmp.Or(snooze.Reason, "snoozed"), Error: store.CleanText(textOf(snooze.Err, "")),
 	}
 	if snooze.Err != nil {
-		c.Errors = op.Internal.Errors + 1
+		c.Errors = op.Errors + 1
 	}
 	return op.wait(ctx, c)
 }

@@ -13,7 +13,6 @@ import (
 
 	"once"
 	"once/internal/optest"
-	"once/onceshared"
 )
 
 func TestFinish_OnlyAFinalResultClearsAnUnknownOutcome(t *testing.T) {
@@ -27,7 +26,7 @@ func TestFinish_OnlyAFinalResultClearsAnUnknownOutcome(t *testing.T) {
 	}
 	for _, cause := range []error{once.Snooze(time.Hour), once.MarkStuck(nil)} {
 		op := f.Lease(key)
-		require.NoError(t, onceshared.Track(ctx, op.Op, unauthorized))
+		require.NoError(t, op.Adapter().Track(ctx, unauthorized))
 		require.NoError(t, op.Finish(ctx, nil, cause))
 		require.True(t, f.Read(key).OutcomeUnknown, cause)
 	}

@@ -9,7 +9,6 @@ import (
 
 	"once"
 	"once/internal/optest"
-	"once/onceshared"
 )
 
 var (
@@ -30,7 +29,7 @@ func enqueueMany(f optest.Fixture, requests ...once.Request) (results []once.Enq
 	return results
 }
 
-func complete(op onceshared.Lease) error { return op.Finish(ctx, "ok", nil) }
+func complete(op once.Lease) error { return op.Finish(ctx, "ok", nil) }
 
 func send(context.Context) (once.CallInfo, error) {
 	return once.CallInfo{Name: "send", RequestID: "req_1"}, nil

@@ -35,7 +35,7 @@ const maxGroupSize = 64
 
 // writtenRow holds the columns that a group's statement returns.
 type writtenRow struct {
-	operationRow
+	Operation
 	Woken bool // only from claimSQL: the run is for a call of Wake
 
 	sentAt time.Time // on the local clock, after the wait for a connection

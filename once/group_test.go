@@ -14,7 +14,6 @@ import (
 
 	"once"
 	"once/internal/optest"
-	"once/onceshared"
 )
 
 // together starts writes so that they are queued at the same time, in order. Each channel receives one's error.
@@ -32,7 +31,7 @@ func together(f optest.Fixture, writes ...func(context.Context) error) (results 
 
 func claim(f optest.Fixture, key once.Key) func(context.Context) error {
 	return func(ctx context.Context) error {
-		_, err := onceshared.Claim(ctx, f.Client, key, onceshared.RunOptions{})
+		_, err := f.Claim(ctx, key, nil)
 		return err
 	}
 }
@@ -64,8 +63,8 @@ func TestGroup_EachCheckpointHasItsOwnFenceAndValues(t *testing.T) {
 	require.ErrorIs(t, <-results[0], once.ErrLeaseLost)
 	require.NoError(t, <-results[1])
 	require.NoError(t, <-results[2])
-	require.JSONEq(t, `{"handler:by": "current"}`, string(f.Read(stale.Key).Internal.Checkpoint))
-	require.JSONEq(t, `{"handler:by": "other"}`, string(other.Internal.Checkpoint))
+	require.JSONEq(t, `{"handler:by": "current"}`, string(f.Read(stale.Key).Checkpoint))
+	require.JSONEq(t, `{"handler:by": "other"}`, string(other.Checkpoint))
 }
 
 func TestGroup_AnInvalidWriteFailsAlone(t *testing.T) {

@@ -154,7 +154,7 @@ func (h *history) handle(ctx context.Context, op *once.Op, id int) (string, erro
 		return err
 	})
 	if h.faults.Wake {
-		h.faults.Wake, m.wokenFence = false, op.Internal.Fence
+		h.faults.Wake, m.wokenFence = false, op.Fence
 		h.t.Logf("  %s: Wake while it runs", m)
 		h.reach("Wake while it runs", true)
 		h.expect(h.f.Wake(ctx, m.key) == nil, "%s: Wake failed while it ran", m)
@@ -261,7 +261,7 @@ func (h *history) takeEffect(m *modelOp, i int, now time.Time) {
 // checkRefusal checks that a command had a reason to return err, and that it changed nothing.
 // Any command may be refused if the operation is done or has changed since the operator read it.
 func (h *history) checkRefusal(m *modelOp, v view, err error, hasOwnReason bool) {
-	stale := v.row.State != m.row.State || v.row.Internal.Fence != m.row.Internal.Fence ||
+	stale := v.row.State != m.row.State || v.row.Fence != m.row.Fence ||
 		!v.row.UpdatedAt.Equal(m.row.UpdatedAt)
 	h.reach("command refused for a stale snapshot", stale)
 	h.expect(stale || m.row.State == once.Done || hasOwnReason, "%s: a command was refused without a reason", m)
@@ -299,7 +299,7 @@ func (h *history) checkOperation(m *modelOp, op once.Operation) {
 	if m.row.State != once.Done {
 		h.checkOutcome(m, op)
 	}
-	ranWoken := op.Internal.Fence == m.wokenFence && op.Internal.Fence > m.row.Internal.Fence &&
+	ranWoken := op.Fence == m.wokenFence && op.Fence > m.row.Fence &&
 		!h.now().Before(m.runAt)
 	h.expect(!ranWoken || !awaitsCheck(op), "%s: a Wake during its run was lost", m)
 	m.row = op

@@ -13,8 +13,6 @@ import (
 	"once"
 	"once/internal/optest"
 	"once/onceadmin"
-	"once/onceadmin/adminshared"
-	"once/onceshared"
 )
 
 const day = 24 * time.Hour
@@ -89,7 +87,8 @@ type history struct {
 func newHistory(t *rapid.T, f optest.Fixture) *history {
 	h := &history{t: t, responses: map[string]storedResponse{}, reached: map[string]bool{"all histories": true}}
 	config := once.Config{LeaseTTL: time.Minute, Concurrency: 1}
-	h.f = f.With(*onceshared.WithHooks(config, onceshared.Hooks{Fault: h.hook}))
+	config.Hooks.Fault = h.hook
+	h.f = f.With(config)
 	modelKind.Handle(h.f.Client, h.handle)
 	h.f.Exec(emptyTables + emptyBackup + `UPDATE clock SET ahead = '0'`)
 	return h
@@ -133,7 +132,7 @@ func (h *history) act() {
 	case action == "enqueue again" || !m.exists:
 		h.enqueue(m)
 	case action == "run":
-		options := pick(h, "options", []onceshared.RunOptions{{}, {Early: true}, {Force: true}}...)
+		options := pick(h, "options", []optest.RunOptions{{}, {Early: true}, {Force: true}}...)
 		h.run(m, options, h.drawFaults())
 	case action == "wake":
 		h.wake(m)
@@ -224,10 +223,10 @@ func (h *history) advance(d time.Duration) {
 	h.f.Advance(d)
 }
 
-func (h *history) run(m *modelOp, options onceshared.RunOptions, f faults) {
+func (h *history) run(m *modelOp, options optest.RunOptions, f faults) {
 	h.t.Logf("%s: run with %+v", m, options)
 	h.faults = f
-	_, err := onceshared.Run(ctx, h.f.Client, m.key, options)
+	_, err := h.f.RunWith(ctx, m.key, options)
 	if !once.IsSkipped(err) && err != nil {
 		require.ErrorIs(h.t, err, errInjectedCrash)
 	}
@@ -330,11 +329,11 @@ func (h *history) resolve(m *modelOp, v view) {
 	err := h.f.Commands.Resolve(ctx, v.row, resolution)
 	h.t.Logf("%s: Resolve as %s to %s: %v", m, v, v.outcome, err)
 	if err != nil {
-		needsNoAttention := m.row.State != once.Stuck && before.Before(m.row.Internal.DeadlineAt)
+		needsNoAttention := m.row.State != once.Stuck && before.Before(m.row.DeadlineAt)
 		h.checkRefusal(m, v, err, isLeased(m.row, h.now()) || needsNoAttention)
 		return
 	}
-	h.expect(m.row.State == once.Stuck || h.now().After(m.row.Internal.DeadlineAt), "%s: resolved without need", m)
+	h.expect(m.row.State == once.Stuck || h.now().After(m.row.DeadlineAt), "%s: resolved without need", m)
 	m.resolved = true
 	h.reach("Resolve to "+string(v.outcome), true)
 	h.expect(m.row.State != once.Done, "%s: Resolve was accepted although it is done", m)
@@ -344,7 +343,7 @@ func (h *history) resolve(m *modelOp, v view) {
 // reschedule selects every reason for waiting, including a RunAt that has not come.
 func (h *history) reschedule() {
 	reasons := []once.Reason{once.ReasonOutcomeUnknown, "snoozed", "scheduled"}
-	n, err := adminshared.Reschedule(ctx, h.f.DB, adminshared.RescheduleParams{Reasons: reasons})
+	n, err := h.f.Commands.Reschedule(ctx, onceadmin.RescheduleParams{Reasons: reasons})
 	require.NoError(h.t, err)
 	h.t.Logf("Reschedule: %d changed", n)
 	h.reach("Reschedule changes an operation", n > 0)
@@ -371,7 +370,7 @@ func (h *history) restore() {
 	h.f.Exec(restoreTables)
 	for _, m := range h.ops {
 		h.reach("restore erases an attempt",
-			m.stepsDone() > 0 && m.backup.exists && m.backup.row.Internal.Fence < m.row.Internal.Fence)
+			m.stepsDone() > 0 && m.backup.exists && m.backup.row.Fence < m.row.Fence)
 		m.recorded, m.earlier, m.restored = m.backup, nil, true
 	}
 }

@@ -15,12 +15,12 @@ const isolateAfter = 3
 
 // needsIsolation counts a running operation's lease, since that must expire before the operation can be claimed.
 func needsIsolation(op Operation) bool {
-	return op.Internal.Failures >= isolateAfter || op.State == Running && op.Internal.Failures+1 >= isolateAfter
+	return op.Failures >= isolateAfter || op.State == Running && op.Failures+1 >= isolateAfter
 }
 
 // runIsolated runs op if no other isolated operation of its kind is running, and otherwise postpones it. While it waits
 // it has no lease, so another's crash does not count against it, and it takes no worker.
-func (c *Client) runIsolated(ctx context.Context, op Operation, opts store.RunOptions) (Operation, error) {
+func (c *Client) runIsolated(ctx context.Context, op Operation, opts RunOptions) (Operation, error) {
 	if _, taken := c.isolated.LoadOrStore(op.Kind, nil); taken {
 		return c.postpone(ctx, op, opts)
 	}
@@ -35,10 +35,10 @@ func (c *Client) runIsolated(ctx context.Context, op Operation, opts store.RunOp
 	return c.runClaimed(ctx, claimed)
 }
 
-func (c *Client) postpone(ctx context.Context, op Operation, opts store.RunOptions) (Operation, error) {
+func (c *Client) postpone(ctx context.Context, op Operation, opts RunOptions) (Operation, error) {
 	delay := store.Backoff(time.Second, time.Second, 0)
-	postponed, err := store.QueryOperation[Operation](ctx, c.db, postponeSQL,
-		op.Key, op.Internal.Fence, delay, opts.Source)
+	postponed, err := store.QueryOne[Operation](ctx, c.db, postponeSQL,
+		op.Key, op.Fence, delay, opts.Source)
 	if errors.Is(err, ErrNotFound) {
 		return op, whyUnclaimed(op, opts)
 	}

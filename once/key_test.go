@@ -12,7 +12,7 @@ import (
 	"pgregory.net/rapid"
 
 	"once"
-	"once/onceadmin/adminshared"
+	"once/internal/store"
 )
 
 // The vectors were computed independently with Node.js.
@@ -31,7 +31,7 @@ func TestDeriveKey_MatchesVectors(t *testing.T) {
 	require.NoError(t, json.Unmarshal(raw, &file))
 	require.Greater(t, len(file.Vectors), 30)
 	for _, v := range file.Vectors {
-		key, canonical, err := adminshared.DeriveKey(v.Kind, []byte(v.IdentityJSON))
+		key, canonical, err := deriveKey(v.Kind, []byte(v.IdentityJSON))
 		require.NoError(t, err, v.IdentityJSON)
 		require.Equal(t, v.Canonical, string(canonical))
 		require.Equal(t, v.OpKey, string(key), v.IdentityJSON)
@@ -61,9 +61,9 @@ func TestDeriveKey_IgnoresFormatting(t *testing.T) {
 		require.NoError(t, err)
 		indented, err := json.MarshalIndent(m, " ", "\t")
 		require.NoError(t, err)
-		a, _, err := adminshared.DeriveKey("k", compact)
+		a, _, err := deriveKey("k", compact)
 		require.NoError(t, err)
-		b, _, err := adminshared.DeriveKey("k", indented)
+		b, _, err := deriveKey("k", indented)
 		require.NoError(t, err)
 		require.Equal(t, a, b)
 
@@ -85,11 +85,11 @@ func FuzzDeriveKey(f *testing.F) {
 	f.Add("charge", []byte(`{"orderId":1042}`))
 	f.Add("", []byte(`[1e21,-0,"\u20ac"]`))
 	f.Fuzz(func(t *testing.T, kind string, identity []byte) {
-		key, canonical, err := adminshared.DeriveKey(kind, identity)
+		key, canonical, err := deriveKey(kind, identity)
 		if err != nil {
 			return
 		}
-		again, canonicalAgain, err := adminshared.DeriveKey(kind, canonical)
+		again, canonicalAgain, err := deriveKey(kind, canonical)
 		require.NoError(t, err)
 		require.Equal(t, key, again)
 		require.Equal(t, canonical, canonicalAgain)
@@ -133,7 +133,14 @@ func TestID_RejectsAmbiguousValues(t *testing.T) {
 func TestDeriveKey_RejectsAmbiguousJSON(t *testing.T) {
 	t.Parallel()
 	for _, identity := range []string{"\"caf\xe9\"", `"\ud800"`, `{"a":1,"a":2}`, `{orderId:1}`, `1 2`, ``} {
-		_, _, err := adminshared.DeriveKey("charge", []byte(identity))
+		_, _, err := deriveKey("charge", []byte(identity))
 		require.Error(t, err, identity)
 	}
+}
+
+// deriveKey returns the key and the canonical form of any identity in JSON, including one that a once.ID cannot hold.
+func deriveKey(kind string, identity []byte) (once.Key, []byte, error) {
+	canonical, _ := store.Canonical(identity) // Key returns the same error
+	key, err := store.Key(kind, identity)
+	return once.Key(key), canonical, err
 }

@@ -100,7 +100,7 @@ func (k Kind[P, R]) Handle(c *Client, fn func(ctx context.Context, op *Op, param
 		}
 		// During a rollout, a newer worker will know the field. Even a lookup may need it.
 		if err := k.checkFields(op.Operation); err != nil && !op.neverDue() {
-			after := store.Backoff(5*time.Second, time.Minute, op.Internal.Errors)
+			after := store.Backoff(5*time.Second, time.Minute, op.Errors)
 			return nil, &SnoozeError{After: after, Reason: ReasonUnknownParams, Err: err}
 		}
 		op.handled = true
@@ -137,7 +137,7 @@ func (k Kind[P, R]) encode(params P) (op Operation, err error) {
 		op.SubjectType, op.SubjectID = k.subject(params)
 	}
 	if op.Params, err = store.Marshal(params); err == nil {
-		op.Internal.Fingerprint, err = store.Fingerprint(op.Params)
+		op.Fingerprint, err = store.Fingerprint(op.Params)
 	}
 	if err != nil {
 		return op, fmt.Errorf("encoding the parameters of %s %s: %w", k.name, op.Key, err)

@@ -31,7 +31,7 @@ type lease struct {
 
 func newLease(claimed Operation, expiry time.Time) *lease {
 	l := &lease{
-		key: claimed.Key, token: claimed.Internal.Fence, claimedAt: *claimed.Internal.ClaimedAt,
+		key: claimed.Key, token: claimed.Fence, claimedAt: *claimed.ClaimedAt,
 		abandoned: claimed.CancelRequested,
 	}
 	l.extend(expiry)

@@ -14,7 +14,6 @@ import (
 
 	"once"
 	"once/internal/optest"
-	"once/onceshared"
 )
 
 // eventually waits for a condition.
@@ -49,7 +48,7 @@ func TestHeartbeat_RenewsWhileHandlersHoldEveryConnection(t *testing.T) {
 	var connected sync.WaitGroup
 	connected.Add(handlers)
 	transfer.Handle(f.Client, func(ctx context.Context, op *once.Op, p optest.Params) (string, error) {
-		if op.Internal.Claims == 1 {
+		if op.Claims == 1 {
 			connected.Done()
 			connected.Wait() // for the other claims, which need a connection
 		}
@@ -98,7 +97,7 @@ func TestHeartbeat_InterruptsAHandlerBeforeItsLeaseExpiresWhileRenewalsHang(t *t
 	network := &hangingNetwork{test: t.Context()}
 	f := optest.New(t, func(c *pgx.ConnConfig) { c.Tracer = network }).With(once.Config{LeaseTTL: 3 * time.Second})
 	op := f.Lease(f.Enqueue(1))
-	err := onceshared.Track(ctx, op.Op, func(ctx context.Context) (once.CallInfo, error) {
+	err := op.Adapter().Track(ctx, func(ctx context.Context) (once.CallInfo, error) {
 		network.cut.Store(true)
 		select {
 		case <-ctx.Done():
@@ -132,7 +131,7 @@ func TestRun_LeavesAHandlerBehindThatIgnoresItsTimeout(t *testing.T) {
 	f := optest.New(t).With(once.Config{LeaseTTL: time.Hour, Timeout: 50 * time.Millisecond}).
 		Handling(func(_ context.Context, op *once.Op, _ optest.Params) (string, error) {
 			<-resume
-			err := onceshared.Track(ctx, op, func(context.Context) (once.CallInfo, error) { return send(ctx) })
+			err := op.Adapter().Track(ctx, func(context.Context) (once.CallInfo, error) { return send(ctx) })
 			returned <- err
 			return "", err
 		})
@@ -237,7 +236,7 @@ func TestLocks_DoNotHoldConnections(t *testing.T) {
 		done = append(done, f.Finish(f.Enqueue(100+id), nil).Key)
 		held = append(held, f.Enqueue(200+id))
 	}
-	var leases []onceshared.Lease
+	var leases []once.Lease
 	for _, key := range held {
 		leases = append(leases, f.Lease(key))
 	}

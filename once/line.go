@@ -64,7 +64,7 @@ func (l *line) wait(ctx context.Context, e ending) (updated Operation, _ error) 
 	}
 
 	var connected, displaced bool
-	err = l.client.config.hooks.InTx(ctx, pool, func(tx pgx.Tx) (err error) {
+	err = l.client.config.Hooks.InTx(ctx, pool, func(tx pgx.Tx) (err error) {
 		var pid int32
 		if err := tx.QueryRow(ctx, `SELECT pg_backend_pid()`).Scan(&pid); err != nil {
 			return err

@@ -12,7 +12,6 @@ import (
 
 	"once"
 	"once/internal/optest"
-	"once/onceshared"
 )
 
 // step is one call in a history. For a claim, fence is the token received; otherwise it is the token presented.
@@ -49,24 +48,24 @@ var leaseModel = porcupine.Model{
 // randomWorker performs random steps, reusing its latest lease however stale it is.
 func randomWorker(f optest.Fixture, key once.Key, start time.Time) (history []porcupine.Operation) {
 	actions := []string{"claim", "claim", "claim", "expire", "expire", "renew", "renew", "wait", "wait", "complete"}
-	var lease onceshared.Lease
+	var lease once.Lease
 	for range 8 {
 		s := step{action: "claim"}
 		if lease.Op != nil {
-			s = step{action: actions[rand.N(len(actions))], fence: lease.Internal.Fence}
+			s = step{action: actions[rand.N(len(actions))], fence: lease.Fence}
 		}
 		called := time.Since(start)
 		var err error
 		switch s.action {
 		case "claim":
-			var claimed onceshared.Lease
-			if claimed, err = onceshared.Claim(ctx, f.Client, key, onceshared.RunOptions{}); err == nil {
-				lease, s.fence = claimed, claimed.Internal.Fence
+			var claimed once.Lease
+			if claimed, err = f.Claim(ctx, key, nil); err == nil {
+				lease, s.fence = claimed, claimed.Fence
 			}
 		case "expire":
 			f.MakeDue(key)
 		case "renew":
-			err = onceshared.Renew(ctx, lease.Op)
+			err = lease.Adapter().Renew(ctx)
 		case "wait":
 			err = lease.Finish(ctx, nil, once.Snooze(0))
 		case "complete":

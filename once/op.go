@@ -26,8 +26,8 @@ type Op struct {
 
 	reached     []string // the checkpoint's names for the steps that this run has come to
 	adapterStep string   // likewise, for the latest adapter
-	statusCheck bool     // see onceshared.IsStatusCheck
-	ownProtocol bool     // the handler has called onceshared.AcceptAbandon
+	statusCheck bool     // see IsStatusCheck
+	ownProtocol bool     // the handler has called Adapter.AcceptAbandon
 
 	// These decide how an abandoned operation ends. See abandon.go.
 	handled  bool // the handler has been called, and so has had the chance to register OnFailure
@@ -53,6 +53,10 @@ type event struct {
 
 // Age returns the time from the operation's creation, or its Options.RunAt, to the lease's latest write.
 func (op *Op) Age() time.Duration { return op.UpdatedAt.Sub(op.CreatedAt) }
+
+// IsStatusCheck reports whether the operation is running because of [Client.Wake] or RunOptions.Early, rather than
+// because it was due or an operator has retried it.
+func (op *Op) IsStatusCheck() bool { return op.statusCheck }
 
 // OnCommit adds a change that commits together with the operation's result if the handler succeeds. An error from fn
 // rolls both back, and is treated as if the handler had returned it.
@@ -89,7 +93,7 @@ func (op *Op) Load(name string, v any) error { return op.load(handlerPrefix+name
 
 func (op *Op) load(name string, v any) error {
 	var values map[string]json.RawMessage
-	if json.Unmarshal(op.Internal.Checkpoint, &values) != nil || values[name] == nil {
+	if json.Unmarshal(op.Checkpoint, &values) != nil || values[name] == nil {
 		return nil
 	}
 	if err := json.Unmarshal(values[name], v); err != nil {
@@ -123,7 +127,7 @@ func (op *Op) write(ctx context.Context) error {
 }
 
 func (op *Op) hook(ctx context.Context, step string) error {
-	if op.ended == nil && op.client.config.hooks.Fault != nil {
+	if op.ended == nil && op.client.config.Hooks.Fault != nil {
 		defer op.lease.pause()()
 		op.ended = op.client.hook(ctx, op.Kind, step)
 	}

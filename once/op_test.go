@@ -12,20 +12,19 @@ import (
 
 	"once"
 	"once/internal/optest"
-	"once/onceadmin/adminshared"
-	"once/onceshared"
+	"once/onceadmin"
 )
 
 func TestLease_RejectsStaleWrites(t *testing.T) {
 	f := optest.New(t)
 	mustNotRun := func(context.Context, pgx.Tx) error { t.Error("a change ran without the lease"); return nil }
-	for name, write := range map[string]func(onceshared.Lease) error{
-		"renew":    func(op onceshared.Lease) error { return onceshared.Renew(ctx, op.Op) },
-		"complete": func(op onceshared.Lease) error { op.OnCommit(mustNotRun); return complete(op) },
-		"decline":  func(op onceshared.Lease) error { return op.Finish(ctx, nil, once.Decline(nil)) },
-		"snooze":   func(op onceshared.Lease) error { return op.Finish(ctx, nil, once.Snooze(0)) },
-		"save":     func(op onceshared.Lease) error { op.SetProviderRef("ref"); return op.Save(ctx) },
-		"mark stuck": func(op onceshared.Lease) error {
+	for name, write := range map[string]func(once.Lease) error{
+		"renew":    func(op once.Lease) error { return op.Adapter().Renew(ctx) },
+		"complete": func(op once.Lease) error { op.OnCommit(mustNotRun); return complete(op) },
+		"decline":  func(op once.Lease) error { return op.Finish(ctx, nil, once.Decline(nil)) },
+		"snooze":   func(op once.Lease) error { return op.Finish(ctx, nil, once.Snooze(0)) },
+		"save":     func(op once.Lease) error { op.SetProviderRef("ref"); return op.Save(ctx) },
+		"mark stuck": func(op once.Lease) error {
 			return op.Finish(ctx, nil, &once.StuckError{OnCommit: mustNotRun})
 		},
 	} {
@@ -61,8 +60,8 @@ func TestLease_RejectsAClaimLostInAFailover(t *testing.T) {
 	f.Exec(`DELETE FROM operation_events; DELETE FROM operations`)
 
 	current := f.Lease(f.Enqueue(1))
-	require.Equal(t, lost.Internal.Fence, current.Internal.Fence)
-	require.ErrorIs(t, onceshared.Renew(ctx, lost.Op), once.ErrLeaseLost)
+	require.Equal(t, lost.Fence, current.Fence)
+	require.ErrorIs(t, lost.Adapter().Renew(ctx), once.ErrLeaseLost)
 	require.ErrorIs(t, complete(lost), once.ErrLeaseLost)
 	require.NoError(t, complete(current))
 }
@@ -77,7 +76,7 @@ func TestLease_ExpiresByTheDatabaseClock(t *testing.T) {
 func TestLease_CheckpointSurvivesTakeover(t *testing.T) {
 	f := optest.New(t)
 	lease := f.Lease(f.Enqueue(1))
-	require.NoError(t, onceshared.Track(ctx, lease.Op, send))
+	require.NoError(t, lease.Adapter().Track(ctx, send))
 	lease.Store("n", 7)
 	require.NoError(t, lease.Save(ctx))
 	lease.Store("m", 8)
@@ -87,7 +86,7 @@ func TestLease_CheckpointSurvivesTakeover(t *testing.T) {
 
 	next := f.Lease(lease.Key)
 	require.Equal(t, "ref_1", next.ProviderRef)
-	require.JSONEq(t, `{"handler:n": 7, "handler:m": 8}`, string(next.Internal.Checkpoint))
+	require.JSONEq(t, `{"handler:n": 7, "handler:m": 8}`, string(next.Checkpoint))
 	require.Equal(t, []string{"claimed", "provider_call", "taken_over"}, f.EventTypes(lease.Key))
 }
 
@@ -99,17 +98,17 @@ func TestLease_CountsAttemptsThatCalledTheProvider(t *testing.T) {
 	lease := f.Lease(key)
 	require.Zero(t, lease.Attempts)
 	require.EqualValues(t, "breaker_open", lease.Reason)
-	require.NoError(t, onceshared.Track(ctx, lease.Op, send))
+	require.NoError(t, lease.Adapter().Track(ctx, send))
 	require.NoError(t, lease.Finish(ctx, nil, errors.New("bad\x00bytes\xff")))
 	require.Equal(t, 1, lease.Attempts)
-	require.Equal(t, lease.Internal.ClaimedAt, lease.Internal.FirstSentAt)
+	require.Equal(t, lease.ClaimedAt, lease.FirstSentAt)
 	require.Equal(t, "bad bytes\uFFFD", lease.Error)
 }
 
 func TestTrack_RenewsTheLease(t *testing.T) {
 	f := optest.New(t).With(once.Config{LeaseTTL: 6 * time.Second})
 	lease := f.Lease(f.Enqueue(1))
-	require.NoError(t, onceshared.Track(ctx, lease.Op, func(ctx context.Context) (once.CallInfo, error) {
+	require.NoError(t, lease.Adapter().Track(ctx, func(ctx context.Context) (once.CallInfo, error) {
 		renewed := func() bool { return f.Read(lease.Key).DueAt.After(*lease.DueAt) }
 		require.Eventually(t, renewed, time.Minute, 50*time.Millisecond)
 		return once.CallInfo{Name: "send"}, ctx.Err()
@@ -119,7 +118,7 @@ func TestTrack_RenewsTheLease(t *testing.T) {
 func TestTrack_IsCanceledWhenTheLeaseCannotBeRenewed(t *testing.T) {
 	f := optest.New(t).With(once.Config{LeaseTTL: time.Second})
 	lease := f.Lease(f.Enqueue(1))
-	require.ErrorIs(t, onceshared.Track(ctx, lease.Op, func(ctx context.Context) (once.CallInfo, error) {
+	require.ErrorIs(t, lease.Adapter().Track(ctx, func(ctx context.Context) (once.CallInfo, error) {
 		f.Exec(`ALTER TABLE operations RENAME TO unreachable`)
 		<-ctx.Done()
 		return once.CallInfo{Name: "send"}, context.Cause(ctx)
@@ -135,7 +134,7 @@ func TestTrack_IsCanceledWhileSaveHangs(t *testing.T) {
 	defer cancel()
 
 	var saveErr error
-	require.Error(t, onceshared.Track(limit, lease.Op, func(ctx context.Context) (once.CallInfo, error) {
+	require.Error(t, lease.Adapter().Track(limit, func(ctx context.Context) (once.CallInfo, error) {
 		f.MakeDue(lease.Key)
 		saveErr = lease.Save(ctx)
 		return once.CallInfo{}, saveErr
@@ -147,11 +146,11 @@ func TestLease_RecordsCallsWithARejectedWrite(t *testing.T) {
 	f := optest.New(t)
 	stale, call := f.Lease(f.Enqueue(1)), once.CallInfo{Name: "confirm", Status: 200}
 	send := func(context.Context) (once.CallInfo, error) { return call, nil }
-	require.NoError(t, onceshared.Track(ctx, stale.Op, send))
+	require.NoError(t, stale.Adapter().Track(ctx, send))
 	f.MakeDue(stale.Key)
 	require.ErrorIs(t, complete(stale), once.ErrLeaseLost)
 
-	var detail adminshared.EventDetail
+	var detail onceadmin.EventDetail
 	err := f.DB.QueryRow(ctx, `SELECT detail FROM operation_events WHERE type = 'fenced_off'`).Scan(&detail)
 	require.NoError(t, err)
 	require.Len(t, detail.Calls, 1)

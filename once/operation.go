@@ -3,10 +3,6 @@ package once
 import (
 	"encoding/json"
 	"time"
-
-	"github.com/jackc/pgx/v5"
-
-	"once/internal/store"
 )
 
 // State is an operation's position in its lifecycle.
@@ -56,51 +52,56 @@ const (
 
 // Operation is a snapshot of an operation. Unset strings are empty and unset times are nil.
 type Operation struct {
-	// These fields come from the Kind and its parameters, and never change.
+	// What the operation is. These fields come from the Kind and its parameters, and never change.
 	Key         Key `db:"op_key"`
 	Kind        string
 	Identity    json.RawMessage
 	SubjectType string
 	SubjectID   string
 	Params      json.RawMessage
+	Fingerprint string // SHA-256 of the canonical Params in hex, or TxOptions.Fingerprint
 
+	// Its progress.
 	State          State
-	Reason         Reason // why it last waited or was stuck; the next run still sees it
-	Error          string // latest error message, for display only
-	Attempts       int    // ended runs that called the provider, or that crashed and so may have
-	OutcomeUnknown bool   // an earlier attempt may have taken effect; only a final result clears it
-	ProviderRef    string // the provider's ID for the effect
-	Outcome        Outcome
-	Result         json.RawMessage
-	Location       string // see Kind.WithLocation; outlives Result
+	Reason         Reason          // why it last waited or was stuck; the next run still sees it
+	Error          string          // latest error message, for display only
+	OutcomeUnknown bool            // an earlier attempt may have taken effect; only a final result clears it
+	ProviderRef    string          // the provider's ID for the effect
+	Checkpoint     json.RawMessage // what its runs have stored, until it is done; for display, as the format may change
+	Traceparent    string          // W3C trace context from the Options, or else from the first traced claim
 
+	// Its result, once it is done.
+	Outcome  Outcome
+	Result   json.RawMessage
+	Location string // see Kind.WithLocation; outlives Result
+
+	// Its latest lease. While the operation is running, the lease expires at DueAt.
+	Owner     string     // Config.Owner of the lease holder; empty unless the operation is running
+	Fence     int64      // fencing token, which each claim increments
+	ClaimedAt *time.Time // when the lease began
+
+	// Counts of what has happened to it.
+	Claims      int64 // leases granted
+	Attempts    int   // ended runs that called the provider, or that crashed and so may have
+	Expirations int   // leases that expired
+	Failures    int   // leases that expired since it last waited or was stuck
+	Errors      int   // consecutive runs that ended in a plain error, or in a SnoozeError with an Err
+	Replays     int64 // duplicates served from Result
+
+	// An operator's decisions.
 	CancelRequested bool       // an operator has asked to abandon it; stays set if that came too late
 	NeedsConsent    bool       // see StuckError.NeedsConsent; it has no meaning unless the operation is stuck
 	ConsentedAt     *time.Time // see onceadmin.Consent; nil once it has ended
 
-	CreatedAt  time.Time // or Options.RunAt; the effect never happens earlier
-	UpdatedAt  time.Time
-	DueAt      *time.Time // when the sweeper redelivers it; nil if done or stuck
-	FinishedAt *time.Time
-
-	Internal store.Details `db:"-"` // not for services; any release may change it
+	// Its times, on the database's clock.
+	CreatedAt   time.Time // or Options.RunAt; the effect never happens earlier
+	UpdatedAt   time.Time
+	DueAt       *time.Time // when the sweeper redelivers it; nil if done or stuck
+	DeadlineAt  time.Time  // when it needs attention if still unfinished; retries continue
+	FirstSentAt *time.Time // start of the first lease in Attempts; nil proves nothing after a restore
+	FinishedAt  *time.Time
+	ExpiresAt   *time.Time // end of TxOptions.TTL
 }
 
 // Succeeded reports whether the operation is done and its effect happened.
 func (o Operation) Succeeded() bool { return o.Outcome == Succeeded }
-
-// operationRow is how pgx scans an Operation.
-type operationRow struct {
-	Operation
-	store.Details
-}
-
-func (r operationRow) operation() Operation {
-	r.Internal = r.Details
-	return r.Operation
-}
-
-func rowToOperation(row pgx.CollectableRow) (Operation, error) {
-	r, err := pgx.RowToStructByName[operationRow](row)
-	return r.operation(), err
-}

@@ -18,9 +18,16 @@ const (
 	stopGrace = 3 * time.Second
 )
 
-// RunOptions are the options of [Client.Run].
+// RunOptions are the options of [Client.Run] and [Client.Claim]. No option claims an operation before its RunAt.
 type RunOptions struct {
 	Source string // labels the delivery on the timeline, such as "queue"
+
+	// Early makes the run a status check: it also claims an operation whose retry is not due yet, or that is stuck with
+	// an unknown outcome. It never counts as a replay. Prefer [Client.Wake], which stores a request for the same check
+	// and so survives a crash. Use Early only if the caller needs the result of the check.
+	Early bool
+
+	force bool // also claim any stuck operation; see Driver.ForceRun
 }
 
 // Run claims the operation identified by key, calls its handler and records what that returns. It returns the
@@ -32,10 +39,7 @@ type RunOptions struct {
 // Run returns ErrNotFound, ErrUnknownKind, ErrLeaseHeld or ErrNotDue without calling the handler. It returns
 // ErrLeaseLost if the lease expired while the handler ran; in that case the result is not stored. See [IsSkipped].
 func (c *Client) Run(ctx context.Context, key Key, opts *RunOptions) (Operation, error) {
-	return c.run(ctx, key, store.RunOptions{Source: orZero(opts).Source})
-}
-
-func (c *Client) run(ctx context.Context, key Key, o store.RunOptions) (Operation, error) {
+	o := orZero(opts)
 	op, err := c.claim(ctx, key, o, claimScope{kinds: c.kinds(), isolateAfter: isolateAfter})
 	if errors.Is(err, ErrNotFound) {
 		return c.runUnclaimed(ctx, key, o)
@@ -59,8 +63,8 @@ func (c *Client) admit(ctx context.Context, op *Op) (*Op, error) {
 	if op.Reason == ReasonTransactionEnded { // a status check has claimed it
 		return op, op.markStuck(ctx, errTxEnded)
 	}
-	if op.Internal.Failures >= maxFailures {
-		cause := fmt.Errorf("%d consecutive attempts crashed or outlasted their lease", op.Internal.Failures)
+	if op.Failures >= maxFailures {
+		cause := fmt.Errorf("%d consecutive attempts crashed or outlasted their lease", op.Failures)
 		if op.Error != "" {
 			cause = fmt.Errorf("%w; last error: %s", cause, op.Error)
 		}
@@ -121,7 +125,7 @@ func (op *Op) interrupted(cause, err error) error {
 }
 
 // runUnclaimed handles an operation that Run could not claim at once.
-func (c *Client) runUnclaimed(ctx context.Context, key Key, opts store.RunOptions) (Operation, error) {
+func (c *Client) runUnclaimed(ctx context.Context, key Key, opts RunOptions) (Operation, error) {
 	op, err := c.Get(ctx, key)
 	if err != nil {
 		return op, err

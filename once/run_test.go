@@ -14,7 +14,6 @@ import (
 
 	"once"
 	"once/internal/optest"
-	"once/onceshared"
 )
 
 func TestRun_RunsOnceUnderContention(t *testing.T) {
@@ -43,28 +42,28 @@ func TestRun_RunsOnceUnderContention(t *testing.T) {
 // https://github.com/TryGhost/Ghost/issues/12065
 func TestRun_ClaimRules(t *testing.T) {
 	f := optest.New(t).Handling(optest.Succeed)
-	finish := func(cause error) func(onceshared.Lease) error {
-		return func(op onceshared.Lease) error { return op.Finish(ctx, nil, cause) }
+	finish := func(cause error) func(once.Lease) error {
+		return func(op once.Lease) error { return op.Finish(ctx, nil, cause) }
 	}
-	running := func(onceshared.Lease) error { return nil }
+	running := func(once.Lease) error { return nil }
 	waiting, stuck := finish(once.Snooze(time.Hour)), finish(once.MarkStuck(nil))
 	stuckUnknown := finish(&once.StuckError{OutcomeUnknown: true})
 	for i, tc := range []struct {
-		prepare func(onceshared.Lease) error
-		opts    onceshared.RunOptions
+		prepare func(once.Lease) error
+		opts    optest.RunOptions
 		want    error
 	}{
-		{running, onceshared.RunOptions{Early: true, Force: true}, once.ErrLeaseHeld},
-		{waiting, onceshared.RunOptions{}, once.ErrNotDue},
-		{waiting, onceshared.RunOptions{Early: true}, nil},
-		{stuck, onceshared.RunOptions{Early: true}, once.ErrNotDue},
-		{stuck, onceshared.RunOptions{Force: true}, nil},
-		{stuckUnknown, onceshared.RunOptions{}, once.ErrNotDue},
-		{stuckUnknown, onceshared.RunOptions{Early: true}, nil},
+		{running, optest.RunOptions{Early: true, Force: true}, once.ErrLeaseHeld},
+		{waiting, optest.RunOptions{}, once.ErrNotDue},
+		{waiting, optest.RunOptions{Early: true}, nil},
+		{stuck, optest.RunOptions{Early: true}, once.ErrNotDue},
+		{stuck, optest.RunOptions{Force: true}, nil},
+		{stuckUnknown, optest.RunOptions{}, once.ErrNotDue},
+		{stuckUnknown, optest.RunOptions{Early: true}, nil},
 	} {
 		key := f.Enqueue(i)
 		require.NoError(t, tc.prepare(f.Lease(key)))
-		op, err := onceshared.Run(ctx, f.Client, key, tc.opts)
+		op, err := f.RunWith(ctx, key, tc.opts)
 		require.ErrorIs(t, err, tc.want, "case %d", i)
 		require.Equal(t, !once.IsSkipped(err), op.Succeeded(), "case %d", i)
 	}
@@ -75,11 +74,11 @@ func TestRun_ClaimRules(t *testing.T) {
 func TestRun_CountsReplaysButNotStatusChecks(t *testing.T) {
 	f := optest.New(t)
 	key := f.Enqueue(1)
-	for _, opts := range []onceshared.RunOptions{{}, {}, {Early: true}} {
-		_, err := onceshared.Run(ctx, f.Handling(optest.Succeed).Client, key, opts)
+	for _, opts := range []optest.RunOptions{{}, {}, {Early: true}} {
+		_, err := f.Handling(optest.Succeed).RunWith(ctx, key, opts)
 		require.NoError(t, err)
 	}
-	require.EqualValues(t, 1, f.Read(key).Internal.Replays)
+	require.EqualValues(t, 1, f.Read(key).Replays)
 }
 
 func TestRun_ExpiredLeaseMakesOutcomeUnknown(t *testing.T) {
@@ -99,8 +98,8 @@ func TestRun_ExpiredLeaseMakesOutcomeUnknown(t *testing.T) {
 
 		next := f.Lease(key)
 		require.True(t, next.OutcomeUnknown, name)
-		require.Equal(t, []int{1, 1}, []int{next.Attempts, next.Internal.Expirations}, name)
-		require.Equal(t, first.Internal.ClaimedAt, next.Internal.FirstSentAt, name)
+		require.Equal(t, []int{1, 1}, []int{next.Attempts, next.Expirations}, name)
+		require.Equal(t, first.ClaimedAt, next.FirstSentAt, name)
 		require.Equal(t, name == "takeover", slices.Contains(f.EventTypes(key), "taken_over"))
 
 		require.NoError(t, next.Finish(ctx, nil, once.Snooze(time.Hour)))
@@ -143,7 +142,7 @@ func TestRun_IsolatesOperationsThatKeepCrashing(t *testing.T) {
 	transfer.Handle(f.Client, func(_ context.Context, op *once.Op, _ optest.Params) (string, error) {
 		if op.Key == first {
 			postponed := f.MustRun(second)
-			assert.Equal(t, []any{once.Waiting, 3}, []any{postponed.State, postponed.Internal.Failures})
+			assert.Equal(t, []any{once.Waiting, 3}, []any{postponed.State, postponed.Failures})
 			assert.True(t, f.MustRun(takenOver).Succeeded())
 
 			timeline := f.EventTypes(second)
@@ -152,7 +151,7 @@ func TestRun_IsolatesOperationsThatKeepCrashing(t *testing.T) {
 				assert.Equal(t, 1, f.MustSweep())
 			}
 			assert.Equal(t, timeline, f.EventTypes(second), "waiting for a turn leaves no events")
-			assert.EqualValues(t, 3, f.Read(second).Internal.Claims)
+			assert.EqualValues(t, 3, f.Read(second).Claims)
 		}
 		return "ok", nil
 	})
@@ -182,7 +181,7 @@ func TestRun_MarksStuckOnInvalidParams(t *testing.T) {
 	f.Exec(`UPDATE operations SET params = '{"amount": "many"}'`)
 	op := f.MustRun(key)
 	require.Equal(t, once.ReasonInvalidParams, op.Reason)
-	require.Nil(t, op.Internal.FirstSentAt)
+	require.Nil(t, op.FirstSentAt)
 }
 
 func TestRun_LeavesANewKindToNewerWorkers(t *testing.T) {

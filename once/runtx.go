@@ -58,7 +58,7 @@ func (k Kind[P, R]) RunTx(
 		return TxResult[R]{}, err
 	}
 	local := localRun{client: c, opts: orZero(opts), op: op}
-	local.op.Internal.Fingerprint = cmp.Or(local.opts.Fingerprint, op.Internal.Fingerprint)
+	local.op.Fingerprint = cmp.Or(local.opts.Fingerprint, op.Fingerprint)
 	last, runErr := local.run(context.WithValue(ctx, contextKey{}, op.Key), k.effectOf(fn))
 	value, err := k.Result(last.op)
 	return TxResult[R]{Operation: last.op, Value: value, Replayed: last.status == txReplayed}, cmp.Or(runErr, err)
@@ -176,7 +176,7 @@ func (r localRun) try(ctx context.Context, tx pgx.Tx, write txWrite) (txAttempt,
 
 	live := state.exists && !state.expired()
 	switch {
-	case live && state.stored.Internal.Fingerprint != op.Internal.Fingerprint:
+	case live && state.stored.Fingerprint != op.Fingerprint:
 		return txAttempt{txRejected, state.stored}, claiming(ErrFingerprint)
 	case live && state.stored.State != Done:
 		return txAttempt{txRejected, state.stored}, claiming(ErrInFlight)
@@ -226,7 +226,7 @@ type keyState struct {
 }
 
 func (k keyState) expired() bool {
-	return k.stored.Internal.ExpiresAt != nil && !k.stored.Internal.ExpiresAt.After(k.now)
+	return k.stored.ExpiresAt != nil && !k.stored.ExpiresAt.After(k.now)
 }
 
 // lockKey tries to lock a key for the rest of tx and reads its operation. The read is a separate statement so that
@@ -238,7 +238,7 @@ func (c *Client) lockKey(ctx context.Context, tx pgx.Tx, key Key) (k keyState, e
 	batch.Queue(c.schema.Qualify(`SELECT `+store.Columns+` FROM /* schema */operations WHERE op_key = $1`), key).
 		Query(func(rows pgx.Rows) (err error) {
 			if k.exists = rows.Next(); k.exists {
-				k.stored, err = rowToOperation(rows)
+				k.stored, err = pgx.RowToStructByName[Operation](rows)
 			}
 			return err
 		})
@@ -263,7 +263,7 @@ func deleteOperation(ctx context.Context, db store.DB, key Key) error {
 // insertDone writes the finished operation. The primary key is what guarantees a single effect; the advisory lock
 // only avoids wasted work. On a conflict insertDone returns an error, which rolls the effect back.
 func (r localRun) insertDone(ctx context.Context, tx pgx.Tx, op Operation) (txAttempt, error) {
-	op.State, op.Internal.Fence, op.Internal.Claims, op.Internal.Traceparent = Done, 1, 1, traceparent(ctx)
+	op.State, op.Fence, op.Claims, op.Traceparent = Done, 1, 1, traceparent(ctx)
 	// The JSON is read back because jsonb normalizes it, and a replay must return the same bytes.
 	err := r.client.schema.On(tx).QueryRow(ctx, `
 		WITH moment AS (
@@ -289,12 +289,12 @@ func (r localRun) insertDone(ctx context.Context, tx pgx.Tx, op Operation) (txAt
 		FROM done`,
 		pgx.NamedArgs{
 			"key": op.Key, "kind": op.Kind, "identity": string(op.Identity), "params": string(op.Params),
-			"subject_type": op.SubjectType, "subject_id": op.SubjectID, "fingerprint": op.Internal.Fingerprint,
+			"subject_type": op.SubjectType, "subject_id": op.SubjectID, "fingerprint": op.Fingerprint,
 			"outcome": op.Outcome, "result": string(op.Result), "error": op.Error, "location": op.Location,
 			"created_at": op.CreatedAt, "ttl": r.opts.TTL, "owner": r.client.config.Owner, "source": r.opts.Source,
-			"request_id": r.opts.RequestID, "traceparent": op.Internal.Traceparent,
-		}).Scan(&op.Identity, &op.Params, &op.Result, &op.Internal.DeadlineAt,
-		&op.UpdatedAt, &op.FinishedAt, &op.Internal.ExpiresAt)
+			"request_id": r.opts.RequestID, "traceparent": op.Traceparent,
+		}).Scan(&op.Identity, &op.Params, &op.Result, &op.DeadlineAt,
+		&op.UpdatedAt, &op.FinishedAt, &op.ExpiresAt)
 	if errors.Is(err, pgx.ErrNoRows) {
 		return txAttempt{status: txBusy}, fmt.Errorf("completing %s %s: %w", op.Kind, op.Key, ErrInFlight)
 	}
@@ -313,7 +313,7 @@ func (r localRun) insertStuck(ctx context.Context, tx pgx.Tx, op Operation) erro
 			state, reason, outcome_unknown, error)
 		VALUES ($1, $2, $3::text::jsonb, $4, $5, $6::text::jsonb, $7, 'stuck', 'transaction_ended', true, $8)
 		ON CONFLICT (op_key) DO NOTHING`,
-		op.Key, op.Kind, string(op.Identity), op.SubjectType, op.SubjectID, string(op.Params), op.Internal.Fingerprint,
+		op.Key, op.Kind, string(op.Identity), op.SubjectType, op.SubjectID, string(op.Params), op.Fingerprint,
 		cause.Error())
 	return fmt.Errorf("completing %s %s: %w", op.Kind, op.Key, errors.Join(cause, err))
 }

@@ -42,7 +42,7 @@ func TestRunTx_RunsOnceUnderContention(t *testing.T) {
 
 	stored, err := transfer.RunTx(ctx, f.Client, params(1, 200), nil, insertEffect)
 	require.ErrorIs(t, err, once.ErrFingerprint)
-	require.EqualValues(t, 15, stored.Internal.Replays)
+	require.EqualValues(t, 15, stored.Replays)
 	require.Equal(t, 1, f.Count(`effects`))
 }
 

@@ -31,7 +31,7 @@ func (op *Op) reach(value string) {
 // repeat that step's effect under another name.
 func (op *Op) checkReached() error {
 	var values map[string]json.RawMessage
-	_ = json.Unmarshal(op.Internal.Checkpoint, &values) // there may be none
+	_ = json.Unmarshal(op.Checkpoint, &values) // there may be none
 	for _, key := range slices.Sorted(maps.Keys(values)) {
 		prefix, name, _ := strings.Cut(key, ":")
 		isStep, waiver := prefix+":" == stepPrefix || prefix+":" == adapterStepPrefix, waivedPrefix+key
@@ -68,36 +68,4 @@ func (op *Op) forget(name string) {
 	if op.load(name, &value) == nil && value != nil && op.values[name] == nil {
 		op.store(name, nil)
 	}
-}
-
-// beginStep is onceshared.BeginStep.
-func (op *Op) beginStep(name string) (end func(*error)) {
-	if op.ownProtocol {
-		return func(*error) {}
-	}
-	op.accepted, op.adapterStep = true, adapterStepPrefix+name
-	op.reach(op.adapterStep)
-	return func(err *error) {
-		if *err == nil {
-			op.accepted, op.steps = false, append(op.steps, "")
-			op.store(op.adapterStep, true)
-			op.store(effectName, true)
-		}
-	}
-}
-
-// recordStep is onceshared.RecordStep.
-func (op *Op) recordStep() (isNew bool, _ error) {
-	if op.ownProtocol || op.CancelRequested {
-		return false, nil
-	}
-	var recorded bool
-	if err := op.load(op.adapterStep, &recorded); err != nil || recorded {
-		return false, err
-	}
-	if err := op.checkReached(); err != nil {
-		return false, err
-	}
-	op.store(op.adapterStep, true)
-	return true, nil
 }

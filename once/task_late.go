@@ -18,14 +18,6 @@ type lateTasks struct {
 	markAdded context.CancelFunc
 }
 
-func init() {
-	store.AddTask = func(op any, name string, interval time.Duration, run func(context.Context) error) {
-		late := &op.(*Op).client.late
-		late.byName.LoadOrStore(name, task{name: name, row: name, interval: interval, run: run})
-		late.markAdded()
-	}
-}
-
 func (c *Client) runLateTasks(ctx context.Context) {
 	for _, t := range c.late.byName.Range {
 		c.runTask(ctx, t.(task))

@@ -84,17 +84,17 @@ func traceparent(ctx context.Context) string {
 // observe starts the lease's span in the operation's own trace. If something else prompted the claim, such as a
 // webhook, the span links to that trace. end takes the Op that has ended the lease.
 func (op *Op) observe(ctx context.Context) (_ context.Context, end func(*Op, error)) {
-	if op.Internal.Failures > 0 {
+	if op.Failures > 0 {
 		takeovers.Add(ctx, 1)
 	}
 
 	var links []trace.Link
-	own := propagation.TraceContext{}.Extract(ctx, propagation.MapCarrier{"traceparent": op.Internal.Traceparent})
+	own := propagation.TraceContext{}.Extract(ctx, propagation.MapCarrier{"traceparent": op.Traceparent})
 	if trace.SpanContextFromContext(own).TraceID() != trace.SpanContextFromContext(ctx).TraceID() {
 		links, ctx = append(links, trace.LinkFromContext(ctx)), own
 	}
 	ctx, span := tracer.Start(ctx, "operation "+op.Kind, trace.WithLinks(links...), trace.WithAttributes(
-		attribute.String("operation.key", string(op.Key)), attribute.Int64("operation.fence", op.Internal.Fence)))
+		attribute.String("operation.key", string(op.Key)), attribute.Int64("operation.fence", op.Fence)))
 
 	return ctx, func(op *Op, err error) {
 		defer span.End()

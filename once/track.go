@@ -22,18 +22,6 @@ type CallInfo struct {
 	Note       string `json:"note,omitempty"`        // explanation for operators
 }
 
-// trackOutsideStep is onceshared.Track.
-func (op *Op) trackOutsideStep(ctx context.Context, fn func(ctx context.Context) (CallInfo, error)) error {
-	if op.neverDue() && !op.accepted {
-		return Cancel(errAbandoned)
-	}
-	if op.CancelRequested && !op.accepted {
-		return op.cannotAsk()
-	}
-	op.tracked = true
-	return op.track(ctx, fn)
-}
-
 func (op *Op) track(ctx context.Context, fn func(ctx context.Context) (CallInfo, error)) error {
 	if store.IsWithoutEffects(ctx) {
 		return invalidStep("a Sync handler must read with your own SDK, and enqueue an operation for any effect")

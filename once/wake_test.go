@@ -12,7 +12,6 @@ import (
 	"once"
 	"once/internal/optest"
 	"once/onceadmin"
-	"once/onceshared"
 )
 
 var (
@@ -21,9 +20,9 @@ var (
 )
 
 // claimDue claims an operation as a delivery does.
-func claimDue(f optest.Fixture, key once.Key) onceshared.Lease {
+func claimDue(f optest.Fixture, key once.Key) once.Lease {
 	f.T.Helper()
-	op, err := onceshared.Claim(ctx, f.Client, key, onceshared.RunOptions{})
+	op, err := f.Claim(ctx, key, nil)
 	require.NoError(f.T, err)
 	return op
 }
@@ -41,7 +40,7 @@ func TestWake_RunsOneStatusCheck(t *testing.T) {
 		ended := f.Enqueue(test.name)
 		before := f.Finish(ended, test.end)
 		require.NoError(t, f.Wake(ctx, ended))
-		require.Equal(t, before.Internal.DeadlineAt, f.Read(ended).Internal.DeadlineAt)
+		require.Equal(t, before.DeadlineAt, f.Read(ended).DeadlineAt)
 
 		running := f.Lease(f.Enqueue(test.name + " after the wake-up"))
 		require.NoError(t, f.Wake(ctx, running.Key))
@@ -50,14 +49,14 @@ func TestWake_RunsOneStatusCheck(t *testing.T) {
 		require.Len(t, sweep(f), 2, test.name)
 		for _, key := range []once.Key{ended, running.Key} {
 			check := claimDue(f, key)
-			require.Equal(t, []any{true, test.reason, before.Internal.Errors},
-				[]any{onceshared.IsStatusCheck(check.Op), check.Reason, check.Internal.Errors})
+			require.Equal(t, []any{true, test.reason, before.Errors},
+				[]any{check.IsStatusCheck(), check.Reason, check.Errors})
 			require.Nil(t, check.ConsentedAt)
 			require.NoError(t, check.Finish(ctx, nil, once.Snooze(time.Hour)))
 			require.Equal(t, once.Waiting, check.State)
 
 			f.MakeDue(key)
-			require.False(t, onceshared.IsStatusCheck(claimDue(f, key).Op), "the retry after the check")
+			require.False(t, claimDue(f, key).IsStatusCheck(), "the retry after the check")
 		}
 	}
 }
@@ -69,7 +68,7 @@ func TestWake_SurvivesCrashes(t *testing.T) {
 	require.NoError(t, f.Wake(ctx, key))
 	for range 2 {
 		f.MakeDue(key)
-		require.True(t, onceshared.IsStatusCheck(claimDue(f, key).Op))
+		require.True(t, claimDue(f, key).IsStatusCheck())
 	}
 }
 
@@ -99,7 +98,7 @@ func TestWake_LeavesOtherOperationsAlone(t *testing.T) {
 
 	require.NoError(t, f.Commands.Retry(ctx, running.Operation, nil))
 	require.NoError(t, f.Wake(ctx, running.Key))
-	require.False(t, onceshared.IsStatusCheck(claimDue(f, running.Key).Op), "an operator's retry stays one")
+	require.False(t, claimDue(f, running.Key).IsStatusCheck(), "an operator's retry stays one")
 
 	require.ErrorIs(t, f.Wake(ctx, "unknown"), once.ErrNotFound)
 }

@@ -70,7 +70,7 @@ func (op *Op) checkpoint(ctx context.Context, c change) error {
 	op.lease.extend(updated.sentAt.Add(ttl))
 	op.UpdatedAt, op.DueAt, op.CancelRequested = updated.UpdatedAt, updated.DueAt, updated.CancelRequested
 	op.ConsentedAt = updated.ConsentedAt // consent to send must not pass for consent to a later Abandon
-	op.Internal.Checkpoint, op.ProviderRef = updated.Checkpoint, updated.ProviderRef
+	op.Checkpoint, op.ProviderRef = updated.Checkpoint, updated.ProviderRef
 	op.Error, op.calls = updated.Error, nil
 	return nil
 }
@@ -177,14 +177,14 @@ func (op *Op) writeFailed(ctx context.Context, action string, err error) error {
 		err, op.ended = ErrLeaseLost, ErrLeaseLost
 		op.recordFenced(ctx, action)
 	}
-	return fmt.Errorf("%s %s %s with fencing token %d: %w", action, op.Kind, op.Key, op.Internal.Fence, err)
+	return fmt.Errorf("%s %s %s with fencing token %d: %w", action, op.Kind, op.Key, op.Fence, err)
 }
 
 // recordFenced records a rejected write, with the provider calls that it would have stored.
 func (op *Op) recordFenced(ctx context.Context, action string) {
 	fencedWrites.Add(ctx, 1)
 	op.client.config.Logger.WarnContext(ctx, "lease lost",
-		"kind", op.Kind, "op_key", op.Key, "fence", op.Internal.Fence)
+		"kind", op.Kind, "op_key", op.Key, "fence", op.Fence)
 
 	type timedCall struct {
 		CallInfo
@@ -192,7 +192,7 @@ func (op *Op) recordFenced(ctx context.Context, action string) {
 	}
 	var calls []timedCall
 	for _, e := range op.calls {
-		at := op.Internal.ClaimedAt.Add(time.Duration(e.OffsetUS) * time.Microsecond)
+		at := op.ClaimedAt.Add(time.Duration(e.OffsetUS) * time.Microsecond)
 		calls = append(calls, timedCall{e.Detail.(CallInfo), at})
 	}
 
@@ -203,5 +203,5 @@ func (op *Op) recordFenced(ctx context.Context, action string) {
 	_, _ = op.client.db.Exec(ctx, `
 		INSERT INTO /* schema */operation_events (op_key, type, fence, owner, detail)
 		VALUES ($1, 'fenced_off', $2, $3, jsonb_strip_nulls($4::text::jsonb))`,
-		op.Key, op.Internal.Fence, op.client.config.Owner, string(detail))
+		op.Key, op.Fence, op.client.config.Owner, string(detail))
 }

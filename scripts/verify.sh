@@ -34,7 +34,7 @@ $GO run ./cmd/shop config | cmp -s - docs/config.md || fail "docs/config.md is o
 
 $GO -C once run ./internal/listapi . onceriver >"$work/api.txt"
 diff once/api.txt "$work/api.txt" || fail "the library's API has changed; if you meant that, run make generate"
-if grep -E '^(once|oncestripe|onceadmin)\..*/stripe-go/' once/api.txt; then
+if grep -E '^(once|oncestripe|onceadmin)\..*/stripe-go/' once/api.txt | grep -v '^oncestripe\.Requests\.'; then
 	fail "these names expose a stripe-go type, which would tie a service to the library's version of it"
 fi
 

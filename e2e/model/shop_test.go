@@ -16,7 +16,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"once"
-	"once/onceshared"
 	"once/oncestripe"
 	"shop/internal/backoffice/actions"
 	"shop/internal/backoffice/auth"
@@ -107,7 +106,7 @@ func newShop(t *testing.T) *shop {
 
 	s := &shop{ctx: ctx, pool: pool, inst: inst, orders: orders.NewStore(pool)}
 	s.ops = once.NewClient(pool,
-		onceshared.WithHooks(once.Config{LeaseTTL: time.Minute, Logger: discardLog}, fault.Hooks))
+		&once.Config{LeaseTTL: time.Minute, Logger: discardLog, Hooks: fault.Hooks})
 	s.events = payments.NewEvents(pool, s.ops, inst, discardLog)
 	s.payments = new(payments.Service) // replaced for each task
 	s.payments.Register(s.ops)

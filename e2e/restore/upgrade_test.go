@@ -18,7 +18,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"once"
-	"once/onceshared"
 	"once/oncestripe"
 	"once/stripesim"
 	"shop/internal/dev/fault"
@@ -94,8 +93,7 @@ func TestUpgrade_ReadsTheCheckpointsOfEachRelease(t *testing.T) {
 	} {
 		names := strings.Split(path, ".")
 		checkpoint := `{"` + strings.Join(names, `":{"`) + `":[]` + strings.Repeat("}", len(names))
-		details := onceshared.Details{Checkpoint: json.RawMessage(checkpoint)}
-		op := &once.Op{Operation: once.Operation{Internal: details}}
+		op := &once.Op{Operation: once.Operation{Checkpoint: json.RawMessage(checkpoint)}}
 
 		var err error
 		assert.NotPanics(t, func() { // op has no lease, so a run that gets past the checkpoint cannot go on

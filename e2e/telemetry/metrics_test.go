@@ -18,7 +18,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"once"
-	"once/onceshared"
 	"shop/internal/platform/alerts"
 )
 
@@ -58,7 +57,7 @@ func TestMetrics_AnswerDashboardQueries(t *testing.T) {
 	example := once.NewKind[int, any]("example", func(n int) once.ID { return once.ID{"n": n} })
 	key, err := example.Enqueue(t.Context(), ops, 1, nil)
 	require.NoError(t, err)
-	op, err := onceshared.Claim(t.Context(), ops, key, onceshared.RunOptions{})
+	op, err := ops.Claim(t.Context(), key, nil)
 	require.NoError(t, err)
 	require.NoError(t, op.Finish(t.Context(), nil, once.MarkStuck(nil)))
 

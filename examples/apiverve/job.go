@@ -16,7 +16,6 @@ import (
 
 	"once"
 	"once/onceadmin"
-	"once/onceshared"
 	"shop/internal/platform/backoff"
 	"shop/internal/platform/postgres"
 )
@@ -145,11 +144,11 @@ func (j *job) enqueue(ctx context.Context, items []item) (keys []once.Key, err e
 // attempt sends the items that it can lease in one request. It returns an error if the job must stop.
 func (j *job) attempt(ctx context.Context, keys []once.Key, items []item) error {
 	var (
-		batch   []onceshared.Lease
+		batch   []once.Lease
 		claimed []item
 	)
 	for i, key := range keys {
-		op, err := onceshared.Claim(ctx, j.ops, key, onceshared.RunOptions{Source: "schedule"})
+		op, err := j.ops.Claim(ctx, key, &once.RunOptions{Source: "schedule"})
 		if once.IsSkipped(err) {
 			continue
 		}
@@ -186,11 +185,11 @@ func (j *job) attempt(ctx context.Context, keys []once.Key, items []item) error 
 
 // trackAll calls send once, inside every operation's Track. That renews all of the leases while the request is in
 // flight, and adds call to each timeline.
-func trackAll(ctx context.Context, ops []onceshared.Lease, call once.CallInfo, send func(context.Context) error) error {
+func trackAll(ctx context.Context, ops []once.Lease, call once.CallInfo, send func(context.Context) error) error {
 	if len(ops) == 0 {
 		return send(ctx)
 	}
-	return onceshared.Track(ctx, ops[0].Op, func(ctx context.Context) (once.CallInfo, error) {
+	return ops[0].Adapter().Track(ctx, func(ctx context.Context) (once.CallInfo, error) {
 		return call, trackAll(ctx, ops[1:], call, send)
 	})
 }
@@ -200,7 +199,7 @@ func shouldResend(code int) bool {
 }
 
 // store ends an item's lease.
-func (j *job) store(ctx context.Context, op onceshared.Lease, r result) error {
+func (j *job) store(ctx context.Context, op once.Lease, r result) error {
 	if shouldResend(r.Code) {
 		return op.Finish(ctx, nil, &once.SnoozeError{Reason: "resend", OutcomeUnknown: r.Code == noResponse})
 	}

@@ -17,7 +17,6 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"once"
-	"once/onceshared"
 	"shop/internal/backoffice/actions"
 	"shop/internal/jobs"
 	"shop/internal/orders"
@@ -60,10 +59,10 @@ func open(ctx context.Context, c DatabaseConfig, role string, opts once.Config) 
 	if err != nil {
 		return nil, err
 	}
-	config := onceshared.WithHooks(opts, onceshared.Hooks{InTx: postgres.InTx, Fault: faultpoint.At})
+	opts.Hooks = once.Hooks{InTx: postgres.InTx, Fault: faultpoint.At}
 	db := &DB{
 		Pool: pool, connector: connector, log: opts.Logger,
-		orders: orders.NewStore(pool), ops: once.NewClient(pool, config),
+		orders: orders.NewStore(pool), ops: once.NewClient(pool, &opts),
 	}
 
 	if err = migrations.CheckApplied(ctx, pool); err == nil {

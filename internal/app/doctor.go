@@ -12,7 +12,7 @@ import (
 	"github.com/jackc/pgerrcode"
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"once/oncestripe/stripeshared"
+	"once/oncestripe"
 	"shop/internal/orders"
 	"shop/internal/payments"
 	"shop/internal/payments/stripe"
@@ -136,7 +136,7 @@ func (d *doctor) checkStripe(ctx context.Context) {
 
 	err := stripe.NewGateway(d.gatewayConfig()).CheckAccess(ctx)
 	fix := "Check that this host can reach Stripe. Leave STRIPE_API_BASE unset unless you run the simulator."
-	if err != nil && stripeshared.Diagnose(err).Unauthorized {
+	if err != nil && oncestripe.AsError(err).Unauthorized() {
 		fix = "Set STRIPE_SECRET_KEY to a key from https://dashboard.stripe.com/apikeys. " +
 			"If it is restricted, grant the permission that the error names."
 	}

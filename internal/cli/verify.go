@@ -5,9 +5,9 @@ import (
 	"errors"
 	"fmt"
 
-	"once/onceadmin/adminshared"
 	"shop/internal/app"
 	"shop/internal/platform/jsonbody"
+	"shop/internal/platform/opstore"
 )
 
 // VerifyCmd is the verify command.
@@ -68,7 +68,7 @@ type opkeyCmd struct {
 }
 
 func (c *opkeyCmd) Run(e *Env) error {
-	key, canonical, err := adminshared.DeriveKey(c.Kind, jsonbody.TrimBOM([]byte(c.Identity)))
+	key, canonical, err := opstore.DeriveKey(c.Kind, jsonbody.TrimBOM([]byte(c.Identity)))
 	if err != nil {
 		return err
 	}

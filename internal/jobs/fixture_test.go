@@ -20,7 +20,6 @@ import (
 
 	"once"
 	"once/onceriver"
-	"once/onceshared"
 	"shop/internal/dev/fault"
 	"shop/internal/dev/testutil/dbtest"
 	"shop/internal/dev/testutil/simtest"
@@ -73,9 +72,10 @@ func newFixture(t *testing.T) *fixture {
 	inst, err := installation.Load(f.ctx, pool)
 	require.NoError(t, err)
 	f.installationID = inst.ID
-	f.ops = once.NewClient(pool, onceshared.WithHooks(once.Config{
+	f.ops = once.NewClient(pool, &once.Config{
 		Owner: "test", LeaseTTL: time.Minute, Logger: log,
-	}, fault.Hooks))
+		Hooks: fault.Hooks,
+	})
 	f.gateway = stripe.NewGateway(stripe.Config{
 		SecretKey: "sk_test_jobs", BaseURL: f.stripeURL, Timeout: 30 * time.Second, Installation: inst.ID,
 	})

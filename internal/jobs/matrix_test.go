@@ -17,7 +17,6 @@ import (
 	"once"
 	"once/oncehttp"
 	"once/oncestripe"
-	"once/oncestripe/stripeshared"
 	"shop/internal/dev/fault"
 	"shop/internal/orders"
 	"shop/internal/payments"
@@ -71,7 +70,7 @@ func newScenario(f *fixture, name string) *scenario {
 			ID: fmt.Sprint("orphan-", name, manualCapture), Amount: 777, Currency: "usd", PaymentMethod: visa,
 			ManualCapture: manualCapture,
 		}
-		requests := stripeshared.RequestsOf(f.gateway.Client())
+		requests := f.gateway.Client().Requests()
 		pi, _, err := requests.CreateIntent(f.ctx, payment, 1)
 		require.NoError(f.t, err)
 		_, _, err = requests.ConfirmIntent(f.ctx, payment.ID, pi.ID, payment)

@@ -10,7 +10,6 @@ import (
 
 	"once"
 	"once/onceadmin"
-	"once/onceadmin/adminshared"
 	"shop/internal/orders"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/apperr"
@@ -102,7 +101,7 @@ func (c *Comparer) wake(ctx context.Context, charge Charge, pi *sdk.PaymentInten
 			return err
 		}
 		if op.State == once.Stuck && stripe.Funded(pi) && op.Reason != ReasonAmountMismatch {
-			err := adminshared.Resume(ctx, tx, op)
+			err := onceadmin.NewCommands(tx).Resume(ctx, op)
 			if err != nil && !errors.Is(err, onceadmin.ErrStateChanged) {
 				return err
 			}

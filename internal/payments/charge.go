@@ -13,7 +13,6 @@ import (
 
 	"once"
 	"once/oncestripe"
-	"once/oncestripe/stripeshared"
 	"shop/internal/orders"
 	"shop/internal/outbox"
 	"shop/internal/payments/stripe"
@@ -87,13 +86,13 @@ func (s *Service) charge(ctx context.Context, op *once.Op, p ChargeParams) (_ Ch
 	payment := p.Payment()
 	payment.Since = cmp.Or(p.PlacedAt, op.CreatedAt)
 	payment.Timeout = 20 * time.Hour // after which the customer no longer expects the charge
-	history := stripeshared.History{Generation: p.Generation, SingleAttempt: p.isAdditional()}
+	history := oncestripe.History{Generation: p.Generation, SingleAttempt: p.isAdditional()}
 	if history.Known, err = unclaimedIntents(ctx, s.pool, payment.ID); err != nil {
 		return ChargeResult{}, err // never final, so it needs no OnFailure
 	}
 
 	// Create a PaymentIntent, checkpoint its ID and confirm it. After a crash, this continues from the checkpoint.
-	charged, err := stripeshared.Charge(ctx, s.stripe, op, payment, history)
+	charged, err := s.stripe.Requests().Charge(ctx, op, payment, history)
 	intent := stripe.IntentOf(charged.Object)
 	switch {
 	case errors.Is(err, oncestripe.ErrAmountMismatch):
@@ -138,7 +137,7 @@ func (s *Service) charge(ctx context.Context, op *once.Op, p ChargeParams) (_ Ch
 }
 
 // chargeResult describes an attempt that has ended with err.
-func chargeResult(p ChargeParams, charged stripeshared.Charged, intent *sdk.PaymentIntent, err error) ChargeResult {
+func chargeResult(p ChargeParams, charged oncestripe.ChargeDetails, intent *sdk.PaymentIntent, err error) ChargeResult {
 	result := ChargeResult{
 		PaymentIntent: intent.ID, Amount: p.Amount, Currency: p.Currency,
 		Adopted: charged.Adopted, NextGeneration: charged.NextGeneration,
@@ -187,7 +186,7 @@ func (s *Service) recordInitialCharge(ctx context.Context, tx pgx.Tx, op *once.O
 	if err != nil {
 		return err
 	}
-	if op.Internal.Claims == 1 {
+	if op.Claims == 1 {
 		return nil
 	}
 	return orders.RestoreStock(ctx, tx, p.OrderID) // before 0.3.0, a stuck charge released its order's stock

@@ -76,7 +76,7 @@ type ChargeResult struct {
 	Currency       string `json:"currency"`
 	Status         string `json:"status,omitempty"`       // PaymentAuthorized after an authorization, otherwise empty
 	DeclineCode    string `json:"decline_code,omitempty"` // why the attempt failed
-	Adopted        bool   `json:"adopted,omitzero"`       // see stripeshared.Charged
+	Adopted        bool   `json:"adopted,omitzero"`       // see oncestripe.ChargeDetails
 	NextGeneration int    `json:"next_generation"`        // likewise
 }
 

@@ -44,7 +44,7 @@ type Charge struct {
 
 	// Set when the attempt ends.
 	Outcome        once.Outcome
-	Adopted        bool // see stripeshared.Charged
+	Adopted        bool // see oncestripe.ChargeDetails
 	NextGeneration int  // likewise
 
 	// From its payment.

@@ -12,7 +12,6 @@ import (
 
 	"once"
 	"once/oncestripe"
-	"once/oncestripe/stripeshared"
 	"shop/internal/orders"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/money"
@@ -134,5 +133,5 @@ func (s *Service) fullyReturned(ctx context.Context, op *once.Op, intent *sdk.Pa
 			returned += r.Amount
 		}
 	}
-	return returned >= intent.AmountReceived, stripeshared.Decide(op, err)
+	return returned >= intent.AmountReceived, oncestripe.Decide(op, err)
 }

@@ -12,7 +12,6 @@ import (
 
 	"once"
 	"once/oncestripe"
-	"once/oncestripe/stripeshared"
 	"shop/internal/orders"
 	"shop/internal/payments"
 	pt "shop/internal/payments/paymentstest"
@@ -36,7 +35,7 @@ func TestCharge_RecoversFromAFailedCommit(t *testing.T) {
 			require.Equal(t, orders.Placed, f.Order(order).State)
 
 			f.Exec(`DROP TRIGGER fail ON operations; UPDATE operations SET due_at = clock_timestamp()`)
-			require.EqualValues(t, 2, f.Run(key).Internal.Fence)
+			require.EqualValues(t, 2, f.Run(key).Fence)
 			f.RequirePaidOnce(order, key)
 		})
 	}
@@ -186,7 +185,7 @@ func TestCharge_IdempotencyErrorIsNotADecline(t *testing.T) {
 	_, key = f.Place(pt.Visa)
 	replaced = runWithFault(f, key, "html_502", pt.ConfirmIntent).ProviderRef
 	f.Fault("error_500_without_effect", pt.ConfirmIntent, 1)
-	requests := stripeshared.RequestsOf(f.Gateway.Client())
+	requests := f.Gateway.Client().Requests()
 	_, _, err := requests.ConfirmIntent(t.Context(), key.Call("confirm-"+replaced), replaced,
 		oncestripe.Payment{PaymentMethod: pt.Declined})
 	require.Error(t, err)

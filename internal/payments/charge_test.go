@@ -13,14 +13,12 @@ import (
 	sdk "github.com/stripe/stripe-go/v76"
 
 	"once"
-	"once/onceadmin/adminshared"
-	"once/onceshared"
-	"once/oncestripe/stripeshared"
 	"shop/internal/dev/testutil/dbtest"
 	"shop/internal/orders"
 	"shop/internal/payments"
 	pt "shop/internal/payments/paymentstest"
 	"shop/internal/payments/stripe"
+	"shop/internal/platform/opstore"
 )
 
 // https://github.com/stripe/stripe-php/issues/246: metadata must not grow with the order.
@@ -46,7 +44,7 @@ func TestCharge_CreatesConfirmsAndRecords(t *testing.T) {
 // https://github.com/tempoxyz/pympp/pull/155
 func TestChargeKey_DependsOnlyOnThePublicID(t *testing.T) {
 	t.Parallel()
-	want, _, err := adminshared.DeriveKey("charge", []byte(`{"orderId": "ord_x", "attempt": 1}`))
+	want, _, err := opstore.DeriveKey("charge", []byte(`{"orderId": "ord_x", "attempt": 1}`))
 	require.NoError(t, err)
 	for number, card := range map[int]string{1001: "pm_a", 1002: "pm_b"} {
 		request, err := payments.ChargeRequestFor(fmt.Appendf(nil, `{
@@ -67,7 +65,7 @@ func TestCharge_ConcurrentDeliveriesChargeOnce(t *testing.T) {
 	var wg sync.WaitGroup
 	for i := range 12 {
 		wg.Go(func() {
-			_, err := onceshared.Run(t.Context(), f.Ops, key, onceshared.RunOptions{Early: i%2 == 0})
+			_, err := f.Ops.Run(t.Context(), key, &once.RunOptions{Early: i%2 == 0})
 			assert.True(t, err == nil || once.IsSkipped(err), err)
 		})
 	}
@@ -188,11 +186,11 @@ func TestCharge_PollsProcessingLessOftenWithAge(t *testing.T) {
 
 	f.Advance(6 * time.Hour)
 	op = f.Run(key)
-	require.Greater(t, op.Internal.DeadlineAt, *op.DueAt, "the wait is expected")
+	require.Greater(t, op.DeadlineAt, *op.DueAt, "the wait is expected")
 
 	f.Advance(90 * time.Hour)
 	op = f.Run(key)
-	require.Less(t, op.Internal.DeadlineAt, op.UpdatedAt, "it needs attention")
+	require.Less(t, op.DeadlineAt, op.UpdatedAt, "it needs attention")
 	require.Equal(t, time.Hour, op.DueAt.Sub(op.UpdatedAt).Round(time.Minute))
 }
 
@@ -222,7 +220,7 @@ func TestCharge_RejectedRequestIsStuckThenFails(t *testing.T) {
 func createUnderKey(f *pt.Fixture, key once.Key, amount int64) string {
 	params := f.Params(key).Payment()
 	params.Amount, params.Description = amount, "another description"
-	intent, _, err := stripeshared.RequestsOf(f.Gateway.Client()).CreateIntent(f.T.Context(), params, 1)
+	intent, _, err := f.Gateway.Client().Requests().CreateIntent(f.T.Context(), params, 1)
 	require.NoError(f.T, err)
 	return intent.ID
 }

@@ -11,7 +11,7 @@ import (
 	sdk "github.com/stripe/stripe-go/v76"
 
 	"once"
-	"once/oncestripe/stripeshared"
+	"once/oncestripe"
 	"shop/internal/orders"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/money"
@@ -190,7 +190,7 @@ func (c *Comparer) RecheckOrphan(ctx context.Context, intent string) (resolved b
 	}
 
 	pi, _, err := c.gateway.RetrieveIntent(ctx, intent)
-	if stripeshared.IsNotFound(err) {
+	if oncestripe.IsNotFound(err) {
 		return false, nil // this does not show that the funds were returned
 	}
 	if err != nil {

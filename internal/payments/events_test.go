@@ -53,7 +53,7 @@ func TestEvents_DeduplicatesConcurrentDeliveries(t *testing.T) {
 	fromOtherEndpoint.APIVersion = "2015-02-18"
 	op := f.Receive(fromOtherEndpoint)
 	require.True(t, op.Succeeded())
-	require.EqualValues(t, 9, op.Internal.Replays)
+	require.EqualValues(t, 9, op.Replays)
 	require.Equal(t, 1, f.Messages(payments.TopicCheck))
 }
 
@@ -138,7 +138,7 @@ func TestEvents_FailureStoresNothing(t *testing.T) {
 	require.Zero(t, f.Messages(payments.TopicCheck))
 
 	f.Exec(`ALTER TABLE event_bodies DROP CONSTRAINT broken`)
-	require.Zero(t, f.Receive(succeededEvent(f, order.PublicID)).Internal.Replays)
+	require.Zero(t, f.Receive(succeededEvent(f, order.PublicID)).Replays)
 	require.Equal(t, 1, f.Messages(payments.TopicCheck))
 }
 

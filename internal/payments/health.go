@@ -10,7 +10,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"once"
-	"once/onceadmin/adminshared"
+	"once/onceadmin"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/postgres"
 )
@@ -74,7 +74,7 @@ func (r *HealthReporter) RunOnce(ctx context.Context) error {
 			"from", r.breaker, "to", health.Breaker, "last_error", health.LastError)
 	}
 	if health.Breaker != r.breaker && health.Breaker == stripe.BreakerClosed {
-		_, err := adminshared.Reschedule(ctx, r.pool, adminshared.RescheduleParams{
+		_, err := onceadmin.NewCommands(r.pool).Reschedule(ctx, onceadmin.RescheduleParams{
 			Reasons: []once.Reason{ReasonProviderUnavailable, ReasonOutcomeUnknown, ReasonProviderBusy},
 			Within:  recoverySpread,
 		})

@@ -10,9 +10,7 @@ import (
 	sdk "github.com/stripe/stripe-go/v76"
 
 	"once"
-	"once/onceshared"
 	"once/oncestripe"
-	"once/oncestripe/stripeshared"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/money"
@@ -205,13 +203,13 @@ func checkReturnable(ctx context.Context, tx pgx.Tx, intent string, key once.Key
 
 // returnOrphan voids or refunds a PaymentIntent. If Stripe refuses, the operation fails and the orphan stays open.
 func (s *Service) returnOrphan(ctx context.Context, op *once.Op, p returnParams) (any, error) {
-	onceshared.AcceptAbandon(op) // the first request only reads, and Void or Refund does the rest
+	op.Adapter().AcceptAbandon() // the first request only reads, and Void or Refund does the rest
 	op.OnCommit(func(ctx context.Context, tx pgx.Tx) error { return resolveOrphan(ctx, tx, p.PaymentIntent) })
 	intent, err := track(ctx, op, func(ctx context.Context) (*sdk.PaymentIntent, once.CallInfo, error) {
 		return s.gateway.RetrieveIntent(ctx, p.PaymentIntent)
 	})
 	if err != nil {
-		return nil, stripeshared.Decide(op, err)
+		return nil, oncestripe.Decide(op, err)
 	}
 	if intent.Status != sdk.PaymentIntentStatusSucceeded {
 		_, err := s.stripe.Void(ctx, op, p.PaymentIntent)

@@ -6,7 +6,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"once"
-	"once/oncestripe/stripeshared"
 	"shop/internal/orders"
 	"shop/internal/payments"
 	"shop/internal/payments/paymentstest"
@@ -18,7 +17,7 @@ import (
 func chargeWrongAmount(f *paymentstest.Fixture, key once.Key, amount money.Money) (intentID string) {
 	p := f.Params(key)
 	p.Amount, p.Currency = amount.Amount, amount.Currency
-	requests := stripeshared.RequestsOf(f.Gateway.Client())
+	requests := f.Gateway.Client().Requests()
 	intent, _, err := requests.CreateIntent(f.T.Context(), p.Payment(), 1)
 	require.NoError(f.T, err)
 	_, _, err = requests.ConfirmIntent(f.T.Context(), key.Call("confirm"), intent.ID, p.Payment())

@@ -23,9 +23,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"once"
-	"once/onceshared"
 	"once/oncestripe"
-	"once/oncestripe/stripeshared"
 	"shop/internal/orders"
 	"shop/internal/payments/stripe"
 )
@@ -98,7 +96,7 @@ type handler[P, R any] = func(context.Context, *once.Op, P) (R, error)
 func endingIfDeleted[P, R any](run handler[P, R]) handler[P, R] {
 	return func(ctx context.Context, op *once.Op, params P) (R, error) {
 		result, err := run(ctx, op, params)
-		if op.CancelRequested && op.ConsentedAt != nil && stripeshared.IsNotFound(err) {
+		if op.CancelRequested && op.ConsentedAt != nil && oncestripe.IsNotFound(err) {
 			err = once.Cancel(&oncestripe.Failure{Outcome: once.Canceled, Code: "abandoned", Detail: AbandonedMessage})
 		}
 		return result, err
@@ -109,12 +107,12 @@ func endingIfDeleted[P, R any](run handler[P, R]) handler[P, R] {
 // the budget like any other retry, so all of run must carry it out, including its waits after Stripe's part.
 func withRetryBudget[P, R any](s *Service, run handler[P, R]) handler[P, R] {
 	return func(ctx context.Context, op *once.Op, params P) (none R, _ error) {
-		onceshared.AcceptAbandon(op)
+		op.Adapter().AcceptAbandon()
 		failed := op.Reason == ReasonProviderBusy || op.Reason == ReasonOutcomeUnknown ||
 			op.Reason == ReasonProviderUnavailable
-		if failed && !onceshared.IsStatusCheck(op) && op.Attempts > 0 {
+		if failed && !op.IsStatusCheck() && op.Attempts > 0 {
 			if err := s.gateway.AllowRetry(); err != nil {
-				return none, stripeshared.Decide(op, err)
+				return none, oncestripe.Decide(op, err)
 			}
 		}
 		return run(ctx, op, params)
@@ -125,9 +123,9 @@ func withRetryBudget[P, R any](s *Service, run handler[P, R]) handler[P, R] {
 func track[T any](
 	ctx context.Context, op *once.Op, fn func(context.Context) (T, once.CallInfo, error),
 ) (result T, err error) {
-	err = onceshared.Track(ctx, op, func(ctx context.Context) (sent once.CallInfo, err error) {
+	err = op.Adapter().Track(ctx, func(ctx context.Context) (sent once.CallInfo, err error) {
 		result, sent, err = fn(ctx)
 		return sent, err
 	})
-	return result, stripeshared.Decide(op, err)
+	return result, oncestripe.Decide(op, err)
 }

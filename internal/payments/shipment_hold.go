@@ -10,8 +10,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"once"
-	"once/onceshared"
-	"once/oncestripe/stripeshared"
+	"once/oncestripe"
 	"shop/internal/orders"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/apperr"
@@ -56,7 +55,7 @@ func (s *Service) inspectPayments(ctx context.Context, orderID int64) (doubts []
 // It makes one request if the payment has neither.
 func (s *Service) inspectPayment(ctx context.Context, p Payment) (doubts []doubt, err error) {
 	pi, _, err := s.gateway.RetrieveIntent(ctx, p.ProviderRef)
-	if stripeshared.IsNotFound(err) {
+	if oncestripe.IsNotFound(err) {
 		return []doubt{{p.ProviderRef, fmt.Sprintf("Stripe cannot find %s.", p.ProviderRef)}}, nil
 	}
 	if err != nil {
@@ -116,7 +115,7 @@ func (s *Service) syncRefundsForShipment(ctx context.Context, p Payment) error {
 // loadShownDoubts returns the IDs of the doubts for which a shipment was last held. A status check forgets them,
 // because a wake-up may have kept the previous run from getting stuck, and so from showing them to anyone.
 func loadShownDoubts(op *once.Op) (ids []string, err error) {
-	if onceshared.IsStatusCheck(op) {
+	if op.IsStatusCheck() {
 		op.Store(checkpointDoubts, ids)
 		return nil, nil
 	}

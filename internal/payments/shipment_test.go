@@ -11,7 +11,6 @@ import (
 
 	"once"
 	"once/onceadmin"
-	"once/onceshared"
 	"shop/internal/orders"
 	"shop/internal/payments"
 	pt "shop/internal/payments/paymentstest"
@@ -143,7 +142,7 @@ func TestShipment_ContinuesWhenItsCaptureEndsDuringARun(t *testing.T) {
 	order := f.Authorized()
 	key := f.RequestShipment(order)
 	f.Advance(time.Hour) // an outage, after which the shipment retries every five minutes
-	run, err := onceshared.Claim(t.Context(), f.Ops, key, onceshared.RunOptions{})
+	run, err := f.Ops.Claim(t.Context(), key, nil)
 	require.NoError(t, err)
 
 	f.Succeed(latestCapture(f, order))

@@ -11,9 +11,8 @@ import (
 	sdk "github.com/stripe/stripe-go/v76"
 
 	"once"
-	"once/onceadmin/adminshared"
-	"once/onceshared"
-	"once/oncestripe/stripeshared"
+	"once/onceadmin"
+	"once/oncestripe"
 	"shop/internal/outbox"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/money"
@@ -87,7 +86,7 @@ func (s *Service) SyncIntent(ctx context.Context, intent string) error {
 
 func (s *Service) compareUnrecorded(ctx context.Context, intent string) error {
 	pi, _, err := s.gateway.RetrieveIntent(ctx, intent)
-	if stripeshared.IsNotFound(err) || err == nil && s.gateway.IsForeign(pi) {
+	if oncestripe.IsNotFound(err) || err == nil && s.gateway.IsForeign(pi) {
 		return nil
 	}
 	if err != nil {
@@ -114,7 +113,11 @@ func (s *Service) syncRefund(ctx context.Context, payment Payment, remote *sdk.R
 	case !found, local.pendingInStripe():
 		err = postgres.InTx(ctx, s.pool, func(tx pgx.Tx) error { return s.importRefund(ctx, tx, payment, remote) })
 	case local.State == StateRequested:
-		err = s.checkNow(ctx, local.OpKey, onceshared.RunOptions{Force: local.Amount == amountOf(remote)})
+		run := s.ops.Run
+		if local.Amount == amountOf(remote) { // Stripe shows that the requested refund exists
+			run = s.ops.Driver().ForceRun
+		}
+		err = checkNow(ctx, local.OpKey, run)
 	}
 	if err != nil || !stripe.Unsuccessful(remote) {
 		return err
@@ -137,11 +140,13 @@ func amountOf(r *sdk.Refund) money.Money {
 	return money.Money{Amount: r.Amount, Currency: string(r.Currency)}
 }
 
+// runFunc is once.Client.Run or, to include a stuck operation, once.Driver.ForceRun.
+type runFunc func(context.Context, once.Key, *once.RunOptions) (once.Operation, error)
+
 // checkNow runs an unfinished operation ahead of schedule. It returns ErrLeaseHeld so that the sync is retried:
 // the lease holder may have read Stripe's state before the change.
-func (s *Service) checkNow(ctx context.Context, key once.Key, opts onceshared.RunOptions) error {
-	opts.Source, opts.Early = opstore.SourceWebhook, true
-	_, err := onceshared.Run(ctx, s.ops, key, opts)
+func checkNow(ctx context.Context, key once.Key, run runFunc) error {
+	_, err := run(ctx, key, &once.RunOptions{Source: opstore.SourceWebhook, Early: true})
 	if once.IsSkipped(err) && !errors.Is(err, once.ErrLeaseHeld) {
 		return nil
 	}
@@ -183,7 +188,7 @@ func (s *Service) reverseRefund(ctx context.Context, tx pgx.Tx, payment Payment,
 	s.log.ErrorContext(ctx, "refund reversed", "order", refund.OrderID, "refund", refund.PublicID)
 	if refund.OpKey != "" {
 		check := once.CallInfo{Name: "retrieve", Result: string(remote.Status), Error: message}
-		err := adminshared.RecordCall(ctx, tx, refund.OpKey, opstore.SourceWebhook, check)
+		err := onceadmin.NewCommands(tx).RecordCall(ctx, refund.OpKey, opstore.SourceWebhook, check)
 		if err != nil {
 			return err
 		}
@@ -218,7 +223,7 @@ func (s *Service) SyncAuthorization(ctx context.Context, intent string) error {
 	if err != nil || request.OpKey == "" {
 		return err
 	}
-	return s.checkNow(ctx, request.OpKey, onceshared.RunOptions{Force: true})
+	return checkNow(ctx, request.OpKey, s.ops.Driver().ForceRun)
 }
 
 // isFinal reports whether a PaymentIntent's status can no longer change.

@@ -12,7 +12,6 @@ import (
 
 	"once"
 	"once/onceadmin"
-	"once/onceshared"
 	"shop/internal/dev/fault"
 	"shop/internal/dev/testutil/dbtest"
 	"shop/internal/dev/testutil/simtest"
@@ -51,7 +50,7 @@ func newFixture(t *testing.T) *fixture {
 	require.NoError(t, err)
 	f := &fixture{
 		t: t, pool: pool, inst: inst, inbox: inbox, transport: transport, orders: orders.NewStore(pool),
-		ops: once.NewClient(pool, onceshared.WithHooks(once.Config{LeaseTTL: time.Hour}, fault.Hooks)),
+		ops: once.NewClient(pool, &once.Config{LeaseTTL: time.Hour, Hooks: fault.Hooks}),
 	}
 	require.NoError(t, f.orders.Seed(ctx, "usd"))
 	f.order, f.receipt = f.place("ada@example.com")
@@ -123,14 +122,14 @@ func (f *fixture) send(key once.Key) once.Operation {
 		if op.State != once.Waiting {
 			return op
 		}
-		require.Less(f.t, op.Internal.Claims, int64(100))
+		require.Less(f.t, op.Claims, int64(100))
 	}
 }
 
 // crash claims the receipt and abandons the lease.
 func (f *fixture) crash() {
 	f.exec(makeOverdue)
-	_, err := onceshared.Claim(ctx, f.ops, f.receipt, onceshared.RunOptions{})
+	_, err := f.ops.Claim(ctx, f.receipt, nil)
 	require.NoError(f.t, err)
 }
 

@@ -27,7 +27,7 @@ func savedCheckpoint(op once.Operation) (saved checkpoint) {
 func lastRecipient(ctx context.Context, db postgres.DB, op once.Operation, order orders.Order) (string, error) {
 	saved := savedCheckpoint(op)
 	// LastSentAt is new in 0.3.0.
-	sentAt := cmp.Or(saved.LastSentAt, saved.FirstLostAt, op.Internal.FirstSentAt, op.Internal.ClaimedAt)
+	sentAt := cmp.Or(saved.LastSentAt, saved.FirstLostAt, op.FirstSentAt, op.ClaimedAt)
 	var former string
 	err := db.QueryRow(ctx, `
 		SELECT before ->> 'email'

@@ -44,7 +44,7 @@ func TestSender_UnexplainedRefusalOnlyWarns(t *testing.T) {
 	f.exec(`UPDATE operations SET deadline_at = now()`)
 	op, err := f.do(ctx, f.receipt)
 	require.NoError(t, err)
-	require.True(t, op.Internal.DeadlineAt.After(*op.DueAt), "it needs no attention")
+	require.True(t, op.DeadlineAt.After(*op.DueAt), "it needs no attention")
 	require.True(t, receipts.AwaitsRecipient(op), "it blocks no erasure")
 	require.NotContains(t, op.Error, f.order.Email)
 	active, err := alerts.Active(ctx, f.pool)

@@ -12,7 +12,6 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"once"
-	"once/onceshared"
 	"shop/internal/platform/backoff"
 	"shop/internal/platform/faultpoint"
 	"shop/internal/platform/installation"
@@ -102,8 +101,8 @@ func loadCheckpoint(op *once.Op) (checkpoint, error) {
 		return checkpoint{}, err
 	case saved != nil:
 		return *saved, nil
-	case op.Internal.Claims > 1:
-		return checkpoint{Unconfirmed: 1, FirstLostAt: cmp.Or(op.Internal.FirstSentAt, op.Internal.ClaimedAt)}, nil
+	case op.Claims > 1:
+		return checkpoint{Unconfirmed: 1, FirstLostAt: cmp.Or(op.FirstSentAt, op.ClaimedAt)}, nil
 	}
 	return checkpoint{}, nil
 }
@@ -147,7 +146,7 @@ func (s *Sender) Send(ctx context.Context, op *once.Op, render func() (Email, er
 	if err := faultpoint.At(ctx, op.Kind+".smtp.before"); err != nil {
 		return a.handleFailure(err)
 	}
-	if err := onceshared.Track(ctx, op, a.submit); err != nil {
+	if err := op.Adapter().Track(ctx, a.submit); err != nil {
 		return a.handleFailure(err)
 	}
 	if s.transport.Name() != "smtp" {
@@ -176,17 +175,17 @@ func (a *attempt) submit(ctx context.Context) (once.CallInfo, error) {
 		return call, err
 	}
 	result.Response = postgres.CleanText(a.mask(response))
-	call.Result, a.Accepted, a.LastSentAt = result.Response, &result, a.op.Internal.ClaimedAt
+	call.Result, a.Accepted, a.LastSentAt = result.Response, &result, a.op.ClaimedAt
 	return call, nil
 }
 
 // beforeCommit records that a retry is about to hand the email over. A crash from here until the lease ends leaves
 // an unconfirmed attempt. Otherwise the end of the lease replaces the record with the attempt's outcome.
 func (a *attempt) beforeCommit(ctx context.Context) error {
-	if a.op.Internal.Claims == 1 {
+	if a.op.Claims == 1 {
 		return nil // see loadCheckpoint
 	}
-	a.op.Store("email", a.withUnconfirmed(a.op.Internal.ClaimedAt))
+	a.op.Store("email", a.withUnconfirmed(a.op.ClaimedAt))
 	defer a.op.Store("email", &a.checkpoint)
 	return a.op.Save(ctx)
 }
@@ -218,7 +217,7 @@ func (a *attempt) handleFailure(cause error) (*Result, error) {
 	case errors.Is(cause, mail.ErrRecipientUnavailable):
 		return a.awaitRecipient(ReasonRecipientUnavailable, recipientRetryPeriod, cause)
 	case errors.Is(cause, mail.ErrOutcomeUnknown):
-		a.checkpoint = a.withUnconfirmed(a.op.Internal.ClaimedAt)
+		a.checkpoint = a.withUnconfirmed(a.op.ClaimedAt)
 		if !a.maySend() {
 			return nil, a.markPossiblyDelivered()
 		}
@@ -235,13 +234,13 @@ func (a *attempt) fail(cause error) (*Result, error) {
 // awaitRecipient retries for a period, and then fails. Anyone can cause the wait by typing an address at checkout, so
 // it needs no attention.
 func (a *attempt) awaitRecipient(reason once.Reason, period time.Duration, cause error) (*Result, error) {
-	a.FirstDeferredAt = cmp.Or(a.FirstDeferredAt, a.op.Internal.ClaimedAt)
+	a.FirstDeferredAt = cmp.Or(a.FirstDeferredAt, a.op.ClaimedAt)
 	until := a.FirstDeferredAt.Add(period)
 	if a.op.UpdatedAt.After(until) {
 		return a.fail(cause)
 	}
 	return nil, &once.SnoozeError{
-		After: retryBackoff.Delay(a.op.Internal.Errors), ExpectedUntil: until, Reason: reason,
+		After: retryBackoff.Delay(a.op.Errors), ExpectedUntil: until, Reason: reason,
 		Err: errors.New(a.mask(cause.Error())), OutcomeUnknown: a.Unconfirmed > 0,
 	}
 }
@@ -275,9 +274,9 @@ func (a *attempt) markPossiblyDelivered() error {
 func (a *attempt) retry(reason once.Reason, cause error) error {
 	masked, unknown := errors.New(a.mask(cause.Error())), a.Unconfirmed > 0
 	if a.op.Age() >= retryPeriod {
-		err := fmt.Errorf("sending failed after %d attempts: %w", a.op.Internal.Claims, masked)
+		err := fmt.Errorf("sending failed after %d attempts: %w", a.op.Claims, masked)
 		return &once.StuckError{Reason: ReasonMailRetriesExhausted, Err: err, OutcomeUnknown: unknown}
 	}
-	delay := mail.RetryAfter(cause) + retryBackoff.Delay(a.op.Internal.Errors)
+	delay := mail.RetryAfter(cause) + retryBackoff.Delay(a.op.Errors)
 	return &once.SnoozeError{After: delay, Reason: reason, Err: masked, OutcomeUnknown: unknown}
 }

@@ -10,7 +10,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"once"
-	"once/onceshared"
 	"shop/internal/dev/testutil/dbtest"
 	"shop/internal/dev/testutil/simtest"
 	"shop/internal/platform/mail"
@@ -48,7 +47,7 @@ func TestSender_RejectedRecipientFailsImmediately(t *testing.T) {
 		f.fail("reject_rcpt", 1)
 		op := f.send(rejected)
 		require.Equal(t, once.Failed, op.Outcome)
-		require.EqualValues(t, 1, op.Internal.Claims)
+		require.EqualValues(t, 1, op.Claims)
 		requireSentOnce(t, f)
 	})
 }
@@ -65,7 +64,7 @@ func TestSender_FullMailboxEndsAsUndelivered(t *testing.T) {
 		op, err := f.do(ctx, f.receipt)
 		require.NoError(t, err)
 		require.Equal(t, receipts.ReasonRecipientUnavailable, op.Reason)
-		require.True(t, op.Internal.DeadlineAt.After(*op.DueAt), "it needs no attention")
+		require.True(t, op.DeadlineAt.After(*op.DueAt), "it needs no attention")
 		require.NotContains(t, op.Error, f.order.Email)
 	}
 	f.exec(`
@@ -113,7 +112,7 @@ func TestSender_SMTPSendsAtMostTwoCopies(t *testing.T) {
 	f.fail("accept_then_drop", 1000)
 	requirePossiblyDelivered(t, f.send(f.receipt))
 
-	op, err := onceshared.Run(ctx, f.worker(), f.receipt, onceshared.RunOptions{Early: true})
+	op, err := f.worker().Run(ctx, f.receipt, &once.RunOptions{Early: true})
 	require.NoError(t, err)
 	emails := f.emails()
 	require.Len(t, emails, 2)
@@ -176,7 +175,7 @@ func TestSender_OnlyRetriesNeedACheckpoint(t *testing.T) {
 		require.Empty(t, f.emails(), "a retry that cannot be recorded is not sent")
 
 		_, first := f.place("grace@example.com")
-		require.EqualValues(t, 1, f.send(first).Internal.Claims)
+		require.EqualValues(t, 1, f.send(first).Claims)
 
 		f.exec(`ALTER TABLE operations DROP CONSTRAINT unsaved`)
 		require.NotContains(t, string(f.send(f.receipt).Result), "duplicate_possible")

@@ -72,7 +72,7 @@ func (s *Service) handle(ctx context.Context, op *once.Op, p params) (*Result, e
 
 func (s *Service) send(ctx context.Context, op *once.Op, p params) (*Result, error) {
 	getOrder := s.orders.AwaitOrder // waits for an erasure in progress
-	if template, _ := p.source(); template == typePaid && op.Internal.Claims == 1 {
+	if template, _ := p.source(); template == typePaid && op.Claims == 1 {
 		// A payment receipt is requested under the order's lock, so an erasure is refused during its first attempt.
 		// Skip the row lock, which costs a write.
 		getOrder = s.orders.OrderByID

@@ -5,7 +5,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"once/onceadmin/adminshared"
+	"shop/internal/platform/opstore"
 )
 
 var staleWritesCheck = check{
@@ -111,10 +111,10 @@ func (s *snapshot) checkDerivation(ctx context.Context, r *Result) error {
 		FROM operations
 		WHERE created_at >= @since`, s.args)
 	_, err := pgx.ForEachRow(rows, []any{&key, &kind, &identity, &params, &fingerprint}, func() error {
-		if derived, _, err := adminshared.DeriveKey(kind, identity); err != nil || string(derived) != key {
+		if derived, _, err := opstore.DeriveKey(kind, identity); err != nil || string(derived) != key {
 			r.addViolation(Violation{"operation " + key, "the key is not derived from its kind and identity"})
 		}
-		if derived, err := adminshared.Fingerprint(params); err != nil || derived != fingerprint {
+		if derived, err := opstore.Fingerprint(params); err != nil || derived != fingerprint {
 			r.addViolation(Violation{"operation " + key, "the parameters do not match their fingerprint"})
 		}
 		return nil

@@ -11,7 +11,7 @@ import (
 	sdk "github.com/stripe/stripe-go/v76"
 
 	"once"
-	"once/onceadmin/adminshared"
+	"once/onceadmin"
 	"shop/internal/payments"
 	"shop/internal/payments/paymentstest"
 	"shop/internal/payments/stripe"
@@ -224,7 +224,7 @@ func TestKeys_RequestWithUnderivedKey(t *testing.T) {
 	f.Sim(http.MethodGet, "/_sim/requests?limit=1000", nil, &log)
 	for _, r := range log.Requests {
 		call := once.CallInfo{Name: "update", RequestID: r["request_id"].(string)}
-		require.NoError(t, adminshared.RecordCall(t.Context(), f.Pool, charge.Key, "test", call))
+		require.NoError(t, onceadmin.NewCommands(f.Pool).RecordCall(t.Context(), charge.Key, "test", call))
 	}
 	f.requireViolations(findings{verify.KeysMatchOperations: want})
 }

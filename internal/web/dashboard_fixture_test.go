@@ -17,7 +17,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"once"
-	"once/onceshared"
 	"shop/internal/backoffice/auth"
 	"shop/internal/dev/demouser"
 	"shop/internal/orders"
@@ -171,7 +170,7 @@ func (d *dashboard) receiptPayload(refundID string) []byte {
 
 // hold leaves an operation running, as a crashed worker would.
 func (d *dashboard) hold(key once.Key) {
-	_, err := onceshared.Claim(d.t.Context(), d.ops, key, onceshared.RunOptions{})
+	_, err := d.ops.Claim(d.t.Context(), key, nil)
 	require.NoError(d.t, err)
 }
 
@@ -227,7 +226,7 @@ func (d *dashboard) withSampleData() *dashboard {
 	d.run(d.charge, func(ctx context.Context, op *once.Op) error {
 		op.SetProviderRef("pi_known")
 		op.OnCommit(func(ctx context.Context, tx pgx.Tx) error { return d.orders.MarkPaid(ctx, tx, d.order.ID, 3600) })
-		return onceshared.Track(ctx, op, func(context.Context) (once.CallInfo, error) {
+		return op.Adapter().Track(ctx, func(context.Context) (once.CallInfo, error) {
 			return once.CallInfo{Name: "create", RequestID: "req_known", Status: 200, DurationMS: 12}, nil
 		})
 	})

@@ -8,7 +8,7 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"once/oncestripe/stripeshared"
+	"once/oncestripe"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/alerts"
 	"shop/internal/platform/apperr"
@@ -31,7 +31,7 @@ func stripeWebhook(secrets []string, installationID string, d Deps) httpx.Handle
 			return err
 		}
 		signature := c.GetHeader("Stripe-Signature")
-		if err := stripeshared.VerifySignature(body, signature, secrets...); err != nil {
+		if err := oncestripe.VerifySignature(body, signature, secrets...); err != nil {
 			// Anyone can send a bad signature, but only Stripe has the installation ID, in our payments' metadata.
 			if bytes.Contains(body, []byte(installationID)) {
 				err = errors.Join(err, alerts.Raise(c.Request.Context(), d.Pool, signatureAlert))

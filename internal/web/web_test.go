@@ -25,7 +25,6 @@ import (
 	"github.com/stripe/stripe-go/v76/webhook"
 
 	"once"
-	"once/onceshared"
 	"shop/internal/backoffice/actions"
 	"shop/internal/backoffice/auth"
 	"shop/internal/backoffice/stats"
@@ -85,9 +84,10 @@ func newSiteOn(t *testing.T, pool *pgxpool.Pool, options ...func(*web.Config)) *
 	gateway := stripe.NewGateway(stripe.Config{SecretKey: "sk_test_x", BaseURL: emptyStripe.URL, Timeout: time.Minute})
 
 	server := httptest.NewUnstartedServer(nil)
-	ops := once.NewClient(pool, onceshared.WithHooks(once.Config{
+	ops := once.NewClient(pool, &once.Config{
 		Owner: "web/1", LeaseTTL: time.Minute, Logger: log,
-	}, fault.Hooks))
+		Hooks: fault.Hooks,
+	})
 	s := &site{
 		t: t, url: "http://" + server.Listener.Addr().String(), pool: pool, ops: ops,
 		orders:     orders.NewStore(pool),
@@ -171,7 +171,7 @@ func (s *site) planCharge() once.Key {
 func (s *site) run(key once.Key, handler func(context.Context, *once.Op) error) {
 	s.t.Helper()
 	ctx := s.t.Context()
-	op, err := onceshared.Claim(ctx, s.ops, key, onceshared.RunOptions{Source: opstore.SourceQueue, Force: true})
+	op, err := s.ops.Driver().ForceClaim(ctx, key, &once.RunOptions{Source: opstore.SourceQueue})
 	require.NoError(s.t, err)
 	require.NoError(s.t, op.Finish(ctx, nil, handler(ctx, op.Op)))
 }

@@ -17,7 +17,6 @@ import (
 	standardwebhooks "github.com/standard-webhooks/standard-webhooks/libraries/go"
 
 	"once"
-	"once/onceshared"
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/postgres"
 	"shop/internal/platform/secrets"
@@ -105,7 +104,7 @@ func (s *Service) deliver(ctx context.Context, op *once.Op, d delivery) (*respon
 		return nil, err
 	}
 	var call once.CallInfo
-	err = onceshared.Track(ctx, op, func(ctx context.Context) (once.CallInfo, error) {
+	err = op.Adapter().Track(ctx, func(ctx context.Context) (once.CallInfo, error) {
 		call = s.post(ctx, endpoint.ID, req)
 		return call, nil
 	})

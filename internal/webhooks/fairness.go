@@ -37,7 +37,7 @@ func (f *fairness) admit(op *once.Op, e Endpoint) (release func(), _ error) {
 	if slots.TryAcquire(1) {
 		return func() { slots.Release(1) }, nil
 	}
-	snooze := &once.SnoozeError{After: slowBackoff.Delay(int(op.Internal.Claims) - 1), Reason: ReasonEndpointSlow}
+	snooze := &once.SnoozeError{After: slowBackoff.Delay(int(op.Claims) - 1), Reason: ReasonEndpointSlow}
 	if op.Error != "" {
 		snooze.Err = errors.New(op.Error) // keep showing the last attempt's error
 	}

@@ -9,7 +9,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"once"
-	"once/onceshared"
 	"shop/internal/dev/testutil/dbtest"
 	"shop/internal/orders"
 	"shop/internal/outbox"
@@ -46,7 +45,7 @@ func TestDeliver_LimitsOnlySlowEndpoints(t *testing.T) {
 		return err
 	}))
 	deliver := func(i int) once.Operation {
-		op, err := onceshared.Run(ctx, client, deliveries[i].Key, onceshared.RunOptions{Early: true})
+		op, err := client.Run(ctx, deliveries[i].Key, &once.RunOptions{Early: true})
 		require.NoError(t, err)
 		return op
 	}

@@ -10,7 +10,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"once"
-	"once/onceadmin/adminshared"
+	"once/onceadmin"
 	"shop/internal/outbox"
 	"shop/internal/platform/backoff"
 	"shop/internal/platform/postgres"
@@ -104,7 +104,7 @@ func acquireProbe(ctx context.Context, db postgres.DB, op *once.Op, id string) e
 		return fmt.Errorf("acquiring the probe of %s: %w", id, err)
 	}
 	if tag.RowsAffected() == 0 {
-		return &once.SnoozeError{After: probeBackoff.Delay(int(op.Internal.Claims - 1)), Reason: ReasonAwaitingProbe}
+		return &once.SnoozeError{After: probeBackoff.Delay(int(op.Claims - 1)), Reason: ReasonAwaitingProbe}
 	}
 	return nil
 }
@@ -118,7 +118,7 @@ func rescheduleBacklog(ctx context.Context, db postgres.DB, before Endpoint, now
 	if now.Sub(*before.FailingSince) > outageAfter {
 		reasons = append(reasons, ReasonEndpointFailing)
 	}
-	_, err := adminshared.Reschedule(ctx, db, adminshared.RescheduleParams{
+	_, err := onceadmin.NewCommands(db).Reschedule(ctx, onceadmin.RescheduleParams{
 		Reasons: reasons, SubjectType: EndpointSubject, SubjectID: before.ID, Within: 5 * time.Second,
 	})
 	return err

@@ -35,9 +35,7 @@ type Verdict struct {
 
 // Availability has the verdict on each command.
 type Availability struct {
-	Retry, Abandon, Resolve Verdict
-
-	resume Verdict
+	Retry, Resume, Abandon, Resolve Verdict
 }
 
 // Available says which commands apply to op at the time now, which should come from the database's clock. [Commands]
@@ -49,7 +47,7 @@ func Available(op once.Operation, now time.Time) Availability {
 	}
 	if op.Reason == once.ReasonTransactionEnded {
 		refused := Verdict{Err: refuse(ErrStateChanged, "its changes may have committed, so it can only be resolved")}
-		return Availability{Retry: refused, resume: refused, Abandon: refused}
+		return Availability{Retry: refused, Resume: refused, Abandon: refused}
 	}
 
 	stuck, run := op.State == once.Stuck, refuseToRun(op, now)
@@ -70,7 +68,7 @@ func Available(op once.Operation, now time.Time) Availability {
 	retry.ConsentToken = token
 	return Availability{
 		Retry:   retry,
-		resume:  Verdict{Err: resume},
+		Resume:  Verdict{Err: resume},
 		Abandon: Verdict{NeedsConsent: needed, AcceptsConsent: needed || abandonStuck, ConsentToken: token},
 		Resolve: Verdict{Err: refuseToResolve(op, now)},
 	}
@@ -88,7 +86,7 @@ func refuseToRun(op once.Operation, now time.Time) error {
 }
 
 func refuseToResolve(op once.Operation, now time.Time) error {
-	if err := refuseLiveLease(op, now); err != nil || op.State == once.Stuck || !op.Internal.DeadlineAt.After(now) {
+	if err := refuseLiveLease(op, now); err != nil || op.State == once.Stuck || !op.DeadlineAt.After(now) {
 		return err
 	}
 	// A charge that waits for its customer, for example, could still be paid.
@@ -100,7 +98,7 @@ func refuseLiveLease(op once.Operation, now time.Time) error {
 		return nil
 	}
 	return refuse(ErrStateChanged, "%s holds the lease until %s",
-		op.Internal.Owner, op.DueAt.UTC().Format("15:04:05 UTC"))
+		op.Owner, op.DueAt.UTC().Format("15:04:05 UTC"))
 }
 
 // Check returns the reason, if any, why the command is refused with the given consent, which may be nil.

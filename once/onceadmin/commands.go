@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/jackc/pgx/v5"
+
 	"once"
 	"once/internal/store"
 )
@@ -33,6 +35,49 @@ type Action struct {
 // RecordAction adds an operator's action to the timeline. It returns once.ErrNotFound for an unknown key.
 func (c Commands) RecordAction(ctx context.Context, key once.Key, a Action) error {
 	return store.InsertEvent(ctx, c.db, key, EventOperatorAction, "operator", a)
+}
+
+// RecordCall adds a provider call made without a lease, such as a later status check, to the timeline.
+// It returns once.ErrNotFound for an unknown key.
+func (c Commands) RecordCall(ctx context.Context, key once.Key, source string, call once.CallInfo) error {
+	return store.InsertEvent(ctx, c.db, key, EventProviderCall, source, call)
+}
+
+// RecordReplay counts a duplicate request for a finished operation. It does nothing for any other operation.
+func (c Commands) RecordReplay(ctx context.Context, key once.Key, source string) error {
+	return store.RecordReplay(ctx, c.db, key, source, "")
+}
+
+// RescheduleParams are the parameters of [Commands.Reschedule].
+type RescheduleParams struct {
+	Reasons                []once.Reason // selects operations waiting for one of these
+	SubjectType, SubjectID string        // optionally restricts them to one subject
+	Within                 time.Duration // retries are spread randomly over this period
+}
+
+// Reschedule moves the retries of waiting operations forward, for example when a provider has recovered. Unlike
+// [Commands.Retry], it applies to many operations, spreads them out, and leaves stuck ones alone.
+//
+// It returns the number of operations changed. An operation whose RunAt has yet to come is never changed.
+func (c Commands) Reschedule(ctx context.Context, p RescheduleParams) (int, error) {
+	tag, err := c.db.Exec(ctx, `
+		UPDATE /* schema */operations
+		SET due_at = clock_timestamp() + random() * @within::interval
+		WHERE op_key IN (
+			SELECT op_key
+			FROM /* schema */operations
+			WHERE state = 'waiting' AND reason = ANY(@reasons) AND created_at <= clock_timestamp()
+				AND (@type = '' OR subject_type = @type AND subject_id = @id)
+				AND due_at > (SELECT clock_timestamp() + @within::interval)
+			FOR NO KEY UPDATE SKIP LOCKED
+		)`,
+		pgx.NamedArgs{
+			"within": p.Within, "reasons": store.Texts(p.Reasons), "type": p.SubjectType, "id": p.SubjectID,
+		})
+	if err != nil {
+		return 0, fmt.Errorf("rescheduling operations waiting for %q: %w", p.Reasons, err)
+	}
+	return int(tag.RowsAffected()), nil
 }
 
 // PurgeExpired purges up to limit operations that finished more than age ago and whose TTL has ended, and returns

@@ -13,7 +13,6 @@ import (
 	"once"
 	"once/internal/optest"
 	"once/onceadmin"
-	"once/onceadmin/adminshared"
 )
 
 var unneeded = onceadmin.Resolution{Outcome: once.Canceled, Note: "unneeded"}
@@ -45,7 +44,7 @@ func TestCommands_ExplainARefusal(t *testing.T) {
 	defer waiting.Wait()
 	for name, command := range map[string]func(once.Operation) error{
 		"retry":   func(op once.Operation) error { return f.Commands.Retry(ctx, op, nil) },
-		"resume":  func(op once.Operation) error { return adminshared.Resume(ctx, f.DB, op) },
+		"resume":  func(op once.Operation) error { return f.Commands.Resume(ctx, op) },
 		"abandon": func(op once.Operation) error { return f.Commands.Abandon(ctx, op, nil) },
 		"resolve": func(op once.Operation) error { return f.Commands.Resolve(ctx, op, unneeded) },
 	} {
@@ -70,7 +69,7 @@ func TestConsent_IsExplicitAndEndsWithTheNextCommand(t *testing.T) {
 	f := optest.New(t)
 	type command func(context.Context, once.Operation, *onceadmin.Consent) error
 	resume := func(ctx context.Context, op once.Operation, _ *onceadmin.Consent) error {
-		return adminshared.Resume(ctx, f.DB, op)
+		return f.Commands.Resume(ctx, op)
 	}
 	for i, give := range []command{f.Commands.Retry, f.Commands.Abandon} {
 		for j, next := range []command{f.Commands.Retry, f.Commands.Abandon, resume} {
@@ -105,7 +104,7 @@ func TestConsent_DatesFromWhenTheOperationWasShown(t *testing.T) {
 	refused(&onceadmin.Consent{By: "ada", Token: "1"}, "earlier release")
 
 	shown := f.Consent(key)
-	require.NoError(t, adminshared.Resume(ctx, f.DB, f.Read(key)))
+	require.NoError(t, f.Commands.Resume(ctx, f.Read(key)))
 	f.Finish(key, unconfirmed)
 	refused(shown, "has run or changed")
 	f.Exec(`UPDATE operations SET fence = 1`) // after a restore, another run gets the same fencing token
@@ -125,7 +124,7 @@ func TestResume_KeepsARequestToAbandon(t *testing.T) {
 	f := optest.New(t).Handling(optest.Succeed)
 	key := f.EnqueueAt(1, time.Now().AddDate(0, 0, 7))
 	require.NoError(t, f.Commands.Abandon(ctx, f.Read(key), nil))
-	require.NoError(t, adminshared.Resume(ctx, f.DB, f.Read(key)))
+	require.NoError(t, f.Commands.Resume(ctx, f.Read(key)))
 	require.Equal(t, 1, f.MustSweep())
 	require.Equal(t, once.Canceled, f.Read(key).Outcome)
 }
@@ -134,7 +133,7 @@ func TestRetry_IsRefusedBeforeRunAt(t *testing.T) {
 	f := optest.New(t)
 	scheduled := f.Read(f.EnqueueAt(1, time.Now().AddDate(0, 0, 7)))
 	require.ErrorIs(t, f.Commands.Retry(ctx, scheduled, nil), once.ErrNotDue)
-	_, err := adminshared.Reschedule(ctx, f.DB, adminshared.RescheduleParams{Reasons: []once.Reason{scheduled.Reason}})
+	_, err := f.Commands.Reschedule(ctx, onceadmin.RescheduleParams{Reasons: []once.Reason{scheduled.Reason}})
 	require.NoError(t, err)
 	require.Equal(t, scheduled, f.Read(scheduled.Key))
 
@@ -189,7 +188,7 @@ func TestCommands_RescheduleSelectsByReason(t *testing.T) {
 	for _, reason := range []once.Reason{"outage", "processing"} {
 		f.Finish(f.Enqueue(reason), &once.SnoozeError{After: time.Hour, Reason: reason})
 	}
-	_, err := adminshared.Reschedule(ctx, f.DB, adminshared.RescheduleParams{Reasons: []once.Reason{"outage"}})
+	_, err := f.Commands.Reschedule(ctx, onceadmin.RescheduleParams{Reasons: []once.Reason{"outage"}})
 	require.NoError(t, err)
 	require.Equal(t, 1, f.Count(`operations WHERE due_at < clock_timestamp()`))
 	require.Equal(t, 1, f.Count(`operations WHERE due_at < clock_timestamp() AND reason = 'outage'`))

@@ -25,16 +25,13 @@ func (c Commands) Retry(ctx context.Context, op once.Operation, consent *Consent
 	return c.command(ctx, "retrying", op, allow, runAgainSQL, consent.name(), consent.time(), false)
 }
 
-func init() {
-	store.Resume = func(ctx context.Context, db store.DB, op any) error {
-		return NewCommands(db).resume(ctx, op.(once.Operation))
-	}
-	store.RefuseToResume = func(op any, now time.Time) error { return Available(op.(once.Operation), now).resume.Err }
-}
-
-// resume is adminshared.Resume.
-func (c Commands) resume(ctx context.Context, op once.Operation) error {
-	allow := func(a Availability) error { return a.resume.Err }
+// Resume makes op due immediately, like [Commands.Retry], but takes no decision: it keeps a request to abandon op, and
+// neither needs nor gives consent. Use it when the provider's state may have changed. If nothing has changed, the
+// handler marks op stuck again. Unlike once.Client.Wake, it also applies if op is stuck with a known outcome.
+//
+// Resume returns the errors of Retry, except ErrNeedsConsent.
+func (c Commands) Resume(ctx context.Context, op once.Operation) error {
+	allow := func(a Availability) error { return a.Resume.Err }
 	return c.command(ctx, "resuming", op, allow, runAgainSQL, "", nil, op.CancelRequested)
 }
 
@@ -162,7 +159,7 @@ func (r Resolution) encodeResult() ([]byte, error) {
 func (c Commands) command(
 	ctx context.Context, action string, op once.Operation, allow func(Availability) error, sql string, args ...any,
 ) error {
-	args = append([]any{op.Key, op.Internal.Fence, op.State, op.CancelRequested}, args...)
+	args = append([]any{op.Key, op.Fence, op.State, op.CancelRequested}, args...)
 	_, err := store.RetryLocked(ctx, store.LockWait, func() (none struct{}, _ error) {
 		if err := c.check(ctx, op, allow); err != nil {
 			return none, err
@@ -189,7 +186,7 @@ func (c Commands) check(ctx context.Context, op once.Operation, allow func(Avail
 	if err != nil {
 		return err
 	}
-	changed := current.Internal.Fence != op.Internal.Fence || current.State != op.State ||
+	changed := current.Fence != op.Fence || current.State != op.State ||
 		current.CancelRequested != op.CancelRequested
 	if changed && current.State != once.Done {
 		return fmt.Errorf("%w since it was read, and it is now %s; read it again", ErrStateChanged, current.State)

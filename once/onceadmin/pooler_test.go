@@ -15,7 +15,6 @@ import (
 	"once"
 	"once/internal/optest"
 	"once/onceadmin"
-	"once/onceshared"
 )
 
 var ctx = context.Background()
@@ -42,7 +41,7 @@ func runLifecycle(f optest.Fixture) once.Key {
 	f.Finish(key, io.EOF)
 	require.NoError(t, f.Commands.Retry(ctx, f.Finish(key, once.MarkStuck(io.EOF)), nil))
 	stale := f.Lease(key)
-	require.NoError(t, onceshared.Renew(ctx, stale.Op))
+	require.NoError(t, stale.Adapter().Renew(ctx))
 	f.Advance(2 * time.Hour)
 	require.ErrorIs(t, stale.Save(ctx), once.ErrLeaseLost)
 

@@ -9,7 +9,6 @@ import (
 
 	"once"
 	"once/internal/store"
-	"once/onceshared"
 )
 
 // DB runs statements. It is implemented by *pgxpool.Pool, *pgx.Conn and pgx.Tx.
@@ -35,7 +34,7 @@ func (q Queries) Get(ctx context.Context, key once.Key) (once.Operation, error) 
 
 // BySubject returns a subject's latest 500 operations, oldest first.
 func (q Queries) BySubject(ctx context.Context, subjectType, subjectID string) ([]once.Operation, error) {
-	return queryAll(ctx, q.db, onceshared.RowToOperation, "reading a subject's operations", `
+	return queryAll(ctx, q.db, pgx.RowToStructByName[once.Operation], "reading a subject's operations", `
 		SELECT *
 		FROM (
 			SELECT `+store.Columns+`

@@ -36,7 +36,7 @@ func TestRewrite_ReplacesParamsOnlyWhenDone(t *testing.T) {
 	require.NoError(t, f.Commands.Rewrite(ctx, key, erased))
 	after := f.Read(key)
 	require.JSONEq(t, `{"id": "erased", "amount": 0}`, string(after.Params))
-	require.NotEqual(t, before.Internal.Fingerprint, after.Internal.Fingerprint)
+	require.NotEqual(t, before.Fingerprint, after.Fingerprint)
 	require.Equal(t, before.Result, after.Result)
 }
 

@@ -193,6 +193,6 @@ func (o *operations) Run(ctx context.Context, e Entry, handler Handler) (Result,
 		run.Value.Status = http.StatusInternalServerError
 	}
 	return Result{
-		Response: run.Value, Operation: run.Key, Replayed: run.Replayed, ExpiresAt: run.Internal.ExpiresAt,
+		Response: run.Value, Operation: run.Key, Replayed: run.Replayed, ExpiresAt: run.ExpiresAt,
 	}, nil
 }

@@ -41,7 +41,7 @@ func useRiver(f optest.Fixture) *river.Client[pgx.Tx] {
 
 func TestRiver_RunsEachOperationToItsEnd(t *testing.T) {
 	f := optest.New(t).Handling(func(_ context.Context, op *once.Op, p optest.Params) (string, error) {
-		if p.ID == "retried" && op.Internal.Claims == 1 {
+		if p.ID == "retried" && op.Claims == 1 {
 			return "", io.EOF
 		}
 		return "ok", nil
@@ -73,7 +73,7 @@ func TestRiver_RunsEachOperationToItsEnd(t *testing.T) {
 			f.Count(`river_job WHERE state <> 'completed'`) == 0
 	}, time.Minute, 20*time.Millisecond)
 	require.Equal(t, []int64{1, 1, 2},
-		[]int64{f.Read(lost).Internal.Claims, f.Read(duplicated).Internal.Claims, f.Read(retried).Internal.Claims})
+		[]int64{f.Read(lost).Claims, f.Read(duplicated).Claims, f.Read(retried).Claims})
 }
 
 func TestQueue_Redelivery(t *testing.T) {

@@ -8,7 +8,6 @@ import (
 
 	"once"
 	"once/internal/store"
-	"once/onceshared"
 )
 
 // Action is what a customer must do for a charge to continue, such as 3D Secure. Both fields are secrets, so give them
@@ -41,7 +40,7 @@ func (c *Client) NextAction(ctx context.Context, ops *once.Client, key once.Key)
 	}
 
 	var saved checkpoint
-	if err := onceshared.Load(&once.Op{Operation: op}, checkpointName, &saved); err != nil {
+	if err := (&once.Op{Operation: op}).Adapter().Load(checkpointName, &saved); err != nil {
 		return nil, err
 	}
 	requests := c.requests

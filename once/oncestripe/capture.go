@@ -10,8 +10,6 @@ import (
 	"github.com/stripe/stripe-go/v76"
 
 	"once"
-	"once/internal/store"
-	"once/onceshared"
 )
 
 // CaptureParams are the parameters of [Client.Capture].
@@ -29,7 +27,7 @@ type CaptureParams struct {
 // Stripe captures or cancels a PaymentIntent at most once, whatever the idempotency key, and the PaymentIntent shows
 // which happened. Capture and Void read it first, so they recover from a crash or a restore at any later time.
 func (c *Client) Capture(ctx context.Context, op *once.Op, p CaptureParams) (_ Object, err error) {
-	defer onceshared.BeginStep(op, "capture of "+p.PaymentIntent)(&err)
+	defer op.Adapter().BeginStep("capture of " + p.PaymentIntent)(&err)
 	if err := cmp.Or(p.Extra.check("capture"), checkFirstCall(op, "capture", p.PaymentIntent, p.Amount)); err != nil {
 		return Object{}, err
 	}
@@ -73,7 +71,7 @@ func checkCaptured(op *once.Op, intent *stripe.PaymentIntent, amount int64) erro
 // Void cancels an authorization. If that has been captured, Void returns the PaymentIntent together with an error that
 // wraps a [*Failure].
 func (c *Client) Void(ctx context.Context, op *once.Op, paymentIntent string) (_ Object, err error) {
-	defer onceshared.BeginStep(op, returnStep(paymentIntent))(&err)
+	defer op.Adapter().BeginStep(returnStep(paymentIntent))(&err)
 	intent, err := c.endAuthorization(ctx, op, paymentIntent,
 		func(ctx context.Context) (*stripe.PaymentIntent, once.CallInfo, error) {
 			const reason = stripe.PaymentIntentCancellationReasonAbandoned
@@ -96,7 +94,7 @@ func (c *Client) endAuthorization(
 	}
 	intent, err := c.retrieve(ctx, op, id)
 	if err != nil {
-		return nil, store.LookupFailed(op, decide(op, err))
+		return nil, op.Adapter().LookupFailed(Decide(op, err))
 	}
 	if intent.Status == stripe.PaymentIntentStatusRequiresCapture {
 		if err := checkStillWanted(ctx, op); err != nil {
@@ -107,7 +105,7 @@ func (c *Client) endAuthorization(
 			intent, err = c.retrieve(ctx, op, id)
 		}
 		if err != nil {
-			return nil, decide(op, err)
+			return nil, Decide(op, err)
 		}
 	}
 	if err := c.checkEnded(op, intent); err != nil {
@@ -136,7 +134,7 @@ func (c *Client) checkEnded(op *once.Op, intent *stripe.PaymentIntent) error {
 	case stripe.PaymentIntentStatusSucceeded, stripe.PaymentIntentStatusCanceled:
 		return nil
 	case stripe.PaymentIntentStatusRequiresCapture:
-		return decide(op, errNoProgress)
+		return Decide(op, errNoProgress)
 	case stripe.PaymentIntentStatusProcessing:
 		return c.pollLater(op)
 	}
@@ -145,5 +143,5 @@ func (c *Client) checkEnded(op *once.Op, intent *stripe.PaymentIntent) error {
 
 func endedOtherwise(op *once.Op, intent *stripe.PaymentIntent) error {
 	detail := fmt.Sprintf("the authorization has already ended: %s is %s", intent.ID, intent.Status)
-	return decide(op, &Failure{Outcome: once.Failed, Code: "authorization_ended", Detail: detail})
+	return Decide(op, &Failure{Outcome: once.Failed, Code: "authorization_ended", Detail: detail})
 }

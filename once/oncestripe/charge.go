@@ -11,8 +11,6 @@ import (
 
 	"once"
 	"once/internal/store"
-	"once/onceshared"
-	"once/oncestripe/internal/shared"
 )
 
 // Payment is an amount to collect once, and the card for one attempt at it.
@@ -48,18 +46,12 @@ type Payment struct {
 	// Timeout, if set, cancels an attempt that is still unpaid this long after it first reached Stripe.
 	Timeout time.Duration
 
-	history // see stripeshared.Charge
+	history     // set by Requests.Charge
+	hideHistory `json:"-"`
 }
-
-// history is embedded in Payment, so that one that is stored as an operation's parameters has the JSON of 0.3.0.
-type history = shared.History
 
 // Charged is the result of [Client.Charge]. Its Object is the PaymentIntent.
-type Charged struct {
-	Object
-
-	details shared.Details
-}
+type Charged struct{ Object }
 
 // Charge makes one attempt at a payment. Without an error, the PaymentIntent is paid or, with ManualCapture,
 // authorized. If the attempt has definitely failed, the error wraps a [*Failure], and another card can be tried.
@@ -79,42 +71,47 @@ type Charged struct {
 // An abandoned attempt leaves the others alone.
 //
 // The package's README lists the limits.
-func (c *Client) Charge(ctx context.Context, op *once.Op, p Payment) (_ Charged, err error) {
-	defer onceshared.BeginStep(op, "charge")(&err)
+func (c *Client) Charge(ctx context.Context, op *once.Op, p Payment) (Charged, error) {
+	details, err := c.charge(ctx, op, p)
+	return Charged{details.Object}, err
+}
+
+func (c *Client) charge(ctx context.Context, op *once.Op, p Payment) (_ ChargeDetails, err error) {
+	defer op.Adapter().BeginStep("charge")(&err)
 	if p.ID == "" || p.Customer == "" && p.Since.IsZero() {
-		return Charged{}, invalidParams("a payment needs an ID, and a Customer or Since")
+		return ChargeDetails{}, invalidParams("a payment needs an ID, and a Customer or Since")
 	}
 	if store.CleanText(p.ID) != p.ID {
-		return Charged{}, invalidParams("the payment's ID must be valid UTF-8 without NUL characters")
+		return ChargeDetails{}, invalidParams("the payment's ID must be valid UTF-8 without NUL characters")
 	}
 	if p.Since.After(op.UpdatedAt.Add(clockMargin)) {
-		return Charged{}, invalidParams("Since is in the future, so a later attempt would not find this payment")
+		return ChargeDetails{}, invalidParams("Since is in the future, so a later attempt would not find this payment")
 	}
 	err = cmp.Or(c.requests.checkAccount(), p.CreateParams.check("create"), p.ConfirmParams.check("confirm"),
 		checkFirstCall(op, "attempt", "", p.Amount))
 	if err != nil {
-		return Charged{}, err
+		return ChargeDetails{}, err
 	}
-	if op.CancelRequested && op.Age() < 0 && !p.SingleAttempt {
+	if op.CancelRequested && op.Age() < 0 && !p.history.SingleAttempt {
 		// It was never due, so it has sent nothing. With SingleAttempt, it still leaves a canceled PaymentIntent,
 		// which keeps a restore from reviving it.
-		return Charged{details: shared.Details{NextGeneration: p.Generation}}, decide(op, failureAbandoned)
+		return ChargeDetails{NextGeneration: p.history.Generation}, Decide(op, failureAbandoned)
 	}
 	account := stripe.StringValue(c.requests.account)
 	a := &attempt{
 		Client: c, op: op, payment: p, seenCanceled: map[string]bool{},
-		saved: checkpoint{Payment: p.ID, Account: account, Generation: max(p.Generation, 1)},
+		saved: checkpoint{Payment: p.ID, Account: account, Generation: max(p.history.Generation, 1)},
 	}
-	if err := onceshared.Load(op, checkpointName, &a.saved); err != nil {
-		return Charged{}, err
+	if err := op.Adapter().Load(checkpointName, &a.saved); err != nil {
+		return ChargeDetails{}, err
 	}
 
 	if a.saved.Payment != p.ID {
-		return Charged{}, invalidParams("the operation has already started payment " + a.saved.Payment +
+		return ChargeDetails{}, invalidParams("the operation has already started payment " + a.saved.Payment +
 			"; use one operation for each payment")
 	}
 	if a.saved.Account != account {
-		return Charged{}, invalidParams(fmt.Sprintf("the payment was started on the connected account %q, not on %q; "+
+		return ChargeDetails{}, invalidParams(fmt.Sprintf("the payment was started on the connected account %q, not on %q; "+
 			"take the account from the operation's parameters", a.saved.Account, account))
 	}
 
@@ -125,8 +122,10 @@ func (c *Client) Charge(ctx context.Context, op *once.Op, p Payment) (_ Charged,
 	if _, failed := err.(*Failure); failed { // another card would get this result without being tried
 		err = cmp.Or(markSettled(ctx, op, "attempt", "", p.Amount), err)
 	}
-	details := shared.Details{Adopted: a.saved.Adopted, Retrieved: a.retrieved, NextGeneration: a.nextGeneration(err)}
-	return Charged{Object: intentObject(a.intent), details: details}, decide(op, err)
+	return ChargeDetails{
+		Object: intentObject(a.intent), Adopted: a.saved.Adopted, Retrieved: a.retrieved,
+		NextGeneration: a.nextGeneration(err),
+	}, Decide(op, err)
 }
 
 // nextGeneration stays at a payment that has succeeded, unless its money has gone back, so that it is never skipped.
@@ -148,7 +147,7 @@ type attempt struct {
 	saved   checkpoint
 
 	intent    *stripe.PaymentIntent // the latest state of the current PaymentIntent
-	retrieved bool                  // see shared.Details
+	retrieved bool                  // see ChargeDetails
 	created   string                // the PaymentIntent that this lease has created, if any
 	canceled  bool                  // this lease has canceled it to end the attempt
 	failing   bool                  // the attempt will try no card, so it leaves those of others alone
@@ -165,7 +164,7 @@ type checkpoint struct {
 	Account        string    `json:"account"`                  // see Client.Connected; empty for the platform's
 	Intent         string    `json:"payment_intent,omitzero"`  // the current PaymentIntent, if any
 	Generation     int       `json:"generation"`               // the one to create, once Intent cannot be paid
-	Adopted        bool      `json:"adopted,omitzero"`         // see shared.Details
+	Adopted        bool      `json:"adopted,omitzero"`         // see ChargeDetails
 	SpentKeys      int       `json:"spent_keys,omitzero"`      // confirm keys that can no longer pay Intent
 	Failure        *Failure  `json:"failure,omitzero"`         // why Intent is being canceled
 	Replacing      bool      `json:"replacing,omitzero"`       // Intent is being canceled, but the attempt goes on
@@ -231,7 +230,7 @@ func (a *attempt) create(ctx context.Context) (found bool, _ error) {
 	case a.timedOut():
 		return false, failureTimeout
 	}
-	if _, err := onceshared.RecordStep(a.op); err != nil { // with the checkpoint below
+	if _, err := a.op.Adapter().RecordStep(); err != nil { // with the checkpoint below
 		return false, err
 	}
 
@@ -286,7 +285,7 @@ func (a *attempt) outcome() error {
 // A crash after the call leaves a payment that only Stripe knows about. The next lease holder retrieves the
 // checkpointed PaymentIntent.
 func (a *attempt) confirm(ctx context.Context) error {
-	isNew, err := onceshared.RecordStep(a.op)
+	isNew, err := a.op.Adapter().RecordStep()
 	if isNew { // an abandoned run, or version 0.3.0, has created the PaymentIntent
 		err = a.op.Save(ctx)
 	}
@@ -339,7 +338,7 @@ func (a *attempt) checkAmount() error {
 func (a *attempt) waitForAuthentication() error {
 	if a.saved.AuthenticateBy.IsZero() {
 		a.saved.AuthenticateBy = a.op.UpdatedAt.Add(a.config.AuthenticationTimeout)
-		onceshared.Store(a.op, checkpointName, a.saved)
+		a.op.Adapter().Store(checkpointName, a.saved)
 	}
 	return &once.SnoozeError{
 		After:  a.saved.AuthenticateBy.Sub(a.op.UpdatedAt),
@@ -356,7 +355,7 @@ func (a *attempt) checkpoint(ctx context.Context) error {
 }
 
 func (a *attempt) save(ctx context.Context) error {
-	onceshared.Store(a.op, checkpointName, a.saved)
+	a.op.Adapter().Store(checkpointName, a.saved)
 	return a.op.Save(ctx)
 }
 

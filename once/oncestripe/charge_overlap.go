@@ -18,13 +18,13 @@ type holder struct{ ByAnother, ByNewer bool }
 
 // holderOf decides only which card is tried, never whether one can be charged, so a restore may erase its answer.
 func (a *attempt) holderOf(ctx context.Context, id string) (holder, error) {
-	held, err := store.QueryOne[holder](ctx, store.DBOf(a.op), `
+	held, err := store.QueryOne[holder](ctx, dbOf(a.op.Adapter().Client()), `
 		SELECT count(*) > 0 AS by_another,
 			count(*) FILTER (WHERE (created_at, coalesce(first_sent_at, claimed_at)) > ($3, $4)
 				AND state <> 'stuck' AND NOT cancel_requested) > 0 AS by_newer
 		FROM /* schema */operations
 		WHERE provider_ref = $1 AND op_key <> $2 AND finished_at IS NULL`,
-		id, a.op.Key, a.op.CreatedAt, cmp.Or(a.op.Internal.FirstSentAt, a.op.Internal.ClaimedAt))
+		id, a.op.Key, a.op.CreatedAt, cmp.Or(a.op.FirstSentAt, a.op.ClaimedAt))
 	if err != nil {
 		return held, fmt.Errorf("finding the attempt that has %s: %w", id, err)
 	}
@@ -33,7 +33,7 @@ func (a *attempt) holderOf(ctx context.Context, id string) (holder, error) {
 
 // record adds the attempt's PaymentIntent to those that the scan has recorded, and reports whether it was missing.
 func (a *attempt) record(ctx context.Context) (added bool, _ error) {
-	tag, err := store.DBOf(a.op).Exec(ctx, `
+	tag, err := dbOf(a.op.Adapter().Client()).Exec(ctx, `
 		INSERT INTO /* schema */once_stripe_intents (scope, payment_id, intent_id, generation)
 		VALUES ($1, $2, $3, $4)
 		ON CONFLICT DO NOTHING`, a.scope, a.payment.ID, a.intent.ID, generationOf(a.intent))

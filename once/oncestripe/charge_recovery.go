@@ -80,7 +80,7 @@ func (a *attempt) checkCustomer(intent *stripe.PaymentIntent) error {
 	switch {
 	case customer == a.payment.Customer, intent.Status == stripe.PaymentIntentStatusCanceled:
 		return nil
-	case a.payment.Customer == "" && slices.Contains(a.payment.Known, intent.ID):
+	case a.payment.Customer == "" && slices.Contains(a.payment.history.Known, intent.ID):
 		return nil // a guest's payment can be given a customer later, in Stripe's Dashboard
 	case a.op.CancelRequested && a.op.ConsentedAt != nil:
 		return failureAbandoned
@@ -123,10 +123,10 @@ func (a *attempt) retire(ctx context.Context, intent *stripe.PaymentIntent) (*st
 func (a *attempt) endedBy(canceled *stripe.PaymentIntent) bool {
 	charge := canceled.LatestCharge
 	if charge != nil && charge.Status == stripe.ChargeStatusSucceeded &&
-		generationOf(canceled) >= a.payment.Generation {
+		generationOf(canceled) >= a.payment.history.Generation {
 		return true
 	}
-	return a.payment.SingleAttempt &&
+	return a.payment.history.SingleAttempt &&
 		canceled.CancellationReason != stripe.PaymentIntentCancellationReasonDuplicate
 }
 
@@ -184,7 +184,7 @@ func (a *attempt) resumeReplayed(ctx context.Context, id string) (found bool, _ 
 		return false, err
 	}
 	// On its first run, the attempt cannot have created it, although whoever did may have yet to checkpoint it.
-	if missed || held.ByAnother || a.op.Internal.Claims == 1 || !isUnconfirmed(a.intent) {
+	if missed || held.ByAnother || a.op.Claims == 1 || !isUnconfirmed(a.intent) {
 		intent, err := a.retire(ctx, a.intent)
 		if err != nil {
 			return false, err
@@ -203,6 +203,6 @@ func (a *attempt) resumeReplayed(ctx context.Context, id string) (found bool, _ 
 
 // generationOf returns 0 for a PaymentIntent that this package did not create.
 func generationOf(intent *stripe.PaymentIntent) int {
-	generation, _ := strconv.Atoi(intent.Metadata[metadataGeneration])
+	generation, _ := strconv.Atoi(intent.Metadata[MetadataGeneration])
 	return generation
 }

@@ -13,8 +13,6 @@ import (
 	"once"
 	"once/internal/optest"
 	"once/onceadmin"
-	"once/onceshared"
-	"once/oncestripe/internal/shared"
 	"once/oncetest"
 	"once/stripesim"
 )
@@ -39,7 +37,7 @@ func newInvoice(t *testing.T) *invoice {
 	in.kind = once.NewKind[card, any]("charge", func(c card) once.ID { return once.ID{"card": c.PaymentMethod} })
 	in.kind.Handle(in.Client, func(ctx context.Context, op *once.Op, c card) (any, error) {
 		requests := 0
-		client := newClient(in.sim, Config{around: func(_ context.Context, send func() (once.CallInfo, *Error)) *Error {
+		client := newClient(in.sim, Config{Around: func(_ context.Context, send func() (once.CallInfo, *Error)) *Error {
 			requests++
 			in.before(requests)
 			_, err := send()
@@ -58,7 +56,7 @@ func (in *invoice) try(c card) once.Operation {
 	in.t.Helper()
 	key, err := in.kind.Enqueue(in.t.Context(), in.Client, c, nil)
 	require.NoError(in.t, err)
-	op, err := onceshared.Run(in.t.Context(), in.Client, key, onceshared.RunOptions{Force: true, Early: true})
+	op, err := in.Client.Driver().ForceRun(in.t.Context(), key, &once.RunOptions{Early: true})
 	require.NoError(in.t, err)
 	return op
 }
@@ -249,11 +247,10 @@ func TestCharge_NextGenerationDoesNotSkipAPayment(t *testing.T) {
 	t.Parallel()
 	next := 0
 	s := start(t, held, func(ctx context.Context, c *Client, op *once.Op, _ string) error {
-		charged, err := c.Charge(ctx, op, Payment{
+		charged, err := c.Requests().Charge(ctx, op, Payment{
 			ID: "inv_1", Amount: 500, Currency: "usd", PaymentMethod: goodCard, Since: op.CreatedAt,
-			history: shared.History{Generation: next},
-		})
-		next = charged.details.NextGeneration
+		}, History{Generation: next})
+		next = charged.NextGeneration
 		return cmp.Or(err, once.Snooze(0))
 	})
 	s.run()

@@ -32,7 +32,6 @@ import (
 
 	"once"
 	"once/internal/store"
-	"once/onceshared"
 )
 
 // Reasons for which an operation waits, besides once.ReasonOutcomeUnknown.
@@ -91,13 +90,15 @@ type Config struct {
 	// weeks.
 	ProcessingTime time.Duration
 
-	around aroundFunc // see stripeshared.WithAround
+	// Around wraps every request, for a circuit breaker or metrics. It must either call send once and return send's
+	// error, or return the result of [Throttled] without calling send. Any wait after a 429 comes before Around.
+	Around func(ctx context.Context, send func() (once.CallInfo, *Error)) *Error
 }
 
 // Client runs payment operations. It is safe for concurrent use, and a process should have one for each API key: when
 // concurrent requests get a 429, it slows down to the rate that Stripe accepts, together with its connected clients.
 type Client struct {
-	requests requester
+	requests Requests
 	config   Config
 
 	scope     string        // of the scan
@@ -143,7 +144,7 @@ func New(secretKey, installation string, config *Config) (*Client, error) {
 	sum := sha256.Sum256(fmt.Appendf(nil, "%q%q", installation, account))
 	scope := hex.EncodeToString(sum[:8])
 	return &Client{
-		requests: requester{
+		requests: Requests{
 			api: newAPI(secretKey, c), config: c, installation: installation, reads: newPacer(), writes: newPacer(),
 		},
 		config: c, scope: scope, platformScope: scope, connected: &sync.Map{},
@@ -171,9 +172,9 @@ type Failure struct {
 
 func (f *Failure) Error() string { return f.Detail }
 
-// decide converts an [*Error] or a [*Failure] into the error that a handler should return, and returns any other error
-// unchanged.
-func decide(op *once.Op, err error) error {
+// Decide converts an [*Error] or a [*Failure] into the error that a handler should return, and returns any other error
+// unchanged. It is for a handler's own requests to Stripe, after [AsError]; the methods of [Client] already apply it.
+func Decide(op *once.Op, err error) error {
 	switch e := err.(type) {
 	case *Failure:
 		return &once.FinalError{Outcome: e.Outcome, Err: e}
@@ -202,17 +203,17 @@ func returnStep(intent string) string { return "refund or void of " + intent }
 
 // prepareToSend records op's step. That write shows that the lease is still held, and reads any request to abandon.
 func prepareToSend(ctx context.Context, op *once.Op) error {
-	if _, err := onceshared.RecordStep(op); err != nil {
+	if _, err := op.Adapter().RecordStep(); err != nil {
 		return err
 	}
-	return onceshared.Renew(ctx, op)
+	return op.Adapter().Renew(ctx)
 }
 
 const minRetryDelay, maxRetryDelay = time.Second, time.Minute
 
 func retryLater(op *once.Op, e *Error) error {
 	snooze := &once.SnoozeError{
-		After: store.Backoff(minRetryDelay, maxRetryDelay, op.Internal.Errors), Reason: ReasonProviderBusy, Err: e,
+		After: store.Backoff(minRetryDelay, maxRetryDelay, op.Errors), Reason: ReasonProviderBusy, Err: e,
 	}
 	switch {
 	case e == errPaced: // it has already waited, and a longer backoff would leave the limit unused
@@ -268,7 +269,7 @@ func track[T any](
 		result, _, err = request(ctx)
 		return result, err
 	}
-	err = onceshared.Track(ctx, op, func(ctx context.Context) (call once.CallInfo, err error) {
+	err = op.Adapter().Track(ctx, func(ctx context.Context) (call once.CallInfo, err error) {
 		if result, call, err = request(ctx); err == nil && call.Replayed {
 			err = errReplayed
 		}
@@ -296,10 +297,15 @@ func (c *Client) retrieve(ctx context.Context, op *once.Op, id string) (*stripe.
 //
 // A restore can reissue a fencing token and with it a key. Stripe then replays the request, which costs one retry.
 func leaseKey(op *once.Op, name string) string {
-	return op.Key.Call(fmt.Sprintf("%s-%d", name, op.Internal.Fence))
+	return op.Key.Call(fmt.Sprintf("%s-%d", name, op.Fence))
 }
 
 // sentBefore reports whether the operation first reached Stripe more than d ago.
 func sentBefore(op *once.Op, d time.Duration) bool {
-	return op.Internal.FirstSentAt != nil && op.UpdatedAt.Sub(*op.Internal.FirstSentAt) > d
+	return op.FirstSentAt != nil && op.UpdatedAt.Sub(*op.FirstSentAt) > d
+}
+
+// dbOf returns the pool of ops, with the library's tables qualified by its schema.
+func dbOf(ops *once.Client) store.DB {
+	return store.Schema(ops.Config().Schema).On(ops.Driver().Pool())
 }

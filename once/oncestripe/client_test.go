@@ -11,7 +11,6 @@ import (
 
 	"once"
 	"once/onceadmin"
-	"once/onceshared"
 	"once/oncetest"
 	"once/stripesim"
 )
@@ -79,7 +78,7 @@ func start(t *testing.T, intent *stripe.PaymentIntentParams, act action) *scenar
 
 func (s *scenario) run() once.Operation {
 	s.t.Helper()
-	op, err := onceshared.Run(s.t.Context(), s.Client, s.key, onceshared.RunOptions{Force: true, Early: true})
+	op, err := s.Client.Driver().ForceRun(s.t.Context(), s.key, &once.RunOptions{Early: true})
 	require.NoError(s.t, err)
 	return op
 }
@@ -221,7 +220,7 @@ func TestClient_RefusesASecondCallThatWouldGetTheFirstResult(t *testing.T) {
 			return cmp.Or(capture(ctx, c, op, id), capture(ctx, c, op, id))
 		}),
 		"refund in a later run": start(t, paid, func(ctx context.Context, c *Client, op *once.Op, id string) error {
-			_, err := c.Refund(ctx, op, RefundParams{PaymentIntent: id, Amount: 500, Remainder: op.Internal.Claims > 1})
+			_, err := c.Refund(ctx, op, RefundParams{PaymentIntent: id, Amount: 500, Remainder: op.Claims > 1})
 			return cmp.Or(err, once.Snooze(0))
 		}),
 	} {

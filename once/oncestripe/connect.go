@@ -29,7 +29,7 @@ func (c *Client) Connected(account string) *Client {
 var accountID = regexp.MustCompile(`^acct_\w+$`)
 
 // checkAccount keeps a missing account ID from charging on the platform's own account.
-func (r requester) checkAccount() error {
+func (r Requests) checkAccount() error {
 	if id := r.account; id != nil && !accountID.MatchString(*id) {
 		return invalidParams(fmt.Sprintf("%q is not the ID of a connected account, such as acct_1", *id))
 	}

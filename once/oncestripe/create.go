@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"once"
-	"once/onceshared"
 )
 
 // CreateParams describes an object for [Client.Create]. Build it only from the operation's parameters and from the IDs
@@ -134,9 +133,9 @@ type creation struct {
 	*Client
 	CreateParams
 	op        *once.Op
-	requests  requester // the client's, in APIVersion
-	reference string    // the same under every key
-	object    Object    // set if this run has seen its current state
+	requests  Requests // the client's, in APIVersion
+	reference string   // the same under every key
+	object    Object   // set if this run has seen its current state
 }
 
 // keyState is the checkpoint of a creation. Each generation has its own idempotency key. It advances only when Stripe
@@ -164,7 +163,7 @@ func (cr *creation) find(ctx context.Context, call *once.CallInfo) (id string, f
 	if found {
 		err = cr.checkAmount()
 	}
-	return cr.object.ID, found, decide(cr.op, err)
+	return cr.object.ID, found, Decide(cr.op, err)
 }
 
 // searchCustomers finds a customer whose email has changed since a restore erased its ID. Results lag by up to an hour
@@ -213,7 +212,7 @@ func (cr *creation) findIn(ctx context.Context, call *once.CallInfo, path string
 func (cr *creation) send(ctx context.Context, call *once.CallInfo) (id string, _ error) {
 	*call = once.CallInfo{} // nothing has been sent yet
 	state := keyState{Generation: 1}
-	if err := onceshared.Load(cr.op, cr.checkpointName(), &state); err != nil {
+	if err := cr.op.Adapter().Load(cr.checkpointName(), &state); err != nil {
 		return "", err
 	}
 	isFirst := state.SentAt.IsZero()
@@ -238,15 +237,15 @@ func (cr *creation) send(ctx context.Context, call *once.CallInfo) (id string, _
 		}
 		return object.ID, err
 	case e.isStoredRefusal():
-		onceshared.Store(cr.op, cr.checkpointName(), keyState{Generation: state.Generation + 1})
+		cr.op.Adapter().Store(cr.checkpointName(), keyState{Generation: state.Generation + 1})
 		if e.replayed { // it says nothing about the present, so the next run lists again and goes on
 			return "", &once.SnoozeError{Reason: ReasonProviderBusy, Err: errors.New("replayed: " + e.Error())}
 		}
 	case isFirst && !e.lost && e.Type != "idempotency_error" && e.Status != http.StatusConflict:
 		// The key is still unused, so a retry next week needs no consent.
-		onceshared.Store(cr.op, cr.checkpointName(), state)
+		cr.op.Adapter().Store(cr.checkpointName(), state)
 	}
-	return "", decide(cr.op, e)
+	return "", Decide(cr.op, e)
 }
 
 // prepare records when the generation is first sent, and returns an error if its key cannot be relied on.
@@ -254,7 +253,7 @@ func (cr *creation) prepare(ctx context.Context, state keyState) error {
 	op := cr.op
 	if state.SentAt.IsZero() {
 		state.SentAt = op.UpdatedAt
-		onceshared.Store(op, cr.checkpointName(), state)
+		op.Adapter().Store(cr.checkpointName(), state)
 		if err := op.Save(ctx); err != nil {
 			return err
 		}
@@ -291,8 +290,8 @@ func (cr *creation) reread(ctx context.Context, id string) (Object, error) {
 	object, err := track(ctx, cr.op, func(ctx context.Context) (Object, once.CallInfo, error) {
 		return cr.requests.rawObject(ctx, rawRequest{name: "retrieve", path: cr.Path + "/" + id})
 	})
-	if isNotFound(err) {
+	if IsNotFound(err) {
 		return onlyID, nil
 	}
-	return object, decide(cr.op, err)
+	return object, Decide(cr.op, err)
 }

@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"once"
-	"once/onceshared"
 )
 
 // checkAmount returns an error if the object that the list has shown was made for another amount or currency. After a
@@ -51,10 +50,10 @@ func (cr *creation) checkListed(object Object) error {
 	}
 
 	name, reported := "unlisted:"+cr.Name, false
-	if err := onceshared.Load(cr.op, name, &reported); err != nil || reported {
+	if err := cr.op.Adapter().Load(name, &reported); err != nil || reported {
 		return err
 	}
-	onceshared.Store(cr.op, name, true)
+	cr.op.Adapter().Store(name, true)
 	return &once.StuckError{Reason: ReasonUnlistedObject, Err: fmt.Errorf(
 		"%s has been created, but %s, so a restore could create it again; "+
 			"correct the object or the call's ListBy, and retry to go on with this object", object.ID, problem)}

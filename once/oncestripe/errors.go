@@ -28,7 +28,7 @@ type Error struct {
 	responded  bool          // Stripe returned an error object
 	replayed   bool          // this is the stored response to an earlier request with the same key
 	lost       bool          // the request was a write that may have taken effect
-	throttled  bool          // it was not sent, because of Stripe's rate limit or by Config.around
+	throttled  bool          // it was not sent, because of Stripe's rate limit or by Config.Around
 	retryAfter time.Duration // if throttled, the minimum delay before a retry
 }
 
@@ -89,20 +89,20 @@ func (e *Error) Error() string {
 	}
 	codes := strings.Fields(fmt.Sprintln(e.Status, e.Type, e.Code, e.DeclineCode, e.Param))
 	text := strings.Join(codes, " ") + ": " + e.Message
-	if e.unauthorized() || e.rateLimited() || e.Status >= http.StatusInternalServerError {
-		return e.cause() + ": " + text
+	if e.Unauthorized() || e.RateLimited() || e.Status >= http.StatusInternalServerError {
+		return e.Cause() + ": " + text
 	}
 	return text
 }
 
-// cause names a failure in plain words, without details of the request.
-func (e *Error) cause() string {
+// Cause names a failure in plain words, without details of the request.
+func (e *Error) Cause() string {
 	switch {
 	case e.Status == http.StatusForbidden:
 		return "the API key lacks a permission"
-	case e.unauthorized():
+	case e.Unauthorized():
 		return "Stripe rejected the API key"
-	case e.rateLimited():
+	case e.RateLimited():
 		return "Stripe's rate limit was exceeded"
 	case e.responded:
 		return "Stripe could not process the request"
@@ -110,15 +110,31 @@ func (e *Error) cause() string {
 	return "Stripe is unreachable or sent an invalid response"
 }
 
-// rateLimited reports whether the account exceeded its rate limit. A lock_timeout is also a 429, but concerns
+// RateLimited reports whether the account exceeded its rate limit. A lock_timeout is also a 429, but concerns
 // only one object.
-func (e *Error) rateLimited() bool {
+func (e *Error) RateLimited() bool {
 	return e.Status == http.StatusTooManyRequests && e.Code != "lock_timeout"
 }
 
-// unauthorized reports whether Stripe rejected the API key.
-func (e *Error) unauthorized() bool {
+// Unauthorized reports whether Stripe rejected the API key.
+func (e *Error) Unauthorized() bool {
 	return e.Status == http.StatusUnauthorized || e.Status == http.StatusForbidden
+}
+
+// Unavailable reports whether there was no valid response, or a conflict or a server error. A write that fails in this
+// way may still have taken effect.
+func (e *Error) Unavailable() bool { return e.class() == classUnknown }
+
+// Replayed reports whether e is Stripe's stored response to an earlier request with the same idempotency key.
+func (e *Error) Replayed() bool { return e.replayed }
+
+// Throttled reports whether the request was not sent, because of Stripe's rate limit or by Config.Around.
+func (e *Error) Throttled() bool { return e.throttled }
+
+// Throttled returns the error for a request that Config.Around has not sent. The operation waits for at least
+// retryAfter, and shows message as its error.
+func Throttled(retryAfter time.Duration, message string) *Error {
+	return &Error{Message: message, throttled: true, retryAfter: retryAfter}
 }
 
 // invalidPaymentMethod reports whether the customer's payment method or token has expired or is already used.
@@ -160,7 +176,7 @@ func (e *Error) class() errorClass {
 		return classDeclined
 	case e.Type == "idempotency_error":
 		return classInvalid
-	case e.Status == http.StatusTooManyRequests, e.unauthorized():
+	case e.Status == http.StatusTooManyRequests, e.Unauthorized():
 		return classRetryable
 	case e.Status == http.StatusConflict, e.Status == http.StatusFailedDependency, e.Status >= 500:
 		return classUnknown
@@ -184,8 +200,8 @@ func IsRetryable(err error) bool {
 	return class == classRetryable || class == classUnknown || class == classThrottled
 }
 
-// isNotFound reports whether the object does not exist, for example because test data was deleted.
-func isNotFound(err error) bool { return err != nil && AsError(err).Status == http.StatusNotFound }
+// IsNotFound reports whether the object does not exist, for example because test data was deleted.
+func IsNotFound(err error) bool { return err != nil && AsError(err).Status == http.StatusNotFound }
 
 var secretPattern = regexp.MustCompile(`(_secret_|\b(?:sk|rk)_(?:live|test)_|\bwhsec_)[A-Za-z0-9_+/=]+`)
 

@@ -10,8 +10,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"github.com/stripe/stripe-go/v76"
-
-	"once/oncestripe/internal/shared"
 )
 
 func serve(t *testing.T, handler http.HandlerFunc) string {
@@ -94,7 +92,7 @@ func TestError_Class(t *testing.T) {
 				require.NotRegexp(t, "_secret_x|sk_test_gateway", fmt.Sprintf("%#v", err))
 
 				params := &stripe.RefundListParams{}
-				_, _, err = shared.ListPage(t.Context(), requests, &params.ListParams, "",
+				_, _, err = listPage(t.Context(), requests, &params.ListParams, "",
 					func() *stripe.Iter { return requests.api.Refunds.List(params).Iter },
 					func(r *stripe.Refund) string { return r.ID })
 				require.Error(t, err, "a failed list must not look empty")
@@ -113,7 +111,7 @@ func TestDecide_SuspectsTheAPIKeyOnlyIfAnIDIsUnknown(t *testing.T) {
 		responded: true, Status: http.StatusBadRequest, Type: "invalid_request_error", Code: "resource_missing",
 		Message: "This customer has no attached payment source or default payment method.",
 	}
-	require.NotContains(t, decide(nil, e).Error(), "keys")
+	require.NotContains(t, Decide(nil, e).Error(), "keys")
 	e.Param, e.Message = "customer", "No such customer: 'cus_1'"
-	require.Contains(t, decide(nil, e).Error(), "keys")
+	require.Contains(t, Decide(nil, e).Error(), "keys")
 }

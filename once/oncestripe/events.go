@@ -16,7 +16,6 @@ import (
 
 	"once"
 	"once/internal/store"
-	"once/onceshared"
 )
 
 // Events is the intake for Stripe's events, whether they are delivered or fetched. It is safe for concurrent use.
@@ -52,7 +51,7 @@ func (c *Client) ReceiveEvents(ctx context.Context, ops *once.Client, routes ...
 		return nil, err
 	}
 	ev := &Events{
-		client: c, ops: ops, db: store.DBOf(ops), schema: store.Schema(ops.Config().Schema),
+		client: c, ops: ops, db: dbOf(ops), schema: store.Schema(ops.Config().Schema),
 		// Unlike the scan's scope, this depends on neither the API key nor ScanName, so that cursors outlive them.
 		scope: c.Installation() + "/" + stripe.StringValue(c.requests.account), routes: slices.Clone(routes),
 	}
@@ -130,10 +129,9 @@ func (ev *Events) receive(ctx context.Context, e event) error {
 // inTx runs fn in a transaction, which PostgreSQL ends if the process freezes. It waits for a locked cursor outside the
 // transaction, because the fetch that holds the lock may need the connection.
 func (ev *Events) inTx(ctx context.Context, fn func(pgx.Tx) error) error {
-	config := ev.ops.Config()
-	hooks := onceshared.HooksOf(config)
+	hooks := ev.ops.Config().Hooks
 	_, err := store.RetryLocked(ctx, time.Minute, func() (none struct{}, _ error) {
-		return none, hooks.InTx(ctx, store.PoolOf(ev.ops), func(tx pgx.Tx) error {
+		return none, hooks.InTx(ctx, ev.ops.Driver().Pool(), func(tx pgx.Tx) error {
 			if _, err := tx.Exec(ctx, `SET LOCAL idle_in_transaction_session_timeout = '15s'`); err != nil {
 				return err
 			}
@@ -202,7 +200,7 @@ func (c *Client) owns(e event) bool {
 	ours := c.Installation()
 	for _, h := range []holder{object.holder, object.Subscription, object.Parent.Subscription} {
 		// A service without an installation may use that key for something else, except on the library's objects.
-		counts := ours != "" || h.Metadata[MetadataReference] != "" || h.Metadata[metadataGeneration] != ""
+		counts := ours != "" || h.Metadata[MetadataReference] != "" || h.Metadata[MetadataGeneration] != ""
 		if theirs := h.Metadata[MetadataInstallation]; counts && theirs != "" && theirs != ours {
 			return false
 		}

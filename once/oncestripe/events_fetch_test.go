@@ -282,7 +282,7 @@ func TestFetch_FindsAnEventThatIsListedLate(t *testing.T) {
 // startCustom starts a process whose route calls handle with each event's ID.
 func (s *seller) startCustom(handle func(id string) error) {
 	route := func(_ context.Context, body []byte) error { return handle(decodeEvent(body).ID) }
-	s.startWith(store.CustomRoute("custom", s.since, route, []string{completed}).(Route))
+	s.startWith(Requests{}.Route("custom", s.since, route, completed))
 }
 
 func TestFetch_DoesNotAdvanceOverACustomRoutesWorkThatARestoreErases(t *testing.T) {
@@ -314,10 +314,10 @@ func TestFetch_LeavesACustomRouteAConnectionWhenFetchesOverlap(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	var handled atomic.Int32
-	route := store.CustomRoute("custom", s.since, func(ctx context.Context, _ []byte) error {
+	route := Requests{}.Route("custom", s.since, func(ctx context.Context, _ []byte) error {
 		handled.Add(1)
 		return pool.Ping(ctx)
-	}, []string{completed}).(Route)
+	}, completed)
 	events, err := newClient(s.sim, Config{}).ReceiveEvents(ctx, once.NewClient(pool, nil), route)
 	require.NoError(t, err)
 	for range 50 {
@@ -424,6 +424,6 @@ func TestUpgrade_KeepsCursorsAndEventsThatWereSetAside(t *testing.T) {
 	for _, op := range s.list(store.EventRecordPrefix) {
 		fingerprint, err := store.Fingerprint(op.Params)
 		require.NoError(t, err)
-		require.Equal(t, fingerprint, op.Internal.Fingerprint, string(op.Params))
+		require.Equal(t, fingerprint, op.Fingerprint, string(op.Params))
 	}
 }

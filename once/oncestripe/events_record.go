@@ -273,12 +273,12 @@ func (ev *Events) routeAgain(ctx context.Context, op *once.Op, rec record) error
 	// The read is not tracked, because Abandon would take it for an effect and let the run succeed.
 	request := rawRequest{name: "retrieve", path: "/v1/events/" + url.PathEscape(rec.Event)}
 	object, _, err := ev.client.requests.rawObject(ctx, request)
-	if isNotFound(err) {
+	if IsNotFound(err) {
 		return rec.stuck(ReasonUnroutedEvent, "Stripe no longer has the event, or the API key is for another account. "+
 			"Compare your records with Stripe's, and then abandon this operation")
 	}
 	if err != nil {
-		return decide(op, err)
+		return Decide(op, err)
 	}
 	e := ev.decodeFetched(object.JSON)
 	r, err := ev.routeFor(rec.Route, e.Type)

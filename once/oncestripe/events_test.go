@@ -16,7 +16,6 @@ import (
 	"once"
 	"once/internal/store"
 	"once/onceadmin"
-	"once/onceadmin/adminshared"
 	"once/oncetest"
 	"once/stripesim"
 )
@@ -57,7 +56,7 @@ func newSeller(t *testing.T) *seller {
 	s := &seller{Env: oncetest.New(t), t: t, sim: stripesim.Start(t)}
 	s.Connect(s.sim)
 	s.since = s.Now().Add(-time.Minute)
-	s.config.around = func(_ context.Context, send func() (once.CallInfo, *Error)) *Error {
+	s.config.Around = func(_ context.Context, send func() (once.CallInfo, *Error)) *Error {
 		s.lists++
 		_, err := send()
 		return err
@@ -271,7 +270,7 @@ func TestEvents_DoNotRepeatWorkThatAnOperatorMayHaveDone(t *testing.T) {
 			require.Empty(t, s.granted())
 			alert := s.requireAlerts(ReasonConflictingEvent)[0]
 			require.Contains(t, alert.Error, `"Session":"cs_1"`)
-			require.ErrorIs(t, adminshared.Resume(t.Context(), s.Pool, alert), onceadmin.ErrStateChanged)
+			require.ErrorIs(t, onceadmin.NewCommands(s.Pool).Resume(t.Context(), alert), onceadmin.ErrStateChanged)
 			s.retry(alert)
 			require.Equal(t, []string{"cs_1"}, s.granted())
 		})

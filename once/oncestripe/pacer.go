@@ -52,7 +52,7 @@ func (p *pacer) do(ctx context.Context, starts bool, send func() *Error) *Error 
 	}
 	failure := send()
 	if failure == nil || !failure.throttled {
-		p.record(failure != nil && failure.rateLimited())
+		p.record(failure != nil && failure.RateLimited())
 	}
 	return failure
 }

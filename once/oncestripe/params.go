@@ -11,7 +11,6 @@ import (
 	"github.com/stripe/stripe-go/v76"
 
 	"once"
-	"once/onceshared"
 )
 
 // Params are further parameters of a request, in Stripe's form notation for its API version (see [New]):
@@ -64,7 +63,7 @@ func (p Params) check(request string) error {
 func (c *Client) checkMetadata(callers, ours map[string]string) error {
 	ours = c.requests.metadata(nil, ours)
 	reserved := []string{
-		MetadataInstallation, MetadataPayment, metadataGeneration, metadataOperation, MetadataReference,
+		MetadataInstallation, MetadataPayment, MetadataGeneration, MetadataOperation, MetadataReference,
 		metadataCapture,
 	}
 	for _, name := range slices.Sorted(maps.Keys(callers)) {
@@ -107,10 +106,10 @@ type settled struct {
 // checkFirstCall returns an error if the method has had a result in this run, or for another amount in any run.
 func checkFirstCall(op *once.Op, method, object string, amount int64) error {
 	var earlier *settled
-	if err := onceshared.Load(op, "settled:"+method+object, &earlier); err != nil || earlier == nil {
+	if err := op.Adapter().Load("settled:"+method+object, &earlier); err != nil || earlier == nil {
 		return err
 	}
-	if earlier.Fence == op.Internal.Fence || earlier.Amount != amount {
+	if earlier.Fence == op.Fence || earlier.Amount != amount {
 		return invalidParams(fmt.Sprintf("the operation has already made its %s; use one operation for each", method))
 	}
 	return nil
@@ -118,6 +117,6 @@ func checkFirstCall(op *once.Op, method, object string, amount int64) error {
 
 // markSettled is the counterpart of checkFirstCall.
 func markSettled(ctx context.Context, op *once.Op, method, object string, amount int64) error {
-	onceshared.Store(op, "settled:"+method+object, settled{op.Internal.Fence, amount})
+	op.Adapter().Store("settled:"+method+object, settled{op.Fence, amount})
 	return op.Save(ctx)
 }

@@ -14,7 +14,6 @@ import (
 	"github.com/stripe/stripe-go/v76/form"
 
 	"once"
-	"once/oncestripe/internal/shared"
 )
 
 // The requests here return JSON as it is, so they work with objects and API versions that stripe-go v76 does not know.
@@ -27,7 +26,7 @@ type rawRequest struct {
 	key    string
 }
 
-func (r requester) sendRaw(ctx context.Context, q rawRequest) (body json.RawMessage, _ once.CallInfo, _ error) {
+func (r Requests) sendRaw(ctx context.Context, q rawRequest) (body json.RawMessage, _ once.CallInfo, _ error) {
 	method, params, values := http.MethodGet, stripe.Params{}, &form.Values{}
 	if q.key != "" {
 		method, params = http.MethodPost, r.keyed(q.key)
@@ -57,7 +56,7 @@ func (r requester) sendRaw(ctx context.Context, q rawRequest) (body json.RawMess
 }
 
 // rawObject returns the object in the response to a request.
-func (r requester) rawObject(ctx context.Context, q rawRequest) (Object, once.CallInfo, error) {
+func (r Requests) rawObject(ctx context.Context, q rawRequest) (Object, once.CallInfo, error) {
 	body, call, err := r.sendRaw(ctx, q)
 	if err != nil {
 		return Object{}, call, err
@@ -71,9 +70,9 @@ func (r requester) rawObject(ctx context.Context, q rawRequest) (Object, once.Ca
 }
 
 // rawPage returns the page after cursor of the list at path. A search must fit on one page.
-func (r requester) rawPage(
+func (r Requests) rawPage(
 	ctx context.Context, path string, filter Params, cursor string,
-) (page shared.Page[json.RawMessage], _ once.CallInfo, _ error) {
+) (page pageOf[json.RawMessage], _ once.CallInfo, _ error) {
 	params := Params{"limit": "100"}
 	if maps.Copy(params, filter); cursor != "" {
 		params["starting_after"] = cursor

@@ -11,8 +11,6 @@ import (
 	"github.com/stripe/stripe-go/v76"
 
 	"once"
-	"once/onceshared"
-	"once/oncestripe/internal/shared"
 )
 
 // RefundParams are the parameters of [Client.Refund].
@@ -36,7 +34,7 @@ type RefundParams struct {
 // A refund that Stripe has neither created nor refused within Config.KeyWindow is stuck. With an operator's consent, a
 // retry then sends it under the same key, and abandoning it ends it.
 func (c *Client) Refund(ctx context.Context, op *once.Op, p RefundParams) (_ Object, err error) {
-	defer onceshared.BeginStep(op, returnStep(p.PaymentIntent))(&err)
+	defer op.Adapter().BeginStep(returnStep(p.PaymentIntent))(&err)
 	if p.PaymentIntent == "" {
 		return Object{}, invalidParams("a PaymentIntent ID is required")
 	}
@@ -45,15 +43,15 @@ func (c *Client) Refund(ctx context.Context, op *once.Op, p RefundParams) (_ Obj
 	}
 	refund, err := refundRun{Client: c, op: op, params: p}.runOnce(ctx)
 	if err != nil {
-		return Object{}, decide(op, err)
+		return Object{}, Decide(op, err)
 	}
 
-	onceshared.Store(op, refundCheckpointName, refund.ID)
+	op.Adapter().Store(refundCheckpointName, refund.ID)
 	op.SetProviderRef(refund.ID)
 	object := refundObject(refund)
 	switch {
 	case refund.Status == stripe.RefundStatusFailed, refund.Status == stripe.RefundStatusCanceled:
-		return object, decide(op, &Failure{
+		return object, Decide(op, &Failure{
 			Outcome: once.Failed, Code: "refund_failed", Detail: "the card issuer did not accept the refund",
 		})
 	case !p.Remainder && refund.Amount != p.Amount:
@@ -100,7 +98,7 @@ func (r refundRun) runOnce(ctx context.Context) (*stripe.Refund, error) {
 // run finds, sends or abandons the refund. It returns the refund's current state, or an error if there is none.
 func (r refundRun) run(ctx context.Context) (*stripe.Refund, error) {
 	var id string
-	if err := onceshared.Load(r.op, refundCheckpointName, &id); err != nil {
+	if err := r.op.Adapter().Load(refundCheckpointName, &id); err != nil {
 		return nil, err
 	}
 	if id != "" {
@@ -117,7 +115,7 @@ func (r refundRun) run(ctx context.Context) (*stripe.Refund, error) {
 		return nil, err
 	}
 	for _, refund := range slices.Backward(listed) { // oldest first, in case the metadata was copied
-		if refund.Metadata[metadataOperation] == string(r.op.Key) {
+		if refund.Metadata[MetadataOperation] == string(r.op.Key) {
 			return r.retrieveRefund(ctx, refund.ID) // a list does not keep the JSON of its items
 		}
 	}
@@ -173,8 +171,8 @@ func (r refundRun) list(ctx context.Context) ([]*stripe.Refund, error) {
 	var all []*stripe.Refund
 	params := &stripe.RefundListParams{PaymentIntent: &r.params.PaymentIntent}
 	for cursor := ""; ; {
-		page, err := track(ctx, r.op, func(ctx context.Context) (shared.Page[*stripe.Refund], once.CallInfo, error) {
-			page, call, err := shared.ListPage(ctx, r.requests, &params.ListParams, cursor,
+		page, err := track(ctx, r.op, func(ctx context.Context) (pageOf[*stripe.Refund], once.CallInfo, error) {
+			page, call, err := listPage(ctx, r.requests, &params.ListParams, cursor,
 				func() *stripe.Iter { return r.requests.api.Refunds.List(params).Iter },
 				func(refund *stripe.Refund) string { return refund.ID })
 			if err == nil {

@@ -73,7 +73,7 @@ func (r refundRun) readMarkers(intent *stripe.PaymentIntent, listed []*stripe.Re
 	}
 	isListed := map[string]bool{}
 	for _, refund := range listed {
-		isListed[markerName(refund.Metadata[metadataOperation])] = true
+		isListed[markerName(refund.Metadata[MetadataOperation])] = true
 	}
 
 	m := markers{now: now, full: len(intent.Metadata) >= maxMetadataKeys}

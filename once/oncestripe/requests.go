@@ -11,20 +11,19 @@ import (
 	"github.com/stripe/stripe-go/v76/client"
 
 	"once"
-	"once/oncestripe/internal/shared"
 )
 
 // Metadata keys that this package sets. They identify an object after a lost response or a database restore.
-// They are reserved in every request, as are "generation", "operation", "capture_operation" and the prefix
-// "refund_sent_". If a caller's metadata has one, other than the payment's own ID or installation, the operation is
-// stuck as once.ReasonInvalidParams before it changes anything at Stripe.
+// They are reserved in every request, as are "capture_operation" and the prefix "refund_sent_". If a caller's metadata
+// has a reserved key, other than the payment's own ID or installation, the operation is stuck as
+// once.ReasonInvalidParams before it changes anything at Stripe.
 const (
 	MetadataInstallation = "installation"     // see New
 	MetadataPayment      = "payment_id"       // on a PaymentIntent: Payment.ID
 	MetadataReference    = "create_reference" // on an object from Client.Create: the operation's key and the Name
+	MetadataGeneration   = "generation"       // on a PaymentIntent: its position in the payment's sequence, from 1
+	MetadataOperation    = "operation"        // on a refund: the key of the operation that created it
 
-	metadataGeneration = shared.MetadataGeneration
-	metadataOperation  = shared.MetadataOperation
 	metadataCapture    = "capture_operation" // on a PaymentIntent: the key of the operation that captured it
 	metadataRefundSent = "refund_sent_"      // on a PaymentIntent: prefix of the markers of Client.Refund
 )
@@ -32,10 +31,14 @@ const (
 // createCall is the name of the request that starts a payment, which is paced apart from the others.
 const createCall = "create"
 
-// requester sends single requests, without the safeguards of [Client]. It implements stripeshared.Requests.
+// Requests has the methods of a [Client] that can defeat its safeguards. Get one from [Client.Requests].
 //
-// Each method also returns a description of the request for onceshared.Track. A failed request is an [*Error].
-type requester struct {
+// Apart from Charge and Route, each method sends a single request, and also returns a description of it for
+// [once.Adapter.Track]. A failed request is an [*Error]. Use the reads for reconciliation, and the writes only in tests
+// of Stripe's behavior: nothing keeps them from moving money twice.
+type Requests struct {
+	client *Client // set by Client.Requests, for Charge
+
 	api     *client.API
 	config  Config
 	account *string // see Client.Connected
@@ -46,9 +49,19 @@ type requester struct {
 	reads, writes *pacer // Stripe may limit them separately
 }
 
+// Requests is for test harnesses, and for applications that keep their own record of Stripe's payments and reconcile
+// it. Most services do not need it. It is the only part of this package that exposes the types of stripe-go v76.
+//
+// A minor release may change the methods of Requests.
+func (c *Client) Requests() Requests {
+	r := c.requests
+	r.client = c
+	return r
+}
+
 // Send sets the context and the account in params, and calls request, which must send one request with them. name
 // labels it on the timeline. After a 429, Send first waits up to 30 seconds for the request's turn.
-func (r requester) Send(
+func (r Requests) Send(
 	ctx context.Context, name string, params *stripe.Params, request func() (*stripe.APIResponse, error),
 ) (call once.CallInfo, _ error) {
 	if err := r.checkAccount(); err != nil {
@@ -80,8 +93,8 @@ func (r requester) Send(
 		pacer = r.writes
 	}
 	failure := pacer.do(ctx, name == createCall, func() (e *Error) {
-		if r.config.around != nil {
-			return r.config.around(ctx, send)
+		if r.config.Around != nil {
+			return r.config.Around(ctx, send)
 		}
 		_, e = send()
 		return e
@@ -97,7 +110,7 @@ func isReplay(r *stripe.APIResponse) bool {
 }
 
 // keyed returns the common parameters of a write.
-func (r requester) keyed(key string) stripe.Params {
+func (r Requests) keyed(key string) stripe.Params {
 	if r.installation != "" {
 		key = r.installation + "." + key
 	}
@@ -105,7 +118,7 @@ func (r requester) keyed(key string) stripe.Params {
 }
 
 // metadata returns the caller's metadata with our own members added.
-func (r requester) metadata(callers, ours map[string]string) map[string]string {
+func (r Requests) metadata(callers, ours map[string]string) map[string]string {
 	all := map[string]string{}
 	maps.Copy(all, callers)
 	maps.Copy(all, ours)
@@ -124,7 +137,7 @@ func optional(s string) *string {
 
 // CreateIntent creates one of a payment's PaymentIntents without confirming it.
 // The key and the parameters do not depend on the card or the attempt.
-func (r requester) CreateIntent(
+func (r Requests) CreateIntent(
 	ctx context.Context, p Payment, generation int,
 ) (*stripe.PaymentIntent, once.CallInfo, error) {
 	key, err := once.ID{"paymentId": p.ID}.Key("payment")
@@ -136,7 +149,7 @@ func (r requester) CreateIntent(
 		Params: r.keyed(key.Call("create-" + n)), Amount: &p.Amount, Currency: &p.Currency,
 		Description: optional(p.Description), Customer: optional(p.Customer),
 		PaymentMethodTypes: stripe.StringSlice(p.MethodTypes),
-		Metadata:           r.metadata(p.Metadata, map[string]string{MetadataPayment: p.ID, metadataGeneration: n}),
+		Metadata:           r.metadata(p.Metadata, map[string]string{MetadataPayment: p.ID, MetadataGeneration: n}),
 	}
 	if len(p.MethodTypes) == 0 {
 		params.PaymentMethodTypes = stripe.StringSlice([]string{"card"})
@@ -151,7 +164,7 @@ func (r requester) CreateIntent(
 }
 
 // ConfirmIntent charges or authorizes p's card.
-func (r requester) ConfirmIntent(
+func (r Requests) ConfirmIntent(
 	ctx context.Context, key, id string, p Payment,
 ) (*stripe.PaymentIntent, once.CallInfo, error) {
 	params := &stripe.PaymentIntentConfirmParams{Params: r.keyed(key), ReturnURL: optional(p.ReturnURL)}
@@ -173,7 +186,7 @@ func (r requester) ConfirmIntent(
 }
 
 // CancelIntent cancels an unpaid PaymentIntent or voids its authorization.
-func (r requester) CancelIntent(
+func (r Requests) CancelIntent(
 	ctx context.Context, key, id string, reason stripe.PaymentIntentCancellationReason,
 ) (*stripe.PaymentIntent, once.CallInfo, error) {
 	params := &stripe.PaymentIntentCancelParams{Params: r.keyed(key), CancellationReason: optional(string(reason))}
@@ -183,7 +196,7 @@ func (r requester) CancelIntent(
 }
 
 // CaptureIntent captures an authorization.
-func (r requester) CaptureIntent(
+func (r Requests) CaptureIntent(
 	ctx context.Context, key string, p CaptureParams,
 ) (*stripe.PaymentIntent, once.CallInfo, error) {
 	params := &stripe.PaymentIntentCaptureParams{Params: r.keyed(key), AmountToCapture: &p.Amount, Metadata: p.Metadata}
@@ -194,7 +207,7 @@ func (r requester) CaptureIntent(
 }
 
 // RetrieveIntent returns a PaymentIntent's current state, with its latest charge expanded.
-func (r requester) RetrieveIntent(ctx context.Context, id string) (*stripe.PaymentIntent, once.CallInfo, error) {
+func (r Requests) RetrieveIntent(ctx context.Context, id string) (*stripe.PaymentIntent, once.CallInfo, error) {
 	params := &stripe.PaymentIntentParams{}
 	params.AddExpand("latest_charge")
 	return r.sendIntent(ctx, "retrieve", &params.Params, func() (*stripe.PaymentIntent, error) {
@@ -202,7 +215,7 @@ func (r requester) RetrieveIntent(ctx context.Context, id string) (*stripe.Payme
 	})
 }
 
-func (r requester) sendIntent(
+func (r Requests) sendIntent(
 	ctx context.Context, name string, params *stripe.Params, request func() (*stripe.PaymentIntent, error),
 ) (intent *stripe.PaymentIntent, call once.CallInfo, err error) {
 	call, err = r.Send(ctx, name, params, func() (_ *stripe.APIResponse, err error) {
@@ -220,12 +233,12 @@ func (r requester) sendIntent(
 }
 
 // CreateRefund creates a refund for the operation with the given key.
-func (r requester) CreateRefund(
+func (r Requests) CreateRefund(
 	ctx context.Context, key string, op once.Key, p RefundParams,
 ) (*stripe.Refund, once.CallInfo, error) {
 	params := &stripe.RefundParams{
 		Params: r.keyed(key), PaymentIntent: &p.PaymentIntent,
-		Metadata: r.metadata(p.Metadata, map[string]string{metadataOperation: string(op)}),
+		Metadata: r.metadata(p.Metadata, map[string]string{MetadataOperation: string(op)}),
 	}
 	if !p.Remainder {
 		params.Amount = &p.Amount
@@ -237,14 +250,14 @@ func (r requester) CreateRefund(
 }
 
 // RetrieveRefund returns a refund's current state.
-func (r requester) RetrieveRefund(ctx context.Context, id string) (*stripe.Refund, once.CallInfo, error) {
+func (r Requests) RetrieveRefund(ctx context.Context, id string) (*stripe.Refund, once.CallInfo, error) {
 	params := &stripe.RefundParams{}
 	return r.sendRefund(ctx, "retrieve", &params.Params, func() (*stripe.Refund, error) {
 		return r.api.Refunds.Get(id, params)
 	})
 }
 
-func (r requester) sendRefund(
+func (r Requests) sendRefund(
 	ctx context.Context, name string, params *stripe.Params, request func() (*stripe.Refund, error),
 ) (refund *stripe.Refund, call once.CallInfo, err error) {
 	call, err = r.Send(ctx, name, params, func() (_ *stripe.APIResponse, err error) {

@@ -25,7 +25,7 @@ type Route struct {
 	plan  func(object json.RawMessage) (work, error)
 
 	sync   SyncFunc                                     // only from Sync
-	custom func(ctx context.Context, body []byte) error // only from package stripeshared; replaces plan
+	custom func(ctx context.Context, body []byte) error // only from Requests.Route; replaces plan
 }
 
 // work is what an event calls for: an operation, a sync, or nothing.
@@ -87,10 +87,16 @@ func decoding[T any](fn func(T) (work, error)) func(json.RawMessage) (work, erro
 	}
 }
 
-func init() {
-	store.CustomRoute = func(name string, since time.Time, fn func(context.Context, []byte) error, types []string) any {
-		return Route{Name: name, since: since, types: types, custom: fn}
-	}
+// Route returns a route that passes each event's JSON to handle, at least once and whatever its mode, account or
+// installation. handle stores the work itself, in the client's database, and the library records only its failures:
+// once.MarkStuck makes the event need attention, and any other error is retried.
+//
+// The transaction that advances the cursors stays open meanwhile, so that a restore ends it. handle therefore needs a
+// second connection.
+func (Requests) Route(
+	name string, since time.Time, handle func(ctx context.Context, event []byte) error, types ...string,
+) Route {
+	return Route{Name: name, since: since, types: types, custom: handle}
 }
 
 var (

@@ -11,7 +11,6 @@ import (
 
 	"once"
 	"once/internal/store"
-	"once/oncestripe/internal/shared"
 )
 
 // scan is how far an account's list of PaymentIntents has been read into once_stripe_intents. A restore rewinds both
@@ -132,7 +131,7 @@ func (s scanner) started(state scan, from int64) scan {
 func (c *Client) overlap() int64 { return int64((c.config.Timeout + 2*time.Second).Seconds()) }
 
 // after returns the scan as it is after the next page of its pass.
-func (state scan) after(page shared.Page[*stripe.PaymentIntent]) scan {
+func (state scan) after(page pageOf[*stripe.PaymentIntent]) scan {
 	p, oldest := *state.Pass, int64(math.MaxInt64-1)
 	for _, intent := range page.Items {
 		p.Newest, oldest = max(p.Newest, intent.Created), min(oldest, intent.Created)
@@ -191,9 +190,9 @@ func (s scanner) save(ctx context.Context, version string, next scan, found []in
 // prove that an object does not exist.
 func (c *Client) listIntents(
 	ctx context.Context, op *once.Op, params *stripe.PaymentIntentListParams, cursor string,
-) (shared.Page[*stripe.PaymentIntent], error) {
-	return track(ctx, op, func(ctx context.Context) (shared.Page[*stripe.PaymentIntent], once.CallInfo, error) {
-		return shared.ListPage(ctx, c.requests, &params.ListParams, cursor,
+) (pageOf[*stripe.PaymentIntent], error) {
+	return track(ctx, op, func(ctx context.Context) (pageOf[*stripe.PaymentIntent], once.CallInfo, error) {
+		return listPage(ctx, c.requests, &params.ListParams, cursor,
 			func() *stripe.Iter { return c.requests.api.PaymentIntents.List(params).Iter },
 			func(intent *stripe.PaymentIntent) string { return intent.ID })
 	})

@@ -21,7 +21,7 @@ const (
 // there are. Each account has its own task, because the process that gets a turn may not know the others' accounts.
 func (s scanner) keepCurrent() {
 	background := scanner{Client: s.Client, db: s.db} // the task must not keep the operation
-	store.AddTask(s.op, "stripe-scan:"+s.scope, scanInterval, func(ctx context.Context) error {
+	s.op.Adapter().Client().Driver().AddTask("stripe-scan:"+s.scope, scanInterval, func(ctx context.Context) error {
 		return background.reach(ctx, ctx, goal{maxAge: background.config.KeyWindow / 10})
 	})
 }

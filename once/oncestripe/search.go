@@ -8,8 +8,6 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/stripe/stripe-go/v76"
-
-	"once/internal/store"
 )
 
 // A search must return every PaymentIntent of a payment whose create key may have expired. It may omit the others,
@@ -103,7 +101,7 @@ func scanFrom(since time.Time) int64 {
 // isOld reports whether one of the payment's keys may have expired.
 func (a *attempt) isOld() bool { return a.op.UpdatedAt.Sub(a.payment.Since) > a.config.KeyWindow }
 
-func (a *attempt) scanner() scanner { return scanner{a.Client, a.op, store.DBOf(a.op)} }
+func (a *attempt) scanner() scanner { return scanner{a.Client, a.op, dbOf(a.op.Adapter().Client())} }
 
 func (a *attempt) listCustomer(ctx context.Context) ([]string, error) {
 	params := &stripe.PaymentIntentListParams{Customer: &a.payment.Customer}
@@ -117,7 +115,7 @@ func (a *attempt) listCustomer(ctx context.Context) ([]string, error) {
 			return nil, err
 		}
 		for _, intent := range page.Items {
-			if a.paymentOf(intent) == a.payment.ID && generationOf(intent) >= a.payment.Generation {
+			if a.paymentOf(intent) == a.payment.ID && generationOf(intent) >= a.payment.history.Generation {
 				ids = append(ids, intent.ID)
 			}
 		}
@@ -130,7 +128,7 @@ func (a *attempt) listCustomer(ctx context.Context) ([]string, error) {
 // recorded returns the payment's PaymentIntents that the scan or the caller knows of. It leaves out those that an
 // earlier attempt has dealt with, even if that meant returning their money.
 func (a *attempt) recorded(ctx context.Context) ([]string, error) {
-	rows, _ := store.DBOf(a.op).Query(ctx, `
+	rows, _ := dbOf(a.op.Adapter().Client()).Query(ctx, `
 		SELECT intent_id COLLATE "default"
 		FROM /* schema */once_stripe_intents
 		WHERE scope = $1 AND payment_id = $2 AND generation >= $4
@@ -139,7 +137,7 @@ func (a *attempt) recorded(ctx context.Context) ([]string, error) {
 		FROM unnest($3::text[]) id
 		WHERE $4 = 0
 			OR (SELECT state FROM /* schema */operations WHERE provider_ref = id LIMIT 1) IS DISTINCT FROM 'done'`,
-		a.scope, a.payment.ID, a.payment.Known, a.payment.Generation)
+		a.scope, a.payment.ID, a.payment.history.Known, a.payment.history.Generation)
 	ids, err := pgx.CollectRows(rows, pgx.RowTo[string])
 	if err != nil {
 		return nil, fmt.Errorf("reading the PaymentIntents of payment %s: %w", a.payment.ID, err)

@@ -13,7 +13,6 @@ import (
 	"github.com/stripe/stripe-go/v76"
 
 	"once"
-	"once/onceshared"
 	"once/oncetest"
 	"once/stripesim"
 )
@@ -45,7 +44,7 @@ func newAccount(t *testing.T) *account {
 	a.ops = once.NewClient(a.Pool, &once.Config{
 		Concurrency: 40, LeaseTTL: time.Hour, Logger: slog.New(slog.DiscardHandler),
 	})
-	a.client = newClient(a.sim, Config{around: a.around})
+	a.client = newClient(a.sim, Config{Around: a.around})
 	bills.Handle(a.ops, a.pay)
 	return a
 }
@@ -76,7 +75,7 @@ func (a *account) enqueue(id any, since time.Time) once.Key {
 }
 
 func (a *account) charge(id any, since time.Time) once.Operation {
-	op, err := onceshared.Run(a.t.Context(), a.ops, a.enqueue(id, since), onceshared.RunOptions{Early: true})
+	op, err := a.ops.Run(a.t.Context(), a.enqueue(id, since), &once.RunOptions{Early: true})
 	require.NoError(a.t, err)
 	return op
 }
@@ -263,7 +262,7 @@ func TestSearch_IsKeptCurrentForTheAccountsOfEveryProcess(t *testing.T) {
 	var processes []*once.Client
 	for _, id := range []string{"acct_1", "acct_2"} {
 		a.ops = once.NewClient(a.Pool, new(a.ops.Config()))
-		a.client = newClient(a.sim, Config{around: a.around}).Connected(id)
+		a.client = newClient(a.sim, Config{Around: a.around}).Connected(id)
 		bills.Handle(a.ops, a.pay)
 		require.True(t, a.charge(id, a.Now()).Succeeded())
 		processes = append(processes, a.ops)

@@ -18,7 +18,7 @@ import (
 func TestStories_CreateAtMostOnce(t *testing.T) {
 	tellStories(t, func(t *rapid.T, f optest.Fixture) map[string]bool {
 		w := &creationWorld{world: newWorld(t, f)}
-		w.client = newClient(w.sim, Config{around: w.around})
+		w.client = newClient(w.sim, Config{Around: w.around})
 		storyKind.Handle(w.Client, w.handle)
 		w.Exec(backUp)
 		w.start(&request{runAt: w.now(), storyStep: storyStep{Trouble: drawCreateTrouble(t)}})

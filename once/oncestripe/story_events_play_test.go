@@ -17,7 +17,6 @@ import (
 	"once"
 	"once/internal/optest"
 	"once/internal/store"
-	"once/onceshared"
 )
 
 var eventEpoch = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
@@ -205,7 +204,7 @@ func (w *eventWorld) delivery(worker int, e *eventAtStripe) *eventTask {
 func (w *eventWorld) run(worker int, op eventOperation) *eventTask {
 	ops := w.workers[worker].ops
 	return newEventTask(func(ctx context.Context) (once.Operation, error) {
-		return onceshared.Run(ctx, ops, op.Key, onceshared.RunOptions{Early: op.State == once.Waiting})
+		return ops.Run(ctx, op.Key, &once.RunOptions{Early: op.State == once.Waiting})
 	})
 }
 

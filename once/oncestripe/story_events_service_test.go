@@ -19,7 +19,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"once"
-	"once/onceshared"
 )
 
 // This file has the parties to a story about events: the database, Stripe, the service and its workers' tasks.
@@ -145,8 +144,8 @@ type eventGrantWithPlan struct {
 
 // deploy starts a process.
 func (w *eventWorld) deploy(release eventRelease) eventWorker {
-	hooks := onceshared.Hooks{InTx: eventInTx, Fault: eventPoint}
-	ops := w.With(*onceshared.WithHooks(once.Config{LeaseTTL: eventLease, Timeout: time.Hour}, hooks)).Client
+	hooks := once.Hooks{InTx: eventInTx, Fault: eventPoint}
+	ops := w.With(once.Config{LeaseTTL: eventLease, Timeout: time.Hour, Hooks: hooks}).Client
 	client := mustNew("sk_test_story", NoInstallation,
 		&Config{HTTPClient: &http.Client{Transport: w}, Timeout: time.Hour})
 	var failure error

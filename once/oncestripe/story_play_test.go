@@ -15,8 +15,6 @@ import (
 	"once"
 	"once/internal/optest"
 	"once/onceadmin"
-	"once/onceadmin/adminshared"
-	"once/onceshared"
 	"once/stripesim"
 )
 
@@ -70,7 +68,7 @@ type world struct {
 
 func newWorld(t *rapid.T, f optest.Fixture) *world {
 	w := &world{t: t, sim: stripesim.Start(t), since: time.Now(), reached: map[string]bool{"all": true}}
-	w.Fixture = f.With(*onceshared.WithHooks(once.Config{LeaseTTL: time.Minute}, onceshared.Hooks{Fault: w.hook}))
+	w.Fixture = f.With(once.Config{LeaseTTL: time.Minute, Hooks: once.Hooks{Fault: w.hook}})
 	w.Exec(startOver)
 	return w
 }
@@ -79,7 +77,7 @@ func newWorld(t *rapid.T, f optest.Fixture) *world {
 func play(t *rapid.T, f optest.Fixture, s story, asCustomer bool) *world {
 	t.Logf("with a customer: %t; %+v", asCustomer, story{s.Manual, s.Metadata, s.CreateParams, nil})
 	w := newWorld(t, f)
-	w.story, w.client = s, newClient(w.sim, Config{around: w.around})
+	w.story, w.client = s, newClient(w.sim, Config{Around: w.around})
 	storyKind.Handle(w.Client, w.handle)
 	if asCustomer {
 		customer, err := w.sim.API.Customers.New(&stripe.CustomerParams{})
@@ -147,7 +145,7 @@ func (w *world) maybeOverlap(ctx context.Context) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, time.Second) // it may wait for a scan that this run is reading
 	defer cancel()
-	op, err := onceshared.Run(ctx, w.Client, key, onceshared.RunOptions{Early: true})
+	op, err := w.Run(ctx, key, &once.RunOptions{Early: true})
 	w.t.Logf("    meanwhile, %s: %v", describe(op), err)
 	w.reach("overlap within a run", err == nil)
 }
@@ -348,7 +346,7 @@ func (w *world) finish() {
 	for _, period := range []time.Duration{0, lease, lease, lease, 20 * time.Minute, week, time.Hour, time.Hour} {
 		for _, op := range w.unfinished() {
 			if op.Reason == ReasonPermissionDenied && op.State == once.Stuck {
-				require.NoError(w.t, adminshared.Resume(context.Background(), w.DB, op))
+				require.NoError(w.t, w.Commands.Resume(context.Background(), op))
 			}
 		}
 		w.work(period)

@@ -67,7 +67,7 @@ func (w *Webhook) ServeHTTP(response http.ResponseWriter, r *http.Request) {
 // database's error. Respond to any error with a status other than 2xx, so that Stripe sends the event again.
 func (w *Webhook) Receive(ctx context.Context, body []byte, signature string) error {
 	logger := w.events.ops.Config().Logger
-	if err := verifySignature(body, signature, w.secrets...); err != nil {
+	if err := VerifySignature(body, signature, w.secrets...); err != nil {
 		logger.WarnContext(ctx, "Stripe webhook refused", "error", err) // not an error, because anyone can send one
 		return err
 	}
@@ -79,9 +79,9 @@ func (w *Webhook) Receive(ctx context.Context, body []byte, signature string) er
 	return nil
 }
 
-// verifySignature returns [ErrSignature] unless a Stripe-Signature header matches the unmodified body and one of the
+// VerifySignature returns [ErrSignature] unless a Stripe-Signature header matches the unmodified body and one of the
 // secrets, and is within five minutes of the present (https://docs.stripe.com/webhooks#verify-manually).
-func verifySignature(body []byte, header string, secrets ...string) error {
+func VerifySignature(body []byte, header string, secrets ...string) error {
 	signed := slices.ContainsFunc(secrets, func(secret string) bool {
 		// Anyone can sign with a blank secret, as from a variable that is not set.
 		return strings.TrimSpace(secret) != "" && webhook.ValidatePayload(body, header, secret) == nil
@@ -104,13 +104,13 @@ func wakeFor(ctx context.Context, ops *once.Client, e event) error {
 	object := decodeObject(e.Object)
 
 	// With OR, a plan cached while the table was small would scan all of it.
-	rows, _ := store.DBOf(ops).Query(ctx, `
+	rows, _ := dbOf(ops).Query(ctx, `
 		SELECT op_key FROM /* schema */operations WHERE provider_ref = $1 AND finished_at IS NULL
 		UNION
 		SELECT op_key FROM /* schema */operations WHERE op_key = $2 AND finished_at IS NULL
 		UNION
 		SELECT op_key FROM /* schema */operations WHERE op_key = $3 AND finished_at IS NULL`,
-		store.CleanText(object.ID), store.CleanText(object.metadata[metadataOperation]),
+		store.CleanText(object.ID), store.CleanText(object.metadata[MetadataOperation]),
 		store.CleanText(object.metadata[metadataCapture]))
 	keys, err := pgx.CollectRows(rows, pgx.RowTo[once.Key])
 	if err != nil {

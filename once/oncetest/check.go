@@ -10,7 +10,6 @@ import (
 
 	"once"
 	"once/onceadmin"
-	"once/onceadmin/adminshared"
 )
 
 // summary is how a subtest has ended.
@@ -227,7 +226,7 @@ func (e *Env) timelines() string {
 func describeEvent(event onceadmin.Event) string {
 	words := fmt.Sprintln(event.Type)
 	var call once.CallInfo
-	var detail adminshared.EventDetail
+	var detail onceadmin.EventDetail
 	if event.Type == onceadmin.EventProviderCall && json.Unmarshal(event.Detail, &call) == nil {
 		words = fmt.Sprintln("request", call.Name, call.Result, call.Error)
 	} else if json.Unmarshal(event.Detail, &detail) == nil {

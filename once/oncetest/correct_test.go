@@ -97,9 +97,9 @@ func TestRun_PassesCorrectVariants(t *testing.T) {
 			s.env.IgnoreTables = []string{"bills.details", "operations"}
 			s.handle = func(ctx context.Context, op *once.Op, p payout) (string, error) {
 				execOnCommit(op, `UPDATE bills SET details = jsonb_build_object('claims', $1::bigint)`,
-					op.Internal.Claims)
+					op.Claims)
 				_, err := s.pay(ctx, op, p)
-				return fmt.Sprint(op.Internal.Claims), err
+				return fmt.Sprint(op.Claims), err
 			}
 		},
 		"logs its attempts": func(s *service) {

@@ -13,10 +13,8 @@ import (
 	"github.com/jackc/pgx/v5/stdlib"
 
 	"once"
-	"once/internal/store"
 	"once/internal/testdb"
 	"once/onceadmin"
-	"once/onceshared"
 )
 
 // Env is a database and a client for one test. Its methods fail the test instead of returning errors, so call them
@@ -77,9 +75,10 @@ func newEnv(t testing.TB, database *testdb.Database, s scenario) *Env {
 }
 
 func (e *Env) newClient() {
-	e.Client = once.NewClient(e.Pool, onceshared.WithHooks(once.Config{
+	e.Client = once.NewClient(e.Pool, &once.Config{
 		Concurrency: 1, Logger: slog.New(slog.NewTextHandler(e.t.Output(), nil)),
-	}, onceshared.Hooks{Fault: e.trial.hook}))
+		Hooks: once.Hooks{Fault: e.trial.hook},
+	})
 }
 
 // Start calls start, which builds your service as its main function would. It calls start again after every restore.
@@ -111,7 +110,7 @@ func (e *Env) startTasks() {
 		return
 	}
 	e.Exec(`DELETE FROM once_tasks`)
-	store.RunTasks(e.t.Context(), e.Client)
+	e.Client.Driver().RunTasks(e.t.Context())
 	e.routes = e.fetchTasks()
 }
 

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"once"
-	"once/internal/store"
 	"once/onceadmin"
 )
 
@@ -121,7 +120,7 @@ func (e *Env) Do(work func(ctx context.Context) error) {
 	e.t.Helper()
 	e.checkRoutes()
 	if e.routes != "" { // a sweeper would have fetched while the test advanced the clock
-		store.RunTasks(e.t.Context(), e.Client)
+		e.Client.Driver().RunTasks(e.t.Context())
 	}
 	e.trial.update(func(s *trialState) { s.inDo = true })
 	defer e.trial.update(func(s *trialState) { s.inDo = false })

@@ -135,7 +135,7 @@ func TestConsent_IsRequiredStoredAndCoversOnlyWhatWasSeen(t *testing.T) {
 	refused(stale, "has run or changed")
 
 	old := submit(f.consenting(actions.Retry, key))
-	fence := fmt.Sprint(f.Op(key).Internal.Fence)
+	fence := fmt.Sprint(f.Op(key).Fence)
 	f.Exec(`UPDATE approval_requests SET consent = $1 WHERE id = $2`, fence, old) // as in 0.3.0
 	refused(old, "earlier release")
 

@@ -9,7 +9,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"once"
-	"once/onceshared"
 	"shop/internal/backoffice/actions"
 	"shop/internal/dev/testutil/dbtest"
 	"shop/internal/dev/testutil/simtest"
@@ -46,7 +45,7 @@ func (f *fixture) send(order orders.Order, requestFor func([]byte) (once.Request
 }
 
 func (f *fixture) runNow(key once.Key) once.Operation {
-	op, err := onceshared.Run(f.T.Context(), f.Ops, key, onceshared.RunOptions{Early: true})
+	op, err := f.Ops.Run(f.T.Context(), key, &once.RunOptions{Early: true})
 	require.NoError(f.T, err)
 	return op
 }
@@ -105,7 +104,7 @@ func TestErase_DoesNotWaitForAFullMailbox(t *testing.T) {
 			actions.Erasure{Email: order.Email, Actor: root, Reason: "asked", Confirmed: true})
 		require.NoError(t, err)
 		go func() {
-			_, err := onceshared.Run(t.Context(), f.Ops, receipt.Key, onceshared.RunOptions{Early: true})
+			_, err := f.Ops.Run(t.Context(), receipt.Key, &once.RunOptions{Early: true})
 			retried <- err
 		}()
 		require.Eventually(t, func() bool {

@@ -12,7 +12,6 @@ import (
 
 	"once"
 	"once/onceadmin"
-	"once/onceshared"
 	"shop/internal/backoffice/actions"
 	"shop/internal/backoffice/auth"
 	"shop/internal/orders"
@@ -77,8 +76,8 @@ func (f *fixture) markStuck(key once.Key) once.Key {
 }
 
 // claim leaves an operation running, as a frozen worker would.
-func (f *fixture) claim(key once.Key) onceshared.Lease {
-	op, err := onceshared.Claim(f.T.Context(), f.Ops, key, onceshared.RunOptions{Force: true})
+func (f *fixture) claim(key once.Key) once.Lease {
+	op, err := f.Ops.Driver().ForceClaim(f.T.Context(), key, nil)
 	require.NoError(f.T, err)
 	return op
 }

@@ -6,7 +6,6 @@ import (
 
 	"once"
 	"once/onceadmin"
-	"once/onceadmin/adminshared"
 	"shop/internal/backoffice/kinds"
 	"shop/internal/payments"
 	"shop/internal/platform/opstore"
@@ -41,7 +40,7 @@ var retry = definition{
 	},
 	perform: func(ctx context.Context, c change) (once.Key, error) {
 		if c.target.State == once.Done {
-			return "", adminshared.RecordReplay(ctx, c.tx, c.Key, opstore.SourceOperator)
+			return "", onceadmin.NewCommands(c.tx).RecordReplay(ctx, c.Key, opstore.SourceOperator)
 		}
 		return "", c.admin.Retry(ctx, c.target.Operation, c.consent())
 	},
@@ -60,7 +59,7 @@ var checkStatus = definition{
 		case t.Attempts == 0 && !t.OutcomeUnknown:
 			a = unavailable("No request to Stripe has been recorded. Retry the operation instead.")
 		}
-		return under(t.resume, a)
+		return under(t.commands.Resume, a)
 	},
 	perform: resume,
 }
@@ -69,17 +68,17 @@ var releaseLease = definition{
 	name:    ReleaseLease,
 	applies: func(t target) bool { return t.State == once.Running },
 	describe: func(t target) Action {
-		a := t.nextAttempt("Ends the expired lease of " + t.Internal.Owner + " and retries the operation.")
+		a := t.nextAttempt("Ends the expired lease of " + t.Owner + " and retries the operation.")
 		if t.beingAbandoned() {
-			a = Action{Description: "Ends the expired lease of " + t.Internal.Owner + " and tries again to cancel."}
+			a = Action{Description: "Ends the expired lease of " + t.Owner + " and tries again to cancel."}
 		}
-		return under(t.resume, a)
+		return under(t.commands.Resume, a)
 	},
 	perform: resume,
 }
 
 func resume(ctx context.Context, c change) (once.Key, error) {
-	return "", adminshared.Resume(ctx, c.tx, c.target.Operation)
+	return "", onceadmin.NewCommands(c.tx).Resume(ctx, c.target.Operation)
 }
 
 // abandon leaves a payment operation to a worker, which asks Stripe. Any other is resolved at once.

@@ -239,8 +239,8 @@ func record(
 func snapshot(op once.Operation) audit.Fields {
 	return audit.Fields{
 		"state": op.State, "outcome": op.Outcome, "outcome_unknown": op.OutcomeUnknown, "reason": op.Reason,
-		"error": op.Error, "owner": op.Internal.Owner, "provider_ref": op.ProviderRef, "due_at": op.DueAt,
-		"fence": op.Internal.Fence, "claims": op.Internal.Claims, "replays": op.Internal.Replays,
+		"error": op.Error, "owner": op.Owner, "provider_ref": op.ProviderRef, "due_at": op.DueAt,
+		"fence": op.Fence, "claims": op.Claims, "replays": op.Replays,
 		"cancel_requested": op.CancelRequested,
 	}
 }

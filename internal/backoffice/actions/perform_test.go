@@ -9,7 +9,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"once"
-	"once/onceshared"
 	"shop/internal/backoffice/actions"
 	"shop/internal/backoffice/audit"
 	"shop/internal/orders"
@@ -83,7 +82,7 @@ func TestRetry_ReplaysAFinishedOperation(t *testing.T) {
 		f.perform(request(actions.Retry, key))
 	}
 	f.drain()
-	require.EqualValues(t, 3, f.Op(key).Internal.Replays)
+	require.EqualValues(t, 3, f.Op(key).Replays)
 	require.Len(t, f.Charged(), 1)
 
 	for _, kind := range []string{requests.RequestKind, requests.FormKind} {
@@ -103,7 +102,7 @@ func TestReleaseLease_RequiresExpiryAndFencesTheHolder(t *testing.T) {
 
 	f.expireLeases()
 	f.perform(request(actions.ReleaseLease, lease.Key))
-	require.ErrorIs(t, onceshared.Renew(t.Context(), lease.Op), once.ErrLeaseLost)
+	require.ErrorIs(t, lease.Adapter().Renew(t.Context()), once.ErrLeaseLost)
 	f.drain()
 	err := lease.Finish(t.Context(), nil, once.Fail(nil))
 	require.ErrorIs(t, err, once.ErrLeaseLost)

@@ -9,7 +9,6 @@ import (
 
 	"once"
 	"once/onceadmin"
-	"once/onceadmin/adminshared"
 	"shop/internal/backoffice/kinds"
 	"shop/internal/orders"
 	"shop/internal/payments"
@@ -23,7 +22,6 @@ import (
 type target struct {
 	once.Operation
 	commands onceadmin.Availability
-	resume   onceadmin.Verdict
 	amount   money.Money // what the operation itself moves
 
 	charge           payments.Charge   // unless it has succeeded
@@ -38,7 +36,7 @@ type target struct {
 func newTarget(op once.Operation, now time.Time) target {
 	amount, _ := payments.OperationAmount(op) // an operation with invalid parameters cannot move money
 	return target{
-		Operation: op, commands: onceadmin.Available(op, now), resume: adminshared.ResumeVerdict(op, now),
+		Operation: op, commands: onceadmin.Available(op, now),
 		amount: amount,
 	}
 }

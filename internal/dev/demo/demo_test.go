@@ -11,7 +11,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"once"
-	"once/onceshared"
 	"shop/internal/dev/fault"
 	"shop/internal/dev/testutil/dbtest"
 	"shop/internal/orders"
@@ -41,12 +40,12 @@ func TestOrderFeed_PrintsEachStatusOnce(t *testing.T) {
 	require.Contains(t, poll(), "order 1001  $18.00  placed\n")
 	require.Empty(t, poll())
 
-	ops := once.NewClient(pool, onceshared.WithHooks(once.Config{Owner: "test"}, fault.Hooks))
+	ops := once.NewClient(pool, &once.Config{Owner: "test", Hooks: fault.Hooks})
 	charge := once.NewKind[int, any](payments.ChargeKind, func(n int) once.ID { return once.ID{"attempt": n} }).
 		WithSubject(func(int) (string, string) { return orders.SubjectType, "1001" })
 	key, err := charge.Enqueue(ctx, ops, 1, nil)
 	require.NoError(t, err)
-	op, err := onceshared.Claim(ctx, ops, key, onceshared.RunOptions{})
+	op, err := ops.Claim(ctx, key, nil)
 	require.NoError(t, err)
 	require.NoError(t, op.Finish(ctx, nil, &once.SnoozeError{After: time.Hour, Reason: payments.ReasonRequiresAction}))
 	require.Contains(t, poll(), "waiting for 3D Secure\n")

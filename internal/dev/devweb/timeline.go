@@ -10,7 +10,6 @@ import (
 
 	"once"
 	"once/onceadmin"
-	"once/onceadmin/adminshared"
 	"shop/internal/platform/opstore"
 	views "shop/templates/lab"
 	"shop/templates/ui"
@@ -61,7 +60,7 @@ func describe(e onceadmin.Event) (kind, text string) {
 	case onceadmin.EventReplayed:
 		return "good", "replays the stored result"
 	case onceadmin.EventWaiting:
-		return "", "schedules a retry: " + ui.Humanize(string(detail[adminshared.EventDetail](e).Reason))
+		return "", "schedules a retry: " + ui.Humanize(string(detail[onceadmin.EventDetail](e).Reason))
 	case onceadmin.EventCompleted:
 		return "good", "completes the operation"
 	case onceadmin.EventProviderCall:

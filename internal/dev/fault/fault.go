@@ -17,7 +17,6 @@ import (
 	"time"
 
 	"once"
-	"once/onceshared"
 	"shop/internal/platform/faultpoint"
 	"shop/internal/platform/postgres"
 )
@@ -46,7 +45,7 @@ type Fault struct {
 	For   time.Duration `json:"for,omitempty"` // length of a delay or freeze
 	// Operation, if set, limits the fault to the operation with this key. Freeze and Exit still affect the whole
 	// process. To freeze only the operation, use a Delay longer than the lease, which is not renewed during [Hook] as
-	// onceshared.Hooks.Fault. It is renewed while a handler calls [faultpoint.At].
+	// once.Hooks.Fault. It is renewed while a handler calls [faultpoint.At].
 	Operation string `json:"operation,omitempty"`
 	// Do replaces the mode's behavior, so that a test can stop one goroutine instead of the process.
 	Do func() error `json:"-"`
@@ -99,7 +98,7 @@ func withOperation(ctx context.Context, operation string) context.Context {
 }
 
 // Hooks are the shop's hooks for a test's once.Client.
-var Hooks = onceshared.Hooks{InTx: postgres.InTx, Fault: Hook}
+var Hooks = once.Hooks{InTx: postgres.InTx, Fault: Hook}
 
 // Hook triggers the fault armed at point, if any.
 func Hook(ctx context.Context, point string) error {

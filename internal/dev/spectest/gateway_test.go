@@ -19,7 +19,6 @@ import (
 
 	"once"
 	"once/oncestripe"
-	"once/oncestripe/stripeshared"
 	"shop/internal/payments/stripe"
 )
 
@@ -40,7 +39,7 @@ func gatewayExchanges(t *testing.T) []exchange {
 		require.NoError(t, err)
 	}
 	key := func(n int) once.Key { return once.Key(fmt.Sprintf("%064d", n)) }
-	writes := stripeshared.RequestsOf(g.Client())
+	writes := g.Client().Requests()
 	create := func(p oncestripe.Payment) string {
 		p.Amount, p.Currency, p.Description, p.Metadata = 4250, "eur", "Order 1", metadata
 		pi, _, err := writes.CreateIntent(ctx, p, 1)

@@ -18,7 +18,6 @@ import (
 
 	"once"
 	"once/onceadmin"
-	"once/onceshared"
 	"shop/internal/dev/fault"
 	"shop/internal/dev/testutil/dbtest"
 	"shop/internal/dev/testutil/simtest"
@@ -58,9 +57,10 @@ func New(t *testing.T) *Fixture {
 	t.Helper()
 	f := &Fixture{T: t, Pool: dbtest.New(t), StripeURL: simtest.Stripe(t)}
 	f.Log = slog.New(slog.NewTextHandler(&f.Logs, nil))
-	f.Ops = once.NewClient(f.Pool, onceshared.WithHooks(once.Config{
+	f.Ops = once.NewClient(f.Pool, &once.Config{
 		Owner: "worker/1", LeaseTTL: time.Minute, Logger: f.Log,
-	}, fault.Hooks))
+		Hooks: fault.Hooks,
+	})
 	f.Orders = orders.NewStore(f.Pool)
 	require.NoError(t, f.Orders.Seed(t.Context(), "usd"))
 
@@ -210,7 +210,7 @@ func (f *Fixture) IntentID(order orders.Order) string {
 // Run delivers an operation once, even if it is not due yet.
 func (f *Fixture) Run(key once.Key) once.Operation {
 	f.T.Helper()
-	op, err := onceshared.Run(f.T.Context(), f.Ops, key, onceshared.RunOptions{Early: true})
+	op, err := f.Ops.Run(f.T.Context(), key, &once.RunOptions{Early: true})
 	require.NoError(f.T, err)
 	return op
 }

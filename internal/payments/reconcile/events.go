@@ -5,7 +5,6 @@ import (
 
 	"once"
 	"once/oncestripe"
-	"once/oncestripe/stripeshared"
 	"shop/internal/payments"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/opstore"
@@ -50,7 +49,7 @@ func (r *Reconciler) receiveEvents(
 		observe(e.ID, missed)
 		return err
 	}
-	route := stripeshared.Route(eventRoute, r.installedAt, receive, stripe.EventTypes...)
+	route := r.gateway.Client().Requests().Route(eventRoute, r.installedAt, receive, stripe.EventTypes...)
 	return r.gateway.Client().ReceiveEvents(ctx, client, route)
 }
 

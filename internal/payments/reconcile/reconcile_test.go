@@ -38,7 +38,7 @@ func TestRun_FetchesMissedEvents(t *testing.T) {
 
 	checks := f.Messages(payments.TopicCheck)
 	for _, e := range f.StripeEvents() {
-		require.EqualValues(t, 1, f.Receive(e).Internal.Replays, "a late webhook is a duplicate")
+		require.EqualValues(t, 1, f.Receive(e).Replays, "a late webhook is a duplicate")
 	}
 	require.Equal(t, checks, f.Messages(payments.TopicCheck))
 	f.RunSyncs()

@@ -12,7 +12,7 @@ import (
 	sdk "github.com/stripe/stripe-go/v76"
 
 	"once"
-	"once/oncestripe/stripeshared"
+	"once/oncestripe"
 	"shop/internal/outbox"
 	"shop/internal/payments"
 	"shop/internal/payments/stripe"
@@ -170,7 +170,7 @@ func (s *scan) recheckRefunds(ctx context.Context) error {
 		if err == nil {
 			err = s.compareRefund(ctx, refund)
 		}
-		if err != nil && !stripeshared.IsNotFound(err) {
+		if err != nil && !oncestripe.IsNotFound(err) {
 			return err
 		}
 	}
@@ -187,7 +187,7 @@ func (s *scan) recheckDisputes(ctx context.Context) error {
 		if err == nil {
 			err = s.compareDispute(ctx, dispute)
 		}
-		if err != nil && !stripeshared.IsNotFound(err) {
+		if err != nil && !oncestripe.IsNotFound(err) {
 			return err
 		}
 	}

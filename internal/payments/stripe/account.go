@@ -10,7 +10,6 @@ import (
 	sdk "github.com/stripe/stripe-go/v76"
 
 	"once/oncestripe"
-	"once/oncestripe/stripeshared"
 )
 
 // Unlock lets a gateway that was created with Config.Locked send requests.
@@ -44,7 +43,7 @@ func (g *Gateway) Account(ctx context.Context) (id string, _ error) {
 // HasIntent reports whether a PaymentIntent is in the API key's account. It works while the gateway is locked.
 func (g *Gateway) HasIntent(ctx context.Context, id string) (bool, error) {
 	_, _, err := g.unlocked.RetrieveIntent(ctx, id)
-	if stripeshared.IsNotFound(err) {
+	if oncestripe.IsNotFound(err) {
 		return false, nil
 	}
 	return err == nil, err

@@ -23,7 +23,6 @@ import (
 
 	"once"
 	"once/oncestripe"
-	"once/oncestripe/stripeshared"
 	"shop/internal/platform/telemetry"
 )
 
@@ -34,8 +33,8 @@ const APIVersion = sdk.APIVersion
 const (
 	MetadataInstallation = oncestripe.MetadataInstallation
 	MetadataPayment      = oncestripe.MetadataPayment
-	MetadataGeneration   = stripeshared.MetadataGeneration
-	MetadataOperation    = stripeshared.MetadataOperation
+	MetadataGeneration   = oncestripe.MetadataGeneration
+	MetadataOperation    = oncestripe.MetadataOperation
 	MetadataOrder        = "order_id"   // public ID of the order
 	MetadataPurpose      = "purpose"    // of an additional charge
 	MetadataRefund       = "refund_id"  // public ID of the refund
@@ -61,8 +60,8 @@ type Config struct {
 type Gateway struct {
 	api          *client.API // only reads
 	client       *oncestripe.Client
-	requests     stripeshared.Requests
-	unlocked     stripeshared.Requests // ignores locked
+	requests     oncestripe.Requests
+	unlocked     oncestripe.Requests // ignores locked
 	locked       atomic.Bool
 	pageSize     int64
 	installation string
@@ -86,14 +85,15 @@ func NewGateway(c Config) *Gateway {
 		installation: c.Installation,
 		throttle:     newThrottle(),
 	}
-	g.client = newClient(c, stripeshared.WithAround(oncestripe.Config{
+	g.client = newClient(c, &oncestripe.Config{
 		URL: c.BaseURL, Timeout: c.Timeout,
 		AuthenticationTimeout: c.AuthenticationTimeout,
 		ScanName:              "shop", // an installation refuses the keys of any other account
-	}, g.sendUnlessLocked))
+		Around:                g.sendUnlessLocked,
+	})
 	g.locked.Store(c.Locked)
-	unlocked := newClient(c, stripeshared.WithAround(oncestripe.Config{URL: c.BaseURL, Timeout: c.Timeout}, g.send))
-	g.requests, g.unlocked = stripeshared.RequestsOf(g.client), stripeshared.RequestsOf(unlocked)
+	unlocked := newClient(c, &oncestripe.Config{URL: c.BaseURL, Timeout: c.Timeout, Around: g.send})
+	g.requests, g.unlocked = g.client.Requests(), unlocked.Requests()
 	return g
 }
 
@@ -120,7 +120,7 @@ func (g *Gateway) sendUnlessLocked(
 	ctx context.Context, request func() (once.CallInfo, *oncestripe.Error),
 ) *oncestripe.Error {
 	if g.Locked() {
-		return stripeshared.Throttled(time.Second, "Stripe has not yet confirmed the account of the API key")
+		return oncestripe.Throttled(time.Second, "Stripe has not yet confirmed the account of the API key")
 	}
 	return g.send(ctx, request)
 }
@@ -150,10 +150,31 @@ type pager[T any] struct {
 	id      func(T) string
 }
 
+// page is one page of a list, newest first.
+type page[T any] struct {
+	Items []T
+	Next  string // the next page's cursor, which does not expire; empty on the last page
+}
+
 // page returns the objects after cursor.
-func (p pager[T]) page(ctx context.Context, cursor string) (stripeshared.Page[T], once.CallInfo, error) {
-	p.params.Limit = &p.gateway.pageSize
-	return stripeshared.ListPage(ctx, p.gateway.requests, p.params, cursor, p.list, p.id)
+func (p pager[T]) page(ctx context.Context, cursor string) (result page[T], _ once.CallInfo, _ error) {
+	p.params.Single, p.params.Limit, p.params.StartingAfter = true, &p.gateway.pageSize, nil
+	if cursor != "" {
+		p.params.StartingAfter = &cursor
+	}
+	var common sdk.Params
+	call, err := p.gateway.requests.Send(ctx, "find", &common, func() (*sdk.APIResponse, error) {
+		p.params.Context = common.Context
+		iter := p.list()
+		for iter.Next() {
+			result.Items = append(result.Items, iter.Current().(T))
+		}
+		if len(result.Items) > 0 && iter.Meta().HasMore {
+			result.Next = p.id(result.Items[len(result.Items)-1])
+		}
+		return &sdk.APIResponse{StatusCode: http.StatusOK}, iter.Err()
+	})
+	return result, call, err
 }
 
 // each calls fn for every object, newest first, and returns the last request that it sent.

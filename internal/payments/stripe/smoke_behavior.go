@@ -13,7 +13,6 @@ import (
 	sdk "github.com/stripe/stripe-go/v76"
 
 	"once/oncestripe"
-	"once/oncestripe/stripeshared"
 )
 
 // The checks in this file send single requests, to test what the protocol assumes about Stripe. Two assumptions cannot
@@ -65,7 +64,7 @@ func (s *smokeCheck) replayError(ctx context.Context) error {
 	if err := expectError("the second confirmation", second, "card_error"); err != nil {
 		return err
 	}
-	return expect("Idempotent-Replayed of the second decline", stripeshared.Diagnose(second).Replayed, true)
+	return expect("Idempotent-Replayed of the second decline", oncestripe.AsError(second).Replayed(), true)
 }
 
 func (s *smokeCheck) reuseKeyWithOtherParams(ctx context.Context) error {

@@ -7,7 +7,6 @@ import (
 	"github.com/sony/gobreaker/v2"
 
 	"once/oncestripe"
-	"once/oncestripe/stripeshared"
 )
 
 // Circuit breaker states.
@@ -74,7 +73,7 @@ func (t *throttle) do(request func() *oncestripe.Error) (failure *oncestripe.Err
 	if err != nil {
 		t.mu.Lock()
 		defer t.mu.Unlock()
-		return stripeshared.Throttled(2*breakerTimeout, "the circuit breaker is open because "+t.lastCause)
+		return oncestripe.Throttled(2*breakerTimeout, "the circuit breaker is open because "+t.lastCause)
 	}
 
 	// Report a panic too. A half-open breaker would wait for its probe forever.
@@ -90,7 +89,7 @@ func (t *throttle) do(request func() *oncestripe.Error) (failure *oncestripe.Err
 	return request()
 }
 
-func isOutage(e *oncestripe.Error) bool { return e != nil && stripeshared.Diagnose(e).Unavailable }
+func isOutage(e *oncestripe.Error) bool { return e != nil && e.Unavailable() }
 
 // record updates the statistics and the retry budget. failure is nil after a success.
 func (t *throttle) record(failure *oncestripe.Error) {
@@ -108,9 +107,9 @@ func (t *throttle) record(failure *oncestripe.Error) {
 		t.addTokens(tokensPerSuccess)
 		return
 	}
-	if d := stripeshared.Diagnose(failure); d.Unavailable || d.RateLimited || d.Unauthorized {
+	if failure.Unavailable() || failure.RateLimited() || failure.Unauthorized() {
 		current.failures++
-		t.lastError, t.lastErrorAt, t.lastCause = failure.Error(), now, d.Cause
+		t.lastError, t.lastErrorAt, t.lastCause = failure.Error(), now, failure.Cause()
 		t.addTokens(-1)
 	}
 }
@@ -134,7 +133,7 @@ func (g *Gateway) AllowRetry() error {
 	g.throttle.mu.Lock()
 	defer g.throttle.mu.Unlock()
 	if g.throttle.addTokens(0) < 1 {
-		return stripeshared.Throttled(breakerTimeout, "the retry budget is exhausted because "+g.throttle.lastCause)
+		return oncestripe.Throttled(breakerTimeout, "the retry budget is exhausted because "+g.throttle.lastCause)
 	}
 	return nil
 }

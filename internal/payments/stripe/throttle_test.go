@@ -9,7 +9,6 @@ import (
 	sdk "github.com/stripe/stripe-go/v76"
 
 	"once/oncestripe"
-	"once/oncestripe/stripeshared"
 )
 
 // These tests run on synctest's fake clock, so time.Sleep returns immediately.
@@ -33,8 +32,8 @@ func TestBreaker_OpensAndRecovers(t *testing.T) {
 		require.Equal(t, BreakerOpen, g.Breaker())
 
 		_, call, err := g.RetrieveIntent(t.Context(), "pi_1")
-		require.True(t, stripeshared.Diagnose(err).Throttled)
-		require.ErrorContains(t, err, "because "+stripeshared.Diagnose(errOutage).Cause)
+		require.True(t, oncestripe.AsError(err).Throttled())
+		require.ErrorContains(t, err, "because "+oncestripe.AsError(errOutage).Cause())
 		require.Zero(t, call)
 
 		time.Sleep(breakerTimeout + 1)
@@ -60,7 +59,7 @@ func TestRetryBudget_LimitsOnlyRetries(t *testing.T) {
 			"time":      func() { time.Sleep(time.Second) },
 		} {
 			require.Equal(t, 5, simulate(g, 5, unauthorized), "first attempts are still sent")
-			require.True(t, stripeshared.Diagnose(g.AllowRetry()).Throttled)
+			require.True(t, oncestripe.AsError(g.AllowRetry()).Throttled())
 			require.ErrorContains(t, g.AllowRetry(), "because Stripe rejected the API key")
 			refill()
 			require.NoError(t, g.AllowRetry(), name)

@@ -13,7 +13,7 @@ var hook atomic.Pointer[func(ctx context.Context, point string) error]
 // SetHook makes [At] call fn in this process.
 func SetHook(fn func(ctx context.Context, point string) error) { hook.Store(&fn) }
 
-// At marks the point "<component>.<step>.<before or after>". It also serves as onceshared.Hooks.Fault.
+// At marks the point "<component>.<step>.<before or after>". It also serves as once.Hooks.Fault.
 func At(ctx context.Context, point string) error {
 	if fn := hook.Load(); fn != nil {
 		return (*fn)(ctx, point)

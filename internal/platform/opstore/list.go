@@ -9,7 +9,6 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"once"
-	"once/onceshared"
 	"shop/internal/platform/postgres"
 )
 
@@ -80,9 +79,9 @@ func CursorOf(op once.Operation, s Sort) Cursor {
 	case s == DueFirst && op.DueAt != nil:
 		c.At = op.DueAt.UnixMicro()
 	case s == MostClaims:
-		c.At = op.Internal.Claims
+		c.At = op.Claims
 	case s == MostReplays:
-		c.At = op.Internal.Replays
+		c.At = op.Replays
 	}
 	return c
 }
@@ -100,7 +99,7 @@ func (q Queries) List(ctx context.Context, f Filter) ([]once.Operation, error) {
 		order += " LIMIT @limit"
 	}
 	rows, _ := q.db.Query(ctx, "SELECT "+operationColumns+from+order, args)
-	ops, err := pgx.CollectRows(rows, onceshared.RowToOperation)
+	ops, err := pgx.CollectRows(rows, pgx.RowToStructByName[once.Operation])
 	if err != nil {
 		return nil, fmt.Errorf("listing operations: %w", err)
 	}

@@ -15,7 +15,6 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"once"
-	"once/onceshared"
 	"shop/internal/platform/postgres"
 )
 
@@ -87,7 +86,7 @@ func (q Queries) Existing(ctx context.Context, keys []once.Key) (map[once.Key]bo
 // queryOperation returns the first row, or once.ErrNotFound.
 func queryOperation(ctx context.Context, db postgres.DB, sql string, args ...any) (once.Operation, error) {
 	rows, _ := db.Query(ctx, sql, args...)
-	op, err := pgx.CollectOneRow(rows, onceshared.RowToOperation)
+	op, err := pgx.CollectOneRow(rows, pgx.RowToStructByName[once.Operation])
 	if errors.Is(err, pgx.ErrNoRows) {
 		return op, once.ErrNotFound
 	}

@@ -9,7 +9,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"once"
-	"once/onceshared"
 	"shop/internal/dev/testutil/dbtest"
 	"shop/internal/platform/opstore"
 )
@@ -30,7 +29,7 @@ func TestList_FiltersAndPaginates(t *testing.T) {
 	}
 	finish := func(id string, cause error) once.Key {
 		key := enqueue(id)
-		op, err := onceshared.Claim(ctx, client, key, onceshared.RunOptions{})
+		op, err := client.Claim(ctx, key, nil)
 		require.NoError(t, err)
 		op.SetProviderRef("ref_" + id)
 		require.NoError(t, op.Finish(ctx, nil, cause))

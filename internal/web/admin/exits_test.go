@@ -22,9 +22,7 @@ import (
 
 	"once"
 	"once/onceadmin"
-	"once/onceshared"
 	"once/oncestripe"
-	"once/oncestripe/stripeshared"
 	"shop/internal/backoffice/auth"
 	"shop/internal/dev/testutil/simtest"
 	"shop/internal/orders"
@@ -219,8 +217,8 @@ func (f *fixture) work() {
 			ops, err := onceadmin.NewQueries(f.Pool).List(f.T.Context(), onceadmin.Filter{State: state})
 			require.NoError(f.T, err)
 			for _, op := range ops {
-				opts := onceshared.RunOptions{Early: state == once.Waiting}
-				_, err := onceshared.Run(f.T.Context(), f.Ops, op.Key, opts)
+				opts := &once.RunOptions{Early: state == once.Waiting}
+				_, err := f.Ops.Run(f.T.Context(), op.Key, opts)
 				require.NoError(f.T, err)
 			}
 		}
@@ -297,7 +295,7 @@ func missingPayment(request func(*fixture) once.Key) reach {
 // confirmedAs runs a charge whose PaymentIntent has already been confirmed with other parameters.
 func confirmedAs(f *fixture, change func(*oncestripe.Payment)) (_ once.Key, intentID string) {
 	key := charge(f)
-	p, requests := f.Params(key).Payment(), stripeshared.RequestsOf(f.Gateway.Client())
+	p, requests := f.Params(key).Payment(), f.Gateway.Client().Requests()
 	change(&p)
 	intent, _, err := requests.CreateIntent(f.T.Context(), p, 1)
 	require.NoError(f.T, err)

@@ -11,7 +11,6 @@ import (
 
 	"once"
 	"once/onceadmin"
-	"once/onceadmin/adminshared"
 	"shop/internal/backoffice/kinds"
 	"shop/internal/platform/postgres"
 	"shop/templates/ui"
@@ -32,7 +31,7 @@ type leaseSpan struct {
 	tone       ui.NoticeKind
 	expired    bool
 	replaces   *leaseSpan // the expired lease that this one took over
-	calls      []adminshared.TimedCall
+	calls      []onceadmin.TimedCall
 	rejectedAt time.Time // zero unless a write was fenced off
 }
 
@@ -60,7 +59,7 @@ func (h history) lease(fence int64) *leaseSpan {
 func newHistory(op once.Operation, events []onceadmin.Event, now time.Time) history {
 	h, current := history{Operation: op}, &leaseSpan{}
 	for _, e := range events {
-		switch detail := decodeOrZero[adminshared.EventDetail](e.Detail); e.Type {
+		switch detail := decodeOrZero[onceadmin.EventDetail](e.Detail); e.Type {
 		case onceadmin.EventClaimed, onceadmin.EventTakenOver:
 			next := &leaseSpan{owner: e.Owner, fence: e.Fence, start: e.At}
 			if current.expire(e.At); current.expired && len(h.leases) > 0 {
@@ -82,7 +81,7 @@ func newHistory(op once.Operation, events []onceadmin.Event, now time.Time) hist
 		case onceadmin.EventProviderCall:
 			if e.Owner != "" { // otherwise it was made without a lease
 				call := decodeOrZero[once.CallInfo](e.Detail)
-				current.calls = append(current.calls, adminshared.TimedCall{CallInfo: call, At: e.At})
+				current.calls = append(current.calls, onceadmin.TimedCall{CallInfo: call, At: e.At})
 			}
 		case onceadmin.EventFencedOff:
 			stale := h.lease(e.Fence)
@@ -117,7 +116,7 @@ func (t *timeline) addEvents(ctx context.Context, op once.Operation) error {
 }
 
 func (t *timeline) describeEvent(h history, event onceadmin.Event) timelineEntry {
-	detail := decodeOrZero[adminshared.EventDetail](event.Detail)
+	detail := decodeOrZero[onceadmin.EventDetail](event.Detail)
 	e := timelineEntry{
 		At: event.At, Category: "operation", Type: event.Type, Detail: indent(event.Detail), Data: event.Detail,
 		Facts: nonEmpty(string(event.Source), fmt.Sprintf("token %d", event.Fence), event.Owner), Error: detail.Error,

@@ -84,7 +84,7 @@ func explainState(op once.Operation, now time.Time) (text string) {
 	case once.Pending:
 		text = "Queued for a worker."
 	case once.Running:
-		text = fmt.Sprintf("%s holds the lease with fencing token %d.", op.Internal.Owner, op.Internal.Fence)
+		text = fmt.Sprintf("%s holds the lease with fencing token %d.", op.Owner, op.Fence)
 	case once.Waiting:
 		text = cmp.Or(reasonTexts[op.Reason].explanation, reasonLabel(op.Reason)+".")
 	case once.Stuck:
@@ -94,8 +94,8 @@ func explainState(op once.Operation, now time.Time) (text string) {
 		}
 	default:
 		text = sentence(ui.Label(string(op.Outcome)), op.Error)
-		if op.Internal.Replays > 0 {
-			text += " The stored result was replayed " + ui.CountOf(op.Internal.Replays, "time.", "times.")
+		if op.Replays > 0 {
+			text += " The stored result was replayed " + ui.CountOf(op.Replays, "time.", "times.")
 		}
 	}
 
@@ -106,7 +106,7 @@ func explainState(op once.Operation, now time.Time) (text string) {
 		text = "Cancellation was requested, and a worker must first check with Stripe. Until then, the same amount " +
 			"cannot be paid or requested again. " + text
 	}
-	if op.DueAt != nil && !now.Before(op.Internal.DeadlineAt) {
+	if op.DueAt != nil && !now.Before(op.DeadlineAt) {
 		text += " " + sentence("It is past its deadline and needs attention", op.Error)
 	}
 	if op.DueAt != nil && now.Sub(*op.DueAt) > 2*time.Second {
@@ -136,9 +136,9 @@ func explainNextStep(op once.Operation, now time.Time) string {
 		return stuckAdvice(op.Kind, op.Reason)
 	case tooLateToAbandon(op):
 		return tooLateAdvice(op.Kind)
-	case op.Internal.ExpiresAt != nil && op.Internal.ExpiresAt.Before(now) && op.Location != "":
+	case op.ExpiresAt != nil && op.ExpiresAt.Before(now) && op.Location != "":
 		return "The response has expired. Duplicates receive a 409 that links to " + op.Location + "."
-	case op.Internal.ExpiresAt != nil && op.Internal.ExpiresAt.Before(now):
+	case op.ExpiresAt != nil && op.ExpiresAt.Before(now):
 		return "The idempotency key has expired. Reusing it replaces this operation."
 	}
 	return "No further steps. Duplicates receive the stored result."

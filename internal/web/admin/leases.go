@@ -30,11 +30,11 @@ func (a *Admin) readLeases(ctx context.Context, q query) (listResult, error) {
 	ops, next, err := a.listOperations(ctx, f, q.limit)
 	table := tableOf(ops, func(op once.Operation) []field {
 		return append(identifyOperation(op),
-			col("owner", "Worker", textCell(op.Internal.Owner)),
+			col("owner", "Worker", textCell(op.Owner)),
 			col("expires_at", "Expires", countdownCell(op.DueAt)),
-			num("fence", "Fence", numberCell(op.Internal.Fence)),
-			num("claims", "Claims", numberCell(op.Internal.Claims)),
-			num("claimed_at", "Claimed", optionalAgeCell(op.Internal.ClaimedAt)),
+			num("fence", "Fence", numberCell(op.Fence)),
+			num("claims", "Claims", numberCell(op.Claims)),
+			num("claimed_at", "Claimed", optionalAgeCell(op.ClaimedAt)),
 		)
 	})
 	return listResult{next: next, sections: oneSection("leases", table, "No active leases.")}, err

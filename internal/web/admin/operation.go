@@ -13,10 +13,10 @@ import (
 
 	"once"
 	"once/onceadmin"
-	"once/onceadmin/adminshared"
 	"shop/internal/backoffice/kinds"
 	"shop/internal/payments"
 	"shop/internal/platform/apperr"
+	"shop/internal/platform/opstore"
 	"shop/internal/platform/postgres"
 	"shop/internal/platform/telemetry"
 	"shop/internal/web/httpx"
@@ -51,9 +51,9 @@ func (a *Admin) operation(c *gin.Context) error {
 	if isAPI(c) {
 		return writeJSON(c, append(fieldsObject(operationFields(op)), object{
 			{"explanation", explanation}, {"next_step", next},
-			{"identity", op.Identity}, {"params", op.Params}, {"fingerprint", op.Internal.Fingerprint},
+			{"identity", op.Identity}, {"params", op.Params}, {"fingerprint", op.Fingerprint},
 			{"result", op.Result},
-			{"outcome_unknown", op.OutcomeUnknown}, {"first_sent_at", op.Internal.FirstSentAt}, {"event", eventValue},
+			{"outcome_unknown", op.OutcomeUnknown}, {"first_sent_at", op.FirstSentAt}, {"event", eventValue},
 			{"provider_url", orNil(a.stripeURL(op.ProviderRef))}, {"actions", actionsJSON(forms)},
 			{"timeline", t.sorted()}, {"at", now},
 		}...))
@@ -65,8 +65,8 @@ func (a *Admin) operation(c *gin.Context) error {
 		Explanation: explanation, Next: next,
 		OutcomeUnknown: op.OutcomeUnknown && !unknownExplained, TooLate: tooLateToAbandon(op),
 		Identity: indent(op.Identity), Params: indent(op.Params), Result: indent(op.Result), Event: eventText,
-		Fingerprint: op.Internal.Fingerprint, ProviderRef: op.ProviderRef, ProviderURL: a.stripeURL(op.ProviderRef),
-		DueAt: deref(op.DueAt), FirstSentAt: deref(op.Internal.FirstSentAt),
+		Fingerprint: op.Fingerprint, ProviderRef: op.ProviderRef, ProviderURL: a.stripeURL(op.ProviderRef),
+		DueAt: deref(op.DueAt), FirstSentAt: deref(op.FirstSentAt),
 		Timeline: t.sorted(), Waterfall: t.waterfall(), Actions: forms, JSONURL: jsonURL(operationURL(op.Key)),
 	}
 	v.EventsURL = eventsURL(op)
@@ -74,7 +74,7 @@ func (a *Admin) operation(c *gin.Context) error {
 	if a.Hooks.Operation != nil {
 		a.Hooks.Operation(op, &v)
 	}
-	if span := telemetry.Parse(op.Internal.Traceparent); span.IsSampled() {
+	if span := telemetry.Parse(op.Traceparent); span.IsSampled() {
 		v.TraceID = span.TraceID().String()
 		v.TraceURL = strings.ReplaceAll(a.TraceURL, "{trace_id}", v.TraceID)
 	}
@@ -122,8 +122,8 @@ func operationSummary(op once.Operation) views.OperationRow {
 		Key: string(op.Key), URL: operationURL(op.Key), Kind: operationLabel(op),
 		Subject: op.SubjectType + " " + op.SubjectID,
 		State:   string(op.State), Reason: statusLabel(op), Outcome: string(op.Outcome),
-		Owner: op.Internal.Owner, LeaseUntil: deref(dueAtIf(op, once.Running)),
-		Fence: op.Internal.Fence, Claims: op.Internal.Claims, Replays: op.Internal.Replays,
+		Owner: op.Owner, LeaseUntil: deref(dueAtIf(op, once.Running)),
+		Fence: op.Fence, Claims: op.Claims, Replays: op.Replays,
 		LastError: op.Error, CreatedAt: op.CreatedAt,
 	}
 }
@@ -139,7 +139,7 @@ func (a *Admin) inspector(c *gin.Context) error {
 		return render(http.StatusOK)
 	}
 
-	key, canonical, err := adminshared.DeriveKey(v.Kind, []byte(v.Identity))
+	key, canonical, err := opstore.DeriveKey(v.Kind, []byte(v.Identity))
 	if !json.Valid([]byte(v.Identity)) {
 		v.Error = `Enter valid JSON, such as {"orderId":"ord_…","attempt":1}.`
 	} else if err != nil {

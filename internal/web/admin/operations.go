@@ -279,7 +279,7 @@ func identifyOperation(op once.Operation) []field {
 
 // stateSince returns when an operation entered its current state.
 func stateSince(op once.Operation) time.Time {
-	switch claimedAt := op.Internal.ClaimedAt; {
+	switch claimedAt := op.ClaimedAt; {
 	case op.State == once.Running && claimedAt != nil:
 		return *claimedAt
 	case op.FinishedAt != nil:
@@ -298,11 +298,11 @@ func operationFields(op once.Operation) []field {
 		data("outcome", op.Outcome),
 		data("reason", currentReason(op)),
 		data("cancel_requested", op.CancelRequested),
-		col("owner", "Worker", withCountdown(textCell(op.Internal.Owner), "lease expires", dueAtIf(op, once.Running))),
+		col("owner", "Worker", withCountdown(textCell(op.Owner), "lease expires", dueAtIf(op, once.Running))),
 		data("due_at", op.DueAt),
-		data("fence", op.Internal.Fence),
-		num("claims", "Claims", counterCell(op.Internal.Claims, 1)),
-		num("replays", "Replays", counterCell(op.Internal.Replays, 0)),
+		data("fence", op.Fence),
+		num("claims", "Claims", counterCell(op.Claims, 1)),
+		num("replays", "Replays", counterCell(op.Replays, 0)),
 		col("error", "Last error", errorCell(op.Error)),
 		data("provider_ref", op.ProviderRef),
 		num("created_at", "Age", ageCell(op.CreatedAt)),

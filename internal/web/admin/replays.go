@@ -155,7 +155,7 @@ func (a *Admin) findReplayTransfers(ctx context.Context, rows []replayRow) error
 	for i, r := range rows {
 		op := r.Operation
 		j := slices.IndexFunc(ops, func(op once.Operation) bool { return r.hasStarted(op, charges[op.Key]) })
-		if j >= 0 && ops[j].Internal.Replays == 0 {
+		if j >= 0 && ops[j].Replays == 0 {
 			op = ops[j]
 		}
 		// An authorization moves no money; its capture does.
@@ -199,7 +199,7 @@ func replayFields(r replayRow) []field {
 		col("kind", "Operation", name),
 		data("key", r.Key),
 		col("order", "Order", order),
-		num("duplicates", "Duplicates", numberCell(r.Internal.Replays)),
+		num("duplicates", "Duplicates", numberCell(r.Replays)),
 		num("amount", "Amount", withNote(optionalMoneyCell(amount), preventedNotes[prevented])),
 		data("currency", amount.Currency),
 		data("prevented", prevented),

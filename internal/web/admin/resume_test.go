@@ -12,7 +12,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"once"
-	"once/onceshared"
 	"shop/internal/backoffice/auth"
 	"shop/internal/dev/demouser"
 	"shop/internal/orders"
@@ -126,7 +125,7 @@ func (f *fixture) planReceipt(order orders.Order) once.Key {
 
 // failedReceipt returns the URL of an order's receipt, which has failed.
 func (f *fixture) failedReceipt(order orders.Order) string {
-	op, err := onceshared.Claim(f.T.Context(), f.Ops, f.planReceipt(order), onceshared.RunOptions{})
+	op, err := f.Ops.Claim(f.T.Context(), f.planReceipt(order), nil)
 	require.NoError(f.T, err)
 	require.NoError(f.T, op.Finish(f.T.Context(), nil, once.Fail(nil)))
 	return "/admin/operations/" + string(op.Key)

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"once/onceadmin/adminshared"
+	"once/onceadmin"
 	views "shop/templates/admin"
 	"shop/templates/ui"
 )
@@ -165,7 +165,7 @@ func callRows(kind string, leases []*leaseSpan, axis timeAxis) (rows rowSet) {
 }
 
 // sentAt returns the time at which a call started, no earlier than the start of the lease.
-func (l *leaseSpan) sentAt(call adminshared.TimedCall) time.Time {
+func (l *leaseSpan) sentAt(call onceadmin.TimedCall) time.Time {
 	return call.At.Add(-min(time.Duration(call.DurationMS)*time.Millisecond, call.At.Sub(l.start)))
 }
 

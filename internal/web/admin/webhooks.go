@@ -80,7 +80,7 @@ func (a *Admin) stripeEventFields(op once.Operation) []field {
 		data("retry_at", retryAt),
 		col("charge", "Charge", keyCell(decodeOrZero[payments.EventResult](op.Result).Charge)),
 		data("api_version", e.APIVersion),
-		num("replays", "Duplicates", counterCell(op.Internal.Replays, 0)),
+		num("replays", "Duplicates", counterCell(op.Replays, 0)),
 		col("error", "Error", errorCell(op.Error)),
 		num("created_at", "Created", created),
 		num("received_at", "Received", ageCell(op.CreatedAt)),

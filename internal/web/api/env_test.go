@@ -15,7 +15,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"once"
-	"once/onceshared"
 	"shop/internal/backoffice/auth"
 	"shop/internal/dev/fault"
 	"shop/internal/dev/testutil/dbtest"
@@ -91,9 +90,10 @@ func newEnv(t *testing.T, o options) *env {
 	e.box, err = secrets.NewBox(bytes.Repeat([]byte("k"), secrets.KeySize))
 	require.NoError(t, err)
 	e.orders, e.auth = orders.NewStore(e.pool), auth.NewStore(e.pool)
-	e.ops = once.NewClient(e.pool, onceshared.WithHooks(once.Config{
+	e.ops = once.NewClient(e.pool, &once.Config{
 		Owner: "web/1", Logger: discardLog, LeaseTTL: 15 * time.Second,
-	}, fault.Hooks))
+		Hooks: fault.Hooks,
+	})
 	require.NoError(t, e.orders.Seed(ctx, "usd"))
 	require.NoError(t, e.auth.AddKey(ctx, defaultKey, orders.DefaultMerchant))
 	require.NoError(t, e.auth.AddKey(ctx, otherKey, "other"))

@@ -64,7 +64,7 @@ func (a *API) readOperation(ctx context.Context, merchant, key string) (snapshot
 
 	body := operationBody{
 		Key: op.Key, Kind: op.Kind, State: op.State, Outcome: op.Outcome, OutcomeUnknown: op.OutcomeUnknown,
-		NextAt: inUTC(op.DueAt), Error: op.Error, Claims: op.Internal.Claims, Replays: op.Internal.Replays,
+		NextAt: inUTC(op.DueAt), Error: op.Error, Claims: op.Claims, Replays: op.Replays,
 		CreatedAt: op.CreatedAt.UTC(), FinishedAt: inUTC(op.FinishedAt),
 		Timeline: mapSlice(events, newTimelineEntry), Self: operationPath(op.Key),
 	}

@@ -11,7 +11,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"once"
-	"once/onceshared"
 	"shop/client"
 	"shop/internal/dev/testutil/simtest"
 	"shop/internal/orders"
@@ -228,7 +227,7 @@ func TestCharge_NoNewAttemptWhileOutcomeUnknown(t *testing.T) {
 
 	e.runRelay()
 	key := strings.TrimPrefix(e.onlyCharge(order).text("operation"), "/api/v1/operations/")
-	op, err := onceshared.Claim(t.Context(), e.ops, once.Key(key), onceshared.RunOptions{})
+	op, err := e.ops.Claim(t.Context(), once.Key(key), nil)
 	require.NoError(t, err)
 	require.Equal(t, "payment-undecided", e.post(charges, "running", balanceJSON).errorType())
 	require.NoError(t, op.Finish(t.Context(), nil, &once.SnoozeError{After: time.Hour, OutcomeUnknown: true}))

@@ -21,7 +21,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"once"
-	"once/onceshared"
 	"shop/internal/dev/testutil/dbtest"
 	"shop/internal/dev/testutil/simtest"
 	"shop/internal/platform/postgres"
@@ -136,7 +135,7 @@ func (e *env) deliver(key once.Key) {
 	e.t.Helper()
 	worker := once.NewClient(e.pool, new(e.ops.Config()))
 	webhooks.NewService(e.pool, webhooks.Config{Guard: e.guard, Box: e.box, Log: discardLog}).Register(worker)
-	_, err := onceshared.Run(e.t.Context(), worker, key, onceshared.RunOptions{Early: true})
+	_, err := worker.Run(e.t.Context(), key, &once.RunOptions{Early: true})
 	assert.NoError(e.t, err)
 }
 

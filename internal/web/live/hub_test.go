@@ -7,7 +7,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"once"
-	"once/onceshared"
 	"shop/internal/dev/fault"
 	"shop/internal/dev/testutil/dbtest"
 	"shop/internal/web/live"
@@ -16,7 +15,7 @@ import (
 func TestHub_NotifiesOnlyWatchersOfChangedSubjects(t *testing.T) {
 	t.Parallel()
 	pool := dbtest.New(t)
-	ops := once.NewClient(pool, onceshared.WithHooks(once.Config{}, fault.Hooks))
+	ops := once.NewClient(pool, &once.Config{Hooks: fault.Hooks})
 	custom, version := live.Subject{Type: "custom"}, 0
 	hub := live.NewHub(pool, live.Options{Sources: map[live.Subject]live.Source{
 		custom: func(context.Context) (any, error) { return version, nil },
@@ -47,7 +46,7 @@ func TestHub_NotifiesOnlyWatchersOfChangedSubjects(t *testing.T) {
 
 	_, err = kind.Enqueue(t.Context(), ops, 1, nil)
 	require.NoError(t, err)
-	_, err = onceshared.Claim(t.Context(), ops, key, onceshared.RunOptions{})
+	_, err = ops.Claim(t.Context(), key, nil)
 	require.NoError(t, err)
 	require.ElementsMatch(t, []live.Subject{live.Order(1), live.Operation(key)}, poll())
 	version++

@@ -232,7 +232,7 @@ func chargeStep(charge once.Operation) views.OrderStep {
 	switch {
 	case charge.Reason == payments.ReasonRequiresAction: // also during a status check, so that the link stays in place
 		return views.StepActionRequired
-	case charge.State == once.Running, charge.State == once.Pending && charge.Internal.Claims > 0:
+	case charge.State == once.Running, charge.State == once.Pending && charge.Claims > 0:
 		return views.StepCharging
 	case charge.State == once.Waiting:
 		return views.StepWaiting

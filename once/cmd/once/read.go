@@ -78,10 +78,10 @@ func (c *cli) list(ctx context.Context) error {
 
 // cause returns an operation's latest error or, if it is past its deadline, what "once attention" says about it.
 func cause(op once.Operation) string {
-	if op.DueAt == nil || time.Now().Before(op.Internal.DeadlineAt) {
+	if op.DueAt == nil || time.Now().Before(op.DeadlineAt) {
 		return op.Error
 	}
-	unclaimed := op.Internal.Claims == 0 || time.Since(*op.DueAt) > time.Minute
+	unclaimed := op.Claims == 0 || time.Since(*op.DueAt) > time.Minute
 	return onceadmin.AttentionGroup{Reason: op.Reason, Error: op.Error, Unclaimed: unclaimed}.Cause()
 }
 
@@ -141,7 +141,6 @@ func detailText(detail json.RawMessage) string {
 
 // describe returns all of an operation's fields for JSON, and those that are set as rows.
 func describe(op once.Operation) (all object, set table) {
-	details := op.Internal
 	all = object{}
 	for _, field := range []struct {
 		name  string
@@ -149,11 +148,11 @@ func describe(op once.Operation) (all object, set table) {
 	}{
 		{"key", op.Key}, {"kind", op.Kind}, {"identity", op.Identity}, {"params", op.Params},
 		{"subject_type", op.SubjectType}, {"subject_id", op.SubjectID},
-		{"state", op.State}, {"reason", op.Reason}, {"error", op.Error}, {"owner", details.Owner},
+		{"state", op.State}, {"reason", op.Reason}, {"error", op.Error}, {"owner", op.Owner},
 		{"outcome", op.Outcome}, {"result", op.Result}, {"outcome_unknown", op.OutcomeUnknown},
-		{"cancel_requested", op.CancelRequested}, {"provider_ref", op.ProviderRef}, {"checkpoint", details.Checkpoint},
-		{"attempts", op.Attempts}, {"created_at", op.CreatedAt}, {"first_sent_at", details.FirstSentAt},
-		{"due_at", op.DueAt}, {"deadline_at", details.DeadlineAt}, {"finished_at", op.FinishedAt},
+		{"cancel_requested", op.CancelRequested}, {"provider_ref", op.ProviderRef}, {"checkpoint", op.Checkpoint},
+		{"attempts", op.Attempts}, {"created_at", op.CreatedAt}, {"first_sent_at", op.FirstSentAt},
+		{"due_at", op.DueAt}, {"deadline_at", op.DeadlineAt}, {"finished_at", op.FinishedAt},
 	} {
 		all[field.name] = field.value
 		if !reflect.ValueOf(field.value).IsZero() {

@@ -1,5 +1,5 @@
 // Command listapi prints the exported API of the modules in the given directories, one sorted line per name, field or
-// method. It leaves out commands, internal packages, and packages whose names end in "shared".
+// method. It leaves out commands and internal packages, and fails if an exported name mentions an internal type.
 //
 // The library's own packages appear by name, so the output does not depend on its module path.
 package main
@@ -44,7 +44,7 @@ func publicPackages(dir string) (packages []*types.Package, _ error) {
 	for line := range strings.Lines(string(output)) {
 		fields := strings.Split(strings.TrimSuffix(line, "\n"), "\t")
 		name, path, export := fields[0], fields[1], fields[2]
-		if name == "main" || strings.HasSuffix(name, "shared") || strings.Contains(path+"/", "/internal/") {
+		if name == "main" || strings.Contains(path+"/", "/internal/") {
 			continue
 		}
 		open := func(string) (io.ReadCloser, error) { return os.Open(export) }
@@ -61,6 +61,9 @@ func describe(pkg *types.Package) (lines []string) {
 	build, _ := debug.ReadBuildInfo()
 	text := func(t types.Type) string {
 		return types.TypeString(t, func(other *types.Package) string {
+			if strings.Contains(other.Path()+"/", "/internal/") {
+				log.Fatalf("package %s exports %s, which callers cannot name", pkg.Name(), t)
+			}
 			if strings.HasPrefix(other.Path()+"/", build.Main.Path+"/") {
 				return other.Name()
 			}
@@ -87,7 +90,10 @@ func describe(pkg *types.Package) (lines []string) {
 			typeParams := strings.TrimPrefix(text(t), pkg.Name()+"."+name)
 			add(name, "type"+typeParams, definition(t, text))
 			for _, field := range fields(t) {
-				add(name+"."+field.Name(), "field", text(field.Type()))
+				// A caller cannot select an embedded field that is shadowed or ambiguous.
+				if selected, _, _ := types.LookupFieldOrMethod(t, true, pkg, field.Name()); selected == field {
+					add(name+"."+field.Name(), "field", text(field.Type()))
+				}
 			}
 			values := types.NewMethodSet(t)
 			for method := range values.Methods() {
@@ -126,9 +132,6 @@ func fields(t types.Type) (all []*types.Var) {
 	}
 	if s, ok := t.Underlying().(*types.Struct); ok {
 		for field := range s.Fields() {
-			if strings.Contains(field.Pkg().Path(), "/internal/") {
-				continue // it is embedded only for its JSON
-			}
 			if field.Exported() {
 				all = append(all, field)
 			} else if field.Embedded() {

@@ -15,7 +15,6 @@ import (
 	"once"
 	"once/internal/testdb"
 	"once/onceadmin"
-	"once/onceshared"
 )
 
 // Schema is not in search_path and needs quoting, so any statement with an unqualified table fails.
@@ -126,9 +125,9 @@ func (f Fixture) Lock(keys ...once.Key) (unlock func()) {
 }
 
 // Lease claims an operation, even before it is due.
-func (f Fixture) Lease(key once.Key) onceshared.Lease {
+func (f Fixture) Lease(key once.Key) once.Lease {
 	f.T.Helper()
-	op, err := onceshared.Claim(f.T.Context(), f.Client, key, onceshared.RunOptions{Early: true})
+	op, err := f.Claim(f.T.Context(), key, &once.RunOptions{Early: true})
 	require.NoError(f.T, err)
 	return op
 }
@@ -146,6 +145,17 @@ func (f Fixture) MustRun(key once.Key) once.Operation {
 	op, err := f.Run(f.T.Context(), key, nil)
 	require.NoError(f.T, err)
 	return op
+}
+
+// RunOptions lists the ways to run an operation, for a table of cases.
+type RunOptions struct{ Early, Force bool }
+
+// RunWith calls Client.Run or, with Force, Driver.ForceRun.
+func (f Fixture) RunWith(ctx context.Context, key once.Key, opts RunOptions) (once.Operation, error) {
+	if opts.Force {
+		return f.Driver().ForceRun(ctx, key, &once.RunOptions{Early: opts.Early})
+	}
+	return f.Run(ctx, key, &once.RunOptions{Early: opts.Early})
 }
 
 // MustSweep sweeps once, and returns the number of operations that were due.

@@ -69,20 +69,9 @@ func QueryOne[T any](ctx context.Context, db DB, sql string, args ...any) (T, er
 	return row, err
 }
 
-// QueryOperation is QueryOne for a T that is once.Operation.
-func QueryOperation[T any](ctx context.Context, db DB, sql string, args ...any) (T, error) {
-	rows, _ := db.Query(ctx, sql, args...)
-	scanned, err := pgx.CollectExactlyOneRow(rows, ScanOperation)
-	if errors.Is(err, pgx.ErrNoRows) {
-		err = ErrNotFound
-	}
-	op, _ := scanned.(T)
-	return op, err
-}
-
 // Get reads the operation with the given key. T is once.Operation.
 func Get[T any, K ~string](ctx context.Context, db DB, key K) (T, error) {
-	op, err := QueryOperation[T](ctx, db, `SELECT `+Columns+` FROM /* schema */operations WHERE op_key = $1`, key)
+	op, err := QueryOne[T](ctx, db, `SELECT `+Columns+` FROM /* schema */operations WHERE op_key = $1`, key)
 	if err != nil {
 		return op, fmt.Errorf("reading operation %s: %w", key, err)
 	}

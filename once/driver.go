@@ -1,0 +1,49 @@
+package once
+
+import (
+	"context"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgxpool"
+)
+
+// Driver has the methods of a [Client] that can defeat its safeguards. Get one from [Client.Driver].
+type Driver struct{ client *Client }
+
+// Driver is for adapters and test harnesses, such as packages oncestripe and oncetest. A service does not need it.
+//
+// A minor release may change the Driver's methods.
+func (c *Client) Driver() Driver { return Driver{c} }
+
+// Pool returns the pool that was passed to [NewClient]. Its statements are not qualified with Config.Schema.
+func (d Driver) Pool() *pgxpool.Pool { return d.client.pool }
+
+// AddTask is like [Client.Every], but may be called while the sweeper is running, as from a handler. It does nothing if
+// it has already added a task of that name. The sweeper checks once a minute whether such a task is due.
+func (d Driver) AddTask(name string, interval time.Duration, run func(ctx context.Context) error) {
+	late := &d.client.late
+	late.byName.LoadOrStore(name, task{name: name, row: name, interval: interval, run: run})
+	late.markAdded()
+}
+
+// RunTasks runs the tasks of [Client.Every] that are due, and waits for them. Unlike [Client.Sweep], it runs no
+// operation.
+func (d Driver) RunTasks(ctx context.Context) { d.client.runTasks(ctx) }
+
+// ForceRun is [Client.Run], except that it also claims any stuck operation. Use it only when the provider shows that
+// the effect has happened. The handler cannot tell such a run from an operator's Retry, although nobody has looked at
+// the operation, unless opts.Early marks the run as a status check.
+func (d Driver) ForceRun(ctx context.Context, key Key, opts *RunOptions) (Operation, error) {
+	return d.client.Run(ctx, key, forced(opts))
+}
+
+// ForceClaim is [Client.Claim], except that it also claims any stuck operation.
+func (d Driver) ForceClaim(ctx context.Context, key Key, opts *RunOptions) (Lease, error) {
+	return d.client.Claim(ctx, key, forced(opts))
+}
+
+func forced(opts *RunOptions) *RunOptions {
+	o := orZero(opts)
+	o.force = true
+	return &o
+}
