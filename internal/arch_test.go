@@ -96,8 +96,7 @@ func TestSourceRules(t *testing.T) {
 	}{
 		// Verification audits the core's tables, so it must not depend on the core's own queries.
 		{"use onceadmin.Queries or opstore.Queries", statement + `operation(s|_events)\b`, []string{
-			"once", "verify", "platform/opstore", "requests/privacy.go", "backoffice/stats/replays.go",
-			"web/live/versions.go", "payments/charge_queries.go",
+			"once", "verify", "platform/opstore",
 		}},
 		{"use onceadmin.Commands", `(DELETE\s+FROM|UPDATE|INTO)\s+operation(s|_events)\b`, []string{"once"}},
 		{"use outbox.Queries", statement + `outbox_messages`, []string{"outbox", "verify"}},
@@ -121,11 +120,11 @@ func TestSourceRules(t *testing.T) {
 	}
 }
 
-// A table's SQL stays in its package. The join with operations, for a charge's live status, is the one exception.
+// A table's SQL stays in its package. A charge's live status comes from the view once_operations.
 func TestPaymentsQueriesOnlyItsOwnTables(t *testing.T) {
 	t.Parallel()
 	own := strings.Fields(`charges payments captures refunds disputes payment_reviews unclaimed_intents card_attempts
-		event_bodies provider_health reconciliation_cursors operations`)
+		event_bodies provider_health reconciliation_cursors`)
 	var others []string
 	for _, source := range readFiles(t, ".sql") {
 		for _, m := range regexp.MustCompile(`CREATE TABLE (\w+)`).FindAllStringSubmatch(source, -1) {
