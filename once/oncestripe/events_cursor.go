@@ -100,7 +100,7 @@ func (ev *Events) checkCursors(ctx context.Context) ([]cursor, error) {
 			})
 		case c.readTo.Before(expired) && c.addedAt.Before(expired):
 			gap := record{Route: c.route.Name, MissedSince: c.readTo}
-			err = ev.inTx(ctx, func(tx pgx.Tx) error { return ev.insert(ctx, tx, gap, c.now, gap.cursorError()) })
+			err = ev.inTx(ctx, func(tx pgx.Tx) error { return ev.insert(ctx, tx, gap, c.now, gap.expiredError()) })
 		}
 	}
 	return cursors, err
@@ -115,7 +115,7 @@ func (ev *Events) hold(ctx context.Context, tx pgx.Tx, c cursor) (cursor, error)
 		return c, err
 	}
 	if op.State != once.Done {
-		return c, ev.insert(ctx, tx, rec, c.now, rec.cursorError())
+		return c, ev.insert(ctx, tx, rec, c.now, rec.heldError())
 	}
 	accepted, err := ev.records(rec.Route).Params(op)
 	if err != nil {
@@ -177,21 +177,9 @@ func (ev *Events) catchUp(ctx context.Context, tx pgx.Tx, cursors []cursor) erro
 	return nil
 }
 
-// runForCursor is the run of a record that reports a cursor's trouble. It succeeds once the cursor has moved.
-func (ev *Events) runForCursor(ctx context.Context, rec record) error {
-	switch {
-	case !rec.MissedSince.IsZero():
-		return rec.cursorError()
-	case !rec.HeldAt.IsZero():
-		// Every release's cursors count, because a report that has ended lets them skip the gap.
-		held, err := ev.db.Exec(ctx, `
-			SELECT FROM /* schema */once_stripe_cursors
-			WHERE scope = $1 AND route = $2 AND read_to = $3`, ev.scope, rec.Route, rec.HeldAt.Unix())
-		if err == nil && held.RowsAffected() > 0 {
-			return rec.cursorError()
-		}
-		return err
-	case rec.Type != "":
+// runStalled is the run of a stalledReport. It succeeds once a fetch has caught up.
+func (ev *Events) runStalled(ctx context.Context, rec record) error {
+	if rec.Type != "" { // 0.3.0 did not store the type
 		if _, err := ev.routeFor(rec.Route, rec.Type); err != nil {
 			return err
 		}
@@ -199,14 +187,28 @@ func (ev *Events) runForCursor(ctx context.Context, rec record) error {
 	return ev.fetch(ctx)
 }
 
-// cursorError says what an operator must do about a gap.
-func (r record) cursorError() *once.StuckError {
-	if !r.HeldAt.IsZero() {
-		return &once.StuckError{Reason: ReasonSinceTooLate, Err: fmt.Errorf(
-			"events have been fetched only until %s, but the route's since is %s. If that is a mistake, deploy the "+
-				"earlier one as a constant. If other code has handled the events in between, abandon this operation",
-			r.HeldAt.Format(time.RFC3339), r.Since.Format(time.RFC3339))}
+// runHeld is the run of a heldReport. It succeeds once none of the route's cursors is at the reported position.
+func (ev *Events) runHeld(ctx context.Context, rec record) error {
+	// Every release's cursors count, because a report that has ended lets them skip the gap.
+	held, err := ev.db.Exec(ctx, `
+		SELECT FROM /* schema */once_stripe_cursors
+		WHERE scope = $1 AND route = $2 AND read_to = $3`, ev.scope, rec.Route, rec.HeldAt.Unix())
+	if err == nil && held.RowsAffected() > 0 {
+		return rec.heldError()
 	}
+	return err
+}
+
+// heldError says what an operator must do about a heldReport.
+func (r record) heldError() *once.StuckError {
+	return &once.StuckError{Reason: ReasonSinceTooLate, Err: fmt.Errorf(
+		"events have been fetched only until %s, but the route's since is %s. If that is a mistake, deploy the "+
+			"earlier one as a constant. If other code has handled the events in between, abandon this operation",
+		r.HeldAt.Format(time.RFC3339), r.Since.Format(time.RFC3339))}
+}
+
+// expiredError says what an operator must do about an expiredReport.
+func (r record) expiredError() *once.StuckError {
 	return &once.StuckError{Reason: ReasonEventsExpired, Err: fmt.Errorf(
 		"events have not been fetched since %s, and Stripe keeps them for only 30 days; compare your records for "+
 			"the older ones with Stripe's, and then abandon this operation", r.MissedSince.Format(time.RFC3339))}

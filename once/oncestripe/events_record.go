@@ -21,37 +21,73 @@ const (
 	subjectType = "stripe_object" // of a record
 )
 
-// record is the parameters of a route's own operations. Most stand for an event, whose payload is not stored. The
-// others report a cursor's trouble, and have one of the last three times.
+// record is the parameters of an operation that the intake stores for its own use. [record.variant] says what it stands
+// for. Its JSON is stored, and its identity determines its key, so neither may change.
 type record struct {
-	Route    string    `json:"route"`
-	Event    string    `json:"event,omitzero"`
-	Object   string    `json:"object,omitzero"`
-	Subject  string    `json:"subject,omitzero"`  // for Sync
-	Recorded time.Time `json:"recorded,omitzero"` // for Sync; the database's clock, unlike CreatedAt
+	Route string `json:"route"`
 
-	// Only 0.3.0 wrote these. An operation with a field that is missing here would never run.
+	// An eventRecord or a syncRecord has the IDs of the event and of its object. The payload is not stored.
+	Event  string `json:"event,omitzero"`
+	Object string `json:"object,omitzero"`
+
+	// A syncRecord also has these fields.
+	Subject  string    `json:"subject,omitzero"`
+	Recorded time.Time `json:"recorded,omitzero"` // the database's clock at the insert, unlike CreatedAt
+
+	// Only 0.3.0 wrote these fields. They remain because an operation with an unknown field would never run.
 	Created string `json:"created,omitzero"`
 	Account string `json:"account,omitzero"`
 
-	Type        string    `json:"type,omitzero"`         // with StalledAt
-	Day         string    `json:"day,omitzero"`          // likewise, so that abandoning it lasts only a day
-	Since       time.Time `json:"since,omitzero"`        // with HeldAt
-	StalledAt   time.Time `json:"stalled_at,omitzero"`   // the cursor is far behind
-	MissedSince time.Time `json:"missed_since,omitzero"` // Stripe has dropped the events at the cursor
-	HeldAt      time.Time `json:"held_at,omitzero"`      // the cursor is before Since
+	// A stalledReport has these fields.
+	StalledAt time.Time `json:"stalled_at,omitzero"` // the cursor's position
+	Type      string    `json:"type,omitzero"`       // the cursor's event type
+	Day       string    `json:"day,omitzero"`        // part of the key, so an abandoned report returns the next day
+
+	// A heldReport has these fields.
+	HeldAt time.Time `json:"held_at,omitzero"` // the cursor's position
+	Since  time.Time `json:"since,omitzero"`   // the route's start time, which is later
+
+	// An expiredReport has the cursor's position.
+	MissedSince time.Time `json:"missed_since,omitzero"`
+}
+
+// recordVariant is what a record stands for.
+type recordVariant int
+
+const (
+	eventRecord   recordVariant = iota // an event that has been routed, or could not be
+	syncRecord                         // an event whose subject must be read from Stripe again
+	stalledReport                      // a cursor is far behind, so a fetch must catch up
+	heldReport                         // a cursor is before its route's start time, and must not move
+	expiredReport                      // Stripe has dropped events that a cursor had not reached
+)
+
+// variant returns what r stands for. The stored JSON has no field for that, so it follows from the fields that are set.
+func (r record) variant() recordVariant {
+	switch {
+	case !r.StalledAt.IsZero():
+		return stalledReport
+	case !r.HeldAt.IsZero():
+		return heldReport
+	case !r.MissedSince.IsZero():
+		return expiredReport
+	case r.Subject != "":
+		return syncRecord
+	}
+	return eventRecord
 }
 
 func (r record) identity() once.ID {
-	switch {
-	case !r.StalledAt.IsZero():
+	switch r.variant() {
+	case stalledReport:
 		return once.ID{"stalledAt": r.StalledAt.Format(time.RFC3339), "type": r.Type, "day": r.Day}
-	case !r.HeldAt.IsZero():
+	case heldReport:
 		return once.ID{"heldAt": r.HeldAt.Format(time.RFC3339)}
-	case !r.MissedSince.IsZero():
+	case expiredReport:
 		return once.ID{"missedSince": r.MissedSince.Format(time.RFC3339)}
+	default: // an eventRecord and a syncRecord share a key, so that a route records an event only once
+		return once.ID{"eventId": r.Event}
 	}
-	return once.ID{"eventId": r.Event}
 }
 
 func (r record) operationSubject() (typ, id string) {
@@ -254,15 +290,20 @@ func (ev *Events) insert(ctx context.Context, tx pgx.Tx, rec record, runAt time.
 
 // run is the handler of a route's records.
 func (ev *Events) run(ctx context.Context, op *once.Op, rec record) (any, error) {
-	switch {
-	case op.CancelRequested:
+	if op.CancelRequested {
 		return nil, once.Cancel(errors.New("abandoned by an operator"))
-	case rec.Event == "":
-		return nil, ev.runForCursor(ctx, rec)
 	}
-	for _, r := range ev.routes {
-		if r.Name == rec.Route && r.sync != nil && rec.Subject != "" {
-			return nil, ev.sync(ctx, op, r.sync, rec)
+	switch rec.variant() {
+	case stalledReport:
+		return nil, ev.runStalled(ctx, rec)
+	case heldReport:
+		return nil, ev.runHeld(ctx, rec)
+	case expiredReport:
+		return nil, rec.expiredError()
+	case syncRecord:
+		// If a release has replaced the Sync with another type of route, the event is routed again below.
+		if handler := ev.syncHandler(rec.Route); handler != nil {
+			return nil, ev.sync(ctx, op, handler, rec)
 		}
 	}
 	return nil, ev.routeAgain(ctx, op, rec)

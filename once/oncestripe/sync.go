@@ -46,6 +46,16 @@ func Sync[T any](
 
 const reasonSyncing once.Reason = "syncing" // another run is reading the subject, or has just committed it
 
+// syncHandler returns the handler of the Sync route with the given name, or nil if there is no such route.
+func (ev *Events) syncHandler(name string) SyncFunc {
+	for _, r := range ev.routes {
+		if r.Name == name {
+			return r.sync
+		}
+	}
+	return nil
+}
+
 // sync is the run of a record that names a subject.
 func (ev *Events) sync(ctx context.Context, op *once.Op, handler SyncFunc, rec record) error {
 	if !ev.takeTurn(ctx, [2]string{rec.Route, rec.Subject}) {
