@@ -83,8 +83,8 @@ func (a Adapter) AcceptAbandon() { a.op.accepted, a.op.ownProtocol = true, true 
 // statement then replaces the provider's answer.
 func (a Adapter) LookupFailed(err error) error { return a.op.lookupFailed(err) }
 
-// Renew writes the checkpoint, renews the lease and refreshes CancelRequested. Call it just before a request, because it
-// returns ErrLeaseLost if another worker may have taken over. Unlike [Op.Save], it does not call Hooks.Fault.
+// Renew writes the checkpoint, renews the lease and refreshes CancelRequested. Call it just before a request, because
+// it returns ErrLeaseLost if another worker may have taken over. Unlike [Op.Save], it does not call Hooks.Fault.
 func (a Adapter) Renew(ctx context.Context) error { return a.op.write(ctx) }
 
 // Load is [Op.Load] for the values of [Adapter.Store].

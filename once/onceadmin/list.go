@@ -56,5 +56,6 @@ func (q Queries) List(ctx context.Context, f Filter) ([]once.Operation, error) {
 		"unfinished": f.Reason != "" || f.State != "" && f.State != once.Done,
 	}
 	// This mode does not prepare the statement, so no generic plan is cached.
-	return queryAll(ctx, q.db, pgx.RowToStructByName[once.Operation], "listing operations", listSQL, pgx.QueryExecModeExec, args)
+	return queryAll(ctx, q.db, pgx.RowToStructByName[once.Operation], "listing operations",
+		listSQL, pgx.QueryExecModeExec, args)
 }

@@ -111,8 +111,9 @@ func (c *Client) charge(ctx context.Context, op *once.Op, p Payment) (_ ChargeDe
 			"; use one operation for each payment")
 	}
 	if a.saved.Account != account {
-		return ChargeDetails{}, invalidParams(fmt.Sprintf("the payment was started on the connected account %q, not on %q; "+
-			"take the account from the operation's parameters", a.saved.Account, account))
+		return ChargeDetails{}, invalidParams(fmt.Sprintf(
+			"the payment was started on the connected account %q, not on %q; "+
+				"take the account from the operation's parameters", a.saved.Account, account))
 	}
 
 	err = a.run(ctx)
