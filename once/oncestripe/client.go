@@ -172,13 +172,20 @@ type Failure struct {
 
 func (f *Failure) Error() string { return f.Detail }
 
-// Decide converts an [*Error] or a [*Failure] into the error that a handler should return, and returns any other error
-// unchanged. It is for a handler's own requests to Stripe, after [AsError]; the methods of [Client] already apply it.
+// Decide converts an error of a handler's own read from Stripe into the error that the handler should return. Call it
+// as Decide(op, AsError(err)). The methods of [Client] already apply it.
+//
+// An [*Error] becomes a retry with backoff if Stripe was unavailable, limited the request or did not know the API key.
+// Any other Error marks the operation stuck. A [*Failure] ends the operation. Other errors, including ones that wrap
+// these types, are returned unchanged.
 func Decide(op *once.Op, err error) error {
 	switch e := err.(type) {
 	case *Failure:
 		return &once.FinalError{Outcome: e.Outcome, Err: e}
 	case *Error:
+		if e == nil { // from AsError(nil)
+			return nil
+		}
 		if e.Status == http.StatusForbidden {
 			err := fmt.Errorf("the API key lacks a permission. Stripe returned 403: %s", e.Message)
 			return &once.StuckError{Reason: ReasonPermissionDenied, Err: err, OutcomeUnknown: e.lost}

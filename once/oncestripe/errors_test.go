@@ -114,4 +114,5 @@ func TestDecide_SuspectsTheAPIKeyOnlyIfAnIDIsUnknown(t *testing.T) {
 	require.NotContains(t, Decide(nil, e).Error(), "keys")
 	e.Param, e.Message = "customer", "No such customer: 'cus_1'"
 	require.Contains(t, Decide(nil, e).Error(), "keys")
+	require.NoError(t, Decide(nil, AsError(nil)))
 }
