@@ -164,7 +164,7 @@ func (p pager[T]) page(ctx context.Context, cursor string) (result page[T], _ on
 	}
 	var common sdk.Params
 	call, err := p.gateway.requests.Send(ctx, "find", &common, func() (*sdk.APIResponse, error) {
-		p.params.Context = common.Context
+		p.params.Context, p.params.StripeAccount = common.Context, common.StripeAccount
 		iter := p.list()
 		for iter.Next() {
 			result.Items = append(result.Items, iter.Current().(T))
