@@ -16,6 +16,10 @@ type Lease struct{ *Op }
 // be nil. The caller must call [Lease.Finish]; otherwise the lease expires, as after a crash. The lease is renewed only
 // during a request to the provider, and by [Op.Save].
 //
+// Claim leaves two of Run's checks to the caller. It keeps granting leases however many have expired; see
+// Operation.Failures. With opts.Early, it also claims an operation that is stuck as [ReasonTransactionEnded], whose
+// changes must not be made again.
+//
 // Claim returns ErrNotFound, ErrLeaseHeld or ErrNotDue. An operation that is done is not due.
 func (c *Client) Claim(ctx context.Context, key Key, opts *RunOptions) (Lease, error) {
 	op, err := c.claim(ctx, key, orZero(opts), claimScope{})

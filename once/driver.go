@@ -10,7 +10,8 @@ import (
 // Driver has the methods of a [Client] that can defeat its safeguards. Get one from [Client.Driver].
 type Driver struct{ client *Client }
 
-// Driver is for adapters and test harnesses, such as packages oncestripe and oncetest. A service does not need it.
+// Driver is for adapters and test harnesses, such as packages oncestripe and oncetest. It also serves an
+// application that reconciles its operations with a provider. Most services do not need it.
 //
 // A minor release may change the Driver's methods.
 func (c *Client) Driver() Driver { return Driver{c} }
@@ -37,7 +38,7 @@ func (d Driver) ForceRun(ctx context.Context, key Key, opts *RunOptions) (Operat
 	return d.client.Run(ctx, key, forced(opts))
 }
 
-// ForceClaim is [Client.Claim], except that it also claims any stuck operation.
+// ForceClaim is [Client.Claim], except that it also claims any stuck operation. Use it as you would ForceRun.
 func (d Driver) ForceClaim(ctx context.Context, key Key, opts *RunOptions) (Lease, error) {
 	return d.client.Claim(ctx, key, forced(opts))
 }

@@ -9,7 +9,8 @@ import (
 // History is what a caller knows of a payment's other attempts, for [Requests.Charge]. Every field is optional.
 type History struct {
 	// Generation is ChargeDetails.NextGeneration of the previous attempt. It saves requests, and skips a PaymentIntent
-	// that was found to be fully refunded or disputed. Any other value can skip a paid PaymentIntent, and charge twice.
+	// that was found to be fully refunded or disputed. Any other nonzero value can skip a paid PaymentIntent, and so
+	// charge twice.
 	Generation int
 	// SingleAttempt means that no other card will be tried, so any failed PaymentIntent of the payment is this one's.
 	SingleAttempt bool
@@ -35,7 +36,8 @@ func (r Requests) Charge(ctx context.Context, op *once.Op, p Payment, history Hi
 }
 
 // In version 0.3.0, the fields of History were fields of Payment, and services have stored Payments as the parameters
-// of operations. Payment embeds history so that its JSON, and therefore their fingerprints, stay the same.
+// of operations. Payment embeds history so that its JSON, and therefore their fingerprints, stay the same. A Payment
+// that is decoded from such parameters keeps its history, so that the operation ends as it would have then.
 //
 // Embedding would also let any caller set payment.Generation. Payment therefore embeds hideHistory too, which has the
 // same field names. Go rejects such an ambiguous selector at compile time.

@@ -61,6 +61,9 @@ func (c *Client) Requests() Requests {
 
 // Send sets the context and the account in params, and calls request, which must send one request with them. name
 // labels it on the timeline. After a 429, Send first waits up to 30 seconds for the request's turn.
+//
+// A write must have params.IdempotencyKey, or Send takes it for a read and never reports it as Lost. Send uses that key
+// as it is, whereas the other methods prefix their idempotency key with the installation.
 func (r Requests) Send(
 	ctx context.Context, name string, params *stripe.Params, request func() (*stripe.APIResponse, error),
 ) (call once.CallInfo, _ error) {
@@ -232,7 +235,7 @@ func (r Requests) sendIntent(
 	return intent, call, nil
 }
 
-// CreateRefund creates a refund for the operation with the given key.
+// CreateRefund creates a refund under the idempotency key key, with the operation op in its metadata.
 func (r Requests) CreateRefund(
 	ctx context.Context, key string, op once.Key, p RefundParams,
 ) (*stripe.Refund, once.CallInfo, error) {
