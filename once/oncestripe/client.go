@@ -90,6 +90,12 @@ type Config struct {
 	// weeks.
 	ProcessingTime time.Duration
 
+	// AllowReadBack lets [Client.ReceiveEvents] start a [RouteTo] route that has no cursor although its since has
+	// passed. The route then acts on every event from that time on, up to 30 days back. Allow that for a new service,
+	// or after restoring a backup that is older than the route. Take it from the environment, so that a restore needs
+	// no new build, and turn it off again: it would also let a later release repeat what other code has done.
+	AllowReadBack bool
+
 	// Around wraps every request, for a circuit breaker or metrics. It must either call send once and return send's
 	// error, or return the result of [Throttled] without calling send. Any wait after a 429 comes before Around.
 	Around func(ctx context.Context, send func() (once.CallInfo, *Error)) *Error

@@ -44,6 +44,10 @@ type Events struct {
 // A new cursor starts at the route's since, or 30 days back if that is later. After that, since never moves it: an
 // earlier one has no effect, and one that is later than the cursor needs attention as [ReasonSinceTooLate].
 //
+// A new cursor that starts in the past would repeat whatever other code has done for those events. With a live key,
+// ReceiveEvents therefore returns an error, and stores nothing, if a type of a [RouteTo] route has no cursor and the
+// route's since has passed. With a test key it logs that error as a warning. [Config.AllowReadBack] turns both off.
+//
 // ReceiveEvents makes no request to Stripe. It returns an error if a route is invalid or the database fails, and panics
 // if ops already has a route of the same name.
 func (c *Client) ReceiveEvents(ctx context.Context, ops *once.Client, routes ...Route) (*Events, error) {
@@ -68,21 +72,52 @@ func (c *Client) ReceiveEvents(ctx context.Context, ops *once.Client, routes ...
 	return ev, nil
 }
 
-// start stores the cursors that are missing. Nothing rewinds a cursor, so it refuses a since that looks mistyped.
+// start stores the cursors that are missing. It checks every since first, because nothing rewinds a cursor, and because
+// the next start would accept a cursor that a refused one had left behind.
 func (ev *Events) start(ctx context.Context) error {
-	var limit time.Time
-	if err := ev.db.QueryRow(ctx, `SELECT clock_timestamp() + interval '7 days'`).Scan(&limit); err != nil {
+	var now time.Time
+	if err := ev.db.QueryRow(ctx, `SELECT clock_timestamp()`).Scan(&now); err != nil {
 		return err
 	}
 	for _, r := range ev.routes {
-		if r.since.After(limit) {
+		if r.since.Sub(now) > 7*24*time.Hour {
 			return fmt.Errorf("the since of the route %q is over a week away, so no event would be fetched until %s; "+
 				"correct it", r.Name, r.since.Format(time.DateOnly))
+		}
+		if err := ev.checkReadBack(ctx, r, now); err != nil {
+			return err
 		}
 	}
 	if _, err := ev.checkCursors(ctx); !errors.Is(err, errCursorMoved) {
 		return err
 	}
+	return nil
+}
+
+// checkReadBack returns an error if a new cursor would give r past events, which other code may have acted on already.
+// With a test key, it only logs that error.
+//
+// Only startup checks this. If a running process finds a cursor missing, a restore has erased the cursor together with
+// the route's work, so reading back is right.
+func (ev *Events) checkReadBack(ctx context.Context, r Route, now time.Time) error {
+	// A sync only rereads the current state, and the handler of Requests.Route must accept duplicates anyway.
+	repeatable := r.sync != nil || r.custom != nil
+	if repeatable || ev.client.config.AllowReadBack || !r.since.Before(now) {
+		return nil
+	}
+	types, err := ev.typesWithoutCursor(ctx, r)
+	if err != nil || len(types) == 0 {
+		return err
+	}
+	refusal := fmt.Errorf("the route %q has no cursor for %s, and its since, %s, has passed, so it would repeat "+
+		"whatever other code has done for the events in between. Route these types with a since just after this "+
+		"rollout, and keep the since of any type that is already running. Or, for a new service or after a restore, "+
+		"start once with oncestripe.Config.AllowReadBack",
+		r.Name, strings.Join(types, ", "), r.since.UTC().Format(time.RFC3339))
+	if ev.client.isLive() {
+		return refusal
+	}
+	ev.ops.Config().Logger.WarnContext(ctx, "with a live key, ReceiveEvents would refuse to start", "error", refusal)
 	return nil
 }
 
@@ -205,14 +240,16 @@ func (c *Client) owns(e event) bool {
 			return false
 		}
 	}
-	return e.Live == strings.Contains(c.secretKey(), "_live_") && e.Account == stripe.StringValue(c.requests.account)
+	return e.Live == c.isLive() && e.Account == stripe.StringValue(c.requests.account)
 }
 
 func (c *Client) secretKey() string { return c.requests.api.Events.Key }
 
+func (c *Client) isLive() bool { return strings.Contains(c.secretKey(), "_live_") }
+
 // checkMode returns an error if owns would have to guess the mode.
 func (c *Client) checkMode(routes []Route) error {
-	known := strings.Contains(c.secretKey(), "_live_") || strings.Contains(c.secretKey(), "_test_")
+	known := c.isLive() || strings.Contains(c.secretKey(), "_test_")
 	if !known && slices.ContainsFunc(routes, func(r Route) bool { return r.custom == nil }) {
 		return errors.New("routes need a live or a test API key, such as sk_live_… or rk_test_…; pass one to New")
 	}

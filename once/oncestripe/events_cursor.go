@@ -87,6 +87,22 @@ func (ev *Events) loadCursors(ctx context.Context, db store.DB) (cursors []curso
 	return cursors, nil
 }
 
+// typesWithoutCursor returns the event types of r for which no cursor is stored. Unlike loadCursors, it stores nothing.
+func (ev *Events) typesWithoutCursor(ctx context.Context, r Route) ([]string, error) {
+	rows, _ := ev.db.Query(ctx, `
+		SELECT unnest($3::text[]) AS event_type
+		EXCEPT
+		SELECT event_type
+		FROM /* schema */once_stripe_cursors
+		WHERE scope = $1 AND route = $2
+		ORDER BY event_type`, ev.scope, r.Name, r.types)
+	types, err := pgx.CollectRows(rows, pgx.RowTo[string])
+	if err != nil {
+		return nil, fmt.Errorf("looking for the cursors of the route %q: %w", r.Name, err)
+	}
+	return types, nil
+}
+
 // checkCursors loads the cursors, and reports those that are held or have missed events.
 func (ev *Events) checkCursors(ctx context.Context) ([]cursor, error) {
 	cursors, err := ev.loadCursors(ctx, ev.db)

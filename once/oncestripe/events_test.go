@@ -339,7 +339,7 @@ func TestEvents_IgnoreOtherModesAccountsAndInstallations(t *testing.T) {
 	post("the service's own key", "", `"metadata":{"installation":"48213"},`)
 	post("created by staging", "", `"metadata":{"installation":"staging","create_reference":"x"},`)
 
-	s.name, s.sim.Key = "prod", "rk_live_1"
+	s.name, s.sim.Key, s.config.AllowReadBack = "prod", "rk_live_1", true
 	s.start(completed)
 	const live = `"livemode":true,`
 	post("test", "", prod+",")

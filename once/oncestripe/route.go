@@ -39,8 +39,9 @@ type work struct {
 // It enqueues an operation for the object of each event of the given types, such as "invoice.paid". The route has the
 // kind's name.
 //
-// since is the fixed time from which events that were not delivered are fetched: when this route first ran, or when the
-// code that it replaces last ran. Write it as a constant. [Client.ReceiveEvents] explains its effect.
+// since is the fixed time from which events that were not delivered are fetched. Choose a time just after the rollout
+// that adds the route, write it as a constant, and keep it. [Client.ReceiveEvents] explains its effect, and refuses a
+// new route whose since has passed.
 //
 // params gets the object as a T: a struct of your own with the fields that you read, or a type from any version of
 // stripe-go. It returns the operation's parameters, or false if the object calls for nothing, such as a session that is
@@ -111,7 +112,7 @@ func checkRoutes(routes []Route) error {
 			return fmt.Errorf("the route %q needs a name and event types; get it from RouteTo or Sync", r.Name)
 		}
 		if r.since.Unix() <= 0 {
-			return fmt.Errorf("the route %q needs a since: the fixed time at which it first runs", r.Name)
+			return fmt.Errorf("the route %q needs a since: a fixed time just after its first rollout", r.Name)
 		}
 		// One read stands for every event of its subject, whichever route has taken that.
 		handler := reflect.ValueOf(r.sync).Pointer()

@@ -3,6 +3,7 @@ package guide
 import (
 	"context"
 	"net/http"
+	"os"
 	"testing"
 	"time"
 
@@ -35,6 +36,14 @@ func _(provider interface {
 			return provider.FindByReference(ctx, call.Key)
 		},
 	}
+}
+
+func _(secretKey string) {
+	var since = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC) // just after the rollout that added these routes
+	payments, err := oncestripe.New(secretKey, os.Getenv("INSTALLATION"), &oncestripe.Config{
+		AllowReadBack: os.Getenv("ALLOW_READ_BACK") == "true",
+	})
+	use(since, payments, err)
 }
 
 type invoice struct {
