@@ -93,3 +93,8 @@ func (a Adapter) Load(name string, v any) error { return a.op.load(name, v) }
 // Store is [Op.Store] for an adapter's values, which cannot collide with a handler's. They share their names with the
 // library's own values and those of other adapters, so start name with the adapter's name.
 func (a Adapter) Store(name string, value any) { a.op.store(name, value) }
+
+// OnRelease sets a function that replaces the error of a run that leaves the operation unfinished. Unlike a wrapper
+// around the handler, replace also sees the errors of OnCommit. It must return a SnoozeError, a StuckError or a plain
+// error.
+func (a Adapter) OnRelease(replace func(cause error) error) { a.op.onRelease = replace }

@@ -120,6 +120,9 @@ func (op *Op) applyChanges(ctx context.Context, tx pgx.Tx, cause error) error {
 
 // release ends the lease of an unfinished operation.
 func (op *Op) release(ctx context.Context, cause error) error {
+	if op.onRelease != nil {
+		cause = op.onRelease(cause)
+	}
 	op.notePause(cause)
 	if stuck, ok := decide[*StuckError](cause); ok {
 		return op.markStuck(ctx, stuck)

@@ -37,6 +37,7 @@ type Op struct {
 
 	onCommit  []func(context.Context, pgx.Tx) error
 	onFailure []func(context.Context, pgx.Tx, error) error
+	onRelease func(error) error // see Adapter.OnRelease
 
 	// These are stored with the next write.
 	calls       []event

@@ -8,6 +8,7 @@
 //
 // [Enqueue] records an operation together with your changes. It takes a *sql.Tx, a *sqlx.Tx, or an *ent.Tx that was
 // generated with the sql/execquery feature. Inside GORM's Transaction, pass tx.Statement.ConnPool.(oncesql.Tx).
+// [RequestSync] does the same for a request to read a subject from Stripe again.
 //
 // # Making changes in the library's transaction
 //

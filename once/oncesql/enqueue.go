@@ -30,6 +30,16 @@ func Enqueue[P, R any](
 	return kind.EnqueueTx(ctx, c, store.ForeignTx{Tx: callerTx{tx: tx}}, params, opts)
 }
 
+// SyncRequester is implemented by *oncestripe.Events. Naming that type would make this package depend on stripe-go.
+type SyncRequester interface {
+	RequestSyncTx(ctx context.Context, tx pgx.Tx, route string, subjects ...string) error
+}
+
+// RequestSync is oncestripe's Events.RequestSyncTx in a database/sql transaction, and returns the same errors.
+func RequestSync(ctx context.Context, events SyncRequester, tx Tx, route string, subjects ...string) error {
+	return events.RequestSyncTx(ctx, store.ForeignTx{Tx: callerTx{tx: tx}}, route, subjects...)
+}
+
 // callerTx implements the methods of pgx.Tx that enqueueing uses, which are those of store.DB.
 type callerTx struct {
 	pgx.Tx // nil

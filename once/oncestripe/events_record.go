@@ -17,8 +17,9 @@ import (
 )
 
 const (
-	eventSource = "stripe_event"
-	subjectType = "stripe_object" // of a record
+	eventSource        = "stripe_event"
+	subjectType        = "stripe_object" // the Operation.SubjectType of an event's record
+	requestSubjectType = "stripe_sync"   // the Operation.SubjectType of a requested sync
 )
 
 // record is the parameters of an operation that the intake stores for its own use. [record.variant] says what it stands
@@ -33,6 +34,11 @@ type record struct {
 	// A syncRecord also has these fields.
 	Subject  string    `json:"subject,omitzero"`
 	Recorded time.Time `json:"recorded,omitzero"` // the database's clock at the insert, unlike CreatedAt
+
+	// A serviceRequest or a visitorRequest has a Subject and these fields. Version 0.4.0 does not know them, so its
+	// workers leave a request to a newer one.
+	Request string `json:"request,omitzero"` // a random ID
+	Visitor bool   `json:"visitor,omitzero"`
 
 	// Only 0.3.0 wrote these fields. They remain because an operation with an unknown field would never run.
 	Created string `json:"created,omitzero"`
@@ -55,11 +61,13 @@ type record struct {
 type recordVariant int
 
 const (
-	eventRecord   recordVariant = iota // an event that has been routed, or could not be
-	syncRecord                         // an event whose subject must be read from Stripe again
-	stalledReport                      // a cursor is far behind, so a fetch must catch up
-	heldReport                         // a cursor is before its route's start time, and must not move
-	expiredReport                      // Stripe has dropped events that a cursor had not reached
+	eventRecord    recordVariant = iota // an event that has been routed, or could not be
+	syncRecord                          // an event whose subject must be read from Stripe again
+	serviceRequest                      // a sync that RequestSyncTx has requested
+	visitorRequest                      // a sync that SyncAndWait has requested
+	stalledReport                       // a cursor is far behind, so a fetch must catch up
+	heldReport                          // a cursor is before its route's start time, and must not move
+	expiredReport                       // Stripe has dropped events that a cursor had not reached
 )
 
 // variant returns what r stands for. The stored JSON has no field for that, so it follows from the fields that are set.
@@ -71,6 +79,10 @@ func (r record) variant() recordVariant {
 		return heldReport
 	case !r.MissedSince.IsZero():
 		return expiredReport
+	case r.Visitor:
+		return visitorRequest
+	case r.Request != "":
+		return serviceRequest
 	case r.Subject != "":
 		return syncRecord
 	}
@@ -85,12 +97,17 @@ func (r record) identity() once.ID {
 		return once.ID{"heldAt": r.HeldAt.Format(time.RFC3339)}
 	case expiredReport:
 		return once.ID{"missedSince": r.MissedSince.Format(time.RFC3339)}
+	case serviceRequest, visitorRequest:
+		return once.ID{"request": r.Request}
 	default: // an eventRecord and a syncRecord share a key, so that a route records an event only once
 		return once.ID{"eventId": r.Event}
 	}
 }
 
 func (r record) operationSubject() (typ, id string) {
+	if v := r.variant(); v == serviceRequest || v == visitorRequest {
+		return requestSubjectType, r.Subject
+	}
 	if r.Object == "" {
 		return "", ""
 	}
@@ -300,6 +317,10 @@ func (ev *Events) run(ctx context.Context, op *once.Op, rec record) (any, error)
 		return nil, ev.runHeld(ctx, rec)
 	case expiredReport:
 		return nil, rec.expiredError()
+	case serviceRequest:
+		return nil, ev.runRequest(ctx, op, rec)
+	case visitorRequest:
+		return nil, ev.runVisitorRequest(ctx, op, rec)
 	case syncRecord:
 		// If a release has replaced the Sync with another type of route, the event is routed again below.
 		if handler := ev.syncHandler(rec.Route); handler != nil {

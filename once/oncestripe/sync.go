@@ -1,6 +1,7 @@
 package oncestripe
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -29,6 +30,9 @@ type SyncFunc func(ctx context.Context, op *once.Op, subject string) error
 // subject returns "" if the object calls for nothing. Otherwise it is like the params of [RouteTo], as are since and
 // types. Everything that writes the same copy must have the same name and subject. Routes that share a
 // name use the first one's handler.
+//
+// To read a subject without an event, call [Events.RequestSyncTx] or [Events.SyncAndWait]. Calling the handler in any
+// other way bypasses the ordering of reads.
 func Sync[T any](
 	name string, since time.Time, subject func(object T) (string, error), handler SyncFunc, types ...string,
 ) Route {
@@ -37,11 +41,15 @@ func Sync[T any](
 	}
 	return Route{Name: name, since: since, types: types, sync: handler, plan: decoding(func(object T) (work, error) {
 		s, err := subject(object)
-		if err == nil && s != store.CleanText(s) {
-			err = errors.New("the subject has control characters or over 500 characters; use an ID")
-		}
-		return work{subject: s}, err
+		return work{subject: s}, cmp.Or(err, checkSubject(s))
 	})}
+}
+
+func checkSubject(subject string) error {
+	if subject != store.CleanText(subject) {
+		return errors.New("the subject has control characters or over 500 characters; use an ID")
+	}
+	return nil
 }
 
 const reasonSyncing once.Reason = "syncing" // another run is reading the subject, or has just committed it
@@ -56,23 +64,15 @@ func (ev *Events) syncHandler(name string) SyncFunc {
 	return nil
 }
 
-// sync is the run of a record that names a subject.
+// sync is the run of a record that names a subject. It calls handler, unless a read that began after rec.Recorded has
+// already committed.
 func (ev *Events) sync(ctx context.Context, op *once.Op, handler SyncFunc, rec record) error {
 	if !ev.takeTurn(ctx, [2]string{rec.Route, rec.Subject}) {
 		return &once.SnoozeError{After: time.Second, Reason: reasonSyncing}
 	}
-	var (
-		previous *time.Time // when the last committed read began
-		began    time.Time
-	)
-	err := ev.db.QueryRow(ctx, `
-		SELECT (
-			SELECT read_at
-			FROM /* schema */once_stripe_syncs
-			WHERE scope = $1 AND route = $2 AND subject = $3
-		), clock_timestamp()`, ev.scope, rec.Route, rec.Subject).Scan(&previous, &began)
+	previous, began, err := ev.lastRead(ctx, rec)
 	if err != nil {
-		return fmt.Errorf("reading the last sync of %s: %w", rec.Subject, err)
+		return err
 	}
 	if previous != nil && rec.Recorded.Before(*previous) {
 		return nil
@@ -93,6 +93,21 @@ func (ev *Events) sync(ctx context.Context, op *once.Op, handler SyncFunc, rec r
 		return err
 	})
 	return handler(store.WithoutEffects(ctx), op, rec.Subject)
+}
+
+// lastRead returns when the last committed read of rec's subject began, or nil if there has been none. It also returns
+// the database's clock.
+func (ev *Events) lastRead(ctx context.Context, rec record) (began *time.Time, now time.Time, _ error) {
+	err := ev.db.QueryRow(ctx, `
+		SELECT (
+			SELECT read_at
+			FROM /* schema */once_stripe_syncs
+			WHERE scope = $1 AND route = $2 AND subject = $3
+		), clock_timestamp()`, ev.scope, rec.Route, rec.Subject).Scan(&began, &now)
+	if err != nil {
+		return nil, now, fmt.Errorf("reading the last sync of %s: %w", rec.Subject, err)
+	}
+	return began, now, nil
 }
 
 // takeTurn reports whether the run with the context ctx is the only one of its subject in this process. That saves
