@@ -89,6 +89,13 @@ type Config struct {
 	// attention. It is still polled after that. The default is 24 hours, which suits cards; a bank debit can take two
 	// weeks.
 	ProcessingTime time.Duration
+	// SyncRate is how many times per second a process calls the handlers of its [Sync] routes, of which half as many
+	// may run at once. Events, RequestSyncTx and SyncAndWait each have this limit to themselves, so a backfill delays
+	// neither of the others. The default is 8; Stripe allows 25 requests per second to each endpoint
+	// (https://docs.stripe.com/rate-limits). Lower it if more than three processes run syncs.
+	//
+	// It does not apply if once.Config.Concurrency is 1, as in package oncetest.
+	SyncRate int
 
 	// AllowReadBack lets [Client.ReceiveEvents] start a [RouteTo] route that has no cursor although its since has
 	// passed. The route then acts on every event from that time on, up to 30 days back. Allow that for a new service,
@@ -146,6 +153,9 @@ func New(secretKey, installation string, config *Config) (*Client, error) {
 	c.KeyWindow = cmp.Or(c.KeyWindow, 20*time.Hour)
 	c.AuthenticationTimeout = cmp.Or(c.AuthenticationTimeout, 15*time.Minute)
 	c.ProcessingTime = cmp.Or(c.ProcessingTime, 24*time.Hour)
+	if c.SyncRate = cmp.Or(c.SyncRate, 8); c.SyncRate < 0 {
+		return nil, errors.New("oncestripe: SyncRate is negative; pass reads per second, or 0 for the default")
+	}
 	account := cmp.Or(c.ScanName, secretKey)
 	sum := sha256.Sum256(fmt.Appendf(nil, "%q%q", installation, account))
 	scope := hex.EncodeToString(sum[:8])

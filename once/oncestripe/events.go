@@ -28,6 +28,8 @@ type Events struct {
 	routes []Route
 
 	syncing sync.Map // see takeTurn
+
+	eventReads, serviceReads, visitorReads readLimiter // see admitRead
 }
 
 // ReceiveEvents sets up the intake for Stripe's events. Call it before RunSweeper, with the same routes in every

@@ -345,6 +345,10 @@ func (w *eventWorld) finish() {
 			w.do(eventStep{Do: "retry"})
 		}
 		w.do(eventStep{Do: "work"})
+		for range w.where(func(op eventOperation) bool { return op.Reason == reasonSyncPaced }) {
+			w.advance(time.Second)
+			w.do(eventStep{Do: "run"})
+		}
 	}
 	w.reach("a healthy run", !w.troubled && !w.wasBroken)
 

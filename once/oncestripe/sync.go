@@ -77,6 +77,11 @@ func (ev *Events) sync(ctx context.Context, op *once.Op, handler SyncFunc, rec r
 	if previous != nil && rec.Recorded.Before(*previous) {
 		return nil
 	}
+	done, err := ev.admitRead(ctx, op, rec, began)
+	if err != nil {
+		return err
+	}
+	defer done()
 
 	// This comes before the handler's changes, so its lock orders them. A counter would not do in place of the time,
 	// because a restore reissues it.

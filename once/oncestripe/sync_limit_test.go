@@ -1,0 +1,78 @@
+package oncestripe
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"once"
+	"once/internal/store"
+)
+
+func TestReadLimiter_SpreadsABacklog(t *testing.T) {
+	var limiter readLimiter
+	due, readsBySecond, runs := slices.Repeat([]time.Time{eventEpoch}, 1000), map[int64]int{}, 0
+	for ; len(due) > 0; due, runs = due[1:], runs+1 {
+		if delay := limiter.acquire(due[0], 8); delay > 0 {
+			due = append(due, due[0].Add(delay))
+			continue
+		}
+		readsBySecond[due[0].Unix()]++
+		require.LessOrEqual(t, readsBySecond[due[0].Unix()], 16)
+		limiter.release()
+	}
+	require.Len(t, readsBySecond, 125)
+	require.Less(t, runs, 2000, "no operation waits twice")
+}
+
+// newPacedMirror returns a mirror that allows one read at a time for each cause.
+func newPacedMirror(t *testing.T) *mirror {
+	m := newMirror(t)
+	m.config.SyncRate, m.Client = 2, once.NewClient(m.Pool, &once.Config{Logger: m.Client.Config().Logger})
+	m.start()
+	return m
+}
+
+func TestSync_ABackfillHoldsUpNeitherEventsNorASuccessPage(t *testing.T) {
+	m := newPacedMirror(t)
+	m.afterRead = func() {
+		m.request("cus_b", "cus_c", "cus_d")
+		m.runPending()
+		assert.EqualValues(t, 1, m.reads.Load(), "the others wait, without a worker")
+
+		m.change("active")
+		m.deliver()
+		m.runPending()
+		assert.NoError(t, m.events.SyncAndWait(t.Context(), "plan", "cus_2"))
+		assert.EqualValues(t, 3, m.reads.Load())
+	}
+	m.request("cus_a")
+	m.Drain()
+	require.EqualValues(t, 6, m.reads.Load())
+}
+
+func TestSync_ALongWaitNeedsAttentionOnlyAfterAFailedRead(t *testing.T) {
+	m := newPacedMirror(t)
+	m.startWith(Sync("plan", m.since, customerOf, func(context.Context, *once.Op, string) error {
+		return errors.New("no response")
+	}, subscriptionUpdated))
+	m.request("cus_failed")
+	m.runPending()
+	m.request("cus_new")
+	for range 2 * 3600 { // an hour's backlog
+		m.events.serviceReads.acquire(m.Now(), 2)
+	}
+	for _, op := range m.list(store.EventRecordPrefix) {
+		_, err := m.Client.Run(t.Context(), op.Key, &once.RunOptions{Early: true})
+		require.NoError(t, err)
+	}
+
+	m.Advance(45 * time.Minute)
+	alert := m.requireAlerts(reasonSyncPaced)[0]
+	require.Equal(t, []string{"cus_failed", "no response"}, []string{alert.SubjectID, alert.Error})
+}
