@@ -53,7 +53,9 @@ type work struct {
 // fields that are the same in both.
 //
 // The operation's RunAt is no later than the object's first event, even after a restore. It can be earlier, by as much
-// as the fetch is behind: normally up to 30 minutes.
+// as the fetch is behind: normally up to 30 minutes. [once.Call] counts a key's age from RunAt, so each [once.Step] of
+// the kind needs a Lookup, or keys that last at least an hour. Otherwise it can be stuck as [once.ReasonKeyExpired]
+// before its first request.
 func RouteTo[T, P, R any](
 	kind once.Kind[P, R], since time.Time, params func(object T) (p P, ok bool, err error), types ...string,
 ) Route {
