@@ -2,6 +2,7 @@ package guide
 
 import (
 	"context"
+	"log/slog"
 	"net/http"
 	"os"
 	"testing"
@@ -152,4 +153,12 @@ func _[P any](ctx context.Context, client *once.Client, tx pgx.Tx, reminder P, d
 	var Remind once.Kind[P, string]
 	key, err := Remind.EnqueueTx(ctx, client, tx, reminder, &once.Options{RunAt: due})
 	use(key, err)
+}
+
+func _(s *service, r *http.Request, customerID string) {
+	ctx, cancel := context.WithTimeout(r.Context(), 3*time.Second)
+	defer cancel()
+	if err := s.events.SyncAndWait(ctx, "plan", customerID); err != nil {
+		slog.Info("showing the stored plan", "error", err)
+	}
 }
