@@ -22,6 +22,7 @@ type summary struct {
 	events   int           // delivered as webhooks
 	horizon  time.Duration // from the start to the latest RunAt
 	effects  int           // with an idempotency key, at every Server
+	usesSync bool
 	state    state
 }
 
@@ -32,7 +33,8 @@ func isMistake(reason once.Reason) bool { return strings.HasPrefix(string(reason
 func (e *Env) check() summary {
 	e.t.Helper()
 	got := summary{points: e.trial.points(), outcomes: map[string]int{}, state: e.state(), calls: e.calls}
-	got.effects, got.events, got.mostDue = len(e.keyedEffects()), e.deliveredEvents(), e.mostDue
+	got.effects, got.events, got.mostDue = len(e.comparedEffects()), e.deliveredEvents(), e.mostDue
+	got.usesSync = e.usesSync()
 	for _, op := range e.operations() {
 		if isFinishedRecord(op) {
 			continue
@@ -160,7 +162,7 @@ func (e *Env) compareState(got state, samples []state) {
 	}
 	if differences := got.differences(samples); len(differences) > 0 {
 		e.t.Errorf("oncetest: %s\nChange your tables only in OnCommit or OnFailure, because an error may not "+
-			"be final. If a fault may rightly change a table, a column or a result, set Env.IgnoreTables.",
+			"be final. If a fault may rightly change a table or a result, set Env.IgnoreTables or IgnoreKinds.",
 			strings.Join(differences, "\n"))
 	}
 }

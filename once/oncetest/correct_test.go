@@ -94,7 +94,7 @@ func TestRun_PassesCorrectVariants(t *testing.T) {
 			s.assert = func() { require.Len(s.t, sim.Charges(), 1) }
 		},
 		"counts its attempts": func(s *service) {
-			s.env.IgnoreTables = []string{"bills.details", "operations"}
+			s.env.IgnoreTables, s.env.IgnoreKinds = []string{"bills.details"}, []string{payouts.Name()}
 			s.handle = func(ctx context.Context, op *once.Op, p payout) (string, error) {
 				execOnCommit(op, `UPDATE bills SET details = jsonb_build_object('claims', $1::bigint)`,
 					op.Claims)
@@ -185,7 +185,6 @@ func TestRun_RepeatsAFetchThatFailed(t *testing.T) {
 func TestRun_PassesAServiceWithRoutes(t *testing.T) {
 	for name, change := range map[string]func(*subscriptions){
 		"RouteTo and Sync": func(*subscriptions) {},
-		"only Sync":        func(b *subscriptions) { b.routes = b.routes[1:] },
 		"no operation": func(b *subscriptions) {
 			b.routes = []route{func() oncestripe.Route {
 				ignore := func(object) (payout, bool, error) { return payout{}, false, nil }

@@ -49,7 +49,7 @@ func (e *Env) Restore(b Backup) {
 
 func (e *Env) restore(b Backup, replace func(backup string) error) {
 	e.t.Helper()
-	e.beforeRestore = e.timelines()
+	e.beforeRestore, e.effectsBeforeRestore = e.timelines(), e.keyedEffects()
 	e.must(replace(b.database))
 	e.setClock()
 }

@@ -9,8 +9,8 @@
 // # Repeating a story with faults
 //
 // Give each step of the story its own [Env.Do]. A fault must change no outcome, result, effect or column, apart from
-// times, generated IDs and the tables in Env.IgnoreTables. [Run] also fails if an operation is stuck even without a
-// fault, unless the test sets Env.ExpectStuck. Build a service that has event routes inside [Env.Start].
+// times, generated IDs and what Env.IgnoreTables and Env.IgnoreKinds name. [Run] also fails if an operation is stuck
+// even without a fault, unless the test sets Env.ExpectStuck. Build a service that has event routes inside [Env.Start].
 //
 // # Testing one failure
 //

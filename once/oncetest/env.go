@@ -29,9 +29,16 @@ type Env struct {
 	Client *once.Client
 	// KeyLifetime is how long Run waits for the providers' idempotency keys to expire. It starts at 24 hours.
 	KeyLifetime time.Duration
-	// IgnoreTables names what a fault may rightly change: a table, such as a log of attempts; a column, as
-	// "table.column"; or "operations" for the operations' results. [Run] expects the rest to end as without faults.
+	// IgnoreTables names what a fault may rightly change: a table, such as a log of attempts or a history of
+	// changes, or a column, as "table.column". [Run] expects the rest to end as without faults.
 	IgnoreTables []string
+	// IgnoreKinds names the kinds whose results [Run] does not compare, such as an email that an oncestripe.Sync
+	// handler enqueues for each change that it finds. In a service that uses Sync, such a kind may also have effects
+	// with new idempotency keys after a restore, so never name a kind that moves money.
+	//
+	// Run still compares what the kind writes to your tables, and rejects two effects with one key. Unless the database
+	// was restored, it also compares the kind's outcomes and effects.
+	IgnoreKinds []string
 	// ExpectStuck lets the test end with a stuck operation even without a fault, which [Run] otherwise rejects.
 	ExpectStuck bool
 
@@ -55,6 +62,8 @@ type Env struct {
 	outageRetries  int
 	repeatedEvents int
 	beforeRestore  string // the timelines that the latest restore has replaced
+
+	effectsBeforeRestore []Effect
 }
 
 // New returns an environment that is removed when the test ends.

@@ -1,6 +1,7 @@
 package oncetest
 
 import (
+	"encoding/json"
 	"strings"
 
 	"once"
@@ -13,6 +14,19 @@ type eventSource interface {
 	RepeatEvents() error
 	ReverseEvents()
 	PauseEmit() (resume func())
+}
+
+// record is the parameters of an operation that oncestripe stores for an event or a requested sync.
+type record struct {
+	Subject string // what a Sync route reads; empty for other routes
+}
+
+// recordOf returns the zero record if op is not one of oncestripe's.
+func recordOf(op once.Operation) (r record) {
+	if !strings.HasPrefix(op.Kind, store.EventRecordPrefix) || json.Unmarshal(op.Params, &r) != nil {
+		return record{}
+	}
+	return r
 }
 
 // isFinishedRecord reports whether op is oncestripe's record of an event or a fetch that has succeeded. Their number

@@ -81,6 +81,8 @@ type subscriptions struct {
 	webhook http.Handler
 	since   func() time.Time
 	routes  []route
+
+	beforeStore []func(op *once.Op, status string) // the Sync handler calls these with what it has read
 }
 
 // route registers what a route needs, and returns it.
@@ -146,6 +148,9 @@ func (b *subscriptions) sync() oncestripe.Route {
 		status := "canceled"
 		if list.Next() {
 			status = string(list.Subscription().Status)
+		}
+		for _, f := range b.beforeStore {
+			f(op, status)
 		}
 		execOnCommit(op, setStatus, status)
 		return list.Err()

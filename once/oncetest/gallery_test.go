@@ -422,7 +422,8 @@ const mistakeVariable = "ONCETEST_MISTAKE"
 func TestRun_CatchesEveryMistake(t *testing.T) {
 	chosen := os.Getenv(mistakeVariable)
 	for _, m := range slices.Concat(mistakesInRequests, mistakesInErrors, mistakesInTime, mistakesInIdentities,
-		mistakesInConnections, mistakesInTransactions, mistakesInState, mistakesInEvents, mistakesInTests) {
+		mistakesInConnections, mistakesInTransactions, mistakesInState, mistakesInEvents, mistakesInSyncs,
+		mistakesInTests) {
 		if m.name == chosen {
 			oncetest.Run(t, testService(m.make))
 		}

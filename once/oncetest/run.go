@@ -45,10 +45,11 @@ import (
 //
 // Besides test's own assertions, Run compares each subtest with the first. A [Server] must have the same number of
 // effects. Unless the database was restored, they must also be the same requests, the operations must have the same
-// outcomes and results, and every column of your tables must hold the same values, in any order; see Env.IgnoreTables.
+// outcomes and results, and every column of your tables must hold the same values, in any order.
 // A time or a generated value only has to be set. A value counts as generated if it differs in the two subtests with
 // another clock, as random IDs and sequence numbers do. If the service has event routes, events in reverse order must
 // also leave the same results and tables. The number of reads, and of oncestripe's records of events, may differ.
+// Env.IgnoreTables and Env.IgnoreKinds allow other differences.
 //
 // If a fault makes an operation stuck, Run retries it as an operator would. It never retries one whose key has expired.
 // That is safe, so assert on your own tables if the operation must also finish.

@@ -26,11 +26,11 @@ func (e *Env) state() state {
 	s := state{}
 	e.addTables(s)
 	for _, op := range e.operations() {
-		if op.Result != nil && !isFinishedRecord(op) && !slices.Contains(e.IgnoreTables, "operations") {
+		if op.Result != nil && !isFinishedRecord(op) && !slices.Contains(e.IgnoreKinds, op.Kind) {
 			s.addDocument("the result of "+op.Kind, op.Result)
 		}
 	}
-	for _, effect := range e.keyedEffects() {
+	for _, effect := range e.comparedEffects() {
 		s.add("the provider's request", effect.Method+" "+effect.Path)
 		s.addDocument("the provider's request body", []byte(effect.Body))
 	}

@@ -1,0 +1,102 @@
+package oncetest_test
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"once"
+	"once/oncetest"
+)
+
+// subscribeAgain continues the story with a second subscription, as the guide does.
+func (b *subscriptions) subscribeAgain() *subscriptions {
+	cancel := b.assert
+	b.assert = func() {
+		cancel()
+		b.sim.Emit(created, map[string]any{"id": "sub_2", "customer": "cus_1", "status": "active"})
+		b.env.Do(func(context.Context) error { return b.sim.DeliverWebhooks(b.webhook, "/") })
+	}
+	return b
+}
+
+// onChange makes the Sync handler call f in its transaction whenever the status has changed.
+func (b *subscriptions) onChange(f func(context.Context, pgx.Tx, *once.Op) error) {
+	b.beforeStore = append(b.beforeStore, func(op *once.Op, status string) {
+		op.OnCommit(func(ctx context.Context, tx pgx.Tx) error {
+			var changed bool
+			if err := tx.QueryRow(ctx, `SELECT note <> $1 FROM bills`, status).Scan(&changed); err != nil || !changed {
+				return err
+			}
+			return f(ctx, tx, op)
+		})
+	})
+}
+
+func (b *subscriptions) execOnChange(sql string) {
+	b.onChange(func(ctx context.Context, tx pgx.Tx, _ *once.Op) error {
+		_, err := tx.Exec(ctx, sql)
+		return err
+	})
+}
+
+const addHistory = `INSERT INTO invoices DEFAULT VALUES`
+
+var emails = once.NewKind[payout, string]("email", payoutID)
+
+// email returns a function that enqueues an email, which is keyed by the sync.
+func (b *subscriptions) email(runAt func(sync *once.Op) time.Time) func(context.Context, pgx.Tx, *once.Op) error {
+	b.start = func() {
+		emails.Handle(b.env.Client, func(ctx context.Context, op *once.Op, _ payout) (string, error) {
+			return once.Call(ctx, op, b.step)
+		})
+		b.receiveEvents()
+	}
+	return func(ctx context.Context, tx pgx.Tx, op *once.Op) error {
+		_, err := emails.EnqueueTx(ctx, b.env.Client, tx, payout{string(op.Key)}, &once.Options{RunAt: runAt(op)})
+		return err
+	}
+}
+
+func withTheSync(op *once.Op) time.Time { return op.CreatedAt }
+
+func TestRun_PassesASyncThatActsOnAChange(t *testing.T) {
+	t.Parallel()
+	oncetest.Run(t, testService(func(s *service) {
+		s.env.IgnoreKinds, s.env.IgnoreTables = []string{emails.Name()}, []string{"invoices"}
+		b := s.subscribe()
+		b.routes = []route{b.sync}
+		b.onChange(b.email(withTheSync))
+		b.execOnChange(addHistory)
+		// Only the first of these two events finds the change, so reversing them gives the email another key.
+		s.request = func(context.Context) error {
+			b.sim.Emit(created, map[string]any{"id": "sub_1", "customer": "cus_1", "status": "incomplete"})
+			return b.change(updated, "active")
+		}
+		s.assert = func() {}
+	}))
+}
+
+var mistakesInSyncs = []mistake{
+	{"credits granted in a Sync", reversedEvents, "accounts.balance is 1200, but 1400", func(s *service) {
+		s.env.IgnoreKinds = []string{emails.Name()}
+		b := s.subscribe().subscribeAgain()
+		b.onChange(b.email(withTheSync))
+		b.execOnChange(`UPDATE accounts SET balance = balance + 100`)
+	}},
+	{"ignored email on every sync", secondEvent, "the provider has 3 effects, but 2", func(s *service) {
+		s.env.IgnoreKinds = []string{emails.Name()}
+		b := s.subscribe()
+		email := b.email(withTheSync)
+		b.beforeStore = append(b.beforeStore, func(op *once.Op, _ string) {
+			op.OnCommit(func(ctx context.Context, tx pgx.Tx) error { return email(ctx, tx, op) })
+		})
+	}},
+	{"ignored email without RunAt", "restore before work with expired keys", "3 effects, but 2", func(s *service) {
+		s.env.IgnoreKinds = []string{emails.Name()}
+		b := s.subscribe()
+		b.onChange(b.email(func(*once.Op) time.Time { return time.Time{} }))
+	}},
+}
