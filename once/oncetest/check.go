@@ -120,6 +120,7 @@ func (e *Env) compare(got, want summary) {
 	s := e.trial.scenario
 	if got.effects != want.effects {
 		e.t.Errorf("oncetest: the provider has %d effects, but %d without faults", got.effects, want.effects)
+		e.explainNewKeys()
 	}
 	if s.reversedEvents && e.routes != "" && !e.hasStuck(once.ReasonKeyExpired) { // that rightly stops old work
 		e.compareState(got.state, e.samples)
@@ -158,10 +159,8 @@ func (e *Env) compareState(got state, samples []state) {
 	if len(samples) < 2 { // the other samples have failed, so generated values would look like differences
 		return
 	}
-	if differences := got.differences(samples); len(differences) > 0 {
-		e.t.Errorf("oncetest: %s\nChange your tables only in OnCommit or OnFailure, because an error may not "+
-			"be final. If a fault may rightly change a table or a result, set Env.IgnoreTables or IgnoreKinds.",
-			strings.Join(differences, "\n"))
+	if fields, differences := got.differences(samples); len(differences) > 0 {
+		e.t.Errorf("oncetest: %s\n%s", strings.Join(differences, "\n"), e.advice(fields))
 	}
 }
 

@@ -18,7 +18,10 @@ type eventSource interface {
 
 // record is the parameters of an operation that oncestripe stores for an event or a requested sync.
 type record struct {
-	Subject string // what a Sync route reads; empty for other routes
+	Route         string
+	Event, Object string // the IDs of the event and of its object
+	Subject       string // what a Sync route reads; empty for other routes
+	Request       string // the random ID of a requested sync, which has no event
 }
 
 // recordOf returns the zero record if op is not one of oncestripe's.

@@ -199,7 +199,7 @@ var mistakesInState = []mistake{
 			return s.pay(ctx, op, p)
 		}
 	}},
-	{"result in a variable that Send sets", beforeCommit, `the result of payout is ""`, func(s *service) {
+	{"result in a variable that Send sets", beforeCommit, `the result of "payout" is ""`, func(s *service) {
 		s.handle = func(ctx context.Context, op *once.Op, _ payout) (id string, err error) {
 			send := func(ctx context.Context, call *once.CallInfo) (_ bool, err error) {
 				id, err = s.step.Send(ctx, call)

@@ -3,7 +3,9 @@ package oncetest
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"slices"
+	"strconv"
 	"strings"
 
 	"once"
@@ -19,6 +21,9 @@ func (e *Env) report() {
 		return
 	}
 	cause := e.trial.cause
+	if other, ok := causesWithSync[cause]; ok && e.usesSync() {
+		cause = other
+	}
 	if e.trial.backup != "" && e.deliveredEvents() > 0 && e.routes == "" && !e.trial.reversedEvents {
 		cause += " " + causeLostEvent
 	}
@@ -26,6 +31,37 @@ func (e *Env) report() {
 		cause = causeLongStory
 	}
 	e.t.Logf("oncetest: the scenario %q failed.\nUsual cause: %s\n%s", e.trial.name, cause, e.describe())
+}
+
+// advice says what to do about the fields of the state that differ from those of the subtest without faults.
+func (e *Env) advice(fields []string) string {
+	var lines []string
+	if !e.trial.reversedEvents && !e.trial.reversedOperations {
+		lines = append(lines, "Change your tables only in OnCommit or OnFailure, because an error may not be final.")
+	}
+	for _, field := range fields {
+		if rest, ok := strings.CutPrefix(field, resultPrefix); ok {
+			kind, _ := strconv.QuotedPrefix(rest)
+			lines = append(lines, "If the kind's results may rightly differ, add "+kind+" to Env.IgnoreKinds.")
+		} else if table, ok := strings.CutPrefix(field, rowCountPrefix); ok {
+			name := strings.Trim(table[strings.LastIndex(table, ".")+1:], `"`) // IgnoreTables takes no schema
+			lines = append(lines,
+				fmt.Sprintf("If the table is only a history or a log, add %q to Env.IgnoreTables.", name))
+		}
+	}
+	lines = append(lines, `Env.IgnoreTables also takes "table.column". Never ignore money or credits.`)
+	return strings.Join(slices.Compact(lines), "\n")
+}
+
+// explainNewKeys names the kinds that have had extra effects after a restore, if IgnoreKinds would allow those effects.
+func (e *Env) explainNewKeys() {
+	e.t.Helper()
+	for _, kind := range slices.Compact(slices.Sorted(maps.Values(e.newKeysAfterRestore()))) {
+		if !slices.Contains(e.IgnoreKinds, kind) {
+			e.t.Logf("oncetest: an effect has a new key after the restore. If it is a notice from a Sync handler, "+
+				"and is harmless to repeat, add %q to Env.IgnoreKinds.", kind)
+		}
+	}
 }
 
 // describe lists the operations with their timelines.
@@ -45,8 +81,11 @@ func (e *Env) describe() string {
 
 func (e *Env) timelines() string {
 	var b strings.Builder
-	for _, op := range slices.DeleteFunc(e.operations(), isFinishedRecord) {
-		fmt.Fprintf(&b, "%s %s is %s\n", op.Kind, op.Identity,
+	// The operations of events have Stripe's time, in whole seconds, so their age does not show which one wrote last.
+	ops := e.operations()
+	slices.SortStableFunc(ops, func(a, b once.Operation) int { return a.UpdatedAt.Compare(b.UpdatedAt) })
+	for _, op := range ops {
+		fmt.Fprintf(&b, "%s is %s\n", describeOperation(op),
 			strings.Join(strings.Fields(fmt.Sprintln(op.State, op.Outcome, op.Reason, op.Error)), " "))
 		events, err := onceadmin.NewQueries(e.Pool).Timeline(e.t.Context(), op.Key)
 		e.must(err)
@@ -60,6 +99,18 @@ func (e *Env) timelines() string {
 		}
 	}
 	return b.String()
+}
+
+func describeOperation(op once.Operation) string {
+	switch r := recordOf(op); {
+	case r.Request != "":
+		return fmt.Sprintf("the requested sync of %s (route %q)", r.Subject, r.Route)
+	case r.Subject != "":
+		return fmt.Sprintf("the sync of %s for the event %s about %s (route %q)", r.Subject, r.Event, r.Object, r.Route)
+	case r.Event != "":
+		return fmt.Sprintf("the event %s about %s (route %q)", r.Event, r.Object, r.Route)
+	}
+	return fmt.Sprintf("%s %s", op.Kind, op.Identity)
 }
 
 func describeEvent(event onceadmin.Event) string {

@@ -85,6 +85,15 @@ const (
 	causeLookup = "Lookup reports an error as \"not found\". Return the error instead."
 )
 
+// causesWithSync replaces the causes that advise Sync, for a service that already uses it.
+var causesWithSync = map[string]string{
+	causeOrder: "The result depends on the order of events or operations, which is not guaranteed. A copy needs one " +
+		"route and one subject, such as the customer rather than each subscription. A Sync handler can miss a state " +
+		"that has passed, so an effect that must happen, such as a grant of credits, needs RouteTo.",
+	causeConflict: "Two events of one object give RouteTo different parameters. Keep what changes, such as a status, " +
+		"out of them. If both effects are intended, add what differs to the identity.",
+}
+
 // restoreWithExpiredKeys is the scenario in which a Lookup matters most.
 var restoreWithExpiredKeys = scenario{
 	name: "restore before work with expired keys", cause: causeExpired,

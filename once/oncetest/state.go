@@ -20,6 +20,12 @@ import (
 // change which row gets which invoice number or running balance.
 type state map[string][]string
 
+// These begin the names of the fields for which a failure suggests what to ignore.
+const (
+	resultPrefix   = "the result of "         // followed by a quoted kind, and then by a path in the result
+	rowCountPrefix = "the number of rows in " // followed by a table
+)
+
 // state reads the test's own tables, the operations' results and the effects at every Server.
 func (e *Env) state() state {
 	e.t.Helper()
@@ -27,7 +33,7 @@ func (e *Env) state() state {
 	e.addTables(s)
 	for _, op := range e.operations() {
 		if op.Result != nil && !isFinishedRecord(op) && !slices.Contains(e.IgnoreKinds, op.Kind) {
-			s.addDocument("the result of "+op.Kind, op.Result)
+			s.addDocument(resultPrefix+strconv.Quote(op.Kind), op.Result)
 		}
 	}
 	for _, effect := range e.comparedEffects() {
@@ -54,7 +60,7 @@ func (e *Env) addTables(s state) {
 		rows, _ := e.Pool.Query(e.t.Context(), `SELECT to_jsonb(t.*) FROM `+table.Qualified+` t`)
 		records, err := pgx.CollectRows(rows, pgx.RowTo[map[string]json.RawMessage])
 		e.must(err)
-		s.add("the number of rows in "+table.Qualified, json.Number(strconv.Itoa(len(records))))
+		s.add(rowCountPrefix+table.Qualified, json.Number(strconv.Itoa(len(records))))
 		for _, record := range records {
 			for column, value := range record {
 				if !slices.Contains(e.IgnoreTables, table.Name+"."+column) {
@@ -133,19 +139,22 @@ func maskTimes(text string) string {
 	})
 }
 
-// differences describes each field in which s differs from the first of samples, apart from generated values. samples
-// come from runs without faults but with different clocks and sequences, so whatever varies among them is generated.
-func (s state) differences(samples []state) (all []string) {
+// differences returns the fields in which s differs from the first of samples, apart from generated values, and a
+// description of each. samples come from runs without faults but with different clocks and sequences, so whatever
+// varies among them is generated.
+func (s state) differences(samples []state) (differing, descriptions []string) {
 	fields := maps.Clone(s)
 	maps.Copy(fields, samples[0])
 	for _, field := range slices.Sorted(maps.Keys(fields)) {
 		mask := generatedMask(field, samples)
 		got, want := tally(s[field], mask), tally(samples[0][field], mask)
 		if !maps.Equal(got, want) {
-			all = append(all, fmt.Sprintf("%s is %s, but %s without faults", field, list(got, want), list(want, got)))
+			differing = append(differing, field)
+			descriptions = append(descriptions,
+				fmt.Sprintf("%s is %s, but %s without faults", field, list(got, want), list(want, got)))
 		}
 	}
-	return all
+	return differing, descriptions
 }
 
 // generatedMask returns a function that hides the generated parts of a field's value. If the field varies among

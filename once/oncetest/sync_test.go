@@ -8,6 +8,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"once"
+	"once/oncestripe"
 	"once/oncetest"
 )
 
@@ -20,6 +21,29 @@ func (b *subscriptions) subscribeAgain() *subscriptions {
 		b.env.Do(func(context.Context) error { return b.sim.DeliverWebhooks(b.webhook, "/") })
 	}
 	return b
+}
+
+// activate replaces the story with two events that arrive together. Only the first one's sync finds a change, so
+// reversing them gives an email about the change another key.
+func (b *subscriptions) activate() {
+	b.request = func(context.Context) error {
+		b.sim.Emit(created, map[string]any{"id": "sub_1", "customer": "cus_1", "status": "incomplete"})
+		return b.change(updated, "active")
+	}
+	b.assert = func() {}
+}
+
+// syncBySubscription is a wrong route: two subscriptions of one customer overwrite each other's status.
+func (b *subscriptions) syncBySubscription() oncestripe.Route {
+	read := func(_ context.Context, op *once.Op, id string) error {
+		subscription, err := b.sim.API.Subscriptions.Get(id, nil)
+		if err == nil {
+			execOnCommit(op, setStatus, subscription.Status)
+		}
+		return err
+	}
+	id := func(o object) (string, error) { return o.ID, nil }
+	return oncestripe.Sync("status", b.since(), id, read, created, deleted)
 }
 
 // onChange makes the Sync handler call f in its transaction whenever the status has changed.
@@ -70,16 +94,28 @@ func TestRun_PassesASyncThatActsOnAChange(t *testing.T) {
 		b.routes = []route{b.sync}
 		b.onChange(b.email(withTheSync))
 		b.execOnChange(addHistory)
-		// Only the first of these two events finds the change, so reversing them gives the email another key.
-		s.request = func(context.Context) error {
-			b.sim.Emit(created, map[string]any{"id": "sub_1", "customer": "cus_1", "status": "incomplete"})
-			return b.change(updated, "active")
-		}
-		s.assert = func() {}
+		b.activate()
 	}))
 }
 
 var mistakesInSyncs = []mistake{
+	{"Sync by subscription", reversedEvents, "the customer rather than each subscription", func(s *service) {
+		b := s.subscribe().subscribeAgain()
+		b.routes = []route{b.syncBySubscription}
+	}},
+	{"fewer emails, not ignored", reversedEvents, `differ, add "email" to Env.IgnoreKinds`, func(s *service) {
+		s.env.IgnoreKinds = []string{notices.Name()}
+		b := s.subscribe()
+		b.onChange(b.email(withTheSync))
+	}},
+	{"repeated email, not ignored", reversedEvents, `repeat, add "email" to Env.IgnoreKinds`, func(s *service) {
+		b := s.subscribe()
+		b.onChange(b.email(withTheSync))
+		b.activate()
+	}},
+	{"history, not ignored", reversedEvents, `add "invoices" to Env.IgnoreTables`, func(s *service) {
+		s.subscribe().execOnChange(addHistory)
+	}},
 	{"credits granted in a Sync", reversedEvents, "accounts.balance is 1200, but 1400", func(s *service) {
 		s.env.IgnoreKinds = []string{emails.Name()}
 		b := s.subscribe().subscribeAgain()
