@@ -101,6 +101,7 @@ func (e *Env) Start(start func()) {
 	e.start = start
 	e.restart()
 	e.startTasks()
+	e.skipVisitorDelays()
 }
 
 // restart replaces the service, if Start has been called.

@@ -22,6 +22,7 @@ type record struct {
 	Event, Object string // the IDs of the event and of its object
 	Subject       string // what a Sync route reads; empty for other routes
 	Request       string // the random ID of a requested sync, which has no event
+	Visitor       bool   // SyncAndWait has made the request
 }
 
 // recordOf returns the zero record if op is not one of oncestripe's.
@@ -32,9 +33,12 @@ func recordOf(op once.Operation) (r record) {
 	return r
 }
 
-// isFinishedRecord reports whether op is oncestripe's record of an event or a fetch that has succeeded. Their number
-// may rightly differ between scenarios.
+// isFinishedRecord reports whether op is oncestripe's record of an event, a fetch or a requested sync, and has ended
+// as it should. The number of such records may rightly differ between scenarios.
 func isFinishedRecord(op once.Operation) bool {
+	if recordOf(op).Visitor && op.Outcome == once.Canceled { // SyncAndWait gives up after a few faults
+		return true
+	}
 	return strings.HasPrefix(op.Kind, store.EventRecordPrefix) && op.Outcome == once.Succeeded
 }
 

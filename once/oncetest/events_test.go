@@ -78,6 +78,7 @@ func (c *credits) requireOneGrant() {
 type subscriptions struct {
 	*service
 	sim     *stripesim.Sim
+	events  *oncestripe.Events
 	webhook http.Handler
 	since   func() time.Time
 	routes  []route
@@ -127,9 +128,9 @@ func (b *subscriptions) receiveEvents() {
 	client, err := oncestripe.New(b.sim.Key, "test",
 		&oncestripe.Config{URL: b.sim.URL, HTTPClient: b.sim.HTTPClient()})
 	require.NoError(b.t, err)
-	events, err := client.ReceiveEvents(b.t.Context(), b.env.Client, routes...)
+	b.events, err = client.ReceiveEvents(b.t.Context(), b.env.Client, routes...)
 	require.NoError(b.t, err)
-	b.webhook, err = events.Webhook(b.sim.WebhookSecret)
+	b.webhook, err = b.events.Webhook(b.sim.WebhookSecret)
 	require.NoError(b.t, err)
 }
 

@@ -51,6 +51,9 @@ import (
 // also leave the same results and tables. The number of reads, and of oncestripe's records of events, may differ.
 // Env.IgnoreTables and Env.IgnoreKinds allow other differences.
 //
+// The work may request syncs. Under Run, oncestripe's SyncAndWait does not delay a repeated request. A fault can make
+// it return an error, so assert on your copy after Do, and not on the page that has waited.
+//
 // If a fault makes an operation stuck, Run retries it as an operator would. It never retries one whose key has expired.
 // That is safe, so assert on your own tables if the operation must also finish.
 func Run(t *testing.T, test func(t *testing.T, env *Env)) {

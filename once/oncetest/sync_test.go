@@ -2,10 +2,12 @@ package oncetest_test
 
 import (
 	"context"
+	"path"
 	"testing"
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/stretchr/testify/require"
 
 	"once"
 	"once/oncestripe"
@@ -98,7 +100,43 @@ func TestRun_PassesASyncThatActsOnAChange(t *testing.T) {
 	}))
 }
 
+func (b *subscriptions) requestSync(ctx context.Context) error {
+	return pgx.BeginFunc(ctx, b.env.Pool, func(tx pgx.Tx) error {
+		return b.events.RequestSyncTx(ctx, tx, "status", "cus_1")
+	})
+}
+
+func TestRun_PassesAServiceThatRequestsSyncs(t *testing.T) {
+	t.Parallel()
+	oncetest.Run(t, testService(func(s *service) {
+		b := s.subscribe()
+		b.routes = []route{b.sync}
+		b.sim.Emit("customer.subscription.resumed", // no route has this type, so only the requests cause a read
+			map[string]any{"id": "sub_1", "customer": "cus_1", "status": "active"})
+		s.request = func(ctx context.Context) error {
+			_ = b.events.SyncAndWait(ctx, "status", "cus_1") // a success page shows its copy whatever this returns
+			return nil
+		}
+		s.assert = func() {
+			s.env.Do(b.requestSync)
+			if path.Base(s.t.Name()) != "duplicate" { // one scenario is enough for the reloads
+				return
+			}
+			ctx, cancel := context.WithTimeout(s.t.Context(), time.Minute)
+			defer cancel()
+			for range 6 { // in production, the last reload would wait for ten minutes
+				require.NoError(s.t, b.events.SyncAndWait(ctx, "status", "cus_1"))
+			}
+		}
+	}))
+}
+
 var mistakesInSyncs = []mistake{
+	{"debit on every sync", "duplicate", `the requested sync of cus_1 (route "status") is done`, func(s *service) {
+		b := s.subscribe()
+		b.beforeStore = append(b.beforeStore, func(op *once.Op, _ string) { execOnCommit(op, debit) })
+		s.request = b.requestSync
+	}},
 	{"Sync by subscription", reversedEvents, "the customer rather than each subscription", func(s *service) {
 		b := s.subscribe().subscribeAgain()
 		b.routes = []route{b.syncBySubscription}
