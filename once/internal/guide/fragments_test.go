@@ -133,20 +133,23 @@ func _(
 	deliver := func(context.Context) error { return sim.DeliverWebhooks(webhook, "/") }
 
 	metadata := map[string]any{"account": "ada", "credits": "1000", "installation": "test"}
-	subscription := func(status string) map[string]any {
-		return map[string]any{"id": "sub_1", "customer": "cus_1", "status": status, "metadata": metadata}
+	subscription := func(id, status string) map[string]any {
+		return map[string]any{"id": id, "customer": "cus_1", "status": status, "metadata": metadata}
 	}
 
-	sim.Emit("customer.subscription.created", subscription("active"))
+	sim.Emit("customer.subscription.created", subscription("sub_1", "active"))
 	sim.Emit("invoice.paid", map[string]any{
 		"id": "in_1", "customer": "cus_1", "billing_reason": "subscription_create", "amount_paid": 2000,
 		"parent": map[string]any{"subscription_details": map[string]any{"metadata": metadata}},
 	})
 	env.Do(deliver)
 	require.Equal(t, "pro", planOf("ada")) // a query of your own table
-	sim.Emit("customer.subscription.deleted", subscription("canceled"))
+	sim.Emit("customer.subscription.deleted", subscription("sub_1", "canceled"))
 	env.Do(deliver)
 	require.Equal(t, "free", planOf("ada"))
+	sim.Emit("customer.subscription.created", subscription("sub_2", "active"))
+	env.Do(deliver)
+	require.Equal(t, "pro", planOf("ada"))
 }
 
 func _[P any](ctx context.Context, client *once.Client, tx pgx.Tx, reminder P, due time.Time) {
