@@ -30,9 +30,10 @@ type eventWorld struct {
 	now     time.Time
 	reached map[string]bool
 
-	events   []*eventAtStripe
-	objects  map[string]eventObject
-	sessions []string
+	events    []*eventAtStripe
+	objects   map[string]eventObject
+	sessions  []string
+	requested []string // the subscriptions that have changed without an event
 
 	workers [2]eventWorker
 	paused  map[string]*eventTask // by action and worker
@@ -96,6 +97,11 @@ func (w *eventWorld) do(step eventStep) {
 		if e := w.act(step); e != nil && step.Deliver {
 			w.proceed(w.delivery(step.Worker, e), eventStep{})
 		}
+	case "request":
+		w.request(step)
+	case "visit":
+		require.NoError(w.t, visit(context.Background(), w.workers[step.Worker].webhook.events,
+			fmt.Sprint("sub_", step.Target)))
 	case "browse": // fills a batch with sessions that are never paid
 		for range batchSize {
 			w.emit(eventSaleTypes[0], eventObject{ID: "cs_unpaid"}, 0)
@@ -162,6 +168,21 @@ func (w *eventWorld) act(step eventStep) *eventAtStripe {
 		typ = eventPlanTypes[1]
 	}
 	return w.emit(typ, eventObject{ID: id, Version: w.objects[id].Version + 1}, delay)
+}
+
+// request requests a sync, for a change that has no event and can be read only from the request's commit on. With
+// step.Deliver, an event of the same subscription is read while that transaction is open.
+func (w *eventWorld) request(step eventStep) {
+	ctx, id := context.Background(), fmt.Sprint("sub_", step.Target)
+	require.NoError(w.t, pgx.BeginFunc(ctx, w.Pool, func(tx pgx.Tx) error {
+		err := w.workers[step.Worker].webhook.events.RequestSyncTx(ctx, tx, "plan", id)
+		if step.Deliver {
+			w.do(eventStep{Do: "change", Target: step.Target, Deliver: true})
+			w.do(eventStep{Do: "work"})
+		}
+		return err
+	}))
+	w.objects[id], w.requested = eventObject{ID: id, Version: w.objects[id].Version + 1}, append(w.requested, id)
 }
 
 func (w *eventWorld) startOrContinue(step eventStep) {
@@ -235,7 +256,11 @@ func (w *eventWorld) proceed(task *eventTask, step eventStep) {
 	w.reach("a read is overtaken after a restore", op.Reason == reasonSyncing && task.read && task.restored)
 	w.reach("a run waits for its turn", op.Reason == reasonSyncing && !task.read)
 	w.reach("an old worker meets a new parameter", op.Reason == once.ReasonUnknownParams)
-	w.reach("an event needs no read", op.Succeeded() && rec.Subject != "" && !task.read)
+	w.reach("an event needs no read", op.Succeeded() && rec.variant() == syncRecord && !task.read)
+	w.reach("a request is overtaken", rec.variant() == serviceRequest && op.Reason == reasonSyncing && task.read)
+	w.reach("a request needs no read", rec.variant() == serviceRequest && op.Succeeded() && !task.read)
+	w.reach("a visitor's request is read", rec.Visitor && op.Succeeded() && task.read)
+	w.reach("a visitor's request is canceled", rec.Visitor && op.Outcome == once.Canceled)
 	w.reach("a change during a read", op.Succeeded() && task.outdated)
 	w.reach("a retry routes an event", op.Succeeded() && rec.Event != "" && rec.Subject == "")
 	w.reach("a fetch catches up", op.Succeeded() && !rec.StalledAt.IsZero())
@@ -244,6 +269,10 @@ func (w *eventWorld) proceed(task *eventTask, step eventStep) {
 func (w *eventWorld) restore() {
 	w.Exec(`SELECT restore()`)
 	w.idleAt, w.troubled = w.backupIdleAt, true
+	// No event brings back a request that a restore has erased, so the service repeats it.
+	require.NoError(w.t, pgx.BeginFunc(context.Background(), w.Pool, func(tx pgx.Tx) error {
+		return w.workers[0].webhook.events.RequestSyncTx(context.Background(), tx, "plan", w.requested...)
+	}))
 	for name, task := range w.paused {
 		task.restored = true
 		fetching := strings.HasPrefix(name, "fetch")
@@ -300,7 +329,8 @@ func (w *eventWorld) check() {
 			(SELECT count(*) FROM grants WHERE id = subject_id),
 			(SELECT count(*) FROM grants WHERE id = subject_id AND by_hand)
 		FROM operations
-		ORDER BY params ->> 'event' DESC NULLS LAST, op_key`)
+		ORDER BY params ->> 'event' DESC NULLS LAST,
+			CASE WHEN params ? 'request' THEN created_at END DESC, op_key -- a request's key is random`)
 	var err error
 	w.stored, err = pgx.CollectRows(rows, pgx.RowToStructByPos[eventOperation])
 	require.NoError(w.t, err)
@@ -365,6 +395,7 @@ func (w *eventWorld) finish() {
 	}
 	require.NoError(w.t, w.DB.QueryRow(context.Background(), `
 		SELECT coalesce(json_object_agg(id, version), '{}')
-		FROM (TABLE copies UNION ALL SELECT id, count(*) FROM grants GROUP BY id) t`).Scan(&got))
+		FROM (TABLE copies UNION ALL SELECT id, count(*) FROM grants GROUP BY id) t
+		WHERE version > 0 -- a visitor may have no subscription yet`).Scan(&got))
 	require.Equal(w.t, want, got, "each session's grants, and the version of each subscription's copy")
 }

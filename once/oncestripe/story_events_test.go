@@ -109,6 +109,13 @@ var eventPlots = []struct {
 	{[]string{"a change during a read"}, []eventStep{
 		{Do: "change", Deliver: true}, {Do: "run", Until: eventRead}, {Do: "change", Deliver: true}, {Do: "run"},
 	}},
+	{[]string{
+		"a request is overtaken", "a request needs no read", "a visitor's request is read",
+		"a visitor's request is canceled",
+	}, []eventStep{
+		{Do: "request"}, {Do: "run", Until: eventRead}, {Do: "visit"}, {Do: "run", Worker: 1}, {Do: "run"},
+		{Do: "work"}, {Do: "request", Deliver: true}, {Do: "visit", Target: 1},
+	}},
 	// The backup has the second run's lease, so only the mark of the last read can stop that run.
 	{[]string{"a read is overtaken after a restore", "a restore during a read"}, []eventStep{
 		{Do: "change", Deliver: true}, {Do: "run", Until: eventRead}, {Do: "change", Deliver: true},
@@ -176,9 +183,9 @@ func drawEventStep(t *rapid.T) eventStep {
 	step := eventStep{Worker: choose(t, 0, 1), Do: choose(t,
 		"change", "change", "change", "cancel", "sell", "sell", "order", "pay", "pay", "deliver", "deliver", "deliver",
 		"fetch", "fetch", "fetch", "run", "run", "run", "run", "work", "wait", "wait", "wait", "deploy", "deploy",
-		"retry", "abandon", "back up", "restore", "restore")}
+		"retry", "abandon", "back up", "restore", "restore", "request", "visit")}
 	switch step.Do {
-	case "change", "cancel", "sell", "order", "pay":
+	case "change", "cancel", "sell", "order", "pay", "request", "visit":
 		step.Target, step.Deliver, step.Late = choose(t, 0, 0, 0, 1), choose(t, false, true), choose(t, false, true)
 	case "deliver":
 		step.Target, step.Until = choose(t, 0, 1, 2, 3, 5), choose(t, "", "", eventBeforeTx, eventCommitting)
