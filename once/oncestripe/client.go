@@ -92,7 +92,8 @@ type Config struct {
 	// SyncRate is how many times per second a process calls the handlers of its [Sync] routes, of which half as many
 	// may run at once. Events, RequestSyncTx and SyncAndWait each have this limit to themselves, so a backfill delays
 	// neither of the others. The default is 8; Stripe allows 25 requests per second to each endpoint
-	// (https://docs.stripe.com/rate-limits). Lower it if more than three processes run syncs.
+	// (https://docs.stripe.com/rate-limits). That leaves room for three processes with one backlog, so lower it if you
+	// have more, or if a read takes several requests.
 	//
 	// It does not apply if once.Config.Concurrency is 1, as in package oncetest.
 	SyncRate int

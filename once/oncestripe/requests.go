@@ -64,6 +64,10 @@ func (c *Client) Requests() Requests {
 //
 // A write must have params.IdempotencyKey, or Send takes it for a read and never reports it as Lost. Send uses that key
 // as it is, whereas the other methods prefix their idempotency key with the installation.
+//
+// Config.Timeout and Config.Around apply even if request uses your own stripe-go client. To read a page of a list, pass
+// empty params. In request, copy their Context and StripeAccount to ListParams that have Single set, and return a
+// response that has only a StatusCode. The response must not be nil after a success.
 func (r Requests) Send(
 	ctx context.Context, name string, params *stripe.Params, request func() (*stripe.APIResponse, error),
 ) (call once.CallInfo, _ error) {
