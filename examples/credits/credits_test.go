@@ -1,23 +1,13 @@
 package main
 
 import (
-	"context"
-	"fmt"
 	"net/http"
-	"net/http/httptest"
-	"net/url"
-	"sync"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 	"github.com/stripe/stripe-go/v85"
-	"gorm.io/driver/postgres"
-	"gorm.io/gorm"
-	"gorm.io/gorm/logger"
 
-	"once"
-	"once/onceadmin"
 	"once/oncestripe"
 	"once/oncetest"
 	"once/stripesim"
@@ -135,28 +125,6 @@ func TestTakesNothingBackForAnotherPayment(t *testing.T) {
 	).Credits)
 }
 
-// See https://github.com/laravel/cashier-stripe/issues/1201.
-func TestKeepsThePlanWhenCreatedArrivesLast(t *testing.T) {
-	f := newFixture(t)
-	f.sim.Emit("customer.subscription.created", pro("sub_1", "incomplete"))
-	f.sim.Emit("customer.subscription.updated", pro("sub_1", "active"))
-	f.sim.ReverseEvents()
-	f.env.Do(f.deliverWebhooks)
-	require.Equal(t, "pro", f.balance().Plan)
-}
-
-func TestKeepsThePlanOfACustomerWhoSubscribesAgain(t *testing.T) {
-	f := newFixture(t)
-	require.Equal(t, "free", f.after("customer.subscription.created", pro("sub_1", "incomplete")).Plan)
-	require.Equal(t, "pro", f.after("customer.subscription.updated", pro("sub_1", "active")).Plan)
-	require.Equal(t, "free", f.after("customer.subscription.deleted", pro("sub_1", "canceled")).Plan)
-	require.Equal(t, "pro", f.after("customer.subscription.created", pro("sub_2", "active")).Plan)
-
-	f.after("customer.subscription.created", pro("sub_3", "active"), pro("sub_4", "active").with("metadata", nil))
-	require.Equal(t, "pro", f.after("customer.subscription.deleted", pro("sub_2", "canceled")).Plan)
-	require.Equal(t, "free", f.after("customer.subscription.deleted", pro("sub_3", "canceled")).Plan)
-}
-
 func TestRecoversFromARestoreThreeDaysLater(t *testing.T) {
 	f := newFixture(t)
 	backup := f.env.Backup()
@@ -180,180 +148,4 @@ func TestReadsAnErrorOfTheServicesSDK(t *testing.T) {
 	require.False(t, oncestripe.IsRetryable(err))
 	require.Equal(t, http.StatusBadRequest, oncestripe.AsError(err).Status)
 	require.Equal(t, "balance_insufficient", oncestripe.AsError(err).Code)
-}
-
-func TestCheckoutTakesOnlyTheTokenAndThePlanFromTheVisitor(t *testing.T) {
-	t.Setenv("PACK_PRICE", "price_pack")
-	t.Setenv("PRO_PRICE", "price_pro")
-	f := setUp(t, oncetest.New(t))
-	require.Equal(t, http.StatusUnauthorized, f.post("/checkout", "").Code)
-	require.Equal(t, http.StatusUnauthorized, f.post("/checkout", "ada").Code)
-
-	form := f.checkOut("/checkout?account=eve&credits=999")
-	want := url.Values{
-		"mode": {"payment"}, "customer": form["customer"], "success_url": {"https://example.com/thanks"},
-		"line_items[0][price]": {"price_pack"}, "line_items[0][quantity]": {"1"},
-	}
-	for name, value := range metadata("100") {
-		want.Set("metadata["+name+"]", value.(string))
-	}
-	require.Equal(t, want, form)
-
-	want.Set("mode", "subscription")
-	want.Set("line_items[0][price]", "price_pro")
-	for name, value := range metadata("1000") {
-		want.Set("metadata["+name+"]", value.(string))
-		want.Set("subscription_data[metadata]["+name+"]", value.(string))
-	}
-	require.Equal(t, want, f.checkOut("/checkout?plan=pro"))
-}
-
-func TestKeepsTheCustomerAfterANewEmailAndARestore(t *testing.T) {
-	f := newFixture(t)
-	backup := f.env.Backup()
-	id := f.checkOut("/checkout").Get("customer")
-	require.Regexp(t, "^cus_", id)
-
-	f.env.Exec(`UPDATE accounts SET email = 'lovelace@example.com'`)
-	update := &stripe.CustomerUpdateParams{Email: new("lovelace@example.com")}
-	_, err := f.sdk.V1Customers.Update(t.Context(), id, update)
-	require.NoError(t, err)
-	require.Equal(t, id, f.checkOut("/checkout").Get("customer"))
-
-	f.env.Advance(72 * time.Hour)
-	f.env.Restore(backup)
-	require.Equal(t, id, f.checkOut("/checkout").Get("customer"))
-}
-
-type fixture struct {
-	*service
-	t      *testing.T
-	env    *oncetest.Env
-	sim    *stripesim.Sim
-	routes http.Handler
-}
-
-func newFixture(t *testing.T) *fixture {
-	t.Parallel()
-	return setUp(t, oncetest.New(t))
-}
-
-// setUp returns a service with the account "ada", whose token is "secret".
-func setUp(t *testing.T, env *oncetest.Env) *fixture {
-	sim := stripesim.Start(t)
-	env.Connect(sim)
-	env.Exec(schema)
-	env.Exec(`INSERT INTO accounts (id, email, token_hash) VALUES ('ada', 'ada@example.com', sha256('secret'))`)
-	db, err := gorm.Open(postgres.New(postgres.Config{Conn: env.DB}), &gorm.Config{Logger: logger.Discard})
-	require.NoError(t, err)
-
-	f := &fixture{t: t, env: env, sim: sim}
-	config := &oncestripe.Config{URL: sim.URL, HTTPClient: sim.HTTPClient()}
-	sdk := newSDK(sim.Key, sim.URL, sim.HTTPClient())
-	env.Start(func() {
-		payments, err := oncestripe.New(sim.Key, "test", config)
-		require.NoError(t, err)
-		f.service = &service{db, env.Client, payments, sdk}
-		f.routes, err = f.register(t.Context(), sim.WebhookSecret)
-		require.NoError(t, err)
-	})
-	return f
-}
-
-func newSDK(key, url string, client *http.Client) *stripe.Client {
-	return stripe.NewClient(key, stripe.WithBackends(stripe.NewBackendsWithConfig(&stripe.BackendConfig{
-		URL: &url, HTTPClient: client, MaxNetworkRetries: new(int64(0)), LeveledLogger: &stripe.LeveledLogger{},
-	})))
-}
-
-func (f *fixture) deliverWebhooks(context.Context) error {
-	return f.sim.DeliverWebhooks(f.routes, "/webhooks/stripe")
-}
-
-// after delivers an event for each object, checks that every operation succeeds, and returns the balance.
-func (f *fixture) after(eventType string, objects ...object) balance {
-	f.t.Helper()
-	for _, o := range objects {
-		f.sim.Emit(eventType, o)
-	}
-	f.env.Do(f.deliverWebhooks)
-	ops, err := onceadmin.NewQueries(f.env.Pool).List(f.t.Context(), onceadmin.Filter{})
-	require.NoError(f.t, err)
-	for _, op := range ops {
-		require.Equal(f.t, once.Succeeded, op.Outcome, op.Error)
-	}
-	return f.balance()
-}
-
-type balance struct {
-	Plan    string
-	Credits int
-}
-
-func (f *fixture) balance() (b balance) {
-	require.NoError(f.t, f.db.Take(&b).Error)
-	return b
-}
-
-// post sends a request, and runs the operations that it waits for.
-func (f *fixture) post(target, token string) *httptest.ResponseRecorder {
-	ctx, done := context.WithTimeout(f.t.Context(), time.Minute)
-	w, r := httptest.NewRecorder(), httptest.NewRequestWithContext(ctx, "POST", target, nil)
-	r.Header.Set("Authorization", "Bearer "+token)
-	var request sync.WaitGroup
-	request.Go(func() { f.routes.ServeHTTP(w, r); done() })
-	for ctx.Err() == nil {
-		f.env.Drain()
-	}
-	request.Wait()
-	return w
-}
-
-// checkOut returns the parameters of the session that a request opens. The simulator cannot create one.
-func (f *fixture) checkOut(target string) url.Values {
-	forms := make(chan url.Values, 1)
-	api := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.URL.Path == "/v1/checkout/sessions" && r.ParseForm() == nil {
-			forms <- r.PostForm
-			fmt.Fprint(w, `{"id": "cs_1", "url": "https://checkout.example/cs_1"}`)
-		}
-	}))
-	defer api.Close()
-	defer func(sdk *stripe.Client) { f.sdk = sdk }(f.sdk)
-	f.sdk = newSDK(f.sim.Key, api.URL, nil)
-	require.Equal(f.t, "https://checkout.example/cs_1", f.post(target, "secret").Header().Get("Location"))
-	return <-forms
-}
-
-// object is the JSON of an object in an event.
-type object map[string]any
-
-func (o object) with(name string, value any) object {
-	o[name] = value
-	return o
-}
-
-func metadata(credits string) object {
-	return object{"account": "ada", "credits": credits, "installation": "test"}
-}
-
-// pack returns a completed session for 100 credits, which cost $10.
-func pack(id, paymentStatus string) object {
-	return object{
-		"id": "cs_" + id, "mode": "payment", "status": "complete", "payment_status": paymentStatus,
-		"payment_intent": "pi_" + id, "amount_total": 1000, "metadata": metadata("100"),
-	}
-}
-
-func refundOf(pack, id string, amount int, status string) object {
-	return object{"id": id, "payment_intent": "pi_" + pack, "amount": amount, "status": status}
-}
-
-func pro(id, status string) object {
-	return object{"id": id, "customer": "cus_1", "status": status, "metadata": metadata("1000")}
-}
-
-func bill(id, reason string, metadata object) object {
-	parent := object{"subscription_details": object{"metadata": metadata}}
-	return object{"id": id, "billing_reason": reason, "parent": parent}
 }

@@ -1,0 +1,37 @@
+package main
+
+import (
+	"net/http"
+	"net/url"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"once/oncetest"
+)
+
+func TestCheckoutTakesOnlyTheTokenAndThePlanFromTheVisitor(t *testing.T) {
+	t.Setenv("PACK_PRICE", "price_pack")
+	t.Setenv("PRO_PRICE", "price_pro")
+	f := setUp(t, oncetest.New(t))
+	require.Equal(t, http.StatusUnauthorized, f.post("/checkout", "").Code)
+	require.Equal(t, http.StatusUnauthorized, f.post("/checkout", "ada").Code)
+
+	form := f.checkOut("/checkout?account=eve&credits=999")
+	want := url.Values{
+		"mode": {"payment"}, "customer": form["customer"], "success_url": {"https://example.com/thanks"},
+		"line_items[0][price]": {"price_pack"}, "line_items[0][quantity]": {"1"},
+	}
+	for name, value := range metadata("100") {
+		want.Set("metadata["+name+"]", value.(string))
+	}
+	require.Equal(t, want, form)
+
+	want.Set("mode", "subscription")
+	want.Set("line_items[0][price]", "price_pro")
+	for name, value := range metadata("1000") {
+		want.Set("metadata["+name+"]", value.(string))
+		want.Set("subscription_data[metadata]["+name+"]", value.(string))
+	}
+	require.Equal(t, want, f.checkOut("/checkout?plan=pro"))
+}
