@@ -124,7 +124,7 @@ func (c *call) updateCustomer() (any, *apiError) {
 func (c *call) fillCustomer(u *customer) *apiError {
 	r := &c.reader
 	r.set("description", 5000, &u.Description)
-	r.set("email", 512, &u.Email)
+	r.setEmail("email", 512, &u.Email)
 	r.set("name", 256, &u.Name)
 	r.set("phone", 20, &u.Phone)
 	if r.p.has("address") {

@@ -3,6 +3,7 @@ package stripesim
 import (
 	"maps"
 	"net/url"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -257,6 +258,18 @@ func (r *reader) oneOf(name string, allowed ...string) string {
 func (r *reader) set(name string, limit int, field **string) {
 	if _, sent := r.p.get(name); sent {
 		*field = optional(r.limited(name, limit))
+	}
+}
+
+// emailAddress excludes only the mistakes that Stripe is known to refuse, because its rule is not published: no @,
+// white space, and a domain without a dot or with an empty label.
+var emailAddress = regexp.MustCompile(`^\S+@[^\s@.]+(\.[^\s@.]+)+$`)
+
+// setEmail is set for an email address. An empty value clears the field.
+func (r *reader) setEmail(name string, limit int, field **string) {
+	r.set(name, limit, field)
+	if email := r.str(name); email != "" && !emailAddress.MatchString(email) {
+		r.fail(invalid(name, "Invalid email address: "+email).withCode("email_invalid"))
 	}
 }
 

@@ -130,7 +130,7 @@ func (c *call) readIntentFields(pi *intent) {
 	}
 
 	r.set("description", 1000, &pi.Description)
-	r.set("receipt_email", 800, &pi.ReceiptEmail)
+	r.setEmail("receipt_email", 800, &pi.ReceiptEmail)
 	r.setDescriptor("statement_descriptor", &pi.StatementDescriptor)
 	r.setDescriptor("statement_descriptor_suffix", &pi.StatementDescriptorSuffix)
 	if _, sent := r.p.get("setup_future_usage"); sent {

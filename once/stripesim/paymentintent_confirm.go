@@ -90,7 +90,7 @@ func (c *call) confirmEndpoint() (any, *apiError) {
 
 func (c *call) readConfirmFields(pi *intent) {
 	r := &c.reader
-	r.set("receipt_email", 800, &pi.ReceiptEmail)
+	r.setEmail("receipt_email", 800, &pi.ReceiptEmail)
 	if v := r.oneOf("setup_future_usage", "on_session", "off_session"); v != "" {
 		pi.SetupFutureUsage = &v
 	}
