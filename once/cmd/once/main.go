@@ -30,6 +30,7 @@ const usage = `Usage: once COMMAND [KEY] [FLAGS]
                   --kind KIND, --state STATE, --attention, --limit N (default 50; 0 lists all)
   show KEY      Print an operation and its timeline.
   retry KEY     Run an operation again now, and withdraw an unfinished abandon.
+                It keeps the parameters that it was enqueued with, even if you have corrected your data since.
   abandon KEY   Ask a worker to cancel an operation, unless its effect has happened.
   resolve KEY   Record an outcome that you have established. OnCommit and OnFailure do not run.
                   --outcome succeeded|declined|failed|canceled
