@@ -8,40 +8,50 @@ import (
 	"net/http"
 	"os"
 	"strings"
-	"time"
 
 	"github.com/stripe/stripe-go/v85"
 	"gorm.io/gorm"
 
-	"once"
 	"once/oncestripe"
 )
 
-func (s *service) checkout(w http.ResponseWriter, r *http.Request) {
-	token := sha256.Sum256([]byte(strings.TrimPrefix(r.Header.Get("Authorization"), "Bearer ")))
-	opened, err := s.openSession(r.Context(), token[:], r.FormValue("plan") == "pro")
+// signedIn passes the visitor's account to a handler. It stands in for your own sessions.
+func (s *service) signedIn(handle func(http.ResponseWriter, *http.Request, account)) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		token := strings.TrimPrefix(r.Header.Get("Authorization"), "Bearer ")
+		hash := sha256.Sum256([]byte(token))
+		a, err := gorm.G[account](s.db).Where("token_hash = ?", hash[:]).Take(r.Context())
+		switch {
+		case errors.Is(err, gorm.ErrRecordNotFound):
+			http.Error(w, "Send your token as Authorization: Bearer.", http.StatusUnauthorized)
+		case err != nil:
+			unavailable(w, err)
+		default:
+			handle(w, r, a)
+		}
+	}
+}
+
+func unavailable(w http.ResponseWriter, err error) {
+	log.Print(oncestripe.Redact(err.Error()))
+	http.Error(w, "Try again later.", http.StatusServiceUnavailable)
+}
+
+func (s *service) checkout(w http.ResponseWriter, r *http.Request, a account) {
+	opened, err := s.openSession(r.Context(), a, r.FormValue("plan") == "pro")
 	switch {
-	case errors.Is(err, gorm.ErrRecordNotFound):
-		http.Error(w, "Send your token as Authorization: Bearer.", http.StatusUnauthorized)
+	case errors.Is(err, errEmailRefused):
+		http.Error(w, "Correct your email address, and try again.", http.StatusUnprocessableEntity)
 	case err != nil:
-		log.Print(oncestripe.Redact(err.Error()))
-		http.Error(w, "Try again later.", http.StatusServiceUnavailable)
+		unavailable(w, err)
 	default:
 		http.Redirect(w, r, opened.URL, http.StatusSeeOther)
 	}
 }
 
 // openSession needs no operation for the session, because one that nobody pays has no effect.
-func (s *service) openSession(ctx context.Context, tokenHash []byte, pro bool) (*stripe.CheckoutSession, error) {
-	a, err := gorm.G[account](s.db).Where("token_hash = ?", tokenHash).Take(ctx)
-	if err != nil {
-		return nil, err
-	}
-	key, err := customer.Enqueue(ctx, s.ops, a, &once.Options{RunAt: time.Unix(a.CreatedAt, 0)})
-	if err != nil && !errors.Is(err, once.ErrFingerprint) { // which only means that the email has changed since
-		return nil, err
-	}
-	customerID, err := customer.Wait(ctx, s.ops, key)
+func (s *service) openSession(ctx context.Context, a account, pro bool) (*stripe.CheckoutSession, error) {
+	customerID, err := s.ensureCustomer(ctx, a)
 	if err != nil {
 		return nil, err
 	}

@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/url"
-	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -47,11 +47,13 @@ func setUp(t *testing.T, env *oncetest.Env) *fixture {
 
 	f := &fixture{t: t, env: env, sim: sim}
 	config := &oncestripe.Config{URL: sim.URL, HTTPClient: sim.HTTPClient()}
-	sdk := newSDK(sim.Key, sim.URL, sim.HTTPClient())
+	sdk := newSDK(sim.Key, sim.URL, &http.Client{Transport: withCheckout{sim.HTTPClient().Transport}})
 	env.Start(func() {
 		payments, err := oncestripe.New(sim.Key, "test", config)
 		require.NoError(t, err)
-		f.service = &service{db, env.Client, payments, sdk}
+		f.service = &service{
+			db: db, ops: env.Client, admin: onceadmin.NewCommands(env.Pool), payments: payments, sdk: sdk,
+		}
 		f.routes, err = f.register(t.Context(), sim.WebhookSecret)
 		require.NoError(t, err)
 	})
@@ -94,33 +96,58 @@ func (f *fixture) balance() (b balance) {
 }
 
 // post sends a request, and runs the operations that it waits for.
-func (f *fixture) post(target, token string) *httptest.ResponseRecorder {
-	ctx, done := context.WithTimeout(f.t.Context(), time.Minute)
-	w, r := httptest.NewRecorder(), httptest.NewRequestWithContext(ctx, "POST", target, nil)
-	r.Header.Set("Authorization", "Bearer "+token)
-	var request sync.WaitGroup
-	request.Go(func() { f.routes.ServeHTTP(w, r); done() })
-	for ctx.Err() == nil {
-		f.env.Drain()
-	}
-	request.Wait()
+func (f *fixture) post(target, token string) (w *httptest.ResponseRecorder) {
+	f.drainDuring(func() { w = f.serve("POST", target, token) })
 	return w
 }
 
-// checkOut returns the parameters of the session that a request opens. The simulator cannot create one.
+func (f *fixture) serve(method, target, token string) *httptest.ResponseRecorder {
+	ctx, cancel := context.WithTimeout(f.t.Context(), time.Minute)
+	defer cancel()
+	w, r := httptest.NewRecorder(), httptest.NewRequestWithContext(ctx, method, target, nil)
+	r.Header.Set("Authorization", "Bearer "+token)
+	f.routes.ServeHTTP(w, r)
+	return w
+}
+
+// drainDuring runs operations until work returns.
+func (f *fixture) drainDuring(work func()) {
+	var done atomic.Bool
+	go func() { work(); done.Store(true) }()
+	for !done.Load() {
+		f.env.Drain()
+	}
+}
+
+// checkOut returns the parameters of the session that a request opens.
 func (f *fixture) checkOut(target string) url.Values {
-	forms := make(chan url.Values, 1)
-	api := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.URL.Path == "/v1/checkout/sessions" && r.ParseForm() == nil {
-			forms <- r.PostForm
-			fmt.Fprint(w, `{"id": "cs_1", "url": "https://checkout.example/cs_1"}`)
-		}
-	}))
-	defer api.Close()
-	defer func(sdk *stripe.Client) { f.sdk = sdk }(f.sdk)
-	f.sdk = newSDK(f.sim.Key, api.URL, nil)
-	require.Equal(f.t, "https://checkout.example/cs_1", f.post(target, "secret").Header().Get("Location"))
-	return <-forms
+	f.t.Helper()
+	w := f.post(target, "secret")
+	require.Equal(f.t, http.StatusSeeOther, w.Code, w.Body.String())
+	location, err := url.Parse(w.Header().Get("Location"))
+	require.NoError(f.t, err)
+	return location.Query()
+}
+
+// withCheckout creates Checkout Sessions, which the simulator cannot. A session's URL has its parameters as the query.
+type withCheckout struct{ sim http.RoundTripper }
+
+func (c withCheckout) RoundTrip(r *http.Request) (*http.Response, error) {
+	if r.URL.Path != "/v1/checkout/sessions" {
+		return c.sim.RoundTrip(r)
+	}
+	if err := r.ParseForm(); err != nil {
+		return nil, err
+	}
+	w := httptest.NewRecorder()
+	fmt.Fprintf(w, `{"id": "cs_1", "url": "https://checkout.example/cs_1?%s"}`, r.PostForm.Encode())
+	return w.Result(), nil
+}
+
+func (f *fixture) attention() []onceadmin.AttentionGroup {
+	groups, err := onceadmin.NewQueries(f.env.Pool).Attention(f.t.Context())
+	require.NoError(f.t, err)
+	return groups
 }
 
 // object is the JSON of an object in an event.

@@ -20,6 +20,7 @@ import (
 	"gorm.io/gorm"
 
 	"once"
+	"once/onceadmin"
 	"once/oncemigrate"
 	"once/oncesql"
 	"once/oncestripe"
@@ -31,6 +32,7 @@ var schema string
 type service struct {
 	db       *gorm.DB
 	ops      *once.Client
+	admin    onceadmin.Commands
 	payments *oncestripe.Client
 	sdk      *stripe.Client
 }
@@ -46,7 +48,10 @@ func main() {
 	secretKey := os.Getenv("STRIPE_SECRET_KEY")
 	payments, err := oncestripe.New(secretKey, os.Getenv("INSTALLATION"), nil)
 	check(err)
-	s := &service{db, once.NewClient(pool, nil), payments, stripe.NewClient(secretKey)}
+	s := &service{
+		db: db, ops: once.NewClient(pool, nil), admin: onceadmin.NewCommands(pool),
+		payments: payments, sdk: stripe.NewClient(secretKey),
+	}
 	routes, err := s.register(ctx, os.Getenv("STRIPE_WEBHOOK_SECRET"))
 	check(err)
 	server := &http.Server{Addr: "127.0.0.1:8090", Handler: routes, ReadTimeout: time.Minute}
@@ -83,7 +88,7 @@ func (s *service) register(ctx context.Context, signingSecret string) (http.Hand
 	webhook, err := events.Webhook(signingSecret)
 	mux := http.NewServeMux()
 	mux.Handle("POST /webhooks/stripe", webhook)
-	mux.HandleFunc("POST /checkout", s.checkout)
+	mux.HandleFunc("POST /checkout", s.signedIn(s.checkout))
 	return mux, err
 }
 
