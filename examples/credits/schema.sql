@@ -10,6 +10,8 @@ CREATE TABLE IF NOT EXISTS plans (
     id   text PRIMARY KEY REFERENCES accounts,
     name text NOT NULL
 );
+-- The customer who pays for the plan. It is null in a row that an earlier release has written.
+ALTER TABLE plans ADD COLUMN IF NOT EXISTS customer text;
 
 CREATE TABLE IF NOT EXISTS purchases (
     id             text PRIMARY KEY, -- of a Checkout Session or an invoice
