@@ -40,6 +40,8 @@ func unavailable(w http.ResponseWriter, err error) {
 func (s *service) checkout(w http.ResponseWriter, r *http.Request, a account) {
 	opened, err := s.openSession(r.Context(), a, r.FormValue("plan") == "pro")
 	switch {
+	case errors.Is(err, errSubscribed):
+		http.Error(w, "You already have this plan.", http.StatusConflict)
 	case errors.Is(err, errEmailRefused):
 		http.Error(w, "Correct your email address, and try again.", http.StatusUnprocessableEntity)
 	case err != nil:
@@ -55,6 +57,12 @@ func (s *service) openSession(ctx context.Context, a account, pro bool) (*stripe
 	if err != nil {
 		return nil, err
 	}
+	if pro {
+		if err := s.checkNotSubscribed(ctx, a, customerID); err != nil {
+			return nil, err
+		}
+	}
+
 	// Only the server can set metadata. A visitor can set client_reference_id, in the URL of a Payment Link.
 	metadata := map[string]string{"account": a.ID, "credits": "100", "installation": s.payments.Installation()}
 	item := &stripe.CheckoutSessionCreateLineItemParams{Price: new(os.Getenv("PACK_PRICE")), Quantity: new(int64(1))}

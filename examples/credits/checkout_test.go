@@ -35,3 +35,19 @@ func TestCheckoutTakesOnlyTheTokenAndThePlanFromTheVisitor(t *testing.T) {
 	}
 	require.Equal(t, want, f.checkOut("/checkout?plan=pro"))
 }
+
+// See https://github.com/laravel/cashier-stripe/issues/1604.
+func TestRefusesASecondSubscription(t *testing.T) {
+	f := newFixture(t)
+	id := f.checkOut("/checkout?plan=pro").Get("customer")
+	f.sim.Emit("customer.subscription.created", pro("sub_1", "active").with("customer", id))
+	require.Equal(t, http.StatusConflict, f.serve("POST", "/checkout?plan=pro", "secret").Code)
+	require.Equal(t, "free", f.balance().Plan, "the event has not arrived")
+	f.checkOut("/checkout") // a pack
+
+	f.after("customer.subscription.deleted", pro("sub_1", "canceled").with("customer", id))
+	f.checkOut("/checkout?plan=pro")
+
+	f.after("customer.subscription.created", pro("sub_2", "active").with("customer", "cus_made_by_hand"))
+	require.Equal(t, http.StatusConflict, f.post("/checkout?plan=pro", "secret").Code)
+}

@@ -80,3 +80,13 @@ func insert[T any](s *service) func(context.Context, *once.Op, T) (any, error) {
 		return nil, nil
 	}
 }
+
+// balance is a row of the view balances.
+type balance struct {
+	Plan    string
+	Credits int
+}
+
+func (s *service) balanceOf(ctx context.Context, a account) (balance, error) {
+	return gorm.G[balance](s.db).Where("account = ?", a.ID).Take(ctx)
+}

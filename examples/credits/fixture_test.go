@@ -85,11 +85,6 @@ func (f *fixture) after(eventType string, objects ...object) balance {
 	return f.balance()
 }
 
-type balance struct {
-	Plan    string
-	Credits int
-}
-
 func (f *fixture) balance() (b balance) {
 	require.NoError(f.t, f.db.Take(&b).Error)
 	return b

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 
 	"github.com/stripe/stripe-go/v85"
 	"gorm.io/gorm"
@@ -56,4 +57,20 @@ func (p plan) save(db *gorm.DB) error {
 	}
 	// If the previous customer still has the account's row, this fails, and is retried until that row is gone.
 	return db.Exec(`INSERT INTO plans (id, customer, name) VALUES (?, ?, ?)`, p.Account, p.Customer, p.Name).Error
+}
+
+var errSubscribed = errors.New("the account already has the plan")
+
+// checkNotSubscribed returns errSubscribed if the account is pro. Checkout would sell it a second subscription.
+// The stored plan can be behind, just after a payment or a restore, so Stripe is asked as well.
+func (s *service) checkNotSubscribed(ctx context.Context, a account, customerID string) error {
+	stored, err := s.balanceOf(ctx, a)
+	if err != nil {
+		return err
+	}
+	current, err := s.readPlan(ctx, customerID)
+	if stored.Plan == "pro" || current.Name == "pro" {
+		return errSubscribed
+	}
+	return err
 }
