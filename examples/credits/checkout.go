@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"errors"
+	"fmt"
 	"log"
 	"net/http"
 	"os"
@@ -19,10 +20,14 @@ import (
 func (s *service) signedIn(handle func(http.ResponseWriter, *http.Request, account)) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		token := strings.TrimPrefix(r.Header.Get("Authorization"), "Bearer ")
+		if _, password, ok := r.BasicAuth(); ok && r.Method == http.MethodGet {
+			token = password // a browser that comes back from Checkout cannot send a bearer token
+		}
 		hash := sha256.Sum256([]byte(token))
 		a, err := gorm.G[account](s.db).Where("token_hash = ?", hash[:]).Take(r.Context())
 		switch {
 		case errors.Is(err, gorm.ErrRecordNotFound):
+			w.Header().Set("WWW-Authenticate", `Basic realm="credits"`)
 			http.Error(w, "Send your token as Authorization: Bearer.", http.StatusUnauthorized)
 		case err != nil:
 			unavailable(w, err)
@@ -67,7 +72,7 @@ func (s *service) openSession(ctx context.Context, a account, pro bool) (*stripe
 	metadata := map[string]string{"account": a.ID, "credits": "100", "installation": s.payments.Installation()}
 	item := &stripe.CheckoutSessionCreateLineItemParams{Price: new(os.Getenv("PACK_PRICE")), Quantity: new(int64(1))}
 	params := &stripe.CheckoutSessionCreateParams{
-		Mode: new("payment"), Customer: &customerID, SuccessURL: new("https://example.com/thanks"),
+		Mode: new("payment"), Customer: &customerID, SuccessURL: new("http://" + address + "/thanks"),
 		LineItems: []*stripe.CheckoutSessionCreateLineItemParams{item}, Metadata: metadata,
 	}
 	if pro { // a subscription and its invoices do not inherit the session's metadata
@@ -75,4 +80,25 @@ func (s *service) openSession(ctx context.Context, a account, pro bool) (*stripe
 		params.SubscriptionData = &stripe.CheckoutSessionCreateSubscriptionDataParams{Metadata: metadata}
 	}
 	return s.sdk.V1CheckoutSessions.Create(ctx, params)
+}
+
+// thanks is Checkout's success page. The customer can get here before the subscription's event does, so it asks for a
+// sync. If that fails or is slow, it shows the stored plan, which the event will bring up to date.
+func (s *service) thanks(w http.ResponseWriter, r *http.Request, a account) {
+	ctx, cancel := context.WithTimeout(r.Context(), s.syncWait)
+	defer cancel()
+	customerID, err := s.storedCustomer(ctx, a)
+	if customerID != "" {
+		err = s.events.SyncAndWait(ctx, "plan", customerID)
+	}
+	if err != nil {
+		log.Print(oncestripe.Redact(err.Error()))
+	}
+
+	b, err := s.balanceOf(r.Context(), a) // ctx may have ended
+	if err != nil {
+		unavailable(w, err)
+		return
+	}
+	fmt.Fprintf(w, "Your plan is %s, and you have %d credits. A payment can take a while to show.\n", b.Plan, b.Credits)
 }

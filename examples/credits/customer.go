@@ -95,3 +95,19 @@ func (s *service) awaitCustomer(ctx context.Context, a account) (string, error) 
 	}
 	return id, err
 }
+
+// storedCustomer returns the ID of the account's customer without creating one, or "" if none is stored.
+func (s *service) storedCustomer(ctx context.Context, a account) (string, error) {
+	key, err := customer.Key(a)
+	if err != nil {
+		return "", err
+	}
+	op, err := s.ops.Get(ctx, key)
+	switch {
+	case errors.Is(err, once.ErrNotFound):
+		return "", nil
+	case err != nil:
+		return "", err
+	}
+	return customer.Result(op)
+}

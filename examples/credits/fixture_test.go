@@ -53,6 +53,7 @@ func setUp(t *testing.T, env *oncetest.Env) *fixture {
 		require.NoError(t, err)
 		f.service = &service{
 			db: db, ops: env.Client, admin: onceadmin.NewCommands(env.Pool), payments: payments, sdk: sdk,
+			syncWait: time.Minute,
 		}
 		f.routes, err = f.register(t.Context(), sim.WebhookSecret)
 		require.NoError(t, err)

@@ -29,12 +29,16 @@ import (
 //go:embed schema.sql
 var schema string
 
+const address = "127.0.0.1:8090"
+
 type service struct {
 	db       *gorm.DB
 	ops      *once.Client
 	admin    onceadmin.Commands
 	payments *oncestripe.Client
 	sdk      *stripe.Client
+	events   *oncestripe.Events // set by register
+	syncWait time.Duration      // how long the success page waits for Stripe
 }
 
 func main() {
@@ -50,11 +54,11 @@ func main() {
 	check(err)
 	s := &service{
 		db: db, ops: once.NewClient(pool, nil), admin: onceadmin.NewCommands(pool),
-		payments: payments, sdk: stripe.NewClient(secretKey),
+		payments: payments, sdk: stripe.NewClient(secretKey), syncWait: 3 * time.Second,
 	}
 	routes, err := s.register(ctx, os.Getenv("STRIPE_WEBHOOK_SECRET"))
 	check(err)
-	server := &http.Server{Addr: "127.0.0.1:8090", Handler: routes, ReadTimeout: time.Minute}
+	server := &http.Server{Addr: address, Handler: routes, ReadTimeout: time.Minute}
 	go func() { log.Print(server.ListenAndServe()); stop() }()
 	s.ops.RunSweeper(ctx)
 	_ = server.Shutdown(context.Background()) // waits for the requests in flight
@@ -86,9 +90,11 @@ func (s *service) register(ctx context.Context, signingSecret string) (http.Hand
 		return nil, err
 	}
 	webhook, err := events.Webhook(signingSecret)
+	s.events = events
 	mux := http.NewServeMux()
 	mux.Handle("POST /webhooks/stripe", webhook)
 	mux.HandleFunc("POST /checkout", s.signedIn(s.checkout))
+	mux.HandleFunc("GET /thanks", s.signedIn(s.thanks))
 	return mux, err
 }
 
