@@ -50,7 +50,9 @@ func main() {
 	check(err)
 	check(errors.Join(db.Exec(schema).Error, oncemigrate.Up(ctx, pool, "")))
 	secretKey := os.Getenv("STRIPE_SECRET_KEY")
-	payments, err := oncestripe.New(secretKey, os.Getenv("INSTALLATION"), nil)
+	payments, err := oncestripe.New(secretKey, os.Getenv("INSTALLATION"), &oncestripe.Config{
+		AllowReadBack: os.Getenv("ALLOW_READ_BACK") == "true", // lets a new route act on past events
+	})
 	check(err)
 	s := &service{
 		db: db, ops: once.NewClient(pool, nil), admin: onceadmin.NewCommands(pool),
@@ -70,7 +72,12 @@ func check(err error) {
 	}
 }
 
-var since = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC) // when these routes first ran
+// since is when these routes take over: they act on the events from then on. If they replace code that has already
+// granted credits, set it to just after your rollout, or those sales would be granted again.
+//
+// For that reason, ReceiveEvents refuses to start a new route whose since has passed. A new service has nothing to
+// repeat, so set ALLOW_READ_BACK=true for its first start.
+var since = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 
 func (s *service) register(ctx context.Context, signingSecret string) (http.Handler, error) {
 	customer.Handle(s.ops, s.createCustomer)

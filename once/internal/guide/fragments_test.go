@@ -165,3 +165,8 @@ func _(s *service, r *http.Request, customerID string) {
 		slog.Info("showing the stored plan", "error", err)
 	}
 }
+
+func _(secretKey string) (*oncestripe.Client, error) {
+	payments, err := oncestripe.New(secretKey, os.Getenv("INSTALLATION"), nil)
+	return payments, err
+}
