@@ -147,7 +147,7 @@ var mistakesInConnections = []mistake{
 	{"Fail on a body that is cut short", "cut short response to POST payouts", "payout failed", func(s *service) {
 		s.readID(once.Fail)
 	}},
-	{"Send ignores a body that is cut short", "cut short response to POST payouts", `payout is ""`, func(s *service) {
+	{"Send ignores a body that is cut short", "cut short response to POST payouts", `is "", but`, func(s *service) {
 		s.readID(func(error) error { return nil })
 	}},
 	{"Lookup ignores a body that is cut short", "expired keys then cut short response to GET payouts", "has 2 effects",
