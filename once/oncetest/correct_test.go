@@ -211,3 +211,40 @@ func TestRun_PassesAServiceWithRoutes(t *testing.T) {
 		})
 	}
 }
+
+func TestRun_PassesASyncThatActsOnAChange(t *testing.T) {
+	t.Parallel()
+	oncetest.Run(t, testService(func(s *service) {
+		s.env.IgnoreKinds, s.env.IgnoreTables = []string{emails.Name()}, []string{"invoices"}
+		b := s.subscribe()
+		b.routes = []route{b.sync}
+		b.onChange(b.email(withTheSync))
+		b.execOnChange(addHistory)
+		b.activate()
+	}))
+}
+
+func TestRun_PassesAServiceThatRequestsSyncs(t *testing.T) {
+	t.Parallel()
+	oncetest.Run(t, testService(func(s *service) {
+		b := s.subscribe()
+		b.routes = []route{b.sync}
+		b.sim.Emit("customer.subscription.resumed", // no route has this type, so only the requests cause a read
+			map[string]any{"id": "sub_1", "customer": "cus_1", "status": "active"})
+		s.request = func(ctx context.Context) error {
+			_ = b.events.SyncAndWait(ctx, "status", "cus_1") // a success page shows its copy whatever this returns
+			return nil
+		}
+		s.assert = func() {
+			s.env.Do(b.requestSync)
+			if path.Base(s.t.Name()) != "duplicate" { // one scenario is enough for the reloads
+				return
+			}
+			ctx, cancel := context.WithTimeout(s.t.Context(), time.Minute)
+			defer cancel()
+			for range 6 { // in production, the last reload would wait for ten minutes
+				require.NoError(s.t, b.events.SyncAndWait(ctx, "status", "cus_1"))
+			}
+		}
+	}))
+}

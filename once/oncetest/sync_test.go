@@ -2,16 +2,12 @@ package oncetest_test
 
 import (
 	"context"
-	"path"
-	"testing"
 	"time"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/stretchr/testify/require"
 
 	"once"
 	"once/oncestripe"
-	"once/oncetest"
 )
 
 // subscribeAgain continues the story with a second subscription, as the guide does.
@@ -88,47 +84,10 @@ func (b *subscriptions) email(runAt func(sync *once.Op) time.Time) func(context.
 
 func withTheSync(op *once.Op) time.Time { return op.CreatedAt }
 
-func TestRun_PassesASyncThatActsOnAChange(t *testing.T) {
-	t.Parallel()
-	oncetest.Run(t, testService(func(s *service) {
-		s.env.IgnoreKinds, s.env.IgnoreTables = []string{emails.Name()}, []string{"invoices"}
-		b := s.subscribe()
-		b.routes = []route{b.sync}
-		b.onChange(b.email(withTheSync))
-		b.execOnChange(addHistory)
-		b.activate()
-	}))
-}
-
 func (b *subscriptions) requestSync(ctx context.Context) error {
 	return pgx.BeginFunc(ctx, b.env.Pool, func(tx pgx.Tx) error {
 		return b.events.RequestSyncTx(ctx, tx, "status", "cus_1")
 	})
-}
-
-func TestRun_PassesAServiceThatRequestsSyncs(t *testing.T) {
-	t.Parallel()
-	oncetest.Run(t, testService(func(s *service) {
-		b := s.subscribe()
-		b.routes = []route{b.sync}
-		b.sim.Emit("customer.subscription.resumed", // no route has this type, so only the requests cause a read
-			map[string]any{"id": "sub_1", "customer": "cus_1", "status": "active"})
-		s.request = func(ctx context.Context) error {
-			_ = b.events.SyncAndWait(ctx, "status", "cus_1") // a success page shows its copy whatever this returns
-			return nil
-		}
-		s.assert = func() {
-			s.env.Do(b.requestSync)
-			if path.Base(s.t.Name()) != "duplicate" { // one scenario is enough for the reloads
-				return
-			}
-			ctx, cancel := context.WithTimeout(s.t.Context(), time.Minute)
-			defer cancel()
-			for range 6 { // in production, the last reload would wait for ten minutes
-				require.NoError(s.t, b.events.SyncAndWait(ctx, "status", "cus_1"))
-			}
-		}
-	}))
 }
 
 var mistakesInSyncs = []mistake{
