@@ -165,9 +165,8 @@ func TestAbandon_StopsAHandlerThatWaitsAfterAnEffect(t *testing.T) {
 			return err
 		},
 		"reference": func(_ context.Context, op *once.Op) error { op.SetProviderRef("tr_1"); return nil },
-		"adapter": func(_ context.Context, op *once.Op) (err error) {
-			op.Adapter().BeginStep("charge")(&err)
-			return err
+		"adapter": func(ctx context.Context, op *once.Op) error {
+			return op.Adapter().RunStep(ctx, "charge", func() error { return nil })
 		},
 	}
 	until := func(err error) func(*once.Op) error {

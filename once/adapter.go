@@ -19,7 +19,7 @@ func (a Adapter) Client() *Client { return a.op.client }
 //
 // The CallInfo that fn returns is added to the timeline with the next write, and makes the outcome unknown if it is
 // Lost. Track returns an error without calling fn if the lease is lost. It also does so if the operation is abandoned,
-// unless the caller has taken that over with [Adapter.BeginStep] or [Adapter.AcceptAbandon].
+// unless the caller has taken that over with [Adapter.RunStep] or [Adapter.AcceptAbandon].
 func (a Adapter) Track(ctx context.Context, fn func(ctx context.Context) (CallInfo, error)) error {
 	op := a.op
 	if op.neverDue() && !op.accepted {
@@ -32,25 +32,46 @@ func (a Adapter) Track(ctx context.Context, fn func(ctx context.Context) (CallIn
 	return op.track(ctx, fn)
 }
 
-// BeginStep makes an adapter's method a step, like those of [Call]. The method must defer end with its error, and call
-// [Adapter.RecordStep] before it sends. If CancelRequested is set, the method must cause no effect, and succeed only if
-// the effect has already happened.
+// RunStep runs fn as a step, under the same rules as a step of [Call], and returns fn's error. If those rules block the
+// step, RunStep returns an error without calling fn. An adapter's method must therefore do all of its work in fn,
+// including validation and any use of the Op.
 //
-// BeginStep does nothing if the handler has called [Adapter.AcceptAbandon].
-func (a Adapter) BeginStep(name string) (end func(*error)) {
-	op := a.op
+// fn must call [Adapter.RecordStep] before it sends. If CancelRequested is set, fn must cause no effect, and succeed
+// only if the effect has already happened.
+//
+// If the handler has called [Adapter.AcceptAbandon], RunStep calls fn without applying any rule or recording a step.
+func (a Adapter) RunStep(ctx context.Context, name string, fn func() error) error {
+	op, step := a.op, adapterStepPrefix+name
 	if op.ownProtocol {
-		return func(*error) {}
+		return fn()
 	}
-	op.accepted, op.adapterStep = true, adapterStepPrefix+name
-	op.reach(op.adapterStep)
-	return func(err *error) {
-		if *err == nil {
-			op.accepted, op.steps = false, append(op.steps, "")
-			op.store(op.adapterStep, true)
-			op.store(effectName, true)
+	return op.runStep(ctx, step, func() error {
+		op.accepted, op.adapterStep = true, step
+		op.reach(step)
+		if err := fn(); err != nil {
+			return err
 		}
-	}
+		op.accepted, op.steps = false, append(op.steps, "")
+		op.store(step, true)
+		op.store(effectName, true)
+		return nil
+	})
+}
+
+// WrapCall is for an adapter's method that is built on [Call], but can also fail before or after it, as in validation.
+// It runs all of fn as one step, and returns fn's error. If the step is blocked or repeated, it returns an error
+// without calling fn.
+//
+// fn must use call, once, in place of Call. call sets the Step's Name to name.
+func (a Adapter) WrapCall(
+	ctx context.Context, name string, fn func(call func(Step[string]) (string, error)) error,
+) error {
+	return a.op.runCall(ctx, name, func() error {
+		return fn(func(step Step[string]) (string, error) {
+			step.Name = name
+			return step.call(ctx, a.op)
+		})
+	})
 }
 
 // RecordStep adds the current step to the checkpoint, unless the operation is abandoned. If isNew is true, the caller

@@ -42,7 +42,12 @@ type savedStep[T any] struct {
 
 // Call performs a step and checkpoints its result, which later runs of the handler get without a request. Every run
 // gets the result as it is decoded from the checkpoint. If JSON would lose part of it, Call marks the operation stuck.
-// The handler should return Call's error.
+//
+// The handler should return Call's error, because a step begins only when the run's previous step has succeeded. The
+// step that failed may be tried again. Any other is blocked: it sends nothing and is logged, and the run ends with the
+// failed step's error, whatever the handler returns. Going on after [Decline] or [Fail], or running steps at the same
+// time, marks the operation stuck as [ReasonInvalidStep]. The handler may replace its last step's error with another
+// error, but can succeed in spite of it only if it is a [FinalError].
 //
 // With a Lookup, Call looks before every send, because only the provider knows what has happened: its key may have
 // expired, it may replay an error that hides a success, and a restore may have erased an earlier attempt. Without one,
@@ -55,32 +60,56 @@ type savedStep[T any] struct {
 //
 // If an operator has asked to abandon the operation, Call sends nothing. It returns the result if Lookup finds one. It
 // cancels the operation if no request can have taken effect or still can, and otherwise needs the operator's consent.
-func Call[T any](ctx context.Context, op *Op, step Step[T]) (none T, _ error) {
+func Call[T any](ctx context.Context, op *Op, step Step[T]) (result T, err error) {
+	err = op.runCall(ctx, step.Name, func() (err error) {
+		result, err = step.call(ctx, op)
+		return err
+	})
+	return result, err
+}
+
+// runCall is runStep for a Step, whose name cannot be used again once fn has succeeded.
+func (op *Op) runCall(ctx context.Context, name string, fn func() error) error {
+	return op.runStep(ctx, stepPrefix+name, func() error {
+		if slices.Contains(op.usedNames, name) {
+			return invalidStep("the step %q is repeated; use another name or operation", name)
+		}
+		if err := fn(); err != nil {
+			return err
+		}
+		op.usedNames = append(op.usedNames, name)
+		return nil
+	})
+}
+
+// call returns the step's result from the checkpoint, after performing the step if there is none yet.
+func (s Step[T]) call(ctx context.Context, op *Op) (none T, _ error) {
 	switch {
-	case step.Name == "" || step.Send == nil:
+	case s.Name == "" || s.Send == nil:
 		return none, invalidStep("a step needs a Name and a Send function")
-	case slices.Contains(op.steps, step.Name):
-		return none, invalidStep("the step %q is repeated; use another name or operation", step.Name)
 	case op.neverDue():
 		return none, Cancel(errAbandoned)
 	}
 	op.inStep = true
-	op.reach(step.checkpointName())
+	op.reach(s.checkpointName())
 
 	var saved *savedStep[T]
-	if err := op.load(step.checkpointName(), &saved); err != nil {
+	if err := op.load(s.checkpointName(), &saved); err != nil {
 		return none, err
 	}
 	if saved == nil || !saved.Done {
-		result, err := step.perform(ctx, op, saved != nil)
+		result, err := s.perform(ctx, op, saved != nil)
 		if err != nil {
 			return none, err
 		}
-		if saved, err = step.save(ctx, op, result); err != nil {
+		if saved, err = s.save(ctx, op, result); err != nil {
 			return none, err
 		}
 	}
-	op.steps, op.inStep = append(op.steps, step.Name), false
+	op.inStep = false
+	if !slices.Contains(op.steps, s.Name) { // a step of WrapCall can fail after this point, and be tried again
+		op.steps = append(op.steps, s.Name)
+	}
 	return saved.Result, nil
 }
 

@@ -36,6 +36,12 @@ func (c *Client) Claim(ctx context.Context, key Key, opts *RunOptions) (Lease, e
 // Finish ends the lease as if a handler had returned result and cause; see [Kind.Handle]. It returns nil once it has
 // recorded them. After an error, such as ErrLeaseLost, the lease expires and the operation runs again.
 func (l Lease) Finish(ctx context.Context, result any, cause error) error {
+	patience, cancel := context.WithTimeout(ctx, l.client.Timeout(l.gate.kind))
+	defer cancel()
+	if !l.gate.close(ctx, patience.Done()) {
+		return fmt.Errorf("finishing operation %s: a step is still running: %w", l.lease.key, patience.Err())
+	}
+	result, cause = l.gate.overrule(result, cause)
 	return l.finish(ctx, result, cause)
 }
 
@@ -63,7 +69,7 @@ func (c *Client) claim(ctx context.Context, key Key, opts RunOptions, scope clai
 	}
 	op := claimed.Operation
 	return &Op{
-		Operation: op, statusCheck: opts.Early || claimed.Woken,
+		Operation: op, statusCheck: opts.Early || claimed.Woken, gate: &stepGate{kind: op.Kind},
 		client: c, started: time.Now(), lease: newLease(op, claimed.sentAt.Add(c.config.LeaseTTL)),
 	}, nil
 }

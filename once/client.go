@@ -74,7 +74,7 @@ type Config struct {
 	Hooks Hooks
 }
 
-// Hooks replace parts of a client. Both are optional.
+// Hooks replace or observe parts of a client. All are optional.
 type Hooks struct {
 	// InTx runs a transaction on the client's pool. The isolation level must be READ COMMITTED.
 	InTx func(ctx context.Context, pool *pgxpool.Pool, fn func(pgx.Tx) error) error
@@ -82,6 +82,11 @@ type Hooks struct {
 	// Fault is called between the steps of an operation, with a point such as "invoice.claim.after", and an error acts
 	// like a crash at that point. The lease is not renewed during the call, so blocking acts like a frozen process.
 	Fault func(ctx context.Context, point string) error
+
+	// StepBlocked is called when a step is not sent because the previous one has failed or is still running, or because
+	// its handler has returned; see [Call]. err names the step. It is called once for each such step in a run, from the
+	// step's goroutine.
+	StepBlocked func(ctx context.Context, kind string, err error)
 }
 
 // Client enqueues and runs operations. Any number of processes can share a database.

@@ -2,6 +2,7 @@ package once
 
 import (
 	"context"
+	"runtime"
 	"time"
 )
 
@@ -40,4 +41,13 @@ func (op *Op) Heartbeat() error {
 // UntilDue returns how long the sweeper would wait.
 func (c *Client) UntilDue(ctx context.Context) (time.Duration, error) {
 	return c.untilDue(ctx, c.kinds())
+}
+
+// AwaitHandlerReturn returns once the handler has returned, or Lease.Finish has been called.
+func (op *Op) AwaitHandlerReturn() {
+	for closed := false; !closed; runtime.Gosched() {
+		op.gate.mu.Lock()
+		closed = op.gate.closed
+		op.gate.mu.Unlock()
+	}
 }

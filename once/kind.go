@@ -83,6 +83,8 @@ func (k Kind[P, R]) Result(op Operation) (result R, err error) {
 //   - Any other error makes the outcome unknown, and schedules a retry. The delay doubles with each consecutive error,
 //     from one second to five minutes. After 30 minutes, the operation also needs attention.
 //
+// A handler that goes on after a step's error does not decide how its run ends; see [Call].
+//
 // If an operator has abandoned the operation, it succeeds only if a step has already had its effect, and the handler
 // has not waited since. Otherwise it is canceled, or is stuck if the handler has more to do after an effect, or has not
 // asked its provider and may have to.

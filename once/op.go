@@ -18,6 +18,7 @@ type Op struct {
 
 	client  *Client
 	lease   *lease
+	gate    *stepGate
 	started time.Time // when the claim returned, on the local clock
 	held    bool      // the heartbeat is renewing the lease
 	called  bool      // the provider was called under this lease
@@ -26,6 +27,7 @@ type Op struct {
 
 	reached     []string // the checkpoint's names for the steps that this run has come to
 	adapterStep string   // likewise, for the latest adapter
+	usedNames   []string // of the steps of Call and Adapter.WrapCall that have succeeded in this run
 	statusCheck bool     // see IsStatusCheck
 	ownProtocol bool     // the handler has called Adapter.AcceptAbandon
 

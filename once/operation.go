@@ -44,7 +44,7 @@ const (
 	ReasonStepSkipped      Reason = "step_skipped"      // see Call
 	ReasonAbandoned        Reason = "abandoned"         // the handler cannot tell that nothing has happened
 	ReasonInvalidParams    Reason = "invalid_params"    // the parameters cannot be decoded
-	ReasonInvalidStep      Reason = "invalid_step"      // a call of Call has a mistake
+	ReasonInvalidStep      Reason = "invalid_step"      // the handler has misused a step; see Call
 	ReasonInvalidResult    Reason = "invalid_result"    // JSON cannot represent a result or a checkpoint
 	ReasonTooManyFailures  Reason = "too_many_failures" // 50 consecutive leases have expired
 	ReasonTransactionEnded Reason = "transaction_ended" // RunTx or OnCommit code has sent COMMIT or ROLLBACK

@@ -89,9 +89,14 @@ func (c *Client) supervise(ctx context.Context, op *Op) (ended *Op, err error) {
 	}
 
 	spare := *op // a handler that is left behind keeps op, so the lease is ended through a copy
-	result, err := await(ctx, stopGrace, func() (any, error) { return c.handlers[op.Kind].run(ctx, op) })
+	result, err := await(ctx, stopGrace, func() (any, error) {
+		defer op.gate.close(ctx, nil) // await limits the wait for a step, as it does for the handler
+		return c.handlers[op.Kind].run(ctx, op)
+	})
 	if errors.Is(err, errLeftBehind) {
 		ended, spare.called = &spare, true
+	} else {
+		result, err = op.gate.overrule(result, err)
 	}
 	if err != nil && ctx.Err() != nil {
 		err = ended.interrupted(context.Cause(ctx), err)

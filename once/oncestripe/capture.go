@@ -26,8 +26,11 @@ type CaptureParams struct {
 //
 // Stripe captures or cancels a PaymentIntent at most once, whatever the idempotency key, and the PaymentIntent shows
 // which happened. Capture and Void read it first, so they recover from a crash or a restore at any later time.
-func (c *Client) Capture(ctx context.Context, op *once.Op, p CaptureParams) (_ Object, err error) {
-	defer op.Adapter().BeginStep("capture of " + p.PaymentIntent)(&err)
+func (c *Client) Capture(ctx context.Context, op *once.Op, p CaptureParams) (Object, error) {
+	return runStep(ctx, op, "capture of "+p.PaymentIntent, func() (Object, error) { return c.capture(ctx, op, p) })
+}
+
+func (c *Client) capture(ctx context.Context, op *once.Op, p CaptureParams) (Object, error) {
 	if err := cmp.Or(p.Extra.check("capture"), checkFirstCall(op, "capture", p.PaymentIntent, p.Amount)); err != nil {
 		return Object{}, err
 	}
@@ -70,8 +73,11 @@ func checkCaptured(op *once.Op, intent *stripe.PaymentIntent, amount int64) erro
 
 // Void cancels an authorization. If that has been captured, Void returns the PaymentIntent together with an error that
 // wraps a [*Failure].
-func (c *Client) Void(ctx context.Context, op *once.Op, paymentIntent string) (_ Object, err error) {
-	defer op.Adapter().BeginStep(returnStep(paymentIntent))(&err)
+func (c *Client) Void(ctx context.Context, op *once.Op, paymentIntent string) (Object, error) {
+	return runStep(ctx, op, returnStep(paymentIntent), func() (Object, error) { return c.void(ctx, op, paymentIntent) })
+}
+
+func (c *Client) void(ctx context.Context, op *once.Op, paymentIntent string) (Object, error) {
 	intent, err := c.endAuthorization(ctx, op, paymentIntent,
 		func(ctx context.Context) (*stripe.PaymentIntent, once.CallInfo, error) {
 			const reason = stripe.PaymentIntentCancellationReasonAbandoned

@@ -76,8 +76,11 @@ func (c *Client) Charge(ctx context.Context, op *once.Op, p Payment) (Charged, e
 	return Charged{details.Object}, err
 }
 
-func (c *Client) charge(ctx context.Context, op *once.Op, p Payment) (_ ChargeDetails, err error) {
-	defer op.Adapter().BeginStep("charge")(&err)
+func (c *Client) charge(ctx context.Context, op *once.Op, p Payment) (ChargeDetails, error) {
+	return runStep(ctx, op, "charge", func() (ChargeDetails, error) { return c.runAttempt(ctx, op, p) })
+}
+
+func (c *Client) runAttempt(ctx context.Context, op *once.Op, p Payment) (ChargeDetails, error) {
 	if p.ID == "" || p.Customer == "" && p.Since.IsZero() {
 		return ChargeDetails{}, invalidParams("a payment needs an ID, and a Customer or Since")
 	}
@@ -87,7 +90,7 @@ func (c *Client) charge(ctx context.Context, op *once.Op, p Payment) (_ ChargeDe
 	if p.Since.After(op.UpdatedAt.Add(clockMargin)) {
 		return ChargeDetails{}, invalidParams("Since is in the future, so a later attempt would not find this payment")
 	}
-	err = cmp.Or(c.requests.checkAccount(), p.CreateParams.check("create"), p.ConfirmParams.check("confirm"),
+	err := cmp.Or(c.requests.checkAccount(), p.CreateParams.check("create"), p.ConfirmParams.check("confirm"),
 		checkFirstCall(op, "attempt", "", p.Amount))
 	if err != nil {
 		return ChargeDetails{}, err

@@ -221,6 +221,15 @@ func Decide(op *once.Op, err error) error {
 	return err
 }
 
+// runStep is once.Adapter.RunStep for a function with a result.
+func runStep[T any](ctx context.Context, op *once.Op, name string, fn func() (T, error)) (result T, err error) {
+	err = op.Adapter().RunStep(ctx, name, func() (err error) {
+		result, err = fn()
+		return err
+	})
+	return result, err
+}
+
 // returnStep names the step of a refund or a void. Stripe allows only one of them for a payment, so a handler may
 // choose between them by its status.
 func returnStep(intent string) string { return "refund or void of " + intent }

@@ -64,13 +64,24 @@ type CreateParams struct {
 //
 // The guide lists the limits.
 func (c *Client) Create(ctx context.Context, op *once.Op, p CreateParams) (Object, error) {
+	var object Object
+	err := op.Adapter().WrapCall(ctx, p.Name, func(call func(once.Step[string]) (string, error)) (err error) {
+		object, err = c.createObject(ctx, op, p, call)
+		return err
+	})
+	return object, err
+}
+
+func (c *Client) createObject(
+	ctx context.Context, op *once.Op, p CreateParams, call func(once.Step[string]) (string, error),
+) (Object, error) {
 	err := cmp.Or(c.requests.checkAccount(), p.check(), p.Params.check("object"), c.checkMetadata(p.Metadata, nil))
 	if err != nil {
 		return Object{}, err
 	}
 	cr := &creation{Client: c, op: op, CreateParams: p, reference: op.Key.Call(p.Name), requests: c.requests}
 	cr.requests.version = p.APIVersion
-	id, err := once.Call(ctx, op, once.Step[string]{Name: p.Name, Lookup: cr.find, Send: cr.send})
+	id, err := call(once.Step[string]{Lookup: cr.find, Send: cr.send})
 	if err != nil {
 		return Object{}, err
 	}

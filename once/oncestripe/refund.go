@@ -33,8 +33,11 @@ type RefundParams struct {
 //
 // A refund that Stripe has neither created nor refused within Config.KeyWindow is stuck. With an operator's consent, a
 // retry then sends it under the same key, and abandoning it ends it.
-func (c *Client) Refund(ctx context.Context, op *once.Op, p RefundParams) (_ Object, err error) {
-	defer op.Adapter().BeginStep(returnStep(p.PaymentIntent))(&err)
+func (c *Client) Refund(ctx context.Context, op *once.Op, p RefundParams) (Object, error) {
+	return runStep(ctx, op, returnStep(p.PaymentIntent), func() (Object, error) { return c.refund(ctx, op, p) })
+}
+
+func (c *Client) refund(ctx context.Context, op *once.Op, p RefundParams) (Object, error) {
 	if p.PaymentIntent == "" {
 		return Object{}, invalidParams("a PaymentIntent ID is required")
 	}

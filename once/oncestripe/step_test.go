@@ -5,9 +5,11 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"sync"
 	"testing"
 	"time"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 	"github.com/stripe/stripe-go/v76"
 
@@ -98,28 +100,89 @@ func TestSteps_AreNotPassedOverAfterAnAbandonIsUndone(t *testing.T) {
 	require.Zero(t, intent.AmountReceived)
 }
 
-func TestSteps_ACardAddedAfterTheFallbackIsNotCharged(t *testing.T) {
+func TestSteps_AreBlockedAfterAChargeThatHasNotSucceeded(t *testing.T) {
 	t.Parallel()
-	var card string
-	s := start(t, held, func(ctx context.Context, c *Client, op *once.Op, _ string) error {
-		_, err := c.Charge(ctx, op, Payment{
-			ID: "inv_1", Amount: 500, Currency: "usd", PaymentMethod: card, Since: op.CreatedAt,
+	for card, want := range map[string]once.State{"": once.Stuck, declinedCard: once.Stuck, secureCard: once.Waiting} {
+		s := start(t, held, func(ctx context.Context, c *Client, op *once.Op, _ string) error {
+			_, _ = c.Charge(ctx, op, Payment{
+				ID: "inv_1", Amount: 500, Currency: "usd", PaymentMethod: card, Since: op.CreatedAt,
+				ReturnURL: "https://example.com",
+			})
+			_, err := c.Create(ctx, op, transferOf(900))
+			return err
 		})
-		if errors.Is(err, failureNothingToAdopt) {
-			_, err = c.Create(ctx, op, transferOf(900))
-		}
+		s.sim.TopUp(2000, "usd")
+		op := s.run()
+		require.Equal(t, want, op.State, card)
+		require.Equal(t, want == once.Stuck, op.Reason == once.ReasonInvalidStep, card)
+		require.Equal(t, once.Done, s.abandon().State, card)
+		require.Empty(t, s.sim.Transfers())
+	}
+}
+
+func TestSteps_AnAbandonedChargeIsCanceledEvenIfItsErrorIsIgnored(t *testing.T) {
+	t.Parallel()
+	s := start(t, held, func(ctx context.Context, c *Client, op *once.Op, _ string) error {
+		_, _ = c.Charge(ctx, op, Payment{
+			ID: "inv_1", Amount: 500, Currency: "usd", PaymentMethod: goodCard, Since: op.CreatedAt,
+		})
+		return nil
+	})
+	require.Equal(t, once.Canceled, s.abandon().Outcome)
+}
+
+func TestSteps_AreBlockedAfterInvalidParameters(t *testing.T) {
+	t.Parallel()
+	s := start(t, held, func(ctx context.Context, c *Client, op *once.Op, id string) error {
+		_, _ = c.Create(ctx, op, CreateParams{Name: "without-a-path"})
+		_, err := c.Void(ctx, op, id)
 		return err
 	})
+	require.Equal(t, once.ReasonInvalidParams, s.run().Reason)
+}
+
+func TestSteps_ACreateThatCannotRereadItsObjectHasFailed(t *testing.T) {
+	t.Parallel()
+	tries, result := 1, once.Snooze(0)
+	s := start(t, held, func(ctx context.Context, c *Client, op *once.Op, _ string) error {
+		for range tries {
+			_, _ = c.Create(ctx, op, transferOf(900))
+		}
+		return result
+	})
 	s.sim.TopUp(2000, "usd")
-	s.sim.FailNext(createTransfer, "drop_after")
+	s.run()
+
+	result = nil
+	s.sim.FailNext("", "rate_limit")
 	require.Equal(t, once.Waiting, s.run().State)
 
-	card = "pm_card_visa"
-	op := s.run()
-	require.Equal(t, once.ReasonStepSkipped, op.Reason)
-	require.Empty(t, op.ProviderRef, "a PaymentIntent was created")
-	card = ""
+	tries = 2
+	s.sim.FailNext("", "rate_limit")
 	require.True(t, s.run().Succeeded())
+	require.Len(t, s.sim.Transfers(), 1)
+}
+
+func TestSteps_AfterTheHandlerHasReturnedLeaveTheOpAlone(t *testing.T) {
+	t.Parallel()
+	var steps sync.WaitGroup
+	errs := make([]error, 5)
+	s := start(t, held, func(ctx context.Context, c *Client, op *once.Op, id string) error {
+		op.OnCommit(func(context.Context, pgx.Tx) error { // the race detector sees any use of op from here on
+			steps.Go(func() { _, errs[0] = c.Create(ctx, op, customer) })
+			steps.Go(func() { _, errs[1] = c.Charge(ctx, op, Payment{ID: "inv_1", Customer: "cus_1"}) })
+			steps.Go(func() { _, errs[2] = c.Capture(ctx, op, CaptureParams{PaymentIntent: id}) })
+			steps.Go(func() { _, errs[3] = c.Void(ctx, op, id) })
+			steps.Go(func() { errs[4] = refund500(ctx, c, op, id) })
+			return nil
+		})
+		return nil
+	})
+	s.run()
+	steps.Wait()
+	for _, err := range errs {
+		require.ErrorContains(t, err, "its handler had returned")
+	}
 }
 
 func TestStore_KeepsAHandlersValuesApartFromTheLibrarys(t *testing.T) {

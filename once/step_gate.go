@@ -1,0 +1,165 @@
+package once
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+)
+
+// stepGate lets a step begin only when the run's previous step has succeeded. Without it, a handler that goes on after
+// an error could send through a second provider while the first request is still taking effect. It could also record
+// steps in an order that the next run cannot repeat.
+//
+// Unlike the rest of an Op, the gate is safe for concurrent use. A step touches the Op only after the gate has let it
+// in, and the lease ends only after that step has left, so steps in goroutines cannot corrupt the Op.
+//
+// The gate identifies a step by the name of its value in the checkpoint.
+type stepGate struct {
+	kind string // a copy for the log, because ending the lease overwrites Op.Kind
+
+	mu      sync.Mutex
+	latest  string        // the step that was let in last
+	running chan struct{} // closed when the latest step returns, and nil from then on
+	failure stepFailure   // of the latest step
+	verdict error         // replaces what the handler returns, once the handler has broken the rule
+	closed  bool          // the handler has returned
+	blocked []string      // the steps that have been reported as blocked
+}
+
+// stepFailure describes a step's error. It is zero if the step has succeeded.
+type stepFailure struct {
+	err       error
+	outcome   Outcome // empty unless err is a final answer
+	abandoned bool    // an operator had abandoned the operation
+}
+
+const (
+	adviceAfterError = "return a step's error at once. Give each independent item its own operation, and enqueue " +
+		"a notice or a fallback as another operation: in OnFailure, or before returning the error of a step that waits"
+	adviceOneAtATime = "call steps one after another from the handler itself, or give each its own operation"
+)
+
+var errStepPanicked = errors.New("a step has panicked")
+
+// runStep calls fn, which performs a step, unless the gate blocks that step.
+func (op *Op) runStep(ctx context.Context, step string, fn func() error) (err error) {
+	if err := op.gate.enter(step); err != nil {
+		op.reportBlocked(ctx, step, err)
+		return err
+	}
+	defer func() {
+		failure := stepFailure{err: err, abandoned: err != nil && op.CancelRequested}
+		// The error of an interrupted step may be no more than a reaction to the interruption, so it is not final.
+		if final, ok := decide[*FinalError](err); ok && ctx.Err() == nil {
+			failure.outcome = final.outcome()
+		} else if ok {
+			failure.err = fmt.Errorf("%w: %v", context.Cause(ctx), err)
+		}
+		op.gate.leave(failure)
+	}()
+	err = errStepPanicked // stays if fn does not return, in case the handler recovers and goes on
+	return fn()
+}
+
+// enter lets a step begin, or explains why it cannot. The error does not wrap an earlier step's error, which the
+// handler could mistake for the provider's answer to this step.
+func (g *stepGate) enter(step string) error {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	notSent := func(format string, args ...any) error {
+		return fmt.Errorf("the step %q was not sent, because %s", stepName(step), fmt.Sprintf(format, args...))
+	}
+	switch {
+	case g.closed:
+		return invalidStep("%w", notSent("its handler had returned; %s", adviceOneAtATime))
+	case g.verdict != nil:
+		return notSent("an earlier step of this run was blocked")
+	case g.running != nil:
+		err := notSent("the step %q was still running; %s", stepName(g.latest), adviceOneAtATime)
+		g.verdict = invalidStep("%w", err)
+		return err
+	case g.failure.err != nil && step != g.latest:
+		err := notSent("the step %q had not succeeded (%v); %s", stepName(g.latest), g.failure.err, adviceAfterError)
+		g.verdict = g.failure.err
+		// No retry follows a Decline or a Fail, so ending with it would drop the blocked step for good. Only an
+		// operator may choose that, by abandoning the operation.
+		if (g.failure.outcome == Declined || g.failure.outcome == Failed) && !g.failure.abandoned {
+			g.verdict = invalidStep("%w", err)
+		}
+		return err
+	}
+	g.latest, g.running = step, make(chan struct{})
+	return nil
+}
+
+func (g *stepGate) leave(failure stepFailure) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	close(g.running)
+	g.running, g.failure = nil, failure
+}
+
+// close blocks all further steps, and waits for a step that the handler has left running. If giveUp is closed first,
+// close returns false, and the Op still belongs to that step. ctx is the handler's context.
+func (g *stepGate) close(ctx context.Context, giveUp <-chan struct{}) bool {
+	g.mu.Lock()
+	running := g.running
+	g.closed = true
+	if running != nil && ctx.Err() == nil { // an interrupted handler is right to return at once
+		g.verdict = cmp.Or(g.verdict, invalidStep(
+			"the handler returned while the step %q was still running; %s", stepName(g.latest), adviceOneAtATime))
+	}
+	g.mu.Unlock()
+	if running == nil {
+		return true
+	}
+	select {
+	case <-running:
+		return true
+	case <-giveUp:
+		return false
+	}
+}
+
+// overrule takes what the handler has returned, and returns what the run ends with.
+func (g *stepGate) overrule(result any, cause error) (any, error) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	switch {
+	case g.verdict != nil:
+		return nil, g.verdict
+	case cause == nil && g.failure.err != nil && g.failure.outcome == "":
+		return nil, g.failure.err // the handler has ignored an error that leaves its last step unfinished
+	case cause == nil && g.failure.abandoned && g.failure.outcome == Canceled:
+		return nil, g.failure.err // success would run OnCommit for an effect that an operator has prevented
+	}
+	return result, cause
+}
+
+// reportBlocked logs a blocked step and calls Hooks.StepBlocked, unless this run has already reported that step.
+func (op *Op) reportBlocked(ctx context.Context, step string, err error) {
+	g, config := op.gate, &op.client.config
+	g.mu.Lock()
+	isNew := !slices.Contains(g.blocked, step)
+	if isNew {
+		g.blocked = append(g.blocked, step)
+	}
+	g.mu.Unlock()
+	if !isNew {
+		return
+	}
+	config.Logger.WarnContext(ctx, "step blocked", "kind", g.kind, "op_key", op.lease.key, "error", err)
+	if config.Hooks.StepBlocked != nil {
+		config.Hooks.StepBlocked(ctx, g.kind, err)
+	}
+}
+
+// stepName removes stepPrefix or adapterStepPrefix.
+func stepName(step string) string {
+	_, name, _ := strings.Cut(step, ":")
+	return name
+}
