@@ -24,10 +24,11 @@ var errInjectedCrash = errors.New("injected crash")
 
 // modelOp is what the model knows about one operation.
 type modelOp struct {
-	id    int
-	key   once.Key
-	runAt time.Time
-	steps []modelStep // without any, the handler's only effect is its OnCommit
+	id      int
+	key     once.Key
+	runAt   time.Time
+	steps   []modelStep // without any, the handler's only effect is its OnCommit
+	onError errorHandling
 
 	// givenUp means that an operator has abandoned it with consent. A restore can bring that back after a later retry.
 	givenUp  bool
@@ -39,6 +40,15 @@ type modelOp struct {
 	backup  recorded
 	earlier *view // what the operator read earlier, if anything
 }
+
+// errorHandling is what a handler does with a step's error.
+type errorHandling string
+
+const (
+	returnError  errorHandling = "returns"
+	joinErrors   errorHandling = "joins"   // goes on, and returns all errors at the end
+	ignoreErrors errorHandling = "ignores" // goes on, and returns only a final error
+)
 
 // recorded is the part of the model that is in the database, and that a restore therefore rewinds.
 type recorded struct {
@@ -141,7 +151,7 @@ func (h *history) hook(_ context.Context, point string) error {
 	return errInjectedCrash
 }
 
-// handle is an ordinary handler, except that the operation may be woken or abandoned while it runs.
+// handle calls the operation's steps in order. The operation may be woken or abandoned while it runs.
 func (h *history) handle(ctx context.Context, op *once.Op, id int) (string, error) {
 	m := h.ops[id]
 	const insert = `INSERT INTO ledger (op_key, succeeded) VALUES ($1, $2)`
@@ -162,16 +172,29 @@ func (h *history) handle(ctx context.Context, op *once.Op, id int) (string, erro
 	if len(m.steps) == 0 {
 		h.maybeAbandon(m, "in a handler without steps")
 	}
+	var failed bool
+	var joined error
 	for i := range m.steps {
 		h.maybeAbandon(m, fmt.Sprint("before step ", i))
-		if _, err := once.Call(ctx, op, h.step(m, i)); err != nil {
-			if stuck, ok := errors.AsType[*once.StuckError](err); ok && stuck.Reason == once.ReasonKeyExpired {
-				m.expiredStep = m.steps[i].id
-			}
+		h.reach("going on after an error", failed)
+		effects := m.steps[i].effects
+		_, err := once.Call(ctx, op, h.step(m, i))
+		h.expect(!failed || m.steps[i].effects == effects, "%s: step %d took effect after another's error", m, i)
+		if err == nil {
+			continue
+		}
+		failed = true
+		if stuck, ok := errors.AsType[*once.StuckError](err); ok && stuck.Reason == once.ReasonKeyExpired {
+			m.expiredStep = m.steps[i].id
+		}
+		if m.onError == returnError {
 			return "", err
 		}
+		if m.onError == joinErrors || errors.As(err, new(*once.FinalError)) {
+			joined = errors.Join(joined, err)
+		}
 	}
-	return modelResult, nil
+	return modelResult, joined
 }
 
 func (h *history) maybeAbandon(m *modelOp, where string) {

@@ -42,6 +42,7 @@ func TestRandomHistories_KeepTheGuarantees(t *testing.T) {
 		"stuck as step_skipped", "stuck as key_expired after an effect", "consent after key_expired",
 		"Abandon with consent", "Abandon after an effect", "abandoned, then canceled", "abandoned, then stuck",
 		"Lookup finds an effect", "restore erases an attempt", "command refused for a stale snapshot",
+		"going on after an error",
 	} {
 		if reached[name] == 0 && reached["all histories"] >= 100 {
 			t.Errorf("no history reached %q", name)
@@ -187,8 +188,9 @@ func (h *history) enqueueNew() {
 		steps[i].id = fmt.Sprintf("step%d.", i)
 		steps[i].name = steps[i].id
 	}
+	m.onError = pick(h, "on error", returnError, joinErrors, ignoreErrors)
 	h.ops = append(h.ops, m)
-	h.t.Logf("%s: has the steps %v and is due in %s", m, steps, delay)
+	h.t.Logf("%s: has the steps %v, %s their errors and is due in %s", m, steps, m.onError, delay)
 	h.enqueue(m)
 }
 

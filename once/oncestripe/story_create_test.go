@@ -17,7 +17,7 @@ import (
 // customer and a transfer. It takes the same flags as TestStories_ChargeAtMostOnce.
 func TestStories_CreateAtMostOnce(t *testing.T) {
 	tellStories(t, func(t *rapid.T, f optest.Fixture) map[string]bool {
-		w := &creationWorld{world: newWorld(t, f)}
+		w := &creationWorld{world: newWorld(t, f), ignoresErrors: choose(t, false, true)}
 		w.client = newClient(w.sim, Config{Around: w.around})
 		storyKind.Handle(w.Client, w.handle)
 		w.Exec(backUp)
@@ -31,21 +31,28 @@ func TestStories_CreateAtMostOnce(t *testing.T) {
 	})
 }
 
-type creationWorld struct{ *world }
+type creationWorld struct {
+	*world
+	ignoresErrors bool // the handler goes on after any error, and claims to have succeeded
+}
 
 func (w *creationWorld) handle(ctx context.Context, op *once.Op, _ int) (string, error) {
 	customer, err := w.client.Create(ctx, op, customer)
-	if err != nil {
+	if err != nil && !w.ignoresErrors {
 		return "", err
 	}
 	_, err = w.client.Create(ctx, op, CreateParams{
 		Name: "item", APIVersion: version, Path: "/v1/invoiceitems", ListBy: "customer",
 		Params: Params{"customer": customer.ID, "amount": "900", "currency": "usd"},
 	})
-	if err != nil {
+	if err != nil && !w.ignoresErrors {
 		return "", err
 	}
+	w.reach("going on after an error", err != nil)
 	transfer, err := w.client.Create(ctx, op, transferOf(500))
+	if w.ignoresErrors {
+		return transfer.ID, nil
+	}
 	return transfer.ID, err
 }
 

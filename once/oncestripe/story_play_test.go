@@ -62,6 +62,7 @@ type world struct {
 	requests []*request
 	trouble  trouble // of the current run
 	previous once.Key
+	fellBack bool // a second provider has received a request
 	reached  map[string]bool
 	ending   []string // the money at Stripe, and the state of each operation
 }
@@ -112,7 +113,23 @@ func (w *world) handle(ctx context.Context, op *once.Op, n int) (_ string, err e
 			PaymentMethod: r.Card, ReturnURL: "https://example.com", ConfirmParams: r.Params,
 		})
 	}
+	if err == nil || errors.As(err, new(*once.FinalError)) {
+		return "", err
+	}
+	switch r.OnError {
+	case "ignore":
+		w.reached["ignoring an error"] = true
+		return "", nil
+	case "fall back":
+		w.reached["going on after an error"] = true
+		return once.Call(ctx, op, once.Step[string]{Name: "fallback", Send: w.sendFallback})
+	}
 	return "", err
+}
+
+func (w *world) sendFallback(context.Context, *once.CallInfo) (string, error) {
+	w.fellBack = true
+	return "", nil
 }
 
 var errCrash = errors.New("injected crash")
@@ -332,6 +349,7 @@ func (w *world) refunds() map[int]int {
 }
 
 func (w *world) checkAtMostOnce() {
+	require.False(w.t, w.fellBack, "a step was sent after another's error")
 	require.LessOrEqual(w.t, len(w.charges()), 1, "charged twice")
 	for _, count := range w.refunds() {
 		require.Equal(w.t, 1, count, "refunded twice")

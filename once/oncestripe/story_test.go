@@ -71,6 +71,7 @@ type storyStep struct {
 	Metadata map[string]string
 	Params   Params
 	Trouble  trouble
+	OnError  string // what the handler does with an error that is not final: "ignore", "fall back" or else return it
 }
 
 // trouble is what goes wrong in one run.
@@ -139,6 +140,7 @@ func drawStep(t *rapid.T) storyStep {
 	case "abandon", "retry":
 		step.Target = choose(t, 0, 0, 1, 2)
 	}
+	step.OnError = choose(t, "return", "ignore", "fall back")
 	return step
 }
 
