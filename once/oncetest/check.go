@@ -1,6 +1,7 @@
 package oncetest
 
 import (
+	"context"
 	"fmt"
 	"maps"
 	"slices"
@@ -26,6 +27,23 @@ type summary struct {
 
 // isMistake reports whether an operation is stuck because of its handler's code, which no operator can fix.
 func isMistake(reason once.Reason) bool { return strings.HasPrefix(string(reason), "invalid_") }
+
+const causeBlockedStep = `A step begins before the previous one has succeeded. See "Several steps" in the guide.`
+
+// noteBlocked is the client's Hooks.StepBlocked. A blocked step fails the subtest even if a retry sends it later,
+// because a step that the handler reaches only after an error, such as a notice, is never sent.
+func (e *Env) noteBlocked(_ context.Context, kind string, err error) {
+	e.blocked.CompareAndSwap(nil, new(fmt.Sprintf("in a %s operation, %v", kind, err)))
+}
+
+// checkBlocked fails a subtest in which a step was blocked.
+func (e *Env) checkBlocked() {
+	e.t.Helper()
+	if explanation := e.blocked.Load(); explanation != nil {
+		e.t.Errorf("oncetest: %s", *explanation)
+		e.trial.cause = causeBlockedStep
+	}
+}
 
 // check fails a subtest that has tested nothing, or that has ended differently from the first.
 func (e *Env) check() summary {

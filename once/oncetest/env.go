@@ -64,6 +64,7 @@ type Env struct {
 	beforeRestore  string // the timelines that the latest restore has replaced
 
 	effectsBeforeRestore []Effect
+	blocked              atomic.Pointer[string] // explains the first step that was blocked
 }
 
 // New returns an environment that is removed when the test ends.
@@ -86,7 +87,7 @@ func newEnv(t testing.TB, database *testdb.Database, s scenario) *Env {
 func (e *Env) newClient() {
 	e.Client = once.NewClient(e.Pool, &once.Config{
 		Concurrency: 1, Logger: slog.New(slog.NewTextHandler(e.t.Output(), nil)),
-		Hooks: once.Hooks{Fault: e.trial.hook},
+		Hooks: once.Hooks{Fault: e.trial.hook, StepBlocked: e.noteBlocked},
 	})
 }
 

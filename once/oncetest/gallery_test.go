@@ -209,6 +209,16 @@ var mistakesInState = []mistake{
 			return id, err
 		}
 	}},
+	{"loop that joins its errors", "drop POST payouts", "its own operation", func(s *service) {
+		s.handle = func(ctx context.Context, op *once.Op, _ payout) (_ string, all error) {
+			for _, name := range []string{"seller", "referrer"} {
+				_, err := once.Call(ctx, op, once.Step[string]{Name: name, Send: s.step.Send})
+				all = errors.Join(all, err)
+			}
+			return "", all
+		}
+		s.assert = func() {}
+	}},
 	{"request from a variable that Send sets", "drop POST notices", `request body is "" and 100`, func(s *service) {
 		s.handle = func(ctx context.Context, op *once.Op, _ payout) (string, error) {
 			var amount string

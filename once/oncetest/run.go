@@ -54,6 +54,8 @@ import (
 // The work may request syncs. Under Run, oncestripe's SyncAndWait does not delay a repeated request. A fault can make
 // it return an error, so assert on your copy after Do, and not on the page that has waited.
 //
+// A subtest fails if a step is blocked, as when a handler goes on after another step's error; see once.Call.
+//
 // If a fault makes an operation stuck, Run retries it as an operator would. It never retries one whose key has expired.
 // That is safe, so assert on your own tables if the operation must also finish.
 func Run(t *testing.T, test func(t *testing.T, env *Env)) {
@@ -65,6 +67,7 @@ func Run(t *testing.T, test func(t *testing.T, env *Env)) {
 		env := newEnv(t, newDatabase(t), s)
 		env.baseline, env.samples = baseline, samples
 		defer env.report()
+		defer env.checkBlocked() // also if an assertion stops the test, because this may be why
 		test(t, env)
 		env.settle()
 		return env.check()
