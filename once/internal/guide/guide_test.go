@@ -69,7 +69,7 @@ func TestGuide_FilesCompileAsOnePackage(t *testing.T) {
 
 func TestGuide_FragmentsAreInCompiledFiles(t *testing.T) {
 	compiled := normalize(read(t,
-		"fragments_test.go", "recipes_test.go", "../../example*_test.go", "../../*/example*_test.go",
+		"fragments_test.go", "recipes_test.go", "steps_test.go", "../../example*_test.go", "../../*/example*_test.go",
 		// These have the ORMs, on which this module must not depend.
 		"../../../examples/databasesql/*_test.go", "../../../examples/credits/*.go",
 	))
