@@ -4,8 +4,9 @@ import (
 	"context"
 )
 
-// EventRecordPrefix precedes a route's name in the kind of its records of Stripe's events. It is part of their keys,
-// and dates from when only the events that needed a retry were recorded.
+// EventRecordPrefix, followed by a route's name, is the kind of the operations in which package oncestripe records that
+// route's events. The word "retry" dates from when only events that needed a retry were recorded. The prefix cannot
+// change, because the kind is part of every operation's key.
 const EventRecordPrefix = "stripe-event-retry:"
 
 // ReasonConflictingEvent is oncestripe.ReasonConflictingEvent.

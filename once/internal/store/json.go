@@ -13,7 +13,7 @@ import (
 )
 
 // Canonical returns the RFC 8785 form of a JSON text, except that integers keep all of their digits. The standard
-// rounds those beyond 2^53, which would make distinct values equal.
+// rounds integers beyond 2^53, which would make distinct values equal.
 func Canonical(raw []byte) ([]byte, error) {
 	canonical := jsontext.Value(bytes.Clone(raw))
 	if err := canonical.Canonicalize(jsontext.CanonicalizeRawInts(false)); err != nil {
@@ -41,7 +41,7 @@ func hash(data []byte) string {
 
 var withoutNUL = strings.NewReplacer(`\\`, `\\`, `\u0000`, `\ufffd`)
 
-// Marshal encodes v for a jsonb column. That cannot store NUL, so NUL becomes U+FFFD, as invalid UTF-8 does.
+// Marshal encodes v for a jsonb column. jsonb cannot store NUL, so NUL becomes U+FFFD, as invalid UTF-8 does.
 func Marshal(v any) (json.RawMessage, error) {
 	encoded, err := json.Marshal(v)
 	return json.RawMessage(withoutNUL.Replace(strings.ToValidUTF8(string(encoded), "\uFFFD"))), err

@@ -30,8 +30,13 @@ func Poll[T any](ctx context.Context, check func() (_ T, done bool, _ error)) (T
 	}
 }
 
-// transientCodes holds prefixes of SQLSTATEs: a connection failure, a conflict with another transaction or with
-// recovery, a lack of resources, a lock timeout, and a canceled statement, a terminated session or a restart.
+// transientCodes holds the SQLSTATE prefixes of errors that can go away by themselves:
+//
+//   - 08: the connection has failed.
+//   - 40: the statement conflicts with another transaction, or with recovery.
+//   - 53: the server lacks resources.
+//   - 55P03: a lock was not granted in time.
+//   - 57: the statement was canceled, the session was terminated, or the server is restarting.
 var transientCodes = []string{"08", "40", "53", "55P03", "57"}
 
 // isTransient reports whether a read that has failed with err may succeed later without anyone's help.

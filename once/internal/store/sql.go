@@ -11,7 +11,7 @@ import (
 )
 
 // Columns selects a once.Operation. Statements name their columns, because a prepared SELECT * fails when a later
-// release adds one.
+// release adds a column.
 const Columns = `op_key, kind, identity, subject_type, subject_id, params, fingerprint, state, due_at, fence,
 	coalesce(deadline_at, created_at + interval '30 minutes') AS deadline_at,
 	coalesce(owner, '') AS owner, coalesce(reason, '') AS reason, coalesce(error, '') AS error, outcome_unknown,
@@ -20,8 +20,9 @@ const Columns = `op_key, kind, identity, subject_type, subject_id, params, finge
 	created_at, updated_at, claimed_at, first_sent_at, finished_at, expires_at,
 	coalesce(location, '') AS location, coalesce(traceparent, '') AS traceparent`
 
-// CountExpiredLease has the assignments for an UPDATE that may end an expired lease, whose holder may have reached the
-// provider. They change nothing unless the operation is running.
+// CountExpiredLease is part of the SET clause of an UPDATE that may end an expired lease. The lease's holder may have
+// reached the provider, so the assignments count an attempt and make the outcome unknown. They change nothing unless
+// the operation is running. The UPDATE must itself check that the lease has expired.
 const CountExpiredLease = `outcome_unknown = outcome_unknown OR state = 'running',
 	attempts = attempts + (state = 'running')::int,
 	expirations = expirations + (state = 'running')::int,
@@ -40,7 +41,7 @@ const NeedsAttention = `(CASE state WHEN 'done' THEN NULL WHEN 'stuck' THEN '-in
 // Meter delegates to the global provider.
 var Meter = otel.Meter("once")
 
-// NewCounter defines a counter. Its name is a constant, so it is valid.
+// NewCounter defines a counter. It ignores the error for an invalid name, because every caller passes a constant.
 func NewCounter(name, help string) metric.Int64Counter {
 	counter, _ := Meter.Int64Counter(name, metric.WithDescription(help))
 	return counter
@@ -48,8 +49,8 @@ func NewCounter(name, help string) metric.Int64Counter {
 
 var replays = NewCounter("replays", "Duplicates served from a stored result.")
 
-// RecordReplay counts a duplicate of a finished operation. It does nothing for any other operation, or for one that
-// stays locked for LockWait: the count is not worth failing the duplicate.
+// RecordReplay counts a duplicate of a finished operation. It stores nothing if the operation is unfinished. If the
+// operation stays locked for LockWait, it gives up without an error: the count is not worth failing the duplicate.
 func RecordReplay[K ~string](ctx context.Context, db DB, key K, source, requestID string) error {
 	_, err := RetryLocked(ctx, LockWait, func() (locked bool, err error) {
 		if err = db.QueryRow(ctx, replaySQL, key, source, requestID).Scan(&locked); locked {
@@ -64,7 +65,7 @@ func RecordReplay[K ~string](ctx context.Context, db DB, key K, source, requestI
 	return nil
 }
 
-// replaySQL returns whether it has skipped the operation because that is locked.
+// replaySQL counts a replay of the operation $1. It returns true if another transaction's lock kept it from doing so.
 const replaySQL = `
 	WITH replayed AS (
 		UPDATE /* schema */operations

@@ -27,8 +27,8 @@ type Schema string
 // placeholder precedes each table name in the library's statements. It is a comment, so they run in psql as written.
 const placeholder = "/* schema */"
 
-// Qualify puts the schema in place of a statement's placeholders. Unlike search_path, that works behind a transaction
-// pooler and leaves the caller's transaction alone.
+// Qualify puts the schema in place of a statement's placeholders. Setting search_path instead would not work behind a
+// transaction pooler, and would affect the caller's own statements in the same transaction.
 func (s Schema) Qualify(sql string) string {
 	if s == "" {
 		return sql

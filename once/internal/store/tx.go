@@ -10,7 +10,8 @@ import (
 
 // ManagedTx is a transaction that the library lends to a function and then commits itself.
 //
-// Rollback is left as it is. It closes the transaction, so no result can commit without the function's changes.
+// Rollback needs no guard. It closes the transaction, so the result cannot commit after the function's changes have
+// been rolled back.
 type ManagedTx struct{ pgx.Tx }
 
 // Commit refuses, because the changes would commit without their result and be repeated by a retry. It also logs the
