@@ -18,10 +18,10 @@ type AttentionGroup struct {
 	Reason    once.Reason `json:"reason"` // empty if they have never waited
 	Stuck     bool        `json:"stuck"`  // otherwise they are past their deadline and still being retried
 	Count     int64       `json:"count"`
-	Oldest    time.Time   `json:"oldest"` // creation time
+	Oldest    time.Time   `json:"oldest"` // when the oldest operation was created
 	OldestKey once.Key    `json:"oldest_key"`
-	Error     string      `json:"error"`     // the most recent one, if any
-	Unclaimed bool        `json:"unclaimed"` // one was never claimed, or has been due for over a minute
+	Error     string      `json:"error"`     // the group's most recent error, if any
+	Unclaimed bool        `json:"unclaimed"` // some operation was never claimed, or has been due for over a minute
 
 	NeedsConsent bool `json:"needs_consent"` // all of them are stuck with Operation.NeedsConsent
 }

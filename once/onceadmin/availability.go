@@ -16,8 +16,8 @@ var (
 	// ErrUnknownParams means that the operation is waiting for a worker that knows all of its parameters.
 	ErrUnknownParams = errors.New("the handler lacks a field of the operation's parameters; it runs within a minute " +
 		"of a deployment that has the field")
-	// ErrNeedsConsent means that the command cannot do what it says without a new [Consent]: it was given none, or one
-	// that is out of date. The error's message says which.
+	// ErrNeedsConsent means that the command needs a [Consent], and the consent is missing or out of date. The error's
+	// message says which.
 	ErrNeedsConsent = errors.New("an earlier request may have taken effect, so the command needs consent; " +
 		"check at the provider first")
 	// ErrLocked means that another transaction has kept the operation locked for two seconds.
@@ -26,9 +26,9 @@ var (
 
 // Verdict says whether a command applies to an operation.
 type Verdict struct {
-	Err            error // why it does not, or nil
-	NeedsConsent   bool  // it is refused without a Consent
-	AcceptsConsent bool  // otherwise it is refused with one
+	Err            error // why the command does not apply, or nil if it does
+	NeedsConsent   bool  // the command is refused without a Consent
+	AcceptsConsent bool  // the command may be given a Consent; if false, passing a Consent is an error
 	// ConsentToken identifies the operation's version and the time at which it is shown. See [Consent.Token].
 	ConsentToken string
 }
@@ -56,11 +56,12 @@ func Available(op once.Operation, now time.Time) Availability {
 	switch op.Reason {
 	case once.ReasonAbandoned: // a retry only withdraws the Abandon
 		retry.NeedsConsent, retry.AcceptsConsent = false, false
-	case once.ReasonStepSkipped: // without consent, it goes on only if the handler reaches the step again
+	case once.ReasonStepSkipped: // a plain retry is safe: if the step is still skipped, the operation is stuck again
 		retry.NeedsConsent = false
 	}
 	resume := run
-	if stuck && op.Reason == store.ReasonConflictingEvent { // its handler takes a run for an operator's decision
+	if stuck && op.Reason == store.ReasonConflictingEvent {
+		// The event's handler would take the run for an operator's decision to retry, which nobody has made.
 		resume = refuse(ErrStateChanged, "it needs a decision, so retry or abandon it")
 	}
 	abandonStuck := stuck && op.CancelRequested

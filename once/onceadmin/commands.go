@@ -55,8 +55,8 @@ type RescheduleParams struct {
 	Within                 time.Duration // retries are spread randomly over this period
 }
 
-// Reschedule moves the retries of waiting operations forward, for example when a provider has recovered. Unlike
-// [Commands.Retry], it applies to many operations, spreads them out, and leaves stuck ones alone.
+// Reschedule makes waiting operations retry sooner, for example when a provider has recovered. Unlike [Commands.Retry],
+// it applies to many operations, spreads their retries out, and leaves stuck operations alone.
 //
 // It returns the number of operations changed. An operation whose RunAt has yet to come is never changed.
 func (c Commands) Reschedule(ctx context.Context, p RescheduleParams) (int, error) {
@@ -82,7 +82,7 @@ func (c Commands) Reschedule(ctx context.Context, p RescheduleParams) (int, erro
 
 // PurgeExpired purges up to limit operations that finished more than age ago and whose TTL has ended, and returns
 // their number. An operation with a Location loses its parameters and result, but remains to keep its key bound.
-// Any other is deleted with its timeline.
+// An operation without a Location is deleted with its timeline.
 func (c Commands) PurgeExpired(ctx context.Context, age time.Duration, limit int) (n int, err error) {
 	const noParams = "{}"
 	fingerprint, _ := store.Fingerprint([]byte(noParams))
@@ -111,9 +111,12 @@ func (c Commands) PurgeExpired(ctx context.Context, age time.Duration, limit int
 	return n, nil
 }
 
-// Purge deletes up to limit operations of a kind that finished more than age ago, with their timelines, and
-// returns the number deleted. A later duplicate runs again, so age must exceed the time in which one can arrive.
-// It keeps operations with a Location. For a kind that has them, use PurgeExpired, which does not rescan them.
+// Purge deletes up to limit operations of a kind that finished more than age ago, with their timelines, and returns the
+// number deleted. A duplicate of a deleted operation runs again, so age must exceed the time in which duplicates can
+// arrive.
+//
+// Purge keeps operations that have a Location, and has to read past them on every call. For a kind with locations, use
+// [Commands.PurgeExpired].
 func (c Commands) Purge(ctx context.Context, kind string, age time.Duration, limit int) (int, error) {
 	tag, err := c.db.Exec(ctx, `
 		WITH purged AS (

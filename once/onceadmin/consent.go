@@ -7,14 +7,21 @@ import (
 	"once/internal/store"
 )
 
+// See "Abandon and consent" in once/DESIGN.md for how a worker uses consent.
+
 // Consent is an operator's statement, after checking at the provider, that no earlier request of an operation has taken
-// effect or still can. If that is false, a retry can repeat the effect, and a canceled operation can still have it.
+// effect or still can. If the statement is wrong, Retry can repeat the effect, and Abandon can cancel an operation
+// whose effect happens anyway.
 //
-// Consent dates from when the operator was shown the operation. It is refused if the operation has run or changed
-// since then, or after 20 hours, because a restore may have erased a later request whose key is about to expire.
+// Consent dates from when the operator was shown the operation, and covers only the requests sent before then. It is
+// therefore refused if the operation has run or changed since.
 //
-// Consent ends with the next command, or when the operation becomes stuck again. Consent to send a request under an
-// idempotency key also expires with that key's window. A handler that can look the effect up still does.
+// Consent is also refused after 20 hours. A database restore can erase a later run, so that the operation looks
+// unchanged. Repeating that run's request is safe only while the provider remembers its idempotency key.
+//
+// Consent ends with the next command, or when the operation becomes stuck again. Consent to send a request also ends
+// when a key first used at that time could be about to expire; see once.Step.KeyLifetime. Even with consent, a handler
+// that can look the effect up does so first.
 type Consent struct {
 	By string // the operator's name, which is stored on the timeline; required
 	// Token is the [Verdict.ConsentToken] from when the operator was shown the operation; required. Carry it through
@@ -22,7 +29,7 @@ type Consent struct {
 	Token string
 }
 
-// consentLifetime is the default key window.
+// consentLifetime is how long the library relies on an idempotency key by default: 24 hours, less a safety margin.
 const consentLifetime = 20 * time.Hour
 
 func (c *Consent) name() string {
@@ -40,8 +47,8 @@ func (c *Consent) time() *time.Time {
 	return &token.shownAt
 }
 
-// consentToken says when an operation was shown, and which version of it. The fencing token cannot serve as the
-// version, because it is issued again after a restore.
+// consentToken says when an operation was shown to an operator. It uses the operation's UpdatedAt to identify the
+// version that was shown. The fencing token would not do, because a restore rewinds it and later runs reuse its values.
 type consentToken struct{ shownAt, updatedAt time.Time }
 
 func (t consentToken) String() string {

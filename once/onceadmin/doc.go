@@ -3,9 +3,9 @@
 //
 // # Finding what needs attention
 //
-// An operation needs attention if it is stuck, or unfinished past its deadline. [Queries.Attention] summarizes those,
-// and [Queries.List] returns them. [Queries.Timeline] shows what has happened to one. For joins and reports, query the
-// view once_operations, which package oncemigrate describes.
+// An operation needs attention if it is stuck, or unfinished past its deadline. [Queries.Attention] summarizes these
+// operations, and [Queries.List] returns them. [Queries.Timeline] shows an operation's history. For joins and reports,
+// query the view once_operations, which package oncemigrate describes.
 //
 // # Retry, abandon or resolve
 //
@@ -24,22 +24,25 @@
 // # Consent
 //
 // Sometimes only a person can find out whether a request has taken effect: its response was lost, for example, and the
-// handler has no Lookup. A retry could then repeat the effect, and an abandoned operation could still have it. Both
-// commands therefore need a [Consent], which is stored with the operator's name.
+// step has no Lookup. Retry could then repeat the effect, and Abandon could cancel an operation whose effect happens
+// anyway. Both commands then need a [Consent]: the operator's statement that they have checked. It is stored with their
+// name.
 //
 // Show the operation to the operator, and put its [Verdict.ConsentToken] in the form. The operator checks at the
 // provider that no earlier request has taken effect, or still can. Then pass the submitted token as [Consent.Token].
 // In a shell, "once show" prints the token, and "--consent" takes it.
 //
-// That check covers only the requests that came before it. The token is therefore refused if the operation has run or
-// changed since it was shown, or after 20 hours. Show the operation again, and check again. With a shorter KeyWindow
-// or KeyLifetime, consent to send ends sooner, and the operation becomes stuck again.
+// The operator's check covers only the requests that came before it. The token is therefore refused if the operation
+// has run or changed since it was shown, or after 20 hours. Show the operation again, and check again.
+//
+// If you have shortened once.Step.KeyLifetime or oncestripe's KeyWindow, consent to send a request ends sooner. An
+// operation that still needs to send then becomes stuck again.
 //
 // # Retention
 //
 // A finished operation is what makes a duplicate harmless, so it is kept until you purge it. [Commands.PurgeExpired]
-// purges those whose TTL has ended, such as the responses of package oncehttp. [Commands.Purge] deletes those of one
-// kind by age.
+// purges operations whose TTL has ended, such as the responses of package oncehttp. [Commands.Purge] deletes the
+// operations of one kind by age.
 //
 // # Erasing personal data
 //

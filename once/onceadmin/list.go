@@ -32,8 +32,9 @@ const broadFilters = `(@kind = '' OR kind = @kind)
 	AND (@outcome = '' OR outcome = @outcome)
 	AND (NOT @unfinished OR state <> 'done')`
 
-// listSQL must be planned with its arguments, so that PostgreSQL drops the unused conditions and chooses an index. If
-// there is a narrow condition, IS TRUE hides the indexes of the broad ones.
+// listSQL must be planned with its arguments, so that PostgreSQL drops the unused conditions and chooses an index. The
+// argument @narrow means that the filter has a condition that few operations satisfy, such as a key. That condition's
+// index is the best choice, so IS TRUE then keeps the planner from using an index for broadFilters.
 const listSQL = `
 	SELECT ` + store.Columns + `
 	FROM /* schema */operations

@@ -12,14 +12,16 @@ import (
 	"once/internal/store"
 )
 
+// See "Abandon and consent" in once/DESIGN.md for how a worker carries out these commands.
+
 // Retry makes op due immediately, with the same key and parameters. The sweeper then delivers it. If op has been
-// abandoned, Retry withdraws that, and op waits again if its RunAt has yet to come.
+// abandoned, Retry withdraws the Abandon. If such an operation's RunAt has yet to come, it goes back to waiting.
 //
-// With consent, the handler sends its request although an earlier one is unconfirmed. Pass nil unless [Available] asks
-// for it.
+// With consent, the handler sends its request although the outcome of an earlier request is unknown. Pass nil unless
+// [Available] says that Retry accepts consent.
 //
-// Retry returns once.ErrNotDue for any other operation before its RunAt, and ErrNeedsConsent, ErrUnknownParams,
-// ErrStateChanged, ErrLocked or once.ErrNotFound.
+// Retry returns once.ErrNotDue before op's RunAt, unless op has been abandoned. It can also return ErrNeedsConsent,
+// ErrUnknownParams, ErrStateChanged, ErrLocked or once.ErrNotFound.
 func (c Commands) Retry(ctx context.Context, op once.Operation, consent *Consent) error {
 	allow := func(a Availability) error { return a.Retry.Check(consent) }
 	return c.command(ctx, "retrying", op, allow, runAgainSQL, consent.name(), consent.time(), false)
@@ -35,7 +37,8 @@ func (c Commands) Resume(ctx context.Context, op once.Operation) error {
 	return c.command(ctx, "resuming", op, allow, runAgainSQL, "", nil, op.CancelRequested)
 }
 
-// runAgainSQL ends an expired lease as the sweeper would. $7 is whether the operation stays abandoned.
+// runAgainSQL implements Retry and Resume. $5 and $6 are the operator's name and the time of their consent, if any. $7
+// is whether the operation stays abandoned. An expired lease is counted as the sweeper would count it.
 const runAgainSQL = `
 	WITH changed AS (
 		UPDATE /* schema */operations
@@ -57,7 +60,8 @@ const runAgainSQL = `
 const unchanged = `op_key = (SELECT op_key FROM /* schema */operations WHERE op_key = $1 FOR NO KEY UPDATE SKIP LOCKED)
 			AND (fence = $2 AND state = $3 AND cancel_requested = $4) IS TRUE`
 
-// recordConsent completes a statement. It adds the consent of the operator $5, if any, to the timeline.
+// recordConsent ends a statement whose WITH clause defines "changed". If $5 names an operator, it adds their consent to
+// the timeline.
 const recordConsent = `, consent AS (
 		INSERT INTO /* schema */operation_events (op_key, type, fence, source, detail)
 		SELECT op_key, 'operator_action', fence, 'operator', jsonb_build_object(
@@ -71,8 +75,9 @@ const recordConsent = `, consent AS (
 // about a second. The record of a Stripe event needs no worker, and is canceled at once unless it is running.
 //
 // Once op has been due, our own records cannot show that its effect has not happened, because a database restore may
-// have erased an attempt. The handler therefore asks the provider, through once.Call or an adapter. The operation is
-// canceled, or succeeds if the effect has already happened, or is stuck if that cannot be known.
+// have erased an attempt. The handler therefore asks the provider, through once.Call or an adapter. If nothing has
+// happened, the operation is canceled. If the effect has happened, it succeeds. If the provider cannot say, or only
+// some steps have happened, it becomes stuck.
 //
 // With consent, the operator's word takes the place of an answer that the provider cannot give. Pass nil unless
 // [Available] accepts it.
@@ -80,7 +85,8 @@ const recordConsent = `, consent AS (
 // Abandon returns ErrNeedsConsent, ErrStateChanged, ErrLocked or once.ErrNotFound.
 func (c Commands) Abandon(ctx context.Context, op once.Operation, consent *Consent) error {
 	allow := func(a Availability) error { return a.Abandon.Check(consent) }
-	// An event's record has no provider to ask, and no process may have its route any more.
+	// The record of a Stripe event has no provider to ask, so cancel it here. If its route has been removed, no worker
+	// has a handler for it, and a request to abandon it would wait forever.
 	if strings.HasPrefix(op.Kind, store.EventRecordPrefix) && op.State != once.Running {
 		return c.command(ctx, "abandoning", op, allow, resolveSQL,
 			once.Canceled, "null", "abandoned by an operator", "")
@@ -154,8 +160,9 @@ func (r Resolution) encodeResult() ([]byte, error) {
 	return result, err
 }
 
-// command runs an operator's command, unless op has changed or allow returns an error. sql takes the arguments of
-// unchanged, and then args. It must affect no row if the operation is locked or has changed.
+// command runs an operator's command, unless op has changed or allow returns an error. The statement sql receives op's
+// key, fencing token, state and CancelRequested as $1 to $4, followed by args. It must affect no row if the operation
+// is locked or has changed; the SQL condition named unchanged ensures this.
 func (c Commands) command(
 	ctx context.Context, action string, op once.Operation, allow func(Availability) error, sql string, args ...any,
 ) error {

@@ -29,9 +29,11 @@ type RewriteParams struct {
 // Rewrite changes what is stored about an operation, for example to redact a person's name. It cannot change the
 // identity or the subject, so keep personal data out of them.
 //
-// With Params or Result, Rewrite returns ErrStateChanged and changes nothing unless the operation exists, is done, has
-// not been purged and matches any OldResult. A Pattern that matches nothing is not an error. It is applied by a second
-// statement, so use a transaction to combine it with the others.
+// Params and Result apply only to a finished operation whose result has not been purged. If OldResult is set, the
+// stored result must also match it. Otherwise Rewrite returns ErrStateChanged and changes nothing.
+//
+// A Pattern that matches nothing is not an error. Pattern is applied by a second statement, so use a transaction if it
+// must commit together with Params or Result.
 func (c Commands) Rewrite(ctx context.Context, key once.Key, p RewriteParams) error {
 	if p.Params != nil || p.Result != nil {
 		if err := c.replaceValues(ctx, key, p); err != nil {
@@ -47,7 +49,8 @@ func (c Commands) Rewrite(ctx context.Context, key once.Key, p RewriteParams) er
 	return nil
 }
 
-// replaceTextSQL leaves the reason of any event other than an operator's action, because that is a code.
+// replaceTextSQL redacts errors, and the reasons that operators have given for their actions. In other events, "reason"
+// is a once.Reason code, which must stay as it is.
 const replaceTextSQL = `
 	WITH operation AS (
 		UPDATE /* schema */operations
