@@ -8,7 +8,7 @@
 // its Config, so list each of them there.
 //
 // Keep running the sweeper, because it delivers the retries. A job only delivers an operation. Everything else is in
-// the operation's row, so a duplicate job is harmless and the sweeper replaces a lost one.
+// the operation's row, so a duplicate job is harmless and the sweeper replaces a lost job.
 //
 // # Setup
 //

@@ -45,7 +45,8 @@ type Worker struct {
 // NewWorker returns a Worker for the handlers of client.
 func NewWorker(client *once.Client) *Worker { return &Worker{client: client} }
 
-// Timeout implements river.Worker. It is a backstop that leaves time to record that the kind's own timeout has passed.
+// Timeout implements river.Worker. It is 30 seconds longer than the kind's timeout, so that a run that times out can
+// record its error before River cancels the job.
 func (w *Worker) Timeout(job *river.Job[Args]) time.Duration {
 	return w.client.Timeout(job.Args.OpKind) + 30*time.Second
 }
@@ -88,8 +89,9 @@ func (q Queue) DeliverTx(ctx context.Context, tx pgx.Tx, deliveries []once.Deliv
 			opts.Priority = priorityRecovery
 		}
 
-		// Recovery jobs skip the backlog, so an earlier one must have been lost. Any other job is probably still queued
-		// if the backlog is about as old, and a duplicate would add load.
+		// The operation may have an earlier job that no worker has claimed. If the queue's oldest job is about as old
+		// or older, the earlier job is probably still queued, and a second job would only add load. This does not apply
+		// to a recovery job, which skips the backlog: if it has not run by now, it is presumed lost.
 		if !d.Recovery && d.Unclaimed > 0 {
 			if _, ok := latency[opts.Queue]; !ok {
 				if latency[opts.Queue], err = q.latency(ctx, tx, opts.Queue); err != nil {
