@@ -6,8 +6,21 @@ import (
 	"fmt"
 )
 
-// An abandoned operation's handler still runs, because only its steps can ask the provider whether the effect has
-// happened, and because it registers the OnFailure changes. The functions here keep that run from having an effect.
+// This file decides how an operation ends after an operator has abandoned it, which sets CancelRequested. See "Abandon
+// and consent" in once/DESIGN.md.
+//
+// The operation cannot simply be marked canceled. Its effect may have happened, even if our records show no request,
+// because a database restore can erase them. So the handler runs again: its steps ask the provider instead of sending,
+// and it registers its OnFailure changes. The functions here keep three rules for that run:
+//
+//   - The run causes no effect, whether through a request or through OnCommit.
+//   - The operation succeeds only if its effect has already happened.
+//   - The library cancels the operation only if there is no sign of an effect, or of a request that could still take
+//     effect. Where the provider cannot settle this, an operator can give consent: a statement that they have checked,
+//     and that no request has taken effect or still can.
+//
+// If neither outcome would be true, the operation becomes stuck. Step.abandon decides for one step. Once the handler
+// has returned, abandonedSuccess checks a success and whenAbandoned checks an error.
 
 // Names of checkpoint values.
 const (
@@ -17,78 +30,118 @@ const (
 
 var errAbandoned = errors.New("abandoned by an operator")
 
-// neverDue reports whether the operation's RunAt has yet to come. Its effect then cannot have happened, whatever a
-// restore has erased. Only an abandoned operation is claimed that early.
+// neverDue reports whether the operation was abandoned and claimed before its RunAt. No run can send before that time,
+// so the effect cannot have happened, whatever a restore has erased. There is no need to ask the provider.
 func (op *Op) neverDue() bool { return op.CancelRequested && op.Age() < 0 }
 
-// notePause stores how many steps had finished when the handler chose to wait or stop. What it does after such a pause
-// is more than recording their effect, so it must not happen once the operation is abandoned.
+// notePause stores how many steps had finished when the run paused, that is, ended by snoozing or becoming stuck.
+//
+// Suppose that a handler sends a warning, snoozes for a week, and then closes the account in OnCommit. An operator
+// abandons the operation during that week. The next run gets the warning's result from the checkpoint, and may return
+// success. Without the stored count, abandonedSuccess would take OnCommit for the record of the warning, and let it
+// close the account.
 func (op *Op) notePause(cause error) {
+	// A provider's reference is a sign of an effect even without a step. The exception is an unfinished adapter, which
+	// sets the reference early and decides for itself what has happened.
 	hasReference := !op.accepted && cmp.Or(op.providerRef, op.ProviderRef) != ""
 	if _, chosen := errors.AsType[decision](cause); chosen && (len(op.steps) > 0 || hasReference) {
 		op.store(pausedAfterName, len(op.steps))
 	}
 }
 
-// hasEffect reports whether this run or an earlier one has seen part of the effect happen.
+// hasEffect reports whether this run or an earlier one has seen part of the effect happen. A provider's reference
+// counts as an effect. So does a checkpoint value that cannot be decoded, because a wrong "no" could cancel an
+// operation whose effect has happened.
 func (op *Op) hasEffect() (stored bool) {
 	return op.load(effectName, &stored) != nil || stored || len(op.steps) > 0 ||
 		cmp.Or(op.providerRef, op.ProviderRef) != ""
 }
 
-// abandonedSuccess returns nil if the success of an abandoned operation's handler stands for an external effect.
-// Otherwise the success would cause the effect, through OnCommit, so it returns the error that replaces it.
+// abandonedSuccess checks the success of an abandoned operation's handler, just before the OnCommit changes run. It
+// returns nil if the changes only record an effect that has happened at a provider. Otherwise the changes would
+// themselves be the effect that the operator has called off, so it returns an error to replace the success.
 func (op *Op) abandonedSuccess() error {
 	pausedAfter := -1
 	if err := op.load(pausedAfterName, &pausedAfter); err != nil {
 		return err
 	}
+	// Attempts counts the runs that called the provider, plus every expired lease. A run whose lease expired can have
+	// sent a step only if it left a checkpoint, because a step is recorded before it is sent.
 	expired := op.Expirations
 	earlierRunSent := op.Attempts > expired || expired > 0 && op.Checkpoint != nil
 	switch {
 	case op.neverDue():
+		// Nothing can have been sent, and the OnCommit changes must not run before RunAt.
 		return Cancel(errAbandoned)
 	case len(op.steps) <= pausedAfter:
+		// The handler paused after an effect, and has finished no further step since. See notePause.
 		return errPartlyDone
 	case len(op.steps) > 0, op.tracked, op.accepted, op.ProviderRef != "":
+		// The success rests on a provider's answer: a step has a result, a request went out before the run saw the
+		// Abandon, an adapter vouches for the effect, or the provider's reference is stored.
 		return nil
 	case earlierRunSent:
+		// This run has succeeded without asking the provider what became of an earlier run's request.
 		return op.cannotAsk()
 	}
+	// There is no sign of any request, so the OnCommit changes would be the whole effect.
 	return Cancel(errAbandoned)
 }
 
-// whenAbandoned replaces the error of an abandoned operation's handler.
+// whenAbandoned takes the error of an abandoned operation's handler, and returns the error that the run ends with. The
+// order of the cases matters: each assumes that the cases above it do not apply.
 func (op *Op) whenAbandoned(cause error) error {
 	final, isFinal := decide[*FinalError](cause)
 	_, stuck := decide[*StuckError](cause)
 	_, snoozed := decide[*SnoozeError](cause)
 	switch {
 	case isFinal && final.Outcome == Canceled && len(op.steps) > 0:
+		// "Canceled" would say that nothing has happened, but a step has. An adapter that cancels a later step, for
+		// example, knows only about its own request.
 		return errPartlyDone
 	case isFinal:
+		// The handler or a step has a definite outcome, which ends the operation as the operator has asked.
 		return cause
-	case op.accepted && !stuck: // it may be recording the request at its provider, which no restore can erase
+	case op.accepted && !stuck:
+		// An adapter is carrying out the Abandon, and needs another run. This comes before the next case because even
+		// an operation that was never due may have to record its cancellation at the provider. Without that record, a
+		// restore could erase the Abandon and revive the operation.
 		return cause
 	case op.neverDue():
+		// Nothing can have been sent, so the handler's error does not matter.
 		return Cancel(errAbandoned)
-	case op.accepted, op.inStep: // the adapter or the step has decided
+	case op.accepted, op.inStep:
+		// The error comes from an adapter or a step, which takes the Abandon into account. For example, a lookup has
+		// timed out and must be retried, or the step is asking for consent.
 		return cause
-	case !op.lease.abandoned: // the request came during this run, so the next one starts at once
+	case !op.lease.abandoned:
+		// The Abandon arrived during this run, so the handler has not had a whole run in which to ask the provider.
+		// releaseSQL makes the operation due again at once, and the next run decides.
 		return cause
-	case (stuck || snoozed) && op.ConsentedAt != nil && op.handled && !op.hasEffect(): // it will never reach a step
+	case (stuck || snoozed) && op.ConsentedAt != nil && op.handled && !op.hasEffect():
+		// The handler stops on purpose before its first step, so more runs would not ask the provider either. The
+		// operator's consent answers instead. The handler must have been called: if its parameters could not be
+		// decoded, for example, canceling would skip its OnFailure changes.
 		return Cancel(errAbandoned)
 	case stuck:
+		// An operator has to look anyway, and the original error tells them why.
 		return cause
 	case len(op.steps) > 0:
+		// A step has had its effect, and the handler wants another run to do more.
 		return errPartlyDone
 	}
+	// The handler has snoozed or failed before any step, so nobody has asked the provider. Retrying could go on forever
+	// while the operator believes that the operation has been called off.
 	return &StuckError{Reason: ReasonAbandoned, OutcomeUnknown: !snoozed, Err: fmt.Errorf(
 		"abandoned, but the handler stopped before it asked the provider; abandon it again or resolve it: %w", cause)}
 }
 
-// abandon returns the error for a step of an abandoned operation whose effect has not been found. A lookup shows that
-// it has not happened yet, but an earlier request can still take effect, as after a 500.
+// abandon returns the error that a step of an abandoned operation returns instead of sending. Either the step has no
+// Lookup, or its Lookup has found nothing. recorded means that the checkpoint shows an earlier request of this step.
+//
+// An empty lookup shows only that the effect has not happened yet. A request that timed out or got a 500 can still take
+// effect later. So the lookup is enough to cancel only if there is no sign of such a request, or of an earlier step's
+// effect.
 func (s Step[T]) abandon(op *Op, recorded bool) error {
 	if s.Lookup == nil || recorded || op.OutcomeUnknown || op.hasEffect() {
 		return op.cannotAsk()
@@ -96,8 +149,12 @@ func (s Step[T]) abandon(op *Op, recorded bool) error {
 	return Cancel(errAbandoned)
 }
 
-// lookupFailed returns err, unless the provider has refused to say whether an abandoned operation has had its effect,
-// and an operator has answered in its place.
+// lookupFailed returns the error for a step whose lookup has returned err, which may be nil. Normally the result is
+// err.
+//
+// A StuckError means that retrying the lookup will not help, as when we have lost access to the account. Such an
+// operation could never be canceled. So if an operator has abandoned it with consent, the consent replaces the
+// provider's answer.
 func (op *Op) lookupFailed(err error) error {
 	if _, refused := decide[*StuckError](err); refused && op.CancelRequested && op.ConsentedAt != nil {
 		return op.cannotAsk()
@@ -105,7 +162,9 @@ func (op *Op) lookupFailed(err error) error {
 	return err
 }
 
-// cannotAsk returns the error for an abandoned operation whose provider has not said that nothing happened.
+// cannotAsk returns the error for an abandoned operation when the provider cannot rule out an effect. It cancels the
+// operation if an operator has given consent, and otherwise asks for consent. Consent cannot overrule an effect that a
+// run has seen.
 func (op *Op) cannotAsk() error {
 	switch {
 	case op.hasEffect():
@@ -118,5 +177,7 @@ func (op *Op) cannotAsk() error {
 			"abandon it with consent, resolve it or retry it")}
 }
 
+// errPartlyDone stops an abandoned operation that has had part of its effect. Neither "succeeded" nor "canceled" would
+// be true, so an operator must decide.
 var errPartlyDone = &StuckError{Reason: ReasonAbandoned, Err: errors.New(
 	"abandoned, but an earlier step has happened; resolve it, or retry it to continue")}

@@ -2,6 +2,8 @@ package once
 
 import "context"
 
+// See "Steps" and "Abandon and consent" in once/DESIGN.md for the rules that an adapter must keep.
+
 // Adapter has the methods of an [Op] that can defeat its safeguards. Get one from [Op.Adapter].
 type Adapter struct{ op *Op }
 
@@ -17,9 +19,12 @@ func (a Adapter) Client() *Client { return a.op.client }
 // Track runs fn, which sends one request to a provider, and returns fn's error. Unlike [Call], it does nothing to keep
 // the request from being repeated.
 //
-// The CallInfo that fn returns is added to the timeline with the next write, and makes the outcome unknown if it is
-// Lost. Track returns an error without calling fn if the lease is lost. It also does so if the operation is abandoned,
-// unless the caller has taken that over with [Adapter.RunStep] or [Adapter.AcceptAbandon].
+// The CallInfo that fn returns is added to the timeline with the next write. If its Lost field is set, the operation's
+// outcome becomes unknown.
+//
+// Track returns an error without calling fn if the lease is lost or the operation is abandoned. Inside
+// [Adapter.RunStep] and after [Adapter.AcceptAbandon], it does call fn for an abandoned operation, so that the adapter
+// can ask the provider what has happened.
 func (a Adapter) Track(ctx context.Context, fn func(ctx context.Context) (CallInfo, error)) error {
 	op := a.op
 	if op.neverDue() && !op.accepted {
@@ -62,7 +67,8 @@ func (a Adapter) RunStep(ctx context.Context, name string, fn func() error) erro
 // It runs all of fn as one step, and returns fn's error. If the step is blocked or repeated, it returns an error
 // without calling fn.
 //
-// fn must use call, once, in place of Call. call sets the Step's Name to name.
+// fn receives the function call, which it must use exactly once, in place of [Call]. That function sets Step.Name to
+// the name given here.
 func (a Adapter) WrapCall(
 	ctx context.Context, name string, fn func(call func(Step[string]) (string, error)) error,
 ) error {
@@ -99,9 +105,10 @@ func (a Adapter) RecordStep() (isNew bool, _ error) {
 // only if the effect has already happened.
 func (a Adapter) AcceptAbandon() { a.op.accepted, a.op.ownProtocol = true, true }
 
-// LookupFailed returns the error for a step that could not ask its provider whether the effect has happened. That is
-// err itself, unless err is a StuckError and an operator has abandoned the operation with consent. The operator's
-// statement then replaces the provider's answer.
+// LookupFailed returns the error for a step that could not ask its provider whether the effect has happened. Normally
+// it returns err. If err is a StuckError and an operator has abandoned the operation with consent, the consent replaces
+// the provider's answer. The returned error then cancels the operation, unless part of the effect is known to have
+// happened.
 func (a Adapter) LookupFailed(err error) error { return a.op.lookupFailed(err) }
 
 // Renew writes the checkpoint, renews the lease and refreshes CancelRequested. Call it just before a request, because

@@ -12,6 +12,8 @@ import (
 	"once/internal/store"
 )
 
+// See "Steps" in once/DESIGN.md for the protocol that this file implements.
+
 // Step describes a request to a provider that must take effect at most once.
 //
 // T is stored as JSON, and must come back from it unchanged. It cannot have a value in an unexported field, or a number
@@ -43,23 +45,36 @@ type savedStep[T any] struct {
 // Call performs a step and checkpoints its result, which later runs of the handler get without a request. Every run
 // gets the result as it is decoded from the checkpoint. If JSON would lose part of it, Call marks the operation stuck.
 //
-// The handler should return Call's error, because a step begins only when the run's previous step has succeeded. The
-// step that failed may be tried again. Any other is blocked: it sends nothing and is logged, and the run ends with the
-// failed step's error, whatever the handler returns. Going on after [Decline] or [Fail], or running steps at the same
-// time, marks the operation stuck as [ReasonInvalidStep]. The handler may replace its last step's error with another
-// error, but can succeed in spite of it only if it is a [FinalError].
+// A step begins only when the run's previous step has succeeded, so the handler should return Call's error. If it goes
+// on instead:
 //
-// With a Lookup, Call looks before every send, because only the provider knows what has happened: its key may have
-// expired, it may replay an error that hides a success, and a restore may have erased an earlier attempt. Without one,
-// Call relies on the key alone. When the operation's age nears KeyLifetime, it marks the operation stuck instead of
-// risking a duplicate. An operator's consent then lets it send that step's request for as long again.
+//   - It may try the failed step again. A step that is tried again under the same Name, in this run or a later run,
+//     must go to the same provider. The first request may still take effect, and a second provider would not recognize
+//     its key. Call cannot detect a change of provider.
+//   - Any other step is blocked: it sends nothing and is logged. The run then ends with the failed step's error,
+//     whatever the handler returns. If that error is a [Decline] or a [Fail], the operation becomes stuck as
+//     [ReasonInvalidStep] instead.
+//   - If it begins no other step, it may return an error of its own. It may return success only if the step's error is
+//     a [FinalError].
 //
-// A handler must repeat its steps in order. Once a step has been sent, and not definitely refused, no other is sent and
-// the operation does not finish until the run has reached that step. Otherwise, as after a release that renames it, the
-// operation is stuck as [ReasonStepSkipped].
+// Running two steps at the same time also makes the operation stuck as [ReasonInvalidStep].
 //
-// If an operator has asked to abandon the operation, Call sends nothing. It returns the result if Lookup finds one. It
-// cancels the operation if no request can have taken effect or still can, and otherwise needs the operator's consent.
+// If the step has a Lookup, Call uses it before every send, because only the provider knows what has happened. The
+// idempotency key may have expired, the provider may replay an error that hides a success, and a database restore may
+// have erased an earlier attempt.
+//
+// Without a Lookup, Call relies on the key alone. Once the operation is older than five sixths of KeyLifetime (20 hours
+// by default), Call marks it stuck as [ReasonKeyExpired] instead of risking a duplicate. An operator can then check at
+// the provider and give consent: a statement that no earlier request has taken effect, or still can. For this step, the
+// period then starts again.
+//
+// Every run of a handler must call the same steps in the same order. Call remembers each step that it has sent, unless
+// the provider definitely refused it. A later run must call those steps again before it sends a new step or finishes.
+// Otherwise the operation becomes stuck as [ReasonStepSkipped], as happens when a release renames a step.
+//
+// If an operator has abandoned the operation, Call sends nothing. It returns the step's result if the checkpoint has it
+// or Lookup finds it. If no request can have taken effect, or still can, Call's error cancels the operation. Otherwise
+// the error leaves the operation stuck for the operator to decide; see [Kind.Handle].
 func Call[T any](ctx context.Context, op *Op, step Step[T]) (result T, err error) {
 	err = op.runCall(ctx, step.Name, func() (err error) {
 		result, err = step.call(ctx, op)
@@ -68,7 +83,8 @@ func Call[T any](ctx context.Context, op *Op, step Step[T]) (result T, err error
 	return result, err
 }
 
-// runCall is runStep for a Step, whose name cannot be used again once fn has succeeded.
+// runCall is like runStep, but also refuses a name that has already succeeded in this run. A second step of that name
+// would get the first step's result from the checkpoint, and never be sent.
 func (op *Op) runCall(ctx context.Context, name string, fn func() error) error {
 	return op.runStep(ctx, stepPrefix+name, func() error {
 		if slices.Contains(op.usedNames, name) {
@@ -144,9 +160,10 @@ func (s Step[T]) perform(ctx context.Context, op *Op, recorded bool) (result T, 
 	return s.send(ctx, op, recorded)
 }
 
-// send records the step and sends its request. A crash after that leaves an effect that only the provider knows about.
+// send records the step in the checkpoint, and then sends its request. After a crash, the record tells the next run
+// that the request may have taken effect. send removes the record again if no request of this step can have done so.
 func (s Step[T]) send(ctx context.Context, op *Op, recorded bool) (result T, err error) {
-	// This write also shows that the lease is still held, and reads the time and any request to abandon.
+	// This write fails if the lease is lost. It also refreshes CancelRequested and UpdatedAt for the checks below.
 	op.store(s.checkpointName(), savedStep[any]{})
 	if err := op.write(ctx); err != nil {
 		return result, err
@@ -160,7 +177,8 @@ func (s Step[T]) send(ctx context.Context, op *Op, recorded bool) (result T, err
 			result, err = s.Send(ctx, call)
 			return err
 		})
-		// The error of an interrupted request may be no more than a reaction to that.
+		// Keep the record unless the provider has definitely refused the step's only request. After an interruption,
+		// Send may have mistaken its canceled context for a refusal.
 		d, decided := errors.AsType[decision](err)
 		recorded = recorded || !decided || d.unknown() || ctx.Err() != nil
 	}
@@ -170,7 +188,9 @@ func (s Step[T]) send(ctx context.Context, op *Op, recorded bool) (result T, err
 	return result, err
 }
 
-// checkKey returns an error if the step relies on a key that may have expired.
+// checkKey returns an error if the step relies on an idempotency key that may have expired. It counts from the
+// operation's creation, because a restore may have erased the record of the first send. The last sixth of the key's
+// lifetime is a safety margin.
 func (s Step[T]) checkKey(op *Op) error {
 	if s.Lookup != nil {
 		return nil
@@ -212,7 +232,7 @@ func (s Step[T]) save(ctx context.Context, op *Op, result T) (saved *savedStep[T
 	return saved, err
 }
 
-// trackCall is track for a function that fills in only the optional fields of its call.
+// trackCall sends a request through Op.track, and fills in the CallInfo's duration and error on behalf of fn.
 func (op *Op) trackCall(ctx context.Context, call CallInfo, fn func(context.Context, *CallInfo) error) error {
 	return op.track(ctx, func(ctx context.Context) (CallInfo, error) {
 		start := time.Now()

@@ -9,6 +9,8 @@ import (
 	"once/internal/store"
 )
 
+// See "An operation's life" in once/DESIGN.md for how claims, leases and fencing tokens fit together.
+
 // Lease is an operation that [Client.Claim] has claimed. Pass its Op to [Call] or an adapter, as a handler would.
 type Lease struct{ *Op }
 
@@ -16,9 +18,12 @@ type Lease struct{ *Op }
 // be nil. The caller must call [Lease.Finish]; otherwise the lease expires, as after a crash. The lease is renewed only
 // during a request to the provider, and by [Op.Save].
 //
-// Claim leaves two of Run's checks to the caller. It keeps granting leases however many have expired; see
-// Operation.Failures. With opts.Early, it also claims an operation that is stuck as [ReasonTransactionEnded], whose
-// changes must not be made again.
+// Claim leaves two of Run's checks to the caller:
+//
+//   - Run stops an operation whose leases keep expiring, because it may be crashing the process. Claim keeps granting
+//     leases, so check Operation.Failures.
+//   - Run never calls the handler of an operation that is stuck as [ReasonTransactionEnded], because its changes may
+//     have committed. With opts.Early, Claim can lease such an operation, so check Operation.Reason.
 //
 // Claim returns ErrNotFound, ErrLeaseHeld or ErrNotDue. An operation that is done is not due.
 func (c *Client) Claim(ctx context.Context, key Key, opts *RunOptions) (Lease, error) {
@@ -74,12 +79,16 @@ func (c *Client) claim(ctx context.Context, key Key, opts RunOptions, scope clai
 	}, nil
 }
 
-// claimSQL is the only way to a lease, so its last condition is what keeps every effect from happening before RunAt.
+// claimSQL claims a group of operations. No other statement grants a lease, so its condition on created_at is what
+// keeps every effect from happening before RunAt. An abandoned operation is exempt, because its run causes no effect.
 //
-// If it takes over an expired lease, whose holder may have reached the provider, the outcome becomes unknown. It reads
-// the clock once for each operation, so a lease never starts before the previous one has expired.
+// When the statement takes over an expired lease, it makes the outcome unknown, because the previous holder may have
+// reached the provider. It reads the clock once for each operation, so a lease never starts before the previous lease
+// has expired.
 //
-// It ends an old consent to abandon, because a restore may have brought that back and erased a later request.
+// The statement also drops a consent to abandon that is over 20 hours old. An operator may have withdrawn that consent
+// by retrying, and the retry may have sent a request. A restore can then bring the consent back and erase the request,
+// and the operation would be canceled in spite of its effect.
 const claimSQL = `
 	WITH writes AS (
 		SELECT *, clock_timestamp() AS now
@@ -125,7 +134,8 @@ const claimSQL = `
 	)
 	SELECT * FROM claimed`
 
-// whyUnclaimed explains a failed claim from a later read, before which a lease may have ended.
+// whyUnclaimed returns the error for a claim that matched no row. op was read after the claim. If op looks claimable by
+// now, another worker presumably held the lease and has just released it, so the error is ErrLeaseHeld.
 func whyUnclaimed(op Operation, opts RunOptions) error {
 	wasClaimable := op.State == Pending || op.State == Waiting && opts.Early && op.Claims > 0
 	err := ErrNotDue

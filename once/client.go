@@ -30,7 +30,7 @@ type Config struct {
 	// Concurrency is how many handlers the sweeper runs at once if the client has no Queue. The default is 500.
 	// If the client has several kinds, one kind gets about three quarters of that at most.
 	Concurrency int
-	// ShutdownGrace is how long those handlers may run on after the sweeper's context is done; default 10 seconds.
+	// ShutdownGrace is how long the sweeper's handlers may run on after its context is done; default 10 seconds.
 	ShutdownGrace time.Duration
 
 	// Hooks are for instrumentation and fault injection. Most services leave them unset.
@@ -42,8 +42,8 @@ type Hooks struct {
 	// InTx runs a transaction on the client's pool. The isolation level must be READ COMMITTED.
 	InTx func(ctx context.Context, pool *pgxpool.Pool, fn func(pgx.Tx) error) error
 
-	// Fault is called between the steps of an operation, with a point such as "invoice.claim.after", and an error acts
-	// like a crash at that point. The lease is not renewed during the call, so blocking acts like a frozen process.
+	// Fault is called at named points in an operation's run, such as "invoice.claim.after". An error acts like a crash
+	// at that point. The lease is not renewed during the call, so blocking acts like a frozen process.
 	Fault func(ctx context.Context, point string) error
 
 	// StepBlocked is called when a step is not sent because the previous one has failed or is still running, or because
@@ -67,11 +67,12 @@ type Client struct {
 
 	claims, checkpoints group
 	heartbeat           heartbeat
-	// commits has a slot for all but one of the pool's connections, so that OnCommit functions that use the pool cannot
-	// all wait for each other's.
+	// commits is a semaphore for the transactions that run OnCommit or OnFailure changes. A change that also uses the
+	// pool needs a second connection, and would never get it if such transactions held them all. So there is one slot
+	// fewer than the pool has connections.
 	commits chan struct{}
 	line    line
-	// isolated has the kinds of which an operation is running that may be crashing the process.
+	// isolated is the set of kinds for which this process is running an isolated operation; see isolate.go.
 	isolated sync.Map
 }
 
@@ -130,7 +131,8 @@ type Delivery struct {
 	Traceparent string
 	// Recovery means that the operation's lease has expired. It should not wait behind a backlog.
 	Recovery bool
-	// Unclaimed, if not 0, is how long ago the operation was last delivered. That delivery is lost or still queued.
+	// Unclaimed is 0 unless the operation was delivered before and no worker has claimed it since. It is then the age
+	// of the earlier delivery, which is either lost or still queued.
 	Unclaimed time.Duration
 }
 
@@ -156,7 +158,7 @@ func (c *Client) dedicatedPool(size int32) (*pgxpool.Pool, error) {
 	return pgxpool.NewWithConfig(context.Background(), config)
 }
 
-// hook reports the point "<kind>.<step>".
+// hook calls Hooks.Fault, if it is set, with the point "<kind>.<step>".
 func (c *Client) hook(ctx context.Context, kind, step string) error {
 	if c.config.Hooks.Fault == nil {
 		return nil
@@ -164,7 +166,7 @@ func (c *Client) hook(ctx context.Context, kind, step string) error {
 	return c.config.Hooks.Fault(ctx, kind+"."+step)
 }
 
-// withGrace returns a context that is done grace after ctx is.
+// withGrace returns a context that outlives ctx by the duration grace.
 func withGrace(ctx context.Context, grace time.Duration) (context.Context, context.CancelFunc) {
 	extended, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	stop := context.AfterFunc(ctx, func() { time.AfterFunc(grace, cancel) })

@@ -32,8 +32,10 @@ func (d Driver) AddTask(name string, interval time.Duration, run func(ctx contex
 func (d Driver) RunTasks(ctx context.Context) { d.client.runTasks(ctx) }
 
 // ForceRun is [Client.Run], except that it also claims any stuck operation. Use it only when the provider shows that
-// the effect has happened. The handler cannot tell such a run from an operator's Retry, although nobody has looked at
-// the operation, unless opts.Early marks the run as a status check.
+// the effect has happened.
+//
+// To the handler, the run looks like an operator's Retry, although nobody has looked at the operation. Set opts.Early
+// to let the handler tell the difference with [Op.IsStatusCheck].
 func (d Driver) ForceRun(ctx context.Context, key Key, opts *RunOptions) (Operation, error) {
 	return d.client.Run(ctx, key, forced(opts))
 }

@@ -11,20 +11,22 @@ import (
 	"once/internal/store"
 )
 
-// Options configures how an operation is enqueued. They have no effect on one that already exists.
+// Options configures how an operation is enqueued. They have no effect if the operation already exists.
 type Options struct {
-	// RunAt is when the operation is due, and its effect never happens earlier. The default is now. It also becomes the
-	// operation's CreatedAt, so pass the time that the schedule or the message gives, even if it is in the past. The
-	// age of its idempotency keys then covers an earlier run that a database restore has erased.
+	// RunAt is when the operation is due. Its effect never happens earlier. The default is now.
+	//
+	// Pass the time that the schedule or the message gives, even if it is in the past. RunAt becomes the operation's
+	// CreatedAt, from which the age of its idempotency keys is measured. If a database restore erases the operation and
+	// it is enqueued again with the default, its keys look new although the provider may have dropped them.
 	RunAt time.Time
-	// Source labels where the request came from, such as "http". It appears on the timeline if it is a replay.
+	// Source labels where the request came from, such as "http". The timeline shows it only for a replay.
 	Source string
 	// Traceparent is the W3C trace context that every attempt joins. The default is the caller's.
 	Traceparent string
 }
 
 // EnqueueTx records an operation in tx, so that it commits together with the change that requires it. opts may be nil.
-// Enqueueing an existing operation changes nothing, except that a finished one counts a replay.
+// Enqueueing an existing operation changes nothing, except that a replay is counted if the operation is done.
 //
 // It returns ErrFingerprint if the operation exists with different parameters. tx is then still usable.
 func (k Kind[P, R]) EnqueueTx(ctx context.Context, c *Client, tx pgx.Tx, params P, opts *Options) (Key, error) {
@@ -66,7 +68,8 @@ func (k Kind[P, R]) Request(params P, opts *Options) Request {
 // Key returns the key of the requested operation, or the reason why the request is invalid.
 func (r Request) Key() (Key, error) { return r.op.Key, r.err }
 
-// checkRoundTrip refuses parameters that would reach the handler changed, or as another operation.
+// checkRoundTrip returns an error if the parameters, once stored as JSON and decoded for the handler, would have other
+// values or give another key.
 func (k Kind[P, R]) checkRoundTrip(params P, op Operation) error {
 	decoded, err := k.checkParams(params, op)
 	if err != nil {
@@ -124,7 +127,7 @@ func (c *Client) EnqueueManyTx(ctx context.Context, tx pgx.Tx, requests ...Reque
 	return results, c.deliver(ctx, tx, deliveries)
 }
 
-// deliver has pending operations run when tx commits.
+// deliver arranges for pending operations to run once tx commits, through the queue or by notifying the sweepers.
 func (c *Client) deliver(ctx context.Context, tx pgx.Tx, deliveries []Delivery) error {
 	switch {
 	case len(deliveries) == 0:
@@ -135,7 +138,7 @@ func (c *Client) deliver(ctx context.Context, tx pgx.Tx, deliveries []Delivery) 
 	return c.queue.DeliverTx(ctx, tx, deliveries)
 }
 
-// sweepAfter returns how long after deliver an operation is due for the sweeper.
+// sweepAfter returns how long the sweeper leaves a newly pending operation to the queue, before delivering it itself.
 func (c *Client) sweepAfter() time.Duration {
 	if c.queue == nil {
 		return 0
@@ -151,7 +154,8 @@ func (c *Client) sweepAfterTx(tx pgx.Tx) time.Duration {
 	return c.sweepAfter()
 }
 
-// isForeign reports whether tx comes from database/sql. Delivery is then left to the sweeper.
+// isForeign reports whether tx comes from database/sql. A queue cannot insert jobs in such a transaction, so delivery
+// is left to the sweeper.
 func isForeign(tx pgx.Tx) bool {
 	_, ok := tx.(store.ForeignTx)
 	return ok

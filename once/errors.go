@@ -25,8 +25,8 @@ var (
 	ErrNotDue = errors.New("operation is not due")
 	// ErrInFlight means that RunTx found the operation unfinished.
 	ErrInFlight = errors.New("operation is in flight")
-	// ErrExpired means that RunTx or Wait found a key whose TTL has ended, but which is bound to the object that it
-	// created.
+	// ErrExpired means that RunTx or Wait found an operation whose result has expired. The operation cannot run again,
+	// because it has created an object; see [Kind.WithLocation].
 	ErrExpired = errors.New("operation has expired and its key is bound")
 )
 
@@ -76,10 +76,12 @@ type SnoozeError struct {
 	After  time.Duration
 	Reason Reason // default "snoozed"
 	Err    error  // optional
-	// ExpectedUntil marks a wait that is normal until that time, such as for a customer. The deadline moves to 30
-	// minutes after the retry or ExpectedUntil, whichever is first. Pass the same time on every wait.
+	// ExpectedUntil says that waiting is normal until that time, as when a customer has yet to act. It postpones the
+	// deadline at which the operation needs attention, to 30 minutes after the retry or ExpectedUntil, whichever is
+	// first. Pass the same time on every wait, or the deadline may never come.
 	ExpectedUntil time.Time
-	// OutcomeUnknown makes the outcome unknown. Nothing but a final result makes it known again.
+	// OutcomeUnknown says that a request may have taken effect. It sets Operation.OutcomeUnknown, which stays set until
+	// the operation is done.
 	OutcomeUnknown bool
 }
 
@@ -91,8 +93,9 @@ type StuckError struct {
 	Reason         Reason // optional
 	Err            error  // tells the operator what happened and what to do
 	OutcomeUnknown bool   // as in SnoozeError
-	// NeedsConsent means that only a person can find out what an earlier request has done, as after an email without a
-	// response. An operator must then give consent to retry or abandon the operation, which sets Op.ConsentedAt.
+	// NeedsConsent means that only a person can find out what an earlier request has done, as when an email provider
+	// never responded. To retry or abandon the operation, an operator must then give consent: a statement that no
+	// earlier request has taken effect, or still can. The next run sees the consent as Op.ConsentedAt.
 	NeedsConsent bool
 	// OnCommit, if not nil, runs in the transaction that marks the operation stuck.
 	OnCommit func(ctx context.Context, tx pgx.Tx) error

@@ -11,6 +11,9 @@ import (
 	"once/internal/store"
 )
 
+// This file turns what a handler has returned into the operation's next state. See "An operation's life" in
+// once/DESIGN.md.
+
 const (
 	minRetryDelay = time.Second
 	maxRetryDelay = 5 * time.Minute
@@ -25,7 +28,8 @@ func (op *Op) finish(ctx context.Context, result any, cause error) error {
 	ctx, cancel := withGrace(ctx, finishGrace)
 	defer cancel()
 
-	// A change that fails to commit replaces the handler's error, so each step falls through to the next.
+	// There are three ways to end: with success, with a final error, or unfinished. If an ending fails to commit, its
+	// error replaces the cause and the next way is tried. For example, OnCommit can turn a success into a Decline.
 	if cause == nil {
 		if cause = op.complete(ctx, result, Succeeded, nil); cause == nil {
 			return nil
@@ -70,7 +74,8 @@ type detail struct {
 // complete stores the result. A crash before the commit stores nothing, and the next lease holder starts over from the
 // checkpoint.
 func (op *Op) complete(ctx context.Context, result any, outcome Outcome, cause error) error {
-	// Consent to abandon covers every step, including those that the run has not reached.
+	// An operation must not finish while a step that an earlier run sent is unaccounted for. The exception is an
+	// operation that was abandoned with consent and ends without success: the operator has checked all of its steps.
 	if !op.CancelRequested || op.ConsentedAt == nil || outcome == Succeeded {
 		if err := op.checkReached(); err != nil {
 			return err
@@ -84,7 +89,8 @@ func (op *Op) complete(ctx context.Context, result any, outcome Outcome, cause e
 		Outcome: outcome, Result: string(encoded), Error: store.CleanText(textOf(cause, "")),
 		Events: []event{{Type: "completed", Detail: detail{Outcome: outcome}}},
 	}, func(tx pgx.Tx, updated Operation) error {
-		// The row is locked now, so a request to abandon either shows here or finds the operation done.
+		// This transaction has locked the row. An earlier Abandon is therefore visible here, even if the handler never
+		// saw it, and a later Abandon will find the operation done.
 		if outcome == Succeeded && updated.CancelRequested {
 			if err := op.abandonedSuccess(); err != nil {
 				return err
@@ -153,12 +159,14 @@ func (op *Op) wait(ctx context.Context, c change) error {
 
 func (op *Op) markStuck(ctx context.Context, e *StuckError) error {
 	op.OutcomeUnknown = op.OutcomeUnknown || e.OutcomeUnknown
-	op.forget(consentForName) // consent must not answer an earlier question
+	// Drop the subject of any earlier request for consent, or the operator's answer to this error would apply to it. A
+	// subject that this run has just stored is kept.
+	op.forget(consentForName)
 	d := detail{Reason: e.Reason, Error: cmp.Or(store.CleanText(e.Error()), "marked stuck"), Unknown: op.OutcomeUnknown}
 	var apply func(pgx.Tx, Operation) error
 	if e.OnCommit != nil {
 		apply = func(tx pgx.Tx, updated Operation) error {
-			if updated.State != Stuck { // see releaseSQL
+			if updated.State != Stuck { // abandoned or woken during the run, so releaseSQL has made it pending
 				return nil
 			}
 			return runChange(ctx, tx, func(tx pgx.Tx) error { return e.OnCommit(ctx, tx) })

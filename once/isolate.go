@@ -9,17 +9,23 @@ import (
 	"once/internal/store"
 )
 
-// isolateAfter is the number of consecutive expired leases after which an operation may be what crashes the process.
-// A process runs one such operation of each kind at a time, so that the others finish, even if one kind hangs.
+// An operation that crashes the process also ends every run beside it. Their leases expire together, so they are
+// retried together and crash again, until all of them are stuck. To prevent this, an operation whose leases keep
+// expiring is isolated: a process runs only one such operation of each kind at a time, so the harmless operations can
+// finish. The limit is per kind so that a kind that hangs does not hold up the others. See "An operation's life" in
+// once/DESIGN.md.
+
+// isolateAfter is the number of consecutive expired leases after which an operation is isolated.
 const isolateAfter = 3
 
-// needsIsolation counts a running operation's lease, since that must expire before the operation can be claimed.
+// needsIsolation reports whether op's next run must be isolated. If op is running, its current lease counts as expired,
+// because it can be taken over only after expiring.
 func needsIsolation(op Operation) bool {
 	return op.Failures >= isolateAfter || op.State == Running && op.Failures+1 >= isolateAfter
 }
 
-// runIsolated runs op if no other isolated operation of its kind is running, and otherwise postpones it. While it waits
-// it has no lease, so another's crash does not count against it, and it takes no worker.
+// runIsolated runs op if no other isolated operation of its kind is running, and otherwise postpones it. A postponed
+// operation holds no lease, so a crash in the meantime does not add to its Failures. Nor does it occupy a worker.
 func (c *Client) runIsolated(ctx context.Context, op Operation, opts RunOptions) (Operation, error) {
 	if _, taken := c.isolated.LoadOrStore(op.Kind, nil); taken {
 		return c.postpone(ctx, op, opts)

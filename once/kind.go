@@ -33,8 +33,9 @@ func (k Kind[P, R]) WithSubject(subject func(P) (subjectType, id string)) Kind[P
 	return k
 }
 
-// WithLocation returns a copy of k for which RunTx binds a key to the object that it has created. location returns
-// where that object is, or "" if there is none. See TxOptions.TTL.
+// WithLocation returns a copy of k whose operations remember the object that RunTx has created. location returns where
+// the object is, such as its URL, or "" if there is no object. A key with a location is bound: after TxOptions.TTL, a
+// duplicate gets ErrExpired instead of creating a second object.
 func (k Kind[P, R]) WithLocation(location func(R) string) Kind[P, R] {
 	k.location = location
 	return k
@@ -71,7 +72,7 @@ func (k Kind[P, R]) Result(op Operation) (result R, err error) {
 	return result, nil
 }
 
-// Handle registers the function that performs the kind's effect. It panics if the kind already has one.
+// Handle registers the function that performs the kind's effect. It panics if the kind already has a handler.
 //
 // The handler runs under a lease with no transaction open. It may run again, from the start, after an error or a
 // crash, so it must reach its provider through [Call] or an adapter such as package oncestripe. A panic is treated like
@@ -83,14 +84,25 @@ func (k Kind[P, R]) Result(op Operation) (result R, err error) {
 //   - Any other error makes the outcome unknown, and schedules a retry. The delay doubles with each consecutive error,
 //     from one second to five minutes. After 30 minutes, the operation also needs attention.
 //
-// A handler that goes on after a step's error does not decide how its run ends; see [Call].
+// Return a step's error at once. If the handler ignores the error or begins another step, the library may overrule what
+// the handler returns; see [Call].
 //
-// If an operator has abandoned the operation, it succeeds only if a step has already had its effect, and the handler
-// has not waited since. Otherwise it is canceled, or is stuck if the handler has more to do after an effect, or has not
-// asked its provider and may have to.
+// An operator can abandon an operation to call it off. The handler then runs again, but its steps only ask the provider
+// what has already happened. The operation usually ends in one of these ways:
+//
+//   - If no request has taken effect, or still can, the operation is canceled. The OnFailure changes run instead of the
+//     OnCommit changes, even if the handler returns no error.
+//   - If every step has already had its effect, the operator was too late. The operation succeeds.
+//   - If a step has had its effect and the handler has more to do, the operation becomes stuck. A handler that snoozed
+//     or became stuck after its last step counts as having more to do.
+//   - If the provider cannot say what has happened, or the handler stops before asking it, the operation becomes stuck.
+//     The operator must then check at the provider; see package onceadmin.
 //
 // The handler's context is canceled when the run times out, the lease is lost, or an operator abandons the operation.
-// An operation whose parameters have a field that P lacks waits for a worker that knows it.
+//
+// During a rollout, a newer release may enqueue parameters with a field that this release's P lacks. Ignoring the field
+// could cause the wrong effect, so the handler is not called. The operation waits, as [ReasonUnknownParams], for a
+// worker that knows the field.
 func (k Kind[P, R]) Handle(c *Client, fn func(ctx context.Context, op *Op, params P) (R, error)) {
 	if _, exists := c.handlers[k.name]; exists {
 		panic(fmt.Sprintf("once: kind %q already has a handler", k.name))
@@ -100,7 +112,8 @@ func (k Kind[P, R]) Handle(c *Client, fn func(ctx context.Context, op *Op, param
 		if err != nil {
 			return nil, &StuckError{Reason: ReasonInvalidParams, Err: err}
 		}
-		// During a rollout, a newer worker will know the field. Even a lookup may need it.
+		// Leave unknown fields to a newer worker. An abandoned operation waits too, because its lookup may need the
+		// field. If it was never due, however, it has nothing to look up.
 		if err := k.checkFields(op.Operation); err != nil && !op.neverDue() {
 			after := store.Backoff(5*time.Second, time.Minute, op.Errors)
 			return nil, &SnoozeError{After: after, Reason: ReasonUnknownParams, Err: err}
@@ -117,7 +130,7 @@ func (k Kind[P, R]) checkFields(op Operation) error {
 	return strict.Decode(new(P))
 }
 
-// checkParams returns the parameters as they are decoded from op, or an error if that has changed them.
+// checkParams decodes op's parameters and returns them. It returns an error if JSON has lost any part of params.
 func (k Kind[P, R]) checkParams(params P, op Operation) (P, error) {
 	decoded, err := k.Params(op)
 	if err != nil {

@@ -7,8 +7,9 @@ import (
 	"reflect"
 )
 
-// checkLossless returns an error that names what original has lost on its way through JSON to decoded. It trusts types
-// that define both directions of their encoding, such as time.Time, and skips fields tagged `json:"-"`.
+// checkLossless compares a value with the copy that was decoded from its JSON, and returns an error that names any part
+// that was lost. It trusts types that define both directions of their encoding, such as time.Time, and skips fields
+// tagged `json:"-"`.
 func checkLossless[T any](original, decoded T) error {
 	return compareDecoded(reflect.ValueOf(&original).Elem(), reflect.ValueOf(&decoded).Elem(), "value")
 }

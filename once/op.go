@@ -25,17 +25,17 @@ type Op struct {
 	steps   []string  // the steps that Call has returned a result for, and "" for each effect of an adapter
 	ended   error     // a crash from the fault hook, or ErrLeaseLost; nothing is sent or written after it
 
-	reached     []string // the checkpoint's names for the steps that this run has come to
-	adapterStep string   // likewise, for the latest adapter
-	usedNames   []string // of the steps of Call and Adapter.WrapCall that have succeeded in this run
+	reached     []string // the steps that this run has called, by their names in the checkpoint; see steps.go
+	adapterStep string   // the checkpoint name of the latest step of Adapter.RunStep
+	usedNames   []string // the names of the steps of Call and Adapter.WrapCall that have succeeded in this run
 	statusCheck bool     // see IsStatusCheck
 	ownProtocol bool     // the handler has called Adapter.AcceptAbandon
 
 	// These decide how an abandoned operation ends. See abandon.go.
 	handled  bool // the handler has been called, and so has had the chance to register OnFailure
-	accepted bool // the handler or an adapter carries out a request to abandon
-	inStep   bool // the latest Call has returned an error
-	tracked  bool // the handler has called Track
+	accepted bool // an adapter handles any Abandon: its step is running or has failed, or it called AcceptAbandon
+	inStep   bool // the latest step of Call is running or has failed
+	tracked  bool // Adapter.Track has let a request through in this run
 
 	onCommit  []func(context.Context, pgx.Tx) error
 	onFailure []func(context.Context, pgx.Tx, error) error
@@ -65,8 +65,10 @@ func (op *Op) IsStatusCheck() bool { return op.statusCheck }
 // rolls both back, and is treated as if the handler had returned it.
 //
 // fn may run again, because the transaction is retried after a deadlock, or if it does not get a lock at once.
-// PostgreSQL ends the transaction if it is idle for Config.LeaseTTL. tx.Commit returns an error, and a
-// COMMIT or ROLLBACK statement makes the operation stuck, unless it has already committed the result.
+// PostgreSQL ends the transaction if it is idle for Config.LeaseTTL.
+//
+// fn must not end the transaction. tx.Commit returns an error, and a COMMIT or ROLLBACK statement makes the operation
+// stuck. If a COMMIT does reach the database, it also commits the result, so the operation is done.
 func (op *Op) OnCommit(fn func(ctx context.Context, tx pgx.Tx) error) {
 	op.onCommit = append(op.onCommit, fn)
 }
@@ -90,8 +92,8 @@ func (op *Op) store(name string, value any) {
 	op.values[name] = value
 }
 
-// Load decodes a named value from the checkpoint, or leaves v unchanged if there is none. It does not see a Store that
-// has yet to be written.
+// Load decodes a named value from the checkpoint, or leaves v unchanged if there is none. A value passed to [Op.Store]
+// is visible only after the next write, such as [Op.Save].
 func (op *Op) Load(name string, v any) error { return op.load(handlerPrefix+name, v) }
 
 func (op *Op) load(name string, v any) error {

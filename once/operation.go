@@ -31,8 +31,8 @@ const (
 // Reason is a snake_case code for why an operation is waiting or stuck. Handlers define their own.
 type Reason string
 
-// Reasons for which this package makes an operation wait. It can also be "scheduled" or "snoozed", or "isolated" while
-// it waits for its turn after three consecutive expired leases.
+// Reasons for which this package makes an operation wait. Three more have no constant: "scheduled" before its RunAt,
+// "snoozed" after [Snooze], and "isolated" while it waits for its turn to run after three consecutive expired leases.
 const (
 	ReasonOutcomeUnknown Reason = "outcome_unknown" // the handler returned a plain error or timed out
 	ReasonUnknownParams  Reason = "unknown_params"  // see Kind.Handle
@@ -42,7 +42,7 @@ const (
 const (
 	ReasonKeyExpired       Reason = "key_expired"       // see Call
 	ReasonStepSkipped      Reason = "step_skipped"      // see Call
-	ReasonAbandoned        Reason = "abandoned"         // the handler cannot tell that nothing has happened
+	ReasonAbandoned        Reason = "abandoned"         // abandoned, but an effect has or may have happened
 	ReasonInvalidParams    Reason = "invalid_params"    // the parameters cannot be decoded
 	ReasonInvalidStep      Reason = "invalid_step"      // the handler has misused a step; see Call
 	ReasonInvalidResult    Reason = "invalid_result"    // JSON cannot represent a result or a checkpoint
@@ -89,16 +89,16 @@ type Operation struct {
 	Replays     int64 // duplicates served from Result
 
 	// An operator's decisions.
-	CancelRequested bool       // an operator has asked to abandon it; stays set if that came too late
+	CancelRequested bool       // an operator has asked to abandon it; stays set even if it then succeeds
 	NeedsConsent    bool       // see StuckError.NeedsConsent; it has no meaning unless the operation is stuck
-	ConsentedAt     *time.Time // see onceadmin.Consent; nil once it has ended
+	ConsentedAt     *time.Time // the time of an operator's consent, or nil; see onceadmin.Consent
 
 	// Its times, on the database's clock.
-	CreatedAt   time.Time // or Options.RunAt; the effect never happens earlier
+	CreatedAt   time.Time // when it was enqueued, or Options.RunAt if set; the effect never happens earlier
 	UpdatedAt   time.Time
 	DueAt       *time.Time // when the sweeper redelivers it; nil if done or stuck
 	DeadlineAt  time.Time  // when it needs attention if still unfinished; retries continue
-	FirstSentAt *time.Time // start of the first lease in Attempts; nil proves nothing after a restore
+	FirstSentAt *time.Time // start of the first run that Attempts counts; a restore can reset it to nil
 	FinishedAt  *time.Time
 	ExpiresAt   *time.Time // end of TxOptions.TTL
 }

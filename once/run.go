@@ -10,6 +10,8 @@ import (
 	"once/internal/store"
 )
 
+// See "An operation's life" in once/DESIGN.md for the path from a claim to a stored result.
+
 const (
 	// maxFailures is the number of consecutive expired leases after which an operation is marked stuck.
 	maxFailures = 50
@@ -22,9 +24,12 @@ const (
 type RunOptions struct {
 	Source string // labels the delivery on the timeline, such as "queue"
 
-	// Early makes the run a status check: it also claims an operation whose retry is not due yet, or that is stuck with
-	// an unknown outcome. It never counts as a replay. Prefer [Client.Wake], which stores a request for the same check
-	// and so survives a crash. Use Early only if the caller needs the result of the check.
+	// Early makes the run a status check: an extra run in which the handler can see whether something has changed at
+	// the provider. It can claim an operation whose retry is not due yet, or an operation that is stuck with an unknown
+	// outcome. If the operation is done, no replay is counted.
+	//
+	// Prefer [Client.Wake], which stores a request for the same check and so survives a crash. Use Early only if the
+	// caller needs the result of the check.
 	Early bool
 
 	force bool // also claim any stuck operation; see Driver.ForceRun
@@ -74,7 +79,7 @@ func (c *Client) admit(ctx context.Context, op *Op) (*Op, error) {
 }
 
 // supervise calls the handler, while the heartbeat renews the lease, and then ends the lease. It returns the Op that
-// has done so. After a panic, the lease is left to expire.
+// ended the lease, which is op or a copy of it. After a panic, the lease is left to expire.
 func (c *Client) supervise(ctx context.Context, op *Op) (ended *Op, err error) {
 	ctx, release := op.hold(ctx)
 	defer release()
@@ -88,7 +93,9 @@ func (c *Client) supervise(ctx context.Context, op *Op) (ended *Op, err error) {
 		return op, err
 	}
 
-	spare := *op // a handler that is left behind keeps op, so the lease is ended through a copy
+	// A handler that ignores its canceled context is left behind, and may go on using op. Ending the lease through op
+	// would then be a data race, so keep a copy for that case.
+	spare := *op
 	result, err := await(ctx, stopGrace, func() (any, error) {
 		defer op.gate.close(ctx, nil) // await limits the wait for a step, as it does for the handler
 		return c.handlers[op.Kind].run(ctx, op)
@@ -117,8 +124,9 @@ func (op *Op) panicked(ctx context.Context, cause any) error {
 	return err
 }
 
-// interrupted replaces the error of a handler whose context was canceled. The error may be no more than a reaction to
-// that, so it cannot end the operation.
+// interrupted replaces err, the error of a handler whose context was canceled with the given cause. The handler may
+// have mistaken the cancellation for a refusal, and returned Fail while its request is still taking effect. A
+// FinalError therefore becomes a plain error, and the operation is retried.
 func (op *Op) interrupted(cause, err error) error {
 	op.OutcomeUnknown = op.OutcomeUnknown || errors.Is(cause, errTimeout)
 	_, snoozed := decide[*SnoozeError](err)

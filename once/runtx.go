@@ -15,14 +15,14 @@ import (
 // TxOptions configures RunTx.
 type TxOptions struct {
 	Source    string // labels the request on the timeline, such as "http"
-	RequestID string // likewise
+	RequestID string // identifies the request on the timeline
 	// TTL is how long the result is replayed; 0 means forever. After the TTL, a duplicate replaces the operation and
 	// runs again under the same key, unless [Kind.WithLocation] has bound the key to an object.
 	TTL time.Duration
 	// MaxWait is how long to wait for a concurrent duplicate to finish; default 2 seconds.
 	MaxWait time.Duration
-	// Fingerprint, if set, is stored and compared instead of the fingerprint of the parameters. They can then leave
-	// out what must not be stored.
+	// Fingerprint, if set, is stored and compared instead of the fingerprint of the parameters. The parameters can then
+	// leave out data that must not be stored, and a duplicate that differs in that data is still refused.
 	Fingerprint string
 }
 
@@ -43,15 +43,19 @@ type TxResult[R any] struct {
 // RunTx ends the transaction itself. tx.Commit returns an error and does nothing, and success after tx.Rollback is an
 // error. A COMMIT or ROLLBACK statement makes the operation stuck. Savepoints from tx.Begin work as usual.
 //
-// RunTx returns ErrInFlight if a duplicate is still running after MaxWait, or, with the stored operation, if that is
-// unfinished. It also returns the stored operation with ErrFingerprint if the parameters differ, and with ErrExpired
-// after the TTL of a bound key.
+// Besides fn's errors, RunTx returns:
+//
+//   - ErrInFlight if a concurrent duplicate is still running after MaxWait.
+//   - ErrInFlight, with the stored operation, if the operation exists but is unfinished.
+//   - ErrFingerprint, with the stored operation, if the parameters differ.
+//   - ErrExpired, with the stored operation, if the TTL has ended and [Kind.WithLocation] has bound the key.
 func (k Kind[P, R]) RunTx(
 	ctx context.Context, c *Client, params P, opts *TxOptions,
 	fn func(ctx context.Context, tx pgx.Tx, key Key) (R, error),
 ) (TxResult[R], error) {
 	op, err := k.encode(params)
-	if err == nil && orZero(opts).Fingerprint == "" { // or requests that differ could have the same fingerprint
+	if err == nil && orZero(opts).Fingerprint == "" {
+		// The fingerprint comes from the JSON. If JSON lost a field, requests that differ in it would look the same.
 		_, err = k.checkParams(params, op)
 	}
 	if err != nil {
@@ -118,7 +122,9 @@ func (r localRun) run(ctx context.Context, effect localEffect) (txAttempt, error
 	last, err := r.poll(ctx, func(tx pgx.Tx, op Operation) (txAttempt, error) {
 		return r.perform(ctx, tx, op, effect)
 	})
-	if last.status == txRefused { // if a duplicate gets in before the second transaction, its result wins
+	if last.status == txRefused {
+		// The effect's changes have been rolled back, so storing the refusal takes a second transaction. If a duplicate
+		// finishes between the two, the duplicate's result is replayed instead.
 		refusal := last.op
 		last, err = r.poll(ctx, func(tx pgx.Tx, _ Operation) (txAttempt, error) {
 			return r.insertDone(ctx, tx, refusal)
@@ -142,7 +148,8 @@ func (r localRun) run(ctx context.Context, effect localEffect) (txAttempt, error
 // txWrite stores a new operation in a transaction that holds its key's lock.
 type txWrite func(tx pgx.Tx, op Operation) (txAttempt, error)
 
-// poll retries instead of blocking on the key's lock, so that duplicates of a slow request cannot exhaust the pool.
+// poll repeats the transaction while a duplicate holds the key's lock, for up to MaxWait. Blocking on the lock would
+// hold a connection, so duplicates of a slow request could exhaust the pool.
 func (r localRun) poll(ctx context.Context, write txWrite) (txAttempt, error) {
 	deadline := time.Now().Add(cmp.Or(r.opts.MaxWait, 2*time.Second))
 	for retries := 0; ; retries++ {
@@ -156,7 +163,6 @@ func (r localRun) poll(ctx context.Context, write txWrite) (txAttempt, error) {
 	}
 }
 
-// transact calls try in a transaction, which commits unless there is an error.
 func (r localRun) transact(ctx context.Context, write txWrite) (attempt txAttempt, err error) {
 	err = r.client.inTx(ctx, func(tx pgx.Tx) (err error) {
 		attempt, err = r.try(ctx, tx, write)
@@ -165,7 +171,8 @@ func (r localRun) transact(ctx context.Context, write txWrite) (attempt txAttemp
 	return attempt, err
 }
 
-// try calls write if the key is free, and otherwise returns what holds it.
+// try calls write if the key is unused, or has expired and may be used again. Otherwise it reports what is in the way:
+// a stored operation or a running duplicate.
 func (r localRun) try(ctx context.Context, tx pgx.Tx, write txWrite) (txAttempt, error) {
 	op := r.op
 	claiming := func(err error) error { return fmt.Errorf("claiming %s %s: %w", op.Kind, op.Key, err) }
@@ -229,8 +236,11 @@ func (k keyState) expired() bool {
 	return k.stored.ExpiresAt != nil && !k.stored.ExpiresAt.After(k.now)
 }
 
-// lockKey tries to lock a key for the rest of tx and reads its operation. The read is a separate statement so that
-// it sees what the previous lock holder committed. The clock is read last, so a purged result is always expired.
+// lockKey tries to lock a key for the rest of tx and reads its operation. The read is a separate statement so that it
+// sees what the previous lock holder committed.
+//
+// The clock is read last. Otherwise a result could expire and be purged after the clock was read, and RunTx would take
+// the operation for unexpired and replay an empty result.
 func (c *Client) lockKey(ctx context.Context, tx pgx.Tx, key Key) (k keyState, err error) {
 	var batch pgx.Batch
 	batch.Queue(`SELECT pg_try_advisory_xact_lock(hashtextextended($1, 0))`, key).
@@ -247,7 +257,8 @@ func (c *Client) lockKey(ctx context.Context, tx pgx.Tx, key Key) (k keyState, e
 	return k, err
 }
 
-// deleteOperation deletes an operation and its timeline. Like PurgeExpired, it locks the operation first.
+// deleteOperation deletes an operation and its timeline. It locks the operation before the timeline, as onceadmin's
+// PurgeExpired does, so that the two cannot deadlock.
 func deleteOperation(ctx context.Context, db store.DB, key Key) error {
 	_, err := db.Exec(ctx, `
 		WITH deleted AS (
@@ -304,8 +315,9 @@ func (r localRun) insertDone(ctx context.Context, tx pgx.Tx, op Operation) (txAt
 	return txAttempt{txStored, op}, r.client.hook(ctx, op.Kind, "commit.before")
 }
 
-// insertStuck keeps a retry from repeating changes that may have committed without a result. It returns the reason.
-// The transaction has ended, so the statement commits by itself.
+// insertStuck stores the operation as stuck after RunTx's function has sent COMMIT or ROLLBACK. The function's changes
+// may have committed without a result, and a retry would repeat them. The transaction has ended, so the INSERT commits
+// by itself. insertStuck always returns an error, which explains this to RunTx's caller.
 func (r localRun) insertStuck(ctx context.Context, tx pgx.Tx, op Operation) error {
 	cause := errors.New("the function sent COMMIT or ROLLBACK; check for its changes and resolve the operation")
 	_, err := r.client.schema.On(tx).Exec(ctx, `

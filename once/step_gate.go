@@ -12,10 +12,17 @@ import (
 
 // stepGate lets a step begin only when the run's previous step has succeeded. Without it, a handler that goes on after
 // an error could send through a second provider while the first request is still taking effect. It could also record
-// steps in an order that the next run cannot repeat.
+// steps in an order that the next run cannot repeat. See "Steps" in once/DESIGN.md.
 //
 // Unlike the rest of an Op, the gate is safe for concurrent use. A step touches the Op only after the gate has let it
-// in, and the lease ends only after that step has left, so steps in goroutines cannot corrupt the Op.
+// in, so steps in goroutines do not race with each other. The run also waits for a running step before it ends the
+// lease. This protection has limits:
+//
+//   - The wait is bounded. A handler or step that ignores its canceled context is left behind, and the lease ends while
+//     it is still running; see Client.supervise.
+//   - Only steps pass through the gate. Calling other methods from goroutines, such as Op.Store, is still a data race.
+//   - A step that begins after the handler has returned is only refused and logged. It does not change how the run
+//     ends, so the operation can succeed without that step.
 //
 // The gate identifies a step by the name of its value in the checkpoint.
 type stepGate struct {
@@ -25,7 +32,7 @@ type stepGate struct {
 	latest  string        // the step that was let in last
 	running chan struct{} // closed when the latest step returns, and nil from then on
 	failure stepFailure   // of the latest step
-	verdict error         // replaces what the handler returns, once the handler has broken the rule
+	verdict error         // replaces what the handler returns, once it has misused a step
 	closed  bool          // the handler has returned
 	blocked []string      // the steps that have been reported as blocked
 }
@@ -53,7 +60,8 @@ func (op *Op) runStep(ctx context.Context, step string, fn func() error) (err er
 	}
 	defer func() {
 		failure := stepFailure{err: err, abandoned: err != nil && op.CancelRequested}
-		// The error of an interrupted step may be no more than a reaction to the interruption, so it is not final.
+		// If the context was canceled, the step may have mistaken the cancellation for the provider's refusal. Its
+		// request could still take effect, so the error does not count as final.
 		if final, ok := decide[*FinalError](err); ok && ctx.Err() == nil {
 			failure.outcome = final.outcome()
 		} else if ok {
@@ -85,8 +93,12 @@ func (g *stepGate) enter(step string) error {
 	case g.failure.err != nil && step != g.latest:
 		err := notSent("the step %q had not succeeded (%v); %s", stepName(g.latest), g.failure.err, adviceAfterError)
 		g.verdict = g.failure.err
-		// No retry follows a Decline or a Fail, so ending with it would drop the blocked step for good. Only an
-		// operator may choose that, by abandoning the operation.
+		// No retry follows a Decline or a Fail. If the run ended with that error, a blocked step that the handler still
+		// wants, such as a notice of the decline, would never be sent. The operation becomes stuck instead, so that
+		// someone sees the mistake.
+		//
+		// Cancel is final too, but it says that the operation is no longer wanted, so dropping the remaining steps is
+		// what it asks for. The same holds for any outcome once an operator has abandoned the operation.
 		if (g.failure.outcome == Declined || g.failure.outcome == Failed) && !g.failure.abandoned {
 			g.verdict = invalidStep("%w", err)
 		}

@@ -9,29 +9,39 @@ import (
 	"time"
 )
 
-// A step is recorded in the checkpoint before it is sent. The functions here keep a later run from passing over it.
+// This file keeps a run from skipping a step that an earlier run has sent. See "Steps" in once/DESIGN.md.
+//
+// Suppose that a run sends the step "send" and crashes, and a release then renames the step to "notify". The name is
+// part of the idempotency key, so the provider would take the next request for a new one, and repeat the effect.
+//
+// Each step is therefore recorded in the checkpoint before it is sent. A run must reach every recorded step, by calling
+// it again, before the run may send a new step or finish the operation. If a step is gone for good, an operator can
+// waive it by retrying with consent. Runs need not reach a waived step.
 
 // Names of checkpoint values.
 const (
-	stepPrefix        = "step:"    // and the name of a step of Call
-	adapterStepPrefix = "adapter:" // and the name of an adapter's step
-	waivedPrefix      = "waived:"  // and either of those, if runs need not reach that step
-	// consentForName holds what the operation last asked consent for: the name of a step whose key has expired, or the
-	// value's name that would waive a step.
+	stepPrefix        = "step:"    // followed by the name of a step of Call
+	adapterStepPrefix = "adapter:" // followed by the name of an adapter's step
+	waivedPrefix      = "waived:"  // followed by a waived step's prefix and name, as in "waived:step:send"
+	// consentForName holds the subject for which the operation last asked for consent. The subject is a step's name,
+	// such as "send", if the step's key has expired. It is a waiver's name, such as "waived:step:send", if the step was
+	// skipped.
 	consentForName = "expired_step"
 )
 
-// reach notes that this run has come to the step that has the given value in the checkpoint.
+// reach notes that this run has called a step. value is the step's name in the checkpoint, such as "step:send". Any
+// waiver of the step ends, because the step may now be sent again.
 func (op *Op) reach(value string) {
 	op.reached = append(op.reached, value)
 	op.forget(waivedPrefix + value)
 }
 
-// checkReached returns an error if this run has passed over a step that an earlier one has recorded. Going on could
-// repeat that step's effect under another name.
+// checkReached returns a StuckError that asks for consent if the checkpoint has a step that this run has not reached.
+// If an operator has already given consent for that step, checkReached waives it instead. Each skipped step needs a
+// consent of its own.
 func (op *Op) checkReached() error {
 	var values map[string]json.RawMessage
-	_ = json.Unmarshal(op.Checkpoint, &values) // there may be none
+	_ = json.Unmarshal(op.Checkpoint, &values) // fails if there is no checkpoint yet, which leaves nothing to check
 	for _, key := range slices.Sorted(maps.Keys(values)) {
 		prefix, name, _ := strings.Cut(key, ":")
 		isStep, waiver := prefix+":" == stepPrefix || prefix+":" == adapterStepPrefix, waivedPrefix+key
@@ -53,7 +63,8 @@ func (op *Op) checkReached() error {
 	return nil
 }
 
-// consentFor returns the time of an operator's consent, if that answers what the operation last asked about.
+// consentFor returns the time of an operator's consent for subject (see consentForName), or nil if there is none. The
+// operator has checked only what the operation asked about, so consent for one step must not apply to another.
 func (op *Op) consentFor(subject string) *time.Time {
 	var asked string
 	if op.load(consentForName, &asked) != nil || asked != subject {
@@ -62,7 +73,8 @@ func (op *Op) consentFor(subject string) *time.Time {
 	return op.ConsentedAt
 }
 
-// forget removes a value from the checkpoint with the next write, unless that has a new one.
+// forget makes the next write set a checkpoint value to null, which counts as absent. It does nothing if a new value of
+// that name is waiting to be written.
 func (op *Op) forget(name string) {
 	var value any
 	if op.load(name, &value) == nil && value != nil && op.values[name] == nil {

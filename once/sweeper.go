@@ -11,6 +11,8 @@ import (
 	"once/internal/store"
 )
 
+// See "An operation's life" in once/DESIGN.md for the sweeper's part in retries and recovery.
+
 const (
 	sweepBatchSize   = 500
 	statementTimeout = 10 * time.Second // bounds a statement on a dead connection
@@ -18,13 +20,15 @@ const (
 	maxSweepInterval = 500 * time.Millisecond
 )
 
-// RunSweeper delivers operations as they become due, until ctx is done: scheduled ones, retries, and those whose worker
-// or delivery was lost. It logs errors and retries. Run it in every process that has handlers. It leaves other kinds to
-// other processes.
+// RunSweeper delivers operations as they become due, until ctx is done. It covers scheduled operations, retries, and
+// operations whose worker or delivery was lost. After an error, it logs the error and tries again. It delivers only the
+// kinds for which this client has a handler, so run it in every process that has handlers.
 //
-// It hands the operations to the client's Queue. Without one, it runs them itself, and shares them with the sweepers of
-// other processes. When ctx is done it starts no more, and returns after the running handlers, whose contexts it
-// cancels after Config.ShutdownGrace. It also runs [Client.ReportAttention] and the tasks of [Client.Every].
+// If the client has a Queue, the sweeper hands the operations to it. Otherwise the sweeper runs them itself, sharing
+// the work with the sweepers of other processes. When ctx is done, it starts no more handlers and waits for the running
+// handlers. It cancels their contexts after Config.ShutdownGrace.
+//
+// RunSweeper also runs [Client.ReportAttention] and the tasks of [Client.Every].
 func (c *Client) RunSweeper(ctx context.Context) {
 	var background sync.WaitGroup
 	defer background.Wait()
@@ -62,8 +66,8 @@ func (c *Client) sweepFailed(ctx context.Context, err error) time.Duration {
 	return maxSweepInterval
 }
 
-// Sweep is one round of [Client.RunSweeper]. It returns the number of operations that were due. A crash leaves the
-// current batch for a later round. It then runs the tasks that are due, and waits for them.
+// Sweep is one round of [Client.RunSweeper]. It delivers the operations that are due, then runs the tasks that are due
+// and waits for them. It returns the number of operations. After a crash, a later round delivers what was left.
 func (c *Client) Sweep(ctx context.Context) (int, error) {
 	due, err := c.sweep(ctx)
 	c.runTasks(ctx)
@@ -86,7 +90,7 @@ func (c *Client) sweep(ctx context.Context) (total int, _ error) {
 	}
 }
 
-// runAll runs a batch in order, and waits for it.
+// runAll starts the deliveries in order, up to Config.Concurrency at a time, and waits for them.
 func (c *Client) runAll(ctx context.Context, due []Delivery) {
 	handlerCtx, cancel := withGrace(ctx, c.config.ShutdownGrace)
 	defer cancel()
@@ -143,7 +147,7 @@ func (c *Client) sweepBatch(ctx context.Context, kinds []string, limit int) (due
 		due, err = take(c.db)
 	} else {
 		err = c.inTx(ctx, func(tx pgx.Tx) (err error) {
-			// This releases the row locks of a frozen sweeper.
+			// If this process froze here, its row locks would keep every worker from claiming the operations.
 			if _, err := tx.Exec(ctx, `SET LOCAL idle_in_transaction_session_timeout = '2s'`); err != nil {
 				return err
 			}
@@ -162,14 +166,19 @@ func (c *Client) sweepBatch(ctx context.Context, kinds []string, limit int) (due
 	return due, nil
 }
 
-// sweepSQL makes up to $2 overdue operations of the kinds $1 pending, and due again after the lease TTL $3 in case this
-// delivery is lost. An operation that was already pending is probably in a backlog, where sweeping it only adds load.
-// Its interval doubles, up to 10 minutes, and it gets no timeline event. Nor does one that is waiting for its turn in
-// isolation. It ends an expired lease as claimSQL does, and takes those first.
+// sweepSQL takes up to $2 overdue operations of the kinds $1 and makes them pending. Each is due again after the lease
+// TTL $3, in case this delivery is lost. The rest depends on the operation's previous state:
 //
-// The conditions match operations_due and no other index. The clock is a subquery so that it can bound the scan, and
-// the arguments are so that the plan does not depend on them: the planner expects to need few rows, which it reads in
-// order and updates by key. Up to $2 operations of each kind are locked, of which the earliest are taken.
+//   - A running operation has an expired lease, which is counted as in claimSQL. These operations are taken first.
+//   - A waiting operation gets a timeline event, unless it is only waiting for its turn in isolation (see isolate.go).
+//   - A pending operation is probably in a queue's backlog, where delivering it again only adds load. The time until
+//     its next sweep doubles, up to 10 minutes, and it gets no timeline event.
+//
+// The statement is shaped for the planner. Its conditions match the index operations_due and no other. The clock is
+// read in a subquery, so that its value can bound the index scan. The arguments are in subqueries to hide their values:
+// the planner then expects few rows, which it reads in index order and updates by key.
+//
+// The statement can lock more rows than it takes, because it locks up to $2 of each kind before choosing the earliest.
 const sweepSQL = `
 	WITH expired AS (
 		SELECT due.*

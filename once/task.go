@@ -19,10 +19,13 @@ type task struct {
 	run      func(context.Context) error
 }
 
-// Every registers background work, such as reading a provider's list from a cursor. One of the sweepers that have a
-// task of that name and interval starts it once per interval, and cancels it after that long. An error is logged, and
-// the task waits for its next turn. Each call of Every on a client adds a task with turns of its own. Call Every before
-// RunSweeper. It panics unless interval is positive.
+// Every registers a task: background work, such as reading a provider's list from a cursor. The task starts once per
+// interval, and its context is canceled when the interval has passed. An error is logged, and the task waits for its
+// next turn.
+//
+// Processes that register the same name and interval share the task, and only one of their sweepers takes each turn.
+// Two calls on the same client add two separate tasks, even with the same name. Call Every before RunSweeper. It panics
+// unless interval is positive.
 //
 // A task has no lease, so it must be safe to interrupt and to overlap. For an effect, have it enqueue an operation.
 func (c *Client) Every(name string, interval time.Duration, run func(ctx context.Context) error) {
@@ -52,7 +55,7 @@ func (c *Client) runTasks(ctx context.Context) {
 	}
 }
 
-// runTask runs t if it is due. A crash loses the turn.
+// runTask runs t if it is due. It schedules the next turn first, so after a crash the task waits for that turn.
 func (c *Client) runTask(ctx context.Context, t task) {
 	defer func() {
 		if cause := recover(); cause != nil {

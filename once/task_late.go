@@ -14,7 +14,7 @@ const lateTaskPollInterval = time.Minute
 // lateTasks are the tasks that an adapter adds from a handler, when the sweeper may already be running.
 type lateTasks struct {
 	byName    sync.Map
-	added     context.Context // done once there is one
+	added     context.Context // done once the first task has been added
 	markAdded context.CancelFunc
 }
 
@@ -24,7 +24,8 @@ func (c *Client) runLateTasks(ctx context.Context) {
 	}
 }
 
-// repeatLateTasks runs them in the background, from when there is one until stop is called, which waits for them.
+// repeatLateTasks runs the late tasks in the background, starting when the first task is added. The returned function
+// cancels the tasks and waits for them.
 func (c *Client) repeatLateTasks(ctx context.Context) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	done := make(chan struct{})

@@ -81,8 +81,8 @@ func traceparent(ctx context.Context) string {
 	return carrier["traceparent"]
 }
 
-// observe starts the lease's span in the operation's own trace. If something else prompted the claim, such as a
-// webhook, the span links to that trace. end takes the Op that has ended the lease.
+// observe starts the lease's span in the operation's own trace. If the claim belongs to another trace, such as a
+// webhook's, the span links to that trace. Call the returned function with the Op that has ended the lease.
 func (op *Op) observe(ctx context.Context) (_ context.Context, end func(*Op, error)) {
 	if op.Failures > 0 {
 		takeovers.Add(ctx, 1)

@@ -22,6 +22,8 @@ type CallInfo struct {
 	Note       string `json:"note,omitempty"`        // explanation for operators
 }
 
+// track calls fn, which sends one request, provided that the lease is still held. The request is added to the timeline
+// with the next write.
 func (op *Op) track(ctx context.Context, fn func(ctx context.Context) (CallInfo, error)) error {
 	if store.IsWithoutEffects(ctx) {
 		return invalidStep("a Sync handler must read with your own SDK, and enqueue an operation for any effect")
@@ -30,7 +32,7 @@ func (op *Op) track(ctx context.Context, fn func(ctx context.Context) (CallInfo,
 		return err
 	}
 	callCtx := ctx
-	if !op.held { // after Claim
+	if !op.held { // the lease comes from Client.Claim, so nothing is renewing it yet
 		var release func()
 		callCtx, release = op.hold(ctx)
 		defer func() { release(); op.held = false }()
@@ -54,8 +56,9 @@ func (op *Op) track(ctx context.Context, fn func(ctx context.Context) (CallInfo,
 	return err
 }
 
-// checkLease returns an error if no request may be sent. A lease that is half over, as after the process was frozen, is
-// renewed first.
+// checkLease returns an error if no request may be sent. If less than half of the lease is left, the process may have
+// been frozen, and another worker may be about to take over. checkLease then renews the lease, which fails if it is
+// lost.
 func (op *Op) checkLease(ctx context.Context) error {
 	switch {
 	case op.ended != nil:

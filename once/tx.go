@@ -6,7 +6,8 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// watchedTx notes a call of Rollback, after which the connection may belong to someone else.
+// watchedTx records whether Rollback was called. Rollback returns the connection to the pool, so endedBySQL must not
+// inspect the connection afterward.
 type watchedTx struct {
 	pgx.Tx
 	rolledBack bool

@@ -17,8 +17,8 @@ import (
 // outcome and the stored message. If it is stuck, the error wraps a [*StuckError]. Find them with errors.As. They say
 // nothing about the caller's own operation: if a handler returns Wait's error, that counts as a plain error.
 //
-// Wait returns ErrNotFound for an unknown key, ErrExpired if the result has been purged, and ctx's error if that is
-// done first. The operation continues regardless.
+// Wait returns ErrNotFound for an unknown key, and ErrExpired if the result has been purged. If ctx is done first, Wait
+// returns ctx's error, and the operation continues.
 func (k Kind[P, R]) Wait(ctx context.Context, c *Client, key Key) (none R, _ error) {
 	op, err := store.Poll(ctx, func() (_ Operation, done bool, _ error) {
 		ctx, cancel := context.WithTimeout(ctx, statementTimeout)
@@ -53,8 +53,9 @@ func (k Kind[P, R]) Wait(ctx context.Context, c *Client, key Key) (none R, _ err
 	return result, observedError{&FinalError{Outcome: op.Outcome, Err: cause}}
 }
 
-// observedError wraps the decision about another operation. It is the outermost decision and decides nothing, so a
-// handler that returns it is retried as after a plain error.
+// observedError wraps the FinalError or StuckError of an operation that Wait has observed. Without it, a handler that
+// returned Wait's error would give its own operation the other operation's outcome. Only the outermost decision in an
+// error counts, and observedError is a decision that acts like a plain error.
 type observedError struct{ error }
 
 func (e observedError) Unwrap() error { return e.error }

@@ -10,13 +10,18 @@ import (
 	"once/internal/store"
 )
 
-// Wake stores a request for a status check, for example after a webhook. An operation that is waiting, or stuck with an
-// unknown outcome, becomes pending and is delivered at once. One that is running does so when that run ends in either
-// way, because it may have read the status too soon. The client needs no handlers.
+// See "An operation's life" in once/DESIGN.md for the states between which a wake-up moves an operation.
+
+// Wake stores a request for a status check: an extra run in which the handler can see what has changed at the provider,
+// for example after a webhook. The client needs no handlers. What happens depends on the operation's state:
 //
-// The check is not an operator's retry: its handler sees no Reason if the operation was stuck. Wake gives no consent,
-// and keeps the backoff and the deadline for attention. It does nothing before the operation's RunAt, or if the
-// operation is pending, done, or stuck with a known outcome.
+//   - If it is waiting, or stuck with an unknown outcome, it becomes pending and is delivered at once.
+//   - If it is running, its handler may have read the status too soon. The first rule is applied when that run ends.
+//   - If it is pending, done, or stuck with a known outcome, Wake does nothing. Nor does it before the operation's
+//     RunAt.
+//
+// A status check is not an operator's retry. If the operation was stuck, its handler sees an empty Reason. Wake gives
+// no consent, and resets neither the backoff nor the deadline for attention.
 //
 // Wake returns ErrNotFound for an unknown key. It also fails if another transaction keeps the operation locked for two
 // seconds. It is safe to repeat.
@@ -48,15 +53,17 @@ func (c *Client) wake(ctx context.Context, tx pgx.Tx, key Key) error {
 	})
 }
 
-// wakeSQL records a wake-up of the operation $1 under its current fencing token, by which releaseSQL tells whether a
-// run began before or after it. The sweeper takes over after $2. The idle timeout releases the row if the process
-// freezes.
+// wakeSQL wakes the operation $1. It copies the current fencing token to woken_fence. If the two are still equal when a
+// run ends, releaseSQL knows that the wake-up came during that run, and that another run is needed. If the delivery is
+// lost, the sweeper delivers the operation after $2. The idle timeout releases the row if the process freezes.
 //
-// A pending operation is left alone, because it has yet to read the status and may stand for an operator's retry. A
-// stuck one loses its reason, from which a handler could infer such a retry. If RunTx has left it stuck, it has no
-// claims and no handler.
+// A pending operation is left alone. Its next run will read the status anyway, and may be an operator's retry, which
+// must not turn into a status check. A stuck operation loses its reason, because a handler that saw the reason could
+// conclude that an operator had retried it. The condition on claims excludes an operation that RunTx has left stuck,
+// which has no handler to run.
 //
-// A bare condition on state would let the planner scan operations_unfinished, if it believes that to be empty.
+// IS TRUE hides the condition on state from the planner. If the planner believed the partial index
+// operations_unfinished to be empty, it could otherwise scan that whole index instead of using the primary key.
 const wakeSQL = `
 	WITH unlocked AS (
 		SELECT op_key, set_config('idle_in_transaction_session_timeout', '2s', true)

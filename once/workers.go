@@ -30,7 +30,7 @@ type workers struct {
 	listening atomic.Bool
 	group     sync.WaitGroup
 
-	limit    int       // on running handlers, for now
+	limit    int       // how many handlers may run at present; see rampStep
 	raisedAt time.Time // when limit was last set
 	busyAt   time.Time // when an operation was last taken
 
@@ -62,7 +62,7 @@ func (c *Client) runWorkers(ctx context.Context) {
 	}
 }
 
-// fill starts handlers until none is due or there is no room, and returns how long to wait before the next call.
+// fill starts handlers until nothing is due or there is no room, and returns how long to wait before the next call.
 func (w *workers) fill(ctx, handlerCtx context.Context) (time.Duration, error) {
 	kinds, room := w.room()
 	if room == 0 {
@@ -91,8 +91,9 @@ func (w *workers) fill(ctx, handlerCtx context.Context) (time.Duration, error) {
 	return minSweepInterval, nil
 }
 
-// room returns the kinds of which more may run, and how many operations to take next. It keeps part of the capacity
-// from a kind that would use all of it, so that handlers that hang or are slow do not stop the other kinds.
+// room returns the kinds that may start more handlers, and how many operations to take next. If there are several
+// kinds, it leaves out any kind that is using three quarters of the capacity. Otherwise one kind's slow handlers could
+// take every slot and stop the other kinds.
 func (w *workers) room() (kinds []string, n int) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -141,7 +142,8 @@ func notify(ctx context.Context, tx pgx.Tx) error {
 	return nil
 }
 
-// listen turns notifications into signals until ctx is done. They only shorten the wait, so errors are harmless.
+// listen signals w.wake for each PostgreSQL notification, until ctx is done. The sweeper also polls, so an error here
+// only delays operations.
 func (w *workers) listen(ctx context.Context) {
 	pool, err := w.dedicatedPool(1)
 	if err != nil {
@@ -157,8 +159,8 @@ func (w *workers) listen(ctx context.Context) {
 	}
 }
 
-// receive listens on conn until that fails. It returns nil behind a pooler such as PgBouncer, which would pass the
-// notifications to its other clients.
+// receive listens on conn until the connection fails or ctx is done. Behind a pooler such as PgBouncer, it returns nil
+// without listening, because the pooler would pass the notifications to its other clients.
 func (w *workers) receive(ctx context.Context, conn *pgx.Conn) error {
 	var pid uint32
 	if err := conn.QueryRow(ctx, `SELECT pg_backend_pid()`).Scan(&pid); err != nil {
