@@ -45,8 +45,8 @@ type stepFailure struct {
 }
 
 const (
-	adviceAfterError = "return a step's error at once. Give each independent item its own operation, and enqueue " +
-		"a notice or a fallback as another operation: in OnFailure, or before returning the error of a step that waits"
+	adviceAfterError = "return a step's error at once. Give each independent item its own operation, and enqueue a " +
+		"notice as another operation. Enqueue a fallback only in OnFailure, after the provider's definite refusal"
 	adviceOneAtATime = "call steps one after another from the handler itself, or give each its own operation"
 )
 
