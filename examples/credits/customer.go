@@ -17,18 +17,22 @@ type account struct {
 }
 
 // An account's customer is the result of this operation. Its identity is the account alone, also when it replaces a
-// deleted customer. Every request for the account then has the same idempotency key and the same reference, by which
+// deleted customer. Every request for the account then has the same idempotency keys and the same reference, by which
 // Create finds the customer after a restore. If the identity had the email or a counter, a restore could take that
 // back to an earlier value, and Create would miss the customer that was made under the later one.
 var customer = once.NewKind[account, string]("customer", func(a account) once.ID { return once.ID{"account": a.ID} })
 
 func (s *service) createCustomer(ctx context.Context, op *once.Op, a account) (string, error) {
+	if a.Email == "" { // Create could not look for the customer, and would be stuck
+		return "", once.Decline(errEmailRefused)
+	}
 	created, err := s.payments.Create(ctx, op, oncestripe.CreateParams{
 		Name: "customer", APIVersion: "2026-05-27.dahlia",
 		Path: "/v1/customers", ListBy: "email", Params: oncestripe.Params{"email": a.Email},
 	})
 	// These two refusals would leave the operation stuck, but an operator cannot help: a retry sends the same email.
-	// Ending the operation lets the next checkout start over.
+	// Ending the operation lets the next checkout start over. Its new operation sends under the same keys, so it also
+	// finds whatever an earlier request has created.
 	if refusal, ok := errors.AsType[*oncestripe.Error](err); ok {
 		switch {
 		case refusal.Param == "email":
@@ -69,8 +73,9 @@ func (s *service) ensureCustomer(ctx context.Context, a account) (string, error)
 // awaitCustomer enqueues the account's operation unless it exists, and returns its customer. The error wraps
 // errNoCustomer if the operation has ended without one, or the customer has been deleted since.
 func (s *service) awaitCustomer(ctx context.Context, a account) (string, error) {
-	// Create searches for a customer with another email only if the operation is over 20 hours old. Even a new account
-	// needs that search, because it may have been added again after a restore erased it.
+	// Create searches for a customer with another email only if the operation is older than Config.KeyWindow, which is
+	// 20 hours here. Even a new account needs that search, because it may have been added again after a restore erased
+	// it.
 	runAt := time.Unix(a.CreatedAt, 0).Add(-24 * time.Hour)
 	key, err := customer.Enqueue(ctx, s.ops, a, &once.Options{RunAt: runAt})
 	if err != nil && !errors.Is(err, once.ErrFingerprint) { // which only means that the email has changed since

@@ -34,8 +34,10 @@ func TestKeepsTheCustomerAfterANewEmailAndARestore(t *testing.T) {
 // See https://github.com/masslight/ottehr/issues/7319.
 func TestChecksOutOnceARefusedEmailIsCorrected(t *testing.T) {
 	f := newFixture(t)
-	f.env.Exec(`UPDATE accounts SET email = 'ada@example'`)
-	require.Equal(t, http.StatusUnprocessableEntity, f.post("/checkout", "secret").Code)
+	for _, email := range []string{"", "ada@example"} {
+		f.env.Exec(`UPDATE accounts SET email = $1`, email)
+		require.Equal(t, http.StatusUnprocessableEntity, f.post("/checkout", "secret").Code)
+	}
 	require.Empty(t, f.attention())
 	refused := f.env.Backup()
 
