@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"os"
 	"strings"
+	"time"
 
 	"github.com/stripe/stripe-go/v85"
 	"gorm.io/gorm"
@@ -43,7 +44,9 @@ func unavailable(w http.ResponseWriter, err error) {
 }
 
 func (s *service) checkout(w http.ResponseWriter, r *http.Request, a account) {
-	opened, err := s.openSession(r.Context(), a, r.FormValue("plan") == "pro")
+	ctx, cancel := context.WithTimeout(r.Context(), 30*time.Second) // the customer's operation goes on regardless
+	defer cancel()
+	opened, err := s.openSession(ctx, a, r.FormValue("plan") == "pro")
 	switch {
 	case errors.Is(err, errSubscribed):
 		http.Error(w, "You already have this plan.", http.StatusConflict)
