@@ -75,8 +75,8 @@ func check(err error) {
 // since is when these routes take over: they act on the events from then on. If they replace code that has already
 // granted credits, set it to just after your rollout, or those sales would be granted again.
 //
-// For that reason, ReceiveEvents refuses to start a new route whose since has passed. A new service has nothing to
-// repeat, so set ALLOW_READ_BACK=true for its first start.
+// For that reason, ReceiveEvents refuses to start a new route whose since has passed, if the key is live. A new service
+// has nothing to repeat, so set ALLOW_READ_BACK=true for its first start.
 var since = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 
 func (s *service) register(ctx context.Context, signingSecret string) (http.Handler, error) {
