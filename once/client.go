@@ -74,6 +74,8 @@ type Client struct {
 	line    line
 	// isolated is the set of kinds for which this process is running an isolated operation; see isolate.go.
 	isolated sync.Map
+
+	pacingDisabled bool // see Driver.DisablePacing
 }
 
 type handler struct {

@@ -31,6 +31,14 @@ func (d Driver) AddTask(name string, interval time.Duration, run func(ctx contex
 // operation.
 func (d Driver) RunTasks(ctx context.Context) { d.client.runTasks(ctx) }
 
+// DisablePacing asks adapters not to delay operations merely to spare their provider, as oncestripe does for syncs.
+// Such delays depend on the machine's speed, so a test that must take the same steps every time turns them off. Call it
+// before the client runs anything.
+func (d Driver) DisablePacing() { d.client.pacingDisabled = true }
+
+// PacingDisabled reports whether [Driver.DisablePacing] has been called.
+func (d Driver) PacingDisabled() bool { return d.client.pacingDisabled }
+
 // ForceRun is [Client.Run], except that it also claims any stuck operation. Use it only when the provider shows that
 // the effect has happened.
 //

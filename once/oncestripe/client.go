@@ -95,7 +95,8 @@ type Config struct {
 	// (https://docs.stripe.com/rate-limits). That leaves room for three processes with one backlog, so lower it if you
 	// have more, or if a read takes several requests.
 	//
-	// It does not apply if once.Config.Concurrency is 1, as in package oncetest.
+	// Each limit also allows no more reads at once than a quarter of once.Config.Concurrency. With a queue such as
+	// River, give the queue more workers than can be reading at once.
 	SyncRate int
 
 	// AllowReadBack lets [Client.ReceiveEvents] start a [RouteTo] route that has no cursor although its since has

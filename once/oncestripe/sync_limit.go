@@ -21,9 +21,7 @@ const admittedName = "oncestripe:admitted"
 // admitRead decides whether op may call its Sync handler at the time now. If so, the caller must call done when the
 // handler returns. Otherwise admitRead returns a SnoozeError, so that the operation waits without holding a worker.
 func (ev *Events) admitRead(ctx context.Context, op *once.Op, rec record, now time.Time) (done func(), _ error) {
-	// One read at a time is paced by Stripe's latency. A limit would also make oncetest.Run depend on the machine's
-	// speed.
-	if ev.ops.Config().Concurrency == 1 {
+	if ev.ops.Driver().PacingDisabled() {
 		return func() {}, nil
 	}
 	limiter := &ev.eventReads
@@ -33,7 +31,11 @@ func (ev *Events) admitRead(ctx context.Context, op *once.Op, rec record, now ti
 	case visitorRequest:
 		limiter = &ev.visitorReads
 	}
-	if delay := limiter.acquire(now, ev.client.config.SyncRate); delay > 0 {
+	// If slow reads could take every worker, no run would get here to be turned away, and everything else would wait
+	// behind the backlog.
+	perSecond := ev.client.config.SyncRate
+	atOnce := max(min(perSecond/2, ev.ops.Config().Concurrency/4), 1)
+	if delay := limiter.acquire(now, perSecond, atOnce); delay > 0 {
 		return nil, waitForLimit(op, now, delay)
 	}
 	op.Adapter().Store(admittedName, true)
@@ -71,10 +73,10 @@ type readLimiter struct {
 
 // acquire returns 0 if a read may begin, in which case the caller must call release. Otherwise it returns how long to
 // wait. Successive delays end one interval apart, so a backlog returns at the allowed rate instead of all at once.
-func (l *readLimiter) acquire(now time.Time, perSecond int) (delay time.Duration) {
+func (l *readLimiter) acquire(now time.Time, perSecond, atOnce int) (delay time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	interval, atOnce := time.Second/time.Duration(perSecond), (perSecond+1)/2
+	interval := time.Second / time.Duration(perSecond)
 	if l.running < atOnce && l.fullAt.Sub(now) < time.Second { // the bucket holds one second's reads
 		l.running++
 		l.fullAt = maxTime(l.fullAt, now).Add(interval)

@@ -18,7 +18,7 @@ func TestReadLimiter_SpreadsABacklog(t *testing.T) {
 	var limiter readLimiter
 	due, readsBySecond, runs := slices.Repeat([]time.Time{eventEpoch}, 1000), map[int64]int{}, 0
 	for ; len(due) > 0; due, runs = due[1:], runs+1 {
-		if delay := limiter.acquire(due[0], 8); delay > 0 {
+		if delay := limiter.acquire(due[0], 8, 4); delay > 0 {
 			due = append(due, due[0].Add(delay))
 			continue
 		}
@@ -30,16 +30,8 @@ func TestReadLimiter_SpreadsABacklog(t *testing.T) {
 	require.Less(t, runs, 2000, "no operation waits twice")
 }
 
-// newPacedMirror returns a mirror that allows one read at a time for each cause.
-func newPacedMirror(t *testing.T) *mirror {
-	m := newMirror(t)
-	m.config.SyncRate, m.Client = 2, once.NewClient(m.Pool, &once.Config{Logger: m.Client.Config().Logger})
-	m.start()
-	return m
-}
-
 func TestSync_ABackfillHoldsUpNeitherEventsNorASuccessPage(t *testing.T) {
-	m := newPacedMirror(t)
+	m := newMirror(t) // its Concurrency allows one read at a time for each cause
 	m.afterRead = func() {
 		m.request("cus_b", "cus_c", "cus_d")
 		m.runPending()
@@ -57,7 +49,7 @@ func TestSync_ABackfillHoldsUpNeitherEventsNorASuccessPage(t *testing.T) {
 }
 
 func TestSync_ALongWaitNeedsAttentionOnlyAfterAFailedRead(t *testing.T) {
-	m := newPacedMirror(t)
+	m := newMirror(t)
 	m.startWith(Sync("plan", m.since, customerOf, func(context.Context, *once.Op, string) error {
 		return errors.New("no response")
 	}, subscriptionUpdated))
@@ -65,7 +57,7 @@ func TestSync_ALongWaitNeedsAttentionOnlyAfterAFailedRead(t *testing.T) {
 	m.runPending()
 	m.request("cus_new")
 	for range 2 * 3600 { // an hour's backlog
-		m.events.serviceReads.acquire(m.Now(), 2)
+		m.events.serviceReads.acquire(m.Now(), 2, 1)
 	}
 	for _, op := range m.list(store.EventRecordPrefix) {
 		_, err := m.Client.Run(t.Context(), op.Key, &once.RunOptions{Early: true})

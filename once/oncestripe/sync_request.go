@@ -121,7 +121,7 @@ func (ev *Events) SyncAndWait(ctx context.Context, route, subject string) error 
 const (
 	minVisitorGap    = 500 * time.Millisecond // between a subject's first and second request in an hour
 	maxVisitorGap    = 10 * time.Minute
-	maxVisitorErrors = 3               // failed runs after which a request is canceled
+	maxVisitorErrors = 3               // runs that fail, or are paced after a failure, before a request is canceled
 	maxVisitorAge    = 5 * time.Minute // likewise; far below the 30 minutes after which it would need attention
 )
 
@@ -158,7 +158,7 @@ func (ev *Events) enqueueVisitorRequest(
 		gap = min(4*gap, maxVisitorGap)
 	}
 	opts := &once.Options{Source: requestSource}
-	if due := lastDue.Add(gap); due.After(now) {
+	if due := lastDue.Add(gap); due.After(now) && !ev.ops.Driver().PacingDisabled() {
 		opts.RunAt = due
 	}
 	key, err = kind.EnqueueTx(ctx, ev.ops, tx, rec, opts)

@@ -17,6 +17,7 @@ const maxTaskGap = 7 * 24 * time.Hour
 const (
 	reasonRequiresAction   = "requires_action"
 	reasonConflictingEvent = "conflicting_event"
+	reasonSyncPaced        = "sync_paced"
 	reasonEventsExpired    = "events_expired"
 )
 
@@ -30,9 +31,13 @@ const (
 // then act as the customer, or call Advance to let the time run out.
 func (e *Env) Drain() {
 	e.t.Helper()
-	for range maxSweeps {
+	for sweeps := 0; sweeps < maxSweeps; {
 		if !e.sweepNext() {
 			return
+		}
+		// A backlog of syncs takes one sweep for each subject, which says nothing about whether a handler can succeed.
+		if e.nextReason != reasonSyncPaced {
+			sweeps++
 		}
 	}
 	e.t.Fatalf("oncetest: operations are unfinished after %d sweeps; can each kind's handler succeed?\n%s",
@@ -70,18 +75,17 @@ func (e *Env) sweepNext() bool {
 func (e *Env) nextOperation() (wait time.Duration, ok bool) {
 	e.t.Helper()
 	e.keepSkew()
-	var forCustomer bool
 	err := e.Pool.QueryRow(e.t.Context(), `
-		SELECT due_at - clock_timestamp(), state = 'waiting' AND reason IS NOT DISTINCT FROM $1
+		SELECT due_at - clock_timestamp(), coalesce(CASE state WHEN 'waiting' THEN reason END, '')
 		FROM operations
 		WHERE due_at IS NOT NULL
 		ORDER BY due_at
-		LIMIT 1`, reasonRequiresAction).Scan(&wait, &forCustomer)
+		LIMIT 1`).Scan(&wait, &e.nextReason)
 	if errors.Is(err, pgx.ErrNoRows) {
 		return 0, false
 	}
 	e.must(err)
-	return wait, wait <= 0 || !forCustomer
+	return wait, wait <= 0 || e.nextReason != reasonRequiresAction
 }
 
 // sweep runs the operations and then the tasks that are due. It returns the number of operations.

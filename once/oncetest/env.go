@@ -50,6 +50,7 @@ type Env struct {
 	servers      []*Server
 	start        func() // from Start
 	routes       string // the fetchTasks of the latest start
+	nextReason   string // why the operation that nextOperation last found is waiting, if it is
 
 	// These are for Run.
 	trial          trial
@@ -89,6 +90,9 @@ func (e *Env) newClient() {
 		Concurrency: 1, Logger: slog.New(slog.NewTextHandler(e.t.Output(), nil)),
 		Hooks: once.Hooks{Fault: e.trial.hook, StepBlocked: e.noteBlocked},
 	})
+	if e.trial.name != "" { // under Run, whose scenarios must all take the same steps
+		e.Client.Driver().DisablePacing()
+	}
 }
 
 // Start calls start, which builds your service as its main function would. It calls start again after every restore.
@@ -102,7 +106,6 @@ func (e *Env) Start(start func()) {
 	e.start = start
 	e.restart()
 	e.startTasks()
-	e.skipVisitorDelays()
 }
 
 // restart replaces the service, if Start has been called.

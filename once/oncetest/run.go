@@ -51,8 +51,8 @@ import (
 // also leave the same results and tables. The number of reads, and of oncestripe's records of events, may differ.
 // Env.IgnoreTables and Env.IgnoreKinds allow other differences.
 //
-// The work may request syncs. Under Run, oncestripe's SyncAndWait does not delay a repeated request. A fault can make
-// it return an error, so assert on your copy after Do, and not on the page that has waited.
+// The work may request syncs. Under Run, reads are not paced, and oncestripe's SyncAndWait does not delay a repeated
+// request. A fault can make it return an error, so assert on your copy after Do, and not on the page that has waited.
 //
 // A subtest fails if a step is blocked, as when a handler goes on after another step's error; see once.Call.
 //

@@ -2,7 +2,6 @@ package oncetest
 
 import (
 	"maps"
-	"once/internal/store"
 	"slices"
 
 	"github.com/jackc/pgx/v5"
@@ -56,28 +55,4 @@ func (e *Env) comparedEffects() []Effect {
 		}
 	}
 	return effects
-}
-
-// skipVisitorDelays makes every request of oncestripe's SyncAndWait due at once, in a test under Run.
-//
-// SyncAndWait delays a repeated request, and blocks the test's goroutine meanwhile, so nothing could move the clock.
-// The test would sleep, and the machine's speed would decide whether two calls share a request, and so which steps run.
-func (e *Env) skipVisitorDelays() {
-	e.t.Helper()
-	if e.trial.name == "" || e.routes == "" {
-		return
-	}
-	e.Exec(`
-		CREATE OR REPLACE FUNCTION oncetest.make_due() RETURNS trigger LANGUAGE plpgsql AS $$
-		BEGIN
-			NEW.created_at := least(NEW.created_at, clock_timestamp());
-			NEW.due_at := NEW.created_at;
-			RETURN NEW;
-		END $$;
-
-		CREATE OR REPLACE TRIGGER skip_visitor_delays
-		BEFORE INSERT ON operations
-		FOR EACH ROW
-		WHEN (starts_with(NEW.kind, '` + store.EventRecordPrefix + `') AND NEW.params ->> 'visitor' = 'true')
-		EXECUTE FUNCTION oncetest.make_due()`)
 }
