@@ -57,6 +57,9 @@ func (e *Env) check() summary {
 		}
 		got.horizon = max(got.horizon, time.Until(op.CreatedAt))
 		if op.State == once.Done {
+			if op.Outcome == once.Canceled && slices.Contains(e.IgnoreKinds, op.Kind) {
+				op.Outcome = once.Succeeded // a notice may be dropped once it is old, as after an outage
+			}
 			got.outcomes[fmt.Sprint(op.Kind, " ", op.Outcome)]++
 			continue
 		}

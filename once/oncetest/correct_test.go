@@ -248,3 +248,29 @@ func TestRun_PassesAServiceThatRequestsSyncs(t *testing.T) {
 		}
 	}))
 }
+
+func TestRun_PassesAnIgnoredNoticeThatIsDroppedWhenOld(t *testing.T) {
+	t.Parallel()
+	oncetest.Run(t, func(_ *testing.T, env *oncetest.Env) {
+		env.IgnoreKinds = []string{emails.Name()}
+		provider, due := env.NewServer(nil), env.Now()
+		emails.Handle(env.Client, func(_ context.Context, op *once.Op, _ payout) (string, error) {
+			if op.Age() > time.Hour {
+				return "", once.Cancel(nil)
+			}
+			response, err := env.HTTPClient().Post(provider.URL, "text/plain", nil)
+			if err != nil {
+				return "", err
+			}
+			defer response.Body.Close()
+			if response.StatusCode != http.StatusOK {
+				return "", errors.New(response.Status)
+			}
+			return "sent", nil
+		})
+		env.Do(func(ctx context.Context) error {
+			_, err := emails.Enqueue(ctx, env.Client, payout{"ada"}, &once.Options{RunAt: due})
+			return err
+		})
+	})
+}

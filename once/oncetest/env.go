@@ -37,7 +37,8 @@ type Env struct {
 	// with new idempotency keys after a restore, so never name a kind that moves money.
 	//
 	// Run still compares what the kind writes to your tables, and rejects two effects with one key. Unless the database
-	// was restored, it also compares the kind's outcomes and effects.
+	// was restored, it also compares the kind's effects that have an idempotency key, and its outcomes, except that the
+	// handler may cancel an operation, as for a notice that is too old.
 	IgnoreKinds []string
 	// ExpectStuck lets the test end with a stuck operation even without a fault, which [Run] otherwise rejects.
 	ExpectStuck bool
