@@ -154,7 +154,8 @@ func TestAbandon_NeedsNewConsentAfterAKeyWindow(t *testing.T) {
 	f.MustRun(key)
 	require.NoError(t, f.Commands.Abandon(ctx, f.Read(key), f.Consent(key)))
 	f.Advance(21 * time.Hour)
-	require.True(t, f.MustRun(key).NeedsConsent)
+	op := f.MustRun(key)
+	require.Equal(t, []any{once.Stuck, true}, []any{op.State, op.NeedsConsent})
 }
 
 func TestAbandon_StopsAHandlerThatWaitsAfterAnEffect(t *testing.T) {
