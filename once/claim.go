@@ -31,6 +31,8 @@ func (c *Client) Claim(ctx context.Context, key Key, opts *RunOptions) (Lease, e
 	if !errors.Is(err, ErrNotFound) {
 		return Lease{op}, err
 	}
+	ctx, cancel := context.WithTimeout(ctx, unleasedTimeout)
+	defer cancel()
 	existing, err := c.Get(ctx, key)
 	if err != nil {
 		return Lease{}, err

@@ -103,7 +103,9 @@ func NewClient(pool *pgxpool.Pool, config *Config) *Client {
 		config: c, pool: pool, schema: schema, db: schema.On(pool),
 		handlers: map[string]handler{}, commits: make(chan struct{}, max(pool.Config().MaxConns-1, 1)),
 	}
-	client.heartbeat = heartbeat{client: client, leases: map[*lease]context.CancelCauseFunc{}}
+	client.heartbeat = heartbeat{
+		client: client, leases: map[*lease]context.CancelCauseFunc{}, watches: map[*stallWatch]struct{}{},
+	}
 	client.line = line{client: client, places: make(chan struct{}, linePlaces), retrying: make(chan struct{}, 1)}
 	client.late.added, client.late.markAdded = context.WithCancel(context.Background())
 	client.claims = group{client: client, sql: claimSQL}

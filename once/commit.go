@@ -16,12 +16,16 @@ type changeError struct{ error }
 
 func (e changeError) Unwrap() error { return e.error }
 
+// endFunc runs in the transaction that ends a lease, and receives the operation as that transaction has updated it.
+// txCtx is canceled if the transaction stalls; see stall.go.
+type endFunc func(txCtx context.Context, tx pgx.Tx, updated Operation) error
+
 // end ends the lease with completeSQL or releaseSQL. If fn is not nil, it runs next, in the same transaction, and end
 // returns its error as it is. action describes the write in other errors.
 //
 // If a lock is not granted, the transaction is rolled back and retried, until the lease is lost, ctx is done or the
 // kind's timeout has passed again.
-func (op *Op) end(ctx context.Context, action, sql string, c change, fn func(pgx.Tx, Operation) error) (err error) {
+func (op *Op) end(ctx context.Context, action, sql string, c change, fn endFunc) (err error) {
 	if op.ended != nil {
 		return op.ended
 	}
@@ -49,7 +53,7 @@ func (op *Op) end(ctx context.Context, action, sql string, c change, fn func(pgx
 type ending struct {
 	op           *Op
 	sql, encoded string
-	fn           func(pgx.Tx, Operation) error // may be nil
+	fn           endFunc // may be nil
 }
 
 // A commit on the pool waits for a lock for lockWaitPerSlot times the number of commits that can run at once, up to
@@ -75,7 +79,11 @@ func (e ending) tryBriefly(ctx context.Context) (updated Operation, err error) {
 	c := e.op.client
 	lockWait := min(lockWaitPerSlot*time.Duration(cap(c.commits)), maxBriefLockWait)
 	if e.fn == nil {
-		return e.send(ctx, c.db, lockWait)
+		err = e.retryStalled(ctx, c.pool, func(ctx context.Context) (err error) {
+			updated, err = e.send(ctx, c.db, lockWait)
+			return err
+		})
+		return updated, err
 	}
 	if len(e.op.onCommit)+len(e.op.onFailure) > 0 {
 		release, err := c.commitSlot(ctx)
@@ -84,9 +92,11 @@ func (e ending) tryBriefly(ctx context.Context) (updated Operation, err error) {
 		}
 		defer release()
 	}
-	err = c.inTx(ctx, func(tx pgx.Tx) (err error) {
-		updated, err = e.apply(ctx, tx, lockWait)
-		return err
+	err = e.retryStalled(ctx, c.pool, func(ctx context.Context) error {
+		return c.inTx(ctx, func(tx pgx.Tx) (err error) {
+			updated, err = e.apply(ctx, tx, lockWait)
+			return err
+		})
 	})
 	return updated, err
 }
@@ -108,7 +118,7 @@ func (e ending) apply(ctx context.Context, tx pgx.Tx, lockWait time.Duration) (O
 		return updated, err
 	}
 	defer e.op.lease.pause()()
-	if err := e.fn(store.ManagedTx{Tx: tx}, updated); err != nil {
+	if err := e.fn(ctx, store.ManagedTx{Tx: tx}, updated); err != nil {
 		return updated, changeError{err}
 	}
 	return updated, nil

@@ -88,7 +88,7 @@ func (op *Op) complete(ctx context.Context, result any, outcome Outcome, cause e
 	err = op.end(ctx, "completing", completeSQL, change{
 		Outcome: outcome, Result: string(encoded), Error: store.CleanText(textOf(cause, "")),
 		Events: []event{{Type: "completed", Detail: detail{Outcome: outcome}}},
-	}, func(tx pgx.Tx, updated Operation) error {
+	}, func(txCtx context.Context, tx pgx.Tx, updated Operation) error {
 		// This transaction has locked the row. An earlier Abandon is therefore visible here, even if the handler never
 		// saw it, and a later Abandon will find the operation done.
 		if outcome == Succeeded && updated.CancelRequested {
@@ -96,7 +96,8 @@ func (op *Op) complete(ctx context.Context, result any, outcome Outcome, cause e
 				return err
 			}
 		}
-		if err := runChange(ctx, tx, func(tx pgx.Tx) error { return op.applyChanges(ctx, tx, cause) }); err != nil {
+		err := runChange(txCtx, tx, func(tx pgx.Tx) error { return op.applyChanges(txCtx, tx, cause) })
+		if err != nil {
 			return err
 		}
 		return op.hook(ctx, "complete.before")
@@ -163,9 +164,9 @@ func (op *Op) markStuck(ctx context.Context, e *StuckError) error {
 	// subject that this run has just stored is kept.
 	op.forget(consentForName)
 	d := detail{Reason: e.Reason, Error: cmp.Or(store.CleanText(e.Error()), "marked stuck"), Unknown: op.OutcomeUnknown}
-	var apply func(pgx.Tx, Operation) error
+	var apply endFunc
 	if e.OnCommit != nil {
-		apply = func(tx pgx.Tx, updated Operation) error {
+		apply = func(ctx context.Context, tx pgx.Tx, updated Operation) error {
 			if updated.State != Stuck { // abandoned or woken during the run, so releaseSQL has made it pending
 				return nil
 			}

@@ -92,7 +92,7 @@ func (g *group) sendAlone(ctx context.Context, w *write) (updated writtenRow, _ 
 		}
 		return err
 	})
-	err := g.client.pool.AcquireFunc(ctx, func(conn *pgxpool.Conn) error {
+	err := g.withConn(ctx, func(ctx context.Context, conn *pgxpool.Conn) error {
 		sentAt := time.Now()
 		err := conn.SendBatch(ctx, &batch).Close()
 		updated.sentAt = sentAt
@@ -185,20 +185,29 @@ func (g *group) send(ctx context.Context, writes []*write) {
 	}
 }
 
-// query limits the statement's time, but not the wait for a connection, during which the heartbeat keeps the leases.
-func (g *group) query(ctx context.Context, writes string) ([]writtenRow, error) {
-	conn, err := g.client.pool.Acquire(ctx)
+// query runs the statement for writes, a JSON array, and skips the operations that are locked.
+func (g *group) query(ctx context.Context, writes string) (updated []writtenRow, err error) {
+	err = g.withConn(ctx, func(ctx context.Context, conn *pgxpool.Conn) (err error) {
+		sentAt := time.Now()
+		rows, _ := conn.Query(ctx, g.client.schema.Qualify(g.sql), writes, false)
+		updated, err = pgx.CollectRows(rows, pgx.RowToStructByNameLax[writtenRow])
+		for i := range updated {
+			updated[i].sentAt = sentAt
+		}
+		return err
+	})
+	return updated, err
+}
+
+// withConn calls fn with a connection, and gives it LeaseTTL to finish, in case the connection is dead. The wait for a
+// busy pool does not count toward that limit, because the heartbeat renews the leases meanwhile.
+func (g *group) withConn(ctx context.Context, fn func(context.Context, *pgxpool.Conn) error) error {
+	conn, err := g.client.acquire(ctx)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	defer conn.Release()
 	ctx, cancel := context.WithTimeout(ctx, g.client.config.LeaseTTL)
 	defer cancel()
-	sentAt := time.Now()
-	rows, _ := conn.Query(ctx, g.client.schema.Qualify(g.sql), writes, false)
-	updated, err := pgx.CollectRows(rows, pgx.RowToStructByNameLax[writtenRow])
-	for i := range updated {
-		updated[i].sentAt = sentAt
-	}
-	return updated, err
+	return fn(ctx, conn)
 }

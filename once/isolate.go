@@ -42,6 +42,8 @@ func (c *Client) runIsolated(ctx context.Context, op Operation, opts RunOptions)
 }
 
 func (c *Client) postpone(ctx context.Context, op Operation, opts RunOptions) (Operation, error) {
+	ctx, cancel := context.WithTimeout(ctx, unleasedTimeout)
+	defer cancel()
 	delay := store.Backoff(time.Second, time.Second, 0)
 	postponed, err := store.QueryOne[Operation](ctx, c.db, postponeSQL,
 		op.Key, op.Fence, delay, opts.Source)

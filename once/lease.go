@@ -96,6 +96,7 @@ type heartbeat struct {
 
 	mu      sync.Mutex
 	leases  map[*lease]context.CancelCauseFunc // each with the function that interrupts its handler
+	watches map[*stallWatch]struct{}           // the transactions that are ending a lease
 	running bool
 }
 
@@ -103,6 +104,11 @@ func (h *heartbeat) add(l *lease, interrupt context.CancelCauseFunc) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.leases[l] = interrupt
+	h.startLocked()
+}
+
+// startLocked starts the heartbeat's goroutine, unless it is running. The caller holds h.mu.
+func (h *heartbeat) startLocked() {
 	if !h.running {
 		h.running = true
 		go h.run()
@@ -115,12 +121,12 @@ func (h *heartbeat) remove(l *lease) {
 	delete(h.leases, l)
 }
 
-// current returns the leases. If there are none, the caller must stop.
-func (h *heartbeat) current() map[*lease]context.CancelCauseFunc {
+// current returns the leases. If the heartbeat has nothing left to do, running is false and its goroutine must end.
+func (h *heartbeat) current() (_ map[*lease]context.CancelCauseFunc, running bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.running = len(h.leases) > 0
-	return maps.Clone(h.leases)
+	h.running = len(h.leases)+len(h.watches) > 0
+	return maps.Clone(h.leases), h.running
 }
 
 func (h *heartbeat) run() {
@@ -136,8 +142,8 @@ func (h *heartbeat) run() {
 	ticker := time.NewTicker(max(min(c.config.LeaseTTL/6, 400*time.Millisecond), time.Millisecond))
 	defer ticker.Stop()
 	for range ticker.C {
-		leases := h.current()
-		if len(leases) == 0 {
+		leases, running := h.current()
+		if !running {
 			return
 		}
 		// Most leases end within one interval, and cost nothing.
@@ -146,19 +152,20 @@ func (h *heartbeat) run() {
 			return previous[l] == nil || l.pauses.Load() > 0
 		})
 		if previous = leases; len(lasting) > 0 {
-			h.beat(pools, lasting)
+			h.tryPools(pools, func(db store.DB) error { return h.renew(db, lasting) })
 		}
+		h.tryPools(pools, h.cancelStalled)
 	}
 }
 
-// beat renews leases. It interrupts the handlers of those that are lost or abandoned.
-func (h *heartbeat) beat(pools []store.DB, leases map[*lease]context.CancelCauseFunc) {
+// tryPools calls fn with each pool in turn, until a call succeeds.
+func (h *heartbeat) tryPools(pools []store.DB, fn func(store.DB) error) {
 	for _, db := range pools {
-		err := h.renew(db, leases)
+		err := fn(db)
 		if err == nil {
 			break
 		}
-		h.client.config.Logger.Debug("renewing leases failed", "leases", len(leases), "error", err)
+		h.client.config.Logger.Debug("heartbeat failed", "error", err)
 	}
 }
 

@@ -210,6 +210,7 @@ func TestOnCommit_MayOutlastTheLeaseTTL(t *testing.T) {
 		Handling(func(running context.Context, op *once.Op, _ optest.Params) (string, error) {
 			op.OnCommit(func(ctx context.Context, tx pgx.Tx) error {
 				_, err := tx.Exec(ctx, `SELECT pg_sleep(2.5)`)
+				assert.NoError(t, err, "a slow transaction is not a stalled one")
 				return errors.Join(err, running.Err())
 			})
 			return "ok", nil

@@ -63,6 +63,16 @@ func (l *line) wait(ctx context.Context, e ending) (updated Operation, _ error) 
 		return updated, err
 	}
 
+	err = e.retryStalled(ctx, pool, func(ctx context.Context) (err error) {
+		updated, err = l.try(ctx, pool, e)
+		return err
+	})
+	return updated, err
+}
+
+// try runs e's transaction on pool, as a member of the line. If the transaction could not start or was displaced, try
+// returns store.ErrLocked, so that the commit is retried.
+func (l *line) try(ctx context.Context, pool *pgxpool.Pool, e ending) (updated Operation, err error) {
 	var connected, displaced bool
 	err = l.client.config.Hooks.InTx(ctx, pool, func(tx pgx.Tx) (err error) {
 		var pid int32

@@ -139,7 +139,9 @@ func (op *Op) interrupted(cause, err error) error {
 
 // runUnclaimed handles an operation that Run could not claim at once.
 func (c *Client) runUnclaimed(ctx context.Context, key Key, opts RunOptions) (Operation, error) {
-	op, err := c.Get(ctx, key)
+	limited, cancel := context.WithTimeout(ctx, unleasedTimeout)
+	defer cancel()
+	op, err := c.Get(limited, key)
 	if err != nil {
 		return op, err
 	}
@@ -147,7 +149,7 @@ func (c *Client) runUnclaimed(ctx context.Context, key Key, opts RunOptions) (Op
 	case op.State == Done && opts.Early:
 		return op, nil
 	case op.State == Done:
-		return op, store.RecordReplay(ctx, c.db, key, opts.Source, "")
+		return op, store.RecordReplay(limited, c.db, key, opts.Source, "")
 	case c.handlers[op.Kind].run == nil:
 		return op, fmt.Errorf("claiming %s %s: %w", op.Kind, key, ErrUnknownKind)
 	case needsIsolation(op):

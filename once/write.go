@@ -199,6 +199,8 @@ func (op *Op) recordFenced(ctx context.Context, action string) {
 	// The event is informational, so a failure to insert it must not hide ErrLeaseLost.
 	ctx, cancel := withGrace(ctx, stopGrace)
 	defer cancel()
+	ctx, stop := context.WithTimeout(ctx, statementTimeout)
+	defer stop()
 	detail, _ := store.Marshal(map[string]any{"refused": action, "calls": calls})
 	_, _ = op.client.db.Exec(ctx, `
 		INSERT INTO /* schema */operation_events (op_key, type, fence, owner, detail)
