@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"sync"
+	"time"
 
 	"github.com/jackc/pgerrcode"
 	"github.com/jackc/pgx/v5"
@@ -31,7 +32,7 @@ func CheckWritable(ctx context.Context, db DB) error {
 // discardReadOnly makes a pool leave a demoted primary. A switchover can leave connections open, and only a new
 // connection resolves the host name and evaluates target_session_attrs.
 func discardReadOnly(cfg *pgxpool.Config) *primaryConns {
-	primary := &primaryConns{sockets: map[*pgconn.PgConn]net.Conn{}}
+	primary := &primaryConns{sockets: map[*pgconn.PgConn]trackedSocket{}}
 	cfg.PrepareConn = func(_ context.Context, conn *pgx.Conn) (bool, error) { return primary.keep(conn.PgConn()), nil }
 
 	keepOpen := cfg.ConnConfig.OnPgError
@@ -49,7 +50,12 @@ func discardReadOnly(cfg *pgxpool.Config) *primaryConns {
 // those hijacked from the pool, such as River's listener, which never writes and would not notice a switchover.
 type primaryConns struct {
 	mu      sync.Mutex
-	sockets map[*pgconn.PgConn]net.Conn
+	sockets map[*pgconn.PgConn]trackedSocket
+}
+
+type trackedSocket struct {
+	net.Conn
+	firstAcquired time.Time
 }
 
 // keep reports whether an acquired connection is usable. One that was never writable is, so that commands can read
@@ -65,7 +71,7 @@ func (p *primaryConns) keep(conn *pgconn.PgConn) bool {
 	defer p.mu.Unlock()
 	const wasWritable = "was_writable"
 	if conn.CustomData()[wasWritable] != nil {
-		return p.sockets[conn] != nil
+		return p.sockets[conn].Conn != nil
 	}
 	if !readOnly {
 		for other := range p.sockets {
@@ -75,7 +81,7 @@ func (p *primaryConns) keep(conn *pgconn.PgConn) bool {
 			default:
 			}
 		}
-		conn.CustomData()[wasWritable], p.sockets[conn] = true, conn.Conn()
+		conn.CustomData()[wasWritable], p.sockets[conn] = true, trackedSocket{conn.Conn(), time.Now()}
 	}
 	return true
 }
@@ -84,7 +90,7 @@ func (p *primaryConns) keep(conn *pgconn.PgConn) bool {
 func (p *primaryConns) demoted(conn *pgconn.PgConn) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.sockets[conn] != nil {
+	if p.sockets[conn].Conn != nil {
 		p.closeAllLocked()
 	}
 }
@@ -94,6 +100,18 @@ func (p *primaryConns) closeAll() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.closeAllLocked()
+}
+
+// closeOlderThan closes the tracked connections that were first acquired before t.
+func (p *primaryConns) closeOlderThan(t time.Time) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for conn, socket := range p.sockets {
+		if socket.firstAcquired.Before(t) {
+			go socket.Close()
+			delete(p.sockets, conn)
+		}
+	}
 }
 
 func (p *primaryConns) closeAllLocked() {

@@ -55,6 +55,9 @@ func CheckDisk(ctx context.Context, db DB) error {
 // tell it from a busy one. Monitor therefore probes on a separate connection. When neither the probe nor any other
 // statement gets an answer for about seven seconds, it closes the pools' connections, and Acquire fails with ErrHung
 // until a probe is answered. Callers see what they would after a crash, and recover in the same way.
+//
+// After a quick failover, the new primary answers before those seconds are up, while some statements still wait for
+// the hung one. So when a different server answers a probe, Monitor closes the connections from before the change.
 type Monitor struct {
 	answered atomic.Bool // a statement has succeeded since the latest probe began
 
@@ -63,6 +66,10 @@ type Monitor struct {
 	markHung   context.CancelFunc
 	diskFullAt time.Time
 	pools      []*primaryConns
+
+	// Only Run uses these.
+	serverStarted time.Time // identifies the server that answered last
+	silentSince   time.Time // when the first probe after that answer began
 }
 
 // NewMonitor returns a Monitor. Call Run to start probing.
@@ -92,7 +99,7 @@ func (m *Monitor) Run(ctx context.Context, probes *pgxpool.Pool) {
 	for {
 		m.answered.Store(false)
 		probeCtx, cancel := context.WithTimeout(ctx, probeTimeout)
-		_, err := probes.Exec(probeCtx, `SELECT 1`) // a pooler might answer a ping itself
+		err := m.probe(probeCtx, probes)
 		if err == nil && (m.Err() != nil || time.Since(diskProbedAt) >= diskProbeInterval) {
 			diskProbedAt = time.Now()
 			m.observe(CheckDisk(probeCtx, probes))
@@ -118,6 +125,27 @@ func (m *Monitor) Run(ctx context.Context, probes *pgxpool.Pool) {
 			return
 		}
 	}
+}
+
+// probe asks the server when it started. If the answer has changed, probe closes the connections to the previous
+// server. Connections that are newer than that server's silence lead to its successor, and stay open.
+func (m *Monitor) probe(ctx context.Context, probes *pgxpool.Pool) error {
+	if m.silentSince.IsZero() {
+		m.silentSince = time.Now()
+	}
+	var started time.Time
+	if err := probes.QueryRow(ctx, `SELECT pg_postmaster_start_time()`).Scan(&started); err != nil {
+		return err
+	}
+	if !m.serverStarted.IsZero() && !started.Equal(m.serverStarted) {
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		for _, conns := range m.pools {
+			conns.closeOlderThan(m.silentSince)
+		}
+	}
+	m.serverStarted, m.silentSince = started, time.Time{}
+	return nil
 }
 
 func (m *Monitor) hang() {

@@ -43,6 +43,28 @@ func TestWithWaitLimit_EndsEachWaitButNotTheContext(t *testing.T) {
 	require.NoError(t, ctx.Err())
 }
 
+func TestMonitor_EndsStatementsThatWaitForThePreviousServer(t *testing.T) {
+	t.Parallel()
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	url, monitor := dbtest.Clone(t)+"&connect_timeout=60", postgres.NewMonitor()
+	pool, err := postgres.Open(ctx, url, postgres.Options{Monitor: monitor})
+	require.NoError(t, err)
+	t.Cleanup(pool.Close)
+
+	// This function hides the built-in one, so that every probe seems to reach another server.
+	probes, err := postgres.Open(ctx, url+"&search_path=public,pg_catalog", postgres.Options{})
+	require.NoError(t, err)
+	t.Cleanup(probes.Close)
+	_, err = probes.Exec(ctx, `CREATE FUNCTION pg_postmaster_start_time() RETURNS timestamptz RETURN now()`)
+	require.NoError(t, err)
+	go monitor.Run(ctx, probes)
+
+	_, err = pool.Exec(ctx, `SELECT pg_sleep(3600)`)
+	require.NoError(t, ctx.Err())
+	require.True(t, postgres.IsTransient(err), err)
+}
+
 func TestCheckDisk_WritesTemporaryFile(t *testing.T) {
 	t.Parallel()
 	pool := openMonitored(t)
