@@ -9,14 +9,17 @@ import (
 
 var errLeftBehind = errors.New("the handler ignored its context and has not returned")
 
-// awaitedPanic is a panic that await has passed on, with the stack on which it began.
+// awaitedPanic carries a panic from the goroutine that await started to await's caller. It includes the original stack,
+// which panicking again would lose.
 type awaitedPanic struct {
 	value any
 	stack []byte
 }
 
-// await calls fn in another goroutine, and returns its results or passes on its panic. If fn is still running grace
-// after ctx is done, await returns errLeftBehind.
+// await calls fn and returns its results. If fn panics, await panics with an awaitedPanic.
+//
+// fn runs in another goroutine, so that code that ignores its context cannot block the caller forever. Once ctx is
+// done, fn has the grace period to return. After that, await returns errLeftBehind and leaves fn running.
 func await(ctx context.Context, grace time.Duration, fn func() (any, error)) (any, error) {
 	type outcome struct {
 		result any

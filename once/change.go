@@ -13,22 +13,27 @@ import (
 )
 
 var (
-	// errEndRefused allows a retry, because nothing has committed.
+	// errEndRefused means that a COMMIT or ROLLBACK was caught before it was sent. Nothing has committed, so an
+	// operator may retry the operation.
 	errEndRefused = MarkStuck(errors.New("OnCommit or OnFailure tried to send COMMIT or ROLLBACK; " +
 		"remove the statement and retry the operation"))
+	// errTxEnded means that such a statement did run. Some changes may have committed, and a retry could repeat them.
 	errTxEnded = &StuckError{Reason: ReasonTransactionEnded, Err: errors.New("OnCommit or OnFailure sent COMMIT or " +
 		"ROLLBACK; check for its changes and resolve the operation")}
 )
 
-// endsTx matches the usual forms of a statement that ends a transaction. Any other is noticed after it has run.
+// endsTx matches the usual ways to write COMMIT and ROLLBACK, so that they can be refused. If a statement ends the
+// transaction in another way, changeWatch.check notices afterward.
 var endsTx = regexp.MustCompile(
 	`(?i)^\s*(commit|end|rollback|abort)(\s+(work|transaction))?(\s+and(\s+no)?\s+chain)?\s*(;|$)`)
 
-// runChange calls a function that the handler has registered. If that ignores ctx, runChange closes the transaction's
-// connection and returns without it, so that the pool gets the connection's place back.
+// runChange calls change, which runs the handler's OnCommit or OnFailure functions in tx.
+//
+// Those functions may ignore ctx, and would then occupy a connection forever. So when ctx is done, runChange closes the
+// connection, which the pool replaces. If change still does not return, runChange returns errLeftBehind.
 func runChange(ctx context.Context, tx pgx.Tx, change func(pgx.Tx) error) error {
 	socket := tx.Conn().PgConn().Conn()
-	defer context.AfterFunc(ctx, func() { _ = socket.Close() })() // ends a statement that has another context
+	defer context.AfterFunc(ctx, func() { _ = socket.Close() })() // also ends a statement that does not use ctx
 	_, err := await(ctx, stopGrace/3, func() (any, error) {
 		w := &changeWatch{root: &watchedTx{Tx: tx}}
 		return nil, w.result(change(changeTx{w.root, w}))
@@ -36,16 +41,19 @@ func runChange(ctx context.Context, tx pgx.Tx, change func(pgx.Tx) error) error 
 	return err
 }
 
-// changeWatch records what happens to the transaction of a change, so that nothing depends on how that reports it.
+// changeWatch records what the statements of an OnCommit or OnFailure function do to their transaction. The function's
+// own error is not enough: it may swallow or reword a lock timeout, after which the transaction must be retried, or
+// send COMMIT and return nil.
 type changeWatch struct {
 	root    *watchedTx
-	rows    pgx.Rows        // of the latest query, until its error has been noted
-	failure *pgconn.PgError // the latest error that is not just the result of an earlier one
+	rows    pgx.Rows        // the latest query's rows, until check has recorded their error
+	failure *pgconn.PgError // the latest error, other than "current transaction is aborted"
 	refused bool            // a statement would have ended the transaction
 	ended   bool            // a statement has ended it
 }
 
-// result returns the error of a change that has returned err.
+// result returns the error to act on, given that the function has returned err. If the function has hidden a lock
+// timeout or a deadlock, result puts that error back, so that the transaction is retried.
 func (w *changeWatch) result(err error) error {
 	const deadlock, failedTx = "40P01", 'E'
 	w.check()
@@ -64,7 +72,8 @@ func (w *changeWatch) result(err error) error {
 	return nil // the change has recovered with a savepoint
 }
 
-// check notes what the previous statement has left.
+// check records what is known only after a statement has finished: an error from reading its rows, and whether it has
+// ended the transaction.
 func (w *changeWatch) check() {
 	if w.rows != nil {
 		_, w.rows = w.note(w.rows.Err()), nil
@@ -72,7 +81,8 @@ func (w *changeWatch) check() {
 	w.ended = w.ended || w.root.endedBySQL()
 }
 
-// admit returns the context for a statement. If that must not be sent, the context is done, so pgx refuses it.
+// admit returns the context with which to send sql. It returns a canceled context, so that pgx sends nothing, if sql
+// would end the transaction, or an earlier statement has ended it or tried to.
 func (w *changeWatch) admit(ctx context.Context, sql string) context.Context {
 	w.check()
 	if w.refused = w.refused || endsTx.MatchString(sql); !w.refused && !w.ended {

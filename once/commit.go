@@ -11,7 +11,7 @@ import (
 	"once/internal/store"
 )
 
-// changeError is the error of a function that ran in the transaction that ends a lease.
+// changeError wraps the error of an endFunc, so that Op.end can tell it from a failure of the library's own statements.
 type changeError struct{ error }
 
 func (e changeError) Unwrap() error { return e.error }
@@ -20,11 +20,12 @@ func (e changeError) Unwrap() error { return e.error }
 // txCtx is canceled if the transaction stalls; see stall.go.
 type endFunc func(txCtx context.Context, tx pgx.Tx, updated Operation) error
 
-// end ends the lease with completeSQL or releaseSQL. If fn is not nil, it runs next, in the same transaction, and end
-// returns its error as it is. action describes the write in other errors.
+// end ends the lease by writing c with sql, which is completeSQL or releaseSQL. If fn is not nil, it runs next, in the
+// same transaction. An error from fn is returned unchanged. A failed write is wrapped with action, such as
+// "completing".
 //
-// If a lock is not granted, the transaction is rolled back and retried, until the lease is lost, ctx is done or the
-// kind's timeout has passed again.
+// If the transaction cannot get a lock, it is rolled back and retried. The retries stop when the lease is lost, when
+// ctx is done, or when they have taken as long as the kind's timeout.
 func (op *Op) end(ctx context.Context, action, sql string, c change, fn endFunc) (err error) {
 	if op.ended != nil {
 		return op.ended
@@ -56,19 +57,21 @@ type ending struct {
 	fn           endFunc // may be nil
 }
 
-// A commit on the pool waits for a lock for lockWaitPerSlot times the number of commits that can run at once, up to
-// maxBriefLockWait. Blocked commits thus leave even a small pool quickly.
+// A commit that waits for a lock keeps a connection from other operations, which hurts more the smaller the pool is. So
+// tryBriefly waits lockWaitPerSlot for each slot in Client.commits, and at most maxBriefLockWait.
 const lockWaitPerSlot, maxBriefLockWait = 5 * time.Millisecond, 50 * time.Millisecond
 
-// run tries the transaction on the pool, and leaves any retries to the client's line.
+// run runs the transaction. If a lock that it needs is taken, the client's line (see line.go) retries it.
 func (e ending) run(ctx context.Context) (Operation, error) {
 	op, c := e.op, e.op.client
 	updated, err := e.tryBriefly(ctx)
 	if !store.IsLocked(err) {
 		return updated, err
 	}
-	if !op.held { // after Claim
-		_, release := op.hold(ctx) // only for the renewals
+	// The heartbeat is not renewing a lease that came from Client.Claim, which could therefore expire during the
+	// retries.
+	if !op.held {
+		_, release := op.hold(ctx)
 		defer func() { release(); op.held = false }()
 	}
 	return store.RetryLocked(ctx, c.Timeout(op.Kind), func() (Operation, error) { return c.line.retry(ctx, e) })
@@ -101,7 +104,8 @@ func (e ending) tryBriefly(ctx context.Context) (updated Operation, err error) {
 	return updated, err
 }
 
-// commitSlot waits for a slot in Client.commits.
+// commitSlot waits for a slot in Client.commits. The slots keep commits from taking the pool's last connection, which
+// their OnCommit functions may need for queries outside the transaction.
 func (c *Client) commitSlot(ctx context.Context) (release func(), _ error) {
 	select {
 	case c.commits <- struct{}{}:
@@ -111,12 +115,14 @@ func (c *Client) commitSlot(ctx context.Context) (release func(), _ error) {
 	}
 }
 
-// apply sends the statement and calls fn. Each waits for a lock for at most lockWait.
+// apply sends e.sql in tx and then calls e.fn. Every statement, including those of e.fn, waits at most lockWait for a
+// lock.
 func (e ending) apply(ctx context.Context, tx pgx.Tx, lockWait time.Duration) (Operation, error) {
 	updated, err := e.send(ctx, e.op.client.schema.On(tx), lockWait)
 	if err != nil || e.fn == nil {
 		return updated, err
 	}
+	// tx has locked the operation, so the heartbeat cannot renew the lease, and no other worker can take it over.
 	defer e.op.lease.pause()()
 	if err := e.fn(ctx, store.ManagedTx{Tx: tx}, updated); err != nil {
 		return updated, changeError{err}
@@ -124,7 +130,7 @@ func (e ending) apply(ctx context.Context, tx pgx.Tx, lockWait time.Duration) (O
 	return updated, nil
 }
 
-// send sends the statement, and returns the operation as that has left it.
+// send sends e.sql and returns the updated operation. It returns errFenced if the lease has been lost.
 func (e ending) send(ctx context.Context, db store.DB, lockWait time.Duration) (Operation, error) {
 	op := e.op
 	o := op.Operation
@@ -141,10 +147,11 @@ func (e ending) send(ctx context.Context, db store.DB, lockWait time.Duration) (
 	return o, op.explain(err)
 }
 
-// completeSQL stores a final outcome. See checkpointSQL for the fence.
+// completeSQL stores a final outcome. Its WHERE clause is the fence, which checkpointSQL explains.
 //
-// Before it locks the row, it sets two timeouts for the rest of the transaction. The idle timeout releases the row if
-// the transaction hangs or the process freezes, so that another worker can take over.
+// Before it locks the row, it sets two timeouts, in milliseconds, for the rest of the transaction. $3 limits each wait
+// for a lock. $2 limits the time between statements: if an OnCommit function hangs or the process freezes, PostgreSQL
+// ends the transaction and unlocks the row, so that another worker can take over.
 const completeSQL = `
 	WITH w AS (
 		SELECT *, clock_timestamp() AS now,
@@ -175,10 +182,14 @@ const completeSQL = `
 		attempts, failures, errors, updated_at, first_sent_at, finished_at
 	FROM updated`
 
-// releaseSQL makes an operation wait or marks it stuck. Its fence and timeouts are those of completeSQL.
+// releaseSQL makes an operation wait or marks it stuck. It has the same fence and timeouts as completeSQL.
 //
-// If the operation has been abandoned or woken since the claim, it becomes pending instead, so that the next run
-// carries that out at once. A wake-up has the conditions of wakeSQL. An earlier one has now been served.
+// Someone may have abandoned or woken the operation while it ran, too late for the handler to notice. The operation
+// then becomes pending instead, so that another run acts on the request at once. A wake-up applies to a
+// stuck operation only if its outcome is unknown and its reason is not transaction_ended.
+//
+// A wake-up arrived during this run if woken_fence equals the run's fencing token. An older woken_fence is cleared,
+// because this run was the one that it asked for.
 const releaseSQL = `
 	WITH w AS (
 		SELECT *, clock_timestamp() AS now,

@@ -15,15 +15,18 @@ import (
 	"once/internal/store"
 )
 
-// group is group commit for one statement. Most of a write's cost is per statement rather than per row, so the writes
-// that arrive while one statement runs are sent together in the next. A lone write is sent at once.
+// group combines concurrent writes of one type, claims or checkpoints, into one statement. Most of a write's cost is
+// per statement rather than per row, so the writes that arrive while one statement runs are sent together in the next.
+// A write that arrives when no statement is running is sent at once.
 type group struct {
 	client *Client
 	// sql takes a JSON array of writes as $1, checks each write's own conditions, and returns the operations that it
-	// has updated. Unless $2 is true, it first drops the writes whose operation another transaction has locked.
+	// has updated. $2 says what to do if another transaction has locked an operation: true waits for the lock, and
+	// false skips the write, so that it does not hold up the rest of its group.
 	//
-	// That filter is an equality, which the planner expects to keep one row, and so it uses the primary key. With
-	// EXISTS or ANY, a plan cached while the table was small would scan all of it.
+	// The condition that skips locked operations must have the form key = (SELECT ...). The planner expects an equality
+	// to keep one row, and so uses the primary key. With EXISTS or ANY, a plan that was cached while the table was
+	// small would go on scanning the whole table.
 	sql string
 
 	mu      sync.Mutex
@@ -36,11 +39,12 @@ const maxGroupSize = 64
 // writtenRow holds the columns that a group's statement returns.
 type writtenRow struct {
 	Operation
-	Woken bool // only from claimSQL: the run is for a call of Wake
+	Woken bool // only from claimSQL: the operation is running because Wake was called
 
-	sentAt time.Time // on the local clock, after the wait for a connection
+	sentAt time.Time // when the statement was sent, on the local clock; the lease's expiry is measured from it
 }
 
+// write is one caller's part of a group. updated and err are set before done is closed.
 type write struct {
 	ctx  context.Context
 	key  Key
@@ -53,9 +57,9 @@ type write struct {
 
 // do performs one write and returns the updated operation, or ErrNotFound if the write's conditions do not hold.
 //
-// A write that its group has skipped, or whose group the database has rejected, is sent again on its own. A locked row
-// or an invalid value therefore affects no other operation. If the row stays locked for lockWait, the error satisfies
-// store.IsLocked.
+// The group's statement skips a write whose row is locked, and fails altogether if any write has an invalid value. In
+// both cases do sends the write again on its own, so one operation's trouble affects no other. If the row stays locked
+// for lockWait, the error satisfies store.IsLocked.
 func (g *group) do(ctx context.Context, key Key, fields any, lockWait time.Duration) (writtenRow, error) {
 	encoded, err := store.Marshal(fields)
 	if err != nil {
@@ -82,7 +86,8 @@ func (g *group) do(ctx context.Context, key Key, fields any, lockWait time.Durat
 	return w.updated, w.err
 }
 
-// sendAlone sends one write, which waits briefly for a locked row if its conditions hold. A batch is one transaction.
+// sendAlone sends one write, and waits briefly if its row is locked. PostgreSQL runs a pgx.Batch as one transaction, so
+// the lock timeout applies to the write and to nothing after it.
 func (g *group) sendAlone(ctx context.Context, w *write) (updated writtenRow, _ error) {
 	var batch pgx.Batch
 	batch.Queue(`SELECT set_config('lock_timeout', '20ms', true)`)
@@ -107,8 +112,8 @@ func (g *group) sendAlone(ctx context.Context, w *write) (updated writtenRow, _ 
 	return updated, nil
 }
 
-// rolledBack reports whether the database has rejected a statement. A fatal error or a pooler's connection error
-// (class 08) may arrive after the commit.
+// rolledBack reports whether err proves that a statement changed nothing, so that it can be sent again. A fatal error
+// or a pooler's connection error (SQLSTATE class 08) is no proof, because either may arrive after the commit.
 func rolledBack(err error) bool {
 	e, ok := errors.AsType[*pgconn.PgError](err)
 	return ok && e.SeverityUnlocalized == "ERROR" && !strings.HasPrefix(e.Code, "08")
@@ -129,8 +134,9 @@ func (g *group) drain() {
 	}
 }
 
-// sendGroup sends writes in one statement, which joins the first write's trace. It is canceled only when every caller
-// has given up, so that it neither keeps a connection nor takes leases that nobody would use.
+// sendGroup sends writes in one statement, which joins the first write's trace. One caller that gives up must not fail
+// the others' writes, so the statement is canceled only when every caller has given up. Running on after that would
+// occupy a connection, and could take leases that nobody would use.
 func (g *group) sendGroup(writes []*write) {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(writes[0].ctx))
 	defer cancel()
@@ -146,7 +152,8 @@ func (g *group) sendGroup(writes []*write) {
 	g.send(ctx, writes)
 }
 
-// take removes the next group from the queue. A statement updates a row only once, so a group's keys are distinct.
+// take removes the next group's writes from the queue. A statement can update a row only once, so a second write to the
+// same operation stays in the queue for a later group.
 func (g *group) take() (writes []*write) {
 	g.mu.Lock()
 	defer g.mu.Unlock()

@@ -14,7 +14,7 @@ import (
 	"once/internal/store"
 )
 
-// lease is the part of an Op that it shares with the heartbeat.
+// lease is the part of an Op that the heartbeat also uses, from its own goroutine.
 type lease struct {
 	key       Key
 	token     int64
@@ -24,8 +24,9 @@ type lease struct {
 	// expiry is on the local clock. It is measured from before the claim or renewal was sent, so it is never later
 	// than the expiry in the database.
 	expiry atomic.Pointer[time.Time]
-	// pauses counts the reasons for the heartbeat to leave the lease alone: a hook is running, or the transaction
-	// that ends the lease has locked the operation.
+	// While pauses is above zero, the lease is not renewed, and its expiry does not interrupt the run. A lease is
+	// paused during Hooks.Fault, to imitate a frozen process, and while OnCommit functions run, because their
+	// transaction has locked the operation.
 	pauses atomic.Int32
 }
 
@@ -45,17 +46,22 @@ func (l *lease) pause() (resume func()) {
 	return func() { l.pauses.Add(-1) }
 }
 
-// expire makes the next request check with the database first.
+// expire marks the lease as expired in this process. A handler that is still running must then renew the lease before
+// its next request to the provider (see Op.checkLease), and so learns that the lease has ended.
 func (l *lease) expire() { l.extend(time.Time{}) }
 
-// remaining also checks the wall clock, because the monotonic clock stops while the host is suspended.
+// remaining returns the time until the lease expires. It takes the lower of the monotonic and the wall clock's answers,
+// because the monotonic clock stops while the host is suspended.
 func (l *lease) remaining() time.Duration {
 	expiry := *l.expiry.Load()
 	return min(time.Until(expiry), time.Until(expiry.Round(0)))
 }
 
-// watch calls interrupt when only margin is left of the lease, unless ctx is done first. It does no I/O, so a renewal
-// that hangs cannot delay it. It looks at least once a second, because timers stop while the host is suspended.
+// watch calls interrupt when the lease is within margin of expiring, so that the handler stops before another worker
+// can take over. It returns early if ctx is done.
+//
+// watch does no I/O, so a renewal that hangs cannot delay it. It reads the clock at least once a second instead of
+// setting one timer, because timers stop while the host is suspended.
 func (l *lease) watch(ctx context.Context, margin time.Duration, interrupt context.CancelCauseFunc) {
 	for {
 		wait := max(l.remaining(), 0) - margin
@@ -73,8 +79,8 @@ func (l *lease) watch(ctx context.Context, margin time.Duration, interrupt conte
 
 var errTimeout = errors.New("the run timed out")
 
-// hold has the lease renewed until release is called. The returned context is canceled when the kind's timeout passes,
-// the lease is lost or about to expire, or an operator abandons the operation.
+// hold makes the heartbeat renew the lease until release is called. The returned context is canceled when the kind's
+// timeout passes, the lease is lost or about to expire, or an operator abandons the operation.
 func (op *Op) hold(ctx context.Context) (_ context.Context, release func()) {
 	timeout := op.client.Timeout(op.Kind)
 	ctx, stop := context.WithTimeoutCause(ctx, timeout, fmt.Errorf("%w after %s", errTimeout, timeout))
@@ -89,8 +95,9 @@ func (op *Op) hold(ctx context.Context) (_ context.Context, release func()) {
 	}
 }
 
-// heartbeat renews all of a client's leases with one statement, on a connection that handlers cannot take. It runs only
-// while there are leases.
+// heartbeat renews all of a client's leases with one statement, and cancels stalled commits (see stall.go). It has its
+// own connection, so that leases do not expire when handlers occupy the whole pool. Its goroutine runs only while there
+// is a lease or a commit to look after.
 type heartbeat struct {
 	client *Client
 
@@ -146,7 +153,8 @@ func (h *heartbeat) run() {
 		if !running {
 			return
 		}
-		// Most leases end within one interval, and cost nothing.
+		// Skip the leases that are paused, or new since the previous tick. Most runs end before their second tick, and
+		// so never cost a statement.
 		lasting := maps.Clone(leases)
 		maps.DeleteFunc(lasting, func(l *lease, _ context.CancelCauseFunc) bool {
 			return previous[l] == nil || l.pauses.Load() > 0
@@ -169,7 +177,8 @@ func (h *heartbeat) tryPools(pools []store.DB, fn func(store.DB) error) {
 	}
 }
 
-// renew renews the leases of which a third has elapsed, and checks them all.
+// renew extends each lease that has used up a third of its TTL. It also checks every lease, and interrupts the handler
+// if the lease is lost or an operator has abandoned the operation.
 func (h *heartbeat) renew(db store.DB, leases map[*lease]context.CancelCauseFunc) error {
 	start, ttl := time.Now(), h.client.config.LeaseTTL
 	ctx, cancel := context.WithTimeout(context.Background(), ttl/5)
@@ -209,7 +218,9 @@ func (h *heartbeat) renew(db store.DB, leases map[*lease]context.CancelCauseFunc
 	return err
 }
 
-// heartbeatSQL skips locked operations, which the next heartbeat tries again. See checkpointSQL for the fence.
+// heartbeatSQL extends the leases in $1 that have renew set, and reports for every lease whether it is still held.
+// Waiting for one locked operation would delay every renewal, so a locked operation is left for the next heartbeat. See
+// checkpointSQL for the fence.
 const heartbeatSQL = `
 	WITH leases AS (
 		SELECT *

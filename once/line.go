@@ -15,29 +15,33 @@ import (
 )
 
 const (
-	linePlaces     = 3
-	minLendingPool = 2 * linePlaces // a smaller pool cannot spare the line's connections
-	lineLockWait   = 5 * time.Second
-	lineLinger     = time.Second // how long the connections stay open after their last use
+	linePlaces     = 3               // how many commits may wait for a lock in PostgreSQL at once
+	minLendingPool = 2 * linePlaces  // a smaller pool cannot spare the line's connections
+	lineLockWait   = 5 * time.Second // how long they wait before starting over
+	lineLinger     = time.Second     // how long the line's own pool stays open after its last use
 )
 
-// line retries the commits that have found a lock taken.
+// line retries the commits that could not get a lock, such as on a counter that every OnCommit function updates.
 //
-// A lock that is always in demand goes only to those who stay in PostgreSQL's queue for it, which takes a connection.
-// So a few commits wait there, and only one for each lock. The others keep trying briefly, one at a time, so that they
-// hardly delay a commit that needs no such lock.
+// Brief retries alone could fail forever: a lock that is always in demand goes only to transactions that wait in
+// PostgreSQL's queue for it. But each waiting transaction occupies a connection, so if every commit waited, one busy
+// row would use up the pool.
+//
+// The line therefore has a few places. A commit with a place waits in PostgreSQL, and loses its place if an older
+// commit is waiting for the same lock. The commits without a place keep trying briefly, one at a time, which leaves the
+// rest of the pool to other work.
 type line struct {
 	client   *Client
-	places   chan struct{} // a slot for each connection
-	retrying chan struct{} // one slot, for a retry on the client's pool
+	places   chan struct{} // a semaphore with linePlaces slots
+	retrying chan struct{} // a semaphore with one slot, for the commit that is trying briefly
 
 	mu    sync.Mutex
-	pool  *pgxpool.Pool // only if the client's is small; open while it has users
-	users int
-	pids  []int32 // the server processes of the commits that have a place, oldest first
+	pool  *pgxpool.Pool // the line's own pool; see acquire
+	users int           // the commits that are using pool, or did within lineLinger
+	pids  []int32       // the server processes of the commits that have a place, oldest first
 }
 
-// retry runs e once, in whichever way is free first.
+// retry runs e again. It waits for either a place in the line or a turn to try briefly, whichever comes first.
 func (l *line) retry(ctx context.Context, e ending) (Operation, error) {
 	select {
 	case l.places <- struct{}{}:
@@ -51,7 +55,7 @@ func (l *line) retry(ctx context.Context, e ending) (Operation, error) {
 	}
 }
 
-// wait runs e on one of the line's connections.
+// wait runs e, which has a place in the line, and lets it wait up to lineLockWait for each lock.
 func (l *line) wait(ctx context.Context, e ending) (updated Operation, _ error) {
 	pool, release, err := l.acquire(ctx)
 	if err != nil {
@@ -85,7 +89,7 @@ func (l *line) try(ctx context.Context, pool *pgxpool.Pool, e ending) (updated O
 		updated, err = e.apply(ctx, tx, lineLockWait)
 		return err
 	})
-	if errors.Is(err, errTxEnded) { // a retry could repeat changes
+	if errors.Is(err, errTxEnded) { // OnCommit may have committed changes, which a retry would repeat
 		return updated, err
 	}
 	if err != nil && (displaced || !connected) { // the server may have no connection to spare
@@ -94,8 +98,11 @@ func (l *line) try(ctx context.Context, pool *pgxpool.Pool, e ending) (updated O
 	return updated, err
 }
 
-// join adds the server process pid to the line. Until leave is called, its statement is canceled if it waits behind an
-// older commit, so that one busy row cannot take every place. leave reports whether that has happened.
+// join adds a commit to the line. pid is the PostgreSQL process that runs the commit's transaction.
+//
+// Until leave is called, a goroutine checks whether the commit is waiting for the same lock as an older one, and if so
+// cancels its statement. Otherwise the commits for one busy row could take every place. leave reports whether the
+// commit was displaced in this way.
 func (l *line) join(ctx context.Context, pid int32) (leave func() (displaced bool)) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -114,7 +121,9 @@ func (l *line) join(ctx context.Context, pid int32) (leave func() (displaced boo
 	}()
 	return func() bool {
 		stop()
-		result := <-displaced // before the transaction ends, after which the process may serve someone else
+		// Wait for the goroutine. Once the transaction has ended, pid may run someone else's statement, which a late
+		// cancellation would hit.
+		result := <-displaced
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		l.pids = slices.DeleteFunc(l.pids, func(other int32) bool { return other == pid })
@@ -122,8 +131,9 @@ func (l *line) join(ctx context.Context, pid int32) (leave func() (displaced boo
 	}
 }
 
-// displace cancels the statement of pid if an older commit is waiting, and pid is blocked by that commit or by the same
-// transaction. After an error, pid keeps its place.
+// displace cancels pid's statement if it is queued behind an older commit in the line. That is the case if the older
+// commit is itself blocked, and pid is blocked either by the older commit or by a transaction that blocks both. If the
+// check fails, pid keeps its place.
 func (l *line) displace(ctx context.Context, pid int32) (canceled bool) {
 	l.mu.Lock()
 	older := slices.Clone(l.pids[:slices.Index(l.pids, pid)])
@@ -132,7 +142,9 @@ func (l *line) displace(ctx context.Context, pid int32) (canceled bool) {
 		return false
 	}
 	_ = l.client.pool.AcquireFunc(ctx, func(conn *pgxpool.Conn) error {
-		ctx, cancel := withGrace(ctx, time.Second) // the caller needs the answer to a statement that was sent
+		// Once sent, the statement may cancel pid's. Wait for its answer even if ctx is done, so that the caller can
+		// tell a displacement from a real error.
+		ctx, cancel := withGrace(ctx, time.Second)
 		defer cancel()
 		return conn.QueryRow(ctx, `
 			SELECT pg_cancel_backend($1)
@@ -145,7 +157,8 @@ func (l *line) displace(ctx context.Context, pid int32) (canceled bool) {
 	return canceled
 }
 
-// acquire returns the pool on which a commit may wait until it calls release.
+// acquire returns the pool on which a commit with a place may wait: the client's pool if it is large enough, and
+// otherwise a separate one that the line opens. The caller calls release when its transaction has ended.
 func (l *line) acquire(ctx context.Context) (_ *pgxpool.Pool, release func(), err error) {
 	if c := l.client; c.pool.Stat().MaxConns() >= minLendingPool {
 		release, err = c.commitSlot(ctx)
@@ -162,6 +175,7 @@ func (l *line) acquire(ctx context.Context) (_ *pgxpool.Pool, release func(), er
 	return l.pool, func() { time.AfterFunc(lineLinger, l.close) }, nil
 }
 
+// close gives up one use of the line's own pool, and closes the pool if that was the last.
 func (l *line) close() {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -42,13 +42,15 @@ type change struct {
 	NeedsConsent bool `json:"new_needs_consent"`
 }
 
+// interval is a duration that is encoded as text that PostgreSQL can read as an interval.
 type interval time.Duration
 
 func (i interval) MarshalText() ([]byte, error) {
 	return fmt.Appendf(nil, "%f seconds", time.Duration(i).Seconds()), nil
 }
 
-// withLease adds the lease and the unwritten provider calls to c.
+// withLease adds what every write carries to c: the lease's identity, for the fence, and the provider calls that are
+// not on the timeline yet.
 func (op *Op) withLease(c change) change {
 	c.Key, c.Token, c.Claimed, c.Abandoned = op.lease.key, op.lease.token, op.lease.claimedAt, op.lease.abandoned
 	c.Holder, c.TTL = op.client.config.Owner, interval(op.client.config.LeaseTTL)
@@ -69,13 +71,16 @@ func (op *Op) checkpoint(ctx context.Context, c change) error {
 	}
 	op.lease.extend(updated.sentAt.Add(ttl))
 	op.UpdatedAt, op.DueAt, op.CancelRequested = updated.UpdatedAt, updated.DueAt, updated.CancelRequested
-	op.ConsentedAt = updated.ConsentedAt // consent to send must not pass for consent to a later Abandon
+	// ConsentedAt must be as fresh as CancelRequested. An operator may have consented to sending a request again, and
+	// then abandoned the operation during this run. The old value would look like consent to abandon it.
+	op.ConsentedAt = updated.ConsentedAt
 	op.Checkpoint, op.ProviderRef = updated.Checkpoint, updated.ProviderRef
 	op.Error, op.calls = updated.Error, nil
 	return nil
 }
 
-// reserve makes sure that the lease outlasts d without the heartbeat. That can take more than its TTL.
+// reserve extends the lease, if necessary, so that it survives a period d in which the heartbeat cannot renew it. The
+// extended lease may be longer than Config.LeaseTTL.
 func (op *Op) reserve(ctx context.Context, d time.Duration) error {
 	l, ttl := op.lease, op.client.config.LeaseTTL
 	if l.remaining() >= d+ttl/2 {
@@ -91,16 +96,19 @@ func (op *Op) reserve(ctx context.Context, d time.Duration) error {
 	return nil
 }
 
-// checkpointSQL has the fence that guards every write under a lease:
+// checkpointSQL stores checkpoints and renews their leases. The WHERE clause of its UPDATE is the fence: the four
+// conditions with which every write under a lease proves that the lease is still held.
 //
 //   - The fencing token rejects a worker whose lease was taken over.
 //   - The claim time tells two leases apart when a failover has lost a claim and the same token is issued again.
-//   - Only a running operation has an owner. With state = 'running', a plan cached while operations_unfinished was
-//     nearly empty could scan that whole index instead of using the primary key.
-//   - The expiry rejects a worker whose lease has expired but has not been taken over yet. It reads the clock for
-//     itself, because the statement may have waited for the row. The times that are stored share one reading.
+//   - The owner rejects a write after the lease has ended, because only a running operation has one. Testing
+//     state = 'running' would mean the same, but a plan cached while the index operations_unfinished was nearly empty
+//     could then scan that whole index instead of using the primary key.
+//   - The expiry rejects a worker whose lease has expired but has not been taken over yet. This condition reads the
+//     clock again instead of using now, because the lease may have expired while the statement waited for the row.
 //
-// Events carry the writer's token rather than the row's, so that verification would detect a stale write.
+// Timeline events carry the writer's token rather than the row's. If the fence ever let a former lease holder write,
+// the timeline would show the old token, and verification would report it.
 const checkpointSQL = `
 	WITH writes AS (
 		SELECT *, clock_timestamp() AS now
@@ -131,7 +139,9 @@ const checkpointSQL = `
 	)
 	SELECT * FROM updated`
 
-// explain converts the error of a write's statement.
+// explain translates the error of a write under the lease. If no row was updated, the fence has rejected the write. If
+// PostgreSQL has refused the data, explain drops the unwritten checkpoint values and returns a StuckError. The write
+// that marks the operation stuck would otherwise be refused too.
 func (op *Op) explain(err error) error {
 	const dataException = "22" // the SQLSTATE class of JSON that jsonb refuses, such as half of a surrogate pair
 	if pgErr, ok := errors.AsType[*pgconn.PgError](err); ok && strings.HasPrefix(pgErr.Code, dataException) {
@@ -144,16 +154,20 @@ func (op *Op) explain(err error) error {
 	return err
 }
 
-// errFenced is the ErrLeaseLost of a write that the database has just rejected.
+// errFenced means that the fence has just rejected a write. It is distinct from ErrLeaseLost, which it wraps, so that
+// writeFailed records only real rejections, and not the later writes that are never sent.
 var errFenced = fmt.Errorf("%w", ErrLeaseLost)
 
-// encodeValues encodes the unwritten values. If that fails it drops them, so that the operation can be marked stuck.
+// encodeValues encodes the checkpoint values that have been stored since the last write. If that fails, it drops them.
+// The write that marks the operation stuck would otherwise fail in the same way.
 func (op *Op) encodeValues() (string, error) {
 	if op.values == nil {
 		return "{}", nil
 	}
 	values, err := store.Marshal(op.values)
-	if err == nil && !json.Valid(values) { // a row that cannot be decoded would fail its whole group
+	// PostgreSQL accepts deeper nesting than Go can decode. Reading such a checkpoint back would fail every write that
+	// shares the statement (see group).
+	if err == nil && !json.Valid(values) {
 		err = errors.New("the checkpoint is nested too deeply")
 	}
 	if err != nil {
@@ -163,12 +177,14 @@ func (op *Op) encodeValues() (string, error) {
 	return string(values), nil
 }
 
-// unstorable stops an operation whose result cannot be encoded. A retry would repeat the effect and fail again.
+// unstorable returns the error that makes an operation stuck because its result cannot be encoded. A retry would repeat
+// the effect and fail again.
 func unstorable(err error) error {
 	return &StuckError{Reason: ReasonInvalidResult, Err: fmt.Errorf("encoding a result: %w", err), OutcomeUnknown: true}
 }
 
-// writeFailed wraps err, if not nil, and adds a rejected write to the timeline.
+// writeFailed adds the action and the operation to a write's error, and returns nil if err is nil. If the fence has
+// rejected the write, writeFailed records that on the timeline, and stops op from sending or writing anything more.
 func (op *Op) writeFailed(ctx context.Context, action string, err error) error {
 	if err == nil {
 		return nil
