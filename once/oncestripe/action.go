@@ -19,11 +19,13 @@ type Action struct {
 
 // NextAction blocks until the charge with the given key needs its customer, and returns what they must do. It returns
 // nil if the charge is done or stuck, Stripe is processing it, or the customer has already acted. In the last case it
-// wakes the operation. So call it after checkout and again when the customer returns, and after nil, call the kind's
-// Wait.
+// wakes the operation.
+//
+// Call NextAction after checkout, and again when the customer returns. Once it returns nil, call the kind's Wait for
+// the result.
 //
 // It sends at most one request to Stripe, and returns an [*Error] if that fails. It returns once.ErrNotFound for an
-// unknown key, and ctx's error if that is done first, so give ctx a deadline.
+// unknown key, and ctx's error if ctx is done first, so give ctx a deadline.
 func (c *Client) NextAction(ctx context.Context, ops *once.Client, key once.Key) (*Action, error) {
 	op, err := store.Poll(ctx, func() (_ once.Operation, done bool, _ error) {
 		ctx, cancel := context.WithTimeout(ctx, c.config.Timeout) // in case the connection hangs

@@ -22,7 +22,8 @@ type CaptureParams struct {
 
 // Capture captures an authorization. It also succeeds if the same amount has already been captured elsewhere, so make
 // OnCommit idempotent per PaymentIntent. If the authorization has ended in another way, such as by expiring, Capture
-// returns an error that wraps a [*Failure], together with the PaymentIntent if it was read in its final status.
+// returns an error that wraps a [*Failure]. It also returns the PaymentIntent, if it has read the PaymentIntent in its
+// final status.
 //
 // Stripe captures or cancels a PaymentIntent at most once, whatever the idempotency key, and the PaymentIntent shows
 // which happened. Capture and Void read it first, so they recover from a crash or a restore at any later time.
@@ -71,8 +72,8 @@ func checkCaptured(op *once.Op, intent *stripe.PaymentIntent, amount int64) erro
 	return endedOtherwise(op, intent)
 }
 
-// Void cancels an authorization. If that has been captured, Void returns the PaymentIntent together with an error that
-// wraps a [*Failure].
+// Void cancels an authorization. If the authorization has been captured, Void returns the PaymentIntent together with
+// an error that wraps a [*Failure].
 func (c *Client) Void(ctx context.Context, op *once.Op, paymentIntent string) (Object, error) {
 	return runStep(ctx, op, returnStep(paymentIntent), func() (Object, error) { return c.void(ctx, op, paymentIntent) })
 }
@@ -121,7 +122,7 @@ func (c *Client) endAuthorization(
 }
 
 // checkStillWanted returns an error if an operator has abandoned a capture or void. If an earlier request may still
-// take effect, canceling the operation needs their consent.
+// take effect, canceling the operation needs the operator's consent.
 func checkStillWanted(ctx context.Context, op *once.Op) error {
 	if err := prepareToSend(ctx, op); err != nil || !op.CancelRequested {
 		return err

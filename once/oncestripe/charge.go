@@ -13,6 +13,17 @@ import (
 	"once/internal/store"
 )
 
+// See "The charge protocol" in once/DESIGN.md. A payment is an amount to collect once, and an attempt is one operation
+// that tries one card. A generation is a PaymentIntent's position in its payment's sequence, and its create key is the
+// idempotency key that creates it. An attempt adopts a PaymentIntent that another attempt has paid by returning it as
+// its own result.
+//
+// This file has the normal path, which begins at attempt.run: search, create, checkpoint, confirm. The rest is in:
+//   - search.go, which finds the payment's existing PaymentIntents;
+//   - charge_recovery.go, which adopts or cancels them, and handles a failed or replayed create request;
+//   - charge_failure.go, which handles a failed confirm request, and ends an attempt without a payment;
+//   - charge_overlap.go, which keeps concurrent attempts from both paying.
+
 // Payment is an amount to collect once, and the card for one attempt at it.
 type Payment struct {
 	// ID identifies the payment, such as "sub_7/2026-05". It must be the same for every card that is tried, and after a
@@ -31,12 +42,14 @@ type Payment struct {
 	// Set Customer or Since, so that the payment can be found after its idempotency keys have expired. Since is the
 	// earliest time at which any attempt could have run, such as an invoice's issue date.
 	//
-	// Without Since, Customer must be the same in every attempt. With it, an attempt whose Customer differs from the
-	// first one's is stuck as ReasonCustomerMismatch. Set only Since if that is expected, as when a guest signs up.
+	// Without Since, Customer must be the same in every attempt. With Since, an attempt whose Customer differs from the
+	// first attempt's is stuck as ReasonCustomerMismatch. If the customer can change, as when a guest signs up, set
+	// Since and leave Customer empty.
 	Customer string
 	Since    time.Time
 
-	// These describe the attempt. With neither a PaymentMethod nor a ConfirmationToken, it can only adopt a payment.
+	// These describe the attempt. With neither a PaymentMethod nor a ConfirmationToken, the attempt charges nothing,
+	// and succeeds only if an earlier attempt has paid.
 	PaymentMethod     string
 	ConfirmationToken string
 	OffSession        bool   // the customer is not present, so a request for 3D Secure is a decline
@@ -63,12 +76,12 @@ type Charged struct{ Object }
 // OffSession, marks the operation stuck instead.
 //
 // A payment has a sequence of PaymentIntents, numbered by generation, of which at most one can still succeed. The
-// create key depends only on the payment and the generation, and the generation advances only when Stripe shows that
-// the current one cannot be paid. Whatever a restore erases, an attempt therefore reaches the paid PaymentIntent
-// before it can create another.
+// idempotency key that creates a PaymentIntent depends only on the payment and the generation. The generation advances
+// only when Stripe shows that the current PaymentIntent cannot be paid. Whatever a restore erases, an attempt therefore
+// reaches the paid PaymentIntent before it can create another.
 //
-// Attempts may overlap. The one that was due last replaces any that is unpaid, such as one that waits for 3D Secure.
-// An abandoned attempt leaves the others alone.
+// Attempts may overlap. The attempt with the latest RunAt replaces any unpaid attempt, for example while that attempt
+// waits for 3D Secure. An abandoned attempt leaves the others alone.
 //
 // The package's README lists the limits.
 func (c *Client) Charge(ctx context.Context, op *once.Op, p Payment) (Charged, error) {
@@ -96,8 +109,9 @@ func (c *Client) runAttempt(ctx context.Context, op *once.Op, p Payment) (Charge
 		return ChargeDetails{}, err
 	}
 	if op.CancelRequested && op.Age() < 0 && !p.history.SingleAttempt {
-		// It was never due, so it has sent nothing. With SingleAttempt, it still leaves a canceled PaymentIntent,
-		// which keeps a restore from reviving it.
+		// The attempt was abandoned before its RunAt, so it has sent nothing and can simply end. With SingleAttempt it
+		// goes on instead, to create and cancel a PaymentIntent. If a restore revives the operation, that PaymentIntent
+		// shows that it has ended.
 		return ChargeDetails{NextGeneration: p.history.Generation}, Decide(op, failureAbandoned)
 	}
 	account := stripe.StringValue(c.requests.account)
@@ -123,7 +137,9 @@ func (c *Client) runAttempt(ctx context.Context, op *once.Op, p Payment) (Charge
 	if f, failed := err.(*Failure); failed && !a.canceled {
 		err = a.failUnlessPaid(ctx, f)
 	}
-	if _, failed := err.(*Failure); failed { // another card would get this result without being tried
+	// If the handler now called Charge with another card, it would get this failure from the checkpoint, and the card
+	// would never be tried. markSettled makes such a call an error.
+	if _, failed := err.(*Failure); failed {
 		err = cmp.Or(markSettled(ctx, op, "attempt", "", p.Amount), err)
 	}
 	return ChargeDetails{
@@ -132,7 +148,9 @@ func (c *Client) runAttempt(ctx context.Context, op *once.Op, p Payment) (Charge
 	}, Decide(op, err)
 }
 
-// nextGeneration stays at a payment that has succeeded, unless its money has gone back, so that it is never skipped.
+// nextGeneration returns the generation at which the payment's next attempt may begin, given this attempt's error.
+// After a success, that is the paid PaymentIntent's own generation, so that the next attempt finds it and does not
+// charge again. The next attempt may skip a paid PaymentIntent only if it is fully refunded or disputed.
 func (a *attempt) nextGeneration(err error) int {
 	if err != nil {
 		return a.saved.Generation
@@ -153,8 +171,8 @@ type attempt struct {
 	intent    *stripe.PaymentIntent // the latest state of the current PaymentIntent
 	retrieved bool                  // see ChargeDetails
 	created   string                // the PaymentIntent that this lease has created, if any
-	canceled  bool                  // this lease has canceled it to end the attempt
-	failing   bool                  // the attempt will try no card, so it leaves those of others alone
+	canceled  bool                  // this lease has canceled the current PaymentIntent to end the attempt
+	failing   bool                  // the attempt will try no card, so it must not replace another attempt
 
 	seenCanceled map[string]bool // the other PaymentIntents that this lease has found canceled
 	neededPass   int64           // see awaitScan
@@ -167,9 +185,9 @@ type checkpoint struct {
 	Payment        string    `json:"payment"`
 	Account        string    `json:"account"`                  // see Client.Connected; empty for the platform's
 	Intent         string    `json:"payment_intent,omitzero"`  // the current PaymentIntent, if any
-	Generation     int       `json:"generation"`               // the one to create, once Intent cannot be paid
+	Generation     int       `json:"generation"`               // the generation to create if Intent cannot be paid
 	Adopted        bool      `json:"adopted,omitzero"`         // see ChargeDetails
-	SpentKeys      int       `json:"spent_keys,omitzero"`      // confirm keys that can no longer pay Intent
+	SpentKeys      int       `json:"spent_keys,omitzero"`      // how many confirm keys are used up; see recoverConfirm
 	Failure        *Failure  `json:"failure,omitzero"`         // why Intent is being canceled
 	Replacing      bool      `json:"replacing,omitzero"`       // Intent is being canceled, but the attempt goes on
 	AuthenticateBy time.Time `json:"authenticate_by,omitzero"` // 3D Secure deadline
@@ -177,10 +195,11 @@ type checkpoint struct {
 
 const (
 	maxGenerationsPerLease = 25
-	maxSteps               = 10 // more than enough, unless a restore has erased many confirm keys
+	maxSteps               = 10 // rounds of attempt.pay; ample unless a restore has erased a high SpentKeys
 )
 
-// run pays the current generation's PaymentIntent, and moves to the next whenever Stripe shows that it cannot be paid.
+// run pays the current generation's PaymentIntent, and moves to the next generation whenever Stripe shows that the
+// current generation cannot be paid.
 func (a *attempt) run(ctx context.Context) error {
 	for range maxGenerationsPerLease {
 		found, err := a.create(ctx)
@@ -203,19 +222,22 @@ func (a *attempt) run(ctx context.Context) error {
 	return errNoProgress
 }
 
-// mustStartOver reports whether the PaymentIntent was canceled before the attempt's card was tried: by the attempt
-// itself, or by another that came across it just after it was created.
+// mustStartOver reports whether the PaymentIntent was canceled before the attempt's card was tried, so that the card
+// needs the next generation. Either this attempt has canceled it on finding a rival (see hasRival), or another attempt
+// came across it just after its creation and canceled it as a duplicate.
 func (a *attempt) mustStartOver() bool {
 	byAnother := a.intent.ID == a.created && a.intent.LastPaymentError == nil && a.saved.Failure == nil &&
 		a.intent.CancellationReason == stripe.PaymentIntentCancellationReasonDuplicate
 	return a.intent.Status == stripe.PaymentIntentStatusCanceled && (a.saved.Replacing || byAnother)
 }
 
-// create sets a.intent to the attempt's PaymentIntent, or to an earlier one that is paid or processing. It reports
-// false if the current generation has none that can be paid.
+// create sets a.intent to the attempt's own PaymentIntent, which it creates if necessary, or to an earlier
+// PaymentIntent that is paid or processing. It reports false if the current generation cannot be paid.
 //
-// An abandoned attempt creates one too, and then cancels it: only the create key shows whether a restore has erased a
-// payment. A crash before the checkpoint leaves an unconfirmed PaymentIntent, which the same key returns.
+// Even an abandoned attempt sends the create request, and then cancels the PaymentIntent. A restore may have erased a
+// recent payment, which the search may miss, and only the replay of the create key would reveal it.
+//
+// A crash before the checkpoint leaves an unconfirmed PaymentIntent. The next run gets it from the same create key.
 func (a *attempt) create(ctx context.Context) (found bool, _ error) {
 	if a.saved.Intent != "" {
 		return true, a.refresh(ctx, a.saved.Intent)
@@ -234,7 +256,7 @@ func (a *attempt) create(ctx context.Context) (found bool, _ error) {
 	case a.timedOut():
 		return false, failureTimeout
 	}
-	if _, err := a.op.Adapter().RecordStep(); err != nil { // with the checkpoint below
+	if _, err := a.op.Adapter().RecordStep(); err != nil { // the checkpoint below writes the step's record
 		return false, err
 	}
 
@@ -248,7 +270,8 @@ func (a *attempt) create(ctx context.Context) (found bool, _ error) {
 	return true, a.checkpoint(ctx)
 }
 
-// pay takes the PaymentIntent to a final status, or to one that the attempt must wait for.
+// pay takes the PaymentIntent to a final status, or to a status in which the attempt must wait for Stripe or the
+// customer.
 func (a *attempt) pay(ctx context.Context) (err error) {
 	for range maxSteps {
 		switch failure := a.reasonToCancel(); {
@@ -290,7 +313,9 @@ func (a *attempt) outcome() error {
 // checkpointed PaymentIntent.
 func (a *attempt) confirm(ctx context.Context) error {
 	isNew, err := a.op.Adapter().RecordStep()
-	if isNew { // an abandoned run, or version 0.3.0, has created the PaymentIntent
+	// attempt.create normally records the step. It has not done so if the PaymentIntent was created by an abandoned
+	// run, or by version 0.3.0.
+	if isNew {
 		err = a.op.Save(ctx)
 	}
 	if err != nil {
@@ -301,7 +326,7 @@ func (a *attempt) confirm(ctx context.Context) error {
 		return err
 	}
 	if rival {
-		return a.cancel(ctx, nil) // the next generation's lookup deals with the other PaymentIntent
+		return a.cancel(ctx, nil) // cancel our own PaymentIntent; the next generation's lookUp handles the rival
 	}
 	intent, err := track(ctx, a.op, func(ctx context.Context) (*stripe.PaymentIntent, once.CallInfo, error) {
 		return a.requests.ConfirmIntent(ctx, a.confirmKey(), a.intent.ID, a.payment)
@@ -338,7 +363,8 @@ func (a *attempt) checkAmount() error {
 	return nil
 }
 
-// waitForAuthentication waits until a status check or the deadline, which starts when 3D Secure is first requested.
+// waitForAuthentication returns the SnoozeError with which the attempt waits for 3D Secure. The wait lasts until the
+// operation is woken, or until Config.AuthenticationTimeout has passed since 3D Secure was first requested.
 func (a *attempt) waitForAuthentication() error {
 	if a.saved.AuthenticateBy.IsZero() {
 		a.saved.AuthenticateBy = a.op.UpdatedAt.Add(a.config.AuthenticationTimeout)

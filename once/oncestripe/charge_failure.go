@@ -13,6 +13,9 @@ import (
 	"once"
 )
 
+// This file handles a failed confirm request, and ends an attempt that has not paid. See charge.go for the terms, and
+// "The charge protocol" in once/DESIGN.md.
+
 var (
 	failureAbandoned = &Failure{Outcome: once.Canceled, Code: "abandoned", Detail: "abandoned by an operator"}
 	failureCanceled  = &Failure{Outcome: once.Canceled, Code: "canceled", Detail: "the PaymentIntent was canceled"}
@@ -53,7 +56,8 @@ func (a *attempt) failureOf(e *Error) *Failure {
 	case e.Code == "amount_too_small" || e.Code == "amount_too_large":
 		f.Code = e.Code
 	case class == classInvalid && e.Executed,
-		// A customer's input is refused, such as an email address. An unknown name is the service's own mistake.
+		// ConfirmParams can hold a customer's input, such as an email address, so a refused value fails the attempt. An
+		// unknown parameter name is the service's own mistake, and is left for an operator.
 		class == classInvalid && e.Code != "parameter_unknown" && a.payment.ConfirmParams.has(e.Param):
 		f.Code = cmp.Or(e.Code, string(ReasonRequestRejected))
 	case class == classInvalid && a.op.Reason == ReasonRequestRejected:
@@ -65,7 +69,7 @@ func (a *attempt) failureOf(e *Error) *Failure {
 }
 
 // recoverConfirm handles a confirm request that did not return the PaymentIntent's current state. If it returns nil,
-// a.intent has a new state or the attempt has a new key.
+// a.intent has a new state or the attempt has a new idempotency key for confirming.
 func (a *attempt) recoverConfirm(ctx context.Context, cause error) error {
 	if needsRetrieve(cause) {
 		// An earlier confirm decides the outcome. After a restore, it may even have used another card.
@@ -83,9 +87,12 @@ func (a *attempt) recoverConfirm(ctx context.Context, cause error) error {
 	case !ok:
 		return cause
 	case e.keyConflict(), e.replayed && e.Status >= http.StatusInternalServerError:
-		// Stripe repeats the error for as long as it keeps the key, and may still complete the request behind it
-		// (https://docs.stripe.com/error-low-level#server-errors). Only this PaymentIntent is then sure to succeed at
-		// most once, so it is confirmed again under a new key. The retry's backoff has already passed.
+		// This key is used up: Stripe repeats the error for as long as it keeps the key. But Stripe may still complete
+		// the key's first request (https://docs.stripe.com/error-low-level#server-errors), so a new PaymentIntent could
+		// be paid as well as this one. We therefore confirm the same PaymentIntent under a new key, because it can
+		// succeed only once.
+		//
+		// No delay is needed here: the backoff after the original error has already passed.
 		a.saved.SpentKeys++
 		return a.save(ctx)
 	}
@@ -99,14 +106,16 @@ func (a *attempt) recoverConfirm(ctx context.Context, cause error) error {
 }
 
 // enteredCardCaused reports whether Stripe refused a confirm request because of a card that the customer has just
-// entered. Anyone can invent its ID or create a token with unsuitable contents, so an operator cannot be asked to look
-// at it. A saved card is different: the service supplied its ID.
+// entered. Such a refusal counts as a decline. Any visitor can invent a card's ID or create an unsuitable token, and
+// could otherwise page an operator at will. A saved card's ID comes from the service, so its refusal does need an
+// operator.
 func (p Payment) enteredCardCaused(e *Error) bool {
 	saved := p.ConfirmationToken == "" && (p.OffSession || p.Customer != "")
 	if saved || e.class() != classInvalid || e.Code == "parameter_unknown" {
 		return false
 	}
-	// Any other parameter is the card's ID or comes from the card, as a token's shipping address does.
+	// The parameters listed here come from us. Any other parameter is the card's ID, or comes with the card, as a
+	// token's shipping address does.
 	return !slices.Contains([]string{"", "id", "intent", "return_url", "off_session", "use_stripe_sdk"}, e.Param)
 }
 
@@ -138,9 +147,11 @@ func (a *attempt) reasonToCancel() *Failure {
 	return nil
 }
 
-// cancel cancels the PaymentIntent, which could otherwise still succeed after the customer has paid with another.
-// The attempt ends with f or, if that is nil, goes on to the next generation. If the PaymentIntent has succeeded
-// already, Stripe refuses and a.intent becomes the payment.
+// cancel cancels the attempt's PaymentIntent. Left open, it could still succeed after the customer has paid with
+// another card. The attempt then ends with f. If f is nil, it goes on to the next generation instead.
+//
+// If the PaymentIntent has already succeeded, Stripe refuses to cancel it. cancel then returns nil, with the paid
+// PaymentIntent in a.intent.
 //
 // A crash after the call leaves a canceled PaymentIntent that does not say why, so the reason is checkpointed first.
 func (a *attempt) cancel(ctx context.Context, f *Failure) error {
@@ -186,8 +197,12 @@ func (a *attempt) whyCanceled(intent *stripe.PaymentIntent) *Failure {
 	return failureCanceled
 }
 
-// failUnlessPaid returns f, unless Stripe has a payment from a later attempt that a restore has erased. It is not
-// needed right after canceling the PaymentIntent, because one that was still open has no successor.
+// failUnlessPaid searches the payment's PaymentIntents once more, and returns f unless one is paid or processing.
+// Suppose that this attempt's card was declined, a second card paid, and a restore brought back only this attempt.
+// Without the search, the service would never learn of the payment.
+//
+// The search is not needed if this run has just canceled its PaymentIntent. A later attempt would have canceled that
+// PaymentIntent before paying, so no later attempt has paid.
 func (a *attempt) failUnlessPaid(ctx context.Context, f *Failure) error {
 	a.failing = true
 	found, err := a.lookUp(ctx, complete)

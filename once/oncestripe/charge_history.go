@@ -12,10 +12,12 @@ type History struct {
 	// that was found to be fully refunded or disputed. Any other nonzero value can skip a paid PaymentIntent, and so
 	// charge twice.
 	Generation int
-	// SingleAttempt means that no other card will be tried, so any failed PaymentIntent of the payment is this one's.
+	// SingleAttempt means that no other card will be tried, so any failed PaymentIntent of the payment means that this
+	// attempt has failed.
 	SingleAttempt bool
 	// Known lists PaymentIntents of the payment that the caller has seen, for example in a webhook. They are adopted or
-	// canceled like those that the search finds. If Generation is set, those of finished operations are skipped.
+	// canceled like the PaymentIntents that the library finds itself. If Generation is set, a PaymentIntent that
+	// belongs to a finished operation is skipped.
 	Known []string
 }
 
@@ -23,8 +25,8 @@ type History struct {
 type ChargeDetails struct {
 	Object
 
-	Adopted        bool // another attempt confirmed it, possibly one that a restore has erased
-	Retrieved      bool // it was read back rather than just confirmed, so it may have been refunded or disputed
+	Adopted        bool // another attempt confirmed the PaymentIntent; a restore may have erased that attempt
+	Retrieved      bool // the PaymentIntent was read back, not just confirmed, so it may be refunded or disputed
 	NextGeneration int  // see History.Generation
 }
 

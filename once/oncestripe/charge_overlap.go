@@ -10,13 +10,18 @@ import (
 	"once/internal/store"
 )
 
-// The checks here concern a PaymentIntent that the search could not show, or that belongs to another attempt.
+// The search alone does not make a PaymentIntent safe to confirm or cancel: another attempt may be running at the same
+// time, or the scan may have skipped the PaymentIntent. This file has the checks for those cases. See "The charge
+// protocol" and "The search and the scan" in once/DESIGN.md.
 
-// holder says whether another unfinished attempt has checkpointed a PaymentIntent, and whether that is a later one
-// which is making progress. Of two with the same RunAt, the later is the one that started later.
+// holder says which other attempts hold a PaymentIntent, which means that they have checkpointed it and are unfinished.
+//
+// ByAnother is set if any other attempt holds it. ByNewer is set if such an attempt is newer than ours, and is neither
+// stuck nor abandoned. The newer attempt has the later RunAt or, if those times are equal, started later.
 type holder struct{ ByAnother, ByNewer bool }
 
-// holderOf decides only which card is tried, never whether one can be charged, so a restore may erase its answer.
+// holderOf returns which other attempts hold the PaymentIntent with the given ID. A restore can erase those attempts.
+// That is safe, because the answer decides only whose card is tried, and is not what prevents a second charge.
 func (a *attempt) holderOf(ctx context.Context, id string) (holder, error) {
 	held, err := store.QueryOne[holder](ctx, dbOf(a.op.Adapter().Client()), `
 		SELECT count(*) > 0 AS by_another,
@@ -31,7 +36,7 @@ func (a *attempt) holderOf(ctx context.Context, id string) (holder, error) {
 	return held, nil
 }
 
-// record adds the attempt's PaymentIntent to those that the scan has recorded, and reports whether it was missing.
+// record adds the attempt's PaymentIntent to the scan's table, and reports whether it was missing there.
 func (a *attempt) record(ctx context.Context) (added bool, _ error) {
 	tag, err := dbOf(a.op.Adapter().Client()).Exec(ctx, `
 		INSERT INTO /* schema */once_stripe_intents (scope, payment_id, intent_id, generation)
@@ -43,9 +48,12 @@ func (a *attempt) record(ctx context.Context) (added bool, _ error) {
 	return tag.RowsAffected() > 0, nil
 }
 
-// wasMissed reports whether the scan has passed the attempt's PaymentIntent without seeing it, because its create
-// request was still running. Recording it now is not enough to confirm it: a restore could erase that, but not rewind
-// the scan.
+// wasMissed records the attempt's PaymentIntent, and reports whether the scan (see scan.go) had skipped it. That can
+// happen if a create request outlasts our timeout: Stripe may date the PaymentIntent from the start of the request, but
+// lists it only at the end. A payment with a customer is not affected, because the customer's list is read in full.
+//
+// A skipped PaymentIntent must not be confirmed. A restore could erase our record of it without rewinding the scan.
+// Once the idempotency key had expired, the payment could then be charged again.
 func (a *attempt) wasMissed(ctx context.Context) (bool, error) {
 	if a.payment.Customer != "" {
 		return false, nil
@@ -61,8 +69,11 @@ func (a *attempt) wasMissed(ctx context.Context) (bool, error) {
 	return added && a.intent.Created < state.ReadTo-a.overlap(), err
 }
 
-// hasRival reports whether another of the payment's PaymentIntents can be paid, or has been. After a key has expired,
-// overlapping attempts can each create one. Each records its own before it looks, so at least one sees the other.
+// hasRival reports whether the payment has a rival: another PaymentIntent that is paid, or can still be paid.
+//
+// If a create key expires while two attempts overlap, each attempt can create its own PaymentIntent, and both could
+// pay. Each attempt therefore records its PaymentIntent before it looks for a rival, so at least one attempt sees the
+// other.
 func (a *attempt) hasRival(ctx context.Context) (bool, error) {
 	if a.payment.Customer == "" && !a.isOld() {
 		return false, nil
@@ -72,7 +83,9 @@ func (a *attempt) hasRival(ctx context.Context) (bool, error) {
 	}
 	list := a.recorded
 	if a.payment.Customer != "" {
-		list = a.listCustomer // also has what a client with another Config.ScanName has created
+		// A client with another Config.ScanName records its PaymentIntents under another scope. The customer's list
+		// shows them too.
+		list = a.listCustomer
 	}
 	ids, err := list(ctx)
 	if err != nil {

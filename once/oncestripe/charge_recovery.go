@@ -12,11 +12,18 @@ import (
 	"once"
 )
 
-// lookUp cancels the payment's unpaid PaymentIntents, and moves above their generations. If one is paid, authorized or
-// processing, it makes that a.intent and reports true. Otherwise it returns a Failure if it must leave one alone.
+// This file handles the PaymentIntents that an earlier run or another attempt has left, whether the search finds them
+// or a create request replays them. See charge.go for the terms, and "The charge protocol" in once/DESIGN.md.
+
+// lookUp searches for the payment's other PaymentIntents, and cancels the unpaid ones. The first of these cases that
+// applies is its result:
+//   - A PaymentIntent is paid, authorized or processing. lookUp sets a.intent to it, and reports true.
+//   - A PaymentIntent must be left to another attempt (see retire), or shows that the card must not be tried (see
+//     endedBy). lookUp returns a Failure.
+//   - Nothing is left that can be paid. lookUp advances above the highest generation found, and reports false.
 //
-// It never leaves one to be confirmed. Its create key may have expired, and after a restore the same key would then
-// create a second PaymentIntent.
+// An unpaid PaymentIntent from the search is never confirmed, because its create key may have expired. If we paid it
+// and a restore erased that, the same key would create a second PaymentIntent.
 func (a *attempt) lookUp(ctx context.Context, d depth) (found bool, _ error) {
 	ids, err := a.search(ctx, d)
 	if err != nil {
@@ -39,7 +46,7 @@ func (a *attempt) lookUp(ctx context.Context, d depth) (found bool, _ error) {
 			intent, err = a.retire(ctx, intent)
 		}
 		if f, ok := err.(*Failure); ok {
-			failure = f // unless another one is paid
+			failure = f // returned below, unless another PaymentIntent is paid or processing
 			continue
 		}
 		if err != nil {
@@ -70,8 +77,9 @@ func (a *attempt) lookUp(ctx context.Context, d depth) (found bool, _ error) {
 	return false, nil
 }
 
-// checkCustomer returns an error if a PaymentIntent that is not canceled belongs to another customer. Adopting it would
-// let one customer pay for both, and canceling it would disturb the other.
+// checkCustomer returns an error if a PaymentIntent that is not canceled belongs to another customer. That happens if a
+// service gives two customers' payments the same ID. Adopting the PaymentIntent would count the other customer's money
+// for this payment too, and canceling it would make their payment fail.
 func (a *attempt) checkCustomer(intent *stripe.PaymentIntent) error {
 	var customer string
 	if intent.Customer != nil {
@@ -90,8 +98,11 @@ func (a *attempt) checkCustomer(intent *stripe.PaymentIntent) error {
 		intent.ID, a.payment.ID, customer, a.payment.Customer)}
 }
 
-// retire cancels a PaymentIntent that this attempt will not confirm, unless it is paid, and returns its new state.
-// It returns a Failure instead if this attempt must give way to the one that has the PaymentIntent.
+// retire cancels a PaymentIntent that this attempt will not confirm, and returns its new state. A PaymentIntent that is
+// paid, authorized or processing stays as it is.
+//
+// If a newer attempt holds the PaymentIntent (see holder), retire leaves it alone and returns a Failure. An attempt
+// that is abandoned or failing has no card to try, so it gives way to an older attempt too.
 func (a *attempt) retire(ctx context.Context, intent *stripe.PaymentIntent) (*stripe.PaymentIntent, error) {
 	if !isUnpaid(intent) {
 		return intent, nil
@@ -118,8 +129,11 @@ func (a *attempt) retire(ctx context.Context, intent *stripe.PaymentIntent) (*st
 	return intent, err
 }
 
-// endedBy reports whether a canceled PaymentIntent that a restore has erased shows that the card must not be tried:
-// the payment's only attempt has already failed, or it succeeded and its authorization was then voided.
+// endedBy reports whether a canceled PaymentIntent shows that this attempt's card must not be tried. After a restore,
+// the PaymentIntent may be the only trace of how the payment has ended. There are two cases:
+//   - The payment was authorized, and the authorization was then voided.
+//   - The payment has only one attempt, which has already failed. A PaymentIntent that was canceled as a duplicate does
+//     not show that, because it was only being replaced.
 func (a *attempt) endedBy(canceled *stripe.PaymentIntent) bool {
 	charge := canceled.LatestCharge
 	if charge != nil && charge.Status == stripe.ChargeStatusSucceeded &&
@@ -139,8 +153,11 @@ func (a *attempt) refresh(ctx context.Context, id string) error {
 	return err
 }
 
-// recoverCreate handles a create request that did not return a new PaymentIntent. Should Stripe create one after
-// returning an error, it is never confirmed and so moves no money. Its results are those of create.
+// recoverCreate handles a create request that did not return a new PaymentIntent. Its results mean the same as in
+// attempt.create.
+//
+// Stripe may still create a PaymentIntent after a stored 500. That is harmless: nothing confirms that PaymentIntent, so
+// it moves no money.
 func (a *attempt) recoverCreate(
 	ctx context.Context, replayed *stripe.PaymentIntent, cause error,
 ) (found bool, _ error) {
@@ -152,7 +169,8 @@ func (a *attempt) recoverCreate(
 	case !ok:
 		return false, cause
 	case e.keyConflict():
-		// The key was used with other parameters, and the response does not say what that created.
+		// An earlier request has used the create key with other parameters, perhaps another customer. The response does
+		// not say which PaymentIntent that request has created, so search the whole account.
 		if found, err := a.lookUp(ctx, anyCustomer); err != nil || found {
 			return found, err
 		}
@@ -162,15 +180,20 @@ func (a *attempt) recoverCreate(
 		return false, nil
 	}
 
-	// An error that Stripe has not replayed may not be stored, so the generation stays.
+	// Keep the generation, because only a replay proves that Stripe has stored the error under the key. If we left the
+	// key unused and paid the next generation, a run after a restore could use the key and pay again.
 	if f := a.failureOf(e); f != nil {
 		return false, f
 	}
 	return false, cause
 }
 
-// resumeReplayed continues with the PaymentIntent of a replayed create request. If a card has been tried on it, or
-// another attempt has it, it is canceled as if it had been listed. Its results are those of create.
+// resumeReplayed continues with the PaymentIntent of a replayed create request. Its results mean the same as in
+// attempt.create.
+//
+// Usually an earlier run of this attempt has created the PaymentIntent, and lost the response or crashed. The attempt
+// then goes on to confirm it. The PaymentIntent is retired instead if the scan has skipped it, if it is another
+// attempt's, or if a card has been tried on it.
 func (a *attempt) resumeReplayed(ctx context.Context, id string) (found bool, _ error) {
 	if err := a.refresh(ctx, id); err != nil {
 		return false, err
@@ -183,7 +206,8 @@ func (a *attempt) resumeReplayed(ctx context.Context, id string) (found bool, _ 
 	if err != nil {
 		return false, err
 	}
-	// On its first run, the attempt cannot have created it, although whoever did may have yet to checkpoint it.
+	// On this attempt's first claim, it has no earlier run that we know of. The PaymentIntent then counts as another
+	// attempt's even if nobody holds it, because its creator may not have checkpointed it yet.
 	if missed || held.ByAnother || a.op.Claims == 1 || !isUnconfirmed(a.intent) {
 		intent, err := a.retire(ctx, a.intent)
 		if err != nil {
@@ -201,7 +225,7 @@ func (a *attempt) resumeReplayed(ctx context.Context, id string) (found bool, _ 
 	return false, nil
 }
 
-// generationOf returns 0 for a PaymentIntent that this package did not create.
+// generationOf returns a PaymentIntent's generation, or 0 if this package did not create it.
 func generationOf(intent *stripe.PaymentIntent) int {
 	generation, _ := strconv.Atoi(intent.Metadata[MetadataGeneration])
 	return generation

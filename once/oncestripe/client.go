@@ -8,9 +8,10 @@
 // and [Client.Refund] move a payment, each at most once per operation. Return their errors from the handler: these
 // already say whether to retry, wait, decline or ask for an operator, and contain no secrets.
 //
-// Each of these methods is a step, as described for [once.Call]: once it may have sent its request, every run must come
-// to it, and it carries out an operator's request to abandon the operation. Void and Refund of one PaymentIntent are
-// the same step, so a handler may choose between them by its status.
+// Each of these methods is a step, as described for [once.Call]. Once a method may have sent its request, every later
+// run of the handler must call it again. If an operator abandons the operation, the method asks Stripe what has
+// happened and ends the operation accordingly. Void and Refund of one PaymentIntent are the same step, so a handler may
+// choose between them by the PaymentIntent's status.
 //
 // Amounts are in the currency's minor unit. The package has been tested only against package stripesim.
 package oncestripe
@@ -49,7 +50,7 @@ const (
 	ReasonPermissionDenied once.Reason = "permission_denied" // the API key is restricted
 	ReasonAmountMismatch   once.Reason = "amount_mismatch"   // see ErrAmountMismatch
 	ReasonCustomerMismatch once.Reason = "customer_mismatch" // another customer's payment has the same Payment.ID
-	ReasonUnexpectedStatus once.Reason = "unexpected_status" // the PaymentIntent's status has no handler
+	ReasonUnexpectedStatus once.Reason = "unexpected_status" // we cannot act on the PaymentIntent's status
 	ReasonServerError      once.Reason = "server_error"      // an abandoned refund got a 500, so Stripe may create it
 
 	ReasonRefundUnconfirmed once.Reason = "refund_unconfirmed" // a refund was sent, and its key may have expired
@@ -58,9 +59,9 @@ const (
 	ReasonUnlistedObject once.Reason = "unlisted_object" // Client.Create could not find its new object again
 
 	ReasonUnroutedEvent    once.Reason = "unrouted_event"    // a route cannot decode or take an event
-	ReasonConflictingEvent once.Reason = "conflicting_event" // another event of its object has had a different result
+	ReasonConflictingEvent once.Reason = "conflicting_event" // an event may contradict or repeat earlier work
 	ReasonEventsExpired    once.Reason = "events_expired"    // Stripe has dropped events before they were fetched
-	ReasonSinceTooLate     once.Reason = "since_too_late"    // a route's since is later than its cursor
+	ReasonSinceTooLate     once.Reason = "since_too_late"    // a route's start time is later than its cursor
 )
 
 // ErrAmountMismatch means that money has moved, but not the requested amount or currency. It marks the operation stuck,
@@ -85,9 +86,9 @@ type Config struct {
 	KeyWindow time.Duration
 	// AuthenticationTimeout is how long a customer has to complete 3D Secure. The default is 15 minutes.
 	AuthenticationTimeout time.Duration
-	// ProcessingTime is how long after it was due a payment or refund may be pending at Stripe before it needs
-	// attention. It is still polled after that. The default is 24 hours, which suits cards; a bank debit can take two
-	// weeks.
+	// ProcessingTime is how long a payment or refund may be pending at Stripe before it needs attention, counted from
+	// the operation's RunAt. Polling continues after that time. The default is 24 hours, which suits cards; a bank
+	// debit can take two weeks.
 	ProcessingTime time.Duration
 	// SyncRate is how many times per second a process calls the handlers of its [Sync] routes, of which half as many
 	// may run at once. Events, RequestSyncTx and SyncAndWait each have this limit to themselves, so a backfill delays
@@ -99,10 +100,12 @@ type Config struct {
 	// River, give the queue more workers than can be reading at once.
 	SyncRate int
 
-	// AllowReadBack lets [Client.ReceiveEvents] start a [RouteTo] route that has no cursor although its since has
-	// passed. The route then acts on every event from that time on, up to 30 days back. Allow that for a new service,
-	// or after restoring a backup that is older than the route. Take it from the environment, so that a restore needs
-	// no new build, and turn it off again: it would also let a later release repeat what other code has done.
+	// AllowReadBack lets [Client.ReceiveEvents] accept a new [RouteTo] route, or a new event type of such a route,
+	// whose start time has passed. The route then acts on every event from that time on, up to 30 days back. Set it for
+	// a new service, or after restoring a backup that is older than the route.
+	//
+	// Take the value from the environment, so that a restore needs no new build. Turn it off again afterward, or a
+	// later release that adds a route could repeat what other code has done.
 	AllowReadBack bool
 
 	// Around wraps every request, for a circuit breaker or metrics. It must either call send once and return send's
@@ -116,18 +119,18 @@ type Client struct {
 	requests Requests
 	config   Config
 
-	scope     string        // of the scan
+	scope     string        // identifies the account's scan; see scan.go
 	scanning  chan struct{} // held while a pass is read
 	needsScan atomic.Bool   // a charge has consulted the scan
 	restUntil time.Time     // guarded by scanning; see restPerPage
 
 	platformScope string    // the scope of the client that New returned
-	connected     *sync.Map // its connected clients, by account ID
+	connected     *sync.Map // the results of Connected, by account ID; shared by all of those clients
 }
 
-// NoInstallation is the installation of a service that had none in version 0.3.0, and must keep its objects. Its
-// charges adopt any PaymentIntent that has the same payment_id and no installation, even another program's, and its
-// routes take the sessions and invoices of every installation.
+// NoInstallation is the installation of a service that had none in version 0.3.0, and must keep its objects. Such a
+// service's charges adopt any PaymentIntent that has the same payment_id and no installation, even another program's,
+// and its routes take the sessions and invoices of every installation.
 const NoInstallation = "(none)"
 
 // New returns a Client for a secret or restricted API key. config may be nil.
@@ -135,7 +138,7 @@ const NoInstallation = "(none)"
 // installation, such as "billing-prod", distinguishes the services and databases that share a Stripe account. It
 // prefixes every idempotency key and is sent as metadata. Changing it hides all earlier objects.
 //
-// Apart from those of [Client.Create], its requests use API version 2023-10-16, whatever version of stripe-go your
+// Except in [Client.Create], the Client's requests use API version 2023-10-16, whatever version of stripe-go your
 // service has. A request therefore stays the same under its idempotency key when you upgrade.
 func New(secretKey, installation string, config *Config) (*Client, error) {
 	switch {
@@ -174,11 +177,11 @@ func New(secretKey, installation string, config *Config) (*Client, error) {
 // Sessions. It is empty for [NoInstallation].
 func (c *Client) Installation() string { return c.requests.installation }
 
-// Failure is why an operation has ended without moving money. It is wrapped in a once.FinalError. A charge's Failure
-// is about that attempt only: after a restore, another may have paid.
+// Failure is why an operation has ended without moving money. It is wrapped in a once.FinalError. A charge's Failure is
+// about that attempt only: after a restore, another attempt may have paid.
 type Failure struct {
 	Outcome once.Outcome `json:"outcome"`
-	// Type is that of Stripe's error, if it has ended a charge. A decline is a "card_error", or an
+	// Type is the type of the Stripe error that has ended a charge, if any. A decline is a "card_error", or an
 	// "invalid_request_error" if the payment method or token cannot be used.
 	Type string `json:"type,omitzero"`
 	// Code is Stripe's decline or error code (https://docs.stripe.com/declines/codes), or one of ours, such as
@@ -212,7 +215,8 @@ func Decide(op *once.Op, err error) error {
 			return retryLater(op, e)
 		}
 		err := fmt.Errorf("the request was rejected: %w", e)
-		// Without a parameter or a 404, no ID was wrong: a customer has no card, for example.
+		// Add the hint only if an ID was not found, which a named parameter or a 404 shows. Stripe uses the same code
+		// for other problems, such as a customer who has no card.
 		if e.Code == "resource_missing" && (e.Param != "" || e.Status == http.StatusNotFound) {
 			err = fmt.Errorf("%w; check that the secret and publishable keys belong to the same account and mode, "+
 				"and that any connected account is the payment's", err)
@@ -232,10 +236,11 @@ func runStep[T any](ctx context.Context, op *once.Op, name string, fn func() (T,
 }
 
 // returnStep names the step of a refund or a void. Stripe allows only one of them for a payment, so a handler may
-// choose between them by its status.
+// choose between them by the PaymentIntent's status.
 func returnStep(intent string) string { return "refund or void of " + intent }
 
-// prepareToSend records op's step. That write shows that the lease is still held, and reads any request to abandon.
+// prepareToSend records op's current step in the checkpoint. The write fails if the lease is lost, and refreshes
+// op.CancelRequested, which the caller must check before it sends.
 func prepareToSend(ctx context.Context, op *once.Op) error {
 	if _, err := op.Adapter().RecordStep(); err != nil {
 		return err
@@ -250,10 +255,10 @@ func retryLater(op *once.Op, e *Error) error {
 		After: store.Backoff(minRetryDelay, maxRetryDelay, op.Errors), Reason: ReasonProviderBusy, Err: e,
 	}
 	switch {
-	case e == errPaced: // it has already waited, and a longer backoff would leave the limit unused
+	case e == errPaced: // the request has already waited, and a longer backoff would leave Stripe's rate limit unused
 		snooze.After, snooze.Reason = store.Backoff(2*time.Second, 2*time.Second, 0), ReasonProviderUnavailable
 	case e.throttled:
-		// Nothing was sent, so Attempts does not grow. Back off by age instead.
+		// Nothing was sent, so the number of tries says nothing about Stripe. Back off by the operation's age instead.
 		delay := max(e.retryAfter, min(op.Age()/8, maxRetryDelay/3))
 		snooze.After, snooze.Reason = delay+rand.N(2*delay+1), ReasonProviderUnavailable
 	case e.lost || op.OutcomeUnknown:
@@ -326,8 +331,9 @@ func (c *Client) retrieve(ctx context.Context, op *once.Op, id string) (*stripe.
 	})
 }
 
-// leaseKey returns a key that differs for each lease. Use it only for requests that Stripe applies at most once
-// whatever their key. With a fixed key, a stored 500 would be replayed for a day.
+// leaseKey returns an idempotency key that differs for each lease, so that a retry gets past a stored 500. Under a
+// fixed key, Stripe would replay the 500 for a day. Use it only for requests that Stripe applies at most once whatever
+// their key, such as a capture or a cancellation.
 //
 // A restore can reissue a fencing token and with it a key. Stripe then replays the request, which costs one retry.
 func leaseKey(op *once.Op, name string) string {

@@ -9,8 +9,8 @@ import (
 // header with every request, and searches only that account (https://docs.stripe.com/connect/direct-charges).
 //
 // Stripe keeps objects and idempotency keys per account, so use the same account for every attempt at a payment, and to
-// capture, void or refund it. Take it from the operation's parameters. If the ID is empty or malformed, operations are
-// stuck as once.ReasonInvalidParams.
+// capture, void or refund it. Take the account's ID from the operation's parameters. If the ID is empty or malformed,
+// operations are stuck as once.ReasonInvalidParams.
 //
 // A destination charge belongs to the platform's own account, so it needs only Payment.CreateParams.
 func (c *Client) Connected(account string) *Client {

@@ -16,6 +16,10 @@ import (
 	"once"
 )
 
+// See "The create protocol" in once/DESIGN.md. Create is a once.Step whose lookup is creation.find, and whose request
+// is creation.send. The lookup recognizes the object by its reference, a value in its metadata that is derived from the
+// operation's key and the step's name. create_check.go checks the object that was found or created.
+
 // CreateParams describes an object for [Client.Create]. Build it only from the operation's parameters and from the IDs
 // of earlier steps, so that it is the same in every run.
 type CreateParams struct {
@@ -31,32 +35,33 @@ type CreateParams struct {
 	Params   Params
 	Metadata map[string]string // see MetadataPayment for the reserved keys
 
-	// ListBy names the one of Params by which to filter the list, such as "customer" or "transfer_group". Few objects
-	// should have its value, and apart from a customer's email, that must not change later. A list that belongs to
-	// another object, such as "/v1/customers/cus_1/balance_transactions", needs no filter.
+	// ListBy names the parameter in Params by which to filter the list, such as "customer" or "transfer_group". Few
+	// objects should share the parameter's value. The value must not change later, unless it is a customer's email. A
+	// list that belongs to another object, such as "/v1/customers/cus_1/balance_transactions", needs no filter.
 	ListBy string
 }
 
-// Create makes one object, such as a transfer, an invoice item, a customer or a subscription. The object must have
-// metadata and a list. A handler can make several, each with its own Name. When it runs again, it gets the same IDs,
-// with the objects' current state.
+// Create makes one object, such as a transfer, an invoice item, a customer or a subscription. Stripe must support
+// metadata on that type of object, and be able to list it. A handler can make several objects, each with its own Name.
+// When the handler runs again, it gets the same IDs, with the objects' current state.
 //
 // Success means that the object exists, not that it is paid: check the Status of a subscription or an invoice.
 //
-// Before each request, Create looks in the list for the object's [MetadataReference], so it is safe after a restore.
-// It replaces an object that has been deleted since. If a request's outcome is still unknown after Config.KeyWindow,
-// the operation is stuck as once.ReasonKeyExpired.
+// Before each request, Create looks in the list for the object's [MetadataReference], so it is safe after a restore. A
+// deleted object is not listed, so after a restore it can be created again. If a request's outcome is still unknown
+// after Config.KeyWindow, the operation is stuck as once.ReasonKeyExpired.
 //
-// An object that it finds with another amount or currency marks the operation stuck as [ReasonAmountMismatch]. A new
-// one that the list would not show again does so as [ReasonUnlistedObject].
+// If the listed object has another amount or currency, the operation is stuck as [ReasonAmountMismatch]. If a new
+// object comes back in a form that Create could not find in the list, the operation is stuck as [ReasonUnlistedObject].
 //
 // A customer's email can change. If the operation is older than Config.KeyWindow and the list has no such customer,
-// Create therefore also asks the Search API. If Stripe refuses that, as in India, it needs an operator's consent.
-// Set the operation's RunAt, so that a restore does not erase its age.
+// Create therefore also asks the Search API. If Stripe refuses the search, as it does in India, the operation is stuck
+// until an operator has checked for the customer and retries with consent. Set the operation's RunAt, so that a restore
+// does not erase its age.
 //
 // If Stripe refuses the request, the operation is stuck as [ReasonRequestRejected], and an operator's retry sends a new
-// one. To decide for yourself, find the [*Error] in the chain. If it is Executed, as for the Code
-// "balance_insufficient", no request has created the object or still can, and the handler may return once.Snooze or
+// request. To decide for yourself, find the [*Error] in the chain. If its Executed field is set, as for the Code
+// "balance_insufficient", no request has created the object or still can. The handler may then return once.Snooze or
 // once.Decline instead.
 //
 // PaymentIntents, charges and refunds are refused: use [Client.Charge] and [Client.Refund]. An abandoned operation
@@ -101,7 +106,8 @@ var (
 	listPath   = regexp.MustCompile(`^/v1(/[\w-]+)+$`)
 	createName = regexp.MustCompile(`^[!-~]{1,120}$`) // an idempotency key is a header of up to 255 characters
 
-	// broadFilters match much of an account, or stop matching when the object changes.
+	// broadFilters are refused as ListBy. They match too many of an account's objects, or stop matching when the object
+	// changes.
 	broadFilters = []string{
 		"active", "allow_redisplay", "amount", "attach_to_self", "automatic_tax[enabled]", "collection_method",
 		"currency", "due_date", "exp_month", "exp_year", "inclusive", "recurring[interval]", "recurring[usage_type]",
@@ -144,21 +150,24 @@ type creation struct {
 	*Client
 	CreateParams
 	op        *once.Op
-	requests  Requests // the client's, in APIVersion
-	reference string   // the same under every key
-	object    Object   // set if this run has seen its current state
+	requests  Requests // the client's Requests, set to use APIVersion
+	reference string   // the value of MetadataReference, which is the same in every generation
+	object    Object   // set if this run has seen the object's current state
 }
 
-// keyState is the checkpoint of a creation. Each generation has its own idempotency key. It advances only when Stripe
-// has stored a refusal under that key, so after a restore the keys replay their way to the same generation.
+// keyState is the checkpoint of a creation. The idempotency key is the reference plus a generation. With a single key,
+// a retry after a refusal, such as for a low balance, would only replay that refusal.
+//
+// The generation advances only when Stripe has stored a refusal under the current key. If a restore resets the
+// generation, each earlier key replays its refusal, which leads back to the generation that was in use.
 type keyState struct {
 	Generation int       `json:"generation"`
-	SentAt     time.Time `json:"sent_at,omitzero"` // of the generation's first request
+	SentAt     time.Time `json:"sent_at,omitzero"` // when the generation's first request was sent
 }
 
 func (cr *creation) checkpointName() string { return "create:" + cr.Name }
 
-// find looks for the object.
+// find is the step's lookup. It looks for the object in the filtered list, and sets cr.object if it is there.
 func (cr *creation) find(ctx context.Context, call *once.CallInfo) (id string, found bool, err error) {
 	filter := Params{}
 	if cr.ListBy != "" {
@@ -177,8 +186,11 @@ func (cr *creation) find(ctx context.Context, call *once.CallInfo) (id string, f
 	return cr.object.ID, found, Decide(cr.op, err)
 }
 
-// searchCustomers finds a customer whose email has changed since a restore erased its ID. Results lag by up to an hour
-// (https://docs.stripe.com/search), so this cannot replace the list, but a customer that new still has its key.
+// searchCustomers looks for the customer by its reference, with the Search API. If a restore has erased the customer's
+// ID and their email has changed, the list for the old email is empty, and we would create a second customer.
+//
+// Search results lag by up to an hour (https://docs.stripe.com/search), so they cannot replace the list. The lag does
+// no harm here: the idempotency key of such a recent customer is still alive, so the request would be replayed.
 func (cr *creation) searchCustomers(ctx context.Context, call *once.CallInfo) (found bool, _ error) {
 	reference := strings.NewReplacer(`\`, `\\`, `'`, `\'`).Replace(cr.reference)
 	query := fmt.Sprintf("metadata['%s']:'%s'", MetadataReference, reference)
@@ -198,7 +210,8 @@ func keyExpired(advice error) error {
 	return &once.StuckError{Reason: once.ReasonKeyExpired, OutcomeUnknown: true, NeedsConsent: true, Err: advice}
 }
 
-// findIn reads a list until it has set cr.object.
+// findIn looks through the list at path for the object with our reference. If it finds the object, it sets cr.object
+// and reports true.
 func (cr *creation) findIn(ctx context.Context, call *once.CallInfo, path string, filter Params) (bool, error) {
 	for cursor := ""; ; {
 		page, info, err := cr.requests.rawPage(ctx, path, filter, cursor)
@@ -219,7 +232,7 @@ func (cr *creation) findIn(ctx context.Context, call *once.CallInfo, path string
 	}
 }
 
-// send sends the current generation's request. A crash after it leaves an object that the next run finds.
+// send sends the current generation's request. A crash after the request leaves an object that the next run finds.
 func (cr *creation) send(ctx context.Context, call *once.CallInfo) (id string, _ error) {
 	*call = once.CallInfo{} // nothing has been sent yet
 	state := keyState{Generation: 1}
@@ -249,17 +262,22 @@ func (cr *creation) send(ctx context.Context, call *once.CallInfo) (id string, _
 		return object.ID, err
 	case e.isStoredRefusal():
 		cr.op.Adapter().Store(cr.checkpointName(), keyState{Generation: state.Generation + 1})
-		if e.replayed { // it says nothing about the present, so the next run lists again and goes on
+		// A replayed refusal is old, and its cause may be gone. Instead of reporting it, let the next run list again
+		// and send the next generation.
+		if e.replayed {
 			return "", &once.SnoozeError{Reason: ReasonProviderBusy, Err: errors.New("replayed: " + e.Error())}
 		}
 	case isFirst && !e.lost && e.Type != "idempotency_error" && e.Status != http.StatusConflict:
-		// The key is still unused, so a retry next week needs no consent.
+		// The generation's only request has had no effect, so its key is still unused. Remove the SentAt that prepare
+		// has stored, so that a retry after the key window needs no consent.
 		cr.op.Adapter().Store(cr.checkpointName(), state)
 	}
 	return "", Decide(cr.op, e)
 }
 
-// prepare records when the generation is first sent, and returns an error if its key cannot be relied on.
+// prepare records when the generation is first sent, and returns an error if that was over a key window ago, unless an
+// operator has consented. An earlier request may still create the object, and a request under an expired key would
+// create a second object.
 func (cr *creation) prepare(ctx context.Context, state keyState) error {
 	op := cr.op
 	if state.SentAt.IsZero() {
@@ -269,7 +287,7 @@ func (cr *creation) prepare(ctx context.Context, state keyState) error {
 			return err
 		}
 		if op.CancelRequested {
-			return once.Snooze(0) // the next run carries that out
+			return once.Snooze(0) // Save has revealed an Abandon; send nothing, and let the next run handle it
 		}
 	}
 	if op.UpdatedAt.Sub(state.SentAt) <= cr.config.KeyWindow || cr.hasConsent() {
@@ -285,14 +303,15 @@ func (cr *creation) hasConsent() bool {
 	return cr.op.ConsentedAt != nil && cr.op.UpdatedAt.Sub(*cr.op.ConsentedAt) <= cr.config.KeyWindow
 }
 
-// isStoredRefusal reports whether the request's idempotency key can never create anything while it lasts.
+// isStoredRefusal reports whether Stripe has stored a refusal under the request's idempotency key. No request under
+// that key can then create anything, until the key expires.
 func (e *Error) isStoredRefusal() bool {
 	refused := slices.Contains([]int{http.StatusBadRequest, http.StatusPaymentRequired, http.StatusNotFound}, e.Status)
 	return e.Executed || e.replayed && refused && e.Type != "idempotency_error"
 }
 
 // reread retrieves an object that an earlier run has created. The checkpoint has only its ID, because the rest can
-// include secrets. If it has been deleted since, the result has nothing else.
+// include secrets. If the object has been deleted since, the result has only the ID too.
 func (cr *creation) reread(ctx context.Context, id string) (Object, error) {
 	onlyID := Object{ID: id, JSON: fmt.Appendf(nil, `{"id":%q}`, id)}
 	if cr.op.CancelRequested {

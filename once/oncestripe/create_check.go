@@ -11,6 +11,8 @@ import (
 	"once"
 )
 
+// These checks apply to an object that Create has found or made. See "The create protocol" in once/DESIGN.md.
+
 // checkAmount returns an error if the object that the list has shown was made for another amount or currency. After a
 // restore, no checkpoint or fingerprint is left to show that the parameters have changed.
 func (cr *creation) checkAmount() error {
@@ -31,11 +33,13 @@ func (cr *creation) checkAmount() error {
 	return nil
 }
 
-// checkListed reports, once, an object that find would miss after a restore. Its step has finished by then, so a retry
-// goes on without creating another.
+// checkListed returns a StuckError if creation.find could not find the object, because a restore could then create it
+// again. It returns the error only the first time. The object's ID is in the checkpoint by then, so an operator's retry
+// goes on with the same object.
 func (cr *creation) checkListed(object Object) error {
 	_, isDeleted := object.field("deleted")
-	if _, isRead := object.field("object"); !isRead || isDeleted || cr.op.CancelRequested { // see reread
+	// There is nothing to check if the object is deleted, or if creation.reread has returned only its ID.
+	if _, isRead := object.field("object"); !isRead || isDeleted || cr.op.CancelRequested {
 		return nil
 	}
 	var problem string
@@ -59,8 +63,9 @@ func (cr *creation) checkListed(object Object) error {
 			"correct the object or the call's ListBy, and retry to go on with this object", object.ID, problem)}
 }
 
-// field returns a simple value as a parameter would have it. name is in form notation. ok is false if the
-// object has no such field, because not every parameter is returned under its own name.
+// field returns a string, number or boolean of the object as text, for comparison with a request's parameter. name is
+// in form notation, such as "a[b]". ok is false if the object has no such field, which is normal: Stripe does not
+// return every parameter under its own name.
 func (o Object) field(name string) (text string, ok bool) {
 	var value any
 	decoder := json.NewDecoder(bytes.NewReader(o.JSON))

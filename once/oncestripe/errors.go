@@ -32,8 +32,8 @@ type Error struct {
 	retryAfter time.Duration // if throttled, the minimum delay before a retry
 }
 
-// AsError returns the *Error in err's chain. It converts any other error, including that of any version of stripe-go,
-// and returns nil for nil.
+// AsError returns the *Error in err's chain. It converts any other error, including an error from any version of
+// stripe-go, and returns nil for nil.
 func AsError(err error) *Error {
 	if e, ok := errors.AsType[*Error](err); ok || err == nil {
 		return e
@@ -162,8 +162,8 @@ const (
 	classInvalid         errorClass = "invalid"          // our request is wrong; needs an operator
 )
 
-// class describes this request only: a 401 or a 429 says nothing about an earlier one with the same key. See
-// https://docs.stripe.com/error-low-level.
+// class returns the error's class. The class describes this request only: after a 401 or a 429, an earlier request with
+// the same key may still have taken effect. See https://docs.stripe.com/error-low-level.
 func (e *Error) class() errorClass {
 	switch {
 	case e.throttled:

@@ -18,13 +18,39 @@ import (
 	"once/internal/store"
 )
 
+// The intake turns Stripe's events into operations. See "The event protocol" in once/DESIGN.md.
+//
+// An event can arrive in two ways, each any number of times. Stripe delivers it to the webhook, and a background task
+// fetches Stripe's event list. The fetch recovers events that were never delivered, or whose work a restore has erased.
+// Both ways end in the same function:
+//
+//   - A delivery goes from Webhook.Receive (webhook.go) through Events.receive to Events.recordEvent.
+//   - A fetch goes from Events.Fetch (events_fetch.go) through fetchRun.commit to Events.recordEvent.
+//
+// These are the intake's terms:
+//   - A route (route.go) says what work some types of event call for. The work is an operation of the service, or a
+//     sync (sync.go). A custom route, from Requests.Route, stores its work itself.
+//   - A record (events_record.go) is an operation which says that a route has seen an event, so that a duplicate is
+//     ignored. An event that cannot be routed gets a stuck record.
+//   - A cursor (events_cursor.go) is the time up to which the list has been fetched, for one route and event type. A
+//     new cursor begins at the route's start time, which is the argument since of RouteTo or Sync.
+//   - A report (events_cursor.go) is an operation that brings a cursor's trouble to an operator's attention.
+//
+// Any change must keep three rules:
+//   - A record commits together with its work, and only then is a delivery acknowledged. Otherwise a crash loses the
+//     work.
+//   - A cursor advances in the transaction that records the events which it passes. A restore then rewinds both, and
+//     the next fetch redoes what was erased.
+//   - The work's RunAt is no later than the first event about its object. The age of idempotency keys counts from
+//     RunAt, so after a restore a later time would make an expired key look new.
+
 // Events is the intake for Stripe's events, whether they are delivered or fetched. It is safe for concurrent use.
 type Events struct {
 	client *Client
 	ops    *once.Client
 	db     store.DB
 	schema store.Schema
-	scope  string // of the cursors and syncs
+	scope  string // the installation and account under which cursors and syncs are stored
 	routes []Route
 
 	syncing sync.Map // see takeTurn
@@ -36,19 +62,23 @@ type Events struct {
 // process that serves [Events.Webhook] or runs a sweeper. Without routes, events only wake the operations that wait for
 // a payment or a refund.
 //
-// Each route records an event once, in the transaction that stores its work. It does not get the events of the other
-// mode, of another account than the Client's, or of objects whose metadata names another installation.
+// Each route records an event once, in the transaction that stores the event's work. A route gets only events of the
+// Client's own mode (live or test) and account. It does not get an event whose object names another installation in its
+// metadata.
 //
 // Stripe does not resend an event that was acknowledged, even if a restore has erased its record. One of the sweepers
-// therefore also reads the event list every 20 minutes, so the API key must be allowed to read events. It reads from a
-// cursor for each route and type, which a restore rewinds together with the records.
+// therefore also reads the event list every 20 minutes, so the API key must be allowed to read events. For each route
+// and event type, a cursor stores how far the list has been read. A restore rewinds the cursors together with the
+// records, so the erased events are read again.
 //
-// A new cursor starts at the route's since, or 30 days back if that is later. After that, since never moves it: an
-// earlier one has no effect, and one that is later than the cursor needs attention as [ReasonSinceTooLate].
+// A new cursor begins at the route's start time (the argument since), or 30 days back if that is later. Changing the
+// start time does not move an existing cursor. An earlier start time has no effect. A start time that is later than the
+// cursor stops the cursor, and needs attention as [ReasonSinceTooLate].
 //
-// A new cursor that starts in the past would repeat whatever other code has done for those events. With a live key,
-// ReceiveEvents therefore returns an error, and stores nothing, if a type of a [RouteTo] route has no cursor and the
-// route's since has passed. With a test key it logs that error as a warning. [Config.AllowReadBack] turns both off.
+// A new cursor that begins in the past would repeat whatever other code has done for the events since then.
+// ReceiveEvents therefore checks each [RouteTo] route whose start time has passed: all of its event types must already
+// have a cursor. If the check fails with a live key, ReceiveEvents returns an error and stores nothing. With a test
+// key, it logs the error as a warning. [Config.AllowReadBack] turns the check off.
 //
 // ReceiveEvents makes no request to Stripe. It returns an error if a route is invalid or the database fails, and panics
 // if ops already has a route of the same name.
@@ -74,8 +104,10 @@ func (c *Client) ReceiveEvents(ctx context.Context, ops *once.Client, routes ...
 	return ev, nil
 }
 
-// start stores the cursors that are missing. It checks every since first, because nothing rewinds a cursor, and because
-// the next start would accept a cursor that a refused one had left behind.
+// start checks the routes' start times, and then stores the cursors that are missing.
+//
+// All checks must come first. A cursor that is stored too far in the future stays there, even after the start time is
+// corrected. And if a refused startup left a cursor behind, the next startup would find it and accept the route.
 func (ev *Events) start(ctx context.Context) error {
 	var now time.Time
 	if err := ev.db.QueryRow(ctx, `SELECT clock_timestamp()`).Scan(&now); err != nil {
@@ -130,7 +162,8 @@ func (ev *Events) routeNames() (names []string) {
 	return slices.Compact(slices.Sorted(slices.Values(names)))
 }
 
-// routeFor returns the route that has a name and a type. During a rollout, only a newer process may have it.
+// routeFor returns the route with the given name and event type. During a rollout, only the newer release may have that
+// route. The error is therefore a plain error, so that the record is retried, perhaps by another process.
 func (ev *Events) routeFor(name, eventType string) (Route, error) {
 	for _, r := range ev.routes {
 		if r.Name == name && slices.Contains(r.types, eventType) {
@@ -146,7 +179,9 @@ func (ev *Events) receive(ctx context.Context, e event) error {
 		return err
 	}
 	return ev.inTx(ctx, func(tx pgx.Tx) error {
-		cursors, err := ev.loadCursors(ctx, ev.schema.On(tx)) // in tx, so that no restore can come in between
+		// Load the cursors in tx. Otherwise a restore could rewind them after we had read them, and the work would get
+		// a RunAt that is too late.
+		cursors, err := ev.loadCursors(ctx, ev.schema.On(tx))
 		if err != nil {
 			return err
 		}
@@ -154,7 +189,9 @@ func (ev *Events) receive(ctx context.Context, e event) error {
 			if c.eventType != e.Type {
 				continue
 			}
-			// A restore may have erased the work of an earlier event for the object, which is then yet to be fetched.
+			// A restore may have erased the work of an earlier event about the same object. The fetch has yet to reach
+			// that event, so it is no older than the route's earliest cursor. Dating the work from that cursor keeps
+			// its idempotency keys from looking newer than they are.
 			if err := ev.recordEvent(ctx, tx, c.route, e, earliest(cursors, c.route.Name, e.Created)); err != nil {
 				return err
 			}
@@ -163,8 +200,10 @@ func (ev *Events) receive(ctx context.Context, e event) error {
 	})
 }
 
-// inTx runs fn in a transaction, which PostgreSQL ends if the process freezes. It waits for a locked cursor outside the
-// transaction, because the fetch that holds the lock may need the connection.
+// inTx runs fn in a transaction. If the process freezes, PostgreSQL ends the transaction and so releases its locks.
+//
+// If fn fails on a lock, such as a cursor's, inTx rolls back and calls fn again, for up to a minute. Waiting inside the
+// transaction would occupy a connection, which the fetch that holds the lock may need in order to finish.
 func (ev *Events) inTx(ctx context.Context, fn func(pgx.Tx) error) error {
 	hooks := ev.ops.Config().Hooks
 	_, err := store.RetryLocked(ctx, time.Minute, func() (none struct{}, _ error) {
@@ -191,7 +230,8 @@ type event struct {
 	JSON     json.RawMessage // the whole event
 }
 
-// decodeEvent leaves a field empty if it is missing or has another type, as in a thin event.
+// decodeEvent decodes an event's JSON. It leaves a field empty if the field is missing or has an unexpected type. That
+// happens with Stripe's thin events, which carry no object.
 func decodeEvent(body []byte) event {
 	var fields struct {
 		ID       string `json:"id"`
@@ -210,16 +250,17 @@ func decodeEvent(body []byte) event {
 	}
 }
 
-// decodeFetched decodes an event from the API, which does not name the account that it was read from.
+// decodeFetched decodes an event that was read from the API. Unlike a delivery, such an event does not name its
+// account, so decodeFetched fills in the client's account.
 func (ev *Events) decodeFetched(body []byte) event {
 	e := decodeEvent(body)
 	e.Account = stripe.StringValue(ev.client.requests.account)
 	return e
 }
 
-// owns reports whether e concerns the client's mode, account and installation. A live Connect endpoint also gets
-// test-mode events (https://docs.stripe.com/connect/webhooks), and a connected account writes its own objects. Either
-// could otherwise claim your credits.
+// owns reports whether e concerns the client's mode, account and installation. A valid signature does not show that. A
+// live Connect endpoint also gets test-mode events (https://docs.stripe.com/connect/webhooks), so a test card could buy
+// real goods. And a connected account can create an object with any metadata, which could pass for our own.
 func (c *Client) owns(e event) bool {
 	type holder struct {
 		Metadata map[string]string `json:"metadata"`
@@ -236,7 +277,8 @@ func (c *Client) owns(e event) bool {
 
 	ours := c.Installation()
 	for _, h := range []holder{object.holder, object.Subscription, object.Parent.Subscription} {
-		// A service without an installation may use that key for something else, except on the library's objects.
+		// A service with NoInstallation may use the metadata key "installation" for a purpose of its own. For such a
+		// service, the key counts only on objects that this library has created.
 		counts := ours != "" || h.Metadata[MetadataReference] != "" || h.Metadata[MetadataGeneration] != ""
 		if theirs := h.Metadata[MetadataInstallation]; counts && theirs != "" && theirs != ours {
 			return false
@@ -249,7 +291,8 @@ func (c *Client) secretKey() string { return c.requests.api.Events.Key }
 
 func (c *Client) isLive() bool { return strings.Contains(c.secretKey(), "_live_") }
 
-// checkMode returns an error if owns would have to guess the mode.
+// checkMode returns an error if the API key does not show whether it is live or for tests, which Client.owns must know.
+// Custom routes get the events of both modes, so they accept any key.
 func (c *Client) checkMode(routes []Route) error {
 	known := c.isLive() || strings.Contains(c.secretKey(), "_test_")
 	if !known && slices.ContainsFunc(routes, func(r Route) bool { return r.custom == nil }) {

@@ -13,33 +13,46 @@ import (
 	"once/internal/store"
 )
 
+// This file stores and advances the cursors. See events.go for the terms, and "The event protocol" in once/DESIGN.md.
+//
+// A cursor can be in three kinds of trouble, and each has its report:
+//   - Stalled: the cursor is at least maxCursorLag behind. The report runs a fetch, and needs attention only if it has
+//     not succeeded by its deadline.
+//   - Held: a release has moved the route's start time past the cursor. The report is stuck until the start time is
+//     corrected, or an operator ends the report to skip the events in between.
+//   - Expired: Stripe has dropped events that the cursor had not reached. The fetch goes on with the remaining events,
+//     and the report is stuck until an operator ends it.
+
 const (
-	eventRetention = 30 * 24 * time.Hour // https://docs.stripe.com/api/events/list
-	maxCursorLag   = 2 * time.Hour       // after which a fetch becomes an operation
+	eventRetention = 30 * 24 * time.Hour // how long Stripe lists events: https://docs.stripe.com/api/events/list
+	maxCursorLag   = 2 * time.Hour       // a cursor that is this far behind is stalled
 )
 
 var errCursorMoved = errors.New("another fetch or a restore has moved a cursor")
 
-// cursor is how far the event list has been read for one route and type. Its times are whole seconds, except now.
+// cursor is how far the event list has been read for one route and type. Its times are whole seconds, except for the
+// field now.
 type cursor struct {
 	route     Route
 	eventType string
-	readTo    time.Time // every earlier event has been routed
-	addedAt   time.Time // no gap is reported until 30 days later, because it may start that far back
+	readTo    time.Time // the position: the fetch has no earlier events left to route
+	addedAt   time.Time // when the cursor was first stored
 	now       time.Time // the database's clock when the cursor was loaded
 }
 
 func (c cursor) since() time.Time { return c.route.since.Truncate(time.Second).UTC() }
 
-// held reports whether the cursor must not move. Fetching from it could repeat what other code has done before since,
-// and fetching from since could lose events.
+// held reports whether the cursor is before its route's start time, and so must not move. We cannot tell whether other
+// code has handled the events in between. If it has, fetching them repeats its work. If it has not, skipping them loses
+// them.
 func (c cursor) held() bool { return c.readTo.Before(c.since()) }
 
 func (c cursor) holdRecord() record {
 	return record{Route: c.route.Name, HeldAt: c.readTo, Since: c.since()}
 }
 
-// earliest returns the position of a route's earliest cursor, or t if that is earlier.
+// earliest returns the position of a route's earliest cursor, or t if t is earlier. A cursor in the future counts as
+// being at the present.
 func earliest(cursors []cursor, route string, t time.Time) time.Time {
 	for _, c := range cursors {
 		if c.route.Name == route {
@@ -51,7 +64,8 @@ func earliest(cursors []cursor, route string, t time.Time) time.Time {
 
 func minTime(a, b time.Time) time.Time { return slices.MinFunc([]time.Time{a, b}, time.Time.Compare) }
 
-// loadCursors returns a cursor for each route and type. It stores those that are missing, as after a restore.
+// loadCursors returns a cursor for each route and type. It stores any cursor that is missing, as for a new route or
+// after a restore.
 func (ev *Events) loadCursors(ctx context.Context, db store.DB) (cursors []cursor, _ error) {
 	var names, types []string
 	var since []int64
@@ -103,7 +117,8 @@ func (ev *Events) typesWithoutCursor(ctx context.Context, r Route) ([]string, er
 	return types, nil
 }
 
-// checkCursors loads the cursors, and reports those that are held or have missed events.
+// checkCursors loads the cursors, and stores a report for each cursor that is held or expired. A new cursor may begin a
+// full 30 days back, and would look expired a moment later, so no cursor counts as expired in its first 30 days.
 func (ev *Events) checkCursors(ctx context.Context) ([]cursor, error) {
 	cursors, err := ev.loadCursors(ctx, ev.db)
 	for i := 0; err == nil && i < len(cursors); i++ {
@@ -122,8 +137,11 @@ func (ev *Events) checkCursors(ctx context.Context) ([]cursor, error) {
 	return cursors, err
 }
 
-// hold reports a cursor that is held. If an operator has ended that report, it moves the cursor over the gap instead,
-// as far as the since that the operator was shown.
+// hold stores the report for a held cursor, and returns the cursor.
+//
+// If an operator has already ended that report, they have agreed to skip events, so hold moves the cursor to the
+// route's start time instead. It goes no further than the start time that the report showed. If a release has set an
+// even later time since then, the remaining gap gets a new report.
 func (ev *Events) hold(ctx context.Context, tx pgx.Tx, c cursor) (cursor, error) {
 	rec := c.holdRecord()
 	op, err := ev.find(ctx, tx, rec)
@@ -147,8 +165,13 @@ func (ev *Events) hold(ctx context.Context, tx pgx.Tx, c cursor) (cursor, error)
 	return c, nil
 }
 
-// advance moves a cursor forward, if to is later, and locks it for the rest of tx. It returns errCursorMoved unless
-// the cursor is where it was loaded. If it was reported as held there, that report runs again and ends.
+// advance moves a cursor to the given time, but never backward, and locks it for the rest of tx.
+//
+// It returns errCursorMoved unless the stored cursor is still at c.readTo. Without that check, a restore could erase
+// one batch of a fetch, and the next batch would move the cursor past the erased events.
+//
+// If the cursor leaves a position at which it was held, advance also makes the stuck report run again, so that the
+// report ends without an operator.
 func (ev *Events) advance(ctx context.Context, tx pgx.Tx, c cursor, to time.Time) error {
 	holdKey, err := ev.records(c.route.Name).Key(c.holdRecord())
 	if err != nil {
@@ -177,7 +200,8 @@ func (ev *Events) advance(ctx context.Context, tx pgx.Tx, c cursor, to time.Time
 	return err
 }
 
-// catchUp enqueues a fetch if a cursor is far behind. That needs attention if it keeps failing, or if nothing runs it.
+// catchUp enqueues a stalledReport if a cursor is far behind. The report's run is a fetch. Unlike the background task,
+// the report is an operation with a deadline, so it needs attention if the fetch keeps failing or no process runs it.
 func (ev *Events) catchUp(ctx context.Context, tx pgx.Tx, cursors []cursor) error {
 	for _, c := range cursors {
 		if c.held() || c.now.Sub(c.readTo) < maxCursorLag {
@@ -188,14 +212,16 @@ func (ev *Events) catchUp(ctx context.Context, tx pgx.Tx, cursors []cursor) erro
 		if existing, err := ev.find(ctx, tx, rec); err != nil || existing.Key != "" {
 			return err
 		}
-		return ev.enqueue(ctx, tx, rec, time.Time{}) // it fetches for every cursor
+		return ev.enqueue(ctx, tx, rec, time.Time{}) // one report is enough, because its fetch covers all cursors
 	}
 	return nil
 }
 
 // runStalled is the run of a stalledReport. It succeeds once a fetch has caught up.
 func (ev *Events) runStalled(ctx context.Context, rec record) error {
-	if rec.Type != "" { // 0.3.0 did not store the type
+	// A release without the cursor's event type must not end the report, because its fetch would leave that cursor
+	// behind. Version 0.3.0 did not store the type.
+	if rec.Type != "" {
 		if _, err := ev.routeFor(rec.Route, rec.Type); err != nil {
 			return err
 		}
@@ -205,7 +231,9 @@ func (ev *Events) runStalled(ctx context.Context, rec record) error {
 
 // runHeld is the run of a heldReport. It succeeds once none of the route's cursors is at the reported position.
 func (ev *Events) runHeld(ctx context.Context, rec record) error {
-	// Every release's cursors count, because a report that has ended lets them skip the gap.
+	// Check all of the route's stored cursors, including any whose event type only another release has. If this report
+	// ended while such a cursor was still held, Events.hold would take that for an operator's decision, and skip
+	// events.
 	held, err := ev.db.Exec(ctx, `
 		SELECT FROM /* schema */once_stripe_cursors
 		WHERE scope = $1 AND route = $2 AND read_to = $3`, ev.scope, rec.Route, rec.HeldAt.Unix())

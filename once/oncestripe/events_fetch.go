@@ -16,26 +16,38 @@ import (
 	"once/onceadmin"
 )
 
+// A fetch reads Stripe's event list from the earliest cursor to the present. See events.go for the terms, and "The
+// event protocol" in once/DESIGN.md.
+//
+// Events must be routed oldest first, but Stripe lists them newest first. A fetch therefore divides the time into
+// periods, each short enough to reverse in memory. It commits a period's events in batches, one transaction each, so an
+// interrupted fetch keeps its progress.
+
 const (
-	// fetchInterval costs 2,160 requests in 30 days, of at least 10,000 (https://docs.stripe.com/rate-limits).
+	// fetchInterval is the time between fetches. It costs 2,160 requests in 30 days, for which Stripe allows an account
+	// at least 10,000 reads (https://docs.stripe.com/rate-limits).
 	fetchInterval = 20 * time.Minute
 
-	eventOverlap  = 10 * time.Minute // that a fetch rereads, for clock skew and events that are listed late
-	maxEventTypes = 20               // that a list request accepts
-	maxListed     = 1000             // events that a fetch holds at once
-	batchSize     = 100              // events in a transaction, unless more share a second
+	eventOverlap  = 10 * time.Minute // how far cursors stay behind, for clock skew and events that are listed late
+	maxEventTypes = 20               // the most types by which Stripe can filter the list
+	maxListed     = 1000             // the number of events at which a period is split
+	batchSize     = 100              // events in a batch, unless more share its last second
 
-	recordRetention = eventRetention + 5*24*time.Hour // Stripe retries a delivery for three days
+	// recordRetention is how long a finished record is kept. It must outlast any duplicate of its event: Stripe keeps
+	// an event for 30 days, and retries a delivery for three days.
+	recordRetention = eventRetention + 5*24*time.Hour
 )
 
-// Fetch routes the events since the cursors, oldest first. The sweepers call it, so you need it only to catch up at
-// once. It is safe to interrupt and to overlap.
+// Fetch reads Stripe's event list from where the last fetch ended, and routes the events, oldest first. The sweepers
+// call it, so you need it only to catch up at once. It is safe to interrupt, and several calls may run at the same
+// time.
 func (ev *Events) Fetch(ctx context.Context) error {
 	failure := ev.fetch(ctx)
 	if failure == nil {
 		return ev.purge(ctx)
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*time.Second) // the fetch may have timed out
+	// Report any cursor that the failure leaves stalled. That needs a new context, because ctx may have timed out.
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*time.Second)
 	defer cancel()
 	cursors, err := ev.loadCursors(ctx, ev.db)
 	if err == nil {
@@ -44,7 +56,8 @@ func (ev *Events) Fetch(ctx context.Context) error {
 	return errors.Join(failure, err)
 }
 
-// fetch starts again if a cursor moves under it. That is another fetch's progress, so it waits longer each time.
+// fetch calls fetchOnce, and starts again if something else has moved a cursor in the meantime. The usual cause is
+// another fetch that is making progress, so the wait before each new start grows.
 func (ev *Events) fetch(ctx context.Context) error {
 	for retries := 0; ; retries++ {
 		err := ev.fetchOnce(ctx)
@@ -83,25 +96,31 @@ func (ev *Events) fetchOnce(ctx context.Context) error {
 type fetchRun struct {
 	*Events
 	cursors, held []cursor
-	limit         int64 // of the cursors' advance
+	limit         int64 // no cursor advances beyond this time; see eventOverlap
 }
 
-// present is the end of a period that has none, because Stripe's clock may be ahead.
+// present is the end of a period that includes the newest events. Our current time would not do, because Stripe's clock
+// may be ahead of ours.
 const present = math.MaxInt64
 
-// read routes the events from a second on. Stripe lists newest first, so a period that is too long to reverse is split.
+// read routes all events that were created at or after the given second. It begins with a single period that reaches to
+// the present. If a period has too many events, read splits it and continues with the older part.
 func (f fetchRun) read(ctx context.Context, from int64) error {
-	for ends := []int64{present}; len(ends) > 0; { // a stack
+	// This stack holds the end of each remaining period, with the oldest period on top. Each period begins where
+	// the previous period ended.
+	for ends := []int64{present}; len(ends) > 0; {
 		until := ends[len(ends)-1]
 		events, complete, err := f.list(ctx, from, until)
 		if err != nil {
 			return err
 		}
 		if !complete {
-			ends[len(ends)-1] = min(until, events[0].Created.Unix()+1) // leave later events to the next fetch
+			ends[len(ends)-1] = min(until, events[0].Created.Unix()+1) // leave newer events to the next fetch
 			split := events[len(events)-1].Created.Unix()
-			ends = append(ends, split) // these events get a period of their own, so they are read only once more
-			// Reading all of a long backlog first could take longer than the task has.
+			// The events that were just listed become a period of their own, so they are listed only once more.
+			ends = append(ends, split)
+			// Going back by maxListed events at a time, we would list all of a long backlog before committing anything,
+			// and the task could time out first. After a few splits, also halve the remaining time.
 			if middle := (from + split) / 2; len(ends) > 4 && middle > from {
 				ends = append(ends, middle)
 			}
@@ -116,8 +135,9 @@ func (f fetchRun) read(ctx context.Context, from int64) error {
 	return nil
 }
 
-// list returns the routes' events from one second to before another, newest first. It stops after maxListed events,
-// unless it has reached the first second.
+// list returns the routes' events in the period [from, until), newest first. After maxListed events it gives up, and
+// reports the result as incomplete. It does not give up once it has reached the period's first second, because a second
+// cannot be split.
 func (f fetchRun) list(ctx context.Context, from, until int64) (events []event, complete bool, _ error) {
 	filter := Params{"created[gte]": strconv.FormatInt(from, 10)}
 	if until != present {
@@ -143,7 +163,10 @@ func (f fetchRun) list(ctx context.Context, from, until int64) (events []event, 
 }
 
 // route commits a period's events in batches, oldest first, so that an operation gets the time of its object's first
-// event. A batch has whole seconds, because a cursor cannot show that a restore has erased part of one.
+// event.
+//
+// The events of one second stay in one batch. A cursor counts whole seconds, so a batch within a second would not move
+// it. If a restore erased such a batch, the next batch would not notice.
 func (f fetchRun) route(ctx context.Context, events []event, until int64) error {
 	slices.Reverse(events)
 	for {
@@ -161,8 +184,9 @@ func (f fetchRun) route(ctx context.Context, events []event, until int64) error 
 	}
 }
 
-// commit stores a batch's records and advances the cursors, in one transaction and only if they are where the batch
-// began. A crash or a restore therefore cannot leave a cursor past an event without its work.
+// commit stores a batch's records and advances the cursors, in one transaction. It returns errCursorMoved unless the
+// cursors are still where the batch began. A crash or a restore therefore cannot leave a cursor past an event without
+// its work.
 func (f fetchRun) commit(ctx context.Context, batch []event, until int64) error {
 	to := time.Unix(min(until, f.limit), 0).UTC()
 	err := f.inTx(ctx, func(tx pgx.Tx) error {
@@ -176,6 +200,8 @@ func (f fetchRun) commit(ctx context.Context, batch []event, until int64) error 
 				if c.eventType != e.Type || e.Created.Before(c.readTo) {
 					continue
 				}
+				// A held cursor may have an earlier event about the same object still ahead of it, so the work is dated
+				// no later than that cursor.
 				if err := f.recordEvent(ctx, tx, c.route, e, earliest(f.held, c.route.Name, e.Created)); err != nil {
 					return fmt.Errorf("recording %s: %w", e.ID, err)
 				}
@@ -213,7 +239,9 @@ func (ev *Events) types() (types []string) {
 	return slices.Compact(slices.Sorted(slices.Values(types)))
 }
 
-// taskName differs for each set of routes, so that every service and every release in a rollout gets its turn.
+// taskName returns the name of the background task that fetches. Only one process runs a task in each interval, and it
+// fetches only for its own routes. The name therefore depends on the routes, so that neither another service nor
+// another release in a rollout can take this process's turns.
 func (ev *Events) taskName() string {
 	hash := sha256.New()
 	for _, r := range ev.routes {

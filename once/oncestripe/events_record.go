@@ -16,6 +16,13 @@ import (
 	"once/internal/store"
 )
 
+// This file stores and runs the intake's own operations: the records of events, requested syncs and reports. See
+// events.go for the terms, and "The event protocol" in once/DESIGN.md.
+//
+// Most records of a RouteTo route never run: Events.insert stores them as already done, or as stuck. A record that has
+// something left to do, such as a sync, is stored by Events.enqueue. Events.run handles those records, and any stuck
+// record that an operator retries.
+
 const (
 	eventSource        = "stripe_event"
 	subjectType        = "stripe_object" // the Operation.SubjectType of an event's record
@@ -36,7 +43,7 @@ type record struct {
 	Recorded time.Time `json:"recorded,omitzero"` // the database's clock at the insert, unlike CreatedAt
 
 	// A serviceRequest or a visitorRequest has a Subject and these fields. Version 0.4.0 does not know them, so its
-	// workers leave a request to a newer one.
+	// workers leave a request to a newer release.
 	Request string `json:"request,omitzero"` // a random ID
 	Visitor bool   `json:"visitor,omitzero"`
 
@@ -114,7 +121,8 @@ func (r record) operationSubject() (typ, id string) {
 	return subjectType, r.Object
 }
 
-// records returns the kind of a route's records. Each has its own, so that only a process with that route runs them.
+// records returns the kind of a route's records. Each route has its own kind, so that only a process with that route
+// runs its records.
 func (ev *Events) records(route string) once.Kind[record, any] {
 	name := store.EventRecordPrefix + route
 	if account := ev.client.requests.account; account != nil {
@@ -136,8 +144,8 @@ func (ev *Events) find(ctx context.Context, tx pgx.Tx, rec record) (once.Operati
 	return op, err
 }
 
-// recordEvent gives e to r unless r has recorded it, and stores the record and the work in tx. The work's RunAt is no
-// later than runAt. An event that calls for nothing leaves no record.
+// recordEvent asks r what e calls for, and stores that work and the event's record in tx. It does nothing if r has
+// already recorded e. The work's RunAt is no later than runAt. An event that calls for nothing leaves no record.
 func (ev *Events) recordEvent(ctx context.Context, tx pgx.Tx, r Route, e event, runAt time.Time) error {
 	rec := record{Route: r.Name, Event: e.ID, Object: cmp.Or(store.CleanText(decodeObject(e.Object).ID), e.ID)}
 	if existing, err := ev.find(ctx, tx, rec); err != nil || existing.Key != "" {
@@ -151,7 +159,7 @@ func (ev *Events) recordEvent(ctx context.Context, tx pgx.Tx, r Route, e event, 
 	switch {
 	case isStuck:
 		return ev.insert(ctx, tx, rec, runAt, stuck)
-	case err != nil && r.custom != nil: // the record's handler tries again
+	case err != nil && r.custom != nil: // the record's run calls the custom route again
 		return ev.enqueue(ctx, tx, rec, runAt)
 	case err != nil:
 		return err
@@ -187,14 +195,26 @@ func (r record) stuck(reason once.Reason, format string, args ...any) *once.Stuc
 	return &once.StuckError{Reason: reason, Err: fmt.Errorf("routing %s: %s", r.Event, fmt.Sprintf(format, args...))}
 }
 
-// enqueueWork enqueues the operation of w, unless that exists. It returns a StuckError, and changes nothing, if that
-// may lose or repeat an effect. retried is the reason for which an operator has just retried rec, if any.
+// enqueueWork enqueues the operation of w, unless the operation exists. In two cases it changes nothing, and returns a
+// StuckError so that an operator decides:
+//   - The operation exists with other parameters. Ignoring this event could lose an effect.
+//   - An operator has ended the record of another event about the same object, and may have done the work by hand.
+//     Enqueuing the operation could repeat the effect.
+//
+// If an operator has just retried rec, the argument retried is the reason for which rec was stuck. A retry after
+// ReasonConflictingEvent overrules the second case.
 func (ev *Events) enqueueWork(
 	ctx context.Context, tx pgx.Tx, rec record, w work, runAt time.Time, retried once.Reason,
 ) error {
-	// A stuck event may stand for an operation that a restore has erased, together with the age of its keys. One that
-	// an operator has abandoned, or resolved with a result, may stand for work that was done by hand. IS TRUE hides the
-	// index on kind.
+	// The query reads two things from the route's records about the same object.
+	//
+	// The first is the time of the oldest unfinished record, which limits RunAt. That record's event may have been
+	// routed successfully before a restore. The erased operation has then used the idempotency keys that the new
+	// operation will use, so their age must count from that event.
+	//
+	// The second is an event whose record an operator has abandoned, or has resolved as failed or with a result.
+	//
+	// IS TRUE keeps the planner from choosing the index on kind.
 	var ended string
 	request := *w.operation
 	err := ev.schema.On(tx).QueryRow(ctx, `
@@ -227,11 +247,13 @@ func (ev *Events) enqueueWork(
 	if err != nil {
 		return err
 	}
-	return results[0].Err // from a race with another event, so the next try finds its operation
+	// An error here means that a concurrent event has just enqueued the operation with other parameters. When our event
+	// is tried again, the check above finds that operation.
+	return results[0].Err
 }
 
-// conflicts reports whether params differ from those that are stored. A field that only one of them has does not count,
-// because a release has added it.
+// conflicts reports whether params differ from an operation's stored parameters. A field that only one side has does
+// not count, because it only shows that a release has added or removed the field.
 func conflicts(stored, params json.RawMessage) bool {
 	var a, b map[string]json.RawMessage
 	if json.Unmarshal(stored, &a) != nil || json.Unmarshal(params, &b) != nil {
@@ -260,14 +282,17 @@ func progress(op once.Operation) string {
 // enqueue stores a record for its handler to run, unless it exists.
 func (ev *Events) enqueue(ctx context.Context, tx pgx.Tx, rec record, runAt time.Time) error {
 	_, err := ev.records(rec.Route).EnqueueTx(ctx, ev.ops, tx, rec, &once.Options{RunAt: runAt, Source: eventSource})
-	if errors.Is(err, once.ErrFingerprint) { // a duplicate was recorded at another time
+	if errors.Is(err, once.ErrFingerprint) { // the event already has a record, with another time in Recorded
 		return nil
 	}
 	return err
 }
 
-// insert stores a record that has succeeded, or else is stuck, unless it exists. If a concurrent transaction has just
-// recorded the event, tx must not store its work, so insert returns an error for which inTx starts again.
+// insert stores a record without running it: as stuck if the argument stuck is set, and otherwise as succeeded. It
+// leaves an existing record unchanged.
+//
+// If a succeeded record cannot be inserted, a concurrent transaction has just recorded the same event, and tx must not
+// commit the event's work a second time. insert then returns store.ErrLocked, so that inTx rolls back and starts again.
 func (ev *Events) insert(ctx context.Context, tx pgx.Tx, rec record, runAt time.Time, stuck *once.StuckError) error {
 	kind := ev.records(rec.Route)
 	key, keyErr := kind.Key(rec)
@@ -330,9 +355,11 @@ func (ev *Events) run(ctx context.Context, op *once.Op, rec record) (any, error)
 	return nil, ev.routeAgain(ctx, op, rec)
 }
 
-// routeAgain reads an event that could not be routed from Stripe, and routes it.
+// routeAgain routes an event whose earlier routing has failed. A record does not store its event's payload, so
+// routeAgain first reads the event from Stripe.
 func (ev *Events) routeAgain(ctx context.Context, op *once.Op, rec record) error {
-	// The read is not tracked, because Abandon would take it for an effect and let the run succeed.
+	// This request bypasses Adapter.Track, because a tracked request counts as a possible effect. If an operator
+	// abandoned the record during this run, the run would then be allowed to succeed, and would enqueue the work.
 	request := rawRequest{name: "retrieve", path: "/v1/events/" + url.PathEscape(rec.Event)}
 	object, _, err := ev.client.requests.rawObject(ctx, request)
 	if IsNotFound(err) {

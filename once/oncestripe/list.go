@@ -16,8 +16,9 @@ type pageOf[T any] struct {
 	Next  string // the next page's cursor, which does not expire; empty on the last page
 }
 
-// listPage returns the page after cursor of the list that list requests with params. Reading one page at a time gives
-// each request its own timeout. The default page size is 100.
+// listPage returns one page of a list: the page after cursor, or the first page if cursor is empty. The function list
+// must request the list with params, which listPage fills in. Reading one page at a time gives each request its own
+// timeout. The default page size is 100.
 func listPage[T any](
 	ctx context.Context, r Requests, params *stripe.ListParams, cursor string,
 	list func() *stripe.Iter, id func(T) string,

@@ -6,8 +6,8 @@ import (
 	"github.com/stripe/stripe-go/v76"
 )
 
-// Object is a PaymentIntent, a refund or a result of Create, as Stripe last returned it. Its ID is empty if there is
-// none, which happens only together with an error.
+// Object is a PaymentIntent, a refund or a result of Create, as Stripe last returned it. Its ID is empty if there is no
+// such object, which happens only together with an error.
 type Object struct {
 	ID     string
 	Status string // such as "succeeded" or "requires_capture"; empty if its type has none

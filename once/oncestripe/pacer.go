@@ -25,15 +25,15 @@ var errPaced = &Error{Message: "requests are delayed because of Stripe's rate li
 // A waiting request occupies its worker, so a backlog stays in the database, where it costs nothing.
 type pacer struct {
 	turn chan struct{} // held by the next request to be sent
-	// Requests that start a payment have a line of their own, and the two lines take turns. In one line, a payment that
-	// has started would wait behind the whole backlog again.
-	starting, others chan struct{} // each held by the first in its line
+	// Requests that start a payment have a line of their own, and the two lines take turns. With a single line, a
+	// payment that had waited to create its PaymentIntent would wait behind the whole backlog again to confirm it.
+	starting, others chan struct{} // each is held by the first request in its line
 
 	mu         sync.Mutex
 	nextAt     time.Time   // when the next request may be sent
 	active     int         // requests that are waiting or in flight
-	overlapped time.Time   // when there last were several
-	accepted   []time.Time // responses other than 429, within a second of the latest
+	overlapped time.Time   // when a request last started or ended with several active
+	accepted   []time.Time // when the last second's responses arrived, apart from 429s
 	slowedAt   time.Time
 	baseRate   float64 // requests per second at slowedAt
 }
@@ -129,13 +129,14 @@ func (p *pacer) record(limited bool) {
 		p.accepted = p.accepted[1:]
 	}
 
-	// For a second after slowing down, responses still belong to earlier requests. A 429 is faster than a success,
-	// so the successes among them raise the estimate.
+	// For a second after slowing down, responses still belong to requests that were sent at the old rate, so further
+	// 429s do not slow us again. Stripe returns a 429 faster than a success, so the first estimate of the accepted rate
+	// is too low. The successes that arrive in this second raise it.
 	justSlowed := now.Sub(p.slowedAt) < time.Second
 	switch {
 	case !limited:
 		p.accepted = append(p.accepted, now)
-	case now.Sub(p.overlapped) > time.Second: // one request at a time is slow enough, with its operation's backoff
+	case now.Sub(p.overlapped) > time.Second: // requests are not concurrent, so the operation's backoff is enough
 	case !justSlowed:
 		if now.Sub(p.slowedAt) >= pacingPeriod && len(p.accepted) > 0 {
 			p.nextAt = p.accepted[0].Add(time.Second) // a burst has used up the limit until then

@@ -18,7 +18,8 @@ import (
 //	Params{"statement_descriptor_suffix": "ROOM 7", "transfer_data[destination]": "acct_1"}
 //
 // A parameter that has a field of its own, or that would bypass the protocol, is refused: the operation is stuck as
-// once.ReasonInvalidParams, and nothing is sent. So is expand, because a result may come from a later retrieve.
+// once.ReasonInvalidParams, and nothing is sent. The parameter "expand" is refused too, because the result may come
+// from a later request that reads the object without it.
 type Params map[string]string
 
 // ownedParams are the top-level parameters that a caller may not add to each request.
@@ -57,9 +58,11 @@ func (p Params) check(request string) error {
 	return nil
 }
 
-// checkMetadata returns an error if a caller's metadata could change what the protocol reads. ours is what the request
-// sets itself, which the caller may repeat. It is called just before the first write, so that an operation which an
-// earlier version has started can finish.
+// checkMetadata returns an error if a caller's metadata could overwrite a key that the protocol reads. The map ours
+// holds the entries that the request sets itself. The caller may repeat those entries with the same values.
+//
+// Apply the check just before the first write to Stripe, not at the start of every run. An earlier version may have
+// sent metadata that is now refused, and its operation must still be able to finish.
 func (c *Client) checkMetadata(callers, ours map[string]string) error {
 	ours = c.requests.metadata(nil, ours)
 	reserved := []string{
@@ -79,7 +82,8 @@ func (c *Client) checkMetadata(callers, ours map[string]string) error {
 	return nil
 }
 
-// has reports whether the parameter that one of Stripe's errors names, or another part of it, is among p.
+// has reports whether p sets param, which one of Stripe's errors has named. It compares only top-level names, so
+// "shipping[name]" matches "shipping[address][city]".
 func (p Params) has(param string) bool {
 	top, _, _ := strings.Cut(param, "[")
 	for name := range p {
@@ -96,14 +100,16 @@ func (p Params) addTo(params *stripe.Params) {
 	}
 }
 
-// settled records in the checkpoint that a method has had its final result, so that the handler cannot call it again
-// and take that result for another. A later run may repeat the call.
+// settled is a checkpoint value which says that a method, such as Refund, has had its final result. If the handler
+// called the method a second time, nothing new would happen, and the first result would pass for the second. A later
+// run must be able to repeat the same call, so the value has the run's fencing token and the call's amount.
 type settled struct {
 	Fence  int64 `json:"fence"`
 	Amount int64 `json:"amount"`
 }
 
-// checkFirstCall returns an error if the method has had a result in this run, or for another amount in any run.
+// checkFirstCall returns an error if the method has already had its result in this run. It also returns an error if an
+// earlier run has had a result for another amount.
 func checkFirstCall(op *once.Op, method, object string, amount int64) error {
 	var earlier *settled
 	if err := op.Adapter().Load("settled:"+method+object, &earlier); err != nil || earlier == nil {
@@ -115,7 +121,7 @@ func checkFirstCall(op *once.Op, method, object string, amount int64) error {
 	return nil
 }
 
-// markSettled is the counterpart of checkFirstCall.
+// markSettled checkpoints that the method has had its final result, for checkFirstCall.
 func markSettled(ctx context.Context, op *once.Op, method, object string, amount int64) error {
 	op.Adapter().Store("settled:"+method+object, settled{op.Fence, amount})
 	return op.Save(ctx)

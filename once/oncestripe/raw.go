@@ -41,7 +41,7 @@ func (r Requests) sendRaw(ctx context.Context, q rawRequest) (body json.RawMessa
 		var response stripe.APIResource
 		err := r.api.Events.B.CallRaw(method, q.path, r.api.Events.Key, values, &params, &response)
 		if failed, ok := errors.AsType[*url.Error](err); ok {
-			failed.URL, _, _ = strings.Cut(failed.URL, "?") // a filter can be an email address
+			failed.URL, _, _ = strings.Cut(failed.URL, "?") // keep the query out of logs: it can hold an email address
 		}
 		if err != nil {
 			return nil, err
@@ -50,7 +50,7 @@ func (r Requests) sendRaw(ctx context.Context, q rawRequest) (body json.RawMessa
 		return response.LastResponse, nil
 	})
 	if e, ok := errors.AsType[*Error](err); ok && e.Executed && q.key == "" {
-		e.Executed = false // a refused read says nothing about an effect
+		e.Executed = false // callers take Executed to mean that nothing was created, which a read cannot show
 	}
 	return body, call, err
 }
@@ -69,7 +69,8 @@ func (r Requests) rawObject(ctx context.Context, q rawRequest) (Object, once.Cal
 	return object, call, nil
 }
 
-// rawPage returns the page after cursor of the list at path. A search must fit on one page.
+// rawPage returns the page after cursor of the list at path. Results of the Search API must fit on one page, because
+// that API uses another kind of cursor.
 func (r Requests) rawPage(
 	ctx context.Context, path string, filter Params, cursor string,
 ) (page pageOf[json.RawMessage], _ once.CallInfo, _ error) {
@@ -101,7 +102,8 @@ type anyObject struct {
 	metadata map[string]string
 }
 
-// decodeObject leaves a field empty if it is missing or has another type.
+// decodeObject decodes the fields that all objects share. It leaves a field empty if the field is missing or has an
+// unexpected type.
 func decodeObject(data json.RawMessage) anyObject {
 	var fields struct {
 		ID       string            `json:"id"`

@@ -13,6 +13,10 @@ import (
 	"once"
 )
 
+// See "The refund protocol" in once/DESIGN.md. refundRun.run is the protocol from top to bottom. It relies on a marker,
+// an entry in the PaymentIntent's metadata that says whether the refund has been sent or has ended (refund_marker.go).
+// refund_refusal.go decides which of Stripe's errors end a refund.
+
 // RefundParams are the parameters of [Client.Refund].
 type RefundParams struct {
 	PaymentIntent string
@@ -22,17 +26,23 @@ type RefundParams struct {
 	Extra         Params // such as reason, reverse_transfer or refund_application_fee
 }
 
-// Refund refunds a payment, and returns without an error once the refund has succeeded. If Stripe refuses it, it fails
-// or it is abandoned, the error wraps a [*Failure]. A second refund in one operation marks that stuck, unless a
-// later run asks for exactly the same one, which is a retry.
+// Refund refunds a payment, and returns without an error once the refund has succeeded. If the refund is refused, fails
+// or is abandoned, the error wraps a [*Failure].
 //
-// Unlike a charge, a refund moves money in a single call and cannot be canceled. Refund therefore lists the payment's
-// refunds before it sends or abandons one, which finds one left by a crash or a restore even after its key has expired.
-// It also keeps a marker in the PaymentIntent's metadata, so that a refund that Stripe may still create after a 500 is
-// neither abandoned nor sent under an expired key, and so that a restore cannot revive one that has ended.
+// An operation can make only one refund, and a second refund marks the operation stuck. A later run that asks for
+// exactly the same refund is a retry, and is allowed.
 //
-// A refund that Stripe has neither created nor refused within Config.KeyWindow is stuck. With an operator's consent, a
-// retry then sends it under the same key, and abandoning it ends it.
+// Unlike a charge, a refund moves money in a single request and cannot be canceled. Refund therefore lists the
+// payment's refunds first. The list shows a refund that a crash or a restore has made us forget, even after its
+// idempotency key has expired.
+//
+// Refund also keeps a marker in the PaymentIntent's metadata, where no restore can erase it. After a 500, Stripe may
+// still create the refund, and the marker keeps it from being abandoned or sent again under an expired key. Once the
+// refund is refused or abandoned, the marker keeps a restore from reviving it.
+//
+// If Stripe has neither created nor refused the refund within Config.KeyWindow, the operation is stuck. An operator
+// must then check at Stripe that the request can no longer take effect, and state that by giving consent. With consent,
+// Retry sends the refund under the same key, and Abandon ends it.
 func (c *Client) Refund(ctx context.Context, op *once.Op, p RefundParams) (Object, error) {
 	return runStep(ctx, op, returnStep(p.PaymentIntent), func() (Object, error) { return c.refund(ctx, op, p) })
 }
@@ -65,8 +75,8 @@ func (c *Client) refund(ctx context.Context, op *once.Op, p RefundParams) (Objec
 	return object, c.pollLater(op)
 }
 
-// refundCheckpointName names the ID of a refund that exists at Stripe, so that polling it takes one request. Without
-// it, a run finds the refund in the payment's list.
+// refundCheckpointName names the checkpoint value that holds the refund's ID, once the refund exists at Stripe. With
+// the ID, polling takes one request. If the value is lost, the next run finds the refund in the payment's list.
 const refundCheckpointName = "oncestripe:refund"
 
 // refundRun is a refund during one lease.
@@ -79,7 +89,8 @@ type refundRun struct {
 // key returns the refund's idempotency key.
 func (r refundRun) key() string { return r.op.Key.Call("refund") }
 
-// runOnce is run, unless the operation has made another refund, whose result would pass for this one's.
+// runOnce calls run, and returns an error if the operation has already made a different refund. Both refunds would have
+// the same idempotency key and metadata, so the first refund would be taken for the result of the second.
 func (r refundRun) runOnce(ctx context.Context) (*stripe.Refund, error) {
 	amount := r.params.Amount
 	if r.params.Remainder {
@@ -98,7 +109,8 @@ func (r refundRun) runOnce(ctx context.Context) (*stripe.Refund, error) {
 	return refund, cmp.Or(markSettled(ctx, r.op, "refund", "", amount), err)
 }
 
-// run finds, sends or abandons the refund. It returns the refund's current state, or an error if there is none.
+// run finds, sends or abandons the refund. It returns the refund's current state, or an error if Stripe shows no such
+// refund.
 func (r refundRun) run(ctx context.Context) (*stripe.Refund, error) {
 	var id string
 	if err := r.op.Adapter().Load(refundCheckpointName, &id); err != nil {
@@ -108,7 +120,8 @@ func (r refundRun) run(ctx context.Context) (*stripe.Refund, error) {
 		return r.retrieveRefund(ctx, id)
 	}
 
-	// Read the marker before the list, because another refund can remove it as soon as this one is listed.
+	// Read the marker before the list. In the other order we could miss both: we read the list, Stripe then creates our
+	// refund, and another refund's run sees it and removes our marker as stale.
 	intent, err := r.retrieve(ctx, r.op, r.params.PaymentIntent)
 	if err != nil {
 		return nil, err
@@ -117,7 +130,7 @@ func (r refundRun) run(ctx context.Context) (*stripe.Refund, error) {
 	if err != nil {
 		return nil, err
 	}
-	for _, refund := range slices.Backward(listed) { // oldest first, in case the metadata was copied
+	for _, refund := range slices.Backward(listed) { // oldest first, in case a later refund has a copy of our metadata
 		if refund.Metadata[MetadataOperation] == string(r.op.Key) {
 			return r.retrieveRefund(ctx, refund.ID) // a list does not keep the JSON of its items
 		}
@@ -143,7 +156,9 @@ func (r refundRun) run(ctx context.Context) (*stripe.Refund, error) {
 		return nil, err
 	}
 	if r.op.CancelRequested && consented {
-		return nil, r.end(ctx, "") // the refund's own key may have expired, or hold a stored error
+		// Consent takes the place of takeKey's proof. The refund's own key may have expired or hold a stored error, so
+		// the marker is written under a fresh key.
+		return nil, r.end(ctx, "")
 	}
 	if r.op.CancelRequested {
 		return r.abandon(ctx, intent)
@@ -156,9 +171,11 @@ func (r refundRun) run(ctx context.Context) (*stripe.Refund, error) {
 	return r.send(ctx, intent)
 }
 
-// fullyRefunded reports whether other refunds have left nothing for Stripe to refund later. Pending ones do not count,
-// because they may fail. Stripe lists the released part of an authorization as a refund, so the total is compared with
-// the authorized amount.
+// fullyRefunded reports whether other refunds have returned the whole payment, so that an earlier request for our
+// refund can no longer succeed. Pending refunds do not count, because they may fail.
+//
+// After a partial capture, Stripe lists the released part of the authorization as a refund. The total is therefore
+// compared with the authorized amount, not the captured amount.
 func fullyRefunded(intent *stripe.PaymentIntent, listed []*stripe.Refund) bool {
 	var total int64
 	for _, refund := range listed {
@@ -199,7 +216,8 @@ func (r refundRun) retrieveRefund(ctx context.Context, id string) (*stripe.Refun
 	})
 }
 
-// send sends the refund. A crash after the request leaves the sent marker, and perhaps a refund for the next list.
+// send sends the refund. A crash after the request leaves a marker that says sent, and perhaps a refund, which the next
+// run finds in the list.
 func (r refundRun) send(ctx context.Context, intent *stripe.PaymentIntent) (*stripe.Refund, error) {
 	refund, err := track(ctx, r.op, func(ctx context.Context) (*stripe.Refund, once.CallInfo, error) {
 		return r.requests.CreateRefund(ctx, r.key(), r.op.Key, r.params)
@@ -216,7 +234,9 @@ func (r refundRun) send(ctx context.Context, intent *stripe.PaymentIntent) (*str
 // sendFailed returns the error for a refund that Stripe has responded to with e.
 func (r refundRun) sendFailed(ctx context.Context, intent *stripe.PaymentIntent, e *Error) error {
 	switch {
-	case e.Type == "idempotency_error": // a request to abandon has taken the key, but may not have written its marker
+	case e.Type == "idempotency_error":
+		// An abandoned run may have used the key (see takeKey), and failed to write the marker. If we ended the refund
+		// here, Stripe would have no record of the end, and a restore could revive the refund.
 		return retryLater(r.op, e)
 	case r.op.CancelRequested && e.replayed && e.Status >= http.StatusInternalServerError:
 		return mayStillBeCreated(ReasonServerError,
@@ -227,7 +247,8 @@ func (r refundRun) sendFailed(ctx context.Context, intent *stripe.PaymentIntent,
 		return e
 	}
 	if !e.Executed && !e.replayed {
-		// Stripe may not have looked up the key, so this says nothing about another request with it.
+		// Stripe may have refused this request before looking at its key. An earlier request under the same key, such
+		// as one that got a 500, could then still create the refund. Taking the key rules that out.
 		err := r.takeKey(ctx)
 		if errors.Is(err, errKeyUsed) {
 			return retryLater(r.op, e)
@@ -239,11 +260,12 @@ func (r refundRun) sendFailed(ctx context.Context, intent *stripe.PaymentIntent,
 	return r.end(ctx, code)
 }
 
-// abandon ends the refund unless it has been sent, in which case Stripe's stored response decides.
+// abandon ends a refund that has not been sent. If the refund has been sent, abandon sends it again, and acts on the
+// response that Stripe replays.
 func (r refundRun) abandon(ctx context.Context, intent *stripe.PaymentIntent) (*stripe.Refund, error) {
 	err := r.takeKey(ctx)
 	if errors.Is(err, errKeyUsed) {
-		return r.send(ctx, intent) // only a replay, so it has no effect
+		return r.send(ctx, intent) // the key is used, so Stripe only replays its response
 	}
 	if err != nil {
 		return nil, err
@@ -251,7 +273,11 @@ func (r refundRun) abandon(ctx context.Context, intent *stripe.PaymentIntent) (*
 	return nil, r.failure("")
 }
 
-// end records a refusal, or "" for a request to abandon, at Stripe, and only then returns its Failure.
+// end writes the ended marker, and only then returns the refund's Failure. refusal is the code with which the refund
+// was refused, or "" if it was abandoned.
+//
+// After the failure is reported, the service may request a replacement. Without the marker, a restore could revive this
+// refund, and both could succeed.
 func (r refundRun) end(ctx context.Context, refusal string) error {
 	if err := r.markEnded(ctx, refusal); err != nil {
 		return err
@@ -259,7 +285,7 @@ func (r refundRun) end(ctx context.Context, refusal string) error {
 	return r.failure(refusal)
 }
 
-// mayStillBeCreated stops a refund for an operator's consent.
+// mayStillBeCreated returns the error that makes a refund stuck until an operator consents to retry or abandon it.
 func mayStillBeCreated(reason once.Reason, why string) error {
 	return &once.StuckError{Reason: reason, OutcomeUnknown: true, NeedsConsent: true, Err: errors.New(why)}
 }

@@ -15,9 +15,11 @@ import (
 	"once"
 )
 
+// See "The refund protocol" in once/DESIGN.md.
+//
 // After a 500, Stripe may create a refund at any later time (https://docs.stripe.com/error-low-level#server-errors).
-// Until then the refund is in no list, and a crash, a timeout or a restore can erase our knowledge of the response.
-// So a refund's state is kept at Stripe, in a marker in the PaymentIntent's metadata. Its value is one of:
+// Until then the refund is in no list, and a crash, a timeout or a restore can erase our knowledge of the response. So
+// a refund's state is kept at Stripe, in a marker in the PaymentIntent's metadata. The marker's value is one of:
 //
 //	<Unix time on Stripe's clock> <operation key>   sent; written before the request, and removable once it is listed
 //	ended                                           abandoned; never removed
@@ -41,7 +43,7 @@ const endedValue = "ended"
 // maxMetadataKeys is Stripe's limit: https://docs.stripe.com/metadata
 const maxMetadataKeys = 50
 
-// marker is what Stripe knows about a refund that it does not list.
+// marker is the parsed value of a refund's marker.
 type marker struct {
 	state   markerState
 	sentAt  time.Time // if sent
@@ -53,15 +55,16 @@ func parseMarker(value string) marker {
 	if first == endedValue {
 		return marker{state: markerEnded, refusal: rest}
 	}
-	seconds, _ := strconv.ParseInt(first, 10, 64) // an invalid value counts as old
+	seconds, _ := strconv.ParseInt(first, 10, 64) // an invalid value counts as sent long ago, which needs an operator
 	return marker{state: markerSent, sentAt: time.Unix(seconds, 0)}
 }
 
-// markers describes a PaymentIntent's metadata to one of its refunds.
+// markers is what a refund's run needs to know about the PaymentIntent's metadata. Another refund's sent marker is
+// stale once Stripe lists that refund: the list then shows that it was sent, so the marker can be removed.
 type markers struct {
 	own   marker
 	now   time.Time // Stripe's clock, or the database's if a proxy has dropped the Date header
-	stale []string  // names of the sent markers of other refunds that Stripe now lists
+	stale []string  // the metadata keys of the stale markers
 	full  bool      // the metadata has no room for another key
 	busy  bool      // another refund is being sent, so its marker should become stale
 }
@@ -93,7 +96,8 @@ func (r refundRun) readMarkers(intent *stripe.PaymentIntent, listed []*stripe.Re
 	return m
 }
 
-// makeRoom returns an error unless the refund has a marker, or there is room to add one.
+// makeRoom makes sure that the metadata has room for this refund's marker, by removing stale markers if it is full. If
+// no marker is stale, it returns an error: a retry if a marker should soon become stale, and otherwise a StuckError.
 func (r refundRun) makeRoom(ctx context.Context, m markers) error {
 	switch {
 	case m.own.state != markerAbsent, !m.full:
@@ -135,13 +139,17 @@ func (r refundRun) markEnded(ctx context.Context, refusal string) error {
 
 var errKeyUsed = errors.New("the refund has used its idempotency key")
 
-// takeKey writes the ended marker under the refund's own idempotency key. Success proves that no refund has used the
-// key, and makes Stripe reject one that is still on its way. Otherwise it returns errKeyUsed, or an error to retry.
+// takeKey writes the ended marker under the refund's own idempotency key. Stripe accepts a key for only one request.
+// Success therefore proves that the refund has not used the key, and makes Stripe reject a refund request that is still
+// on its way. If the refund has used the key, takeKey returns errKeyUsed. Any other error proves nothing.
 //
-// The request must be the same every time, or a conflict with an earlier one would be mistaken for the refund.
+// The update must have the same parameters every time. Otherwise it would conflict with an earlier call of takeKey, and
+// we would conclude that the refund had been sent.
 func (r refundRun) takeKey(ctx context.Context) error {
 	err := r.updateMetadata(ctx, r.key(), map[string]string{markerName(string(r.op.Key)): endedValue})
-	if errors.Is(err, errReplayed) { // nothing was written, and a worker without a lease may have written sent since
+	if errors.Is(err, errReplayed) {
+		// An earlier run has taken the key, and this replay has written nothing. A worker that has lost its lease may
+		// have changed the marker to sent in between, so write the ended marker again.
 		return r.markEnded(ctx, "")
 	}
 	if e, ok := errors.AsType[*Error](err); ok && e.Type == "idempotency_error" {
@@ -153,7 +161,8 @@ func (r refundRun) takeKey(ctx context.Context) error {
 	return err
 }
 
-// freshKey returns the key of an update that is safe to repeat and must never be replayed.
+// freshKey returns a random idempotency key for a metadata update. Such an update is safe to repeat, whereas a replay
+// would report success without writing anything.
 func (r refundRun) freshKey() string { return r.op.Key.Call("mark-" + rand.Text()) }
 
 func (r refundRun) updateMetadata(ctx context.Context, key string, metadata map[string]string) error {
@@ -164,7 +173,7 @@ func (r refundRun) updateMetadata(ctx context.Context, key string, metadata map[
 		})
 	})
 	if e, ok := errors.AsType[*Error](err); ok && strings.HasPrefix(e.Param, "metadata") {
-		return retryLater(r.op, e) // another refund has taken the last key since we read the metadata
+		return retryLater(r.op, e) // another refund has filled the metadata since we read it
 	}
 	return err
 }

@@ -21,16 +21,17 @@ var refusalDetails = map[string]string{
 	"invalid_amount":          "Stripe cannot refund this amount",
 }
 
-// refusalCode returns the code of the refusal that e is, or "" if it is another error. status is the PaymentIntent's.
+// refusalCode returns a code that says why Stripe has refused a refund, or "" if e is not a refusal. status is the
+// PaymentIntent's status.
 func refusalCode(e *Error, status stripe.PaymentIntentStatus) string {
 	switch {
 	case e.Status != http.StatusBadRequest && e.Status != http.StatusPaymentRequired:
 		return ""
 	case refusalDetails[e.Code] != "":
 		return e.Code
-	case status != stripe.PaymentIntentStatusSucceeded: // Stripe sends no code
+	case status != stripe.PaymentIntentStatusSucceeded: // Stripe sends no code for this refusal
 		return "payment_not_captured"
-	case strings.Contains(e.Message, "Stripe balance"): // may have no code
+	case strings.Contains(e.Message, "Stripe balance"): // this refusal may have no code
 		return "balance_insufficient"
 	case e.Param == "amount":
 		return "invalid_amount"
@@ -40,7 +41,8 @@ func refusalCode(e *Error, status stripe.PaymentIntentStatus) string {
 	return ""
 }
 
-// failure describes a refund that has ended with a refusal's code or, if that is empty, by being abandoned.
+// failure returns the Failure of a refund that was refused with the given code. An empty code means that the refund was
+// abandoned.
 func (r refundRun) failure(refusal string) *Failure {
 	if refusal == "" {
 		return failureAbandoned

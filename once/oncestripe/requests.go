@@ -44,7 +44,7 @@ type Requests struct {
 	account *string // see Client.Connected
 
 	installation string // empty for NoInstallation
-	version      string // of raw requests, if not stripe-go's
+	version      string // the API version of raw requests (raw.go); empty for stripe-go's version
 
 	reads, writes *pacer // Stripe may limit them separately
 }
@@ -59,15 +59,18 @@ func (c *Client) Requests() Requests {
 	return r
 }
 
-// Send sets the context and the account in params, and calls request, which must send one request with them. name
-// labels it on the timeline. After a 429, Send first waits up to 30 seconds for the request's turn.
+// Send sets the context and the account in params, and calls the function request, which must send one request with
+// those params. name labels the request on the timeline. After a 429, Send first waits up to 30 seconds for the
+// request's turn.
 //
 // A write must have params.IdempotencyKey, or Send takes it for a read and never reports it as Lost. Send uses that key
 // as it is, whereas the other methods prefix their idempotency key with the installation.
 //
-// Config.Timeout and Config.Around apply even if request uses your own stripe-go client. To read a page of a list, pass
-// empty params. In request, copy their Context and StripeAccount to ListParams that have Single set, and return a
-// response that has only a StatusCode. The response must not be nil after a success.
+// Config.Timeout and Config.Around apply even if the function uses your own stripe-go client. After a success, the
+// function must return a response that is not nil.
+//
+// To read a page of a list, pass empty params. In the function, copy params.Context and params.StripeAccount to a
+// ListParams that has Single set, and return a response that has only a StatusCode.
 func (r Requests) Send(
 	ctx context.Context, name string, params *stripe.Params, request func() (*stripe.APIResponse, error),
 ) (call once.CallInfo, _ error) {
@@ -239,7 +242,7 @@ func (r Requests) sendIntent(
 	return intent, call, nil
 }
 
-// CreateRefund creates a refund under the idempotency key key, with the operation op in its metadata.
+// CreateRefund creates a refund under the given idempotency key, with the operation key op in its metadata.
 func (r Requests) CreateRefund(
 	ctx context.Context, key string, op once.Key, p RefundParams,
 ) (*stripe.Refund, once.CallInfo, error) {

@@ -14,43 +14,50 @@ import (
 	"once/internal/store"
 )
 
+// A route says what work an event calls for. events.go has an overview of the intake, which applies the routes. See
+// also "The event protocol" in once/DESIGN.md.
+
 // Route says what to do with some types of event. Get one from [RouteTo] or [Sync].
 type Route struct {
-	// Name identifies the route's cursors and its records of events, so a route that is renamed starts again from its
-	// since. Routes may share a name if they have different types.
+	// Name is the name under which the library stores which events the route has seen, and how far it has fetched. A
+	// renamed route therefore begins again at its start time. Routes may share a name if they have different event
+	// types.
 	Name string
 
 	since time.Time
 	types []string
 	plan  func(object json.RawMessage) (work, error)
 
-	sync   SyncFunc                                     // only from Sync
-	custom func(ctx context.Context, body []byte) error // only from Requests.Route; replaces plan
+	sync   SyncFunc                                     // set only by Sync
+	custom func(ctx context.Context, body []byte) error // set only by Requests.Route, instead of plan
 }
 
 // work is what an event calls for: an operation, a sync, or nothing.
 type work struct {
 	operation *once.Request
-	params    json.RawMessage // of operation
-	subject   string
+	params    json.RawMessage // the operation's parameters
+	subject   string          // the subject to sync
 }
 
 // RouteTo returns a route for something that happens once, such as a paid Checkout Session, a paid invoice or a refund.
 // It enqueues an operation for the object of each event of the given types, such as "invoice.paid". The route has the
 // kind's name.
 //
-// since is the fixed time from which events that were not delivered are fetched. Choose a time just after the rollout
-// that adds the route, write it as a constant, and keep it. [Client.ReceiveEvents] explains its effect, and refuses a
-// new route whose since has passed.
+// The argument since is the route's start time: events from then on are fetched, in case they were not delivered.
+// Choose a time just after the rollout that adds the route, write it as a constant, and keep it. If a new route's start
+// time has already passed, [Client.ReceiveEvents] refuses the route, but only with a live key. With a test key it logs
+// a warning.
 //
-// params gets the object as a T: a struct of your own with the fields that you read, or a type from any version of
-// stripe-go. It returns the operation's parameters, or false if the object calls for nothing, such as a session that is
-// not paid yet. Put the object's ID in the kind's identity, and keep its finished operations. params does not see the
-// event, because Stripe sends several for one object. It must do no I/O. If it returns an error, the event is stuck as
+// The function params gets the event's object as a T: a struct of your own with the fields that you read, or a type
+// from any version of stripe-go. It returns the operation's parameters, or false if the object calls for nothing, such
+// as a session that is not paid yet. It must do no I/O. If it returns an error, the event is stuck as
 // [ReasonUnroutedEvent].
 //
-// An event is delivered in the endpoint's API version, and fetched in the account's. Keep those the same, or read only
-// fields that are the same in both.
+// Stripe sends several events about one object, which is why params does not see the event itself. Put the object's ID
+// in the kind's identity and keep the kind's finished operations, so that all of those events find the same operation.
+//
+// An event is delivered in the endpoint's API version, and fetched in the account's. Keep the two versions the same, or
+// read only fields that are the same in both.
 //
 // The operation's RunAt is no later than the object's first event, even after a restore. It can be earlier, by as much
 // as the fetch is behind: normally up to 30 minutes. [once.Call] counts a key's age from RunAt, so each [once.Step] of
@@ -65,7 +72,7 @@ func RouteTo[T, P, R any](
 			return work{}, err
 		}
 		request := kind.Request(p, &once.Options{Source: eventSource})
-		encoded, _ := store.Marshal(p) // the request has any error
+		encoded, _ := store.Marshal(p) // request.Key reports any encoding error
 		_, err = request.Key()
 		return work{operation: &request, params: encoded}, err
 	})}
@@ -90,12 +97,12 @@ func decoding[T any](fn func(T) (work, error)) func(json.RawMessage) (work, erro
 	}
 }
 
-// Route returns a route that passes each event's JSON to handle, at least once and whatever its mode, account or
-// installation. handle stores the work itself, in the client's database, and the library records only its failures:
-// once.MarkStuck makes the event need attention, and any other error is retried.
+// Route returns a route that passes each event's JSON to the function handle, at least once and whatever the event's
+// mode, account or installation. The function must store the event's work itself, in the client's database. The library
+// records only failures: once.MarkStuck makes the event need attention, and any other error is retried.
 //
-// The transaction that advances the cursors stays open meanwhile, so that a restore ends it. handle therefore needs a
-// second connection.
+// The library keeps a transaction open while handle runs, so handle needs a second connection. If a restore erases what
+// handle has stored, it also ends that transaction, and the fetch does not move past the event.
 func (Requests) Route(
 	name string, since time.Time, handle func(ctx context.Context, event []byte) error, types ...string,
 ) Route {
@@ -116,7 +123,8 @@ func checkRoutes(routes []Route) error {
 		if r.since.Unix() <= 0 {
 			return fmt.Errorf("the route %q needs a since: a fixed time just after its first rollout", r.Name)
 		}
-		// One read stands for every event of its subject, whichever route has taken that.
+		// Sync routes that share a name also share their reads: one read serves the subject's events from all of these
+		// routes. A second handler would never be called.
 		handler := reflect.ValueOf(r.sync).Pointer()
 		if other, shared := handlers[r.Name]; shared && other != handler {
 			return fmt.Errorf("the routes named %q have different handlers; pass the same one, or rename one", r.Name)

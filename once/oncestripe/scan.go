@@ -13,10 +13,30 @@ import (
 	"once/internal/store"
 )
 
-// scan is how far an account's list of PaymentIntents has been read into once_stripe_intents. A restore rewinds both
-// together. Its integer times are Unix seconds on Stripe's clock.
+// The scan reads an account's list of PaymentIntents, and records which payment each belongs to. The search (search.go)
+// needs it for payments without a customer, because Stripe cannot filter a list by metadata. All charges and processes
+// share the scan. See "The search and the scan" in once/DESIGN.md.
+//
+// These are its terms:
+//   - The scope identifies a scan. It is derived from the installation, Config.ScanName or else the API key, and any
+//     connected account.
+//   - The position is the range of creation times that has been read. It is stored in once_stripe_scans, and the
+//     PaymentIntents that were found are stored in once_stripe_intents.
+//   - A pass reads one range of the list, newest first, a page at a time. A forward pass extends the position to the
+//     present. A backward pass extends it into the past, for a payment that is older than the scan.
+//   - The overlap is the end of the previous forward pass, which the next forward pass reads again.
+//   - A goal is how far the scan must get before a charge can rely on it.
+//
+// This file reads and saves one page. scan_progress.go repeats that until a goal is met, and search.go chooses a
+// charge's goal.
+//
+// Any change must keep this rule: the position never covers a page whose PaymentIntents are not stored. Otherwise a
+// charge would take a paid payment for a new one. scanner.save therefore writes both in one statement, so that a crash
+// or a restore loses both or neither.
+
+// scan is the stored state of one scan. Its integer times are Unix seconds on Stripe's clock.
 type scan struct {
-	// Version is random, so that a write applies only to the state for which it was prepared, even after a restore.
+	// Version changes with every write; see scanner.save. It is random, because a restore would reissue a counter.
 	Version string
 	InUse   bool // the account has needed a scan, possibly under an earlier API key
 
@@ -24,18 +44,19 @@ type scan struct {
 	CurrentAt        time.Time // when the latest finished forward pass started, on the database clock
 
 	PassesStarted, PassesFinished int64 // forward passes
-	Pass                          *pass // the unfinished one, if any
+	Pass                          *pass // the unfinished pass, if any
 
-	Now time.Time // when this was read, on the database clock
+	Now time.Time // when this state was loaded, on the database clock
 }
 
-// pass is one reading of a range of the list, newest first. A forward pass reads up to the present, and a backward pass
-// extends the range that has been read into the past. That takes one page at a time, so it never delays a forward pass.
+// pass is one reading of a range of creation times: [From, Before) for a backward pass, and up to the present for a
+// forward pass. Only one pass is unfinished at a time. A backward pass therefore normally ends after a single page, so
+// that a long history does not hold up the charges that need a forward pass.
 type pass struct {
 	From      int64     `json:"from"`
 	Before    int64     `json:"before,omitzero"` // set only for a backward pass
 	StartedAt time.Time `json:"started_at"`
-	Cursor    string    `json:"cursor,omitzero"` // of the next page
+	Cursor    string    `json:"cursor,omitzero"` // where the next page begins; see pageOf.Next
 	Newest    int64     `json:"newest,omitzero"` // the latest creation time seen
 }
 
@@ -46,17 +67,21 @@ type indexed struct {
 	Generation int    `json:"generation"`
 }
 
-// Every pass rereads the end of the previous one, which in a backlog is several pages. A process rests after such a
-// pass, so that the next serves more charges.
+// While a backlog of charges is running, the overlap alone fills several pages, and every forward pass rereads them. A
+// process therefore rests before its next pass, for restPerPage per extra page and at most maxRest. More charges gather
+// in that time, and share the next pass.
 const restPerPage, maxRest = 500 * time.Millisecond, 4 * time.Second
 
-// scanner advances the scan. Any number may do so at once: each step applies only to the version that it has read.
+// scanner advances the scan. Any number of scanners may run at once: if two read the same page, only the first saves
+// it.
 type scanner struct {
 	*Client
-	op *once.Op // whose timeline gets the requests; nil in the background
+	op *once.Op // the operation whose timeline shows the requests; nil in the background
 	db store.DB
 }
 
+// load returns the scan's state. A scope that has no row yet starts from the row with the empty scope, whose position
+// is an hour before the tables were created. The part of a scope after the slash is the connected account.
 func (s scanner) load(ctx context.Context) (scan, error) {
 	state, err := store.QueryOne[scan](ctx, s.db, `
 		SELECT version::text, scope <> '' OR EXISTS (
@@ -74,12 +99,12 @@ func (s scanner) load(ctx context.Context) (scan, error) {
 	return state, nil
 }
 
-// advance reads one page, after starting a pass if none is unfinished. That is a backward pass if the scan does not
-// reach back to from.
+// advance reads and saves the next page of the unfinished pass. If there is no such pass, it first starts a new pass,
+// which scanner.started chooses.
 func (s scanner) advance(ctx context.Context, state scan, from int64) error {
 	if state.Pass == nil {
-		// The start is stored first, so that a charge which sees no such pass knows that all of its requests come
-		// later.
+		// Store the pass before sending its first request. A charge that loads the state and does not see this pass can
+		// then be sure that all of the pass's requests are still to come. attempt.awaitScan relies on that.
 		if err := s.save(ctx, state.Version, s.started(state, from), nil); err != nil {
 			return err
 		}
@@ -87,7 +112,7 @@ func (s scanner) advance(ctx context.Context, state scan, from int64) error {
 		if state, err = s.load(ctx); err != nil {
 			return err
 		}
-		if state.Pass == nil { // another process has finished it
+		if state.Pass == nil { // another process has finished the pass
 			return nil
 		}
 	}
@@ -95,7 +120,8 @@ func (s scanner) advance(ctx context.Context, state scan, from int64) error {
 	created := &stripe.RangeQueryParams{GreaterThanOrEqual: state.Pass.From, LesserThan: state.Pass.Before}
 	page, err := s.listIntents(ctx, s.op, &stripe.PaymentIntentListParams{CreatedRange: created}, state.Pass.Cursor)
 	if e, ok := errors.AsType[*Error](err); ok && e.class() == classInvalid && state.Pass.Cursor != "" {
-		state.Pass.Cursor = "" // its PaymentIntent is gone, as after deleting test data
+		// The cursor names a PaymentIntent that is gone, as after deleting test data. Restart the pass.
+		state.Pass.Cursor = ""
 		return s.save(ctx, state.Version, state, nil)
 	}
 	if err != nil {
@@ -114,10 +140,11 @@ func (s scanner) advance(ctx context.Context, state scan, from int64) error {
 	return s.save(ctx, state.Version, state.after(page), found)
 }
 
-// started returns state with a new pass.
+// started returns state with a new pass. The argument from is the earliest creation time that the caller needs. The
+// pass goes backward if the scan has not yet read back that far, and forward otherwise.
 func (s scanner) started(state scan, from int64) scan {
 	if from < state.ReadFrom {
-		const day = 24 * 60 * 60 // whole days, so that a backlog needs few such passes
+		const day = 24 * 60 * 60 // round down to a whole day, so that payments of the same day share their passes
 		state.Pass = &pass{From: max(from-from%day, 0), Before: state.ReadFrom, StartedAt: state.Now}
 		return state
 	}
@@ -126,31 +153,38 @@ func (s scanner) started(state scan, from int64) scan {
 	return state
 }
 
-// overlap returns how many seconds a pass rereads. A PaymentIntent is listed once its request has finished, but its
-// creation time may be as early as the request. For one that outlasts the timeout, see attempt.wasMissed.
+// overlap returns how many seconds of the previous forward pass the next pass reads again. Stripe may date a
+// PaymentIntent from the start of its create request, but lists it only at the end. It can therefore appear in a range
+// that has already been read. The overlap covers requests that end within our timeout; attempt.wasMissed handles slower
+// requests.
 func (c *Client) overlap() int64 { return int64((c.config.Timeout + 2*time.Second).Seconds()) }
 
-// after returns the scan as it is after the next page of its pass.
+// after returns the state that results from reading page, which is the next page of the unfinished pass.
 func (state scan) after(page pageOf[*stripe.PaymentIntent]) scan {
 	p, oldest := *state.Pass, int64(math.MaxInt64-1)
 	for _, intent := range page.Items {
 		p.Newest, oldest = max(p.Newest, intent.Created), min(oldest, intent.Created)
 	}
 	switch p.Cursor, state.Pass = page.Next, nil; {
-	case p.Cursor != "" && oldest+1 < p.Before: // the next page may have more from the oldest one's second
+	case p.Cursor != "" && oldest+1 < p.Before: // a backward pass has made progress, and ends early
+		// The oldest second does not count as read, because the next page may have more PaymentIntents from it.
 		state.ReadFrom = oldest + 1
-	case p.Cursor != "":
+	case p.Cursor != "": // the pass goes on
 		state.Pass = &p
-	case p.Before != 0:
+	case p.Before != 0: // a backward pass has read its last page
 		state.ReadFrom = p.From
-	default:
+	default: // a forward pass has read its last page
 		state.ReadTo = max(state.ReadTo, p.Newest)
 		state.CurrentAt, state.PassesFinished = p.StartedAt, state.PassesStarted
 	}
 	return state
 }
 
-// save stores the scan's next state together with what its page has shown, unless the scan has changed since version.
+// save stores the scan's next state together with the PaymentIntents that a page has shown. If the stored version is no
+// longer the given version, it stores nothing and returns nil, so callers must load the state again.
+//
+// Without that condition, a restore could erase page 1 while we are reading page 2, and saving page 2 would mark both
+// pages as read.
 func (s scanner) save(ctx context.Context, version string, next scan, found []indexed) error {
 	encodedPass, err := store.Marshal(next.Pass)
 	if err != nil {

@@ -9,6 +9,9 @@ import (
 	"once/internal/store"
 )
 
+// This file decides when the scan advances, and who does the work: a charge that needs it, or a background task.
+// scan.go introduces the terms. See also "The search and the scan" in once/DESIGN.md.
+
 const (
 	// maxScanWait is how long a charge works on the scan, or waits for it, before it gives up its worker.
 	maxScanWait = 20 * time.Second
@@ -17,10 +20,13 @@ const (
 )
 
 // keepCurrent has this process's sweeper keep the account's scan current from now on, so that later charges do not wait
-// for it. That costs one request every two hours, plus one for each hundred PaymentIntents, however many processes
-// there are. Each account has its own task, because the process that gets a turn may not know the others' accounts.
+// for it. By default that costs one request every two hours, plus one for each hundred PaymentIntents, however many
+// processes there are.
+//
+// Each account has its own task. Only one process runs a task in each interval, and that process may not know the
+// connected accounts that other processes have charged.
 func (s scanner) keepCurrent() {
-	background := scanner{Client: s.Client, db: s.db} // the task must not keep the operation
+	background := scanner{Client: s.Client, db: s.db} // without op, because the task outlives this run
 	s.op.Adapter().Client().Driver().AddTask("stripe-scan:"+s.scope, scanInterval, func(ctx context.Context) error {
 		return background.reach(ctx, ctx, goal{maxAge: background.config.KeyWindow / 10})
 	})
@@ -28,18 +34,19 @@ func (s scanner) keepCurrent() {
 
 // goal is how far the scan must get. Zero fields ask for nothing.
 type goal struct {
-	maxAge time.Duration // since the start of the latest finished forward pass
-	pass   int64         // the forward pass that must have finished
+	maxAge time.Duration // the latest finished forward pass must have started at most this long ago
+	pass   int64         // the number of the forward pass that must have finished
 	from   int64         // the earliest creation time that must have been read
 }
 
+// isCurrent reports whether g needs no further forward pass. It may still need a backward pass.
 func (g goal) isCurrent(s scan) bool {
 	return s.PassesFinished >= g.pass && (g.maxAge == 0 || s.Now.Sub(s.CurrentAt) <= g.maxAge)
 }
 
 func (g goal) isMet(s scan) bool { return g.isCurrent(s) && (g.from == 0 || s.ReadFrom <= g.from) }
 
-// await is reach for a charge, which snoozes after maxScanWait.
+// await advances the scan until it meets a charge's goal. After maxScanWait, it returns a SnoozeError instead.
 func (s scanner) await(ctx context.Context, g goal) error {
 	s.needsScan.Store(true)
 	s.keepCurrent()
@@ -48,12 +55,16 @@ func (s scanner) await(ctx context.Context, g goal) error {
 	return s.reach(ctx, limit, g)
 }
 
-// reach advances the scan until it meets g. A process runs one pass at a time, and those who wait for their turn
-// usually find that it has done their work. When limit is done, reach returns a snooze, without interrupting a request.
+// reach advances the scan until it meets g. Callers in one process take turns, and each turn reads one pass. A caller
+// that has waited for its turn usually finds that another caller's pass has met its goal too.
+//
+// When the context limit is done, reach returns a SnoozeError. Requests use ctx, so limit does not interrupt them.
 func (s scanner) reach(ctx, limit context.Context, g goal) error {
 	state, err := s.load(ctx)
 	if err == nil && !state.InUse {
-		err = s.save(ctx, state.Version, state, nil) // for awaitOtherCustomers
+		// Store the scope's row even if g is already met. The row tells attempt.awaitOtherCustomers, in every process,
+		// that this account uses the scan.
+		err = s.save(ctx, state.Version, state, nil)
 	}
 	for err == nil && !g.isMet(state) {
 		select {
@@ -69,8 +80,8 @@ func (s scanner) reach(ctx, limit context.Context, g goal) error {
 	return err
 }
 
-// readPass finishes or runs one pass, unless limit ends or g is met first. It returns the scan's new state, and
-// gives up the caller's turn.
+// readPass reads to the end of the unfinished pass, or of a new pass, and returns the scan's new state. It stops early
+// if limit is done or g is met. The caller must hold s.scanning, which readPass releases.
 func (s scanner) readPass(ctx, limit context.Context, g goal) (scan, error) {
 	defer func() { <-s.scanning }()
 	state, err := s.load(ctx)
@@ -79,7 +90,7 @@ func (s scanner) readPass(ctx, limit context.Context, g goal) (scan, error) {
 		state, err = s.load(ctx)
 	}
 	for err == nil && !g.isMet(state) && limit.Err() == nil {
-		from := int64(math.MaxInt64) // the present comes before the past
+		from := int64(math.MaxInt64) // read forward first, and backward only once the scan is current
 		if g.isCurrent(state) {
 			from = g.from
 		}

@@ -10,25 +10,34 @@ import (
 	"github.com/stripe/stripe-go/v76"
 )
 
-// A search must return every PaymentIntent of a payment whose create key may have expired. It may omit the others,
-// because the create request replays them, but only if none of the payment's keys has expired.
+// The search finds the PaymentIntents that a payment already has, so that a charge does not collect it again. See "The
+// search and the scan" in once/DESIGN.md.
 //
-// A customer's list is short, so it is read every time. Without a customer, only the account's list will do. All
-// charges share one scan of it, and look their payment up in what that has recorded.
+// While Stripe still has all of a payment's create keys, the search may miss a PaymentIntent, because the create
+// request will replay it. Once any of the keys may have expired, the search must find all of the PaymentIntents.
+//
+// If the payment has a customer, the search reads that customer's list, which is short. A guest's payment has no
+// customer, and appears only in the list of the whole account. All charges share one incremental reading of the
+// account's list, called the scan (see scan.go), and look their payment up in what the scan has recorded.
 
 // depth is how much a search must find.
 type depth int
 
 const (
-	expiredKeys depth = iota // a create request follows, which finds the rest
-	complete                 // no create request follows
-	anyCustomer              // also complete; a create key has been used with other parameters
+	// expiredKeys is for a search before a create request. It may miss what the create keys can still replay.
+	expiredKeys depth = iota
+	// complete is for a search that no create request follows. It must find even the newest PaymentIntents.
+	complete
+	// anyCustomer is complete, and reads the account's list even if the payment has a customer. It follows a key
+	// conflict on create, which may mean that an earlier attempt had another customer.
+	anyCustomer
 )
 
 const (
 	// clockMargin covers the skew between the database's clock and Stripe's.
 	clockMargin = time.Hour
-	// maxKeyAge is a generous bound on how long Stripe keeps a key. It documents only the minimum of 24 hours.
+	// maxKeyAge is a generous bound on how long Stripe keeps an idempotency key. Stripe documents only the minimum of
+	// 24 hours.
 	maxKeyAge = 7 * 24 * time.Hour
 )
 
@@ -46,9 +55,12 @@ func (a *attempt) search(ctx context.Context, d depth) ([]string, error) {
 	return a.recorded(ctx)
 }
 
-// awaitOtherCustomers makes sure that a payment is found if it was first tried as a guest, or with another customer.
-// It is then either recorded, or its create key is still in use. A service that never sets Since needs no scan. The
-// stored state alone cannot show that, because a restore may have erased the first use.
+// awaitOtherCustomers waits for the scan on behalf of a payment that has a customer. An earlier attempt may have paid
+// as a guest or with another customer, and its PaymentIntent is then missing from this customer's list. After the wait,
+// either the scan has recorded that PaymentIntent, or its create key is still alive and causes a key conflict.
+//
+// A service that never sets Payment.Since must keep each payment's customer the same, so it needs no scan and does not
+// wait. A restore can erase scan.InUse, so we also ask whether this process has used the scan.
 func (a *attempt) awaitOtherCustomers(ctx context.Context) error {
 	s, needed, hasSince := a.scanner(), goal{maxAge: a.config.KeyWindow}, !a.payment.Since.IsZero()
 	if hasSince && a.isOld() {
@@ -65,18 +77,22 @@ func (a *attempt) awaitOtherCustomers(ctx context.Context) error {
 	return s.await(ctx, needed)
 }
 
-// awaitScan waits until the scan is complete for the payment.
+// awaitScan waits until the scan has read enough for a search of depth d.
 func (a *attempt) awaitScan(ctx context.Context, d depth) error {
 	s := a.scanner()
 	if d == expiredKeys && !a.isOld() {
-		// Our records cannot prove that nothing was sent, because a restore may have erased it, along with the
-		// payment's true age. But whatever a restore has erased is newer than the scan. So if both the payment and the
-		// scan are within the key window, then so is every key that the scan has not seen.
+		// The payment looks new, but a restore may have erased an earlier attempt, along with the payment's true age.
+		// That restore has rewound the scan too, so the erased attempt is newer than the scan's last pass. If that pass
+		// began within the key window, every PaymentIntent that it has not seen still has its create key.
 		return s.await(ctx, goal{maxAge: a.config.KeyWindow})
 	}
 
-	// Only a pass that starts after the claim is sure to follow any restore.
-	if a.neededPass == 0 || d != expiredKeys { // a complete answer also covers what others have done since the claim
+	// A recent pass is not enough here: the payment may have been paid after that pass, and a restore may have erased
+	// the fact. Only a pass that starts after this run's claim is sure to follow any restore.
+	//
+	// The run's expiredKeys searches share one such pass. A deeper search needs a new pass, because it must also find
+	// what other attempts have created since the claim.
+	if a.neededPass == 0 || d != expiredKeys {
 		state, err := s.load(ctx)
 		if err != nil {
 			return err
@@ -85,24 +101,28 @@ func (a *attempt) awaitScan(ctx context.Context, d depth) error {
 	}
 	since := a.payment.Since
 	if oldest := a.op.UpdatedAt.Add(-maxKeyAge); a.payment.Customer != "" && since.Before(oldest) {
-		since = oldest // the customer's list has the rest
+		// With a customer, we come here only after a key conflict. The key is still alive, so whatever it has created
+		// is no older than maxKeyAge.
+		since = oldest
 	}
 	return s.await(ctx, goal{pass: a.neededPass, from: scanFrom(since)})
 }
 
-// scanFrom returns the earliest creation time of a PaymentIntent whose payment dates from since.
+// scanFrom returns how far back the scan must reach for a payment with the given Payment.Since, in Unix seconds.
 //
-// It rounds up, because a new scan starts at the nearest second. Otherwise the fraction would decide whether a payment
-// of that second needs another request, and oncetest.Run could not repeat a test.
+// It rounds up, because the position of a new scan is rounded to the nearest second. Otherwise a fraction of a second
+// would decide whether a payment needs a backward pass, and oncetest.Run would see different requests each time.
 func scanFrom(since time.Time) int64 {
-	return max(since.Add(-clockMargin).Unix()+1, 1) // 0 would ask for nothing
+	return max(since.Add(-clockMargin).Unix()+1, 1) // in a goal, 0 means no requirement
 }
 
-// isOld reports whether one of the payment's keys may have expired.
+// isOld reports whether one of the payment's create keys may have expired.
 func (a *attempt) isOld() bool { return a.op.UpdatedAt.Sub(a.payment.Since) > a.config.KeyWindow }
 
 func (a *attempt) scanner() scanner { return scanner{a.Client, a.op, dbOf(a.op.Adapter().Client())} }
 
+// listCustomer returns the IDs of the payment's PaymentIntents in its customer's list, together with the IDs that
+// attempt.recorded returns.
 func (a *attempt) listCustomer(ctx context.Context) ([]string, error) {
 	params := &stripe.PaymentIntentListParams{Customer: &a.payment.Customer}
 	ids, err := a.recorded(ctx)
@@ -125,8 +145,10 @@ func (a *attempt) listCustomer(ctx context.Context) ([]string, error) {
 	}
 }
 
-// recorded returns the payment's PaymentIntents that the scan or the caller knows of. It leaves out those that an
-// earlier attempt has dealt with, even if that meant returning their money.
+// recorded returns the IDs of the payment's PaymentIntents that are in once_stripe_intents or in History.Known.
+//
+// If History.Generation is set, it leaves out the PaymentIntents that earlier attempts have dealt with. That includes a
+// paid PaymentIntent whose money has gone back to the customer, which must not be adopted again.
 func (a *attempt) recorded(ctx context.Context) ([]string, error) {
 	rows, _ := dbOf(a.op.Adapter().Client()).Query(ctx, `
 		SELECT intent_id COLLATE "default"

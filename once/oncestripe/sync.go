@@ -13,23 +13,32 @@ import (
 	"once/internal/store"
 )
 
-// SyncFunc reads a subject's current state from Stripe, with your own SDK, and writes it in op.OnCommit or
-// oncesql.OnCommit. Its error means what that of any handler does.
+// See "Sync" in once/DESIGN.md, and events.go for the intake that stores a record for each event. This file runs the
+// records of Sync routes. A read is one call of the route's handler. It serves every record of its subject that was
+// stored before it began, and those records finish without a read of their own.
 //
-// It runs for any number of events, so once.Call and the methods of [Client] refuse its op. For an effect, such as an
-// email, enqueue an operation in OnCommit.
+// sync_request.go asks for reads without an event, and sync_limit.go limits the rate of reads.
+
+// SyncFunc reads a subject's current state from Stripe, with your own SDK, and writes it in op.OnCommit or
+// oncesql.OnCommit. Its error is treated like the error of any other handler.
+//
+// It may run any number of times for one change, and would repeat an effect. once.Call and the methods of [Client]
+// therefore refuse its op. For an effect, such as an email, enqueue an operation in OnCommit.
 type SyncFunc func(ctx context.Context, op *once.Op, subject string) error
 
 // Sync returns a route that keeps a copy of state that changes, such as a subscription's status or plan. Events arrive
 // in any order, so the handler never sees one. An event only names a subject, such as a customer's ID, and the handler
-// reads that from Stripe again.
+// reads the subject from Stripe again.
 //
 // A read commits only if no other read of its subject has committed since it began, and otherwise runs again. The copy
 // therefore never moves backward. One read serves every event that was recorded before it began.
 //
-// subject returns "" if the object calls for nothing. Otherwise it is like the params of [RouteTo], as are since and
-// types. Everything that writes the same copy must have the same name and subject. Routes that share a
-// name use the first one's handler.
+// The function subject returns the subject of an event's object, or "" if the object calls for nothing. In other
+// respects it follows the rules for the function params of [RouteTo]. The arguments since and types are also as in
+// RouteTo, except that a start time in the past is allowed.
+//
+// Reads are ordered only within one route name and subject, so all routes that write the same copy must agree on both.
+// Routes that share a name use the first route's handler.
 //
 // To read a subject without an event, call [Events.RequestSyncTx] or [Events.SyncAndWait]. Calling the handler in any
 // other way bypasses the ordering of reads.
@@ -52,7 +61,7 @@ func checkSubject(subject string) error {
 	return nil
 }
 
-const reasonSyncing once.Reason = "syncing" // another run is reading the subject, or has just committed it
+const reasonSyncing once.Reason = "syncing" // another run is reading the subject, or has just committed its read
 
 // syncHandler returns the handler of the Sync route with the given name, or nil if there is no such route.
 func (ev *Events) syncHandler(name string) SyncFunc {
@@ -83,8 +92,10 @@ func (ev *Events) sync(ctx context.Context, op *once.Op, handler SyncFunc, rec r
 	}
 	defer done()
 
-	// This comes before the handler's changes, so its lock orders them. A counter would not do in place of the time,
-	// because a restore reissues it.
+	// Commit only if no other read of the subject has committed since this read began. Otherwise a slow read could
+	// overwrite newer state. Reads are identified by their start time, because a restore would reissue a counter.
+	//
+	// This statement is registered before the handler's changes, so they are made while it holds the row's lock.
 	op.OnCommit(func(ctx context.Context, tx pgx.Tx) error {
 		tag, err := ev.schema.On(tx).Exec(ctx, `
 			INSERT INTO /* schema */once_stripe_syncs AS s (scope, route, subject, read_at)
@@ -115,8 +126,11 @@ func (ev *Events) lastRead(ctx context.Context, rec record) (began *time.Time, n
 	return began, now, nil
 }
 
-// takeTurn reports whether the run with the context ctx is the only one of its subject in this process. That saves
-// reads, and is not needed for safety. The turn ends with the run, which includes its commit.
+// takeTurn reports whether a run may read a subject, given as the route's name and the subject's ID. It reports false
+// while another run in this process has the subject's turn. A turn lasts until the run's context, ctx, is done, which
+// is after the commit.
+//
+// Turns are not needed for safety. They save requests, because only one of several concurrent reads could commit.
 func (ev *Events) takeTurn(ctx context.Context, subject [2]string) bool {
 	other, taken := ev.syncing.LoadOrStore(subject, ctx)
 	if taken && (other.(context.Context).Err() == nil || !ev.syncing.CompareAndSwap(subject, other, ctx)) {

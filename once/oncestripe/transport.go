@@ -35,9 +35,10 @@ var defaultHTTPClient = &http.Client{Transport: &http.Transport{
 }}
 
 // wallClockTransport refuses a request whose deadline has passed on the wall clock. Timers stop while a machine is
-// suspended, but Stripe's keys still expire.
+// suspended, but Stripe's idempotency keys still expire. A machine that resumed after a day could otherwise send a
+// request under an expired key.
 type wallClockTransport struct {
-	base *http.Client // its transport is read for each request, because oncetest replaces it
+	base *http.Client // base.Transport is read for each request, because oncetest replaces it
 }
 
 func (t wallClockTransport) RoundTrip(r *http.Request) (*http.Response, error) {

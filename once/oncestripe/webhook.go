@@ -18,9 +18,13 @@ import (
 	"once/internal/store"
 )
 
+// This file verifies deliveries and passes them to the intake. See events.go for an overview, and "The event protocol"
+// in once/DESIGN.md.
+
 const maxEventSize = 4 << 20
 
-// ErrSignature means that a delivery's signature matches no secret, or is over five minutes off.
+// ErrSignature means that a delivery's signature matches no secret, or that its timestamp is over five minutes from the
+// present.
 var ErrSignature = errors.New("the signature is invalid or expired; check the signing secret")
 
 // Webhook is a Stripe webhook endpoint. It is safe for concurrent use.
@@ -62,13 +66,13 @@ func (w *Webhook) ServeHTTP(response http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// Receive takes a delivery, for a router that has already read it: the unmodified body, and the Stripe-Signature
-// header. It returns nil once the event's work is stored. Otherwise it logs and returns [ErrSignature] or the
-// database's error. Respond to any error with a status other than 2xx, so that Stripe sends the event again.
+// Receive handles a delivery whose request your HTTP router has already read. Pass the unmodified body and the
+// Stripe-Signature header. It returns nil once the event's work is stored. Otherwise it logs and returns [ErrSignature]
+// or the database's error. Respond to any error with a status other than 2xx, so that Stripe sends the event again.
 func (w *Webhook) Receive(ctx context.Context, body []byte, signature string) error {
 	logger := w.events.ops.Config().Logger
 	if err := VerifySignature(body, signature, w.secrets...); err != nil {
-		logger.WarnContext(ctx, "Stripe webhook refused", "error", err) // not an error, because anyone can send one
+		logger.WarnContext(ctx, "Stripe webhook refused", "error", err) // only a warning, because anyone can cause it
 		return err
 	}
 	e := decodeEvent(body)
@@ -83,10 +87,10 @@ func (w *Webhook) Receive(ctx context.Context, body []byte, signature string) er
 // secrets, and is within five minutes of the present (https://docs.stripe.com/webhooks#verify-manually).
 func VerifySignature(body []byte, header string, secrets ...string) error {
 	signed := slices.ContainsFunc(secrets, func(secret string) bool {
-		// Anyone can sign with a blank secret, as from a variable that is not set.
+		// Skip a blank secret, as from an environment variable that is not set: anyone could sign with it.
 		return strings.TrimSpace(secret) != "" && webhook.ValidatePayload(body, header, secret) == nil
 	})
-	// stripe-go checks only the past.
+	// stripe-go refuses a timestamp that is too old, but accepts any timestamp in the future.
 	postdated := slices.ContainsFunc(strings.Split(header, ","), func(part string) bool {
 		text, isTimestamp := strings.CutPrefix(part, "t=")
 		seconds, err := strconv.ParseInt(text, 10, 64)
@@ -98,12 +102,16 @@ func VerifySignature(body []byte, header string, secrets ...string) error {
 	return nil
 }
 
-// wakeFor wakes the unfinished operations of an event's object. A charge stores its PaymentIntent's ID before it
-// confirms that. An event can precede the response to a refund or a capture, so these are found by their metadata.
+// wakeFor wakes the unfinished operations that concern an event's object.
+//
+// A charge is found by its PaymentIntent's ID, which it stores before confirming. The event of a refund or a capture
+// can arrive before the operation has stored any ID, so those operations are found by their key in the object's
+// metadata.
 func wakeFor(ctx context.Context, ops *once.Client, e event) error {
 	object := decodeObject(e.Object)
 
-	// With OR, a plan cached while the table was small would scan all of it.
+	// The query uses UNION instead of OR. With OR, PostgreSQL could cache a sequential scan while the table is small,
+	// and keep using that plan as the table grows.
 	rows, _ := dbOf(ops).Query(ctx, `
 		SELECT op_key FROM /* schema */operations WHERE provider_ref = $1 AND finished_at IS NULL
 		UNION
