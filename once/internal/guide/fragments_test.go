@@ -158,12 +158,15 @@ func _[P any](ctx context.Context, client *once.Client, tx pgx.Tx, reminder P, d
 	use(key, err)
 }
 
-func _(s *service, r *http.Request, customerID string) {
+func _(s *service, pool *pgxpool.Pool, r *http.Request, customerID string) {
 	ctx, cancel := context.WithTimeout(r.Context(), 3*time.Second)
 	defer cancel()
 	if err := s.events.SyncAndWait(ctx, "plan", customerID); err != nil {
 		slog.Info("showing the stored plan", "error", err)
 	}
+	var plan *string // ctx may have expired by now, so the query uses the request's context
+	err := pool.QueryRow(r.Context(), `SELECT plan FROM accounts WHERE customer = $1`, customerID).Scan(&plan)
+	use(err)
 }
 
 func _(secretKey string) (*oncestripe.Client, error) {

@@ -3,6 +3,7 @@ package guide
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -18,6 +19,7 @@ type service struct {
 	ops      *once.Client
 	events   *oncestripe.Events
 	sdk      *client.API
+	log      *slog.Logger
 	sendMail func(ctx context.Context, to, text string) error // has no idempotency keys
 }
 
@@ -26,7 +28,7 @@ const accountsTable = `
 		id       text PRIMARY KEY,
 		email    text NOT NULL DEFAULT 'ada@example.com',
 		customer text UNIQUE,
-		plan     text NOT NULL DEFAULT 'free',
+		plan     text DEFAULT 'free', -- NULL if the customer is older than the route, and has not been read yet
 		credits  int NOT NULL DEFAULT 0
 	)`
 
@@ -43,8 +45,13 @@ func (s *service) syncPlan(ctx context.Context, op *once.Op, customerID string) 
 	}
 
 	op.OnCommit(func(ctx context.Context, tx pgx.Tx) error {
+		// Filling in a plan that was unknown is not a change, so the second statement then finds nothing to announce.
+		_, err := tx.Exec(ctx, `UPDATE accounts SET plan = $2 WHERE customer = $1 AND plan IS NULL`, customerID, plan)
+		if err != nil {
+			return err
+		}
 		n := notice{ID: string(op.Key), Text: "Your plan is now " + plan}
-		err := tx.QueryRow(ctx, `UPDATE accounts SET plan = $2 WHERE customer = $1 AND plan <> $2 RETURNING email`,
+		err = tx.QueryRow(ctx, `UPDATE accounts SET plan = $2 WHERE customer = $1 AND plan <> $2 RETURNING email`,
 			customerID, plan).Scan(&n.To)
 		if errors.Is(err, pgx.ErrNoRows) {
 			return nil // the plan has not changed, or no account has this customer yet
@@ -64,6 +71,7 @@ var notify = once.NewKind[notice, any]("notify", func(n notice) once.ID { return
 
 func (s *service) sendNotice(ctx context.Context, op *once.Op, n notice) (any, error) {
 	if op.Age() > time.Hour || op.CancelRequested {
+		s.log.WarnContext(ctx, "notice dropped", "id", n.ID, "age", op.Age())
 		return nil, once.Cancel(errors.New("too old or abandoned; it may have been sent earlier"))
 	}
 	return nil, s.sendMail(ctx, n.To, n.Text)
@@ -85,11 +93,12 @@ func (s *service) setCustomer(ctx context.Context, tx pgx.Tx, accountID, custome
 	return s.events.RequestSyncTx(ctx, tx, "plan", customerID)
 }
 
-type paidInvoice struct{ ID, Customer string }
+// allowance is the month's credits that an invoice has paid for. ID is the invoice's.
+type allowance struct{ ID, Customer string }
 
-var grant = once.NewKind[paidInvoice, any]("grant", func(in paidInvoice) once.ID { return once.ID{"invoice": in.ID} })
+var grant = once.NewKind[allowance, any]("grant", func(in allowance) once.ID { return once.ID{"invoice": in.ID} })
 
-func grantCredits(_ context.Context, op *once.Op, in paidInvoice) (any, error) {
+func grantCredits(_ context.Context, op *once.Op, in allowance) (any, error) {
 	op.OnCommit(func(ctx context.Context, tx pgx.Tx) error {
 		tag, err := tx.Exec(ctx, `UPDATE accounts SET credits = credits + 1000 WHERE customer = $1`, in.Customer)
 		if err == nil && tag.RowsAffected() == 0 {

@@ -3,6 +3,8 @@ package guide
 import (
 	"context"
 	"errors"
+	"log/slog"
+	"strings"
 	"testing"
 	"time"
 
@@ -25,6 +27,7 @@ type fixture struct {
 	t       *testing.T
 	sim     *stripesim.Sim
 	webhook *oncestripe.Webhook
+	logged  strings.Builder
 	sent    []string // the text of every email
 	mailErr error    // returned after an email has been sent
 }
@@ -36,6 +39,7 @@ func newFixture(t *testing.T) *fixture {
 	f.Exec(accountsTable)
 	f.Exec(`INSERT INTO accounts (id, customer) VALUES ('ada', 'cus_ada'), ('bob', NULL)`)
 	f.sdk = f.sim.API
+	f.log = slog.New(slog.NewTextHandler(&f.logged, nil))
 	f.sendMail = func(_ context.Context, _, text string) error {
 		f.sent = append(f.sent, text)
 		return f.mailErr
@@ -45,11 +49,12 @@ func newFixture(t *testing.T) *fixture {
 
 	since := f.Now().Add(-time.Minute)
 	subscriber := func(sub struct{ Customer string }) (string, error) { return sub.Customer, nil }
-	paid := func(in paidInvoice) (paidInvoice, bool, error) { return in, true, nil }
+	paid := func(in allowance) (allowance, bool, error) { return in, true, nil }
 	f.Start(func() {
 		f.ops = f.Client
 		notify.Handle(f.ops, f.sendNotice)
 		grant.Handle(f.ops, grantCredits)
+		checkout.Handle(f.ops, market{f.ops, payments}.checkout)
 		f.events, err = payments.ReceiveEvents(t.Context(), f.ops,
 			oncestripe.Sync("plan", since, subscriber, f.syncPlan, "customer.subscription.updated"),
 			oncestripe.RouteTo(grant, since, paid, "invoice.paid"))
@@ -93,13 +98,25 @@ func (f *fixture) requireAccount(id, wantPlan string, wantCredits int) {
 	require.Equal(f.t, wantCredits, credits)
 }
 
-func TestNotice_IsSentForEachChangeOfPlan(t *testing.T) {
+func TestNotice_IsSentForEachChangeOfPlanUnlessItIsLate(t *testing.T) {
 	f := newFixture(t)
 	for _, status := range []string{"active", "active", "unpaid", "active", "canceled"} {
 		f.setStatus("cus_ada", status)
 		f.deliverAndDrain()
 	}
 	require.Equal(t, []string{toPro, toFree, toPro, toFree}, f.sent)
+
+	f.setStatus("cus_ada", "active")
+	f.Advance(2 * time.Hour) // the event is late
+	f.deliverAndDrain()
+	f.requireAccount("ada", "pro", 0)
+
+	f.Advance(2 * time.Hour) // the next event is on time, but the fetch is behind
+	f.setStatus("cus_ada", "canceled")
+	f.deliverAndDrain()
+	f.requireAccount("ada", "free", 0)
+	require.Len(t, f.sent, 4)
+	require.Equal(t, 2, strings.Count(f.logged.String(), "notice dropped"))
 }
 
 func TestNotice_IsRepeatedByARestoreOnlyWithinItsHour(t *testing.T) {
@@ -148,6 +165,8 @@ func TestNotice_EndsWithoutConsentAfterALostResponse(t *testing.T) {
 func TestSyncAll_CopiesASubscriptionThatHasNoEventLeft(t *testing.T) {
 	f := newFixture(t)
 	f.setStatus("cus_ada", "active")
+	f.Exec(`UPDATE accounts SET customer = 'cus_bob', plan = NULL WHERE id = 'bob'`) // an existing subscriber
+	f.setStatus("cus_bob", "active")
 	f.Advance(31 * 24 * time.Hour)
 	f.Drain()
 	f.requireAccount("ada", "free", 0)
@@ -156,7 +175,8 @@ func TestSyncAll_CopiesASubscriptionThatHasNoEventLeft(t *testing.T) {
 	require.NoError(t, pgx.BeginFunc(t.Context(), f.Pool, func(tx pgx.Tx) error { return f.syncAll(t.Context(), tx) }))
 	f.Drain()
 	f.requireAccount("ada", "pro", 0)
-	require.Equal(t, []string{toPro}, f.sent)
+	f.requireAccount("bob", "pro", 0)
+	require.Equal(t, []string{toPro}, f.sent, "ada's corrected plan is announced, but bob's first one is not")
 }
 
 func TestSetCustomer_MakesUpForEventsThatCameFirst(t *testing.T) {

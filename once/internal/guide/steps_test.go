@@ -59,37 +59,42 @@ func (s market) checkout(ctx context.Context, op *once.Op, o order) (any, error)
 
 	op.OnFailure(func(ctx context.Context, tx pgx.Tx, _ error) error {
 		n := notice{ID: "failed " + string(op.Key), To: o.Email, Text: "Your payment has failed"}
-		_, err := notify.EnqueueTx(ctx, s.ops, tx, n, due)
+		_, err := notify.EnqueueTx(ctx, s.ops, tx, n, nil)
 		return err
 	})
 	_, err := s.payments.Charge(ctx, op, payment)
 	if wait, ok := errors.AsType[*once.SnoozeError](err); ok && wait.Reason == oncestripe.ReasonRequiresAction {
 		n := notice{ID: "confirm " + string(op.Key), To: o.Email, Text: "Please confirm your payment"}
-		if _, err := notify.Enqueue(ctx, s.ops, n, due); err != nil { // a later run finds it enqueued
+		if _, err := notify.Enqueue(ctx, s.ops, n, nil); err != nil { // a later run finds it enqueued
 			return nil, err
 		}
 	}
 	return nil, err
 }
 
-// startCheckout enqueues the payment of an order with three sellers.
+// startCheckout enqueues the payment of an order with three sellers. It then lets two hours pass, so that a notice
+// would be dropped if it were dated from the payment.
 func (f *fixture) startCheckout(card string) once.Key {
 	f.Exec(`CREATE TABLE orders AS SELECT 'ord_1' AS id, NULL::timestamptz AS paid_at`)
-	payments, err := oncestripe.New(f.sim.Key, "test", &oncestripe.Config{URL: f.sim.URL})
-	require.NoError(f.t, err)
-	checkout.Handle(f.ops, market{f.ops, payments}.checkout)
 	o := order{ID: "ord_1", Card: card, Shares: map[string]int64{"ada": 100, "bob": 200, "eve": 300}}
 	key, err := checkout.Enqueue(f.t.Context(), f.ops, o, nil)
 	require.NoError(f.t, err)
+	f.Advance(2 * time.Hour)
 	return key
 }
 
 func TestCheckout_SendsANoticeAfterADecline(t *testing.T) {
 	f := newFixture(t)
 	f.startCheckout("pm_card_visa_chargeDeclined")
+	backup := f.Backup()
 	f.Drain()
 	require.Equal(t, []string{"Your payment has failed"}, f.sent)
 	require.Empty(t, f.alerts())
+
+	f.Advance(2 * time.Hour)
+	f.Restore(backup)
+	f.Drain()
+	require.Len(t, f.sent, 2, "a restore repeats the notice, even after its hour")
 }
 
 func TestCheckout_SendsANoticeDuring3DSecureAndThenPaysEachShare(t *testing.T) {
