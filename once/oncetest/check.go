@@ -16,11 +16,11 @@ type summary struct {
 	points   []point
 	outcomes map[string]int // finished operations, by kind and outcome
 	stuck    int
-	calls    int           // of Do
-	mostDue  int           // operations in one sweep
-	events   int           // delivered as webhooks
+	calls    int           // how often Do was called
+	mostDue  int           // the most operations that one sweep has run
+	events   int           // how many events were delivered as webhooks
 	horizon  time.Duration // from the start to the latest RunAt
-	effects  int           // with an idempotency key, at every Server
+	effects  int           // how many effects had an idempotency key, over all Servers
 	usesSync bool
 	state    state
 }
@@ -116,15 +116,17 @@ func (e *Env) checkFault(points []point) {
 	case at != (point{}) && !fired:
 		e.t.Error("oncetest: the step was not reached; the test must take the same steps every time")
 	case at.kind == responsePoint && !at.inWork && e.trial.backup == "":
-		// Such a request cannot be dropped, so an ignored error would not show as a missing effect.
+		// Env.Response fails only after the effect, so a handler that ignores its error still has the right number of
+		// effects. Require instead that the error was recorded, or that the request was retried.
 		if failedCalls == 0 && !slices.ContainsFunc(later, func(p point) bool { return p.name == at.name }) {
 			e.t.Error("oncetest: the handler has ignored the error from Env.Response")
 		}
 	}
 }
 
-// reachesProvider reports whether points include a request other than a task's read. An operation's read is followed by
-// the step that ends its call.
+// reachesProvider reports whether an operation's requests pass through the environment, so that Run can fail them. A
+// periodic task's read does not show that. A read is known to be an operation's if the next point is the ".after" point
+// that ends a provider call.
 func reachesProvider(points []point) bool {
 	for i, p := range points {
 		endsCall := p.kind == stepPoint && strings.HasSuffix(p.name, ".after") &&
@@ -143,7 +145,7 @@ func (e *Env) compare(got, want summary) {
 		e.t.Errorf("oncetest: the provider has %d effects, but %d without faults", got.effects, want.effects)
 		e.explainNewKeys()
 	}
-	if s.reversedEvents && e.routes != "" && !e.hasStuck(once.ReasonKeyExpired) { // that rightly stops old work
+	if s.reversedEvents && e.routes != "" && !e.hasStuck(once.ReasonKeyExpired) { // expired keys stop the work
 		e.compareState(got.state, e.samples)
 	}
 	if s.backup != "" { // the repeated work may rightly find something else, such as a voided payment

@@ -39,7 +39,7 @@ func (e *Env) Backup() Backup {
 
 // Restore replaces the database with a backup. Pool reconnects. The clock and the providers do not go back, and
 // a provider does not resend the events that it has delivered. The tasks of Client.Every become due. If you have
-// called [Env.Start], the service starts again, and they run at once.
+// called [Env.Start], the service starts again, and the tasks run at once.
 func (e *Env) Restore(b Backup) {
 	e.t.Helper()
 	e.restore(b, e.database.Restore)

@@ -8,9 +8,13 @@
 //
 // # Repeating a story with faults
 //
-// Give each step of the story its own [Env.Do]. A fault must change no outcome, result, effect or column, apart from
-// times, generated IDs and what Env.IgnoreTables and Env.IgnoreKinds name. [Run] also fails if an operation is stuck
-// even without a fault, unless the test sets Env.ExpectStuck. Build a service that has event routes inside [Env.Start].
+// A story is what your test does, such as subscribing and then canceling. Give each of its actions its own [Env.Do].
+// [Run] repeats the story in many scenarios, each a subtest in which something else goes wrong. A scenario must end
+// with the same outcomes, results, effects and table contents as the story does without faults. Only times, generated
+// IDs, and whatever you name in Env.IgnoreTables and Env.IgnoreKinds may differ.
+//
+// [Run] also fails if an operation is stuck even without a fault, unless the test sets Env.ExpectStuck. Build a service
+// that has event routes inside [Env.Start].
 //
 // # Testing one failure
 //
@@ -30,7 +34,7 @@
 //
 //   - An identity that merges two intended effects, such as a hash of the request. Test two of them yourself.
 //   - A Payment.ID that differs between cards, or an OnCommit that is not idempotent per payment, unless your test
-//     tries a second card. Likewise a missing OnFailure, unless it has a decline.
+//     tries a second card. Nor can it catch a missing OnFailure, unless your test has a decline.
 //   - A route that grants an unpaid session, or lacks async_payment_succeeded, unless your test emits those events.
 //   - State that depends on the order of events, unless your test ends in another state than it begins with.
 //   - A Sync handler that writes its copy outside OnCommit, because its reads never overlap.

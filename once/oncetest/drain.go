@@ -13,7 +13,7 @@ const maxSweeps = 200
 // maxTaskGap is the furthest that Drain moves the clock without running the tasks.
 const maxTaskGap = 7 * 24 * time.Hour
 
-// These are oncestripe's. Importing it would make every test depend on stripe-go.
+// These reasons are copied from oncestripe. Importing that package would make every test depend on stripe-go.
 const (
 	reasonRequiresAction   = "requires_action"
 	reasonConflictingEvent = "conflicting_event"
@@ -50,14 +50,14 @@ func (e *Env) sweepNext() bool {
 	e.prolongOutage()
 	wait, ok := e.nextOperation()
 	if !ok || wait > 0 {
-		if e.sweep() > 0 { // for the tasks, but an operation may have just become due
+		if e.sweep() > 0 { // meant to run the tasks, but it also runs an operation that has just become due
 			return true
 		}
 		wait, ok = e.nextOperation()
 	}
 	for ok && wait > maxTaskGap && e.hasTasks() {
 		e.Advance(maxTaskGap)
-		// Otherwise Run would have scenarios for the same requests in every week.
+		// If these requests were recorded, Run would add the same scenarios again for each week that passes.
 		e.trial.withoutFaults(func() { e.sweep() })
 		wait, ok = e.nextOperation()
 	}
@@ -115,7 +115,7 @@ func (e *Env) hasTasks() (found bool) {
 	return found
 }
 
-// makeTasksDue gives every task a turn in the next sweep. One that has never run is due already.
+// makeTasksDue gives every task a turn in the next sweep. A task that has never run is due already.
 func (e *Env) makeTasksDue() {
 	e.t.Helper()
 	e.Exec(`UPDATE once_tasks SET due_at = clock_timestamp()`)

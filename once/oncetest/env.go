@@ -18,7 +18,7 @@ import (
 )
 
 // Env is a database and a client for one test. Its methods fail the test instead of returning errors, so call them
-// from the test's goroutine. Now, HTTPClient and Response are the exceptions.
+// from the test's goroutine. Now, HTTPClient and Response may be called from any goroutine.
 type Env struct {
 	// Pool is a new database with the library's tables. Add your own before calling Do.
 	Pool *pgxpool.Pool
@@ -30,35 +30,35 @@ type Env struct {
 	// KeyLifetime is how long Run waits for the providers' idempotency keys to expire. It starts at 24 hours.
 	KeyLifetime time.Duration
 	// IgnoreTables names what a fault may rightly change: a table, such as a log of attempts or a history of
-	// changes, or a column, as "table.column". [Run] expects the rest to end as without faults.
+	// changes, or a column, as "table.column". [Run] expects every other column to end as it does without faults.
 	IgnoreTables []string
 	// IgnoreKinds names the kinds whose results [Run] does not compare, such as an email that an oncestripe.Sync
 	// handler enqueues for each change that it finds. In a service that uses Sync, such a kind may also have effects
 	// with new idempotency keys after a restore, so never name a kind that moves money.
 	//
 	// Run still compares what the kind writes to your tables, and rejects two effects with one key. Unless the database
-	// was restored, it also compares the kind's effects that have an idempotency key, and its outcomes, except that the
-	// handler may cancel an operation, as for a notice that is too old.
+	// was restored, it also compares the kind's effects that have an idempotency key, and its outcomes. A canceled
+	// operation counts as succeeded there, so that the handler may drop a notice that is too old.
 	IgnoreKinds []string
 	// ExpectStuck lets the test end with a stuck operation even without a fault, which [Run] otherwise rejects.
 	ExpectStuck bool
 
 	t            testing.TB
 	database     *testdb.Database
-	ahead        atomic.Int64 // of the real time, in nanoseconds
+	ahead        atomic.Int64 // how far Now is ahead of the real time, in nanoseconds
 	providers    []Provider
 	eventSources []eventSource // those providers that send webhooks
 	servers      []*Server
 	start        func() // from Start
-	routes       string // the fetchTasks of the latest start
+	routes       string // what fetchTasks returned at the latest start; empty without event routes
 	nextReason   string // why the operation that nextOperation last found is waiting, if it is
 
 	// These are for Run.
 	trial          trial
-	baseline       *summary // of the subtest without faults
-	samples        []state  // of that subtest, and of those with other clocks and sequences
-	calls          int      // of Do
-	mostDue        int      // operations in one sweep
+	baseline       *summary // how the subtest without faults ended; nil during that subtest
+	samples        []state  // the final states of the subtests without faults; see scenario.isSample
+	calls          int      // how often Do has been called
+	mostDue        int      // the most operations that one sweep has run
 	backup         Backup
 	toRepeat       []func(context.Context) error
 	outageRetries  int

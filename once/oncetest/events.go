@@ -42,7 +42,8 @@ func isFinishedRecord(op once.Operation) bool {
 	return strings.HasPrefix(op.Kind, store.EventRecordPrefix) && op.Outcome == once.Succeeded
 }
 
-// fetchTasks returns the names of oncestripe's tasks that have run. Each is a hash of the routes, with their since.
+// fetchTasks returns the names of oncestripe's tasks that have run. Each name contains a hash of the routes and their
+// start times, so a different name after a restart shows that the routes have changed.
 func (e *Env) fetchTasks() (names string) {
 	e.t.Helper()
 	e.must(e.Pool.QueryRow(e.t.Context(), `
@@ -55,7 +56,7 @@ func (e *Env) fetchTasks() (names string) {
 // checkRoutes fails a test under Run whose routes could not fetch the events that a restore erases.
 func (e *Env) checkRoutes() {
 	e.t.Helper()
-	if e.trial.name == "" || e.baseline != nil { // the first subtest stands for all
+	if e.trial.name == "" || e.baseline != nil { // not under Run, or already checked in the first subtest
 		return
 	}
 	var hasRoutes, early bool
@@ -79,7 +80,8 @@ func (e *Env) deliveredEvents() (n int) {
 	return n
 }
 
-// repeatEvents sends a duplicate and a second event for each delivered one, unless none is new since its last call.
+// repeatEvents delivers each delivered event again, followed by a second event for the same object. It does nothing if
+// no event has been delivered since its last call.
 func (e *Env) repeatEvents() {
 	e.t.Helper()
 	delivered := e.deliveredEvents()
@@ -103,8 +105,11 @@ func (e *Env) reverseEvents() {
 	e.Exec(`UPDATE once_tasks SET due_at = 'infinity'`)
 }
 
-// settle follows the test's assertions. It repeats the events that were delivered after the last Do. It also gives the
-// tasks a last turn, so that what they have found does not depend on whether a fault gave them an extra one.
+// settle runs after the test's assertions, and before the subtest is compared with the first. In the secondEvent
+// scenario, it repeats the events that were delivered after the last Do.
+//
+// It also runs the periodic tasks once more. A fault gives the tasks an extra run, so they could otherwise find events
+// in this subtest that they never fetched in the first.
 func (e *Env) settle() {
 	e.t.Helper()
 	if _, pending := e.nextOperation(); pending || e.t.Failed() { // draining would finish what the test has left

@@ -17,7 +17,7 @@ import (
 type Provider interface {
 	// HTTPClient returns the client that handlers use to reach the provider. Connect wraps its Transport.
 	HTTPClient() *http.Client
-	// Advance moves the provider's clock. Only in the call from Connect can d be negative.
+	// Advance moves the provider's clock. d can be negative only in the first call, which Connect makes.
 	Advance(d time.Duration)
 }
 
@@ -39,8 +39,8 @@ func (e *Env) HTTPClient() *http.Client {
 }
 
 // Response is for a fake provider that does not use HTTP. Call it after executing the named request. If it returns an
-// error, [Run] is losing this response, so return that error instead. Run cannot drop such a request or give it an
-// error status.
+// error, [Run] is simulating a lost response, and your fake must return that error instead of its result. Run cannot
+// drop such a request or give it an error status.
 func (e *Env) Response(request string) error { return e.trial.reach(responsePoint, request, "").err }
 
 type transport struct {

@@ -14,7 +14,7 @@ import (
 // every time of day from [Env.Now].
 //
 // The first call has no faults, and discovers the steps and the provider's requests. It fails if it leaves an operation
-// stuck, unless Env.ExpectStuck is set. If it passes, these follow:
+// stuck, unless Env.ExpectStuck is set. If it passes, Run tries the following scenarios:
 //
 //   - "clock days ahead" and "clock days behind": the environment's clock is far from time.Now, and the
 //     database's sequences have moved on.
@@ -39,25 +39,28 @@ import (
 //   - "outage after <request>": the last response is lost, and the provider is down until its keys have expired.
 //   - "expired keys then <fault>": a request fails while the work is repeated after a restore.
 //
-// A restore restarts the service of [Env.Start]. It makes the tasks of Client.Every due, as does a fault. Stripe does
-// not resend an acknowledged event, so neither does Run, and Sim.Emit does nothing while the work is repeated. Only a
-// task can recover such an event. The tasks get a last turn after test returns.
+// A restore restarts the service of [Env.Start]. Stripe does not resend an acknowledged event, so neither does Run, and
+// Sim.Emit does nothing while the work is repeated. An event that the restore has erased can thus be recovered only by
+// a periodic task (see Client.Every), such as oncestripe's fetch. Run makes those tasks due after each restore and each
+// fault, and once more after test returns.
 //
 // Besides test's own assertions, Run compares each subtest with the first. A [Server] must have the same number of
 // effects. Unless the database was restored, they must also be the same requests, the operations must have the same
 // outcomes and results, and every column of your tables must hold the same values, in any order.
-// A time or a generated value only has to be set. A value counts as generated if it differs in the two subtests with
-// another clock, as random IDs and sequence numbers do. If the service has event routes, events in reverse order must
-// also leave the same results and tables. The number of reads, and of oncestripe's records of events, may differ.
-// Env.IgnoreTables and Env.IgnoreKinds allow other differences.
+//
+// A time or a generated value may differ, as long as it is set in both subtests. A value counts as generated if it
+// differs in the two subtests with another clock, as random IDs and sequence numbers do. If the service has event
+// routes, events in reverse order must also leave the same results and tables. The number of reads, and of oncestripe's
+// records of events, may differ. Env.IgnoreTables and Env.IgnoreKinds allow other differences.
 //
 // The work may request syncs. Under Run, reads are not paced, and oncestripe's SyncAndWait does not delay a repeated
-// request. A fault can make it return an error, so assert on your copy after Do, and not on the page that has waited.
+// request. A fault can make SyncAndWait return an error, so assert on your copy after Do, and not on the page that has
+// waited.
 //
 // A subtest fails if a step is blocked, as when a handler goes on after another step's error; see once.Call.
 //
 // If a fault makes an operation stuck, Run retries it as an operator would. It never retries one whose key has expired.
-// That is safe, so assert on your own tables if the operation must also finish.
+// Stopping there is safe, so the subtest passes. If the operation must also finish, assert that on your own tables.
 func Run(t *testing.T, test func(t *testing.T, env *Env)) {
 	t.Helper()
 	var baseline *summary
@@ -119,10 +122,10 @@ func Run(t *testing.T, test func(t *testing.T, env *Env)) {
 // Do calls work, which enqueues operations or calls RunTx as your service would, and then calls Drain. It fails the
 // test if work returns an error of its own.
 //
-// Under [Run], faults occur only inside Do, and it may call work again, as a client or a scheduler would. Compute
-// whatever the duplicate would repeat, such as the billing month, outside work. If a test calls Do several times, the
-// duplicates and the restore come at the end of the last call. For 3D Secure, call Do to start the charge, then act
-// as the customer, and then call Do to deliver the webhooks.
+// Under [Run], faults occur only inside Do, and Do may call work again, as a client or a scheduler would. Values that
+// must be the same in each call, such as the billing month, should be computed outside work. If a test calls Do several
+// times, the duplicates and the restore come at the end of the last call. For 3D Secure, call Do to start the charge,
+// then act as the customer, and then call Do to deliver the webhooks.
 func (e *Env) Do(work func(ctx context.Context) error) {
 	e.t.Helper()
 	e.checkRoutes()
@@ -192,7 +195,8 @@ func (e *Env) repeat() {
 		defer source.PauseEmit()()
 	}
 	for i, work := range e.toRepeat {
-		// Later work may be refused because the earlier has stopped for an operator.
+		// Once the keys have expired, the first work's operation may rightly be stuck. Later work that depends on it
+		// may then return an error, which must not fail the test.
 		if err := e.request(work); i == 0 || !e.trial.expireKeys {
 			e.must(err)
 		}
@@ -240,7 +244,7 @@ func (e *Env) finish() {
 	}
 }
 
-// prolongOutage moves the clock during an outage, and ends that once the keys have expired.
+// prolongOutage moves the clock during an outage, and ends the outage once the idempotency keys have expired.
 func (e *Env) prolongOutage() {
 	e.t.Helper()
 	if e.trial.inOutage() {
@@ -252,8 +256,10 @@ func (e *Env) prolongOutage() {
 	}
 }
 
-// keepSkew moves a RunAt that comes from the real clock. Waiting for it would end the skew, and hide a Since that comes
-// from that clock too.
+// keepSkew keeps the environment's clock behind the real one in the scenario "clock days behind". If the code under
+// test takes RunAt from time.Now, its operation is due days later, and Drain would advance the clock until the two
+// clocks agreed. A Payment.Since that wrongly comes from time.Now would then go unnoticed. So keepSkew moves such a
+// RunAt back to the environment's time.
 func (e *Env) keepSkew() {
 	e.t.Helper()
 	if skew := e.trial.skew; skew < 0 {

@@ -12,10 +12,10 @@ type scenario struct {
 	name  string
 	cause string // the mistakes that usually make it fail
 
-	skew  time.Duration // of the environment's clock, from the start
+	skew  time.Duration // how far ahead of the real time the environment's clock starts
 	at    point         // where the fault occurs, if anywhere
 	fault fault
-	then  []fault // for the retries of that request, one each
+	then  []fault // further faults, one for each retry of the failed request
 
 	backup        backupPoint // if set, the database returns to that point after the work has finished
 	unrelatedWork bool        // sequences advance after the restore
@@ -24,11 +24,12 @@ type scenario struct {
 	secondEvents  bool        // each delivered event arrives again, and so does another for its object
 
 	reversedEvents     bool // after the restore, every event is delivered again, newest first
-	reversedOperations bool // of those that are due, the newest runs first
+	reversedOperations bool // of the operations that are due, the newest runs first
 }
 
-// isSample reports whether the scenario shows which values are generated: it has no faults, but another clock, and
-// sequences that have moved on.
+// isSample reports whether the scenario is used to find out which values are generated, such as random IDs. Such a
+// scenario has no faults, but its clock and its sequences differ from those of the first subtest. Any value that then
+// differs counts as generated; see state.differences.
 func (s scenario) isSample() bool { return s.skew != 0 }
 
 type backupPoint string
@@ -109,7 +110,9 @@ var clockBehind = scenario{name: "clock days behind", cause: causeClock, skew: -
 
 var secondEvent = scenario{name: "second event for the same object", cause: causeSecondEvent, secondEvents: true}
 
-// reversedEvents needs a restore, because holding events back would fail a test's assertions between two calls of Do.
+// reversedEvents first lets the work finish in the normal order, and then restores the database and delivers the events
+// in reverse. Holding the events back in the first place would fail the assertions that a test makes between two calls
+// of Do.
 var reversedEvents = scenario{
 	name: "events late and in reverse order", cause: causeOrder,
 	backup: beforeWork, repeat: true, reversedEvents: true,
@@ -141,7 +144,8 @@ func faultScenarios(points []point) (all []scenario) {
 			lastWrite = p
 		}
 	}
-	// An outage outlasts the keys, after which a correct handler may send nothing more. So it follows the last effect.
+	// The outage lasts until the idempotency keys have expired, and a correct handler may then refuse to send anything.
+	// Later effects would be missing and fail the test, so the outage begins only after the last effect.
 	if lastWrite != (point{}) {
 		all = append(all, scenario{
 			name: "outage after " + lastWrite.name, cause: causeOutage,
@@ -156,7 +160,9 @@ func (p point) scenarios() (all []scenario) {
 	add := func(name, cause string, f fault, then ...fault) {
 		all = append(all, scenario{name: name, cause: cause, at: p, fault: f, then: then})
 	}
-	// The work finishes before the restore, so that the test's assertions hold even if it then stops for an operator.
+	// addLateRetry adds a variant of the latest scenario, in which the retry comes after the keys have expired. Such a
+	// retry may rightly be stuck, which would fail the test's assertions. So the variant lets the work finish first,
+	// and then restores a backup from just after the fault.
 	addLateRetry := func() {
 		late := all[len(all)-1]
 		late.name, late.cause = late.name+" with expired keys", causeExpired
@@ -189,7 +195,7 @@ func (p point) scenarios() (all []scenario) {
 	if p.mayHaveEffect() {
 		add("reset after "+p.name+" then refuse", causeRefused,
 			fault{executed: true, err: errReset}, fault{err: errRefused})
-		for _, status := range []int{401, 429, 500, 503, 504} { // the first two answer a retry by a proxy or an SDK
+		for _, status := range []int{401, 429, 500, 503, 504} { // a proxy's or SDK's own retry can get 401 or 429
 			add(fmt.Sprint(status, " after ", p.name), causeStatus, fault{executed: true, status: status})
 		}
 	}

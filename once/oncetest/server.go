@@ -14,8 +14,8 @@ import (
 
 // Server is a fake HTTP provider with idempotency keys that expire. Reach it through [Env.HTTPClient].
 //
-// It executes every request other than a GET or HEAD, unless it has seen the Idempotency-Key header within
-// Env.KeyLifetime. It then replays the first response. For a Lookup, a GET with the query parameter idempotency_key
+// It executes every request other than a GET or HEAD. But if it has seen the request's Idempotency-Key within
+// Env.KeyLifetime, it replays the first response instead. For a Lookup, a GET with the query parameter idempotency_key
 // returns the response to that key's first effect, at any age, or 404.
 type Server struct {
 	URL string // such as "http://127.0.0.1:49152"; any path may follow
@@ -26,9 +26,9 @@ type Server struct {
 	serving sync.Mutex          // held for a whole request
 	keys    map[string]exchange // the latest request that was executed with each key
 
-	mu      sync.Mutex // also held to change these, so that the handler can call Effects
+	mu      sync.Mutex // guards the fields below; separate from serving, so that the handler can call Effects
 	effects []exchange
-	reused  string // a live key that came with another request
+	reused  string // an unexpired key that was sent again with a different request
 }
 
 // Effect is a request that a [Server] has executed with a status below 400.

@@ -88,7 +88,8 @@ var (
 	// dateOrTime matches an ISO 8601 date, a time of day, or both.
 	dateOrTime = regexp.MustCompile(`[12]\d{3}-\d\d-\d\d([T ]` + timeOfDay + `)?|\b` + timeOfDay)
 	longNumber = regexp.MustCompile(`\b\d{10,}(\.\d+)?\b`)
-	// serverID matches an ID from a Server's default handler, which also counts requests that are harmless to repeat.
+	// serverID matches an ID from a Server's default handler. These IDs are masked because they are numbered in order,
+	// so repeating a harmless request changes all later ones.
 	serverID = regexp.MustCompile(`\bobj_\d+`)
 	// word matches a word, a number or an ID.
 	word = regexp.MustCompile(`[\pL\pN_.+-]+`)
@@ -124,8 +125,9 @@ func (s state) add(field string, value any) {
 	}
 }
 
-// maskTimes replaces dates, times of day, and numbers that are within about a year of the current Unix time. Comparing
-// two runs would not find them all, because the real clock may not tick between those.
+// maskTimes replaces dates, times of day, and numbers that are within about a year of the current Unix time. Times
+// cannot be left to generatedMask: a date from the real clock is usually the same in all samples, and yet can change
+// before a later subtest.
 func maskTimes(text string) string {
 	text = dateOrTime.ReplaceAllString(text, "<time>")
 	return longNumber.ReplaceAllStringFunc(text, func(digits string) string {
@@ -157,8 +159,9 @@ func (s state) differences(samples []state) (differing, descriptions []string) {
 	return differing, descriptions
 }
 
-// generatedMask returns a function that hides the generated parts of a field's value. If the field varies among
-// samples, it keeps only the words that they have equally often, and whether the value is set.
+// generatedMask returns a function that hides the generated parts of a field's value. A word counts as generated unless
+// it occurs in the field equally often in every sample. Empty values, such as null and 0, are never hidden, so a
+// missing ID still shows as a difference.
 func generatedMask(field string, samples []state) func(string) string {
 	keep := func(value string) string { return value }
 	words := func(s state) map[string]int { return tally(word.FindAllString(strings.Join(s[field], " "), -1), keep) }

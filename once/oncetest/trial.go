@@ -37,7 +37,7 @@ func (p point) mayHaveEffect() bool { return p.kind == writePoint || p.kind == r
 type fault struct {
 	executed bool  // the provider gets the request
 	err      error // replaces the response
-	status   int   // likewise
+	status   int   // replaces the response with one of this HTTP status
 	bodyErr  error // ends the real response halfway through its body
 	outage   bool  // every later request is dropped, until the environment ends the outage
 }
@@ -72,8 +72,8 @@ type trial struct {
 	state   trialState
 	reached []point
 	firedAt int    // the length of reached when the fault occurred, or 0
-	request string // identifies the request that it hit
-	faults  int    // how many of fault and then have occurred
+	request string // identifies the request that the fault has hit
+	faults  int    // how many faults have occurred, counting scenario.fault and each of scenario.then
 }
 
 type trialState struct {
@@ -138,7 +138,7 @@ func (t *trial) points() []point {
 	return slices.Clone(t.reached)
 }
 
-// afterFault returns the points that were reached after the fault, and whether that has occurred.
+// afterFault returns the points that were reached after the fault, and whether the fault has occurred.
 func (t *trial) afterFault() (_ []point, fired bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
