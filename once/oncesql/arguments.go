@@ -15,11 +15,12 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 )
 
-// The service's code was written for pgx's driver or for lib/pq, and nothing says which. lib/pq sends an argument's
-// underlying value as text, whereas pgx looks at its methods and at the parameter's type. So an argument is encoded in
-// both ways, and refused if PostgreSQL takes them for different values.
+// The service's code was written for pgx's driver or for lib/pq, and this package cannot tell which. The two can store
+// the same argument differently: lib/pq sends its underlying value as text, whereas pgx looks at its methods and at the
+// parameter's type. Guessing wrong would silently store another value. So the code here encodes an argument in both
+// ways, and refuses it if PostgreSQL reads the two encodings as different values.
 
-// arguments returns the values to pass to pgx. It requires c.mu.
+// arguments returns the values to pass to pgx. The caller must hold c.mu.
 func (c *conn) arguments(ctx context.Context, query string, args []driver.NamedValue) ([]any, error) {
 	values := make([]any, len(args))
 	for i, arg := range args {
@@ -34,7 +35,7 @@ func (c *conn) arguments(ctx context.Context, query string, args []driver.NamedV
 			if err != nil {
 				return nil, err
 			}
-			if len(oids) != len(args) { // pgx reports that, unless an argument is one of its options
+			if len(oids) != len(args) { // pgx reports the wrong count, unless the extra arguments are pgx options
 				values[i] = arg.Value
 			} else if values[i], err = c.choose(ctx, arg.Value, oids[i]); err != nil {
 				return nil, fmt.Errorf("converting argument $%d, a %T: %w", i+1, arg.Value, err)
@@ -50,7 +51,7 @@ func isPlain(arg any) bool {
 	case nil, bool, int, int16, int32, int64, uint, uint32, uint64, float64:
 		return true
 	case string:
-		return !strings.Contains(arg, `\`) // pgx takes it for an escape in a bytea
+		return !strings.Contains(arg, `\`) // pgx takes a backslash for an escape in a bytea
 	}
 	return false
 }
@@ -66,7 +67,8 @@ func (c *conn) parameterTypes(ctx context.Context, query string) ([]uint32, erro
 	return c.params[query], nil
 }
 
-// choose returns arg, to send it as pgx does, or its text, to send it as lib/pq does.
+// choose decides how to send arg for a parameter of the type oid. It returns arg itself to send it as pgx does, or
+// arg's text to send it as lib/pq does. It returns an error if both are valid but would store different values.
 func (c *conn) choose(ctx context.Context, arg any, oid uint32) (any, error) {
 	text, ok := asText(arg, oid)
 	if !ok {
@@ -84,7 +86,7 @@ func (c *conn) choose(ctx context.Context, arg any, oid uint32) (any, error) {
 	if format == pgtype.TextFormatCode && raw != nil && text == string(raw) {
 		return text, nil
 	}
-	if t, ok := types.TypeForOID(oid); ok { // this too saves asking PostgreSQL
+	if t, ok := types.TypeForOID(oid); ok { // comparing here saves the round trips below
 		decoded, err := t.Codec.DecodeDatabaseSQLValue(types, oid, format, raw)
 		if err == nil && same(decoded, arg, oid) {
 			return text, nil
@@ -114,7 +116,8 @@ func (c *conn) choose(ctx context.Context, arg any, oid uint32) (any, error) {
 		"or give the type a Value method that returns it")
 }
 
-// stored returns the literal for the value that PostgreSQL takes a parameter for, or "" if it is invalid.
+// stored asks PostgreSQL how it reads the encoded parameter raw. It returns the value as an SQL literal, or "" if
+// PostgreSQL rejects it. A savepoint keeps a rejection from aborting the transaction.
 func (c *conn) stored(ctx context.Context, oid uint32, format int16, raw []byte) (literal string, _ error) {
 	if _, err := c.tx.Exec(ctx, `SAVEPOINT once_argument`); err != nil {
 		return "", err
@@ -132,7 +135,7 @@ func (c *conn) stored(ctx context.Context, oid uint32, format int16, raw []byte)
 	return literal, err
 }
 
-// same reports whether lib/pq sends arg as the value that has been decoded from pgx's encoding.
+// same reports whether both drivers send the same value for arg. decoded is pgx's encoding of arg, decoded again.
 func same(decoded driver.Value, arg any, oid uint32) bool {
 	if at, ok := decoded.(time.Time); ok {
 		value, _ := driver.DefaultParameterConverter.ConvertValue(arg)
@@ -148,8 +151,8 @@ func same(decoded driver.Value, arg any, oid uint32) bool {
 	return a == b
 }
 
-// asText returns what lib/pq sends for a parameter of the type oid: a string, or nil for NULL. It returns false if arg
-// is left to pgx.
+// asText returns what lib/pq sends for a parameter of the type oid: a string, or nil for NULL. It returns false if
+// there is no text to compare, in which case pgx encodes arg.
 func asText(arg any, oid uint32) (_ any, ok bool) {
 	value, err := driver.DefaultParameterConverter.ConvertValue(arg)
 	if _, isValuer := arg.(driver.Valuer); err != nil && !isValuer {
@@ -182,7 +185,8 @@ func asText(arg any, oid uint32) (_ any, ok bool) {
 
 var escapeElement = strings.NewReplacer(`\`, `\\`, `"`, `\"`)
 
-// asArray returns lib/pq's text for a slice, or driver.ErrSkip. The drivers agree on one whose elements are all plain.
+// asArray returns lib/pq's text for a slice. It returns driver.ErrSkip to leave the value to pgx: if it is not a flat
+// slice of values that lib/pq can send, or if the drivers agree on every element (see isPlain).
 func asArray(slice reflect.Value) (string, error) {
 	if slice.Kind() != reflect.Slice {
 		return "", driver.ErrSkip

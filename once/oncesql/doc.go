@@ -1,8 +1,8 @@
 // Package oncesql connects once to database/sql, and so to GORM, sqlx, ent and sqlc. It works with pgx's driver and
 // with lib/pq.
 //
-// The library still needs a pgx pool on the same database for its own statements. Package once describes the
-// connections that it opens besides, under "Connections".
+// The library still needs a pgx pool on the same database for its own statements. It also opens connections outside
+// that pool; see "Connections" in package once.
 //
 // # Enqueueing in your transaction
 //
@@ -28,11 +28,11 @@
 //	drv := EntDriver(tx) // ent; copy examples/databasesql/ent.go
 //
 // The library ends the transaction, because your changes must commit with the result. Calling Commit or Rollback, or
-// leaving rows open, makes it fail. For the same reason, GORM's Transaction works but its Begin does not.
+// leaving rows open, makes the transaction fail. For the same reason, GORM's Transaction works but its Begin does not.
 //
 // The transaction has already begun as READ COMMITTED, so a nested one is a savepoint and takes no options. Lock rows
 // with FOR UPDATE instead of asking for another isolation level. GORM cannot roll a savepoint back after its context
-// has ended, so return that error.
+// has ended, so if a nested Transaction returns its context's error, return that error instead of going on.
 //
 // # Differences from your own pool
 //

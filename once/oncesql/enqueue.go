@@ -14,7 +14,7 @@ import (
 	"once/internal/store"
 )
 
-// Tx is a *sql.Tx, or a library's transaction that wraps one. A *sql.DB is not a Tx.
+// Tx is a *sql.Tx, or an ORM's transaction that wraps one. A *sql.DB is not a Tx.
 type Tx interface {
 	ExecContext(ctx context.Context, query string, args ...any) (sql.Result, error)
 	QueryContext(ctx context.Context, query string, args ...any) (*sql.Rows, error)
@@ -74,7 +74,7 @@ func portable(args []any) []any {
 // callerRows implements the methods of pgx.Rows that pgx's ForEachRow and RowToStructByName use.
 type callerRows struct {
 	pgx.Rows           // nil
-	rows     *sql.Rows // nil after err
+	rows     *sql.Rows // nil if err is set
 	err      error
 }
 

@@ -34,7 +34,8 @@ func Lend(ctx context.Context, tx pgx.Tx, fn func(tx *sql.Tx) error) error {
 	return err
 }
 
-// abort rolls tx back, unless a COMMIT statement has ended it, which RunTx must be able to see.
+// abort rolls tx back, unless the borrower has already ended it with a statement such as COMMIT. In that case tx is
+// left as it is, so that RunTx can detect what has happened.
 func abort(ctx context.Context, tx pgx.Tx) {
 	const idle = 'I'
 	if tx.Conn().PgConn().TxStatus() != idle {
@@ -42,7 +43,8 @@ func abort(ctx context.Context, tx pgx.Tx) {
 	}
 }
 
-// lend is Lend, but only reports whether fn has misused tx.
+// lend is like Lend, but does not roll tx back. It reports whether fn has misused tx, and leaves the rollback to its
+// caller.
 func lend(ctx context.Context, tx pgx.Tx, fn func(tx *sql.Tx) error) (misuse bool, err error) {
 	c := &conn{tx: tx, mode: tx.Conn().Config().DefaultQueryExecMode, params: map[string][]uint32{}}
 	if c.mode == pgx.QueryExecModeExec || c.mode == pgx.QueryExecModeSimpleProtocol {
@@ -65,7 +67,8 @@ func lend(ctx context.Context, tx pgx.Tx, fn func(tx *sql.Tx) error) (misuse boo
 	return false, fn(lent)
 }
 
-// conn is a database/sql connection, and its only transaction, on top of a pgx.Tx.
+// conn is a database/sql connection, and its only transaction, on top of a pgx.Tx. It works only during the loan, which
+// lasts until Lend's function returns or its context is done.
 type conn struct {
 	ctx    context.Context // done when the loan ends
 	cancel context.CancelFunc
@@ -78,8 +81,8 @@ type conn struct {
 	params map[string][]uint32 // the types of each statement's parameters
 }
 
-// end ends the loan, and returns why tx must not commit. Nothing uses tx afterwards. It does not wait for database/sql,
-// whose Rollback can block on rows that are left open.
+// end ends the loan, and returns an error if tx was misused and must not commit. Nothing uses tx afterwards. It does
+// not wait for database/sql, whose Rollback can block on rows that are left open.
 func (c *conn) end() error {
 	running := !c.mu.TryLock()
 	if running {

@@ -45,7 +45,8 @@ func Handler(
 ) func(http.ResponseWriter, *http.Request, pgx.Tx, once.Key) {
 	return func(w http.ResponseWriter, r *http.Request, tx pgx.Tx, key once.Key) {
 		if _, err := lend(r.Context(), tx, func(tx *sql.Tx) error { next(w, r, tx, key); return nil }); err != nil {
-			// A handler cannot return err. This keeps the middleware from storing or sending a successful response.
+			// An HTTP handler cannot return an error. Rolling back keeps the middleware from storing or sending a
+			// successful response.
 			abort(context.WithoutCancel(r.Context()), tx)
 			slog.WarnContext(r.Context(), "transaction rolled back", "error", err)
 		}

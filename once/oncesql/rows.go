@@ -17,15 +17,15 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 )
 
-// binaryFormats has the types that pgx's database/sql driver decodes. It returns JSON and XML as bytes, and every
-// other type as PostgreSQL's text.
+// binaryFormats has the types that pgx's database/sql driver decodes. That driver returns JSON and XML as bytes, and
+// every other type as PostgreSQL's text.
 var binaryFormats = pgx.QueryResultFormatsByOID{
 	pgtype.BoolOID: 1, pgtype.ByteaOID: 1, pgtype.Float4OID: 1, pgtype.Float8OID: 1,
 	pgtype.Int2OID: 1, pgtype.Int4OID: 1, pgtype.Int8OID: 1, pgtype.OIDOID: 1, pgtype.CIDOID: 1, pgtype.XIDOID: 1,
 	pgtype.DateOID: 1, pgtype.TimestampOID: 1, pgtype.TimestamptzOID: 1,
 }
 
-// scanTypes has the types that the same driver reports for columns. The default is string.
+// scanTypes has the Go types that pgx's database/sql driver reports for columns. The default is string.
 var scanTypes = map[uint32]any{
 	pgtype.BoolOID: false, pgtype.ByteaOID: []byte{},
 	pgtype.Float4OID: float32(0), pgtype.Float8OID: 0.0, pgtype.NumericOID: 0.0,
@@ -43,7 +43,7 @@ type rows struct {
 	typeNames []string
 }
 
-// query requires c.mu.
+// query runs a statement and reads its first row. The caller must hold c.mu.
 func (c *conn) query(ctx context.Context, query string, args []driver.NamedValue) (driver.Rows, error) {
 	r := &rows{conn: c}
 	ctx, r.release = c.bound(ctx)
@@ -104,7 +104,7 @@ func (r *rows) Close() error {
 	return r.close()
 }
 
-// close requires conn.mu.
+// close is Close for a caller that holds conn.mu.
 func (r *rows) close() error {
 	r.rows.Close()
 	r.release()
