@@ -21,15 +21,16 @@
 // A database restore can erase a request, and the client's retry then runs it again. Derive the IDs of new objects from
 // the key that the handler is given, so that the second run creates the same ones.
 //
-// By default, a key runs again after 24 hours, and a derived ID would then collide. A TTL of [Forever] prevents that
-// by keeping the response. [Options.BindKeys] keeps only a link to the object, and responds with 409.
+// By default, a stored response expires after 24 hours. A request with the same key then runs again, and derives the ID
+// of an object that already exists. There are two ways to prevent that. A TTL of [Forever] keeps replaying the
+// response. [Options.BindKeys] keeps only a link to the object, and answers the late request with 409.
 //
 // # What is stored
 //
 // Requests are stored as operations; the package has no tables of its own. Call PurgeExpired in package onceadmin
 // from time to time to delete the expired ones.
 //
-// By default, a request's query and body are stored only as a fingerprint. That is a plain SHA-256, against which
-// someone who can read it can test guesses. The scope, method, path and key are stored as they are. So is the
-// response, because it has to be replayed.
+// By default, a request's query and body are stored only as a fingerprint. The fingerprint is a plain SHA-256, so
+// someone who can read it can check a guess at the body. The scope, method, path and key are stored as they are. So is
+// the response, because it has to be replayed.
 package oncehttp

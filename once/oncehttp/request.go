@@ -50,8 +50,10 @@ func NewRequest(r *http.Request, scope, key string, body []byte) Request {
 	return Request{Identity: Identity{Scope: scope, Endpoint: endpoint, Key: key}, Query: r.URL.RawQuery, Body: body}
 }
 
-// canonical returns the same bytes for equivalent requests: the canonical body if that is a JSON object and there is
-// no query, and otherwise a JSON string with a hash of both. Stored fingerprints depend on it, so it must not change.
+// canonical returns the same bytes for equivalent requests. If the body is a JSON object and there is no query, it
+// returns the body in canonical form. Otherwise it returns a JSON string with a hash of the query and the body.
+//
+// Stored fingerprints are hashes of these bytes. If the format changed, a retry would no longer match its original.
 func (r Request) canonical() json.RawMessage {
 	query, body := r.Query, r.Body
 	if values, err := url.ParseQuery(query); err == nil { // after an error, values lacks some parameters

@@ -33,7 +33,7 @@ type Options struct {
 	// if its response has status 201 or 202 and a Location.
 	BindKeys bool
 	// StoreBody also stores the body, in plain text, if it is a JSON object and the request has no query. Hash or leave
-	// out passwords first. Changing it does not affect which requests are duplicates.
+	// out passwords first. Changing this option does not affect which requests are duplicates.
 	StoreBody bool
 }
 
@@ -54,7 +54,8 @@ func NewStore(client *once.Client, opts *Options) *Store {
 func NewCustomStore(backend Backend) *Store { return &Store{backend: backend} }
 
 // A Handler performs a request in tx. It should derive the IDs of new objects from key.
-// The Store ends the transaction: tx.Commit returns an error, and success after tx.Rollback fails the request.
+// The Store ends the transaction: tx.Commit returns an error. If the handler calls tx.Rollback and then reports
+// success, the request fails.
 type Handler func(ctx context.Context, tx pgx.Tx, key once.Key) (Response, error)
 
 var (
@@ -115,7 +116,7 @@ func (s *Store) entry(r Request) Entry {
 type Backend interface {
 	// Run calls handler in a transaction and stores its response, or replays the one stored for e.Identity.
 	// A status of 400 or above rolls the transaction back. So does an error, which Run returns, storing nothing.
-	// If Run can do neither, it returns an [*Error].
+	// If Run can neither call handler nor replay a response, it returns an [*Error].
 	Run(ctx context.Context, e Entry, handler Handler) (Result, error)
 }
 
@@ -135,7 +136,8 @@ type operations struct {
 	opts   Options
 }
 
-// params stores only the body, or null.
+// params is an Entry as an operation's parameters. Its JSON is only the request's body, or null without
+// Options.StoreBody.
 type params Entry
 
 func (p params) MarshalJSON() ([]byte, error) { return p.body.MarshalJSON() }
