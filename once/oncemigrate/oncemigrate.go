@@ -57,7 +57,8 @@ import (
 // Files holds the migrations, named "NNN_description.up.sql" and applied in that order. golang-migrate and goose can
 // read them as they are. Their table names are unqualified, so set search_path to choose a schema.
 //
-// The first has the number 10, because it replaces the ten migrations of version 0.3.0. Skip it if you have those.
+// The first file has the number 10, because it replaces the ten migrations of version 0.3.0. Skip it if your database
+// already has those ten.
 //
 //go:embed *.sql
 var Files embed.FS
@@ -72,9 +73,9 @@ var ErrBeforeBaseline = errors.New("the tables are from a version of once before
 
 const baseline = "010_baseline.up.sql"
 
-// Up applies the migrations that are missing from a schema, which it creates if necessary. An empty schema means
-// the first in search_path. Up runs in one transaction, so it is safe to interrupt, repeat and run concurrently.
-// It stores the checksum of each migration, and returns [ErrIncompatible] if an applied one has changed. It returns
+// Up applies the migrations that are missing from a schema, which it creates if necessary. If schema is "", Up uses the
+// first schema in search_path. Up runs in one transaction, so it is safe to interrupt, repeat and run concurrently. It
+// stores the checksum of each migration, and returns [ErrIncompatible] if an applied one has changed. It returns
 // [ErrBeforeBaseline] if the tables are from a version before 0.3.0.
 //
 // If nothing is missing, Up needs only USAGE on the schema and SELECT on its table once_migrations.
@@ -132,8 +133,9 @@ func up(ctx context.Context, tx pgx.Tx, schema string) error {
 	return nil
 }
 
-// adoptBaseline records the baseline as applied if the schema has the ten migrations that it replaces. It also clears
-// their checksums, so that the Up of a version that has them returns ErrIncompatible.
+// adoptBaseline records the baseline as applied if the schema has the ten migrations that it replaces. It also
+// overwrites the checksums of those ten. If version 0.3.0 is started again, its Up then returns ErrIncompatible instead
+// of accepting the upgraded tables.
 func adoptBaseline(ctx context.Context, tx pgx.Tx) error {
 	var applied []string
 	if err := tx.QueryRow(ctx, `SELECT array_agg(name) FROM once_migrations`).Scan(&applied); err != nil {
@@ -156,7 +158,8 @@ func adoptBaseline(ctx context.Context, tx pgx.Tx) error {
 	return err
 }
 
-// createUnless runs create unless query finds a row. IF NOT EXISTS would need the right to create in either case.
+// createUnless runs create unless query finds a row. IF NOT EXISTS would need the right to create even if the object
+// exists.
 func createUnless(ctx context.Context, tx pgx.Tx, create, query string, args ...any) error {
 	found, err := tx.Exec(ctx, query, args...)
 	if err != nil {
@@ -192,7 +195,8 @@ func apply(ctx context.Context, tx pgx.Tx, name string) error {
 		return fmt.Errorf("checking %s: %w", name, ErrIncompatible)
 	}
 
-	// DDL that waits for a table lock blocks every later statement on that table, including lease renewals.
+	// DDL that waits for a table lock blocks every later statement on that table, including lease renewals. So the
+	// migration gives up quickly, and Up tries again.
 	if _, err := tx.Exec(ctx, "SET LOCAL lock_timeout = '500ms';\n"+sql); err != nil {
 		return fmt.Errorf("applying %s: %w", name, err)
 	}
