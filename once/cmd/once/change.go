@@ -81,7 +81,7 @@ func (c *cli) validateResolution() error {
 }
 
 // change applies a command and records the action in one transaction. apply returns a description of the effect.
-// The commands refuse an operation that has changed since it was read, so it needs no lock.
+// The commands refuse an operation that has changed since it was read, so change does not lock the operation.
 func (c *cli) change(ctx context.Context, apply func(onceadmin.Commands, once.Operation) (string, error)) error {
 	op, err := c.queries.Get(ctx, c.key)
 	if err != nil {

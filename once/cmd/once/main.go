@@ -83,7 +83,7 @@ var (
 type cli struct {
 	databaseURL, schema string
 	json                bool
-	consent             string // a token
+	consent             string // the consent token that "once show" prints
 	key                 once.Key
 	filter              onceadmin.Filter
 	action              onceadmin.Action // its Name is the command's
@@ -153,7 +153,7 @@ func (c *cli) parse(args []string) (cmd command, err error) {
 		}
 		return cmd, err
 	}
-	if strings.HasPrefix(c.consent, "-") || keyPattern.MatchString(c.consent) { // it has taken the next argument
+	if strings.HasPrefix(c.consent, "-") || keyPattern.MatchString(c.consent) { // a flag or a key, not a token
 		return cmd, errors.New(`--consent needs the consent_token that "once show" prints`)
 	}
 	if len(words) == 0 || commands[words[0]].run == nil {
@@ -208,7 +208,7 @@ func userName() string {
 }
 
 // isAmbiguous reports whether pgx could take part of a password in address for a host, port, database or parameter
-// name, which errors quote.
+// name. Errors quote those parts of an address, so they would reveal the password.
 func isAmbiguous(address string) bool {
 	scheme, rest, _ := strings.Cut(address, "://")
 	if scheme != "postgres" && scheme != "postgresql" {

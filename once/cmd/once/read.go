@@ -17,7 +17,8 @@ import (
 	"once/onceadmin"
 )
 
-// completeKey replaces c.key, if the command has one, with the only key that starts with it.
+// completeKey expands c.key, which may be a prefix, to the full key of the only operation that matches. It does nothing
+// for a command that takes no key.
 func (c *cli) completeKey(ctx context.Context) error {
 	if c.key == "" {
 		return nil
@@ -99,7 +100,7 @@ func (c *cli) show(ctx context.Context) error {
 		return err
 	}
 	described, fields := describe(op)
-	if v := onceadmin.Available(op, now).Abandon; v.AcceptsConsent { // as it does whenever Retry does
+	if v := onceadmin.Available(op, now).Abandon; v.AcceptsConsent { // also true if Retry accepts consent
 		described["consent_token"], fields = v.ConsentToken, append(fields, []any{"consent_token", v.ConsentToken})
 	}
 	timeline, rows := []object{}, table{{"TIME", "EVENT", "FENCE", "SOURCE", "OWNER", "DETAIL"}}
@@ -139,7 +140,8 @@ func detailText(detail json.RawMessage) string {
 	return string(detail)
 }
 
-// describe returns all of an operation's fields for JSON, and those that are set as rows.
+// describe returns an operation's fields in two forms: all of them for JSON output, and only those that are set for a
+// table.
 func describe(op once.Operation) (all object, set table) {
 	all = object{}
 	for _, field := range []struct {
