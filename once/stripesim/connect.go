@@ -5,7 +5,8 @@ import (
 	"strings"
 )
 
-// connectedSeparator joins a platform's name and a connected account's ID in that account's name. No API key has it.
+// connectedSeparator separates the two parts of a connected account's name: its platform's name and its own ID. No API
+// key contains the separator.
 const connectedSeparator = "."
 
 // actingAccount returns the name of the account that a request acts on: the connected account in its Stripe-Account

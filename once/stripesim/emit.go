@@ -11,7 +11,8 @@ import (
 	"sync"
 )
 
-// payload is an object from [Sim.Emit]. In an event, its ID is internal, so that each event keeps its own version.
+// payload is an object from [Sim.Emit]. The copy in an event is stored under an internal ID instead of the object's, so
+// that each event keeps its own version.
 type payload struct {
 	ID      string          `json:"id"`
 	Created int64           `json:"created"`
@@ -30,7 +31,7 @@ func (p *payload) wire() any        { return p.JSON }
 // 30 days, and DeliverWebhooks sends it.
 //
 // The API also serves the object as it was last emitted: by its ID, and in a list that filters by customer and status.
-// It never replaces an object that the simulator has created, and is not in the lists of such objects.
+// An emitted object never replaces an object that the simulator has created, and is not in the lists of such objects.
 func (s *Sim) Emit(eventType string, object any) (eventID string) {
 	s.t.Helper()
 	if s.emitPauses.Load() > 0 {
@@ -143,8 +144,8 @@ func (s *Sim) ReverseEvents() {
 }
 
 // RepeatEvents sends each event that DeliverWebhooks has delivered to the same handler again, followed by a second
-// event with the same type and object. That one has a new ID and the current time, and the API lists it too.
-// It does not change the state that the API serves. A response other than a 2xx is an error.
+// event with the same type and object. The second event has a new ID and the current time, and the API lists it too.
+// RepeatEvents does not change the state that the API serves. A response other than a 2xx is an error.
 func (s *Sim) RepeatEvents() error {
 	s.t.Helper()
 	s.mu.Lock()

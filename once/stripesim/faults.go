@@ -272,8 +272,8 @@ type lateRequest struct {
 	due  time.Time
 }
 
-// completeLateRequests executes the late requests that are due, in order of arrival. Their responses are discarded,
-// so one that its object's state no longer allows has no effect.
+// completeLateRequests executes the late requests that are due, in order of arrival. Their responses are discarded. If
+// an object's state no longer allows a request, that request silently has no effect.
 func (c *call) completeLateRequests() {
 	var waiting []lateRequest
 	for _, late := range c.acct.late {

@@ -265,7 +265,7 @@ func (r *reader) set(name string, limit int, field **string) {
 // white space, and a domain without a dot or with an empty label.
 var emailAddress = regexp.MustCompile(`^\S+@[^\s@.]+(\.[^\s@.]+)+$`)
 
-// setEmail is set for an email address. An empty value clears the field.
+// setEmail is like set, but refuses an invalid email address. An empty value clears the field.
 func (r *reader) setEmail(name string, limit int, field **string) {
 	r.set(name, limit, field)
 	if email := r.str(name); email != "" && !emailAddress.MatchString(email) {
