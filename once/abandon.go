@@ -38,11 +38,12 @@ func (op *Op) neverDue() bool { return op.CancelRequested && op.Age() < 0 }
 //
 // Suppose that a handler sends a warning, snoozes for a week, and then closes the account in OnCommit. An operator
 // abandons the operation during that week. The next run gets the warning's result from the checkpoint, and may return
-// success. Without the stored count, abandonedSuccess would take OnCommit for the record of the warning, and let it
-// close the account.
+// success. Without the stored count, abandonedSuccess would assume that the OnCommit changes only record the warning,
+// and would let them close the account.
 func (op *Op) notePause(cause error) {
-	// A provider's reference is a sign of an effect even without a step. The exception is an unfinished adapter, which
-	// sets the reference early and decides for itself what has happened.
+	// A provider's reference (Operation.ProviderRef) is a sign of an effect even without a step. That does not hold
+	// while an adapter is responsible for Abandon (op.accepted). Such an adapter may set the reference before the
+	// effect happens, and decides for itself what has happened.
 	hasReference := !op.accepted && cmp.Or(op.providerRef, op.ProviderRef) != ""
 	if _, chosen := errors.AsType[decision](cause); chosen && (len(op.steps) > 0 || hasReference) {
 		op.store(pausedAfterName, len(op.steps))
@@ -65,8 +66,10 @@ func (op *Op) abandonedSuccess() error {
 	if err := op.load(pausedAfterName, &pausedAfter); err != nil {
 		return err
 	}
-	// Attempts counts the runs that called the provider, plus every expired lease. A run whose lease expired can have
-	// sent a step only if it left a checkpoint, because a step is recorded before it is sent.
+	// Work out whether an earlier run may have sent a request. Attempts counts the runs that called the provider, plus
+	// every expired lease. So if Attempts exceeds the number of expired leases, some run has called the provider. A run
+	// whose lease expired can have sent a step only if it left a checkpoint, because a step is recorded before it is
+	// sent.
 	expired := op.Expirations
 	earlierRunSent := op.Attempts > expired || expired > 0 && op.Checkpoint != nil
 	switch {

@@ -100,9 +100,11 @@ func (a Adapter) RecordStep() (isNew bool, _ error) {
 	return true, nil
 }
 
-// AcceptAbandon declares that the whole handler follows a protocol of its own, so adapters record no steps for it. The
-// handler must keep its runs from repeating an effect. If CancelRequested is set, it must cause no effect, and succeed
-// only if the effect has already happened.
+// AcceptAbandon declares that the handler carries out an operator's Abandon itself. If CancelRequested is set, the
+// handler must cause no effect, and succeed only if the effect has already happened.
+//
+// [Adapter.RunStep] then applies none of the rules for steps, and records no step. The handler needs a protocol of its
+// own that keeps a later run from repeating an effect.
 func (a Adapter) AcceptAbandon() { a.op.accepted, a.op.ownProtocol = true, true }
 
 // LookupFailed returns the error for a step that could not ask its provider whether the effect has happened. Normally

@@ -90,8 +90,8 @@ func (k Kind[P, R]) Result(op Operation) (result R, err error) {
 // An operator can abandon an operation to call it off. The handler then runs again, but its steps only ask the provider
 // what has already happened. The operation usually ends in one of these ways:
 //
-//   - If no request has taken effect, or still can, the operation is canceled. The OnFailure changes run instead of the
-//     OnCommit changes, even if the handler returns no error.
+//   - If no request has taken effect, and none can take effect later, the operation is canceled. The OnFailure changes
+//     run instead of the OnCommit changes, even if the handler returns no error.
 //   - If every step has already had its effect, the operator was too late. The operation succeeds.
 //   - If a step has had its effect and the handler has more to do, the operation becomes stuck. A handler that snoozed
 //     or became stuck after its last step counts as having more to do.

@@ -55,8 +55,11 @@ const runAgainSQL = `
 		RETURNING op_key, fence
 	)` + recordConsent
 
-// unchanged selects the operation $1 if it is as the caller has read it, and no other transaction has locked it.
-// IS TRUE hides the partial indexes, which the planner would scan if it believed them to be empty.
+// unchanged is a WHERE condition that matches the operation with the key $1. It matches nothing if another transaction
+// has locked the row, or if the row no longer has the values that the caller has read ($2 to $4).
+//
+// IS TRUE hides the condition on state from PostgreSQL's planner. If the planner believed a partial index for that
+// state to be empty, it would scan that whole index instead of looking up the key.
 const unchanged = `op_key = (SELECT op_key FROM /* schema */operations WHERE op_key = $1 FOR NO KEY UPDATE SKIP LOCKED)
 			AND (fence = $2 AND state = $3 AND cancel_requested = $4) IS TRUE`
 

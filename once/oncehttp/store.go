@@ -49,8 +49,9 @@ func NewStore(client *once.Client, opts *Options) *Store {
 	return &Store{backend: newOperations(client, *opts), storeBody: opts.StoreBody}
 }
 
-// NewCustomStore returns a Store that keeps its keys elsewhere. Unless they commit together with the handler's
-// changes, a crash can repeat a request.
+// NewCustomStore returns a Store that keeps idempotency keys and their responses in backend, instead of in the
+// library's operations. The backend should commit them together with the handler's changes. Otherwise a crash can leave
+// the changes without their key, and a retry of the request repeats them.
 func NewCustomStore(backend Backend) *Store { return &Store{backend: backend} }
 
 // A Handler performs a request in tx. It should derive the IDs of new objects from key.

@@ -89,9 +89,12 @@ func (q Queue) DeliverTx(ctx context.Context, tx pgx.Tx, deliveries []once.Deliv
 			opts.Priority = priorityRecovery
 		}
 
-		// The operation may have an earlier job that no worker has claimed. If the queue's oldest job is about as old
-		// or older, the earlier job is probably still queued, and a second job would only add load. This does not apply
-		// to a recovery job, which skips the backlog: if it has not run by now, it is presumed lost.
+		// If d.Unclaimed is set, the operation got a job that long ago, and no worker has claimed the operation since.
+		// That job is either lost or still queued. If the queue's oldest job has waited nearly as long, or longer, the
+		// operation's job is probably still in the backlog, and a second job would only add load.
+		//
+		// A job that recovers an expired lease (d.Recovery) skips the backlog. If such a job has not run by now, it is
+		// presumed lost and is always replaced.
 		if !d.Recovery && d.Unclaimed > 0 {
 			if _, ok := latency[opts.Queue]; !ok {
 				if latency[opts.Queue], err = q.latency(ctx, tx, opts.Queue); err != nil {

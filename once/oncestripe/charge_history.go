@@ -8,9 +8,11 @@ import (
 
 // History is what a caller knows of a payment's other attempts, for [Requests.Charge]. Every field is optional.
 type History struct {
-	// Generation is ChargeDetails.NextGeneration of the previous attempt. It saves requests, and skips a PaymentIntent
-	// that was found to be fully refunded or disputed. Any other nonzero value can skip a paid PaymentIntent, and so
-	// charge twice.
+	// Generation says where in the payment's sequence of PaymentIntents this attempt begins. Pass zero, or the previous
+	// attempt's ChargeDetails.NextGeneration. Any other value can skip a paid PaymentIntent, and so charge twice.
+	//
+	// With NextGeneration, the attempt needs fewer requests, and skips a PaymentIntent that was found to be fully
+	// refunded or disputed.
 	Generation int
 	// SingleAttempt means that no other card will be tried, so any failed PaymentIntent of the payment means that this
 	// attempt has failed.

@@ -63,9 +63,11 @@ func (cr *creation) checkListed(object Object) error {
 			"correct the object or the call's ListBy, and retry to go on with this object", object.ID, problem)}
 }
 
-// field returns a string, number or boolean of the object as text, for comparison with a request's parameter. name is
-// in form notation, such as "a[b]". ok is false if the object has no such field, which is normal: Stripe does not
-// return every parameter under its own name.
+// field returns a string, number or boolean of the object as text, for comparison with a request's parameter. A null
+// counts as "". name is in form notation, such as "a[b]".
+//
+// ok is false if the field is an object or an array, or is missing. A missing field is normal: Stripe does not return
+// every parameter under its own name.
 func (o Object) field(name string) (text string, ok bool) {
 	var value any
 	decoder := json.NewDecoder(bytes.NewReader(o.JSON))

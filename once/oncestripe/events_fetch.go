@@ -24,8 +24,8 @@ import (
 // interrupted fetch keeps its progress.
 
 const (
-	// fetchInterval is the time between fetches. It costs 2,160 requests in 30 days, for which Stripe allows an account
-	// at least 10,000 reads (https://docs.stripe.com/rate-limits).
+	// fetchInterval is the time between fetches. At one request each, they make 2,160 requests in 30 days. Stripe
+	// allows an account at least 10,000 reads in that time (https://docs.stripe.com/rate-limits).
 	fetchInterval = 20 * time.Minute
 
 	eventOverlap  = 10 * time.Minute // how far cursors stay behind, for clock skew and events that are listed late
@@ -200,8 +200,8 @@ func (f fetchRun) commit(ctx context.Context, batch []event, until int64) error 
 				if c.eventType != e.Type || e.Created.Before(c.readTo) {
 					continue
 				}
-				// A held cursor may have an earlier event about the same object still ahead of it, so the work is dated
-				// no later than that cursor.
+				// This fetch skips the events of held cursors, which may include an earlier event about the same
+				// object. The work's RunAt must therefore be no later than any held cursor of the route.
 				if err := f.recordEvent(ctx, tx, c.route, e, earliest(f.held, c.route.Name, e.Created)); err != nil {
 					return fmt.Errorf("recording %s: %w", e.ID, err)
 				}

@@ -29,8 +29,11 @@ const (
 	requestSubjectType = "stripe_sync"   // the Operation.SubjectType of a requested sync
 )
 
-// record is the parameters of an operation that the intake stores for its own use. [record.variant] says what it stands
-// for. Its JSON is stored, and its identity determines its key, so neither may change.
+// record holds the parameters of one of the intake's own operations: an event's record, a requested sync or a report.
+// [record.variant] says which.
+//
+// Do not change the JSON names, because other releases read the stored rows. Do not change [record.identity] either:
+// existing records would no longer be found by their keys.
 type record struct {
 	Route string `json:"route"`
 
@@ -201,8 +204,8 @@ func (r record) stuck(reason once.Reason, format string, args ...any) *once.Stuc
 //   - An operator has ended the record of another event about the same object, and may have done the work by hand.
 //     Enqueuing the operation could repeat the effect.
 //
-// If an operator has just retried rec, the argument retried is the reason for which rec was stuck. A retry after
-// ReasonConflictingEvent overrules the second case.
+// If an operator has just retried rec, the argument retried is the reason for which rec was stuck. If that reason is
+// ReasonConflictingEvent, the operator has seen a conflict and still wants the work, so the second check is skipped.
 func (ev *Events) enqueueWork(
 	ctx context.Context, tx pgx.Tx, rec record, w work, runAt time.Time, retried once.Reason,
 ) error {
@@ -252,8 +255,8 @@ func (ev *Events) enqueueWork(
 	return results[0].Err
 }
 
-// conflicts reports whether params differ from an operation's stored parameters. A field that only one side has does
-// not count, because it only shows that a release has added or removed the field.
+// conflicts reports whether params differ from an operation's stored parameters. A top-level field that only one side
+// has does not count, because a release may have added or removed the field. Nested objects must match exactly.
 func conflicts(stored, params json.RawMessage) bool {
 	var a, b map[string]json.RawMessage
 	if json.Unmarshal(stored, &a) != nil || json.Unmarshal(params, &b) != nil {

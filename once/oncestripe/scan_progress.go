@@ -62,8 +62,8 @@ func (s scanner) await(ctx context.Context, g goal) error {
 func (s scanner) reach(ctx, limit context.Context, g goal) error {
 	state, err := s.load(ctx)
 	if err == nil && !state.InUse {
-		// Store the scope's row even if g is already met. The row tells attempt.awaitOtherCustomers, in every process,
-		// that this account uses the scan.
+		// This is the account's first use of the scan, so store the scan's row even if there is nothing to read. The
+		// row tells attempt.awaitOtherCustomers, in every process, that this account uses the scan.
 		err = s.save(ctx, state.Version, state, nil)
 	}
 	for err == nil && !g.isMet(state) {

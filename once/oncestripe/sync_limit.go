@@ -31,8 +31,8 @@ func (ev *Events) admitRead(ctx context.Context, op *once.Op, rec record, now ti
 	case visitorRequest:
 		limiter = &ev.visitorReads
 	}
-	// If slow reads could take every worker, no run would get here to be turned away, and everything else would wait
-	// behind the backlog.
+	// Each limiter gets at most a quarter of the workers, but at least one. Otherwise a backlog of slow reads could
+	// occupy every worker, and all other operations would wait behind it.
 	perSecond := ev.client.config.SyncRate
 	atOnce := max(min(perSecond/2, ev.ops.Config().Concurrency/4), 1)
 	if delay := limiter.acquire(now, perSecond, atOnce); delay > 0 {

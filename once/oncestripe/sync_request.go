@@ -67,8 +67,10 @@ const firstClaimName = "oncestripe:first_claim"
 //
 // Only a read that began after the request's first claim can serve it. The time of the insert would be too early: an
 // event's read could begin while the caller's transaction is still open, miss the customer that the transaction is
-// storing, and yet count as the requested read. If a crash loses the time, the next claim's takes its place, which can
-// only cost a read.
+// storing, and yet count as the requested read.
+//
+// The checkpoint keeps the time of the first claim. If a crash loses that time, the next run uses the time of its own
+// claim. At worst, that causes an extra read.
 func (ev *Events) runRequest(ctx context.Context, op *once.Op, rec record) error {
 	handler := ev.syncHandler(rec.Route)
 	if handler == nil {
@@ -88,8 +90,8 @@ func (ev *Events) runRequest(ctx context.Context, op *once.Op, rec record) error
 // signed-in account, not from the URL.
 //
 // It returns nil once a read that began after the call has committed. It returns an error if ctx is done first, in
-// which case the read goes on in the background, or if the read fails. It also refuses what [Events.RequestSyncTx]
-// does.
+// which case the read goes on in the background, or if the read fails. It also returns an error if there is no such
+// route, or the subject is empty or invalid.
 //
 // A visitor can reload a page at will, so repeated requests for a subject are spaced: the second in an hour comes at
 // least half a second after the first, and each further gap is four times as long, up to ten minutes. Calls in between
@@ -122,7 +124,7 @@ const (
 	minVisitorGap    = 500 * time.Millisecond // between a subject's first and second request in an hour
 	maxVisitorGap    = 10 * time.Minute
 	maxVisitorErrors = 3               // runs that fail, or are paced after a failure, before a request is canceled
-	maxVisitorAge    = 5 * time.Minute // likewise; far below the 30 minutes after which it would need attention
+	maxVisitorAge    = 5 * time.Minute // an older request is canceled, well before it would need attention
 )
 
 // enqueueVisitorRequest returns the key of a request for rec's subject that has not been claimed yet, and the
@@ -215,7 +217,8 @@ func (ev *Events) runDetached(ctx context.Context, key once.Key) (once.Operation
 // runVisitorRequest is runRequest for a request that must never need attention, because a visitor could then page an
 // operator by reloading a page. It must therefore neither become stuck nor stay unfinished until its deadline.
 func (ev *Events) runVisitorRequest(ctx context.Context, op *once.Op, rec record) error {
-	// A 0.4.0 worker counts an error each time that it leaves the request to a newer one.
+	// A 0.4.0 worker cannot run a request. It snoozes the request as ReasonUnknownParams, which adds to op.Errors
+	// although no read has failed. So ignore the count if the last run ended that way.
 	keepsFailing := op.Errors+op.Expirations >= maxVisitorErrors && op.Reason != once.ReasonUnknownParams
 	if keepsFailing || op.Age() > maxVisitorAge {
 		ev.ops.Config().Logger.WarnContext(ctx, "requested sync canceled",

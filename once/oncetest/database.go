@@ -16,8 +16,9 @@ const clockSQL = `
 	CREATE FUNCTION oncetest.now() RETURNS timestamptz LANGUAGE sql STABLE
 		AS 'SELECT pg_catalog.now() + (SELECT ahead FROM oncetest.clock)'`
 
-// template makes the movable clock shadow the built-in one. The clock exists before any table does, because a column
-// default is bound to a function when it is defined.
+// template describes a database whose clock a test can move. Its search path puts the schema oncetest before
+// pg_catalog, so queries call the functions of clockSQL instead of PostgreSQL's own. clockSQL must run before the
+// migrations, because a column's default keeps calling the function that it found when the column was created.
 var template = testdb.Template{SearchPath: "public, oncetest, pg_catalog", Before: clockSQL}
 
 func (e *Env) setClock() {

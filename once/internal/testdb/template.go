@@ -18,8 +18,9 @@ import (
 // maxTemplates is how many templates a role keeps. That is enough for several versions of the library at once.
 const maxTemplates = 10
 
-// StartScansNow is for a new copy of a template. The migrations record their own time as the start of the search for
-// PaymentIntents, and this moves it to the present.
+// StartScansNow is SQL to run in a new copy of a template. Package oncestripe scans Stripe's list of PaymentIntents,
+// starting from the time at which the migrations ran. A template may be days old, so the copy's scan would look far
+// behind. This statement moves the scan's times to the present, as if the migrations had just run.
 const StartScansNow = `
 	UPDATE once_stripe_scans
 	SET read_from = read_from + extract(epoch FROM present - current_at),
