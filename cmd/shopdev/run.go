@@ -142,7 +142,7 @@ type migrateCmd struct {
 
 func (c *migrateCmd) Run(ctx context.Context, e *cli.Env) error {
 	c.MovableClock = c.Clock
-	return app.Migrate(ctx, c.MigrateConfig, e.Stdout)
+	return app.Migrate(ctx, c.MigrateConfig, e.Stdout, e.Stderr)
 }
 
 type verifyCmd struct {

@@ -3,6 +3,7 @@ package app
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"io"
@@ -35,21 +36,25 @@ type MigrateConfig struct {
 	StripeSecretKey string `env:"STRIPE_SECRET_KEY" hidden:""` // optional; only its mode matters
 }
 
-// Migrate brings the schema up to date and writes its progress to out. It is idempotent.
-func Migrate(ctx context.Context, c MigrateConfig, out io.Writer) error {
+// Migrate brings the schema up to date and writes its progress to out. It is idempotent. It waits as long as
+// necessary for locks, and meanwhile writes what blocks it to warnings, from another goroutine.
+func Migrate(ctx context.Context, c MigrateConfig, out, warnings io.Writer) error {
+	role := "migrate " + rand.Text()[:6] // lets reportLockWaits tell this run's sessions from a concurrent run's
 	deadline := time.Now().Add(c.Wait)
-	connector, err := c.newConnector(ctx, "migrate")
+	connector, err := c.newConnector(ctx, role)
 	for err != nil {
 		if time.Now().After(deadline) || backoff.Sleep(ctx, 300*time.Millisecond) != nil {
 			return err
 		}
-		connector, err = c.newConnector(ctx, "migrate")
+		connector, err = c.newConnector(ctx, role)
 	}
 	pool, err := connector.openDirect(ctx)
 	if err != nil {
 		return err
 	}
 	defer pool.Close()
+	stopReporting := reportLockWaits(ctx, pool.Config().ConnConfig, warnings)
+	defer stopReporting()
 
 	applied, err := migrations.Up(ctx, pool)
 	if code := postgres.Code(err); code == pgerrcode.InsufficientPrivilege || code == pgerrcode.InvalidSchemaName {

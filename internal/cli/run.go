@@ -26,7 +26,7 @@ func (c *workerCmd) Run(ctx context.Context, e *Env) error {
 type migrateCmd struct{ app.MigrateConfig }
 
 func (c *migrateCmd) Run(ctx context.Context, e *Env) error {
-	return app.Migrate(ctx, c.MigrateConfig, e.Stdout)
+	return app.Migrate(ctx, c.MigrateConfig, e.Stdout, e.Stderr)
 }
 
 type configCmd struct{}
