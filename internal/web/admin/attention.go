@@ -115,6 +115,11 @@ func stuckAdvice(kind string, reason once.Reason) string {
 		return "Run shop reconcile --all, which compares every payment with Stripe. Then abandon it."
 	case once.ReasonInvalidParams, once.ReasonInvalidResult:
 		return "Deploy a version that can read the operation, then retry or abandon it."
+	case once.ReasonStepSkipped:
+		if kind == payments.RefundKind {
+			return "Version 0.3.0 ran this refund during an upgrade. Find the refund in Stripe, then retry with your " +
+				"consent. That records the existing refund, and does not send another."
+		}
 	case once.ReasonTooManyFailures:
 		return "Look in the worker logs for what crashes it. Fix that, then retry or abandon it."
 	case once.ReasonAbandoned:

@@ -37,13 +37,13 @@ import (
 )
 
 // waitReasons are the declared reasons with which no operation is ever stuck. The last line has those of what the
-// shop does not use: Sync, RouteTo, a since that can change, and steps. Nor does it call Create.
+// shop does not use: Sync, RouteTo and a since that can change. Nor does it call Create.
 var waitReasons = strings.Fields(`
 	outcome_unknown unknown_params
 	requires_action processing searching provider_busy provider_unavailable
 	awaiting_capture unmatched_event endpoint_slow endpoint_failing awaiting_probe
 	mail_unavailable mail_configuration mail_refused recipient_unavailable render_failed
-	syncing conflicting_event since_too_late step_skipped unlisted_object`)
+	syncing conflicting_event since_too_late unlisted_object`)
 
 // An exit is one way out of one stuck state.
 type exit struct {
@@ -104,6 +104,7 @@ var (
 		{"invalid_params", "refund", damaged(`params = '"?"'`), "Retry", once.Succeeded, paid, five},
 		{"invalid_result", "refund", damaged(`checkpoint = '{"oncestripe:refund": 1}'`), "Abandon", once.Canceled,
 			paid, nil},
+		{"step_skipped", "refund", refundSavedByOldWorker, "Retry", once.Succeeded, paid, five},
 		{"too_many_failures", "refund", damaged(`failures = 50`), "Retry", once.Succeeded, paid, five},
 		{"abandoned", "capture, sent", abandonedCapture, "Retry", once.Succeeded, paid, nil},
 		{"abandoned", "capture, ended", abandonedCapture, "Abandon", once.Canceled, nil, nil},
@@ -348,6 +349,21 @@ func damaged(change string) reach {
 			f.Exec(`UPDATE operations SET params = $2, checkpoint = NULL WHERE op_key = $1`, op.Key, op.Params)
 		}
 	}
+}
+
+// refundSavedByOldWorker is a pending refund that a 0.3.0 worker checkpointed after the migration had run.
+func refundSavedByOldWorker(f *fixture) (once.Key, func()) {
+	order, charge := f.Place("pm_card_pendingRefund")
+	f.Succeed(charge)
+	key := f.Run(f.RequestRefund(order, "rfd_1", 500)).Key
+	f.Exec(`
+		UPDATE operations
+		SET checkpoint = checkpoint - 'oncestripe:refund' || jsonb_build_object('step:refund',
+			jsonb_build_object('done', true, 'result', jsonb_build_object('id', provider_ref)))
+		WHERE op_key = $1`, key)
+	f.Advance(time.Minute)
+	f.Run(key)
+	return f.Retry(key).Key, nil // without consent, it stays stuck
 }
 
 func anyKind(name string) once.Kind[string, string] {
