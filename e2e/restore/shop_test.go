@@ -44,7 +44,7 @@ type shop struct {
 	t                                     *testing.T
 	pool                                  *pgxpool.Pool
 	url, databaseURL, stripeURL, inboxURL string
-	dumpFile                              string
+	binary, dumpFile                      string
 	env                                   []string
 	socket                                *os.File // outlives the processes, so the address stays the same
 	process                               *exec.Cmd
@@ -62,19 +62,12 @@ func newShop(t *testing.T) *shop {
 }
 
 func newStoppedShop(t *testing.T, stripeURL string) *shop {
-	s := &shop{t: t, stripeURL: stripeURL, dumpFile: filepath.Join(t.TempDir(), "dump")}
+	s := &shop{t: t, binary: binary, stripeURL: stripeURL, dumpFile: filepath.Join(t.TempDir(), "dump")}
 	s.pool, s.databaseURL = dbtest.Open(t)
 	jar, err := cookiejar.New(nil)
 	require.NoError(t, err)
 	s.browser = &http.Client{Jar: jar, Timeout: time.Minute, Transport: &http.Transport{DisableKeepAlives: true}}
-
-	listener, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
-	require.NoError(t, err)
-	defer listener.Close()
-	s.url = "http://" + listener.Addr().String()
-	s.socket, err = listener.File()
-	require.NoError(t, err)
-	t.Cleanup(func() { s.kill(); s.socket.Close() })
+	s.listen()
 
 	var smtp string
 	s.inboxURL, smtp = simtest.Inbox(t)
@@ -86,8 +79,19 @@ func newStoppedShop(t *testing.T, stripeURL string) *shop {
 	return s
 }
 
+// listen gives the shop an address of its own.
+func (s *shop) listen() {
+	listener, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
+	require.NoError(s.t, err)
+	defer listener.Close()
+	s.url = "http://" + listener.Addr().String()
+	s.socket, err = listener.File()
+	require.NoError(s.t, err)
+	s.t.Cleanup(func() { s.kill(); s.socket.Close() })
+}
+
 func (s *shop) command(args ...string) *exec.Cmd {
-	cmd := exec.Command(binary, args...)
+	cmd := exec.Command(s.binary, args...)
 	cmd.Env = s.env
 	return cmd
 }
@@ -194,14 +198,19 @@ func (s *shop) body(resp *http.Response, err error) []byte {
 // post sends an API request and returns the ID of the object it creates.
 func (s *shop) post(key, path, body string) string {
 	s.t.Helper()
+	var created struct{ ID string }
+	require.NoError(s.t, json.Unmarshal(s.body(s.send(key, path, body)), &created))
+	return created.ID
+}
+
+// send sends an API request, which may be refused.
+func (s *shop) send(key, path, body string) (*http.Response, error) {
 	req, err := http.NewRequest(http.MethodPost, s.url+"/api/v1"+path, strings.NewReader(body))
 	require.NoError(s.t, err)
 	req.Header = http.Header{
 		"Authorization": {"Bearer " + apiKey}, "Content-Type": {"application/json"}, "Idempotency-Key": {key},
 	}
-	var created struct{ ID string }
-	require.NoError(s.t, json.Unmarshal(s.body(s.browser.Do(req)), &created))
-	return created.ID
+	return s.browser.Do(req)
 }
 
 // order orders one item for key@example.com.
