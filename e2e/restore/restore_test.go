@@ -119,6 +119,36 @@ func TestRestore_QueuedWorkIsFoundAtStripeAfterItsKeysExpired(t *testing.T) {
 	s.requireTotals(want)
 }
 
+// The runbook tells a merchant to resend an order with ?wait=, and to retry a refund's 404 with the same key.
+func TestRestore_ResentRefundFindsItsChargeAfterWaitingForTheOrder(t *testing.T) {
+	const order = `{"email":"a@example.com","name":"Ada","payment_method":"pm_card_visa",
+		"lines":[{"sku":"wall-clock","quantity":1}]}`
+	s := newShop(t)
+	s.backUp()
+	refunds := "/charges/" + s.payment(s.post("a", "/orders", order), "public_id") + "/refunds"
+	refund := s.post("r1", refunds, `{"amount":300}`)
+	s.waitIdle()
+
+	s.restore(0)
+	s.start() // no worker, so the order has no charge yet
+	s.post("a", "/orders", order)
+	resp, err := s.send("r1", refunds, `{"amount":300}`)
+	require.NoError(t, err)
+	resp.Body.Close()
+	require.Equal(t, http.StatusNotFound, resp.StatusCode)
+
+	s.start("--with-worker")
+	s.waitIdle()
+	require.Equal(t, refund, s.post("r1", refunds, `{"amount":300}`), "the 404 was not stored")
+	s.waitIdle()
+
+	s.restore(0)
+	s.start("--with-worker")
+	s.post("a", "/orders?wait=30s", order)
+	require.Equal(t, refund, s.post("r1", refunds, `{"amount":300}`))
+	s.requireTotals(totals{captured: price, refunded: 300, emails: 2})
+}
+
 func TestRestore_ReissuedOrderNumberAffectsNeitherOrder(t *testing.T) {
 	s := newShop(t)
 	s.backUp()
