@@ -1,7 +1,7 @@
 version: "2"
 
 run:
-  build-tags: [nomsgpack, slow]
+  build-tags: [nomsgpack, slow, sidebyside]
 
 linters:
   default: standard
