@@ -43,7 +43,7 @@ var waitReasons = strings.Fields(`
 	requires_action processing searching provider_busy provider_unavailable
 	awaiting_capture unmatched_event endpoint_slow endpoint_failing awaiting_probe
 	mail_unavailable mail_configuration mail_refused recipient_unavailable render_failed
-	syncing conflicting_event since_too_late unlisted_object`)
+	syncing sync_paced conflicting_event since_too_late unlisted_object`)
 
 // An exit is one way out of one stuck state.
 type exit struct {
