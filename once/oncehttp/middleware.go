@@ -15,9 +15,11 @@ import (
 
 const maxBodyBytes = 1 << 20
 
-// A TxHandler is an HTTP handler that makes its changes in tx. It should derive the IDs of new objects from key, so
-// that a retry after a database restore gets the same ones. Set Options.BindKeys, or the TTL to Forever, so that the
-// key cannot run a second time. Like a [Handler], it cannot commit tx.
+// A TxHandler is an HTTP handler that makes its changes in tx. Like a [Handler], it cannot commit tx.
+//
+// It should derive the IDs of new objects from key, so that a retry after a database restore gets the same IDs. A retry
+// after the stored response has expired would also run again, and derive the ID of an object that already exists. To
+// prevent that, set Options.BindKeys, or set Options.TTL to [Forever].
 type TxHandler func(w http.ResponseWriter, r *http.Request, tx pgx.Tx, key once.Key)
 
 // Middleware returns a handler that calls next once per Idempotency-Key, scope, method and path. scope returns the

@@ -32,7 +32,8 @@ type storedResponse struct {
 	Binary []byte `json:"body_base64,omitempty"` // replaces a body that jsonb cannot hold as text
 }
 
-type responseFields Response // without its methods
+// responseFields is Response without its methods, so that encoding it does not call MarshalJSON recursively.
+type responseFields Response
 
 // MarshalJSON encodes a text body as a string and any other in base64.
 func (r Response) MarshalJSON() ([]byte, error) {

@@ -164,7 +164,9 @@ func (o *operations) Run(ctx context.Context, e Entry, handler Handler) (Result,
 	run, err := o.kind.RunTx(ctx, o.client, params(e), opts,
 		func(ctx context.Context, tx pgx.Tx, key once.Key) (Response, error) {
 			response, err := handler(ctx, tx, key)
-			if errors.As(err, new(*once.FinalError)) { // RunTx would store it, with an empty response
+			// A handler's error must store nothing, so turn a FinalError into a plain error. RunTx would otherwise
+			// store it as the request's outcome, with an empty response, and no retry could run.
+			if errors.As(err, new(*once.FinalError)) {
 				return response, errors.New(err.Error())
 			}
 			if err == nil && response.Status >= http.StatusBadRequest {
@@ -173,7 +175,9 @@ func (o *operations) Run(ctx context.Context, e Entry, handler Handler) (Result,
 			return response, err
 		})
 
-	exists := run.Key != "" // otherwise the error is the handler's, about another operation
+	// The handler can return errors such as ErrExpired too, from an operation of its own. Such an error is about this
+	// request only if RunTx has also returned the request's stored operation.
+	exists := run.Key != ""
 	switch {
 	case errors.Is(err, once.ErrInFlight):
 		return Result{}, &Error{

@@ -133,9 +133,11 @@ func up(ctx context.Context, tx pgx.Tx, schema string) error {
 	return nil
 }
 
-// adoptBaseline records the baseline as applied if the schema has the ten migrations that it replaces. It also
-// overwrites the checksums of those ten. If version 0.3.0 is started again, its Up then returns ErrIncompatible instead
-// of accepting the upgraded tables.
+// adoptBaseline takes over a schema from version 0.3.0. Our first migration, the baseline, replaces that version's ten
+// migrations. If the schema has those ten, adoptBaseline records the baseline as applied without running it.
+//
+// It also overwrites the ten old checksums. If version 0.3.0 is started again, its Up then returns ErrIncompatible
+// instead of accepting the upgraded tables.
 func adoptBaseline(ctx context.Context, tx pgx.Tx) error {
 	var applied []string
 	if err := tx.QueryRow(ctx, `SELECT array_agg(name) FROM once_migrations`).Scan(&applied); err != nil {

@@ -35,7 +35,9 @@ func (c *conn) arguments(ctx context.Context, query string, args []driver.NamedV
 			if err != nil {
 				return nil, err
 			}
-			if len(oids) != len(args) { // pgx reports the wrong count, unless the extra arguments are pgx options
+			// If the counts differ, arguments cannot be matched to parameters, so pass the value on unchanged. Either
+			// the extra arguments are pgx's query options, or pgx will return an error for the mismatch.
+			if len(oids) != len(args) {
 				values[i] = arg.Value
 			} else if values[i], err = c.choose(ctx, arg.Value, oids[i]); err != nil {
 				return nil, fmt.Errorf("converting argument $%d, a %T: %w", i+1, arg.Value, err)
@@ -74,7 +76,9 @@ func (c *conn) choose(ctx context.Context, arg any, oid uint32) (any, error) {
 	if !ok {
 		return nil, errors.New("its Value method has failed")
 	}
-	if again, _ := asText(arg, oid); again != text { // a Value method that encrypts, for example
+	// A Value method may return something new on each call, as when it encrypts. The two drivers' encodings would then
+	// never match, so send the text without comparing them.
+	if again, _ := asText(arg, oid); again != text {
 		return text, nil
 	}
 	types := c.tx.Conn().TypeMap()
@@ -103,7 +107,9 @@ func (c *conn) choose(ctx context.Context, arg any, oid uint32) (any, error) {
 	}
 	byPgx, err := c.stored(ctx, oid, format, raw)
 	value, _ := driver.DefaultParameterConverter.ConvertValue(arg)
-	_, isFloat := value.(float64) // pgx would drop its fraction to fit an integer
+	// For an integer parameter, PostgreSQL rejects lib/pq's text "1.5", whereas pgx silently drops the fraction. So a
+	// float is sent as text even if that text is rejected, and the caller gets the error.
+	_, isFloat := value.(float64)
 	switch {
 	case err != nil:
 		return nil, err
@@ -185,8 +191,11 @@ func asText(arg any, oid uint32) (_ any, ok bool) {
 
 var escapeElement = strings.NewReplacer(`\`, `\\`, `"`, `\"`)
 
-// asArray returns lib/pq's text for a slice. It returns driver.ErrSkip to leave the value to pgx: if it is not a flat
-// slice of values that lib/pq can send, or if the drivers agree on every element (see isPlain).
+// asArray returns lib/pq's text for a slice. It returns driver.ErrSkip, meaning that pgx should encode the value, in
+// two cases:
+//
+//   - The value is not a flat slice of elements that lib/pq can send.
+//   - The drivers agree on every element (see isPlain), so there is nothing to compare.
 func asArray(slice reflect.Value) (string, error) {
 	if slice.Kind() != reflect.Slice {
 		return "", driver.ErrSkip

@@ -42,7 +42,7 @@ func RequestSync(ctx context.Context, events SyncRequester, tx Tx, route string,
 
 // callerTx implements the methods of pgx.Tx that enqueueing uses, which are those of store.DB.
 type callerTx struct {
-	pgx.Tx // nil
+	pgx.Tx // always nil; embedded only to satisfy the interface, so any other method panics
 	tx     Tx
 }
 
@@ -73,7 +73,7 @@ func portable(args []any) []any {
 
 // callerRows implements the methods of pgx.Rows that pgx's ForEachRow and RowToStructByName use.
 type callerRows struct {
-	pgx.Rows           // nil
+	pgx.Rows           // always nil; embedded only to satisfy the interface, so any other method panics
 	rows     *sql.Rows // nil if err is set
 	err      error
 }

@@ -28,14 +28,15 @@ var (
 // rolls tx back and returns an error: fn's own, if it has one.
 func Lend(ctx context.Context, tx pgx.Tx, fn func(tx *sql.Tx) error) error {
 	misuse, err := lend(ctx, tx, fn)
-	if misuse && ctx.Err() == nil { // once ctx is done, the library may have taken tx back
+	// Do not roll back once ctx is done. The library may have stopped waiting for fn, and be using tx itself.
+	if misuse && ctx.Err() == nil {
 		abort(ctx, tx)
 	}
 	return err
 }
 
-// abort rolls tx back, unless the borrower has already ended it with a statement such as COMMIT. In that case tx is
-// left as it is, so that RunTx can detect what has happened.
+// abort rolls tx back, unless the service's code has already ended the transaction with SQL such as COMMIT. In that
+// case tx is left as it is, so that RunTx can detect that the transaction was ended early.
 func abort(ctx context.Context, tx pgx.Tx) {
 	const idle = 'I'
 	if tx.Conn().PgConn().TxStatus() != idle {
@@ -48,8 +49,9 @@ func abort(ctx context.Context, tx pgx.Tx) {
 func lend(ctx context.Context, tx pgx.Tx, fn func(tx *sql.Tx) error) (misuse bool, err error) {
 	c := &conn{tx: tx, mode: tx.Conn().Config().DefaultQueryExecMode, params: map[string][]uint32{}}
 	if c.mode == pgx.QueryExecModeExec || c.mode == pgx.QueryExecModeSimpleProtocol {
-		// These modes guess a parameter's type, and would send JSON in a []byte as bytea. Asking for the type is safe
-		// behind a pooler, because a transaction keeps its server connection.
+		// These two modes guess a parameter's type from its Go value, and would send JSON in a []byte as bytea.
+		// DescribeExec asks PostgreSQL for the type first. Its two round trips are safe even behind a pooler such as
+		// PgBouncer, because a transaction stays on one server connection.
 		c.mode = pgx.QueryExecModeDescribeExec
 	}
 	c.ctx, c.cancel = context.WithCancel(ctx)
@@ -156,8 +158,9 @@ func (c *conn) QueryContext(ctx context.Context, query string, args []driver.Nam
 
 func (c *conn) Prepare(query string) (driver.Stmt, error) { return c.PrepareContext(c.ctx, query) }
 
-// PrepareContext only checks the statement, and leaves caching to the pool's query mode. Nothing is thus left to
-// deallocate on a connection that has gone back to the pool, or to PgBouncer.
+// PrepareContext has PostgreSQL check the query, but creates no named prepared statement. Such a statement would have
+// to be deallocated later, when the connection may already be back in the pool. Executing the returned Stmt runs the
+// query like any other, so pgx still caches it if the pool is configured to.
 func (c *conn) PrepareContext(ctx context.Context, query string) (s driver.Stmt, err error) {
 	ctx, release := c.bound(ctx)
 	defer release()

@@ -17,8 +17,9 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 )
 
-// binaryFormats has the types that pgx's database/sql driver decodes. That driver returns JSON and XML as bytes, and
-// every other type as PostgreSQL's text.
+// binaryFormats lists the types to request in PostgreSQL's binary format (code 1). They are the types that pgx's
+// database/sql driver decodes into Go values, and our results must match that driver's. It returns JSON and XML as
+// bytes, and all remaining types as strings.
 var binaryFormats = pgx.QueryResultFormatsByOID{
 	pgtype.BoolOID: 1, pgtype.ByteaOID: 1, pgtype.Float4OID: 1, pgtype.Float8OID: 1,
 	pgtype.Int2OID: 1, pgtype.Int4OID: 1, pgtype.Int8OID: 1, pgtype.OIDOID: 1, pgtype.CIDOID: 1, pgtype.XIDOID: 1,
@@ -97,7 +98,8 @@ func decode(types *pgtype.Map, field pgconn.FieldDescription, raw []byte) (drive
 	return string(raw), nil
 }
 
-// Close also works after a timeout, so that the rows are closed before the library takes the connection back.
+// Close bypasses conn.use, which refuses calls once Lend's context is done. The rows must be closed even then, because
+// the library cannot use the connection while they are open.
 func (r *rows) Close() error {
 	r.conn.mu.Lock()
 	defer r.conn.mu.Unlock()

@@ -30,8 +30,11 @@ func isMistake(reason once.Reason) bool { return strings.HasPrefix(string(reason
 
 const causeBlockedStep = `A step begins before the previous one has succeeded. See "Several steps" in the guide.`
 
-// noteBlocked is the client's Hooks.StepBlocked. A blocked step fails the subtest even if a retry sends it later,
-// because a step that the handler reaches only after an error, such as a notice, is never sent.
+// noteBlocked is the client's Hooks.StepBlocked. It remembers the first step that the library has refused to begin
+// because the previous step had not succeeded. checkBlocked then fails the subtest.
+//
+// The subtest fails even if a retry sends the step later, because not every blocked step gets that chance. A step that
+// the handler calls only after an error, such as a failure notice, is blocked every time.
 func (e *Env) noteBlocked(_ context.Context, kind string, err error) {
 	e.blocked.CompareAndSwap(nil, new(fmt.Sprintf("in a %s operation, %v", kind, err)))
 }
@@ -58,7 +61,7 @@ func (e *Env) check() summary {
 		got.horizon = max(got.horizon, time.Until(op.CreatedAt))
 		if op.State == once.Done {
 			if op.Outcome == once.Canceled && slices.Contains(e.IgnoreKinds, op.Kind) {
-				op.Outcome = once.Succeeded // a notice may be dropped once it is old, as after an outage
+				op.Outcome = once.Succeeded // the handler may cancel a notice that an outage has made too old to send
 			}
 			got.outcomes[fmt.Sprint(op.Kind, " ", op.Outcome)]++
 			continue
@@ -97,7 +100,11 @@ func (e *Env) keyedEffects() (all []Effect) {
 	return all
 }
 
-// checkFault fails a subtest whose faults were impossible, missed or ignored.
+// checkFault fails a subtest in which injecting faults has proved nothing:
+//
+//   - No operation ran, or its requests bypassed the environment.
+//   - The point of the scenario's fault was never reached.
+//   - The handler ignored the error from Env.Response.
 func (e *Env) checkFault(points []point) {
 	e.t.Helper()
 	var calls, failedCalls int
@@ -124,9 +131,9 @@ func (e *Env) checkFault(points []point) {
 	}
 }
 
-// reachesProvider reports whether an operation's requests pass through the environment, so that Run can fail them. A
-// periodic task's read does not show that. A read is known to be an operation's if the next point is the ".after" point
-// that ends a provider call.
+// reachesProvider reports whether an operation's requests pass through the environment, so that Run can fail them. Any
+// request that may have an effect counts. A read-only request could come from a periodic task instead, so it counts
+// only if the next point is the end of an operation's provider call, whose name ends in ".after".
 func reachesProvider(points []point) bool {
 	for i, p := range points {
 		endsCall := p.kind == stepPoint && strings.HasSuffix(p.name, ".after") &&
@@ -145,14 +152,19 @@ func (e *Env) compare(got, want summary) {
 		e.t.Errorf("oncetest: the provider has %d effects, but %d without faults", got.effects, want.effects)
 		e.explainNewKeys()
 	}
-	if s.reversedEvents && e.routes != "" && !e.hasStuck(once.ReasonKeyExpired) { // expired keys stop the work
+	// Events in reverse order must leave the same state. The exception is an operation that is stuck because its
+	// idempotency key has expired: stopping is correct, but leaves the state incomplete.
+	if s.reversedEvents && e.routes != "" && !e.hasStuck(once.ReasonKeyExpired) {
 		e.compareState(got.state, e.samples)
 	}
-	if s.backup != "" { // the repeated work may rightly find something else, such as a voided payment
+	// After a restore, compare nothing else. The provider was not rewound, so correct work may end differently the
+	// second time, as when it finds that its payment has since been voided.
+	if s.backup != "" {
 		return
 	}
 
-	// Only an outage may leave an operation to an operator, who would then finish the rest.
+	// An outage outlasts the idempotency keys, so a correct operation may end up stuck. In that case, accept fewer
+	// finished operations than without faults, but no additional ones.
 	unfinished := s.fault.outage && got.stuck > want.stuck
 	same := maps.Equal(got.outcomes, want.outcomes)
 	if unfinished {

@@ -13,8 +13,8 @@
 // with the same outcomes, results, effects and table contents as the story does without faults. Only times, generated
 // IDs, and whatever you name in Env.IgnoreTables and Env.IgnoreKinds may differ.
 //
-// [Run] also fails if an operation is stuck even without a fault, unless the test sets Env.ExpectStuck. Build a service
-// that has event routes inside [Env.Start].
+// [Run] also fails if an operation is stuck even without a fault, unless the test sets Env.ExpectStuck. If your service
+// has event routes, build it inside [Env.Start], so that Run can restart it after a restore.
 //
 // # Testing one failure
 //
@@ -35,19 +35,23 @@
 //   - An identity that merges two intended effects, such as a hash of the request. Test two of them yourself.
 //   - A Payment.ID that differs between cards, or an OnCommit that is not idempotent per payment, unless your test
 //     tries a second card. Nor can it catch a missing OnFailure, unless your test has a decline.
-//   - A route that grants an unpaid session, or lacks async_payment_succeeded, unless your test emits those events.
+//   - A route that grants a purchase for an unpaid Checkout Session, or that lacks the event type
+//     checkout.session.async_payment_succeeded, unless your test emits those events.
 //   - State that depends on the order of events, unless your test ends in another state than it begins with.
-//   - A Sync handler that writes its copy outside OnCommit, because its reads never overlap.
+//   - A Sync handler that stores its data outside OnCommit. That goes wrong when two runs overlap, and here none do.
 //   - An event whose real payload differs from the object that you emit, or a type to which your endpoint is not
 //     subscribed.
-//   - A ListBy that real Stripe treats differently or whose value changes later, or an object that is later deleted.
+//   - An oncestripe CreateParams.ListBy filter that real Stripe treats differently, or whose value changes later.
+//   - A Stripe object that is deleted after your handler has created it.
 //   - A request built from a table, setting or variable that changes later, or an ID from a counter other than a
 //     sequence.
 //   - A wrong time or generated ID in a table, a value in the wrong row, or what a restore does to your tables.
 //   - A date or an hour from time.Now in an identity, a key or a request, because the real clock hardly moves in a
 //     test.
-//   - A wrong reading of a status that it does not inject, such as 409, whose meaning depends on the provider.
+//   - A handler that misreads an HTTP status that Run does not inject, such as 409, whose meaning depends on the
+//     provider.
 //   - A Lookup whose real source lags, or a KeyLifetime that is wrong in both the step and env.KeyLifetime.
-//   - A request that bypasses env.HTTPClient, and a middleware scope that changes with the credential.
+//   - A request that bypasses env.HTTPClient.
+//   - A scope for oncehttp.Middleware that changes when the caller's credential is rotated.
 //   - A change between releases: to a kind's name, its identity, a step's name or the parameters' fields.
 package oncetest

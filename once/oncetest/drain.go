@@ -10,7 +10,7 @@ import (
 // maxSweeps bounds Drain. At the longest backoff, it allows several hours of retries.
 const maxSweeps = 200
 
-// maxTaskGap is the furthest that Drain moves the clock without running the tasks.
+// maxTaskGap is the furthest that Drain moves the clock without running the periodic tasks (see Client.Every).
 const maxTaskGap = 7 * 24 * time.Hour
 
 // These reasons are copied from oncestripe. Importing that package would make every test depend on stripe-go.
@@ -35,7 +35,8 @@ func (e *Env) Drain() {
 		if !e.sweepNext() {
 			return
 		}
-		// A backlog of syncs takes one sweep for each subject, which says nothing about whether a handler can succeed.
+		// An operation that only waits for oncestripe's limit on the rate of syncs does not count toward maxSweeps. A
+		// long backlog of syncs needs many sweeps, and would otherwise be mistaken for a handler that never succeeds.
 		if e.nextReason != reasonSyncPaced {
 			sweeps++
 		}
@@ -50,14 +51,17 @@ func (e *Env) sweepNext() bool {
 	e.prolongOutage()
 	wait, ok := e.nextOperation()
 	if !ok || wait > 0 {
-		if e.sweep() > 0 { // meant to run the tasks, but it also runs an operation that has just become due
+		// No operation is due, so run the periodic tasks, which may enqueue one. Real time keeps passing, so this sweep
+		// may also run an operation that has become due since the check above.
+		if e.sweep() > 0 {
 			return true
 		}
 		wait, ok = e.nextOperation()
 	}
 	for ok && wait > maxTaskGap && e.hasTasks() {
 		e.Advance(maxTaskGap)
-		// If these requests were recorded, Run would add the same scenarios again for each week that passes.
+		// Hide the periodic tasks' requests from Run. It adds scenarios for every request that it sees, so it would add
+		// the same ones again for each week that passes.
 		e.trial.withoutFaults(func() { e.sweep() })
 		wait, ok = e.nextOperation()
 	}

@@ -22,7 +22,8 @@ import (
 type Env struct {
 	// Pool is a new database with the library's tables. Add your own before calling Do.
 	Pool *pgxpool.Pool
-	// DB is Pool for database/sql. It keeps no connections of its own, so it follows the clock and restores.
+	// DB is the same database for code that uses database/sql. It borrows its connections from Pool, so it sees the
+	// environment's clock and keeps working after a restore.
 	DB *sql.DB
 	// Client has no queue and runs one handler at a time. Register your handlers on it, and do not run its sweeper.
 	// [Env.Start] replaces it.
@@ -32,13 +33,16 @@ type Env struct {
 	// IgnoreTables names what a fault may rightly change: a table, such as a log of attempts or a history of
 	// changes, or a column, as "table.column". [Run] expects every other column to end as it does without faults.
 	IgnoreTables []string
-	// IgnoreKinds names the kinds whose results [Run] does not compare, such as an email that an oncestripe.Sync
-	// handler enqueues for each change that it finds. In a service that uses Sync, such a kind may also have effects
-	// with new idempotency keys after a restore, so never name a kind that moves money.
+	// IgnoreKinds relaxes [Run]'s checks for kinds that are harmless to repeat, such as an email that an
+	// oncestripe.Sync handler enqueues for each change that it finds. Never name a kind that moves money. For these
+	// kinds:
 	//
-	// Run still compares what the kind writes to your tables, and rejects two effects with one key. Unless the database
-	// was restored, it also compares the kind's effects that have an idempotency key, and its outcomes. A canceled
-	// operation counts as succeeded there, so that the handler may drop a notice that is too old.
+	//   - Results are not compared.
+	//   - A canceled operation counts as succeeded, so that the handler may drop a notice that is too old.
+	//   - If the service uses Sync, an effect may happen again under a new idempotency key after a restore.
+	//
+	// Run's other checks still apply. For example, it compares what the kind writes to your tables, and rejects two
+	// effects with one idempotency key.
 	IgnoreKinds []string
 	// ExpectStuck lets the test end with a stuck operation even without a fault, which [Run] otherwise rejects.
 	ExpectStuck bool
@@ -50,7 +54,7 @@ type Env struct {
 	eventSources []eventSource // those providers that send webhooks
 	servers      []*Server
 	start        func() // from Start
-	routes       string // what fetchTasks returned at the latest start; empty without event routes
+	routes       string // identifies the event routes at the latest start (see fetchTasks); empty if there are none
 	nextReason   string // why the operation that nextOperation last found is waiting, if it is
 
 	// These are for Run.
@@ -63,7 +67,7 @@ type Env struct {
 	toRepeat       []func(context.Context) error
 	outageRetries  int
 	repeatedEvents int
-	beforeRestore  string // the timelines that the latest restore has replaced
+	beforeRestore  string // for the failure report: the operations' timelines just before the latest restore
 
 	effectsBeforeRestore []Effect
 	blocked              atomic.Pointer[string] // explains the first step that was blocked
@@ -91,7 +95,9 @@ func (e *Env) newClient() {
 		Concurrency: 1, Logger: slog.New(slog.NewTextHandler(e.t.Output(), nil)),
 		Hooks: once.Hooks{Fault: e.trial.hook, StepBlocked: e.noteBlocked},
 	})
-	if e.trial.name != "" { // under Run, whose scenarios must all take the same steps
+	// Only an environment of Run has a scenario name. Run needs every subtest to take the same steps, and the rate
+	// limit on Sync handlers would make those steps depend on timing.
+	if e.trial.name != "" {
 		e.Client.Driver().DisablePacing()
 	}
 }

@@ -53,7 +53,8 @@ func (e *Env) fetchTasks() (names string) {
 	return names
 }
 
-// checkRoutes fails a test under Run whose routes could not fetch the events that a restore erases.
+// checkRoutes fails a test under Run if its service would be unable to fetch the events that a restore erases. That is
+// so if the event routes were set up outside Env.Start, or if a route's start time is in the future.
 func (e *Env) checkRoutes() {
 	e.t.Helper()
 	if e.trial.name == "" || e.baseline != nil { // not under Run, or already checked in the first subtest
@@ -95,8 +96,8 @@ func (e *Env) repeatEvents() {
 	e.Drain()
 }
 
-// reverseEvents makes the repeated work deliver every event, newest first. It holds back the tasks, because a fetch
-// would put the events in order.
+// reverseEvents makes the providers send every event again at their next delivery, newest first. It also suspends the
+// periodic tasks. Otherwise oncestripe's fetch would get to the events first, and route them oldest first.
 func (e *Env) reverseEvents() {
 	e.t.Helper()
 	for _, source := range e.eventSources {
@@ -112,7 +113,8 @@ func (e *Env) reverseEvents() {
 // in this subtest that they never fetched in the first.
 func (e *Env) settle() {
 	e.t.Helper()
-	if _, pending := e.nextOperation(); pending || e.t.Failed() { // draining would finish what the test has left
+	// If the test has left an operation unfinished, draining would run it and change the state that is compared.
+	if _, pending := e.nextOperation(); pending || e.t.Failed() {
 		return
 	}
 	if e.trial.secondEvents {

@@ -53,7 +53,8 @@ func (e *Env) advice(fields []string) string {
 	return strings.Join(slices.Compact(lines), "\n")
 }
 
-// explainNewKeys names the kinds that have had extra effects after a restore, if IgnoreKinds would allow those effects.
+// explainNewKeys suggests adding a kind to IgnoreKinds if the kind has had an effect under a new idempotency key after
+// a restore. newKeysAfterRestore explains why that can happen to a correct service.
 func (e *Env) explainNewKeys() {
 	e.t.Helper()
 	for _, kind := range slices.Compact(slices.Sorted(maps.Values(e.newKeysAfterRestore()))) {
@@ -81,7 +82,8 @@ func (e *Env) describe() string {
 
 func (e *Env) timelines() string {
 	var b strings.Builder
-	// The operations of events have Stripe's time, in whole seconds, so their age does not show which one wrote last.
+	// Sort by UpdatedAt, so that the report shows which operation wrote last. CreatedAt would not show that: an
+	// operation that comes from a Stripe event takes it from Stripe's time, in whole seconds.
 	ops := e.operations()
 	slices.SortStableFunc(ops, func(a, b once.Operation) int { return a.UpdatedAt.Compare(b.UpdatedAt) })
 	for _, op := range ops {

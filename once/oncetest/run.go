@@ -10,8 +10,8 @@ import (
 )
 
 // Run calls test many times, each in a subtest with a new environment. test sets up a provider and the handlers, passes
-// the work to [Env.Do], and then asserts what the provider has done. It must take the same steps every time, and take
-// every time of day from [Env.Now].
+// the work to [Env.Do], and then asserts what the provider has done. test must do the same things in every call, and
+// read the time only from [Env.Now].
 //
 // The first call has no faults, and discovers the steps and the provider's requests. It fails if it leaves an operation
 // stuck, unless Env.ExpectStuck is set. If it passes, Run tries the following scenarios:
@@ -30,10 +30,11 @@ import (
 //   - "crash at <step>", for every step. The operation is taken over when its lease expires.
 //   - "drop <request>": the request and its retries meet a refused connection, an unknown host, a timeout while
 //     connecting, and a connection that breaks while they are sent.
-//   - "<status> instead of <request>", with 401, 429 and 500: the provider does not get it.
-//   - "lose response to <request>" and "<status> after <request>", also with 503 and 504: the provider has
-//     executed it.
-//   - "reset after <request> then refuse": likewise, and the retry's connection is refused.
+//   - "<status> instead of <request>": the provider does not get the request, and the response is 401, 429 or 500.
+//   - "lose response to <request>": the provider executes the request, but the caller gets a timeout.
+//   - "<status> after <request>": the provider executes the request, but the response is 401, 429, 500, 503 or 504.
+//   - "reset after <request> then refuse": the provider executes the request, but the connection is reset. The retry's
+//     connection is refused.
 //   - "cut short response to <request>": half of the body arrives. On the retry, reading the body times out.
 //   - A lost response or a crash "with expired keys": a restore makes the retry come after Env.KeyLifetime.
 //   - "outage after <request>": the last response is lost, and the provider is down until its keys have expired.
@@ -45,17 +46,23 @@ import (
 // fault, and once more after test returns.
 //
 // Besides test's own assertions, Run compares each subtest with the first. A [Server] must have the same number of
-// effects. Unless the database was restored, they must also be the same requests, the operations must have the same
-// outcomes and results, and every column of your tables must hold the same values, in any order.
+// effects. In a scenario without a restore, these must also be the same:
+//
+//   - The requests that caused those effects.
+//   - The operations' outcomes and results.
+//   - The values in each column of your tables, in any order.
+//
+// If the service has event routes, "events late and in reverse order" must leave the same results and tables too,
+// although it includes a restore.
 //
 // A time or a generated value may differ, as long as it is set in both subtests. A value counts as generated if it
-// differs in the two subtests with another clock, as random IDs and sequence numbers do. If the service has event
-// routes, events in reverse order must also leave the same results and tables. The number of reads, and of oncestripe's
-// records of events, may differ. Env.IgnoreTables and Env.IgnoreKinds allow other differences.
+// changes in "clock days ahead" or "clock days behind", as random IDs and sequence numbers do. Run does not compare how
+// often a Sync handler runs, or how many events oncestripe records. Env.IgnoreTables and Env.IgnoreKinds allow other
+// differences.
 //
-// The work may request syncs. Under Run, reads are not paced, and oncestripe's SyncAndWait does not delay a repeated
-// request. A fault can make SyncAndWait return an error, so assert on your copy after Do, and not on the page that has
-// waited.
+// The work may request syncs from oncestripe. Under Run, Sync handlers have no rate limit, and SyncAndWait does not
+// delay a repeated request. A fault can make SyncAndWait return an error, so do not assert on the response of a page
+// that calls it. Assert after Do on the data that your Sync handler has stored.
 //
 // A subtest fails if a step is blocked, as when a handler goes on after another step's error; see once.Call.
 //
@@ -75,7 +82,8 @@ func Run(t *testing.T, test func(t *testing.T, env *Env)) {
 		env.settle()
 		return env.check()
 	}
-	// discover runs a scenario whose result others need, even if go test -run skips its subtest.
+	// discover runs a scenario whose result later scenarios need. If go test -run filters out its subtest, discover
+	// runs the scenario in the parent test instead.
 	discover := func(s scenario) (result summary, ok bool) {
 		var ran bool
 		ok = t.Run(s.name, func(t *testing.T) { ran, result = true, try(t, s) })
@@ -129,7 +137,9 @@ func Run(t *testing.T, test func(t *testing.T, env *Env)) {
 func (e *Env) Do(work func(ctx context.Context) error) {
 	e.t.Helper()
 	e.checkRoutes()
-	if e.routes != "" { // a sweeper would have fetched while the test advanced the clock
+	// The test may have advanced the clock since the last Do. In production, the sweeper would have fetched Stripe's
+	// events during that time, so run the periodic tasks that have become due.
+	if e.routes != "" {
 		e.Client.Driver().RunTasks(e.t.Context())
 	}
 	e.trial.update(func(s *trialState) { s.inDo = true })
@@ -168,7 +178,8 @@ func (e *Env) backUpAt(now backupPoint) {
 	}
 }
 
-// repeat restores the scenario's backup, if any, and requests the work since then again.
+// repeat restores the scenario's backup, if any. It then calls the functions in toRepeat again, which are work that the
+// test has passed to Do, and runs the operations of each.
 func (e *Env) repeat() {
 	e.t.Helper()
 	if e.backup != (Backup{}) {
@@ -195,8 +206,8 @@ func (e *Env) repeat() {
 		defer source.PauseEmit()()
 	}
 	for i, work := range e.toRepeat {
-		// Once the keys have expired, the first work's operation may rightly be stuck. Later work that depends on it
-		// may then return an error, which must not fail the test.
+		// Once the idempotency keys have expired, a correct operation from the first function may be stuck. A later
+		// function that depends on that operation may then return an error, which must not fail the test.
 		if err := e.request(work); i == 0 || !e.trial.expireKeys {
 			e.must(err)
 		}
@@ -256,10 +267,11 @@ func (e *Env) prolongOutage() {
 	}
 }
 
-// keepSkew keeps the environment's clock behind the real one in the scenario "clock days behind". If the code under
-// test takes RunAt from time.Now, its operation is due days later, and Drain would advance the clock until the two
-// clocks agreed. A Payment.Since that wrongly comes from time.Now would then go unnoticed. So keepSkew moves such a
-// RunAt back to the environment's time.
+// keepSkew keeps the environment's clock behind the real one in the scenario "clock days behind". That gap is what
+// exposes a Payment.Since that wrongly comes from time.Now.
+//
+// If RunAt also comes from time.Now, the operation is due days later by the environment's clock. Drain would advance
+// the clock to that time, and close the gap. So keepSkew moves such a RunAt back to the environment's time.
 func (e *Env) keepSkew() {
 	e.t.Helper()
 	if skew := e.trial.skew; skew < 0 {

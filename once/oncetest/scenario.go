@@ -27,9 +27,9 @@ type scenario struct {
 	reversedOperations bool // of the operations that are due, the newest runs first
 }
 
-// isSample reports whether the scenario is used to find out which values are generated, such as random IDs. Such a
-// scenario has no faults, but its clock and its sequences differ from those of the first subtest. Any value that then
-// differs counts as generated; see state.differences.
+// isSample reports whether the scenario is "clock days ahead" or "clock days behind". These two have no faults, and
+// differ from the first subtest only in their clocks and database sequences. Their final states are samples of what
+// varies even without a fault, such as random IDs. state.differences ignores those values in the other scenarios.
 func (s scenario) isSample() bool { return s.skew != 0 }
 
 type backupPoint string
@@ -40,7 +40,8 @@ const (
 	afterFault   backupPoint = "after the fault"
 )
 
-// clockSkew is longer than a key's usual lifetime, and unlike any delay that a test would schedule.
+// clockSkew separates the environment's clock from the real one in "clock days ahead" and "clock days behind". It is
+// longer than an idempotency key's usual lifetime. It is not round, so that it matches no delay that a test schedules.
 const clockSkew = 3*24*time.Hour + 7*time.Hour + 13*time.Minute
 
 const (
@@ -86,7 +87,8 @@ const (
 	causeLookup = "Lookup reports an error as \"not found\". Return the error instead."
 )
 
-// causesWithSync replaces the causes that advise Sync, for a service that already uses it.
+// causesWithSync rewords the failure messages that recommend oncestripe.Sync, for a service that already uses Sync. It
+// maps the usual message to its replacement.
 var causesWithSync = map[string]string{
 	causeOrder: "The result depends on the order of events or operations, which is not guaranteed. A copy needs one " +
 		"route and one subject, such as the customer rather than each subscription. A Sync handler can miss a state " +
@@ -110,9 +112,9 @@ var clockBehind = scenario{name: "clock days behind", cause: causeClock, skew: -
 
 var secondEvent = scenario{name: "second event for the same object", cause: causeSecondEvent, secondEvents: true}
 
-// reversedEvents first lets the work finish in the normal order, and then restores the database and delivers the events
-// in reverse. Holding the events back in the first place would fail the assertions that a test makes between two calls
-// of Do.
+// reversedEvents is the scenario in which events arrive newest first. It lets the work finish in the normal order,
+// restores the database, and only then delivers the events in reverse. Reversing them the first time would mean
+// delaying all of them until the last Do, so a test's assertions after an earlier Do would fail.
 var reversedEvents = scenario{
 	name: "events late and in reverse order", cause: causeOrder,
 	backup: beforeWork, repeat: true, reversedEvents: true,
@@ -135,7 +137,7 @@ var repeatScenarios = []scenario{
 	},
 }
 
-// faultScenarios returns the scenarios for the points of a run without faults.
+// faultScenarios returns the scenarios that inject faults at points, which the subtest without faults has recorded.
 func faultScenarios(points []point) (all []scenario) {
 	var lastWrite point
 	for _, p := range points {
@@ -160,9 +162,10 @@ func (p point) scenarios() (all []scenario) {
 	add := func(name, cause string, f fault, then ...fault) {
 		all = append(all, scenario{name: name, cause: cause, at: p, fault: f, then: then})
 	}
-	// addLateRetry adds a variant of the latest scenario, in which the retry comes after the keys have expired. Such a
-	// retry may rightly be stuck, which would fail the test's assertions. So the variant lets the work finish first,
-	// and then restores a backup from just after the fault.
+	// addLateRetry adds a variant of the scenario that was added last, in which the retry comes after the idempotency
+	// keys have expired. Simply delaying the retry could leave a correct handler stuck, and the test would miss its
+	// later effects. So the variant lets the work finish, restores a backup from just after the fault, and only then
+	// lets the keys expire.
 	addLateRetry := func() {
 		late := all[len(all)-1]
 		late.name, late.cause = late.name+" with expired keys", causeExpired
@@ -184,7 +187,8 @@ func (p point) scenarios() (all []scenario) {
 	if p.kind == responsePoint {
 		return all
 	}
-	// These faults share a scenario, because each leaves the provider as it was.
+	// None of these four faults lets the request reach the provider, so one scenario can test them all: the first on
+	// the request, and the others on its retries.
 	add("drop "+p.name, causeDropped,
 		fault{err: errRefused}, fault{err: errNoHost}, fault{err: errDialTimeout}, fault{err: errDropped})
 	add("cut short response to "+p.name, causeCutShort,
@@ -195,15 +199,17 @@ func (p point) scenarios() (all []scenario) {
 	if p.mayHaveEffect() {
 		add("reset after "+p.name+" then refuse", causeRefused,
 			fault{executed: true, err: errReset}, fault{err: errRefused})
-		for _, status := range []int{401, 429, 500, 503, 504} { // a proxy's or SDK's own retry can get 401 or 429
+		// Even a 401 or 429 can follow an effect. A proxy or an SDK may resend a request that was executed, and return
+		// only the refusal of that second request.
+		for _, status := range []int{401, 429, 500, 503, 504} {
 			add(fmt.Sprint(status, " after ", p.name), causeStatus, fault{executed: true, status: status})
 		}
 	}
 	return all
 }
 
-// lookupScenarios returns the scenarios in which a request fails after the keys have expired. points are those of
-// restoreWithExpiredKeys.
+// lookupScenarios returns variants of restoreWithExpiredKeys in which a request, such as a Lookup's, fails after the
+// restore. points are the points that restoreWithExpiredKeys itself has reached.
 func lookupScenarios(points []point) (all []scenario) {
 	for _, p := range points {
 		if !p.afterRestore || p.kind == stepPoint {

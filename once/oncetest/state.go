@@ -20,7 +20,8 @@ import (
 // change which row gets which invoice number or running balance.
 type state map[string][]string
 
-// These begin the names of the fields for which a failure suggests what to ignore.
+// These are prefixes of field names in a state. When a field differs, Env.advice uses its prefix to suggest an entry
+// for IgnoreKinds or IgnoreTables.
 const (
 	resultPrefix   = "the result of "         // followed by a quoted kind, and then by a path in the result
 	rowCountPrefix = "the number of rows in " // followed by a table
@@ -102,7 +103,8 @@ func (s state) add(field string, value any) {
 	case map[string]any:
 		s[field] = append(s[field], "{}")
 		if v["JSON"] != nil && v["ID"] != nil && v["Status"] != nil {
-			// This is an oncestripe.Object. The rest of it depends on which request has returned it.
+			// This is an oncestripe.Object. Compare only its ID and status. The rest may differ after a fault, because
+			// the object may then come from a list instead of from the request that created it.
 			v = map[string]any{"ID": v["ID"], "Status": v["Status"]}
 		}
 		for key, element := range v {
@@ -125,9 +127,11 @@ func (s state) add(field string, value any) {
 	}
 }
 
-// maskTimes replaces dates, times of day, and numbers that are within about a year of the current Unix time. Times
-// cannot be left to generatedMask: a date from the real clock is usually the same in all samples, and yet can change
-// before a later subtest.
+// maskTimes replaces dates, times of day and Unix timestamps with "<time>". A number counts as a timestamp if it is
+// within about a year of now.
+//
+// generatedMask is not enough for times, because it hides only what differs among the subtests without faults. Today's
+// date is usually the same in all of those, but midnight may pass before a later subtest.
 func maskTimes(text string) string {
 	text = dateOrTime.ReplaceAllString(text, "<time>")
 	return longNumber.ReplaceAllStringFunc(text, func(digits string) string {
@@ -196,7 +200,8 @@ func tally(values []string, mask func(string) string) map[string]int {
 	return counts
 }
 
-// list describes a field's values. If there are many, it prefers those whose counts differ from other's.
+// list formats a field's values for a failure message. counts says how often each value occurs, and other says the same
+// for the subtest being compared. If there are too many values to show, list omits those on which the two agree.
 func list(counts, other map[string]int) string {
 	const maxValues = 5
 	if len(counts) == 0 {

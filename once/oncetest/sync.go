@@ -15,11 +15,12 @@ func (e *Env) usesSync() bool {
 		slices.ContainsFunc(e.operations(), func(op once.Operation) bool { return recordOf(op).Subject != "" })
 }
 
-// newKeysAfterRestore returns the idempotency keys that have first had an effect after the scenario's restore, each
-// with the kind of the operation that sent it. It returns none unless the service uses Sync.
+// newKeysAfterRestore finds the idempotency keys that had an effect after the scenario's restore, but none before it.
+// It maps each key to the kind of the operation that sent it. It returns nil unless the service uses Sync.
 //
-// A restore rewinds the copy that a Sync handler keeps, so the handler finds a change again. Another event or request
-// may find it this time, so a notice that is keyed by the sync's op.Key gets a new key. No handler can avoid that.
+// Such keys can occur in a correct service. Suppose that a Sync handler finds a change, and enqueues an email whose
+// identity contains op.Key. A restore rewinds the handler's data, so it finds the change again. This time it may be
+// running for another event, with another op.Key, and so the email gets a new idempotency key.
 func (e *Env) newKeysAfterRestore() map[string]string {
 	e.t.Helper()
 	if e.trial.backup == "" || !e.usesSync() {
@@ -43,8 +44,9 @@ func (e *Env) newKeysAfterRestore() map[string]string {
 	return kinds
 }
 
-// comparedEffects returns the effects that must match those of the subtest without faults. It leaves out one effect for
-// each new key that a kind in IgnoreKinds has used after a restore. A second effect with any key is still a duplicate.
+// comparedEffects returns the effects that must match those of the subtest without faults. A kind in IgnoreKinds may
+// repeat an effect under a new idempotency key (see newKeysAfterRestore), so the first effect with each such key is
+// left out. A second effect with the same key stays in, and fails the comparison.
 func (e *Env) comparedEffects() []Effect {
 	e.t.Helper()
 	effects := e.keyedEffects()

@@ -12,7 +12,8 @@ import (
 	"syscall"
 )
 
-// point is a place at which a fault is possible.
+// point is a moment in a subtest at which Run can inject a fault, such as an HTTP request. The first subtest records
+// the points that it reaches, and Run derives the scenarios with faults from them.
 type point struct {
 	kind pointKind
 	name string
@@ -84,7 +85,8 @@ type trialState struct {
 
 func (t *trial) hook(_ context.Context, name string) error { return t.reach(stepPoint, name, "").err }
 
-// reach records a point and returns its fault. request is the same for an HTTP request and its retries.
+// reach records that the subtest has come to a point, and returns the fault to inject there, if any. request identifies
+// an HTTP request, so that reach can recognize its retries and give them the faults in scenario.then.
 func (t *trial) reach(kind pointKind, name, request string) fault {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -47,7 +47,7 @@ func newAccount(name string) *account {
 		acct:   accountID(name),
 		idem:   map[string]*idempotencyRecord{},
 		locked: map[string]chan struct{}{},
-		// A service may list these before any is emitted.
+		// These lists exist from the start, so that a request before the first Sim.Emit gets an empty list, not a 404.
 		emitted: map[string]*table[*payload]{subscriptionsURL: {}, "/v1/invoices": {}, "/v1/checkout/sessions": {}},
 	}
 	if _, id, ok := strings.Cut(name, connectedSeparator); ok {
@@ -83,7 +83,8 @@ func (a *account) lookup(id string) object {
 	return a.events.find(id)
 }
 
-// retrieveAccount returns the caller's account. Restricted keys lack this one permission.
+// retrieveAccount returns the caller's account. It is the only endpoint at which the simulator refuses a restricted API
+// key (rk_test_…).
 func (c *call) retrieveAccount() (any, *apiError) {
 	if c.restricted {
 		e := invalid("", "The provided key does not have the required permissions for this endpoint on account '"+

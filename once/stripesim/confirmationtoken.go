@@ -38,7 +38,7 @@ type confirmationToken struct {
 
 type tokenSim struct {
 	Method        *method `json:"method"`                   // stored when the token is used
-	CaptureMethod string  `json:"capture_method,omitempty"` // Elements' captureMethod; empty without Elements
+	CaptureMethod string  `json:"capture_method,omitempty"` // the captureMethod option of Stripe.js Elements, if any
 }
 
 func (t *confirmationToken) id() string       { return t.ID }

@@ -11,14 +11,15 @@ import (
 	"sync"
 )
 
-// payload is an object from [Sim.Emit]. The copy in an event is stored under an internal ID instead of the object's, so
-// that each event keeps its own version.
+// payload is an object that a test has passed to [Sim.Emit]. It is stored twice. The event's copy has an internal ID,
+// so that emitting the same object again does not replace it. The copy in account.emitted has the object's own ID, and
+// is the latest state, which the API serves.
 type payload struct {
 	ID      string          `json:"id"`
 	Created int64           `json:"created"`
 	JSON    json.RawMessage `json:"json"`
 
-	customer, status string // only in account.emitted
+	customer, status string // for filtering lists; set only on the copy in account.emitted
 }
 
 func (p *payload) id() string       { return p.ID }
@@ -53,7 +54,8 @@ func (c *call) keepEmitted(eventType string, data json.RawMessage) {
 		Created            int64
 		Customer           any
 	}
-	if _ = json.Unmarshal(data, &o); o.ID == "" { // a field of another type stays empty
+	// The error is ignored because Unmarshal skips a field of an unexpected JSON type, and still fills the others.
+	if _ = json.Unmarshal(data, &o); o.ID == "" {
 		return
 	}
 	if expanded, ok := o.Customer.(map[string]any); ok {
@@ -61,7 +63,8 @@ func (c *call) keepEmitted(eventType string, data json.RawMessage) {
 	}
 	customer, _ := o.Customer.(string)
 
-	// For example, customer.subscription.updated is about a subscription.
+	// The URL of the object's list depends on its kind. If the object has no "object" field, derive the kind from the
+	// event's type: customer.subscription.updated gives "subscription", and so /v1/subscriptions.
 	kind := strings.TrimSuffix(eventType, path.Ext(eventType))
 	kind = cmp.Or(o.Object, strings.TrimPrefix(strings.TrimPrefix(kind, "customer."), "charge."))
 	url := "/v1/" + strings.ReplaceAll(kind, ".", "/") + "s"
@@ -81,13 +84,16 @@ const subscriptionsURL = "/v1/subscriptions"
 
 var emittedListSchema = datedListSchema.and("customer", "status")
 
-// listEmitted serves a URL that has no endpoint. It ignores expand[], because the objects are as the test wrote them.
+// listEmitted handles URLs that the simulator does not implement, such as /v1/invoices, by listing the objects that
+// Sim.Emit has stored there. It ignores expand[], and returns the objects as the test wrote them.
 func (c *call) listEmitted() (any, *apiError) {
 	url := c.ep.path
 	if c.ep.method != http.MethodGet || c.publishable {
 		return c.unknownURL()
 	}
-	if c.acct.emitted[path.Dir(url)] != nil { // exchange.run then looks for the object
+	// A URL such as /v1/invoices/in_1 names one object, not a list. Return a 404, which exchange.run replaces with the
+	// emitted object if there is one.
+	if c.acct.emitted[path.Dir(url)] != nil {
 		return nil, noSuch("object", path.Base(url))
 	}
 	if c.acct.emitted[url] == nil {

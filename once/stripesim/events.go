@@ -16,7 +16,7 @@ type event struct {
 	Created int64        `json:"created"`
 	Request eventRequest `json:"request"`
 	Version int          `json:"version"`      // index of the object in the journal record
-	Of      string       `json:"of,omitempty"` // after compaction: the object's ID, if the version is current
+	Of      string       `json:"of,omitempty"` // the object's ID; set by Server.putEvent instead of writing a copy
 	To      []string     `json:"to,omitempty"` // webhook endpoint IDs
 
 	subject object

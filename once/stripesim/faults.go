@@ -13,7 +13,8 @@ import (
 
 type faultKind struct{ Kind, Description string }
 
-// permissionDenied is shown on the overview page as a permission to grant, not as a fault.
+// permissionDenied is the kind of fault that imitates an API key without a permission. The overview page lists its
+// rules apart from other faults, with a "Grant permission" button that removes the rule.
 const permissionDenied = "permission_denied"
 
 var faultKinds = []faultKind{
@@ -195,7 +196,8 @@ func (h *faultHit) sent(status int) int {
 	return status
 }
 
-// before injects faults that precede the idempotency layer and reports whether it wrote a response.
+// before injects the faults that occur before the idempotency key is looked up, so their responses are never stored. It
+// reports whether it wrote a response.
 func (h *faultHit) before(x *exchange) bool {
 	var e *apiError
 	retry := ""

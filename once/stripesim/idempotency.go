@@ -13,9 +13,11 @@ import (
 	"unicode/utf8"
 )
 
-// execute runs the endpoint behind the idempotency layer. Reserving the key, executing and appending to the
-// journal share one critical section, so a key cannot execute twice. The mutex is released only during a
-// slow_inside fault or a wait for an object lock, and the key stays reserved meanwhile.
+// execute is the idempotency layer: it runs the endpoint, unless the request's idempotency key has been used before.
+//
+// It holds the account's mutex from reserving the key until the response is appended to the journal, so two requests
+// with one key cannot both execute. It releases the mutex only to wait, for a slow_inside fault or for an object's
+// lock. The key stays reserved during that wait.
 func (x *exchange) execute() response {
 	a := x.acct
 	a.mu.Lock()
@@ -117,8 +119,9 @@ func (x *exchange) logRequest(resp response) {
 	}
 }
 
-// idOf returns the ID of the object in a response, or "" for a list. The ID is the first field of body unless
-// expansion converted v to a map.
+// idOf returns the ID of the object in a response, or "" for a list. v is the response, and body is its JSON. An
+// object's JSON normally begins with its ID. But expand[] turns v into a map, whose keys are encoded in sorted order,
+// so the ID is then read from v.
 func idOf(v any, body []byte) string {
 	if tree, expanded := v.(map[string]any); expanded {
 		id, _ := tree["id"].(string)

@@ -181,7 +181,7 @@ type record struct {
 	Delivery  *deliveryResult    `json:"d,omitempty"`
 	Clock     *int64             `json:"c,omitempty"` // clock offset in nanoseconds
 	Past      bool               `json:"p,omitempty"` // Objects are old versions referenced by Events
-	Compacted bool               `json:"s,omitempty"` // marks the end of the compacted prefix
+	Compacted bool               `json:"s,omitempty"` // marks the end of the snapshot that Server.compact wrote
 }
 
 type savedObject struct {
@@ -378,7 +378,8 @@ func (s *Server) putAccount(a *account, put func(outRecord)) {
 			continue
 		}
 		s.putEvent(a, e, put)
-		abandoned := int(e.pending.Load()) // after the next loop, the number of abandoned deliveries
+		// e.pending counts unacknowledged deliveries. Subtracting those that still wait leaves the abandoned ones.
+		abandoned := int(e.pending.Load())
 		for _, id := range e.To {
 			if waiting(id) {
 				abandoned--

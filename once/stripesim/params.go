@@ -162,7 +162,8 @@ func (p params) has(name string) bool {
 	return false
 }
 
-// under returns the children of a hash: metadata[a]=1 gives {a 1}.
+// under returns the parameters nested directly under name. For metadata[a]=1, under("metadata") returns one pair, with
+// the key "a" and the value "1".
 func (p params) under(name string) []pair {
 	var out []pair
 	for i := range p {

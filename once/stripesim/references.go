@@ -13,10 +13,11 @@ var pathObjects = map[string]struct{ kind, noun string }{
 	"/v1/webhook_endpoints": {kindEndpoint, "webhook_endpoint"},
 }
 
-// checkReferences returns resource_missing if a POST names an object that never existed. It runs before the
-// idempotency key is compared. A deleted object passes, so that a stored response outlives its object.
+// checkReferences returns resource_missing if a POST names an object that never existed. It runs before the idempotency
+// key is looked up. It must therefore accept a deleted object: otherwise a retry after the deletion would get this
+// error instead of its stored response.
 func (c *call) checkReferences() *apiError {
-	// The endpoint reports malformed requests.
+	// Skip a request with unknown parameters, so that it gets the error for those from exchange.run.
 	if c.ep.method != "POST" || c.ep.params.check(c.reader.p) != nil {
 		return nil
 	}

@@ -24,8 +24,9 @@ type call struct {
 	events   []*event
 }
 
-// put stores a new version of an object. It replaces an earlier version from the same call unless an event
-// references that version.
+// put stores a new version of an object, and adds it to the versions that this call will write to the journal. If the
+// call has already put the object, the new version takes the earlier one's place. The exception is a version that an
+// event refers to, which the journal must keep.
 func (c *call) put(o object) {
 	c.acct.store(o)
 	for i := len(c.versions) - 1; i >= 0; i-- {

@@ -26,7 +26,8 @@ type TB interface {
 	Fatal(args ...any)
 }
 
-// Sim is a simulator that runs for one test. A method that returns no error fails the test instead.
+// Sim is a simulator that runs for one test. If something goes wrong in a method that has no error result, the method
+// fails the test.
 type Sim struct {
 	URL           string      // replaces https://api.stripe.com
 	Key           string      // the secret key of the account that API and the methods use

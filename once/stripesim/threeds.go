@@ -45,7 +45,8 @@ func (c *call) requireAction(pi *intent, m *method, conf confirmation) (any, *ap
 	return c.show(pi), nil
 }
 
-// declineOffSession soft-declines an off-session payment that needs authentication.
+// declineOffSession declines a payment with authentication_required, because the card needs 3D Secure and the customer
+// is not there to complete it. The PaymentIntent can be confirmed again.
 func (c *call) declineOffSession(pi *intent, m *method) (any, *apiError) {
 	ch, _ := c.authorize(pi, m)
 	ch.Paid, ch.ReceiptURL = false, nil

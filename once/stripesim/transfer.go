@@ -82,7 +82,8 @@ func (c *call) createTransfer() (any, *apiError) {
 	return t.wire(), nil
 }
 
-// drawOnCharge gives t the group of its source_transaction, and returns the seconds until those funds are available
+// drawOnCharge checks that the charge in t.SourceTransaction can fund the transfer t, and sets t's transfer group from
+// that charge. It returns the seconds until the charge's funds are available
 // (https://docs.stripe.com/connect/separate-charges-and-transfers#transfer-availability).
 func (c *call) drawOnCharge(t *transfer) (delay int64, _ *apiError) {
 	ch := c.acct.charges.get(*t.SourceTransaction)

@@ -107,8 +107,8 @@ func (d *dispatcher) start() {
 	}
 }
 
-// enqueue schedules deliveries for new events and applies delivery faults. With BeforeResponse it waits for each
-// first attempt.
+// enqueue schedules deliveries for new events and applies delivery faults. If webhookFaults.BeforeResponse is set, it
+// waits for each delivery's first attempt, so that the webhooks arrive before the API's response.
 func (d *dispatcher) enqueue(a *account, events []*event) {
 	if len(events) == 0 {
 		return

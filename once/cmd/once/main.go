@@ -125,7 +125,8 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	return 0
 }
 
-// parse reads flags in any position. Its errors quote no positional argument, which could be a misplaced URL.
+// parse reads the command line, in which flags may come before or after the other arguments. Its errors never quote a
+// positional argument, because that could be a misplaced database URL with a password.
 func (c *cli) parse(args []string) (cmd command, err error) {
 	flags := flag.NewFlagSet("once", flag.ContinueOnError)
 	flags.SetOutput(io.Discard)

@@ -100,7 +100,8 @@ func (c *cli) show(ctx context.Context) error {
 		return err
 	}
 	described, fields := describe(op)
-	if v := onceadmin.Available(op, now).Abandon; v.AcceptsConsent { // also true if Retry accepts consent
+	// Show the token if Retry or Abandon accepts consent. Abandon does whenever Retry does, so one check covers both.
+	if v := onceadmin.Available(op, now).Abandon; v.AcceptsConsent {
 		described["consent_token"], fields = v.ConsentToken, append(fields, []any{"consent_token", v.ConsentToken})
 	}
 	timeline, rows := []object{}, table{{"TIME", "EVENT", "FENCE", "SOURCE", "OWNER", "DETAIL"}}
@@ -166,7 +167,7 @@ func describe(op once.Operation) (all object, set table) {
 
 type (
 	object = map[string]any
-	table  = [][]any // an empty row starts new columns
+	table  = [][]any // rows of cells; the rows after an empty row are aligned separately
 )
 
 // print writes value if --json is set, and otherwise rows.

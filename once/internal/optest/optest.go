@@ -40,13 +40,15 @@ type Fixture struct {
 	Commands onceadmin.Commands
 }
 
-// movableClock hides the built-in function, because search_path lists pg_catalog last.
+// movableClock defines a clock_timestamp() that Fixture.Advance can move. Queries call it instead of PostgreSQL's own
+// function, because the fixture's search_path lists pg_catalog last.
 const movableClock = `
 	CREATE TABLE clock AS SELECT interval '0' AS ahead;
 	CREATE FUNCTION public.clock_timestamp() RETURNS timestamptz LANGUAGE sql
 		AS 'SELECT pg_catalog.clock_timestamp() + ahead FROM public.clock'`
 
-// Up sets its own search_path, so the defaults that it creates use the built-in clock.
+// template describes every fixture's database. oncemigrate.Up sets its own search_path, so the column defaults that it
+// creates call PostgreSQL's clock. The After statement switches the default of updated_at to movableClock.
 var template = testdb.Template{
 	Schema: Schema,
 	Before: movableClock,
@@ -174,7 +176,7 @@ func (f Fixture) Read(key once.Key) once.Operation {
 	return op
 }
 
-// Consent returns the consent of an operator who is shown op now.
+// Consent returns a consent to pass to Retry or Abandon, as if an operator had just viewed op and checked the provider.
 func Consent(t *testing.T, db onceadmin.DB, op once.Operation) *onceadmin.Consent {
 	t.Helper()
 	var now time.Time
@@ -182,7 +184,7 @@ func Consent(t *testing.T, db onceadmin.DB, op once.Operation) *onceadmin.Consen
 	return &onceadmin.Consent{By: "ada", Token: onceadmin.Available(op, now).Abandon.ConsentToken}
 }
 
-// Consent returns the consent of an operator who is shown the stored operation now.
+// Consent reads the operation with the given key, and returns what the function [Consent] does for it.
 func (f Fixture) Consent(key once.Key) *onceadmin.Consent {
 	f.T.Helper()
 	return Consent(f.T, f.Pool, f.Read(key))

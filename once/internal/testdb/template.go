@@ -46,7 +46,9 @@ func (tp Template) Clone(t testing.TB) *Database {
 // database is dropped and the next is created.
 func (tp Template) Series(t testing.TB) func(subtest testing.TB) *Database {
 	if s, err := currentServer(); err != nil || !s.copiesFiles() {
-		return tp.Clone // with fsync on, every drop would sync the next database's files
+		// With fsync on, preparing a database early does not pay. DROP DATABASE forces a checkpoint, which would have
+		// to sync the files of the database that was just prepared.
+		return tp.Clone
 	}
 	var (
 		preparing, dropping sync.WaitGroup
@@ -100,7 +102,8 @@ func (tp Template) create(d *Database) error {
 	return d.saveAsTemplate(name)
 }
 
-// name depends on the SQL that builds the template, and on its owner, because only that role may copy it.
+// name returns the name of the template's database. It contains a hash of the SQL that builds the template, so changed
+// SQL gets a new template. The hash also covers the role owner, because a role may copy only its own templates.
 func (tp Template) name(owner string) (string, error) {
 	hash := sha256.New()
 	fmt.Fprintf(hash, "%q %q", owner, tp)

@@ -91,7 +91,8 @@ func (d *Database) Restore(backup string) error {
 	return d.copy(backup, d.name)
 }
 
-// RestoreAndDiscard replaces the database with the backup itself, which saves a copy.
+// RestoreAndDiscard is like Restore, but renames the backup instead of copying it. That is faster, but the backup
+// cannot be used again.
 func (d *Database) RestoreAndDiscard(backup string) error {
 	d.Pool.Reset()
 	if err := d.server.drop(d.name); err != nil {
