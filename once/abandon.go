@@ -41,9 +41,9 @@ func (op *Op) neverDue() bool { return op.CancelRequested && op.Age() < 0 }
 // success. Without the stored count, abandonedSuccess would assume that the OnCommit changes only record the warning,
 // and would let them close the account.
 func (op *Op) notePause(cause error) {
-	// A provider's reference (Operation.ProviderRef) is a sign of an effect even without a step. That does not hold
-	// while an adapter is responsible for Abandon (op.accepted). Such an adapter may set the reference before the
-	// effect happens, and decides for itself what has happened.
+	// A handler without steps can show that it has had an effect by setting ProviderRef, the provider's ID for the
+	// effect. Ignore that ID while an adapter is responsible for Abandon (op.accepted). An adapter may set the ID
+	// before the effect happens, as for a payment that is created first and confirmed later.
 	hasReference := !op.accepted && cmp.Or(op.providerRef, op.ProviderRef) != ""
 	if _, chosen := errors.AsType[decision](cause); chosen && (len(op.steps) > 0 || hasReference) {
 		op.store(pausedAfterName, len(op.steps))
@@ -66,10 +66,12 @@ func (op *Op) abandonedSuccess() error {
 	if err := op.load(pausedAfterName, &pausedAfter); err != nil {
 		return err
 	}
-	// Work out whether an earlier run may have sent a request. Attempts counts the runs that called the provider, plus
-	// every expired lease. So if Attempts exceeds the number of expired leases, some run has called the provider. A run
-	// whose lease expired can have sent a step only if it left a checkpoint, because a step is recorded before it is
-	// sent.
+	// Either of two signs shows that an earlier run may have sent a request:
+	//
+	//   - Attempts exceeds the number of expired leases. Each expired lease adds one attempt, so any further attempt is
+	//     a run that called the provider.
+	//   - A lease has expired, and there is a checkpoint. A step is recorded in the checkpoint before it is sent, so
+	//     the run that lost the lease may have sent a step.
 	expired := op.Expirations
 	earlierRunSent := op.Attempts > expired || expired > 0 && op.Checkpoint != nil
 	switch {
@@ -80,8 +82,13 @@ func (op *Op) abandonedSuccess() error {
 		// The handler paused after an effect, and has finished no further step since. See notePause.
 		return errPartlyDone
 	case len(op.steps) > 0, op.tracked, op.accepted, op.ProviderRef != "":
-		// The success rests on a provider's answer: a step has a result, a request went out before the run saw the
-		// Abandon, an adapter vouches for the effect, or the provider's reference is stored.
+		// Let the success stand, because there is evidence of an effect at the provider. In the order of the
+		// conditions:
+		//
+		//   - A step has a result.
+		//   - Adapter.Track let a request through before this run saw the Abandon.
+		//   - An adapter is responsible for Abandon, and may succeed only if the effect has happened.
+		//   - The provider's ID for the effect is stored.
 		return nil
 	case earlierRunSent:
 		// This run has succeeded without asking the provider what became of an earlier run's request.
@@ -99,8 +106,8 @@ func (op *Op) whenAbandoned(cause error) error {
 	_, snoozed := decide[*SnoozeError](cause)
 	switch {
 	case isFinal && final.Outcome == Canceled && len(op.steps) > 0:
-		// "Canceled" would say that nothing has happened, but a step has. An adapter that cancels a later step, for
-		// example, knows only about its own request.
+		// The outcome "canceled" would say that nothing has happened, but a step has had its effect. For example, an
+		// adapter returns Cancel for the second step without knowing that the first step has moved money.
 		return errPartlyDone
 	case isFinal:
 		// The handler or a step has a definite outcome, which ends the operation as the operator has asked.
@@ -114,17 +121,19 @@ func (op *Op) whenAbandoned(cause error) error {
 		// Nothing can have been sent, so the handler's error does not matter.
 		return Cancel(errAbandoned)
 	case op.accepted, op.inStep:
-		// The error comes from an adapter or a step, which takes the Abandon into account. For example, a lookup has
-		// timed out and must be retried, or the step is asking for consent.
+		// The error comes from an adapter or a step. Both check for an Abandon themselves, so the error needs no
+		// correction. For example, a lookup has timed out and must be retried, or the step is asking for consent.
 		return cause
 	case !op.lease.abandoned:
 		// The Abandon arrived during this run, so the handler has not had a whole run in which to ask the provider.
 		// releaseSQL makes the operation due again at once, and the next run decides.
 		return cause
 	case (stuck || snoozed) && op.ConsentedAt != nil && op.handled && !op.hasEffect():
-		// The handler stops on purpose before its first step, so more runs would not ask the provider either. The
-		// operator's consent answers instead. The handler must have been called: if its parameters could not be
-		// decoded, for example, canceling would skip its OnFailure changes.
+		// The handler has snoozed or marked itself stuck before its first step, so it has not asked the provider. More
+		// runs would stop at the same point. The operator's consent says that nothing has happened, so cancel.
+		//
+		// op.handled excludes a run that never called the handler, as when the parameters cannot be decoded. That run
+		// has registered no OnFailure changes, so canceling would skip them.
 		return Cancel(errAbandoned)
 	case stuck:
 		// An operator has to look anyway, and the original error tells them why.
@@ -155,9 +164,9 @@ func (s Step[T]) abandon(op *Op, recorded bool) error {
 // lookupFailed returns the error for a step whose lookup has returned err, which may be nil. Normally the result is
 // err.
 //
-// A StuckError means that retrying the lookup will not help, as when we have lost access to the account. Such an
-// operation could never be canceled. So if an operator has abandoned it with consent, the consent replaces the
-// provider's answer.
+// A StuckError means that retrying the lookup will not help, as when we have lost access to the account. The provider
+// will then never confirm that nothing has happened, so an Abandon could never finish. If an operator has abandoned the
+// operation with consent, lookupFailed therefore relies on the consent instead; see cannotAsk.
 func (op *Op) lookupFailed(err error) error {
 	if _, refused := decide[*StuckError](err); refused && op.CancelRequested && op.ConsentedAt != nil {
 		return op.cannotAsk()

@@ -38,8 +38,9 @@ func (a Adapter) Track(ctx context.Context, fn func(ctx context.Context) (CallIn
 }
 
 // RunStep runs fn as a step, under the same rules as a step of [Call], and returns fn's error. If those rules block the
-// step, RunStep returns an error without calling fn. An adapter's method must therefore do all of its work in fn,
-// including validation and any use of the Op.
+// step, RunStep returns an error without calling fn. An adapter's method must do all of its work in fn. A validation
+// error outside fn would not block the next step, and using the Op outside fn could race with a step in another
+// goroutine.
 //
 // fn must call [Adapter.RecordStep] before it sends. If CancelRequested is set, fn must cause no effect, and succeed
 // only if the effect has already happened.
@@ -63,9 +64,12 @@ func (a Adapter) RunStep(ctx context.Context, name string, fn func() error) erro
 	})
 }
 
-// WrapCall is for an adapter's method that is built on [Call], but can also fail before or after it, as in validation.
-// It runs all of fn as one step, and returns fn's error. If the step is blocked or repeated, it returns an error
-// without calling fn.
+// WrapCall runs all of fn as one step, and returns fn's error. Use it for an adapter's method that does more than
+// [Call], such as validating its arguments. An error in that extra work then blocks later steps, just as a failed
+// request does.
+//
+// WrapCall returns an error without calling fn if the rules of [Call] block the step, or if a step with this name has
+// already succeeded in this run.
 //
 // fn receives the function call, which it must use exactly once, in place of [Call]. That function sets Step.Name to
 // the name given here.
@@ -80,8 +84,11 @@ func (a Adapter) WrapCall(
 	})
 }
 
-// RecordStep adds the current step to the checkpoint, unless the operation is abandoned. If isNew is true, the caller
-// must write the checkpoint, with [Op.Save] or [Adapter.Renew], before the step's effect can happen.
+// RecordStep notes in the checkpoint that the step running in [Adapter.RunStep] may be sent, so that later runs cannot
+// skip it. It does nothing if the operation is abandoned, or after [Adapter.AcceptAbandon].
+//
+// isNew means that the note is not in the database yet. The caller must then write the checkpoint, with [Op.Save] or
+// [Adapter.Renew], before it sends a request that can cause the effect.
 //
 // It returns a StuckError with [ReasonStepSkipped] if this run has passed over a step that an earlier run recorded.
 func (a Adapter) RecordStep() (isNew bool, _ error) {
@@ -120,11 +127,14 @@ func (a Adapter) Renew(ctx context.Context) error { return a.op.write(ctx) }
 // Load is [Op.Load] for the values of [Adapter.Store].
 func (a Adapter) Load(name string, v any) error { return a.op.load(name, v) }
 
-// Store is [Op.Store] for an adapter's values, which cannot collide with a handler's. They share their names with the
-// library's own values and those of other adapters, so start name with the adapter's name.
+// Store is like [Op.Store], but uses a namespace apart from the handler's values. The library and all adapters share
+// this namespace, so start name with your adapter's name to avoid a collision.
 func (a Adapter) Store(name string, value any) { a.op.store(name, value) }
 
-// OnRelease sets a function that replaces the error of a run that leaves the operation unfinished. Unlike a wrapper
-// around the handler, replace also sees the errors of OnCommit. It must return a SnoozeError, a StuckError or a plain
-// error.
+// OnRelease lets an adapter decide what follows a run that leaves the operation unfinished, such as how long to wait
+// before the retry. Just before the lease is released, replace receives the run's error and returns the error to act
+// on: a SnoozeError, a StuckError or a plain error.
+//
+// replace also receives errors from OnCommit functions. A wrapper around the handler would miss these errors, because
+// they occur after the handler has returned.
 func (a Adapter) OnRelease(replace func(cause error) error) { a.op.onRelease = replace }

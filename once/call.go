@@ -177,8 +177,9 @@ func (s Step[T]) send(ctx context.Context, op *Op, recorded bool) (result T, err
 			result, err = s.Send(ctx, call)
 			return err
 		})
-		// Keep the record unless the provider has definitely refused the step's only request. After an interruption,
-		// Send may have mistaken its canceled context for a refusal.
+		// The step's record must stay if any of its requests may take effect. That is so if an earlier request was
+		// recorded, or if this request's error leaves the outcome unknown. It is also so if ctx was canceled, because
+		// Send may have mistaken the cancellation for the provider's refusal.
 		d, decided := errors.AsType[decision](err)
 		recorded = recorded || !decided || d.unknown() || ctx.Err() != nil
 	}

@@ -81,8 +81,9 @@ func (w *changeWatch) check() {
 	w.ended = w.ended || w.root.endedBySQL()
 }
 
-// admit returns the context with which to send sql. It returns a canceled context, so that pgx sends nothing, if sql
-// would end the transaction, or an earlier statement has ended it or tried to.
+// admit returns the context with which to send sql. To refuse the statement, it returns a canceled context, under which
+// pgx sends nothing. It refuses COMMIT and ROLLBACK. Once a statement has been refused, or has ended the transaction,
+// admit also refuses every later statement.
 func (w *changeWatch) admit(ctx context.Context, sql string) context.Context {
 	w.check()
 	if w.refused = w.refused || endsTx.MatchString(sql); !w.refused && !w.ended {

@@ -46,9 +46,10 @@ type Hooks struct {
 	// at that point. The lease is not renewed during the call, so blocking acts like a frozen process.
 	Fault func(ctx context.Context, point string) error
 
-	// StepBlocked is called when a step is not sent because the previous one has failed or is still running, or because
-	// its handler has returned; see [Call]. err names the step. It is called once for each such step in a run, from the
-	// step's goroutine.
+	// StepBlocked is called when the library refuses to begin a step; see [Call]. That happens if the previous step has
+	// failed or is still running, or if the handler has already returned. err names the blocked step.
+	//
+	// The hook runs in the blocked step's goroutine, at most once per step in each run.
 	StepBlocked func(ctx context.Context, kind string, err error)
 }
 

@@ -20,9 +20,9 @@ func (e changeError) Unwrap() error { return e.error }
 // txCtx is canceled if the transaction stalls; see stall.go.
 type endFunc func(txCtx context.Context, tx pgx.Tx, updated Operation) error
 
-// end ends the lease by writing c with sql, which is completeSQL or releaseSQL. If fn is not nil, it runs next, in the
-// same transaction. An error from fn is returned unchanged. A failed write is wrapped with action, such as
-// "completing".
+// end ends the lease. It runs the statement sql, which is completeSQL or releaseSQL, with the new values in c. If fn is
+// not nil, end then calls fn in the same transaction, and returns any error from fn unchanged. action, such as
+// "completing", describes the write in other errors.
 //
 // If the transaction cannot get a lock, it is rolled back and retried. The retries stop when the lease is lost, when
 // ctx is done, or when they have taken as long as the kind's timeout.
@@ -57,8 +57,9 @@ type ending struct {
 	fn           endFunc // may be nil
 }
 
-// A commit that waits for a lock keeps a connection from other operations, which hurts more the smaller the pool is. So
-// tryBriefly waits lockWaitPerSlot for each slot in Client.commits, and at most maxBriefLockWait.
+// These set how long tryBriefly waits for a lock. A waiting commit occupies a connection, which a small pool can hardly
+// spare, so the wait grows with the pool's size. It is lockWaitPerSlot times the capacity of Client.commits, up to
+// maxBriefLockWait.
 const lockWaitPerSlot, maxBriefLockWait = 5 * time.Millisecond, 50 * time.Millisecond
 
 // run runs the transaction. If a lock that it needs is taken, the client's line (see line.go) retries it.
@@ -68,8 +69,8 @@ func (e ending) run(ctx context.Context) (Operation, error) {
 	if !store.IsLocked(err) {
 		return updated, err
 	}
-	// The heartbeat is not renewing a lease that came from Client.Claim, which could therefore expire during the
-	// retries.
+	// Have the heartbeat renew the lease, so that it does not expire during the retries. A handler's lease is already
+	// being renewed, but a lease from Client.Claim is not.
 	if !op.held {
 		_, release := op.hold(ctx)
 		defer func() { release(); op.held = false }()
@@ -185,11 +186,13 @@ const completeSQL = `
 // releaseSQL makes an operation wait or marks it stuck. It has the same fence and timeouts as completeSQL.
 //
 // Someone may have abandoned or woken the operation while it ran, too late for the handler to notice. The operation
-// then becomes pending instead, so that another run acts on the request at once. A wake-up applies to a
-// stuck operation only if its outcome is unknown and its reason is not transaction_ended.
+// then becomes pending instead, so that another run acts on the request at once. A run that ends as stuck ignores the
+// wake-up in two cases. If the outcome is known, there is no status to check. If the reason is transaction_ended,
+// another run could repeat committed changes.
 //
-// A wake-up arrived during this run if woken_fence equals the run's fencing token. An older woken_fence is cleared,
-// because this run was the one that it asked for.
+// Client.Wake copies the current fencing token to the column woken_fence. If the column equals this run's token, the
+// wake-up therefore arrived during this run. A lower value comes from a wake-up before the claim. This run has served
+// that wake-up, so the statement clears the value.
 const releaseSQL = `
 	WITH w AS (
 		SELECT *, clock_timestamp() AS now,

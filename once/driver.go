@@ -19,8 +19,9 @@ func (c *Client) Driver() Driver { return Driver{c} }
 // Pool returns the pool that was passed to [NewClient]. Its statements are not qualified with Config.Schema.
 func (d Driver) Pool() *pgxpool.Pool { return d.client.pool }
 
-// AddTask is like [Client.Every], but may be called while the sweeper is running, as from a handler. It does nothing if
-// it has already added a task of that name. The sweeper checks once a minute whether such a task is due.
+// AddTask is like [Client.Every], but may be called while the sweeper is running, as from a handler. Only the first
+// call with a given name adds a task, so a handler may call it on every run. The sweeper checks once a minute whether
+// such a task is due.
 func (d Driver) AddTask(name string, interval time.Duration, run func(ctx context.Context) error) {
 	late := &d.client.late
 	late.byName.LoadOrStore(name, task{name: name, row: name, interval: interval, run: run})
@@ -42,8 +43,8 @@ func (d Driver) PacingDisabled() bool { return d.client.pacingDisabled }
 // ForceRun is [Client.Run], except that it also claims any stuck operation. Use it only when the provider shows that
 // the effect has happened.
 //
-// To the handler, the run looks like an operator's Retry, although nobody has looked at the operation. Set opts.Early
-// to let the handler tell the difference with [Op.IsStatusCheck].
+// A stuck operation normally runs again because an operator has retried it, so the handler may take a forced run for an
+// operator's approval. To let the handler tell them apart, set opts.Early: [Op.IsStatusCheck] then returns true.
 func (d Driver) ForceRun(ctx context.Context, key Key, opts *RunOptions) (Operation, error) {
 	return d.client.Run(ctx, key, forced(opts))
 }

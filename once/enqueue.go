@@ -19,14 +19,17 @@ type Options struct {
 	// CreatedAt, from which the age of its idempotency keys is measured. If a database restore erases the operation and
 	// it is enqueued again with the default, its keys look new although the provider may have dropped them.
 	RunAt time.Time
-	// Source labels where the request came from, such as "http". The timeline shows it only for a replay.
+	// Source labels where the request came from, such as "http". It is used only if the operation is already done. The
+	// request is then listed under this label, as a replay, on the operation's timeline (its history of events).
 	Source string
-	// Traceparent is the W3C trace context that every attempt joins. The default is the caller's.
+	// Traceparent is a W3C traceparent header. Every run of the operation adds its span to that trace. The default is
+	// the trace of the context with which the operation is enqueued.
 	Traceparent string
 }
 
 // EnqueueTx records an operation in tx, so that it commits together with the change that requires it. opts may be nil.
-// Enqueueing an existing operation changes nothing, except that a replay is counted if the operation is done.
+// If the operation already exists, EnqueueTx returns its key and does not start it over. If that operation is done, the
+// duplicate is counted in Operation.Replays.
 //
 // It returns ErrFingerprint if the operation exists with different parameters. tx is then still usable.
 func (k Kind[P, R]) EnqueueTx(ctx context.Context, c *Client, tx pgx.Tx, params P, opts *Options) (Key, error) {
@@ -146,7 +149,8 @@ func (c *Client) sweepAfter() time.Duration {
 	return c.config.LeaseTTL // in case the delivery is lost
 }
 
-// sweepAfterTx is sweepAfter for an operation that is enqueued in tx.
+// sweepAfterTx is like sweepAfter, but returns 0 if the queue cannot insert a job in tx. No job will deliver the
+// operation then, so the sweeper has no reason to wait.
 func (c *Client) sweepAfterTx(tx pgx.Tx) time.Duration {
 	if isForeign(tx) {
 		return 0

@@ -25,8 +25,9 @@ var (
 	ErrNotDue = errors.New("operation is not due")
 	// ErrInFlight means that RunTx found the operation unfinished.
 	ErrInFlight = errors.New("operation is in flight")
-	// ErrExpired means that RunTx or Wait found an operation whose result has expired. The operation cannot run again,
-	// because it has created an object; see [Kind.WithLocation].
+	// ErrExpired means that RunTx or Wait found an operation whose result is no longer served, because its
+	// TxOptions.TTL has ended. RunTx does not run the operation again, because the first run created an object that a
+	// second run would duplicate; see [Kind.WithLocation].
 	ErrExpired = errors.New("operation has expired and its key is bound")
 )
 
@@ -76,9 +77,12 @@ type SnoozeError struct {
 	After  time.Duration
 	Reason Reason // default "snoozed"
 	Err    error  // optional
-	// ExpectedUntil says that waiting is normal until that time, as when a customer has yet to act. It postpones the
-	// deadline at which the operation needs attention, to 30 minutes after the retry or ExpectedUntil, whichever is
-	// first. Pass the same time on every wait, or the deadline may never come.
+	// ExpectedUntil says that waiting is normal until that time, as when a customer has yet to act. It keeps the
+	// operation from needing attention meanwhile. Each wait postpones the operation's deadline to 30 minutes after the
+	// next retry, but no further than 30 minutes after ExpectedUntil.
+	//
+	// Pass the same time on every wait. A time that is computed from time.Now moves with each run, so the deadline may
+	// never come.
 	ExpectedUntil time.Time
 	// OutcomeUnknown says that a request may have taken effect. It sets Operation.OutcomeUnknown, which stays set until
 	// the operation is done.
@@ -111,7 +115,8 @@ func textOf(err error, fallback string) string {
 	return err.Error()
 }
 
-// decision is an error that says what happens to an operation. If an error wraps several, the outermost one counts.
+// decision is an error with which a handler chooses its operation's next state: a FinalError, a SnoozeError or a
+// StuckError. If an error's chain has several decisions, only the outermost counts. See also observedError.
 type decision interface {
 	error
 	// unknown reports whether the error leaves open that the effect has happened.

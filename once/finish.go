@@ -28,8 +28,9 @@ func (op *Op) finish(ctx context.Context, result any, cause error) error {
 	ctx, cancel := withGrace(ctx, finishGrace)
 	defer cancel()
 
-	// There are three ways to end: with success, with a final error, or unfinished. If an ending fails to commit, its
-	// error replaces the cause and the next way is tried. For example, OnCommit can turn a success into a Decline.
+	// The code below has three stages: commit a success, commit a FinalError, or release the operation unfinished. If a
+	// commit fails, its error becomes the cause for the stages that follow. For example, if an OnCommit function
+	// returns Decline, the success is rolled back and the second stage stores the decline.
 	if cause == nil {
 		if cause = op.complete(ctx, result, Succeeded, nil); cause == nil {
 			return nil
@@ -46,10 +47,13 @@ func (op *Op) finish(ctx context.Context, result any, cause error) error {
 		}
 	}
 
-	ctx, cancelRelease := withGrace(ctx, stopGrace) // a change that hung may have used up the time
+	// An OnCommit or OnFailure function that hung may have used up finishGrace. Allow extra time to release the lease.
+	ctx, cancelRelease := withGrace(ctx, stopGrace)
 	defer cancelRelease()
 	err := op.release(ctx, cause)
-	if unstorable, ok := decide[*StuckError](err); ok { // a stored value cannot be encoded, and has been dropped
+	// release returns a StuckError if a checkpoint value cannot be stored. The unwritten values have then been dropped,
+	// so a second write can mark the operation stuck.
+	if unstorable, ok := decide[*StuckError](err); ok {
 		return op.markStuck(ctx, unstorable)
 	}
 	return err
@@ -62,7 +66,7 @@ func decide[T decision](err error) (T, bool) {
 	return d, ok
 }
 
-// detail is the detail of an event that ends a lease.
+// detail is the JSON stored with the timeline event that says how a run ended. onceadmin.EventDetail decodes it.
 type detail struct {
 	Outcome Outcome `json:"outcome,omitempty"`
 	Reason  Reason  `json:"reason,omitempty"`
@@ -160,8 +164,9 @@ func (op *Op) wait(ctx context.Context, c change) error {
 
 func (op *Op) markStuck(ctx context.Context, e *StuckError) error {
 	op.OutcomeUnknown = op.OutcomeUnknown || e.OutcomeUnknown
-	// Drop the subject of any earlier request for consent, or the operator's answer to this error would apply to it. A
-	// subject that this run has just stored is kept.
+	// The checkpoint may still name a step for which an earlier run asked for consent. Remove that name, or an
+	// operator's consent for the present error would count as consent for that step. If this run has just named a step,
+	// forget leaves the new name in place.
 	op.forget(consentForName)
 	d := detail{Reason: e.Reason, Error: cmp.Or(store.CleanText(e.Error()), "marked stuck"), Unknown: op.OutcomeUnknown}
 	var apply endFunc

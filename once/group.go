@@ -119,8 +119,9 @@ func rolledBack(err error) bool {
 	return ok && e.SeverityUnlocalized == "ERROR" && !strings.HasPrefix(e.Code, "08")
 }
 
-// drain sends groups until the queue is empty. If a statement hangs, for example on a dead connection, another drain
-// takes over the queue before the leases of the waiting writes expire.
+// drain sends groups until the queue is empty. A statement can hang, as on a dead connection, and the leases of the
+// writes queued behind it would expire. So if a statement takes a tenth of LeaseTTL, a timer calls drain in a new
+// goroutine, which takes over the queue. The old call returns when its statement ends.
 func (g *group) drain() {
 	for writes := g.take(); len(writes) > 0; writes = g.take() {
 		takeover := time.AfterFunc(g.client.config.LeaseTTL/10, g.drain)

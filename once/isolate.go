@@ -56,8 +56,12 @@ func (c *Client) postpone(ctx context.Context, op Operation, opts RunOptions) (O
 	return postponed, nil
 }
 
-// postponeSQL makes the operation $1 wait for $3 without claiming it, unless its fencing token is no longer $2. It ends
-// an expired lease as sweepSQL does, and adds nothing else to the timeline.
+// postponeSQL makes the operation with the key $1 wait for the interval $3, without claiming it. $2 is the fencing
+// token that the caller has read. If the token has changed, another worker has claimed the operation, and the statement
+// does nothing.
+//
+// If the operation has an expired lease, the statement ends that lease and adds a lease_expired event with the source
+// $4 to the timeline. The wait itself gets no event.
 const postponeSQL = `
 	WITH unlocked AS (
 		SELECT op_key AS key, owner AS previous_owner, due_at AS previous_due_at, clock_timestamp() AS now

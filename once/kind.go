@@ -34,8 +34,10 @@ func (k Kind[P, R]) WithSubject(subject func(P) (subjectType, id string)) Kind[P
 }
 
 // WithLocation returns a copy of k whose operations remember the object that RunTx has created. location returns where
-// the object is, such as its URL, or "" if there is no object. A key with a location is bound: after TxOptions.TTL, a
-// duplicate gets ErrExpired instead of creating a second object.
+// the object is, such as its URL, or "" if there is no object.
+//
+// Normally a duplicate runs again once TxOptions.TTL has ended. A location binds the operation's key to the object, so
+// that a late duplicate gets ErrExpired instead of creating a second object.
 func (k Kind[P, R]) WithLocation(location func(R) string) Kind[P, R] {
 	k.location = location
 	return k

@@ -46,8 +46,9 @@ func (l *lease) pause() (resume func()) {
 	return func() { l.pauses.Add(-1) }
 }
 
-// expire marks the lease as expired in this process. A handler that is still running must then renew the lease before
-// its next request to the provider (see Op.checkLease), and so learns that the lease has ended.
+// expire marks the lease as expired in this process, after the lease has ended in the database. This stops a handler
+// that is still running from sending more requests: Op.checkLease sees the expiry and tries to renew the lease, which
+// fails with ErrLeaseLost.
 func (l *lease) expire() { l.extend(time.Time{}) }
 
 // remaining returns the time until the lease expires. It takes the lower of the monotonic and the wall clock's answers,
@@ -153,8 +154,8 @@ func (h *heartbeat) run() {
 		if !running {
 			return
 		}
-		// Skip the leases that are paused, or new since the previous tick. Most runs end before their second tick, and
-		// so never cost a statement.
+		// Skip paused leases (see lease.pauses). Also skip a lease on the first tick that sees it. Most runs end before
+		// the next tick, so the heartbeat never has to query the database for them.
 		lasting := maps.Clone(leases)
 		maps.DeleteFunc(lasting, func(l *lease, _ context.CancelCauseFunc) bool {
 			return previous[l] == nil || l.pauses.Load() > 0

@@ -62,7 +62,8 @@ func (l *line) wait(ctx context.Context, e ending) (updated Operation, _ error) 
 		return updated, err
 	}
 	defer release()
-	// The transaction locks the operation, so the heartbeat cannot renew the lease until it ends.
+	// The transaction below locks the operation's row, which keeps the heartbeat from renewing the lease. Extend the
+	// lease first, so that it does not expire while the transaction waits for another lock.
 	if err := e.op.reserve(ctx, lineLockWait); err != nil {
 		return updated, err
 	}
@@ -142,8 +143,9 @@ func (l *line) displace(ctx context.Context, pid int32) (canceled bool) {
 		return false
 	}
 	_ = l.client.pool.AcquireFunc(ctx, func(conn *pgxpool.Conn) error {
-		// Once sent, the statement may cancel pid's. Wait for its answer even if ctx is done, so that the caller can
-		// tell a displacement from a real error.
+		// Once sent, this query may cancel the commit's statement. Wait for the query's answer even if ctx is done.
+		// Otherwise the caller would not know that we caused the cancellation, and would report an error instead of
+		// retrying the commit.
 		ctx, cancel := withGrace(ctx, time.Second)
 		defer cancel()
 		return conn.QueryRow(ctx, `

@@ -45,11 +45,14 @@ func encodesItself(t reflect.Type) bool {
 	if named.Kind() == reflect.Struct && named.NumField() > 1 {
 		for field := range named.Fields() {
 			if field.Anonymous && field.Type != t && encodesItself(field.Type) {
-				return false // the methods may be promoted, and then encode only that field
+				// t may only inherit its encoding methods from this embedded field. They would leave out t's other
+				// fields.
+				return false
 			}
 		}
 	}
-	// encoding/json does not always find a method with a pointer receiver when it encodes a value.
+	// The decoding method may be on t or *t, but the encoding method must be on t itself. encoding/json ignores an
+	// encoding method on *t if the value is not addressable, as in a map.
 	both := func(encoder, decoder reflect.Type) bool {
 		return t.Implements(encoder) && (t.Implements(decoder) || reflect.PointerTo(t).Implements(decoder))
 	}

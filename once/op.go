@@ -54,7 +54,8 @@ type event struct {
 	Detail   any    `json:"detail"`
 }
 
-// Age returns the time from the operation's creation, or its Options.RunAt, to the lease's latest write.
+// Age returns how old the operation was at the claim or, if later, at this run's latest write. It uses the database's
+// clock, and does not advance between writes. The age counts from CreatedAt, which is Options.RunAt if that was set.
 func (op *Op) Age() time.Duration { return op.UpdatedAt.Sub(op.CreatedAt) }
 
 // IsStatusCheck reports whether the operation is running because of [Client.Wake] or RunOptions.Early, rather than
@@ -67,8 +68,9 @@ func (op *Op) IsStatusCheck() bool { return op.statusCheck }
 // fn may run again, because the transaction is retried after a deadlock, or if it does not get a lock at once.
 // PostgreSQL ends the transaction if it is idle for Config.LeaseTTL.
 //
-// fn must not end the transaction. tx.Commit returns an error, and a COMMIT or ROLLBACK statement makes the operation
-// stuck. If a COMMIT does reach the database, it also commits the result, so the operation is done.
+// fn must not end the transaction. tx.Commit returns an error. If fn executes COMMIT or ROLLBACK as SQL, the library
+// refuses the statement and marks the operation stuck. The library recognizes only the usual forms of these statements.
+// A COMMIT that it misses commits the result too, so the operation is done.
 func (op *Op) OnCommit(fn func(ctx context.Context, tx pgx.Tx) error) {
 	op.onCommit = append(op.onCommit, fn)
 }

@@ -62,8 +62,12 @@ func (c *Client) runClaimed(ctx context.Context, op *Op) (Operation, error) {
 	return op.Operation, err
 }
 
-// admit runs a claimed operation, unless its earlier runs have kept crashing or may have committed changes. It returns
-// the Op that ended the lease.
+// admit runs a claimed operation, and returns the Op that ended the lease (see supervise). In two cases it marks the
+// operation stuck without calling the handler:
+//
+//   - An earlier run ended the library's transaction with its own SQL. Its changes may have committed, and another run
+//     would repeat them.
+//   - maxFailures leases in a row have expired, so the handler may be crashing the process.
 func (c *Client) admit(ctx context.Context, op *Op) (*Op, error) {
 	if op.Reason == ReasonTransactionEnded { // a status check has claimed it
 		return op, op.markStuck(ctx, errTxEnded)
@@ -97,7 +101,9 @@ func (c *Client) supervise(ctx context.Context, op *Op) (ended *Op, err error) {
 	// would then be a data race, so keep a copy for that case.
 	spare := *op
 	result, err := await(ctx, stopGrace, func() (any, error) {
-		defer op.gate.close(ctx, nil) // await limits the wait for a step, as it does for the handler
+		// Wait for any step that the handler has left running in a goroutine. This needs no time limit of its own,
+		// because await gives up on this whole function once ctx is done and stopGrace has passed.
+		defer op.gate.close(ctx, nil)
 		return c.handlers[op.Kind].run(ctx, op)
 	})
 	if errors.Is(err, errLeftBehind) {

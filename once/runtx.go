@@ -171,8 +171,8 @@ func (r localRun) transact(ctx context.Context, write txWrite) (attempt txAttemp
 	return attempt, err
 }
 
-// try calls write if the key is unused, or has expired and may be used again. Otherwise it reports what is in the way:
-// a stored operation or a running duplicate.
+// try calls write if no operation has the key. It also does so after deleting an operation whose TTL has ended, unless
+// that operation has a Location. Otherwise it reports what is in the way: a stored operation or a running duplicate.
 func (r localRun) try(ctx context.Context, tx pgx.Tx, write txWrite) (txAttempt, error) {
 	op := r.op
 	claiming := func(err error) error { return fmt.Errorf("claiming %s %s: %w", op.Kind, op.Key, err) }
@@ -204,7 +204,9 @@ func (r localRun) try(ctx context.Context, tx pgx.Tx, write txWrite) (txAttempt,
 	return write(tx, op)
 }
 
-// perform runs the effect and stores its success. A refusal is returned with an error, which rolls tx back.
+// perform runs the effect in tx and, if it succeeds, stores the finished operation. If the effect ends in a FinalError,
+// perform returns the status txRefused together with an error. The error rolls back the effect's changes, and
+// localRun.run then stores the outcome in a new transaction.
 func (r localRun) perform(ctx context.Context, tx pgx.Tx, op Operation, effect localEffect) (txAttempt, error) {
 	lent := &watchedTx{Tx: tx}
 	done, err := effect(ctx, store.ManagedTx{Tx: lent}, op)
@@ -271,8 +273,9 @@ func deleteOperation(ctx context.Context, db store.DB, key Key) error {
 	return nil
 }
 
-// insertDone writes the finished operation. The primary key is what guarantees a single effect; the advisory lock
-// only avoids wasted work. On a conflict insertDone returns an error, which rolls the effect back.
+// insertDone inserts the finished operation. If another transaction has inserted the same key, insertDone returns
+// ErrInFlight, which rolls the effect back. The table's primary key thus guarantees a single effect. The lock from
+// lockKey only spares duplicates from doing work that would be rolled back.
 func (r localRun) insertDone(ctx context.Context, tx pgx.Tx, op Operation) (txAttempt, error) {
 	op.State, op.Fence, op.Claims, op.Traceparent = Done, 1, 1, traceparent(ctx)
 	// The JSON is read back because jsonb normalizes it, and a replay must return the same bytes.

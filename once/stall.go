@@ -25,8 +25,9 @@ import (
 
 var errStalled = errors.New("the transaction got no answer from the database")
 
-// unleasedTimeout limits each statement about an operation that could not be claimed, including the wait for a
-// connection. Without it, a dead connection would occupy the queue's worker.
+// unleasedTimeout limits the statements that follow a failed claim, such as reading the operation to find out why the
+// claim failed. It includes the wait for a connection. No run has begun, so the kind's timeout does not apply, and a
+// dead connection could otherwise block the caller indefinitely.
 const unleasedTimeout = 30 * time.Second
 
 // patience returns how long to wait before suspecting a dead connection. It leaves time to retry under the same lease.
@@ -87,9 +88,10 @@ func (h *heartbeat) watchForStall(
 
 // cancelStalled cancels the watched transactions that have stalled.
 //
-// A transaction is left alone for the first half of its patience, so a normal commit costs no statement. It is then
-// canceled once its row has been unlocked for the other half. One check would not be enough, because the row is also
-// unlocked while the answer to a successful COMMIT is on its way.
+// Checks begin when a transaction has run for half of stallWatch.patience. A normal commit has finished by then, and
+// needs no query. The transaction is canceled if, for another half of that duration, every check finds the operation's
+// row unlocked. One check would not be enough, because the row is also unlocked while the answer to a successful COMMIT
+// is on its way.
 func (h *heartbeat) cancelStalled(db store.DB) error {
 	var (
 		slow []*stallWatch
@@ -127,8 +129,9 @@ func (h *heartbeat) cancelStalled(db store.DB) error {
 	return nil
 }
 
-// lockedSQL returns the keys in $1 whose operation a transaction has locked. An operation that a failover has lost
-// altogether is not locked.
+// lockedSQL returns those keys in $1 whose row is locked by a transaction. SKIP LOCKED returns nothing for both a
+// locked row and a missing row, so the statement also checks that the row exists. A row can be missing after a
+// failover, and its commit must then count as stalled.
 const lockedSQL = `
 	SELECT key
 	FROM unnest($1::text[]) key

@@ -69,7 +69,9 @@ func (op *Op) runStep(ctx context.Context, step string, fn func() error) (err er
 		}
 		op.gate.leave(failure)
 	}()
-	err = errStepPanicked // stays if fn does not return, in case the handler recovers and goes on
+	// If fn panics, err keeps this value and the step counts as failed. A handler that recovers from the panic then
+	// cannot go on to another step.
+	err = errStepPanicked
 	return fn()
 }
 
@@ -115,8 +117,10 @@ func (g *stepGate) leave(failure stepFailure) {
 	g.running, g.failure = nil, failure
 }
 
-// close blocks all further steps, and waits for a step that the handler has left running. If giveUp is closed first,
-// close returns false, and the Op still belongs to that step. ctx is the handler's context.
+// close blocks all further steps, and waits for a step that the handler has left running. If giveUp is closed before
+// the step returns, close returns false. The step may then still be using the Op, so the caller must not use it.
+//
+// Leaving a step running makes the operation stuck, unless the handler's context, ctx, has been canceled.
 func (g *stepGate) close(ctx context.Context, giveUp <-chan struct{}) bool {
 	g.mu.Lock()
 	running := g.running

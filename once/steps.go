@@ -23,9 +23,11 @@ const (
 	stepPrefix        = "step:"    // followed by the name of a step of Call
 	adapterStepPrefix = "adapter:" // followed by the name of an adapter's step
 	waivedPrefix      = "waived:"  // followed by a waived step's prefix and name, as in "waived:step:send"
-	// consentForName holds the subject for which the operation last asked for consent. The subject is a step's name,
-	// such as "send", if the step's key has expired. It is a waiver's name, such as "waived:step:send", if the step was
-	// skipped.
+	// consentForName names the value that says what the operation last asked an operator to consent to. We call that
+	// the subject of the consent. It has one of two forms:
+	//
+	//   - A step's name, such as "send", asks to send that step although its idempotency key may have expired.
+	//   - A waiver's name, such as "waived:step:send", asks to go on without a step that the run has skipped.
 	consentForName = "expired_step"
 )
 
@@ -73,8 +75,9 @@ func (op *Op) consentFor(subject string) *time.Time {
 	return op.ConsentedAt
 }
 
-// forget makes the next write set a checkpoint value to null, which counts as absent. It does nothing if a new value of
-// that name is waiting to be written.
+// forget removes a value that is already in the stored checkpoint. Writes merge into the checkpoint and cannot delete
+// from it, so the next write sets the value to null, which counts as absent. If this run has stored a new value under
+// name and not written it yet, the new value is kept.
 func (op *Op) forget(name string) {
 	var value any
 	if op.load(name, &value) == nil && value != nil && op.values[name] == nil {

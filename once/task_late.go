@@ -8,7 +8,8 @@ import (
 	"once/internal/store"
 )
 
-// lateTaskPollInterval is long because there can be a task for each of a platform's connected accounts.
+// lateTaskPollInterval is how often a sweeper checks whether the tasks of Driver.AddTask are due. It is long because
+// each check costs a query, and there can be many tasks: oncestripe may add one for each Stripe account that it uses.
 const lateTaskPollInterval = time.Minute
 
 // lateTasks are the tasks that an adapter adds from a handler, when the sweeper may already be running.

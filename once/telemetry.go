@@ -15,7 +15,8 @@ import (
 	"once/internal/store"
 )
 
-// These delegate to the global providers, so they do nothing until the program installs an SDK.
+// The tracer and the metrics use OpenTelemetry's global configuration. They do nothing until the program installs an
+// OpenTelemetry SDK.
 var (
 	tracer = otel.Tracer("once")
 
@@ -31,7 +32,8 @@ var (
 		metric.WithDescription("Operations that are stuck or past their deadline."))
 )
 
-// attentionTimeout is shorter than a Prometheus scrape's, so that a database outage does not hide the other metrics.
+// attentionTimeout limits the query behind the gauge attention_operations. It is shorter than Prometheus's default
+// scrape timeout. Otherwise a database that hangs would fail the whole scrape, and hide all other metrics too.
 const attentionTimeout = 3 * time.Second
 
 // ReportAttention exports the OpenTelemetry gauge attention_operations until ctx is done. It counts the operations of
@@ -81,8 +83,11 @@ func traceparent(ctx context.Context) string {
 	return carrier["traceparent"]
 }
 
-// observe starts the lease's span in the operation's own trace. If the claim belongs to another trace, such as a
-// webhook's, the span links to that trace. Call the returned function with the Op that has ended the lease.
+// observe starts a tracing span for this run, in the trace that is stored with the operation (Operation.Traceparent).
+// If ctx belongs to another trace, such as a webhook's, the span links to that trace.
+//
+// When the run is over, call end with the Op that ended the lease and the run's error. end closes the span, counts the
+// run in the metrics, and logs a failed attempt.
 func (op *Op) observe(ctx context.Context) (_ context.Context, end func(*Op, error)) {
 	if op.Failures > 0 {
 		takeovers.Add(ctx, 1)
@@ -106,7 +111,8 @@ func (op *Op) observe(ctx context.Context) (_ context.Context, end func(*Op, err
 		retrying := op.State == Waiting && op.Error != "" && (op.called || op.Reason == ReasonOutcomeUnknown)
 		if err != nil {
 			span.SetStatus(codes.Error, "")
-		} else if retrying || op.State == Stuck || op.Outcome == Failed { // the caller gets no error to log
+		} else if retrying || op.State == Stuck || op.Outcome == Failed {
+			// Client.Run returns no error once it has stored a handler's failure, so its caller cannot log the failure.
 			op.client.config.Logger.WarnContext(ctx, "operation attempt failed",
 				"kind", op.Kind, "op_key", op.Key, "state", op.State, "reason", op.Reason, "error", op.Error)
 		}
@@ -118,7 +124,8 @@ func countRun(ctx context.Context, op Operation) {
 	runs.Add(ctx, 1, metric.WithAttributes(attribute.String("kind", op.Kind), attribute.String("result", result)))
 }
 
-// observeCall records a call after the fact, because only then is it known whether a request was sent.
+// observeCall records the tracing span and the duration of a provider call that began at start and has now returned.
+// The span is not opened in advance, because the call may turn out to send nothing, which an empty call.Name signals.
 func (op *Op) observeCall(ctx context.Context, call CallInfo, start time.Time) {
 	if call.Name == "" {
 		return

@@ -16,9 +16,10 @@ import (
 // for example after a webhook. The client needs no handlers. What happens depends on the operation's state:
 //
 //   - If it is waiting, or stuck with an unknown outcome, it becomes pending and is delivered at once.
-//   - If it is running, its handler may have read the status too soon. The first rule is applied when that run ends.
-//   - If it is pending, done, or stuck with a known outcome, Wake does nothing. Nor does it before the operation's
-//     RunAt.
+//   - If it is running, the handler may have asked the provider just before the change. Wake therefore takes effect
+//     when the run ends, if the operation is then waiting, or stuck with an unknown outcome.
+//   - If it is pending, done, or stuck with a known outcome, Wake does nothing. It also does nothing before the
+//     operation's RunAt, unless the operation has been abandoned.
 //
 // A status check is not an operator's retry. If the operation was stuck, its handler sees an empty Reason. Wake gives
 // no consent, and resets neither the backoff nor the deadline for attention.
@@ -54,13 +55,16 @@ func (c *Client) wake(ctx context.Context, tx pgx.Tx, key Key) error {
 }
 
 // wakeSQL wakes the operation $1. It copies the current fencing token to woken_fence. If the two are still equal when a
-// run ends, releaseSQL knows that the wake-up came during that run, and that another run is needed. If the delivery is
-// lost, the sweeper delivers the operation after $2. The idle timeout releases the row if the process freezes.
+// run ends, releaseSQL knows that the wake-up came during that run, and that another run is needed.
+//
+// The caller delivers an operation that has become pending. In case that delivery is lost, the operation is due for the
+// sweeper after the interval $2. The statement also sets idle_in_transaction_session_timeout, so that PostgreSQL
+// unlocks the row if this process freezes before committing.
 //
 // A pending operation is left alone. Its next run will read the status anyway, and may be an operator's retry, which
 // must not turn into a status check. A stuck operation loses its reason, because a handler that saw the reason could
-// conclude that an operator had retried it. The condition on claims excludes an operation that RunTx has left stuck,
-// which has no handler to run.
+// conclude that an operator had retried it. "claims > 0" excludes an operation that RunTx has left stuck. Such an
+// operation was never claimed, and has no handler to run.
 //
 // IS TRUE hides the condition on state from the planner. If the planner believed the partial index
 // operations_unfinished to be empty, it could otherwise scan that whole index instead of using the primary key.

@@ -15,8 +15,8 @@ import (
 )
 
 const (
-	// The number of running handlers grows by at most rampStep per rampInterval, so that other processes get their
-	// share of a burst.
+	// The number of running handlers grows by at most rampStep per rampInterval. Otherwise, when many operations become
+	// due at once, the first process to notice could take all of them while the other processes stay idle.
 	rampStep     = 16
 	rampInterval = 40 * time.Millisecond
 

@@ -15,7 +15,8 @@ import (
 	"once/internal/store"
 )
 
-// change is one write under a lease. Statements receive it as JSON, and see the fields that they need as the row w.
+// change holds the arguments of one write to a leased operation's row. It is sent as JSON to checkpointSQL, completeSQL
+// or releaseSQL. Each statement unpacks the fields that it needs into a row with the alias w.
 type change struct {
 	// Op.withLease sets these.
 	Key       Key       `json:"key"`
@@ -101,14 +102,14 @@ func (op *Op) reserve(ctx context.Context, d time.Duration) error {
 //
 //   - The fencing token rejects a worker whose lease was taken over.
 //   - The claim time tells two leases apart when a failover has lost a claim and the same token is issued again.
-//   - The owner rejects a write after the lease has ended, because only a running operation has one. Testing
-//     state = 'running' would mean the same, but a plan cached while the index operations_unfinished was nearly empty
-//     could then scan that whole index instead of using the primary key.
+//   - "owner IS NOT NULL" rejects a write after the lease has ended, because only a running operation has an owner.
+//     Testing state = 'running' would mean the same, but a plan cached while the index operations_unfinished was nearly
+//     empty could then scan that whole index instead of using the primary key.
 //   - The expiry rejects a worker whose lease has expired but has not been taken over yet. This condition reads the
-//     clock again instead of using now, because the lease may have expired while the statement waited for the row.
+//     clock again instead of using w.now, because the lease may have expired while the statement waited for the row.
 //
-// Timeline events carry the writer's token rather than the row's. If the fence ever let a former lease holder write,
-// the timeline would show the old token, and verification would report it.
+// Timeline events carry the writer's fencing token rather than the row's. If a bug ever let a former lease holder
+// write, its outdated token would show on the timeline, where an audit could find it.
 const checkpointSQL = `
 	WITH writes AS (
 		SELECT *, clock_timestamp() AS now
@@ -154,8 +155,9 @@ func (op *Op) explain(err error) error {
 	return err
 }
 
-// errFenced means that the fence has just rejected a write. It is distinct from ErrLeaseLost, which it wraps, so that
-// writeFailed records only real rejections, and not the later writes that are never sent.
+// errFenced is the ErrLeaseLost of a write that reached the database and was rejected by the fence (see checkpointSQL).
+// writeFailed adds such a rejection to the timeline. The Op's later writes fail with ErrLeaseLost without being sent,
+// and a separate error keeps them from being recorded as rejections too.
 var errFenced = fmt.Errorf("%w", ErrLeaseLost)
 
 // encodeValues encodes the checkpoint values that have been stored since the last write. If that fails, it drops them.

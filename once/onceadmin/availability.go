@@ -61,7 +61,9 @@ func Available(op once.Operation, now time.Time) Availability {
 	}
 	resume := run
 	if stuck && op.Reason == store.ReasonConflictingEvent {
-		// The event's handler would take the run for an operator's decision to retry, which nobody has made.
+		// This is the record of a Stripe event that may contradict or repeat earlier work. If it runs again, its
+		// handler assumes that an operator has seen the conflict and still wants the work. Resume gives no such
+		// approval.
 		resume = refuse(ErrStateChanged, "it needs a decision, so retry or abandon it")
 	}
 	abandonStuck := stuck && op.CancelRequested
@@ -90,7 +92,8 @@ func refuseToResolve(op once.Operation, now time.Time) error {
 	if err := refuseLiveLease(op, now); err != nil || op.State == once.Stuck || !op.DeadlineAt.After(now) {
 		return err
 	}
-	// A charge that waits for its customer, for example, could still be paid.
+	// The operation is neither stuck nor past its deadline, so it is still making normal progress. An outcome that is
+	// recorded now could turn out false: a charge that waits for its customer, for example, could still be paid.
 	return refuse(ErrStateChanged, "it is %s and needs no attention, so its effect may still happen", op.State)
 }
 

@@ -16,12 +16,13 @@ import (
 // Consent dates from when the operator was shown the operation, and covers only the requests sent before then. It is
 // therefore refused if the operation has run or changed since.
 //
-// Consent is also refused after 20 hours. A database restore can erase a later run, so that the operation looks
-// unchanged. Repeating that run's request is safe only while the provider remembers its idempotency key.
+// Consent is also refused after 20 hours. Suppose that a run sends a request after the operator's check, and a database
+// restore erases that run. The operation looks unchanged, so the consent is accepted and the request is sent again.
+// That is safe only while the provider still remembers the idempotency key.
 //
-// Consent ends with the next command, or when the operation becomes stuck again. Consent to send a request also ends
-// when a key first used at that time could be about to expire; see once.Step.KeyLifetime. Even with consent, a handler
-// that can look the effect up does so first.
+// Consent ends with the next command, or when the operation becomes stuck again. Consent to send a request also runs
+// out before that request's idempotency key could expire. For a once.Step, it lasts five sixths of KeyLifetime from
+// when the operator was shown the operation. Even with consent, a handler that can look the effect up does so first.
 type Consent struct {
 	By string // the operator's name, which is stored on the timeline; required
 	// Token is the [Verdict.ConsentToken] from when the operator was shown the operation; required. Carry it through

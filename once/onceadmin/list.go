@@ -32,9 +32,11 @@ const broadFilters = `(@kind = '' OR kind = @kind)
 	AND (@outcome = '' OR outcome = @outcome)
 	AND (NOT @unfinished OR state <> 'done')`
 
-// listSQL must be planned with its arguments, so that PostgreSQL drops the unused conditions and chooses an index. The
-// argument @narrow means that the filter has a condition that few operations satisfy, such as a key. That condition's
-// index is the best choice, so IS TRUE then keeps the planner from using an index for broadFilters.
+// listSQL has a condition for every filter, although a call uses few of them. It must be planned anew for each call's
+// arguments, so that PostgreSQL can drop the unused conditions and choose an index for the rest.
+//
+// @narrow is true if the filter has a condition that few operations satisfy, such as a key. That condition's index is
+// the best choice. broadFilters is then wrapped in IS TRUE, which selects the same rows but cannot use an index.
 const listSQL = `
 	SELECT ` + store.Columns + `
 	FROM /* schema */operations

@@ -15,7 +15,8 @@ import (
 // See "Abandon and consent" in once/DESIGN.md for how a worker carries out these commands.
 
 // Retry makes op due immediately, with the same key and parameters. The sweeper then delivers it. If op has been
-// abandoned, Retry withdraws the Abandon. If such an operation's RunAt has yet to come, it goes back to waiting.
+// abandoned, Retry withdraws the Abandon. An abandoned operation whose RunAt is still in the future does not run now,
+// but waits for its RunAt again.
 //
 // With consent, the handler sends its request although the outcome of an earlier request is unknown. Pass nil unless
 // [Available] says that Retry accepts consent.
@@ -27,9 +28,9 @@ func (c Commands) Retry(ctx context.Context, op once.Operation, consent *Consent
 	return c.command(ctx, "retrying", op, allow, runAgainSQL, consent.name(), consent.time(), false)
 }
 
-// Resume makes op due immediately, like [Commands.Retry], but takes no decision: it keeps a request to abandon op, and
-// neither needs nor gives consent. Use it when the provider's state may have changed. If nothing has changed, the
-// handler marks op stuck again. Unlike once.Client.Wake, it also applies if op is stuck with a known outcome.
+// Resume makes op due immediately. Unlike [Commands.Retry], it does not withdraw an Abandon, and it neither needs nor
+// gives consent. Use it when the provider's state may have changed. If nothing has changed, the handler marks op stuck
+// again. Unlike once.Client.Wake, it also applies if op is stuck with a known outcome.
 //
 // Resume returns the errors of Retry, except ErrNeedsConsent.
 func (c Commands) Resume(ctx context.Context, op once.Operation) error {
@@ -75,15 +76,16 @@ const recordConsent = `, consent AS (
 	SELECT FROM changed`
 
 // Abandon asks a worker to cancel op, and never causes its effect. A handler that is running is interrupted within
-// about a second. The record of a Stripe event needs no worker, and is canceled at once unless it is running.
+// about a second. An operation in which package oncestripe records a Stripe event is an exception: unless it is
+// running, Abandon cancels it at once, without a worker.
 //
-// Once op has been due, our own records cannot show that its effect has not happened, because a database restore may
-// have erased an attempt. The handler therefore asks the provider, through once.Call or an adapter. If nothing has
-// happened, the operation is canceled. If the effect has happened, it succeeds. If the provider cannot say, or only
-// some steps have happened, it becomes stuck.
+// From op's RunAt onward, a request may have been sent. Our own records cannot rule that out, because a database
+// restore may have erased the attempt. The handler therefore asks the provider, through once.Call or an adapter. If
+// nothing has happened, the operation is canceled. If the effect has happened, it succeeds. If the provider cannot say,
+// or only some steps have happened, it becomes stuck.
 //
 // With consent, the operator's word takes the place of an answer that the provider cannot give. Pass nil unless
-// [Available] accepts it.
+// [Available] says that Abandon accepts consent.
 //
 // Abandon returns ErrNeedsConsent, ErrStateChanged, ErrLocked or once.ErrNotFound.
 func (c Commands) Abandon(ctx context.Context, op once.Operation, consent *Consent) error {
@@ -94,7 +96,8 @@ func (c Commands) Abandon(ctx context.Context, op once.Operation, consent *Conse
 		return c.command(ctx, "abandoning", op, allow, resolveSQL,
 			once.Canceled, "null", "abandoned by an operator", "")
 	}
-	// A lease, even an expired one, is left to its holder or the sweeper to end.
+	// A running operation keeps its state and its lease, even if the lease has expired. Its worker or the sweeper will
+	// end the lease. Any other operation becomes pending, so that a worker carries out the Abandon now.
 	return c.command(ctx, "abandoning", op, allow, `
 		WITH changed AS (
 			UPDATE /* schema */operations
@@ -176,7 +179,9 @@ func (c Commands) command(
 		}
 		tag, err := c.db.Exec(ctx, sql, args...)
 		if err == nil && tag.RowsAffected() == 0 {
-			err = ErrLocked // or it has just changed, which the next check finds
+			// The row is either locked or has just changed. Assume a lock, which causes a retry. If the row has
+			// changed, the retry's check reports that.
+			err = ErrLocked
 		}
 		return none, err
 	})

@@ -12,8 +12,9 @@ import (
 
 // RewriteParams are the parameters of [Commands.Rewrite]. Zero fields change nothing.
 type RewriteParams struct {
-	// Pattern is a PostgreSQL regular expression. Replacement takes the place of each match in Operation.Error, and in
-	// the timeline's errors and reasons for actions.
+	// Pattern is a PostgreSQL regular expression. Each match is replaced with Replacement in three places:
+	// Operation.Error, the error messages on the timeline, and the reasons that operators have given for their actions
+	// (Action.Reason).
 	Pattern, Replacement string
 
 	// Params replaces the parameters and their fingerprint, and is stored as JSON. A duplicate with the original
@@ -22,7 +23,8 @@ type RewriteParams struct {
 
 	// Result replaces the result that duplicates receive, and is stored as JSON.
 	Result any
-	// OldResult makes Params and Result conditional: the stored result must still equal it as JSON.
+	// OldResult, if set, guards against overwriting a concurrent change. Params and Result are then written only if the
+	// stored result still equals OldResult, compared as JSON.
 	OldResult any
 }
 

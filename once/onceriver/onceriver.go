@@ -31,7 +31,9 @@ type Args struct {
 // Kind implements river.JobArgs.
 func (Args) Kind() string { return "operation" }
 
-// InsertOpts implements river.JobArgsWithInsertOpts. A handler's error does not fail the job.
+// InsertOpts implements river.JobArgsWithInsertOpts. MaxAttempts limits only River's retries of a job, as after a
+// database error. It does not limit the operation's retries: a handler's error is stored in the operation, the job
+// succeeds, and the sweeper inserts a new job when the retry is due.
 func (Args) InsertOpts() river.InsertOpts {
 	return river.InsertOpts{Priority: PriorityNormal, MaxAttempts: 10}
 }
@@ -78,8 +80,8 @@ type Queue struct {
 	Names map[string]string
 }
 
-// DeliverTx implements once.Queue. River's unique jobs cannot deduplicate deliveries, because the job of a dead worker
-// still counts as running.
+// DeliverTx implements once.Queue. It does not use River's unique jobs to prevent duplicates. The job of a dead worker
+// still counts as running, so River would drop the new job that is meant to recover the operation.
 func (q Queue) DeliverTx(ctx context.Context, tx pgx.Tx, deliveries []once.Delivery) (err error) {
 	var jobs []river.InsertManyParams
 	latency := map[string]time.Duration{}

@@ -9,12 +9,14 @@ import (
 // change, because the kind is part of every operation's key.
 const EventRecordPrefix = "stripe-event-retry:"
 
-// ReasonConflictingEvent is oncestripe.ReasonConflictingEvent.
+// ReasonConflictingEvent is the reason why a Stripe event's record is stuck when the event may contradict or repeat
+// earlier work. It copies oncestripe.ReasonConflictingEvent, so that onceadmin need not import that package.
 const ReasonConflictingEvent = "conflicting_event"
 
 type withoutEffects struct{}
 
-// WithoutEffects returns a context under which an Op refuses to send requests.
+// WithoutEffects returns a context under which a once.Op refuses to send requests to a provider. Package oncestripe
+// passes it to Sync handlers. They may run several times for one change at Stripe, and would repeat any effect.
 func WithoutEffects(ctx context.Context) context.Context {
 	return context.WithValue(ctx, withoutEffects{}, true)
 }

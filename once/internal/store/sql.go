@@ -32,13 +32,16 @@ const CountExpiredLease = `outcome_unknown = outcome_unknown OR state = 'running
 // NeedsAttention is the condition for an operation that is stuck or past its deadline. It is evaluated on read, so it
 // holds even if no worker or sweeper is running.
 //
-// The CASE must match the index operations_attention. The lower bound makes the planner expect few rows. Adding a
-// condition on state would let it choose operations_unfinished instead.
+// The condition is shaped so that PostgreSQL uses the index operations_attention:
+//
+//   - The CASE must be the same expression as in that index.
+//   - The lower bound '-infinity' excludes nothing, but the planner expects fewer rows from a range with two bounds.
+//   - There is no separate condition on state, which would let the planner choose the index operations_unfinished.
 const NeedsAttention = `(CASE state WHEN 'done' THEN NULL WHEN 'stuck' THEN '-infinity'
 	ELSE coalesce(deadline_at, timezone('UTC', timezone('UTC', created_at) + interval '30 minutes')) END
 	BETWEEN '-infinity' AND (SELECT clock_timestamp()))`
 
-// Meter delegates to the global provider.
+// Meter creates the library's metrics. They record nothing until the program sets OpenTelemetry's global MeterProvider.
 var Meter = otel.Meter("once")
 
 // NewCounter defines a counter. It ignores the error for an invalid name, because every caller passes a constant.

@@ -105,7 +105,7 @@ func InTx(ctx context.Context, pool *pgxpool.Pool, fn func(pgx.Tx) error) error 
 	}
 }
 
-// Backoff returns a random delay between half of and the full min(base·2^retries, limit).
+// Backoff returns a random delay between d/2 and d, where d is base doubled once for each retry, up to limit.
 func Backoff(base, limit time.Duration, retries int) time.Duration {
 	for ; retries > 0 && base < limit; retries-- {
 		base *= 2

@@ -14,8 +14,9 @@ import (
 // been rolled back.
 type ManagedTx struct{ pgx.Tx }
 
-// Commit refuses, because the changes would commit without their result and be repeated by a retry. It also logs the
-// error, which an HTTP handler has no way to return.
+// Commit returns an error and commits nothing. Otherwise the function's changes would commit without the operation's
+// result, and a retry would repeat them. Commit also logs the error, because the function may be an HTTP handler, which
+// cannot return it.
 func (ManagedTx) Commit(ctx context.Context) error {
 	err := errors.New("once commits this transaction together with the result; the function must not call Commit")
 	slog.ErrorContext(ctx, "commit refused", "error", err)
